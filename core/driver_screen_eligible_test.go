@@ -22,7 +22,7 @@ func TestWhichClaimsAreScreened(t *testing.T) {
 		{"resent", func(m *machine, c *claim) { m.sendClaim(now, c); m.drainActions() }, false},
 		{"resent by a standby", func(_ *machine, c *claim) { c.origin = originResend }, false},
 		{"takeover", func(_ *machine, c *claim) { c.origin, c.reason = originTakeover, store.ReasonTakeover }, false},
-		{"catch-up", func(_ *machine, c *claim) { c.reason = store.ReasonCatchUp }, false},
+		{"catch-up", func(_ *machine, c *claim) { c.reason, c.checked = store.ReasonCatchUp, true }, false},
 		{"manual", func(_ *machine, c *claim) { c.manual = &manualRun{} }, false},
 		{"claim-only store", func(m *machine, _ *claim) { m.kind = store.KindClaimOnly }, false},
 		{"old plugin", func(m *machine, _ *claim) { m.supportsJobsQuery = false }, false},

@@ -135,7 +135,8 @@ func TestNamespacePauseHoldsTakeoversBack(t *testing.T) {
 	})
 }
 
-// TestGrantMeetsNamespacePause loses the response to a claim until the namespace is paused.
+// TestGrantMeetsNamespacePause loses the response to a claim until the namespace is paused. The
+// pause began after the slot, so it only delays the run.
 func TestGrantMeetsNamespacePause(t *testing.T) {
 	inControlWorld(t, func(t *testing.T, w *world) {
 		a := w.start(core.Options{}, hourly(w.working(time.Second)))
@@ -146,10 +147,13 @@ func TestGrantMeetsNamespacePause(t *testing.T) {
 		time.Sleep(control.PauseDelay)
 		a.link.set(whole)
 		at(time.Hour + 5*time.Minute)
-		w.wantHistory("job", "1h0m0s/1 interrupted")
+		w.wantHistory("job", "1h0m0s/1 interrupted handed-over")
 		if runs := w.ran(); len(runs) > 0 {
 			t.Errorf("handlers started during the pause: %+v", runs)
 		}
+		w.resumeNamespace()
+		at(time.Hour + 6*time.Minute)
+		w.wantHistory("job", "1h0m0s/1 interrupted handed-over, 1h0m0s/2 success")
 	})
 }
 

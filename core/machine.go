@@ -31,7 +31,9 @@ import (
 //	standby    watching a run that another instance holds
 //	recall     polling the store for unfinished runs
 //	idle       skipping polls while there is nothing to do
-//	catchup    running a missed slot; jobsquery reads the job state for it
+//	catchup    running a slot that is still owed; jobsquery and history read the store for it
+//	missed     reporting the slots that are too old to run
+//	outage     waiting for healthy holders after an outage
 //	manual     runs requested with RunNow
 //	request    runs requested through the namespace record
 //	control    pauses and cancellations from the namespace record

@@ -6,141 +6,86 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
-// catchUpHistory is how many attempts are read to find out whether a slot was missed or skipped. It
-// covers the newest runs with all their attempts.
-const catchUpHistory = 20
+// This file applies the rule for an owed slot, [control.SlotFacts.Evaluate], to a job's newest past
+// slot. A job needs the check when it is added, when this instance could not run a slot, and before
+// a late claim. The check follows a successful sweep and has up to three steps:
+//
+//  1. The jobs query reads the stored state and the control records, if the store supports it.
+//  2. If the state does not show the previous run of a job with OverlapSkip, the history is read.
+//  3. evaluateSlot acts on the verdict. While an obstacle delays the slot, every sweep repeats the check.
 
-// historyLimit returns how many attempts a doHistory action requests.
-func (j *job) historyLimit() int {
-	if j.extra.needsFullHistory {
-		return store.MaxHistory
-	}
-	return catchUpHistory
+// slotCheck is what the store has reported for the check of one job.
+type slotCheck struct {
+	control.SlotFacts
+	sent          instant // when the first read was sent
+	storeNow      int64   // the store's time in the last response
+	complete      bool    // the state and the control records were read
+	knowsPrevious bool    // Previous comes from the last attempt of the run, or there is no run
+	holder        string  // the holder of Previous
 }
 
-// catchUp starts the check for missed slots after a sweep. A job needs the check after it was added
-// and after the store was unreachable. Only the newest past slot of a job is caught up, however
-// many were missed. The check has up to three steps:
-//
-//  1. The jobs query reads the stored state and the control records of the jobs, if the store supports it.
-//  2. evaluateCatchUp decides from that state and from the sweep, if it can.
-//  3. For a job with OverlapSkip, historyAnswered decides from the job's history,
-//     because a slot that was skipped for overlap must stay skipped.
-func (m *machine) catchUp(now instant, unfinished []store.UnfinishedRun) {
-	runsByJob := m.groupUnfinishedByJob(unfinished)
-	jobs := m.jobsNeedingCatchUp()
+func newSlotCheck(j *job, sent instant, storeNow int64) *slotCheck {
+	settings, _ := j.spec.definition()
+	return &slotCheck{
+		SlotFacts: control.SlotFacts{Job: j.spec.Name, Settings: &settings, ScheduledSince: j.addedAt},
+		sent:      sent, storeNow: cmp.Or(storeNow, sent.ms()),
+	}
+}
+
+// evaluate applies the rule at the time of the read. It uses the later of the two clocks, because
+// both the store and this instance refuse a slot that is too old.
+func (s *slotCheck) evaluate(slot int64) control.Verdict { return s.Evaluate(slot, s.readAt()) }
+
+func (s *slotCheck) readAt() int64 { return max(s.storeNow, s.sent.ms()) }
+
+// setPrevious records the run whose last attempt is last, and corrects it with what only this
+// instance knows about its own runs.
+func (m *machine) setPrevious(j *job, s *slotCheck, last *store.Attempt, leaseEnd int64) {
+	s.Previous, s.holder, s.knowsPrevious = control.RunOf(*last, leaseEnd), last.Instance, true
+	if endedAt, ok := j.realEnd(last); ok {
+		s.Previous.Until, s.Previous.Open = min(s.Previous.Until, endedAt), false
+	} else if s.Previous.Open && last.Attempt == 1 && m.isOwnHolder(last.Instance) && m.isOrphanedGrant(j, last.Slot) {
+		s.Previous = control.Run{} // no handler executes it; a claim waits for its lease to expire
+	}
+}
+
+// recheckSlot makes the next sweep check whether the job's newest past slot is owed.
+func (m *machine) recheckSlot(j *job) {
+	if j.needsCatchUp = m.hasLeases(); j.storeBehindSlot() {
+		j.extra.storeBehindSlot = false
+	}
+}
+
+// catchUp starts the check of the jobs that need it. storeNow is the store's time in the sweep.
+func (m *machine) catchUp(now instant, storeNow int64) {
+	jobs := m.jobsNeedingCatchUp(now)
 	for _, j := range jobs {
 		if j.needsCatchUp = false; j.storeBehindSlot() {
 			j.extra.storeBehindSlot = false
 		}
 	}
 	if m.supportsJobsQuery {
-		m.queryJobStates(now, jobs, runsByJob)
+		m.queryJobStates(now, jobs)
 		return
 	}
 	for _, j := range jobs {
-		m.evaluateCatchUp(now, j, runsByJob[j], &storedJob{})
+		m.evaluateSlot(now, j, newSlotCheck(j, m.recall.sweepSent, storeNow))
 	}
 	m.dispatchHistoryReads(now)
 }
 
-// evaluateCatchUp starts catching up the job's newest past slot if no instance ran it. unfinished
-// holds the job's runs from the sweep.
-func (m *machine) evaluateCatchUp(now instant, j *job, unfinished []*store.UnfinishedRun, stored *storedJob) {
-	slot, ok := m.catchUpCandidate(now, j)
-	state := stored.state
-	switch {
-	case !ok:
-	case stored.pausedAt(j, slot):
-	case m.outsideSchedule(now, j, slot, stored):
-	case state != nil && state.Granted && state.Newest == slot: // the common case at startup
-		j.recordGranted(slot)
-	case j.spec.Timing.Overlap == OverlapSkip:
-		m.checkOverlapInSweep(j, slot, unfinished)
-	default:
-		m.startCatchUpClaim(now, j, slot)
-	}
-}
-
-// catchUpCandidate returns the job's missed slot; ok is false if there is none, or if this
-// instance already has a run state for it. If that state is an unknown claim, the job is
-// checked again after the next sweep, which resolves the claim.
-func (m *machine) catchUpCandidate(now instant, j *job) (slot int64, ok bool) {
-	slot = m.missedSlot(now, j)
-	if p := j.stateOf(slot); p != nil {
-		j.needsCatchUp = hasUnknownClaim(p)
-		return slot, false
-	}
-	return slot, slot != noSlot
-}
-
-// checkOverlapInSweep skips a missed slot if a run that is still unfinished overlapped it.
-// If there is no such run, it queues a history read to check the runs that have ended.
-//
-// An unfinished run counts even if it started after the slot, because the store would have denied a
-// claim at the time of the sweep. A grant that this instance never received does not count, because
-// no handler executes it; the catch-up claim waits for its lease to expire.
-func (m *machine) checkOverlapInSweep(j *job, slot int64, unfinished []*store.UnfinishedRun) {
-	switch u := overlappingRun(slot, unfinished); {
-	case u == nil || j.endedBefore(u.Slot, u.Attempt, slot) || m.mayBeUnreceivedGrant(j, u):
-		j.ensureExtra().historySlot = slot
-		m.queueHistoryRead(j)
-	case u.End != 0 && u.End-u.Left.Milliseconds() < slot: // the run may still end before the slot
-		j.awaitStoreClock()
-	default:
-		m.skipForOverlap(j, slot, u.Holder)
-	}
-}
-
-// mayBeUnreceivedGrant reports whether u may be a first attempt that was granted to an unknown claim
-// of this instance. It can also be a run that finished after the sweep, which the history shows.
-func (m *machine) mayBeUnreceivedGrant(j *job, u *store.UnfinishedRun) bool {
-	return u.Open && u.Attempt == 1 && m.isOwnHolder(u.Holder) && m.isOrphanedGrant(j, u.Slot)
-}
-
-// awaitStoreClock defers the catch-up check to the next sweep, because the store's
-// clock had not reached the missed slot when the store responded.
-func (j *job) awaitStoreClock() { j.needsCatchUp, j.ensureExtra().storeBehindSlot = true, true }
-
-func (m *machine) queueHistoryRead(j *job) {
-	j.catchUpInFlight = true
-	m.histories.Enqueue(j)
-}
-
-// retryCatchUp defers the job's catch-up check to the next sweep. If a takeover may be waiting for
-// the check, the sweep is moved to within one heartbeat.
-func (m *machine) retryCatchUp(now instant, j *job) {
-	j.needsCatchUp = true
-	if len(j.runStates()) > 0 {
-		m.recall.sweepAt = min(m.recall.sweepAt, now.mono+int64(j.spec.Timing.Heartbeat))
-	}
-}
-
-// dispatchHistoryReads sends as many queued history reads as the limiter allows.
-func (m *machine) dispatchHistoryReads(now instant) {
-	for {
-		j, ok := m.histories.Dequeue()
-		if !ok {
-			return
-		}
-		if m.stopping || j.removed() || m.missedSlot(now, j) == noSlot && j.claimAwaitingHistory() == nil { // became unnecessary while queued
-			j.catchUpInFlight = false
-			continue
-		}
-		m.histories.Acquire()
-		j.ensureExtra().historySent = now
-		m.emit(action{kind: doHistory, job: j, timeout: callTimeout(j)})
-	}
-}
-
-// jobsNeedingCatchUp returns the jobs that need a check for missed slots, sorted by name to keep
-// the machine deterministic.
-func (m *machine) jobsNeedingCatchUp() []*job {
+// jobsNeedingCatchUp returns the jobs to check now, sorted by name to keep the machine deterministic.
+// It omits a job whose slot is held back by a pause of the namespace, which the controller watches.
+func (m *machine) jobsNeedingCatchUp(now instant) []*job {
 	var jobs []*job
 	for _, j := range m.jobs {
-		if j.needsCatchUp || m.needsMissedReportOnly(j) {
+		switch {
+		case j.catchUpInFlight || !j.needsCatchUp && !m.needsMissedReportOnly(j) || !m.recall.hasSwept(j):
+		case m.namespacePause(now, j) != nil && j.wasSkipped(m.candidateSlot(now, j), SkipPaused):
+		default:
 			jobs = append(jobs, j)
 		}
 	}
@@ -148,230 +93,210 @@ func (m *machine) jobsNeedingCatchUp() []*job {
 	return jobs
 }
 
-// firstSlot returns the slot to schedule for a job that is added at the given time. That includes
-// the slot of a one-off job that has just passed, if catch-up would not run it. The slot cannot run
-// twice, because the store remembers a grant for longer than MaxLate.
-func (m *machine) firstSlot(j *job, at int64) int64 {
-	if t := &j.spec.Timing; (t.CatchUp == 0 || t.NoCatchUpWhenNew) && j.isOneOff() {
-		if slot := m.prevSlot(j, at); slot > j.newestGranted && elapsed(at, slot) < t.MaxLate {
-			return slot
-		}
-	}
-	return m.nextSlot(j, at)
-}
-
-// needsMissedReportOnly reports whether a job without catch-up still needs the jobs query, which
-// then serves only to emit Missed.
-func (m *machine) needsMissedReportOnly(j *job) bool {
-	return !j.missedReported && !j.catchUpInFlight && m.supportsJobsQuery && j.spec.Timing.CatchUp == 0 && !j.disabled()
-}
-
-// missedSlot returns the job's newest past slot if it is a candidate for catch-up: it is younger
-// than CatchUp, and neither it nor a newer slot is known to be granted. Otherwise it returns
-// noSlot.
-func (m *machine) missedSlot(now instant, j *job) int64 {
-	ms := now.ms()
-	slot := m.prevSlot(j, ms)
-	if elapsed(j.newestGranted, ms) > time.Minute { // granted while a clock was ahead, so it says nothing about current slots
-		j.newestGranted = noSlot
-	}
-	if slot == noSlot || slot <= j.newestGranted || elapsed(ms, slot) >= j.spec.Timing.CatchUp {
-		return noSlot
-	}
-	if slot == j.slot {
-		return noSlot // due, and waiting out its jitter
-	}
-	if slot > j.addedAt && slot != j.outageSlot() {
-		return noSlot // this instance saw the slot and lost the claim, or skipped it for another reason
-	}
-	return slot
-}
-
-// groupUnfinishedByJob groups a sweep's runs by job, for the jobs that need catch-up. Scanning all
-// runs once per job would take quadratic time and delay heartbeats.
-func (m *machine) groupUnfinishedByJob(runs []store.UnfinishedRun) map[*job][]*store.UnfinishedRun {
-	runsByJob := make(map[*job][]*store.UnfinishedRun)
-	for i := range runs {
-		if j := m.jobs[runs[i].Job]; j != nil && j.needsCatchUp {
-			runsByJob[j] = append(runsByJob[j], &runs[i])
-		}
-	}
-	return runsByJob
-}
-
-// overlappingRun returns the unfinished run that was held when slot became due, or nil. A run
-// whose lease had expired or that had been released by then does not count, because the slot
-// supersedes it. If the store does not report the end of the lease, the run counts as held and is
-// left to be taken over.
-func overlappingRun(slot int64, unfinished []*store.UnfinishedRun) *store.UnfinishedRun {
-	for _, u := range unfinished {
-		if u.Slot < slot && (u.End == 0 || u.End > slot) {
-			return u
-		}
-	}
-	return nil
-}
-
-// skipForOverlap reports a slot that was skipped because of overlap, possibly while no instance was
-// running to report it.
-func (m *machine) skipForOverlap(j *job, slot int64, holder string) {
-	m.emitEvent(Skipped{Job: j.spec.Name, Slot: slot, Last: slot, Reason: SkipOverlap, Holder: holder})
-	j.newestGranted = slot // never catch it up
-}
-
-// historyAnswered handles the response to a doHistory action, which shows whether a run was
-// unfinished when a missed slot became due.
-func (m *machine) historyAnswered(now instant, j *job, ans store.HistoryAnswer, err error) {
-	m.observeClocks(now)
-	m.recordStoreResult(now, "history", j.ensureExtra().historySent, ans.Now, err)
-	m.histories.Release()
-	j.catchUpInFlight = false
-	defer m.dispatchHistoryReads(now)
-	if m.stopping || j.removed() {
-		return
-	}
-	if err == nil && j.widenHistory(now, ans.Attempts) {
-		m.queueHistoryRead(j)
-		return
-	}
-	switch c := j.claimAwaitingHistory(); {
+// evaluateSlot decides about the slot of the claim that awaits the check, or else about the job's
+// newest past slot.
+func (m *machine) evaluateSlot(now instant, j *job, s *slotCheck) {
+	c, slot := j.claimAwaitingCheck(), m.ungrantedSlot(now, j)
+	switch p := j.stateOf(slot); {
 	case c != nil:
-		m.resolveOverlapCheck(now, c, ans, err)
-	case err == nil:
-		m.checkOverlapInHistory(now, j, ans)
-	case classify(err).invalid(): // a retry would be rejected too
-		m.emitRejected(j, "history", err)
-	default:
-		m.retryCatchUp(now, j)
-	}
-}
-
-// widenHistory updates needsFullHistory from a response, and reports whether the history
-// must be read again with the higher limit. That is the case if slots in the future,
-// granted while a clock was ahead, fill more than half of a short history.
-func (j *job) widenHistory(now instant, newestFirst []store.Attempt) bool {
-	wasFull := j.extra.needsFullHistory
-	j.extra.needsFullHistory = len(newestFirst) >= catchUpHistory && newestFirst[catchUpHistory/2].Slot > now.ms()
-	return j.extra.needsFullHistory && !wasFull
-}
-
-// checkOverlapInHistory claims the job's missed slot unless the history shows that the
-// slot was run, or was skipped for overlap.
-func (m *machine) checkOverlapInHistory(now instant, j *job, ans store.HistoryAnswer) {
-	slot, ok := m.catchUpCandidate(now, j)
-	if !ok {
+		j.needsCatchUp, slot = j.needsCatchUp || slot > c.slot, c.slot
+	case slot == noSlot:
+		return
+	case p != nil:
+		j.needsCatchUp = hasUnknownClaim(p) // the next sweep resolves that claim
 		return
 	}
-	older := attemptsUpTo(slot, ans.Attempts)
-	if len(older) > 0 && (releasedAfterExpiry(j, &older[0], slot) || j.endedBefore(older[0].Slot, older[0].Attempt, slot)) {
-		older = attemptsUpTo(older[0].Slot-1, older)
-	}
+	v := s.evaluate(slot)
+	dependsOnPrevious := j.spec.Timing.Overlap == OverlapSkip && (c == nil || c.isCatchUp()) &&
+		(v.Fate == control.SlotOwed || v.Fate == control.SlotOverlapped)
 	switch {
-	case slot != j.extra.historySlot: // the clock was set, and no sweep has covered this slot
+	case s.sent.ms() < slot || s.sent.ms() > now.ms(): // the slot became due, or the clock was set back, during the read
 		m.retryCatchUp(now, j)
-	case ans.Now != 0 && ans.Now < slot:
-		j.awaitStoreClock()
-	case !unfinishedAt(slot, older, false):
-		m.startCatchUpClaim(now, j, slot)
-	case older[0].Slot < slot:
-		m.skipForOverlap(j, slot, older[0].Instance)
+	case dependsOnPrevious && !s.knowsPrevious:
+		m.queueHistoryRead(j, s)
+	case c != nil:
+		m.resolveCheckedClaim(now, c, s, v)
+	case dependsOnPrevious && s.storeNow < slot: // the previous run may still end before the slot
+		j.needsCatchUp, j.ensureExtra().storeBehindSlot = true, true
+	default:
+		m.applyVerdict(now, j, slot, s, v)
 	}
 }
 
-// claimAwaitingHistory returns the job's claim in state claimCheckingOverlap, or nil.
-func (j *job) claimAwaitingHistory() *claim {
+// applyVerdict acts on the verdict for a slot that this instance is not claiming.
+func (m *machine) applyVerdict(now instant, j *job, slot int64, s *slotCheck, v control.Verdict) {
+	switch {
+	case v.Fate == control.SlotGranted:
+		j.recordGranted(v.Through)
+	case v.Fate == control.SlotOverlapped:
+		m.emitSkippedOnce(j, slot, SkipOverlap, s.holder)
+	case v.Fate == control.SlotClaimable:
+		j.needsCatchUp = j.needsCatchUp || j.mayMissUnnoticed(slot)
+	case v.Fate != control.SlotOwed:
+	case v.Obstacle == control.ObstaclePause:
+		m.emitSkippedOnce(j, slot, SkipPaused, v.Pause.String())
+		j.needsCatchUp = true
+	case v.Obstacle == control.ObstacleRun:
+		m.emitSkippedOnce(j, slot, SkipOverlap, s.holder)
+		j.needsCatchUp = true
+	case !s.complete && m.supportsJobsQuery && j.wasSkipped(slot, SkipPaused):
+		j.needsCatchUp = true // only the jobs query shows when that pause began
+	default:
+		m.claimOwedSlot(now, j, slot)
+	}
+}
+
+// emitSkippedOnce emits Skipped, unless that would repeat the job's last such event.
+func (m *machine) emitSkippedOnce(j *job, slot int64, reason SkipReason, holder string) {
+	if !j.wasSkipped(slot, reason) {
+		m.emitEvent(Skipped{Job: j.spec.Name, Slot: slot, Last: slot, Reason: reason, Holder: holder})
+	}
+}
+
+// wasSkipped reports whether the job's last Skipped event has the given slot and reason.
+func (j *job) wasSkipped(slot int64, reason SkipReason) bool {
+	if j.extra == nil {
+		return false
+	}
+	s, ok := j.extra.skipped.(Skipped)
+	return ok && s.Last == slot && s.Reason == reason
+}
+
+// lateClaimMargin is how long after its jitter a claim still counts as punctual.
+const lateClaimMargin = time.Second
+
+// needsCheck reports whether the rule must be evaluated before c is sent. A punctual claim relies on
+// the store's verdict, but that verdict does not show a pause or an overlap that has ended since the
+// slot's time. A claim that is only queued behind other claims stays punctual.
+func (m *machine) needsCheck(now instant, c *claim) bool {
+	t := &c.job.spec.Timing
+	switch {
+	case c.checked || c.manual != nil || c.fromStandby() || c.early || c.state == claimQueued || !m.hasLeases():
+		return false
+	case c.isCatchUp():
+		return m.supportsJobsQuery || t.Overlap == OverlapSkip
+	}
+	return m.supportsJobsQuery && elapsed(now.ms(), c.slot) > t.Jitter+lateClaimMargin
+}
+
+// awaitCheck makes c wait for resolveCheckedClaim.
+func (m *machine) awaitCheck(now instant, c *claim) {
+	c.state = claimAwaitingCheck
+	m.recheckSlot(c.job)
+	m.recall.sweepSoon(now)
+	m.retryClaimAfter(now, c, maxSleep) // the timer only enforces the deadline
+}
+
+// claimAwaitingCheck returns the job's claim in state claimAwaitingCheck, or nil.
+func (j *job) claimAwaitingCheck() *claim {
 	for _, p := range j.runStates() {
-		if c, isClaim := p.(*claim); isClaim && c.state == claimCheckingOverlap {
+		if c, isClaim := p.(*claim); isClaim && c.state == claimAwaitingCheck {
 			return c
 		}
 	}
 	return nil
 }
 
-// resolveOverlapCheck continues a claim that waited for capacity until it became a catch-up. It
-// ends the claim if the history shows that overlap skipped the slot, and otherwise sends it.
-// Whether the slot already ran is left to the store's verdict.
-func (m *machine) resolveOverlapCheck(now instant, c *claim, ans store.HistoryAnswer, err error) {
-	c.state = claimAtCapacity
-	older := attemptsUpTo(c.slot, ans.Attempts)
+// resolveCheckedClaim ends a late claim if its slot must not run, and otherwise continues it. Within
+// MaxLate, an overlap is left to the store's verdict, as for a punctual claim.
+func (m *machine) resolveCheckedClaim(now instant, c *claim, s *slotCheck, v control.Verdict) {
+	c.state, c.checked = claimBackoff, true
 	switch {
-	case err != nil && classify(err).invalid():
-		m.emitRejected(c.job, "history", err)
-		m.abandonClaim(now, c)
-	case err != nil:
-		m.retryClaim(now, c)
-	case len(older) > 0 && older[0].Slot < c.slot && unfinishedAt(c.slot, older, !leaseExpiredBy(c.job, older[0].Slot, c.slot)):
-		m.emitSkipped(c, Skipped{Reason: SkipOverlap})
+	case v.Fate == control.SlotPaused:
+		m.emitSkipped(c, Skipped{Reason: SkipPaused, Holder: v.Pause.String()})
+		m.endUnresolvedClaim(now, c)
+	case v.Fate == control.SlotOverlapped && c.isCatchUp() && !c.maybeGranted && s.storeNow >= c.slot:
+		m.emitSkipped(c, Skipped{Reason: SkipOverlap, Holder: s.holder})
 		m.endRun(c)
+	case v.Fate == control.SlotGranted && v.Through == c.slot && !c.maybeGranted:
+		c.job.recordGranted(c.slot)
+		m.endRun(c)
+	case c.lastErr != nil: // all instances recover from an outage together
+		m.retryClaimAfter(now, c, m.jitterBefore(now, c, c.deadline))
 	default:
-		c.needsOverlapCheck = false
 		c.onTimer(m, now) // checks the deadline again, because the response may have been slow
 	}
 }
 
-// attemptsUpTo drops the attempts of slots newer than slot. Either they were granted while the
-// store's clock was ahead, or the store will answer the claim with Superseded.
-func attemptsUpTo(slot int64, newestFirst []store.Attempt) []store.Attempt {
-	for len(newestFirst) > 0 && newestFirst[0].Slot > slot {
-		newestFirst = newestFirst[1:]
+// retryCatchUp repeats a check that has failed. If a takeover may be waiting for the check, the next
+// sweep is moved to within one heartbeat.
+func (m *machine) retryCatchUp(now instant, j *job) {
+	j.needsCatchUp = true
+	if c := j.claimAwaitingCheck(); c != nil {
+		m.retryClaim(now, c)
+	} else if len(j.runStates()) > 0 {
+		m.recall.sweepAt = min(m.recall.sweepAt, now.mono+int64(j.spec.Timing.Heartbeat))
 	}
-	return newestFirst
 }
 
-// leaseExpiredBy reports whether, according to the last recall, the lease of a watched run had
-// expired when slot became due.
-func leaseExpiredBy(j *job, run, slot int64) bool {
-	b, isStandby := j.stateOf(run).(*standby)
-	return isStandby && b.storeLeaseEnd != 0 && b.storeLeaseEnd <= slot
-}
-
-// releasedAfterExpiry reports whether an attempt was released, was not taken over, and had an
-// expired lease when slot became due. The history alone would show it as held until its release.
-func releasedAfterExpiry(j *job, a *store.Attempt, slot int64) bool {
-	return a.HandedOver && leaseExpiredBy(j, a.Slot, slot) && j.stateOf(a.Slot).(*standby).number == a.Attempt
-}
-
-// unfinishedAt reports whether the history shows that slot was run, or that another run was
-// unfinished when slot became due. A run is also unfinished between two attempts, and after a
-// release that no instance took over. Runs that have not ended count only if countOpen is set,
-// because a recall has better information about them; see overlappingRun.
-func unfinishedAt(slot int64, newestFirst []store.Attempt, countOpen bool) bool {
-	var run, end int64 // slot and end time of the run being examined
-	for i := range newestFirst {
-		a := &newestFirst[i]
-		if i == 0 || a.Slot != run {
-			run, end = a.Slot, a.EndedAt // the end of its last attempt
-			if i > 0 && a.HandedOver {
-				end = max(end, newestFirst[i-1].StartedAt) // never taken over, so it ended when the next run was granted
-			}
-		}
-		if a.Slot == slot || a.StartedAt <= slot && (end > slot || end == 0 && countOpen) {
-			return true
-		}
+// ungrantedSlot returns the job's newest past slot. It returns noSlot if that slot is still waiting
+// out its jitter, or if it or a newer slot is known to be granted.
+func (m *machine) ungrantedSlot(now instant, j *job) int64 {
+	ms := now.ms()
+	if elapsed(j.newestGranted, ms) > time.Minute { // granted while a clock was ahead, so it says nothing about current slots
+		j.newestGranted = noSlot
 	}
-	return false
+	if slot := m.prevSlot(j, ms); slot > j.newestGranted && slot != j.slot {
+		return slot
+	}
+	return noSlot
+}
+
+// candidateSlot is like ungrantedSlot, but also returns noSlot for a slot that is too old to be
+// owed, whatever the store holds.
+func (m *machine) candidateSlot(now instant, j *job) int64 {
+	slot, t := m.ungrantedSlot(now, j), &j.spec.Timing
+	if age := elapsed(now.ms(), slot); age < t.CatchUp || age < t.MaxLate && (slot > j.addedAt || j.isOneOff()) {
+		return slot
+	}
+	return noSlot
+}
+
+// undecidedSlot returns the slot that a pending check may still claim, or noSlot. A takeover or a
+// manual run must wait for that check, because either would keep the slot from running. They need
+// not wait for a slot that is behind an unfinished run anyway.
+func (m *machine) undecidedSlot(now instant, j *job) int64 {
+	if !j.needsCatchUp && !j.catchUpInFlight {
+		return noSlot
+	}
+	slot := m.candidateSlot(now, j)
+	if len(j.runStates()) > 0 && j.wasSkipped(slot, SkipOverlap) {
+		return noSlot
+	}
+	return slot
 }
 
 // catchUpDeadline returns when catching up slot must be abandoned: when the slot is older than
 // CatchUp, or when the next slot is due.
 func catchUpDeadline(j *job, slot int64) int64 {
-	until := slot + j.spec.Timing.CatchUp.Milliseconds()
+	return j.claimDeadline(slot + j.spec.Timing.CatchUp.Milliseconds())
+}
+
+// claimDeadline returns the earlier of until and the job's next slot.
+func (j *job) claimDeadline(until int64) int64 {
 	if j.slot != noSlot {
-		until = min(until, j.slot)
+		return min(until, j.slot)
 	}
 	return until
 }
 
-// startCatchUpClaim claims a missed slot after a jitter, so that instances that start together do
-// not send their claims simultaneously.
-func (m *machine) startCatchUpClaim(now instant, j *job, slot int64) {
-	c := m.newClaim(j, slot, store.ReasonCatchUp, catchUpDeadline(j, slot))
-	if j.extra != nil {
-		if slot == j.extra.outageSlot {
-			c.origin = originOutage
-		}
-		j.extra.outageSlot = noSlot
+// claimOwedSlot claims an owed slot after a jitter, so that instances that start together do not
+// send their claims simultaneously.
+func (m *machine) claimOwedSlot(now instant, j *job, slot int64) {
+	reason, t := store.ReasonCatchUp, &j.spec.Timing
+	if t.CatchUp < t.MaxLate && elapsed(now.ms(), slot) >= t.CatchUp {
+		reason = store.ReasonScheduled
+	}
+	until := slot + t.maxLateFor(reason, nil).Milliseconds()
+	c := m.newClaim(j, slot, reason, j.claimDeadline(until))
+	if c.checked = true; slot > j.addedAt {
+		c.origin = originSkipped
 	}
 	m.beginRun(c)
-	m.retryClaimAfter(now, c, time.Duration(m.jitter(j, slot)))
+	m.retryClaimAfter(now, c, m.jitterBefore(now, c, until))
+}
+
+// jitterBefore draws a jitter for c that leaves at least half of the time until the given limit.
+func (m *machine) jitterBefore(now instant, c *claim, until int64) time.Duration {
+	return min(time.Duration(m.jitter(c.job, c.slot)), elapsed(until, now.ms())/2)
 }

@@ -29,19 +29,19 @@ type claim struct {
 	holder   string // the holder of that attempt
 	deadline int64  // when the claim is abandoned, in Unix milliseconds, or never
 
-	state             claimState
-	sent              instant // when the latest request was sent
-	tries             int
-	lastErr           error
-	reserved          bool       // counts towards MaxRuns
-	resent            bool       // the latest request is not the first
-	maybeGranted      bool       // a request had an unknown outcome
-	early             bool       // the store's clock had not reached the slot; cleared when the claim is resent
-	abandoned         bool       // a newer slot became due while a request was in flight; do not retry after an error
-	needsOverlapCheck bool       // became a catch-up while waiting for capacity; read the history before sending
-	ignoresResults    bool       // set only while resumeHeldClaims sends the claim despite an unrecorded result
-	pausedUntil       int64      // becomes standby.pausedUntil
-	manual            *manualRun // nil unless the claim is for the first attempt of a manual run
+	state          claimState
+	sent           instant // when the latest request was sent
+	tries          int
+	lastErr        error
+	reserved       bool       // counts towards MaxRuns
+	resent         bool       // the latest request is not the first
+	maybeGranted   bool       // a request had an unknown outcome
+	early          bool       // the store's clock had not reached the slot; cleared when the claim is resent
+	abandoned      bool       // a newer slot became due while a request was in flight; do not retry after an error
+	checked        bool       // the rule for an owed slot has been evaluated; see needsCheck
+	ignoresResults bool       // set only while resumeHeldClaims sends the claim despite an unrecorded result
+	pausedUntil    int64      // becomes standby.pausedUntil
+	manual         *manualRun // nil unless the claim is for the first attempt of a manual run
 
 	grant   *store.ClaimAnswer        // set only in claimAwaitingAdd
 	limiter *inflight.Limiter[*claim] // the limiter in which the claim is queued or counted as in flight
@@ -52,13 +52,15 @@ type claimOrigin uint8
 
 const (
 	originNew      claimOrigin = iota // a due slot, a catch-up or a manual run
-	originOutage                      // the catch-up of a slot that this instance skipped during an outage or a stall
+	originSkipped                     // an owed slot that this instance has reported as skipped
 	originTakeover                    // a standby whose watched lease has expired
 	originResend                      // a standby whose unknown claim turned out to be granted
 )
 
 // skipReported reports whether this instance has already emitted Skipped for the claim's slot.
-func (c *claim) skipReported() bool { return c.origin == originOutage || c.origin == originResend }
+func (c *claim) skipReported() bool { return c.origin == originSkipped || c.origin == originResend }
+
+func (c *claim) isCatchUp() bool { return c.reason == store.ReasonCatchUp }
 
 // fromStandby reports whether the claim replaced a standby.
 func (c *claim) fromStandby() bool { return c.origin == originTakeover || c.origin == originResend }
@@ -68,8 +70,9 @@ func (c *claim) fromStandby() bool { return c.origin == originTakeover || c.orig
 //
 //	                 +--> claimAwaitingFinish   a result of the job is unrecorded; retried after its finish
 //	                 +--> claimAwaitingControl  the namespace record is stale; retried after a read
+//	                 +--> claimBackoff          an older run's holder may be back after an outage; retried by timer
 //	                 +--> claimAtCapacity       MaxRuns is reached; retried by timer
-//	                 +--> claimCheckingOverlap  needsOverlapCheck; retried after the history read
+//	                 +--> claimAwaitingCheck    the claim is late; retried once the slot is known to be owed
 //	claimBackoff ----+--> claimQueued           the limiter is full; retried when it has room
 //	     ^           +--> claimInFlight         otherwise
 //	     |                     |
@@ -84,7 +87,7 @@ const (
 	claimAwaitingFinish                    // waiting for the store to record a result of the same job
 	claimAwaitingControl                   // waiting for a read of the namespace record
 	claimAtCapacity                        // waiting for its timer, because MaxRuns was reached
-	claimCheckingOverlap                   // waiting for the history, which shows whether overlap skipped the slot
+	claimAwaitingCheck                     // waiting for the check whether its slot is owed
 	claimQueued                            // waiting in its limiter, because too many claims are in flight
 	claimAwaitingAdd                       // granted after the job was removed; see holdGrantForAdd
 	// waiting for the store's response
@@ -127,7 +130,7 @@ func (m *machine) startClaim(now instant, j *job, slot int64, reason store.Reaso
 // sendClaim sends c if it can, and otherwise puts it into the matching waiting state; see
 // claimState.
 func (m *machine) sendClaim(now instant, c *claim) {
-	if m.holdForResults(now, c) || !m.admitClaim(now, c) {
+	if m.holdForResults(now, c) || !m.admitClaim(now, c) || m.holdForHolders(now, c) {
 		return
 	}
 	if !c.reserved && m.atCapacity() {
@@ -141,10 +144,8 @@ func (m *machine) sendClaim(now instant, c *claim) {
 		m.retryClaimAfter(now, c, m.backoff(c.tries, time.Second))
 		return
 	}
-	if c.needsOverlapCheck && c.job.spec.Timing.Overlap == OverlapSkip {
-		c.state = claimCheckingOverlap
-		m.histories.Enqueue(c.job)
-		m.dispatchHistoryReads(now)
+	if m.needsCheck(now, c) {
+		m.awaitCheck(now, c)
 		return
 	}
 	if c.state != claimQueued {
@@ -248,7 +249,7 @@ func (m *machine) convertToCatchUp(now instant, c *claim) bool {
 	if c.state != claimAtCapacity || c.reason != store.ReasonScheduled || c.maybeGranted || c.early {
 		return false
 	}
-	c.reason, c.needsOverlapCheck, c.deadline = store.ReasonCatchUp, true, catchUpDeadline(c.job, c.slot)
+	c.reason, c.checked, c.deadline = store.ReasonCatchUp, false, catchUpDeadline(c.job, c.slot)
 	return now.ms() < c.deadline
 }
 
@@ -370,9 +371,7 @@ func (m *machine) abandonOlderClaims(now instant, j *job, slot int64) {
 	}
 }
 
-// abandonClaim gives up a claim that was not resolved in time and reports why. A claim that may
-// have been granted becomes a standby, because otherwise no instance would handle the run until its
-// lease expires.
+// abandonClaim gives up a claim that was not resolved in time and reports why.
 func (m *machine) abandonClaim(now instant, c *claim) {
 	if c.fromStandby() {
 		m.resumeWatching(now, c)
@@ -384,8 +383,10 @@ func (m *machine) abandonClaim(now instant, c *claim) {
 		reason = SkipUnknown
 	case c.job.removed():
 		reason = SkipRemoved
-	case c.state == claimAtCapacity || c.state == claimCheckingOverlap:
+	case c.state == claimAtCapacity:
 		reason = SkipCapacity
+	case c.state == claimAwaitingCheck:
+		c.lastErr = cmp.Or(c.lastErr, m.health.err(), errSlotUnchecked)
 	case c.state == claimAwaitingControl:
 		c.lastErr = cmp.Or(m.health.control.err, c.lastErr, errControlUnread)
 	case c.state == claimQueued: // takes precedence over an earlier Early verdict
@@ -396,9 +397,15 @@ func (m *machine) abandonClaim(now instant, c *claim) {
 		reason = SkipSuperseded
 	}
 	m.skipClaim(c, reason, 0)
-	if c.manual == nil && (reason == SkipUnreachable || reason == SkipUnknown) {
-		c.job.markMissed(now, c.slot)
+	if c.manual == nil && reason != SkipSuperseded && reason != SkipEarly {
+		m.recheckSlot(c.job)
 	}
+	m.endUnresolvedClaim(now, c)
+}
+
+// endUnresolvedClaim ends a claim that has no verdict. A claim that may have been granted becomes a
+// standby, because otherwise no instance would handle the run until its lease expires.
+func (m *machine) endUnresolvedClaim(now instant, c *claim) {
 	if c.maybeGranted && m.hasLeases() && !c.job.removed() {
 		m.watchUnknownClaim(now, c)
 		return
@@ -432,12 +439,22 @@ func (m *machine) emitSkipped(c *claim, s Skipped) {
 func callTimeout(j *job) time.Duration { return j.spec.callTimeout() }
 
 func (p *jobPolicy) callTimeout() time.Duration {
-	return min(max(p.Timing.Lease/3, 250*time.Millisecond), 10*time.Second)
+	return min(max(p.Timing.Lease/3, 250*time.Millisecond), maxCallTimeout)
+}
+
+// maxCallTimeout is shorter than the time for which a read of the namespace record stays fresh.
+const maxCallTimeout = 10 * time.Second
+
+// sharedCallTimeout returns the timeout of a call on which many jobs depend. It follows the longest
+// lease, so that one job with a short lease cannot stop the others on a slow store.
+func (m *machine) sharedCallTimeout() time.Duration {
+	return min(max(m.recall.leases.max/3, time.Second), maxCallTimeout)
 }
 
 const never = math.MaxInt64
 
 var (
 	errClaimQueueFull  = errors.New("the store was busy with the claims of other slots")
+	errSlotUnchecked   = errors.New("the store did not report in time whether the slot must still run")
 	errBlockedByOwnRun = errors.New("the claim was blocked by this instance's run of an older slot, which the store did not release in time")
 )

@@ -3,7 +3,6 @@ package core
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/anarchon-go/anarchon/core/internal/controller"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -34,11 +33,11 @@ func (r *runBase) controlRun() controller.Run {
 type controlHost struct{ *machine }
 
 func (h controlHost) ReadRecord() {
-	h.emit(action{kind: doReadControl, timeout: h.controlTimeout()})
+	h.emit(action{kind: doReadControl, timeout: h.sharedCallTimeout()})
 }
 
 func (h controlHost) WriteRecord(r store.ControlRecord) {
-	h.emit(action{kind: doWriteControl, record: &r, timeout: h.controlTimeout()})
+	h.emit(action{kind: doWriteControl, record: &r, timeout: h.sharedCallTimeout()})
 }
 
 func (h controlHost) Warn(p controller.Problem, err error) {
@@ -52,12 +51,6 @@ func (h controlHost) Warn(p controller.Problem, err error) {
 
 func (h controlHost) warn(text string, err error) {
 	h.emitEvent(Warning{Text: text + ": " + err.Error()})
-}
-
-// controlTimeout returns the timeout of the controller's calls. It is shorter than the time for
-// which a read stays fresh.
-func (m *machine) controlTimeout() time.Duration {
-	return min(max(m.recall.leases.min/3, time.Second), 10*time.Second)
 }
 
 // refreshControl reads the namespace record, and replies to caller when that read has succeeded.
@@ -75,8 +68,11 @@ func (m *machine) refreshControl(now instant, caller *triggerRequest) {
 func (m *machine) controlReadAnswered(now instant, ans store.GetControlAnswer, err error) {
 	m.observeClocks(now)
 	s := &m.control
-	sent := s.ReadSent()
+	sent, wasPaused := s.ReadSent(), s.IsPaused("")
 	outage := s.ReadAnswered(now.controlTime(), ans, err)
+	if wasPaused && !s.IsPaused("") {
+		m.recall.sweepNow(now) // the pause may have held back owed slots
+	}
 	if err == nil || outage != nil || m.health.control.err != nil {
 		m.recordStoreResult(now, "control", instant{wall: sent.Wall, mono: sent.Mono}, ans.Now, outage)
 	}
@@ -137,7 +133,7 @@ func (m *machine) admitClaim(now instant, c *claim) bool {
 	case c.fromStandby():
 		decision = m.control.CheckTakeover(now.controlTime(), c.controlRun(), c.byHand, 0)
 	default:
-		decision = m.control.CheckSlot(now.controlTime(), c.controlRun())
+		decision = m.control.CheckSlot(now.controlTime(), c.controlRun(), c.job.isOneOff())
 	}
 	switch {
 	case decision == controller.Proceed:
@@ -151,6 +147,9 @@ func (m *machine) admitClaim(now instant, c *claim) bool {
 	default:
 		m.emitSkipped(c, Skipped{Reason: SkipPaused, Holder: m.namespacePauseText(now, c.job)})
 		m.endRun(c)
+		if decision == controller.Paused {
+			m.recheckSlot(c.job)
+		}
 	}
 	return false
 }
@@ -167,7 +166,7 @@ func (m *machine) admitAttempt(now instant, a *attempt) bool {
 			a.manual = m.requestedRun(r)
 		}
 	case a.manual == nil:
-		decision = m.control.CheckSlot(now.controlTime(), a.controlRun())
+		decision = m.control.CheckSlot(now.controlTime(), a.controlRun(), a.job.isOneOff())
 	}
 	switch {
 	case m.acceptCancellation(a):
@@ -179,7 +178,7 @@ func (m *machine) admitAttempt(now instant, a *attempt) bool {
 		a.onTimer(m, now) // keeps renewing the lease
 	case decision == controller.Wait:
 		m.releaseGrant(now, a, errControlUnread) // another instance may be able to read the record
-	case a.number > 1:
+	case decision == controller.Paused:
 		m.releaseGrant(now, a, errNamespacePaused)
 	default:
 		m.emitEvent(Skipped{Job: a.job.spec.Name, Slot: a.slot, Last: a.slot, Reason: SkipPaused, Holder: m.namespacePauseText(now, a.job)})

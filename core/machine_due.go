@@ -26,28 +26,26 @@ func (m *machine) slotDue(now instant, j *job) {
 	if j.stateOf(slot) != nil {
 		return // already watched, or claimed by catch-up
 	}
-	until := slot + j.spec.Timing.MaxLate.Milliseconds()
-	if j.slot != noSlot {
-		until = min(until, j.slot)
-	}
-	m.startClaim(now, j, slot, store.ReasonScheduled, until)
+	m.startClaim(now, j, slot, store.ReasonScheduled, j.claimDeadline(slot+j.spec.Timing.MaxLate.Milliseconds()))
 }
 
-// markMissed makes a slot that this instance could not claim in time a candidate for catch-up,
-// which is checked after the next successful sweep.
-func (j *job) markMissed(now instant, slot int64) {
-	if p := j.ensureExtra(); p.outageSlot < slot || p.outageSlot > now.ms() { // a slot in the future was recorded while the clock was ahead
-		p.outageSlot = slot
+// firstSlot returns the slot to schedule for a job that is added at the given time. That includes
+// the slot of a one-off job that has just passed, if catch-up would not run it. The slot cannot run
+// twice, because the store remembers a grant for longer than MaxLate.
+func (m *machine) firstSlot(j *job, at int64) int64 {
+	if t := &j.spec.Timing; (t.CatchUp == 0 || t.NoCatchUpWhenNew) && j.isOneOff() {
+		if slot := m.prevSlot(j, at); slot > j.newestGranted && elapsed(at, slot) < t.MaxLate {
+			return slot
+		}
 	}
-	j.extra.storeBehindSlot = false
-	j.needsCatchUp = j.spec.Timing.CatchUp > 0
+	return m.nextSlot(j, at)
 }
 
 // catchUpLateSlot starts the catch-up check for a slot that passed MaxLate while the process was
 // stalled or its host was suspended, as a restart would.
 func (m *machine) catchUpLateSlot(now instant, j *job, slot int64) {
+	m.recheckSlot(j)
 	if elapsed(now.ms(), slot) < j.spec.Timing.CatchUp {
-		j.markMissed(now, slot)
 		m.recall.sweepNow(now)
 	}
 }

@@ -19,7 +19,8 @@ type healthState struct {
 	causes         []string   // the errors reported in this outage, with digits removed
 	since          instant    // when the first failed call of the outage was sent
 	lastServedSent int64      // latest monotonic send time of a call that the store has answered
-	retryingWrites int        // run states with a failed write that will be retried
+	blackout       blackout
+	retryingWrites int // run states with a failed write that will be retried
 
 	// newestUnknownSlot is the newest slot, of any job, that was skipped after a request with an
 	// unknown outcome; 0 if there is none.
@@ -57,6 +58,9 @@ func (m *machine) recordStoreResult(now instant, verb string, sent instant, stor
 	// arguments that could be invalid, so for them it is.
 	if err != nil && (verb == "recall" || verb == "describe" || !classify(err).invalid()) {
 		kind.err = err
+		if reads && h.lastServedSent < sent.mono && !classify(err).invalid() {
+			h.blackout.begin(sent)
+		}
 		if !h.inOutage {
 			h.inOutage, h.since, h.causes = true, sent, nil
 		}
@@ -66,6 +70,7 @@ func (m *machine) recordStoreResult(now instant, verb string, sent instant, stor
 		return
 	}
 	h.lastServedSent = max(h.lastServedSent, sent.mono)
+	h.blackout.end(now)
 	if storeNow > 0 {
 		m.recordSkew(now, sent, storeNow)
 	}

@@ -64,7 +64,7 @@ func (m *machine) runNow(now instant, req *triggerRequest) {
 		m.reply(req, refusedf("%w", m.clocks.skewErr))
 		return
 	}
-	if m.control.Enforced() && m.catchUpUndecided(now, j) && m.missedSlot(now, j) < slot {
+	if before := m.slotBeforeManualRun(now, j); m.control.Enforced() && before != noSlot && before < slot {
 		m.deferTrigger(req)
 		return
 	}

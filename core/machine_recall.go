@@ -15,11 +15,12 @@ import (
 // An idle instance may skip sweeps; see skipIdleSweep.
 type recallState struct {
 	watched        map[*standby]struct{}
-	leases         minDurationSet
-	heartbeats     minDurationSet
-	maxLates       minDurationSet
+	leases         durationSet
+	heartbeats     durationSet
+	maxLates       durationSet
 	sweepAt        int64   // monotonic time of the next sweep
-	sweptAt        int64   // monotonic time at which the last sweep of all current jobs was answered
+	sweptAt        int64   // monotonic time at which the last sweep was answered
+	unsweptFrom    int64   // jobs that were added at or after this time, in Unix milliseconds, may be missing from that sweep
 	sweepSent      instant // when the last sweep was sent
 	pollAt         int64   // monotonic time of the next poll
 	inFlight       recallKind
@@ -57,8 +58,18 @@ func (s *recallState) removeJob(t *Timing) {
 // sweepNow requests a sweep. A sweep that is already in flight is not enough, because it may omit a
 // job that was added since.
 func (s *recallState) sweepNow(now instant) {
-	s.sweepAt, s.sweepRequested = now.mono, true
+	s.sweepAt, s.sweepRequested, s.unsweptFrom = now.mono, true, min(s.unsweptFrom, now.ms())
 }
+
+// sweepSoon sends the next sweep now, unless one is in flight or the store is failing.
+func (s *recallState) sweepSoon(now instant) {
+	if s.tries == 0 && !s.sweeping() {
+		s.sweepAt = min(s.sweepAt, now.mono)
+	}
+}
+
+// hasSwept reports whether the last sweep that was answered has covered j.
+func (s *recallState) hasSwept(j *job) bool { return j.addedAt < s.unsweptFrom }
 
 // maxSweepInterval bounds how long a released run goes unnoticed when no instance is watching it,
 // as is usual for a manual run.
@@ -207,11 +218,15 @@ func (m *machine) recallAnswered(now instant, ans store.UnfinishedAnswer, err er
 	for i := range ans.Runs {
 		m.recordUnfinished(now, &ans.Runs[i])
 	}
-	if swept {
-		s.sweptAt = now.mono
-		m.control.SweepAnswered(ans)
-		m.catchUp(now, ans.Runs)
+	if !s.sweeping() {
+		return
 	}
+	s.sweptAt, s.unsweptFrom = now.mono, s.sent.ms()
+	if swept {
+		s.unsweptFrom = never
+		m.control.SweepAnswered(ans)
+	}
+	m.catchUp(now, ans.Now)
 }
 
 // recordUnfinished creates or updates the standby for a run that a recall listed.
@@ -235,6 +250,9 @@ func (m *machine) recordUnfinished(now instant, u *store.UnfinishedRun) {
 	}
 	if b := m.watchRun(now, j, u.Slot, u.Attempt, u.Holder, left); b != nil {
 		b.storeLeaseEnd, b.lastPolled, b.byHand = u.End, m.recall.sent.mono, u.ByHand
+		if !u.Open {
+			b.grace.leaseExpiry = 0
+		}
 	}
 }
 
@@ -278,30 +296,30 @@ func (m *machine) dropEndedRuns(now instant, runs []store.UnfinishedRun) {
 	}
 }
 
-// minDurationSet is a multiset of durations that tracks its minimum. It is efficient when most
-// values are equal.
-type minDurationSet struct {
-	min   time.Duration // 0 if the set is empty
-	count map[time.Duration]int
+// durationSet is a multiset of durations that tracks its minimum and maximum. It is efficient when
+// most values are equal.
+type durationSet struct {
+	min, max time.Duration // 0 if the set is empty
+	count    map[time.Duration]int
 }
 
-func (s *minDurationSet) add(d time.Duration) {
+func (s *durationSet) add(d time.Duration) {
 	if s.count == nil {
 		s.count = make(map[time.Duration]int)
 	}
-	if s.count[d]++; s.min == 0 || d < s.min {
-		s.min = d
-	}
+	s.count[d]++
+	s.min, s.max = min(cmp.Or(s.min, d), d), max(s.max, d)
 }
 
-func (s *minDurationSet) remove(d time.Duration) {
+func (s *durationSet) remove(d time.Duration) {
 	if s.count[d]--; s.count[d] > 0 {
 		return
 	}
 	delete(s.count, d)
 	if len(s.count) == 0 {
-		s.min = 0
-	} else if d == s.min {
-		s.min = slices.Min(slices.Collect(maps.Keys(s.count)))
+		s.min, s.max = 0, 0
+	} else if d == s.min || d == s.max {
+		values := slices.Collect(maps.Keys(s.count))
+		s.min, s.max = slices.Min(values), slices.Max(values)
 	}
 }

@@ -108,7 +108,7 @@ func TestRecallThatTimesOut(t *testing.T) {
 
 func TestRecallTimeoutGrowsWithJobs(t *testing.T) {
 	for jobs, want := range map[int]time.Duration{1: 2 * time.Second, 20_000: 2 * time.Second, 50_000: 5 * time.Second, 1_000_000: 10 * time.Second} {
-		s := recallState{heartbeats: minDurationSet{min: 2 * time.Second}}
+		s := recallState{heartbeats: durationSet{min: 2 * time.Second}}
 		if got := s.timeout(jobs); got != want {
 			t.Errorf("%d jobs with a heartbeat of 2s: the timeout is %v; want %v", jobs, got, want)
 		}

@@ -28,7 +28,7 @@ func (m *machine) setHandler(job string, h Handler) {
 }
 
 // replace gives j the schedule, handler and settings of spec. The job's claims, standbys and
-// attempts continue.
+// attempts continue, except for the waiting claim of a one-off job that is moved.
 func (m *machine) replace(now instant, j *job, spec Job) {
 	m.observeClocks(now)
 	if m.stopping {
@@ -42,7 +42,9 @@ func (m *machine) replace(now instant, j *job, spec Job) {
 	})
 	policy := m.internPolicy(spec, gap)
 	changed := rescheduled || *policy != *j.spec.jobPolicy
-	if changed && j.slot != noSlot && j.slot <= now.ms() {
+	if rescheduled && j.isOneOff() {
+		m.withdrawSlot(now, j)
+	} else if changed && j.slot != noSlot && j.slot <= now.ms() {
 		// Cut the jitter short, because the new version may lack the slot or consider it late.
 		m.slotDue(now, j)
 	}
@@ -59,6 +61,22 @@ func (m *machine) replace(now instant, j *job, spec Job) {
 	}
 	if changed && m.hasLeases() {
 		m.recall.sweepNow(now)
+	}
+}
+
+// withdrawSlot gives up the slot of a one-off job that is being moved, unless its run has started.
+func (m *machine) withdrawSlot(now instant, j *job) {
+	m.skipDue(now, j, SkipSuperseded)
+	for _, p := range slices.Backward(j.runStates()) {
+		c, isClaim := p.(*claim)
+		switch {
+		case !isClaim || c.manual != nil || c.fromStandby():
+		case c.state == claimInFlight:
+			c.abandoned = true
+		default:
+			m.skipClaim(c, skipReasonOrUnknown(c, SkipSuperseded), 0)
+			m.endUnresolvedClaim(now, c)
+		}
 	}
 }
 

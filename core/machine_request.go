@@ -1,6 +1,9 @@
 package core
 
 import (
+	"slices"
+	"time"
+
 	"github.com/anarchon-go/anarchon/core/internal/controller"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
@@ -31,7 +34,7 @@ func (h controlHost) HasJob(name string) bool { return !h.stopping && h.jobs[nam
 
 func (h controlHost) ChooseSlot(t controller.Time, name string, storeNow int64) (slot int64, waitingFor string) {
 	m, j, now := h.machine, h.jobs[name], instant{wall: t.Wall, mono: t.Mono}
-	if !m.requireRecentSweep(now) {
+	if !m.requireRecentSweep(now, j, control.PauseDelay) {
 		return 0, ""
 	}
 	// With the earlier of the two clocks, the slot precedes every scheduled slot that either this
@@ -42,7 +45,7 @@ func (h controlHost) ChooseSlot(t controller.Time, name string, storeNow int64) 
 		return 0, waitingForClock
 	case blocker != "":
 		return 0, blocker
-	case m.catchUpUndecided(now, j):
+	case m.slotBeforeManualRun(now, j) != noSlot:
 		return 0, ""
 	case m.slotUnsettled(now, j, slot):
 		return 0, waitingForSlot
@@ -56,18 +59,15 @@ func (h controlHost) ChooseSlot(t controller.Time, name string, storeNow int64) 
 	return slot, ""
 }
 
-// requireRecentSweep reports whether a recent sweep has covered all jobs, so that their run states
-// include every crashed run. If not, it makes sure that a sweep follows.
-func (m *machine) requireRecentSweep(now instant) bool {
+// requireRecentSweep reports whether a sweep has covered j within maxAge, so that its run states
+// include every unfinished run. If not, it makes sure that a sweep follows.
+func (m *machine) requireRecentSweep(now instant, j *job, maxAge time.Duration) bool {
 	s := &m.recall
-	if s.sweepRequested || s.sweeping() || s.tries > 0 {
-		return false
+	recent := s.tries == 0 && s.hasSwept(j) && now.mono-s.sweptAt <= int64(maxAge)
+	if !recent {
+		s.sweepSoon(now)
 	}
-	if now.mono-s.sweptAt > int64(control.PauseDelay) {
-		s.sweepNow(now)
-		return false
-	}
-	return true
+	return recent
 }
 
 // blockingRun returns what a new manual run must wait for among the job's run states, or "".
@@ -97,9 +97,13 @@ func (j *job) blockingRun(now instant) string {
 	return ""
 }
 
-// catchUpUndecided reports whether the job has a slot that this instance may still catch up.
-func (m *machine) catchUpUndecided(now instant, j *job) bool {
-	return (j.needsCatchUp || j.catchUpInFlight) && m.missedSlot(now, j) != noSlot
+// slotBeforeManualRun returns the slot whose check a manual run must wait for, or noSlot. A manual
+// run replaces a slot that a pause holds back.
+func (m *machine) slotBeforeManualRun(now instant, j *job) int64 {
+	if slot := m.undecidedSlot(now, j); !m.isHeldByPause(now, j, slot) {
+		return slot
+	}
+	return noSlot
 }
 
 // slotUnsettled reports whether a scheduled slot up to the given time is waiting out its jitter,
@@ -128,13 +132,27 @@ func (h controlHost) ClaimSlot(t controller.Time, r control.Request) (exists boo
 	default:
 		return true
 	}
-	// A grant would close a run that has crashed since the slot was bound. Once the slot is too
-	// late to be granted, claim it anyway, because only the verdict unbinds the request.
-	if _, waits := j.runAwaitingTakeover(now, r.Slot); waits && elapsed(m.earlierClock(now), r.Slot) <= controller.MaxLate+store.LateTolerance {
+	// A grant would close an older run that has crashed or was handed over, which can happen to any
+	// unfinished run before this instance notices. Once the slot is too late to be granted, claim it
+	// anyway, because only the verdict unbinds the request.
+	grantable := elapsed(m.earlierClock(now), r.Slot) <= controller.MaxLate+store.LateTolerance
+	if grantable && (j.hasBlockingRunBefore(now, r.Slot) || !m.requireRecentSweep(now, j, maxSweepAgeForRequest)) {
 		return false
 	}
 	m.startManualClaim(now, j, r.Slot, store.ReasonScheduled, m.requestedRun(&r))
 	return false
+}
+
+// maxSweepAgeForRequest is how old the last sweep may be when the slot of a request is claimed.
+const maxSweepAgeForRequest = time.Second
+
+// hasBlockingRunBefore reports whether an unfinished run that is older than slot would refuse a
+// claim for slot, or be closed by it.
+func (j *job) hasBlockingRunBefore(now instant, slot int64) bool {
+	if _, waits := j.runAwaitingTakeover(now, slot); waits || j.spec.Timing.Overlap != OverlapSkip {
+		return waits
+	}
+	return slices.ContainsFunc(j.runStates(), func(p runState) bool { return p.base().slot < slot && !hasUnknownClaim(p) })
 }
 
 // requestedRun returns the description of the manual run for a request.
@@ -167,7 +185,7 @@ func (h controlHost) ReadHistory(run controller.Run) {
 	if j := h.jobs[run.Job]; j != nil {
 		check.historySize = j.spec.Timing.HistorySize
 	}
-	h.emit(action{kind: doRequestHistory, check: check, timeout: h.controlTimeout()})
+	h.emit(action{kind: doRequestHistory, check: check, timeout: h.sharedCallTimeout()})
 }
 
 // requestHistoryAnswered handles the response to a doRequestHistory action.

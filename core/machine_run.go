@@ -42,6 +42,8 @@ type runBase struct {
 
 	byHand        bool // the run is known to be manual; passed on to the next state
 	awaitsControl bool // listed in controlState.waiting
+
+	grace holderGrace // passed on between a standby and its takeover claim
 }
 
 func (r *runBase) HeapHandle() *int32 { return &r.handle }
@@ -81,6 +83,9 @@ func (m *machine) transition(p, next runState) {
 	j := p.base().job
 	j.runStates()[slices.Index(j.runStates(), p)] = next
 	next.base().byHand = p.base().byHand
+	if _, granted := next.(*attempt); !granted {
+		next.base().grace = p.base().grace
+	}
 	m.retire(p)
 	next.adjustCounters(m, 1)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/internal/splitmix"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
 // job is the machine's state of one job. It is kept small because an instance may have very many
@@ -14,7 +15,7 @@ type job struct {
 	// The fields that are read for every slot come first and together, because with many jobs cache
 	// misses dominate the cost.
 	handle          int32       // handle in machine.slots; -1 if no slot is scheduled
-	needsCatchUp    bool        // the next sweep must check for a missed slot
+	needsCatchUp    bool        // the next sweep must check whether the newest past slot is owed
 	catchUpInFlight bool        // a jobs query or history read for catch-up is queued or in flight
 	missedReported  bool        // the slots missed before the job was added have been reported
 	hasWon          bool        // this instance has won a run, so the store has seen its fingerprint
@@ -24,7 +25,7 @@ type job struct {
 
 	spec          jobSpec
 	addedAt       int64 // when the job was added, in Unix milliseconds
-	newestGranted int64 // newest slot known to be granted to any instance or skipped for overlap, or noSlot
+	newestGranted int64 // newest slot known to be granted to any instance, or noSlot
 }
 
 // jobSpec is a validated [Job] with all defaults filled in.
@@ -33,6 +34,21 @@ type jobSpec struct {
 	Schedule Schedule
 	Handler  Handler
 	*jobPolicy
+}
+
+// definition returns the job's schedule and settings as a control record stores them; ok is false
+// if the schedule panics.
+func (s *jobSpec) definition() (d control.Definition, ok bool) {
+	t := &s.Timing
+	_, window := splitWindow(s.Schedule)
+	d = control.Definition{
+		Start: window.Start, End: window.End,
+		Jitter: t.Jitter, Lease: t.Lease, Heartbeat: t.Heartbeat, MaxLate: t.MaxLate,
+		CatchUp: t.CatchUp, StopTimeout: t.StopTimeout, Overlap: t.Overlap.String(),
+		MaxAttempts: t.MaxAttempts, HistorySize: t.HistorySize, NoCatchUpWhenNew: t.NoCatchUpWhenNew,
+	}
+	panicked := safeCall(func() { d.Schedule, d.Fingerprint = scheduleText(s.Schedule), fingerprint(s.Schedule) })
+	return d, panicked == ""
 }
 
 // jobPolicy holds the settings of a job. Jobs with equal settings share one value to save memory.
@@ -64,9 +80,9 @@ type jobExtra struct {
 	disabled            bool        // the schedule panicked, so no more slots are scheduled
 	lastClaimFailed     bool        // the job's last claim returned an error
 	storeBehindSlot     bool        // needsCatchUp is set only because the store's clock had not reached the slot
-	outageSlot          int64       // newest slot that was skipped because the store was unreachable, or noSlot
+	reportedMissed      int64       // the last slot that was reported as missed, or noSlot
 	lateResult          *lateResult // the newest run that ended earlier than the store shows, or nil
-	historySlot         int64       // the missed slot for which the history is being read
+	check               *slotCheck  // the check for which the history is being read, or nil
 	historySent         instant     // when the history request was sent
 	needsFullHistory    bool        // slots in the future, from a clock that was ahead, fill the newest history entries
 	reportedFingerprint string      // the fingerprint last reported in a ScheduleMismatch event
@@ -77,7 +93,7 @@ type jobExtra struct {
 // ensureExtra returns j.extra, allocating it if necessary.
 func (j *job) ensureExtra() *jobExtra {
 	if j.extra == nil {
-		j.extra = &jobExtra{outageSlot: noSlot}
+		j.extra = &jobExtra{reportedMissed: noSlot}
 	}
 	return j.extra
 }
@@ -87,11 +103,11 @@ func (j *job) disabled() bool        { return j.extra != nil && j.extra.disabled
 func (j *job) lastClaimFailed() bool { return j.extra != nil && j.extra.lastClaimFailed }
 func (j *job) storeBehindSlot() bool { return j.extra != nil && j.extra.storeBehindSlot }
 
-func (j *job) outageSlot() int64 {
+func (j *job) reportedMissed() int64 {
 	if j.extra == nil {
 		return noSlot
 	}
-	return j.extra.outageSlot
+	return j.extra.reportedMissed
 }
 
 // fingerprint returns the schedule's fingerprint, or "" if the schedule panics. Like scheduleText

@@ -113,6 +113,9 @@ func (m *machine) updateStandby(now instant, b *standby, number int, holder stri
 	if expiry := now.mono + int64(left); left > 0 || number != b.number || expiry < b.leaseExpiry || b.leaseExpiry == 0 {
 		b.leaseExpiry, b.takeoverAt = expiry, max(expiry, b.pausedUntil)+m.randN(int64(takeoverJitter(b.job)))
 	}
+	if b.grace.recordLease(now, b.leaseExpiry); m.isOwnHolder(holder) {
+		b.grace.leaseExpiry = 0
+	}
 	b.holder, b.number, b.unknownClaim = holder, number, nil
 	m.runTimers.Set(b, b.takeoverAt)
 }
@@ -143,7 +146,7 @@ func (m *machine) mayStillBeGranted(now instant, b *standby) bool {
 	if b.unknownClaim.reason == store.ReasonCatchUp && j.newestGranted <= b.slot {
 		limit = max(limit, j.spec.Timing.CatchUp)
 	}
-	return elapsed(now.ms(), b.slot) <= limit+2*store.LateTolerance && !(j.needsCatchUp && b.slot == m.missedSlot(now, j))
+	return elapsed(now.ms(), b.slot) <= limit+2*store.LateTolerance && !(j.needsCatchUp && b.slot == m.candidateSlot(now, j))
 }
 
 // maxUnknownClaims bounds the unknown claims that are kept per job. If the store grants one that
@@ -187,12 +190,16 @@ func (m *machine) handlerStillRuns(r *runBase) bool {
 	return false
 }
 
-// mayTakeOver reports whether r may be taken over now. A newer slot has priority while it is due,
-// is being claimed, or is being checked for catch-up. After that, the store decides whether r was
-// superseded.
+// mayTakeOver reports whether r may be taken over now. After an outage, its holder has priority. A
+// newer slot has priority while it is due, is being claimed, or is being checked for catch-up. After
+// that, the store decides whether r was superseded.
 func (m *machine) mayTakeOver(now instant, r *runBase) bool {
 	j := r.job
-	if (j.catchUpInFlight || j.needsCatchUp && !j.storeBehindSlot()) && m.missedSlot(now, j) > r.slot {
+	if m.awaitsHolder(now, r) {
+		return false
+	}
+	// A pause does not stop a manual run, so such a run does not wait for a slot that a pause holds back.
+	if slot := m.undecidedSlot(now, j); slot > r.slot && !j.storeBehindSlot() && !(r.byHand && m.isHeldByPause(now, j, slot)) {
 		return false
 	}
 	if ms := now.ms(); j.slot != noSlot && j.slot <= ms && m.prevSlot(j, ms) > r.slot {

@@ -91,8 +91,19 @@ var pausedForever = time.Unix(1<<55, 0)
 // pauseAnswered handles the response to a pause or resumption that was requested through this instance.
 func (m *machine) pauseAnswered(now instant, job string, ans store.PauseAnswer) {
 	if j := m.jobs[job]; j != nil {
-		j.recordPause(now, ans.Pause, ans.Now)
+		if j.recordPause(now, ans.Pause, ans.Now); j.needsCatchUp {
+			m.recall.sweepSoon(now) // the pause may have held back an owed slot
+		}
 	}
+}
+
+// isHeldByPause reports whether a pause has kept slot from running and, as far as this instance
+// knows, is still active.
+func (m *machine) isHeldByPause(now instant, j *job, slot int64) bool {
+	if !j.wasSkipped(slot, SkipPaused) {
+		return false
+	}
+	return j.extra.paused != nil && j.extra.paused.until.After(now.time()) || m.namespacePause(now, j) != nil
 }
 
 // recordPause records p as the job's pause, or clears the pause if p is not active.

@@ -1,6 +1,10 @@
 package core
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
 
 // This file handles results that the store has not recorded yet. The instance keeps such a result
 // and sends it before any claim of the same job, because granting a newer slot closes a run whose
@@ -94,12 +98,12 @@ type lateResult struct {
 	endedAt int64 // in Unix milliseconds
 }
 
-// endedBefore reports whether this instance knows that a run, whose last attempt has the given
-// number, had ended when slot became due.
-func (j *job) endedBefore(runSlot int64, number int, slot int64) bool {
+// realEnd returns when the run whose last attempt is last ended, if this instance knows better than
+// the store.
+func (j *job) realEnd(last *store.Attempt) (endedAt int64, ok bool) {
 	if j.extra == nil || j.extra.lateResult == nil {
-		return false
+		return 0, false
 	}
 	r := j.extra.lateResult
-	return r.slot == runSlot && r.number == number && runSlot < slot && r.endedAt < slot
+	return r.endedAt, r.slot == last.Slot && r.number == last.Attempt
 }

@@ -42,6 +42,11 @@ func (m *machine) handleDenial(now instant, c *claim, ans store.ClaimAnswer) {
 		} else {
 			m.endRun(c)
 		}
+		// The slot is still owed if the pause or the other run began after the slot's time. Only the
+		// jobs query shows when a pause began.
+		if c.manual == nil && !c.fromStandby() && (m.supportsJobsQuery || !ans.Paused && j.isOneOff()) {
+			m.recheckSlot(j)
+		}
 		if !ans.Paused {
 			m.watchRun(now, j, ans.Slot, 0, ans.Holder, ans.Left)
 		}

@@ -192,17 +192,9 @@ func (s *Scheduler) stillAdded(jobs iter.Seq[*job]) map[string]*job {
 func (s *Scheduler) definitions(jobs map[string]*job) map[string]control.Definition {
 	definitions := make(map[string]control.Definition, len(jobs))
 	for _, spec := range s.readSpecs(s.stillAdded(maps.Values(jobs))) {
-		t := &spec.Timing
-		_, window := splitWindow(spec.Schedule)
-		safeCall(func() {
-			definitions[spec.Name] = control.Definition{
-				Schedule: scheduleText(spec.Schedule), Fingerprint: fingerprint(spec.Schedule),
-				Start: window.Start, End: window.End,
-				Jitter: t.Jitter, Lease: t.Lease, Heartbeat: t.Heartbeat, MaxLate: t.MaxLate,
-				CatchUp: t.CatchUp, StopTimeout: t.StopTimeout, Overlap: t.Overlap.String(),
-				MaxAttempts: t.MaxAttempts, HistorySize: t.HistorySize,
-			}
-		})
+		if d, ok := spec.definition(); ok {
+			definitions[spec.Name] = d
+		}
 	}
 	return definitions
 }

@@ -198,7 +198,7 @@ func (s *script) doJobsAnswer(w *words, jobs []string) error {
 }
 
 // doHistoryAnswer: history JOB nothing, a failure, or an indented line for each
-// attempt, newest first: SLOT attempt=1 STATUS [handed-over] started=TIME [ended=TIME].
+// attempt, newest first: SLOT attempt=1 STATUS [handed-over] [holder=NAME] started=TIME [ended=TIME].
 func (s *script) doHistoryAnswer(w *words, attempts []string) error {
 	c, err := s.take("history", w)
 	if err != nil {
@@ -237,7 +237,7 @@ func (s *script) parseAttempt(line string) (store.Attempt, error) {
 	if a.Slot, err = s.parseTime(w.next()); err != nil {
 		return a, err
 	}
-	a.Attempt = w.int("attempt")
+	a.Attempt, a.Instance = w.int("attempt"), w.option("holder", "")
 	if a.StartedAt, err = s.parseTime(w.option("started", "")); err != nil {
 		return a, err
 	}

@@ -87,27 +87,31 @@ func withRequest(job string, slot int64) control.Namespace {
 func TestCheckSlot(t *testing.T) {
 	paused := control.NamespacePause{From: epoch - 100, Until: store.Forever, By: "kim"}
 	for _, tt := range []struct {
-		name  string
-		pause control.NamespacePause
-		age   time.Duration
-		slot  int64
-		want  Decision
-		calls string
+		name   string
+		pause  control.NamespacePause
+		age    time.Duration
+		slot   int64
+		oneOff bool
+		want   Decision
+		calls  string
 	}{
-		{"fresh", control.NamespacePause{}, 14 * time.Second, epoch + 14_000, Proceed, ""},
-		{"stale", control.NamespacePause{}, 15 * time.Second, epoch + 15_000, Wait, "read"},
-		{"paused", paused, 0, epoch, Paused, ""},
-		{"paused before the slot", paused, time.Second, epoch + 1000, Wait, "read"},
-		{"the store's clock is behind", paused, 0, epoch + 4000, Wait, ""},
-		{"slot in an ended pause", control.NamespacePause{From: 1, Until: epoch - 1}, 0, epoch - 2, Paused, ""},
-		{"slot after an ended pause", control.NamespacePause{From: 1, Until: epoch - 1}, 0, epoch - 1, Proceed, ""},
+		{"fresh", control.NamespacePause{}, 14 * time.Second, epoch + 14_000, false, Proceed, ""},
+		{"stale", control.NamespacePause{}, 15 * time.Second, epoch + 15_000, false, Wait, "read"},
+		{"paused", paused, 0, epoch, false, Skip, ""},
+		{"paused after the slot", paused, 0, epoch - 101, false, Paused, ""},
+		{"one-off slot in a pause", paused, 0, epoch, true, Paused, ""},
+		{"paused before the slot", paused, time.Second, epoch + 1000, false, Wait, "read"},
+		{"the store's clock is behind", paused, 0, epoch + 4000, false, Wait, ""},
+		{"slot in an ended pause", control.NamespacePause{From: 1, Until: epoch - 1}, 0, epoch - 2, false, Skip, ""},
+		{"one-off slot in an ended pause", control.NamespacePause{From: 1, Until: epoch - 1}, 0, epoch - 2, true, Proceed, ""},
+		{"slot after an ended pause", control.NamespacePause{From: 1, Until: epoch - 1}, 0, epoch - 1, false, Proceed, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFixture(t)
 			f.load(control.Namespace{Pause: tt.pause})
 			f.advance(tt.age)
 			for range 3 { // one read serves all callers
-				if got := f.CheckSlot(f.now, Run{"job", tt.slot}); got != tt.want {
+				if got := f.CheckSlot(f.now, Run{"job", tt.slot}, tt.oneOff); got != tt.want {
 					t.Errorf("decision is %d; want %d", got, tt.want)
 				}
 				f.Step(f.now)
@@ -122,7 +126,7 @@ func TestFreshnessCountsFromSendingOnEitherClock(t *testing.T) {
 	f.Poll(f.now)
 	f.now.Wall += int64(control.PauseDelay) // the host was suspended
 	f.answer(control.Namespace{}, 1)
-	if got := f.CheckSlot(f.now, bound); got != Wait {
+	if got := f.CheckSlot(f.now, bound, false); got != Wait {
 		t.Errorf("decision is %d; want Wait", got)
 	}
 }
@@ -208,12 +212,12 @@ func TestReadErrors(t *testing.T) {
 		outage := f.ReadAnswered(f.now, store.GetControlAnswer{}, tt.err)
 		f.advance(time.Minute)
 		f.wantCalls(tt.calls)
-		if got := f.CheckSlot(f.now, bound); got != tt.want || (outage != nil) != (got == Wait) {
+		if got := f.CheckSlot(f.now, bound, false); got != tt.want || (outage != nil) != (got == Wait) {
 			t.Errorf("after %v, the decision is %d and the outage is %v; want decision %d", tt.err, got, outage, tt.want)
 		}
 		f.load(control.Namespace{Pause: control.NamespacePause{Until: store.Forever, By: "kim"}})
-		if got := f.CheckSlot(f.now, bound); got != Paused {
-			t.Errorf("after %v and a successful read, the decision is %d; want Paused", tt.err, got)
+		if got := f.CheckSlot(f.now, bound, false); got != Skip {
+			t.Errorf("after %v and a successful read, the decision is %d; want Skip", tt.err, got)
 		}
 	}
 }

@@ -13,22 +13,25 @@ type Decision uint8
 const (
 	Proceed Decision = iota
 	Wait             // a read has been scheduled; ask again when it is answered
-	Paused           // the namespace is paused for this run
+	Paused           // the namespace is paused now, which delays the run
+	Skip             // the slot lies in a pause of the namespace, and never runs
 )
 
 // CheckSlot decides whether the first attempt of a scheduled run may be claimed or started. One
-// read serves all the runs that wait for it.
-func (c *Controller) CheckSlot(now Time, run Run) Decision {
+// read serves all the runs that wait for it. A pause only delays the slot of a one-off job.
+func (c *Controller) CheckSlot(now Time, run Run, oneOff bool) Decision {
 	if !c.Enforced() {
 		return Proceed
 	}
 	if !c.requireFresh(now, 0) {
 		return Wait
 	}
-	last := &c.reads.last
+	last, skips := &c.reads.last, !oneOff && c.record.Value.PausedAt(run.Job, run.Slot)
 	switch {
-	case !c.isPaused(run.Job) && !c.record.Value.PausedAt(run.Job, run.Slot):
+	case !skips && !c.IsPaused(run.Job):
 		return Proceed
+	case last.storeNow >= run.Slot && skips:
+		return Skip
 	case last.storeNow >= run.Slot:
 		return Paused
 	}
@@ -56,10 +59,12 @@ func (c *Controller) CheckTakeover(now Time, run Run, byHand bool, after Mark) D
 // PausesTakeover reports whether the latest read, however old, showed a pause that applies to a
 // takeover of the run.
 func (c *Controller) PausesTakeover(run Run, byHand bool) bool {
-	return c.isPaused(run.Job) && !byHand && c.Request(run) == nil
+	return c.IsPaused(run.Job) && !byHand && c.Request(run) == nil
 }
 
-func (c *Controller) isPaused(job string) bool {
+// IsPaused reports whether the latest read, however old, showed an active pause of the namespace
+// that applies to the job. The empty name stands for the jobs that are not exempt.
+func (c *Controller) IsPaused(job string) bool {
 	return c.record.Value.Pause.For(job).Stands(c.reads.last.storeNow)
 }
 
