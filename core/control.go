@@ -26,9 +26,10 @@ func (b By) validate() error { return operator.Operator{Who: b.Who, Why: b.Why}.
 
 // Pause pauses a job for the given length, or until it is resumed if length is 0. While the job is
 // paused, no instance starts a scheduled run or takes over a crashed one, but running handlers
-// continue. Slots that become due are skipped and not caught up. The pause is kept in the store, so
-// it survives restarts and deployments. Pausing a paused job replaces the pause. The job must have
-// been added to this instance or be known to the store.
+// continue. Slots that become due are skipped and not caught up, but an earlier slot that had not
+// started yet is only delayed. The pause is kept in the store, so it survives restarts and
+// deployments. Pausing a paused job replaces the pause. The job must have been added to this
+// instance or be known to the store.
 func (s *Scheduler) Pause(ctx context.Context, job string, length time.Duration, by By) error {
 	op := s.operator(by)
 	err := errors.Join(store.CheckName("job", job), op.ValidatePause(length))

@@ -146,8 +146,9 @@ const (
 	SkipRemoved     SkipReason = "removed"           // the job was removed from this instance
 )
 
-// Skipped reports that a slot was due and this instance will not run it. It is not emitted when
-// another instance wins the claim.
+// Skipped reports that a slot was due and this instance could not run it. It is not emitted when
+// another instance wins the claim. On a lease backend, a slot that was only delayed, for example by
+// an outage or by a pause that began after its time, still runs if that ends within [Timing.CatchUp].
 type Skipped struct {
 	Job    string
 	Slot   int64
@@ -158,9 +159,10 @@ type Skipped struct {
 	Err    error         // the claim's last error, if any
 }
 
-// Missed reports that the slots from First to Last were not run, because no instance was running,
-// and are too old to catch up. It is emitted when an instance starts or adds the job, on a lease
-// backend that records the job's schedule. Slots before and after a pause are reported separately.
+// Missed reports that no instance ran the slots from First to Last, and that they are too old to
+// catch up. It is emitted on a lease backend that records the job's schedule: when an instance starts
+// or adds the job, and when the slot of a one-off job, or a slot that a pause held back, has become
+// too old. Slots before and after a pause are reported separately.
 type Missed struct {
 	Job         string
 	First, Last int64 // Unix milliseconds; equal for a single slot

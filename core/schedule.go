@@ -68,7 +68,8 @@ func (e every) String() string      { return "every " + store.FormatDuration(tim
 // if every instance adds it again after a restart. On a lease backend, a job that is added after t
 // is caught up within [Timing.CatchUp], and is reported as [Missed] after that unless it has run.
 // Without catch-up, as on a claim-only backend, or with [Timing.NoCatchUpWhenNew], a new job runs
-// only if it is added within [Timing.MaxLate].
+// only if it is added within [Timing.MaxLate]. A pause of all jobs, or an earlier run that is still
+// active, only delays the slot.
 //
 // Every instance must pass the same time, so t must not be derived from time.Now at startup. The
 // job stays in the scheduler until it is removed.

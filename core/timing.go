@@ -38,9 +38,9 @@ type Timing struct {
 	// Heartbeat is the time between lease renewals. The default is 5 s, or a sixth of Lease if that
 	// is less. Lease backends only.
 	Heartbeat time.Duration
-	// CatchUp is the maximum age of a missed slot that is still run. At startup and after a store
-	// outage, the newest missed slot is run if it is younger than this. The default is 5 min. Use
-	// [Disabled] for no catch-up. Lease backends only.
+	// CatchUp is the maximum age of a missed slot that is still run. At startup, and whenever an
+	// obstacle such as a store outage ends, the newest missed slot is run if it is younger than this.
+	// The default is 5 min. Use [Disabled] for no catch-up. Lease backends only.
 	CatchUp time.Duration
 	// Overlap selects whether a run may start while another run of the job is held. The default is
 	// [OverlapSkip]. Lease backends only.
