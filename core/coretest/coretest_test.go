@@ -92,6 +92,31 @@ func TestRunAttempt(t *testing.T) {
 	}
 }
 
+func TestRunSlotAtStartAndEnd(t *testing.T) {
+	job := core.Job{Name: "job", Schedule: core.Every(time.Hour), Start: slot.Add(time.Microsecond), End: slot.Add(time.Microsecond), Handler: func(context.Context, core.Run) error { return nil }}
+	if res, err := coretest.RunSlot(t.Context(), job, slot); err != nil || res.Outcome != store.OutcomeSuccess {
+		t.Errorf("%+v, %v", res, err)
+	}
+}
+
+func TestRunSlotOfAManualJob(t *testing.T) {
+	job := core.Job{Name: "job", Schedule: core.Manual, End: slot.Add(-time.Hour), Handler: func(context.Context, core.Run) error { return nil }}
+	check := func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		for _, at := range []time.Time{slot, slot.AddDate(50, 0, 0), time.Date(1960, 1, 1, 0, 0, 0, 0, time.UTC)} {
+			for _, attempt := range []int{1, 3} {
+				res, err := coretest.RunAttempt(ctx, job, at, attempt)
+				if err != nil || res.Outcome != store.OutcomeSuccess || !res.Run.Manual || res.Run.Attempt != attempt || !res.Run.ScheduledAt.Equal(at) {
+					t.Errorf("attempt %d at %v: %+v, %v", attempt, at, res, err)
+				}
+			}
+		}
+	}
+	check(t)
+	synctest.Test(t, check)
+}
+
 func TestRunSlotIsStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -122,6 +147,8 @@ func TestRunSlotRejectsInvalidInput(t *testing.T) {
 		{"too late", good, time.Date(2262, 4, 11, 0, 0, 0, 0, time.UTC), 1, "2262-04-11T00:00:00Z is out of range"},
 		{"far too late", good, time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC), 1, "years 1678 to 2262"},
 		{"too early", good, time.Date(1600, 1, 1, 0, 0, 0, 0, time.UTC), 1, "years 1678 to 2262"},
+		{"before Start", core.Job{Name: "job", Schedule: good.Schedule, Handler: nop, Start: slot.Add(time.Millisecond)}, slot, 1, "is before Job.Start, 2026-03-01T10:00:00.001Z"},
+		{"after End", core.Job{Name: "job", Schedule: good.Schedule, Handler: nop, End: slot.Add(-time.Hour)}, slot, 2, "is after Job.End, 2026-03-01T09:00:00Z"},
 		{"attempt 0", good, slot, 0, "attempt is 0"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

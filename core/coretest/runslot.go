@@ -40,26 +40,34 @@ func RunSlot(ctx context.Context, job core.Job, slot time.Time) (Result, error) 
 // No other slot is run. When ctx is done, the handler is cancelled as it would be at shutdown
 // ([core.ErrStopped]).
 //
+// A job with the schedule [core.Manual] has no slots, so it is triggered at the time slot, as by
+// [core.Scheduler.RunNow]. [core.Run.Manual] is set, and Start and End do not apply.
+//
 // The handler's own error is returned in the Result. RunAttempt returns an error if
-// [core.Scheduler.Add] would refuse the job, if slot is not a slot of the job's schedule, or if the
-// handler is still running after StopTimeout ([core.ErrHandlerStuck]).
+// [core.Scheduler.Add] would refuse the job, if slot is not a slot of the job's schedule or is
+// outside Start and End, or if the handler is still running after StopTimeout
+// ([core.ErrHandlerStuck]).
 func RunAttempt(ctx context.Context, job core.Job, slot time.Time, attempt int) (Result, error) {
 	if attempt < 1 {
 		return Result{}, fmt.Errorf("coretest: attempt is %d; it must be at least 1", attempt)
 	}
 	slot = store.Time(slot.UnixMilli())
 	c := &slotClock{first: slot.Add(-time.Millisecond)}
+	if isManual(job) {
+		c.first = slot
+		c.start()
+	}
 	st := model.New(model.Options{Now: c.now})
 
-	running, stop := context.WithCancel(ctx)
-	defer stop()
+	running, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	ended := make(chan core.Event, 1)
 	s, err := core.New(st, core.Options{Now: c.now, Logger: slog.New(slog.DiscardHandler), OnEvent: func(e core.Event) {
 		switch e.(type) {
 		case core.Succeeded, core.Failed, core.Interrupted, core.Stuck, core.Skipped, core.Lost, core.Unrecorded:
 			select {
 			case ended <- e:
-				stop()
+				stop(nil)
 			default: // only the first final event matters
 			}
 		}
@@ -70,20 +78,30 @@ func RunAttempt(ctx context.Context, job core.Job, slot time.Time, attempt int) 
 	if err := addSingleSlotJob(s, job, singleSlot{Schedule: job.Schedule, clock: c, slot: slot, past: attempt > 1}); err != nil {
 		return Result{}, err
 	}
-	if err := simulateAttempts(ctx, st, job.Name, slot, attempt-1); err != nil {
+	if err := simulateAttempts(ctx, st, job, slot, attempt-1); err != nil {
 		return Result{}, err
+	}
+	if isManual(job) && attempt == 1 {
+		go func() { // RunNow returns no later than Run
+			if err := s.RunNow(context.WithoutCancel(ctx), job.Name, slot.UnixMilli(), core.By{Who: "coretest"}); err != nil {
+				stop(fmt.Errorf("coretest: triggering the job at %s: %w", formatSlot(slot), err))
+			}
+		}()
 	}
 	err = s.Run(running) // returns when the run has ended, was cancelled, or is stuck
 	select {
 	case e := <-ended:
 		return resultOf(e, err)
 	default:
-		return Result{}, errors.Join(err, context.Cause(ctx))
+		return Result{}, errors.Join(err, context.Cause(running))
 	}
 }
 
-// addSingleSlotJob adds the job with a schedule that has only one slot. It also overrides the
-// timing settings that the handler cannot observe, so that the run starts quickly.
+func isManual(job core.Job) bool { return job.Schedule == core.Manual }
+
+// addSingleSlotJob adds the job with a schedule that has only one slot, or none if the job is
+// manual. It also overrides the timing settings that the handler cannot observe, so that the run
+// starts quickly.
 func addSingleSlotJob(s *core.Scheduler, job core.Job, only singleSlot) error {
 	if err := s.Add(job); err != nil { // validate the unmodified job
 		return err
@@ -94,15 +112,31 @@ func addSingleSlotJob(s *core.Scheduler, job core.Job, only singleSlot) error {
 	if !isSchedulable(only.slot) {
 		return fmt.Errorf("coretest: %s is out of range; a slot must be in the years 1678 to 2262", formatSlot(only.slot))
 	}
-	if prev := job.Schedule.Prev(only.slot); !prev.Equal(only.slot) {
-		return fmt.Errorf("coretest: %s is not a slot of %v; the nearest slots are %s and %s", formatSlot(only.slot), job.Schedule, formatSlot(prev), formatSlot(job.Schedule.Next(only.slot)))
+	if !isManual(job) {
+		if err := checkSlot(job, only.slot); err != nil {
+			return err
+		}
+		job.Schedule = only
 	}
-	job.Schedule = only
+	job.Start, job.End = time.Time{}, time.Time{}
 	job.OnUnconfirmed = core.ContinueHandler // no other instance can take the run over
 	job.Timing.Jitter, job.Timing.CatchUp = core.Disabled, core.Disabled
 	job.Timing.MaxLate = time.Hour // tolerate a slow machine
 	job.Timing.Lease, job.Timing.Heartbeat = time.Second, 200*time.Millisecond
 	return s.Add(job)
+}
+
+// checkSlot returns an error unless a scheduler would run the job at slot.
+func checkSlot(job core.Job, slot time.Time) error {
+	switch prev := job.Schedule.Prev(slot); {
+	case !prev.Equal(slot):
+		return fmt.Errorf("coretest: %s is not a slot of %v; the nearest slots are %s and %s", formatSlot(slot), job.Schedule, formatSlot(prev), formatSlot(job.Schedule.Next(slot)))
+	case slot.Before(job.Start.Truncate(time.Millisecond)):
+		return fmt.Errorf("coretest: slot %s is before Job.Start, %s, so it is never run; use a later slot, or clear Start", formatSlot(slot), formatSlot(job.Start))
+	case !job.End.IsZero() && slot.After(job.End):
+		return fmt.Errorf("coretest: slot %s is after Job.End, %s, so it is never run; use an earlier slot, or clear End", formatSlot(slot), formatSlot(job.End))
+	}
+	return nil
 }
 
 // isSchedulable reports whether the day before and the day after slot can be represented in Unix
@@ -168,10 +202,10 @@ func (o singleSlot) Prev(at time.Time) time.Time {
 }
 
 // simulateAttempts claims and releases the run the given number of times, as another instance.
-func simulateAttempts(ctx context.Context, st store.Store, job string, slot time.Time, attempts int) error {
+func simulateAttempts(ctx context.Context, st store.Store, job core.Job, slot time.Time, attempts int) error {
 	for n := range attempts {
 		_, err := store.HandOver(ctx, st, store.ClaimRequest{
-			Job: job, Slot: slot.UnixMilli(), ID: store.NewClaimID(), After: n, Instance: "before", Reason: store.ReasonScheduled,
+			Job: job.Name, ByHand: isManual(job), Slot: slot.UnixMilli(), ID: store.NewClaimID(), After: n, Instance: "before", Reason: store.ReasonScheduled,
 			Lease: time.Minute, MaxEarly: time.Minute, MaxLate: time.Minute, Overlap: store.OverlapSkip, MaxAttempts: 1, HistorySize: 1,
 		})
 		if err != nil {
