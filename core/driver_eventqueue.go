@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 )
@@ -22,9 +21,10 @@ type eventQueue struct {
 	started bool // delivery has started
 	closed  bool
 
-	batch            []Event // taken from events; used only by deliver
-	missedSummarized bool    // batch includes a missedSummary; used only by deliver
-	done             chan struct{}
+	batch      []Event    // taken from events; used only by deliver
+	batchAt    time.Time  // when batch was taken; used only by deliver
+	summarizer summarizer // used only by deliver
+	done       chan struct{}
 }
 
 // maxQueued bounds the events that wait for a slow callback, so that a callback that never returns
@@ -67,28 +67,32 @@ func (q *eventQueue) deliver() {
 			q.dispatch(e)
 		}
 		q.batch = nil // free the array, which may be large
-		if drained = !q.fetchBatch(); drained {
+		if !q.fetchBatch() {
+			q.logAllSummaries()
+			drained = true
 			return
 		}
-		var summary missedSummary
-		if summary, q.missedSummarized = summarizeMissed(q.batch); q.missedSummarized {
-			first := slices.IndexFunc(q.batch, isMissed)
-			q.batch = slices.Insert(q.batch, first, Event(summary))
-		}
+		q.batchAt = time.Now()
+		q.logSummaries(q.batchAt)
 	}
 }
 
-func isMissed(e Event) bool {
-	_, ok := e.(Missed)
-	return ok
-}
-
-// fetchBatch waits for events and moves them to q.batch. It returns false once the queue is closed
-// and empty.
+// fetchBatch waits for events, or for the end of a burst of warnings, and moves the events to
+// q.batch. It returns false once the queue is closed and empty.
 func (q *eventQueue) fetchBatch() (ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for len(q.events) == 0 && !q.closed {
+	burstEnded := false
+	if end, ok := q.summarizer.nextEnd(); ok {
+		timer := time.AfterFunc(time.Until(end), func() {
+			q.mu.Lock()
+			defer q.mu.Unlock()
+			burstEnded = true
+			q.ready.Signal()
+		})
+		defer timer.Stop()
+	}
+	for len(q.events) == 0 && !q.closed && !burstEnded {
 		q.ready.Wait()
 	}
 	q.batch, q.events, q.started = q.events, nil, true
@@ -96,22 +100,31 @@ func (q *eventQueue) fetchBatch() (ok bool) {
 		q.batch = append(q.batch, EventsDropped{Count: q.dropped})
 		q.dropped = 0
 	}
-	return len(q.batch) > 0
+	return len(q.batch) > 0 || !q.closed
 }
+
+// logSummaries logs the summaries of the bursts that have ended by now.
+func (q *eventQueue) logSummaries(now time.Time) {
+	for _, summary := range q.summarizer.takeEnded(now) {
+		safeCall(func() { logEvent(q.log, summary) })
+	}
+}
+
+func (q *eventQueue) logAllSummaries() { q.logSummaries(time.Now().Add(maxBurstLength)) }
 
 // dispatch logs an event and calls the callback. A panic in either affects neither the other nor
 // later events.
 func (q *eventQueue) dispatch(e Event) {
-	if q.missedSummarized && isMissed(e) {
-		safeCall(func() { logEventAt(q.log, slog.LevelDebug, e) })
-	} else {
-		safeCall(func() { logEvent(q.log, e) })
+	if _, last := e.(schedulerStopped); last {
+		q.logAllSummaries()
 	}
+	level := q.summarizer.record(q.batchAt, e)
+	safeCall(func() { logEventAt(q.log, level, e) })
 	if q.onEvent == nil {
 		return
 	}
 	switch e.(type) {
-	case schedulerStarted, schedulerStopped, missedSummary:
+	case schedulerStarted, schedulerStopped:
 		return
 	}
 	if v := safeCall(func() { q.onEvent(e) }); v != "" {

@@ -21,8 +21,9 @@ func logEventAt(log *slog.Logger, level slog.Level, e Event) {
 	}
 }
 
-// Failures are logged as errors, and lost or unusual runs as warnings. Expected behaviour, such as
-// a skip because of overlap, is logged as information so that it triggers no alert.
+// Failures and runs that died are logged as errors, and other unusual runs as warnings. Expected
+// behaviour, such as a skip because of overlap, is logged as information so that it triggers no
+// alert.
 
 func (Added) level() slog.Level            { return slog.LevelDebug }
 func (Removed) level() slog.Level          { return slog.LevelDebug }
@@ -34,11 +35,10 @@ func (StoreBack) level() slog.Level        { return slog.LevelInfo }
 func (schedulerStarted) level() slog.Level { return slog.LevelInfo }
 func (schedulerStopped) level() slog.Level { return slog.LevelInfo }
 func (Retrying) level() slog.Level         { return slog.LevelWarn }
-func (Interrupted) level() slog.Level      { return slog.LevelWarn }
 func (Lost) level() slog.Level             { return slog.LevelWarn }
 func (Unconfirmed) level() slog.Level      { return slog.LevelWarn }
 func (Missed) level() slog.Level           { return slog.LevelWarn }
-func (missedSummary) level() slog.Level    { return slog.LevelWarn }
+func (slotSummary) level() slog.Level      { return slog.LevelWarn }
 func (ClockJump) level() slog.Level        { return slog.LevelWarn }
 func (StoreClockBack) level() slog.Level   { return slog.LevelWarn }
 func (ProcessStalled) level() slog.Level   { return slog.LevelWarn }
@@ -58,8 +58,24 @@ func (e ClockSkew) level() slog.Level {
 	return slog.LevelWarn
 }
 
+func (e Interrupted) level() slog.Level {
+	if e.died() {
+		return slog.LevelError
+	}
+	return slog.LevelWarn
+}
+
+// died reports whether the run's work is permanently lost although nobody asked for that.
+func (e Interrupted) died() bool {
+	_, stopped := e.Err.(cancelledError)
+	requested := stopped || e.Err == errNamespacePaused || e.Err == errRemoved
+	return !e.HandedOver && !requested && e.Err != errNewerSlotDue // in the last case, the newer slot does the work
+}
+
 func (e Skipped) level() slog.Level {
 	switch e.Reason {
+	case SkipExhausted:
+		return slog.LevelError
 	case SkipEarly:
 		if e.Err != nil { // a clock is wrong, so this instance runs no slots
 			return slog.LevelError
@@ -86,7 +102,11 @@ func logLine(e Event) (msg string, attrs []slog.Attr) {
 	case Failed:
 		return "run failed", runAttrs(e.Run, tookAttr(e.Took), errAttr(e.Err), unprovenAttr(e.Unproven))
 	case Interrupted:
-		return "run interrupted", runAttrs(e.Run, slog.Bool("handed_over", e.HandedOver), tookAttr(e.Took), errAttr(e.Err), unprovenAttr(e.Unproven))
+		attrs = runAttrs(e.Run, slog.Bool("handed_over", e.HandedOver), tookAttr(e.Took), errAttr(e.Err), unprovenAttr(e.Unproven))
+		if e.died() {
+			return "run died: it was interrupted and cannot be handed over; check its work, and trigger the job if it must run again", attrs
+		}
+		return "run interrupted", attrs
 	case Lost:
 		return "run lost", runAttrs(e.Run, slog.String("during", e.During))
 	case Unconfirmed:
@@ -100,12 +120,18 @@ func logLine(e Event) (msg string, attrs []slog.Attr) {
 	case Standby:
 		return "standby: another instance holds the run", slotAttrs(e.Job, e.Slot, slog.String("holder", e.Holder), slog.Duration("left", e.Left))
 	case Skipped:
+		if e.Reason == SkipExhausted {
+			return "run died: all its attempts crashed or lost their lease; fix the cause, and trigger the job if it must run again", slotAttrs(e.Job, e.Slot, slog.String("why", string(e.Reason)))
+		}
 		return "slot skipped", slotAttrs(e.Job, e.Slot, slog.String("why", string(e.Reason)), lastAttr(e.Slot, e.Last),
 			attrIf(e.By != 0, slog.Duration("by", e.By)), textAttr("holder", e.Holder), errAttr(e.Err))
 	case Missed:
-		return "slots were missed: no instance was running, and they are too old to catch up", slotAttrs(e.Job, e.First, lastAttr(e.First, e.Last))
-	case missedSummary:
-		return "slots were missed by several jobs", e.attrs()
+		return "slots were missed: no instance ran them, and they are too old to catch up", slotAttrs(e.Job, e.First, lastAttr(e.First, e.Last))
+	case slotSummary:
+		if e.reason == skipMissed {
+			return "slots were missed by several jobs", e.attrs()
+		}
+		return "slots were skipped by several jobs", e.attrs()
 	case ClockJump:
 		return "the wall clock jumped, or the machine was suspended", []slog.Attr{slog.Duration("by", e.By)}
 	case ClockSkew:
