@@ -87,8 +87,8 @@ func (m *machine) setPreviousFromHistory(now instant, j *job, s *slotCheck, newe
 		}
 		if last.Slot < slot {
 			var leaseEnd int64
-			if b, isStandby := j.stateOf(last.Slot).(*standby); isStandby && b.number == last.Attempt {
-				leaseEnd = b.storeLeaseEnd
+			if p := j.stateOf(last.Slot); p != nil && p.base().listed.attempt == last.Attempt {
+				leaseEnd = p.base().listed.end
 			}
 			m.setPrevious(j, s, last, leaseEnd)
 			return

@@ -249,10 +249,13 @@ func (m *machine) recordUnfinished(now instant, u *store.UnfinishedRun) {
 		return
 	}
 	if b := m.watchRun(now, j, u.Slot, u.Attempt, u.Holder, left); b != nil {
-		b.storeLeaseEnd, b.lastPolled, b.byHand = u.End, m.recall.sent.mono, u.ByHand
+		b.lastPolled, b.byHand = m.recall.sent.mono, u.ByHand
 		if !u.Open {
 			b.grace.leaseExpiry = 0
 		}
+	}
+	if p := j.stateOf(u.Slot); p != nil {
+		p.base().listed = listedLease{u.Attempt, u.End}
 	}
 }
 

@@ -43,7 +43,14 @@ type runBase struct {
 	byHand        bool // the run is known to be manual; passed on to the next state
 	awaitsControl bool // listed in controlState.waiting
 
-	grace holderGrace // passed on between a standby and its takeover claim
+	grace  holderGrace // passed on between a standby and its takeover claim
+	listed listedLease // passed on to the next state
+}
+
+// listedLease is the lease of a run as the last recall listed it, or zero.
+type listedLease struct {
+	attempt int
+	end     int64 // on the store's clock
 }
 
 func (r *runBase) HeapHandle() *int32 { return &r.handle }
@@ -82,7 +89,7 @@ func (m *machine) endRun(p runState) {
 func (m *machine) transition(p, next runState) {
 	j := p.base().job
 	j.runStates()[slices.Index(j.runStates(), p)] = next
-	next.base().byHand = p.base().byHand
+	next.base().byHand, next.base().listed = p.base().byHand, p.base().listed
 	if _, granted := next.(*attempt); !granted {
 		next.base().grace = p.base().grace
 	}

@@ -25,8 +25,7 @@ type standby struct {
 	since       instant // when watching started
 	lastPolled  int64   // monotonic send time of the last recall that covered the run; 0 if none
 
-	storeLeaseEnd int64 // lease expiry on the store's clock, from the last recall; 0 if unknown
-	pausedUntil   int64 // monotonic time before which no takeover is sent, because the job is paused
+	pausedUntil int64 // monotonic time before which no takeover is sent, because the job is paused
 
 	// unknownClaim is an abandoned claim of this instance that may have been granted. No takeover
 	// is sent while it is set, because if the run does not exist, the takeover would start a first
