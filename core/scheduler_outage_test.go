@@ -1,0 +1,196 @@
+package core_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// These tests check that an outage repeats no healthy run, and that recovery does not overload the
+// store.
+
+func setFault(all []*instance, f fault) {
+	for _, in := range all {
+		in.link.set(f)
+	}
+}
+
+// TestOutageRepeatsNoHealthyRun makes the store unavailable to all instances for longer than the
+// default lease, as in a failover.
+func TestOutageRepeatsNoHealthyRun(t *testing.T) {
+	const jobs, outage = 120, 42 * time.Second
+	for calls, f := range map[string]fault{"calls refused": cut, "calls hang": hung} {
+		for runs, takes := range map[string]time.Duration{"runs end during it": 30 * time.Second, "runs outlast it": 2 * time.Minute} {
+			t.Run(calls+", "+runs, func(t *testing.T) {
+				for _, from := range []time.Duration{3 * time.Second, 11 * time.Second, 19 * time.Second} { // varies the phase of heartbeats and sweeps
+					inControlWorld(t, func(t *testing.T, w *world) {
+						at(59 * time.Minute)
+						specs := copiesOf(core.Job{Name: "job", Schedule: core.Every(time.Hour), Handler: w.working(takes)}, jobs)
+						var all []*instance
+						for range 5 {
+							all = append(all, w.start(core.Options{}, specs...))
+							time.Sleep(1700 * time.Millisecond)
+						}
+						at(time.Hour + from)
+						setFault(all, f)
+						time.Sleep(outage)
+						setFault(all, whole)
+						at(time.Hour + 4*time.Minute)
+						w.wantEachRanOnce(time.Hour, jobs)
+						for _, j := range specs {
+							if w.wantHistory(j.Name, "1h0m0s/1 success"); t.Failed() {
+								t.Fatalf("the outage began %v after the slot", from)
+							}
+						}
+					})
+				}
+			})
+		}
+	}
+}
+
+// interceptedStore calls before ahead of every call, and fails the call if before returns an error.
+type interceptedStore struct {
+	*model.Store
+	before func(ctx context.Context, isWrite bool) error
+}
+
+func intercept[Q, A any](ctx context.Context, s interceptedStore, isWrite bool, verb func(context.Context, Q) (A, error), q Q) (ans A, err error) {
+	if err := s.before(ctx, isWrite); err != nil {
+		return ans, err
+	}
+	return verb(ctx, q)
+}
+
+func (s interceptedStore) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
+	return intercept(ctx, s, true, s.Store.Claim, q)
+}
+
+func (s interceptedStore) Heartbeat(ctx context.Context, q store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
+	return intercept(ctx, s, true, s.Store.Heartbeat, q)
+}
+
+func (s interceptedStore) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
+	return intercept(ctx, s, true, s.Store.Finish, q)
+}
+
+func (s interceptedStore) PutControl(ctx context.Context, q store.PutControlRequest) (store.PutControlAnswer, error) {
+	return intercept(ctx, s, true, s.Store.PutControl, q)
+}
+
+func (s interceptedStore) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
+	return intercept(ctx, s, false, s.Store.Unfinished, q)
+}
+
+func (s interceptedStore) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
+	return intercept(ctx, s, false, s.Store.Jobs, q)
+}
+
+func (s interceptedStore) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
+	return intercept(ctx, s, false, s.Store.History, q)
+}
+
+func (s interceptedStore) GetControl(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
+	return intercept(ctx, s, false, s.Store.GetControl, q)
+}
+
+// TestKeptResultSurvivesAnOverlappedSlot fails all writes from just before a slot that the previous
+// run overlaps, until long after that run has ended.
+func TestKeptResultSurvivesAnOverlappedSlot(t *testing.T) {
+	const from = time.Hour + 5*time.Minute - 2*time.Second
+	for range 10 { // the retry delays are random
+		inControlWorld(t, func(t *testing.T, w *world) {
+			at(59 * time.Minute)
+			st := interceptedStore{w.st, func(_ context.Context, isWrite bool) error {
+				if now := since(time.Now()); isWrite && from <= now && now < from+2*time.Minute {
+					return errNoWrites
+				}
+				return nil
+			}}
+			w.deploy(st, core.Job{Name: "job", Schedule: core.Every(5 * time.Minute), Start: midnight.Add(time.Hour), Handler: w.working(320 * time.Second)})
+			at(time.Hour + 10*time.Minute + 10*time.Second)
+			w.wantEachRanOnce(time.Hour, 1)
+			w.wantHistory("job", "1h0m0s/1 success, 1h10m0s/1 running")
+		})
+	}
+}
+
+// batchLink is a controlLink that sends claims in batches, as a plugin does.
+type batchLink struct{ controlLink }
+
+func (l batchLink) Batches() store.Batches {
+	batches := (&screenLink{link: l.link}).Batches()
+	batches.Of = l
+	return batches
+}
+
+// TestCatchUpCostsAtMostThreeOrdinarySlots compares the store calls of all instances in periods of
+// equal length, each of which contains one run of every job. Finishes are not counted, because
+// every period has the same number and they would hide the difference.
+func TestCatchUpCostsAtMostThreeOrdinarySlots(t *testing.T) {
+	const instances, interval, period = 10, 10 * time.Minute, 15 * time.Second
+	jobs := 1000
+	if core.RaceDetector {
+		jobs = 200
+	}
+	inControlWorld(t, func(t *testing.T, w *world) {
+		specs := copiesOf(core.Job{Name: "job", Schedule: core.Every(interval), Handler: w.working(time.Second)}, jobs)
+		shared := &link{Store: w.st, over: w.over}
+		var all []*instance
+		startAll := func() {
+			all = nil
+			for range instances {
+				all = append(all, w.deploy(batchLink{controlLink{shared}}, specs...))
+			}
+		}
+		measure := func(what string, slot time.Duration, begin func()) int {
+			t.Helper()
+			shared.mu.Lock()
+			clear(shared.calls)
+			shared.mu.Unlock()
+			begin()
+			time.Sleep(period)
+			w.wantEachRanOnce(slot, jobs)
+			total := shared.total() - shared.called("finish")
+			shared.mu.Lock()
+			defer shared.mu.Unlock()
+			t.Logf("%s: %d calls without finishes: %v", what, total, shared.calls)
+			return total
+		}
+
+		at(3*interval + 2*time.Minute)
+		measure("first start", 3*interval, startAll)
+		if n := shared.called("history"); n != 0 {
+			t.Errorf("the first start made %d history calls; want none", n)
+		}
+
+		at(4*interval - time.Millisecond)
+		ordinary := measure("ordinary slot", 4*interval, func() {})
+		checkCost := func(what string, slot time.Duration, begin func()) {
+			t.Helper()
+			if n := measure(what, slot, begin); n > 3*ordinary {
+				t.Errorf("%s took %d calls; want at most three times the %d of an ordinary slot", what, n, ordinary)
+			}
+		}
+
+		for i, late := range []time.Duration{30 * time.Second, 2 * time.Minute} { // within and after MaxLate
+			slot := time.Duration(5+i) * interval
+			at(slot - 10*time.Second)
+			shared.set(cut)
+			at(slot + late)
+			checkCost(fmt.Sprintf("catch-up after an outage until %v after the slot", late), slot, func() { shared.set(whole) })
+		}
+
+		at(7*interval - time.Minute)
+		for _, in := range all {
+			in.stop()
+		}
+		at(7*interval + 2*time.Minute)
+		checkCost("catch-up after a restart", 7*interval, startAll)
+	})
+}
