@@ -119,7 +119,8 @@ func (f *SlotFacts) Evaluate(slot, now int64) Verdict {
 	case v.Fate == SlotMissed && age < missedAge:
 		return f.delayed(SlotClaimable, slot, now)
 	}
-	v.Through = max(slot, min(v.Through, now-missedAge))
+	// A later slot may have a longer limit, but never one above CatchUp or MaxLate.
+	v.Through = max(slot, min(v.Through, now-missedAge, now-f.Settings.CatchUp.Milliseconds()))
 	return v
 }
 
@@ -140,8 +141,12 @@ func (f *SlotFacts) Explain(slot, now int64) Verdict {
 			v.Through = min(v.Through, p.From-1)
 		}
 	}
-	if r := f.Previous; f.Settings.SkipsOverlap() && !oneOff && r.Contains(slot) {
-		return Verdict{Fate: SlotOverlapped, Through: min(r.Until-1, max(slot, now))}
+	switch r := f.Previous; {
+	case oneOff || !f.Settings.SkipsOverlap():
+	case r.Contains(slot):
+		return Verdict{Fate: SlotOverlapped, Through: min(v.Through, r.Until-1, max(slot, now))}
+	case slot < r.From:
+		v.Through = min(v.Through, r.From-1)
 	}
 	return v
 }
