@@ -52,11 +52,16 @@ func (q *confirmation) describeNextSlot(j *row) {
 	switch {
 	case j.Paused():
 		q.addEffect(0, "The job is %s. It runs this once, and stays paused.", j.ActivePause().String())
+		if j.Waiting.HeldByPause() {
+			q.addEffect(j.Waiting.Slot, "This run replaces the slot that is waiting for the pause to end:")
+		}
 		return
 	case len(j.Next) == 0:
 		return
 	case j.AllowsOverlap():
 		q.addEffect(j.Next[0], "The next scheduled run is not affected:")
+	case j.IsOneOff():
+		q.addEffect(j.Next[0], "The scheduled run is delayed if this run is still in progress at")
 	default:
 		q.addEffect(j.Next[0], "The next scheduled run is skipped only if this run is still in progress at")
 	}

@@ -17,7 +17,7 @@ import (
 const (
 	stateRunning     = "running"
 	stateStarted     = "began"   // may or may not still be running, because the store has no leases
-	stateWaiting     = "waiting" // crashed or handed over, and not taken over yet
+	stateWaiting     = "waiting" // a crashed run, a handed-over run or an overdue slot needs an instance
 	stateFailed      = "failed"
 	stateInterrupted = "interrupted"
 	stateMissed      = "missed"
@@ -47,7 +47,7 @@ type row struct {
 
 	State string
 	Why   string // why the job needs attention; empty if it does not
-	When  int64  // when the state began, or the slot that was missed
+	When  int64  // when the state began, or the slot that is missed or overdue
 	// Failure is the failed run that Why describes if the job is now paused or running again.
 	Failure *store.Attempt
 
@@ -75,15 +75,23 @@ func (r *row) Window() (w control.Window) {
 // NeedsAttention reports whether the job has a problem that an operator should check.
 func (r *row) NeedsAttention() bool { return r.Why != "" }
 
+// Overdue reports whether a slot has waited for longer than MaxLate without an obstacle.
+func (r *row) Overdue() bool { return r.Waiting != nil && r.Waiting.Overdue }
+
+const (
+	missedText  = "No instance ran the job when it was due, and none has run it since."
+	overdueText = "The job is due, but no instance has started it. Check that an instance with the job is running and has free capacity."
+)
+
+// LacksRun reports whether the job needs attention because of a slot that did not run, and not
+// because of its last run.
+func (r *row) LacksRun() bool { return r.Why == missedText || r.Why == overdueText }
+
 // classify sets State, Why and When from the job's current or last run. attempts is the job's
 // history, if it has been read.
 func (r *row) classify(attempts []store.Attempt, lease bool) {
 	last := &r.Last
 	r.When = cmp.Or(last.EndedAt, last.StartedAt, r.Newest)
-	var missed int64
-	if !r.rescheduled {
-		missed = r.MissedLast(r.storedSchedule, lease)
-	}
 	switch {
 	case !lease && last.Status == store.StatusRunning && !r.runsHere():
 		r.State = stateStarted
@@ -100,9 +108,10 @@ func (r *row) classify(attempts []store.Attempt, lease bool) {
 		case late:
 			r.Why = "Its runner handed the run over when it stopped; no instance has taken it yet."
 		}
-	case missed != 0:
-		r.State, r.When = stateMissed, missed
-		r.Why = "No instance ran the job when it was due, and none has run it since."
+	case r.Missed != 0:
+		r.State, r.Why, r.When = stateMissed, missedText, r.Missed
+	case r.Overdue():
+		r.State, r.Why, r.When = stateWaiting, overdueText, r.Waiting.Slot
 	case !r.Granted:
 		r.State = stateNeverRan
 	case last.Attempt == 0:
@@ -119,9 +128,12 @@ func (r *row) classify(attempts []store.Attempt, lease bool) {
 	}
 	if r.State == statePaused || r.State == stateRunning {
 		r.keepFailure(append(r.LastAttempts(), attempts...))
+		if r.Missed != 0 && r.IsOneOff() { // no later slot makes up for it
+			r.Why, r.Failure = missedText, nil
+		}
 	}
 	if r.State == stateMissed && r.isInactive() {
-		r.State, r.Why, r.Next = stateInactive, "", nil
+		r.State, r.Why, r.Next, r.Waiting = stateInactive, "", nil, nil
 	}
 	if request := r.LastRequest(); r.Why == "" && request != nil && r.neverRuns(request) {
 		r.Why = "The manual run that " + request.Who + " requested did not start (" + overview.DescribeRequest(request, r.Now) + ")."
@@ -196,6 +208,7 @@ func (r *row) Labels() (labels []choice) {
 	}
 	add(statePaused, "paused", r.Paused() && r.State != statePaused)
 	add(stateFailed, "last run failed", r.Failure != nil)
+	add(stateWaiting, "slot waiting", r.Waiting != nil && r.Waiting.Obstacle != control.NoObstacle)
 	add(stateWaiting, "run requested", r.OpenRequest() != nil)
 	add(stateWaiting, "stopping", r.Stopping())
 	return labels

@@ -115,6 +115,9 @@ func (h *handler) plan(r *row, attempts []store.Attempt, lease bool) {
 			r.Next = append(r.Next, at.UnixMilli())
 		}
 	}
+	if !r.rescheduled {
+		r.CheckDue(r.storedSchedule, lease)
+	}
 	r.classify(attempts, lease)
 }
 
@@ -145,7 +148,7 @@ func (h *handler) schedule(text string) core.Schedule {
 }
 
 // due returns the jobs that may have changed since they were read: those with an unfinished run,
-// an open request or a due slot that was not yet granted.
+// an open request or a slot that is about to be claimed.
 func (h *handler) due() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -154,7 +157,7 @@ func (h *handler) due() []string {
 		if len(names) == maxJobsPerRefresh {
 			break
 		}
-		if r.Unfinished || r.OpenRequest() != nil || r.MayRunNow(r.schedule) {
+		if r.Unfinished || r.OpenRequest() != nil || r.Waiting != nil && !r.Waiting.HeldByPause() && !r.Overdue() {
 			names = append(names, r.Name())
 		}
 	}

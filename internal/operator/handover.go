@@ -91,17 +91,21 @@ func HandOver(ctx context.Context, s store.Store, req store.ClaimRequest, parse 
 	return store.HandOver(ctx, s, req)
 }
 
-// pendingScheduledSlot returns the last scheduled slot before a manual run, and whether instances
-// may still be waiting out their jitter to claim it. Jitter is less than half the gap between
-// slots. The slot is not pending if it was granted or was skipped because of an overlap.
+// pendingScheduledSlot returns the last scheduled slot before a manual run, and whether that slot is
+// owed and instances may still be waiting out their jitter to claim it. The job's settings are not
+// registered, so the longest possible jitter stands in for MaxLate.
 func pendingScheduledSlot(j *store.JobState, schedule Schedule, slot, now int64) (planned int64, due bool) {
-	if schedule == nil || j.Pause.Stands(now) {
+	if schedule == nil {
 		return 0, false
 	}
 	planned = schedule.Prev(store.Time(slot)).UnixMilli()
-	if j.Overlap != store.OverlapAllow && j.End > planned {
-		return 0, false
+	facts := control.SlotFacts{
+		Job: j.Job, State: j, ScheduledSince: planned - 1,
+		Settings: &control.Definition{Schedule: j.Schedule, Overlap: cmp.Or(j.Overlap, store.OverlapSkip).String(), MaxLate: min(schedule.MinGap()/2, time.Minute)},
 	}
-	jitter := min(schedule.MinGap()/2, time.Minute)
-	return planned, j.Newest < planned && slot-planned < jitter.Milliseconds()
+	if j.End != 0 {
+		facts.Previous = control.RunOf(j.Last, j.End)
+	}
+	v := facts.Evaluate(planned, now)
+	return planned, v.Fate == control.SlotOwed && v.Obstacle == control.NoObstacle
 }

@@ -2,10 +2,10 @@ package overview
 
 import (
 	"slices"
-	"time"
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
 // The reasons why a slot did not run, as far as the stored data shows.
@@ -29,65 +29,69 @@ type Hole struct {
 // job that was due every second would take too long.
 const MaxSlots = 2000
 
-// FindHoles returns the slots that did not run, newest first, as far back as attempts reaches. For
-// a job whose whole history is known, or that has not run with its registered schedule, it goes
-// back to the registration. s is the parsed [Job.ScheduleText]. attempts must be sorted newest
-// first, and limit is how many were requested, or 0 if the history was not read.
+// FindHoles returns the slots that did not run and no longer can, newest first, as far back as
+// attempts reaches. For a job whose whole history is known, or that has not run with its registered
+// schedule, it goes back to the registration. s is the parsed [Job.ScheduleText]. attempts must be
+// sorted newest first, and limit is how many were requested, or 0 if the history was not read.
 func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, lease bool) (holes []Hole) {
-	d := j.Definition()
-	if s == nil || !j.Granted && d == nil {
+	p := j.pastSlots(s, attempts, lease)
+	if p == nil {
 		return nil
 	}
 	ran, from := grantedSlots(s, &j.JobState, attempts)
-	missedFrom := min(j.Newest, scheduleConfirmedFrom(s, ran)) // earlier slots may not have been due
-	if d != nil {
-		missedFrom = j.DueAfter()
-		if !j.Granted || j.rescheduled(d) {
-			from = max(from, missedFrom)
-		} else if n := len(attempts); lease && n > 0 && n < min(limit, j.HistorySize, d.HistorySize) {
-			from = min(from, missedFrom)
-		}
+	switch d, n := j.Definition(), len(attempts); {
+	case d == nil:
+		p.facts.ScheduledSince = min(j.Newest, scheduleConfirmedFrom(s, ran))
+	case !j.Granted || j.Schedule != "" && j.Schedule != d.Schedule:
+		from = max(from, j.DueAfter())
+	case lease && n > 0 && n < min(limit, j.HistorySize, d.HistorySize):
+		from = min(from, j.DueAfter())
 	}
-	s = Within(s, d.Window())
 	extendsHole := false // the slot examined just before this one is part of the last entry in holes
-	at := s.Prev(store.Time(j.Now))
-	for range MaxSlots {
-		slot := at.UnixMilli()
-		if at.IsZero() || slot <= from {
-			break
+	slot, exists := p.newest, true
+	for n := 0; n < MaxSlots && exists && slot > from; n++ {
+		var h Hole
+		if _, found := slices.BinarySearch(ran, slot); !found {
+			h = p.holeAt(slot)
 		}
-		at = s.Prev(at.Add(-time.Millisecond))
-		h := j.explain(slot, attempts, lease)
-		if _, found := slices.BinarySearch(ran, slot); found || slot > j.Newest && j.Now-slot < j.ClaimWindow() && !j.definitelySkipped(h) {
-			extendsHole = false
-			continue
-		}
-		if h.Why == Missed && slot < missedFrom {
-			h.Why = Unknown
-		}
-		if i := len(holes) - 1; extendsHole && holes[i].Why == h.Why && holes[i].Pause == h.Pause {
+		switch i := len(holes) - 1; {
+		case h.Slots == 0:
+		case extendsHole && holes[i].Why == h.Why && holes[i].Pause == h.Pause:
 			holes[i].First = slot
 			holes[i].Slots++
-		} else {
+		default:
 			holes = append(holes, h)
 		}
-		extendsHole = true
+		extendsHole = h.Slots > 0
+		slot, exists = p.before(slot)
 	}
 	return holes
 }
 
-// definitelySkipped reports whether every instance has already claimed the hole's only slot and
-// been refused for the hole's reason.
-func (j *Job) definitelySkipped(h Hole) bool {
-	switch asked := h.Last + j.jitter(); {
-	case j.Now <= asked:
-		return false
-	case h.Why == Paused:
-		return asked < h.Pause.Until
-	case h.Why == Overlap:
-		return h.Behind.EndedAt > asked || h.Behind.EndedAt == 0 && h.Behind.Slot == j.Newest && j.End > asked
+// holeAt returns the hole for a slot that was not granted, or the zero value if the slot may still
+// run.
+func (p *pastSlots) holeAt(slot int64) Hole {
+	h := Hole{Why: Unknown, First: slot, Last: slot, Slots: 1}
+	switch v := p.evaluate(slot); {
+	case mayRun(v):
+		return Hole{}
+	case v.Fate == control.SlotMissed:
+		h.Why = Missed
+	case v.Fate == control.SlotPaused:
+		h.Why, h.Pause = Paused, v.Pause
+	case v.Fate == control.SlotOverlapped:
+		if last := p.previous(slot); !p.wasClosedByNextRun(last) {
+			h.Why, h.Behind = Overlap, last
+		}
 	}
-	return false
+	return h
+}
+
+// wasClosedByNextRun reports whether the attempt crashed and was closed by the grant of a newer
+// slot. The history does not show how long before that grant its lease had expired.
+func (p *pastSlots) wasClosedByNextRun(a store.Attempt) bool {
+	return a.Status == store.StatusInterrupted && !a.HandedOver &&
+		slices.ContainsFunc(p.attempts, func(next store.Attempt) bool { return next.Slot > a.Slot && next.StartedAt == a.EndedAt })
 }
 
 // grantedSlots returns the slots that ran, oldest first. Nothing is known before the slot from,
@@ -117,35 +121,4 @@ func scheduleConfirmedFrom(s core.Schedule, ran []int64) int64 {
 		}
 	}
 	return store.MaxSlot
-}
-
-// explain returns the hole for one slot that did not run.
-func (j *Job) explain(slot int64, attempts []store.Attempt, lease bool) Hole {
-	h := Hole{Why: Missed, First: slot, Last: slot, Slots: 1}
-	if p, paused := j.pauseOver(slot); paused {
-		h.Why, h.Pause = Paused, p
-		return h
-	}
-	if !lease || j.Overlap == store.OverlapAllow {
-		return h
-	}
-	asked := slot + j.jitter()
-	for i, a := range attempts {
-		end := a.EndedAt
-		if end == 0 && a.Slot == j.Newest {
-			end = j.End
-		}
-		switch {
-		case a.StartedAt > asked && a.Slot < slot && a.Attempt > 1 && i == len(attempts)-1:
-			h.Why = Unknown // an earlier attempt, which is not in the list, may have held the job
-		case a.StartedAt > asked || end != 0 && end <= slot:
-			continue
-		case a.Status == store.StatusInterrupted && !a.HandedOver && i > 0 && attempts[i-1].StartedAt == end:
-			h.Why = Unknown // the run's lease may have expired long before the next run closed it
-		default:
-			h.Why, h.Behind = Overlap, a
-		}
-		break
-	}
-	return h
 }

@@ -18,6 +18,10 @@ type Job struct {
 	Running []store.UnfinishedRun // unfinished runs
 	Next    []int64               // the next slots, after the end of any active pause
 	Holes   []Hole                // newest first
+	Waiting *WaitingSlot          // nil unless the newest past slot may still run
+	// Missed is the newest slot that can no longer run, if that slot was missed and the job has not
+	// run since. Otherwise it is 0.
+	Missed int64
 	// NoMoreSlots is true if the schedule is known and has no future slot: the job is manual, or its
 	// only slot or its end has passed.
 	NoMoreSlots bool
@@ -28,6 +32,14 @@ type Job struct {
 
 // nextSlots is the maximum length of Job.Next.
 const nextSlots = 3
+
+// Summarize sets every field that is derived from the state, the control records and the history.
+// The arguments are those of [Job.FindHoles].
+func (j *Job) Summarize(s core.Schedule, attempts []store.Attempt, limit int, lease bool) {
+	j.Plan(s)
+	j.CheckDue(s, lease)
+	j.Holes = j.FindHoles(s, attempts, limit, lease)
+}
 
 // Plan sets j.Next and j.NoMoreSlots from s, which is nil if the schedule is unknown.
 func (j *Job) Plan(s core.Schedule) {

@@ -21,7 +21,17 @@ type JobJSON struct {
 	End           *time.Time         `json:"end,omitempty"`           // the latest time of a slot
 	Request       *RequestJSON       `json:"request,omitempty"`       // the most recent request for a manual run
 	Cancellations []CancellationJSON `json:"cancellations,omitempty"` // of unfinished runs
+	Waiting       *WaitingJSON       `json:"waiting,omitempty"`       // the slot that is due and may still run
 }
+
+// WaitingJSON is the JSON form of a [WaitingSlot].
+type WaitingJSON struct {
+	Slot     time.Time `json:"slot"`
+	Obstacle string    `json:"obstacle"` // "pause", "run", or empty if the slot only needs an instance
+	Overdue  bool      `json:"overdue"`
+}
+
+var obstacleNames = map[control.Obstacle]string{control.ObstaclePause: "pause", control.ObstacleRun: "run"}
 
 // RequestJSON is the JSON form of a request for a manual run.
 type RequestJSON struct {
@@ -117,6 +127,9 @@ func (j *Job) JSON() JobJSON {
 	}
 	if j.Paused() {
 		out.Pause = JSONOfPause(j.ActivePause())
+	}
+	if w := j.Waiting; w != nil {
+		out.Waiting = &WaitingJSON{store.Time(w.Slot), obstacleNames[w.Obstacle], w.Overdue}
 	}
 	for _, h := range j.Holes {
 		out.Holes = append(out.Holes, HoleJSON{h.Why, store.Time(h.First), store.Time(h.Last), h.Slots})

@@ -1,13 +1,11 @@
 package overview
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
@@ -87,15 +85,13 @@ func (j *Job) Forgotten() bool { return j.Record.Hidden(&j.JobState, j.Now) }
 // that does not register jobs.
 func (j *Job) Definition() *control.Definition {
 	d := j.Record.Definition
-	if d == nil || j.rescheduled(d) && j.Last.StartedAt > d.Since {
+	if d == nil {
+		return nil
+	}
+	if _, inEffect := d.InEffectSince(d.Schedule, d.Fingerprint, &j.JobState); !inEffect {
 		return nil
 	}
 	return d
-}
-
-// rescheduled reports whether the job's last run had another schedule than d.
-func (j *Job) rescheduled(d *control.Definition) bool {
-	return j.Schedule != "" && j.Schedule != d.Schedule
 }
 
 // ScheduleText returns the schedule of the job's definition, or else that of its last run.
@@ -104,34 +100,6 @@ func (j *Job) ScheduleText() string {
 		return d.Schedule
 	}
 	return j.Schedule
-}
-
-// AllowsOverlap reports whether runs of the job may overlap.
-func (j *Job) AllowsOverlap() bool {
-	if d := j.Definition(); d != nil {
-		return d.Overlap == store.OverlapAllow.String()
-	}
-	return j.Overlap == store.OverlapAllow
-}
-
-// jitter returns the longest delay between a slot and its claim, in milliseconds. It is never less
-// than core's default, which leaves time for the claim to reach the store.
-func (j *Job) jitter() int64 {
-	longest := 2 * time.Second
-	if d := j.Definition(); d != nil {
-		longest = max(longest, d.Jitter)
-	}
-	return longest.Milliseconds()
-}
-
-// ClaimWindow returns how long after a slot the store grants a scheduled claim, in milliseconds.
-// Without a definition it assumes core's default for MaxLate.
-func (j *Job) ClaimWindow() int64 {
-	maxLate := time.Minute
-	if d := j.Definition(); d != nil {
-		maxLate = cmp.Or(d.MaxLate, maxLate)
-	}
-	return (maxLate + store.LateTolerance).Milliseconds()
 }
 
 // NamespacePause returns the namespace's active or most recent pause as it applies to a job, or to
@@ -154,25 +122,4 @@ func (j *Job) ActivePause() store.Pause {
 		return all
 	}
 	return j.Pause
-}
-
-// pauseOver returns the pause of the job or the namespace that kept a slot from running. Earlier
-// pauses have neither an author nor a reason, because the records keep only their times.
-func (j *Job) pauseOver(slot int64) (store.Pause, bool) {
-	covers := func(from, until int64) bool { return from < until && from-j.jitter() <= slot && slot < until }
-	for _, p := range [...]store.Pause{j.Pause, NamespacePause(j.Namespace, j.Job)} {
-		if covers(p.From, p.Until) {
-			return p, true
-		}
-	}
-	earlier := j.Record.Pauses
-	if j.Namespace != nil {
-		earlier = slices.Concat(earlier, j.Namespace.Pauses)
-	}
-	for _, span := range earlier {
-		if covers(span.From, span.Until) {
-			return store.Pause{From: span.From, Until: span.Until}, true
-		}
-	}
-	return store.Pause{}, false
 }

@@ -32,8 +32,9 @@ func TestMissedSlotsWithRecords(t *testing.T) {
 		}, false, ""},
 		"overlap during a run that was handed over": {func(j *Job) {
 			j.Last.Attempt, j.Last.StartedAt, j.Last.EndedAt = 2, on("02:10"), on("02:20")
-		}, false, "not known 02:00"},
-		"before the registration":         {func(j *Job) { j.Record.Definition.Since = on("02:10") }, false, "not known 02:00"},
+		}, false, "overlap 02:00"},
+		"before the registration":         {func(j *Job) { j.Schedule, j.Record.Definition.Since = "", on("02:10") }, false, "not known 02:00"},
+		"last run shows the schedule":     {func(j *Job) { j.Record.Definition.Since = on("02:10") }, true, "missed 02:00"},
 		"before a change of the schedule": {func(j *Job) { j.Schedule, j.Record.Definition.Since = "0 1 * * * UTC", on("02:10") }, false, ""},
 		"first slot of a new schedule":    {func(j *Job) { j.Schedule, j.Record.Definition.Since = "0 1 * * * UTC", on("01:30") }, true, "missed 02:00"},
 		"rolled back":                     {func(j *Job) { j.Schedule = "0 1 * * * UTC" }, false, ""},
@@ -58,16 +59,17 @@ func TestMissedSlotsWithRecords(t *testing.T) {
 			const hourly = "0 * * * * UTC"
 			j := &Job{
 				JobState: store.JobState{Job: "j", Granted: true, Schedule: hourly, HistorySize: 100}, Now: on("02:30"), Namespace: &control.Namespace{},
-				Record: control.Job{Definition: &control.Definition{Schedule: hourly, Since: on("00:30"), HistorySize: 100}},
+				Record: control.Job{Definition: &control.Definition{Schedule: hourly, Since: on("00:30"), Overlap: "skip", HistorySize: 100}},
 			}
 			runAt(j, "01:00")
 			c.change(j)
 			s := Schedule(j.ScheduleText())
 			var holes []string
-			for _, h := range j.FindHoles(s, j.LastAttempts(), 20, true) {
+			j.Summarize(s, j.LastAttempts(), 20, true)
+			for _, h := range j.Holes {
 				holes = append(holes, h.Why+store.Time(h.First).Format(" 15:04"))
 			}
-			if flagged, got := j.MissedLast(s, true) != 0, strings.Join(holes, ", "); flagged != c.flagged || got != c.holes {
+			if flagged, got := j.Missed != 0, strings.Join(holes, ", "); flagged != c.flagged || got != c.holes {
 				t.Errorf("flagged %v with holes %q, want %v with %q", flagged, got, c.flagged, c.holes)
 			}
 		})

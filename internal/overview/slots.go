@@ -3,7 +3,6 @@ package overview
 import (
 	"slices"
 
-	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -39,22 +38,6 @@ func Slots(attempts []store.Attempt, holes []Hole) []Slot {
 	return all
 }
 
-// MissedLast returns the newest slot that can no longer be claimed, if no instance ran it and
-// neither a pause nor an overlap explains that. Otherwise it returns 0. It does not need the
-// history.
-func (j *Job) MissedLast(s core.Schedule, lease bool) int64 {
-	d := j.Definition()
-	if s == nil || !j.Granted && d == nil {
-		return 0
-	}
-	at := d.Window().Prev(s, store.Time(j.Now-j.ClaimWindow()))
-	slot := at.UnixMilli()
-	if at.IsZero() || slot <= j.Newest || slot <= j.DueAfter() || j.explain(slot, j.LastAttempts(), lease).Why != Missed {
-		return 0
-	}
-	return slot
-}
-
 // LastAttempts returns the part of the history that the job's state includes: its last attempt, if
 // that is known.
 func (j *Job) LastAttempts() []store.Attempt {
@@ -62,13 +45,4 @@ func (j *Job) LastAttempts() []store.Attempt {
 		return nil
 	}
 	return []store.Attempt{j.Last}
-}
-
-// MayRunNow reports whether a slot is due that has not been granted yet and can still be claimed.
-func (j *Job) MayRunNow(s core.Schedule) bool {
-	if s == nil || j.Paused() {
-		return false
-	}
-	at := j.Window().Prev(s, store.Time(j.Now))
-	return !at.IsZero() && at.UnixMilli() > j.Newest && j.Now-at.UnixMilli() < j.ClaimWindow()
 }

@@ -1,7 +1,6 @@
 package overview
 
 import (
-	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
@@ -26,17 +25,3 @@ func Within(s core.Schedule, w control.Window) core.Schedule {
 
 // Window returns the registered start and end of the job.
 func (j *Job) Window() control.Window { return j.Definition().Window() }
-
-// DueAfter returns the time after which every slot of the registered schedule should have run, or 0
-// without a definition. The slot of a one-off job is due even if the job was registered later, once
-// the instances have had time to catch it up.
-func (j *Job) DueAfter() int64 {
-	switch d := j.Definition(); {
-	case d == nil:
-		return 0
-	case strings.HasPrefix(d.Schedule, "at ") && j.Now-d.Since >= j.ClaimWindow():
-		return d.WidenedAt
-	default:
-		return max(d.Since, d.WidenedAt)
-	}
-}

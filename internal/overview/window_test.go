@@ -32,9 +32,9 @@ func TestFiniteSchedules(t *testing.T) {
 		if j.Plan(s); !slices.Equal(j.Next, c.next) || j.NoMoreSlots != (c.next == nil) {
 			t.Errorf("%s: Next = %v, NoMoreSlots = %v; want %v", name, j.Next, j.NoMoreSlots, c.next)
 		}
-		holes := j.FindHoles(s, nil, 0, true)
-		if got := j.MissedLast(s, true); got != c.missed || (len(holes) == 1 && holes[0].Why == Missed) != (c.missed != 0) {
-			t.Errorf("%s: MissedLast = %d, holes = %+v; want %d", name, got, holes, c.missed)
+		j.Summarize(s, nil, 0, true)
+		if got, holes := j.Missed, j.Holes; got != c.missed || (len(holes) == 1 && holes[0].Why == Missed) != (c.missed != 0) {
+			t.Errorf("%s: Missed = %d, holes = %+v; want %d", name, got, holes, c.missed)
 		}
 	}
 }

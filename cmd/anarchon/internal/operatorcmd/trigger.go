@@ -31,9 +31,10 @@ has the job has started the run. The request waits while another run of the job 
 unfinished or a scheduled slot is due, and the command shows what it waits for. After
 -timeout or an interrupt, the command withdraws the request and fails.
 
-The run starts even if the job is paused; the pause remains. Unless the job allows
-overlap, a slot that falls due during the run is skipped. With -slot, the handler sees
-that past slot as its scheduled time.
+The run starts even if the job is paused; the pause remains, and the run replaces a slot
+that is waiting for the pause to end. Unless the job allows overlap, a slot that falls
+due during the run is skipped, or delayed if the job is one-off. With -slot, the handler
+sees that past slot as its scheduled time.
 
 If the instances or the plugin are older, the command claims the run itself and hands it
 over. The run is then refused while another is in progress, and -slot is not available.`,
@@ -110,22 +111,29 @@ func (o *invocation) trigger(ctx context.Context, req operator.TriggerRequest) e
 	return o.printTriggered(req, run)
 }
 
-// warnTriggerEffects describes how a manual run relates to the job's pause and its next slot.
+// warnTriggerEffects describes how a manual run relates to the job's pause, a slot that the pause
+// holds back, and the next slot.
 func (o *invocation) warnTriggerEffects(job string, inv *operator.Inventory) {
+	j := overview.FromRecords(job, &inv.Records)
+	j.JobState, j.Now = inv.States[job], inv.Now
+	j.JobState.Job = job
+	schedule := overview.Within(overview.Schedule(j.ScheduleText()), j.Window())
 	if pause, paused := inv.Pause(job); paused {
 		o.warn("the job is %s and stays paused after this run", output.PauseText(pause, o.loc))
+		if j.CheckDue(schedule, true); j.Waiting.HeldByPause() {
+			o.warn("this run replaces slot %s, which is waiting for the pause to end", output.FormatTime(j.Waiting.Slot, o.loc))
+		}
 		return
 	}
-	scheduleText, overlap := inv.States[job].Schedule, inv.States[job].Overlap.String()
-	if d := inv.Definition(job); d != nil {
-		scheduleText, overlap = d.Schedule, d.Overlap
-	}
-	if schedule := overview.Within(overview.Schedule(scheduleText), inv.Definition(job).Window()); schedule != nil && overlap != store.OverlapAllow.String() {
+	if schedule != nil && !j.AllowsOverlap() {
 		// Mention only a slot that the run might reach, judging by the length of the last run.
-		last := inv.States[job].Last
-		horizon := inv.Now + max(time.Hour.Milliseconds(), 2*(last.EndedAt-last.StartedAt))
+		horizon := inv.Now + max(time.Hour.Milliseconds(), 2*(j.Last.EndedAt-j.Last.StartedAt))
 		if next := schedule.Next(store.Time(inv.Now)); !next.IsZero() && next.UnixMilli() <= horizon {
-			o.warn("the next slot, %s, is skipped as an overlap if this run is in progress then", output.FormatTime(next.UnixMilli(), o.loc))
+			effect := "is skipped as an overlap"
+			if j.IsOneOff() {
+				effect = "is delayed"
+			}
+			o.warn("the next slot, %s, %s if this run is in progress then", output.FormatTime(next.UnixMilli(), o.loc), effect)
 		}
 	}
 }

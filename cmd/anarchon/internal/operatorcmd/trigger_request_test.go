@@ -178,3 +178,17 @@ n, slot T: taken by host-a, as a re-run of slot T
 		}
 	})
 }
+
+func TestTriggerWarnsThatItReplacesHeldSlot(t *testing.T) {
+	slot := cmdtest.At(t, "5 02:00")
+	const warning = "this run replaces slot 2027-03-05 02:00:00, which is waiting for the pause to end"
+	for pausedAt, replaces := range map[int64]bool{slot: false, slot + 1: true} {
+		inv := operator.Inventory{Now: slot + time.Minute.Milliseconds()}
+		inv.Records.Jobs = map[string]control.Versioned[control.Job]{"n": {Value: control.Job{Definition: &control.Definition{Schedule: "every 1h", CatchUp: time.Hour}}}}
+		inv.Records.Namespace.Value.StartPause(pausedAt, store.Forever, "kim"+store.ForAll, "migration")
+		o, _, errs := newTestOperator(t, nil)
+		if o.warnTriggerEffects("n", &inv); strings.Contains(errs.String(), warning) != replaces {
+			t.Errorf("paused %d ms after the slot: got %q", pausedAt-slot, errs)
+		}
+	}
+}

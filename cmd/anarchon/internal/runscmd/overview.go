@@ -39,7 +39,6 @@ func (o runsOptions) overview(ctx context.Context, s store.Store, d store.Descri
 		if schedule == nil {
 			return nil
 		}
-		v.Plan(schedule)
 		var attempts []store.Attempt
 		depth := overview.Depth(schedule, o.limit)
 		if d.History && v.Granted {
@@ -48,7 +47,7 @@ func (o runsOptions) overview(ctx context.Context, s store.Store, d store.Descri
 				return err
 			}
 		}
-		v.Holes = v.FindHoles(schedule, attempts, depth, d.Kind == store.KindLease)
+		v.Summarize(schedule, attempts, depth, d.Kind == store.KindLease)
 		return nil
 	})
 	return views, err
@@ -89,8 +88,8 @@ the schedule may have been different then, or a run crashed.`)
 	return err
 }
 
-// addNotes adds the last run's origin and error, the pause, an open request, cancellations and
-// the slots that did not run below a job's row.
+// addNotes adds the last run's origin and error, the pause, an open request, cancellations, a
+// waiting slot and the slots that did not run below a job's row.
 func (o runsOptions) addNotes(t *output.Table, v *overview.Job) {
 	if v.Forgotten() {
 		t.Note("forgotten: the job is listed only if it is named")
@@ -109,6 +108,9 @@ func (o runsOptions) addNotes(t *output.Table, v *overview.Job) {
 	}
 	for _, r := range v.Running {
 		addCancellationNote(t, v, r.Slot)
+	}
+	if w := v.Waiting; w != nil {
+		t.Note("due: %s, waiting for %s", output.FormatTime(w.Slot, o.loc), w.Reason())
 	}
 	const maxHoles = 3
 	for i, h := range v.Holes {

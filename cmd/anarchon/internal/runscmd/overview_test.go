@@ -133,3 +133,17 @@ func TestOverviewRejectsPagingLoop(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestOverviewShowsWaitingSlot(t *testing.T) {
+	h := cmdtest.NewHistory(t, store.KindLease)
+	h.Run("mail", "every 1h", "5 00:00", time.Minute, store.OutcomeSuccess)
+	h.PauseJob("mail", "5 01:01", store.Forever, "")
+	var out bytes.Buffer
+	if err := (runsOptions{limit: 20, loc: time.UTC}).show(t.Context(), &out, h, store.Description{Kind: store.KindLease, History: true}); err != nil {
+		t.Fatal(err)
+	}
+	const want = "    due: 2027-03-05 01:00:00, waiting for the pause to end\n"
+	if got := out.String(); !strings.Contains(got, want) || strings.Contains(got, "not run") {
+		t.Errorf("got\n%s\nwant only the note\n%s", got, want)
+	}
+}

@@ -1,0 +1,156 @@
+package overview
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// This file supplies the facts for the rule that instances also use, [control.SlotFacts.Evaluate].
+
+// defaultMaxLate is core's default, which is assumed for a job without a definition.
+const defaultMaxLate = time.Minute
+
+// settings returns the job's definition, or else what the job's last run shows of it.
+func (j *Job) settings() control.Definition {
+	d := control.Definition{Schedule: j.Schedule, Overlap: cmp.Or(j.Overlap, store.OverlapSkip).String()}
+	if registered := j.Definition(); registered != nil {
+		d = *registered
+	}
+	d.MaxLate = cmp.Or(d.MaxLate, defaultMaxLate)
+	return d
+}
+
+// AllowsOverlap reports whether runs of the job may overlap.
+func (j *Job) AllowsOverlap() bool { return j.settings().Overlap == store.OverlapAllow.String() }
+
+// IsOneOff reports whether the job's schedule has a single slot.
+func (j *Job) IsOneOff() bool { return new(j.settings()).IsOneOff() }
+
+// ClaimWindow returns how long after a slot the store grants a scheduled claim, in milliseconds.
+func (j *Job) ClaimWindow() int64 { return (j.settings().MaxLate + store.LateTolerance).Milliseconds() }
+
+// DueAfter returns the time after which every slot of the schedule is known to have been due.
+func (j *Job) DueAfter() int64 { return j.facts().DueAfter(j.Now) }
+
+// facts returns the facts that do not depend on the slot. Without a definition, only the last run
+// shows that an instance had the schedule.
+func (j *Job) facts() *control.SlotFacts {
+	f := &control.SlotFacts{Job: j.Job, Settings: new(j.settings()), State: &j.JobState, Record: &j.Record, Namespace: j.Namespace}
+	if j.Definition() == nil {
+		f.ScheduledSince = j.Newest
+	}
+	return f
+}
+
+// pastSlots evaluates the past slots of one job.
+type pastSlots struct {
+	job      *Job
+	facts    *control.SlotFacts
+	schedule core.Schedule   // limited to the job's window
+	attempts []store.Attempt // newest first; empty if the store has no leases, because no run is then held
+	newest   int64           // the newest past slot
+}
+
+// pastSlots returns nil if the job has no past slot, or if nothing shows that an instance ever had
+// the schedule s. attempts is the job's history, if it has been read.
+func (j *Job) pastSlots(s core.Schedule, attempts []store.Attempt, lease bool) *pastSlots {
+	if s == nil || !j.Granted && j.Definition() == nil {
+		return nil
+	}
+	p := &pastSlots{job: j, facts: j.facts(), schedule: Within(s, j.Window())}
+	if lease {
+		p.attempts = append(j.LastAttempts(), attempts...)
+	}
+	var exists bool
+	if p.newest, exists = p.before(j.Now + 1); !exists {
+		return nil
+	}
+	return p
+}
+
+// before returns the newest slot before the time t.
+func (p *pastSlots) before(t int64) (slot int64, exists bool) {
+	at := p.schedule.Prev(store.Time(t - 1))
+	return at.UnixMilli(), !at.IsZero()
+}
+
+// previous returns the last attempt of the newest run before slot, or the zero value.
+func (p *pastSlots) previous(slot int64) store.Attempt {
+	if i := slices.IndexFunc(p.attempts, func(a store.Attempt) bool { return a.Slot < slot }); i >= 0 {
+		return p.attempts[i]
+	}
+	return store.Attempt{}
+}
+
+// evaluate returns the verdict for a slot that was not granted. A slot can no longer run once a
+// newer slot was granted, or once a newer slot is due and the store refuses a scheduled claim.
+func (p *pastSlots) evaluate(slot int64) control.Verdict {
+	j, f := p.job, p.facts
+	switch last := p.previous(slot); {
+	case last.Attempt == 0:
+		f.Previous = control.Run{}
+	case last.Slot == j.Newest:
+		f.Previous = control.RunOf(last, j.End)
+	default:
+		f.Previous = control.RunOf(last, 0)
+	}
+	v := f.Evaluate(slot, j.Now)
+	if v.Fate == control.SlotGranted || slot < p.newest && j.Now-slot >= j.ClaimWindow() {
+		return f.Explain(slot, j.Now)
+	}
+	return v
+}
+
+func mayRun(v control.Verdict) bool {
+	return v.Fate == control.SlotOwed || v.Fate == control.SlotClaimable
+}
+
+// WaitingSlot is a job's newest past slot, if that slot has not been granted and may still run.
+type WaitingSlot struct {
+	Slot     int64
+	Obstacle control.Obstacle
+	// Overdue is true if the slot is older than MaxLate although it has no obstacle, which suggests
+	// that no instance is able to run the job.
+	Overdue bool
+}
+
+// HeldByPause reports whether a pause holds the slot back, so that a manual run would replace the
+// slot. w may be nil.
+func (w *WaitingSlot) HeldByPause() bool { return w != nil && w.Obstacle == control.ObstaclePause }
+
+// Reason returns what the slot is waiting for, as a phrase that follows "waiting for".
+func (w *WaitingSlot) Reason() string {
+	switch {
+	case w.Obstacle == control.ObstaclePause:
+		return "the pause to end"
+	case w.Obstacle == control.ObstacleRun:
+		return "the job's current run to end"
+	case w.Overdue:
+		return "an instance, and overdue; check that an instance with the job is running and has free capacity"
+	}
+	return "an instance"
+}
+
+// CheckDue sets j.Waiting and j.Missed. It does not need the history. s is the parsed
+// [Job.ScheduleText], and lease is whether the store has leases.
+func (j *Job) CheckDue(s core.Schedule, lease bool) {
+	j.Waiting, j.Missed = nil, 0
+	p := j.pastSlots(s, nil, lease)
+	if p == nil || p.newest == j.Newest {
+		return
+	}
+	decidedBefore := j.Now - j.ClaimWindow() + 1
+	if v := p.evaluate(p.newest); mayRun(v) {
+		late := j.Now-p.newest > p.facts.Settings.MaxLate.Milliseconds()
+		j.Waiting = &WaitingSlot{Slot: p.newest, Obstacle: v.Obstacle, Overdue: late && v.Obstacle == control.NoObstacle}
+		decidedBefore = min(decidedBefore, p.newest)
+	}
+	if slot, exists := p.before(decidedBefore); exists && slot > j.Newest && p.evaluate(slot).Fate == control.SlotMissed {
+		j.Missed = slot
+	}
+}

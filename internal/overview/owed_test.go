@@ -1,0 +1,71 @@
+package overview
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// The job is due every hour, last ran at 01:00, and has a CatchUp of 30 minutes.
+func TestWaitingSlot(t *testing.T) {
+	on := func(clock string) int64 { return at(t, "1 "+clock) }
+	pauseAll := func(j *Job, from int64) {
+		j.Namespace.Pause = control.NamespacePause{From: from, Until: store.Forever, By: "kim" + store.ForAll}
+	}
+	oneOff := func(j *Job) {
+		j.Record.Definition.Schedule, j.Record.Definition.Since = core.At(store.Time(on("02:00"))).String(), on("01:30")
+	}
+	stillRunning := func(j *Job) { j.Last.Status, j.Last.EndedAt, j.End = store.StatusRunning, 0, j.Now+1000 }
+	for name, c := range map[string]struct {
+		now    string
+		change func(*Job)
+		want   string
+	}{
+		"granted":                    {"01:30", func(*Job) {}, ""},
+		"as old as MaxLate":          {"02:01", func(*Job) {}, "waiting 02:00"},
+		"older than MaxLate":         {"02:02", func(*Job) {}, "waiting 02:00 overdue"},
+		"as old as CatchUp":          {"02:30", func(*Job) {}, "flagged 02:00, missed 02:00"},
+		"only the newest slot waits": {"03:02", func(j *Job) { j.Record.Definition.CatchUp = 8 * time.Hour }, "waiting 03:00 overdue, flagged 02:00, missed 02:00"},
+		"paused just after the slot": {"02:10", func(j *Job) { pauseAll(j, on("02:00")+1) }, "waiting 02:00 pause"},
+		"aged out behind that pause": {"02:30", func(j *Job) { pauseAll(j, on("02:00")+1) }, "flagged 02:00, missed 02:00"},
+		"paused at the slot":         {"02:10", func(j *Job) { pauseAll(j, on("02:00")) }, "paused 02:00"},
+		"overlapped":                 {"02:10", stillRunning, "overlap 02:00"},
+		"one-off behind a pause":     {"02:10", func(j *Job) { oneOff(j); pauseAll(j, on("01:40")) }, "waiting 02:00 pause"},
+		"one-off, aged out in pause": {"02:30", func(j *Job) { oneOff(j); pauseAll(j, on("01:40")) }, "flagged 02:00, missed 02:00"},
+		"one-off behind a run":       {"02:10", func(j *Job) { oneOff(j); stillRunning(j) }, "waiting 02:00 run"},
+		"one-off, aged out in a run": {"02:30", func(j *Job) { oneOff(j); stillRunning(j) }, "flagged 02:00, missed 02:00"},
+		"new job that will catch up": {"02:10", func(j *Job) { j.JobState, j.Record.Definition.Since = store.JobState{}, on("02:09") }, "waiting 02:00 overdue"},
+		"new job, too late for that": {"02:30", func(j *Job) { j.JobState, j.Record.Definition.Since = store.JobState{}, on("02:09") }, ""},
+		"CatchUp is not known":       {"02:02", func(j *Job) { j.Record.Definition = nil }, "flagged 02:00, missed 02:00"},
+	} {
+		const hourly = "0 * * * * UTC"
+		last := store.Attempt{Slot: on("01:00"), Attempt: 1, Status: store.StatusSuccess, StartedAt: on("01:00"), EndedAt: on("01:01")}
+		j := &Job{
+			JobState: store.JobState{Job: "j", Granted: true, Schedule: hourly, Newest: last.Slot, Last: last}, Now: on(c.now), Namespace: &control.Namespace{},
+			Record: control.Job{Definition: &control.Definition{Schedule: hourly, Since: on("00:30"), Overlap: "skip", MaxLate: time.Minute, CatchUp: 30 * time.Minute}},
+		}
+		c.change(j)
+		j.Summarize(Schedule(j.ScheduleText()), nil, 0, true)
+		var got []string
+		add := func(what string, slot time.Time, detail string) {
+			got = append(got, strings.TrimSpace(fmt.Sprint(what, slot.Format(" 15:04 "), detail)))
+		}
+		if w := j.JSON().Waiting; w != nil {
+			add("waiting", w.Slot, w.Obstacle+map[bool]string{true: "overdue"}[w.Overdue])
+		}
+		if j.Missed != 0 {
+			add("flagged", store.Time(j.Missed), "")
+		}
+		for _, h := range j.Holes {
+			add(h.Why, store.Time(h.First), "")
+		}
+		if text := strings.Join(got, ", "); text != c.want {
+			t.Errorf("%s: got %q, want %q", name, text, c.want)
+		}
+	}
+}

@@ -1,0 +1,59 @@
+package status
+
+import (
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
+)
+
+// jobDueAtNoon returns a store whose job j has not run its slot of 12:00, which can be caught up
+// until 12:50.
+func jobDueAtNoon(t *testing.T, schedule string) history {
+	h := newHistory(t)
+	since := time.Now().Add(-time.Hour).UnixMilli()
+	h.clock.Set(store.Time(since))
+	record := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: schedule, Since: since, CatchUp: 50 * time.Minute}}}
+	if _, err := h.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.JobKey("j"))}}); err != nil {
+		t.Fatal(err)
+	}
+	h.advance(0)
+	return h
+}
+
+func TestOwedSlotIsWaiting(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h := jobDueAtNoon(t, hourly)
+		page := pageOf(t, h.Store, asKim)
+		text := pageText(get(t, page, ""))
+		wantText(t, text, "1 failing", "j waiting 2000-01-05 12:00:00 UTC", "no instance has started it")
+		wantNoText(t, text+pageText(get(t, page, "?job=j&do=run")), "missed", "replaces the slot")
+		wantText(t, get(t, page, "?format=json"), `"overdue": true`, `"holes": []`)
+
+		if _, err := (operator.Operator{Store: h.Store, Who: "kim"}).Pause(t.Context(), "j", 0); err != nil {
+			t.Fatal(err)
+		}
+		h.advance(staleAfter)
+		wantText(t, pageText(get(t, page, "")), "0 failing", "paused slot waiting")
+		wantText(t, pageText(get(t, page, "?job=j")), "12:00:00 UTC is waiting for the pause to end")
+		wantText(t, pageText(get(t, page, "?job=j&do=run")), "This run replaces the slot that is waiting for the pause to end: 2000-01-05 12:00:00 UTC")
+	})
+}
+
+func TestOneOffSlotIsMissedBehindPauseOfAllJobs(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		noon := time.Now().Truncate(time.Hour)
+		h := jobDueAtNoon(t, core.At(noon).String())
+		h.editNamespace(func(n *control.Namespace) {
+			n.StartPause(noon.Add(-time.Minute).UnixMilli(), store.Forever, "kim"+store.ForAll, "migration")
+		})
+		page := pageOf(t, h.Store, asKim)
+		wantText(t, pageText(get(t, page, "?job=j")), "only delays a one-off job", "is waiting for the pause to end")
+		h.advance(10 * time.Minute)
+		wantText(t, pageText(get(t, page, "")), "1 failing", missedText)
+		wantText(t, pageText(get(t, page, "?job=j")), "12:00:00 UTC missed")
+	})
+}
