@@ -88,7 +88,7 @@ func (m *machine) closesHealthyRun(now instant, c *claim) bool {
 	for _, p := range c.job.runStates() {
 		a, held := p.(*attempt)
 		switch {
-		case p.base().slot >= c.slot:
+		case p.base().slot >= c.slot, c.job.wasClosedByNewerSlot(p.base().slot):
 		case held && a.phase == phaseRunning && a.cause == nil && a.leaseLeft(now) <= 0 && m.shouldRenew(a),
 			!held && m.awaitsHolder(now, p.base()):
 			return true

@@ -27,8 +27,8 @@ func (m *machine) markOverdue(a *attempt) {
 // keepsResult reports whether the finish of an overdue attempt is still to be retried.
 func (m *machine) keepsResult(a *attempt) bool {
 	j := a.job
-	if m.stopping || m.hasLeases() && j.spec.Timing.Overlap == OverlapSkip && j.newestGranted > a.slot {
-		return false // the grant of the newer slot has closed the run
+	if m.stopping || m.hasLeases() && j.wasClosedByNewerSlot(a.slot) {
+		return false
 	}
 	newer := 0
 	for _, other := range j.unrecordedAttempts() {
@@ -37,6 +37,11 @@ func (m *machine) keepsResult(a *attempt) bool {
 		}
 	}
 	return newer < maxOverdueResults
+}
+
+// wasClosedByNewerSlot reports whether the grant of a newer slot is known to have ended slot's run.
+func (j *job) wasClosedByNewerSlot(slot int64) bool {
+	return j.spec.Timing.Overlap == OverlapSkip && j.newestGranted > slot
 }
 
 // unrecordedAttempts returns the job's attempts whose finish has failed at least once.
