@@ -62,10 +62,10 @@ func (p *simProcess) do(a action) {
 		})
 	case doJobs:
 		p.call("jobs", "", a.timeout, func(*simCall) simReply {
-			ans, err := w.store.model.Jobs(simContext, store.JobsRequest{Jobs: a.query.names()})
-			return func(m *machine, now instant) { m.jobsAnswered(now, a.query, ans, err) }
+			r := w.store.jobs(a.query.names()...)
+			return func(m *machine, now instant) { p.jobsAnswered(m, now, a.query, r, nil) }
 		}, func(err error) simReply {
-			return func(m *machine, now instant) { m.jobsAnswered(now, a.query, store.JobsAnswer{}, err) }
+			return func(m *machine, now instant) { p.jobsAnswered(m, now, a.query, jobsResult{}, err) }
 		})
 	case doVerifyFinish:
 		p.call("history", r.job.spec.Name, a.timeout, func(*simCall) simReply {
@@ -141,6 +141,7 @@ func (p *simProcess) finishAnswered(m *machine, now instant, r *attempt, ans sto
 
 func (p *simProcess) recallAnswered(m *machine, now instant, ans store.UnfinishedAnswer, err error) {
 	if err != nil {
+		p.checks.recallFailedAt = p.w.now
 		p.w.record(simEntry{actor: p.name, what: "gets no response to its recall: {err}", err: err, verboseOnly: true})
 	}
 	p.recordRecallResponse(&ans, err)
@@ -154,6 +155,24 @@ func (p *simProcess) historyAnswered(m *machine, now instant, j *job, ans store.
 		p.w.record(simEntry{actor: p.name, what: "receives the history: {n} attempts, the newest {text}", job: j.spec.Name, n: int64(len(ans.Attempts)), text: simNewest(ans.Attempts)})
 	}
 	m.historyAnswered(now, j, ans, err)
+}
+
+func (p *simProcess) jobsAnswered(m *machine, now instant, q *jobsQuery, r jobsResult, err error) {
+	if p.checks.jobsFailures++; err == nil {
+		p.checks.jobsFailures = 0
+	}
+	for _, name := range q.names() {
+		p.w.record(simEntry{actor: p.name, what: "its jobs query returns: {err}", job: name, err: err, verboseOnly: err == nil})
+		if p.checks.jobsFailures >= maxJobsQueryFailures {
+			p.view(name).decidedBlindly = p.view(name).prev(now.ms())
+		}
+	}
+	for _, state := range r.states.Jobs {
+		if state.Granted {
+			p.view(state.Job).newestRead = state.Newest
+		}
+	}
+	jobsMethod.deliver(m, now, q, r, err)
 }
 
 func simNewest(attempts []store.Attempt) string {

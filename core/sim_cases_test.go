@@ -18,6 +18,8 @@ type simCase struct {
 	length time.Duration     // 0 means 18 minutes, which covers only the slot 0:10
 	starts int               // expected number of handler starts
 
+	noJobsQuery bool // the plugin lacks the jobs query, so late claims are sent without a check
+
 	// fault makes the store ignore the clause. The scenario must then violate the invariant breaks.
 	fault     model.Fault
 	breaks    string
@@ -53,6 +55,9 @@ func (c *simCase) run(f model.Fault) (w *simWorld, started int) {
 	}
 	p := &simPlan{length: c.length, kind: store.KindLease, nodes: c.nodes, jobs: []simJob{c.job}, fault: f,
 		skews: make([]time.Duration, c.nodes), maxRuns: make([]int, c.nodes)}
+	if c.noJobsQuery {
+		p.seed = 1 // see hasJobsQuery
+	}
 	for i := range p.skews {
 		p.skews[i] = time.Duration(-i) * time.Second // so that a claims first, then b
 	}
@@ -144,7 +149,7 @@ var simCases = []simCase{
 		// The history keeps one run, and the run of 0:10 ends after that of 0:20. The store must
 		// drop the oldest slot, not the run that ended first. Node b, which was frozen and claims
 		// 0:20 late, then learns that the run has ended.
-		name: "newest-slot-is-known-for-ever", nodes: 2, length: 28 * time.Minute,
+		name: "newest-slot-is-known-for-ever", noJobsQuery: true, nodes: 2, length: 28 * time.Minute,
 		job: func() simJob {
 			j := sameTiming(10*time.Minute+20*time.Second, Timing{Overlap: OverlapAllow, HistorySize: 1})
 			j.work.shorter = map[int]time.Duration{20: 10 * time.Second}

@@ -29,8 +29,13 @@ func (o *simOperator) observe() {
 // updatePauseEnds must be called when the record or the store's clock has changed.
 func (o *simOperator) updatePauseEnds() {
 	for _, l := range o.w.ledger {
-		if o.isPaused(l.job) {
-			left := min(o.record.Pause.For(l.job).Until-o.w.store.now(), 1000*simHour)
+		var left int64
+		for _, p := range [...]store.Pause{o.record.Pause.For(l.job), l.pause} {
+			if now := o.w.store.now(); p.Stands(now) {
+				left = max(left, min(p.Until-now, 1000*simHour))
+			}
+		}
+		if left > 0 {
 			o.pauseEndAt[l.no] = o.w.now + left*int64(time.Millisecond)
 		} else {
 			o.pauseEndAt[l.no] = min(o.pauseEndAt[l.no], o.w.now)
@@ -186,7 +191,7 @@ func (h *simHandler) checkCancelled() {
 
 // pausedSince reports whether a pause has applied to the slot, or to the job after the slot.
 func (o *simOperator) pausedSince(job string, slot int64) bool {
-	return o.record.PausedAt(job, slot) || o.record.Pause.For(job).Until > slot
+	return o.record.PausedAt(job, slot) || o.record.Pause.For(job).Until > slot || o.w.store.ledgerOf(job).pause.Until > slot
 }
 
 // pauseNoticedUntil returns the true time until which an instance may act on the job's latest

@@ -18,6 +18,12 @@ type simCheckState struct {
 	recalls      int                     // number of recalls in the current minute
 	recallsAt    int64
 	skewReported bool
+
+	jobsFailures   int   // consecutive failures of the jobs query
+	readFailedAt   int64 // true time when a read of any kind last failed
+	recallFailedAt int64 // true time when a recall last failed
+	atCapacityAt   int64 // true time when the process was last at MaxRuns
+	wasAtCapacity  bool  // after the previous step
 }
 
 func (p *simProcess) fail(rule string, x runState, format string, args ...any) {
@@ -77,6 +83,9 @@ func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 			p.fail(ruleOneClaimID, r, "resends the claim with a different claim id")
 		}
 		v.pendingClaims[req.Slot] = req.ID
+		if by <= t.Jitter+lateClaimMargin {
+			v.punctual = req.ID
+		}
 	}
 }
 
@@ -110,7 +119,7 @@ func (p *simProcess) checkNewerFirst(v *simJobView, r *claim, ms int64) {
 		return // the newer slot may be waiting for the end of the pause
 	}
 	newest := v.prev(ms)
-	missed := newest > v.l.newest && newest == v.settled && v.unanswered(newest) && v.caughtUp != newest
+	missed := newest > v.l.newest && newest == v.settled && v.unanswered(newest) && v.caughtUp != newest && !v.pausedAt(newest)
 	if missed && v.clocksAgree() && !p.node.wentBack() && elapsed(ms, newest) < v.spec.Timing.CatchUp {
 		p.fail(ruleNewer, r, "claims a takeover while the newer slot %s, which it missed because the store was unavailable, can be caught up", simSlot(newest))
 	}
@@ -120,7 +129,7 @@ func (p *simProcess) checkNewerFirst(v *simJobView, r *claim, ms int64) {
 	if _, waits := v.early[newest]; waits {
 		return
 	}
-	if x := v.l.runs[newest]; x.knownTo(p) {
+	if x := v.l.runs[newest]; x.knownTo(p) || newest == v.newestRead {
 		return
 	}
 	p.fail(ruleNewer, r, "claims a takeover while the newer slot %s is due", simSlot(newest))
@@ -255,6 +264,7 @@ func (p *simProcess) checkStart(h *simHandler) {
 	}
 	a.handlerStarted = true
 	w.operator.checkStart(h)
+	l.checkOwedStart(a)
 	if a.confirmed {
 		w.coverage.StartsConfirmedFirst++
 	}
@@ -281,6 +291,10 @@ func (p *simProcess) checkAfterStep() {
 		}
 	}
 	p.checks.mustCancel = p.checks.mustCancel[:0]
+	if p.checks.wasAtCapacity {
+		p.checks.atCapacityAt = p.w.now
+	}
+	p.checks.wasAtCapacity = p.maxRuns > 0 && len(p.handlers) >= p.maxRuns
 	for _, h := range p.handlers {
 		h.checkRunning()
 	}

@@ -17,16 +17,20 @@ type simJobView struct {
 	claimCursor int64 // the same cursor for auditClaims
 	since       int64 // when the job was added, in Unix milliseconds on the process's wall clock
 
-	skips         []simSkip
-	pendingClaims map[int64]store.ClaimID // unresolved claims for first attempts, by slot; a zero id means that none was applied
-	early         map[int64]bool          // slots that the store's clock had not reached
-	settled       int64                   // the newest slot that got a verdict or was skipped
-	catchUps      int                     // number of slots that the process tried to catch up
-	caughtUp      int64                   // the last slot that the process tried to catch up
-	recoveries    int                     // number of justified catch-ups: one for the start and one per skip caused by an outage or a stall
-	overlapped    int64                   // the last slot that got VerdictOverlap
-	blockedBy     int64                   // the slot that this verdict named
-	absent        bool                    // the job is currently removed
+	skips          []simSkip
+	pendingClaims  map[int64]store.ClaimID // unresolved claims for first attempts, by slot; a zero id means that none was applied
+	early          map[int64]bool          // slots that the store's clock had not reached
+	settled        int64                   // the newest slot that got a verdict or was skipped
+	catchUps       int                     // number of slots that the process tried to catch up
+	caughtUp       int64                   // the last slot that the process tried to catch up
+	recoveries     int                     // number of justified catch-ups: one for the start and one per skip that may only delay its slot
+	overlapped     int64                   // the last slot that got VerdictOverlap, also for a pause
+	blockedBy      int64                   // the slot that this verdict named
+	punctual       store.ClaimID           // the last claim that was sent within the jitter
+	newestRead     int64                   // the newest granted slot in the last jobs query
+	decidedBlindly int64                   // the newest past slot when the process last gave up on the jobs query
+	missed         int64                   // the last slot that the process reported as missed
+	absent         bool                    // the job is currently removed
 }
 
 // simSkip records a Skipped event. mayCatchUp is true if the slot may still be caught up.
@@ -43,12 +47,25 @@ func newSimJobView(p *simProcess, no int) *simJobView {
 	return &simJobView{p: p, l: p.w.ledger[no], spec: spec, gap: spec.Schedule.MinGap(), cursor: at, claimCursor: at, since: at, settled: noSlot, caughtUp: noSlot, pendingClaims: map[int64]store.ClaimID{}, early: map[int64]bool{}, recoveries: 1}
 }
 
+// next returns the first slot after the given time, or store.MaxSlot.
 func (v *simJobView) next(after int64) int64 {
-	return v.spec.Schedule.Next(time.UnixMilli(after)).UnixMilli()
+	if t := v.spec.Schedule.Next(time.UnixMilli(after)); !t.IsZero() {
+		return t.UnixMilli()
+	}
+	return store.MaxSlot
 }
 
+// prev returns the newest slot up to the given time, or noSlot.
 func (v *simJobView) prev(at int64) int64 {
-	return v.spec.Schedule.Prev(time.UnixMilli(at)).UnixMilli()
+	if t := v.spec.Schedule.Prev(time.UnixMilli(at)); !t.IsZero() {
+		return t.UnixMilli()
+	}
+	return noSlot
+}
+
+func (v *simJobView) isOneOff() bool {
+	_, is := v.spec.Schedule.(once)
+	return is
 }
 
 func (p *simProcess) view(job string) *simJobView { return p.jobs[p.w.jobNo[job]] }
@@ -89,6 +106,7 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 			v.expectCaughtUp(e.Last)
 		}
 	case SkipOverlap:
+		v.recoveries++ // the other run may have begun after the slot; see ruleSkipped
 		wanted := !p.stopping && e.Last > v.since && e.Last >= v.prev(p.instant().ms())
 		if r := v.l.runs[v.blockedBy]; wanted && v.overlapped == e.Last && v.blockedBy < e.Last && r != nil && r.last().proc == p && !r.last().grantReceived && v.unanswered(r.slot) {
 			p.w.fail(ruleOwnGrant, p.w.now-int64(3*time.Minute), e.Job, e.Last, "%s skips the slot for overlap with its own grant of %s, which it never received", p.name, simSlot(r.slot))
@@ -98,7 +116,8 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 		}
 		return
 	case SkipPaused:
-		if !p.w.operator.pausedSince(e.Job, e.Last) && !p.w.store.wentBackSince(p.w.now-int64(time.Minute)) {
+		v.recoveries++ // the pause may have begun after the slot; see ruleTools
+		if v.overlapped != e.Last && !p.w.operator.pausedSince(e.Job, e.Last) && !p.w.store.wentBackSince(p.w.now-int64(time.Minute)) {
 			p.w.fail(rulePauseSkips, p.w.now-int64(time.Minute), e.Job, e.Last, "%s skips the slot as paused, but the job was not paused at or after the slot", p.name)
 		}
 		return
@@ -220,6 +239,9 @@ func (p *simProcess) auditClaims() {
 			continue
 		}
 		limit := wall - (v.spec.Timing.Jitter + time.Second).Milliseconds()
+		if len(v.l.open) > 0 && p.w.now < v.holderGraceEnd() {
+			continue // a claim may be waiting for the holder of an older run
+		}
 		for slot := v.next(max(v.claimCursor, from)); slot <= limit; slot = v.next(slot) {
 			v.claimCursor = slot
 			_, asking := v.pendingClaims[slot]
@@ -232,6 +254,16 @@ func (p *simProcess) auditClaims() {
 			p.w.fail(ruleClaims, p.w.now-int64(2*time.Minute), v.spec.Name, slot, "%s, healthy since %s, has not claimed the slot", p.name, simClock(since))
 		}
 	}
+}
+
+// holderGraceEnd returns the true time until which the process may wait for the holder of a run,
+// because a read has failed. The process notices the store's return within one heartbeat.
+func (v *simJobView) holderGraceEnd() int64 {
+	if v.p.checks.readFailedAt == 0 {
+		return 0
+	}
+	spec := jobPolicy{Timing: v.spec.Timing}
+	return v.p.checks.readFailedAt + int64(v.p.shortestBeat()+spec.callTimeout()+spec.Timing.Heartbeat*3/4+time.Second)
 }
 
 // expectCatchUp verifies that, after a start, the newest past slot of each job is run if it was
@@ -250,7 +282,7 @@ func (p *simProcess) expectCatchUp() {
 func (v *simJobView) expectCaughtUp(slot int64) {
 	p := v.p
 	w, t := p.w, &v.spec.Timing
-	if t.CatchUp == 0 {
+	if t.CatchUp == 0 || t.NoCatchUpWhenNew && slot <= v.since {
 		return
 	}
 	w.after(5*time.Second, func() {
@@ -280,11 +312,12 @@ func (v *simJobView) expectCaughtUp(slot int64) {
 
 // overlappingRun returns an older run that makes the slot count as skipped for overlap and not as
 // missed, or nil. Such a run was unfinished at the slot's time and either has ended since or was
-// held at or after that time.
+// held at or after that time. A run that was taken over counts from its own slot, because a job's
+// state does not show when the first attempt began.
 func (l *simLedger) overlappingRun(slot int64) *simRun {
 	return l.findOlderRun(slot, func(r *simRun) bool {
 		a := r.last()
-		return r.ended && r.firstAt <= slot && r.endedAt > slot || !r.ended && a.end > slot && (a.isOpen || a.endedAt > slot)
+		return r.ended && (r.firstAt <= slot || a.number > 1) && r.endedAt > slot || !r.ended && a.end > slot && (a.isOpen || a.endedAt > slot)
 	})
 }
 

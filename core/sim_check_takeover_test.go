@@ -8,12 +8,13 @@ import (
 
 // checkGrant verifies a grant against the leases that running handlers assume, and starts to watch
 // the run if this is its first attempt. before is the previous attempt, or nil.
-func (l *simLedger) checkGrant(a, before *simAttempt, p *simProcess, now int64) {
+func (l *simLedger) checkGrant(a, before *simAttempt, c *simCall) {
+	p := a.proc
 	if a.reason == store.ReasonCatchUp {
 		l.w.coverage.CatchUps++
 	}
-	if a.reason == store.ReasonCatchUp && !l.tooEarly[simEarlyCatchUp{p, a.run.slot}] {
-		if o := l.heldAt(a.run.slot); o != nil && a.skip && !o.returnedBefore(p, a.run.slot) && !o.neverStartedBy(p) {
+	if a.reason == store.ReasonCatchUp && !l.tooEarly[simEarlyCatchUp{p, a.run.slot}] && !p.jobs[l.no].isOneOff() {
+		if o := l.heldAt(a.run.slot); o != nil && a.skip && !o.returnedBefore(p, a.run.slot) && !o.neverStartedBy(p) && !l.startedLateBetween(o.slot, a.run.slot) {
 			l.fail(ruleSkipped, a.run.slot, "%s catches up the slot, but slot %s was held at its time: from %s to %s on the store's clock", p.name, simSlot(o.slot), simSlot(o.firstAt), simSlot(o.endedAt))
 		}
 	}
@@ -37,10 +38,17 @@ func (l *simLedger) checkGrant(a, before *simAttempt, p *simProcess, now int64) 
 	}
 	if before != nil && !before.released {
 		l.checkReplaced(a, before)
+		l.checkOutageSurvivor(before, c)
 	}
 	if before == nil {
 		l.watch(a.run)
 	}
+}
+
+// startedLateBetween reports whether a slot between older and slot was first granted after slot's
+// time. Only the newest earlier run decides about an overlap, and that one began too late for it.
+func (l *simLedger) startedLateBetween(older, slot int64) bool {
+	return l.findOlderRun(slot, func(r *simRun) bool { return r.slot > older && r.firstAt > slot }) != nil
 }
 
 // returnedBefore reports whether p held the run last, and had sent its finish when slot became due
@@ -71,6 +79,35 @@ func (l *simLedger) checkReplaced(a, before *simAttempt) {
 	if ok && since < l.w.now-before.length*int64(time.Millisecond)-int64(time.Second) {
 		l.fail(ruleHealthy, a.run.slot, "%s is granted attempt %d, though %s, healthy since %s, runs attempt %d", a.proc.name, a.number, q.name, simClock(since), before.number)
 	}
+}
+
+// checkOutageSurvivor verifies that the takeover c does not repeat a run whose lease expired only
+// because of a complete outage. The claimant must have seen the outage before it sent c.
+func (l *simLedger) checkOutageSurvivor(before *simAttempt, c *simCall) {
+	if p, q := c.p, before.proc; p != q && before.survivesOutage() && p.sawOnlyOutage(before) && c.sent > p.checks.recallFailedAt && !c.isDuplicate {
+		l.fail(ruleOutage, before.run.slot, "%s takes the run over %v after an outage, although its holder %s is alive", p.name, time.Duration(l.w.now-l.w.store.blackout.until), q.name)
+	}
+}
+
+// survivesOutage reports whether the attempt's handler had started before the latest complete
+// outage, and its holder has had no other fault and still wants to renew or finish it.
+func (a *simAttempt) survivesOutage() bool {
+	q := a.proc
+	h := q.handlerOf(a)
+	return a.handlerStarted && a.at < q.w.store.blackout.from && !q.dead && !q.stopping && (h == nil || h.cause == nil) && !a.stuck && q.hadOnlyOutage(a)
+}
+
+// hadOnlyOutage reports whether the latest complete outage is the only fault that has affected the
+// process since one lease of a before that outage.
+func (p *simProcess) hadOnlyOutage(a *simAttempt) bool {
+	n, from := p.node, p.w.store.blackout.from
+	return from != 0 && !n.paused && n.partition == 0 && max(n.ownFaultAt, p.w.store.jumpedAt) < from-a.length*int64(time.Millisecond)-int64(maxSleep)
+}
+
+// sawOnlyOutage is like hadOnlyOutage, and also requires that the outage failed one of the process's
+// recalls.
+func (p *simProcess) sawOnlyOutage(a *simAttempt) bool {
+	return p.hadOnlyOutage(a) && p.checks.recallFailedAt > p.w.store.blackout.from
 }
 
 // watch polls a run until it ends. After its lease expires or it is released, a healthy instance
@@ -131,7 +168,13 @@ func (l *simLedger) checkTakeover(r *simRun, q *simProcess) {
 		if end > w.now {
 			w.coverage.TakeoversPaused++
 		}
+		if l.pause.Until != 0 { // after the verdict Paused, an instance retries once per lease
+			end += int64(t.Lease)
+		}
 		over = max(over, end)
+	}
+	if a.isOpen {
+		over = max(over, v.holderGraceEnd())
 	}
 	beat := q.shortestBeat()
 	known := max(a.at, since) + int64(q.sweepPeriod()+beat)

@@ -26,6 +26,10 @@ type simCoverage struct {
 	SkippedCapacity, SkippedUnreachable, SkippedUnknown, SkippedStopped                                  int
 	StartsConfirmedFirst, GrantsGivenBack, Timeouts, Panics                                              int
 
+	// Owed slots.
+	Missed, RenewedAfterOutage, Probes, OneOffsDelayed, StartsAfterPause int
+	VerdictsPaused, VerdictsOverlapped, VerdictsMissed, VerdictsDelayed  int
+
 	// Operator control.
 	ControlConflicts, ControlWritesFailed                                                         int
 	RequestsStarted, RequestsWithdrawn, RequestsExpired, RequestsUnbound, Reruns, ManualTakeovers int

@@ -73,13 +73,17 @@ func (p *simProcess) event(e Event) {
 		if _, is := errors.AsType[cancelledError](e.Cause); is {
 			seen.CancelledAndStuck++
 		}
-		p.handlerSaid(e.Run, func(h *simHandler) { h.stuck = true })
+		p.handlerSaid(e.Run, func(h *simHandler) { h.stuck, h.grant.stuck = true, true })
 		note(e.Run, "emits: handler of attempt {n} is stuck", nil)
 	case Standby:
 		seen.Backups++
 	case Skipped:
 		p.countSkip(&e)
 		p.view(e.Job).checkSkipped(&e)
+	case Missed:
+		seen.Missed++
+		p.view(e.Job).missed = e.Last
+		w.record(simEntry{actor: p.name, what: "emits: missed, from {text}", job: e.Job, slot: e.Last, text: simSlot(e.First)})
 	case ClockJump:
 		seen.ClockJumps++
 		if e.By < 0 && w.plan.kind == store.KindLease {

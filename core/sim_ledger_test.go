@@ -29,6 +29,9 @@ type simLedger struct {
 
 	declined    map[int64]bool        // slots that the store denied or an instance skipped, with no catch-up to follow
 	manualSlots map[store.Token]int64 // the slot of each attempt of a manual run
+	pause       store.Pause           // the job's own pause, as it is stored now
+	audited     simAudit              // see auditOwed
+	pauses      []simPause            // all pauses that have applied to the job
 
 	historySize int // HistorySize of the most recent claim
 }
@@ -49,6 +52,7 @@ type simRun struct {
 	firstAt      int64 // firstAt and endedAt are on the store's clock
 	endedAt      int64
 	aware        []simAware
+	forbidden    string // why the tools had reported that the slot would not run; empty if they had not
 
 	request                 *simRequest // nil for a scheduled run
 	cancelled, acknowledged bool        // the namespace record has a cancellation, and an acknowledgement of it
@@ -82,6 +86,7 @@ type simAttempt struct {
 	outcome          store.Outcome // 0 if the holder did not finish the attempt
 	text             string        // the error text of the finish
 	handlerStarted   bool          // its handler was started
+	stuck            bool          // its handler ignored a cancellation for StopTimeout
 	grantReceived    bool          // its process received VerdictWon
 	confirmed        bool          // a heartbeat was accepted
 	finishAbandoned  bool          // its process abandoned the finish
@@ -167,6 +172,9 @@ func (l *simLedger) checkClaimResponse(p *simProcess, c *simCall, req *store.Cla
 	case store.VerdictOverlap:
 		way := l.runs[ans.Slot]
 		justified = ans.Slot != req.Slot && way.live(now) && (way.last().skip || req.Overlap == store.OverlapSkip) && l.matchesHolder(ans, way, now)
+		if ans.Paused {
+			justified = l.pause.Stands(now) && !req.ByHand && (r == nil || r.request == nil)
+		}
 		l.w.coverage.Overlaps++
 		l.declined[req.Slot] = true
 	case store.VerdictFinished:
@@ -245,6 +253,8 @@ func (l *simLedger) recordGrant(p *simProcess, c *simCall, req *store.ClaimReque
 		fail(ruleNewest, "the slot is granted to %s after the newer slot %s", p.name, simSlot(l.newest))
 	case r == nil && now-req.Slot > (req.MaxLate+store.LateTolerance).Milliseconds():
 		fail(ruleLate, "%s is granted a first attempt %d ms after the slot", p.name, now-req.Slot)
+	case l.pause.Stands(now) && !req.ByHand && (r == nil || r.request == nil):
+		fail(ruleVerdict, "%s is granted the run, although the job is paused", p.name)
 	case r == nil && req.Slot-now > req.MaxEarly.Milliseconds():
 		fail(ruleEarly, "%s is granted a first attempt %d ms before the slot", p.name, req.Slot-now)
 	}
@@ -293,7 +303,7 @@ func (l *simLedger) recordGrant(p *simProcess, c *simCall, req *store.ClaimReque
 		l.w.coverage.GrantedUnasked++
 	}
 	l.w.record(simEntry{actor: "store", what: "grants attempt {n} to " + p.name + " for {d}", job: l.job, slot: r.slot, n: int64(number), d: req.Lease})
-	l.checkGrant(a, before, p, now)
+	l.checkGrant(a, before, c)
 }
 
 func (a *simAttempt) wasLive(now int64) bool { return a != nil && a.live(now) }
@@ -357,6 +367,9 @@ func (l *simLedger) checkHeartbeatResponse(c *simCall, req *store.HeartbeatReque
 	length := req.Lease.Milliseconds()
 	if dead {
 		a.lapsed, a.resumed = a.end, now
+		if a.survivesOutage() {
+			l.w.coverage.RenewedAfterOutage++
+		}
 	}
 	a.end = max(a.end, now+length)
 	a.length = max(length, a.end-now)

@@ -22,9 +22,10 @@ type simCall struct {
 	sent        int64  // true time
 	deadline    int64  // monotonic
 	apply       func(*simCall) simReply
-	fail        func(error) simReply
+	onError     func(error) simReply
 	arrived     simReply // a result that arrived while the process was paused
 	faulty      bool
+	metOutage   bool // an outage of the store is the call's only fault
 	applied     bool
 	isDuplicate bool // the request being applied is a delayed duplicate
 	refused     bool // the caller received ErrNotApplied, so no duplicate may be applied
@@ -121,7 +122,7 @@ func (f *simFate) clean() bool {
 // call sends a request to the store through the simulated network.
 func (p *simProcess) call(verb, job string, timeout time.Duration, apply func(*simCall) simReply, fail func(error) simReply) {
 	w := p.w
-	c := &simCall{p: p, verb: verb, job: job, sent: w.now, deadline: p.node.mono() + int64(timeout), apply: apply, fail: fail}
+	c := &simCall{p: p, verb: verb, job: job, sent: w.now, deadline: p.node.mono() + int64(timeout), apply: apply, onError: fail}
 	p.calls = append(p.calls, c)
 	w.coverage.Calls++
 	f := w.net.fate(c)
@@ -148,13 +149,35 @@ func (p *simProcess) call(verb, job string, timeout time.Duration, apply func(*s
 	}
 }
 
+func (c *simCall) isRead() bool {
+	return c.verb == "recall" || c.verb == "history" || c.verb == "jobs" || c.verb == "control read"
+}
+
+// fail returns the reply that delivers err.
+func (c *simCall) fail(err error) simReply {
+	return func(m *machine, now instant) {
+		if c.isRead() {
+			c.p.checks.readFailedAt = c.p.w.now
+		}
+		c.onError(err)(m, now)
+	}
+}
+
 // markFaulty records that a fault affected the call. The process does not count as healthy until
 // the call has ended.
 func (c *simCall) markFaulty() {
 	if !c.faulty && !c.done {
 		c.faulty = true
 		c.p.faultyCalls++
-		c.p.node.disturb()
+		c.disturbNode()
+	}
+}
+
+func (c *simCall) disturbNode() {
+	if n := c.p.node; c.metOutage {
+		n.disturbedAt = max(n.disturbedAt, n.w.now)
+	} else {
+		n.disturb()
 	}
 }
 
@@ -253,7 +276,7 @@ func (c *simCall) close() {
 	}
 	if c.faulty {
 		p.faultyCalls--
-		p.node.disturb()
+		c.disturbNode()
 	}
 }
 

@@ -27,6 +27,7 @@ type simNode struct {
 	starts         int
 	deployed       int   // the version of the job timings that the next process uses
 	disturbedAt    int64 // true time of the last fault that affected the node
+	ownFaultAt     int64 // like disturbedAt, but without the calls that an outage of the store failed
 	settledAt      int64 // true time when the effects of the last pause or clock step end
 	clockSetBackAt int64 // true time when its wall clock last went back
 	wokeAt         int64 // true time when it last woke from a suspend
@@ -43,13 +44,13 @@ func (n *simNode) mono() int64 { return n.w.now - n.lag }
 
 // disturb records a fault on the node, which exempts it for a while from the invariants that apply
 // only to healthy instances.
-func (n *simNode) disturb() { n.disturbedAt = max(n.disturbedAt, n.w.now) }
+func (n *simNode) disturb() { n.disturbedAt, n.ownFaultAt = max(n.disturbedAt, n.w.now), n.w.now }
 
 // disturbClocks records a clock fault. The exemption lasts for maxSleep, because a process may not
 // notice the change until its timer next fires.
 func (n *simNode) disturbClocks() {
 	n.disturbedAt = n.w.now + int64(maxSleep+time.Second)
-	n.settledAt = n.disturbedAt
+	n.settledAt, n.ownFaultAt = n.disturbedAt, n.w.now
 }
 
 // start starts a process unless one is running.

@@ -64,17 +64,64 @@ var simOperatorActions = map[string]func(*simOperator, *rand.Rand){
 		}
 	},
 	"pause": func(o *simOperator, r *rand.Rand) {
-		length := time.Second + shortBiased(r, 10*time.Minute)
-		if r.IntN(2) == 0 {
-			o.pause(length)
-		} else {
-			o.pause(0)
-			o.w.after(length, o.resume)
-		}
-		if job := oneOf(r, o.w.ledger...).job; r.IntN(2) == 0 {
-			o.w.after(between(r, 0, length), func() { o.exempt(job) })
-		}
+		o.pauseAllFor(r, time.Second+shortBiased(r, 10*time.Minute))
 	},
+	"pause-job": func(o *simOperator, r *rand.Rand) {
+		o.pauseJobFor(r, oneOf(r, o.w.ledger...), time.Second+shortBiased(r, 10*time.Minute))
+	},
+	"pause-at-slot": func(o *simOperator, r *rand.Rand) { // mostly just after a slot, while its claims wait for jitter or capacity
+		l := oneOf(r, o.w.ledger...)
+		slot := o.w.plan.jobs[l.no].schedule.Next(time.UnixMilli(o.w.store.now()))
+		if slot.IsZero() {
+			return
+		}
+		offset := oneOf(r, shortBiased(r, time.Second), shortBiased(r, time.Second), shortBiased(r, 20*time.Second), -shortBiased(r, 20*time.Second))
+		o.w.after(elapsed(slot.UnixMilli(), o.w.store.now())+offset, func() {
+			switch length := time.Second + shortBiased(r, 4*time.Minute); {
+			case o.w.healed:
+			case r.IntN(2) == 0:
+				o.pauseAllFor(r, length)
+			default:
+				o.pauseJobFor(r, l, length)
+			}
+		})
+	},
+}
+
+// pauseAllFor pauses all jobs, either with an end or until a later resume, and may exempt one job.
+func (o *simOperator) pauseAllFor(r *rand.Rand, length time.Duration) {
+	if marks := r.IntN(2) == 0; r.IntN(2) == 0 {
+		o.pause(length, marks)
+	} else {
+		o.pause(0, marks)
+		o.w.after(length, o.resume)
+	}
+	if job := oneOf(r, o.w.ledger...).job; r.IntN(2) == 0 {
+		o.w.after(between(r, 0, length), func() { o.resumeJob(job) })
+	}
+}
+
+func (o *simOperator) pauseJobFor(r *rand.Rand, l *simLedger, length time.Duration) {
+	if r.IntN(2) == 0 {
+		o.w.after(length, func() { o.resumeJob(l.job) })
+		length = 0
+	}
+	_, err := o.as("kim").Pause(simContext, l.job, length)
+	o.finishPause(simEntry{what: "pauses {text} for {d} (0s: until resumed)", text: l.job, d: length}, err)
+}
+
+// finishPause is finishAction for an action that may have changed the pauses of jobs.
+func (o *simOperator) finishPause(e simEntry, err error) {
+	for _, l := range o.w.ledger {
+		for _, state := range o.w.store.jobs(l.job).states.Jobs {
+			l.pause = state.Pause
+		}
+	}
+	o.finishAction(e, err)
+	for _, l := range o.w.ledger {
+		l.recordPause(l.pause, false)
+		l.recordPause(o.record.Pause.For(l.job), true)
+	}
 }
 
 func (o *simOperator) as(who string) operator.Operator {
@@ -123,34 +170,42 @@ func (o *simOperator) cancel(l *simLedger, r *simRun) {
 	o.finishAction(simEntry{what: "cancels the run", job: l.job, slot: r.slot}, err)
 }
 
-func (o *simOperator) pause(length time.Duration) {
+// pause pauses the namespace. With marks, it also pauses each job in the store.
+func (o *simOperator) pause(length time.Duration, marks bool) {
 	for _, l := range o.w.ledger {
 		if !o.isPaused(l.job) {
 			o.pausedAt[l.no] = o.w.now
 		}
 	}
-	_, err := o.as("kim").PauseAll(simContext, length, operator.PauseAllOptions{NoWait: true, NoMarks: true})
-	o.clampLeases(o.w.ledger...)
-	o.finishAction(simEntry{what: "pauses all jobs for {d} (0s: until resumed)", d: length}, err)
+	_, err := o.as("kim").PauseAll(simContext, length, operator.PauseAllOptions{NoWait: true, NoMarks: !marks})
+	o.finishPause(simEntry{what: "pauses all jobs for {d} (0s: until resumed), marks: {text}", d: length, text: fmt.Sprint(marks)}, err)
 }
 
 func (o *simOperator) resume() {
 	_, err := o.as("kim").ResumeAll(simContext)
-	o.clampLeases(o.w.ledger...)
-	o.finishAction(simEntry{what: "resumes all jobs"}, err)
+	o.finishPause(simEntry{what: "resumes all jobs"}, err)
 }
 
-func (o *simOperator) exempt(job string) {
+// resumeJob ends the job's own pause, and exempts the job from a pause of the namespace.
+func (o *simOperator) resumeJob(job string) {
 	_, err := o.as("kim").Resume(simContext, job)
-	o.clampLeases(o.w.store.ledgerOf(job))
-	o.finishAction(simEntry{what: "resumes {text}", text: job}, err)
+	o.finishPause(simEntry{what: "resumes {text}", text: job}, err)
 }
 
-// clampLeases updates the ledgers of the jobs that a call of the operator has read or changed.
-func (o *simOperator) clampLeases(ledgers ...*simLedger) {
-	for _, l := range ledgers {
-		l.clampLeases(o.w.store.now())
+// register writes the definitions of the process's jobs, unless the store is unavailable.
+func (p *simProcess) register() {
+	if !p.w.plan.control || p.w.store.down() || p.node.partition != 0 {
+		return
 	}
+	definitions := map[string]control.Definition{}
+	for name, j := range p.m.jobs {
+		definitions[name], _ = j.spec.definition()
+	}
+	names := p.m.jobNames()
+	if _, err := operator.RegisterJobs(simContext, p.w.store.model, names, func() map[string]control.Definition { return definitions }); err != nil {
+		p.w.fail(ruleValid, p.w.now, "", 0, "%s's registration: %v", p.name, err)
+	}
+	p.w.store.jobs(names...) // the registration has read the jobs, which may shorten leases
 }
 
 func (o *simOperator) read() control.Versioned[control.Namespace] {

@@ -66,6 +66,9 @@ func (p *simPlan) spec(no, version int) *Job {
 	return p.specs[no][version]
 }
 
+// hasJobsQuery is false for the seeds that simulate a plugin without the jobs query.
+func (p *simPlan) hasJobsQuery() bool { return p.seed%2 == 0 || p.control }
+
 func (p *simPlan) describeStore() store.Description {
 	d := store.Description{Kind: p.kind, Memory: store.Memory{Forever: true}}
 	if p.kind == store.KindClaimOnly && !p.claimOnly.Memory.IsZero() {
@@ -185,7 +188,7 @@ func (u unevenSchedule) String() string {
 // describe summarizes the plan in a few lines. If job is not empty, other jobs are omitted.
 func (p *simPlan) describe(job string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d, %v store, %d nodes, clocks off by %v, store by %v", p.seed, p.kind, p.nodes, p.skews, p.storeSkew)
+	fmt.Fprintf(&b, "seed %d, %v store, %d nodes, clocks off by %v, store by %v, MaxRuns %v", p.seed, p.kind, p.nodes, p.skews, p.storeSkew, p.maxRuns)
 	if p.fault != model.NoFault {
 		fmt.Fprintf(&b, ", model fault %v", p.fault)
 	}

@@ -43,7 +43,7 @@ func newSimProcess(n *simNode, name string) *simProcess {
 	p := &simProcess{w: w, node: n, name: name, started: w.now, origin: n.mono() - int64(time.Second), rand: w.random(name), maxRuns: w.plan.maxRuns[n.no], version: n.deployed}
 	p.checks.lost, p.checks.ended, p.checks.sent = map[*attempt]bool{}, map[*attempt]simEnded{}, map[store.ClaimID]int64{}
 	p.m = newMachine(machineConfig{
-		instance: name, kind: w.plan.kind, readsControl: w.plan.control, supportsJobsQuery: w.plan.seed%2 == 0, maxRuns: p.maxRuns, maxInFlight: w.plan.maxInFlight, grace: w.plan.grace, maxSweepInterval: maxSweepInterval,
+		instance: name, kind: w.plan.kind, readsControl: w.plan.control, supportsJobsQuery: w.plan.hasJobsQuery(), maxRuns: p.maxRuns, maxInFlight: w.plan.maxInFlight, grace: w.plan.grace, maxSweepInterval: maxSweepInterval,
 		rand: w.random(name + " machine"), seed: fnv64(name), newID: p.newID,
 	})
 	return p
@@ -68,6 +68,7 @@ func (p *simProcess) begin() {
 			m.add(now, newJob(v.spec.Name), v.spec)
 		}
 	})
+	p.register()
 	p.expectCatchUp()
 	p.scheduleAudits()
 }

@@ -62,6 +62,10 @@ const (
 	ruleSkipped     = "catch-up does not run what overlap skipped"
 	ruleNothingLeft = "nothing stays running once all have stopped and one has started again"
 
+	ruleRestart = "one more instance in a settled fleet finds nothing to catch up"
+	ruleOutage  = "a run whose holder stays alive is not repeated after a complete outage"
+	ruleTools   = "the tools' verdict on a slot matches what happened to it"
+
 	ruleRequestOnce    = "a request leads to at most one run"
 	ruleRequestStarted = "a started request has a run"
 	ruleRequestDropped = "a withdrawn or expired request has no run"
@@ -74,10 +78,10 @@ const (
 	ruleCancelHolds    = "a cancelled run keeps its lease until the handler returns or the stop timeout passes"
 )
 
-// controlRules lists the invariants that only seeds with operator control can violate.
+// controlRules lists the invariants whose mutants need the seeds with operator control.
 var controlRules = []string{
 	ruleRequestOnce, ruleRequestStarted, ruleRequestDropped, ruleRequestKept, ruleServed,
-	ruleManualYields, rulePause, rulePauseSkips, ruleCancelFinal, ruleCancelHolds,
+	ruleManualYields, rulePause, rulePauseSkips, ruleCancelFinal, ruleCancelHolds, ruleRestart, ruleTools,
 }
 
 // simViolation describes a violated invariant.

@@ -36,7 +36,24 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 	if seedHasControl(seed) && p.kind == store.KindLease {
 		p.addOperator()
 	}
+	if p.control || seed%5 == 2 {
+		p.addOneOffJob(r)
+	}
+	if p.control && r.IntN(3) == 0 || seed%16 == 12 {
+		for i := range p.maxRuns { // the whole fleet is short of capacity
+			p.maxRuns[i] = 1 + r.IntN(2)
+		}
+	}
 	return p
+}
+
+// addOneOffJob adds a job whose only slot lies in the first 90 minutes, or before the start.
+func (p *simPlan) addOneOffJob(r *rand.Rand) {
+	j := p.job(r, "once")
+	j.schedule = At(time.Unix(0, simEpoch).Add(between(r, -10*time.Minute, 90*time.Minute)))
+	t := Timing{Overlap: j.timings[0].Overlap, MaxLate: j.timings[0].MaxLate, CatchUp: oneOf(r, 0, 3*time.Minute, time.Hour, Disabled), NoCatchUpWhenNew: r.IntN(4) == 0}
+	j.timings = [2]Timing{t, t}
+	p.jobs = append(p.jobs, j)
 }
 
 // seedHasControl selects every fifth group of eight seeds, so that operator control meets every
@@ -53,7 +70,8 @@ func (p *simPlan) addOperator() {
 	if len(p.faults) > 0 {
 		p.faults = append(p.faults, simFaultRate{"binding", 30 * time.Minute})
 	}
-	p.faults = append(p.faults, simFaultRate{"request", 4 * time.Minute}, simFaultRate{"cancel", 4 * time.Minute}, simFaultRate{"pause", 20 * time.Minute})
+	p.faults = append(p.faults, simFaultRate{"request", 4 * time.Minute}, simFaultRate{"cancel", 4 * time.Minute}, simFaultRate{"pause", 30 * time.Minute},
+		simFaultRate{"pause-job", 30 * time.Minute}, simFaultRate{"pause-at-slot", 15 * time.Minute})
 }
 
 func oneOf[T any](r *rand.Rand, of ...T) T { return of[r.IntN(len(of))] }

@@ -16,10 +16,14 @@ type simStore struct {
 	offset      int64 // its clock − true time
 	setBackAt   int64 // true time when its clock last went back
 	disturbedAt int64 // true time of the last fault that affected the store
+	jumpedAt    int64 // true time when its clock last jumped
 
 	outage simOutage
 	until  int64    // true time when the outage ends
 	held   []func() // requests that wait for a stalled store
+
+	// The latest outage, in true time; zero if it spared reads or followed another fault of the store.
+	blackout struct{ from, until int64 }
 }
 
 // simOutage is a kind of store outage.
@@ -59,6 +63,10 @@ func (s *simStore) down() bool { return s.outage != 0 }
 func (s *simStore) fail(how simOutage, d time.Duration) {
 	s.w.record(simEntry{actor: "store", what: "is unavailable for {d}: it {text}", d: d, text: how.String()})
 	s.outage, s.until = how, s.w.now+int64(d)
+	s.blackout.from, s.blackout.until = 0, 0
+	if how != outageLocked && s.w.now-s.disturbedAt > int64(s.w.plan.maxLease()+time.Minute) {
+		s.blackout.from, s.blackout.until = s.w.now, s.until
+	}
 	s.disturbedAt = s.w.now
 	s.w.after(d, func() {
 		if s.outage != 0 && s.w.now >= s.until {
@@ -82,7 +90,7 @@ func (s *simStore) restore() {
 func (s *simStore) jump(by time.Duration) {
 	s.w.record(simEntry{actor: "store", what: "has its clock moved by {d}", d: by})
 	s.offset += int64(by)
-	s.disturbedAt = s.w.now
+	s.disturbedAt, s.jumpedAt = s.w.now, s.w.now
 	s.w.coverage.StoreJumps++
 	s.w.operator.updatePauseEnds()
 	if by < 0 {
@@ -106,6 +114,7 @@ func (s *simStore) heal() {
 
 // receive handles a request that has reached the store, according to the current outage.
 func (s *simStore) receive(c *simCall, f simFate) {
+	c.metOutage = s.down() && !c.faulty
 	switch s.outage {
 	case outageRefuses:
 		c.refused = true
@@ -124,7 +133,7 @@ func (s *simStore) receive(c *simCall, f simFate) {
 		c.awaitDeadline()
 		return
 	case outageLocked:
-		if c.verb != "recall" && c.verb != "history" && c.verb != "jobs" && c.verb != "control read" {
+		if !c.isRead() {
 			c.refused = true
 			s.w.after(f.responseDelay, func() { c.resolve(c.fail(errSimLocked)) })
 			return
@@ -136,8 +145,13 @@ func (s *simStore) receive(c *simCall, f simFate) {
 var simContext = context.Background()
 
 func (s *simStore) claim(p *simProcess, c *simCall, req store.ClaimRequest) (store.ClaimAnswer, error) {
+	l := s.ledgerOf(req.Job)
+	forbidden := l.forbiddenByTools(p, &req)
 	ans, err := s.model.Claim(simContext, req)
-	s.ledgerOf(req.Job).checkClaimResponse(p, c, &req, &ans, err)
+	l.checkClaimResponse(p, c, &req, &ans, err)
+	if r := l.runs[req.Slot]; r != nil && forbidden != "" {
+		r.forbidden = forbidden
+	}
 	return ans, err
 }
 
@@ -173,6 +187,18 @@ func (s *simStore) history(job string, limit int) (store.HistoryAnswer, error) {
 	}
 	s.ledgerOf(job).checkHistoryResponse(ans.Attempts, limit)
 	return ans, err
+}
+
+// jobs serves a jobs query as the driver does, with the control records.
+func (s *simStore) jobs(names ...string) jobsResult {
+	r, err := readJobs(s.model, simContext, store.JobsRequest{Jobs: names})
+	if err != nil {
+		s.w.fail(ruleValid, s.w.now, "", 0, "jobs query: %v", err)
+	}
+	for _, name := range names {
+		s.ledgerOf(name).clampLeases(s.now())
+	}
+	return r
 }
 
 func (s *simStore) ledgerOf(job string) *simLedger { return s.w.ledger[s.w.jobNo[job]] }

@@ -29,6 +29,8 @@ type simWorld struct {
 	ledger   []*simLedger // by job
 	jobNo    map[string]int
 
+	probeRand *rand.Rand // for the machines of simJobView.probe
+
 	trace     simTrace
 	coverage  *simCoverage
 	violation *simViolation
@@ -49,7 +51,7 @@ type simEvent struct {
 
 func newSimWorld(plan *simPlan, seen *simCoverage) *simWorld {
 	w := &simWorld{plan: plan, coverage: seen, jobNo: map[string]int{}}
-	w.store = newSimStore(w)
+	w.store, w.probeRand = newSimStore(w), w.random("probe")
 	w.net = &simNet{w: w, rand: w.random("net")}
 	for i := range plan.jobs {
 		j := &plan.jobs[i]
@@ -145,6 +147,7 @@ func (w *simWorld) start() {
 		w.at(stagger.Int64N(int64(20*time.Second)), n.start)
 	}
 	w.faults.begin()
+	w.scheduleOwedAudits()
 }
 
 // finish removes all faults, stops all instances, and starts a single instance again. That instance
@@ -185,6 +188,9 @@ func (w *simWorld) heal() {
 	w.store.heal()
 	if w.plan.control {
 		w.operator.resume()
+		for _, l := range w.ledger {
+			w.operator.resumeJob(l.job)
+		}
 	}
 	for _, n := range w.nodes {
 		n.heal()

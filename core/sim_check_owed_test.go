@@ -1,0 +1,231 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// This file checks that due work gets done, and that the tools report what the instances do.
+
+// simPause is a pause that has applied to a job, on the store's clock.
+type simPause struct {
+	control.Span
+	ofNamespace bool
+}
+
+// recordPause records p as the job's newest pause of its kind. A pause that began later did so while
+// the store's clock was ahead.
+func (l *simLedger) recordPause(p store.Pause, ofNamespace bool) {
+	l.pauses = slices.DeleteFunc(l.pauses, func(old simPause) bool { return old.From >= p.From && old.ofNamespace == ofNamespace })
+	span := control.SpanOf(p)
+	span.ForAll = span.ForAll || ofNamespace
+	l.pauses = append(l.pauses, simPause{span, ofNamespace})
+}
+
+// pausedAt reports whether a pause skips the slot. A pause of all jobs does not skip a one-off slot.
+func (v *simJobView) pausedAt(slot int64) bool {
+	return slices.ContainsFunc(v.l.pauses, func(p simPause) bool { return p.Contains(slot) && !(p.ForAll && v.isOneOff()) })
+}
+
+// dueAt returns the true time at which the store's clock reached slot, if it has not jumped since.
+func (s *simStore) dueAt(slot int64) int64 {
+	return slot*int64(time.Millisecond) - simEpoch - s.offset
+}
+
+// hasSteadyClock reports whether the stored times around slot can be compared with each other.
+func (l *simLedger) hasSteadyClock(slot int64) bool {
+	s := l.w.store
+	return (s.jumpedAt == 0 || s.jumpedAt < s.dueAt(slot)-int64(5*time.Minute)) && l.newest <= s.now()+time.Minute.Milliseconds() && !l.repeatsTime()
+}
+
+// toolsVerdict evaluates the slot from the store alone, as a tool does, with the settings of v.
+func (v *simJobView) toolsVerdict(slot int64) control.Verdict {
+	r := v.p.w.store.jobs(v.l.job)
+	spec := jobSpec{Schedule: v.spec.Schedule, jobPolicy: &jobPolicy{Timing: v.spec.Timing}}
+	settings, _ := spec.definition()
+	record := r.records.Jobs[v.l.job].Value
+	f := control.SlotFacts{Job: v.l.job, Settings: &settings, State: statesByName(r.states.Jobs)[v.l.job], Record: &record, Namespace: &r.records.Namespace.Value}
+	if f.State != nil && f.State.Last.Attempt > 0 {
+		f.Previous = control.RunOf(f.State.Last, f.State.End)
+	}
+	return f.Evaluate(slot, r.states.Now)
+}
+
+// forbiddenByTools returns why the tools report that the slot of a claim does not run, or "". It
+// must be called before the store applies the claim.
+func (l *simLedger) forbiddenByTools(p *simProcess, req *store.ClaimRequest) string {
+	v := p.jobs[l.no]
+	if v.punctual == req.ID || l.runs[req.Slot] != nil || req.ByHand || req.Reason == store.ReasonTakeover {
+		return "" // a claim within the jitter relies on the store's verdict
+	}
+	if l.w.plan.kind != store.KindLease || !l.w.plan.hasJobsQuery() || !l.hasSteadyClock(req.Slot) || !v.clocksAgree() || v.early[req.Slot] || v.decidedBlindly >= req.Slot {
+		return ""
+	}
+	switch verdict := v.toolsVerdict(req.Slot); verdict.Fate {
+	case control.SlotPaused:
+		return "paused"
+	case control.SlotMissed:
+		return "missed"
+	}
+	return "" // ruleSkipped covers overlaps, with the exceptions that only an instance can know
+}
+
+// checkOwedStart verifies the start of a handler against the tools' earlier verdict on its slot.
+func (l *simLedger) checkOwedStart(a *simAttempt) {
+	r := a.run
+	if a.number > 1 || r.request != nil {
+		return
+	}
+	if r.forbidden != "" {
+		l.fail(ruleTools, r.slot, "%s runs the slot, which the tools had reported as %s", a.proc.name, r.forbidden)
+	}
+	if slices.ContainsFunc(l.pauses, func(p simPause) bool { return r.slot < p.From && p.Until <= a.startedAt }) {
+		l.w.coverage.StartsAfterPause++
+	}
+	if a.reason == store.ReasonCatchUp && a.proc.jobs[l.no].isOneOff() {
+		l.w.coverage.OneOffsDelayed++
+	}
+}
+
+// simOwedAuditEvery shares no factor with the jobs' intervals, so that audits meet slots of all ages.
+const simOwedAuditEvery = 47 * time.Second
+
+// scheduleOwedAudits regularly checks the newest past slot of each job, if it was not granted.
+func (w *simWorld) scheduleOwedAudits() {
+	if w.plan.kind != store.KindLease {
+		return
+	}
+	w.after(simOwedAuditEvery, func() {
+		for _, l := range w.ledger {
+			l.auditOwed()
+		}
+		w.scheduleOwedAudits()
+	})
+}
+
+func (l *simLedger) auditOwed() {
+	w := l.w
+	at := w.plan.jobs[l.no].schedule.Prev(time.UnixMilli(w.store.now()))
+	slot := at.UnixMilli()
+	if at.IsZero() || l.granted && l.newest >= slot || !l.hasSteadyClock(slot) {
+		return
+	}
+	for i := range w.nodes {
+		p := w.nodes[(i+w.coverage.Events)%len(w.nodes)].proc // a different instance each time
+		if p == nil || !p.jobs[l.no].isReliable() || p.jobs[l.no].prev(p.instant().ms()) != slot {
+			continue
+		}
+		v := p.jobs[l.no]
+		settled := v.isSettled(slot)
+		state := simAudit{slot, settled, l.lastEnd, w.operator.pauseEndAt[l.no], p.started}
+		if state == l.audited && !v.isOneOff() {
+			return
+		}
+		if l.audited = state; settled {
+			v.probe(slot)
+		}
+		v.checkToolsVerdict(slot, settled)
+		return
+	}
+}
+
+// simAudit identifies what an audit has seen, so that an audit without news can be left out.
+type simAudit struct {
+	slot                            int64
+	settled                         bool
+	lastEnd, pauseEnd, processStart int64
+}
+
+// isReliable reports whether the process has the job, is healthy now, and has a correct clock.
+func (v *simJobView) isReliable() bool {
+	_, healthy := v.p.healthySince()
+	return healthy && !v.absent && v.clocksAgree() && v.p.node.skew().Abs() < 3*time.Second
+}
+
+// isSettled reports whether the process has had time to run slot since the last obstacle ended.
+func (v *simJobView) isSettled(slot int64) bool {
+	p, l, t := v.p, v.l, &v.spec.Timing
+	since, _ := p.healthySince()
+	since = max(since, p.w.store.dueAt(slot), l.lastEnd, p.w.operator.pauseNoticedUntil(l.no), p.checks.atCapacityAt)
+	for _, r := range l.open {
+		if t.Overlap == OverlapSkip || r.last().skip {
+			since = max(since, r.last().endTrue(p.w))
+		}
+	}
+	need := 2*min(p.sweepPeriod(), maxSweepInterval) + maxCallTimeout + t.Heartbeat + 2*t.Jitter + 3*time.Second
+	return !p.checks.wasAtCapacity && p.w.now-since > int64(need)
+}
+
+// probe gives the store's current responses to a new machine with the settings and the clock of a
+// settled process. The machine must not claim slot. Its requests change nothing in the store.
+func (v *simJobView) probe(slot int64) {
+	p, w := v.p, v.p.w
+	w.coverage.Probes++
+	m := newMachine(machineConfig{
+		instance: "probe", kind: store.KindLease, supportsJobsQuery: w.plan.hasJobsQuery(), rand: w.probeRand,
+		newID: func() store.ClaimID { return store.ClaimID{1} },
+	})
+	now, j := p.instant(), newJob(v.spec.Name)
+	m.add(now, j, v.spec)
+	m.tick(now)
+	for len(m.out) > 0 {
+		for _, a := range slices.Clone(m.drainActions()) {
+			v.serveProbe(m, now, a)
+		}
+	}
+	if _, claims := j.stateOf(slot).(*claim); claims {
+		v.l.w.fail(ruleRestart, w.store.dueAt(slot), v.l.job, slot, "a new instance would run the slot, which %s has left alone", p.name)
+	}
+}
+
+func (v *simJobView) serveProbe(m *machine, now instant, a action) {
+	s := v.p.w.store
+	switch a.kind {
+	case doRecall:
+		ans, err := s.unfinished(a.names)
+		m.recallAnswered(now, ans, err)
+	case doJobs:
+		jobsMethod.deliver(m, now, a.query, s.jobs(v.l.job), nil)
+	case doHistory:
+		ans, err := s.history(v.l.job, a.job.historyLimit())
+		m.historyAnswered(now, a.job, ans, err)
+	}
+}
+
+// checkToolsVerdict compares the tools' verdict on a slot that was not granted with the ledger.
+func (v *simJobView) checkToolsVerdict(slot int64, settled bool) {
+	l, w, t := v.l, v.p.w, &v.spec.Timing
+	if !w.plan.hasJobsQuery() {
+		return
+	}
+	fail := func(format string, args ...any) { w.fail(ruleTools, w.store.dueAt(slot), l.job, slot, format, args...) }
+	verdict := v.toolsVerdict(slot)
+	if paused := v.pausedAt(slot); paused != (verdict.Fate == control.SlotPaused) && (paused || !w.operator.record.Pauses.Contain(slot)) {
+		fail("paused at the slot's time: %v, but the tools report the fate %d", paused, verdict.Fate) // an ended pause has no exemptions
+	}
+	switch verdict.Fate {
+	case control.SlotGranted:
+		fail("the tools report the slot as granted")
+	case control.SlotPaused:
+		w.coverage.VerdictsPaused++
+	case control.SlotOverlapped:
+		if w.coverage.VerdictsOverlapped++; l.overlappingRun(slot) == nil {
+			fail("the tools report an overlap, but no run was unfinished at the slot's time")
+		}
+	case control.SlotMissed:
+		w.coverage.VerdictsMissed++
+		age := elapsed(w.store.now(), slot) - max(t.CatchUp, t.MaxLate)
+		if v.isOneOff() && settled && age > time.Minute && v.missed != slot && v.decidedBlindly < slot {
+			fail("the tools report the one-off slot as missed, but %s has not emitted Missed", v.p.name)
+		}
+	case control.SlotOwed:
+		if verdict.Obstacle != control.NoObstacle {
+			w.coverage.VerdictsDelayed++
+		} else if settled {
+			fail("the tools report that the slot will run, but %s has left it alone", v.p.name)
+		}
+	}
+}
