@@ -19,9 +19,10 @@ type link struct {
 
 	failControlReads, failControlWrites atomic.Bool // see controlLink
 
-	mu    sync.Mutex
-	fault fault
-	calls map[string]int
+	mu         sync.Mutex
+	fault      fault
+	verbFaults map[string]fault
+	calls      map[string]int
 }
 
 // fault selects what a link does to calls.
@@ -40,6 +41,13 @@ func (l *link) set(f fault) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.fault = f
+}
+
+// setFor applies f to the calls of one verb, instead of an earlier such fault.
+func (l *link) setFor(verb string, f fault) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.verbFaults = map[string]fault{verb: f}
 }
 
 func (l *link) called(verb string) int {
@@ -65,7 +73,7 @@ func (l *link) now(verb string) fault {
 		l.calls = map[string]int{}
 	}
 	l.calls[verb]++
-	return l.fault
+	return max(l.fault, l.verbFaults[verb])
 }
 
 func through[Q, A any](ctx context.Context, l *link, name string, verb func(context.Context, Q) (A, error), req Q) (A, error) {

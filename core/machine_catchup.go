@@ -54,7 +54,8 @@ func (m *machine) setPrevious(j *job, s *slotCheck, last *store.Attempt, leaseEn
 
 // recheckSlot makes the next sweep check whether the job's newest past slot is owed.
 func (m *machine) recheckSlot(j *job) {
-	if j.needsCatchUp = m.hasLeases(); j.storeBehindSlot() {
+	j.needsCatchUp = m.hasLeases()
+	if j.storeBehindSlot() {
 		j.extra.storeBehindSlot = false
 	}
 }
@@ -63,7 +64,8 @@ func (m *machine) recheckSlot(j *job) {
 func (m *machine) catchUp(now instant, storeNow int64) {
 	jobs := m.jobsNeedingCatchUp(now)
 	for _, j := range jobs {
-		if j.needsCatchUp = false; j.storeBehindSlot() {
+		j.needsCatchUp = false
+		if j.storeBehindSlot() {
 			j.extra.storeBehindSlot = false
 		}
 	}
@@ -173,18 +175,19 @@ func (m *machine) needsCheck(now instant, c *claim) bool {
 	switch {
 	case c.checked || c.manual != nil || c.fromStandby() || c.early || c.state == claimQueued || !m.hasLeases():
 		return false
-	case c.isCatchUp():
-		return m.supportsJobsQuery || t.Overlap == OverlapSkip
+	case c.isCatchUp(): // a history read serves only one job, so it waits for capacity
+		return m.supportsJobsQuery || t.Overlap == OverlapSkip && (c.reserved || !m.atCapacity())
 	}
 	return m.supportsJobsQuery && elapsed(now.ms(), c.slot) > t.Jitter+lateClaimMargin
 }
 
-// awaitCheck makes c wait for resolveCheckedClaim.
+// awaitCheck makes c wait for resolveCheckedClaim. Within MaxLate, slow or failing reads must not
+// cost a slot that the store would grant, so the wait is limited unless the store is unreachable.
 func (m *machine) awaitCheck(now instant, c *claim) {
-	c.state = claimAwaitingCheck
+	c.state, c.checkOptional = claimAwaitingCheck, !c.isCatchUp() && !m.health.blackout.lasts()
 	m.recheckSlot(c.job)
 	m.recall.sweepSoon(now)
-	m.retryClaimAfter(now, c, maxSleep) // the timer only enforces the deadline
+	m.retryClaimAfter(now, c, min(max(elapsed(c.deadline, now.ms())/2, minSweepGap), maxCallTimeout))
 }
 
 // claimAwaitingCheck returns the job's claim in state claimAwaitingCheck, or nil.
@@ -211,20 +214,18 @@ func (m *machine) resolveCheckedClaim(now instant, c *claim, s *slotCheck, v con
 	case v.Fate == control.SlotGranted && v.Through == c.slot && !c.maybeGranted:
 		c.job.recordGranted(c.slot)
 		m.endRun(c)
-	case c.lastErr != nil: // all instances recover from an outage together
+	case c.lastErr != nil && v.Fate != control.SlotGranted: // all instances recover from an outage together, but a grant must not wait
 		m.retryClaimAfter(now, c, m.jitterBefore(now, c, c.deadline))
 	default:
 		c.onTimer(m, now) // checks the deadline again, because the response may have been slow
 	}
 }
 
-// retryCatchUp repeats a check that has failed. If a takeover may be waiting for the check, the next
-// sweep is moved to within one heartbeat.
+// retryCatchUp repeats a check that has failed. If a claim or a takeover may be waiting for the check,
+// the next sweep is moved to within one heartbeat.
 func (m *machine) retryCatchUp(now instant, j *job) {
 	j.needsCatchUp = true
-	if c := j.claimAwaitingCheck(); c != nil {
-		m.retryClaim(now, c)
-	} else if len(j.runStates()) > 0 {
+	if len(j.runStates()) > 0 {
 		m.recall.sweepAt = min(m.recall.sweepAt, now.mono+int64(j.spec.Timing.Heartbeat))
 	}
 }
@@ -288,8 +289,13 @@ func (m *machine) claimOwedSlot(now instant, j *job, slot int64) {
 		reason = store.ReasonScheduled
 	}
 	until := slot + t.maxLateFor(reason, nil).Milliseconds()
+	if now.ms() >= until { // the slot became too old during the check
+		j.needsCatchUp = true
+		return
+	}
 	c := m.newClaim(j, slot, reason, j.claimDeadline(until))
-	if c.checked = true; slot > j.addedAt {
+	c.checked = true
+	if slot > j.addedAt {
 		c.origin = originSkipped
 	}
 	m.beginRun(c)

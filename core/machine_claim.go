@@ -37,8 +37,9 @@ type claim struct {
 	resent         bool       // the latest request is not the first
 	maybeGranted   bool       // a request had an unknown outcome
 	early          bool       // the store's clock had not reached the slot; cleared when the claim is resent
-	abandoned      bool       // a newer slot became due while a request was in flight; do not retry after an error
+	abandoned      bool       // the slot was superseded or moved while a request was in flight; do not retry after an error
 	checked        bool       // the rule for an owed slot has been evaluated; see needsCheck
+	checkOptional  bool       // the claim is sent without the check if its timer fires first
 	ignoresResults bool       // set only while resumeHeldClaims sends the claim despite an unrecorded result
 	pausedUntil    int64      // becomes standby.pausedUntil
 	manual         *manualRun // nil unless the claim is for the first attempt of a manual run
@@ -52,7 +53,7 @@ type claimOrigin uint8
 
 const (
 	originNew      claimOrigin = iota // a due slot, a catch-up or a manual run
-	originSkipped                     // an owed slot that this instance has reported as skipped
+	originSkipped                     // an owed slot that became due on this instance, which has therefore reported it as skipped
 	originTakeover                    // a standby whose watched lease has expired
 	originResend                      // a standby whose unknown claim turned out to be granted
 )
@@ -71,8 +72,8 @@ func (c *claim) fromStandby() bool { return c.origin == originTakeover || c.orig
 //	                 +--> claimAwaitingFinish   a result of the job is unrecorded; retried after its finish
 //	                 +--> claimAwaitingControl  the namespace record is stale; retried after a read
 //	                 +--> claimBackoff          an older run's holder may be back after an outage; retried by timer
-//	                 +--> claimAtCapacity       MaxRuns is reached; retried by timer
 //	                 +--> claimAwaitingCheck    the claim is late; retried once the slot is known to be owed
+//	                 +--> claimAtCapacity       MaxRuns is reached; retried by timer
 //	claimBackoff ----+--> claimQueued           the limiter is full; retried when it has room
 //	     ^           +--> claimInFlight         otherwise
 //	     |                     |
@@ -133,6 +134,10 @@ func (m *machine) sendClaim(now instant, c *claim) {
 	if m.holdForResults(now, c) || !m.admitClaim(now, c) || m.holdForHolders(now, c) {
 		return
 	}
+	if m.needsCheck(now, c) {
+		m.awaitCheck(now, c)
+		return
+	}
 	if !c.reserved && m.atCapacity() {
 		if c.manual != nil && !c.maybeGranted { // fail fast, because the caller can try another instance
 			m.replyAll(c, refusedf("this instance is at capacity (MaxRuns is %d); wait for a run to end, or send the request to another instance", m.maxRuns))
@@ -142,10 +147,6 @@ func (m *machine) sendClaim(now instant, c *claim) {
 		c.state = claimAtCapacity
 		c.tries++
 		m.retryClaimAfter(now, c, m.backoff(c.tries, time.Second))
-		return
-	}
-	if m.needsCheck(now, c) {
-		m.awaitCheck(now, c)
 		return
 	}
 	if c.state != claimQueued {
@@ -231,6 +232,9 @@ func (c *claim) onTimer(m *machine, now instant) {
 	case now.ms() >= c.deadline && !m.convertToCatchUp(now, c):
 		m.abandonClaim(now, c)
 	default:
+		if c.state == claimAwaitingCheck && c.checkOptional && !m.health.blackout.lasts() {
+			c.checked = true
+		}
 		m.sendClaim(now, c)
 	}
 }

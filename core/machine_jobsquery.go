@@ -70,7 +70,8 @@ func (m *machine) jobsAndRecordsAnswered(now instant, l *jobsQuery, ans store.Jo
 		default:
 			s := newSlotCheck(j, l.sent, ans.Now)
 			s.complete = complete
-			if m.setStored(j, s, states[j.spec.Name], &records); s.State != nil {
+			m.setStored(j, s, states[j.spec.Name], &records)
+			if s.State != nil {
 				j.recordPause(now, s.State.Pause, s.storeNow)
 			}
 			if complete { // without the records, paused slots would be reported as missed

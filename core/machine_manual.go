@@ -65,7 +65,7 @@ func (m *machine) runNow(now instant, req *triggerRequest) {
 		return
 	}
 	if before := m.slotBeforeManualRun(now, j); m.control.Enforced() && before != noSlot && before < slot {
-		m.deferTrigger(req)
+		m.deferTrigger(now, req)
 		return
 	}
 	if j.hasPendingSlotBefore(now, slot) || m.control.Enforced() && m.storeReachedSlotBefore(now, j, slot) {
@@ -92,12 +92,13 @@ func (m *machine) startManualClaim(now instant, j *job, slot int64, reason store
 
 // deferTrigger makes a RunNow call wait for the catch-up check of its job, because the manual run
 // would supersede a missed slot. The check takes only a few store calls, unless the store fails.
-func (m *machine) deferTrigger(req *triggerRequest) {
+func (m *machine) deferTrigger(now instant, req *triggerRequest) {
 	if err := m.health.err(); err != nil {
 		m.reply(req, fmt.Errorf("%w: cannot check whether the job has a missed slot: %v", store.ErrNotApplied, err))
 		return
 	}
 	m.deferredTriggers = append(m.deferredTriggers, req)
+	m.recall.sweepSoon(now)
 }
 
 func (m *machine) retryDeferredTriggers(now instant) {

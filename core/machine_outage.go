@@ -24,9 +24,11 @@ func (b *blackout) begin(sent instant) {
 	b.until = never
 }
 
+func (b *blackout) lasts() bool { return b.until == never }
+
 // end records a response of the store.
 func (b *blackout) end(now instant) {
-	if b.until == never {
+	if b.lasts() {
 		b.until = now.mono
 	}
 }
@@ -56,7 +58,7 @@ func (m *machine) awaitsHolder(now instant, r *runBase) bool {
 	case g.until != 0:
 	case b.until == 0 || g.leaseExpiry < b.from:
 		return false
-	case b.until == never:
+	case b.lasts():
 		return true
 	default:
 		g.until = b.until + int64(callTimeout(r.job)+r.job.spec.Timing.Heartbeat/2)
@@ -75,7 +77,11 @@ func (m *machine) holdForHolders(now instant, c *claim) bool {
 	}
 	delay := takeoverRetryDelay(c.job)
 	left := elapsed(c.deadline, now.ms()) - min(delay, maxDeadlineMargin)
-	if left <= time.Millisecond || !m.closesHealthyRun(now, c) {
+	if !m.closesHealthyRun(now, c) {
+		return false
+	}
+	if left <= time.Millisecond {
+		c.checked = c.checked || !c.isCatchUp() // no time is left for the check either
 		return false
 	}
 	c.state = claimBackoff

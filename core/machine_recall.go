@@ -61,10 +61,13 @@ func (s *recallState) sweepNow(now instant) {
 	s.sweepAt, s.sweepRequested, s.unsweptFrom = now.mono, true, min(s.unsweptFrom, now.ms())
 }
 
-// sweepSoon sends the next sweep now, unless one is in flight or the store is failing.
+// minSweepGap lets one sweep serve the many claims that may ask for one within a short time.
+const minSweepGap = 200 * time.Millisecond
+
+// sweepSoon brings the next sweep forward, unless one is in flight or the store is failing.
 func (s *recallState) sweepSoon(now instant) {
 	if s.tries == 0 && !s.sweeping() {
-		s.sweepAt = min(s.sweepAt, now.mono)
+		s.sweepAt = min(s.sweepAt, max(now.mono, s.sweepSent.mono+int64(minSweepGap)))
 	}
 }
 

@@ -64,7 +64,8 @@ func (m *machine) replace(now instant, j *job, spec Job) {
 	}
 }
 
-// withdrawSlot gives up the slot of a one-off job that is being moved, unless its run has started.
+// withdrawSlot gives up the slot of a one-off job that is being moved, unless the store grants a
+// claim that is already in flight.
 func (m *machine) withdrawSlot(now instant, j *job) {
 	m.skipDue(now, j, SkipSuperseded)
 	for _, p := range slices.Backward(j.runStates()) {
