@@ -114,16 +114,21 @@ func (m *machine) evaluateSlot(now instant, j *job, s *slotCheck) {
 	switch {
 	case s.sent.ms() < slot || s.sent.ms() > now.ms(): // the slot became due, or the clock was set back, during the read
 		m.retryCatchUp(now, j)
+	case c == nil && s.storeNow < slot && j.wasSkipped(slot, SkipEarly): // a claim would be early again
+		j.awaitStoreClock()
 	case dependsOnPrevious && !s.knowsPrevious:
 		m.queueHistoryRead(j, s)
 	case c != nil:
 		m.resolveCheckedClaim(now, c, s, v)
 	case dependsOnPrevious && s.storeNow < slot: // the previous run may still end before the slot
-		j.needsCatchUp, j.ensureExtra().storeBehindSlot = true, true
+		j.awaitStoreClock()
 	default:
 		m.applyVerdict(now, j, slot, s, v)
 	}
 }
+
+// awaitStoreClock makes the next sweep repeat the check, without delaying takeovers until then.
+func (j *job) awaitStoreClock() { j.needsCatchUp, j.ensureExtra().storeBehindSlot = true, true }
 
 // applyVerdict acts on the verdict for a slot that this instance is not claiming.
 func (m *machine) applyVerdict(now instant, j *job, slot int64, s *slotCheck, v control.Verdict) {

@@ -401,7 +401,7 @@ func (m *machine) abandonClaim(now instant, c *claim) {
 		reason = SkipSuperseded
 	}
 	m.skipClaim(c, reason, 0)
-	if c.manual == nil && reason != SkipSuperseded && reason != SkipEarly {
+	if c.manual == nil && reason != SkipSuperseded {
 		m.recheckSlot(c.job)
 	}
 	m.endUnresolvedClaim(now, c)

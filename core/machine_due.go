@@ -41,8 +41,8 @@ func (m *machine) firstSlot(j *job, at int64) int64 {
 	return m.nextSlot(j, at)
 }
 
-// catchUpLateSlot starts the catch-up check for a slot that passed MaxLate while the process was
-// stalled or its host was suspended, as a restart would.
+// catchUpLateSlot starts the catch-up check for a slot that passed MaxLate because of a stall, a
+// suspended host or a slow clock, as a restart would.
 func (m *machine) catchUpLateSlot(now instant, j *job, slot int64) {
 	m.recheckSlot(j)
 	if elapsed(now.ms(), slot) < j.spec.Timing.CatchUp {

@@ -64,8 +64,8 @@ func (m *machine) handleDenial(now instant, c *claim, ans store.ClaimAnswer) {
 	case store.VerdictLate:
 		m.emitSkipped(c, Skipped{Reason: SkipLate, By: ans.By})
 		m.endRun(c)
-		// If the slot is late only on the store's clock, the cause is clock skew and not a stall.
-		if c.reason == store.ReasonScheduled && c.manual == nil && elapsed(now.ms(), c.slot) > j.spec.Timing.MaxLate {
+		// The slot may still be owed, or must be reported as missed if it is the job's only one.
+		if c.reason == store.ReasonScheduled && c.manual == nil && (ans.By < j.spec.Timing.CatchUp || j.isOneOff()) {
 			m.catchUpLateSlot(now, j, c.slot)
 		}
 	case store.VerdictEarly:
@@ -123,6 +123,9 @@ func (m *machine) handleEarly(now instant, c *claim, by time.Duration) {
 	if tooFar := now.ms()+by.Milliseconds() > latest; tooFar || m.stopping || c.job.removed() || c.manual != nil {
 		if tooFar {
 			c.lastErr = clockError(-by - elapsed(now.ms(), c.slot))
+		}
+		if c.manual == nil {
+			m.recheckSlot(c.job)
 		}
 		m.skipClaim(c, SkipEarly, by)
 		m.endRun(c)
