@@ -141,7 +141,9 @@ func (p *simProcess) finishAnswered(m *machine, now instant, r *attempt, ans sto
 
 func (p *simProcess) recallAnswered(m *machine, now instant, ans store.UnfinishedAnswer, err error) {
 	if err != nil {
-		p.checks.recallFailedAt = p.w.now
+		if p.w.store.down() && p.checks.sawOutageAt < p.w.store.blackout.from {
+			p.checks.sawOutageAt = p.w.now
+		}
 		p.w.record(simEntry{actor: p.name, what: "gets no response to its recall: {err}", err: err, verboseOnly: true})
 	}
 	p.recordRecallResponse(&ans, err)

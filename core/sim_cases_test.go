@@ -271,6 +271,17 @@ var simCases = []simCase{
 		starts: 1,
 	},
 	{
+		// Node a is frozen over the slot, so it checks the slot before its claim. It is frozen again
+		// while the response arrives, until MaxLate has passed, and must not send the claim then.
+		name: "frozen-at-its-check", nodes: 1, job: sameTiming(time.Second, Timing{MaxLate: 15 * time.Second}),
+		setup: func(w *simWorld) {
+			w.scriptFates("a", "jobs", simFate{requestDelay: time.Millisecond, responseDelay: 2 * time.Second})
+			w.at(clock(9, 59), func() { w.nodes[0].pause(11*time.Second, false) })
+			w.at(clock(10, 11), func() { w.nodes[0].pause(7*time.Second, false) })
+		},
+		starts: 0,
+	},
+	{
 		// The slot 0:20 is skipped because 0:10 is still running. Node c starts after that run has
 		// ended and must not treat 0:20 as missed.
 		name: "skipped-is-not-missed", nodes: 3, length: 28 * time.Minute,

@@ -163,6 +163,9 @@ func (v *simJobView) isSettled(slot int64) bool {
 // settled process. The machine must not claim slot. Its requests change nothing in the store.
 func (v *simJobView) probe(slot int64) {
 	p, w := v.p, v.p.w
+	if !w.plan.hasJobsQuery() && v.overlapped == slot {
+		return // without the jobs query, the verdict Overlap is final, to save a history read per slot
+	}
 	w.coverage.Probes++
 	m := newMachine(machineConfig{
 		instance: "probe", kind: store.KindLease, supportsJobsQuery: w.plan.hasJobsQuery(), rand: w.probeRand,

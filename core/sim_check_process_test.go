@@ -19,11 +19,11 @@ type simCheckState struct {
 	recallsAt    int64
 	skewReported bool
 
-	jobsFailures   int   // consecutive failures of the jobs query
-	readFailedAt   int64 // true time when a read of any kind last failed
-	recallFailedAt int64 // true time when a recall last failed
-	atCapacityAt   int64 // true time when the process was last at MaxRuns
-	wasAtCapacity  bool  // after the previous step
+	jobsFailures  int   // consecutive failures of the jobs query
+	readFailedAt  int64 // true time when a read of any kind last failed
+	sawOutageAt   int64 // true time when a recall first failed during the latest complete outage
+	atCapacityAt  int64 // true time when the process was last at MaxRuns
+	wasAtCapacity bool  // after the previous step
 }
 
 func (p *simProcess) fail(rule string, x runState, format string, args ...any) {

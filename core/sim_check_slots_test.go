@@ -124,6 +124,7 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 	case SkipStopped, SkipRemoved:
 		return
 	case SkipEarly:
+		v.recoveries++
 		if latest := e.Last + v.spec.Timing.MaxLate.Milliseconds(); e.By > 0 && !p.stopping && e.Slot > v.since && p.instant().ms()+e.By.Milliseconds() <= latest {
 			p.w.fail(ruleReached, p.w.now, e.Job, e.Last, "%s skips the slot as %v early; max late is %v", p.name, e.By, v.spec.Timing.MaxLate)
 		}
@@ -141,6 +142,9 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 	}
 	if e.Reason == SkipSuperseded && v.l.declined[e.Last] && v.l.runs[v.l.newest].request != nil {
 		return // another instance skipped the slot, and a manual run followed
+	}
+	if e.Reason == SkipSuperseded && v.overlapped == e.Last {
+		return // an overlap or a pause delayed the slot until the next one was due
 	}
 	if e.Reason == SkipSuperseded && v.l.newest == v.next(e.Last) && elapsed(v.l.newest, e.Last) < 2*maxEarly(v.gap) {
 		return // MinGap overstates this gap, so an instance with a fast clock can win the next slot first
@@ -239,7 +243,7 @@ func (p *simProcess) auditClaims() {
 			continue
 		}
 		limit := wall - (v.spec.Timing.Jitter + time.Second).Milliseconds()
-		if len(v.l.open) > 0 && p.w.now < v.holderGraceEnd() {
+		if (len(v.l.open) > 0 || v.l.lastEnd > since) && p.w.now < v.holderGraceEnd() {
 			continue // a claim may be waiting for the holder of an older run
 		}
 		for slot := v.next(max(v.claimCursor, from)); slot <= limit; slot = v.next(slot) {
@@ -248,7 +252,7 @@ func (p *simProcess) auditClaims() {
 			_, waits := v.early[slot]
 			due := slot*int64(time.Millisecond) - simEpoch - n.offset
 			paused := p.w.operator.pausedSince(v.spec.Name, slot) || due < p.w.operator.pauseNoticedUntil(v.l.no)
-			if r := v.l.runs[slot]; slot <= v.settled || asking || waits || paused || v.unanswered(slot) || r.knownTo(p) {
+			if r := v.l.runs[slot]; slot <= max(v.settled, v.newestRead) || asking || waits || paused || v.unanswered(slot) || r.knownTo(p) {
 				continue
 			}
 			p.w.fail(ruleClaims, p.w.now-int64(2*time.Minute), v.spec.Name, slot, "%s, healthy since %s, has not claimed the slot", p.name, simClock(since))

@@ -14,7 +14,7 @@ func (l *simLedger) checkGrant(a, before *simAttempt, c *simCall) {
 		l.w.coverage.CatchUps++
 	}
 	if a.reason == store.ReasonCatchUp && !l.tooEarly[simEarlyCatchUp{p, a.run.slot}] && !p.jobs[l.no].isOneOff() {
-		if o := l.heldAt(a.run.slot); o != nil && a.skip && !o.returnedBefore(p, a.run.slot) && !o.neverStartedBy(p) && !l.startedLateBetween(o.slot, a.run.slot) {
+		if o := l.heldAt(a.run.slot); o != nil && a.skip && !o.returnedBefore(p, a.run.slot) && !o.neverStartedBy(p) && !l.hasRunBetween(o.slot, a.run.slot) {
 			l.fail(ruleSkipped, a.run.slot, "%s catches up the slot, but slot %s was held at its time: from %s to %s on the store's clock", p.name, simSlot(o.slot), simSlot(o.firstAt), simSlot(o.endedAt))
 		}
 	}
@@ -45,10 +45,10 @@ func (l *simLedger) checkGrant(a, before *simAttempt, c *simCall) {
 	}
 }
 
-// startedLateBetween reports whether a slot between older and slot was first granted after slot's
-// time. Only the newest earlier run decides about an overlap, and that one began too late for it.
-func (l *simLedger) startedLateBetween(older, slot int64) bool {
-	return l.findOlderRun(slot, func(r *simRun) bool { return r.slot > older && r.firstAt > slot }) != nil
+// hasRunBetween reports whether a slot between older and slot was granted. Only the newest earlier
+// run decides about an overlap. An older run outlasts it only with clock skew or OverlapAllow.
+func (l *simLedger) hasRunBetween(older, slot int64) bool {
+	return l.findOlderRun(slot, func(r *simRun) bool { return r.slot > older }) != nil
 }
 
 // returnedBefore reports whether p held the run last, and had sent its finish when slot became due
@@ -84,7 +84,7 @@ func (l *simLedger) checkReplaced(a, before *simAttempt) {
 // checkOutageSurvivor verifies that the takeover c does not repeat a run whose lease expired only
 // because of a complete outage. The claimant must have seen the outage before it sent c.
 func (l *simLedger) checkOutageSurvivor(before *simAttempt, c *simCall) {
-	if p, q := c.p, before.proc; p != q && before.survivesOutage() && p.sawOnlyOutage(before) && c.sent > p.checks.recallFailedAt && !c.isDuplicate {
+	if p, q := c.p, before.proc; p != q && before.survivesOutage() && p.sawOnlyOutage(before) && c.sent > p.checks.sawOutageAt && !c.isDuplicate {
 		l.fail(ruleOutage, before.run.slot, "%s takes the run over %v after an outage, although its holder %s is alive", p.name, time.Duration(l.w.now-l.w.store.blackout.until), q.name)
 	}
 }
@@ -107,7 +107,7 @@ func (p *simProcess) hadOnlyOutage(a *simAttempt) bool {
 // sawOnlyOutage is like hadOnlyOutage, and also requires that the outage failed one of the process's
 // recalls.
 func (p *simProcess) sawOnlyOutage(a *simAttempt) bool {
-	return p.hadOnlyOutage(a) && p.checks.recallFailedAt > p.w.store.blackout.from
+	return p.hadOnlyOutage(a) && p.checks.sawOutageAt > p.w.store.blackout.from
 }
 
 // watch polls a run until it ends. After its lease expires or it is released, a healthy instance
