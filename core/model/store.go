@@ -242,6 +242,10 @@ func (s *Store) History(ctx context.Context, req store.HistoryRequest) (a store.
 func (s *Store) Jobs(ctx context.Context, req store.JobsRequest) (a store.JobsAnswer, err error) {
 	err = s.atomically(ctx, cmp.Or(s.requireNewerRelease(), req.Validate()), &a.Now, func(now int64) error {
 		paged := len(req.Jobs) == 0
+		if !paged && req.OpenSlot != 0 {
+			a.Filtered, a.Open = true, s.openJobs(req.Jobs, req.OpenSlot, now)
+			return nil
+		}
 		for _, key := range s.selectJobs(req.Jobs) {
 			if paged && key.job <= req.Page { // the cursor is the name of the previous page's last job
 				continue
@@ -260,6 +264,16 @@ func (s *Store) Jobs(ctx context.Context, req store.JobsRequest) (a store.JobsAn
 		return nil
 	})
 	return a, err
+}
+
+// openJobs returns the distinct names of the jobs whose newest granted slot is not slot.
+func (s *Store) openJobs(names []string, slot, now int64) (open []string) {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		if state := s.job(s.hooks.key(s.namespace, name)).State(now); !state.Granted || state.Newest != slot {
+			open = append(open, name)
+		}
+	}
+	return open
 }
 
 // Pause pauses or resumes a job; see [Job.Pause].

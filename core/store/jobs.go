@@ -50,6 +50,11 @@ type JobsRequest struct {
 	Jobs  []string
 	Limit int    // maximum number of jobs per page, 1 to 10,000
 	Page  string // empty for the first page; otherwise Next from the previous page
+
+	// OpenSlot, if it is not 0 and Jobs names jobs, means that the caller wants to know only for which
+	// of these jobs that slot is still open. A backend may ignore OpenSlot and return the state of the
+	// jobs as usual; see [JobsAnswer.Filtered].
+	OpenSlot int64
 }
 
 // JobsAnswer lists the jobs that the store knows, sorted by name and without duplicates. The store
@@ -58,6 +63,15 @@ type JobsAnswer struct {
 	Jobs []JobState
 	Next string // cursor of the next page; empty on the last page and if the request named jobs
 	Now  int64  // as in [ClaimAnswer]
+
+	// Filtered reports that the backend applied [JobsRequest.OpenSlot]. Jobs is then empty.
+	Filtered bool
+
+	// Open is empty unless Filtered is set. It lists, in any order, the requested jobs whose newest
+	// granted slot is not OpenSlot. That includes jobs that never ran or that the store does not know,
+	// and jobs with a newer slot, which only a claim can evaluate. Listing too many jobs is harmless.
+	// Omitting an open job loses its slot, because the caller does not claim it.
+	Open []string
 }
 
 // JobState is the stored state of a job. Fields that a backend does not keep are zero.
