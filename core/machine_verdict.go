@@ -124,8 +124,8 @@ func (m *machine) handleEarly(now instant, c *claim, by time.Duration) {
 		if tooFar {
 			c.lastErr = clockError(-by - elapsed(now.ms(), c.slot))
 		}
-		if c.manual == nil {
-			m.recheckSlot(c.job)
+		if c.manual == nil && m.hasLeases() {
+			c.job.awaitStoreClock()
 		}
 		m.skipClaim(c, SkipEarly, by)
 		m.endRun(c)
