@@ -1,0 +1,279 @@
+package connpool
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+var errFull = errors.New("too many clients")
+
+// fixture is a pool with the default sizes on a server that counts connections.
+type fixture struct {
+	*Pool[int]
+	t            *testing.T
+	open, opened atomic.Int32
+	room         atomic.Int32 // the server's limit
+}
+
+func newFixture(t *testing.T, change func(*Config[int])) *fixture {
+	f := &fixture{t: t}
+	f.room.Store(100)
+	cfg := Config[int]{
+		Size: 4, RenewalSize: 2, Timeout: time.Minute,
+		Open: func(context.Context) (int, error) {
+			if f.open.Load() >= f.room.Load() {
+				return 0, errFull
+			}
+			f.open.Add(1)
+			return int(f.opened.Add(1)), nil
+		},
+		Close: func(int) { f.open.Add(-1) },
+	}
+	if change != nil {
+		change(&cfg)
+	}
+	f.Pool = New(cfg)
+	t.Cleanup(func() {
+		f.Close()
+		f.wantOpen("after Close", 0)
+	})
+	return f
+}
+
+// lasting returns a call that takes d.
+func lasting(d time.Duration) func(context.Context, int) error {
+	return func(ctx context.Context, _ int) error {
+		select {
+		case <-time.After(d):
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// start starts n calls that take d each.
+func (f *fixture) start(n int, priority Priority, d time.Duration) {
+	for range n {
+		go f.Do(f.t.Context(), priority, lasting(d))
+	}
+	synctest.Wait()
+}
+
+// wait returns how long a call waits for a connection.
+func (f *fixture) wait(priority Priority) time.Duration {
+	f.t.Helper()
+	begin := time.Now()
+	if err := f.Do(f.t.Context(), priority, lasting(0)); err != nil {
+		f.t.Fatal(err)
+	}
+	return time.Since(begin)
+}
+
+func (f *fixture) wantOpen(when string, want int32) {
+	f.t.Helper()
+	synctest.Wait()
+	if got := f.open.Load(); got != want {
+		f.t.Errorf("%s: %d connections are open; want %d", when, got, want)
+	}
+}
+
+func TestGrowsWhileCallsQueueAndShrinksToZero(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, nil)
+		f.start(10, Bulk, time.Millisecond)
+		time.Sleep(time.Second)
+		f.wantOpen("after a few fast calls", 1)
+		f.start(15, Bulk, 100*time.Millisecond)
+		time.Sleep(2 * time.Second)
+		f.wantOpen("after a short burst", 2)
+		for _, priority := range []Priority{Bulk, Poll, Finish, Heartbeat} {
+			f.start(50, priority, 200*time.Millisecond)
+		}
+		time.Sleep(5 * time.Second)
+		f.wantOpen("under lasting load", 6)
+		time.Sleep(15 * time.Second)
+		f.wantOpen("after the load", 2)
+		opened := f.opened.Load()
+		for range 6 {
+			f.wait(Poll)
+			time.Sleep(10 * time.Second)
+		}
+		f.wantOpen("while polling", 1)
+		if f.opened.Load() != opened {
+			t.Error("a poll opened a connection")
+		}
+		time.Sleep(defaultIdleTimeout)
+		f.wantOpen("without calls", 0)
+	})
+}
+
+func TestOneConnectionServesAllCallsByPriority(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, nil)
+		f.room.Store(1)
+		f.start(1, Bulk, 3*time.Second)
+		served := make(chan Priority, priorities)
+		for _, priority := range []Priority{Bulk, Poll, Finish, Heartbeat} {
+			go func() {
+				if err := f.Do(t.Context(), priority, func(context.Context, int) error { served <- priority; return nil }); err != nil {
+					t.Errorf("priority %d: %v", priority, err)
+					served <- priority
+				}
+			}()
+			synctest.Wait()
+		}
+		if got := []Priority{<-served, <-served, <-served, <-served}; !slices.IsSorted(got) {
+			t.Errorf("served in the order %v", got)
+		}
+	})
+}
+
+func TestFailureToOpenTheOnlyConnectionIsReturned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, nil)
+		f.room.Store(0)
+		begin := time.Now()
+		if err := f.Do(t.Context(), Bulk, lasting(0)); !errors.Is(err, errFull) || !errors.As(err, new(*NotSentError)) {
+			t.Errorf("got %v; want the server's refusal", err)
+		}
+		f.room.Store(1)
+		if f.wait(Bulk); time.Since(begin) > 0 {
+			t.Errorf("the calls waited %v", time.Since(begin))
+		}
+	})
+}
+
+func TestBlockedCallsLeaveRoomForOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, nil)
+		f.start(10, Bulk, time.Hour)
+		time.Sleep(baseWait)
+		if got := f.wait(Heartbeat); got > heartbeatWait {
+			t.Errorf("a heartbeat waited %v behind blocked claims", got)
+		}
+		f.start(10, Finish, time.Hour)
+		time.Sleep(10 * time.Second)
+		f.wantOpen("with blocked claims and finishes", 5)
+		f.wait(Poll)
+		f.wait(Heartbeat)
+	})
+}
+
+func TestSentCallOutlivesItsCaller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, nil)
+		abandon := func(d time.Duration) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			begin := time.Now()
+			if err := f.Do(ctx, Bulk, lasting(d)); !errors.Is(err, ErrAbandoned) || time.Since(begin) != time.Second {
+				t.Errorf("got %v after %v; want ErrAbandoned at the deadline", err, time.Since(begin))
+			}
+		}
+		abandon(5 * time.Second)
+		time.Sleep(5 * time.Second)
+		f.wantOpen("after a slow call", 1)
+		abandon(time.Hour)
+		time.Sleep(time.Minute)
+		f.wantOpen("after Timeout", 0)
+		abandon(time.Hour)
+		begin := time.Now()
+		if f.Close(); time.Since(begin) > 0 {
+			t.Errorf("Close waited %v for an abandoned call", time.Since(begin))
+		}
+	})
+}
+
+func TestCallIsNotSentAfterItsCallerGaveUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, func(c *Config[int]) {
+			c.Check = func(context.Context, int, time.Duration) bool { time.Sleep(2 * time.Second); return true }
+		})
+		f.wait(Bulk)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		err := f.Do(ctx, Bulk, func(context.Context, int) error { t.Error("the call was sent"); return nil })
+		if !errors.As(err, new(*NotSentError)) {
+			t.Errorf("got %v; want a NotSentError", err)
+		}
+		time.Sleep(2 * time.Second)
+		f.wantOpen("after the check", 1)
+	})
+}
+
+func TestStaleConnectionsAreReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, func(c *Config[int]) {
+			c.Check = func(_ context.Context, conn int, _ time.Duration) bool { return conn != 1 }
+		})
+		f.wait(Bulk)
+		f.start(1, Bulk, time.Second)
+		if f.wantOpen("after a failed check", 1); f.opened.Load() != 2 {
+			t.Errorf("%d connections were opened; want 2", f.opened.Load())
+		}
+		f.Reset()
+		time.Sleep(time.Second)
+		f.wantOpen("after Reset", 0)
+	})
+}
+
+const lease = 30 * time.Second
+
+func (f *fixture) claim(verdict store.Verdict) {
+	f.TrackClaims([]store.ClaimRequest{{Job: "j", Lease: lease}}, func() []store.Result[store.ClaimAnswer] {
+		f.wait(Bulk)
+		return []store.Result[store.ClaimAnswer]{{Answer: store.ClaimAnswer{Verdict: verdict, Token: 1}}}
+	})
+}
+
+func (f *fixture) heartbeat(renewed bool) {
+	f.TrackHeartbeats([]store.HeartbeatRequest{{Job: "j", Token: 1, Lease: lease}}, []store.Result[store.HeartbeatAnswer]{{Answer: store.HeartbeatAnswer{Renewed: renewed}}})
+}
+
+func TestBorrowedConnectionIsKeptOnlyWhileRunsAreHeld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, func(c *Config[int]) { c.Lender = &Lender{Pool: t, Size: 4} })
+		f.claim(store.VerdictRunning)
+		f.wantOpen("after a refusal", 0)
+		for name, end := range map[string]func(){
+			"a finish": func() {
+				f.TrackFinishes([]store.FinishRequest{{Job: "j", Token: 1}}, make([]store.Result[store.FinishAnswer], 1))
+			},
+			"a lost lease":               func() { f.heartbeat(false) },
+			"a lease without heartbeats": func() { time.Sleep(lease) },
+		} {
+			f.claim(store.VerdictWon)
+			for range 3 {
+				time.Sleep(lease - time.Second)
+				f.wantOpen("while the run is held", 1)
+				f.heartbeat(true)
+			}
+			end()
+			f.wantOpen("after "+name, 0)
+		}
+	})
+}
+
+func TestLendersLastConnectionIsNeverKept(t *testing.T) {
+	for size := 1; size <= 3; size++ {
+		synctest.Test(t, func(t *testing.T) {
+			kept := 0
+			for range 3 {
+				f := newFixture(t, func(c *Config[int]) { c.Lender = &Lender{Pool: t, Size: size} })
+				f.claim(store.VerdictWon)
+				kept += int(f.open.Load())
+			}
+			if kept != size-1 {
+				t.Errorf("three backends keep %d of %d connections; want %d", kept, size, size-1)
+			}
+		})
+	}
+}
