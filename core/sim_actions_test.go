@@ -165,7 +165,9 @@ func (p *simProcess) jobsAnswered(m *machine, now instant, q *jobsQuery, r jobsR
 	}
 	for _, name := range q.names() {
 		p.w.record(simEntry{actor: p.name, what: "its jobs query returns: {err}", job: name, err: err, verboseOnly: err == nil})
-		if p.checks.jobsFailures >= maxJobsQueryFailures {
+		if err == nil {
+			p.view(name).readAt = q.sent.ms()
+		} else if p.checks.jobsFailures >= maxJobsQueryFailures {
 			p.view(name).decidedBlindly = p.view(name).prev(now.ms())
 		}
 	}

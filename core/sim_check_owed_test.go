@@ -58,8 +58,8 @@ func (v *simJobView) toolsVerdict(slot int64) control.Verdict {
 // must be called before the store applies the claim.
 func (l *simLedger) forbiddenByTools(p *simProcess, req *store.ClaimRequest) string {
 	v := p.jobs[l.no]
-	if v.punctual == req.ID || l.runs[req.Slot] != nil || req.ByHand || req.Reason == store.ReasonTakeover {
-		return "" // a claim within the jitter relies on the store's verdict
+	if v.unchecked == req.ID || l.runs[req.Slot] != nil || req.ByHand || req.Reason == store.ReasonTakeover {
+		return "" // an unchecked claim relies on the store's verdict
 	}
 	if l.w.plan.kind != store.KindLease || !l.w.plan.hasJobsQuery() || !l.hasSteadyClock(req.Slot) || !v.clocksAgree() || v.early[req.Slot] || v.decidedBlindly >= req.Slot {
 		return ""

@@ -83,8 +83,8 @@ func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 			p.fail(ruleOneClaimID, r, "resends the claim with a different claim id")
 		}
 		v.pendingClaims[req.Slot] = req.ID
-		if by <= t.Jitter+lateClaimMargin {
-			v.punctual = req.ID
+		if by <= t.Jitter+lateClaimMargin || r.checkOptional && v.readAt < req.Slot {
+			v.unchecked = req.ID
 		}
 	}
 }

@@ -26,7 +26,8 @@ type simJobView struct {
 	recoveries     int                     // number of justified catch-ups: one for the start and one per skip that may only delay its slot
 	overlapped     int64                   // the last slot that got VerdictOverlap, also for a pause
 	blockedBy      int64                   // the slot that this verdict named
-	punctual       store.ClaimID           // the last claim that was sent within the jitter
+	unchecked      store.ClaimID           // the last claim that was sent within the jitter, or because its check took too long
+	readAt         int64                   // when the last successful jobs query was sent, in Unix milliseconds on the process's wall clock
 	newestRead     int64                   // the newest granted slot in the last jobs query
 	decidedBlindly int64                   // the newest past slot when the process last gave up on the jobs query
 	missed         int64                   // the last slot that the process reported as missed

@@ -40,14 +40,8 @@ var undetectableFaults = map[model.Fault]string{
 	model.FaultSlot32Bits:        "the simulation runs in 2026",
 	model.FaultInvalidAccepted:   "the scheduler sends no invalid requests",
 
-	model.FaultPauseIgnored:          "the simulation never pauses a job",
-	model.FaultPauseTakeovers:        "the simulation never pauses a job",
-	model.FaultPauseStopsByHand:      "the simulation never pauses a job",
-	model.FaultPauseStopsItsTakeover: "the simulation never pauses a job",
-	model.FaultPauseEndedByHand:      "the simulation never pauses a job",
-	model.FaultPauseStopsRunners:     "the simulation never pauses a job",
-	model.FaultJobsScheduleBefore:    "the simulation never recalls a job by name",
-	model.FaultRecallEndAsAsked:      "the simulation does not check the reported end of a lease",
+	model.FaultJobsScheduleBefore: "the simulation never recalls a job by name",
+	model.FaultRecallEndAsAsked:   "the simulation does not check the reported end of a lease",
 }
 
 // TestSimulationStoreFaults verifies that the simulation detects each fault of the reference store,
@@ -86,7 +80,9 @@ func detectFault(f model.Fault) string {
 	const hard, others = 40, 30
 	for k := range uint64(hard + others) {
 		seed := 8*k + 7
-		if k >= hard {
+		if strings.HasPrefix(f.String(), "pause-") {
+			seed = 40*k + 38 // with operator control and all faults
+		} else if k >= hard {
 			seed = k - hard
 		}
 		plan := planForSeed(seed, 6*time.Hour)
