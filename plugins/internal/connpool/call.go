@@ -62,28 +62,59 @@ func (p *Pool[C]) Use(ctx context.Context, priority Priority, call func(context.
 func (p *Pool[C]) runDetached(ctx context.Context, priority Priority, c *conn[C], call func(context.Context, C) error) error {
 	own, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.cfg.Timeout)
 	var decided atomic.Bool // set by whichever comes first: sending, or giving up
-	done := make(chan error, 1)
+	done := make(chan func() error, 1)
 	go func() {
 		defer cancel()
-		done <- p.run(own, priority, c, func() bool { return !decided.Swap(true) }, call)
+		defer func() {
+			if value := recover(); value != nil { // the host recovers only on the caller's goroutine
+				done <- func() error { panic(value) }
+			}
+		}()
+		err := p.run(own, priority, c, func() bool { return !decided.Swap(true) }, call)
+		done <- func() error { return err }
 	}()
 	select {
-	case err := <-done:
-		return err
+	case result := <-done:
+		return result()
 	case <-ctx.Done():
 	}
-	stop := context.AfterFunc(p.ctx, cancel)
-	context.AfterFunc(own, func() { stop() })
+	p.abandon(own, cancel)
 	if !decided.Swap(true) {
 		return &NotSentError{Err: ctx.Err()}
 	}
 	return fmt.Errorf("%w: %w", ErrAbandoned, ctx.Err())
 }
 
+// abandon lets the call with the context own continue until the pool is closed, or until
+// stragglerWait after another call has succeeded. The server is then responsive, so the call waits
+// for a lock or on a dead connection, and only keeps other calls from being sent.
+func (p *Pool[C]) abandon(own context.Context, cancel context.CancelFunc) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.nextSuccess == nil {
+		p.nextSuccess = make(chan struct{})
+	}
+	go func(success <-chan struct{}) {
+		defer cancel()
+		var giveUp <-chan time.Time
+		for {
+			select {
+			case <-success:
+				success, giveUp = nil, time.After(stragglerWait)
+				continue
+			case <-giveUp:
+			case <-own.Done():
+			case <-p.ctx.Done():
+			}
+			return
+		}
+	}(p.nextSuccess)
+}
+
 // run checks c, runs call unless mayStart returns false, and releases c.
 func (p *Pool[C]) run(ctx context.Context, priority Priority, c *conn[C], mayStart func() bool, call func(context.Context, C) error) (err error) {
 	broken := true
-	defer func() { p.release(priority, c, broken) }()
+	defer func() { p.release(priority, c, broken, err == nil) }()
 	if p.cfg.Check != nil && !c.idleSince.IsZero() && !p.cfg.Check(ctx, c.value, time.Since(c.idleSince)) {
 		return errStale
 	}
@@ -127,7 +158,7 @@ func (p *Pool[C]) acquire(ctx context.Context, priority Priority) (*conn[C], err
 	return nil, failure
 }
 
-func (p *Pool[C]) release(priority Priority, c *conn[C], broken bool) {
+func (p *Pool[C]) release(priority Priority, c *conn[C], broken, succeeded bool) {
 	// The service's only connection is returned even if calls wait, so that the service gets a turn.
 	discard := broken || p.cfg.Lender != nil && p.cfg.Lender.Size == 1
 	if discard {
@@ -136,6 +167,10 @@ func (p *Pool[C]) release(priority Priority, c *conn[C], broken bool) {
 	}
 	p.update(func(now time.Time) {
 		p.inUse[priority]--
+		if succeeded && p.nextSuccess != nil {
+			close(p.nextSuccess)
+			p.nextSuccess = nil
+		}
 		if !discard {
 			c.idleSince = now
 			p.idle = append(p.idle, c)

@@ -8,7 +8,8 @@
 //   - The pool grows beyond two connections only while calls keep queueing, or for a heartbeat,
 //     because more connections make a slow server slower. Unused connections are closed.
 //   - A call that was sent continues after its caller has given up, because interrupting it would
-//     close the connection, and reconnecting can keep an overloaded server from recovering.
+//     close the connection, and reconnecting can keep an overloaded server from recovering. The
+//     call is interrupted soon after another call has shown that the server responds.
 //   - A connection of the service's pool is returned as soon as no call waits for it, except that
 //     one is kept while the instance holds runs, so that renewals do not queue behind handlers.
 package connpool

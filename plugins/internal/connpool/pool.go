@@ -30,6 +30,8 @@ const (
 	// growthWait is how long other calls must keep queueing for each connection beyond baseSize. It
 	// is also the delay after a failure to open an additional connection.
 	growthWait = time.Second
+	// stragglerWait is how long an abandoned call may continue after another call has succeeded.
+	stragglerWait = 2 * time.Second
 	// surplusIdleTimeout is how long a connection beyond baseSize stays open without a call.
 	surplusIdleTimeout = 5 * time.Second
 	// defaultIdleTimeout outlasts two of the scheduler's default polls, which are 10 s apart.
@@ -75,9 +77,10 @@ type Pool[C any] struct {
 	inUse       [priorities]int
 	waiters     [priorities][]*waiter[C]
 	opening     bool
-	openErr     error     // why the last Open failed; nil if it succeeded
-	queuedSince time.Time // since when calls have queued without a spare connection; zero if there is one
-	generation  int       // incremented by Reset
+	openErr     error         // why the last Open failed; nil if it succeeded
+	queuedSince time.Time     // since when calls have queued without a spare connection; zero if there is one
+	generation  int           // incremented by Reset
+	nextSuccess chan struct{} // closed when a call succeeds; nil unless a call was abandoned since the last success
 	runs        heldRuns
 	timer       *time.Timer
 	timerAt     time.Time // when timer fires; zero if it is stopped

@@ -185,6 +185,10 @@ func TestSentCallOutlivesItsCaller(t *testing.T) {
 		time.Sleep(time.Minute)
 		f.wantOpen("after Timeout", 0)
 		abandon(time.Hour)
+		f.wait(Poll)
+		time.Sleep(stragglerWait)
+		f.wantOpen("after another call succeeded", 1)
+		abandon(time.Hour)
 		begin := time.Now()
 		if f.Close(); time.Since(begin) > 0 {
 			t.Errorf("Close waited %v for an abandoned call", time.Since(begin))
@@ -206,6 +210,18 @@ func TestCallIsNotSentAfterItsCallerGaveUp(t *testing.T) {
 		}
 		time.Sleep(2 * time.Second)
 		f.wantOpen("after the check", 1)
+	})
+}
+
+func TestPanicReachesTheCaller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, nil)
+		defer func() {
+			if got := recover(); got != "bug" {
+				t.Errorf("recovered %v; want the call's panic", got)
+			}
+		}()
+		f.Do(t.Context(), Bulk, func(context.Context, int) error { panic("bug") })
 	})
 }
 
