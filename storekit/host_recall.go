@@ -51,11 +51,12 @@ func (c *Client) History(ctx context.Context, req store.HistoryRequest) (store.H
 // Jobs implements [store.JobsRecaller]. It returns [store.ErrUnsupported] if the plugin does not
 // implement the query. If the job names do not fit in one message, it makes several calls, and Now
 // is that of the first response. A page may be shorter than Limit even if more jobs follow, so
-// check Next.
+// check Next. A request with names and an OpenSlot always gets a filtered answer, even from a plugin
+// that ignores the filter.
 func (c *Client) Jobs(ctx context.Context, req store.JobsRequest) (all store.JobsAnswer, _ error) {
 	invalid := req.Validate()
 	if len(req.Jobs) == 0 {
-		a, err := recallJobs.call(ctx, c, invalid, store.JobsRequest{Limit: req.Limit, Page: req.Page})
+		a, err := c.queryJobs(ctx, invalid, store.JobsRequest{Limit: req.Limit, Page: req.Page})
 		if err == nil && len(a.Jobs) > req.Limit {
 			return store.JobsAnswer{}, c.protocolError("recall", fmt.Errorf("it returned %d jobs for a limit of %d", len(a.Jobs), req.Limit))
 		}
@@ -72,13 +73,27 @@ func (c *Client) Jobs(ctx context.Context, req store.JobsRequest) (all store.Job
 	names := slices.Clone(req.Jobs)
 	slices.Sort(names)
 	for some := range slices.Chunk(slices.Compact(names), maxBatch) {
-		a, err := recallJobs.call(ctx, c, nil, store.JobsRequest{Jobs: some})
+		a, err := c.queryJobs(ctx, nil, store.JobsRequest{Jobs: some, OpenSlot: req.OpenSlot})
 		if err != nil {
 			return store.JobsAnswer{}, err
 		}
 		all.Jobs, all.Now = appendOwned(all.Jobs, a.Jobs), cmp.Or(all.Now, a.Now)
+		all.Filtered, all.Open = a.Filtered, appendOwned(all.Open, a.Open)
 	}
 	return all, nil
+}
+
+// queryJobs sends one jobs query, whose names must be sorted, and verifies the filter of the answer.
+// If the plugin ignored req.OpenSlot, queryJobs applies it, so that answers can be concatenated.
+func (c *Client) queryJobs(ctx context.Context, invalid error, req store.JobsRequest) (store.JobsAnswer, error) {
+	a, err := recallJobs.call(ctx, c, invalid, req)
+	if err != nil {
+		return store.JobsAnswer{}, err
+	}
+	if err := checkFilter(req, a); err != nil {
+		return store.JobsAnswer{}, c.protocolError("recall", err)
+	}
+	return filterOpen(req, a), nil
 }
 
 // appendOwned appends more to all. If all is empty, it returns more itself, which saves a copy.

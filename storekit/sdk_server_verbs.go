@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"runtime/debug"
+	"slices"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/transient"
@@ -127,9 +128,20 @@ func (s *server) history(ctx context.Context, r store.HistoryRequest) (store.His
 	return serveQuery(ctx, s, "History", r.Validate(), func(ctx context.Context) (store.HistoryAnswer, error) { return s.backend.History(ctx, r) })
 }
 
+// jobs applies r.OpenSlot if the backend ignored it, which saves encoding the state of every job.
 func (s *server) jobs(ctx context.Context, r store.JobsRequest) (store.JobsAnswer, error) {
 	invalid := cmp.Or(r.Validate(), checkCount("jobs", len(r.Jobs), "names"))
-	return serveQuery(ctx, s, "Jobs", invalid, func(ctx context.Context) (store.JobsAnswer, error) { return store.Jobs(ctx, s.backend, r) })
+	return serveQuery(ctx, s, "Jobs", invalid, func(ctx context.Context) (store.JobsAnswer, error) {
+		sent := r
+		if r.OpenSlot != 0 {
+			sent.Jobs = slices.Clone(r.Jobs) // the backend may modify the slice, which filterOpen and an in-process host still read
+		}
+		a, err := store.Jobs(ctx, s.backend, sent)
+		if err != nil {
+			return a, err
+		}
+		return filterOpen(r, a), nil
+	})
 }
 
 // serveQuery makes a read-only call to the backend, unless the backend is not ready or invalid, the

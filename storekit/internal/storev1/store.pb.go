@@ -2747,7 +2747,10 @@ type RecallJobs struct {
 	// follow.
 	Limit int32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Empty for the first page; otherwise next from the previous page.
-	Page          []byte `protobuf:"bytes,3,opt,name=page,proto3" json:"page,omitempty"`
+	Page []byte `protobuf:"bytes,3,opt,name=page,proto3" json:"page,omitempty"`
+	// If this is not 0 and jobs are named, the host wants to know only for which of them
+	// this slot is still open; see JobsAnswer.filtered. A plugin may ignore the field.
+	OpenSlotMs    int64 `protobuf:"varint,4,opt,name=open_slot_ms,json=openSlotMs,proto3" json:"open_slot_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2801,6 +2804,13 @@ func (x *RecallJobs) GetPage() []byte {
 		return x.Page
 	}
 	return nil
+}
+
+func (x *RecallJobs) GetOpenSlotMs() int64 {
+	if x != nil {
+		return x.OpenSlotMs
+	}
+	return 0
 }
 
 type RecallResult struct {
@@ -3297,8 +3307,14 @@ type JobsAnswer struct {
 	// The jobs that the store knows, sorted by name, without duplicates.
 	Jobs []*JobState `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	// The token for the next page; empty on the last page and if jobs were named.
-	Next          []byte `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
-	NowMs         int64  `protobuf:"varint,3,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
+	Next  []byte `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	NowMs int64  `protobuf:"varint,3,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
+	// The plugin applied RecallJobs.open_slot_ms, and jobs is empty.
+	Filtered bool `protobuf:"varint,4,opt,name=filtered,proto3" json:"filtered,omitempty"`
+	// Only if filtered: the requested jobs whose newest granted slot is not open_slot_ms,
+	// in any order. That includes jobs that never ran and jobs with a newer slot. Listing
+	// too many of the requested jobs is harmless; omitting an open job loses its slot.
+	Open          []string `protobuf:"bytes,5,rep,name=open,proto3" json:"open,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3352,6 +3368,20 @@ func (x *JobsAnswer) GetNowMs() int64 {
 		return x.NowMs
 	}
 	return 0
+}
+
+func (x *JobsAnswer) GetFiltered() bool {
+	if x != nil {
+		return x.Filtered
+	}
+	return false
+}
+
+func (x *JobsAnswer) GetOpen() []string {
+	if x != nil {
+		return x.Open
+	}
+	return nil
 }
 
 // JobState is the stored state of a job. Fields that the store does not keep are unset.
@@ -4669,12 +4699,14 @@ const file_anarchon_store_v1_store_proto_rawDesc = "" +
 	"\rRecallHistory\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x05R\x05limit\x12\x12\n" +
-	"\x04page\x18\x03 \x01(\fR\x04page\"J\n" +
+	"\x04page\x18\x03 \x01(\fR\x04page\"l\n" +
 	"\n" +
 	"RecallJobs\x12\x12\n" +
 	"\x04jobs\x18\x01 \x03(\tR\x04jobs\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x05R\x05limit\x12\x12\n" +
-	"\x04page\x18\x03 \x01(\fR\x04page\"\x84\x02\n" +
+	"\x04page\x18\x03 \x01(\fR\x04page\x12 \n" +
+	"\fopen_slot_ms\x18\x04 \x01(\x03R\n" +
+	"openSlotMs\"\x84\x02\n" +
 	"\fRecallResult\x12E\n" +
 	"\n" +
 	"unfinished\x18\x01 \x01(\v2#.anarchon.store.v1.UnfinishedAnswerH\x00R\n" +
@@ -4717,12 +4749,14 @@ const file_anarchon_store_v1_store_proto_rawDesc = "" +
 	"\bended_ms\x18\t \x01(\x03R\aendedMs\x12\x14\n" +
 	"\x05error\x18\n" +
 	" \x01(\tR\x05error\x12\x17\n" +
-	"\aby_hand\x18\v \x01(\bR\x06byHand\"h\n" +
+	"\aby_hand\x18\v \x01(\bR\x06byHand\"\x98\x01\n" +
 	"\n" +
 	"JobsAnswer\x12/\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x1b.anarchon.store.v1.JobStateR\x04jobs\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\fR\x04next\x12\x15\n" +
-	"\x06now_ms\x18\x03 \x01(\x03R\x05nowMs\"\xc2\x03\n" +
+	"\x06now_ms\x18\x03 \x01(\x03R\x05nowMs\x12\x1a\n" +
+	"\bfiltered\x18\x04 \x01(\bR\bfiltered\x12\x12\n" +
+	"\x04open\x18\x05 \x03(\tR\x04open\"\xc2\x03\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x18\n" +
 	"\agranted\x18\x02 \x01(\bR\agranted\x12\x1b\n" +

@@ -120,11 +120,19 @@ func CheckJobsAnswer(a store.JobsAnswer) (store.JobsAnswer, error) {
 	job := func(s store.JobState) store.JobState {
 		return r.job(s, s.Last != store.Attempt{}, s.Pause != store.Pause{})
 	}
-	return r.jobsAnswer(readList(r, a.Jobs, job), a.Next, a.Now)
+	a.Jobs, a.Open = readList(r, a.Jobs, job), append([]string(nil), Texts(a.Open)...)
+	return r.jobsAnswer(a)
 }
 
-func (r *reader) jobsAnswer(jobs []store.JobState, next string, now int64) (store.JobsAnswer, error) {
-	return checked(r, "recalled jobs", store.JobsAnswer{Jobs: jobs, Next: next, Now: r.time("now", now)})
+func (r *reader) jobsAnswer(a store.JobsAnswer) (store.JobsAnswer, error) {
+	r.time("now", a.Now)
+	switch {
+	case a.Filtered && len(a.Jobs) > 0:
+		r.fail(errors.New("a filtered answer with job states; it must list only the names of open jobs"))
+	case !a.Filtered && len(a.Open) > 0:
+		r.fail(errors.New("open jobs in an answer that is not marked as filtered"))
+	}
+	return checked(r, "recalled jobs", a)
 }
 
 // job checks a job's state. hasLast and hasPause report whether the backend set s.Last and s.Pause.

@@ -119,17 +119,18 @@ func ToHistory(p *pb.RecallHistory) store.HistoryRequest {
 
 // Jobs encodes a recall of jobs.
 func Jobs(r store.JobsRequest) *pb.Recall {
-	return &pb.Recall{What: &pb.Recall_Jobs{Jobs: &pb.RecallJobs{Jobs: Texts(r.Jobs), Limit: clampInt32(r.Limit), Page: []byte(r.Page)}}}
+	p := &pb.RecallJobs{Jobs: Texts(r.Jobs), Limit: clampInt32(r.Limit), Page: []byte(r.Page), OpenSlotMs: r.OpenSlot}
+	return &pb.Recall{What: &pb.Recall_Jobs{Jobs: p}}
 }
 
 // ToJobs decodes a recall of jobs.
 func ToJobs(p *pb.RecallJobs) store.JobsRequest {
-	return store.JobsRequest{Jobs: p.GetJobs(), Limit: int(p.GetLimit()), Page: string(p.GetPage())}
+	return store.JobsRequest{Jobs: p.GetJobs(), Limit: int(p.GetLimit()), Page: string(p.GetPage()), OpenSlot: p.GetOpenSlotMs()}
 }
 
 // JobsAnswer encodes a page of job states.
 func JobsAnswer(a store.JobsAnswer) *pb.RecallResult {
-	p := &pb.JobsAnswer{Jobs: Each(a.Jobs, encodeJob), Next: []byte(a.Next), NowMs: a.Now}
+	p := &pb.JobsAnswer{Jobs: Each(a.Jobs, encodeJob), Next: []byte(a.Next), NowMs: a.Now, Filtered: a.Filtered, Open: Texts(a.Open)}
 	return &pb.RecallResult{Result: &pb.RecallResult_Jobs{Jobs: p}}
 }
 
@@ -157,7 +158,10 @@ func encodeJob(s *store.JobState) *pb.JobState {
 // ToJobsAnswer decodes a page of job states. An error means that the peer violated the protocol.
 func ToJobsAnswer(p *pb.JobsAnswer) (store.JobsAnswer, error) {
 	r := new(reader)
-	return r.jobsAnswer(readList(r, p.GetJobs(), r.decodeJob), string(p.GetNext()), p.GetNowMs())
+	return r.jobsAnswer(store.JobsAnswer{
+		Jobs: readList(r, p.GetJobs(), r.decodeJob), Next: string(p.GetNext()), Now: p.GetNowMs(),
+		Filtered: p.GetFiltered(), Open: p.GetOpen(),
+	})
 }
 
 func (r *reader) decodeJob(p *pb.JobState) store.JobState {

@@ -55,7 +55,8 @@ func TestRoundTrips(t *testing.T) {
 	roundTrip(t, store.UnfinishedRequest{Jobs: []string{"a", "b"}}, Unfinished, func(p *pb.Recall) (store.UnfinishedRequest, error) { return ToUnfinished(p.GetUnfinished()), nil })
 	roundTrip(t, store.HistoryRequest{Job: "j", Limit: 5, Page: "p\xff\x00"}, History, func(p *pb.Recall) (store.HistoryRequest, error) { return ToHistory(p.GetHistory()), nil })
 	roundTrip(t, store.JobsRequest{Limit: 5, Page: "p\xff\x00"}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()), nil })
-	roundTrip(t, store.JobsRequest{Jobs: []string{"a"}}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()), nil })
+	roundTrip(t, store.JobsAnswer{Now: 1, Filtered: true, Open: []string{"b", "a"}}, jobsAnswer, ToJobsAnswer)
+	roundTrip(t, store.JobsRequest{Jobs: []string{"a"}, OpenSlot: 7}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()), nil })
 	roundTrip(t, pauseReq, byValue(Pause), ToPause)
 	roundTrip(t, jobsAns, jobsAnswer, ToJobsAnswer)
 	roundTrip(t, store.PauseAnswer{Pause: jobsAns.Jobs[0].Pause, Now: 5}, pauseAnswer, ToPauseAnswer)
@@ -69,6 +70,8 @@ func TestRoundTrips(t *testing.T) {
 
 	// A new field that is not converted is zero after the round trip. To detect that, no field may
 	// be zero before it.
+	jobsAns := jobsAns
+	jobsAns.Filtered, jobsAns.Open = true, []string{"a"} // tested separately, because they exclude Jobs
 	for _, v := range []any{claimReq, heartbeatReq, finishReq, claimAns, unfinishedAns, unfinishedAns.Runs[0], historyAns, historyAns.Attempts[0], jobsAns, jobsAns.Jobs[0], jobsAns.Jobs[0].Pause, pauseReq, description, description.Memory} {
 		r := reflect.ValueOf(v)
 		for i := range r.NumField() {

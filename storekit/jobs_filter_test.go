@@ -1,0 +1,82 @@
+package storekit
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
+	"github.com/anarchon-go/anarchon/storekit/internal/wire"
+)
+
+// The open jobs of several messages are joined into one answer.
+func TestOpenJobsOfManyNames(t *testing.T) {
+	c, slot := open(t, testPlugin(t, "model", nil)), time.Now().UnixMilli()
+	var names, want []string
+	for i := range 2*maxBatch + 10 {
+		names = append(names, fmt.Sprintf("job %05d", i))
+		if i%maxBatch != 1 {
+			want = append(want, names[i])
+			continue
+		}
+		req := claim(names[i])
+		req.Slot = slot
+		if _, err := c.Claim(t.Context(), req); err != nil {
+			t.Fatal(err)
+		}
+	}
+	a, err := c.Jobs(t.Context(), store.JobsRequest{Jobs: names, OpenSlot: slot})
+	if err != nil || !a.Filtered || a.Now == 0 || !slices.Equal(a.Open, want) {
+		t.Errorf("%d open jobs, filtered %v, now %d, %v; want %d", len(a.Open), a.Filtered, a.Now, err, len(want))
+	}
+	if a, err := c.Jobs(t.Context(), store.JobsRequest{Limit: 10, OpenSlot: slot}); err != nil || a.Filtered || len(a.Jobs) != 3 {
+		t.Errorf("without names: %+v, %v; want a page of 3 jobs", a, err)
+	}
+}
+
+// The SDK filters for a backend that ignores OpenSlot, and the host filters for an older plugin.
+func TestIgnoredOpenSlotIsApplied(t *testing.T) {
+	states := []store.JobState{
+		{Job: "granted", Granted: true, Newest: 5},
+		{Job: "newer", Granted: true, Newest: 6},
+		{Job: "older", Granted: true, Newest: 4},
+		{Job: "paused", Pause: store.Pause{From: 1, Until: 9, By: "ann"}},
+	}
+	names := []string{"granted", "newer", "older", "paused", "unknown"}
+	for name, c := range map[string]*Client{
+		"backend": serving(t, &sliceSharer{fake: newFake(Env{Logger: testLogger(t)}).(*fake), jobs: states}),
+		"plugin":  respondingWith(t, store.JobsAnswer{Jobs: states}),
+	} {
+		a, err := c.Jobs(t.Context(), store.JobsRequest{Jobs: names, OpenSlot: 5})
+		if err != nil || !a.Filtered || len(a.Jobs) > 0 || !slices.Equal(a.Open, names[1:]) {
+			t.Errorf("%s: %+v, %v; want %q open", name, a, err, names[1:])
+		}
+	}
+}
+
+func TestFilteredAnswersThatBreakTheProtocol(t *testing.T) {
+	filtered := store.JobsRequest{Jobs: []string{"a"}, OpenSlot: 5}
+	for _, test := range []struct {
+		req    store.JobsRequest
+		answer store.JobsAnswer
+		want   string
+	}{
+		{store.JobsRequest{Jobs: []string{"a"}}, store.JobsAnswer{Filtered: true}, "no open slot"},
+		{store.JobsRequest{Limit: 1, OpenSlot: 5}, store.JobsAnswer{Filtered: true}, "no open slot"},
+		{filtered, store.JobsAnswer{Filtered: true, Open: []string{"61"}}, `"61" as open, which was not requested`},
+		{filtered, store.JobsAnswer{Filtered: true, Jobs: []store.JobState{{Job: "a", Granted: true}}}, "with job states"},
+		{filtered, store.JobsAnswer{Open: []string{"a"}}, "not marked as filtered"},
+	} {
+		if _, err := respondingWith(t, test.answer).Jobs(t.Context(), test.req); err == nil || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%+v for %+v: %v; want an error with %q", test.answer, test.req, err, test.want)
+		}
+	}
+}
+
+// respondingWith returns a client of a plugin that returns a for every recall.
+func respondingWith(t *testing.T, a store.JobsAnswer) *Client {
+	return overPipe(t, &scriptedServer{recalls: &pb.RecallResponse{Results: []*pb.RecallResult{wire.JobsAnswer(a)}}})
+}
