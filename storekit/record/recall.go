@@ -38,6 +38,9 @@ func (b *backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (an
 // Jobs returns the state of jobs. For an idle job it also reads the last attempt of the latest
 // slot.
 func (b *backend) Jobs(ctx context.Context, q store.JobsRequest) (answer store.JobsAnswer, err error) {
+	if q.OpenSlot != 0 && len(q.Jobs) > 0 {
+		return b.openJobs(ctx, q.Jobs, q.OpenSlot)
+	}
 	var jobs []*jobState
 	answer.Now, err = b.visitJobs(ctx, q.Jobs, func(p *jobState, _ int64) {
 		if len(q.Jobs) > 0 || p.name > q.Page {
@@ -75,6 +78,17 @@ func (b *backend) Jobs(ctx context.Context, q store.JobsRequest) (answer store.J
 		}
 	}
 	return answer, nil
+}
+
+// openJobs returns the filtered answer of Jobs. It reads only the job records, and no attempts.
+func (b *backend) openJobs(ctx context.Context, names []string, slot int64) (store.JobsAnswer, error) {
+	granted := make(map[string]bool, len(names))
+	now, err := b.visitJobs(ctx, names, func(p *jobState, _ int64) { granted[p.name] = p.Granted && p.Newest == slot })
+	if err != nil {
+		return store.JobsAnswer{}, err
+	}
+	open := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return granted[name] })
+	return store.JobsAnswer{Now: now, Filtered: true, Open: open}, nil
 }
 
 // read calls Store.Read unless ranges is empty.

@@ -77,6 +77,10 @@ func BenchmarkLosing(b *testing.B) {
 		_, err := backend.Jobs(b.Context(), store.JobsRequest{Jobs: names})
 		return err
 	})
+	run("open jobs", func() error {
+		_, err := backend.Jobs(b.Context(), store.JobsRequest{Jobs: names, OpenSlot: now})
+		return err
+	})
 	run("unfinished", func() error {
 		_, err := backend.Unfinished(b.Context(), store.UnfinishedRequest{Jobs: names})
 		return err

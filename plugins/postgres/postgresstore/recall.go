@@ -72,8 +72,11 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	return answer, nil
 }
 
-// Jobs returns the state of jobs. It runs one query and takes no locks.
+// Jobs returns the state of jobs. It takes no locks.
 func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
+	if q.OpenSlot != 0 && len(q.Jobs) > 0 {
+		return b.openJobs(ctx, q.Jobs, q.OpenSlot)
+	}
 	call := func(s *schema) (string, []any) {
 		switch len(q.Jobs) {
 		case 0:

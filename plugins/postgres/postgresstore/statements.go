@@ -42,6 +42,8 @@ type statements struct {
 
 	job, jobs, page string // the state of one job, of named jobs, and of a page of all jobs
 
+	grantedInRange, grantedByName string // the jobs that have a given newest slot; see openJobs
+
 	getControl, putControl, controlUsable string // never empty; see queryControl
 }
 
@@ -84,6 +86,7 @@ func (t sqlTemplates) statements(revision int) statements {
 		putControl:    selectFrom + ".put_control_v6($1, $2, $3, $4) AS r",
 		controlUsable: t.file("control_usable"),
 	}
+	all.grantedInRange, all.grantedByName = t.file("granted_in_range"), t.file("granted_by_name")
 	if revision == 1 {
 		all.claim = selectFrom + ".claim_v1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) WITH ORDINALITY AS r"
 		all.unfinished = "SELECT *, 0::bigint, false FROM " + s + ".unfinished_v1($1, $2)"

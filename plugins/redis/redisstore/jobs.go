@@ -25,6 +25,9 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 	defer cancel()
 	var answer store.JobsAnswer
 	names := slices.Compact(slices.Sorted(slices.Values(q.Jobs)))
+	if len(names) > 0 && q.OpenSlot != 0 {
+		return b.openJobs(ctx, names, q.OpenSlot)
+	}
 	if len(names) == 0 {
 		all, err := b.names.get(ctx, b, q.Page == "")
 		if err != nil {
@@ -35,6 +38,41 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 	for i := 0; i == 0 || i < len(names); i += jobsPerPipeline { // at least once, to read the store's time
 		if err := b.strategy.appendJobs(b, ctx, &answer, names[i:min(i+jobsPerPipeline, len(names))]); err != nil {
 			return store.JobsAnswer{}, err
+		}
+	}
+	return answer, nil
+}
+
+// openJobs returns the filtered answer of [Backend.Jobs], with one command per job. A job whose
+// state cannot be parsed is listed as open, so that its claim reports the damage.
+func (b *Backend) openJobs(ctx context.Context, names []string, slot int64) (store.JobsAnswer, error) {
+	// Strategy lease keeps the newest slot as the first word of the job's state. For strategy
+	// stream-id, it is the first part of the ID of the stream's last entry.
+	isStream, prefix := b.settings.strategy == strategyStreamID, fmt.Sprint(slot)+" "
+	if isStream {
+		prefix = fmt.Sprint(slot) + "-"
+	}
+	answer := store.JobsAnswer{Filtered: true}
+	for some := range slices.Chunk(names, jobsPerPipeline) {
+		calls := make([]call, len(some), len(some)+1)
+		for i, name := range some {
+			if keys := b.strategy.keys(escape(name, plainInKey)); isStream {
+				calls[i] = readCommand("xrevrange", keys[2], "+", "-", "count", 1)
+			} else {
+				calls[i] = readCommand("hmget", keys[0], "state")
+			}
+		}
+		replies, _, err := b.readJobs(ctx, &answer, calls)
+		if err != nil && isStream {
+			err = b.unsupportedIfForbidden("xrevrange", err)
+		}
+		if err != nil {
+			return store.JobsAnswer{}, err
+		}
+		for i, name := range some {
+			if len(replies[i]) == 0 || !strings.HasPrefix(replies[i][0], prefix) {
+				answer.Open = append(answer.Open, name)
+			}
 		}
 	}
 	return answer, nil

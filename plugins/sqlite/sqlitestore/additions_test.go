@@ -57,6 +57,10 @@ func TestReadFirstRelease(t *testing.T) {
 		if err != nil || !reflect.DeepEqual(named.Jobs, all.Jobs) {
 			t.Errorf("by name: %+v, %v", named.Jobs, err)
 		}
+		filtered, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"ended", "never heard of"}, OpenSlot: noon})
+		if err != nil || !reflect.DeepEqual(filtered.Open, []string{"never heard of"}) {
+			t.Errorf("with an open slot: %+v, %v", filtered, err)
+		}
 		if h := history(t, b, "ended"); !reflect.DeepEqual(h, []store.Attempt{last}) {
 			t.Errorf("history: %+v", h)
 		}

@@ -14,6 +14,9 @@ import (
 
 // Jobs returns the stored state of jobs. It reads concurrently with the writer.
 func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
+	if q.OpenSlot != 0 && len(q.Jobs) > 0 {
+		return b.openJobs(ctx, q.Jobs, q.OpenSlot)
+	}
 	query, args := "names_page", []any{[]byte(b.namespace), []byte(q.Page), q.Limit + 1}
 	if len(q.Jobs) > 0 {
 		query, args = "names_given", []any{[]byte(b.namespace), encodeNames(q.Jobs)}
@@ -55,6 +58,23 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 	slices.SortFunc(answer.Jobs, func(a, b store.JobState) int { return strings.Compare(a.Job, b.Job) })
 	if len(q.Jobs) == 0 {
 		backend.CutJobs(&answer, q.Limit)
+	}
+	return answer, nil
+}
+
+// openJobs returns the filtered answer of [Backend.Jobs].
+func (b *Backend) openJobs(ctx context.Context, names []string, slot int64) (store.JobsAnswer, error) {
+	answer := store.JobsAnswer{Filtered: true}
+	err := b.each(ctx, "open_jobs", []any{[]byte(b.namespace), encodeNames(names), slot}, func(rows *sql.Rows) error {
+		var name text
+		err := rows.Scan(&answer.Now, &name)
+		if name != "" { // otherwise the row has only the store's time
+			answer.Open = append(answer.Open, string(name))
+		}
+		return err
+	})
+	if err != nil {
+		return store.JobsAnswer{}, err
 	}
 	return answer, nil
 }

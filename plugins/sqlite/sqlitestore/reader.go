@@ -25,7 +25,7 @@ type reader struct {
 }
 
 // readStatements names the read queries in sql/. The names_* queries are substituted into jobs.sql.
-var readStatements = []string{"unfinished", "history", "names_page", "names_given", "last_attempt", "control_keys", "control_page"}
+var readStatements = []string{"unfinished", "history", "names_page", "names_given", "open_jobs", "last_attempt", "control_keys", "control_page"}
 
 func (r *reader) open() (err error) {
 	if r.db == nil {
