@@ -107,6 +107,12 @@ func (f *SlotFacts) Evaluate(slot, now int64) Verdict {
 	if s := f.State; s != nil && s.Granted && slot <= s.Newest && s.Newest <= now+maxGrantLead.Milliseconds() {
 		return Verdict{Fate: SlotGranted, Through: s.Newest}
 	}
+	return f.EvaluateUngranted(slot, now)
+}
+
+// EvaluateUngranted is like [SlotFacts.Evaluate] for a time at which neither the slot nor a newer
+// one had been granted. That time may be in the past.
+func (f *SlotFacts) EvaluateUngranted(slot, now int64) Verdict {
 	v := f.Explain(slot, now)
 	if v.Fate == SlotPaused || v.Fate == SlotOverlapped {
 		return v
@@ -212,7 +218,7 @@ func (f *SlotFacts) pauses(yield func(p store.Pause, forAll bool) bool) {
 		return true
 	}
 	n := f.Namespace
-	if f.State != nil && !one(f.State.Pause, WasForAll(f.State.Pause)) {
+	if f.State != nil && !one(f.Record.withOwnStart(f.State.Pause), WasForAll(f.State.Pause)) {
 		return
 	}
 	if n != nil && !(one(n.Pause.For(f.Job), true) && earlier(n.Pauses, true)) {

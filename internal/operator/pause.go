@@ -40,7 +40,7 @@ func (o Operator) PauseJobs(ctx context.Context, jobs []string, length time.Dura
 	if err != nil {
 		return nil, err
 	}
-	if err := o.keepEndedPauses(ctx, jobs, states, now); err != nil {
+	if err := o.keepPauses(ctx, jobs, states, now, true); err != nil {
 		return nil, err
 	}
 	updated, err := o.setPauses(ctx, jobs, store.PauseRequest{Until: pauseUntil(now, length), By: o.Who, Why: o.Why})
@@ -97,15 +97,16 @@ func (o Operator) ValidatePause(length time.Duration) error {
 	return o.Validate()
 }
 
-// keepEndedPauses copies the ended pause of each job to the job's record. The store keeps only one
-// pause per job, and the slots of a pause that it has overwritten would count as missed.
-func (o Operator) keepEndedPauses(ctx context.Context, jobs []string, states map[string]store.JobState, now int64) error {
-	ended := slices.DeleteFunc(slices.Clone(jobs), func(job string) bool {
+// keepPauses copies to each job's record what a new pause would erase, because the store keeps only
+// one pause per job. The slots of an ended pause would count as missed. If the new pause is by name,
+// the time of an active mark would count as paused by name, which skips the slot of a one-off job.
+func (o Operator) keepPauses(ctx context.Context, jobs []string, states map[string]store.JobState, now int64, byName bool) error {
+	affected := slices.DeleteFunc(slices.Clone(jobs), func(job string) bool {
 		p := states[job].Pause
-		return p.Stands(now) || p.Until <= p.From
+		return p.Until <= p.From || p.Stands(now) && !(byName && p.IsForAll())
 	})
-	_, err := o.updateJobs(ctx, ended, func(job string, record *control.Job, _ int64) {
-		record.Pauses = record.Pauses.With(control.SpanOf(states[job].Pause))
+	_, err := o.updateJobs(ctx, affected, func(job string, record *control.Job, _ int64) {
+		record.KeepPause(states[job].Pause, now)
 	})
 	return ignoreUnsupported(err)
 }

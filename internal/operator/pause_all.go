@@ -85,7 +85,7 @@ func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts Pause
 	var jobs []string
 	jobs, res.Kept = jobsToMark(&inv, opts.Jobs, mark.Until)
 	if !opts.NoMarks || !res.Namespace {
-		if err = o.keepEndedPauses(ctx, jobs, inv.States, inv.Now); err == nil {
+		if err = o.keepPauses(ctx, jobs, inv.States, inv.Now, false); err == nil {
 			res.Jobs, err = o.setPauses(ctx, jobs, mark)
 		}
 	}

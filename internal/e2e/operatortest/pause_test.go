@@ -72,7 +72,6 @@ func checkEarlierPause(f *fixture, pause, resume func()) {
 	pause()
 	slot := f.passSlot()
 	resume()
-	f.awaitTime(slot + 3000) // tools attribute a slot to a pause that starts up to 2 s after it
 	pause()
 	f.passSlot()
 	resume()
