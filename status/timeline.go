@@ -92,6 +92,10 @@ func viewOf(s overview.Slot, j *overview.Job) slotView {
 
 func viewOfHole(h overview.Hole) slotView {
 	v := slotView{First: h.First, Last: h.Last, Slots: h.Slots}
+	if h.ReplacedBy != 0 {
+		v.Verdict, v.Kind, v.Text = "skipped", stateWaiting, "A manual run started while the slot could still run, and replaced it."
+		return v
+	}
 	switch h.Why {
 	case overview.Paused:
 		v.Verdict, v.Kind, v.Text = "skipped", statePaused, cmp.Or(h.Pause.String(), "The job was paused.")

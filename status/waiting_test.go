@@ -16,7 +16,7 @@ func jobDueAtNoon(t *testing.T, schedule string) history {
 	h := newHistory(t)
 	since := time.Now().Add(-time.Hour).UnixMilli()
 	h.clock.Set(store.Time(since))
-	record := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: schedule, Since: since, CatchUp: 50 * time.Minute}}}
+	record := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: schedule, Since: since, CatchUp: 50 * time.Minute, HistorySize: 100}}}
 	if _, err := h.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.JobKey("j"))}}); err != nil {
 		t.Fatal(err)
 	}
@@ -55,5 +55,17 @@ func TestOneOffSlotIsMissedBehindPauseOfAllJobs(t *testing.T) {
 		h.advance(10 * time.Minute)
 		wantText(t, pageText(get(t, page, "")), "1 failing", missedText)
 		wantText(t, pageText(get(t, page, "?job=j")), "12:00:00 UTC missed")
+	})
+}
+
+func TestSlotReplacedByManualRunIsNotMissed(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h := jobDueAtNoon(t, hourly)
+		if _, err := h.Claim(t.Context(), store.JobState{Lease: time.Minute, Schedule: hourly, HistorySize: 100}.ByHand("j", time.Now().UnixMilli(), 0, "web-1")); err != nil {
+			t.Fatal(err)
+		}
+		text := pageText(get(t, pageOf(t, h.Store, asKim), "?job=j"))
+		wantText(t, text, "12:00:00 UTC skipped", "A manual run started while the slot could still run")
+		wantNoText(t, text, "missed")
 	})
 }

@@ -23,6 +23,17 @@ type Hole struct {
 	Slots       int
 	Behind      store.Attempt // for Overlap, the run that blocked the last slot
 	Pause       store.Pause   // for Paused, the pause of the job or the namespace
+	// ReplacedBy is the slot of the manual run that started while the slot could still run, or 0. If
+	// it is set, Why is [Missed] or [Unknown], because the JSON form gets no new values.
+	ReplacedBy int64
+}
+
+// Reason returns why the slots did not run, for display.
+func (h Hole) Reason() string {
+	if h.ReplacedBy != 0 {
+		return "replaced by a manual run"
+	}
+	return h.Why
 }
 
 // MaxSlots limits how many slots of a job are examined, newest first. Without a limit, an abandoned
@@ -56,7 +67,7 @@ func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, le
 		}
 		switch i := len(holes) - 1; {
 		case h.Slots == 0:
-		case extendsHole && holes[i].Why == h.Why && holes[i].Pause == h.Pause:
+		case extendsHole && holes[i].Why == h.Why && holes[i].Pause == h.Pause && holes[i].ReplacedBy == h.ReplacedBy:
 			holes[i].First = slot
 			holes[i].Slots++
 		default:
@@ -76,7 +87,9 @@ func (p *pastSlots) holeAt(slot int64) Hole {
 	case mayRun(v):
 		return Hole{}
 	case v.Fate == control.SlotMissed:
-		h.Why = Missed
+		h.Why, h.ReplacedBy = Missed, p.replacedBy(slot)
+	case v.Fate == control.SlotUnscheduled:
+		h.ReplacedBy = p.replacedBy(slot)
 	case v.Fate == control.SlotPaused:
 		h.Why, h.Pause = Paused, v.Pause
 	case v.Fate == control.SlotOverlapped:
@@ -85,6 +98,21 @@ func (p *pastSlots) holeAt(slot int64) Hole {
 		}
 	}
 	return h
+}
+
+// replacedBy returns the slot of the manual run that started while slot was the newest past slot and
+// could still run, or 0. It uses the facts that evaluate has set for slot.
+func (p *pastSlots) replacedBy(slot int64) int64 {
+	for _, next := range slices.Backward(p.attempts) {
+		if next.Slot <= slot {
+			continue
+		}
+		if newest, _ := p.before(next.Slot + 1); next.ByHand && newest == slot && mayRun(p.facts.EvaluateUngranted(slot, next.Slot)) {
+			return next.Slot
+		}
+		break
+	}
+	return 0
 }
 
 // wasClosedByNextRun reports whether the attempt crashed and was closed by the grant of a newer

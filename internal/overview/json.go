@@ -68,6 +68,8 @@ type HoleJSON struct {
 	First time.Time `json:"first"`
 	Last  time.Time `json:"last"`
 	Slots int       `json:"slots"`
+
+	ReplacedBy *time.Time `json:"replacedBy,omitempty"` // the slot of the manual run that replaced the slot
 }
 
 // AttemptJSON is the JSON form of an attempt.
@@ -132,7 +134,7 @@ func (j *Job) JSON() JobJSON {
 		out.Waiting = &WaitingJSON{store.Time(w.Slot), obstacleNames[w.Obstacle], w.Overdue}
 	}
 	for _, h := range j.Holes {
-		out.Holes = append(out.Holes, HoleJSON{h.Why, store.Time(h.First), store.Time(h.Last), h.Slots})
+		out.Holes = append(out.Holes, HoleJSON{h.Why, store.Time(h.First), store.Time(h.Last), h.Slots, timeOrNull(h.ReplacedBy)})
 	}
 	return out
 }

@@ -76,7 +76,7 @@ func (o runsOptions) printOverview(out io.Writer, views []overview.Job) error {
 		v := &views[i]
 		t.Row("  "+cells[v.Job], cmp.Or(output.Cell(v.ScheduleText(), 40), "unknown"), output.FormatTime(v.Newest, o.loc), v.Status(), nextText(v, o.loc))
 		o.addNotes(t, v)
-		needsLegend = needsLegend || slices.ContainsFunc(v.Holes, func(h overview.Hole) bool { return h.Why == overview.Missed || h.Why == overview.Unknown })
+		needsLegend = needsLegend || slices.ContainsFunc(v.Holes, func(h overview.Hole) bool { return h.Reason() == overview.Missed || h.Reason() == overview.Unknown })
 	}
 	t.Print(out)
 	if needsLegend {
@@ -119,9 +119,9 @@ func (o runsOptions) addNotes(t *output.Table, v *overview.Job) {
 			break
 		}
 		if h.Slots == 1 {
-			t.Note("not run: %s (%s)", output.FormatTime(h.First, o.loc), h.Why)
+			t.Note("not run: %s (%s)", output.FormatTime(h.First, o.loc), h.Reason())
 		} else {
-			t.Note("not run: %s to %s, %d slots (%s)", output.FormatTime(h.First, o.loc), output.FormatTime(h.Last, o.loc), h.Slots, h.Why)
+			t.Note("not run: %s to %s, %d slots (%s)", output.FormatTime(h.First, o.loc), output.FormatTime(h.Last, o.loc), h.Slots, h.Reason())
 		}
 	}
 }

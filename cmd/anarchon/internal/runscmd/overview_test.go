@@ -11,6 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 func TestOverview(t *testing.T) {
@@ -145,5 +146,17 @@ func TestOverviewShowsWaitingSlot(t *testing.T) {
 	const want = "    due: 2027-03-05 01:00:00, waiting for the pause to end\n"
 	if got := out.String(); !strings.Contains(got, want) || strings.Contains(got, "not run") {
 		t.Errorf("got\n%s\nwant only the note\n%s", got, want)
+	}
+}
+
+func TestOverviewShowsAReplacedSlot(t *testing.T) {
+	slot := cmdtest.At(t, "5 02:30")
+	job := overview.Job{Holes: []overview.Hole{{Why: overview.Missed, First: slot, Last: slot, Slots: 1, ReplacedBy: slot + 1}}}
+	var out bytes.Buffer
+	if err := (runsOptions{loc: time.UTC}).printOverview(&out, []overview.Job{job}); err != nil {
+		t.Fatal(err)
+	}
+	if got := out.String(); !strings.Contains(got, "not run: 2027-03-05 02:30:00 (replaced by a manual run)") || strings.Contains(got, "missed") {
+		t.Errorf("got\n%s\nwant the slot shown as replaced, and nothing as missed", got)
 	}
 }
