@@ -15,7 +15,7 @@ import (
 // What a request can wait for, as stored in [control.Request.WaitingFor].
 const (
 	waitingForRun      = "the job's current run to end"
-	waitingForTakeover = "the takeover of a crashed run"
+	waitingForTakeover = "the takeover of a run that crashed or was handed over"
 	waitingForSlot     = "the job's scheduled slot, which is due"
 	waitingForCapacity = "an instance that is below its MaxRuns"
 	waitingForClock    = "an instance whose clock agrees with the store's"
@@ -40,7 +40,7 @@ func (h controlHost) ChooseSlot(t controller.Time, name string, storeNow int64) 
 	// With the earlier of the two clocks, the slot precedes every scheduled slot that either this
 	// instance or the store considers to be in the future.
 	slot = min(now.ms(), storeNow)
-	switch blocker := j.blockingRun(now); {
+	switch blocker := m.blockingRun(now, j); {
 	case m.clocks.skewErr != 0 || elapsed(storeNow, slot) > controller.MaxLate:
 		return 0, waitingForClock
 	case blocker != "":
@@ -71,7 +71,7 @@ func (m *machine) requireRecentSweep(now instant, j *job, maxAge time.Duration) 
 }
 
 // blockingRun returns what a new manual run must wait for among the job's run states, or "".
-func (j *job) blockingRun(now instant) string {
+func (m *machine) blockingRun(now instant, j *job) string {
 	for _, p := range j.runStates() {
 		switch p := p.(type) {
 		case *claim:
@@ -80,6 +80,8 @@ func (j *job) blockingRun(now instant) string {
 				return waitingForTakeover
 			case p.manual != nil:
 				return waitingForRun
+			case !p.reserved && m.atCapacity(): // the slot waits too, and a pause may yet hold it back
+				return waitingForCapacity
 			}
 			return waitingForSlot
 		case *standby:
