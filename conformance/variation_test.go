@@ -36,6 +36,22 @@ func TestClaimOnlyWinsAttemptOne(t *testing.T) {
 	})
 }
 
+// ignoresOpenSlot is a store that never filters the recall of jobs.
+type ignoresOpenSlot struct{ store.Store }
+
+func (s ignoresOpenSlot) Jobs(ctx context.Context, req store.JobsRequest) (store.JobsAnswer, error) {
+	req.OpenSlot = 0
+	return store.Jobs(ctx, s.Store, req)
+}
+
+func TestOpenSlotMayBeIgnored(t *testing.T) {
+	kitTest(t)
+	c, _ := checks.Get("recall/open-slot")
+	wantPass(t, c, store.KindLease, func(m *subject.Memory) {
+		m.Front = func(s store.Store) store.Store { return ignoresOpenSlot{s} }
+	})
+}
+
 // renewOnTamper simulates stores in which any write to a record, including tampering, restarts its
 // lease.
 type renewOnTamper struct{ subject.FreshStores }

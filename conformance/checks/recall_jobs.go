@@ -41,6 +41,34 @@ var jobListChecks = []kit.Check{{
 		wantAll(fmt.Sprintf("by %d names", maxNames), c.Jobs(store.JobsRequest{Jobs: names}).Jobs)
 	},
 }, {
+	ID:       "recall/open-slot",
+	Promises: []string{"R-RECALL-3"},
+	Says:     "a recall of jobs that is filtered by an open slot lists the jobs that never ran and those whose newest slot is older or newer, among few names and among many; a backend may ignore the filter",
+	Causes:   "the filter selects only stored jobs; it compares slots with less than or greater than instead of not equal",
+	Needs:    kit.NeedJobs,
+	Do: func(r *kit.Run) {
+		c, as := openIsolated(r)
+		older, granted, newer := r.Ask(as("older"), 0, "a"), r.Ask(as("granted"), 1, "a"), r.Ask(as("newer"), 2, "a")
+		for _, req := range []store.ClaimRequest{older, granted, newer} {
+			complete(c, req)
+		}
+		wantOpen := func(open ...string) {
+			a := c.Jobs(store.JobsRequest{Jobs: append([]string{granted.Job}, open...), OpenSlot: granted.Slot})
+			for _, name := range open {
+				reportedGranted := slices.ContainsFunc(a.Jobs, func(j store.JobState) bool { return j.Job == name && j.Newest == granted.Slot })
+				if reportedGranted || a.Filtered && !slices.Contains(a.Open, name) {
+					r.Fatalf("recall of %d jobs with an open slot: want job %q reported as open, because its newest granted slot is not that slot; got it reported as granted", len(open)+1, name)
+				}
+			}
+		}
+		open := []string{older.Job, newer.Job, as("never ran")}
+		wantOpen(open...)
+		for i := range 300 {
+			open = append(open, as(fmt.Sprintf("never ran %03d", i)))
+		}
+		wantOpen(open...)
+	},
+}, {
 	ID:       "recall/longest-schedule",
 	Promises: []string{"R-RECALL-3"},
 	Says:     "a schedule of 1200 bytes and a fingerprint of 64 bytes are recalled unchanged, unless the backend does not store them",

@@ -36,8 +36,14 @@ func show(x any) string {
 	case store.HistoryAnswer:
 		return fmt.Sprintf("%d attempts, next %.40q", len(x.Attempts), x.Next) + showNow(x.Now)
 	case store.JobsRequest:
+		if x.OpenSlot != 0 {
+			return fmt.Sprintf("recall of %d jobs by name, open slot %d", len(x.Jobs), x.OpenSlot)
+		}
 		return fmt.Sprintf("recall of %d jobs by name, limit %d, page %.40q", len(x.Jobs), x.Limit, x.Page)
 	case store.JobsAnswer:
+		if x.Filtered {
+			return fmt.Sprintf("%d open jobs", len(x.Open)) + showNow(x.Now)
+		}
 		return fmt.Sprintf("%d jobs, next %.40q", len(x.Jobs), x.Next) + showNow(x.Now)
 	case store.PauseRequest:
 		return fmt.Sprintf("pause %s until %d by %.40s", shortJobName(x.Job), x.Until, x.By)

@@ -22,6 +22,12 @@ var jobMutants = []mutantSpec{
 		before(func(c *jobs) { c.req.Page = "" })},
 	{"jobs-few-names", "recall of jobs reads only the first thousand names", lease, "R-RECALL-3", "recall/many-jobs",
 		before(func(c *jobs) { c.req.Jobs = first(1000, c.req.Jobs) })},
+	{"open-only-stored", "the filter by open slot omits jobs that never ran", both, "R-RECALL-3", "recall/open-slot",
+		omitOpen(func(j store.JobState, _ int64) bool { return !j.Granted })},
+	{"open-without-older", "the filter by open slot omits jobs with an older slot", lease, "R-RECALL-3", "recall/open-slot",
+		omitOpen(func(j store.JobState, slot int64) bool { return j.Granted && j.Newest < slot })},
+	{"open-without-newer", "the filter by open slot omits jobs with a newer slot", lease, "R-RECALL-3", "recall/open-slot",
+		omitOpen(func(j store.JobState, slot int64) bool { return j.Granted && j.Newest > slot })},
 	{"schedule-truncated", "a schedule is truncated to 255 bytes", lease, "R-RECALL-3", "recall/longest-schedule",
 		before(func(c *claim) { c.req.Schedule = truncate(c.req.Schedule, 255) })},
 
@@ -77,13 +83,23 @@ func hidePauses(hide func(*jobs, store.Pause) bool) mutation {
 	})
 }
 
+// omitOpen removes the jobs for which omit returns true from a filtered recall of jobs.
+func omitOpen(omit func(j store.JobState, openSlot int64) bool) mutation {
+	return after(func(c *jobs) {
+		c.answer.Open = slices.DeleteFunc(c.answer.Open, func(job string) bool { return omit(c.stateOf(job), c.req.OpenSlot) })
+	})
+}
+
 // pauseOf returns the job's last pause in the underlying store, or the zero value.
-func (c *call[Q, A]) pauseOf(job string) store.Pause {
+func (c *call[Q, A]) pauseOf(job string) store.Pause { return c.stateOf(job).Pause }
+
+// stateOf returns the job's state in the underlying store, or the zero value.
+func (c *call[Q, A]) stateOf(job string) store.JobState {
 	a, _ := store.Jobs(c.ctx, c.good, store.JobsRequest{Jobs: []string{job}})
 	if len(a.Jobs) == 0 {
-		return store.Pause{}
+		return store.JobState{}
 	}
-	return a.Jobs[0].Pause
+	return a.Jobs[0]
 }
 
 // refuseAsPaused replaces the response by the verdict for a paused job.
