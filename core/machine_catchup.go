@@ -218,7 +218,11 @@ func (m *machine) resolveCheckedClaim(now instant, c *claim, s *slotCheck, v con
 		m.endRun(c)
 	case v.Fate == control.SlotGranted && v.Through == c.slot && !c.maybeGranted:
 		c.job.recordGranted(c.slot)
-		m.endRun(c)
+		if l := c.listed; l.end != 0 && s.State.Unfinished { // the sweep could not watch the run in place of c
+			m.standBy(now, c, l.attempt, s.holder, elapsed(l.end, s.storeNow))
+		} else {
+			m.endRun(c)
+		}
 	case c.lastErr != nil && v.Fate != control.SlotGranted: // all instances recover from an outage together, but a grant must not wait
 		m.retryClaimAfter(now, c, m.jitterBefore(now, c, c.deadline))
 	default:

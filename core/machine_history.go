@@ -1,6 +1,10 @@
 package core
 
-import "github.com/anarchon-go/anarchon/core/store"
+import (
+	"cmp"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
 
 // This file finds the run before a slot in the job's history, for a store whose jobs query does not
 // report that run.
@@ -59,7 +63,7 @@ func (m *machine) historyAnswered(now instant, j *job, ans store.HistoryAnswer, 
 	case j.widenHistory(now, ans.Attempts):
 		m.queueHistoryRead(j, s)
 	default:
-		s.storeNow = max(s.storeNow, ans.Now)
+		s.storeNow = cmp.Or(ans.Now, s.storeNow)
 		m.setPreviousFromHistory(now, j, s, ans.Attempts)
 		m.evaluateSlot(now, j, s)
 	}
@@ -87,7 +91,9 @@ func (m *machine) setPreviousFromHistory(now instant, j *job, s *slotCheck, newe
 		}
 		if last.Slot < slot {
 			var leaseEnd int64
-			if p := j.stateOf(last.Slot); p != nil && p.base().listed.attempt == last.Attempt {
+			p := j.stateOf(last.Slot)
+			_, isStandby := p.(*standby) // other states outlive the listing of a run that has ended
+			if p != nil && p.base().listed.attempt == last.Attempt && (isStandby || last.EndedAt == 0 || last.HandedOver) {
 				leaseEnd = p.base().listed.end
 			}
 			m.setPrevious(j, s, last, leaseEnd)
