@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -117,9 +118,16 @@ func (l *simLedger) checkSuperseded(p *simProcess, c *simCall, req *store.ClaimR
 			return
 		}
 	}
-	if manual != nil && !l.w.store.wentBackSince(manual.request.at) {
+	if manual != nil && !l.w.store.wentBackSince(manual.request.at) && !l.startedOnWrongClock(manual) {
 		l.w.fail(ruleManualYields, manual.request.at, l.job, 0, "%s's claim of slot %s is superseded by the manual run %s", p.name, simSlot(req.Slot), simSlot(manual.slot))
 	}
+}
+
+// startedOnWrongClock reports whether the first holder of r has a wrong clock, or had one until
+// recently. That instance may have misjudged which slot could still run.
+func (l *simLedger) startedOnWrongClock(r *simRun) bool {
+	p := r.attempts[0].proc
+	return !p.jobs[l.no].clocksAgree() || p.node.clockSetBackAt > r.attempts[0].at-int64(maxSleep)
 }
 
 // checkStart verifies a starting handler against the pause, the cancellations and its request.
@@ -191,7 +199,9 @@ func (h *simHandler) checkCancelled() {
 
 // pausedSince reports whether a pause has applied to the slot, or to the job after the slot.
 func (o *simOperator) pausedSince(job string, slot int64) bool {
-	return o.record.PausedAt(job, slot) || o.record.Pause.For(job).Until > slot || o.w.store.ledgerOf(job).pause.Until > slot
+	l := o.w.store.ledgerOf(job)
+	return o.record.PausedAt(job, slot) || o.record.Pause.For(job).Until > slot || l.pause.Until > slot ||
+		slices.ContainsFunc(l.pauses, func(p simPause) bool { return p.Contains(slot) })
 }
 
 // pauseNoticedUntil returns the true time until which an instance may act on the job's latest

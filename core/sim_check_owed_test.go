@@ -16,12 +16,19 @@ type simPause struct {
 	ofNamespace bool
 }
 
-// recordPause records p as the job's newest pause of its kind. A pause that began later did so while
-// the store's clock was ahead.
+// recordPause records p as the job's latest pause of its kind. The start of an active pause moves
+// back with the store's clock.
 func (l *simLedger) recordPause(p store.Pause, ofNamespace bool) {
-	l.pauses = slices.DeleteFunc(l.pauses, func(old simPause) bool { return old.From >= p.From && old.ofNamespace == ofNamespace })
-	span := control.SpanOf(p)
-	span.ForAll = span.ForAll || ofNamespace
+	for i, old := range slices.Backward(l.pauses) {
+		if old.ofNamespace != ofNamespace {
+			continue
+		}
+		if old.From >= p.From {
+			l.pauses = slices.Delete(l.pauses, i, i+1)
+		}
+		break
+	}
+	span := control.Span{From: p.From, Until: p.Until, ForAll: ofNamespace || control.WasForAll(p)}
 	l.pauses = append(l.pauses, simPause{span, ofNamespace})
 }
 

@@ -101,7 +101,7 @@ func (p *simProcess) checkCatchUp(v *simJobView, r *claim, req *store.ClaimReque
 		return // a resend of the same catch-up
 	}
 	v.caughtUp = req.Slot
-	if newest > req.Slot || newest < req.Slot && !p.node.wentBack() {
+	if newest > req.Slot && p.w.now-p.node.clockSetBackAt > int64(time.Minute) || newest < req.Slot && !p.node.wentBack() {
 		p.fail(ruleOnce, r, "catches up an older slot, although the newest past slot is %s", simSlot(newest))
 	}
 	if v.catchUps++; v.catchUps > v.recoveries && p.maxRuns == 0 { // with MaxRuns, waiting for capacity can also lead to a catch-up

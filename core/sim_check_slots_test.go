@@ -126,7 +126,7 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 		return
 	case SkipEarly:
 		v.recoveries++
-		if latest := e.Last + v.spec.Timing.MaxLate.Milliseconds(); e.By > 0 && !p.stopping && e.Slot > v.since && p.instant().ms()+e.By.Milliseconds() <= latest {
+		if latest := e.Last + v.spec.Timing.MaxLate.Milliseconds(); e.By > 0 && !p.stopping && e.Slot > v.since && e.Slot <= p.instant().ms() && p.instant().ms()+e.By.Milliseconds() <= latest {
 			p.w.fail(ruleReached, p.w.now, e.Job, e.Last, "%s skips the slot as %v early; max late is %v", p.name, e.By, v.spec.Timing.MaxLate)
 		}
 	case SkipCapacity:
@@ -141,14 +141,17 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 		(!v.l.wentBack(p.w.store.now()) || v.l.ahead[0] <= e.Last && e.Last <= v.l.ahead[1]) {
 		return // the newer slot was granted early, while the store's clock was ahead
 	}
-	if e.Reason == SkipSuperseded && v.l.declined[e.Last] && v.l.runs[v.l.newest].request != nil {
-		return // another instance skipped the slot, and a manual run followed
+	if newer := v.l.runs[v.l.newest]; e.Reason == SkipSuperseded && newer != nil && newer.request != nil && (v.l.declined[e.Last] || v.l.startedOnWrongClock(newer)) {
+		return // another instance skipped or overlooked the slot, and a manual run followed
 	}
 	if e.Reason == SkipSuperseded && v.overlapped == e.Last {
 		return // an overlap or a pause delayed the slot until the next one was due
 	}
 	if e.Reason == SkipSuperseded && v.l.newest == v.next(e.Last) && elapsed(v.l.newest, e.Last) < 2*maxEarly(v.gap) {
 		return // MinGap overstates this gap, so an instance with a fast clock can win the next slot first
+	}
+	if e.Reason == SkipEarly && p.w.now-p.node.clockSetBackAt < int64(maxSleep) {
+		return // the claim was sent before the clock was corrected
 	}
 	if p.maxRuns > 0 {
 		return // the process may have waited for capacity, while the others skipped the slot for overlap
