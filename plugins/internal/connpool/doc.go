@@ -5,8 +5,8 @@
 //   - All calls share the connections. Waiting calls are served by [Priority], and then in order.
 //   - Connections are opened one at a time in the background, and a waiting call takes whichever
 //     connection is free first. A failure to open one fails calls only if there is no other.
-//   - The pool grows beyond two connections only while calls keep queueing, or for a heartbeat,
-//     because more connections make a slow server slower. Unused connections are closed.
+//   - The pool grows beyond two connections only while calls keep queueing, or for an urgent call
+//     that is stuck, because more connections make a slow server slower. Unused ones are closed.
 //   - A call that was sent continues after its caller has given up, because interrupting it would
 //     close the connection, and reconnecting can keep an overloaded server from recovering. The
 //     call is interrupted soon after another call has shown that the server responds.

@@ -27,9 +27,12 @@ const (
 	baseWait = 25 * time.Millisecond
 	// heartbeatWait is how long a heartbeat queues before another connection is opened.
 	heartbeatWait = 100 * time.Millisecond
-	// growthWait is how long other calls must keep queueing for each connection beyond baseSize. It
-	// is also the delay after a failure to open an additional connection.
-	growthWait = time.Second
+	// urgentWait is how long a finish or a poll queues before another connection is opened. It is
+	// also the delay after a failure to open an additional connection.
+	urgentWait = time.Second
+	// growthWait is how long calls must keep queueing for each connection beyond baseSize. It
+	// outlasts the default jitter, so that one burst of claims does not grow the pool.
+	growthWait = 3 * time.Second
 	// stragglerWait is how long an abandoned call may continue after another call has succeeded.
 	stragglerWait = 2 * time.Second
 	// surplusIdleTimeout is how long a connection beyond baseSize stays open without a call.
@@ -234,16 +237,21 @@ func (p *Pool[C]) grow(now time.Time) time.Time {
 
 // growthDue returns when a connection is opened for the first waiting call of the given priority.
 func (p *Pool[C]) growthDue(priority Priority) time.Time {
-	due := p.queuedSince.Add(growthWait)
+	due, arrived := p.queuedSince.Add(growthWait), p.waiters[priority][0].arrived
+	if arrived.Before(p.queuedSince) { // it waited for its own limit, or a connection was just opened
+		arrived = p.queuedSince
+	}
 	switch {
 	case p.size() == 0:
 		return time.Time{}
 	case p.openErr != nil:
-		return due
+		return p.queuedSince.Add(urgentWait)
 	case p.size() < baseSize:
 		return p.queuedSince.Add(baseWait)
 	case priority == Heartbeat:
-		return earliest(due, p.waiters[Heartbeat][0].arrived.Add(heartbeatWait))
+		return earliest(due, arrived.Add(heartbeatWait))
+	case priority != Bulk:
+		return earliest(due, arrived.Add(urgentWait))
 	}
 	return due
 }

@@ -91,15 +91,15 @@ func TestGrowsWhileCallsQueueAndShrinksToZero(t *testing.T) {
 		f.start(10, Bulk, time.Millisecond)
 		time.Sleep(time.Second)
 		f.wantOpen("after a few fast calls", 1)
-		f.start(15, Bulk, 100*time.Millisecond)
-		time.Sleep(2 * time.Second)
+		f.start(40, Bulk, 100*time.Millisecond)
+		time.Sleep(3 * time.Second)
 		f.wantOpen("after a short burst", 2)
 		for _, priority := range []Priority{Bulk, Poll, Finish, Heartbeat} {
-			f.start(50, priority, 200*time.Millisecond)
+			f.start(50, priority, 500*time.Millisecond)
 		}
-		time.Sleep(5 * time.Second)
+		time.Sleep(10 * time.Second)
 		f.wantOpen("under lasting load", 6)
-		time.Sleep(15 * time.Second)
+		time.Sleep(25 * time.Second)
 		f.wantOpen("after the load", 2)
 		opened := f.opened.Load()
 		for range 6 {
@@ -152,19 +152,23 @@ func TestFailureToOpenTheOnlyConnectionIsReturned(t *testing.T) {
 }
 
 func TestBlockedCallsLeaveRoomForOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFixture(t, nil)
-		f.start(10, Bulk, time.Hour)
-		time.Sleep(baseWait)
-		if got := f.wait(Heartbeat); got > heartbeatWait {
-			t.Errorf("a heartbeat waited %v behind blocked claims", got)
-		}
-		f.start(10, Finish, time.Hour)
-		time.Sleep(10 * time.Second)
-		f.wantOpen("with blocked claims and finishes", 5)
-		f.wait(Poll)
-		f.wait(Heartbeat)
-	})
+	for priority, maxWait := range map[Priority]time.Duration{Heartbeat: heartbeatWait, Finish: urgentWait, Poll: urgentWait} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t, nil)
+			f.start(10, Bulk, time.Hour)
+			time.Sleep(baseWait)
+			synctest.Wait()
+			if got := f.wait(priority); got > maxWait {
+				t.Errorf("priority %d waited %v behind blocked claims; want at most %v", priority, got, maxWait)
+			}
+			f.start(10, Finish, time.Hour)
+			time.Sleep(10 * time.Second)
+			f.wantOpen("with blocked claims and finishes", 5)
+			if got := f.wait(Poll) + f.wait(Heartbeat); got > 0 {
+				t.Errorf("a poll and a heartbeat waited %v for the last connection", got)
+			}
+		})
+	}
 }
 
 func TestSentCallOutlivesItsCaller(t *testing.T) {
