@@ -14,13 +14,11 @@ import (
 type driver struct {
 	*Scheduler
 	batches       store.Batches   // the store's batch methods, if any
-	screener      *screener       // nil if the store does not support screening
 	handlerCtx    context.Context // Run's context without its cancellation; the parent of handler contexts
 	calls         sync.WaitGroup  // store calls that have not returned
 	pendingEvents []Event         // events emitted in this loop iteration
 	pendingCalls  callGroups      // store calls queued in this loop iteration
 	actionsLeft   int             // actions left in this iteration, including the current one; used to size batches
-	actionsAt     time.Duration   // monotonic time of this iteration's tick
 	comparedRead  controller.Mark // the last read of the namespace record that compareNamespace saw
 
 	executions map[*attempt]*execution // the running handlers
@@ -29,7 +27,6 @@ type driver struct {
 // loop passes inputs to the machine and performs its actions until a graceful shutdown is complete.
 // It returns the runs whose handlers did not return in time.
 func (d *driver) loop(ctx context.Context) []Run {
-	d.screener = newScreener(d.store, d.batches)
 	// Store calls and handlers outlive ctx, because a graceful shutdown needs the store.
 	d.handlerCtx = context.WithValue(context.WithoutCancel(ctx), inboxKey{}, &d.inbox)
 	base, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -53,16 +50,13 @@ func (d *driver) loop(ctx context.Context) []Run {
 			in.apply(d.m, d.now())
 			inputs[i] = nil
 		}
-		now := d.now()
-		d.m.tick(now)
-		d.actionsAt = time.Duration(now.mono)
+		d.m.tick(d.now())
 		actions := d.m.drainActions()
 		for i := range actions {
 			d.actionsLeft = len(actions) - i
 			d.perform(&actions[i])
 		}
 		clear(actions) // the slice is reused and must not keep runs and events reachable
-		heldFor := d.sendHeldClaims()
 		d.pendingCalls.start(base)
 		if len(d.pendingEvents) > 0 { // one put per iteration wakes the delivering goroutine only once
 			d.events.put(d.pendingEvents...)
@@ -74,7 +68,7 @@ func (d *driver) loop(ctx context.Context) []Run {
 		if d.m.shutdownComplete() {
 			return d.m.stuckRuns()
 		}
-		timer.Reset(min(d.m.nextTimeout(d.now()), heldFor))
+		timer.Reset(d.m.nextTimeout(d.now()))
 	}
 }
 
@@ -110,7 +104,7 @@ func (d *driver) setHealth(err error) {
 func (d *driver) perform(a *action) {
 	switch a.kind {
 	case doClaim:
-		d.performClaim(a)
+		sendBatched(d, d.batches.Claim, maxClaimBatch, a.timeout, &claimMethod, a.claim, d.m.claimRequest(a.claim))
 	case doHeartbeat:
 		sendBatched(d, d.batches.Heartbeat, maxOtherBatch, a.timeout, &heartbeatMethod, a.attempt, d.m.heartbeatRequest(a.attempt))
 	case doFinish:
@@ -121,6 +115,8 @@ func (d *driver) perform(a *action) {
 		send(d, a.timeout, &historyMethod, a.job, store.HistoryRequest{Job: a.job.spec.Name, Limit: a.job.historyLimit()})
 	case doJobs:
 		send(d, a.timeout, &jobsMethod, a.query, store.JobsRequest{Jobs: a.query.names()})
+	case doOpenSlots:
+		send(d, a.timeout, &openSlotsMethod, a.open, a.open.request())
 	case doVerifyFinish:
 		send(d, a.timeout, &verifyFinishMethod, a.attempt, store.HistoryRequest{Job: a.attempt.job.spec.Name, Limit: catchUpHistory})
 	case doReadControl, doWriteControl, doRequestHistory:

@@ -22,7 +22,10 @@ var (
 	finishMethod       = storeMethod[*attempt, store.FinishRequest, store.FinishAnswer]{store.Store.Finish, (*machine).finishAnswered}
 	historyMethod      = storeMethod[*job, store.HistoryRequest, store.HistoryAnswer]{store.Store.History, (*machine).historyAnswered}
 	verifyFinishMethod = storeMethod[*attempt, store.HistoryRequest, store.HistoryAnswer]{store.Store.History, (*machine).verifyFinishAnswered}
-	recallMethod       = storeMethod[struct{}, store.UnfinishedRequest, store.UnfinishedAnswer]{store.Store.Unfinished, func(m *machine, now instant, _ struct{}, ans store.UnfinishedAnswer, err error) {
+	openSlotsMethod    = storeMethod[*openQuery, store.JobsRequest, store.JobsAnswer]{func(s store.Store, ctx context.Context, req store.JobsRequest) (store.JobsAnswer, error) {
+		return store.Jobs(ctx, s, req)
+	}, (*machine).openSlotsAnswered}
+	recallMethod = storeMethod[struct{}, store.UnfinishedRequest, store.UnfinishedAnswer]{store.Store.Unfinished, func(m *machine, now instant, _ struct{}, ans store.UnfinishedAnswer, err error) {
 		m.recallAnswered(now, ans, err)
 	}}
 )

@@ -26,7 +26,7 @@ import (
 //	slot       when a job is due
 //	run        the life cycle of a run on this instance; start reading here
 //	claim      requesting a run; verdict handles the store's response
-//	screen     which claims the driver may replace with a read
+//	screen     reading which slots are open before claiming them
 //	attempt    executing a granted run; finish records its outcome
 //	standby    watching a run that another instance holds
 //	recall     polling the store for unfinished runs
@@ -61,6 +61,7 @@ type machine struct {
 
 	control           controlState
 	recall            recallState
+	screen            screenState
 	health            healthState
 	clocks            clockState
 	jobsQueryFailures int     // consecutive failures of the jobs query
@@ -78,6 +79,7 @@ type machineConfig struct {
 	readsControl      bool // the store may keep control records
 	maxRuns           int  // Options.MaxRuns; 0 means no limit
 	maxInFlight       int  // limit of each claim limiter; 0 means maxInflightClaims
+	minScreenedJobs   int  // 0 means screen.MinJobs
 	grace             time.Duration
 	maxSweepInterval  time.Duration // upper bound of the time between sweeps; 0 means the shortest lease
 	idlePoll          time.Duration // Options.IdlePoll; 0 means that no sweep is skipped
@@ -128,6 +130,7 @@ const (
 	doHistory                              // read the newest attempts of job; historyAnswered
 	doVerifyFinish                         // read the newest attempts of attempt's job; verifyFinishAnswered
 	doJobs                                 // read the stored state of query's jobs; jobsAndRecordsAnswered
+	doOpenSlots                            // send open.request(); openSlotsAnswered
 	doStart                                // start attempt's handler; handlerReturned
 	doCancel                               // cancel attempt's handler with cause
 	doEvent                                // deliver event
@@ -144,6 +147,7 @@ type action struct {
 	attempt *attempt
 	job     *job
 	query   *jobsQuery
+	open    *openQuery
 	names   []string
 	cause   error
 	event   Event
@@ -195,8 +199,11 @@ func (m *machine) tick(now instant) {
 		if !ok {
 			break
 		}
-		m.slotDue(now, j) // reschedules j, which removes it from the head of the queue
+		if !m.screenSlot(now, j) { // both remove j from the head of the queue
+			m.slotDue(now, j)
+		}
 	}
+	m.sendOpenQueries(now)
 	for {
 		p, ok := m.runTimers.PeekDue(now.mono)
 		if !ok {

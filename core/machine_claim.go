@@ -34,7 +34,6 @@ type claim struct {
 	tries          int
 	lastErr        error
 	reserved       bool       // counts towards MaxRuns
-	resent         bool       // the latest request is not the first
 	maybeGranted   bool       // a request had an unknown outcome
 	early          bool       // the store's clock had not reached the slot; cleared when the claim is resent
 	abandoned      bool       // the slot was superseded or moved while a request was in flight; do not retry after an error
@@ -161,7 +160,6 @@ func (m *machine) sendClaim(now instant, c *claim) {
 		return
 	}
 	m.reserveCapacity(c)
-	c.resent = c.sent != instant{}
 	c.state, c.early, c.sent = claimInFlight, false, now
 	c.limiter.Acquire()
 	m.emit(action{kind: doClaim, claim: c, timeout: callTimeout(c.job)})
@@ -297,6 +295,7 @@ func (m *machine) claimAnswered(now instant, c *claim, ans store.ClaimAnswer, er
 	m.reportManualClaim(c, ans.Verdict, err)
 	if err == nil {
 		c.job.updatePauseFromClaim(now, c, &ans)
+		m.recordContest(c, ans.Verdict)
 	}
 	if err == nil && ans.Verdict == store.VerdictWon {
 		if !m.holdGrantForAdd(now, c, ans) {
@@ -311,19 +310,6 @@ func (m *machine) claimAnswered(now instant, c *claim, ans store.ClaimAnswer, er
 	m.releaseCapacity(c)
 	m.checkFingerprint(c.job, ans.Fingerprint)
 	m.handleDenial(now, c, ans)
-}
-
-// withdrawClaim ends a doClaim action that the driver did not send, because the shutdown began in
-// the meantime.
-func (m *machine) withdrawClaim(c *claim) {
-	c.limiter.Release()
-	if c.ended {
-		return
-	}
-	c.state = claimBackoff
-	m.releaseCapacity(c)
-	m.skipClaim(c, SkipStopped, 0)
-	m.endRun(c)
 }
 
 func (m *machine) handleClaimError(now instant, c *claim, err error) {

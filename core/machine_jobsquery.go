@@ -13,9 +13,11 @@ type jobsQuery struct {
 	sent instant
 }
 
-func (l *jobsQuery) names() []string {
-	names := make([]string, len(l.jobs))
-	for i, j := range l.jobs {
+func (l *jobsQuery) names() []string { return namesOf(l.jobs) }
+
+func namesOf(jobs []*job) []string {
+	names := make([]string, len(jobs))
+	for i, j := range jobs {
 		names[i] = j.spec.Name
 	}
 	return names

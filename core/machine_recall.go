@@ -24,7 +24,7 @@ type recallState struct {
 	sweepSent      instant // when the last sweep was sent
 	pollAt         int64   // monotonic time of the next poll
 	inFlight       recallKind
-	sweepRequested bool // sweepNow was called after the last sweep was sent
+	sweepRequested bool // sweepNow or sweepBy was called after the last sweep was sent
 	sent           instant
 	next           int64         // expected monotonic send time of the recall after the one in flight
 	took           time.Duration // duration of the last recall
@@ -60,6 +60,10 @@ func (s *recallState) removeJob(t *Timing) {
 func (s *recallState) sweepNow(now instant) {
 	s.sweepAt, s.sweepRequested, s.unsweptFrom = now.mono, true, min(s.unsweptFrom, now.ms())
 }
+
+// sweepBy makes sure that a sweep is sent after now and by the given monotonic time, also on an idle
+// instance.
+func (s *recallState) sweepBy(due int64) { s.sweepAt, s.sweepRequested = min(s.sweepAt, due), true }
 
 // minSweepGap lets one sweep serve the many claims that may ask for one within a short time.
 const minSweepGap = 200 * time.Millisecond

@@ -1,26 +1,148 @@
 package core
 
 import (
+	"cmp"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/internal/screen"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// isScreenable reports whether a read may replace the request that c is about to send. That is
-// never so for a resent claim, whose earlier request may have been granted.
-func (c *claim) isScreenable() bool {
-	return !c.resent && c.origin == originNew && c.reason == store.ReasonScheduled && c.manual == nil &&
-		c.job.spec.Timing.Jitter >= screen.MinJitter
+// This file screens due slots on an instance that mostly loses; see package screen. The read belongs
+// to the jitter: until it is answered, the job keeps its slot but has no timer. Whatever else happens
+// to the job therefore treats the slot as one that is waiting out its jitter.
+
+type screenState struct {
+	screen.Policy
+	unsent []*openQuery // collected while further slots are due
 }
 
-// readTimeout returns the timeout of a read before c, whose own call has the given timeout.
-func (c *claim) readTimeout(claimTimeout time.Duration) time.Duration {
-	return screen.ReadTimeout(claimTimeout, elapsed(c.deadline, c.sent.ms()))
+// openQuery asks for which of the jobs a slot is still open.
+type openQuery struct {
+	slot    int64
+	jobs    []*job
+	timeout time.Duration
 }
 
-// permitsScreening reports whether reads may replace claims now. They may not during an outage,
-// because the machine takes the response to a claim as proof that the store accepts writes.
-func (m *machine) permitsScreening() bool {
-	return m.hasLeases() && m.supportsJobsQuery && !m.health.inOutage
+func (q *openQuery) request() store.JobsRequest {
+	return store.JobsRequest{Jobs: namesOf(q.jobs), OpenSlot: q.slot}
+}
+
+// awaitsRead reports whether the job's slot still waits for q.
+func (q *openQuery) awaitsRead(m *machine, j *job) bool {
+	return j.handle < 0 && j.slot == q.slot && !j.removed() && !m.stopping
+}
+
+// screens reports whether the job's slots are screened now. They are not during an outage, because
+// only a claim shows that the store accepts writes again.
+func (m *machine) screens(j *job) bool {
+	return m.screen.IsCrowded() && m.hasLeases() && m.supportsJobsQuery && !m.health.inOutage &&
+		j.spec.Timing.Jitter >= screen.MinJitter && len(m.jobs) >= cmp.Or(m.minScreenedJobs, screen.MinJobs)
+}
+
+// recordContest updates the win rate from the verdict on a claim.
+func (m *machine) recordContest(c *claim, v store.Verdict) {
+	if won := v == store.VerdictWon; c.isScheduled() && (won || v == store.VerdictRunning || v == store.VerdictFinished) {
+		m.screen.Record(won, len(m.jobs))
+	}
+}
+
+// slotDelay draws the delay after which this instance tries the job's next slot, in nanoseconds.
+func (m *machine) slotDelay(j *job) int64 {
+	if !m.screens(j) {
+		return m.jitter(j, j.slot)
+	}
+	b := m.screen.BatchOf(m.rand.Float64(), j.spec.Timing.Jitter)
+	return m.batchOffset(j.slot, b.Number, int64(b.From), int64(b.To))
+}
+
+// screenSlot adds the job's due slot to a read. It returns false if the slot must be claimed now.
+func (m *machine) screenSlot(now instant, j *job) bool {
+	if !m.screens(j) || j.stateOf(j.slot) != nil {
+		return false
+	}
+	deadline := j.slot + j.spec.Timing.MaxLate.Milliseconds()
+	if following := m.nextSlot(j, j.slot); following != noSlot {
+		deadline = min(deadline, following)
+	}
+	timeout := min(screen.ReadTimeout(callTimeout(j), elapsed(deadline, now.ms())), lateClaimMargin) // the claim stays punctual
+	if j.disabled() { // the schedule has just panicked, which removed the timer
+		return true
+	}
+	if timeout < screen.MinReadTimeout {
+		return false
+	}
+	s := &m.screen
+	i := slices.IndexFunc(s.unsent, func(q *openQuery) bool { return q.slot == j.slot })
+	if i < 0 {
+		i, s.unsent = len(s.unsent), append(s.unsent, &openQuery{slot: j.slot, timeout: timeout})
+	}
+	q := s.unsent[i]
+	q.jobs, q.timeout = append(q.jobs, j), min(q.timeout, timeout)
+	m.slots.Remove(j)
+	return true
+}
+
+// sendOpenQueries sends the collected reads, unless the next tick will add to the only one.
+func (m *machine) sendOpenQueries(now instant) {
+	s := &m.screen
+	if _, more := m.slots.PeekDue(now.wall); more && len(s.unsent) == 1 && len(s.unsent[0].jobs)+maxSlotsPerTick <= maxNamesPerRequest {
+		return
+	}
+	for _, q := range s.unsent {
+		if !m.stopping {
+			m.emit(action{kind: doOpenSlots, open: q, timeout: q.timeout})
+		}
+	}
+	s.unsent = nil
+}
+
+// openSlotsAnswered handles the response to a doOpenSlots action. An error is not an outage, because
+// the claims will show whether the store is unavailable.
+func (m *machine) openSlotsAnswered(now instant, q *openQuery, ans store.JobsAnswer, err error) {
+	m.observeClocks(now)
+	if errors.Is(err, store.ErrUnsupported) {
+		m.supportsJobsQuery = false
+	}
+	isOpen := openSlots(&ans, q.slot)
+	for _, j := range q.jobs {
+		switch {
+		case !q.awaitsRead(m, j):
+		case err != nil || isOpen(j.spec.Name):
+			m.slotDue(now, j)
+		default:
+			m.passGrantedSlot(now, j)
+		}
+	}
+}
+
+// openSlots returns a function that reports whether slot is open for a job, according to an answer
+// that may or may not be filtered.
+func openSlots(ans *store.JobsAnswer, slot int64) func(job string) bool {
+	listed := make(map[string]bool, len(ans.Open)+len(ans.Jobs))
+	if ans.Filtered {
+		for _, name := range ans.Open {
+			listed[name] = true
+		}
+		return func(job string) bool { return listed[job] }
+	}
+	for i := range ans.Jobs {
+		s := &ans.Jobs[i]
+		listed[s.Job] = s.Granted && s.Newest == slot
+	}
+	return func(job string) bool { return !listed[job] }
+}
+
+// passGrantedSlot moves on from the job's due slot, which another instance has won. A sweep follows
+// within a heartbeat, and makes this instance a standby if the run is still going.
+func (m *machine) passGrantedSlot(now instant, j *job) {
+	slot := j.slot
+	m.screen.Record(false, len(m.jobs))
+	j.recordGranted(slot)
+	j.endPauseBefore(slot)
+	m.abandonOlderClaims(now, j, slot)
+	m.scheduleSlot(j, m.nextSlot(j, slot))
+	m.recall.sweepBy(now.mono + int64(j.spec.Timing.Heartbeat))
 }

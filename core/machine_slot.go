@@ -14,7 +14,7 @@ import (
 type job struct {
 	// The fields that are read for every slot come first and together, because with many jobs cache
 	// misses dominate the cost.
-	handle          int32       // handle in machine.slots; -1 if no slot is scheduled
+	handle          int32       // handle in machine.slots; -1 if no slot is scheduled, or while it is screened
 	needsCatchUp    bool        // the next sweep must check whether the newest past slot is owed
 	catchUpInFlight bool        // a jobs query or history read for catch-up is queued or in flight
 	missedReported  bool        // the slots missed before the job was added have been reported
@@ -222,7 +222,7 @@ func (m *machine) scheduleSlot(j *job, slot int64) {
 		j.slot = noSlot
 		return
 	}
-	delay := m.jitter(j, j.slot)
+	delay := m.slotDelay(j)
 	if following != noSlot {
 		// A daylight saving change can make a gap smaller than MinGap. The jitter windows of two
 		// slots must not overlap even then.
@@ -341,6 +341,10 @@ func (m *machine) jitter(j *job, slot int64) int64 {
 	for jitterSteps[step+1] <= drawn {
 		step++
 	}
-	from, to := jitterSteps[step]*unit, jitterSteps[step+1]*unit
-	return from + int64(splitmix.Mix(splitmix.Mix(m.seed^uint64(slot))+uint64(step))%uint64(to-from))
+	return m.batchOffset(slot, step, jitterSteps[step]*unit, jitterSteps[step+1]*unit)
+}
+
+// batchOffset returns a time in [from, to) that depends only on the instance, the slot and the batch.
+func (m *machine) batchOffset(slot int64, batch int, from, to int64) int64 {
+	return from + int64(splitmix.Mix(splitmix.Mix(m.seed^uint64(slot))+uint64(batch))%uint64(to-from))
 }

@@ -133,7 +133,14 @@ func (j *job) updatePauseFromClaim(now instant, c *claim, ans *store.ClaimAnswer
 	case j.extra == nil || j.extra.paused == nil || c.manual != nil || c.after != 0:
 	case ans.Verdict == store.VerdictWon:
 		j.extra.paused = nil
-	case (ans.Verdict == store.VerdictRunning || ans.Verdict == store.VerdictFinished) && c.slot > j.extra.paused.reportedAt:
-		j.extra.paused = nil // a slot after the pause was reported has been granted, so the pause has ended
+	case ans.Verdict == store.VerdictRunning || ans.Verdict == store.VerdictFinished:
+		j.endPauseBefore(c.slot)
+	}
+}
+
+// endPauseBefore clears a pause that was reported before a slot that has been granted.
+func (j *job) endPauseBefore(granted int64) {
+	if j.extra != nil && j.extra.paused != nil && granted > j.extra.paused.reportedAt {
+		j.extra.paused = nil
 	}
 }

@@ -1,88 +1,90 @@
+// Package screen decides how an instance competes for slots when many instances do.
+//
+// With many instances, most claims arrive after another instance has won the slot, and the first
+// claims of a slot queue on each other's locks. An instance that mostly loses therefore tries only a
+// share of its jobs early and the rest at the end of the jitter, and reads which slots are still
+// open before it claims them. The package does no I/O and reads no clock.
 package screen
 
-import "time"
-
-const (
-	// MinBatch is the smallest number of claims for which a read is worth its round trip.
-	MinBatch = 8
-
-	// MinJitter is the smallest jitter with which a job's claims are screened. The read delays a
-	// claim by one round trip. If the jitter were not much longer than that, an instance that
-	// reads would keep losing to one that does not, and would therefore keep reading.
-	MinJitter = 250 * time.Millisecond
-
-	// MinReadTimeout is the shortest [ReadTimeout] with which a read is likely to complete.
-	MinReadTimeout = 50 * time.Millisecond
-
-	// minShare is the share of avoidable claims from which an instance reads. With n instances
-	// the share is about 1 - 1/n, so six or more instances read. One of three instances reads only
-	// when it falls behind the others, as in a large burst.
-	minShare = 0.8
-
-	// window is the number of claims after which the weight of a claim has fallen to 1/e.
-	window = 1024
-
-	// minWeight keeps the first few claims of a process from deciding alone.
-	minWeight = 32
-
-	// Reading is suspended for minSuspension after a failure. The time doubles with every further
-	// failure, up to maxSuspension.
-	minSuspension = 5 * time.Second
-	maxSuspension = 10 * time.Minute
+import (
+	"math"
+	"time"
 )
 
-// Policy decides whether to read before claiming, from the share of recent claims that were lost in
-// a way that a read detects. The zero value does not read. A Policy is not safe for concurrent use.
-//
-// Times are on a monotonic clock with an arbitrary origin.
+const (
+	// MinJobs is the smallest number of jobs with which an instance screens. With fewer, the refused
+	// claims cost the store too little to be worth later starts.
+	MinJobs = 8
+
+	// MinJitter is the smallest jitter with which a job is screened. The read delays a claim by one
+	// round trip. If the jitter were not much longer than that, an instance that reads would keep
+	// losing to one that does not, and would therefore keep reading.
+	MinJitter = 250 * time.Millisecond
+
+	// crowdedRate is the win rate below which an instance screens. One of n instances wins about
+	// 1/n of the slots, so six or more instances screen.
+	crowdedRate = 0.18
+
+	// The early share rises from minShare, for an instance that never wins, to maxShare at
+	// crowdedRate. An instance that tries more also wins more, so the shares of a fleet drift apart
+	// unless minShare draws them together. With maxShare, an instance tries as many jobs in the early
+	// part of the jitter as one that does not screen, so that neither kind has an advantage.
+	minShare = 0.05
+	maxShare = 2.0 / 3
+
+	// batchShare is the share of an instance's jobs that are tried together in one early batch.
+	batchShare = 0.25
+
+	// The win rate covers about windowSlots slots of every job, and at least minWindow outcomes.
+	windowSlots = 4
+	minWindow   = 1024
+
+	// minWeight keeps the first few outcomes of a process from deciding alone.
+	minWeight = 32
+)
+
+// Policy follows an instance's recent win rate. The zero value does not screen.
 type Policy struct {
-	avoidable, total float64 // counts of claims that decay with every further claim
-
-	readInVain  int           // claims that were read since a read last resolved any
-	suspendedAt time.Duration // when the latest suspension began
-	suspension  time.Duration // its length; 0 after a useful read
+	won, total float64 // counts of outcomes that decay with every further outcome
 }
 
-// RecordClaim counts one claim, whether it was sent or resolved. avoidable is the result of
-// [Resolvable] for its answer.
-func (p *Policy) RecordClaim(avoidable bool) {
-	const decay = 1 - 1.0/window
-	p.avoidable, p.total = p.avoidable*decay, p.total*decay+1
-	if avoidable {
-		p.avoidable++
+// Record counts a slot that the instance won or that another instance won. jobs is the number of
+// the instance's jobs.
+func (p *Policy) Record(won bool, jobs int) {
+	decay := 1 - 1/float64(max(windowSlots*jobs, minWindow))
+	p.won, p.total = p.won*decay, p.total*decay+1
+	if won {
+		p.won++
 	}
 }
 
-// RecordRead records that a read for n claims resolved some of them. A long series of reads that
-// resolve nothing counts as a failure. That happens if the backend omits fields of the state.
-func (p *Policy) RecordRead(now time.Duration, n, resolved int) {
-	if resolved > 0 {
-		p.readInVain, p.suspension = 0, 0
-	} else if p.readInVain += n; p.readInVain >= window {
-		p.RecordFailure(now)
+// IsCrowded reports whether the instance loses so often that it should screen its slots.
+func (p *Policy) IsCrowded() bool { return p.total >= minWeight && p.won < crowdedRate*p.total }
+
+// Batch is a part of the jitter in which some of an instance's jobs are tried together.
+type Batch struct {
+	Number   int // distinguishes batches that have the same bounds
+	From, To time.Duration
+}
+
+// BatchOf returns the batch of a job on a crowded instance. draw is random in [0, 1).
+//
+// A smaller share is tried somewhat earlier, so that an instance that has fallen behind the others
+// recovers. The bounds are whole parts of the jitter, so that a batch stays together while the win
+// rate changes. The last part is left for the read.
+func (p *Policy) BatchOf(draw float64, jitter time.Duration) Batch {
+	const parts, earlyParts = 15, 10
+	part := jitter / parts
+	share := minShare + (maxShare-minShare)*p.won/p.total/crowdedRate
+	if draw >= share {
+		return Batch{From: earlyParts * part, To: (parts - 1) * part}
 	}
-}
-
-// RecordFailure suspends reading, because a read failed, timed out or is not supported. Reads that
-// were in flight together count as one failure.
-func (p *Policy) RecordFailure(now time.Duration) {
-	if !p.isSuspended(now) {
-		p.readInVain, p.suspendedAt, p.suspension = 0, now, min(max(2*p.suspension, minSuspension), maxSuspension)
-	}
-}
-
-func (p *Policy) isSuspended(now time.Duration) bool {
-	return p.suspension > 0 && now-p.suspendedAt < p.suspension
-}
-
-// ShouldRead reports whether a batch of n claims should be preceded by a read.
-func (p *Policy) ShouldRead(now time.Duration, n int) bool {
-	return n >= MinBatch && p.total >= minWeight && p.avoidable >= minShare*p.total && !p.isSuspended(now)
+	return Batch{Number: 1 + int(draw/batchShare), To: part * time.Duration(math.Ceil(earlyParts*math.Cbrt(share/maxShare)))}
 }
 
 // ReadTimeout returns the timeout of a read that precedes a claim. claimTimeout is the timeout of
 // the claim's own call, and left is the time until the claim is too late or the next slot is due.
-//
-// The result also limits the wait before the read. It is short because both delay the claim, and the
-// scheduler counts a lease from before them.
-func ReadTimeout(claimTimeout, left time.Duration) time.Duration { return min(claimTimeout/8, left/4) }
+func ReadTimeout(claimTimeout, left time.Duration) time.Duration { return min(claimTimeout, left) / 4 }
+
+// MinReadTimeout is the shortest [ReadTimeout] with which a read is likely to complete.
+const MinReadTimeout = 50 * time.Millisecond

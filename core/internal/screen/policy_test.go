@@ -1,66 +1,89 @@
 package screen
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 )
 
-// recordShare records claims of an instance that wins one of every n.
-func recordShare(p *Policy, claims, n int) {
-	for i := range claims {
-		p.RecordClaim(i%n != 0)
-	}
-}
-
-func TestPolicyFollowsTheNumberOfInstances(t *testing.T) {
-	var p Policy
+func TestCrowdingFollowsTheWinRate(t *testing.T) {
 	for _, tt := range []struct {
-		instances int
-		want      bool
-	}{{1, false}, {3, false}, {30, true}, {4, false}, {6, true}, {1, false}} {
-		recordShare(&p, 4*window, tt.instances)
-		if got := p.ShouldRead(0, MinBatch); got != tt.want {
-			t.Errorf("with %d instances ShouldRead is %v, want %v", tt.instances, got, tt.want)
+		outcomes, winEvery int
+		want               bool
+	}{
+		{minWeight - 1, 1000, false},
+		{5000, 1, false},
+		{5000, 4, false},
+		{5000, 6, true},
+		{5000, 30, true},
+	} {
+		var p Policy
+		for i := range tt.outcomes {
+			p.Record((i+1)%tt.winEvery == 0, 100)
+		}
+		if got := p.IsCrowded(); got != tt.want {
+			t.Errorf("winning 1 in %d of %d: IsCrowded() = %v; want %v", tt.winEvery, tt.outcomes, got, tt.want)
 		}
 	}
 }
 
-func TestPolicyDoesNotRead(t *testing.T) {
+// TestWinRateCoversWholeSlots records the order of a large burst: the wins come first, and the late
+// read then finds all other slots granted.
+func TestWinRateCoversWholeSlots(t *testing.T) {
+	const jobs = 30_000
 	var p Policy
-	for range MinBatch {
-		p.RecordClaim(true)
-	}
-	if p.ShouldRead(0, 100) {
-		t.Error("reads after only a few claims")
-	}
-	recordShare(&p, window, 30)
-	if p.ShouldRead(0, MinBatch-1) {
-		t.Error("reads for a tiny batch")
+	for range 10 {
+		for i := range jobs {
+			p.Record(i < jobs/3, jobs)
+		}
+		if p.IsCrowded() {
+			t.Fatalf("an instance that wins a third is crowded, with a win rate of %.2f", p.won/p.total)
+		}
 	}
 }
 
-func TestPolicySuspendsReading(t *testing.T) {
-	var p Policy
-	recordShare(&p, window, 30)
-	now := time.Hour
-	expectSuspension := func(when string, d time.Duration) {
-		t.Helper()
-		if p.ShouldRead(now+d-1, 100) || !p.ShouldRead(now+d, 100) {
-			t.Errorf("%s: reading does not resume after exactly %v", when, d)
+// TestFleetsShareTheRuns lets instances compete for slots. The first instance to try a job wins it.
+func TestFleetsShareTheRuns(t *testing.T) {
+	const jobs, slots, jitter = 100, 600, time.Second
+	for _, n := range []int{2, 4, 5, 6, 10, 30} {
+		r := rand.New(rand.NewPCG(1, uint64(n)))
+		policies, wins, early := make([]Policy, n), make([]int, n), 0
+		for range slots {
+			times := make([]map[Batch]time.Duration, n)
+			for i := range times {
+				times[i] = make(map[Batch]time.Duration)
+			}
+			for range jobs {
+				winner, first := 0, jitter
+				for i := range policies {
+					b := Batch{Number: r.IntN(5), To: jitter}
+					if policies[i].IsCrowded() {
+						b = policies[i].BatchOf(r.Float64(), jitter)
+					}
+					if b.From == 0 {
+						early++
+					}
+					if _, ok := times[i][b]; !ok {
+						times[i][b] = b.From + time.Duration(r.Int64N(int64(b.To-b.From)))
+					}
+					if times[i][b] < first {
+						winner, first = i, times[i][b]
+					}
+				}
+				wins[winner]++
+				for i := range policies {
+					policies[i].Record(i == winner, jobs)
+				}
+			}
 		}
-		now += d
+		if contenders := float64(early) / (jobs * slots); contenders > 6 {
+			t.Errorf("%d instances: a job has %.1f early contenders; want at most 6", n, contenders)
+		}
+		t.Logf("%d instances won %v", n, wins)
+		for i, won := range wins {
+			if ratio := float64(won*n) / (jobs * slots); ratio < 0.6 || ratio > 1.5 {
+				t.Errorf("instance %d of %d won %.2f times the mean; want 0.6 to 1.5", i, n, ratio)
+			}
+		}
 	}
-	p.RecordFailure(now)
-	p.RecordFailure(now)
-	expectSuspension("after two concurrent failures", minSuspension)
-	p.RecordRead(now, window, 0)
-	expectSuspension("after reads that resolve nothing", 2*minSuspension)
-	for range 20 {
-		now += maxSuspension
-		p.RecordFailure(now)
-	}
-	expectSuspension("after many failures", maxSuspension)
-	p.RecordRead(now, 100, 1)
-	p.RecordFailure(now)
-	expectSuspension("after a useful read and a failure", minSuspension)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -14,20 +15,17 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// screenLink is a link with batches, so that the scheduler screens its claims.
+// screenLink is a link with batches that counts claims and reads.
 type screenLink struct {
 	*link
 	claims, reads atomic.Int64 // reads counts jobs, not calls
-	batches       atomic.Int64 // of claims
-	claimDelay    atomic.Int64 // nanoseconds before the store applies a batch of claims
+	ignoresFilter atomic.Bool  // like a plugin that does not know JobsRequest.OpenSlot
 	read          atomic.Pointer[func(context.Context) error]
 }
 
 func (l *screenLink) Batches() store.Batches {
 	return store.Batches{Of: l, Claim: func(ctx context.Context, reqs []store.ClaimRequest) claimResults {
 		l.claims.Add(int64(len(reqs)))
-		l.batches.Add(1)
-		time.Sleep(time.Duration(l.claimDelay.Load()))
 		results, err := through(ctx, l.link, "claim", func(ctx context.Context, reqs []store.ClaimRequest) (claimResults, error) {
 			results := make(claimResults, len(reqs))
 			for i, req := range reqs {
@@ -49,6 +47,9 @@ func (l *screenLink) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsA
 	l.reads.Add(int64(len(q.Jobs)))
 	if fail := l.read.Load(); fail != nil {
 		return store.JobsAnswer{}, (*fail)(ctx)
+	}
+	if l.ignoresFilter.Load() {
+		q.OpenSlot = 0
 	}
 	return l.link.Jobs(ctx, q)
 }
@@ -82,6 +83,7 @@ func startScreenFleetEvery(t *testing.T, interval time.Duration, n int, timing c
 		if err != nil {
 			t.Fatal(err)
 		}
+		in.Scheduler = s
 		for j := range screenJobs {
 			if err := s.Add(core.Job{Name: fmt.Sprint(j), Schedule: core.Every(interval), Timing: timing, Handler: f.working(takes)}); err != nil {
 				t.Fatal(err)
@@ -127,46 +129,62 @@ func (f *screenFleet) checkEachSlotRanOnce(minutes int) {
 	}
 }
 
+// TestScreeningSavesClaims also removes all instances but one, which must still start every run
+// within the jitter, and then stop reading.
 func TestScreeningSavesClaims(t *testing.T) {
+	for _, ignoresFilter := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := startScreenFleet(t, 30, core.Timing{}, time.Second, noLag)
+			for _, l := range f.links {
+				l.ignoresFilter.Store(ignoresFilter)
+			}
+			claims, reads := f.measure(4, 5)
+			t.Logf("30 instances: %.2f claims and %.2f reads per run", claims, reads)
+			if claims > 2 {
+				t.Errorf("30 instances sent %.2f claims per run; want at most 2", claims)
+			}
+			for _, in := range f.instances[1:] {
+				in.stop()
+			}
+			if _, reads := f.measure(8, 9); reads > 0 {
+				t.Errorf("the remaining instance still reads %.2f jobs per run", reads)
+			}
+			f.checkEachSlotRanOnce(9)
+			for _, r := range f.ran() {
+				if late := r.begin.Sub(r.ScheduledAt); late > 2*time.Second+5*time.Millisecond { // the jitter and the calls
+					t.Fatalf("job %s started %v after its slot", r.Job, late)
+				}
+			}
+		})
+	}
+}
+
+func TestFewInstancesDoNotScreen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := startScreenFleet(t, 30, core.Timing{}, time.Second, noLag)
-		claims, reads := f.measure(2, 5)
-		t.Logf("30 instances: %.2f claims and %.2f reads per run", claims, reads)
-		if claims > 3 {
-			t.Errorf("30 instances sent %.2f claims per run; want at most 3", claims)
+		f := startScreenFleet(t, 3, core.Timing{}, 0, noLag)
+		if claims, _ := f.measure(10, 30); claims < 2.9 {
+			t.Errorf("three instances sent %.2f claims per run; want 3", claims)
 		}
-		for _, in := range f.instances[1:] {
-			in.stop()
-		}
-		if _, reads := f.measure(8, 9); reads > 0 {
-			t.Errorf("the remaining instance still reads %.2f jobs per run", reads)
-		}
-		f.checkEachSlotRanOnce(9)
 	})
 }
 
-// TestScreeningWaitsForEarlierClaims checks that an instance does not add to a queue of claims in
-// the store, and that it waits only for a limited time.
-func TestScreeningWaitsForEarlierClaims(t *testing.T) {
+// TestScreeningRunsTheFirstSlotOfANewJob adds jobs that the store does not know to crowded instances.
+func TestScreeningRunsTheFirstSlotOfANewJob(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := startScreenFleet(t, 2, core.Timing{}, 0, secondLags)
-		at(6*time.Minute + 30*time.Second)
-		f.instances[0].stop()
-		l := f.links[1]
-		l.claimDelay.Store(int64(9 * time.Second))
-		l.claims.Store(0)
-		l.batches.Store(0)
-		due := 7*time.Minute + secondLags(1)
-		at(due + 1200*time.Millisecond) // at least three steps of the jitter
-		if n := l.batches.Load(); n != 1 {
-			t.Errorf("%d batches were sent while the first was unanswered; want only the first", n)
+		f := startScreenFleet(t, 10, core.Timing{}, 0, noLag)
+		at(2*time.Minute + 30*time.Second)
+		added := copiesOf(core.Job{Name: "new", Schedule: core.Every(time.Minute), Handler: f.working(0), Timing: core.Timing{CatchUp: core.Disabled}}, 100)
+		for _, in := range f.instances {
+			for _, j := range added {
+				if err := in.Add(j); err != nil {
+					t.Fatal(err)
+				}
+			}
 		}
-		at(due + 3300*time.Millisecond) // the jitter and an eighth of the timeout
-		if n := l.claims.Load(); n != screenJobs {
-			t.Errorf("%d of %d claims were sent while earlier claims were unanswered", n, screenJobs)
+		if _, reads := f.measure(3, 3); reads == 0 {
+			t.Error("no instance read before claiming")
 		}
-		at(7*time.Minute + 30*time.Second)
-		f.checkEachSlotRanOnce(7)
+		f.wantEachRanOnce(3*time.Minute, screenJobs+len(added))
 	})
 }
 
@@ -185,30 +203,30 @@ func TestScreeningKeepsWinnersEven(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n, minutes = 5, 60
 		f := startScreenFleet(t, n, core.Timing{}, 0, noLag)
-		if _, reads := f.measure(1, minutes); reads == 0 || reads > n-0.5 {
+		if _, reads := f.measure(1, minutes); reads == 0 || reads > n-0.3 {
 			t.Errorf("%.2f reads per run; the test needs a mix of instances that read and that do not", reads)
 		}
 		f.checkEachSlotRanOnce(minutes)
 		for i, in := range f.instances {
 			share := float64(len(eventsOf[core.Succeeded](in))) / (minutes * screenJobs)
 			t.Logf("instance %d: share %.3f", i, share)
-			if share < 0.15 || share > 0.25 {
-				t.Errorf("instance %d won %.1f %% of the runs; want 15 to 25 %%", i, 100*share)
+			if share < 0.12 || share > 0.28 {
+				t.Errorf("instance %d won %.1f %% of the runs; want 12 to 28 %%", i, 100*share)
 			}
 		}
 	})
 }
 
 func TestScreenedLoserTakesOver(t *testing.T) {
+	const lease, heartbeat = 6 * time.Second, time.Second
 	synctest.Test(t, func(t *testing.T) {
-		const lease = 6 * time.Second
 		f := startScreenFleet(t, 2, core.Timing{Lease: lease}, 30*time.Second, secondLags)
 		at(2*time.Minute - time.Second)
 		loser := f.links[1]
 		claims, standbys := loser.claims.Load(), len(eventsOf[core.Standby](f.instances[1]))
-		const crash = 2*time.Minute + 6*time.Second
+		crash := 2*time.Minute + secondLags(1) + time.Second + heartbeat
 		at(crash)
-		if n := loser.claims.Load() - claims; n > screenJobs*3/4 { // leases that were renewed in the millisecond of the read are claimed
+		if n := loser.claims.Load() - claims; n > 0 {
 			t.Errorf("the loser sent %d claims for %d jobs", n, screenJobs)
 		}
 		if n := len(eventsOf[core.Standby](f.instances[1])) - standbys; n != screenJobs {
@@ -246,9 +264,12 @@ func TestFailedReadFallsBackToClaims(t *testing.T) {
 					t.Errorf("%.2f claims and %.2f reads per run; want 1 claim and a failed read", claims, reads)
 				}
 				f.checkEachSlotRanOnce(3)
+				limit := 6100 * time.Millisecond // the lag, the jitter and the timeout of the read
+				if name == "hang" {
+					limit += 11 * time.Second // the grace for a hung call, and the check of a late claim
+				}
 				for _, r := range f.ran() {
-					// The lag, the jitter, the wait before the read, its timeout and the grace for a hung call.
-					if late := r.begin.Sub(r.ScheduledAt); late > 8600*time.Millisecond {
+					if late := r.begin.Sub(r.ScheduledAt); late > limit {
 						t.Fatalf("job %s started %v after its slot", r.Job, late)
 					}
 				}
@@ -272,8 +293,8 @@ func TestSlowReadLosesNoSlot(t *testing.T) {
 			l.read.Store(&hang)
 		}
 		at(45900 * time.Millisecond)
-		if f.links[0].reads.Load() == 0 {
-			t.Fatal("the instance did not read before claiming")
+		if !slices.ContainsFunc(f.links, func(l *screenLink) bool { return l.reads.Load() > 0 }) {
+			t.Fatal("no instance read before claiming")
 		}
 		runs := map[int]int{}
 		for _, r := range f.ran() {
@@ -287,39 +308,32 @@ func TestSlowReadLosesNoSlot(t *testing.T) {
 	})
 }
 
-// TestStopWithdrawsHeldClaims checks that the claims that wait for a read are not sent after the
-// shutdown has begun.
-func TestStopWithdrawsHeldClaims(t *testing.T) {
-	hang := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
-	for name, delay := range map[string]func(*screenLink){
-		"before the read": func(l *screenLink) { l.claimDelay.Store(int64(2 * time.Second)) },
-		"during the read": func(l *screenLink) { l.read.Store(&hang) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				f := startScreenFleet(t, 2, core.Timing{}, 0, secondLags)
-				at(6*time.Minute + 30*time.Second)
-				f.instances[0].stop()
-				l := f.links[1]
-				l.claims.Store(0)
-				delay(l)
-				at(7*time.Minute + 4200*time.Millisecond)
-				sent := l.claims.Load()
-				f.instances[1].stop()
-				at(7*time.Minute + 30*time.Second)
-				if n := l.claims.Load() - sent; n != 0 {
-					t.Errorf("%d claims were sent after the shutdown began; want none", n)
-				}
-				var stopped int64
-				for _, e := range eventsOf[core.Skipped](f.instances[1]) {
-					if e.Reason == core.SkipStopped {
-						stopped++
-					}
-				}
-				if sent+stopped < screenJobs {
-					t.Errorf("%d claims were sent and %d slots were reported as skipped; want %d in all", sent, stopped, screenJobs)
-				}
-			})
-		})
-	}
+// TestStopDuringTheReadClaimsNothing checks that the slots that wait for a read are reported, and
+// not claimed, once the shutdown has begun.
+func TestStopDuringTheReadClaimsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startScreenFleet(t, 2, core.Timing{}, 0, secondLags)
+		at(6*time.Minute + 30*time.Second)
+		f.instances[0].stop()
+		l := f.links[1]
+		l.claims.Store(0)
+		hang := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
+		l.read.Store(&hang)
+		at(7*time.Minute + 4200*time.Millisecond)
+		sent := l.claims.Load()
+		f.instances[1].stop()
+		at(7*time.Minute + 30*time.Second)
+		if n := l.claims.Load() - sent; n != 0 {
+			t.Errorf("%d claims were sent after the shutdown began; want none", n)
+		}
+		var stopped int64
+		for _, e := range eventsOf[core.Skipped](f.instances[1]) {
+			if e.Reason == core.SkipStopped {
+				stopped++
+			}
+		}
+		if stopped == 0 || sent+stopped != screenJobs {
+			t.Errorf("%d claims were sent and %d slots were reported as skipped; want %d in all", sent, stopped, screenJobs)
+		}
+	})
 }
