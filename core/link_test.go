@@ -43,11 +43,14 @@ func (l *link) set(f fault) {
 	l.fault = f
 }
 
-// setFor applies f to the calls of one verb, instead of an earlier such fault.
-func (l *link) setFor(verb string, f fault) {
+// setFor applies f to the calls of the given verbs, instead of earlier such faults.
+func (l *link) setFor(f fault, verbs ...string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.verbFaults = map[string]fault{verb: f}
+	l.verbFaults = make(map[string]fault)
+	for _, verb := range verbs {
+		l.verbFaults[verb] = f
+	}
 }
 
 func (l *link) called(verb string) int {

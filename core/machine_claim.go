@@ -197,8 +197,12 @@ func (m *machine) claimRequest(c *claim) store.ClaimRequest {
 	if c.manual != nil { // a manual slot displaces no scheduled slot, so the widest tolerance is safe
 		instance, early = c.manual.holder, maxEarlyCap
 	}
+	after := c.after
+	if c.grace.probe == probePending {
+		after = 0
+	}
 	return store.ClaimRequest{
-		Job: c.job.spec.Name, Slot: c.slot, ID: c.id, After: c.after,
+		Job: c.job.spec.Name, Slot: c.slot, ID: c.id, After: after,
 		Instance: instance, ByHand: c.manual != nil, Reason: c.reason,
 		Lease: t.Lease, MaxEarly: early, MaxLate: t.maxLateFor(c.reason, c.manual),
 		Overlap: t.Overlap, MaxAttempts: t.MaxAttempts, HistorySize: t.HistorySize,
@@ -331,6 +335,9 @@ func (m *machine) handleClaimError(now instant, c *claim, err error) {
 	case c.abandoned || c.job.removed():
 		m.abandonClaim(now, c)
 	default:
+		if c.origin == originTakeover && !c.maybeGranted {
+			c.grace.takeoverFailed()
+		}
 		m.retryClaim(now, c)
 	}
 }

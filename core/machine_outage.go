@@ -7,7 +7,7 @@ import "time"
 // holder time to renew or finish, before it takes the run over or closes it by claiming a newer slot.
 
 // blackout is the latest period in which the store responded to no call, in monotonic time. An
-// outage of writes alone is not one, because only sending a claim would show its end.
+// outage of writes alone is not one; see probeState.
 type blackout struct {
 	from  int64
 	until int64 // never while the blackout lasts; 0 if there has been none
@@ -33,23 +33,54 @@ func (b *blackout) end(now instant) {
 	}
 }
 
-// holderGrace is the time that the holder of a watched run gets after a blackout. It is granted once
-// per expiry of the lease, so that an unreliable connection cannot postpone a takeover indefinitely.
+// holderGrace is the time that the holder of a watched run gets after a blackout. Each expiry of the
+// lease has at most one grace after a blackout and one after a probe, so that an unreliable
+// connection cannot postpone a takeover indefinitely.
 type holderGrace struct {
 	leaseExpiry int64 // in monotonic time; 0 if no other instance holds the run, as after a handover
 	until       int64 // monotonic time at which the grace ends; 0 if it has not been granted
+	probe       probeState
 }
+
+// probeState tracks the probe that follows a failed takeover. A store that serves reads but refuses
+// writes, as a standby does before its promotion, keeps the holder from renewing too. The takeover is
+// therefore repeated without naming the attempt that it follows, which the store never grants. The
+// response shows that the store accepts writes again, and the holder's grace starts then.
+type probeState uint8
+
+const (
+	probeUnused probeState = iota
+	probePending
+	probeAnswered
+)
+
+// takeoverFailed records that the store did not apply a takeover.
+func (g *holderGrace) takeoverFailed() {
+	if g.probe == probeUnused && g.leaseExpiry != 0 {
+		g.probe = probePending
+	}
+}
+
+// claimDenied starts the grace if the claim was a probe.
+func (g *holderGrace) claimDenied(now instant, j *job) {
+	if g.probe == probePending {
+		g.probe, g.until = probeAnswered, now.mono+int64(graceOf(j))
+	}
+}
+
+// graceOf returns the length of the grace. The holder needs up to one call timeout to notice that the
+// store is back, and retries within half a heartbeat.
+func graceOf(j *job) time.Duration { return callTimeout(j) + j.spec.Timing.Heartbeat/2 }
 
 // recordLease records what the store has reported about the lease.
 func (g *holderGrace) recordLease(now instant, expiry int64) {
 	if g.leaseExpiry = expiry; expiry > max(now.mono, g.until) {
-		g.until = 0 // the holder has renewed the lease
+		g.until, g.probe = 0, probeUnused // the holder has renewed the lease
 	}
 }
 
 // awaitsHolder reports whether the lease of the watched run r may have expired only because of a
-// blackout. The holder needs up to one call timeout to notice that the store is back, and retries
-// within half a heartbeat.
+// blackout.
 func (m *machine) awaitsHolder(now instant, r *runBase) bool {
 	g, b := &r.grace, &m.health.blackout
 	switch {
@@ -61,7 +92,10 @@ func (m *machine) awaitsHolder(now instant, r *runBase) bool {
 	case b.lasts():
 		return true
 	default:
-		g.until = b.until + int64(callTimeout(r.job)+r.job.spec.Timing.Heartbeat/2)
+		g.until = b.until + int64(graceOf(r.job))
+		if g.probe == probePending { // the takeover failed because of the blackout
+			g.probe = probeUnused
+		}
 	}
 	return now.mono < g.until
 }

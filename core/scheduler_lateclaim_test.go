@@ -21,7 +21,7 @@ func TestLateClaimSurvivesFailingReads(t *testing.T) {
 					j.Timing = core.Timing{MaxLate: 20 * time.Second, CatchUp: core.Disabled}
 					in := w.start(core.Options{MaxRuns: 1}, copiesOf(j, 3)...)
 					at(time.Hour - time.Second)
-					in.link.setFor(verb, f)
+					in.link.setFor(f, verb)
 					at(time.Hour + time.Minute)
 					w.wantEachRanOnce(time.Hour, 3)
 				})
@@ -39,13 +39,13 @@ func TestLateGrantIsFetchedBeforeItsLeaseExpires(t *testing.T) {
 			j.Timing = core.Timing{Jitter: time.Minute, MaxLate: 5 * time.Minute, MaxAttempts: 1, NoCatchUpWhenNew: true}
 			at(59 * time.Minute)
 			in := w.start(core.Options{}, j)
-			in.link.setFor("claim", cut)
+			in.link.setFor(cut, "claim")
 			at(time.Hour + 55*time.Second)
-			in.link.setFor("claim", mute)
+			in.link.setFor(mute, "claim")
 			for len(w.history("job")) == 0 {
 				time.Sleep(20 * time.Millisecond)
 			}
-			in.link.setFor("claim", whole)
+			in.link.setFor(whole, "claim")
 			w.start(core.Options{}, j)
 			at(time.Hour + 10*time.Minute)
 			w.wantEachRanOnce(time.Hour, 1)
@@ -65,7 +65,7 @@ func TestWaitForAHolderCostsNoSlot(t *testing.T) {
 		other := w.start(core.Options{}, j)
 		at(time.Hour + 10*time.Second)
 		holder.kill()
-		other.link.setFor("recall", cut)
+		other.link.setFor(cut, "recall")
 		at(2*time.Hour + 5*time.Minute)
 		w.wantHistory("job", "1h0m0s/1 interrupted, 2h0m0s/1 success")
 	})

@@ -99,6 +99,45 @@ func (s interceptedStore) GetControl(ctx context.Context, q store.GetControlRequ
 	return intercept(ctx, s, false, s.Store.GetControl, q)
 }
 
+// TestReadOnlyStoreRepeatsNoHealthyRun has a failover in which the standby serves reads before it is
+// promoted. The other instances execute no run, so only their takeovers show them the outage.
+func TestReadOnlyStoreRepeatsNoHealthyRun(t *testing.T) {
+	const jobs, from, outage = 20, time.Hour + 8*time.Second, 42 * time.Second
+	for _, down := range []time.Duration{0, 10 * time.Second, 27 * time.Second, 39 * time.Second} {
+		for _, crash := range []bool{false, true} {
+			inControlWorld(t, func(t *testing.T, w *world) {
+				at(59 * time.Minute)
+				specs := copiesOf(hourly(w.working(2*time.Minute)), jobs)
+				all := []*instance{w.start(core.Options{}, specs...)}
+				at(time.Hour + time.Second)
+				all = append(all, w.start(core.Options{}, specs...), w.start(core.Options{}, specs...))
+				at(from)
+				setFault(all, cut)
+				time.Sleep(down)
+				setFault(all, whole)
+				for _, in := range all {
+					in.link.setFor(cut, "claim", "heartbeat", "finish")
+				}
+				want := "1h0m0s/1 running"
+				if crash {
+					all[0].kill()
+					want = "1h0m0s/1 interrupted, 1h0m0s/2 running"
+				}
+				at(from + outage)
+				for _, in := range all {
+					in.link.setFor(whole)
+				}
+				time.Sleep(20 * time.Second) // a retry and the grace
+				for _, j := range specs {
+					if w.wantHistory(j.Name, want); t.Failed() {
+						t.Fatalf("reads failed for %v", down)
+					}
+				}
+			})
+		}
+	}
+}
+
 // TestKeptResultSurvivesAnOverlappedSlot fails all writes from just before a slot that the previous
 // run overlaps, until long after that run has ended.
 func TestKeptResultSurvivesAnOverlappedSlot(t *testing.T) {
