@@ -45,7 +45,7 @@ var mutants = []mutant{
 		"", "", ruleUnconfirmed},
 
 	// Claims.
-	{"unknown-is-lost", "machine_claim.go", "default:\n\t\t⟦m.retryClaim(now, c)⟧",
+	{"unknown-is-lost", "machine_claim.go", "⟦m.retryClaim(now, c)⟧",
 		"", "if c.maybeGranted { m.endRun(c) } else { m.retryClaim(now, c) }", "TestScripts/blip-at-the-slot"},
 	{"unknown-is-won", "machine_claim.go", "if ⟦err == nil && ans.Verdict == store.VerdictWon⟧ {",
 		"bool", "store.IsUnknown(err) || ans.Verdict == store.VerdictWon", "TestScripts/blip-at-the-slot"},
@@ -203,7 +203,7 @@ var mutants = []mutant{
 		"bool", "false", ruleTools},
 	{"outage-is-a-crash", "machine_standby.go", "if ⟦m.awaitsHolder(now, r)⟧ {",
 		"bool", "false", ruleOutage},
-	{"holder-gets-no-time-after-an-outage", "machine_outage.go", "g.until = b.until + ⟦int64(callTimeout(r.job)+r.job.spec.Timing.Heartbeat/2)⟧",
+	{"holder-gets-no-time-after-an-outage", "machine_outage.go", "g.until = b.until + ⟦int64(graceOf(r.job))⟧",
 		"int64", "0", ruleOutage},
 
 	// Finishing and stopping.

@@ -14,22 +14,28 @@ import (
 type simPause struct {
 	control.Span
 	ofNamespace bool
+	storedFrom  int64 // the start that the store reports
 }
 
 // recordPause records p as the job's latest pause of its kind. The start of an active pause moves
 // back with the store's clock.
 func (l *simLedger) recordPause(p store.Pause, ofNamespace bool) {
+	next := simPause{control.Span{From: p.From, Until: p.Until, ForAll: ofNamespace || control.WasForAll(p)}, ofNamespace, p.From}
 	for i, old := range slices.Backward(l.pauses) {
-		if old.ofNamespace != ofNamespace {
+		switch {
+		case old.ofNamespace != ofNamespace:
 			continue
-		}
-		if old.From >= p.From {
+		case old.storedFrom == p.From && old.ForAll && !next.ForAll: // a pause by name replaces a mark, and the store keeps the start
+			l.pauses[i].Until, next.From = l.w.store.now(), l.w.store.now()
+		case old.storedFrom >= p.From:
+			if old.storedFrom == p.From {
+				next.From = old.From
+			}
 			l.pauses = slices.Delete(l.pauses, i, i+1)
 		}
 		break
 	}
-	span := control.Span{From: p.From, Until: p.Until, ForAll: ofNamespace || control.WasForAll(p)}
-	l.pauses = append(l.pauses, simPause{span, ofNamespace})
+	l.pauses = append(l.pauses, next)
 }
 
 // pausedAt reports whether a pause skips the slot. A pause of all jobs does not skip a one-off slot.
