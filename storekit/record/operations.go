@@ -11,17 +11,17 @@ import (
 
 // ClaimBatch evaluates claims, with many jobs in one step.
 func (b *backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	return evaluateBatch(ctx, b, qs, claimOp)
+	return routeBatch(ctx, b, qs, claimOp, router.RouteClaims)
 }
 
 // HeartbeatBatch renews leases, with many jobs in one step.
 func (b *backend) HeartbeatBatch(ctx context.Context, qs []store.HeartbeatRequest) []store.Result[store.HeartbeatAnswer] {
-	return evaluateBatch(ctx, b, qs, heartbeatOp)
+	return routeBatch(ctx, b, qs, heartbeatOp, router.RouteHeartbeats)
 }
 
 // FinishBatch ends attempts, with many jobs in one step.
 func (b *backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
-	return evaluateBatch(ctx, b, qs, finishOp)
+	return routeBatch(ctx, b, qs, finishOp, router.RouteFinishes)
 }
 
 func (b *backend) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {

@@ -77,12 +77,10 @@ func assignment(name string, value sql.NullString) string {
 
 // readDatabase records the pool's database.
 func (t *borrowedTable) readDatabase(ctx context.Context) error {
-	conn, err := t.acquire(ctx)
+	err := t.use(ctx, func(conn *sql.Conn) error {
+		return conn.QueryRowContext(ctx, "SELECT COALESCE(DATABASE(), '') LIMIT 1").Scan(&t.database)
+	})
 	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	if err := conn.QueryRowContext(ctx, "SELECT COALESCE(DATABASE(), '') LIMIT 1").Scan(&t.database); err != nil {
 		return err
 	}
 	if t.database == "" {
@@ -113,17 +111,6 @@ func (t *borrowedTable) loadProfile(ctx context.Context, conn *sql.Conn) (*sessi
 	return &p, nil
 }
 
-// acquire takes a connection from the pool, and explains a timeout if the pool is exhausted.
-func (t *borrowedTable) acquire(ctx context.Context) (*sql.Conn, error) {
-	conn, err := t.table.db.Conn(ctx)
-	if errors.Is(err, context.DeadlineExceeded) {
-		if stats := t.table.db.Stats(); stats.MaxOpenConnections > 0 && stats.InUse >= stats.MaxOpenConnections {
-			err = fmt.Errorf("%w; all %d connections of the pool are in use: check for slow queries, or raise SetMaxOpenConns", err, stats.MaxOpenConnections)
-		}
-	}
-	return conn, err
-}
-
 // unusableSession explains why the state in which the service keeps a connection is not usable.
 type unusableSession string
 
@@ -131,28 +118,17 @@ func (e unusableSession) Error() string { return string(e) }
 
 func isUnusableSession(err error) bool { return errors.As(err, new(unusableSession)) }
 
-// borrowedConn is a connection of the service's pool with the backend's session settings.
-type borrowedConn struct {
-	*sql.Conn
-	restore string // the statement that restores the service's settings
-}
-
-// borrow takes a connection from the pool, checks it and applies the profile. The caller must
-// release the result.
-func (t *borrowedTable) borrow(ctx context.Context) (*borrowedConn, error) {
-	conn, err := t.acquire(ctx)
-	if err != nil {
-		return nil, err
-	}
+// borrow checks conn and applies the profile. The caller must call release, which restores the
+// service's session settings.
+func (t *borrowedTable) borrow(ctx context.Context, conn *sql.Conn) (release func(), err error) {
 	restore, err := t.prepareSession(ctx, conn)
 	if err != nil {
 		if !isUnusableSession(err) { // the session may be half set up, or its server read-only
 			discard(conn)
 		}
-		conn.Close()
 		return nil, err
 	}
-	return &borrowedConn{conn, restore}, nil
+	return func() { execOrDiscard(ctx, conn, restore) }, nil
 }
 
 func (t *borrowedTable) prepareSession(ctx context.Context, conn *sql.Conn) (restore string, err error) {
@@ -207,18 +183,4 @@ func (t *borrowedTable) readSession(ctx context.Context, conn *sql.Conn, profile
 		found[name] = values[i]
 	}
 	return found, nil
-}
-
-// execOrDiscard runs a cleanup statement. If the statement fails, as it does after a timeout, the
-// connection is closed, and the server rolls back and drops the session.
-func (c *borrowedConn) execOrDiscard(ctx context.Context, statement string) {
-	if _, err := c.ExecContext(ctx, statement); err != nil {
-		discard(c.Conn)
-	}
-}
-
-// release restores the service's session settings and returns the connection to the pool.
-func (c *borrowedConn) release(ctx context.Context) {
-	c.execOrDiscard(ctx, c.restore)
-	c.Close()
 }

@@ -2,22 +2,16 @@ package mysqlstore
 
 import (
 	"context"
-	"database/sql"
 	"database/sql/driver"
 	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
-	"time"
 
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/anarchon-go/anarchon/storekit"
 )
-
-// maxLifetime is the age at which a connection is replaced, so that a changed address,
-// password or certificate is noticed.
-const maxLifetime = time.Hour
 
 // connector opens connections for a pool. If the url has several hosts, all connections go to
 // the host that the last host check selected; see failover.go.
@@ -47,24 +41,6 @@ func (c *connector) stop() {
 	c.cancel()
 	c.mu.Unlock()
 	c.background.Wait()
-}
-
-func newPool(c *connector) *sql.DB {
-	db := sql.OpenDB(c)
-	db.SetMaxOpenConns(c.cfg.Int("poolSize"))
-	db.SetMaxIdleConns(c.cfg.Int("poolSize"))
-	db.SetConnMaxLifetime(maxLifetime)
-	return db
-}
-
-// dropIdleIfDemoted closes the pool's idle connections if err shows that the server no longer
-// accepts writes. A demoted server keeps its connections open, and only a new connection searches
-// for the new primary.
-func dropIdleIfDemoted(db *sql.DB, err error) {
-	if demoted(err) {
-		db.SetMaxIdleConns(0)
-		db.SetMaxIdleConns(db.Stats().MaxOpenConnections)
-	}
 }
 
 // Driver implements [driver.Connector].

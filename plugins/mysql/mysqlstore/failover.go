@@ -15,8 +15,8 @@ import (
 type selection struct {
 	addr   string
 	record primaryRecord // Writer is set even if the table has no record yet
-	// needsCheck is true after a failed dial or host check. A failover may have happened since,
-	// which only the other hosts show.
+	// needsCheck is true after a failed dial or host check, or a skipped one. A failover may have
+	// happened since, which only the other hosts show.
 	needsCheck bool
 	conflict   error // not nil if another host accepts writes too
 }
@@ -31,6 +31,13 @@ func (c *connector) selection() selection {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.selected
+}
+
+// requireCheck makes the next connection wait for a check of all hosts.
+func (c *connector) requireCheck() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.selected.needsCheck = true
 }
 
 // connectSelected connects to the selected host, and verifies that the host is still the primary.
@@ -48,9 +55,7 @@ func (c *connector) connectSelected(ctx context.Context, all []*mysql.Config) (d
 	if err != nil {
 		h.close()
 		if ctx.Err() == nil {
-			c.mu.Lock()
-			c.selected.needsCheck = true
-			c.mu.Unlock()
+			c.requireCheck()
 		}
 		return nil, err
 	}
@@ -65,7 +70,7 @@ type primaryConn struct {
 	addr, writer string
 }
 
-// ResetSession is called by package sql before it reuses the connection.
+// ResetSession is called before the connection is reused.
 func (p *primaryConn) ResetSession(ctx context.Context) error {
 	if s := p.connector.selection(); s.addr != p.addr || s.record.Writer != p.writer {
 		return driver.ErrBadConn

@@ -25,8 +25,9 @@ import (
 //
 // The options table, namespace and create apply; connection options are refused.
 //
-// Heartbeats wait for a connection like any other query. If the service holds all connections
-// for as long as a lease, running jobs lose their leases.
+// While the instance holds runs, the backend keeps one connection of db, so that heartbeats do not
+// wait behind the service's queries. It never keeps the only connection of a pool. Call
+// SetMaxOpenConns before [storekit.Open], which reads the limit.
 func FromDB(db *sql.DB) storekit.Factory {
 	options := connoptions.Filter{Constructor: "mysqlstore.FromDB", Options: Plugin.Options, Keep: []string{"table", "create"}}
 	return func(env storekit.Env) storekit.Backend {
@@ -49,6 +50,7 @@ func FromDB(db *sql.DB) storekit.Factory {
 // statement separately, because such a pool rarely allows several in a packet. It uses only
 // [sql.Conn], on which package sql never resends a statement.
 type borrowedTable struct {
+	*connections
 	table    table // its connector only logs server changes and runs the monitor
 	database string
 	profile  atomic.Pointer[sessionProfile] // nil until read from the server
@@ -57,10 +59,11 @@ type borrowedTable struct {
 // openBorrowed is like openStore for a service's pool.
 func openBorrowed(ctx context.Context, db *sql.DB, cfg storekit.Config, log *slog.Logger) (record.Store, store.Description, error) {
 	c := newConnector(cfg, log)
-	t := &borrowedTable{table: table{db: db, connector: c, name: quote(cfg.String("table")), splitStatements: true, borrowed: true}}
+	conns := borrowedConnections(db)
+	t := &borrowedTable{connections: conns, table: table{connections: conns, connector: c, name: quote(cfg.String("table")), splitStatements: true}}
 	s, err := t.start(ctx, cfg)
 	if err != nil {
-		c.stop()
+		t.Close()
 		return nil, store.Description{}, explainStart(err)
 	}
 	t.table.monitor = startMonitor(&t.table, s, func(ctx context.Context) (*server, error) { return t.prepare(ctx, cfg) })
@@ -76,51 +79,60 @@ func (t *borrowedTable) start(ctx context.Context, cfg storekit.Config) (*server
 }
 
 // prepare calls [inspectAndCreate] on a connection of the pool.
-func (t *borrowedTable) prepare(ctx context.Context, cfg storekit.Config) (*server, error) {
-	conn, err := t.borrow(ctx)
+func (t *borrowedTable) prepare(ctx context.Context, cfg storekit.Config) (s *server, err error) {
+	err = t.use(ctx, func(conn *sql.Conn) error {
+		release, err := t.borrow(ctx, conn)
+		if err != nil {
+			return err
+		}
+		defer release()
+		s, err = inspectAndCreate(ctx, conn, cfg)
+		return err
+	})
 	if isUnusableSession(err) {
 		return nil, backend.Invalid("mysql: %v", err)
-	} else if err != nil {
-		return nil, err
 	}
-	defer conn.release(ctx)
-	return inspectAndCreate(ctx, conn, cfg)
+	return s, err
 }
 
-// Close stops the background checks and leaves the pool open.
+// Close stops the background checks, returns the connections and leaves the pool open.
 func (t *borrowedTable) Close() error {
 	t.table.connector.stop()
+	t.pool.Close()
 	return nil
 }
 
 // Read is like [table.Read].
 func (t *borrowedTable) Read(ctx context.Context, ranges []record.Range) ([]record.Record, int64, error) {
-	conn, err := t.borrow(ctx)
-	if err != nil {
-		return nil, 0, explain("connect", err)
-	}
-	defer conn.release(ctx)
-	query, args := t.table.selectSQL(ranges)
-	s, err := t.table.read(ctx, conn, query+clockSQL, args)
-	return applyLimits(s.found, ranges), s.now, explain("read", err)
+	s, err := t.doRead(ctx, func(ctx context.Context, conn *sql.Conn) (readResult, error) {
+		release, err := t.borrow(ctx, conn)
+		if err != nil {
+			return readResult{}, explain("connect", err)
+		}
+		defer release()
+		return t.table.readRanges(ctx, conn, ranges)
+	})
+	return s.found, s.now, err
 }
 
 // Step is like [table.Step].
-func (t *borrowedTable) Step(ctx context.Context, lock []string, ranges []record.Range, decide record.Decide) (err error) {
-	conn, err := t.borrow(ctx)
-	if err != nil {
-		return explain("connect", err)
-	}
-	committed := false
-	defer func() {
-		if !committed {
-			conn.execOrDiscard(ctx, "ROLLBACK")
+func (t *borrowedTable) Step(ctx context.Context, lock []string, ranges []record.Range, decide record.Decide) error {
+	return t.doStep(ctx, decide, func(ctx context.Context, conn *sql.Conn, decide record.Decide) error {
+		release, err := t.borrow(ctx, conn)
+		if err != nil {
+			return explain("connect", err)
 		}
-		if demoted(err) {
-			discard(conn.Conn)
-		}
-		conn.release(ctx)
-	}()
-	committed, err = t.table.transact(ctx, conn.Conn, lock, ranges, decide)
-	return err
+		committed := false
+		defer func() {
+			if !committed {
+				execOrDiscard(ctx, conn, "ROLLBACK")
+			}
+			if demoted(err) {
+				discard(conn)
+			}
+			release()
+		}()
+		committed, err = t.table.transact(ctx, conn, lock, ranges, decide)
+		return err
+	})
 }

@@ -2,11 +2,16 @@ package mysqlstore
 
 import (
 	"context"
+	"database/sql"
 	"time"
 )
 
 // monitorInterval is the time between two checks of the hosts and of replication.
 const monitorInterval = 15 * time.Second
+
+// monitorIdleTimeout is the time without a call after which the checks stop, because they would keep
+// a serverless database awake. It is well above the 10 s between the scheduler's default polls.
+const monitorIdleTimeout = 25 * time.Second
 
 // recreateDelay is the time before a missing table is created again. A dump drops the table and
 // immediately creates it, and would fail if the plugin created it in between.
@@ -39,10 +44,23 @@ func (m *monitor) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			m.check(ctx)
+			if time.Since(*m.table.lastCall.Load()) < monitorIdleTimeout {
+				m.check(ctx)
+			} else {
+				m.suspend()
+			}
 		case <-m.missing:
 			m.recreateTable(ctx)
 		}
+	}
+}
+
+// suspend replaces a check while there are no calls. The next call then checks all hosts before it
+// connects, as a newly opened plugin does.
+func (m *monitor) suspend() {
+	if !m.table.borrowed {
+		m.table.connector.requireCheck()
+		m.table.pool.Reset()
 	}
 }
 
@@ -80,7 +98,11 @@ func (m *monitor) check(ctx context.Context) {
 	if !m.semiSync {
 		return
 	}
-	rows, err := show(ctx, m.table.db, "GLOBAL STATUS WHERE Variable_name IN ('rpl_semi_sync_master_status', 'rpl_semi_sync_source_status')")
+	var rows []map[string]string
+	err := m.table.use(ctx, func(conn *sql.Conn) (err error) {
+		rows, err = show(ctx, conn, "GLOBAL STATUS WHERE Variable_name IN ('rpl_semi_sync_master_status', 'rpl_semi_sync_source_status')")
+		return err
+	})
 	if err != nil || len(rows) == 0 {
 		return
 	}

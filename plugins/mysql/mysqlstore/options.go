@@ -34,7 +34,7 @@ var Plugin = record.Plugin{
 			},
 			{
 				Name: "poolSize", Type: storekit.TypeInt, Default: "6", Min: new(int64(2)), Max: new(int64(1000)),
-				Help: "The maximum number of connections. A few are enough, because requests are sent in batches.",
+				Help: "The maximum number of connections. More than 2 are opened only while calls keep queueing.",
 			},
 			{
 				Name: "connectTimeout", Type: storekit.TypeDuration, Default: "4s", Min: new(int64(100)), Max: new(time.Minute.Milliseconds()),

@@ -2,6 +2,7 @@ package mysqlstore
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -53,7 +54,7 @@ func Setup(ctx context.Context, cfg storekit.Config, user string) error {
 	}
 	c := newConnector(cfg, slog.New(slog.DiscardHandler))
 	defer c.stop()
-	pool := newPool(c)
+	pool := sql.OpenDB(c)
 	defer pool.Close()
 	_, err = pool.ExecContext(ctx, script)
 	return explain("setup", err)

@@ -138,7 +138,7 @@ func TestStepThatWaits(t *testing.T) {
 // TestCommitIsLast checks that no statement follows COMMIT. Such a statement could fail, for
 // example on a user's query limit, and a committed write would be reported as not applied.
 func TestCommitIsLast(t *testing.T) {
-	text, _ := (&table{name: "t"}).writeSQL(map[string]bool{"a": true, "b": true}, []record.Record{{Key: "a", Data: []byte("1")}, {Key: "c"}})
+	text, _ := (&table{connections: &connections{}, name: "t"}).writeSQL(map[string]bool{"a": true, "b": true}, []record.Record{{Key: "a", Data: []byte("1")}, {Key: "c"}})
 	if !strings.HasSuffix(text, "; COMMIT") {
 		t.Error(text)
 	}

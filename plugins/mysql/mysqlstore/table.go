@@ -15,12 +15,11 @@ import (
 // table implements [record.Store]. A step normally takes two round trips, each a packet of several
 // statements: the first locks and reads, and the second writes and commits.
 type table struct {
-	db              *sql.DB
+	*connections
 	connector       *connector
 	monitor         *monitor
 	name            string // quoted
 	splitStatements bool   // send each statement separately; see packets
-	borrowed        bool   // db belongs to the service; see borrowedTable
 }
 
 // packets splits query into the packets to send: normally one, but one per statement on Galera. If
@@ -45,15 +44,20 @@ func (t *table) packets(query string, args []any) iter.Seq2[string, []any] {
 // Close closes the connections and stops the background checks.
 func (t *table) Close() error {
 	defer t.connector.stop()
+	t.pool.Close()
 	return t.db.Close()
 }
 
 // Read reads all ranges in one statement, so the result is a consistent snapshot.
 func (t *table) Read(ctx context.Context, ranges []record.Range) ([]record.Record, int64, error) {
+	s, err := t.doRead(ctx, func(ctx context.Context, conn *sql.Conn) (readResult, error) { return t.readRanges(ctx, conn, ranges) })
+	return s.found, s.now, err
+}
+
+func (t *table) readRanges(ctx context.Context, conn *sql.Conn, ranges []record.Range) (readResult, error) {
 	query, args := t.selectSQL(ranges)
-	s, err := t.read(ctx, t.db, query+clockSQL, args)
-	dropIdleIfDemoted(t.db, err)
-	return applyLimits(s.found, ranges), s.now, explain("read", err)
+	s, err := t.read(ctx, conn, query+clockSQL, args)
+	return readResult{applyLimits(s.found, ranges), s.now}, explain("read", err)
 }
 
 // readResult holds the records and the server time that a query returned.
@@ -171,23 +175,25 @@ const (
 )
 
 // Step locks the keys, reads the ranges, calls decide and writes its result, in one transaction.
-func (t *table) Step(ctx context.Context, lock []string, ranges []record.Range, decide record.Decide) (err error) {
-	conn, err := t.db.Conn(ctx)
-	if err != nil {
-		return explain("connect", err)
-	}
-	committed := false
-	defer func() {
-		if !committed {
-			if _, err := conn.ExecContext(ctx, rollback); err != nil { // discard the connection; the server rolls back when it closes
-				discard(conn)
+func (t *table) Step(ctx context.Context, lock []string, ranges []record.Range, decide record.Decide) error {
+	return t.doStep(ctx, decide, func(ctx context.Context, conn *sql.Conn, decide record.Decide) (err error) {
+		committed := false
+		defer func() {
+			if !committed {
+				execOrDiscard(ctx, conn, rollback)
 			}
-		}
-		conn.Close()
-		dropIdleIfDemoted(t.db, err)
-	}()
-	committed, err = t.transact(ctx, conn, lock, ranges, decide)
-	return err
+		}()
+		committed, err = t.transact(ctx, conn, lock, ranges, decide)
+		return err
+	})
+}
+
+// execOrDiscard runs a cleanup statement. If the statement fails, the connection is closed, and the
+// server rolls back and drops the session.
+func execOrDiscard(ctx context.Context, conn *sql.Conn, statement string) {
+	if _, err := conn.ExecContext(ctx, statement); err != nil {
+		discard(conn)
+	}
 }
 
 // discard closes conn instead of returning it to the pool.

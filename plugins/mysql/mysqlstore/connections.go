@@ -1,0 +1,197 @@
+package mysqlstore
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
+	"github.com/anarchon-go/anarchon/storekit/record"
+)
+
+const (
+	// callTimeout is how long a call that was sent may continue after its caller has given up. It
+	// is the longest timeout that the scheduler uses.
+	callTimeout = 10 * time.Second
+	// maxLifetime is the age at which one of the backend's own connections is replaced, so that a
+	// changed address, password or certificate is noticed.
+	maxLifetime = time.Hour
+	// borrowedPoolSize is the maximum number of connections that are taken from a service's pool.
+	borrowedPoolSize = 6
+)
+
+// connections runs calls on connections of db; package connpool decides how many and in which order.
+type connections struct {
+	db       *sql.DB
+	borrowed bool // db belongs to the service; see borrowedTable
+	pool     *connpool.Pool[pooledConn]
+	lastCall atomic.Pointer[time.Time] // the start of the latest step or read
+}
+
+type pooledConn struct {
+	*sql.Conn
+	opened time.Time
+}
+
+// ownConnections returns connections that c opens. The caller must close them.
+func ownConnections(c *connector) *connections {
+	db := sql.OpenDB(c)
+	db.SetMaxIdleConns(0) // the idle connections are in package connpool
+	return newConnections(db, c.cfg.Int("poolSize"), nil)
+}
+
+// borrowedConnections returns connections that are taken from the service's pool.
+func borrowedConnections(db *sql.DB) *connections {
+	return newConnections(db, borrowedPoolSize, &connpool.Lender{Pool: db, Size: db.Stats().MaxOpenConnections})
+}
+
+// newConnections leaves a third of size for heartbeats and finishes.
+func newConnections(db *sql.DB, size int, lender *connpool.Lender) *connections {
+	c := &connections{db: db, borrowed: lender != nil}
+	c.lastCall.Store(new(time.Now()))
+	renewals := max(1, size/3)
+	c.pool = connpool.New(connpool.Config[pooledConn]{
+		Open: c.open, Close: func(conn pooledConn) { conn.Close() }, Check: c.isReusable, Broken: isBroken,
+		Size: size - renewals, RenewalSize: renewals, Timeout: callTimeout, Lender: lender,
+	})
+	return c
+}
+
+func (c *connections) open(ctx context.Context) (pooledConn, error) {
+	if c.borrowed { // the connector of the backend's own pool applies connectTimeout
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, callTimeout)
+		defer cancel()
+	}
+	conn, err := c.db.Conn(ctx)
+	return pooledConn{conn, time.Now()}, err
+}
+
+// isReusable makes the check that package sql makes before it reuses a connection. The check
+// detects a connection that the server has closed, and one to a former primary.
+func (c *connections) isReusable(ctx context.Context, conn pooledConn, _ time.Duration) bool {
+	if !c.borrowed && time.Since(conn.opened) > maxLifetime {
+		return false
+	}
+	return conn.Raw(func(raw any) error {
+		if r, ok := raw.(driver.SessionResetter); ok {
+			return r.ResetSession(ctx)
+		}
+		return nil
+	}) == nil
+}
+
+// isBroken reports whether conn must not serve another call after a call that returned err.
+func isBroken(conn pooledConn, err error) bool {
+	if err != nil && (disconnected(err) || isUnusableSession(err)) {
+		return true
+	}
+	return conn.Raw(func(raw any) error { // fails after discard
+		if v, ok := raw.(driver.Validator); ok && !v.IsValid() {
+			return driver.ErrBadConn
+		}
+		return nil
+	}) != nil
+}
+
+// use runs setup or maintenance on a connection, under ctx alone.
+func (c *connections) use(ctx context.Context, call func(*sql.Conn) error) error {
+	return c.explainWait(c.pool.Use(ctx, connpool.Bulk, func(_ context.Context, conn pooledConn) error { return call(conn.Conn) }))
+}
+
+// do runs a step or a read on a connection. If do returns an error, call may still be running.
+func (c *connections) do(ctx context.Context, priority connpool.Priority, call func(context.Context, *sql.Conn) error) error {
+	c.lastCall.Store(new(time.Now()))
+	run := c.pool.Do
+	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > callTimeout {
+		run = c.pool.Use // callTimeout must not shorten the caller's timeout
+	}
+	err := run(ctx, priority, func(ctx context.Context, conn pooledConn) error { return call(ctx, conn.Conn) })
+	if demoted(err) {
+		// A demoted server keeps its connections open, and only a new connection searches for the
+		// new primary.
+		c.pool.Reset()
+	}
+	if _, notSent := errors.AsType[*connpool.NotSentError](err); notSent {
+		return explain("connect", c.explainWait(err))
+	} else if errors.Is(err, connpool.ErrAbandoned) {
+		return fmt.Errorf("mysql: %w", err)
+	}
+	return err
+}
+
+// explainWait adds a remedy to the error of a call that timed out because the service's pool is exhausted.
+func (c *connections) explainWait(err error) error {
+	if _, notSent := errors.AsType[*connpool.NotSentError](err); notSent && errors.Is(err, context.DeadlineExceeded) {
+		if stats := c.db.Stats(); stats.MaxOpenConnections > 0 && stats.InUse >= stats.MaxOpenConnections {
+			return fmt.Errorf("%w; all %d connections of the pool are in use: check for slow queries, or raise SetMaxOpenConns", err, stats.MaxOpenConnections)
+		}
+	}
+	return err
+}
+
+// doRead runs read on a connection. Reads take no locks, so they go ahead of claims.
+func (c *connections) doRead(ctx context.Context, read func(context.Context, *sql.Conn) (readResult, error)) (readResult, error) {
+	var result readResult
+	err := c.do(ctx, connpool.Poll, func(ctx context.Context, conn *sql.Conn) (err error) {
+		result, err = read(ctx, conn)
+		return err
+	})
+	if err != nil {
+		return readResult{}, err // read may still write to result
+	}
+	return result, nil
+}
+
+// doStep runs step on a connection. A step whose caller has given up before decide returned rolls
+// back, and decide never runs after doStep has returned.
+func (c *connections) doStep(ctx context.Context, decide record.Decide, step func(context.Context, *sql.Conn, record.Decide) error) error {
+	var deciding sync.Mutex
+	ctx, cancel := context.WithCancel(ctx)
+	defer func() {
+		deciding.Lock()
+		defer deciding.Unlock()
+		cancel()
+	}()
+	guarded := func(found []record.Record, now int64) ([]record.Record, error) {
+		deciding.Lock()
+		defer deciding.Unlock()
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		write, err := decide(found, now)
+		if err == nil && len(write) > 0 {
+			err = ctx.Err()
+		}
+		return write, err
+	}
+	priority, ok := ctx.Value(priorityKey{}).(connpool.Priority)
+	if !ok {
+		priority = connpool.Bulk
+	}
+	return c.do(ctx, priority, func(ctx context.Context, conn *sql.Conn) error { return step(ctx, conn, guarded) })
+}
+
+// priorityKey is the context key for the [connpool.Priority] of a step.
+type priorityKey struct{}
+
+// RouteClaims is called by package record for each batch of claims.
+func (c *connections) RouteClaims(ctx context.Context, qs []store.ClaimRequest, evaluate func(context.Context) []store.Result[store.ClaimAnswer]) []store.Result[store.ClaimAnswer] {
+	return c.pool.TrackClaims(qs, func() []store.Result[store.ClaimAnswer] { return evaluate(ctx) })
+}
+
+// RouteHeartbeats is called by package record for each batch of heartbeats.
+func (c *connections) RouteHeartbeats(ctx context.Context, qs []store.HeartbeatRequest, evaluate func(context.Context) []store.Result[store.HeartbeatAnswer]) []store.Result[store.HeartbeatAnswer] {
+	return c.pool.TrackHeartbeats(qs, evaluate(context.WithValue(ctx, priorityKey{}, connpool.Heartbeat)))
+}
+
+// RouteFinishes is called by package record for each batch of finishes.
+func (c *connections) RouteFinishes(ctx context.Context, qs []store.FinishRequest, evaluate func(context.Context) []store.Result[store.FinishAnswer]) []store.Result[store.FinishAnswer] {
+	return c.pool.TrackFinishes(qs, evaluate(context.WithValue(ctx, priorityKey{}, connpool.Finish)))
+}
