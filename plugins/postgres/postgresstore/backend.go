@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -29,9 +30,11 @@ type Backend struct {
 	schema    atomic.Pointer[schema] // the result of the last inspection
 	inspectMu sync.Mutex
 
-	claims   *caller // claims, and the calls that are not listed below
-	polls    *caller // unfinished runs and single control records; shares the pool of claims
-	renewals *caller // heartbeats and finishes, which must not wait for claims
+	pool       *pool // nil until Configure has succeeded
+	heartbeats *caller
+	finishes   *caller
+	polls      *caller // unfinished runs and single control records
+	claims     *caller // claims, and all other calls
 }
 
 var (
@@ -70,29 +73,31 @@ func (b *Backend) open(ctx context.Context, set settings) (err error) {
 	if set.guard, err = guardHosts(ctx, set, b.log); err != nil {
 		return err
 	}
-	b.set = set
-	explicit := &atomic.Bool{}
-	claims, err := newPool(set, set.poolSize, 0)
+	p, err := newPool(set)
 	if err != nil {
 		return errs.NotApplied("start", err)
 	}
-	found, err := b.inspect(ctx, claims, !set.noCreate)
-	if err != nil {
-		claims.Close()
+	if err := b.start(ctx, set, p); err != nil {
 		return err
 	}
-	renewals, err := newPool(set, set.heartbeatPoolSize, 1)
-	if err != nil {
-		claims.Close()
-		return errs.NotApplied("start", err)
-	}
-	b.schema.Store(found)
-	b.polls = &caller{pool: claims, timeout: set.callTimeout, explicit: explicit}
-	b.claims = b.polls.withReserve()
-	b.renewals = &caller{pool: renewals, timeout: set.callTimeout, explicit: explicit}
 	if set.guard != nil {
 		b.stopHostChecks = set.guard.monitor(b.hostCheckInterval)
 	}
+	return nil
+}
+
+// start inspects the schema and makes p the backend's pool. If it fails, it closes p.
+func (b *Backend) start(ctx context.Context, set settings, p *pool) error {
+	b.set = set
+	found, err := b.inspect(ctx, p, !set.noCreate)
+	if err != nil {
+		p.Close()
+		return err
+	}
+	b.schema.Store(found)
+	b.pool = p
+	b.heartbeats, b.finishes = &caller{p, connpool.Heartbeat}, &caller{p, connpool.Finish}
+	b.polls, b.claims = &caller{p, connpool.Poll}, &caller{p, connpool.Bulk}
 	return nil
 }
 
@@ -103,9 +108,10 @@ func (b *Backend) Describe(context.Context) (store.Description, error) {
 
 func (b *Backend) namespace() []byte { return []byte(b.set.namespace) }
 
-// Close closes the connections. It waits for calls in flight until ctx is done.
+// Close closes the connections, or returns them to the service's pool. It waits for calls in flight
+// until ctx is done.
 func (b *Backend) Close(ctx context.Context) error {
-	if b.claims == nil {
+	if b.pool == nil {
 		return nil
 	}
 	done := make(chan struct{})
@@ -114,8 +120,7 @@ func (b *Backend) Close(ctx context.Context) error {
 		if b.stopHostChecks != nil {
 			b.stopHostChecks()
 		}
-		b.claims.pool.Close()
-		b.renewals.pool.Close()
+		b.pool.Close()
 	}()
 	select {
 	case <-done:

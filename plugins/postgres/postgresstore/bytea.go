@@ -2,7 +2,6 @@ package postgresstore
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"strconv"
 
@@ -37,9 +36,8 @@ func stringLike(likely string, b []byte) string {
 // registerBytea makes a connection independent of the server's bytea_output. In the query modes
 // exec and simple_protocol results arrive as text, and the driver decodes only the hex format.
 // Setting bytea_output for the session would not work through a transaction pooler.
-func registerBytea(_ context.Context, conn *pgx.Conn) error {
+func registerBytea(conn *pgx.Conn) {
 	conn.TypeMap().RegisterType(&pgtype.Type{Name: "bytea", OID: pgtype.ByteaOID, Codec: byteaCodec{}})
-	return nil
 }
 
 // byteaCodec is the driver's codec, extended to scan the escape format.

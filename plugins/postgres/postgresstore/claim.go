@@ -77,9 +77,10 @@ func (c claimBatch) sendGeneral(ctx context.Context, which []int) ([]store.Resul
 type claimOwn struct{ jobs, ids, fingerprints, schedules [][]byte }
 
 func (c claimBatch) own(which []int) claimOwn {
-	ids := make([][]byte, len(which))
+	ids, copies := make([][]byte, len(which)), make([]store.ClaimID, len(which))
 	for k, i := range which {
-		ids[k] = c.qs[i].ID[:]
+		copies[k] = c.qs[i].ID // the statement may outlive the call, whose caller may then reuse qs
+		ids[k] = copies[k][:]
 	}
 	return claimOwn{
 		jobs:         byteaArray(which, func(i *int) string { return c.qs[*i].Job }),

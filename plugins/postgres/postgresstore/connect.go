@@ -2,47 +2,14 @@ package postgresstore
 
 import (
 	"context"
-	"errors"
 	"slices"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
 )
-
-// pingTimeout is how long the pool waits for an idle connection's ping before replacing the
-// connection.
-const pingTimeout = 2 * time.Second
 
 // statementCacheSize is larger than the number of statements that the plugin uses.
 const statementCacheSize = 32
-
-// newPool returns a pool of at most size connections that keeps at least idle open. It does not
-// wait for a connection.
-func newPool(set settings, size, idle int) (*pgxpool.Pool, error) {
-	cfg, err := set.parse()
-	if err != nil {
-		return nil, err
-	}
-	cfg.MaxConns, cfg.MinConns, cfg.MinIdleConns = int32(size), int32(idle), 0
-	cfg.MaxConnLifetime = set.maxConnLifetime
-	cfg.MaxConnLifetimeJitter = set.maxConnLifetime / 10
-	cfg.PingTimeout = pingTimeout
-	cfg.AfterConnect = registerBytea
-	if set.guard != nil {
-		cfg.PrepareConn = set.guard.isOnPrimary
-	}
-	cfg.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
-		fresh, err := set.parse()
-		if err != nil {
-			return errors.New(err.Error()) // drop ErrInvalid, because the request itself is valid
-		}
-		*c = *fresh.ConnConfig
-		return nil
-	}
-	return pgxpool.NewWithConfig(context.Background(), cfg)
-}
 
 // complete adds the connection settings that do not come from the url.
 func (s settings) complete(c *pgx.ConnConfig) {

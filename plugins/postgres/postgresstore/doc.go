@@ -21,7 +21,8 @@
 //     names have a version suffix, so that different plugin versions can share a database.
 //   - operations.go, claim.go, renew.go, recall.go and control.go map requests to the SQL functions.
 //   - batch.go splits batches, call.go runs a statement, and errors.go classifies errors.
-//   - connect.go, connstring.go and parameters.go set up connections.
+//   - pool.go opens or borrows connections, and connect.go, connstring.go and parameters.go
+//     configure them.
 //   - hosts.go queries the hosts of a url, and primary.go chooses the one to write to.
 //   - frompool.go runs the backend on a pool that belongs to the service.
 //   - setup.go creates and upgrades the schema, and revision.go handles an outdated schema.

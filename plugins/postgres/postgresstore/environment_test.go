@@ -10,11 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
@@ -158,7 +155,7 @@ func TestShortLivedConnections(t *testing.T) {
 	set := testSettings(t)
 	set.maxConnLifetime = 2 * time.Second
 	b := open(t, set)
-	begin := b.claims.pool.Stat().NewConnsCount()
+	first := serverPID(t, b)
 	now := time.Now().UnixMilli()
 	var wait sync.WaitGroup
 	for worker := range 3 {
@@ -171,8 +168,8 @@ func TestShortLivedConnections(t *testing.T) {
 		})
 	}
 	wait.Wait()
-	if n := b.claims.pool.Stat().NewConnsCount() - begin; n < 2 {
-		inconclusive.Errorf(t, "%d connections were made; the test proves nothing", n)
+	if get[bool](newAdmin(t, set), "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE pid = $1)", first) {
+		t.Error("the first connection is still open after maxConnLifetime")
 	}
 }
 
@@ -221,15 +218,14 @@ func TestLongTransactionElsewhere(t *testing.T) {
 // flushStats ends the backends' server processes, which makes them report their statistics.
 func flushStats(t testing.TB, a *admin, b *Backend) {
 	t.Helper()
-	pools := []*pgxpool.Pool{b.claims.pool, b.renewals.pool, a.pool}
-	var pids []uint32
-	for _, pool := range pools {
-		for _, c := range pool.AcquireAllIdle(t.Context()) {
-			pids = append(pids, c.Conn().PgConn().PID())
-			c.Release()
-		}
-		pool.Reset()
+	pids := get[[]int](a, "SELECT coalesce(array_agg(pid), '{}') FROM pg_stat_activity WHERE application_name = 'anarchon' AND strpos(query, current_schema()) > 0")
+	pids = append(pids, serverPID(t, b))
+	for _, c := range a.pool.AcquireAllIdle(t.Context()) {
+		pids = append(pids, int(c.Conn().PgConn().PID()))
+		c.Release()
 	}
+	a.pool.Reset()
+	b.pool.Reset()
 	await.Until(t, "the end of server processes", func() bool {
 		return get[int](a, "SELECT count(*) FROM pg_stat_activity WHERE pid = ANY ($1)", pids) == 0
 	})

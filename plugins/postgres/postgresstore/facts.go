@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
 )
 
 // facts holds what an inspection observes about the server, the schema and the connection.
@@ -94,13 +94,21 @@ func (f *inspection) queryMissing(ctx context.Context, file string, functions []
 
 // inspect connects, sets the schema up if that is needed and create is true, and returns the state
 // of the schema. It returns an error if the store is unusable.
-func (b *Backend) inspect(ctx context.Context, pool *pgxpool.Pool, create bool) (*schema, error) {
-	conn, err := pool.Acquire(ctx)
-	if err != nil {
-		return nil, b.set.explainWithheld(connectError(explainExhausted(pool, err)))
+func (b *Backend) inspect(ctx context.Context, p *pool, create bool) (found *schema, err error) {
+	err = p.Use(ctx, connpool.Bulk, func(ctx context.Context, conn *connection) (err error) {
+		found, err = b.inspectOn(ctx, conn, create)
+		return err
+	})
+	if notSent, ok := errors.AsType[*connpool.NotSentError](err); ok {
+		return nil, b.set.explainWithheld(connectError(p.explainBusy(notSent)))
 	}
-	defer func() { release(ctx, conn, err) }()
-	f := inspection{conn: conn.Conn(), sqlTemplates: sqlTemplates{b.set.schema, b.now}}
+	return found, err
+}
+
+func (b *Backend) inspectOn(ctx context.Context, conn *connection, create bool) (*schema, error) {
+	var err error
+	defer func() { closeIfUnprepared(ctx, conn, err) }()
+	f := inspection{conn: conn.Conn, sqlTemplates: sqlTemplates{b.set.schema, b.now}}
 	if b.set.borrowed {
 		err = f.checkBorrowed(ctx)
 	}

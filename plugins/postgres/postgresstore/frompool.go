@@ -2,7 +2,6 @@ package postgresstore
 
 import (
 	"context"
-	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -21,8 +20,9 @@ import (
 // pool must name one host. If the server has synchronous standbys, the pool's connections must pass
 // their notices to [RecordNotice].
 //
-// Heartbeats wait for a connection like any other query. If the service holds all connections
-// for as long as a lease, running jobs lose their leases.
+// While the instance holds runs, the backend keeps one connection, so that heartbeats do not wait
+// behind the service's queries. It never keeps the pool's only connection, so give the pool at
+// least two.
 func FromPool(pool *pgxpool.Pool) storekit.Factory {
 	return func(env storekit.Env) storekit.Backend { return &poolBackend{newBackend(env), pool} }
 }
@@ -50,7 +50,7 @@ func poolOptions() connoptions.Filter {
 // poolBackend is a Backend on a pool that belongs to the service.
 type poolBackend struct {
 	*Backend
-	pool *pgxpool.Pool
+	service *pgxpool.Pool
 }
 
 func (b *poolBackend) Info() storekit.Info {
@@ -60,13 +60,13 @@ func (b *poolBackend) Info() storekit.Info {
 }
 
 func (b *poolBackend) Configure(ctx context.Context, cfg storekit.Config) error {
-	if b.pool == nil {
+	if b.service == nil {
 		return backend.Invalid("postgres: the pool is nil; pass the result of pgxpool.New to FromPool")
 	}
 	if err := poolOptions().Check(cfg); err != nil {
 		return err
 	}
-	if err := checkSingleHost(b.pool.Config().ConnConfig); err != nil {
+	if err := checkSingleHost(b.service.Config().ConnConfig); err != nil {
 		return err
 	}
 	set, err := readSettings(cfg)
@@ -74,16 +74,8 @@ func (b *poolBackend) Configure(ctx context.Context, cfg storekit.Config) error 
 		return err
 	}
 	set.borrowed = true
-	set.poolSize = int(b.pool.Stat().MaxConns())
-	b.set = set
-	found, err := b.inspect(ctx, b.pool, !set.noCreate)
-	if err != nil {
-		return err
-	}
-	b.schema.Store(found)
-	b.polls = &caller{pool: b.pool, timeout: set.callTimeout, explicit: &atomic.Bool{}, borrowed: true}
-	b.claims, b.renewals = b.polls.withReserve(), b.polls
-	return nil
+	set.poolSize = int(b.service.Stat().MaxConns())
+	return b.start(ctx, set, borrowPool(set, b.service))
 }
 
 // Remove overrides [Backend.Remove], which would open connections of its own.
@@ -93,9 +85,6 @@ func (b *poolBackend) Remove(ctx context.Context, cfg storekit.Config) error {
 	}
 	return b.removeNamespace(ctx)
 }
-
-// Close leaves the pool open. The backend holds connections only during calls.
-func (b *poolBackend) Close(context.Context) error { return nil }
 
 // checkSingleHost rejects several hosts, because primaryGuard cannot control which of them the
 // service's pool connects to.

@@ -44,6 +44,7 @@ func configureOn(t *testing.T, pool *pgxpool.Pool, options map[string]any) (*poo
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { b.Close(context.Background()) })
 	return b, b.Configure(t.Context(), cfg)
 }
 

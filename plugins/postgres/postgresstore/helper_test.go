@@ -16,6 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
+	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -89,6 +90,19 @@ func open(t testing.TB, set settings, change ...func(*Backend)) *Backend {
 		}
 	})
 	return b
+}
+
+// serverPID returns the server process of the connection that the backend's next call would use.
+func serverPID(t testing.TB, b *Backend) (pid int) {
+	t.Helper()
+	err := b.pool.Use(t.Context(), connpool.Poll, func(_ context.Context, conn *connection) error {
+		pid = int(conn.PgConn().PID())
+		return nil
+	})
+	if err != nil {
+		testerr.Fatal(t, err)
+	}
+	return pid
 }
 
 // tryOpen opens a backend, closes it again, and returns the error of opening.

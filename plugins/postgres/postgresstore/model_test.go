@@ -126,7 +126,7 @@ func (w *schemaWalk) disruptions() []modelwalk.Step {
 		if err := b.Close(w.t.Context()); err != nil {
 			testerr.Fatal(w.t, err)
 		}
-		b.claims = nil // The cleanup must not close it again.
+		b.pool = nil // The cleanup must not close it again.
 		w.openInstance(ns)
 	}
 	return []modelwalk.Step{

@@ -26,16 +26,18 @@ func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.Fini
 // disk flush, or two if only some claims are plain; see the package documentation.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
 	c := claimBatch{b, qs}
-	return sendBatch(ctx, len(qs), c.plain(), c.sendPlain, c.sendGeneral)
+	return b.pool.TrackClaims(qs, func() []store.Result[store.ClaimAnswer] {
+		return sendBatch(ctx, len(qs), c.plain(), c.sendPlain, c.sendGeneral)
+	})
 }
 
 // HeartbeatBatch renews leases in order in one transaction.
 func (b *Backend) HeartbeatBatch(ctx context.Context, qs []store.HeartbeatRequest) []store.Result[store.HeartbeatAnswer] {
-	return sendOrBisect(ctx, qs, b.sendHeartbeats)
+	return b.pool.TrackHeartbeats(qs, sendOrBisect(ctx, qs, b.sendHeartbeats))
 }
 
 // FinishBatch ends attempts as if in order, in one transaction or two.
 func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
 	f := finishBatch{b, qs}
-	return sendBatch(ctx, len(qs), f.plain(), f.sendPlain, f.sendGeneral)
+	return b.pool.TrackFinishes(qs, sendBatch(ctx, len(qs), f.plain(), f.sendPlain, f.sendGeneral))
 }

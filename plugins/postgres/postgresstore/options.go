@@ -68,7 +68,7 @@ func Info() storekit.Info {
 			},
 			{
 				Name: "heartbeatPoolSize", Type: storekit.TypeInt, Default: "2", Min: bound(1), Max: bound(1000),
-				Help: "The maximum number of connections for heartbeats and finishes, which never wait for claims.",
+				Help: "The number of connections that may be opened in addition to poolSize, so that heartbeats and finishes do not wait for blocked claims.",
 			},
 			{
 				Name: "connectTimeout", Type: storekit.TypeDuration, Default: "4s", Min: bound(100), Max: bound(60_000),

@@ -153,10 +153,10 @@ func (g *primaryGuard) choose(s survey) (serverIdentity, error) {
 	return chosen, nil
 }
 
-// isOnPrimary is the pool's PrepareConn hook. It discards the connections to an earlier primary, so
-// that the backend does not write to two servers.
-func (g *primaryGuard) isOnPrimary(_ context.Context, conn *pgx.Conn) (bool, error) {
-	return conn.PgConn().CustomData()[connectedTo] == g.primary().serverProcess, nil
+// isOnPrimary reports whether conn leads to the current primary. The pool discards the connections
+// to an earlier primary, so that the backend does not write to two servers.
+func (g *primaryGuard) isOnPrimary(conn *pgx.Conn) bool {
+	return conn.PgConn().CustomData()[connectedTo] == g.primary().serverProcess
 }
 
 // checkHosts moves the backend to the only writer if every host responds, because open connections

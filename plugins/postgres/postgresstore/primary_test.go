@@ -58,7 +58,7 @@ func TestUnrelatedPrimaries(t *testing.T) {
 	await.Until(t, "the second primary is logged", log.seen.Load)
 
 	first.SetUnreachable(true)
-	b.claims.pool.Reset()
+	b.pool.Reset()
 	_, err := b.Claim(t.Context(), claimOf("j", time.Now().UnixMilli()))
 	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "system identifier") {
 		t.Errorf("claim while only the unrelated server is up: %v; want a refusal", err)

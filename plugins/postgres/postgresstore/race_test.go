@@ -198,7 +198,7 @@ func TestHeartbeatsDontWaitForClaims(t *testing.T) {
 	wait.Wait()
 }
 
-// A heartbeat proceeds while finishes that wait for a lock occupy the pool for renewals.
+// A heartbeat proceeds while finishes that wait for a lock occupy their connections.
 func TestHeartbeatsDontWaitForFinishes(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)

@@ -24,7 +24,7 @@ func (b *Backend) removeNamespace(ctx context.Context) error {
 		"DELETE FROM " + schema + ".attempt WHERE job IN (SELECT id FROM " + schema + ".job WHERE namespace = $1)",
 		"DELETE FROM " + schema + ".job WHERE namespace = $1",
 	} {
-		if _, err := b.claims.pool.Exec(ctx, statement, b.namespace()); err != nil {
+		if err := b.pool.exec(ctx, statement, b.namespace()); err != nil {
 			return fmt.Errorf("postgres: could not remove namespace %q from schema %s; as the schema's owner, run \"DELETE FROM %s.job WHERE namespace = '%s'\" (after deleting those jobs' rows from %s.attempt): %w",
 				b.set.namespace, schema, schema, b.set.namespace, schema, err)
 		}
@@ -33,7 +33,7 @@ func (b *Backend) removeNamespace(ctx context.Context) error {
 		return nil
 	}
 	statement := "DELETE FROM " + schema + "." + controlTable + " WHERE namespace = "
-	if _, err := b.claims.pool.Exec(ctx, statement+"$1", b.namespace()); err != nil {
+	if err := b.pool.exec(ctx, statement+"$1", b.namespace()); err != nil {
 		return fmt.Errorf("postgres: could not remove the control records of namespace %q; as the schema's owner, run \"%s'%s'\": %w",
 			b.set.namespace, statement, b.set.namespace, err)
 	}

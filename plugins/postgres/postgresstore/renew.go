@@ -23,24 +23,10 @@ func (b *Backend) sendHeartbeats(ctx context.Context, qs []store.HeartbeatReques
 	var a store.HeartbeatAnswer
 	var item int
 	row := []any{&a.Renewed, &a.Now, &item}
-	return queryAll(ctx, b, b.heartbeatCaller(), n, call, func(rows pgx.Rows) (int, store.Result[store.HeartbeatAnswer], error) {
+	return queryAll(ctx, b, b.heartbeats, n, call, func(rows pgx.Rows) (int, store.Result[store.HeartbeatAnswer], error) {
 		err := rows.Scan(row...)
 		return item, store.Result[store.HeartbeatAnswer]{Answer: a}, err
 	})
-}
-
-// heartbeatCaller returns the caller for a batch of heartbeats. In a burst, finishes wait for the
-// row locks of other instances' claims, and can occupy the pool for renewals for seconds. Heartbeats
-// therefore use an idle connection of the other pool if their own pool has none. They never wait for
-// that pool, whose connections can be busy for longer.
-func (b *Backend) heartbeatCaller() *caller {
-	if b.claims.limit == nil { // no connection is reserved, so a heartbeat could wait behind claims
-		return b.renewals
-	}
-	if b.renewals.pool.Stat().IdleConns() == 0 && b.polls.pool.Stat().IdleConns() > 0 {
-		return b.polls
-	}
-	return b.renewals
 }
 
 // finishBatch is a batch of finishes. Its send methods take the indexes of the finishes to send.
@@ -60,7 +46,7 @@ func (f finishBatch) sendPlain(ctx context.Context, which []int) ([]store.Result
 	call := func(s *schema) (string, []any) {
 		return s.sql.plainFinishes, []any{f.b.namespace(), a.jobs, a.slots, a.tokens, a.statuses, a.texts}
 	}
-	return querySome(ctx, f.b, f.b.renewals, len(which), call, finishScanner())
+	return querySome(ctx, f.b, f.b.finishes, len(which), call, finishScanner())
 }
 
 func (f finishBatch) sendGeneral(ctx context.Context, which []int) ([]store.Result[store.FinishAnswer], error) {
@@ -72,7 +58,7 @@ func (f finishBatch) sendGeneral(ctx context.Context, which []int) ([]store.Resu
 		}
 		return s.sql.finish, args
 	}
-	return queryAll(ctx, f.b, f.b.renewals, len(which), call, finishScanner())
+	return queryAll(ctx, f.b, f.b.finishes, len(which), call, finishScanner())
 }
 
 // finishArrays holds finishes with one array per SQL parameter.

@@ -63,7 +63,7 @@ func (b *Backend) reinspect(ctx context.Context, was *schema, create bool) (*sch
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.set.callTimeout)
 	defer cancel()
-	now, err := b.inspect(ctx, b.claims.pool, create)
+	now, err := b.inspect(ctx, b.pool, create)
 	if err != nil {
 		return was, err
 	}

@@ -79,10 +79,8 @@ func TestRotatedPassword(t *testing.T) {
 				password := fmt.Sprint("rotated-", i)
 				a.exec(fmt.Sprintf("ALTER ROLE %s PASSWORD '%s'", quoteName(role), password))
 				save(password)
-				made := b.claims.pool.Stat().NewConnsCount()
-				b.claims.pool.Reset()
-				b.renewals.pool.Reset()
-				await.Until(t, "new connections", func() bool { return b.claims.pool.Stat().NewConnsCount() > made+1 })
+				b.pool.Reset()
+				await.Success(t, "a new connection", func() error { return b.pool.exec(t.Context(), "SELECT") })
 				if _, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil {
 					t.Errorf("after rotation %d: %v", i, err)
 				}

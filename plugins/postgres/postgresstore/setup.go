@@ -250,7 +250,7 @@ func Setup(ctx context.Context, cfg storekit.Config, role string) error {
 	if set.guard, err = guardHosts(ctx, set, slog.New(slog.DiscardHandler)); err != nil {
 		return err
 	}
-	pool, err := newPool(set, 1, 0)
+	pool, err := newPool(set)
 	if err != nil {
 		return errs.NotApplied("start", err)
 	}
@@ -260,7 +260,7 @@ func Setup(ctx context.Context, cfg storekit.Config, role string) error {
 		err = fmt.Errorf("schema %q is of an earlier version, and %s", set.schema, found.outdatedReason)
 	}
 	if err == nil && role != "" {
-		_, err = pool.Exec(ctx, sqlTemplates{schema: set.schema}.grants(role)) // Exec accepts several statements if there are no arguments
+		err = pool.exec(ctx, sqlTemplates{schema: set.schema}.grants(role)) // the driver accepts several statements if there are no arguments
 	}
 	return errs.NotApplied("set-up", err)
 }

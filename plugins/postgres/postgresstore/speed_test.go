@@ -10,42 +10,31 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/budget"
-	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
-// meter measures the server CPU time of a backend's single claim connection and single renewal
-// connection.
+// meter measures the server CPU time of the single connection that a backend uses for sequential
+// calls.
 type meter struct {
 	*Backend
-	a    *admin
-	pids []int
+	a   *admin
+	pid int
 }
 
 func newMeter(t testing.TB, set settings, how func(testing.TB, settings, ...func(*Backend)) *Backend) *meter {
 	set.poolSize, set.heartbeatPoolSize = 1, 1
 	m := &meter{Backend: how(t, set), a: newAdmin(t, set)}
-	for _, c := range []*caller{m.claims, m.renewals} {
-		conn, err := c.pool.Acquire(t.Context())
-		if err != nil {
-			testerr.Fatal(t, err)
-		}
-		m.pids = append(m.pids, int(conn.Conn().PgConn().PID()))
-		conn.Release()
-	}
+	m.pid = serverPID(t, m.Backend)
 	return m
 }
 
-func (m *meter) spent() (sum time.Duration) {
+func (m *meter) spent() time.Duration {
 	m.a.t.Helper()
-	for _, pid := range m.pids {
-		first, _, _ := strings.Cut(get[string](m.a, "SELECT pg_read_file('/proc/' || $1::text || '/schedstat')", strconv.Itoa(pid)), " ")
-		n, err := strconv.ParseInt(first, 10, 64)
-		if err != nil {
-			m.a.t.Fatal(err)
-		}
-		sum += time.Duration(n)
+	first, _, _ := strings.Cut(get[string](m.a, "SELECT pg_read_file('/proc/' || $1::text || '/schedstat')", strconv.Itoa(m.pid)), " ")
+	n, err := strconv.ParseInt(first, 10, 64)
+	if err != nil {
+		m.a.t.Fatal(err)
 	}
-	return sum
+	return time.Duration(n)
 }
 
 func (m *meter) of(do func()) time.Duration {

@@ -16,6 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -248,16 +249,19 @@ func TestCloseIsBounded(t *testing.T) {
 	if err := b.open(t.Context(), set); err != nil {
 		testerr.Fatal(t, err)
 	}
-	conn, err := b.claims.pool.Acquire(t.Context())
-	if err != nil {
-		testerr.Fatal(t, err)
-	}
+	started, end := make(chan struct{}), make(chan struct{})
+	go b.pool.Use(t.Context(), connpool.Bulk, func(context.Context, *connection) error {
+		close(started)
+		<-end
+		return nil
+	})
+	<-started
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	if err := b.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v; want the deadline", err)
 	}
-	conn.Release()
+	close(end)
 	if err := b.Close(t.Context()); err != nil { // waits for the first Close
 		t.Error(err)
 	}

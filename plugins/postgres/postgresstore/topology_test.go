@@ -103,7 +103,7 @@ func TestTopologies(t *testing.T) {
 	}
 	// claim claims a slot on new connections, as a backend does after maxConnLifetime.
 	claim := func(b *Backend, job string, slot int64) (store.ClaimAnswer, error) {
-		b.claims.pool.Reset()
+		b.pool.Reset()
 		q := claimOf(job, slot)
 		q.MaxLate = time.Hour
 		return b.Claim(t.Context(), q)
@@ -197,17 +197,17 @@ func TestConnectionsFollowPrimary(t *testing.T) {
 		proxy = testproxy.Start(t, u.Host, nil).Addr()
 		u.Host += "," + proxy
 	}))
-	before := b.claims.pool.Stat().NewConnsCount()
+	before := serverPID(t, b)
 	mustClaim(t, b, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
-	if got := b.claims.pool.Stat().NewConnsCount(); got != before {
-		t.Errorf("%d new connections to an unchanged primary; want 0", got-before)
+	if got := serverPID(t, b); got != before {
+		t.Errorf("the connection to an unchanged primary was replaced by process %d", got)
 	}
 	other := serverIdentity{serverProcess: serverProcess{started: "later"}, host: proxy, writable: true}
 	if _, err := b.set.guard.choose(survey{writers: []serverIdentity{other}, complete: true}); err != nil {
 		t.Fatal(err)
 	}
 	mustClaim(t, b, claimOf("k", time.Now().UnixMilli()), store.VerdictWon)
-	if b.claims.pool.Stat().NewConnsCount() == before {
+	if serverPID(t, b) == before {
 		t.Error("the claim used a connection to the earlier primary")
 	}
 }

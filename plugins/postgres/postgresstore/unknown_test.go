@@ -133,7 +133,9 @@ func TestCancelledCall(t *testing.T) {
 	if err := <-answers; !errors.Is(err, store.ErrUnknown) {
 		t.Errorf("canceled while waiting for the lock: %v; want ErrUnknown", err)
 	}
-	// The driver also cancels the statement on the server, so it cannot take effect later.
+	// The statement continues until another call shows that the server responds. The driver then
+	// cancels it on the server, so it cannot take effect later.
+	mustFinish(t, b, store.FinishRequest{Job: "other", Slot: q.Slot, Token: 1, Outcome: store.OutcomeFailed}, false)
 	awaitBlocked(a, 0)
 	if err := tx.Rollback(t.Context()); err != nil {
 		testerr.Fatal(t, err)

@@ -1,0 +1,152 @@
+package postgresstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
+)
+
+const (
+	// pingAfter is how long a connection may be unused before it is pinged. Without the ping, a
+	// connection that the server has closed would give a call an unknown outcome.
+	pingAfter = time.Second
+	// pingTimeout is how long a ping may take before the plugin's own connection is replaced.
+	pingTimeout = 2 * time.Second
+	// borrowedRenewalSize is the number of concurrent finish calls on a service's pool.
+	borrowedRenewalSize = 2
+)
+
+// pool holds a backend's connections, which are either its own or taken from the service's pool.
+type pool struct {
+	*connpool.Pool[*connection]
+	service *pgxpool.Pool // nil if the connections are the plugin's own
+	// explicit means that statements need an explicit transaction, because the server's default
+	// isolation is not read committed.
+	explicit atomic.Bool
+	closing  sync.WaitGroup // connections that the driver is still closing in the background
+}
+
+// connection is a connection of a pool.
+type connection struct {
+	*pgx.Conn
+	expires  time.Time     // when an own connection reaches maxConnLifetime
+	borrowed *pgxpool.Conn // nil for an own connection
+}
+
+// newPool returns a pool of the plugin's own connections. It checks the url, but does not connect.
+func newPool(set settings) (*pool, error) {
+	if _, err := set.parse(); err != nil {
+		return nil, err
+	}
+	p := &pool{}
+	p.Pool = connpool.New(connpool.Config[*connection]{
+		Open: set.connect, Close: p.disconnect, Check: set.isReusable, Broken: isBroken,
+		Size: set.poolSize, RenewalSize: set.heartbeatPoolSize, Timeout: set.callTimeout,
+	})
+	return p, nil
+}
+
+// borrowPool returns a pool that takes its connections from the service's.
+func borrowPool(set settings, service *pgxpool.Pool) *pool {
+	return &pool{service: service, Pool: connpool.New(connpool.Config[*connection]{
+		Open: func(ctx context.Context) (*connection, error) {
+			ctx, cancel := context.WithTimeout(ctx, set.callTimeout)
+			defer cancel()
+			conn, err := service.Acquire(ctx)
+			if err != nil {
+				return nil, err
+			}
+			return &connection{Conn: conn.Conn(), borrowed: conn}, nil
+		},
+		Close: func(conn *connection) { conn.borrowed.Release() }, // which discards a broken connection
+		// Without pingTimeout, because a replacement would have to queue behind the service's queries.
+		Check: func(ctx context.Context, conn *connection, idle time.Duration) bool {
+			return idle < pingAfter || conn.Ping(ctx) == nil
+		},
+		Broken: isBroken,
+		Size:   set.poolSize, RenewalSize: borrowedRenewalSize, Timeout: set.callTimeout,
+		Lender: &connpool.Lender{Pool: service, Size: set.poolSize},
+	})}
+}
+
+// connect opens a connection with the current password and certificates.
+func (s settings) connect(ctx context.Context) (*connection, error) {
+	cfg, err := s.parse()
+	if err != nil {
+		return nil, errors.New(err.Error()) // drop ErrInvalid, because the request itself is valid
+	}
+	conn, err := pgx.ConnectConfig(ctx, cfg.ConnConfig)
+	if err != nil {
+		return nil, err
+	}
+	registerBytea(conn)
+	jitter := rand.N(s.maxConnLifetime/10 + 1)
+	return &connection{Conn: conn, expires: time.Now().Add(s.maxConnLifetime + jitter)}, nil
+}
+
+// isReusable reports whether an own connection may serve another call.
+func (s settings) isReusable(ctx context.Context, conn *connection, idle time.Duration) bool {
+	if time.Now().After(conn.expires) {
+		return false
+	}
+	if idle >= pingAfter {
+		ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+		defer cancel()
+		if conn.Ping(ctx) != nil {
+			return false
+		}
+	}
+	return s.guard == nil || s.guard.isOnPrimary(conn.Conn)
+}
+
+// isBroken reports whether a call has left its connection closed, busy or in a transaction.
+func isBroken(conn *connection, _ error) bool {
+	return conn.IsClosed() || conn.PgConn().IsBusy() || conn.PgConn().TxStatus() != 'I'
+}
+
+func (p *pool) disconnect(conn *connection) {
+	ctx, cancel := context.WithTimeout(context.Background(), pingTimeout)
+	defer cancel()
+	_ = conn.Close(ctx)
+	p.closing.Go(func() { <-conn.PgConn().CleanupDone() })
+}
+
+// Close closes or returns all connections. It waits for the calls whose callers are still waiting,
+// and until the driver has cancelled the statements of the others.
+func (p *pool) Close() {
+	p.Pool.Close()
+	p.closing.Wait()
+}
+
+// exec runs a maintenance statement, which callTimeout does not limit.
+func (p *pool) exec(ctx context.Context, statement string, args ...any) error {
+	return p.Use(ctx, connpool.Bulk, func(ctx context.Context, conn *connection) error {
+		_, err := conn.Exec(ctx, statement, args...)
+		return err
+	})
+}
+
+// explainBusy adds a remedy to a timeout while other calls were using the connections.
+func (p *pool) explainBusy(err *connpool.NotSentError) error {
+	if !errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	if p.service != nil {
+		if stat := p.service.Stat(); stat.AcquiredConns() >= stat.MaxConns() {
+			return fmt.Errorf("%w; all %d connections of the pool are in use: check for slow queries, or enlarge the pool", err, stat.MaxConns())
+		}
+	}
+	if err.Busy > 0 {
+		return fmt.Errorf("%w; earlier calls are still using %d connections: check for locks and for an overloaded server", err, err.Busy)
+	}
+	return err
+}

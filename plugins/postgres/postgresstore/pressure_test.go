@@ -1,0 +1,248 @@
+package postgresstore
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// fleet is a set of schedulers on one schema, each with its own in-process backend.
+type fleet struct {
+	t          *testing.T
+	set        settings
+	admin      *admin
+	options    core.Options
+	schedulers []*core.Scheduler
+
+	starts, failures, recoveries atomic.Int64
+}
+
+func newFleet(t *testing.T, set settings, options core.Options) *fleet {
+	f := &fleet{t: t, set: set, admin: newAdmin(t, set), options: options}
+	f.options.Logger = slog.New(slog.DiscardHandler)
+	f.options.OnEvent = func(e core.Event) {
+		switch e.(type) {
+		case core.Started:
+			f.starts.Add(1)
+		case core.StoreFailed:
+			f.failures.Add(1)
+		case core.StoreBack:
+			f.recoveries.Add(1)
+		}
+	}
+	return f
+}
+
+// start starts n instances with their own connections, which are named after the instance.
+func (f *fleet) start(n int) {
+	for i := range n {
+		named := f.set.with(f.t, map[string]string{"application_name": fmt.Sprint(f.set.schema, "/", i)})
+		f.startOn(New, map[string]any{"schema": f.set.schema, "url": named.url})
+	}
+}
+
+func (f *fleet) startOn(backend storekit.Factory, config map[string]any) *core.Scheduler {
+	plugin, err := storekit.Open(f.t.Context(), storekit.Plugin{InProcess: backend, Config: config, Logger: f.options.Logger})
+	if err != nil {
+		testerr.Fatal(f.t, err)
+	}
+	s, err := core.New(plugin, f.options)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	running.Go(func() { s.Run(f.t.Context()) })
+	f.t.Cleanup(func() {
+		running.Wait()
+		plugin.Close()
+	})
+	f.schedulers = append(f.schedulers, s)
+	return s
+}
+
+// add adds n jobs to the given schedulers.
+func (f *fleet) add(n int, schedule core.Schedule, handler core.Handler, to ...*core.Scheduler) {
+	jobs := make([]core.Job, n)
+	for i := range jobs {
+		jobs[i] = core.Job{Name: fmt.Sprint("job/", i), Schedule: schedule, Handler: handler}
+	}
+	for _, s := range to {
+		if err := s.Sync("job/", jobs); err != nil {
+			f.t.Fatal(err)
+		}
+	}
+}
+
+// connections returns the number of connections of all instances, and of the one that has the most.
+func (f *fleet) connections() (total, largest int) {
+	for _, n := range get[[]int](f.admin, `SELECT coalesce(array_agg(n), '{}') FROM (
+		SELECT count(*) AS n FROM pg_stat_activity WHERE starts_with(application_name, $1) GROUP BY application_name) AS instances`, f.set.schema) {
+		total, largest = total+n, max(largest, n)
+	}
+	return total, largest
+}
+
+func (f *fleet) successes() int {
+	return get[int](f.admin, "SELECT count(*) FROM attempt WHERE status = 'success'")
+}
+
+// wantEachRunOnce waits until n runs have succeeded or a run was repeated, and checks that none was.
+func (f *fleet) wantEachRunOnce(n int) {
+	f.t.Helper()
+	await.Until(f.t, "the runs to be recorded", func() bool {
+		return f.starts.Load() > int64(n) || f.starts.Load() == int64(n) && f.successes() == n
+	})
+	if got := f.starts.Load(); got != int64(n) {
+		f.t.Errorf("%d starts; want %d", got, n)
+	}
+}
+
+func soon() core.Schedule { return core.At(time.Now().Add(2 * time.Second)) }
+
+func lasting(d time.Duration) core.Handler {
+	return func(context.Context, core.Run) error {
+		time.Sleep(d)
+		return nil
+	}
+}
+
+var shortLease = core.Options{Timing: core.Timing{Lease: 3 * time.Second}}
+
+// This test is not parallel, because the pools rightly grow on a machine that is overloaded.
+func TestThirtyInstancesLeaveConnectionsToTheService(t *testing.T) {
+	const instances, jobs = 30, 300
+	f := newFleet(t, testSettings(t), core.Options{})
+	f.start(instances)
+	f.add(jobs, core.At(time.Now().Add(4*time.Second)), lasting(0), f.schedulers...)
+	peak := 0
+	await.Until(t, "the burst to end", func() bool {
+		total, _ := f.connections()
+		peak = max(peak, total)
+		return f.successes() >= jobs
+	})
+	f.wantEachRunOnce(jobs)
+	await.Until(t, "each idle instance to hold at most 2 connections", func() bool {
+		_, largest := f.connections()
+		return largest <= 2
+	})
+	if t.Logf("at most %d connections", peak); peak > 70 {
+		inconclusive.Errorf(t, "%d connections in the burst; want at most 70", peak)
+	}
+}
+
+func TestInstanceWithOneConnectionFinishesItsRuns(t *testing.T) {
+	t.Parallel()
+	const jobs = 7
+	f := newFleet(t, testSettings(t), shortLease)
+	open(t, f.set).Close(t.Context()) // creates the schema
+	role := quoteName(f.set.schema)
+	f.admin.exec("CREATE ROLE " + role + " LOGIN PASSWORD 'limited' CONNECTION LIMIT 1")
+	t.Cleanup(func() { f.admin.pool.Exec(context.Background(), "DROP OWNED BY "+role+"; DROP ROLE "+role) })
+	f.admin.exec(sqlTemplates{schema: f.set.schema}.grants(f.set.schema))
+	f.set = f.set.withURL(t, func(u *url.URL) { u.User = url.UserPassword(f.set.schema, "limited") })
+	f.start(1)
+	f.add(jobs, soon(), lasting(4*time.Second), f.schedulers...)
+	await.Until(t, "the runs to be recorded", func() bool { return f.successes() == jobs || f.failures.Load() > 0 })
+	if n := f.failures.Load(); n != 0 {
+		t.Fatalf("%d store failures were reported while a connection was usable; want 0", n)
+	}
+	f.wantEachRunOnce(jobs)
+
+	// The instance loses that connection too, while slots keep coming.
+	f.add(jobs, core.Every(time.Second), lasting(0), f.schedulers...)
+	f.admin.exec("ALTER ROLE " + role + " CONNECTION LIMIT 0")
+	await.Until(t, "the outage", func() bool {
+		f.admin.exec("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = $1", f.set.schema)
+		return f.failures.Load() > 0
+	})
+	before := f.successes()
+	f.admin.exec("ALTER ROLE " + role + " CONNECTION LIMIT 1")
+	await.Until(t, "three more slots", func() bool { return f.successes() >= before+3*jobs && f.recoveries.Load() > 0 })
+	if n := f.recoveries.Load(); n != 1 {
+		t.Errorf("one outage was reported as %d", n)
+	}
+}
+
+func TestFromPoolRenewsWhileHandlersExhaustThePool(t *testing.T) {
+	t.Parallel()
+	const instances, jobs = 2, 48
+	f := newFleet(t, testSettings(t), shortLease)
+	var pools []*pgxpool.Pool
+	for range instances {
+		pools = append(pools, servicePool(t, f.set.url, func(c *pgxpool.Config) { c.MaxConns = 4 }))
+		f.startOn(FromPool(pools[len(pools)-1]), map[string]any{"schema": f.set.schema})
+	}
+	slot := soon()
+	for i, pool := range pools {
+		f.add(jobs, slot, func(ctx context.Context, _ core.Run) error {
+			_, err := pool.Exec(ctx, "SELECT pg_sleep(1)")
+			return err
+		}, f.schedulers[i])
+	}
+	f.wantEachRunOnce(jobs)
+	for _, pool := range pools {
+		await.Until(t, "the connection to be returned", func() bool { return pool.Stat().AcquiredConns() == 0 })
+	}
+}
+
+// New connections cost a server far more than calls do, so a small server does not recover from a
+// freeze if every timeout leads to one.
+func TestFreezeCausesFewNewConnections(t *testing.T) {
+	t.Parallel()
+	const instances, jobs = 10, 16
+	server := privateServer(t, "postgres-18")
+	f := newFleet(t, settingsOn(t, serverURL(server)), shortLease)
+	f.start(instances)
+	f.add(jobs, core.Every(2*time.Second), lasting(time.Second), f.schedulers...)
+	awaitCompleteSlot := func() {
+		t.Helper()
+		after := time.Now().UnixMilli()
+		await.Until(t, "a slot in which every job runs once", func() bool {
+			return get[bool](f.admin, `SELECT EXISTS (SELECT FROM attempt WHERE slot > $1 GROUP BY slot
+				HAVING count(*) = $2 AND bool_and(status = 'success'))`, after, jobs)
+		})
+	}
+	const sessions = "SELECT sum(sessions)::int FROM pg_stat_database"
+	awaitCompleteSlot()
+	before := get[int](f.admin, sessions)
+	if err := server.Pause(t.Context()); err != nil {
+		testerr.Fatal(t, err)
+	}
+	time.Sleep(5 * time.Second) // the length of the freeze
+	if err := server.Resume(t.Context()); err != nil {
+		testerr.Fatal(t, err)
+	}
+	awaitCompleteSlot()
+	opened := get[int](f.admin, sessions) - before
+	if t.Logf("%d new connections", opened); opened > 4*instances {
+		t.Errorf("%d connections were opened; want at most 4 for each of %d instances", opened, instances)
+	}
+}
+
+func TestIdlePollLeavesNoConnection(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, testSettings(t), core.Options{IdlePoll: 24 * time.Hour})
+	f.start(1)
+	f.add(1, core.Manual, lasting(0), f.schedulers...)
+	await.Until(t, "the connections to be closed", func() bool {
+		total, _ := f.connections()
+		return total == 0
+	})
+	if err := f.schedulers[0].RunNow(t.Context(), "job/0", 0, core.By{Who: "test"}); err != nil {
+		testerr.Fatal(t, err)
+	}
+	f.wantEachRunOnce(1)
+}
