@@ -85,18 +85,24 @@ func (m *machine) screenSlot(now instant, j *job) bool {
 	return true
 }
 
-// sendOpenQueries sends the collected reads, unless the next tick will add to the only one.
+// sendOpenQueries sends the collected reads once no further slot is due. A large read is divided
+// by name, because a store reads adjacent names most cheaply.
 func (m *machine) sendOpenQueries(now instant) {
-	s := &m.screen
-	if _, more := m.slots.PeekDue(now.wall); more && len(s.unsent) == 1 && len(s.unsent[0].jobs)+maxSlotsPerTick <= maxNamesPerRequest {
+	if _, more := m.slots.PeekDue(now.wall); more {
 		return
 	}
-	for _, q := range s.unsent {
-		if !m.stopping {
-			m.emit(action{kind: doOpenSlots, open: q, timeout: q.timeout})
+	for _, q := range m.screen.unsent {
+		if m.stopping {
+			break
+		}
+		if len(q.jobs) > maxNamesPerRequest {
+			slices.SortFunc(q.jobs, func(a, b *job) int { return cmp.Compare(a.spec.Name, b.spec.Name) })
+		}
+		for jobs := range slices.Chunk(q.jobs, maxNamesPerRequest) {
+			m.emit(action{kind: doOpenSlots, open: &openQuery{q.slot, jobs, q.timeout}, timeout: q.timeout})
 		}
 	}
-	s.unsent = nil
+	m.screen.unsent = nil
 }
 
 // openSlotsAnswered handles the response to a doOpenSlots action. An error is not an outage, because
