@@ -51,7 +51,7 @@ var mutants = []mutant{
 		"bool", "store.IsUnknown(err) || ans.Verdict == store.VerdictWon", "TestScripts/blip-at-the-slot"},
 	{"retry-with-a-new-claim-id", "machine_claim.go", "⟦m.retryClaimAfter(now, c, m.backoff(c.tries, c.job.spec.Timing.Heartbeat))⟧",
 		"", "c.id = m.newID(); m.retryClaimAfter(now, c, m.backoff(c.tries, c.job.spec.Timing.Heartbeat))", ruleOneClaimID},
-	{"after-is-always-0", "machine_claim.go", "After: ⟦c.after⟧,",
+	{"after-is-always-0", "machine_claim.go", "After: ⟦after⟧,",
 		"int", "0", ruleTakeover},
 	{"asks-for-ever", "machine_claim.go", "case ⟦now.ms() >= c.deadline && !m.convertToCatchUp(now, c)⟧:",
 		"bool", "false", ruleLate},
