@@ -2,17 +2,37 @@ package record
 
 import (
 	"context"
+	"math"
+	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// router is implemented by a [Store] that needs to know which kind of request a step or read
-// serves, so that it can send renewals ahead of claims. Each method must call evaluate once and
-// return its results. The context that it passes reaches the Store's methods.
+// router is implemented by a [Store] whose steps queue for connections, with renewals ahead of
+// claims. Each Route method must call evaluate once and return its results. The context that it
+// passes reaches the Store's methods.
 type router interface {
+	// OnConnected returns a context with which Step calls connected once it has a connection.
+	OnConnected(ctx context.Context, connected func()) context.Context
+
 	RouteClaims(ctx context.Context, qs []store.ClaimRequest, evaluate func(context.Context) []store.Result[store.ClaimAnswer]) []store.Result[store.ClaimAnswer]
 	RouteHeartbeats(ctx context.Context, qs []store.HeartbeatRequest, evaluate func(context.Context) []store.Result[store.HeartbeatAnswer]) []store.Result[store.HeartbeatAnswer]
 	RouteFinishes(ctx context.Context, qs []store.FinishRequest, evaluate func(context.Context) []store.Result[store.FinishAnswer]) []store.Result[store.FinishAnswer]
+}
+
+// startLockTimer returns the context for Store.Step, and a timer that calls expired after timeout,
+// or never if timeout is 0. The time in a router's queue does not count, because splitting a batch
+// that waits for a connection would only lengthen the queue.
+func (b *backend) startLockTimer(ctx context.Context, timeout time.Duration, expired func()) (context.Context, *time.Timer) {
+	timer := time.AfterFunc(math.MaxInt64, expired)
+	if timeout == 0 {
+		return ctx, timer
+	}
+	if r, ok := b.store.(router); ok {
+		return r.OnConnected(ctx, func() { timer.Reset(timeout) }), timer
+	}
+	timer.Reset(timeout)
+	return ctx, timer
 }
 
 // routeBatch calls evaluateBatch through route, a method of [router], if the store implements it.

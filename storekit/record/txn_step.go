@@ -1,10 +1,8 @@
 package record
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -21,7 +19,7 @@ func (b *backend) runStep(ctx context.Context, lockTimeout time.Duration, lock [
 		var s *step
 		writing := false
 		waiting, stop := context.WithCancelCause(ctx)
-		bound := time.AfterFunc(cmp.Or(lockTimeout, math.MaxInt64), func() { stop(ErrHeld) })
+		waiting, bound := b.startLockTimer(waiting, lockTimeout, func() { stop(ErrHeld) })
 		err := b.store.Step(waiting, lock, reads, func(records []Record, now int64) ([]Record, error) {
 			if !bound.Stop() && s == nil {
 				return nil, ErrHeld

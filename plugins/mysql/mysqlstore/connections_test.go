@@ -240,3 +240,28 @@ func TestFromDBRenewsWhilePoolIsExhausted(t *testing.T) {
 	await.Until(t, "the connection is returned after the lease", returned)
 	checkSession(t, db, before)
 }
+
+// Package record splits a batch that waits a second for a lock. A wait for a connection must not count.
+func TestQueuedBatchIsNotSplit(t *testing.T) {
+	t.Parallel()
+	o := freshOptions(t)
+	db := serviceDB(t, o["url"].(string))
+	b := mustStartOn(t, db, o).(storekit.ClaimBatcher)
+	commits := func() (n int) {
+		var name string
+		if err := db.QueryRow("SHOW SESSION STATUS LIKE 'Com_commit'").Scan(&name, &n); err != nil {
+			testerr.Fatal(t, err)
+		}
+		return n
+	}
+	before := commits()
+	time.AfterFunc(1500*time.Millisecond, exhaust(t, db))
+	for _, r := range b.ClaimBatch(t.Context(), []store.ClaimRequest{claimOf("a"), claimOf("b"), claimOf("c")}) {
+		if r.Err != nil {
+			testerr.Fatal(t, r.Err)
+		}
+	}
+	if n := commits() - before; n != 1 {
+		t.Errorf("a batch of 3 claims took %d commits; want 1", n)
+	}
+}
