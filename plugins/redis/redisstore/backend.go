@@ -93,19 +93,20 @@ func (b *Backend) start(ctx context.Context, set settings) error {
 	b.buildScripts()
 	b.waiter = &replicaWaiter{replicas: set.waitReplicas, timeout: set.waitTimeout, log: b.log}
 
-	ctx, cancel := context.WithTimeout(ctx, set.dialTimeout+set.callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, set.openTimeout())
 	defer cancel()
 	if b.service != nil {
 		b.pools = b.service.newPools(&b.settings, b.keys.meta())
 	} else {
-		b.pools = newPools(&b.settings, b.keys.meta())
+		b.pools = newOwnPools(&b.settings, b.keys.meta())
 	}
 	if err := b.prepare(ctx); err != nil {
 		err = b.settings.addACLHint(markUnavailable(errs.Connect("connect to "+set.target.String(), err, set.target.tls != nil)))
 		if b.service != nil {
 			err = fmt.Errorf("%w (with FromClient, connection settings belong in the client's options)", err)
 		}
-		return errors.Join(err, b.pools.close())
+		b.pools.conns.Close()
+		return err
 	}
 	return nil
 }
@@ -121,9 +122,6 @@ func (b *Backend) buildScripts() {
 
 // prepare validates the server before it writes anything, so a rejected server is not modified.
 func (b *Backend) prepare(ctx context.Context) error {
-	if err := b.pools.discoverCluster(ctx); err != nil {
-		return err
-	}
 	srv, err := b.inspectServer(ctx)
 	if err != nil {
 		return err
@@ -146,7 +144,7 @@ func (b *Backend) prepare(ctx context.Context) error {
 	b.description = b.describe(srv)
 	b.description.Warnings = append(b.description.Warnings, b.askingWarnings(ctx)...)
 	if b.service == nil {
-		b.description.Warnings = append(b.description.Warnings, b.pools.dialer.seedWarnings(ctx, b.seedTimeout)...)
+		b.description.Warnings = append(b.description.Warnings, b.settings.newDialer().seedWarnings(ctx, b.seedTimeout)...)
 	}
 	return nil
 }
@@ -200,8 +198,8 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 
 // Close closes all connections, except those of a client that was passed to [FromClient].
 func (b *Backend) Close(context.Context) error {
-	if b.pools.claims == nil {
-		return nil
+	if b.pools.conns != nil {
+		b.pools.conns.Close()
 	}
-	return b.pools.close()
+	return nil
 }

@@ -178,12 +178,15 @@ func (s *server) observedSettings() []store.Setting {
 var configKeys = []string{"appendonly", "appendfsync", "no-appendfsync-on-rewrite", "aof-use-rdb-preamble", "save", "min-replicas-to-write", "min-replicas-max-lag"}
 
 // inspectServer runs INFO and CONFIG GET.
-func (b *Backend) inspectServer(ctx context.Context) (*server, error) {
-	client, err := b.pools.claims.acquire(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer b.pools.claims.release()
+func (b *Backend) inspectServer(ctx context.Context) (srv *server, err error) {
+	err = b.pools.claims.use(ctx, func(to route) (err error) {
+		srv, err = readServer(ctx, to.conn)
+		return err
+	})
+	return srv, err
+}
+
+func readServer(ctx context.Context, client commander) (*server, error) {
 	text, err := client.Info(ctx).Result()
 	if err != nil {
 		return nil, err

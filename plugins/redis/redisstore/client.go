@@ -24,8 +24,8 @@ import (
 // [storekit.Open] returns an error that matches [store.ErrInvalid] if the client is unsuitable, or
 // if a connection option such as url or poolSize is set.
 //
-// Heartbeats share the client's connections with the service. If the service occupies all of them
-// for longer than a lease, running jobs lose their leases.
+// While the instance holds runs, the backend keeps one connection of the client, so that heartbeats
+// do not wait behind the service's commands. It never keeps the only connection of a pool.
 func FromClient(client redis.UniversalClient) storekit.Factory {
 	return func(env storekit.Env) storekit.Backend {
 		b := newBackend(env)
@@ -37,8 +37,8 @@ func FromClient(client redis.UniversalClient) storekit.Factory {
 // serviceClient is the argument of [FromClient].
 type serviceClient struct{ client redis.UniversalClient }
 
-// servicePoolSize limits the concurrent calls of each of the two pools. Together they fit into the
-// driver's default pipeline pool, so a heartbeat does not wait behind claims.
+// servicePoolSize is the poolSize with the service's client. Twice as many calls fit into the
+// driver's default pipeline pool.
 const servicePoolSize = 4
 
 // unsetDB is the default of the option db with [FromClient], where even 0 must be refused.
@@ -137,15 +137,4 @@ func checkTimeouts(s *settings, read, write time.Duration, contextTimeout bool) 
 		return backend.Invalid("waitTimeout is %v and the client's ReadTimeout %v; waitTimeout must be less, or calls would time out while waiting for replicas", store.FormatDuration(s.waitTimeout), store.FormatDuration(read))
 	}
 	return nil
-}
-
-// newPools returns pools that share the client. readSettings must have accepted the client.
-func (c *serviceClient) newPools(s *settings, key string) pools {
-	newPool := func() *pool {
-		p := &pool{key: key, semaphore: make(chan struct{}, s.poolSize), explain: s.addACLHint, borrowed: true, callTimeout: s.callTimeout}
-		p.single, _ = c.client.(*redis.Client)
-		p.cluster, _ = c.client.(*redis.ClusterClient)
-		return p
-	}
-	return assignPools(newPool(), newPool(), nil)
 }

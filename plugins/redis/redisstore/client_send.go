@@ -10,10 +10,9 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// execBorrowed is execPipeline for the service's client. It returns when ctx is done, even if the
-// client ignores deadlines, as it does by default. The abandoned pipeline keeps its connection until
-// the client's own timeout. (redis.Client.WithTimeout is no alternative, because it drops the hooks.)
-func execBorrowed(ctx context.Context, client *redis.Client, calls []call, which []int, evalsha bool, confirm *redis.IntCmd) []reply {
+// exec returns when ctx is done, even if the client ignores deadlines.
+func (c *borrowedConn) exec(ctx context.Context, to route, b *batch, which []int, evalsha bool) []reply {
+	calls, confirm := b.calls, b.confirm
 	// The goroutine may outlive this call, so it works on copies.
 	copies, guards := make([]call, len(which)), make([]*writeGuard, len(which))
 	cmds := make([]noRetryCmd, len(which))
@@ -22,7 +21,7 @@ func execBorrowed(ctx context.Context, client *redis.Client, calls []call, which
 		copies[n].args = slices.Clone(calls[i].args)
 		cmds[n] = newCommand(ctx, &copies[n], evalsha)
 		if args := cmds[n].Args(); calls[i].script != nil {
-			guards[n] = &writeGuard{text: args[1].(string)}
+			guards[n] = &writeGuard{text: args[1].(string), batch: b}
 			args[1] = guards[n]
 		}
 	}
@@ -30,15 +29,7 @@ func execBorrowed(ctx context.Context, client *redis.Client, calls []call, which
 	if confirm != nil {
 		wait = redis.NewIntCmd(ctx, confirm.Args()...)
 	}
-	done := make(chan error, 1)
-	go func() {
-		defer func() {
-			if r := recover(); r != nil {
-				done <- fmt.Errorf("the client or one of its hooks panicked: %v", r)
-			}
-		}()
-		done <- execCommands(ctx, client, cmds, wait)
-	}()
+	done := c.detach(func() error { return execCommands(ctx, to.conn, cmds, wait) })
 
 	replies := make([]reply, len(which))
 	select {
@@ -73,16 +64,22 @@ func execBorrowed(ctx context.Context, client *redis.Client, calls []call, which
 // whether it did. With the service's client, an error alone does not show whether a script was sent:
 // a dialer, a limiter or a credentials provider may return any error, and a hook may retry.
 type writeGuard struct {
-	text string
-	used atomic.Bool
+	text  string
+	batch *batch
+	used  atomic.Bool
 }
 
 var errResend = errors.New("the client tried to send the command again; hooks must not repeat a command whose NoRetry method returns true")
+
+var errWithdrawn = errors.New("the caller gave up before the command was sent")
 
 // MarshalBinary is called by the driver when it writes the command to a connection.
 func (g *writeGuard) MarshalBinary() ([]byte, error) {
 	if g.used.Swap(true) {
 		return nil, errResend
+	}
+	if !g.batch.markWritten() {
+		return nil, errWithdrawn
 	}
 	return []byte(g.text), nil
 }
@@ -101,8 +98,16 @@ func classifyScriptError(name string, err error, written bool) error {
 		return err
 	case written:
 		return errs.Unknown(name, err) // even a dial error may come from a hook's retry
-	case errors.Is(err, redis.ErrPoolTimeout), errors.Is(err, redis.ErrPoolExhausted), err == context.DeadlineExceeded:
-		err = fmt.Errorf("the client provided no connection: %w; if the server is reachable, raise the client's PipelinePoolSize or PoolSize", err)
+	case isPoolExhausted(err), err == context.DeadlineExceeded:
+		err = noConnectionError(err)
 	}
 	return errs.NotApplied(name, err)
+}
+
+func isPoolExhausted(err error) bool {
+	return errors.Is(err, redis.ErrPoolTimeout) || errors.Is(err, redis.ErrPoolExhausted)
+}
+
+func noConnectionError(err error) error {
+	return fmt.Errorf("the client provided no connection: %w; if the server is reachable, raise the client's PipelinePoolSize or PoolSize", err)
 }

@@ -49,6 +49,14 @@ func (h pipelineHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.
 	return func(ctx context.Context, cmds []redis.Cmder) error { return h(ctx, cmds, next) }
 }
 
+// runOnce claims and finishes a run. The backend then keeps no connection, which a hook that is
+// added later would miss.
+func runOnce(t *testing.T, b *Backend, job string) {
+	t.Helper()
+	q := claimNow(job)
+	mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
+}
+
 func requireClass(t *testing.T, err, class error, words ...string) {
 	t.Helper()
 	if !errors.Is(err, class) {
@@ -202,7 +210,7 @@ func TestFromClientClassifiesErrorsOfHooks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			client := newServiceClient(t, redis.Options{Addr: server.addr()})
 			b := openOnClient(t, client, nil)
-			mustClaim(t, b, claimNow("before "+name), store.VerdictWon)
+			runOnce(t, b, "before "+name)
 			client.AddHook(c.hook)
 			_, err := b.Claim(t.Context(), claimNow(name))
 			requireClass(t, err, c.class, c.want)
@@ -215,7 +223,7 @@ func TestFromClientNeverSendsAbandonedCall(t *testing.T) {
 	server := startServer(t)
 	client := newServiceClient(t, redis.Options{Addr: server.addr()})
 	b := openOnClient(t, client, nil)
-	mustClaim(t, b, claimNow("load the script"), store.VerdictWon)
+	runOnce(t, b, "load the script")
 	before := executions(t, server.url())
 
 	ctx, cancel := context.WithCancel(t.Context())

@@ -3,17 +3,16 @@ package redisstore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
-	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/plugins/internal/connreserve"
+	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
 )
 
 // disableDriverLog keeps the driver from logging dial errors that it also returns. The driver's
@@ -21,22 +20,44 @@ import (
 // [New], which may run in the service's process (see [storekit.Embed]).
 var disableDriverLog = sync.OnceFunc(logging.Disable)
 
-// pool is a set of connections to the primary that holds the namespace. It never resends a command
-// that may have been executed.
-type pool struct {
-	single    *redis.Client        // client for a standalone server or a Sentinel-managed primary
-	cluster   *redis.ClusterClient // set instead of single for a Cluster
-	key       string               // any key of the namespace
-	semaphore chan struct{}        // semaphore with one token per connection
-	limit     connreserve.Limit    // nil if calls may use every connection
-	explain   func(error) error    // adds the ACL SETUSER command to a permission error
+// driverPoolSize is never reached, because a client serves one call at a time. It is more than 1
+// because after this many failed dials the driver dials only once a second.
+const driverPoolSize = 4
 
-	borrowed    bool          // the client belongs to the service; see FromClient
-	callTimeout time.Duration // set only if borrowed
+// ownConn is a client of the driver that has one connection to the primary. Each connection has its
+// own client because the driver cannot close idle connections. The client replaces its connection
+// after an error or a failover.
+type ownConn struct {
+	single  *redis.Client        // client for a standalone server or a Sentinel-managed primary
+	cluster *redis.ClusterClient // set instead of single for a Cluster
+	key     string               // any key of the namespace
+	count   *atomic.Int32        // the number of the backend's clients
+	closed  atomic.Bool
 }
 
-func newPool(s *settings, dialer *dialer, key string) *pool {
-	p := &pool{key: key, semaphore: make(chan struct{}, s.poolSize), explain: s.addACLHint}
+// newOwnPools returns pools that connect to s.target.
+func newOwnPools(s *settings, key string) pools {
+	var count atomic.Int32
+	return newPools(s, connpool.Config[connection]{Open: func(ctx context.Context) (connection, error) {
+		ctx, cancel := context.WithTimeout(ctx, s.openTimeout())
+		defer cancel()
+		d := s.newDialer()
+		c := &ownConn{key: key, count: &count}
+		c.single, c.cluster = newClient(s, d)
+		count.Add(1)
+		defer c.closeOnCancel(ctx)()
+		if err := c.connect(ctx, d); err != nil {
+			c.close()
+			return nil, err
+		}
+		return c, nil
+	}})
+}
+
+func (s *settings) newDialer() *dialer { return &dialer{target: &s.target, timeout: s.dialTimeout} }
+
+// newClient returns either a client for one server or a Cluster client.
+func newClient(s *settings, dialer *dialer) (single *redis.Client, cluster *redis.ClusterClient) {
 	t := &s.target
 	all := redis.UniversalOptions{
 		Addrs: t.addrs, MasterName: t.sentinelMaster,
@@ -45,7 +66,7 @@ func newPool(s *settings, dialer *dialer, key string) *pool {
 		MaxRetries:  -1, // a retried claim could find its own slot taken
 		ReadTimeout: s.callTimeout, WriteTimeout: s.callTimeout, ContextTimeoutEnabled: true,
 		ReadBufferSize: 8 << 10, WriteBufferSize: 16 << 10, // the default is 32 KiB each
-		PoolSize: s.poolSize, PoolTimeout: s.callTimeout, // never reached, because acquire limits concurrency
+		PoolSize: driverPoolSize, MaxIdleConns: 1, PoolTimeout: s.callTimeout,
 		PipelinePoolSize:         -1, // no separate pool, because almost all traffic is pipelined
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}
@@ -53,14 +74,14 @@ func newPool(s *settings, dialer *dialer, key string) *pool {
 	case t.cluster:
 		o := all.Cluster()
 		o.DisableRoutingPolicies, o.ClusterStateReloadInterval, o.OnConnect = true, 10*time.Second, requireClusterNode
-		p.cluster = redis.NewClusterClient(o)
+		cluster = redis.NewClusterClient(o)
 	case t.sentinelMaster != "":
-		p.single = redis.NewFailoverClient(all.Failover())
-		p.single.AddHook(dialHook{}) // the driver queries the Sentinels inside this dial
+		single = redis.NewFailoverClient(all.Failover())
+		single.AddHook(dialHook{}) // the driver queries the Sentinels inside this dial
 	default:
-		p.single = redis.NewClient(all.Simple())
+		single = redis.NewClient(all.Simple())
 	}
-	return p
+	return single, cluster
 }
 
 // requireClusterNode rejects a server that is not a Cluster node. The address of a removed node may
@@ -94,93 +115,68 @@ func (dialHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Proces
 	return next
 }
 
-// acquire waits for a free connection and returns the client to use. On success the caller must
-// call release. Errors match [store.ErrNotApplied].
-func (p *pool) acquire(ctx context.Context) (*redis.Client, error) {
-	if ctx.Err() != nil {
-		return nil, errs.NotApplied("begin", context.Cause(ctx))
-	}
-	if !p.limit.Acquire(ctx) {
-		return nil, p.busyError(ctx, cap(p.limit))
-	}
-	select {
-	case p.semaphore <- struct{}{}:
-	case <-ctx.Done():
-		p.limit.Release()
-		return nil, p.busyError(ctx, cap(p.semaphore))
-	}
-	if p.single != nil {
-		return p.single, nil
-	}
-	node, err := p.cluster.MasterForKey(ctx, p.key)
-	if err != nil {
-		p.release()
-		return nil, errs.NotApplied("look up the primary of the namespace", err)
-	}
-	return node, nil
-}
-
-func (p *pool) release() {
-	<-p.semaphore
-	p.limit.Release()
-}
-
-// busyError returns the error of a call that waited in vain for one of n connections.
-func (p *pool) busyError(ctx context.Context, n int) error {
-	if p.borrowed {
-		return fmt.Errorf("%w: redis: the call was not sent because %d earlier calls were still waiting: %w; check the server and the client's pool", store.ErrNotApplied, n, context.Cause(ctx))
-	}
-	return fmt.Errorf("%w: redis: the call was not sent because all %d connections were busy: %w; raise poolSize, unless the server itself is slow", store.ErrNotApplied, n, context.Cause(ctx))
-}
-
-func (p *pool) close() error {
-	if p.borrowed {
-		return nil
-	}
-	if p.cluster != nil {
-		return p.cluster.Close()
-	}
-	return p.single.Close()
-}
-
-// pools holds two separate pools so that heartbeats and finishes never wait behind claims.
-type pools struct {
-	claims  *pool   // claims, and the calls that are not listed below
-	polls   *pool   // unfinished runs; shares the connections of claims, and may use the reserved one
-	updates *pool   // heartbeats, finishes, pauses and small control reads
-	dialer  *dialer // nil with the service's client
-}
-
-func newPools(s *settings, key string) pools {
-	d := &dialer{target: &s.target, timeout: s.dialTimeout}
-	return assignPools(newPool(s, d, key), newPool(s, d, key), d)
-}
-
-// assignPools divides the calls between two pools, and reserves a connection of shared for polls.
-func assignPools(shared, updates *pool, d *dialer) pools {
-	claims := *shared
-	claims.limit = connreserve.NewLimit(cap(shared.semaphore))
-	return pools{claims: &claims, polls: shared, updates: updates, dialer: d}
-}
-
-// discoverCluster loads the Cluster topology from the first configured node that responds. The
-// driver would try the nodes sequentially, and two unresponsive nodes would use up the startup
-// timeout.
-func (p pools) discoverCluster(ctx context.Context) error {
-	if p.claims.cluster == nil || p.claims.borrowed {
-		return nil
-	}
-	done, err := p.dialer.preferFirstResponder(ctx)
-	if err != nil {
-		return err
-	}
-	defer done()
-	for _, pool := range []*pool{p.claims, p.updates} {
-		if _, err := pool.cluster.MasterForKey(ctx, pool.key); err != nil {
+// connect opens the connection. It loads a Cluster's topology from the first configured node that
+// responds. The driver would try the nodes sequentially, and two unresponsive nodes would use up
+// the timeout.
+func (c *ownConn) connect(ctx context.Context, d *dialer) error {
+	done := func() {}
+	if c.cluster != nil {
+		var err error
+		if done, err = d.preferFirstResponder(ctx); err != nil {
 			return err
 		}
 	}
-	return nil
+	to, err := primaryOf(ctx, c.single, c.cluster, c.key)
+	done()
+	if err != nil {
+		return err
+	}
+	return probe(ctx, to.conn)
 }
 
-func (p pools) close() error { return errors.Join(p.claims.close(), p.updates.close()) }
+// closeOnCancel closes the client if ctx is cancelled before stop is called, because the driver
+// observes only the deadline of a context while it waits for a reply.
+func (c *ownConn) closeOnCancel(ctx context.Context) (stop func() bool) {
+	return context.AfterFunc(ctx, func() {
+		if ctx.Err() == context.Canceled {
+			c.close()
+		}
+	})
+}
+
+func (c *ownConn) route(ctx context.Context) (route, error) {
+	to, err := primaryOf(ctx, c.single, c.cluster, c.key)
+	return to, errs.NotApplied("look up the primary of the namespace", err)
+}
+
+func (c *ownConn) exec(ctx context.Context, to route, b *batch, which []int, evalsha bool) []reply {
+	defer c.closeOnCancel(ctx)()
+	cmds := make([]noRetryCmd, len(which))
+	for n, i := range which {
+		cmds[n] = newCommand(ctx, &b.calls[i], evalsha)
+	}
+	_ = execCommands(ctx, to.conn, cmds, b.confirm) // each command has its own error
+	replies := make([]reply, len(which))
+	for n, i := range which {
+		replies[n] = readReply(&b.calls[i], cmds[n].Cmd)
+	}
+	return replies
+}
+
+// isBroken is true for a client that could not reconnect, so that calls use the other connections.
+// The last client is kept, because it may know Sentinels or Cluster nodes that are not configured.
+func (c *ownConn) isBroken(err error) bool {
+	return c.closed.Load() || errors.As(err, new(*dialError)) && c.count.Load() > 1
+}
+
+func (c *ownConn) close() {
+	if c.closed.Swap(true) {
+		return
+	}
+	c.count.Add(-1)
+	if c.cluster != nil {
+		_ = c.cluster.Close() // nothing can be done about a connection that does not close
+	} else {
+		_ = c.single.Close()
+	}
+}

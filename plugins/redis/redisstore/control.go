@@ -28,9 +28,9 @@ func (b *Backend) GetControl(ctx context.Context, q store.GetControlRequest) (st
 	return b.readControl(ctx, q.Keys)
 }
 
-// readControl reads records by key. A small read uses the pool for updates, because a handler may
-// be waiting for the result and should not also wait for a burst of claims. A large read uses the
-// pool for claims, because it would delay heartbeats.
+// readControl reads records by key. A small read has the priority of updates, because a handler may
+// be waiting for the result and should not also wait for a burst of claims. A large read has the
+// priority of claims, because it would delay finishes.
 func (b *Backend) readControl(ctx context.Context, keys []string) (store.GetControlAnswer, error) {
 	stored := slices.Compact(slices.Sorted(slices.Values(keys)))
 	for i, key := range stored {

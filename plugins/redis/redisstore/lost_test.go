@@ -67,7 +67,12 @@ func TestLostAnswersOfACluster(t *testing.T) {
 			defer cancel()
 			one := b.strategy.newBatchCall(b.strategy.claim, 1)
 			b.strategy.addClaim(&one, &q)
-			b.pools.claims.followRedirects(sent, []call{one}, []int{0}, replies)
+			if err := b.pools.claims.use(ctx, func(to route) error {
+				followRedirects(sent, to.cluster, []call{one}, []int{0}, replies)
+				return nil
+			}); err != nil {
+				testerr.Fatal(t, err)
+			}
 			if err := errs.Call("claim", replies[0].err); !errors.Is(err, store.ErrUnknown) {
 				t.Errorf("a claim that was redirected and whose answer was lost: %v; want ErrUnknown", err)
 			}
@@ -203,9 +208,7 @@ func TestHeartbeatsDoNotWaitBehindClaims(t *testing.T) {
 	b := open(t, fresh(t).with(options{"poolSize": 1}))
 	q := claimNow("j")
 	a := mustClaim(t, b, q, store.VerdictWon)
-	if _, err := b.pools.claims.acquire(t.Context()); err != nil { // simulates a claim that hangs
-		t.Fatal(err)
-	}
+	release := occupy(t, b.pools.claims)
 	ctx, cancel := contextIn(t, 50*time.Millisecond)
 	defer cancel()
 	q2 := claimNow("other")
@@ -220,6 +223,6 @@ func TestHeartbeatsDoNotWaitBehindClaims(t *testing.T) {
 		t.Errorf("heartbeat while a claim hangs: %+v, %v", h, err)
 	}
 	mustFinish(t, b, finishOf(q, a, store.OutcomeSuccess), true)
-	b.pools.claims.release()
+	release()
 	mustClaim(t, b, q2, store.VerdictWon)
 }

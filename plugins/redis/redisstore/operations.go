@@ -27,6 +27,10 @@ func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.Fini
 
 // ClaimBatch evaluates claims in order, in a single round trip.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
+	return b.pools.conns.TrackClaims(qs, func() []store.Result[store.ClaimAnswer] { return b.sendClaims(ctx, qs) })
+}
+
+func (b *Backend) sendClaims(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
 	if err := b.restoreNamespace(ctx, b.pools.claims, maxNamespaceAge); err != nil {
@@ -45,20 +49,22 @@ func (b *Backend) HeartbeatBatch(ctx context.Context, qs []store.HeartbeatReques
 	if b.strategy.heartbeat == nil {
 		return slices.Repeat([]store.Result[store.HeartbeatAnswer]{{Err: store.ErrUnsupported}}, len(qs))
 	}
-	return runBatch(ctx, b, b.pools.updates, b.strategy.heartbeat, qs, nil, b.strategy.addHeartbeat,
+	results := runBatch(ctx, b, b.pools.heartbeats, b.strategy.heartbeat, qs, nil, b.strategy.addHeartbeat,
 		func(_ *store.HeartbeatRequest, s *script, words []string) (store.HeartbeatAnswer, error) {
 			renewed, now, err := parseBoolAnswer(s, words, "renewed", "lost")
 			return store.HeartbeatAnswer{Renewed: renewed, Now: now}, err
 		})
+	return b.pools.conns.TrackHeartbeats(qs, results)
 }
 
 // FinishBatch ends attempts in order, in one pipeline.
 func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
-	return runBatch(ctx, b, b.pools.updates, b.strategy.finish, qs, nil, b.strategy.addFinish,
+	results := runBatch(ctx, b, b.pools.updates, b.strategy.finish, qs, nil, b.strategy.addFinish,
 		func(_ *store.FinishRequest, s *script, words []string) (store.FinishAnswer, error) {
 			recorded, now, err := parseBoolAnswer(s, words, "recorded", "lost")
 			return store.FinishAnswer{Recorded: recorded, Now: now}, err
 		})
+	return b.pools.conns.TrackFinishes(qs, results)
 }
 
 // itemsPerCall is chosen so that one script call blocks the server for about half a millisecond.

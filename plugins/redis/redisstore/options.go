@@ -77,7 +77,7 @@ func Info() storekit.Info {
 			},
 			{
 				Name: "poolSize", Type: storekit.TypeInt, Default: "4", Min: ptr(1), Max: ptr(1000),
-				Help: "Number of connections for claims and recalls. Heartbeats and finishes have a second pool of this size, so they never wait behind claims. A batch uses one connection.",
+				Help: "Maximum number of connections for claims and recalls. Heartbeats and finishes go first, and may open as many again. More than 2 in all are opened only while calls keep queueing.",
 			},
 			{
 				Name: "waitReplicas", Type: storekit.TypeInt, Min: ptr(0), Max: ptr(100),

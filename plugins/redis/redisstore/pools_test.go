@@ -10,6 +10,28 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
+// occupy simulates a call of p that hangs until release is called.
+func occupy(t *testing.T, p *pool) (release func()) {
+	t.Helper()
+	started, stop, done := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+	go func() {
+		done <- p.use(t.Context(), func(route) error {
+			close(started)
+			<-stop
+			return nil
+		})
+	}()
+	select {
+	case <-started:
+	case err := <-done:
+		testerr.Fatal(t, err)
+	}
+	return func() {
+		close(stop)
+		<-done
+	}
+}
+
 // A read of many control records must leave the connections for heartbeats free, and a read of one
 // record must not wait behind claims.
 func TestControlReadsChoosePoolBySize(t *testing.T) {
@@ -19,13 +41,11 @@ func TestControlReadsChoosePoolBySize(t *testing.T) {
 		many[i] = fmt.Sprint("key", i)
 	}
 	for busy, keys := range map[*pool][]string{b.pools.updates: many, b.pools.claims: many[:1]} {
-		if _, err := busy.acquire(t.Context()); err != nil {
-			testerr.Fatal(t, err)
-		}
+		release := occupy(t, busy)
 		if err := getError(b, keys...); err != nil {
 			t.Errorf("a read of %d records while the other pool is busy: %v", len(keys), err)
 		}
-		busy.release()
+		release()
 	}
 }
 
@@ -33,10 +53,7 @@ func TestRecallsDoNotWaitBehindClaims(t *testing.T) {
 	b := open(t, fresh(t).with(options{"callTimeout": "1m"}))
 	mustClaim(t, b, claimNow("j"), store.VerdictWon)
 	for range b.settings.poolSize - 1 { // simulates claims that hang
-		if _, err := b.pools.claims.acquire(t.Context()); err != nil {
-			testerr.Fatal(t, err)
-		}
-		defer b.pools.claims.release()
+		defer occupy(t, b.pools.claims)()
 	}
 	ctx, cancel := contextIn(t, 50*time.Millisecond)
 	defer cancel()

@@ -67,122 +67,6 @@ func newCommand(ctx context.Context, c *call, evalsha bool) noRetryCmd {
 	return noRetryCmd{redis.NewCmd(ctx, c.args...)}
 }
 
-// send runs the calls in order, in one pipeline on one connection. If confirm is not nil, it is a
-// WAIT command that is appended to the pipeline.
-//
-// A call that fails with NOSCRIPT or a Cluster redirect was definitely not executed, so send
-// repeats it, with the script's text or on the other node. It then runs after the other calls of
-// its batch, which is safe because they do not depend on it.
-func (p *pool) send(ctx context.Context, calls []call, confirm *redis.IntCmd) []reply {
-	client, err := p.acquire(ctx)
-	if err != nil {
-		return slices.Repeat([]reply{{err: err}}, len(calls))
-	}
-	defer p.release()
-	if p.borrowed { // the service's client has other timeouts
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, p.callTimeout)
-		defer cancel()
-	}
-
-	replies := make([]reply, len(calls))
-	all := make([]int, len(calls))
-	for i := range all {
-		all[i] = i
-	}
-	elsewhere := p.pipeline(ctx, client, calls, all, replies, true, confirm)
-	p.followRedirects(ctx, calls, elsewhere, replies)
-	if len(elsewhere) > 0 && confirm != nil {
-		confirm.SetErr(errors.New("some calls were redirected to another node of the Cluster"))
-	}
-	failed := false
-	for i := range replies {
-		if replies[i].err != nil {
-			failed = true
-			replies[i].err = p.explain(errs.Call(calls[i].name(), replies[i].err))
-		}
-	}
-	if failed && p.cluster != nil {
-		p.cluster.ReloadState(ctx) // asynchronous; the primary may have changed
-	}
-	return replies
-}
-
-// pipeline sends the calls whose indexes are in which and stores their results in replies. It
-// returns the indexes of the calls that a Cluster node redirected.
-func (p *pool) pipeline(ctx context.Context, client *redis.Client, calls []call, which []int, replies []reply, evalsha bool, confirm *redis.IntCmd) (elsewhere []int) {
-	exec := execPipeline
-	if p.borrowed {
-		exec = execBorrowed
-	}
-	var unknown []int
-	for n, r := range exec(ctx, client, calls, which, evalsha, confirm) {
-		i := which[n]
-		replies[i] = r
-		switch err := replies[i].err; {
-		case err == nil:
-		case evalsha && redis.HasErrorPrefix(err, "NOSCRIPT"):
-			unknown = append(unknown, i)
-		case p.cluster != nil && isRedirect(err):
-			elsewhere = append(elsewhere, i)
-		}
-	}
-	if len(unknown) > 0 {
-		elsewhere = append(elsewhere, p.pipeline(ctx, client, calls, unknown, replies, false, confirm)...)
-	}
-	return elsewhere
-}
-
-// execPipeline sends the calls whose indexes are in which once, and returns one reply per index.
-func execPipeline(ctx context.Context, client *redis.Client, calls []call, which []int, evalsha bool, confirm *redis.IntCmd) []reply {
-	cmds := make([]noRetryCmd, len(which))
-	for n, i := range which {
-		cmds[n] = newCommand(ctx, &calls[i], evalsha)
-	}
-	_ = execCommands(ctx, client, cmds, confirm) // each command has its own error
-	replies := make([]reply, len(which))
-	for n, i := range which {
-		replies[n] = readReply(&calls[i], cmds[n].Cmd)
-	}
-	return replies
-}
-
-// execCommands sends cmds and then confirm, unless it is nil, in one pipeline.
-func execCommands(ctx context.Context, client *redis.Client, cmds []noRetryCmd, confirm *redis.IntCmd) error {
-	pipe := client.Pipeline()
-	for _, cmd := range cmds {
-		_ = pipe.Process(ctx, cmd) // only queues the command
-	}
-	if confirm != nil {
-		_ = pipe.Process(ctx, noRetryIntCmd{confirm})
-	}
-	_, err := pipe.Exec(ctx)
-	return err
-}
-
-// followRedirects resends redirected calls through the Cluster client, which follows the redirect
-// and reloads the topology.
-func (p *pool) followRedirects(ctx context.Context, calls []call, which []int, replies []reply) {
-	for _, i := range which {
-		_, moved := redis.IsMovedError(replies[i].err)
-		for _, evalsha := range []bool{true, false} {
-			cmd := newCommand(ctx, &calls[i], evalsha)
-			_ = p.cluster.Process(ctx, cmd)
-			replies[i] = readReply(&calls[i], cmd.Cmd)
-			if !redis.HasErrorPrefix(replies[i].err, "NOSCRIPT") {
-				break
-			}
-		}
-		replies[i].moved = moved
-	}
-}
-
-func isRedirect(err error) bool {
-	_, moved := redis.IsMovedError(err)
-	_, ask := redis.IsAskError(err)
-	return moved || ask
-}
-
 var errReply = errors.New("unexpected reply from the script")
 
 // readReply converts the result of cmd. A script returns either a space-separated string or a list.
@@ -300,17 +184,15 @@ const scanCount = 1000
 // scan calls found with batches of the keys that start with prefix. It uses SCAN so that it does
 // not block the server, and may therefore report a key twice.
 func (p *pool) scan(ctx context.Context, prefix string, found func(*redis.Client, []string) error) error {
-	client, err := p.acquire(ctx)
-	if err != nil {
-		return err
-	}
-	defer p.release()
 	for cursor := uint64(0); ; {
-		keys, next, err := client.Scan(ctx, cursor, prefix+"*", scanCount).Result()
-		if err == nil && len(keys) > 0 {
-			err = found(client, keys)
-		}
-		if cursor = next; cursor == 0 || err != nil {
+		err := p.use(ctx, func(to route) (err error) { // one step at a time, so that heartbeats get a turn
+			var keys []string
+			if keys, cursor, err = to.conn.Scan(ctx, cursor, prefix+"*", scanCount).Result(); err == nil && len(keys) > 0 {
+				err = found(to.node, keys)
+			}
+			return err
+		})
+		if cursor == 0 || err != nil {
 			return err
 		}
 	}

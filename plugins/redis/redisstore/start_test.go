@@ -228,20 +228,17 @@ func TestStartIsCancelled(t *testing.T) {
 // The driver's settings must match what this package relies on.
 func TestDriverSettings(t *testing.T) {
 	b := open(t, fresh(t))
-	for _, p := range []*pool{b.pools.claims, b.pools.updates} {
-		opt := p.single.Options()
-		if opt.MaxRetries != 0 || opt.Protocol != 2 || !opt.ContextTimeoutEnabled || opt.PoolSize != 4 {
-			t.Errorf("the driver is set to %d retries, RESP%d, context timeouts %v, pool %d", opt.MaxRetries, opt.Protocol, opt.ContextTimeoutEnabled, opt.PoolSize)
-		}
-		if opt.ReadBufferSize != 8<<10 || opt.WriteBufferSize != 16<<10 {
-			t.Errorf("a connection has %d bytes to read and %d to write; want 8 and 16 KiB", opt.ReadBufferSize, opt.WriteBufferSize)
-		}
+	client, _ := newClient(&b.settings, b.settings.newDialer())
+	defer client.Close()
+	opt := client.Options()
+	if opt.MaxRetries != 0 || opt.Protocol != 2 || !opt.ContextTimeoutEnabled || opt.MaxIdleConns != 1 {
+		t.Errorf("the driver is set to %d retries, RESP%d, context timeouts %v, %d idle connections", opt.MaxRetries, opt.Protocol, opt.ContextTimeoutEnabled, opt.MaxIdleConns)
+	}
+	if opt.ReadBufferSize != 8<<10 || opt.WriteBufferSize != 16<<10 {
+		t.Errorf("a connection has %d bytes to read and %d to write; want 8 and 16 KiB", opt.ReadBufferSize, opt.WriteBufferSize)
 	}
 	if !(noRetryCmd{}).NoRetry() || !(noRetryIntCmd{}).NoRetry() {
 		t.Error("commands may be sent twice")
-	}
-	if b.pools.claims.single == b.pools.updates.single {
-		t.Error("heartbeats share the claims' connections")
 	}
 	var _ redis.Cmder = noRetryCmd{}
 }

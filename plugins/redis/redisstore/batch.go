@@ -1,0 +1,173 @@
+package redisstore
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
+)
+
+// batch holds the calls of one [pool.send] and their results. The caller must not read it after it
+// has given up, because the calls continue.
+type batch struct {
+	calls   []call
+	confirm *redis.IntCmd // nil, or a WAIT command that is appended to the pipeline
+	replies []reply
+	state   atomic.Int32 // changed only with the service's client; see writeGuard
+}
+
+// The states of a batch. Only batchUnwritten changes to another state.
+const (
+	batchUnwritten = iota
+	batchWritten   // the driver has written a script
+	batchWithdrawn // the caller has given up, and no script will be written
+)
+
+// markWritten reports whether a script may be written, and records that it was.
+func (b *batch) markWritten() bool {
+	return b.state.CompareAndSwap(batchUnwritten, batchWritten) || b.state.Load() == batchWritten
+}
+
+// withdraw reports whether no script was written, and then prevents any later write.
+func (b *batch) withdraw() bool { return b.state.CompareAndSwap(batchUnwritten, batchWithdrawn) }
+
+// send runs the calls in order, in one pipeline on one connection. If confirm is not nil, it is a
+// WAIT command that is appended to the pipeline.
+func (p *pool) send(ctx context.Context, calls []call, confirm *redis.IntCmd) []reply {
+	b := &batch{calls: calls}
+	if confirm != nil {
+		b.confirm = redis.NewIntCmd(ctx, confirm.Args()...)
+	}
+	if err := p.sendOnAnyConnection(ctx, b); err != nil {
+		return slices.Repeat([]reply{{err: p.explain(err)}}, len(calls))
+	}
+	if confirm != nil {
+		confirm.SetVal(b.confirm.Val())
+		confirm.SetErr(b.confirm.Err())
+	}
+	for i := range b.replies {
+		if err := b.replies[i].err; err != nil {
+			b.replies[i].err = p.explain(errs.Call(calls[i].name(), err))
+		}
+	}
+	return b.replies
+}
+
+// sendOnAnyConnection returns a classified error if b got no replies. If a connection was lost
+// earlier and cannot be opened again, the batch was not sent, and goes to another connection.
+func (p *pool) sendOnAnyConnection(ctx context.Context, b *batch) error {
+	for {
+		var again bool
+		err := p.conns.Do(ctx, p.priority, func(ctx context.Context, c connection) error {
+			err := b.run(ctx, c)
+			again = !p.borrowed && !slices.ContainsFunc(b.replies, wasConnected) && c.isBroken(err)
+			return err
+		})
+		if notSent, ok := errors.AsType[*connpool.NotSentError](err); ok {
+			return p.notSentError(b.calls[0].name(), notSent)
+		}
+		switch abandoned := errors.Is(err, connpool.ErrAbandoned); {
+		case abandoned && p.borrowed && b.withdraw():
+			return errs.NotApplied(b.calls[0].name(), noConnectionError(err))
+		case abandoned:
+			return errs.Unknown(b.calls[0].name(), err)
+		case !again:
+			return nil
+		}
+	}
+}
+
+func wasConnected(r reply) bool { return !errors.As(r.err, new(*dialError)) }
+
+// run sends the calls on c and stores their replies. It returns the first error after which c may
+// be unusable.
+//
+// A call that fails with NOSCRIPT or a Cluster redirect was definitely not executed, so run
+// repeats it, with the script's text or on the other node. It then runs after the other calls of
+// its batch, which is safe because they do not depend on it.
+func (b *batch) run(ctx context.Context, c connection) (failure error) {
+	to, err := c.route(ctx)
+	b.replies = slices.Repeat([]reply{{err: err}}, len(b.calls))
+	if err != nil {
+		return err
+	}
+	all := make([]int, len(b.calls))
+	for i := range all {
+		all[i] = i
+	}
+	elsewhere := b.pipeline(ctx, c, to, all, true)
+	if i := slices.IndexFunc(b.replies, func(r reply) bool { return endsConnection(r.err) }); i >= 0 {
+		failure = b.replies[i].err
+	}
+	if len(elsewhere) > 0 {
+		followRedirects(ctx, to.cluster, b.calls, elsewhere, b.replies)
+		if b.confirm != nil {
+			b.confirm.SetErr(errors.New("some calls were redirected to another node of the Cluster"))
+		}
+	}
+	if to.cluster != nil && slices.ContainsFunc(b.replies, func(r reply) bool { return r.err != nil }) {
+		to.cluster.ReloadState(ctx) // asynchronous; the primary may have changed
+	}
+	return failure
+}
+
+// pipeline sends the calls whose indexes are in which and stores their replies. It returns the
+// indexes of the calls that a Cluster node redirected.
+func (b *batch) pipeline(ctx context.Context, c connection, to route, which []int, evalsha bool) (elsewhere []int) {
+	var unknown []int
+	for n, r := range c.exec(ctx, to, b, which, evalsha) {
+		i := which[n]
+		b.replies[i] = r
+		switch {
+		case r.err == nil:
+		case evalsha && redis.HasErrorPrefix(r.err, "NOSCRIPT"):
+			unknown = append(unknown, i)
+		case to.cluster != nil && isRedirect(r.err):
+			elsewhere = append(elsewhere, i)
+		}
+	}
+	if len(unknown) > 0 {
+		elsewhere = append(elsewhere, b.pipeline(ctx, c, to, unknown, false)...)
+	}
+	return elsewhere
+}
+
+// execCommands sends cmds and then confirm, unless it is nil, in one pipeline.
+func execCommands(ctx context.Context, client commander, cmds []noRetryCmd, confirm *redis.IntCmd) error {
+	pipe := client.Pipeline()
+	for _, cmd := range cmds {
+		_ = pipe.Process(ctx, cmd) // only queues the command
+	}
+	if confirm != nil {
+		_ = pipe.Process(ctx, noRetryIntCmd{confirm})
+	}
+	_, err := pipe.Exec(ctx)
+	return err
+}
+
+// followRedirects resends redirected calls through the Cluster client, which follows the redirect
+// and reloads the topology.
+func followRedirects(ctx context.Context, cluster *redis.ClusterClient, calls []call, which []int, replies []reply) {
+	for _, i := range which {
+		_, moved := redis.IsMovedError(replies[i].err)
+		for _, evalsha := range []bool{true, false} {
+			cmd := newCommand(ctx, &calls[i], evalsha)
+			_ = cluster.Process(ctx, cmd)
+			replies[i] = readReply(&calls[i], cmd.Cmd)
+			if !redis.HasErrorPrefix(replies[i].err, "NOSCRIPT") {
+				break
+			}
+		}
+		replies[i].moved = moved
+	}
+}
+
+func isRedirect(err error) bool {
+	_, moved := redis.IsMovedError(err)
+	_, ask := redis.IsAskError(err)
+	return moved || ask
+}

@@ -1,0 +1,133 @@
+package redisstore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
+)
+
+// maxUncheckedIdle is how long a reserved connection may be unused before it is probed. The driver
+// checks a connection only when it leaves the driver's pool.
+const maxUncheckedIdle = time.Second
+
+// lender takes connections from the service's client.
+type lender struct {
+	single  *redis.Client
+	cluster *redis.ClusterClient // set instead of single for a Cluster
+	key     string               // any key of the namespace
+	set     *settings
+}
+
+// newPools returns pools that use the client. readSettings must have accepted the client.
+func (c *serviceClient) newPools(s *settings, key string) pools {
+	l, size := &lender{key: key, set: s}, 0
+	if l.cluster, _ = c.client.(*redis.ClusterClient); l.cluster != nil {
+		size = l.cluster.Options().PoolSize
+	} else {
+		l.single = c.client.(*redis.Client)
+		size = l.single.Options().PoolSize
+	}
+	if size == 1 {
+		size = 0 // no connection is reserved, so the pipeline pool may serve several calls
+	}
+	return newPools(s, connpool.Config[connection]{Open: l.open, Check: l.check, Lender: &connpool.Lender{Pool: c.client, Size: size}})
+}
+
+// borrowedConn is a connection of the service's client.
+type borrowedConn struct {
+	to       route
+	reserved *redis.Conn  // nil if the driver chooses a connection, for one call
+	users    atomic.Int32 // the pool, and the goroutines of detach
+}
+
+func (l *lender) open(ctx context.Context) (connection, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.set.openTimeout())
+	defer cancel()
+	to, err := primaryOf(ctx, l.single, l.cluster, l.key)
+	if err != nil {
+		return nil, err
+	}
+	c := &borrowedConn{to: to}
+	c.users.Store(1)
+	stats := to.node.PoolStats()
+	if !shouldReserve(to.node.Options(), stats) {
+		return c, nil
+	}
+	if stats.IdleConns > 0 { // no dial is needed, and the idle connection may be dead
+		ctx, cancel = context.WithTimeout(ctx, l.set.callTimeout)
+		defer cancel()
+	}
+	c.reserved = to.node.Conn()
+	c.to.conn = c.reserved
+	if err := c.probe(ctx); err != nil {
+		c.close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// shouldReserve reports whether to take a connection out of the client's main pool, which is the
+// only kind that can be kept for heartbeats. It is false for a pool of one, and if the call would
+// have to wait although the client's pipeline pool can serve it.
+func shouldReserve(o *redis.Options, main *redis.PoolStats) bool {
+	if o.PoolSize == 1 {
+		return false
+	}
+	pipelines := main.PipelineStats
+	mainIsFull := int(main.TotalConns)-int(main.IdleConns) >= o.PoolSize
+	return !mainIsFull || pipelines == nil ||
+		int(pipelines.TotalConns)-int(pipelines.IdleConns) >= cmp.Or(o.PipelinePoolSize, redis.DefaultPipelinePoolSize)
+}
+
+// check reports whether a reserved connection still works and leads to the namespace's node.
+func (l *lender) check(ctx context.Context, conn connection, idle time.Duration) bool {
+	c := conn.(*borrowedConn)
+	to, err := primaryOf(ctx, l.single, l.cluster, l.key)
+	return err == nil && to.node == c.to.node && (idle < maxUncheckedIdle || c.probe(ctx) == nil)
+}
+
+func (c *borrowedConn) probe(ctx context.Context) error {
+	select {
+	case err := <-c.detach(func() error { return probe(ctx, c.to.conn) }):
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// detach runs call in a goroutine, so that the caller can stop waiting even if the client ignores
+// deadlines, as it does by default. The call keeps its connection until the client's own timeout.
+// (redis.Client.WithTimeout is no alternative, because it drops the hooks.)
+func (c *borrowedConn) detach(call func() error) <-chan error {
+	done := make(chan error, 1)
+	c.users.Add(1)
+	go func() {
+		var err error
+		defer func() {
+			if r := recover(); r != nil {
+				err = fmt.Errorf("the client or one of its hooks panicked: %v", r)
+			}
+			c.close()
+			done <- err
+		}()
+		err = call()
+	}()
+	return done
+}
+
+func (c *borrowedConn) route(context.Context) (route, error) { return c.to, nil }
+
+func (c *borrowedConn) isBroken(err error) bool { return c.reserved == nil || endsConnection(err) }
+
+// close returns the connection to the client once nothing uses it.
+func (c *borrowedConn) close() {
+	if c.users.Add(-1) == 0 && c.reserved != nil {
+		_ = c.reserved.Close() // fails only if it is closed already
+	}
+}

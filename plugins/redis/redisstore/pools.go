@@ -1,0 +1,115 @@
+package redisstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
+)
+
+// connection leads to the primary that holds the namespace. It serves one call at a time.
+type connection interface {
+	// route returns where to send the next commands. Errors match [store.ErrNotApplied].
+	route(ctx context.Context) (route, error)
+	// exec sends the calls whose indexes are in which once, and returns one reply per index.
+	exec(ctx context.Context, to route, b *batch, which []int, evalsha bool) []reply
+	// isBroken reports whether the connection must not serve another call after one that returned err.
+	isBroken(err error) bool
+	close()
+}
+
+// route holds the driver's clients for one call.
+type route struct {
+	conn    commander            // sends commands on the connection
+	node    *redis.Client        // the client of the primary
+	cluster *redis.ClusterClient // nil unless the primary is a Cluster node
+}
+
+// commander is a [redis.Client] or a [redis.Conn].
+type commander interface {
+	redis.Cmdable
+	Process(context.Context, redis.Cmder) error
+}
+
+// primaryOf returns the route through single, or through cluster to the primary that holds key.
+func primaryOf(ctx context.Context, single *redis.Client, cluster *redis.ClusterClient, key string) (route, error) {
+	if cluster == nil {
+		return route{conn: single, node: single}, nil
+	}
+	node, err := cluster.MasterForKey(ctx, key)
+	return route{conn: node, node: node, cluster: cluster}, err
+}
+
+// probe makes the driver connect. An error reply is no failure, because it proves a connection.
+func probe(ctx context.Context, conn commander) error {
+	err := conn.Process(ctx, noRetryCmd{redis.NewCmd(ctx, "time")}) // unlike PING, the documented ACL rule allows TIME
+	if isReply(err) && !endsConnection(err) {
+		return nil
+	}
+	return err
+}
+
+// endsConnection reports whether err, which may be nil, leaves a connection unusable.
+func endsConnection(err error) bool {
+	prefix := refusalOf(err).prefix
+	return err != nil && (!isReply(err) || prefix == "READONLY" || prefix == "NOAUTH" || prefix == "MOVED")
+}
+
+// pool sends calls of one priority. It never resends a command that may have been executed.
+type pool struct {
+	conns    *connpool.Pool[connection] // shared by all priorities
+	priority connpool.Priority
+	explain  func(error) error // adds the ACL SETUSER command to a permission error
+	borrowed bool              // the connections belong to the service's client; see FromClient
+}
+
+// pools holds a pool for each priority.
+type pools struct {
+	heartbeats *pool
+	updates    *pool // finishes, pauses and small control reads
+	polls      *pool // unfinished runs
+	claims     *pool // claims, and all other calls
+
+	conns *connpool.Pool[connection]
+}
+
+// newPools completes cfg, of which the caller sets Open, Check and Lender.
+func newPools(s *settings, cfg connpool.Config[connection]) pools {
+	cfg.Close, cfg.Broken = connection.close, connection.isBroken
+	cfg.Size, cfg.RenewalSize, cfg.Timeout = s.poolSize, s.poolSize, s.callTimeout
+	conns := connpool.New(cfg)
+	at := func(priority connpool.Priority) *pool {
+		return &pool{conns: conns, priority: priority, explain: s.addACLHint, borrowed: cfg.Lender != nil}
+	}
+	return pools{heartbeats: at(connpool.Heartbeat), updates: at(connpool.Finish), polls: at(connpool.Poll), claims: at(connpool.Bulk), conns: conns}
+}
+
+// openTimeout bounds the time to connect and to get the first reply.
+func (s *settings) openTimeout() time.Duration { return s.dialTimeout + s.callTimeout }
+
+// use runs setup or maintenance on a connection, under ctx alone. Its errors are not classified.
+func (p *pool) use(ctx context.Context, call func(route) error) error {
+	return p.conns.Use(ctx, p.priority, func(ctx context.Context, c connection) error {
+		to, err := c.route(ctx)
+		if err != nil {
+			return err
+		}
+		return call(to)
+	})
+}
+
+// notSentError classifies the error of a call that got no connection, and adds a remedy.
+func (p *pool) notSentError(name string, err *connpool.NotSentError) error {
+	switch timedOut := errors.Is(err, context.DeadlineExceeded); {
+	case p.borrowed && (timedOut || isPoolExhausted(err)):
+		return errs.NotApplied(name, noConnectionError(err))
+	case timedOut && err.Busy > 0:
+		return fmt.Errorf("%w: redis: the call was not sent because all %d connections were busy: %w; raise poolSize, unless the server itself is slow", store.ErrNotApplied, err.Busy, err)
+	}
+	return errs.NotApplied(name, err)
+}
