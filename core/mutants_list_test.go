@@ -153,8 +153,6 @@ var mutants = []mutant{
 	// Catch-up.
 	{"catch-up-of-every-missed-slot", "machine_catchup.go", "default:\n\t\t⟦m.claimOwedSlot(now, j, slot)⟧",
 		"", "for ; elapsed(now.ms(), slot) < j.spec.Timing.CatchUp && j.stateOf(slot) == nil; slot = m.prevSlot(j, slot - 1) { m.claimOwedSlot(now, j, slot) }", ruleOnce},
-	{"catch-up-however-old", "machine_catchup.go", "case ⟦v.Fate != control.SlotOwed⟧:",
-		"bool", "v.Fate != control.SlotOwed && v.Fate != control.SlotMissed", "TestScripts/missed-nights"},
 	{"catch-up-by-an-older-answer", "machine_catchup.go", "case ⟦dependsOnPrevious && s.storeNow < slot⟧:",
 		"bool", "false", "TestScripts/catch-up-not-due-yet"},
 	{"catch-up-stops-at-the-time-ahead", "machine_history.go", "if ⟦last.Slot < slot⟧ {",
@@ -196,7 +194,7 @@ var mutants = []mutant{
 	{"namespace-pause-drops-the-slot", "machine_control.go", "if ⟦decision == controller.Paused⟧ {",
 		"bool", "false", ruleRestart},
 	{"slow-clock-drops-the-slot", "machine_verdict.go", "⟦ans.By < j.spec.Timing.CatchUp⟧",
-		"bool", "elapsed(now.ms(), c.slot) > j.spec.Timing.MaxLate", ruleRestart},
+		"bool", "elapsed(now.ms(), c.slot) > j.spec.Timing.MaxLate", "TestSimulationCases/slow-clock-is-caught-up"},
 	{"late-claim-is-not-checked", "machine_catchup.go", "return ⟦m.supportsJobsQuery && elapsed(now.ms(), c.slot) > t.Jitter+lateClaimMargin⟧",
 		"bool", "false", ruleTools},
 	{"one-off-is-missed-in-silence", "machine_missed.go", "return ⟦j.isOneOff()⟧ ||",

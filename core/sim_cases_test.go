@@ -282,6 +282,18 @@ var simCases = []simCase{
 		starts: 0,
 	},
 	{
+		// Node a's clock is 90 s behind, so the store refuses its claims as late. The slots 0:00 and
+		// 0:10 are still owed, and a must catch them up.
+		name: "slow-clock-is-caught-up", nodes: 1,
+		job: func() simJob {
+			j := sameTiming(time.Second, Timing{})
+			j.timings[0].CatchUp, j.timings[1].CatchUp = 5*time.Minute, 5*time.Minute
+			return j
+		}(),
+		setup:  func(w *simWorld) { w.nodes[0].offset = -int64(90 * time.Second) },
+		starts: 2,
+	},
+	{
 		// The slot 0:20 is skipped because 0:10 is still running. Node c starts after that run has
 		// ended and must not treat 0:20 as missed.
 		name: "skipped-is-not-missed", nodes: 3, length: 28 * time.Minute,
