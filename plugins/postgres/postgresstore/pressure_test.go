@@ -73,7 +73,7 @@ func (f *fleet) startOn(backend storekit.Factory, config map[string]any) *core.S
 	return s
 }
 
-// add adds n jobs to the given schedulers.
+// add gives the schedulers n jobs, which replace those of an earlier call.
 func (f *fleet) add(n int, schedule core.Schedule, handler core.Handler, to ...*core.Scheduler) {
 	jobs := make([]core.Job, n)
 	for i := range jobs {
@@ -178,24 +178,25 @@ func TestInstanceWithOneConnectionFinishesItsRuns(t *testing.T) {
 
 func TestFromPoolRenewsWhileHandlersExhaustThePool(t *testing.T) {
 	t.Parallel()
-	const instances, jobs = 2, 48
+	const jobs = 24
 	f := newFleet(t, testSettings(t), shortLease)
-	var pools []*pgxpool.Pool
-	for range instances {
-		pools = append(pools, servicePool(t, f.set.url, func(c *pgxpool.Config) { c.MaxConns = 4 }))
-		f.startOn(FromPool(pools[len(pools)-1]), map[string]any{"schema": f.set.schema})
-	}
-	slot := soon()
-	for i, pool := range pools {
-		f.add(jobs, slot, func(ctx context.Context, _ core.Run) error {
-			_, err := pool.Exec(ctx, "SELECT pg_sleep(1)")
-			return err
-		}, f.schedulers[i])
-	}
+	config := map[string]any{"schema": f.set.schema}
+	pool := servicePool(t, f.set.url, func(c *pgxpool.Config) { c.MaxConns = 4 })
+	holder, standby := f.startOn(FromPool(pool), config), f.startOn(FromPool(servicePool(t, f.set.url, nil)), config)
+	slot, allStarted := soon(), make(chan struct{})
+	f.add(jobs, slot, func(ctx context.Context, _ core.Run) error {
+		select {
+		case <-allStarted:
+		case <-ctx.Done():
+		}
+		_, err := pool.Exec(ctx, "SELECT pg_sleep(1.5)")
+		return err
+	}, holder)
+	await.Until(t, "the runs to start", func() bool { return f.starts.Load() >= jobs })
+	close(allStarted)
+	f.add(jobs, slot, lasting(0), standby) // takes over every run whose lease expires
 	f.wantEachRunOnce(jobs)
-	for _, pool := range pools {
-		await.Until(t, "the connection to be returned", func() bool { return pool.Stat().AcquiredConns() == 0 })
-	}
+	await.Until(t, "the connection to be returned", func() bool { return pool.Stat().AcquiredConns() == 0 })
 }
 
 // New connections cost a server far more than calls do, so a small server does not recover from a
