@@ -100,7 +100,7 @@ func (p *Pool[C]) abandon(own context.Context, cancel context.CancelFunc) {
 		for {
 			select {
 			case <-success:
-				success, giveUp = nil, time.After(stragglerWait)
+				success, giveUp = nil, time.After(p.stragglerWait())
 				continue
 			case <-giveUp:
 			case <-own.Done():
@@ -111,10 +111,16 @@ func (p *Pool[C]) abandon(own context.Context, cancel context.CancelFunc) {
 	}(p.nextSuccess)
 }
 
+func (p *Pool[C]) stragglerWait() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.scale(stragglerWait)
+}
+
 // run checks c, runs call unless mayStart returns false, and releases c.
 func (p *Pool[C]) run(ctx context.Context, priority Priority, c *conn[C], mayStart func() bool, call func(context.Context, C) error) (err error) {
-	broken := true
-	defer func() { p.release(priority, c, broken, err == nil) }()
+	broken, started := true, time.Now()
+	defer func() { p.release(priority, c, started, broken, err == nil) }()
 	if p.cfg.Check != nil && !c.idleSince.IsZero() && !p.cfg.Check(ctx, c.value, time.Since(c.idleSince)) {
 		return errStale
 	}
@@ -158,7 +164,7 @@ func (p *Pool[C]) acquire(ctx context.Context, priority Priority) (*conn[C], err
 	return nil, failure
 }
 
-func (p *Pool[C]) release(priority Priority, c *conn[C], broken, succeeded bool) {
+func (p *Pool[C]) release(priority Priority, c *conn[C], started time.Time, broken, succeeded bool) {
 	// The service's only connection is returned even if calls wait, so that the service gets a turn.
 	discard := broken || p.cfg.Lender != nil && p.cfg.Lender.Size == 1
 	if discard {
@@ -167,6 +173,9 @@ func (p *Pool[C]) release(priority Priority, c *conn[C], broken, succeeded bool)
 	}
 	p.update(func(now time.Time) {
 		p.inUse[priority]--
+		if succeeded {
+			p.recordLatency(priority, now.Sub(started))
+		}
 		if succeeded && p.nextSuccess != nil {
 			close(p.nextSuccess)
 			p.nextSuccess = nil

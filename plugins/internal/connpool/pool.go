@@ -35,6 +35,9 @@ const (
 	growthWait = 3 * time.Second
 	// stragglerWait is how long an abandoned call may continue after another call has succeeded.
 	stragglerWait = 2 * time.Second
+	// latencyFactor times the server's latency is the minimum of each of the waits above, because a
+	// slow server needs fewer new connections, not more.
+	latencyFactor = 8
 	// surplusIdleTimeout is how long a connection beyond baseSize stays open without a call.
 	surplusIdleTimeout = 5 * time.Second
 	// defaultIdleTimeout outlasts two of the scheduler's default polls, which are 10 s apart.
@@ -84,6 +87,7 @@ type Pool[C any] struct {
 	queuedSince time.Time     // since when calls have queued without a spare connection; zero if there is one
 	generation  int           // incremented by Reset
 	nextSuccess chan struct{} // closed when a call succeeds; nil unless a call was abandoned since the last success
+	latency     time.Duration // the server's recent response time; see recordLatency
 	runs        heldRuns
 	timer       *time.Timer
 	timerAt     time.Time // when timer fires; zero if it is stopped
@@ -237,7 +241,7 @@ func (p *Pool[C]) grow(now time.Time) time.Time {
 
 // growthDue returns when a connection is opened for the first waiting call of the given priority.
 func (p *Pool[C]) growthDue(priority Priority) time.Time {
-	due, arrived := p.queuedSince.Add(growthWait), p.waiters[priority][0].arrived
+	due, arrived := p.queuedSince.Add(p.scale(growthWait)), p.waiters[priority][0].arrived
 	if arrived.Before(p.queuedSince) { // it waited for its own limit, or a connection was just opened
 		arrived = p.queuedSince
 	}
@@ -245,15 +249,28 @@ func (p *Pool[C]) growthDue(priority Priority) time.Time {
 	case p.size() == 0:
 		return time.Time{}
 	case p.openErr != nil:
-		return p.queuedSince.Add(urgentWait)
+		return p.queuedSince.Add(p.scale(urgentWait))
 	case p.size() < baseSize:
-		return p.queuedSince.Add(baseWait)
+		return p.queuedSince.Add(p.scale(baseWait))
 	case priority == Heartbeat:
-		return earliest(due, arrived.Add(heartbeatWait))
+		return earliest(due, arrived.Add(p.scale(heartbeatWait)))
 	case priority != Bulk:
-		return earliest(due, arrived.Add(urgentWait))
+		return earliest(due, arrived.Add(p.scale(urgentWait)))
 	}
 	return due
+}
+
+// scale lengthens a wait if the server is slow.
+func (p *Pool[C]) scale(wait time.Duration) time.Duration {
+	return max(wait, latencyFactor*p.latency)
+}
+
+// recordLatency records the duration of a successful call. A claim or a finish can only lower the
+// latency, because it may have waited for a lock on a server that is otherwise fast.
+func (p *Pool[C]) recordLatency(priority Priority, took time.Duration) {
+	if priority == Heartbeat || priority == Poll || took < p.latency {
+		p.latency = took
+	}
 }
 
 func (p *Pool[C]) open(started time.Time, generation int) {

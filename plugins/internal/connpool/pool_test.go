@@ -95,9 +95,9 @@ func TestGrowsWhileCallsQueueAndShrinksToZero(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		f.wantOpen("after a short burst", 2)
 		for _, priority := range []Priority{Bulk, Poll, Finish, Heartbeat} {
-			f.start(50, priority, 500*time.Millisecond)
+			f.start(500, priority, 50*time.Millisecond)
 		}
-		time.Sleep(10 * time.Second)
+		time.Sleep(15 * time.Second)
 		f.wantOpen("under lasting load", 6)
 		time.Sleep(25 * time.Second)
 		f.wantOpen("after the load", 2)
@@ -112,6 +112,17 @@ func TestGrowsWhileCallsQueueAndShrinksToZero(t *testing.T) {
 		}
 		time.Sleep(defaultIdleTimeout)
 		f.wantOpen("without calls", 0)
+	})
+}
+
+func TestSlowServerGetsNoMoreConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, nil)
+		f.start(1, Poll, 2*time.Second)
+		time.Sleep(3 * time.Second)
+		f.start(5, Heartbeat, 2*time.Second)
+		time.Sleep(11 * time.Second)
+		f.wantOpen("after slow heartbeats", 1)
 	})
 }
 
