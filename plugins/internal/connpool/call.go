@@ -78,43 +78,58 @@ func (p *Pool[C]) runDetached(ctx context.Context, priority Priority, c *conn[C]
 		return result()
 	case <-ctx.Done():
 	}
-	p.abandon(own, cancel)
+	go p.superviseAbandoned(own, cancel, priority, p.awaitSuccess())
 	if !decided.Swap(true) {
 		return &NotSentError{Err: ctx.Err()}
 	}
 	return fmt.Errorf("%w: %w", ErrAbandoned, ctx.Err())
 }
 
-// abandon lets the call with the context own continue until the pool is closed, or until
-// stragglerWait after another call has succeeded. The server is then responsive, so the call waits
-// for a lock or on a dead connection, and only keeps other calls from being sent.
-func (p *Pool[C]) abandon(own context.Context, cancel context.CancelFunc) {
+// superviseAbandoned cancels an abandoned call, whose context is own, if the pool is closed or if
+// the call is a straggler: it keeps calls of its priority from being sent, although another call
+// succeeded a while ago. A straggler probably waits for a lock or on a dead connection.
+func (p *Pool[C]) superviseAbandoned(own context.Context, cancel context.CancelFunc, priority Priority, success <-chan struct{}) {
+	defer cancel()
+	var overdue <-chan time.Time
+	for {
+		select {
+		case <-own.Done():
+			return
+		case <-p.ctx.Done():
+			return
+		case <-success:
+			success, overdue = nil, time.After(p.stragglerWait())
+		case <-overdue:
+			if p.isAtLimit(priority) {
+				return
+			}
+			overdue = time.After(p.stragglerWait())
+		}
+	}
+}
+
+// awaitSuccess returns a channel that is closed when the next call succeeds.
+func (p *Pool[C]) awaitSuccess() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.nextSuccess == nil {
 		p.nextSuccess = make(chan struct{})
 	}
-	go func(success <-chan struct{}) {
-		defer cancel()
-		var giveUp <-chan time.Time
-		for {
-			select {
-			case <-success:
-				success, giveUp = nil, time.After(p.stragglerWait())
-				continue
-			case <-giveUp:
-			case <-own.Done():
-			case <-p.ctx.Done():
-			}
-			return
-		}
-	}(p.nextSuccess)
+	return p.nextSuccess
 }
 
+// stragglerWait grows with the time that connecting takes, because an interrupted call costs a new
+// connection, and an overloaded server may still respond quickly to cheap calls.
 func (p *Pool[C]) stragglerWait() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.scale(stragglerWait)
+	return max(p.scale(minStragglerWait), openTimeFactor*p.openTime)
+}
+
+func (p *Pool[C]) isAtLimit(priority Priority) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.admits(priority) || p.busy() >= p.maxSize()
 }
 
 // run checks c, runs call unless mayStart returns false, and releases c.

@@ -33,11 +33,14 @@ const (
 	// growthWait is how long calls must keep queueing for each connection beyond baseSize. It
 	// outlasts the default jitter, so that one burst of claims does not grow the pool.
 	growthWait = 3 * time.Second
-	// stragglerWait is how long an abandoned call may continue after another call has succeeded.
-	stragglerWait = 2 * time.Second
+	// minStragglerWait is how long an abandoned call may keep others from being sent after another
+	// call has succeeded.
+	minStragglerWait = 2 * time.Second
 	// latencyFactor times the server's latency is the minimum of each of the waits above, because a
 	// slow server needs fewer new connections, not more.
 	latencyFactor = 8
+	// openTimeFactor times the duration of the last Open is another minimum of the wait for stragglers.
+	openTimeFactor = 32
 	// surplusIdleTimeout is how long a connection beyond baseSize stays open without a call.
 	surplusIdleTimeout = 5 * time.Second
 	// defaultIdleTimeout outlasts two of the scheduler's default polls, which are 10 s apart.
@@ -84,6 +87,7 @@ type Pool[C any] struct {
 	waiters     [priorities][]*waiter[C]
 	opening     bool
 	openErr     error         // why the last Open failed; nil if it succeeded
+	openTime    time.Duration // how long the last successful Open took
 	queuedSince time.Time     // since when calls have queued without a spare connection; zero if there is one
 	generation  int           // incremented by Reset
 	nextSuccess chan struct{} // closed when a call succeeds; nil unless a call was abandoned since the last success
@@ -278,6 +282,7 @@ func (p *Pool[C]) open(started time.Time, generation int) {
 	p.update(func(now time.Time) {
 		p.opening, p.openErr, p.queuedSince = false, err, now
 		if err == nil {
+			p.openTime = now.Sub(started)
 			p.idle = append(p.idle, &conn[C]{value: value, generation: generation})
 		} else if p.size() == 0 {
 			p.failWaiters(started, err) // later calls get a new attempt, because the server may be back

@@ -200,15 +200,37 @@ func TestSentCallOutlivesItsCaller(t *testing.T) {
 		time.Sleep(time.Minute)
 		f.wantOpen("after Timeout", 0)
 		abandon(time.Hour)
-		f.wait(Poll)
-		time.Sleep(stragglerWait)
-		f.wantOpen("after another call succeeded", 1)
-		abandon(time.Hour)
 		begin := time.Now()
 		if f.Close(); time.Since(begin) > 0 {
 			t.Errorf("Close waited %v for an abandoned call", time.Since(begin))
 		}
 	})
+}
+
+func TestAbandonedCallIsInterruptedOnlyIfItHoldsUpOthers(t *testing.T) {
+	for name, c := range map[string]struct {
+		size     int
+		openTime time.Duration
+		wantOpen int32
+	}{
+		"at the limit":    {1, 0, 1},
+		"below the limit": {4, 0, 2},
+		"slow connects":   {1, time.Second / 2, 2},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t, func(cfg *Config[int]) {
+				open := cfg.Open
+				cfg.Size = c.size
+				cfg.Open = func(ctx context.Context) (int, error) { time.Sleep(c.openTime); return open(ctx) }
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			f.Do(ctx, Bulk, lasting(time.Hour))
+			f.wait(Heartbeat)
+			time.Sleep(2 * minStragglerWait)
+			f.wantOpen(name, c.wantOpen)
+		})
+	}
 }
 
 func TestCallIsNotSentAfterItsCallerGaveUp(t *testing.T) {
