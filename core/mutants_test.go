@@ -143,6 +143,11 @@ func tryMutant(t *testing.T, binary string, i int) *caught {
 	if i < len(mutants) && slices.Contains(controlRules, mutants[i].by) {
 		cmd.Args = append(cmd.Args, "-sim.control", "-sim.seeds=640") // 128 of these seeds have operator control
 	}
+	if i < len(mutants) && mutants[i].file == "machine_screen.go" {
+		cmd.Args = append(cmd.Args, "-sim.screen=only", "-sim.seeds=384") // 128 of these seeds screen
+	} else if i < len(mutants) {
+		cmd.Args = append(cmd.Args, "-sim.screen=off") // screening avoids most denied claims, which other mutants need
+	}
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1") // run the seeds in order, so that the same ones fail every time
 	out, err := cmd.CombinedOutput()
 	if *mutantNamed != "" && i < len(mutants) {

@@ -67,6 +67,8 @@ func (p *simProcess) do(a action) {
 		}, func(err error) simReply {
 			return func(m *machine, now instant) { p.jobsAnswered(m, now, a.query, jobsResult{}, err) }
 		})
+	case doOpenSlots:
+		p.readOpenSlots(a.open, a.timeout)
 	case doVerifyFinish:
 		p.call("history", r.job.spec.Name, a.timeout, func(*simCall) simReply {
 			ans, err := w.store.history(r.job.spec.Name, catchUpHistory)

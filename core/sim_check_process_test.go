@@ -170,6 +170,9 @@ func (p *simProcess) recordClaimResponse(r *claim, req *store.ClaimRequest, ans 
 		}
 	case store.VerdictRunning:
 		v.l.markAware(p, req.Slot)
+		if r.grace.probe == probePending {
+			v.probedAt = p.w.now
+		}
 	case store.VerdictOverlap:
 		v.l.markAware(p, ans.Slot)
 		v.overlapped, v.blockedBy = req.Slot, ans.Slot

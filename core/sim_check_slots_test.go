@@ -31,6 +31,7 @@ type simJobView struct {
 	newestRead     int64                   // the newest granted slot in the last jobs query
 	decidedBlindly int64                   // the newest past slot when the process last gave up on the jobs query
 	missed         int64                   // the last slot that the process reported as missed
+	probedAt       int64                   // true time when the store last denied a probe; see probeState
 	absent         bool                    // the job is currently removed
 }
 
@@ -84,7 +85,8 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 	p := v.p
 	stalled := e.Reason == SkipLate && v.l.runs[e.Last] == nil && elapsed(p.instant().ms(), e.Last) > v.spec.Timing.MaxLate
 	again := e.Reason == SkipUnreachable || e.Reason == SkipUnknown || stalled && e.Slot == e.Last && e.Last == v.prev(p.instant().ms())
-	if before := v.lastSkip(e.Last); before != nil && before.overlap {
+	before := v.lastSkip(e.Last)
+	if before != nil && before.overlap {
 		again = false // the claim is from before the job was removed and added again
 	}
 	v.skips = append(v.skips, simSkip{e.Slot, e.Last, again, e.Reason == SkipOverlap})
@@ -109,6 +111,9 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 	case SkipOverlap:
 		v.recoveries++ // the other run may have begun after the slot; see ruleSkipped
 		wanted := !p.stopping && e.Last > v.since && e.Last >= v.prev(p.instant().ms())
+		if r := v.l.runs[v.blockedBy]; before != nil && r != nil && r.last().number > 1 {
+			wanted = false // the claim has waited as long as it could, and an earlier attempt may have overlapped the slot
+		}
 		if r := v.l.runs[v.blockedBy]; wanted && v.overlapped == e.Last && v.blockedBy < e.Last && r != nil && r.last().proc == p && !r.last().grantReceived && v.unanswered(r.slot) {
 			p.w.fail(ruleOwnGrant, p.w.now-int64(3*time.Minute), e.Job, e.Last, "%s skips the slot for overlap with its own grant of %s, which it never received", p.name, simSlot(r.slot))
 		}
@@ -265,13 +270,18 @@ func (p *simProcess) auditClaims() {
 }
 
 // holderGraceEnd returns the true time until which the process may wait for the holder of a run,
-// because a read has failed. The process notices the store's return within one heartbeat.
+// because a read has failed or a probe was denied. The process notices the store's return within one
+// heartbeat.
 func (v *simJobView) holderGraceEnd() int64 {
-	if v.p.checks.readFailedAt == 0 {
+	from := v.probedAt
+	if at := v.p.checks.readFailedAt; at != 0 {
+		from = max(from, at+int64(v.p.shortestBeat()))
+	}
+	if from == 0 {
 		return 0
 	}
 	spec := jobPolicy{Timing: v.spec.Timing}
-	return v.p.checks.readFailedAt + int64(v.p.shortestBeat()+spec.callTimeout()+spec.Timing.Heartbeat*3/4+time.Second)
+	return from + int64(spec.callTimeout()+spec.Timing.Heartbeat*3/4+time.Second)
 }
 
 // expectCatchUp verifies that, after a start, the newest past slot of each job is run if it was

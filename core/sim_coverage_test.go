@@ -30,6 +30,10 @@ type simCoverage struct {
 	Missed, RenewedAfterOutage, Probes, OneOffsDelayed, StartsAfterPause int
 	VerdictsPaused, VerdictsOverlapped, VerdictsMissed, VerdictsDelayed  int
 
+	// Screening.
+	ScreenFiltered, ScreenUnfiltered, ScreenErrors, ScreenTimeouts    int
+	ScreenStale, ScreenOutlastedSlot, ScreenedOut, ScreenedFirstSlots int
+
 	// Operator control.
 	ControlConflicts, ControlWritesFailed                                                         int
 	RequestsStarted, RequestsWithdrawn, RequestsExpired, RequestsUnbound, Reruns, ManualTakeovers int

@@ -150,13 +150,13 @@ func (p *simProcess) call(verb, job string, timeout time.Duration, apply func(*s
 }
 
 func (c *simCall) isRead() bool {
-	return c.verb == "recall" || c.verb == "history" || c.verb == "jobs" || c.verb == "control read"
+	return c.verb == "recall" || c.verb == "history" || c.verb == "jobs" || c.verb == "control read" || c.verb == "open slots"
 }
 
 // fail returns the reply that delivers err.
 func (c *simCall) fail(err error) simReply {
 	return func(m *machine, now instant) {
-		if c.isRead() {
+		if c.isRead() && c.verb != "open slots" { // a failure of that read is not an outage
 			c.p.checks.readFailedAt = c.p.w.now
 		}
 		c.onError(err)(m, now)

@@ -24,6 +24,7 @@ type simPlan struct {
 	grace  time.Duration
 
 	control   bool // the store keeps control records, and an operator uses them
+	screens   bool // the instances are crowded for much of the time, and screen their slots
 	claimOnly model.ClaimOnly
 	fault     model.Fault
 
@@ -67,7 +68,7 @@ func (p *simPlan) spec(no, version int) *Job {
 }
 
 // hasJobsQuery is false for the seeds that simulate a plugin without the jobs query.
-func (p *simPlan) hasJobsQuery() bool { return p.seed%2 == 0 || p.control }
+func (p *simPlan) hasJobsQuery() bool { return p.seed%2 == 0 || p.control || p.screens }
 
 func (p *simPlan) describeStore() store.Description {
 	d := store.Description{Kind: p.kind, Memory: store.Memory{Forever: true}}

@@ -46,6 +46,9 @@ func newSimProcess(n *simNode, name string) *simProcess {
 		instance: name, kind: w.plan.kind, readsControl: w.plan.control, supportsJobsQuery: w.plan.hasJobsQuery(), maxRuns: p.maxRuns, maxInFlight: w.plan.maxInFlight, grace: w.plan.grace, maxSweepInterval: maxSweepInterval,
 		rand: w.random(name + " machine"), seed: fnv64(name), newID: p.newID,
 	})
+	if w.plan.screens {
+		p.m.minScreenedJobs = 1
+	}
 	return p
 }
 
@@ -63,6 +66,7 @@ func (p *simProcess) begin() {
 	for i := range p.w.plan.jobs {
 		p.jobs = append(p.jobs, newSimJobView(p, i))
 	}
+	p.scheduleLosses()
 	p.step(func(m *machine, now instant) {
 		for _, v := range p.jobs {
 			m.add(now, newJob(v.spec.Name), v.spec)

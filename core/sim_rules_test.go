@@ -62,6 +62,9 @@ const (
 	ruleSkipped     = "catch-up does not run what overlap skipped"
 	ruleNothingLeft = "nothing stays running once all have stopped and one has started again"
 
+	ruleScreenedInTime  = "a healthy instance screens a slot within the jitter"
+	ruleScreenedStandby = "a run that a read showed as granted is watched within a heartbeat"
+
 	ruleRestart = "one more instance in a settled fleet finds nothing to catch up"
 	ruleOutage  = "a run whose holder stays alive is not repeated after a complete outage"
 	ruleTools   = "the tools' verdict on a slot matches what happened to it"

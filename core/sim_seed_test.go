@@ -19,6 +19,7 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 		p.kind = store.KindClaimOnly
 		p.claimOnly = oneOf(r, model.ClaimOnly{}, model.ClaimOnly{NoFence: true}, model.ClaimOnly{Memory: store.Memory{Window: 4 * time.Minute}})
 	}
+	p.screens = seedScreens(seed) && p.kind == store.KindLease
 	if seed%3 == 1 {
 		p.maxInFlight = 2 // low enough that claims have to queue
 	}

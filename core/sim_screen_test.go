@@ -1,0 +1,154 @@
+package core
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// This file simulates screening. A simulated fleet is too small to be crowded, so the seeds that
+// screen record losses against instances that do not exist.
+
+// seedScreens selects every third group of eight seeds, so that screening meets every fault profile
+// and operator control.
+func seedScreens(seed uint64) bool { return seed/8%3 == 1 && *simScreen != "off" }
+
+// scheduleLosses makes the process crowded in three of four hours. Its real wins end that state.
+func (p *simProcess) scheduleLosses() {
+	if p.dead || !p.w.plan.screens {
+		return
+	}
+	if p.rand.IntN(4) > 0 {
+		for range 1024 {
+			p.m.screen.Record(false, len(p.jobs))
+		}
+	}
+	p.w.after(time.Hour, p.scheduleLosses)
+}
+
+// readOpenSlots executes a doOpenSlots action. Besides the faults of the network, the store ignores
+// the filter of every second read and fails a few reads, which leaves the process healthy.
+func (p *simProcess) readOpenSlots(q *openQuery, timeout time.Duration) {
+	w, req := p.w, q.request()
+	p.checkReadIsPunctual(q, timeout)
+	if p.rand.IntN(2) == 0 {
+		req.OpenSlot = 0
+	}
+	fail := func(err error) simReply {
+		return func(m *machine, now instant) { p.openSlotsAnswered(m, now, q, store.JobsAnswer{}, nil, err) }
+	}
+	p.call("open slots", "", timeout, func(*simCall) simReply {
+		if p.rand.IntN(50) == 0 {
+			return fail(errSimUnclassified)
+		}
+		ans, err := w.store.model.Jobs(simContext, req)
+		if err != nil {
+			w.fail(ruleValid, w.now, "", 0, "read of open slots: %v", err)
+		}
+		var granted []string
+		for _, name := range req.Jobs {
+			l := w.store.ledgerOf(name)
+			if l.clampLeases(w.store.now()); l.runs[q.slot] != nil && !openSlots(&ans, q.slot)(name) {
+				granted = append(granted, name)
+			}
+		}
+		return func(m *machine, now instant) { p.openSlotsAnswered(m, now, q, ans, granted, nil) }
+	}, fail)
+	if p.rand.IntN(100) == 0 {
+		w.after(50*time.Microsecond, func() { p.interruptRead(req.Jobs[0]) })
+	}
+}
+
+// checkReadIsPunctual verifies that a healthy process sends a read within the jitter, and that a
+// read that hangs leaves the claim punctual.
+func (p *simProcess) checkReadIsPunctual(q *openQuery, timeout time.Duration) {
+	since, healthy := p.healthySince()
+	by := elapsed(p.instant().ms(), q.slot)
+	for _, j := range q.jobs {
+		v := p.view(j.spec.Name)
+		t := &v.spec.Timing
+		if healthy && since < p.w.now-int64(by+time.Second) && v.since < q.slot && (by > t.Jitter || by+timeout > min(t.Jitter+lateClaimMargin, t.MaxLate)) {
+			p.w.fail(ruleScreenedInTime, since, v.spec.Name, q.slot, "%s reads %v after the slot with a timeout of %v; Jitter is %v", p.name, by, timeout, t.Jitter)
+		}
+	}
+}
+
+// interruptRead replaces a job or injects one of the plan's faults while a read is in flight, because
+// random faults rarely meet so short a period.
+func (p *simProcess) interruptRead(job string) {
+	w, v := p.w, p.view(job)
+	if p.dead || p.stopping || p.node.paused || v.absent || w.healed {
+		return
+	}
+	kind := oneOf(p.rand, "replace", "replace", "stop", "swap", "step", "freeze", "suspend")
+	if slices.ContainsFunc(w.plan.faults, func(f simFaultRate) bool { return f.kind == kind }) {
+		injectNodeFault(kind, p.node, p.rand)
+	} else if kind == "replace" {
+		spec := v.spec
+		if spec.Timeout = p.m.jobs[job].spec.Timeout - 1; spec.Timeout < 0 { // a change that no handler notices
+			spec.Timeout = 10_000 * time.Hour
+		}
+		w.record(simEntry{actor: p.name, what: "replaces the job", job: job})
+		p.step(func(m *machine, now instant) { m.addOrReplace(now, newJob(job), spec, nil) })
+	}
+}
+
+// injectNodeFault is set by init, because simNodeFaults refers to interruptRead.
+var injectNodeFault func(kind string, n *simNode, r *rand.Rand)
+
+func init() {
+	injectNodeFault = func(kind string, n *simNode, r *rand.Rand) { simNodeFaults[kind](n, r) }
+}
+
+// openSlotsAnswered delivers the result of a read. granted lists the jobs whose slot the response
+// rightly shows as granted. Such a response counts as the verdict Running, so the bounds on takeover
+// and handover are those of an instance that has claimed the slot.
+func (p *simProcess) openSlotsAnswered(m *machine, now instant, q *openQuery, ans store.JobsAnswer, granted []string, err error) {
+	c := p.w.coverage
+	switch {
+	case err == errSimTimeout:
+		c.ScreenTimeouts++
+	case err != nil:
+		c.ScreenErrors++
+	case ans.Filtered:
+		c.ScreenFiltered++
+	default:
+		c.ScreenUnfiltered++
+	}
+	m.observeClocks(now) // a clock that went back ends the wait
+	for _, j := range q.jobs {
+		v, result := p.view(j.spec.Name), "open"
+		switch {
+		case j.slot != q.slot || j.handle >= 0 || j.removed() || p.stopping:
+			c.ScreenStale++
+			result = "no longer awaited"
+		case slices.Contains(granted, j.spec.Name):
+			c.ScreenedOut++
+			result, v.settled = "granted", max(v.settled, q.slot)
+			v.l.markAware(p, q.slot)
+			v.expectStandby(v.l.runs[q.slot])
+		case v.next(q.slot) <= now.ms():
+			c.ScreenOutlastedSlot++
+		case err == nil && !v.l.granted:
+			c.ScreenedFirstSlots++
+		}
+		p.w.record(simEntry{actor: p.name, what: "has screened the slot: {text} {err}", job: j.spec.Name, slot: q.slot, text: result, err: err})
+	}
+	m.openSlotsAnswered(now, q, ans, err)
+}
+
+// expectStandby verifies that a healthy process watches a run one Heartbeat after a read has shown it
+// as granted, unless the run has ended.
+func (v *simJobView) expectStandby(r *simRun) {
+	p, readAt := v.p, v.p.w.now
+	p.w.after(v.spec.Timing.Heartbeat+250*time.Millisecond, func() {
+		if p.dead || p.stopping || r == nil || r.ended || v.absent || p.jobs[v.l.no] != v {
+			return
+		}
+		if since, ok := p.healthySince(); ok && since < readAt && p.m.jobs[v.l.job].stateOf(r.slot) == nil {
+			p.w.fail(ruleScreenedStandby, readAt, v.l.job, r.slot, "%s, healthy since %s, does not watch the run", p.name, simClock(since))
+		}
+	})
+}
