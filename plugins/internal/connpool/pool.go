@@ -39,8 +39,11 @@ const (
 	// latencyFactor times the server's latency is the minimum of each of the waits above, because a
 	// slow server needs fewer new connections, not more.
 	latencyFactor = 8
-	// openTimeFactor times the duration of the last Open is another minimum of the wait for stragglers.
+	// openTimeFactor times the duration of the last Open is another minimum of the wait for
+	// stragglers, and of growthWait and urgentWait, because a busy server is slow to connect.
 	openTimeFactor = 32
+	// maxOpenTimeWait limits that minimum for growth, because a dead first host also slows Open.
+	maxOpenTimeWait = 5 * time.Second
 	// surplusIdleTimeout is how long a connection beyond baseSize stays open without a call.
 	surplusIdleTimeout = 5 * time.Second
 	// defaultIdleTimeout outlasts two of the scheduler's default polls, which are 10 s apart.
@@ -245,7 +248,8 @@ func (p *Pool[C]) grow(now time.Time) time.Time {
 
 // growthDue returns when a connection is opened for the first waiting call of the given priority.
 func (p *Pool[C]) growthDue(priority Priority) time.Time {
-	due, arrived := p.queuedSince.Add(p.scale(growthWait)), p.waiters[priority][0].arrived
+	minWait := min(openTimeFactor*p.openTime, maxOpenTimeWait)
+	due, arrived := p.queuedSince.Add(max(p.scale(growthWait), minWait)), p.waiters[priority][0].arrived
 	if arrived.Before(p.queuedSince) { // it waited for its own limit, or a connection was just opened
 		arrived = p.queuedSince
 	}
@@ -259,7 +263,7 @@ func (p *Pool[C]) growthDue(priority Priority) time.Time {
 	case priority == Heartbeat:
 		return earliest(due, arrived.Add(p.scale(heartbeatWait)))
 	case priority != Bulk:
-		return earliest(due, arrived.Add(p.scale(urgentWait)))
+		return earliest(due, arrived.Add(max(p.scale(urgentWait), minWait)))
 	}
 	return due
 }

@@ -126,6 +126,20 @@ func TestSlowServerGetsNoMoreConnections(t *testing.T) {
 	})
 }
 
+func TestSlowConnectsDelayGrowth(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, func(cfg *Config[int]) {
+			open := cfg.Open
+			cfg.Open = func(ctx context.Context) (int, error) { time.Sleep(time.Second); return open(ctx) }
+		})
+		f.start(2, Bulk, time.Hour)
+		time.Sleep(3 * time.Second)
+		if got := f.wait(Finish); got < maxOpenTimeWait || got > maxOpenTimeWait+time.Second {
+			t.Errorf("a finish waited %v; want about %v", got, maxOpenTimeWait)
+		}
+	})
+}
+
 func TestOneConnectionServesAllCallsByPriority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, nil)
@@ -144,6 +158,7 @@ func TestOneConnectionServesAllCallsByPriority(t *testing.T) {
 		if got := []Priority{<-served, <-served, <-served, <-served}; !slices.IsSorted(got) {
 			t.Errorf("served in the order %v", got)
 		}
+		synctest.Wait() // for the last call to return
 	})
 }
 
