@@ -16,7 +16,8 @@ import (
 
 type screenState struct {
 	screen.Policy
-	unsent []*openQuery // collected while further slots are due
+	unsent   []*openQuery // collected while further slots are due
+	sweepDue int64        // monotonic time by which a sweep must follow a granted slot; 0 once it is requested
 }
 
 // openQuery asks for which of the jobs a slot is still open.
@@ -68,7 +69,7 @@ func (m *machine) screenSlot(now instant, j *job) bool {
 		deadline = min(deadline, following)
 	}
 	timeout := min(screen.ReadTimeout(callTimeout(j), elapsed(deadline, now.ms())), lateClaimMargin) // the claim stays punctual
-	if j.disabled() { // the schedule has just panicked, which removed the timer
+	if j.disabled() {                                                                                // the schedule has just panicked, which removed the timer
 		return true
 	}
 	if timeout < screen.MinReadTimeout {
@@ -86,8 +87,9 @@ func (m *machine) screenSlot(now instant, j *job) bool {
 }
 
 // sendOpenQueries sends the collected reads once no further slot is due. A large read is divided
-// by name, because a store reads adjacent names most cheaply.
+// by name, because a store reads adjacent names most cheaply. It also requests the sweep for earlier reads.
 func (m *machine) sendOpenQueries(now instant) {
+	m.requestSweepForGrants()
 	if _, more := m.slots.PeekDue(now.wall); more {
 		return
 	}
@@ -150,5 +152,15 @@ func (m *machine) passGrantedSlot(now instant, j *job) {
 	j.endPauseBefore(slot)
 	m.abandonOlderClaims(now, j, slot)
 	m.scheduleSlot(j, m.nextSlot(j, slot))
-	m.recall.sweepBy(now.mono + int64(j.spec.Timing.Heartbeat))
+	due := now.mono + int64(j.spec.Timing.Heartbeat)
+	m.screen.sweepDue = min(cmp.Or(m.screen.sweepDue, due), due)
+}
+
+// requestSweepForGrants requests the sweep that passGrantedSlot needs. It waits for a sweep in flight,
+// because a request would repeat that sweep immediately, and a slow store would get no break.
+func (m *machine) requestSweepForGrants() {
+	if s := &m.screen; s.sweepDue != 0 && !m.recall.sweeping() {
+		m.recall.sweepBy(s.sweepDue)
+		s.sweepDue = 0
+	}
 }

@@ -192,7 +192,11 @@ func (s *script) doJobsAnswer(w *words, jobs []string) error {
 		}
 		ans.Jobs = append(ans.Jobs, state)
 	}
-	s.m.jobsAnswered(s.instant, c.query, ans, failed)
+	if c.kind == doOpenSlots {
+		s.m.openSlotsAnswered(s.instant, c.open, ans, failed)
+	} else {
+		s.m.jobsAnswered(s.instant, c.query, ans, failed)
+	}
 	s.turn()
 	return nil
 }

@@ -107,6 +107,7 @@ type script struct {
 	m         *machine
 	kind      store.Kind
 	tellsJobs bool
+	crowded   bool
 	seed      uint64
 	maxRuns   int
 	atOnce    int // claims in flight
@@ -168,6 +169,12 @@ func (s *script) begin(at time.Time) {
 			return store.ClaimID{15: s.ids}
 		},
 	})
+	if s.crowded {
+		s.m.minScreenedJobs = 1
+		for range 1024 {
+			s.m.screen.Record(false, 1)
+		}
+	}
 	for _, j := range s.jobs {
 		s.m.add(s.instant, newJob(j.Name), j)
 	}
@@ -268,6 +275,9 @@ func (s *script) act(a action) {
 	case doJobs:
 		c.what = "jobs"
 		s.say("jobs %s", strings.Join(a.query.names(), " "))
+	case doOpenSlots:
+		c.what = "jobs"
+		s.say("jobs %s open=%s", strings.Join(a.open.request().Jobs, " "), s.slot(a.open.slot))
 	case doVerifyFinish:
 		c.what, c.job = "history", a.attempt.job
 		s.say("history %s", c.job.spec.Name)
@@ -300,6 +310,8 @@ func (s *script) refuse(a action) {
 		s.m.historyAnswered(s.instant, a.job, store.HistoryAnswer{}, err)
 	case doJobs:
 		s.m.jobsAnswered(s.instant, a.query, store.JobsAnswer{}, err)
+	case doOpenSlots:
+		s.m.openSlotsAnswered(s.instant, a.open, store.JobsAnswer{}, err)
 	case doVerifyFinish:
 		s.m.verifyFinishAnswered(s.instant, a.attempt, store.HistoryAnswer{}, err)
 	}

@@ -59,6 +59,7 @@ func (s *script) doMachine(w *words) error {
 		return fmt.Errorf("unknown kind %q", kind)
 	}
 	s.tellsJobs = w.option("jobs", "") == "told"
+	s.crowded = w.option("crowded", "") == "yes"
 	s.unseen = w.duration("unseen")
 	s.maxRuns, s.atOnce, s.grace, s.seed = w.int("maxruns"), w.int("atonce"), w.duration("grace"), uint64(w.int("seed"))
 	return nil
