@@ -40,6 +40,7 @@ type simSkip struct {
 	from, to   int64
 	mayCatchUp bool
 	overlap    bool
+	unknown    bool
 }
 
 func newSimJobView(p *simProcess, no int) *simJobView {
@@ -89,7 +90,7 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 	if before != nil && before.overlap {
 		again = false // the claim is from before the job was removed and added again
 	}
-	v.skips = append(v.skips, simSkip{e.Slot, e.Last, again, e.Reason == SkipOverlap})
+	v.skips = append(v.skips, simSkip{e.Slot, e.Last, again, e.Reason == SkipOverlap, e.Reason == SkipUnknown})
 	v.settled = max(v.settled, e.Last)
 	delete(v.pendingClaims, e.Slot)
 	p.w.record(simEntry{actor: p.name, what: "skips the slot: {text} {err}", job: e.Job, slot: e.Slot, text: string(e.Reason), err: e.Err})
@@ -110,7 +111,7 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 		}
 	case SkipOverlap:
 		v.recoveries++ // the other run may have begun after the slot; see ruleSkipped
-		wanted := !p.stopping && e.Last > v.since && e.Last >= v.prev(p.instant().ms())
+		wanted := !p.stopping && e.Last > v.since && e.Last >= v.prev(p.instant().ms()) && !v.blockedByDuplicate(e.Last)
 		if r := v.l.runs[v.blockedBy]; before != nil && r != nil && r.last().number > 1 {
 			wanted = false // the claim has waited as long as it could, and an earlier attempt may have overlapped the slot
 		}
@@ -149,6 +150,9 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 	if newer := v.l.runs[v.l.newest]; e.Reason == SkipSuperseded && newer != nil && newer.request != nil && (v.l.declined[e.Last] || v.l.startedOnWrongClock(newer)) {
 		return // another instance skipped or overlooked the slot, and a manual run followed
 	}
+	if v.blockedByDuplicate(e.Last) {
+		return
+	}
 	if e.Reason == SkipSuperseded && v.overlapped == e.Last {
 		return // an overlap or a pause delayed the slot until the next one was due
 	}
@@ -164,6 +168,13 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 	if ok && since < due-int64(2*time.Second) && v.clocksAgree() && v.l.runs[e.Last] == nil {
 		p.w.fail(ruleStarve, due, e.Job, e.Last, "%s, healthy since %s, skips the slot (%s), and no instance runs it", p.name, simClock(since), e.Reason)
 	}
+}
+
+// blockedByDuplicate reports whether slot was denied for overlap with a run that the store granted to
+// a duplicate of a denied claim. The process cannot expect that grant, and has dropped the claim's id.
+func (v *simJobView) blockedByDuplicate(slot int64) bool {
+	r, s := v.l.runs[v.blockedBy], v.lastSkip(v.blockedBy)
+	return v.overlapped == slot && r != nil && r.last().proc == v.p && r.last().byDuplicate && s != nil && !s.unknown
 }
 
 // heldDuringSweep reports whether an older run ended after both the slot's time and the start of the

@@ -10,6 +10,7 @@ import (
 // the run if this is its first attempt. before is the previous attempt, or nil.
 func (l *simLedger) checkGrant(a, before *simAttempt, c *simCall) {
 	p := a.proc
+	a.byDuplicate = c.isDuplicate
 	if a.reason == store.ReasonCatchUp {
 		l.w.coverage.CatchUps++
 	}

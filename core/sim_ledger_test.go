@@ -88,6 +88,7 @@ type simAttempt struct {
 	handlerStarted   bool          // its handler was started
 	stuck            bool          // its handler ignored a cancellation for StopTimeout
 	grantReceived    bool          // its process received VerdictWon
+	byDuplicate      bool          // the store granted a delayed duplicate of the claim
 	confirmed        bool          // a heartbeat was accepted
 	finishAbandoned  bool          // its process abandoned the finish
 	storeClockJumped bool          // the store's clock jumped forward since the last renewal
