@@ -32,6 +32,7 @@ var (
 	simSeed        = flag.Int64("sim.seed", -1, "simulate this seed only")
 	simReplayLine  = flag.String("sim.replay", "", "replay the shrunk simulation that a failing seed printed")
 	simOnlyControl = flag.Bool("sim.control", false, "skip the seeds without operator control")
+	simScreen      = flag.String("sim.screen", "", `"only" skips the seeds that do not screen; with "off", no seed screens`)
 	simLong        = flag.Bool("sim.long", false, "print the unfiltered trace of a failure")
 )
 
@@ -66,7 +67,7 @@ func TestSimulation(t *testing.T) {
 	var mu sync.Mutex
 	forEachSeed(seeds, func(seed uint64) bool {
 		seed += *simFirst
-		if *simOnlyControl && !seedHasControl(seed) {
+		if *simOnlyControl && !seedHasControl(seed) || *simScreen == "only" && !seedScreens(seed) {
 			return true
 		}
 		r := simReplay{seed: seed, length: length}
@@ -89,7 +90,7 @@ func TestSimulation(t *testing.T) {
 		return
 	}
 	t.Logf("%d seeds of %v in %v\n%v", seeds, length, time.Since(began).Round(time.Millisecond), &total)
-	if missing := total.missing(); len(missing) > 0 && seeds >= 200 && !*simOnlyControl {
+	if missing := total.missing(); len(missing) > 0 && seeds >= 200 && !*simOnlyControl && *simScreen == "" {
 		t.Errorf("no seed covered these situations: %v", missing)
 	}
 }
