@@ -139,6 +139,9 @@ func (m *machine) admitClaim(now instant, c *claim) bool {
 	case decision == controller.Proceed:
 		return true
 	case decision == controller.Wait:
+		if c.origin == originTakeover && m.health.control.err != nil { // a standby may refuse this read too
+			c.grace.takeoverFailed()
+		}
 		c.state = claimAwaitingControl
 		m.awaitControl(c)
 		m.retryClaimAfter(now, c, maxSleep) // the timer only enforces the deadline

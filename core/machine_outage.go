@@ -54,7 +54,7 @@ const (
 	probeAnswered
 )
 
-// takeoverFailed records that the store did not apply a takeover.
+// takeoverFailed records that the store did not apply a takeover, or failed the read before it.
 func (g *holderGrace) takeoverFailed() {
 	if g.probe == probeUnused && g.leaseExpiry != 0 {
 		g.probe = probePending
@@ -91,6 +91,8 @@ func (m *machine) awaitsHolder(now instant, r *runBase) bool {
 		return false
 	case b.lasts():
 		return true
+	case g.leaseExpiry >= b.until+int64(graceOf(r.job)): // an old blackout must not use up the grace
+		return false
 	default:
 		g.until = b.until + int64(graceOf(r.job))
 		if g.probe == probePending { // the takeover failed because of the blackout

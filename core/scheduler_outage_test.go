@@ -103,8 +103,13 @@ func (s interceptedStore) GetControl(ctx context.Context, q store.GetControlRequ
 // promoted. The other instances execute no run, so only their takeovers show them the outage.
 func TestReadOnlyStoreRepeatsNoHealthyRun(t *testing.T) {
 	const jobs, from, outage = 20, time.Hour + 8*time.Second, 42 * time.Second
+	writes := []string{"claim", "heartbeat", "finish"}
+	writesAndControl := append([]string{"get namespace"}, writes...) // as on PostgreSQL
 	for _, down := range []time.Duration{0, 10 * time.Second, 27 * time.Second, 39 * time.Second} {
-		for _, crash := range []bool{false, true} {
+		for _, tt := range []struct {
+			refused []string
+			crash   bool
+		}{{writes, false}, {writes, true}, {writesAndControl, false}, {writesAndControl, true}} {
 			inControlWorld(t, func(t *testing.T, w *world) {
 				at(59 * time.Minute)
 				specs := copiesOf(hourly(w.working(2*time.Minute)), jobs)
@@ -116,10 +121,10 @@ func TestReadOnlyStoreRepeatsNoHealthyRun(t *testing.T) {
 				time.Sleep(down)
 				setFault(all, whole)
 				for _, in := range all {
-					in.link.setFor(cut, "claim", "heartbeat", "finish")
+					in.link.setFor(cut, tt.refused...)
 				}
 				want := "1h0m0s/1 running"
-				if crash {
+				if tt.crash {
 					all[0].kill()
 					want = "1h0m0s/1 interrupted, 1h0m0s/2 running"
 				}
@@ -127,10 +132,10 @@ func TestReadOnlyStoreRepeatsNoHealthyRun(t *testing.T) {
 				for _, in := range all {
 					in.link.setFor(whole)
 				}
-				time.Sleep(20 * time.Second) // a retry and the grace
+				time.Sleep(25 * time.Second) // a retry and the grace
 				for _, j := range specs {
 					if w.wantHistory(j.Name, want); t.Failed() {
-						t.Fatalf("reads failed for %v", down)
+						t.Fatalf("all calls failed for %v, and then %v", down, tt.refused)
 					}
 				}
 			})
