@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
 // triggerRequest is one call of [Scheduler.RunNow].
@@ -210,7 +211,22 @@ func errorOr(first bool, a, b error) error {
 // manualHolderName returns the instance name that is stored for a manual run. It includes the
 // requester and is truncated to the store's limit.
 func manualHolderName(instance string, by By) string {
-	return truncate(instance+store.AskedBy+by.String(), store.MaxNameBytes)
+	name := truncate(instance+store.AskedBy+by.String(), store.MaxNameBytes)
+	if _, slot := control.CutRerunSuffix(name); slot != 0 { // the requester's text must not read as a re-run
+		return name[:len(name)-1]
+	}
+	return name
+}
+
+// rerunHolderName is like manualHolderName, and also names the slot that the run repeats, unless
+// rerun is 0 or the instance's name leaves no room.
+func rerunHolderName(instance string, by By, rerun int64) string {
+	name, suffix := manualHolderName(instance, by), control.RerunSuffix(rerun)
+	room := store.MaxNameBytes - len(suffix)
+	if rerun == 0 || room < len(instance)+len(store.AskedBy) {
+		return name
+	}
+	return truncate(name, room) + suffix
 }
 
 // isOwnHolder reports whether holder names this instance, with or without the suffix of

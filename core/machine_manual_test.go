@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
 // TestRecognizesOwnManualRuns checks that an instance recognizes its own manual runs even if the
@@ -16,6 +17,25 @@ func TestRecognizesOwnManualRuns(t *testing.T) {
 			if m.isOwnHolder(holder) != want {
 				t.Fatalf("instance name of %d bytes: isOwnHolder(%q) = %t; want the opposite", n, holder, !want)
 			}
+		}
+	}
+}
+
+func TestHolderNamesRepeatedSlot(t *testing.T) {
+	const slot = 1_800_000_000_123
+	for _, c := range []struct {
+		instance, why string
+		rerun, want   int64
+	}{
+		{"a", "empty report", slot, slot},
+		{"a", strings.Repeat("é", store.MaxNameBytes), slot, slot},
+		{"a", "see" + control.RerunSuffix(slot), 0, 0},
+		{strings.Repeat("a", store.MaxNameBytes-20), "", slot, 0},
+	} {
+		holder := rerunHolderName(c.instance, By{Who: "kim", Why: c.why}, c.rerun)
+		_, got := control.CutRerunSuffix(holder)
+		if err := store.CheckName("instance", holder); err != nil || got != c.want || !strings.HasPrefix(holder, c.instance+store.AskedBy) {
+			t.Errorf("the holder %q names slot %d; want %d (%v)", holder, got, c.want, err)
 		}
 	}
 }

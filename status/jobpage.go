@@ -47,8 +47,9 @@ func (h *handler) serveJob(w http.ResponseWriter, r *http.Request, visitor Visit
 	if (len(slots) == number || len(attempts) == number) && number < maxSlotsPerPage {
 		p.After = link("job", one.Name(), "slots", strconv.Itoa(min(number*4, maxSlotsPerPage)))
 	}
+	repeats := one.Repeats(attempts)
 	for _, s := range slots {
-		v := viewOf(s, &one.Job)
+		v := viewOf(s, &one.Job, repeats)
 		if v.Repeatable != 0 && one.Record.Definition != nil && visitor.can(Run) {
 			v.Rerun = link("job", one.Name(), "do", "run", "rerun", strconv.FormatInt(v.Repeatable, 10))
 		}
@@ -76,7 +77,7 @@ func (h *handler) serveJob(w http.ResponseWriter, r *http.Request, visitor Visit
 	}
 	p.Acts = jobActions(one, p.Leases, visitor)
 	p.Said = doneMessages[query.Get("done")]
-	p.json = jsonOfJob(p, l, slots)
+	p.json = jsonOfJob(p, l, slots, repeats)
 	h.render(w, r, code, p)
 }
 

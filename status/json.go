@@ -70,14 +70,11 @@ type slotJSON struct {
 	Attempts []overview.AttemptJSON `json:"attempts"`
 }
 
-func jsonOfJob(p *page, l refreshResult, slots []overview.Slot) any {
+func jsonOfJob(p *page, l refreshResult, slots []overview.Slot, repeats map[int64]int64) any {
 	all := make([]slotJSON, len(slots))
 	for i, s := range slots {
 		v := p.Slots[i]
-		all[i] = slotJSON{store.Time(v.First), store.Time(v.Last), v.Slots, v.Verdict, v.Text, []overview.AttemptJSON{}}
-		for _, a := range s.Attempts {
-			all[i].Attempts = append(all[i].Attempts, p.Job.AttemptJSON(a))
-		}
+		all[i] = slotJSON{store.Time(v.First), store.Time(v.Last), v.Slots, v.Verdict, v.Text, p.Job.HistoryJSON(s.Attempts, repeats)}
 	}
 	return struct {
 		Store storeJSON  `json:"store"`

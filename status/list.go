@@ -200,18 +200,21 @@ func (p *page) addRows(h *handler, r *http.Request, shown []*row, l refreshResul
 		if r.State != stateInactive {
 			holes = r.holes(attempts[r.Name()], d.Kind == store.KindLease)
 		}
-		one.Strip = stripOf(overview.Slots(attempts[r.Name()], holes), &r.Job)
+		one.Strip = stripOf(overview.Slots(attempts[r.Name()], holes), &r.Job, r.Repeats(attempts[r.Name()]))
 		p.Rows = append(p.Rows, one)
 	}
 }
 
 // stripOf charts the most recent slots, with the oldest on the left.
-func stripOf(slots []overview.Slot, j *overview.Job) (s strip) {
+func stripOf(slots []overview.Slot, j *overview.Job, repeats map[int64]int64) (s strip) {
 	slots = slots[:min(len(slots), barsPerStrip)]
 	var longest time.Duration
 	views := make([]slotView, len(slots))
 	for i, slot := range slots {
-		views[i] = viewOf(slot, j)
+		views[i] = viewOf(slot, j, repeats)
+		if views[i].RepeatedBy != 0 {
+			views[i].Verdict += ", repeated successfully"
+		}
 		longest = max(longest, views[i].Took)
 	}
 	kinds, order := map[string]int{}, []string(nil)

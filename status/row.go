@@ -48,8 +48,9 @@ type row struct {
 	State string
 	Why   string // why the job needs attention; empty if it does not
 	When  int64  // when the state began, or the slot that is missed or overdue
-	// Failure is the failed run that Why describes if the job is now paused or running again.
-	Failure *store.Attempt
+	// EarlierFailure is the failed run that Why describes if the job is now paused or running again,
+	// or if an older slot was run again since.
+	EarlierFailure *overview.Result
 
 	nameIndex, rank int   // sort keys by name and by priority, precomputed because each request sorts thousands of rows
 	next            int64 // the next slot; [store.MaxSlot] if none is known
@@ -87,10 +88,10 @@ const (
 // because of its last run.
 func (r *row) LacksRun() bool { return r.Why == missedText || r.Why == overdueText }
 
-// classify sets State, Why and When from the job's current or last run. attempts is the job's
-// history, if it has been read.
-func (r *row) classify(attempts []store.Attempt, lease bool) {
+// classify sets State, Why and When from the job's current or last run.
+func (r *row) classify(lease bool) {
 	last := &r.Last
+	r.Why, r.EarlierFailure = "", nil
 	r.When = cmp.Or(last.EndedAt, last.StartedAt, r.Newest)
 	switch {
 	case !lease && last.Status == store.StatusRunning && !r.runsHere():
@@ -116,6 +117,12 @@ func (r *row) classify(attempts []store.Attempt, lease bool) {
 		r.State = stateNeverRan
 	case last.Attempt == 0:
 		r.State = stateUnknown
+	case r.Failure != nil && r.Failure.Slot != last.Slot:
+		r.keepFailure()
+		r.State, r.When = stateFailed, cmp.Or(r.Failure.EndedAt, r.Failure.Slot)
+		if r.Failure.Status == store.StatusInterrupted {
+			r.State = stateInterrupted
+		}
 	case last.Status == store.StatusFailed:
 		r.State, r.Why = stateFailed, failureText(last)
 	case last.Status == store.StatusInterrupted:
@@ -127,9 +134,9 @@ func (r *row) classify(attempts []store.Attempt, lease bool) {
 		r.State, r.Why = statePaused, ""
 	}
 	if r.State == statePaused || r.State == stateRunning {
-		r.keepFailure(append(r.LastAttempts(), attempts...))
+		r.keepFailure()
 		if r.Missed != 0 && r.IsOneOff() { // no later slot makes up for it
-			r.Why, r.Failure = missedText, nil
+			r.Why, r.EarlierFailure = missedText, nil
 		}
 	}
 	if r.State == stateMissed && r.isInactive() {
@@ -144,26 +151,18 @@ func (r *row) classify(attempts []store.Attempt, lease bool) {
 // purpose.
 func failureText(a *store.Attempt) string {
 	switch {
+	case !overview.IsFailure(*a):
+		return ""
 	case a.Status == store.StatusFailed:
 		return cmp.Or(a.Error, "The run failed.")
-	case a.Status != store.StatusInterrupted, a.HandedOver, strings.HasPrefix(a.Error, store.StoppedBy), strings.HasPrefix(a.Error, store.ClosedBy):
-		return ""
 	}
 	return cmp.Or(a.Error, "The run was interrupted and not retried, because it had no attempts left or a newer slot ran first.")
 }
 
-// keepFailure sets Failure and Why if the most recent run that has ended failed. attempts is sorted
-// newest first.
-func (r *row) keepFailure(attempts []store.Attempt) {
-	for i := range attempts {
-		a := &attempts[i]
-		if a.Status == store.StatusRunning || a.HandedOver || a.Slot == r.Newest && a.Attempt != r.Last.Attempt {
-			continue
-		}
-		if r.Why = failureText(a); r.Why != "" {
-			r.Failure = a
-		}
-		return
+// keepFailure sets EarlierFailure and Why if the job is failing.
+func (r *row) keepFailure() {
+	if r.Failure != nil {
+		r.EarlierFailure, r.Why = r.Failure, failureText(&r.Failure.Attempt)
 	}
 }
 
@@ -207,7 +206,7 @@ func (r *row) Labels() (labels []choice) {
 		}
 	}
 	add(statePaused, "paused", r.Paused() && r.State != statePaused)
-	add(stateFailed, "last run failed", r.Failure != nil)
+	add(stateFailed, "last run failed", r.EarlierFailure != nil && (r.State == statePaused || r.State == stateRunning))
 	add(stateWaiting, "slot waiting", r.Waiting != nil && r.Waiting.Obstacle != control.NoObstacle)
 	add(stateWaiting, "run requested", r.OpenRequest() != nil)
 	add(stateWaiting, "stopping", r.Stopping())

@@ -2,7 +2,6 @@ package status
 
 import (
 	"context"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -25,7 +24,7 @@ func (h *handler) currentRows(r *http.Request) (refreshResult, []*row) {
 		return l, h.rows
 	}
 	h.mu.Unlock() // the store is not called while the lock is held
-	histories := h.historiesOfRunning(r.Context(), l)
+	histories := h.historiesHidingFailures(r.Context(), l)
 	h.mu.Lock()
 	if !cached() {
 		h.rowsVersion, h.rowsAsOf = l.version, now
@@ -34,21 +33,22 @@ func (h *handler) currentRows(r *http.Request) (refreshResult, []*row) {
 	return l, h.rows
 }
 
-// historiesOfRunning returns the recent attempts of the running jobs, because a job's state does
-// not show whether its previous run failed.
-func (h *handler) historiesOfRunning(ctx context.Context, l refreshResult) map[string][]store.Attempt {
+// historiesHidingFailures returns the recent attempts of the jobs whose state does not show whether
+// they are failing, because their last run is unfinished or repeats an older slot.
+func (h *handler) historiesHidingFailures(ctx context.Context, l refreshResult) map[string][]store.Attempt {
 	if !l.desc.History || l.desc.Kind != store.KindLease {
 		return nil
 	}
-	var running []*store.JobState
+	var states []*store.JobState
 	h.jobs.mu.Lock()
-	for _, name := range slices.Sorted(maps.Keys(h.jobs.running)) {
-		if state, known := h.jobs.jobs[name]; known && len(running) < maxCachedHistories/2 {
-			running = append(running, &state)
+	for _, state := range h.jobs.jobs {
+		if j := (overview.Job{JobState: state, Namespace: l.namespace}); j.MayHideFailure() {
+			states = append(states, new(state))
 		}
 	}
 	h.jobs.mu.Unlock()
-	return h.histories.recentAttempts(ctx, running, 2*barsPerStrip)
+	slices.SortFunc(states, func(a, b *store.JobState) int { return strings.Compare(a.Job, b.Job) })
+	return h.histories.recentAttempts(ctx, states[:min(len(states), maxCachedHistories/2)], 2*barsPerStrip)
 }
 
 // buildRows builds a row for every job that is in the store and not forgotten, or on this instance.
@@ -115,10 +115,13 @@ func (h *handler) plan(r *row, attempts []store.Attempt, lease bool) {
 			r.Next = append(r.Next, at.UnixMilli())
 		}
 	}
-	if !r.rescheduled {
-		r.CheckDue(r.storedSchedule, lease)
+	due := r.storedSchedule
+	if r.rescheduled {
+		due = nil
 	}
-	r.classify(attempts, lease)
+	r.CheckDue(due, lease)
+	r.CheckHistory(due, attempts, lease)
+	r.classify(lease)
 }
 
 // withHistory returns a planned copy of r. If the store has no state for the job, the state is

@@ -25,6 +25,7 @@ type slotView struct {
 	Lanes       []lane
 	Running     bool
 	Repeats     int64  // the slot that this manual run repeats, or 0
+	RepeatedBy  int64  // the slot of the re-run that repeated this slot successfully, or 0
 	Repeatable  int64  // the slot that the handler sees if this failed or missed slot is run again, or 0
 	Rerun       string // link to the form that runs the slot again, if the visitor may
 }
@@ -41,11 +42,19 @@ type lane struct {
 	From, Width int
 }
 
-// viewOf builds the entry for a slot of job j.
-func viewOf(s overview.Slot, j *overview.Job) slotView {
-	if len(s.Attempts) == 0 {
-		return viewOfHole(s.Hole)
+// viewOf builds the entry for a slot of job j. repeats is the result of [overview.Job.Repeats].
+func viewOf(s overview.Slot, j *overview.Job, repeats map[int64]int64) slotView {
+	v := viewOfHole(s.Hole)
+	if len(s.Attempts) > 0 {
+		v = viewOfRun(s, j)
 	}
+	if by := repeats[cmp.Or(v.Repeats, s.At)]; by > s.At {
+		v.RepeatedBy, v.Repeatable = by, 0
+	}
+	return v
+}
+
+func viewOfRun(s overview.Slot, j *overview.Job) slotView {
 	first, last := s.Attempts[0], s.Attempts[len(s.Attempts)-1]
 	holder, _ := overview.SplitHolder(last.Instance)
 	v := slotView{First: s.At, Last: s.At, Slots: 1, Who: holder, Text: last.Error}

@@ -26,6 +26,7 @@ type Hole struct {
 	// ReplacedBy is the slot of the manual run that started while the slot could still run, or 0. If
 	// it is set, Why is [Missed] or [Unknown], because the JSON form gets no new values.
 	ReplacedBy int64
+	RepeatedBy int64 // the slot of the re-run that has since run the slot successfully, or 0
 }
 
 // Reason returns why the slots did not run, for display.
@@ -58,16 +59,18 @@ func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, le
 	case lease && n > 0 && n < min(limit, j.HistorySize, d.HistorySize):
 		from = min(from, j.DueAfter())
 	}
+	repeats := j.Repeats(attempts)
 	extendsHole := false // the slot examined just before this one is part of the last entry in holes
 	slot, exists := p.newest, true
 	for n := 0; n < MaxSlots && exists && slot > from; n++ {
 		var h Hole
 		if _, found := slices.BinarySearch(ran, slot); !found {
 			h = p.holeAt(slot)
+			h.RepeatedBy = repeats[slot]
 		}
 		switch i := len(holes) - 1; {
 		case h.Slots == 0:
-		case extendsHole && holes[i].Why == h.Why && holes[i].Pause == h.Pause && holes[i].ReplacedBy == h.ReplacedBy:
+		case extendsHole && holes[i].Why == h.Why && holes[i].Pause == h.Pause && holes[i].ReplacedBy == h.ReplacedBy && holes[i].RepeatedBy == h.RepeatedBy:
 			holes[i].First = slot
 			holes[i].Slots++
 		default:

@@ -21,7 +21,8 @@ type Job struct {
 	Waiting *WaitingSlot          // nil unless the newest past slot may still run
 	// Missed is the newest slot that can no longer run, if that slot was missed and the job has not
 	// run since. Otherwise it is 0.
-	Missed int64
+	Missed  int64
+	Failure *Result // the run because of which the job is failing, or nil; see [Job.FindFailure]
 	// NoMoreSlots is true if the schedule is known and has no future slot: the job is manual, or its
 	// only slot or its end has passed.
 	NoMoreSlots bool
@@ -38,6 +39,7 @@ const nextSlots = 3
 func (j *Job) Summarize(s core.Schedule, attempts []store.Attempt, limit int, lease bool) {
 	j.Plan(s)
 	j.CheckDue(s, lease)
+	j.CheckHistory(s, attempts, lease)
 	j.Holes = j.FindHoles(s, attempts, limit, lease)
 }
 
@@ -60,7 +62,7 @@ func (j *Job) Plan(s core.Schedule) {
 // Paused reports whether the job or its namespace is currently paused.
 func (j *Job) Paused() bool { return j.ActivePause().Stands(j.Now) }
 
-// Status returns a short description of the last run's outcome.
+// Status returns a short description of the last run's outcome, or of the job's failure.
 func (j *Job) Status() string {
 	switch {
 	case !j.Granted:
@@ -69,6 +71,8 @@ func (j *Job) Status() string {
 		return "unknown"
 	case j.Last.Status == store.StatusRunning && j.End != 0 && j.End <= j.Now:
 		return "crashed" // its lease has expired
+	case j.Failure != nil && j.Last.Status != store.StatusRunning && !j.Last.HandedOver:
+		return StatusOf(j.Failure.Attempt)
 	}
 	return StatusOf(j.Last)
 }

@@ -22,6 +22,7 @@ type JobJSON struct {
 	Request       *RequestJSON       `json:"request,omitempty"`       // the most recent request for a manual run
 	Cancellations []CancellationJSON `json:"cancellations,omitempty"` // of unfinished runs
 	Waiting       *WaitingJSON       `json:"waiting,omitempty"`       // the slot that is due and may still run
+	FailedSlot    *time.Time         `json:"failedSlot,omitempty"`    // the slot because of which the job is failing
 }
 
 // WaitingJSON is the JSON form of a [WaitingSlot].
@@ -70,6 +71,7 @@ type HoleJSON struct {
 	Slots int       `json:"slots"`
 
 	ReplacedBy *time.Time `json:"replacedBy,omitempty"` // the slot of the manual run that replaced the slot
+	RepeatedBy *time.Time `json:"repeatedBy,omitempty"` // the slot of the re-run that ran the slot successfully
 }
 
 // AttemptJSON is the JSON form of an attempt.
@@ -89,6 +91,7 @@ type AttemptJSON struct {
 
 	TriggeredBy string     `json:"triggeredBy,omitempty"` // who triggered a manual run and why
 	Rerun       *time.Time `json:"rerun,omitempty"`       // the slot that a manual run repeats
+	RepeatedBy  *time.Time `json:"repeatedBy,omitempty"`  // the slot of the re-run that repeated this run successfully
 }
 
 // UnfinishedJSON is the JSON form of an unfinished run.
@@ -101,6 +104,7 @@ type UnfinishedJSON struct {
 	Open      bool        `json:"open"` // false: handed over, not yet taken
 	LeaseLeft float64     `json:"leaseLeftSeconds"`
 	Counted   int         `json:"countedAttempts"`
+	ByHand    bool        `json:"byHand"` // the run was triggered manually
 }
 
 // JSON returns the JSON form of j.
@@ -133,8 +137,11 @@ func (j *Job) JSON() JobJSON {
 	if w := j.Waiting; w != nil {
 		out.Waiting = &WaitingJSON{store.Time(w.Slot), obstacleNames[w.Obstacle], w.Overdue}
 	}
+	if j.Failure != nil {
+		out.FailedSlot = new(store.Time(j.Failure.For))
+	}
 	for _, h := range j.Holes {
-		out.Holes = append(out.Holes, HoleJSON{h.Why, store.Time(h.First), store.Time(h.Last), h.Slots, timeOrNull(h.ReplacedBy)})
+		out.Holes = append(out.Holes, HoleJSON{h.Why, store.Time(h.First), store.Time(h.Last), h.Slots, timeOrNull(h.ReplacedBy), timeOrNull(h.RepeatedBy)})
 	}
 	return out
 }
@@ -152,6 +159,16 @@ func (j *Job) AttemptJSON(a store.Attempt) AttemptJSON {
 	requester, rerun := j.Origin(a)
 	out.TriggeredBy, out.Rerun = requester, timeOrNull(rerun)
 	return out
+}
+
+// HistoryJSON returns the JSON form of attempts of j. repeats is the result of [Job.Repeats].
+func (j *Job) HistoryJSON(attempts []store.Attempt, repeats map[int64]int64) []AttemptJSON {
+	all := make([]AttemptJSON, len(attempts))
+	for i, a := range attempts {
+		all[i] = j.AttemptJSON(a)
+		all[i].RepeatedBy = timeOrNull(repeats[a.Slot])
+	}
+	return all
 }
 
 // JSONOfPause returns the JSON form of p.
@@ -175,7 +192,7 @@ func JSONOfAttempt(job string, a store.Attempt) AttemptJSON {
 func JSONOfUnfinished(r store.UnfinishedRun) UnfinishedJSON {
 	return UnfinishedJSON{
 		Job: r.Job, Slot: store.Time(r.Slot), Attempt: r.Attempt, Token: r.Token, Holder: r.Holder, Open: r.Open,
-		LeaseLeft: r.Left.Seconds(), Counted: r.Counted,
+		LeaseLeft: r.Left.Seconds(), Counted: r.Counted, ByHand: r.ByHand,
 	}
 }
 

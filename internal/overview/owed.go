@@ -154,3 +154,20 @@ func (j *Job) CheckDue(s core.Schedule, lease bool) {
 		j.Missed = slot
 	}
 }
+
+// CheckHistory sets j.Failure. It also sets j.Missed if only re-runs of older slots have followed the
+// missed slot, so it must be called after [Job.CheckDue]. attempts is the job's history, newest first.
+func (j *Job) CheckHistory(s core.Schedule, attempts []store.Attempt, lease bool) {
+	j.Failure = j.FindFailure(attempts)
+	if j.Missed != 0 || len(attempts) == 0 || !j.Last.ByHand {
+		return
+	}
+	p, results := j.pastSlots(s, attempts, lease), j.results(attempts)
+	if p == nil || len(results) == 0 || results[0].Slot != j.Newest || p.newest > j.Newest || p.newest <= ofNewestSlot(results).For {
+		return
+	}
+	isGranted := slices.ContainsFunc(attempts, func(a store.Attempt) bool { return a.Slot == p.newest })
+	if h := p.holeAt(p.newest); !isGranted && h.Why == Missed && h.ReplacedBy == 0 && attempts[len(attempts)-1].Slot < p.newest {
+		j.Missed = p.newest
+	}
+}

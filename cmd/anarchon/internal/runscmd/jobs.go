@@ -91,6 +91,14 @@ func (o runsOptions) rerunText(slot int64) string {
 	return " (repeats slot " + output.FormatTime(slot, o.loc) + ")"
 }
 
+// repeatedText names the re-run that repeated a slot successfully, or returns "" if rerun is 0.
+func (o runsOptions) repeatedText(prefix string, rerun int64) string {
+	if rerun == 0 {
+		return ""
+	}
+	return prefix + "repeated successfully at " + output.FormatTime(rerun, o.loc)
+}
+
 // requestText describes the job's open request for a manual run, or returns "" if there is none.
 func (o runsOptions) requestText(job *overview.Job) string {
 	r := job.OpenRequest()

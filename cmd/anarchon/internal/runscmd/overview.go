@@ -36,12 +36,15 @@ func (o runsOptions) overview(ctx context.Context, s store.Store, d store.Descri
 		v := &views[i]
 		v.Running = running[v.Job]
 		schedule := overview.Schedule(v.ScheduleText())
-		if schedule == nil {
-			return nil
-		}
 		var attempts []store.Attempt
-		depth := overview.Depth(schedule, o.limit)
-		if d.History && v.Granted {
+		depth := o.limit
+		if schedule != nil {
+			depth = overview.Depth(schedule, depth)
+		}
+		if v.Last.ByHand && v.MayHideFailure() { // a backfill may have run many older slots
+			depth = max(depth, overview.MaxSlots)
+		}
+		if d.History && v.Granted && (schedule != nil || v.MayHideFailure()) {
 			var err error
 			if attempts, err = operator.History(ctx, s, v.Job, depth); err != nil {
 				return err
@@ -100,6 +103,9 @@ func (o runsOptions) addNotes(t *output.Table, v *overview.Job) {
 	if v.Last.Error != "" {
 		t.Note("error: %s", output.Cell(v.Last.Error, 100))
 	}
+	if f := v.Failure; f != nil && f.Slot != v.Last.Slot {
+		t.Note("failing: slot %s: %s", output.FormatTime(f.For, o.loc), output.Cell(cmp.Or(f.Error, overview.StatusOf(f.Attempt)), 100))
+	}
 	if v.Paused() {
 		t.Note("%s", output.PauseText(v.ActivePause(), o.loc))
 	}
@@ -119,7 +125,7 @@ func (o runsOptions) addNotes(t *output.Table, v *overview.Job) {
 			break
 		}
 		if h.Slots == 1 {
-			t.Note("not run: %s (%s)", output.FormatTime(h.First, o.loc), h.Reason())
+			t.Note("not run: %s (%s)%s", output.FormatTime(h.First, o.loc), h.Reason(), o.repeatedText("; ", h.RepeatedBy))
 		} else {
 			t.Note("not run: %s to %s, %d slots (%s)", output.FormatTime(h.First, o.loc), output.FormatTime(h.Last, o.loc), h.Slots, h.Reason())
 		}

@@ -242,8 +242,9 @@ func (o runsOptions) printUnfinished(out io.Writer, runs []store.UnfinishedRun, 
 // printHistory prints a job's attempts. The table has no room for another column (see TestRunsFit),
 // so other details go below the row or appear only in -json.
 func (o runsOptions) printHistory(out io.Writer, job *overview.Job, attempts []store.Attempt) error {
+	repeats := job.Repeats(attempts)
 	if o.json {
-		return output.PrintLines(out, "attempt", attempts, job.AttemptJSON)
+		return output.PrintLines(out, "attempt", job.HistoryJSON(attempts, repeats), func(a overview.AttemptJSON) overview.AttemptJSON { return a })
 	}
 	if text := o.requestText(job); text != "" {
 		fmt.Fprintf(out, "%s: %s\n", output.Sanitize(job.Job), text)
@@ -266,6 +267,10 @@ func (o runsOptions) printHistory(out io.Writer, job *overview.Job, attempts []s
 		}
 		if a.Error != "" {
 			t.Note("error: %s", output.Cell(a.Error, 100))
+		}
+		if text := o.repeatedText("", repeats[a.Slot]); text != "" {
+			t.Note("%s", text)
+			delete(repeats, a.Slot) // once per run, below its last attempt
 		}
 	}
 	t.Print(out)

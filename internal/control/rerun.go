@@ -1,0 +1,35 @@
+package control
+
+import (
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// A request leaves the namespace record soon after its run has ended. The slot that the run repeated
+// is therefore also stored at the end of the holder's name, where it lasts as long as the history:
+//
+//	web-1, asked by kim: the report was empty (repeats slot 2027-03-01T03:00:00Z)
+//
+// Other versions parse this phrase, so it must never change.
+const rerunPrefix = " (repeats slot "
+
+// RerunSuffix returns the end of the holder's name for a run that repeats slot.
+func RerunSuffix(slot int64) string {
+	return rerunPrefix + store.Time(slot).Format(time.RFC3339Nano) + ")"
+}
+
+// CutRerunSuffix returns text without its [RerunSuffix], and the slot that the suffix names. If
+// text has no such suffix, it returns text and 0.
+func CutRerunSuffix(text string) (rest string, slot int64) {
+	i := strings.LastIndex(text, rerunPrefix)
+	if i < 0 {
+		return text, 0
+	}
+	at, err := time.Parse(time.RFC3339Nano+")", text[i+len(rerunPrefix):])
+	if err != nil {
+		return text, 0
+	}
+	return text[:i], at.UnixMilli()
+}

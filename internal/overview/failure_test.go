@@ -1,0 +1,50 @@
+package overview
+
+import (
+	"maps"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+func TestFailureAndRepeats(t *testing.T) {
+	const ok, failed = store.StatusSuccess, store.StatusFailed
+	run := func(slot int64, status store.Status) store.Attempt {
+		return store.Attempt{Slot: slot, Attempt: 1, Status: status, Instance: "a"}
+	}
+	rerun := func(slot, of int64, status store.Status) store.Attempt {
+		return store.Attempt{Slot: slot, Attempt: 1, Status: status, ByHand: true, Instance: "a" + store.AskedBy + "kim" + control.RerunSuffix(of)}
+	}
+	takeover := store.Attempt{Slot: 30, Attempt: 2, Status: ok, ByHand: true, Instance: "b"}
+	manual := store.Attempt{Slot: 30, Attempt: 1, Status: ok, ByHand: true, Instance: "a" + store.AskedBy + "kim"}
+	for name, c := range map[string]struct {
+		attempts []store.Attempt
+		failed   int64
+		repeats  map[int64]int64
+	}{
+		"older slot repeated":        {[]store.Attempt{rerun(30, 10, ok), run(20, failed), run(10, failed)}, 20, map[int64]int64{10: 30}},
+		"older slot after takeover":  {[]store.Attempt{takeover, rerun(30, 10, store.StatusInterrupted), run(20, failed)}, 20, map[int64]int64{10: 30}},
+		"failed slot repeated":       {[]store.Attempt{rerun(30, 20, ok), run(20, failed)}, 0, map[int64]int64{20: 30}},
+		"repeated, then older slot":  {[]store.Attempt{rerun(40, 10, ok), rerun(30, 20, ok), run(20, failed)}, 0, map[int64]int64{10: 40, 20: 30}},
+		"second repeat fails":        {[]store.Attempt{rerun(40, 20, failed), rerun(30, 20, ok), run(20, failed)}, 20, nil},
+		"repeat is running":          {[]store.Attempt{rerun(30, 20, store.StatusRunning), run(20, failed)}, 20, nil},
+		"repeat of older slot fails": {[]store.Attempt{rerun(30, 10, failed), run(20, ok)}, 10, nil},
+		"both fail":                  {[]store.Attempt{rerun(30, 10, failed), run(20, failed)}, 20, nil},
+		"plain manual run":           {[]store.Attempt{manual, run(20, failed)}, 0, nil},
+	} {
+		last := c.attempts[0]
+		j := &Job{JobState: store.JobState{Job: "j", Granted: true, Newest: last.Slot, Last: last, Unfinished: last.Status == store.StatusRunning}}
+		var history []store.Attempt
+		if j.MayHideFailure() {
+			history = c.attempts
+		}
+		var got int64
+		if f := j.FindFailure(history); f != nil {
+			got = f.For
+		}
+		if repeats := j.Repeats(c.attempts); got != c.failed || !maps.Equal(repeats, c.repeats) {
+			t.Errorf("%s: failed slot %d and repeats %v; want %d and %v", name, got, repeats, c.failed, c.repeats)
+		}
+	}
+}

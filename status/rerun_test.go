@@ -1,0 +1,48 @@
+package status
+
+import (
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// rerun repeats a slot of job j successfully. The namespace record has no request for the run.
+func (h history) rerun(slot time.Time) {
+	holder := "a" + store.AskedBy + "kim" + control.RerunSuffix(slot.UnixMilli())
+	h.run(run{job: "j", schedule: hourly, slot: time.Now(), on: holder, byHand: true, took: time.Second, outcome: store.OutcomeSuccess})
+	h.advance(2 * refreshInterval)
+}
+
+func TestRerunOfOlderSlotKeepsJobFailing(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h, noon := failedJob(t), time.Now().Truncate(time.Hour)
+		page := pageOf(t, h.Store, asKim)
+		h.rerun(noon.Add(-time.Hour))
+		wantText(t, pageText(get(t, page, "")), "1 failing", "Needs attention j failed 2000-01-05 12:00:01 UTC on a disk full")
+		wantText(t, pageText(get(t, page, "?job=j")), "The run scheduled for 2000-01-05 12:00:00 UTC did not succeed", "Run this slot again")
+		wantText(t, get(t, page, "?format=json"), `"failedSlot": "2000-01-05T12:00:00Z"`)
+
+		h.rerun(noon)
+		wantText(t, get(t, page, ""), "<b>0</b> failing", "1 failed, repeated successfully")
+		text := pageText(get(t, page, "?job=j"))
+		wantText(t, text, "12:00:00 UTC failed repeated successfully at 2000-01-05 12:44:32 UTC")
+		wantNoText(t, text, "Run this slot again", "Needs attention")
+		wantText(t, get(t, page, "?job=j&format=json"), `"repeatedBy": "2000-01-05T12:44:32Z"`)
+	})
+}
+
+func TestRerunOfOlderSlotKeepsJobMissed(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h, noon := newHistory(t), time.Now().Truncate(time.Hour)
+		h.run(run{job: "j", schedule: hourly, slot: noon.Add(-2 * time.Hour), on: "a", took: time.Second, outcome: store.OutcomeSuccess})
+		h.register(noon.Add(-121*time.Minute), "j")
+		page := pageOf(t, h.Store, asKim)
+		h.rerun(noon.Add(-time.Hour))
+		wantText(t, pageText(get(t, page, "")), "1 failing", "j missed 2000-01-05 12:00:00 UTC")
+		wantText(t, pageText(get(t, page, "?job=j")), "11:00:00 UTC missed repeated successfully", "12:00:00 UTC missed No instance")
+		h.rerun(noon)
+		wantText(t, pageText(get(t, page, "")), "0 failing")
+	})
+}
