@@ -196,26 +196,6 @@ func TestInstancesShareTheRegistration(t *testing.T) {
 	})
 }
 
-func TestVersionsOverwriteEachOtherOnlyHourly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, model.Options{})
-		job := namedJobs(1)[0]
-		w.deploy(w.st, job)
-		at(time.Second)
-		job.Timing.MaxAttempts = 1
-		canary := w.deploy(w.st, job)
-		at(45 * time.Minute)
-		if r := w.jobRecord("0"); r.Version != 2 || r.Value.Definition.MaxAttempts != 1 {
-			t.Errorf("version %d is %+v; want version 2 with the new setting", r.Version, r.Value.Definition)
-		}
-		canary.stop()
-		at(61 * time.Minute)
-		if d := w.jobRecord("0").Value.Definition; d.MaxAttempts != 3 || d.Since != midnight.UnixMilli() {
-			t.Errorf("the definition is %+v; want the old setting and the first Since", d)
-		}
-	})
-}
-
 func TestRegistrationOutlastsErrors(t *testing.T) {
 	for err, want := range map[error]int{store.ErrUnsupported: 0, store.ErrNotApplied: 1} {
 		synctest.Test(t, func(t *testing.T) {

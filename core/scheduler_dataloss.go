@@ -16,6 +16,8 @@ const namespaceRetryDelay = 30 * time.Second
 type namespaceRegistration struct {
 	at      atomic.Int64 // the last [control.Namespace.RegisteredAt] that the registrar saw; 0 if none
 	suspect atomic.Bool  // a read showed no value or another value since then
+
+	redefinedAt atomic.Int64 // [control.Namespace.RedefinedAt] in the latest read
 }
 
 // compareNamespace wakes the registrar if the latest read of the namespace record does not show the
@@ -26,6 +28,7 @@ func (d *driver) compareNamespace() {
 		return
 	}
 	d.comparedRead = read
+	d.compareRedefinition()
 	if at == 0 || at != d.namespace.at.Load() {
 		d.namespace.suspect.Store(true)
 		d.wakeRegistrar()

@@ -18,9 +18,7 @@ const (
 	registerBatch   = 256              // jobs per store call
 	registerTimeout = 30 * time.Second // for the calls of one batch
 	// registerInterval is the maximum time between two registrations of a job, unless
-	// Options.IdlePoll extends it. Only this timer and the loss of the store's data make an instance
-	// revisit a job that it has registered, so versions that disagree about a definition overwrite
-	// each other about once an hour.
+	// Options.IdlePoll extends it. A redefinition and the loss of the store's data shorten it.
 	registerInterval = time.Hour
 	// registerMinDelay is the delay after a pass, which collects consecutive Add calls in one batch.
 	// It doubles with each consecutive failure, up to registerMaxDelay.
@@ -34,7 +32,8 @@ const (
 )
 
 // registrar writes the definitions of the scheduler's jobs to their control records. It runs beside
-// the machine, which never waits for it, and it keeps nothing about a job once the job is registered.
+// the machine, which never waits for it. It keeps nothing about a registered job, unless the job's
+// schedule has changed.
 type registrar struct {
 	*Scheduler
 	queue     []*job    // jobs that await registration
@@ -42,6 +41,11 @@ type registrar struct {
 	failures  int       // consecutive failed passes
 
 	namespaceRetryAt time.Time // when registerNamespace may try again after a failure
+
+	refreshedAt     time.Time       // when all jobs were last queued
+	seenRedefinedAt int64           // the last announcement that advanceRefresh handled
+	mustAnnounce    bool            // a definition was replaced, and the namespace record does not show it yet
+	rescheduled     map[string]*job // the jobs whose last run had another schedule when they were last registered
 }
 
 // requestRegistration passes a job to the registrar. s.mu must be held.
@@ -71,16 +75,20 @@ func (s *Scheduler) registerJobs(ctx context.Context) {
 		case <-calls.Done():
 		}
 	})()
-	r := registrar{Scheduler: s, refreshAt: s.nextRefresh()}
+	r := registrar{Scheduler: s, refreshAt: s.nextRefresh(), refreshedAt: time.Now(), rescheduled: map[string]*job{}}
 	for ctx.Err() == nil {
+		r.advanceRefresh()
 		r.fillQueue()
 		r.registerNamespace(ctx)
-		r.recordResult(ctx, r.registerQueue(calls))
+		r.recordResult(ctx, r.registerQueue(calls, operator.RegisterJobs))
+		r.announceRedefinition(calls)
 		r.wait(ctx)
 	}
 	if r.failures == 0 { // a failing store must not delay the shutdown
 		r.fillQueue()
-		_ = r.registerQueue(calls) // the next instance that starts registers the jobs
+		_ = r.registerQueue(calls, operator.RegisterJobs) // the next instance that starts registers the jobs
+		r.announceRedefinition(calls)
+		r.recordShutdown(calls)
 	}
 }
 
@@ -98,21 +106,25 @@ func (r *registrar) fillQueue() {
 	if time.Now().Before(r.refreshAt) {
 		return
 	}
-	r.refreshAt = r.nextRefresh()
+	r.refreshAt, r.refreshedAt = r.nextRefresh(), time.Now()
+	maps.DeleteFunc(r.rescheduled, func(name string, j *job) bool { return r.added[name] != j })
 	if r.desc.Kind == store.KindLease {
 		r.queue = slices.AppendSeq(make([]*job, 0, len(r.added)), maps.Values(r.added))
 	}
 }
 
+// registerFunc is [operator.RegisterJobs] or [operator.RecordShutdown].
+type registerFunc func(context.Context, store.Store, []string, func() map[string]control.Definition) (operator.Registration, error)
+
 // registerQueue makes one pass over the queue, and stops at the first error. The jobs that are not
 // registered remain queued.
-func (r *registrar) registerQueue(ctx context.Context) error {
+func (r *registrar) registerQueue(ctx context.Context, write registerFunc) error {
 	// In a random order, instances that start together share the writes instead of repeating them.
 	rand.Shuffle(len(r.queue), func(a, b int) { r.queue[a], r.queue[b] = r.queue[b], r.queue[a] })
 	var remaining []*job
 	for len(r.queue) > 0 {
 		n := min(len(r.queue), registerBatch)
-		again, err := r.register(ctx, r.queue[:n])
+		again, err := r.register(ctx, r.queue[:n], write)
 		if err != nil {
 			r.queue = append(remaining, r.queue...)
 			return err
@@ -124,20 +136,30 @@ func (r *registrar) registerQueue(ctx context.Context) error {
 }
 
 // register registers one batch, and returns the jobs that need another try.
-func (r *registrar) register(ctx context.Context, batch []*job) (again []*job, err error) {
+func (r *registrar) register(ctx context.Context, batch []*job, write registerFunc) (again []*job, err error) {
 	jobs := r.stillAdded(slices.Values(batch))
 	if len(jobs) == 0 || ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
 	defer cancel()
-	names, err := awaitStoreCall(ctx, func() ([]string, error) {
-		return operator.RegisterJobs(ctx, r.store, slices.Collect(maps.Keys(jobs)), func() map[string]control.Definition { return r.definitions(jobs) })
+	result, err := awaitStoreCall(ctx, func() (operator.Registration, error) {
+		return write(ctx, r.store, slices.Collect(maps.Keys(jobs)), func() map[string]control.Definition { return r.definitions(jobs) })
 	})
-	for _, name := range names {
+	r.mustAnnounce = r.mustAnnounce || result.Redefined
+	if err != nil {
+		return nil, err
+	}
+	for name := range jobs {
+		delete(r.rescheduled, name)
+	}
+	for _, name := range result.Rescheduled {
+		r.rescheduled[name] = jobs[name]
+	}
+	for _, name := range result.Again {
 		again = append(again, jobs[name])
 	}
-	return again, err
+	return again, nil
 }
 
 // recordResult counts consecutive failures, and warns once if they persist.
@@ -167,9 +189,13 @@ func (r *registrar) wait(ctx context.Context) {
 	if len(r.queue) > 0 {
 		return
 	}
+	timeout := time.Until(r.refreshAt)
+	if r.mustAnnounce {
+		timeout = min(timeout, namespaceRetryDelay)
+	}
 	select {
 	case <-r.registerSignal:
-	case <-time.After(time.Until(r.refreshAt)):
+	case <-time.After(timeout):
 	case <-ctx.Done():
 	}
 }

@@ -22,13 +22,50 @@ func (j *Job) Register(d Definition, state *store.JobState, now int64) (changed 
 	if old != nil {
 		d.unknown = old.unknown
 	}
-	if since, ok := old.InEffectSince(d.Schedule, d.Fingerprint, state); ok {
+	if since, ok := j.scheduledSince(&d, state); ok {
 		d.Since = since
 	}
-	changed = j.ForgottenAt != 0 || !reflect.DeepEqual(old, &d)
-	j.Definition, j.ForgottenAt = &d, 0
+	changed = j.ForgottenAt != 0 || j.AtShutdown != nil || !reflect.DeepEqual(old, &d)
+	j.Definition, j.ForgottenAt, j.AtShutdown = &d, 0, nil
 	return changed
 }
+
+// RecordShutdown is like [Job.Register] for an instance that is stopping. If only that instance knows
+// that d's schedule is in effect, it stores d in AtShutdown, so that the next instance catches up
+// the schedule's first slot. Definition stays, because its instances may be the ones that survive.
+func (j *Job) RecordShutdown(d Definition, state *store.JobState, now int64) (changed bool) {
+	if _, ok := j.scheduledSince(&d, state); ok || !d.AwaitsFirstRun(state) {
+		return false
+	}
+	// The instance may leave a slot unclaimed that is already due.
+	d.Since = max(now-d.MaxLate.Milliseconds(), lastGrantedAt(state)+1)
+	j.AtShutdown = &d
+	return true
+}
+
+// scheduledSince applies [Definition.InEffectSince] for d's schedule to the record, which may be nil.
+func (j *Job) scheduledSince(d *Definition, state *store.JobState) (since int64, ok bool) {
+	if j == nil {
+		return 0, false
+	}
+	if since, ok = j.Definition.InEffectSince(d.Schedule, d.Fingerprint, state); ok {
+		return since, true
+	}
+	return j.AtShutdown.InEffectSince(d.Schedule, d.Fingerprint, state)
+}
+
+// Differs reports whether other has another schedule or other settings than d.
+func (d *Definition) Differs(other Definition) bool {
+	other.Since, other.WidenedAt, other.unknown = d.Since, d.WidenedAt, d.unknown
+	return !reflect.DeepEqual(d, &other)
+}
+
+// AwaitsFirstRun reports whether the job's last run had another schedule than d.
+func (d *Definition) AwaitsFirstRun(state *store.JobState) bool {
+	return HasRun(state) && state.Schedule != "" && state.Schedule != d.Schedule
+}
+
+func lastGrantedAt(state *store.JobState) int64 { return cmp.Or(state.Last.StartedAt, state.Newest) }
 
 // InEffectSince returns the time since which instances have run the job with the given schedule.
 // ok is false if d is nil, if d has another schedule, or if a run of another schedule was granted
@@ -40,8 +77,7 @@ func (d *Definition) InEffectSince(schedule, fingerprint string, state *store.Jo
 	if d == nil || d.Schedule != schedule || schedule == "" && d.Fingerprint != fingerprint {
 		return 0, false
 	}
-	if HasRun(state) && state.Schedule != "" && state.Schedule != schedule &&
-		!awaitsInstance(state) && cmp.Or(state.Last.StartedAt, state.Newest) >= d.Since {
+	if d.AwaitsFirstRun(state) && !awaitsInstance(state) && lastGrantedAt(state) >= d.Since {
 		return 0, false
 	}
 	return d.Since, true

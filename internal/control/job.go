@@ -18,6 +18,9 @@ type Job struct {
 	Pauses     Spans       `json:"pauses,omitempty"`     // the job's own pauses before the one that the store reports
 	// ForgottenAt is when the job was forgotten, or 0. The next registration clears it.
 	ForgottenAt int64 `json:"forgottenAt,omitempty"`
+	// AtShutdown is the definition of an instance that stopped while Definition did not show its
+	// schedule, or nil. It serves only catch-up, and the next registration clears it.
+	AtShutdown *Definition `json:"atShutdown,omitempty"`
 
 	unknown unknownFields
 }

@@ -20,6 +20,9 @@ type Namespace struct {
 	// RegisteredAt is when an instance first found the record without this field, or 0. It never
 	// changes afterwards, so a different value shows that the store has lost the record.
 	RegisteredAt int64 `json:"registeredAt,omitempty"`
+	// RedefinedAt is when an instance last replaced a job's definition with a different one, or 0.
+	// A change tells the other instances to check their definitions.
+	RedefinedAt int64 `json:"redefinedAt,omitempty"`
 
 	Pause  NamespacePause `json:"pause,omitzero"`   // the active pause, or else the most recent one
 	Pauses Spans          `json:"pauses,omitempty"` // earlier pauses

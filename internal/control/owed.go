@@ -231,7 +231,7 @@ func (f *SlotFacts) pauses(yield func(p store.Pause, forAll bool) bool) {
 
 // registeredSince returns when an instance registered the schedule, or [store.Forever].
 func (f *SlotFacts) registeredSince() int64 {
-	if since, ok := f.registered().InEffectSince(f.Settings.Schedule, f.Settings.Fingerprint, f.State); ok {
+	if since, ok := f.Record.scheduledSince(f.Settings, f.State); ok {
 		return since
 	}
 	return store.Forever

@@ -22,17 +22,47 @@ func RegisterNamespace(ctx context.Context, s store.Store) (registeredAt int64, 
 	return registeredAt, err
 }
 
+// AnnounceRedefinition sets [control.Namespace.RedefinedAt] to the store's time.
+func AnnounceRedefinition(ctx context.Context, s store.Store) error {
+	_, err := Operator{Store: s}.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
+		n.RedefinedAt = now
+		return nil
+	})
+	return err
+}
+
+// Registration is the result of [RegisterJobs].
+type Registration struct {
+	// Again lists the jobs that must be registered again, because another writer changed their
+	// records first or because the request was full.
+	Again []string
+	// Rescheduled lists the jobs whose last run had another schedule.
+	Rescheduled []string
+	// Redefined is true if a different definition may have been replaced, even after an error.
+	Redefined bool
+}
+
 // RegisterJobs applies [control.Job.Register] to the records of at most [store.MaxControlRecords] distinct
-// jobs, and writes the records that changed. It returns the jobs that must be registered again,
-// because another writer changed their records first or because the request was full.
+// jobs, and writes the records that changed.
 //
 // define returns the definitions by job name, and omits the jobs that the instance no longer has.
 // It is called after the records were read. If a job is removed and then forgotten, either define
 // omits the job or the write fails on its version, so the job stays forgotten.
-func RegisterJobs(ctx context.Context, s store.Store, jobs []string, define func() map[string]control.Definition) (again []string, err error) {
+func RegisterJobs(ctx context.Context, s store.Store, jobs []string, define func() map[string]control.Definition) (Registration, error) {
+	return writeDefinitions(ctx, s, jobs, define, (*control.Job).Register)
+}
+
+// RecordShutdown is like [RegisterJobs], but applies [control.Job.RecordShutdown].
+func RecordShutdown(ctx context.Context, s store.Store, jobs []string, define func() map[string]control.Definition) (Registration, error) {
+	return writeDefinitions(ctx, s, jobs, define, (*control.Job).RecordShutdown)
+}
+
+func writeDefinitions(ctx context.Context, s store.Store, jobs []string, define func() map[string]control.Definition,
+	apply func(*control.Job, control.Definition, *store.JobState, int64) bool,
+) (r Registration, err error) {
 	stored, states, err := readForRegistration(ctx, s, jobs)
 	if err != nil {
-		return nil, err
+		return r, err
 	}
 	var (
 		definitions = define()
@@ -42,33 +72,41 @@ func RegisterJobs(ctx context.Context, s store.Store, jobs []string, define func
 	)
 	for _, job := range jobs {
 		d, defined := definitions[job]
+		if !defined {
+			continue
+		}
+		if d.AwaitsFirstRun(states[job]) {
+			r.Rescheduled = append(r.Rescheduled, job)
+		}
 		record := stored.Jobs[job]
-		if !defined || !record.Value.Register(d, states[job], stored.Now) {
+		old := record.Value.Definition
+		if !apply(&record.Value, d, states[job], stored.Now) {
 			continue
 		}
 		write := record.Encode(control.JobKey(job))
 		if size += len(write.Value); size > store.MaxControlPut {
-			again = append(again, job)
+			r.Again = append(r.Again, job)
 			continue
 		}
+		r.Redefined = r.Redefined || old != nil && old.Differs(*record.Value.Definition)
 		req.Records, changed = append(req.Records, write), append(changed, job)
 	}
 	if len(changed) == 0 {
-		return nil, nil
+		return r, nil
 	}
 	ans, err := store.PutControl(ctx, s, req)
 	if err != nil {
-		return nil, err
+		return r, err
 	}
 	if len(ans.Written) != len(changed) {
-		return nil, fmt.Errorf("the store returned %d results for %d control records", len(ans.Written), len(changed))
+		return r, fmt.Errorf("the store returned %d results for %d control records", len(ans.Written), len(changed))
 	}
 	for i, job := range changed {
 		if !ans.Written[i] {
-			again = append(again, job)
+			r.Again = append(r.Again, job)
 		}
 	}
-	return again, nil
+	return r, nil
 }
 
 // readForRegistration returns the records of the jobs, and the states of the jobs that have a

@@ -162,6 +162,9 @@ func (c *Controller) RegisteredAt() (at int64, read Mark) {
 	return c.record.Value.RegisteredAt, c.reads.last.number
 }
 
+// RedefinedAt returns [control.Namespace.RedefinedAt] as of the last successful read.
+func (c *Controller) RedefinedAt() int64 { return c.record.Value.RedefinedAt }
+
 // Due returns the monotonic time at which Step next has work to do; ok is false if it has none.
 func (c *Controller) Due() (due int64, ok bool) {
 	if c.needsStep {

@@ -1,0 +1,76 @@
+package core
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
+)
+
+// During a deploy, instances of two versions register different definitions of a job, and the version
+// that registers last need not be the one that survives. An instance that replaces a definition
+// therefore announces that in the namespace record, which every instance reads anyway. A few minutes
+// later, the instances that are still running register all their jobs again. Versions that both stay
+// alternate at that interval, and a fleet that agrees makes no further calls.
+
+const (
+	// redefineDelay is the maximum time from a redefinition to the refresh that it causes. Most
+	// deploys have stopped the old instances by then.
+	redefineDelay = 3 * time.Minute
+	// redefineDelayPerBatch extends redefineDelay, which bounds the rate of store calls of an
+	// instance with very many jobs whose definitions keep changing.
+	redefineDelayPerBatch = 2 * time.Second
+)
+
+// announceRedefinition updates the namespace record if this instance has replaced a definition. After
+// an error, the next pass tries again.
+func (r *registrar) announceRedefinition(ctx context.Context) {
+	if !r.mustAnnounce || ctx.Err() != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
+	defer cancel()
+	_, err := awaitStoreCall(ctx, func() (struct{}, error) { return struct{}{}, operator.AnnounceRedefinition(ctx, r.store) })
+	r.mustAnnounce = err != nil
+}
+
+// compareRedefinition wakes the registrar if the latest read of the namespace record shows a new
+// announcement.
+func (d *driver) compareRedefinition() {
+	if at := d.m.control.RedefinedAt(); d.namespace.redefinedAt.Swap(at) != at {
+		d.wakeRegistrar()
+	}
+}
+
+// advanceRefresh moves the next refresh forward if there is a new announcement. That includes this
+// instance's own, because instances of earlier releases replace definitions without announcing it.
+func (r *registrar) advanceRefresh() {
+	at := r.namespace.redefinedAt.Load()
+	if at == r.seenRedefinedAt {
+		return
+	}
+	r.seenRedefinedAt = at
+	r.mu.Lock()
+	delay := redefineDelay - rand.N(redefineDelay/6) + time.Duration(len(r.added)/registerBatch)*redefineDelayPerBatch
+	r.mu.Unlock()
+	age, sinceRefresh := max(time.Since(store.Time(at)), 0), time.Since(r.refreshedAt)
+	if age-sinceRefresh >= delay { // the last refresh was late enough
+		return
+	}
+	if due := time.Now().Add(delay - min(age, sinceRefresh)); due.Before(r.refreshAt) {
+		r.refreshAt = due
+	}
+}
+
+// recordShutdown protects the first slot of each changed schedule, in case another version has
+// registered its schedule since this instance's last refresh.
+func (r *registrar) recordShutdown(ctx context.Context) {
+	r.queue = slices.Collect(maps.Values(r.rescheduled))
+	for len(r.queue) > 0 && r.registerQueue(ctx, operator.RecordShutdown) == nil {
+		// The queue now holds the jobs whose records another writer changed first.
+	}
+}
