@@ -32,6 +32,8 @@ type requestCheck struct {
 
 func (h controlHost) HasJob(name string) bool { return !h.stopping && h.jobs[name] != nil }
 
+func (h controlHost) NewestGranted(name string) int64 { return h.jobs[name].newestGranted }
+
 func (h controlHost) ChooseSlot(t controller.Time, name string, storeNow int64) (slot int64, waitingFor string) {
 	m, j, now := h.machine, h.jobs[name], instant{wall: t.Wall, mono: t.Mono}
 	if !m.requireRecentSweep(now, j, control.PauseDelay) {
@@ -160,7 +162,7 @@ func (j *job) hasBlockingRunBefore(now instant, slot int64) bool {
 // requestedRun returns the description of the manual run for a request.
 func (m *machine) requestedRun(r *control.Request) *manualRun {
 	by := By{Who: r.Who, Why: r.Why}
-	return &manualRun{by: by, holder: manualHolderName(m.instance, by), requested: true, rerun: r.Rerun}
+	return &manualRun{by: by, holder: rerunHolderName(m.instance, by, r.Rerun), requested: true, rerun: r.Rerun}
 }
 
 // earlierClock returns the earlier of this instance's and the store's time in Unix milliseconds.

@@ -44,6 +44,11 @@ type NamespacePause struct {
 	Why   string `json:"why,omitempty"` // the reason for the pause
 	// Exempt maps each job that was resumed individually during this pause to the time of that.
 	Exempt map[string]int64 `json:"exempt,omitempty"`
+	// RepeatedAt is when all jobs were last paused again during this pause, or 0.
+	RepeatedAt int64 `json:"repeatedAt,omitempty"`
+	// ResumingBy names the person who has started to resume all jobs. The pause stays active until the
+	// marks of the jobs have ended. Pausing all jobs again clears the field.
+	ResumingBy string `json:"resumingBy,omitempty"`
 
 	unknown unknownFields
 }
@@ -69,7 +74,7 @@ func (n *Namespace) PausedAt(job string, slot int64) bool {
 //	waiting --------> bound ------------------------------> started
 //	   |    <--------   |
 //	   |     unbind     +---------------------------------> unknown
-//	   +--> expired, withdrawn, refused
+//	   +--> expired, withdrawn, refused; started, if the slot's own run satisfies the request
 type Request struct {
 	Job string `json:"job"`
 	// ID is the time at which the request was made. Together with Job, it is the idempotency key.
@@ -78,6 +83,9 @@ type Request struct {
 	Why     string `json:"why,omitempty"`
 	Expires int64  `json:"expires"`         // applies only while the request is waiting
 	Rerun   int64  `json:"rerun,omitempty"` // the slot that the handler sees; 0 means Slot
+	// UnlessRun is true if the slot Rerun had not run when the request was made. If the slot then runs
+	// by itself, an instance closes the request as [Started] without binding it.
+	UnlessRun bool `json:"unlessRun,omitempty"`
 
 	// Slot is the slot that instances claim for the request, or 0 while the request is unbound.
 	Slot int64 `json:"slot,omitempty"`
@@ -107,6 +115,9 @@ const (
 func (r *Request) OpenAt(now int64) bool {
 	return r.Outcome == "" && (r.Slot != 0 || now < r.Expires)
 }
+
+// SatisfiedByOwnRun reports whether the slot Rerun ran by itself, so that no manual run was needed.
+func (r *Request) SatisfiedByOwnRun() bool { return r.UnlessRun && r.Outcome == Started && r.Slot == 0 }
 
 // Request returns the job's request with the given id, or nil.
 func (n *Namespace) Request(job string, id int64) *Request {

@@ -121,9 +121,7 @@ func (r *Request) end() int64 {
 func (n *Namespace) evictRequest(now int64) bool {
 	i := slices.IndexFunc(n.Requests, func(r Request) bool { return r.end() != 0 })
 	if i < 0 {
-		i = slices.IndexFunc(n.Requests, func(r Request) bool {
-			return r.Outcome != "" && (r.Rerun == 0 || now-r.ClosedAt >= takeoverRetention.Milliseconds())
-		})
+		i = slices.IndexFunc(n.Requests, func(r Request) bool { return r.Outcome != "" && !r.isUnfinishedRerun(now) })
 	}
 	if i >= 0 {
 		n.dropRequest(i)

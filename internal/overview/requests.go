@@ -62,6 +62,9 @@ func DescribeRequest(r *control.Request, now int64) string {
 		}
 		return "waiting for an instance that has the job"
 	case string(control.Started):
+		if r.SatisfiedByOwnRun() {
+			return "satisfied by the slot's own run on " + r.Instance
+		}
 		if r.Instance == "" {
 			return "started"
 		}
@@ -102,5 +105,5 @@ func (j *Job) Origin(a store.Attempt) (requester string, rerun int64) {
 		}
 	}
 	_, requester = SplitHolder(a.Instance)
-	return requester, 0
+	return control.CutRerunSuffix(requester)
 }

@@ -52,6 +52,8 @@ type Host interface {
 
 	// HasJob reports whether this instance may start runs of the job.
 	HasJob(job string) bool
+	// NewestGranted returns the job's newest slot that is known to be granted to any instance.
+	NewestGranted(job string) int64
 	// ChooseSlot returns a slot for a manual run that displaces no other run of the job. If there
 	// is none yet, it returns 0 and, if an operator should know it, what the run must wait for.
 	ChooseSlot(now Time, job string, storeNow int64) (slot int64, waitingFor string)
@@ -70,6 +72,8 @@ type Controller struct {
 	record control.Versioned[control.Namespace] // never modified in place
 	reads  readState
 	writes writeState
+
+	ownRuns ownRunChecks
 
 	needsStep   bool              // the record or the edits have changed since the last Step
 	inHistory   map[Run]bool      // superseded slots whose history is being read
@@ -119,6 +123,7 @@ func New(host Host, instance string, randN func(n int64) int64) *Controller {
 	return &Controller{
 		host: host, instance: instance, randN: randN, reads: readState{dueAt: never},
 		inHistory: make(map[Run]bool), nextWarning: make(map[Problem]int64),
+		ownRuns: ownRunChecks{inFlight: make(map[Run]bool), absent: make(map[Run]bool)},
 	}
 }
 
@@ -197,6 +202,7 @@ func (c *Controller) readIfDue(now Time) {
 	}
 	r.inFlight, r.sent, r.dueAt = true, now, never
 	r.count++
+	clear(c.ownRuns.absent)
 	c.host.ReadRecord()
 }
 

@@ -35,6 +35,8 @@ func (f *fixture) ReadHistory(Run)      { f.calls = append(f.calls, "history") }
 func (f *fixture) Warn(Problem, error)  { f.calls = append(f.calls, "warn") }
 func (f *fixture) HasJob(j string) bool { return j == "job" }
 
+func (f *fixture) NewestGranted(string) int64 { return 0 }
+
 func (f *fixture) ChooseSlot(_ Time, _ string, storeNow int64) (int64, string) { return storeNow, "" }
 
 func (f *fixture) ClaimSlot(Time, control.Request) bool {

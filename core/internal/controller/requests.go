@@ -71,6 +71,8 @@ func (c *Controller) bind(now Time, r *control.Request) bool {
 	}
 	slot, waitingFor := c.host.ChooseSlot(now, r.Job, c.storeTime(now))
 	switch {
+	case c.awaitsOwnRunCheck(r, slot != 0):
+		return false
 	case slot != 0:
 		r.Slot, r.WaitingFor = slot, ""
 	case waitingFor == "" || waitingFor == r.WaitingFor || r.WaitingFor != "" && now.Mono < c.explainAt:
@@ -110,6 +112,10 @@ func (c *Controller) ClaimRejected(run Run) { c.closeRequest(run, control.Unknow
 
 // HistoryAnswered handles the response to [Host.ReadHistory]. size is the job's HistorySize.
 func (c *Controller) HistoryAnswered(run Run, size int, ans store.HistoryAnswer, err error) {
+	if c.ownRuns.inFlight[run] {
+		c.ownRunCheckAnswered(run, ans, err)
+		return
+	}
 	delete(c.inHistory, run)
 	switch {
 	case err != nil: // the next claim leads here again

@@ -1,0 +1,58 @@
+package controller
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// This file closes a request with [control.Request.UnlessRun] when its slot has run by itself. The
+// history decides, because another instance may have run the slot unnoticed.
+
+// ownRunChecks holds the history reads for the slots that such requests name.
+type ownRunChecks struct {
+	inFlight map[Run]bool
+	// absent holds the slots that the history did not have. It is cleared with every read of the
+	// record, because a slot may still be granted.
+	absent map[Run]bool
+}
+
+// awaitsOwnRunCheck reports whether r must wait for a read of the history, and sends that read.
+// bindable is true if r would otherwise be bound now.
+func (c *Controller) awaitsOwnRunCheck(r *control.Request, bindable bool) bool {
+	run := Run{r.Job, r.Rerun}
+	if !r.UnlessRun || c.ownRuns.absent[run] || !bindable && c.host.NewestGranted(r.Job) != r.Rerun {
+		return false
+	}
+	if !c.ownRuns.inFlight[run] {
+		c.ownRuns.inFlight[run] = true
+		c.host.ReadHistory(run)
+	}
+	return true
+}
+
+// ownRunCheckAnswered handles the history that awaitsOwnRunCheck has read. An interrupted attempt
+// does not count, because it may have ended before its handler started.
+func (c *Controller) ownRunCheckAnswered(run Run, ans store.HistoryAnswer, err error) {
+	delete(c.ownRuns.inFlight, run)
+	if err != nil && !errors.Is(err, store.ErrInvalid) {
+		return // the next step reads the history again
+	}
+	c.needsStep = true
+	i := slices.IndexFunc(ans.Attempts, func(a store.Attempt) bool { return a.Slot == run.Slot && a.Status != store.StatusInterrupted })
+	if i < 0 {
+		c.ownRuns.absent[run] = true
+		return
+	}
+	instance := ans.Attempts[i].Instance
+	c.addEdit(func(n *control.Namespace, now int64) bool {
+		r := n.OpenRequest(run.Job, now)
+		if r == nil || !r.UnlessRun || r.Rerun != run.Slot || r.Slot != 0 {
+			return false
+		}
+		r.Outcome, r.ClosedAt, r.EndedAt, r.Instance = control.Started, now, now, instance
+		return true
+	})
+}
