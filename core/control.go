@@ -60,9 +60,12 @@ func (s *Scheduler) Resume(ctx context.Context, job string, by By) error {
 // already paused, PauseAll extends that pause but never shortens it.
 //
 // The jobs of this instance and the jobs that the store knows are paused immediately. Other jobs
-// are paused within 15 seconds, and PauseAll waits for that, unless the pause ends earlier. If ctx
-// ends during this wait, PauseAll returns nil, because the pause takes effect regardless. If the
-// store keeps no control records, the other jobs are not paused and PauseAll does not wait.
+// are paused within 15 seconds, and PauseAll waits for that, unless the pause or the deadline of
+// ctx ends earlier. If ctx is cancelled during this wait, PauseAll returns nil, because the pause
+// takes effect regardless. If the store keeps no control records, the other jobs are not paused and
+// PauseAll does not wait.
+//
+// The error matches [ErrRefused] if all jobs were resumed before PauseAll returned.
 func (s *Scheduler) PauseAll(ctx context.Context, length time.Duration, by By) error {
 	s.mu.Lock()
 	jobs := slices.Collect(maps.Keys(s.added))
@@ -72,14 +75,16 @@ func (s *Scheduler) PauseAll(ctx context.Context, length time.Duration, by By) e
 }
 
 // ResumeAll ends the pause that PauseAll started on any instance. Jobs that were paused
-// individually stay paused.
+// individually stay paused. After an error the namespace may still be paused, so repeat the call,
+// unless the error matches [ErrRefused], which means that all jobs were paused again meanwhile.
 func (s *Scheduler) ResumeAll(ctx context.Context, by By) error {
 	_, err := s.operator(by).ResumeAll(ctx)
 	return s.allJobsError(err)
 }
 
 // Stop ends the unfinished runs of a job as interrupted, whether an instance holds them or they are
-// waiting for a takeover. A stopped run is not taken over, and the next slot runs as usual.
+// waiting for a takeover. A stopped run is not taken over, and the next slot runs as usual. Stop
+// also withdraws a request for a manual run that is still waiting, even if the job is not running.
 //
 // Stop returns when the instance that holds a run has cancelled the handler's context, with a cause
 // that matches [ErrLost]. That instance keeps the job until the handler returns or
@@ -94,22 +99,19 @@ func (s *Scheduler) Stop(ctx context.Context, job string, by By) error {
 		return controlError(job, err)
 	}
 	op := s.operator(by)
-	ans, err := op.Store.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{job}})
+	activity, err := operator.ReadActivity(ctx, op.Store, job)
 	if err != nil {
 		return controlError(job, s.explainUnsupported(err))
 	}
 	if deadline, ok := ctx.Deadline(); ok {
 		op.AckTimeout = min(operator.DefaultAckTimeout, time.Until(deadline)/4*3)
 	}
-	var errs []error
-	for _, res := range op.Stop(ctx, ans.Runs) {
-		if reason, refused := errors.AsType[operator.Refusal](res.Err); refused {
-			res.Err = refusedf("%s", reason)
-		}
-		errs = append(errs, res.Err)
+	_, err = op.Stop(ctx, activity)
+	if reason, refused := errors.AsType[operator.Refusal](err); refused {
+		err = refusedf("%s", reason)
 	}
 	s.enqueue(inputFunc(func(m *machine, now instant) { m.heartbeatNow(now, job) }))
-	return controlError(job, errors.Join(errs...))
+	return controlError(job, err)
 }
 
 // Forget hides a job that was removed from the service, so that the status page and the anarchon

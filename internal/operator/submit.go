@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
@@ -18,6 +19,49 @@ var ErrNoRequest = fmt.Errorf("%w: the store has no such request", store.ErrNotA
 // that time. Repeating a request with the same ID records nothing, so after an unknown outcome the
 // result still has the ID. The errors of [control.Namespace.Submit] also match [store.ErrNotApplied].
 func (o Operator) Submit(ctx context.Context, r control.Request) (control.Request, error) {
+	return o.submit(ctx, r, false)
+}
+
+// submit is [Operator.Submit] for a request that may be part of a batch; see
+// [control.Namespace.HasRoomForBatch].
+func (o Operator) submit(ctx context.Context, r control.Request, inBatch bool) (control.Request, error) {
+	r, err := o.trySubmit(ctx, r, inBatch)
+	if errors.Is(err, control.ErrRecordFull) && o.markEndedReruns(ctx) {
+		return o.trySubmit(ctx, r, inBatch)
+	}
+	return r, err
+}
+
+// markEndedReruns records the end of re-runs, which instances do only a minute after the start, so
+// that their requests can be dropped. It reports whether it has recorded any.
+func (o Operator) markEndedReruns(ctx context.Context) bool {
+	// The runs are read second, so a run that the record shows as started is listed unless it has ended.
+	records, err := Read(ctx, o.Store)
+	started := records.Namespace.Value.UnfinishedReruns(records.Now)
+	if err != nil || len(started) == 0 {
+		return false
+	}
+	var jobs []string
+	for _, r := range started {
+		jobs = append(jobs, r.Job)
+	}
+	runs, err := Unfinished(ctx, o.Store, distinct(jobs)...)
+	ended := slices.DeleteFunc(started, func(r control.Request) bool { return findRun(runs, r.Job, r.Slot) != nil })
+	if err != nil || len(ended) == 0 {
+		return false
+	}
+	_, err = o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
+		for _, e := range ended {
+			if r := n.RequestOfRun(e.Job, e.Slot); r != nil {
+				r.EndedAt = cmp.Or(r.EndedAt, now)
+			}
+		}
+		return nil
+	})
+	return err == nil
+}
+
+func (o Operator) trySubmit(ctx context.Context, r control.Request, inBatch bool) (control.Request, error) {
 	if err := errors.Join(store.CheckName("job", r.Job), o.Validate()); err != nil {
 		return r, err
 	}
@@ -25,6 +69,9 @@ func (o Operator) Submit(ctx context.Context, r control.Request) (control.Reques
 	var stored control.Request
 	_, err := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
 		r.ID = cmp.Or(r.ID, now)
+		if inBatch && n.Request(r.Job, r.ID) == nil && n.OpenRequest(r.Job, now) == nil && !n.HasRoomForBatch(now) {
+			return notApplied{control.ErrRecordFull}
+		}
 		if err := n.Submit(r, now); store.IsUnknown(err) {
 			return notApplied{err}
 		} else if err != nil {

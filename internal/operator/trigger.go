@@ -21,6 +21,13 @@ type TriggerRequest struct {
 	Rerun  int64         // a past slot for the handler to see; 0 for the time of the run
 	Expiry time.Duration // how long the run may wait for an instance; 0 for the default
 	MaxAge time.Duration // how old ID may be if the run is handed over; 0 for one minute
+	// ViewedAt is the store's time when the requester saw the job's state, if a confirmation came in
+	// between. It defaults to ID, and then to the current time.
+	ViewedAt int64
+	// Named is true if the requester chose the job by name. A [Batch] skips other jobs that are paused.
+	Named bool
+
+	inBatch bool
 }
 
 // Triggered is a manual run that was requested and may not have started yet.
@@ -74,11 +81,29 @@ func Trigger(ctx context.Context, op Operator, req TriggerRequest, parse Schedul
 		return Triggered{}, err
 	}
 	expiry := cmp.Or(req.Expiry, control.DefaultExpiry)
-	stored, err := op.Submit(ctx, control.Request{Job: req.Job, ID: req.ID, Rerun: req.Rerun, Expires: records.Now + expiry.Milliseconds()})
+	request := control.Request{Job: req.Job, ID: req.ID, Rerun: req.Rerun, Expires: records.Now + expiry.Milliseconds()}
+	if req.Rerun != 0 {
+		state, _, err := State(ctx, op.Store, req.Job)
+		if err != nil {
+			return Triggered{}, fmt.Errorf("%w: %v", store.ErrNotApplied, err)
+		}
+		viewedAt := cmp.Or(req.ViewedAt, req.ID, records.Now)
+		if err := checkBatched(req, &state, &records, viewedAt); err != nil && req.inBatch {
+			return Triggered{}, err
+		}
+		request.UnlessRun = hadNotRun(&state, req.Rerun, viewedAt)
+	}
+	stored, err := op.submit(ctx, request, req.inBatch)
 	if errors.Is(err, control.ErrRequestOpen) || errors.Is(err, control.ErrRequestTooOld) || errors.Is(err, control.ErrRecordFull) {
 		err = triggerRefusal{err}
 	}
 	return Triggered{Request: stored, Timeout: expiry, allowsOverlap: definition.Overlap == store.OverlapAllow.String()}, err
+}
+
+// hadNotRun reports whether the job's state shows that slot had not been granted at the given time.
+func hadNotRun(state *store.JobState, slot, at int64) bool {
+	last := &state.Last
+	return !state.Granted || state.Newest < slot || last.Slot == slot && last.Attempt == 1 && last.StartedAt > at
 }
 
 // CheckRerun checks that the slot to run again is in the past, and belongs to the job's schedule or

@@ -24,6 +24,8 @@ type StartedRun struct {
 	Slot     int64
 	Attempt  int
 	Instance string // empty if the store no longer knows the instance
+	// OwnRun is true if no manual run was needed, because the requested slot has run by itself.
+	OwnRun bool
 }
 
 // Await waits until an instance has started the run. It calls onWaiting whenever instances report a
@@ -62,6 +64,10 @@ func (t Triggered) withdraw(ctx context.Context, op Operator) (StartedRun, error
 	interrupted := ctx.Err() != nil
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
 	defer cancel()
+	return t.withdrawWithin(ctx, op, interrupted)
+}
+
+func (t Triggered) withdrawWithin(ctx context.Context, op Operator, interrupted bool) (StartedRun, error) {
 	r, err := op.Withdraw(ctx, t.Request.Job, t.Request.ID)
 	switch {
 	case errors.Is(err, ErrNoRequest):
@@ -79,7 +85,9 @@ func (t Triggered) outcome(ctx context.Context, s store.Store, r control.Request
 	switch r.Outcome {
 	case control.Started:
 		run := StartedRun{Slot: r.Slot, Attempt: 1, Instance: r.Instance}
-		if run.Instance == "" {
+		if r.SatisfiedByOwnRun() {
+			run.Slot, run.OwnRun = r.Rerun, true
+		} else if run.Instance == "" {
 			attempts, _ := History(ctx, s, r.Job, 100) // the run has started, whether or not this fails
 			for _, a := range attempts {
 				if a.Slot == r.Slot {

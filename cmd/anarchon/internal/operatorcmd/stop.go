@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
@@ -31,6 +34,7 @@ func StopCommand() *cobra.Command {
 cancelled the handler's context. The instance keeps the job until the handler returns,
 and records the run as interrupted unless the handler returns nil. A stopped run is not
 taken over. The next slot runs as usual; to prevent that, use anarchon pause.
+A request for a manual run that is still waiting is withdrawn.
 
 If the instance does not respond within 20 s, or cannot because it or the plugin is
 older, the command ends the run in the store and says so. The instance then notices at
@@ -62,19 +66,17 @@ func endCommand(how endAction, cmd *cobra.Command) *cobra.Command {
 
 // end ends the unfinished runs that the action applies to and warns about the others.
 func (o *invocation) end(ctx context.Context, how endAction, args []string) error {
-	jobs, _, err := o.selectJobs(ctx, args)
-	if unknown, ok := errors.AsType[*unknownJobsError](err); ok {
-		return unknown // a failure and not a usage error, like any other job without a run
-	} else if err != nil {
+	jobs, err := o.selectKnownJobs(ctx, args)
+	if err != nil {
 		return err
 	}
-	unfinished, err := operator.Unfinished(ctx, o.store, jobs...)
+	activity, err := operator.ReadActivity(ctx, o.store, jobs...)
 	if err != nil {
 		return err
 	}
 	var runs []store.UnfinishedRun
 	var lines []string
-	for _, r := range unfinished {
+	for _, r := range activity.Runs {
 		about := fmt.Sprintf("%s, slot %s, attempt %d", output.Sanitize(r.Job), output.FormatTime(r.Slot, o.loc), r.Attempt)
 		switch held := r.Open && r.Left > 0; {
 		case held == (how == stopping):
@@ -86,13 +88,27 @@ func (o *invocation) end(ctx context.Context, how endAction, args []string) erro
 			o.warn("%s is held by %s; to end it: anarchon stop", about, output.Sanitize(r.Holder))
 		}
 	}
-	if len(runs) == 0 {
-		return fmt.Errorf("%s has no run to %s", jobList(args), strings.ToLower(how.verb))
+	var requests []control.Request
+	var errs []error
+	if how == stopping {
+		requests, errs = activity.Requests, []error{activity.RequestsErr}
+	}
+	for _, r := range activity.Requests {
+		if about := output.Sanitize(r.Job) + ", " + o.requestText(r); how == stopping {
+			lines = append(lines, about)
+		} else {
+			o.warn("%s remains; to withdraw it: anarchon stop", about)
+		}
+	}
+	if len(lines) == 0 {
+		return errors.Join(append(errs, fmt.Errorf("%s has no run to %s", jobList(args), strings.ToLower(how.verb)))...)
 	}
 	if err := o.confirm(fmt.Sprintf("%s\n%s?", strings.Join(lines, "\n"), how.verb)); err != nil {
 		return err
 	}
-	var errs []error
+	for _, r := range requests { // first, because the end of a run lets a request start
+		errs = append(errs, o.withdraw(ctx, r))
+	}
 	if how == stopping {
 		op := o.control()
 		op.OnWait = func() {
@@ -107,6 +123,51 @@ func (o *invocation) end(ctx context.Context, how endAction, args []string) erro
 		errs = append(errs, o.printEnded(how, o.control().Close(ctx, r)))
 	}
 	return errors.Join(errs...)
+}
+
+// selectKnownJobs is like selectJobs, but only warns about arguments that select no job, unless all
+// of them do.
+func (o *invocation) selectKnownJobs(ctx context.Context, args []string) ([]string, error) {
+	jobs, _, err := o.selectJobs(ctx, args)
+	unknown, isUnknown := errors.AsType[*unknownJobsError](err)
+	if !isUnknown {
+		return jobs, err
+	}
+	jobs = nil
+	var warnings []error
+	for _, arg := range args {
+		selected, _, err := o.selectJobs(ctx, []string{arg})
+		if _, isUnknown := errors.AsType[*unknownJobsError](err); isUnknown {
+			warnings = append(warnings, err)
+		} else if err != nil {
+			return nil, err
+		} else {
+			jobs = append(jobs, selected...)
+		}
+	}
+	if len(jobs) == 0 {
+		return nil, unknown // a failure and not a usage error, like any other job without a run
+	}
+	for _, w := range warnings {
+		o.warn("%v", w)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(jobs))), nil
+}
+
+func (o *invocation) requestText(r control.Request) string {
+	return fmt.Sprintf("the manual run that %s requested at %s", output.Sanitize(r.Who), output.FormatTime(r.ID, o.loc))
+}
+
+// withdraw withdraws a request and prints that, or returns why the request remains.
+func (o *invocation) withdraw(ctx context.Context, r control.Request) error {
+	if err := o.control().WithdrawWaiting(ctx, r); err != nil {
+		return fmt.Errorf("%s: %w", output.Sanitize(r.Job), err)
+	}
+	return o.printResult(fmt.Sprintf("%s: withdrew %s", output.Sanitize(r.Job), o.requestText(r)), "withdrawn", struct {
+		Job         string    `json:"job"`
+		By          string    `json:"by"`
+		RequestedAt time.Time `json:"requestedAt"`
+	}{r.Job, r.Who, store.Time(r.ID)})
 }
 
 // printEnded prints the result of stopping or closing a run, or returns its error.

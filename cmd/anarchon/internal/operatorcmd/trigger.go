@@ -19,9 +19,10 @@ import (
 // TriggerCommand returns the command trigger.
 func TriggerCommand() *cobra.Command {
 	var (
-		o    invocation
-		req  operator.TriggerRequest
-		slot string
+		o      invocation
+		req    operator.TriggerRequest
+		slot   string
+		failed bool
 	)
 	cmd := &cobra.Command{
 		Use:   "trigger JOB",
@@ -34,18 +35,31 @@ unfinished or a scheduled slot is due, and the command shows what it waits for. 
 The run starts even if the job is paused; the pause remains, and the run replaces a slot
 that is waiting for the pause to end. Unless the job allows overlap, a slot that falls
 due during the run is skipped, or delayed if the job is one-off. With -slot, the handler
-sees that past slot as its scheduled time.
+sees that past slot as its scheduled time. If that slot is still waiting to run, its own
+run satisfies the request.
+
+With -failed, JOB is any number of names or patterns, and the command repeats the failed
+slot of each job that is failing. It skips a paused job unless you give its name.
 
 If the instances or the plugin are older, the command claims the run itself and hands it
 over. The run is then refused while another is in progress, and -slot is not available.`,
 		Example: `  anarchon trigger -store sqlite:jobs.db invoices/nightly -why "the relay is back"
-  anarchon trigger -store sqlite:jobs.db invoices/nightly -slot "2026-03-05 02:30"`,
-		Args: cobra.MatchAll(o.requireJobs, cli.One("name one job")),
+  anarchon trigger -store sqlite:jobs.db invoices/nightly -slot "2026-03-05 02:30"
+  anarchon trigger -store sqlite:jobs.db -failed 'tenants/*'`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if failed {
+				return o.requireJobs(cmd, args)
+			}
+			return cobra.MatchAll(o.requireJobs, cli.One("name one job"))(cmd, args)
+		},
 		PreRunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if req.Expiry < time.Second && cmd.Flags().Changed("timeout") {
 				return cli.Usagef("-timeout is %v; it must be at least 1s", req.Expiry)
 			}
 			if cmd.Flags().Changed("slot") {
+				if failed {
+					return cli.Usagef("give -slot or -failed, not both")
+				}
 				req.Rerun, err = parseSlot(slot, o.loc)
 			}
 			return err
@@ -54,9 +68,13 @@ over. The run is then refused while another is in progress, and -slot is not ava
 	f := cmd.Flags()
 	f.StringVar(&o.why, "why", "", "the reason, which the handler and the history receive; at most 500 bytes")
 	f.StringVar(&slot, "slot", "", "run this past slot again: a `time` such as \"2026-03-05 02:30\" in the zone of -tz, or RFC 3339")
+	f.BoolVar(&failed, "failed", false, "run the failed slot of each failing job again")
 	f.DurationVar(&req.Expiry, "timeout", 0, "how long to wait for the run to start; default: 10m, or about 1m for a hand-over")
 	o.allowUnknownFlag(cmd)
 	return o.command(cmd, func(ctx context.Context, jobs []string) error {
+		if failed {
+			return o.triggerFailed(ctx, jobs, req.Expiry)
+		}
 		req.Job = jobs[0]
 		return o.trigger(ctx, req)
 	})
@@ -81,7 +99,7 @@ func (o *invocation) trigger(ctx context.Context, req operator.TriggerRequest) e
 	if len(jobs) > 1 {
 		return cli.Usagef("%s matches %s; name one job", output.Sanitize(req.Job), jobList(jobs))
 	}
-	req.Job = jobs[0]
+	req.Job, req.ViewedAt = jobs[0], inv.Now
 	if d := inv.Definition(req.Job); d != nil { // reject a bad slot before any warning or prompt
 		if err := operator.CheckRerun(ctx, o.store, req, overview.TriggerSchedule, d.Schedule, inv.Now); err != nil {
 			return o.explainTriggerError(req.Job, err)
@@ -168,11 +186,16 @@ func (o *invocation) printTriggered(req operator.TriggerRequest, run operator.St
 		Slot     time.Time `json:"slot"`
 		Attempt  int       `json:"attempt"`
 		Instance string    `json:"instance"`
-		Rerun    time.Time `json:"rerun,omitzero"` // the slot that the handler sees, with -slot
-	}{Job: req.Job, Slot: store.Time(run.Slot), Attempt: run.Attempt, Instance: run.Instance}
+		Rerun    time.Time `json:"rerun,omitzero"`   // the slot that the handler sees, with -slot
+		OwnRun   bool      `json:"ownRun,omitempty"` // the slot has run by itself, so no manual run started
+	}{OwnRun: run.OwnRun, Job: req.Job, Slot: store.Time(run.Slot), Attempt: run.Attempt, Instance: run.Instance}
 	text := fmt.Sprintf("%s, slot %s: taken by %s", output.Sanitize(req.Job), output.FormatTime(run.Slot, o.loc), output.Sanitize(cmp.Or(run.Instance, "an instance")))
 	if req.Rerun != 0 {
 		line.Rerun = store.Time(req.Rerun)
+	}
+	if run.OwnRun {
+		text += "; the slot was still waiting, so its own run satisfies the request"
+	} else if req.Rerun != 0 {
 		text += ", as a re-run of slot " + output.FormatTime(req.Rerun, o.loc)
 	}
 	return o.printResult(text, "triggered", line)

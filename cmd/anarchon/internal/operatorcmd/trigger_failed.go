@@ -1,0 +1,105 @@
+package operatorcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// triggerFailed repeats the failed slot of each failing job that args select, and waits for the runs
+// to start.
+func (o *invocation) triggerFailed(ctx context.Context, args []string, timeout time.Duration) error {
+	requests, err := o.findFailedSlots(ctx, args)
+	if err != nil {
+		return err
+	}
+	if len(requests) == 0 {
+		o.warn("%s has no failed slot to repeat", jobList(args))
+		return nil
+	}
+	var jobs []string
+	for _, req := range requests {
+		jobs = append(jobs, req.Job)
+	}
+	if err := o.confirm(fmt.Sprintf("Run the failed slot of %s again now?", jobList(jobs))); err != nil {
+		return err
+	}
+	var failed int
+	var notRequested []string
+	var printErr error
+	o.warn("requesting the runs and waiting for instances to take them; jobs: %d", len(requests))
+	operator.Batch{
+		Operator: o.control(), Parse: overview.TriggerSchedule, Timeout: timeout,
+		OnFull: func(remaining int) {
+			o.warn("the store holds no more requests, so the rest is requested as runs end; remaining jobs: %d", remaining)
+		},
+		Report: func(req operator.TriggerRequest, run operator.StartedRun, err error) {
+			switch reason, skipped := errors.AsType[operator.Skipped](err); {
+			case err == nil:
+				printErr = errors.Join(printErr, o.printTriggered(req, run))
+			case skipped:
+				o.warnSkipped(req, reason)
+			case errors.Is(err, operator.ErrNotRequested):
+				notRequested = append(notRequested, req.Job)
+			default:
+				failed++
+				o.warn("%s: %s", output.Sanitize(req.Job), output.Sanitize(err.Error()))
+			}
+		},
+	}.Run(ctx, requests)
+	if len(notRequested) > 0 {
+		o.warn("no run was requested for %s", jobList(notRequested))
+	}
+	if failed += len(notRequested); failed > 0 {
+		return fmt.Errorf("%d of %d runs are not known to have started; repeat the command for the jobs that are still failing", failed, len(requests))
+	}
+	return printErr
+}
+
+// findFailedSlots returns a request for each failing job that args select, and warns about the
+// failing jobs that it leaves out.
+func (o *invocation) findFailedSlots(ctx context.Context, args []string) ([]operator.TriggerRequest, error) {
+	jobs, inv, err := o.selectJobs(ctx, args)
+	if err != nil {
+		return nil, err
+	}
+	if inv.States == nil {
+		return nil, errors.New("-failed needs the state of the jobs, which this store does not report; update its plugin")
+	}
+	var requests []operator.TriggerRequest
+	for _, job := range jobs {
+		j := overview.FromRecords(job, &inv.Records)
+		j.JobState, j.Now = inv.States[job], inv.Now
+		j.JobState.Job = job
+		failure, err := j.ReadFailure(ctx, o.store)
+		if err != nil {
+			return nil, err
+		} else if failure == nil {
+			continue
+		}
+		req := operator.TriggerRequest{Job: job, Rerun: failure.For, ViewedAt: inv.Now, Named: slices.Contains(args, job)}
+		if reason := j.SkippedInBatch(req.Named); reason != "" {
+			o.warnSkipped(req, reason)
+			continue
+		}
+		if j.Paused() {
+			o.warn("%s is %s and stays paused after this run", output.Sanitize(job), output.PauseText(j.ActivePause(), o.loc))
+		}
+		requests = append(requests, req)
+	}
+	return requests, nil
+}
+
+func (o *invocation) warnSkipped(req operator.TriggerRequest, reason operator.Skipped) {
+	remedy := ""
+	if reason == operator.SkippedPaused {
+		remedy = "; to run it regardless, give its name instead of a pattern"
+	}
+	o.warn("%s, slot %s: %v%s", output.Sanitize(req.Job), output.FormatTime(req.Rerun, o.loc), reason, remedy)
+}

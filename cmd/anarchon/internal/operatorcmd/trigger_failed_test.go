@@ -1,0 +1,173 @@
+package operatorcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
+)
+
+// tenants is a service with hourly jobs t/000, t/001 and so on. Only scheduled runs fail, and those
+// of t/000 do not.
+type tenants struct {
+	store store.Store
+	jobs  int
+	mu    sync.Mutex
+	runs  []core.Run
+}
+
+func (f *tenants) start(t *testing.T) (stop func()) {
+	sched, err := core.New(f.store, core.Options{Logger: slog.New(slog.DiscardHandler), Instance: "host-a"})
+	for i := 0; i < f.jobs && err == nil; i++ {
+		err = sched.Add(core.Job{Name: fmt.Sprintf("t/%03d", i), Schedule: core.Every(time.Hour), Timing: core.Timing{NoCatchUpWhenNew: true}, Handler: func(_ context.Context, run core.Run) error {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			if f.runs = append(f.runs, run); run.Manual || i == 0 {
+				return nil
+			}
+			return errors.New("the database is down")
+		}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- sched.Run(ctx) }()
+	stop = sync.OnceFunc(func() { cancel(); <-ended })
+	t.Cleanup(stop)
+	return stop
+}
+
+// takeRuns returns the runs since the last call.
+func (f *tenants) takeRuns() (runs []core.Run) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	runs, f.runs = f.runs, nil
+	return runs
+}
+
+// failedTenants returns a running service whose jobs have failed at slot.
+func failedTenants(t *testing.T, jobs int) (f *tenants, slot int64, stop func()) {
+	slot = time.Now().Add(time.Hour).UnixMilli()
+	time.Sleep(59 * time.Minute)
+	f = &tenants{store: model.New(model.Options{}), jobs: jobs}
+	stop = f.start(t)
+	time.Sleep(3 * time.Minute)
+	f.takeRuns()
+	return f, slot, stop
+}
+
+func TestTriggerFailedExceedsTheLimitOnRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, slot, _ := failedTenants(t, 122)
+		o, out, errs := newTestOperator(t, f.store)
+		if _, err := o.control().Pause(t.Context(), "t/001", 0); err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		err := o.triggerFailed(t.Context(), []string{"t/*"}, 0)
+		if err != nil || strings.Count(out.String(), "as a re-run") != 120 || !strings.Contains(errs.String(), "t/001, slot 2000-01-01 01:00:00: skipped, because it is paused") {
+			t.Fatalf("%v\n%s%s", err, out, errs)
+		}
+		if took := time.Since(began); took > 30*time.Second {
+			t.Errorf("took %v, so finished re-runs have blocked the rest", took)
+		}
+		synctest.Wait()
+		runs := f.takeRuns()
+		for _, run := range runs {
+			if run.Slot != slot || !run.Rerun {
+				t.Errorf("run = %+v", run)
+			}
+		}
+		if len(runs) != 120 {
+			t.Errorf("%d runs, want 120", len(runs))
+		}
+		out.Reset()
+		if err := o.triggerFailed(t.Context(), []string{"t/*", "t/001"}, 0); err != nil || strings.Count(out.String(), "\n") != 1 || !strings.HasPrefix(out.String(), "t/001") {
+			t.Errorf("with the paused job's name: %v\n%s", err, out)
+		}
+	})
+}
+
+func TestTriggerFailedWithoutInstancesLeavesNoRequest(t *testing.T) {
+	for _, interruptAfter := range []time.Duration{time.Second, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			f, _, stop := failedTenants(t, 83)
+			stop()
+			o, _, errs := newTestOperator(t, f.store)
+			ctx, cancel := context.WithTimeout(t.Context(), interruptAfter)
+			defer cancel()
+			err := o.triggerFailed(ctx, []string{"t/*"}, 2*time.Second)
+			if err == nil || !strings.Contains(err.Error(), "82 of 82") || !strings.Contains(errs.String(), "no run was requested for t/081, t/082") {
+				t.Errorf("%v\n%s", err, errs)
+			}
+			editNamespace(t, f.store, func(n *control.Namespace) {
+				if r := control.Find(n.Requests, func(r control.Request) bool { return r.Outcome == "" }); r != nil {
+					t.Errorf("a request remains: %+v", r)
+				}
+			})
+		})
+	}
+}
+
+func TestFinishedRerunsDoNotBlockTriggers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := storeWithDefinitions(t, "n")
+		now := time.Now().UnixMilli()
+		running, err := handOverRun(t, s, "running")
+		if err != nil {
+			t.Fatal(err)
+		}
+		editNamespace(t, s, func(n *control.Namespace) {
+			for i := range 100 {
+				n.Requests = append(n.Requests, control.Request{Job: fmt.Sprint("t/", i), ID: now - 1, Rerun: 1, Slot: running.Slot, Outcome: control.Started, ClosedAt: now})
+			}
+			n.Requests[0].Job = running.Job
+		})
+		o, _, _ := newTestOperator(t, s)
+		if _, err := o.control().Submit(t.Context(), control.Request{Job: "n"}); err != nil {
+			t.Error(err)
+		}
+		editNamespace(t, s, func(n *control.Namespace) {
+			if r := n.RequestOfRun(running.Job, running.Slot); r == nil || r.EndedAt != 0 {
+				t.Errorf("the request of the unfinished re-run is %+v", r)
+			}
+		})
+	})
+}
+
+func TestTriggerOfWaitingSlotStartsHandlerOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, slot, stop := failedTenants(t, 1)
+		stop()
+		time.Sleep(time.Hour)
+		o, out, _ := newTestOperator(t, f.store)
+		req := operator.TriggerRequest{Job: "t/000", Rerun: slot + time.Hour.Milliseconds()}
+		result := make(chan error)
+		go func() { result <- o.trigger(t.Context(), req) }()
+		time.Sleep(time.Second)
+		f.start(t)
+		err := <-result
+		time.Sleep(time.Minute)
+		if runs := f.takeRuns(); err != nil || len(runs) != 1 || runs[0].Manual || !strings.Contains(out.String(), "its own run satisfies the request") {
+			t.Errorf("%v, %s, runs %+v", err, out, runs)
+		}
+		err = o.trigger(t.Context(), req)
+		synctest.Wait()
+		if runs := f.takeRuns(); err != nil || len(runs) != 1 || !runs[0].Rerun {
+			t.Errorf("after the slot has run: %v, runs %+v", err, runs)
+		}
+	})
+}

@@ -1,0 +1,183 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/wait"
+)
+
+// ErrNotRequested is the result for the jobs that a [Batch] did not reach.
+var ErrNotRequested = fmt.Errorf("%w: the run was not requested", store.ErrNotApplied)
+
+// Skipped is the reason why a [Batch] leaves a job alone. The text completes "because".
+type Skipped string
+
+const (
+	SkippedPaused    Skipped = "it is paused"
+	SkippedRequested Skipped = "a manual run is already requested or has started"
+)
+
+func (s Skipped) Error() string { return "skipped, because " + string(s) }
+
+// Batch repeats one slot of each of many jobs. The namespace record holds only a limited number of
+// requests, so a batch submits further requests as earlier runs end.
+type Batch struct {
+	Operator Operator
+	Parse    ScheduleParser
+	// Timeout is how long each request may wait, and how long the batch waits for room while none of
+	// its runs starts. 0 means [control.DefaultExpiry].
+	Timeout time.Duration
+	// Report is called once for each request. The error may be a [Skipped] or [ErrNotRequested].
+	Report func(req TriggerRequest, run StartedRun, err error)
+	// OnFull, if not nil, is called when requests first have to wait for room.
+	OnFull func(remaining int)
+}
+
+// Submit stores the requests, and reports each with a zero run as soon as it is stored. It waits
+// for room until the given time.
+func (b Batch) Submit(ctx context.Context, queue []TriggerRequest, until time.Time) {
+	for len(queue) > 0 && time.Now().Before(until) && ctx.Err() == nil {
+		_, err := b.trigger(ctx, queue[0])
+		if lacksRoom(err) {
+			_ = wait.For(ctx, triggerPollInterval) // the loop's condition handles cancellation
+			continue
+		}
+		b.Report(queue[0], StartedRun{}, err)
+		if queue = queue[1:]; endsBatch(err) {
+			break
+		}
+	}
+	b.abandon(queue)
+}
+
+// batchEntry is a stored request whose run has not started yet.
+type batchEntry struct {
+	req TriggerRequest
+	Triggered
+	deadline time.Time
+}
+
+// Run stores the requests, and reports each when its run has started or cannot. When ctx ends, Run
+// withdraws the requests that are waiting.
+func (b Batch) Run(ctx context.Context, queue []TriggerRequest) {
+	timeout := cmp.Or(b.Timeout, control.DefaultExpiry)
+	var open []batchEntry
+	for giveUpAt := time.Now().Add(timeout); len(queue)+len(open) > 0 && ctx.Err() == nil; {
+		submitted := false
+		if len(queue) > 0 {
+			req := queue[0]
+			t, err := b.trigger(ctx, req)
+			switch submitted = !lacksRoom(err); {
+			case !submitted && b.OnFull != nil:
+				b.OnFull(len(queue))
+				b.OnFull = nil
+			case !submitted:
+			case err == nil:
+				open, queue = append(open, batchEntry{req, t, time.Now().Add(timeout)}), queue[1:]
+			default:
+				b.Report(req, StartedRun{}, err)
+				if queue = queue[1:]; endsBatch(err) {
+					giveUpAt = time.Time{}
+				}
+			}
+		}
+		if !submitted && wait.For(ctx, triggerPollInterval) != nil {
+			break
+		}
+		// Poll after every submission too, because the next one may drop a request whose run has ended.
+		var started bool
+		if open, started = b.poll(ctx, open); started && !giveUpAt.IsZero() {
+			giveUpAt = time.Now().Add(timeout)
+		}
+		if !time.Now().Before(giveUpAt) {
+			b.abandon(queue)
+			queue = nil
+		}
+	}
+	b.withdraw(ctx, open)
+	b.abandon(queue)
+}
+
+func (b Batch) trigger(ctx context.Context, req TriggerRequest) (Triggered, error) {
+	req.Expiry, req.inBatch = b.Timeout, true
+	t, err := Trigger(ctx, b.Operator, req, b.Parse)
+	if errors.Is(err, control.ErrRequestOpen) {
+		err = SkippedRequested
+	}
+	return t, err
+}
+
+// lacksRoom reports whether a request can be submitted later. A request that is given the store's
+// time is too old only if another one was made and dropped within the same millisecond.
+func lacksRoom(err error) bool {
+	return errors.Is(err, control.ErrRecordFull) || errors.Is(err, control.ErrRequestTooOld)
+}
+
+// endsBatch reports whether err is a failure of the store, which every further request would meet.
+func endsBatch(err error) bool {
+	_, skipped := errors.AsType[Skipped](err)
+	return err != nil && !skipped && !errors.Is(err, ErrRefused) && !errors.Is(err, store.ErrInvalid)
+}
+
+// poll reports the requests that are closed or have timed out. It returns the others, and whether a
+// run has started.
+func (b Batch) poll(ctx context.Context, open []batchEntry) (waiting []batchEntry, started bool) {
+	if len(open) == 0 {
+		return nil, false
+	}
+	records, readErr := Read(ctx, b.Operator.Store) // the requests remain stored during an outage
+	var overdue []batchEntry
+	waiting = slices.DeleteFunc(open, func(e batchEntry) bool {
+		switch r := records.Namespace.Value.Request(e.Request.Job, e.Request.ID); {
+		case readErr == nil && r == nil:
+			b.Report(e.req, StartedRun{}, errRequestDropped)
+		case readErr == nil && r.Outcome != "":
+			run, err := e.outcome(ctx, b.Operator.Store, *r)
+			b.Report(e.req, run, err)
+			started = started || err == nil
+		case time.Now().Before(e.deadline):
+			return false
+		default:
+			overdue = append(overdue, e)
+		}
+		return true
+	})
+	b.withdraw(ctx, overdue)
+	return waiting, started
+}
+
+// withdraw withdraws requests under one timeout, and reports what became of each.
+func (b Batch) withdraw(ctx context.Context, entries []batchEntry) {
+	interrupted := ctx.Err() != nil
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
+	defer cancel()
+	for _, e := range entries {
+		run, err := e.withdrawWithin(ctx, b.Operator, interrupted)
+		b.Report(e.req, run, err)
+	}
+}
+
+func (b Batch) abandon(queue []TriggerRequest) {
+	for _, req := range queue {
+		b.Report(req, StartedRun{}, ErrNotRequested)
+	}
+}
+
+// checkBatched returns a [Skipped] if a batch must leave the job alone because of what another
+// operator has done, possibly after viewedAt.
+func checkBatched(req TriggerRequest, state *store.JobState, records *control.Snapshot, viewedAt int64) error {
+	switch {
+	case !req.Named && (state.Pause.Stands(records.Now) || records.Namespace.Value.Pause.For(req.Job).Stands(records.Now)):
+		return SkippedPaused
+	case state.Last.ByHand && state.Last.StartedAt > viewedAt:
+		return SkippedRequested
+	}
+	return nil
+}
