@@ -13,13 +13,16 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/operator"
-	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 // serveAction performs the action that a form requests. It redirects on success and shows the
 // confirmation page with the error otherwise.
 func (h *handler) serveAction(w http.ResponseWriter, r *http.Request, visitor Visitor, query url.Values) {
-	r.Body = http.MaxBytesReader(w, r.Body, 64<<10)
+	maxForm := int64(64 << 10)
+	if query.Get("do") == doRepeat {
+		maxForm = maxRepeatForm
+	}
+	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 	if err := r.ParseForm(); err != nil {
 		h.fail(w, r, visitor, http.StatusBadRequest, "The form cannot be parsed: "+err.Error())
 		return
@@ -63,20 +66,16 @@ func (h *handler) perform(ctx context.Context, op operator.Operator, do, job str
 	switch {
 	case do == "run":
 		return h.run(ctx, op, job, form)
+	case do == doRepeat:
+		return repeatFailed(ctx, op, form)
 	case do == "withdraw":
 		return do, withdraw(ctx, op, job, form)
 	case do == "stop":
-		return h.stop(ctx, op, job)
+		return h.stop(ctx, op, job, form)
 	case do == "pause":
 		return h.pause(ctx, op, job, form.Get("for"))
-	case job == "":
-		_, err = op.ResumeAll(ctx)
-	default:
-		if err = h.checkJob(ctx, job); err == nil {
-			_, err = op.Resume(ctx, job)
-		}
 	}
-	return do, err
+	return h.resume(ctx, op, job, form.Get("pause"))
 }
 
 // pause pauses a job, or all jobs if job is empty.
@@ -100,37 +99,6 @@ func (h *handler) pause(ctx context.Context, op operator.Operator, job, lengthTe
 		return donePauseKnownJobs, err
 	}
 	return donePauseNamespace, err
-}
-
-// stop cancels the unfinished runs of a job.
-func (h *handler) stop(ctx context.Context, op operator.Operator, job string) (done string, err error) {
-	runs, err := operator.Unfinished(ctx, op.Store, job)
-	if err != nil {
-		return "", notApplied{err}
-	}
-	if len(runs) == 1 {
-		if holder, _ := overview.SplitHolder(runs[0].Holder); holder == h.scheduler.Instance() {
-			return "stop", h.scheduler.Stop(ctx, job, core.By{Who: op.Who, Why: op.Why}) // does not wait for the next sweep
-		}
-	}
-	done, stopped := "stop", 0
-	for _, result := range op.Stop(ctx, runs) {
-		switch {
-		case result.Err == nil:
-			stopped++
-			if result.Fallback != "" && result.Fallback != operator.NoLease {
-				done = doneStopDirectly
-			}
-		case errors.Is(result.Err, core.ErrRefused):
-			err = cmp.Or(err, result.Err)
-		case !store.IsUnknown(err):
-			err = result.Err
-		}
-	}
-	if err != nil && stopped > 0 {
-		return "", fmt.Errorf("%w: %d of %d runs were stopped: %v", store.ErrUnknown, stopped, len(runs), err) // %v, because the class of err applies to one run only
-	}
-	return done, err
 }
 
 // unknownJobError is the name of a job that neither the store nor this instance knows.

@@ -20,13 +20,18 @@ type confirmation struct {
 	Refused                    string // why the action is not possible, or why it failed
 	Impossible                 bool
 	Does                       []effect
-	Slot                       int64 // the id of the request to make or to withdraw
-	Rerun                      int64 // the past slot to run, or 0
-	SkipNext, SkipUntil        int64 // the next slot, and the end of the pause that skips it if the run replaces it
+	Slot                       int64    // the id of the request to make or to withdraw
+	Rerun                      int64    // the past slot to run, or 0
+	SkipNext, SkipUntil        int64    // the next slot, and the end of the pause that skips it if the run replaces it
+	Targets                    []target // what the form acts on
 	Lengths                    []choice
 	AsksWhy, NeedsWhy          bool
 	Why, Example, Action, Back string
 }
+
+// target is a hidden field that names something on which a form acts, so that an outdated form
+// affects nothing else.
+type target struct{ Field, Value string }
 
 // addEffect appends a line to the list of effects.
 func (q *confirmation) addEffect(at int64, format string, args ...any) {
@@ -49,6 +54,7 @@ var actions = map[string]struct {
 	"pause":    {Pause, true},
 	"resume":   {Pause, true},
 	"stop":     {Stop, false},
+	doRepeat:   {Run, true},
 }
 
 // jobActions returns the actions that the visitor can perform on the job in its current state.
@@ -111,6 +117,9 @@ func confirmJob(do string, j *row, rerun int64) *confirmation {
 			q.addEffect(0, "The job is already %s. The new pause replaces that one.", j.Pause.String())
 		}
 		q.addEffect(0, "No instance starts a new run or takes over a crashed one.")
+		if r := j.OpenRequest(); r != nil {
+			q.addEffect(0, "The manual run that %s requested is waiting, and starts despite the pause unless the request is withdrawn.", r.Who)
+		}
 		if len(j.Next) > 0 {
 			q.addEffect(j.Next[0], "Slots that fall due during the pause are skipped and not caught up. The next is")
 		}
@@ -122,10 +131,7 @@ func confirmJob(do string, j *row, rerun int64) *confirmation {
 			q.Refused = "The job is not paused."
 			break
 		}
-		q.addEffect(0, "The job is %s.", j.ActivePause().String())
-		if j.ActivePause().IsForAll() {
-			q.addEffect(0, "The other jobs stay paused.")
-		}
+		q.describeResume(j)
 		if j.schedule != nil {
 			if at := j.schedule.Next(store.Time(j.Now)); !at.IsZero() {
 				q.addEffect(at.UnixMilli(), "It runs again at its next scheduled time:")
@@ -133,24 +139,19 @@ func confirmJob(do string, j *row, rerun int64) *confirmation {
 		}
 		q.addEffect(j.ActivePause().From, "Slots that fell due during the pause are not caught up. The pause started at")
 	case "stop":
-		q.Question, q.Button, q.Example = "Stop "+name+"?", "Stop it", "it fills the disk"
-		if len(j.Running) == 0 {
-			q.Refused = "The job is not running."
-			break
-		}
-		if len(j.Next) > 0 {
-			q.addEffect(j.Next[0], "The job stays scheduled. Its next run is at")
-		}
+		q.describeStop(j, name)
 	}
 	return q
 }
 
 // confirmAllJobs builds the confirmation form for pausing or resuming all jobs. namespace is
 // nil if the store keeps no control records.
-func confirmAllJobs(do string, rows []*row, namespace *control.Namespace, namespacePaused bool) *confirmation {
+func confirmAllJobs(do string, rows []*row, namespace *control.Namespace, namespacePaused bool, now int64) *confirmation {
 	q := &confirmation{Do: do, Action: link("do", do), Back: "?"}
 	var paused, forAll, running int
+	var newestMark store.Pause
 	for _, r := range rows {
+		newestMark = newerMark(newestMark, r.Pause, now)
 		switch {
 		case r.Pause.Stands(r.Now) && !r.Pause.IsForAll():
 			paused++
@@ -168,6 +169,13 @@ func confirmAllJobs(do string, rows []*row, namespace *control.Namespace, namesp
 			q.addEffect(0, "Jobs that are added during the pause are paused too. The pause reaches every instance within %s.", formatSpan(control.PauseDelay))
 		}
 		q.addEffect(0, "Runs in progress continue: %s.", pluralize(running, "run", "runs"))
+		if namespace != nil {
+			for _, r := range namespace.Requests {
+				if r.OpenAt(now) {
+					q.addEffect(0, "The manual run of %s that %s requested is waiting, and starts despite the pause unless the request is withdrawn.", overview.Clip(r.Job, 80), r.Who)
+				}
+			}
+		}
 		if paused > 0 {
 			q.addEffect(0, "%s paused by name and will stay paused when you resume all.", pluralize(paused, "job is", "jobs are"))
 		}
@@ -180,6 +188,12 @@ func confirmAllJobs(do string, rows []*row, namespace *control.Namespace, namesp
 	if forAll == 0 && !namespacePaused {
 		q.Refused = "No job is paused by \"Pause all\". Jobs that were paused individually must be resumed individually."
 		return q
+	}
+	if namespacePaused {
+		q.Targets = []target{{"pause", pauseID(store.Pause{}, namespace, "", now)}}
+		q.addEffect(0, "All jobs are %s.", overview.NamespacePause(namespace, ""))
+	} else {
+		q.Targets = []target{{"pause", pauseID(newestMark, nil, "", now)}}
 	}
 	q.addEffect(0, "%s again from the next scheduled time. Slots that fell due during the pause are not caught up.", pluralize(forAll, "job runs", "jobs run"))
 	q.addEffect(0, "%s paused by name and will stay paused.", pluralize(paused, "job was", "jobs were"))
@@ -211,8 +225,13 @@ func (h *handler) serveConfirmation(w http.ResponseWriter, r *http.Request, visi
 		one, _, l = h.loadJob(r, job, l, slotsPerPage)
 	}
 	p := h.newPage(visitor, query, l)
-	if one == nil {
-		p.Ask = confirmAllJobs(do, rows, l.namespace, p.AllPaused != nil)
+	if do == doRepeat {
+		if one != nil {
+			rows = []*row{one}
+		}
+		p.Ask = confirmRepeat(rows, query, p.Now)
+	} else if one == nil {
+		p.Ask = confirmAllJobs(do, rows, l.namespace, p.AllPaused != nil, p.Now)
 	} else {
 		var rerun int64
 		if query.Has("rerun") {

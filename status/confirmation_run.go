@@ -43,6 +43,9 @@ func (q *confirmation) describeRun(j *row, name string, rerun int64) {
 	if rerun != 0 {
 		q.addEffect(rerun, "The handler sees this scheduled time:")
 	}
+	if w := j.Waiting; w != nil && w.Slot == rerun && !w.HeldByPause() {
+		q.addEffect(0, "The slot has not run yet, and is waiting for %s. If it starts by itself, that run satisfies the request.", w.Reason())
+	}
 	q.describeNextSlot(j)
 	q.addEffect(0, "Clicking twice starts only one run.")
 }

@@ -94,6 +94,7 @@ func (h *handler) serveList(w http.ResponseWriter, r *http.Request, visitor Visi
 		p.Orders = append(p.Orders, o)
 	}
 	p.Acts = allJobsActions(rows, p.AllPaused != nil, l.desc.Kind == store.KindLease, visitor)
+	p.Acts = append(repeatActions(found, f, visitor), p.Acts...)
 	p.Said = doneMessages[query.Get("done")]
 	p.Nothing = "No jobs match."
 	if len(rows) == 0 {

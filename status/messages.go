@@ -12,23 +12,31 @@ import (
 
 // Values of the query parameter "done" that are not the name of an action.
 const (
-	doneRequested      = "request"
-	donePauseNamespace = "pause-namespace"
-	donePauseKnownJobs = "pause-jobs"
-	doneStopDirectly   = "stop-directly"
+	doneRequested       = "request"
+	donePauseNamespace  = "pause-namespace"
+	donePauseKnownJobs  = "pause-jobs"
+	doneExempt          = "exempt"
+	doneStopDirectly    = "stop-directly"
+	doneStopAndWithdraw = "stop-withdraw"
+	doneStopNamed       = "stop-named"
 )
 
 // doneMessages maps the query parameter "done" to the message that confirms an action.
 var doneMessages = map[string]string{
-	"run":              "The run has started, or will start within seconds on an instance that has the job.",
-	doneRequested:      "The run was requested. Its status is shown under \"Manual run\".",
-	"withdraw":         "The request was withdrawn.",
-	"pause":            "Paused. Runs in progress continue.",
-	donePauseNamespace: "Paused. The pause takes effect on every instance within " + formatSpan(control.PauseDelay) + ". Runs in progress continue.",
-	donePauseKnownJobs: "The known jobs are paused, and runs in progress continue. This store keeps no control records, so a job that it does not know yet can still run.",
-	"resume":           "Resumed. Slots that fell due during the pause are not caught up.",
-	"stop":             "Stopped. The handler's context is cancelled, and the run is not taken over.",
-	doneStopDirectly:   "Stopped. The run was closed in the store without a confirmation from its runner, so the handler may continue until the runner's next heartbeat.",
+	"run":               "The run has started, or will start within seconds on an instance that has the job.",
+	doneRequested:       "The run was requested. Its status is shown under \"Manual run\".",
+	doRepeat:            "The runs were requested. Those that have not started yet are listed under \"Requested runs\".",
+	doneRepeatSome:      "The runs were requested, except for jobs that were paused or got another manual run after the form was opened.",
+	"withdraw":          "The request was withdrawn.",
+	"pause":             "Paused. Runs in progress continue.",
+	donePauseNamespace:  "Paused. The pause takes effect on every instance within " + formatSpan(control.PauseDelay) + ". Runs in progress continue.",
+	donePauseKnownJobs:  "The known jobs are paused, and runs in progress continue. This store keeps no control records, so a job that it does not know yet can still run.",
+	"resume":            "Resumed. Slots that fell due during the pause are not caught up.",
+	doneExempt:          "Resumed. This overrides the pause of all jobs: this job runs, and the others stay paused. To undo that, use \"Pause all\" again, or pause this job.",
+	"stop":              "Stopped. The handler's context is cancelled, and the run is not taken over.",
+	doneStopAndWithdraw: "Stopped. The handler's context is cancelled, and the waiting request for a manual run was withdrawn.",
+	doneStopNamed:       "Stopped what the form named. The job has another run or request, which the form did not name and which remains.",
+	doneStopDirectly:    "Stopped. The run was closed in the store without a confirmation from its runner, so the handler may continue until the runner's next heartbeat.",
 }
 
 // notApplied is the error of a read that failed before an action changed anything. It matches

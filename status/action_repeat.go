@@ -1,0 +1,129 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// This file holds the action that repeats the failed slots of the jobs in a filtered list.
+
+const (
+	doRepeat = "repeat"
+	// doneRepeatSome means that some of the form's jobs were skipped.
+	doneRepeatSome = "repeat-some"
+
+	fieldFailed = "failed" // a slot, a space and a job
+	fieldViewed = "viewed" // when the form was rendered
+
+	maxRepeatedJobs = 1000 // per form
+	maxRepeatForm   = 1 << 20
+	// repeatWait is how long the action waits for room for its requests.
+	repeatWait = allJobsTimeout - storeTimeout - 5*time.Second
+)
+
+// canRepeat reports whether the job has a failed slot that a request can repeat.
+func (r *row) canRepeat() bool { return r.Failure != nil && r.Record.Definition != nil }
+
+// repeatActions returns the link to the form, if a job in the filtered list has a failed slot.
+func repeatActions(found []*row, f filter, visitor Visitor) []choice {
+	if !visitor.can(Run) || !slices.ContainsFunc(found, (*row).canRepeat) {
+		return nil
+	}
+	return []choice{{Do: doRepeat, Text: "Repeat failed runs…", Link: link("do", doRepeat, "show", f.Show, "q", f.Query)}}
+}
+
+// confirmRepeat builds the form for the rows that match the filter in query.
+func confirmRepeat(rows []*row, query url.Values, now int64) *confirmation {
+	f := filter{Show: query.Get("show"), Query: query.Get("q"), Order: "name"}
+	q := &confirmation{
+		Do: doRepeat, Question: "Repeat the failed runs?", Button: "Repeat them", AsksWhy: true, Example: "the database is back",
+		Action: link("do", doRepeat, "show", f.Show, "q", f.Query), Back: link("show", f.Show, "q", f.Query),
+	}
+	if stateFilters[f.Show] == nil {
+		q.Refused = "Unknown filter."
+		return q
+	}
+	left := 0
+	for _, r := range f.apply(rows) {
+		name := overview.Clip(r.Name(), 80)
+		switch reason := r.SkippedInBatch(false); {
+		case r.Failure == nil:
+		case !r.canRepeat():
+			q.addEffect(0, "%s is skipped, because no instance has registered it.", name)
+		case reason != "":
+			q.addEffect(0, "%s is %v.", name, reason)
+		case len(q.Targets) == maxRepeatedJobs:
+			left++
+		default:
+			q.Targets = append(q.Targets, target{fieldFailed, fmt.Sprint(r.Failure.For, " ", r.Name())})
+			q.addEffect(r.Failure.For, "%s runs again for", name)
+		}
+	}
+	if len(q.Targets) == 0 {
+		q.Refused = "No job in this list has a failed run to repeat."
+		return q
+	}
+	summary := fmt.Sprintf("A manual run is requested for %s. A request that no instance starts within %s expires.", pluralize(len(q.Targets), "job", "jobs"), formatSpan(control.DefaultExpiry))
+	if left > 0 {
+		summary += fmt.Sprintf(" Open this form again for the other %d.", left)
+	}
+	q.Does = slices.Insert(q.Does, 0, effect{Text: summary})
+	q.Targets = append(q.Targets, target{fieldViewed, strconv.FormatInt(now, 10)})
+	return q
+}
+
+// repeatFailed requests the runs that a form names.
+func repeatFailed(ctx context.Context, op operator.Operator, form url.Values) (done string, err error) {
+	requests, err := parseRepeatForm(form)
+	if err != nil {
+		return "", err
+	}
+	done, requested := doRepeat, 0
+	operator.Batch{Operator: op, Parse: overview.TriggerSchedule, Report: func(req operator.TriggerRequest, _ operator.StartedRun, e error) {
+		switch _, skipped := errors.AsType[operator.Skipped](e); {
+		case e == nil:
+			requested++
+		case skipped:
+			done = doneRepeatSome
+		case errors.Is(e, operator.ErrNotRequested):
+			err = cmp.Or[error](err, operator.Refusal("the store holds no more requests until some manual runs have ended"))
+		case err == nil || store.IsUnknown(e):
+			err = fmt.Errorf("%s: %w", req.Job, e)
+		}
+	}}.Submit(ctx, requests, time.Now().Add(repeatWait))
+	if err != nil && requested > 0 {
+		return "", &operator.PartialError{Done: requested, Total: len(requests), Err: err}
+	}
+	return done, err
+}
+
+func parseRepeatForm(form url.Values) (requests []operator.TriggerRequest, err error) {
+	viewedAt, err := formTime(form, fieldViewed, "the time at which the page was rendered, in Unix milliseconds")
+	if err != nil {
+		return nil, err
+	}
+	for _, value := range form[fieldFailed] {
+		slotText, job, _ := strings.Cut(value, " ")
+		slot, err := strconv.ParseInt(slotText, 10, 64)
+		if err != nil || slot <= 0 || store.CheckName("job", job) != nil {
+			return nil, &store.InvalidError{Field: fieldFailed, Value: strconv.Quote(overview.Clip(value, 60)), Rule: "a slot in Unix milliseconds, a space and the name of a job"}
+		}
+		requests = append(requests, operator.TriggerRequest{Job: job, Rerun: slot, ViewedAt: viewedAt})
+	}
+	if len(requests) == 0 {
+		return nil, operator.Refusal("the form names no failed run")
+	}
+	return requests, nil
+}

@@ -1,0 +1,84 @@
+package status
+
+import (
+	"fmt"
+	"html"
+	"net/http"
+	"net/url"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
+)
+
+const repeatTenants = "?do=repeat&q=tenants"
+
+// failedTenants returns a store in which "other" and n jobs of tenants have failed at slot.
+func failedTenants(t *testing.T, n int) (h history, slot time.Time) {
+	h, slot = newHistory(t), time.Now().Truncate(time.Hour)
+	jobs := []string{"other"}
+	for i := range n {
+		jobs = append(jobs, fmt.Sprintf("tenants/%02d", i))
+	}
+	for _, job := range jobs {
+		h.run(run{job: job, schedule: hourly, slot: slot, on: "a", took: time.Second, outcome: store.OutcomeFailed, text: "disk full"})
+	}
+	h.register(slot.Add(-time.Minute), jobs...)
+	h.advance(0)
+	return h, slot
+}
+
+// repeatForm returns the hidden fields of the form in a page.
+func repeatForm(page string) url.Values {
+	values := url.Values{}
+	for _, in := range regexp.MustCompile(`<input type="hidden" name="(\w+)" value="([^"]*)"`).FindAllStringSubmatch(page, -1) {
+		values.Add(in[1], html.UnescapeString(in[2]))
+	}
+	return values
+}
+
+func TestRepeatFailedRunsOfFilteredList(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h, slot := failedTenants(t, 4)
+		pause := func(job string) {
+			if _, err := (operator.Operator{Store: h.Store, Who: "lee"}).Pause(t.Context(), job, 0); err != nil {
+				t.Fatal(err)
+			}
+		}
+		pause("tenants/00")
+		page := pageOf(t, h.Store, asKim)
+		wantText(t, html.UnescapeString(get(t, page, "?q=tenants")), repeatTenants)
+		text := get(t, page, repeatTenants)
+		wantText(t, pageText(text), "requested for 3 jobs", "tenants/00 is skipped, because it is paused")
+
+		h.advance(time.Second) // a colleague acts on two of the jobs
+		pause("tenants/01")
+		h.run(run{job: "tenants/02", slot: time.Now(), on: "a", byHand: true})
+		for range 2 {
+			wantText(t, submit(t, page, repeatTenants, repeatForm(text)), "except for jobs that were paused or got another manual run")
+		}
+		h.editNamespace(func(n *control.Namespace) {
+			if len(n.Requests) != 1 || n.Requests[0].Job != "tenants/03" || n.Requests[0].Rerun != slot.UnixMilli() {
+				t.Errorf("requests = %+v", n.Requests)
+			}
+		})
+
+		viewer := pageOf(t, h.Store, Options{})
+		wantNoText(t, get(t, viewer, "?q=tenants"), "do=repeat")
+		if r, _ := post(viewer, repeatTenants, repeatForm(text)); r.StatusCode != http.StatusForbidden {
+			t.Errorf("without the permission: %s", r.Status)
+		}
+	})
+}
+
+func TestRepeatFormIsOfferedAgainForJobsWithoutRoom(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h, _ := failedTenants(t, 83)
+		page := pageOf(t, h.Store, asKim)
+		_, text := post(page, repeatTenants, repeatForm(get(t, page, repeatTenants)))
+		wantText(t, pageText(text), "only in part: 80 of 83", "requested for 3 jobs")
+	})
+}

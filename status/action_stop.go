@@ -1,0 +1,95 @@
+package status
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// The fields with which a Stop form names what it stops.
+const (
+	fieldRun     = "run"     // the slot of a run
+	fieldRequest = "request" // the id of a request
+)
+
+// describeStop fills in the form that stops the job's runs and withdraws its waiting request.
+func (q *confirmation) describeStop(j *row, name string) {
+	q.Question, q.Button, q.Example = "Stop "+name+"?", "Stop it", "it fills the disk"
+	for _, r := range j.Running {
+		q.Targets = append(q.Targets, target{fieldRun, strconv.FormatInt(r.Slot, 10)})
+	}
+	if r := j.OpenRequest(); r != nil && r.Slot == 0 {
+		q.Targets = append(q.Targets, target{fieldRequest, strconv.FormatInt(r.ID, 10)})
+		q.addEffect(r.ID, "The waiting request for a manual run is withdrawn. %s made it at", r.Who)
+	}
+	if len(q.Targets) == 0 {
+		q.Refused = "The job is not running."
+	} else if len(j.Next) > 0 {
+		q.addEffect(j.Next[0], "The job stays scheduled. Its next run is at")
+	}
+}
+
+// stop performs a Stop form. A form that names nothing, as a script may send it, stops everything.
+func (h *handler) stop(ctx context.Context, op operator.Operator, job string, form url.Values) (done string, err error) {
+	all, err := operator.ReadActivity(ctx, op.Store, job)
+	if err != nil {
+		return "", notApplied{err}
+	}
+	named := all
+	if form.Has(fieldRun) || form.Has(fieldRequest) {
+		if named, err = namedActivity(all, form); err != nil {
+			return "", err
+		}
+	}
+	leavesSome := len(named.Runs) < len(all.Runs) || len(named.Requests) < len(all.Requests)
+	var res operator.StopResult
+	if !leavesSome && h.holdsOnlyRun(all.Runs) { // does not wait for the next sweep
+		res.Stopped, res.Withdrawn = 1, len(all.Requests)
+		err = h.scheduler.Stop(ctx, job, core.By{Who: op.Who, Why: op.Why})
+	} else {
+		res, err = op.Stop(ctx, named)
+	}
+	switch {
+	case leavesSome:
+		return doneStopNamed, err
+	case res.Stopped == 0:
+		return "withdraw", err
+	case res.Directly:
+		return doneStopDirectly, err
+	case res.Withdrawn > 0:
+		return doneStopAndWithdraw, err
+	}
+	return "stop", err
+}
+
+// namedActivity returns the runs and requests that a form names. It returns a refusal if the form is
+// outdated, because none of its runs is unfinished, or it names no run and its request is closed.
+func namedActivity(a operator.Activity, form url.Values) (operator.Activity, error) {
+	names := func(field string, at int64) bool { return slices.Contains(form[field], strconv.FormatInt(at, 10)) }
+	a.Runs = slices.DeleteFunc(slices.Clone(a.Runs), func(r store.UnfinishedRun) bool { return !names(fieldRun, r.Slot) })
+	a.Requests = slices.DeleteFunc(slices.Clone(a.Requests), func(r control.Request) bool { return !names(fieldRequest, r.ID) })
+	switch {
+	case len(a.Runs) > 0:
+	case form.Has(fieldRun):
+		return a, operator.Refusal("the run that the form named has already ended; check the job's current state below")
+	case len(a.Requests) == 0 && a.RequestsErr == nil:
+		return a, operator.Refusal("the request that the form named is no longer waiting; check the job's current state below")
+	}
+	return a, nil
+}
+
+// holdsOnlyRun reports whether there is exactly one run, and this instance holds it.
+func (h *handler) holdsOnlyRun(runs []store.UnfinishedRun) bool {
+	if len(runs) != 1 {
+		return false
+	}
+	holder, _ := overview.SplitHolder(runs[0].Holder)
+	return holder == h.scheduler.Instance()
+}

@@ -1,0 +1,53 @@
+package status
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
+)
+
+const stopJ = "?job=j&do=stop"
+
+func TestOutdatedStopFormIsRefused(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h := newHistory(t)
+		h.run(run{job: "j", slot: time.Now(), on: "a"})
+		page := pageOf(t, h.Store, asKim)
+		outdated := form(t, page, stopJ)
+		h.advance(time.Minute) // the lease expires, and the next grant closes the run
+		h.run(run{job: "j", slot: time.Now(), on: "b"})
+		r, text := post(page, stopJ, outdated)
+		wantText(t, pageText(text), "Nothing was changed: the run that the form named has already ended")
+		if last := jobOf(t, h.Store).Last; r.StatusCode != http.StatusConflict || last.Status != store.StatusRunning {
+			t.Errorf("%s; the newer run is %+v", r.Status, last)
+		}
+	})
+}
+
+func TestStopFormWithdrawsOnlyTheRequestThatItShowed(t *testing.T) {
+	for _, shown := range []bool{true, false} {
+		atNoon(t, func(t *testing.T) {
+			h := newHistory(t)
+			h.run(run{job: "j", slot: time.Now(), on: "a"})
+			page := pageOf(t, h.Store, asKim)
+			values, want := form(t, page, stopJ), "which the form did not name and which remains"
+			if _, err := (operator.Operator{Store: h.Store, Who: "lee"}).Submit(t.Context(), control.Request{Job: "j"}); err != nil {
+				t.Fatal(err)
+			}
+			if h.advance(10 * time.Second); shown {
+				wantText(t, pageText(get(t, page, stopJ)), "request for a manual run is withdrawn. lee made it")
+				values, want = form(t, page, stopJ), "withdrawn before it ran"
+			}
+			wantText(t, submit(t, page, stopJ, values), "Stopped", want)
+			h.editNamespace(func(n *control.Namespace) {
+				if r := n.Requests[0]; (r.Outcome == control.Withdrawn) != shown {
+					t.Errorf("shown %t: request = %+v", shown, r)
+				}
+			})
+		})
+	}
+}
