@@ -199,11 +199,10 @@ func (k *jobSnapshot) readAll(ctx context.Context, s store.Store, job string, d 
 		if running, err = operator.Unfinished(ctx, s, job); err != nil {
 			return err
 		}
-		var damaged *control.DamagedError // jobsCache reports a damaged record
 		switch records, err := operator.Read(ctx, s, job); {
-		case err == nil:
+		case ignoreDamage(err) == nil:
 			record, namespace = records.Jobs[job].Value, &records.Namespace.Value
-		case !errors.Is(err, store.ErrUnsupported) && !errors.As(err, &damaged):
+		case !errors.Is(err, store.ErrUnsupported):
 			return err
 		}
 	}

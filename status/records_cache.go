@@ -25,15 +25,15 @@ type recordScan struct {
 // empties the cached records if the store keeps none.
 func (w *jobsCache) readRecords(ctx context.Context, all bool) error {
 	read, err := operator.Read(ctx, w.store)
+	damaged, _ := errors.AsType[*control.DamagedError](err)
 	var complete bool
-	if err == nil {
+	if err == nil || damaged != nil {
 		if all {
 			w.scan = recordScan{}
 		}
 		complete, err = w.scanRecords(ctx, &read, all)
 	}
-	var damaged *control.DamagedError
-	if err != nil && !errors.Is(err, store.ErrUnsupported) && !errors.As(err, &damaged) {
+	if err != nil && !errors.Is(err, store.ErrUnsupported) {
 		w.scan = recordScan{} // the page token may have expired
 		return err
 	}
@@ -41,7 +41,7 @@ func (w *jobsCache) readRecords(ctx context.Context, all bool) error {
 	defer w.mu.Unlock()
 	w.result.version++
 	w.result.namespace, w.result.damaged = nil, damaged
-	if err == nil {
+	if err == nil && damaged == nil {
 		w.result.namespace = &read.Namespace.Value
 	}
 	if err != nil || complete {
@@ -65,7 +65,7 @@ func (w *jobsCache) scanRecords(ctx context.Context, read *control.Snapshot, all
 			break
 		}
 		if err == nil {
-			err = errors.Join(read.Add(ans), checkNextPage(w.scan.page, ans.Next))
+			err = errors.Join(ignoreDamage(read.Add(ans)), checkNextPage(w.scan.page, ans.Next))
 		}
 		if w.scan.page = ans.Next; err != nil || ans.Next == "" || !all {
 			return fromStart && ans.Next == "", err
@@ -77,7 +77,16 @@ func (w *jobsCache) scanRecords(ctx context.Context, read *control.Snapshot, all
 	}
 	*read, err = operator.Read(ctx, w.store, w.scan.pending[:n]...)
 	w.scan.pending = w.scan.pending[n:]
-	return false, err
+	return false, ignoreDamage(err)
+}
+
+// ignoreDamage returns nil for a damaged namespace record, because the job records are still usable
+// and readRecords reports the damage.
+func ignoreDamage(err error) error {
+	if _, isDamaged := errors.AsType[*control.DamagedError](err); isDamaged {
+		return nil
+	}
+	return err
 }
 
 // knownJobs returns the names of the jobs in the store and on this instance.

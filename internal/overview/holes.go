@@ -53,7 +53,8 @@ func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, le
 	ran, from := grantedSlots(s, &j.JobState, attempts)
 	switch d, n := j.Definition(), len(attempts); {
 	case d == nil:
-		p.facts.ScheduledSince = min(j.Newest, scheduleConfirmedFrom(s, ran))
+		known, _ := slices.BinarySearch(ran, from)
+		p.facts.ScheduledSince = min(j.Newest, scheduleConfirmedFrom(s, ran[known:]))
 	case !j.Granted || j.Schedule != "" && j.Schedule != d.Schedule:
 		from = max(from, j.DueAfter())
 	case lease && n > 0 && n < min(limit, j.HistorySize, d.HistorySize):
@@ -125,18 +126,15 @@ func (p *pastSlots) wasClosedByNextRun(a store.Attempt) bool {
 		slices.ContainsFunc(p.attempts, func(next store.Attempt) bool { return next.Slot > a.Slot && next.StartedAt == a.EndedAt })
 }
 
-// grantedSlots returns the slots that ran, oldest first. Nothing is known before the slot from,
-// because the history ends there or the job had a different schedule.
+// grantedSlots returns the slots that ran, oldest first. The history ends at the slot from, or that
+// slot is the newest that belongs to another schedule.
 func grantedSlots(s core.Schedule, job *store.JobState, attempts []store.Attempt) (ran []int64, from int64) {
 	ran, from = []int64{job.Newest}, job.Newest
+	sameSchedule := true
 	for _, a := range attempts {
-		if a.EndedAt == 0 { // an unfinished run may be older than the retained history
-			ran = append(ran, a.Slot)
-			continue
-		}
-		ran, from = append(ran, a.Slot), min(from, a.Slot)
-		if !a.ByHand && s.Prev(store.Time(a.Slot)).UnixMilli() != a.Slot {
-			break
+		ran = append(ran, a.Slot)
+		if sameSchedule && a.EndedAt != 0 { // an unfinished run may be older than the retained history
+			from, sameSchedule = min(from, a.Slot), a.ByHand || hasSlot(s, a.Slot)
 		}
 	}
 	slices.Sort(ran)

@@ -54,6 +54,9 @@ type pastSlots struct {
 	schedule core.Schedule   // limited to the job's window
 	attempts []store.Attempt // newest first; empty if the store has no leases, because no run is then held
 	newest   int64           // the newest past slot
+
+	scheduledRuns []int64 // the slots of the attempts that were not manual, oldest first
+	otherUntil    int64   // see [Job.otherScheduleUntil]
 }
 
 // pastSlots returns nil if the job has no past slot, or if nothing shows that an instance ever had
@@ -62,10 +65,16 @@ func (j *Job) pastSlots(s core.Schedule, attempts []store.Attempt, lease bool) *
 	if s == nil || !j.Granted && j.Definition() == nil {
 		return nil
 	}
-	p := &pastSlots{job: j, facts: j.facts(), schedule: Within(s, j.Window())}
+	p := &pastSlots{job: j, facts: j.facts(), schedule: Within(s, j.Window()), otherUntil: j.otherScheduleUntil()}
 	if lease {
 		p.attempts = append(j.LastAttempts(), attempts...)
 	}
+	for _, a := range p.attempts {
+		if !a.ByHand {
+			p.scheduledRuns = append(p.scheduledRuns, a.Slot)
+		}
+	}
+	slices.Sort(p.scheduledRuns)
 	var exists bool
 	if p.newest, exists = p.before(j.Now + 1); !exists {
 		return nil
@@ -101,7 +110,10 @@ func (p *pastSlots) evaluate(slot int64) control.Verdict {
 	}
 	v := f.Evaluate(slot, j.Now)
 	if v.Fate == control.SlotGranted || slot < p.newest && j.Now-slot >= j.ClaimWindow() {
-		return f.Explain(slot, j.Now)
+		v = f.Explain(slot, j.Now)
+	}
+	if (v.Fate == control.SlotMissed || v.Fate == control.SlotClaimable) && p.mayHaveHadOtherSchedule(slot) {
+		return control.Verdict{Fate: control.SlotUnscheduled, Through: slot}
 	}
 	return v
 }

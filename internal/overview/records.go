@@ -13,25 +13,27 @@ import (
 )
 
 // Records returns the namespace record and the records of the named jobs. The snapshot is empty if
-// the store keeps no control records.
+// the store keeps no control records. With a [control.DamagedError] for the namespace record, the
+// snapshot still holds the job records.
 func Records(ctx context.Context, s store.Store, jobs ...string) (control.Snapshot, error) {
 	records, err := operator.Read(ctx, s, jobs...)
 	if err != nil && !errors.Is(err, store.ErrUnsupported) {
-		return control.Snapshot{}, fmt.Errorf("control records: %w", err)
+		return records, fmt.Errorf("control records: %w", err)
 	}
 	return records, nil
 }
 
 // List returns the named jobs with their control records, sorted by name. Without names it returns
 // all jobs that were not forgotten. Jobs that never ran are included if an instance has registered
-// them. The error matches [store.ErrUnsupported] if the store cannot list jobs.
+// them. The error matches [store.ErrUnsupported] if the store cannot list jobs. With a
+// [control.DamagedError], List also returns the jobs, and their namespace record is empty.
 func List(ctx context.Context, s store.Store, names []string) ([]Job, error) {
 	states, now, err := operator.Jobs(ctx, s, names)
 	if err != nil {
 		return nil, err
 	}
 	records, err := recordsOf(ctx, s, names, states)
-	if err != nil {
+	if _, isDamaged := errors.AsType[*control.DamagedError](err); err != nil && !isDamaged {
 		return nil, err
 	}
 	byName := make(map[string]store.JobState, len(states))
@@ -51,7 +53,7 @@ func List(ctx context.Context, s store.Store, names []string) ([]Job, error) {
 		}
 	}
 	slices.SortFunc(jobs, func(a, b Job) int { return strings.Compare(a.Job, b.Job) })
-	return jobs, nil
+	return jobs, err
 }
 
 // recordsOf reads the records of the named jobs, or all records. If the store cannot list records,
@@ -70,6 +72,12 @@ func recordsOf(ctx context.Context, s store.Store, names []string, states []stor
 		}
 	}
 	return Records(ctx, s, names...)
+}
+
+// DescribeDamage returns the warning for a view that lacks the namespace record.
+func DescribeDamage(e *control.DamagedError) string {
+	return e.Error() + ". Until then, the namespace's pauses, requests for manual runs and stop requests are not shown, " +
+		"and slots that such a pause skipped may appear as missed"
 }
 
 // FromRecords returns a job of which only the control records are known.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
@@ -72,5 +73,23 @@ func TestLongJobNamesStayDistinguishable(t *testing.T) {
 	cells := jobCells([]string{a, b, c, c}, 40)
 	if cells[a] != a || cells[b] != b || cells[c] == c || !strings.HasSuffix(cells[c], "/c") {
 		t.Errorf("%q", cells)
+	}
+}
+
+func TestDamagedNamespaceRecordIsAWarning(t *testing.T) {
+	h := cmdtest.NewHistory(t, store.KindLease)
+	h.Run("mail", "0 3 * * * UTC", "1 03:00", time.Minute, store.OutcomeFailed)
+	registered := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: "0 5 * * * UTC"}}}
+	records := []store.ControlRecord{{Key: control.NamespaceKey, Value: "[]"}, registered.Encode(control.JobKey("new"))}
+	if _, err := h.PutControl(t.Context(), store.PutControlRequest{Records: records}); err != nil {
+		testerr.Fatal(t, err)
+	}
+	for want, o := range map[string]runsOptions{"0 5 * * * UTC": {}, `"job":"new"`: {overviewOnly: true, json: true}, "mail, newest first": {jobs: []string{"mail"}}} {
+		var warning string
+		o.warn = func(text string) { warning = text }
+		wantOutput(t, h, o, want, "no space left")
+		if !strings.Contains(warning, `"namespace" is damaged`) {
+			t.Errorf("%s: the warning is %q", want, warning)
+		}
 	}
 }

@@ -19,7 +19,7 @@ import (
 // all jobs.
 func (o runsOptions) overview(ctx context.Context, s store.Store, d store.Description) ([]overview.Job, error) {
 	views, err := overview.List(ctx, s, o.jobs)
-	if err != nil {
+	if err := o.tolerateDamage(err); err != nil {
 		return nil, err
 	}
 	running := map[string][]store.UnfinishedRun{}
@@ -96,6 +96,9 @@ the schedule may have been different then, or a run crashed.`)
 func (o runsOptions) addNotes(t *output.Table, v *overview.Job) {
 	if v.Forgotten() {
 		t.Note("forgotten: the job is listed only if it is named")
+	}
+	if d := v.OtherDefinition(); d != nil {
+		t.Note("two schedules: the last run had this one, and an instance registered %s", cmp.Or(output.Cell(d.Schedule, 60), "another"))
 	}
 	if text := o.originText(v, v.Last); text != "" {
 		t.Note("%s", text)

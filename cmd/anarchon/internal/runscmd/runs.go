@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -29,6 +30,7 @@ type runsOptions struct {
 	follow       bool
 	pollInterval time.Duration // poll interval of -follow
 	loc          *time.Location
+	warn         func(string) // reports a damaged namespace record; if nil, the damage is an error
 }
 
 // Command returns the command runs.
@@ -51,7 +53,7 @@ In a job name, * matches any text.
 
 With -follow it keeps running and prints each attempt when it starts and when it ends.
 With -json each line is one JSON object: {"unfinished": …} or {"attempt": …}, and with
--overview {"job": …}.`,
+-overview {"job": …}. A manual run has "byHand": true.`,
 		Example: `  anarchon runs -store sqlite:jobs.db
   anarchon runs -store sqlite:jobs.db -overview -json
   anarchon runs -store sqlite:jobs.db invoices/nightly
@@ -109,6 +111,8 @@ func (o runsOptions) run(ctx context.Context, out, errs io.Writer, p storeflags.
 		}
 	}
 	defer s.Close()
+	var once sync.Once // the records are read twice if no job is named
+	o.warn = func(text string) { once.Do(func() { fmt.Fprintln(errs, "warning:", output.Sanitize(text)) }) }
 	return o.show(ctx, out, s.Client, s.Description)
 }
 
@@ -133,7 +137,7 @@ func (o runsOptions) show(ctx context.Context, out io.Writer, s store.Store, d s
 		return o.watch(ctx, out, s, d)
 	}
 	records, err := overview.Records(ctx, s, o.jobs...)
-	if err != nil {
+	if err := o.tolerateDamage(err); err != nil {
 		return err
 	}
 	if d.Kind == store.KindLease {
@@ -167,6 +171,17 @@ func (o runsOptions) show(ctx context.Context, out io.Writer, s store.Store, d s
 			suggestJob(ctx, out, s, job)
 		}
 	}
+	return nil
+}
+
+// tolerateDamage turns the error for a damaged namespace record into a warning, and returns any other
+// error.
+func (o runsOptions) tolerateDamage(err error) error {
+	damaged, isDamaged := errors.AsType[*control.DamagedError](err)
+	if !isDamaged || o.warn == nil {
+		return err
+	}
+	o.warn(overview.DescribeDamage(damaged))
 	return nil
 }
 

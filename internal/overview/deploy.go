@@ -1,0 +1,58 @@
+package overview
+
+import (
+	"slices"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// During a deploy or a canary, instances have different schedules for one job, and the store does not
+// show which of them are still running. This file finds the slots that may therefore not have been due.
+
+// OtherDefinition returns the registered definition if a run of another schedule was granted after the
+// registration, so that [Job.Definition] is nil. Either schedule may be the one that remains.
+func (j *Job) OtherDefinition() *control.Definition {
+	if j.Definition() != nil {
+		return nil
+	}
+	return j.Record.Definition
+}
+
+// otherScheduleUntil returns the time before which only instances with [Job.OtherDefinition] may have
+// been running since the last run. That doubt ends when a slot of that definition has not run either.
+// The result is 0 if the job has no other definition.
+func (j *Job) otherScheduleUntil() int64 {
+	d := j.OtherDefinition()
+	if d == nil {
+		return 0
+	}
+	s := Within(Schedule(d.Schedule), d.Window())
+	if s == nil {
+		return store.Forever
+	}
+	next := s.Next(store.Time(j.Newest))
+	if next.IsZero() || next.Add(d.MaxLate+store.LateTolerance).UnixMilli() > j.Now {
+		return store.Forever
+	}
+	return next.UnixMilli()
+}
+
+// mayHaveHadOtherSchedule reports whether all instances may have had another schedule at a slot's time.
+func (p *pastSlots) mayHaveHadOtherSchedule(slot int64) bool {
+	if p.job.Newest < slot && slot < p.otherUntil {
+		return true
+	}
+	d := p.job.Definition()
+	if d == nil {
+		return false
+	}
+	// p.scheduledRuns[i-1] and p.scheduledRuns[i] are the runs before and after the slot.
+	i, _ := slices.BinarySearch(p.scheduledRuns, slot)
+	return slices.ContainsFunc(p.scheduledRuns[max(i-1, 0):min(i+1, len(p.scheduledRuns))], func(run int64) bool {
+		return run >= d.Since && !hasSlot(p.schedule, run)
+	})
+}
+
+func hasSlot(s core.Schedule, slot int64) bool { return s.Prev(store.Time(slot)).UnixMilli() == slot }
