@@ -42,6 +42,9 @@ func jsonOfStore(p *page, l refreshResult) storeJSON {
 		s.Pause = overview.JSONOfPause(p.AllPaused.Pause)
 	}
 	s.Warnings = append(s.Warnings, p.Store.Warnings...)
+	if p.Store.Damage != "" {
+		s.Warnings = append(s.Warnings, p.Store.Damage)
+	}
 	return s
 }
 

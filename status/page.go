@@ -75,8 +75,10 @@ type storeView struct {
 	Since          int64 // time of the last successful refresh, if the store is failing
 	Clock          string
 	Skewed         bool
-	Unwell         string // the health error of the instance that serves the page
-	Warnings       []string
+	Unwell         string   // the health error of the instance that serves the page
+	Warnings       []string // from the backend
+	Damage         string   // the warning for a damaged namespace record, or ""
+	Namespace      string   // empty if the backend does not report one
 }
 
 // newPage returns a page with the fields that all pages share.
@@ -94,7 +96,10 @@ func (h *handler) storeView(l refreshResult) *storeView {
 	d := l.desc
 	v := &storeView{Product: d.Product, Warnings: d.Warnings}
 	if l.damaged != nil {
-		v.Warnings = append(slices.Clip(v.Warnings), l.damaged.Error())
+		v.Damage = overview.DescribeDamage(l.damaged)
+	}
+	if i := slices.IndexFunc(d.Settings, func(s store.Setting) bool { return s.Name == "namespace" }); i >= 0 {
+		v.Namespace = d.Settings[i].Value
 	}
 	if l.stale() {
 		v.Error = "the store has not responded yet"

@@ -76,6 +76,12 @@ func (r *row) Window() (w control.Window) {
 // NeedsAttention reports whether the job has a problem that an operator should check.
 func (r *row) NeedsAttention() bool { return r.Why != "" }
 
+// Problem returns the first line of Why, shortened for the list of jobs.
+func (r *row) Problem() string {
+	line, _, _ := strings.Cut(strings.TrimSpace(r.Why), "\n")
+	return overview.Clip(strings.TrimSpace(line), 160)
+}
+
 // Overdue reports whether a slot has waited for longer than MaxLate without an obstacle.
 func (r *row) Overdue() bool { return r.Waiting != nil && r.Waiting.Overdue }
 

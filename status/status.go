@@ -22,7 +22,8 @@ import (
 
 // Options configure the page. The zero value gives everyone read-only access.
 type Options struct {
-	// Title is shown in the page header and the browser tab. The default is "Jobs".
+	// Title is shown in the page header and the browser tab, after the store's namespace. The default
+	// is "Jobs".
 	Title string
 	// Visitor identifies and authorizes the user of each request. If it is nil, everyone has
 	// read-only access.

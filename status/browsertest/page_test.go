@@ -92,26 +92,33 @@ func TestWithoutScript(t *testing.T) {
 	)
 }
 
-// Nothing is wider than a phone's screen, in light or dark mode.
+// Nothing is wider than a phone's screen, in light or dark mode, and dates leave room for the names.
 func TestOnAPhone(t *testing.T) {
+	const screenWidth = 360
 	tab, host := browser(t)
 	a := start(t, "shop-a", filepath.Join(t.TempDir(), "jobs.db"), host)
 	for _, scheme := range []string{"light", "dark"} {
 		do(t, tab,
-			chromedp.EmulateViewport(360, 740, chromedp.EmulateMobile),
+			chromedp.EmulateViewport(screenWidth, 740, chromedp.EmulateMobile),
 			func(ctx context.Context, tab *chromedp.Target) (chromedp.Void, error) {
 				dark := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}}
 				_, err := cdp.Call(ctx, tab, emulation.SetEmulatedMedia, dark)
 				return chromedp.Void{}, err
 			},
 		)
-		for _, q := range []string{"", "?job=mail/send", "?job=mail/send&do=pause"} {
-			do(t, tab, chromedp.Navigate(a.page+q), shows("mail/send"))
-			if wide, err := chromedp.Run(tab, chromedp.Evaluate[int](`document.documentElement.scrollWidth - innerWidth`)); err != nil || wide > 0 {
-				t.Errorf("%s %q is %d pixels wider than the screen, %v", scheme, q, wide, err)
+		do(t, tab, chromedp.Navigate(a.page+"?show=look"), shows("cannot export"))
+		for _, q := range []string{"", "?show=look", "?job=" + longName, "?job=" + longName + "&do=pause", "?job=" + longName + "&do=run"} {
+			do(t, tab, chromedp.Navigate(a.page+q), shows(longName))
+			// Compare with the screen, because a phone's browser widens innerWidth to fit the page.
+			if width, err := chromedp.Run(tab, chromedp.Evaluate[int](`document.documentElement.scrollWidth`)); err != nil || width > screenWidth {
+				t.Errorf("%s %q is %d pixels wide on a screen of %d, %v", scheme, q, width, screenWidth, err)
 			}
 		}
 		do(t, tab, chromedp.Navigate(a.page), shows("mail/send"))
+		const narrowestName = `Math.min(...[...document.querySelectorAll("tbody th")].map((e) => e.offsetWidth))`
+		if width, err := chromedp.Run(tab, chromedp.Evaluate[int](narrowestName)); err != nil || width < screenWidth*3/4 {
+			t.Errorf("%s: a job's name has only %d of %d pixels, %v", scheme, width, screenWidth, err)
+		}
 		picture(t, tab, "phone-"+scheme)
 	}
 }

@@ -36,6 +36,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+// longName is the name of a failing job. The name has no place where a line could break.
+var longName = "tenants" + strings.Repeat("0123456789", 12)
+
 // serve runs a service with some jobs and a status page, and prints the page's address.
 func serve(name, db, host string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
@@ -59,6 +62,9 @@ func serve(name, db, host string) error {
 	for _, j := range []core.Job{
 		{Name: "reports/yearly", Schedule: core.Every(365 * 24 * time.Hour), Handler: long},
 		{Name: "mail/send", Schedule: core.Every(3 * time.Second), Timing: core.Timing{Lease: time.Second}, Handler: func(context.Context, core.Run) error { return nil }},
+		{Name: longName, Schedule: core.Every(3 * time.Second), Timing: core.Timing{Lease: time.Second}, Handler: func(context.Context, core.Run) error {
+			return errors.New("cannot export " + longName + "\nsecond line")
+		}},
 		{Name: "thumbnails", Schedule: core.Every(7 * time.Second), Handler: func(_ context.Context, r core.Run) error {
 			if r.Slot/7000%4 == 0 {
 				return errors.New("cat.png: unexpected end of file")
