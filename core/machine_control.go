@@ -68,9 +68,14 @@ func (m *machine) refreshControl(now instant, caller *triggerRequest) {
 func (m *machine) controlReadAnswered(now instant, ans store.GetControlAnswer, err error) {
 	m.observeClocks(now)
 	s := &m.control
-	sent, wasPaused := s.ReadSent(), s.IsPaused("")
+	sent, wasPaused, pausedAt := s.ReadSent(), s.IsPaused(""), s.ReadAt()
 	outage := s.ReadAnswered(now.controlTime(), ans, err)
 	if wasPaused && !s.IsPaused("") {
+		if p, _ := s.Pause(now.controlTime(), ""); p.Until < pausedAt { // backdated, so slots that counted as paused may be owed
+			for _, j := range m.jobs {
+				m.recheckSlot(j)
+			}
+		}
 		m.recall.sweepNow(now) // the pause may have held back owed slots
 	}
 	if err == nil || outage != nil || m.health.control.err != nil {

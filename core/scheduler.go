@@ -23,6 +23,7 @@ type Scheduler struct {
 	inbox          inbox
 	events         *eventQueue
 	registerSignal chan struct{} // holds a value if the registrar may have work
+	pauseSignal    chan struct{} // holds a value if a read has shown the namespace as paused
 	namespace      namespaceRegistration
 
 	mu               sync.Mutex
@@ -62,7 +63,7 @@ func New(s store.Store, opts Options) (*Scheduler, error) {
 		return nil, err
 	}
 	sch := &Scheduler{
-		store: s, opts: opts, start: time.Now(),
+		store: s, opts: opts, start: time.Now(), pauseSignal: make(chan struct{}, 1),
 		added: make(map[string]*job), loopDone: make(chan struct{}), registerSignal: make(chan struct{}, 1),
 		deferredJobs: make(map[string]*Job), versions: make(map[string]*jobVersion), removed: make(map[string]*job),
 	}
@@ -228,11 +229,12 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		awaiting.Go(func() { s.awaitStore(ctx) })
 		defer awaiting.Wait()
 	}
-	var registering sync.WaitGroup
-	registering.Go(func() { s.registerJobs(ctx) })
+	var background sync.WaitGroup
+	background.Go(func() { s.registerJobs(ctx) })
+	background.Go(func() { s.followMarks(ctx) })
 	stuck := d.loop(ctx)
 	close(s.loopDone)
-	registering.Wait()
+	background.Wait()
 	s.events.put(schedulerStopped{stuck: len(stuck)})
 	return errors.Join(stuckError(stuck), s.events.close())
 }

@@ -21,13 +21,15 @@ type namespaceRegistration struct {
 }
 
 // compareNamespace wakes the registrar if the latest read of the namespace record does not show the
-// registration that the registrar knows. That read may merely precede the registration.
+// registration that the registrar knows. That read may merely precede the registration. It also
+// calls signalPause once for each read.
 func (d *driver) compareNamespace() {
 	at, read := d.m.control.RegisteredAt()
 	if read == d.comparedRead || !d.m.control.Enforced() {
 		return
 	}
 	d.comparedRead = read
+	d.signalPause()
 	d.compareRedefinition()
 	if at == 0 || at != d.namespace.at.Load() {
 		d.namespace.suspect.Store(true)

@@ -50,14 +50,15 @@ func open(t *testing.T, plugin, path string) *storekit.Client {
 func TestPause(t *testing.T) {
 	plugin, path := populatedStore(t, time.Minute) // the job n
 	const old = "anarchon: plugins of version 0.1 ignore pauses, and these instances may be using one: \"host\\x1b[31m\". Update them.\n"
+	const kept = "anarchon: these jobs keep their pause by name, which resume -all does not end: mail\n"
 	const seenBy = "anarchon: every instance will have seen the pause by T\n"
 	runSteps(t, plugin, path, []step{
 		{`pause mail -by kim -why "the relay is down" -allow-unknown`, 0, "mail: paused by kim: the relay is down (indefinitely)\n",
 			"anarchon: the namespace \"default\" has no job mail yet\n"},
 		{`pause -all -by lee -why moving -for 2d -no-wait`, 0,
-			"n: paused by lee, all jobs: moving (until T)\nAll jobs: paused by lee, all jobs: moving (until T)\n", old + seenBy},
+			"n: paused by lee, all jobs: moving (until T)\nAll jobs: paused by lee, all jobs: moving (until T)\n", old + kept + seenBy},
 		{`pause -all -by lee -why again -for 47h -no-wait -json`, 0, "",
-			"anarchon: all jobs: paused by lee, all jobs: moving (until T)\nanarchon: all jobs were already paused for longer; to shorten the pause, run anarchon resume -all first\n" + seenBy},
+			"anarchon: all jobs: paused by lee, all jobs: moving (until T)\n" + kept + "anarchon: all jobs were already paused for longer; to shorten the pause, run anarchon resume -all first\n" + seenBy},
 	})
 	s := open(t, plugin, path)
 	if ans, err := s.Claim(t.Context(), cmdtest.Due("n")); err != nil || !ans.Paused {
@@ -67,7 +68,8 @@ func TestPause(t *testing.T) {
 		{`resume -all -by lee`, 0, "n: resumed\nAll jobs: resumed\n", "anarchon: not resumed, because they were paused by name: mail\n"},
 		{`resume -all`, 0, "Nothing to resume: no pause of all jobs is active.\n", "anarchon: not resumed, because they were paused by name: mail\n"},
 		{`resume mail n -by lee -json`, 0,
-			`{"pause":{"job":"mail","paused":false,"pause":{"from":"T","until":"T","by":"","why":"paused by kim: the relay is down; ended by lee"}}}` + "\n", ""},
+			`{"pause":{"job":"mail","paused":false,"pause":{"from":"T","until":"T","by":"","why":"paused by kim: the relay is down; ended by lee"}}}` + "\n",
+			"anarchon: this ends another person's pause of mail: paused by kim: the relay is down (indefinitely)\n"},
 		{`resume mail`, 0, "Nothing to resume: mail is not paused.\n", ""},
 	})
 	if ans, err := s.Claim(t.Context(), cmdtest.Due("n")); err != nil || ans.Verdict != store.VerdictWon {
@@ -85,11 +87,10 @@ func TestPause(t *testing.T) {
 		{`trigger mial`, 2, "", typo + remedy},
 		{`stop mial`, 1, "", typo + "\n"},
 		{`resume n -config namespace=prdo`, 2, "", empty + remedy},
-		{`pause -all -why w -yes -config namespace=prdo`, 2, "", empty + "; if no job is deployed yet, add -allow-unknown\n"},
+		{`pause -all -why w -config namespace=prdo`, 2, "", empty + "; if no job is deployed yet, add -allow-unknown\n"},
 		{`pause x/* -why w -allow-unknown`, 2, "", "anarchon: no job in the namespace \"default\" matches x/*; see: anarchon runs -overview\n"},
 		{`forget *`, 1, "", "anarchon: nothing was forgotten, because a run of n is unfinished; to end it: anarchon stop, or anarchon close\n"},
 		{`forget m* -json`, 0, `{"forgotten":{"job":"mail"}}` + "\n", ""},
-		// No job has a definition, so the store cannot know whether the name is right.
 		{`pause mial -by kim -why w -yes`, 0, "mial: paused by kim: w (indefinitely)\n", "anarchon: the namespace \"default\" has no job mial yet\n"},
 	})
 	runSteps(t, plugin, path, []step{{`pause n n -by kim -why w -json`, 0,

@@ -9,6 +9,12 @@ import (
 // Whole returns the pause as it applies to the jobs that are not exempt.
 func (p NamespacePause) Whole() store.Pause { return p.For("") }
 
+// Resumed reports whether an operator has ended the pause, or has started to.
+func (p NamespacePause) Resumed() bool { return p.By == "" || p.ResumingBy != "" }
+
+// endedBy precedes the name of the person who resumed, in the reason of a pause that was ended.
+const endedBy = "; ended by "
+
 // StartPause starts a namespace pause or extends the active one, and revokes all exemptions. by ends
 // with [store.ForAll].
 func (n *Namespace) StartPause(now, until int64, by, why string) {
@@ -19,7 +25,7 @@ func (n *Namespace) StartPause(now, until int64, by, why string) {
 	case until > p.Until:
 		p.Until, p.By, p.Why = until, by, why
 	}
-	n.Pause.Exempt = nil
+	n.Pause.Exempt, n.Pause.ResumingBy = nil, ""
 }
 
 // EndPause ends the active namespace pause as a store ends the pause of a job, and reports whether
@@ -29,7 +35,8 @@ func (n *Namespace) EndPause(now int64, by string) bool {
 	if !p.Whole().Stands(now) {
 		return false
 	}
-	p.From, p.Until, p.By, p.Why = min(p.From, now), now, "", p.Whole().String()+"; ended by "+by
+	p.From, p.Until, p.By, p.Why = min(p.From, now), now, "", p.Whole().String()+endedBy+by
+	p.ResumingBy = ""
 	return true
 }
 

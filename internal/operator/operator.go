@@ -22,6 +22,8 @@ type Operator struct {
 	NamespaceChanged func()
 	// OnWait, if not nil, is called before Cancel starts to wait for acknowledgements.
 	OnWait func()
+	// OnProgress, if not nil, is called repeatedly while PauseAll or ResumeAll updates the jobs.
+	OnProgress func(done, total int)
 	// AckTimeout is how long Cancel waits for an acknowledgement. 0 means [DefaultAckTimeout].
 	AckTimeout time.Duration
 }

@@ -125,8 +125,8 @@ func TestUpdateReadsAgainAfterLostResponse(t *testing.T) {
 		f.check(f.op.PauseAll(f.ctx, time.Hour, operator.PauseAllOptions{}))
 		f.check(nil, f.op.Forget(f.ctx, "a"))
 		res, err := f.op.ResumeAll(f.ctx)
-		if n := f.namespace(); err != nil || !res.Namespace || puts != 4 || len(n.Requests) != 1 {
-			f.Errorf("%d writes, want 4; ResumeAll = %+v, %v; record = %+v", puts, res, err, n)
+		if n := f.namespace(); err != nil || !res.Namespace || puts != 5 || len(n.Requests) != 1 {
+			f.Errorf("%d writes, want 5; ResumeAll = %+v, %v; record = %+v", puts, res, err, n)
 		}
 	})
 }

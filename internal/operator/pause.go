@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,12 @@ import (
 type JobPause struct {
 	Job   string
 	Pause store.Pause // By is empty if the job is not paused
+	// Replaced is the job's own pause that was active before PauseJobs or PauseMatches, or zero.
+	Replaced store.Pause
+	Kept     bool // PauseMatches has left Pause as it was
 }
+
+func compareJobs(a, b JobPause) int { return cmp.Compare(a.Job, b.Job) }
 
 // Pause pauses one job; see [Operator.PauseJobs].
 func (o Operator) Pause(ctx context.Context, job string, length time.Duration) ([]JobPause, error) {
@@ -32,6 +38,13 @@ func (o Operator) Resume(ctx context.Context, job string) ([]JobPause, error) {
 // pause of a job. The store need not know the jobs. The result lists the jobs that were updated,
 // also if the error is a [PartialError].
 func (o Operator) PauseJobs(ctx context.Context, jobs []string, length time.Duration) ([]JobPause, error) {
+	return o.PauseMatches(ctx, jobs, jobs, length)
+}
+
+// PauseMatches is like [Operator.PauseJobs] for jobs that a pattern has selected. Unless a job is
+// among named, it keeps a pause by name that lasts longer, or that lasts as long and was set by
+// another person. The result also lists these jobs.
+func (o Operator) PauseMatches(ctx context.Context, jobs, named []string, length time.Duration) ([]JobPause, error) {
 	if err := errors.Join(checkNames(jobs), o.ValidatePause(length)); err != nil || len(jobs) == 0 {
 		return nil, err
 	}
@@ -40,11 +53,30 @@ func (o Operator) PauseJobs(ctx context.Context, jobs []string, length time.Dura
 	if err != nil {
 		return nil, err
 	}
+	req := store.PauseRequest{Until: pauseUntil(now, length), By: o.Who, Why: o.Why}
+	named = distinct(named)
+	var kept []JobPause
+	jobs = slices.DeleteFunc(jobs, func(job string) bool {
+		p := states[job].Pause
+		_, isNamed := slices.BinarySearch(named, job)
+		// A mark is always replaced, because ResumeAll may end it at any time.
+		keep := !isNamed && p.Stands(now) && !p.IsForAll() && (p.Until > req.Until || p.Until == req.Until && p.By != o.Who)
+		if keep {
+			kept = append(kept, JobPause{Job: job, Pause: p, Kept: true})
+		}
+		return keep
+	})
 	if err := o.keepPauses(ctx, jobs, states, now, true); err != nil {
 		return nil, err
 	}
-	updated, err := o.setPauses(ctx, jobs, store.PauseRequest{Until: pauseUntil(now, length), By: o.Who, Why: o.Why})
-	return updated, (&PartialError{Done: len(updated), Total: len(jobs), Err: err}).orNil()
+	updated, err := o.setPauses(ctx, jobs, req)
+	for i, u := range updated {
+		if p := states[u.Job].Pause; p.Stands(now) {
+			updated[i].Replaced = p
+		}
+	}
+	err = (&PartialError{Done: len(updated), Total: len(jobs), Err: err}).orNil()
+	return slices.SortedFunc(slices.Values(append(updated, kept...)), compareJobs), err
 }
 
 // ResumeJobs ends the pauses of jobs, and exempts the jobs from an active namespace pause. It is
@@ -124,7 +156,7 @@ func (o Operator) setPauses(ctx context.Context, jobs []string, req store.PauseR
 	for i, job := range jobs {
 		switch {
 		case errs[i] == nil:
-			updated = append(updated, JobPause{job, answers[i].Pause})
+			updated = append(updated, JobPause{Job: job, Pause: answers[i].Pause})
 		case len(jobs) == 1:
 			err = errs[i]
 		case err == nil, store.IsUnknown(errs[i]) && !store.IsUnknown(err):

@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -32,6 +33,9 @@ type AllResult struct {
 	Pause     store.Pause // the namespace pause, if Namespace is true
 	Jobs      []JobPause  // the jobs whose marks were set or ended, sorted by name
 	Kept      []string    // the jobs that were paused individually and stay so, sorted
+	// RecordErr is why ResumeAll could not check the namespace pause, or nil. It matches
+	// [store.ErrUnsupported], or is a [control.DamagedError].
+	RecordErr error
 
 	// The remaining fields are set by PauseAll if Namespace is true.
 
@@ -43,16 +47,39 @@ type AllResult struct {
 	// Effective is true if PauseAll has waited until EffectiveAt.
 	Effective bool
 
+	marker  *marker
 	written time.Time // when the write of the namespace pause returned, on the local clock
 }
 
 // NeedsWait reports whether a namespace pause was stored that lasts beyond EffectiveAt.
 func (r *AllResult) NeedsWait() bool { return r.EffectiveAt != 0 && r.EffectiveAt < r.Pause.Until }
 
-// Wait waits until EffectiveAt and sets Effective, unless ctx ends first. It is for callers that
-// set NoWait in order to report the result before the wait.
-func (r *AllResult) Wait(ctx context.Context) {
-	r.Effective = wait.For(ctx, control.PauseDelay-time.Since(r.written)) == nil
+// Wait waits until EffectiveAt and sets Effective, unless ctx ends first. It returns a [Refusal] if
+// all jobs were resumed meanwhile. It is for callers that set NoWait in order to report the result
+// before the wait.
+func (r *AllResult) Wait(ctx context.Context) error {
+	if wait.For(ctx, time.Until(r.written.Add(control.PauseDelay))) != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
+	defer cancel()
+	if r.marker.refresh(ctx); r.marker.pause.Resumed() {
+		return resumedError(r.marker.pause)
+	}
+	r.Effective = true
+	return nil
+}
+
+// recheckTimeout bounds the read after the wait.
+const recheckTimeout = 5 * time.Second
+
+// resumedError reports that the namespace pause p was ended before PauseAll had returned.
+func resumedError(p control.NamespacePause) error {
+	who := p.ResumingBy
+	if who == "" {
+		who = "another operator"
+	}
+	return Refusal(who + " resumed all jobs meanwhile, so the pause does not hold; if it is still needed, pause all jobs again")
 }
 
 // PauseAll pauses the namespace for length, or until it is resumed if length is 0. It extends an
@@ -60,8 +87,10 @@ func (r *AllResult) Wait(ctx context.Context) {
 //
 // PauseAll also marks each known job with a pause of its own (see [store.ForAll]), unless the job
 // was paused individually. It then waits until every instance has seen the namespace pause, unless
-// the pause ends before that. If ctx ends during the wait, the error is nil and Effective is false,
-// because the pause is stored and takes effect regardless.
+// the pause or the deadline of ctx ends before that. If ctx is cancelled during the wait, the error
+// is nil and Effective is false, because the pause is stored and takes effect regardless.
+//
+// If all jobs are resumed meanwhile, PauseAll ends its marks and returns a [Refusal].
 func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts PauseAllOptions) (AllResult, error) {
 	if err := errors.Join(checkNames(opts.Jobs), o.ValidatePause(length)); err != nil {
 		return AllResult{}, err
@@ -71,11 +100,12 @@ func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts Pause
 	if listErr != nil && !(opts.NoMarks && errors.Is(listErr, store.ErrUnsupported)) {
 		return AllResult{}, listErr
 	}
-	res, err := o.pauseNamespace(ctx, length)
+	m := &marker{Operator: o}
+	res, err := m.pauseNamespace(ctx, length, inv.States)
 	if ignoreUnsupported(err) != nil {
 		return AllResult{}, err
 	}
-	mark := store.PauseRequest{Until: res.Pause.Until, By: res.Pause.By, Why: res.Pause.Why}
+	mark := m.markRequest()
 	if !res.Namespace {
 		if listErr != nil {
 			return AllResult{}, listErr
@@ -83,88 +113,73 @@ func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts Pause
 		mark = store.PauseRequest{Until: pauseUntil(inv.Now, length), By: o.Who + store.ForAll, Why: o.Why}
 	}
 	var jobs []string
-	jobs, res.Kept = jobsToMark(&inv, opts.Jobs, mark.Until)
+	jobs, res.Kept = jobsToMark(&inv, opts.Jobs)
 	if !opts.NoMarks || !res.Namespace {
-		if err = o.keepPauses(ctx, jobs, inv.States, inv.Now, false); err == nil {
-			res.Jobs, err = o.setPauses(ctx, jobs, mark)
-		}
+		res.Jobs, err = m.mark(ctx, jobs, mark)
 	}
-	if err != nil {
+	if err == errOvertaken {
+		return AllResult{}, m.abandonMarks(ctx)
+	} else if err != nil {
 		return res, (&PartialError{Namespace: res.Namespace, Done: len(res.Jobs), Total: len(jobs), Err: err}).orNil()
 	}
-	if !opts.NoWait && res.NeedsWait() {
-		res.Wait(ctx)
+	deadline, hasDeadline := ctx.Deadline()
+	if opts.NoWait || !res.NeedsWait() || hasDeadline && !deadline.After(res.written.Add(control.PauseDelay)) {
+		return res, nil
 	}
-	return res, nil
+	err = res.Wait(ctx)
+	return res, err
 }
 
-func (o Operator) pauseNamespace(ctx context.Context, length time.Duration) (AllResult, error) {
-	res := AllResult{Namespace: true}
-	var until int64
-	now, err := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
-		if until == 0 { // a repeated attempt must not move the end
-			until = pauseUntil(now, length)
+// abandonMarks ends the marks after the namespace pause was ended, and returns the error that
+// reports it.
+func (m *marker) abandonMarks(ctx context.Context) error {
+	resumed := resumedError(m.pause)
+	ended, _, err := m.unmarkAll(ctx)
+	if err == errOvertaken {
+		return m.restoreMarks(ctx, ended, resumed)
+	} else if err != nil {
+		// Use %v, because the class of err describes only the last step.
+		return fmt.Errorf("all jobs were resumed meanwhile, but some are still marked as paused; resume or pause all jobs again: %v", err)
+	}
+	return resumed
+}
+
+// pauseNamespace starts or extends the namespace pause. states holds all jobs, if they are known.
+func (m *marker) pauseNamespace(ctx context.Context, length time.Duration, states map[string]store.JobState) (AllResult, error) {
+	var started int64
+	var pause control.NamespacePause
+	now, err := m.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
+		if started == 0 { // a repeated attempt must not move the end
+			started = now
 		}
-		n.StartPause(now, until, o.Who+store.ForAll, o.Why)
-		res.Pause, res.AlreadyPaused = n.Pause.Whole(), n.Pause.Until > until
+		n.FollowMarks(states, now) // a pause that an older tool has ended must not be extended
+		n.StartPause(now, pauseUntil(started, length), m.Who+store.ForAll, m.Why)
+		if started > max(n.Pause.From, n.Pause.RepeatedAt) {
+			n.Pause.RepeatedAt = started
+		}
+		pause = n.Pause
 		return nil
 	})
 	if err != nil {
 		return AllResult{}, err
 	}
-	res.EffectiveAt, res.written = now+control.PauseDelay.Milliseconds(), time.Now()
-	return res, nil
+	m.hasRecord, m.pause, m.now = true, pause, now
+	return AllResult{
+		Namespace: true, Pause: pause.Whole(), AlreadyPaused: pause.Until > pauseUntil(started, length),
+		EffectiveAt: now + control.PauseDelay.Milliseconds(), marker: m, written: time.Now(),
+	}, nil
 }
 
-// jobsToMark returns the jobs that need a mark that lasts until the given time, and the jobs that
-// were paused individually. A mark would replace such a pause, and ResumeAll would then end it.
-func jobsToMark(inv *Inventory, extra []string, until int64) (jobs, kept []string) {
+// jobsToMark returns the jobs that may need a mark, and the jobs that were paused individually. The
+// former include jobs that are marked already, because a concurrent ResumeAll may end their marks.
+func jobsToMark(inv *Inventory, extra []string) (jobs, kept []string) {
 	// Include forgotten jobs, because an instance that does not register jobs may still have them.
 	for _, job := range distinct(slices.Concat(inv.Names(), slices.Collect(maps.Keys(inv.States)), extra)) {
-		switch p := inv.States[job].Pause; {
-		case p.Stands(inv.Now) && !p.IsForAll():
+		if p := inv.States[job].Pause; p.Stands(inv.Now) && !p.IsForAll() {
 			kept = append(kept, job)
-		case !p.Stands(inv.Now) || p.Until < until:
+		} else {
 			jobs = append(jobs, job)
 		}
 	}
 	return jobs, kept
-}
-
-// ResumeAll ends the namespace pause and the marks that [Operator.PauseAll] has set. Jobs that were
-// paused individually stay paused.
-func (o Operator) ResumeAll(ctx context.Context) (AllResult, error) {
-	if err := o.Validate(); err != nil {
-		return AllResult{}, err
-	}
-	var res AllResult
-	_, err := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
-		if n.EndPause(now, o.Who) {
-			res = AllResult{Namespace: true, Pause: n.Pause.Whole()}
-		}
-		return nil
-	})
-	if err := resumeError(err, res.Namespace); err != nil {
-		return AllResult{}, err
-	}
-	hasRecords := err == nil
-	if !hasRecords {
-		res = AllResult{}
-	}
-	states, now, err := readStates(ctx, o.Store, nil)
-	if hasRecords && errors.Is(err, store.ErrUnsupported) {
-		return res, nil // PauseAll sets no marks in a store that cannot list jobs
-	}
-	var jobs []string
-	for _, job := range slices.Sorted(maps.Keys(states)) {
-		if p := states[job].Pause; p.Stands(now) && p.IsForAll() {
-			jobs = append(jobs, job)
-		} else if p.Stands(now) {
-			res.Kept = append(res.Kept, job)
-		}
-	}
-	if err == nil {
-		res.Jobs, err = o.setPauses(ctx, jobs, store.PauseRequest{By: o.Who, Why: o.Why})
-	}
-	return res, (&PartialError{Namespace: res.Namespace, Done: len(res.Jobs), Total: len(jobs), Err: err}).orNil()
 }

@@ -18,10 +18,10 @@ func TestPauseAllWaitsForInstances(t *testing.T) {
 		length, timeout, want time.Duration
 		noWait                bool
 	}{
-		"default":      {timeout: time.Hour, want: control.PauseDelay},
-		"NoWait":       {timeout: time.Hour, noWait: true},
-		"short pause":  {timeout: time.Hour, length: 10 * time.Second},
-		"context ends": {timeout: time.Second, want: time.Second},
+		"default":       {timeout: time.Hour, want: control.PauseDelay},
+		"NoWait":        {timeout: time.Hour, noWait: true},
+		"short pause":   {timeout: time.Hour, length: 10 * time.Second},
+		"near deadline": {timeout: 10 * time.Second},
 	} {
 		withFixture(t, func(f *fixture) {
 			ctx, cancel := context.WithTimeout(f.ctx, c.timeout)

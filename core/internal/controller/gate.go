@@ -68,6 +68,9 @@ func (c *Controller) IsPaused(job string) bool {
 	return c.record.Value.Pause.For(job).Stands(c.reads.last.storeNow)
 }
 
+// ReadAt returns the store's time at the latest successful read.
+func (c *Controller) ReadAt() int64 { return c.reads.last.storeNow }
+
 // requireFresh reports whether the copy comes from a read that was sent after the mark and within
 // [control.PauseDelay]. If not, it schedules a read.
 func (c *Controller) requireFresh(now Time, after Mark) bool {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,7 +33,8 @@ starts and no crashed run is taken over; runs in progress continue. Slots that f
 are skipped and not caught up. The pause survives restarts and deploys.
 
 JOB is a name, or a pattern in which * matches any text, such as 'invoices/*'. A name
-that the store does not know is an error, unless you give -allow-unknown.
+that the store does not know is an error, unless you give -allow-unknown or -yes. A name
+replaces the job's pause, but a pattern keeps a pause by name that lasts longer.
 
 With -all it pauses the namespace, including jobs that never ran or are deployed later,
 and waits 15 s until every instance has seen the pause. Repeating it extends the pause
@@ -81,7 +83,8 @@ func ResumeCommand() *cobra.Command {
 		Long: `Resumes jobs from their next slot. Slots that fell due during the pause are not caught up.
 
 JOB is a name, or a pattern in which * matches any text. After pause -all, only the
-given jobs are resumed. With -all it ends pause -all; jobs paused by name stay paused.`,
+given jobs are resumed, and they run although the other jobs stay paused. With -all it
+ends pause -all; jobs paused by name stay paused.`,
 		Example: `  anarchon resume -store sqlite:jobs.db invoices/nightly
   anarchon resume -store sqlite:jobs.db -all`,
 		Args: o.requireJobs,
@@ -98,6 +101,7 @@ given jobs are resumed. With -all it ends pause -all; jobs paused by name stay p
 
 // pause pauses the selected jobs for length, or indefinitely if length is 0.
 func (o *invocation) pause(ctx context.Context, args []string, length time.Duration) error {
+	o.allowUnknown = o.allowUnknown || o.yes
 	jobs, inv, err := o.selectJobs(ctx, args)
 	if err != nil {
 		return err
@@ -105,7 +109,7 @@ func (o *invocation) pause(ctx context.Context, args []string, length time.Durat
 	if err := o.confirm(fmt.Sprintf("Pause %s %s?", jobList(jobs), pauseLengthText(length))); err != nil {
 		return err
 	}
-	updated, err := o.control().PauseJobs(ctx, jobs, length)
+	updated, err := o.control().PauseMatches(ctx, jobs, args, length)
 	o.warnOldPlugins(&inv, updated)
 	var short []string
 	for _, u := range updated {
@@ -114,10 +118,15 @@ func (o *invocation) pause(ctx context.Context, args []string, length time.Durat
 		}
 	}
 	o.warnShortPauses(short)
+	o.warnEarlierPauses(updated)
+	if len(updated) > 0 {
+		o.warnOpenRequests(ctx, func(job string) bool { return slices.Contains(jobs, job) })
+	}
 	return o.printPauses(updated, err)
 }
 
 func (o *invocation) resume(ctx context.Context, args []string) error {
+	o.allowUnknown = o.allowUnknown || o.yes
 	jobs, inv, err := o.selectJobs(ctx, args)
 	if err != nil {
 		return err
@@ -136,10 +145,26 @@ func (o *invocation) resume(ctx context.Context, args []string) error {
 	if len(jobs) == 0 {
 		return o.printResult(notPaused, "", nil)
 	}
-	if err := o.confirm(fmt.Sprintf("Resume %s?", jobList(jobs))); err != nil {
+	var question strings.Builder
+	for _, note := range o.overriddenPauses(&inv, jobs) {
+		fmt.Fprintf(&question, "This %s.\n", note)
+	}
+	if err := o.confirm(fmt.Sprintf("%sResume %s?", &question, jobList(jobs))); err != nil {
 		return err
 	}
-	return o.printPauses(o.control().ResumeJobs(ctx, jobs))
+	// The pauses may have changed while the prompt was waiting.
+	if inv, err = operator.ReadInventory(ctx, o.store, jobs...); err != nil {
+		return err
+	}
+	updated, err := o.control().ResumeJobs(ctx, jobs)
+	jobs = jobs[:0]
+	for _, u := range updated {
+		jobs = append(jobs, u.Job)
+	}
+	for _, note := range o.overriddenPauses(&inv, jobs) {
+		o.warn("this %s", note)
+	}
+	return o.printPauses(updated, err)
 }
 
 // warnShortPauses warns about jobs whose own pause ends before the pause of the namespace. The

@@ -4,26 +4,38 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // pauseAll pauses the namespace for length, or indefinitely if length is 0.
 func (o *invocation) pauseAll(ctx context.Context, length time.Duration, opts operator.PauseAllOptions) error {
-	inv, err := o.readNamespace(ctx)
-	if err != nil {
+	inv, empty, err := o.readNamespace(ctx)
+	switch {
+	case err != nil:
 		return err
+	case empty && !o.yes && !o.allowUnknown: // a mistyped namespace must not look paused
+		return cli.Usagef("%s; if no job is deployed yet, add -%s", o.emptyNamespaceText(), allowUnknownName)
+	case empty:
+		o.warn("%s", o.emptyNamespaceText())
 	}
 	if err := o.confirm(fmt.Sprintf("Pause all jobs of %s %s?", o.namespaceText(), pauseLengthText(length))); err != nil {
 		return err
 	}
 	wait := !opts.NoWait
 	opts.NoWait = true // print the result first
-	res, err := o.control().PauseAll(ctx, length, opts)
+	var res operator.AllResult
+	err = o.withProgress(ctx, func(ctx context.Context, op operator.Operator) (err error) {
+		res, err = op.PauseAll(ctx, length, opts)
+		return err
+	})
 	o.warnOldPlugins(&inv, res.Jobs)
 	if err := o.printAll(res, err); err != nil {
 		return err
@@ -31,6 +43,13 @@ func (o *invocation) pauseAll(ctx context.Context, length time.Duration, opts op
 	o.warnShortPauses(slices.DeleteFunc(slices.Clone(res.Kept), func(job string) bool {
 		return inv.States[job].Pause.Until >= res.Pause.Until
 	}))
+	if len(res.Kept) > 0 {
+		o.warn("these jobs keep their pause by name, which resume -all does not end: %s", jobList(res.Kept))
+	}
+	if p := inv.Records.Namespace.Value.Pause; p.Whole().Stands(inv.Now) && p.From == res.Pause.From && len(p.Exempt) > 0 {
+		o.warn("paused again, although they had been resumed by name: %s", jobList(slices.Sorted(maps.Keys(p.Exempt))))
+	}
+	o.warnOpenRequests(ctx, func(string) bool { return true })
 	if res.AlreadyPaused {
 		o.warn("all jobs were already paused for longer; to shorten the pause, run anarchon resume -all first")
 	}
@@ -51,7 +70,9 @@ func (o *invocation) pauseAll(ctx context.Context, length time.Duration, opts op
 		o.warn("every instance will have seen the pause by %s", effectiveAt)
 	default:
 		o.warn("waiting %s until every instance has seen the pause", control.PauseDelay)
-		if res.Wait(ctx); !res.Effective {
+		if err := res.Wait(ctx); err != nil {
+			return err
+		} else if !res.Effective {
 			return fmt.Errorf("the wait was interrupted; the pause is stored, and every instance will have seen it by %s", effectiveAt)
 		}
 	}
@@ -59,20 +80,49 @@ func (o *invocation) pauseAll(ctx context.Context, length time.Duration, opts op
 }
 
 func (o *invocation) resumeAll(ctx context.Context) error {
-	if _, err := o.readNamespace(ctx); err != nil {
+	if _, empty, err := o.readNamespace(ctx); err != nil {
 		return err
+	} else if empty {
+		o.warn("%s", o.emptyNamespaceText())
 	}
 	if err := o.confirm(fmt.Sprintf("Resume all jobs of %s, except those paused by name?", o.namespaceText())); err != nil {
 		return err
 	}
-	res, err := o.control().ResumeAll(ctx)
+	var res operator.AllResult
+	err := o.withProgress(ctx, func(ctx context.Context, op operator.Operator) (err error) {
+		res, err = op.ResumeAll(ctx)
+		return err
+	})
 	if len(res.Kept) > 0 {
 		o.warn("not resumed, because they were paused by name: %s", jobList(res.Kept))
 	}
+	nothing := "No job is marked as paused by pause -all; the pause of the namespace could not be checked."
+	switch {
+	case res.RecordErr == nil:
+		nothing = "Nothing to resume: no pause of all jobs is active."
+	case errors.Is(res.RecordErr, store.ErrUnsupported):
+		o.warn("this plugin or store provides no control records, so only the marks of the jobs were checked; if pause -all was run through a newer plugin, repeat this command with that plugin")
+	default:
+		o.warn("only the marks of the jobs were checked, and instances ignore the pause of the namespace: %s", output.Sanitize(res.RecordErr.Error()))
+	}
 	if err == nil && !res.Namespace && len(res.Jobs) == 0 {
-		return o.printResult("Nothing to resume: no pause of all jobs is active.", "", nil)
+		return o.printResult(nothing, "", nil)
 	}
 	return o.printAll(res, err)
+}
+
+// readNamespace returns the inventory of all jobs, which is zero if the store cannot list them.
+// empty is true if the namespace holds nothing, so that its name may be mistyped.
+func (o *invocation) readNamespace(ctx context.Context) (inv operator.Inventory, empty bool, err error) {
+	err = o.withProgress(ctx, func(ctx context.Context, op operator.Operator) (err error) {
+		inv, err = operator.ReadInventory(ctx, op.Store)
+		return err
+	})
+	if errors.Is(err, store.ErrUnsupported) {
+		return operator.Inventory{}, false, nil
+	}
+	_, paused := inv.Pause("")
+	return inv, len(inv.States) == 0 && len(inv.Records.Jobs) == 0 && !paused, err
 }
 
 // printAll prints what pausing or resuming all jobs has changed, and returns the operation's error.

@@ -18,10 +18,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
-// Jobs that have only a definition can be selected, and -yes does not confirm a typo.
+// Jobs that have only a definition can be selected, and a typo is refused.
 func TestPauseRegisteredJobs(t *testing.T) {
 	o, out, _ := newTestOperator(t, storeWithDefinitions(t, "invoices/a", "invoices/b", "mail"))
-	o.yes = true
 	o.allowUnknownFlag(o.cmd)
 	if err := o.pause(t.Context(), []string{"mail", "mial"}, 0); cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), "did you mean mail?") {
 		t.Errorf("typo: %v", err)

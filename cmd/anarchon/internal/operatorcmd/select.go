@@ -75,8 +75,10 @@ func (o *invocation) checkUnknown(unknown []string, all *operator.Inventory, lis
 	names := all.Names()
 	empty := listed && len(names) == 0
 	text := fmt.Sprintf("%s has no job %s", o.namespaceText(), jobList(unknown))
+	var hint string
 	if near := textutil.NearestWord(unknown[0], names); near != "" {
-		text += " (did you mean " + output.Sanitize(near) + "?)"
+		hint = " (did you mean " + output.Sanitize(near) + "?)"
+		text += hint
 	} else if empty {
 		text = o.emptyNamespaceText()
 	}
@@ -87,24 +89,10 @@ func (o *invocation) checkUnknown(unknown []string, all *operator.Inventory, lis
 	// such names with -yes.
 	registered := slices.ContainsFunc(names, func(job string) bool { return all.Definition(job) != nil })
 	if o.allowUnknown || o.yes && !registered && !empty {
-		o.warn("%s has no job %s yet", o.namespaceText(), jobList(unknown))
+		o.warn("%s has no job %s yet%s", o.namespaceText(), jobList(unknown), hint)
 		return nil
 	}
 	return cli.Usage(&unknownJobsError{text + "; if the job is not deployed yet, add -" + allowUnknownName})
-}
-
-// readNamespace returns the inventory of all jobs, which is zero if the store cannot list them. A
-// namespace that holds nothing is an error, because its name is probably mistyped.
-func (o *invocation) readNamespace(ctx context.Context) (operator.Inventory, error) {
-	inv, err := operator.ReadInventory(ctx, o.store)
-	if errors.Is(err, store.ErrUnsupported) {
-		return operator.Inventory{}, nil
-	}
-	_, paused := inv.Pause("")
-	if err == nil && len(inv.States) == 0 && len(inv.Records.Jobs) == 0 && !paused && !o.allowUnknown {
-		err = cli.Usagef("%s; if no job is deployed yet, add -%s", o.emptyNamespaceText(), allowUnknownName)
-	}
-	return inv, err
 }
 
 func (o *invocation) namespaceText() string {

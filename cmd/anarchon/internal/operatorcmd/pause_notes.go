@@ -1,0 +1,89 @@
+package operatorcmd
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// pauseGroups maps the description of a pause to the jobs that have it.
+type pauseGroups map[string][]string
+
+func (g pauseGroups) add(pause, job string) { g[pause] = append(g[pause], job) }
+
+// all yields each pause and the formatted list of its jobs, in a stable order.
+func (g pauseGroups) all() iter.Seq2[string, string] {
+	return func(yield func(pause, jobs string) bool) {
+		for _, pause := range slices.Sorted(maps.Keys(g)) {
+			if !yield(pause, jobList(g[pause])) {
+				return
+			}
+		}
+	}
+}
+
+// warnEarlierPauses names the pauses by name that pausing has kept or replaced.
+func (o *invocation) warnEarlierPauses(updated []operator.JobPause) {
+	kept, replaced := pauseGroups{}, pauseGroups{}
+	for _, u := range updated {
+		if u.Kept {
+			kept.add(output.PauseText(u.Pause, o.loc), u.Job)
+		} else if u.Replaced.By != "" && !u.Replaced.IsForAll() {
+			replaced.add(output.PauseText(u.Replaced, o.loc), u.Job)
+		}
+	}
+	for pause, jobs := range kept.all() {
+		o.warn("kept the earlier pause of %s: %s; to replace it, name the job instead of a pattern", jobs, pause)
+	}
+	for pause, jobs := range replaced.all() {
+		o.warn("replaced the earlier pause of %s: %s", jobs, pause)
+	}
+}
+
+// overriddenPauses describes the pauses of all jobs, and the pauses by other people, that resuming
+// the jobs overrides. Each description continues a sentence that starts with "this".
+func (o *invocation) overriddenPauses(inv *operator.Inventory, jobs []string) (notes []string) {
+	forAll, byName := pauseGroups{}, pauseGroups{}
+	for _, job := range jobs {
+		own, all := inv.States[job].Pause, overview.NamespacePause(&inv.Records.Namespace.Value, job)
+		if own.IsForAll() && !all.Stands(inv.Now) {
+			all = own
+		}
+		if all.Stands(inv.Now) {
+			forAll.add(output.PauseText(all, o.loc), job)
+		}
+		if own.Stands(inv.Now) && !own.IsForAll() && own.By != o.by {
+			byName.add(output.PauseText(own, o.loc), job)
+		}
+	}
+	for pause, jobs := range byName.all() {
+		notes = append(notes, fmt.Sprintf("ends another person's pause of %s: %s", jobs, pause))
+	}
+	for pause, jobs := range forAll.all() {
+		notes = append(notes, fmt.Sprintf("lets %s run during the pause of all jobs: %s; to undo that, run anarchon pause -all again with the same -for, or pause by name", jobs, pause))
+	}
+	return notes
+}
+
+// requestsTimeout bounds the read of warnOpenRequests.
+const requestsTimeout = 5 * time.Second
+
+// warnOpenRequests names the requests for manual runs of the paused jobs, because a manual run
+// ignores a pause.
+func (o *invocation) warnOpenRequests(ctx context.Context, paused func(job string) bool) {
+	ctx, cancel := context.WithTimeout(ctx, requestsTimeout)
+	defer cancel()
+	records, _ := operator.Read(ctx, o.store) // the pause is stored, so a failed read must not fail the command
+	for _, r := range records.Namespace.Value.Requests {
+		if r.OpenAt(records.Now) && paused(r.Job) {
+			o.warn("a manual run of %s that %s requested is waiting, and starts despite the pause; anarchon stop withdraws the request", output.Sanitize(r.Job), output.Sanitize(r.Who))
+		}
+	}
+}

@@ -1,0 +1,61 @@
+package operatorcmd
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/wrap"
+)
+
+const (
+	progressInterval = 3 * time.Second
+	// unresponsiveTimeout is how long withProgress waits for any store call to succeed.
+	unresponsiveTimeout = 30 * time.Second
+)
+
+var errUnresponsive = fmt.Errorf("gave up, because the store has not responded for %s; check it with anarchon doctor, and repeat the command", unresponsiveTimeout)
+
+// withProgress calls do, which must not print, and reports its progress on standard error. It
+// cancels the context of do when no store call has succeeded for unresponsiveTimeout.
+func (o *invocation) withProgress(ctx context.Context, do func(context.Context, operator.Operator) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var responded atomic.Bool
+	var progress atomic.Pointer[string]
+	op := o.control()
+	op.Store = wrap.Observe(op.Store, func(_ context.Context, _ time.Time, _, _ any, err error) {
+		if err == nil {
+			responded.Store(true)
+		}
+	})
+	op.OnProgress = func(done, total int) { progress.Store(new(fmt.Sprintf("%d of %d jobs are done", done, total))) }
+	progress.Store(new("reading the jobs"))
+
+	result := make(chan error, 1)
+	go func() { result <- do(ctx, op) }()
+	ticker := time.NewTicker(progressInterval)
+	defer ticker.Stop()
+	var silence time.Duration
+	for {
+		select {
+		case err := <-result:
+			if err != nil && context.Cause(ctx) == errUnresponsive {
+				return fmt.Errorf("%w: %w", errUnresponsive, err)
+			}
+			return err
+		case <-ticker.C:
+		}
+		switch silence += progressInterval; {
+		case responded.Swap(false):
+			silence = 0
+			o.warn("%s", *progress.Load())
+		case silence < unresponsiveTimeout:
+			o.warn("waiting for the store, which has not responded for %s", silence)
+		default:
+			cancel(errUnresponsive)
+		}
+	}
+}

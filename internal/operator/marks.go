@@ -1,0 +1,150 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// markBatch is the number of jobs whose marks are changed on the basis of one read. It bounds how
+// long a change by another operator goes unnoticed.
+const markBatch = 200
+
+// marker sets and ends the marks of a pause of all jobs; see [store.ForAll]. That can take minutes,
+// so it reads the jobs and the namespace pause again for each batch.
+type marker struct {
+	Operator
+	hasRecord bool                   // the store keeps a usable namespace record
+	pause     control.NamespacePause // as last read or written
+	now       int64                  // the store's time at that read or write
+}
+
+// errOvertaken means that another operator has changed the namespace pause in the opposite direction.
+var errOvertaken = errors.New("overtaken")
+
+// mark applies req to those of the jobs that still need it. It returns errOvertaken if the
+// namespace pause is ended meanwhile.
+func (m *marker) mark(ctx context.Context, jobs []string, req store.PauseRequest) ([]JobPause, error) {
+	return m.apply(ctx, jobs, req, func() bool { return m.pause.Resumed() }, func(job string, p store.Pause, now int64) bool {
+		_, exempt := m.pause.Exempt[job]
+		return !exempt && needsMark(p, now, req.Until)
+	})
+}
+
+// unmark ends the marks of the jobs. It returns errOvertaken if all jobs are paused again meanwhile.
+func (m *marker) unmark(ctx context.Context, jobs []string) ([]JobPause, error) {
+	req := store.PauseRequest{By: m.Who, Why: m.Why}
+	if m.hasRecord {
+		req.By += store.ForAll // see control.Namespace.FollowMarks
+	}
+	return m.apply(ctx, jobs, req, m.isHeld, func(_ string, p store.Pause, now int64) bool { return p.Stands(now) && p.IsForAll() })
+}
+
+// unmarkAll is like unmark for all jobs, and also returns the jobs that are paused by name.
+func (m *marker) unmarkAll(ctx context.Context) (updated []JobPause, kept []string, err error) {
+	states, now, err := readStates(ctx, m.Store, nil)
+	if m.hasRecord && errors.Is(err, store.ErrUnsupported) {
+		return nil, nil, nil // PauseAll sets no marks in a store that cannot list jobs
+	}
+	var jobs []string
+	for _, job := range slices.Sorted(maps.Keys(states)) {
+		if p := states[job].Pause; p.Stands(now) && p.IsForAll() {
+			jobs = append(jobs, job)
+		} else if p.Stands(now) {
+			kept = append(kept, job)
+		}
+	}
+	if err == nil {
+		updated, err = m.unmark(ctx, jobs)
+	}
+	if err == nil || err == errOvertaken {
+		return updated, kept, err
+	}
+	return updated, kept, (&PartialError{Done: len(updated), Total: len(jobs), Err: err}).orNil()
+}
+
+// isHeld reports whether the namespace is paused and nobody has started to resume it.
+func (m *marker) isHeld() bool { return m.pause.Whole().Stands(m.now) && !m.pause.Resumed() }
+
+// apply sends req for each job for which needed returns true. Like setPauses, it continues after a
+// store error.
+func (m *marker) apply(ctx context.Context, jobs []string, req store.PauseRequest, overtaken func() bool, needed func(job string, p store.Pause, now int64) bool) (updated []JobPause, err error) {
+	done := 0
+	for batch := range slices.Chunk(jobs, markBatch) {
+		if ctx.Err() != nil {
+			return updated, ctx.Err()
+		}
+		if m.OnProgress != nil {
+			m.OnProgress(done, len(jobs))
+		}
+		done += len(batch)
+		changed, batchErr := m.applyBatch(ctx, batch, req, needed)
+		updated = append(updated, changed...)
+		if err == nil || store.IsUnknown(batchErr) && !store.IsUnknown(err) {
+			err = batchErr
+		}
+		if m.refresh(ctx); m.hasRecord && overtaken() {
+			return updated, errOvertaken
+		}
+	}
+	return updated, err
+}
+
+func (m *marker) applyBatch(ctx context.Context, jobs []string, req store.PauseRequest, needed func(job string, p store.Pause, now int64) bool) ([]JobPause, error) {
+	states, now, err := readStates(ctx, m.Store, jobs)
+	if err != nil {
+		return nil, err
+	}
+	jobs = slices.DeleteFunc(slices.Clone(jobs), func(job string) bool { return !needed(job, states[job].Pause, now) })
+	if err := m.keepPauses(ctx, jobs, states, now, false); err != nil {
+		return nil, err
+	}
+	return m.setPauses(ctx, jobs, req)
+}
+
+// refresh reads the namespace pause. After an error it keeps the previous value, because the marks
+// are more important than noticing another operator.
+func (m *marker) refresh(ctx context.Context) {
+	if !m.hasRecord {
+		return
+	}
+	if records, err := Read(ctx, m.Store); err == nil {
+		m.pause, m.now = records.Namespace.Value.Pause, records.Now
+	}
+}
+
+// markRequest returns the request that marks a job for the namespace pause.
+func (m *marker) markRequest() store.PauseRequest {
+	return store.PauseRequest{Until: m.pause.Until, By: m.pause.By, Why: m.pause.Why}
+}
+
+// needsMark reports whether a job with the pause p needs a mark that lasts until the given time. A
+// pause by name is never replaced, because ResumeAll would then end it.
+func needsMark(p store.Pause, now, until int64) bool {
+	return !p.Stands(now) || p.IsForAll() && p.Until < until
+}
+
+// FollowMarks reads all jobs and applies [control.Namespace.FollowMarks] to the namespace record.
+// It returns the number of jobs that it has read.
+func (o Operator) FollowMarks(ctx context.Context) (jobs int, err error) {
+	states, _, err := readStates(ctx, o.Store, nil)
+	if err != nil {
+		return 0, err
+	}
+	notify, changed := o.NamespaceChanged, false
+	o.NamespaceChanged = nil // most calls change nothing
+	_, err = o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
+		until, exempt := n.Pause.Until, len(n.Pause.Exempt)
+		n.FollowMarks(states, now)
+		changed = changed || n.Pause.Until != until || len(n.Pause.Exempt) != exempt
+		return nil
+	})
+	if changed && notify != nil {
+		notify()
+	}
+	return len(states), err
+}

@@ -1,0 +1,93 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// ResumeAll ends the marks that [Operator.PauseAll] has set, and then the namespace pause, so that
+// the namespace is still shown as paused if the call is interrupted. Jobs that were paused
+// individually stay paused. If all jobs are paused again meanwhile, that pause remains and the
+// error is a [Refusal].
+func (o Operator) ResumeAll(ctx context.Context) (AllResult, error) {
+	if err := o.Validate(); err != nil {
+		return AllResult{}, err
+	}
+	m, paused := marker{Operator: o}, false
+	_, recordErr := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
+		if paused = n.Pause.Whole().Stands(now); paused {
+			n.Pause.ResumingBy = o.Who
+		}
+		m.pause, m.now = n.Pause, now
+		return nil
+	})
+	if err := resumeError(recordErr, paused); err != nil {
+		return AllResult{}, err
+	}
+	m.hasRecord = recordErr == nil
+	res := AllResult{RecordErr: recordErr}
+	var err error
+	res.Jobs, res.Kept, err = m.unmarkAll(ctx)
+	unmarked := err == nil
+	if unmarked && paused {
+		err = m.endNamespacePause(ctx, &res)
+	}
+	switch {
+	case errors.Is(err, errOvertaken):
+		refusal := fmt.Sprintf("all jobs were paused again meanwhile, and stay %s; to end that pause too, resume all jobs again", m.pause.Whole())
+		return AllResult{}, m.restoreMarks(ctx, res.Jobs, Refusal(refusal))
+	case err != nil && unmarked: // use %v, because the marks were ended whatever the class of err
+		return AllResult{}, fmt.Errorf("%w: the namespace may still be paused; resume all jobs again: %v", store.ErrUnknown, err)
+	case err != nil && paused:
+		return AllResult{}, fmt.Errorf("the namespace is still paused: %w", err)
+	}
+	return res, err
+}
+
+// endNamespacePause ends the namespace pause, and then the marks that a concurrent PauseAll has set
+// since the jobs were listed. It adds both to res.
+func (m *marker) endNamespacePause(ctx context.Context, res *AllResult) error {
+	_, err := m.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
+		if m.pause, m.now = n.Pause, now; m.isHeld() {
+			return errOvertaken
+		}
+		n.EndPause(now, m.Who)
+		m.pause = n.Pause
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	res.Namespace, res.Pause = true, m.pause.Whole()
+	res.Pause.By = "" // still set if the pause has expired meanwhile
+	// An error is ignored, because the PauseAll that sets such marks also ends them.
+	late, _, err := m.unmarkAll(ctx)
+	res.Jobs = append(res.Jobs, late...)
+	if err == errOvertaken {
+		return err
+	}
+	slices.SortStableFunc(res.Jobs, compareJobs)
+	res.Jobs = slices.CompactFunc(res.Jobs, func(a, b JobPause) bool { return a.Job == b.Job })
+	return nil
+}
+
+// restoreMarks marks the jobs again for a new namespace pause, which may have found their marks
+// still active. It returns outcome, unless that fails.
+func (m *marker) restoreMarks(ctx context.Context, unmarked []JobPause, outcome error) error {
+	jobs := make([]string, len(unmarked))
+	for i, u := range unmarked {
+		jobs[i] = u.Job
+	}
+	if _, err := m.mark(ctx, jobs, m.markRequest()); err == errOvertaken {
+		return m.abandonMarks(ctx)
+	} else if err != nil {
+		// Use %v, because the class of err describes only the last step.
+		return fmt.Errorf("all jobs were paused again meanwhile, but older instances may run some of them; pause all jobs again: %v", err)
+	}
+	return outcome
+}

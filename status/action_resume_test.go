@@ -1,0 +1,66 @@
+package status
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/coretest"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
+)
+
+func TestOutdatedResumeFormIsRefused(t *testing.T) {
+	for _, job := range []string{"j", ""} {
+		s := coretest.NewStore(store.KindLease)
+		lee := operator.Operator{Store: s, Who: "lee"}
+		change := func(why string) { // resumes, and pauses again if why is not empty
+			var err error
+			if lee.Why = why; job == "" {
+				if _, err = lee.ResumeAll(t.Context()); err == nil && why != "" {
+					_, err = lee.PauseAll(t.Context(), 0, operator.PauseAllOptions{NoWait: true, Jobs: []string{"j"}})
+				}
+			} else if _, err = lee.Resume(t.Context(), job); err == nil && why != "" {
+				_, err = lee.Pause(t.Context(), job, 0)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		change("first")
+		a, address := newService(t, s, Options{Visitor: kim}), link("job", job, "do", "resume")
+		outdated := form(t, a.page, address)
+		for _, c := range []struct{ why, want string }{{"", "has already ended"}, {"second", "the pause has changed"}} {
+			change(c.why)
+			r, text := post(a.page, address, outdated)
+			if r.StatusCode != http.StatusConflict {
+				t.Errorf("job %q: status %d, want 409", job, r.StatusCode)
+			}
+			wantText(t, pageText(text), c.want, c.why)
+		}
+		if p := jobOf(t, s).Pause; !p.Stands(time.Now().UnixMilli()) {
+			t.Errorf("job %q: the newer pause was ended: %s", job, p)
+		}
+		r, text := post(a.page, address, form(t, a.page, address))
+		wantRedirect(t, r, text)
+	}
+}
+
+func TestResumeFormNamesThePauseOfAllJobs(t *testing.T) {
+	s := coretest.NewStore(store.KindLease)
+	lee := operator.Operator{Store: s, Who: "lee", Why: "moving"}
+	if _, err := lee.Pause(t.Context(), "j", 0); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := lee.PauseAll(t.Context(), 0, operator.PauseAllOptions{NoWait: true}); err != nil {
+		t.Fatal(err)
+	}
+	a := newService(t, s, Options{Visitor: kim})
+	const address = "?job=j&do=resume"
+	wantText(t, pageText(get(t, a.page, address)), "The job is paused by lee: moving", "All jobs are paused by lee, all jobs: moving. Resuming overrides", "To undo that")
+	r, text := post(a.page, address, form(t, a.page, address))
+	if wantRedirect(t, r, text); !strings.Contains(r.Header.Get("Location"), doneExempt) {
+		t.Errorf("redirected to %s", r.Header.Get("Location"))
+	}
+}
