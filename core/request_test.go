@@ -174,6 +174,12 @@ func TestTakeoverKeepsRequesterAndRerunSlot(t *testing.T) {
 					t.Errorf("attempt %d is %#v; want kim's run of %v", i+1, r.Run, slot)
 				}
 			}
+			history, err := w.st.History(t.Context(), store.HistoryRequest{Job: "job", Limit: 10})
+			ok(t, err)
+			holder := history.Attempts[len(history.Attempts)-1].Instance
+			if _, named := control.CutRerunSuffix(holder); (named == slot.UnixMilli()) != rerun {
+				t.Errorf("the first attempt's holder is %q; want the repeated slot named: %t", holder, rerun)
+			}
 		})
 	}
 }
