@@ -44,6 +44,12 @@ func (v *version) command(t *testing.T) string {
 	if kit := "./cmd/anarchon/anarchon-kit"; v.has(t, kit) {
 		v.build(t, "anarchon-kit", kit, "build")
 	}
+	return v.commandWithoutKit(t)
+}
+
+// commandWithoutKit builds only anarchon.
+func (v *version) commandWithoutKit(t *testing.T) string {
+	t.Helper()
 	return v.build(t, "anarchon", "./cmd/anarchon", "build")
 }
 

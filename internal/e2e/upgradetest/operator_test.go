@@ -3,8 +3,10 @@ package upgradetest
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -39,11 +41,7 @@ func TestOperatorWithReleasedInstance(t *testing.T) {
 		anarchon("pause", "-all", "-no-wait", "-why", "maintenance")
 		paused := time.Now().UnixMilli()
 		for _, in := range both {
-			job := in.name + "/frequent"
-			await.Until(t, "a slot of "+job, func() bool { return in.count("paused", job, paused)+in.count("started", job, paused) > 0 })
-			if n := in.count("started", job, paused); n != 0 {
-				t.Errorf("instance %s started %d runs during the pause", in.name, n)
-			}
+			in.checkPaused(paused)
 		}
 		anarchon("resume", "-all")
 		for _, in := range both {
@@ -74,8 +72,9 @@ func TestOperatorWithReleasedInstance(t *testing.T) {
 
 // instanceProcess is a process of the program in the directory instance.
 type instanceProcess struct {
-	t    *testing.T
-	name string
+	t     *testing.T
+	name  string
+	stdin io.Writer
 
 	mu    sync.Mutex
 	slots map[string][]int64 // by event and job, separated by a space
@@ -89,7 +88,7 @@ func startInstance(t *testing.T, v *version, name, database string) *instancePro
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	in := &instanceProcess{t: t, name: name, slots: map[string][]int64{}}
+	in := &instanceProcess{t: t, name: name, stdin: stdin, slots: map[string][]int64{}}
 	var reading sync.WaitGroup
 	reading.Go(func() {
 		for lines := bufio.NewScanner(stdout); lines.Scan(); {
@@ -128,4 +127,29 @@ func (in *instanceProcess) count(event, job string, after int64) (n int) {
 func (in *instanceProcess) await(event, job string, after int64) {
 	in.t.Helper()
 	await.Until(in.t, fmt.Sprintf("instance %s reports %s as %s", in.name, job, event), func() bool { return in.count(event, job, after) > 0 })
+}
+
+// checkPaused checks that the instance skips its frequent job after the given time.
+func (in *instanceProcess) checkPaused(after int64) {
+	in.t.Helper()
+	job := in.name + "/frequent"
+	await.Until(in.t, "a slot of "+job, func() bool { return in.count("paused", job, after)+in.count("started", job, after) > 0 })
+	if n := in.count("started", job, after); n != 0 {
+		in.t.Errorf("instance %s started %d runs during the pause", in.name, n)
+	}
+}
+
+// awaitRunning waits until the instance starts a future slot of its frequent job.
+func (in *instanceProcess) awaitRunning() {
+	in.t.Helper()
+	in.await("started", in.name+"/frequent", time.Now().UnixMilli())
+}
+
+// call makes the instance call methods of its scheduler, and waits until they have succeeded.
+func (in *instanceProcess) call(methods ...string) {
+	in.t.Helper()
+	last := methods[len(methods)-1]
+	before := in.count("called", last, 0)
+	must(fmt.Fprintln(in.stdin, strings.Join(methods, " ")))(in.t)
+	await.Until(in.t, fmt.Sprintf("instance %s has called %v", in.name, methods), func() bool { return in.count("called", last, 0) > before })
 }

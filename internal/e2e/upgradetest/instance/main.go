@@ -1,16 +1,20 @@
 // Command instance runs three jobs on a SQLite store until its standard input is closed, and prints
-// a line for each event that TestOperatorWithReleasedInstance checks. It must compile with the
-// packages of every release that has pauses.
+// a line for each event that the tests check. It must compile with the packages of every release that
+// has pauses.
+//
+// Each line of standard input lists methods, PauseAll or ResumeAll. The command calls them under one
+// context of 10 s, and exits if one fails.
 //
 // Usage: instance NAME PLUGIN DATABASE
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
-	"io"
 	"log"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
@@ -35,10 +39,29 @@ func main() {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
-		_, _ = io.Copy(io.Discard, os.Stdin)
+		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+			call(s, strings.Fields(lines.Text()))
+		}
 		cancel()
 	}()
 	check(s.Run(ctx))
+}
+
+func call(s *core.Scheduler, methods []string) {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	by := core.By{Who: "kim", Why: "maintenance"}
+	for _, method := range methods {
+		switch method {
+		case "PauseAll":
+			check(s.PauseAll(ctx, 0, by))
+		case "ResumeAll":
+			check(s.ResumeAll(ctx, by))
+		default:
+			log.Fatalf("unknown method %q", method)
+		}
+		fmt.Println("called", method, time.Now().UnixMilli())
+	}
 }
 
 func untilCancelled(ctx context.Context, run core.Run) error {
