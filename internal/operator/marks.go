@@ -14,6 +14,10 @@ import (
 // long a change by another operator goes unnoticed.
 const markBatch = 200
 
+// maxFailedBatches is the number of batches that may fail entirely, without a successful one between
+// them, before the store counts as unavailable.
+const maxFailedBatches = 2
+
 // marker sets and ends the marks of a pause of all jobs; see [store.ForAll]. That can take minutes,
 // so it reads the jobs and the namespace pause again for each batch.
 type marker struct {
@@ -71,9 +75,9 @@ func (m *marker) unmarkAll(ctx context.Context) (updated []JobPause, kept []stri
 func (m *marker) isHeld() bool { return m.pause.Whole().Stands(m.now) && !m.pause.Resumed() }
 
 // apply sends req for each job for which needed returns true. Like setPauses, it continues after a
-// store error.
+// store error, but not after maxFailedBatches.
 func (m *marker) apply(ctx context.Context, jobs []string, req store.PauseRequest, overtaken func() bool, needed func(job string, p store.Pause, now int64) bool) (updated []JobPause, err error) {
-	done := 0
+	done, failures := 0, 0
 	for batch := range slices.Chunk(jobs, markBatch) {
 		if ctx.Err() != nil {
 			return updated, ctx.Err()
@@ -81,14 +85,21 @@ func (m *marker) apply(ctx context.Context, jobs []string, req store.PauseReques
 		if m.OnProgress != nil {
 			m.OnProgress(done, len(jobs))
 		}
-		done += len(batch)
 		changed, batchErr := m.applyBatch(ctx, batch, req, needed)
 		updated = append(updated, changed...)
+		if batchErr == nil {
+			done, failures = done+len(batch), 0
+		} else if done += len(changed); len(changed) == 0 {
+			failures++
+		}
 		if err == nil || store.IsUnknown(batchErr) && !store.IsUnknown(err) {
 			err = batchErr
 		}
 		if m.refresh(ctx); m.hasRecord && overtaken() {
 			return updated, errOvertaken
+		}
+		if failures == maxFailedBatches {
+			break
 		}
 	}
 	return updated, err

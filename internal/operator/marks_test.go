@@ -133,6 +133,27 @@ func TestMarkingKeepsConcurrentChangesByName(t *testing.T) {
 	})
 }
 
+func TestPauseAllGivesUpIfOnlyReadsSucceed(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		jobs, writes := f.registerMany(), 0
+		f.inject(func(request any) error {
+			if _, ok := request.(store.PauseRequest); ok {
+				writes++
+				return store.ErrUnavailable
+			}
+			return nil
+		})
+		f.op.OnProgress = func(done, _ int) {
+			if done != 0 {
+				f.Errorf("%d jobs are reported as done", done)
+			}
+		}
+		if _, err := f.op.PauseAll(f.ctx, 0, noWait); !store.IsUnknown(err) || writes >= len(jobs) {
+			f.Errorf("PauseAll = %v after %d writes for %d jobs", err, writes, len(jobs))
+		}
+	})
+}
+
 func TestFollowMarks(t *testing.T) {
 	for name, c := range map[string]struct {
 		steps func(f *fixture)
