@@ -62,7 +62,7 @@ func (p *Pool[C]) Use(ctx context.Context, priority Priority, call func(context.
 func (p *Pool[C]) runDetached(ctx context.Context, priority Priority, c *conn[C], call func(context.Context, C) error) error {
 	own, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.cfg.Timeout)
 	var decided atomic.Bool // set by whichever comes first: sending, or giving up
-	done := make(chan func() error, 1)
+	done, releases := make(chan func() error, 1), c.releases
 	go func() {
 		defer cancel()
 		defer func() {
@@ -78,21 +78,29 @@ func (p *Pool[C]) runDetached(ctx context.Context, priority Priority, c *conn[C]
 		return result()
 	case <-ctx.Done():
 	}
+	sent := decided.Swap(true)
+	p.update(func(time.Time) {
+		if c.releases == releases { // the call has not ended in the meantime
+			c.abandoned = true
+			p.abandoned[priority]++
+		}
+	})
 	go p.superviseAbandoned(own, cancel, priority, p.awaitSuccess())
-	if !decided.Swap(true) {
+	if !sent {
 		return &NotSentError{Err: ctx.Err()}
 	}
 	return fmt.Errorf("%w: %w", ErrAbandoned, ctx.Err())
 }
 
-// superviseAbandoned cancels an abandoned call, whose context is own, if the pool is closed or if
-// the call is a straggler: it keeps calls of its priority from being sent, although another call
-// succeeded a while ago. A straggler probably waits for a lock or on a dead connection.
+// superviseAbandoned cancels an abandoned call, whose context is own, if the pool is closed or
+// stuck, or if the call is a straggler: it keeps calls of its priority from being sent, although
+// another call succeeded a while ago. A straggler probably waits for a lock or on a dead connection.
 func (p *Pool[C]) superviseAbandoned(own context.Context, cancel context.CancelFunc, priority Priority, success <-chan struct{}) {
 	defer cancel()
 	var overdue <-chan time.Time
-	for {
+	for !p.isStuck() {
 		select {
+		case <-time.After(heartbeatWait):
 		case <-own.Done():
 			return
 		case <-p.ctx.Done():
@@ -106,6 +114,14 @@ func (p *Pool[C]) superviseAbandoned(own context.Context, cancel context.CancelF
 			overdue = time.After(p.stragglerWait())
 		}
 	}
+}
+
+// isStuck reports whether no call can succeed until an abandoned call ends: that call has the
+// service's only connection, or abandoned calls have all connections and no other can be opened.
+func (p *Pool[C]) isStuck() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.maxSize() == 1 || p.openErr != nil && p.hasWaiters() && sum(p.abandoned) == p.size()
 }
 
 // awaitSuccess returns a channel that is closed when the next call succeeds.
@@ -129,18 +145,19 @@ func (p *Pool[C]) stragglerWait() time.Duration {
 func (p *Pool[C]) isAtLimit(priority Priority) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.admits(priority) || p.busy() >= p.maxSize()
+	return !p.admits(priority) || p.busy() >= p.maxSize() || p.openErr != nil
 }
 
 // run checks c, runs call unless mayStart returns false, and releases c.
 func (p *Pool[C]) run(ctx context.Context, priority Priority, c *conn[C], mayStart func() bool, call func(context.Context, C) error) (err error) {
-	broken, started := true, time.Now()
-	defer func() { p.release(priority, c, started, broken, err == nil) }()
+	broken, succeeded, started := true, false, time.Now()
+	defer func() { p.release(priority, c, started, broken, succeeded) }()
 	if p.cfg.Check != nil && !c.idleSince.IsZero() && !p.cfg.Check(ctx, c.value, time.Since(c.idleSince)) {
 		return errStale
 	}
 	if mayStart() {
 		err = call(ctx, c.value)
+		succeeded = err == nil
 	}
 	if broken = err != nil; p.cfg.Broken != nil {
 		broken = p.cfg.Broken(c.value, err)
@@ -188,6 +205,10 @@ func (p *Pool[C]) release(priority Priority, c *conn[C], started time.Time, brok
 	}
 	p.update(func(now time.Time) {
 		p.inUse[priority]--
+		if c.releases++; c.abandoned {
+			c.abandoned = false
+			p.abandoned[priority]--
+		}
 		if succeeded {
 			p.recordLatency(priority, now.Sub(started))
 		}

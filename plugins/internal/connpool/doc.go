@@ -9,7 +9,8 @@
 //     that is stuck, because more connections make a slow server slower. Unused ones are closed.
 //   - A call that was sent continues after its caller has given up, because interrupting it would
 //     close the connection, and reconnecting can keep an overloaded server from recovering. The
-//     call is interrupted early only if it keeps other calls from a server that is responsive.
+//     call is interrupted early only if it keeps other calls from a server that is responsive, or
+//     if no other connection can be had.
 //   - A connection of the service's pool is returned as soon as no call waits for it, except that
 //     one is kept while the instance holds runs, so that renewals do not queue behind handlers.
 package connpool

@@ -1,6 +1,7 @@
 package connpool
 
 import (
+	"context"
 	"maps"
 	"sync"
 	"time"
@@ -12,6 +13,34 @@ import (
 type Lender struct {
 	Pool any // a pointer to the service's pool, which is only compared
 	Size int // the pool's maximum number of connections; 0 means unlimited
+	// IsClosed reports whether the service has closed its pool. It must return promptly. It may be nil
+	// if closing the pool does not wait for the kept connection.
+	IsClosed func(context.Context) bool
+}
+
+// lenderCheckInterval is the time between two calls of Lender.IsClosed while a connection is kept.
+const lenderCheckInterval = time.Second
+
+// checkLender starts a call of Lender.IsClosed if one is due. It returns when the next one is due,
+// or the zero time.
+func (p *Pool[C]) checkLender(now time.Time) time.Time {
+	switch {
+	case !p.runs.keeping || p.cfg.Lender.IsClosed == nil:
+		p.lenderCheckAt = time.Time{}
+	case p.lenderCheckAt.IsZero():
+		p.lenderCheckAt = now.Add(lenderCheckInterval)
+	case !p.lenderCheckAt.After(now):
+		p.lenderCheckAt = now.Add(lenderCheckInterval)
+		p.active.Go(func() {
+			if p.cfg.Lender.IsClosed(p.ctx) {
+				p.update(func(time.Time) {
+					p.lenderClosed = true
+					p.generation++
+				})
+			}
+		})
+	}
+	return p.lenderCheckAt
 }
 
 // keepers counts, for each Lender.Pool, the backends that keep one of its connections. Several

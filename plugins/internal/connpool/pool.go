@@ -27,6 +27,8 @@ const (
 	baseWait = 25 * time.Millisecond
 	// heartbeatWait is how long a heartbeat queues before another connection is opened.
 	heartbeatWait = 100 * time.Millisecond
+	// maxHeartbeatWait limits that wait on a slow server, unless another heartbeat has a connection.
+	maxHeartbeatWait = 500 * time.Millisecond
 	// urgentWait is how long a finish or a poll queues before another connection is opened. It is
 	// also the delay after a failure to open an additional connection.
 	urgentWait = time.Second
@@ -82,28 +84,34 @@ type Pool[C any] struct {
 	cfg    Config[C]
 	ctx    context.Context // ends when Close is called
 	cancel context.CancelFunc
-	active sync.WaitGroup // counts connections, including one that is being opened
+	active sync.WaitGroup // counts connections, including one that is being opened, and calls of Lender.IsClosed
 
-	mu          sync.Mutex
-	idle        []*conn[C] // the most recently used is last, and is used first
-	inUse       [priorities]int
-	waiters     [priorities][]*waiter[C]
-	opening     bool
-	openErr     error         // why the last Open failed; nil if it succeeded
-	openTime    time.Duration // how long the last successful Open took
-	queuedSince time.Time     // since when calls have queued without a spare connection; zero if there is one
-	generation  int           // incremented by Reset
-	nextSuccess chan struct{} // closed when a call succeeds; nil unless a call was abandoned since the last success
-	latency     time.Duration // the server's recent response time; see recordLatency
-	runs        heldRuns
-	timer       *time.Timer
-	timerAt     time.Time // when timer fires; zero if it is stopped
+	mu            sync.Mutex
+	idle          []*conn[C] // the most recently used is last, and is used first
+	inUse         [priorities]int
+	abandoned     [priorities]int // the calls in inUse whose callers have given up
+	waiters       [priorities][]*waiter[C]
+	opening       bool
+	openErr       error         // why the last Open failed; nil if it succeeded, or once the error is outdated
+	openEnded     time.Time     // when the last Open returned
+	openTime      time.Duration // how long the last successful Open took
+	queuedSince   time.Time     // since when calls have queued without a spare connection; zero if there is one
+	generation    int           // incremented by Reset
+	nextSuccess   chan struct{} // closed when a call succeeds; nil unless a call was abandoned since the last success
+	latency       time.Duration // the server's recent response time; see recordLatency
+	runs          heldRuns
+	lenderCheckAt time.Time // when Lender.IsClosed is called next; zero if no connection is kept
+	lenderClosed  bool
+	timer         *time.Timer
+	timerAt       time.Time // when timer fires; zero if it is stopped
 }
 
 type conn[C any] struct {
 	value      C
 	generation int
 	idleSince  time.Time // zero if the connection comes directly from Open
+	releases   int       // the number of calls that have ended
+	abandoned  bool      // the current call is counted in Pool.abandoned
 }
 
 // waiter is a queued call. Either conn or err is set before ready is closed.
@@ -141,6 +149,9 @@ func (p *Pool[C]) Close() {
 func (p *Pool[C]) update(change func(now time.Time)) {
 	p.mu.Lock()
 	now := time.Now()
+	if p.openErr != nil && now.Sub(p.openEnded) >= urgentWait && !p.hasWaiters() {
+		p.openErr = nil // the server may have room by now
+	}
 	change(now)
 	if p.ctx.Err() != nil {
 		p.failWaiters(now, errClosed)
@@ -159,8 +170,14 @@ func (p *Pool[C]) update(change func(now time.Time)) {
 // size returns the number of open connections.
 func (p *Pool[C]) size() int { return len(p.idle) + p.busy() }
 
-func (p *Pool[C]) busy() (n int) {
-	for _, calls := range p.inUse {
+func (p *Pool[C]) busy() int { return sum(p.inUse) }
+
+func (p *Pool[C]) hasWaiters() bool {
+	return slices.ContainsFunc(p.waiters[:], func(queue []*waiter[C]) bool { return len(queue) > 0 })
+}
+
+func sum(counts [priorities]int) (n int) {
+	for _, calls := range counts {
 		n += calls
 	}
 	return n
@@ -181,7 +198,7 @@ func (p *Pool[C]) admits(priority Priority) bool {
 		return true
 	case priority == Finish:
 		return p.inUse[Finish] < p.cfg.RenewalSize
-	case priority == Bulk && p.cfg.Size >= minSizeForReserve && p.inUse[Bulk] >= p.cfg.Size-1:
+	case priority == Bulk && p.cfg.Size >= minSizeForReserve && p.inUse[Bulk]-p.abandoned[Bulk] >= p.cfg.Size-1:
 		return false
 	}
 	return p.inUse[Poll]+p.inUse[Bulk] < p.cfg.Size
@@ -257,13 +274,18 @@ func (p *Pool[C]) growthDue(priority Priority) time.Time {
 	case p.size() == 0:
 		return time.Time{}
 	case p.openErr != nil:
-		return p.queuedSince.Add(p.scale(urgentWait))
+		due = p.queuedSince.Add(p.scale(urgentWait))
 	case p.size() < baseSize:
-		return p.queuedSince.Add(p.scale(baseWait))
+		due = p.queuedSince.Add(p.scale(baseWait))
 	case priority == Heartbeat:
-		return earliest(due, arrived.Add(p.scale(heartbeatWait)))
+		due = earliest(due, arrived.Add(p.scale(heartbeatWait)))
+	case p.size()-sum(p.abandoned) < baseSize: // minWait, because an overloaded server also causes abandoned calls
+		due = p.queuedSince.Add(max(p.scale(baseWait), minWait))
 	case priority != Bulk:
-		return earliest(due, arrived.Add(max(p.scale(urgentWait), minWait)))
+		due = earliest(due, arrived.Add(max(p.scale(urgentWait), minWait)))
+	}
+	if priority == Heartbeat && p.inUse[Heartbeat] == p.abandoned[Heartbeat] {
+		return earliest(due, arrived.Add(maxHeartbeatWait))
 	}
 	return due
 }
@@ -284,7 +306,7 @@ func (p *Pool[C]) recordLatency(priority Priority, took time.Duration) {
 func (p *Pool[C]) open(started time.Time, generation int) {
 	value, err := p.cfg.Open(p.ctx)
 	p.update(func(now time.Time) {
-		p.opening, p.openErr, p.queuedSince = false, err, now
+		p.opening, p.openErr, p.openEnded, p.queuedSince = false, err, now, now
 		if err == nil {
 			p.openTime = now.Sub(started)
 			p.idle = append(p.idle, &conn[C]{value: value, generation: generation})
@@ -305,10 +327,10 @@ func (p *Pool[C]) shrink(now time.Time) (expired []*conn[C], next time.Time) {
 	}
 	if p.cfg.Lender != nil {
 		keep := 0
-		if p.runs.needConnection(now, p.cfg.Lender, p.ctx.Err() != nil) {
+		if p.runs.needConnection(now, p.cfg.Lender, p.ctx.Err() != nil || p.lenderClosed) {
 			keep = min(1, len(p.idle))
 		}
-		return p.removeOldest(len(p.idle) - keep), p.runs.nextExpiry
+		return p.removeOldest(len(p.idle) - keep), earliest(p.runs.nextExpiry, p.checkLender(now))
 	}
 	for len(p.idle) > 0 {
 		timeout := p.cfg.IdleTimeout

@@ -345,3 +345,109 @@ func TestLendersLastConnectionIsNeverKept(t *testing.T) {
 		})
 	}
 }
+
+// abandon starts n blocked claims, and returns when their callers have given up.
+func (f *fixture) abandon(n int) {
+	for range n {
+		ctx, cancel := context.WithTimeout(f.t.Context(), time.Second)
+		if err := f.Do(ctx, Bulk, lasting(time.Hour)); !errors.Is(err, ErrAbandoned) {
+			f.t.Errorf("got %v; want ErrAbandoned", err)
+		}
+		cancel()
+	}
+	synctest.Wait()
+}
+
+func (f *fixture) wantWait(priority Priority, atMost time.Duration) {
+	f.t.Helper()
+	if got := f.wait(priority); got > atMost {
+		f.t.Errorf("priority %d waited %v; want at most %v", priority, got, atMost)
+	}
+}
+
+func TestSlowPollDelaysHeartbeatOnlyBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, nil)
+		f.Do(t.Context(), Poll, lasting(2*time.Second))
+		f.start(1, Bulk, time.Hour)
+		f.wantWait(Heartbeat, maxHeartbeatWait)
+	})
+}
+
+func TestAbandonedCallReleasesTheOnlyConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, func(c *Config[int]) { c.Lender = &Lender{Pool: t, Size: 1} })
+		f.abandon(1)
+		f.wantOpen("at the caller's deadline", 0)
+
+		f = newFixture(t, nil)
+		f.room.Store(1)
+		f.abandon(1)
+		f.wantWait(Heartbeat, baseWait+heartbeatWait)
+	})
+}
+
+func TestAbandonedClaimsDoNotDelayOthers(t *testing.T) {
+	for n := 1; n <= 3; n++ {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t, nil)
+			f.abandon(n)
+			f.wantWait(Bulk, baseWait)
+		})
+	}
+}
+
+func TestAbandonedCallsDoNotGrowThePoolWhileConnectsAreSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, func(cfg *Config[int]) {
+			open := cfg.Open
+			cfg.Open = func(ctx context.Context) (int, error) { time.Sleep(time.Second / 2); return open(ctx) }
+		})
+		f.abandon(2)
+		f.start(1, Bulk, 0)
+		time.Sleep(growthWait)
+		f.wantOpen("on an overloaded server", 2)
+	})
+}
+
+func TestRefusalIsForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, nil)
+		f.room.Store(1)
+		f.start(2, Bulk, 100*time.Millisecond)
+		time.Sleep(10 * time.Second)
+		f.room.Store(2)
+		f.start(1, Bulk, time.Hour)
+		f.wantWait(Bulk, baseWait)
+	})
+}
+
+func TestUnsentCallIsNoSuccess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, func(c *Config[int]) {
+			c.Check = func(context.Context, int, time.Duration) bool { time.Sleep(2 * time.Second); return true }
+		})
+		f.wait(Bulk)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		f.Do(ctx, Poll, lasting(0))
+		time.Sleep(2 * time.Second)
+		f.start(1, Bulk, time.Hour)
+		f.wantWait(Bulk, baseWait) // the check's 2 s were not recorded as the server's latency
+	})
+}
+
+func TestKeptConnectionIsReturnedToClosedLender(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var closed atomic.Bool
+		f := newFixture(t, func(c *Config[int]) {
+			c.Lender = &Lender{Pool: t, Size: 4, IsClosed: func(context.Context) bool { return closed.Load() }}
+		})
+		f.claim(store.VerdictWon)
+		time.Sleep(3 * lenderCheckInterval)
+		f.wantOpen("while the lender is open", 1)
+		closed.Store(true)
+		time.Sleep(lenderCheckInterval)
+		f.wantOpen("after the lender was closed", 0)
+	})
+}

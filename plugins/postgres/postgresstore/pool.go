@@ -21,6 +21,8 @@ const (
 	pingAfter = time.Second
 	// pingTimeout is how long a ping may take before the plugin's own connection is replaced.
 	pingTimeout = 2 * time.Second
+	// closedCheckTimeout bounds the check whether the service's pool is closed.
+	closedCheckTimeout = 100 * time.Millisecond
 	// borrowedRenewalSize is the number of concurrent finish calls on a service's pool.
 	borrowedRenewalSize = 2
 )
@@ -74,8 +76,24 @@ func borrowPool(set settings, service *pgxpool.Pool) *pool {
 		},
 		Broken: isBroken,
 		Size:   set.poolSize, RenewalSize: borrowedRenewalSize, Timeout: set.callTimeout,
-		Lender: &connpool.Lender{Pool: service, Size: set.poolSize},
+		Lender: &connpool.Lender{Pool: service, Size: set.poolSize, IsClosed: func(ctx context.Context) bool { return isClosed(ctx, service) }},
 	})}
+}
+
+// isClosed reports whether the service has called Close, which waits for the kept connection. Only
+// Acquire reveals that. It is skipped if the pool has an idle connection, which a closed pool never
+// has, or if it would queue.
+func isClosed(ctx context.Context, service *pgxpool.Pool) bool {
+	if stat := service.Stat(); stat.IdleConns() > 0 || stat.TotalConns() >= stat.MaxConns() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, closedCheckTimeout)
+	defer cancel()
+	conn, err := service.Acquire(ctx)
+	if err == nil {
+		conn.Release()
+	}
+	return err != nil && err.Error() == "closed pool" // pgxpool does not export the error
 }
 
 // connect opens a connection with the current password and certificates.

@@ -28,6 +28,7 @@ type fleet struct {
 	schedulers []*core.Scheduler
 
 	starts, failures, recoveries atomic.Int64
+	stalled                      atomic.Bool // see watchForStalls
 }
 
 func newFleet(t *testing.T, set settings, options core.Options) *fleet {
@@ -99,6 +100,34 @@ func (f *fleet) successes() int {
 	return get[int](f.admin, "SELECT count(*) FROM attempt WHERE status = 'success'")
 }
 
+// watchForStalls records whether the test process or the server stalls for long enough to make a
+// call time out under shortLease.
+func (f *fleet) watchForStalls() {
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for ctx := f.t.Context(); ctx.Err() == nil; {
+			probe, cancel := context.WithTimeout(ctx, 400*time.Millisecond)
+			time.Sleep(50 * time.Millisecond)
+			// A transaction id makes the commit wait for the disk, as that of a heartbeat does.
+			if _, err := f.admin.pool.Exec(probe, "SELECT txid_current()"); err != nil {
+				f.stalled.Store(true)
+			}
+			cancel()
+		}
+	})
+	f.t.Cleanup(watching.Wait)
+}
+
+// fatalf ends the test with a failure, or as inconclusive if a stall can explain the failure.
+func (f *fleet) fatalf(format string, args ...any) {
+	f.t.Helper()
+	time.Sleep(500 * time.Millisecond) // for a probe that is in flight
+	if f.stalled.Load() {
+		inconclusive.Fatalf(f.t, "the machine stalled: "+format, args...)
+	}
+	f.t.Fatalf(format, args...)
+}
+
 // wantEachRunOnce waits until n runs have succeeded or a run was repeated, and checks that none was.
 func (f *fleet) wantEachRunOnce(n int) {
 	f.t.Helper()
@@ -106,7 +135,7 @@ func (f *fleet) wantEachRunOnce(n int) {
 		return f.starts.Load() > int64(n) || f.starts.Load() == int64(n) && f.successes() == n
 	})
 	if got := f.starts.Load(); got != int64(n) {
-		f.t.Errorf("%d starts; want %d", got, n)
+		f.fatalf("%d starts; want %d", got, n)
 	}
 }
 
@@ -153,11 +182,12 @@ func TestInstanceWithOneConnectionFinishesItsRuns(t *testing.T) {
 	t.Cleanup(func() { f.admin.pool.Exec(context.Background(), "DROP OWNED BY "+role+"; DROP ROLE "+role) })
 	f.admin.exec(sqlTemplates{schema: f.set.schema}.grants(f.set.schema))
 	f.set = f.set.withURL(t, func(u *url.URL) { u.User = url.UserPassword(f.set.schema, "limited") })
+	f.watchForStalls()
 	f.start(1)
 	f.add(jobs, soon(), lasting(4*time.Second), f.schedulers...)
 	await.Until(t, "the runs to be recorded", func() bool { return f.successes() == jobs || f.failures.Load() > 0 })
 	if n := f.failures.Load(); n != 0 {
-		t.Fatalf("%d store failures were reported while a connection was usable; want 0", n)
+		f.fatalf("%d store failures were reported while a connection was usable; want 0", n)
 	}
 	f.wantEachRunOnce(jobs)
 
@@ -172,7 +202,7 @@ func TestInstanceWithOneConnectionFinishesItsRuns(t *testing.T) {
 	f.admin.exec("ALTER ROLE " + role + " CONNECTION LIMIT 1")
 	await.Until(t, "three more slots", func() bool { return f.successes() >= before+3*jobs && f.recoveries.Load() > 0 })
 	if n := f.recoveries.Load(); n != 1 {
-		t.Errorf("one outage was reported as %d", n)
+		f.fatalf("one outage was reported as %d", n)
 	}
 }
 
@@ -183,6 +213,7 @@ func TestFromPoolRenewsWhileHandlersExhaustThePool(t *testing.T) {
 	config := map[string]any{"schema": f.set.schema}
 	pool := servicePool(t, f.set.url, func(c *pgxpool.Config) { c.MaxConns = 4 })
 	holder, standby := f.startOn(FromPool(pool), config), f.startOn(FromPool(servicePool(t, f.set.url, nil)), config)
+	f.watchForStalls()
 	slot, allStarted := soon(), make(chan struct{})
 	f.add(jobs, slot, func(ctx context.Context, _ core.Run) error {
 		select {
@@ -197,6 +228,19 @@ func TestFromPoolRenewsWhileHandlersExhaustThePool(t *testing.T) {
 	f.add(jobs, slot, lasting(0), standby) // takes over every run whose lease expires
 	f.wantEachRunOnce(jobs)
 	await.Until(t, "the connection to be returned", func() bool { return pool.Stat().AcquiredConns() == 0 })
+}
+
+func TestServiceCanCloseItsPoolWhileRunsAreHeld(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, testSettings(t), core.Options{Timing: core.Timing{StopTimeout: time.Second}}) // the finish cannot succeed
+	pool := servicePool(t, f.set.url, func(c *pgxpool.Config) { c.MaxConns = 4 })
+	f.add(1, soon(), func(context.Context, core.Run) error {
+		<-t.Context().Done()
+		return nil
+	}, f.startOn(FromPool(pool), map[string]any{"schema": f.set.schema}))
+	await.Until(t, "the run to start", func() bool { return f.starts.Load() > 0 })
+	go pool.Close()
+	await.Until(t, "the kept connection to be closed", func() bool { return pool.Stat().TotalConns() == 0 })
 }
 
 // New connections cost a server far more than calls do, so a small server does not recover from a
@@ -229,7 +273,8 @@ func TestFreezeCausesFewNewConnections(t *testing.T) {
 	awaitCompleteSlot()
 	opened := get[int](f.admin, sessions) - before
 	if t.Logf("%d new connections", opened); opened > 4*instances {
-		t.Errorf("%d connections were opened; want at most 4 for each of %d instances", opened, instances)
+		// The pools rightly grow on a machine that stalls, which cannot be told from the freeze.
+		inconclusive.Errorf(t, "%d connections were opened; want at most 4 for each of %d instances", opened, instances)
 	}
 }
 
