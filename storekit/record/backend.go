@@ -61,7 +61,7 @@ func (b *backend) Configure(ctx context.Context, cfg storekit.Config) (err error
 		return o.Name == "create" && o.Type == storekit.TypeBool && !cfg.Bool(o.Name)
 	})
 	if err := b.ensureFormat(ctx); err != nil {
-		return errors.Join(err, b.Close(ctx))
+		return errors.Join(err, b.Close(context.WithoutCancel(ctx)))
 	}
 	return nil
 }
@@ -108,10 +108,22 @@ func (b *backend) ensureFormat(ctx context.Context) error {
 // Describe returns the description that Configure obtained.
 func (b *backend) Describe(context.Context) (store.Description, error) { return b.description, nil }
 
-// Close closes the store if it implements io.Closer.
-func (b *backend) Close(context.Context) error {
-	if c, ok := b.store.(io.Closer); ok {
+// Close closes the store if it implements io.Closer. It waits for the calls of a [router] only until
+// ctx is done.
+func (b *backend) Close(ctx context.Context) error {
+	c, ok := b.store.(io.Closer)
+	if !ok {
+		return nil
+	}
+	if _, waits := b.store.(router); !waits {
 		return c.Close()
 	}
-	return nil
+	done := make(chan error, 1)
+	go func() { done <- c.Close() }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("%w: record: close: calls are still in flight: %w", store.ErrUnknown, context.Cause(ctx))
+	}
 }

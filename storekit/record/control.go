@@ -23,7 +23,7 @@ func (b *backend) GetControl(ctx context.Context, q store.GetControlRequest) (an
 	}
 	for names := range slices.Chunk(unique(q.Keys), readControlKeys) {
 		keys := mapSlice(names, b.space.control)
-		found, now, err := b.read(ctx, mapSlice(keys, keyRange)...)
+		found, now, err := b.read(b.asPoll(ctx), mapSlice(keys, keyRange)...)
 		if err != nil {
 			return store.GetControlAnswer{}, err
 		}

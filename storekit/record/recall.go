@@ -19,7 +19,7 @@ const (
 // Unfinished returns the unfinished runs of the named jobs, or of all jobs in the namespace if q
 // names none.
 func (b *backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (answer store.UnfinishedAnswer, err error) {
-	answer.Now, err = b.visitJobs(ctx, q.Jobs, func(p *jobState, now int64) {
+	answer.Now, err = b.visitJobs(b.asPoll(ctx), q.Jobs, func(p *jobState, now int64) {
 		for _, a := range p.Runs {
 			u := p.Recall(a, now)
 			u.Job = p.name

@@ -10,10 +10,12 @@ import (
 
 // router is implemented by a [Store] whose steps queue for connections, with renewals ahead of
 // claims. Each Route method must call evaluate once and return its results. The context that it
-// passes reaches the Store's methods.
+// passes reaches the Store's methods, which return promptly when it ends. Close may wait for calls.
 type router interface {
 	// OnConnected returns a context with which Step calls connected once it has a connection.
 	OnConnected(ctx context.Context, connected func()) context.Context
+	// AsPoll returns a context with which Read goes ahead of claims.
+	AsPoll(ctx context.Context) context.Context
 
 	RouteClaims(ctx context.Context, qs []store.ClaimRequest, evaluate func(context.Context) []store.Result[store.ClaimAnswer]) []store.Result[store.ClaimAnswer]
 	RouteHeartbeats(ctx context.Context, qs []store.HeartbeatRequest, evaluate func(context.Context) []store.Result[store.HeartbeatAnswer]) []store.Result[store.HeartbeatAnswer]
@@ -33,6 +35,14 @@ func (b *backend) startLockTimer(ctx context.Context, timeout time.Duration, exp
 	}
 	timer.Reset(timeout)
 	return ctx, timer
+}
+
+// asPoll returns the context for the reads of the scheduler's polls.
+func (b *backend) asPoll(ctx context.Context) context.Context {
+	if r, ok := b.store.(router); ok {
+		return r.AsPoll(ctx)
+	}
+	return ctx
 }
 
 // routeBatch calls evaluateBatch through route, a method of [router], if the store implements it.

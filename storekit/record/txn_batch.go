@@ -46,7 +46,10 @@ func evaluateInSteps[Q, A any](ctx context.Context, b *backend, qs []Q, v operat
 func evaluateOrSplit[Q, A any](ctx context.Context, b *backend, qs []Q, v operation[Q, A]) []store.Result[A] {
 	began := time.Now()
 	results, err := evaluateInStep(ctx, b, qs, v, batchLockTimeout)
-	if !errors.Is(err, ErrHeld) || time.Since(began) > 2*batchLockTimeout { // a store that ignores cancellation has one global lock, so splitting would not help
+	// A store that ignores cancellation has one global lock, so splitting would not help. A router
+	// never ignores it, and is late only because the step queued for a connection.
+	_, queues := b.store.(router)
+	if !errors.Is(err, ErrHeld) || !queues && time.Since(began) > 2*batchLockTimeout {
 		return results
 	}
 	return forEachJob(qs, maxParallelSteps, v.job, func(own []Q) []store.Result[A] {

@@ -106,7 +106,11 @@ func (c *connections) use(ctx context.Context, call func(*sql.Conn) error) error
 }
 
 // do runs a step or a read on a connection. If do returns an error, call may still be running.
-func (c *connections) do(ctx context.Context, priority connpool.Priority, call func(context.Context, *sql.Conn) error) error {
+func (c *connections) do(ctx context.Context, call func(context.Context, *sql.Conn) error) error {
+	priority, ok := ctx.Value(priorityKey{}).(connpool.Priority)
+	if !ok {
+		priority = connpool.Bulk
+	}
 	c.lastCall.Store(new(time.Now()))
 	run := c.pool.Do
 	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > callTimeout {
@@ -136,10 +140,10 @@ func (c *connections) explainWait(err error) error {
 	return err
 }
 
-// doRead runs read on a connection. Reads take no locks, so they go ahead of claims.
+// doRead runs read on a connection.
 func (c *connections) doRead(ctx context.Context, read func(context.Context, *sql.Conn) (readResult, error)) (readResult, error) {
 	var result readResult
-	err := c.do(ctx, connpool.Poll, func(ctx context.Context, conn *sql.Conn) (err error) {
+	err := c.do(ctx, func(ctx context.Context, conn *sql.Conn) (err error) {
 		result, err = read(ctx, conn)
 		return err
 	})
@@ -171,11 +175,7 @@ func (c *connections) doStep(ctx context.Context, decide record.Decide, step fun
 		}
 		return write, err
 	}
-	priority, ok := ctx.Value(priorityKey{}).(connpool.Priority)
-	if !ok {
-		priority = connpool.Bulk
-	}
-	return c.do(ctx, priority, func(ctx context.Context, conn *sql.Conn) error {
+	return c.do(ctx, func(ctx context.Context, conn *sql.Conn) error {
 		if connected, ok := ctx.Value(connectedKey{}).(func()); ok {
 			connected()
 		}
@@ -191,8 +191,13 @@ func (c *connections) OnConnected(ctx context.Context, connected func()) context
 	return context.WithValue(ctx, connectedKey{}, connected)
 }
 
-// priorityKey is the context key for the [connpool.Priority] of a step.
+// priorityKey is the context key for the [connpool.Priority] of a step or a read.
 type priorityKey struct{}
+
+// AsPoll is called by package record for reads of unfinished runs and of named control records.
+func (c *connections) AsPoll(ctx context.Context) context.Context {
+	return context.WithValue(ctx, priorityKey{}, connpool.Poll)
+}
 
 // RouteClaims is called by package record for each batch of claims.
 func (c *connections) RouteClaims(ctx context.Context, qs []store.ClaimRequest, evaluate func(context.Context) []store.Result[store.ClaimAnswer]) []store.Result[store.ClaimAnswer] {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"fmt"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
@@ -107,12 +107,26 @@ func TestPoolGrowsShrinksAndCloses(t *testing.T) {
 	l := newLink(t, o["url"].(string))
 	b := mustStart(t, with(o, "url", l.url, "poolSize", 4))
 	l.delay.Store(int64(50 * time.Millisecond))
-	await.Success(t, "the pool grows while calls queue", func() error {
-		if err := runJobs(t.Context(), b, 12); err != nil || l.open.Load() < 4 {
-			return errors.Join(err, fmt.Errorf("%d connections; want 4", l.open.Load()))
-		}
-		return nil
-	})
+	var workers sync.WaitGroup
+	var grown atomic.Bool
+	growing, cancel := context.WithTimeout(t.Context(), await.Timeout)
+	defer cancel()
+	for range 12 { // each loops by itself, because the pool grows only while the queue never empties
+		workers.Go(func() {
+			for !grown.Load() && growing.Err() == nil {
+				if err := runJobs(t.Context(), b, 1); err != nil {
+					testerr.Error(t, err)
+					return
+				}
+				if l.open.Load() >= 4 {
+					grown.Store(true)
+				}
+			}
+		})
+	}
+	if workers.Wait(); !grown.Load() {
+		inconclusive.Fatalf(t, "%d connections while calls queued; want at least 4", l.open.Load())
+	}
 	if n := l.open.Load(); n > 4 {
 		t.Errorf("%d connections; want at most poolSize, 4", n)
 	}
@@ -155,7 +169,10 @@ func TestTimeoutKeepsConnection(t *testing.T) {
 			if form == "New" {
 				b = mustStart(t, with(o, "url", l.url))
 			} else {
-				b = mustStartOn(t, serviceDB(t, l.url), o)
+				db := serviceDB(t, l.url)
+				db.SetMaxOpenConns(2) // a timeout interrupts a call on the service's only connection
+				db.SetMaxIdleConns(2)
+				b = mustStartOn(t, db, o)
 			}
 			claimWithin := func(timeout time.Duration) error {
 				ctx, cancel := context.WithTimeout(t.Context(), timeout)

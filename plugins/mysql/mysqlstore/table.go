@@ -41,9 +41,9 @@ func (t *table) packets(query string, args []any) iter.Seq2[string, []any] {
 	}
 }
 
-// Close closes the connections and stops the background checks.
+// Close stops the background checks, which may hold a connection, and closes the connections.
 func (t *table) Close() error {
-	defer t.connector.stop()
+	t.connector.stop()
 	t.pool.Close()
 	return t.db.Close()
 }
