@@ -196,10 +196,22 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	return nil
 }
 
-// Close closes all connections, except those of a client that was passed to [FromClient].
-func (b *Backend) Close(context.Context) error {
-	if b.pools.conns != nil {
-		b.pools.conns.Close()
+// Close closes all connections, except those of a client that was passed to [FromClient]. It waits
+// for calls in flight until ctx is done.
+func (b *Backend) Close(ctx context.Context) error {
+	conns := b.pools.conns
+	if conns == nil {
+		return nil
 	}
-	return nil
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		conns.Close()
+	}()
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("%w: redis: close: calls are still in flight: %w", store.ErrUnknown, context.Cause(ctx))
+	}
 }

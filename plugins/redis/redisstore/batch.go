@@ -32,8 +32,12 @@ func (b *batch) markWritten() bool {
 	return b.state.CompareAndSwap(batchUnwritten, batchWritten) || b.state.Load() == batchWritten
 }
 
-// withdraw reports whether no script was written, and then prevents any later write.
-func (b *batch) withdraw() bool { return b.state.CompareAndSwap(batchUnwritten, batchWithdrawn) }
+// withdraw reports whether no script was written, and then prevents any later write. It reports
+// false for a batch with a plain command, because only the writing of scripts is recorded.
+func (b *batch) withdraw() bool {
+	return b.state.CompareAndSwap(batchUnwritten, batchWithdrawn) &&
+		!slices.ContainsFunc(b.calls, func(c call) bool { return c.script == nil })
+}
 
 // send runs the calls in order, in one pipeline on one connection. If confirm is not nil, it is a
 // WAIT command that is appended to the pipeline.

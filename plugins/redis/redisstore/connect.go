@@ -31,20 +31,42 @@ type ownConn struct {
 	single  *redis.Client        // client for a standalone server or a Sentinel-managed primary
 	cluster *redis.ClusterClient // set instead of single for a Cluster
 	key     string               // any key of the namespace
-	count   *atomic.Int32        // the number of the backend's clients
+	clients *clientSet
 	closed  atomic.Bool
+}
+
+// clientSet holds a backend's clients that are neither closed nor about to be.
+type clientSet struct {
+	mu   sync.Mutex
+	live map[*ownConn]bool
+}
+
+func (s *clientSet) add(c *ownConn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.live[c] = true
+}
+
+// remove removes c unless fewer than keep clients would remain, and reports whether c is removed.
+func (s *clientSet) remove(c *ownConn, keep int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.live) > keep {
+		delete(s.live, c)
+	}
+	return !s.live[c]
 }
 
 // newOwnPools returns pools that connect to s.target.
 func newOwnPools(s *settings, key string) pools {
-	var count atomic.Int32
+	clients := &clientSet{live: map[*ownConn]bool{}}
 	return newPools(s, connpool.Config[connection]{Open: func(ctx context.Context) (connection, error) {
 		ctx, cancel := context.WithTimeout(ctx, s.openTimeout())
 		defer cancel()
 		d := s.newDialer()
-		c := &ownConn{key: key, count: &count}
+		c := &ownConn{key: key, clients: clients}
 		c.single, c.cluster = newClient(s, d)
-		count.Add(1)
+		clients.add(c)
 		defer c.closeOnCancel(ctx)()
 		if err := c.connect(ctx, d); err != nil {
 			c.close()
@@ -166,14 +188,14 @@ func (c *ownConn) exec(ctx context.Context, to route, b *batch, which []int, eva
 // isBroken is true for a client that could not reconnect, so that calls use the other connections.
 // The last client is kept, because it may know Sentinels or Cluster nodes that are not configured.
 func (c *ownConn) isBroken(err error) bool {
-	return c.closed.Load() || errors.As(err, new(*dialError)) && c.count.Load() > 1
+	return c.closed.Load() || errors.As(err, new(*dialError)) && c.clients.remove(c, 1)
 }
 
 func (c *ownConn) close() {
 	if c.closed.Swap(true) {
 		return
 	}
-	c.count.Add(-1)
+	c.clients.remove(c, 0)
 	if c.cluster != nil {
 		_ = c.cluster.Close() // nothing can be done about a connection that does not close
 	} else {

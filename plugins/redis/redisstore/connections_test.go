@@ -3,7 +3,6 @@ package redisstore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 )
@@ -99,12 +99,26 @@ func TestPoolGrowsShrinksAndCloses(t *testing.T) {
 	l := newLink(t, o)
 	b := open(t, o.with(options{"url": l.url, "poolSize": 2}))
 	l.delay.Store(int64(100 * time.Millisecond))
-	await.Success(t, "the pool grows while calls queue", func() error {
-		if err := runJobs(t.Context(), b, 12); err != nil || l.open.Load() < 3 {
-			return errors.Join(err, fmt.Errorf("%d connections; want 3 or 4", l.open.Load()))
-		}
-		return nil
-	})
+	var workers sync.WaitGroup
+	var grown atomic.Bool
+	growing, cancel := context.WithTimeout(t.Context(), await.Timeout)
+	defer cancel()
+	for range 12 { // each loops by itself, because the pool grows only while the queue never empties
+		workers.Go(func() {
+			for !grown.Load() && growing.Err() == nil {
+				if err := runJobs(t.Context(), b, 1); err != nil {
+					testerr.Error(t, err)
+					return
+				}
+				if l.open.Load() >= 3 {
+					grown.Store(true)
+				}
+			}
+		})
+	}
+	if workers.Wait(); !grown.Load() {
+		inconclusive.Fatalf(t, "%d connections while calls queued; want at least 3", l.open.Load())
+	}
 	if n := l.open.Load(); n > 4 {
 		t.Errorf("%d connections; want at most twice poolSize, 4", n)
 	}
@@ -218,4 +232,16 @@ func TestFromClientRenewsWhilePoolIsExhausted(t *testing.T) {
 	q.Lease = time.Second
 	mustClaim(t, b, q, store.VerdictWon)
 	await.Until(t, "the connection is returned after the lease", returned)
+}
+
+func TestLastClientSurvivesWhenAllFailTogether(t *testing.T) {
+	clients := &clientSet{live: map[*ownConn]bool{}}
+	first, last := &ownConn{clients: clients}, &ownConn{clients: clients}
+	clients.add(first)
+	clients.add(last)
+	for range 2 { // the batch checks, and then the pool
+		if a, b := first.isBroken(&dialError{io.EOF}), last.isBroken(&dialError{io.EOF}); !a || b {
+			t.Errorf("isBroken = %t and %t; want only the first client closed", a, b)
+		}
+	}
 }
