@@ -354,7 +354,9 @@ func (m *machine) loseAttempt(now instant, a *attempt, during string) {
 	} else {
 		m.endRun(a)
 	}
-	m.watchRun(now, a.job, a.slot, 0, "", a.policy.Timing.Lease)
+	if b := m.watchRun(now, a.job, a.slot, 0, "", a.policy.Timing.Lease); b != nil {
+		b.listed = a.listed // a pending check needs the lease of the attempt that replaced a
+	}
 }
 
 // cancelHandler cancels the handler's context. The handler then has StopTimeout to return.

@@ -47,9 +47,17 @@ func (m *machine) setPrevious(j *job, s *slotCheck, last *store.Attempt, leaseEn
 	s.Previous, s.holder, s.knowsPrevious = control.RunOf(*last, leaseEnd), last.Instance, true
 	if endedAt, ok := j.realEnd(last); ok {
 		s.Previous.Until, s.Previous.Open = min(s.Previous.Until, endedAt), false
-	} else if s.Previous.Open && last.Attempt == 1 && m.isOwnHolder(last.Instance) && m.isOrphanedGrant(j, last.Slot) {
+	} else if s.Previous.Open && m.isUnusedGrant(j, last, leaseEnd) {
 		s.Previous = control.Run{} // no handler executes it; a claim waits for its lease to expire
 	}
+}
+
+// isUnusedGrant reports whether the open attempt last is a grant that this instance never received.
+// A handler has executed the run if its lease was renewed, or if it has ended here since the read.
+func (m *machine) isUnusedGrant(j *job, last *store.Attempt, leaseEnd int64) bool {
+	t := &j.spec.Timing
+	renewed := elapsed(leaseEnd, last.StartedAt) > t.Lease+t.Heartbeat/2
+	return last.Attempt == 1 && !renewed && j.stateOf(last.Slot) != nil && m.isOwnHolder(last.Instance) && m.isOrphanedGrant(j, last.Slot)
 }
 
 // recheckSlot makes the next sweep check whether the job's newest past slot is owed.
@@ -140,6 +148,9 @@ func (m *machine) applyVerdict(now instant, j *job, slot int64, s *slotCheck, v 
 	case v.Fate == control.SlotClaimable:
 		j.needsCatchUp = j.needsCatchUp || j.mayMissUnnoticed(slot)
 	case v.Fate != control.SlotOwed:
+		if s.Evaluate(slot, s.sent.ms()).Fate == control.SlotOwed { // too old only on the store's clock, which may be corrected
+			j.awaitStoreClock()
+		}
 	case v.Obstacle == control.ObstaclePause:
 		m.emitSkippedOnce(j, slot, SkipPaused, v.Pause.String())
 		j.needsCatchUp = true
@@ -208,7 +219,7 @@ func (j *job) claimAwaitingCheck() *claim {
 // resolveCheckedClaim ends a late claim if its slot must not run, and otherwise continues it. Within
 // MaxLate, an overlap is left to the store's verdict, as for a punctual claim.
 func (m *machine) resolveCheckedClaim(now instant, c *claim, s *slotCheck, v control.Verdict) {
-	c.state, c.checked = claimBackoff, true
+	c.state, c.checked, c.inconclusive = claimBackoff, true, s.storeNow < c.slot
 	switch {
 	case v.Fate == control.SlotPaused:
 		m.emitSkipped(c, Skipped{Reason: SkipPaused, Holder: v.Pause.String()})

@@ -39,6 +39,7 @@ type claim struct {
 	abandoned      bool       // the slot was superseded or moved while a request was in flight; do not retry after an error
 	checked        bool       // the rule for an owed slot has been evaluated; see needsCheck
 	checkOptional  bool       // the claim is sent without the check if its timer fires first
+	inconclusive   bool       // the check timed out, or the store's clock had not reached the slot
 	ignoresResults bool       // set only while resumeHeldClaims sends the claim despite an unrecorded result
 	pausedUntil    int64      // becomes standby.pausedUntil
 	manual         *manualRun // nil unless the claim is for the first attempt of a manual run
@@ -130,6 +131,9 @@ func (m *machine) startClaim(now instant, j *job, slot int64, reason store.Reaso
 // sendClaim sends c if it can, and otherwise puts it into the matching waiting state; see
 // claimState.
 func (m *machine) sendClaim(now instant, c *claim) {
+	if c.inconclusive && c.state == claimAtCapacity && !m.atCapacity() {
+		c.checked, c.inconclusive = false, false // the store's verdict would not show what has ended during the wait
+	}
 	if m.holdForResults(now, c) || !m.admitClaim(now, c) || m.holdForHolders(now, c) {
 		return
 	}
@@ -235,7 +239,7 @@ func (c *claim) onTimer(m *machine, now instant) {
 		m.abandonClaim(now, c)
 	default:
 		if c.state == claimAwaitingCheck && c.checkOptional && !m.health.blackout.lasts() {
-			c.checked = true
+			c.checked, c.inconclusive = true, true
 		}
 		m.sendClaim(now, c)
 	}
@@ -343,8 +347,8 @@ func (m *machine) handleClaimError(now instant, c *claim, err error) {
 }
 
 // abandonOlderClaims abandons the claims of slots before slot, which has just become due. It also
-// ends the standbys of unknown claims that can no longer be granted, so that a long outage does not
-// accumulate one per slot.
+// ends the standbys of unknown claims that can no longer be granted or held, so that a long outage
+// does not accumulate one per slot.
 func (m *machine) abandonOlderClaims(now instant, j *job, slot int64) {
 	unknown := 0
 	for i := len(j.runStates()) - 1; i >= 0; i-- {
@@ -353,7 +357,8 @@ func (m *machine) abandonOlderClaims(now instant, j *job, slot int64) {
 			if p.unknownClaim == nil {
 				continue
 			}
-			if unknown++; unknown > maxUnknownClaims || !m.mayStillBeGranted(now, p) {
+			mayBeHeld := now.since(p.since) < j.spec.Timing.Lease // only the claim's id can release such a grant
+			if unknown++; unknown > maxUnknownClaims || !mayBeHeld && !m.mayStillBeGranted(now, p) {
 				m.endRun(p)
 			}
 		case *claim:

@@ -2,6 +2,7 @@ package core
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -78,15 +79,15 @@ func (j *job) widenHistory(now instant, newestFirst []store.Attempt) bool {
 	return j.extra.needsFullHistory && !wasFull
 }
 
-// setPreviousFromHistory records the newest run up to the job's newest past slot. Newer runs were
-// granted while a clock was ahead, or the store will answer the claim with Superseded. A history
-// has no leases, so the end of a lease comes from the last recall.
+// setPreviousFromHistory records the newest run up to the job's newest past slot. A newer run
+// supersedes that slot, unless it was granted while a clock was far ahead. A history has no leases,
+// so the end of a lease comes from the last recall.
 func (m *machine) setPreviousFromHistory(now instant, j *job, s *slotCheck, newestFirst []store.Attempt) {
 	slot := m.prevSlot(j, now.ms())
 	s.knowsPrevious = true
 	for i := range newestFirst {
 		last := &newestFirst[i]
-		if last.Slot == slot {
+		if last.Slot == slot || last.Slot > slot && elapsed(last.Slot, s.storeNow) <= time.Minute {
 			j.recordGranted(slot)
 		}
 		if last.Slot < slot {

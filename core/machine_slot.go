@@ -79,7 +79,7 @@ type jobExtra struct {
 	unresolvedSlot      int64       // set on removal; see resumeSlot
 	disabled            bool        // the schedule panicked, so no more slots are scheduled
 	lastClaimFailed     bool        // the job's last claim returned an error
-	storeBehindSlot     bool        // needsCatchUp is set only because the store's clock had not reached the slot
+	storeBehindSlot     bool        // needsCatchUp is set only because the store's clock disagrees about the slot's age
 	reportedMissed      int64       // the last slot that was reported as missed, or noSlot
 	lateResult          *lateResult // the newest run that ended earlier than the store shows, or nil
 	check               *slotCheck  // the check for which the history is being read, or nil

@@ -161,7 +161,7 @@ var mutants = []mutant{
 		"bool", "false", "TestScripts/catch-up-after-a-clock-was-ahead"},
 	{"catch-up-after-overlap", "machine_catchup.go", "⟦control.RunOf(*last, leaseEnd)⟧,",
 		"control.Run", "control.Run{}", ruleSkipped},
-	{"catch-up-beside-an-unfinished-run", "machine_catchup.go", "else if ⟦s.Previous.Open && last.Attempt == 1 && m.isOwnHolder(last.Instance) && m.isOrphanedGrant(j, last.Slot)⟧ {",
+	{"catch-up-beside-an-unfinished-run", "machine_catchup.go", "else if ⟦s.Previous.Open && m.isUnusedGrant(j, last, leaseEnd)⟧ {",
 		"bool", "s.Previous.Open", ruleSkipped},
 	{"crashed-goes-before-missed", "machine_jobsquery.go", "m.setPrevious(j, s, &state.Last, ⟦state.End⟧)",
 		"int64", "0", ruleCatchUp},

@@ -266,10 +266,19 @@ func (o *simOperator) checkRecovery() {
 	}
 	w.run(w.now + wait)
 	for _, q := range requests {
-		if q.Outcome != control.Started && q.blockedAt == 0 {
+		if q.Outcome != control.Started && q.blockedAt == 0 && !o.lostToNextSlot(q) {
 			w.fail(ruleServed, q.at, q.Job, 0, "%s was submitted after the faults had ended; its outcome is %q and it waits for %q", q.Who, q.Outcome, q.WaitingFor)
 		}
 	}
+}
+
+// lostToNextSlot reports whether a scheduled slot superseded the request's slot before it could be
+// claimed, and a history of one run could not prove that the request had not run.
+func (o *simOperator) lostToNextSlot(q *simRequest) bool {
+	l := o.w.store.ledgerOf(q.Job)
+	job := o.w.plan.spec(l.no, 0)
+	next := job.Schedule.Next(time.UnixMilli(q.Slot)).UnixMilli()
+	return q.Outcome == control.Unknown && job.Timing.HistorySize == 1 && l.runs[next] != nil && elapsed(next, q.Slot) < time.Second
 }
 
 // storedRun returns r with the slot under which the store keeps the run, which differs from the

@@ -104,6 +104,9 @@ func (p *simProcess) checkCatchUp(v *simJobView, r *claim, req *store.ClaimReque
 	if newest > req.Slot && p.w.now-p.node.clockSetBackAt > int64(time.Minute) || newest < req.Slot && !p.node.wentBack() {
 		p.fail(ruleOnce, r, "catches up an older slot, although the newest past slot is %s", simSlot(newest))
 	}
+	if back := p.node.clockSetBackAt; back != 0 && p.w.now-back < int64(v.gap) || v.decidedBlindly >= req.Slot && v.l.newest > req.Slot {
+		return // a pending check met a slot that the clock has jumped back to, or could not read that the slot is superseded
+	}
 	if v.catchUps++; v.catchUps > v.recoveries && p.maxRuns == 0 { // with MaxRuns, waiting for capacity can also lead to a catch-up
 		p.fail(ruleOnce, r, "has started %d catch-ups, but only %d starts and outages justify one", v.catchUps, v.recoveries)
 	}

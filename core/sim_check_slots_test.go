@@ -115,6 +115,9 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 		if r := v.l.runs[v.blockedBy]; before != nil && r != nil && r.last().number > 1 {
 			wanted = false // the claim has waited as long as it could, and an earlier attempt may have overlapped the slot
 		}
+		if r := v.l.runs[v.blockedBy]; r != nil && r.last().reason == store.ReasonTakeover {
+			wanted = false // the run exists whatever became of this process's claim of its slot
+		}
 		if r := v.l.runs[v.blockedBy]; wanted && v.overlapped == e.Last && v.blockedBy < e.Last && r != nil && r.last().proc == p && !r.last().grantReceived && v.unanswered(r.slot) {
 			p.w.fail(ruleOwnGrant, p.w.now-int64(3*time.Minute), e.Job, e.Last, "%s skips the slot for overlap with its own grant of %s, which it never received", p.name, simSlot(r.slot))
 		}
@@ -124,7 +127,8 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 		return
 	case SkipPaused:
 		v.recoveries++ // the pause may have begun after the slot; see ruleTools
-		if v.overlapped != e.Last && !p.w.operator.pausedSince(e.Job, e.Last) && !p.w.store.wentBackSince(p.w.now-int64(time.Minute)) {
+		// A pause that is ended in the slot's own millisecond may have been read as active at the slot.
+		if v.overlapped != e.Last && !p.w.operator.pausedSince(e.Job, e.Last-1) && !p.w.store.wentBackSince(p.w.now-int64(time.Minute)) {
 			p.w.fail(rulePauseSkips, p.w.now-int64(time.Minute), e.Job, e.Last, "%s skips the slot as paused, but the job was not paused at or after the slot", p.name)
 		}
 		return

@@ -432,7 +432,7 @@ func (a *simAttempt) status() store.Status {
 // forgotten reports whether the attempt is older than a claim-only store's memory window.
 func (l *simLedger) forgotten(a *simAttempt) bool {
 	window := l.w.plan.claimOnly.Memory.Window
-	return l.w.plan.kind == store.KindClaimOnly && window > 0 && l.w.now-a.at >= int64(window)
+	return l.w.plan.kind == store.KindClaimOnly && window > 0 && max(time.Duration(l.w.now-a.at), elapsed(l.w.store.now(), a.startedAt)) >= window
 }
 
 func (l *simLedger) describe(r *simRun, now int64) string {
