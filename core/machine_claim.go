@@ -340,7 +340,7 @@ func (m *machine) handleClaimError(now instant, c *claim, err error) {
 		m.abandonClaim(now, c)
 	default:
 		if c.origin == originTakeover && !c.maybeGranted {
-			c.grace.takeoverFailed()
+			c.grace.requireProbe()
 		}
 		m.retryClaim(now, c)
 	}

@@ -140,7 +140,7 @@ func (m *machine) admitClaim(now instant, c *claim) bool {
 		return true
 	case decision == controller.Wait:
 		if c.origin == originTakeover && m.health.control.err != nil { // a standby may refuse this read too
-			c.grace.takeoverFailed()
+			c.grace.requireProbe()
 		}
 		c.state = claimAwaitingControl
 		m.awaitControl(c)

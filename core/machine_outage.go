@@ -54,8 +54,8 @@ const (
 	probeAnswered
 )
 
-// takeoverFailed records that the store did not apply a takeover, or failed the read before it.
-func (g *holderGrace) takeoverFailed() {
+// requireProbe records that the store has refused a takeover, or would probably do so.
+func (g *holderGrace) requireProbe() {
 	if g.probe == probeUnused && g.leaseExpiry != 0 {
 		g.probe = probePending
 	}
@@ -99,7 +99,11 @@ func (m *machine) awaitsHolder(now instant, r *runBase) bool {
 			g.probe = probeUnused
 		}
 	}
-	return now.mono < g.until
+	left := time.Duration(g.until - now.mono)
+	if 0 < left && left <= r.job.spec.Timing.Heartbeat && m.health.inOutage {
+		g.requireProbe() // the store is only partly back, so the holder has had no chance yet
+	}
+	return left > 0
 }
 
 // maxDeadlineMargin is how long before its deadline a claim stops waiting for a holder, at most.
