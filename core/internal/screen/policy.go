@@ -13,7 +13,7 @@ import (
 
 const (
 	// MinJobs is the smallest number of jobs with which an instance screens. With fewer, the refused
-	// claims cost the store too little to be worth later starts.
+	// claims cost the store too little to be worth a read.
 	MinJobs = 8
 
 	// MinJitter is the smallest jitter with which a job is screened. The read delays a claim by one
