@@ -104,7 +104,7 @@ func (s interceptedStore) GetControl(ctx context.Context, q store.GetControlRequ
 func TestReadOnlyStoreRepeatsNoHealthyRun(t *testing.T) {
 	const jobs, from, outage = 20, time.Hour + 8*time.Second, 42 * time.Second
 	writes := []string{"claim", "heartbeat", "finish"}
-	writesAndControl := append([]string{"get namespace"}, writes...) // as on PostgreSQL
+	writesAndControl := append([]string{"get namespace"}, writes...)                                // as on PostgreSQL
 	for _, down := range []time.Duration{0, 10 * time.Second, 20 * time.Second, 39 * time.Second} { // no grace ends just as writes return
 		for _, tt := range []struct {
 			refused []string
