@@ -1,5 +1,5 @@
--- Selects the store's time and each name in ?2 whose job does not have the newest slot ?3. ?2 is
--- encoded as for names_given.sql. If there is no such name, one row holds only the time.
+-- Selects the store's time and each of the names ?2 whose job does not have the newest slot ?3. ?2
+-- is encoded as for names_given.sql. If there is no such name, one row holds only the time.
 SELECT n.now, unhex(l.value)
 FROM (SELECT $NOW AS now) AS n
 LEFT JOIN json_each(CAST(?2 AS TEXT)) AS l ON CAST(?3 AS INTEGER) IS NOT (
