@@ -19,7 +19,7 @@ type driver struct {
 	pendingEvents []Event         // events emitted in this loop iteration
 	pendingCalls  callGroups      // store calls queued in this loop iteration
 	actionsLeft   int             // actions left in this iteration, including the current one; used to size batches
-	comparedRead  controller.Mark // the last read of the namespace record that compareNamespace saw
+	handledRead   controller.Mark // the last read of the namespace record that handleNamespaceRead saw
 
 	executions map[*attempt]*execution // the running handlers
 }
@@ -64,12 +64,24 @@ func (d *driver) loop(ctx context.Context) []Run {
 			d.pendingEvents = d.pendingEvents[:0]
 		}
 		d.setHealth(d.m.healthError())
-		d.compareNamespace()
+		d.handleNamespaceRead()
 		if d.m.shutdownComplete() {
 			return d.m.stuckRuns()
 		}
 		timer.Reset(d.m.nextTimeout(d.now()))
 	}
+}
+
+// handleNamespaceRead passes each new read of the namespace record to the background goroutines.
+func (d *driver) handleNamespaceRead() {
+	registeredAt, read := d.m.control.RegisteredAt()
+	if read == d.handledRead || !d.m.control.Enforced() {
+		return
+	}
+	d.handledRead = read
+	d.signalPause()
+	d.compareRedefinition()
+	d.compareRegistration(registeredAt)
 }
 
 // rejectNewJobs makes Add return ErrStopped from now on.

@@ -20,24 +20,16 @@ type namespaceRegistration struct {
 	redefinedAt atomic.Int64 // [control.Namespace.RedefinedAt] in the latest read
 }
 
-// compareNamespace wakes the registrar if the latest read of the namespace record does not show the
-// registration that the registrar knows. That read may merely precede the registration. It also
-// calls signalPause once for each read.
-func (d *driver) compareNamespace() {
-	at, read := d.m.control.RegisteredAt()
-	if read == d.comparedRead || !d.m.control.Enforced() {
-		return
-	}
-	d.comparedRead = read
-	d.signalPause()
-	d.compareRedefinition()
+// compareRegistration wakes the registrar if at, from the latest read of the namespace record, is not
+// the registration that the registrar knows. That read may merely precede the registration.
+func (d *driver) compareRegistration(at int64) {
 	if at == 0 || at != d.namespace.at.Load() {
 		d.namespace.suspect.Store(true)
 		d.wakeRegistrar()
 	}
 }
 
-// registerNamespace registers the namespace before the first job, and again when compareNamespace
+// registerNamespace registers the namespace before the first job, and again when compareRegistration
 // asks for it. If the registration has changed, all jobs are queued, because the store may have lost
 // their definitions. Errors are ignored, because the next read leads here again and the machine
 // reports a namespace record that is unreadable.

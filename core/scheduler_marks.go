@@ -2,17 +2,20 @@ package core
 
 import (
 	"context"
+	"strconv"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 const (
 	followTimeout = 2 * time.Minute // for one listing of all jobs
 
-	// The delay between two listings grows with the number of jobs, which bounds the load on the store.
-	followMinDelay    = 5 * time.Second
-	followDelayPerJob = 2 * time.Millisecond
+	// The delay between two checks doubles with each failure.
+	followMinDelay = 10 * time.Second
+	followMaxDelay = 10 * time.Minute
 )
 
 // signalPause wakes followMarks if the latest read of the namespace record shows an active pause.
@@ -27,19 +30,28 @@ func (d *driver) signalPause() {
 
 // followMarks updates the namespace pause after a tool without control records has resumed jobs,
 // until ctx is done. It calls the store only after a read that showed the namespace as paused.
-// Errors are ignored, because the next read leads here again.
+// An error only lengthens the delay, because the next read leads here again.
 func (s *Scheduler) followMarks(ctx context.Context) {
-	op := s.operator(By{})
-	for {
+	follower := operator.MarkFollower{Operator: s.operator(By{})}
+	for failures := 0; ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.pauseSignal:
 		}
+		s.mu.Lock()
+		jobs := len(s.added)
+		s.mu.Unlock()
 		call, cancel := context.WithTimeout(ctx, followTimeout)
-		jobs, _ := op.FollowMarks(call)
+		ended, err := follower.Follow(call, jobs)
 		cancel()
-		if wait.For(ctx, max(followMinDelay, time.Duration(jobs)*followDelayPerJob)) != nil {
+		if failures++; err == nil {
+			failures = 0
+		}
+		if ended != (store.Pause{}) {
+			s.events.put(Warning{Text: "ended the namespace's pause, because an older tool has resumed the jobs: " + strconv.Quote(ended.String())})
+		}
+		if wait.For(ctx, wait.Jitter(wait.Backoff(followMinDelay, followMaxDelay, failures))) != nil {
 			return
 		}
 	}

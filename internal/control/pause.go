@@ -9,8 +9,11 @@ import (
 // Whole returns the pause as it applies to the jobs that are not exempt.
 func (p NamespacePause) Whole() store.Pause { return p.For("") }
 
+// Exists reports whether the record holds a pause, whether active or not.
+func (p NamespacePause) Exists() bool { return p.Until != 0 }
+
 // Resumed reports whether an operator has ended the pause, or has started to.
-func (p NamespacePause) Resumed() bool { return p.By == "" || p.ResumingBy != "" }
+func (p NamespacePause) Resumed() bool { return p.Exists() && (p.By == "" || p.ResumingBy != "") }
 
 // endedBy precedes the name of the person who resumed, in the reason of a pause that was ended.
 const endedBy = "; ended by "

@@ -9,45 +9,69 @@ import (
 
 // FollowMarks applies to the active namespace pause what tools without control records have done.
 // Such a tool resumes a job by ending its mark, which is the job's own pause with the suffix
-// [store.ForAll]. states must hold all jobs of the namespace.
+// [store.ForAll]. states and records must hold all jobs of the namespace.
 //
-// A job whose mark was ended in this way becomes exempt. If no other mark is active, the namespace
-// pause ends instead, at the time at which the last mark ended.
-func (n *Namespace) FollowMarks(states map[string]store.JobState, now int64) {
+// A job whose mark was ended in this way becomes exempt. If every other job is exempt or paused by
+// name, the namespace pause ends instead, at the time at which the last mark ended. A missing or
+// expired mark keeps the pause active, because it does not show that anybody resumed the job.
+func (n *Namespace) FollowMarks(states map[string]store.JobState, records map[string]Versioned[Job], now int64) {
 	p := &n.Pause
 	if !p.Whole().Stands(now) {
 		return
 	}
 	resumed := map[string]int64{}
 	var last store.Pause
-	marksRemain := false
 	for job, state := range states {
-		_, exempt := p.Exempt[job]
-		switch mark := state.Pause; {
-		case mark.Stands(now):
-			marksRemain = marksRemain || mark.IsForAll()
-		case !exempt && endedWithoutRecord(mark) && mark.Until > max(p.From, p.RepeatedAt):
+		if mark := state.Pause; p.ResumedWithoutRecord(job, mark) {
 			if resumed[job] = mark.Until; mark.Until > last.Until {
 				last = mark
 			}
 		}
 	}
-	switch {
-	case len(resumed) == 0:
-	case !marksRemain:
+	if len(resumed) == 0 {
+		return
+	}
+	if maps.Copy(resumed, p.Exempt); !p.holdsOtherJobs(resumed, states, records, now) {
 		_, by, _ := strings.Cut(last.Why, endedBy)
 		n.EndPause(min(last.Until, now), by)
-	default:
-		// Too many exemptions mean that the tool is resuming all jobs, so a later call ends the pause.
-		if maps.Copy(resumed, p.Exempt); encodedSize(resumed) <= maxExemptSize {
-			p.Exempt = resumed
-		}
+	} else if encodedSize(resumed) <= maxExemptSize {
+		p.Exempt = resumed
 	}
 }
 
-// endedWithoutRecord reports whether p is a mark that was ended by a tool that may not have updated
-// the namespace record. A tool that resumes all jobs in the record appends [store.ForAll] to its
-// name when it ends the marks.
-func endedWithoutRecord(p store.Pause) bool {
-	return p.By == "" && WasForAll(p) && !strings.HasSuffix(p.Why, store.ForAll)
+// holdsOtherJobs reports whether a job is marked, or is neither resumed nor paused by name. It
+// ignores a job that has no state and was registered after the pause began, because such a job
+// had no mark that a tool could have ended.
+func (p NamespacePause) holdsOtherJobs(resumed map[string]int64, states map[string]store.JobState, records map[string]Versioned[Job], now int64) bool {
+	for job, state := range states {
+		_, isResumed := resumed[job]
+		if active := state.Pause.Stands(now); active && state.Pause.IsForAll() || !active && !isResumed {
+			return true
+		}
+	}
+	for job, record := range records {
+		_, isResumed := resumed[job]
+		_, hasState := states[job]
+		if j := record.Value; !isResumed && !hasState && j.ForgottenAt == 0 && j.Definition != nil && j.Definition.Since <= p.From {
+			return true
+		}
+	}
+	return false
+}
+
+// ResumedWithoutRecord reports whether mark, the job's own pause, is a mark of p that a tool has
+// ended without updating the namespace record. A mark that began before p does not count, because
+// the tool may have been resuming an earlier pause.
+func (p NamespacePause) ResumedWithoutRecord(job string, mark store.Pause) bool {
+	_, exempt := p.Exempt[job]
+	return !exempt && mark.By == "" && WasForAll(mark) && !EndedWithRecord(mark) && mark.From >= p.From && mark.Until > p.RequestedAt()
+}
+
+// RequestedAt returns when all jobs were last paused, as far as the record shows.
+func (p NamespacePause) RequestedAt() int64 { return max(p.From, p.RepeatedAt) }
+
+// EndedWithRecord reports whether a job's pause was ended by a tool that updates the namespace
+// record itself. Such a tool appends [store.ForAll] to its name, except in version 0.3.
+func EndedWithRecord(p store.Pause) bool {
+	return p.By == "" && strings.HasSuffix(p.Why, store.ForAll)
 }

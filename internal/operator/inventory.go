@@ -27,15 +27,21 @@ func ReadInventory(ctx context.Context, s store.Store, jobs ...string) (Inventor
 		return Inventory{}, err
 	}
 	inv := Inventory{States: states, Now: now}
+	err = inv.readRecords(ctx, s, jobs)
+	return inv, err
+}
+
+// readRecords sets Records for the named jobs, or for all jobs. States must be set.
+func (inv *Inventory) readRecords(ctx context.Context, s store.Store, jobs []string) (err error) {
 	if len(jobs) > 0 {
 		inv.Records, err = Read(ctx, s, jobs...)
 	} else if inv.Records, err = ReadAll(ctx, s); errors.Is(err, store.ErrUnsupported) {
-		inv.Records, err = Read(ctx, s, slices.Collect(maps.Keys(states))...)
+		inv.Records, err = Read(ctx, s, slices.Collect(maps.Keys(inv.States))...)
 	}
 	if isDamaged(err) {
-		return inv, nil
+		return nil
 	}
-	return inv, ignoreUnsupported(err)
+	return ignoreUnsupported(err)
 }
 
 // RequireJob returns [ErrUnknownJob] unless the store knows the job; see [Inventory.Has].

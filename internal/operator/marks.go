@@ -25,6 +25,9 @@ type marker struct {
 	hasRecord bool                   // the store keeps a usable namespace record
 	pause     control.NamespacePause // as last read or written
 	now       int64                  // the store's time at that read or write
+
+	// pauseIsEvident is set by unmarkAll to the result of showsNamespacePause.
+	pauseIsEvident bool
 }
 
 // errOvertaken means that another operator has changed the namespace pause in the opposite direction.
@@ -35,7 +38,7 @@ var errOvertaken = errors.New("overtaken")
 func (m *marker) mark(ctx context.Context, jobs []string, req store.PauseRequest) ([]JobPause, error) {
 	return m.apply(ctx, jobs, req, func() bool { return m.pause.Resumed() }, func(job string, p store.Pause, now int64) bool {
 		_, exempt := m.pause.Exempt[job]
-		return !exempt && needsMark(p, now, req.Until)
+		return !exempt && m.needsMark(p, now, req.Until)
 	})
 }
 
@@ -43,9 +46,9 @@ func (m *marker) mark(ctx context.Context, jobs []string, req store.PauseRequest
 func (m *marker) unmark(ctx context.Context, jobs []string) ([]JobPause, error) {
 	req := store.PauseRequest{By: m.Who, Why: m.Why}
 	if m.hasRecord {
-		req.By += store.ForAll // see control.Namespace.FollowMarks
+		req.By += store.ForAll // see control.EndedWithRecord
 	}
-	return m.apply(ctx, jobs, req, m.isHeld, func(_ string, p store.Pause, now int64) bool { return p.Stands(now) && p.IsForAll() })
+	return m.apply(ctx, jobs, req, m.pauseIsInForce, func(_ string, p store.Pause, now int64) bool { return p.Stands(now) && p.IsForAll() })
 }
 
 // unmarkAll is like unmark for all jobs, and also returns the jobs that are paused by name.
@@ -54,6 +57,7 @@ func (m *marker) unmarkAll(ctx context.Context) (updated []JobPause, kept []stri
 	if m.hasRecord && errors.Is(err, store.ErrUnsupported) {
 		return nil, nil, nil // PauseAll sets no marks in a store that cannot list jobs
 	}
+	m.pauseIsEvident = showsNamespacePause(states, now)
 	var jobs []string
 	for _, job := range slices.Sorted(maps.Keys(states)) {
 		if p := states[job].Pause; p.Stands(now) && p.IsForAll() {
@@ -71,8 +75,8 @@ func (m *marker) unmarkAll(ctx context.Context) (updated []JobPause, kept []stri
 	return updated, kept, (&PartialError{Done: len(updated), Total: len(jobs), Err: err}).orNil()
 }
 
-// isHeld reports whether the namespace is paused and nobody has started to resume it.
-func (m *marker) isHeld() bool { return m.pause.Whole().Stands(m.now) && !m.pause.Resumed() }
+// pauseIsInForce reports whether the namespace is paused and nobody has started to resume it.
+func (m *marker) pauseIsInForce() bool { return m.pause.Whole().Stands(m.now) && !m.pause.Resumed() }
 
 // apply sends req for each job for which needed returns true. Like setPauses, it continues after a
 // store error, but not after maxFailedBatches.
@@ -134,28 +138,22 @@ func (m *marker) markRequest() store.PauseRequest {
 }
 
 // needsMark reports whether a job with the pause p needs a mark that lasts until the given time. A
-// pause by name is never replaced, because ResumeAll would then end it.
-func needsMark(p store.Pause, now, until int64) bool {
-	return !p.Stands(now) || p.IsForAll() && p.Until < until
+// pause by name is never replaced, because ResumeAll would then end it. A mark that is left from an
+// earlier pause is renewed, unless that would shorten it. The store keeps the start of such a mark.
+func (m *marker) needsMark(p store.Pause, now, until int64) bool {
+	return !p.Stands(now) || p.IsForAll() && (p.Until < until || p.Until == until && p.From < m.pause.From)
 }
 
-// FollowMarks reads all jobs and applies [control.Namespace.FollowMarks] to the namespace record.
-// It returns the number of jobs that it has read.
-func (o Operator) FollowMarks(ctx context.Context) (jobs int, err error) {
-	states, _, err := readStates(ctx, o.Store, nil)
-	if err != nil {
-		return 0, err
+// showsNamespacePause reports whether the pauses of the jobs show that the namespace is paused: a
+// tool with control records has resumed a job while a mark that is still active existed.
+func showsNamespacePause(states map[string]store.JobState, now int64) bool {
+	firstMarked, lastResumed := int64(store.Forever), int64(0)
+	for _, state := range states {
+		if p := state.Pause; p.Stands(now) && p.IsForAll() {
+			firstMarked = min(firstMarked, p.From)
+		} else if control.EndedWithRecord(p) {
+			lastResumed = max(lastResumed, p.Until)
+		}
 	}
-	notify, changed := o.NamespaceChanged, false
-	o.NamespaceChanged = nil // most calls change nothing
-	_, err = o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
-		until, exempt := n.Pause.Until, len(n.Pause.Exempt)
-		n.FollowMarks(states, now)
-		changed = changed || n.Pause.Until != until || len(n.Pause.Exempt) != exempt
-		return nil
-	})
-	if changed && notify != nil {
-		notify()
-	}
-	return len(states), err
+	return firstMarked < lastResumed
 }

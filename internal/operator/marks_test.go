@@ -107,7 +107,7 @@ func TestInterruptedResumeAllLeavesTheNamespacePaused(t *testing.T) {
 		if _, err := f.op.ResumeAll(ctx); !store.IsUnknown(err) || !strings.Contains(err.Error(), "the namespace is still paused") {
 			f.Errorf("ResumeAll: %v", err)
 		}
-		f.check(f.op.FollowMarks(f.ctx))
+		f.followMarks()
 		f.wantPaused(strings.Join(jobs, " ") + " new")
 		f.check(f.op.ResumeAll(f.ctx))
 		f.wantPaused("")
@@ -186,7 +186,7 @@ func TestFollowMarks(t *testing.T) {
 				f.check(f.op.Pause(f.ctx, "own", 0))
 				f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{}))
 				c.steps(f)
-				f.check(f.op.FollowMarks(f.ctx))
+				f.followMarks()
 				f.wantPaused(c.want)
 			})
 		})

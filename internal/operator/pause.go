@@ -99,7 +99,11 @@ func (o Operator) ResumeJobs(ctx context.Context, jobs []string) ([]JobPause, er
 		return nil, err
 	}
 	inNamespace := err == nil && exempted.By != ""
-	updated, err := o.setPauses(ctx, jobs, store.PauseRequest{By: o.Who, Why: o.Why})
+	req := store.PauseRequest{By: o.Who, Why: o.Why}
+	if inNamespace {
+		req.By += store.ForAll // see control.EndedWithRecord
+	}
+	updated, err := o.setPauses(ctx, jobs, req)
 	for i, u := range updated {
 		if inNamespace && u.Pause.Until <= exempted.From { // only the namespace pause applied to the job
 			updated[i].Pause = exempted.For(u.Job)

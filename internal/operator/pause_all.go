@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -65,6 +66,8 @@ func (r *AllResult) Wait(ctx context.Context) error {
 	defer cancel()
 	if r.marker.refresh(ctx); r.marker.pause.Resumed() {
 		return resumedError(r.marker.pause)
+	} else if !r.marker.pause.Exists() {
+		return errPauseLost
 	}
 	r.Effective = true
 	return nil
@@ -73,11 +76,13 @@ func (r *AllResult) Wait(ctx context.Context) error {
 // recheckTimeout bounds the read after the wait.
 const recheckTimeout = 5 * time.Second
 
+var errPauseLost = errors.New("the store has lost the namespace's pause; check that the store persists its data, and pause all jobs again")
+
 // resumedError reports that the namespace pause p was ended before PauseAll had returned.
 func resumedError(p control.NamespacePause) error {
-	who := p.ResumingBy
-	if who == "" {
-		who = "another operator"
+	who := "another operator"
+	if p.ResumingBy != "" {
+		who = strconv.Quote(p.ResumingBy)
 	}
 	return Refusal(who + " resumed all jobs meanwhile, so the pause does not hold; if it is still needed, pause all jobs again")
 }
@@ -101,7 +106,7 @@ func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts Pause
 		return AllResult{}, listErr
 	}
 	m := &marker{Operator: o}
-	res, err := m.pauseNamespace(ctx, length, inv.States)
+	res, err := m.pauseNamespace(ctx, length, &inv)
 	if ignoreUnsupported(err) != nil {
 		return AllResult{}, err
 	}
@@ -121,6 +126,8 @@ func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts Pause
 		return AllResult{}, m.abandonMarks(ctx)
 	} else if err != nil {
 		return res, (&PartialError{Namespace: res.Namespace, Done: len(res.Jobs), Total: len(jobs), Err: err}).orNil()
+	} else if res.Namespace && !m.pause.Exists() {
+		return AllResult{}, errPauseLost
 	}
 	deadline, hasDeadline := ctx.Deadline()
 	if opts.NoWait || !res.NeedsWait() || hasDeadline && !deadline.After(res.written.Add(control.PauseDelay)) {
@@ -144,17 +151,17 @@ func (m *marker) abandonMarks(ctx context.Context) error {
 	return resumed
 }
 
-// pauseNamespace starts or extends the namespace pause. states holds all jobs, if they are known.
-func (m *marker) pauseNamespace(ctx context.Context, length time.Duration, states map[string]store.JobState) (AllResult, error) {
+// pauseNamespace starts or extends the namespace pause. inv holds all jobs, if they are known.
+func (m *marker) pauseNamespace(ctx context.Context, length time.Duration, inv *Inventory) (AllResult, error) {
 	var started int64
 	var pause control.NamespacePause
 	now, err := m.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
 		if started == 0 { // a repeated attempt must not move the end
 			started = now
 		}
-		n.FollowMarks(states, now) // a pause that an older tool has ended must not be extended
+		n.FollowMarks(inv.States, inv.Records.Jobs, now) // a pause that an older tool has ended must not be extended
 		n.StartPause(now, pauseUntil(started, length), m.Who+store.ForAll, m.Why)
-		if started > max(n.Pause.From, n.Pause.RepeatedAt) {
+		if started > n.Pause.RequestedAt() {
 			n.Pause.RepeatedAt = started
 		}
 		pause = n.Pause

@@ -14,6 +14,9 @@ import (
 // the namespace is still shown as paused if the call is interrupted. Jobs that were paused
 // individually stay paused. If all jobs are paused again meanwhile, that pause remains and the
 // error is a [Refusal].
+//
+// Without control records, ResumeAll ends the marks and sets RecordErr. It then fails only if the
+// jobs show that the namespace is paused, because a mark alone looks the same in every version.
 func (o Operator) ResumeAll(ctx context.Context) (AllResult, error) {
 	if err := o.Validate(); err != nil {
 		return AllResult{}, err
@@ -39,21 +42,26 @@ func (o Operator) ResumeAll(ctx context.Context) (AllResult, error) {
 	}
 	switch {
 	case errors.Is(err, errOvertaken):
-		refusal := fmt.Sprintf("all jobs were paused again meanwhile, and stay %s; to end that pause too, resume all jobs again", m.pause.Whole())
+		refusal := fmt.Sprintf("all jobs were paused again meanwhile, and stay paused (%q); to end that pause too, resume all jobs again", m.pause.Whole().String())
 		return AllResult{}, m.restoreMarks(ctx, res.Jobs, Refusal(refusal))
 	case err != nil && unmarked: // use %v, because the marks were ended whatever the class of err
 		return AllResult{}, fmt.Errorf("%w: the namespace may still be paused; resume all jobs again: %v", store.ErrUnknown, err)
 	case err != nil && paused:
 		return AllResult{}, fmt.Errorf("the namespace is still paused: %w", err)
+	case err == nil && m.pauseIsEvident && errors.Is(recordErr, store.ErrUnsupported):
+		return res, errPauseUnreachable
 	}
 	return res, err
 }
+
+// errPauseUnreachable has no class, because the marks were ended.
+var errPauseUnreachable = errors.New("the marks of the jobs were ended, but the namespace was paused through a plugin with control records, and this plugin cannot end that pause; resume all jobs again through the newer plugin")
 
 // endNamespacePause ends the namespace pause, and then the marks that a concurrent PauseAll has set
 // since the jobs were listed. It adds both to res.
 func (m *marker) endNamespacePause(ctx context.Context, res *AllResult) error {
 	_, err := m.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
-		if m.pause, m.now = n.Pause, now; m.isHeld() {
+		if m.pause, m.now = n.Pause, now; m.pauseIsInForce() {
 			return errOvertaken
 		}
 		n.EndPause(now, m.Who)

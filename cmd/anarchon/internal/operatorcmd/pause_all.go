@@ -100,6 +100,7 @@ func (o *invocation) resumeAll(ctx context.Context) error {
 	switch {
 	case res.RecordErr == nil:
 		nothing = "Nothing to resume: no pause of all jobs is active."
+	case err != nil: // the error gives the remedy
 	case errors.Is(res.RecordErr, store.ErrUnsupported):
 		o.warn("this plugin or store provides no control records, so only the marks of the jobs were checked; if pause -all was run through a newer plugin, repeat this command with that plugin")
 	default:
