@@ -77,14 +77,23 @@ func (s *Scheduler) PauseAll(ctx context.Context, length time.Duration, by By) e
 // ResumeAll ends the pause that PauseAll started on any instance. Jobs that were paused
 // individually stay paused. After an error the namespace may still be paused, so repeat the call,
 // unless the error matches [ErrRefused], which means that all jobs were paused again meanwhile.
+//
+// If the plugin provides no control records or the namespace's record is damaged, ResumeAll ends the
+// pauses of the individual jobs and logs a warning. It fails if those pauses show that the namespace
+// was paused through a newer plugin.
 func (s *Scheduler) ResumeAll(ctx context.Context, by By) error {
-	_, err := s.operator(by).ResumeAll(ctx)
+	res, err := s.operator(by).ResumeAll(ctx)
+	if err == nil && res.RecordErr != nil { // logged directly, because events are delivered only during Run
+		text := "resumed the jobs, but cannot check the namespace's pause: " + res.RecordErr.Error()
+		safeCall(func() { logEvent(s.events.log, Warning{Text: text}) })
+	}
 	return s.allJobsError(err)
 }
 
 // Stop ends the unfinished runs of a job as interrupted, whether an instance holds them or they are
 // waiting for a takeover. A stopped run is not taken over, and the next slot runs as usual. Stop
 // also withdraws a request for a manual run that is still waiting, even if the job is not running.
+// If it cannot read the requests, it logs a warning and stops the runs regardless.
 //
 // Stop returns when the instance that holds a run has cancelled the handler's context, with a cause
 // that matches [ErrLost]. That instance keeps the job until the handler returns or
@@ -106,12 +115,17 @@ func (s *Scheduler) Stop(ctx context.Context, job string, by By) error {
 	if deadline, ok := ctx.Deadline(); ok {
 		op.AckTimeout = min(operator.DefaultAckTimeout, time.Until(deadline)/4*3)
 	}
-	_, err = op.Stop(ctx, activity)
-	if reason, refused := errors.AsType[operator.Refusal](err); refused {
-		err = refusedf("%s", reason)
+	if activity.RequestsErr != nil { // logged directly, because events are delivered only during Run
+		safeCall(func() { s.events.log.Warn("stop may be incomplete", "job", job, "error", activity.RequestsErr) })
+	}
+	_, errs := op.Stop(ctx, activity)
+	for i, err := range errs {
+		if reason, refused := errors.AsType[operator.Refusal](err); refused {
+			errs[i] = refusedf("%s", reason)
+		}
 	}
 	s.enqueue(inputFunc(func(m *machine, now instant) { m.heartbeatNow(now, job) }))
-	return controlError(job, err)
+	return controlError(job, errors.Join(errs...))
 }
 
 // Forget hides a job that was removed from the service, so that the status page and the anarchon

@@ -1,7 +1,10 @@
 package status
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
@@ -54,7 +57,9 @@ func (h *handler) stop(ctx context.Context, op operator.Operator, job string, fo
 		res.Stopped, res.Withdrawn = 1, len(all.Requests)
 		err = h.scheduler.Stop(ctx, job, core.By{Who: op.Who, Why: op.Why})
 	} else {
-		res, err = op.Stop(ctx, named)
+		var errs []error
+		res, errs = op.Stop(ctx, named)
+		err = stopError(res, len(named.Runs), errs)
 	}
 	switch {
 	case leavesSome:
@@ -63,10 +68,40 @@ func (h *handler) stop(ctx context.Context, op operator.Operator, job string, fo
 		return "withdraw", err
 	case res.Directly:
 		return doneStopDirectly, err
+	case all.RequestsErr != nil:
+		return doneStopRunsOnly, err
 	case res.Withdrawn > 0:
 		return doneStopAndWithdraw, err
 	}
 	return "stop", err
+}
+
+// stopError returns the one error that describes a stop of the given number of runs. If only a part
+// was done, the error matches [store.ErrUnknown].
+func stopError(res operator.StopResult, runs int, errs []error) error {
+	if len(errs) == 0 {
+		return nil
+	}
+	err := slices.MaxFunc(errs, func(a, b error) int { return cmp.Compare(severity(a), severity(b)) })
+	if res.Withdrawn+res.Stopped == 0 || errors.Is(err, store.ErrUnknown) {
+		return err
+	}
+	done := fmt.Sprintf("%d of %d runs were stopped", res.Stopped, runs)
+	if res.Withdrawn > 0 {
+		done += ", and the waiting request was withdrawn"
+	}
+	return fmt.Errorf("%w: %s: %v", store.ErrUnknown, done, err) // %v, because the class of err applies to one part only
+}
+
+// severity ranks the errors of the parts of an action. The highest describes the whole action.
+func severity(err error) int {
+	switch {
+	case errors.Is(err, operator.ErrRefused):
+		return 0
+	case !store.IsUnknown(err):
+		return 1
+	}
+	return 2
 }
 
 // namedActivity returns the runs and requests that a form names. It returns a refusal if the form is
@@ -79,7 +114,9 @@ func namedActivity(a operator.Activity, form url.Values) (operator.Activity, err
 	case len(a.Runs) > 0:
 	case form.Has(fieldRun):
 		return a, operator.Refusal("the run that the form named has already ended; check the job's current state below")
-	case len(a.Requests) == 0 && a.RequestsErr == nil:
+	case a.RequestsErr != nil:
+		return a, notApplied{a.RequestsErr}
+	case len(a.Requests) == 0:
 		return a, operator.Refusal("the request that the form named is no longer waiting; check the job's current state below")
 	}
 	return a, nil

@@ -19,6 +19,7 @@ const (
 	doneStopDirectly    = "stop-directly"
 	doneStopAndWithdraw = "stop-withdraw"
 	doneStopNamed       = "stop-named"
+	doneStopRunsOnly    = "stop-runs-only"
 )
 
 // doneMessages maps the query parameter "done" to the message that confirms an action.
@@ -35,6 +36,7 @@ var doneMessages = map[string]string{
 	doneExempt:          "Resumed. This overrides the pause of all jobs: this job runs, and the others stay paused. To undo that, use \"Pause all\" again, or pause this job.",
 	"stop":              "Stopped. The handler's context is cancelled, and the run is not taken over.",
 	doneStopAndWithdraw: "Stopped. The handler's context is cancelled, and the waiting request for a manual run was withdrawn.",
+	doneStopRunsOnly:    "The run was stopped. A waiting request for a manual run may remain, because the requests could not be read.",
 	doneStopNamed:       "Stopped what the form named. The job has another run or request, which the form did not name and which remains.",
 	doneStopDirectly:    "Stopped. The run was closed in the store without a confirmation from its runner, so the handler may continue until the runner's next heartbeat.",
 }

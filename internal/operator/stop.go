@@ -1,8 +1,8 @@
 package operator
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -14,7 +14,8 @@ import (
 type Activity struct {
 	Runs     []store.UnfinishedRun
 	Requests []control.Request // the open requests that have no run in Runs
-	// RequestsErr is why the requests could not be read. The runs can be stopped regardless.
+	// RequestsErr is why the requests could not be read. Callers report it as a warning, because
+	// the runs can be stopped regardless.
 	RequestsErr error
 }
 
@@ -23,7 +24,7 @@ func ReadActivity(ctx context.Context, s store.Store, jobs ...string) (a Activit
 	// Read the requests first, so that one that starts between the two reads is not overlooked.
 	records, err := Read(ctx, s)
 	if ignoreUnsupported(err) != nil && !isDamaged(err) { // instances serve no request of a damaged record
-		a.RequestsErr = fmt.Errorf("%w: a waiting request for a manual run may remain, because reading the requests failed: %v", store.ErrUnknown, err)
+		a.RequestsErr = fmt.Errorf("cannot read the requests for manual runs, so a waiting request may remain: %v", err)
 	}
 	if a.Runs, err = Unfinished(ctx, s, jobs...); err != nil {
 		return Activity{}, err
@@ -39,15 +40,18 @@ func ReadActivity(ctx context.Context, s store.Store, jobs ...string) (a Activit
 // ErrAccepted is the refusal to withdraw a request that an instance has bound.
 const ErrAccepted = Refusal("an instance has already accepted the request for a manual run, so it cannot be withdrawn; stop the job again when that run has started")
 
-// WithdrawWaiting makes sure that a request leads to no run, or returns [ErrAccepted].
-func (o Operator) WithdrawWaiting(ctx context.Context, r control.Request) error {
+// WithdrawWaiting withdraws a request, or returns [ErrAccepted]. It returns false and no error if the
+// request has meanwhile led to one of the runs that the caller is about to stop.
+func (o Operator) WithdrawWaiting(ctx context.Context, r control.Request, stopping []store.UnfinishedRun) (withdrawn bool, err error) {
 	switch r, err := o.Withdraw(ctx, r.Job, r.ID); {
 	case err != nil:
-		return err
-	case r.Outcome == "", r.Outcome == control.Started, r.Outcome == control.Unknown:
-		return ErrAccepted
+		return false, err
+	case r.Outcome != "" && r.Outcome != control.Started && r.Outcome != control.Unknown:
+		return true, nil
+	case findRun(stopping, r.Job, cmp.Or(r.Slot, r.Rerun)) != nil: // Slot is 0 if the slot's own run satisfied the request
+		return false, nil
 	}
-	return nil
+	return false, ErrAccepted
 }
 
 // StopResult is what [Operator.Stop] has done.
@@ -60,63 +64,31 @@ type StopResult struct {
 // Stop withdraws the requests and then cancels the runs of one job, which the caller has just read;
 // see [Operator.CancelRuns]. In the opposite order, the end of a run would let a request start.
 //
-// The error is a [Refusal] if nothing was changed because the job is idle or its run has just ended.
-// If only a part was done, the error matches [store.ErrUnknown].
-func (o Operator) Stop(ctx context.Context, a Activity) (res StopResult, err error) {
-	total := len(a.Requests) + len(a.Runs)
-	if total == 0 && a.RequestsErr == nil {
-		return res, Refusal("the job has no unfinished run")
-	}
-	err = a.RequestsErr
-	fail := func(e error) {
-		if severity(e) > severity(err) {
-			err = e
-		}
+// It returns one error for each request that remains and each run that it has not stopped. The error
+// for a run that has just ended is a [Refusal], and so is the only error for an idle job.
+func (o Operator) Stop(ctx context.Context, a Activity) (res StopResult, errs []error) {
+	if len(a.Requests)+len(a.Runs) == 0 {
+		return res, []error{Refusal("the job has no unfinished run")}
 	}
 	for _, r := range a.Requests {
-		if e := o.WithdrawWaiting(ctx, r); e != nil {
-			fail(e)
-		} else {
+		if withdrawn, err := o.WithdrawWaiting(ctx, r, a.Runs); err != nil {
+			errs = append(errs, err)
+		} else if withdrawn {
 			res.Withdrawn++
 		}
 	}
 	for _, r := range o.CancelRuns(ctx, a.Runs) {
 		switch {
 		case r.Err != nil:
-			fail(r.Err)
+			errs = append(errs, r.Err)
 		case !r.Stopped:
-			fail(Refusal("the run of slot " + utcText(r.Run.Slot) + " has just ended or was taken over; check whether the job is still running and try again"))
+			errs = append(errs, Refusal("the run of slot "+utcText(r.Run.Slot)+" has just ended or was taken over; check whether the job is still running and try again"))
 		default:
 			res.Stopped++
 			res.Directly = res.Directly || r.Fallback != "" && r.Fallback != NoLease
 		}
 	}
-	if err != nil && res.Withdrawn+res.Stopped > 0 && !errors.Is(err, store.ErrUnknown) {
-		// Use %v, because the class of err applies to one part only.
-		err = fmt.Errorf("%w: %s: %v", store.ErrUnknown, res.describe(a), err)
-	}
-	return res, err
-}
-
-// severity ranks the errors of the parts of an action. The highest describes the whole action.
-func severity(err error) int {
-	switch {
-	case err == nil:
-		return 0
-	case errors.Is(err, ErrRefused):
-		return 1
-	case !store.IsUnknown(err):
-		return 2
-	}
-	return 3
-}
-
-func (r StopResult) describe(a Activity) string {
-	text := fmt.Sprintf("%d of %d runs were stopped", r.Stopped, len(a.Runs))
-	if r.Withdrawn > 0 {
-		text += ", and the waiting request was withdrawn"
-	}
-	return text
+	return res, errs
 }
 
 // Close ends a run that no instance holds, so that it is not taken over.

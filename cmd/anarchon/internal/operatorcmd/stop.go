@@ -89,9 +89,10 @@ func (o *invocation) end(ctx context.Context, how endAction, args []string) erro
 		}
 	}
 	var requests []control.Request
-	var errs []error
 	if how == stopping {
-		requests, errs = activity.Requests, []error{activity.RequestsErr}
+		if requests = activity.Requests; activity.RequestsErr != nil {
+			o.warn("%s", output.Sanitize(activity.RequestsErr.Error()))
+		}
 	}
 	for _, r := range activity.Requests {
 		if about := output.Sanitize(r.Job) + ", " + o.requestText(r); how == stopping {
@@ -101,13 +102,14 @@ func (o *invocation) end(ctx context.Context, how endAction, args []string) erro
 		}
 	}
 	if len(lines) == 0 {
-		return errors.Join(append(errs, fmt.Errorf("%s has no run to %s", jobList(args), strings.ToLower(how.verb)))...)
+		return fmt.Errorf("%s has no run to %s", jobList(args), strings.ToLower(how.verb))
 	}
 	if err := o.confirm(fmt.Sprintf("%s\n%s?", strings.Join(lines, "\n"), how.verb)); err != nil {
 		return err
 	}
+	var errs []error
 	for _, r := range requests { // first, because the end of a run lets a request start
-		errs = append(errs, o.withdraw(ctx, r))
+		errs = append(errs, o.withdraw(ctx, r, runs))
 	}
 	if how == stopping {
 		op := o.control()
@@ -159,9 +161,11 @@ func (o *invocation) requestText(r control.Request) string {
 }
 
 // withdraw withdraws a request and prints that, or returns why the request remains.
-func (o *invocation) withdraw(ctx context.Context, r control.Request) error {
-	if err := o.control().WithdrawWaiting(ctx, r); err != nil {
+func (o *invocation) withdraw(ctx context.Context, r control.Request, runs []store.UnfinishedRun) error {
+	if withdrawn, err := o.control().WithdrawWaiting(ctx, r, runs); err != nil {
 		return fmt.Errorf("%s: %w", output.Sanitize(r.Job), err)
+	} else if !withdrawn {
+		return nil // the request has started one of runs
 	}
 	return o.printResult(fmt.Sprintf("%s: withdrew %s", output.Sanitize(r.Job), o.requestText(r)), "withdrawn", struct {
 		Job         string    `json:"job"`

@@ -1,6 +1,7 @@
 package operatorcmd
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -8,6 +9,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
 )
 
@@ -62,5 +64,63 @@ func TestStopWithdrawsOnlyWaitingRequestsOfItsJobs(t *testing.T) {
 				}
 			}
 		})
+	})
+}
+
+// stopStore runs a hook between the two reads of stop, and can fail the first of them.
+type stopStore struct {
+	*model.Store
+	failRequests bool
+	between      func()
+}
+
+func (s *stopStore) GetControl(ctx context.Context, req store.GetControlRequest) (store.GetControlAnswer, error) {
+	if s.failRequests && len(req.Keys) == 1 && req.Keys[0] == control.NamespaceKey {
+		return store.GetControlAnswer{}, store.ErrUnavailable
+	}
+	return s.Store.GetControl(ctx, req)
+}
+
+func (s *stopStore) Unfinished(ctx context.Context, req store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
+	if hook := s.between; hook != nil && len(req.Jobs) > 0 {
+		s.between = nil
+		hook()
+	}
+	return s.Store.Unfinished(ctx, req)
+}
+
+func TestStopWarnsAboutUnreadableRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &stopStore{Store: storeWithDefinitions(t, "long").(*model.Store), failRequests: true}
+		s.between = func() { s.failRequests = false }
+		if _, err := s.Claim(t.Context(), cmdtest.Due("long")); err != nil {
+			t.Fatal(err)
+		}
+		o, out, errs := newTestOperator(t, s)
+		err := o.end(t.Context(), stopping, []string{"long"})
+		if err != nil || !strings.Contains(out.String(), "stopped") || !strings.Contains(errs.String(), "a waiting request may remain") {
+			t.Errorf("stop: %v\n%s%s", err, out, errs)
+		}
+	})
+}
+
+func TestStopOfRequestThatStartsBetweenReads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &stopStore{Store: storeWithDefinitions(t, "long").(*model.Store)}
+		o, out, errs := newTestOperator(t, s)
+		if _, err := o.control().Submit(t.Context(), control.Request{Job: "long"}); err != nil {
+			t.Fatal(err)
+		}
+		s.between = func() {
+			claim := cmdtest.Due("long")
+			editNamespace(t, s.Store, func(n *control.Namespace) { n.Requests[0].Slot, n.Requests[0].Outcome = claim.Slot, control.Started })
+			if _, err := s.Claim(t.Context(), claim); err != nil {
+				t.Fatal(err)
+			}
+		}
+		err := o.end(t.Context(), stopping, []string{"long"})
+		if err != nil || !strings.Contains(out.String(), "stopped") || strings.Contains(out.String(), "withdrew") {
+			t.Errorf("stop: %v\n%s%s", err, out, errs)
+		}
 	})
 }
