@@ -90,6 +90,13 @@ func repeatFailed(ctx context.Context, op operator.Operator, form url.Values) (d
 	if err != nil {
 		return "", err
 	}
+	records, err := operator.Read(ctx, op.Store)
+	if err != nil {
+		return "", notApplied{err}
+	}
+	if records.Now-requests[0].ViewedAt >= control.RequestRetention.Milliseconds() {
+		return "", operator.Refusal("the form is older than " + formatSpan(control.RequestRetention) + ", so its runs may have been repeated already; check the current list below and submit it again")
+	}
 	done, requested := doRepeat, 0
 	operator.Batch{Operator: op, Parse: overview.TriggerSchedule, Report: func(req operator.TriggerRequest, _ operator.StartedRun, e error) {
 		switch _, skipped := errors.AsType[operator.Skipped](e); {

@@ -82,3 +82,47 @@ func TestRepeatFormIsOfferedAgainForJobsWithoutRoom(t *testing.T) {
 		wantText(t, pageText(text), "only in part: 80 of 83", "requested for 3 jobs")
 	})
 }
+
+func TestResubmittedRepeatFormRepeatsNoSlot(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		dropped bool // the record was full and has dropped the request
+		later   time.Duration
+		want    string
+	}{
+		{"the request is stored", false, 0, "got another manual run"},
+		{"the request was dropped early", true, 0, "got another manual run"},
+		{"the form is too old", false, control.RequestRetention, "the form is older than"},
+	} {
+		atNoon(t, func(t *testing.T) {
+			h, slot := failedTenants(t, 1)
+			page := pageOf(t, h.Store, asKim)
+			form := repeatForm(get(t, page, repeatTenants))
+			submit(t, page, repeatTenants, form)
+			h.advance(time.Second)
+			rerun := time.Now()
+			h.run(run{job: "tenants/00", slot: rerun, on: "a" + store.AskedBy + "kim" + control.RerunSuffix(slot.UnixMilli()), byHand: true, took: time.Second, outcome: store.OutcomeSuccess})
+			h.advance(time.Minute)
+			h.run(run{job: "tenants/00", schedule: hourly, slot: time.Now(), on: "a", took: time.Second, outcome: store.OutcomeSuccess})
+			h.advance(time.Minute + c.later)
+			h.editNamespace(func(n *control.Namespace) {
+				r := &n.Requests[0]
+				r.Slot, r.Outcome, r.ClosedAt = rerun.UnixMilli(), control.Started, rerun.UnixMilli()
+				if c.dropped {
+					n.DroppedUpTo, n.Requests = r.ID, nil
+				}
+			})
+			if c.later == 0 {
+				wantText(t, submit(t, page, repeatTenants, form), c.want)
+			} else {
+				_, text := post(page, repeatTenants, form)
+				wantText(t, pageText(text), c.want)
+			}
+			h.editNamespace(func(n *control.Namespace) {
+				if r := n.OpenRequest("tenants/00", time.Now().UnixMilli()); r != nil {
+					t.Errorf("%s: the slot is requested again: %+v", c.name, r)
+				}
+			})
+		})
+	}
+}

@@ -14,8 +14,8 @@ const DefaultExpiry = 10 * time.Minute
 
 const (
 	maxRequests = 100
-	// requestRetention is how long a request stays in the record after its run has ended.
-	requestRetention = time.Hour
+	// RequestRetention is how long a request stays in the record after its run has ended.
+	RequestRetention = time.Hour
 	// takeoverRetention is how long the record keeps, at least, a cancellation or a re-run slot
 	// that a takeover may still need.
 	takeoverRetention = 7 * 24 * time.Hour
@@ -78,7 +78,7 @@ func (n *Namespace) Prune(now int64) error {
 		if r.Outcome == "" && !r.OpenAt(now) {
 			r.Outcome, r.ClosedAt = Expired, r.Expires
 		}
-		if end := r.end(); end != 0 && now-end >= requestRetention.Milliseconds() {
+		if end := r.end(); end != 0 && now-end >= RequestRetention.Milliseconds() {
 			n.dropRequest(i)
 		}
 	}

@@ -88,8 +88,10 @@ func Trigger(ctx context.Context, op Operator, req TriggerRequest, parse Schedul
 			return Triggered{}, fmt.Errorf("%w: %v", store.ErrNotApplied, err)
 		}
 		viewedAt := cmp.Or(req.ViewedAt, req.ID, records.Now)
-		if err := checkBatched(req, &state, &records, viewedAt); err != nil && req.inBatch {
-			return Triggered{}, err
+		if req.inBatch {
+			if err := checkBatched(ctx, op.Store, req, &state, &records, viewedAt); err != nil {
+				return Triggered{}, err
+			}
 		}
 		request.UnlessRun = hadNotRun(&state, req.Rerun, viewedAt)
 	}

@@ -172,12 +172,28 @@ func (b Batch) abandon(queue []TriggerRequest) {
 
 // checkBatched returns a [Skipped] if a batch must leave the job alone because of what another
 // operator has done, possibly after viewedAt.
-func checkBatched(req TriggerRequest, state *store.JobState, records *control.Snapshot, viewedAt int64) error {
+func checkBatched(ctx context.Context, s store.Store, req TriggerRequest, state *store.JobState, records *control.Snapshot, viewedAt int64) error {
+	n := &records.Namespace.Value
+	repeated := slices.ContainsFunc(n.Requests, func(r control.Request) bool {
+		return r.Job == req.Job && r.Rerun == req.Rerun && r.ClosedAt > viewedAt && (r.Outcome == control.Started || r.Outcome == control.Unknown)
+	})
 	switch {
-	case !req.Named && (state.Pause.Stands(records.Now) || records.Namespace.Value.Pause.For(req.Job).Stands(records.Now)):
+	case !req.Named && (state.Pause.Stands(records.Now) || n.Pause.For(req.Job).Stands(records.Now)):
 		return SkippedPaused
-	case state.Last.ByHand && state.Last.StartedAt > viewedAt:
+	case repeated, state.Last.ByHand && state.Last.StartedAt > viewedAt:
 		return SkippedRequested
+	case state.Last.StartedAt <= viewedAt || n.DroppedUpTo < viewedAt:
+		return nil
+	}
+	// A full record drops requests early, so only the history may still show a re-run.
+	attempts, err := History(ctx, s, req.Job, store.MaxHistory)
+	if err != nil {
+		return fmt.Errorf("%w: %v", store.ErrNotApplied, err)
+	}
+	for _, a := range attempts {
+		if _, slot := control.CutRerunSuffix(a.Instance); slot == req.Rerun && a.StartedAt > viewedAt {
+			return SkippedRequested
+		}
 	}
 	return nil
 }
