@@ -27,7 +27,8 @@ const (
 )
 
 // announceRedefinition updates the namespace record if this instance has replaced a definition. After
-// an error, the next pass tries again.
+// an error it backs off, because a damaged or unwritable record can stay so. With Options.IdlePoll, the
+// retry waits for an idle poll, so that it does not wake the store.
 func (r *registrar) announceRedefinition(ctx context.Context) {
 	if !r.mustAnnounce || ctx.Err() != nil {
 		return
@@ -35,7 +36,12 @@ func (r *registrar) announceRedefinition(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
 	defer cancel()
 	_, err := awaitStoreCall(ctx, func() (struct{}, error) { return struct{}{}, operator.AnnounceRedefinition(ctx, r.store) })
-	r.mustAnnounce = err != nil
+	if err == nil {
+		r.mustAnnounce, r.announceDelay = false, 0
+		return
+	}
+	r.announceDelay = min(max(2*r.announceDelay, namespaceRetryDelay), registerInterval)
+	r.announceAt = nextIdlePoll(time.Now().Add(r.announceDelay), r.opts.IdlePoll)
 }
 
 // compareRedefinition wakes the registrar if the latest read of the namespace record shows a new

@@ -17,7 +17,7 @@ import (
 // redefinitionStore counts the reads of job records, and can refuse writes of the namespace record.
 type redefinitionStore struct {
 	*model.Store
-	reads           atomic.Int64
+	reads, refused  atomic.Int64
 	refuseNamespace atomic.Bool
 }
 
@@ -30,6 +30,7 @@ func (s *redefinitionStore) GetControl(ctx context.Context, req store.GetControl
 
 func (s *redefinitionStore) PutControl(ctx context.Context, req store.PutControlRequest) (store.PutControlAnswer, error) {
 	if req.Records[0].Key == control.NamespaceKey && s.refuseNamespace.Load() {
+		s.refused.Add(1)
 		return store.PutControlAnswer{}, store.ErrNotApplied
 	}
 	return s.Store.PutControl(ctx, req)
@@ -163,6 +164,22 @@ func TestFirstSlotAfterOldVersionRegistersLast(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { test(newWorld(t, model.Options{})) })
+		})
+	}
+}
+
+func TestFailingAnnouncementBacksOff(t *testing.T) {
+	for idlePoll, maxWrites := range map[time.Duration]int64{0: 12, 2 * time.Hour: 3} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, model.Options{})
+			w.runBetween(0, time.Second, w.st, w.daily(20))
+			st := &redefinitionStore{Store: w.st}
+			st.refuseNamespace.Store(true)
+			w.deployWith(st, core.Options{IdlePoll: idlePoll}, w.daily(21))
+			at(5 * time.Hour)
+			if n := st.refused.Load(); n < 2 || n > maxWrites {
+				t.Errorf("IdlePoll %v: %d announcements in 5 hours; want 2 to %d", idlePoll, n, maxWrites)
+			}
 		})
 	}
 }

@@ -45,6 +45,8 @@ type registrar struct {
 	refreshedAt     time.Time       // when all jobs were last queued
 	seenRedefinedAt int64           // the last announcement that advanceRefresh handled
 	mustAnnounce    bool            // a definition was replaced, and the namespace record does not show it yet
+	announceAt      time.Time       // when a failed announcement is tried again
+	announceDelay   time.Duration   // the backoff after the last announcement; 0 if it succeeded
 	rescheduled     map[string]*job // the jobs whose last run had another schedule when they were last registered
 }
 
@@ -81,7 +83,9 @@ func (s *Scheduler) registerJobs(ctx context.Context) {
 		r.fillQueue()
 		r.registerNamespace(ctx)
 		r.recordResult(ctx, r.registerQueue(calls, operator.RegisterJobs))
-		r.announceRedefinition(calls)
+		if !time.Now().Before(r.announceAt) {
+			r.announceRedefinition(calls)
+		}
 		r.wait(ctx)
 	}
 	if r.failures == 0 { // a failing store must not delay the shutdown
@@ -191,7 +195,7 @@ func (r *registrar) wait(ctx context.Context) {
 	}
 	timeout := time.Until(r.refreshAt)
 	if r.mustAnnounce {
-		timeout = min(timeout, namespaceRetryDelay)
+		timeout = min(timeout, time.Until(r.announceAt))
 	}
 	select {
 	case <-r.registerSignal:
