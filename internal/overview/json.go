@@ -183,7 +183,7 @@ func JSONOfPause(p store.Pause) *PauseJSON {
 // JSONOfAttempt returns the JSON form of an attempt of job.
 func JSONOfAttempt(job string, a store.Attempt) AttemptJSON {
 	return AttemptJSON{
-		Job: job, Slot: store.Time(a.Slot), Attempt: a.Attempt, Token: a.Token, Instance: a.Instance, Reason: a.Reason,
+		Job: job, Slot: store.Time(a.Slot), Attempt: a.Attempt, Token: a.Token, Instance: withoutRerunSuffix(a.Instance), Reason: a.Reason,
 		Status: a.Status, HandedOver: a.HandedOver, Started: timeOrNull(a.StartedAt), Ended: timeOrNull(a.EndedAt), Error: a.Error, ByHand: a.ByHand,
 	}
 }
@@ -191,7 +191,7 @@ func JSONOfAttempt(job string, a store.Attempt) AttemptJSON {
 // JSONOfUnfinished returns the JSON form of r.
 func JSONOfUnfinished(r store.UnfinishedRun) UnfinishedJSON {
 	return UnfinishedJSON{
-		Job: r.Job, Slot: store.Time(r.Slot), Attempt: r.Attempt, Token: r.Token, Holder: r.Holder, Open: r.Open,
+		Job: r.Job, Slot: store.Time(r.Slot), Attempt: r.Attempt, Token: r.Token, Holder: withoutRerunSuffix(r.Holder), Open: r.Open,
 		LeaseLeft: r.Left.Seconds(), Counted: r.Counted, ByHand: r.ByHand,
 	}
 }
@@ -201,4 +201,10 @@ func timeOrNull(ms int64) *time.Time {
 		return nil
 	}
 	return new(store.Time(ms))
+}
+
+// withoutRerunSuffix returns a holder's name as scripts expect it, ending with the requester's reason.
+func withoutRerunSuffix(holder string) string {
+	name, _ := control.CutRerunSuffix(holder)
+	return name
 }
