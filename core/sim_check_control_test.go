@@ -75,6 +75,11 @@ func (o *simOperator) observeRequest(q *simRequest, stored control.Request) {
 // checkOutcome verifies that the stored outcome of a request agrees with the grants.
 func (o *simOperator) checkOutcome(q *simRequest) {
 	switch {
+	case q.SatisfiedByOwnRun():
+		o.w.coverage.SatisfiedByOwnRun++
+		if o.w.store.ledgerOf(q.Job).runs[q.Rerun] == nil || q.run != nil && !o.w.store.wentBackSince(q.at) {
+			o.w.fail(ruleRequestStarted, q.at, q.Job, 0, "%s is recorded as satisfied by slot %s, but that slot has not run or the request has a run too", q.Who, simSlot(q.Rerun))
+		}
 	case q.Outcome == control.Started && (q.run == nil || q.run.slot != q.Slot) && !o.w.store.wentBackSince(q.at):
 		o.w.fail(ruleRequestStarted, q.at, q.Job, 0, "%s is recorded as started, but its slot %s was not granted for it", q.Who, simSlot(q.Slot))
 	case (q.Outcome == control.Withdrawn || q.Outcome == control.Expired) && q.run != nil && !o.w.store.wentBackSince(q.at):

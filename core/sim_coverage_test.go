@@ -38,7 +38,7 @@ type simCoverage struct {
 	ControlConflicts, ControlWritesFailed                                                         int
 	RequestsStarted, RequestsWithdrawn, RequestsExpired, RequestsUnbound, Reruns, ManualTakeovers int
 	CancellationsAcknowledged, HandlersCancelled, CancelledAndStuck, CancelledBeforeStart         int
-	SkippedPaused, StartsWhileExempt, ManualStartsWhilePaused, TakeoversPaused                    int
+	SkippedPaused, StartsWhileExempt, ManualStartsWhilePaused, TakeoversPaused, SatisfiedByOwnRun int
 }
 
 func (c *simCoverage) add(o *simCoverage) {

@@ -45,6 +45,10 @@ var simOperatorActions = map[string]func(*simOperator, *rand.Rand){
 		req := control.Request{Job: l.job, Expires: o.w.store.now() + oneOf(r, 5*time.Second, time.Minute, control.DefaultExpiry).Milliseconds()}
 		if r.IntN(4) == 0 && l.granted {
 			req.Rerun = l.newest
+			// The latest slot of the schedule may have run, may still run, or may have been skipped.
+			if due := o.w.plan.jobs[l.no].schedule.Prev(time.UnixMilli(o.w.store.now())); len(o.requests)%2 == 1 && !due.IsZero() {
+				req.Rerun, req.UnlessRun = due.UnixMilli(), true
+			}
 		}
 		withdraws, after := r.IntN(4) == 0, shortBiased(r, 30*time.Second)
 		if q := o.submit(req); q != nil && withdraws {
