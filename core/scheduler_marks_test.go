@@ -1,9 +1,13 @@
 package core_test
 
 import (
+	"bytes"
 	"context"
+	"log/slog"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,5 +58,62 @@ func TestInstancesFollowAnOlderResumeAll(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestInstanceLogsThatItEndedAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		st := model.New(model.Options{})
+		s, err := core.New(st, core.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		ok(t, err)
+		ok(t, s.Add(hourly(func(context.Context, core.Run) error { return nil })))
+		ok(t, s.PauseAll(t.Context(), 0, kim))
+		time.AfterFunc(5*time.Minute, func() { _, _ = st.Pause(t.Context(), store.PauseRequest{Job: "job", By: "old"}) })
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		ok(t, s.Run(ctx))
+		if got := log.String(); strings.Count(got, "ended the namespace's pause") != 1 || !strings.Contains(got, "ended by old") {
+			t.Errorf("the log does not report the end of the pause once:\n%s", got)
+		}
+	})
+}
+
+func TestFailedListingsOfMarksBackOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var failing atomic.Bool
+		var listings atomic.Int32
+		s, err := core.New(&wrap.Store{To: model.New(model.Options{}), By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+			if req, lists := request.(store.JobsRequest); lists && len(req.Jobs) == 0 && failing.Load() {
+				listings.Add(1)
+				return nil, store.ErrUnavailable
+			}
+			return call(ctx)
+		}}, core.Options{Logger: discard})
+		ok(t, err)
+		ok(t, s.Add(hourly(func(context.Context, core.Run) error { return nil })))
+		ok(t, s.PauseAll(t.Context(), 0, kim))
+		failing.Store(true)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		ok(t, s.Run(ctx))
+		if n := listings.Load(); n < 2 || n > 20 {
+			t.Errorf("%d listings failed in an hour, want 2 to 20", n)
+		}
+	})
+}
+
+func TestResumeAllLogsThatItCannotCheckTheNamespace(t *testing.T) {
+	var log bytes.Buffer
+	s, err := core.New(&wrap.Store{To: model.New(model.Options{}), By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+		if _, reads := request.(store.GetControlRequest); reads {
+			return nil, store.ErrUnsupported
+		}
+		return call(ctx)
+	}}, core.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	ok(t, err)
+	ok(t, s.ResumeAll(t.Context(), kim))
+	if !strings.Contains(log.String(), "cannot check the namespace's pause") {
+		t.Errorf("the log lacks the warning:\n%s", &log)
 	}
 }

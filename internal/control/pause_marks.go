@@ -40,19 +40,20 @@ func (n *Namespace) FollowMarks(states map[string]store.JobState, records map[st
 }
 
 // holdsOtherJobs reports whether a job is marked, or is neither resumed nor paused by name. It
-// ignores a job that has no state and was registered after the pause began, because such a job
-// had no mark that a tool could have ended.
+// ignores a job that was added during the pause and never paused, because such a job had no mark
+// that a tool could have ended. After a rollback, older instances add such jobs by running them.
 func (p NamespacePause) holdsOtherJobs(resumed map[string]int64, states map[string]store.JobState, records map[string]Versioned[Job], now int64) bool {
 	for job, state := range states {
 		_, isResumed := resumed[job]
-		if active := state.Pause.Stands(now); active && state.Pause.IsForAll() || !active && !isResumed {
+		mayBeNew := state.Pause == store.Pause{} && lastGrantedAt(&state) > p.From
+		if active := state.Pause.Stands(now); active && state.Pause.IsForAll() || !active && !isResumed && !mayBeNew {
 			return true
 		}
 	}
 	for job, record := range records {
 		_, isResumed := resumed[job]
-		_, hasState := states[job]
-		if j := record.Value; !isResumed && !hasState && j.ForgottenAt == 0 && j.Definition != nil && j.Definition.Since <= p.From {
+		j := record.Value
+		if !isResumed && !states[job].Pause.Stands(now) && j.ForgottenAt == 0 && j.Definition != nil && j.Definition.Since <= p.From {
 			return true
 		}
 	}

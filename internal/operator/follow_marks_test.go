@@ -43,6 +43,12 @@ func TestPauseOutlastsAmbiguousMarks(t *testing.T) {
 			f.check(f.store.Pause(f.ctx, store.PauseRequest{Job: "a", Until: store.Forever, By: "kim" + store.ForAll}))
 			f.resumeWithoutRecords("a")
 		}, "b new"},
+		"an unmarked job has run on an old instance": {func(f *fixture) {
+			f.check(f.op.PauseAll(f.ctx, 0, noMarks))
+			f.check(f.store.Pause(f.ctx, store.PauseRequest{Job: "a", Until: store.Forever, By: "kim" + store.ForAll}))
+			f.resumeWithoutRecords("a")
+			f.start("b", time.Minute)
+		}, "b new"},
 		"old resume of a pause by name": {func(f *fixture) {
 			f.check(f.op.PauseAll(f.ctx, 0, noWait))
 			f.check(f.op.Pause(f.ctx, "a", 0))
@@ -82,6 +88,7 @@ func TestJobDeployedDuringThePauseDoesNotKeepIt(t *testing.T) {
 		f.register("a")
 		f.check(f.op.PauseAll(f.ctx, 0, noWait))
 		f.resumeWithoutRecords("a")
+		f.start("of an old instance", time.Minute)
 		later := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: "every 1h", Since: time.Now().UnixMilli()}}}
 		f.check(f.store.PutControl(f.ctx, store.PutControlRequest{Records: []store.ControlRecord{later.Encode(control.JobKey("later"))}}))
 		f.followMarks()
