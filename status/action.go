@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 // serveAction performs the action that a form requests. It redirects on success and shows the
@@ -73,20 +74,20 @@ func (h *handler) perform(ctx context.Context, op operator.Operator, do, job str
 	case do == "stop":
 		return h.stop(ctx, op, job, form)
 	case do == "pause":
-		return h.pause(ctx, op, job, form.Get("for"))
+		return h.pause(ctx, op, job, form.Get("for"), form.Get("pause"))
 	}
 	return h.resume(ctx, op, job, form.Get("pause"))
 }
 
-// pause pauses a job, or all jobs if job is empty.
-func (h *handler) pause(ctx context.Context, op operator.Operator, job, lengthText string) (done string, err error) {
+// pause pauses a job, or all jobs if job is empty. shown is as for [handler.resume].
+func (h *handler) pause(ctx context.Context, op operator.Operator, job, lengthText, shown string) (done string, err error) {
 	length, err := time.ParseDuration(cmp.Or(lengthText, "0"))
 	if err != nil || length < time.Second && lengthText != "" && lengthText != "0" {
 		return "", fmt.Errorf("%w: the length is %q; it must be at least 1s, such as 2h, or 0 to pause indefinitely", store.ErrInvalid, strings.TrimSpace(lengthText))
 	}
 	if job != "" {
 		if err = h.checkJob(ctx, job); err == nil {
-			_, err = op.Pause(ctx, job, length)
+			err = pauseJob(ctx, op, job, length, shown)
 		}
 		return "pause", err
 	}
@@ -99,6 +100,22 @@ func (h *handler) pause(ctx context.Context, op operator.Operator, job, lengthTe
 		return donePauseKnownJobs, err
 	}
 	return donePauseNamespace, err
+}
+
+// pauseJob pauses a job, unless that would override a pause that the form did not show.
+func pauseJob(ctx context.Context, op operator.Operator, job string, length time.Duration, shown string) error {
+	if shown != "" {
+		inv, err := operator.ReadInventory(ctx, op.Store, job)
+		if err != nil {
+			return notApplied{err}
+		}
+		err = checkPause(shown, overview.PausesIn(&inv, job))
+		if err != nil && overview.OverridesPause(inv.States[job].Pause, op.Who, length, inv.Now) {
+			return err
+		}
+	}
+	_, err := op.Pause(ctx, job, length)
+	return err
 }
 
 // unknownJobError is the name of a job that neither the store nor this instance knows.

@@ -64,3 +64,25 @@ func TestResumeFormNamesThePauseOfAllJobs(t *testing.T) {
 		t.Errorf("redirected to %s", r.Header.Get("Location"))
 	}
 }
+
+func TestOutdatedPauseFormIsRefused(t *testing.T) {
+	s := coretest.NewStore(store.KindLease)
+	a := newService(t, s, Options{Visitor: kim})
+	const address = "?job=j&do=pause"
+	outdated := form(t, a.page, address)
+	outdated.Set("for", "15m")
+	if _, err := (operator.Operator{Store: s, Who: "lee", Why: "corrupts data"}).Pause(t.Context(), "j", 0); err != nil {
+		t.Fatal(err)
+	}
+	r, text := post(a.page, address, outdated)
+	if p := jobOf(t, s).Pause; r.StatusCode != http.StatusConflict || p.Until != store.Forever {
+		t.Errorf("status %d, want 409; the pause is %+v", r.StatusCode, p)
+	}
+	wantText(t, text, "Now it is paused by lee: corrupts data", `value="15m" selected`)
+	current := repeatForm(text)
+	current.Set("for", "15m")
+	for range 2 { // a second click overrides nothing
+		r, text = post(a.page, address, current)
+		wantRedirect(t, r, text)
+	}
+}

@@ -113,6 +113,7 @@ func confirmJob(do string, j *row, rerun int64) *confirmation {
 		q.describeWithdrawal(j, name)
 	case "pause":
 		q.Question, q.Button, q.NeedsWhy, q.Example = "Pause "+name+"?", "Pause it", true, "the mail relay is down"
+		q.Targets = []target{{"pause", j.activePauses().ID()}}
 		if j.Pause.Stands(j.Now) {
 			q.addEffect(0, "The job is already %s. The new pause replaces that one.", j.Pause.String())
 		}
@@ -151,7 +152,7 @@ func confirmAllJobs(do string, rows []*row, namespace *control.Namespace, namesp
 	var paused, forAll, running int
 	var newestMark store.Pause
 	for _, r := range rows {
-		newestMark = newerMark(newestMark, r.Pause, now)
+		newestMark = overview.NewerMark(newestMark, r.Pause, now)
 		switch {
 		case r.Pause.Stands(r.Now) && !r.Pause.IsForAll():
 			paused++
@@ -190,10 +191,10 @@ func confirmAllJobs(do string, rows []*row, namespace *control.Namespace, namesp
 		return q
 	}
 	if namespacePaused {
-		q.Targets = []target{{"pause", pauseID(store.Pause{}, namespace, "", now)}}
+		q.Targets = []target{{"pause", overview.ActivePauses(store.Pause{}, namespace, "", now).ID()}}
 		q.addEffect(0, "All jobs are %s.", overview.NamespacePause(namespace, ""))
 	} else {
-		q.Targets = []target{{"pause", pauseID(newestMark, nil, "", now)}}
+		q.Targets = []target{{"pause", overview.ActivePauses(newestMark, nil, "", now).ID()}}
 	}
 	q.addEffect(0, "%s again from the next scheduled time. Slots that fell due during the pause are not caught up.", pluralize(forAll, "job runs", "jobs run"))
 	q.addEffect(0, "%s paused by name and will stay paused.", pluralize(paused, "job was", "jobs were"))
@@ -210,6 +211,18 @@ func pluralize(n int, one, many string) string {
 var pauseLengths = []choice{
 	{Value: "15m", Text: "15 minutes"}, {Value: "1h", Text: "1 hour", Here: true}, {Value: "4h", Text: "4 hours"}, {Value: "24h", Text: "1 day"},
 	{Value: "168h", Text: "1 week"}, {Value: "0", Text: "until resumed"},
+}
+
+// selectLength returns lengths with value selected, or unchanged if value is not among them.
+func selectLength(lengths []choice, value string) []choice {
+	if !slices.ContainsFunc(lengths, func(c choice) bool { return c.Value == value }) {
+		return lengths
+	}
+	lengths = slices.Clone(lengths)
+	for i := range lengths {
+		lengths[i].Here = lengths[i].Value == value
+	}
+	return lengths
 }
 
 // serveConfirmation shows the confirmation form for an action. refused, if set, explains why the
@@ -260,6 +273,7 @@ func (h *handler) serveConfirmation(w http.ResponseWriter, r *http.Request, visi
 	p.Ask.Impossible = p.Ask.Refused != ""
 	p.Ask.Refused = cmp.Or(refused, p.Ask.Refused)
 	p.Ask.Why = r.PostFormValue("why")
+	p.Ask.Lengths = selectLength(p.Ask.Lengths, r.PostFormValue("for"))
 	p.json = map[string]any{"question": p.Ask.Question, "possible": !p.Ask.Impossible, "refused": p.Ask.Refused, "does": p.Ask.Does}
 	h.render(w, r, status, p)
 }

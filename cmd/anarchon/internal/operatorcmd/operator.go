@@ -86,9 +86,12 @@ func (o *invocation) warn(format string, args ...any) {
 // errDeclined is returned when the user declines the confirmation prompt.
 var errDeclined = errors.New("nothing was changed")
 
+// prompts reports whether confirm waits for the user.
+func (o *invocation) prompts() bool { return !o.yes && output.IsTerminal(o.cmd.InOrStdin()) }
+
 // confirm prompts for confirmation, unless -yes is set or standard input is not a terminal.
 func (o *invocation) confirm(question string) error {
-	if o.yes || !output.IsTerminal(o.cmd.InOrStdin()) {
+	if !o.prompts() {
 		return nil
 	}
 	return promptYesNo(o.cmd.Context(), o.cmd.InOrStdin(), o.cmd.ErrOrStderr(), question)

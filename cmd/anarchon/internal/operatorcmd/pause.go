@@ -106,7 +106,7 @@ func (o *invocation) pause(ctx context.Context, args []string, length time.Durat
 	if err != nil {
 		return err
 	}
-	if err := o.confirm(fmt.Sprintf("Pause %s %s?", jobList(jobs), pauseLengthText(length))); err != nil {
+	if err := o.confirmPause(ctx, &inv, jobs, args, length); err != nil {
 		return err
 	}
 	updated, err := o.control().PauseMatches(ctx, jobs, args, length)
@@ -153,7 +153,11 @@ func (o *invocation) resume(ctx context.Context, args []string) error {
 		return err
 	}
 	// The pauses may have changed while the prompt was waiting.
+	shown := inv
 	if inv, err = operator.ReadInventory(ctx, o.store, jobs...); err != nil {
+		return err
+	}
+	if err := o.checkShownPauses(&shown, &inv, jobs...); err != nil {
 		return err
 	}
 	updated, err := o.control().ResumeJobs(ctx, jobs)

@@ -26,7 +26,8 @@ func (o *invocation) pauseAll(ctx context.Context, length time.Duration, opts op
 	case empty:
 		o.warn("%s", o.emptyNamespaceText())
 	}
-	if err := o.confirm(fmt.Sprintf("Pause all jobs of %s %s?", o.namespaceText(), pauseLengthText(length))); err != nil {
+	question := fmt.Sprintf("Pause all jobs of %s %s?", o.namespaceText(), pauseLengthText(length))
+	if inv, err = o.confirmAll(ctx, inv, "If the new pause lasts longer, it replaces another person's pause of all jobs", question); err != nil {
 		return err
 	}
 	wait := !opts.NoWait
@@ -37,6 +38,7 @@ func (o *invocation) pauseAll(ctx context.Context, length time.Duration, opts op
 		return err
 	})
 	o.warnOldPlugins(&inv, res.Jobs)
+	o.warnReplacedPauseOfAll(&inv, res)
 	if err := o.printAll(res, err); err != nil {
 		return err
 	}
@@ -80,19 +82,28 @@ func (o *invocation) pauseAll(ctx context.Context, length time.Duration, opts op
 }
 
 func (o *invocation) resumeAll(ctx context.Context) error {
-	if _, empty, err := o.readNamespace(ctx); err != nil {
+	shown, empty, err := o.readNamespace(ctx)
+	if err != nil {
 		return err
 	} else if empty {
 		o.warn("%s", o.emptyNamespaceText())
 	}
-	if err := o.confirm(fmt.Sprintf("Resume all jobs of %s, except those paused by name?", o.namespaceText())); err != nil {
+	question := fmt.Sprintf("Resume all jobs of %s, except those paused by name?", o.namespaceText())
+	inv, err := o.confirmAll(ctx, shown, "This ends another person's pause of all jobs", question)
+	if err != nil {
+		return err
+	}
+	if err := o.checkShownPauses(&shown, &inv, ""); err != nil {
 		return err
 	}
 	var res operator.AllResult
-	err := o.withProgress(ctx, func(ctx context.Context, op operator.Operator) (err error) {
+	err = o.withProgress(ctx, func(ctx context.Context, op operator.Operator) (err error) {
 		res, err = op.ResumeAll(ctx)
 		return err
 	})
+	if p, ok := o.othersPauseOfAll(&inv); ok && err == nil && (res.Namespace || len(res.Jobs) > 0) {
+		o.warn("ended another person's pause of all jobs: %s", output.PauseText(p, o.loc))
+	}
 	if len(res.Kept) > 0 {
 		o.warn("not resumed, because they were paused by name: %s", jobList(res.Kept))
 	}

@@ -1,0 +1,89 @@
+package operatorcmd
+
+import (
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
+)
+
+// lateYes is a terminal on which the user confirms after the function has run.
+type lateYes func()
+
+func (f lateYes) Read(p []byte) (int, error) {
+	f()
+	return copy(p, "y\n"), io.EOF
+}
+
+func confirmAfter(t *testing.T, o *invocation, meanwhile func()) {
+	before := output.IsTerminal
+	t.Cleanup(func() { output.IsTerminal = before })
+	output.IsTerminal = func(io.Reader) bool { return true }
+	o.cmd.SetIn(lateYes(meanwhile))
+}
+
+func TestCommandsForAllJobsNameAnotherPersonsPause(t *testing.T) {
+	for _, s := range []store.Store{storeWithDefinitions(t), withoutControl(storeWithDefinitions(t))} {
+		const pause = "another person's pause of all jobs: paused by lee, all jobs: corrupts data"
+		pauseAsLee := func(length time.Duration) {
+			if _, err := colleague(s).PauseAll(t.Context(), length, operator.PauseAllOptions{NoWait: true, Jobs: []string{"j"}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		o, _, errs := newTestOperator(t, s)
+		confirmAfter(t, o, func() {})
+		pauseAsLee(time.Hour)
+		if err := o.pauseAll(t.Context(), time.Minute, pauseWithoutWait); err != nil || strings.Contains(errs.String(), "replaced") {
+			t.Errorf("a shorter pause: %v\n%s", err, errs)
+		}
+		wantOutput(t, o.pauseAll(t.Context(), 2*time.Hour, pauseWithoutWait), errs, "it replaces "+pause, "anarchon: replaced "+pause)
+		errs.Reset()
+		if err := o.resumeAll(t.Context()); err != nil || strings.Contains(errs.String(), "another person") {
+			t.Errorf("the user's own pause: %v\n%s", err, errs)
+		}
+		pauseAsLee(0)
+		wantOutput(t, o.resumeAll(t.Context()), errs, "This ends "+pause, "anarchon: ended "+pause)
+	}
+}
+
+func TestOutdatedPromptIsRefused(t *testing.T) {
+	for _, command := range []string{"resume -all", "resume j", "pause j"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := storeWithDefinitions(t, "j")
+			pause := func(why string, length time.Duration) {
+				lee := operator.Operator{Store: s, Who: "lee", Why: why}
+				var err error
+				if command == "resume -all" {
+					_, err = lee.PauseAll(t.Context(), length, pauseWithoutWait)
+				} else {
+					_, err = lee.Pause(t.Context(), "j", length)
+				}
+				if err != nil {
+					t.Error(err)
+				}
+			}
+			o, _, errs := newTestOperator(t, s)
+			run := map[string]func() error{
+				"resume -all": func() error { return o.resumeAll(t.Context()) },
+				"resume j":    func() error { return o.resume(t.Context(), []string{"j"}) },
+				"pause j":     func() error { return o.pause(t.Context(), []string{"j"}, 3*time.Second) },
+			}[command]
+			pause("first", time.Hour)
+			confirmAfter(t, o, func() { pause("second", 0) })
+			if err := run(); !errors.Is(err, operator.ErrRefused) || !strings.Contains(err.Error(), "second (indefinitely)") {
+				t.Errorf("%s: %v", command, err)
+			}
+			if state, _, err := operator.State(t.Context(), s, "j"); err != nil || state.Pause.Until != store.Forever {
+				t.Errorf("%s: the newer pause is now %+v, %v", command, state.Pause, err)
+			}
+			confirmAfter(t, o, func() { time.Sleep(time.Minute) })
+			wantOutput(t, run(), errs, "second (indefinitely).\n")
+		})
+	}
+}
