@@ -23,6 +23,7 @@ const (
 	doRepeat = "repeat"
 	// doneRepeatSome means that some of the form's jobs were skipped.
 	doneRepeatSome = "repeat-some"
+	doneRepeatNone = "repeat-none" // all of them were skipped
 
 	fieldFailed = "failed" // a slot, a space and a job
 	fieldViewed = "viewed" // when the form was rendered
@@ -104,6 +105,8 @@ func repeatFailed(ctx context.Context, op operator.Operator, form url.Values) (d
 			requested++
 		case skipped:
 			done = doneRepeatSome
+		case errors.Is(e, operator.ErrBatchWithdrawn):
+			err = cmp.Or[error](err, operator.Refusal("an operator withdrew one of the requests, so the remaining runs were not requested"))
 		case errors.Is(e, operator.ErrNotRequested):
 			err = cmp.Or[error](err, operator.Refusal("the store holds no more requests until some manual runs have ended"))
 		case err == nil || store.IsUnknown(e):
@@ -112,6 +115,9 @@ func repeatFailed(ctx context.Context, op operator.Operator, form url.Values) (d
 	}}.Submit(ctx, requests, time.Now().Add(repeatWait))
 	if err != nil && requested > 0 {
 		return "", &operator.PartialError{Done: requested, Total: len(requests), Err: err}
+	}
+	if requested == 0 {
+		done = doneRepeatNone
 	}
 	return done, err
 }

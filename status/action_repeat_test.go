@@ -57,8 +57,9 @@ func TestRepeatFailedRunsOfFilteredList(t *testing.T) {
 		h.advance(time.Second) // a colleague acts on two of the jobs
 		pause("tenants/01")
 		h.run(run{job: "tenants/02", slot: time.Now(), on: "a", byHand: true})
-		for range 2 {
-			wantText(t, submit(t, page, repeatTenants, repeatForm(text)), "except for jobs that were paused or got another manual run")
+		for _, want := range []string{"except for jobs that were paused or got another manual run", "No run was requested, because"} {
+			wantText(t, submit(t, page, repeatTenants, repeatForm(text)), want)
+			h.advance(time.Second)
 		}
 		h.editNamespace(func(n *control.Namespace) {
 			if len(n.Requests) != 1 || n.Requests[0].Job != "tenants/03" || n.Requests[0].Rerun != slot.UnixMilli() {
@@ -125,4 +126,18 @@ func TestResubmittedRepeatFormRepeatsNoSlot(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRepeatEndsWhenItsRequestIsWithdrawn(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h, _ := failedTenants(t, 83)
+		page := pageOf(t, h.Store, asKim)
+		time.AfterFunc(time.Second, func() {
+			h.editNamespace(func(n *control.Namespace) {
+				n.Requests[0].Outcome, n.Requests[0].ClosedAt = control.Withdrawn, time.Now().UnixMilli()
+			})
+		})
+		_, text := post(page, repeatTenants, repeatForm(get(t, page, repeatTenants)))
+		wantText(t, pageText(text), "only in part: 80 of 83", "withdrew one of the requests")
+	})
 }

@@ -28,6 +28,7 @@ var doneMessages = map[string]string{
 	doneRequested:       "The run was requested. Its status is shown under \"Manual run\".",
 	doRepeat:            "The runs were requested. Those that have not started yet are listed under \"Requested runs\".",
 	doneRepeatSome:      "The runs were requested, except for jobs that were paused or got another manual run after the form was opened.",
+	doneRepeatNone:      "No run was requested, because every job was paused or got another manual run after the form was opened.",
 	"withdraw":          "The request was withdrawn.",
 	"pause":             "Paused. Runs in progress continue.",
 	donePauseNamespace:  "Paused. The pause takes effect on every instance within " + formatSpan(control.PauseDelay) + ". Runs in progress continue.",

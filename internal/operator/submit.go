@@ -19,15 +19,15 @@ var ErrNoRequest = fmt.Errorf("%w: the store has no such request", store.ErrNotA
 // that time. Repeating a request with the same ID records nothing, so after an unknown outcome the
 // result still has the ID. The errors of [control.Namespace.Submit] also match [store.ErrNotApplied].
 func (o Operator) Submit(ctx context.Context, r control.Request) (control.Request, error) {
-	return o.submit(ctx, r, false)
+	return o.submit(ctx, r, nil)
 }
 
 // submit is [Operator.Submit] for a request that may be part of a batch; see
-// [control.Namespace.HasRoomForBatch].
-func (o Operator) submit(ctx context.Context, r control.Request, inBatch bool) (control.Request, error) {
-	r, err := o.trySubmit(ctx, r, inBatch)
+// [batchProgress.admit].
+func (o Operator) submit(ctx context.Context, r control.Request, batch *batchProgress) (control.Request, error) {
+	r, err := o.trySubmit(ctx, r, batch)
 	if errors.Is(err, control.ErrRecordFull) && o.markEndedReruns(ctx) {
-		return o.trySubmit(ctx, r, inBatch)
+		return o.trySubmit(ctx, r, batch)
 	}
 	return r, err
 }
@@ -61,7 +61,7 @@ func (o Operator) markEndedReruns(ctx context.Context) bool {
 	return err == nil
 }
 
-func (o Operator) trySubmit(ctx context.Context, r control.Request, inBatch bool) (control.Request, error) {
+func (o Operator) trySubmit(ctx context.Context, r control.Request, batch *batchProgress) (control.Request, error) {
 	if err := errors.Join(store.CheckName("job", r.Job), o.Validate()); err != nil {
 		return r, err
 	}
@@ -69,8 +69,10 @@ func (o Operator) trySubmit(ctx context.Context, r control.Request, inBatch bool
 	var stored control.Request
 	_, err := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
 		r.ID = cmp.Or(r.ID, now)
-		if inBatch && n.Request(r.Job, r.ID) == nil && n.OpenRequest(r.Job, now) == nil && !n.HasRoomForBatch(now) {
-			return notApplied{control.ErrRecordFull}
+		if batch != nil && n.Request(r.Job, r.ID) == nil && n.OpenRequest(r.Job, now) == nil {
+			if err := batch.admit(n, now); err != nil {
+				return err
+			}
 		}
 		if err := n.Submit(r, now); store.IsUnknown(err) {
 			return notApplied{err}

@@ -27,7 +27,7 @@ type TriggerRequest struct {
 	// Named is true if the requester chose the job by name. A [Batch] skips other jobs that are paused.
 	Named bool
 
-	inBatch bool
+	batch *batchProgress // nil unless a [Batch] makes the request
 }
 
 // Triggered is a manual run that was requested and may not have started yet.
@@ -88,14 +88,14 @@ func Trigger(ctx context.Context, op Operator, req TriggerRequest, parse Schedul
 			return Triggered{}, fmt.Errorf("%w: %v", store.ErrNotApplied, err)
 		}
 		viewedAt := cmp.Or(req.ViewedAt, req.ID, records.Now)
-		if req.inBatch {
+		if req.batch != nil {
 			if err := checkBatched(ctx, op.Store, req, &state, &records, viewedAt); err != nil {
 				return Triggered{}, err
 			}
 		}
 		request.UnlessRun = hadNotRun(&state, req.Rerun, viewedAt)
 	}
-	stored, err := op.submit(ctx, request, req.inBatch)
+	stored, err := op.submit(ctx, request, req.batch)
 	if errors.Is(err, control.ErrRequestOpen) || errors.Is(err, control.ErrRequestTooOld) || errors.Is(err, control.ErrRecordFull) {
 		err = triggerRefusal{err}
 	}

@@ -57,6 +57,9 @@ func (t Triggered) Await(ctx context.Context, op Operator, onWaiting func(reason
 	return t.outcome(ctx, op.Store, r)
 }
 
+// ErrWithdrawn is the result of a request that was withdrawn, other than after its timeout.
+var ErrWithdrawn = errors.New("the request was withdrawn before the run started")
+
 var errRequestDropped = fmt.Errorf("%w: the store no longer has the request; check the job's history", store.ErrUnknown)
 
 // withdraw withdraws the request after a timeout or an interrupt, and reports what became of it.
@@ -100,7 +103,7 @@ func (t Triggered) outcome(ctx context.Context, s store.Store, r control.Request
 		advice := t.explainExpiry(ctx, s, r)
 		return StartedRun{}, triggerRefusal{fmt.Errorf("no instance started the run within %s, so the request was withdrawn; %s", store.FormatDuration(t.Timeout), advice)}
 	case control.Withdrawn:
-		return StartedRun{}, triggerRefusal{errors.New("the request was withdrawn before the run started")}
+		return StartedRun{}, triggerRefusal{ErrWithdrawn}
 	case control.Refused:
 		return StartedRun{}, triggerRefusal{fmt.Errorf("an instance refused the request: %s", cmp.Or(r.WaitingFor, "it gave no reason"))}
 	case "":

@@ -16,6 +16,10 @@ import (
 // ErrNotRequested is the result for the jobs that a [Batch] did not reach.
 var ErrNotRequested = fmt.Errorf("%w: the run was not requested", store.ErrNotApplied)
 
+// ErrBatchWithdrawn is the result for the job at which a [Batch] noticed that another operator has
+// withdrawn one of its requests. It matches [ErrNotRequested].
+var ErrBatchWithdrawn = fmt.Errorf("%w, because an earlier request was withdrawn", ErrNotRequested)
+
 // Skipped is the reason why a [Batch] leaves a job alone. The text completes "because".
 type Skipped string
 
@@ -27,7 +31,8 @@ const (
 func (s Skipped) Error() string { return "skipped, because " + string(s) }
 
 // Batch repeats one slot of each of many jobs. The namespace record holds only a limited number of
-// requests, so a batch submits further requests as earlier runs end.
+// requests, so a batch submits further requests as earlier runs end. It stops submitting when
+// another operator withdraws one of its requests, because a stop cannot reach the remaining ones.
 type Batch struct {
 	Operator Operator
 	Parse    ScheduleParser
@@ -38,11 +43,29 @@ type Batch struct {
 	Report func(req TriggerRequest, run StartedRun, err error)
 	// OnFull, if not nil, is called when requests first have to wait for room.
 	OnFull func(remaining int)
+
+	progress batchProgress // of one call of Submit or Run
+}
+
+// batchProgress holds the ID of each job's request that a batch has stored and not withdrawn itself.
+type batchProgress struct{ ids map[string]int64 }
+
+// admit returns an error unless the batch may add a request to n. It is called within the update
+// of n, so that the batch never uses the room that a withdrawal has freed.
+func (p *batchProgress) admit(n *control.Namespace, now int64) error {
+	switch {
+	case slices.ContainsFunc(n.Requests, func(r control.Request) bool { return r.Outcome == control.Withdrawn && p.ids[r.Job] == r.ID }):
+		return ErrBatchWithdrawn
+	case !n.HasRoomForBatch(now):
+		return notApplied{control.ErrRecordFull}
+	}
+	return nil
 }
 
 // Submit stores the requests, and reports each with a zero run as soon as it is stored. It waits
 // for room until the given time.
 func (b Batch) Submit(ctx context.Context, queue []TriggerRequest, until time.Time) {
+	b.progress.ids = map[string]int64{}
 	for len(queue) > 0 && time.Now().Before(until) && ctx.Err() == nil {
 		_, err := b.trigger(ctx, queue[0])
 		if lacksRoom(err) {
@@ -68,6 +91,7 @@ type batchEntry struct {
 // withdraws the requests that are waiting.
 func (b Batch) Run(ctx context.Context, queue []TriggerRequest) {
 	timeout := cmp.Or(b.Timeout, control.DefaultExpiry)
+	b.progress.ids = map[string]int64{}
 	var open []batchEntry
 	for giveUpAt := time.Now().Add(timeout); len(queue)+len(open) > 0 && ctx.Err() == nil; {
 		submitted := false
@@ -106,10 +130,12 @@ func (b Batch) Run(ctx context.Context, queue []TriggerRequest) {
 }
 
 func (b Batch) trigger(ctx context.Context, req TriggerRequest) (Triggered, error) {
-	req.Expiry, req.inBatch = b.Timeout, true
+	req.Expiry, req.batch = b.Timeout, &b.progress
 	t, err := Trigger(ctx, b.Operator, req, b.Parse)
 	if errors.Is(err, control.ErrRequestOpen) {
 		err = SkippedRequested
+	} else if err == nil {
+		b.progress.ids[req.Job] = t.Request.ID
 	}
 	return t, err
 }
@@ -159,6 +185,7 @@ func (b Batch) withdraw(ctx context.Context, entries []batchEntry) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
 	defer cancel()
 	for _, e := range entries {
+		delete(b.progress.ids, e.req.Job)
 		run, err := e.withdrawWithin(ctx, b.Operator, interrupted)
 		b.Report(e.req, run, err)
 	}

@@ -138,9 +138,7 @@ func (o *invocation) warnTriggerEffects(job string, inv *operator.Inventory) {
 	schedule := overview.Within(overview.Schedule(j.ScheduleText()), j.Window())
 	if pause, paused := inv.Pause(job); paused {
 		o.warn("the job is %s and stays paused after this run", output.PauseText(pause, o.loc))
-		if j.CheckDue(schedule, true); j.Waiting.HeldByPause() {
-			o.warn("this run replaces slot %s, which is waiting for the pause to end", output.FormatTime(j.Waiting.Slot, o.loc))
-		}
+		o.warnReplacedSlot(j, "this run")
 		return
 	}
 	if schedule != nil && !j.AllowsOverlap() {
@@ -153,6 +151,14 @@ func (o *invocation) warnTriggerEffects(job string, inv *operator.Inventory) {
 			}
 			o.warn("the next slot, %s, %s if this run is in progress then", output.FormatTime(next.UnixMilli(), o.loc), effect)
 		}
+	}
+}
+
+// warnReplacedSlot names the slot that the job's pause holds back, because a manual run replaces
+// that slot. run is the subject of the warning.
+func (o *invocation) warnReplacedSlot(j *overview.Job, run string) {
+	if j.CheckDue(overview.Within(overview.Schedule(j.ScheduleText()), j.Window()), true); j.Waiting.HeldByPause() {
+		o.warn("%s replaces slot %s, which is waiting for the pause to end", run, output.FormatTime(j.Waiting.Slot, o.loc))
 	}
 }
 

@@ -15,11 +15,14 @@ import (
 // triggerFailed repeats the failed slot of each failing job that args select, and waits for the runs
 // to start.
 func (o *invocation) triggerFailed(ctx context.Context, args []string, timeout time.Duration) error {
-	requests, err := o.findFailedSlots(ctx, args)
+	requests, skipped, err := o.findFailedSlots(ctx, args)
 	if err != nil {
 		return err
 	}
-	if len(requests) == 0 {
+	if len(requests) == 0 && skipped > 0 {
+		o.warn("no run was requested, because every failing job was skipped")
+		return nil
+	} else if len(requests) == 0 {
 		o.warn("%s has no failed slot to repeat", jobList(args))
 		return nil
 	}
@@ -33,6 +36,7 @@ func (o *invocation) triggerFailed(ctx context.Context, args []string, timeout t
 	var failed int
 	var notRequested []string
 	var printErr error
+	var withdrawn bool // by another command
 	o.warn("requesting the runs and waiting for instances to take them; jobs: %d", len(requests))
 	operator.Batch{
 		Operator: o.control(), Parse: overview.TriggerSchedule, Timeout: timeout,
@@ -40,6 +44,7 @@ func (o *invocation) triggerFailed(ctx context.Context, args []string, timeout t
 			o.warn("the store holds no more requests, so the rest is requested as runs end; remaining jobs: %d", remaining)
 		},
 		Report: func(req operator.TriggerRequest, run operator.StartedRun, err error) {
+			withdrawn = withdrawn || errors.Is(err, operator.ErrWithdrawn) && ctx.Err() == nil
 			switch reason, skipped := errors.AsType[operator.Skipped](err); {
 			case err == nil:
 				printErr = errors.Join(printErr, o.printTriggered(req, run))
@@ -53,47 +58,52 @@ func (o *invocation) triggerFailed(ctx context.Context, args []string, timeout t
 			}
 		},
 	}.Run(ctx, requests)
-	if len(notRequested) > 0 {
+	if len(notRequested) > 0 && withdrawn {
+		o.warn("stopped requesting runs, because a request of this command was withdrawn; no run was requested for %s", jobList(notRequested))
+	} else if len(notRequested) > 0 {
 		o.warn("no run was requested for %s", jobList(notRequested))
 	}
-	if failed += len(notRequested); failed > 0 {
+	if failed += len(notRequested); failed > 0 && withdrawn {
+		return fmt.Errorf("%d of %d runs are not known to have started; an operator withdrew requests of this command, with anarchon stop or on the status page", failed, len(requests))
+	} else if failed > 0 {
 		return fmt.Errorf("%d of %d runs are not known to have started; repeat the command for the jobs that are still failing", failed, len(requests))
 	}
 	return printErr
 }
 
-// findFailedSlots returns a request for each failing job that args select, and warns about the
-// failing jobs that it leaves out.
-func (o *invocation) findFailedSlots(ctx context.Context, args []string) ([]operator.TriggerRequest, error) {
+// findFailedSlots returns a request for each failing job that args select, and the number of
+// failing jobs that it skips with a warning.
+func (o *invocation) findFailedSlots(ctx context.Context, args []string) (requests []operator.TriggerRequest, skipped int, err error) {
 	jobs, inv, err := o.selectJobs(ctx, args)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	if inv.States == nil {
-		return nil, errors.New("-failed needs the state of the jobs, which this store does not report; update its plugin")
+		return nil, 0, errors.New("-failed needs the state of the jobs, which this store does not report; update its plugin")
 	}
-	var requests []operator.TriggerRequest
 	for _, job := range jobs {
 		j := overview.FromRecords(job, &inv.Records)
 		j.JobState, j.Now = inv.States[job], inv.Now
 		j.JobState.Job = job
 		failure, err := j.ReadFailure(ctx, o.store)
 		if err != nil {
-			return nil, err
+			return nil, 0, err
 		} else if failure == nil {
 			continue
 		}
 		req := operator.TriggerRequest{Job: job, Rerun: failure.For, ViewedAt: inv.Now, Named: slices.Contains(args, job)}
 		if reason := j.SkippedInBatch(req.Named); reason != "" {
 			o.warnSkipped(req, reason)
+			skipped++
 			continue
 		}
 		if j.Paused() {
 			o.warn("%s is %s and stays paused after this run", output.Sanitize(job), output.PauseText(j.ActivePause(), o.loc))
+			o.warnReplacedSlot(j, "the run of "+output.Sanitize(job))
 		}
 		requests = append(requests, req)
 	}
-	return requests, nil
+	return requests, skipped, nil
 }
 
 func (o *invocation) warnSkipped(req operator.TriggerRequest, reason operator.Skipped) {

@@ -171,3 +171,56 @@ func TestTriggerOfWaitingSlotStartsHandlerOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestTriggerFailedNamesTheSlotThatItReplaces(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, _, stop := failedTenants(t, 2)
+		stop()
+		time.Sleep(time.Hour)
+		o, _, errs := newTestOperator(t, f.store)
+		if _, err := o.control().Pause(t.Context(), "t/001", 0); err != nil {
+			t.Fatal(err)
+		}
+		f.start(t)
+		wantOutput(t, o.triggerFailed(t.Context(), []string{"t/001"}, 0), errs, "the run of t/001 replaces slot 2000-01-01 02:00:00")
+	})
+}
+
+func TestTriggerFailedEndsWhenItsRequestsAreWithdrawn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, _, stop := failedTenants(t, 85)
+		stop()
+		o, _, errs := newTestOperator(t, f.store)
+		result := make(chan error)
+		go func() { result <- o.triggerFailed(t.Context(), []string{"t/*"}, 0) }()
+		synctest.Wait()
+		other, _, _ := newTestOperator(t, f.store)
+		if err := other.end(t.Context(), stopping, []string{"t/*"}); err != nil {
+			t.Error(err)
+		}
+		f.start(t)
+		if err := <-result; err == nil || !strings.Contains(err.Error(), "84 of 84") || strings.Contains(err.Error(), "repeat") {
+			t.Errorf("trigger: %v", err)
+		}
+		wantOutput(t, nil, errs, "was withdrawn; no run was requested for t/081, t/082, t/083, t/084")
+		time.Sleep(time.Minute)
+		if runs := f.takeRuns(); len(runs) > 0 {
+			t.Errorf("runs after the stop: %+v", runs)
+		}
+	})
+}
+
+func TestTriggerFailedExplainsWhyItRequestsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, _, _ := failedTenants(t, 2)
+		o, _, errs := newTestOperator(t, f.store)
+		if _, err := o.control().Pause(t.Context(), "t/001", 0); err != nil {
+			t.Fatal(err)
+		}
+		wantOutput(t, o.triggerFailed(t.Context(), []string{"t/*"}, 0), errs, "every failing job was skipped")
+		wantOutput(t, o.triggerFailed(t.Context(), []string{"t/000"}, 0), errs, "t/000 has no failed slot")
+		if err := o.triggerFailed(t.Context(), []string{"typo*"}, 0); err == nil || !strings.Contains(err.Error(), "matches typo*") {
+			t.Errorf("a pattern without a match: %v", err)
+		}
+	})
+}
