@@ -164,7 +164,7 @@ func TestRequestShowsItsFate(t *testing.T) {
 		wantText(t, pageText(get(t, page, run)), "kim has already requested a run")
 		h.editNamespace(func(n *control.Namespace) { n.Requests[0].WaitingFor = "an earlier slot" })
 		h.advance(refreshInterval)
-		wantText(t, pageText(get(t, page, "")), "Requested runs new Requested by kim", "waiting: an earlier slot")
+		wantText(t, pageText(get(t, page, "")), "Requested runs new Requested by kim", "waiting for an earlier slot")
 
 		h.advance(control.DefaultExpiry)
 		wantText(t, pageText(get(t, page, "")), "2 failing", "did not start (expired without running: an earlier slot)")

@@ -58,7 +58,7 @@ func DescribeRequest(r *control.Request, now int64) string {
 		case r.Slot != 0:
 			return "accepted by an instance, which is claiming the run"
 		case r.WaitingFor != "":
-			return "waiting: " + r.WaitingFor
+			return "waiting for " + r.WaitingFor
 		}
 		return "waiting for an instance that has the job"
 	case string(control.Started):

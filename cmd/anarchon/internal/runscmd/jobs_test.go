@@ -43,7 +43,7 @@ func TestRunsShowsControlRecords(t *testing.T) {
 	}
 	common := []string{
 		"The namespace is paused by lee, all jobs: migration (indefinitely).", "triggered by kim: empty report (repeats slot 2027-03-01 11:59:59)",
-		"manual run requested by kim; waiting: an earlier slot", "stop requested by lee; no instance has acknowledged it yet",
+		"manual run requested by kim; waiting for an earlier slot", "stop requested by lee; no instance has acknowledged it yet",
 	}
 	for _, c := range []struct {
 		jobs         []string
