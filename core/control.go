@@ -84,8 +84,9 @@ func (s *Scheduler) PauseAll(ctx context.Context, length time.Duration, by By) e
 func (s *Scheduler) ResumeAll(ctx context.Context, by By) error {
 	res, err := s.operator(by).ResumeAll(ctx)
 	if err == nil && res.RecordErr != nil { // logged directly, because events are delivered only during Run
-		text := "resumed the jobs, but cannot check the namespace's pause: " + res.RecordErr.Error()
-		safeCall(func() { logEvent(s.events.log, Warning{Text: text}) })
+		safeCall(func() {
+			s.events.log.Warn("resumed the jobs, but cannot check the namespace's pause", "err", res.RecordErr)
+		})
 	}
 	return s.allJobsError(err)
 }

@@ -49,7 +49,7 @@ func (s *Scheduler) followMarks(ctx context.Context) {
 			failures = 0
 		}
 		if ended != (store.Pause{}) {
-			s.events.put(Warning{Text: "ended the namespace's pause, because an older tool has resumed the jobs: " + strconv.Quote(ended.String())})
+			s.warn("ended the namespace's pause, because an older tool has resumed the jobs: " + strconv.Quote(ended.String()))
 		}
 		if wait.For(ctx, wait.Jitter(wait.Backoff(followMinDelay, followMaxDelay, failures))) != nil {
 			return

@@ -182,7 +182,7 @@ func (r *registrar) recordResult(ctx context.Context, err error) {
 	}
 }
 
-func (r *registrar) warn(text string) { r.events.put(Warning{Text: text}) }
+func (s *Scheduler) warn(text string) { s.events.put(Warning{Text: text}) }
 
 // wait returns when the next pass is due or ctx is done.
 func (r *registrar) wait(ctx context.Context) {
