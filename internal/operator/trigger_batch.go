@@ -98,6 +98,9 @@ func (b Batch) Run(ctx context.Context, queue []TriggerRequest) {
 		if len(queue) > 0 {
 			req := queue[0]
 			t, err := b.trigger(ctx, req)
+			if ctx.Err() != nil && errors.Is(err, store.ErrNotApplied) {
+				break // req is reported with the rest of the queue
+			}
 			switch submitted = !lacksRoom(err); {
 			case !submitted && b.OnFull != nil:
 				b.OnFull(len(queue))
