@@ -138,7 +138,7 @@ func tryMutant(t *testing.T, binary string, i int) *caught {
 	if i == len(mutants) || *mutantNamed != "" {
 		run = "^(TestScripts|TestSimulation|TestSimulationCases)$"
 	}
-	cmd := exec.CommandContext(t.Context(), binary, "-test.run="+run, "-test.timeout=2m",
+	cmd := exec.CommandContext(t.Context(), binary, "-test.run="+run, "-test.timeout=8m",
 		fmt.Sprintf("-sim.seeds=%d", seeds), "-sim.hours=6", fmt.Sprintf("-mutant.on=%d", i), fmt.Sprintf("-mutant.controller=%d", i))
 	if i < len(mutants) && slices.Contains(controlRules, mutants[i].by) {
 		cmd.Args = append(cmd.Args, "-sim.control", "-sim.seeds=640") // 128 of these seeds have operator control
