@@ -293,7 +293,9 @@ var mutants = []mutant{
 
 	// Operator control.
 	{"read-stays-fresh", "internal/controller/gate.go", "⟦now.since(c.reads.last.sent) < control.PauseDelay⟧",
-		"bool", "true", rulePause},
+		"bool", "true", "TestIdlePollReadsPauseBeforeSlot"},
+	{"pause-is-not-enforced", "internal/controller/gate.go", "case ⟦!skips && !c.IsPaused(run.Job)⟧:",
+		"bool", "true || skips", rulePause},
 	{"exemption-is-ignored", "internal/controller/gate.go", "return ⟦c.record.Value.Pause.For(job)⟧.Stands(",
 		"store.Pause", `c.record.Value.Pause.For("")`, rulePauseSkips},
 	{"takeover-forgets-the-request", "machine_control.go", "⟦a.manual = m.requestedRun(r)⟧",

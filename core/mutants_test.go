@@ -29,7 +29,7 @@ type mutant struct {
 	place string
 	typ   string
 	new   string
-	by    string // the simulation invariant, script or case that must catch the mutant
+	by    string // the simulation invariant, script, case or test that must catch the mutant
 }
 
 // TestMutants tests the tests: each mutant of the machine must violate the invariant, or fail the
@@ -114,7 +114,7 @@ func (c *caught) String() string {
 
 var (
 	brokenRule = regexp.MustCompile(`(?m)^.* seed \d+ breaks "(.+)"$`)
-	failedTest = regexp.MustCompile(`(?m)^ *--- FAIL: (Test(?:Scripts|SimulationCases)/\S+)`)
+	failedTest = regexp.MustCompile(`(?m)^ *--- FAIL: (Test(?:Scripts|SimulationCases)/\S+|TestIdlePoll\S+)`)
 )
 
 // mutantRule returns the invariant that must catch the enabled mutant. Seeds are simulated until
@@ -136,7 +136,7 @@ func tryMutant(t *testing.T, binary string, i int) *caught {
 		seeds, run = 16, regexp.QuoteMeta(by)+"$"
 	}
 	if i == len(mutants) || *mutantNamed != "" {
-		run = "^(TestScripts|TestSimulation|TestSimulationCases)$"
+		run = "^(TestScripts|TestSimulation|TestSimulationCases|TestIdlePollReadsPauseBeforeSlot)$"
 	}
 	cmd := exec.CommandContext(t.Context(), binary, "-test.run="+run, "-test.timeout=8m",
 		fmt.Sprintf("-sim.seeds=%d", seeds), "-sim.hours=6", fmt.Sprintf("-mutant.on=%d", i), fmt.Sprintf("-mutant.controller=%d", i))
