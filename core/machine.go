@@ -34,6 +34,7 @@ import (
 //	catchup    running a slot that is still owed; jobsquery and history read the store for it
 //	missed     reporting the slots that are too old to run
 //	outage     waiting for healthy holders after an outage
+//	timeout    the timeouts and retry delays of store calls
 //	manual     runs requested with RunNow
 //	request    runs requested through the namespace record
 //	control    pauses and cancellations from the namespace record

@@ -61,8 +61,11 @@ func (m *machine) isUnusedGrant(j *job, last *store.Attempt, leaseEnd int64) boo
 }
 
 // recheckSlot makes the next sweep check whether the job's newest past slot is owed.
-func (m *machine) recheckSlot(j *job) {
-	j.needsCatchUp = m.hasLeases()
+func (m *machine) recheckSlot(j *job) { j.setNeedsCatchUp(m.hasLeases()) }
+
+// setNeedsCatchUp sets needsCatchUp, and ends a wait that awaitStoreClock began.
+func (j *job) setNeedsCatchUp(needs bool) {
+	j.needsCatchUp = needs
 	if j.storeBehindSlot() {
 		j.extra.storeBehindSlot = false
 	}
@@ -72,10 +75,7 @@ func (m *machine) recheckSlot(j *job) {
 func (m *machine) catchUp(now instant, storeNow int64) {
 	jobs := m.jobsNeedingCatchUp(now)
 	for _, j := range jobs {
-		j.needsCatchUp = false
-		if j.storeBehindSlot() {
-			j.extra.storeBehindSlot = false
-		}
+		j.setNeedsCatchUp(false)
 	}
 	if m.supportsJobsQuery {
 		m.queryJobStates(now, jobs)

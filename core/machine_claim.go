@@ -274,14 +274,6 @@ func (m *machine) retryClaimAfter(now instant, c *claim, d time.Duration) {
 	m.runTimers.Set(c, now.mono+int64(max(d, time.Millisecond)))
 }
 
-// backoff returns an exponential delay that starts at 100 ms and is randomly shortened by up to
-// half. It is capped at limit (but at no less than 50 ms), so that a store that recovers is noticed
-// within about one heartbeat.
-func (m *machine) backoff(tries int, limit time.Duration) time.Duration {
-	d := min(100*time.Millisecond<<min(tries-1, 10), max(limit, 50*time.Millisecond))
-	return d/2 + time.Duration(m.randN(int64(d/2)))
-}
-
 // claimAnswered handles the response to a doClaim action.
 func (m *machine) claimAnswered(now instant, c *claim, ans store.ClaimAnswer, err error) {
 	m.observeClocks(now)
@@ -434,23 +426,6 @@ func (m *machine) emitSkipped(c *claim, s Skipped) {
 	}
 	s.Job, s.Slot, s.Last = c.job.spec.Name, c.slot, c.slot
 	m.emitEvent(s)
-}
-
-// callTimeout returns the timeout of a store call for the job. Several calls must fit into one
-// lease.
-func callTimeout(j *job) time.Duration { return j.spec.callTimeout() }
-
-func (p *jobPolicy) callTimeout() time.Duration {
-	return min(max(p.Timing.Lease/3, 250*time.Millisecond), maxCallTimeout)
-}
-
-// maxCallTimeout is shorter than the time for which a read of the namespace record stays fresh.
-const maxCallTimeout = 10 * time.Second
-
-// sharedCallTimeout returns the timeout of a call on which many jobs depend. It follows the longest
-// lease, so that one job with a short lease cannot stop the others on a slow store.
-func (m *machine) sharedCallTimeout() time.Duration {
-	return min(max(m.recall.leases.max/3, time.Second), maxCallTimeout)
 }
 
 const never = math.MaxInt64

@@ -112,14 +112,11 @@ const maxDeadlineMargin = 500 * time.Millisecond
 // holdForHolders reports whether c must wait, because its grant would close an older run whose
 // holder may be healthy. That holder may be this instance, with a lease that it could not renew yet.
 func (m *machine) holdForHolders(now instant, c *claim) bool {
-	if c.manual != nil || c.fromStandby() || len(c.job.runStates()) == 1 {
+	if c.manual != nil || c.fromStandby() || !m.closesHealthyRun(now, c) {
 		return false
 	}
 	delay := takeoverRetryDelay(c.job)
 	left := elapsed(c.deadline, now.ms()) - min(delay, maxDeadlineMargin)
-	if !m.closesHealthyRun(now, c) {
-		return false
-	}
 	if left <= time.Millisecond {
 		c.checked = c.checked || !c.isCatchUp() // no time is left for the check either
 		return false

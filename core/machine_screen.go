@@ -68,10 +68,11 @@ func (m *machine) screenSlot(now instant, j *job) bool {
 	if following := m.nextSlot(j, j.slot); following != noSlot {
 		deadline = min(deadline, following)
 	}
-	timeout := min(screen.ReadTimeout(callTimeout(j), elapsed(deadline, now.ms())), lateClaimMargin) // the claim stays punctual
-	if j.disabled() {                                                                                // the schedule has just panicked, which removed the timer
+	if j.disabled() { // the schedule has just panicked, which removed the timer
 		return true
 	}
+	// With lateClaimMargin as the limit, a claim that follows the read is still punctual.
+	timeout := min(screen.ReadTimeout(callTimeout(j), elapsed(deadline, now.ms())), lateClaimMargin)
 	if timeout < screen.MinReadTimeout {
 		return false
 	}

@@ -142,7 +142,7 @@ func (m *machine) mayStillBeGranted(now instant, b *standby) bool {
 		return false
 	}
 	limit := j.spec.Timing.maxLateFor(store.ReasonScheduled, b.unknownClaim.manual)
-	if b.unknownClaim.reason == store.ReasonCatchUp && j.newestGranted <= b.slot {
+	if b.unknownClaim.isCatchUp() && j.newestGranted <= b.slot {
 		limit = max(limit, j.spec.Timing.CatchUp)
 	}
 	return elapsed(now.ms(), b.slot) <= limit+2*store.LateTolerance && !(j.needsCatchUp && b.slot == m.candidateSlot(now, j))
