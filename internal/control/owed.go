@@ -176,12 +176,10 @@ func (f *SlotFacts) ageLimit(slot, now int64) time.Duration {
 		return max(d.CatchUp, d.MaxLate)
 	}
 	limit, oneOff, registered := d.CatchUp, d.IsOneOff(), f.registeredSince() < slot
-	hasRun := HasRun(f.State)
-	rescheduled := hasRun && f.State.Schedule != "" && f.State.Schedule != d.Schedule
 	switch {
-	case !registered && !hasRun && d.NoCatchUpWhenNew:
+	case !registered && !HasRun(f.State) && d.NoCatchUpWhenNew:
 		limit = 0
-	case !registered && rescheduled && !oneOff, slot <= f.widenedAt(now):
+	case !registered && d.AwaitsFirstRun(f.State) && !oneOff, slot <= f.widenedAt(now):
 		limit = min(limit, d.MaxLate)
 	}
 	if oneOff {
