@@ -1,0 +1,54 @@
+package croncmd
+
+import (
+	"context"
+	"os/user"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/shell"
+	"github.com/anarchon-go/anarchon/core"
+)
+
+// commandHandler returns a handler that runs the job's command. Later sources of variables override
+// earlier ones: the base environment, the file, and the run.
+func commandHandler(runner *shell.Runner, job crontab.Job, inherited []string) core.Handler {
+	return func(ctx context.Context, run core.Run) error {
+		return runner.Run(ctx, shell.Command{
+			Job: job.Name, Script: job.Command, Shell: job.Shell, User: job.User, KillAfter: killDelay(job),
+			Env: slices.Concat(baseEnv(job, inherited), job.Env, runEnv(run)),
+		})
+	}
+}
+
+// baseEnv returns the environment to which the variables of the file and the run are added. A
+// command of another user starts with a clean environment, as in cron, because the variables of this
+// process may be secrets. Package shell adds HOME, LOGNAME and USER.
+func baseEnv(job crontab.Job, inherited []string) []string {
+	if job.User == "" {
+		return inherited
+	}
+	if self, err := user.Current(); err == nil && self.Username == job.User {
+		return inherited
+	}
+	env := []string{"SHELL=" + job.Shell, "PATH=/usr/bin:/bin"}
+	for _, entry := range inherited {
+		if strings.HasPrefix(entry, "TZ=") || strings.HasPrefix(entry, "LANG=") {
+			env = append(env, entry)
+		}
+	}
+	return env
+}
+
+// runEnv returns the variables that describe a run to its command.
+func runEnv(run core.Run) []string {
+	return []string{
+		"ANARCHON_JOB=" + run.Job,
+		"ANARCHON_SLOT=" + run.ScheduledAt.UTC().Format(time.RFC3339Nano),
+		"ANARCHON_ATTEMPT=" + strconv.Itoa(run.Attempt),
+		"ANARCHON_TOKEN=" + strconv.FormatInt(int64(run.Token), 10),
+	}
+}
