@@ -27,6 +27,7 @@ const (
 // output logs what a command writes to the pipes stdout and stderr.
 type output struct {
 	stdout, stderr *os.File
+	stdoutTail     tail
 	stderrTail     tail
 	done           chan struct{} // closed when both streams have ended
 }
@@ -49,7 +50,7 @@ func captureOutput(log *slog.Logger) (*output, error) {
 	go func() {
 		var stdoutDone sync.WaitGroup
 		stdoutDone.Go(func() {
-			logStream("stdout", stdoutReader)
+			logStream("stdout", io.TeeReader(stdoutReader, &o.stdoutTail))
 			stdoutReader.Close()
 		})
 		logStream("stderr", io.TeeReader(stderrReader, &o.stderrTail))

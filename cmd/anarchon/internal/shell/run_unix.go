@@ -15,7 +15,7 @@ const systemShell = "/bin/sh"
 
 // gateScript becomes the command after it has read a line. If this process dies before the
 // watchdog is ready, the read fails and the command never starts.
-const gateScript = `read -r anarchon_gate && exec "$0" -c "$1" </dev/null`
+const gateScript = `read -r anarchon_gate && exec "$0" -c "$1"`
 
 func checkPlatform() error {
 	if _, err := exec.LookPath(systemShell); err != nil {
@@ -32,17 +32,17 @@ func checkPlatform() error {
 // longer affects the result.
 func (r *Runner) Run(ctx context.Context, c Command) error {
 	if ctx.Err() != nil {
-		return fmt.Errorf("command not started: %w", context.Cause(ctx))
+		return notStarted(context.Cause(ctx))
 	}
 	log := r.log.With("job", c.Job)
 	out, err := captureOutput(log)
 	if err != nil {
-		return fmt.Errorf("command not started: %w", err)
+		return notStarted(err)
 	}
 	g, err := r.start(c, out)
 	out.closeWriters()
 	if err != nil {
-		return fmt.Errorf("command not started: %w", err)
+		return notStarted(err)
 	}
 	g.log = log
 
@@ -58,12 +58,23 @@ func (r *Runner) Run(ctx context.Context, c Command) error {
 	}
 	err = g.close()
 	out.wait(r.linger)
-	return runError(cause, err, out.stderrTail.String())
+	if err = runError(cause, err, out.stderrTail.String()); err != nil {
+		return &Error{Stdout: out.stdoutTail.String(), Stderr: out.stderrTail.String(), err: err}
+	}
+	return nil
+}
+
+func notStarted(err error) error {
+	return &Error{err: fmt.Errorf("command not started: %w", err)}
 }
 
 // start starts c in a new process group with a watchdog.
 func (r *Runner) start(c Command, out *output) (*group, error) {
-	cmd := exec.Command(systemShell, "-c", gateScript, cmp.Or(c.Shell, systemShell), c.Script)
+	script := gateScript
+	if c.Input == "" {
+		script += " </dev/null"
+	}
+	cmd := exec.Command(systemShell, "-c", script, cmp.Or(c.Shell, systemShell), c.Script)
 	cmd.Env = append([]string{}, c.Env...) // A nil Env would inherit this process's environment.
 	cmd.Stdout, cmd.Stderr = out.stdout, out.stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -77,9 +88,9 @@ func (r *Runner) start(c Command, out *output) (*group, error) {
 		return nil, err
 	}
 	defer gateReader.Close()
-	defer gate.Close()
 	cmd.Stdin = gateReader
 	if err := cmd.Start(); err != nil {
+		gate.Close()
 		return nil, err
 	}
 	dog, err := startWatchdog(cmd.Process.Pid, r.lifeline)
@@ -94,7 +105,10 @@ func (r *Runner) start(c Command, out *output) (*group, error) {
 		close(g.exited)
 	}()
 	// If the write fails, the shell exits with an error when the gate is closed.
-	gate.WriteString("\n")
+	go func() {
+		gate.WriteString("\n" + c.Input)
+		gate.Close()
+	}()
 	return g, nil
 }
 

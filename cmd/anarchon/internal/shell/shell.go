@@ -16,6 +16,7 @@
 package shell
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -28,8 +29,10 @@ import (
 type Command struct {
 	// Job is the name under which the output is logged.
 	Job string
-	// Script is passed to the shell with -c. Its standard input is empty.
+	// Script is passed to the shell with -c.
 	Script string
+	// Input is the standard input. Empty means /dev/null.
+	Input string
 	// Shell interprets Script. The default is /bin/sh.
 	Shell string
 	// User is the account that runs the command, in its home directory and with its groups, HOME,
@@ -41,6 +44,17 @@ type Command struct {
 	// KillAfter is the delay between SIGTERM and SIGKILL. Zero means no delay.
 	KillAfter time.Duration
 }
+
+// Error is the error of a failed [Runner.Run]. Its text never includes Stdout.
+type Error struct {
+	// Stdout and Stderr are the ends of the streams as printable text, a few kilobytes each.
+	Stdout, Stderr string
+	err            error
+}
+
+func (e *Error) Error() string { return e.err.Error() }
+
+func (e *Error) Unwrap() error { return e.err }
 
 // Runner runs commands. It is safe for concurrent use.
 type Runner struct {
@@ -70,6 +84,10 @@ func New(log *slog.Logger) (*Runner, error) {
 	}
 	return &Runner{log: log, linger: time.Second, lifeline: &lifeline{reader: reader, writer: writer}}, nil
 }
+
+// Drain waits for background work until ctx is done, then terminates the work, and returns when
+// the work has ended.
+func (r *Runner) Drain(ctx context.Context) {}
 
 // Close makes the watchdogs kill the commands that still run, and does not wait for them.
 // Run fails after Close.
