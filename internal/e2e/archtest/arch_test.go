@@ -43,7 +43,7 @@ var layers = map[string]layer{
 		testOnly: []string{module + "/conformance"}},
 	"telemetry": {folders: []string{"core", "storekit", "telemetry", "internal"}, outside: true},
 	"status":    {folders: []string{"core", "status", "internal"}},
-	"cmd":       {folders: []string{"core", "storekit", "conformance", "plugins", "status", "cmd", "internal"}, outside: true},
+	"cmd":       {folders: []string{"core", "storekit", "conformance", "plugins", "telemetry", "status", "cmd", "internal"}, outside: true},
 	"examples":  {folders: []string{"core", "storekit", "conformance", "plugins", "telemetry", "status", "examples", "internal"}, outside: true},
 	"scripts": {folders: []string{"internal"}, outside: true,
 		// Scripts must compile quickly, so only their tests may import the suite.

@@ -65,7 +65,7 @@ On Windows, only -check is available.`,
 	f.BoolVar(&flags.check, "check", false, "validate the file and print each job's name, line and next runs, without opening a store")
 	f.BoolVar(&flags.system, "system", false, "read a user name before each command, as in /etc/crontab, and run the command as that user")
 	f.StringVar(&flags.zone, "tz", "", "the time zone of crontab lines without CRON_TZ, e.g. Europe/Athens; default: the host's; a jobs file sets its own zone")
-	f.StringVar(&flags.listen, "listen", "", "serve the read-only status page and "+HealthPath+" at this `[HOST:]PORT`; HOST defaults to 127.0.0.1")
+	f.StringVar(&flags.listen, "listen", "", "serve the read-only status page, "+MetricsPath+" and "+HealthPath+" at this `[HOST:]PORT`; HOST defaults to 127.0.0.1")
 	f.DurationVar(&flags.grace, "grace", 30*time.Second, "how long running commands may continue after SIGTERM or Ctrl-C")
 	f.StringVar(&flags.logFormat, "log-format", "text", "the format of the log: text or json")
 	return cmd

@@ -39,6 +39,7 @@ type cronDaemon struct {
 	// The remaining fields are set by run.
 	runner    *shell.Runner
 	scheduler *core.Scheduler
+	metrics   *cronMetrics      // nil without -listen
 	inherited []string          // the environment that commands inherit
 	desc      store.Description // the store's last known description, or permissiveStore
 	jobs      []crontab.Job     // the jobs of the file that was applied last
@@ -59,6 +60,11 @@ func (d *cronDaemon) run(ctx context.Context) (err error) {
 	if err != nil {
 		return cli.Usage(err)
 	}
+	if d.address != "" {
+		if d.metrics, err = newCronMetrics(); err != nil {
+			return err
+		}
+	}
 	plugin, client, err := d.openStore(ctx)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -71,7 +77,7 @@ func (d *cronDaemon) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, d.runner.Close()) }()
-	if d.scheduler, err = core.New(client, core.Options{Grace: d.grace, Logger: d.log}); err != nil {
+	if d.scheduler, err = core.New(d.metrics.attach(client, core.Options{Grace: d.grace, Logger: d.log})); err != nil {
 		return err
 	}
 	d.inherited = d.where.CommandEnv(os.Environ())
@@ -123,7 +129,7 @@ func (d *cronDaemon) openStore(ctx context.Context) (storeflags.Plugin, *storeki
 	if os.Getenv("GOGC") == "" {
 		p.Env = append([]string{"GOGC=" + strconv.Itoa(cronGCPercent)}, p.Env...) // -env takes precedence
 	}
-	p.Logger, p.StartWithoutStore = d.log, true
+	p.Logger, p.OnEvent, p.StartWithoutStore = d.log, d.metrics.onPluginEvent, true
 	client, err := storekit.Open(ctx, p.Plugin)
 	return p, client, p.AddHint(err, storeflags.HintMissing)
 }

@@ -38,23 +38,26 @@ func listenAddress(flag string) (string, error) {
 	return net.JoinHostPort(cmp.Or(host, "127.0.0.1"), port), nil
 }
 
-// startServer serves the status page and the health endpoint until stop is called.
+// startServer serves the status page, the metrics and the health endpoint until stop is called.
 func (d *cronDaemon) startServer(title string) (stop func(), err error) {
 	l, err := net.Listen("tcp", d.address)
 	if err != nil {
 		return nil, fmt.Errorf("%w; choose another address with -listen", err)
 	}
 	page := status.New(d.scheduler, status.Options{Title: title, Logger: d.log})
+	var metrics http.Handler = d.metrics
 	if l.Addr().(*net.TCPAddr).IP.IsLoopback() {
-		page = uicmd.LoopbackOnly(page)
+		page, metrics = uicmd.LoopbackOnly(page), uicmd.LoopbackOnly(metrics)
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/{$}", page)
+	mux.Handle("GET "+MetricsPath, metrics)
 	mux.HandleFunc("GET "+HealthPath, d.serveHealth)
 	d.log.Info("serving the status page", "url", "http://"+l.Addr().String()+"/")
 
 	ctx, cancel := context.WithCancel(context.Background())
 	var serving sync.WaitGroup
+	serving.Go(func() { d.metrics.seedJobs(ctx, d.scheduler) })
 	serving.Go(func() {
 		if err := uicmd.Serve(ctx, l, mux); err != nil {
 			d.log.Error("the status page is no longer served", "err", err)

@@ -1,0 +1,101 @@
+package croncmd
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	sdkmetric "go.opentelemetry.io/otel/sdk/metric"
+	"go.opentelemetry.io/otel/sdk/metric/metricdata"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/storekit"
+	"github.com/anarchon-go/anarchon/telemetry"
+)
+
+// MetricsPath is the path at which -listen serves the metrics.
+const MetricsPath = "/metrics"
+
+// seedRetryDelay is the delay before a job's last success is read again after an error.
+const seedRetryDelay = 10 * time.Second
+
+// cronMetrics records the metrics of package telemetry and serves them to Prometheus. The hooks of a
+// nil *cronMetrics do nothing, so that a daemon without -listen spends no memory on metrics.
+type cronMetrics struct {
+	telemetry *telemetry.Telemetry
+	reader    *sdkmetric.ManualReader
+	jobAdded  chan struct{} // wakes seedJobs
+}
+
+func newCronMetrics() (*cronMetrics, error) {
+	m := &cronMetrics{reader: sdkmetric.NewManualReader(), jobAdded: make(chan struct{}, 1)}
+	// The file bounds the number of series. With the SDK's limit, a long file would lose job names.
+	provider := sdkmetric.NewMeterProvider(sdkmetric.WithReader(m.reader), sdkmetric.WithCardinalityLimit(0))
+	var err error
+	m.telemetry, err = telemetry.New(telemetry.Config{MeterProvider: provider, DropRemovedJobs: true})
+	return m, err
+}
+
+// onPluginEvent is the [storekit.Plugin.OnEvent] of the daemon's plugin.
+func (m *cronMetrics) onPluginEvent(e storekit.Event) {
+	if m != nil {
+		m.telemetry.OnPluginEvent(e)
+	}
+}
+
+// attach returns the arguments of [core.New] with the hooks that record the metrics.
+func (m *cronMetrics) attach(s store.Store, opts core.Options) (store.Store, core.Options) {
+	if m == nil {
+		return s, opts
+	}
+	opts.OnEvent = core.CombineListeners(opts.OnEvent, func(e core.Event) {
+		if _, ok := e.(core.Added); ok {
+			select {
+			case m.jobAdded <- struct{}{}:
+			default:
+			}
+		}
+	})
+	return m.telemetry.Attach(s, opts)
+}
+
+// seedJobs reads the last success of each job of s from the store once, until ctx is done. The alert
+// for a job that has not succeeded depends on that time.
+func (m *cronMetrics) seedJobs(ctx context.Context, s *core.Scheduler) {
+	var seeded map[string]bool
+	for {
+		var retry <-chan time.Time
+		current := map[string]bool{}
+		for _, job := range s.Jobs() {
+			current[job.Name] = seeded[job.Name] || m.seedJob(ctx, s.Store(), job.Name) == nil
+			if !current[job.Name] && retry == nil {
+				retry = time.After(seedRetryDelay)
+			}
+		}
+		seeded = current
+		select {
+		case <-m.jobAdded:
+		case <-retry:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (m *cronMetrics) seedJob(ctx context.Context, s store.Store, job string) error {
+	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
+	defer cancel()
+	return m.telemetry.Seed(ctx, s, job)
+}
+
+// ServeHTTP responds with the metrics in the Prometheus text format.
+func (m *cronMetrics) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var collected metricdata.ResourceMetrics
+	if err := m.reader.Collect(r.Context(), &collected); err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+	w.Write(formatPrometheus(collected))
+}
