@@ -110,7 +110,7 @@ func (p Plugin) AddHint(err error, noStore string) error {
 	switch {
 	case err != nil && len(lacking) > 0:
 		if p.Config["url"] == nil && p.Config["path"] == nil && (p.Has("url") || p.Has("path")) {
-			return fmt.Errorf("%w\nno store is selected; give -store URL, or %s", err, strings.Join(lacking, " "))
+			return fmt.Errorf("%w\nno store is selected; give -store URL, or %s%s", err, strings.Join(lacking, " "), defaultDatabasesHint())
 		}
 		return fmt.Errorf("%w\ngive %s", err, strings.Join(lacking, " "))
 	case p.isUnset("create") && IsMissingStore(err):

@@ -38,10 +38,6 @@ func LoopbackOnly(page http.Handler) http.Handler {
 			http.Error(w, fmt.Sprintf("This page is served only to this machine, not for the host %q. Open it at http://127.0.0.1", host), http.StatusMisdirectedRequest)
 			return
 		}
-		if r.URL.Path != "/" {
-			http.NotFound(w, r)
-			return
-		}
 		page.ServeHTTP(w, r)
 	})
 }

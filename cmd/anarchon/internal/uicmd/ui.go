@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/http"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -62,7 +63,9 @@ ssh -L 8080:127.0.0.1:8080 HOST. A service can also serve the page itself: see p
 				return fmt.Errorf("%w; choose another port with -port, or -port 0 for any free port", err)
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "http://%s/ shows the jobs of %s, until Ctrl-C\n", l.Addr(), output.Sanitize(title))
-			return Serve(cmd.Context(), l, LoopbackOnly(page))
+			mux := http.NewServeMux()
+			mux.Handle("/{$}", page)
+			return Serve(cmd.Context(), l, LoopbackOnly(mux))
 		},
 	}
 	where.Add(cmd)

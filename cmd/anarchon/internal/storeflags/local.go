@@ -1,0 +1,62 @@
+package storeflags
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// maxListedDatabases bounds the default databases that an error lists.
+const maxListedDatabases = 10
+
+var (
+	// UnsafeInPath matches the characters that a shell might interpret.
+	UnsafeInPath = regexp.MustCompile(`[^\w./-]`)
+	// defaultDatabaseName matches the file names that anarchon cron gives its default databases.
+	defaultDatabaseName = regexp.MustCompile(`-[0-9a-f]{12}\.db$`)
+)
+
+// StateDir returns the directory in which anarchon cron keeps a database when no store is given.
+func StateDir() (string, error) {
+	if dirs := filepath.SplitList(os.Getenv("STATE_DIRECTORY")); len(dirs) > 0 && filepath.IsAbs(dirs[0]) { // set by systemd
+		return dirs[0], nil
+	}
+	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
+		return filepath.Join(dir, "anarchon"), nil
+	}
+	home, err := os.UserHomeDir()
+	return filepath.Join(home, ".local", "state", "anarchon"), err
+}
+
+// DatabaseFlag returns the flag that points a command at an SQLite file, quoted for a shell.
+func DatabaseFlag(path string) string {
+	if UnsafeInPath.MatchString(path) {
+		path = "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+	}
+	return "-store sqlite:" + path
+}
+
+// defaultDatabasesHint returns lines that name the default databases of anarchon cron, or "" if
+// there are none. A command does not open one by itself, because a script whose ANARCHON_STORE is
+// missing would then check or pause the wrong store, and succeed.
+func defaultDatabasesHint() string {
+	dir, err := StateDir()
+	if err != nil {
+		return ""
+	}
+	entries, _ := os.ReadDir(dir) // the hint is optional
+	var flags []string
+	for _, entry := range entries {
+		if defaultDatabaseName.MatchString(entry.Name()) {
+			flags = append(flags, DatabaseFlag(filepath.Join(dir, entry.Name())))
+		}
+	}
+	if len(flags) == 0 {
+		return ""
+	}
+	if len(flags) > maxListedDatabases {
+		flags = append(flags[:maxListedDatabases], "…")
+	}
+	return "\nfor a crontab that anarchon cron runs on this host without a store, add its flag:\n  " + strings.Join(flags, "\n  ")
+}
