@@ -44,7 +44,7 @@ unreachable.`,
 		Version: version.String(),
 	}
 	root.AddCommand(
-		croncmd.Command(),
+		croncmd.StopOnQuit(croncmd.Command()),
 		democmd.Command(),
 		runscmd.Command(),
 		uicmd.Command(),

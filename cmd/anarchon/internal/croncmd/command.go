@@ -1,6 +1,7 @@
 package croncmd
 
 import (
+	"cmp"
 	"context"
 	"os/user"
 	"slices"
@@ -13,15 +14,25 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 )
 
+// defaultLease is the scheduler's lease for a job that sets none.
+const defaultLease = 30 * time.Second
+
 // commandHandler returns a handler that runs the job's command. Later sources of variables override
 // earlier ones: the base environment, the file, and the run.
 func commandHandler(runner *shell.Runner, job crontab.Job, inherited []string) core.Handler {
 	return func(ctx context.Context, run core.Run) error {
 		return runner.Run(ctx, shell.Command{
-			Job: job.Name, Script: job.Command, Shell: job.Shell, User: job.User, KillAfter: killDelay(job),
+			Job: job.Name, Slot: run.ScheduledAt, Script: job.Command, Shell: job.Shell, User: job.User,
+			Timeout: job.Timeout, KillAfter: killDelay(job), CrashKillAfter: crashKillDelay(job),
 			Env: slices.Concat(baseEnv(job, inherited), job.Env, runEnv(run)),
 		})
 	}
+}
+
+// crashKillDelay returns the time between SIGTERM and SIGKILL after this process has died. It is a
+// small part of the lease, because the command must be dead before another host can start the job.
+func crashKillDelay(job crontab.Job) time.Duration {
+	return min(killDelay(job), cmp.Or(job.Timing.Lease, defaultLease)/6)
 }
 
 // baseEnv returns the environment to which the variables of the file and the run are added. A

@@ -2,7 +2,14 @@
 
 package croncmd
 
-import "os"
+import (
+	"os"
+
+	"github.com/spf13/cobra"
+)
 
 // reloadSignals is empty, because anarchon cron runs commands only on Unix.
 var reloadSignals []os.Signal
+
+// StopOnQuit returns cmd, because this platform has no SIGQUIT.
+func StopOnQuit(cmd *cobra.Command) *cobra.Command { return cmd }

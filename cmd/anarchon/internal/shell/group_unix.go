@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
 	"slices"
 	"syscall"
 	"time"
@@ -15,23 +14,20 @@ import (
 // Polling for the end of a group backs off from minPollInterval to maxPollInterval.
 const (
 	minPollInterval = 2 * time.Millisecond
-	maxPollInterval = 100 * time.Millisecond
+	maxPollInterval = 250 * time.Millisecond
 )
 
-// group is the process group of a command. Its methods must be called from one goroutine.
+// group is the set of a command's processes. Its methods must not be called concurrently.
 type group struct {
-	id       int
-	log      *slog.Logger
-	shell    *os.Process
-	lifeline *lifeline
-	// watchdog is reaped only by close or after its replacement has started, which reserves id.
-	watchdog    *watchdog
-	watchdogErr error         // why the watchdog could not be replaced
-	exited      chan struct{} // closed when the shell has exited
-	exitErr     error         // valid after exited is closed
-	// subgroups are the groups that descendants of the shell led when termination began. No watchdog
-	// reserves their ids, so each poll removes the groups that have become empty.
-	subgroups []int
+	log *slog.Logger
+	// sessions holds the shell's session and, once termination has begun, those of its descendants.
+	// Each poll removes the sessions that have ended, because their ids can be reused.
+	sessions      []*session
+	watchdog      *watchdog
+	startWatchdog func() (*watchdog, error)
+	watchdogErr   error         // why the watchdog could not be replaced
+	exited        chan struct{} // closed when the shell has exited
+	exitErr       error         // valid after exited is closed
 }
 
 // waitForShell reports whether the shell exited before ctx was done.
@@ -57,15 +53,12 @@ func (g *group) shellExited() bool {
 	}
 }
 
-// waitUntilEmpty reports whether all processes but the watchdog exited before the timeout and
-// before ctx was done.
-func (g *group) waitUntilEmpty(ctx context.Context, timeout time.Duration) bool {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	for interval := minPollInterval; !g.isEmpty(); interval = min(2*interval, maxPollInterval) {
+// poll reports whether condition became true before ctx was done.
+func (g *group) poll(ctx context.Context, condition func() bool) bool {
+	for interval := minPollInterval; !condition(); interval = min(2*interval, maxPollInterval) {
 		select {
 		case <-ctx.Done():
-			return g.isEmpty()
+			return condition()
 		case <-g.watchdog.died:
 			g.replaceWatchdog()
 		case <-time.After(interval):
@@ -75,52 +68,80 @@ func (g *group) waitUntilEmpty(ctx context.Context, timeout time.Duration) bool 
 }
 
 func (g *group) isEmpty() bool {
-	g.subgroups = slices.DeleteFunc(g.subgroups, func(id int) bool { return len(groupMembers(id)) == 0 })
-	return g.shellExited() && len(g.subgroups) == 0 && !slices.ContainsFunc(groupMembers(g.id), func(pid int) bool {
-		return pid != g.watchdog.cmd.Process.Pid
-	})
+	g.sessions = slices.DeleteFunc(g.sessions, (*session).hasEnded)
+	return len(g.sessions) == 0 && g.shellExited()
 }
 
-// terminate sends SIGTERM and waits up to timeout for the processes to exit.
-func (g *group) terminate(timeout time.Duration) {
-	g.subgroups = subgroups(g.id) // The shell's id is the group's id, so it has not been reused.
-	g.signal(syscall.SIGTERM)
-	g.signal(syscall.SIGCONT) // A stopped process cannot handle SIGTERM.
-	g.waitUntilEmpty(context.Background(), timeout)
-}
-
-func (g *group) signal(s syscall.Signal) {
-	syscall.Kill(-g.id, s)
-	for _, id := range g.subgroups {
-		syscall.Kill(-id, s)
+// findProcesses updates the members of the sessions, and adds the sessions of their descendants.
+func (g *group) findProcesses() {
+	for i := 0; i < len(g.sessions); i++ {
+		g.sessions[i].refresh()
+		for _, id := range g.sessions[i].childSessions() {
+			if !slices.ContainsFunc(g.sessions, func(s *session) bool { return s.id == id }) {
+				g.sessions = append(g.sessions, &session{id: id})
+			}
+		}
 	}
 }
 
-func (g *group) kill() {
-	g.signal(syscall.SIGKILL)
-	g.shell.Kill() // The shell may have moved to another group.
+func (g *group) signal(sig syscall.Signal) {
+	for _, s := range g.sessions {
+		s.signal(sig)
+	}
 }
 
-// replaceWatchdog starts a new watchdog. If that fails, it kills the group, because the command
+// terminate sends SIGTERM, and SIGKILL after killAfter. It reports whether all processes have
+// exited. Otherwise it has logged the processes that it has no permission to kill.
+func (g *group) terminate(killAfter time.Duration) bool {
+	g.findProcesses()
+	g.signal(syscall.SIGTERM)
+	g.signal(syscall.SIGCONT) // A stopped process cannot handle SIGTERM.
+	ctx, cancel := context.WithTimeout(context.Background(), killAfter)
+	defer cancel()
+	if g.poll(ctx, g.isEmpty) {
+		return true
+	}
+	g.findProcesses()
+	var unkillable []int
+	g.poll(context.Background(), func() bool {
+		if g.kill() {
+			return true
+		}
+		for _, s := range g.sessions {
+			unkillable = append(unkillable, s.unkillable()...)
+		}
+		return len(unkillable) > 0
+	})
+	if len(unkillable) > 0 {
+		g.log.Error("command's processes cannot be killed: they belong to another user", "pids", unkillable,
+			"remedy", "kill them as root; replace sudo with a user column and -system, or make the command exit on SIGTERM")
+	}
+	return len(unkillable) == 0
+}
+
+// kill sends SIGKILL, and reports whether all processes have exited.
+func (g *group) kill() bool {
+	g.signal(syscall.SIGKILL)
+	return g.isEmpty()
+}
+
+// replaceWatchdog starts a new watchdog. If that fails, it terminates the group, because the command
 // could otherwise outlive this process.
 func (g *group) replaceWatchdog() {
-	replacement, err := startWatchdog(g.id, g.lifeline)
+	g.watchdog.stop()
+	replacement, err := g.startWatchdog()
 	if err != nil {
 		g.watchdogErr = err
 		g.watchdog.died = nil
-		g.kill()
+		g.terminate(g.watchdog.killAfter)
 		return
 	}
-	g.watchdog.stop()
 	g.watchdog = replacement
 	g.log.Warn("command's watchdog died and was restarted")
 }
 
-// close kills what remains of the group and returns the shell's exit error.
-func (g *group) close() error {
-	g.kill()
-	g.watchdog.stop()
-	<-g.exited
+// shellError returns the exit error of the shell, which must have exited.
+func (g *group) shellError() error {
 	if g.exitErr != nil && g.watchdogErr != nil {
 		return fmt.Errorf("%w; its watchdog died and could not be replaced: %v", g.exitErr, g.watchdogErr)
 	}

@@ -1,21 +1,31 @@
 package shell
 
-import "golang.org/x/sys/unix"
+import (
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
 
 // stateZombie is SZOMB in sys/proc.h.
 const stateZombie = 5
 
-// groupMembers returns the processes of a group, except zombies. It returns nil if the query fails.
-func groupMembers(groupID int) []int {
-	processes, _ := unix.SysctlKinfoProcSlice("kern.proc.pgrp", groupID)
+// sessionExists reports whether the first process group of a session has processes, including zombies.
+func sessionExists(id int) bool { return syscall.Kill(-id, 0) != syscall.ESRCH }
+
+// sessionMembers returns the processes of the first process group of a session, including zombies.
+func sessionMembers(id int) []int {
+	processes, _ := unix.SysctlKinfoProcSlice("kern.proc.pgrp", id)
 	var members []int
 	for _, p := range processes {
-		if p.Proc.P_stat != stateZombie {
-			members = append(members, int(p.Proc.P_pid))
-		}
+		members = append(members, int(p.Proc.P_pid))
 	}
 	return members
 }
 
-// subgroups returns nil, because descendants are followed only on Linux.
-func subgroups(int) []int { return nil }
+func isZombie(pid int) bool {
+	p, err := unix.SysctlKinfoProc("kern.proc.pid", pid)
+	return err == nil && p.Proc.P_stat == stateZombie
+}
+
+// children returns nil, because descendants are followed only on Linux.
+func children(int) []int { return nil }

@@ -6,50 +6,93 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
 )
 
-// groupMembers returns the processes of a group, except zombies. It returns nil without /proc.
-func groupMembers(groupID int) []int {
-	entries, _ := os.ReadDir("/proc")
-	var members []int
-	for _, entry := range entries {
-		pid, err := strconv.Atoi(entry.Name())
-		if err != nil {
-			continue
-		}
-		if id, err := syscall.Getpgid(pid); err != nil || id != groupID {
-			continue
-		}
-		// The state follows the name, which is in parentheses and may contain any character.
-		stat, err := os.ReadFile("/proc/" + entry.Name() + "/stat")
-		if err == nil && !bytes.HasPrefix(stat[bytes.LastIndexByte(stat, ')')+1:], []byte(" Z")) {
-			members = append(members, pid)
-		}
-	}
-	return members
+// minScanInterval is the time from the end of one scan of /proc to the start of the next.
+const minScanInterval = 50 * time.Millisecond
+
+// lastScan is shared by all commands, so that the number of scans does not grow with their number.
+var lastScan struct {
+	sync.Mutex
+	start, end time.Time
+	sessions   map[int][]int // the processes of each session
 }
 
-// subgroups returns the process groups that descendants of a process lead. It returns nil if /proc
-// is missing or belongs to another PID namespace, where the same ids denote other processes.
-func subgroups(pid int) []int {
-	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
+// sessionExists reports whether a session may have processes, including zombies, without a scan.
+func sessionExists(id int) bool {
+	if syscall.Kill(-id, 0) != syscall.ESRCH {
+		return true
+	}
+	// No signal addresses a session, but F_SETOWN accepts an id for as long as a session uses it.
+	fd, err := unix.Eventfd(0, unix.EFD_CLOEXEC)
+	if err != nil {
+		return false
+	}
+	defer unix.Close(fd)
+	_, err = unix.FcntlInt(uintptr(fd), unix.F_SETOWN, id)
+	return err == nil
+}
+
+// sessionMembers returns the visible processes of a session, including zombies, from a scan that
+// started after the call.
+func sessionMembers(id int) []int {
+	called := time.Now()
+	lastScan.Lock()
+	defer lastScan.Unlock()
+	if !lastScan.start.After(called) {
+		time.Sleep(minScanInterval - time.Since(lastScan.end))
+		lastScan.start = time.Now()
+		lastScan.sessions = scanSessions()
+		lastScan.end = time.Now()
+	}
+	return lastScan.sessions[id]
+}
+
+func scanSessions() map[int][]int {
+	if !hasOwnProc() {
 		return nil
 	}
-	var groups []int
-	lists, _ := filepath.Glob("/proc/" + strconv.Itoa(pid) + "/task/*/children")
-	for _, list := range lists {
-		children, _ := os.ReadFile(list) // The thread may have exited.
-		for word := range strings.FieldsSeq(string(children)) {
-			child, err := strconv.Atoi(word)
-			if err != nil {
-				continue
+	sessions := map[int][]int{}
+	entries, _ := os.ReadDir("/proc")
+	for _, entry := range entries {
+		if pid, err := strconv.Atoi(entry.Name()); err == nil {
+			if id, err := unix.Getsid(pid); err == nil {
+				sessions[id] = append(sessions[id], pid)
 			}
-			if id, err := syscall.Getpgid(child); err == nil && id == child {
-				groups = append(groups, id)
-			}
-			groups = append(groups, subgroups(child)...)
 		}
 	}
-	return groups
+	return sessions
+}
+
+// hasOwnProc reports false if /proc is missing or belongs to another PID namespace, where the same
+// ids denote other processes.
+func hasOwnProc() bool {
+	self, _ := os.Readlink("/proc/self")
+	return self == strconv.Itoa(os.Getpid())
+}
+
+func isZombie(pid int) bool {
+	// The state follows the name, which is in parentheses and may contain any character.
+	stat, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
+	return bytes.HasPrefix(stat[bytes.LastIndexByte(stat, ')')+1:], []byte(" Z"))
+}
+
+// children returns the child processes of a process that sessionMembers returned.
+func children(pid int) []int {
+	var pids []int
+	lists, _ := filepath.Glob("/proc/" + strconv.Itoa(pid) + "/task/*/children")
+	for _, list := range lists {
+		text, _ := os.ReadFile(list) // The thread may have exited.
+		for word := range strings.FieldsSeq(string(text)) {
+			if child, err := strconv.Atoi(word); err == nil {
+				pids = append(pids, child)
+			}
+		}
+	}
+	return pids
 }

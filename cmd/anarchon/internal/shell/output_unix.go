@@ -14,6 +14,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -22,17 +24,20 @@ const (
 	// maxTailBytes leaves room for the exit status and a cause within the 2,000 characters that
 	// the history keeps of an error.
 	maxTailBytes = 1500
+	// maxStreamBytes limits each of Error.Stdout and Error.Stderr.
+	maxStreamBytes = 4 << 10
 )
 
 // output logs what a command writes to the pipes stdout and stderr.
 type output struct {
 	stdout, stderr *os.File
+	readers        []*os.File
 	stdoutTail     tail
 	stderrTail     tail
 	done           chan struct{} // closed when both streams have ended
 }
 
-func captureOutput(log *slog.Logger) (*output, error) {
+func captureOutput(log *slog.Logger, script string) (*output, error) {
 	stdoutReader, stdout, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -43,7 +48,9 @@ func captureOutput(log *slog.Logger) (*output, error) {
 		stdout.Close()
 		return nil, err
 	}
-	o := &output{stdout: stdout, stderr: stderr, done: make(chan struct{})}
+	o := &output{stdout: stdout, stderr: stderr, readers: []*os.File{stdoutReader, stderrReader}, done: make(chan struct{})}
+	// A syntax error can quote the script twice, and is recognized only by the start of its lines.
+	o.stderrTail.extra = 2 * len(script)
 	logStream := func(name string, r io.Reader) {
 		readLines(r, func(line string) { log.Info("command output", "stream", name, "line", line) })
 	}
@@ -65,6 +72,22 @@ func captureOutput(log *slog.Logger) (*output, error) {
 func (o *output) closeWriters() {
 	o.stdout.Close()
 	o.stderr.Close()
+}
+
+// copyReaders returns duplicates of the pipes' read ends that are still open. Passing the originals
+// to a process would put them in blocking mode. The caller must close the duplicates.
+func (o *output) copyReaders() []*os.File {
+	var copies []*os.File
+	for _, reader := range o.readers {
+		if conn, err := reader.SyscallConn(); err == nil {
+			conn.Control(func(fd uintptr) {
+				if duplicate, err := unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0); err == nil {
+					copies = append(copies, os.NewFile(uintptr(duplicate), reader.Name()))
+				}
+			})
+		}
+	}
+	return copies
 }
 
 // wait waits up to timeout for the streams to end. Logging continues afterwards, because closing
@@ -117,28 +140,33 @@ func printable(data []byte) string {
 
 // tail keeps the end of what is written to it. It is safe for concurrent use.
 type tail struct {
-	mu   sync.Mutex
-	data []byte
+	mu    sync.Mutex
+	data  []byte
+	extra int // bytes to keep in addition to the usual amount
 }
 
 func (t *tail) Write(p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.data = append(t.data, p...)
-	// Keep more than String returns, so that String can detect truncation after trimming.
-	if excess := len(t.data) - 2*maxTailBytes; excess > 0 {
+	// Keep more than is reported, so that lastText can detect truncation after trimming.
+	if excess := len(t.data) - 2*maxStreamBytes - t.extra; excess > 0 {
 		t.data = t.data[:copy(t.data, t.data[excess:])]
 	}
 	return len(p), nil
 }
 
-// String returns up to maxTailBytes of printable text, after an ellipsis if there was more.
+// String returns what was kept as printable text.
 func (t *tail) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	text := printable(bytes.TrimSpace(t.data))
-	if len(text) <= maxTailBytes {
+	return printable(bytes.TrimSpace(t.data))
+}
+
+// lastText returns the last limit bytes of text, after an ellipsis if there was more.
+func lastText(text string, limit int) string {
+	if len(text) <= limit {
 		return text
 	}
-	return "…" + strings.ToValidUTF8(text[len(text)-maxTailBytes:], "")
+	return "…" + strings.ToValidUTF8(text[len(text)-limit:], "")
 }

@@ -36,8 +36,8 @@ func TestTailIsBoundedText(t *testing.T) {
 			end.Write([]byte(strings.Repeat(filler, 1000)))
 		}
 		end.Write([]byte("last\n"))
-		got := end.String()
-		if len(end.data) > 2*maxTailBytes || len(got) > maxTailBytes+len("…") {
+		got := lastText(end.String(), maxTailBytes)
+		if len(end.data) > 2*maxStreamBytes || len(got) > maxTailBytes+len("…") {
 			t.Errorf("%q: kept %d bytes and returned %d", filler, len(end.data), len(got))
 		}
 		if !utf8.ValidString(got) || !strings.HasPrefix(got, "…") || !strings.HasSuffix(got, "last") {

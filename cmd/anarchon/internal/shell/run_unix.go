@@ -8,7 +8,10 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
+	"slices"
 	"syscall"
+	"time"
 )
 
 const systemShell = "/bin/sh"
@@ -17,6 +20,12 @@ const systemShell = "/bin/sh"
 // watchdog is ready, the read fails and the command never starts.
 const gateScript = `read -r anarchon_gate && exec "$0" -c "$1"`
 
+// shellVariable matches an entry of the environment that every shell passes on.
+var shellVariable = regexp.MustCompile(`^[A-Za-z_]\w*=`)
+
+// slotLayout is the format of a slot in the scheduler's log lines.
+const slotLayout = "2006-01-02T15:04:05.999Z07:00"
+
 func checkPlatform() error {
 	if _, err := exec.LookPath(systemShell); err != nil {
 		return fmt.Errorf("running commands requires %s; install a shell or use an image that has one: %w", systemShell, err)
@@ -24,21 +33,27 @@ func checkPlatform() error {
 	return nil
 }
 
-// Run executes c and waits for its process group to end. If the command fails, the error has the
-// exit status or signal and the end of stderr.
+// Run executes c and waits for its shell to exit. Processes that remain continue as background work.
+// If the command fails, the error is an [*Error], whose text has the exit status or signal and the
+// end of stderr.
 //
-// When ctx is done, the group receives SIGTERM, and SIGKILL after c.KillAfter. The error then wraps
-// the cause of ctx, even if the command exits with status 0. Once the shell has exited, ctx no
-// longer affects the result.
+// When ctx is done, the command's processes receive SIGTERM, and SIGKILL after c.KillAfter. Run then
+// waits for all of them, even for those that it has no permission to kill. The error wraps the cause
+// of ctx, even if the command exits with status 0. Once the shell has exited, ctx has no effect.
 func (r *Runner) Run(ctx context.Context, c Command) error {
 	if ctx.Err() != nil {
 		return notStarted(context.Cause(ctx))
 	}
+	c.Shell = cmp.Or(c.Shell, systemShell)
 	log := r.log.With("job", c.Job)
-	out, err := captureOutput(log)
+	if !c.Slot.IsZero() {
+		log = log.With("slot", c.Slot.UTC().Format(slotLayout))
+	}
+	out, err := captureOutput(log, c.Script)
 	if err != nil {
 		return notStarted(err)
 	}
+	started := time.Now()
 	g, err := r.start(c, out)
 	out.closeWriters()
 	if err != nil {
@@ -47,72 +62,130 @@ func (r *Runner) Run(ctx context.Context, c Command) error {
 	g.log = log
 
 	var cause error
-	if g.waitForShell(ctx) {
-		if !g.waitUntilEmpty(ctx, r.linger) {
-			log.Warn("command left background processes, which are being stopped")
-			g.terminate(c.KillAfter)
-		}
-	} else {
+	if !g.waitForShell(ctx) {
 		cause = context.Cause(ctx)
-		g.terminate(c.KillAfter)
+		if !g.terminate(c.KillAfter) {
+			g.poll(context.Background(), g.kill)
+		}
 	}
-	err = g.close()
-	out.wait(r.linger)
-	if err = runError(cause, err, out.stderrTail.String()); err != nil {
-		return &Error{Stdout: out.stdoutTail.String(), Stderr: out.stderrTail.String(), err: err}
+	exit := g.shellError()
+	hasBackground := len(g.sessions) > 0 && sessionExists(g.sessions[0].id)
+	if hasBackground {
+		r.background.start(func(ctx context.Context) {
+			g.watchBackground(ctx, c, started)
+			out.wait(r.linger)
+		})
+	} else {
+		g.watchdog.stop()
 	}
-	return nil
+	if !hasBackground || exit != nil {
+		out.wait(r.linger)
+	}
+	if cause == nil && exit == nil {
+		return nil
+	}
+	stderr := out.stderrTail.String()
+	return &Error{
+		Stdout: lastText(out.stdoutTail.String(), maxStreamBytes),
+		Stderr: lastText(stderr, maxStreamBytes),
+		err:    runError(cause, exit, lastText(hideSyntaxErrors(stderr, c.Shell), maxTailBytes)),
+	}
 }
 
 func notStarted(err error) error {
 	return &Error{err: fmt.Errorf("command not started: %w", err)}
 }
 
-// start starts c in a new process group with a watchdog.
-func (r *Runner) start(c Command, out *output) (*group, error) {
-	script := gateScript
-	if c.Input == "" {
-		script += " </dev/null"
+// watchBackground waits for the processes that remain after the shell. It terminates them at the
+// command's timeout, or when shutdown is done.
+func (g *group) watchBackground(shutdown context.Context, c Command, started time.Time) {
+	ctx := shutdown
+	if c.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, started.Add(c.Timeout))
+		defer cancel()
 	}
-	cmd := exec.Command(systemShell, "-c", script, cmp.Or(c.Shell, systemShell), c.Script)
-	cmd.Env = append([]string{}, c.Env...) // A nil Env would inherit this process's environment.
-	cmd.Stdout, cmd.Stderr = out.stdout, out.stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if c.User != "" {
-		if err := setUser(cmd, c.User); err != nil {
-			return nil, err
+	if !g.poll(ctx, g.isEmpty) {
+		why := "timeout"
+		if shutdown.Err() != nil {
+			why = "shutdown"
 		}
+		g.log.Warn("command left background processes, which are being stopped", "why", why)
+		g.terminate(c.KillAfter)
 	}
-	gateReader, gate, err := os.Pipe()
+	g.watchdog.stop()
+}
+
+// needsDirectStart reports whether the gate could drop a variable, such as my.var, that the command's
+// shell would receive. Restoring the variable with env(1) would show its value in the process list.
+func needsDirectStart(c Command) bool {
+	return c.Shell != systemShell && slices.ContainsFunc(c.Env, func(entry string) bool { return !shellVariable.MatchString(entry) })
+}
+
+// shellCommand returns the process for c, and the text to write to its standard input.
+func shellCommand(c Command) (cmd *exec.Cmd, input string, err error) {
+	switch {
+	case needsDirectStart(c):
+		cmd, input = exec.Command(c.Shell, "-c", c.Script), c.Input
+	case c.Input == "":
+		cmd, input = exec.Command(systemShell, "-c", gateScript+" </dev/null", c.Shell, c.Script), "\n"
+	default:
+		cmd, input = exec.Command(systemShell, "-c", gateScript, c.Shell, c.Script), "\n"+c.Input
+	}
+	cmd.Env = append(slices.Clone(c.Env), "SHELL="+c.Shell)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	if c.User != "" {
+		err = setUser(cmd, c.User)
+	}
+	return cmd, input, err
+}
+
+// start starts c in a new session with a watchdog.
+func (r *Runner) start(c Command, out *output) (*group, error) {
+	if r.lifeline.isClosed() {
+		return nil, errClosed
+	}
+	cmd, input, err := shellCommand(c)
 	if err != nil {
 		return nil, err
 	}
-	defer gateReader.Close()
-	cmd.Stdin = gateReader
+	cmd.Stdout, cmd.Stderr = out.stdout, out.stderr
+	stdinReader, stdin, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer stdinReader.Close()
+	if input != "" {
+		cmd.Stdin = stdinReader
+	}
 	if err := cmd.Start(); err != nil {
-		gate.Close()
+		stdin.Close()
 		return nil, err
 	}
-	dog, err := startWatchdog(cmd.Process.Pid, r.lifeline)
-	if err != nil {
-		gate.Close()
+	id, killAfter := cmd.Process.Pid, cmp.Or(c.CrashKillAfter, time.Second)
+	g := &group{
+		sessions:      []*session{{id: id}},
+		startWatchdog: func() (*watchdog, error) { return startWatchdog(id, killAfter, r.lifeline, out) },
+		exited:        make(chan struct{}),
+	}
+	if g.watchdog, err = g.startWatchdog(); err != nil {
+		stdin.Close()
+		g.signal(syscall.SIGKILL)
 		cmd.Wait()
 		return nil, err
 	}
-	g := &group{id: cmd.Process.Pid, shell: cmd.Process, watchdog: dog, lifeline: r.lifeline, exited: make(chan struct{})}
 	go func() {
 		g.exitErr = cmd.Wait()
 		close(g.exited)
 	}()
-	// If the write fails, the shell exits with an error when the gate is closed.
 	go func() {
-		gate.WriteString("\n" + c.Input)
-		gate.Close()
+		stdin.WriteString(input) // The write fails if the command ends without reading everything.
+		stdin.Close()
 	}()
 	return g, nil
 }
 
-// runError combines the cause of a cancellation and the shell's exit error, which may both be nil.
+// runError combines the cause of a cancellation and the shell's exit error, of which one may be nil.
 func runError(cause, exit error, stderr string) error {
 	err := exit
 	switch {
@@ -121,7 +194,7 @@ func runError(cause, exit error, stderr string) error {
 	case cause != nil:
 		err = fmt.Errorf("%w (exit status 0)", cause)
 	}
-	if err == nil || stderr == "" {
+	if stderr == "" {
 		return err
 	}
 	return fmt.Errorf("%w; stderr: %s", err, stderr)

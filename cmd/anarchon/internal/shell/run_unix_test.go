@@ -137,6 +137,56 @@ func TestRunReportsFailure(t *testing.T) {
 	}
 }
 
+func TestRunPassesInputAndReturnsBothStreams(t *testing.T) {
+	f := newFixture(t)
+	err := f.run(Command{Script: `cat; echo oops >&2; exit 1`, Input: strings.Repeat("x", 1<<17) + "\nend", Slot: time.UnixMilli(1500)})
+	failure, ok := errors.AsType[*Error](err)
+	if !ok || err.Error() != "exit status 1; stderr: oops" {
+		t.Fatalf("got %v, want an *Error without stdout in its text", err)
+	}
+	if !strings.HasSuffix(failure.Stdout, "x\nend") || len(failure.Stdout) > maxStreamBytes+len("…") || failure.Stderr != "oops" {
+		t.Errorf("got stdout %q and stderr %q, want the ends of the streams", failure.Stdout, failure.Stderr)
+	}
+	f.wantLogged("job=report slot=1970-01-01T00:00:01.5Z stream=stderr line=oops\n")
+}
+
+func TestShellReceivesEnvironmentAsInCron(t *testing.T) {
+	bash, err := exec.LookPath("bash")
+	if err != nil {
+		t.Skip(err)
+	}
+	f := newFixture(t)
+	env := []string{"SHELL=/usr/sbin/nologin", "my.var=kept"}
+	for _, shell := range []string{"", bash} {
+		if err := f.run(Command{Shell: shell, Script: "env", Env: env}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	f.wantLogged(`"SHELL=/bin/sh"`, `"SHELL=`+bash+`"`, `"my.var=kept"`)
+}
+
+func TestSyntaxErrorDoesNotQuoteCommand(t *testing.T) {
+	f := newFixture(t)
+	for _, name := range []string{"sh", "bash", "zsh", "ksh", "mksh", "yash"} {
+		shell, err := exec.LookPath(name)
+		if err != nil {
+			continue
+		}
+		for _, script := range []string{
+			`echo SECRET )`, `echo "SECRET`, `if :; then :; fi SECRET`, `echo "SECRET ${a b}"`, `echo $(echo SECRET`,
+			`echo $((SECRET 1))`, `eval 'echo SECRET )'`, `echo ` + strings.Repeat("SECRET ", 5000) + `)`,
+		} {
+			if err := f.run(Command{Shell: shell, Script: script}); err != nil && strings.Contains(err.Error(), "SECRET") {
+				t.Errorf("%s -c %.40q: the error quotes the command: %.200v", name, script, err)
+			}
+		}
+	}
+	const others = "psql: syntax error at or near x\n/bin/sh: 1: backup: not found"
+	if got := hideSyntaxErrors(others, systemShell); got != others {
+		t.Errorf("got %q, want other messages unchanged", got)
+	}
+}
+
 func TestCancelLetsChildrenCleanUp(t *testing.T) {
 	f := newFixture(t)
 	ctx, cancel := context.WithCancelCause(t.Context())
@@ -168,16 +218,6 @@ func TestCancelKillsAfterDelay(t *testing.T) {
 	await.ProcessExit(t, child)
 }
 
-func TestLeftoversAreStopped(t *testing.T) {
-	f := newFixture(t)
-	f.runner.linger = 10 * time.Millisecond
-	if err := f.run(Command{KillAfter: time.Hour, Script: `sleep 600 & echo $! >$DIR/child`}); err != nil {
-		t.Error(err)
-	}
-	await.ProcessExit(t, f.pid("child"))
-	f.wantLogged("command left background processes")
-}
-
 func TestDaemonDoesNotDelayRun(t *testing.T) {
 	if _, err := exec.LookPath("setsid"); err != nil {
 		t.Skip(err)
@@ -207,21 +247,17 @@ func TestCommandsEndWithKilledScheduler(t *testing.T) {
 	await.ProcessExit(t, shell)
 }
 
-func TestWatchdogIsReplaced(t *testing.T) {
+func TestCommandCleansUpAfterKilledScheduler(t *testing.T) {
 	f := newFixture(t)
-	wait := f.start(t.Context(), Command{Script: stubbornScript})
-	shell, child := f.pid("shell"), f.pid("child")
-	for _, pid := range groupMembers(shell) {
-		if pid != shell && pid != child {
-			syscall.Kill(pid, syscall.SIGKILL)
-		}
+	// Writing to stdout would end the trap with SIGPIPE if nothing kept the pipe open.
+	scheduler, err := f.startScheduler(`trap 'echo bye; echo $$ >$DIR/cleaned; exit' TERM; echo $$ >$DIR/shell; while :; do sleep 0.05; done`, nil)
+	if err != nil {
+		t.Fatal(err)
 	}
-	await.Until(t, "a new watchdog", func() bool { return strings.Contains(f.read("log"), "was restarted") })
-	f.runner.Close()
-	if err := wait(); err == nil {
-		t.Error("the command succeeded although the Runner was closed")
-	}
-	await.ProcessExit(t, child)
+	f.pid("shell")
+	scheduler.Process.Kill()
+	scheduler.Wait()
+	f.pid("cleaned")
 }
 
 func TestCommandDoesNotStartWithoutWatchdog(t *testing.T) {

@@ -1,18 +1,17 @@
 // Package shell runs the commands of a crontab.
 //
-// Each command leads its own process group. The group also contains a watchdog: a /bin/sh process
-// that reads from a pipe to this process, and kills the group when the pipe closes. A command and
-// its children therefore end with this process, even after SIGKILL. The command does not start
-// until the watchdog is ready, and a watchdog that dies is replaced. A group is signalled only
-// while its watchdog has not been reaped, so the group's id cannot have been reused.
+// Each command leads its own session, so it has no controlling terminal. A watchdog accompanies it:
+// a /bin/sh process that reads from a pipe to this process, and terminates the command when the pipe
+// closes. A command and its children therefore end with this process, even after SIGKILL. A watchdog
+// that dies is replaced. It runs outside the command's process group, because sudo does not relay a
+// signal from that group.
 //
-// A run includes the whole group. Processes that remain a second after the shell has exited are
-// stopped like a cancelled command, because nothing would prevent them from overlapping the next run.
+// A run ends with its shell. Processes that remain in the session are background work, which keeps
+// the watchdog and continues until the command's timeout or [Runner.Drain].
 //
-// Some programs, such as timeout(1), start a process group of their own. On Linux, such a group is
-// terminated with the command if its leader is still a descendant of the shell. Any other process
-// that leaves the group, such as a daemon, is neither signalled nor awaited. Its output is logged
-// for as long as this process runs.
+// On Linux, termination reaches every process group of the session, such as that of timeout(1), and
+// the sessions that descendants lead. Any other process that leaves the session, such as a daemon,
+// is neither signalled nor awaited. Its output is logged for as long as this process runs.
 package shell
 
 import (
@@ -29,20 +28,27 @@ import (
 type Command struct {
 	// Job is the name under which the output is logged.
 	Job string
+	// Slot is the scheduled time of the run, which is logged with the output unless it is zero.
+	Slot time.Time
 	// Script is passed to the shell with -c.
 	Script string
 	// Input is the standard input. Empty means /dev/null.
 	Input string
-	// Shell interprets Script. The default is /bin/sh.
+	// Shell interprets Script, and is the value of the variable SHELL. The default is /bin/sh.
 	Shell string
 	// User is the account that runs the command, in its home directory and with its groups, HOME,
 	// LOGNAME and USER. A HOME in Env is kept if it differs from the HOME of this process.
 	// If User is empty, the command has the user and the directory of this process.
 	User string
-	// Env is the complete environment, as NAME=value entries.
+	// Env is the complete environment except for SHELL, as NAME=value entries.
 	Env []string
 	// KillAfter is the delay between SIGTERM and SIGKILL. Zero means no delay.
 	KillAfter time.Duration
+	// CrashKillAfter replaces KillAfter if this process dies. Zero means one second.
+	CrashKillAfter time.Duration
+	// Timeout is the time from the start of the command until its background work is terminated.
+	// Zero means no limit. The shell itself is limited only by the context of Run.
+	Timeout time.Duration
 }
 
 // Error is the error of a failed [Runner.Run]. Its text never includes Stdout.
@@ -59,10 +65,10 @@ func (e *Error) Unwrap() error { return e.err }
 // Runner runs commands. It is safe for concurrent use.
 type Runner struct {
 	log *slog.Logger
-	// linger is how long background processes may continue after the shell has exited, and how
-	// long Run then waits for the end of the output.
-	linger   time.Duration
-	lifeline *lifeline
+	// linger is how long to wait for the end of the output, which other processes may keep open.
+	linger     time.Duration
+	lifeline   *lifeline
+	background background
 }
 
 // lifeline is the pipe that every watchdog reads. Only this process holds the writer, and nothing
@@ -71,6 +77,12 @@ type lifeline struct {
 	mu             sync.RWMutex // held for reading while a watchdog starts
 	closed         bool
 	reader, writer *os.File
+}
+
+func (l *lifeline) isClosed() bool {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.closed
 }
 
 // New returns a Runner that logs the output of commands to log. The caller must close the Runner.
@@ -82,14 +94,12 @@ func New(log *slog.Logger) (*Runner, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create the watchdog pipe: %w", err)
 	}
-	return &Runner{log: log, linger: time.Second, lifeline: &lifeline{reader: reader, writer: writer}}, nil
+	r := &Runner{log: log, linger: time.Second, lifeline: &lifeline{reader: reader, writer: writer}}
+	r.background.stopped, r.background.stop = context.WithCancel(context.Background())
+	return r, nil
 }
 
-// Drain waits for background work until ctx is done, then terminates the work, and returns when
-// the work has ended.
-func (r *Runner) Drain(ctx context.Context) {}
-
-// Close makes the watchdogs kill the commands that still run, and does not wait for them.
+// Close makes the watchdogs terminate the commands that still run, and does not wait for them.
 // Run fails after Close.
 func (r *Runner) Close() error {
 	l := r.lifeline
