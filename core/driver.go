@@ -8,18 +8,20 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/internal/controller"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/supervision"
 )
 
 // driver connects the machine to timers, the store and the handlers while Run is running.
 type driver struct {
 	*Scheduler
-	batches       store.Batches   // the store's batch methods, if any
-	handlerCtx    context.Context // Run's context without its cancellation; the parent of handler contexts
-	calls         sync.WaitGroup  // store calls that have not returned
-	pendingEvents []Event         // events emitted in this loop iteration
-	pendingCalls  callGroups      // store calls queued in this loop iteration
-	actionsLeft   int             // actions left in this iteration, including the current one; used to size batches
-	handledRead   controller.Mark // the last read of the namespace record that handleNamespaceRead saw
+	mode          supervision.Mode // zero unless the machine is supervised
+	batches       store.Batches    // the store's batch methods, if any
+	handlerCtx    context.Context  // Run's context without its cancellation; the parent of handler contexts
+	calls         sync.WaitGroup   // store calls that have not returned
+	pendingEvents []Event          // events emitted in this loop iteration
+	pendingCalls  callGroups       // store calls queued in this loop iteration
+	actionsLeft   int              // actions left in this iteration, including the current one; used to size batches
+	handledRead   controller.Mark  // the last read of the namespace record that handleNamespaceRead saw
 
 	executions map[*attempt]*execution // the running handlers
 }
@@ -131,6 +133,8 @@ func (d *driver) perform(a *action) {
 		send(d, a.timeout, &openSlotsMethod, a.open, a.open.request())
 	case doVerifyFinish:
 		send(d, a.timeout, &verifyFinishMethod, a.attempt, store.HistoryRequest{Job: a.attempt.job.spec.Name, Limit: catchUpHistory})
+	case doCheckLoss:
+		send(d, a.timeout, &checkLossMethod, a.attempt, store.HistoryRequest{Job: a.attempt.job.spec.Name, Limit: a.attempt.policy.Timing.HistorySize})
 	case doReadControl, doWriteControl, doRequestHistory:
 		d.performControl(a)
 	case doStart:
@@ -140,7 +144,11 @@ func (d *driver) perform(a *action) {
 			e.cancel(a.cause)
 		}
 	case doEvent:
-		d.pendingEvents = append(d.pendingEvents, a.event)
+		if n, isNotice := a.event.(notice); !isNotice {
+			d.pendingEvents = append(d.pendingEvents, a.event)
+		} else if d.mode.Notify != nil {
+			d.mode.Notify(n.Notice)
+		}
 	case doReply:
 		a.trigger.reply <- a.cause // buffered, so this does not block
 	}

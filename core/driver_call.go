@@ -22,6 +22,7 @@ var (
 	finishMethod       = storeMethod[*attempt, store.FinishRequest, store.FinishAnswer]{store.Store.Finish, (*machine).finishAnswered}
 	historyMethod      = storeMethod[*job, store.HistoryRequest, store.HistoryAnswer]{store.Store.History, (*machine).historyAnswered}
 	verifyFinishMethod = storeMethod[*attempt, store.HistoryRequest, store.HistoryAnswer]{store.Store.History, (*machine).verifyFinishAnswered}
+	checkLossMethod    = storeMethod[*attempt, store.HistoryRequest, store.HistoryAnswer]{store.Store.History, (*machine).lossAnswered}
 	openSlotsMethod    = storeMethod[*openQuery, store.JobsRequest, store.JobsAnswer]{func(s store.Store, ctx context.Context, req store.JobsRequest) (store.JobsAnswer, error) {
 		return store.Jobs(ctx, s, req)
 	}, (*machine).openSlotsAnswered}

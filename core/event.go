@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/supervision"
 )
 
 // Event is something that happened on this instance. Use a type switch to distinguish the event
@@ -239,6 +240,20 @@ type schedulerStarted struct {
 // schedulerStopped reports that Run is returning. It is only logged, to confirm the shutdown of an
 // idle service.
 type schedulerStopped struct{ stuck int }
+
+// notice goes to supervision.Mode.Notify instead of the event queue, which may drop events.
+type notice struct{ supervision.Notice }
+
+// rivalPossible reports that a supervised handler without a lease is cancelled. It is only logged.
+type rivalPossible struct{ run Run }
+
+// endedWithoutLease reports the result of a supervised handler, which the store may never record. It
+// is only logged.
+type endedWithoutLease struct {
+	run  Run
+	err  error
+	took time.Duration
+}
 
 // Warning reports a configuration that works but deserves attention. It is emitted when a job is
 // added or the store is opened, and hourly while the namespace's control record is unusable.

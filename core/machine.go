@@ -42,6 +42,8 @@ import (
 //	health     whether the store responds
 //	clocks     clock jumps, clock skew and process stalls
 //	stop       graceful shutdown
+//
+// machine_supervision.go adds the mode in which anarchon cron runs commands.
 type machine struct {
 	machineConfig
 
@@ -53,6 +55,8 @@ type machine struct {
 	handlers map[*attempt]struct{} // running handlers, including those of lost or abandoned runs
 	reserved int                   // MaxRuns capacity reserved by claims and by grants whose handlers have not started
 	pending  int                   // claims, and attempts that are confirming or finishing; shutdown waits for them
+
+	supervisedHandlers map[string]int // the number of running handlers by job; empty unless supervised
 
 	claims        inflight.Limiter[*claim]
 	failingClaims inflight.Limiter[*claim] // for claims of jobs whose last claim failed; see limiterFor
@@ -78,6 +82,7 @@ type machineConfig struct {
 	kind              store.Kind
 	supportsJobsQuery bool // false once the store has rejected the jobs query as unsupported
 	readsControl      bool // the store may keep control records
+	supervised        bool // see package supervision
 	maxRuns           int  // Options.MaxRuns; 0 means no limit
 	maxInFlight       int  // limit of each claim limiter; 0 means maxInflightClaims
 	minScreenedJobs   int  // 0 means screen.MinJobs
@@ -115,6 +120,7 @@ func newMachine(cfg machineConfig) *machine {
 		failingClaims: inflight.New[*claim](cmp.Or(cfg.maxInFlight, maxInflightClaims)),
 		histories:     inflight.New[*job](maxInflightHistories),
 	}
+	m.supervisedHandlers = make(map[string]int)
 	m.control.Controller = controller.New(controlHost{m}, cfg.instance, m.randN)
 	return m
 }
@@ -139,6 +145,7 @@ const (
 	doReadControl                          // read the namespace record; controlReadAnswered
 	doWriteControl                         // write record; controlWriteAnswered
 	doRequestHistory                       // read the newest attempts of check's job; requestHistoryAnswered
+	doCheckLoss                            // read the newest attempts of attempt's job; lossAnswered
 )
 
 // action is one instruction for the driver. Only the fields that its kind uses are set.

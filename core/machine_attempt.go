@@ -49,6 +49,7 @@ type attempt struct {
 	stuckAt        int64 // monotonic time at which a cancelled handler counts as stuck; 0 if not pending
 
 	finishState
+	supervisedState
 }
 
 // leaseState is what this instance knows about an attempt's lease:
@@ -113,6 +114,7 @@ func (m *machine) handleGrant(now instant, c *claim, ans store.ClaimAnswer) {
 		manual: c.manual, grantedAt: now.mono, grantMark: m.control.Mark(), policy: c.job.spec.jobPolicy,
 	}
 	m.transition(c, a)
+	m.notifyGrant(a)
 	m.scheduleHeartbeat(a)
 	switch {
 	case m.stopping:
@@ -165,6 +167,11 @@ func (m *machine) startAttempt(now instant, a *attempt) {
 	if !m.admitAttempt(now, a) {
 		return
 	}
+	if m.awaitsPreviousHandler(a) {
+		a.onTimer(m, now) // keeps renewing the lease
+		return
+	}
+	m.superviseStart(a)
 	m.setPhase(a, phaseRunning)
 	m.handlers[a] = struct{}{}
 	a.started = now
@@ -242,7 +249,8 @@ func (a *attempt) onTimer(m *machine, now instant) {
 		}
 	}
 	m.updateRetrying(a)
-	if due := m.nextAttemptTimer(now, a); due != never {
+	nextCheck := m.superviseWithoutLease(now, a)
+	if due := min(nextCheck, m.nextAttemptTimer(now, a)); due != never {
 		m.runTimers.Set(a, due)
 	} else {
 		m.runTimers.Remove(a)
@@ -347,7 +355,7 @@ func (m *machine) loseAttempt(now instant, a *attempt, during string) {
 	a.lease = leaseLost
 	m.detach(a)
 	if a.phase == phaseRunning {
-		if a.cause == nil {
+		if a.cause == nil && !m.supervised {
 			m.cancelHandler(now, a, ErrLost)
 		}
 		a.onTimer(m, now)
@@ -373,6 +381,9 @@ func (m *machine) cancelHandler(now instant, a *attempt, cause error) {
 func (m *machine) handleStuck(now instant, a *attempt) {
 	a.stuckAt = 0
 	m.emitEvent(Stuck{Run: m.publicRun(a), Cause: a.cause})
+	if m.supervised && !m.stopping {
+		return // the run keeps its lease until the handler returns, or until cancelAll
+	}
 	if a.lease != leaseLost && errors.Is(a.cause, ErrTimeout) {
 		a.took = now.since(a.started)
 		m.startFinish(now, a, store.OutcomeFailed, fmt.Errorf("%w after %s, and its handler still runs", ErrTimeout, store.FormatDuration(a.policy.Timeout)))

@@ -35,6 +35,7 @@ func (m *machine) handlerReturned(now instant, a *attempt, err error) {
 	// has already returned.
 	delete(m.handlers, a)
 	m.observeClocks(now)
+	m.superviseReturn(now, a, err)
 	if a.phase != phaseRunning {
 		return // the run ended while the handler was stuck
 	}
@@ -90,6 +91,9 @@ func (m *machine) releaseGrant(now instant, a *attempt, why error) {
 func (m *machine) startFinish(now instant, a *attempt, outcome store.Outcome, result error) {
 	m.setPhase(a, phaseFinishing)
 	a.outcome, a.result = outcome, result
+	if !m.hasLeases() {
+		m.notifyOutcome(a)
+	}
 	if a.closesUnusedGrant() {
 		a.job.ensureExtra().lateResult = &lateResult{a.slot, a.number, a.slot}
 	}
@@ -228,6 +232,9 @@ func (m *machine) endAsLost(now instant, a *attempt) {
 // endAsRecorded ends an attempt whose outcome the store recorded, and emits the outcome unless
 // it is overdue.
 func (m *machine) endAsRecorded(now instant, a *attempt, unproven bool) {
+	if m.hasLeases() {
+		m.notifyOutcome(a)
+	}
 	d := m.publicRun(a)
 	switch {
 	case a.overdue:

@@ -262,7 +262,7 @@ func (m *machine) recordUnfinished(now instant, u *store.UnfinishedRun) {
 		}
 	}
 	if p := j.stateOf(u.Slot); p != nil {
-		p.base().listed = listedLease{u.Attempt, u.End}
+		p.base().listed = listedLease{u.Attempt, u.End, u.Counted}
 	}
 }
 

@@ -51,6 +51,7 @@ type runBase struct {
 type listedLease struct {
 	attempt int
 	end     int64 // on the store's clock
+	counted int   // the attempts that count towards MaxAttempts
 }
 
 func (r *runBase) HeapHandle() *int32 { return &r.handle }

@@ -42,6 +42,9 @@ func (m *machine) cancelAll(now instant) {
 		if a.cause == nil {
 			m.cancelHandler(now, a, ErrStopped)
 			a.onTimer(m, now)
+		} else if m.supervised && a.phase == phaseRunning && a.stuckAt == 0 && !a.renewalStopped {
+			m.handleStuck(now, a) // the handler became stuck before the shutdown
+			a.onTimer(m, now)
 		}
 	}
 }

@@ -58,9 +58,11 @@ func (m *machine) handleDenial(now instant, c *claim, ans store.ClaimAnswer) {
 	case store.VerdictSuperseded:
 		j.recordGranted(ans.Slot)
 		m.emitSkipped(c, Skipped{Reason: SkipSuperseded})
+		m.notifyClosed(c)
 		m.endRun(c)
 	case store.VerdictExhausted:
 		m.emitEvent(Skipped{Job: j.spec.Name, Slot: c.slot, Last: c.slot, Reason: SkipExhausted})
+		m.notifyClosed(c)
 		m.endRun(c)
 	case store.VerdictLate:
 		m.emitSkipped(c, Skipped{Reason: SkipLate, By: ans.By})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/supervision"
 )
 
 // Scheduler runs jobs on one instance of a service, in coordination with the other instances that
@@ -217,12 +218,13 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		s.mu.Unlock()
 		return fmt.Errorf("core: %w", ErrRunning)
 	}
-	s.started, s.m = true, s.newMachine()
+	mode, supervised := ctx.Value(supervision.Key{}).(supervision.Mode)
+	s.started, s.m = true, s.newMachine(supervised)
 	unavailable := s.storeUnavailable
 	s.events.put(schedulerStarted{desc: s.desc, storeUnavailable: unavailable, jobs: len(s.added)})
 	s.mu.Unlock()
 
-	d := &driver{Scheduler: s, batches: batchesOf(s.store), pendingCalls: make(callGroups), executions: make(map[*attempt]*execution)}
+	d := &driver{Scheduler: s, mode: mode, batches: batchesOf(s.store), pendingCalls: make(callGroups), executions: make(map[*attempt]*execution)}
 	go s.events.deliver()
 	if unavailable {
 		var awaiting sync.WaitGroup
@@ -239,13 +241,14 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	return errors.Join(stuckError(stuck), s.events.close())
 }
 
-func (s *Scheduler) newMachine() *machine {
+func (s *Scheduler) newMachine(supervised bool) *machine {
 	_, readsControl := s.store.(store.Controller)
 	return newMachine(machineConfig{
 		instance:          s.opts.Instance,
 		kind:              s.desc.Kind,
 		supportsJobsQuery: true,
 		readsControl:      readsControl,
+		supervised:        supervised,
 		idlePoll:          s.opts.IdlePoll,
 		maxRuns:           s.opts.MaxRuns,
 		grace:             s.opts.Grace,

@@ -12,6 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/supervision"
 )
 
 // The driver's tests run in synctest bubbles: the clock is virtual and advances only when all
@@ -24,7 +25,8 @@ type world struct {
 	st *model.Store
 	wg sync.WaitGroup
 
-	withControl bool // instances can reach the control records; see controlLink
+	withControl bool              // instances can reach the control records; see controlLink
+	mode        *supervision.Mode // nil unless instances are supervised
 
 	over chan struct{} // closed at the end of the test, to unblock killed and hung goroutines
 
@@ -83,6 +85,9 @@ func (w *world) start(o core.Options, jobs ...core.Job) *instance {
 		}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
+	if w.mode != nil {
+		ctx = context.WithValue(ctx, supervision.Key{}, *w.mode)
+	}
 	in.stop = cancel
 	w.wg.Go(func() { in.err <- s.Run(ctx) })
 	w.wg.Go(func() { // no instance outlives the test

@@ -73,7 +73,7 @@ func (s *Scheduler) withMachine(f func(*machine, instant)) {
 	m, started := s.m, s.started
 	var queuedInputs []input
 	if !started { // replay the queued inputs on a temporary machine
-		m, queuedInputs = s.newMachine(), s.inbox.peek()
+		m, queuedInputs = s.newMachine(false), s.inbox.peek()
 	}
 	s.mu.Unlock()
 	if !started {

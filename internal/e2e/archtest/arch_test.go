@@ -54,7 +54,7 @@ var layers = map[string]layer{
 
 // coreSupport lists the packages that belong to core's layer. They are outside the folder core,
 // because other folders use them too and they must not be exported.
-var coreSupport = []string{module + "/internal/control", module + "/internal/operator", module + "/internal/wait", module + "/internal/wrap"}
+var coreSupport = []string{module + "/internal/control", module + "/internal/operator", module + "/internal/supervision", module + "/internal/wait", module + "/internal/wrap"}
 
 // isTestSupport reports whether a package exists only for tests. Such a package may import what the
 // tests of its folder may import, and only tests and other such packages may import it.

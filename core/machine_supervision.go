@@ -1,0 +1,201 @@
+package core
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/supervision"
+)
+
+// This file implements the mode that package supervision describes. Without
+// machineConfig.supervised, none of it has an effect.
+
+// supervisedState is the part of an attempt that only supervision uses.
+type supervisedState struct {
+	returned     error // the handler's error
+	lossChecked  bool  // the history has shown why the lease was lost
+	lossInFlight bool  // that history read is in flight
+	lossSent     instant
+}
+
+// rivalFacts decide when another copy of a running handler could start, if its lease is not renewed.
+// Times are in Unix milliseconds.
+type rivalFacts struct {
+	leaseEnd       int64 // the earliest time at which the lease can have ended in the store
+	furtherAttempt bool  // the run has attempts left
+	overlap        store.Overlap
+	newerGranted   bool  // a newer run of the job, which may be a manual one, is known to be granted
+	nextSlot       int64 // the first newer slot that can still be granted at leaseEnd, or noSlot
+}
+
+// rivalStart returns the earliest time at which an unwanted second copy could start, or never. A
+// manual run counts only once it is known, because one could be requested at any time.
+func (f rivalFacts) rivalStart() int64 {
+	switch {
+	case f.furtherAttempt:
+		return f.leaseEnd
+	case f.overlap == OverlapAllow:
+		return never
+	case f.newerGranted:
+		return f.leaseEnd
+	case f.nextSlot == noSlot:
+		return never
+	}
+	return max(f.nextSlot, f.leaseEnd)
+}
+
+// rivalStartOf applies rivalStart to an attempt whose lease is unconfirmed or lost.
+func (m *machine) rivalStartOf(now instant, a *attempt) int64 {
+	j, t := m.currentJob(a), &a.policy.Timing
+	leaseEnd := now.ms() + min(a.leaseLeft(now), 0).Milliseconds()
+	// A slot that was due while the lease was live is not caught up, unless it is the job's only one.
+	claimable := t.MaxLate
+	if j.isOneOff() {
+		claimable = max(claimable, t.CatchUp)
+	}
+	return rivalFacts{
+		leaseEnd: leaseEnd, furtherAttempt: a.countedAttempts() < t.MaxAttempts, overlap: t.Overlap,
+		newerGranted: j.newestGranted > a.slot,
+		nextSlot:     m.nextSlot(j, max(a.slot, leaseEnd-(claimable+store.LateTolerance).Milliseconds())),
+	}.rivalStart()
+}
+
+// currentJob returns a's job, or its successor if the job was removed and added again.
+func (m *machine) currentJob(a *attempt) *job {
+	if j := m.jobs[a.job.spec.Name]; j != nil {
+		return j
+	}
+	return a.job
+}
+
+// countedAttempts returns how many of the run's attempts are known to count towards MaxAttempts.
+// a.number may be higher, because attempts that were handed over do not count.
+func (a *attempt) countedAttempts() int {
+	switch a.listed.attempt {
+	case a.number:
+		return a.listed.counted
+	case a.number - 1:
+		return a.listed.counted + 1
+	}
+	return 1
+}
+
+// runsWithoutLease reports whether a's handler continues although its lease is unconfirmed or lost.
+func (m *machine) runsWithoutLease(a *attempt) bool {
+	return m.supervised && a.phase == phaseRunning && a.cause == nil && a.lease != leaseHeld
+}
+
+// superviseWithoutLease cancels a handler without a lease once another copy could start. It returns
+// the monotonic time of the next check, or never.
+func (m *machine) superviseWithoutLease(now instant, a *attempt) int64 {
+	if !m.runsWithoutLease(a) {
+		return never
+	}
+	if left := elapsed(m.rivalStartOf(now, a), now.ms()); left > 0 {
+		if a.lease == leaseLost && !a.lossChecked && !a.lossInFlight {
+			a.lossInFlight, a.lossSent = true, now
+			m.emit(action{kind: doCheckLoss, attempt: a, timeout: a.policy.callTimeout()})
+		}
+		return now.mono + int64(min(left, a.policy.Timing.Heartbeat)) // a grant or a new schedule can change the result
+	}
+	cause := ErrUnconfirmed
+	if a.lease == leaseLost {
+		cause = ErrLost
+	}
+	m.emitEvent(rivalPossible{m.publicRun(a)})
+	m.cancelHandler(now, a, cause)
+	return never
+}
+
+// lossAnswered handles the response to a doCheckLoss action. It cancels the handler if an operator
+// has ended the run in the store, which leaves an error text, or if the run was granted again.
+func (m *machine) lossAnswered(now instant, a *attempt, ans store.HistoryAnswer, err error) {
+	m.observeClocks(now)
+	m.recordStoreResult(now, "history", a.lossSent, ans.Now, err)
+	a.lossInFlight, a.lossChecked = false, err == nil
+	if err != nil || a.ended || !m.runsWithoutLease(a) {
+		return // after an error, the attempt's timer repeats the read
+	}
+	if slices.ContainsFunc(ans.Attempts, func(t store.Attempt) bool {
+		return t.Slot == a.slot && (t.Token > a.token || t.Token == a.token && t.Error != "")
+	}) {
+		m.cancelHandler(now, a, ErrLost)
+		a.onTimer(m, now)
+	}
+}
+
+// awaitsPreviousHandler reports whether a must not start yet, because the handler of a run that has
+// lost its lease is still running on this instance.
+func (m *machine) awaitsPreviousHandler(a *attempt) bool {
+	return m.hasLeases() && a.policy.Timing.Overlap == OverlapSkip && m.supervisedHandlers[a.job.spec.Name] > 0
+}
+
+func (m *machine) superviseStart(a *attempt) {
+	if m.supervised {
+		m.supervisedHandlers[a.job.spec.Name]++
+	}
+}
+
+// superviseReturn records the result of a's handler, and starts the attempts that waited for it.
+func (m *machine) superviseReturn(now instant, a *attempt, err error) {
+	if !m.supervised {
+		return
+	}
+	a.returned = err
+	if a.lease != leaseHeld {
+		m.emitEvent(endedWithoutLease{m.publicRun(a), err, now.since(a.started)})
+	}
+	name := a.job.spec.Name
+	if m.supervisedHandlers[name]--; m.supervisedHandlers[name] == 0 {
+		delete(m.supervisedHandlers, name)
+	}
+	for _, p := range slices.Clone(m.currentJob(a).runStates()) {
+		if next, granted := p.(*attempt); granted && next.phase == phaseConfirming && !next.beatInFlight && !next.awaitsControl {
+			m.handleConfirmed(now, next)
+		}
+	}
+}
+
+// notifyGrant emits the notice for a grant that may have closed other runs.
+func (m *machine) notifyGrant(a *attempt) {
+	if m.supervised && m.hasLeases() {
+		m.emitEvent(notice{a.newNotice(supervision.Granted)})
+	}
+}
+
+// notifyClosed emits the notice for a run that the takeover claim c has closed.
+func (m *machine) notifyClosed(c *claim) {
+	if m.supervised && c.origin == originTakeover {
+		m.emitEvent(notice{supervision.Notice{Kind: supervision.Died, Job: c.job.spec.Name, Slot: c.slot, Attempt: max(c.after, 1)}})
+	}
+}
+
+// notifyOutcome emits the notice for an attempt that has ended its run badly. On a lease backend it
+// is called once the outcome is recorded, because until then another instance may close the run and
+// report it.
+func (m *machine) notifyOutcome(a *attempt) {
+	var kind supervision.Kind
+	switch {
+	case !m.supervised:
+		return
+	case a.outcome == store.OutcomeFailed && errors.Is(a.cause, ErrTimeout):
+		kind = supervision.TimedOut
+	case a.outcome == store.OutcomeFailed:
+		kind = supervision.Failed
+	case a.outcome == store.OutcomeInterrupted && Interrupted{Err: a.result}.died():
+		kind = supervision.Interrupted
+	default:
+		return
+	}
+	n := a.newNotice(kind)
+	n.Err, n.Returned = a.result, a.returned
+	if a.manual != nil {
+		n.Rerun = a.manual.rerun
+	}
+	m.emitEvent(notice{n})
+}
+
+func (a *attempt) newNotice(kind supervision.Kind) supervision.Notice {
+	return supervision.Notice{Kind: kind, Job: a.job.spec.Name, Slot: a.slot, Attempt: a.number, Token: int64(a.token)}
+}

@@ -1,0 +1,25 @@
+package core
+
+import "testing"
+
+func TestRivalStart(t *testing.T) {
+	const leaseEnd, earlier, later = 100, 90, 500
+	for name, c := range map[string]struct {
+		facts rivalFacts
+		want  int64
+	}{
+		"further attempt":                  {rivalFacts{overlap: OverlapSkip, furtherAttempt: true, nextSlot: later}, leaseEnd},
+		"further attempt, overlap allowed": {rivalFacts{overlap: OverlapAllow, furtherAttempt: true, nextSlot: later}, leaseEnd},
+		"next slot after the lease":        {rivalFacts{overlap: OverlapSkip, nextSlot: later}, later},
+		"next slot within the lease":       {rivalFacts{overlap: OverlapSkip, nextSlot: earlier}, leaseEnd},
+		"next slot, overlap allowed":       {rivalFacts{overlap: OverlapAllow, nextSlot: later}, never},
+		"no next slot":                     {rivalFacts{overlap: OverlapSkip, nextSlot: noSlot}, never},
+		"manual run":                       {rivalFacts{overlap: OverlapSkip, newerGranted: true, nextSlot: noSlot}, leaseEnd},
+		"manual run, overlap allowed":      {rivalFacts{overlap: OverlapAllow, newerGranted: true, nextSlot: later}, never},
+	} {
+		c.facts.leaseEnd = leaseEnd
+		if got := c.facts.rivalStart(); got != c.want {
+			t.Errorf("%s: another copy could start at %d, want %d", name, got, c.want)
+		}
+	}
+}
