@@ -94,7 +94,7 @@ func bothDaysWarning(fields []string) string {
 	if second, ok := parseNumber(fields[fieldSecond]); !ok || second != 0 {
 		either = fmt.Sprintf("use two jobs, %q and %q,", withDays(fields, dom, "*"), withDays(fields, "*", dow))
 	}
-	both := fmt.Sprintf("write %q and check the weekday in the handler", withDays(fields, dom, "*"))
+	both := fmt.Sprintf("write %q and let the job check the weekday", withDays(fields, dom, "*"))
 	if week := slices.Index(weeksOfMonth, dom); week >= 0 && !strings.ContainsAny(dow, ",-/#Ll") {
 		both = fmt.Sprintf("write %q", withDays(fields, "*", fmt.Sprintf("%s#%d", dow, week+1)))
 	}

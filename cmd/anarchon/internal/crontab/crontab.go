@@ -1,5 +1,5 @@
-// Package crontab reads the jobs of "anarchon cron" from a crontab or a YAML jobs file. The format
-// is described in docs/reference/crontab.md.
+// Package crontab reads the jobs of "anarchon cron" from a crontab, a directory of crontabs or a YAML
+// jobs file. The format is described in docs/reference/crontab.md.
 //
 // The arguments of a command and the values of variables may be secrets, so they appear in no job
 // name, error or warning.
@@ -34,12 +34,16 @@ const (
 type Options struct {
 	System bool           // each line has a user column, as in /etc/crontab
 	Zone   *time.Location // the zone of lines without CRON_TZ; nil means the host's zone
+
+	unknownTZ string // the host's TZ, if Zone is UTC only because that value names no known zone
 }
 
-// File is the content of a valid file.
+// File is the content of a valid file, or of the valid files of a directory.
 type File struct {
 	Jobs     []Job    // in file order; a crontab may have none
 	Warnings []string // each starts with the path
+
+	Skipped []SkippedFile // the files of a directory whose jobs are missing from Jobs
 }
 
 // InvalidError reports the invalid lines of a crontab.
@@ -53,6 +57,7 @@ func (e *InvalidError) Error() string { return strings.Join(e.Errors, "\n") }
 // Job is one job with its effective settings.
 type Job struct {
 	Name       string
+	File       string // the path of the job's file if a directory was read, or else empty
 	Line       int
 	Schedule   core.Schedule
 	Timing     core.Timing   // includes the defaults for commands; a zero field selects core's default
@@ -65,12 +70,17 @@ type Job struct {
 
 	Command string   // empty only for an entry of a jobs file that has no command
 	Shell   string   // the value of SHELL, or /bin/sh
-	User    string   // empty unless Options.System is set
+	User    string   // empty unless the file has a user column
 	Env     []string // the file's variables as NAME=value; shared between jobs, so read-only
 }
 
-// Load reads a crontab or a YAML jobs file. The error reports every invalid line.
+// Load reads a crontab, a directory of crontabs or a YAML jobs file. The error reports every invalid
+// line. An invalid file in a directory is skipped instead; see [File.Skip].
 func Load(path string, o Options) (*File, error) {
+	o.unknownTZ = unknownHostTZ(o.Zone)
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return loadDirectory(path, o)
+	}
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -117,7 +127,7 @@ func isJobsFile(path string, data []byte) bool {
 func parseJobsFile(path string, data []byte) (*File, error) {
 	jobs, err := jobsfile.Read(bytes.NewReader(data))
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, fmt.Errorf("%s: %w", path, RewordForJobsFile(err))
 	}
 	f := new(File)
 	for _, j := range jobs {

@@ -15,6 +15,7 @@ type parser struct {
 	options Options
 	isUser  func(name string) bool // reports whether a word is a user and not a program
 
+	file     string         // see Job.File
 	line     int            // the number of the current line
 	env      []string       // replaced on each change, because jobs share it
 	shell    string         // the value of SHELL
@@ -27,41 +28,48 @@ type parser struct {
 
 // A finding is an error or a warning about one line.
 type finding struct {
+	file string // see Job.File
 	line int
 	text string
 }
 
 func (p *parser) failf(line int, format string, args ...any) {
-	p.errors = append(p.errors, finding{line, fmt.Sprintf(format, args...)})
+	p.errors = append(p.errors, finding{p.file, line, fmt.Sprintf(format, args...)})
 }
 
 func (p *parser) warnf(line int, format string, args ...any) {
-	p.warnings = append(p.warnings, finding{line, fmt.Sprintf(format, args...)})
+	p.warnings = append(p.warnings, finding{p.file, line, fmt.Sprintf(format, args...)})
+}
+
+// warnAt adds a warning about a job, which may be from any file of a directory.
+func (p *parser) warnAt(j *Job, format string, args ...any) {
+	p.warnings = append(p.warnings, finding{j.File, j.Line, fmt.Sprintf(format, args...)})
+}
+
+// Position returns the job's line, and its file if a directory was read.
+func (j Job) Position() string {
+	if j.File == "" {
+		return fmt.Sprintf("line %d", j.Line)
+	}
+	return fmt.Sprintf("%s:%d", j.File, j.Line)
 }
 
 // formatFindings returns the findings in line order, each prefixed with its position.
 func formatFindings(path string, findings []finding) (lines []string) {
-	slices.SortStableFunc(findings, func(a, b finding) int { return a.line - b.line })
+	slices.SortStableFunc(findings, func(a, b finding) int { return cmp.Or(cmp.Compare(a.file, b.file), a.line-b.line) })
 	for _, f := range findings {
-		lines = append(lines, fmt.Sprintf("%s:%d: %s", path, f.line, f.text))
+		lines = append(lines, fmt.Sprintf("%s:%d: %s", cmp.Or(f.file, path), f.line, f.text))
 	}
 	return lines
 }
 
 // parse parses the text of a crontab. path is used only in messages, and isUser only for warnings.
 func parse(path, text string, o Options, isUser func(string) bool) (*File, error) {
-	switch {
-	case len(text) > maxSize:
-		return nil, fmt.Errorf("%s: the file is larger than %d MB, the limit for a crontab; move long commands into scripts", path, maxSize>>20)
-	case strings.Contains(text, "\x00"):
-		return nil, fmt.Errorf("%s: the file contains NUL bytes, so it is binary or UTF-16; save it as UTF-8 text", path)
+	if err := checkText(path, text); err != nil {
+		return nil, err
 	}
 	p := &parser{options: o, isUser: isUser}
-	for line := range strings.Lines(text) {
-		p.line++
-		p.parseLine(strings.TrimLeft(strings.TrimRight(line, "\r\n"), blanks+utf8BOM))
-	}
-	p.rejectUnusedSettings()
+	p.parseLines(text)
 	p.assignNames()
 	if len(p.errors) > 0 {
 		return nil, &InvalidError{formatFindings(path, p.errors), formatFindings(path, p.warnings)}
@@ -71,6 +79,25 @@ func parse(path, text string, o Options, isUser func(string) bool) (*File, error
 		f.Warnings = append(f.Warnings, path+": the file defines no jobs")
 	}
 	return f, nil
+}
+
+// checkText returns an error if text is too large, or is not text.
+func checkText(path, text string) error {
+	switch {
+	case len(text) > maxSize:
+		return fmt.Errorf("%s: the file is larger than %d MB, the limit for a crontab; move long commands into scripts", path, maxSize>>20)
+	case strings.Contains(text, "\x00"):
+		return fmt.Errorf("%s: the file contains NUL bytes, so it is binary or UTF-16; save it as UTF-8 text", path)
+	}
+	return nil
+}
+
+func (p *parser) parseLines(text string) {
+	for line := range strings.Lines(text) {
+		p.line++
+		p.parseLine(strings.TrimLeft(strings.TrimRight(line, "\r\n"), blanks+utf8BOM))
+	}
+	p.rejectUnusedSettings()
 }
 
 // blanks are the characters that separate the columns of a line.
@@ -105,7 +132,8 @@ func (p *parser) parseLine(line string) {
 }
 
 func (p *parser) parseJob(line string) error {
-	schedule, command, err := cutSchedule(line, cmp.Or(p.zone, p.options.Zone, time.Local), p.options.System)
+	zone := cmp.Or(p.zone, p.options.Zone, time.Local)
+	schedule, fields, command, err := cutSchedule(line, zone, p.options.System)
 	if err != nil {
 		return err
 	}
@@ -124,10 +152,19 @@ func (p *parser) parseJob(line string) error {
 	if hasBarePercent {
 		p.warnf(p.line, `the command contains a bare %%, which is passed to the shell, whereas cron would end the command there; write \%% for a percent sign, or use a pipe to supply input`)
 	}
+	p.warnAboutDialects(schedule, fields, command)
 	c := p.settings
+	if len(fields) == 7 && fields[6] != "*" {
+		if !c.start.IsZero() || !c.end.IsZero() {
+			return errors.New("the job has both a year and start or end; write * as the year, or remove the setting")
+		}
+		if c.start, c.end, err = parseYears(fields[6], zone); err != nil {
+			return err
+		}
+	}
 	s := c.ForCommand(schedule.MinGap())
 	p.jobs = append(p.jobs, Job{
-		Name: c.name, Line: p.line, Schedule: schedule, Timing: s.Timing, Start: c.start, End: c.end,
+		Name: c.name, File: p.file, Line: p.line, Schedule: schedule, Timing: s.Timing, Start: c.start, End: c.end,
 		Timeout: s.Timeout, Retries: s.Retries, RetryDelay: s.RetryDelay,
 		Command: command, Shell: cmp.Or(p.shell, defaultShell), User: user, Env: p.env,
 	})
@@ -152,15 +189,28 @@ func (p *parser) cutUser(text string) (user, command string, err error) {
 	const remedy = "use -system for a file with a user column, or write the program's path if it is the command"
 	switch {
 	case p.options.System && !hasUser:
-		return "", "", errors.New("with -system, the schedule must be followed by a user name and a command; add the user, or omit -system")
+		return "", "", p.missingUserError(rest)
 	case p.options.System:
 		return word, rest, nil
 	case hasUser && slices.Contains(commonUsers, word):
 		return "", "", fmt.Errorf("%q seems to be a user, not a program; %s", word, remedy)
-	case hasUser && p.isUser(word):
+	case hasUser && p.isUser(word), slices.Contains(commonUsers, word) && cronOption.MatchString(rest):
 		p.warnf(p.line, "%q is a user on this host, but is run as a program; %s", word, remedy)
 	}
 	return "", text, nil
+}
+
+// missingUserError returns the error for a system line without a user, given the text after the
+// first word that follows the schedule.
+func (p *parser) missingUserError(rest string) error {
+	text := "with -system, the schedule must be followed by a user name and a command; add the user, or omit -system"
+	if p.file != "" {
+		text = "in a directory, the schedule must be followed by a user name and a command; add the user"
+	}
+	if m := cronOption.FindStringSubmatch(rest); m != nil {
+		text += "; if " + m[1] + " is an option of cron, remove it"
+	}
+	return errors.New(text)
 }
 
 // unescapePercent replaces \% by %, and reports whether the command has a % without a backslash.

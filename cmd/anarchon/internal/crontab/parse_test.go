@@ -36,6 +36,10 @@ func TestJobLines(t *testing.T) {
 		{"0 9 * jan mon 7z a", "0 9 * jan mon", "7z a"},
 		{"0 9 * * * w -h", "0 9 * * *", "w -h"},
 		{"0 9 * * * mon", "0 9 * * *", "mon"},
+		{"*/2 * * * * * * a 2", "*/2 * * * * *", "a 2"},
+		{"5 0 9 * * mon * w", "5 0 9 * * 1", "w"},
+		{"0 3 * * * * a", "0 3 * * * *", "a"},
+		{"@daily -n a", "@daily", "-n a"},
 		{"0 0 15W * * a", "0 0 15W * *", "a"},
 		{"@DAILY A=1 a # note", "@daily", "A=1 a # note"},
 		{"@every 1h30m a", "every 90m", "a"},
@@ -72,6 +76,7 @@ func TestSystemCrontab(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"@daily /bin/a b": "user name", "@daily root": "user name", "@daily a -b": "user name", "0 0 1 * * 1 root a": "ambiguous",
+		"@daily root -n a": "-n is an option of cron",
 	} {
 		if _, err := parseText(text, true); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
@@ -80,47 +85,56 @@ func TestSystemCrontab(t *testing.T) {
 }
 
 var invalidCrontabs = map[string]string{
-	"* * * a hunter2":                                 "tab:1: the month field is missing",
-	"* * * * A=hunter2 a":                             "day of week field",
-	"61 * * * * a hunter2":                            "invalid schedule of 5 fields",
-	"0 0 * * * 99 a hunter2":                          "invalid schedule of 6 fields",
-	"0 0 9 * * mon hunter2":                           "ambiguous",
-	"0 0 9 * * * 2027 a hunter2":                      "more than six fields",
-	"* * * * * *":                                     "no command",
-	"@daily # hunter2":                                "no command",
-	"export A=hunter2":                                "not a job",
-	"@reboot a hunter2":                               "no common slot",
-	"@dayly a hunter2":                                "not a known schedule",
-	"@every A=hunter2 a":                              "one interval",
-	"@every 1h 30m a":                                 "one interval",
-	"@daily root a hunter2":                           "use -system",
-	"@daily a hunter2 \\":                             "continuation",
-	"# a\r@daily a hunter2\r":                         "carriage return",
-	"\xff\xfe@\x00":                                   "UTF-8",
-	"A=\"hunter2":                                     "quote",
-	"CRON_TZ=Mars/Base":                               "unknown",
-	"CRON_TZ=UTC a hunter2":                           "one word",
-	"TZ=UTC 0 5 * * * a hunter2":                      "followed by a job",
-	"@daily a # anarchon: name=b":                     "line above",
-	"# anarchon: timout=1h\n@daily a":                 `did you mean "timeout"`,
-	"# anarchon: timeout=1\n@daily a":                 "timeout: \"1\" must be a duration",
-	"# anarchon: retries=-1\n@daily a":                "from 0 to 1000",
-	"# anarchon: timeout 1h\n@daily a":                "key=value",
-	"# anarchon: name=\"a\"\n@daily a":                "without quotes",
-	"# anarchon name=a\n@daily a":                     "resembles",
-	"# anarchom: name=a\n@daily a":                    "resembles",
-	"# anarchon: name=a":                              "not directly above",
-	"# anarchon: name=a\n#x\n@daily b":                "tab:1: the settings comment is not directly above",
-	"x\n@daily a\n@reboot a":                          "with #\ntab:3: @reboot",
-	"# anarchon: attempts=1 max-attempts=2\n@daily a": "set twice",
-	"# anarchon: name=a\n@daily a\n# anarchon: name=a\n@daily b":                "tab:4: the job on line 2",
+	"* * * a hunter2":                                            "tab:1: the month field is missing",
+	"* * * * A=hunter2 a":                                        "day of week field",
+	"61 * * * * a hunter2":                                       "invalid schedule of 5 fields",
+	"0 0 * * * 99 a hunter2":                                     "invalid schedule of 6 fields",
+	"0 0 9 * * mon hunter2":                                      "ambiguous",
+	"0 0 9 * * * * * a hunter2":                                  "more than seven fields",
+	"0 0 9 * * * 2027,2029 a hunter2":                            "one line for each range",
+	"0 0 9 * * * 2029-2027 a hunter2":                            "the year",
+	"0 0 9 * * * 27 a hunter2":                                   "the year",
+	"0 9 * * * 2027 a hunter2":                                   "seven fields",
+	"* * * * * * *":                                              "no command",
+	"*/90 * * * * a hunter2":                                     "use @every",
+	"0~30 * * * * a hunter2":                                     "jitter=",
+	"0 H * * * a hunter2":                                        "jitter=",
+	"# anarchon: end=2027-01-01T00:00:00Z\n0 0 9 * * * 2027 a":   "both a year",
+	"* * * * * *":                                                "no command",
+	"@daily # hunter2":                                           "no command",
+	"export A=hunter2":                                           "not a job",
+	"@reboot a hunter2":                                          "no common slot",
+	"@dayly a hunter2":                                           "not a known schedule",
+	"@every A=hunter2 a":                                         "one interval",
+	"@every 1h 30m a":                                            "one interval",
+	"@daily root a hunter2":                                      "use -system",
+	"@daily a hunter2 \\":                                        "continuation",
+	"# a\r@daily a hunter2\r":                                    "carriage return",
+	"\xff\xfe@\x00":                                              "UTF-8",
+	"A=\"hunter2":                                                "quote",
+	"CRON_TZ=Mars/Base":                                          "unknown",
+	"CRON_TZ=UTC a hunter2":                                      "one word",
+	"TZ=UTC 0 5 * * * a hunter2":                                 "followed by a job",
+	"@daily a # anarchon: name=b":                                "line above",
+	"# anarchon: timout=1h\n@daily a":                            `did you mean "timeout"`,
+	"# anarchon: timeout=1\n@daily a":                            "timeout: \"1\" must be a duration",
+	"# anarchon: retries=-1\n@daily a":                           "from 0 to 1000",
+	"# anarchon: timeout 1h\n@daily a":                           "key=value",
+	"# anarchon: name=\"a\"\n@daily a":                           "without quotes",
+	"# anarchon name=a\n@daily a":                                "resembles",
+	"# anarchom: name=a\n@daily a":                               "resembles",
+	"# anarchon: name=a":                                         "not directly above",
+	"# anarchon: name=a\n#x\n@daily b":                           "tab:1: the settings comment is not directly above",
+	"x\n@daily a\n@reboot a":                                     "with #\ntab:3: @reboot",
+	"# anarchon: attempts=1 max-attempts=2\n@daily a":            "set twice",
+	"# anarchon: name=a\n@daily a\n# anarchon: name=a\n@daily b": "tab:4: the job on line 2",
 	"# anarchon: start=2027-01-01T00:00:00Z end=2026-01-01T00:00:00Z\n@daily a": "before start",
 }
 
 func TestErrors(t *testing.T) {
 	for text, want := range invalidCrontabs {
-		if _, err := parseText(text, false); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), secret) {
-			t.Errorf("%q: got %v, want %q and no argument", text, err, want)
+		if _, err := parseText(text, false); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), secret) || strings.Contains(err.Error(), "core.") {
+			t.Errorf("%q: got %v, want %q and no argument or Go name", text, err, want)
 		}
 	}
 }
@@ -135,6 +149,9 @@ func TestWarnings(t *testing.T) {
 		"CRON_TZ=UTC\nTZ=UTC\n@daily a":          "",
 		"PATH=$PATH:/a\n@daily a":                "not expanded",
 		"A=hunter2 # note\n@daily a":             "part of the value",
+		"@daily -n a hunter2":                    "remove -n",
+		"@daily root -n a hunter2":               "use -system",
+		"@daily nice -n 5 a":                     "",
 		"@daily deploy a hunter2":                "is a user on this host",
 		"@daily a hunter2\n@daily a b":           "tab:1: job a:2 is numbered",
 		"@daily a hunter2\n@daily a hunter2":     "same command as line 1",
@@ -161,8 +178,8 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// FuzzParse checks that accepted jobs have valid, distinct names, and that the same text is
-// accepted with CRLF line endings.
+// FuzzParse checks that accepted jobs have valid, distinct names, that the same text is accepted
+// with CRLF line endings, and that no error gives advice about Go.
 func FuzzParse(f *testing.F) {
 	for text := range invalidCrontabs {
 		f.Add(text, false)
@@ -170,8 +187,15 @@ func FuzzParse(f *testing.F) {
 	for command := range programNames {
 		f.Add("A='b'\n# anarchon: name=x\n@every 1s root a\n* * * * * root "+command+"\n@daily root "+command, true)
 	}
+	for fields := range dialects {
+		f.Add(fields+" root a", true)
+		f.Add(fields+" 2027-2028 -n a", false)
+	}
 	f.Fuzz(func(t *testing.T, text string, system bool) {
 		file, err := parseText(text, system)
+		if err != nil && strings.Contains(err.Error(), "use core.") && !strings.Contains(text, "core.") {
+			t.Errorf("advice about Go: %v", err)
+		}
 		if err != nil || len(text) > maxSize/2 {
 			return
 		}

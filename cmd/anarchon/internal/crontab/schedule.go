@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -14,61 +15,95 @@ import (
 
 const fieldValue = `[\d*?]|\dw|lw?|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|sun|mon|tue|wed|thu|fri|sat`
 
+// The range of the year field is that of supercronic.
+const minYear, maxYear = 1970, 2099
+
 var (
 	// fieldLike matches a word that has the form of a cron field, although it may be out of range.
 	// Only such words reach the cron parser, whose errors quote their input.
 	fieldLike = regexp.MustCompile(`^(?i)(` + fieldValue + `)(` + fieldValue + `|[,/#~-])*$`)
 	letters   = regexp.MustCompile(`^[A-Za-z]+$`)
 	digits    = regexp.MustCompile(`^\d+$`)
+	// randomValue matches the random ranges of cronie (0~30) and the hashed values of Jenkins (H/15).
+	randomValue = regexp.MustCompile(`^(\d*~\d*|H(\(\d+-\d+\))?)(/\d+)?$`)
 
 	fieldNames = [...]string{"minute", "hour", "day of month", "month", "day of week"}
 	macros     = []string{"@yearly", "@annually", "@monthly", "@weekly", "@daily", "@midnight", "@hourly"}
 )
 
-// cutSchedule parses the schedule at the start of a job's line, and returns the rest of the line.
-func cutSchedule(line string, zone *time.Location, system bool) (s core.Schedule, rest string, err error) {
+// cutSchedule parses the schedule at the start of a job's line, and returns its fields, of which a
+// macro has none, and the rest of the line. The schedule does not include the seventh field, the year.
+func cutSchedule(line string, zone *time.Location, system bool) (s core.Schedule, fields []string, rest string, err error) {
 	if line[0] == '@' {
-		return cutMacro(line, zone)
+		s, rest, err = cutMacro(line, zone)
+		return s, nil, rest, err
 	}
-	var fields []string
-	rest = line
-	for _, name := range fieldNames {
-		var field string
-		if field, rest = cutWord(rest); !fieldLike.MatchString(field) {
-			if len(fields) == 0 {
-				return nil, "", errors.New("the line is not a job, a variable or a comment; begin it with a schedule such as 30 2 * * *, with NAME= (without export), or with #")
-			}
-			return nil, "", fmt.Errorf("the %s field is missing or invalid; write minute, hour, day of month, month and day of week before the command, with numbers or three-letter names, separated by spaces or tabs", name)
-		}
-		fields = append(fields, field)
+	if fields, rest, err = cutFiveFields(line); err != nil {
+		return nil, nil, "", err
 	}
 	five, fiveErr := parseFields(fields, zone)
 	sixth, afterSixth := cutWord(rest)
 	if !fieldLike.MatchString(sixth) {
-		return five, rest, fiveErr
+		return five, fields, rest, fiveErr
+	}
+	// A word such as "mon" may also be a program or a user, and a number may be a user ID.
+	mustBeField := func(word string) bool {
+		return fieldLike.MatchString(word) && !letters.MatchString(word) && !(system && digits.MatchString(word))
 	}
 	six, sixErr := parseFields(append(fields, sixth), zone)
-	// A word such as "mon" may also be a program or a user, and a number may be a user ID.
-	if fiveErr == nil && (letters.MatchString(sixth) || system && digits.MatchString(sixth)) {
-		if sixErr != nil || afterSixth == "" {
-			return five, rest, nil
+	if seventh, afterSeventh := cutWord(afterSixth); sixErr == nil && mustBeField(seventh) {
+		if eighth, _ := cutWord(afterSeventh); mustBeField(eighth) {
+			return nil, nil, "", errors.New("the schedule has more than seven fields; write five, or seven with the seconds first and the year last")
 		}
-		return nil, "", fmt.Errorf("the line is ambiguous: %q may be the last of six fields, or the program or user after five; write a day as a range, such as MON-MON or 1-1, or a program with its path", sixth)
+		return six, append(fields, sixth, seventh), afterSeventh, nil
 	}
-	if seventh, _ := cutWord(afterSixth); sixErr == nil && fieldLike.MatchString(seventh) && !letters.MatchString(seventh) && !(system && digits.MatchString(seventh)) {
-		return nil, "", errors.New("the schedule has more than six fields; write five, or six with the seconds first")
+	if fiveErr == nil && !mustBeField(sixth) {
+		if sixErr != nil || afterSixth == "" {
+			return five, fields, rest, nil
+		}
+		return nil, nil, "", fmt.Errorf("the line is ambiguous: %q may be the last of six fields, or the program or user after five; write a day as a range, such as MON-MON or 1-1, or a program with its path", sixth)
 	}
-	return six, afterSixth, sixErr
+	return six, append(fields, sixth), afterSixth, sixErr
+}
+
+func cutFiveFields(line string) (fields []string, rest string, err error) {
+	rest = line
+	for _, name := range fieldNames {
+		var field string
+		switch field, rest = cutWord(rest); {
+		case randomValue.MatchString(field):
+			return nil, "", fmt.Errorf(`the %s field has a random value, on which hosts could not agree; write a fixed value, and for a random delay put "# anarchon: jitter=10m max-late=15m" above the line`, name)
+		case fieldLike.MatchString(field):
+			fields = append(fields, field)
+		case len(fields) == 0:
+			return nil, "", errors.New("the line is not a job, a variable or a comment; begin it with a schedule such as 30 2 * * *, with NAME= (without export), or with #")
+		default:
+			return nil, "", fmt.Errorf("the %s field is missing or invalid; write minute, hour, day of month, month and day of week before the command, with numbers or three-letter names, separated by spaces or tabs", name)
+		}
+	}
+	return fields, rest, nil
 }
 
 func parseFields(fields []string, zone *time.Location) (core.Schedule, error) {
 	s, err := cron.Parse(strings.Join(fields, " "), zone)
 	if err != nil {
-		// The advice to use core.Manual applies only to Go programs.
-		text := strings.Replace(err.Error(), "for a job that runs only when triggered, use core.Manual", "to disable the line, comment it out", 1)
-		return nil, fmt.Errorf("invalid schedule of %d fields: %s", len(fields), text)
+		return nil, fmt.Errorf("invalid schedule of %d fields: %s", len(fields), crontabAdvice.Replace(err.Error()))
 	}
 	return s, nil
+}
+
+// parseYears returns the first and the last second of a year or of a range of years.
+func parseYears(field string, zone *time.Location) (start, end time.Time, err error) {
+	from, to, isRange := strings.Cut(field, "-")
+	if !isRange {
+		to = from
+	}
+	first, _ := strconv.Atoi(from) // 0 is rejected below
+	last, _ := strconv.Atoi(to)
+	if first < minYear || last < first || last > maxYear {
+		return start, end, fmt.Errorf("the seventh field, the year, is %.40q; it must be *, a year from %d to %d, or a range such as 2027-2029; for other years, write one line for each range", field, minYear, maxYear)
+	}
+	return time.Date(first, 1, 1, 0, 0, 0, 0, zone), time.Date(last, 12, 31, 23, 59, 59, 0, zone), nil
 }
 
 func cutMacro(line string, zone *time.Location) (s core.Schedule, rest string, err error) {

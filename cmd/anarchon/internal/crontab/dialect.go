@@ -1,0 +1,130 @@
+package crontab
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/cron"
+)
+
+// This file warns about valid lines that another cron reads differently. Each warning gives a
+// spelling that has only one meaning.
+
+// cronOption matches the options that cronie (-n) and the BSDs (-n, -q, -s) accept before a command.
+var cronOption = regexp.MustCompile(`^(-[nqs]{1,3})[ \t]`)
+
+func (p *parser) warnAboutDialects(s core.Schedule, fields []string, command string) {
+	for _, warning := range []string{sixFieldsWarning(fields), starredDayWarning(fields)} {
+		if warning != "" {
+			p.warnf(p.line, "%s", warning)
+		}
+	}
+	if m := cronOption.FindStringSubmatch(command); m != nil {
+		p.warnf(p.line, "%s before the command is an option in cronie or BSD cron, but here it is passed to the shell, so every run fails; remove %[1]s", m[1])
+	}
+	if tz := p.options.unknownTZ; tz != "" && p.zone == nil && dependsOnZone(s, tz) {
+		p.warnf(p.line, "%s", unknownTZWarning(tz))
+		p.options.unknownTZ = "" // one warning covers the file
+	}
+}
+
+// sixFieldsWarning returns a warning if supercronic accepts the fields as five fields and a year.
+// The two readings never agree.
+func sixFieldsWarning(fields []string) string {
+	if len(fields) != 6 || fields[5] != "*" && fields[5] != "*/1" {
+		return ""
+	}
+	five, six := strings.Join(fields[:5], " "), strings.Join(fields, " ")
+	if _, err := cron.Parse(five, time.UTC); err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%q has six fields, which start with the seconds here, but end with the year in supercronic; write %q to keep the current meaning, or %q for the supercronic meaning",
+		six, six+" *", five)
+}
+
+var (
+	// nonCronieDay matches the elements of a day field that cronie rejects. The W of WED has no digit before it.
+	nonCronieDay = regexp.MustCompile(`(?i)[?#l]|\dw`)
+	weeksOfMonth = []string{"1-7", "8-14", "15-21", "22-28", "29-31"}
+)
+
+// starredDayWarning returns a warning if cronie requires a day to match both day fields, because one
+// starts with *, whereas one match suffices here, because neither is a plain *.
+func starredDayWarning(fields []string) string {
+	if len(fields) != 5 {
+		return ""
+	}
+	dom, dow := fields[2], fields[4]
+	if dom == "*" || dow == "*" || dom[0] != '*' && dow[0] != '*' || nonCronieDay.MatchString(dom+" "+dow) {
+		return ""
+	}
+	withDays := func(dom, dow string) string {
+		return fmt.Sprintf("%q", strings.Join([]string{fields[0], fields[1], dom, fields[3], dow}, " "))
+	}
+	everyDom, everyDow := selectSameDays(dom+" * *", "* * *"), selectSameDays("* * "+dow, "* * *")
+	week := slices.IndexFunc(weeksOfMonth, func(days string) bool { return selectSameDays(dom+" * *", days+" * *") })
+	either := withDays(strings.ReplaceAll(dom, "*", "1-31"), strings.ReplaceAll(dow, "*", "0-6"))
+	both := withDays(dom, "*") + " and test the weekday in the command"
+	switch {
+	case everyDom && everyDow:
+		return ""
+	case everyDom:
+		either, both = withDays("*", "*"), withDays("*", dow)
+	case everyDow:
+		either, both = withDays("*", "*"), withDays(dom, "*")
+	case week >= 0 && !strings.ContainsAny(dow, ",-/"):
+		both = withDays("*", fmt.Sprintf("%s#%d", dow, week+1))
+	}
+	return fmt.Sprintf("%s has a day field that starts with *; a day needs to match only one day field here, but both in cronie and Debian's cron; write %s to keep the current meaning, or %s for their meaning",
+		withDays(dom, dow), either, both)
+}
+
+// selectSameDays reports whether two triples of day of month, month and day of week are equivalent.
+func selectSameDays(a, b string) bool {
+	x, errX := cron.Parse("0 0 "+a, time.UTC)
+	y, errY := cron.Parse("0 0 "+b, time.UTC)
+	return errX == nil && errY == nil && x.Fingerprint() == y.Fingerprint()
+}
+
+var (
+	// meansUTC matches the values of TZ that the C library also reads as UTC.
+	meansUTC = regexp.MustCompile(`^:?((?i:UTC|GMT)?|/etc/localtime|([A-Za-z]{3,}|<[\w+-]+>)[+-]?0+(:00){0,2})$`)
+	// wholeHourTZ matches a POSIX rule without daylight saving time for which a zone Etc/GMT±N exists.
+	wholeHourTZ = regexp.MustCompile(`^(?:[A-Za-z]{3,}|<[\w+-]+>)(?:-0?([1-9]|1[0-4])|\+?0?([1-9]|1[0-2]))(?::00){0,2}$`)
+)
+
+// unknownHostTZ returns the value of TZ if zone is the host's zone, and package time has fallen back
+// to UTC because it cannot read that value. It does so for POSIX rules such as JST-9.
+func unknownHostTZ(zone *time.Location) string {
+	if tz := os.Getenv("TZ"); (zone == nil || zone == time.Local) && time.Local.String() == "UTC" && !meansUTC.MatchString(tz) {
+		return tz
+	}
+	return ""
+}
+
+// dependsOnZone reports whether s would have other slots in the zone that tz describes.
+func dependsOnZone(s core.Schedule, tz string) bool {
+	if _, ok := s.(*cron.Schedule); !ok {
+		return false
+	}
+	sameInBoth := "* * * * * UTC" // every minute
+	if wholeHourTZ.MatchString(tz) {
+		sameInBoth = " * * * * UTC" // every hour
+	}
+	return !strings.HasSuffix(s.String(), sameInBoth)
+}
+
+func unknownTZWarning(tz string) string {
+	example := "Europe/Athens"
+	if m := wholeHourTZ.FindStringSubmatch(tz); m != nil && m[1] != "" {
+		example = "Etc/GMT-" + m[1] // these names have the same inverted sign as POSIX rules
+	} else if m != nil {
+		example = "Etc/GMT+" + m[2]
+	}
+	return fmt.Sprintf("the host's TZ, %.60q, is not a name from the tz database, so schedules run in UTC; write CRON_TZ=UTC above this line to keep that, or name the zone, as in CRON_TZ=%s", tz, example)
+}

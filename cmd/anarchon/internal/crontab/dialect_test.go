@@ -1,0 +1,119 @@
+package crontab
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// dialects maps schedules to the spellings that their warning gives: first for the current meaning,
+// then for the other cron's. A schedule without spellings has no warning.
+var dialects = map[string][]string{
+	"0 3 * * * *":        {"0 3 * * * * *", "0 3 * * *"},
+	"*/10 * * * * *":     {"*/10 * * * * * *", "*/10 * * * *"},
+	"0 30 2 * * *":       nil, // 30 is no hour, so supercronic rejects it
+	"0 0 9 * * 1-5":      nil, // 1-5 is no year
+	"0 0 9 * * ?":        nil,
+	"0 4 */1 * 1":        {"0 4 * * *", "0 4 * * 1"},
+	"0 4 15 * */1":       {"0 4 * * *", "0 4 15 * *"},
+	"0 4 */2 * WED":      {"0 4 1-31/2 * WED", "0 4 */2 * *"},
+	"0 4 1 * */2":        {"0 4 1 * 0-6/2", "0 4 1 * *"},
+	"0 4 */31,1-7 * MON": {"0 4 1-31/31,1-7 * MON", "0 4 * * MON#1"},
+	"0 4 */1 * 0-7":      nil, // every day in both
+	"0 4 */2 * *":        nil,
+	"0 4 1-7 * 1":        nil,
+	"0 4 */2 * 5L":       nil, // cronie rejects it
+}
+
+var quoted = regexp.MustCompile(`"([^"]+)"`)
+
+func TestDialectWarningsGiveUnambiguousSpellings(t *testing.T) {
+	for fields, want := range dialects {
+		f := mustParse(t, fields+" a", false)
+		_, advice, _ := strings.Cut(strings.Join(f.Warnings, "\n"), "; write ")
+		var got []string
+		for _, m := range quoted.FindAllStringSubmatch(advice, -1) {
+			got = append(got, m[1])
+		}
+		if !slices.Equal(got, want) || len(f.Warnings) != min(len(want), 1) {
+			t.Errorf("%s: got %q, want the spellings %q", fields, f.Warnings, want)
+		}
+		for i, spelling := range got {
+			other := mustParse(t, spelling+" a", false)
+			if len(other.Warnings) > 0 || sameSlots(f.Jobs[0], other.Jobs[0]) != (i == 0) {
+				t.Errorf("%s: spelling %d, %s, has the wrong slots or the warnings %q", fields, i, spelling, other.Warnings)
+			}
+		}
+	}
+}
+
+func sameSlots(a, b Job) bool {
+	at := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	for range 400 {
+		next := a.Schedule.Next(at)
+		if !next.Equal(b.Schedule.Next(at)) {
+			return false
+		}
+		at = next
+	}
+	return true
+}
+
+func TestYearLimitsTheSlots(t *testing.T) {
+	j := mustParse(t, "CRON_TZ=Asia/Tokyo\n0 0 9 * * * 2027-2028 a", false).Jobs[0]
+	if got, want := j.Start.Format(time.RFC3339)+" "+j.End.Format(time.RFC3339), "2027-01-01T00:00:00+09:00 2028-12-31T23:59:59+09:00"; got != want || j.Command != "a" {
+		t.Errorf("got %s and command %q, want %s", got, j.Command, want)
+	}
+	if j := mustParse(t, "0 30 9 * * * 2027 a", true).Jobs[0]; j.User != "2027" || !j.End.IsZero() {
+		t.Errorf("in a system crontab, a number after six fields must be the user; got %+v", j)
+	}
+}
+
+func TestUnknownHostZone(t *testing.T) {
+	local := time.Local
+	t.Cleanup(func() { time.Local = local })
+	time.Local = time.FixedZone("UTC", 0) // as package time sets it when it cannot read TZ
+	for _, c := range []struct {
+		tz, text string
+		zone     *time.Location
+		want     string
+	}{
+		{"JST-9", "@every 1h a\n@daily b\n@daily c", time.Local, "tab:2: the host's TZ"},
+		{"JST-9", "@daily a", nil, "CRON_TZ=Etc/GMT-9"},
+		{"EST5", "@daily a", nil, "CRON_TZ=Etc/GMT+5"},
+		{"IST-5:30", "@hourly a", nil, "CRON_TZ=Europe/Athens"},
+		{"JST-9", "@hourly a", nil, ""},
+		{"JST-9", "CRON_TZ=Etc/GMT-9\n@daily a", nil, ""},
+		{"JST-9", "@daily a", time.UTC, ""},
+		{"UTC0", "@daily a", nil, ""},
+		{"", "@daily a", nil, ""},
+	} {
+		t.Setenv("TZ", c.tz)
+		f, err := parse("tab", c.text, Options{Zone: c.zone, unknownTZ: unknownHostTZ(c.zone)}, nil)
+		if err != nil || len(f.Warnings) != min(len(c.want), 1) || !strings.Contains(strings.Join(f.Warnings, ""), c.want) {
+			t.Errorf("TZ=%s, %q: got %+v, %v; want only %q", c.tz, c.text, f, err, c.want)
+		}
+	}
+}
+
+// FuzzDialectAdvice checks that the spelling which keeps the current meaning does so, without a warning.
+func FuzzDialectAdvice(f *testing.F) {
+	for fields := range dialects {
+		f.Add(fields)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		fields := strings.Fields(text)
+		file, err := parseText(text+" a", false)
+		if err != nil || len(file.Jobs) != 1 || file.Jobs[0].Command != "a" || strings.ContainsAny(text, "@=#\n") {
+			return
+		}
+		if _, advice, ok := strings.Cut(sixFieldsWarning(fields)+starredDayWarning(fields), "; write "); ok {
+			other := mustParse(t, quoted.FindStringSubmatch(advice)[1]+" a", false)
+			if len(other.Warnings) > 0 || !sameSlots(file.Jobs[0], other.Jobs[0]) {
+				t.Errorf("%q: the advice %s has other slots or the warnings %q", text, advice, other.Warnings)
+			}
+		}
+	})
+}

@@ -1,0 +1,13 @@
+//go:build !unix
+
+package crontab
+
+import (
+	"io/fs"
+	"os"
+)
+
+const openFlags = os.O_RDONLY
+
+// checkPermissions accepts every file, because this system has no Unix owners and modes, and runs no commands.
+func checkPermissions(_, _ fs.FileInfo) error { return nil }
