@@ -7,6 +7,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -14,6 +15,7 @@ import (
 //
 // Jobs with the same program are numbered in the sort order of their commands. Unlike file order,
 // that order survives reordering, and unlike a hash, it cannot confirm a guess at a secret argument.
+// The daemon replaces these numbers with those that its store remembers.
 func (p *parser) assignNames() {
 	taken := map[string]int{} // the line of each name
 	groups := map[string][]*Job{}
@@ -37,19 +39,36 @@ func (p *parser) assignNames() {
 		n := 0
 		for i, j := range jobs {
 			for j.Name == "" || taken[j.Name] != 0 {
-				if n++; n == 1 {
-					j.Name = program
-				} else {
-					j.Name = fmt.Sprintf("%s:%d", program, n)
-				}
+				n++
+				j.Name = NumberedName(program, n)
 			}
 			if i > 0 && compareCommands(jobs[i-1], j) == 0 {
-				p.warnf(j.Line, `job %s has the same command as line %d, so editing their schedules, or reordering them if the schedules are equal, can swap their names; put "# anarchon: name=NAME" above each`, j.Name, jobs[i-1].Line)
+				p.warnAt(j, `job %s has the same command as %s, so editing or reordering these lines can swap their names; put "# anarchon: name=NAME" above each`, j.Name, jobs[i-1].Position())
 			} else if n > 1 {
-				p.warnf(j.Line, `job %s is numbered because another job is named %s, so adding, removing or editing one of these commands can rename the others; put "# anarchon: name=NAME" above each`, j.Name, program)
+				p.warnAt(j, `job %s is numbered because another job is named %s; a store that remembers these commands may use other numbers, and on a store without control records, adding, removing or editing one can rename the others; put "# anarchon: name=NAME" above each`, j.Name, program)
 			}
 		}
 	}
+}
+
+// Program returns the name that the job would get if it had no name and were alone in its file.
+func (j Job) Program() string { return programName(j.Command) }
+
+// NumberedName returns the generated name of a program's job. Numbers start at 1.
+func NumberedName(program string, number int) string {
+	if number == 1 {
+		return program
+	}
+	return fmt.Sprintf("%s:%d", program, number)
+}
+
+// SplitName is the inverse of [NumberedName]. It returns any other name whole, with the number 1.
+func SplitName(name string) (program string, number int) {
+	program, digits, _ := strings.Cut(name, ":")
+	if n, err := strconv.ParseUint(digits, 10, 19); err == nil && n > 1 && NumberedName(program, int(n)) == name {
+		return program, int(n)
+	}
+	return name, 1
 }
 
 func compareCommands(a, b *Job) int {

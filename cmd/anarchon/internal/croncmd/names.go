@@ -1,0 +1,242 @@
+package croncmd
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"slices"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
+)
+
+// This file decides which generated name each line gets. It does no I/O.
+
+const (
+	// digestLength is the number of base64 characters in a digest. One in 4,096 wrong guesses at a
+	// secret matches its 12 bits too. Unequal lines can therefore have equal digests.
+	digestLength = 2
+	// maxVersions is how many versions of a program's lines are remembered.
+	maxVersions = 8
+	// maxRememberedLines bounds the lines of all versions, so that they fit in a control record.
+	maxRememberedLines = 3000
+)
+
+// lineDigests identifies a line without revealing its text.
+type lineDigests struct{ command, schedule, variables string }
+
+// namedLine is a line together with the number in its name; see [crontab.NumberedName].
+type namedLine struct {
+	lineDigests
+	number int
+}
+
+// nameMemory is what the store remembers about the jobs that are named after one program.
+type nameMemory struct {
+	// versions holds the lines of each recently loaded file in file order. The file that was loaded
+	// last comes first. Several files are in use during a rollout.
+	versions [][]namedLine
+	// highest is the highest number ever used. A new line gets a higher one, so that it does not
+	// inherit the history and pause of a removed or forgotten job.
+	highest int
+}
+
+// nameGroup holds the lines of a file that are named after one program.
+type nameGroup struct {
+	lines  []namedLine // in file order, with the parser's numbers
+	jobs   []int       // the index in the file of each line
+	pinned []bool      // whether the file sets the name of each line
+	// named holds the command and schedule digests of the program's lines that have any name in the file.
+	named map[string]bool
+}
+
+func digest(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return base64.RawURLEncoding.EncodeToString(sum[:])[:digestLength]
+}
+
+func commandDigest(job crontab.Job) string { return digest(job.User + "\x00" + job.Command) }
+
+// groupByProgram returns the groups whose names the store can remember. A group must be small enough
+// for the old and the new version of a rollout.
+func groupByProgram(jobs []crontab.Job) map[string]*nameGroup {
+	groups, programs := map[string]*nameGroup{}, make([]string, len(jobs))
+	for i, job := range jobs {
+		programs[i] = job.Program()
+		if prefix, _ := crontab.SplitName(job.Name); prefix == programs[i] {
+			groups[prefix] = &nameGroup{named: map[string]bool{}}
+		}
+	}
+	for i, job := range jobs {
+		prefix, number := crontab.SplitName(job.Name)
+		line := namedLine{lineDigests{commandDigest(job), digest(job.Schedule.String()), digest(fmt.Sprintf("%q", job.Env))}, number}
+		if g := groups[prefix]; g != nil {
+			g.lines, g.jobs, g.pinned = append(g.lines, line), append(g.jobs, i), append(g.pinned, !job.HasGeneratedName)
+		}
+		if g := groups[programs[i]]; g != nil && !job.HasGeneratedName {
+			g.named[line.command+line.schedule] = true
+		}
+	}
+	for program, g := range groups {
+		if len(g.lines) > maxRememberedLines/2 {
+			delete(groups, program)
+		}
+	}
+	return groups
+}
+
+// decideNames returns the jobs of a file under their stable names, and what the store must then
+// remember about each of the file's programs. It modifies neither argument.
+//
+// isLoading is true if the file was just read, which makes it the version that the next edit is
+// compared with. It is false for a daemon that only verifies its names.
+func decideNames(jobs []crontab.Job, remembered map[string]nameMemory, isLoading bool) ([]crontab.Job, map[string]nameMemory) {
+	named, next := slices.Clone(jobs), map[string]nameMemory{}
+	for program, g := range groupByProgram(jobs) {
+		memory := remembered[program]
+		lines := g.findVersion(memory)
+		if lines == nil || isLoading {
+			if lines == nil || !keepsNumbers(lines, memory.versions[0]) {
+				lines = g.deriveVersion(memory)
+			}
+			memory = memory.with(lines)
+		}
+		next[program] = memory
+		for i, line := range lines {
+			named[g.jobs[i]].Name = crontab.NumberedName(program, line.number)
+		}
+	}
+	return named, next
+}
+
+// findVersion returns the remembered version that has exactly the group's lines, or nil. Reusing it
+// makes hosts with the same file agree even about lines that digests cannot tell apart.
+func (g *nameGroup) findVersion(m nameMemory) []namedLine {
+	for _, version := range m.versions {
+		matches := haveSameDigests(version, g.lines)
+		for i := 0; matches && i < len(version); i++ {
+			matches = !g.pinned[i] || version[i].number == g.lines[i].number
+		}
+		if matches {
+			return version
+		}
+	}
+	return nil
+}
+
+func haveSameDigests(a, b []namedLine) bool {
+	return slices.EqualFunc(a, b, func(a, b namedLine) bool { return a.lineDigests == b.lineDigests })
+}
+
+// with returns the memory after a file with the given lines was loaded.
+func (m nameMemory) with(lines []namedLine) nameMemory {
+	next, size := nameMemory{[][]namedLine{lines}, m.highest}, len(lines)
+	for _, line := range lines {
+		next.highest = max(next.highest, line.number)
+	}
+	for _, version := range m.versions {
+		if !haveSameDigests(version, lines) && len(next.versions) < maxVersions && size+len(version) <= maxRememberedLines {
+			next.versions, size = append(next.versions, version), size+len(version)
+		}
+	}
+	return next
+}
+
+// lineKey returns a text that is equal for two lines that count as the same line.
+type lineKey func(lines []namedLine, i int) string
+
+func byContext(l []namedLine, i int) string {
+	if i == 0 {
+		return byAllDigests(l, i)
+	}
+	return byAllDigests(l, i) + l[i-1].command
+}
+func byAllDigests(l []namedLine, i int) string          { return l[i].command + l[i].schedule + l[i].variables }
+func byCommandAndSchedule(l []namedLine, i int) string  { return l[i].command + l[i].schedule }
+func byCommandAndVariables(l []namedLine, i int) string { return l[i].command + l[i].variables }
+func byCommand(l []namedLine, i int) string             { return l[i].command }
+func bySchedule(l []namedLine, i int) string            { return l[i].schedule }
+func byOrder([]namedLine, int) string                   { return "" }
+
+// keepsNumbers reports whether the lines that two versions have in common have the same numbers.
+func keepsNumbers(a, b []namedLine) bool {
+	for _, key := range []lineKey{byAllDigests, byCommandAndSchedule, byCommand} {
+		keyOfNumber, unmatched := map[int]string{}, map[string]int{}
+		for i, line := range a {
+			keyOfNumber[line.number] = key(a, i)
+			unmatched[key(a, i)]++
+		}
+		var others []string // the keys of b's lines that a does not have under the same number
+		for i, line := range b {
+			if k := key(b, i); keyOfNumber[line.number] == k {
+				unmatched[k]--
+			} else {
+				others = append(others, k)
+			}
+		}
+		if slices.ContainsFunc(others, func(k string) bool { return unmatched[k] > 0 }) {
+			return false
+		}
+	}
+	return true
+}
+
+// deriveVersion numbers the lines of a file by the first of these rules that applies:
+//
+//  1. A name that the file sets stays, and so do the parser's names if nothing is remembered.
+//  2. A remembered command keeps its number, from the newest version in which that number is free.
+//  3. An unknown command is an edit of a command that only the last version has, preferably of one
+//     with the same schedule.
+//  4. The line is new, and gets a number that was never used.
+func (g *nameGroup) deriveVersion(m nameMemory) []namedLine {
+	if len(m.versions) == 0 {
+		return g.lines
+	}
+	n := numbering{slices.Clone(g.lines), map[int]bool{}}
+	for i, line := range g.lines {
+		if g.pinned[i] {
+			n.taken[line.number] = true
+		} else {
+			n.lines[i].number = 0
+		}
+	}
+	for _, version := range m.versions {
+		n.inherit(version, byContext, byAllDigests, byCommandAndSchedule, byCommandAndVariables, byCommand)
+	}
+	// A command that received a name of its own has not been edited into another.
+	editable := slices.DeleteFunc(slices.Clone(m.versions[0]), func(old namedLine) bool { return g.named[old.command+old.schedule] })
+	n.inherit(editable, bySchedule, byOrder)
+	unused := m.highest + 1
+	for i := range n.lines {
+		for ; n.lines[i].number == 0; unused++ {
+			if !n.taken[unused] {
+				n.lines[i].number = unused
+			}
+		}
+	}
+	return n.lines
+}
+
+// numbering is a version whose numbers are being assigned.
+type numbering struct {
+	lines []namedLine // the number is 0 until it is assigned
+	taken map[int]bool
+}
+
+// inherit tries each key in turn, and gives the lines without a number the free numbers of the old
+// lines with the same key, in file order.
+func (n numbering) inherit(old []namedLine, keys ...lineKey) {
+	for _, key := range keys {
+		free := map[string][]int{}
+		for i, line := range old {
+			if !n.taken[line.number] {
+				free[key(old, i)] = append(free[key(old, i)], line.number)
+			}
+		}
+		for i := range n.lines {
+			if k := key(n.lines, i); n.lines[i].number == 0 && len(free[k]) > 0 {
+				n.lines[i].number, free[k] = free[k][0], free[k][1:]
+				n.taken[n.lines[i].number] = true
+			}
+		}
+	}
+}

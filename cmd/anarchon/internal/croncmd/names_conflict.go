@@ -1,0 +1,97 @@
+package croncmd
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+const (
+	// nameCheckInterval is how often a daemon compares its names and commands with the store's.
+	nameCheckInterval = 30 * time.Second
+	// conflictAfter is how long daemons must disagree about a command before that is an error. It
+	// lets the rollout of an edited command end first.
+	conflictAfter = 5 * time.Minute
+	// conflictEndsAfter is how long a record must stay unchanged for a disagreement to have ended.
+	conflictEndsAfter = 3 * nameCheckInterval
+)
+
+// conflictDetector finds the jobs that another running daemon has with a different command.
+//
+// Each daemon writes its digest to a job's commandRecord if it finds another digest there. The
+// record's version therefore keeps rising exactly as long as running daemons disagree, and daemons
+// that agree write nothing.
+type conflictDetector struct {
+	store store.Store
+	log   *slog.Logger
+	jobs  map[string]commandWatch // by name
+}
+
+// commandWatch is what a daemon has observed of one commandRecord.
+type commandWatch struct {
+	digest  string // of this daemon's command
+	version int64  // of the record when it was last read or written; 0 before that
+	// since and last are when the first and the latest write of another daemon was noticed. They are
+	// zero while the daemons agree.
+	since, last time.Time
+}
+
+// isConflict reports whether the daemons have disagreed for longer than a rollout takes.
+func (w commandWatch) isConflict() bool { return w.last.Sub(w.since) >= conflictAfter }
+
+// observe returns the state after a read of the record.
+func (w commandWatch) observe(digest string, version int64, now time.Time) commandWatch {
+	switch {
+	case w.digest == digest && w.version != 0 && w.version != version:
+		if w.last = now; w.since.IsZero() {
+			w.since = now
+		}
+	case w.digest != digest || now.Sub(w.last) >= conflictEndsAfter:
+		w.since, w.last = time.Time{}, time.Time{}
+	}
+	w.digest, w.version = digest, version
+	return w
+}
+
+// check compares the commands with the store's, and logs each conflict when it starts and ends.
+func (c *conflictDetector) check(ctx context.Context, jobs []crontab.Job, now time.Time) {
+	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
+	defer cancel()
+	records, err := readRecords(ctx, c.store, commandPrefix, namesOnlyIn(jobs, nil))
+	if err != nil {
+		return // the store is unavailable or keeps no control records
+	}
+	watches, writes := make(map[string]commandWatch, len(jobs)), map[string]store.ControlRecord{}
+	var started, ended []string
+	for _, job := range jobs {
+		before, record := c.jobs[job.Name], records[job.Name]
+		w := before.observe(commandDigest(job), record.Version, now)
+		if w.isConflict() && !before.isConflict() {
+			started = append(started, job.Name)
+		} else if before.isConflict() && !w.isConflict() {
+			ended = append(ended, job.Name)
+		}
+		if write, changed := updateRecord(record, commandRecord{w.digest}); changed {
+			writes[job.Name] = write
+		}
+		watches[job.Name] = w
+	}
+	written, _ := writeRecords(ctx, c.store, writes) // the next check repeats the other writes
+	for _, name := range written {
+		w := watches[name]
+		w.version++
+		watches[name] = w
+	}
+	c.jobs = watches
+	if slices.Sort(started); len(started) > 0 {
+		c.log.Error("job name conflict: another daemon has a different command under the same name, so each command runs in only some of its slots",
+			"jobs", listNames(started), "remedy", `give each crontab its own namespace (-config namespace=NAME), or put "# anarchon: name=NAME" above the line; if a rollout is in progress, finish it`)
+	}
+	if slices.Sort(ended); len(ended) > 0 {
+		c.log.Info("job name conflict has ended", "jobs", listNames(ended))
+	}
+}
