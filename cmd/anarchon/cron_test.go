@@ -65,6 +65,10 @@ func TestCronCheckMessages(t *testing.T) {
 		{"@daily no-such-user true", "would not start here", "is valid", cli.ExitOK},
 		{"MAILTO=a\n@reboot root true", "MAILTO is ignored", "is valid", cli.ExitFailed},
 		{"0 0 31 2 * root true", "comment it out", "core.Manual", cli.ExitFailed},
+		{"0 0 9 1-7 * MON-MON root true", "in Spring", "handler", cli.ExitOK},
+		{"# anarchon: jitter=5m\n@daily root true", `:2: job "true": max-late > jitter`, "core", cli.ExitFailed},
+		{"# anarchon: catch-up=9000h\n@daily root true", "set it to disabled", "core", cli.ExitFailed},
+		{"# anarchon: stop-timeout=9000h\n@daily root true", "stop-timeout is", "handler", cli.ExitFailed},
 		{"@every 5s root true", "Time zone: Asia/Tokyo", "lease", cli.ExitOK},
 	} {
 		file := cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), c.text)
@@ -72,5 +76,16 @@ func TestCronCheckMessages(t *testing.T) {
 		if out += errs; code != c.code || !strings.Contains(out, c.want) || strings.Contains(out, c.unwanted) {
 			t.Errorf("%q: want exit code %d and %q without %q; got exit code %d:\n%s", c.text, c.code, c.want, c.unwanted, code, out)
 		}
+	}
+}
+
+func TestCronCheckFailsForDirectoryWithSkippedFile(t *testing.T) {
+	unsetStoreEnv(t)
+	dir := t.TempDir()
+	good := cmdtest.WriteFile(t, filepath.Join(dir, "good"), "@daily root backup\n")
+	bad := cmdtest.WriteFile(t, filepath.Join(dir, "bad"), "@reboot root true\n")
+	code, out, errs := runCommand(t, "cron", "-check", dir)
+	if code != cli.ExitFailed || !strings.HasPrefix(out, "backup ("+good+":1): ") || !strings.Contains(errs, bad+":1: @reboot") {
+		t.Errorf("exit code %d, output:\n%s%s", code, out, errs)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -29,15 +28,16 @@ func checkCrontab(cmd *cobra.Command, source cronSource, storeGiven bool) error 
 		return cli.Usage(err)
 	}
 	var warnings []string
-	var userErr error
+	var unusable []jobProblem
 	if invalid := new(crontab.InvalidError); errors.As(err, &invalid) {
 		warnings = invalid.Warnings
 	} else if file != nil {
 		warnings = checkWarnings(source, file)
 		// An unusable user is only a warning, because a file is often checked on another machine, or
 		// by another user, than the one that runs it.
-		if userErr = source.checkUsers(file); userErr != nil {
-			warnings = append(warnings, strings.Split(userErr.Error(), "\n")...)
+		unusable = unusableUsers(file.Jobs)
+		for _, p := range unusable {
+			warnings = append(warnings, source.errorAt(p.job, p.err).Error())
 		}
 	}
 	for _, warning := range warnings {
@@ -50,8 +50,13 @@ func checkCrontab(cmd *cobra.Command, source cronSource, storeGiven bool) error 
 	for _, job := range file.Jobs {
 		printNextRuns(out, job, source.options.Zone, now)
 	}
+	if len(file.Skipped) > 0 {
+		return fmt.Errorf("%s: anarchon cron would skip %d of the files; correct or remove the files that the warnings name", source.path, len(file.Skipped))
+	}
 	verdict := "is valid"
-	if userErr != nil {
+	if len(unusable) > 0 && unusable[0].job.File != "" {
+		verdict = "has valid syntax, but anarchon cron would skip files here, because it cannot run commands as every user in them"
+	} else if len(unusable) > 0 {
 		verdict = "has valid syntax, but anarchon cron would not start here, because it cannot run commands as every user in the file"
 	}
 	fmt.Fprintf(out, "%s %s. Jobs: %d. Time zone: %s.\n", source.path, verdict, len(file.Jobs), describeZones(file, source.options.Zone, now))
@@ -61,11 +66,14 @@ func checkCrontab(cmd *cobra.Command, source cronSource, storeGiven bool) error 
 	return nil
 }
 
-// checkWarnings returns the warnings of the parser and the warnings about the timing of each job.
+// checkWarnings returns the warnings of the parser and the warnings about the schedule and timing of each job.
 func checkWarnings(source cronSource, file *crontab.File) []string {
 	warnings := file.Warnings
 	for _, job := range file.Jobs {
 		_, timing, _ := core.CheckTiming(job.Timing, job.Schedule.MinGap(), permissiveStore) // load has reported the errors
+		if s, ok := job.Schedule.(*cron.Schedule); ok {
+			timing = append(s.Warnings(), timing...)
+		}
 		for _, text := range timing {
 			warnings = append(warnings, source.errorAt(job, errors.New(text)).Error())
 		}
@@ -85,7 +93,7 @@ func printNextRuns(out io.Writer, job crontab.Job, zone *time.Location, now time
 	if !job.End.IsZero() {
 		window.End = job.End.UnixMilli()
 	}
-	fmt.Fprintf(out, "%s (line %d): %s\n", output.Sanitize(job.Name), job.Line, job.Schedule)
+	fmt.Fprintf(out, "%s (%s): %s\n", output.Sanitize(job.Name), job.Position(), job.Schedule)
 	slots := overview.After(overview.Within(job.Schedule, window), now, CheckedRuns)
 	for _, slot := range slots {
 		fmt.Fprintf(out, "  %s\n", slot.In(zone).Format(slotLayout))

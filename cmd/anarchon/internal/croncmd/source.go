@@ -1,9 +1,13 @@
 package croncmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/shell"
@@ -11,7 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// cronSource is a crontab or jobs file together with the options for reading it.
+// cronSource is a crontab, a directory of crontabs or a jobs file, together with the options for reading it.
 type cronSource struct {
 	path    string
 	options crontab.Options
@@ -30,46 +34,124 @@ func (s cronSource) load(desc store.Description) (*crontab.File, error) {
 	return file, s.validate(file, desc)
 }
 
-// validate returns an error for each job that a scheduler would reject. It adds the jobs to a
-// scheduler that never runs, because [core.Scheduler.Sync] applies the valid part of an invalid list.
+// validate rejects the jobs that a scheduler would reject, and adds the warnings about the store to
+// file. It adds the jobs to a scheduler that never runs, because [core.Scheduler.Sync] applies the
+// valid part of an invalid list.
 func (s cronSource) validate(file *crontab.File, desc store.Description) error {
 	trial, err := core.New(describedStore{desc: desc}, core.Options{})
 	if err != nil {
 		return err
 	}
-	var errs []error
+	var problems []jobProblem
 	for _, job := range file.Jobs {
 		if job.Command == "" {
-			errs = append(errs, s.errorAt(job, fmt.Errorf("job %q has no command; add one, or remove the job", job.Name)))
+			problems = append(problems, jobProblem{job, fmt.Errorf("job %q has no command; add one, or remove the job", job.Name)})
 		} else if err := trial.Add(schedulerJob(job, func(context.Context, core.Run) error { return nil })); err != nil {
-			errs = append(errs, s.errorAt(job, err))
+			for _, text := range crontab.SettingsProblems(err) {
+				problems = append(problems, jobProblem{job, fmt.Errorf("job %q: %s", job.Name, text)})
+			}
 		}
 	}
-	return errors.Join(errs...)
+	err = s.reject(file, problems)
+	if desc.Kind == store.KindClaimOnly {
+		for _, warning := range s.claimOnlyWarnings(file.Jobs) {
+			if !slices.Contains(file.Warnings, warning) { // a file may be validated twice
+				file.Warnings = append(file.Warnings, warning)
+			}
+		}
+	}
+	return err
 }
 
-// checkUsers returns an error for each user as whom this process cannot run commands.
+// A jobProblem is a reason why a job cannot run.
+type jobProblem struct {
+	job crontab.Job
+	err error
+}
+
+// reject returns the problems as an error. In a directory it skips the files that have a problem
+// instead, and fails only if that leaves no job.
+func (s cronSource) reject(file *crontab.File, problems []jobProblem) error {
+	if len(problems) == 0 {
+		return nil
+	}
+	byFile := map[string][]error{}
+	for _, p := range problems {
+		byFile[p.job.File] = append(byFile[p.job.File], s.errorAt(p.job, p.err))
+	}
+	if errs, isSingleFile := byFile[""]; isSingleFile {
+		return errors.Join(errs...)
+	}
+	for _, path := range slices.Sorted(maps.Keys(byFile)) {
+		file.Skip(path, errors.Join(byFile[path]...))
+	}
+	if len(file.Jobs) == 0 {
+		return file.SkipReasons()
+	}
+	return nil
+}
+
+// claimOnlyWarnings returns a warning for each job with a setting that needs a lease store, and one
+// warning for all jobs that rely on such a default.
+func (s cronSource) claimOnlyWarnings(jobs []crontab.Job) (warnings []string) {
+	var withDefaults []string
+	for _, job := range jobs {
+		t := job.Timing
+		if t.Overlap == 0 || t.CatchUp == 0 {
+			withDefaults = append(withDefaults, job.Name)
+		}
+		if ignored := leaseSettings(t); len(ignored) > 0 {
+			warnings = append(warnings, s.errorAt(job, fmt.Errorf("job %q: the store is claim-only, so it ignores %s; use a lease store, or change the job's settings",
+				job.Name, strings.Join(ignored, " and "))).Error())
+		}
+	}
+	if len(withDefaults) > 0 {
+		warnings = append(warnings, fmt.Sprintf("%s: the store is claim-only, so the defaults of overlap and catch-up do not apply: as in cron, a run starts even if the previous run continues, and a missed slot is not caught up; use a lease store, or set overlap=allow and catch-up=disabled for these jobs: %s",
+			s.path, listNames(withDefaults)))
+	}
+	return warnings
+}
+
+// leaseSettings lists the settings in t that a claim-only store cannot honour.
+func leaseSettings(t core.Timing) (settings []string) {
+	add := func(isSet bool, text string) {
+		if isSet {
+			settings = append(settings, text)
+		}
+	}
+	add(t.Overlap == core.OverlapSkip, "overlap=skip (runs can overlap)")
+	add(t.CatchUp > 0, "catch-up (a missed slot does not run)")
+	add(t.MaxAttempts > 1, "max-attempts (a run is not restarted after a crash or shutdown)")
+	add(t.Lease != 0, "lease")
+	add(t.Heartbeat != 0, "heartbeat")
+	return settings
+}
+
+// checkUsers rejects the jobs of each user as whom this process cannot run commands.
 func (s cronSource) checkUsers(file *crontab.File) error {
-	var errs []error
-	checked := map[string]bool{"": true}
-	for _, job := range file.Jobs {
-		if checked[job.User] {
-			continue
-		}
-		checked[job.User] = true
-		if err := shell.CheckUser(job.User); err != nil {
-			errs = append(errs, s.errorAt(job, err))
-		}
-	}
-	return errors.Join(errs...)
+	return s.reject(file, unusableUsers(file.Jobs))
 }
 
-// errorAt prefixes err with the job's position in the file.
+// unusableUsers returns one problem for each file and user as whom this process cannot run commands.
+func unusableUsers(jobs []crontab.Job) (problems []jobProblem) {
+	checked := map[[2]string]bool{}
+	for _, job := range jobs {
+		if key := [2]string{job.File, job.User}; job.User != "" && !checked[key] {
+			checked[key] = true
+			if err := shell.CheckUser(job.User); err != nil {
+				problems = append(problems, jobProblem{job, err})
+			}
+		}
+	}
+	return problems
+}
+
+// errorAt prefixes err with the job's file and line.
 func (s cronSource) errorAt(job crontab.Job, err error) error {
 	if job.Line == 0 {
 		return fmt.Errorf("%s: %w", s.path, err)
 	}
-	return fmt.Errorf("%s:%d: %w", s.path, job.Line, err)
+	return fmt.Errorf("%s:%d: %w", cmp.Or(job.File, s.path), job.Line, err)
 }
 
 // describedStore is a store that supports only Describe.

@@ -18,6 +18,9 @@ import (
 // hostZone returns the host's time zone, under its name in the tz database if possible. Tools on
 // other machines cannot compute the slots of a schedule whose zone is called "Local".
 func hostZone() *time.Location {
+	if time.Local.String() == "UTC" {
+		return time.Local // not time.UTC, so that crontab.Load can tell the host's zone from -tz UTC
+	}
 	link, _ := os.Readlink("/etc/localtime") // the file may be missing or a copy
 	return nameZone(time.Local, os.Getenv("TZ"), link, "UTC")
 }

@@ -1,0 +1,63 @@
+package croncmd
+
+import (
+	"os"
+	"os/user"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+func TestClaimOnlyStoreWarnsAboutIgnoredSettings(t *testing.T) {
+	claimOnly := store.Description{Kind: store.KindClaimOnly, Memory: store.Memory{Forever: true}}
+	for text, want := range map[string]string{
+		"@daily a\n@daily b": "for these jobs: a, b",
+		"# anarchon: overlap=skip catch-up=disabled\n@daily a":             `:2: job "a": the store is claim-only, so it ignores overlap=skip`,
+		"# anarchon: overlap=allow catch-up=1h\n@daily a":                  "ignores catch-up",
+		"# anarchon: overlap=allow catch-up=disabled attempts=2\n@daily a": "ignores max-attempts",
+		"# anarchon: overlap=allow catch-up=disabled attempts=1\n@daily a": "",
+	} {
+		source := cronSource{path: cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), text)}
+		file, err := source.load(permissiveStore)
+		if err != nil || len(file.Warnings) > 0 {
+			t.Fatalf("%q on a lease store: %+v, %v", text, file, err)
+		}
+		for range 2 {
+			if err := source.validate(file, claimOnly); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := strings.Join(file.Warnings, "\n"); len(file.Warnings) != min(len(want), 1) || !strings.Contains(got, want) {
+			t.Errorf("%q: got %q, want only %q", text, got, want)
+		}
+	}
+}
+
+func TestDirectorySkipsFilesWhoseJobsCannotRun(t *testing.T) {
+	current, err := user.Current()
+	if err != nil || runtime.GOOS == "windows" {
+		t.Skip("the test needs a named user who can run commands")
+	}
+	source, self := cronSource{path: t.TempDir()}, current.Username
+	good := cmdtest.WriteFile(t, filepath.Join(source.path, "good"), "@daily "+self+" a")
+	cmdtest.WriteFile(t, filepath.Join(source.path, "timing"), "@daily "+self+" b\n# anarchon: jitter=5m\n@daily "+self+" c")
+	cmdtest.WriteFile(t, filepath.Join(source.path, "user1"), "@daily no-such-user d")
+	cmdtest.WriteFile(t, filepath.Join(source.path, "user2"), "@daily no-such-user e")
+	file, err := source.load(permissiveStore)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := source.checkUsers(file); err != nil || len(file.Jobs) != 1 || len(file.Skipped) != 3 || !strings.Contains(file.Warnings[0], "timing:3: ") {
+		t.Errorf("got %+v, %v; want only job a", file, err)
+	}
+	if err := os.Remove(good); err != nil {
+		t.Fatal(err)
+	}
+	if file, err = source.load(permissiveStore); err != nil || source.checkUsers(file) == nil {
+		t.Errorf("a directory in which no job can run must fail the check of users; load returned %v", err)
+	}
+}
