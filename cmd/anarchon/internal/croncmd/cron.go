@@ -25,6 +25,7 @@ type cronFlags struct {
 	listen        string
 	grace         time.Duration
 	logFormat     string
+	onFailure     string
 }
 
 // Command returns the command cron.
@@ -45,10 +46,15 @@ FILE in $STATE_DIRECTORY, $XDG_STATE_HOME/anarchon or ~/.local/state/anarchon. T
 A command inherits the environment, except for ANARCHON_STORE and the variables that are
 meant for the plugin, such as those that -env names. It also receives
 ANARCHON_JOB, ANARCHON_SLOT (the scheduled time, RFC 3339 in UTC), ANARCHON_ATTEMPT and
-ANARCHON_TOKEN (the fencing token). Its output is logged to standard error. A timeout,
-"anarchon stop" or a lease that is lost or cannot be renewed in time sends SIGTERM to the
-command, and SIGKILL after the job's stop timeout, 10s by default. With -system, a command
-of another user inherits only TZ and LANG, and its PATH defaults to /usr/bin:/bin.
+ANARCHON_TOKEN (the fencing token). Its output is logged to standard error. A timeout or
+"anarchon stop" sends SIGTERM to the command, and SIGKILL after the job's stop timeout, 10s
+by default. So does a lease that has ended, but only once another copy of the command could
+start. With -system, a command of another user inherits only TZ and LANG, and its PATH
+defaults to /usr/bin:/bin.
+
+The command of -on-failure runs on one host, as the line's user, for at most a minute. It
+receives ANARCHON_JOB, ANARCHON_SLOT, ANARCHON_ATTEMPT and ANARCHON_CAUSE (failed, timeout,
+interrupted or died), and on standard input the error and the end of the run's output.
 
 SIGHUP and SIGUSR2 reload FILE; if FILE is invalid, or would move an unchanged command to
 another generated name, all previous jobs remain. After SIGTERM or Ctrl-C no command starts,
@@ -67,6 +73,7 @@ On Windows, only -check is available.`,
 	f.StringVar(&flags.zone, "tz", "", "the time zone of crontab lines without CRON_TZ, e.g. Europe/Athens; default: the host's; a jobs file sets its own zone")
 	f.StringVar(&flags.listen, "listen", "", "serve the read-only status page, "+MetricsPath+" and "+HealthPath+" at this `[HOST:]PORT`; HOST defaults to 127.0.0.1")
 	f.DurationVar(&flags.grace, "grace", 30*time.Second, "how long running commands may continue after SIGTERM or Ctrl-C")
+	f.StringVar(&flags.onFailure, "on-failure", "", "run this shell `COMMAND` once for each run that failed, timed out, was interrupted or died with its host")
 	f.StringVar(&flags.logFormat, "log-format", "text", "the format of the log: text or json")
 	return cmd
 }
@@ -101,7 +108,7 @@ func (f *cronFlags) run(cmd *cobra.Command, path string) error {
 		return cli.Usagef("cron cannot run commands on Windows; use -check to validate the file, and run it on Linux or macOS")
 	}
 	shell.RunAsInit()
-	d := &cronDaemon{source: source, where: &f.where, address: address, grace: f.grace, log: log}
+	d := &cronDaemon{source: source, where: &f.where, address: address, grace: f.grace, onFailure: f.onFailure, log: log}
 	return d.run(cmd.Context())
 }
 

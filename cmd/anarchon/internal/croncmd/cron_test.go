@@ -22,9 +22,6 @@ func TestCronHoldsRunUntilAfterKill(t *testing.T) {
 		if kill, held := killDelay(job), converted.Timing.StopTimeout; kill != wantKill || held <= kill {
 			t.Errorf("stop timeout %v: SIGKILL after %v, want %v; the run is held for %v", setting, kill, wantKill, held)
 		}
-		if converted.OnUnconfirmed != core.CancelHandler {
-			t.Error("the command would continue after its lease has expired")
-		}
 	}
 }
 

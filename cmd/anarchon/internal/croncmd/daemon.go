@@ -18,6 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/uicmd"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/supervision"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -30,16 +31,18 @@ const cronGCPercent = 25
 
 // cronDaemon runs the jobs of a file until it is told to stop.
 type cronDaemon struct {
-	source  cronSource
-	where   *storeflags.Flags
-	address string // of the status page; empty for none
-	grace   time.Duration
-	log     *slog.Logger
+	source    cronSource
+	where     *storeflags.Flags
+	address   string // of the status page; empty for none
+	grace     time.Duration
+	onFailure string // the command of -on-failure; empty for none
+	log       *slog.Logger
 
 	// The remaining fields are set by run.
 	runner    *shell.Runner
 	scheduler *core.Scheduler
 	metrics   *cronMetrics      // nil without -listen
+	hook      *failureHook      // nil without -on-failure
 	inherited []string          // the environment that commands inherit
 	desc      store.Description // the store's last known description, or permissiveStore
 	jobs      []crontab.Job     // the jobs of the file that was applied last
@@ -81,6 +84,12 @@ func (d *cronDaemon) run(ctx context.Context) (err error) {
 		return err
 	}
 	d.inherited = d.where.CommandEnv(os.Environ())
+	if d.onFailure != "" {
+		if d.hook, err = newFailureHook(d.onFailure, d.inherited, d.scheduler, d.log); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, d.hook.close()) }()
+	}
 	if err := d.applyFirst(ctx, file); err != nil {
 		return cli.Usage(err)
 	}
@@ -96,20 +105,37 @@ func (d *cronDaemon) run(ctx context.Context) (err error) {
 
 // schedule runs the scheduler and serves reloads until ctx is done and all commands have ended.
 func (d *cronDaemon) schedule(ctx context.Context, reloads <-chan os.Signal) error {
-	var reloading sync.WaitGroup
-	defer reloading.Wait()
+	var mode supervision.Mode
+	if d.hook != nil {
+		mode.Notify = d.hook.notify
+	}
 	// The scheduler has its own context, so that the shutdown is logged before the scheduler stops.
-	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	running, stop := context.WithCancel(context.WithValue(context.WithoutCancel(ctx), supervision.Key{}, mode))
 	defer stop()
+	grace, endGrace := context.WithCancel(context.WithoutCancel(ctx))
+	defer endGrace()
+	graceEnd := sync.OnceValue(func() time.Time {
+		time.AfterFunc(d.grace, func() {
+			endGrace()
+			d.runner.Drain(grace) // does not wait for the scheduler, which is terminating the commands
+		})
+		return time.Now().Add(d.grace)
+	})
 	defer context.AfterFunc(ctx, func() {
 		d.log.Info("shutting down: running commands may finish within the grace period", "grace", store.FormatDuration(d.grace))
+		graceEnd()
 		stop()
 	})()
 	if ctx.Err() != nil {
 		<-running.Done() // no command may start after a signal that arrived during the start
 	}
+	var reloading sync.WaitGroup
 	reloading.Go(func() { d.reloadOnSignal(running, reloads) })
-	return d.scheduler.Run(running)
+	err := d.scheduler.Run(running)
+	stop()
+	reloading.Wait()
+	d.finishShutdown(grace, graceEnd())
+	return err
 }
 
 // openStore starts the plugin, even if its store is unreachable.

@@ -12,8 +12,8 @@ import (
 const (
 	// defaultKillDelay is the time between SIGTERM and SIGKILL for a job without a stop timeout.
 	defaultKillDelay = 10 * time.Second
-	// killMargin is how long the scheduler still holds a run after SIGKILL was due, so that the
-	// job's next run does not start beside a command that is not dead yet.
+	// killMargin is how long a command may outlive SIGKILL before the scheduler logs an error. A
+	// shutdown then stops waiting for the command; otherwise the run keeps its lease.
 	killMargin = 20 * time.Second
 )
 
@@ -34,12 +34,13 @@ func schedulerJob(job crontab.Job, handler core.Handler) core.Job {
 	return core.Job{
 		Name: job.Name, Schedule: job.Schedule, Start: job.Start, End: job.End,
 		Handler: handler, Timeout: job.Timeout, Timing: timing,
-		// Once the lease has expired, another host may start the job, and few commands check the token.
-		OnUnconfirmed: core.CancelHandler,
 	}
 }
 
 // commandJob returns the scheduler's job that runs the command of a job of the file.
 func (d *cronDaemon) commandJob(job crontab.Job) core.Job {
+	if d.hook != nil {
+		d.hook.setJob(job)
+	}
 	return schedulerJob(job, commandHandler(d.runner, job, d.inherited))
 }

@@ -1,0 +1,109 @@
+//go:build linux || darwin
+
+package main
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+)
+
+// recordFailure is an -on-failure command that appends to the files "reports" and "failures".
+const recordFailure = `cat >>reports; echo "$ANARCHON_JOB $ANARCHON_CAUSE $ANARCHON_SLOT [$ANARCHON_STORE]" >>failures`
+
+// dueOnce returns the settings of a job that runs once, when the process starts.
+func dueOnce() string {
+	return "catch-up: 1h, jitter: 1ms, no-catch-up-when-new: false, schedule: at " + time.Now().UTC().Format(time.RFC3339)
+}
+
+func TestCronReportsFinalFailures(t *testing.T) {
+	t.Parallel()
+	dir := cronDir(t,
+		`{name: fails, retries: 2, retry-delay: 1ms, command: "echo >>calls; echo to-stdout; echo to-stderr >&2; exit 3", `+dueOnce()+`}`,
+		`{name: recovers, retries: 1, retry-delay: 1ms, command: "[ -e once ] || { touch once; exit 1; }; echo >>started", `+dueOnce()+`}`,
+		`{name: hangs, timeout: 1s, command: "echo before-timeout; sleep 3600", `+dueOnce()+`}`,
+		`{name: outlasts, command: "echo >>started; sleep 3600", `+dueOnce()+`}`,
+	)
+	p := startCronProcess(t, dir, []string{cli.StoreEnv + "=sqlite://" + filepath.Join(dir, "db")}, "-grace", "10ms", "-on-failure", "sleep 0.2; "+recordFailure)
+	p.awaitLines("failures", 2)
+	p.awaitLines("started", 2)
+	p.signal(syscall.SIGTERM)
+	p.awaitSuccess()
+	failures := p.read("failures")
+	for _, want := range []string{"fails failed", "hangs timeout", "outlasts interrupted"} {
+		if !regexp.MustCompile(`(?m)^`+want+` \d{4}-\S+Z \[\]$`).MatchString(failures) || strings.Count(failures, "\n") != 3 {
+			t.Errorf("want %q among three failures:\n%s", want, failures)
+		}
+	}
+	for _, want := range []string{"exit status 3", "output:\n  to-stdout\n", "error:\n  to-stderr\n", "  before-timeout\n"} {
+		if !strings.Contains(p.read("reports"), want) {
+			t.Errorf("the reports lack %q:\n%s", want, p.read("reports"))
+		}
+	}
+}
+
+func TestCronDoesNotReportAStoppedRun(t *testing.T) {
+	t.Parallel()
+	p := startCronProcess(t, cronDir(t, `{name: job, lease: 3s, command: "echo >>started; sleep 3600", `+dueOnce()+`}`), nil, "-on-failure", recordFailure)
+	p.awaitLines("started", 1)
+	p.operate("stop", "job", "-why", "test")
+	p.awaitLog("run interrupted")
+	p.signal(syscall.SIGTERM)
+	p.awaitSuccess()
+	if got := p.read("failures"); got != "" {
+		t.Errorf("reported %q", got)
+	}
+}
+
+func TestCronSlowHookHoldsNoSlot(t *testing.T) {
+	t.Parallel()
+	p := startCronProcess(t, cronDir(t, `{name: job, schedule: every 1s, command: "false"}`), nil,
+		"-on-failure", "echo >>hooks; until [ -e release ]; do sleep 0.05; done; exit 7")
+	p.awaitLines("hooks", 2)
+	cmdtest.WriteFile(t, filepath.Join(p.dir, "release"), "")
+	if err := p.awaitLog("the -on-failure command failed")["err"].(string); !strings.Contains(err, "exit status 7") {
+		t.Errorf("logged the error %q", err)
+	}
+}
+
+func TestCronReportsACrashAfterItsRestart(t *testing.T) {
+	t.Parallel()
+	for name, schedule := range map[string]string{"closed by a takeover": dueOnce(), "closed by the next slot": "schedule: every 1s"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := cronDir(t, `{name: job, lease: 2s, command: '[ -e slot ] || { echo "$ANARCHON_SLOT" >slot; sleep 3600; }', `+schedule+`}`)
+			p := startCronProcess(t, dir, nil, "-on-failure", recordFailure)
+			p.awaitLines("slot", 1)
+			p.signal(syscall.SIGKILL)
+			await.Until(t, "the process to exit", p.hasExited)
+			time.Sleep(2 * time.Second) // the lease ends, so that a due slot precedes the takeover
+			p = startCronProcess(t, dir, nil, "-on-failure", recordFailure)
+			p.awaitLines("failures", 1)
+			p.signal(syscall.SIGTERM)
+			p.awaitSuccess()
+			if got, want := p.read("failures"), "job died "+strings.TrimSpace(p.read("slot"))+" []\n"; got != want {
+				t.Errorf("reported %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+func TestCronGivesBackgroundWorkTheGracePeriod(t *testing.T) {
+	t.Parallel()
+	p := startCronProcess(t, cronDir(t, `{name: job, command: "(until [ -e release ]; do sleep 0.05; done; sleep 0.5; echo >done) &", `+dueOnce()+`}`), nil, "-grace", "1h")
+	p.awaitLog("run succeeded")
+	p.signal(syscall.SIGTERM)
+	p.awaitLog("scheduler stopped")
+	cmdtest.WriteFile(t, filepath.Join(p.dir, "release"), "")
+	p.awaitSuccess()
+	if p.read("done") == "" {
+		t.Error("the background work was terminated")
+	}
+}

@@ -1,0 +1,130 @@
+package croncmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/shell"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/supervision"
+)
+
+// failureCause is the value of ANARCHON_CAUSE.
+type failureCause string
+
+const (
+	causeFailed      failureCause = "failed"
+	causeTimeout     failureCause = "timeout"
+	causeInterrupted failureCause = "interrupted"
+	causeDied        failureCause = "died"
+)
+
+// failure is a run that has finally failed.
+type failure struct {
+	job            string
+	slot           int64
+	attempt        int
+	cause          failureCause
+	reason         string // may contain the command's error output
+	stdout, stderr string
+}
+
+// failureOf converts a notice of any kind but Granted.
+func failureOf(n supervision.Notice) failure {
+	f := failure{job: n.Job, slot: cmp.Or(n.Rerun, n.Slot), attempt: n.Attempt}
+	switch n.Kind {
+	case supervision.Failed:
+		f.cause = causeFailed
+	case supervision.TimedOut:
+		f.cause = causeTimeout
+	case supervision.Interrupted:
+		f.cause = causeInterrupted
+	default:
+		f.cause, f.reason = causeDied, "the run's lease ended without a result: its host crashed, was shut down, or cannot reach the store"
+	}
+	if n.Err != nil {
+		f.reason = n.Err.Error()
+	}
+	if ended := new(shell.Error); errors.As(n.Returned, &ended) {
+		f.stdout, f.stderr = ended.Stdout, ended.Stderr
+	}
+	return f
+}
+
+// closedBy returns the runs that were closed without a result by the grant that has the given token.
+// history is the job's history, newest first.
+func closedBy(job string, token store.Token, history []store.Attempt) []failure {
+	var grant *store.Attempt
+	for i := range history {
+		if history[i].Token == token {
+			grant = &history[i]
+		}
+	}
+	if grant == nil {
+		return nil
+	}
+	var closed []failure
+	for i, a := range history {
+		isLastAttempt := i == 0 || history[i-1].Slot != a.Slot
+		if !isLastAttempt || a.Status != store.StatusInterrupted || a.Token >= token {
+			continue
+		}
+		f := failure{job: job, slot: a.Slot, attempt: a.Attempt}
+		switch {
+		case !a.HandedOver && a.Error == "" && a.EndedAt == grant.StartedAt: // a finish leaves an error text
+			f.cause, f.reason = causeDied, "the run's lease ended without a result: "+a.Instance+" crashed or cannot reach the store"
+		case a.HandedOver && firstGrantAfter(a, history) == token:
+			f.cause, f.reason = causeInterrupted, "a newer run started before another attempt could continue this one: "+a.Error
+		default:
+			continue
+		}
+		closed = append(closed, f)
+	}
+	return closed
+}
+
+// firstGrantAfter returns the token of the first attempt that was granted after a had ended, or 0.
+func firstGrantAfter(a store.Attempt, history []store.Attempt) (first store.Token) {
+	for _, b := range history {
+		if b.Token > a.Token && b.StartedAt >= a.EndedAt && (first == 0 || b.Token < first) {
+			first = b.Token
+		}
+	}
+	return first
+}
+
+func (f failure) slotText() string { return store.Time(f.slot).UTC().Format(time.RFC3339Nano) }
+
+// env returns the variables that describe f. None of them contains output of the command.
+func (f failure) env() []string {
+	return []string{
+		"ANARCHON_JOB=" + f.job,
+		"ANARCHON_SLOT=" + f.slotText(),
+		"ANARCHON_ATTEMPT=" + strconv.Itoa(f.attempt),
+		"ANARCHON_CAUSE=" + string(f.cause),
+	}
+}
+
+// report returns the standard input of the -on-failure command. The first line ends the headers of a
+// mail message, and text from the job is indented, so that no line of it is a header, the "." that
+// ends a message, or a "~" command of a mail program.
+func (f failure) report() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "\nJob %q, slot %s, attempt %d: %s\n", f.job, f.slotText(), f.attempt, f.cause)
+	for _, section := range []struct{ title, text string }{
+		{"Error", f.reason}, {"End of standard output", f.stdout}, {"End of standard error", f.stderr},
+	} {
+		if section.text == "" {
+			continue
+		}
+		fmt.Fprintf(&b, "\n%s:\n", section.title)
+		for line := range strings.Lines(strings.ReplaceAll(strings.ReplaceAll(section.text, "\r\n", "\n"), "\r", "\n")) {
+			fmt.Fprintf(&b, "  %s\n", strings.TrimSuffix(line, "\n"))
+		}
+	}
+	return b.String()
+}

@@ -1,0 +1,55 @@
+package croncmd
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+func TestClosedByFindsOnlyTheRunsThatTheGrantClosed(t *testing.T) {
+	grant := store.Attempt{Slot: 30, Attempt: 1, Token: 9, Status: store.StatusRunning, StartedAt: 300}
+	between := store.Attempt{Slot: 20, Attempt: 1, Token: 5, Status: store.StatusSuccess, StartedAt: 200, EndedAt: 201}
+	interrupted := func(endedAt int64, text string, handedOver bool) store.Attempt {
+		return store.Attempt{Slot: 10, Attempt: 1, Token: 1, Status: store.StatusInterrupted, EndedAt: endedAt, Error: text, HandedOver: handedOver}
+	}
+	takeover := grant
+	takeover.Slot, takeover.Attempt = 10, 2
+	for name, c := range map[string]struct {
+		history []store.Attempt
+		want    string
+	}{
+		"crashed":                           {[]store.Attempt{grant, interrupted(300, "", false)}, "10 died"},
+		"crashed behind a newer run":        {[]store.Attempt{grant, between, interrupted(300, "", false)}, "10 died"},
+		"closed by an earlier claim":        {[]store.Attempt{grant, interrupted(250, "", false)}, ""},
+		"stopped in the same millisecond":   {[]store.Attempt{grant, interrupted(300, "stopped by kim", false)}, ""},
+		"taken over":                        {[]store.Attempt{takeover, interrupted(300, "", false)}, ""},
+		"handed over":                       {[]store.Attempt{grant, interrupted(150, "instance stops", true)}, "10 interrupted"},
+		"handed over before an earlier run": {[]store.Attempt{grant, between, interrupted(150, "instance stops", true)}, ""},
+		"handed over after the grant":       {[]store.Attempt{grant, interrupted(350, "instance stops", true)}, ""},
+		"succeeded":                         {[]store.Attempt{grant, between}, ""},
+		"the grant was trimmed":             {[]store.Attempt{interrupted(300, "", false)}, ""},
+	} {
+		var got string
+		for _, f := range closedBy("job", grant.Token, c.history) {
+			got += fmt.Sprint(f.slot, " ", f.cause)
+		}
+		if got != c.want {
+			t.Errorf("%s: closed %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestReportKeepsOutputOutOfMailSyntax(t *testing.T) {
+	const output = "Bcc: other@example.com\n.\r\n~!date\r.\nlast"
+	report := failure{job: "job", cause: causeFailed, reason: output, stdout: output, stderr: output}.report()
+	if !strings.HasPrefix(report, "\n") || strings.Contains(report, "\r") || strings.Count(report, "\n  last\n") != 3 {
+		t.Errorf("want an empty first line, no carriage return and all output: %q", report)
+	}
+	for _, start := range []string{"Bcc", ".", "~"} {
+		if strings.Contains(report, "\n"+start) {
+			t.Errorf("a line starts with %q: %q", start, report)
+		}
+	}
+}
