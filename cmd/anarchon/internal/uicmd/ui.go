@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/http"
 	"strconv"
 
 	"github.com/spf13/cobra"
