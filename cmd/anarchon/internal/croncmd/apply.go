@@ -21,11 +21,18 @@ func (d *cronDaemon) load() (*crontab.File, error) {
 
 // applyFirst validates the file for the store, if the store responds, and applies the file.
 func (d *cronDaemon) applyFirst(ctx context.Context, file *crontab.File) error {
-	if d.refreshDescription(ctx) {
+	responds := d.refreshDescription(ctx)
+	if responds {
 		if err := d.source.validate(file, d.desc); err != nil {
 			return err
 		}
-		d.warnAboutZones(ctx, file) // before the scheduler overwrites the stored definitions
+	}
+	d.names = nameKeeper{store: d.scheduler.Store(), log: d.log, path: d.source.path}
+	if err := d.names.load(ctx, file.Jobs, acceptNames); err != nil {
+		return err
+	}
+	if responds {
+		d.warnAboutZones(ctx, &crontab.File{Jobs: d.names.running}) // before the scheduler overwrites the stored definitions
 	}
 	if err := d.apply(file); err != nil {
 		return err
@@ -34,28 +41,62 @@ func (d *cronDaemon) applyFirst(ctx context.Context, file *crontab.File) error {
 	return nil
 }
 
-// apply replaces the scheduler's jobs with the jobs of a validated file.
+// apply logs the warnings of the file that d.names has accepted, and schedules its jobs.
 func (d *cronDaemon) apply(file *crontab.File) error {
 	for _, warning := range file.Warnings {
 		d.log.Warn("crontab warning", "warning", warning)
 	}
-	jobs := make([]core.Job, len(file.Jobs))
-	for i, job := range file.Jobs {
+	return d.syncJobs()
+}
+
+// syncJobs replaces the scheduler's jobs with d.names.running.
+func (d *cronDaemon) syncJobs() error {
+	d.jobs = d.names.running
+	jobs := make([]core.Job, len(d.jobs))
+	for i, job := range d.jobs {
 		jobs[i] = d.commandJob(job)
 	}
-	d.jobs = file.Jobs
 	return d.scheduler.Sync("", jobs)
 }
 
-// reloadOnSignal reloads the file for each signal until ctx is done.
+// reloadOnSignal reloads the file for each signal until ctx is done. Between reloads it compares the
+// names and commands of the jobs with those in the store.
 func (d *cronDaemon) reloadOnSignal(ctx context.Context, signals <-chan os.Signal) {
+	conflicts := conflictDetector{store: d.scheduler.Store(), log: d.log}
+	checks := time.NewTicker(nameCheckInterval)
+	defer checks.Stop()
 	for {
+		var retry <-chan time.Time
+		if d.names.isPending {
+			retry = time.After(nameRetryDelay)
+		}
 		select {
 		case <-signals:
 			d.reload(ctx)
+		case <-retry:
+			d.verifyNames(ctx)
+		case <-checks.C:
+			d.verifyNames(ctx)
+			conflicts.check(ctx, d.names.running, time.Now())
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+// verifyNames schedules the jobs under the names that the store remembers, if those differ.
+func (d *cronDaemon) verifyNames(ctx context.Context) {
+	previous := d.jobs
+	if !d.names.verify(ctx) {
+		return
+	}
+	added, removed := listNames(namesOnlyIn(d.names.running, previous)), listNames(namesOnlyIn(previous, d.names.running))
+	switch err := d.syncJobs(); {
+	case err == nil:
+		d.log.Info("job names read from the store", "added", added, "removed", removed)
+	case !errors.Is(err, core.ErrStopped):
+		d.log.Error("crontab reloaded in part: some jobs do not suit the store", "file", d.source.path, "err", err,
+			"added", added, "removed", removed)
 	}
 }
 
@@ -65,13 +106,16 @@ func (d *cronDaemon) reload(ctx context.Context) {
 	previous := d.jobs
 	file, err := d.load()
 	if err == nil {
-		err = d.source.checkRenames(previous, file.Jobs)
+		err = file.CheckReplaces(previous)
+	}
+	if err == nil {
+		err = d.names.load(ctx, file.Jobs, func(named []crontab.Job) error { return d.source.checkRenames(previous, named) })
 	}
 	if err != nil {
 		d.log.Error("crontab not reloaded: the previous jobs remain", "file", d.source.path, "err", err)
 		return
 	}
-	added, removed := listNames(namesOnlyIn(file.Jobs, previous)), listNames(namesOnlyIn(previous, file.Jobs))
+	added, removed := listNames(namesOnlyIn(d.names.running, previous)), listNames(namesOnlyIn(previous, d.names.running))
 	switch err := d.apply(file); {
 	case err == nil:
 		d.log.Info("crontab reloaded", "file", d.source.path, "jobs", len(file.Jobs), "zone", describeZones(file, d.source.options.Zone, time.Now()),

@@ -46,6 +46,7 @@ type cronDaemon struct {
 	inherited []string          // the environment that commands inherit
 	desc      store.Description // the store's last known description, or permissiveStore
 	jobs      []crontab.Job     // the jobs of the file that was applied last
+	names     nameKeeper        // gives those jobs their names
 }
 
 // run returns after ctx is done and all commands have ended.

@@ -1,6 +1,7 @@
 package croncmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -23,6 +24,7 @@ const nameRetryDelay = 500 * time.Millisecond
 type nameKeeper struct {
 	store store.Store
 	log   *slog.Logger
+	path  string // of the crontab
 
 	file    []crontab.Job // the accepted file, with the parser's names
 	running []crontab.Job // those of its jobs that have a name, under that name
@@ -82,7 +84,8 @@ func (k *nameKeeper) verify(ctx context.Context) (changed bool) {
 func (k *nameKeeper) logOtherNames(file, named []crontab.Job) {
 	for i, job := range named {
 		if job.Name != file[i].Name {
-			k.log.Info("job is named as the store remembers, not as -check prints", "job", job.Name, "line", job.Line, "check_name", file[i].Name)
+			k.log.Info("job is named as the store remembers, not as -check prints", "job", job.Name,
+				"file", cmp.Or(job.File, k.path), "line", job.Line, "check_name", file[i].Name)
 		}
 	}
 }
