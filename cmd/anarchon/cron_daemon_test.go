@@ -237,7 +237,7 @@ func TestCronRefusesReloadThatRenames(t *testing.T) {
 	dir := t.TempDir()
 	file := cmdtest.WriteFile(t, filepath.Join(dir, "jobs"), "@every 5s true b\n")
 	p := startCronProcess(t, dir, nil)
-	cmdtest.WriteFile(t, file, "@every 5s true b\n@every 5s true a\n")
+	cmdtest.WriteFile(t, file, "@every 5s true b\n# anarchon: name=true\n@every 5s true a\n")
 	p.signal(syscall.SIGHUP)
 	if err := p.awaitLog("crontab not reloaded")["err"].(string); !strings.Contains(err, "name=true") {
 		t.Errorf("the error lacks the remedy: %s", err)

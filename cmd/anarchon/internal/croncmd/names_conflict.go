@@ -3,7 +3,6 @@ package croncmd
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
@@ -34,8 +33,8 @@ type conflictDetector struct {
 // commandWatch is what a daemon has observed of one commandRecord.
 type commandWatch struct {
 	digest  string // of this daemon's command
-	version int64  // of the record when it was last read or written; 0 before that
-	// since and last are when the first and the latest write of another daemon was noticed. They are
+	version int64  // of the record when it was last read
+	// since and last are when the first and the latest change of the record were noticed. They are
 	// zero while the daemons agree.
 	since, last time.Time
 }
@@ -80,18 +79,13 @@ func (c *conflictDetector) check(ctx context.Context, jobs []crontab.Job, now ti
 		}
 		watches[job.Name] = w
 	}
-	written, _ := writeRecords(ctx, c.store, writes) // the next check repeats the other writes
-	for _, name := range written {
-		w := watches[name]
-		w.version++
-		watches[name] = w
-	}
+	_, _ = writeRecords(ctx, c.store, writes) // the next check repeats a write that failed
 	c.jobs = watches
-	if slices.Sort(started); len(started) > 0 {
+	if len(started) > 0 {
 		c.log.Error("job name conflict: another daemon has a different command under the same name, so each command runs in only some of its slots",
 			"jobs", listNames(started), "remedy", `give each crontab its own namespace (-config namespace=NAME), or put "# anarchon: name=NAME" above the line; if a rollout is in progress, finish it`)
 	}
-	if slices.Sort(ended); len(ended) > 0 {
+	if len(ended) > 0 {
 		c.log.Info("job name conflict has ended", "jobs", listNames(ended))
 	}
 }

@@ -73,6 +73,7 @@ func TestNamesFollowEdits(t *testing.T) {
 		"unpinned":                    {"b=sh:7 c=sh | b c", "sh:7 sh"},
 		"collision, appended":         {"a b | a b " + collidingArgument("a"), "sh sh:2 sh:3"},
 		"collision, inserted":         {"a b | " + collidingArgument("b") + " a b", "sh:3 sh sh:2"},
+		"collision, rolled back":      {fmt.Sprintf("a b %s | b %[1]s | %[1]s | a b %[1]s", collidingArgument("a")), "sh sh:2 sh:3"},
 		"collision, another schedule": {"a | " + collidingArgument("a") + "@1 a", "sh:2 sh"},
 	} {
 		var named []crontab.Job
@@ -217,6 +218,12 @@ func TestNamesAreStableDuringRandomRollouts(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestNamesOfSimultaneousFirstStartsAgree(t *testing.T) {
+	s := newFaultyStore()
+	s.beforeWrite = func() { wantNames(t, "the winner", startKeeper(t, s, shJobs("b c")), "sh sh:2") }
+	wantNames(t, "the loser", startKeeper(t, s, shJobs("a b c")), "sh:3 sh sh:2")
 }
 
 func TestNamesWaitForUnavailableStore(t *testing.T) {

@@ -1,0 +1,53 @@
+//go:build linux || darwin
+
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+)
+
+func TestCronKeepsGeneratedNames(t *testing.T) {
+	database := "sqlite://" + filepath.Join(t.TempDir(), "shared.db")
+	// Each command appends its job's name to the file that is named after its argument.
+	write := func(dir string, arguments ...string) string {
+		cmdtest.WriteFile(t, filepath.Join(dir, "job.sh"), `echo "$ANARCHON_JOB" >>"$1"`)
+		var lines string
+		for _, argument := range arguments {
+			lines += fmt.Sprintf("@every 1s sh job.sh %s\n", argument)
+		}
+		cmdtest.WriteFile(t, filepath.Join(dir, "jobs"), lines)
+		return dir
+	}
+	stopAndCheck := func(p *cronProcess, want map[string]string) {
+		t.Helper()
+		for argument := range want {
+			p.awaitLines(argument, 1)
+		}
+		p.signal(syscall.SIGTERM)
+		p.awaitSuccess()
+		for argument, name := range want {
+			if got := slices.Compact(strings.Fields(p.read(argument))); !slices.Equal(got, []string{name}) {
+				t.Errorf("%s ran as %q, want only %s", argument, got, name)
+			}
+		}
+	}
+
+	first := startCronProcess(t, write(t.TempDir(), "invoices", "purge"), nil, "-store", database)
+	first.awaitLines("invoices", 1)
+	write(first.dir, "archive", "invoices", "purge")
+	first.signal(syscall.SIGHUP)
+	if added := first.awaitLog("crontab reloaded")["added"]; added != "sh:3" {
+		t.Errorf("the reload added %v, want sh:3", added)
+	}
+	stopAndCheck(first, map[string]string{"invoices": "sh", "purge": "sh:2", "archive": "sh:3"})
+
+	second := startCronProcess(t, write(t.TempDir(), "archive", "invoices", "edited", "added"), nil, "-store", database)
+	stopAndCheck(second, map[string]string{"invoices": "sh", "edited": "sh:2", "archive": "sh:3", "added": "sh:4"})
+}
