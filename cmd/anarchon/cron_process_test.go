@@ -1,0 +1,52 @@
+//go:build linux
+
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+)
+
+func TestCronTreatsSIGQUITLikeSIGTERM(t *testing.T) {
+	p := startCronProcess(t, cronDir(t, `{name: a, schedule: "@every 1s", command: "echo >>started; until [ -e go ]; do sleep 0.05; done; echo >>finished"}`), nil)
+	p.awaitLines("started", 1)
+	p.signal(syscall.SIGQUIT)
+	p.awaitLog("shutting down")
+	if err := os.WriteFile(filepath.Join(p.dir, "go"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p.awaitSuccess()
+	if p.read("finished") == "" {
+		t.Error("the command did not finish within the grace period")
+	}
+}
+
+func TestCronKeepsBackgroundWorkUntilItEnds(t *testing.T) {
+	for _, stop := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
+		t.Run(stop.String(), func(t *testing.T) {
+			p := startCronProcess(t, cronDir(t, `{name: a, schedule: "@every 1s", command: "nohup sleep 600 & echo $! >>pids; echo started"}`), nil, "-grace", "100ms")
+			p.awaitLines("pids", 3)
+			if _, isAlive := liveParent(strings.Fields(p.read("pids"))[0]); !isAlive {
+				t.Error("the first run's background work did not outlive two later slots")
+			}
+			if output, run := p.awaitLog("command output"), p.awaitLog("run started"); output["slot"] != run["slot"] {
+				t.Errorf("the output has the slot %v, want %v", output["slot"], run["slot"])
+			}
+			p.signal(stop)
+			await.Until(t, "the process to exit", p.hasExited)
+			for text := range strings.FieldsSeq(p.read("pids")) {
+				pid, err := strconv.Atoi(text)
+				if err != nil {
+					t.Fatal(err)
+				}
+				await.ProcessExit(t, pid)
+			}
+		})
+	}
+}
