@@ -144,10 +144,10 @@ func (d *driver) perform(a *action) {
 			e.cancel(a.cause)
 		}
 	case doEvent:
-		if n, isNotice := a.event.(notice); !isNotice {
-			d.pendingEvents = append(d.pendingEvents, a.event)
-		} else if d.mode.Notify != nil {
-			d.mode.Notify(n.Notice)
+		d.pendingEvents = append(d.pendingEvents, a.event)
+	case doNotify: // bypasses the event queue, which may drop events
+		if d.mode.Notify != nil {
+			d.mode.Notify(*a.notice)
 		}
 	case doReply:
 		a.trigger.reply <- a.cause // buffered, so this does not block

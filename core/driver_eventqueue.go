@@ -124,7 +124,7 @@ func (q *eventQueue) dispatch(e Event) {
 		return
 	}
 	switch e.(type) {
-	case schedulerStarted, schedulerStopped, rivalPossible, endedWithoutLease:
+	case schedulerStarted, schedulerStopped, rivalPossible, uncertainResult:
 		return
 	}
 	if v := safeCall(func() { q.onEvent(e) }); v != "" {

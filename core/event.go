@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/supervision"
 )
 
 // Event is something that happened on this instance. Use a type switch to distinguish the event
@@ -241,15 +240,12 @@ type schedulerStarted struct {
 // idle service.
 type schedulerStopped struct{ stuck int }
 
-// notice goes to supervision.Mode.Notify instead of the event queue, which may drop events.
-type notice struct{ supervision.Notice }
-
 // rivalPossible reports that a supervised handler without a lease is cancelled. It is only logged.
 type rivalPossible struct{ run Run }
 
-// endedWithoutLease reports the result of a supervised handler, which the store may never record. It
+// uncertainResult reports the result of a supervised handler, which the store may never record. It
 // is only logged.
-type endedWithoutLease struct {
+type uncertainResult struct {
 	run  Run
 	err  error
 	took time.Duration

@@ -25,34 +25,33 @@ func logEventAt(log *slog.Logger, level slog.Level, e Event) {
 // behaviour, such as a skip because of overlap, is logged as information so that it triggers no
 // alert.
 
-func (Added) level() slog.Level             { return slog.LevelDebug }
-func (Removed) level() slog.Level           { return slog.LevelDebug }
-func (Standby) level() slog.Level           { return slog.LevelDebug }
-func (notice) level() slog.Level            { return slog.LevelDebug }
-func (Started) level() slog.Level           { return slog.LevelInfo }
-func (Succeeded) level() slog.Level         { return slog.LevelInfo }
-func (Confirmed) level() slog.Level         { return slog.LevelInfo }
-func (StoreBack) level() slog.Level         { return slog.LevelInfo }
-func (schedulerStarted) level() slog.Level  { return slog.LevelInfo }
-func (schedulerStopped) level() slog.Level  { return slog.LevelInfo }
-func (Retrying) level() slog.Level          { return slog.LevelWarn }
-func (Lost) level() slog.Level              { return slog.LevelWarn }
-func (Unconfirmed) level() slog.Level       { return slog.LevelWarn }
-func (rivalPossible) level() slog.Level     { return slog.LevelWarn }
-func (endedWithoutLease) level() slog.Level { return slog.LevelWarn }
-func (Missed) level() slog.Level            { return slog.LevelWarn }
-func (slotSummary) level() slog.Level       { return slog.LevelWarn }
-func (ClockJump) level() slog.Level         { return slog.LevelWarn }
-func (StoreClockBack) level() slog.Level    { return slog.LevelWarn }
-func (ProcessStalled) level() slog.Level    { return slog.LevelWarn }
-func (ScheduleMismatch) level() slog.Level  { return slog.LevelWarn }
-func (Warning) level() slog.Level           { return slog.LevelWarn }
-func (Failed) level() slog.Level            { return slog.LevelError }
-func (Unrecorded) level() slog.Level        { return slog.LevelError }
-func (Stuck) level() slog.Level             { return slog.LevelError }
-func (StoreFailed) level() slog.Level       { return slog.LevelError }
-func (ScheduleBroken) level() slog.Level    { return slog.LevelError }
-func (EventsDropped) level() slog.Level     { return slog.LevelError }
+func (Added) level() slog.Level            { return slog.LevelDebug }
+func (Removed) level() slog.Level          { return slog.LevelDebug }
+func (Standby) level() slog.Level          { return slog.LevelDebug }
+func (Started) level() slog.Level          { return slog.LevelInfo }
+func (Succeeded) level() slog.Level        { return slog.LevelInfo }
+func (Confirmed) level() slog.Level        { return slog.LevelInfo }
+func (StoreBack) level() slog.Level        { return slog.LevelInfo }
+func (schedulerStarted) level() slog.Level { return slog.LevelInfo }
+func (schedulerStopped) level() slog.Level { return slog.LevelInfo }
+func (Retrying) level() slog.Level         { return slog.LevelWarn }
+func (Lost) level() slog.Level             { return slog.LevelWarn }
+func (Unconfirmed) level() slog.Level      { return slog.LevelWarn }
+func (rivalPossible) level() slog.Level    { return slog.LevelWarn }
+func (uncertainResult) level() slog.Level  { return slog.LevelWarn }
+func (Missed) level() slog.Level           { return slog.LevelWarn }
+func (slotSummary) level() slog.Level      { return slog.LevelWarn }
+func (ClockJump) level() slog.Level        { return slog.LevelWarn }
+func (StoreClockBack) level() slog.Level   { return slog.LevelWarn }
+func (ProcessStalled) level() slog.Level   { return slog.LevelWarn }
+func (ScheduleMismatch) level() slog.Level { return slog.LevelWarn }
+func (Warning) level() slog.Level          { return slog.LevelWarn }
+func (Failed) level() slog.Level           { return slog.LevelError }
+func (Unrecorded) level() slog.Level       { return slog.LevelError }
+func (Stuck) level() slog.Level            { return slog.LevelError }
+func (StoreFailed) level() slog.Level      { return slog.LevelError }
+func (ScheduleBroken) level() slog.Level   { return slog.LevelError }
+func (EventsDropped) level() slog.Level    { return slog.LevelError }
 
 func (e ClockSkew) level() slog.Level {
 	if e.Severe {
@@ -116,8 +115,8 @@ func logLine(e Event) (msg string, attrs []slog.Attr) {
 		return "run unconfirmed: its lease is over and was not renewed", runAttrs(e.Run, slog.Bool("cancelled", e.Cancelled), errAttr(e.Err))
 	case rivalPossible:
 		return "terminating the command: it has no lease, and another copy could start", runAttrs(e.run)
-	case endedWithoutLease:
-		return "command ended without a lease: the history may not show this result", runAttrs(e.run, slog.Bool("succeeded", e.err == nil), tookAttr(e.took), errAttr(e.err))
+	case uncertainResult:
+		return "command ended, but the store may not record its result", runAttrs(e.run, slog.Bool("succeeded", e.err == nil), tookAttr(e.took), errAttr(e.err))
 	case Confirmed:
 		return "run confirmed again", runAttrs(e.Run)
 	case Unrecorded:

@@ -68,6 +68,9 @@ func allEvents() []Event {
 		schedulerStarted{desc: store.Description{Product: "SQLite 3.53.4", Kind: store.KindLease}, jobs: 3},
 		schedulerStarted{desc: unknownStore, storeUnavailable: true, jobs: 3},
 		schedulerStopped{stuck: 1},
+		rivalPossible{run},
+		uncertainResult{run, nil, time.Second},
+		uncertainResult{run, err, time.Second},
 	}
 }
 

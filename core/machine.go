@@ -10,6 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/internal/inflight"
 	"github.com/anarchon-go/anarchon/core/internal/timerheap"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/supervision"
 )
 
 // machine is the state machine that makes every decision of an instance. It is pure: it reads no
@@ -146,6 +147,7 @@ const (
 	doWriteControl                         // write record; controlWriteAnswered
 	doRequestHistory                       // read the newest attempts of check's job; requestHistoryAnswered
 	doCheckLoss                            // read the newest attempts of attempt's job; lossAnswered
+	doNotify                               // deliver notice
 )
 
 // action is one instruction for the driver. Only the fields that its kind uses are set.
@@ -162,6 +164,7 @@ type action struct {
 	trigger *triggerRequest
 	record  *store.ControlRecord
 	check   *requestCheck
+	notice  *supervision.Notice
 	timeout time.Duration // for store calls
 }
 

@@ -222,6 +222,7 @@ func (m *machine) verifyFinishAnswered(now instant, a *attempt, ans store.Histor
 
 // endAsLost ends an attempt whose finish was rejected because of its token.
 func (m *machine) endAsLost(now instant, a *attempt) {
+	m.logUncertainResult(a)
 	if !a.overdue {
 		m.emitEvent(Lost{Run: m.publicRun(a), During: "finish"})
 	}

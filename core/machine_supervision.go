@@ -13,9 +13,10 @@ import (
 
 // supervisedState is the part of an attempt that only supervision uses.
 type supervisedState struct {
-	returned     error // the handler's error
-	lossChecked  bool  // the history has shown why the lease was lost
-	lossInFlight bool  // that history read is in flight
+	returned     error            // the handler's error
+	unlogged     *uncertainResult // the handler's result, until logUncertainResult emits it
+	lossChecked  bool             // the history has shown why the lease was lost
+	lossInFlight bool             // that history read is in flight
 	lossSent     instant
 }
 
@@ -142,9 +143,9 @@ func (m *machine) superviseReturn(now instant, a *attempt, err error) {
 	if !m.supervised {
 		return
 	}
-	a.returned = err
+	a.returned, a.unlogged = err, &uncertainResult{m.publicRun(a), err, now.since(a.started)}
 	if a.lease != leaseHeld {
-		m.emitEvent(endedWithoutLease{m.publicRun(a), err, now.since(a.started)})
+		m.logUncertainResult(a)
 	}
 	name := a.job.spec.Name
 	if m.supervisedHandlers[name]--; m.supervisedHandlers[name] == 0 {
@@ -157,17 +158,27 @@ func (m *machine) superviseReturn(now instant, a *attempt, err error) {
 	}
 }
 
+// logUncertainResult emits the handler's result once, because no Succeeded or Failed event may follow.
+func (m *machine) logUncertainResult(a *attempt) {
+	if a.unlogged != nil {
+		m.emitEvent(*a.unlogged)
+		a.unlogged = nil
+	}
+}
+
+func (m *machine) notify(n supervision.Notice) { m.emit(action{kind: doNotify, notice: &n}) }
+
 // notifyGrant emits the notice for a grant that may have closed other runs.
 func (m *machine) notifyGrant(a *attempt) {
 	if m.supervised && m.hasLeases() {
-		m.emitEvent(notice{a.newNotice(supervision.Granted)})
+		m.notify(a.newNotice(supervision.Granted))
 	}
 }
 
 // notifyClosed emits the notice for a run that the takeover claim c has closed.
 func (m *machine) notifyClosed(c *claim) {
 	if m.supervised && c.origin == originTakeover {
-		m.emitEvent(notice{supervision.Notice{Kind: supervision.Died, Job: c.job.spec.Name, Slot: c.slot, Attempt: max(c.after, 1)}})
+		m.notify(supervision.Notice{Kind: supervision.Died, Job: c.job.spec.Name, Slot: c.slot, Attempt: max(c.after, 1)})
 	}
 }
 
@@ -193,7 +204,7 @@ func (m *machine) notifyOutcome(a *attempt) {
 	if a.manual != nil {
 		n.Rerun = a.manual.rerun
 	}
-	m.emitEvent(notice{n})
+	m.notify(n)
 }
 
 func (a *attempt) newNotice(kind supervision.Kind) supervision.Notice {

@@ -20,6 +20,7 @@ const maxOverdueResults = 100
 func (m *machine) markOverdue(a *attempt) {
 	if !a.overdue {
 		a.overdue, a.renewalStopped = true, true
+		m.logUncertainResult(a)
 		m.emitEvent(Unrecorded{Run: m.publicRun(a), Outcome: a.outcome, Err: a.finishErr})
 	}
 }

@@ -3,7 +3,9 @@ package core_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -205,4 +207,27 @@ func TestSupervisedFailureOnClaimOnlyStoreIsNoticedDuringAnOutage(t *testing.T) 
 			t.Errorf("notices %v, want %v", got, want)
 		}
 	})
+}
+
+func TestSupervisedResultIsLoggedOnceIfTheStoreIsUnreachable(t *testing.T) {
+	for _, work := range []time.Duration{5 * time.Second, 5 * time.Minute} { // ends before and after the lease
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, model.Options{})
+			st := &link{Store: w.st, over: w.over}
+			var log strings.Builder
+			s, err := core.New(st, core.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+			ok(t, err)
+			ok(t, s.Add(command(func(context.Context, core.Run) error {
+				st.set(cut)
+				time.Sleep(work)
+				return errors.New("exit status 4")
+			})))
+			ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), supervision.Key{}, supervision.Mode{}), 10*time.Minute)
+			defer cancel()
+			ok(t, s.Run(ctx))
+			if strings.Count(log.String(), "exit status 4") != 1 {
+				t.Errorf("after %v of work, want the handler's error once:\n%s", work, log.String())
+			}
+		})
+	}
 }
