@@ -83,7 +83,7 @@ func TestCronReportsACrashAfterItsRestart(t *testing.T) {
 			p.awaitLines("slot", 1)
 			p.signal(syscall.SIGKILL)
 			await.Until(t, "the process to exit", p.hasExited)
-			time.Sleep(2 * time.Second) // the lease ends, so that a due slot precedes the takeover
+			time.Sleep(3 * time.Second) // the lease ends and a slot passes, whose catch-up precedes the takeover
 			p = startCronProcess(t, dir, nil, "-on-failure", recordFailure)
 			p.awaitLines("failures", 1)
 			p.signal(syscall.SIGTERM)
