@@ -218,7 +218,7 @@ func TestAllowed(t *testing.T) {
 		{"plugin → conformance", importEdge{m("plugins/sqlite"), m("conformance"), false, false}, false},
 		{"plugin's tests → conformance", importEdge{m("plugins/sqlite"), m("conformance"), false, true}, true},
 		{"telemetry → core", importEdge{m("telemetry"), m("core"), false, false}, true},
-		{"cmd → telemetry", importEdge{m("cmd/anarchon"), m("telemetry"), false, false}, false},
+		{"cmd → examples", importEdge{m("cmd/anarchon"), m("examples/quickstart"), false, false}, false},
 		{"example → telemetry", importEdge{m("examples/telemetry"), m("telemetry"), false, false}, true},
 		{"core → telemetry", importEdge{m("core"), m("telemetry"), false, false}, false},
 		{"storekit → telemetry", importEdge{m("storekit"), m("telemetry"), false, false}, false},

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,6 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/cron"
 	"github.com/anarchon-go/anarchon/internal/control"
@@ -60,8 +63,11 @@ func checkCrontab(cmd *cobra.Command, source cronSource, storeGiven bool) error 
 		verdict = "has valid syntax, but anarchon cron would not start here, because it cannot run commands as every user in the file"
 	}
 	fmt.Fprintf(out, "%s %s. Jobs: %d. Time zone: %s.\n", source.path, verdict, len(file.Jobs), describeZones(file, source.options.Zone, now))
+	if slices.ContainsFunc(file.Jobs, func(j crontab.Job) bool { return j.HasGeneratedName && strings.Contains(j.Name, ":") }) {
+		fmt.Fprintln(out, "The numbered names are those that a new store would give. A store that has run an earlier version of the file keeps its names, and the daemon logs each name that differs.")
+	}
 	if path, err := defaultDatabase(source.path); err == nil && !storeGiven {
-		fmt.Fprintf(out, "Without -store, the jobs cover this host only. To list their runs: anarchon runs %s\n", databaseFlag(path))
+		fmt.Fprintf(out, "Without -store, the jobs cover this host only. To list their runs: anarchon runs %s\n", storeflags.DatabaseFlag(path))
 	}
 	return nil
 }

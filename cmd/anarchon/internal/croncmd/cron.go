@@ -32,11 +32,16 @@ type cronFlags struct {
 func Command() *cobra.Command {
 	var flags cronFlags
 	cmd := &cobra.Command{
-		Use:   "cron FILE",
+		Use:   "cron FILE|DIRECTORY",
 		Short: "Run a crontab on one or many hosts, each line on only one of them",
 		Long: `Runs the commands of a crontab or of a YAML jobs file. Start it with the same file and the
 same store on any number of hosts, and each scheduled run starts on only one of them. Jobs
 are identified by name, so give unrelated files that share a store their own namespaces.
+A job without a name is named after its program, as in php and php:2, and the store remembers
+which command has which name.
+
+A directory such as /etc/cron.d is read as cron reads it: each line has a user column, and a
+file is skipped with a warning if its name, owner, mode or content is not acceptable.
 
 Without a store, the command covers one host only. It then keeps an SQLite database for each
 FILE in $STATE_DIRECTORY, $XDG_STATE_HOME/anarchon or ~/.local/state/anarchon. The log and
@@ -56,14 +61,15 @@ The command of -on-failure runs on one host, as the line's user, for at most a m
 receives ANARCHON_JOB, ANARCHON_SLOT, ANARCHON_ATTEMPT and ANARCHON_CAUSE (failed, timeout,
 interrupted or died), and on standard input the error and the end of the run's output.
 
-SIGHUP and SIGUSR2 reload FILE; if FILE is invalid, or would move an unchanged command to
-another generated name, all previous jobs remain. After SIGTERM or Ctrl-C no command starts,
-and running commands have the grace period to finish. A second signal kills them.
+SIGHUP and SIGUSR2 reload FILE; if FILE is invalid, all previous jobs remain. After SIGTERM,
+SIGQUIT or Ctrl-C no command starts, and running commands have the grace period to finish.
+A second signal ends the grace period.
 On Windows, only -check is available.`,
 		Example: `  anarchon cron ./crontab
   anarchon cron -store postgres://db/app -listen 8080 ./crontab
-  anarchon cron -check -system /etc/crontab`,
-		Args: cli.One("give one file, a crontab or a YAML jobs file"),
+  anarchon cron -check -system /etc/crontab
+  anarchon cron -on-failure /usr/local/bin/report-failure /etc/cron.d`,
+		Args: cli.One("give one file: a crontab, a directory of crontabs or a YAML jobs file"),
 		RunE: func(cmd *cobra.Command, args []string) error { return flags.run(cmd, args[0]) },
 	}
 	flags.where.Add(cmd)

@@ -5,18 +5,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strings"
-)
 
-// unsafeInPath matches the characters that a shell might interpret.
-var unsafeInPath = regexp.MustCompile(`[^\w./-]`)
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+)
 
 // defaultDatabase returns the SQLite file for a crontab that is run without a store. The name
 // depends on the crontab's absolute path, so that the jobs of two crontabs cannot collide. Symbolic
 // links are not resolved, because deployments often point one link at each new version.
 func defaultDatabase(crontabPath string) (string, error) {
-	dir, err := stateDir()
+	dir, err := storeflags.StateDir()
 	if err != nil {
 		return "", fmt.Errorf("cannot choose a directory for the default database: %w; set $XDG_STATE_HOME, or give -store", err)
 	}
@@ -25,20 +22,8 @@ func defaultDatabase(crontabPath string) (string, error) {
 		return "", err
 	}
 	sum := sha256.Sum256([]byte(abs))
-	name := unsafeInPath.ReplaceAllString(filepath.Base(abs), "_")
+	name := storeflags.UnsafeInPath.ReplaceAllString(filepath.Base(abs), "_")
 	return filepath.Join(dir, fmt.Sprintf("%.40s-%x.db", name, sum[:6])), nil
-}
-
-// stateDir returns the directory for data that must survive a restart.
-func stateDir() (string, error) {
-	if dirs := filepath.SplitList(os.Getenv("STATE_DIRECTORY")); len(dirs) > 0 && filepath.IsAbs(dirs[0]) { // set by systemd
-		return dirs[0], nil
-	}
-	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
-		return filepath.Join(dir, "anarchon"), nil
-	}
-	home, err := os.UserHomeDir()
-	return filepath.Join(home, ".local", "state", "anarchon"), err
 }
 
 // createDefaultDatabaseDir is like defaultDatabase, and also creates the file's directory.
@@ -51,12 +36,4 @@ func createDefaultDatabaseDir(crontabPath string) (string, error) {
 		return "", fmt.Errorf("cannot create the directory of the default database: %w; set $XDG_STATE_HOME to a writable directory, or give -store", err)
 	}
 	return path, nil
-}
-
-// databaseFlag returns the flag that points another command at an SQLite file, quoted for a shell.
-func databaseFlag(path string) string {
-	if unsafeInPath.MatchString(path) {
-		path = "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
-	}
-	return "-store sqlite:" + path
 }
