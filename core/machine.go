@@ -58,6 +58,7 @@ type machine struct {
 	pending  int                   // claims, and attempts that are confirming or finishing; shutdown waits for them
 
 	supervisedHandlers map[string]int // the number of running handlers by job; empty unless supervised
+	supervisedGraceEnd int64          // like graceEnd, but kept after that time
 
 	claims        inflight.Limiter[*claim]
 	failingClaims inflight.Limiter[*claim] // for claims of jobs whose last claim failed; see limiterFor

@@ -98,7 +98,7 @@ func (m *machine) startFinish(now instant, a *attempt, outcome store.Outcome, re
 		a.job.ensureExtra().lateResult = &lateResult{a.slot, a.number, a.slot}
 	}
 	a.stuckAt, a.timeoutAt = 0, 0
-	a.finishDeadline = now.mono + int64(a.policy.Timing.StopTimeout)
+	a.finishDeadline = min(now.mono+int64(a.policy.Timing.StopTimeout), m.lastSupervisedFinish(a))
 	if m.stopping && a.renewalStopped { // shutdown already gave up on this handler; do not delay it again
 		a.finishDeadline = now.mono
 	}

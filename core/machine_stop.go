@@ -22,6 +22,7 @@ func (m *machine) stop(now instant) {
 		m.flushResults(now, j) // the last try for an overdue result
 	}
 	m.graceEnd = now.mono + int64(m.grace)
+	m.supervisedGraceEnd = m.graceEnd
 	if m.grace == 0 {
 		m.cancelAll(now)
 	}

@@ -158,6 +158,16 @@ func (m *machine) superviseReturn(now instant, a *attempt, err error) {
 	}
 }
 
+// lastSupervisedFinish returns the monotonic time after which a shutdown does not resend a's finish,
+// or never. The last call then returns within StopTimeout of the grace period's end, because a service
+// manager allows a fixed time for the shutdown.
+func (m *machine) lastSupervisedFinish(a *attempt) int64 {
+	if !m.supervised || !m.stopping {
+		return never
+	}
+	return m.supervisedGraceEnd + int64(a.policy.Timing.StopTimeout-a.policy.callTimeout())
+}
+
 // logUncertainResult emits the handler's result once, because no Succeeded or Failed event may follow.
 func (m *machine) logUncertainResult(a *attempt) {
 	if a.unlogged != nil {

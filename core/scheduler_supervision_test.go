@@ -231,3 +231,27 @@ func TestSupervisedResultIsLoggedOnceIfTheStoreIsUnreachable(t *testing.T) {
 		})
 	}
 }
+
+func TestSupervisedShutdownDuringAnOutageEndsInTime(t *testing.T) {
+	const grace, stopTimeout, killDelay = 30 * time.Second, 30 * time.Second, 10 * time.Second
+	for _, outage := range []fault{cut, hung} {
+		synctest.Test(t, func(t *testing.T) {
+			w, _ := newSupervisedWorld(t, model.Options{})
+			job := command(func(ctx context.Context, _ core.Run) error {
+				<-ctx.Done()
+				time.Sleep(killDelay)
+				return ctx.Err()
+			})
+			job.Timing.StopTimeout = stopTimeout
+			holder := w.start(core.Options{Grace: grace}, job)
+			sleepUntil(time.Minute)
+			holder.link.set(outage)
+			start := time.Now()
+			holder.stop()
+			holder.err <- <-holder.err // the cleanup also waits for the result
+			if took := time.Since(start); took < grace+killDelay || took > grace+stopTimeout {
+				t.Errorf("the shutdown took %v, want %v to %v", took, grace+killDelay, grace+stopTimeout)
+			}
+		})
+	}
+}

@@ -4,6 +4,7 @@
 //   - A handler whose lease is unconfirmed or lost is cancelled only when another copy could start.
 //   - With OverlapSkip, a run waits until the job's previous handler on this instance has returned.
 //   - A lease is renewed until the handler returns, except at the end of a shutdown.
+//   - In a shutdown, a handler and the retries of its finish share one StopTimeout.
 package supervision
 
 // Key is the key under which the context of Scheduler.Run holds a [Mode].
