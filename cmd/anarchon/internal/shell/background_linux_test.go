@@ -3,6 +3,7 @@ package shell
 import (
 	"context"
 	"os"
+	"os/exec"
 	"runtime"
 	"slices"
 	"strings"
@@ -96,4 +97,17 @@ func TestWatchdogIsReplaced(t *testing.T) {
 		t.Error("the command succeeded although the Runner was closed")
 	}
 	await.ProcessExit(t, child)
+}
+
+func TestSessionEndsOnAKernelThatAcceptsEveryOwner(t *testing.T) {
+	isIDInUse = func(int) bool { return true }
+	defer func() { isIDInUse = acceptsOwner }()
+	cmd := exec.Command("true")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	if err := cmd.Run(); err != nil {
+		t.Fatal(err)
+	}
+	if s := (&session{id: cmd.Process.Pid}); !s.hasEnded() {
+		t.Error("a session without processes has not ended, so its termination would never return")
+	}
 }

@@ -2,6 +2,7 @@ package shell
 
 import (
 	"bytes"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -23,12 +24,26 @@ var lastScan struct {
 	sessions   map[int][]int // the processes of each session
 }
 
-// sessionExists reports whether a session may have processes, including zombies, without a scan.
+// sessionExists reports whether a session may have processes, including zombies. It scans only on
+// a kernel that has no faster way.
 func sessionExists(id int) bool {
-	if syscall.Kill(-id, 0) != syscall.ESRCH {
+	switch {
+	case syscall.Kill(-id, 0) != syscall.ESRCH:
 		return true
+	case !isIDInUse(id):
+		return false
+	case isIDInUse(math.MaxInt32): // No process has this id, so the kernel accepts every id.
+		return len(sessionMembers(id)) > 0
 	}
-	// No signal addresses a session, but F_SETOWN accepts an id for as long as a session uses it.
+	return true
+}
+
+// isIDInUse is a variable so that a test can simulate a kernel on which it is always true.
+var isIDInUse = acceptsOwner
+
+// acceptsOwner reports whether F_SETOWN accepts id. No signal addresses a session, but current
+// kernels accept an id only for as long as a process, group or session uses it.
+func acceptsOwner(id int) bool {
 	fd, err := unix.Eventfd(0, unix.EFD_CLOEXEC)
 	if err != nil {
 		return false
