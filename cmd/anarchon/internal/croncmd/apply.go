@@ -22,6 +22,7 @@ func (d *cronDaemon) load() (*crontab.File, error) {
 // applyFirst validates the file for the store, if the store responds, and applies the file.
 func (d *cronDaemon) applyFirst(ctx context.Context, file *crontab.File) error {
 	responds := d.refreshDescription(ctx)
+	d.needsStoreWarnings = !responds
 	if responds {
 		if err := d.source.validate(file, d.desc); err != nil {
 			return err
@@ -43,10 +44,25 @@ func (d *cronDaemon) applyFirst(ctx context.Context, file *crontab.File) error {
 
 // apply logs the warnings of the file that d.names has accepted, and schedules its jobs.
 func (d *cronDaemon) apply(file *crontab.File) error {
-	for _, warning := range file.Warnings {
+	d.logWarnings(file.Warnings)
+	return d.syncJobs()
+}
+
+func (d *cronDaemon) logWarnings(warnings []string) {
+	for _, warning := range warnings {
 		d.log.Warn("crontab warning", "warning", warning)
 	}
-	return d.syncJobs()
+}
+
+// catchUpWithStore does what the last start or reload could not do because the store was unavailable.
+func (d *cronDaemon) catchUpWithStore(ctx context.Context) {
+	if d.names.isPending {
+		d.verifyNames(ctx)
+	}
+	if !d.names.isPending && d.needsStoreWarnings && d.refreshDescription(ctx) {
+		d.needsStoreWarnings = false
+		d.logWarnings(d.source.storeWarnings(d.names.running, d.desc))
+	}
 }
 
 // syncJobs replaces the scheduler's jobs with d.names.running.
@@ -67,14 +83,14 @@ func (d *cronDaemon) reloadOnSignal(ctx context.Context, signals <-chan os.Signa
 	defer checks.Stop()
 	for {
 		var retry <-chan time.Time
-		if d.names.isPending {
+		if d.names.isPending || d.needsStoreWarnings {
 			retry = time.After(nameRetryDelay)
 		}
 		select {
 		case <-signals:
 			d.reload(ctx)
 		case <-retry:
-			d.verifyNames(ctx)
+			d.catchUpWithStore(ctx)
 		case <-checks.C:
 			d.verifyNames(ctx)
 			conflicts.check(ctx, d.names.running, time.Now())
@@ -102,11 +118,11 @@ func (d *cronDaemon) verifyNames(ctx context.Context) {
 
 // reload applies the file if all of it is valid and no command would move to another generated name.
 func (d *cronDaemon) reload(ctx context.Context) {
-	d.refreshDescription(ctx)
+	responds := d.refreshDescription(ctx)
 	previous := d.jobs
 	file, err := d.load()
 	if err == nil {
-		err = file.CheckReplaces(previous)
+		err = file.CheckReplaces(d.names.file) // includes the jobs that still wait for their names
 	}
 	if err == nil {
 		err = d.names.load(ctx, file.Jobs, func(named []crontab.Job) error { return d.source.checkRenames(previous, named) })
@@ -114,6 +130,9 @@ func (d *cronDaemon) reload(ctx context.Context) {
 	if err != nil {
 		d.log.Error("crontab not reloaded: the previous jobs remain", "file", d.source.path, "err", err)
 		return
+	}
+	if responds {
+		d.needsStoreWarnings = false // the file's warnings include them
 	}
 	added, removed := listNames(namesOnlyIn(d.names.running, previous)), listNames(namesOnlyIn(previous, d.names.running))
 	switch err := d.apply(file); {

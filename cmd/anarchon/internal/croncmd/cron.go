@@ -63,7 +63,7 @@ interrupted or died), and on standard input the error and the end of the run's o
 
 SIGHUP and SIGUSR2 reload FILE; if FILE is invalid, all previous jobs remain. After SIGTERM,
 SIGQUIT or Ctrl-C no command starts, and running commands have the grace period to finish.
-A second signal ends the grace period.
+A second signal ends anarchon cron immediately, which terminates the commands.
 On Windows, only -check is available.`,
 		Example: `  anarchon cron ./crontab
   anarchon cron -store postgres://db/app -listen 8080 ./crontab

@@ -47,6 +47,8 @@ type cronDaemon struct {
 	desc      store.Description // the store's last known description, or permissiveStore
 	jobs      []crontab.Job     // the jobs of the file that was applied last
 	names     nameKeeper        // gives those jobs their names
+	// needsStoreWarnings is true if that file was applied before the store had described itself.
+	needsStoreWarnings bool
 }
 
 // run returns after ctx is done and all commands have ended.

@@ -11,7 +11,19 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The prefixes of the daemon's control records. Schedulers and tools ignore these keys.
+// This file defines the stored format of the daemon's two kinds of control records. The format is
+// permanent, because daemons of different releases share a store. Schedulers and tools ignore both
+// keys, and a writer keeps the fields that it does not know.
+//
+//	cron/names/sh       {"highest":2,"versions":["Ab3xT_1 9kQwT_2","Ab3xT_1"]}
+//	cron/command/sh:2   {"digest":"9k"}
+//
+// A digest is the first two characters of the URL-safe base64 of the SHA-256 of a text:
+//
+//	command     the user, a NUL byte and the command
+//	schedule    the result of Schedule.String
+//	variables   the line's NAME=value entries, formatted as a slice with %q
+
 const (
 	namesPrefix   = "cron/names/"   // followed by a program; see namesRecord
 	commandPrefix = "cron/command/" // followed by a job; see commandRecord
@@ -20,11 +32,12 @@ const (
 // namesRecord is the stored form of a nameMemory. A version is a list of words, one for each line:
 // the digests of its command, schedule and variables, followed by its number.
 type namesRecord struct {
-	Versions []string `json:"versions"`
-	Highest  int      `json:"highest"`
+	Versions []string `json:"versions"` // the last loaded first; see maxVersions and maxRememberedLines
+	Highest  int      `json:"highest"`  // the highest number ever used
 }
 
-// commandRecord holds the digest of the command that a daemon last reported for a job.
+// commandRecord holds the digest of the command that a daemon last reported for a job. A daemon
+// writes the record only if its own digest differs, so a rising version shows a conflict.
 type commandRecord struct {
 	Digest string `json:"digest"`
 }

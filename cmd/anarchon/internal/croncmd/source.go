@@ -53,11 +53,9 @@ func (s cronSource) validate(file *crontab.File, desc store.Description) error {
 		}
 	}
 	err = s.reject(file, problems)
-	if desc.Kind == store.KindClaimOnly {
-		for _, warning := range s.claimOnlyWarnings(file.Jobs) {
-			if !slices.Contains(file.Warnings, warning) { // a file may be validated twice
-				file.Warnings = append(file.Warnings, warning)
-			}
+	for _, warning := range s.storeWarnings(file.Jobs, desc) {
+		if !slices.Contains(file.Warnings, warning) { // a file may be validated twice
+			file.Warnings = append(file.Warnings, warning)
 		}
 	}
 	return err
@@ -91,9 +89,12 @@ func (s cronSource) reject(file *crontab.File, problems []jobProblem) error {
 	return nil
 }
 
-// claimOnlyWarnings returns a warning for each job with a setting that needs a lease store, and one
-// warning for all jobs that rely on such a default.
-func (s cronSource) claimOnlyWarnings(jobs []crontab.Job) (warnings []string) {
+// storeWarnings returns, for a claim-only store, a warning for each job with a setting that needs a
+// lease store, and one warning for all jobs that rely on such a default.
+func (s cronSource) storeWarnings(jobs []crontab.Job, desc store.Description) (warnings []string) {
+	if desc.Kind != store.KindClaimOnly {
+		return nil
+	}
 	var withDefaults []string
 	for _, job := range jobs {
 		t := job.Timing

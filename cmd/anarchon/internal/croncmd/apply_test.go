@@ -1,0 +1,105 @@
+//go:build linux || darwin
+
+package croncmd
+
+import (
+	"context"
+	"log/slog"
+	"os/user"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// newTestDaemon returns a daemon whose scheduler does not run, its log, and a function that applies
+// the file at path as a start does.
+func newTestDaemon(t *testing.T, s store.Store, path string) (d *cronDaemon, log *strings.Builder, start func()) {
+	t.Helper()
+	scheduler, err := core.New(s, core.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	log = new(strings.Builder)
+	d = &cronDaemon{source: cronSource{path: path}, log: slog.New(slog.NewTextHandler(log, nil)), scheduler: scheduler, desc: permissiveStore}
+	return d, log, func() {
+		file, err := d.load()
+		if err == nil {
+			err = d.applyFirst(t.Context(), file)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// claimOnlyStore supports only Describe, which fails while isDown is true.
+type claimOnlyStore struct {
+	store.Store
+	isDown atomic.Bool
+}
+
+func (s *claimOnlyStore) Describe(context.Context) (store.Description, error) {
+	if s.isDown.Load() {
+		return store.Description{}, store.ErrUnavailable
+	}
+	return store.Description{Kind: store.KindClaimOnly, Memory: store.Memory{Forever: true}}, nil
+}
+
+func TestClaimOnlyWarningFollowsAStartDuringAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := new(claimOnlyStore)
+		d, log, start := newTestDaemon(t, s, cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), "@daily a"))
+		s.isDown.Store(true)
+		start()
+		time.AfterFunc(time.Minute, func() { s.isDown.Store(false) })
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		d.reloadOnSignal(ctx, nil)
+		if got := strings.Count(log.String(), "the store is claim-only"); got != 1 {
+			t.Errorf("%d warnings, want 1:\n%s", got, log)
+		}
+	})
+}
+
+func TestReloadOfDirectoryKeepsTheJobsOfAFileThatBecameInvalid(t *testing.T) {
+	self, err := user.Current()
+	if err != nil {
+		t.Skip("the test needs a named user who can run commands")
+	}
+	for name, outage := range map[string]error{"scheduled": nil, "waiting for their names": store.ErrUnavailable} {
+		t.Run(name, func(t *testing.T) {
+			dir, s := t.TempDir(), newFaultyStore()
+			write := func(file, schedule, program string) {
+				cmdtest.WriteFile(t, filepath.Join(dir, file), schedule+" "+self.Username+" "+program+"\n")
+			}
+			write("first", "@daily", "a")
+			write("second", "@daily", "b")
+			write("third", "@dayly", "c")
+			d, log, start := newTestDaemon(t, s, dir)
+			s.readErr = outage
+			start()
+
+			write("first", "@daily", "edited")
+			write("second", "@dayly", "b")
+			d.reload(t.Context())
+			s.readErr = nil
+			d.catchUpWithStore(t.Context())
+			if got := joinNames(d.jobs); got != "a b" || !strings.Contains(log.String(), "crontab not reloaded") {
+				t.Errorf("the jobs are %q, want a refused reload and the jobs a and b:\n%s", got, log)
+			}
+
+			write("second", "@daily", "b")
+			d.reload(t.Context())
+			if got := joinNames(d.jobs); got != "edited b" {
+				t.Errorf("the jobs are %q, want edited and b, because the third file never had jobs:\n%s", got, log)
+			}
+		})
+	}
+}
