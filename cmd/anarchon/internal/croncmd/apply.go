@@ -29,7 +29,7 @@ func (d *cronDaemon) applyFirst(ctx context.Context, file *crontab.File) error {
 		}
 	}
 	d.names = nameKeeper{store: d.scheduler.Store(), log: d.log, path: d.source.path}
-	if err := d.names.load(ctx, file.Jobs, acceptNames); err != nil {
+	if err := d.names.load(ctx, *file, acceptNames); err != nil {
 		return err
 	}
 	if responds {
@@ -56,12 +56,14 @@ func (d *cronDaemon) logWarnings(warnings []string) {
 
 // catchUpWithStore does what the last start or reload could not do because the store was unavailable.
 func (d *cronDaemon) catchUpWithStore(ctx context.Context) {
-	if d.names.isPending {
-		d.verifyNames(ctx)
-	}
+	hasNewNames := d.names.isPending && d.names.verify(ctx)
 	if !d.names.isPending && d.needsStoreWarnings && d.refreshDescription(ctx) {
 		d.needsStoreWarnings = false
 		d.logWarnings(d.source.storeWarnings(d.names.running, d.desc))
+		d.warnAboutZones(ctx, &crontab.File{Jobs: d.names.running}) // before the waiting jobs overwrite the stored definitions
+	}
+	if hasNewNames {
+		d.applyStoredNames()
 	}
 }
 
@@ -92,7 +94,9 @@ func (d *cronDaemon) reloadOnSignal(ctx context.Context, signals <-chan os.Signa
 		case <-retry:
 			d.catchUpWithStore(ctx)
 		case <-checks.C:
-			d.verifyNames(ctx)
+			if d.names.verify(ctx) {
+				d.applyStoredNames()
+			}
 			conflicts.check(ctx, d.names.running, time.Now())
 		case <-ctx.Done():
 			return
@@ -100,12 +104,9 @@ func (d *cronDaemon) reloadOnSignal(ctx context.Context, signals <-chan os.Signa
 	}
 }
 
-// verifyNames schedules the jobs under the names that the store remembers, if those differ.
-func (d *cronDaemon) verifyNames(ctx context.Context) {
+// applyStoredNames schedules the jobs under the names that d.names has read from the store.
+func (d *cronDaemon) applyStoredNames() {
 	previous := d.jobs
-	if !d.names.verify(ctx) {
-		return
-	}
 	added, removed := listNames(namesOnlyIn(d.names.running, previous)), listNames(namesOnlyIn(previous, d.names.running))
 	switch err := d.syncJobs(); {
 	case err == nil:
@@ -122,10 +123,10 @@ func (d *cronDaemon) reload(ctx context.Context) {
 	previous := d.jobs
 	file, err := d.load()
 	if err == nil {
-		err = file.CheckReplaces(d.names.file) // includes the jobs that still wait for their names
+		err = file.CheckReplaces(d.names.file.Jobs) // includes the jobs that still wait for their names
 	}
 	if err == nil {
-		err = d.names.load(ctx, file.Jobs, func(named []crontab.Job) error { return d.source.checkRenames(previous, named) })
+		err = d.names.load(ctx, *file, func(named []crontab.Job) error { return d.source.checkRenames(previous, named) })
 	}
 	if err != nil {
 		d.log.Error("crontab not reloaded: the previous jobs remain", "file", d.source.path, "err", err)

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
@@ -28,6 +29,7 @@ type lineDigests struct{ command, schedule, variables string }
 type namedLine struct {
 	lineDigests
 	number int
+	file   string // the digest of the name of the line's file in a directory, or else empty
 }
 
 // nameMemory is what the store remembers about the jobs that are named after one program.
@@ -47,6 +49,9 @@ type nameGroup struct {
 	pinned []bool      // whether the file sets the name of each line
 	// named holds the command and schedule digests of the program's lines that have any name in the file.
 	named map[string]bool
+	// skipped holds the digests of the directory's skipped files. A skipped file counts as unchanged,
+	// so its remembered lines keep their numbers.
+	skipped map[string]bool
 }
 
 func digest(text string) string {
@@ -56,19 +61,40 @@ func digest(text string) string {
 
 func commandDigest(job crontab.Job) string { return digest(job.User + "\x00" + job.Command) }
 
+func fileDigest(path string) string {
+	if path == "" {
+		return ""
+	}
+	return digest(filepath.Base(path)) // hosts may have the directory at different paths
+}
+
+// skippedDigests returns the digests of the skipped files. It omits a digest that a file with jobs
+// has too, because those jobs would otherwise lose their numbers.
+func skippedDigests(file crontab.File) map[string]bool {
+	skipped := map[string]bool{}
+	for _, s := range file.Skipped {
+		skipped[fileDigest(s.Path)] = true
+	}
+	for _, job := range file.Jobs {
+		delete(skipped, fileDigest(job.File))
+	}
+	return skipped
+}
+
 // groupByProgram returns the groups whose names the store can remember. A group must be small enough
 // for the old and the new version of a rollout.
-func groupByProgram(jobs []crontab.Job) map[string]*nameGroup {
+func groupByProgram(file crontab.File) map[string]*nameGroup {
+	jobs, skipped := file.Jobs, skippedDigests(file)
 	groups, programs := map[string]*nameGroup{}, make([]string, len(jobs))
 	for i, job := range jobs {
 		programs[i] = job.Program()
 		if prefix, _ := crontab.SplitName(job.Name); prefix == programs[i] {
-			groups[prefix] = &nameGroup{named: map[string]bool{}}
+			groups[prefix] = &nameGroup{named: map[string]bool{}, skipped: skipped}
 		}
 	}
 	for i, job := range jobs {
 		prefix, number := crontab.SplitName(job.Name)
-		line := namedLine{lineDigests{commandDigest(job), digest(job.Schedule.String()), digest(fmt.Sprintf("%q", job.Env))}, number}
+		line := namedLine{lineDigests{commandDigest(job), digest(job.Schedule.String()), digest(fmt.Sprintf("%q", job.Env))}, number, fileDigest(job.File)}
 		if g := groups[prefix]; g != nil {
 			g.lines, g.jobs, g.pinned = append(g.lines, line), append(g.jobs, i), append(g.pinned, !job.HasGeneratedName)
 		}
@@ -89,16 +115,17 @@ func groupByProgram(jobs []crontab.Job) map[string]*nameGroup {
 //
 // isLoading is true if the file was just read, which makes it the version that the next edit is
 // compared with. It is false for a daemon that only verifies its names.
-func decideNames(jobs []crontab.Job, remembered map[string]nameMemory, isLoading bool) ([]crontab.Job, map[string]nameMemory) {
-	named, next := slices.Clone(jobs), map[string]nameMemory{}
-	for program, g := range groupByProgram(jobs) {
+func decideNames(file crontab.File, remembered map[string]nameMemory, isLoading bool) ([]crontab.Job, map[string]nameMemory) {
+	named, next := slices.Clone(file.Jobs), map[string]nameMemory{}
+	for program, g := range groupByProgram(file) {
 		memory := remembered[program]
 		lines := g.findVersion(memory)
 		if lines == nil || isLoading {
-			if lines == nil || !keepsNumbers(lines, memory.versions[0]) {
+			last, reserved := g.splitLast(memory)
+			if lines == nil || !keepsNumbers(lines, last) || len(withoutNumbersOf(reserved, lines)) < len(reserved) {
 				lines = g.deriveVersion(memory)
 			}
-			memory = memory.with(lines)
+			memory = memory.with(slices.Concat(lines, withoutNumbersOf(reserved, lines)))
 		}
 		next[program] = memory
 		for i, line := range lines {
@@ -108,15 +135,47 @@ func decideNames(jobs []crontab.Job, remembered map[string]nameMemory, isLoading
 	return named, next
 }
 
-// findVersion returns the remembered version that has exactly the group's lines, or nil. Reusing it
-// makes hosts with the same file agree even about lines that digests cannot tell apart.
+// split divides a version into the lines of the files that were read and those of skipped files.
+func (g *nameGroup) split(version []namedLine) (read, reserved []namedLine) {
+	for _, line := range version {
+		if g.skipped[line.file] {
+			reserved = append(reserved, line)
+		} else {
+			read = append(read, line)
+		}
+	}
+	return read, reserved
+}
+
+// splitLast splits the version that was loaded last, if there is one.
+func (g *nameGroup) splitLast(m nameMemory) (read, reserved []namedLine) {
+	if len(m.versions) == 0 {
+		return nil, nil
+	}
+	return g.split(m.versions[0])
+}
+
+// withoutNumbersOf returns the lines whose numbers do not occur in others.
+func withoutNumbersOf(lines, others []namedLine) []namedLine {
+	return slices.DeleteFunc(slices.Clone(lines), func(line namedLine) bool {
+		return slices.ContainsFunc(others, func(other namedLine) bool { return other.number == line.number })
+	})
+}
+
+// findVersion returns the group's lines with the numbers of the remembered version that has exactly
+// these lines outside of skipped files, or nil. Reusing a version makes hosts with the same file agree
+// even about lines that digests cannot tell apart.
 func (g *nameGroup) findVersion(m nameMemory) []namedLine {
 	for _, version := range m.versions {
+		version, _ = g.split(version)
 		matches := haveSameDigests(version, g.lines)
 		for i := 0; matches && i < len(version); i++ {
 			matches = !g.pinned[i] || version[i].number == g.lines[i].number
 		}
 		if matches {
+			for i, line := range g.lines {
+				version[i].file = line.file // the line may have moved
+			}
 			return version
 		}
 	}
@@ -184,8 +243,9 @@ func keepsNumbers(a, b []namedLine) bool {
 //
 //  1. A name that the file sets stays, and so do the parser's names if nothing is remembered.
 //  2. A remembered command keeps its number, from the newest version in which that number is free.
+//     The number of a line in a skipped file is free only for an exact copy of that line.
 //  3. An unknown command is an edit of a command that only the last version has, preferably of one
-//     with the same schedule.
+//     with the same schedule, and never of one in a skipped file.
 //  4. The line is new, and gets a number that was never used.
 func (g *nameGroup) deriveVersion(m nameMemory) []namedLine {
 	if len(m.versions) == 0 {
@@ -199,11 +259,14 @@ func (g *nameGroup) deriveVersion(m nameMemory) []namedLine {
 			n.lines[i].number = 0
 		}
 	}
+	last, reserved := g.splitLast(m)
 	for _, version := range m.versions {
-		n.inherit(version, byContext, byAllDigests, byCommandAndSchedule, byCommandAndVariables, byCommand)
+		read, _ := g.split(version)
+		n.inherit(withoutNumbersOf(read, reserved), byContext, byAllDigests, byCommandAndSchedule, byCommandAndVariables, byCommand)
+		n.inherit(reserved, byAllDigests)
 	}
 	// A command that received a name of its own has not been edited into another.
-	editable := slices.DeleteFunc(slices.Clone(m.versions[0]), func(old namedLine) bool { return g.named[old.command+old.schedule] })
+	editable := slices.DeleteFunc(last, func(old namedLine) bool { return g.named[old.command+old.schedule] })
 	n.inherit(editable, bySchedule, byOrder)
 	unused := m.highest + 1
 	for i := range n.lines {

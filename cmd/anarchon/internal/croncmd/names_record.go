@@ -23,6 +23,7 @@ import (
 //	command     the user, a NUL byte and the command
 //	schedule    the result of Schedule.String
 //	variables   the line's NAME=value entries, formatted as a slice with %q
+//	file        the name of the line's file, without the directory
 
 const (
 	namesPrefix   = "cron/names/"   // followed by a program; see namesRecord
@@ -30,7 +31,8 @@ const (
 )
 
 // namesRecord is the stored form of a nameMemory. A version is a list of words, one for each line:
-// the digests of its command, schedule and variables, followed by its number.
+// the digests of its command, schedule and variables, followed by its number. In a directory, the first
+// of each file's consecutive lines ends with a dot and the digest of the file.
 type namesRecord struct {
 	Versions []string `json:"versions"` // the last loaded first; see maxVersions and maxRememberedLines
 	Highest  int      `json:"highest"`  // the highest number ever used
@@ -48,6 +50,9 @@ func (m nameMemory) record() namesRecord {
 		words := make([]string, len(version))
 		for i, line := range version {
 			words[i] = line.command + line.schedule + line.variables + strconv.Itoa(line.number)
+			if line.file != "" && (i == 0 || line.file != version[i-1].file) {
+				words[i] += "." + line.file
+			}
 		}
 		r.Versions = append(r.Versions, strings.Join(words, " "))
 	}
@@ -66,12 +71,16 @@ func decodeNames(value string) nameMemory {
 		var version []namedLine
 		seen := map[int]bool{}
 		for word := range strings.FieldsSeq(text) {
+			word, file, startsFile := strings.Cut(word, ".")
+			if !startsFile && len(version) > 0 {
+				file = version[len(version)-1].file
+			}
 			number, err := strconv.Atoi(word[min(3*n, len(word)):])
 			if err != nil || number < 1 || seen[number] {
 				return nameMemory{}
 			}
 			seen[number] = true
-			version = append(version, namedLine{lineDigests{word[:n], word[n : 2*n], word[2*n : 3*n]}, number})
+			version = append(version, namedLine{lineDigests{word[:n], word[n : 2*n], word[2*n : 3*n]}, number, file})
 		}
 		m.versions = append(m.versions, version)
 	}

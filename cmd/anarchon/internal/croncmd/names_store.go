@@ -26,7 +26,7 @@ type nameKeeper struct {
 	log   *slog.Logger
 	path  string // of the crontab
 
-	file    []crontab.Job // the accepted file, with the parser's names
+	file    crontab.File  // the accepted file, with the parser's names
 	running []crontab.Job // those of its jobs that have a name, under that name
 	// isPending is true if the store has been unavailable since the file was accepted.
 	isPending bool
@@ -44,20 +44,20 @@ func acceptNames([]crontab.Job) error { return nil }
 // load names the jobs of a file that was just read. It fails only with the error of check, and then
 // keeps the previous file. While the store is unavailable, a job with a generated name is left out
 // unless that name is already running, because the store may remember another name for the job.
-func (k *nameKeeper) load(ctx context.Context, file []crontab.Job, check nameCheck) error {
+func (k *nameKeeper) load(ctx context.Context, file crontab.File, check nameCheck) error {
 	result := k.decide(ctx, file, true, check)
 	if result.refusal != nil {
 		return result.refusal
 	}
 	if result.outage == nil {
-		k.logOtherNames(file, result.jobs)
+		k.logOtherNames(file.Jobs, result.jobs)
 	} else {
 		isRunning := map[string]bool{}
 		for _, job := range k.running {
 			isRunning[job.Name] = true
 		}
 		result.jobs = slices.DeleteFunc(result.jobs, func(j crontab.Job) bool { return j.HasGeneratedName && !isRunning[j.Name] })
-		if waiting := len(file) - len(result.jobs); waiting > 0 && ctx.Err() == nil {
+		if waiting := len(file.Jobs) - len(result.jobs); waiting > 0 && ctx.Err() == nil {
 			k.log.Warn("jobs without a name wait for the store, which remembers their generated names", "jobs", waiting, "err", result.outage)
 		}
 	}
@@ -74,7 +74,7 @@ func (k *nameKeeper) verify(ctx context.Context) (changed bool) {
 	}
 	changed = !slices.EqualFunc(k.running, result.jobs, func(a, b crontab.Job) bool { return a.Name == b.Name })
 	if changed {
-		k.logOtherNames(k.file, result.jobs)
+		k.logOtherNames(k.file.Jobs, result.jobs)
 	}
 	k.running, k.isPending = result.jobs, false
 	return changed
@@ -100,7 +100,7 @@ type nameDecision struct {
 
 // decide reads the records, names the jobs, and stores the names if they pass the check. Names that
 // cannot be stored are used anyway, because every host derives the same names from the same records.
-func (k *nameKeeper) decide(ctx context.Context, file []crontab.Job, isLoading bool, check nameCheck) nameDecision {
+func (k *nameKeeper) decide(ctx context.Context, file crontab.File, isLoading bool, check nameCheck) nameDecision {
 	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
 	defer cancel()
 	programs := slices.Sorted(maps.Keys(groupByProgram(file)))
@@ -108,7 +108,7 @@ func (k *nameKeeper) decide(ctx context.Context, file []crontab.Job, isLoading b
 		records, err := k.read(ctx, programs)
 		if errors.Is(err, store.ErrInvalid) {
 			k.warnNotStored(err)
-			return nameDecision{jobs: file, refusal: check(file), isUnreadable: true}
+			return nameDecision{jobs: file.Jobs, refusal: check(file.Jobs), isUnreadable: true}
 		}
 		named, next := decideNames(file, k.remembered, isLoading)
 		result := nameDecision{jobs: named, refusal: check(named), outage: err}

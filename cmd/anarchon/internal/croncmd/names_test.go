@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -40,6 +42,24 @@ func shJobs(words string) []crontab.Job {
 	return jobs
 }
 
+// shDirectory is shJobs for a directory. A word may start with "FILE/", and "!FILE" is a skipped file.
+func shDirectory(words string) (dir crontab.File) {
+	var files, lines []string
+	for word := range strings.FieldsSeq(words) {
+		if file, isSkipped := strings.CutPrefix(word, "!"); isSkipped {
+			dir.Skipped = append(dir.Skipped, crontab.SkippedFile{Path: file})
+		} else {
+			file, line := path.Split(word)
+			files, lines = append(files, strings.TrimSuffix(file, "/")), append(lines, line)
+		}
+	}
+	dir.Jobs = shJobs(strings.Join(lines, " "))
+	for i, file := range files {
+		dir.Jobs[i].File = file
+	}
+	return dir
+}
+
 func joinNames(jobs []crontab.Job) string { return strings.Join(namesOnlyIn(jobs, nil), " ") }
 
 // collidingArgument returns another argument whose command has the same digest.
@@ -54,32 +74,38 @@ func collidingArgument(argument string) string {
 
 func TestNamesFollowEdits(t *testing.T) {
 	for name, c := range map[string]struct{ files, want string }{
-		"first start":                 {"c b", "sh:2 sh"},
-		"added":                       {"b c | a b c", "sh:3 sh sh:2"},
-		"removed":                     {"b c | c", "sh:2"},
-		"edited":                      {"b c | z c", "sh sh:2"},
-		"edited with its schedule":    {"b c | z@5 c", "sh sh:2"},
-		"all edited":                  {"b c | a b c | x y z", "sh:3 sh sh:2"},
-		"edited and added":            {"b@1 c@2 | a@3 z@1 c@2", "sh:3 sh sh:2"},
-		"removed, later added":        {"b c | b | b d", "sh sh:3"},
-		"removed, later restored":     {"b c | b | b d | c b d", "sh:2 sh sh:3"},
-		"rolled back":                 {"b c | a b c | b c | a b c", "sh:3 sh sh:2"},
-		"restored beside its edit":    {"b | z | b z | b", "sh:2"},
-		"equal commands":              {"b@2 b@3 | b@1 b@3 b@2", "sh:3 sh:2 sh"},
-		"equal commands, one edited":  {"b@2 b@3 | b@3 b@4", "sh:2 sh"},
-		"pinned":                      {"b c | b=sh c a", "sh sh:2 sh:3"},
-		"pinned to another name":      {"b c | b=own c a", "own sh:2 sh:3"},
-		"pinned to a neighbour's":     {"b c | b=sh:2 c", "sh:2 sh:3"},
-		"unpinned":                    {"b=sh:7 c=sh | b c", "sh:7 sh"},
-		"collision, appended":         {"a b | a b " + collidingArgument("a"), "sh sh:2 sh:3"},
-		"collision, inserted":         {"a b | " + collidingArgument("b") + " a b", "sh:3 sh sh:2"},
-		"collision, rolled back":      {fmt.Sprintf("a b %s | b %[1]s | %[1]s | a b %[1]s", collidingArgument("a")), "sh sh:2 sh:3"},
-		"collision, another schedule": {"a | " + collidingArgument("a") + "@1 a", "sh:2 sh"},
+		"first start":                    {"c b", "sh:2 sh"},
+		"added":                          {"b c | a b c", "sh:3 sh sh:2"},
+		"removed":                        {"b c | c", "sh:2"},
+		"edited":                         {"b c | z c", "sh sh:2"},
+		"edited with its schedule":       {"b c | z@5 c", "sh sh:2"},
+		"all edited":                     {"b c | a b c | x y z", "sh:3 sh sh:2"},
+		"edited and added":               {"b@1 c@2 | a@3 z@1 c@2", "sh:3 sh sh:2"},
+		"removed, later added":           {"b c | b | b d", "sh sh:3"},
+		"removed, later restored":        {"b c | b | b d | c b d", "sh:2 sh sh:3"},
+		"rolled back":                    {"b c | a b c | b c | a b c", "sh:3 sh sh:2"},
+		"restored beside its edit":       {"b | z | b z | b", "sh:2"},
+		"equal commands":                 {"b@2 b@3 | b@1 b@3 b@2", "sh:3 sh:2 sh"},
+		"equal commands, one edited":     {"b@2 b@3 | b@3 b@4", "sh:2 sh"},
+		"pinned":                         {"b c | b=sh c a", "sh sh:2 sh:3"},
+		"pinned to another name":         {"b c | b=own c a", "own sh:2 sh:3"},
+		"pinned to a neighbour's":        {"b c | b=sh:2 c", "sh:2 sh:3"},
+		"unpinned":                       {"b=sh:7 c=sh | b c", "sh:7 sh"},
+		"added beside a skipped file":    {"f/b g/c | e/a f/b !g", "sh:3 sh"},
+		"skipped, then repaired":         {"f/b g/c | e/a f/b !g | e/a f/b g/c", "sh:3 sh sh:2"},
+		"edited beside a skipped file":   {"f/b g/c | f/b !g | f/z !g | f/z g/y", "sh sh:2"},
+		"copied from a skipped file":     {"f/b g/c | f/b !g h/c", "sh sh:2"},
+		"moved, then skipped":            {"f/b g/c | f/b h/c | e/a f/b !h", "sh:3 sh"},
+		"restored beside a skipped file": {"e/a | g/c | e/a !g", "sh:2"},
+		"collision, appended":            {"a b | a b " + collidingArgument("a"), "sh sh:2 sh:3"},
+		"collision, inserted":            {"a b | " + collidingArgument("b") + " a b", "sh:3 sh sh:2"},
+		"collision, rolled back":         {fmt.Sprintf("a b %s | b %[1]s | %[1]s | a b %[1]s", collidingArgument("a")), "sh sh:2 sh:3"},
+		"collision, another schedule":    {"a | " + collidingArgument("a") + "@1 a", "sh:2 sh"},
 	} {
 		var named []crontab.Job
 		var memory map[string]nameMemory
 		for file := range strings.SplitSeq(c.files, "|") {
-			named, memory = decideNames(shJobs(file), memory, true)
+			named, memory = decideNames(shDirectory(file), memory, true)
 		}
 		if got := joinNames(named); got != c.want {
 			t.Errorf("%s (%s): got %s, want %s", name, c.files, got, c.want)
@@ -118,14 +144,14 @@ func (s *faultyStore) PutControl(ctx context.Context, req store.PutControlReques
 func startKeeper(t *testing.T, s store.Store, jobs []crontab.Job) *nameKeeper {
 	t.Helper()
 	k := &nameKeeper{store: s, log: slog.New(slog.DiscardHandler)}
-	if err := k.load(t.Context(), jobs, acceptNames); err != nil {
+	if err := k.load(t.Context(), crontab.File{Jobs: jobs}, acceptNames); err != nil {
 		t.Fatal(err)
 	}
 	return k
 }
 
 func reloadKeeper(t *testing.T, k *nameKeeper, words string) error {
-	return k.load(t.Context(), shJobs(words), func(named []crontab.Job) error { return cronSource{}.checkRenames(k.running, named) })
+	return k.load(t.Context(), shDirectory(words), func(named []crontab.Job) error { return cronSource{}.checkRenames(k.running, named) })
 }
 
 func wantNames(t *testing.T, when string, k *nameKeeper, want string) {
@@ -215,6 +241,49 @@ func TestNamesAreStableDuringRandomRollouts(t *testing.T) {
 			for _, host := range r.Perm(len(hosts)) {
 				start(host, final)
 				check()
+			}
+		}
+	}
+}
+
+func TestNamesAreStableWhileRandomFilesAreSkipped(t *testing.T) {
+	for seed := range uint64(60) {
+		r, s := rand.New(rand.NewPCG(seed, 0)), newFaultyStore()
+		files := [][]string{{"a"}, {"b"}, {"c"}}
+		names := map[string]string{} // by command; an edit passes the name on
+		var hosts [3]*nameKeeper
+		for step := range 20 {
+			changed, argument := r.IntN(len(files)), fmt.Sprint("n", step)
+			if step > 0 && r.IntN(2) == 0 {
+				names["sh "+argument], files[changed][0] = names["sh "+files[changed][0]], argument
+			} else {
+				files[changed] = append(files[changed], argument)
+			}
+			for _, host := range r.Perm(len(hosts)) {
+				words := "!broken"
+				for i, lines := range files {
+					if step > 0 && i != changed && r.IntN(2) == 0 {
+						words += fmt.Sprint(" !f", i)
+						continue
+					}
+					for _, line := range lines {
+						words += fmt.Sprint(" f", i, "/", line)
+					}
+				}
+				hosts[host] = &nameKeeper{store: s, log: slog.New(slog.DiscardHandler)}
+				if err := hosts[host].load(t.Context(), shDirectory(words), acceptNames); err != nil {
+					t.Fatal(err)
+				}
+				for _, job := range hosts[host].running {
+					want, isKnown := names[job.Command]
+					if isKnown && job.Name != want || !isKnown && slices.Contains(slices.Collect(maps.Values(names)), job.Name) {
+						t.Fatalf("seed %d, %s: %q is named %s after the names %v", seed, words, job.Command, job.Name, names)
+					}
+					names[job.Command] = job.Name
+				}
+				if k := hosts[r.IntN(len(hosts))]; k != nil && k.verify(t.Context()) {
+					t.Fatalf("seed %d, %s: the jobs of a running host were renamed", seed, words)
+				}
 			}
 		}
 	}
