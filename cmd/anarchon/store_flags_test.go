@@ -110,7 +110,7 @@ func TestMissingOptionHint(t *testing.T) {
 	}
 	for _, command := range []string{"runs -plugin", "doctor -plugin", "certify -plugin", "plugin info -config busyTimeout=1s"} {
 		code, _, errs := runCommand(t, append(strings.Fields(command), plugin)...)
-		if code != cli.ExitUsage || !strings.Contains(errs, `option "path" is required`) || !strings.HasSuffix(errs, "; give -store URL, or -config path=FILE\n") {
+		if code != cli.ExitUsage || !strings.Contains(errs, `option "path" is required`) || !strings.HasSuffix(strings.SplitAfter(errs, "\n")[0], "no store is selected; give -store URL, or -config path=FILE\n") {
 			t.Errorf("%s: exit code %d, %s", command, code, errs)
 		}
 	}

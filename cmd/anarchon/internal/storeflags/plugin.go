@@ -98,7 +98,7 @@ func (p Plugin) Describe(ctx context.Context) (store.Description, error) {
 
 // AddHint extends an error from opening the store with what to change on the command line. It lists
 // the missing required options, or appends noStore if the store does not exist and create=false
-// came from the command and not from the user.
+// came from the command and not from the user. If no store is selected at all, the advice comes first.
 func (p Plugin) AddHint(err error, noStore string) error {
 	placeholders := map[string]string{"path": "FILE", "url": "URL"}
 	var lacking []string
@@ -110,7 +110,7 @@ func (p Plugin) AddHint(err error, noStore string) error {
 	switch {
 	case err != nil && len(lacking) > 0:
 		if p.Config["url"] == nil && p.Config["path"] == nil && (p.Has("url") || p.Has("path")) {
-			return fmt.Errorf("%w\nno store is selected; give -store URL, or %s%s", err, strings.Join(lacking, " "), defaultDatabasesHint())
+			return fmt.Errorf("no store is selected; give -store URL, or %s%s\n%w", strings.Join(lacking, " "), defaultDatabasesHint(), err)
 		}
 		return fmt.Errorf("%w\ngive %s", err, strings.Join(lacking, " "))
 	case p.isUnset("create") && IsMissingStore(err):
