@@ -124,6 +124,7 @@ func newMachine(cfg machineConfig) *machine {
 	}
 	m.supervisedHandlers = make(map[string]int)
 	m.control.Controller = controller.New(controlHost{m}, cfg.instance, m.randN)
+	m.control.KeepUnacknowledged = m.supervised
 	return m
 }
 

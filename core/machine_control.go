@@ -229,13 +229,14 @@ func (m *machine) namespacePauseText(now instant, j *job) string {
 }
 
 // cancelRequestedRuns cancels the running handlers that the record asks to cancel. Their leases are
-// renewed until they return or are stuck, so that the job's next run does not overlap them.
+// renewed until they return or are stuck, so that the job's next run does not overlap them. A
+// supervised handler is cancelled even if a peer has closed its run.
 func (m *machine) cancelRequestedRuns(now instant) {
 	if !m.control.HasCancellations() {
 		return
 	}
 	for _, a := range m.runningAttempts() {
-		if a.phase == phaseRunning && m.shouldRenew(a) && m.acceptCancellation(a) && a.cause == nil {
+		if a.phase == phaseRunning && (m.shouldRenew(a) || m.runsWithoutLease(a)) && m.acceptCancellation(a) && a.cause == nil {
 			m.cancelHandler(now, a, a.cancellation)
 			a.onTimer(m, now)
 		}

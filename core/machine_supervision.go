@@ -97,6 +97,7 @@ func (m *machine) superviseWithoutLease(now instant, a *attempt) int64 {
 		if a.lease == leaseLost && !a.lossChecked && !a.lossInFlight {
 			a.lossInFlight, a.lossSent = true, now
 			m.emit(action{kind: doCheckLoss, attempt: a, timeout: a.policy.callTimeout()})
+			m.control.Refresh(now.controlTime()) // a peer may have closed a run that has a cancellation
 		}
 		return now.mono + int64(min(left, a.policy.Timing.Heartbeat)) // a grant or a new schedule can change the result
 	}

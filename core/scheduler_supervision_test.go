@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/supervision"
 )
 
@@ -117,6 +118,34 @@ func TestSupervisedHandlerWithoutLease(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSupervisedStopReachesARunThatAPeerClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := newSupervisedWorld(t, model.Options{})
+		job := command(w.working(20 * time.Minute))
+		other := command(w.working(20 * time.Minute))
+		other.Name = "other"
+		holder := w.start(core.Options{}, job)
+		sleepUntil(time.Minute)
+		peer := w.start(core.Options{}, job, other)
+		holder.link.set(cut)
+		time.Sleep(time.Second) // a read that is in flight must not see the cancellation
+		unfinished, err := w.st.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"job"}})
+		ok(t, err)
+		// The operator stalls after it has stored the cancellation, so that the peer closes the run.
+		op := operator.Operator{Store: w.st, Who: "kim", OnWait: func() { sleepUntil(5 * time.Minute) }}
+		if res, err := op.Cancel(t.Context(), unfinished.Runs[0]); err != nil || !res.Stopped || res.Fallback != operator.NoLease {
+			t.Errorf("Cancel returned %+v and %v, want a stopped run without a lease", res, err)
+		}
+		ok(t, peer.Stop(t.Context(), "other", kim)) // drops the cancellations that are no longer needed
+		sleepUntil(10 * time.Minute)
+		holder.link.set(whole)
+		sleepUntil(25 * time.Minute)
+		if run := w.ran()[0]; since(run.end) < 10*time.Minute || since(run.end) > 10*time.Minute+15*time.Second {
+			t.Errorf("the handler ended at %v with %v, want it cancelled on reconnecting at 10m", since(run.end), run.cause)
+		}
+	})
 }
 
 func TestSupervisedRunWaitsForTheHandlerThatLostItsLease(t *testing.T) {

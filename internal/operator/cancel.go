@@ -43,11 +43,12 @@ const (
 // CancelResult is the result of cancelling one run.
 type CancelResult struct {
 	Run store.UnfinishedRun // as it was last seen
-	// Stopped is true if an instance has cancelled the handler or the run was finished directly. It
-	// is false if the run ended in another way or, with a Fallback, was taken over.
+	// Stopped is true if an instance has cancelled the handler or the run was finished directly, or
+	// if a peer closed the run while its cancellation was stored. It is false if the run ended in
+	// another way or, with a Fallback, was taken over.
 	Stopped        bool
 	AcknowledgedBy string   // the instance that has cancelled the handler; empty with a Fallback
-	Fallback       Fallback // empty unless the run was finished directly
+	Fallback       Fallback // empty unless the run was ended in the store without its holder
 	Err            error
 }
 
@@ -98,7 +99,13 @@ func (o Operator) CancelRuns(ctx context.Context, runs []store.UnfinishedRun) []
 	o.awaitAcknowledgements(ctx, held)
 	forEach(len(held), func(i int) {
 		r := held[i]
-		if o.finishDirectly(ctx, r); r.Err != nil && !store.IsUnknown(r.Err) {
+		if r.Stopped {
+			return
+		}
+		if o.finishDirectly(ctx, r); r.Fallback != "" && !r.Stopped && r.Err == nil {
+			o.resolveEndedRun(ctx, r) // a peer may have closed the run since the last poll
+		}
+		if r.Err != nil && !store.IsUnknown(r.Err) {
 			r.Err = fmt.Errorf("%w: %v", ErrUnacknowledged, r.Err) // %v, because the cancellation remains stored
 		}
 	})
@@ -146,7 +153,8 @@ func (o Operator) storeCancellations(ctx context.Context, results []*CancelResul
 	return err
 }
 
-// endedCancellations returns a record with those of the cancellations whose runs have ended.
+// endedCancellations returns a record with those of the cancellations whose runs have ended. It omits
+// a cancellation that the holder of a closed run has yet to receive.
 func (o Operator) endedCancellations(ctx context.Context, all []control.Cancellation) (ended control.Namespace, err error) {
 	if len(all) == 0 {
 		return ended, nil
@@ -156,8 +164,23 @@ func (o Operator) endedCancellations(ctx context.Context, all []control.Cancella
 		jobs = append(jobs, c.Job)
 	}
 	ans, err := o.Store.Unfinished(ctx, store.UnfinishedRequest{Jobs: distinct(jobs)})
-	ended.Cancellations = slices.DeleteFunc(all, func(c control.Cancellation) bool { return findRun(ans.Runs, c.Job, c.Slot) != nil })
-	return ended, err
+	if err != nil {
+		return ended, err
+	}
+	needed := make([]bool, len(all))
+	forEach(len(all), func(i int) {
+		c := all[i]
+		if needed[i] = findRun(ans.Runs, c.Job, c.Slot) != nil; !needed[i] && c.AcknowledgedBy == "" {
+			last, err := o.readLastAttempt(ctx, c.Job, c.Slot)
+			needed[i] = err != nil || wasClosedByPeer(last)
+		}
+	})
+	for i, c := range all {
+		if !needed[i] {
+			ended.Cancellations = append(ended.Cancellations, c)
+		}
+	}
+	return ended, nil
 }
 
 // awaitAcknowledgements polls until no result is pending or ctx ends. After the timeout, it gives
@@ -214,17 +237,32 @@ func (o Operator) pollAcknowledgements(ctx context.Context, pending []*CancelRes
 }
 
 // resolveEndedRun uses the history to decide whether a run that ended without an acknowledgement
-// was stopped. A handler can return before its instance has written the acknowledgement.
+// was stopped. A handler can return before its instance has written the acknowledgement. A run
+// that a peer has closed is stopped too, because its holder receives the cancellation on reconnecting.
 func (o Operator) resolveEndedRun(ctx context.Context, r *CancelResult) {
-	ans, err := o.Store.History(ctx, store.HistoryRequest{Job: r.Run.Job, Limit: 100})
-	if ignoreUnsupported(err) != nil {
+	last, err := o.readLastAttempt(ctx, r.Run.Job, r.Run.Slot)
+	if err != nil {
 		return
 	}
 	r.Err = nil
-	last := control.Find(ans.Attempts, func(a store.Attempt) bool { return a.Slot == r.Run.Slot })
-	if last != nil && last.Status == store.StatusInterrupted && strings.HasPrefix(last.Error, store.StoppedBy) {
+	switch {
+	case wasClosedByPeer(last):
+		r.Stopped, r.Fallback = true, NoLease
+	case r.Fallback == "" && last != nil && last.Status == store.StatusInterrupted && strings.HasPrefix(last.Error, store.StoppedBy):
 		r.Stopped, r.AcknowledgedBy = true, last.Instance
 	}
+}
+
+// readLastAttempt returns the newest attempt of a run, or nil if the recent history has none.
+func (o Operator) readLastAttempt(ctx context.Context, job string, slot int64) (*store.Attempt, error) {
+	ans, err := o.Store.History(ctx, store.HistoryRequest{Job: job, Limit: 100})
+	return control.Find(ans.Attempts, func(a store.Attempt) bool { return a.Slot == slot }), ignoreUnsupported(err)
+}
+
+// wasClosedByPeer reports whether a claim ended the attempt after its lease. A finish would have left
+// an error text.
+func wasClosedByPeer(a *store.Attempt) bool {
+	return a != nil && a.Status == store.StatusInterrupted && !a.HandedOver && a.Error == ""
 }
 
 func findRun(runs []store.UnfinishedRun, job string, slot int64) *store.UnfinishedRun {

@@ -64,6 +64,10 @@ type Host interface {
 
 // Controller is the control state of one instance. At most one read and one write are in flight.
 type Controller struct {
+	// KeepUnacknowledged makes a sweep keep the cancellation of an ended run until it is acknowledged.
+	// Set it if a handler can continue after a peer has closed its run.
+	KeepUnacknowledged bool
+
 	host     Host
 	instance string
 	randN    func(n int64) int64

@@ -208,6 +208,9 @@ func (c *Controller) SweepAnswered(ans store.UnfinishedAnswer) {
 		}
 	}
 	for _, cancellation := range record.Cancellations {
+		if c.KeepUnacknowledged && cancellation.AcknowledgedBy == "" {
+			continue
+		}
 		if run := (Run{cancellation.Job, cancellation.Slot}); hasEnded(run, cancellation.At) {
 			c.addEdit(removeCancellation(run))
 		}
