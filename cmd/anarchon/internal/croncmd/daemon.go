@@ -88,7 +88,7 @@ func (d *cronDaemon) run(ctx context.Context) (err error) {
 	}
 	d.inherited = d.where.CommandEnv(os.Environ())
 	if d.onFailure != "" {
-		if d.hook, err = newFailureHook(d.onFailure, d.inherited, d.scheduler, d.log); err != nil {
+		if d.hook, err = newFailureHook(d.onFailure, d.inherited, d.scheduler, client, d.log); err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, d.hook.close()) }()

@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/shell"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/supervision"
 )
 
@@ -23,11 +24,15 @@ const (
 	maxRunningHooks = 8
 	// maxWaitingHooks bounds the memory of reports when hooks are slower than failures.
 	maxWaitingHooks = 10_000
-	// maxHistoryReads bounds the concurrent searches for runs that a grant has closed.
-	maxHistoryReads = 8
-	// recentAttempts is how many attempts such a search reads, unless runs of the job may overlap.
-	recentAttempts    = 20
+	// maxStoreReads bounds the concurrent reads of histories and stop requests.
+	maxStoreReads = 8
+	// recentAttempts is how many attempts are searched for the runs that a grant has closed.
+	recentAttempts = 20
+	// recentOverlappingAttempts replaces it if newer runs can have started beside the crashed one.
+	recentOverlappingAttempts = 200
+	// A failed search is repeated after historyRetryDelay, which doubles each time.
 	historyRetryDelay = time.Second
+	maxHistoryTries   = 10
 )
 
 var (
@@ -42,11 +47,12 @@ type failureHook struct {
 	inherited []string
 	log       *slog.Logger
 	history   func(ctx context.Context, job string, limit int) ([]store.Attempt, error)
+	store     store.Store
 	runner    *shell.Runner // not the jobs' runner, whose background work ends earlier in a shutdown
 
 	ctx            context.Context // done when the shutdown has no time left
 	cancel         context.CancelCauseFunc
-	stopping       atomic.Bool // the scheduler has stopped, so a failed read is not repeated
+	stopping       chan struct{} // closed when the scheduler has stopped, so a failed read is not repeated
 	tasks          sync.WaitGroup
 	waiting        atomic.Int64
 	running, reads chan struct{} // semaphores
@@ -56,15 +62,15 @@ type failureHook struct {
 }
 
 // newFailureHook returns a hook that the caller must close.
-func newFailureHook(script string, inherited []string, scheduler *core.Scheduler, log *slog.Logger) (*failureHook, error) {
+func newFailureHook(script string, inherited []string, scheduler *core.Scheduler, st store.Store, log *slog.Logger) (*failureHook, error) {
 	runner, err := shell.New(log.With("hook", "on-failure"))
 	if err != nil {
 		return nil, err
 	}
 	h := &failureHook{
-		script: script, inherited: inherited, log: log, history: scheduler.History, runner: runner,
-		running: make(chan struct{}, maxRunningHooks), reads: make(chan struct{}, maxHistoryReads),
-		jobs: make(map[string]crontab.Job),
+		script: script, inherited: inherited, log: log, history: scheduler.History, store: st, runner: runner,
+		running: make(chan struct{}, maxRunningHooks), reads: make(chan struct{}, maxStoreReads),
+		jobs: make(map[string]crontab.Job), stopping: make(chan struct{}),
 	}
 	h.ctx, h.cancel = context.WithCancelCause(context.Background())
 	return h, nil
@@ -84,23 +90,39 @@ func (h *failureHook) notify(n supervision.Notice) {
 	h.mu.Unlock()
 	h.tasks.Go(func() {
 		if n.Kind != supervision.Granted {
-			h.report(job, failureOf(n))
+			if f := failureOf(n); f.cause != causeDied || !h.wasStopped(f) {
+				h.report(job, f)
+			}
 			return
 		}
 		for _, f := range closedBy(n.Job, store.Token(n.Token), h.readHistory(job)) {
+			if h.wasStopped(f) {
+				continue
+			}
 			h.log.Error("run died: a newer run closed it", "job", f.job, "slot", f.slotText(), "attempt", f.attempt, "err", f.reason)
 			h.tasks.Go(func() { h.report(job, f) })
 		}
 	})
 }
 
-// readHistory returns the job's newest attempts. It waits for an unavailable store until the shutdown.
+// wasStopped reports whether a stop request names the run that this host has closed. It returns false
+// if the requests cannot be read, because a needless report is better than a lost one.
+func (h *failureHook) wasStopped(f failure) bool {
+	h.reads <- struct{}{}
+	defer func() { <-h.reads }()
+	ctx, cancel := context.WithTimeout(h.ctx, ReadTimeout)
+	defer cancel()
+	records, err := operator.Read(ctx, h.store)
+	return err == nil && records.Namespace.Value.Cancellation(f.job, f.slot) != nil
+}
+
+// readHistory returns the job's newest attempts, or nil if maxHistoryTries reads have failed.
 func (h *failureHook) readHistory(job crontab.Job) []store.Attempt {
 	limit := recentAttempts
-	if job.Timing.Overlap == core.OverlapAllow { // any number of runs can have started since the crashed one
-		limit = store.MaxHistory
+	if job.Timing.Overlap == core.OverlapAllow {
+		limit = recentOverlappingAttempts
 	}
-	for {
+	for try, isLastTry := 1, false; ; try++ {
 		h.reads <- struct{}{}
 		ctx, cancel := context.WithTimeout(h.ctx, ReadTimeout)
 		history, err := h.history(ctx, job.Name, limit)
@@ -109,11 +131,16 @@ func (h *failureHook) readHistory(job crontab.Job) []store.Attempt {
 		if err == nil {
 			return history
 		}
-		if h.stopping.Load() || errors.Is(err, store.ErrInvalid) {
+		if isLastTry || errors.Is(err, store.ErrInvalid) {
 			h.log.Warn("cannot read the history: -on-failure may miss a crashed run of the job", "job", job.Name, "err", err)
 			return nil
 		}
-		time.Sleep(historyRetryDelay)
+		select {
+		case <-time.After(historyRetryDelay << (try - 1)):
+			isLastTry = try+1 == maxHistoryTries
+		case <-h.stopping:
+			isLastTry = true
+		}
 	}
 }
 
@@ -147,7 +174,7 @@ func (h *failureHook) run(job crontab.Job, f failure) error {
 // finish waits until the deadline for the hooks and their background work, such as a delivery of
 // sendmail, and then terminates them. The scheduler must have stopped.
 func (h *failureHook) finish(deadline time.Time) {
-	h.stopping.Store(true)
+	close(h.stopping)
 	defer time.AfterFunc(time.Until(deadline), func() { h.cancel(errHookShutdown) }).Stop()
 	awaitUntil(deadline.Add(hookKillDelay+exitMargin), func() {
 		h.tasks.Wait()
