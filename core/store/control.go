@@ -24,7 +24,8 @@ const (
 	MaxControlPut     = 2 << 20  // bytes of all values in a PutControlRequest
 )
 
-// ControlRecord is a control record of a namespace. Records are deleted only with their namespace.
+// ControlRecord is a control record of a namespace. Records are deleted only with their namespace,
+// or by [Prune].
 type ControlRecord struct {
 	Key   string // 1 to MaxControlKey bytes of UTF-8, compared byte by byte
 	Value string // UTF-8 JSON text, which the store returns byte for byte

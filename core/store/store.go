@@ -4,8 +4,8 @@ import "context"
 
 // Store is the interface that the scheduler needs from a backend: claim, heartbeat, finish, two
 // read operations that the protocol calls recall ([Store.Unfinished] and [Store.History]), and a
-// description of the store. [JobsRecaller], [Pauser], [Controller] and [Batcher] are optional
-// extensions.
+// description of the store. [JobsRecaller], [Pauser], [Controller], [Pruner] and [Batcher] are
+// optional extensions.
 //
 // All methods must be safe for concurrent use and should return when their context is done. A call
 // that is cancelled after its request was sent may still take effect, and returns [ErrUnknown].
