@@ -22,6 +22,7 @@ var (
 	_ store.JobsRecaller = (*Store)(nil)
 	_ store.Pauser       = (*Store)(nil)
 	_ store.Controller   = (*Store)(nil)
+	_ store.Pruner       = (*Store)(nil)
 )
 
 // NewStore returns an empty store of the given kind. The store uses the wall clock (virtual time in
@@ -107,4 +108,9 @@ func (s *Store) GetControl(ctx context.Context, req store.GetControlRequest) (st
 // PutControl implements [store.Controller].
 func (s *Store) PutControl(ctx context.Context, req store.PutControlRequest) (store.PutControlAnswer, error) {
 	return unlessDown(s, s.st.PutControl, ctx, req)
+}
+
+// Prune implements [store.Pruner].
+func (s *Store) Prune(ctx context.Context, req store.PruneRequest) (store.PruneAnswer, error) {
+	return unlessDown(s, s.st.Prune, ctx, req)
 }

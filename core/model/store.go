@@ -26,9 +26,9 @@ type Options struct {
 	Fault Fault
 }
 
-// Store is an in-memory [store.Store] that holds any number of [Job] values and never deletes a
-// job. It is safe for concurrent use. A call whose context is already done has no effect and
-// returns [store.ErrNotApplied].
+// Store is an in-memory [store.Store] that holds any number of [Job] values and deletes a job only
+// in [Store.Prune]. It is safe for concurrent use. A call whose context is already done has no effect
+// and returns [store.ErrNotApplied].
 type Store struct {
 	*shared
 	namespace    string

@@ -68,3 +68,8 @@ func (s *Store) GetControl(ctx context.Context, q store.GetControlRequest) (stor
 func (s *Store) PutControl(ctx context.Context, q store.PutControlRequest) (store.PutControlAnswer, error) {
 	return intercept(ctx, s.By, q, func(ctx context.Context) (store.PutControlAnswer, error) { return store.PutControl(ctx, s.To, q) })
 }
+
+// Prune implements [store.Pruner].
+func (s *Store) Prune(ctx context.Context, q store.PruneRequest) (store.PruneAnswer, error) {
+	return intercept(ctx, s.By, q, func(ctx context.Context) (store.PruneAnswer, error) { return store.Prune(ctx, s.To, q) })
+}
