@@ -62,6 +62,7 @@ var (
 	_ store.Batcher      = (*Client)(nil)
 	_ store.Pauser       = (*Client)(nil)
 	_ store.Controller   = (*Client)(nil)
+	_ store.Pruner       = (*Client)(nil)
 )
 
 // finishLinger is how long a finish waits for others to join its batch. The delay is harmless

@@ -87,4 +87,5 @@ var (
 
 	rpcGetControl = rpc[pb.GetControlRequest, pb.GetControlResponse]{"get control", pb.StoreService_GetControl_FullMethodName, (*server).GetControl, false}
 	rpcPutControl = rpc[pb.PutControlRequest, pb.PutControlResponse]{"put control", pb.StoreService_PutControl_FullMethodName, (*server).PutControl, true}
+	rpcPrune      = rpc[pb.PruneRequest, pb.PruneResponse]{"prune", pb.StoreService_Prune_FullMethodName, (*server).Prune, true}
 )

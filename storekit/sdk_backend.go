@@ -20,8 +20,8 @@ import (
 // items of a batch one at a time unless the backend implements [ClaimBatcher], [HeartbeatBatcher]
 // or [FinishBatcher].
 //
-// A backend may also implement [store.JobsRecaller] and, if it supports leases, [store.Pauser] and
-// [store.Controller]. If it does not, those calls return store.ErrUnsupported.
+// A backend may also implement [store.JobsRecaller] and, if it supports leases, [store.Pauser],
+// [store.Controller] and [store.Pruner]. If it does not, those calls return store.ErrUnsupported.
 //
 // Package store and docs/backends/protocol.md specify the verbs. Three rules are easy to get wrong: decide
 // in one atomic step in the store; use the store's clock; and return store.ErrNotApplied only if

@@ -572,6 +572,67 @@ func (Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{8}
 }
 
+// KeepReason is why a store did not delete a job. If several apply, it reports the first.
+type KeepReason int32
+
+const (
+	// No reason applies: the job was deleted, or the store did not know it.
+	KeepReason_KEEP_REASON_UNSPECIFIED KeepReason = 0
+	// The job has an unfinished run.
+	KeepReason_KEEP_REASON_UNFINISHED KeepReason = 1
+	// The job's pause is active.
+	KeepReason_KEEP_REASON_PAUSED KeepReason = 2
+	// The job's highest slot or token is not below before_ms.
+	KeepReason_KEEP_REASON_RECENT KeepReason = 3
+	// The control record exists, and differs from the one in the request.
+	KeepReason_KEEP_REASON_RECORD_CHANGED KeepReason = 4
+)
+
+// Enum value maps for KeepReason.
+var (
+	KeepReason_name = map[int32]string{
+		0: "KEEP_REASON_UNSPECIFIED",
+		1: "KEEP_REASON_UNFINISHED",
+		2: "KEEP_REASON_PAUSED",
+		3: "KEEP_REASON_RECENT",
+		4: "KEEP_REASON_RECORD_CHANGED",
+	}
+	KeepReason_value = map[string]int32{
+		"KEEP_REASON_UNSPECIFIED":    0,
+		"KEEP_REASON_UNFINISHED":     1,
+		"KEEP_REASON_PAUSED":         2,
+		"KEEP_REASON_RECENT":         3,
+		"KEEP_REASON_RECORD_CHANGED": 4,
+	}
+)
+
+func (x KeepReason) Enum() *KeepReason {
+	p := new(KeepReason)
+	*p = x
+	return p
+}
+
+func (x KeepReason) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (KeepReason) Descriptor() protoreflect.EnumDescriptor {
+	return file_anarchon_store_v1_store_proto_enumTypes[9].Descriptor()
+}
+
+func (KeepReason) Type() protoreflect.EnumType {
+	return &file_anarchon_store_v1_store_proto_enumTypes[9]
+}
+
+func (x KeepReason) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use KeepReason.Descriptor instead.
+func (KeepReason) EnumDescriptor() ([]byte, []int) {
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{9}
+}
+
 // Error is a failed item, or a failed Configure, Describe or Stop.
 type Error struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3905,7 +3966,7 @@ func (x *PauseAnswer) GetNowMs() int64 {
 }
 
 // ControlRecord is a versioned JSON document of a namespace. The store does not
-// interpret it, and deletes it only with the namespace.
+// interpret it, and deletes it only with the namespace or in Prune.
 type ControlRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1 to 220 bytes, compared byte by byte.
@@ -4371,6 +4432,254 @@ func (x *PutControlAnswer) GetNowMs() int64 {
 	return 0
 }
 
+// PruneRequest deletes each of the jobs that no KeepReason applies to, with its history
+// and its control record. The check and the deletion of a job's state are one atomic
+// step. Repeating the request is safe, and completes a deletion that was interrupted.
+type PruneRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A time on the store's clock. The request is invalid if it is in the store's future.
+	BeforeMs int64 `protobuf:"varint,1,opt,name=before_ms,json=beforeMs,proto3" json:"before_ms,omitempty"`
+	// 1 to 256 jobs with distinct names and record keys, and with at most 2 MiB of record
+	// values in total.
+	Jobs          []*PruneJob `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PruneRequest) Reset() {
+	*x = PruneRequest{}
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PruneRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PruneRequest) ProtoMessage() {}
+
+func (x *PruneRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PruneRequest.ProtoReflect.Descriptor instead.
+func (*PruneRequest) Descriptor() ([]byte, []int) {
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *PruneRequest) GetBeforeMs() int64 {
+	if x != nil {
+		return x.BeforeMs
+	}
+	return 0
+}
+
+func (x *PruneRequest) GetJobs() []*PruneJob {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+type PruneJob struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	// The job's control record as the host read it; unset to delete no record. The store
+	// compares both the version and the value.
+	Record        *ControlRecord `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PruneJob) Reset() {
+	*x = PruneJob{}
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PruneJob) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PruneJob) ProtoMessage() {}
+
+func (x *PruneJob) ProtoReflect() protoreflect.Message {
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PruneJob.ProtoReflect.Descriptor instead.
+func (*PruneJob) Descriptor() ([]byte, []int) {
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *PruneJob) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *PruneJob) GetRecord() *ControlRecord {
+	if x != nil {
+		return x.Record
+	}
+	return nil
+}
+
+type PruneResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Result:
+	//
+	//	*PruneResponse_Answer
+	//	*PruneResponse_Error
+	Result        isPruneResponse_Result `protobuf_oneof:"result"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PruneResponse) Reset() {
+	*x = PruneResponse{}
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PruneResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PruneResponse) ProtoMessage() {}
+
+func (x *PruneResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PruneResponse.ProtoReflect.Descriptor instead.
+func (*PruneResponse) Descriptor() ([]byte, []int) {
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *PruneResponse) GetResult() isPruneResponse_Result {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *PruneResponse) GetAnswer() *PruneAnswer {
+	if x != nil {
+		if x, ok := x.Result.(*PruneResponse_Answer); ok {
+			return x.Answer
+		}
+	}
+	return nil
+}
+
+func (x *PruneResponse) GetError() *Error {
+	if x != nil {
+		if x, ok := x.Result.(*PruneResponse_Error); ok {
+			return x.Error
+		}
+	}
+	return nil
+}
+
+type isPruneResponse_Result interface {
+	isPruneResponse_Result()
+}
+
+type PruneResponse_Answer struct {
+	Answer *PruneAnswer `protobuf:"bytes,1,opt,name=answer,proto3,oneof"`
+}
+
+type PruneResponse_Error struct {
+	// The class must be UNKNOWN if anything was or may still be deleted.
+	Error *Error `protobuf:"bytes,2,opt,name=error,proto3,oneof"`
+}
+
+func (*PruneResponse_Answer) isPruneResponse_Result() {}
+
+func (*PruneResponse_Error) isPruneResponse_Result() {}
+
+type PruneAnswer struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One entry per job, in request order.
+	Kept          []KeepReason `protobuf:"varint,1,rep,packed,name=kept,proto3,enum=anarchon.store.v1.KeepReason" json:"kept,omitempty"`
+	NowMs         int64        `protobuf:"varint,2,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PruneAnswer) Reset() {
+	*x = PruneAnswer{}
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PruneAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PruneAnswer) ProtoMessage() {}
+
+func (x *PruneAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PruneAnswer.ProtoReflect.Descriptor instead.
+func (*PruneAnswer) Descriptor() ([]byte, []int) {
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *PruneAnswer) GetKept() []KeepReason {
+	if x != nil {
+		return x.Kept
+	}
+	return nil
+}
+
+func (x *PruneAnswer) GetNowMs() int64 {
+	if x != nil {
+		return x.NowMs
+	}
+	return 0
+}
+
 type HealthRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -4379,7 +4688,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[52]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4391,7 +4700,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[52]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4404,7 +4713,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{52}
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{56}
 }
 
 type HealthResponse struct {
@@ -4417,7 +4726,7 @@ type HealthResponse struct {
 
 func (x *HealthResponse) Reset() {
 	*x = HealthResponse{}
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[53]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4429,7 +4738,7 @@ func (x *HealthResponse) String() string {
 func (*HealthResponse) ProtoMessage() {}
 
 func (x *HealthResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[53]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4442,7 +4751,7 @@ func (x *HealthResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthResponse.ProtoReflect.Descriptor instead.
 func (*HealthResponse) Descriptor() ([]byte, []int) {
-	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{53}
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *HealthResponse) GetReady() bool {
@@ -4462,7 +4771,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[54]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4474,7 +4783,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[54]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4487,7 +4796,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{54}
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *StopRequest) GetTimeoutMs() int64 {
@@ -4507,7 +4816,7 @@ type StopResponse struct {
 
 func (x *StopResponse) Reset() {
 	*x = StopResponse{}
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[55]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4519,7 +4828,7 @@ func (x *StopResponse) String() string {
 func (*StopResponse) ProtoMessage() {}
 
 func (x *StopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[55]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4532,7 +4841,7 @@ func (x *StopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopResponse.ProtoReflect.Descriptor instead.
 func (*StopResponse) Descriptor() ([]byte, []int) {
-	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{55}
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *StopResponse) GetError() *Error {
@@ -4820,6 +5129,19 @@ const file_anarchon_store_v1_store_proto_rawDesc = "" +
 	"\x06result\"C\n" +
 	"\x10PutControlAnswer\x12\x18\n" +
 	"\awritten\x18\x01 \x03(\bR\awritten\x12\x15\n" +
+	"\x06now_ms\x18\x02 \x01(\x03R\x05nowMs\"\\\n" +
+	"\fPruneRequest\x12\x1b\n" +
+	"\tbefore_ms\x18\x01 \x01(\x03R\bbeforeMs\x12/\n" +
+	"\x04jobs\x18\x02 \x03(\v2\x1b.anarchon.store.v1.PruneJobR\x04jobs\"V\n" +
+	"\bPruneJob\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x128\n" +
+	"\x06record\x18\x02 \x01(\v2 .anarchon.store.v1.ControlRecordR\x06record\"\x85\x01\n" +
+	"\rPruneResponse\x128\n" +
+	"\x06answer\x18\x01 \x01(\v2\x1e.anarchon.store.v1.PruneAnswerH\x00R\x06answer\x120\n" +
+	"\x05error\x18\x02 \x01(\v2\x18.anarchon.store.v1.ErrorH\x00R\x05errorB\b\n" +
+	"\x06result\"W\n" +
+	"\vPruneAnswer\x121\n" +
+	"\x04kept\x18\x01 \x03(\x0e2\x1d.anarchon.store.v1.KeepReasonR\x04kept\x12\x15\n" +
 	"\x06now_ms\x18\x02 \x01(\x03R\x05nowMs\"\x0f\n" +
 	"\rHealthRequest\"&\n" +
 	"\x0eHealthResponse\x12\x14\n" +
@@ -4885,7 +5207,14 @@ const file_anarchon_store_v1_store_proto_rawDesc = "" +
 	"\x0fOUTCOME_SUCCESS\x10\x01\x12\x12\n" +
 	"\x0eOUTCOME_FAILED\x10\x02\x12\x17\n" +
 	"\x13OUTCOME_INTERRUPTED\x10\x03\x12\x14\n" +
-	"\x10OUTCOME_RELEASED\x10\x042\xe0\a\n" +
+	"\x10OUTCOME_RELEASED\x10\x04*\x95\x01\n" +
+	"\n" +
+	"KeepReason\x12\x1b\n" +
+	"\x17KEEP_REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
+	"\x16KEEP_REASON_UNFINISHED\x10\x01\x12\x16\n" +
+	"\x12KEEP_REASON_PAUSED\x10\x02\x12\x16\n" +
+	"\x12KEEP_REASON_RECENT\x10\x03\x12\x1e\n" +
+	"\x1aKEEP_REASON_RECORD_CHANGED\x10\x042\xac\b\n" +
 	"\fStoreService\x12G\n" +
 	"\x04Info\x12\x1e.anarchon.store.v1.InfoRequest\x1a\x1f.anarchon.store.v1.InfoResponse\x12V\n" +
 	"\tConfigure\x12#.anarchon.store.v1.ConfigureRequest\x1a$.anarchon.store.v1.ConfigureResponse\x12S\n" +
@@ -4898,7 +5227,8 @@ const file_anarchon_store_v1_store_proto_rawDesc = "" +
 	"\n" +
 	"GetControl\x12$.anarchon.store.v1.GetControlRequest\x1a%.anarchon.store.v1.GetControlResponse\x12Y\n" +
 	"\n" +
-	"PutControl\x12$.anarchon.store.v1.PutControlRequest\x1a%.anarchon.store.v1.PutControlResponse\x12M\n" +
+	"PutControl\x12$.anarchon.store.v1.PutControlRequest\x1a%.anarchon.store.v1.PutControlResponse\x12J\n" +
+	"\x05Prune\x12\x1f.anarchon.store.v1.PruneRequest\x1a .anarchon.store.v1.PruneResponse\x12M\n" +
 	"\x06Health\x12 .anarchon.store.v1.HealthRequest\x1a!.anarchon.store.v1.HealthResponse\x12G\n" +
 	"\x04Stop\x12\x1e.anarchon.store.v1.StopRequest\x1a\x1f.anarchon.store.v1.StopResponseBCZAgithub.com/anarchon-go/anarchon/storekit/internal/storev1;storev1b\x06proto3"
 
@@ -4914,8 +5244,8 @@ func file_anarchon_store_v1_store_proto_rawDescGZIP() []byte {
 	return file_anarchon_store_v1_store_proto_rawDescData
 }
 
-var file_anarchon_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_anarchon_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
+var file_anarchon_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
+var file_anarchon_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
 var file_anarchon_store_v1_store_proto_goTypes = []any{
 	(ErrorClass)(0),            // 0: anarchon.store.v1.ErrorClass
 	(OptionType)(0),            // 1: anarchon.store.v1.OptionType
@@ -4926,151 +5256,163 @@ var file_anarchon_store_v1_store_proto_goTypes = []any{
 	(Verdict)(0),               // 6: anarchon.store.v1.Verdict
 	(Status)(0),                // 7: anarchon.store.v1.Status
 	(Outcome)(0),               // 8: anarchon.store.v1.Outcome
-	(*Error)(nil),              // 9: anarchon.store.v1.Error
-	(*InfoRequest)(nil),        // 10: anarchon.store.v1.InfoRequest
-	(*InfoResponse)(nil),       // 11: anarchon.store.v1.InfoResponse
-	(*Option)(nil),             // 12: anarchon.store.v1.Option
-	(*ConfigureRequest)(nil),   // 13: anarchon.store.v1.ConfigureRequest
-	(*ConfigureResponse)(nil),  // 14: anarchon.store.v1.ConfigureResponse
-	(*DescribeRequest)(nil),    // 15: anarchon.store.v1.DescribeRequest
-	(*DescribeResponse)(nil),   // 16: anarchon.store.v1.DescribeResponse
-	(*Description)(nil),        // 17: anarchon.store.v1.Description
-	(*Memory)(nil),             // 18: anarchon.store.v1.Memory
-	(*Setting)(nil),            // 19: anarchon.store.v1.Setting
-	(*ClaimRequest)(nil),       // 20: anarchon.store.v1.ClaimRequest
-	(*ClaimResponse)(nil),      // 21: anarchon.store.v1.ClaimResponse
-	(*Claim)(nil),              // 22: anarchon.store.v1.Claim
-	(*ClaimResult)(nil),        // 23: anarchon.store.v1.ClaimResult
-	(*ClaimAnswer)(nil),        // 24: anarchon.store.v1.ClaimAnswer
-	(*HeartbeatRequest)(nil),   // 25: anarchon.store.v1.HeartbeatRequest
-	(*HeartbeatResponse)(nil),  // 26: anarchon.store.v1.HeartbeatResponse
-	(*Heartbeat)(nil),          // 27: anarchon.store.v1.Heartbeat
-	(*HeartbeatResult)(nil),    // 28: anarchon.store.v1.HeartbeatResult
-	(*HeartbeatAnswer)(nil),    // 29: anarchon.store.v1.HeartbeatAnswer
-	(*FinishRequest)(nil),      // 30: anarchon.store.v1.FinishRequest
-	(*FinishResponse)(nil),     // 31: anarchon.store.v1.FinishResponse
-	(*Finish)(nil),             // 32: anarchon.store.v1.Finish
-	(*FinishResult)(nil),       // 33: anarchon.store.v1.FinishResult
-	(*FinishAnswer)(nil),       // 34: anarchon.store.v1.FinishAnswer
-	(*RecallRequest)(nil),      // 35: anarchon.store.v1.RecallRequest
-	(*RecallResponse)(nil),     // 36: anarchon.store.v1.RecallResponse
-	(*Recall)(nil),             // 37: anarchon.store.v1.Recall
-	(*RecallUnfinished)(nil),   // 38: anarchon.store.v1.RecallUnfinished
-	(*RecallHistory)(nil),      // 39: anarchon.store.v1.RecallHistory
-	(*RecallJobs)(nil),         // 40: anarchon.store.v1.RecallJobs
-	(*RecallResult)(nil),       // 41: anarchon.store.v1.RecallResult
-	(*UnfinishedAnswer)(nil),   // 42: anarchon.store.v1.UnfinishedAnswer
-	(*UnfinishedRun)(nil),      // 43: anarchon.store.v1.UnfinishedRun
-	(*HistoryAnswer)(nil),      // 44: anarchon.store.v1.HistoryAnswer
-	(*Attempt)(nil),            // 45: anarchon.store.v1.Attempt
-	(*JobsAnswer)(nil),         // 46: anarchon.store.v1.JobsAnswer
-	(*JobState)(nil),           // 47: anarchon.store.v1.JobState
-	(*JobPause)(nil),           // 48: anarchon.store.v1.JobPause
-	(*PauseRequest)(nil),       // 49: anarchon.store.v1.PauseRequest
-	(*PauseResponse)(nil),      // 50: anarchon.store.v1.PauseResponse
-	(*Pause)(nil),              // 51: anarchon.store.v1.Pause
-	(*PauseResult)(nil),        // 52: anarchon.store.v1.PauseResult
-	(*PauseAnswer)(nil),        // 53: anarchon.store.v1.PauseAnswer
-	(*ControlRecord)(nil),      // 54: anarchon.store.v1.ControlRecord
-	(*GetControlRequest)(nil),  // 55: anarchon.store.v1.GetControlRequest
-	(*GetControlResponse)(nil), // 56: anarchon.store.v1.GetControlResponse
-	(*GetControlAnswer)(nil),   // 57: anarchon.store.v1.GetControlAnswer
-	(*PutControlRequest)(nil),  // 58: anarchon.store.v1.PutControlRequest
-	(*PutControlResponse)(nil), // 59: anarchon.store.v1.PutControlResponse
-	(*PutControlAnswer)(nil),   // 60: anarchon.store.v1.PutControlAnswer
-	(*HealthRequest)(nil),      // 61: anarchon.store.v1.HealthRequest
-	(*HealthResponse)(nil),     // 62: anarchon.store.v1.HealthResponse
-	(*StopRequest)(nil),        // 63: anarchon.store.v1.StopRequest
-	(*StopResponse)(nil),       // 64: anarchon.store.v1.StopResponse
-	nil,                        // 65: anarchon.store.v1.ConfigureRequest.FilesEntry
+	(KeepReason)(0),            // 9: anarchon.store.v1.KeepReason
+	(*Error)(nil),              // 10: anarchon.store.v1.Error
+	(*InfoRequest)(nil),        // 11: anarchon.store.v1.InfoRequest
+	(*InfoResponse)(nil),       // 12: anarchon.store.v1.InfoResponse
+	(*Option)(nil),             // 13: anarchon.store.v1.Option
+	(*ConfigureRequest)(nil),   // 14: anarchon.store.v1.ConfigureRequest
+	(*ConfigureResponse)(nil),  // 15: anarchon.store.v1.ConfigureResponse
+	(*DescribeRequest)(nil),    // 16: anarchon.store.v1.DescribeRequest
+	(*DescribeResponse)(nil),   // 17: anarchon.store.v1.DescribeResponse
+	(*Description)(nil),        // 18: anarchon.store.v1.Description
+	(*Memory)(nil),             // 19: anarchon.store.v1.Memory
+	(*Setting)(nil),            // 20: anarchon.store.v1.Setting
+	(*ClaimRequest)(nil),       // 21: anarchon.store.v1.ClaimRequest
+	(*ClaimResponse)(nil),      // 22: anarchon.store.v1.ClaimResponse
+	(*Claim)(nil),              // 23: anarchon.store.v1.Claim
+	(*ClaimResult)(nil),        // 24: anarchon.store.v1.ClaimResult
+	(*ClaimAnswer)(nil),        // 25: anarchon.store.v1.ClaimAnswer
+	(*HeartbeatRequest)(nil),   // 26: anarchon.store.v1.HeartbeatRequest
+	(*HeartbeatResponse)(nil),  // 27: anarchon.store.v1.HeartbeatResponse
+	(*Heartbeat)(nil),          // 28: anarchon.store.v1.Heartbeat
+	(*HeartbeatResult)(nil),    // 29: anarchon.store.v1.HeartbeatResult
+	(*HeartbeatAnswer)(nil),    // 30: anarchon.store.v1.HeartbeatAnswer
+	(*FinishRequest)(nil),      // 31: anarchon.store.v1.FinishRequest
+	(*FinishResponse)(nil),     // 32: anarchon.store.v1.FinishResponse
+	(*Finish)(nil),             // 33: anarchon.store.v1.Finish
+	(*FinishResult)(nil),       // 34: anarchon.store.v1.FinishResult
+	(*FinishAnswer)(nil),       // 35: anarchon.store.v1.FinishAnswer
+	(*RecallRequest)(nil),      // 36: anarchon.store.v1.RecallRequest
+	(*RecallResponse)(nil),     // 37: anarchon.store.v1.RecallResponse
+	(*Recall)(nil),             // 38: anarchon.store.v1.Recall
+	(*RecallUnfinished)(nil),   // 39: anarchon.store.v1.RecallUnfinished
+	(*RecallHistory)(nil),      // 40: anarchon.store.v1.RecallHistory
+	(*RecallJobs)(nil),         // 41: anarchon.store.v1.RecallJobs
+	(*RecallResult)(nil),       // 42: anarchon.store.v1.RecallResult
+	(*UnfinishedAnswer)(nil),   // 43: anarchon.store.v1.UnfinishedAnswer
+	(*UnfinishedRun)(nil),      // 44: anarchon.store.v1.UnfinishedRun
+	(*HistoryAnswer)(nil),      // 45: anarchon.store.v1.HistoryAnswer
+	(*Attempt)(nil),            // 46: anarchon.store.v1.Attempt
+	(*JobsAnswer)(nil),         // 47: anarchon.store.v1.JobsAnswer
+	(*JobState)(nil),           // 48: anarchon.store.v1.JobState
+	(*JobPause)(nil),           // 49: anarchon.store.v1.JobPause
+	(*PauseRequest)(nil),       // 50: anarchon.store.v1.PauseRequest
+	(*PauseResponse)(nil),      // 51: anarchon.store.v1.PauseResponse
+	(*Pause)(nil),              // 52: anarchon.store.v1.Pause
+	(*PauseResult)(nil),        // 53: anarchon.store.v1.PauseResult
+	(*PauseAnswer)(nil),        // 54: anarchon.store.v1.PauseAnswer
+	(*ControlRecord)(nil),      // 55: anarchon.store.v1.ControlRecord
+	(*GetControlRequest)(nil),  // 56: anarchon.store.v1.GetControlRequest
+	(*GetControlResponse)(nil), // 57: anarchon.store.v1.GetControlResponse
+	(*GetControlAnswer)(nil),   // 58: anarchon.store.v1.GetControlAnswer
+	(*PutControlRequest)(nil),  // 59: anarchon.store.v1.PutControlRequest
+	(*PutControlResponse)(nil), // 60: anarchon.store.v1.PutControlResponse
+	(*PutControlAnswer)(nil),   // 61: anarchon.store.v1.PutControlAnswer
+	(*PruneRequest)(nil),       // 62: anarchon.store.v1.PruneRequest
+	(*PruneJob)(nil),           // 63: anarchon.store.v1.PruneJob
+	(*PruneResponse)(nil),      // 64: anarchon.store.v1.PruneResponse
+	(*PruneAnswer)(nil),        // 65: anarchon.store.v1.PruneAnswer
+	(*HealthRequest)(nil),      // 66: anarchon.store.v1.HealthRequest
+	(*HealthResponse)(nil),     // 67: anarchon.store.v1.HealthResponse
+	(*StopRequest)(nil),        // 68: anarchon.store.v1.StopRequest
+	(*StopResponse)(nil),       // 69: anarchon.store.v1.StopResponse
+	nil,                        // 70: anarchon.store.v1.ConfigureRequest.FilesEntry
 }
 var file_anarchon_store_v1_store_proto_depIdxs = []int32{
 	0,  // 0: anarchon.store.v1.Error.class:type_name -> anarchon.store.v1.ErrorClass
-	12, // 1: anarchon.store.v1.InfoResponse.options:type_name -> anarchon.store.v1.Option
+	13, // 1: anarchon.store.v1.InfoResponse.options:type_name -> anarchon.store.v1.Option
 	1,  // 2: anarchon.store.v1.Option.type:type_name -> anarchon.store.v1.OptionType
-	65, // 3: anarchon.store.v1.ConfigureRequest.files:type_name -> anarchon.store.v1.ConfigureRequest.FilesEntry
-	9,  // 4: anarchon.store.v1.ConfigureResponse.error:type_name -> anarchon.store.v1.Error
-	17, // 5: anarchon.store.v1.DescribeResponse.description:type_name -> anarchon.store.v1.Description
-	9,  // 6: anarchon.store.v1.DescribeResponse.error:type_name -> anarchon.store.v1.Error
+	70, // 3: anarchon.store.v1.ConfigureRequest.files:type_name -> anarchon.store.v1.ConfigureRequest.FilesEntry
+	10, // 4: anarchon.store.v1.ConfigureResponse.error:type_name -> anarchon.store.v1.Error
+	18, // 5: anarchon.store.v1.DescribeResponse.description:type_name -> anarchon.store.v1.Description
+	10, // 6: anarchon.store.v1.DescribeResponse.error:type_name -> anarchon.store.v1.Error
 	2,  // 7: anarchon.store.v1.Description.kind:type_name -> anarchon.store.v1.Kind
-	18, // 8: anarchon.store.v1.Description.memory:type_name -> anarchon.store.v1.Memory
+	19, // 8: anarchon.store.v1.Description.memory:type_name -> anarchon.store.v1.Memory
 	3,  // 9: anarchon.store.v1.Description.clock:type_name -> anarchon.store.v1.Clock
-	19, // 10: anarchon.store.v1.Description.settings:type_name -> anarchon.store.v1.Setting
-	22, // 11: anarchon.store.v1.ClaimRequest.claims:type_name -> anarchon.store.v1.Claim
-	23, // 12: anarchon.store.v1.ClaimResponse.results:type_name -> anarchon.store.v1.ClaimResult
+	20, // 10: anarchon.store.v1.Description.settings:type_name -> anarchon.store.v1.Setting
+	23, // 11: anarchon.store.v1.ClaimRequest.claims:type_name -> anarchon.store.v1.Claim
+	24, // 12: anarchon.store.v1.ClaimResponse.results:type_name -> anarchon.store.v1.ClaimResult
 	4,  // 13: anarchon.store.v1.Claim.reason:type_name -> anarchon.store.v1.Reason
 	5,  // 14: anarchon.store.v1.Claim.overlap:type_name -> anarchon.store.v1.Overlap
-	24, // 15: anarchon.store.v1.ClaimResult.answer:type_name -> anarchon.store.v1.ClaimAnswer
-	9,  // 16: anarchon.store.v1.ClaimResult.error:type_name -> anarchon.store.v1.Error
+	25, // 15: anarchon.store.v1.ClaimResult.answer:type_name -> anarchon.store.v1.ClaimAnswer
+	10, // 16: anarchon.store.v1.ClaimResult.error:type_name -> anarchon.store.v1.Error
 	6,  // 17: anarchon.store.v1.ClaimAnswer.verdict:type_name -> anarchon.store.v1.Verdict
 	7,  // 18: anarchon.store.v1.ClaimAnswer.status:type_name -> anarchon.store.v1.Status
-	27, // 19: anarchon.store.v1.HeartbeatRequest.heartbeats:type_name -> anarchon.store.v1.Heartbeat
-	28, // 20: anarchon.store.v1.HeartbeatResponse.results:type_name -> anarchon.store.v1.HeartbeatResult
-	29, // 21: anarchon.store.v1.HeartbeatResult.answer:type_name -> anarchon.store.v1.HeartbeatAnswer
-	9,  // 22: anarchon.store.v1.HeartbeatResult.error:type_name -> anarchon.store.v1.Error
-	32, // 23: anarchon.store.v1.FinishRequest.finishes:type_name -> anarchon.store.v1.Finish
-	33, // 24: anarchon.store.v1.FinishResponse.results:type_name -> anarchon.store.v1.FinishResult
+	28, // 19: anarchon.store.v1.HeartbeatRequest.heartbeats:type_name -> anarchon.store.v1.Heartbeat
+	29, // 20: anarchon.store.v1.HeartbeatResponse.results:type_name -> anarchon.store.v1.HeartbeatResult
+	30, // 21: anarchon.store.v1.HeartbeatResult.answer:type_name -> anarchon.store.v1.HeartbeatAnswer
+	10, // 22: anarchon.store.v1.HeartbeatResult.error:type_name -> anarchon.store.v1.Error
+	33, // 23: anarchon.store.v1.FinishRequest.finishes:type_name -> anarchon.store.v1.Finish
+	34, // 24: anarchon.store.v1.FinishResponse.results:type_name -> anarchon.store.v1.FinishResult
 	8,  // 25: anarchon.store.v1.Finish.outcome:type_name -> anarchon.store.v1.Outcome
-	34, // 26: anarchon.store.v1.FinishResult.answer:type_name -> anarchon.store.v1.FinishAnswer
-	9,  // 27: anarchon.store.v1.FinishResult.error:type_name -> anarchon.store.v1.Error
-	37, // 28: anarchon.store.v1.RecallRequest.recalls:type_name -> anarchon.store.v1.Recall
-	41, // 29: anarchon.store.v1.RecallResponse.results:type_name -> anarchon.store.v1.RecallResult
-	38, // 30: anarchon.store.v1.Recall.unfinished:type_name -> anarchon.store.v1.RecallUnfinished
-	39, // 31: anarchon.store.v1.Recall.history:type_name -> anarchon.store.v1.RecallHistory
-	40, // 32: anarchon.store.v1.Recall.jobs:type_name -> anarchon.store.v1.RecallJobs
-	42, // 33: anarchon.store.v1.RecallResult.unfinished:type_name -> anarchon.store.v1.UnfinishedAnswer
-	44, // 34: anarchon.store.v1.RecallResult.history:type_name -> anarchon.store.v1.HistoryAnswer
-	9,  // 35: anarchon.store.v1.RecallResult.error:type_name -> anarchon.store.v1.Error
-	46, // 36: anarchon.store.v1.RecallResult.jobs:type_name -> anarchon.store.v1.JobsAnswer
-	43, // 37: anarchon.store.v1.UnfinishedAnswer.runs:type_name -> anarchon.store.v1.UnfinishedRun
-	45, // 38: anarchon.store.v1.HistoryAnswer.attempts:type_name -> anarchon.store.v1.Attempt
+	35, // 26: anarchon.store.v1.FinishResult.answer:type_name -> anarchon.store.v1.FinishAnswer
+	10, // 27: anarchon.store.v1.FinishResult.error:type_name -> anarchon.store.v1.Error
+	38, // 28: anarchon.store.v1.RecallRequest.recalls:type_name -> anarchon.store.v1.Recall
+	42, // 29: anarchon.store.v1.RecallResponse.results:type_name -> anarchon.store.v1.RecallResult
+	39, // 30: anarchon.store.v1.Recall.unfinished:type_name -> anarchon.store.v1.RecallUnfinished
+	40, // 31: anarchon.store.v1.Recall.history:type_name -> anarchon.store.v1.RecallHistory
+	41, // 32: anarchon.store.v1.Recall.jobs:type_name -> anarchon.store.v1.RecallJobs
+	43, // 33: anarchon.store.v1.RecallResult.unfinished:type_name -> anarchon.store.v1.UnfinishedAnswer
+	45, // 34: anarchon.store.v1.RecallResult.history:type_name -> anarchon.store.v1.HistoryAnswer
+	10, // 35: anarchon.store.v1.RecallResult.error:type_name -> anarchon.store.v1.Error
+	47, // 36: anarchon.store.v1.RecallResult.jobs:type_name -> anarchon.store.v1.JobsAnswer
+	44, // 37: anarchon.store.v1.UnfinishedAnswer.runs:type_name -> anarchon.store.v1.UnfinishedRun
+	46, // 38: anarchon.store.v1.HistoryAnswer.attempts:type_name -> anarchon.store.v1.Attempt
 	4,  // 39: anarchon.store.v1.Attempt.reason:type_name -> anarchon.store.v1.Reason
 	7,  // 40: anarchon.store.v1.Attempt.status:type_name -> anarchon.store.v1.Status
-	47, // 41: anarchon.store.v1.JobsAnswer.jobs:type_name -> anarchon.store.v1.JobState
-	45, // 42: anarchon.store.v1.JobState.last:type_name -> anarchon.store.v1.Attempt
+	48, // 41: anarchon.store.v1.JobsAnswer.jobs:type_name -> anarchon.store.v1.JobState
+	46, // 42: anarchon.store.v1.JobState.last:type_name -> anarchon.store.v1.Attempt
 	5,  // 43: anarchon.store.v1.JobState.overlap:type_name -> anarchon.store.v1.Overlap
-	48, // 44: anarchon.store.v1.JobState.pause:type_name -> anarchon.store.v1.JobPause
-	51, // 45: anarchon.store.v1.PauseRequest.pauses:type_name -> anarchon.store.v1.Pause
-	52, // 46: anarchon.store.v1.PauseResponse.results:type_name -> anarchon.store.v1.PauseResult
-	53, // 47: anarchon.store.v1.PauseResult.answer:type_name -> anarchon.store.v1.PauseAnswer
-	9,  // 48: anarchon.store.v1.PauseResult.error:type_name -> anarchon.store.v1.Error
-	48, // 49: anarchon.store.v1.PauseAnswer.pause:type_name -> anarchon.store.v1.JobPause
-	57, // 50: anarchon.store.v1.GetControlResponse.answer:type_name -> anarchon.store.v1.GetControlAnswer
-	9,  // 51: anarchon.store.v1.GetControlResponse.error:type_name -> anarchon.store.v1.Error
-	54, // 52: anarchon.store.v1.GetControlAnswer.records:type_name -> anarchon.store.v1.ControlRecord
-	54, // 53: anarchon.store.v1.PutControlRequest.records:type_name -> anarchon.store.v1.ControlRecord
-	60, // 54: anarchon.store.v1.PutControlResponse.answer:type_name -> anarchon.store.v1.PutControlAnswer
-	9,  // 55: anarchon.store.v1.PutControlResponse.error:type_name -> anarchon.store.v1.Error
-	9,  // 56: anarchon.store.v1.StopResponse.error:type_name -> anarchon.store.v1.Error
-	10, // 57: anarchon.store.v1.StoreService.Info:input_type -> anarchon.store.v1.InfoRequest
-	13, // 58: anarchon.store.v1.StoreService.Configure:input_type -> anarchon.store.v1.ConfigureRequest
-	15, // 59: anarchon.store.v1.StoreService.Describe:input_type -> anarchon.store.v1.DescribeRequest
-	20, // 60: anarchon.store.v1.StoreService.Claim:input_type -> anarchon.store.v1.ClaimRequest
-	25, // 61: anarchon.store.v1.StoreService.Heartbeat:input_type -> anarchon.store.v1.HeartbeatRequest
-	30, // 62: anarchon.store.v1.StoreService.Finish:input_type -> anarchon.store.v1.FinishRequest
-	35, // 63: anarchon.store.v1.StoreService.Recall:input_type -> anarchon.store.v1.RecallRequest
-	49, // 64: anarchon.store.v1.StoreService.Pause:input_type -> anarchon.store.v1.PauseRequest
-	55, // 65: anarchon.store.v1.StoreService.GetControl:input_type -> anarchon.store.v1.GetControlRequest
-	58, // 66: anarchon.store.v1.StoreService.PutControl:input_type -> anarchon.store.v1.PutControlRequest
-	61, // 67: anarchon.store.v1.StoreService.Health:input_type -> anarchon.store.v1.HealthRequest
-	63, // 68: anarchon.store.v1.StoreService.Stop:input_type -> anarchon.store.v1.StopRequest
-	11, // 69: anarchon.store.v1.StoreService.Info:output_type -> anarchon.store.v1.InfoResponse
-	14, // 70: anarchon.store.v1.StoreService.Configure:output_type -> anarchon.store.v1.ConfigureResponse
-	16, // 71: anarchon.store.v1.StoreService.Describe:output_type -> anarchon.store.v1.DescribeResponse
-	21, // 72: anarchon.store.v1.StoreService.Claim:output_type -> anarchon.store.v1.ClaimResponse
-	26, // 73: anarchon.store.v1.StoreService.Heartbeat:output_type -> anarchon.store.v1.HeartbeatResponse
-	31, // 74: anarchon.store.v1.StoreService.Finish:output_type -> anarchon.store.v1.FinishResponse
-	36, // 75: anarchon.store.v1.StoreService.Recall:output_type -> anarchon.store.v1.RecallResponse
-	50, // 76: anarchon.store.v1.StoreService.Pause:output_type -> anarchon.store.v1.PauseResponse
-	56, // 77: anarchon.store.v1.StoreService.GetControl:output_type -> anarchon.store.v1.GetControlResponse
-	59, // 78: anarchon.store.v1.StoreService.PutControl:output_type -> anarchon.store.v1.PutControlResponse
-	62, // 79: anarchon.store.v1.StoreService.Health:output_type -> anarchon.store.v1.HealthResponse
-	64, // 80: anarchon.store.v1.StoreService.Stop:output_type -> anarchon.store.v1.StopResponse
-	69, // [69:81] is the sub-list for method output_type
-	57, // [57:69] is the sub-list for method input_type
-	57, // [57:57] is the sub-list for extension type_name
-	57, // [57:57] is the sub-list for extension extendee
-	0,  // [0:57] is the sub-list for field type_name
+	49, // 44: anarchon.store.v1.JobState.pause:type_name -> anarchon.store.v1.JobPause
+	52, // 45: anarchon.store.v1.PauseRequest.pauses:type_name -> anarchon.store.v1.Pause
+	53, // 46: anarchon.store.v1.PauseResponse.results:type_name -> anarchon.store.v1.PauseResult
+	54, // 47: anarchon.store.v1.PauseResult.answer:type_name -> anarchon.store.v1.PauseAnswer
+	10, // 48: anarchon.store.v1.PauseResult.error:type_name -> anarchon.store.v1.Error
+	49, // 49: anarchon.store.v1.PauseAnswer.pause:type_name -> anarchon.store.v1.JobPause
+	58, // 50: anarchon.store.v1.GetControlResponse.answer:type_name -> anarchon.store.v1.GetControlAnswer
+	10, // 51: anarchon.store.v1.GetControlResponse.error:type_name -> anarchon.store.v1.Error
+	55, // 52: anarchon.store.v1.GetControlAnswer.records:type_name -> anarchon.store.v1.ControlRecord
+	55, // 53: anarchon.store.v1.PutControlRequest.records:type_name -> anarchon.store.v1.ControlRecord
+	61, // 54: anarchon.store.v1.PutControlResponse.answer:type_name -> anarchon.store.v1.PutControlAnswer
+	10, // 55: anarchon.store.v1.PutControlResponse.error:type_name -> anarchon.store.v1.Error
+	63, // 56: anarchon.store.v1.PruneRequest.jobs:type_name -> anarchon.store.v1.PruneJob
+	55, // 57: anarchon.store.v1.PruneJob.record:type_name -> anarchon.store.v1.ControlRecord
+	65, // 58: anarchon.store.v1.PruneResponse.answer:type_name -> anarchon.store.v1.PruneAnswer
+	10, // 59: anarchon.store.v1.PruneResponse.error:type_name -> anarchon.store.v1.Error
+	9,  // 60: anarchon.store.v1.PruneAnswer.kept:type_name -> anarchon.store.v1.KeepReason
+	10, // 61: anarchon.store.v1.StopResponse.error:type_name -> anarchon.store.v1.Error
+	11, // 62: anarchon.store.v1.StoreService.Info:input_type -> anarchon.store.v1.InfoRequest
+	14, // 63: anarchon.store.v1.StoreService.Configure:input_type -> anarchon.store.v1.ConfigureRequest
+	16, // 64: anarchon.store.v1.StoreService.Describe:input_type -> anarchon.store.v1.DescribeRequest
+	21, // 65: anarchon.store.v1.StoreService.Claim:input_type -> anarchon.store.v1.ClaimRequest
+	26, // 66: anarchon.store.v1.StoreService.Heartbeat:input_type -> anarchon.store.v1.HeartbeatRequest
+	31, // 67: anarchon.store.v1.StoreService.Finish:input_type -> anarchon.store.v1.FinishRequest
+	36, // 68: anarchon.store.v1.StoreService.Recall:input_type -> anarchon.store.v1.RecallRequest
+	50, // 69: anarchon.store.v1.StoreService.Pause:input_type -> anarchon.store.v1.PauseRequest
+	56, // 70: anarchon.store.v1.StoreService.GetControl:input_type -> anarchon.store.v1.GetControlRequest
+	59, // 71: anarchon.store.v1.StoreService.PutControl:input_type -> anarchon.store.v1.PutControlRequest
+	62, // 72: anarchon.store.v1.StoreService.Prune:input_type -> anarchon.store.v1.PruneRequest
+	66, // 73: anarchon.store.v1.StoreService.Health:input_type -> anarchon.store.v1.HealthRequest
+	68, // 74: anarchon.store.v1.StoreService.Stop:input_type -> anarchon.store.v1.StopRequest
+	12, // 75: anarchon.store.v1.StoreService.Info:output_type -> anarchon.store.v1.InfoResponse
+	15, // 76: anarchon.store.v1.StoreService.Configure:output_type -> anarchon.store.v1.ConfigureResponse
+	17, // 77: anarchon.store.v1.StoreService.Describe:output_type -> anarchon.store.v1.DescribeResponse
+	22, // 78: anarchon.store.v1.StoreService.Claim:output_type -> anarchon.store.v1.ClaimResponse
+	27, // 79: anarchon.store.v1.StoreService.Heartbeat:output_type -> anarchon.store.v1.HeartbeatResponse
+	32, // 80: anarchon.store.v1.StoreService.Finish:output_type -> anarchon.store.v1.FinishResponse
+	37, // 81: anarchon.store.v1.StoreService.Recall:output_type -> anarchon.store.v1.RecallResponse
+	51, // 82: anarchon.store.v1.StoreService.Pause:output_type -> anarchon.store.v1.PauseResponse
+	57, // 83: anarchon.store.v1.StoreService.GetControl:output_type -> anarchon.store.v1.GetControlResponse
+	60, // 84: anarchon.store.v1.StoreService.PutControl:output_type -> anarchon.store.v1.PutControlResponse
+	64, // 85: anarchon.store.v1.StoreService.Prune:output_type -> anarchon.store.v1.PruneResponse
+	67, // 86: anarchon.store.v1.StoreService.Health:output_type -> anarchon.store.v1.HealthResponse
+	69, // 87: anarchon.store.v1.StoreService.Stop:output_type -> anarchon.store.v1.StopResponse
+	75, // [75:88] is the sub-list for method output_type
+	62, // [62:75] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_anarchon_store_v1_store_proto_init() }
@@ -5118,13 +5460,17 @@ func file_anarchon_store_v1_store_proto_init() {
 		(*PutControlResponse_Answer)(nil),
 		(*PutControlResponse_Error)(nil),
 	}
+	file_anarchon_store_v1_store_proto_msgTypes[54].OneofWrappers = []any{
+		(*PruneResponse_Answer)(nil),
+		(*PruneResponse_Error)(nil),
+	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_anarchon_store_v1_store_proto_rawDesc), len(file_anarchon_store_v1_store_proto_rawDesc)),
-			NumEnums:      9,
-			NumMessages:   57,
+			NumEnums:      10,
+			NumMessages:   61,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -53,6 +53,7 @@ const (
 	StoreService_Pause_FullMethodName      = "/anarchon.store.v1.StoreService/Pause"
 	StoreService_GetControl_FullMethodName = "/anarchon.store.v1.StoreService/GetControl"
 	StoreService_PutControl_FullMethodName = "/anarchon.store.v1.StoreService/PutControl"
+	StoreService_Prune_FullMethodName      = "/anarchon.store.v1.StoreService/Prune"
 	StoreService_Health_FullMethodName     = "/anarchon.store.v1.StoreService/Health"
 	StoreService_Stop_FullMethodName       = "/anarchon.store.v1.StoreService/Stop"
 )
@@ -86,6 +87,9 @@ type StoreServiceClient interface {
 	GetControl(ctx context.Context, in *GetControlRequest, opts ...grpc.CallOption) (*GetControlResponse, error)
 	// PutControl writes control records by compare-and-set.
 	PutControl(ctx context.Context, in *PutControlRequest, opts ...grpc.CallOption) (*PutControlResponse, error)
+	// Prune deletes jobs. It is optional, and only for lease backends. It must not delay
+	// the claims and heartbeats of other jobs.
+	Prune(ctx context.Context, in *PruneRequest, opts ...grpc.CallOption) (*PruneResponse, error)
 	// Health must respond immediately if the plugin is still serving calls. It must not
 	// contact the store, because an unavailable store is no reason to restart the plugin.
 	Health(ctx context.Context, in *HealthRequest, opts ...grpc.CallOption) (*HealthResponse, error)
@@ -202,6 +206,16 @@ func (c *storeServiceClient) PutControl(ctx context.Context, in *PutControlReque
 	return out, nil
 }
 
+func (c *storeServiceClient) Prune(ctx context.Context, in *PruneRequest, opts ...grpc.CallOption) (*PruneResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PruneResponse)
+	err := c.cc.Invoke(ctx, StoreService_Prune_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *storeServiceClient) Health(ctx context.Context, in *HealthRequest, opts ...grpc.CallOption) (*HealthResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(HealthResponse)
@@ -251,6 +265,9 @@ type StoreServiceServer interface {
 	GetControl(context.Context, *GetControlRequest) (*GetControlResponse, error)
 	// PutControl writes control records by compare-and-set.
 	PutControl(context.Context, *PutControlRequest) (*PutControlResponse, error)
+	// Prune deletes jobs. It is optional, and only for lease backends. It must not delay
+	// the claims and heartbeats of other jobs.
+	Prune(context.Context, *PruneRequest) (*PruneResponse, error)
 	// Health must respond immediately if the plugin is still serving calls. It must not
 	// contact the store, because an unavailable store is no reason to restart the plugin.
 	Health(context.Context, *HealthRequest) (*HealthResponse, error)
@@ -296,6 +313,9 @@ func (UnimplementedStoreServiceServer) GetControl(context.Context, *GetControlRe
 }
 func (UnimplementedStoreServiceServer) PutControl(context.Context, *PutControlRequest) (*PutControlResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PutControl not implemented")
+}
+func (UnimplementedStoreServiceServer) Prune(context.Context, *PruneRequest) (*PruneResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Prune not implemented")
 }
 func (UnimplementedStoreServiceServer) Health(context.Context, *HealthRequest) (*HealthResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Health not implemented")
@@ -504,6 +524,24 @@ func _StoreService_PutControl_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _StoreService_Prune_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PruneRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StoreServiceServer).Prune(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: StoreService_Prune_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StoreServiceServer).Prune(ctx, req.(*PruneRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _StoreService_Health_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(HealthRequest)
 	if err := dec(in); err != nil {
@@ -586,6 +624,10 @@ var StoreService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PutControl",
 			Handler:    _StoreService_PutControl_Handler,
+		},
+		{
+			MethodName: "Prune",
+			Handler:    _StoreService_Prune_Handler,
 		},
 		{
 			MethodName: "Health",
