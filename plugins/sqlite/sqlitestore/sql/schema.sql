@@ -8,7 +8,7 @@ CREATE TABLE anarchon_meta (
     value TEXT NOT NULL
 ) STRICT, WITHOUT ROWID;
 
--- One row per job that has been granted a claim. Rows are kept indefinitely, because the
+-- One row per job that has been granted a claim. Only a prune deletes rows, because the
 -- column newest is what prevents a slot from being granted twice.
 CREATE TABLE anarchon_job (
     id          INTEGER PRIMARY KEY,

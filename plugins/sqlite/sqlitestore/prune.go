@@ -1,0 +1,107 @@
+package sqlitestore
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/rules"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+var _ store.Pruner = (*Backend)(nil)
+
+// maxPrunedAttempts is the number of attempts that one transaction deletes. It bounds how long a
+// prune holds the file's write lock.
+const maxPrunedAttempts = 2000
+
+// Prune implements [store.Pruner]. It splits large histories over several transactions, and holds
+// the write lock for at most half of the time.
+func (b *Backend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneAnswer, error) {
+	if err := q.Validate(); err != nil {
+		return store.PruneAnswer{}, err
+	}
+	var answer store.PruneAnswer
+	for first := true; len(answer.Kept) < len(q.Jobs); first = false {
+		var locked time.Time
+		err := b.transact(ctx, func(p *step) error {
+			locked = time.Now()
+			return p.prune(&q, &answer)
+		})
+		if err != nil && !first {
+			// Use %v, not %w: earlier transactions were committed, so the error must not match ErrNotApplied.
+			err = fmt.Errorf("%w: sqlite: the prune was interrupted; repeat it: %v", store.ErrUnknown, err)
+		}
+		if err != nil {
+			return store.PruneAnswer{}, err
+		}
+		// Other processes poll for the lock, so they would rarely get it between two transactions.
+		select {
+		case <-time.After(time.Since(locked)):
+		case <-ctx.Done():
+		}
+	}
+	return answer, nil
+}
+
+// prune handles the jobs that answer has no outcome for, until it has deleted maxPrunedAttempts
+// attempts. A job gets its outcome, and loses its control record, only after its history is gone.
+func (p *step) prune(q *store.PruneRequest, answer *store.PruneAnswer) error {
+	budget := int64(maxPrunedAttempts)
+	for _, job := range q.Jobs[len(answer.Kept):] {
+		kept, err := p.keepReason(job, q.Before)
+		if err != nil {
+			return err
+		}
+		if kept == 0 {
+			p.write("prune_job", p.id)
+			p.write("prune_pause", p.namespace, p.name)
+		}
+		if p.failed != nil {
+			return p.failed
+		}
+		// This also deletes what an interrupted prune has left, even if that job has returned.
+		deleted, err := p.deleteAttempts(budget)
+		if budget -= deleted; err != nil || budget == 0 {
+			return wrap("delete the history", err)
+		}
+		p.write("prune_rows")
+		if kept == 0 && job.Record.Key != "" {
+			p.write("prune_control", p.namespace, []byte(job.Record.Key))
+		}
+		if p.failed != nil {
+			return p.failed
+		}
+		answer.Kept, answer.Now = append(answer.Kept, kept), p.now
+	}
+	return nil
+}
+
+// keepReason loads the job and returns why it must not be deleted, or 0.
+func (p *step) keepReason(job store.PruneJob, before int64) (store.KeepReason, error) {
+	if err := p.load(job.Job, nil); err != nil {
+		return 0, err
+	}
+	if err := rules.CheckPruneTime(p.now, before); err != nil {
+		return 0, err
+	}
+	r := job.Record
+	if kept := p.Keep(p.now, before); kept != 0 || r.Key == "" {
+		return kept, nil
+	}
+	var changed bool
+	err := p.sql["changed_control"].QueryRow(p.namespace, []byte(r.Key), r.Version, []byte(r.Value)).Scan(&changed)
+	if changed {
+		return store.KeepRecordChanged, nil
+	}
+	return 0, wrap("read the control record", err)
+}
+
+// deleteAttempts deletes up to limit attempts of pruned jobs, and returns their number.
+func (p *step) deleteAttempts(limit int64) (int64, error) {
+	result, err := p.sql["prune_attempts"].Exec(limit)
+	if err != nil {
+		return 0, err
+	}
+	return result.RowsAffected()
+}
