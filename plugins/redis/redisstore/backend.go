@@ -52,6 +52,7 @@ var (
 	_ store.JobsRecaller        = (*Backend)(nil)
 	_ store.Controller          = (*Backend)(nil)
 	_ store.Pauser              = (*Backend)(nil)
+	_ store.Pruner              = (*Backend)(nil)
 	_ storekit.FinishBatcher    = (*Backend)(nil)
 )
 

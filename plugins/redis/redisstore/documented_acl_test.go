@@ -69,6 +69,7 @@ func TestDocumentedUsers(t *testing.T) {
 			}
 			check(lease)(service.Pause(bg, store.PauseRequest{Job: q.Job, Until: store.Forever, By: "ann", Why: "test"}))
 			check(lease)(nil, putRecords(service, 0, "k"))
+			check(lease)(service.Prune(bg, store.PruneRequest{Before: 1, Jobs: []store.PruneJob{{Job: "unknown", Record: store.ControlRecord{Key: "none", Version: 1, Value: "1"}}}}))
 
 			reader := open(t, o.with(options{"create": false}).with(
 				createUser(t, admin, "reader", documentedRules(t, strategy, false, "The option `db`"))))

@@ -34,7 +34,7 @@ func TestPermissionsMatchScripts(t *testing.T) {
 		b.buildScripts()
 		s := b.strategy
 		runs := map[string]bool{"eval": true, "evalsha": true}
-		for _, script := range []*script{b.scripts.setup, b.scripts.rights, b.scripts.open, s.claim, s.heartbeat, s.finish, s.history, s.unfinished} {
+		for _, script := range []*script{b.scripts.setup, b.scripts.rights, b.scripts.open, s.claim, s.heartbeat, s.finish, s.history, s.unfinished, s.prune} {
 			if script == nil || script == b.scripts.open && s.kind != store.KindLease {
 				continue
 			}

@@ -11,7 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// replicaWaiter implements the option waitReplicas: after a batch of claims or control records it
+// replicaWaiter implements the option waitReplicas: after claims, control records or a prune it
 // sends WAIT to find out how many replicas have the batch.
 //
 // WAIT does not make Redis strongly consistent. A grant that reached too few replicas remains
@@ -22,7 +22,7 @@ type replicaWaiter struct {
 	timeout  time.Duration
 	log      *slog.Logger
 
-	claims, control shortfalls
+	claims, control, prunes shortfalls
 }
 
 // shortfalls tracks the batches of one kind that reached too few replicas.
@@ -68,6 +68,13 @@ func (c *replicaWaiter) report(wait *redis.IntCmd, results []store.Result[store.
 func (c *replicaWaiter) reportControl(wait *redis.IntCmd) {
 	if attrs, due := c.recordShortfall(wait, &c.control); due {
 		c.log.Warn("control records reached fewer replicas than waitReplicas; a failover now could lose a pause, a trigger request or a cancellation", attrs...)
+	}
+}
+
+// reportPrune is like report for a call that deleted jobs.
+func (c *replicaWaiter) reportPrune(wait *redis.IntCmd) {
+	if attrs, due := c.recordShortfall(wait, &c.prunes); due {
+		c.log.Warn("a prune reached fewer replicas than waitReplicas; a failover now could restore the deleted jobs", attrs...)
 	}
 }
 

@@ -20,7 +20,7 @@ type strategy struct {
 
 	claim, finish, history *script
 	heartbeat, unfinished  *script // nil on claim-only strategies
-	pause                  *script // nil on claim-only strategies
+	pause, prune           *script // nil on claim-only strategies
 
 	getControl, putControl *script // nil on claim-only strategies
 
@@ -61,6 +61,7 @@ func newStrategy(s *settings, keys keyspace, clock string) *strategy {
 
 			getControl: lua(flagsNoWrites, "control", "control_get"),
 			putControl: lua(flagsAllowOOM, "control", "control_put"),
+			prune:      lua(flagsAllowOOM, "control", "prune"),
 		}
 	}
 	t := &strategy{

@@ -6,6 +6,8 @@
 --            last   the most recently granted run, once it has ended; same format as runs
 --            pause  from until by =why
 --   KEYS[2]  sorted set of its ended runs, scored by slot
+--
+-- prune.lua must delete every field of the hash.
 
 local function damaged(field) error({err = 'DAMAGED key ' .. KEYS[1] .. ', field ' .. field}) end
 

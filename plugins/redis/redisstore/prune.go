@@ -1,0 +1,96 @@
+package redisstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/anarchon-go/anarchon/core/rules"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// prunedRunsPerCall is the number of deleted runs after which a script call deletes no further job.
+// A job's history is always deleted in one call.
+const prunedRunsPerCall = 1000
+
+// Prune deletes jobs, each in one atomic step. Only strategy lease supports it. It sends one short
+// script call at a time, so that other calls get a turn, and callTimeout applies to each of them.
+func (b *Backend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneAnswer, error) {
+	if b.strategy.prune == nil {
+		return store.PruneAnswer{}, store.ErrUnsupported
+	}
+	if err := q.Validate(); err != nil {
+		return store.PruneAnswer{}, err
+	}
+	var answer store.PruneAnswer
+	for len(answer.Kept) < len(q.Jobs) {
+		rest := q.Jobs[len(answer.Kept):]
+		some, err := b.pruneFirst(ctx, q.Before, rest[:min(len(rest), itemsPerCall)])
+		if err != nil && slices.Contains(answer.Kept, 0) {
+			// Use %v, not %w: some jobs were deleted, so the error must not match ErrNotApplied.
+			err = fmt.Errorf("%w: redis: the prune was interrupted; repeat it: %v", store.ErrUnknown, err)
+		}
+		if err != nil {
+			return store.PruneAnswer{}, err
+		}
+		answer.Kept, answer.Now = append(answer.Kept, some.Kept...), some.Now
+	}
+	return answer, nil
+}
+
+// pruneFirst makes one script call, and returns the outcomes of the first one or more jobs. Like a
+// claim, it waits for waitReplicas.
+func (b *Backend) pruneFirst(ctx context.Context, before int64, jobs []store.PruneJob) (store.PruneAnswer, error) {
+	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
+	defer cancel()
+	confirm := b.waiter.newCommand(ctx)
+	reply := b.pools.claims.send(ctx, []call{b.pruneCall(before, jobs)}, confirm)[0]
+	if reply.err != nil {
+		return store.PruneAnswer{}, b.pruneError(reply.err)
+	}
+	d := decoder{words: reply.words}
+	answer := store.PruneAnswer{Now: d.number()}
+	if err := rules.CheckPruneTime(answer.Now, before); err != nil && d.err == nil {
+		return store.PruneAnswer{}, err
+	}
+	for d.more() {
+		answer.Kept = append(answer.Kept, store.KeepReason(d.count()))
+	}
+	if d.err != nil || len(answer.Kept) == 0 || len(answer.Kept) > len(jobs) {
+		return store.PruneAnswer{}, unexpectedReply(b.strategy.prune, reply.words)
+	}
+	if confirm != nil && slices.Contains(answer.Kept, 0) {
+		b.waiter.reportPrune(confirm)
+	}
+	return answer, nil
+}
+
+// pruneCall returns a call of lua/prune.lua.
+func (b *Backend) pruneCall(before int64, jobs []store.PruneJob) call {
+	keys, args := make([]string, 0, 3*len(jobs)), []any{before, prunedRunsPerCall}
+	for _, j := range jobs {
+		own := b.keys.leaseKeys(escape(j.Job, plainInKey))
+		record, version := own[0], "" // the script ignores this key
+		if j.Record.Key != "" {
+			record, version = b.keys.control(j.Record.Key), strconv.FormatInt(j.Record.Version, 10)
+		}
+		keys, args = append(keys, own[0], own[1], record), append(args, version, j.Record.Value)
+	}
+	return scriptCall(b.strategy.prune, keys, args...)
+}
+
+// pruneError makes a NOPERM error name the permissions of a service, because those for
+// create=false allow only reading. It returns other errors unchanged.
+func (b *Backend) pruneError(err error) error {
+	reply, ok := errors.AsType[redis.Error](err)
+	if !ok || refusalOf(err).prefix != "NOPERM" {
+		return err
+	}
+	service := b.settings
+	service.create = true
+	return service.addACLHint(errs.NotApplied("prune", reply))
+}
