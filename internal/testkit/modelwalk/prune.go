@@ -1,0 +1,87 @@
+package modelwalk
+
+import (
+	"testing"
+
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// ComparePrune is like [Compare], but the walks also prune jobs. The backend must implement
+// [store.Pruner] and [store.Controller].
+func ComparePrune(t *testing.T, s Suite) {
+	t.Helper()
+	newWalk := s.New
+	s.New = func(t testing.TB, p Params) *Walk {
+		w := newWalk(t, p)
+		w.Mix.Extra = append(w.Mix.Extra, Step{Weight: 12, Do: w.prune}, Step{Weight: 6, Do: w.finishAll})
+		return w
+	}
+	required := []string{"pruned a job that ran", "invalid prune"}
+	for reason := range store.KeepRecordChanged + 1 {
+		required = append(required, "prune: "+reason.String())
+	}
+	Compare(t, s, required)
+}
+
+// finishAll ends the open attempts of a job. Without this step, most jobs have an unfinished run.
+func (w *Walk) finishAll(ns *Namespace) {
+	for _, run := range w.CompareUnfinished(ns, w.job()) {
+		w.CompareFinishes(ns, store.FinishRequest{Job: run.Job, Slot: run.Slot, Token: run.Token, Outcome: store.OutcomeSuccess})
+	}
+}
+
+func (w *Walk) prune(ns *Namespace) {
+	q, states := w.pruneRequest(ns)
+	got, gotErr := store.Prune(w.t.Context(), Pick(w.Rand, ns.Instances), q)
+	w.check(ns, func(_ *reference, m *model.Store) error {
+		want, err := m.Prune(w.t.Context(), q)
+		return difference(q, got, gotErr, want, err)
+	})
+	if gotErr != nil || w.difference() != nil {
+		w.Counts["invalid prune"]++
+		return
+	}
+	for i, reason := range got.Kept {
+		w.Counts["prune: "+reason.String()]++
+		if reason != 0 {
+			continue
+		}
+		delete(ns.versions, q.Jobs[i].Record.Key)
+		if states[i].Granted {
+			w.Counts["pruned a job that ran"]++
+		}
+		if w.AfterPrune != nil {
+			w.AfterPrune(ns, q.Jobs[i].Job)
+		}
+	}
+}
+
+// pruneRequest returns a random request, and the state of each of its jobs in the correct model.
+// Before is often at a boundary: the store's time, or the first job's newest slot or token.
+func (w *Walk) pruneRequest(ns *Namespace) (q store.PruneRequest, states []store.JobState) {
+	m, keys := w.references[0].store.Namespace(ns.Name), w.Rand.Perm(len(controlKeys))
+	for n, i := range w.Rand.Perm(len(w.Jobs))[:1+w.Rand.IntN(min(4, len(w.Jobs)))] {
+		q.Jobs = append(q.Jobs, store.PruneJob{Job: w.Jobs[i], Record: w.pruneRecord(m, controlKeys[keys[n]])})
+		a, _ := m.Jobs(w.t.Context(), store.JobsRequest{Jobs: w.Jobs[i : i+1]})
+		states = append(states, append(a.Jobs, store.JobState{})[0])
+	}
+	now, slot, token := w.clock.Now(), states[0].Newest, int64(states[0].Last.Token)
+	q.Before = max(1, Pick(w.Rand, []int64{now, now, now, now + 1, now - w.Rand.Int64N(600_000), slot, slot + 1, token, token + 1}))
+	return q, states
+}
+
+// pruneRecord returns no record, the stored record, or one that differs from it.
+func (w *Walk) pruneRecord(m *model.Store, key string) store.ControlRecord {
+	a, _ := m.GetControl(w.t.Context(), store.GetControlRequest{Keys: []string{key}})
+	record := append(a.Records, store.ControlRecord{Key: key, Value: "{}", Version: 1})[0]
+	switch w.Rand.IntN(5) {
+	case 0:
+		return store.ControlRecord{}
+	case 1:
+		record.Version++
+	case 2:
+		record.Value += " "
+	}
+	return record
+}
