@@ -131,7 +131,7 @@ func (s *Scheduler) Stop(ctx context.Context, job string, by By) error {
 
 // Forget hides a job that was removed from the service, so that the status page and the anarchon
 // command no longer list it or report its slots as missed. The job reappears when an instance
-// registers or runs it. Forget deletes nothing from the store.
+// registers or runs it. Forget deletes nothing from the store; see [Scheduler.Prune].
 //
 // The error matches [ErrRefused] if this instance has the job, [ErrUnknownJob] if the store does
 // not know the job, and [store.ErrUnsupported] if the store keeps no control records.

@@ -47,7 +47,7 @@ func (s *Scheduler) Replace(j Job) error {
 // Concurrent calls take effect one after the other, each as a whole.
 //
 // Sync affects only this instance. It does not hide removed jobs from tools, because other instances
-// may still have them; see [Scheduler.Forget].
+// may still have them; see [Scheduler.ForgetRemoved].
 func (s *Scheduler) Sync(prefix string, jobs []Job) error {
 	updates, listed := s.planSync(prefix, jobs)
 	s.lockValidated(updates)

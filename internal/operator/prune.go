@@ -1,0 +1,169 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// CommandRecordPrefix, followed by a job's name, is the key of the record that anarchon cron keeps
+// for the job. Prune deletes that record too.
+const CommandRecordPrefix = "cron/command/"
+
+// PruneOptions selects the jobs that [Operator.Prune] deletes.
+type PruneOptions struct {
+	Jobs      Selection
+	OlderThan time.Duration // the minimum time since a job was forgotten
+	// AsOf is the store's time from which ages are measured, or 0 for the start of the call. With the
+	// AsOf of a preview, jobs that have become old enough since the preview are kept.
+	AsOf    int64
+	Preview bool // delete nothing, and report what would happen
+	// OnJob, if not nil, receives the outcome for each selected job. An error ends the call.
+	OnJob func(job string, keep KeepReason) error
+}
+
+// PruneResult summarizes a call of [Operator.Prune], also after an error.
+type PruneResult struct {
+	Pruned int   // jobs that are known to be deleted, or that a preview would delete
+	AsOf   int64 // see [PruneOptions.AsOf]; 0 if no job was selected
+}
+
+// Prune deletes the selected jobs that were forgotten long enough ago; see [evaluatePrune]. It works
+// page by page and sends one request at a time. Repeating an interrupted call completes it. The
+// error matches [store.ErrUnsupported] if the store cannot delete jobs.
+func (o Operator) Prune(ctx context.Context, opts PruneOptions) (PruneResult, error) {
+	if opts.OlderThan < 0 {
+		return PruneResult{}, &store.InvalidError{Field: "age", Value: opts.OlderThan.String(), Rule: "0 or more"}
+	}
+	p := pruner{store: o.Store, PruneOptions: opts}
+	err := scanJobs(ctx, o.Store, opts.Jobs, func(jobs []storedJob, now int64) error { return p.prunePage(ctx, jobs, now) })
+	switch {
+	case err == nil || opts.Preview:
+	case p.unknown > 0:
+		err = &incompleteError{fmt.Sprintf("jobs deleted: %d; jobs whose outcome is unknown: %d", p.pruned, p.unknown), err}
+	case p.pruned > 0:
+		err = &incompleteError{fmt.Sprintf("jobs deleted: %d", p.pruned), err}
+	}
+	return PruneResult{Pruned: p.pruned, AsOf: p.AsOf}, err
+}
+
+// incompleteError is like [PartialError] for an operation that does not know its total.
+type incompleteError struct {
+	done  string
+	cause error
+}
+
+func (e *incompleteError) Error() string {
+	return fmt.Sprintf("incomplete (%s); repeat the request for the others: %v", e.done, e.cause)
+}
+
+func (e *incompleteError) Is(target error) bool { return target == store.ErrUnknown }
+
+// pruner is the state of one call of [Operator.Prune].
+type pruner struct {
+	PruneOptions
+	store   store.Store
+	pruned  int
+	unknown int // the jobs of a request whose outcome is unknown
+}
+
+func (p *pruner) prunePage(ctx context.Context, jobs []storedJob, now int64) error {
+	p.AsOf = min(cmp.Or(p.AsOf, now), now) // the store's clock may have been set back
+	records, err := Read(ctx, p.store)
+	if err != nil && !isDamaged(err) { // instances ignore the requests of a damaged record too
+		return err
+	}
+	byBefore := map[int64][]store.PruneJob{}
+	for i := range jobs {
+		j := &jobs[i]
+		before, keep := evaluatePrune(j, &records.Namespace.Value, p.OlderThan, p.AsOf)
+		if keep == "" && !p.Preview {
+			byBefore[before] = append(byBefore[before], store.PruneJob{Job: j.name, Record: j.stored})
+		} else if err := p.report(j.name, keep); err != nil {
+			return err
+		}
+	}
+	for _, before := range slices.Sorted(maps.Keys(byBefore)) {
+		for _, req := range pruneRequests(before, byBefore[before]) {
+			if err := p.deleteJobs(ctx, req); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (p *pruner) report(job string, keep KeepReason) error {
+	if keep == "" {
+		p.pruned++
+	}
+	if p.OnJob == nil {
+		return nil
+	}
+	return p.OnJob(job, keep)
+}
+
+// pruneRequests divides jobs into requests that are within the store's limits.
+func pruneRequests(before int64, jobs []store.PruneJob) (requests []store.PruneRequest) {
+	for len(jobs) > 0 {
+		n, size := 1, len(jobs[0].Record.Value)
+		for ; n < min(len(jobs), store.MaxPruneJobs); n++ {
+			if size += len(jobs[n].Record.Value); size > store.MaxControlPut {
+				break
+			}
+		}
+		requests, jobs = append(requests, store.PruneRequest{Before: before, Jobs: jobs[:n]}), jobs[n:]
+	}
+	return requests
+}
+
+func (p *pruner) deleteJobs(ctx context.Context, req store.PruneRequest) error {
+	if err := ctx.Err(); err != nil {
+		return notApplied{err}
+	}
+	ans, err := store.Prune(ctx, p.store, req)
+	if err == nil && len(ans.Kept) != len(req.Jobs) {
+		err = fmt.Errorf("the plugin returned %d results for %d jobs; report this bug to the plugin's author", len(ans.Kept), len(req.Jobs))
+	}
+	if err != nil {
+		if store.IsUnknown(err) {
+			p.unknown = len(req.Jobs)
+		}
+		return err
+	}
+	var commandKeys []string
+	for i, j := range req.Jobs {
+		if ans.Kept[i] == 0 {
+			commandKeys = append(commandKeys, CommandRecordPrefix+j.Job)
+		}
+		err = cmp.Or(err, p.report(j.Job, keepReasonOf(ans.Kept[i])))
+	}
+	return cmp.Or(p.deleteCommandRecords(ctx, req.Before, commandKeys), err)
+}
+
+// deleteCommandRecords deletes those of the records that exist, by pruning their jobs again. It must
+// follow the deletion of the jobs, because only a job's own record shows that the job has not returned.
+func (p *pruner) deleteCommandRecords(ctx context.Context, before int64, keys []string) error {
+	if len(keys) == 0 {
+		return nil
+	}
+	ans, err := store.GetControl(ctx, p.store, store.GetControlRequest{Keys: keys})
+	if err != nil {
+		return err
+	}
+	jobs := make([]store.PruneJob, len(ans.Records))
+	for i, r := range ans.Records {
+		jobs[i] = store.PruneJob{Job: r.Key[len(CommandRecordPrefix):], Record: r}
+	}
+	for _, req := range pruneRequests(before, jobs) {
+		if _, err := store.Prune(ctx, p.store, req); err != nil {
+			return err
+		}
+	}
+	return nil
+}
