@@ -70,8 +70,14 @@ func outdatedMessage(schema string, revision int) string {
 		lacks = "evaluates the claims of a batch one by one and is therefore slower"
 	case 5:
 		lacks = "has no table " + controlTable
+	case 6:
+		return upgradeMessage(schema, withoutPrune)
 	}
-	return fmt.Sprintf("schema %q is of an earlier version, which %s; %s: have its owner run anarchon store setup postgres -run -config schema=%s -config url=@owner-url.txt", schema, lacks, withoutControl, schema)
+	return upgradeMessage(schema, lacks+"; "+withoutControl)
+}
+
+func upgradeMessage(schema, lacks string) string {
+	return fmt.Sprintf("schema %q is of an earlier version, which %s: have its owner run anarchon store setup postgres -run -config schema=%s -config url=@owner-url.txt", schema, lacks, schema)
 }
 
 func (f *facts) describe(set settings) store.Description {

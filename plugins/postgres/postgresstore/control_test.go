@@ -19,7 +19,7 @@ import (
 )
 
 // toRevision5 turns a current schema into one of revision 5.
-const toRevision5 = "DROP TABLE control_record; DROP FUNCTION get_control_v6, put_control_v6; UPDATE meta SET value = '5' WHERE key = 'revision'"
+const toRevision5 = "DROP TABLE control_record; DROP FUNCTION get_control_v6, put_control_v6, prune_v7; UPDATE meta SET value = '5' WHERE key = 'revision'"
 
 func TestControlMatchesModel(t *testing.T) {
 	set := testSettings(t)
@@ -106,6 +106,7 @@ func TestControlAfterUpgrade(t *testing.T) {
 	a.exec(toRevision5)
 	role := a.role()
 	a.exec(sqlTemplates{schema: set.schema}.grants(role))
+	a.exec("REVOKE DELETE ON job FROM " + quoteName(role))
 	b := open(t, set.as(t, role))
 	expectNoControl(t, b, remedy)
 	exerciseAll(t, b, b)

@@ -19,7 +19,8 @@
 //
 //   - sql/ has the tables and functions, with one directory per schema revision. Function
 //     names have a version suffix, so that different plugin versions can share a database.
-//   - operations.go, claim.go, renew.go, recall.go and control.go map requests to the SQL functions.
+//   - operations.go, claim.go, renew.go, recall.go, control.go and prune.go map requests to the
+//     SQL functions.
 //   - batch.go splits batches, call.go runs a statement, and errors.go classifies errors.
 //   - pool.go opens or borrows connections, and connect.go, connstring.go and parameters.go
 //     configure them.

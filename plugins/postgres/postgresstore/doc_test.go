@@ -5,12 +5,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
@@ -31,8 +28,8 @@ func TestPageListsChecks(t *testing.T) {
 	}
 }
 
-// TestPageSQL runs the SQL in docs/stores/postgres.md: the grants suffice for a role, a job can be
-// deleted, and the history can be read.
+// TestPageSQL runs the SQL in docs/stores/postgres.md: the grants suffice for a role, and the
+// history can be read.
 func TestPageSQL(t *testing.T) {
 	text, err := os.ReadFile(page)
 	if err != nil {
@@ -45,8 +42,8 @@ func TestPageSQL(t *testing.T) {
 	a.exec("REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA " + quoteName(set.schema) + " FROM PUBLIC")
 	names := strings.NewReplacer("SCHEMA anarchon", "SCHEMA "+quoteName(set.schema), "anarchon.", quoteName(set.schema)+".", "TO app;", "TO "+quoteName(role)+";")
 	blocks := regexp.MustCompile("(?s)```sql\n(.*?)```").FindAllStringSubmatch(string(text), -1)
-	if len(blocks) != 3 {
-		t.Fatalf("the page has %d blocks of SQL; want the grants, how to forget a job, and how to read the history", len(blocks))
+	if len(blocks) != 2 {
+		t.Fatalf("the page has %d blocks of SQL; want the grants and how to read the history", len(blocks))
 	}
 	run := func(i int) {
 		t.Helper()
@@ -55,18 +52,6 @@ func TestPageSQL(t *testing.T) {
 	run(0)
 	service := open(t, set.as(t, role))
 	exerciseAll(t, service, owner)
-	for _, job := range []string{"reports/old", "reports/new"} {
-		mustClaim(t, owner, claimOf(job, time.Now().UnixMilli()), store.VerdictWon)
-		backendtest.CreateControl(t, service, control.JobKey(job))
-	}
+	mustPrune(t, service, pruneOf(1, "reports/old"), 0)
 	run(1)
-	backendtest.ExpectControl(t, owner, control.JobKey("reports/old"), 0)
-	backendtest.ExpectControl(t, owner, control.JobKey("reports/new"), 1)
-	if len(history(t, owner, "reports/old")) != 0 || len(history(t, owner, "reports/new")) != 1 {
-		t.Error("the documented SQL must delete the history of reports/old and keep that of reports/new")
-	}
-	if n := get[int](a, "SELECT count(*) FROM job WHERE name = 'reports/old'"); n != 0 {
-		t.Error("the job's row is still there")
-	}
-	run(2)
 }

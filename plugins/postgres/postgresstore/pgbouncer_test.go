@@ -64,6 +64,7 @@ func TestPgBouncer(t *testing.T) {
 			}
 			exerciseAll(t, b, open(t, direct))
 			backendtest.CompareControlWithModel(t, b)
+			mustPrune(t, b, pruneOf(oldTime+1, addOldJobs(newAdmin(t, direct), 2, 1)...), 0, 0)
 			checkTables(newAdmin(t, direct))
 			oneWinner(t, newAdmin(t, direct), func() *Backend { return open(t, pooled) }, 20)
 		})

@@ -29,7 +29,7 @@ func (t sqlTemplates) grants(role string) string {
 	s, r := quoteName(t.schema), quoteName(role)
 	return fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s;\n", s, r) +
 		fmt.Sprintf("GRANT SELECT ON %s.meta TO %s;\n", s, r) +
-		fmt.Sprintf("GRANT SELECT, INSERT, UPDATE ON %s.job TO %s;\n", s, r) +
+		fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %s.job TO %s;\n", s, r) +
 		fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %s.attempt TO %s;\n", s, r) +
 		fmt.Sprintf("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA %s TO %s;\n", s, r) +
 		ignoreMissingTable(controlGrant(t.schema, role))

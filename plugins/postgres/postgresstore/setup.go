@@ -27,13 +27,14 @@ var revisions = [][]string{
 	{"lock", "2/tables", "2/trim", "2/finish", "2/pause"},
 	{"lock", "3/tables", "3/claim", "3/unfinished", "3/rights"},
 	{"4/batches"},
-	{"4/batches", "5/begin", "5/claim", "5/finish", "3/rights"},
+	{"4/batches", "5/claim", "5/finish", "3/rights"},
 	{"6/tables", "6/control", "3/rights"},
+	{"7/begin", "7/prune", "3/rights"},
 }
 
 // functionNames are the SQL functions that this version calls. Revision 1 needs only the first
 // firstFunctions of them, revisions 2 to 4 the first secondFunctions, and revision 5 the first
-// fifthFunctions.
+// fifthFunctions. The list omits prune_v7, because jobs can run without it.
 var functionNames = []string{
 	"begin_v1", "trim_v1", "claim_v1", "heartbeat_v1", "finish_v1", "unfinished_v1",
 	"claim_v2", "trim_by_token_v2", "unfinished_v2", "pause_v2",
@@ -105,6 +106,8 @@ func (f *inspection) prepare(ctx context.Context, create bool) error {
 		f.outdatedReason = fmt.Sprintf("the upgrade failed (%v)", err)
 	}
 	switch {
+	case f.revision >= controlRevision:
+		return f.checkComplete(ctx, functionNames)
 	case f.revision == 5:
 		return f.checkComplete(ctx, functionNames[:fifthFunctions])
 	case f.revision > 1:

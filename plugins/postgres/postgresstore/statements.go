@@ -45,6 +45,8 @@ type statements struct {
 	grantedInRange, grantedByName string // the jobs that have a given newest slot; see openJobs
 
 	getControl, putControl, controlUsable string // never empty; see queryControl
+
+	prune string // never empty, because the function checks the revision
 }
 
 // statements returns the statements for the given schema revision.
@@ -84,6 +86,7 @@ func (t sqlTemplates) statements(revision int) statements {
 		page:          recall("jobs", "t.name > $2 ORDER BY t.name LIMIT $3"),
 		getControl:    "SELECT *, (SELECT row_security_active('" + s + "." + controlTable + "')) FROM " + s + ".get_control_v6($1, $2, $3, $4, $5)",
 		putControl:    selectFrom + ".put_control_v6($1, $2, $3, $4) AS r",
+		prune:         selectFrom + ".prune_v7($1, $2, $3, $4, $5, $6) AS r",
 		controlUsable: t.file("control_usable"),
 	}
 	all.grantedInRange, all.grantedByName = t.file("granted_in_range"), t.file("granted_by_name")

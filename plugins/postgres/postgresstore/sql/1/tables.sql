@@ -8,9 +8,9 @@ CREATE TABLE $SCHEMA.meta (
     value text NOT NULL
 );
 
--- One row per job, kept permanently. The column newest prevents old slots from being granted again,
--- and the row's lock makes each operation atomic. No column that changes is indexed, which allows
--- HOT updates.
+-- One row per job, kept until the job is pruned. The column newest prevents old slots from being
+-- granted again, and the row's lock makes each operation atomic. No column that changes is indexed,
+-- which allows HOT updates.
 CREATE TABLE $SCHEMA.job (
     id              bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     namespace       bytea   NOT NULL,
