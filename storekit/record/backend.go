@@ -34,6 +34,7 @@ var (
 	_ store.JobsRecaller        = (*backend)(nil)
 	_ store.Pauser              = (*backend)(nil)
 	_ store.Controller          = (*backend)(nil)
+	_ store.Pruner              = (*backend)(nil)
 )
 
 func (b *backend) Info() storekit.Info {

@@ -42,6 +42,9 @@ func (c *casStore) writeTime(ctx context.Context, key string, rev uint64) (int64
 	if err != nil || is.Rev == rev {
 		return is.Time, err
 	}
+	if len(is.Data) == 0 {
+		return 0, errors.New("the job was deleted since the write")
+	}
 	var d cellDoc
 	if err := unmarshal(is.Data, &d); err != nil {
 		return 0, err

@@ -28,6 +28,7 @@ func (c *casStore) Read(ctx context.Context, ranges []Range) (found []Record, no
 func (c *casStore) tryRead(ctx context.Context, ranges []Range) (found []Record, now int64, err error) {
 	var keys []string
 	runs := map[string]Range{} // by job key
+	listed := map[Range][]string{}
 	for _, r := range ranges {
 		if job := jobOf(r.From); job != r.From && slices.Contains(ranges, keyRange(job)) {
 			runs[job] = r
@@ -36,12 +37,17 @@ func (c *casStore) tryRead(ctx context.Context, ranges []Range) (found []Record,
 		} else if some, err := c.keysIn(ctx, r); err != nil {
 			return nil, 0, err
 		} else {
-			keys = append(keys, applyLimit(some, r)...)
+			keys, listed[r] = append(keys, applyLimit(some, r)...), some
 		}
 	}
 	s, err := c.readSnapshot(ctx, keys)
 	if err != nil {
 		return nil, 0, err
+	}
+	for r, all := range listed {
+		if err := c.fillRange(ctx, s, r, all); err != nil {
+			return nil, 0, err
+		}
 	}
 	now = s.now
 	for _, cell := range s.cells {
@@ -76,6 +82,35 @@ func (c *casStore) tryRead(ctx context.Context, ranges []Range) (found []Record,
 		found = append(found, cell.Record)
 	}
 	return found, now, nil
+}
+
+// fillRange reads further keys of r into s, in place of those that were deleted after they were
+// listed. Otherwise the caller would take the short result for the end of the range. listed has all
+// keys in r, sorted.
+func (c *casStore) fillRange(ctx context.Context, s *snapshot, r Range, listed []string) error {
+	if r.Last {
+		slices.Reverse(listed)
+	}
+	for n := r.Limit; len(listed) > n; {
+		deleted := 0
+		for _, key := range listed[:n] {
+			if len(s.cells[key].Data) == 0 {
+				deleted++
+			}
+		}
+		listed, n = listed[n:], deleted
+		if n == 0 {
+			break
+		}
+		found, err := c.Get(ctx, listed[:min(n, len(listed))])
+		if err != nil {
+			return err
+		}
+		for _, cell := range found {
+			s.cells[cell.Key] = cell
+		}
+	}
+	return nil
 }
 
 // readRuns returns a job's ended attempts in the range r, both from its cell and from their own

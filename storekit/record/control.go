@@ -123,15 +123,15 @@ func (b *backend) putControlSteps(ctx context.Context, records []store.ControlRe
 			for i, r := range batch {
 				var stored controlDoc
 				if stored, formatErr = b.loadControl(keys[i], s.read[keys[i]]); formatErr != nil {
-					s.control = nil
+					s.direct = nil
 					return
 				}
 				data := stored.successor(r)
 				if matched[i] = data != nil; matched[i] {
-					s.control = append(s.control, Record{keys[i], data})
+					s.direct = append(s.direct, Record{keys[i], data})
 				}
 			}
-			slices.SortFunc(s.control, func(x, y Record) int { return strings.Compare(x.Key, y.Key) }) // Inserts lock rows too.
+			slices.SortFunc(s.direct, func(x, y Record) int { return strings.Compare(x.Key, y.Key) }) // Inserts lock rows too.
 		})
 		if err := errors.Join(err, formatErr); err != nil {
 			return 0, err

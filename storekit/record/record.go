@@ -4,8 +4,8 @@
 //
 // A backend author implements the two methods of [Store] and describes in a [Plugin] how to
 // open the store. This package supplies the rest: the protocol's rules (core/rules), the stored
-// format, claim ids, history and its trimming, recalls, pauses, control records, batches, error
-// classes, and the hooks that the conformance suite needs.
+// format, claim ids, history and its trimming, recalls, pauses, control records, pruning, batches,
+// error classes, and the hooks that the conformance suite needs.
 // docs/backends/writing-a-backend.md is the tutorial, and
 // examples/mybackend is a template to copy.
 //

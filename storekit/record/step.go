@@ -22,7 +22,7 @@ type step struct {
 	won       map[store.ClaimID]string // the job for which this step last granted each id
 	missing   []Range                  // ranges that are needed but were not read; if any, the step is repeated with them
 	replaying bool                     // the step replays a cell and cannot read more
-	control   []Record                 // the control records to write
+	direct    []Record                 // writes that no rule produces: control records, and the deletions of Prune
 }
 
 func newStep(in space, now int64, ranges []Range, read recordMap) *step {

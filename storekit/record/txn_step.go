@@ -26,7 +26,7 @@ func (b *backend) runStep(ctx context.Context, lockTimeout time.Duration, lock [
 			}
 			s = newStep(b.space, now, reads, index(records))
 			evaluate(s)
-			write := slices.Concat(s.writes(), s.barriers(), s.control)
+			write := slices.Concat(s.writes(), s.barriers(), s.direct)
 			if len(s.missing) > 0 {
 				return nil, errReadMore
 			}

@@ -1,0 +1,60 @@
+package mysqlstore
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// TestPrune checks that a service's privileges are enough to delete every row of a job, and that
+// the error names them if DELETE is missing.
+func TestPrune(t *testing.T) {
+	o := freshOptions(t)
+	url, table := o["url"].(string), o["table"].(string)
+	b, a := mustStart(t, o), newAdmin(t, url)
+	startAs := func(name, privileges string) storekit.Backend {
+		user := name + table
+		a.exec(fmt.Sprintf("CREATE USER %s IDENTIFIED BY 'pw'", user))
+		t.Cleanup(func() { a.exec("DROP USER " + user) })
+		a.exec(fmt.Sprintf("GRANT %s ON %s TO %s", privileges, table, user))
+		return mustStart(t, with(o, "url", urlForUser(t, url, user, "pw"), "create", false))
+	}
+	countRows := func() (n int) {
+		if err := a.db.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM "+table+" WHERE k LIKE '%.default.%'").Scan(&n); err != nil {
+			testerr.Fatal(t, err)
+		}
+		return n
+	}
+
+	claim := backendtest.ClaimOf("j", time.Now().UnixMilli())
+	token := backendtest.MustClaim(t, b, claim, store.VerdictWon).Token
+	backendtest.MustFinish(t, b, store.FinishRequest{Job: "j", Slot: claim.Slot, Token: token, Outcome: store.OutcomeSuccess}, true)
+	record := store.ControlRecord{Key: "job/j", Value: "{}"}
+	if _, err := store.PutControl(t.Context(), b, store.PutControlRequest{Records: []store.ControlRecord{record}}); err != nil {
+		testerr.Fatal(t, err)
+	}
+	record.Version++
+	q := store.PruneRequest{Before: max(claim.Slot, int64(token)) + 1, Jobs: []store.PruneJob{{Job: "j", Record: record}, {Job: "unknown"}}}
+	await.Until(t, "the server's clock to pass the run", func() bool {
+		u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{})
+		return err == nil && u.Now >= q.Before
+	})
+
+	_, err := store.Prune(t.Context(), startAs("w", "SELECT, INSERT, UPDATE"), q)
+	if n := countRows(); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "grant the user") || n != 3 {
+		t.Errorf("without DELETE: %v, %d rows; want ErrNotApplied with the privileges, and 3 rows", err, n)
+	}
+	answer, err := store.Prune(t.Context(), startAs("s", "SELECT, INSERT, UPDATE, DELETE"), q)
+	if n := countRows(); err != nil || slices.Max(answer.Kept) != 0 || n != 0 {
+		t.Errorf("%+v, %v, %d rows; want all jobs pruned, and no row", answer, err, n)
+	}
+}

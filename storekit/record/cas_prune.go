@@ -1,0 +1,174 @@
+package record
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/rules"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wait"
+)
+
+// Claims and heartbeats queue behind deletions in the store, so few are in flight.
+const (
+	maxParallelPrunes  = 8   // jobs that are pruned concurrently
+	maxParallelDeletes = 4   // concurrent deletions of one job's attempts
+	pruneReadAttempts  = 128 // attempts that are read together and then deleted
+)
+
+// pruneCells prunes jobs, and starts no further job after an error.
+func (p *pruning) pruneCells(ctx context.Context, c *casStore, jobs []*pruneTarget) (err error) {
+	if p.now, err = c.Now(ctx); err != nil {
+		return notApplied(err)
+	}
+	if err := rules.CheckPruneTime(p.now, p.before); err != nil {
+		return err
+	}
+	return runUntilError(len(jobs), maxParallelPrunes, func(i int) error { return p.pruneCell(ctx, c, jobs[i]) })
+}
+
+// pruneCell deletes a job's cell, then its flushed attempts, and finally its control record.
+func (p *pruning) pruneCell(ctx context.Context, c *casStore, j *pruneTarget) error {
+	var prunable bool
+	err := retryChanged(ctx, func() (err error) {
+		prunable, err = p.tryDeleteCell(ctx, c, j)
+		return err
+	})
+	if err != nil || !prunable {
+		return err
+	}
+	if err := p.deleteAttempts(ctx, c, j); err != nil || j.controlKey == "" {
+		return err
+	}
+	return retryChanged(ctx, func() error {
+		control, err := c.getCell(ctx, j.controlKey)
+		if err != nil {
+			return notApplied(err)
+		}
+		if same, _ := p.isRequestedRecord(j, control.Data); !same {
+			return nil
+		}
+		return p.deleteCell(ctx, c, control)
+	})
+}
+
+// tryDeleteCell evaluates the job after its pending requests, and deletes the cell if it is
+// unchanged. That also deletes the attempts that the cell buffers, and fails every write that is
+// based on the cell. A decision to keep the job needs no confirmation, because it starts no run.
+func (p *pruning) tryDeleteCell(ctx context.Context, c *casStore, j *pruneTarget) (prunable bool, _ error) {
+	s, err := c.readSnapshot(ctx, j.keys())
+	if err != nil {
+		return false, notApplied(err)
+	}
+	head := s.cells[j.key]
+	d, err := head.decode()
+	if j.unreadable = err; err != nil {
+		return false, nil
+	}
+	now, err := c.clockAfter(ctx, head, s.now)
+	if err != nil {
+		return false, notApplied(err)
+	}
+	if !p.evaluate(j, loadJob(d.records(j.key, nil), j.key, j.Job), s.cells[j.controlKey].Data, now) {
+		return false, nil
+	}
+	if len(head.Data) == 0 {
+		return true, nil
+	}
+	// The claim ids go first, because only the cell names them. The job holds none of them, so
+	// their deletion applies no part of the request, whatever its outcome: use %v.
+	if err := c.flush(ctx, j.key, releasedIDs(head, d)); err != nil {
+		return false, fmt.Errorf("%w: deleting the claim ids of job %q: %v", store.ErrNotApplied, j.Job, err)
+	}
+	return true, p.deleteCell(ctx, c, head)
+}
+
+// releasedIDs returns deletions for the claim ids that a job without unfinished runs may have left.
+// d is the decoded form of head. The ids of pending claims are included, because a writer stores an
+// id before it knows whether its claim was refused at the time of the write.
+func releasedIDs(head Cell, d *cellDoc) recordMap {
+	ids := recordMap{}
+	for key, data := range d.Aside {
+		if isClaim(key) && bytes.Equal(data, null) {
+			ids[key] = null
+		}
+	}
+	var stored cellDoc
+	var claims []store.ClaimRequest
+	if unmarshal(head.Data, &stored) == nil && stored.Ask != nil && stored.Ask.Verb == claimOp.name && unmarshal(stored.Ask.Requests, &claims) == nil {
+		for _, q := range claims {
+			ids[spaceIn(head.Key).claim(q.ID)] = null
+		}
+	}
+	return ids
+}
+
+// deleteAttempts deletes the old attempts that are stored under their own keys. It lists them even
+// if cellDoc.Outside was false, because a writer flushes before it writes the cell and can fail in
+// between.
+func (p *pruning) deleteAttempts(ctx context.Context, c *casStore, j *pruneTarget) error {
+	all, err := c.Keys(ctx, runPrefix(j.key))
+	if err != nil {
+		return notApplied(err)
+	}
+	for keys := range slices.Chunk(all, pruneReadAttempts) {
+		err := retryChanged(ctx, func() error { // a stalled flush may write an attempt again
+			found, err := c.Get(ctx, keys)
+			if err != nil {
+				return notApplied(err)
+			}
+			found = slices.DeleteFunc(found, func(a Cell) bool { return !p.isOldAttempt(a.Data) })
+			return runUntilError(len(found), maxParallelDeletes, func(i int) error { return p.deleteCell(ctx, c, found[i]) })
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deleteCell deletes a record if it has not changed since it was read as was.
+func (p *pruning) deleteCell(ctx context.Context, c *casStore, was Cell) error {
+	if err := ctx.Err(); err != nil {
+		return notApplied(err)
+	}
+	_, err := c.Set(ctx, Record{Key: was.Key}, was.Rev)
+	if !errors.Is(err, ErrChanged) && !errors.Is(err, store.ErrNotApplied) {
+		p.maybeDeleted.Store(true)
+	}
+	return err
+}
+
+// retryChanged calls try until its error is not ErrChanged, or ctx is done.
+func retryChanged(ctx context.Context, try func() error) error {
+	for delay := time.Millisecond; ; delay = wait.NextBackoff(delay, 20*time.Millisecond) {
+		if err := try(); !errors.Is(err, ErrChanged) {
+			return err
+		}
+		if err := wait.For(ctx, delay); err != nil {
+			return notApplied(fmt.Errorf("every try conflicted with another writer: %w", err))
+		}
+	}
+}
+
+// runUntilError is like runParallel, but starts no call after an error, and returns only the first.
+func runUntilError(n, limit int, do func(i int) error) error {
+	var first atomic.Pointer[error]
+	_ = runParallel(n, limit, func(i int) error {
+		if first.Load() == nil {
+			if err := do(i); err != nil {
+				first.CompareAndSwap(nil, &err)
+			}
+		}
+		return nil
+	})
+	if err := first.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
