@@ -56,16 +56,40 @@ func maxEntrySize(filter string) int64 {
 
 // listSubjects requests the list of subjects from the server, without limiting the size of a
 // response.
-func (a *api) listSubjects(ctx context.Context, stream, filter string) (all []string, err error) {
-	for {
-		part, err := a.subjectsFrom(ctx, stream, filter, len(all))
+func (a *api) listSubjects(ctx context.Context, stream, filter string) ([]string, error) {
+	return joinPages(func(offset int) ([]string, int, error) {
+		part, err := a.subjectsFrom(ctx, stream, filter, offset)
+		if err != nil {
+			return nil, 0, err
+		}
+		return slices.Sorted(maps.Keys(part.State.Subjects)), part.Total, nil
+	})
+}
+
+// joinPages returns a sorted list that read returns in pages, together with its current length.
+//
+// Deleting a subject moves the later ones to lower offsets. Each page must therefore overlap the
+// subjects that were already read, or a subject that was there all the time could be missed.
+func joinPages(read func(offset int) (page []string, total int, err error)) (all []string, _ error) {
+	for offset, overlap := 0, 0; ; {
+		page, total, err := read(offset)
 		if err != nil {
 			return nil, err
 		}
-		all = slices.AppendSeq(all, maps.Keys(part.State.Subjects))
-		if len(part.State.Subjects) == 0 || len(all) >= part.Total {
+		if offset > 0 && (len(page) == 0 || page[0] > all[len(all)-1]) {
+			offset = max(0, min(offset, total)-overlap)
+			continue
+		}
+		for _, subject := range page {
+			if len(all) == 0 || subject > all[len(all)-1] {
+				all = append(all, subject)
+			}
+		}
+		if len(page) == 0 || offset+len(page) >= total {
 			return all, nil
 		}
+		overlap = max(1, len(page)/10)
+		offset += len(page) - overlap
 	}
 }
 

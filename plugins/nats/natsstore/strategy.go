@@ -34,6 +34,7 @@ var (
 	_ store.JobsRecaller        = (*strategyBackend)(nil)
 	_ store.Pauser              = (*strategyBackend)(nil)
 	_ store.Controller          = (*strategyBackend)(nil)
+	_ store.Pruner              = (*strategyBackend)(nil)
 )
 
 // Info returns the plugin's name, version and options. It may be called before Configure.
@@ -95,4 +96,9 @@ func (c *strategyBackend) GetControl(ctx context.Context, q store.GetControlRequ
 // PutControl writes control records. Only the lease strategy supports it.
 func (c *strategyBackend) PutControl(ctx context.Context, q store.PutControlRequest) (store.PutControlAnswer, error) {
 	return store.PutControl(ctx, c.Backend, q)
+}
+
+// Prune deletes jobs. Only the lease strategy supports it.
+func (c *strategyBackend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneAnswer, error) {
+	return store.Prune(ctx, c.Backend, q)
 }
