@@ -33,6 +33,12 @@ func (j *Job) Hidden(state *store.JobState, now int64) bool {
 	return j.ForgottenAt != 0 && !pausedByName && state.Last.StartedAt <= j.ForgottenAt
 }
 
+// NeedsMark reports whether a pause of all jobs marks the job. A hidden job needs a mark only while it
+// has an unfinished run, which an instance could take over.
+func (j *Job) NeedsMark(state *store.JobState, now int64) bool {
+	return !j.Hidden(state, now) || state.Unfinished
+}
+
 // Definition holds the schedule and the effective settings with which instances run a job.
 // Durations are stored in nanoseconds.
 type Definition struct {

@@ -41,12 +41,15 @@ func (n *Namespace) FollowMarks(states map[string]store.JobState, records map[st
 
 // holdsOtherJobs reports whether a job is marked, or is neither resumed nor paused by name. It
 // ignores a job that was added during the pause and never paused, because such a job had no mark
-// that a tool could have ended. After a rollback, older instances add such jobs by running them.
+// that a tool could have ended. After a rollback, older instances add such jobs by running them. It
+// ignores a forgotten job without a mark for the same reason.
 func (p NamespacePause) holdsOtherJobs(resumed map[string]int64, states map[string]store.JobState, records map[string]Versioned[Job], now int64) bool {
 	for job, state := range states {
 		_, isResumed := resumed[job]
-		mayBeNew := state.Pause == store.Pause{} && lastGrantedAt(&state) > p.From
-		if active := state.Pause.Stands(now); active && state.Pause.IsForAll() || !active && !isResumed && !mayBeNew {
+		record := records[job].Value
+		mayBeNew := (state.Pause == store.Pause{} || record.ForgottenAt != 0) && lastGrantedAt(&state) > p.From
+		lacksMark := !isResumed && !mayBeNew && record.NeedsMark(&state, now)
+		if active := state.Pause.Stands(now); active && state.Pause.IsForAll() || !active && lacksMark {
 			return true
 		}
 	}

@@ -215,3 +215,33 @@ func TestResumeAllThroughAnOldPlugin(t *testing.T) {
 		})
 	}
 }
+
+func TestPauseAllOmitsForgottenJobs(t *testing.T) {
+	for name, resume := range map[string]func(*fixture){
+		"current tool": func(f *fixture) { f.check(f.op.ResumeAll(f.ctx)) },
+		"older tool":   func(f *fixture) { f.resumeWithoutRecords("live", "local", "unfinished"); f.followMarks() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, func(f *fixture) {
+				f.register("live", "local", "finished", "unfinished", "unused")
+				run := f.start("finished", time.Minute)
+				f.check(f.store.Finish(f.ctx, store.FinishRequest{Job: run.Job, Slot: run.Slot, Token: run.Token, Outcome: store.OutcomeSuccess}))
+				f.start("unfinished", time.Minute)
+				f.check(nil, f.op.Forget(f.ctx, "local", "finished", "unfinished", "unused"))
+				time.Sleep(time.Second)
+				res, err := f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{NoWait: true, Jobs: []string{"local"}})
+				f.check(nil, err)
+				var marked []string
+				for _, u := range res.Jobs {
+					marked = append(marked, u.Job)
+				}
+				if got, want := strings.Join(marked, " "), "live local unfinished"; got != want {
+					f.Errorf("marked jobs = %q, want %q", got, want)
+				}
+				f.wantPaused("live new")
+				resume(f)
+				f.wantPaused("")
+			})
+		})
+	}
+}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"time"
 
@@ -91,9 +89,10 @@ func resumedError(p control.NamespacePause) error {
 // active namespace pause and revokes its exemptions, but never shortens it.
 //
 // PauseAll also marks each known job with a pause of its own (see [store.ForAll]), unless the job
-// was paused individually. It then waits until every instance has seen the namespace pause, unless
-// the pause or the deadline of ctx ends before that. If ctx is cancelled during the wait, the error
-// is nil and Effective is false, because the pause is stored and takes effect regardless.
+// was paused individually or needs no mark (see [control.Job.NeedsMark]). It then waits until every
+// instance has seen the namespace pause, unless the pause or the deadline of ctx ends before that. If
+// ctx is cancelled during the wait, the error is nil and Effective is false, because the pause is
+// stored and takes effect regardless.
 //
 // If all jobs are resumed meanwhile, PauseAll ends its marks and returns a [Refusal].
 func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts PauseAllOptions) (AllResult, error) {
@@ -180,8 +179,13 @@ func (m *marker) pauseNamespace(ctx context.Context, length time.Duration, inv *
 // jobsToMark returns the jobs that may need a mark, and the jobs that were paused individually. The
 // former include jobs that are marked already, because a concurrent ResumeAll may end their marks.
 func jobsToMark(inv *Inventory, extra []string) (jobs, kept []string) {
-	// Include forgotten jobs, because an instance that does not register jobs may still have them.
-	for _, job := range distinct(slices.Concat(inv.Names(), slices.Collect(maps.Keys(inv.States)), extra)) {
+	names := append(inv.Names(), extra...)
+	for job, state := range inv.States {
+		if record := inv.Records.Jobs[job].Value; record.NeedsMark(&state, inv.Now) {
+			names = append(names, job)
+		}
+	}
+	for _, job := range distinct(names) {
 		if p := inv.States[job].Pause; p.Stands(inv.Now) && !p.IsForAll() {
 			kept = append(kept, job)
 		} else {
