@@ -41,8 +41,7 @@ func (h *handler) serveAction(w http.ResponseWriter, r *http.Request, visitor Vi
 	op := operator.Operator{Store: h.scheduler.Store(), Who: visitor.Name, Why: r.PostFormValue("why")}
 	done, err := h.perform(ctx, op, do, job, r.PostForm)
 	h.opts.Logger.Info("status page: "+do, "job", job, "visitor", visitor.Name, "why", op.Why, "error", err)
-	h.jobs.invalidate(job == "")
-	h.histories.invalidate(job)
+	h.recordAction(ctx, job)
 	if err != nil {
 		h.serveConfirmation(w, r, visitor, query, httpStatus(err), failureMessage(err))
 		return

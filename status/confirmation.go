@@ -232,10 +232,13 @@ func (h *handler) serveConfirmation(w http.ResponseWriter, r *http.Request, visi
 	if !h.authorize(w, r, visitor, do, job) {
 		return
 	}
-	l, rows := h.currentRows(r)
+	var l refreshResult
+	var rows []*row
 	var one *row
-	if job != "" {
-		one, _, l = h.loadJob(r, job, l, slotsPerPage)
+	if job == "" {
+		l, rows = h.currentRows(r, storeTimeout)
+	} else {
+		one, _, l = h.loadJob(r, job, h.localJob(job), h.describeStore(r), slotsPerPage)
 	}
 	p := h.newPage(visitor, query, l)
 	if do == doRepeat {
@@ -265,7 +268,11 @@ func (h *handler) serveConfirmation(w http.ResponseWriter, r *http.Request, visi
 	}
 	if p.Stale { // the effects and the reason for a refusal were derived from outdated data
 		p.Ask.Does, p.Ask.Refused = nil, ""
-		p.Ask.addEffect(0, "The store is unavailable, so the current state of the jobs is not known, and the action may fail.")
+		if p.Store.Loading {
+			p.Ask.addEffect(0, "The jobs are still being loaded, so their current state is not known.")
+		} else {
+			p.Ask.addEffect(0, "The store is unavailable, so the current state of the jobs is not known, and the action may fail.")
+		}
 	}
 	if p.Stale || visitor.May&Pause == 0 {
 		p.Ask.SkipNext = 0

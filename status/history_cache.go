@@ -42,9 +42,10 @@ type jobSnapshot struct {
 
 	running   []store.UnfinishedRun
 	record    control.Job
-	namespace *control.Namespace // nil if the store keeps no control records
-	now       int64              // the store's time at readAt
-	readAt    time.Time          // when the whole snapshot was last read for the job page; zero if never
+	namespace *control.Namespace    // nil if the store keeps no control records
+	damaged   *control.DamagedError // set if the namespace record cannot be decoded
+	now       int64                 // the store's time at readAt
+	readAt    time.Time             // when the whole snapshot was last read for the job page; zero if never
 }
 
 // historyCache caches the histories of recently viewed jobs and rate-limits reading them.
@@ -78,6 +79,12 @@ func (p *historyCache) entry(job string) *historyEntry {
 	}
 	one.lastUsed = time.Now()
 	return one
+}
+
+func (p *historyCache) releaseData() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	clear(p.jobs)
 }
 
 // invalidate makes the next request for a job's page read the store. It is called after an action
@@ -195,6 +202,7 @@ func (k *jobSnapshot) readAll(ctx context.Context, s store.Store, job string, d 
 	var running []store.UnfinishedRun
 	var record control.Job
 	var namespace *control.Namespace
+	var damaged *control.DamagedError
 	if d.Kind == store.KindLease {
 		if running, err = operator.Unfinished(ctx, s, job); err != nil {
 			return err
@@ -202,6 +210,7 @@ func (k *jobSnapshot) readAll(ctx context.Context, s store.Store, job string, d 
 		switch records, err := operator.Read(ctx, s, job); {
 		case ignoreDamage(err) == nil:
 			record, namespace = records.Jobs[job].Value, &records.Namespace.Value
+			damaged, _ = errors.AsType[*control.DamagedError](err)
 		case !errors.Is(err, store.ErrUnsupported):
 			return err
 		}
@@ -214,6 +223,6 @@ func (k *jobSnapshot) readAll(ctx context.Context, s store.Store, job string, d 
 		}
 	}
 	k.state, k.running, k.now, k.readAt = state, running, now, time.Now()
-	k.record, k.namespace = record, namespace
+	k.record, k.namespace, k.damaged = record, namespace, damaged
 	return nil
 }

@@ -18,28 +18,30 @@ const (
 )
 
 // loadJob loads a job for its own page. The returned result is l, adjusted to describe the job's
-// data. If the store fails, that data is the cached data.
-func (h *handler) loadJob(r *http.Request, name string, l refreshResult, depth int) (*row, []store.Attempt, refreshResult) {
+// data. If the store fails, that data is the cached data. local is the job's status on this instance,
+// or nil.
+func (h *handler) loadJob(r *http.Request, name string, local *core.JobStatus, l refreshResult, depth int) (*row, []store.Attempt, refreshResult) {
 	k, err := h.histories.snapshot(r.Context(), name, l.desc, depth)
-	l.err, l.at, l.namespace = err, k.readAt, k.namespace
+	l = refreshResult{desc: l.desc}
+	l.err, l.at, l.namespace, l.damaged = err, k.readAt, k.namespace, k.damaged
 	if !k.readAt.IsZero() {
 		l.skew = time.UnixMilli(k.now).Sub(k.readAt)
 	}
 	one := &row{Job: overview.Job{JobState: k.state, Running: k.running, Now: l.asOf(), Record: k.record, Namespace: k.namespace}}
 	one.JobState.Job = name
-	one.local = h.localJob(name)
+	one.local = local
 	lease := l.desc.Kind == store.KindLease
-	one = h.withHistory(*one, k.attempts, lease)
+	one = one.withHistory(k.attempts, lease)
 	one.Holes = one.holes(k.attempts, lease)
 	one.unknownJob = err == nil && l.desc.History && one.local == nil && !one.Granted && one.Pause.From == 0 && one.Record.Definition == nil
 	return one, k.attempts, l
 }
 
 func (h *handler) serveJob(w http.ResponseWriter, r *http.Request, visitor Visitor, query url.Values) {
-	l, _ := h.currentRows(r)
 	number, _ := strconv.Atoi(query.Get("slots"))
 	number = max(slotsPerPage, min(number, maxSlotsPerPage))
-	one, attempts, l := h.loadJob(r, query.Get("job"), l, number)
+	name := query.Get("job")
+	one, attempts, l := h.loadJob(r, name, h.localJob(name), h.describeStore(r), number)
 	p := h.newPage(visitor, query, l)
 	p.Job, p.Leases = one, l.desc.Kind == store.KindLease
 	slots := overview.Slots(attempts, one.Holes)

@@ -1,12 +1,13 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
@@ -16,60 +17,70 @@ import (
 )
 
 const (
-	// refreshInterval is the minimum time between store refreshes, regardless of the number of
-	// visitors.
-	refreshInterval = time.Second
 	// maxJobsPerRefresh limits how many jobs one refresh reads after the initial full scan.
 	maxJobsPerRefresh = 1000
 	// storeTimeout bounds a call to the store.
 	storeTimeout = 10 * time.Second
 	// allJobsTimeout bounds an action on all jobs.
 	allJobsTimeout = time.Minute
-	// refreshWait is how long a request waits for a refresh when cached data is available.
-	refreshWait = 250 * time.Millisecond
-	// staleAfter is the age at which cached data no longer counts as current. The next refresh then
-	// reads all jobs again.
-	staleAfter = 15 * time.Second
 )
 
-// jobsCache caches the state of all jobs and refreshes it on demand. The first refresh reads all
-// jobs. Each later refresh reads either the jobs that may have changed or the next page of a full
-// scan.
+// jobsCache caches the state of all jobs. The first refresh reads all jobs. Each later refresh reads
+// either the jobs that may have changed or the next page of a full scan. Only the refresh in progress
+// uses the fields, apart from the atomic ones.
 type jobsCache struct {
 	store     store.Store
 	localJobs func() []core.JobStatus
-	scan      recordScan
+	desc      *atomic.Pointer[store.Description]
+	isLoading atomic.Bool // the refresh reads all jobs, and the store has responded to it
 
-	mu           sync.Mutex
-	jobs         map[string]store.JobState
-	records      map[string]control.Versioned[control.Job]
-	running      map[string][]store.UnfinishedRun
-	scanned      map[string]bool // jobs seen so far in the current full scan
-	page         string          // page token at which the scan continues
-	scanComplete bool            // a full scan has completed since the cache was last stale
-	rescan       bool            // the next refresh must read all jobs
-	refreshCount int
-	result       refreshResult
-	lastStart    time.Time     // when the last refresh started
-	refreshing   chan struct{} // closed when the refresh in progress ends; nil if there is none
+	jobs          map[string]*cachedJob
+	records       map[string]control.Versioned[control.Job]
+	running       map[string][]store.UnfinishedRun
+	scan          recordScan
+	scanned       map[string]bool  // jobs seen so far in the current full scan
+	page          string           // page token at which the scan continues
+	scanComplete  bool             // a full scan has completed since the cache was last stale
+	scanStart     int64            // the store's time at the first page of the current scan
+	lastScanStart int64            // the same for the last complete scan
+	lookedUp      map[string]int64 // when jobs were read by name since lastScanStart
+	readCount     int
+	result        refreshResult
+}
+
+// cachedJob is a job's state at the store's time readAt.
+type cachedJob struct {
+	store.JobState
+	readAt int64
+}
+
+// refreshPlan describes what one refresh reads.
+type refreshPlan struct {
+	all     bool     // read all jobs
+	changed []string // the jobs that an action has changed
+	due     []string // the jobs that may have changed since they were read
+	rounds  int      // the number of incremental reads
 }
 
 // refreshResult describes the store as of the last refresh.
 type refreshResult struct {
-	desc    store.Description // zero until the store has described itself
-	at      time.Time         // local time of the last successful refresh; zero if there was none
-	skew    time.Duration
-	version int   // incremented whenever the jobs may have changed
-	err     error // error of the last refresh; if set, the cached data is stale
+	desc store.Description // zero until the store has described itself
+	at   time.Time         // local time of the last successful refresh; zero if there was none
+	skew time.Duration
+	err  error // error of the last refresh; if set, the cached data is stale
 
 	namespace *control.Namespace    // nil if the store keeps no control records
 	damaged   *control.DamagedError // set if the namespace record cannot be decoded
+
+	oldestRead int64 // the store's time at which the least recently read job was read
+	loading    bool  // a refresh is reading all jobs
+	outdated   bool  // an action on all jobs is newer than the data
 }
 
 // stale reports whether the cached data may no longer be true. A store that cannot list jobs has no
 // cached data that could be stale.
 func (l refreshResult) stale() bool {
-	return !errors.Is(l.err, store.ErrUnsupported) && (l.err != nil || time.Since(l.at) >= staleAfter)
+	return !errors.Is(l.err, store.ErrUnsupported) && (l.err != nil || l.outdated || time.Since(l.at) >= staleAfter)
 }
 
 // asOf returns the store's time for which the cached data is evaluated. Stale data is evaluated for
@@ -85,86 +96,86 @@ func (l refreshResult) asOf() int64 {
 // clock converts a local time to the store's estimated time in Unix milliseconds.
 func (l refreshResult) clock(now time.Time) int64 { return now.Add(l.skew).UnixMilli() }
 
-func newJobsCache(s *core.Scheduler) *jobsCache {
+func newJobsCache(s *core.Scheduler, desc *atomic.Pointer[store.Description]) *jobsCache {
 	return &jobsCache{
-		store: s.Store(), localJobs: s.Jobs,
-		jobs: map[string]store.JobState{}, records: map[string]control.Versioned[control.Job]{}, scanned: map[string]bool{},
+		store: s.Store(), localJobs: s.Jobs, desc: desc,
+		jobs: map[string]*cachedJob{}, records: map[string]control.Versioned[control.Job]{}, scanned: map[string]bool{}, lookedUp: map[string]int64{},
 	}
 }
 
-// refreshIfDue starts a refresh if refreshInterval has passed, and waits for it, but only briefly
-// if the cached data is current or the store is known to be failing. due returns the jobs that may have changed since they were read.
-func (w *jobsCache) refreshIfDue(ctx context.Context, due func() []string) refreshResult {
-	w.mu.Lock()
-	if w.refreshing == nil && time.Since(w.lastStart) >= refreshInterval {
-		w.lastStart, w.refreshing = time.Now(), make(chan struct{})
-		if w.rescan || time.Since(w.result.at) >= staleAfter {
-			w.page, w.scanComplete, w.rescan = "", false, false
-			clear(w.scanned)
-		}
-		if w.refreshCount++; !w.scanComplete || len(w.jobs) <= maxJobsPerRefresh || w.refreshCount%2 != 0 {
-			due = func() []string { return nil }
-		}
-		go w.refresh(context.WithoutCancel(ctx), w.refreshing, due)
+// refresh performs one refresh. It has no timeout as a whole, because its duration depends on the
+// number of jobs.
+func (w *jobsCache) refresh(ctx context.Context, plan refreshPlan) refreshResult {
+	if w.isLoading.Store(false); plan.all {
+		w.page, w.scanComplete = "", false
+		clear(w.scanned)
 	}
-	refreshDone, wait := w.refreshing, refreshWait
-	if w.result.at.IsZero() || w.result.err == nil && w.result.stale() {
-		wait = storeTimeout
+	if w.result.err = safeCall(func() error { return w.read(ctx, plan) }); w.result.err == nil {
+		w.result.at = time.Now()
 	}
-	w.mu.Unlock()
-	if refreshDone != nil {
-		select {
-		case <-refreshDone:
-		case <-time.After(wait):
-		case <-ctx.Done():
-		}
+	w.result.oldestRead = store.Forever
+	for _, j := range w.jobs {
+		w.result.oldestRead = min(w.result.oldestRead, j.readAt)
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	return w.result
 }
 
-// invalidate lets the next request start a refresh immediately. It is called after an action
-// changes a job. If all is true, that refresh reads all jobs.
-func (w *jobsCache) invalidate(all bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.lastStart, w.rescan = time.Time{}, w.rescan || all
-}
-
-func (w *jobsCache) refresh(ctx context.Context, done chan struct{}, due func() []string) {
+// withTimeout makes one call to the store.
+func withTimeout[T any](ctx context.Context, call func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	err := safeCall(func() error { return w.read(ctx, due()) })
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.result.err = err
-	if err == nil {
-		w.result.at = time.Now()
-	}
-	w.refreshing = nil
-	close(done)
+	return call(ctx)
 }
 
-// read performs one refresh.
-func (w *jobsCache) read(ctx context.Context, names []string) error {
+func (w *jobsCache) read(ctx context.Context, plan refreshPlan) error {
 	if w.result.desc.Kind == 0 {
-		d, err := w.store.Describe(ctx)
+		d, err := withTimeout(ctx, w.store.Describe)
 		if err != nil {
 			return err
 		}
-		w.mu.Lock()
 		w.result.desc = d
-		w.mu.Unlock()
+		w.desc.Store(&d)
 	}
 	full := !w.scanComplete
-	if err := w.readJobs(ctx, names); err != nil || w.result.desc.Kind != store.KindLease {
+	if err := w.readPlannedJobs(ctx, plan); err != nil || w.result.desc.Kind != store.KindLease {
 		return err
 	}
 	if err := w.readUnfinished(ctx); err != nil {
 		return err
 	}
-	return w.readRecords(ctx, full)
+	if full {
+		return w.readRecords(ctx, true)
+	}
+	for range plan.rounds {
+		if err := w.readRecords(ctx, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readPlannedJobs reads all jobs if one page holds them or the scan is incomplete. Otherwise it reads
+// the changed jobs, and alternates between the due jobs and the scan.
+func (w *jobsCache) readPlannedJobs(ctx context.Context, plan refreshPlan) error {
+	if !w.scanComplete || len(w.jobs) <= maxJobsPerRefresh {
+		return w.readJobs(ctx, nil)
+	}
+	for names := range slices.Chunk(plan.changed, maxJobsPerRefresh) {
+		if err := w.readJobs(ctx, names); err != nil {
+			return err
+		}
+	}
+	for range plan.rounds {
+		var names []string
+		if w.readCount++; w.readCount%2 != 0 {
+			n := min(len(plan.due), maxJobsPerRefresh)
+			names, plan.due = plan.due[:n], plan.due[n:]
+		}
+		if err := w.readJobs(ctx, names); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // readUnfinished reads the unfinished runs, if the cached jobs have any.
@@ -177,7 +188,9 @@ func (w *jobsCache) readUnfinished(ctx context.Context) error {
 	}
 	running := map[string][]store.UnfinishedRun{}
 	for batch := range slices.Chunk(names, maxJobsPerRefresh) {
-		runs, err := operator.Unfinished(ctx, w.store, batch...)
+		runs, err := withTimeout(ctx, func(ctx context.Context) ([]store.UnfinishedRun, error) {
+			return operator.Unfinished(ctx, w.store, batch...)
+		})
 		if err != nil {
 			return err
 		}
@@ -185,8 +198,6 @@ func (w *jobsCache) readUnfinished(ctx context.Context) error {
 			running[r.Job] = append(running[r.Job], r)
 		}
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	w.running = running
 	return nil
 }
@@ -200,12 +211,15 @@ func (w *jobsCache) readJobs(ctx context.Context, names []string) error {
 			req.Limit, req.Page = 0, ""
 		}
 		sent := time.Now()
-		ans, err := store.Jobs(ctx, w.store, req)
+		ans, err := withTimeout(ctx, func(ctx context.Context) (store.JobsAnswer, error) { return store.Jobs(ctx, w.store, req) })
 		if err != nil {
 			w.page = "" // restart the scan, because the page token may have expired
 			return err
 		}
-		if err := w.merge(ans, len(names) > 0, sent, time.Now()); err != nil {
+		if !w.scanComplete {
+			w.isLoading.Store(true)
+		}
+		if err := w.merge(ans, names, sent, time.Now()); err != nil {
 			return err
 		}
 		if w.scanComplete {
@@ -215,30 +229,40 @@ func (w *jobsCache) readJobs(ctx context.Context, names []string) error {
 }
 
 // merge adds a response to the cache and advances the scan.
-func (w *jobsCache) merge(ans store.JobsAnswer, named bool, sent, got time.Time) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (w *jobsCache) merge(ans store.JobsAnswer, names []string, sent, got time.Time) error {
 	w.result.skew = 0
 	if ans.Now != 0 {
 		w.result.skew = time.UnixMilli(ans.Now).Sub(sent.Add(got.Sub(sent) / 2))
 	}
-	w.result.version++
 	for _, j := range ans.Jobs {
-		w.jobs[j.Job] = j
+		w.jobs[j.Job] = &cachedJob{j, w.result.clock(got)}
 		w.scanned[j.Job] = true
 	}
-	if named {
+	for _, name := range names {
+		w.lookedUp[name] = w.result.clock(got)
+	}
+	if len(names) > 0 {
 		return nil
+	}
+	if w.page == "" {
+		w.scanStart = w.result.clock(got)
 	}
 	if ans.Next != "" {
 		err := checkNextPage(w.page, ans.Next)
 		w.page = ans.Next
 		return err
 	}
-	maps.DeleteFunc(w.jobs, func(name string, _ store.JobState) bool { return !w.scanned[name] }) // drop jobs that are no longer in the store
-	w.page, w.scanComplete = "", true
+	maps.DeleteFunc(w.jobs, func(name string, _ *cachedJob) bool { return !w.scanned[name] }) // drop jobs that are no longer in the store
+	maps.DeleteFunc(w.lookedUp, func(_ string, at int64) bool { return at < w.scanStart })
+	w.page, w.scanComplete, w.lastScanStart = "", true, w.scanStart
 	clear(w.scanned)
 	return nil
+}
+
+// absentAt returns the last time at which the store is known to have had no state for a job that is not
+// cached. If no scan has completed, nothing is known, and it returns the time of the data.
+func (w *jobsCache) absentAt(job string) int64 {
+	return cmp.Or(max(w.lastScanStart, w.lookedUp[job]), w.result.asOf())
 }
 
 // checkNextPage returns an error if a listing would never end.

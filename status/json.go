@@ -31,10 +31,16 @@ type storeJSON struct {
 	Stale bool                `json:"stale"` // the data could not be refreshed
 	AsOf  *time.Time          `json:"asOf"`  // when stale data was read; null if the data is current or there is none
 	Pause *overview.PauseJSON `json:"pause"` // the active pause of the namespace, or null
+
+	Loading    bool       `json:"loading,omitempty"`    // the data is stale because all jobs are being read
+	OldestRead *time.Time `json:"oldestRead,omitempty"` // when the least recently read job was read, if that is long ago
 }
 
 func jsonOfStore(p *page, l refreshResult) storeJSON {
-	s := storeJSON{p.Store.Product, p.Store.Error, store.Time(p.Now).Format(time.RFC3339Nano), l.skew.Seconds(), []string{}, p.Stale, nil, nil}
+	s := storeJSON{p.Store.Product, p.Store.Error, store.Time(p.Now).Format(time.RFC3339Nano), l.skew.Seconds(), []string{}, p.Stale, nil, nil, p.Store.Loading, nil}
+	if p.Store.OldestRead != 0 {
+		s.OldestRead = new(store.Time(p.Store.OldestRead))
+	}
 	if p.Store.Since != 0 {
 		s.AsOf = new(store.Time(p.Store.Since))
 	}

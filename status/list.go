@@ -63,7 +63,11 @@ func (h *handler) serveList(w http.ResponseWriter, r *http.Request, visitor Visi
 		h.fail(w, r, visitor, http.StatusNotFound, "Unknown filter or sort order.")
 		return
 	}
-	l, rows := h.currentRows(r)
+	maxWait := loadWait
+	if query.Get("format") == "json" { // a script does not ask again as the page does
+		maxWait = storeTimeout
+	}
+	l, rows := h.currentRows(r, maxWait)
 	p := h.newPage(visitor, query, l)
 	p.Filter = f
 	found := f.apply(rows)
@@ -86,7 +90,7 @@ func (h *handler) serveList(w http.ResponseWriter, r *http.Request, visitor Visi
 	if !p.NoData {
 		p.addCounts(rows, f)
 	}
-	if f == (filter{}) && number == 0 && !p.NoData {
+	if f == (filter{}) && number == 0 {
 		p.addPanels(rows)
 	}
 	for _, o := range []choice{{Value: "", Text: "priority"}, {Value: "name", Text: "name"}, {Value: "next", Text: "next run"}, {Value: "last", Text: "last run"}} {
@@ -105,6 +109,9 @@ func (h *handler) serveList(w http.ResponseWriter, r *http.Request, visitor Visi
 	}
 	if p.NoData {
 		p.Nothing, shown = "The jobs are not known, because the store has not responded.", nil
+		if l.loading {
+			p.Nothing = "The jobs are being loaded."
+		}
 	}
 	if query.Get("format") == "json" {
 		p.json = jsonOfList(p, l, found, h.historiesOf(r, shown, l))
@@ -188,7 +195,7 @@ func (p *page) addRows(h *handler, r *http.Request, shown []*row, l refreshResul
 	attempts := h.historiesOf(r, shown, l)
 	for _, r := range shown {
 		if past := attempts[r.Name()]; historyOnly && len(past) > 0 {
-			r = h.withHistory(*r, past, d.Kind == store.KindLease)
+			r = r.withHistory(past, d.Kind == store.KindLease)
 		}
 		one := listRow{row: r}
 		if a := r.Last; a.EndedAt != 0 && a.StartedAt != 0 && r.When == a.EndedAt {

@@ -72,7 +72,9 @@ type choice struct {
 // storeView describes the store's health.
 type storeView struct {
 	Product, Error string
-	Since          int64 // time of the last successful refresh, if the store is failing
+	Since          int64 // time of the last successful refresh, if the data is stale
+	Loading        bool  // the store responds, and the page is reading all jobs
+	OldestRead     int64 // when the least recently read job was read, if that is long ago
 	Clock          string
 	Skewed         bool
 	Unwell         string   // the health error of the instance that serves the page
@@ -102,14 +104,21 @@ func (h *handler) storeView(l refreshResult) *storeView {
 		v.Namespace = d.Settings[i].Value
 	}
 	if l.stale() {
-		v.Error = "the store has not responded yet"
-		if l.err != nil {
+		switch {
+		case l.err != nil:
 			v.Error = l.err.Error()
+		case l.loading || l.outdated:
+			v.Loading = true
+		default:
+			v.Error = "the store has not responded yet"
 		}
 		if !l.at.IsZero() {
 			v.Since = l.asOf() / 1000 * 1000
 		}
 		return v
+	}
+	if l.oldestRead != 0 && l.oldestRead < l.asOf()-staleAfter.Milliseconds() {
+		v.OldestRead = l.oldestRead / 1000 * 1000
 	}
 	if err := h.scheduler.Healthy(); err != nil {
 		v.Unwell = err.Error()

@@ -25,12 +25,8 @@ const (
 	stateSucceeded   = "success"
 	stateNeverRan    = "never ran"
 	stateUnknown     = "not known"
-	stateInactive    = "gone" // no instance has run the job for inactiveAfter
+	stateInactive    = "gone" // no instance has run the job for overview.InactiveAfter
 )
-
-// inactiveAfter is how long a job must have gone without a run before the page assumes that it was
-// renamed or removed.
-const inactiveAfter = 7 * 24 * time.Hour
 
 // row is a job as the list shows it.
 type row struct {
@@ -44,6 +40,7 @@ type row struct {
 	// the job's status on this instance; nil if this instance does not have it
 	local      *core.JobStatus
 	unknownJob bool // neither the store nor this instance has a job with this name
+	needsRead  bool // the row shows an earlier time, because the job was read long ago
 
 	State string
 	Why   string // why the job needs attention; empty if it does not
@@ -115,6 +112,8 @@ func (r *row) classify(lease bool) {
 		case late:
 			r.Why = "Its runner handed the run over when it stopped; no instance has taken it yet."
 		}
+	case r.Cancelled:
+		r.State = stateInactive
 	case r.Missed != 0:
 		r.State, r.Why, r.When = stateMissed, missedText, r.Missed
 	case r.Overdue():
@@ -174,14 +173,14 @@ func (r *row) keepFailure() {
 
 // isInactive reports whether a job that has missed a slot was probably renamed or removed.
 func (r *row) isInactive() bool {
-	if r.local != nil || r.schedule == nil {
+	if r.local != nil || r.schedule == nil || r.IsOneOff() { // see overview.Job.Cancelled
 		return false
 	}
 	since := r.Newest
 	if r.Definition() != nil { // count from the first missed slot, so that a monthly job is flagged
 		since = r.schedule.Next(store.Time(max(since, r.DueAfter()))).UnixMilli()
 	}
-	return r.Now-since > inactiveAfter.Milliseconds()
+	return r.Now-since > overview.InactiveAfter.Milliseconds()
 }
 
 // requestShownFor is how long the page shows what became of a closed request.

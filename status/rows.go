@@ -2,7 +2,7 @@ package status
 
 import (
 	"context"
-	"net/http"
+	"math/rand/v2"
 	"slices"
 	"strings"
 
@@ -11,104 +11,97 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// currentRows refreshes the rows if necessary and returns them sorted by name.
-func (h *handler) currentRows(r *http.Request) (refreshResult, []*row) {
-	l := h.jobs.refreshIfDue(r.Context(), h.due)
-	now := l.asOf()
-	cached := func() bool {
-		return h.rowsVersion == l.version && h.rows != nil && ms(now-h.rowsAsOf).Abs() < refreshInterval
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if cached() {
-		return l, h.rows
-	}
-	h.mu.Unlock() // the store is not called while the lock is held
-	histories := h.historiesHidingFailures(r.Context(), l)
-	h.mu.Lock()
-	if !cached() {
-		h.rowsVersion, h.rowsAsOf = l.version, now
-		h.rows = h.buildRows(l, now, histories)
-	}
-	return l, h.rows
-}
-
 // historiesHidingFailures returns the recent attempts of the jobs whose state does not show whether
 // they are failing, because their last run is unfinished or repeats an older slot.
-func (h *handler) historiesHidingFailures(ctx context.Context, l refreshResult) map[string][]store.Attempt {
+func (h *handler) historiesHidingFailures(ctx context.Context, c *jobsCache) map[string][]store.Attempt {
+	l := c.result
 	if !l.desc.History || l.desc.Kind != store.KindLease {
 		return nil
 	}
 	var states []*store.JobState
-	h.jobs.mu.Lock()
-	for _, state := range h.jobs.jobs {
-		if j := (overview.Job{JobState: state, Namespace: l.namespace}); j.MayHideFailure() {
-			states = append(states, new(state))
+	for _, cached := range c.jobs {
+		if j := (overview.Job{JobState: cached.JobState, Namespace: l.namespace}); j.MayHideFailure() {
+			states = append(states, &cached.JobState)
 		}
 	}
-	h.jobs.mu.Unlock()
 	slices.SortFunc(states, func(a, b *store.JobState) int { return strings.Compare(a.Job, b.Job) })
 	return h.histories.recentAttempts(ctx, states[:min(len(states), maxCachedHistories/2)], 2*barsPerStrip)
 }
 
 // buildRows builds a row for every job that is in the store and not forgotten, or on this instance.
-// The caller must hold h.mu.
-func (h *handler) buildRows(l refreshResult, now int64, histories map[string][]store.Attempt) []*row {
-	here := map[string]*core.JobStatus{}
-	for _, j := range h.scheduler.Jobs() {
-		here[j.Name] = &j
+func (h *handler) buildRows(c *jobsCache, histories map[string][]store.Attempt) []*row {
+	l, now := c.result, c.result.asOf()
+	local := h.scheduler.Jobs()
+	here := make(map[string]*core.JobStatus, len(local))
+	for i := range local {
+		here[local[i].Name] = &local[i]
 	}
-	c := h.jobs
-	c.mu.Lock()
-	rows := make([]*row, 0, len(c.jobs)+len(here))
-	add := func(state store.JobState) {
+	rows, schedules, lease := make([]*row, 0, max(len(c.jobs), len(here))), scheduleCache{}, l.desc.Kind == store.KindLease
+	add := func(state store.JobState, readAt int64) {
 		j := overview.Job{JobState: state, Now: now, Running: c.running[state.Job], Record: c.records[state.Job].Value, Namespace: l.namespace}
 		if local := here[state.Job]; local != nil || !j.Forgotten() {
-			rows = append(rows, &row{Job: j, local: local})
+			r := &row{Job: j, local: local}
+			r.planAsRead(readAt, schedules, histories[state.Job], lease)
+			rows = append(rows, r)
 		}
 	}
-	for _, state := range c.jobs {
-		add(state)
+	for _, j := range c.jobs {
+		add(j.JobState, j.readAt)
 	}
 	for name, record := range c.records { // jobs that have never run
-		if _, stored := c.jobs[name]; !stored && here[name] == nil && record.Value.Definition != nil {
-			add(store.JobState{Job: name})
+		if c.jobs[name] == nil && here[name] == nil && record.Value.Definition != nil {
+			add(store.JobState{Job: name}, c.absentAt(name))
 		}
 	}
 	for name := range here {
-		if _, stored := c.jobs[name]; !stored {
-			add(store.JobState{Job: name})
+		if c.jobs[name] == nil {
+			add(store.JobState{Job: name}, c.absentAt(name))
 		}
-	}
-	c.mu.Unlock()
-	for _, r := range rows {
-		h.plan(r, histories[r.Name()], l.desc.Kind == store.KindLease)
 	}
 	slices.SortFunc(rows, func(a, b *row) int { return strings.Compare(a.Name(), b.Name()) })
 	for i, r := range rows {
-		r.nameIndex, r.rank, r.next = i, r.priority(), store.MaxSlot
-		if len(r.Next) > 0 {
-			r.next = r.Next[0]
-		}
+		r.setSortKeys(i)
 	}
 	return rows
 }
 
+func (r *row) setSortKeys(nameIndex int) {
+	r.nameIndex, r.rank, r.next = nameIndex, r.priority(), store.MaxSlot
+	if len(r.Next) > 0 {
+		r.next = r.Next[0]
+	}
+}
+
+// planAsRead is like plan for a state that was read at the store's time readAt. A job that was read long
+// ago may have run since. If such a job appears to need attention only now, it is shown as it was then.
+func (r *row) planAsRead(readAt int64, schedules scheduleCache, attempts []store.Attempt, lease bool) {
+	r.plan(schedules, attempts, lease)
+	if ms(r.Now-readAt) < staleAfter || !r.NeedsAttention() {
+		return
+	}
+	then := row{Job: r.Job, local: r.local, needsRead: true}
+	then.Now = readAt
+	if then.plan(schedules, attempts, lease); !then.NeedsAttention() {
+		then.Next = r.Next
+		*r = then
+	}
+}
+
 // plan computes a row's next slots and its state. attempts is the job's history, if it has been
-// read. The caller must hold h.mu.
-func (h *handler) plan(r *row, attempts []store.Attempt, lease bool) {
+// read.
+func (r *row) plan(schedules scheduleCache, attempts []store.Attempt, lease bool) {
 	r.Schedule = r.ScheduleText()
-	r.storedSchedule = h.schedule(r.Schedule)
+	r.storedSchedule = schedules.parse(r.Schedule)
 	if r.local != nil && r.local.Schedule != "" && r.local.Schedule != r.Schedule {
 		if r.Schedule == "" { // neither a definition nor the last run recorded the schedule
-			r.storedSchedule = h.schedule(r.local.Schedule)
+			r.storedSchedule = schedules.parse(r.local.Schedule)
 		} else {
 			r.rescheduled = true
 		}
 		r.Schedule = r.local.Schedule
 	}
 	r.storedSchedule = overview.Within(r.storedSchedule, r.Window())
-	r.schedule = overview.Within(h.schedule(r.Schedule), r.Window())
+	r.schedule = overview.Within(schedules.parse(r.Schedule), r.Window())
 	r.Plan(r.schedule)
 	if r.local != nil && r.schedule == nil && !r.Paused() { // a custom schedule, which only the scheduler can compute
 		for _, at := range r.local.Next {
@@ -126,43 +119,34 @@ func (h *handler) plan(r *row, attempts []store.Attempt, lease bool) {
 
 // withHistory returns a planned copy of r. If the store has no state for the job, the state is
 // derived from attempts.
-func (h *handler) withHistory(r row, attempts []store.Attempt, lease bool) *row {
+func (r row) withHistory(attempts []store.Attempt, lease bool) *row {
 	if !r.Granted && len(attempts) > 0 {
 		r.Granted, r.Last, r.Newest = true, attempts[0], attempts[0].Slot
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.plan(&r, attempts, lease)
+	r.plan(scheduleCache{}, attempts, lease)
 	return &r
 }
 
-// schedule parses a schedule and caches it, because loading a time zone reads a file. The caller
-// must hold h.mu.
-func (h *handler) schedule(text string) core.Schedule {
-	s, known := h.schedules[text]
+// scheduleCache holds parsed schedules by their text, because many jobs share a schedule.
+type scheduleCache map[string]core.Schedule
+
+func (c scheduleCache) parse(text string) core.Schedule {
+	s, known := c[text]
 	if !known {
-		if len(h.schedules) > 100_000 {
-			clear(h.schedules)
-		}
 		s = overview.Schedule(text)
-		h.schedules[text] = s
+		c[text] = s
 	}
 	return s
 }
 
-// due returns the jobs that may have changed since they were read: those with an unfinished run,
-// an open request or a slot that is about to be claimed.
-func (h *handler) due() []string {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	var names []string
-	for _, r := range h.rows {
-		if len(names) == maxJobsPerRefresh {
-			break
-		}
-		if r.Unfinished || r.OpenRequest() != nil || r.Waiting != nil && !r.Waiting.HeldByPause() && !r.Overdue() {
+// dueJobs returns the jobs that may have changed since they were read: those with an unfinished run,
+// an open request or a slot that is about to be claimed, or that may have been.
+func dueJobs(rows []*row) (names []string) {
+	for _, r := range rows {
+		if r.needsRead || r.Unfinished || r.OpenRequest() != nil || r.Waiting != nil && !r.Waiting.HeldByPause() && !r.Overdue() {
 			names = append(names, r.Name())
 		}
 	}
+	rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] }) // a refresh may read only some
 	return names
 }

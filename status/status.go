@@ -15,9 +15,10 @@ import (
 	"cmp"
 	"log/slog"
 	"net/http"
-	"sync"
+	"sync/atomic"
 
 	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // Options configure the page. The zero value gives everyone read-only access.
@@ -60,17 +61,11 @@ const (
 // handler serves the page.
 type handler struct {
 	opts        Options
-	jobs        *jobsCache
+	rows        rowsCache
 	histories   *historyCache
 	scheduler   *core.Scheduler
 	crossOrigin *http.CrossOriginProtection
-
-	mu        sync.Mutex
-	schedules map[string]core.Schedule
-	rows      []*row // cached rows of the job list
-	// refreshResult.version from which rows was built
-	rowsVersion int
-	rowsAsOf    int64 // the store's time for which rows was evaluated
+	desc        atomic.Pointer[store.Description] // nil until the store has described itself
 }
 
 // New returns a handler that serves the status page for s. It queries the store only in response to
@@ -84,6 +79,6 @@ func New(s *core.Scheduler, o Options) http.Handler {
 	}
 	return &handler{
 		opts: o, scheduler: s, crossOrigin: http.NewCrossOriginProtection(),
-		jobs: newJobsCache(s), histories: newHistoryCache(s.Store()), schedules: map[string]core.Schedule{},
+		rows: rowsCache{changed: map[string]int{}}, histories: newHistoryCache(s.Store()),
 	}
 }

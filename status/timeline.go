@@ -105,6 +105,11 @@ func viewOfHole(h overview.Hole) slotView {
 		v.Verdict, v.Kind, v.Text = "skipped", stateWaiting, "A manual run started while the slot could still run, and replaced it."
 		return v
 	}
+	if h.Cancelled {
+		v.Verdict, v.Kind, v.Text = "not known", stateUnknown, "The slot did not run. The job was probably cancelled, because it was forgotten before that time or nobody has run it for a week."
+		v.Repeatable = h.Last
+		return v
+	}
 	switch h.Why {
 	case overview.Paused:
 		v.Verdict, v.Kind, v.Text = "skipped", statePaused, cmp.Or(h.Pause.String(), "The job was paused.")

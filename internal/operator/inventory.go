@@ -55,12 +55,8 @@ func RequireJob(ctx context.Context, s store.Store, job string) error {
 
 // readStates returns the state of the named jobs, or of all jobs, and the store's time.
 func readStates(ctx context.Context, s store.Store, jobs []string) (states map[string]store.JobState, now int64, err error) {
-	batches := [][]string{nil}
-	if len(jobs) > 0 {
-		batches = slices.Collect(slices.Chunk(jobs, 1000))
-	}
 	states = map[string]store.JobState{}
-	for _, batch := range batches {
+	for _, batch := range nameBatches(jobs) {
 		ans, err := store.AllJobs(ctx, s, batch...)
 		if err != nil {
 			return nil, 0, err

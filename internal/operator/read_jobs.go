@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -14,11 +15,23 @@ import (
 // the local time if the store has no clock. The error matches [store.ErrUnsupported] if the store
 // cannot list jobs.
 func Jobs(ctx context.Context, s store.Store, names []string) (jobs []store.JobState, now int64, err error) {
-	all, err := store.AllJobs(ctx, s, names...)
-	if err != nil {
-		return nil, 0, fmt.Errorf("jobs: %w", err)
+	for _, batch := range nameBatches(names) {
+		ans, err := store.AllJobs(ctx, s, batch...)
+		if err != nil {
+			return nil, 0, fmt.Errorf("jobs: %w", err)
+		}
+		jobs, now = append(jobs, ans.Jobs...), ans.Now
 	}
-	return all.Jobs, cmp.Or(all.Now, time.Now().UnixMilli()), nil
+	return jobs, cmp.Or(now, time.Now().UnixMilli()), nil
+}
+
+// nameBatches splits job names into the lists of several requests. For no names it returns one empty
+// list, which selects all jobs.
+func nameBatches(names []string) [][]string {
+	if len(names) == 0 {
+		return [][]string{nil}
+	}
+	return slices.Collect(slices.Chunk(names, 1000))
 }
 
 // State returns the stored state of one job and the store's time. The state is zero if the job is

@@ -27,12 +27,16 @@ type Hole struct {
 	// it is set, Why is [Missed] or [Unknown], because the JSON form gets no new values.
 	ReplacedBy int64
 	RepeatedBy int64 // the slot of the re-run that has since run the slot successfully, or 0
+	Cancelled  bool  // see [Job.Cancelled]; Why is then [Unknown]
 }
 
 // Reason returns why the slots did not run, for display.
 func (h Hole) Reason() string {
-	if h.ReplacedBy != 0 {
+	switch {
+	case h.ReplacedBy != 0:
 		return "replaced by a manual run"
+	case h.Cancelled:
+		return "probably cancelled"
 	}
 	return h.Why
 }
@@ -83,6 +87,12 @@ func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, le
 	return holes
 }
 
+// MayHideHoles reports whether the job's history can show holes that its state does not. s is as for
+// [Job.FindHoles]. A one-off job whose last run was for its only slot has none.
+func (j *Job) MayHideHoles(s core.Schedule) bool {
+	return s != nil && j.Granted && !(j.IsOneOff() && hasSlot(s, j.Newest))
+}
+
 // holeAt returns the hole for a slot that was not granted, or the zero value if the slot may still
 // run.
 func (p *pastSlots) holeAt(slot int64) Hole {
@@ -93,7 +103,7 @@ func (p *pastSlots) holeAt(slot int64) Hole {
 	case v.Fate == control.SlotMissed:
 		h.Why, h.ReplacedBy = Missed, p.replacedBy(slot)
 	case v.Fate == control.SlotUnscheduled:
-		h.ReplacedBy = p.replacedBy(slot)
+		h.ReplacedBy, h.Cancelled = p.replacedBy(slot), p.isCancelled(slot)
 	case v.Fate == control.SlotPaused:
 		h.Why, h.Pause = Paused, v.Pause
 	case v.Fate == control.SlotOverlapped:

@@ -26,6 +26,9 @@ type Job struct {
 	// NoMoreSlots is true if the schedule is known and has no future slot: the job is manual, or its
 	// only slot or its end has passed.
 	NoMoreSlots bool
+	// Cancelled is true for a one-off job whose slot did not run and does not count as missed, because
+	// the job was probably removed.
+	Cancelled bool
 
 	Record    control.Job        // zero if the job has no control record
 	Namespace *control.Namespace // shared between jobs and never modified; may be nil

@@ -112,7 +112,8 @@ func (p *pastSlots) evaluate(slot int64) control.Verdict {
 	if v.Fate == control.SlotGranted || slot < p.newest && j.Now-slot >= j.ClaimWindow() {
 		v = f.Explain(slot, j.Now)
 	}
-	if (v.Fate == control.SlotMissed || v.Fate == control.SlotClaimable) && p.mayHaveHadOtherSchedule(slot) {
+	if (v.Fate == control.SlotMissed || v.Fate == control.SlotClaimable) && p.mayHaveHadOtherSchedule(slot) ||
+		(v.Fate == control.SlotMissed || mayRun(v)) && p.isCancelled(slot) {
 		return control.Verdict{Fate: control.SlotUnscheduled, Through: slot}
 	}
 	return v
@@ -148,16 +149,18 @@ func (w *WaitingSlot) Reason() string {
 	return "an instance"
 }
 
-// CheckDue sets j.Waiting and j.Missed. It does not need the history. s is the parsed
+// CheckDue sets j.Waiting, j.Missed and j.Cancelled. It does not need the history. s is the parsed
 // [Job.ScheduleText], and lease is whether the store has leases.
 func (j *Job) CheckDue(s core.Schedule, lease bool) {
-	j.Waiting, j.Missed = nil, 0
+	j.Waiting, j.Missed, j.Cancelled = nil, 0, false
 	p := j.pastSlots(s, nil, lease)
 	if p == nil || p.newest == j.Newest {
 		return
 	}
 	decidedBefore := j.Now - j.ClaimWindow() + 1
-	if v := p.evaluate(p.newest); mayRun(v) {
+	v := p.evaluate(p.newest)
+	j.Cancelled = v.Fate == control.SlotUnscheduled && p.newest > j.Newest && p.isCancelled(p.newest)
+	if mayRun(v) {
 		late := j.Now-p.newest > p.facts.Settings.MaxLate.Milliseconds()
 		j.Waiting = &WaitingSlot{Slot: p.newest, Obstacle: v.Obstacle, Overdue: late && v.Obstacle == control.NoObstacle}
 		decidedBefore = min(decidedBefore, p.newest)

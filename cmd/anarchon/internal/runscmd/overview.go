@@ -10,50 +10,85 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
+// maxHistories is how many histories the command reads without -overview in order to find earlier
+// slots that did not run. Each history takes a call to the store.
+const maxHistories = 5000
+
 // overview loads the state, unfinished runs, next slots and skipped slots of the named jobs, or of
-// all jobs.
-func (o runsOptions) overview(ctx context.Context, s store.Store, d store.Description) ([]overview.Job, error) {
-	views, err := overview.List(ctx, s, o.jobs)
+// all jobs. isAbridged is true if it has examined only the slots since each job's last run.
+func (o runsOptions) overview(ctx context.Context, s store.Store, d store.Description) (views []overview.Job, isAbridged bool, err error) {
+	var p progress
+	stop := p.report(o.progress)
+	views, err = overview.List(ctx, s, o.jobs)
+	stop() // the warning goes to the same writer
 	if err := o.tolerateDamage(err); err != nil {
-		return nil, err
+		return nil, false, err
 	}
+	defer p.report(o.progress)()
 	running := map[string][]store.UnfinishedRun{}
 	if d.Kind == store.KindLease {
 		runs, err := operator.Unfinished(ctx, s, o.jobs...)
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		for _, r := range runs {
 			running[r.Job] = append(running[r.Job], r)
 		}
 	}
-	err = cli.ForEach(len(views), func(i int) error {
+	schedules, histories := map[string]core.Schedule{}, 0
+	for i := range views {
+		text := views[i].ScheduleText()
+		if _, isParsed := schedules[text]; !isParsed {
+			schedules[text] = overview.Schedule(text)
+		}
+		if d.History && views[i].MayHideHoles(schedules[text]) {
+			histories++
+		}
+	}
+	isAbridged = histories > maxHistories && !o.overviewOnly
+	p.total.Store(int64(len(views)))
+	var unread []*overview.Job
+	for i := range views {
 		v := &views[i]
 		v.Running = running[v.Job]
-		schedule := overview.Schedule(v.ScheduleText())
-		var attempts []store.Attempt
-		depth := o.limit
-		if schedule != nil {
-			depth = overview.Depth(schedule, depth)
+		schedule := schedules[v.ScheduleText()]
+		if d.History && v.Granted && (v.MayHideFailure() || !isAbridged && v.MayHideHoles(schedule)) {
+			unread = append(unread, v)
+			continue
 		}
-		if v.Last.ByHand && v.MayHideFailure() { // a backfill may have run many older slots
-			depth = max(depth, overview.MaxSlots)
-		}
-		if d.History && v.Granted && (schedule != nil || v.MayHideFailure()) {
-			var err error
-			if attempts, err = operator.History(ctx, s, v.Job, depth); err != nil {
-				return err
-			}
+		v.Summarize(schedule, nil, 0, d.Kind == store.KindLease)
+		p.done.Add(1)
+	}
+	err = cli.ForEach(len(unread), func(i int) error {
+		v := unread[i]
+		schedule := schedules[v.ScheduleText()]
+		depth := o.historyDepth(v, schedule)
+		attempts, err := operator.History(ctx, s, v.Job, depth)
+		if err != nil {
+			return err
 		}
 		v.Summarize(schedule, attempts, depth, d.Kind == store.KindLease)
+		p.done.Add(1)
 		return nil
 	})
-	return views, err
+	return views, isAbridged, err
+}
+
+// historyDepth returns how many attempts of a job to read. schedule is nil if it is unknown.
+func (o runsOptions) historyDepth(v *overview.Job, schedule core.Schedule) int {
+	switch {
+	case v.Last.ByHand && v.MayHideFailure(): // a backfill may have run many older slots
+		return max(o.limit, overview.MaxSlots)
+	case schedule != nil:
+		return overview.Depth(schedule, o.limit)
+	}
+	return o.limit
 }
 
 func (o runsOptions) printOverview(out io.Writer, views []overview.Job) error {

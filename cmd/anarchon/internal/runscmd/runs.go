@@ -2,6 +2,7 @@
 package runscmd
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ type runsOptions struct {
 	pollInterval time.Duration // poll interval of -follow
 	loc          *time.Location
 	warn         func(string) // reports a damaged namespace record; if nil, the damage is an error
+	progress     io.Writer    // receives the progress of a slow overview; may be nil
 }
 
 // Command returns the command runs.
@@ -113,6 +115,7 @@ func (o runsOptions) run(ctx context.Context, out, errs io.Writer, p storeflags.
 	defer s.Close()
 	var once sync.Once // the records are read twice if no job is named
 	o.warn = func(text string) { once.Do(func() { fmt.Fprintln(errs, "warning:", output.Sanitize(text)) }) }
+	o.progress = errs
 	return o.show(ctx, out, s.Client, s.Description)
 }
 
@@ -205,14 +208,21 @@ func (o runsOptions) showAll(ctx context.Context, out io.Writer, s store.Store, 
 }
 
 func (o runsOptions) showJobs(ctx context.Context, out io.Writer, s store.Store, d store.Description) error {
-	views, err := o.overview(ctx, s, d)
+	views, isAbridged, err := o.overview(ctx, s, d)
 	if errors.Is(err, store.ErrUnsupported) {
 		return fmt.Errorf("this backend (%s), or this version of its plugin, can't list them; name the jobs whose history you want: %w", d.Product, err)
 	}
 	if err != nil {
 		return err
 	}
-	return o.printOverview(out, views)
+	buffered := bufio.NewWriter(out)
+	if err := o.printOverview(buffered, views); err != nil {
+		return err
+	}
+	if isAbridged {
+		fmt.Fprintf(buffered, "More than %d jobs have a history, so slots that did not run are listed only since each\njob's last run. To include earlier slots, use -overview, with or without job names.\n", maxHistories)
+	}
+	return buffered.Flush()
 }
 
 func (o runsOptions) printUnfinished(out io.Writer, runs []store.UnfinishedRun, namespace *control.Namespace) error {

@@ -1,0 +1,41 @@
+package runscmd
+
+import (
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const progressInterval = 3 * time.Second
+
+// progress counts the jobs of an overview.
+type progress struct {
+	done  atomic.Int64
+	total atomic.Int64 // 0 while the jobs are being listed
+}
+
+// report writes a line to w every progressInterval, until stop is called. w may be nil.
+func (p *progress) report(w io.Writer) (stop func()) {
+	if w == nil {
+		return func() {}
+	}
+	stopped := make(chan struct{})
+	var reporter sync.WaitGroup
+	reporter.Go(func() {
+		for ticks := time.Tick(progressInterval); ; {
+			select {
+			case <-stopped:
+				return
+			case <-ticks:
+			}
+			if total := p.total.Load(); total == 0 {
+				fmt.Fprintln(w, "anarchon: reading the jobs")
+			} else {
+				fmt.Fprintf(w, "anarchon: %d of %d jobs are read\n", p.done.Load(), total)
+			}
+		}
+	})
+	return func() { close(stopped); reporter.Wait() }
+}

@@ -1,0 +1,46 @@
+package overview
+
+import (
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+func TestOneOffSlotIsMissedForAWeek(t *testing.T) {
+	const hour, week, cancelled = time.Hour, InactiveAfter, "probably cancelled"
+	slot := at(t, "1 02:00")
+	// The times are relative to the slot, and CatchUp is an hour.
+	for name, c := range map[string]struct {
+		registered, forgotten, now time.Duration
+		want                       string
+	}{
+		"within CatchUp":              {-hour, 0, hour / 2, "waiting"},
+		"a week after CatchUp":        {-hour, 0, hour + week, Missed},
+		"later":                       {-hour, 0, hour + week + 1e6, cancelled},
+		"registered long after":       {2 * week, 0, 3 * week, Missed},
+		"forgotten before, just due":  {-hour, -time.Minute, time.Second, cancelled},
+		"forgotten before":            {-hour, -time.Minute, 2 * hour, cancelled},
+		"forgotten after it was lost": {-hour, 2 * hour, 3 * hour, Missed},
+	} {
+		schedule := core.At(store.Time(slot))
+		d := &control.Definition{Schedule: schedule.String(), Since: slot + c.registered.Milliseconds(), MaxLate: time.Minute, CatchUp: hour}
+		j := &Job{JobState: store.JobState{Job: "j"}, Now: slot + c.now.Milliseconds(), Record: control.Job{Definition: d}}
+		if c.forgotten != 0 {
+			j.Record.ForgottenAt = slot + c.forgotten.Milliseconds()
+		}
+		j.Summarize(schedule, nil, 0, true)
+		got := ""
+		if j.Waiting != nil {
+			got = "waiting"
+		}
+		for _, h := range j.Holes {
+			got += h.Reason()
+		}
+		if got != c.want || (j.Missed != 0) != (c.want == Missed) || j.Cancelled != (c.want == cancelled) {
+			t.Errorf("%s: slot is %q with Missed %d and Cancelled %t, want %q", name, got, j.Missed, j.Cancelled, c.want)
+		}
+	}
+}

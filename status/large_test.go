@@ -1,0 +1,130 @@
+package status
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/coretest"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
+)
+
+// slowListing delays each page of the list of jobs.
+type slowListing struct {
+	*coretest.Store
+	delay atomic.Int64
+}
+
+func (s *slowListing) Jobs(ctx context.Context, req store.JobsRequest) (store.JobsAnswer, error) {
+	if len(req.Jobs) == 0 {
+		select {
+		case <-time.After(time.Duration(s.delay.Load())):
+		case <-ctx.Done():
+			return store.JobsAnswer{}, ctx.Err()
+		}
+	}
+	return s.Store.Jobs(ctx, req)
+}
+
+// quickText returns the text of a view, which must take less than 2 s.
+func quickText(t *testing.T, page http.Handler, query string) string {
+	t.Helper()
+	start := time.Now()
+	text := pageText(get(t, page, query))
+	if took := time.Since(start); took >= 2*time.Second {
+		t.Errorf("the view %q took %v", query, took)
+	}
+	return text
+}
+
+func TestSlowListIsLoadedInTheBackground(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		s := &slowListing{Store: largeStore(t, time.Now(), 3*maxJobsPerRefresh, 1).Store}
+		s.delay.Store(int64(loadWait / 2))
+		page := pageOf(t, s, Options{})
+		wantText(t, quickText(t, page, ""), "Loading the jobs", "The jobs are being loaded")
+		time.Sleep(time.Second)
+		wantText(t, quickText(t, page, ""), "Connected", "3000 jobs")
+
+		time.Sleep(time.Minute)
+		s.delay.Store(int64(storeTimeout / 2)) // all pages together take longer than storeTimeout
+		quickText(t, page, "")
+		time.Sleep(storeTimeout / 2)
+		wantText(t, quickText(t, page, ""), "Loading the jobs", "It shows the state at", "3000 jobs")
+		wantText(t, quickText(t, page, "?job=customer-00001/export"), "Connected")
+		time.Sleep(storeTimeout)
+		wantText(t, quickText(t, page, ""), "Connected", "3000 jobs")
+
+		time.Sleep(releaseAfter + storeTimeout)
+		c := &page.(*handler).rows
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.jobs != nil || c.list.rows != nil {
+			t.Error("a page without visitors still holds its jobs")
+		}
+	})
+}
+
+func TestActionIsVisibleBeforeTheNextRefreshEnds(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		s := &slowListing{Store: largeStore(t, time.Now(), maxJobsPerRefresh+1, 1).Store}
+		page := pageOf(t, s, asKim)
+		submit := func(query string) {
+			r := httptest.NewRequest("POST", "/"+query, strings.NewReader("why=moving"))
+			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+			if resp, text := doRequest(page, r); resp.StatusCode != http.StatusSeeOther {
+				t.Fatalf("%s: %s\n%s", query, resp.Status, text)
+			}
+		}
+		wantText(t, quickText(t, page, ""), " 0 paused")
+		time.Sleep(refreshInterval)
+		s.delay.Store(int64(3 * time.Second))
+		quickText(t, page, "") // starts a refresh that precedes the action
+		submit("?job=customer-01000/export&do=pause")
+		for range 10 {
+			wantText(t, quickText(t, page, ""), " 1 paused")
+			time.Sleep(time.Second)
+		}
+		submit("?do=pause")
+		wantText(t, quickText(t, page, ""), "paused by kim, all jobs , indefinitely: moving", "Loading the jobs")
+		time.Sleep(storeTimeout)
+		wantText(t, quickText(t, page, ""), " 1001 paused")
+		time.Sleep(storeTimeout) // lets the refresh end
+	})
+}
+
+func TestJobReadLongAgoIsNotReportedAsMissed(t *testing.T) {
+	slot := time.Date(2027, 3, 1, 12, 0, 0, 0, time.UTC)
+	for readAfter, want := range map[time.Duration]string{59 * time.Minute: stateSucceeded, 63 * time.Minute: stateMissed} {
+		r := &row{}
+		r.JobState = store.JobState{Job: "j", Granted: true, Schedule: hourly, Newest: slot.UnixMilli(), Last: store.Attempt{Slot: slot.UnixMilli(), Attempt: 1, Status: store.StatusSuccess, EndedAt: slot.UnixMilli() + 1}}
+		r.Now = slot.Add(65 * time.Minute).UnixMilli()
+		r.planAsRead(slot.Add(readAfter).UnixMilli(), scheduleCache{}, nil, true)
+		if r.State != want || (len(dueJobs([]*row{r})) == 1) != (want == stateSucceeded) {
+			t.Errorf("read after %v: state %q, due %q; want %q", readAfter, r.State, dueJobs([]*row{r}), want)
+		}
+	}
+}
+
+func TestCancelledReminderIsNotMissed(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h := jobDueAtNoon(t, core.At(time.Now().Add(time.Hour)).String())
+		page := pageOf(t, h.Store, Options{})
+		h.advance(7 * 24 * time.Hour)
+		wantText(t, pageText(get(t, page, "")), "1 failing", "missed")
+		h.advance(24 * time.Hour)
+		wantText(t, pageText(get(t, page, "")), "0 failing", "1 inactive")
+		wantText(t, pageText(get(t, page, "?job=j")), "probably cancelled")
+		if _, err := (operator.Operator{Store: h.Store, Who: "kim"}).Pause(t.Context(), "j", 0); err != nil {
+			t.Fatal(err)
+		}
+		h.advance(staleAfter)
+		wantText(t, pageText(get(t, page, "")), "0 failing", "1 paused")
+	})
+}
