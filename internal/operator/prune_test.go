@@ -1,0 +1,120 @@
+package operator_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/wrap"
+)
+
+// forgetLongAgo registers and forgets n jobs.
+func (f *fixture) forgetLongAgo(n int) {
+	jobs := make([]string, n)
+	for i := range jobs {
+		jobs[i] = fmt.Sprint("old/", i)
+	}
+	f.register(jobs...)
+	f.check(nil, f.op.Forget(f.ctx, jobs...))
+	time.Sleep(time.Hour)
+}
+
+// interceptedOperator returns an operator whose requests fail with the error of intercept, if any.
+func (f *fixture) interceptedOperator(intercept func(request any) error) operator.Operator {
+	return operator.Operator{Store: &wrap.Store{To: f.store, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+		if err := intercept(request); err != nil {
+			return nil, err
+		}
+		return call(ctx)
+	}}}
+}
+
+func TestInterruptedPruneIsCompletedByRepeating(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.forgetLongAgo(1400)
+		for _, c := range []struct {
+			failAt  int
+			cause   error
+			text    string
+			unknown bool
+		}{
+			{1, fmt.Errorf("%w: grant DELETE", store.ErrNotApplied), "grant DELETE", false},
+			{1, store.ErrUnknown, "jobs deleted: 0; jobs whose outcome is unknown: 256", true},
+			{2, store.ErrNotApplied, "(jobs deleted: 256)", true},
+		} {
+			calls := 0
+			_, err := f.interceptedOperator(func(request any) error {
+				if _, prunes := request.(store.PruneRequest); prunes {
+					if calls++; calls == c.failAt {
+						return c.cause
+					}
+				}
+				return nil
+			}).Prune(f.ctx, operator.PruneOptions{})
+			if err == nil || !strings.Contains(err.Error(), c.text) || errors.Is(err, store.ErrUnknown) != c.unknown || errors.Is(err, store.ErrNotApplied) == c.unknown {
+				f.Errorf("%+v: %v", c, err)
+			}
+		}
+		if res, err := f.op.Prune(f.ctx, operator.PruneOptions{}); err != nil || res.Pruned != 1400-256 || len(f.inventory().Records.Jobs) > 0 {
+			f.Errorf("repetition: %+v, %v", res, err)
+		}
+	})
+}
+
+func TestPruneKeepsJobThatReturnsMeanwhile(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.forgetLongAgo(2)
+		f.check(store.PutControl(f.ctx, f.store, store.PutControlRequest{Records: []store.ControlRecord{
+			{Key: operator.CommandRecordPrefix + "old/0", Value: "{}"}, {Key: operator.CommandRecordPrefix + "old/1", Value: "{}"},
+			{Key: control.JobKey("damaged"), Value: "[]"},
+		}}))
+		outcomes := map[string]operator.KeepReason{}
+		f.check(f.interceptedOperator(func(request any) (err error) {
+			if _, prunes := request.(store.PruneRequest); prunes {
+				_, err = operator.RegisterJobs(f.ctx, f.store, []string{"old/1"}, func() map[string]control.Definition {
+					return map[string]control.Definition{"old/1": {}}
+				})
+			}
+			return err
+		}).Prune(f.ctx, operator.PruneOptions{OnJob: func(job string, keep operator.KeepReason) error {
+			outcomes[job] = keep
+			return nil
+		}}))
+		left, err := store.GetControl(f.ctx, f.store, store.GetControlRequest{Prefix: operator.CommandRecordPrefix, Limit: 10})
+		if got := fmt.Sprint(outcomes, left.Records); err != nil || got != "map[damaged:damaged-record old/0: old/1:changed] [{cron/command/old/1 {} 1}]" {
+			f.Errorf("outcomes and remaining records: %s, %v", got, err)
+		}
+	})
+}
+
+// The job has only a state, as after a run on an instance that does not register jobs.
+func TestForgetAndPruneJobWithoutRecord(t *testing.T) {
+	for _, canList := range []bool{true, false} {
+		withFixture(t, func(f *fixture) {
+			op := f.interceptedOperator(func(request any) error {
+				if get, reads := request.(store.GetControlRequest); reads && len(get.Keys) == 0 && !canList {
+					return store.ErrUnsupported
+				}
+				return nil
+			})
+			f.check(f.op.Pause(f.ctx, "j", time.Minute))
+			for day, want := range []int{1, 0, 0, 0, 0, 0, 0, 0} {
+				forgotten, forgetErr := op.ForgetRemoved(f.ctx, operator.Selection{})
+				res, pruneErr := op.Prune(f.ctx, operator.PruneOptions{})
+				if err := errors.Join(forgetErr, pruneErr); err != nil || forgotten != want || res.Pruned != 0 {
+					f.Fatalf("day %d: forgot %d and pruned %d jobs, %v", day, forgotten, res.Pruned, err)
+				}
+				time.Sleep(24 * time.Hour)
+			}
+			if res, err := op.Prune(f.ctx, operator.PruneOptions{}); err != nil || res.Pruned != 1 || f.inventory().Has("j") {
+				f.Errorf("after eight days: %+v, %v", res, err)
+			}
+		})
+	}
+}
