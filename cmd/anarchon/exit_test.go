@@ -98,6 +98,8 @@ var exitCases = []struct {
 	{"stop", cli.ExitUsage},
 	{"close", cli.ExitUsage},
 	{"forget", cli.ExitUsage},
+	{"prune", cli.ExitUsage},
+	{"prune old/*", cli.ExitUsage},
 
 	{"plugin", cli.ExitOK},
 	{"plugin nfo", cli.ExitUsage},

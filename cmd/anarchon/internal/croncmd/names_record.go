@@ -9,11 +9,13 @@ import (
 	"strings"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // This file defines the stored format of the daemon's two kinds of control records. The format is
 // permanent, because daemons of different releases share a store. Schedulers and tools ignore both
-// keys, and a writer keeps the fields that it does not know.
+// keys, except that a prune deletes a job's command record. A writer keeps the fields that it does
+// not know.
 //
 //	cron/names/sh       {"highest":2,"versions":["Ab3xT_1 9kQwT_2","Ab3xT_1"]}
 //	cron/command/sh:2   {"digest":"9k"}
@@ -26,8 +28,8 @@ import (
 //	file        the name of the line's file, without the directory
 
 const (
-	namesPrefix   = "cron/names/"   // followed by a program; see namesRecord
-	commandPrefix = "cron/command/" // followed by a job; see commandRecord
+	namesPrefix   = "cron/names/"                // followed by a program; see namesRecord
+	commandPrefix = operator.CommandRecordPrefix // followed by a job; see commandRecord
 )
 
 // namesRecord is the stored form of a nameMemory. A version is a list of words, one for each line:

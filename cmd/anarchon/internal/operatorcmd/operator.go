@@ -1,5 +1,5 @@
 // Package operatorcmd implements the commands that change jobs: pause, resume, trigger, stop,
-// close and forget.
+// close, forget and prune.
 package operatorcmd
 
 import (
@@ -21,7 +21,7 @@ import (
 )
 
 // invocation holds the flags and state shared by the commands that change jobs: pause, resume,
-// trigger, stop, close and forget.
+// trigger, stop, close, forget and prune.
 type invocation struct {
 	cmd       *cobra.Command
 	store     store.Store
@@ -58,7 +58,7 @@ func (o *invocation) command(cmd *cobra.Command, do func(ctx context.Context, jo
 		}
 		defer s.Close()
 		if s.Description.Kind != store.KindLease {
-			return cli.Usagef("this backend (%s) has no leases, so it cannot pause, trigger, stop, close or forget jobs", s.Description.Product)
+			return cli.Usagef("this backend (%s) has no leases, so it cannot pause, trigger, stop, close, forget or prune jobs", s.Description.Product)
 		}
 		o.cmd, o.store, o.namespace = cmd, s.Client, s.Plugin.Value("namespace")
 		if err = do(cmd.Context(), jobs); errors.Is(err, store.ErrUnsupported) {

@@ -1,0 +1,177 @@
+package operatorcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// PruneCommand returns the command prune.
+func PruneCommand() *cobra.Command {
+	var o invocation
+	var olderThan daysDuration
+	cmd := o.command(&cobra.Command{
+		Use:   "prune -older-than DURATION JOB …",
+		Short: "Delete jobs that were forgotten long ago",
+		Long: `Permanently deletes jobs, with their history, that anarchon forget hid more than
+-older-than ago (lease backends only). It first shows which jobs it will delete, and why
+it keeps the others. It can be interrupted and repeated.
+
+JOB is a name, or a pattern in which * matches any text. A job is kept until its CatchUp
+and MaxLate have passed too, so that no slot runs again if the job returns. It is also
+kept while it has an unfinished run, a pause or an open trigger request.`,
+		Example: `  anarchon prune -store sqlite:jobs.db -older-than 30d 'reminders/*'`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if err := o.requireJobs(cmd, args); err != nil {
+				return err
+			}
+			if !cmd.Flags().Changed("older-than") || olderThan < 0 {
+				return cli.Usagef("-older-than is required and must not be negative: give the time since the jobs were forgotten, such as 30d")
+			}
+			return nil
+		},
+	}, func(ctx context.Context, args []string) error { return o.prune(ctx, args, time.Duration(olderThan)) })
+	cmd.Flags().Var(&olderThan, "older-than", "minimum time since a job was forgotten, such as 30d or 12h; required")
+	return cmd
+}
+
+func (o *invocation) prune(ctx context.Context, patterns []string, olderThan time.Duration) error {
+	opts := operator.PruneOptions{Jobs: selectionOf(patterns), OlderThan: olderThan, Preview: true}
+	plan, res, err := o.runPrune(ctx, opts, 0, false)
+	switch {
+	case err != nil:
+		return fmt.Errorf("nothing was deleted: %w", err)
+	case len(plan) == 0: // not an error, because that is the state after a complete prune
+		o.warn("no job in %s matches %s", o.namespaceText(), jobList(patterns))
+	case res.Pruned > 0:
+		plan.print(o.cmd.ErrOrStderr(), "Will delete", "Will keep")
+		if err := o.confirm(fmt.Sprintf("Permanently delete %s from %s?", jobCount(res.Pruned), o.namespaceText())); err != nil {
+			return err
+		}
+		opts.Preview = false
+	}
+	opts.AsOf = res.AsOf
+	outcome := plan
+	if !opts.Preview || o.json {
+		outcome, _, err = o.runPrune(ctx, opts, res.Pruned, o.json)
+	}
+	if !o.json {
+		if err == nil && outcome[""].count == 0 {
+			fmt.Fprintln(o.cmd.OutOrStdout(), "Nothing was deleted.")
+		}
+		outcome.print(o.cmd.OutOrStdout(), "Deleted", "Kept")
+	}
+	if errors.Is(err, store.ErrUnsupported) {
+		return fmt.Errorf("%w; update the plugin, and apply the output of anarchon store setup", err)
+	}
+	return err
+}
+
+// runPrune makes one pass over the jobs. planned is the number of jobs that the preview would delete.
+// If printsJSON is true, it prints a line for each job.
+func (o *invocation) runPrune(ctx context.Context, opts operator.PruneOptions, planned int, printsJSON bool) (summary pruneSummary, res operator.PruneResult, err error) {
+	summary = pruneSummary{}
+	err = o.withProgress(ctx, func(ctx context.Context, op operator.Operator) (err error) {
+		opts.OnJob = func(job string, keep operator.KeepReason) error {
+			summary.add(job, keep)
+			if done := summary[""].count; !opts.Preview {
+				op.OnProgress(done, max(done, planned))
+			}
+			switch {
+			case !printsJSON:
+			case keep != "":
+				return output.PrintLine(o.cmd.OutOrStdout(), "kept", map[string]string{"job": job, "reason": string(keep)})
+			case !opts.Preview:
+				return output.PrintLine(o.cmd.OutOrStdout(), "pruned", map[string]string{"job": job})
+			}
+			return nil
+		}
+		res, err = op.Prune(ctx, opts)
+		return err
+	})
+	return summary, res, err
+}
+
+// selectionOf selects the jobs that match one of the patterns. The store lists only the records with
+// the patterns' common prefix.
+func selectionOf(patterns []string) operator.Selection {
+	prefix, _, _ := strings.Cut(patterns[0], "*")
+	for _, pattern := range patterns {
+		for !strings.HasPrefix(pattern, prefix) {
+			_, size := utf8.DecodeLastRuneInString(prefix)
+			prefix = prefix[:len(prefix)-size]
+		}
+	}
+	return operator.Selection{Prefix: prefix, Match: func(job string) bool {
+		return slices.ContainsFunc(patterns, func(pattern string) bool { return len(overview.Match(pattern, []string{job})) > 0 })
+	}}
+}
+
+// keepTexts explains each reason and gives its remedy, if there is one.
+var keepTexts = map[operator.KeepReason]string{
+	operator.KeepDamaged:           "damaged record; anarchon forget replaces it",
+	operator.KeepNotForgotten:      "not forgotten",
+	operator.KeepRanSinceForgotten: "ran after anarchon forget",
+	operator.KeepForgottenRecently: "forgotten within -older-than",
+	operator.KeepWithinCatchUp:     "forgotten within CatchUp or MaxLate, so a slot could run again",
+	operator.KeepUnknownCatchUp:    "forgotten within 7 days, and CatchUp is not stored",
+	operator.KeepUnfinished:        "unfinished run; see anarchon close",
+	operator.KeepPaused:            "paused; see anarchon resume",
+	operator.KeepRequested:         "open trigger request; see anarchon stop",
+	operator.KeepRecentSlot:        "a recent or future slot was granted",
+	operator.KeepChanged:           "changed during the prune",
+}
+
+// pruneSummary groups jobs by the reason to keep them. The deleted jobs have the empty reason.
+type pruneSummary map[operator.KeepReason]jobSample
+
+// jobSample holds the number of a group's jobs and the first few names.
+type jobSample struct {
+	count int
+	names []string
+}
+
+func (s pruneSummary) add(job string, keep operator.KeepReason) {
+	const maxNames = 5
+	group := s[keep]
+	if group.count++; group.count <= maxNames {
+		group.names = append(group.names, job)
+	}
+	s[keep] = group
+}
+
+func (s pruneSummary) print(w io.Writer, deleteVerb, keepVerb string) {
+	for _, keep := range slices.Sorted(maps.Keys(s)) {
+		group := s[keep]
+		names := jobList(group.names)
+		if more := group.count - len(group.names); more > 0 {
+			names += fmt.Sprintf(" and %d more", more)
+		}
+		if keep == "" {
+			fmt.Fprintf(w, "%s %s: %s\n", deleteVerb, jobCount(group.count), names)
+		} else {
+			fmt.Fprintf(w, "%s %s (%s): %s\n", keepVerb, jobCount(group.count), keepTexts[keep], names)
+		}
+	}
+}
+
+func jobCount(n int) string {
+	if n == 1 {
+		return "1 job"
+	}
+	return fmt.Sprintf("%d jobs", n)
+}

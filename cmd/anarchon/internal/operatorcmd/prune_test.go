@@ -1,0 +1,57 @@
+package operatorcmd
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/internal/operator"
+)
+
+func TestPruneShowsThePlanAndDeletesOnlyThat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old := []string{"r/1", "r/2", "r/3", "r/4", "r/5", "r/6", "r/7", "other"}
+		s := storeWithDefinitions(t, append(old, "r/live", "r/young")...)
+		for _, jobs := range [][]string{old, {"r/young"}} {
+			if err := (operator.Operator{Store: s}).Forget(t.Context(), jobs...); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Hour)
+		}
+		patterns, age := []string{"r/*"}, 90*time.Minute
+		o, out, errs := newTestOperator(t, s)
+		confirmAfter(t, o, func() {})
+		o.cmd.SetIn(strings.NewReader("n\n"))
+		const plan = "Will delete 7 jobs: r/1, r/2, r/3, r/4, r/5 and 2 more\n" +
+			"Will keep 1 job (forgotten within -older-than): r/young\nWill keep 1 job (not forgotten): r/live\n" +
+			"Permanently delete 7 jobs from the namespace? [y/N] "
+		if err := o.prune(t.Context(), patterns, age); !errors.Is(err, errDeclined) || errs.String() != plan {
+			t.Errorf("declined: %v\n%s", err, errs)
+		}
+		confirmAfter(t, o, func() { time.Sleep(time.Hour) }) // r/young becomes old enough
+		wantOutput(t, o.prune(t.Context(), patterns, age), out, "Deleted 7 jobs: r/1", "Kept 1 job (forgotten within -older-than): r/young")
+
+		o.json, o.yes = true, true
+		const kept = `{"kept":{"job":"r/live","reason":"not-forgotten"}}` + "\n"
+		for _, want := range []string{kept + `{"pruned":{"job":"r/young"}}` + "\n", kept} {
+			out.Reset()
+			if err := o.prune(t.Context(), patterns, age); err != nil || out.String() != want {
+				t.Errorf("JSON: %v\n%s", err, out)
+			}
+		}
+		wantOutput(t, o.prune(t.Context(), []string{"r/1"}, age), errs, "no job in the namespace matches r/1")
+	})
+}
+
+func TestSelectionOfPatterns(t *testing.T) {
+	for patterns, want := range map[string]string{"a/*/x": "a/", "a/b a/c*": "a/", "ä* ö*": "", "ab *b": ""} {
+		if got := selectionOf(strings.Fields(patterns)).Prefix; got != want {
+			t.Errorf("prefix of %q = %q, want %q", patterns, got, want)
+		}
+	}
+	if sel := selectionOf([]string{"a", "b*x"}); !sel.Match("a") || !sel.Match("b/x") || sel.Match("ab") {
+		t.Error("a name must match only itself, and a pattern its jobs")
+	}
+}
