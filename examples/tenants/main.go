@@ -16,13 +16,14 @@ import (
 	"time"
 	_ "time/tzdata" // users can name any zone, and a container image may have no tz database
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/plugins/postgres/postgresstore"
 	"github.com/anarchon-go/anarchon/storekit"
 )
+
+var timing = core.Timing{CatchUp: 8 * time.Hour}
 
 func main() {
 	url := os.Getenv("DATABASE_URL")
@@ -48,21 +49,33 @@ func run(ctx context.Context, url string, interval time.Duration) error {
 		return err
 	}
 	defer plugin.Close()
-	scheduler, err := core.New(plugin, core.Options{Timing: core.Timing{CatchUp: 8 * time.Hour}})
+	scheduler, err := core.New(plugin, core.Options{Timing: timing})
 	if err != nil {
 		return err
 	}
 	var polling sync.WaitGroup
 	defer polling.Wait()
-	polling.Go(func() { poll(ctx, scheduler, pool, interval) })
+	polling.Go(func() { poll(ctx, scheduler, postgresTable{pool}, interval, slog.Default()) })
 	return scheduler.Run(ctx)
 }
 
-// poll applies the table to the scheduler until ctx is done.
-func poll(ctx context.Context, s *core.Scheduler, pool *pgxpool.Pool, interval time.Duration) {
+const prefix = "schedule/"
+
+// poll applies the table to the scheduler until ctx is done. It logs each problem once, and again
+// only if the problem has disappeared in between.
+func poll(ctx context.Context, s *core.Scheduler, t table, interval time.Duration, log *slog.Logger) {
+	var logged map[string]bool
 	for ctx.Err() == nil {
-		if err := syncJobs(ctx, s, pool); err != nil && ctx.Err() == nil {
-			slog.Error("cannot apply all schedules", "error", err)
+		if rows, err := t.loadRows(ctx); err == nil {
+			current := map[string]bool{}
+			for _, err := range syncJobs(s, t, rows) {
+				if current[err.Error()] = true; !logged[err.Error()] && ctx.Err() == nil {
+					log.Error("cannot apply a schedule", "error", err)
+				}
+			}
+			logged = current
+		} else if ctx.Err() == nil { // keep the current jobs, because an empty list would remove them all
+			log.Error("cannot read the schedules", "error", err)
 		}
 		select {
 		case <-time.After(interval):
@@ -71,47 +84,63 @@ func poll(ctx context.Context, s *core.Scheduler, pool *pgxpool.Pool, interval t
 	}
 }
 
-// syncJobs makes the scheduler's jobs equal to the rows of the table.
-func syncJobs(ctx context.Context, s *core.Scheduler, pool *pgxpool.Pool) error {
-	rows, err := loadRows(ctx, pool)
-	if err != nil {
-		return err // keep the current jobs, because an empty list would remove them all
-	}
-	jobs, errs := make([]core.Job, len(rows)), make([]error, len(rows))
-	for i, r := range rows {
-		jobs[i] = core.Job{Name: fmt.Sprint("schedule/", r.ID), Handler: r.deliver(pool)}
-		if r.RemindAt != nil {
-			jobs[i].Schedule = core.At(*r.RemindAt)
+// syncJobs makes the scheduler's jobs equal to the rows, and returns an error for each bad row.
+func syncJobs(s *core.Scheduler, t table, rows []row) (errs []error) {
+	jobs := []core.Job{cleanupJob(s)}
+	for _, r := range rows {
+		if job, err := r.job(); err != nil {
+			errs = append(errs, fmt.Errorf("row %d: %w", r.ID, err))
 		} else {
-			jobs[i].Start = r.StartsAt
-			jobs[i].Schedule, errs[i] = core.ParseSchedule(r.Schedule, time.UTC)
+			job.Handler = deliver(t, r.ID)
+			jobs = append(jobs, job)
 		}
 	}
-	return errors.Join(append(errs, s.Sync("schedule/", jobs))...)
-}
-
-// row is a row of the table schedules.
-type row struct {
-	ID                        int64
-	Tenant, Message, Schedule string
-	RemindAt                  *time.Time
-	StartsAt                  time.Time
-}
-
-// loadRows omits the reminders that are well past CatchUp, so that Sync removes their jobs.
-func loadRows(ctx context.Context, pool *pgxpool.Pool) ([]row, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	rows, _ := pool.Query(ctx, `SELECT id, tenant, message, coalesce(schedule, ''), remind_at, starts_at
-		FROM schedules WHERE remind_at IS NULL OR remind_at > now() - interval '1 day'`)
-	return pgx.CollectRows(rows, pgx.RowToStructByPos[row]) // also returns the error of Query
-}
-
-// deliver returns the row's handler, which stands in for sending the message.
-func (r row) deliver(pool *pgxpool.Pool) core.Handler {
-	return func(ctx context.Context, run core.Run) error {
-		_, err := pool.Exec(ctx, `INSERT INTO deliveries VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING`,
-			r.ID, run.ScheduledAt, r.Tenant, r.Message)
-		return err
+	err := s.Sync(prefix, jobs)
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		return append(errs, joined.Unwrap()...)
+	} else if err != nil {
+		return append(errs, err)
 	}
+	return errs
+}
+
+// job returns the row's job, without a handler.
+func (r row) job() (core.Job, error) {
+	if r.RemindAt != nil {
+		// A moved reminder is a new job, so a run at its old time cannot supersede an earlier new time.
+		name := fmt.Sprintf("%s%d/%d", prefix, r.ID, r.RemindAt.UnixMilli())
+		return core.Job{Name: name, Schedule: core.At(*r.RemindAt)}, nil
+	}
+	schedule, err := core.ParseSchedule(r.Schedule, time.UTC)
+	return core.Job{Name: fmt.Sprint(prefix, r.ID), Schedule: schedule, Start: r.StartsAt}, err
+}
+
+// deliver returns the handler of a row. The handler reads the row again, because this replica may
+// not have seen yet that the row was changed or deleted.
+func deliver(t table, id int64) core.Handler {
+	return func(ctx context.Context, run core.Run) error {
+		r, found, err := t.loadRow(ctx, id)
+		if err != nil || !found {
+			return err
+		}
+		job, err := r.job()
+		if err != nil || job.Name != run.Job {
+			return err
+		}
+		slot := run.ScheduledAt
+		if isDue := job.Schedule.Prev(slot).Equal(slot) && !slot.Before(job.Start); !isDue && !run.Manual {
+			return nil
+		}
+		return t.send(ctx, r, slot)
+	}
+}
+
+// cleanupJob returns the job that forgets the jobs that have left the table, and deletes them a day
+// later. It is passed to Sync with the rows, so a replica that has not read the table cannot run it.
+func cleanupJob(s *core.Scheduler) core.Job {
+	return core.Job{Name: prefix + "cleanup", Schedule: core.Every(24 * time.Hour), Handler: func(ctx context.Context, _ core.Run) error {
+		_, forgetErr := s.ForgetRemoved(ctx, prefix)
+		_, pruneErr := s.Prune(ctx, prefix, 12*time.Hour)
+		return errors.Join(forgetErr, pruneErr)
+	}}
 }

@@ -9,6 +9,9 @@ CREATE TABLE schedules (
     CHECK ((schedule IS NULL) <> (remind_at IS NULL))
 );
 
+-- Lets a poll skip the old reminders.
+CREATE INDEX ON schedules (remind_at);
+
 -- The primary key makes a repeated run harmless.
 CREATE TABLE deliveries (
     schedule_id bigint,
