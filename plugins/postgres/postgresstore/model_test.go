@@ -1,6 +1,7 @@
 package postgresstore
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"testing"
@@ -20,6 +21,12 @@ func TestAgainstModel(t *testing.T) {
 	}
 	shared.URL(t) // Skip the test if there is no server.
 	modelwalk.Compare(t, suite, modelwalk.LeaseAnswers(append(modelwalk.ControlAnswers(), newestBelowHighest)...))
+}
+
+// TestPruneAgainstModel is like TestAgainstModel, but also prunes jobs.
+func TestPruneAgainstModel(t *testing.T) {
+	shared.URL(t) // Skip the test if there is no server.
+	modelwalk.ComparePrune(t, modelwalk.Suite{Seeds: 4, Steps: 300, New: newWalk})
 }
 
 var everyFault = flag.Bool("every-fault", false, "let the walk look for every fault of the model")
@@ -116,13 +123,26 @@ func (w *schemaWalk) openInstances() {
 }
 
 func (w *schemaWalk) openInstance(ns *modelwalk.Namespace) {
-	ns.Instances = []modelwalk.Backend{open(w.t, w.settings(ns), w.clock.use, func(b *Backend) { b.bulkThreshold = w.fewest })}
+	b := open(w.t, w.settings(ns), w.clock.use, func(b *Backend) { b.bulkThreshold = w.fewest })
+	ns.Instances = []modelwalk.Backend{walkedBackend{b, func() { w.CompareUnfinished(ns) }}}
+}
+
+// walkedBackend shortens leases before a prune, because the walk calls the model's Jobs to choose
+// the request; see compareJobs.
+type walkedBackend struct {
+	*Backend
+	shortenLeases func()
+}
+
+func (b walkedBackend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneAnswer, error) {
+	b.shortenLeases()
+	return b.Backend.Prune(ctx, q)
 }
 
 // disruptions returns the steps that restart an instance and that set the clock wrong by hours.
 func (w *schemaWalk) disruptions() []modelwalk.Step {
 	reopen := func(ns *modelwalk.Namespace) {
-		b := ns.Instances[0].(*Backend)
+		b := ns.Instances[0].(walkedBackend)
 		if err := b.Close(w.t.Context()); err != nil {
 			testerr.Fatal(w.t, err)
 		}
