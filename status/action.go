@@ -138,16 +138,6 @@ func (h *handler) checkJob(ctx context.Context, job string) error {
 	return nil
 }
 
-// localJob returns the job's status on this instance, or nil if this instance does not have it.
-func (h *handler) localJob(name string) *core.JobStatus {
-	for _, j := range h.scheduler.Jobs() {
-		if j.Name == name {
-			return &j
-		}
-	}
-	return nil
-}
-
 // authorize reports whether the action exists and the visitor may perform it. If not, it writes an
 // error response.
 func (h *handler) authorize(w http.ResponseWriter, r *http.Request, visitor Visitor, do, job string) bool {

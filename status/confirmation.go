@@ -79,7 +79,7 @@ func allJobsActions(rows []*row, namespacePaused, leases bool, visitor Visitor) 
 		return nil
 	}
 	acts = append(acts, choice{Do: "pause", Text: "Pause all…", Link: link("do", "pause")})
-	if namespacePaused || slices.ContainsFunc(rows, func(r *row) bool { return r.Paused() && r.ActivePause().IsForAll() }) {
+	if namespacePaused || slices.ContainsFunc(rows, func(r *row) bool { return r.isPaused && r.ActivePause().IsForAll() }) {
 		acts = append(acts, choice{Do: "resume", Text: "Resume all…", Link: link("do", "resume")})
 	}
 	return acts

@@ -127,8 +127,9 @@ func (p *page) addCounts(rows []*row, f filter) {
 		{Show: "look", Text: "failing", Kind: stateFailed}, {Show: "running", Text: "running", Kind: stateRunning},
 		{Show: "paused", Text: "paused", Kind: statePaused}, {Show: "gone", Text: "inactive for a week", Kind: stateInactive}, {Show: "", Text: "jobs"},
 	} {
+		show := stateFilters[c.Show]
 		for _, r := range rows {
-			if stateFilters[c.Show](r) {
+			if show(r) {
 				c.N++
 			}
 		}

@@ -42,15 +42,13 @@ type row struct {
 	unknownJob bool // neither the store nor this instance has a job with this name
 	needsRead  bool // the row shows an earlier time, because the job was read long ago
 
-	State string
-	Why   string // why the job needs attention; empty if it does not
-	When  int64  // when the state began, or the slot that is missed or overdue
+	State    string
+	Why      string // why the job needs attention; empty if it does not
+	isPaused bool   // the result of Paused, which each request needs for every row
+	When     int64  // when the state began, or the slot that is missed or overdue
 	// EarlierFailure is the failed run that Why describes if the job is now paused or running again,
 	// or if an older slot was run again since.
 	EarlierFailure *overview.Result
-
-	nameIndex, rank int   // sort keys by name and by priority, precomputed because each request sorts thousands of rows
-	next            int64 // the next slot; [store.MaxSlot] if none is known
 }
 
 // Name is the job's name.
@@ -94,7 +92,7 @@ func (r *row) LacksRun() bool { return r.Why == missedText || r.Why == overdueTe
 // classify sets State, Why and When from the job's current or last run.
 func (r *row) classify(lease bool) {
 	last := &r.Last
-	r.Why, r.EarlierFailure = "", nil
+	r.Why, r.EarlierFailure, r.isPaused = "", nil, r.Paused()
 	r.When = cmp.Or(last.EndedAt, last.StartedAt, r.Newest)
 	switch {
 	case !lease && last.Status == store.StatusRunning && !r.runsHere():
@@ -265,12 +263,24 @@ func (r *row) priority() int {
 	return 2
 }
 
-// sortOrders maps the query parameter "order" to a comparison function.
-var sortOrders = map[string]func(a, b *row) int{
-	"":     func(a, b *row) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.next, b.next)) },
-	"name": func(a, b *row) int { return 0 },
-	"next": func(a, b *row) int { return cmp.Compare(a.next, b.next) },
-	"last": func(a, b *row) int { return cmp.Compare(b.Newest, a.Newest) },
+// sortKey is a row's position in an order. Sorting the keys is much faster than sorting the rows, which
+// are scattered in memory.
+type sortKey struct{ first, second int64 }
+
+// sortOrders maps the query parameter "order" to the key of a row. Rows with equal keys are sorted by name.
+var sortOrders = map[string]func(*row) sortKey{
+	"":     func(r *row) sortKey { return sortKey{int64(r.priority()), r.nextSlot()} },
+	"name": func(r *row) sortKey { return sortKey{} },
+	"next": func(r *row) sortKey { return sortKey{first: r.nextSlot()} },
+	"last": func(r *row) sortKey { return sortKey{first: -r.Newest} },
+}
+
+// nextSlot returns the next slot, or [store.MaxSlot] if none is known.
+func (r *row) nextSlot() int64 {
+	if len(r.Next) == 0 {
+		return store.MaxSlot
+	}
+	return r.Next[0]
 }
 
 // filter selects and sorts the jobs in the list.
@@ -287,15 +297,19 @@ var stateFilters = map[string]func(*row) bool{
 	"running": func(r *row) bool {
 		return r.State == stateRunning || r.State == stateStarted || r.State == stateWaiting && !r.NeedsAttention()
 	},
-	"paused": func(r *row) bool { return r.Paused() },
+	"paused": func(r *row) bool { return r.isPaused },
 	"gone":   func(r *row) bool { return r.State == stateInactive },
 }
 
-// apply returns the rows that match the filter, in its sort order.
+// apply returns the rows that match the filter, in its sort order. rows must be sorted by name.
 func (f filter) apply(rows []*row) []*row {
-	show, words := stateFilters[f.Show], strings.Fields(strings.ToLower(f.Query))
-	found := make([]*row, 0, len(rows))
-	for _, r := range rows {
+	type match struct {
+		sortKey
+		index int
+	}
+	show, keyOf, words := stateFilters[f.Show], sortOrders[f.Order], strings.Fields(strings.ToLower(f.Query))
+	var matches []match
+	for i, r := range rows {
 		if !show(r) {
 			continue
 		}
@@ -304,10 +318,15 @@ func (f filter) apply(rows []*row) []*row {
 			text = r.searchText()
 		}
 		if !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(text, w) }) {
-			found = append(found, r)
+			matches = append(matches, match{keyOf(r), i})
 		}
 	}
-	by := sortOrders[f.Order]
-	slices.SortFunc(found, func(a, b *row) int { return cmp.Or(by(a, b), cmp.Compare(a.nameIndex, b.nameIndex)) })
+	slices.SortFunc(matches, func(a, b match) int {
+		return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.second, b.second), a.index-b.index)
+	})
+	found := make([]*row, len(matches))
+	for i, m := range matches {
+		found[i] = rows[m.index]
+	}
 	return found
 }

@@ -31,7 +31,7 @@ func (h *handler) historiesHidingFailures(ctx context.Context, c *jobsCache) map
 // buildRows builds a row for every job that is in the store and not forgotten, or on this instance.
 func (h *handler) buildRows(c *jobsCache, histories map[string][]store.Attempt) []*row {
 	l, now := c.result, c.result.asOf()
-	local := h.scheduler.Jobs()
+	local := h.local.all()
 	here := make(map[string]*core.JobStatus, len(local))
 	for i := range local {
 		here[local[i].Name] = &local[i]
@@ -59,17 +59,7 @@ func (h *handler) buildRows(c *jobsCache, histories map[string][]store.Attempt) 
 		}
 	}
 	slices.SortFunc(rows, func(a, b *row) int { return strings.Compare(a.Name(), b.Name()) })
-	for i, r := range rows {
-		r.setSortKeys(i)
-	}
 	return rows
-}
-
-func (r *row) setSortKeys(nameIndex int) {
-	r.nameIndex, r.rank, r.next = nameIndex, r.priority(), store.MaxSlot
-	if len(r.Next) > 0 {
-		r.next = r.Next[0]
-	}
 }
 
 // planAsRead is like plan for a state that was read at the store's time readAt. A job that was read long

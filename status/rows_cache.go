@@ -111,7 +111,6 @@ func (h *handler) showActions(r *http.Request, list *jobList, changed []string, 
 			continue
 		}
 		if one, _, l := h.loadJob(r, job, list.rows[i].local, list.refreshResult, slotsPerPage); l.err == nil {
-			one.setSortKeys(i)
 			list.rows[i] = one
 		}
 	}

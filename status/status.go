@@ -62,6 +62,7 @@ const (
 type handler struct {
 	opts        Options
 	rows        rowsCache
+	local       localCache
 	histories   *historyCache
 	scheduler   *core.Scheduler
 	crossOrigin *http.CrossOriginProtection
@@ -79,6 +80,6 @@ func New(s *core.Scheduler, o Options) http.Handler {
 	}
 	return &handler{
 		opts: o, scheduler: s, crossOrigin: http.NewCrossOriginProtection(),
-		rows: rowsCache{changed: map[string]int{}}, histories: newHistoryCache(s.Store()),
+		local: localCache{scheduler: s}, rows: rowsCache{changed: map[string]int{}}, histories: newHistoryCache(s.Store()),
 	}
 }
