@@ -21,7 +21,7 @@ func All() []kit.Check {
 		contractChecks,
 		describeChecks, claimChecks, fingerprintChecks, takenChecks, retryChecks, fenceChecks, leaseChecks, overlapChecks, manyRunsChecks, lateChecks, finishChecks,
 		attemptChecks, memoryChecks, historyChecks, recallChecks, jobListChecks, pauseChecks, pauseStateChecks,
-		controlSupportChecks, controlChecks, controlKeyChecks,
+		controlSupportChecks, controlChecks, controlKeyChecks, pruneSupportChecks, pruneChecks, pruneKeptChecks,
 		nameChecks, nameKeyChecks, removeChecks, errorChecks, batchChecks, killChecks, signalChecks,
 		linearChecks, exploreChecks,
 		freezeChecks, linkChecks, linkStateChecks, clockChecks, formatChecks, serverChecks, diskChecks, scarceChecks,

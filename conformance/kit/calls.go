@@ -85,6 +85,8 @@ func (r *Run) verbOf(request any) (verb string, needed bool) {
 		return "read of control records", false
 	case store.PutControlRequest:
 		return "write of control records", false
+	case store.PruneRequest:
+		return "prune", false
 	}
 	return "describe", false
 }
@@ -245,6 +247,8 @@ func checkAnswer(request, answer any, leases bool) string {
 		return checkControlRead(request.(store.GetControlRequest), a)
 	case store.PutControlAnswer:
 		return checkControlWrite(request.(store.PutControlRequest), a)
+	case store.PruneAnswer:
+		return checkPrune(request.(store.PruneRequest), a)
 	}
 	return ""
 }

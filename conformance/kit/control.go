@@ -15,7 +15,7 @@ import (
 var ErrNoControl = errors.New("not applicable: the plugin does not implement an optional call for control records")
 
 // RequireControl sends req, and ends the check as skipped if the subject returns
-// [store.ErrUnsupported]. The check must belong to the family "control".
+// [store.ErrUnsupported]. The check must belong to the family "control" or "prune".
 func (c *Client) RequireControl(req store.GetControlRequest) {
 	if c.SupportsControl(req) {
 		return

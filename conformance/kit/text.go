@@ -60,6 +60,10 @@ func show(x any) string {
 		return showControlWrite(x)
 	case store.PutControlAnswer:
 		return fmt.Sprintf("written %v", x.Written[:min(len(x.Written), shownControlRecords)]) + showNow(x.Now)
+	case store.PruneRequest:
+		return showPrune(x)
+	case store.PruneAnswer:
+		return fmt.Sprintf("%q", x.Kept[:min(len(x.Kept), shownControlRecords)]) + showNow(x.Now)
 	case store.Description:
 		return x.Product
 	case error:

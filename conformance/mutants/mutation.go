@@ -138,6 +138,7 @@ type (
 
 	getControl = call[store.GetControlRequest, store.GetControlAnswer]
 	putControl = call[store.PutControlRequest, store.PutControlAnswer]
+	prune      = call[store.PruneRequest, store.PruneAnswer]
 )
 
 // send forwards the call to the underlying store and keeps the result in c.
@@ -161,6 +162,8 @@ func (c *call[Q, A]) send() {
 		c.answer, c.err = store.GetControl(c.ctx, c.good, c.req)
 	case *putControl:
 		c.answer, c.err = store.PutControl(c.ctx, c.good, c.req)
+	case *prune:
+		c.answer, c.err = store.Prune(c.ctx, c.good, c.req)
 	}
 }
 

@@ -129,14 +129,17 @@ var controlMutants = []mutantSpec{
 		instead(func(*getControl) {})},
 }
 
-// versionOf returns the version of a control record in the underlying store, or 0.
-func (c *call[Q, A]) versionOf(key string) int64 {
+// record returns a control record of the underlying store, or the zero value.
+func (c *call[Q, A]) record(key string) store.ControlRecord {
 	a, _ := store.GetControl(c.ctx, c.good, store.GetControlRequest{Keys: []string{key}})
 	if len(a.Records) == 0 {
-		return 0
+		return store.ControlRecord{}
 	}
-	return a.Records[0].Version
+	return a.Records[0]
 }
+
+// versionOf returns the version of a control record in the underlying store, or 0.
+func (c *call[Q, A]) versionOf(key string) int64 { return c.record(key).Version }
 
 // conflicts reports whether the underlying store has another version of the record.
 func (c *call[Q, A]) conflicts(r store.ControlRecord) bool { return c.versionOf(r.Key) != r.Version }

@@ -80,6 +80,14 @@ var list = []Promise{
 	{"R-CONTROL-6", "Control records and jobs are separate: a control record creates no job and affects no claim, and a run changes no control record.", Lease},
 	{"R-CONTROL-7", "A lease backend implements both GetControl and PutControl or neither, and a claim-only backend implements neither.", All},
 
+	{"R-PRUNE-1", "A prune keeps a job that has an unfinished run, an active pause, or a slot or token that is not below Before, and reports the first of these reasons; the check and the deletion are one atomic step.", Lease},
+	{"R-PRUNE-2", "A prune keeps a job whose control record differs from the request's in version or value, and deletes only a record that equals the request's.", Lease},
+	{"R-PRUNE-3", "After a prune, nothing remains of the job's state, history, pause and control record, and repeating the prune succeeds.", Lease},
+	{"R-PRUNE-4", "Every instance treats a pruned job as one that never existed; if the name returns, its tokens are greater, and a repeated prune deletes nothing of the new job.", Lease},
+	{"R-PRUNE-5", "A prune changes no job that the request does not name.", Lease},
+	{"R-PRUNE-6", "A prune whose Before is in the store's future is invalid and deletes nothing.", Lease},
+	{"R-PRUNE-7", "A claim-only backend returns unsupported for Prune.", All},
+
 	{"R-LATE-1", "A first attempt that is more than MaxLate plus 10 s late on the store's clock is not granted; the claim returns late.", Lease},
 	{"R-LATE-2", "A first attempt that is more than MaxEarly early on the store's clock is not granted; the claim returns early.", Lease},
 	{"R-LATE-3", "A run that already has an attempt is never refused as late or early.", Lease},

@@ -77,6 +77,7 @@ func Judge(expected []Expected, results []kit.Result) Verdict {
 			}
 		case r.Outcome == kit.Skip && r.Reason == kit.ErrNoContract.Error():
 		case r.Outcome == kit.Skip && r.Check.Family() == "control" && strings.HasPrefix(r.Reason, kit.ErrNoControl.Error()):
+		case r.Outcome == kit.Skip && r.Check.Family() == "prune" && (r.Reason == kit.ErrNoPrune.Error() || strings.HasPrefix(r.Reason, kit.ErrNoControl.Error())):
 		case r.Outcome == kit.Skip:
 			v.Add("%s: skipped for a reason that is not allowed: %s", e.ID, r.Reason)
 		default:

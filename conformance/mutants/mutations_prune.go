@@ -1,0 +1,155 @@
+package mutants
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// pruneMutants have bugs in the deletion of jobs.
+var pruneMutants = []mutantSpec{
+	{"prune-unfinished", "a job is pruned although it has an unfinished run", lease, "R-PRUNE-1", "prune/in-use",
+		ignoreReason(store.KeepUnfinished, func(*prune, store.PruneJob) bool { return true })},
+	{"prune-paused", "the pause of a job that never ran does not prevent a prune", lease, "R-PRUNE-1", "prune/in-use",
+		ignoreReason(store.KeepPaused, func(c *prune, j store.PruneJob) bool { return !c.state(j.Job).Granted })},
+	{"prune-sorted-results", "the results of a prune are in name order", lease, "R-PRUNE-1", "prune/in-use",
+		before(func(c *prune) {
+			c.req.Jobs = slices.SortedFunc(slices.Values(c.req.Jobs), func(a, b store.PruneJob) int { return cmp.Compare(a.Job, b.Job) })
+		})},
+	{"prune-ignores-token", "a prune compares only the newest slot with Before", lease, "R-PRUNE-1", "prune/recent",
+		ignoreReason(store.KeepRecent, func(c *prune, j store.PruneJob) bool { return c.state(j.Job).Newest < c.req.Before })},
+	{"prune-ignores-slot", "a prune compares only the last token with Before", lease, "R-PRUNE-1", "prune/recent",
+		ignoreReason(store.KeepRecent, func(c *prune, j store.PruneJob) bool { return int64(c.state(j.Job).Last.Token) < c.req.Before })},
+	{"prune-inclusive", "a job is pruned if its slot or token equals Before", lease, "R-PRUNE-1", "prune/recent",
+		before(func(c *prune) { c.req.Before++ })},
+	{"prune-claim-unlocked", "a prune deletes a run that was granted after its check", lease, "R-PRUNE-1", "prune/race-claim",
+		checkThenDelete(store.KeepUnfinished)},
+	{"prune-pause-unlocked", "a prune deletes a pause that was set after its check", lease, "R-PRUNE-1", "prune/race-pause",
+		checkThenDelete(store.KeepPaused)},
+
+	{"prune-record-unlocked", "a prune deletes a control record that was written after its check", lease, "R-PRUNE-2", "prune/race-record",
+		checkThenDelete(store.KeepRecordChanged)},
+	{"prune-ignores-value", "a prune compares only the version of the control record", lease, "R-PRUNE-2", "prune/record",
+		ignoreReason(store.KeepRecordChanged, func(c *prune, j store.PruneJob) bool { return c.record(j.Record.Key).Version == j.Record.Version })},
+	{"prune-ignores-version", "a prune compares only the value of the control record", lease, "R-PRUNE-2", "prune/record",
+		ignoreReason(store.KeepRecordChanged, func(c *prune, j store.PruneJob) bool { return c.record(j.Record.Key).Value == j.Record.Value })},
+
+	{"prune-leaves-record", "a prune does not delete the control record", lease, "R-PRUNE-3", "prune/deletes",
+		before(func(c *prune) {
+			c.req.Jobs = slices.Clone(c.req.Jobs)
+			for i := range c.req.Jobs {
+				c.req.Jobs[i].Record = store.ControlRecord{}
+			}
+		})},
+	{"prune-leaves-history", "a prune does not delete the history", lease, "R-PRUNE-3", "prune/deletes",
+		func(r *rig) {
+			left := map[string][]store.Attempt{}
+			r.with(
+				after(func(c *finish) { left[c.req.Job] = first(1, append(c.attempts(c.req.Job), left[c.req.Job]...)) }),
+				after(func(c *history) {
+					if len(c.answer.Attempts) == 0 {
+						c.answer.Attempts = left[c.req.Job]
+					}
+				}))
+		}},
+	{"prune-leaves-pause", "a prune does not delete a pause that has ended", lease, "R-PRUNE-3", "prune/deletes",
+		instead(func(c *prune) {
+			job := c.req.Jobs[0].Job
+			wasPaused := c.state(job).Pause != store.Pause{}
+			if c.send(); wasPaused {
+				store.SetPause(c.ctx, c.good, store.PauseRequest{Job: job, Until: store.Forever, By: "ann"})
+				store.SetPause(c.ctx, c.good, store.PauseRequest{Job: job, By: "ann"})
+			}
+		})},
+
+	{"prune-cached-job", "a process refuses slots from its cache after another process has pruned the job", lease, "R-PRUNE-4", "prune/returns",
+		func(r *rig) {
+			newest := map[*process]run{}
+			r.with(on(store.VerdictWon, func(c *claim) {
+				if cached := newest[c.by]; cached.job == c.req.Job && cached.slot > c.req.Slot {
+					c.answer = store.ClaimAnswer{Verdict: store.VerdictSuperseded, Slot: cached.slot, Now: c.answer.Now}
+					return
+				}
+				newest[c.by] = run{c.req.Job, c.req.Slot}
+			}))
+		}},
+	{"prune-repeated", "a repeated prune deletes a job that has returned", lease, "R-PRUNE-4", "prune/returns",
+		ignoreReason(store.KeepRecent, func(*prune, store.PruneJob) bool { return true })},
+
+	{"prune-by-prefix", "a prune also deletes the jobs whose names begin with the name and a dot", lease, "R-PRUNE-5", "prune/neighbours",
+		after(func(c *prune) {
+			all, _ := store.Jobs(c.ctx, c.good, store.JobsRequest{Limit: store.MaxHistory})
+			for _, s := range all.Jobs {
+				if strings.HasPrefix(s.Job, c.req.Jobs[0].Job+".") {
+					store.Prune(c.ctx, c.good, store.PruneRequest{Before: c.req.Before, Jobs: []store.PruneJob{{Job: s.Job}}})
+				}
+			}
+		})},
+	{"prune-without-namespace", "a prune deletes the job in every namespace", lease, "R-NAME-2", "prune/neighbours",
+		func(r *rig) {
+			used := map[store.Store]bool{}
+			r.with(after(func(c *claim) { used[c.good] = true }), after(func(c *prune) {
+				for s := range used {
+					store.Prune(c.ctx, s, c.req)
+				}
+			}))
+		}},
+
+	{"prune-future", "a prune accepts a time in the store's future", lease, "R-PRUNE-6", "prune/invalid",
+		before(func(c *prune) { c.req.Before = min(c.req.Before, c.by.rig.options.Now().UnixMilli()) })},
+	{"prune-validated-late", "the job that precedes an invalid job is pruned", lease, "R-ERROR-1", "prune/invalid",
+		before(func(c *prune) {
+			store.Prune(c.ctx, c.good, store.PruneRequest{Before: c.req.Before, Jobs: first(1, c.req.Jobs)})
+		})},
+
+	{"prune-pretended", "a claim-only backend reports every job as pruned", claimOnly, "R-PRUNE-7", "prune/unsupported",
+		instead(func(c *prune) { c.answer.Kept = make([]store.KeepReason, len(c.req.Jobs)) })},
+}
+
+// state returns the job's state in the underlying store, or the zero value.
+func (c *call[Q, A]) state(job string) store.JobState {
+	a, _ := store.Jobs(c.ctx, c.good, store.JobsRequest{Jobs: []string{job}})
+	return append(a.Jobs, store.JobState{})[0]
+}
+
+// ignoreReason deletes the jobs that were kept for the reason, if ignore returns true for them.
+func ignoreReason(reason store.KeepReason, ignore func(*prune, store.PruneJob) bool) mutation {
+	return instead(func(c *prune) {
+		c.send()
+		for i, kept := range c.answer.Kept {
+			if kept == reason && ignore(c, c.req.Jobs[i]) {
+				forcePrune(c, c.req.Jobs[i])
+				c.answer.Kept[i] = 0
+			}
+		}
+	})
+}
+
+// checkThenDelete checks the first job of a prune, waits, and then deletes the job even if the
+// reason has come to apply.
+func checkThenDelete(reason store.KeepReason) mutation {
+	return instead(func(c *prune) {
+		j := c.req.Jobs[0]
+		s := c.state(j.Job)
+		passed := !s.Unfinished && s.Pause == store.Pause{} && c.record(j.Record.Key) == j.Record
+		time.Sleep(5 * time.Millisecond)
+		if c.send(); c.err == nil && passed && c.answer.Kept[0] == reason {
+			forcePrune(c, j)
+			c.answer.Kept[0] = 0
+		}
+	})
+}
+
+// forcePrune removes the reasons to keep a job, and then prunes the job.
+func forcePrune(c *prune, j store.PruneJob) {
+	for _, r := range c.runs(j.Job) {
+		c.good.Finish(c.ctx, store.FinishRequest{Job: j.Job, Slot: r.Slot, Token: r.Token, Outcome: store.OutcomeInterrupted})
+	}
+	store.SetPause(c.ctx, c.good, store.PauseRequest{Job: j.Job, By: "nobody"})
+	time.Sleep(2 * time.Millisecond) // the store's clock must pass the last token
+	j.Record = c.record(j.Record.Key)
+	store.Prune(c.ctx, c.good, store.PruneRequest{Before: c.by.rig.options.Now().UnixMilli(), Jobs: []store.PruneJob{j}})
+}
