@@ -144,7 +144,7 @@ func (f *facts) controlPrivilegesMessage(schema string) string {
 		f.role, controlTable, withoutControl, controlGrant(schema, f.role))
 }
 
-// controlGrant returns the statement that lets a role use and prune control records.
+// controlGrant returns the statement that lets a role use control records.
 func controlGrant(schema, role string) string {
-	return fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %s.%s TO %s", quoteName(schema), controlTable, quoteName(role))
+	return fmt.Sprintf("GRANT SELECT, INSERT, UPDATE ON %s.%s TO %s", quoteName(schema), controlTable, quoteName(role))
 }

@@ -106,7 +106,6 @@ func TestControlAfterUpgrade(t *testing.T) {
 	a.exec(toRevision5)
 	role := a.role()
 	a.exec(sqlTemplates{schema: set.schema}.grants(role))
-	a.exec("REVOKE DELETE ON job FROM " + quoteName(role))
 	b := open(t, set.as(t, role))
 	expectNoControl(t, b, remedy)
 	exerciseAll(t, b, b)

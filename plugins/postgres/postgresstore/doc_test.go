@@ -42,8 +42,8 @@ func TestPageSQL(t *testing.T) {
 	a.exec("REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA " + quoteName(set.schema) + " FROM PUBLIC")
 	names := strings.NewReplacer("SCHEMA anarchon", "SCHEMA "+quoteName(set.schema), "anarchon.", quoteName(set.schema)+".", "TO app;", "TO "+quoteName(role)+";")
 	blocks := regexp.MustCompile("(?s)```sql\n(.*?)```").FindAllStringSubmatch(string(text), -1)
-	if len(blocks) != 2 {
-		t.Fatalf("the page has %d blocks of SQL; want the grants and how to read the history", len(blocks))
+	if len(blocks) != 3 {
+		t.Fatalf("the page has %d blocks of SQL; want the grants, the grant for pruning, and how to read the history", len(blocks))
 	}
 	run := func(i int) {
 		t.Helper()
@@ -52,6 +52,7 @@ func TestPageSQL(t *testing.T) {
 	run(0)
 	service := open(t, set.as(t, role))
 	exerciseAll(t, service, owner)
-	mustPrune(t, service, pruneOf(1, "reports/old"), 0)
 	run(1)
+	mustPrune(t, service, pruneOf(1, "reports/old"), 0)
+	run(2)
 }

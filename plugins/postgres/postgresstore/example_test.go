@@ -23,8 +23,8 @@ func ExampleSetupSQL() {
 	// Output:
 	// GRANT USAGE ON SCHEMA "anarchon" TO "billing";
 	// GRANT SELECT ON "anarchon".meta TO "billing";
-	// GRANT SELECT, INSERT, UPDATE, DELETE ON "anarchon".job TO "billing";
+	// GRANT SELECT, INSERT, UPDATE ON "anarchon".job TO "billing";
 	// GRANT SELECT, INSERT, UPDATE, DELETE ON "anarchon".attempt TO "billing";
 	// GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA "anarchon" TO "billing";
-	// GRANT SELECT, INSERT, UPDATE, DELETE ON "anarchon".control_record TO "billing";
+	// GRANT SELECT, INSERT, UPDATE ON "anarchon".control_record TO "billing";
 }

@@ -29,10 +29,11 @@ func (t sqlTemplates) grants(role string) string {
 	s, r := quoteName(t.schema), quoteName(role)
 	return fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s;\n", s, r) +
 		fmt.Sprintf("GRANT SELECT ON %s.meta TO %s;\n", s, r) +
-		fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %s.job TO %s;\n", s, r) +
+		fmt.Sprintf("GRANT SELECT, INSERT, UPDATE ON %s.job TO %s;\n", s, r) +
 		fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %s.attempt TO %s;\n", s, r) +
 		fmt.Sprintf("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA %s TO %s;\n", s, r) +
-		ignoreMissingTable(controlGrant(t.schema, role))
+		ignoreMissingTable(controlGrant(t.schema, role)) +
+		"-- Only for a role that prunes jobs: " + pruneGrant(t.schema, role) + ";\n"
 }
 
 // ignoreMissingTable wraps a grant so that it also succeeds on a schema of an earlier revision. The
@@ -46,8 +47,8 @@ func ignoreMissingTable(grant string) string {
 }
 
 // GrantsSQL returns the statements that let a role use an existing schema. They grant every
-// privilege that the plugin needs, and none to alter the schema. An error is a
-// [store.InvalidError].
+// privilege that running jobs needs, and none to alter the schema. A comment has the
+// additional grant for pruning jobs. An error is a [store.InvalidError].
 func GrantsSQL(schema, role string) (string, error) {
 	if err := errors.Join(checkSchema(schema), checkRole(role)); err != nil {
 		return "", err

@@ -64,3 +64,8 @@ func (b *Backend) prunePrefix(ctx context.Context, before int64, jobs []store.Pr
 	}
 	return answer, err
 }
+
+// pruneGrant returns the statement that lets a role prune jobs. prune_v7 has it in its error too.
+func pruneGrant(schema, role string) string {
+	return fmt.Sprintf("GRANT DELETE ON %s.job, %[1]s.%s TO %s", quoteName(schema), controlTable, quoteName(role))
+}

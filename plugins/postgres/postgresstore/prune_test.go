@@ -209,7 +209,7 @@ func TestPruneNamesTheMissingPermission(t *testing.T) {
 			open(t, set)
 			a := newAdmin(t, set)
 			role := a.role()
-			a.exec(sqlTemplates{schema: set.schema}.grants(role) + strings.ReplaceAll(test.beforeStart, "$ROLE", quoteName(role)))
+			a.exec(sqlTemplates{schema: set.schema}.grants(role) + pruneGrant(set.schema, role) + ";" + strings.ReplaceAll(test.beforeStart, "$ROLE", quoteName(role)))
 			b := open(t, set.as(t, role))
 			a.exec(test.afterStart)
 			q := pruneOf(oldTime+1, addOldJobs(a, 1, 1)...)
@@ -243,7 +243,7 @@ func TestPruneAfterUpgrade(t *testing.T) {
 			a := newAdmin(t, set)
 			role := a.role()
 			a.exec(downgrade)
-			a.exec(sqlTemplates{schema: set.schema}.grants(role))
+			a.exec(sqlTemplates{schema: set.schema}.grants(role) + pruneGrant(set.schema, role))
 			b := open(t, set.as(t, role))
 			if w := behindWarning(b); !strings.Contains(w, withoutPrune) || strings.Contains(w, withoutControl) {
 				t.Errorf("the warning is %q", w)
