@@ -51,7 +51,8 @@ is read-only: it claims nothing and does not create a store.
 Without job names it also lists the jobs: schedule, last run, next slot, pause, and the
 slots that did not run, with the reason. That covers one day or the last -n attempts, as
 far as the history reaches. -overview shows only this list, for the named jobs or for all.
-In a job name, * matches any text.
+Without -overview, a list of more than 5000 recurring jobs covers only the time since
+each job's last run. In a job name, * matches any text.
 
 With -follow it keeps running and prints each attempt when it starts and when it ends.
 With -json each line is one JSON object: {"unfinished": …} or {"attempt": …}, and with
