@@ -51,9 +51,6 @@ func (w *Walk) prune(ns *Namespace) {
 		if states[i].Granted {
 			w.Counts["pruned a job that ran"]++
 		}
-		if w.AfterPrune != nil {
-			w.AfterPrune(ns, q.Jobs[i].Job)
-		}
 	}
 }
 
@@ -63,23 +60,19 @@ func (w *Walk) pruneRequest(ns *Namespace) (q store.PruneRequest, states []store
 	m, keys := w.references[0].store.Namespace(ns.Name), w.Rand.Perm(len(controlKeys))
 	for n, i := range w.Rand.Perm(len(w.Jobs))[:1+w.Rand.IntN(min(4, len(w.Jobs)))] {
 		q.Jobs = append(q.Jobs, store.PruneJob{Job: w.Jobs[i], Record: w.pruneRecord(m, controlKeys[keys[n]])})
-		states = append(states, w.recallJob(ns, w.Jobs[i]))
+		states = append(states, w.recallJob(ns, m, w.Jobs[i]))
 	}
 	now, slot, token := w.clock.Now(), states[0].Newest, int64(states[0].Last.Token)
 	q.Before = max(1, Pick(w.Rand, []int64{now, now, now, now + 1, now - w.Rand.Int64N(600_000), slot, slot + 1, token, token + 1}))
 	return q, states
 }
 
-// recallJob returns the backend's state of a job, or the zero value. The models receive the request
-// too, because a recall shortens leases after the clock went back.
-func (w *Walk) recallJob(ns *Namespace, job string) store.JobState {
-	q := store.JobsRequest{Jobs: []string{job}}
-	got, gotErr := Pick(w.Rand, ns.Instances).Jobs(w.t.Context(), q)
-	w.check(ns, func(_ *reference, m *model.Store) error {
-		want, err := m.Jobs(w.t.Context(), q)
-		return difference(q, len(got.Jobs), gotErr, len(want.Jobs), err)
-	})
-	return append(got.Jobs, store.JobState{})[0]
+// recallJob returns the correct model's state of a job, or the zero value. A recall shortens the
+// model's leases after the clock went back, so Unfinished first does the same in the backend.
+func (w *Walk) recallJob(ns *Namespace, m *model.Store, job string) store.JobState {
+	w.CompareUnfinished(ns, job)
+	a, _ := m.Jobs(w.t.Context(), store.JobsRequest{Jobs: []string{job}})
+	return append(a.Jobs, store.JobState{})[0]
 }
 
 // pruneRecord returns no record, the stored record, or one that differs from it.

@@ -91,8 +91,6 @@ type Walk struct {
 	AcceptClaim func(m *model.Store, q store.ClaimRequest, got store.ClaimAnswer) bool
 	// AfterClaim, if not nil, is called for each claim after its batch was compared.
 	AfterClaim func(ns *Namespace, q store.ClaimRequest, got store.ClaimAnswer)
-	// AfterPrune, if not nil, is called for each job that a prune has deleted.
-	AfterPrune func(ns *Namespace, job string)
 	// AdjustJob, if not nil, may change the model's state of a job before the comparison.
 	AdjustJob func(ns *Namespace, got store.JobState, want *store.JobState)
 	// AdjustUnfinished, if not nil, may change the model's run before the comparison.
