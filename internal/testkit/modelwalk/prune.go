@@ -14,6 +14,7 @@ func ComparePrune(t *testing.T, s Suite) {
 	newWalk := s.New
 	s.New = func(t testing.TB, p Params) *Walk {
 		w := newWalk(t, p)
+		w.Mix.Pause *= 3 // otherwise few of the jobs to prune are paused
 		w.Mix.Extra = append(w.Mix.Extra, Step{Weight: 12, Do: w.prune}, Step{Weight: 6, Do: w.finishAll})
 		return w
 	}
