@@ -2,9 +2,11 @@ package core
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
@@ -33,6 +35,9 @@ func (s *Scheduler) ForgetRemoved(ctx context.Context, prefix string) (forgotten
 // forgotten, or that has an unfinished run, an active pause or an open trigger request. The command
 // anarchon prune shows the reasons.
 //
+// Choose an olderThan of several hours or more. Instances register their jobs every hour, so a job
+// that was forgotten by mistake, for example during a rollout, then reappears before it is deleted.
+//
 // Prune reads the state of all jobs of the namespace. After an error, repeating the call is safe and
 // completes the deletion. The error matches store.ErrUnsupported if the store cannot delete jobs.
 func (s *Scheduler) Prune(ctx context.Context, prefix string, olderThan time.Duration) (pruned int, err error) {
@@ -49,5 +54,10 @@ func (s *Scheduler) prefixError(prefix string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("core: jobs with the prefix %q: %w", clipName(prefix), s.explainUnsupported(err))
+	if desc := s.description(); errors.Is(err, store.ErrUnsupported) && desc.Kind != store.KindClaimOnly {
+		err = fmt.Errorf("the plugin for %s, or the store's schema, is too old for the operation; update it: %w", desc.Product, err)
+	} else {
+		err = s.explainUnsupported(err)
+	}
+	return fmt.Errorf("core: jobs with the prefix %q: %w", clipName(prefix), err)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"runtime"
@@ -17,6 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/testkit/budget"
+	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
 const day = 24 * time.Hour
@@ -156,6 +158,34 @@ func TestJobsThatLeftTheTableAreDeleted(t *testing.T) {
 		time.Sleep(2 * day)
 		if n := storedJobs(t, st); n != 1 {
 			t.Errorf("the store holds %d jobs, want only the cleanup job", n)
+		}
+	})
+}
+
+func TestStoreThatCannotPruneStillSends(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		st := &wrap.Store{To: coretest.NewStore(store.KindLease), By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+			if _, prunes := request.(store.PruneRequest); prunes {
+				return nil, store.ErrUnsupported
+			}
+			return call(ctx)
+		}}
+		tab := newMemoryTable()
+		startReplica(t, st, tab, time.Hour, discard)
+		for id := range int64(4) {
+			tab.replace(reminder(id, 2*time.Hour))
+			time.Sleep(day)
+			if sent := tab.replace(); sent[id] != 1 {
+				t.Errorf("day %d: messages by row = %v", id, sent)
+			}
+		}
+		s, err := core.New(st, core.Options{Logger: discard})
+		if err != nil {
+			t.Fatal(err)
+		}
+		// The request reaches the store only if the replica has forgotten a job.
+		if _, err := s.Prune(t.Context(), prefix, 0); !errors.Is(err, store.ErrUnsupported) || !strings.Contains(err.Error(), "schema") {
+			t.Errorf("Prune: %v, want an error that says what to update", err)
 		}
 	})
 }

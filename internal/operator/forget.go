@@ -11,8 +11,8 @@ import (
 )
 
 // Forget hides jobs from tools until their next registration or grant. It deletes nothing; see
-// [Operator.Prune]. The error matches store.ErrUnsupported if the store
-// keeps no control records, and is a [PartialError] if only some jobs were forgotten.
+// [Operator.Prune]. The error matches store.ErrUnsupported if the store keeps no control records, and
+// is a [PartialError] if only some jobs were forgotten.
 func (o Operator) Forget(ctx context.Context, jobs ...string) error {
 	if err := checkNames(jobs); err != nil {
 		return err
@@ -56,7 +56,7 @@ func (o Operator) ForgetRemoved(ctx context.Context, sel Selection) (forgotten i
 }
 
 func needsForgetting(j *storedJob, now int64) bool {
-	return (j.record.ForgottenAt == 0 || j.ranSinceForgotten()) && !j.state.Unfinished && !isNew(&j.record, now)
+	return !j.unreadable && (j.record.ForgottenAt == 0 || j.ranSinceForgotten()) && !j.state.Unfinished && !isNew(&j.record, now)
 }
 
 func isNew(record *control.Job, now int64) bool {

@@ -3,6 +3,7 @@ package operator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +15,10 @@ import (
 // CommandRecordPrefix, followed by a job's name, is the key of the record that anarchon cron keeps
 // for the job. Prune deletes that record too.
 const CommandRecordPrefix = "cron/command/"
+
+// maxSkippedJobs is the number of failing jobs that ends a prune, because so many probably have a
+// common cause.
+const maxSkippedJobs = 32
 
 // PruneOptions selects the jobs that [Operator.Prune] deletes.
 type PruneOptions struct {
@@ -34,18 +39,22 @@ type PruneResult struct {
 }
 
 // Prune deletes the selected jobs that were forgotten long enough ago; see [evaluatePrune]. It works
-// page by page and sends one request at a time. Repeating an interrupted call completes it. The
-// error matches [store.ErrUnsupported] if the store cannot delete jobs.
+// page by page and sends one request at a time. Repeating an interrupted call completes it. A job
+// that the store fails to delete is skipped, and is named in the error after the others are deleted.
+// The error matches [store.ErrUnsupported] if the store cannot delete jobs.
 func (o Operator) Prune(ctx context.Context, opts PruneOptions) (PruneResult, error) {
 	if opts.OlderThan < 0 {
 		return PruneResult{}, &store.InvalidError{Field: "age", Value: opts.OlderThan.String(), Rule: "0 or more"}
 	}
-	p := pruner{store: o.Store, PruneOptions: opts}
+	p := pruner{store: o.Store, PruneOptions: opts, unknown: map[string]bool{}}
 	err := scanJobs(ctx, o.Store, opts.Jobs, func(jobs []storedJob, now int64) error { return p.prunePage(ctx, jobs, now) })
+	if _, isListing := errors.AsType[unrecordedError](err); err == nil || isListing && ctx.Err() == nil {
+		err = p.skippedError() // a job without a record is not forgotten, so the scan missed none to delete
+	}
 	switch {
 	case err == nil || opts.Preview:
-	case p.unknown > 0:
-		err = &incompleteError{fmt.Sprintf("jobs deleted: %d; jobs whose outcome is unknown: %d", p.pruned, p.unknown), err}
+	case len(p.unknown) > 0:
+		err = &incompleteError{fmt.Sprintf("jobs deleted: %d; jobs whose outcome is unknown: %d", p.pruned, len(p.unknown)), err}
 	case p.pruned > 0:
 		err = &incompleteError{fmt.Sprintf("jobs deleted: %d", p.pruned), err}
 	}
@@ -69,7 +78,9 @@ type pruner struct {
 	PruneOptions
 	store   store.Store
 	pruned  int
-	unknown int // the jobs of a request whose outcome is unknown
+	unknown map[string]bool // the jobs that a failed request may have deleted
+	skipped int             // the jobs whose own request failed
+	skipErr error           // the error of the first skipped job
 }
 
 func (p *pruner) prunePage(ctx context.Context, jobs []storedJob, now int64) error {
@@ -123,27 +134,62 @@ func pruneRequests(before int64, jobs []store.PruneJob) (requests []store.PruneR
 }
 
 func (p *pruner) deleteJobs(ctx context.Context, req store.PruneRequest) error {
-	if err := ctx.Err(); err != nil {
-		return notApplied{err}
+	outcomes := make(map[string]store.KeepReason, len(req.Jobs))
+	err := splitter[store.PruneJob]{
+		send: func(jobs []store.PruneJob) error {
+			return p.sendRequest(ctx, store.PruneRequest{Before: req.Before, Jobs: jobs}, outcomes)
+		},
+		probe: func() error { // every job that was ever granted a run is too recent for this request
+			_, err := store.Prune(ctx, p.store, store.PruneRequest{Before: 1, Jobs: []store.PruneJob{{Job: probeJob}}})
+			return err
+		},
+		skip: p.skipJob,
+	}.sendAll(ctx, req.Jobs)
+	var commandKeys []string
+	for _, j := range req.Jobs {
+		if kept, known := outcomes[j.Job]; known {
+			if kept == 0 {
+				commandKeys = append(commandKeys, CommandRecordPrefix+j.Job)
+			}
+			err = cmp.Or(err, p.report(j.Job, keepReasonOf(kept)))
+		}
 	}
+	return cmp.Or(err, p.deleteCommandRecords(ctx, req.Before, commandKeys))
+}
+
+// sendRequest sends one request, and adds its results to outcomes or its jobs to p.unknown.
+func (p *pruner) sendRequest(ctx context.Context, req store.PruneRequest, outcomes map[string]store.KeepReason) error {
 	ans, err := store.Prune(ctx, p.store, req)
 	if err == nil && len(ans.Kept) != len(req.Jobs) {
 		err = fmt.Errorf("the plugin returned %d results for %d jobs; report this bug to the plugin's author", len(ans.Kept), len(req.Jobs))
 	}
-	if err != nil {
-		if store.IsUnknown(err) {
-			p.unknown = len(req.Jobs)
-		}
-		return err
-	}
-	var commandKeys []string
 	for i, j := range req.Jobs {
-		if ans.Kept[i] == 0 {
-			commandKeys = append(commandKeys, CommandRecordPrefix+j.Job)
+		if err == nil {
+			outcomes[j.Job] = ans.Kept[i]
+			delete(p.unknown, j.Job)
+		} else if store.IsUnknown(err) {
+			p.unknown[j.Job] = true
 		}
-		err = cmp.Or(err, p.report(j.Job, keepReasonOf(ans.Kept[i])))
 	}
-	return cmp.Or(p.deleteCommandRecords(ctx, req.Before, commandKeys), err)
+	return err
+}
+
+// skipJob records that a job could not be deleted. It returns an error once there are too many.
+func (p *pruner) skipJob(j store.PruneJob, err error) error {
+	if p.skipped++; p.skipErr == nil {
+		p.skipErr = fmt.Errorf("job %q: %w", j.Job, err)
+	}
+	if p.skipped < maxSkippedJobs {
+		return nil
+	}
+	return p.skippedError()
+}
+
+func (p *pruner) skippedError() error {
+	if p.skipped > 1 {
+		return fmt.Errorf("the requests for %d jobs failed, first for %w", p.skipped, p.skipErr)
+	}
+	return p.skipErr
 }
 
 // deleteCommandRecords deletes those of the records that exist, by pruning their jobs again. It must

@@ -12,6 +12,7 @@ type KeepReason string
 
 // The reasons to keep a job. If several apply, the first is reported.
 const (
+	KeepUnreadable        KeepReason = "unreadable"
 	KeepDamaged           KeepReason = "damaged-record"
 	KeepNotForgotten      KeepReason = "not-forgotten"
 	KeepRanSinceForgotten KeepReason = "ran-since-forgotten"
@@ -39,6 +40,8 @@ func evaluatePrune(j *storedJob, namespace *control.Namespace, olderThan time.Du
 	forgottenAt := j.record.ForgottenAt
 	before = now - max(olderThan, claimWindow(&j.record)+clockTolerance).Milliseconds()
 	switch {
+	case j.unreadable:
+		return 0, KeepUnreadable
 	case j.damaged:
 		return 0, KeepDamaged
 	case forgottenAt == 0:

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,8 @@ type storedJob struct {
 	stored  store.ControlRecord // zero if the job has no record
 	record  control.Job         // the decoded value of stored
 	damaged bool                // stored cannot be decoded
+
+	unreadable bool // the store failed to return state
 }
 
 func newStoredJob(name string, state store.JobState, stored store.ControlRecord) storedJob {
@@ -61,12 +64,20 @@ func scanJobs(ctx context.Context, s store.Store, sel Selection, visit visitFunc
 	states := store.JobsRequest{Limit: store.MaxControlRecords}
 	return forEachPage(ctx, &states.Page, func() (string, error) {
 		ans, err := store.Jobs(ctx, s, states)
-		if err != nil {
+		if err != nil && listed {
+			return "", unrecordedError{err}
+		} else if err != nil {
 			return "", err
 		}
 		return ans.Next, visitStates(ctx, s, sel, ans.Jobs, listed, visit)
 	})
 }
+
+// unrecordedError is the error of a scan that has visited all jobs with a record, and then failed to
+// list the others. One damaged job is enough for that.
+type unrecordedError struct{ error }
+
+func (e unrecordedError) Unwrap() error { return e.error }
 
 // forEachPage calls read until it returns no next page, and advances the cursor between the calls.
 func forEachPage(ctx context.Context, cursor *string, read func() (next string, err error)) error {
@@ -96,13 +107,35 @@ func visitRecords(ctx context.Context, s store.Store, sel Selection, records []s
 		return nil
 	}
 	slices.Sort(names)
-	states, now, err := readStates(ctx, s, names)
+	var jobs []storedJob
+	var now int64
+	read := func(names []string) (map[string]store.JobState, error) {
+		states, at, err := readStates(ctx, s, names)
+		now = cmp.Or(now, at)
+		return states, err
+	}
+	err := splitter[string]{
+		send: func(names []string) error {
+			states, err := read(names)
+			if err != nil {
+				return err
+			}
+			for _, name := range names {
+				jobs = append(jobs, newStoredJob(name, states[name], byName[name]))
+			}
+			return nil
+		},
+		probe: func() error {
+			_, err := read([]string{probeJob})
+			return err
+		},
+		skip: func(name string, _ error) error {
+			jobs = append(jobs, storedJob{name: name, unreadable: true})
+			return nil
+		},
+	}.sendAll(ctx, names)
 	if err != nil {
 		return err
-	}
-	jobs := make([]storedJob, len(names))
-	for i, name := range names {
-		jobs[i] = newStoredJob(name, states[name], byName[name])
 	}
 	return visit(jobs, now)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -51,7 +52,7 @@ func TestInterruptedPruneIsCompletedByRepeating(t *testing.T) {
 			calls := 0
 			_, err := f.interceptedOperator(func(request any) error {
 				if _, prunes := request.(store.PruneRequest); prunes {
-					if calls++; calls == c.failAt {
+					if calls++; calls >= c.failAt {
 						return c.cause
 					}
 				}
@@ -63,6 +64,74 @@ func TestInterruptedPruneIsCompletedByRepeating(t *testing.T) {
 		}
 		if res, err := f.op.Prune(f.ctx, operator.PruneOptions{}); err != nil || res.Pruned != 1400-256 || len(f.inventory().Records.Jobs) > 0 {
 			f.Errorf("repetition: %+v, %v", res, err)
+		}
+	})
+}
+
+func TestPruneSplitsRequestsThatTimeOut(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.forgetLongAgo(300)
+		slowTries := 0
+		res, err := f.interceptedOperator(func(request any) error {
+			req, _ := request.(store.PruneRequest)
+			isSlow := slices.ContainsFunc(req.Jobs, func(j store.PruneJob) bool { return j.Job == "old/7" })
+			if isSlow && len(req.Jobs) == 1 {
+				slowTries++
+			}
+			if len(req.Jobs) > 20 || isSlow && slowTries < 3 {
+				return store.ErrUnknown
+			}
+			return nil
+		}).Prune(f.ctx, operator.PruneOptions{})
+		if err != nil || res.Pruned != 300 || len(f.inventory().Records.Jobs) > 0 {
+			f.Errorf("%+v, %v", res, err)
+		}
+	})
+}
+
+func TestDamagedJobsDoNotBlockThePruneOfOthers(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.forgetLongAgo(300)
+		op := f.interceptedOperator(func(request any) error {
+			prune, _ := request.(store.PruneRequest)
+			read, reads := request.(store.JobsRequest)
+			if slices.ContainsFunc(prune.Jobs, func(j store.PruneJob) bool { return j.Job == "old/1" }) ||
+				reads && (len(read.Jobs) == 0 || slices.Contains(read.Jobs, "old/0")) {
+				return fmt.Errorf("%w: damaged", store.ErrNotApplied)
+			}
+			return nil
+		})
+		var unreadable operator.KeepReason
+		res, err := op.Prune(f.ctx, operator.PruneOptions{Preview: true, OnJob: func(job string, keep operator.KeepReason) error {
+			if job == "old/0" {
+				unreadable = keep
+			}
+			return nil
+		}})
+		if err != nil || res.Pruned != 299 || unreadable != operator.KeepUnreadable {
+			f.Errorf("preview: %+v, reason %q, %v", res, unreadable, err)
+		}
+		if n, err := op.ForgetRemoved(f.ctx, operator.Selection{}); n != 0 || !errors.Is(err, store.ErrNotApplied) {
+			f.Errorf("ForgetRemoved = %d, %v; want 0 and the error of the listing", n, err)
+		}
+		res, err = op.Prune(f.ctx, operator.PruneOptions{})
+		if !strings.Contains(fmt.Sprint(err), `job "old/1": not applied: damaged`) || res.Pruned != 298 || len(f.inventory().Records.Jobs) != 2 {
+			f.Errorf("%+v, %v", res, err)
+		}
+	})
+}
+
+func TestPruneStopsIfEveryJobFails(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.forgetLongAgo(300)
+		_, err := f.interceptedOperator(func(request any) error {
+			if req, prunes := request.(store.PruneRequest); prunes && strings.HasPrefix(req.Jobs[0].Job, "old/") {
+				return store.ErrNotApplied
+			}
+			return nil
+		}).Prune(f.ctx, operator.PruneOptions{})
+		if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "32 jobs failed") {
+			f.Error(err)
 		}
 	})
 }

@@ -123,6 +123,7 @@ func selectionOf(patterns []string) operator.Selection {
 
 // keepTexts explains each reason and gives its remedy, if there is one.
 var keepTexts = map[operator.KeepReason]string{
+	operator.KeepUnreadable:        "the store cannot read the job; anarchon runs -overview JOB shows the error",
 	operator.KeepDamaged:           "damaged record; anarchon forget replaces it",
 	operator.KeepNotForgotten:      "not forgotten",
 	operator.KeepRanSinceForgotten: "ran after anarchon forget",

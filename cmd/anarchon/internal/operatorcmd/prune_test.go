@@ -1,13 +1,16 @@
 package operatorcmd
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
 func TestPruneShowsThePlanAndDeletesOnlyThat(t *testing.T) {
@@ -42,6 +45,26 @@ func TestPruneShowsThePlanAndDeletesOnlyThat(t *testing.T) {
 			}
 		}
 		wantOutput(t, o.prune(t.Context(), []string{"r/1"}, age), errs, "no job in the namespace matches r/1")
+	})
+}
+
+func TestPruneSaysWhatToUpdate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &wrap.Store{To: storeWithDefinitions(t, "j"), By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+			if _, prunes := request.(store.PruneRequest); prunes {
+				return nil, store.ErrUnsupported
+			}
+			return call(ctx)
+		}}
+		if err := (operator.Operator{Store: s}).Forget(t.Context(), "j"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Hour)
+		o, out, _ := newTestOperator(t, s)
+		err := o.prune(t.Context(), []string{"j"}, 0)
+		if !errors.Is(err, store.ErrUnsupported) || !strings.Contains(err.Error(), "update the plugin") || out.Len() > 0 {
+			t.Errorf("%v\n%s", err, out)
+		}
 	})
 }
 
