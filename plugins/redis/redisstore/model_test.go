@@ -42,6 +42,11 @@ func TestAgainstModel(t *testing.T) {
 	}
 }
 
+// TestPruneAgainstModel is TestAgainstModel with prunes among the requests.
+func TestPruneAgainstModel(t *testing.T) {
+	modelwalk.ComparePrune(t, modelwalk.Suite{Seeds: 12, Steps: 300, New: walkVariants[0].newWalk})
+}
+
 // TestWalkFindsFaults checks that the walk of TestAgainstModel can fail.
 func TestWalkFindsFaults(t *testing.T) {
 	if testing.Short() {

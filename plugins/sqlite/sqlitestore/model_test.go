@@ -18,6 +18,11 @@ func TestAgainstModel(t *testing.T) {
 	modelwalk.Compare(t, suite, modelwalk.LeaseAnswers(modelwalk.ControlAnswers()...))
 }
 
+// TestPruneAgainstModel is TestAgainstModel with prunes among the requests.
+func TestPruneAgainstModel(t *testing.T) {
+	modelwalk.ComparePrune(t, modelwalk.Suite{Seeds: 12, Steps: 300, New: newWalk})
+}
+
 // TestWalkFindsFaults checks that the walk of TestAgainstModel can fail.
 func TestWalkFindsFaults(t *testing.T) {
 	if testing.Short() {
