@@ -106,6 +106,9 @@ func syncJobs(s *core.Scheduler, t table, rows []row) (errs []error) {
 
 // job returns the row's job, without a handler.
 func (r row) job() (core.Job, error) {
+	if r.Err != nil {
+		return core.Job{}, r.Err
+	}
 	if r.RemindAt != nil {
 		// A moved reminder is a new job, so a run at its old time cannot supersede an earlier new time.
 		name := fmt.Sprintf("%s%d/%d", prefix, r.ID, r.RemindAt.UnixMilli())
@@ -116,23 +119,24 @@ func (r row) job() (core.Job, error) {
 }
 
 // deliver returns the handler of a row. The handler reads the row again, because this replica may
-// not have seen yet that the row was changed or deleted.
+// not have seen yet that the row was changed or deleted. It retries for 30 to 60 minutes, because a
+// failed run is not repeated.
 func deliver(t table, id int64) core.Handler {
-	return func(ctx context.Context, run core.Run) error {
+	return core.Retry(20, time.Second, func(ctx context.Context, run core.Run) error {
 		r, found, err := t.loadRow(ctx, id)
 		if err != nil || !found {
 			return err
 		}
 		job, err := r.job()
 		if err != nil || job.Name != run.Job {
-			return err
+			return core.Permanent(err)
 		}
 		slot := run.ScheduledAt
 		if isDue := job.Schedule.Prev(slot).Equal(slot) && !slot.Before(job.Start); !isDue && !run.Manual {
 			return nil
 		}
 		return t.send(ctx, r, slot)
-	}
+	})
 }
 
 // cleanupJob returns the job that forgets the jobs that have left the table, and deletes them a day

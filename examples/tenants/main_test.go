@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"errors"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -51,6 +52,19 @@ func TestReplicasFollowTheTable(t *testing.T) {
 			'BEGIN INSERT INTO calls VALUES (NEW.message); RETURN NEW; END';
 		CREATE TRIGGER record_call BEFORE INSERT ON deliveries FOR EACH ROW EXECUTE FUNCTION record_call()`)
 
+	// Rows with infinite times stay in the table, and must not stop the other rows.
+	exec(`INSERT INTO schedules (tenant, message, schedule, remind_at, starts_at) VALUES ('d', 'infinite', NULL, 'infinity', now()),
+		('d', 'infinite', 'every 1s', NULL, 'infinity'), ('d', 'infinite', 'every 1s', NULL, '-infinity')`)
+	rows, err := postgresTable{pool}.loadRows(t.Context())
+	if err != nil || len(rows) != 3 {
+		t.Fatalf("loadRows returned %d rows and the error %v, want 3 rows", len(rows), err)
+	}
+	for _, r := range rows {
+		if _, err := r.job(); err == nil || !strings.Contains(err.Error(), "infinity") {
+			t.Errorf("row %d: error = %v, want one that names the value", r.ID, err)
+		}
+	}
+
 	ctx, stop := context.WithCancel(t.Context())
 	var replicas sync.WaitGroup
 	defer replicas.Wait()
@@ -76,7 +90,7 @@ func TestReplicasFollowTheTable(t *testing.T) {
 	exec(`UPDATE schedules SET schedule = 'every 1s', message = 'corrected', starts_at = now() WHERE message = 'invalid'`)
 	await.Until(t, "the changed rows to take effect", func() bool { return count("new text") > 0 && count("corrected") > 0 })
 
-	for message, want := range map[string]int{"reminder": 1, "invalid": 0, "not started": 0} {
+	for message, want := range map[string]int{"reminder": 1, "invalid": 0, "infinite": 0, "not started": 0} {
 		if got := count(message); got != want {
 			t.Errorf("%q was delivered %d times, want %d", message, got, want)
 		}

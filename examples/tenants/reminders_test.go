@@ -122,18 +122,53 @@ func TestLaggingReplicaSendsOnlyWhatTheTableHolds(t *testing.T) {
 	})
 }
 
+// failingTable fails loadRow and send until the given times.
+type failingTable struct {
+	*memoryTable
+	loadsFrom, sendsFrom time.Time
+}
+
+func (f failingTable) loadRow(ctx context.Context, id int64) (row, bool, error) {
+	if time.Now().Before(f.loadsFrom) {
+		return row{}, false, errors.New("the database is unavailable")
+	}
+	return f.memoryTable.loadRow(ctx, id)
+}
+
+func (f failingTable) send(ctx context.Context, r row, slot time.Time) error {
+	if time.Now().Before(f.sendsFrom) {
+		return errors.New("the receiver is unavailable")
+	}
+	return f.memoryTable.send(ctx, r, slot)
+}
+
+func TestReminderIsSentAfterAnOutageUnlessCancelled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const kept, cancelled = 1, 2
+		rows := []row{reminder(kept, time.Minute), reminder(cancelled, time.Minute)}
+		tab := failingTable{newMemoryTable(rows...), time.Now().Add(5 * time.Minute), time.Now().Add(25 * time.Minute)}
+		startReplica(t, coretest.NewStore(store.KindLease), tab, time.Minute, discard)
+		time.Sleep(15 * time.Minute) // both handlers have read their rows, and failed to send
+		tab.replace(rows[0])
+		time.Sleep(2 * time.Hour)
+		if got, want := tab.replace(), (map[int64]int{kept: 1}); !maps.Equal(got, want) {
+			t.Errorf("messages by row = %v, want %v", got, want)
+		}
+	})
+}
+
 func TestBadRowIsLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		rows := []row{{ID: 7, Schedule: "sometimes"}, {ID: 8, Schedule: "every 1ms"}}
+		rows := []row{{ID: 7, Schedule: "sometimes"}, {ID: 8, Schedule: "every 1ms"}, {ID: 6, Schedule: "every 1h", Err: errors.New("unreadable")}}
 		tab := newMemoryTable(rows...)
 		stop := startReplica(t, coretest.NewStore(store.KindLease), tab, time.Second, slog.New(slog.NewTextHandler(&log, nil)))
 		time.Sleep(time.Minute)
 		tab.replace(append(rows, row{ID: 9, Schedule: "sometimes"})...)
 		time.Sleep(time.Minute)
 		stop()
-		if got := log.String(); strings.Count(got, "\n") != 3 || !strings.Contains(got, "row 7") || !strings.Contains(got, "row 9") {
-			t.Errorf("want one line for each of three rows, got:\n%s", got)
+		if got := log.String(); strings.Count(got, "\n") != 4 || !strings.Contains(got, "row 6: unreadable") || !strings.Contains(got, "row 7") || !strings.Contains(got, "row 9") {
+			t.Errorf("want one line for each of four rows, got:\n%s", got)
 		}
 	})
 }
