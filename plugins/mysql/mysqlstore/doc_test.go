@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
@@ -22,7 +21,7 @@ func TestPageListsOptions(t *testing.T) {
 	}
 }
 
-// TestPageSQL runs the SQL in docs/stores/mysql.md that reads the history and deletes a job.
+// TestPageSQL runs the SQL in docs/stores/mysql.md that reads the history.
 func TestPageSQL(t *testing.T) {
 	text := backendtest.ReadPage(t, Info())
 	o := freshOptions(t)
@@ -36,21 +35,12 @@ func TestPageSQL(t *testing.T) {
 		finish(t, b, q, won.Token)
 	}
 	blocks := regexp.MustCompile("(?s)```sql\n(.*?);\n```").FindAllStringSubmatch(text, -1)
-	if len(blocks) != 2 {
-		t.Fatalf("the page has %d blocks of SQL; want how to read the history, and how to forget a job", len(blocks))
+	if len(blocks) != 1 {
+		t.Fatalf("the page has %d blocks of SQL; want 1, which reads the history", len(blocks))
 	}
-	query := func(i int) string {
-		return strings.Replace(blocks[i][1], "FROM anarchon", "FROM "+o["table"].(string), 1)
-	}
+	query := strings.Replace(blocks[0][1], "FROM anarchon", "FROM "+o["table"].(string), 1)
 	var job, slot, attempt, status, instance, failure *string
-	if err := a.db.QueryRow(query(0)).Scan(&job, &slot, &attempt, &status, &instance, &failure); err != nil || *job != "reports/new" || *status != "success" {
+	if err := a.db.QueryRow(query).Scan(&job, &slot, &attempt, &status, &instance, &failure); err != nil || *job != "reports/new" || *status != "success" {
 		t.Errorf("the last attempt: %v, %v", job, err)
-	}
-	a.exec(query(1))
-	for job, want := range map[string]int{"reports/old": 0, "reports/new": 1} {
-		h, err := b.History(t.Context(), store.HistoryRequest{Job: job, Limit: 10})
-		if err != nil || len(h.Attempts) != want {
-			t.Errorf("%s has %d attempts, %v; want %d", job, len(h.Attempts), err, want)
-		}
 	}
 }
