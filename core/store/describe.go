@@ -16,6 +16,11 @@ type Description struct {
 	Fenced   bool // grants carry increasing fencing tokens, and stale tokens are refused
 	History  bool // [Store.History] returns finished runs
 
+	// WriterClock reports that the backend reads the time from the clock of the machine that runs
+	// the plugin, not from the store. Clock is then still [ClockStore], because responses carry a
+	// time. Leases and lateness are only as accurate as the clocks of all those machines agree.
+	WriterClock bool
+
 	// Product is the name and version that the server reports, e.g. "SQLite 3.53.4".
 	Product string
 	// Settings lists the observed server settings that affect safety, and the options

@@ -1193,7 +1193,10 @@ type Description struct {
 	// Warnings for the operator. Each names the setting and the remedy.
 	Warnings []string `protobuf:"bytes,9,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// The store's format, from 1; 0 if the store records none.
-	Format        int32 `protobuf:"varint,10,opt,name=format,proto3" json:"format,omitempty"`
+	Format int32 `protobuf:"varint,10,opt,name=format,proto3" json:"format,omitempty"`
+	// The times come from the clock of the machine that runs the plugin, not from the store.
+	// The field clock is then CLOCK_STORE, because answers include a time.
+	WriterClock   bool `protobuf:"varint,11,opt,name=writer_clock,json=writerClock,proto3" json:"writer_clock,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1296,6 +1299,13 @@ func (x *Description) GetFormat() int32 {
 		return x.Format
 	}
 	return 0
+}
+
+func (x *Description) GetWriterClock() bool {
+	if x != nil {
+		return x.WriterClock
+	}
+	return false
 }
 
 // Memory says how long the store remembers that a slot was granted.
@@ -4897,7 +4907,7 @@ const file_anarchon_store_v1_store_proto_rawDesc = "" +
 	"\x10DescribeResponse\x12B\n" +
 	"\vdescription\x18\x01 \x01(\v2\x1e.anarchon.store.v1.DescriptionH\x00R\vdescription\x120\n" +
 	"\x05error\x18\x02 \x01(\v2\x18.anarchon.store.v1.ErrorH\x00R\x05errorB\b\n" +
-	"\x06result\"\xf1\x02\n" +
+	"\x06result\"\x94\x03\n" +
 	"\vDescription\x12+\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.anarchon.store.v1.KindR\x04kind\x12\x1a\n" +
 	"\bstrategy\x18\x02 \x01(\tR\bstrategy\x121\n" +
@@ -4909,7 +4919,8 @@ const file_anarchon_store_v1_store_proto_rawDesc = "" +
 	"\bsettings\x18\b \x03(\v2\x1a.anarchon.store.v1.SettingR\bsettings\x12\x1a\n" +
 	"\bwarnings\x18\t \x03(\tR\bwarnings\x12\x16\n" +
 	"\x06format\x18\n" +
-	" \x01(\x05R\x06format\"S\n" +
+	" \x01(\x05R\x06format\x12!\n" +
+	"\fwriter_clock\x18\v \x01(\bR\vwriterClock\"S\n" +
 	"\x06Memory\x12\x18\n" +
 	"\aforever\x18\x01 \x01(\bR\aforever\x12\x1b\n" +
 	"\twindow_ms\x18\x02 \x01(\x03R\bwindowMs\x12\x12\n" +

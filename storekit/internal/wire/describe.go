@@ -21,6 +21,8 @@ func Description(d store.Description) *pb.Description {
 		Settings: Each(d.Settings, setting),
 		Warnings: Texts(d.Warnings),
 		Format:   clampInt32(d.Format),
+
+		WriterClock: d.WriterClock,
 	}
 }
 
@@ -41,6 +43,8 @@ func ToDescription(p *pb.Description) (store.Description, error) {
 		Product:  p.GetProduct(),
 		Warnings: p.GetWarnings(),
 		Format:   r.count("format", int(p.GetFormat()), 0),
+
+		WriterClock: p.GetWriterClock(),
 	}
 	for _, s := range p.GetSettings() {
 		d.Settings = append(d.Settings, store.Setting{Name: s.GetName(), Value: s.GetValue()})

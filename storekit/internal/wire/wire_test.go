@@ -42,7 +42,7 @@ var (
 	pauseReq    = store.PauseRequest{Job: "j", Until: store.Forever, By: "ann", Why: "w"}
 	description = store.Description{
 		Kind: store.KindLease, Strategy: "s", Memory: store.Memory{Forever: true, Window: time.Second, Runs: 2},
-		Clock: store.ClockNone, Fenced: true, History: true, Product: "p",
+		Clock: store.ClockNone, WriterClock: true, Fenced: true, History: true, Product: "p",
 		Settings: []store.Setting{{Name: "a", Value: "b"}}, Warnings: []string{"w"}, Format: 3,
 	}
 )
