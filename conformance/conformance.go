@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -77,7 +78,7 @@ func run(t *testing.T, o Options, settings testSettings) {
 			settings.afterPass()
 		}
 	})
-	ctx := launchContext(t)
+	ctx, stop := launchContext(t)
 	if o.Seed == 0 {
 		o.Seed = inconclusive.Seed()
 	}
@@ -86,8 +87,12 @@ func run(t *testing.T, o Options, settings testSettings) {
 		if err == nil {
 			return
 		}
+		timedOut := errors.As(context.Cause(ctx), new(timeoutError))
+		if timedOut {
+			err = fmt.Errorf("%w\n%w", context.Cause(ctx), err)
+		}
 		text := fmt.Sprintf("error: %v\n%s", err, failureLine(label(o.Plugin, o.Variant), "no check: error: "+err.Error()))
-		if transient.Is(err) {
+		if timedOut || transient.Is(err) {
 			inconclusive.Fatalf(t, "%s", text)
 		}
 		t.Fatal(text)
@@ -101,6 +106,11 @@ func run(t *testing.T, o Options, settings testSettings) {
 	}
 	out, startTime := openConsole(t), time.Now()
 	out.Printf("conformance of %s, seed %d: finding, building and opening the plugin", o.Plugin, o.Seed)
+	context.AfterFunc(ctx, func() { // print it now, in case go test kills the process before the verdict
+		if err, ok := errors.AsType[timeoutError](context.Cause(ctx)); ok {
+			out.Print(err)
+		}
+	})
 	t.Attr("subject", label(o.Plugin, o.Variant)) // identifies the run in the output of go test -json
 	warnings := &textutil.TailBuffer{Keep: 16 << 10}
 	opens := o.subject()
@@ -122,14 +132,20 @@ func run(t *testing.T, o Options, settings testSettings) {
 		console: out, session: s, verbose: testing.Verbose(), label: label(o.Plugin, o.Variant), reportDir: reportDir, warnings: warnings,
 		again: func(id string) string { return settings.rerunCommand(id, o.Seed) },
 	}
-	t.Cleanup(func() { passed = output.finish(t) })
-	others := &parallelRunner{session: s, onResult: output.progress, selected: map[string]chan kit.Result{}}
+	t.Cleanup(func() { passed = output.finish(t, context.Cause(ctx)) })
+	onResult := func(res kit.Result) {
+		output.progress(res)
+		if res.Outcome.Bad() && testFlag("failfast") == "true" {
+			stop(errFailFast)
+		}
+	}
+	others := &parallelRunner{session: s, onResult: onResult, selected: map[string]chan kit.Result{}}
 	for _, c := range s.Checks() {
 		t.Run(c.ID, func(t *testing.T) {
 			var res kit.Result
 			if c.Alone || c.Basic { // run sequentially, before the parallel checks
 				res = s.Run(ctx, c)
-				output.progress(res)
+				onResult(res)
 			} else {
 				others.add(c.ID)
 				t.Parallel()
@@ -138,27 +154,6 @@ func run(t *testing.T, o Options, settings testSettings) {
 			output.reportResult(t, res)
 		})
 	}
-}
-
-// timeNeeded is how long a run, including the build, may take on a slow machine.
-const timeNeeded = 4 * time.Minute
-
-// launchContext returns a context that ends shortly before the test's deadline. It fails the test
-// immediately if less than timeNeeded remains, because a run that is killed halfway has no verdict.
-func launchContext(t *testing.T) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithCancel(context.Background()) // t.Context would be cancelled before the cleanups run
-	t.Cleanup(cancel)
-	end, limited := t.Deadline()
-	if !limited {
-		return ctx
-	}
-	if left := time.Until(end); left < timeNeeded {
-		t.Fatalf("error: the go test timeout expires in %v, but the suite may need %v; pass -timeout %v, or -timeout 0 for no limit", left.Round(time.Second), timeNeeded, 2*timeNeeded)
-	}
-	ctx, stop := context.WithDeadline(ctx, end.Add(-10*time.Second))
-	t.Cleanup(stop)
-	return ctx
 }
 
 // parallelRunner runs the checks of the parallel subtests. Checks mostly wait, so it runs more of
@@ -181,7 +176,7 @@ func (c *parallelRunner) result(ctx context.Context, check kit.Check) kit.Result
 	if res, ok := <-c.selected[check.ID]; ok {
 		return res
 	}
-	return kit.Result{Check: check, Outcome: kit.Error, Inconclusive: true, Reason: fmt.Sprintf("the check was not started: %v", context.Cause(ctx))}
+	return c.session.Run(ctx, check) // ctx has ended, so Run only reports why
 }
 
 func (c *parallelRunner) work(ctx context.Context) {
@@ -197,10 +192,16 @@ func (c *parallelRunner) work(ctx context.Context) {
 // parallelism returns the value of -parallel if it differs from the default of go test, and
 // otherwise the default of the suite.
 func parallelism() int {
-	if f := flag.Lookup("test.parallel"); f != nil {
-		if n, err := strconv.Atoi(f.Value.String()); err == nil && n != runtime.GOMAXPROCS(0) {
-			return n
-		}
+	if n, err := strconv.Atoi(testFlag("parallel")); err == nil && n != runtime.GOMAXPROCS(0) {
+		return n
 	}
 	return session.AtOnce()
+}
+
+// testFlag returns the value of a flag of go test, or "" if there is no such flag.
+func testFlag(name string) string {
+	if f := flag.Lookup("test." + name); f != nil {
+		return f.Value.String()
+	}
+	return ""
 }

@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"errors"
 	"fmt"
 	"log"
 	"os"
@@ -30,6 +31,7 @@ type output struct {
 	again     func(id string) string // returns the command that repeats a check
 
 	failed atomic.Int32 // number of checks that failed or had an error
+	notRun atomic.Int32 // number of selected checks that have no result because the run was stopped
 }
 
 // maxFailedSubtests is how many subtests are marked as failed without -v, because go test prints a
@@ -37,6 +39,9 @@ type output struct {
 const maxFailedSubtests = 3
 
 func (o *output) progress(res kit.Result) {
+	if res.Outcome == kit.Disabled {
+		return
+	}
 	if o.verbose {
 		o.console.Print(o.session.Progress(res))
 	} else if line := o.session.BriefProgress(res); line != "" {
@@ -58,6 +63,9 @@ func (o *output) reportResult(t *testing.T, res kit.Result) {
 		}
 	case res.Outcome == kit.Skip:
 		t.Skip(res.Reason)
+	case res.Outcome == kit.Disabled:
+		o.notRun.Add(1)
+		t.Skip(res.Reason)
 	case o.verbose:
 		reportFailure(t, res.Inconclusive, "%s  again:  %s", res.Text(), o.again(res.Check.ID))
 	case o.failed.Add(1) > maxFailedSubtests:
@@ -70,15 +78,20 @@ func (o *output) reportResult(t *testing.T, res kit.Result) {
 }
 
 // finish computes the verdict, writes the report and prints the conclusion. It reports whether the
-// verdict is OK and the subject was closed without an error.
-func (o *output) finish(t *testing.T) (passed bool) {
+// verdict is OK and the subject was closed without an error. stopCause is the reason why the run
+// was stopped early, or nil.
+func (o *output) finish(t *testing.T, stopCause error) (passed bool) {
 	s := o.session
-	if s.Done() == 0 && !t.Failed() {
+	if s.Done() == 0 && stopCause == nil && !t.Failed() {
 		t.Errorf("error: -run and -skip select none of the %d checks; use TestConformance/FAMILY/NAME for one check or TestConformance/FAMILY for a family; the families are %s", len(s.Checks()), strings.Join(families(s.Checks()), ", "))
 	}
 	r, err := s.Close()
 	if err != nil {
 		reportFailure(t, transient.Is(err), "error: closing the subject: %v", err)
+	}
+	isInconclusive := onlyInconclusive(r) // a timeout of the run does not change this
+	if n := o.notRun.Load(); n > 0 && errors.As(stopCause, new(timeoutError)) {
+		r.Verdict.Add("%d checks have no result, because %v", n, stopCause)
 	}
 	passed = r.Verdict.OK && err == nil
 	r.Log = o.warnings.String()
@@ -96,7 +109,7 @@ func (o *output) finish(t *testing.T) (passed bool) {
 	if text := withoutKills(r.Log); o.verbose && text != "" { // the log of a CI job outlives its temporary directories
 		t.Logf("last warnings of the plugin processes and the host:\n%s", text)
 	}
-	reportFailure(t, onlyInconclusive(r), "%s\n%s", r.Line(), r.Conclusion(failureLine(o.label, ""), dir, o.again))
+	reportFailure(t, isInconclusive, "%s\n%s", r.Line(), r.Conclusion(failureLine(o.label, ""), dir, o.again))
 	return false
 }
 

@@ -93,7 +93,7 @@ type Outcome uint8
 const (
 	Pass     Outcome = iota + 1 // the rule held in every case that the check exercised
 	Skip                        // the subject lacks a capability that the check needs
-	Disabled                    // the user did not select the check
+	Disabled                    // the user did not select the check, or the run was stopped before it had a result
 	Fail                        // the subject broke the rule
 	Error                       // no verdict: the suite or the environment failed, or a call hung
 )

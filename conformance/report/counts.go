@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,12 +12,14 @@ import (
 )
 
 // Tally counts the checks by result, as in "105 passed, 0 failed, 17 not applicable". It mentions
-// errors, checks that were not covered and checks that were not selected only if there are any.
+// errors and checks that were not covered, not selected or not run only if there are any.
 func (c Certificate) Tally() string {
-	n, notCovered := map[string]int{}, 0
+	n, notCovered, notRun := map[string]int{}, 0, 0
 	for _, k := range c.Checks {
 		if k.Outcome == kit.Skip.String() && strings.HasPrefix(k.Reason, "not covered") {
 			notCovered++
+		} else if k.notRun() {
+			notRun++
 		} else {
 			n[k.Outcome]++
 		}
@@ -27,9 +30,14 @@ func (c Certificate) Tally() string {
 		}
 		return fmt.Sprintf(", %d %s", count, label)
 	}
-	return fmt.Sprintf("%d passed, %d failed%s, %d not applicable%s%s",
+	return fmt.Sprintf("%d passed, %d failed%s, %d not applicable%s%s%s",
 		n[kit.Pass.String()], n[kit.Fail.String()], optional(n[kit.Error.String()], "with an error"),
-		n[kit.Skip.String()], optional(notCovered, "not covered"), optional(n[kit.Disabled.String()], "not selected"))
+		n[kit.Skip.String()], optional(notCovered, "not covered"), optional(n[kit.Disabled.String()], "not selected"), optional(notRun, "not run"))
+}
+
+// notRun reports whether the run was stopped before the check had a result.
+func (c Checked) notRun() bool {
+	return c.Outcome == kit.Disabled.String() && strings.HasPrefix(c.Reason, "not run")
 }
 
 // Headline returns the verdict in one line, with the plugin, the store and the seed. Unlike the
@@ -42,7 +50,9 @@ func (c Certificate) Headline() string {
 	if len(c.Verdict.NotCovered) > 0 {
 		line += "; NOT COVERED: " + strings.Join(c.Verdict.NotCovered, ", ")
 	}
-	if !c.Verdict.Complete {
+	if slices.ContainsFunc(c.Checks, Checked.notRun) {
+		line += "; the run was stopped early"
+	} else if !c.Verdict.Complete {
 		line += "; not all checks were selected, so this is no verdict on the backend"
 	}
 	return line

@@ -32,7 +32,8 @@ type Session struct {
 	expected    []verdict.Expected
 	checks      []kit.Check
 	startTime   time.Time
-	maxRetries  int // how often a check with a [kit.Result.Disturbed] result is run again
+	maxRetries  int          // how often a check with a [kit.Result.Disturbed] result is run again
+	stopCause   func() error // returns why the context of Open ended, or nil
 
 	exclusive sync.RWMutex // read-locked by every check, and write-locked by a retry so that it runs alone
 
@@ -49,6 +50,7 @@ const retryFigure = "retried alone"
 // kind is not 0 and the subject declares a different kind, the verdict fails.
 func Open(ctx context.Context, suite *kit.Suite, kind store.Kind) (*Session, error) {
 	s := &Session{maxRetries: transient.MaxRetries(ctx), suite: suite, wantKind: kind, startTime: time.Now(), done: map[string]kit.Result{}}
+	s.stopCause = func() error { return context.Cause(ctx) }
 	var err error
 	if s.description, err = suite.Start(ctx); err != nil {
 		return nil, err
@@ -75,7 +77,12 @@ func (s *Session) Checks() []kit.Check { return s.checks }
 // Run runs one check. If the result is [kit.Result.Disturbed], Run retries the check alone and with
 // the same seed, and records the retry in the result. A violation is never retried. Nor is any
 // check once another has failed conclusively, because a retry could not change the verdict.
+//
+// If ctx ends before the check has a conclusive result, the outcome is [kit.Disabled].
 func (s *Session) Run(ctx context.Context, c kit.Check) kit.Result {
+	if ctx.Err() != nil {
+		return notRun(c, context.Cause(ctx))
+	}
 	s.exclusive.RLock()
 	res := s.suite.Run(ctx, c)
 	s.exclusive.RUnlock()
@@ -87,6 +94,9 @@ func (s *Session) Run(ctx context.Context, c kit.Check) kit.Result {
 		res.Retries = append(earlier, why)
 		res.Figures = append(res.Figures, kit.Figure{Name: retryFigure, Value: why})
 	}
+	if ctx.Err() != nil && res.Inconclusive {
+		return notRun(c, context.Cause(ctx))
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if broken := s.failedBasicCheck(c); res.Outcome == kit.Fail && res.Cause == "" && broken != "" {
@@ -94,6 +104,15 @@ func (s *Session) Run(ctx context.Context, c kit.Check) kit.Result {
 	}
 	s.done[c.ID] = res
 	return res
+}
+
+// notRun returns the result of a check that the end of the run prevented or interrupted. If cause
+// is nil, the run was not stopped, so the check was not selected.
+func notRun(c kit.Check, cause error) kit.Result {
+	if cause == nil {
+		return kit.Result{Check: c, Outcome: kit.Disabled, Reason: "not selected"}
+	}
+	return kit.Result{Check: c, Outcome: kit.Disabled, Reason: "not run: " + cause.Error()}
 }
 
 // hasFailed reports whether a check has ended with a result that a slow machine cannot explain.
@@ -151,7 +170,7 @@ func (s *Session) Close() (*report.Report, error) {
 	for _, c := range s.checks {
 		res, ran := s.done[c.ID]
 		if !ran {
-			res = kit.Result{Check: c, Outcome: kit.Disabled, Reason: "not selected"}
+			res = notRun(c, s.stopCause())
 		}
 		results = append(results, res)
 	}
@@ -177,11 +196,14 @@ func AtOnce() int { return 2 * runtime.GOMAXPROCS(0) }
 // RunAll runs the checks for which wanted returns true. The basic checks and those that must run
 // alone go first, sequentially. The others follow in order of decreasing time limit, at most
 // concurrency at a time. RunAll passes each result to onResult, never concurrently, and stops early
-// when ctx is done.
+// when ctx is done. A check that is interrupted has no result.
 func (s *Session) RunAll(ctx context.Context, concurrency int, wanted func(kit.Check) bool, onResult func(kit.Result)) {
 	var mu sync.Mutex
 	one := func(c kit.Check) {
 		res := s.Run(ctx, c)
+		if res.Outcome == kit.Disabled {
+			return
+		}
 		mu.Lock()
 		defer mu.Unlock()
 		onResult(res)

@@ -1,0 +1,38 @@
+package conformance
+
+import (
+	"strings"
+	"testing"
+)
+
+// anyTimeoutVariable makes this test binary accept a -timeout that is too short for the suite.
+const anyTimeoutVariable = "CONFORMANCE_ANY_TIMEOUT"
+
+func TestFailFastStopsParallelChecks(t *testing.T) {
+	kitTest(t)
+	t.Parallel()
+	plugin, err := islands()
+	if err != nil {
+		t.Fatal(err)
+	}
+	// Both checks are parallel subtests, and both fail because the processes share no store.
+	out, exit := execPlain(t, "-plugin", plugin, "-variant", "good", "-test.run", "TestConformance/^memory$/^(newest|unfinished)$", "-test.failfast", "-test.parallel", "1", "-test.v")
+	if exit != 1 || strings.Count(out, "--- FAIL: TestConformance/") != 1 {
+		t.Errorf("exit status %d; want 1, and exactly one failed check:\n%s", exit, out)
+	}
+	wantOutput(t, out, "not run: -failfast stopped the run", " not run in ", "the run was stopped early")
+}
+
+func TestTimeoutOfGoTestIsNamed(t *testing.T) {
+	kitTest(t)
+	t.Parallel()
+	plugin, err := islands()
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, exit := execWithEnv(t, []string{anyTimeoutVariable + "=1"}, "-plugin", plugin, "-variant", "hang", "-test.run", "TestConformance/^claim$", "-test.timeout", "12s")
+	if exit == 0 || strings.Contains(out, "likely cause") {
+		t.Errorf("exit status %d; want a failure that blames no check:\n%s", exit, out)
+	}
+	wantOutput(t, out, "the go test timeout of 12s ended the run", "-timeout 36s")
+}
