@@ -3,13 +3,11 @@ package checks
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // closedCheck tests how a plugin classifies its own errors. The other link checks cancel the call,
@@ -17,22 +15,27 @@ import (
 var closedCheck = kit.Check{
 	ID:       "link/closed",
 	Promises: []string{"R-ERROR-3"},
-	Says:     "for each round trip of a claim, a heartbeat, a finish, a pause and a write of control records, the request reaches the store and the connection is closed in place of the response, once with reconnects accepted and once with reconnects refused: a call that took effect is never reported as not applied or as refused",
-	Causes:   "every error of a write or a COMMIT is wrapped in store.ErrNotApplied; the driver resends the write and reports only the error of the last try; a resent write conflicts with its own first copy",
+	Says:     "for each round trip of every call, the request reaches the store and the connection is closed in place of the response, once with reconnects accepted and once with reconnects refused: a call that took effect is never reported as not applied or as refused, and a read or a call that must be refused returns the correct response or an error",
+	Causes:   "an error of a read is treated as a missing record or as the end of the results; every error of a write or a COMMIT is wrapped in store.ErrNotApplied; the driver resends the write and reports only the error of the last try; a resent write conflicts with its own first copy",
 	Needs:    kit.NeedLink,
 	Limit:    3 * time.Minute,
 	Do: func(r *kit.Run) {
-		other := r.Open(1)[0]
-		verbs := writeVerbs(r, other)
-		tallies := make([]closeTally, len(verbs))
-		r.Parallel(len(verbs), func(i int) { // one process per verb, so that the waits for reconnects overlap
-			c, link := r.OpenLinked()
-			tallies[i] = (&closeSweep{r: r, c: c, other: other, link: link, verb: verbs[i]}).run()
-		})
-		for i, t := range tallies {
-			r.Figure("connections closed during a "+verbs[i].name, "%d, of which %d after the write; %d calls did not return on their own", t.closed, t.applied, t.abandoned)
-		}
+		concurrently(r, func() { sweepWrites(r) }, func() { sweepReads(r) })
 	},
+}
+
+// sweepWrites closes the connection at each round trip of each call that changes the store.
+func sweepWrites(r *kit.Run) {
+	other := r.Open(1)[0]
+	verbs := writeVerbs(r, other)
+	tallies := make([]closeTally, len(verbs))
+	r.Parallel(len(verbs), func(i int) { // one process per verb, so that the waits for reconnects overlap
+		c, link := r.OpenLinked()
+		tallies[i] = (&closeSweep{r: r, c: c, link: link}).runWrite(verbs[i], other)
+	})
+	for i, t := range tallies {
+		r.Figure("connections closed during a "+verbs[i].name, "%d, of which %d after the write; %d calls did not return on their own", t.closed, t.applied, t.abandoned)
+	}
 }
 
 // writeVerb is a call that changes the store.
@@ -66,6 +69,9 @@ func writeVerbs(r *kit.Run, c *kit.Client) []writeVerb {
 	if r.Leases() && supportsControl(r, c) {
 		verbs = append(verbs, writeVerb{"write of control records", prepareControlCall})
 	}
+	if r.Leases() && canPrune(r, c) {
+		verbs = append(verbs, writeVerb{"prune", preparePruneCall})
+	}
 	return verbs
 }
 
@@ -73,6 +79,12 @@ func writeVerbs(r *kit.Run, c *kit.Client) []writeVerb {
 // ran, which changes nothing.
 func canPause(r *kit.Run, c *kit.Client) bool {
 	_, err := store.SetPause(r.Context(), c.Store(), store.PauseRequest{Job: r.Job("never paused"), By: "ann"})
+	return !errors.Is(err, store.ErrUnsupported)
+}
+
+// canPrune reports whether the subject implements Prune. It prunes a job that never ran.
+func canPrune(r *kit.Run, c *kit.Client) bool {
+	_, err := store.Prune(r.Context(), c.Store(), pruneOf(1, r.Job("never ran")))
 	return !errors.Is(err, store.ErrUnsupported)
 }
 
@@ -142,30 +154,26 @@ func prepareControlCall(r *kit.Run, other *kit.Client) writeCall {
 	}
 }
 
-// closeTally counts the calls of one verb whose connection was closed.
-type closeTally struct {
-	closed    int // all such calls
-	applied   int // calls that took effect
-	abandoned int // calls that the check cancelled, because the plugin kept waiting
+// preparePruneCall prunes a job with a history and a control record. The call has taken effect as
+// soon as the job's state is deleted, but may succeed only after the rest is deleted too.
+func preparePruneCall(r *kit.Run, other *kit.Client) writeCall {
+	g := complete(other, freshClaim(r))
+	req := withRecords(r, other, pruneOf(pruneTime(r, other, g), g.Req.Job))
+	succeeded := false
+	return writeCall{
+		send: func(ctx context.Context, c *kit.Client) (bool, error) {
+			a, err := store.Prune(ctx, c.Store(), req)
+			succeeded = err == nil
+			return succeeded && a.Kept[0] != pruned, err
+		},
+		applied: func() bool {
+			if succeeded {
+				wantNoTrace(r, other, req.Jobs[0])
+			}
+			return other.Claim(r.Ask(g.Req.Job, 0, "b")).Verdict == store.VerdictWon
+		},
+	}
 }
-
-// closeSweep closes the connection at each round trip of one verb in turn.
-type closeSweep struct {
-	r        *kit.Run
-	c, other *kit.Client // c is behind link
-	link     kit.Link
-	verb     writeVerb
-	tally    closeTally
-
-	closeDelay time.Duration // the current element of closeDelays
-}
-
-const (
-	// maxRoundTrips ends a sweep of a plugin whose background traffic is hit by every fault.
-	maxRoundTrips = 32
-	// refusalTime is how long the link refuses reconnects. It covers a driver's immediate retries.
-	refusalTime = 100 * time.Millisecond
-)
 
 // closeDelays holds the time between the first dropped byte and the close, for each sweep. A store
 // may start its response to a pipeline of statements before it has executed the COMMIT, so an
@@ -173,95 +181,47 @@ const (
 // next delay.
 var closeDelays = []time.Duration{20 * time.Millisecond, 100 * time.Millisecond, 500 * time.Millisecond, 2 * time.Second}
 
-func (s *closeSweep) run() closeTally {
+// runWrite sweeps a verb until one of its calls has both taken effect and lost its response.
+func (s *closeSweep) runWrite(verb writeVerb, other *kit.Client) closeTally {
 	for _, s.closeDelay = range closeDelays {
-		for n := 0; n < maxRoundTrips && s.try(n, false); n++ {
-			s.try(n, true)
-		}
+		s.forEachPoint(func(at closePoint) bool { return s.tryWrite(verb, other, at) })
 		if s.tally.applied > 0 {
 			return s.tally
 		}
 	}
-	s.r.Inconclusive("no %s both took effect and lost its response, although %d connections were closed", s.verb.name, s.tally.closed)
+	s.r.Inconclusive("no %s both took effect and lost its response, although %d connections were closed", verb.name, s.tally.closed)
 	return s.tally
 }
 
-// try makes a call whose connection is closed after n responses, and verifies the result. It
-// returns false if the call needed no more than n responses.
-func (s *closeSweep) try(n int, refuseReconnects bool) bool {
-	later, countsResponses := s.link.(kit.LaterLink)
-	if n > 0 && !countsResponses {
-		return false
-	}
+// tryWrite makes a call whose connection is closed at the given point, and verifies the result. It
+// returns false if the call ended before that point.
+func (s *closeSweep) tryWrite(verb writeVerb, other *kit.Client, at closePoint) bool {
 	// Reconnect and complete any one-time setup, so that the responses belong to the call itself.
-	retryUntilResponse(s.r, s.c, 1, s.verb.prepare(s.r, s.other).send, s.c)
+	retryUntilResponse(s.r, s.c, 1, verb.prepare(s.r, other).send, s.c)
 
-	call := s.verb.prepare(s.r, s.other)
-	before := s.link.Traffic().Swallowed
-	if countsResponses {
-		later.SwallowAfter(n)
-	} else {
-		s.link.Swallow()
-	}
-	ctx, cancel := s.r.Within(faultHitTimeout)
-	defer cancel()
-	var refused, closed, abandoned bool
-	var err error
-	concurrently(s.r, func() {
-		defer cancel()
+	call := verb.prepare(s.r, other)
+	var refused bool
+	closed, err := s.closeDuring(at, func(ctx context.Context) (err error) {
 		refused, err = call.send(ctx, s.c)
-		abandoned = err != nil && ctx.Err() != nil
-	}, func() {
-		closed = s.closeOnResponse(ctx, before, refuseReconnects)
+		return err
 	})
-	if !closed && err == nil && !refused {
-		return false
-	}
-
-	what := fmt.Sprintf("a %s whose connection was closed in place of response %d", s.verb.name, n+1)
-	if refuseReconnects {
-		what += ", with reconnects refused,"
-	}
-	applied := call.applied()
+	what := at.describe(verb.name)
 	wantNotInvalid(s.r, what, err)
 	switch {
 	case err == nil && refused:
 		s.r.Fatalf("%s must succeed or return an error, but it was refused", what)
+	case err == nil && !closed:
+		return false
+	}
+	applied := call.applied()
+	switch {
 	case err == nil && !applied:
 		s.r.Fatalf("%s succeeded, but another process does not see its effect", what)
 	case err != nil && applied && !store.IsUnknown(err):
 		s.r.Fatalf("%s took effect: want an error for which store.IsUnknown is true, got %v", what, err)
 	}
-	if closed {
-		s.tally.add(applied, abandoned)
-	}
-	return true
-}
-
-func (t *closeTally) add(applied, abandoned bool) {
-	t.closed++
-	if applied {
-		t.applied++
-	}
-	if abandoned {
-		t.abandoned++
-	}
-}
-
-// closeOnResponse waits until the link has dropped more than swallowedBefore, closes the
-// connection and restores the link. It returns false if ctx ended before a response was dropped.
-func (s *closeSweep) closeOnResponse(ctx context.Context, swallowedBefore int64, refuseReconnects bool) bool {
-	defer s.link.Mend() // closes the connections on which a response was dropped
-	for s.link.Traffic().Swallowed == swallowedBefore {
-		if ctx.Err() != nil {
-			return false
-		}
-		s.r.Sleep(2 * time.Millisecond)
-	}
-	_ = wait.For(ctx, s.closeDelay) // ctx ends when the call returns
-	if refuseReconnects {
-		s.link.Cut()
-		_ = wait.For(ctx, refusalTime)
+	if closed && applied {
+		s.tally.applied++
 	}
 	return true
 }

@@ -25,6 +25,29 @@ var serverMutants = []mutantSpec{
 		}))},
 	{"lost-answer-refused", "an unanswered finish is reported as lost", lease, "R-ERROR-3", "link/lost-finish",
 		onError(store.ErrUnknown, func(c *finish) { c.err = nil })},
+	{"failed-history-is-empty", "a history that could not be read is reported as empty", both, "R-ERROR-3", "link/closed",
+		errorIsEmpty[store.HistoryRequest, store.HistoryAnswer]()},
+	{"failed-recall-is-empty", "unfinished runs that could not be read are reported as none", lease, "R-ERROR-3", "link/closed",
+		errorIsEmpty[store.UnfinishedRequest, store.UnfinishedAnswer]()},
+	{"failed-listing-is-empty", "a listing of jobs that could not be read is reported as empty", lease, "R-ERROR-3", "link/closed",
+		onError(store.ErrUnknown, func(c *jobs) {
+			if len(c.req.Jobs) == 0 {
+				c.err = nil
+			}
+		})},
+	{"failed-control-is-empty", "control records that could not be read are reported as missing", lease, "R-ERROR-3", "link/closed",
+		errorIsEmpty[store.GetControlRequest, store.GetControlAnswer]()},
+	{"failed-read-is-unclaimed", "a claim whose read of the job failed is granted without regard to the stored runs", lease, "R-ERROR-3", "link/closed",
+		inPlugin(instead(func(c *claim) {
+			_, readErr := c.good.Unfinished(c.ctx, store.UnfinishedRequest{Jobs: []string{c.req.Job}})
+			if c.send(); c.err == nil && readErr != nil {
+				win(c)
+			}
+		}))},
+	{"failed-prune-is-done", "a prune without a response reports its jobs as deleted", lease, "R-ERROR-3", "link/closed",
+		onError(store.ErrUnknown, func(c *prune) { c.answer.Kept, c.err = make([]store.KeepReason, len(c.req.Jobs)), nil })},
+	{"closed-prune-not-applied", "a prune whose connection was closed after the deletion is reported as not applied", lease, "R-ERROR-3", "link/closed",
+		onError(store.ErrUnknown, func(c *prune) { c.fail(store.ErrNotApplied, "no answer") })},
 	{"late-copy-wins", "a claim's After is ignored, so a delayed duplicate starts another attempt", lease, "R-CLAIM-7", "link/late-claim",
 		fault(model.FaultAfterIgnored)},
 	{"late-heartbeat-renews", "a heartbeat renews the lease regardless of its token", lease, "R-TOKEN-3", "link/late-messages",
@@ -114,6 +137,11 @@ func onError[Q, A any](class error, change func(*call[Q, A])) mutation {
 			change(c)
 		}
 	}))
+}
+
+// errorIsEmpty replaces the error of a call whose response was lost by an empty response.
+func errorIsEmpty[Q, A any]() mutation {
+	return onError(store.ErrUnknown, func(c *call[Q, A]) { c.err = nil })
 }
 
 func unknownNotApplied(c *claim) {

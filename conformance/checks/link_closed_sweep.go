@@ -1,0 +1,107 @@
+package checks
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/internal/wait"
+)
+
+// closeSweep closes the connection of a process at each round trip of a call in turn.
+type closeSweep struct {
+	r     *kit.Run
+	c     *kit.Client // is behind link
+	link  kit.Link
+	tally closeTally
+
+	closeDelay time.Duration // between the first dropped byte and the close; see closeDelays
+}
+
+// closeTally counts the calls whose connection was closed.
+type closeTally struct {
+	closed    int // all such calls
+	applied   int // calls that took effect
+	abandoned int // calls that the check cancelled, because the plugin kept waiting
+}
+
+// closePoint selects when and how the connection of a call is closed.
+type closePoint struct {
+	responses        int // the number of responses that arrive before the close
+	refuseReconnects bool
+}
+
+// describe returns the subject of a failure message about a call of the named verb.
+func (at closePoint) describe(verb string) string {
+	what := fmt.Sprintf("a %s whose connection was closed in place of response %d", verb, at.responses+1)
+	if at.refuseReconnects {
+		what += ", with reconnects refused,"
+	}
+	return what
+}
+
+const (
+	// maxRoundTrips ends a sweep of a plugin whose background traffic is hit by every fault.
+	maxRoundTrips = 32
+	// refusalTime is how long the link refuses reconnects. It covers a driver's immediate retries.
+	refusalTime = 100 * time.Millisecond
+)
+
+// forEachPoint calls try with ever later points, until try reports that the call ended before the
+// point.
+func (s *closeSweep) forEachPoint(try func(closePoint) (reached bool)) {
+	limit := 1
+	if _, countsResponses := s.link.(kit.LaterLink); countsResponses {
+		limit = maxRoundTrips
+	}
+	for n := 0; n < limit && try(closePoint{n, false}); n++ {
+		try(closePoint{n, true})
+	}
+}
+
+// closeDuring closes the connection at the given point of call, and returns the error of call.
+// closed is false if the call ended before that point.
+func (s *closeSweep) closeDuring(at closePoint, call func(context.Context) error) (closed bool, err error) {
+	before := s.link.Traffic().Swallowed
+	if later, countsResponses := s.link.(kit.LaterLink); countsResponses {
+		later.SwallowAfter(at.responses)
+	} else {
+		s.link.Swallow()
+	}
+	ctx, cancel := s.r.Within(faultHitTimeout)
+	defer cancel()
+	var abandoned bool
+	concurrently(s.r, func() {
+		defer cancel()
+		err = call(ctx)
+		abandoned = err != nil && ctx.Err() != nil
+	}, func() {
+		closed = s.closeOnResponse(ctx, before, at.refuseReconnects)
+	})
+	if closed {
+		s.tally.closed++
+		if abandoned {
+			s.tally.abandoned++
+		}
+	}
+	return closed, err
+}
+
+// closeOnResponse waits until the link has dropped more than swallowedBefore, closes the
+// connection and restores the link. It returns false if ctx ended before a response was dropped.
+func (s *closeSweep) closeOnResponse(ctx context.Context, swallowedBefore int64, refuseReconnects bool) bool {
+	defer s.link.Mend() // closes the connections on which a response was dropped
+	for s.link.Traffic().Swallowed == swallowedBefore {
+		if ctx.Err() != nil {
+			return false
+		}
+		s.r.Sleep(2 * time.Millisecond)
+	}
+	_ = wait.For(ctx, s.closeDelay) // ctx ends when the call returns
+	if refuseReconnects {
+		s.link.Cut()
+		_ = wait.For(ctx, refusalTime)
+	}
+	return true
+}
