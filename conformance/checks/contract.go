@@ -19,7 +19,7 @@ import (
 var contractChecks = []kit.Check{{
 	ID:       "contract/record",
 	Promises: []string{"R-RECORD-1"},
-	Says:     "the methods of record.Store or record.Cells are called directly, with the longest key, the largest value, exact and large ranges, deletes, and concurrent and cancelled writes: every result is as their documentation requires",
+	Says:     "the methods of record.Store or record.Cells are called directly, with the longest key, the largest value, exact and large ranges, deletes, and concurrent and cancelled calls: every result is as their documentation requires",
 	Causes:   "a column is too small or has a collation; a query reads only one page; a write is not in a transaction; a revision restarts after a delete",
 	Applies:  promise.Lease,
 	Basic:    true,
@@ -33,6 +33,8 @@ var contractChecks = []kit.Check{{
 			r.Inconclusive("running the contract test: %v", err)
 		case !failed:
 			r.Fatalf("the contract test did not finish: %v", err)
+		case f.Inconclusive():
+			r.Inconclusive("%v", f)
 		case mayBeOverload(f.Err):
 			r.Overdue("%v", f)
 		default:

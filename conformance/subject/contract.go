@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
@@ -69,9 +71,10 @@ func (p *Plugin) contractCommand(ctx context.Context) ([]string, error) {
 // contractProbeTimeout limits the probe, because a plugin that ignores its arguments may never exit.
 const contractProbeTimeout = 30 * time.Second
 
-// probeContract returns nil if command responds to the probe, [kit.ErrNoContract] if command exits
-// without responding, and another error if it does not exit in time. The probe carries no options,
-// so a program that misunderstands it cannot reach the store.
+// probeContract returns nil if command responds to the probe, [kit.ErrNoContract] if command
+// ignores or rejects the probe, and another error if command does not start, crashes or does not
+// exit in time. The probe carries no options, so a program that misunderstands it cannot reach the
+// store.
 func (p *Plugin) probeContract(ctx context.Context, command []string) error {
 	ctx, cancel := context.WithTimeout(ctx, contractProbeTimeout)
 	defer cancel()
@@ -81,8 +84,19 @@ func (p *Plugin) probeContract(ctx context.Context, command []string) error {
 		return nil
 	case err != nil && ctx.Err() != nil:
 		return fmt.Errorf("%q did not exit in time (%w), so it is unknown whether the plugin has a contract test; either the machine is overloaded, or the plugin keeps running although ANARCHON_PLUGIN is not set", command, ctx.Err())
+	case err != nil && !isRejection(err):
+		return fmt.Errorf("the probe for a contract test failed, so it is unknown whether the plugin has one: %w", err)
 	}
 	return kit.ErrNoContract
+}
+
+// isRejection reports whether err comes from a program that ran and chose its exit code, as a
+// program does for arguments that it does not know.
+func isRejection(err error) bool {
+	const firstShellCode = 126 // a shell uses the codes from here on for a command that did not start or was killed
+	exit, exited := errors.AsType[*exec.ExitError](err)
+	crashed := strings.Contains(err.Error(), "\ngoroutine ") // a Go program that panics exits with 2, as for a usage error
+	return exited && exit.ExitCode() > 0 && exit.ExitCode() < firstShellCode && !crashed
 }
 
 // TestContract implements [kit.ContractTester] with m.Contract.

@@ -65,6 +65,21 @@ func (t cellsTester) testCancellation() {
 	}
 }
 
+// testFailedReads cancels calls of Get and Keys.
+func (t cellsTester) testFailedReads() {
+	all := t.series(3)
+	t.roundTrip(all...)
+	keys := keysOf(all)
+	t.cancelReads(getCall(keys...), keys, func(ctx context.Context) (found []string, err error) {
+		cells, err := t.cells.Get(ctx, keys)
+		for _, cell := range cells {
+			found = append(found, cell.Key)
+		}
+		return found, err
+	})
+	t.cancelReads(keysCall(t.prefix), keys, func(ctx context.Context) ([]string, error) { return t.cells.Keys(ctx, t.prefix) })
+}
+
 func unchangedCall(key string, rev uint64) call {
 	return call{"Confirmer.Unchanged", fmt.Sprintf("%q, %s", key, describeRev(rev))}
 }

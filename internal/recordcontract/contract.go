@@ -79,8 +79,19 @@ type Failure struct {
 	Prefix string `json:"prefix"` // the key prefix that Input, Want and Got abbreviate as "…"
 }
 
+// noOverlap is the Err of a test that could not make its calls overlap. Older suites recognize the
+// words "timed out", and retry the test.
+const noOverlap = "timed out waiting for concurrent calls to overlap"
+
+// Inconclusive reports whether the test could not create the situation that its rule is about,
+// which is no evidence against the store.
+func (f *Failure) Inconclusive() bool { return f.Err == noOverlap }
+
 // Error formats the failure. The first line names the method and the rule.
 func (f *Failure) Error() string {
+	if f.Inconclusive() {
+		return fmt.Sprintf("could not test that %s: want %s, but %s", f.Rule, f.Want, f.Got)
+	}
 	return fmt.Sprintf("%s breaks the contract: %s\ninput: %s\nwant:  %s\ngot:   %s\n(a key that starts with … starts with %s)",
 		f.Method, f.Rule, f.Input, f.Want, f.Got, f.Prefix)
 }

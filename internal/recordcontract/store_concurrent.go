@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -105,29 +107,101 @@ func (t storeTester) testClockAfterRecords() {
 }
 
 // generation returns the records of a multi-record write, which all hold the number n.
-func (t storeTester) generation(n int) (records []Record) {
-	for i := range 20 {
-		records = append(records, t.record(fmt.Sprintf("k%02d", i), n))
+func (t storeTester) generation(n, size int) []Record {
+	records := slices.Repeat([]Record{t.record("k", n)}, size)
+	for i := range records {
+		records[i].Key += strconv.Itoa(i)
 	}
 	return records
 }
 
-// testAtomicVisibility relies on Read reading its ranges in order: once it has seen a write in one
-// range, it must see the same step's write in every later range.
+const (
+	minGeneration = 20 // the usual number of records in a multi-record write
+	// minOverlaps is the number of steps during whose write a Read must have started.
+	minOverlaps = 20
+	// overlapTimeout bounds the total time of the steps that no Read overlapped.
+	overlapTimeout = 30 * time.Second
+)
+
+// overlapDetector is a Store that detects a Read that starts while a step writes, that is after
+// decide has returned and before Step returns. It supports one step at a time.
+type overlapDetector struct {
+	Store
+	writing, overlapped atomic.Bool
+}
+
+func (d *overlapDetector) Step(ctx context.Context, lock []string, read []Range, decide Decide) error {
+	defer d.writing.Store(false)
+	return d.Store.Step(ctx, lock, read, func(found []Record, now int64) ([]Record, error) {
+		defer d.writing.Store(true)
+		return decide(found, now)
+	})
+}
+
+func (d *overlapDetector) Read(ctx context.Context, read []Range) ([]Record, int64, error) {
+	if d.writing.Load() {
+		d.overlapped.Store(true)
+	}
+	return d.Store.Read(ctx, read)
+}
+
+// testAtomicVisibility writes until reads have overlapped minOverlaps steps, because on one CPU
+// most steps run without a concurrent read. After a step that no read overlapped, the next step
+// writes more records and so takes longer.
 func (t storeTester) testAtomicVisibility() {
-	keys := keysOf(t.generation(0))
-	first, last := keys[0], keys[len(keys)-1]
-	t.readWhileWriting(func() {
-		found, _ := t.read(keyRange(first), keyRange(last))
-		if a, b := numberIn(found, first), numberIn(found, last); b < a {
-			t.fail(call{"Store.Step or Store.Read", fmt.Sprintf("a Read of %q and then %q, while steps write the same increasing number to both", first, last)},
+	detector := &overlapDetector{Store: t.store}
+	t.store = detector
+	t.readWhileWriting(t.wantOneGeneration, func() {
+		var missed time.Duration
+		for n, size, overlaps := 1, minGeneration, 0; overlaps < minOverlaps && t.firstFailure() == nil; n++ {
+			start, records := time.Now(), t.generation(n, size)
+			records[size-1].Key = t.key("last") // the last key at any size, in the slice and in key order
+			t.write(records...)
+			if detector.overlapped.Swap(false) {
+				overlaps++
+				continue
+			}
+			size = min(2*size, maxStepWrite)
+			if missed += time.Since(start); missed > overlapTimeout {
+				t.abort(call{"Store.Step or Store.Read", "steps that write several records, and concurrent reads"},
+					fmt.Sprintf("reads that start during the writes of %d steps", minOverlaps), fmt.Sprintf("reads overlapped %d of %d steps", overlaps, n), noOverlap)
+			}
+		}
+	})
+}
+
+// wantOneGeneration relies on Read reading its ranges in order: once it has seen a write in one
+// range, it must see the same step's write in every later range. It reads the first, the last and
+// the second record of a step, so that it detects a partial write in either direction.
+func (t storeTester) wantOneGeneration() {
+	keys := []string{t.key("k0"), t.key("last"), t.key("k1")}
+	found, _ := t.read(keyRange(keys[0]), keyRange(keys[1]), keyRange(keys[2]))
+	for i, later := range keys[1:] {
+		if a, b := numberIn(found, keys[i]), numberIn(found, later); b < a {
+			t.fail(call{"Store.Step or Store.Read", fmt.Sprintf("a Read of %q and then %q, while steps write the same increasing number to both", keys[i], later)},
 				fmt.Sprintf("at least %d in the second record, as in the first", a), fmt.Sprint(b))
 		}
-		first, last = last, first
-	}, func() {
-		for n := range 10 {
-			t.write(t.generation(n + 1)...)
+	}
+}
+
+// testFailedReads cancels a Read, and a Step that writes nothing.
+func (t storeTester) testFailedReads() {
+	all, ranges := t.series(minGeneration), []Range{t.everything()}
+	t.write(all...)
+	t.cancelReads(readCall(ranges...), keysOf(all), func(ctx context.Context) ([]string, error) {
+		found, _, err := t.store.Read(ctx, ranges)
+		return keysOf(found), err
+	})
+	t.cancelReads(stepCall(t.spareLock(), ranges...), keysOf(all), func(ctx context.Context) (keys []string, err error) {
+		decided := false
+		err = t.store.Step(ctx, t.spareLock(), ranges, func(found []Record, _ int64) ([]Record, error) {
+			keys, decided = keysOf(found), true
+			return nil, nil
+		})
+		if decided { // decide must never receive a partial result, even if Step fails later
+			return keys, nil
 		}
+		return nil, err
 	})
 }
 
@@ -135,11 +209,11 @@ func (t storeTester) testAtomicVisibility() {
 func (t storeTester) testCancellation() {
 	const steps = 5
 	start := time.Now()
-	t.write(t.generation(0)...)
+	t.write(t.generation(0, minGeneration)...)
 	stepTime := min(time.Since(start), time.Second)
-	lock := []string{t.key("k00")}
+	lock := []string{t.key("k0")}
 	for n := 1; n <= steps; n++ {
-		write, delay := t.generation(n), stepTime*time.Duration(n-1)/steps
+		write, delay := t.generation(n, minGeneration), stepTime*time.Duration(n-1)/steps
 		c := call{"Store.Step", fmt.Sprintf("decide returns %d records, and the context is cancelled %v later", len(write), delay)}
 		err := t.invoke(c, func(ctx context.Context) error {
 			ctx, cancel := context.WithCancel(ctx)

@@ -112,6 +112,30 @@ func (t *tester) readWhileWriting(read, write func()) {
 	})
 }
 
+// cancelReads cancels read before it starts and at several points of its round trip. Each call must
+// return an error or the keys in want. A cancellation is the only error that every store can be
+// made to return.
+func (t *tester) cancelReads(c call, want []string, read func(context.Context) (keys []string, err error)) {
+	const reads = 4
+	start := time.Now()
+	_ = t.invoke(c, func(ctx context.Context) error { _, err := read(ctx); return err }) // only measures the time
+	readTime := min(time.Since(start), time.Second)
+	for i := range reads {
+		delay := readTime * time.Duration(i) / reads
+		c := call{c.method, fmt.Sprintf("%s, and the context is cancelled after %v", c.input, delay)}
+		var got []string
+		err := t.invoke(c, func(ctx context.Context) (err error) {
+			ctx, cancel := context.WithTimeout(ctx, delay)
+			defer cancel()
+			got, err = read(ctx)
+			return err
+		})
+		if err == nil {
+			t.wantKeys(c, want, got)
+		}
+	}
+}
+
 func (t *tester) key(name string) string { return t.prefix + name }
 
 func (t *tester) record(name string, n int) Record {

@@ -47,7 +47,10 @@ func (c *Cells) Methods() contract.Cells {
 	return m
 }
 
-func (c *Cells) get(_ context.Context, keys []string) (found []contract.Cell, _ error) {
+func (c *Cells) get(ctx context.Context, keys []string) (found []contract.Cell, _ error) {
+	if c.fault == "a failed Get finds nothing" && ctx.Err() != nil {
+		return nil, nil
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.fault == "Get returns one batch" {
@@ -67,7 +70,10 @@ func (c *Cells) get(_ context.Context, keys []string) (found []contract.Cell, _ 
 	return found, nil
 }
 
-func (c *Cells) keys(_ context.Context, prefix string) (keys []string, _ error) {
+func (c *Cells) keys(ctx context.Context, prefix string) (keys []string, _ error) {
+	if c.fault == "a failed Keys finds nothing" && ctx.Err() != nil {
+		return nil, nil
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	pattern := regexp.QuoteMeta(prefix)

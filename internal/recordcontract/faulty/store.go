@@ -81,7 +81,7 @@ func NewStore(fault Fault) *Store {
 }
 
 // Read implements [contract.Store].
-func (s *Store) Read(_ context.Context, ranges []contract.Range) ([]contract.Record, int64, error) {
+func (s *Store) Read(ctx context.Context, ranges []contract.Range) ([]contract.Record, int64, error) {
 	switch s.fault {
 	case "Read waits for locks":
 		s.locked <- struct{}{}
@@ -90,6 +90,12 @@ func (s *Store) Read(_ context.Context, ranges []contract.Range) ([]contract.Rec
 		now := s.now()
 		time.Sleep(4 * latency)
 		return s.find(ranges), now, nil
+	case "a failed Read finds nothing":
+		if ctx.Err() != nil {
+			return nil, s.now(), nil
+		}
+	case "writes between reads":
+		time.Sleep(time.Second)
 	case "Read panics":
 		panic("index out of range")
 	}
@@ -157,6 +163,12 @@ func (s *Store) Step(ctx context.Context, lock []string, ranges []contract.Range
 	if s.fault == "skips decide" && len(ranges) == 0 {
 		return nil
 	}
+	if s.fault == "a failed read in Step finds nothing" && ctx.Err() != nil {
+		ranges = nil
+	}
+	if s.fault == "writes between reads" { // allowed by the contract
+		time.Sleep(time.Second + time.Nanosecond)
+	}
 	now := s.now()
 	if s.takesLock(lock) {
 		if s.fault == "requests retries" && len(s.locked) > 0 { // allowed by the contract
@@ -183,9 +195,17 @@ func (s *Store) Step(ctx context.Context, lock []string, ranges []contract.Range
 }
 
 func (s *Store) commit(ctx context.Context, write []contract.Record) error {
-	if s.fault == "no transaction" {
+	switch s.fault {
+	case "writes between reads":
+		return s.apply(write)
+	case "no transaction", "no transaction, backwards", "no transaction, fast":
 		for i := range write {
-			time.Sleep(latency)
+			if s.fault == "no transaction, backwards" {
+				i = len(write) - 1 - i
+			}
+			if s.fault != "no transaction, fast" || i%100 == 99 { // a fast store rarely lets a reader run
+				time.Sleep(latency)
+			}
 			s.apply(write[i : i+1])
 		}
 		return nil
