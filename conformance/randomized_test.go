@@ -1,15 +1,20 @@
 package conformance
 
 import (
+	"context"
 	"flag"
 	"fmt"
+	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
+	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
 var seriesSeeds = flag.Int("seeds", 50, "number of seeds with which correct stores must pass the randomized checks; -short uses one")
@@ -38,6 +43,73 @@ func TestCorrectStoresPassRandomizedChecks(t *testing.T) {
 					}
 				})
 			}
+		}
+	}
+}
+
+// fieldValues holds the values that each field of a request had, by the path of the field.
+type fieldValues map[string]map[string]bool
+
+// add records the fields of v. The length of a list counts as a field, and so do its elements.
+func (f fieldValues) add(path string, v reflect.Value) {
+	value := fmt.Sprint(v)
+	switch v.Kind() {
+	case reflect.Struct:
+		for i := range v.NumField() {
+			f.add(path+"."+v.Type().Field(i).Name, v.Field(i))
+		}
+		return
+	case reflect.Slice:
+		for i := range v.Len() {
+			f.add(path+"[]", v.Index(i))
+		}
+		value = fmt.Sprint(v.Len())
+	}
+	if f[path] == nil {
+		f[path] = map[string]bool{}
+	}
+	f[path][value] = true
+}
+
+// The explorer varies every field of every request. The requests are those that the model's methods
+// take, so a new field or operation fails this test until the explorer draws it.
+func TestExplorerVariesEveryField(t *testing.T) {
+	kitTest(t)
+	t.Parallel()
+	sent, requests := fieldValues{}, map[string]bool{}
+	c, _ := checks.Get("explore/rules")
+	res := runCheck(t, 1, c, func() kit.Subject {
+		s := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*subject.Memory)
+		s.Front = func(behind store.Store) store.Store {
+			return &wrap.Store{To: behind, By: func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
+				if v := reflect.ValueOf(request); v.IsValid() && !strings.Contains(fmt.Sprint(v), "probe") { // probes only detect features
+					sent.add(v.Type().Name(), v)
+					requests[v.Type().Name()] = true
+				}
+				return do(ctx)
+			}}
+		}
+		return s
+	})
+	if res.Outcome != kit.Pass {
+		t.Fatal(res.Text())
+	}
+	methods := reflect.TypeFor[*model.Store]()
+	for i := range methods.NumMethod() {
+		if method := methods.Method(i).Type; method.NumIn() == 3 { // the receiver, a context and a request
+			if name := method.In(2).Name(); !requests[name] {
+				t.Errorf("the explorer never sends a %s", name)
+			}
+		}
+	}
+	for path, values := range sent {
+		if len(values) < 2 {
+			t.Errorf("the explorer never varies %s; draw the field in package explorer, and verify its effect", path)
+		}
+	}
+	for path, value := range map[string]string{"ClaimRequest.After": "10", "PutControlRequest.Records[].Version": "100"} {
+		if !sent[path][value] {
+			t.Errorf("%s never reaches %s", path, value)
 		}
 	}
 }

@@ -6,13 +6,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anarchon-go/anarchon/conformance/internal/allowed"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// tolerance is the allowed difference between a store's time and the model's, in milliseconds. Both
-// are truncated to milliseconds, but the store may calculate with finer units first.
-const tolerance = 1
+const tolerance = allowed.Tolerance
 
 // leaseState is one possible state of a job. It is immutable.
 type leaseState struct {
@@ -124,116 +123,25 @@ func answeredStep(before *model.Job, o *Op) (after []*model.Job) {
 		}
 		return after
 	}
-	now := o.Now()
-	for _, j := range atEdge(before, now, o) {
-		switch {
-		case o.Claim != nil:
-			for _, req := range nearBounds(*o.Claim, now) {
-				j := j.Clone()
-				if a, err := j.ClaimSeen(now, req, o.Claimed.Token); err == nil && claimAgrees(before, now, a, o.Claimed) {
-					after = append(after, j)
-				}
-			}
-		case o.Heartbeat != nil:
-			if j.Heartbeat(now, *o.Heartbeat).Renewed == o.Beaten.Renewed {
-				after = append(after, j)
-			}
-		default:
-			if j.Finish(now, *o.Finish).Recorded == o.Finished.Recorded {
-				after = append(after, j)
-			}
-		}
+	if o.Claim != nil {
+		return allowed.Claim(before, *o.Claim, o.Claimed)
+	}
+	j := before.Clone()
+	if o.Heartbeat != nil && j.Heartbeat(o.Now(), *o.Heartbeat).Renewed == o.Beaten.Renewed ||
+		o.Finish != nil && j.Finish(o.Now(), *o.Finish).Recorded == o.Finished.Recorded {
+		after = append(after, j)
 	}
 	return after
-}
-
-// atEdge returns the copies of a job to which a call is applied. If a lease ends in the same
-// millisecond as a claim, it returns two, because a store with a finer clock may see that lease as
-// live or as expired.
-func atEdge(before *model.Job, now int64, o *Op) []*model.Job {
-	exact := before.Clone()
-	if o.Claim == nil {
-		return []*model.Job{exact}
-	}
-	var edge *model.Job
-	for _, u := range before.Clone().Unfinished(now - 1) {
-		if u.Open && ms(u.Left) == 1 {
-			if edge == nil {
-				edge = before.Clone()
-			}
-			edge.Heartbeat(now, store.HeartbeatRequest{Slot: u.Slot, Token: u.Token, Lease: span(1)})
-		}
-	}
-	if edge == nil {
-		return []*model.Job{exact}
-	}
-	return []*model.Job{exact, edge}
-}
-
-// nearBounds returns req. If req arrives within a millisecond of its MaxLate or MaxEarly bound, it
-// also returns variants with the bound shifted either way, because a store with a finer clock may
-// decide either way.
-func nearBounds(req store.ClaimRequest, now int64) []store.ClaimRequest {
-	reqs := []store.ClaimRequest{req}
-	if late := now - req.Slot - ms(req.MaxLate+store.LateTolerance); near(late, 0) {
-		for _, by := range []int64{-1, 1} {
-			r := req
-			r.MaxLate += span(by)
-			reqs = append(reqs, r)
-		}
-	}
-	if early := req.Slot - now - ms(req.MaxEarly); near(early, 0) {
-		for _, by := range []int64{-1, 1} {
-			r := req
-			r.MaxEarly += span(by)
-			reqs = append(reqs, r)
-		}
-	}
-	return reqs
-}
-
-// claimAgrees reports whether the store's answer got is acceptable where the model answers want.
-func claimAgrees(before *model.Job, now int64, want, got store.ClaimAnswer) bool {
-	if want.Verdict != got.Verdict {
-		return false
-	}
-	left := near(ms(want.Left), ms(got.Left))
-	switch want.Verdict {
-	case store.VerdictWon:
-		return want.Attempt == got.Attempt && want.Token == got.Token && left
-	case store.VerdictRunning:
-		return want.Attempt == got.Attempt && left && (want.Holder == got.Holder || got.Holder == "" && got.Left == 0)
-	case store.VerdictOverlap:
-		return want.Slot == got.Slot && want.Holder == got.Holder && left || isLiveOverlap(before, now, got)
-	case store.VerdictFinished:
-		return want.Status == got.Status || got.Status == 0
-	case store.VerdictSuperseded:
-		return want.Slot == got.Slot
-	case store.VerdictExhausted:
-		return want.Attempt == got.Attempt
-	default: // late, early
-		return near(ms(want.By), ms(got.By))
-	}
-}
-
-// isLiveOverlap reports whether an overlap answer names a run that holds a live lease. The store
-// may name any such run.
-func isLiveOverlap(before *model.Job, now int64, got store.ClaimAnswer) bool {
-	return slices.ContainsFunc(before.Clone().Unfinished(now), func(u store.UnfinishedRun) bool {
-		return u.Slot == got.Slot && u.Holder == got.Holder && u.Left > 0 && near(ms(u.Left), ms(got.Left))
-	})
 }
 
 // readAgrees reports whether the answer to a read matches the model's state j.
 func readAgrees(j *model.Job, o *Op) bool {
 	if o.Unfinished != nil {
 		return slices.EqualFunc(j.Unfinished(o.Now()), o.Listed.Runs, func(want, got store.UnfinishedRun) bool {
-			got.Job = want.Job
-			ok := near(ms(want.Left), ms(got.Left))
 			// Ignore End: once a lease has expired, the time at which an unanswered heartbeat took
 			// effect cannot be inferred.
-			got.Left, got.End = want.Left, want.End
-			return ok && want == got
+			got.End = 0
+			return allowed.Run(want, got)
 		})
 	}
 	if o.History.Page != "" {
@@ -247,15 +155,11 @@ func readAgrees(j *model.Job, o *Op) bool {
 	if o.Page.Next != "" { // a page may be shorter than it has to be
 		want.Attempts = want.Attempts[:min(len(want.Attempts), len(got))]
 	}
-	return slices.EqualFunc(want.Attempts, got, func(want, got store.Attempt) bool {
-		ok := near(want.StartedAt, got.StartedAt) && near(want.EndedAt, got.EndedAt) && (want.EndedAt == 0) == (got.EndedAt == 0)
-		got.StartedAt, got.EndedAt = want.StartedAt, want.EndedAt
-		return ok && want == got
-	})
+	return slices.EqualFunc(want.Attempts, got, allowed.Attempt)
 }
 
 // near reports whether two times differ by at most tolerance.
-func near(a, b int64) bool { return a-b <= tolerance && b-a <= tolerance }
+func near(a, b int64) bool { return allowed.Near(a, b) }
 
 // effectWindows returns the interval in which each call to a lease store can have taken effect. For
 // slow calls this is much shorter than from Call to Return, which speeds up the search. With a

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/anarchon-go/anarchon/conformance/internal/allowed"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -169,4 +170,12 @@ func applyEffect(j *model.Job, o *Op, e Effect) bool {
 	default:
 		return j.Finish(e.At, *o.Finish).Recorded
 	}
+}
+
+// atEdge returns the copies of a job to which a pending call is applied.
+func atEdge(before *model.Job, now int64, o *Op) []*model.Job {
+	if o.Claim == nil {
+		return []*model.Job{before.Clone()}
+	}
+	return allowed.AtEdge(before, now)
 }

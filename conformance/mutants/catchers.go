@@ -173,10 +173,6 @@ const notPromised = "the rule binds lease stores only"
 var uncovered = map[store.Kind]map[model.Fault]string{
 	store.KindClaimOnly: {
 		model.FaultTakenAnyInstance: notPromised,
-		model.FaultLateNever:        notPromised,
-		model.FaultLateNoTolerance:  notPromised,
-		model.FaultEarlyNever:       notPromised,
-		model.FaultEarlyAsLate:      notPromised,
 		model.FaultFinishTwice:      notPromised,
 		model.FaultFinishRepeatLost: notPromised,
 	},

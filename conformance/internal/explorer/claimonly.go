@@ -1,0 +1,172 @@
+package explorer
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/anarchon-go/anarchon/conformance/internal/allowed"
+	"github.com/anarchon-go/anarchon/core/rules"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// claimOnlyChecker verifies one job of a claim-only store, within the store's memory window. It
+// does not use the model, which makes one choice where the protocol leaves several: the order of
+// slots, the trimming of history, and the effect of a second finish.
+type claimOnlyChecker struct {
+	fenced, hasClock bool
+	runs             map[int64]*takenRun // by slot
+	lastToken        store.Token
+	minHistorySize   int // of all claims; a store may trim a history that is longer
+}
+
+// takenRun is a granted slot.
+type takenRun struct {
+	claim store.ClaimRequest
+	token store.Token
+	// finishes holds the recorded finishes. The store may keep the result of any of them.
+	finishes []store.FinishRequest
+}
+
+func newClaimOnlyChecker(d store.Description) *claimOnlyChecker {
+	return &claimOnlyChecker{fenced: d.Fenced, hasClock: d.Clock != store.ClockNone, runs: map[int64]*takenRun{}, minHistorySize: store.MaxHistory}
+}
+
+// slots returns the granted slots, newest first.
+func (c *claimOnlyChecker) slots() []int64 {
+	slots := slices.Sorted(maps.Keys(c.runs))
+	slices.Reverse(slots)
+	return slots
+}
+
+func (c *claimOnlyChecker) newest() (int64, bool) {
+	if len(c.runs) == 0 {
+		return 0, false
+	}
+	return c.slots()[0], true
+}
+
+func (c *claimOnlyChecker) lastAttempt(int64) int { return 0 }
+
+func (c *claimOnlyChecker) claim(q store.ClaimRequest, got store.ClaimAnswer) string {
+	c.minHistorySize = min(c.minHistorySize, q.HistorySize)
+	run := c.runs[q.Slot]
+	newest, granted := c.newest()
+	switch {
+	case run != nil && run.claim.ID == q.ID && run.finishes == nil:
+		if got.Verdict != store.VerdictWon || got.Attempt != 1 || got.Token != run.token {
+			return fmt.Sprintf("won again, with attempt 1 and token %d", run.token)
+		}
+		return ""
+	case got.Verdict == store.VerdictSuperseded && granted && q.Slot < newest: // the store may grant slots only in order
+		return ""
+	case run != nil:
+		if got.Verdict != store.VerdictFinished || !isZeroOr(got.Status, run.statuses()...) {
+			return fmt.Sprintf("finished, with no status or one of %v", run.statuses())
+		}
+		return ""
+	case got.Verdict == store.VerdictFinished && q.After > 0:
+		return ""
+	case got.Verdict == store.VerdictEarly && c.hasClock && allowed.Near(q.Slot-got.Now, rules.MS(got.By)): // the store may have a limit below MaxEarly
+		return ""
+	}
+	return c.claimFreeSlot(q, got)
+}
+
+// claimFreeSlot verifies the response to a claim of a slot that was never granted.
+func (c *claimOnlyChecker) claimFreeSlot(q store.ClaimRequest, got store.ClaimAnswer) string {
+	var want store.ClaimAnswer
+	for _, now := range []int64{got.Now - allowed.Tolerance, got.Now + allowed.Tolerance, got.Now} {
+		want = store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1}
+		if refusal, refused := rules.Lateness(now, &q); refused && c.hasClock {
+			want = refusal
+		}
+		if want.Verdict != got.Verdict || want.Attempt != got.Attempt || !allowed.Near(rules.MS(want.By), rules.MS(got.By)) {
+			continue
+		}
+		if got.Verdict == store.VerdictWon {
+			if c.fenced && got.Token <= c.lastToken {
+				return fmt.Sprintf("a token above %d, because the store declares fencing", c.lastToken)
+			}
+			c.runs[q.Slot], c.lastToken = &takenRun{claim: q, token: got.Token}, got.Token
+		}
+		return ""
+	}
+	return describe(want)
+}
+
+func (c *claimOnlyChecker) finish(q store.FinishRequest, got store.FinishAnswer) string {
+	run := c.runs[q.Slot]
+	switch isWinner := run != nil && q.Token == run.token && (c.fenced || q.ID == run.claim.ID); {
+	case got.Recorded && !isWinner:
+		return "Recorded: false, because the request is not from the winner of the slot"
+	case got.Recorded:
+		run.finishes = append(run.finishes, q)
+	case isWinner && run.finishes == nil && !c.mayBeTrimmed():
+		return "Recorded: true, because the request is the winner's first finish"
+	}
+	return ""
+}
+
+// mayBeTrimmed reports whether the store may have dropped the record of a run, while it still
+// remembers that the slot was granted.
+func (c *claimOnlyChecker) mayBeTrimmed() bool { return len(c.runs) > c.minHistorySize }
+
+func (c *claimOnlyChecker) history(got []store.Attempt) string {
+	var want []store.Attempt
+	for _, slot := range c.slots() {
+		if !c.mayBeTrimmed() || slices.ContainsFunc(got, func(a store.Attempt) bool { return a.Slot == slot }) {
+			want = append(want, c.runs[slot].attempt())
+		}
+	}
+	if !slices.EqualFunc(want, got, func(want, got store.Attempt) bool { return c.runs[want.Slot].agrees(got) }) {
+		return contrast(want, got)
+	}
+	return ""
+}
+
+func (c *claimOnlyChecker) state(_ int64, got store.JobState) string {
+	newest, granted := c.newest()
+	if !granted {
+		if got != (store.JobState{}) {
+			return "no job, because none of its claims was granted\n got " + describe(got)
+		}
+		return ""
+	}
+	run := c.runs[newest]
+	if !got.Granted || got.Newest != newest || got.Unfinished || got.Last != (store.Attempt{}) && !run.agrees(got.Last) || !isZeroOr(got.Schedule, run.claim.Schedule) {
+		return describe(store.JobState{Granted: true, Newest: newest, Last: run.attempt(), Schedule: run.claim.Schedule}) + "\n got " + describe(got)
+	}
+	return ""
+}
+
+// statuses returns the statuses that the run can have.
+func (r *takenRun) statuses() (statuses []store.Status) {
+	if r.finishes == nil {
+		return []store.Status{store.StatusRunning}
+	}
+	for _, q := range r.finishes {
+		statuses = append(statuses, q.Outcome.Status())
+	}
+	return statuses
+}
+
+// attempt returns the run's history entry after its first finish, without times.
+func (r *takenRun) attempt() store.Attempt {
+	q := r.claim
+	a := store.Attempt{Slot: q.Slot, Attempt: 1, Token: r.token, Instance: q.Instance, Reason: q.Reason, Status: store.StatusRunning, ByHand: q.ByHand}
+	if r.finishes != nil {
+		a.Status, a.Error = r.finishes[0].Outcome.Status(), store.CutError(r.finishes[0].Error)
+	}
+	return a
+}
+
+// agrees reports whether got can be the run's history entry. Times and ByHand are optional.
+func (r *takenRun) agrees(got store.Attempt) bool {
+	want := r.attempt()
+	want.StartedAt, want.EndedAt, want.ByHand = got.StartedAt, got.EndedAt, want.ByHand && got.ByHand
+	return want == got || slices.ContainsFunc(r.finishes, func(q store.FinishRequest) bool {
+		want.Status, want.Error = q.Outcome.Status(), store.CutError(q.Error)
+		return want == got
+	})
+}

@@ -1,0 +1,165 @@
+package explorer
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// The keys and prefixes follow keyPrefix. Some of them are patterns in some store.
+var (
+	controlKeys     = []string{"a", "A", "a/b", "a.b", "a*", "a_", "é"}
+	controlPrefixes = []string{"", "", "a", "a/", "a*", "a_", "%", "é"}
+	controlValues   = []string{`{}`, `{"b": 1.0,  "a": 2}`, " [1e2]\n", `"é😀 <%20>"`, `null`, `10`}
+)
+
+// keyPrefix starts all keys, because the namespace may be shared.
+func (e *explorer) keyPrefix() string { return e.r.Job("") }
+
+func (e *explorer) drawKey() string { return e.keyPrefix() + pick(e, controlKeys...) }
+
+// wrongVersions returns the versions that a careless comparison could confuse with version. For a
+// small version, some of them are equal to it.
+func wrongVersions(version int64) []int64 {
+	return []int64{0, max(0, version-1), version + 1, version / 10, version * 10, version + 1<<32}
+}
+
+func (e *explorer) putSomeRecords() {
+	var records []store.ControlRecord
+	for range 1 + e.r.IntN(4) {
+		key := e.drawKey()
+		record := store.ControlRecord{Key: key, Value: pick(e, controlValues...), Version: e.records[key].Version}
+		if e.chance(35) {
+			record.Version = pick(e, wrongVersions(record.Version)...)
+		}
+		if !slices.ContainsFunc(records, func(other store.ControlRecord) bool { return other.Key == key }) {
+			records = append(records, record)
+		}
+	}
+	e.putRecords(records...)
+}
+
+func (e *explorer) putRecords(records ...store.ControlRecord) {
+	c, q := e.client(), store.PutControlRequest{Records: records}
+	got := c.PutControl(q)
+	e.record(c, got.Now, describe(q), describe(got), e.keyPrefix())
+	for i, record := range records {
+		stored := e.records[record.Key].Version
+		if want := record.Version == stored; got.Written[i] != want {
+			e.fail(e.keyPrefix(), fmt.Sprintf("Written: %t for %q, whose stored version is %d", want, record.Key, stored))
+		}
+		if got.Written[i] {
+			record.Version++
+			e.records[record.Key] = record
+		}
+	}
+}
+
+func (e *explorer) readSomeRecords() {
+	q := store.GetControlRequest{Limit: pick(e, 1, 2, 10, store.MaxControlRecords)}
+	switch {
+	case !e.supports.controlListing || e.chance(50):
+		for range 1 + e.r.IntN(6) { // a key may occur twice, and Limit does not apply
+			q.Keys = append(q.Keys, e.drawKey())
+		}
+	case !e.isolated || e.chance(80):
+		q.Prefix = e.keyPrefix() + pick(e, controlPrefixes...)
+	}
+	e.readRecords(q)
+}
+
+// readRecords compares the union of all pages, because a record may appear on several pages.
+func (e *explorer) readRecords(q store.GetControlRequest) {
+	want := slices.DeleteFunc(slices.Collect(maps.Values(e.records)), func(record store.ControlRecord) bool {
+		return !strings.HasPrefix(record.Key, q.Prefix) || q.Keys != nil && !slices.Contains(q.Keys, record.Key)
+	})
+	byKey := func(a, b store.ControlRecord) int { return cmp.Compare(a.Key, b.Key) }
+	slices.SortFunc(want, byKey)
+	var records []store.ControlRecord
+	c := e.client()
+	for range maxPages {
+		got := c.GetControl(q)
+		e.record(c, got.Now, describe(q), describe(got), e.keyPrefix())
+		records = append(records, got.Records...)
+		if q.Page = got.Next; q.Page == "" {
+			slices.SortFunc(records, byKey)
+			if records = slices.Compact(records); !slices.Equal(records, want) {
+				e.fail(e.keyPrefix(), contrast(want, records))
+			}
+			return
+		}
+	}
+	e.fail(e.keyPrefix(), fmt.Sprintf("a last page within %d pages", maxPages))
+}
+
+// pruneSome prunes one or both jobs of the episode. It often ends their runs first, because most
+// jobs would otherwise be kept for an unfinished run.
+func (e *explorer) pruneSome() {
+	first, second := e.episode.jobs[0], e.episode.jobs[1]
+	jobs := pick(e, []*job{first}, []*job{first, second}, []*job{second, first})
+	if e.chance(60) {
+		for _, g := range e.openGrants(first) {
+			e.finish(first, g.End(store.OutcomeSuccess, ""))
+		}
+		e.r.Sleep(5 * time.Millisecond)
+		e.readUnfinished([]string{first.name}) // advances e.now past the last token
+	}
+	q := e.drawPrune(jobs)
+	c := e.client()
+	if q.Before > e.now {
+		got, err := store.Prune(e.r.Context(), c.Store(), q)
+		if err == nil {
+			e.record(c, got.Now, describe(q), describe(got), first.name)
+			e.fail(first.name, "store.ErrInvalid, because Before is in the store's future")
+		}
+		e.wantRejected(err, "a prune whose Before is in the store's future")
+		return
+	}
+	got := c.Prune(q)
+	e.record(c, got.Now, describe(q), fmt.Sprintf("Kept: %q, Now: %d", got.Kept, got.Now), append(namesOf(jobs), e.keyPrefix())...)
+	for i, j := range jobs {
+		record := q.Jobs[i].Record
+		want := j.leases().keepReason(got.Now, q.Before)
+		if stored, exists := e.records[record.Key]; want == 0 && exists && stored != record {
+			want = store.KeepRecordChanged
+		}
+		if got.Kept[i] != want {
+			e.fail(j.name, fmt.Sprintf("%q for job %q", want, j.name))
+		}
+		if want == 0 {
+			j.rules, j.settings = newLeaseChecker(e.supports.pause), nil
+			delete(e.records, record.Key)
+		}
+	}
+}
+
+// drawPrune returns a request whose Before is often at a boundary, and whose records are absent,
+// current or outdated.
+func (e *explorer) drawPrune(jobs []*job) store.PruneRequest {
+	first := e.episode.jobs[0]
+	token := int64(first.leases().lastToken)
+	q := store.PruneRequest{Before: max(1, min(e.now, pick(e, e.now, e.now, e.now, token, token+1, first.slot+1)))}
+	if e.chance(5) {
+		q.Before = e.estimateNow() + 24*time.Hour.Milliseconds()
+	}
+	offset := e.r.IntN(len(controlKeys))
+	for i, j := range jobs {
+		key := e.keyPrefix() + controlKeys[(offset+i)%len(controlKeys)]
+		record := cmp.Or(e.records[key], store.ControlRecord{Key: key, Value: "{}", Version: 1})
+		switch change := e.r.IntN(5); {
+		case change == 0 || !e.supports.control:
+			record = store.ControlRecord{}
+		case change == 1:
+			record.Version = max(1, pick(e, wrongVersions(record.Version)...))
+		case change == 2:
+			record.Value += " "
+		}
+		q.Jobs = append(q.Jobs, store.PruneJob{Job: j.name, Record: record})
+	}
+	return q
+}

@@ -1,0 +1,198 @@
+// Package explorer sends a long random sequence of calls to a store, one at a time, and verifies
+// each response. It draws every field of every request, so it finds the bugs that need a
+// combination of rules for which no check was written.
+//
+// The sequence consists of episodes. Each episode uses two new jobs and its own frequencies of
+// operations, because a state such as "paused, with an expired manual run" is rare if all
+// operations are always equally likely. Bursts repeat one operation until a count has several digits.
+//
+// The explorer does not control the store's clock, and accepts whatever the protocol leaves open.
+// Both distinguish it from the tests that compare this repository's backends with the model field
+// by field.
+package explorer
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+const (
+	episodes        = 24
+	stepsPerEpisode = 50
+	// maxDuration is the time after which no episode starts, so that a slow store receives fewer calls.
+	maxDuration = 30 * time.Second
+)
+
+// explorer is the state of one exploration.
+type explorer struct {
+	r        *kit.Run
+	clients  []*kit.Client
+	isolated bool // the namespace holds only the explorer's data
+	supports features
+	started  time.Time
+
+	now   int64     // the greatest Now of any response, or 0
+	nowAt time.Time // when that response arrived
+
+	jobs    []*job // of all episodes
+	episode episode
+	records map[string]store.ControlRecord // the stored control records, by key
+	calls   []call
+}
+
+// features lists the optional operations that a store supports.
+type features struct{ history, jobs, pause, control, controlListing, prune bool }
+
+// episode holds the choices that apply to one part of the sequence.
+type episode struct {
+	jobs   []*job
+	steps  []func() // each occurs as often as its weight
+	manual int      // percentage of claims that are manual
+	allow  int      // percentage of claims that allow overlap
+	brief  int      // percentage of leases that expire immediately
+	sizes  []int    // the values of HistorySize
+}
+
+// Run explores the subject of r, and ends the check at the first response that breaks a rule.
+func Run(r *kit.Run) {
+	e := &explorer{r: r, records: map[string]store.ControlRecord{}}
+	e.openClients()
+	e.detectFeatures()
+	e.started = time.Now()
+	limit := maxDuration
+	if window := r.Description().Memory.Window; window > 0 {
+		limit = min(limit, window/4)
+	}
+	n := 0
+	for ; n < episodes && time.Since(e.started) < limit; n++ {
+		e.runEpisode(n)
+	}
+	r.Figure("explored", "%d of %d episodes, %d calls", n, episodes, len(e.calls))
+}
+
+// openClients opens two processes, in a namespace of their own if the subject has namespaces.
+func (e *explorer) openClients() {
+	for range 2 {
+		c, err := e.r.OpenNamespace(e.r.Namespace("explore"))
+		if err != nil {
+			e.clients = e.r.Open(2)
+			return
+		}
+		e.clients = append(e.clients, c)
+	}
+	e.isolated = true
+}
+
+// detectFeatures sends each optional request in a form that changes nothing.
+func (e *explorer) detectFeatures() {
+	c, ctx, name := e.clients[0], e.r.Context(), e.r.Job("probe")
+	jobs, err := store.Jobs(ctx, c.Store(), store.JobsRequest{Jobs: []string{name}})
+	e.observeClock(jobs.Now)
+	e.supports = features{history: e.r.Description().History, jobs: !errors.Is(err, store.ErrUnsupported)}
+	if !e.r.Leases() {
+		return
+	}
+	e.observeClock(c.Unfinished(name).Now)
+	_, err = store.SetPause(ctx, c.Store(), store.PauseRequest{Job: name, By: "probe"})
+	e.supports.pause = !errors.Is(err, store.ErrUnsupported)
+	_, err = store.Prune(ctx, c.Store(), store.PruneRequest{Before: 1, Jobs: []store.PruneJob{{Job: name}}})
+	e.supports.prune = !errors.Is(err, store.ErrUnsupported)
+	e.supports.control = c.SupportsControl(store.GetControlRequest{Keys: []string{name}})
+	e.supports.controlListing = e.supports.control && c.SupportsControl(store.GetControlRequest{Prefix: name, Limit: 1})
+}
+
+func (e *explorer) runEpisode(n int) {
+	name := e.r.Job(fmt.Sprint(n))
+	e.episode = episode{
+		jobs:   []*job{e.newJob(name), e.newJob(name + pick(e, "/a", ".", " ", ":0"))},
+		steps:  e.drawSteps(),
+		manual: pick(e, 10, 30, 60),
+		allow:  pick(e, 10, 50, 90),
+		brief:  pick(e, 20, 50, 80),
+		sizes:  pick(e, []int{100}, []int{100}, []int{1}, []int{2, 3}, []int{1, 2, 10, store.MaxHistory}),
+	}
+	if bursts := e.bursts(); n%2 == 1 && n/2 < len(bursts) {
+		bursts[n/2](e.episode.jobs[0])
+	}
+	for range stepsPerEpisode {
+		pick(e, e.episode.steps...)()
+	}
+	e.readEpisode()
+}
+
+// drawSteps returns the supported steps with random weights.
+func (e *explorer) drawSteps() (steps []func()) {
+	add := func(supported bool, step func(), weights ...int) {
+		for n := pick(e, weights...); supported && n > 0; n-- {
+			steps = append(steps, step)
+		}
+	}
+	leases, claimWeight := e.r.Leases(), 8
+	if leases {
+		claimWeight = 18 // a claim has more verdicts
+	}
+	add(true, func() { j := e.drawJob(); e.claim(j, e.drawClaim(j)) }, claimWeight)
+	add(true, e.repeatClaim, 2, 4)
+	add(true, e.finishSome, 3, 6, 10)
+	add(leases, e.reuseClaimID, 0, 1)
+	add(leases, e.heartbeatSome, 3, 6)
+	add(leases, func() { e.r.Sleep(time.Duration(2+e.r.IntN(30)) * time.Millisecond) }, 2, 5)
+	add(leases, func() { e.readUnfinished(e.drawFilter()) }, 2)
+	add(e.supports.history, func() { e.readHistory(e.drawJob(), pick(e, 1, 2, 3, 10, store.MaxHistory)) }, 2)
+	add(e.supports.jobs, e.readSomeJobs, 3)
+	add(e.supports.pause, e.pauseSome, 0, 2, 5)
+	add(e.supports.control, e.putSomeRecords, 1, 2)
+	add(e.supports.control, e.readSomeRecords, 1)
+	add(e.supports.prune, e.pruneSome, 0, 1, 4)
+	return steps
+}
+
+// readEpisode reads the state of the episode's jobs, because a wrong write may not have affected a
+// response yet.
+func (e *explorer) readEpisode() {
+	jobs := e.episode.jobs
+	if e.r.Leases() {
+		e.readUnfinished(namesOf(jobs))
+	}
+	if e.supports.jobs {
+		e.readJobs(store.JobsRequest{Jobs: namesOf(jobs), Limit: e.r.IntN(2)})
+	}
+	for _, j := range jobs {
+		if e.supports.history {
+			e.readHistory(j, pick(e, 2, 5, store.MaxHistory))
+		}
+	}
+}
+
+func (e *explorer) client() *kit.Client { return pick(e, e.clients...) }
+
+// observeClock records the Now of a response.
+func (e *explorer) observeClock(now int64) {
+	if now > e.now {
+		e.now, e.nowAt = now, time.Now()
+	}
+}
+
+// estimateNow returns the approximate time on the store's clock, or the local time if no response
+// has carried one. Only requests depend on the estimate. Responses are verified with their own Now.
+func (e *explorer) estimateNow() int64 {
+	if e.now == 0 {
+		return time.Now().UnixMilli()
+	}
+	return e.now + time.Since(e.nowAt).Milliseconds()
+}
+
+// pick returns a random element of values.
+func pick[T any](e *explorer, values ...T) T { return values[e.r.IntN(len(values))] }
+
+// pickRecent returns one of the last few elements, most often the last.
+func pickRecent[T any](e *explorer, all []T) T {
+	return all[max(0, len(all)-1-pick(e, 0, 0, 0, 0, 1, 1, 2, 4))]
+}
+
+// chance returns true in the given percentage of calls.
+func (e *explorer) chance(percent int) bool { return e.r.IntN(100) < percent }

@@ -1,0 +1,83 @@
+package explorer
+
+import (
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// job is what the explorer knows about one job.
+type job struct {
+	name    string
+	rules   checker
+	slotGap int64                // milliseconds between slots
+	slot    int64                // the slot around which claims are drawn; it follows the grants
+	claims  []store.ClaimRequest // every claim that was sent
+	grants  []kit.Grant          // every grant, without repetitions
+	// settings holds the claims whose fingerprint and history size the store may have: the last
+	// granted claim and the claims after it.
+	settings []store.ClaimRequest
+}
+
+// checker applies the rules of one kind of store to one job. Each method takes a response, and
+// returns "" if the rules allow it, and otherwise the expected response.
+type checker interface {
+	claim(q store.ClaimRequest, got store.ClaimAnswer) (want string)
+	finish(q store.FinishRequest, got store.FinishAnswer) (want string)
+	// history takes the attempts of all pages.
+	history(got []store.Attempt) (want string)
+	// state takes the zero value for a job that the response omits. It ignores the fields Job,
+	// Fingerprint and HistorySize.
+	state(now int64, got store.JobState) (want string)
+	// newest returns the highest granted slot, and false if there is none.
+	newest() (int64, bool)
+	// lastAttempt returns the number of the slot's last attempt, or 0.
+	lastAttempt(slot int64) int
+}
+
+func (e *explorer) newJob(name string) *job {
+	j := &job{name: name, slotGap: pick[int64](e, 1, 1000, 1000), slot: e.r.Slot(0)}
+	if e.chance(15) {
+		j.slot = e.estimateNow() + time.Hour.Milliseconds()
+	}
+	if e.r.Leases() {
+		j.rules = newLeaseChecker(e.supports.pause)
+	} else {
+		j.rules = newClaimOnlyChecker(e.r.Description())
+	}
+	e.jobs = append(e.jobs, j)
+	return j
+}
+
+// leases returns the checker of a job in a lease store.
+func (j *job) leases() *leaseChecker { return j.rules.(*leaseChecker) }
+
+// storedSettings returns the fingerprints and history sizes that a response about the slot may
+// carry. A claim-only store may keep them with each slot instead of with the job.
+func (e *explorer) storedSettings(j *job, slot int64) (fingerprints []string, sizes []int) {
+	claims := slices.Clone(j.settings)
+	for _, g := range j.grants {
+		if !e.r.Leases() && g.Req.Slot == slot {
+			claims = append(claims, g.Req)
+		}
+	}
+	for _, q := range claims {
+		fingerprints, sizes = append(fingerprints, q.Fingerprint), append(sizes, q.HistorySize)
+	}
+	return fingerprints, sizes
+}
+
+func namesOf(jobs []*job) (names []string) {
+	for _, j := range jobs {
+		names = append(names, j.name)
+	}
+	return names
+}
+
+// isZeroOr reports whether an optional field is either unset or has one of the values.
+func isZeroOr[T comparable](got T, values ...T) bool {
+	var zero T
+	return got == zero || slices.Contains(values, got)
+}

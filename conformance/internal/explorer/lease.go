@@ -1,0 +1,196 @@
+package explorer
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/internal/allowed"
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/rules"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// leaseChecker verifies one job of a lease store against the model, at the Now of each response.
+type leaseChecker struct {
+	// states holds every state that the job can have. There are several where the protocol leaves
+	// a choice that no response has revealed yet. They differ only in what has been trimmed, in the
+	// history size, and in the effects of a lease that ended in the same millisecond as a claim.
+	states []*model.Job
+	// storesByHand is false for a store without pauses, which need not store the flag.
+	storesByHand bool
+	granted      map[store.Token]store.ClaimRequest
+	renewals     map[store.Token][]time.Duration
+	lastToken    store.Token
+}
+
+func newLeaseChecker(storesByHand bool) *leaseChecker {
+	return &leaseChecker{
+		states: []*model.Job{new(model.Job)}, storesByHand: storesByHand,
+		granted: map[store.Token]store.ClaimRequest{}, renewals: map[store.Token][]time.Duration{},
+	}
+}
+
+// advance replaces each state by the states that step returns for a copy of it. If there are none,
+// it changes nothing and returns false.
+func (l *leaseChecker) advance(step func(*model.Job) []*model.Job) bool {
+	var next []*model.Job
+	for _, before := range l.states {
+		for _, after := range step(before.Clone()) {
+			if !slices.ContainsFunc(next, after.Equal) {
+				next = append(next, after)
+			}
+		}
+	}
+	if next != nil {
+		l.states = next
+	}
+	return next != nil
+}
+
+// keep is like advance, for a step that modifies its state and reports whether the response agrees.
+func (l *leaseChecker) keep(agrees func(*model.Job) bool) bool {
+	return l.advance(func(j *model.Job) []*model.Job {
+		if agrees(j) {
+			return []*model.Job{j}
+		}
+		return nil
+	})
+}
+
+// example returns a copy of one possible state.
+func (l *leaseChecker) example() *model.Job { return l.states[0].Clone() }
+
+func (l *leaseChecker) runs(now int64) []store.UnfinishedRun { return l.example().Unfinished(now) }
+
+func (l *leaseChecker) newest() (int64, bool) { return l.states[0].Newest() }
+
+func (l *leaseChecker) lastAttempt(slot int64) (last int) {
+	for _, q := range l.granted {
+		if q.Slot == slot {
+			last = max(last, q.After+1)
+		}
+	}
+	return last
+}
+
+func (l *leaseChecker) claim(q store.ClaimRequest, got store.ClaimAnswer) string {
+	q.Fingerprint = "" // the caller verifies it, which avoids a state per fingerprint
+	legal := l.advance(func(j *model.Job) []*model.Job {
+		after := withDistinctRuns(got.Now, allowed.Claim(j, q, got))
+		if got.Verdict == store.VerdictWon {
+			return after
+		}
+		unchanged := q // a store need not take the history size from a refused claim
+		unchanged.HistorySize = j.Clone().State(got.Now).HistorySize
+		return append(after, withDistinctRuns(got.Now, allowed.Claim(j, unchanged, got))...)
+	})
+	if !legal {
+		want, _ := l.example().Claim(got.Now, q)
+		return fmt.Sprintf("%s\nstate before the call: %v", describe(want), l.states[0])
+	}
+	if got.Verdict == store.VerdictWon {
+		l.granted[got.Token], l.lastToken = q, max(l.lastToken, got.Token)
+	}
+	return ""
+}
+
+// withDistinctRuns drops the results of a claim that differ from the first only in the last
+// millisecond of a lease. Each such claim would otherwise double the number of states.
+func withDistinctRuns(now int64, jobs []*model.Job) []*model.Job {
+	return slices.CompactFunc(jobs, func(a, b *model.Job) bool {
+		return slices.EqualFunc(a.Clone().Unfinished(now), b.Clone().Unfinished(now), allowed.Run)
+	})
+}
+
+func (l *leaseChecker) heartbeat(q store.HeartbeatRequest, got store.HeartbeatAnswer) string {
+	if !l.keep(func(j *model.Job) bool { return j.Heartbeat(got.Now, q).Renewed == got.Renewed }) {
+		return fmt.Sprintf("Renewed: %t\nstate before the call: %v", !got.Renewed, l.states[0])
+	}
+	l.renewals[q.Token] = append(l.renewals[q.Token], q.Lease)
+	return ""
+}
+
+func (l *leaseChecker) finish(q store.FinishRequest, got store.FinishAnswer) string {
+	legal := l.keep(func(j *model.Job) bool {
+		// A store may still recognise the repeated finish of a trimmed attempt.
+		isTrimmed := l.granted[q.Token].Slot == q.Slot &&
+			!slices.ContainsFunc(attemptsOf(j), func(a store.Attempt) bool { return a.Token == q.Token })
+		return j.Finish(got.Now, q).Recorded == got.Recorded || isTrimmed
+	})
+	if !legal {
+		return fmt.Sprintf("Recorded: %t\nstate before the call: %v", !got.Recorded, l.states[0])
+	}
+	return ""
+}
+
+func (l *leaseChecker) pause(q store.PauseRequest, got store.PauseAnswer) string {
+	if !l.keep(func(j *model.Job) bool { return pauseAgrees(got.Now, j.Pause(got.Now, q).Pause, got.Pause) }) {
+		return describe(l.example().Pause(got.Now, q))
+	}
+	return ""
+}
+
+// pauseAgrees compares two pauses. The texts of a pause that was ended explicitly are up to the store.
+func pauseAgrees(now int64, want, got store.Pause) bool {
+	if !allowed.Near(want.From, got.From) || !allowed.Near(want.Until, got.Until) {
+		return false
+	}
+	if want.By == "" {
+		return !got.Stands(now + allowed.Tolerance)
+	}
+	return want.Until == got.Until && want.By == got.By && want.Why == got.Why
+}
+
+func (l *leaseChecker) keepReason(now, before int64) store.KeepReason {
+	s := l.example().State(now)
+	j := rules.Job{Granted: s.Granted, Newest: s.Newest, LastToken: l.lastToken, Pause: s.Pause, Runs: make([]*rules.Attempt, len(l.runs(now)))}
+	return j.Keep(now, before)
+}
+
+func (l *leaseChecker) unfinished(now int64, got []store.UnfinishedRun) string {
+	agrees := func(want, got store.UnfinishedRun) bool {
+		got.ByHand = got.ByHand || want.ByHand && !l.storesByHand
+		return allowed.Run(want, got)
+	}
+	if !l.keep(func(j *model.Job) bool { return slices.EqualFunc(j.Clone().Unfinished(now), got, agrees) }) {
+		return contrast(l.runs(now), got)
+	}
+	return ""
+}
+
+func (l *leaseChecker) attemptAgrees(want, got store.Attempt) bool {
+	got.ByHand = got.ByHand || want.ByHand && !l.storesByHand
+	return allowed.Attempt(want, got)
+}
+
+func attemptsOf(j *model.Job) []store.Attempt {
+	page, _ := j.History(0, store.HistoryRequest{Limit: store.MaxHistory}) // only a page token can be invalid
+	return page.Attempts
+}
+
+func (l *leaseChecker) history(got []store.Attempt) string {
+	if !l.keep(func(j *model.Job) bool { return slices.EqualFunc(attemptsOf(j), got, l.attemptAgrees) }) {
+		return contrast(attemptsOf(l.states[0]), got)
+	}
+	return ""
+}
+
+func (l *leaseChecker) state(now int64, got store.JobState) string {
+	legal := l.keep(func(j *model.Job) bool {
+		want := j.Clone().State(now)
+		claim := l.granted[want.Last.Token]
+		leases := append([]time.Duration{want.Lease, claim.Lease}, l.renewals[want.Last.Token]...)
+		return (want == store.JobState{}) == (got == store.JobState{}) &&
+			want.Granted == got.Granted && want.Newest == got.Newest && want.Unfinished == got.Unfinished &&
+			l.attemptAgrees(want.Last, got.Last) && pauseAgrees(now, want.Pause, got.Pause) &&
+			(got.End == 0 || allowed.Near(want.End, got.End)) &&
+			(isZeroOr(got.Lease, leases...) || allowed.Near(rules.MS(want.Lease), rules.MS(got.Lease))) &&
+			isZeroOr(got.Schedule, want.Schedule) && isZeroOr(got.Overlap, want.Overlap) &&
+			isZeroOr(got.MaxAttempts, want.MaxAttempts, claim.MaxAttempts)
+	})
+	if !legal {
+		return describe(l.example().State(now)) + "\n got " + describe(got)
+	}
+	return ""
+}

@@ -1,0 +1,208 @@
+package explorer
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// The texts include the longest values, and characters that some store must escape.
+var (
+	instances    = []string{"a", "b", "c", "10", `host "é" 100% a:b|c`, strings.Repeat("i", store.MaxNameBytes)}
+	fingerprints = []string{"", "f", "g", "007", strings.Repeat("f", store.MaxFingerprint)}
+	schedules    = []string{"", "every 1m", "*/5 2 * * * Europe/Athens", strings.Repeat("é", store.MaxSchedule/2)}
+	errorTexts   = []string{"", "", "boom", "1", "a 'b' \"c\"\n100% é😀 =", strings.Repeat("é", store.MaxErrorLength+1)}
+	pauseReasons = []string{"", "bad data", "<a % b>: 'é'\n", strings.Repeat("w", store.MaxWhy)}
+)
+
+// drawJob returns a job of the episode, usually the first.
+func (e *explorer) drawJob() *job { return e.episode.jobs[pick(e, 0, 0, 0, 0, 1)] }
+
+// drawLease returns a lease that expires immediately, within a few steps, or not during the check.
+func (e *explorer) drawLease() time.Duration {
+	if e.chance(e.episode.brief) {
+		return time.Millisecond
+	}
+	short := time.Duration(5+e.r.IntN(60)) * time.Millisecond
+	return pick(e, short, short, kit.Long, kit.Long, store.MaxLease)
+}
+
+// newClaim returns a random claim of the slot's next attempt that is neither late nor early.
+func (e *explorer) newClaim(j *job, slot int64) store.ClaimRequest {
+	q := store.ClaimRequest{
+		Job: j.name, Slot: slot, ID: store.NewClaimID(), After: j.rules.lastAttempt(slot), Instance: pick(e, instances...),
+		Reason: pick(e, store.ReasonScheduled, store.ReasonCatchUp, store.ReasonTakeover), Lease: e.drawLease(),
+		MaxEarly: pick(e, 24*time.Hour, store.MaxBound), MaxLate: pick(e, 24*time.Hour, store.MaxBound),
+		Overlap: store.OverlapSkip, MaxAttempts: pick(e, 1, 2, 2, 3, 3, 10, store.MaxAttemptsCap), HistorySize: pick(e, e.episode.sizes...),
+		Fingerprint: pick(e, fingerprints...), Schedule: pick(e, schedules...), ByHand: e.chance(e.episode.manual),
+	}
+	if e.chance(e.episode.allow) {
+		q.Overlap = store.OverlapAllow
+	}
+	return q
+}
+
+// drawClaim returns a claim of a slot near the newest one, sometimes with a wrong After or with
+// bounds that make it late or early, or nearly so.
+func (e *explorer) drawClaim(j *job) store.ClaimRequest {
+	q := e.newClaim(j, j.slot+j.slotGap*pick[int64](e, -2, -1, 0, 0, 0, 0, 1, 1, 1, 2))
+	q.After = max(0, q.After+pick(e, 0, 0, 0, 0, 0, 0, 0, 0, -1, 1))
+	if e.chance(20) {
+		late := time.Duration(e.estimateNow()-q.Slot)*time.Millisecond - store.LateTolerance
+		margin := pick(e, -store.MaxBound, -3*time.Second, 3*time.Second)
+		q.MaxLate, q.MaxEarly = max(0, late+margin), max(0, -late-store.LateTolerance+margin)
+	}
+	return q
+}
+
+// claim sends a claim, verifies the response and reports whether it was a grant.
+func (e *explorer) claim(j *job, q store.ClaimRequest) bool {
+	if runs := e.r.Description().Memory.Runs; runs > 0 && len(j.grants) >= runs {
+		return false // the store may forget a run at the next grant
+	}
+	c := e.client()
+	got := c.Claim(q)
+	e.record(c, got.Now, describe(q), describe(got.ClaimAnswer), j.name)
+	e.verify(j.name, j.rules.claim(q, got.ClaimAnswer))
+	if stored, _ := e.storedSettings(j, q.Slot); !isZeroOr(got.Fingerprint, stored...) {
+		e.fail(j.name, fmt.Sprintf("no fingerprint, or one that was stored before this claim: %q", stored))
+	}
+	won := got.Verdict == store.VerdictWon
+	if won && !slices.ContainsFunc(j.grants, func(g kit.Grant) bool { return g.Req.ID == q.ID && g.Token == got.Token }) {
+		j.grants, j.slot, j.settings = append(j.grants, kit.Grant{Claimed: got, Req: q}), max(j.slot, q.Slot), nil
+	}
+	j.claims, j.settings = append(j.claims, q), append(j.settings, q)
+	if won && got.Left == time.Millisecond && e.chance(80) {
+		e.r.Sleep(2 * time.Millisecond) // a fast store would otherwise receive many calls before the lease expires
+	}
+	return won
+}
+
+// repeatClaim sends an earlier claim again, as a retry or a delayed duplicate does.
+func (e *explorer) repeatClaim() {
+	switch j := e.drawJob(); {
+	case len(j.grants) > 0 && e.chance(60):
+		e.claim(j, pickRecent(e, j.grants).Req)
+	case len(j.claims) > 0:
+		e.claim(j, pickRecent(e, j.claims))
+	}
+}
+
+// reuseClaimID sends the id of an open attempt with another job, slot or instance.
+func (e *explorer) reuseClaimID() {
+	j := e.episode.jobs[0]
+	open := e.openGrants(j)
+	if len(open) == 0 {
+		return
+	}
+	q := pick(e, open...).Req
+	switch e.r.IntN(3) {
+	case 0:
+		q.Job = e.episode.jobs[1].name
+	case 1:
+		q.Slot += j.slotGap
+	default:
+		q.Instance = "another"
+	}
+	c := e.client()
+	got, err := c.TryClaim(q)
+	if err == nil {
+		e.record(c, got.Now, describe(q), describe(got.ClaimAnswer), j.name)
+		e.fail(j.name, "store.ErrInvalid, because an open attempt with another job, slot or instance has this claim id")
+	}
+	e.wantRejected(err, "a claim that reuses the id of an open attempt")
+}
+
+// wantRejected ends the check unless err guarantees that the request had no effect.
+func (e *explorer) wantRejected(err error, request string) {
+	if !errors.Is(err, store.ErrInvalid) && !errors.Is(err, store.ErrNotApplied) {
+		e.r.Unexpected(err, "%s: want store.ErrInvalid, got %v", request, err)
+	}
+}
+
+// openGrants returns the grants of a job in a lease store whose attempts are open.
+func (e *explorer) openGrants(j *job) []kit.Grant {
+	runs := j.leases().runs(e.now)
+	return slices.DeleteFunc(slices.Clone(j.grants), func(g kit.Grant) bool {
+		return !slices.ContainsFunc(runs, func(u store.UnfinishedRun) bool { return u.Open && u.Token == g.Token })
+	})
+}
+
+// drawGrant returns a recent grant as the target of a heartbeat or finish. Sometimes the slot or
+// the proof of the grant is wrong.
+func (e *explorer) drawGrant(j *job) kit.Grant {
+	g := pickRecent(e, j.grants)
+	if e.r.Leases() && e.chance(50) {
+		if open := e.openGrants(j); len(open) > 0 {
+			g = pick(e, open...)
+		}
+	}
+	switch e.r.IntN(16) {
+	case 0:
+		g.Req.Slot += j.slotGap * pick[int64](e, -1, 1)
+	case 1:
+		other := pick(e, j.grants...)
+		g.Token, g.Req.ID = other.Token, other.Req.ID
+	case 2:
+		if e.r.Description().Fenced {
+			g.Token = pick(e, g.Token+1, max(1, g.Token-1), g.Token+1<<32)
+		} else {
+			g.Req.ID = store.NewClaimID()
+		}
+	case 3:
+		if e.r.Leases() { // the token suffices, and tools send no id
+			g.Req.ID = store.ClaimID{}
+		}
+	}
+	return g
+}
+
+func (e *explorer) heartbeatSome() {
+	j := e.drawJob()
+	if len(j.grants) == 0 {
+		return
+	}
+	c, q := e.client(), e.drawGrant(j).Beat(e.drawLease())
+	got := c.Heartbeat(q)
+	e.record(c, got.Now, describe(q), fmt.Sprintf("Renewed: %t, Now: %d", got.Renewed, got.Now), j.name)
+	e.verify(j.name, j.leases().heartbeat(q, got.HeartbeatAnswer))
+}
+
+func (e *explorer) finishSome() {
+	j := e.drawJob()
+	if len(j.grants) == 0 {
+		return
+	}
+	outcome := pick(e, store.OutcomeSuccess, store.OutcomeFailed, store.OutcomeInterrupted)
+	if e.r.Leases() && e.chance(45) {
+		outcome = store.OutcomeReleased
+	}
+	q := e.drawGrant(j).End(outcome, pick(e, errorTexts...))
+	e.finish(j, q)
+	if e.chance(15) {
+		e.finish(j, q)
+	}
+}
+
+func (e *explorer) finish(j *job, q store.FinishRequest) {
+	c := e.client()
+	got := c.Finish(q)
+	e.record(c, got.Now, describe(q), fmt.Sprintf("Recorded: %t, Now: %d", got.Recorded, got.Now), j.name)
+	e.verify(j.name, j.rules.finish(q, got.FinishAnswer))
+}
+
+func (e *explorer) pauseSome() {
+	c, j, now := e.client(), e.drawJob(), e.estimateNow()
+	q := store.PauseRequest{
+		Job: j.name, By: pick(e, instances...), Why: pick(e, pauseReasons...),
+		Until: pick(e, 0, 0, now-1000, now+int64(e.r.IntN(60)), now+time.Hour.Milliseconds(), store.Forever),
+	}
+	got := c.Pause(q)
+	e.record(c, got.Now, describe(q), describe(got), j.name)
+	e.verify(j.name, j.leases().pause(q, got))
+}
