@@ -3,6 +3,7 @@ package kit
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -167,7 +168,11 @@ func mustCall[A any](c *Client, verb string, send func() (A, error)) A {
 			if c.run.check.Basic { // the other checks may be testing errors
 				c.run.Blame("the call itself failed, regardless of the rule that this check tests; see the error")
 			}
-			c.run.Unexpected(err, "%s through %s: want a response, got an error: %v", verb, c.name, err)
+			reason := fmt.Sprintf("%s through %s: want a response, got an error: %v", verb, c.name, err)
+			if transient.Is(err) && c.run.persists(err, func() error { _, err := send(); return err }) {
+				c.run.Fatalf("%s%s", reason, persisted)
+			}
+			c.run.Unexpected(err, "%s", reason)
 		}
 		c.run.Sleep(time.Duration(n) * 10 * time.Millisecond)
 	}

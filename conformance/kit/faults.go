@@ -3,11 +3,13 @@ package kit
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
 // OpenLinked opens a process that reaches the store through its own [Link]. The check must declare
@@ -132,6 +134,9 @@ func (r *Run) Exhaust(what Needs) (giveBack func()) {
 func (r *Run) OpenFresh(name string) *Client {
 	c, err := r.TryOpenFresh(name)
 	if err != nil {
+		if transient.Is(err) && r.persists(err, func() error { _, err := r.TryOpenFresh(name); return err }) {
+			r.Fatalf("opening a new store: %v%s", err, persisted)
+		}
 		r.Unexpected(err, "opening a new store: %v", err)
 	}
 	return c
@@ -146,7 +151,12 @@ func (r *Run) TryOpenFresh(name string) (*Client, error) {
 // Tamper applies an operation to the named fresh store, bypassing the plugin. The check must
 // declare [NeedTamper].
 func (r *Run) Tamper(name string, what Tampering) []string {
-	lines, err := r.suite.Subject.(Tamperer).Tamper(r.ctx, r.Namespace(name), what)
+	tamper := func() ([]string, error) { return r.suite.Subject.(Tamperer).Tamper(r.ctx, r.Namespace(name), what) }
+	lines, err := tamper()
+	if !transient.Final(err) && r.persists(err, func() error { _, err := tamper(); return err }) {
+		r.end(Error, crash, fmt.Sprintf("tampering with the store (%s): %v%s", what, err, persisted))
+		runtime.Goexit()
+	}
 	r.must(err, "tampering with the store (%s)", what)
 	return lines
 }

@@ -26,6 +26,13 @@ var (
 		"store unavailable", "the store is away", "the call was over", "timeout", "context canceled", "busy", "locked",
 		"connection", "no responders",
 	}
+	// overloadPhrases are lower-case words with which stores and drivers report load, contention
+	// or a recovery.
+	overloadPhrases = []string{
+		"unavailable", "overload", "too many requests", "too many clients", "rate limit", "throttl", "try again", "tryagain", "temporar",
+		"deadlock", "serializ", "conflict", "loading", "starting", "stopping", "is down", "clusterdown", "leader", "quorum", "peers",
+		"no response", "connect", "broken pipe", "eof", "cancel", "killed",
+	}
 	crashPhrases = []string{BackendPanicked, PluginGone, CrashLoop, pluginEnded}
 )
 
@@ -46,6 +53,16 @@ func Unavailable(err error) bool {
 	}
 	return Timeout(err) || errors.Is(err, store.ErrUnavailable) ||
 		errors.Is(err, store.ErrNotApplied) && containsAny(summary(err), unavailablePhrases)
+}
+
+// NamesOverload reports whether any line of err names a timeout, an unavailable store, contention or
+// a recovery. Unlike [Is], it does not accept a [store.ErrNotApplied] for its class alone.
+func NamesOverload(err error) bool {
+	if err == nil || Final(err) {
+		return false
+	}
+	text := strings.ToLower(err.Error())
+	return Unavailable(err) || containsAny(text, slices.Concat(timeoutPhrases, unavailablePhrases, overloadPhrases))
 }
 
 // Timeout is a stricter [Unavailable]: it accepts only a timeout or a server that did not start,

@@ -1,0 +1,25 @@
+package kit
+
+import (
+	"time"
+
+	"github.com/anarchon-go/anarchon/internal/transient"
+)
+
+// persisted ends the reason of a result that [Run.persists] made conclusive.
+const persisted = "\nthe call kept failing when it was repeated, and the error names no timeout or overload"
+
+// persists reports whether err is deterministic: it names no timeout or overload, and neither do the
+// errors of retry, which keeps failing for about two seconds. The text alone is not enough, because
+// every store has its own words for overload. The caller must end the check if err is not nil,
+// because a retry may have taken effect.
+func (r *Run) persists(err error, retry func() error) bool {
+	for delay := 125 * time.Millisecond; err != nil && !transient.NamesOverload(err) && !isDone(r.ctx); delay *= 2 {
+		if delay > time.Second {
+			return true
+		}
+		r.Sleep(delay)
+		err = retry()
+	}
+	return false
+}
