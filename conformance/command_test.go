@@ -135,7 +135,7 @@ func TestCommandLine(t *testing.T) {
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "TestConformance/claim/one-winner$", "-seed", "5"}, 1,
 			[]string{
 				"fail     claim/one-winner", "rule:   R-CLAIM-1: Of all claims", "concurrent claims were granted; want exactly one", "likely cause: reading and writing in two steps",
-				"again:  go test ./conformance -plugin=" + plugin + " -run 'TestConformance/claim/one-winner$' -seed 5 -variant good",
+				" -run '^TestConformance$/^claim$/^one-winner$' -plugin " + plugin + " -seed 5 -variant good",
 				"FAIL: plugin islands", "claim/one-winner: fail",
 				"conformance: FAILED " + filepath.Base(plugin) + "/good: claim/one-winner: fail: ",
 			},
@@ -158,7 +158,11 @@ func TestCommandLine(t *testing.T) {
 		}, {
 			"-config overrides the option of the variant",
 			[]string{"-plugin", plugin, "-variant", "panic", "-config", "mood=good", "-test.run", "TestConformance/claim/superseded$"}, 1,
-			[]string{"fail     claim/superseded", "-config mood=…"}, // fails because the processes share no store, not because of a panic
+			[]string{"fail     claim/superseded", "-config mood=good"}, // fails because the processes share no store, not because of a panic
+		}, {
+			"the verdict quotes the reason why a fault does not apply",
+			[]string{"-plugin", plugin, "-variant", "no-clock", "-test.run", "TestConformance/^clock$/^(set|lease)$"}, 0,
+			[]string{`0 failed, 2 not applicable`, `DECLARED NOT APPLICABLE: clock/lease, clock/set ("each process has its own store")`},
 		}, {
 			"an unknown option is refused by the plugin's schema",
 			[]string{"-plugin", plugin, "-variant", "good", "-config", "moood=good", "-test.run", "TestConformance"}, 1,

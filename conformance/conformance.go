@@ -6,10 +6,8 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
-	"regexp"
 	"runtime"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -18,6 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/report"
 	"github.com/anarchon-go/anarchon/conformance/session"
 	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/internal/rerun"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/textutil"
 	"github.com/anarchon-go/anarchon/internal/transient"
@@ -45,9 +44,9 @@ type Options struct {
 
 // testSettings holds what differs between [Run] and this package's TestConformance.
 type testSettings struct {
-	rerunCommand func(id string, seed uint64) string // returns the command that repeats a check
-	noRetries    bool                                // leaves all retries to the test runner
-	afterPass    func()                              // if not nil, is called after cleanup if no check failed
+	hasFlags  bool   // the options come from the command line
+	noRetries bool   // leaves all retries to the test runner
+	afterPass func() // if not nil, is called after cleanup if no check failed
 }
 
 // Run tests a plugin. Each check is a subtest of t, and most run in parallel, so they start only
@@ -55,13 +54,7 @@ type testSettings struct {
 // check failed or an expected check is missing.
 func Run(t *testing.T, o Options) {
 	t.Helper()
-	run(t, o, testSettings{rerunCommand: func(id string, seed uint64) string { return o.rerunCommand(t.Name(), id, seed) }})
-}
-
-// rerunCommand returns two shell commands, each of which repeats one check with the given seed.
-func (o Options) rerunCommand(test, id string, seed uint64) string {
-	pattern := strings.ReplaceAll(regexp.QuoteMeta(test+"/"+id), "'", `'\''`)
-	return fmt.Sprintf("%s=%d go test -run '%s$'\n     or:  %s", inconclusive.SeedVariable, seed, pattern, o.subject().Again(id, seed))
+	run(t, o, testSettings{})
 }
 
 // subject returns the options for loading the plugin.
@@ -128,9 +121,13 @@ func run(t *testing.T, o Options, settings testSettings) {
 	s, err := session.Open(ctx, &kit.Suite{Subject: p, Seed: o.Seed}, p.Kind())
 	must(err)
 	out.Printf("built and opened after %.1f s", time.Since(startTime).Seconds())
+	again := rerun.Run{Plugin: o.Plugin, Variant: o.Variant, Config: o.Config, Schema: p.Schema(), Seed: o.Seed}
+	if path, err := subject.Find(o.Plugin); err == nil { // a relative path depends on where go test was started
+		again.Plugin = path
+	}
 	output := &output{
 		console: out, session: s, verbose: testing.Verbose(), label: label(o.Plugin, o.Variant), reportDir: reportDir, warnings: warnings,
-		again: func(id string) string { return settings.rerunCommand(id, o.Seed) },
+		again: func(id string) string { return again.GoTest(t.Name(), id, settings.hasFlags) },
 	}
 	t.Cleanup(func() { passed = output.finish(t, context.Cause(ctx)) })
 	onResult := func(res kit.Result) {

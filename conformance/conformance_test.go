@@ -4,9 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -94,20 +92,7 @@ func TestConformance(t *testing.T) {
 	}
 	underRunner := flag.Lookup("test.v").Value.String() == "test2json" // go test -json
 	run(t, Options{Plugin: flags.plugin, Variant: flags.variant, Config: flags.config, Report: flags.report, Seed: flags.seed},
-		testSettings{rerunCommand: flags.rerunCommand, noRetries: underRunner, afterPass: checkLeaks})
-}
-
-// rerunCommand returns the command that repeats one check.
-func (f *runFlags) rerunCommand(id string, seed uint64) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "go test ./conformance -plugin=%s -run 'TestConformance/%s$' -seed %d", f.plugin, id, seed)
-	if f.variant != "" {
-		fmt.Fprintf(&b, " -variant %s", f.variant)
-	}
-	for _, key := range slices.Sorted(maps.Keys(f.config)) {
-		fmt.Fprintf(&b, " -config %s=…", key) // the value may be a secret
-	}
-	return b.String()
+		testSettings{hasFlags: true, noRetries: underRunner, afterPass: checkLeaks})
 }
 
 // kitTest marks a test of the suite itself, which is skipped when -plugin is set.

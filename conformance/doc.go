@@ -9,6 +9,9 @@
 // The second command tests a Go backend that runs inside a service
 // (storekit.Plugin.InProcess). Each process that the suite starts is then such a service.
 //
+// With a package argument, go test can hide the verdict of a passing run. It is always shown
+// by go test -C conformance -plugin=./plugins/sqlite.
+//
 // If -plugin names a directory, the plugin is built first. The flags follow the package:
 //
 //	-plugin DIR_OR_BINARY  the plugin to test
@@ -19,6 +22,7 @@
 //	-seed N                repeat the random choices of an earlier run
 //	-run TestConformance/lease/length
 //	                       run one check; omit the last part to run a family
+//	-failfast              stop at the first check that does not pass
 //	-v                     print every check with its measurements or its failure; also needed
 //	                       to see the progress if the output is redirected to a file
 //

@@ -33,7 +33,7 @@ func TestFailedRunIsShortAndEndsWithTheFirstFailure(t *testing.T) {
 	_, first, _ := strings.Cut(out, "conformance: FAILED "+filepath.Base(plugin)+"/good: ")
 	first, _, _ = strings.Cut(first, ":")
 	end := lines[len(lines)-3:] // go test adds the line FAIL
-	if !strings.Contains(end[0], "likely cause: ") || !strings.Contains(end[1], "-run 'TestConformance/"+first+"$' -seed 5") {
+	if !strings.Contains(end[0], "likely cause: ") || !strings.Contains(end[1], "-run '^TestConformance$/^"+strings.Replace(first, "/", "$/^", 1)+"$'") {
 		t.Errorf("the output does not end with the cause and the command for %s:\n%s", first, out)
 	}
 	dir := temporaryReport.FindStringSubmatch(out)

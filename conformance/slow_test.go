@@ -15,9 +15,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
-// slowSubject returns a correct store that serves ten calls per second, one at a time. Its calls
+// slowSubject returns a correct store that serves one call at a time, each in perCall. Its calls
 // time out after 10 s, like those of a plugin.
-func slowSubject() kit.Subject {
+func slowSubject(perCall time.Duration) kit.Subject {
 	turn := make(chan struct{}, 1)
 	slow := &wrap.Store{To: model.New(model.Options{}), By: func(ctx context.Context, _ any, do func(context.Context) (any, error)) (any, error) {
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
@@ -28,15 +28,19 @@ func slowSubject() kit.Subject {
 			return nil, ctx.Err()
 		}
 		defer func() { <-turn }()
-		time.Sleep(100 * time.Millisecond)
+		time.Sleep(perCall)
 		return do(ctx)
 	}}
 	return &subject.Memory{Process: func(string) store.Store { return slow }}
 }
 
-func runOnSlowStore(t *testing.T, c kit.Check) (res kit.Result) {
+func runOnSlowStore(t *testing.T, c kit.Check) kit.Result {
+	return runAtSpeed(t, c, 100*time.Millisecond)
+}
+
+func runAtSpeed(t *testing.T, c kit.Check, perCall time.Duration) (res kit.Result) {
 	synctest.Test(t, func(t *testing.T) {
-		suite := &kit.Suite{Subject: slowSubject(), Seed: 1}
+		suite := &kit.Suite{Subject: slowSubject(perCall), Seed: 1}
 		if _, err := suite.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -63,6 +67,24 @@ func TestSlownessIsNotAViolation(t *testing.T) {
 				t.Errorf("advice %q; want a pass with the advice %q\n%s", res.Advice(), advice, res.Text())
 			}
 		})
+	}
+}
+
+// At two calls per second, forty concurrent runs would exceed the call timeout.
+func TestOtherJobAdaptsToTheStoresSpeed(t *testing.T) {
+	kitTest(t)
+	c, _ := checks.Get("memory/other-job")
+	res := runAtSpeed(t, c, 500*time.Millisecond)
+	if res.Outcome != kit.Pass || !strings.Contains(strings.Join(res.Advice(), "\n"), "of 1200 runs") {
+		t.Errorf("advice %q; want a pass that reports fewer runs\n%s", res.Advice(), res.Text())
+	}
+}
+
+func TestAgeCheckRecordsTheObservedMemoryWindow(t *testing.T) {
+	kitTest(t)
+	c, _ := checks.Get("memory/age")
+	if res := runAtSpeed(t, c, 0); res.Remembered != kit.DefaultAge {
+		t.Errorf("remembered for %v; want %v\n%s", res.Remembered, kit.DefaultAge, res.Text())
 	}
 }
 

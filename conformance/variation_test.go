@@ -77,7 +77,7 @@ func TestWindowMayPassAmongOtherJobs(t *testing.T) {
 	c, _ := checks.Get("memory/other-job")
 	slow := mutants.Setting{
 		ClaimOnly: model.ClaimOnly{Memory: store.Memory{Window: 30 * time.Second}},
-		Lag:       func() time.Duration { return time.Second },
+		Lag:       func() time.Duration { return 9 * time.Second }, // too slow for even one wave of runs
 	}
 	res := runCheck(t, 1, c, func() kit.Subject { return mutants.Model(store.KindClaimOnly, model.NoFault, slow) })
 	if !res.Disturbed {

@@ -118,6 +118,7 @@ var memoryChecks = []kit.Check{{
 		for i, req := range requests {
 			wantRemembered(r, p[i%2], req, first)
 		}
+		r.Remembered(wait)
 		r.Figure("remembered for at least", "%v", kit.Wait(wait))
 	},
 }, {
@@ -148,23 +149,37 @@ var memoryChecks = []kit.Check{{
 }, {
 	ID:       "memory/other-job",
 	Promises: []string{"R-MEMORY-3"},
-	Says:     "after 1200 runs of busy jobs, some with a history size of 1, a claim of a quiet job's finished run still returns finished, and the run is still in the history",
+	Says:     "after 1200 runs of busy jobs (fewer on a slow store), some with a history size of 1, a claim of a quiet job's finished run still returns finished, and the run is still in the history",
 	Causes:   "all jobs share one history; the number of keys or the total number of runs is limited; trimming does not filter by job",
 	Do: func(r *kit.Run) {
 		const busy, runs = 40, 30 // jobs, and runs per job; the total exceeds any likely global limit
 		p := r.Open(4)
 		quiet := r.Job("quiet")
 		g := complete(p[0], r.Ask(quiet, 0, "a"))
-		r.Parallel(busy, func(i int) {
-			job, c := r.Job(fmt.Sprintf("busy%d", i)), p[i%len(p)]
-			for slot := range runs {
-				complete(c, with(r.Ask(job, slot, "b"), keeping(1+3*(i%4))))
-			}
-		})
+		timeLimit := 3 * time.Minute
+		if m := r.Description().Memory; !m.Forever && m.Window > 0 {
+			timeLimit = min(timeLimit, m.Window*3/4)
+		}
+		done := 0
+		for size := len(p); done < busy*runs && time.Since(g.Called) < timeLimit; {
+			size = min(size, busy, busy*runs-done) // at most one run of each job, so that none overlap
+			waveStart := time.Now()
+			r.Parallel(size, func(n int) {
+				i, slot := (done+n)%busy, (done+n)/busy
+				complete(p[i%len(p)], with(r.Ask(r.Job(fmt.Sprintf("busy%d", i)), slot, "b"), keeping(1+3*(i%4))))
+			})
+			done += size
+			// Allow four times the usual duration: a run is two calls, and small waves would only
+			// prolong the check on a store with a high latency.
+			size = nextWaveSize(size, time.Since(waveStart)/4)
+		}
+		if done < busy*runs {
+			r.Advise("only %d of %d runs of other jobs fitted into %v, so a limit above that number was not tested", done, busy*runs, kit.Wait(timeLimit))
+		}
 		wantRemembered(r, p[1], rivalClaim(r, g, "b"), g.Called)
 		wantFinished(r, p[1], g.Next("b"), store.StatusSuccess)
 		wantAttempt(r, p[1], g, store.StatusSuccess, false)
-		r.Figure("other jobs' runs", "%d; more were not tested", busy*runs)
+		r.Figure("other jobs' runs", "%d; more were not tested", done)
 	},
 }}
 

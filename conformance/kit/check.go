@@ -140,6 +140,8 @@ type Result struct {
 	// Retries holds the reason of each earlier, inconclusive run of the check.
 	Retries []string
 	Took    time.Duration
+	// Remembered is the longest time that the check passed to [Run.Remembered], or 0.
+	Remembered time.Duration
 }
 
 // File is an attachment that helps to investigate a result. It is written to the report directory.

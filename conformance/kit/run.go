@@ -184,6 +184,13 @@ func (r *Run) Figure(name, format string, args ...any) {
 	r.result.Figures = append(r.result.Figures, Figure{name, fmt.Sprintf(format, args...)})
 }
 
+// Remembered records for the certificate that the store still remembered a slot d after its grant.
+func (r *Run) Remembered(d time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.result.Remembered = max(r.result.Remembered, d)
+}
+
 // Advise records a remark about something that is not a violation, such as a low speed. The remark
 // is a figure that the summary of the run also prints.
 func (r *Run) Advise(format string, args ...any) { r.Figure(adviceFigure, format, args...) }

@@ -59,6 +59,10 @@ type Lacker interface {
 	Lacks(need Needs) string
 }
 
+// DeclaredInapplicable starts a reason from [Lacker.Lacks] that only the backend's author vouches
+// for. The verdict quotes the rest of the reason.
+const DeclaredInapplicable = "not applicable, as the plugin's settings declare: "
+
 // Preparer is a [Subject] that needs setup for some capabilities, such as building a program. The
 // setup does not count towards the time limit of a check.
 type Preparer interface {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -91,6 +92,10 @@ func (s *Suite) probe(ctx context.Context, p Process) {
 			s.lacking[NeedSkew] = cmp.Or(lacker.Lacks(NeedSkew), s.lacking[NeedSkew])
 		}
 	}
+	if s.description.WriterClock {
+		const why = "not applicable: the plugin declares that it uses the clock of its own machine, not the store's"
+		s.lacking[NeedSkew], s.lacking[NeedClock] = why, why
+	}
 	if _, err := bounded.Jobs(ctx, store.JobsRequest{Jobs: []string{job}}); errors.Is(err, store.ErrUnsupported) {
 		s.lacking[NeedJobs] = "the plugin does not implement recall of jobs, which is optional"
 	}
@@ -149,8 +154,9 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 	return r.close(startTime)
 }
 
-// lacks returns the first need of c that the subject lacks, and the reason.
-func (s *Suite) lacks(c Check) (Needs, string) {
+// lacks returns a need of c that the subject lacks, and the reason. A need that makes the check
+// inapplicable takes precedence over one that is not covered.
+func (s *Suite) lacks(c Check) (uncovered Needs, reason string) {
 	lacker, isLacker := s.Subject.(Lacker)
 	for i := range needNames {
 		need := c.Needs & (1 << i)
@@ -162,11 +168,14 @@ func (s *Suite) lacks(c Check) (Needs, string) {
 		default:
 			why = "not covered: the subject does not support this kind of fault injection"
 		}
-		if why != "" {
+		if why != "" && !strings.HasPrefix(why, "not covered") {
 			return need, why
 		}
+		if why != "" && uncovered == 0 {
+			uncovered, reason = need, why
+		}
 	}
-	return 0, ""
+	return uncovered, reason
 }
 
 // minSkew is the smallest clock difference at which a check can detect which clock a plugin uses,

@@ -35,6 +35,20 @@ type Certificate struct {
 	Counts      map[string]int  `json:"counts"`
 	// NotCovered lists what this run did not test.
 	NotCovered []string `json:"notCovered"`
+	// MemoryObservedSeconds is the longest time after its grant at which the store was seen to
+	// remember a slot. The rest of Description.Memory is only declared. It is 0 if no check
+	// measured it.
+	MemoryObservedSeconds float64 `json:"memoryObservedSeconds,omitempty"`
+}
+
+// ObservedMemory compares the observed with the declared memory window in one sentence. It returns
+// "" if nothing was observed.
+func (c Certificate) ObservedMemory() string {
+	if c.MemoryObservedSeconds == 0 {
+		return ""
+	}
+	observed := time.Duration(c.MemoryObservedSeconds * float64(time.Second))
+	return fmt.Sprintf("observed for %s (declared: %s); a later loss, such as keys that expire with the client's session, was not tested", kit.Wait(observed), c.Description.Memory)
 }
 
 // Kit identifies the version of the suite that produced a certificate.
@@ -46,16 +60,17 @@ type Kit struct {
 
 // Description is what the plugin declared and observed.
 type Description struct {
-	Kind     string    `json:"kind"`
-	Strategy string    `json:"strategy,omitempty"`
-	Memory   string    `json:"memory"`
-	Clock    string    `json:"clock"`
-	Fenced   bool      `json:"fenced"`
-	History  bool      `json:"history"`
-	Product  string    `json:"product"`
-	Settings []Setting `json:"settings,omitempty"`
-	Warnings []string  `json:"warnings,omitempty"`
-	Format   int       `json:"format"`
+	Kind        string    `json:"kind"`
+	Strategy    string    `json:"strategy,omitempty"`
+	Memory      string    `json:"memory"`
+	Clock       string    `json:"clock"`
+	WriterClock bool      `json:"writerClock,omitempty"` // the clock is that of the plugin's machine
+	Fenced      bool      `json:"fenced"`
+	History     bool      `json:"history"`
+	Product     string    `json:"product"`
+	Settings    []Setting `json:"settings,omitempty"`
+	Warnings    []string  `json:"warnings,omitempty"`
+	Format      int       `json:"format"`
 }
 
 // Setting is a setting of the store that the plugin observed.
@@ -99,7 +114,7 @@ func (r *Report) Certificate() Certificate {
 		Verdict: r.Verdict, Counts: map[string]int{}, NotCovered: append([]string{}, neverCovered...),
 		Description: Description{
 			Kind: d.Kind.String(), Strategy: d.Strategy, Memory: d.Memory.String(), Clock: d.Clock.String(), Fenced: d.Fenced,
-			History: d.History, Product: d.Product, Warnings: d.Warnings, Format: d.Format,
+			History: d.History, Product: d.Product, Warnings: d.Warnings, Format: d.Format, WriterClock: d.WriterClock,
 		},
 	}
 	for _, x := range d.Settings {
@@ -110,6 +125,7 @@ func (r *Report) Certificate() Certificate {
 	}
 	for _, res := range r.Results {
 		c.Counts[res.Outcome.String()]++
+		c.MemoryObservedSeconds = max(c.MemoryObservedSeconds, seconds(res.Remembered))
 		k := Checked{
 			ID: res.Check.ID, Promises: res.Check.Promises, Says: res.Check.Says, Outcome: res.Outcome.String(),
 			Reason: res.Reason, Calls: res.Calls, Figures: res.Figures, Seed: res.Seed, Seconds: seconds(res.Took),

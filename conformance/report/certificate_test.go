@@ -2,13 +2,16 @@ package report
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/verdict"
 )
 
 // A certificate survives a round trip through its file.
@@ -93,4 +96,24 @@ func TestCompare(t *testing.T) {
 		t.Fatal(err)
 	}
 	golden(t, "compare.md", b.Bytes())
+}
+
+func TestEveryFormatShowsWhatWasOnlyDeclared(t *testing.T) {
+	r := sample()
+	r.Results[0].Remembered = 3 * time.Second
+	r.Verdict.Inapplicable = []verdict.Declaration{{Checks: []string{"clock/*"}, Reason: "it reads no clock"}}
+	page, errPage := r.HTML()
+	stored, errStored := r.JSON()
+	var compared bytes.Buffer
+	if err := errors.Join(errPage, errStored, Compare(&compared, []Certificate{r.Certificate()})); err != nil {
+		t.Fatal(err)
+	}
+	for _, tc := range []struct{ text, memory string }{
+		{r.Table(), "observed for 3s"}, {string(page), "observed for 3s"}, {compared.String(), "observed for 3s"},
+		{string(stored), `"memoryObservedSeconds": 3`},
+	} {
+		if !strings.Contains(tc.text, tc.memory) || !strings.Contains(tc.text, "it reads no clock") {
+			t.Errorf("want %q and the declared reason in:\n%s", tc.memory, tc.text)
+		}
+	}
 }

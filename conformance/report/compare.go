@@ -43,6 +43,9 @@ func Compare(w io.Writer, certificates []Certificate) error {
 	}
 	for _, c := range certificates {
 		fmt.Fprintf(&b, "\n## %s, %s\n\n%s\n", escape(c.Subject.Plugin), escape(c.Subject.Variant), escape(c.Headline()))
+		if text := c.ObservedMemory(); text != "" {
+			fmt.Fprintf(&b, "\nMemory window: %s.\n", escape(text))
+		}
 		if len(c.Description.Settings) > 0 {
 			b.WriteString("\n| setting | observed |\n|---|---|\n")
 			for _, s := range c.Description.Settings {

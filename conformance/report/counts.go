@@ -50,6 +50,9 @@ func (c Certificate) Headline() string {
 	if len(c.Verdict.NotCovered) > 0 {
 		line += "; NOT COVERED: " + strings.Join(c.Verdict.NotCovered, ", ")
 	}
+	for _, d := range c.Verdict.Inapplicable {
+		line += "; DECLARED NOT APPLICABLE: " + d.String()
+	}
 	if slices.ContainsFunc(c.Checks, Checked.notRun) {
 		line += "; the run was stopped early"
 	} else if !c.Verdict.Complete {

@@ -58,6 +58,9 @@ func (r *Report) HTML() ([]byte, error) {
 			continue
 		}
 		bad := badCheck{Checked: c, Again: fmt.Sprintf("-run '%s$' -seed %d", c.ID, r.Seed)}
+		if r.Again != nil {
+			bad.Again = r.Again(c.ID)
+		}
 		for _, id := range c.Promises {
 			if rule, ok := promise.Get(id); ok {
 				bad.Rules = append(bad.Rules, rule)

@@ -24,13 +24,15 @@ type Report struct {
 	Results     []kit.Result
 	Verdict     verdict.Verdict
 	Log         string // the last warnings of the plugin processes and their hosts; may be empty
+	// Again returns the command that repeats a check. If it is nil, the web page shows only the flags.
+	Again func(id string) string
 }
 
 // Line returns the verdict in one line, with the plugin, the store and the seed.
 func (r *Report) Line() string { return r.Certificate().Line }
 
-// Table returns a text summary: the counts per family, the slowest checks, advice, the problems,
-// and [Report.Line].
+// Table returns a text summary: the counts per family, the slowest checks, advice, what was not
+// covered, the observed memory window, the problems, and [Report.Line].
 func (r *Report) Table() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%-10s %5s %5s %5s %5s %5s %9s\n", "family", "pass", "skip", "off", "fail", "error", "time")
@@ -48,11 +50,34 @@ func (r *Report) Table() string {
 			fmt.Fprintf(&b, "advice: %s: %s\n", res.Check.ID, remark)
 		}
 	}
+	b.WriteString(r.uncovered())
+	if text := r.Certificate().ObservedMemory(); text != "" {
+		fmt.Fprintf(&b, "memory window: %s\n", text)
+	}
 	for _, p := range r.Verdict.Problems {
 		fmt.Fprintf(&b, "  %s\n", firstLine(p))
 	}
 	b.WriteString(r.Line())
 	b.WriteByte('\n')
+	return b.String()
+}
+
+// uncovered returns one line per reason why checks were not covered.
+func (r *Report) uncovered() string {
+	var reasons []string
+	ids := map[string][]string{}
+	for _, res := range r.Results {
+		if reason, ok := strings.CutPrefix(res.Reason, "not covered: "); ok && res.Outcome == kit.Skip {
+			if ids[reason] == nil {
+				reasons = append(reasons, reason)
+			}
+			ids[reason] = append(ids[reason], res.Check.ID)
+		}
+	}
+	var b strings.Builder
+	for _, reason := range reasons {
+		fmt.Fprintf(&b, "not covered: %s: %s\n", strings.Join(ids[reason], ", "), firstLine(reason))
+	}
 	return b.String()
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
@@ -20,14 +21,18 @@ const (
 
 // Lacks returns the reason why need cannot be met for this plugin, or "" if it can.
 func (p *Plugin) Lacks(need kit.Needs) string {
+	fault := need
+	if need == kit.NeedSkew { // a shifted clock is one fault, whether it is shifted before or during the run
+		fault = kit.NeedClock
+	}
+	if reason := p.variant.skipReason(fault.String()); reason != "" {
+		return reason
+	}
 	switch need {
 	case kit.NeedLink, kit.NeedPause, kit.NeedCrash, kit.NeedSpace, kit.NeedConnections:
-		if reason := p.variant.Faults[need.String()]; reason != "" {
-			return "not covered: " + reason
-		}
 		return p.lacksServer(need)
 	case kit.NeedSkew:
-		if p.Lacks(kit.NeedCrash) == noServer {
+		if p.lacksServer(kit.NeedCrash) == noServer {
 			return "not applicable: the plugin's options name no server, so the store has no clock other than this machine's"
 		}
 	case kit.NeedClock:
@@ -76,7 +81,7 @@ func (p *Plugin) lacksServer(need kit.Needs) string {
 	}
 	switch addr, none := serverAddress(p.config, p.variant.Server); {
 	case addr == "" && none == "" && len(p.specs) == 0:
-		return noServer
+		return p.lacksWithoutServer(need)
 	case need != kit.NeedLink:
 		return notStarted
 	case addr == "" && none == "":
@@ -86,6 +91,20 @@ func (p *Plugin) lacksServer(need kit.Needs) string {
 		return "not covered: " + none
 	}
 	return ""
+}
+
+// lacksWithoutServer implements lacksServer for a plugin whose options name no server. A server
+// fault is not applicable only if the store is known to be a file, because a plugin may also
+// connect to a default address.
+func (p *Plugin) lacksWithoutServer(need kit.Needs) string {
+	_, hasPath := p.config["path"]
+	switch inFile := hasPath || slices.Contains(placeholders(p.variant.Config), tmpName); {
+	case !inFile:
+		return `not covered: the plugin's options name neither a server nor a file; define a container in the settings, or list the fault under "inapplicable"`
+	case need == kit.NeedSpace:
+		return `not covered: the plugin's settings don't say which options put the store on a small file system ("small")`
+	}
+	return noServer
 }
 
 // OpenLinked starts a plugin process that connects through its own proxy. The proxy runs until p is

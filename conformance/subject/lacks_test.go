@@ -54,3 +54,38 @@ func TestLacksSkew(t *testing.T) {
 		t.Errorf("a store with a server: %q; want no reason, because the suite measures the skew", got)
 	}
 }
+
+func TestMissingSetUpIsNotCovered(t *testing.T) {
+	file := &Plugin{config: map[string]any{"path": "jobs.db"}}
+	if got := file.Lacks(kit.NeedSpace); !strings.HasPrefix(got, "not covered") {
+		t.Errorf("a full disk, for a store in a file: %q; want not covered", got)
+	}
+	if got := new(Plugin).Lacks(kit.NeedCrash); !strings.HasPrefix(got, "not covered") {
+		t.Errorf("a crash, for a plugin that may use a default address: %q; want not covered", got)
+	}
+}
+
+func TestInapplicableFaults(t *testing.T) {
+	s, err := ParseSettings([]byte("variants: {v: {inapplicable: {clock: no clock, disk: no disk}}}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &Plugin{variant: s.Variants["v"]}
+	for _, need := range []kit.Needs{kit.NeedSkew, kit.NeedClock} {
+		if got := p.Lacks(need); got != kit.DeclaredInapplicable+"no clock" {
+			t.Errorf("%v: %q; want the declared reason", need, got)
+		}
+	}
+	if got := p.LacksDisk(); got != kit.DeclaredInapplicable+"no disk" {
+		t.Errorf("disk: %q; want the declared reason", got)
+	}
+	for variant, want := range map[string]string{
+		"{inapplicable: {kill: why}}":                    `inapplicable: unknown key "kill"`,
+		`{inapplicable: {clock: ""}}`:                    "must be the reason",
+		"{inapplicable: {clock: a}, faults: {clock: b}}": "both faults and inapplicable",
+	} {
+		if _, err := ParseSettings([]byte("variants: {v: " + variant + "}")); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v; want %q", variant, err, want)
+		}
+	}
+}

@@ -38,6 +38,7 @@ type Plugin struct {
 	variant       Variant
 	config        map[string]any
 	about         kit.About
+	options       []storekit.Option
 	hasNamespaces bool // the plugin has a "namespace" option
 	runNamespace  string
 	tmp, data     string
@@ -157,7 +158,7 @@ func (p *Plugin) identify(ctx context.Context, variant string) error {
 		return err
 	}
 	p.about = kit.About{Plugin: info.Name, Version: info.Version, Variant: variant, Hash: fmt.Sprintf("sha256:%x", sha256.Sum256(file))}
-	p.hasNamespaces = hasNamespace(info)
+	p.options, p.hasNamespaces = info.Options, hasNamespace(info)
 	return nil
 }
 
@@ -198,6 +199,9 @@ const namespaceOption = "namespace"
 // Kind returns the kind that the settings file requires the plugin to declare, or 0 if any kind is
 // allowed.
 func (p *Plugin) Kind() store.Kind { return p.variant.Kind }
+
+// Schema returns the options that the plugin declares.
+func (p *Plugin) Schema() []storekit.Option { return p.options }
 
 // About identifies the plugin in reports.
 func (p *Plugin) About() kit.About { return p.about }
@@ -317,6 +321,8 @@ func (p *Plugin) Containers() map[string]*containers.Container { return maps.Clo
 
 // Again returns the command line that repeats one check with the same random seed. It omits the
 // values of options, because they may be secrets.
+//
+// Deprecated: The command lacks the directory and the environment. The suite prints a complete one.
 func (o Options) Again(id string, seed uint64) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "anarchon conform %s -run '^%s$' -seed %d", o.Path, id, seed)

@@ -1,6 +1,7 @@
 package subject
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -76,7 +77,7 @@ func (s server) Crash(ctx context.Context) error { return s.Kill(ctx) }
 
 // LacksDisk implements [kit.Stallable].
 func (p *Plugin) LacksDisk() string {
-	if reason := p.lacksServer(kit.NeedCrash); reason != "" {
+	if reason := cmp.Or(p.variant.skipReason(diskFault), p.lacksServer(kit.NeedCrash)); reason != "" {
 		return reason
 	}
 	if p.named[0].Spec().Disk.None() {

@@ -47,6 +47,8 @@ import (
 //	    server: url          # the option with the server's address, if ambiguous; optional
 //	    faults:              # faults that cannot be injected, with reasons; optional
 //	      crash: it keeps its data in memory
+//	    inapplicable:        # faults that cannot affect the backend, with reasons; optional
+//	      clock: the server has no clock that the plugin reads
 //	    fresh:               # options for a new, unused store; optional
 //	      path: ${tmp}/${fresh}.db
 //	    tamper: [./tamper]   # a program that modifies the store directly; optional
@@ -74,8 +76,11 @@ import (
 // The clock command runs in the container with one extra argument, such as +3600 or -3600:
 // the seconds by which the server's clock must be ahead of the local clock after its next start.
 //
-// The keys of faults are link, pause, crash, space and connections. ${fresh} is a new unique
-// name. Without a fresh section, that name is used as the namespace option.
+// The keys of faults and inapplicable are link, pause, crash, space, connections, clock and disk.
+// The verdict lists the checks of the former as not covered, and quotes the reasons of the latter.
+//
+// ${fresh} is a new unique name. Without a fresh section, that name is used as the namespace
+// option.
 //
 // The tamper program is a command or a directory of Go source. It runs in the directory of the
 // settings file, and ANARCHON_PLUGIN_WORKDIR holds the plugin's working directory, which is the
@@ -98,11 +103,13 @@ type Variant struct {
 	Config map[string]any // the plugin's options, which may contain placeholders
 	// Faults maps each fault that cannot be injected to the reason.
 	Faults map[string]string
-	Fresh  map[string]any // options for a new, unused store
-	Tamper []string       // the command that modifies the store directly, bypassing the plugin
-	Damage bool           // Tamper can corrupt stored records
-	Clear  bool           // Tamper can remove the suite's data from a user-supplied server
-	Small  map[string]any // options of a store on a small file system
+	// Inapplicable maps each fault that cannot affect the backend to the reason.
+	Inapplicable map[string]string
+	Fresh        map[string]any // options for a new, unused store
+	Tamper       []string       // the command that modifies the store directly, bypassing the plugin
+	Damage       bool           // Tamper can corrupt stored records
+	Clear        bool           // Tamper can remove the suite's data from a user-supplied server
+	Small        map[string]any // options of a store on a small file system
 }
 
 // defaultVariant is selected when there are several variants and the user names none.
@@ -156,15 +163,7 @@ func (s Settings) check() error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Variants)) {
 		v := s.Variants[name]
-		err := cmp.Or(s.checkPlaceholders(v.Config), s.checkPlaceholders(v.Fresh, freshName), s.checkPlaceholders(v.Small, smallName))
-		for fault, why := range v.Faults {
-			switch {
-			case !slices.Contains(serverFaults, fault):
-				err = fmt.Errorf("faults: unknown key %q; known are %s", fault, strings.Join(serverFaults, ", "))
-			case why == "":
-				err = fmt.Errorf("faults: the value of %s must be the reason why that fault cannot be injected", fault)
-			}
-		}
+		err := cmp.Or(s.checkPlaceholders(v.Config), s.checkPlaceholders(v.Fresh, freshName), s.checkPlaceholders(v.Small, smallName), v.checkFaults())
 		if err != nil {
 			return fmt.Errorf("variant %q: %w", name, err)
 		}
@@ -172,8 +171,43 @@ func (s Settings) check() error {
 	return nil
 }
 
-// serverFaults are the valid keys of Variant.Faults.
-var serverFaults = []string{kit.NeedLink.String(), kit.NeedPause.String(), kit.NeedCrash.String(), kit.NeedSpace.String(), kit.NeedConnections.String()}
+// diskFault is the key for a stalled disk, which has no [kit.Needs] of its own.
+const diskFault = "disk"
+
+// faultKeys are the valid keys of Variant.Faults and Variant.Inapplicable.
+var faultKeys = []string{
+	kit.NeedLink.String(), kit.NeedPause.String(), kit.NeedCrash.String(), kit.NeedSpace.String(), kit.NeedConnections.String(),
+	kit.NeedClock.String(), diskFault,
+}
+
+// checkFaults validates Faults and Inapplicable.
+func (v Variant) checkFaults() error {
+	check := func(section string, reasons map[string]string, claim string) error {
+		for _, fault := range slices.Sorted(maps.Keys(reasons)) {
+			switch {
+			case !slices.Contains(faultKeys, fault):
+				return fmt.Errorf("%s: unknown key %q; known are %s", section, fault, strings.Join(faultKeys, ", "))
+			case reasons[fault] == "":
+				return fmt.Errorf("%s: the value of %s must be the reason why that fault %s", section, fault, claim)
+			case v.Faults[fault] != "" && v.Inapplicable[fault] != "":
+				return fmt.Errorf("%s is listed under both faults and inapplicable; keep only one of them", fault)
+			}
+		}
+		return nil
+	}
+	return cmp.Or(check("faults", v.Faults, "cannot be injected"), check("inapplicable", v.Inapplicable, "cannot affect the backend"))
+}
+
+// skipReason returns the reason for skipping the checks of a fault that the variant lists, or "".
+func (v Variant) skipReason(fault string) string {
+	if reason := v.Inapplicable[fault]; reason != "" {
+		return kit.DeclaredInapplicable + strings.Join(strings.Fields(reason), " ")
+	}
+	if reason := v.Faults[fault]; reason != "" {
+		return "not covered: " + reason
+	}
+	return ""
+}
 
 // Pick returns the named variant. If name is empty, it returns the only variant, or else the one
 // named "default".

@@ -27,6 +27,29 @@ type Verdict struct {
 	// NotCovered lists the checks that apply to the store but could not run in this environment. An
 	// entry is a check id, or family/* for a whole family.
 	NotCovered []string `json:"notCovered,omitempty"`
+	// Inapplicable lists the checks that were skipped because the backend's author declares that
+	// their faults cannot affect the backend. The suite does not verify these declarations.
+	Inapplicable []Declaration `json:"inapplicable,omitempty"`
+}
+
+// Declaration is an author's reason why some checks do not apply to a backend.
+type Declaration struct {
+	Checks []string `json:"checks"` // in the form of Verdict.NotCovered
+	Reason string   `json:"reason"`
+}
+
+// String returns the checks, followed by the quoted reason.
+func (d Declaration) String() string {
+	return fmt.Sprintf("%s (%q)", strings.Join(d.Checks, ", "), d.Reason)
+}
+
+// addInapplicable adds a check to the declaration with the given reason.
+func (v *Verdict) addInapplicable(id, reason string) {
+	i := slices.IndexFunc(v.Inapplicable, func(d Declaration) bool { return d.Reason == reason })
+	if i < 0 {
+		i, v.Inapplicable = len(v.Inapplicable), append(v.Inapplicable, Declaration{Reason: reason})
+	}
+	v.Inapplicable[i].Checks = append(v.Inapplicable[i].Checks, id)
 }
 
 // Expected is a check that a backend must pass.
@@ -74,6 +97,8 @@ func Judge(expected []Expected, results []kit.Result) Verdict {
 		case r.Outcome == kit.Skip && e.Needs&r.Lacks != 0:
 			if strings.HasPrefix(r.Reason, notCovered) {
 				v.NotCovered = append(v.NotCovered, e.ID)
+			} else if reason, ok := strings.CutPrefix(r.Reason, kit.DeclaredInapplicable); ok {
+				v.addInapplicable(e.ID, reason)
 			}
 		case r.Outcome == kit.Skip && r.Reason == kit.ErrNoContract.Error():
 		case r.Outcome == kit.Skip && r.Check.Family() == "control" && strings.HasPrefix(r.Reason, kit.ErrNoControl.Error()):
@@ -90,6 +115,9 @@ func Judge(expected []Expected, results []kit.Result) Verdict {
 		}
 	}
 	v.NotCovered = byFamily(v.NotCovered, expected)
+	for i, d := range v.Inapplicable {
+		v.Inapplicable[i].Checks = byFamily(d.Checks, expected)
+	}
 	return v
 }
 

@@ -9,3 +9,5 @@ variants:
     config: {mood: exit}
   wrong-kind:
     kind: claim-only
+  no-clock:
+    inapplicable: {clock: each process has its own store}

@@ -20,6 +20,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/promise"
 	"github.com/anarchon-go/anarchon/conformance/session"
 	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/internal/rerun"
 	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
@@ -137,6 +138,7 @@ func (o conformOptions) run(ctx context.Context, out, errs io.Writer) error {
 		return errors.New("stopped before the verdict")
 	}
 	r.Log = words.String()
+	r.Again = rerun.Run{Plugin: o.path, Variant: o.variant, Config: o.config, Schema: p.Schema(), Seed: o.seed}.Conform
 	dir, saveErr := r.Save(o.report)
 	if r.Verdict.OK {
 		fmt.Fprint(out, r.Table())
@@ -144,7 +146,7 @@ func (o conformOptions) run(ctx context.Context, out, errs io.Writer) error {
 	}
 	fmt.Fprintln(out, r.Line())
 	// The conclusion is part of the error, because the error is printed last.
-	conclusion := r.Conclusion("FAILED ", dir, func(id string) string { return about.Again(id, o.seed) })
+	conclusion := r.Conclusion("FAILED ", dir, r.Again)
 	return errors.Join(err, saveErr, errors.New("the plugin did not pass the suite\n"+conclusion))
 }
 

@@ -47,6 +47,9 @@ func verifyCertificate(out io.Writer, path string) error {
 		return err
 	}
 	fmt.Fprintf(out, "%s\n  %s\n", path, c.Headline())
+	if text := c.ObservedMemory(); text != "" {
+		fmt.Fprintf(out, "  memory window: %s\n", text)
+	}
 	histories, faults := 0, []error{}
 	for _, k := range c.Checks {
 		for _, name := range k.Files {

@@ -1,0 +1,148 @@
+// Package rerun formats the shell command that repeats one check of a conformance run. The command
+// works in any directory, and contains no secrets.
+package rerun
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strings"
+
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// Run describes the conformance run of this process.
+type Run struct {
+	Plugin  string // an absolute path, or one relative to the working directory
+	Variant string
+	Config  map[string]string // the options that the user gave
+	Schema  []storekit.Option // the options that the plugin declares
+	Seed    uint64
+}
+
+// Conform returns the anarchon command that repeats a check.
+func (r Run) Conform(id string) string {
+	return strings.Join(slices.Concat(
+		[]string{"(cd", workDir(), "&&"}, environment(),
+		[]string{"anarchon conform", quote(r.Plugin), "-run", quote(exactly(id))}, r.flags(),
+	), " ") + ")"
+}
+
+// GoTest returns the go test command that repeats a check, which is a subtest of test. hasFlags
+// reports whether the test takes the plugin, its options and the seed from its command line.
+func (r Run) GoTest(test, id string, hasFlags bool) string {
+	levels := strings.Split(test+"/"+id, "/")
+	for i, name := range levels {
+		levels[i] = exactly(name)
+	}
+	// Without a package argument, go test neither caches the result nor hides the verdict.
+	words := slices.Concat(environment(), []string{"go test -C", workDir()}, goTestFlags(), []string{"-run", quote(strings.Join(levels, "/"))})
+	if !hasFlags {
+		return fmt.Sprintf("%s=%d %s", inconclusive.SeedVariable, r.Seed, strings.Join(words, " "))
+	}
+	return strings.Join(slices.Concat(words, []string{"-plugin", quote(r.Plugin)}, r.flags()), " ")
+}
+
+// flags returns the flags that both commands share. A secret is replaced by a shell variable.
+func (r Run) flags() []string {
+	words := []string{fmt.Sprintf("-seed %d", r.Seed)}
+	if r.Variant != "" {
+		words = append(words, "-variant", quote(r.Variant))
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Config)) {
+		value := quote(r.Config[name])
+		if r.isSecret(name) {
+			value = required("OPTION_" + strings.ToUpper(notInVariable.ReplaceAllString(name, "_")))
+		}
+		words = append(words, "-config", quote(name)+"="+value)
+	}
+	return words
+}
+
+var (
+	notInVariable = regexp.MustCompile(`\W`)
+	// secretName and secretValue find the secrets of a plugin that does not declare them: by the
+	// option's name, and by the characters around a password in a URL, a DSN or a JSON object.
+	secretName  = regexp.MustCompile(`(?i)pass|pwd|secret|token|key|cred|auth`)
+	secretValue = regexp.MustCompile(`[@=?{]`)
+)
+
+// isSecret reports whether the value of an option must not be printed.
+func (r Run) isSecret(name string) bool {
+	value := r.Config[name]
+	if strings.HasPrefix(value, "@") && !strings.HasPrefix(value, "@@") { // the name of a file that holds the value
+		return false
+	}
+	public := slices.ContainsFunc(r.Schema, func(o storekit.Option) bool { return o.Name == name && !o.Secret })
+	return !public || secretName.MatchString(name) || secretValue.MatchString(value)
+}
+
+// required returns a reference to a shell variable that stops the command if it is not set.
+func required(variable string) string { return `"${` + variable + `:?}"` }
+
+// relevantVariable matches the environment variables that change how the plugin is built or run, or
+// which server it gets.
+var relevantVariable = regexp.MustCompile(`^(ANARCHON_IMAGE_\w+|CGO_ENABLED|DOCKER_HOST|GODEBUG|GOFLAGS|GOGC|GOMAXPROCS|GOMEMLIMIT|TMPDIR|TZ)$`)
+
+// environment returns assignments for the relevant variables that are set.
+func environment() (words []string) {
+	for _, entry := range slices.Sorted(slices.Values(os.Environ())) {
+		name, value, _ := strings.Cut(entry, "=")
+		switch {
+		case !relevantVariable.MatchString(name):
+		case name == "DOCKER_HOST" && strings.Contains(value, "@"), name == "GOFLAGS" && strings.Contains(value, "-X"):
+			words = append(words, name+"="+required(name))
+		default:
+			words = append(words, name+"="+quote(value))
+		}
+	}
+	return words
+}
+
+// goTestFlags returns the flags of go test that can change the result of a single check.
+func goTestFlags() (words []string) {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range info.Settings {
+			if s.Key == "-race" || s.Key == "-tags" {
+				words = append(words, s.Key+"="+quote(s.Value))
+			}
+		}
+	}
+	const defaultTimeout = "10m0s" // the go command passes it if the user gives none
+	for _, name := range []string{"cpu", "short", "timeout"} {
+		f := flag.Lookup("test." + name)
+		if f == nil {
+			continue
+		}
+		if value := f.Value.String(); name == "timeout" && value != defaultTimeout || name != "timeout" && value != f.DefValue {
+			words = append(words, "-"+name+"="+quote(value))
+		}
+	}
+	return words
+}
+
+func workDir() string {
+	dir, err := os.Getwd()
+	if err != nil {
+		return "."
+	}
+	return quote(dir)
+}
+
+// exactly returns a regular expression that matches only name.
+func exactly(name string) string { return "^" + regexp.QuoteMeta(name) + "$" }
+
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// quote returns text as one word of a POSIX shell.
+func quote(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
