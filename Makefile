@@ -83,6 +83,11 @@ certificates: require-go ## run the conformance suite, save the certificates in 
 matrix: require-go ## write docs/internals/conformance-matrix.md, which maps promises to checks and mutants
 	$(GO) run ./conformance/matrix docs/internals/conformance-matrix.md
 
+.PHONY: mutation
+mutation: require-go ## run the conformance suite on mutants of the Redis scripts, the SQL template and storekit/record; ARGS="-sample 5" tries 5 %
+	@scripts/require.sh engine
+	$(GO) run ./scripts/mutate $(value ARGS)
+
 .PHONY: race
 race: require-go require-cc ## the concurrent packages under the race detector
 	@$(TESTALL) $(RACE)

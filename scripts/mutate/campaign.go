@@ -1,0 +1,242 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+)
+
+const (
+	maxParallelChecks = 6 // checks mostly wait
+	maxTries          = 3 // of a check that is inconclusive on the original code
+)
+
+// campaign tries mutants and records the results.
+type campaign struct {
+	all       []mutant // by id - 1
+	seed      uint64
+	maxChecks int // per mutant and tester in this run; 0 means no limit
+	state     *state
+}
+
+// runGroup passes the selected mutants of a group through its testers.
+func (c *campaign) runGroup(ctx context.Context, g group, selected []mutant) error {
+	for _, spec := range g.testers {
+		pending := slices.DeleteFunc(slices.Clone(selected), func(m mutant) bool {
+			r := c.state.result(m.key)
+			return !g.runs(spec, m) || r.Killed || slices.Contains(r.Passed, spec.String())
+		})
+		if len(pending) == 0 {
+			continue
+		}
+		t, err := spec.open(ctx, c.seed)
+		if err == nil {
+			err = errors.Join(c.runTester(ctx, spec.String(), t, pending), t.Close())
+		}
+		if err != nil {
+			return fmt.Errorf("%v: %w", spec, err)
+		}
+	}
+	return nil
+}
+
+func (c *campaign) runTester(ctx context.Context, name string, t tester, pending []mutant) error {
+	if err := c.measureBaseline(ctx, name, t); err != nil {
+		return err
+	}
+	for i, m := range pending {
+		start, r := time.Now(), c.state.result(m.key)
+		trials := slices.DeleteFunc(c.plan(name, t.checks(), m), func(t trial) bool { return slices.Contains(r.Tried, name+" "+t.check.ID) })
+		batch := trials[:min(len(trials), cmp.Or(c.maxChecks, len(trials)))]
+		killer, err := findKiller(ctx, t, m.id, batch)
+		if err = cmp.Or(ctx.Err(), err); errors.Is(err, errUndecided) {
+			log.Printf("%s: %s: %v", name, m.key, err)
+			continue
+		} else if err != nil {
+			return err
+		}
+		for _, tr := range batch {
+			r.Tried = append(r.Tried, name+" "+tr.check.ID)
+		}
+		outcome := fmt.Sprintf("survived %d of %d checks", len(batch), len(trials))
+		if killer != nil {
+			r = result{Killed: true, Tester: name, Check: killer.Check.ID, Repeated: killer.Inconclusive, Reason: firstLine(killer.Reason)}
+			outcome = "killed by " + r.Check
+		} else if len(batch) == len(trials) {
+			r.Passed = append(r.Passed, name)
+		}
+		if len(trials) > 0 {
+			log.Printf("%s %d/%d: %s in %.1f s: %s", name, i+1, len(pending), outcome, time.Since(start).Seconds(), m.key)
+		}
+		if err := c.state.update(func() { c.state.Results[m.key] = r }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// measureBaseline runs each check on the original code, to record its duration and the mutants that
+// it reaches. A check that is skipped or inconclusive can kill nothing.
+func (c *campaign) measureBaseline(ctx context.Context, name string, t tester) error {
+	for _, check := range t.checks() {
+		if _, ok := c.state.baseline(name, check.ID); ok {
+			continue
+		}
+		var res kit.Result
+		var b baseline
+		for try := 0; try == 0 || try < maxTries && res.Inconclusive; try++ {
+			start := time.Now()
+			var err error
+			if res, err = runOne(ctx, t, 0, trial{check, time.Hour}); err != nil {
+				return err
+			}
+			b.Took = time.Since(start)
+			if b.Reached, err = t.takeReached(ctx); err != nil {
+				return err
+			}
+		}
+		if res.Outcome.Bad() && !res.Inconclusive {
+			return fmt.Errorf("%s fails on the original code: %s", check.ID, res.Reason)
+		} else if res.Outcome.Bad() {
+			log.Printf("%s: %s is left out, because it stays inconclusive on the original code: %s", name, check.ID, firstLine(res.Reason))
+		}
+		if slices.Sort(b.Reached); res.Outcome != kit.Pass {
+			b.Reached = nil
+		}
+		b.Reached = slices.Compact(b.Reached)
+		if err := c.state.update(func() { c.state.Baselines[name+" "+check.ID] = b }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// trial is a check to run on a mutant.
+type trial struct {
+	check kit.Check
+	limit time.Duration
+}
+
+// plan returns the checks that reach m, ordered by their chance of killing m per second. The chance
+// is estimated from the kills of nearby mutants, and of m itself in an earlier campaign.
+func (c *campaign) plan(name string, checks []kit.Check, m mutant) (trials []trial) {
+	chance := map[string]float64{}
+	for _, other := range c.all {
+		switch killer := c.state.result(other.key).Check; {
+		case other.id == m.id:
+			chance[killer] += 1000
+		case other.path == m.path:
+			chance[killer] += 1 / float64(1+max(other.line-m.line, m.line-other.line))
+		default:
+			chance[killer] += 0.005
+		}
+	}
+	for _, check := range checks {
+		b, _ := c.state.baseline(name, check.ID)
+		if _, reached := slices.BinarySearch(b.Reached, m.id); reached {
+			chance[check.ID] = (chance[check.ID] + 0.02) / (b.Took.Seconds() + 0.1)
+			trials = append(trials, trial{check, 15*time.Second + 4*b.Took})
+		}
+	}
+	slices.SortStableFunc(trials, func(a, b trial) int { return cmp.Compare(chance[b.check.ID], chance[a.check.ID]) })
+	return trials
+}
+
+var errUndecided = errors.New("undecided, because a check is inconclusive on the original code too")
+
+// findKiller returns the result of the first check that kills the mutant, or nil if it survives.
+func findKiller(ctx context.Context, t tester, id int, trials []trial) (*kit.Result, error) {
+	for len(trials) > 0 && ctx.Err() == nil {
+		bad, rest, err := runUntilFailure(ctx, t, id, trials)
+		if err != nil || bad == nil || !bad.Inconclusive {
+			return bad, err
+		}
+		i := slices.IndexFunc(rest, func(t trial) bool { return t.check.ID == bad.Check.ID })
+		if killer, err := confirm(ctx, t, id, rest[i]); killer != nil || err != nil {
+			return killer, err
+		}
+		trials = slices.Delete(rest, i, i+1)
+	}
+	return nil, nil
+}
+
+// confirm decides an inconclusive result, which kills only if it repeats right after the original
+// code has passed.
+func confirm(ctx context.Context, t tester, id int, tr trial) (*kit.Result, error) {
+	for range maxTries {
+		res, err := runOne(ctx, t, 0, tr)
+		if err != nil {
+			return nil, err
+		}
+		if res.Outcome.Bad() {
+			continue
+		}
+		if res, err = runOne(ctx, t, id, tr); err != nil || !res.Outcome.Bad() {
+			return nil, err
+		}
+		return &res, nil
+	}
+	return nil, fmt.Errorf("%w: %s", errUndecided, tr.check.ID)
+}
+
+func runOne(ctx context.Context, t tester, id int, tr trial) (kit.Result, error) {
+	run, stop, err := t.start(ctx, id)
+	if err != nil {
+		return kit.Result{}, err
+	}
+	defer stop()
+	limited, cancel := context.WithTimeout(ctx, tr.limit)
+	defer cancel()
+	return run(limited, tr.check), ctx.Err()
+}
+
+// runUntilFailure returns the first bad result, if any, and the trials that have not passed. The
+// first checks usually kill, so the concurrency starts at one and grows with every pass.
+func runUntilFailure(ctx context.Context, t tester, id int, trials []trial) (bad *kit.Result, rest []trial, err error) {
+	run, stop, err := t.start(ctx, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer stop()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	rest = slices.Clone(trials)
+	results := make(chan kit.Result)
+	running, alone := 0, false
+	for next := 0; running > 0 || bad == nil && next < len(trials); {
+		width := min(maxParallelChecks, 1+(len(trials)-len(rest))/2)
+		if bad == nil && next < len(trials) && (running == 0 || running < width && !alone && !trials[next].check.Alone) {
+			tr := trials[next]
+			next, running, alone = next+1, running+1, tr.check.Alone
+			go func() {
+				limited, cancel := context.WithTimeout(ctx, tr.limit)
+				defer cancel()
+				results <- run(limited, tr.check)
+			}()
+			continue
+		}
+		res := <-results
+		running--
+		switch {
+		case bad != nil: // cancelled, so the result means nothing
+		case res.Outcome.Bad():
+			bad = &res
+			cancel()
+		default:
+			rest = slices.DeleteFunc(rest, func(t trial) bool { return t.check.ID == res.Check.ID })
+		}
+	}
+	return bad, rest, nil
+}
+
+func firstLine(text string) string {
+	line, _, _ := strings.Cut(text, "\n")
+	return fmt.Sprintf("%.200s", line)
+}

@@ -1,0 +1,97 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// luaToken matches the tokens of the subset of Lua that the scripts use, which has no long strings
+// or block comments.
+var luaToken = regexp.MustCompile(`--.*|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\w+|[=~<>]=|\.+|\n|\S`)
+
+// luaNode is a token, or a pair of brackets with the nodes between them.
+type luaNode struct {
+	text     string // the token, or the opening bracket
+	from, to int
+	inner    []luaNode
+}
+
+func (n luaNode) is(words string) bool { return slices.Contains(strings.Split(words, " "), n.text) }
+
+const (
+	luaKeywords    = "break do else elseif end for function if in local repeat return then until while"
+	luaComparisons = "== ~= < <= > >="
+)
+
+// mutateLua finds the mutants of a Lua file. It expects statements and conditions to end with their
+// line, unless the line ends inside brackets or with an operator.
+func mutateLua(s *source) error {
+	s.comment = "--"
+	open := []luaNode{{}}
+	for _, at := range luaToken.FindAllStringIndex(s.text, -1) {
+		n := luaNode{text: s.text[at[0]:at[1]], from: at[0], to: at[1]}
+		siblings := open[len(open)-1].inner
+		switch {
+		case strings.HasPrefix(n.text, s.comment),
+			n.is("\n") && len(siblings) > 0 && siblings[len(siblings)-1].is("= , .. and or"):
+			continue
+		case n.is("( [ {"):
+			open = append(open, n)
+			continue
+		case n.is(") ] }") && len(open) > 1:
+			n, open = open[len(open)-1], open[:len(open)-1]
+			n.to = at[1]
+		}
+		open[len(open)-1].inner = append(open[len(open)-1].inner, n)
+	}
+	if len(open) > 1 {
+		return fmt.Errorf("%s: the bracket at byte %d is not closed", s.path, open[1].from)
+	}
+	mutateLuaStatements(s, open[0].inner)
+	mutateLuaOperands(s, open[0].inner, false)
+	return nil
+}
+
+// mutateLuaStatements drops each call and assignment. Calls that raise an error are left to the
+// mutants of their conditions.
+func mutateLuaStatements(s *source, nodes []luaNode) {
+	for i, first := range nodes {
+		if i > 0 && !nodes[i-1].is("\n then else do") || first.is("\n error damaged "+luaKeywords) {
+			continue
+		}
+		last := i
+		for last+1 < len(nodes) && !nodes[last+1].is("\n "+luaKeywords) {
+			last++
+		}
+		id := s.add("", first.from, nodes[last].to, dropStmt)
+		s.wrap(first.from, nodes[last].to, fmt.Sprintf("if mutantKeeps(%d) then ", id), " end")
+	}
+}
+
+// mutateLuaOperands forces the operands of conditions, all comparisons, and the selectors in
+// expressions of the form "selector and a or b".
+func mutateLuaOperands(s *source, nodes []luaNode, inCondition bool) {
+	junctions := map[string]junction{"and": and, "or": or}
+	var previous junction
+	for len(nodes) > 0 {
+		n := slices.IndexFunc(nodes, func(n luaNode) bool { return n.is("\n , = and or " + luaKeywords) })
+		var separator luaNode
+		operand := nodes
+		if nodes = nil; n >= 0 {
+			operand, separator, nodes = operand[:n], operand[n], operand[n+1:]
+		}
+		next := junctions[separator.text]
+		isCondition := inCondition || next == and || slices.ContainsFunc(operand, func(n luaNode) bool { return n.is(luaComparisons) })
+		isGroup := len(operand) > 0 && operand[len(operand)-1].is("(") && (len(operand) == 1 || len(operand) == 2 && operand[0].is("not"))
+		if isCondition && !isGroup && len(operand) > 0 && !operand[0].is("true") {
+			s.addCondition("", operand[0].from, operand[len(operand)-1].to, previous, next)
+		}
+		for _, part := range operand {
+			mutateLuaOperands(s, part.inner, isCondition && isGroup)
+		}
+		previous = next
+		inCondition = separator.is("if elseif while") || inCondition && next != 0
+	}
+}

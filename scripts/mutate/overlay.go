@@ -1,0 +1,142 @@
+package main
+
+import (
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// target is a set of source files that has a score of its own.
+type target struct {
+	name, dir     string
+	files, except []string // patterns of file names
+}
+
+// group is a set of targets and the testers that run their code. A mutant goes from tester to
+// tester until one kills it. Groups run concurrently.
+type group struct {
+	targets []target
+	testers []testerSpec
+}
+
+// runs reports whether a tester of the group can execute m.
+func (g group) runs(spec testerSpec, m mutant) bool {
+	return (spec.only == "" || spec.only == m.target) && slices.ContainsFunc(g.targets, func(t target) bool { return t.name == m.target })
+}
+
+const redisStore = "plugins/redis/redisstore"
+
+var claimOnlyScripts = []string{"taken*.lua", "stream_*.lua", "script_*.lua", "idmp_*.lua"}
+
+var groups = []group{{
+	targets: []target{{name: "redis lease", dir: redisStore + "/lua", files: []string{"*.lua"}, except: claimOnlyScripts}},
+	testers: []testerSpec{{dir: "plugins/redis", variant: "default"}},
+}, {
+	targets: []target{{name: "redis claim-only", dir: redisStore + "/lua", files: claimOnlyScripts}},
+	testers: []testerSpec{
+		{dir: "plugins/redis", variant: "stream-id"},
+		{dir: "plugins/redis", variant: "script"},
+		{dir: "plugins/redis", variant: "idmp"},
+	},
+}, {
+	targets: []target{
+		{name: "template", dir: "examples/mybackend", files: []string{"main.go"}},
+		// contract.go and tamper.go are parts of the suite.
+		{name: "record", dir: "storekit/record", files: []string{"*.go"}, except: []string{"*_test.go", "contract.go", "tamper.go"}},
+	},
+	testers: []testerSpec{
+		{dir: "examples/mybackend", variant: "default"},
+		{dir: "plugins/nats", variant: "lease", only: "record"},
+		{dir: "storekit/record", only: "record"},
+	},
+}}
+
+//go:embed switch.go.txt
+var switchSource string
+
+// instrument returns the mutants of all targets, and the files that switch them on, by path.
+func instrument() (all []mutant, files map[string]string, err error) {
+	files = map[string]string{}
+	addSwitch := func(dir, pkg string) {
+		files[dir+"/mutant_switch.go"] = strings.Replace(switchSource, "PACKAGE", pkg, 1)
+	}
+	for _, g := range groups {
+		for _, t := range g.targets {
+			entries, err := os.ReadDir(t.dir)
+			if err != nil {
+				return nil, nil, fmt.Errorf("%w; run the command in the root of the repository", err)
+			}
+			for _, e := range entries {
+				matches := func(pattern string) bool { ok, _ := path.Match(pattern, e.Name()); return ok }
+				if !slices.ContainsFunc(t.files, matches) || slices.ContainsFunc(t.except, matches) {
+					continue
+				}
+				p := path.Join(t.dir, e.Name())
+				text, err := os.ReadFile(p)
+				if err != nil {
+					return nil, nil, err
+				}
+				s := &source{path: p, text: string(text), firstID: len(all) + 1}
+				if path.Ext(p) == ".lua" {
+					err = mutateLua(s)
+				} else {
+					var pkg string
+					pkg, err = mutateGo(s)
+					addSwitch(t.dir, pkg)
+				}
+				if err != nil {
+					return nil, nil, err
+				}
+				files[p] = s.instrumented()
+				for _, m := range s.mutants {
+					m.target = t.name
+					all = append(all, m)
+				}
+			}
+		}
+	}
+
+	const assembler, header = redisStore + "/script.go", "b.WriteString(flags)"
+	text, err := os.ReadFile(assembler)
+	if err != nil {
+		return nil, nil, err
+	}
+	if !strings.Contains(string(text), header) {
+		return nil, nil, fmt.Errorf("%s no longer contains %s; update the function instrument", assembler, header)
+	}
+	files[assembler] = strings.Replace(string(text), header, "b.WriteString(mutantScriptHeader(flags))", 1)
+	addSwitch(redisStore, "redisstore")
+	return all, files, nil
+}
+
+// useOverlay writes files below dir, and makes every go command that this process starts use them
+// in place of the originals.
+func useOverlay(dir string, files map[string]string) error {
+	root, err := os.Getwd()
+	if err != nil {
+		return err
+	}
+	var overlay struct{ Replace map[string]string }
+	overlay.Replace = map[string]string{}
+	for p, text := range files {
+		to := filepath.Join(dir, strings.ReplaceAll(p, "/", "_"))
+		if err := os.WriteFile(to, []byte(text), 0o600); err != nil {
+			return err
+		}
+		overlay.Replace[filepath.Join(root, p)] = to
+	}
+	text, err := json.Marshal(overlay)
+	if err != nil {
+		return err
+	}
+	file := filepath.Join(dir, "overlay.json")
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		return err
+	}
+	return os.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay="+file)
+}

@@ -1,0 +1,182 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// testerSpec names a variant of a plugin or, without a variant, the tests of a package.
+type testerSpec struct {
+	dir, variant string
+	only         string // if set, the only target that the tester runs
+}
+
+func (s testerSpec) String() string { return s.dir + ":" + cmp.Or(s.variant, ownTests) }
+
+// ownTests stands for the variant in the name of a tester that runs a package's own tests.
+const ownTests = "tests"
+
+// tester runs checks on an instrumented build.
+type tester interface {
+	checks() []kit.Check
+	// start switches to a mutant, or to the original code if id is 0. run may be called
+	// concurrently until stop is called.
+	start(ctx context.Context, id int) (run func(context.Context, kit.Check) kit.Result, stop func(), err error)
+	// takeReached returns the mutants that would have changed what the original code did since the
+	// last call.
+	takeReached(ctx context.Context) ([]int, error)
+	Close() error
+}
+
+func (s testerSpec) open(ctx context.Context, seed uint64) (tester, error) {
+	if s.variant == "" {
+		return openPackageTests(ctx, s.dir)
+	}
+	p, err := subject.Load(ctx, subject.Options{Path: s.dir, Variant: s.variant})
+	if err != nil {
+		return nil, err
+	}
+	return &suiteTester{Plugin: p, switchDir: switchDir(filepath.Dir(p.Data())), seed: seed}, nil
+}
+
+// switchDir is the directory of an instrumented executable; see switch.go.txt.
+type switchDir string
+
+func (d switchDir) activate(id int) error {
+	return os.WriteFile(filepath.Join(string(d), "mutant"), []byte(strconv.Itoa(id)), 0o600)
+}
+
+func (d switchDir) takeReached(context.Context) ([]int, error) {
+	file := filepath.Join(string(d), "reached")
+	text, err := os.ReadFile(file)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	var ids []int
+	for word := range strings.FieldsSeq(string(text)) {
+		id, err := strconv.Atoi(word)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", file, err)
+		}
+		ids = append(ids, id)
+	}
+	return ids, os.Remove(file)
+}
+
+// suiteTester runs the conformance suite. All mutants share the plugin's server.
+type suiteTester struct {
+	*subject.Plugin
+	switchDir
+	seed uint64
+}
+
+func (t *suiteTester) checks() []kit.Check { return checks.For(t.Kind()) }
+
+func (t *suiteTester) start(ctx context.Context, id int) (func(context.Context, kit.Check) kit.Result, func(), error) {
+	// A mutant must not see what an earlier one stored.
+	if err := errors.Join(os.RemoveAll(t.Data()), os.Mkdir(t.Data(), 0o700), t.activate(id)); err != nil {
+		return nil, nil, err
+	}
+	suite := &kit.Suite{Subject: isolated{t.Plugin, "conf_" + store.NewClaimID().String()[:12]}, Seed: t.seed}
+	open := sync.OnceValue(func() error { _, err := suite.Start(ctx); return err })
+	run := func(ctx context.Context, c kit.Check) kit.Result {
+		if err := open(); err != nil {
+			return kit.Result{Check: c, Outcome: kit.Error, Inconclusive: true, Reason: err.Error()}
+		}
+		return suite.Run(ctx, c)
+	}
+	return run, func() { _ = suite.Close() }, nil // a mutant may fail to close
+}
+
+func (t *suiteTester) takeReached(ctx context.Context) ([]int, error) {
+	server := t.Containers()["redis"]
+	if server == nil {
+		return t.switchDir.takeReached(ctx)
+	}
+	client := redis.NewClient(&redis.Options{Addr: server.Addr()})
+	defer client.Close()
+	var ids []int
+	if err := client.SMembers(ctx, "reached").ScanSlice(&ids); err != nil {
+		return nil, err
+	}
+	return ids, client.FlushAll(ctx).Err()
+}
+
+// isolated is a plugin with another default namespace.
+type isolated struct {
+	*subject.Plugin
+	namespace string
+}
+
+func (p isolated) Open(ctx context.Context, namespace string) (kit.Process, error) {
+	return p.Plugin.Open(ctx, cmp.Or(namespace, p.namespace))
+}
+
+func (p isolated) OpenLinked(ctx context.Context, namespace string) (kit.Process, kit.Link, error) {
+	return p.Plugin.OpenLinked(ctx, cmp.Or(namespace, p.namespace))
+}
+
+func (p isolated) StartHost(ctx context.Context, namespace string, req store.ClaimRequest) (kit.Host, error) {
+	return p.Plugin.StartHost(ctx, cmp.Or(namespace, p.namespace), req)
+}
+
+// packageTester runs the tests of a package, each as one check.
+type packageTester struct {
+	switchDir
+	dir, binary string
+	tests       []kit.Check
+}
+
+func openPackageTests(ctx context.Context, dir string) (tester, error) {
+	tmp, err := os.MkdirTemp("", "mutate")
+	if err != nil {
+		return nil, err
+	}
+	t := &packageTester{switchDir: switchDir(tmp), dir: dir, binary: filepath.Join(tmp, "tests")}
+	out, err := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-o", t.binary, "./"+dir).CombinedOutput()
+	if err == nil {
+		out, err = exec.CommandContext(ctx, t.binary, "-test.list=^Test").CombinedOutput()
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("building the tests of %s: %w\n%s", dir, err, out), t.Close())
+	}
+	for name := range strings.FieldsSeq(string(out)) {
+		t.tests = append(t.tests, kit.Check{ID: name})
+	}
+	return t, nil
+}
+
+func (t *packageTester) checks() []kit.Check { return t.tests }
+func (t *packageTester) Close() error        { return os.RemoveAll(string(t.switchDir)) }
+
+func (t *packageTester) start(_ context.Context, id int) (func(context.Context, kit.Check) kit.Result, func(), error) {
+	return t.run, func() {}, t.activate(id)
+}
+
+// run reports every failure as inconclusive, because an exit code does not distinguish a timeout.
+func (t *packageTester) run(ctx context.Context, c kit.Check) kit.Result {
+	cmd := exec.CommandContext(ctx, t.binary, "-test.short", "-test.failfast", "-test.run=^"+c.ID+"$")
+	cmd.Dir = t.dir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return kit.Result{Check: c, Outcome: kit.Fail, Inconclusive: true, Reason: fmt.Sprintf("%v: %s", err, bytes.TrimSpace(out))}
+	}
+	return kit.Result{Check: c, Outcome: kit.Pass}
+}
