@@ -10,13 +10,17 @@ import (
 )
 
 // lateChecks tests that MaxLate and MaxEarly bound first attempts on the store's clock.
-var lateChecks = only(promise.Lease, []kit.Check{{
+var lateChecks = []kit.Check{{
 	ID:       "late/bound",
 	Promises: []string{"R-LATE-1"},
-	Says:     "slots around MaxLate plus 10 s in the past are claimed: each is granted or refused as late exactly as the store's time in the response implies, with the correct lateness; a refused slot is granted to a claim with a wider bound",
+	Says:     "slots around MaxLate plus 10 s in the past are claimed: each is granted or refused as late exactly as the store's time in the response implies, with the correct lateness; a refused slot is granted to a claim with a wider bound; a backend without a clock grants the slot",
 	Causes:   "the tolerance of 10 s is omitted or added twice; the caller's clock is used; times are rounded to seconds; a refused claim leaves a record",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
+		if r.Description().Clock == store.ClockNone {
+			c.Win(with(r.Ask(r.Job("j"), 0, "a"), at(time.Now().Add(-time.Minute).UnixMilli()), punctual))
+			return
+		}
 		for _, maxLate := range []time.Duration{0, 1500 * time.Millisecond, time.Minute} {
 			bound := maxLate + store.LateTolerance
 			for i, off := range offsets {
@@ -25,7 +29,7 @@ var lateChecks = only(promise.Lease, []kit.Check{{
 				}
 				req := r.Ask(r.Job(fmt.Sprintf("%v-%d", maxLate, i)), 0, "a")
 				req.MaxLate = maxLate
-				req.Slot = storeNow(r, c) - (bound + off).Milliseconds()
+				req.Slot = claimTime(r, c) - (bound + off).Milliseconds()
 				wantBoundEnforced(r, c, req, store.VerdictLate, func(now int64) time.Duration { return msSpan(now-req.Slot) - bound }, bound)
 			}
 		}
@@ -33,18 +37,25 @@ var lateChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "late/early-bound",
 	Promises: []string{"R-LATE-2"},
-	Says:     "slots around MaxEarly in the future are claimed: each is granted or refused as early exactly as the store's time in the response implies, with the correct difference; a refused slot is granted to a claim with a wider bound",
+	Says:     "slots around MaxEarly in the future are claimed: each is granted or refused as early exactly as the store's time in the response implies, with the correct difference; a refused slot is granted to a claim with a wider bound; a backend without a clock grants the slot",
 	Causes:   "MaxLate is used for both bounds; a tolerance is added to MaxEarly; an early claim updates the newest granted slot",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
+		if r.Description().Clock == store.ClockNone {
+			c.Win(with(r.Ask(r.Job("j"), 0, "a"), at(time.Now().Add(time.Minute).UnixMilli()), punctual))
+			return
+		}
 		for _, maxEarly := range []time.Duration{0, 1500 * time.Millisecond, 10 * time.Second, time.Minute} {
 			for i, off := range offsets {
 				if off <= -maxEarly {
 					continue // that slot lies in the past
 				}
+				if !r.Leases() && maxEarly+off > maxClaimOnlyLead {
+					continue
+				}
 				req := r.Ask(r.Job(fmt.Sprintf("%v-%d", maxEarly, i)), 0, "a")
 				req.MaxEarly, req.MaxLate = maxEarly, time.Hour
-				req.Slot = storeNow(r, c) + (maxEarly + off).Milliseconds()
+				req.Slot = claimTime(r, c) + (maxEarly + off).Milliseconds()
 				wantBoundEnforced(r, c, req, store.VerdictEarly, func(now int64) time.Duration { return msSpan(req.Slot-now) - maxEarly }, maxEarly)
 			}
 		}
@@ -54,6 +65,7 @@ var lateChecks = only(promise.Lease, []kit.Check{{
 	Promises: []string{"R-LATE-3"},
 	Says:     "a run that has started is never late or early, however narrow the claim's bounds: a claim returns running while the run is held, is granted after a handover or an expired lease, and returns finished after the run ended",
 	Causes:   "lateness is checked before the run is looked up",
+	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		now := storeNow(r, p[0])
@@ -72,6 +84,7 @@ var lateChecks = only(promise.Lease, []kit.Check{{
 	Promises: []string{"R-LATE-1", "R-LATE-2"},
 	Says:     "a late or early claim writes nothing: no history, no unfinished run and no newest slot",
 	Causes:   "the job's state is written before the verdict is decided",
+	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		now := storeNow(r, p[0])
@@ -83,13 +96,26 @@ var lateChecks = only(promise.Lease, []kit.Check{{
 		// If the early slot had become the newest granted slot, this claim would be superseded.
 		p[1].Win(r.Ask(job, 0, "a"))
 	},
-}})
+}}
 
 // offsets are the distances from a bound at which slots are claimed. Close to the bound, the
 // expected verdict is derived from the store's time in the response.
 var offsets = []time.Duration{
 	-time.Hour, -5 * time.Second, -time.Second, -20 * time.Millisecond, -2 * time.Millisecond, 0,
 	2 * time.Millisecond, 20 * time.Millisecond, time.Second, 5 * time.Second, time.Hour,
+}
+
+// maxClaimOnlyLead is how far in the future a slot may be that a claim-only backend must grant. A
+// backend that grants slots only in order may refuse slots beyond a limit of its own.
+const maxClaimOnlyLead = 15 * time.Second
+
+// claimTime returns the store's current time. A backend without a history reports the time only in
+// the responses to writes.
+func claimTime(r *kit.Run, c *kit.Client) int64 {
+	if r.Description().History {
+		return storeNow(r, c)
+	}
+	return c.Win(freshClaim(r)).Now
 }
 
 // wantBoundEnforced sends req and fails unless the verdict is consistent with the store's time in

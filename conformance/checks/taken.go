@@ -3,6 +3,7 @@ package checks
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/promise"
@@ -23,6 +24,40 @@ var takenChecks = only(promise.ClaimOnly, []kit.Check{{
 		r.SleepUntil(g.OverBy().Add(r.Lease()))
 		for c, req := range competingClaims(p, g) {
 			c.Refused(req, store.VerdictFinished)
+		}
+	},
+}, {
+	ID:       "taken/keeps-running",
+	Promises: []string{"R-MEMORY-1"},
+	Says:     "a job runs a new slot four times per memory window, for one and a half windows, and each slot is claimed again before its own window ends: none is granted; a window of more than 10 s is tested only for a few seconds",
+	Causes:   "all slots of a job share one key, whose expiry is set only when the key is created; the store forgets at fixed times instead of counting from each grant",
+	Do: func(r *kit.Run) {
+		const runs = 7
+		p := r.Open(2)
+		m := r.Description().Memory
+		interval := m.Window / 4
+		if m.Window == 0 || m.Window > max(r.Age(), maxTestedWindow) {
+			interval = r.Age() / (runs - 1)
+		}
+		behind := 3 // how many intervals after its grant a slot is claimed again
+		if m.Runs > 0 {
+			behind = min(behind, m.Runs)
+		}
+		var grants []kit.Grant
+		for i := range runs {
+			if i >= behind {
+				g := grants[i-behind]
+				wantRemembered(r, p[i%2], rivalClaim(r, g, "b"), g.Called)
+			}
+			grants = append(grants, complete(p[i%2], r.Ask(r.Job("j"), i, "a")))
+			if i < runs-1 {
+				r.SleepUntil(grants[0].Returned.Add(time.Duration(i+1) * interval))
+			}
+		}
+		observed := time.Since(grants[0].Returned)
+		r.Figure("a running job was observed for", "%v", kit.Wait(observed))
+		if observed < m.Window {
+			r.Advise("a running job was observed for %v of the declared memory window of %v; \"anarchon certify\" measures a whole window", kit.Wait(observed), store.FormatDuration(m.Window))
 		}
 	},
 }, {
@@ -73,3 +108,7 @@ var takenChecks = only(promise.ClaimOnly, []kit.Check{{
 		}
 	},
 }})
+
+// maxTestedWindow is the longest memory window for whose end the suite waits, unless
+// [kit.Run.Age] is longer.
+const maxTestedWindow = 10 * time.Second

@@ -30,8 +30,8 @@ func TestPageLinksEveryPromise(t *testing.T) {
 		if !strings.Contains(text, "["+p.ID+"](../backends/protocol.md#"+anchor+")") {
 			t.Errorf("the page has no link to %s", p.ID)
 		}
-		if !strings.Contains(string(protocol), "\n### "+p.ID+"\n") {
-			t.Errorf("protocol.md has no heading %s", p.ID)
+		if !strings.Contains(string(protocol), `<a id="`+anchor+`">`) {
+			t.Errorf("protocol.md has no anchor for %s", p.ID)
 		}
 	}
 }

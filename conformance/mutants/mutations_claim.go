@@ -115,6 +115,17 @@ var claimMutants = []mutantSpec{
 			r.with(on(store.VerdictWon, func(c *claim) { ends[runOf(c)] = cmp.Or(ends[runOf(c)], time.Now().Add(c.req.Lease)) }))
 			r.with(wonAnyway(store.VerdictFinished, func(c *claim) bool { return !ends[runOf(c)].IsZero() && time.Now().After(ends[runOf(c)]) }))
 		}},
+	{"expiry-set-once", "a claim-only store keeps a job's slots under one key, whose expiry is set only at the first grant", claimOnly, "R-MEMORY-1", "taken/keeps-running",
+		func(r *rig) {
+			keyEnds, ends := map[string]time.Time{}, map[run]time.Time{} // by job; and by run, the end of the key that holds the run
+			r.with(on(store.VerdictWon, func(c *claim) {
+				if now := time.Now(); !now.Before(keyEnds[c.req.Job]) {
+					keyEnds[c.req.Job] = now.Add(r.options.ClaimOnly.Memory.Window)
+				}
+				ends[runOf(c)] = keyEnds[c.req.Job]
+			}))
+			r.with(wonAnyway(store.VerdictFinished, func(c *claim) bool { return !ends[runOf(c)].IsZero() && !time.Now().Before(ends[runOf(c)]) }))
+		}},
 	{"taken-memory-in-bytes", "a claim-only store remembers taken slots in 16 KiB, including error texts", claimOnly, "R-MEMORY-1", "memory/granted-slots",
 		func(r *rig) {
 			size := map[string]int{} // by job

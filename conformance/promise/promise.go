@@ -2,8 +2,8 @@
 // authors need only conformance.Run.
 //
 // A promise is a one-sentence requirement with an id whose meaning never changes. Checks cite
-// promises, failures quote them, and docs/backends/protocol.md explains them. Tests keep the three
-// consistent.
+// promises, and failures quote them. This package is the source of the sentences, and
+// "go test ./conformance/promise -update" copies them into docs/backends/protocol.md.
 package promise
 
 import "slices"
@@ -24,7 +24,7 @@ type Promise struct {
 	Applies  Applies
 }
 
-// List returns all promises, in the order of the protocol document.
+// List returns all promises, family by family.
 func List() []Promise { return slices.Clone(list) }
 
 // Get returns the promise with that id.
@@ -39,10 +39,10 @@ func Get(id string) (Promise, bool) {
 var list = []Promise{
 	{"R-CLAIM-1", "Of all claims of one attempt of a run, from any number of concurrent processes, exactly one is granted.", All},
 	{"R-CLAIM-2", "A claim that is repeated with the same claim id while its attempt is open returns the same attempt and token, with the remaining lease, and changes nothing.", All},
-	{"R-CLAIM-3", "A claim that reuses a remembered claim id with another job, slot or instance is invalid, and nothing is written.", Lease},
+	{"R-CLAIM-3", "A claim that reuses the claim id of an unfinished run with another job, slot or instance is invalid, and nothing is written.", Lease},
 	{"R-CLAIM-4", "A run that ended is never granted again, even after its record was trimmed: a claim of it returns finished, or superseded once a newer slot was granted.", All},
 	{"R-CLAIM-5", "While an attempt of a run holds a live lease, every other claim of the run returns running, with the holder, the attempt and the remaining lease.", Lease},
-	{"R-CLAIM-6", "Once a newer slot of a job was granted, an older slot is not granted, unless the store's clock went back in between: a claim of the older slot returns superseded, and its run, if unfinished, is closed as interrupted.", Lease},
+	{"R-CLAIM-6", "Once a newer slot of a job was granted, an older slot is not granted, unless the store's clock went back in between: a claim of an older run that has not ended and holds no live lease returns superseded, and the run, if unfinished, is closed as interrupted.", Lease},
 	{"R-CLAIM-7", "A claim is granted only if the previous attempt that it names is the run's last attempt, so a delayed copy of a claim is never granted a second time.", Lease},
 	{"R-CLAIM-8", "Attempts are numbered from 1 without gaps, and a grant records the previous attempt, if it is still open, as interrupted.", Lease},
 	{"R-CLAIM-9", "A grant closes every other unfinished run of its job that holds no live lease, as interrupted.", Lease},
@@ -88,8 +88,8 @@ var list = []Promise{
 	{"R-PRUNE-6", "A prune whose Before is in the store's future is invalid and deletes nothing.", Lease},
 	{"R-PRUNE-7", "A claim-only backend returns unsupported for Prune.", All},
 
-	{"R-LATE-1", "A first attempt that is more than MaxLate plus 10 s late on the store's clock is not granted; the claim returns late.", Lease},
-	{"R-LATE-2", "A first attempt that is more than MaxEarly early on the store's clock is not granted; the claim returns early.", Lease},
+	{"R-LATE-1", "If the backend declares a clock, a first attempt that is more than MaxLate plus 10 s late on that clock is not granted; the claim returns late.", All},
+	{"R-LATE-2", "If the backend declares a clock, a first attempt that is more than MaxEarly early on that clock is not granted; the claim returns early.", All},
 	{"R-LATE-3", "A run that already has an attempt is never refused as late or early.", Lease},
 
 	{"R-FINISH-1", "A finish with the open attempt's token is recorded, with its outcome and its error text.", All},
@@ -104,7 +104,7 @@ var list = []Promise{
 	{"R-MEMORY-3", "The activity of one job never makes the store forget anything about another job.", All},
 
 	{"R-HISTORY-1", "History lists the attempts of a job newest first, by slot and attempt, with holder, status, token and times, and every page size yields the same list.", All},
-	{"R-HISTORY-2", "History is trimmed per job to the size that the last claim requested, oldest slot first, and the newest run is always kept.", Lease},
+	{"R-HISTORY-2", "The ended runs of a job are trimmed to the history size that the last claim requested, oldest slot first, and the newest run is always kept.", Lease},
 	{"R-HISTORY-3", "A write by one instance is immediately visible to every other instance.", All},
 
 	{"R-RECALL-1", "Recall of unfinished runs lists every run that started and has not ended, including released runs, with slot, attempt, holder, token, remaining lease, counted attempts and the job's newest granted slot.", Lease},
@@ -126,7 +126,7 @@ var list = []Promise{
 
 	{"R-PROCESS-1", "A plugin ignores SIGINT, SIGTERM, SIGHUP and SIGPIPE, and keeps serving its host.", All},
 
-	{"R-BATCH-1", "The items of a batch are evaluated in order, each in its own step, and an invalid item does not fail the other items.", All},
+	{"R-BATCH-1", "The items of a batch are evaluated in order, each atomically and as if it had been sent alone, and an invalid item does not fail the other items.", All},
 
 	{"R-DESCRIBE-1", "The plugin's description is accurate in both directions: it has the features that it declares, and declares the features that it has.", All},
 	{"R-DESCRIBE-2", "If the plugin declares that the store has a clock, every response carries the store's current time.", All},

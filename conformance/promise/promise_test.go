@@ -1,6 +1,7 @@
 package promise_test
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"regexp"
@@ -13,105 +14,103 @@ import (
 
 const document = "../../docs/backends/protocol.md"
 
+var update = flag.Bool("update", false, "copy the sentences of the promises into "+document)
+
 var (
-	headingPattern = regexp.MustCompile(`(?m)^### (R-[A-Z]+-[0-9]+)$`)
-	anyIDPattern   = regexp.MustCompile(`\bR-[A-Z]+-[0-9]+\b`)
-	formPattern    = regexp.MustCompile(`^R-[A-Z]+-([1-9][0-9]*)$`)
+	// statementPattern matches a promise's anchor, its id and the first sentence after them.
+	statementPattern = regexp.MustCompile(`(?m)<a id="(r-[a-z]+-[0-9]+)"></a>\*\*(R-[A-Z]+-[0-9]+):\*\* (.*?\.)( |$)`)
+	anyIDPattern     = regexp.MustCompile(`\bR-[A-Z]+-[0-9]+\b`)
+	formPattern      = regexp.MustCompile(`^R-[A-Z]+-([1-9][0-9]*)$`)
 )
 
-// section holds the protocol document's entry for one promise.
-type section struct{ id, sentence, binds string }
-
-// sections parses the promises in the document, in order of appearance.
-func sections(text string) []section {
-	var found []section
-	at := headingPattern.FindAllStringSubmatchIndex(text, -1)
-	for i, m := range at {
-		end := len(text)
-		if i+1 < len(at) {
-			end = at[i+1][0]
-		}
-		s := section{id: text[m[2]:m[3]]}
-		for line := range strings.Lines(text[m[1]:end]) {
-			line = strings.TrimSpace(line)
-			if rest, ok := strings.CutPrefix(line, "> "); ok && s.sentence == "" {
-				s.sentence = rest
-			}
-			if rest, ok := strings.CutPrefix(line, "Binds "); ok && s.binds == "" {
-				s.binds, _, _ = strings.Cut(rest, ".")
-			}
-		}
-		found = append(found, s)
-	}
-	return found
+// chapters lists the document's chapters that state promises, with the kinds of backend that those
+// promises may bind.
+var chapters = map[string][]promise.Applies{
+	"Rules for every backend": {promise.All},
+	"Claim-only backends":     {promise.ClaimOnly},
+	"Lease backends":          {promise.Lease},
+	"The plugin process":      {promise.All},
+	"Optional capabilities":   {promise.All, promise.Lease, promise.ClaimOnly},
 }
 
-var binds = map[promise.Applies]string{
-	promise.All:       "every backend",
-	promise.Lease:     "lease backends",
-	promise.ClaimOnly: "claim-only backends",
+// withSentences returns text with the anchor and the sentence of each promise taken from the code.
+func withSentences(text string) string {
+	return statementPattern.ReplaceAllStringFunc(text, func(statement string) string {
+		m := statementPattern.FindStringSubmatch(statement)
+		p, ok := promise.Get(m[2])
+		if !ok {
+			return statement
+		}
+		return fmt.Sprintf(`<a id="%s"></a>**%s:** %s%s`, strings.ToLower(p.ID), p.ID, p.Sentence, m[4])
+	})
 }
 
 // differences returns one message for each mismatch between the document and list.
 func differences(text string, list []promise.Promise) []string {
 	var diffs []string
 	diff := func(format string, args ...any) { diffs = append(diffs, fmt.Sprintf(format, args...)) }
-	found := sections(text)
-	for _, p := range list {
-		i := slices.IndexFunc(found, func(s section) bool { return s.id == p.ID })
-		switch {
-		case i < 0:
-			diff("%s has no section", p.ID)
-			continue
-		case found[i].sentence != p.Sentence:
-			diff("%s reads %q in the document and %q in the code", p.ID, found[i].sentence, p.Sentence)
-		case found[i].binds != binds[p.Applies]:
-			diff("%s binds %q in the document and %q in the code", p.ID, found[i].binds, binds[p.Applies])
-		}
-	}
 	for _, id := range anyIDPattern.FindAllString(text, -1) {
 		if !slices.ContainsFunc(list, func(p promise.Promise) bool { return p.ID == id }) {
 			diff("%s is not in the code", id)
 		}
 	}
-	ids := func(yield func(string) bool) {
-		for _, p := range list {
-			if !yield(p.ID) {
-				return
+	for _, p := range list {
+		stated := 0
+		for chapter := range strings.SplitSeq(text, "\n## ") {
+			title, _, _ := strings.Cut(chapter, "\n")
+			for _, m := range statementPattern.FindAllStringSubmatch(chapter, -1) {
+				if m[2] != p.ID {
+					continue
+				}
+				stated++
+				switch {
+				case m[1] != strings.ToLower(p.ID):
+					diff("%s has the anchor %s; run this test with -update", p.ID, m[1])
+				case m[3] != p.Sentence:
+					diff("%s reads %q in the document and %q in the code; run this test with -update", p.ID, m[3], p.Sentence)
+				case !slices.Contains(chapters[title], p.Applies):
+					diff("%s is in the chapter %q, which is for another kind of backend", p.ID, title)
+				}
 			}
 		}
-	}
-	order := make([]string, len(found))
-	for i, s := range found {
-		order[i] = s.id
-	}
-	if len(diffs) == 0 && !slices.Equal(order, slices.Collect(ids)) {
-		diff("the document has the sections in the order %q", order)
+		if stated != 1 {
+			diff("%s is stated %d times; want once", p.ID, stated)
+		}
 	}
 	return diffs
 }
 
 func TestDocumentHoldsEveryPromise(t *testing.T) {
-	text, err := os.ReadFile(document)
+	data, err := os.ReadFile(document)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, d := range differences(string(text), promise.List()) {
+	text := string(data)
+	if *update {
+		text = withSentences(text)
+		if err := os.WriteFile(document, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, d := range differences(text, promise.List()) {
 		t.Errorf("%s: %s", document, d)
 	}
 }
 
 func TestDifferences(t *testing.T) {
 	list := []promise.Promise{{ID: "R-A-1", Sentence: "One.", Applies: promise.All}, {ID: "R-A-2", Sentence: "Two.", Applies: promise.Lease}}
-	const one, two = "### R-A-1\n\n> One.\n\nBinds every backend. Why.\n\n", "### R-A-2\n\n> Two.\n\nBinds lease backends. Why.\n"
+	const (
+		one = "\n## Rules for every backend\n\n- <a id=\"r-a-1\"></a>**R-A-1:** One. Why.\n"
+		two = "\n## Lease backends\n\n<a id=\"r-a-2\"></a>**R-A-2:** Two.\n"
+	)
 	tests := []struct{ name, text, want string }{
-		{"matching", "See R-A-2.\n\n" + one + two, ""},
-		{"missing section", one, "R-A-2 has no section"},
+		{"matching", "See R-A-2.\n" + one + two, ""},
+		{"missing", one, "R-A-2 is stated 0 times"},
+		{"stated twice", one + two + two, "R-A-2 is stated 2 times"},
 		{"different sentence", one + strings.Replace(two, "Two.", "Too.", 1), `reads "Too."`},
-		{"different backend kind", one + strings.Replace(two, "lease backends", "every backend", 1), `binds "every backend"`},
+		{"different anchor", one + strings.Replace(two, "r-a-2", "r-a-3", 1), "has the anchor r-a-3"},
+		{"different backend kind", one + strings.Replace(two, "Lease backends", "Claim-only backends", 1), "another kind of backend"},
 		{"unknown id", one + two + "R-A-3", "R-A-3 is not in the code"},
-		{"duplicate section", one + two + two, "in the order"},
-		{"different order", two + one, "in the order"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -136,8 +135,8 @@ func TestListIsWellFormed(t *testing.T) {
 		if want := fmt.Sprint(next[family]); m[1] != want {
 			t.Errorf("%s is out of sequence; want number %s in its family", p.ID, want)
 		}
-		if !strings.HasSuffix(p.Sentence, ".") || strings.ContainsAny(p.Sentence, "\n`*_") {
-			t.Errorf("%s: %q must be one line of plain text that ends with a full stop", p.ID, p.Sentence)
+		if !strings.HasSuffix(p.Sentence, ".") || strings.Contains(p.Sentence, ". ") || strings.ContainsAny(p.Sentence, "\n`*_") {
+			t.Errorf("%s: %q must be one sentence of plain text that ends with a full stop", p.ID, p.Sentence)
 		}
 	}
 }

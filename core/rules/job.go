@@ -1,7 +1,7 @@
 // Package rules is the reference implementation of the protocol's rules for lease stores.
 // It computes the response to a claim, heartbeat or finish, and the resulting changes.
 //
-// The code follows chapter 5 of docs/backends/protocol.md, and its comments cite the rule numbers.
+// The code follows "Lease backends" in docs/backends/protocol.md, and cites its rule numbers.
 // It does no I/O and reads no clock. To handle a request, a backend loads a [Job] (holding
 // a lock or recording its revision), reads the store's clock, calls the method for the
 // request, and writes what [Changes] lists. Requests must have passed their Validate

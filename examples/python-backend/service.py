@@ -1,4 +1,4 @@
-"""The gRPC service of the plugin. See docs/backends/protocol.md, chapters 3 to 6."""
+"""The gRPC service of the plugin. See docs/backends/protocol.md."""
 
 import asyncio
 import concurrent.futures
