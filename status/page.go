@@ -123,7 +123,9 @@ func (h *handler) storeView(l refreshResult) *storeView {
 	if err := h.scheduler.Healthy(); err != nil {
 		v.Unwell = err.Error()
 	}
-	if d.Clock == store.ClockStore && !l.at.IsZero() {
+	if d.WriterClock {
+		v.Clock = "each instance uses its own clock; keep the clocks synchronized"
+	} else if d.Clock == store.ClockStore && !l.at.IsZero() {
 		v.Clock = "clocks in sync"
 		if by := l.skew.Abs(); by > time.Second {
 			v.Skewed = true

@@ -194,6 +194,23 @@ func withoutLeases(t *testing.T) {
 	}
 }
 
+// writerClockStore declares that its times come from the machine that runs the plugin.
+type writerClockStore struct{ *coretest.Store }
+
+func (s writerClockStore) Describe(ctx context.Context) (store.Description, error) {
+	d, err := s.Store.Describe(ctx)
+	d.WriterClock = true
+	return d, err
+}
+
+// On the writer's clock, the page cannot know whether the clocks are in sync.
+func TestWriterClock(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		page := pageOf(t, writerClockStore{coretest.NewStore(store.KindLease)}, Options{Visitor: kim})
+		wantText(t, pageText(get(t, page, "")), "each instance uses its own clock")
+	})
+}
+
 // Names, errors, holders, reasons and visitor names are always escaped, also in JSON that a browser
 // opens.
 func TestUsersTextStaysText(t *testing.T) { atNoon(t, testUsersTextStaysText) }

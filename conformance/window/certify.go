@@ -1,10 +1,12 @@
 package window
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
@@ -21,7 +23,13 @@ type Report struct {
 	Measured store.Memory
 	Ages     []Sample
 	Counts   []Sample
-	// Lies describes each way in which the store remembers less than it declares.
+	// Running holds the samples of a job that kept running for longer than Measured.Window. It is
+	// empty if the memory window has no limit by age.
+	Running []Sample
+	// RefusesLate reports that the store refused a late claim. It is false for a store without a
+	// clock, where only the instances check MaxLate.
+	RefusesLate bool
+	// Lies describes each way in which the store remembers or refuses less than it declares.
 	Lies []string
 	Jobs []jobsfile.Judgement
 }
@@ -62,14 +70,42 @@ func Certify(ctx context.Context, p Probe, d store.Description, short *Short, jo
 		old.Load = fillerLoad(r.Jobs, d.Memory.Window)
 	}
 	var err error
+	if d.Clock == store.ClockStore {
+		if r.RefusesLate, err = p.refusesLate(ctx); err != nil {
+			return r, err
+		}
+		if !r.RefusesLate {
+			r.Lies = append(r.Lies, fmt.Sprintf("the plugin declares a clock, but did not refuse a claim that was %v late with a MaxLate of 0; a delayed claim could win a slot that the store has forgotten", lateBy))
+		}
+	}
 	if r.Counts, err = p.ByCount(ctx, sampleCounts(r.Declared)); err != nil {
 		return r.recordOrFail(err)
 	}
-	if r.Ages, err = old.ByAge(ctx, sampleAges(r.Measured)); err != nil {
+	if r.Ages, r.Running, err = old.measureAges(ctx, r.Measured); err != nil {
 		return r.recordOrFail(err)
 	}
-	r.Lies = append(ageViolations(r.Measured, r.Ages), countViolations(r.Declared, r.Counts)...)
+	r.Lies = slices.Concat(r.Lies,
+		ageViolations("a slot", r.Measured, r.Ages),
+		ageViolations("a slot of a job that kept running", r.Measured, r.Running),
+		countViolations(r.Declared, r.Counts))
 	return r, nil
+}
+
+// measureAges samples new jobs and a running job concurrently, so that filling the store does not
+// delay the running job. An error of the new jobs takes precedence, because it can be a FullError.
+func (p Probe) measureAges(ctx context.Context, m store.Memory) (ages, running []Sample, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var runningErr error
+	var wg sync.WaitGroup
+	if !m.Forever && m.Window > 0 {
+		wg.Go(func() { running, runningErr = p.whileRunning(ctx, m) })
+	}
+	if ages, err = p.ByAge(ctx, sampleAges(m)); err != nil {
+		cancel()
+	}
+	wg.Wait()
+	return ages, running, cmp.Or(err, runningErr)
 }
 
 // recordOrFail records a StartError or FullError in r.Lies, because such an error shows that the
@@ -131,12 +167,13 @@ func sampleCounts(m store.Memory) (counts []int) {
 }
 
 // A store may forget a slot that is older than Memory.Window or has Memory.Runs newer runs. The
-// samples isolate the two limits: those by age have no newer runs, and those by count are recent.
+// samples isolate the two limits: those by age have fewer newer runs than Memory.Runs, and those by
+// count are recent.
 
-func ageViolations(m store.Memory, ages []Sample) (out []string) {
+func ageViolations(subject string, m store.Memory, ages []Sample) (out []string) {
 	for _, s := range ages {
 		if !s.Remembered && (m.Forever || m.Window == 0 || s.AtMost <= m.Window) {
-			out = append(out, fmt.Sprintf("a slot was granted again after at most %v, but the declared memory window is %v", s.AtMost.Round(time.Millisecond), m))
+			out = append(out, fmt.Sprintf("%s was granted again after at most %v, but the declared memory window is %v", subject, s.AtMost.Round(time.Millisecond), m))
 		}
 	}
 	return out

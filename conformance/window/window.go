@@ -149,6 +149,58 @@ func (p Probe) ByAge(ctx context.Context, ages []time.Duration) ([]Sample, error
 	return samples, nil
 }
 
+// whileRunning runs a slot of one job four times per window, for one and a half windows, and claims
+// each slot again before the slot's own window ends. The samples expose a store that counts the
+// window from a job's first grant, which ByAge cannot see because it samples only first grants.
+func (p Probe) whileRunning(ctx context.Context, m store.Memory) ([]Sample, error) {
+	const runs = 7
+	job, base, interval := p.jobName("running", 0), time.Now().UnixMilli(), m.Window/4
+	behind := 3 // how many intervals after its grant a slot is claimed again
+	if m.Runs > 0 {
+		behind = min(behind, m.Runs)
+	}
+	var (
+		grants  []claimCall
+		samples []Sample
+		due     time.Time // of the next run; the zero value for the first run
+	)
+	for i := range runs {
+		if old := i - behind; old >= 0 {
+			s, err := p.reclaim(ctx, job, base+int64(old), grants[old], due)
+			if err != nil {
+				return nil, err
+			}
+			s.Age, s.Runs = time.Duration(behind)*interval, behind-1
+			samples = append(samples, s)
+		} else if err := p.sleep(ctx, due); err != nil {
+			return nil, err
+		}
+		grant, err := p.run(ctx, job, base+int64(i))
+		if err != nil {
+			return nil, err
+		}
+		grants = append(grants, grant)
+		due = grants[0].returned.Add(time.Duration(i+1) * interval)
+	}
+	return samples, nil
+}
+
+// lateBy is how late the claim of refusesLate is at least, on the store's clock.
+const lateBy = store.LateTolerance + 5*time.Second
+
+// refusesLate reports whether the store refuses a first attempt that is later than its MaxLate
+// allows. A first claim reads the store's clock.
+func (p Probe) refusesLate(ctx context.Context) (bool, error) {
+	clock, err := p.run(ctx, p.jobName("clock", 0), time.Now().UnixMilli())
+	if err != nil {
+		return false, err
+	}
+	req := p.newClaim(p.jobName("late", 0), clock.Now-lateBy.Milliseconds())
+	req.MaxLate = 0
+	c, err := p.send(ctx, req)
+	return c.Verdict == store.VerdictLate, err
+}
+
 // ByCount returns one sample per count. For each, it runs a slot, then that many newer slots of the
 // same job, and claims the first slot again.
 func (p Probe) ByCount(ctx context.Context, counts []int) ([]Sample, error) {
@@ -225,7 +277,7 @@ func (p Probe) run(ctx context.Context, job string, slot int64) (claimCall, erro
 
 // tryRun claims a slot, and finishes it if it is granted.
 func (p Probe) tryRun(ctx context.Context, job string, slot int64) (claimCall, error) {
-	c, err := p.claim(ctx, job, slot)
+	c, err := p.send(ctx, p.newClaim(job, slot))
 	if err != nil || c.Verdict != store.VerdictWon {
 		return c, err
 	}
@@ -255,7 +307,7 @@ func (p Probe) reclaim(ctx context.Context, job string, slot int64, first claimC
 	if err := p.sleep(ctx, due); err != nil {
 		return Sample{}, err
 	}
-	c, err := p.claim(ctx, job, slot)
+	c, err := p.send(ctx, p.newClaim(job, slot))
 	return Sample{
 		Remembered: c.Verdict != store.VerdictWon,
 		Verdict:    c.Verdict,
@@ -267,11 +319,14 @@ func (p Probe) reclaim(ctx context.Context, job string, slot int64, first claimC
 // maxClaimTries is how many times a failing claim is sent. Every try uses the same claim id.
 const maxClaimTries = 5
 
-func (p Probe) claim(ctx context.Context, job string, slot int64) (c claimCall, err error) {
-	req := store.ClaimRequest{
+func (p Probe) newClaim(job string, slot int64) store.ClaimRequest {
+	return store.ClaimRequest{
 		Job: job, Slot: slot, ID: store.NewClaimID(), Instance: p.Claimant, Reason: store.ReasonScheduled,
 		Lease: time.Minute, MaxEarly: time.Hour, MaxLate: 24 * time.Hour, Overlap: store.OverlapAllow, MaxAttempts: 1, HistorySize: 1,
 	}
+}
+
+func (p Probe) send(ctx context.Context, req store.ClaimRequest) (c claimCall, err error) {
 	c.id, c.sent = req.ID, time.Now()
 	for range maxClaimTries {
 		c.ClaimAnswer, err = p.Store.Claim(ctx, req)
@@ -281,7 +336,7 @@ func (p Probe) claim(ctx context.Context, job string, slot int64) (c claimCall, 
 		}
 	}
 	if err != nil {
-		err = fmt.Errorf("claim of job %q, slot %d: %w", job, slot, err)
+		err = fmt.Errorf("claim of job %q, slot %d: %w", req.Job, req.Slot, err)
 	}
 	return c, err
 }

@@ -37,6 +37,40 @@ func claimOnly(has, declares store.Memory) misdeclaringStore {
 	return misdeclaringStore{model.New(model.Options{ClaimOnly: &model.ClaimOnly{Memory: has}}), declares}
 }
 
+// expiringJobs is a claim-only store that forgets a whole job one minute after the job's first
+// grant.
+type expiringJobs struct {
+	store.Store // nil, because a probe calls only the methods below
+	mu          sync.Mutex
+	jobs        map[string]expiringJob
+}
+
+type expiringJob struct {
+	store.Store
+	expires time.Time
+}
+
+func (s *expiringJobs) job(name string) store.Store {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !time.Now().Before(s.jobs[name].expires) {
+		s.jobs[name] = expiringJob{model.New(model.Options{ClaimOnly: &model.ClaimOnly{}}), time.Now().Add(time.Minute)}
+	}
+	return s.jobs[name].Store
+}
+
+func (s *expiringJobs) Describe(ctx context.Context) (store.Description, error) {
+	return s.job("").Describe(ctx)
+}
+
+func (s *expiringJobs) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAnswer, error) {
+	return s.job(r.Job).Claim(ctx, r)
+}
+
+func (s *expiringJobs) Finish(ctx context.Context, r store.FinishRequest) (store.FinishAnswer, error) {
+	return s.job(r.Job).Finish(ctx, r)
+}
+
 func TestCertify(t *testing.T) {
 	window := func(d time.Duration) store.Memory { return store.Memory{Window: d} }
 	count := func(n int) store.Memory { return store.Memory{Runs: n} }
@@ -47,12 +81,16 @@ func TestCertify(t *testing.T) {
 		"unlimited memory":     {misdeclaringStore{coretest.NewStore(store.KindLease), store.Memory{Forever: true}}, ""},
 		"a window":             {claimOnly(window(time.Minute), window(time.Minute)), ""},
 		"longer than declared": {claimOnly(window(2*time.Minute), window(time.Minute)), ""},
+		"no clock":             {misdeclaringStore{model.New(model.Options{ClaimOnly: &model.ClaimOnly{NoClock: true}}), store.Memory{Forever: true}}, ""},
+		"a window and one run": {claimOnly(store.Memory{Window: time.Minute, Runs: 1}, store.Memory{Window: time.Minute, Runs: 1}), ""},
 		"a count":              {claimOnly(count(50), count(50)), ""},
 		"both":                 {claimOnly(store.Memory{Window: time.Minute, Runs: 50}, store.Memory{Window: time.Minute, Runs: 50}), ""},
 
 		"shorter than declared":         {claimOnly(window(50*time.Second), window(time.Minute)), "granted again after at most 54s, but the declared memory window is 1m"},
 		"fewer than declared":           {claimOnly(count(25), count(50)), "granted again after 25 newer runs"},
 		"one too few":                   {claimOnly(count(49), count(50)), "granted again after 49 newer runs"},
+		"expiry set at the first grant": {misdeclaringStore{&expiringJobs{jobs: map[string]expiringJob{}}, window(time.Minute)}, "a slot of a job that kept running was granted again after at most 45s"},
+		"late claims granted":           {misdeclaringStore{model.New(model.Options{ClaimOnly: &model.ClaimOnly{}, Fault: model.FaultLateNever}), store.Memory{Forever: true}}, "did not refuse a claim that was 15s late"},
 		"an undeclared run limit":       {claimOnly(store.Memory{Window: time.Minute, Runs: 100}, window(time.Minute)), "granted again after 100 newer runs"},
 		"an undeclared window":          {claimOnly(store.Memory{Window: 2 * time.Second, Runs: 50}, count(50)), "granted again after at most 2.5s"},
 		"falsely declared as unlimited": {claimOnly(count(150), store.Memory{Forever: true}), "granted again after 200 newer runs"},

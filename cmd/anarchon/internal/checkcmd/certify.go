@@ -26,9 +26,10 @@ func CertifyCommand() *cobra.Command {
 		Short: "Measure a store's memory window and validate jobs against it",
 		Long: `Measures how long, and for how many runs, a store remembers a granted slot (its memory
 window). It claims and finishes slots, adds as many runs as the jobs would, waits, and
-claims the slots again, each time through a new plugin process. It then compares the
-result with what the plugin declares. With -jobs it also validates each job in a file
-against the timing rules of package core and suggests what to change.
+claims the slots again, each time through a new plugin process. It does the same for a
+job that keeps running, and checks that a store with a clock refuses a late claim. It
+then compares the result with what the plugin declares. With -jobs it also validates
+each job in a file against the timing rules of package core and suggests what to change.
 ` + JobsFileHelp + `
 To save time, a long memory window is measured with the same plugin and server
 configured for a shorter window (-scaled), if the plugin's options allow that. -full
@@ -99,6 +100,7 @@ type certification struct {
 
 	temp            *tempNamespaces
 	product         string
+	clock           store.Clock
 	inService       *store.Description // the service's existing store; nil if it does not exist yet
 	windows         []string           // plugin options that limit the memory window by age
 	counts          []string           // plugin options that limit it by number of runs
@@ -122,7 +124,11 @@ func (c *certification) run(ctx context.Context, p storeflags.Plugin) error {
 	}
 	defer mine.Close()
 	fmt.Fprintln(c.progress, c.temp.notice())
-	c.product = mine.Description.Product
+	c.product, c.clock = mine.Description.Product, mine.Description.Clock
+	if mine.Description.WriterClock {
+		c.warnings = append(c.warnings, output.WriterClockWarning)
+		fmt.Fprintln(c.progress, "warning:", output.WriterClockWarning)
+	}
 	target := *cmp.Or(c.inService, &mine.Description)
 	c.effectiveMemory = target.Memory
 	if cantStart != nil {

@@ -69,7 +69,8 @@ func TestCertifySeparatesMeasuredFromDeclared(t *testing.T) {
 	}}
 	var out strings.Builder
 	c.printMeasured(&out)
-	want := []string{"Measured: the store remembered a slot for 5s, and among 201 runs of its job.", "Only declared: the store has no limit by age or by count."}
+	want := []string{"Measured: the store remembered a slot for 5s, and among 201 runs of its job.", "Only declared: the store has no limit by age or by count.",
+		"Observed: no slot was tested later than 5s after its grant"}
 	lines := strings.Split(out.String(), "\n")
 	if !slices.Contains(lines, want[0]) || !slices.Contains(lines, want[1]) || strings.Contains(out.String(), "never") {
 		t.Errorf("want %q in:\n%s", want, &out)

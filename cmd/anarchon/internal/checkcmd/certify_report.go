@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -50,9 +51,19 @@ func (c *certification) printMeasured(out io.Writer) {
 		}
 	}
 	row("by age", declaredAge, window.AgeBounds(c.Ages), output.Seconds)
+	if len(c.Running) > 0 {
+		row("by age, running job", declaredAge, window.AgeBounds(c.Running), output.Seconds)
+	}
 	row("by count", declaredRuns, window.CountBounds(c.Counts), runs)
 	t.Print(out)
-	fmt.Fprintf(out, "Measured: the store remembered a slot for %s, and among %s of its job.\n", output.Seconds(window.AgeBounds(c.Ages).Remembered), runs(window.CountBounds(c.Counts).Remembered))
+	fmt.Fprintf(out, "Measured: the store remembered a slot for %s, and among %s of its job.\n", output.Seconds(c.ageBounds().Remembered), runs(window.CountBounds(c.Counts).Remembered))
+	fmt.Fprintf(out, "Observed: no slot was tested later than %s after its grant, so a fault that appears later was not detected.\n", output.Seconds(c.oldestTested().Seconds()))
+	switch {
+	case c.RefusesLate:
+		fmt.Fprintln(out, "Late claims: the store refused a late claim.")
+	case c.clock == store.ClockNone:
+		fmt.Fprintln(out, "Late claims: the store has no clock and cannot refuse them, so a claim that is delayed for longer than the memory window can win a slot again.")
+	}
 	if claims := c.onlyDeclared(); claims != "" {
 		fmt.Fprintf(out, "Only declared: the store %s.\n", claims)
 	}
@@ -62,6 +73,19 @@ func (c *certification) printMeasured(out io.Writer) {
 	if c.effectiveMemory != c.Declared {
 		fmt.Fprintf(out, "The existing store remembers %v; the jobs are validated against that.\n", c.effectiveMemory)
 	}
+}
+
+// ageBounds returns the bounds by age of the new jobs and the running job together.
+func (c *certification) ageBounds() window.Bounds {
+	return window.AgeBounds(slices.Concat(c.Ages, c.Running))
+}
+
+// oldestTested returns the greatest age at which a slot was claimed again.
+func (c *certification) oldestTested() (age time.Duration) {
+	for _, s := range slices.Concat(c.Ages, c.Running) {
+		age = max(age, s.AtLeast)
+	}
+	return age
 }
 
 // onlyDeclared describes the part of the declared memory window that the measurement did not
@@ -167,8 +191,9 @@ func (c *certification) MarshalJSON() ([]byte, error) {
 		"declared": jsonOfMemory(c.Declared), "measured": jsonOfMemory(c.Measured), "judgedBy": jsonOfMemory(c.effectiveMemory), "scaled": c.Scaled(),
 		"windowOptions": append([]string{}, c.windows...), "countOptions": append([]string{}, c.counts...), "ages": c.Ages, "counts": c.Counts,
 		"faults": append([]string{}, c.Lies...), "jobs": jobs, "advice": append([]string{}, c.advice...),
+		"running": append([]window.Sample{}, c.Running...), "refusesLate": c.RefusesLate, "oldestTestedSeconds": c.oldestTested().Seconds(),
 		"tookSeconds": c.took.Seconds(), "host": host,
-		"observed": jsonOfBounds(window.AgeBounds(c.Ages), window.CountBounds(c.Counts)),
+		"observed": jsonOfBounds(c.ageBounds(), window.CountBounds(c.Counts)),
 		"warnings": append([]string{}, c.warnings...), "leftBehind": append([]string{}, c.temp.remaining()...),
 	})
 }

@@ -61,7 +61,7 @@ type DoctorReport struct {
 	Namespace string             `json:"namespace"`
 	Store     output.StoreReport `json:"store"`
 	// ClockAhead is how far the store's clock is ahead of this machine's, measured at the midpoint
-	// of a call that took RoundTrip. It is null if unknown.
+	// of a call that took RoundTrip. It is null if unknown, or if the backend uses the writer's clock.
 	ClockAhead *float64       `json:"clockAheadSeconds"`
 	RoundTrip  float64        `json:"roundTripSeconds"`
 	ClockBack  *clockRollback `json:"clockWentBack"` // null unless a run's start time is in the store's future
@@ -89,7 +89,7 @@ func diagnose(ctx context.Context, plugin store.Store, d store.Description, jobs
 		}
 		took := time.Since(sent)
 		r.RoundTrip, r.RoundTripNanoseconds = took.Seconds(), took
-		if ans.Now != 0 {
+		if ans.Now != 0 && !d.WriterClock { // the writer's clock is this machine's
 			r.ClockAhead = new(time.UnixMilli(ans.Now).Sub(sent.Add(took / 2)).Seconds())
 		}
 		r.Store.Unfinished = new(len(ans.Runs))
@@ -98,7 +98,7 @@ func diagnose(ctx context.Context, plugin store.Store, d store.Description, jobs
 				r.Abandoned = append(r.Abandoned, fmt.Sprintf("%s, slot %s, attempt %d, last held by %s", output.Sanitize(u.Job), output.FormatTime(u.Slot, time.UTC), u.Attempt, output.Sanitize(u.Holder)))
 			}
 		}
-		if r.ClockBack, err = detectClockRollback(ctx, plugin); err != nil {
+		if r.ClockBack, err = detectClockRollback(ctx, plugin, d); err != nil {
 			return r, err
 		}
 		if r.NamespaceRecord, err = checkReads(ctx, plugin, jobs); err != nil {

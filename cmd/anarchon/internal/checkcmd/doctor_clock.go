@@ -20,11 +20,13 @@ type clockRollback struct {
 	Until time.Time `json:"until"`        // when the store's clock reaches that time again
 	Jobs  int       `json:"jobs"`         // number of jobs with a start time in the future
 	Such  string    `json:"suchAs"`       // the job with the latest start time
+
+	writerClock bool // the start times come from the clocks of the instances' machines
 }
 
 // detectClockRollback searches for runs that started in the store's future. It returns nil if there
 // are none or the store cannot list its jobs.
-func detectClockRollback(ctx context.Context, s store.Store) (*clockRollback, error) {
+func detectClockRollback(ctx context.Context, s store.Store, d store.Description) (*clockRollback, error) {
 	states, now, err := operator.Jobs(ctx, s, nil)
 	if errors.Is(err, store.ErrUnsupported) {
 		return nil, nil
@@ -35,7 +37,7 @@ func detectClockRollback(ctx context.Context, s store.Store) (*clockRollback, er
 	const slack = int64(time.Minute / time.Millisecond) // the same allowance as in package rules
 	var (
 		mu    sync.Mutex
-		found clockRollback
+		found = clockRollback{writerClock: d.WriterClock}
 		last  int64
 	)
 	err = cli.ForEach(len(states), func(i int) error {
@@ -62,6 +64,10 @@ func detectClockRollback(ctx context.Context, s store.Store) (*clockRollback, er
 }
 
 func (c *clockRollback) String() string {
+	if c.writerClock {
+		return fmt.Sprintf("the machine that last ran %s recorded a start time %s ahead of this machine's clock; check NTP on both machines",
+			output.Cell(c.Such, 60), store.FormatDuration(time.Duration(c.Ahead)*time.Second))
+	}
 	jobs := "this job"
 	if c.Jobs > 1 {
 		jobs = fmt.Sprintf("%d jobs", c.Jobs)

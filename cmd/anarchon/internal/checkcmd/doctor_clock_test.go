@@ -38,3 +38,29 @@ func TestDetectClockRollback(t *testing.T) {
 		}
 	}
 }
+
+// On the writer's clock, doctor warns instead of comparing this machine's clock with itself.
+func TestDoctorWithWriterClock(t *testing.T) {
+	h := cmdtest.NewHistory(t, store.KindLease)
+	h.Run("mail", "every 1h", "1 11:00", time.Minute, store.OutcomeSuccess)
+	h.Clock.Set(store.Time(cmdtest.At(t, "1 03:05")))
+	d, err := h.Describe(t.Context())
+	if err != nil {
+		testerr.Fatal(t, err)
+	}
+	d.WriterClock = true
+	r, err := diagnose(t.Context(), h, d, nil)
+	if err != nil {
+		testerr.Fatal(t, err)
+	}
+	var out bytes.Buffer
+	r.Print(&out)
+	for _, want := range []string{"each writer's own", "synchronize the clocks of all these machines", "the machine that last ran mail recorded a start time 7h55m ahead"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("the report lacks %q:\n%s", want, &out)
+		}
+	}
+	if r.ClockAhead != nil || strings.Contains(out.String(), "store's clock") {
+		t.Errorf("the report describes a clock of the store:\n%s", &out)
+	}
+}

@@ -15,7 +15,12 @@ type StoreReport struct {
 	Settings   []storeSetting `json:"settings"`
 	Warnings   []string       `json:"warnings"`
 	Unfinished *int           `json:"unfinished"` // number of unfinished runs; null if unknown
+
+	WriterClock bool `json:"writerClock"` // times come from the machine that runs the plugin, not from the store
 }
+
+// WriterClockWarning is the warning for a store whose description has WriterClock.
+const WriterClockWarning = "if instances run on several machines, synchronize the clocks of all these machines with NTP: the backend uses each machine's own clock, so leases and lateness are wrong by as much as the clocks differ, and this command cannot compare them"
 
 // Table returns the report as a table, to which the caller may add rows.
 func (r *StoreReport) Table() *Table {
@@ -26,7 +31,11 @@ func (r *StoreReport) Table() *Table {
 	}
 	t.Row("  kind", kind)
 	t.Row("  remembers a slot", r.Memory)
-	t.Row("  clock", r.Clock)
+	if r.WriterClock {
+		t.Row("  clock", "each writer's own")
+	} else {
+		t.Row("  clock", r.Clock)
+	}
 	t.Row("  fences stale runners", yesNo(r.Fenced))
 	t.Row("  keeps history", yesNo(r.History))
 	t.Row("  format", r.Format)
@@ -47,6 +56,10 @@ func NewStoreReport(d store.Description) StoreReport {
 	r := StoreReport{
 		Kind: d.Kind, Strategy: d.Strategy, Memory: d.Memory.String(), Clock: d.Clock, Fenced: d.Fenced, History: d.History,
 		Product: d.Product, Format: d.Format, Settings: []storeSetting{}, Warnings: append([]string{}, d.Warnings...),
+		WriterClock: d.WriterClock,
+	}
+	if d.WriterClock {
+		r.Warnings = append(r.Warnings, WriterClockWarning)
 	}
 	for _, s := range d.Settings {
 		r.Settings = append(r.Settings, storeSetting(s))
