@@ -38,10 +38,17 @@ var (
 )
 
 func (b *backend) Info() storekit.Info {
-	return storekit.Info{Name: b.plugin.Name, Version: b.plugin.Version, Options: append(slices.Clone(b.plugin.Options), storekit.Option{
+	options := append(slices.Clone(b.plugin.Options), storekit.Option{
 		Name: "namespace", Type: storekit.TypeString, Default: "default",
 		Help: "Separates the jobs of services that share a store; keep the default if only one service uses the store.",
-	})}
+	})
+	if !slices.ContainsFunc(options, func(o storekit.Option) bool { return o.Name == "create" }) {
+		options = append(options, storekit.Option{
+			Name: "create", Type: storekit.TypeBool, Default: "true",
+			Help: "Set up the store if it is new. Keep the default in a service, and set to false in programs that only read.",
+		})
+	}
+	return storekit.Info{Name: b.plugin.Name, Version: b.plugin.Version, Options: options}
 }
 
 // Configure opens the store and checks its format.
@@ -58,7 +65,7 @@ func (b *backend) Configure(ctx context.Context, cfg storekit.Config) (err error
 		return notApplied(err)
 	}
 	addCapabilities(&b.description)
-	b.skipCreate = slices.ContainsFunc(b.plugin.Options, func(o storekit.Option) bool {
+	b.skipCreate = slices.ContainsFunc(b.Info().Options, func(o storekit.Option) bool {
 		return o.Name == "create" && o.Type == storekit.TypeBool && !cfg.Bool(o.Name)
 	})
 	if err := b.ensureFormat(ctx); err != nil {

@@ -32,7 +32,7 @@ type Cell struct {
 type Cells interface {
 	// Get returns the cells of those keys that have a record, in any order. It must see every Set
 	// that completed before the call, so it must not use a lagging replica. There is always at
-	// least one key.
+	// least one key. A read that fails must return an error, never fewer cells.
 	Get(ctx context.Context, keys []string) (found []Cell, err error)
 
 	// Now returns the store's clock in Unix milliseconds. This is the clock that timestamps writes.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	contract "github.com/anarchon-go/anarchon/internal/recordcontract"
@@ -21,6 +22,9 @@ func contractCommand(ctx context.Context, p Plugin, command string, options io.R
 	if command != contract.Run {
 		return fmt.Errorf("unknown contract command %q; use %s or %s", command, contract.Probe, contract.Run)
 	}
+	// With one thread, Go would not interrupt a step of an embedded store for a concurrent read. With
+	// several threads the operating system does, even on one CPU.
+	runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), 4))
 	b, err := openDirectly(ctx, p, options)
 	if err != nil {
 		return err

@@ -64,10 +64,11 @@ type Range struct {
 //
 // # Errors
 //
-// A Store may return its driver's errors unchanged. An error from Read, and an error from a Step in
-// which decide returned no records, is reported as [store.ErrNotApplied]. After decide has returned
-// records, an error means that the outcome is unknown, unless it wraps one of the following. Return
-// these only if it is certain that nothing was or will be written:
+// A read that fails must return an error, never fewer records. A Store may return its driver's
+// errors unchanged. An error from Read, and an error from a Step in which decide returned no
+// records, is reported as [store.ErrNotApplied]. After decide has returned records, an error means
+// that the outcome is unknown, unless it wraps one of the following. Return these only if it is
+// certain that nothing was or will be written:
 //
 //   - [store.ErrNotApplied]: the requests fail.
 //   - [ErrAgain]: the step is retried.
@@ -131,9 +132,11 @@ var ErrHeld = errors.New("record: timed out waiting for a lock; another transact
 // Plugin describes a backend that is built on a [Store].
 type Plugin struct {
 	Name, Version string
-	Options       []storekit.Option // in addition to "namespace", which every backend has
-	// Open connects to the store and creates any missing tables or buckets. In the description it
-	// sets Product, Settings and Warnings from what it observes; this package fills in the rest.
+	Options       []storekit.Option // in addition to "namespace" and "create", which every backend has
+	// Open connects to the store and creates any missing tables or buckets, unless the option
+	// "create" is false, as it is for the commands that only read. In the description it sets
+	// Product, Settings and Warnings from what it observes, and WriterClock if the time comes from
+	// the machine that runs the plugin; this package fills in the rest.
 	Open func(ctx context.Context, cfg storekit.Config) (Store, store.Description, error)
 }
 
