@@ -29,10 +29,7 @@ func sweepWrites(r *kit.Run) {
 	other := r.Open(1)[0]
 	verbs := writeVerbs(r, other)
 	tallies := make([]closeTally, len(verbs))
-	r.Parallel(len(verbs), func(i int) { // one process per verb, so that the waits for reconnects overlap
-		c, link := r.OpenLinked()
-		tallies[i] = (&closeSweep{r: r, c: c, link: link}).runWrite(verbs[i], other)
-	})
+	r.Parallel(len(verbs), func(i int) { tallies[i] = sweepWrite(r, verbs[i], other) })
 	for i, t := range tallies {
 		r.Figure("connections closed during a "+verbs[i].name, "%d, of which %d after the write; %d calls did not return on their own", t.closed, t.applied, t.abandoned)
 	}
@@ -43,6 +40,9 @@ type writeVerb struct {
 	name string
 	// prepare uses other to set up a new job, and returns a call of the verb on that job.
 	prepare func(r *kit.Run, other *kit.Client) writeCall
+	// processes is the number of processes that share the verb's round trips, so that their waits
+	// for reconnects overlap.
+	processes int
 }
 
 // writeCall is one call of a [writeVerb]. A correct store accepts the call.
@@ -56,21 +56,21 @@ type writeCall struct {
 
 // writeVerbs returns the verbs that the subject implements and whose effect can be observed.
 func writeVerbs(r *kit.Run, c *kit.Client) []writeVerb {
-	verbs := []writeVerb{{"claim", prepareClaimCall}}
+	verbs := []writeVerb{{"claim", prepareClaimCall, 1}}
 	if r.Leases() {
-		verbs = append(verbs, writeVerb{"heartbeat", prepareHeartbeatCall})
+		verbs = append(verbs, writeVerb{"heartbeat", prepareHeartbeatCall, 1})
 	}
 	if r.Leases() || r.Description().History {
-		verbs = append(verbs, writeVerb{"finish", prepareFinishCall})
+		verbs = append(verbs, writeVerb{"finish", prepareFinishCall, 1})
 	}
 	if r.Leases() && canPause(r, c) {
-		verbs = append(verbs, writeVerb{"pause", preparePauseCall})
+		verbs = append(verbs, writeVerb{"pause", preparePauseCall, 1})
 	}
 	if r.Leases() && supportsControl(r, c) {
-		verbs = append(verbs, writeVerb{"write of control records", prepareControlCall})
+		verbs = append(verbs, writeVerb{"write of control records", prepareControlCall, 1})
 	}
 	if r.Leases() && canPrune(r, c) {
-		verbs = append(verbs, writeVerb{"prune", preparePruneCall})
+		verbs = append(verbs, writeVerb{"prune", preparePruneCall, 2})
 	}
 	return verbs
 }
@@ -181,16 +181,28 @@ func preparePruneCall(r *kit.Run, other *kit.Client) writeCall {
 // next delay.
 var closeDelays = []time.Duration{20 * time.Millisecond, 100 * time.Millisecond, 500 * time.Millisecond, 2 * time.Second}
 
-// runWrite sweeps a verb until one of its calls has both taken effect and lost its response.
-func (s *closeSweep) runWrite(verb writeVerb, other *kit.Client) closeTally {
-	for _, s.closeDelay = range closeDelays {
-		s.forEachPoint(func(at closePoint) bool { return s.tryWrite(verb, other, at) })
-		if s.tally.applied > 0 {
-			return s.tally
+// sweepWrite sweeps a verb until one of its calls has both taken effect and lost its response.
+func sweepWrite(r *kit.Run, verb writeVerb, other *kit.Client) (total closeTally) {
+	sweeps := make([]closeSweep, verb.processes)
+	r.Parallel(len(sweeps), func(i int) {
+		c, link := r.OpenLinked()
+		sweeps[i] = closeSweep{r: r, c: c, link: link}
+	})
+	for _, delay := range closeDelays {
+		r.Parallel(len(sweeps), func(i int) {
+			s := &sweeps[i]
+			s.closeDelay, s.tally = delay, closeTally{}
+			s.forEachPoint(i, len(sweeps), func(at closePoint) bool { return s.tryWrite(verb, other, at) })
+		})
+		for _, s := range sweeps {
+			total.add(s.tally)
+		}
+		if total.applied > 0 {
+			return total
 		}
 	}
-	s.r.Inconclusive("no %s both took effect and lost its response, although %d connections were closed", verb.name, s.tally.closed)
-	return s.tally
+	r.Inconclusive("no %s both took effect and lost its response, although %d connections were closed", verb.name, total.closed)
+	return total
 }
 
 // tryWrite makes a call whose connection is closed at the given point, and verifies the result. It

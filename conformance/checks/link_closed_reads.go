@@ -23,7 +23,7 @@ type readVerb struct {
 
 // readProcesses is the number of processes that share the read verbs, so that their waits for
 // reconnects overlap.
-const readProcesses = 5
+const readProcesses = 7
 
 // sweepReads closes the connection at each round trip of each call that changes nothing. It uses a
 // namespace of its own, so that a listing takes few round trips.
@@ -56,7 +56,7 @@ func (s *closeSweep) runRead(verb readVerb, other *kit.Client) closeTally {
 		}
 	}
 	reconnect("over a healthy connection")
-	s.forEachPoint(func(at closePoint) bool {
+	s.forEachPoint(0, 1, func(at closePoint) bool {
 		var got string
 		closed, err := s.closeDuring(at, func(ctx context.Context) (err error) {
 			got, err = verb.send(ctx, s.c)

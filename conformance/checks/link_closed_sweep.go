@@ -26,6 +26,12 @@ type closeTally struct {
 	abandoned int // calls that the check cancelled, because the plugin kept waiting
 }
 
+func (t *closeTally) add(u closeTally) {
+	t.closed += u.closed
+	t.applied += u.applied
+	t.abandoned += u.abandoned
+}
+
 // closePoint selects when and how the connection of a call is closed.
 type closePoint struct {
 	responses        int // the number of responses that arrive before the close
@@ -48,14 +54,14 @@ const (
 	refusalTime = 100 * time.Millisecond
 )
 
-// forEachPoint calls try with ever later points, until try reports that the call ended before the
-// point.
-func (s *closeSweep) forEachPoint(try func(closePoint) (reached bool)) {
+// forEachPoint calls try with the points after first, first+step, first+2*step and more responses,
+// until try reports that the call ended before the point.
+func (s *closeSweep) forEachPoint(first, step int, try func(closePoint) (reached bool)) {
 	limit := 1
 	if _, countsResponses := s.link.(kit.LaterLink); countsResponses {
 		limit = maxRoundTrips
 	}
-	for n := 0; n < limit && try(closePoint{n, false}); n++ {
+	for n := first; n < limit && try(closePoint{n, false}); n += step {
 		try(closePoint{n, true})
 	}
 }
