@@ -90,7 +90,7 @@ func TestConformFindsFaults(t *testing.T) {
 	if code != cli.ExitFailed || !strings.Contains(out, "0 passed, 2 failed") || !strings.Contains(errs, "R-CLAIM-1") || !strings.Contains(errs, "report: "+dir) {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
-	const ending = " anarchon conform ../../conformance/testdata/islands -run '^claim/one-winner$' -seed 5 -variant good\n"
+	const ending = " anarchon conform ../../conformance/testdata/islands -run '^claim/one-winner$' -seed 5 -variant good)\n"
 	if strings.Count(errs, "likely cause: ") != 1 || !strings.HasSuffix(errs, ending) {
 		t.Errorf("the output must explain one failure and end with %q:\n%s", ending, errs)
 	}
