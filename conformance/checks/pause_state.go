@@ -34,27 +34,6 @@ var pauseStateChecks = only(promise.Lease, []kit.Check{{
 		}
 	},
 }, {
-	ID:       "pause/order",
-	Promises: []string{"R-PAUSE-1"},
-	Says:     "a pause replaces only a grant: claims of a paused job still return finished, superseded and late; an indefinite pause reports 30 days left; an end in the past ends the pause",
-	Causes:   "the pause is checked before the other rules; the remaining time is not capped; only an end of 0 ends a pause",
-	Needs:    kit.NeedPauses,
-	Do: func(r *kit.Run) {
-		c := r.Open(1)[0]
-		job := r.Job("j")
-		g := complete(c, r.Ask(job, 1, "a"))
-		start := c.Pause(pauseRequest(job, store.Forever)).Now
-		c.Refused(g.Next("b"), store.VerdictFinished)
-		c.Refused(r.Ask(job, 0, "b"), store.VerdictSuperseded)
-		c.Refused(with(r.Ask(job, 2, "b"), punctual), store.VerdictLate)
-		const holder = "paused by ann: moving house"
-		if a := c.Refused(r.Ask(job, 2, "b"), store.VerdictOverlap); a.Holder != holder || a.Left != store.MaxLease {
-			r.Fatalf("claim of a job that is paused indefinitely: want Holder %q and Left %v, got %q and %v", holder, store.MaxLease, a.Holder, a.Left)
-		}
-		c.Pause(pauseRequest(job, start-time.Minute.Milliseconds()))
-		complete(c, r.Ask(job, 2, "b"))
-	},
-}, {
 	ID:       "pause/restart",
 	Promises: []string{"R-PAUSE-3"},
 	Says:     "the store is killed and restarted: paused jobs are still paused, including a job that never ran, and a job whose pause was ended is granted",

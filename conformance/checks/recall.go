@@ -45,28 +45,6 @@ var recallChecks = []kit.Check{{
 		wantSlots(r, p[1], job, "after the run ended")
 	},
 }, {
-	ID:       "recall/by-name",
-	Promises: []string{"R-RECALL-1"},
-	Says:     "recall by name lists only the runs of the named jobs, sorted by job and slot, and once each even if a job is named twice; ended runs and unknown jobs are omitted",
-	Causes:   "the names are ignored; only the first name is used; a join duplicates rows",
-	Applies:  promise.Lease,
-	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		job := func(i int) string { return r.Job(fmt.Sprintf("j%d", i)) }
-		var want []store.ClaimRequest
-		for i := range 5 {
-			first, second := p[i%2].Win(overlappingClaim(r, job(i), 0)), p[i%2].Win(overlappingClaim(r, job(i), 1))
-			complete(p[i%2], overlappingClaim(r, job(i), 2))
-			if i == 1 || i == 3 {
-				want = append(want, first.Req, second.Req)
-			}
-		}
-		got := p[1].Unfinished(job(3), r.Job("unknown"), job(1), job(3)).Runs
-		if !slices.EqualFunc(got, want, func(u store.UnfinishedRun, q store.ClaimRequest) bool { return u.Job == q.Job && u.Slot == q.Slot }) {
-			r.Fatalf("recall of the jobs %q and %q must list the slots %d and %d of each; got %+v", job(1), job(3), r.Slot(0), r.Slot(1), got)
-		}
-	},
-}, {
 	ID:       "recall/all-jobs",
 	Promises: []string{"R-RECALL-2"},
 	Says:     "recall without names lists the unfinished runs of all jobs, with the same fields as recall by name",

@@ -68,27 +68,6 @@ var jobListChecks = []kit.Check{{
 		}
 		wantOpen(open...)
 	},
-}, {
-	ID:       "recall/longest-schedule",
-	Promises: []string{"R-RECALL-3"},
-	Says:     "a schedule of 1200 bytes and a fingerprint of 64 bytes are recalled unchanged, unless the backend does not store them",
-	Causes:   "a column is too short; the fingerprint is kept from the job's first claim",
-	Needs:    kit.NeedJobs,
-	Do: func(r *kit.Run) {
-		c := r.Open(1)[0]
-		for slot, suffix := range []string{"a", "b"} {
-			req := r.Ask(r.Job("j"), slot, "a")
-			req.Schedule, req.Fingerprint = padded("", store.MaxSchedule, suffix), padded("", store.MaxFingerprint, suffix)
-			complete(c, req)
-			got := c.Job(req.Job)
-			if got.Schedule != req.Schedule && got.Schedule != "" {
-				r.Fatalf("recall of the job: want the schedule of its last claim (%d bytes), got %d bytes: %q", len(req.Schedule), len(got.Schedule), got.Schedule)
-			}
-			if got.Fingerprint != req.Fingerprint && got.Fingerprint != "" {
-				r.Fatalf("recall of the job: want fingerprint %q, got %q", req.Fingerprint, got.Fingerprint)
-			}
-		}
-	},
 }}
 
 // listJobs returns all jobs of the client's namespace, which it reads in pages.

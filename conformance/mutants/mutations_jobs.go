@@ -28,7 +28,7 @@ var jobMutants = []mutantSpec{
 		omitOpen(func(j store.JobState, slot int64) bool { return j.Granted && j.Newest < slot })},
 	{"open-without-newer", "the filter by open slot omits jobs with a newer slot", lease, "R-RECALL-3", "recall/open-slot",
 		omitOpen(func(j store.JobState, slot int64) bool { return j.Granted && j.Newest > slot })},
-	{"schedule-truncated", "a schedule is truncated to 255 bytes", lease, "R-RECALL-3", "recall/longest-schedule",
+	{"schedule-truncated", "a schedule is truncated to 255 bytes", lease, "R-RECALL-3", "explore/rules",
 		before(func(c *claim) { c.req.Schedule = truncate(c.req.Schedule, 255) })},
 
 	{"jobs-without-pause", "recall of jobs never reports a pause", lease, "R-RECALL-3", "pause/recalled",
@@ -43,7 +43,7 @@ var jobMutants = []mutantSpec{
 		})},
 	{"pause-reason-truncated", "the reason for a pause is truncated to 255 bytes", lease, "R-PAUSE-3", "pause/recalled",
 		before(func(c *pause) { c.req.Why = truncate(c.req.Why, 255) })},
-	{"pause-checked-first", "the pause is checked before the other rules", lease, "R-PAUSE-1", "pause/order",
+	{"pause-checked-first", "the pause is checked before the other rules", lease, "R-PAUSE-1", "explore/rules",
 		after(func(c *claim) {
 			if p := c.pauseOf(c.req.Job); p.Stands(c.answer.Now) {
 				refuseAsPaused(c, p)

@@ -12,7 +12,7 @@ import (
 
 // recallMutants return wrong answers to recall and history requests.
 var recallMutants = []mutantSpec{
-	{"recall-ignores-names", "a recall by job name lists all jobs", lease, "R-RECALL-1", "recall/by-name",
+	{"recall-ignores-names", "a recall by job name lists all jobs", lease, "R-RECALL-1", "explore/rules",
 		before(func(c *recall) {
 			if c.req.Validate() == nil {
 				c.req.Jobs = nil

@@ -21,9 +21,10 @@ import (
 )
 
 const (
-	episodes        = 24
+	minEpisodes     = 6 // includes every burst
+	maxEpisodes     = 24
 	stepsPerEpisode = 50
-	// maxDuration is the time after which no episode starts, so that a slow store receives fewer calls.
+	// maxDuration is the time after which no optional episode starts, so that a slow store receives fewer calls.
 	maxDuration = 30 * time.Second
 )
 
@@ -63,15 +64,20 @@ func Run(r *kit.Run) {
 	e.openClients()
 	e.detectFeatures()
 	e.started = time.Now()
-	limit := maxDuration
-	if window := r.Description().Memory.Window; window > 0 {
-		limit = min(limit, window/4)
-	}
 	n := 0
-	for ; n < episodes && time.Since(e.started) < limit; n++ {
+	for ; e.hasTimeFor(n); n++ {
 		e.runEpisode(n)
 	}
-	r.Figure("explored", "%d of %d episodes, %d calls", n, episodes, len(e.calls))
+	r.Figure("explored", "%d of %d episodes, %d calls", n, maxEpisodes, len(e.calls))
+}
+
+// hasTimeFor reports whether episode n may start.
+func (e *explorer) hasTimeFor(n int) bool {
+	elapsed := time.Since(e.started)
+	if window := e.r.Description().Memory.Window; window > 0 && elapsed > window/4 {
+		return false // the episode must end before the store may forget the first one
+	}
+	return n < minEpisodes || n < maxEpisodes && elapsed < maxDuration
 }
 
 // openClients opens two processes, in a namespace of their own if the subject has namespaces.
@@ -115,8 +121,8 @@ func (e *explorer) runEpisode(n int) {
 		brief:  pick(e, 20, 50, 80),
 		sizes:  pick(e, []int{100}, []int{100}, []int{1}, []int{2, 3}, []int{1, 2, 10, store.MaxHistory}),
 	}
-	if bursts := e.bursts(); n%2 == 1 && n/2 < len(bursts) {
-		bursts[n/2](e.episode.jobs[0])
+	if bursts := e.bursts(); n > 0 && n <= len(bursts) { // a simple bug fails the first episode, with simpler calls
+		bursts[n-1](e.episode.jobs[0])
 	}
 	for range stepsPerEpisode {
 		pick(e, e.episode.steps...)()

@@ -13,10 +13,14 @@ import (
 
 // leaseChecker verifies one job of a lease store against the model, at the Now of each response.
 type leaseChecker struct {
-	// states holds every state that the job can have. There are several where the protocol leaves
-	// a choice that no response has revealed yet. They differ only in what has been trimmed, in the
-	// history size, and in the effects of a lease that ended in the same millisecond as a claim.
+	// states holds every state that the job can have. There are several if a lease ended in the same
+	// millisecond as a claim. Their history is never trimmed.
 	states []*model.Job
+	// trimmable holds the slots of the runs that the store may have trimmed. It need not have,
+	// because a store may ignore the history size of a refused claim, and may trim in a later step.
+	trimmable map[int64]bool
+	// historySize is the smallest history size of the last granted claim and the claims after it.
+	historySize int
 	// storesByHand is false for a store without pauses, which need not store the flag.
 	storesByHand bool
 	granted      map[store.Token]store.ClaimRequest
@@ -26,7 +30,7 @@ type leaseChecker struct {
 
 func newLeaseChecker(storesByHand bool) *leaseChecker {
 	return &leaseChecker{
-		states: []*model.Job{new(model.Job)}, storesByHand: storesByHand,
+		states: []*model.Job{new(model.Job)}, storesByHand: storesByHand, trimmable: map[int64]bool{},
 		granted: map[store.Token]store.ClaimRequest{}, renewals: map[store.Token][]time.Duration{},
 	}
 }
@@ -75,24 +79,35 @@ func (l *leaseChecker) lastAttempt(slot int64) (last int) {
 }
 
 func (l *leaseChecker) claim(q store.ClaimRequest, got store.ClaimAnswer) string {
-	q.Fingerprint = "" // the caller verifies it, which avoids a state per fingerprint
-	legal := l.advance(func(j *model.Job) []*model.Job {
-		after := withDistinctRuns(got.Now, allowed.Claim(j, q, got))
-		if got.Verdict == store.VerdictWon {
-			return after
-		}
-		unchanged := q // a store need not take the history size from a refused claim
-		unchanged.HistorySize = j.Clone().State(got.Now).HistorySize
-		return append(after, withDistinctRuns(got.Now, allowed.Claim(j, unchanged, got))...)
-	})
-	if !legal {
-		want, _ := l.example().Claim(got.Now, q)
+	untrimmed := q
+	untrimmed.HistorySize = store.MaxHistory
+	if newest, _ := l.newest(); l.trimmable[q.Slot] && got.Verdict == store.VerdictSuperseded && got.Slot == newest {
+		got = store.ClaimAnswer{Verdict: store.VerdictFinished, Now: got.Now} // the response while the record exists
+	}
+	if !l.advance(func(j *model.Job) []*model.Job { return withDistinctRuns(got.Now, allowed.Claim(j, untrimmed, got)) }) {
+		want, _ := l.example().Claim(got.Now, untrimmed)
 		return fmt.Sprintf("%s\nstate before the call: %v", describe(want), l.states[0])
 	}
-	if got.Verdict == store.VerdictWon {
-		l.granted[got.Token], l.lastToken = q, max(l.lastToken, got.Token)
+	if got.Verdict == store.VerdictWon && got.Token > l.lastToken {
+		l.granted[got.Token], l.lastToken, l.historySize = q, got.Token, q.HistorySize
 	}
+	l.historySize = min(l.historySize, q.HistorySize)
+	l.markTrimmable(got.Now)
 	return ""
+}
+
+// markTrimmable marks the ended runs that exceed the history size.
+func (l *leaseChecker) markTrimmable(now int64) {
+	var ended []int64 // newest first
+	unfinished := l.runs(now)
+	for _, a := range attemptsOf(l.states[0]) {
+		if a.Attempt == 1 && !slices.ContainsFunc(unfinished, func(u store.UnfinishedRun) bool { return u.Slot == a.Slot }) {
+			ended = append(ended, a.Slot)
+		}
+	}
+	for _, slot := range ended[min(len(ended), l.historySize):] {
+		l.trimmable[slot] = true
+	}
 }
 
 // withDistinctRuns drops the results of a claim that differ from the first only in the last
@@ -112,15 +127,11 @@ func (l *leaseChecker) heartbeat(q store.HeartbeatRequest, got store.HeartbeatAn
 }
 
 func (l *leaseChecker) finish(q store.FinishRequest, got store.FinishAnswer) string {
-	legal := l.keep(func(j *model.Job) bool {
-		// A store may still recognise the repeated finish of a trimmed attempt.
-		isTrimmed := l.granted[q.Token].Slot == q.Slot &&
-			!slices.ContainsFunc(attemptsOf(j), func(a store.Attempt) bool { return a.Token == q.Token })
-		return j.Finish(got.Now, q).Recorded == got.Recorded || isTrimmed
-	})
-	if !legal {
+	mayBeLost := l.trimmable[q.Slot] && !got.Recorded
+	if !l.keep(func(j *model.Job) bool { return j.Finish(got.Now, q).Recorded == got.Recorded || mayBeLost }) {
 		return fmt.Sprintf("Recorded: %t\nstate before the call: %v", !got.Recorded, l.states[0])
 	}
+	l.markTrimmable(got.Now)
 	return ""
 }
 
@@ -170,8 +181,13 @@ func attemptsOf(j *model.Job) []store.Attempt {
 }
 
 func (l *leaseChecker) history(got []store.Attempt) string {
-	if !l.keep(func(j *model.Job) bool { return slices.EqualFunc(attemptsOf(j), got, l.attemptAgrees) }) {
-		return contrast(attemptsOf(l.states[0]), got)
+	kept := func(j *model.Job) []store.Attempt {
+		return slices.DeleteFunc(attemptsOf(j), func(want store.Attempt) bool {
+			return l.trimmable[want.Slot] && !slices.ContainsFunc(got, func(a store.Attempt) bool { return a.Slot == want.Slot })
+		})
+	}
+	if !l.keep(func(j *model.Job) bool { return slices.EqualFunc(kept(j), got, l.attemptAgrees) }) {
+		return contrast(kept(l.states[0]), got)
 	}
 	return ""
 }
@@ -190,7 +206,9 @@ func (l *leaseChecker) state(now int64, got store.JobState) string {
 			isZeroOr(got.MaxAttempts, want.MaxAttempts, claim.MaxAttempts)
 	})
 	if !legal {
-		return describe(l.example().State(now)) + "\n got " + describe(got)
+		want := l.example().State(now)
+		want.Job, want.Fingerprint, want.HistorySize = got.Job, got.Fingerprint, got.HistorySize // the caller verifies them
+		return describe(want) + "\n got " + describe(got)
 	}
 	return ""
 }
