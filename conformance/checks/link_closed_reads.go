@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -33,13 +34,14 @@ func sweepReads(r *kit.Run) {
 	if err != nil { // the subject has no namespaces
 		namespace, other = "", r.Open(1)[0]
 	}
+	stored := time.Now()
 	verbs := readVerbs(r, other, namespace != "")
 	tallies := make([]closeTally, len(verbs))
 	var taken atomic.Int64
 	r.Parallel(min(readProcesses, len(verbs)), func(int) {
 		c, link := r.OpenLinkedIn(namespace)
 		for i := int(taken.Add(1)) - 1; i < len(verbs); i = int(taken.Add(1)) - 1 {
-			tallies[i] = (&closeSweep{r: r, c: c, link: link}).runRead(verbs[i], other)
+			tallies[i] = (&closeSweep{r: r, c: c, link: link}).runRead(verbs[i], other, stored)
 		}
 	})
 	for i, t := range tallies {
@@ -47,13 +49,21 @@ func sweepReads(r *kit.Run) {
 	}
 }
 
-// runRead sweeps a verb, and compares each response with the one that other receives.
-func (s *closeSweep) runRead(verb readVerb, other *kit.Client) closeTally {
+// runRead sweeps a verb, and compares each response with the one that other receives. The data
+// was written after the time stored.
+func (s *closeSweep) runRead(verb readVerb, other *kit.Client, stored time.Time) closeTally {
 	want := retryUntilResponse(s.r, other, 1, verb.send, other)
-	reconnect := func(when string) {
-		if got := retryUntilResponse(s.r, s.c, 1, verb.send, s.c); got != want {
-			s.r.Fatalf("a %s %s: want %s, got %s", verb.name, when, want, got)
+	compare := func(what, got string) {
+		if got == want {
+			return
 		}
+		if m := s.r.Description().Memory; !m.Forever && m.Window > 0 && time.Since(stored) >= m.Window {
+			s.r.Inconclusive("the check took longer than the memory window of %v", m.Window)
+		}
+		s.r.Fatalf("%s must return an error or the same response as in another process: want %s, got %s", what, want, got)
+	}
+	reconnect := func(when string) {
+		compare("a "+verb.name+" "+when, retryUntilResponse(s.r, s.c, 1, verb.send, s.c))
 	}
 	reconnect("over a healthy connection")
 	s.forEachPoint(0, 1, func(at closePoint) bool {
@@ -63,8 +73,8 @@ func (s *closeSweep) runRead(verb readVerb, other *kit.Client) closeTally {
 			return err
 		})
 		wantNotInvalid(s.r, at.describe(verb.name), err)
-		if err == nil && got != want {
-			s.r.Fatalf("%s must return an error or the same response as over a healthy connection: want %s, got %s", at.describe(verb.name), want, got)
+		if err == nil {
+			compare(at.describe(verb.name), got)
 		}
 		reconnect("after its connection was closed")
 		return closed || err != nil
