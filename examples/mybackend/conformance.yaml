@@ -6,5 +6,7 @@ variants:
       path: ${tmp}/jobs.db
     fresh:
       path: ${tmp}/${fresh}.db
+    small:
+      path: ${small}/jobs.db
     tamper: [., tamper] # runs the plugin's own tamper command, which storekit/record provides
     damage: true

@@ -35,20 +35,23 @@ type database struct{ *sql.DB }
 // takes the write lock when a transaction begins, and _synchronous=FULL syncs a commit to disk
 // before it returns.
 func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Description, error) {
-	var d store.Description
+	d := store.Description{WriterClock: true} // SQLite reads this machine's clock; remove this for a server's clock
+	mode, setUp := "_journal_mode=WAL", `CREATE TABLE IF NOT EXISTS anarchon (key TEXT PRIMARY KEY, data TEXT NOT NULL) STRICT, WITHOUT ROWID`
+	if !cfg.Bool("create") { // commands such as anarchon doctor must not create a file or a table
+		mode, setUp = "mode=rw", `SELECT 1 FROM anarchon LIMIT 0`
+	}
 	file := url.URL{Scheme: "file", Opaque: url.PathEscape(cfg.String("path"))}
-	db, err := sql.Open("sqlite", file.String()+"?_txlock=immediate&_journal_mode=WAL&_synchronous=FULL&_busy_timeout=10000")
+	db, err := sql.Open("sqlite", file.String()+"?_txlock=immediate&_synchronous=FULL&_busy_timeout=10000&"+mode)
 	if err != nil {
 		return nil, d, err
 	}
-	const table = `CREATE TABLE IF NOT EXISTS anarchon (key TEXT PRIMARY KEY, data TEXT NOT NULL) STRICT, WITHOUT ROWID`
-	_, err = db.ExecContext(ctx, table)
+	_, err = db.ExecContext(ctx, setUp)
 	for busy := (*sqlite.Error)(nil); errors.As(err, &busy) && busy.Code()&0xff == sqlite3.SQLITE_BUSY && ctx.Err() == nil; {
-		_, err = db.ExecContext(ctx, table) // switching to WAL ignores busy_timeout, so retry
+		_, err = db.ExecContext(ctx, setUp) // switching to WAL ignores busy_timeout, so retry
 	}
 	if err != nil {
 		db.Close()
-		return nil, d, fmt.Errorf("creating the table in %s: %w", cfg.String("path"), err)
+		return nil, d, fmt.Errorf("opening %s with create=%t: %w", cfg.String("path"), cfg.Bool("create"), err)
 	}
 	err = db.QueryRowContext(ctx, `SELECT 'SQLite ' || sqlite_version()`).Scan(&d.Product)
 	return database{db}, d, err

@@ -48,7 +48,9 @@ SQLite file, and its conformance test. Adapt the code that reads and writes reco
 your store; docs/backends/writing-a-backend.md explains how, and what to check first.
 
 With -cells, the backend uses MongoDB instead, and its test needs a container engine.
-Start from that template if your store can compare-and-set only one record at a time.`,
+Start from that template if your store can compare-and-set a record, but cannot write
+500 records in one transaction. etcd is such a store. It also has no clock to read, so a
+backend for etcd is safe only while the clocks of all hosts are synchronized.`,
 		Example: `  anarchon new-backend mysql -anarchon ../anarchon
   anarchon new-backend -cells etcd`,
 		Args: cli.One("give the new backend's name, such as mysql"),
@@ -101,7 +103,7 @@ func newBackend(out io.Writer, template backendTemplate, name, checkout string) 
 	if checkout == "" {
 		fmt.Fprintln(out, "  go get github.com/anarchon-go/anarchon@latest\n  go mod tidy")
 	}
-	fmt.Fprintln(out, "  go test -v .")
+	fmt.Fprintln(out, "  go test")
 	return nil
 }
 
