@@ -19,7 +19,7 @@ var exploreChecks = []kit.Check{{
 	Says:     "a random sequence of every operation that the backend supports, with random values in every field, runs one call at a time: every response matches the protocol's rules",
 	Causes:   "a rule works in isolation but not in combination with another, or not with numbers of several digits; see the listed calls",
 	Limit:    4 * time.Minute,
-	Do:       explorer.Run,
+	Do:       func(r *kit.Run) { explorer.Run(r) },
 }, {
 	ID:       "explore/names",
 	Promises: []string{"R-NAME-1"},

@@ -40,11 +40,15 @@ func (e *explorer) burstTakeovers(j *job) {
 		q.Lease, q.MaxAttempts = time.Millisecond, pick(e, 10, 11)
 		e.claim(j, q)
 		e.r.Sleep(2 * time.Millisecond)
+		if len(j.grants) > 1 && e.chance(30) { // from the holder that was replaced
+			e.finish(j, j.grants[len(j.grants)-2].End(store.OutcomeSuccess, ""))
+		}
 	}
 	e.readBurst(j)
 }
 
-// burstHandovers releases one run many times, and then sends each of its claims again.
+// burstHandovers releases one run many times, and then sends a delayed claim and finish of
+// each attempt.
 func (e *explorer) burstHandovers(j *job) {
 	for range burstLength {
 		if e.claim(j, e.newClaim(j, j.slot)) {
@@ -53,6 +57,7 @@ func (e *explorer) burstHandovers(j *job) {
 	}
 	for _, g := range j.grants {
 		e.claim(j, g.Req)
+		e.finish(j, g.End(pick(e, store.OutcomeReleased, store.OutcomeSuccess), ""))
 	}
 	e.readBurst(j)
 }

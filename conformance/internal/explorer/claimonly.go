@@ -24,7 +24,7 @@ type claimOnlyChecker struct {
 type takenRun struct {
 	claim store.ClaimRequest
 	token store.Token
-	// finishes holds the recorded finishes. The store may keep the result of any of them.
+	// finishes holds the recorded finishes. The store may keep the status and the error of any of them.
 	finishes []store.FinishRequest
 }
 
@@ -165,8 +165,13 @@ func (r *takenRun) attempt() store.Attempt {
 func (r *takenRun) agrees(got store.Attempt) bool {
 	want := r.attempt()
 	want.StartedAt, want.EndedAt, want.ByHand = got.StartedAt, got.EndedAt, want.ByHand && got.ByHand
-	return want == got || slices.ContainsFunc(r.finishes, func(q store.FinishRequest) bool {
-		want.Status, want.Error = q.Outcome.Status(), store.CutError(q.Error)
-		return want == got
-	})
+	for _, q := range r.finishes {
+		if got.Status == q.Outcome.Status() {
+			want.Status = got.Status
+		}
+		if got.Error == store.CutError(q.Error) {
+			want.Error = got.Error
+		}
+	}
+	return want == got
 }

@@ -144,7 +144,7 @@ func (e *explorer) drawSteps() (steps []func()) {
 	add(true, func() { j := e.drawJob(); e.claim(j, e.drawClaim(j)) }, claimWeight)
 	add(true, e.repeatClaim, 2, 4)
 	add(true, e.finishSome, 3, 6, 10)
-	add(leases, e.reuseClaimID, 0, 1)
+	add(leases, e.reuseClaimID, 1, 2)
 	add(leases, e.heartbeatSome, 3, 6)
 	add(leases, func() { e.r.Sleep(time.Duration(2+e.r.IntN(30)) * time.Millisecond) }, 2, 5)
 	add(leases, func() { e.readUnfinished(e.drawFilter()) }, 2)

@@ -39,7 +39,7 @@ type checker interface {
 
 func (e *explorer) newJob(name string) *job {
 	j := &job{name: name, slotGap: pick[int64](e, 1, 1000, 1000), slot: e.r.Slot(0)}
-	if e.chance(15) {
+	if e.chance(30) {
 		j.slot = e.estimateNow() + time.Hour.Milliseconds()
 	}
 	if e.r.Leases() {

@@ -47,10 +47,16 @@ func (e *explorer) newClaim(j *job, slot int64) store.ClaimRequest {
 	return q
 }
 
-// drawClaim returns a claim of a slot near the newest one, sometimes with a wrong After or with
-// bounds that make it late or early, or nearly so.
+// drawClaim returns a claim of an unfinished run or of a slot near the newest one, sometimes with a
+// wrong After or with bounds that make it late or early, or nearly so.
 func (e *explorer) drawClaim(j *job) store.ClaimRequest {
-	q := e.newClaim(j, j.slot+j.slotGap*pick[int64](e, -2, -1, 0, 0, 0, 0, 1, 1, 1, 2))
+	slot := j.slot + j.slotGap*pick[int64](e, -2, -1, 0, 0, 1, 1, 1, 2)
+	if e.r.Leases() && e.chance(40) {
+		if runs := j.leases().runs(e.now); len(runs) > 0 {
+			slot = pick(e, runs...).Slot
+		}
+	}
+	q := e.newClaim(j, slot)
 	q.After = max(0, q.After+pick(e, 0, 0, 0, 0, 0, 0, 0, 0, -1, 1))
 	if e.chance(20) {
 		late := time.Duration(e.estimateNow()-q.Slot)*time.Millisecond - store.LateTolerance
@@ -154,7 +160,9 @@ func (e *explorer) drawGrant(j *job) kit.Grant {
 		} else {
 			g.Req.ID = store.NewClaimID()
 		}
-	case 3:
+	case 3, 4, 5: // any attempt of the same run
+		g = pick(e, slices.DeleteFunc(slices.Clone(j.grants), func(other kit.Grant) bool { return other.Req.Slot != g.Req.Slot })...)
+	case 6:
 		if e.r.Leases() { // the token suffices, and tools send no id
 			g.Req.ID = store.ClaimID{}
 		}
