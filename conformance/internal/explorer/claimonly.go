@@ -69,6 +69,8 @@ func (c *claimOnlyChecker) claim(q store.ClaimRequest, got store.ClaimAnswer) st
 		return ""
 	case got.Verdict == store.VerdictEarly && c.hasClock && allowed.Near(q.Slot-got.Now, rules.MS(got.By)): // the store may have a limit below MaxEarly
 		return ""
+	case !c.hasClock && (got.Verdict == store.VerdictLate || got.Verdict == store.VerdictEarly): // by a clock that no response reports
+		return ""
 	}
 	return c.claimFreeSlot(q, got)
 }

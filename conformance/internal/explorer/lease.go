@@ -159,8 +159,13 @@ func (l *leaseChecker) keepReason(now, before int64) store.KeepReason {
 	return j.Keep(now, before)
 }
 
-func (l *leaseChecker) unfinished(now int64, got []store.UnfinishedRun) string {
+// unfinished verifies the job's part of a recall. took is the duration of the call, during which a
+// store may read its clock again for each job.
+func (l *leaseChecker) unfinished(now int64, took time.Duration, got []store.UnfinishedRun) string {
 	agrees := func(want, got store.UnfinishedRun) bool {
+		if want.Open {
+			got.Left += min(max(want.Left-got.Left, -took), took)
+		}
 		got.ByHand = got.ByHand || want.ByHand && !l.storesByHand
 		return allowed.Run(want, got)
 	}

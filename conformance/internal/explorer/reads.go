@@ -40,7 +40,7 @@ func (e *explorer) readUnfinished(filter []string) {
 	}
 	for _, j := range e.selectJobs(filter) {
 		runs := slices.DeleteFunc(slices.Clone(got.Runs), func(u store.UnfinishedRun) bool { return u.Job != j.name })
-		e.verify(j.name, j.leases().unfinished(got.Now, runs))
+		e.verify(j.name, j.leases().unfinished(got.Now, got.Returned.Sub(got.Called), runs))
 	}
 }
 
