@@ -86,7 +86,7 @@ matrix: require-go ## write docs/internals/conformance-matrix.md, which maps pro
 .PHONY: mutation
 mutation: require-go ## run the conformance suite on mutants of the Redis scripts, the SQL template and storekit/record; ARGS="-sample 5" tries 5 %
 	@scripts/require.sh engine
-	$(GO) run ./scripts/mutate $(value ARGS)
+	$(GO) run ./conformance/mutate $(value ARGS)
 
 .PHONY: race
 race: require-go require-cc ## the concurrent packages under the race detector

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	harmlessFile = "scripts/mutate/harmless.txt"
+	harmlessFile = "conformance/mutate/harmless.txt"
 	stateFile    = "report/mutation.json"
 )
 

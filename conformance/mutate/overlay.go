@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	_ "embed"
 	"encoding/json"
 	"fmt"
@@ -59,6 +60,16 @@ var groups = []group{{
 //go:embed switch.go.txt
 var switchSource string
 
+// redisEdits add the switch to every script. They also shift the clock by the seconds in the key
+// "clock", because no Redis image has a settable clock, and the clock checks would be skipped.
+var redisEdits = []struct{ file, old, new string }{
+	{"script.go", "b.WriteString(flags)", "b.WriteString(mutantScriptHeader(flags))"},
+	{"lua/clock.lua", "redis.call('TIME')", shiftedTime},
+	{"backend.go", `[]any{"time"}`, `[]any{"eval", "return ` + shiftedTime + `", 0}`},
+}
+
+const shiftedTime = "(function(t) return {tostring(t[1] + (redis.call('GET', 'clock') or 0)), t[2]} end)(redis.call('TIME'))"
+
 // instrument returns the mutants of all targets, and the files that switch them on, by path.
 func instrument() (all []mutant, files map[string]string, err error) {
 	files = map[string]string{}
@@ -101,15 +112,17 @@ func instrument() (all []mutant, files map[string]string, err error) {
 		}
 	}
 
-	const assembler, header = redisStore + "/script.go", "b.WriteString(flags)"
-	text, err := os.ReadFile(assembler)
-	if err != nil {
-		return nil, nil, err
+	for _, edit := range redisEdits {
+		p := path.Join(redisStore, edit.file)
+		text, err := os.ReadFile(p)
+		if err != nil {
+			return nil, nil, err
+		}
+		if !strings.Contains(string(text), edit.old) {
+			return nil, nil, fmt.Errorf("%s no longer contains %s; update redisEdits", p, edit.old)
+		}
+		files[p] = strings.Replace(cmp.Or(files[p], string(text)), edit.old, edit.new, 1)
 	}
-	if !strings.Contains(string(text), header) {
-		return nil, nil, fmt.Errorf("%s no longer contains %s; update the function instrument", assembler, header)
-	}
-	files[assembler] = strings.Replace(string(text), header, "b.WriteString(mutantScriptHeader(flags))", 1)
 	addSwitch(redisStore, "redisstore")
 	return all, files, nil
 }

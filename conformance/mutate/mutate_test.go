@@ -142,6 +142,6 @@ func TestHarmlessMutantsExist(t *testing.T) {
 	}
 	var out strings.Builder
 	if !writeScore(&out, all, nil, nil, listed) {
-		t.Errorf("update %s; go run ./scripts/mutate -list prints all keys\n%s", harmlessFile, &out)
+		t.Errorf("update %s; go run ./conformance/mutate -list prints all keys\n%s", harmlessFile, &out)
 	}
 }

@@ -67,7 +67,7 @@ func (c *campaign) runTester(ctx context.Context, name string, t tester, pending
 		}
 		outcome := fmt.Sprintf("survived %d of %d checks", len(batch), len(trials))
 		if killer != nil {
-			r = result{Killed: true, Tester: name, Check: killer.Check.ID, Repeated: killer.Inconclusive, Reason: firstLine(killer.Reason)}
+			r = result{Killed: true, Tester: name, Check: killer.Check.ID, Repeated: killer.Inconclusive, Reason: fmt.Sprintf("%.3000s", killer.Reason)}
 			outcome = "killed by " + r.Check
 		} else if len(batch) == len(trials) {
 			r.Passed = append(r.Passed, name)
@@ -146,6 +146,12 @@ func (c *campaign) plan(name string, checks []kit.Check, m mutant) (trials []tri
 		}
 	}
 	slices.SortStableFunc(trials, func(a, b trial) int { return cmp.Compare(chance[b.check.ID], chance[a.check.ID]) })
+	// The explorer takes long to pass, but finds most bugs early.
+	const quickChecks = 3
+	if i := slices.IndexFunc(trials, func(t trial) bool { return t.check.ID == "explore/rules" }); i > quickChecks {
+		explorer := trials[i]
+		trials = slices.Insert(slices.Delete(trials, i, i+1), quickChecks, explorer)
+	}
 	return trials
 }
 

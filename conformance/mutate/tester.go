@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -52,7 +53,11 @@ func (s testerSpec) open(ctx context.Context, seed uint64) (tester, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &suiteTester{Plugin: p, switchDir: switchDir(filepath.Dir(p.Data())), seed: seed}, nil
+	t := &suiteTester{Plugin: p, switchDir: switchDir(filepath.Dir(p.Data())), seed: seed}
+	if server := p.Containers()["redis"]; server != nil {
+		t.redis = redis.NewClient(&redis.Options{Addr: server.Addr(), MaxRetries: 20}) // checks restart the server
+	}
+	return t, nil
 }
 
 // switchDir is the directory of an instrumented executable; see switch.go.txt.
@@ -85,7 +90,8 @@ func (d switchDir) takeReached(context.Context) ([]int, error) {
 type suiteTester struct {
 	*subject.Plugin
 	switchDir
-	seed uint64
+	seed  uint64
+	redis *redis.Client // of the container that the plugin uses; nil for other stores
 }
 
 func (t *suiteTester) checks() []kit.Check { return checks.For(t.Kind()) }
@@ -95,7 +101,12 @@ func (t *suiteTester) start(ctx context.Context, id int) (func(context.Context, 
 	if err := errors.Join(os.RemoveAll(t.Data()), os.Mkdir(t.Data(), 0o700), t.activate(id)); err != nil {
 		return nil, nil, err
 	}
-	suite := &kit.Suite{Subject: isolated{t.Plugin, "conf_" + store.NewClaimID().String()[:12]}, Seed: t.seed}
+	if t.redis != nil {
+		if err := t.redis.FlushAll(ctx).Err(); err != nil {
+			return nil, nil, err
+		}
+	}
+	suite := &kit.Suite{Subject: isolated{t, "conf_" + store.NewClaimID().String()[:12]}, Seed: t.seed}
 	open := sync.OnceValue(func() error { _, err := suite.Start(ctx); return err })
 	run := func(ctx context.Context, c kit.Check) kit.Result {
 		if err := open(); err != nil {
@@ -106,23 +117,39 @@ func (t *suiteTester) start(ctx context.Context, id int) (func(context.Context, 
 	return run, func() { _ = suite.Close() }, nil // a mutant may fail to close
 }
 
-func (t *suiteTester) takeReached(ctx context.Context) ([]int, error) {
-	server := t.Containers()["redis"]
-	if server == nil {
+func (t *suiteTester) takeReached(ctx context.Context) (ids []int, err error) {
+	if t.redis == nil {
 		return t.switchDir.takeReached(ctx)
 	}
-	client := redis.NewClient(&redis.Options{Addr: server.Addr()})
-	defer client.Close()
-	var ids []int
-	if err := client.SMembers(ctx, "reached").ScanSlice(&ids); err != nil {
-		return nil, err
+	err = t.redis.SMembers(ctx, "reached").ScanSlice(&ids)
+	return ids, err
+}
+
+func (t *suiteTester) Close() error {
+	if t.redis != nil {
+		defer t.redis.Close()
 	}
-	return ids, client.FlushAll(ctx).Err()
+	return t.Plugin.Close()
+}
+
+// Lacks adds the clock of [redisEdits] to the plugin's capabilities.
+func (t *suiteTester) Lacks(need kit.Needs) string {
+	if need == kit.NeedClock && t.redis != nil {
+		return ""
+	}
+	return t.Plugin.Lacks(need)
+}
+
+func (t *suiteTester) SetClock(ctx context.Context, ahead time.Duration) error {
+	if t.redis == nil {
+		return t.Plugin.SetClock(ctx, ahead)
+	}
+	return t.redis.Set(ctx, "clock", int(ahead.Seconds()), 0).Err()
 }
 
 // isolated is a plugin with another default namespace.
 type isolated struct {
-	*subject.Plugin
+	*suiteTester
 	namespace string
 }
 
