@@ -6,13 +6,16 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
 	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
@@ -43,6 +46,37 @@ func TestCorrectStoresPassRandomizedChecks(t *testing.T) {
 					}
 				})
 			}
+		}
+	}
+}
+
+// A claim-only backend that declares no clock may refuse late and early claims by its own clock.
+func TestBackendWithoutClockMayRefuseLateClaims(t *testing.T) {
+	kitTest(t)
+	t.Parallel()
+	for _, id := range []string{"late/bound", "late/early-bound", "explore/rules"} {
+		c, _ := checks.Get(id)
+		var refused atomic.Bool
+		res := runCheck(t, 1, c, func() kit.Subject {
+			s := mutants.Model(store.KindClaimOnly, model.NoFault, mutants.Setting{ClaimOnly: model.ClaimOnly{NoClock: true}}).(*subject.Memory)
+			s.Front = func(behind store.Store) store.Store {
+				return &wrap.Store{To: behind, By: func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
+					if req, ok := request.(store.ClaimRequest); ok {
+						page, err := behind.History(ctx, store.HistoryRequest{Job: req.Job, Limit: 1})
+						isNewJob := err == nil && len(page.Attempts) == 0 // a granted slot is never late
+						if refusal, outside := rules.Lateness(time.Now().UnixMilli(), &req); outside && isNewJob {
+							refused.Store(true)
+							refusal.Now = 0
+							return refusal, nil
+						}
+					}
+					return do(ctx)
+				}}
+			}
+			return s
+		})
+		if res.Outcome != kit.Pass || !refused.Load() {
+			t.Errorf("want a pass after a refusal; a claim was refused: %t\n%s", refused.Load(), res.Text())
 		}
 	}
 }

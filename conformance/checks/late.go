@@ -13,12 +13,12 @@ import (
 var lateChecks = []kit.Check{{
 	ID:       "late/bound",
 	Promises: []string{"R-LATE-1"},
-	Says:     "slots around MaxLate plus 10 s in the past are claimed: each is granted or refused as late exactly as the store's time in the response implies, with the correct lateness; a refused slot is granted to a claim with a wider bound; a backend without a clock grants the slot",
+	Says:     "slots around MaxLate plus 10 s in the past are claimed: each is granted or refused as late exactly as the store's time in the response implies, with the correct lateness; a refused slot is granted to a claim with a wider bound; a backend without a clock may grant or refuse such a slot",
 	Causes:   "the tolerance of 10 s is omitted or added twice; the caller's clock is used; times are rounded to seconds; a refused claim leaves a record",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		if r.Description().Clock == store.ClockNone {
-			c.Win(with(r.Ask(r.Job("j"), 0, "a"), at(time.Now().Add(-time.Minute).UnixMilli()), punctual))
+			claimWithoutClock(r, c, -time.Minute, store.VerdictLate)
 			return
 		}
 		for _, maxLate := range []time.Duration{0, 1500 * time.Millisecond, time.Minute} {
@@ -37,12 +37,12 @@ var lateChecks = []kit.Check{{
 }, {
 	ID:       "late/early-bound",
 	Promises: []string{"R-LATE-2"},
-	Says:     "slots around MaxEarly in the future are claimed: each is granted or refused as early exactly as the store's time in the response implies, with the correct difference; a refused slot is granted to a claim with a wider bound; a backend without a clock grants the slot",
+	Says:     "slots around MaxEarly in the future are claimed: each is granted or refused as early exactly as the store's time in the response implies, with the correct difference; a refused slot is granted to a claim with a wider bound; a backend without a clock may grant or refuse such a slot",
 	Causes:   "MaxLate is used for both bounds; a tolerance is added to MaxEarly; an early claim updates the newest granted slot",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		if r.Description().Clock == store.ClockNone {
-			c.Win(with(r.Ask(r.Job("j"), 0, "a"), at(time.Now().Add(time.Minute).UnixMilli()), punctual))
+			claimWithoutClock(r, c, maxClaimOnlyLead, store.VerdictEarly)
 			return
 		}
 		for _, maxEarly := range []time.Duration{0, 1500 * time.Millisecond, 10 * time.Second, time.Minute} {
@@ -108,6 +108,15 @@ var offsets = []time.Duration{
 // maxClaimOnlyLead is how far in the future a slot may be that a claim-only backend must grant. A
 // backend that grants slots only in order may refuse slots beyond a limit of its own.
 const maxClaimOnlyLead = 15 * time.Second
+
+// claimWithoutClock claims a slot at the given offset from the local time, which exceeds the claim's
+// bounds. A backend that declares no clock may still refuse the slot by the clock of its own machine.
+func claimWithoutClock(r *kit.Run, c *kit.Client, offset time.Duration, refused store.Verdict) {
+	req := with(r.Ask(r.Job("j"), 0, "a"), at(time.Now().Add(offset).UnixMilli()), punctual)
+	if c.Refused(req, store.VerdictWon, refused).Verdict == refused {
+		r.Advise("the plugin declares no clock, but refused a claim as %v; if it reads the clock of its own machine, declare ClockStore and WriterClock", refused)
+	}
+}
 
 // claimTime returns the store's current time. A backend without a history reports the time only in
 // the responses to writes.

@@ -19,8 +19,6 @@ var declarationMutants = []mutantSpec{
 		declares(func(d *store.Description) { d.Fenced = false })},
 	{"clock-undeclared", "the store reports its time, but declares that it has no clock", claimOnly, "R-DESCRIBE-2", "describe/now",
 		declares(func(d *store.Description) { d.Clock = store.ClockNone })},
-	{"late-without-clock", "the store refuses late claims, but declares that it has no clock", claimOnly, "R-DESCRIBE-1", "late/bound",
-		declares(func(d *store.Description) { d.Clock = store.ClockNone })},
 	{"taken-thousand", "a claim-only store remembers only a thousand granted slots, but declares a time window and no count", claimOnly, "R-MEMORY-1", "memory/granted-slots",
 		func(r *rig) {
 			r.options.ClaimOnly.Memory = store.Memory{Runs: 1000}
