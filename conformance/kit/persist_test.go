@@ -25,6 +25,12 @@ func TestDeterministicRefusalIsAFailure(t *testing.T) {
 		{"LOADING Redis is loading the dataset in memory", time.Hour, true},
 		{"FATAL: sorry, too many clients already", time.Hour, true},
 		{"database is locked", time.Hour, true},
+		{"FATAL: the database system is in recovery mode", time.Hour, true},
+		{"FATAL: the database system is shutting down", time.Hour, true},
+		{"Error 1053: Server shutdown in progress", time.Hour, true},
+		{"nats: insufficient resources", time.Hour, true},
+		{"ProvisionedThroughputExceededException", time.Hour, true},
+		{"rpc error: code = ResourceExhausted", time.Hour, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			end := time.Now().Add(tc.lasts)

@@ -31,7 +31,8 @@ var (
 	overloadPhrases = []string{
 		"unavailable", "overload", "too many requests", "too many clients", "rate limit", "throttl", "try again", "tryagain", "temporar",
 		"deadlock", "serializ", "conflict", "loading", "starting", "stopping", "is down", "clusterdown", "leader", "quorum", "peers",
-		"no response", "connect", "broken pipe", "eof", "cancel", "killed",
+		"no response", "connect", "broken pipe", "eof", "cancel", "killed", "recover", "shutting down", "shutdown", "not ready",
+		"not yet", "contention", "throughput", "exhausted", "insufficient resources", "slow down", "slowdown",
 	}
 	crashPhrases = []string{BackendPanicked, PluginGone, CrashLoop, pluginEnded}
 )
