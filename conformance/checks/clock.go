@@ -116,7 +116,7 @@ var clockChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "clock/ahead",
 	Promises: []string{"R-CLOCK-1", "R-TOKEN-1", "R-CLAIM-4", "R-CLAIM-6"},
-	Says:     "a job has gaps of a weekend and a night between its slots; the store's clock is set eight hours ahead, a slot is granted, and the clock is corrected: current slots are granted once each, earlier slots are superseded, and the future slot is not granted again",
+	Says:     "a job has gaps of a weekend and a night between its slots, and others have random gaps; the store's clock is set eight hours ahead, slots are granted, and the clock is corrected: current slots are granted once each, earlier slots are superseded, and no future slot is granted again",
 	Causes:   "only the newest granted slot is stored, so the future slot supersedes all current ones; the future slot is forgotten and granted again; so few gaps are stored that the schedule's gaps displace the gap caused by the clock",
 	Needs:    kit.NeedCrash | kit.NeedClock | kit.NeedJobs, // a backend that recalls jobs also implements R-CLOCK-1
 	Limit:    3 * time.Minute,
@@ -132,10 +132,13 @@ var clockChecks = only(promise.Lease, []kit.Check{{
 		for _, hours := range []time.Duration{80, 17, 2, 1} { // a weekend, a night, an hour
 			complete(p[0], newClaim(hours*time.Hour))
 		}
+		others := drawSchedules(r)
+		others.runPast(r, p[0])
 		back := sync.OnceFunc(func() { setClock(r, p, s, r.Skew()) })
 		defer back()
 		setClock(r, p, s, r.Skew()+8*time.Hour)
 		then := complete(p[1], newClaim(0))
+		others.runAhead(r, p[1])
 		back()
 
 		p[0].Refused(then.Next("b"), store.VerdictFinished)
@@ -154,6 +157,7 @@ var clockChecks = only(promise.Lease, []kit.Check{{
 			r.Sleep(kit.Slack)
 		}
 		p[1].Refused(with(then.Next("b"), following(0)), store.VerdictFinished)
+		others.runCorrected(r, p[0])
 	},
 }})
 
