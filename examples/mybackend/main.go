@@ -9,6 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"os"
+	"strings"
 
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
@@ -51,7 +53,11 @@ func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Descrip
 	}
 	if err != nil {
 		db.Close()
-		return nil, d, fmt.Errorf("opening %s with create=%t: %w", cfg.String("path"), cfg.Bool("create"), err)
+		_, statErr := os.Stat(cfg.String("path"))
+		if missing := errors.Is(statErr, os.ErrNotExist) || strings.Contains(err.Error(), "no such table"); missing && !cfg.Bool("create") {
+			err = fmt.Errorf("%w, and create=false prevents creating it", err) // "create=false" marks a missing store
+		}
+		return nil, d, fmt.Errorf("opening %s: %w", cfg.String("path"), err)
 	}
 	err = db.QueryRowContext(ctx, `SELECT 'SQLite ' || sqlite_version()`).Scan(&d.Product)
 	return database{db}, d, err

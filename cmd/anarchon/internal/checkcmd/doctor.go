@@ -30,9 +30,9 @@ makes every read that a scheduled run depends on. With -jobs it also validates e
 in a file against the clock skew and against the timing rules that package core applies
 when a job is added.
 ` + JobsFileHelp + `
-It claims nothing and creates nothing: on a server that no service has used yet, it
-evaluates the store that a service would create. To measure the actual memory window,
-use anarchon certify.
+It claims nothing, and creates nothing unless you give -config create=true. On a server
+that no service has used yet, a built-in backend evaluates the store that a service would
+create. To measure the actual memory window, use anarchon certify.
 
 Exit codes: 0 if all checks pass; 1 if a job cannot run, no instance can start, or the
 database file is missing; 3 if there is no result because the store was unreachable or
