@@ -20,9 +20,6 @@ func TestMain(m *testing.M) {
 	flag.StringVar(&flags.report, "report", "", "write conformance.json and junit.xml into this `directory`")
 	flag.Uint64Var(&flags.seed, "seed", 0, "repeat the random choices of an earlier run; 0 selects a random seed")
 	flag.Parse()
-	if os.Getenv(anyTimeoutVariable) != "" {
-		timeNeeded = 0
-	}
 	if err := flags.check(flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "conformance:", err)
 		os.Exit(2)

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
 
-// timeNeeded is how long a run, including the build, may take on a slow machine. Only tests change
-// it.
-var timeNeeded = 4 * time.Minute
+// timeNeeded is how long a run, including the build, may take on a slow machine.
+const timeNeeded = 4 * time.Minute
 
 // timeToReport is how long before the test's deadline a run is stopped, to write its verdict.
 const timeToReport = 10 * time.Second
@@ -28,7 +28,8 @@ func (e timeoutError) Error() string {
 
 // launchContext returns the context of a run, which ends shortly before the test's deadline, and a
 // function that ends it earlier. It fails the test immediately if less than timeNeeded remains,
-// because a run that is stopped halfway has no verdict.
+// because a run that is stopped halfway has no verdict. A run whose checks are selected with
+// -run may be much shorter, and is not refused.
 func launchContext(t *testing.T) (context.Context, context.CancelCauseFunc) {
 	t.Helper()
 	ctx, stop := context.WithCancelCause(context.Background()) // t.Context would be cancelled before the cleanups run
@@ -37,7 +38,7 @@ func launchContext(t *testing.T) (context.Context, context.CancelCauseFunc) {
 	if !limited {
 		return ctx, stop
 	}
-	if left := time.Until(end); left < timeNeeded {
+	if left := time.Until(end); left < timeNeeded && !strings.Contains(testFlag("run"), "/") {
 		t.Fatalf("error: the go test timeout expires in %v, but the suite may need %v; pass -timeout %v, or -timeout 0 for no limit", left.Round(time.Second), timeNeeded, 2*timeNeeded)
 	}
 	// A deadline on ctx would shorten the calls in flight, whose errors could then arrive before ctx

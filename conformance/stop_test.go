@@ -5,9 +5,6 @@ import (
 	"testing"
 )
 
-// anyTimeoutVariable makes this test binary accept a -timeout that is too short for the suite.
-const anyTimeoutVariable = "CONFORMANCE_ANY_TIMEOUT"
-
 func TestFailFastStopsParallelChecks(t *testing.T) {
 	kitTest(t)
 	t.Parallel()
@@ -30,7 +27,7 @@ func TestTimeoutOfGoTestIsNamed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, exit := execWithEnv(t, []string{anyTimeoutVariable + "=1"}, "-plugin", plugin, "-variant", "hang", "-test.run", "TestConformance/^claim$", "-test.timeout", "12s")
+	out, exit := execPlain(t, "-plugin", plugin, "-variant", "hang", "-test.run", "TestConformance/^claim$", "-test.timeout", "12s")
 	if exit == 0 || strings.Contains(out, "likely cause") {
 		t.Errorf("exit status %d; want a failure that blames no check:\n%s", exit, out)
 	}
