@@ -206,7 +206,11 @@ func (p Probe) refusesLate(ctx context.Context) (bool, error) {
 func (p Probe) ByCount(ctx context.Context, counts []int) ([]Sample, error) {
 	samples := make([]Sample, 0, len(counts))
 	for i, n := range counts {
-		p.reportProgress("claiming a slot again after %d newer runs", n)
+		runs := "runs"
+		if n == 1 {
+			runs = "run"
+		}
+		p.reportProgress("claiming a slot again after %d newer %s", n, runs)
 		job := p.jobName("count", i)
 		// End the slots at the current time, so that a store that rejects early claims accepts all
 		// of them.
