@@ -77,6 +77,8 @@ func TestCheckStore(t *testing.T) {
 		{"a failed Read finds nothing", read, "not fewer records"},
 		{"a failed read in Step finds nothing", step, "not fewer records"},
 		{"commits a part when cancelled", step, "1 records were written"},
+		{"commits every 100 records", step, "of Done or Err"},
+		{"commits every 100 records, with its own context", step, "200 records were written"},
 		{"every error is not applied", step, "20 records were written"},
 	}, func(t *testing.T, fault faulty.Fault) (*recordcontract.Failure, int) {
 		s := faulty.NewStore(fault)

@@ -2,15 +2,12 @@ package recordcontract
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // testLocks increments a counter concurrently, first while the counter has no record. The counter
@@ -203,41 +200,4 @@ func (t storeTester) testFailedReads() {
 		}
 		return nil, err
 	})
-}
-
-// testCancellation cancels steps at several points of their write.
-func (t storeTester) testCancellation() {
-	const steps = 5
-	start := time.Now()
-	t.write(t.generation(0, minGeneration)...)
-	stepTime := min(time.Since(start), time.Second)
-	lock := []string{t.key("k0")}
-	for n := 1; n <= steps; n++ {
-		write, delay := t.generation(n, minGeneration), stepTime*time.Duration(n-1)/steps
-		c := call{"Store.Step", fmt.Sprintf("decide returns %d records, and the context is cancelled %v later", len(write), delay)}
-		err := t.invoke(c, func(ctx context.Context) error {
-			ctx, cancel := context.WithCancel(ctx)
-			defer cancel()
-			return t.store.Step(ctx, lock, nil, func([]Record, int64) ([]Record, error) {
-				time.AfterFunc(delay, cancel)
-				return write, nil
-			})
-		})
-		found, _ := t.readInStep(lock, t.everything()) // the lock waits for a commit that is still in flight
-		written := 0
-		for _, r := range write {
-			if numberIn(found, r.Key) == n {
-				written++
-			}
-		}
-		got := fmt.Sprintf("%d records were written, and Step returned %s", written, describeError(err))
-		switch {
-		case err == nil && written < len(write):
-			t.fail(c, "all records are written if Step returns nil", got)
-		case written > 0 && written < len(write):
-			t.fail(c, "all records are written, or none", got)
-		case written > 0 && (errors.Is(err, ErrRetry) || errors.Is(err, store.ErrNotApplied)):
-			t.fail(c, "no store.ErrNotApplied, record.ErrAgain or record.ErrHeld after a write", got)
-		}
-	}
 }

@@ -209,6 +209,13 @@ func (s *Store) commit(ctx context.Context, write []contract.Record) error {
 			s.apply(write[i : i+1])
 		}
 		return nil
+	case "commits every 100 records":
+		time.Sleep(latency)
+		return s.commitInChunks(ctx, write, 0)
+	case "commits every 100 records, with its own context":
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		return s.commitInChunks(ctx, write, latency)
 	}
 	time.Sleep(latency)
 	switch {
@@ -223,6 +230,18 @@ func (s *Store) commit(ctx context.Context, write []contract.Record) error {
 		return ctx.Err()
 	}
 	return fmt.Errorf("%w: %w", store.ErrNotApplied, ctx.Err())
+}
+
+// commitInChunks commits 100 records at a time, each time after the delay.
+func (s *Store) commitInChunks(ctx context.Context, write []contract.Record, delay time.Duration) error {
+	for chunk := range slices.Chunk(write, 100) {
+		time.Sleep(delay)
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		s.apply(chunk)
+	}
+	return nil
 }
 
 func (s *Store) apply(write []contract.Record) error {
