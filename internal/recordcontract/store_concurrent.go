@@ -186,13 +186,13 @@ func (t storeTester) testFailedReads() {
 	all, ranges := t.series(minGeneration), []Range{t.everything()}
 	t.write(all...)
 	t.cancelReads(readCall(ranges...), keysOf(all), func(ctx context.Context) ([]string, error) {
-		found, _, err := t.store.Read(ctx, ranges)
-		return keysOf(found), err
+		found, now, err := t.store.Read(ctx, ranges)
+		return keysAndClock(found, now), err
 	})
 	t.cancelReads(stepCall(t.spareLock(), ranges...), keysOf(all), func(ctx context.Context) (keys []string, err error) {
 		decided := false
-		err = t.store.Step(ctx, t.spareLock(), ranges, func(found []Record, _ int64) ([]Record, error) {
-			keys, decided = keysOf(found), true
+		err = t.store.Step(ctx, t.spareLock(), ranges, func(found []Record, now int64) ([]Record, error) {
+			keys, decided = keysAndClock(found, now), true
 			return nil, nil
 		})
 		if decided { // decide must never receive a partial result, even if Step fails later

@@ -134,6 +134,7 @@ func (t *tester) cancelReads(c call, want []string, read func(context.Context) (
 			t.wantKeys(c, want, got)
 		}
 	}
+	t.cancelAtEachPoll(c, want, read)
 }
 
 func (t *tester) key(name string) string { return t.prefix + name }

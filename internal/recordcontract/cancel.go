@@ -1,0 +1,37 @@
+package recordcontract
+
+import (
+	"context"
+	"fmt"
+)
+
+// cancelAtEachPoll cancels read at the first poll of its context, then at the second, and so on
+// until a call ends uncancelled. That reaches steps that are too short to hit with a timer.
+func (t *tester) cancelAtEachPoll(c call, want []string, read func(context.Context) (keys []string, err error)) {
+	const maxPolls = 24
+	for polls, cancelled := int64(1), true; cancelled && polls <= maxPolls; polls++ {
+		c := call{c.method, fmt.Sprintf("%s, and the context is cancelled at call %d of Done or Err", c.input, polls)}
+		// Replace a connection that the last cancellation closed, so that connecting is not counted.
+		_ = t.invoke(c, func(ctx context.Context) error { _, err := read(ctx); return err })
+		var got []string
+		err := t.invoke(c, func(ctx context.Context) (err error) {
+			counting := newCountingContext(ctx)
+			defer counting.cancel()
+			counting.cancelAt.Store(polls)
+			got, err = read(counting)
+			cancelled = counting.uses.Load() >= polls
+			return err
+		})
+		if err == nil {
+			t.wantKeys(c, want, got)
+		}
+	}
+}
+
+// keysAndClock returns the keys of found, and an unexpected key if the clock was not read.
+func keysAndClock(found []Record, now int64) []string {
+	if now == 0 {
+		return append(keysOf(found), "(the time is 0)")
+	}
+	return keysOf(found)
+}
