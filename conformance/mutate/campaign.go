@@ -8,6 +8,7 @@ import (
 	"log"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
@@ -22,6 +23,7 @@ const (
 type campaign struct {
 	all       []mutant // by id - 1
 	seed      uint64
+	workers   int // per group
 	maxChecks int // per mutant and tester in this run; 0 means no limit
 	state     *state
 }
@@ -36,22 +38,44 @@ func (c *campaign) runGroup(ctx context.Context, g group, selected []mutant) err
 		if len(pending) == 0 {
 			continue
 		}
-		t, err := spec.open(ctx, c.seed)
-		if err == nil {
-			err = errors.Join(c.runTester(ctx, spec.String(), t, pending), t.Close())
-		}
-		if err != nil {
+		if err := c.runWorkers(ctx, spec, pending); err != nil {
 			return fmt.Errorf("%v: %w", spec, err)
 		}
 	}
 	return nil
 }
 
-func (c *campaign) runTester(ctx context.Context, name string, t tester, pending []mutant) error {
-	if err := c.measureBaseline(ctx, name, t); err != nil {
-		return err
+// runWorkers tries the pending mutants on c.workers testers, each with a server of its own.
+func (c *campaign) runWorkers(ctx context.Context, spec testerSpec, pending []mutant) error {
+	queue := make(chan mutant, len(pending))
+	for _, m := range pending {
+		queue <- m
 	}
-	for i, m := range pending {
+	close(queue)
+	var measuring sync.Mutex // the first worker measures the baseline for all
+	errs := make([]error, min(c.workers, len(pending)))
+	var wg sync.WaitGroup
+	for i := range errs {
+		wg.Go(func() {
+			t, err := spec.open(ctx, c.seed)
+			if errs[i] = err; err != nil {
+				return
+			}
+			measuring.Lock()
+			err = c.measureBaseline(ctx, spec.String(), t)
+			measuring.Unlock()
+			if err == nil {
+				err = c.runTester(ctx, spec.String(), t, queue)
+			}
+			errs[i] = errors.Join(err, t.Close())
+		})
+	}
+	wg.Wait()
+	return cmp.Or(errs...)
+}
+
+func (c *campaign) runTester(ctx context.Context, name string, t tester, queue <-chan mutant) error {
+	for m := range queue {
 		start, r := time.Now(), c.state.result(m.key)
 		trials := slices.DeleteFunc(c.plan(name, t.checks(), m), func(t trial) bool { return slices.Contains(r.Tried, name+" "+t.check.ID) })
 		batch := trials[:min(len(trials), cmp.Or(c.maxChecks, len(trials)))]
@@ -73,7 +97,7 @@ func (c *campaign) runTester(ctx context.Context, name string, t tester, pending
 			r.Passed = append(r.Passed, name)
 		}
 		if len(trials) > 0 {
-			log.Printf("%s %d/%d: %s in %.1f s: %s", name, i+1, len(pending), outcome, time.Since(start).Seconds(), m.key)
+			log.Printf("%s, %d left: %s in %.1f s: %s", name, len(queue), outcome, time.Since(start).Seconds(), m.key)
 		}
 		if err := c.state.update(func() { c.state.Results[m.key] = r }); err != nil {
 			return err

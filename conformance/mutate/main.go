@@ -25,10 +25,10 @@ const (
 )
 
 type options struct {
-	only              *regexp.Regexp
-	sample, maxChecks int
-	seed              uint64
-	keepKills, list   bool
+	only                       *regexp.Regexp
+	sample, maxChecks, workers int
+	seed                       uint64
+	keepKills, list            bool
 }
 
 func main() {
@@ -37,12 +37,13 @@ func main() {
 	flag.TextVar(o.only, "only", o.only, "try only the mutants whose key matches this regular `expression`; a key starts with the file's path")
 	flag.IntVar(&o.sample, "sample", 100, "try only this `percentage` of the mutants")
 	flag.IntVar(&o.maxChecks, "checks", 0, "try only the next `N` checks on each mutant, and leave a mutant undecided if more remain; 0 means all")
+	flag.IntVar(&o.workers, "workers", 1, "try `N` mutants of a target concurrently, each on its own server")
 	flag.Uint64Var(&o.seed, "seed", 1, "the seed of the sample and of the suite")
 	flag.BoolVar(&o.keepKills, "keep-kills", false, "after a change to the suite, retry only the mutants that were not killed")
 	flag.BoolVar(&o.list, "list", false, "print the keys of the selected mutants, and run nothing")
 	flag.Parse()
-	if flag.NArg() > 0 || o.sample < 1 || o.sample > 100 || o.maxChecks < 0 {
-		log.Fatal("mutate takes no arguments, -sample must be between 1 and 100, and -checks must not be negative; see -help")
+	if flag.NArg() > 0 || o.sample < 1 || o.sample > 100 || o.maxChecks < 0 || o.workers < 1 {
+		log.Fatal("mutate takes no arguments, -sample must be between 1 and 100, -checks at least 0 and -workers at least 1; see -help")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -74,6 +75,9 @@ func run(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
+	// Survivors take longest, so the known ones go last.
+	isListed := func(m mutant) bool { return listed[m.key] }
+	selected = append(slices.DeleteFunc(slices.Clone(selected), isListed), slices.DeleteFunc(selected, func(m mutant) bool { return !isListed(m) })...)
 	tmp, err := os.MkdirTemp("", "mutate")
 	if err != nil {
 		return err
@@ -83,7 +87,7 @@ func run(ctx context.Context, o options) error {
 	if err := errors.Join(err, useOverlay(tmp, files), os.MkdirAll(filepath.Dir(stateFile), 0o755)); err != nil {
 		return err
 	}
-	c := &campaign{all: all, seed: o.seed, maxChecks: o.maxChecks}
+	c := &campaign{all: all, seed: o.seed, maxChecks: o.maxChecks, workers: o.workers}
 	if c.state, err = loadState(stateFile, build, o.keepKills); err != nil {
 		return err
 	}
