@@ -54,14 +54,13 @@ func (e *explorer) newJob(name string) *job {
 // leases returns the checker of a job in a lease store.
 func (j *job) leases() *leaseChecker { return j.rules.(*leaseChecker) }
 
-// storedSettings returns the fingerprints and history sizes that a response about the slot may
-// carry. A claim-only store may keep them with each slot instead of with the job.
-func (e *explorer) storedSettings(j *job, slot int64) (fingerprints []string, sizes []int) {
-	claims := slices.Clone(j.settings)
-	for _, g := range j.grants {
-		if !e.r.Leases() && g.Req.Slot == slot {
-			claims = append(claims, g.Req)
-		}
+// storedSettings returns the fingerprints and history sizes that a response about the job may
+// carry. On a claim-only store, those of any earlier claim qualify: the store may keep them with
+// each slot, and a process may refuse a slot that it knows to be taken without asking the store.
+func (e *explorer) storedSettings(j *job) (fingerprints []string, sizes []int) {
+	claims := j.settings
+	if !e.r.Leases() {
+		claims = j.claims
 	}
 	for _, q := range claims {
 		fingerprints, sizes = append(fingerprints, q.Fingerprint), append(sizes, q.HistorySize)

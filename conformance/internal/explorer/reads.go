@@ -110,7 +110,7 @@ func (e *explorer) readJobs(q store.JobsRequest) {
 
 func (e *explorer) verifyState(j *job, got store.JobState) {
 	e.verify(j.name, j.rules.state(e.now, got))
-	if fingerprints, sizes := e.storedSettings(j, got.Newest); !isZeroOr(got.Fingerprint, fingerprints...) || !isZeroOr(got.HistorySize, sizes...) {
+	if fingerprints, sizes := e.storedSettings(j); !isZeroOr(got.Fingerprint, fingerprints...) || !isZeroOr(got.HistorySize, sizes...) {
 		e.fail(j.name, "the fingerprint and history size of the last granted claim or of a claim after it\n got "+describe(got))
 	}
 }

@@ -75,7 +75,7 @@ func (e *explorer) claim(j *job, q store.ClaimRequest) bool {
 	got := c.Claim(q)
 	e.record(c, got.Now, describe(q), describe(got.ClaimAnswer), j.name)
 	e.verify(j.name, j.rules.claim(q, got.ClaimAnswer))
-	if stored, _ := e.storedSettings(j, q.Slot); !isZeroOr(got.Fingerprint, stored...) {
+	if stored, _ := e.storedSettings(j); !isZeroOr(got.Fingerprint, stored...) {
 		e.fail(j.name, fmt.Sprintf("no fingerprint, or one that was stored before this claim: %q", stored))
 	}
 	won := got.Verdict == store.VerdictWon
