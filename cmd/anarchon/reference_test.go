@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -42,7 +43,8 @@ func TestCommandReferenceIsCurrent(t *testing.T) {
 	}
 }
 
-// commandReference returns a table of the commands below root and a section for each, in Markdown.
+// commandReference returns a table of the commands below root, a table of their common flags and a
+// section for each command, in Markdown.
 func commandReference(root *cobra.Command) string {
 	var b strings.Builder
 	commands := documentedCommands(root)
@@ -51,11 +53,14 @@ func commandReference(root *cobra.Command) string {
 		anchor := strings.ReplaceAll(c.CommandPath(), " ", "-")
 		fmt.Fprintf(&b, "| [`%s`](#%s) | %s |\n", c.CommandPath(), anchor, escapeMarkdown(c.Short))
 	}
+	common := commonFlags(commands)
+	b.WriteString("\n## Common flags\n\nThe section of each command lists which of these flags the command takes.\n")
+	writeFlagTable(&b, common)
 	for _, c := range commands {
 		fmt.Fprintf(&b, "\n## %s\n\n%s.\n\n", c.CommandPath(), escapeMarkdown(c.Short))
 		// Long is formatted for a terminal, so it is shown verbatim.
 		fmt.Fprintf(&b, "```text\n%s\n```\n", strings.TrimSpace("Usage: "+c.UseLine()+"\n\n"+c.Long))
-		writeFlagTable(&b, c)
+		writeFlags(&b, flagRows(c), common)
 		if c.Example != "" {
 			b.WriteString("\n```sh\n")
 			for line := range strings.SplitSeq(c.Example, "\n") {
@@ -83,11 +88,56 @@ func documentedCommands(parent *cobra.Command) []*cobra.Command {
 	return commands
 }
 
-func writeFlagTable(b *strings.Builder, c *cobra.Command) {
-	if !c.HasAvailableLocalFlags() {
+// flagRow is a flag as the reference shows it. The fields are Markdown.
+type flagRow struct{ name, syntax, value, usage string }
+
+// commonFlags returns the rows that at least three commands share, sorted by name. Of several rows
+// with one name it returns only the most frequent, so that a name identifies its row.
+func commonFlags(commands []*cobra.Command) []flagRow {
+	var rows []flagRow
+	count := map[flagRow]int{}
+	for _, c := range commands {
+		for _, row := range flagRows(c) {
+			if count[row]++; count[row] == 3 {
+				rows = append(rows, row)
+			}
+		}
+	}
+	slices.SortStableFunc(rows, func(a, b flagRow) int {
+		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(count[b], count[a]))
+	})
+	return slices.CompactFunc(rows, func(a, b flagRow) bool { return a.name == b.name })
+}
+
+// writeFlags writes the names of a command's common flags, and a table of its other flags.
+func writeFlags(b *strings.Builder, rows, common []flagRow) {
+	var names []string
+	var own []flagRow
+	for _, row := range rows {
+		if slices.Contains(common, row) {
+			names = append(names, row.name)
+		} else {
+			own = append(own, row)
+		}
+	}
+	if len(names) > 0 {
+		fmt.Fprintf(b, "\n[Common flags](#common-flags): %s.\n", strings.Join(names, ", "))
+	}
+	writeFlagTable(b, own)
+}
+
+func writeFlagTable(b *strings.Builder, rows []flagRow) {
+	if len(rows) == 0 {
 		return
 	}
 	b.WriteString("\n| Flag | Default | Description |\n|---|---|---|\n")
+	for _, row := range rows {
+		fmt.Fprintf(b, "| %s | %s | %s |\n", row.syntax, row.value, row.usage)
+	}
+}
+
+// flagRows returns the visible flags of c.
+func flagRows(c *cobra.Command) (rows []flagRow) {
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if f.Hidden {
 			return
@@ -96,16 +146,17 @@ func writeFlagTable(b *strings.Builder, c *cobra.Command) {
 		if argument == "stringArray" {
 			argument = "string"
 		}
-		name := "`" + strings.TrimSpace("-"+f.Name+" "+argument) + "`"
+		syntax := "`" + strings.TrimSpace("-"+f.Name+" "+argument) + "`"
 		if f.Shorthand != "" {
-			name = "`-" + f.Shorthand + "`, " + name
+			syntax = "`-" + f.Shorthand + "`, " + syntax
 		}
 		value := ""
 		if !slices.Contains([]string{"", "false", "0", "0s", "[]"}, f.DefValue) {
 			value = "`" + f.DefValue + "`"
 		}
-		fmt.Fprintf(b, "| %s | %s | %s |\n", name, value, escapeMarkdown(usage))
+		rows = append(rows, flagRow{"`-" + f.Name + "`", syntax, value, escapeMarkdown(usage)})
 	})
+	return rows
 }
 
 // escapeMarkdown makes plain text safe for a paragraph or a table cell.

@@ -38,11 +38,8 @@ replaces the job's pause, but a pattern keeps a pause by name that lasts longer.
 
 With -all it pauses the namespace, including jobs that never ran or are deployed later,
 and waits 15 s until every instance has seen the pause. Repeating it extends the pause
-but never shortens it. It also marks each known job as paused, because older instances
-ignore the pause of a namespace. Jobs that were paused by name keep their own pause.
-
-Plugins of version 0.1 ignore pauses. The command warns if a job's last run appears to
-have used one.`,
+but never shortens it. It also marks each known job as paused, for instances that do not
+read the pause of a namespace. Jobs that were paused by name keep their own pause.`,
 		Example: `  anarchon pause -store sqlite:jobs.db invoices/nightly -for 2h -why "the mail relay is down"
   anarchon pause -store sqlite:jobs.db -all -why "moving the database"`,
 		Args: o.requireJobs,
@@ -62,7 +59,7 @@ have used one.`,
 	f := cmd.Flags()
 	f.BoolVar(&o.all, "all", false, "all jobs of the namespace")
 	f.BoolVar(&opts.NoWait, "no-wait", false, "with -all: exit without waiting until every instance has seen the pause")
-	f.BoolVar(&opts.NoMarks, "no-marks", false, "with -all: do not mark each job; faster, but older instances keep running jobs")
+	f.BoolVar(&opts.NoMarks, "no-marks", false, "with -all: do not mark each job; faster, but instances that do not read the pause of a namespace keep running jobs")
 	o.allowUnknownFlag(cmd)
 	f.Var((*daysDuration)(&span), "for", "length of the pause, such as 2h or 3d; default: until resumed")
 	f.StringVar(&o.why, "why", "", "the reason, at most 500 bytes; required")

@@ -36,9 +36,9 @@ and records the run as interrupted unless the handler returns nil. A stopped run
 taken over. The next slot runs as usual; to prevent that, use anarchon pause.
 A request for a manual run that is still waiting is withdrawn.
 
-If the instance does not respond within 20 s, or cannot because it or the plugin is
-older, the command ends the run in the store and says so. The instance then notices at
-its next heartbeat, and the handler can overlap with the job's next run.
+If the instance does not respond within 20 s, or cannot read requests from the store,
+the command ends the run in the store and says so. The instance then notices at its
+next heartbeat, and the handler can overlap with the job's next run.
 
 JOB is a name, or a pattern in which * matches any text.`,
 		Example: `  anarchon stop -store sqlite:jobs.db reindex -why "it fills the disk"`,

@@ -41,8 +41,9 @@ run satisfies the request.
 With -failed, JOB is any number of names or patterns, and the command repeats the failed
 slot of each job that is failing. It skips a paused job unless you give its name.
 
-If the instances or the plugin are older, the command claims the run itself and hands it
-over. The run is then refused while another is in progress, and -slot is not available.`,
+If the instances cannot read requests from the store, the command claims the run itself
+and hands it over. The run is then refused while another is in progress, and -slot is not
+available.`,
 		Example: `  anarchon trigger -store sqlite:jobs.db invoices/nightly -why "the relay is back"
   anarchon trigger -store sqlite:jobs.db invoices/nightly -slot "2026-03-05 02:30"
   anarchon trigger -store sqlite:jobs.db -failed 'tenants/*'`,
