@@ -14,44 +14,82 @@ import (
 	"testing"
 )
 
-// TestLogLinesAreExplained checks that docs/operations/log-messages.md has a row for every message
-// that a host or a plugin logs, and no row for a message that is never logged. A row matches a
-// message by prefix.
+// TestLogLinesAreExplained checks that docs/operations/log-messages.md explains the messages that
+// a host or any plugin logs.
 func TestLogLinesAreExplained(t *testing.T) {
-	page, err := os.ReadFile(at("docs/operations/log-messages.md"))
+	const page = "docs/operations/log-messages.md"
+	lines := logLines(t, at("cmd/anarchon/internal/croncmd"), at("cmd/anarchon/internal/shell"), at("core"), at("storekit"))
+	checkLogTable(t, page, readPage(t, page), lines)
+}
+
+// TestPluginLogLinesAreExplained checks that the page of each store explains the messages that only
+// its plugin logs, in the section "Log messages" and not also among the errors above it.
+func TestPluginLogLinesAreExplained(t *testing.T) {
+	plugins, err := os.ReadDir(at("plugins"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	var documented []string
-	for row := range strings.Lines(string(page)) {
-		if text, ok := strings.CutPrefix(row, "| `"); ok {
-			text, _, _ = strings.Cut(text, "`")
-			documented = append(documented, text)
+	for _, plugin := range plugins {
+		if !plugin.IsDir() || plugin.Name() == "internal" {
+			continue
+		}
+		page := "docs/stores/" + plugin.Name() + ".md"
+		lines := logLines(t, at("plugins/"+plugin.Name()))
+		_, troubleshooting, _ := strings.Cut(readPage(t, page), "\n## Troubleshooting\n")
+		errorTable, logTable, _ := strings.Cut(troubleshooting, "\n### Log messages\n")
+		checkLogTable(t, page, logTable, lines)
+		for _, text := range messagesOf(errorTable) {
+			if slices.ContainsFunc(messagesOf(logTable), func(logged string) bool { return strings.Contains(logged, text) }) {
+				t.Errorf("%s explains %q both as an error and as a log message", page, text)
+			}
 		}
 	}
-	lines := logLines(t, at("cmd/anarchon/internal/croncmd"), at("cmd/anarchon/internal/shell"), at("core"), at("storekit"), at("plugins"))
+}
+
+// checkLogTable checks that table has a row for each of lines, and no row for a message that is not
+// among them. A row matches a message by prefix.
+func checkLogTable(t *testing.T, page, table string, lines map[string]string) {
+	t.Helper()
 	if len(lines) == 0 {
-		t.Error("no log line was found in the source")
+		t.Errorf("no log line for %s was found in the source", page)
 	}
-	for _, line := range slices.Sorted(maps.Keys(lines)) {
+	documented, logged := messagesOf(table), slices.Sorted(maps.Keys(lines))
+	for _, line := range logged {
 		if !slices.ContainsFunc(documented, func(text string) bool { return len(text) >= 8 && strings.HasPrefix(line, text) }) {
-			t.Errorf("docs/operations/log-messages.md does not explain %q (%s)", line, lines[line])
+			t.Errorf("%s does not explain %q (%s)", page, line, lines[line])
 		}
 	}
 	for _, text := range documented {
-		if strings.Contains(text, " ") && !slices.ContainsFunc(slices.Collect(maps.Keys(lines)), func(line string) bool { return strings.HasPrefix(line, text) }) {
-			t.Errorf("docs/operations/log-messages.md explains %q, which is never logged", text)
+		if strings.Contains(text, " ") && !slices.ContainsFunc(logged, func(line string) bool { return strings.HasPrefix(line, text) }) {
+			t.Errorf("%s explains %q, which the code that the page covers never logs", page, text)
 		}
 	}
+}
+
+// messagesOf returns the code span with which each table row in markdown begins.
+func messagesOf(markdown string) (messages []string) {
+	for row := range strings.Lines(markdown) {
+		if text, ok := strings.CutPrefix(row, "| `"); ok {
+			text, _, _ = strings.Cut(text, "`")
+			messages = append(messages, text)
+		}
+	}
+	return messages
+}
+
+func readPage(t *testing.T, page string) string {
+	t.Helper()
+	text, err := os.ReadFile(at(page))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }
 
 // TestSkipReasonsAreExplained checks that docs/operations/log-messages.md has a row for every
 // core.SkipReason.
 func TestSkipReasonsAreExplained(t *testing.T) {
-	page, err := os.ReadFile(at("docs/operations/log-messages.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := readPage(t, "docs/operations/log-messages.md")
 	file, err := parser.ParseFile(token.NewFileSet(), at("core/event.go"), nil, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -64,7 +102,7 @@ func TestSkipReasonsAreExplained(t *testing.T) {
 		}
 		if kind, ok := v.Type.(*ast.Ident); ok && kind.Name == "SkipReason" {
 			reasons++
-			if text := literalText(v.Values[0]); !strings.Contains(string(page), "\n| "+text+" |") {
+			if text := literalText(v.Values[0]); !strings.Contains(page, "\n| "+text+" |") {
 				t.Errorf("docs/operations/log-messages.md does not explain the reason %q", text)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestCost measures the redo log and table sizes that docs/stores/mysql.md states. Run it with -budget -v.
+// TestCost measures the redo log and table sizes that docs/reference/benchmarks.md states. Run it with -budget -v.
 func TestCost(t *testing.T) {
 	budget.Only(t)
 	const n = 1000

@@ -11,7 +11,7 @@ import (
 
 // TestCost measures the write-ahead log volume of each operation, which replication and archiving
 // must carry, and the disk space per stored attempt. The limits are about twice the measured values
-// in docs/stores/postgres.md.
+// in docs/reference/benchmarks.md.
 func TestCost(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)

@@ -14,7 +14,7 @@ import (
 
 // Measures the server-side cost of each operation per strategy, in batches of 100 on full
 // histories: bytes of append-only file (which equals replication traffic), CPU time, and RAM per
-// stored run. docs/stores/redis.md lists the figures. The limits here are about twice the
+// stored run. docs/reference/benchmarks.md lists the figures. The limits here are about twice the
 // machine-independent ones.
 func TestCost(t *testing.T) {
 	srv := startServer(t, "--appendonly", "yes", "--appendfsync", "no")
@@ -76,7 +76,7 @@ func TestCost(t *testing.T) {
 		perRun := memory / (jobs * remembered)
 		t.Logf("%-9s granted %v; refused %v; heartbeat %v; finish %v; %d B of memory per remembered run", strategy, &granted, &refused, &renewed, &finished, perRun)
 		if granted.log() > 1200 || finished.log() > 800 || renewed.log() > 500 || refused.log() > 400 || perRun > 800 {
-			t.Errorf("strategy %s costs more than docs/stores/redis.md states", strategy)
+			t.Errorf("strategy %s costs more than docs/reference/benchmarks.md states", strategy)
 		}
 	}
 }
