@@ -22,8 +22,8 @@
 //     [ErrLost], [ErrUnconfirmed], [ErrTimeout] or [ErrStopped].
 //   - Base the work on the slot, not on the current time, because the slot is the
 //     same on every attempt and on every instance.
-//   - Add the same jobs on all instances, with the same schedules and the same time
-//     zone rules. Names are keys in the store, so a renamed job is a different job.
+//   - Give a job the same schedule and time zone rules on every instance that
+//     adds it. Names are keys in the store, so a renamed job is a different job.
 //   - Choose a lease longer than any stall of a healthy instance, and run NTP.
 //   - Cancel the context passed to [Scheduler.Run] and wait for Run to return before
 //     you close the store. Run needs the store to hand runs over to other instances.

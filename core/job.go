@@ -23,8 +23,8 @@ const (
 	CancelHandler
 )
 
-// Job describes what to run, when and how. All instances must add the same jobs; each attempt is
-// executed by only one of them.
+// Job describes what to run, when and how. Each attempt is executed by one of the instances that
+// have added the job, and these must all give it the same schedule and settings.
 type Job struct {
 	// Name identifies the job, in 1 to 200 bytes of UTF-8. It is the key in the store, so a renamed
 	// job is a different job. Required.

@@ -58,8 +58,7 @@ type Plugin struct {
 	// StartWithoutStore lets [Open] succeed when the store is unreachable, so that the service can
 	// start anyway. Until the store is available, the plugin is in [StateBackoff] and is retried
 	// every few seconds, and calls return store.ErrUnavailable; a scheduler logs this and waits. A wrong
-	// option, or a password that a reachable store rejects, still fails Open. So does an
-	// unreachable store with a plugin from the first release, which cannot report that condition.
+	// option, or a password that a reachable store rejects, still fails Open.
 	// By default Open fails if the store is unreachable.
 	StartWithoutStore bool
 
