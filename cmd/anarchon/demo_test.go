@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// TestDemo runs the demo until it has shown a takeover, which takes 10 s on an idle machine.
+// TestDemo runs the demo until it has shown a takeover, and then stops it while the run continues.
 func TestDemo(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes 10 s: without -short only")
+		t.Skip("takes 20 s: without -short only")
 	}
 	shown := []string{
 		"kill -9", "TAKES OVER", "takeover", "RUNS", "is standby", "skips", "after the kill; the lease is",
@@ -20,13 +20,27 @@ func TestDemo(t *testing.T) {
 	out := runDemoUntil(t, func(seen string) bool {
 		return !slices.ContainsFunc(shown, func(want string) bool { return !strings.Contains(seen, want) })
 	})
-	for _, want := range append(shown, "stopping all instances gracefully", "newest first", "each by one instance only", "a standby took the run over") {
+	for _, want := range append(shown, "stopping all instances gracefully", "newest first", "each by one instance only", "a standby took the run over", "No unfinished runs.") {
 		if !strings.Contains(out, want) {
 			t.Errorf("the demo's output lacks %q", want)
 		}
 	}
+	if strings.Contains(out, "handed over") {
+		t.Error("the demo ends with a run that was handed over; want running jobs to finish")
+	}
 	if t.Failed() {
 		t.Logf("%s", out)
+	}
+}
+
+// A demo that ends between the kill and the takeover leaves the user nothing to clean up.
+func TestDemoClosesTheKilledRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the command and a plugin")
+	}
+	out := runDemoUntil(t, func(seen string) bool { return strings.Contains(seen, ", which runs report") })
+	if !strings.Contains(out, "No unfinished runs.") || strings.Contains(out, "anarchon close") {
+		t.Errorf("the demo left an unfinished run:\n%s", out)
 	}
 }
 

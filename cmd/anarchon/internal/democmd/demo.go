@@ -16,7 +16,9 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/runscmd"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -57,7 +59,12 @@ const (
 	demoHeartbeat = 500 * time.Millisecond
 	killAfter     = 2500 * time.Millisecond // measured from the start of the victim's run
 	restartAfter  = 12 * time.Second        // from the kill
-	stopWithin    = 10 * time.Second
+	// takeoverWithin is how long after the kill a missing takeover counts as an error.
+	takeoverWithin = demoLease + 2*demoHeartbeat + 10*time.Second
+	// demoGrace covers the longest job, because a run that is handed over at the end has no instance
+	// left to continue it.
+	demoGrace  = 9 * time.Second
+	stopWithin = demoGrace + 10*time.Second
 	// minDemoLength covers the first slot, the kill and the lease, plus 2.5 s for instance startup,
 	// jitter and the standby's claim.
 	minDemoLength = 10 * time.Second
@@ -71,18 +78,17 @@ var demoJobs = []hostprog.Job{
 
 const victimJob = "report"
 
-// firstSlotDelay is the time from the start of the demo to the first slot of victimJob. With slots
-// aligned to the clock, a demo started near the end of a minute would show no takeover, because a
-// run is not taken over once a newer slot is due.
+// firstSlotDelay is the time from the start of the demo to the first slot of every job. With slots
+// aligned to the clock, the demo would open by catching up or skipping slots from before its start.
+// Near the end of a minute it would also show no takeover, because a run is not taken over once a
+// newer slot is due.
 const firstSlotDelay = 2 * time.Second
 
 // demoJobsAt returns the jobs for a demo that starts at now.
 func demoJobsAt(now time.Time) []hostprog.Job {
 	jobs := slices.Clone(demoJobs)
 	for i := range jobs {
-		if jobs[i].Name == victimJob {
-			jobs[i].First = now.Truncate(time.Second).Add(firstSlotDelay).UnixMilli()
-		}
+		jobs[i].First = now.Truncate(time.Second).Add(firstSlotDelay).UnixMilli()
 	}
 	return jobs
 }
@@ -119,7 +125,7 @@ func (d *demo) run(ctx context.Context) error {
 		view: view{out: os.Stdout, live: !d.plain && output.IsTerminal(os.Stdout) && os.Getenv("TERM") != "dumb"},
 		args: []string{
 			"demo", "instance", "--json", "--lifeline", "--plugin", path, "--config", "path=" + db,
-			"--lease", demoLease.String(), "--heartbeat", demoHeartbeat.String(),
+			"--lease", demoLease.String(), "--heartbeat", demoHeartbeat.String(), "--grace", demoGrace.String(),
 		},
 	}
 	var names []string
@@ -132,9 +138,29 @@ func (d *demo) run(ctx context.Context) error {
 	if err := stage.run(ctx); err != nil {
 		return err
 	}
-	if err := runscmd.Show(context.WithoutCancel(ctx), os.Stdout, s.Client, s.Description, names, 12); err != nil {
+	ctx = context.WithoutCancel(ctx)
+	if err := closeAbandonedRuns(ctx, s.Client, names); err != nil {
+		return err
+	}
+	if err := runscmd.Show(ctx, os.Stdout, s.Client, s.Description, names, 12); err != nil {
 		return err
 	}
 	fmt.Println()
 	return stage.verdict(os.Stdout)
+}
+
+// closeAbandonedRuns ends the unfinished runs of the jobs, because no instance is left to take them
+// over. The killed instance leaves such runs if the demo ends before their leases expire.
+func closeAbandonedRuns(ctx context.Context, s store.Store, jobs []string) error {
+	runs, err := operator.Unfinished(ctx, s, jobs...)
+	if err != nil {
+		return err
+	}
+	closer := operator.Operator{Store: s, Who: "demo", Why: "the demo ended before the takeover"}
+	for _, run := range runs {
+		if err := closer.Close(ctx, run).Err; err != nil {
+			return fmt.Errorf("closing the run of %s: %w", run.Job, err)
+		}
+	}
+	return nil
 }

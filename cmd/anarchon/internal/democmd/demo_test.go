@@ -32,6 +32,27 @@ func TestDemoScheduleAllowsTakeover(t *testing.T) {
 	}
 }
 
+// No job has a slot before the start of the demo, so the demo opens with scheduled runs.
+func TestDemoHasNoEarlierSlots(t *testing.T) {
+	now := time.Date(2026, 1, 2, 15, 4, 5, 9e8, time.UTC)
+	for _, j := range demoJobsAt(now) {
+		if j.First <= now.UnixMilli() {
+			t.Errorf("the first slot of %s is %d; want a slot after the start at %d", j.Name, j.First, now.UnixMilli())
+		}
+	}
+}
+
+func TestDemoShowsOnlyTheStandbysOfTheVictim(t *testing.T) {
+	for _, j := range demoJobs {
+		var out strings.Builder
+		s := supervisor{view: view{out: &out}, instances: map[string]*demoInstance{"A": {}}}
+		s.handleLine(hostprog.Line{What: "backup", Instance: "A", Job: j.Name, Holder: "B-1"})
+		if got, want := strings.Contains(out.String(), "is standby"), j.Name == victimJob; got != want {
+			t.Errorf("a standby of %s prints %q; want it shown: %v", j.Name, &out, want)
+		}
+	}
+}
+
 // On a terminal, an event overwrites the status lines, which are redrawn below it. Other outputs
 // get only events.
 func TestView(t *testing.T) {

@@ -21,6 +21,9 @@ func narrate(l hostprog.Line) string {
 		// A rejected heartbeat is not shown, because the run may just have ended. If another
 		// instance took the run over, a "lost" event follows.
 		text = "heartbeat for " + slot + " unanswered: " + l.Error
+	case l.What == "skipped" && l.Reason == "overlap" && l.Holder != "":
+		// The holder may have been killed, so it is not described as running.
+		text = "skips " + slot + ": overlap, " + hostprog.NameOf(l.Holder) + " holds an earlier run"
 	case l.What != "claim":
 	case l.Answer == "won" && l.Reason == "takeover":
 		text = fmt.Sprintf("TAKES OVER %s: attempt %d", slot, l.Attempt)

@@ -21,7 +21,7 @@ func TestNarrate(t *testing.T) {
 		{hostprog.Line{What: "started", Instance: "A", Job: "report", Attempt: 1, Reason: "scheduled"}, "RUNS 10:00:00, attempt 1"},
 		{hostprog.Line{What: "heartbeat", Instance: "A", Job: "report", Answer: "renewed"}, ""},
 		{hostprog.Line{What: "backup", Instance: "B", Job: "report", Holder: "A-17", Left: 3 * time.Second}, "is standby of A for 10:00:00, lease left 3s"},
-		{hostprog.Line{What: "skipped", Instance: "C", Job: "report", Reason: "overlap", Holder: "A-17"}, "skips 10:00:00: overlap, A still runs"},
+		{hostprog.Line{What: "skipped", Instance: "C", Job: "report", Reason: "overlap", Holder: "A-17"}, "skips 10:00:00: overlap, A holds an earlier run"},
 		{hostprog.Line{What: "claim", Instance: "B", Job: "report", Answer: "won", Reason: "takeover", Attempt: 2}, "TAKES OVER 10:00:00: attempt 2"},
 		{hostprog.Line{What: "claim", Instance: "C", Job: "report", Answer: "finished"}, "claims 10:00:00: already done"},
 		{hostprog.Line{What: "claim", Instance: "C", Job: "report", Error: "outcome unknown"}, "claims 10:00:00: outcome unknown"},

@@ -20,13 +20,13 @@ type supervisor struct {
 	view      view
 	instances map[string]*demoInstance
 
-	events   chan func() // output and exit events of the instances, executed by run
-	running  int
-	stopping bool
+	events  chan func() // output and exit events of the instances, executed by run
+	running int
 
 	runners          map[string]string // the instance that ran each attempt
 	victim           hostprog.Line     // the "started" event of the run whose runner is killed
 	killed, takeover time.Time
+	stopped          time.Time // when the instances were asked to stop; zero until then
 	kill, restart    <-chan time.Time
 	faults           []string
 }
@@ -54,8 +54,8 @@ func (s *supervisor) run(ctx context.Context) error {
 			s.announce("restarting " + s.victim.Instance)
 			s.spawn(s.victim.Instance)
 		case <-end:
-			s.announce("stopping all instances gracefully")
-			s.stopping, tooLate = true, time.After(stopWithin)
+			s.announce("stopping all instances gracefully; running jobs finish first")
+			s.stopped, tooLate = time.Now(), time.After(stopWithin)
 			end, s.kill, s.restart = nil, nil, nil
 			for _, ln := range s.instances {
 				_ = ln.Input.Close()
@@ -69,7 +69,7 @@ func (s *supervisor) run(ctx context.Context) error {
 		}
 	}
 	s.view.draw("\n", nil)
-	if !s.stopping {
+	if s.stopped.IsZero() {
 		return fmt.Errorf("all instances exited unexpectedly:\n%s", strings.Join(s.faults, "\n"))
 	}
 	return nil
@@ -90,7 +90,8 @@ func (s *supervisor) spawn(name string) {
 
 func (s *supervisor) handleLine(l hostprog.Line) {
 	s.instances[l.Instance].record(l)
-	if text := narrate(l); text != "" {
+	// Every run has standbys. Showing them for all jobs would bury the takeover.
+	if text := narrate(l); text != "" && (l.What != "backup" || l.Job == victimJob) {
 		s.view.printEvent(text)
 	}
 	if l.What == "started" { // verify the demo's main point: no attempt runs twice
@@ -102,7 +103,7 @@ func (s *supervisor) handleLine(l hostprog.Line) {
 	}
 	switch alive := s.killed.IsZero(); {
 	case l.Job != victimJob:
-	case l.What == "started" && alive && !s.stopping:
+	case l.What == "started" && alive && s.stopped.IsZero():
 		s.victim, s.kill = l, time.After(killAfter)
 	case l.What == "succeeded" && alive:
 		s.kill = nil // the run finished before the kill
@@ -115,7 +116,7 @@ func (s *supervisor) handleLine(l hostprog.Line) {
 func (s *supervisor) handleExit(name string, err error) {
 	s.running--
 	switch ln := s.instances[name]; {
-	case s.stopping:
+	case !s.stopped.IsZero():
 		ln.state = "stopped"
 	case ln.state != "killed":
 		ln.state = "gone"
@@ -153,7 +154,7 @@ func (s *supervisor) verdict(out io.Writer) error {
 	case !s.takeover.IsZero():
 		fmt.Fprintf(out, "%s was killed while it ran %s %s; a standby took the run over %s later (lease %v, heartbeat %v).\n",
 			s.victim.Instance, s.victim.Job, clock(s.victim.Slot), output.Tenths(s.takeover.Sub(s.killed)), demoLease, demoHeartbeat)
-	case time.Since(s.killed) > demoLease+2*demoHeartbeat+stopWithin:
+	case s.stopped.Sub(s.killed) > takeoverWithin:
 		return errors.New("the killed runner's run was not taken over in time")
 	default:
 		fmt.Fprintln(out, "The demo ended before the killed runner's lease expired.")
