@@ -31,6 +31,23 @@ smoke_test_cron() {
   kill "$pid" && wait "$pid" && [ -s slots ]
 }
 
+# link_to_repository changes the links in the Markdown files under $1 that lead to a file which $1
+# lacks, such as source code, into links to that file in the repository at this commit.
+link_to_repository() {
+  local base page text target path
+  base=https://github.com/anarchon-go/anarchon/blob/$(git rev-parse HEAD)
+  while IFS= read -r page; do
+    text=$(<"$1/$page")
+    while IFS= read -r target; do
+      path=$(realpath -ms --relative-to=. -- "$(dirname "$page")/$target")
+      [ -e "$path" ] && [ ! -e "$1/$path" ] || continue
+      text=${text//"]($target)"/"]($base/$path)"}
+      text=${text//"]($target#"/"]($base/$path#"}
+    done < <(grep -oE '\]\([^)#: ]+[)#]' "$1/$page" | sed -E 's/^..(.*).$/\1/' | sort -u)
+    printf '%s\n' "$text" >"$1/$page"
+  done < <(cd "$1" && find . -name '*.md')
+}
+
 # pack writes the directory dist/$1 to a reproducible dist/$1.tar.gz.
 pack() {
   tar --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$stamp" -C dist -c "$1" | gzip -n >"dist/$1.tar.gz"
@@ -60,6 +77,7 @@ for target in "$@"; do
   cp -r LICENSE README.md CHANGELOG.md docs "$dir/" # error messages refer to pages in docs
   go run ./conformance/matrix "$dir/docs/internals/conformance-matrix.md"
   git ls-files -z examples/cron | xargs -0 cp --parents -t "$dir"
+  link_to_repository "$dir"
   chmod -R u=rwX,go=rX "$dir" # the builder's umask must not reach the archive
   if [ "${target%/*}" = windows ]; then
     find "$dir" -exec touch -d "@$stamp" {} +
