@@ -148,6 +148,25 @@ func TestShownJobsAreRead(t *testing.T) {
 	}
 }
 
+// Every crontab shown in the docs passes "anarchon cron -check" without a warning.
+func TestShownCrontabsAreValid(t *testing.T) {
+	n := 0
+	for _, s := range allSnippets(t) {
+		if s.info != "crontab" {
+			continue
+		}
+		n++
+		file := cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), s.text)
+		var out, errs strings.Builder
+		if code := cli.Run(t.Context(), rootCommand(), []string{"cron", "-check", file}, &out, &errs); code != cli.ExitOK || errs.Len() > 0 {
+			t.Errorf("%s: exit code %d\n%s%s", s.where, code, &errs, s.text)
+		}
+	}
+	if n == 0 {
+		t.Error("no crontab was found: are the blocks marked crontab?")
+	}
+}
+
 // TestShownCommandsRun runs the documented command lines that need no server, in a directory with
 // jobs.db and jobs.yaml. The other command lines are covered by the tests of their commands.
 func TestShownCommandsRun(t *testing.T) {

@@ -1,4 +1,5 @@
-# Put one release archive for Linux beside this file and the crontab. Go is not needed.
+# Put one release archive for Linux beside this file and the crontab. In a clone of anarchon,
+# "scripts/release.sh linux/amd64" builds the archive into dist/.
 #
 #   docker build -t mycron .
 #   docker run --stop-timeout 120 -e ANARCHON_STORE=postgres://db/app mycron
