@@ -61,9 +61,9 @@ const (
 	restartAfter  = 12 * time.Second        // from the kill
 	// takeoverWithin is how long after the kill a missing takeover counts as an error.
 	takeoverWithin = demoLease + 2*demoHeartbeat + 10*time.Second
-	// demoGrace covers the longest job, because a run that is handed over at the end has no instance
-	// left to continue it.
-	demoGrace  = 9 * time.Second
+	// demoGrace covers the longest job, also on a busy machine, because a run that is handed over at
+	// the end has no instance left to continue it.
+	demoGrace  = 20 * time.Second
 	stopWithin = demoGrace + 10*time.Second
 	// minDemoLength covers the first slot, the kill and the lease, plus 2.5 s for instance startup,
 	// jitter and the standby's claim.
@@ -139,8 +139,10 @@ func (d *demo) run(ctx context.Context) error {
 		return err
 	}
 	ctx = context.WithoutCancel(ctx)
-	if err := closeAbandonedRuns(ctx, s.Client, names); err != nil {
-		return err
+	if d.db == "" { // the user's own instances may hold runs in the file of -db
+		if err := closeAbandonedRuns(ctx, s.Client, names); err != nil {
+			return err
+		}
 	}
 	if err := runscmd.Show(ctx, os.Stdout, s.Client, s.Description, names, 12); err != nil {
 		return err
