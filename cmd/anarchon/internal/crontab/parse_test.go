@@ -145,6 +145,7 @@ func TestWarnings(t *testing.T) {
 		`@daily a \\%`:                           "bare %",
 		`@daily a \%`:                            "",
 		"MAILTO=hunter2\n@daily a":               "MAILTO is ignored",
+		"MAILFROM=hunter2\n@daily a":             "pass -on-failure",
 		"TZ=UTC\n@daily a":                       "CRON_TZ",
 		"CRON_TZ=UTC\nTZ=UTC\n@daily a":          "",
 		"PATH=$PATH:/a\n@daily a":                "not expanded",

@@ -31,7 +31,7 @@ func (p *parser) setVariable(name, value string) {
 	}
 	switch name {
 	case "MAILTO", "MAILFROM":
-		p.warnf(p.line, "%s is ignored, because anarchon sends no mail; the output of commands is logged", name)
+		p.warnf(p.line, "%s is ignored, because anarchon sends no mail and logs the output of commands; to be alerted when a run fails, pass -on-failure COMMAND to anarchon cron", name)
 		return
 	case "RANDOM_DELAY":
 		p.warnf(p.line, "RANDOM_DELAY does not delay jobs; set jitter in a settings comment")
