@@ -1,6 +1,6 @@
-// Package core is the scheduler that a service embeds. Every instance of the
-// service adds the same jobs, and for each job and each scheduled time one
-// instance runs the job. There is no leader election and nothing else to deploy:
+// Package core is the scheduler that a service embeds. Each instance of the
+// service adds its jobs, and at each scheduled time one of the instances that
+// have a job runs it. There is no leader election and nothing else to deploy:
 // the instances coordinate through a store that the service already has, reached
 // through a plugin (see package storekit) or any other [store.Store].
 //
