@@ -116,6 +116,11 @@ func TestChaosDetectsViolations(t *testing.T) {
 			line(r, 100, "claim").Left = 20 * time.Second
 			line(r, 1100, "finish").At = ms(11_000)
 		}},
+		{name: "a grant after a finish that the killed holder did not log", mutate: func(r *Record) {
+			a := &r.History["j"][1]
+			a.Error, a.EndedAt = "a newer slot is due", ms(10_400).UnixMilli()
+			line(r, 14_200, "claim").At = ms(13_000)
+		}},
 		{name: "a delayed response", mutate: func(r *Record) {
 			l := line(r, 10_100, "claim")
 			l.At, l.Took, l.Left = ms(14_500), 4500*time.Millisecond, 4*time.Second // the claim was sent at +10s

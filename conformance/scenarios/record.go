@@ -162,11 +162,12 @@ func (r *Record) holds() []hold {
 		}
 	}
 	// Also consult the history, because an instance that dies or freezes right after sending a
-	// finish emits no event for it.
+	// finish emits no event for it. Only a finish can store an error.
 	for job, attempts := range r.History {
 		for _, a := range attempts {
 			h := holds[key{job, a.Slot, int64(a.Token)}]
-			if byHolder := a.HandedOver || a.Status == store.StatusSuccess || a.Status == store.StatusFailed; h == nil || !byHolder {
+			byHolder := a.HandedOver || a.Error != "" || a.Status == store.StatusSuccess || a.Status == store.StatusFailed
+			if h == nil || !byHolder {
 				continue
 			}
 			if end := time.UnixMilli(a.EndedAt); a.EndedAt != 0 && end.Before(h.to) {
