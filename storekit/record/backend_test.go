@@ -2,10 +2,16 @@ package record
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -50,5 +56,110 @@ func TestWriterClockIsDescribed(t *testing.T) {
 	}
 	if d, err := b.Describe(t.Context()); err != nil || !d.WriterClock || d.Clock != store.ClockStore {
 		t.Errorf("got %+v, %v; want WriterClock, and the Clock that released hosts accept", d, err)
+	}
+}
+
+// closingStore is a Store and Cells whose Close takes a second and fails.
+type closingStore struct {
+	*cellMemory
+	closed int
+}
+
+func (s *closingStore) Close() error {
+	time.Sleep(time.Second)
+	s.closed++
+	return errInjected
+}
+
+func TestStoreIsClosedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cancelled, cancel := context.WithCancel(t.Context())
+		cancel()
+		s := &closingStore{cellMemory: newCells(noon)}
+		for i, adapted := range []Store{s, Steps(s)} {
+			if err := open(t, adapted, "n").Close(cancelled); !errors.Is(err, errInjected) || s.closed != i+1 {
+				t.Errorf("%T: got %v after %d calls of Close; want the store's error after %d", adapted, err, s.closed, i+1)
+			}
+		}
+		if err := open(t, Steps(newCells(noon)), "n").Close(t.Context()); err != nil {
+			t.Errorf("Cells without Close: %v", err)
+		}
+	})
+}
+
+func TestConfigureReportsWhyItCannotOpen(t *testing.T) {
+	empty := &emptystore.Error{Err: errInjected}
+	for _, cause := range []error{errInjected, empty} {
+		b := &backend{plugin: Plugin{Open: func(context.Context, storekit.Config) (Store, store.Description, error) {
+			return nil, store.Description{}, cause
+		}}}
+		if err := b.Configure(t.Context(), parseConfig(t, b, `{}`)); !errors.Is(err, cause) || !errors.Is(err, store.ErrNotApplied) {
+			t.Errorf("got %v; want the cause, and ErrNotApplied", err)
+		}
+		long := fmt.Sprintf(`{"namespace":%q}`, strings.Repeat("n", store.MaxNameBytes+1))
+		if err := b.Configure(t.Context(), parseConfig(t, b, long)); !errors.Is(err, store.ErrInvalid) {
+			t.Errorf("with a long namespace: %v; want ErrInvalid", err)
+		}
+	}
+	if d := empty.Description; d.Kind != store.KindLease || !d.Fenced || !d.History || d.Format != Format {
+		t.Errorf("a store that does not exist is described as %+v", d)
+	}
+}
+
+func TestOnlyBooleanCreatePreventsSetUp(t *testing.T) {
+	for _, o := range []storekit.Option{
+		{Name: "tls", Type: storekit.TypeBool, Default: "false", Help: "Encrypt."},
+		{Name: "create", Type: storekit.TypeString, Default: "tables", Help: "What to create."},
+	} {
+		m := newMemory(noon)
+		b := &backend{plugin: plugin(m)}
+		b.plugin.Options = []storekit.Option{o}
+		if err := b.Configure(t.Context(), parseConfig(t, b, `{}`)); err != nil || m.records[formatKey] != "1" {
+			t.Errorf("with the option %s: %v, and the format is %q", o.Name, err, m.records[formatKey])
+		}
+	}
+}
+
+func TestStoredFormatIsChecked(t *testing.T) {
+	onEveryKind(t, func(t *testing.T, w *world) {
+		for text, want := range map[string]string{"2": "upgrade", "0": "damaged", "one": "damaged", "99999999999999999999": "damaged"} {
+			w.overwrite(formatKey, text)
+			if err := w.b.Configure(t.Context(), parseConfig(t, w.b, `{"create":false}`)); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), want) {
+				t.Errorf("format %s: got %v; want %q", text, err, want)
+			}
+		}
+	})
+}
+
+// A newer version sets the store up at each moment in turn. Its format must stay.
+func TestFormatOfConcurrentSetUpStays(t *testing.T) {
+	onEveryKind(t, func(t *testing.T, w *world) {
+		moments := []trip{{"Get", formatKey, 2}, {"Get", formatKey, 3}, {"Set", formatKey, 1}}
+		if w.kind == kindSteps {
+			moments = []trip{{"Step", "", 1}}
+		}
+		for _, at := range moments {
+			w.overwrite(formatKey, "")
+			b := w.before(at, func() { w.overwrite(formatKey, "2") })
+			if err := b.Configure(t.Context(), parseConfig(t, b, `{}`)); !errors.Is(err, store.ErrStoreFormat) {
+				t.Errorf("%v: got %v; want ErrStoreFormat", at, err)
+			}
+		}
+	})
+}
+
+func TestSetUpEndsWithItsContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	m, tries := newMemory(noon), 0
+	m.after = func(func()) error {
+		if tries++; tries > 1 {
+			t.Fatal("the set-up continues after its context ended")
+		}
+		cancel()
+		return ErrAgain
+	}
+	b := &backend{plugin: plugin(m)}
+	if err := b.Configure(ctx, parseConfig(t, b, `{}`)); !errors.Is(err, store.ErrNotApplied) {
+		t.Errorf("got %v; want ErrNotApplied", err)
 	}
 }

@@ -69,10 +69,10 @@ type pendingRequests struct {
 
 // decode parses a cell and replays its pending requests.
 func (c Cell) decode() (*cellDoc, error) {
-	d := &cellDoc{Format: cellFormat}
 	if len(c.Data) == 0 {
-		return d, nil
+		return &cellDoc{Format: cellFormat}, nil
 	}
+	d := &cellDoc{}
 	err := unmarshalStrict(c.Data, d)
 	if err != nil {
 		var fields recordMap // find the format number even if other fields have unexpected types

@@ -189,17 +189,19 @@ func (l *evaluation) replayInputs(a jobRequests, next *cellDoc) (read recordMap,
 	for _, r := range l.pastRuns(p) {
 		keys = append(keys, r.keys...)
 	}
+	forTrim := len(keys)
 	if few := 2*(p.Trim+len(p.Runs)) + trimFirst; l.cell.Outside && oldest > few && len(keys) > few {
-		keys, oldest = keys[:few], few
+		forTrim, oldest = few, few
 	}
-	for _, k := range keys {
+	for i, k := range keys {
 		data, there := l.read[k]
 		if _, aside := next.Aside[k]; !there || aside {
 			continue
 		}
-		read[k] = marshal(tokenIn(data))
 		if slices.ContainsFunc(l.ranges, func(r Range) bool { return r.From != runPrefix(a.key) && strings.HasPrefix(k, r.From) }) {
-			read[k] = data
+			read[k] = data // a request needs this run, however many runs are older
+		} else if i < forTrim {
+			read[k] = marshal(tokenIn(data))
 		}
 	}
 	return read, oldest

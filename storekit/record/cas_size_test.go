@@ -3,10 +3,12 @@ package record
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -132,5 +134,143 @@ func TestFullRecordRecovers(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+// plainLimitedCells is not a Confirmer.
+type plainLimitedCells struct {
+	Cells
+	SizeLimiter
+}
+
+// The replay of a cell can make it larger, so a confirming write gives up optional parts too.
+func TestConfirmingWriteRespectsLimit(t *testing.T) {
+	base := newWorld(t, kindPlain)
+	base.complete(noon, 3, 100)
+	next := base.cell().successor(base.cells["job.n.j"])
+	whole := len(marshal(next))
+	next.markFlushed("run.n.j.")
+	flushed := len(marshal(next))
+	for limit, want := range map[int]struct{ flushed, stamps bool }{whole: {false, true}, flushed: {true, true}, flushed - 1: {true, false}} {
+		w := base.clone()
+		b := open(t, Steps(plainLimitedCells{w.cellMemory, &limitedCells{reported: limit}}), "n")
+		_, err := b.Claim(t.Context(), newClaim("j", noon))
+		if d := w.cell(); err != nil || len(w.cells["job.n.j"].Data) > limit || d.Outside != want.flushed || len(d.Writes) > 0 != want.stamps || w.observe() != base.observe() {
+			t.Errorf("limit %d: got %v and %s; want %+v", limit, err, w.cells["job.n.j"].Data, want)
+		}
+	}
+	w := base.clone()
+	w.set = func(r Record, write func()) error {
+		if r.Key != "job.n.j" {
+			return errInjected
+		}
+		write()
+		return nil
+	}
+	b := open(t, Steps(plainLimitedCells{w.cellMemory, &limitedCells{reported: flushed}}), "n")
+	if _, err := b.Claim(t.Context(), newClaim("j", noon)); !errors.Is(err, errInjected) || w.observe() != base.observe() {
+		t.Errorf("with a flush that fails: got %v and %s", err, w.observe())
+	}
+}
+
+// Only decisions that add a run or a text need half of the limit to be free.
+func TestGrowthLimits(t *testing.T) {
+	open, ended := &rules.Attempt{Unfinished: true}, &rules.Attempt{Entry: rules.Entry{HandedOver: true, Error: "boom"}}
+	released := &rules.Attempt{Unfinished: true, Entry: rules.Entry{HandedOver: true}}
+	withText := &rules.Attempt{Unfinished: true, Entry: ended.Entry}
+	type attempts = []*rules.Attempt
+	for name, c := range map[string]struct {
+		changes rules.Changes
+		passes  int // under how many of the three limits
+	}{
+		"grant":               {rules.Changes{New: attempts{open}}, 1},
+		"hand-over with text": {rules.Changes{Updated: attempts{withText}}, 1},
+		"hand-over":           {rules.Changes{Updated: attempts{released}}, 2},
+		"takeover":            {rules.Changes{New: attempts{open}, Updated: attempts{ended}}, 3},
+		"heartbeat":           {rules.Changes{Updated: attempts{open}}, 3},
+	} {
+		p := loadJob(nil, "job.n.j", "j")
+		p.Changes = c.changes
+		size := len(p.encode())
+		for i, limit := range []int{2 * size, 2*size - 1, size} {
+			if err := checkGrowth(p, limit); errors.Is(err, errNoRoom) != (i >= c.passes) {
+				t.Errorf("%s in %d of %d bytes: got %v", name, size, limit, err)
+			}
+		}
+	}
+}
+
+// limited returns a backend whose cells have at most limit bytes.
+func (w *world) limited(limit int) *backend {
+	return open(w, Steps(&limitedCells{w.cellMemory, limit}), "n")
+}
+
+// With each limit just below the previous cell, a write gives up one more optional part. It keeps the
+// run that a request needs.
+func TestCellShrinksOnePartAtATime(t *testing.T) {
+	const size = 20
+	base := newWorld(t, kindConfirmer)
+	base.complete(noon, size+6, size)
+	var batch []store.FinishRequest
+	for n := range int64(3) {
+		q := newClaim("j", noon+100+n)
+		q.HistorySize, q.Schedule = size, fmt.Sprint("schedule ", n)
+		batch = []store.FinishRequest{{Job: "j", Slot: q.Slot, Token: mustWin(t, base.b, q).Token, Outcome: store.OutcomeSuccess}}
+	}
+	old := base.history("j")[size-5]
+	batch = append(batch, store.FinishRequest{Job: "j", Slot: old.Slot, Token: old.Token, Outcome: store.OutcomeSuccess})
+	limit := 0
+	for _, want := range []string{"buffer trim schedules stamps", "trim schedules stamps", "schedules stamps", "stamps", ""} {
+		w := base.clone()
+		for i, r := range w.limited(limit).FinishBatch(t.Context(), batch) {
+			if r.Err != nil || !r.Answer.Recorded {
+				t.Fatalf("limit %d, finish %d: %+v", limit, i+1, r)
+			}
+		}
+		d := w.storedCell()
+		var parts []string
+		for i, has := range []bool{len(d.Aside) > 0, len(d.First) > 0 || d.Ask.Oldest > 0 || len(d.Ask.Read) > 1, strings.Contains(string(d.Job), "schedule 0"), len(d.Writes) > 0} {
+			if has {
+				parts = append(parts, []string{"buffer", "trim", "schedules", "stamps"}[i])
+			}
+		}
+		if got := strings.Join(parts, " "); got != want || !strings.Contains(string(d.Job), "schedule 2") {
+			t.Fatalf("limit %d: the cell has %q; want %q and the newest schedule: %s", limit, got, want, w.cells["job.n.j"].Data)
+		}
+		limit = len(w.cells["job.n.j"].Data) - 1
+	}
+	w := base.clone()
+	if r := w.limited(100).FinishBatch(t.Context(), batch); !errors.Is(r[0].Err, errNoRoom) || w.observe() != base.observe() {
+		t.Errorf("with no room: got %+v", r)
+	}
+}
+
+func TestPostponedTrimKeepsWhatRequestsRead(t *testing.T) {
+	needed := runKey("job.n.j", noon+1, 1)
+	d := &cellDoc{Ask: &pendingRequests{Read: recordMap{"claim.n.1": null, runKey("job.n.j", noon, 1): null, needed: null}}}
+	d.postponeTrim("job.n.j", []Range{prefixRange("run.n.j.", 9), lastInPrefix(slotPrefix("job.n.j", noon+1), 1)})
+	if got := d.Ask.Read.keys(""); !slices.Equal(got, []string{"claim.n.1", needed}) {
+		t.Errorf("the cell keeps %q", got)
+	}
+	if d.dropOldSchedules("job.n.j", "j"); d.Job != nil {
+		t.Errorf("a job without a record became %s", d.Job)
+	}
+}
+
+func TestErrorTextIsShortenedToFit(t *testing.T) {
+	w := newWorld(t, kindConfirmer)
+	end := store.FinishRequest{Job: "j", Slot: noon, Outcome: store.OutcomeFailed, Error: strings.Repeat("e", 2000)}
+	end.Token = mustWin(t, w.b, newClaim("j", noon)).Token
+	if _, err := w.limited(100).Finish(t.Context(), end); !errors.Is(err, errNoRoom) {
+		t.Errorf("with no room: got %v", err)
+	}
+	if _, err := w.limited(2000).Finish(t.Context(), end); err != nil || len(w.history("j")[0].Error) != 1000 {
+		t.Errorf("got %v and %d characters; want half of the text", err, len(w.history("j")[0].Error))
+	}
+	if _, err := w.limited(1000).Claim(t.Context(), newClaim("k", noon)); err != nil {
+		t.Error(err)
+	}
+	if _, err := w.limited(1200).Claim(t.Context(), newClaim("k", noon+1)); !errors.Is(err, errNoRoom) {
+		t.Errorf("a second run in more than half of the limit: got %v", err)
 	}
 }

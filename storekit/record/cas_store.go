@@ -183,19 +183,33 @@ func (c *casStore) Step(ctx context.Context, _ []string, ranges []Range, decide 
 		return err
 	}
 	err = runParallel(len(write), maxParallelWrites, func(i int) error {
-		r, rev := write[i], AnyRev
+		r := write[i]
 		if strings.HasPrefix(r.Key, "job.") {
 			return c.putJob(ctx, r)
 		}
 		if slices.Contains(ranges, keyRange(r.Key)) && index(found)[r.Key] == nil {
-			rev = 0 // Create only: if several instances start together, possibly of different versions, the first wins.
+			return c.create(ctx, r) // If several instances start together, possibly of different versions, the first wins.
 		}
-		_, err := c.Set(ctx, r, rev)
+		_, err := c.Set(ctx, r, AnyRev)
 		return err
 	})
 	if errors.Is(err, ErrChanged) {
 		return c.Step(ctx, nil, ranges, decide)
 	}
+	return err
+}
+
+// create writes r, or returns ErrChanged if its key has a record. It reads the revision first,
+// because a deleted record may have one.
+func (c *casStore) create(ctx context.Context, r Record) error {
+	was, err := c.getCell(ctx, r.Key)
+	if err != nil {
+		return err
+	}
+	if len(was.Data) > 0 {
+		return ErrChanged
+	}
+	_, err = c.Set(ctx, r, was.Rev)
 	return err
 }
 

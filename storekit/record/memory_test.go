@@ -79,6 +79,9 @@ func (m *memory) Step(_ context.Context, lock []string, ranges []Range, decide D
 	if err != nil || len(write) == 0 {
 		return err
 	}
+	if len(unique(mapSlice(write, func(r Record) string { return r.Key }))) != len(write) {
+		panic("a step writes one key twice, which an upsert rejects")
+	}
 	m.reads, m.writes, m.bytes = len(found), len(write), 0
 	apply := func() {
 		for _, r := range write {

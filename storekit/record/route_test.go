@@ -23,6 +23,7 @@ type queueingStore struct {
 	router      // nil; supplies the methods that no test calls
 	queue       sync.Once
 	readWasPoll bool
+	routed      int // calls of RouteClaims
 }
 
 func (s *queueingStore) OnConnected(ctx context.Context, connected func()) context.Context {
@@ -34,6 +35,7 @@ func (s *queueingStore) AsPoll(ctx context.Context) context.Context {
 }
 
 func (s *queueingStore) RouteClaims(ctx context.Context, _ []store.ClaimRequest, evaluate func(context.Context) []store.Result[store.ClaimAnswer]) []store.Result[store.ClaimAnswer] {
+	s.routed++
 	return evaluate(ctx)
 }
 
@@ -41,6 +43,8 @@ func (s *queueingStore) Step(ctx context.Context, lock []string, read []Range, d
 	if connected, ok := ctx.Value(connectedKey{}).(func()); ok {
 		s.queue.Do(func() { time.Sleep(2 * time.Second) })
 		connected()
+	} else if len(lock) > 2 {
+		panic("the step of a batch does not ask when it is connected")
 	}
 	return s.lockedStore.Step(ctx, lock, read, decide)
 }
@@ -90,5 +94,14 @@ func TestCloseOfRouterEndsWithItsContext(t *testing.T) {
 			t.Errorf("got %v; want the context's error", err)
 		}
 		time.Sleep(time.Hour) // for the store's Close to return
+	})
+}
+
+func TestTimeInQueueDoesNotSplitBatch(t *testing.T) {
+	withQueueingStore(t, func(t *testing.T, s *queueingStore, b *backend) {
+		s.steps.Store(0)
+		if wantGrants(t, b, "a", "b"); s.steps.Load() != 1 || s.routed != 1 || len(s.lock) != 4 {
+			t.Errorf("%d steps in %d routed calls, and the last locked %q; want one step for both jobs", s.steps.Load(), s.routed, s.lock)
+		}
 	})
 }
