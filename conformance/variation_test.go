@@ -2,6 +2,8 @@ package conformance
 
 import (
 	"context"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -34,6 +36,38 @@ func TestClaimOnlyWinsAttemptOne(t *testing.T) {
 	wantPass(t, c, store.KindClaimOnly, func(m *subject.Memory) {
 		m.Front = func(s store.Store) store.Store { return ignoresAfter{s} }
 	})
+}
+
+// staleFingerprint is a store whose responses carry the fingerprint of the job's first claim, as
+// those of a process do that answers from a copy that lags behind the store.
+type staleFingerprint struct {
+	store.Store
+	first *sync.Map // fingerprints by job
+}
+
+func (s staleFingerprint) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
+	answer, err := s.Store.Claim(ctx, req)
+	if first, loaded := s.first.LoadOrStore(req.Job, req.Fingerprint); loaded && err == nil {
+		answer.Fingerprint = first.(string)
+	}
+	return answer, err
+}
+
+func TestOnlyClaimOnlyMayReturnEarlierFingerprint(t *testing.T) {
+	kitTest(t)
+	for _, id := range []string{"explore/rules", "claim/fingerprint"} {
+		c, _ := checks.Get(id)
+		for kind, want := range map[store.Kind]kit.Outcome{store.KindClaimOnly: kit.Pass, store.KindLease: kit.Fail} {
+			res := runCheck(t, 1, c, func() kit.Subject {
+				m, first := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*subject.Memory), &sync.Map{}
+				m.Front = func(s store.Store) store.Store { return staleFingerprint{s, first} }
+				return m
+			})
+			if res.Outcome != want || want == kit.Fail && !strings.Contains(res.Reason, "fingerprint") {
+				t.Errorf("%v store: want %v, got: %s", kind, want, res.Text())
+			}
+		}
+	}
 }
 
 // ignoresOpenSlot is a store that never filters the recall of jobs.
