@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -21,11 +22,13 @@ const (
 
 // campaign tries mutants and records the results.
 type campaign struct {
-	all       []mutant // by id - 1
-	seed      uint64
-	workers   int // per group
-	maxChecks int // per mutant and tester in this run; 0 means no limit
-	state     *state
+	all     []mutant // by id - 1
+	seed    uint64
+	workers int            // per group
+	testers *regexp.Regexp // selects the testers by name
+	checks  *regexp.Regexp // selects the checks by id
+	budget  time.Duration  // per mutant and tester in this run; 0 means no limit
+	state   *state
 }
 
 // runGroup passes the selected mutants of a group through its testers.
@@ -35,7 +38,7 @@ func (c *campaign) runGroup(ctx context.Context, g group, selected []mutant) err
 			r := c.state.result(m.key)
 			return !g.runs(spec, m) || r.Killed || slices.Contains(r.Passed, spec.String())
 		})
-		if len(pending) == 0 {
+		if len(pending) == 0 || !c.testers.MatchString(spec.String()) {
 			continue
 		}
 		if err := c.runWorkers(ctx, spec, pending); err != nil {
@@ -78,7 +81,7 @@ func (c *campaign) runTester(ctx context.Context, name string, t tester, queue <
 	for m := range queue {
 		start, r := time.Now(), c.state.result(m.key)
 		trials := slices.DeleteFunc(c.plan(name, t.checks(), m), func(t trial) bool { return slices.Contains(r.Tried, name+" "+t.check.ID) })
-		batch := trials[:min(len(trials), cmp.Or(c.maxChecks, len(trials)))]
+		batch := c.selectTrials(trials)
 		killer, err := findKiller(ctx, t, m.id, batch)
 		if err = cmp.Or(ctx.Err(), err); errors.Is(err, errUndecided) {
 			log.Printf("%s: %s: %v", name, m.key, err)
@@ -96,7 +99,7 @@ func (c *campaign) runTester(ctx context.Context, name string, t tester, queue <
 		} else if len(batch) == len(trials) {
 			r.Passed = append(r.Passed, name)
 		}
-		if len(trials) > 0 {
+		if len(batch) > 0 {
 			log.Printf("%s, %d left: %s in %.1f s: %s", name, len(queue), outcome, time.Since(start).Seconds(), m.key)
 		}
 		if err := c.state.update(func() { c.state.Results[m.key] = r }); err != nil {
@@ -145,7 +148,21 @@ func (c *campaign) measureBaseline(ctx context.Context, name string, t tester) e
 // trial is a check to run on a mutant.
 type trial struct {
 	check kit.Check
-	limit time.Duration
+	took  time.Duration // on the original code
+}
+
+// timeout returns how long the check may take.
+func (t trial) timeout() time.Duration { return 10*time.Second + 8*t.took }
+
+// selectTrials returns the first selected trials that fit in the budget together.
+func (c *campaign) selectTrials(trials []trial) (batch []trial) {
+	var spent time.Duration
+	for _, t := range trials {
+		if c.checks.MatchString(t.check.ID) && (c.budget == 0 || spent+t.took <= c.budget) {
+			batch, spent = append(batch, t), spent+t.took
+		}
+	}
+	return batch
 }
 
 // plan returns the checks that reach m, ordered by their chance of killing m per second. The chance
@@ -164,9 +181,9 @@ func (c *campaign) plan(name string, checks []kit.Check, m mutant) (trials []tri
 	}
 	for _, check := range checks {
 		b, _ := c.state.baseline(name, check.ID)
-		if _, reached := slices.BinarySearch(b.Reached, m.id); reached {
+		if b.reaches(m.id) {
 			chance[check.ID] = (chance[check.ID] + 0.02) / (b.Took.Seconds() + 0.1)
-			trials = append(trials, trial{check, 15*time.Second + 4*b.Took})
+			trials = append(trials, trial{check, b.Took})
 		}
 	}
 	slices.SortStableFunc(trials, func(a, b trial) int { return cmp.Compare(chance[b.check.ID], chance[a.check.ID]) })
@@ -222,7 +239,7 @@ func runOne(ctx context.Context, t tester, id int, tr trial) (kit.Result, error)
 		return kit.Result{}, err
 	}
 	defer stop()
-	limited, cancel := context.WithTimeout(ctx, tr.limit)
+	limited, cancel := context.WithTimeout(ctx, tr.timeout())
 	defer cancel()
 	return run(limited, tr.check), ctx.Err()
 }
@@ -246,7 +263,7 @@ func runUntilFailure(ctx context.Context, t tester, id int, trials []trial) (bad
 			tr := trials[next]
 			next, running, alone = next+1, running+1, tr.check.Alone
 			go func() {
-				limited, cancel := context.WithTimeout(ctx, tr.limit)
+				limited, cancel := context.WithTimeout(ctx, tr.timeout())
 				defer cancel()
 				results <- run(limited, tr.check)
 			}()

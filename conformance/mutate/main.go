@@ -17,6 +17,7 @@ import (
 	"slices"
 	"sync"
 	"syscall"
+	"time"
 )
 
 const (
@@ -25,25 +26,33 @@ const (
 )
 
 type options struct {
-	only                       *regexp.Regexp
-	sample, maxChecks, workers int
-	seed                       uint64
-	keepKills, list            bool
+	only, testers, checks *regexp.Regexp
+	changed               *regexp.Regexp // nil if the flag is not given
+	sample, workers       int
+	budget                time.Duration
+	seed                  uint64
+	harmless, list        bool
 }
 
 func main() {
 	log.SetFlags(log.Ltime)
-	o := options{only: regexp.MustCompile("")}
+	o := options{only: regexp.MustCompile(""), testers: regexp.MustCompile(""), checks: regexp.MustCompile("")}
 	flag.TextVar(o.only, "only", o.only, "try only the mutants whose key matches this regular `expression`; a key starts with the file's path")
 	flag.IntVar(&o.sample, "sample", 100, "try only this `percentage` of the mutants")
-	flag.IntVar(&o.maxChecks, "checks", 0, "try only the next `N` checks on each mutant, and leave a mutant undecided if more remain; 0 means all")
+	flag.TextVar(o.testers, "testers", o.testers, "use only the testers that match this regular `expression`, such as plugins/nats:lease or storekit/record:tests")
+	flag.TextVar(o.checks, "checks", o.checks, "try only the checks and tests that match this regular `expression`")
+	flag.DurationVar(&o.budget, "budget", 0, "try only checks that take this `duration` per mutant and tester, and leave a mutant undecided if more remain; 0 means no limit")
 	flag.IntVar(&o.workers, "workers", 1, "try `N` mutants of a target concurrently, each on its own server")
 	flag.Uint64Var(&o.seed, "seed", 1, "the seed of the sample and of the suite")
-	flag.BoolVar(&o.keepKills, "keep-kills", false, "after a change to the suite, retry only the mutants that were not killed")
+	flag.Func("changed", "after an edit, keep the saved results, except that survivors repeat the checks that match this regular `expression`; new checks always run", func(text string) (err error) {
+		o.changed, err = regexp.Compile(text)
+		return err
+	})
+	flag.BoolVar(&o.harmless, "harmless", false, "also try the mutants that are listed as harmless")
 	flag.BoolVar(&o.list, "list", false, "print the keys of the selected mutants, and run nothing")
 	flag.Parse()
-	if flag.NArg() > 0 || o.sample < 1 || o.sample > 100 || o.maxChecks < 0 || o.workers < 1 {
-		log.Fatal("mutate takes no arguments, -sample must be between 1 and 100, -checks at least 0 and -workers at least 1; see -help")
+	if flag.NArg() > 0 || o.sample < 1 || o.sample > 100 || o.budget < 0 || o.workers < 1 {
+		log.Fatal("mutate takes no arguments, -sample must be between 1 and 100, -budget at least 0 and -workers at least 1; see -help")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -75,20 +84,19 @@ func run(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
-	// Survivors take longest, so the known ones go last.
-	isListed := func(m mutant) bool { return listed[m.key] }
-	selected = append(slices.DeleteFunc(slices.Clone(selected), isListed), slices.DeleteFunc(selected, func(m mutant) bool { return !isListed(m) })...)
+	// A survivor runs every check that reaches it, which takes minutes.
+	tried := slices.DeleteFunc(slices.Clone(selected), func(m mutant) bool { return listed[m.key] && !o.harmless })
 	tmp, err := os.MkdirTemp("", "mutate")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(tmp)
-	build, err := identifyBuild(files, o.seed)
+	build, err := identifyBuild(all, files, o.seed)
 	if err := errors.Join(err, useOverlay(tmp, files), os.MkdirAll(filepath.Dir(stateFile), 0o755)); err != nil {
 		return err
 	}
-	c := &campaign{all: all, seed: o.seed, maxChecks: o.maxChecks, workers: o.workers}
-	if c.state, err = loadState(stateFile, build, o.keepKills); err != nil {
+	c := &campaign{all: all, seed: o.seed, budget: o.budget, testers: o.testers, checks: o.checks, workers: o.workers}
+	if c.state, err = loadState(stateFile, build, o.changed); err != nil {
 		return err
 	}
 
@@ -96,7 +104,7 @@ func run(ctx context.Context, o options) error {
 	var wg sync.WaitGroup
 	for i, g := range groups {
 		wg.Go(func() {
-			if errs[i] = c.runGroup(ctx, g, selected); errs[i] != nil {
+			if errs[i] = c.runGroup(ctx, g, tried); errs[i] != nil {
 				log.Print(errs[i])
 			}
 		})
@@ -115,12 +123,12 @@ func (o options) selects(key string) bool {
 	return o.only.MatchString(key) && (int(sum[0])<<8|int(sum[1]))%100 < o.sample
 }
 
-// identifyBuild returns a hash of everything that saved results depend on: this executable, which
-// contains the suite, the instrumented files, the testers' settings and tests, and the seed.
-func identifyBuild(files map[string]string, seed uint64) (string, error) {
+// identifyBuild returns hashes of everything that saved results depend on: the instrumented files,
+// this executable, which contains the suite, the testers' settings and tests, and the seed.
+func identifyBuild(all []mutant, files map[string]string, seed uint64) (build, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return "", err
+		return build{}, err
 	}
 	paths := []string{self}
 	for _, g := range groups {
@@ -136,9 +144,9 @@ func identifyBuild(files map[string]string, seed uint64) (string, error) {
 	for _, p := range paths {
 		text, err := os.ReadFile(p)
 		if err != nil {
-			return "", err
+			return build{}, err
 		}
 		h.Write(text)
 	}
-	return fmt.Sprintf("%x", h.Sum(nil)), nil
+	return build{Mutants: fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, all))), Files: fmt.Sprintf("%x", h.Sum(nil))}, nil
 }

@@ -107,7 +107,7 @@ func TestInconclusiveResultKillsOnlyIfItRepeats(t *testing.T) {
 
 func TestScoreFailsOnUnlistedSurvivorsAndStaleEntries(t *testing.T) {
 	all := []mutant{{target: "template", key: "k"}}
-	survivor, killed := result{Passed: []string{"examples/mybackend:default"}}, result{Killed: true}
+	survivor, killed := result{Passed: []string{"examples/mybackend:default", "examples/mybackend:tests"}}, result{Killed: true}
 	for _, c := range []struct {
 		result result
 		list   string
@@ -116,7 +116,8 @@ func TestScoreFailsOnUnlistedSurvivorsAndStaleEntries(t *testing.T) {
 		{killed, "", true},
 		{survivor, "# why\nk", true},
 		{survivor, "", false},
-		{result{}, "# why\nk", false},
+		{result{}, "", false},
+		{result{}, "# why\nk", true},
 		{killed, "# why\nk", false},
 		{killed, "# why\nremoved", false},
 	} {

@@ -34,15 +34,20 @@ const redisStore = "plugins/redis/redisstore"
 
 var claimOnlyScripts = []string{"taken*.lua", "stream_*.lua", "script_*.lua", "idmp_*.lua"}
 
+// redisTests selects the tests of the scripts. The others mostly test connections and topologies.
+const redisTests = "Model|Stream|ClaimOnly|IDMP|Window|Runs|Control(Listing|Stored|On)|Foreign|UnknownIsKept|Damaged|Items|Release$|Gaps|" +
+	"Prune[LCOP]|MissingPermissions|ReadOnly|Repeated|LongHistory|ManyUnfinished|InstancesAgree|Script[A-Z]"
+
 var groups = []group{{
 	targets: []target{{name: "redis lease", dir: redisStore + "/lua", files: []string{"*.lua"}, except: claimOnlyScripts}},
-	testers: []testerSpec{{dir: "plugins/redis", variant: "default"}},
+	testers: []testerSpec{{dir: "plugins/redis", variant: "default"}, {dir: redisStore, tests: redisTests}},
 }, {
 	targets: []target{{name: "redis claim-only", dir: redisStore + "/lua", files: claimOnlyScripts}},
 	testers: []testerSpec{
 		{dir: "plugins/redis", variant: "stream-id"},
 		{dir: "plugins/redis", variant: "script"},
 		{dir: "plugins/redis", variant: "idmp"},
+		{dir: redisStore, tests: redisTests},
 	},
 }, {
 	targets: []target{
@@ -51,9 +56,10 @@ var groups = []group{{
 		{name: "record", dir: "storekit/record", files: []string{"*.go"}, except: []string{"*_test.go", "contract.go", "tamper.go"}},
 	},
 	testers: []testerSpec{
+		{dir: "storekit/record", only: "record"}, // first, because most of these tests take milliseconds
 		{dir: "examples/mybackend", variant: "default"},
 		{dir: "plugins/nats", variant: "lease", only: "record"},
-		{dir: "storekit/record", only: "record"},
+		{dir: "examples/mybackend", tests: "Missing|Open|Failed", only: "template"},
 	},
 }}
 
@@ -68,7 +74,7 @@ var redisEdits = []struct{ file, old, new string }{
 	{"backend.go", `[]any{"time"}`, `[]any{"eval", "return ` + shiftedTime + `", 0}`},
 }
 
-const shiftedTime = "(function(t) return {tostring(t[1] + (redis.call('GET', 'clock') or 0)), t[2]} end)(redis.call('TIME'))"
+const shiftedTime = "(function(t) return {tostring(t[1] + (tonumber(redis.pcall('GET', 'clock')) or 0)), t[2]} end)(redis.call('TIME'))"
 
 // instrument returns the mutants of all targets, and the files that switch them on, by path.
 func instrument() (all []mutant, files map[string]string, err error) {

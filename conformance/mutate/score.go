@@ -44,6 +44,8 @@ func fateOf(m mutant, r result, listed bool) fate {
 		return killedByTests
 	case r.Killed:
 		return killedBySuite
+	case listed:
+		return harmless
 	}
 	for _, g := range groups {
 		for _, spec := range g.testers {
@@ -51,9 +53,6 @@ func fateOf(m mutant, r result, listed bool) fate {
 				return undecided
 			}
 		}
-	}
-	if listed {
-		return harmless
 	}
 	return survived
 }

@@ -4,7 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"regexp"
+	"slices"
 	"sync"
 	"time"
 )
@@ -12,7 +15,7 @@ import (
 // state is the progress of a campaign, which is saved after every step. Its methods are safe for
 // concurrent use.
 type state struct {
-	Build     string              // identifies the suite, the instrumented code and the seed
+	Build     build
 	Baselines map[string]baseline // by tester and check
 	Results   map[string]result   // by the mutant's key
 
@@ -20,10 +23,25 @@ type state struct {
 	path string
 }
 
+// build identifies what a campaign ran.
+type build struct {
+	Mutants string // hash of the mutants, to whose ids the baselines refer
+	Files   string // hash of the code, the suite, the tests and the seed
+}
+
 // baseline is what a check does on the original code.
 type baseline struct {
 	Took    time.Duration
 	Reached []int // sorted ids of the mutants that would change the execution
+}
+
+// anyMutant in baseline.Reached means that the check may reach every mutant.
+const anyMutant = 0
+
+// reaches reports whether the check can kill the mutant with that id.
+func (b baseline) reaches(id int) bool {
+	_, found := slices.BinarySearch(b.Reached, id)
+	return found || slices.Contains(b.Reached, anyMutant)
 }
 
 // result is what is known about a mutant.
@@ -38,8 +56,8 @@ type result struct {
 }
 
 // loadState reads the state at path, if there is one. If it belongs to another build, its killers
-// only determine the order of checks, unless keepKills is set.
-func loadState(path, build string, keepKills bool) (*state, error) {
+// only determine the order of checks, unless changed says which checks differ.
+func loadState(path string, b build, changed *regexp.Regexp) (*state, error) {
 	s := &state{path: path, Baselines: map[string]baseline{}, Results: map[string]result{}}
 	text, err := os.ReadFile(path)
 	if err == nil {
@@ -48,14 +66,21 @@ func loadState(path, build string, keepKills bool) (*state, error) {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("reading %s: %w; delete the file to start again", path, err)
 	}
-	if s.Build != build {
-		s.Build, s.Baselines = build, map[string]baseline{}
-		for key, r := range s.Results {
-			if !r.Killed || !keepKills {
-				s.Results[key] = result{Check: r.Check}
-			}
-		}
+	if s.Build == b {
+		return s, nil
 	}
+	maps.DeleteFunc(s.Baselines, func(check string, _ baseline) bool {
+		return s.Build.Mutants != b.Mutants || changed == nil || changed.MatchString(check)
+	})
+	for key, r := range s.Results {
+		if changed == nil {
+			r = result{Check: r.Check}
+		} else {
+			r.Tried, r.Passed = slices.DeleteFunc(r.Tried, changed.MatchString), nil
+		}
+		s.Results[key] = r
+	}
+	s.Build = b
 	return s, nil
 }
 

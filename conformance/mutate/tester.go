@@ -1,13 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -20,11 +18,13 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // testerSpec names a variant of a plugin or, without a variant, the tests of a package.
 type testerSpec struct {
 	dir, variant string
+	tests        string // if set, a regular expression that selects the package's tests
 	only         string // if set, the only target that the tester runs
 }
 
@@ -47,7 +47,7 @@ type tester interface {
 
 func (s testerSpec) open(ctx context.Context, seed uint64) (tester, error) {
 	if s.variant == "" {
-		return openPackageTests(ctx, s.dir)
+		return openPackageTests(ctx, s)
 	}
 	p, err := subject.Load(ctx, subject.Options{Path: s.dir, Variant: s.variant})
 	if err != nil {
@@ -102,7 +102,7 @@ func (t *suiteTester) start(ctx context.Context, id int) (func(context.Context, 
 		return nil, nil, err
 	}
 	if t.redis != nil {
-		if err := t.redis.FlushAll(ctx).Err(); err != nil {
+		if err := flushRedis(ctx, t.redis); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -115,6 +115,20 @@ func (t *suiteTester) start(ctx context.Context, id int) (func(context.Context, 
 		return suite.Run(ctx, c)
 	}
 	return run, func() { _ = suite.Close() }, nil // a mutant may fail to close
+}
+
+// flushRedis deletes all keys. It waits for a script that an earlier mutant left looping, which
+// ends at the limit in switch.go.txt.
+func flushRedis(ctx context.Context, c *redis.Client) error {
+	for {
+		err := c.FlushAll(ctx).Err()
+		if !redis.HasErrorPrefix(err, "BUSY") && !os.IsTimeout(err) {
+			return err
+		}
+		if err := wait.For(ctx, time.Second); err != nil {
+			return err
+		}
+	}
 }
 
 func (t *suiteTester) takeReached(ctx context.Context) (ids []int, err error) {
@@ -163,47 +177,4 @@ func (p isolated) OpenLinked(ctx context.Context, namespace string) (kit.Process
 
 func (p isolated) StartHost(ctx context.Context, namespace string, req store.ClaimRequest) (kit.Host, error) {
 	return p.Plugin.StartHost(ctx, cmp.Or(namespace, p.namespace), req)
-}
-
-// packageTester runs the tests of a package, each as one check.
-type packageTester struct {
-	switchDir
-	dir, binary string
-	tests       []kit.Check
-}
-
-func openPackageTests(ctx context.Context, dir string) (tester, error) {
-	tmp, err := os.MkdirTemp("", "mutate")
-	if err != nil {
-		return nil, err
-	}
-	t := &packageTester{switchDir: switchDir(tmp), dir: dir, binary: filepath.Join(tmp, "tests")}
-	out, err := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-o", t.binary, "./"+dir).CombinedOutput()
-	if err == nil {
-		out, err = exec.CommandContext(ctx, t.binary, "-test.list=^Test").CombinedOutput()
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("building the tests of %s: %w\n%s", dir, err, out), t.Close())
-	}
-	for name := range strings.FieldsSeq(string(out)) {
-		t.tests = append(t.tests, kit.Check{ID: name})
-	}
-	return t, nil
-}
-
-func (t *packageTester) checks() []kit.Check { return t.tests }
-func (t *packageTester) Close() error        { return os.RemoveAll(string(t.switchDir)) }
-
-func (t *packageTester) start(_ context.Context, id int) (func(context.Context, kit.Check) kit.Result, func(), error) {
-	return t.run, func() {}, t.activate(id)
-}
-
-// run reports every failure as inconclusive, because an exit code does not distinguish a timeout.
-func (t *packageTester) run(ctx context.Context, c kit.Check) kit.Result {
-	cmd := exec.CommandContext(ctx, t.binary, "-test.short", "-test.failfast", "-test.run=^"+c.ID+"$")
-	cmd.Dir = t.dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return kit.Result{Check: c, Outcome: kit.Fail, Inconclusive: true, Reason: fmt.Sprintf("%v: %s", err, bytes.TrimSpace(out))}
-	}
-	return kit.Result{Check: c, Outcome: kit.Pass}
 }

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -52,6 +53,7 @@ func TestGuideCanBeFollowed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	template = slices.DeleteFunc(template, func(file string) bool { return filepath.Base(file) == "sqlite_test.go" }) // not part of the template
 	if len(created) != len(template) {
 		t.Errorf("the guide creates the files %q; the template has %q", baseNames(created), baseNames(template))
 	}
