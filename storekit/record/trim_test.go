@@ -264,3 +264,26 @@ func TestHistoryOfLastYear(t *testing.T) {
 		t.Error("the run is not in the history")
 	}
 }
+
+// A replay that believed that it had the oldest runs would trim buffered runs in their place.
+func TestCellClaimsNoOldestRunsThatItLacks(t *testing.T) {
+	w := newWorld(t, kindConfirmer)
+	w.complete(noon, flushRecords-1, 100)
+	if mustWin(t, w.b, newClaim("j", noon+100)); w.storedCell().Ask.Oldest != 0 {
+		t.Errorf("the cell claims to have the %d oldest runs", w.storedCell().Ask.Oldest)
+	}
+}
+
+func TestStepTrimsLimitedRuns(t *testing.T) {
+	w := newWorld(t, kindSteps)
+	w.complete(noon, maxTrimRuns+10, 1000)
+	q := newClaim("j", noon+1000)
+	q.HistorySize = 1
+	token := mustWin(t, w.b, q).Token
+	if n := len(w.slots()); n != 11 {
+		t.Errorf("after the grant, the history has %d attempts; want 11", n)
+	}
+	if mustFinish(t, w.b, q, token); len(w.slots()) != 1 {
+		t.Errorf("after the finish, the history has the slots %d", w.slots())
+	}
+}
