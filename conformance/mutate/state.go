@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log"
 	"maps"
 	"os"
 	"regexp"
@@ -68,6 +69,12 @@ func loadState(path string, b build, changed *regexp.Regexp) (*state, error) {
 	}
 	if s.Build == b {
 		return s, nil
+	}
+	if changed == nil && len(s.Results) > 0 { // the results may have taken hours
+		if err := os.WriteFile(path+".old", text, 0o644); err != nil {
+			return nil, err
+		}
+		log.Printf("the code or the checks have changed, so the campaign starts again; to continue instead, rename %s.old to %[1]s and pass -changed", path)
 	}
 	maps.DeleteFunc(s.Baselines, func(check string, _ baseline) bool {
 		return s.Build.Mutants != b.Mutants || changed == nil || changed.MatchString(check)

@@ -218,8 +218,9 @@ func TestScriptOfIDMPTrimsOnlyOldAndDamagedRecords(t *testing.T) {
 func TestScriptOfStreamReportsFailedAppend(t *testing.T) {
 	j := newScriptJob(t, options{"strategy": strategyStreamID})
 	j.clock.set(5000)
-	if a, err := j.b.Claim(bg, j.request(-1000)); err == nil { // stream IDs cannot be negative
-		t.Errorf("got %+v, %v; want an error", a, err)
+	r := j.b.ClaimBatch(bg, []store.ClaimRequest{j.request(-1000), j.request(1000)}) // stream IDs cannot be negative
+	if r[0].Err == nil || !strings.Contains(r[0].Err.Error(), "Invalid stream ID") || r[1].Answer.Verdict != store.VerdictWon {
+		t.Errorf("got %+v; want the server's error for the first claim only", r)
 	}
 }
 
@@ -277,4 +278,71 @@ func TestScriptKeepsOnlyLongRunBeyondLimits(t *testing.T) {
 	finish()
 	j.runAt(noon + 20*minuteMS)
 	mustClaim(t, j.b, j.request(noon), store.VerdictFinished)
+}
+
+// Jobs reads the last run from the field "last", which must show that a refused claim closed the run.
+func TestScriptReportsEndOfExhaustedRun(t *testing.T) {
+	j := newScriptJob(t, nil)
+	q := j.request(noon)
+	q.MaxAttempts = 1
+	mustClaim(t, j.b, q, store.VerdictWon)
+	j.clock.add(time.Minute)
+	q.ID, q.After = store.NewClaimID(), 1
+	mustClaim(t, j.b, q, store.VerdictExhausted)
+	if words := strings.Fields(j.field("last")); words[3] != "0" {
+		t.Errorf("the ended run is stored as open: %q", words)
+	}
+}
+
+// Without a control record, the script receives the job's hash in its place. Fields that a later
+// version adds must neither keep the job nor be deleted.
+func TestScriptPrunesWithoutControlRecord(t *testing.T) {
+	j := newScriptJob(t, nil)
+	j.runAt(noon)
+	j.do("hset", j.keys[0], "version", 2, "value", "later")
+	j.clock.add(time.Hour)
+	wantKept(t, j.b, store.PruneRequest{Before: j.clock.now, Jobs: []store.PruneJob{{Job: "j"}}}, 0)
+	if j.field("state") != "" || j.field("value") != "later" {
+		t.Errorf("the job's hash is %v", j.admin.HGetAll(bg, j.keys[0]).Val())
+	}
+}
+
+// A permission is checked before the first command that needs it, so that nothing is half done, and
+// the error names the remedy.
+func TestScriptChecksEachPermissionFirst(t *testing.T) {
+	p := startServer(t)
+	admin, o := driver(t, p.url()), options{"addrs": p.addr(), "callTimeout": "20s"}
+	service := open(t, o)
+	job := retire(t, service, "old")
+	const all = "on >password ~* +@all"
+	tool := open(t, o.with(createUser(t, admin, "tool", all)))
+	restrict := func(rules ...string) {
+		if err := admin.ACLSetUser(bg, "tool", slices.Concat([]string{"clearselectors", "+@all"}, rules)...).Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, rules := range [][]string{{"-hdel", "(+hdel ~*:job:*)"}, {"-hdel", "(+hdel ~*:control:*)"}} {
+		restrict(rules...)
+		_, err := tool.Prune(bg, pruneRequest(t, admin, job))
+		wantClass(t, err, store.ErrNotApplied, "ACL SETUSER")
+		wantKeysOf(t, admin, service, job)
+	}
+	restrict("-hmget")
+	wantClass(t, getError(tool, job.Record.Key), store.ErrUnsupported, "+hmget")
+}
+
+func TestScriptTreatsRenamedCommandAsDenied(t *testing.T) {
+	p := startServer(t, "--rename-command", "HDEL", "HDEL-RENAMED")
+	driver(t, p.url()).HSet(bg, newKeyspace("default").meta(), "format", 1, "strategy", strategyLease, "memory", "for ever")
+	b := open(t, options{"addrs": p.addr(), "callTimeout": "20s", "create": false})
+	_, err := b.Prune(bg, store.PruneRequest{Before: 1, Jobs: []store.PruneJob{{Job: "j"}}})
+	wantClass(t, err, store.ErrNotApplied, "may not run HDEL")
+}
+
+// The entry that creates the stream must not count as a claim when the stream is trimmed.
+func TestScriptOfIDMPLeavesOnlyClaimsInStream(t *testing.T) {
+	j := newScriptJob(t, options{"strategy": strategyIDMP})
+	if j.runAt(noon); j.admin.XLen(bg, j.keys[2]).Val() != 1 {
+		t.Errorf("the stream holds %v", j.admin.XRange(bg, j.keys[2], "-", "+").Val())
+	}
 }
