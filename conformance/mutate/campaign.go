@@ -18,16 +18,20 @@ import (
 const (
 	maxParallelChecks = 6 // checks mostly wait
 	maxTries          = 3 // of a check that is inconclusive on the original code
+	// briefBudget is spent on a mutant that is listed as harmless. It exposes an entry that is plainly
+	// wrong, whereas all checks would take minutes.
+	briefBudget = time.Second
 )
 
 // campaign tries mutants and records the results.
 type campaign struct {
 	all     []mutant // by id - 1
 	seed    uint64
-	workers int            // per group
-	testers *regexp.Regexp // selects the testers by name
-	checks  *regexp.Regexp // selects the checks by id
-	budget  time.Duration  // per mutant and tester in this run; 0 means no limit
+	workers int             // per group
+	testers *regexp.Regexp  // selects the testers by name
+	checks  *regexp.Regexp  // selects the checks by id
+	budget  time.Duration   // per mutant and tester in this run; 0 means no limit
+	brief   map[string]bool // keys of the mutants that get only briefBudget
 	state   *state
 }
 
@@ -81,7 +85,7 @@ func (c *campaign) runTester(ctx context.Context, name string, t tester, queue <
 	for m := range queue {
 		start, r := time.Now(), c.state.result(m.key)
 		trials := slices.DeleteFunc(c.plan(name, t.checks(), m), func(t trial) bool { return slices.Contains(r.Tried, name+" "+t.check.ID) })
-		batch := c.selectTrials(trials)
+		batch := c.selectTrials(m, trials)
 		killer, err := findKiller(ctx, t, m.id, batch)
 		if err = cmp.Or(ctx.Err(), err); errors.Is(err, errUndecided) {
 			log.Printf("%s: %s: %v", name, m.key, err)
@@ -155,10 +159,14 @@ type trial struct {
 func (t trial) timeout() time.Duration { return 10*time.Second + 8*t.took }
 
 // selectTrials returns the first selected trials that fit in the budget together.
-func (c *campaign) selectTrials(trials []trial) (batch []trial) {
+func (c *campaign) selectTrials(m mutant, trials []trial) (batch []trial) {
+	budget := c.budget
+	if c.brief[m.key] {
+		budget = briefBudget
+	}
 	var spent time.Duration
 	for _, t := range trials {
-		if c.checks.MatchString(t.check.ID) && (c.budget == 0 || spent+t.took <= c.budget) {
+		if c.checks.MatchString(t.check.ID) && (budget == 0 || spent+t.took <= budget) {
 			batch, spent = append(batch, t), spent+t.took
 		}
 	}

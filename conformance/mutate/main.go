@@ -48,7 +48,7 @@ func main() {
 		o.changed, err = regexp.Compile(text)
 		return err
 	})
-	flag.BoolVar(&o.harmless, "harmless", false, "also try the mutants that are listed as harmless")
+	flag.BoolVar(&o.harmless, "harmless", false, "try all checks on the mutants that are listed as harmless, instead of only the most promising ones")
 	flag.BoolVar(&o.list, "list", false, "print the keys of the selected mutants, and run nothing")
 	flag.Parse()
 	if flag.NArg() > 0 || o.sample < 1 || o.sample > 100 || o.budget < 0 || o.workers < 1 {
@@ -84,8 +84,6 @@ func run(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
-	// A survivor runs every check that reaches it, which takes minutes.
-	tried := slices.DeleteFunc(slices.Clone(selected), func(m mutant) bool { return listed[m.key] && !o.harmless })
 	tmp, err := os.MkdirTemp("", "mutate")
 	if err != nil {
 		return err
@@ -96,6 +94,9 @@ func run(ctx context.Context, o options) error {
 		return err
 	}
 	c := &campaign{all: all, seed: o.seed, budget: o.budget, testers: o.testers, checks: o.checks, workers: o.workers}
+	if !o.harmless {
+		c.brief = listed
+	}
 	if c.state, err = loadState(stateFile, build, o.changed); err != nil {
 		return err
 	}
@@ -104,7 +105,7 @@ func run(ctx context.Context, o options) error {
 	var wg sync.WaitGroup
 	for i, g := range groups {
 		wg.Go(func() {
-			if errs[i] = c.runGroup(ctx, g, tried); errs[i] != nil {
+			if errs[i] = c.runGroup(ctx, g, selected); errs[i] != nil {
 				log.Print(errs[i])
 			}
 		})

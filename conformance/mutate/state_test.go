@@ -43,7 +43,11 @@ func TestStateKeepsOnlyWhatAnEditLeftValid(t *testing.T) {
 func TestBudgetSkipsChecksThatDoNotFit(t *testing.T) {
 	trials := []trial{{kit.Check{ID: "a"}, time.Second}, {kit.Check{ID: "b"}, time.Minute}, {kit.Check{ID: "c"}, time.Second}, {kit.Check{ID: "d"}, time.Second}}
 	c := &campaign{checks: regexp.MustCompile("[abd]"), budget: 2 * time.Second}
-	if got := c.selectTrials(trials); len(got) != 2 || got[0].check.ID != "a" || got[1].check.ID != "d" {
+	if got := c.selectTrials(mutant{}, trials); len(got) != 2 || got[0].check.ID != "a" || got[1].check.ID != "d" {
 		t.Errorf("got %v; want a and d", got)
+	}
+	c.budget, c.brief = 0, map[string]bool{"harmless": true}
+	if brief, all := c.selectTrials(mutant{key: "harmless"}, trials), c.selectTrials(mutant{}, trials); len(brief) != 1 || len(all) != 3 {
+		t.Errorf("without a budget, got %v for a harmless mutant and %v for another", brief, all)
 	}
 }
