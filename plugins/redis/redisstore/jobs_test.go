@@ -128,7 +128,7 @@ func TestAllJobsNeedScan(t *testing.T) {
 }
 
 // Measures the server's cost of listing 10,000 jobs in pages, and compares reading one job with a
-// lost claim. docs/reference/benchmarks.md lists the figures; the limit here is several times higher.
+// lost claim. The limit is several times the measured cost.
 func TestManyJobs(t *testing.T) {
 	o := fresh(t)
 	b, c := open(t, o), driver(t, o["url"].(string))
