@@ -110,6 +110,30 @@ func TestScriptReportsEachDamagedField(t *testing.T) {
 	}
 }
 
+func TestScriptOfClaimAndPruneReportDamage(t *testing.T) {
+	for _, c := range []struct {
+		field, value string
+		prune        bool
+	}{
+		{"pause", "nonsense", false},
+		{"state", "1 1 100 =f nonsense", false},
+		{"state", "1 1 100 =f 1 0 0 0 0 =s nonsense", false},
+		{"pause", "nonsense", true},
+		{"state", "nonsense", true},
+	} {
+		j := newScriptJob(t, nil)
+		j.runAt(noon)
+		j.do("hset", j.keys[0], c.field, c.value)
+		var err error
+		if c.prune {
+			_, err = j.b.Prune(bg, store.PruneRequest{Before: noon, Jobs: []store.PruneJob{{Job: "j"}}})
+		} else {
+			_, err = j.b.Claim(bg, j.request(noon+1))
+		}
+		wantClass(t, err, store.ErrNotApplied, "DAMAGED", "field "+c.field)
+	}
+}
+
 func TestScriptReadsIncompleteControlRecordAsDamaged(t *testing.T) {
 	j := newScriptJob(t, nil)
 	for key, fields := range map[string][]any{"a": {"version", 2}, "b": {"value", "{}"}, "c": {"value", "{}", "version", strings.Repeat("1", 17)}} {
@@ -194,7 +218,7 @@ func TestScriptOfIDMPDetectsEachChangedSetting(t *testing.T) {
 }
 
 func TestScriptRemembersSlotWithoutItsRecord(t *testing.T) {
-	for _, strategy := range []string{strategyIDMP, strategyStreamID} {
+	for _, strategy := range []string{strategyStreamID, strategyIDMP} { // a server without IDMP skips the rest
 		j := newScriptJob(t, options{"strategy": strategy})
 		j.runAt(noon)
 		j.do("del", j.keys[1])
