@@ -66,7 +66,8 @@ func TestOnlyMissingStoreIsReportedAsMissing(t *testing.T) {
 
 func TestOpenWaitsForWriter(t *testing.T) {
 	path, writer := prepare(t, `CREATE TABLE other (x); BEGIN IMMEDIATE`)
-	time.AfterFunc(100*time.Millisecond, func() { writer.Exec(`COMMIT`) })
+	// COMMIT would need an exclusive lock, and fail if open is reading at that moment.
+	time.AfterFunc(100*time.Millisecond, func() { writer.Exec(`ROLLBACK`) })
 	if _, err := openFile(t, path, true); err != nil {
 		t.Error(err)
 	}
