@@ -67,6 +67,8 @@ func (c *claimOnlyChecker) claim(q store.ClaimRequest, got store.ClaimAnswer) st
 		return ""
 	case got.Verdict == store.VerdictFinished && q.After > 0:
 		return ""
+	case got.Verdict == store.VerdictFinished && got.Status == 0 && c.mayBeTrimmed() && q.Slot < c.slots()[c.minHistorySize]:
+		return "" // below a trimmed run, the store cannot know which slots it granted
 	case got.Verdict == store.VerdictEarly && c.hasClock && allowed.Near(q.Slot-got.Now, rules.MS(got.By)): // the store may have a limit below MaxEarly
 		return ""
 	case !c.hasClock && (got.Verdict == store.VerdictLate || got.Verdict == store.VerdictEarly): // by a clock that no response reports
