@@ -48,8 +48,8 @@ func (c *connection) exec(text string, args ...any) error {
 func (c *connection) close() error { return errors.Join(c.Close(), c.db.Close()) }
 
 // prepareFile verifies that the file is writable, switches it to WAL mode and creates missing
-// tables.
-func prepareFile(conn *connection) error {
+// tables. It creates a missing store only if create is true.
+func prepareFile(conn *connection, create bool) error {
 	// Check the format first: a file with a newer format must not be modified, and the journal mode
 	// is stored in the file.
 	format, err := readFormat(conn)
@@ -62,6 +62,8 @@ func prepareFile(conn *connection) error {
 		if err := conn.exec("UPDATE anarchon_meta SET value = value WHERE key = ''"); err != nil {
 			return wrap("write", err)
 		}
+	} else if !create {
+		return errVanished
 	}
 	// With a write-ahead log readers and the writer don't wait for each other.
 	if err := expectPragma(conn, "journal_mode = WAL", "wal"); err != nil {

@@ -16,6 +16,9 @@ type guard interface {
 	lock(begin func() error, rollback func()) error
 	// check returns an error if it is not safe to commit the current transaction.
 	check() error
+	// overwritten reports whether another database was copied over the file, as cp does. It can miss
+	// such a copy. Unlike the other methods, it is safe for concurrent use.
+	overwritten() bool
 	// unlock follows the transaction.
 	unlock()
 	// close ends the protection and calls disconnect, which closes the last connection, in the
@@ -30,6 +33,7 @@ type noGuard []string
 
 func (noGuard) lock(begin func() error, _ func()) error { return begin() }
 func (noGuard) check() error                            { return nil }
+func (noGuard) overwritten() bool                       { return false }
 func (noGuard) unlock()                                 {}
 func (noGuard) close(disconnect func() error) error     { return disconnect() }
 func (g noGuard) warnings() []string                    { return g }

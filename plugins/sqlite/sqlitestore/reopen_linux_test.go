@@ -29,16 +29,17 @@ func TestRunningAgreesWithNewlyOpened(t *testing.T) {
 		change  func(path, backup string) error
 		refusal string // part of both errors; empty if the store is usable
 		kept    bool   // the earlier claim is still in the store
+		gone    bool   // only a start creates the store again
 	}{
-		{name: "all files deleted", change: func(path, _ string) error { return removeFiles(path, "", "-wal", "-shm") }},
-		{name: "directory replaced", change: func(path, backup string) error {
+		{name: "all files deleted", gone: true, change: func(path, _ string) error { return removeFiles(path, "", "-wal", "-shm") }},
+		{name: "directory replaced", gone: true, change: func(path, backup string) error {
 			return errors.Join(os.Rename(filepath.Dir(path), backup+".old"), os.Mkdir(filepath.Dir(path), 0o700))
 		}},
 		{name: "backup restored", change: func(path, backup string) error {
 			return errors.Join(removeFiles(path, "-wal", "-shm"), os.Rename(backup, path))
 		}},
 		{name: "shared memory deleted", kept: true, change: func(path, _ string) error { return removeFiles(path, "-shm") }},
-		{name: "database deleted", refusal: "is gone", change: func(path, _ string) error { return os.Remove(path) }},
+		{name: "database deleted", gone: true, refusal: "is gone", change: func(path, _ string) error { return os.Remove(path) }},
 		{name: "database replaced", refusal: "was replaced", change: func(path, backup string) error { return os.Rename(backup, path) }},
 	} {
 		for _, first := range []string{"running", "new"} {
@@ -58,6 +59,11 @@ func TestRunningAgreesWithNewlyOpened(t *testing.T) {
 					if err := removeFiles(set.path, "-wal", "-shm"); err != nil { // as the errors advise
 						t.Fatal(err)
 					}
+				}
+
+				if c.gone && first == "running" {
+					checkWaits(t, b, errVanished.Error())
+					open(t, set)
 				}
 
 				verdict := store.VerdictWon
@@ -87,6 +93,12 @@ func checkBothRefuse(t *testing.T, running *Backend, want string) {
 	if got := claimElsewhere(t, running.path, "j"); !strings.Contains(got, want) || !strings.Contains(got, store.ErrUnavailable.Error()) {
 		t.Errorf("the new backend printed %q; want an unavailable store and %q", got, want)
 	}
+	checkWaits(t, running, want)
+}
+
+// checkWaits checks that writes and reads are not applied, with an error that contains want.
+func checkWaits(t *testing.T, running *Backend, want string) {
+	t.Helper()
 	_, claimErr := running.Claim(t.Context(), raceClaim("j", startSlot, "a"))
 	_, readErr := running.Unfinished(t.Context(), store.UnfinishedRequest{})
 	for _, err := range []error{claimErr, readErr} {
@@ -146,6 +158,7 @@ func TestReopenIsRetried(t *testing.T) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
+	open(t, set)
 	mustClaim(t, b, q, store.VerdictWon)
 }
 

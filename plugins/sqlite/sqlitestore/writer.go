@@ -91,7 +91,7 @@ func (w *writer) ensureReady() error {
 	if w.step != nil {
 		return nil
 	}
-	err := prepareFile(w.conn)
+	err := prepareFile(w.conn, !w.started)
 	if err == nil && w.guard == nil {
 		w.guard, err = newGuard(w.location.path)
 	}
@@ -116,15 +116,14 @@ func (w *writer) guardIfOpen() (err error) {
 	return err
 }
 
-// connect opens the connection. The first call creates the file, unless create is false. The
+// connect opens the connection. At a start it creates the file, unless create is false. The
 // contents are not modified until prepareFile.
 func (w *writer) connect() (err error) {
+	if err := w.files.check(w.location.path); err != nil {
+		return err
+	}
 	mode := "rw"
-	if w.file != nil {
-		if err := w.files.check(w.location.path); err != nil {
-			return err
-		}
-	} else if !w.noCreate {
+	if !w.started && !w.noCreate {
 		mode = "rwc"
 	}
 	if w.conn, err = connect(&w.location, "mode="+mode+"&_synchronous=FULL"); err != nil {
