@@ -140,7 +140,7 @@ func (c *connector) selectPrimary(ctx context.Context) error {
 		c.log.Error("several MySQL hosts accept writes", "using", h.addr, "error", conflict)
 	}
 	next := nextRecord(h, hosts, known)
-	if c.cfg.Bool("create") {
+	if c.cfg.Bool("create") && !c.restore.isWaiting() {
 		ctx, cancel := context.WithTimeout(ctx, c.cfg.Duration("connectTimeout"))
 		defer cancel()
 		if err := h.writeRecord(ctx, quote(c.cfg.String("table")), next); err != nil && !tableUnavailable(err) {

@@ -13,27 +13,17 @@ const monitorInterval = 15 * time.Second
 // a serverless database awake. It is well above the 10 s between the scheduler's default polls.
 const monitorIdleTimeout = 25 * time.Second
 
-// recreateDelay is the time before a missing table is created again. A dump drops the table and
-// immediately creates it, and would fail if the plugin created it in between.
-const recreateDelay = time.Second
-
-// monitor detects changes that cause no error on an open connection, and replaces a lost table.
+// monitor detects changes that cause no error on an open connection.
 type monitor struct {
 	table    *table
-	prepare  func(context.Context) (*server, error) // calls inspectAndCreate
-	missing  chan struct{}                          // holds a value after a call found no table
-	semiSync bool                                   // semi-synchronous replication was enabled at the start
-	fellBack bool                                   // replication was asynchronous at the last check
+	semiSync bool // semi-synchronous replication was enabled at the start
+	fellBack bool // replication was asynchronous at the last check
 }
 
 // startMonitor starts a monitor for the server s, which runs until t's connector stops.
-func startMonitor(t *table, s *server, prepare func(context.Context) (*server, error)) *monitor {
-	m := &monitor{
-		table: t, prepare: prepare, missing: make(chan struct{}, 1),
-		semiSync: s.semiSync("enabled") == "ON", fellBack: s.semiSync("status") != "ON",
-	}
+func startMonitor(t *table, s *server) {
+	m := &monitor{table: t, semiSync: s.semiSync("enabled") == "ON", fellBack: s.semiSync("status") != "ON"}
 	t.connector.background.Go(func() { m.run(t.connector.life) })
-	return m
 }
 
 func (m *monitor) run(ctx context.Context) {
@@ -49,8 +39,6 @@ func (m *monitor) run(ctx context.Context) {
 			} else {
 				m.suspend()
 			}
-		case <-m.missing:
-			m.recreateTable(ctx)
 		}
 	}
 }
@@ -61,30 +49,6 @@ func (m *monitor) suspend() {
 	if !m.table.borrowed {
 		m.table.connector.requireCheck()
 		m.table.pool.Reset()
-	}
-}
-
-// reportMissingTable schedules recreateTable. It does not block.
-func (m *monitor) reportMissingTable() {
-	select {
-	case m.missing <- struct{}{}:
-	default:
-	}
-}
-
-// recreateTable creates the table if a newly opened plugin would. It ignores errors, because the
-// next call reports the missing table and causes another try.
-func (m *monitor) recreateTable(ctx context.Context) {
-	select {
-	case <-ctx.Done():
-		return
-	case <-time.After(recreateDelay):
-	}
-	ctx, cancel := context.WithTimeout(ctx, monitorInterval)
-	defer cancel()
-	if s, err := m.prepare(ctx); err == nil && s.engine == "" {
-		m.table.connector.log.Warn("the MySQL table was missing and has been created again: pauses and history are lost, and recent slots may run again", "table", m.table.name)
-		m.check(ctx) // records the primary in the new table
 	}
 }
 

@@ -30,7 +30,7 @@ var Plugin = record.Plugin{
 		[]storekit.Option{
 			{
 				Name: "table", Type: storekit.TypeString, Default: defaultTable,
-				Help: "The table's name. A missing table is created if the user has the CREATE privilege. Change the name to keep several stores in one database.",
+				Help: "The table's name. A missing table is created at startup if the user has the CREATE privilege. Change the name to keep several stores in one database.",
 			},
 			{
 				Name: "poolSize", Type: storekit.TypeInt, Default: "6", Min: new(int64(2)), Max: new(int64(1000)),
@@ -42,7 +42,7 @@ var Plugin = record.Plugin{
 			},
 			{
 				Name: "create", Type: storekit.TypeBool, Default: "true",
-				Help: "Create the table if it is missing. Set to false in programs that only read.",
+				Help: "Create the table at startup if it is missing. Set to false in programs that only read.",
 			},
 		},
 	),
