@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -54,14 +55,35 @@ func TestNoServer(t *testing.T) {
 }
 
 // A server at its connection limit sends an error and closes the connection. The backend must
-// report that error, although the driver alone would see only EOF.
+// report that error, although the driver alone would see only EOF, and StartWithoutStore must wait.
 func TestServerWithoutConnections(t *testing.T) {
 	p := startServer(t, "--maxclients", "1")
 	only := driver(t, p.url()) // uses the only available connection
 	if err := only.Ping(t.Context()).Err(); err != nil {
 		testerr.Fatal(t, err)
 	}
-	mustRefuse(t, options{"addrs": p.addr()}, store.ErrNotApplied, "maxclients")
+	mustRefuse(t, options{"addrs": p.addr()}, store.ErrUnavailable, "maxclients")
+
+	var plugins []*storekit.Client
+	for _, spec := range []storekit.Plugin{
+		{InProcess: New, Config: options{"addrs": p.addr()}},
+		{InProcess: FromClient(newServiceClient(t, redis.Options{Addr: p.addr()}))},
+		{InProcess: FromClient(newServiceClient(t, redis.Options{Addr: p.addr(), DB: 1}))}, // the driver sends SELECT
+	} {
+		spec.StartWithoutStore, spec.Logger = true, discard()
+		plugin, err := storekit.Open(t.Context(), spec)
+		if err != nil {
+			testerr.Fatal(t, err)
+		}
+		defer plugin.Close()
+		plugins = append(plugins, plugin)
+	}
+	if err := only.ConfigSet(t.Context(), "maxclients", "100").Err(); err != nil {
+		testerr.Fatal(t, err)
+	}
+	for _, plugin := range plugins {
+		await.Answer(t, plugin.Claim, claimNow("a"))
+	}
 }
 
 func TestPasswords(t *testing.T) {
