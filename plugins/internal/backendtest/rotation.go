@@ -43,7 +43,7 @@ func (s Secret) Change(secret string) {
 }
 
 // NoSlotIsLost checks that a job on s runs both of its two slots. Between the slots it calls
-// rotate, which must change the password and close the connections that used the old password.
+// rotate, which must change the login and make the old one unusable.
 func NoSlotIsLost(t testing.TB, s store.Store, rotate func()) {
 	t.Helper()
 	first := time.Now().Add(time.Second).Truncate(time.Second).Add(time.Second)

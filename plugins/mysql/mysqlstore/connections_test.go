@@ -170,7 +170,7 @@ func TestTimeoutKeepsConnection(t *testing.T) {
 				b = mustStart(t, with(o, "url", l.url))
 			} else {
 				db := serviceDB(t, l.url)
-				db.SetMaxOpenConns(2) // a timeout interrupts a call on the service's only connection
+				db.SetMaxOpenConns(2) // the backend never keeps the only connection
 				db.SetMaxIdleConns(2)
 				b = mustStartOn(t, db, o)
 			}
@@ -256,6 +256,24 @@ func TestFromDBRenewsWhilePoolIsExhausted(t *testing.T) {
 	backendtest.MustClaim(t, b, q, store.VerdictWon)
 	await.Until(t, "the connection is returned after the lease", returned)
 	checkSession(t, db, before)
+}
+
+func TestFromDBResumesAfterSilentFailover(t *testing.T) {
+	t.Parallel()
+	o := freshOptions(t)
+	c, err := mysql.ParseDSN(o["url"].(string))
+	if err != nil {
+		t.Fatal(err)
+	}
+	backendtest.ResumesAfterSilentFailover(t, c.Addr, func(addr string) store.Store {
+		c.Addr = addr
+		db := serviceDB(t, c.FormatDSN())
+		db.SetMaxOpenConns(backendtest.IdleConnections)
+		db.SetMaxIdleConns(backendtest.IdleConnections)
+		b := mustStartOn(t, db, o)
+		exhaust(t, db)()
+		return b
+	})
 }
 
 // Package record splits a batch that waits a second for a lock. A wait for a connection must not count.

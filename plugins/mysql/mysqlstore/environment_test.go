@@ -43,6 +43,25 @@ func TestRotatedPassword(t *testing.T) {
 	}
 }
 
+// The sessions of a dropped user stay open, and lose their privileges.
+func TestRotatedUser(t *testing.T) {
+	t.Parallel()
+	o := freshOptions(t)
+	url, table := o["url"].(string), o["table"].(string)
+	a := newAdmin(t, url)
+	newUser := func(user string) string {
+		a.exec("CREATE USER " + user + " IDENTIFIED BY 'secret'")
+		a.exec("GRANT ALL ON " + table + " TO " + user)
+		return urlForUser(t, url, user, "secret")
+	}
+	defer a.exec("DROP USER IF EXISTS old" + table + ", new" + table)
+	file := backendtest.NewSecret(t, newUser("old"+table))
+	backendtest.NoSlotIsLost(t, backendtest.OpenPlugin(t, "mysql", with(o, "url", file.Option())), func() {
+		file.Change(newUser("new" + table))
+		a.exec("DROP USER old" + table)
+	})
+}
+
 // killConnections kills all connections of a user.
 func (a *admin) killConnections(user string) {
 	a.t.Helper()

@@ -3,7 +3,10 @@ package postgresstore
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +17,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -112,9 +116,20 @@ func TestFromPoolLeavesNoTransactionAfterCancellation(t *testing.T) {
 	}
 }
 
+// refuseExtraConnection makes a pool's hook refuse every connection beyond MaxConns.
+func refuseExtraConnection(c *pgxpool.Config) {
+	var opened atomic.Int32
+	c.BeforeConnect = func(context.Context, *pgx.ConnConfig) error {
+		if opened.Add(1) > c.MaxConns {
+			return errors.New("no room")
+		}
+		return nil
+	}
+}
+
 func TestFromPoolHeartbeatWaitsForExhaustedPool(t *testing.T) {
 	set := testSettings(t)
-	pool := servicePool(t, set.url, nil)
+	pool := servicePool(t, set.url, refuseExtraConnection)
 	b := openOn(t, pool, set)
 	q := claimOf("job", time.Now().UnixMilli())
 	q.Lease = time.Hour
@@ -131,6 +146,51 @@ func TestFromPoolHeartbeatWaitsForExhaustedPool(t *testing.T) {
 		t.Errorf("heartbeat: %v; want not applied because the pool is exhausted", err)
 	}
 	mustRenew(t, b.Backend, beat)
+}
+
+func TestFromPoolResumesAfterSilentFailover(t *testing.T) {
+	t.Parallel()
+	set := testSettings(t)
+	var target string
+	set.withURL(t, func(u *url.URL) { target = u.Host })
+	backendtest.ResumesAfterSilentFailover(t, target, func(addr string) store.Store {
+		pool := servicePool(t, set.withURL(t, func(u *url.URL) { u.Host = addr }).url, func(c *pgxpool.Config) {
+			c.MaxConns, c.MinConns = backendtest.IdleConnections, backendtest.IdleConnections
+			c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return true } // as after an idle second
+		})
+		b := openOn(t, pool, set)
+		await.Until(t, "the idle connections", func() bool { return pool.Stat().IdleConns() == backendtest.IdleConnections })
+		return b
+	})
+}
+
+// The host times out before the backend does, so only the log can name the pool.
+func TestFromPoolLogsExhaustedPool(t *testing.T) {
+	t.Parallel()
+	set := testSettings(t)
+	pool := servicePool(t, set.url, nil)
+	var log backendtest.Log
+	plugin, err := storekit.Open(t.Context(), storekit.Plugin{
+		InProcess: FromPool(pool), Config: map[string]any{"schema": set.schema}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+	})
+	if err != nil {
+		testerr.Fatal(t, err)
+	}
+	defer plugin.Close()
+	held, err := pool.Acquire(t.Context())
+	if err != nil {
+		testerr.Fatal(t, err)
+	}
+	defer held.Release()
+	const message = "the service's connection pool is exhausted"
+	for calls := 0; calls < 3 || !strings.Contains(log.String(), message) && calls < 1000; calls++ {
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		plugin.Unfinished(ctx, store.UnfinishedRequest{})
+		cancel()
+	}
+	if n := strings.Count(log.String(), message); n != 1 {
+		t.Errorf("the pool was named %d times; want once:\n%s", n, log.String())
+	}
 }
 
 func TestFromPoolRemovesNamespace(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
@@ -228,6 +229,51 @@ func TestFromPoolRenewsWhileHandlersExhaustThePool(t *testing.T) {
 	f.add(jobs, slot, lasting(0), standby) // takes over every run whose lease expires
 	f.wantEachRunOnce(jobs)
 	await.Until(t, "the connection to be returned", func() bool { return pool.Stat().AcquiredConns() == 0 })
+}
+
+func TestFromPoolLeavesEveryConnectionToHandlers(t *testing.T) {
+	t.Parallel()
+	const jobs = 3
+	f := newFleet(t, testSettings(t), core.Options{})
+	pool := servicePool(t, f.set.with(t, map[string]string{"application_name": f.set.schema}).url, func(c *pgxpool.Config) { c.MaxConns = jobs + 1 })
+	var holding sync.WaitGroup
+	holding.Add(jobs)
+	f.add(jobs, soon(), func(ctx context.Context, _ core.Run) error {
+		return pool.AcquireFunc(ctx, func(*pgxpool.Conn) error {
+			holding.Done()
+			holding.Wait()
+			return pool.Ping(ctx) // on a second connection
+		})
+	}, f.startOn(FromPool(pool), map[string]any{"schema": f.set.schema}))
+	f.wantEachRunOnce(jobs)
+	await.Until(t, "the extra connection to be closed", func() bool {
+		total, _ := f.connections()
+		return total == int(pool.Stat().TotalConns())
+	})
+}
+
+// Heartbeats that never stop queueing must leave turns to finishes on the only connection.
+func TestFromPoolFinishesBetweenHeartbeats(t *testing.T) {
+	t.Parallel()
+	set := testSettings(t)
+	pool := servicePool(t, set.url, refuseExtraConnection)
+	b := openOn(t, pool, set)
+	q := claimOf("job", time.Now().UnixMilli())
+	won := mustClaim(t, b, q, store.VerdictWon)
+	ctx, stop := context.WithCancel(t.Context())
+	var heartbeats atomic.Int64
+	var senders sync.WaitGroup
+	defer senders.Wait()
+	defer stop()
+	for range 8 {
+		senders.Go(func() {
+			for ; ctx.Err() == nil; heartbeats.Add(1) {
+				b.Heartbeat(ctx, store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Lease: q.Lease})
+			}
+		})
+	}
+	await.Until(t, "the heartbeats to queue", func() bool { return heartbeats.Load() > 20 })
+	mustFinish(t, b, store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Outcome: store.OutcomeSuccess}, true)
 }
 
 func TestServiceCanCloseItsPoolWhileRunsAreHeld(t *testing.T) {

@@ -160,6 +160,7 @@ func renewAndFinish(t *testing.T, b *Backend, known *sync.Map) {
 // claim connection waits for a lock.
 func TestHeartbeatsDontWaitForClaims(t *testing.T) {
 	set := testSettings(t)
+	set.callTimeout = 5 * time.Minute // the pool grows slowly on a busy machine
 	b := open(t, set)
 	a := newAdmin(t, set)
 	now := time.Now().UnixMilli()
@@ -201,6 +202,7 @@ func TestHeartbeatsDontWaitForClaims(t *testing.T) {
 // A heartbeat proceeds while finishes that wait for a lock occupy their connections.
 func TestHeartbeatsDontWaitForFinishes(t *testing.T) {
 	set := testSettings(t)
+	set.callTimeout = 5 * time.Minute // the pool grows slowly on a busy machine
 	b := open(t, set)
 	a := newAdmin(t, set)
 	now := time.Now().UnixMilli()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -89,4 +90,24 @@ func TestRotatedPassword(t *testing.T) {
 			jobs.Wait()
 		})
 	}
+}
+
+// The sessions of a dropped role stay open, and lose their privileges.
+func TestRotatedUser(t *testing.T) {
+	t.Parallel()
+	set := testSettings(t)
+	onlyWithPasswords(t, set)
+	a := newAdmin(t, set)
+	open(t, set) // creates the schema
+	old, next := set.schema+"-old", a.role()
+	a.exec(fmt.Sprintf("CREATE ROLE %s LOGIN PASSWORD '%s'", quoteName(old), testPassword))
+	urlOf := func(role string) string {
+		a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
+		return set.as(t, role).with(t, map[string]string{"default_query_exec_mode": "exec"}).url // as behind a pooler
+	}
+	file := backendtest.NewSecret(t, urlOf(old))
+	backendtest.NoSlotIsLost(t, backendtest.OpenPlugin(t, "postgres", map[string]any{"url": file.Option(), "schema": set.schema}), func() {
+		file.Change(urlOf(next))
+		a.exec("DROP OWNED BY " + quoteName(old) + "; DROP ROLE " + quoteName(old))
+	})
 }

@@ -97,7 +97,7 @@ func TestLostAnswer(t *testing.T) {
 // If the context ends while the call waits for a lock, the outcome is unknown.
 func TestCancelledCall(t *testing.T) {
 	set := testSettings(t)
-	set.poolSize = 1
+	set.poolSize, set.callTimeout = 1, 5*time.Second
 	b := open(t, set)
 	a := newAdmin(t, set)
 	q := claimOf("j", time.Now().UnixMilli())
@@ -133,7 +133,7 @@ func TestCancelledCall(t *testing.T) {
 	if err := <-answers; !errors.Is(err, store.ErrUnknown) {
 		t.Errorf("canceled while waiting for the lock: %v; want ErrUnknown", err)
 	}
-	// The statement continues until another call shows that the server responds. The driver then
+	// The statement continues until callTimeout, and does not hold up a finish. The driver then
 	// cancels it on the server, so it cannot take effect later.
 	mustFinish(t, b, store.FinishRequest{Job: "other", Slot: q.Slot, Token: 1, Outcome: store.OutcomeFailed}, false)
 	awaitBlocked(a, 0)

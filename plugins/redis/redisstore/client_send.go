@@ -98,14 +98,10 @@ func classifyScriptError(name string, err error, written bool) error {
 		return err
 	case written:
 		return errs.Unknown(name, err) // even a dial error may come from a hook's retry
-	case isPoolExhausted(err), err == context.DeadlineExceeded:
+	case errors.Is(err, redis.ErrPoolTimeout), errors.Is(err, redis.ErrPoolExhausted), err == context.DeadlineExceeded:
 		err = noConnectionError(err)
 	}
 	return errs.NotApplied(name, err)
-}
-
-func isPoolExhausted(err error) bool {
-	return errors.Is(err, redis.ErrPoolTimeout) || errors.Is(err, redis.ErrPoolExhausted)
 }
 
 func noConnectionError(err error) error {

@@ -16,6 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 )
 
@@ -232,6 +233,17 @@ func TestFromClientRenewsWhilePoolIsExhausted(t *testing.T) {
 	q.Lease = time.Second
 	mustClaim(t, b, q, store.VerdictWon)
 	await.Until(t, "the connection is returned after the lease", returned)
+}
+
+func TestFromClientResumesAfterSilentFailover(t *testing.T) {
+	t.Parallel()
+	o := fresh(t)
+	backendtest.ResumesAfterSilentFailover(t, driver(t, o["url"].(string)).Options().Addr, func(addr string) store.Store {
+		client := newServiceClient(t, redis.Options{Addr: addr, PoolSize: backendtest.IdleConnections, PoolTimeout: 100 * time.Millisecond})
+		b := openOnClient(t, client, options{"namespace": o["namespace"]})
+		exhaust(client)()
+		return b
+	})
 }
 
 func TestLastClientSurvivesWhenAllFailTogether(t *testing.T) {

@@ -1,0 +1,153 @@
+package connpool
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// lenderOf returns a lender without idle connections.
+func lenderOf(t *testing.T, size int) *Lender[int] {
+	return &Lender[int]{Pool: t, Size: size, Stats: func() (int, int) { return 0, 0 }}
+}
+
+const lease = 30 * time.Second
+
+func (f *fixture) claim(verdict store.Verdict) {
+	f.TrackClaims([]store.ClaimRequest{{Job: "j", Lease: lease}}, func() []store.Result[store.ClaimAnswer] {
+		f.wait(Bulk)
+		return []store.Result[store.ClaimAnswer]{{Answer: store.ClaimAnswer{Verdict: verdict, Token: 1}}}
+	})
+}
+
+func (f *fixture) heartbeat(renewed bool) {
+	f.TrackHeartbeats([]store.HeartbeatRequest{{Job: "j", Token: 1, Lease: lease}}, []store.Result[store.HeartbeatAnswer]{{Answer: store.HeartbeatAnswer{Renewed: renewed}}})
+}
+
+func TestBorrowedConnectionIsKeptOnlyWhileRunsAreHeld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, func(c *Config[int]) { c.Lender = lenderOf(t, 4) })
+		f.claim(store.VerdictRunning)
+		f.wantOpen("after a refusal", 0)
+		for name, end := range map[string]func(){
+			"a finish": func() {
+				f.TrackFinishes([]store.FinishRequest{{Job: "j", Token: 1}}, make([]store.Result[store.FinishAnswer], 1))
+			},
+			"a lost lease":               func() { f.heartbeat(false) },
+			"a lease without heartbeats": func() { time.Sleep(lease) },
+		} {
+			f.claim(store.VerdictWon)
+			for range 3 {
+				time.Sleep(lease - time.Second)
+				f.wantOpen("while the run is held", 1)
+				f.heartbeat(true)
+			}
+			end()
+			f.wantOpen("after "+name, 0)
+		}
+	})
+}
+
+func TestLendersLastConnectionIsNeverKept(t *testing.T) {
+	for size := 1; size <= 3; size++ {
+		synctest.Test(t, func(t *testing.T) {
+			kept := 0
+			for range 3 {
+				f := newFixture(t, func(c *Config[int]) { c.Lender = lenderOf(t, size) })
+				f.claim(store.VerdictWon)
+				kept += int(f.open.Load())
+			}
+			if kept != size-1 {
+				t.Errorf("three backends keep %d of %d connections; want %d", kept, size, size-1)
+			}
+		})
+	}
+}
+
+func TestKeptConnectionIsExchangedForExtraOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const extra = -1
+		var allowed, extraOpen atomic.Bool
+		var tries atomic.Int32
+		f := newFixture(t, func(c *Config[int]) {
+			c.Lender = lenderOf(t, 4)
+			c.Lender.OpenExtra = func(context.Context) (int, error) {
+				if tries.Add(1); !allowed.Load() {
+					return 0, errFull
+				}
+				extraOpen.Store(true)
+				return extra, nil
+			}
+			closeBorrowed := c.Close
+			c.Close = func(conn int) {
+				if conn == extra {
+					extraOpen.Store(false)
+				} else {
+					closeBorrowed(conn)
+				}
+			}
+		})
+		f.claim(store.VerdictWon)
+		time.Sleep(extraRetryDelay)
+		if f.wantOpen("while the server refuses", 1); tries.Load() != 1 {
+			t.Errorf("%d tries to open the extra connection; want 1", tries.Load())
+		}
+		allowed.Store(true)
+		time.Sleep(extraDelay)
+		f.wantOpen("beside the extra connection", 0)
+		f.room.Store(0)
+		f.wantWait(Heartbeat, 0)
+		if f.heartbeat(false); extraOpen.Load() {
+			t.Error("the extra connection is kept without a run")
+		}
+	})
+}
+
+func TestUnresponsiveIdleConnectionsAreProbedTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var idle atomic.Int32
+		idle.Store(20)
+		f := newFixture(t, func(c *Config[int]) {
+			c.Lender = lenderOf(t, 0)
+			c.Lender.Stats = func() (int, int) { return max(int(idle.Load()), 0), 0 }
+			open := c.Open
+			c.Open = func(ctx context.Context) (int, error) {
+				if idle.Add(-1) >= 0 {
+					<-ctx.Done()
+					return 0, ctx.Err()
+				}
+				return open(ctx)
+			}
+		})
+		f.wantWait(Bulk, 2*probeTimeout)
+	})
+}
+
+func TestExhaustedLenderIsLoggedOncePerEpisode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		var inUse atomic.Int32
+		f := newFixture(t, func(c *Config[int]) {
+			c.Lender = lenderOf(t, 4)
+			c.Lender.Log = slog.New(slog.NewTextHandler(&log, nil))
+			c.Lender.Stats = func() (int, int) { return 0, int(inUse.Load()) }
+		})
+		f.room.Store(0)
+		for _, n := range []int32{3, 4, 4, 4, 0, 4, 4} {
+			inUse.Store(n)
+			err := f.Do(t.Context(), Bulk, lasting(0))
+			if named := strings.Contains(err.Error(), "all 4 connections of the pool"); named != (n == 4) {
+				t.Errorf("with %d of 4 connections in use: %v", n, err)
+			}
+		}
+		if n := strings.Count(log.String(), "pool is exhausted"); n != 2 {
+			t.Errorf("two episodes were logged %d times:\n%s", n, &log)
+		}
+	})
+}
