@@ -19,10 +19,9 @@ import (
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
-// TestPgBouncer goes through PgBouncer, which gives each transaction another
-// server connection.
-func TestPgBouncer(t *testing.T) {
-	c := privateServer(t, "postgres-18")
+// startPooler starts PgBouncer in front of the server c.
+func startPooler(t *testing.T, c *containers.Container) *containers.Container {
+	t.Helper()
 	ip, err := c.IP(t.Context())
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -42,6 +41,14 @@ func TestPgBouncer(t *testing.T) {
 	if err := awaitServer(t.Context(), serverURL(pooler)); err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
+	return pooler
+}
+
+// TestPgBouncer goes through PgBouncer, which gives each transaction another
+// server connection.
+func TestPgBouncer(t *testing.T) {
+	c := privateServer(t, "postgres-18")
+	pooler := startPooler(t, c)
 	through := func(t *testing.T, database, query string) (direct, pooled settings) {
 		direct = settingsOn(t, serverURL(c)).withURL(t, func(u *url.URL) { u.Path = database })
 		return direct, direct.withURL(t, func(u *url.URL) { u.Host, u.RawQuery = pooler.Addr(), query })

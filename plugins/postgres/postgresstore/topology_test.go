@@ -124,7 +124,7 @@ func TestTopologies(t *testing.T) {
 	}
 	usable := func(step string) {
 		t.Helper()
-		shareServer(step+", running", running...) // first, because a new backend would set the schema up
+		shareServer(step+", running", running...)
 		fresh := open(t, set)
 		defer fresh.Close(t.Context())
 		shareServer(step, append([]*Backend{fresh}, running...)...)
@@ -186,6 +186,10 @@ func TestTopologies(t *testing.T) {
 	usable("pg_upgrade")
 
 	a.run("stop; create; start")
+	runningRefuse("empty server", "no longer exists")
+	if err := tryOpen(t, set); err != nil {
+		testerr.Fatal(t, err)
+	}
 	usable("empty server")
 }
 
@@ -222,40 +226,34 @@ func TestMonitorFollowsPrimary(t *testing.T) {
 	await.Until(t, "the guard has left the earlier server", func() bool { return g.primary() != earlier })
 }
 
-// After the schema is dropped, a running backend works again exactly if a newly opened one does.
+// A running backend does not create a dropped schema, and continues after a start has created it.
 func TestDroppedSchema(t *testing.T) {
 	set := testSettings(t)
 	a := newAdmin(t, set)
-	drop := func() { a.exec("DROP SCHEMA " + quoteName(set.schema) + " CASCADE") }
-	owner := open(t, set)
-	for name, call := range backendCalls(t.Context()) {
-		if err := call(owner); err != nil { // prepares the statement
-			testerr.Fatal(t, err)
-		}
-		drop()
-		if err := call(owner); err != nil {
-			testerr.Fatal(t, fmt.Errorf("%s after the drop: %w", name, err))
-		}
-	}
-
+	open(t, set)
 	role := a.role()
 	grant := func() { a.exec(sqlTemplates{set.schema, storeNow}.grants(role)) }
 	grant()
 	reader := set
 	reader.noCreate = true
-	for want, set := range map[string]settings{"GRANT CREATE ON DATABASE": set.as(t, role), "create=false": reader} {
-		b := open(t, set)
-		drop()
-		if err := tryOpen(t, set); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("opening: %v; want %q", err, want)
-		}
+	for _, test := range []struct {
+		set  settings
+		want string
+	}{{set, "restart an instance"}, {set.as(t, role), "anarchon store setup postgres"}, {reader, "create=false"}} {
+		b := open(t, test.set)
 		for name, call := range backendCalls(t.Context()) {
-			if err := call(b); !errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), want) {
-				t.Errorf("%s: %v; want ErrNotApplied and %q", name, err, want)
+			if err := call(b); err != nil { // prepares the statement
+				testerr.Fatal(t, err)
 			}
+			a.exec("DROP SCHEMA " + quoteName(set.schema) + " CASCADE")
+			if err := call(b); !errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), test.want) {
+				t.Errorf("%s: %v; want ErrNotApplied and %q", name, err, test.want)
+			}
+			if err := tryOpen(t, set); err != nil {
+				testerr.Fatal(t, err)
+			}
+			grant()
 		}
-		mustClaim(t, owner, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
-		grant()
 		exerciseAll(t, b, b)
 	}
 }
