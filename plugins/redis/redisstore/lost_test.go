@@ -216,7 +216,7 @@ func TestHeartbeatsDoNotWaitBehindClaims(t *testing.T) {
 	if !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("a claim without a free connection: %v; want ErrNotApplied", err)
 	} else {
-		wantWords(t, err.Error(), []string{"poolSize", "busy"})
+		wantWords(t, err.Error(), []string{"earlier calls are still using 1 connections", "overloaded server"})
 	}
 	h, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: a.Token, Lease: time.Minute})
 	if err != nil || !h.Renewed {
