@@ -99,12 +99,12 @@ func TestFromClientRefusesBadInput(t *testing.T) {
 		{cluster(redis.ClusterOptions{RouteRandomly: true}), nil, "from a replica"},
 		{single(redis.Options{ReadTimeout: -1}), nil, "set ContextTimeoutEnabled"},
 		{single(redis.Options{ReadTimeout: 100 * time.Millisecond}), options{"waitReplicas": 1}, "waitTimeout must be less"},
-		{good, options{"url": "redis://redis.invalid"}, "option url is set"},
-		{good, options{"addrs": []string{"redis.invalid:6379"}}, "option addrs is set"},
-		{good, options{"db": 0}, "option db is set"},
-		{good, options{"tls": true}, "option tls is set"},
-		{good, options{"poolSize": 4}, "option poolSize is set"},
-		{good, options{"dialTimeout": "2s"}, "option dialTimeout is set"},
+		{good, options{"url": "redis://redis.invalid"}, "remove url from"},
+		{good, options{"addrs": []string{"redis.invalid:6379"}}, "remove addrs from"},
+		{good, options{"db": 0}, "remove db from"},
+		{good, options{"tls": true}, "remove tls from"},
+		{good, options{"poolSize": 4}, "remove poolSize from"},
+		{good, options{"dialTimeout": "2s"}, "remove dialTimeout from"},
 	} {
 		_, err := storekit.Open(t.Context(), storekit.Plugin{InProcess: FromClient(c.client), Config: c.config, Logger: discard()})
 		requireClass(t, err, store.ErrInvalid, c.want)
