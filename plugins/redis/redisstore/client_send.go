@@ -21,7 +21,7 @@ func (c *borrowedConn) exec(ctx context.Context, to route, b *batch, which []int
 		copies[n].args = slices.Clone(calls[i].args)
 		cmds[n] = newCommand(ctx, &copies[n], evalsha)
 		if args := cmds[n].Args(); calls[i].script != nil {
-			guards[n] = &writeGuard{text: args[1].(string), batch: b}
+			guards[n] = &writeGuard{text: args[1].(string)}
 			args[1] = guards[n]
 		}
 	}
@@ -64,22 +64,16 @@ func (c *borrowedConn) exec(ctx context.Context, to route, b *batch, which []int
 // whether it did. With the service's client, an error alone does not show whether a script was sent:
 // a dialer, a limiter or a credentials provider may return any error, and a hook may retry.
 type writeGuard struct {
-	text  string
-	batch *batch
-	used  atomic.Bool
+	text string
+	used atomic.Bool
 }
 
 var errResend = errors.New("the client tried to send the command again; hooks must not repeat a command whose NoRetry method returns true")
-
-var errWithdrawn = errors.New("the caller gave up before the command was sent")
 
 // MarshalBinary is called by the driver when it writes the command to a connection.
 func (g *writeGuard) MarshalBinary() ([]byte, error) {
 	if g.used.Swap(true) {
 		return nil, errResend
-	}
-	if !g.batch.markWritten() {
-		return nil, errWithdrawn
 	}
 	return []byte(g.text), nil
 }
@@ -99,11 +93,7 @@ func classifyScriptError(name string, err error, written bool) error {
 	case written:
 		return errs.Unknown(name, err) // even a dial error may come from a hook's retry
 	case errors.Is(err, redis.ErrPoolTimeout), errors.Is(err, redis.ErrPoolExhausted), err == context.DeadlineExceeded:
-		err = noConnectionError(err)
+		err = fmt.Errorf("the client provided no connection: %w; if the server is reachable, raise the client's PipelinePoolSize or PoolSize", err)
 	}
 	return errs.NotApplied(name, err)
-}
-
-func noConnectionError(err error) error {
-	return fmt.Errorf("the client provided no connection: %w; if the server is reachable, raise the client's PipelinePoolSize or PoolSize", err)
 }

@@ -218,8 +218,29 @@ func TestFromClientClassifiesErrorsOfHooks(t *testing.T) {
 	}
 }
 
-// A call that was reported as not applied must not be sent later by a client that ignores its context.
-func TestFromClientNeverSendsAbandonedCall(t *testing.T) {
+// A call that was reported as not applied must not be sent later by a hook that kept its commands.
+func TestFromClientNeverSendsUnappliedCall(t *testing.T) {
+	server := startServer(t)
+	client := newServiceClient(t, redis.Options{Addr: server.addr()})
+	b := openOnClient(t, client, nil)
+	runOnce(t, b, "load the script")
+	before := executions(t, server.url())
+
+	var sendLate func() error
+	client.AddHook(pipelineHook(func(_ context.Context, cmds []redis.Cmder, next redis.ProcessPipelineHook) error {
+		sendLate = func() error { return next(bg, cmds) }
+		return errors.New("queued for later")
+	}))
+	_, err := b.Claim(t.Context(), claimNow("queued"))
+	requireClass(t, err, store.ErrNotApplied, "queued for later")
+	if err := sendLate(); err == nil {
+		t.Error("the client sent the commands after the call had returned; want an error")
+	}
+	awaitExecutions(t, server.url(), before, 0)
+}
+
+// A call that the client already has outlives its caller, so its outcome is unknown.
+func TestFromClientAbandonedCallIsUnknown(t *testing.T) {
 	server := startServer(t)
 	client := newServiceClient(t, redis.Options{Addr: server.addr()})
 	b := openOnClient(t, client, nil)
@@ -238,8 +259,8 @@ func TestFromClientNeverSendsAbandonedCall(t *testing.T) {
 	_, err := b.Claim(ctx, claimNow("abandoned"))
 	close(resume)
 	<-sent
-	requireClass(t, err, store.ErrNotApplied)
-	awaitExecutions(t, server.url(), before, 0)
+	requireClass(t, err, store.ErrUnknown)
+	awaitExecutions(t, server.url(), before, 1)
 }
 
 func TestFromClientHeartbeatWithExhaustedPool(t *testing.T) {
