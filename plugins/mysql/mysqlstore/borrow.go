@@ -158,7 +158,7 @@ func (t *borrowedTable) prepareSession(ctx context.Context, conn *sql.Conn) (res
 		return "", err
 	}
 	id := identity{UUID: found["server_uuid"].String, ServerID: found["server_id"].String, Host: found["hostname"].String + ":" + found["port"].String}
-	t.table.connector.logServerChange(&host{addr: "the service's pool", id: id})
+	t.connector.logServerChange(&host{addr: "the service's pool", id: id})
 	set, restore := profile.statements(found)
 	_, err = conn.ExecContext(ctx, set)
 	return restore, err
