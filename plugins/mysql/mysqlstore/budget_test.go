@@ -110,7 +110,7 @@ func newWriter(t testing.TB, o map[string]any) *writer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, _, err := open(t.Context(), cfg)
+	s, _, err := Plugin.Open(t.Context(), cfg)
 	if err != nil {
 		testerr.Fatal(t, err)
 	}

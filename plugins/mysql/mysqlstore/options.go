@@ -16,7 +16,7 @@ const Version = version.Number
 // Plugin is the backend. Prefer [New] to Plugin.New, which logs changes of server to
 // the default logger instead of the logger in its environment.
 var Plugin = record.Plugin{
-	Name: "mysql", Version: Version, Open: open,
+	Name: "mysql", Version: Version, Open: openWith(nil),
 	Options: slices.Concat(
 		[]storekit.Option{
 			{
@@ -53,9 +53,7 @@ const defaultTable = "anarchon"
 // New returns an unconfigured backend. It is a [storekit.Factory].
 func New(env storekit.Env) storekit.Backend {
 	p := Plugin
-	if env.Logger != nil {
-		p.Open = openWith(env.Logger)
-	}
+	p.Open = openWith(env.Logger)
 	return p.New(env)
 }
 

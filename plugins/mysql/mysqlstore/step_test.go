@@ -22,7 +22,7 @@ func openTable(t testing.TB, options map[string]any) *table {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, _, err := open(t.Context(), cfg)
+	s, _, err := Plugin.Open(t.Context(), cfg)
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
