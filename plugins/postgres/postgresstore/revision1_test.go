@@ -201,7 +201,7 @@ func TestRestoredOverLaterFunctions(t *testing.T) {
 	set := testSettings(t)
 	running := open(t, set)
 	a := newAdmin(t, set)
-	a.exec("DROP TABLE meta, job, attempt; DROP FUNCTION "+strings.Join(functionNames[:firstFunctions], ", "), pgx.QueryExecModeSimpleProtocol)
+	a.exec("DROP TABLE meta, job, attempt; DROP FUNCTION "+strings.Join(requiredFunctions(1), ", "), pgx.QueryExecModeSimpleProtocol)
 	a.exec(firstSchema(t, sqlTemplates{set.schema, storeNow}), pgx.QueryExecModeSimpleProtocol)
 	runOfAll(t, running, 2*minBulkItems, time.Now().UnixMilli(), 3, func(do func()) { do() })
 	if w := behindWarning(open(t, set)); w != "" {
