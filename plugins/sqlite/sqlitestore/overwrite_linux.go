@@ -24,7 +24,8 @@ func (g *ofdGuard) readCheckpointState() (checkpointState, error) {
 
 // overwritten relies on the fact that in WAL mode only a checkpoint writes to the database. It
 // misses a copy if a checkpoint has also run since the previous call. A new modification time alone
-// counts only if the log was deleted too, because start scripts often touch the file.
+// counts only if the log was deleted too, because start scripts often touch the file. Deleting the
+// -wal and -shm files and then touching the database therefore looks like an overwrite.
 func (g *ofdGuard) overwritten() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

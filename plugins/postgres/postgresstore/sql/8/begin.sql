@@ -25,6 +25,7 @@ BEGIN
     END IF;
     -- A restore adds the keys after the rows, and cannot add a key that a row of ours duplicates.
     -- Every function that writes calls this one first. missing_keys.sql lists the five keys.
+    -- This check only counts, so a unique index that someone has added can hide a missing key.
     IF (SELECT count(*) FROM pg_catalog.pg_index AS i
         WHERE i.indisunique AND i.indrelid IN ('$SCHEMA.attempt'::regclass, '$SCHEMA.control_record'::regclass, '$SCHEMA.job'::regclass, '$SCHEMA.meta'::regclass)) < 5
     THEN
