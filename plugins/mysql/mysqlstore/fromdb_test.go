@@ -60,10 +60,20 @@ func borrowedFixture(t *testing.T, parameters string) (*sql.DB, record.Store) {
 	return db, s
 }
 
+// showOn is [show] on any connection of db.
+func showOn(t *testing.T, db *sql.DB, what string) ([]map[string]string, error) {
+	conn, err := db.Conn(t.Context())
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	return show(t.Context(), conn, what)
+}
+
 // sessionOf returns the session variables that the backend may change.
 func sessionOf(t *testing.T, db *sql.DB) map[string]string {
 	t.Helper()
-	rows, err := show(t.Context(), db, "SESSION VARIABLES WHERE Variable_name RLIKE 'timeout|^sql_|^character_set|^collation|isolation|^completion|^autocommit|^max_join'")
+	rows, err := showOn(t, db, "SESSION VARIABLES WHERE Variable_name RLIKE 'timeout|^sql_|^character_set|^collation|isolation|^completion|^autocommit|^max_join'")
 	if err != nil || len(rows) < len(borrowedVariables) {
 		t.Fatalf("read %d variables: %v", len(rows), err)
 	}
