@@ -21,7 +21,7 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	}
 	check, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
-	if err := b.restoreNamespace(check, b.pools.polls, maxNamespaceAge); err != nil {
+	if err := b.ensureNamespace(check, b.pools.polls, maxNamespaceAge); err != nil {
 		return store.UnfinishedAnswer{}, err
 	}
 	open := map[string]bool{}
