@@ -2,6 +2,7 @@ package natsstore
 
 import (
 	"context"
+	"slices"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -17,11 +18,11 @@ func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.Fini
 func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
-	results := make([]store.Result[store.FinishAnswer], len(qs))
 	h, err := b.currentStreams(ctx)
 	if err != nil {
-		return allFailed(results, err)
+		return slices.Repeat([]store.Result[store.FinishAnswer]{{Err: err}}, len(qs))
 	}
+	results := make([]store.Result[store.FinishAnswer], len(qs))
 	all := make([]int, len(qs))
 	for i := range all {
 		all[i] = i

@@ -11,7 +11,6 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
@@ -132,12 +131,4 @@ func pollUntilResolved(ctx context.Context, left []int, poll func(left []int) (a
 		}
 		left = poll(left)
 	}
-}
-
-// allFailed sets the error of every result to err.
-func allFailed[A any](results []store.Result[A], err error) []store.Result[A] {
-	for i := range results {
-		results[i].Err = err
-	}
-	return results
 }

@@ -46,7 +46,7 @@ func newPublisher(t testing.TB, url string, pending int) *publisher {
 	t.Helper()
 	ch, p := driver(t, url), &publisher{queue: fresh(t, url)["namespace"].(string), pending: pending}
 	p.ch, p.queue = ch, LogName(p.queue)
-	if _, err := ch.QueueDeclare(p.queue, true, false, false, false, logArgs(settings{slotTTL: defaultSlotTTL, retentionMargin: time.Minute}.retention())); err != nil {
+	if _, err := ch.QueueDeclare(p.queue, true, false, false, false, logArgs(settings{slotTTL: 5 * time.Minute, retentionMargin: time.Minute}.retention())); err != nil {
 		testerr.Fatal(t, err)
 	}
 	if err := ch.Confirm(false); err != nil {

@@ -17,11 +17,7 @@ const Version = version.Number
 // Within a major version a format only grows.
 const Format = 1
 
-const (
-	defaultSlotTTL    = 5 * time.Minute
-	defaultHistoryTTL = 24 * time.Hour
-	maxHistoryTTL     = 30 * 24 * time.Hour
-)
+const maxHistoryTTL = 30 * 24 * time.Hour
 
 // Info returns the plugin's name, version and options. It does no I/O.
 func Info() storekit.Info {

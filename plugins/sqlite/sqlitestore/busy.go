@@ -33,9 +33,7 @@ func retryWhileBusy(ctx context.Context, timeout time.Duration, try func() error
 		if !isBusy(err) || left <= 0 {
 			return err
 		}
-		select {
-		case <-time.After(min(left, pause/2+rand.N(pause))):
-		case <-ctx.Done():
+		if wait.For(ctx, min(left, pause/2+rand.N(pause))) != nil {
 			return err
 		}
 	}

@@ -65,10 +65,6 @@ func (p *step) putControl(r store.ControlRecord) (written bool, err error) {
 	if r.Version == 0 {
 		statement = "insert_control"
 	}
-	result, err := p.sql[statement].Exec(p.namespace, []byte(r.Key), []byte(r.Value), r.Version)
-	if err != nil {
-		return false, err
-	}
-	n, err := result.RowsAffected()
+	n, err := p.countChanges(statement, p.namespace, []byte(r.Key), []byte(r.Value), r.Version)
 	return n == 1, err
 }
