@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/internal/storecall"
 	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
@@ -41,7 +42,7 @@ func (r *registrar) registerNamespace(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
 	defer cancel()
-	at, err := awaitStoreCall(ctx, func() (int64, error) { return operator.RegisterNamespace(ctx, r.store) })
+	at, err := storecall.Await(ctx, func() (int64, error) { return operator.RegisterNamespace(ctx, r.store) })
 	if err != nil {
 		r.namespaceRetryAt = time.Now().Add(namespaceRetryDelay)
 		return

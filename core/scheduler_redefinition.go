@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/internal/storecall"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/operator"
 )
@@ -35,7 +36,7 @@ func (r *registrar) announceRedefinition(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
 	defer cancel()
-	_, err := awaitStoreCall(ctx, func() (struct{}, error) { return struct{}{}, operator.AnnounceRedefinition(ctx, r.store) })
+	_, err := storecall.Await(ctx, func() (struct{}, error) { return struct{}{}, operator.AnnounceRedefinition(ctx, r.store) })
 	if err == nil {
 		r.mustAnnounce, r.announceDelay = false, 0
 		return

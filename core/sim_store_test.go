@@ -191,7 +191,7 @@ func (s *simStore) history(job string, limit int) (store.HistoryAnswer, error) {
 
 // jobs serves a jobs query as the driver does, with the control records.
 func (s *simStore) jobs(names ...string) jobsResult {
-	r, err := readJobs(s.model, simContext, store.JobsRequest{Jobs: names})
+	r, err := readJobs(simContext, s.model, store.JobsRequest{Jobs: names})
 	if err != nil {
 		s.w.fail(ruleValid, s.w.now, "", 0, "jobs query: %v", err)
 	}
