@@ -181,3 +181,18 @@ type unregisteredStore struct {
 	store.Store
 	store.JobsRecaller
 }
+
+func TestRaisingCatchUpRunsAMissedSlot(t *testing.T) {
+	inControlWorld(t, func(t *testing.T, w *world) {
+		job := w.daily(2)
+		w.runBetween(time.Hour, time.Hour+time.Minute, w.st, job)
+		at(3*time.Hour + time.Minute)
+		in := w.deploy(w.st, job)
+		time.Sleep(time.Minute)
+		w.wantHistory("job", "")
+		job.Timing.CatchUp = 8 * time.Hour
+		ok(t, in.Sync("", []core.Job{job}))
+		time.Sleep(10 * time.Second)
+		w.wantHistory("job", "2h0m0s/1 success")
+	})
+}

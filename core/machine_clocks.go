@@ -89,7 +89,7 @@ func (m *machine) advanceClaimDeadlines(now instant) {
 	for _, name := range m.jobNames() {
 		for _, p := range m.jobs[name].runStates() {
 			if c, isClaim := p.(*claim); isClaim && c.state != claimInFlight && c.deadline != never {
-				m.runTimers.SetIfEarlier(c, now.mono+max(int64(elapsed(c.deadline, now.ms())), 0))
+				m.wakeClaim(now, c, max(elapsed(c.deadline, now.ms()), 0))
 			}
 		}
 	}

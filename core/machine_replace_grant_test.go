@@ -17,9 +17,8 @@ func TestGrantBetweenRemoveAndAdd(t *testing.T) {
 		addAfter  time.Duration
 		want      []string
 	}{
-		"lease":                      {nil, 1500 * time.Millisecond, []string{"job new 1m0s"}},
-		"claim-only":                 {&model.ClaimOnly{}, 1500 * time.Millisecond, []string{"job new 1m0s"}},
-		"claim-only, added too late": {&model.ClaimOnly{}, 3 * time.Second, nil},
+		"lease":      {nil, 1500 * time.Millisecond, []string{"job new 1m0s"}},
+		"claim-only": {&model.ClaimOnly{}, 1500 * time.Millisecond, nil}, // the store cannot grant the slot again
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

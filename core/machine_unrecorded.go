@@ -66,19 +66,6 @@ func (m *machine) flushResults(now instant, j *job) {
 	}
 }
 
-// holdForResults reports whether c must wait until the job's results are recorded, and if so, sends
-// the results.
-func (m *machine) holdForResults(now instant, c *claim) bool {
-	unrecorded := c.job.unrecordedAttempts()
-	if len(unrecorded) == 0 || !m.hasLeases() || c.ignoresResults {
-		return false
-	}
-	c.state, c.lastErr = claimAwaitingFinish, unrecorded[0].finishErr
-	m.retryClaimAfter(now, c, maxSleep) // the timer only enforces the deadline
-	m.flushResults(now, c.job)
-	return true
-}
-
 // resumeHeldClaims continues the claims that waited for a's finish, which has ended or failed.
 // After a failure they keep waiting, with two exceptions. If the store serves reads, the failure
 // may concern only this result, which must not block the job. A manual claim has a caller that

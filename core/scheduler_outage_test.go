@@ -54,6 +54,88 @@ func TestOutageRepeatsNoHealthyRun(t *testing.T) {
 	}
 }
 
+// The new instance knows neither the runs nor when their leases expired.
+func TestInstanceThatStartsDuringAnOutageSparesHealthyRuns(t *testing.T) {
+	const jobs = 20
+	for _, back := range []time.Duration{5 * time.Minute, 10*time.Minute - time.Second} { // long before the next slot, and just before it
+		for _, maxAttempts := range []int{1, 3} {
+			inControlWorld(t, func(t *testing.T, w *world) {
+				at(59 * time.Minute)
+				job := core.Job{Name: "job", Schedule: core.Every(10 * time.Minute), Handler: w.working(15 * time.Minute), Timing: core.Timing{MaxAttempts: maxAttempts, CatchUp: core.Disabled}}
+				specs := copiesOf(job, jobs)
+				holder := w.start(core.Options{}, specs...)
+				at(time.Hour + back - time.Minute)
+				holder.link.set(cut)
+				time.Sleep(30 * time.Second)
+				newcomer := w.start(core.Options{})
+				newcomer.link.set(cut)
+				for _, j := range specs {
+					ok(t, newcomer.Add(j))
+				}
+				at(time.Hour + back)
+				newcomer.link.set(whole)
+				time.Sleep(5 * time.Second) // a call that hangs delays the holder
+				holder.link.set(whole)
+				at(time.Hour + 16*time.Minute)
+				for _, j := range specs {
+					w.wantHistory(j.Name, "1h0m0s/1 success")
+				}
+			})
+		}
+	}
+}
+
+func TestRunNowAfterAnOutageWaitsForTheHolder(t *testing.T) {
+	for _, crash := range []bool{false, true} {
+		for _, onHolder := range []bool{false, !crash} {
+			inControlWorld(t, func(t *testing.T, w *world) {
+				at(59 * time.Minute)
+				job := hourly(w.working(10 * time.Minute))
+				holder := w.start(core.Options{}, job)
+				at(time.Hour + time.Minute)
+				other := w.start(core.Options{}, job)
+				at(time.Hour + 2*time.Minute)
+				setFault([]*instance{holder, other}, cut)
+				at(time.Hour + 3*time.Minute)
+				other.link.set(whole)
+				if crash {
+					holder.kill()
+					ok(t, other.RunNow(t.Context(), "job", 0, kim))
+					w.wantHistory("job", "1h0m0s/1 interrupted, 1h3m0s/1 running")
+					return
+				}
+				holder.link.setFor(cut, "heartbeat")
+				holder.link.set(whole)
+				time.AfterFunc(5*time.Second, func() { holder.link.setFor(whole) })
+				if onHolder {
+					other = holder
+				}
+				wantError(t, other.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "already running")
+				w.wantHistory("job", "1h0m0s/1 running")
+			})
+		}
+	}
+}
+
+// The claim of a slot that the run has overlapped reaches its deadline during the holder's grace.
+func TestOverlappedSlotClosesNoRunAfterAnOutage(t *testing.T) {
+	inControlWorld(t, func(t *testing.T, w *world) {
+		at(time.Hour - 10*time.Second)
+		job := core.Job{Name: "job", Schedule: core.Every(time.Minute), Handler: w.working(170 * time.Second), Timing: core.Timing{CatchUp: core.Disabled}}
+		holder := w.start(core.Options{}, job)
+		at(time.Hour + 10*time.Second)
+		other := w.start(core.Options{}, job)
+		at(time.Hour + 55*time.Second)
+		setFault([]*instance{holder, other}, cut)
+		at(time.Hour + 113*time.Second)
+		other.link.set(whole)
+		time.Sleep(8 * time.Second)
+		holder.link.set(whole)
+		at(time.Hour + 175*time.Second)
+		w.wantHistory("job", "1h0m0s/1 success")
+	})
+}
+
 // interceptedStore calls before ahead of every call, and fails the call if before returns an error.
 type interceptedStore struct {
 	*model.Store
