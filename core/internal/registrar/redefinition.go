@@ -1,4 +1,4 @@
-package core
+package registrar
 
 import (
 	"context"
@@ -30,7 +30,7 @@ const (
 // announceRedefinition updates the namespace record if this instance has replaced a definition. After
 // an error it backs off, because a damaged or unwritable record can stay so. With Options.IdlePoll, the
 // retry waits for an idle poll, so that it does not wake the store.
-func (r *registrar) announceRedefinition(ctx context.Context) {
+func (r *Registrar) announceRedefinition(ctx context.Context) {
 	if !r.mustAnnounce || ctx.Err() != nil {
 		return
 	}
@@ -42,28 +42,18 @@ func (r *registrar) announceRedefinition(ctx context.Context) {
 		return
 	}
 	r.announceDelay = min(max(2*r.announceDelay, namespaceRetryDelay), registerInterval)
-	r.announceAt = nextIdlePoll(time.Now().Add(r.announceDelay), r.opts.IdlePoll)
-}
-
-// compareRedefinition wakes the registrar if the latest read of the namespace record shows a new
-// announcement.
-func (d *driver) compareRedefinition() {
-	if at := d.m.control.RedefinedAt(); d.namespace.redefinedAt.Swap(at) != at {
-		d.wakeRegistrar()
-	}
+	r.announceAt = r.host.NextPoll(time.Now().Add(r.announceDelay))
 }
 
 // advanceRefresh moves the next refresh forward if there is a new announcement. That includes this
 // instance's own, because instances of earlier releases replace definitions without announcing it.
-func (r *registrar) advanceRefresh() {
-	at := r.namespace.redefinedAt.Load()
+func (r *Registrar) advanceRefresh() {
+	at := r.redefinedAt.Load()
 	if at == r.seenRedefinedAt {
 		return
 	}
 	r.seenRedefinedAt = at
-	r.mu.Lock()
-	delay := redefineDelay - rand.N(redefineDelay/6) + time.Duration(len(r.added)/registerBatch)*redefineDelayPerBatch
-	r.mu.Unlock()
+	delay := redefineDelay - rand.N(redefineDelay/6) + time.Duration(r.host.JobCount()/registerBatch)*redefineDelayPerBatch
 	age, sinceRefresh := max(time.Since(store.Time(at)), 0), time.Since(r.refreshedAt)
 	if age-sinceRefresh >= delay { // the last refresh was late enough
 		return
@@ -75,8 +65,8 @@ func (r *registrar) advanceRefresh() {
 
 // recordShutdown protects the first slot of each changed schedule, in case another version has
 // registered its schedule since this instance's last refresh.
-func (r *registrar) recordShutdown(ctx context.Context) {
-	r.queue = slices.Collect(maps.Values(r.rescheduled))
+func (r *Registrar) recordShutdown(ctx context.Context) {
+	r.queue = slices.Collect(maps.Keys(r.rescheduled))
 	for len(r.queue) > 0 && r.registerQueue(ctx, operator.RecordShutdown) == nil {
 		// The queue now holds the jobs whose records another writer changed first.
 	}

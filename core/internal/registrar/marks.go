@@ -1,4 +1,4 @@
-package core
+package registrar
 
 import (
 	"context"
@@ -18,38 +18,25 @@ const (
 	followMaxDelay = 10 * time.Minute
 )
 
-// signalPause wakes followMarks if the latest read of the namespace record shows an active pause.
-func (d *driver) signalPause() {
-	if d.m.control.IsPaused("") {
-		select {
-		case d.pauseSignal <- struct{}{}:
-		default:
-		}
-	}
-}
-
 // followMarks updates the namespace pause after a tool without control records has resumed jobs,
 // until ctx is done. It calls the store only after a read that showed the namespace as paused.
 // An error only lengthens the delay, because the next read leads here again.
-func (s *Scheduler) followMarks(ctx context.Context) {
-	follower := operator.MarkFollower{Operator: s.operator(By{})}
+func (r *Registrar) followMarks(ctx context.Context) {
+	follower := operator.MarkFollower{Operator: r.operator}
 	for failures := 0; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.pauseSignal:
+		case <-r.pauseSignal:
 		}
-		s.mu.Lock()
-		jobs := len(s.added)
-		s.mu.Unlock()
 		call, cancel := context.WithTimeout(ctx, followTimeout)
-		ended, err := follower.Follow(call, jobs)
+		ended, err := follower.Follow(call, r.host.JobCount())
 		cancel()
 		if failures++; err == nil {
 			failures = 0
 		}
 		if ended != (store.Pause{}) {
-			s.warn("ended the namespace's pause, because an older tool has resumed the jobs: " + strconv.Quote(ended.String()))
+			r.host.Warn("ended the namespace's pause, because an older tool has resumed the jobs: " + strconv.Quote(ended.String()))
 		}
 		if wait.For(ctx, wait.Jitter(wait.Backoff(followMinDelay, followMaxDelay, failures))) != nil {
 			return
