@@ -40,7 +40,7 @@ func TestBorrowedConnectionIsKeptOnlyWhileRunsAreHeld(t *testing.T) {
 				f.TrackFinishes([]store.FinishRequest{{Job: "j", Token: 1}}, make([]store.Result[store.FinishAnswer], 1))
 			},
 			"a lost lease":               func() { f.heartbeat(false) },
-			"a lease without heartbeats": func() { time.Sleep(lease) },
+			"a lease without heartbeats": func() { time.Sleep(lease + time.Second) },
 		} {
 			f.claim(store.VerdictWon)
 			for range 3 {

@@ -57,7 +57,7 @@ func createRevision1(t testing.TB, set settings) *admin {
 func openFirst(t testing.TB, set settings, change ...func(*Backend)) *Backend {
 	t.Helper()
 	b := open(t, set, change...)
-	b.schema.Store(&schema{sql: sqlTemplates{set.schema, b.now}.statements(1), outdated: true, isFirstRevision: true, inspectedAt: time.Now().Add(24 * time.Hour)})
+	b.schema.Store(&schema{sql: sqlTemplates{set.schema, b.now}.statements(1), outdatedReason: "create=false prevents the upgrade", revision: 1, inspectedAt: time.Now().Add(24 * time.Hour)})
 	return b
 }
 
@@ -232,8 +232,8 @@ func TestRestoredBackup(t *testing.T) {
 		createRevision1(t, set)
 		grant()
 		exerciseAll(t, test.b, test.b)
-		if got := test.b.schema.Load().outdated; got != test.behind {
-			t.Errorf("instance %s: schema.outdated = %v", test.name, got)
+		if got := test.b.schema.Load().outdatedReason != ""; got != test.behind {
+			t.Errorf("instance %s: schema is outdated: %v", test.name, got)
 		}
 	}
 }
