@@ -1,9 +1,9 @@
 package core
 
 import (
-	"fmt"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/internal/monitor"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -14,25 +14,11 @@ type clockState struct {
 	expectedTick int64 // monotonic time at which the driver should call tick; 0 if not set
 	// the longest stall reported so far
 	longestStall time.Duration
-	skew         skewLevel // the level reported so far
-	// nonzero while the skew is so large that the store rejects claims
-	skewErr     clockError
-	futureToken int64         // highest token seen ahead of the store's clock; suppresses repeated StoreClockBack events
-	storeOffset time.Duration // store clock − local clock, the smallest magnitude that is certain
+	skew         monitor.Skew
+	futureToken  int64 // highest token seen ahead of the store's clock; suppresses repeated StoreClockBack events
 }
 
-type skewLevel uint8
-
-const (
-	skewNone skewLevel = iota
-	skewSmall
-	skewSevere
-)
-
-const (
-	jumpBound = time.Second // a smaller change is treated as drift
-	skewBound = time.Second
-)
+const jumpBound = time.Second // a smaller change is treated as drift
 
 // observeClocks detects a jump of the wall clock relative to the monotonic clock. Every input calls
 // it.
@@ -48,10 +34,8 @@ func (m *machine) observeClocks(now instant) {
 }
 
 func (m *machine) handleClockJump(now instant, by time.Duration) {
-	c := &m.clocks
 	m.emitEvent(ClockJump{By: by})
-	c.skewErr = 0 // the jump may have corrected the clock; the next response will show
-	c.storeOffset = 0
+	m.clocks.skew.Reset() // the jump may have corrected the clock; the next response will show
 	if by < 0 {
 		m.rescheduleAll(now)
 	} else {
@@ -113,69 +97,20 @@ func (m *machine) detectStall(now instant) {
 }
 
 // recordSkew compares the store's clock with the local clock. The store read its clock at some time
-// between sent and now, which gives a lower and an upper bound for the skew. Only the skew that is
-// certain is reported.
+// between sent and now, which gives a lower and an upper bound for the skew.
 func (m *machine) recordSkew(now, sent instant, storeNow int64) {
-	low := elapsed(storeNow, now.ms()+1)
-	high := elapsed(storeNow, sent.ms()-1)
-	var by time.Duration
-	switch {
-	case low > 0:
-		by = low
-	case high < 0:
-		by = high
+	low, high := elapsed(storeNow, now.ms()+1), elapsed(storeNow, sent.ms()-1)
+	if report, severe := m.clocks.skew.Record(low, high, m.shortestMaxLate(), maxEarlyCap); report {
+		m.emitEvent(ClockSkew{By: m.clocks.skew.Offset, Severe: severe})
 	}
-	m.clocks.storeOffset = by
-	level := skewNone
-	switch {
-	case by.Abs() > m.shortestMaxLate():
-		level = skewSevere
-	case by.Abs() > skewBound:
-		level = skewSmall
-	}
-	c := &m.clocks
-	if level > c.skew {
-		c.skew = level
-		m.emitEvent(ClockSkew{By: by, Severe: level == skewSevere})
-	}
-	switch {
-	case m.skewBlocksClaims(by):
-		c.skewErr = clockError(by)
-	case !m.skewBlocksClaims(low) && !m.skewBlocksClaims(high):
-		c.skewErr = 0
-	}
-	// Allow a new report only when the skew is definitely small. Otherwise a skew near the
-	// threshold, or one hidden by a slow response, would be reported repeatedly.
-	if max(low.Abs(), high.Abs()) < skewBound/2 {
-		c.skew = skewNone
-	}
-}
-
-// skewBlocksClaims reports whether the store rejects first attempts when its clock is ahead of the
-// local clock by the given duration (behind, if negative).
-func (m *machine) skewBlocksClaims(by time.Duration) bool {
-	maxLate := m.shortestMaxLate()
-	return by > maxLate+store.LateTolerance || -by > max(maxLate, maxEarlyCap)
-}
-
-// clockError reports a skew (store clock − local clock) so large that the store grants this
-// instance no runs. The zero value means no error.
-type clockError time.Duration
-
-func (e clockError) Error() string {
-	by, direction, refused := time.Duration(e), "behind", "late"
-	if by < 0 {
-		by, direction, refused = -by, "ahead of", "early"
-	}
-	return fmt.Sprintf("this instance's clock is %s %s the store's, so its claims are too %s; synchronize the clocks", store.FormatDuration(by.Round(time.Second)), direction, refused)
 }
 
 // healthError returns why this instance cannot run due jobs, or nil.
 func (m *machine) healthError() error {
-	if err := m.health.err(); err != nil || m.clocks.skewErr == 0 {
+	if err := m.health.Err(); err != nil || m.clocks.skew.Err == 0 {
 		return err
 	}
-	return m.clocks.skewErr
+	return m.clocks.skew.Err
 }
 
 // detectStoreClockBack emits StoreClockBack if a grant's token is far ahead of the store's clock. A

@@ -20,7 +20,7 @@ func (m *machine) skipIdleSweep(now instant) {
 // isIdle reports whether nothing on this instance depends on the next sweep.
 func (m *machine) isIdle() bool {
 	switch {
-	case m.recall.sweepRequested || m.recall.tries > 0 || m.health.inOutage || m.healthError() != nil:
+	case m.recall.sweepRequested || m.recall.tries > 0 || m.health.InOutage || m.healthError() != nil:
 		return false
 	case m.pending > 0 || len(m.handlers) > 0 || m.control.HasOpenRequest():
 		return false

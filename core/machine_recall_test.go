@@ -89,7 +89,7 @@ func TestRecallThatTimesOut(t *testing.T) {
 			return actions[slices.IndexFunc(actions, func(a action) bool { return a.kind == doRecall })].timeout
 		}
 		var timeouts []time.Duration
-		for !m.health.inOutage && len(timeouts) < 10 {
+		for !m.health.InOutage && len(timeouts) < 10 {
 			timeout := nextRecall()
 			timeouts = append(timeouts, timeout)
 			if c.othersAnswered {

@@ -54,11 +54,11 @@ func (m *machine) abandonClaim(now instant, c *claim) {
 	case c.state == claimAtCapacity:
 		reason = SkipCapacity
 	case c.state == claimAwaitingCheck:
-		c.lastErr = cmp.Or(c.lastErr, m.health.err(), errSlotUnchecked)
+		c.lastErr = cmp.Or(c.lastErr, m.health.Err(), errSlotUnchecked)
 	case c.state == claimAwaitingHolder:
 		c.lastErr = cmp.Or(c.lastErr, errHolderAwaited)
 	case c.state == claimAwaitingControl:
-		c.lastErr = cmp.Or(m.health.control.err, c.lastErr, errControlUnread)
+		c.lastErr = cmp.Or(m.health.Control.Err, c.lastErr, errControlUnread)
 	case c.state == claimQueued: // takes precedence over an earlier Early verdict
 		c.lastErr = cmp.Or(c.lastErr, errClaimQueueFull)
 	case c.early:

@@ -71,8 +71,8 @@ func (m *machine) flushResults(now instant, j *job) {
 // may concern only this result, which must not block the job. A manual claim has a caller that
 // expects a prompt error.
 func (m *machine) resumeHeldClaims(now instant, a *attempt) {
-	reads := &m.health.reads
-	servesReads := reads.err == nil && a.finishSent.mono >= reads.recoveredAt
+	reads := &m.health.Reads
+	servesReads := reads.Err == nil && a.finishSent.mono >= reads.RecoveredAt
 	for _, p := range slices.Clone(a.job.runStates()) {
 		c, isClaim := p.(*claim)
 		if isClaim && !c.ended && c.state == claimAwaitingFinish && (a.ended || servesReads || c.manual != nil) {

@@ -139,7 +139,10 @@ func tryMutant(t *testing.T, binary string, i int) *caught {
 		run = "^(TestScripts|TestSimulation|TestSimulationCases|TestIdlePollReadsPauseBeforeSlot)$"
 	}
 	cmd := exec.CommandContext(t.Context(), binary, "-test.run="+run, "-test.timeout=8m",
-		fmt.Sprintf("-sim.seeds=%d", seeds), "-sim.hours=6", fmt.Sprintf("-mutant.on=%d", i), fmt.Sprintf("-mutant.controller=%d", i))
+		fmt.Sprintf("-sim.seeds=%d", seeds), "-sim.hours=6", fmt.Sprintf("-mutant.on=%d", i))
+	for _, pkg := range mutatedPackages {
+		cmd.Args = append(cmd.Args, fmt.Sprintf("-mutant.%s=%d", pkg, i))
+	}
 	if i < len(mutants) && slices.Contains(controlRules, mutants[i].by) {
 		cmd.Args = append(cmd.Args, "-sim.control", "-sim.seeds=640") // 128 of these seeds have operator control
 	}
@@ -188,7 +191,9 @@ func buildMutants(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
-	addControllerSwitch(t, dir, replaced)
+	for _, pkg := range mutatedPackages {
+		addSwitch(t, dir, pkg, replaced)
+	}
 	overlay, err := json.Marshal(map[string]any{"Replace": replaced})
 	if err != nil {
 		t.Fatal(err)
@@ -203,14 +208,17 @@ func buildMutants(t *testing.T) string {
 	return binary
 }
 
-// addControllerSwitch adds a file with the flag that enables a mutant of package controller.
-func addControllerSwitch(t *testing.T, dir string, replaced map[string]string) {
-	const source = `package controller; import "flag"; var mutantOn = flag.Int("mutant.controller", -1, "")`
-	absolute, err := filepath.Abs("internal/controller/mutant.go")
+// mutatedPackages are the packages below core/internal that have mutants.
+var mutatedPackages = []string{"controller", "monitor"}
+
+// addSwitch adds a file with the flag that enables a mutant of one of the mutatedPackages.
+func addSwitch(t *testing.T, dir, pkg string, replaced map[string]string) {
+	source := fmt.Sprintf(`package %s; import "flag"; var mutantOn = flag.Int("mutant.%[1]s", -1, "")`, pkg)
+	absolute, err := filepath.Abs(filepath.Join("internal", pkg, "mutant.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	replaced[absolute] = filepath.Join(dir, "mutant.go")
+	replaced[absolute] = filepath.Join(dir, pkg+"_mutant.go")
 	if err := os.WriteFile(replaced[absolute], []byte(source), 0o644); err != nil {
 		t.Fatal(err)
 	}

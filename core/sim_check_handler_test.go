@@ -146,7 +146,7 @@ func (p *simProcess) checkUnrecorded(e *Unrecorded) {
 // checkResultsFirst verifies that a claim is not sent while a result of its job is unrecorded,
 // unless the store serves reads or the claim is manual.
 func (p *simProcess) checkResultsFirst(c *claim) {
-	if p.w.plan.kind != store.KindLease || c.manual != nil || p.m.health.reads.err == nil || p.node.resumed == p.w.now {
+	if p.w.plan.kind != store.KindLease || c.manual != nil || p.m.health.Reads.Err == nil || p.node.resumed == p.w.now {
 		return // after a stall, a later input of the same step may have failed a read
 	}
 	for _, s := range c.job.runStates() {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/internal/monitor"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -136,9 +137,9 @@ func (p *simProcess) checkSkew() {
 		return // a claim-only instance sends no recalls, so it may not see the store's clock
 	}
 	switch by := p.node.skew().Abs(); {
-	case by < skewBound/2-100*time.Millisecond:
+	case by < monitor.SkewBound/2-100*time.Millisecond:
 		p.checks.skewReported = false
-	case by > skewBound+100*time.Millisecond && !p.checks.skewReported:
+	case by > monitor.SkewBound+100*time.Millisecond && !p.checks.skewReported:
 		p.w.fail(ruleSkew, since, "", 0, "%s, healthy since %s, has not reported that the store's clock differs by %v", p.name, simClock(since), p.node.skew())
 	}
 }

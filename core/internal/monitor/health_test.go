@@ -1,4 +1,4 @@
-package core
+package monitor
 
 import (
 	"errors"
@@ -11,7 +11,7 @@ import (
 // Each cause of an outage is reported once, so that the first error does not hide a later one that
 // prolongs the outage.
 func TestEachOutageCauseIsReportedOnce(t *testing.T) {
-	var h healthState
+	var h Health
 	for _, c := range []struct {
 		err  string
 		told bool
