@@ -18,7 +18,7 @@ import (
 // a host or any plugin logs.
 func TestLogLinesAreExplained(t *testing.T) {
 	const page = "docs/operations/log-messages.md"
-	lines := logLines(t, at("cmd/anarchon/internal/croncmd"), at("cmd/anarchon/internal/shell"), at("core"), at("storekit"))
+	lines := logLines(t, at("cmd/anarchon/internal/croncmd"), at("cmd/anarchon/internal/shell"), at("core"), at("core/internal/registrar"), at("storekit"))
 	checkLogTable(t, page, readPage(t, page), lines)
 }
 
