@@ -53,6 +53,8 @@ func (m *machine) abandonClaim(now instant, c *claim) {
 		reason = SkipRemoved
 	case c.state == claimAtCapacity:
 		reason = SkipCapacity
+	case c.state == claimAwaitingFinish && c.manual != nil:
+		c.lastErr = fmt.Errorf("%w: the store has not recorded the job's previous result: %v", store.ErrNotApplied, c.lastErr)
 	case c.state == claimAwaitingCheck:
 		c.lastErr = cmp.Or(c.lastErr, m.health.Err(), errSlotUnchecked)
 	case c.state == claimAwaitingHolder:

@@ -68,17 +68,21 @@ func (m *machine) flushResults(now instant, j *job) {
 
 // resumeHeldClaims continues the claims that waited for a's finish, which has ended or failed.
 // After a failure they keep waiting, with two exceptions. If the store serves reads, the failure
-// may concern only this result, which must not block the job. A manual claim has a caller that
-// expects a prompt error.
+// may concern only this result, which must not block the job. Otherwise a manual claim is
+// abandoned, because its caller expects a prompt error.
 func (m *machine) resumeHeldClaims(now instant, a *attempt) {
 	reads := &m.health.Reads
 	servesReads := reads.Err == nil && a.finishSent.mono >= reads.RecoveredAt
 	for _, p := range slices.Clone(a.job.runStates()) {
 		c, isClaim := p.(*claim)
-		if isClaim && !c.ended && c.state == claimAwaitingFinish && (a.ended || servesReads || c.manual != nil) {
+		switch {
+		case !isClaim || c.ended || c.state != claimAwaitingFinish:
+		case a.ended || servesReads:
 			c.ignoresResults = !a.ended
 			c.onTimer(m, now)
 			c.ignoresResults = false // if the claim had to wait again, the result goes first again
+		case c.manual != nil:
+			m.abandonClaim(now, c)
 		}
 	}
 }
