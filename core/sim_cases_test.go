@@ -53,11 +53,8 @@ func (c *simCase) run(f model.Fault) (w *simWorld, started int) {
 	if c.length == 0 {
 		c.length = 18 * time.Minute
 	}
-	p := &simPlan{length: c.length, kind: store.KindLease, nodes: c.nodes, jobs: []simJob{c.job}, fault: f,
+	p := &simPlan{length: c.length, kind: store.KindLease, nodes: c.nodes, jobs: []simJob{c.job}, fault: f, noJobsQuery: c.noJobsQuery,
 		skews: make([]time.Duration, c.nodes), maxRuns: make([]int, c.nodes)}
-	if c.noJobsQuery {
-		p.seed = 1 // see hasJobsQuery
-	}
 	for i := range p.skews {
 		p.skews[i] = time.Duration(-i) * time.Second // so that a claims first, then b
 	}

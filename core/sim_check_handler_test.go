@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/supervision"
 )
 
 // simClockSlack is how late a machine may react to a wall clock that moved forward by less than
@@ -16,6 +17,7 @@ func (h *simHandler) checkRunning() {
 	p, now := h.p, h.p.w.now
 	spec := &h.r.job.spec
 	h.checkCancelled()
+	h.checkSupervised()
 	if spec.Timeout > 0 && h.cause == nil && now-h.beganAt-h.pausedFor > int64(spec.Timeout+simClockSlack) {
 		p.fail(ruleTimeout, h.r, "runs the handler for %v, although its timeout is %v", time.Duration(now-h.beganAt-h.pausedFor), spec.Timeout)
 	}
@@ -30,6 +32,37 @@ func (h *simHandler) checkRunning() {
 	if over > simClockSlack && h.cause == nil && spec.OnUnconfirmed == CancelHandler {
 		p.fail(ruleUnconfirmed, h.r, "did not cancel its handler, although its lease expired %v ago on its own clock", over)
 	}
+}
+
+// checkSupervised verifies that a supervised handler is cancelled once its lease has expired and the
+// run was granted again.
+func (h *simHandler) checkSupervised() {
+	p, r := h.p, h.grant.run
+	if !p.w.plan.supervised || p.w.plan.kind != store.KindLease || h.cause != nil || -h.leaseLeft() <= simClockSlack {
+		return
+	}
+	p.w.coverage.StepsWithoutLease++
+	if next := r.last(); next != h.grant && r.max <= h.r.policy.Timing.MaxAttempts {
+		p.fail(ruleRival, h.r, "has not cancelled attempt %d, although attempt %d was granted to %s", h.grant.number, next.number, next.proc.name)
+	}
+}
+
+// checkNotice verifies that a run whose bad end is reported has ended, without success, and was not
+// reported before.
+func (p *simProcess) checkNotice(n *supervision.Notice) {
+	l := p.w.store.ledgerOf(n.Job)
+	r := l.runs[n.Slot]
+	if n.Kind == supervision.Granted || p.w.plan.kind != store.KindLease {
+		return
+	}
+	if n.Kind == supervision.Died && !l.remembers(r) || n.Kind == supervision.Interrupted && r.ended && r.attempt(store.Token(n.Token)).outcome == 0 {
+		return // see notifyClosed and notifyOutcome
+	}
+	p.w.coverage.Notices++
+	if !r.ended || r.notified || r.last().outcome == store.OutcomeSuccess {
+		l.fail(ruleNotice, n.Slot, "%s emits a notice of kind %d; the run has ended: %v, as %v, and was reported before: %v", p.name, n.Kind, r.ended, r.last().status(), r.notified)
+	}
+	r.notified = true
 }
 
 // leaseLeft returns the remaining lease as the holder computes it: from when the last accepted
@@ -133,7 +166,7 @@ func (p *simProcess) checkUnrecorded(e *Unrecorded) {
 	}
 	for r, ended := range p.checks.ended {
 		if r.slot == e.Run.Slot && r.job.spec.Name == e.Run.Job && r.number == e.Run.Attempt {
-			if tried := time.Duration(p.node.mono() - ended.at); tried < r.job.spec.Timing.StopTimeout && !ended.once {
+			if tried := time.Duration(p.node.mono() - ended.at); tried < r.job.spec.Timing.StopTimeout && !ended.once && !(p.w.plan.supervised && p.stopping) {
 				p.fail(ruleRepeat, r, "abandons its finish after %v; the stop timeout is %v", tried, r.job.spec.Timing.StopTimeout)
 			}
 			if r.ended && !p.stopping && r.job.newestGranted <= r.slot {

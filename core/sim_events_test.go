@@ -75,6 +75,8 @@ func (p *simProcess) event(e Event) {
 		}
 		p.handlerSaid(e.Run, func(h *simHandler) { h.stuck, h.grant.stuck = true, true })
 		note(e.Run, "emits: handler of attempt {n} is stuck", nil)
+	case rivalPossible:
+		seen.RivalsPossible++
 	case Standby:
 		seen.Backups++
 	case Skipped:

@@ -2,6 +2,7 @@ package core
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
@@ -100,6 +101,7 @@ var simNodeFaults = map[string]func(*simNode, *rand.Rand){
 	"cut": func(n *simNode, r *rand.Rand) {
 		n.cutOff(oneOf(r, partitionSilent, partitionRefused, partitionOneWay), shortBiased(r, 10*time.Minute))
 	},
+	"long-outage": longOutage,
 	"swap": func(n *simNode, r *rand.Rand) { // a job is removed from an instance and added again
 		if n.proc != nil && !n.paused {
 			n.proc.swap(r.IntN(len(n.w.plan.jobs)), shortBiased(r, time.Minute))
@@ -119,6 +121,12 @@ var simWorldFaults = map[string]func(*simWorld, *rand.Rand){
 			})
 		}
 	},
+	"run-now": func(w *simWorld, r *rand.Rand) { oneOf(r, w.nodes...).runNow(oneOf(r, w.ledger...), r) },
+	"lost-grant": func(w *simWorld, r *rand.Rand) {
+		w.faults.atClaims = append(w.faults.atClaims, simDeferredFault{r, loseGrant})
+	},
+	"reschedule":     reschedule,
+	"raise-catch-up": raiseCatchUp,
 	"power": func(w *simWorld, r *rand.Rand) {
 		w.record(simEntry{actor: "fleet", what: "loses its power"})
 		for _, n := range w.nodes {
@@ -162,6 +170,39 @@ var simWorldFaults = map[string]func(*simWorld, *rand.Rand){
 	},
 }
 
+// loseGrant drops the response to a claim in flight, and removes and adds its job, so that the process
+// forgets the claim's id.
+func loseGrant(n *simNode, r *rand.Rand) {
+	if p := n.proc; p != nil && !n.paused {
+		if i := slices.IndexFunc(p.calls, func(c *simCall) bool { return c.verb == "claim" }); i >= 0 {
+			n.cutOff(partitionOneWay, time.Second)
+			p.swap(n.w.jobNo[p.calls[i].job], shortBiased(r, 20*time.Second))
+		}
+	}
+}
+
+// longOutage outlasts the lease of a run on the node holder. It may end just before a slot, another
+// instance may start during it, and RunNow may follow it.
+func longOutage(holder *simNode, r *rand.Rand) {
+	w := holder.w
+	if w.store.down() || holder.proc == nil || len(holder.proc.handlers) == 0 {
+		return
+	}
+	v := holder.proc.view(oneOf(r, holder.proc.handlers...).run.Job)
+	d := v.spec.Timing.Lease + shortBiased(r, time.Minute)
+	if gap := elapsed(v.next(w.store.now()+d.Milliseconds()), w.store.now()); r.IntN(2) == 0 && gap < d+5*time.Minute {
+		d = max(d, gap-between(r, 0, 10*time.Second))
+	}
+	w.store.fail(oneOf(r, outageRefuses, outageRefuses, outageSilent, outageStalled), d)
+	if n := oneOf(r, w.nodes...); n != holder && r.IntN(2) == 0 {
+		n.crash()
+		n.startIn(between(r, 0, d))
+	}
+	if n := oneOf(r, w.nodes...); r.IntN(2) == 0 {
+		w.after(d+shortBiased(r, 5*time.Second), func() { n.runNow(v.l, r) })
+	}
+}
+
 // restart stops the node's process gracefully and starts a new one some time after it exits. Like a
 // service manager, it kills a process that does not exit within two minutes.
 func (n *simNode) restart(after time.Duration) {
@@ -199,21 +240,15 @@ func (p *simProcess) swap(no int, after time.Duration) {
 	v.absent = true
 	p.w.record(simEntry{actor: p.name, what: "removes the job", job: v.spec.Name})
 	p.step(func(m *machine, now instant) { m.remove(now, v.spec.Name) })
-	p.w.after(after, func() { p.addAgain(no) })
+	p.after(after, func() { p.addAgain(no) })
 }
 
 func (p *simProcess) addAgain(no int) {
-	switch {
-	case p.dead || p.stopping:
-		return
-	case p.node.paused:
-		p.w.after(time.Second, func() { p.addAgain(no) })
-		return
-	}
 	p.node.disturb()
 	p.jobs[no] = newSimJobView(p, no)
 	v := p.jobs[no]
 	p.w.record(simEntry{actor: p.name, what: "adds the job again", job: v.spec.Name})
 	p.step(func(m *machine, now instant) { m.add(now, newJob(v.spec.Name), v.spec) })
+	p.register()
 	v.expectCaughtUp(v.prev(p.instant().ms()))
 }

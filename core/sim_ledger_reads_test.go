@@ -69,7 +69,7 @@ func (l *simLedger) remembers(r *simRun) bool {
 func (l *simLedger) retainedRuns() []*simRun {
 	var runs []*simRun
 	ended := 0
-	for _, slot := range l.slotsDescending() {
+	for _, slot := range slices.Backward(l.slots) {
 		r := l.runs[slot]
 		if r.ended {
 			if ended++; ended > l.historySize {
@@ -79,15 +79,6 @@ func (l *simLedger) retainedRuns() []*simRun {
 		runs = append(runs, r)
 	}
 	return runs
-}
-
-func (l *simLedger) slotsDescending() []int64 {
-	slots := make([]int64, 0, len(l.runs))
-	for slot := range l.runs {
-		slots = append(slots, slot)
-	}
-	slices.SortFunc(slots, func(a, b int64) int { return int(b - a) })
-	return slots
 }
 
 // checkHistoryResponse compares the history that the store returned with the ledger.
@@ -133,7 +124,7 @@ func (w *simWorld) checkHistories() {
 // become small, the process must report the next skew again.
 func (p *simProcess) checkSkew() {
 	since, ok := p.healthySince()
-	if !ok || p.w.now-since < int64(2*time.Minute) || p.w.plan.kind == store.KindClaimOnly {
+	if !ok || p.w.now-since < int64(2*time.Minute+2*p.w.plan.idlePoll) || p.w.plan.kind == store.KindClaimOnly {
 		return // a claim-only instance sends no recalls, so it may not see the store's clock
 	}
 	switch by := p.node.skew().Abs(); {

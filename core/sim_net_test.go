@@ -150,7 +150,7 @@ func (p *simProcess) call(verb, job string, timeout time.Duration, apply func(*s
 }
 
 func (c *simCall) isRead() bool {
-	return c.verb == "recall" || c.verb == "history" || c.verb == "jobs" || c.verb == "control read" || c.verb == "open slots"
+	return c.verb == "describe" || c.verb == "recall" || c.verb == "history" || c.verb == "jobs" || c.verb == "control read" || c.verb == "open slots"
 }
 
 // fail returns the reply that delivers err.
@@ -158,6 +158,9 @@ func (c *simCall) fail(err error) simReply {
 	return func(m *machine, now instant) {
 		if c.isRead() && c.verb != "open slots" { // a failure of that read is not an outage
 			c.p.checks.readFailedAt = c.p.w.now
+		}
+		if s := c.p.w.store; (c.verb == "recall" || c.verb == "describe") && s.down() && c.p.checks.sawOutageAt < s.blackout.from {
+			c.p.checks.sawOutageAt = c.p.w.now
 		}
 		c.onError(err)(m, now)
 	}

@@ -23,10 +23,14 @@ type simPlan struct {
 	specs  [][2]*Job // cache for spec, indexed by job and version
 	grace  time.Duration
 
-	control   bool // the store keeps control records, and an operator uses them
-	screens   bool // the instances are crowded for much of the time, and screen their slots
-	claimOnly model.ClaimOnly
-	fault     model.Fault
+	noJobsQuery bool          // the plugin lacks the jobs query, and then also control records
+	noRecords   bool          // the store keeps no control records
+	operator    bool          // an operator uses the control records
+	screens     bool          // the instances are crowded for much of the time, and screen their slots
+	supervised  bool          // the instances run in the mode of anarchon cron
+	idlePoll    time.Duration // Options.IdlePoll of every node
+	claimOnly   model.ClaimOnly
+	fault       model.Fault
 
 	skews          []time.Duration // wall clock offset of each node
 	maxRuns        []int           // MaxRuns of each node
@@ -67,8 +71,10 @@ func (p *simPlan) spec(no, version int) *Job {
 	return p.specs[no][version]
 }
 
-// hasJobsQuery is false for the seeds that simulate a plugin without the jobs query.
-func (p *simPlan) hasJobsQuery() bool { return p.seed%2 == 0 || p.control || p.screens }
+func (p *simPlan) hasJobsQuery() bool { return !p.noJobsQuery }
+func (p *simPlan) hasRecords() bool {
+	return p.kind == store.KindLease && !p.noJobsQuery && !p.noRecords
+}
 
 func (p *simPlan) describeStore() store.Description {
 	d := store.Description{Kind: p.kind, Memory: store.Memory{Forever: true}}
@@ -190,6 +196,7 @@ func (u unevenSchedule) String() string {
 func (p *simPlan) describe(job string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d, %v store, %d nodes, clocks off by %v, store by %v, MaxRuns %v", p.seed, p.kind, p.nodes, p.skews, p.storeSkew, p.maxRuns)
+	fmt.Fprintf(&b, ", jobs query %v, control records %v, supervised %v, IdlePoll %v", p.hasJobsQuery(), p.hasRecords(), p.supervised, p.idlePoll)
 	if p.fault != model.NoFault {
 		fmt.Fprintf(&b, ", model fault %v", p.fault)
 	}

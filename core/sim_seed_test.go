@@ -20,6 +20,13 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 		p.claimOnly = oneOf(r, model.ClaimOnly{}, model.ClaimOnly{NoFence: true}, model.ClaimOnly{Memory: store.Memory{Window: 4 * time.Minute}})
 	}
 	p.screens = seedScreens(seed) && p.kind == store.KindLease
+	if seed/8%10 == 2 { // an older plugin, or one without the optional calls
+		p.noRecords, p.noJobsQuery = true, !p.screens
+	}
+	p.supervised = seed%7 == 3
+	if seed%11 == 5 {
+		p.idlePoll = time.Duration(1+seed%3) * time.Minute
+	}
 	if seed%3 == 1 {
 		p.maxInFlight = 2 // low enough that claims have to queue
 	}
@@ -33,14 +40,18 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 	} else {
 		p.addJobs(r)
 	}
+	if seed%16 == 4 { // a job with the default timing whose runs outlast its interval, to meet the outages
+		p.jobs = append(p.jobs, simJob{name: "long", schedule: Every(time.Minute), work: simWorkload{typical: 4 * time.Minute}})
+	}
 	p.addFaults(r, seed%8)
+	p.faults = append(p.faults, simFaultRate{"run-now", 20 * time.Minute}, simFaultRate{"reschedule", 2 * time.Hour}, simFaultRate{"raise-catch-up", time.Hour})
 	if seedHasControl(seed) && p.kind == store.KindLease {
 		p.addOperator()
 	}
-	if p.control || seed%5 == 2 {
+	if p.operator || seed%5 == 2 {
 		p.addOneOffJob(r)
 	}
-	if p.control && r.IntN(3) == 0 || seed%16 == 12 {
+	if p.operator && r.IntN(3) == 0 || seed%16 == 12 {
 		for i := range p.maxRuns { // the whole fleet is short of capacity
 			p.maxRuns[i] = 1 + r.IntN(2)
 		}
@@ -61,14 +72,14 @@ func (p *simPlan) addOneOffJob(r *rand.Rand) {
 // fault profile.
 func seedHasControl(seed uint64) bool { return seed/8%5 == 4 }
 
-// addOperator enables control records and the operator's actions. Reading the record makes each
-// sweep expensive, so the simulation is shorter and its faults are more frequent.
+// addOperator enables the operator's actions. They fill the namespace record, which is expensive to
+// decode, so the simulation is shorter and its faults are more frequent.
 func (p *simPlan) addOperator() {
-	p.control, p.length = true, min(p.length, 2*time.Hour)
+	p.operator, p.length = true, min(p.length, 2*time.Hour)
 	for i := range p.faults {
 		p.faults[i].every /= 2
 	}
-	if len(p.faults) > 0 {
+	if p.seed%8 != 0 {
 		p.faults = append(p.faults, simFaultRate{"binding", 30 * time.Minute})
 	}
 	p.faults = append(p.faults, simFaultRate{"request", 4 * time.Minute}, simFaultRate{"cancel", 4 * time.Minute}, simFaultRate{"pause", 30 * time.Minute},
@@ -217,5 +228,7 @@ func (p *simPlan) addFaults(r *rand.Rand, sort uint64) {
 	}
 	if p.kind == store.KindLease {
 		add(sort == 2, simFaultRate{"ahead", 8 * time.Hour})
+		add(sort == 1 || sort == 4, simFaultRate{"long-outage", time.Hour})
+		add(sort == 3, simFaultRate{"lost-grant", 30 * time.Minute})
 	}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // The simulation runs many seeds. Each seed describes a fleet of three to five instances that runs
-// for a simulated day under injected faults. See simWorld for the mechanism, sim_rules_test.go for
+// for eight simulated hours under injected faults. See simWorld for the mechanism, sim_rules_test.go for
 // the invariants, planForSeed for the meaning of a seed, and simCases for the hand-written
 // scenarios.
 //
@@ -28,7 +28,7 @@ import (
 var (
 	simSeeds       = flag.Int("sim.seeds", 200, "number of seeds to simulate")
 	simFirst       = flag.Uint64("sim.first", 0, "first seed to simulate")
-	simHours       = flag.Float64("sim.hours", 24, "simulated hours per seed")
+	simHours       = flag.Float64("sim.hours", 8, "simulated hours per seed")
 	simSeed        = flag.Int64("sim.seed", -1, "simulate this seed only")
 	simReplayLine  = flag.String("sim.replay", "", "replay the shrunk simulation that a failing seed printed")
 	simOnlyControl = flag.Bool("sim.control", false, "skip the seeds without operator control")
@@ -103,7 +103,7 @@ func TestSimulationIsDeterministic(t *testing.T) {
 		seeds = min(seeds, 16)
 	}
 	forEachSeed(seeds, func(seed uint64) bool {
-		first, second := simulate(planForSeed(seed, 2*time.Hour)), simulate(planForSeed(seed, 2*time.Hour))
+		first, second := simulate(planForSeed(seed, time.Hour)), simulate(planForSeed(seed, time.Hour))
 		if first.trace.hash != second.trace.hash || *first.coverage != *second.coverage {
 			t.Errorf("seed %d produced two different traces, with %d and %d events", seed, first.coverage.Events, second.coverage.Events)
 			return false

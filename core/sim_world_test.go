@@ -186,7 +186,7 @@ func (w *simWorld) finish() {
 func (w *simWorld) heal() {
 	w.healed = true
 	w.store.heal()
-	if w.plan.control {
+	if w.plan.operator {
 		w.operator.resume()
 		for _, l := range w.ledger {
 			w.operator.resumeJob(l.job)

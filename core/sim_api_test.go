@@ -1,0 +1,140 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// This file simulates the calls that a service makes on a running scheduler: RunNow and Replace.
+
+// runNow calls RunNow for the job on the node's process. Half of the calls name a slot, and may be
+// repeated on any node.
+func (n *simNode) runNow(l *simLedger, r *rand.Rand) {
+	w := n.w
+	q := &simRequest{Request: control.Request{Job: l.job, Who: fmt.Sprint("call-", len(w.operator.requests)+1)}, direct: true, at: w.now}
+	if r.IntN(2) == 0 {
+		q.Slot = w.store.now()
+	}
+	w.operator.requests[q.Who] = q
+	n.callRunNow(q)
+	if again := oneOf(r, w.nodes...); q.Slot != 0 && r.IntN(2) == 0 {
+		w.after(shortBiased(r, 10*time.Second), func() { again.callRunNow(q) })
+	}
+}
+
+func (n *simNode) callRunNow(q *simRequest) {
+	p, w := n.proc, n.w
+	if p == nil || n.paused || w.healed {
+		return
+	}
+	by := By{Who: q.Who, Why: "simulation"}
+	req := &triggerRequest{job: q.Job, slot: q.Slot, by: by, holder: manualHolderName(p.name, by)}
+	p.checks.triggers[req] = q
+	w.record(simEntry{actor: p.name, what: "calls RunNow as {text}", job: q.Job, text: q.Who})
+	p.step(func(m *machine, now instant) { m.runNow(now, req) })
+	p.expectReply(req, w.now)
+}
+
+// expectReply polls until RunNow has returned, and fails if a healthy process takes too long.
+func (p *simProcess) expectReply(req *triggerRequest, calledAt int64) {
+	limit := p.w.plan.maxLease() + time.Minute
+	p.after(limit, func() {
+		if p.checks.triggers[req] == nil {
+			return
+		}
+		if since, ok := p.healthySince(); ok && p.w.now-since >= int64(limit) {
+			p.w.fail(ruleReply, calledAt, req.job, 0, "%s, healthy since %s, has not replied to %s", p.name, simClock(since), req.by.Who)
+		}
+		p.expectReply(req, calledAt)
+	})
+}
+
+// checkReply verifies the result of RunNow.
+func (p *simProcess) checkReply(req *triggerRequest, err error) {
+	w, q := p.w, p.checks.triggers[req]
+	w.record(simEntry{actor: p.name, what: "RunNow of {text} returns {err}", job: req.job, text: req.by.Who, err: err})
+	delete(p.checks.triggers, req)
+	switch {
+	case q == nil:
+		w.fail(ruleReply, w.now, req.job, 0, "%s replies to %s twice", p.name, req.by.Who)
+	case err == nil && q.run == nil && w.store.ledgerOf(q.Job).runs[q.Slot] == nil:
+		w.fail(ruleReply, q.at, req.job, 0, "%s reports that the run of %s has started, but it was not granted", p.name, q.Who)
+	case err == nil && q.run != nil && q.run.attempts[0].proc == p:
+		w.coverage.RunNowStarted++
+	case err == nil:
+		w.coverage.RunNowRepeated++
+	case errors.Is(err, ErrRefused):
+		w.coverage.RunNowRefused++
+	default:
+		w.coverage.RunNowFailed++
+	}
+}
+
+// spec returns the job as an instance of the given version is given it now.
+func (l *simLedger) spec(version int) Job {
+	spec := *l.w.plan.spec(l.no, version)
+	spec.Schedule, spec.Timing.CatchUp = l.schedule, max(spec.Timing.CatchUp, l.catchUp)
+	return spec
+}
+
+// reschedule switches a recurring job between its planned schedule and a slower one.
+func reschedule(w *simWorld, r *rand.Rand) {
+	l := oneOf(r, w.ledger...)
+	planned := w.plan.jobs[l.no].schedule
+	if _, oneOff := planned.(once); oneOff {
+		return
+	}
+	if l.schedule.String() == planned.String() {
+		l.schedule = Every(planned.MinGap() * 3 / 2)
+	} else {
+		l.schedule = planned
+	}
+	l.rescheduledAt = w.store.now()
+	l.replaceEverywhere()
+}
+
+// raiseCatchUp raises the CatchUp of a job whose newest slot is too old to run.
+func raiseCatchUp(w *simWorld, _ *rand.Rand) {
+	for _, l := range w.ledger {
+		slot := l.schedule.Prev(time.UnixMilli(w.store.now()))
+		if age := elapsed(w.store.now(), slot.UnixMilli()); w.plan.kind == store.KindLease && !slot.IsZero() && l.newest < slot.UnixMilli() && age > l.spec(0).Timing.CatchUp {
+			l.catchUp = age + time.Hour
+			l.replaceEverywhere()
+		}
+	}
+}
+
+// replaceEverywhere gives every process the job's current definition, as Sync does.
+func (l *simLedger) replaceEverywhere() {
+	for _, n := range l.w.nodes {
+		if p := n.proc; p != nil {
+			p.after(0, func() { p.jobs[l.no].replace() })
+		}
+	}
+}
+
+func (v *simJobView) replace() {
+	p, spec := v.p, v.l.spec(v.p.version)
+	if v.absent {
+		return
+	}
+	p.auditSlots()
+	p.w.record(simEntry{actor: p.name, what: "replaces the job: {text}, catch-up {d}", job: spec.Name, text: spec.Schedule.String(), d: spec.Timing.CatchUp})
+	if spec.Schedule.String() == v.spec.Schedule.String() {
+		p.w.coverage.CatchUpRaised++
+	} else {
+		p.w.coverage.Rescheduled++
+		ms := p.instant().ms()
+		v.formerSlot, v.l.rescheduledAt = v.prev(ms), max(ms, p.w.store.now())
+		v.gap, v.cursor, v.claimCursor, v.since = spec.Schedule.MinGap(), ms, ms, ms
+	}
+	v.spec, v.replacedAt, v.l.audited = spec, p.w.now, simAudit{}
+	v.recoveries++
+	p.step(func(m *machine, now instant) { m.addOrReplace(now, newJob(spec.Name), spec, nil) })
+	p.register()
+}
