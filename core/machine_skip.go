@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -106,11 +105,9 @@ func (m *machine) emitSkipped(c *claim, s Skipped) {
 	m.emitEvent(s)
 }
 
-const never = math.MaxInt64
-
 var (
 	errClaimQueueFull  = errors.New("the store was busy with the claims of other slots")
-	errHolderAwaited   = errors.New("after an outage of the store, the claim could have closed a healthy run of an older slot")
+	errHolderAwaited   = fmt.Errorf("%w: after an outage of the store, the claim could have closed a healthy run of an older slot", store.ErrNotApplied)
 	errRunsUnknown     = fmt.Errorf("%w: the store has not listed the job's unfinished runs yet, and a new run could close one", store.ErrNotApplied)
 	errSlotUnchecked   = errors.New("the store did not report in time whether the slot must still run")
 	errBlockedByOwnRun = errors.New("the claim was blocked by this instance's run of an older slot, which the store did not release in time")

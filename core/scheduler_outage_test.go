@@ -85,6 +85,47 @@ func TestInstanceThatStartsDuringAnOutageSparesHealthyRuns(t *testing.T) {
 	}
 }
 
+func TestStoreThatReturnsBrieflyRepeatsNoHealthyRun(t *testing.T) {
+	inControlWorld(t, func(t *testing.T, w *world) {
+		at(59 * time.Minute)
+		job := hourly(w.working(10 * time.Minute))
+		holder := w.start(core.Options{}, job)
+		at(time.Hour + time.Minute)
+		other := w.start(core.Options{}, job)
+		at(time.Hour + 2*time.Minute)
+		setFault([]*instance{holder, other}, cut)
+		at(time.Hour + 3*time.Minute)
+		other.link.set(whole)
+		time.Sleep(6 * time.Second)
+		other.link.set(cut)
+		at(time.Hour + 4*time.Minute)
+		other.link.set(whole)
+		time.Sleep(8 * time.Second)
+		holder.link.set(whole)
+		at(time.Hour + 20*time.Minute)
+		w.wantHistory("job", "1h0m0s/1 success")
+	})
+}
+
+// At capacity no probe is sent, so the holder's grace would never start.
+func TestRunNowAtCapacityDoesNotWaitForAHolder(t *testing.T) {
+	inControlWorld(t, func(t *testing.T, w *world) {
+		at(59 * time.Minute)
+		job := hourly(w.working(time.Hour))
+		holder := w.start(core.Options{}, job)
+		at(time.Hour + time.Minute)
+		other := w.start(core.Options{MaxRuns: 1}, job, core.Job{Name: "busy", Schedule: core.Manual, Handler: job.Handler})
+		time.Sleep(5 * time.Second)
+		ok(t, other.RunNow(t.Context(), "busy", 0, kim))
+		holder.kill()
+		other.link.set(cut)
+		time.Sleep(time.Minute)
+		other.link.set(whole)
+		time.Sleep(time.Minute)
+		wantError(t, other.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "waiting for a takeover")
+	})
+}
+
 func TestRunNowAfterAnOutageWaitsForTheHolder(t *testing.T) {
 	for _, crash := range []bool{false, true} {
 		for _, onHolder := range []bool{false, !crash} {
