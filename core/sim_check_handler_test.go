@@ -55,7 +55,7 @@ func (p *simProcess) checkNotice(n *supervision.Notice) {
 	if n.Kind == supervision.Granted || p.w.plan.kind != store.KindLease {
 		return
 	}
-	if n.Kind == supervision.Died && !l.remembers(r) || n.Kind == supervision.Interrupted && r.ended && r.attempt(store.Token(n.Token)).outcome == 0 {
+	if !l.remembers(r) || n.Kind == supervision.Interrupted && r.ended && r.attempt(store.Token(n.Token)).outcome == 0 {
 		return // see notifyClosed and notifyOutcome
 	}
 	p.w.coverage.Notices++
