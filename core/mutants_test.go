@@ -129,7 +129,7 @@ func mutantRule() string {
 // tryMutant runs the test that must catch a mutant, with the mutant enabled. For a mutant selected
 // with -mutant, and for the unmutated baseline, it runs all scripts, all cases and the simulation.
 func tryMutant(t *testing.T, binary string, i int) *caught {
-	seeds, run := 128, "^TestSimulation$" // stops at the first seed that violates the rule
+	seeds, run := 256, "^TestSimulation$" // stops at the first seed that violates the rule
 	if i == len(mutants) {
 		seeds = 16
 	} else if by := mutants[i].by; strings.HasPrefix(by, "Test") {
@@ -139,15 +139,15 @@ func tryMutant(t *testing.T, binary string, i int) *caught {
 		run = "^(TestScripts|TestSimulation|TestSimulationCases|TestIdlePollReadsPauseBeforeSlot)$"
 	}
 	cmd := exec.CommandContext(t.Context(), binary, "-test.run="+run, "-test.timeout=8m",
-		fmt.Sprintf("-sim.seeds=%d", seeds), "-sim.hours=6", fmt.Sprintf("-mutant.on=%d", i))
+		fmt.Sprintf("-sim.seeds=%d", seeds), "-sim.hours=3", fmt.Sprintf("-mutant.on=%d", i))
 	for _, pkg := range mutatedPackages {
 		cmd.Args = append(cmd.Args, fmt.Sprintf("-mutant.%s=%d", pkg, i))
 	}
 	if i < len(mutants) && slices.Contains(controlRules, mutants[i].by) {
-		cmd.Args = append(cmd.Args, "-sim.control", "-sim.seeds=640") // 128 of these seeds have operator control
+		cmd.Args = append(cmd.Args, "-sim.control", "-sim.seeds=1280") // 256 of these seeds have operator control
 	}
 	if i < len(mutants) && mutants[i].file == "machine_screen.go" {
-		cmd.Args = append(cmd.Args, "-sim.screen=only", "-sim.seeds=384") // 128 of these seeds screen
+		cmd.Args = append(cmd.Args, "-sim.screen=only", "-sim.seeds=768") // 256 of these seeds screen
 	} else if i < len(mutants) {
 		cmd.Args = append(cmd.Args, "-sim.screen=off") // screening avoids most denied claims, which other mutants need
 	}
