@@ -59,7 +59,9 @@ func TestSimulation(t *testing.T) {
 		t.Fatalf("shrunk to -sim.replay=%q\n%s", r, story)
 	}
 	seeds := *simSeeds
-	if testing.Short() || RaceDetector {
+	if RaceDetector { // a simulation has one goroutine, so a few seeds show that seeds share no state
+		seeds = min(seeds, 4)
+	} else if testing.Short() {
 		seeds = min(seeds, 16)
 	}
 	began := time.Now()
