@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -16,7 +17,9 @@ func TestMetricsReferenceIsComplete(t *testing.T) {
 	}
 	listed := map[string]string{}
 	for _, row := range regexp.MustCompile("(?m)^\\| `(anarchon_\\w+)` \\| (counter|gauge|histogram) \\|").FindAllStringSubmatch(string(page), -1) {
-		listed[row[1]] = row[2]
+		if !strings.HasPrefix(row[1], "anarchon_cron_") { // only anarchon cron serves these
+			listed[row[1]] = row[2]
+		}
 	}
 	scraped := regexp.MustCompile(`(?m)^# TYPE (anarchon_\w+) (\w+)$`).FindAllStringSubmatch(scrape(t), -1)
 	if len(scraped) == 0 {
