@@ -77,6 +77,32 @@ func TestTimeoutDoesNotHideADoubleGrant(t *testing.T) {
 	}
 }
 
+// slowToRestart is a subject whose server does not become ready in time after a restart.
+type slowToRestart struct{ *subject.Memory }
+
+func (s slowToRestart) Server() kit.Server { return unreadyServer{s.Memory.Server()} }
+
+type unreadyServer struct{ kit.Server }
+
+func (unreadyServer) Again(context.Context) error { return context.DeadlineExceeded }
+
+func TestSlowRestartIsInconclusive(t *testing.T) {
+	for _, id := range []string{"server/crashed", "server/crashed-lease"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := model.New(model.Options{})
+			suite := &kit.Suite{Subject: slowToRestart{&subject.Memory{Process: func(string) store.Store { return s }}}, Seed: 1}
+			if _, err := suite.Start(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			defer suite.Close()
+			c, _ := checks.Get(id)
+			if res := suite.Run(t.Context(), c); !res.Inconclusive {
+				t.Errorf("%s: want an inconclusive result, got\n%s", id, res.Text())
+			}
+		})
+	}
+}
+
 func TestVerdictWithAnyOtherProblemIsFinal(t *testing.T) {
 	kitTest(t)
 	timedOut := kit.Result{Check: kit.Check{ID: "a/slow"}, Outcome: kit.Error, Inconclusive: true}

@@ -2,7 +2,6 @@ package checks
 
 import (
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
@@ -44,7 +43,7 @@ var pauseStateChecks = only(promise.Lease, []kit.Check{{
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		s := r.Server()
-		restart := sync.OnceFunc(func() { controlServer(r, "starting the store again", s.Again) })
+		restart := once(func() { controlServer(r, "starting the store again", s.Again) })
 		defer restart()
 		ran, neverRan, resumed := r.Job("ran"), r.Job("never ran"), r.Job("resumed")
 		complete(c, r.Ask(ran, 0, "a"))

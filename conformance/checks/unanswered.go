@@ -3,6 +3,7 @@ package checks
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
@@ -132,11 +133,18 @@ func (t sentClaims) verify(r *kit.Run, c *kit.Client) {
 // controlServer performs an operation on the server and ends the check if it fails. It ignores the
 // check's time limit, so that a server is never left stopped.
 func controlServer(r *kit.Run, what string, f func(context.Context) error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), time.Minute)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), 2*time.Minute)
 	defer cancel()
 	if err := f(ctx); err != nil {
 		r.Inconclusive("%s: %v", what, err)
 	}
+}
+
+// once returns a function that calls f only the first time. It differs from [sync.OnceFunc] in that f
+// may end the check: OnceFunc turns the exit of a goroutine into a panic.
+func once(f func()) func() {
+	var o sync.Once
+	return func() { o.Do(f) }
 }
 
 // recoveryTimeout is how long a plugin may take to reconnect after the store is available again.
