@@ -10,10 +10,10 @@ import (
 
 // The reasons why a slot did not run, as far as the stored data shows.
 const (
-	Paused  = "paused"
-	Overlap = "overlap"   // another run of the job was held
-	Missed  = "missed"    // no instance claimed the slot in time
-	Unknown = "not known" // the schedule may have been different, or a run crashed at an unknown time
+	Paused     = "paused"
+	Overlap    = "overlap"   // another run of the job was held
+	HoleMissed = "missed"    // no instance claimed the slot in time
+	Unknown    = "not known" // the schedule may have been different, or a run crashed at an unknown time
 )
 
 // Hole is a sequence of consecutive slots that did not run for the same reason.
@@ -24,7 +24,7 @@ type Hole struct {
 	Behind      store.Attempt // for Overlap, the run that blocked the last slot
 	Pause       store.Pause   // for Paused, the pause of the job or the namespace
 	// ReplacedBy is the slot of the manual run that started while the slot could still run, or 0. If
-	// it is set, Why is [Missed] or [Unknown], because the JSON form gets no new values.
+	// it is set, Why is [HoleMissed] or [Unknown], because the JSON form gets no new values.
 	ReplacedBy int64
 	RepeatedBy int64 // the slot of the re-run that has since run the slot successfully, or 0
 	Cancelled  bool  // see [Job.Cancelled]; Why is then [Unknown]
@@ -101,7 +101,7 @@ func (p *pastSlots) holeAt(slot int64) Hole {
 	case mayRun(v):
 		return Hole{}
 	case v.Fate == control.SlotMissed:
-		h.Why, h.ReplacedBy = Missed, p.replacedBy(slot)
+		h.Why, h.ReplacedBy = HoleMissed, p.replacedBy(slot)
 	case v.Fate == control.SlotUnscheduled:
 		h.ReplacedBy, h.Cancelled = p.replacedBy(slot), p.isCancelled(slot)
 	case v.Fate == control.SlotPaused:

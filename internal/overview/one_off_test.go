@@ -18,12 +18,12 @@ func TestOneOffSlotIsMissedForAWeek(t *testing.T) {
 		want                       string
 	}{
 		"within CatchUp":              {-hour, 0, hour / 2, "waiting"},
-		"a week after CatchUp":        {-hour, 0, hour + week, Missed},
+		"a week after CatchUp":        {-hour, 0, hour + week, HoleMissed},
 		"later":                       {-hour, 0, hour + week + 1e6, cancelled},
-		"registered long after":       {2 * week, 0, 3 * week, Missed},
+		"registered long after":       {2 * week, 0, 3 * week, HoleMissed},
 		"forgotten before, just due":  {-hour, -time.Minute, time.Second, cancelled},
 		"forgotten before":            {-hour, -time.Minute, 2 * hour, cancelled},
-		"forgotten after it was lost": {-hour, 2 * hour, 3 * hour, Missed},
+		"forgotten after it was lost": {-hour, 2 * hour, 3 * hour, HoleMissed},
 	} {
 		schedule := core.At(store.Time(slot))
 		d := &control.Definition{Schedule: schedule.String(), Since: slot + c.registered.Milliseconds(), MaxLate: time.Minute, CatchUp: hour}
@@ -39,7 +39,7 @@ func TestOneOffSlotIsMissedForAWeek(t *testing.T) {
 		for _, h := range j.Holes {
 			got += h.Reason()
 		}
-		if got != c.want || (j.Missed != 0) != (c.want == Missed) || j.Cancelled != (c.want == cancelled) {
+		if got != c.want || (j.Missed != 0) != (c.want == HoleMissed) || j.Cancelled != (c.want == cancelled) {
 			t.Errorf("%s: slot is %q with Missed %d and Cancelled %t, want %q", name, got, j.Missed, j.Cancelled, c.want)
 		}
 	}

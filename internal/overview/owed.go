@@ -182,7 +182,7 @@ func (j *Job) CheckHistory(s core.Schedule, attempts []store.Attempt, lease bool
 		return
 	}
 	isGranted := slices.ContainsFunc(attempts, func(a store.Attempt) bool { return a.Slot == p.newest })
-	if h := p.holeAt(p.newest); !isGranted && h.Why == Missed && h.ReplacedBy == 0 && attempts[len(attempts)-1].Slot < p.newest {
+	if h := p.holeAt(p.newest); !isGranted && h.Why == HoleMissed && h.ReplacedBy == 0 && attempts[len(attempts)-1].Slot < p.newest {
 		j.Missed = p.newest
 	}
 }

@@ -40,3 +40,16 @@ func After(s core.Schedule, after time.Time, n int) []time.Time {
 	}
 	return slots
 }
+
+// ScheduleCache holds the results of [Schedule], because many jobs share a schedule.
+type ScheduleCache map[string]core.Schedule
+
+// Parse is like [Schedule].
+func (c ScheduleCache) Parse(text string) core.Schedule {
+	s, known := c[text]
+	if !known {
+		s = Schedule(text)
+		c[text] = s
+	}
+	return s
+}

@@ -33,7 +33,7 @@ func TestFiniteSchedules(t *testing.T) {
 			t.Errorf("%s: Next = %v, NoMoreSlots = %v; want %v", name, j.Next, j.NoMoreSlots, c.next)
 		}
 		j.Summarize(s, nil, 0, true)
-		if got, holes := j.Missed, j.Holes; got != c.missed || (len(holes) == 1 && holes[0].Why == Missed) != (c.missed != 0) {
+		if got, holes := j.Missed, j.Holes; got != c.missed || (len(holes) == 1 && holes[0].Why == HoleMissed) != (c.missed != 0) {
 			t.Errorf("%s: Missed = %d, holes = %+v; want %d", name, got, holes, c.missed)
 		}
 	}

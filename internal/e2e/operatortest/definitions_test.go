@@ -58,7 +58,7 @@ func longJitterIsNotMissed(f *fixture) {
 	f.start("a", core.Job{Name: report, Schedule: nightly(), Timing: core.Timing{Jitter: time.Hour, MaxLate: 2 * time.Hour}})
 	s := nightly(f.passSlot())
 	f.wantHoles(s, 30*time.Minute)
-	f.wantHoles(s, 3*time.Hour, overview.Missed)
+	f.wantHoles(s, 3*time.Hour, overview.HoleMissed)
 }
 
 func overlapInHandOverIsNotMissed(f *fixture) {
