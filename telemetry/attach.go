@@ -17,7 +17,7 @@ import (
 //
 // Call Attach once per scheduler. From then on, [Telemetry.OnEvent], [Telemetry.Store] and
 // [Telemetry.Handler] record nothing, so code that still uses them does not count twice.
-// [Telemetry.OnPluginEvent] and [Telemetry.Seed] are not affected.
+// [Telemetry.OnPluginEvent], [Telemetry.Seed] and [Telemetry.Watch] are not affected.
 func (t *Telemetry) Attach(s store.Store, opts core.Options) (store.Store, core.Options) {
 	t.attached.Store(true)
 	opts.OnEvent = core.CombineListeners(t.recordEvent, opts.OnEvent)
