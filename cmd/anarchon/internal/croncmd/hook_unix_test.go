@@ -5,6 +5,7 @@ package croncmd
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -21,16 +22,25 @@ import (
 	"github.com/anarchon-go/anarchon/internal/supervision"
 )
 
+// newTestHook returns a hook of the crontab /etc/jobs, whose line 7 is named "job".
+func newTestHook(t *testing.T, kind hookKind, script string, env []string, log io.Writer) *hook {
+	t.Helper()
+	d := &cronDaemon{source: cronSource{path: "/etc/jobs"}, inherited: env, log: slog.New(slog.NewTextHandler(log, nil))}
+	h, err := d.addHook(kind, script)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { h.close() })
+	h.host = "this-host"
+	h.setLine(crontab.Job{Name: "job", Line: 7})
+	return h
+}
+
 // runHooks reports n failures, shuts down within the given time, and returns the log.
 func runHooks(t *testing.T, script string, n int, within time.Duration) string {
 	t.Helper()
 	var log strings.Builder
-	h, err := newFailureHook(script, os.Environ(), nil, nil, slog.New(slog.NewTextHandler(&log, nil)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer h.close()
-	h.setJob(crontab.Job{Name: "job"})
+	h := newFailureReporter(newTestHook(t, onFailure, script, os.Environ(), &log), nil, nil)
 	for slot := range int64(n) {
 		h.notify(supervision.Notice{Kind: supervision.Failed, Job: "job", Slot: slot})
 	}
@@ -61,15 +71,10 @@ func TestHookDoesNotReportAStoppedRunAsDied(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "slots")
-	h, err := newFailureHook(`echo "$ANARCHON_SLOT" >>"$SLOTS"`, []string{"SLOTS=" + path}, nil, st, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer h.close()
+	h := newFailureReporter(newTestHook(t, onFailure, `echo "$ANARCHON_SLOT" >>"$SLOTS"`, []string{"SLOTS=" + path}, io.Discard), nil, st)
 	h.history = func(context.Context, string, int) ([]store.Attempt, error) {
 		return []store.Attempt{{Slot: 3000, Token: 9}, {Slot: 1000, Token: 1, Status: store.StatusInterrupted}}, nil
 	}
-	h.setJob(crontab.Job{Name: "job"})
 	h.notify(supervision.Notice{Kind: supervision.Died, Job: "job", Slot: 1000})
 	h.notify(supervision.Notice{Kind: supervision.Died, Job: "job", Slot: 2000})
 	h.notify(supervision.Notice{Kind: supervision.Granted, Job: "job", Slot: 3000, Token: 9})
@@ -79,11 +84,57 @@ func TestHookDoesNotReportAStoppedRunAsDied(t *testing.T) {
 	}
 }
 
+func TestReportNamesTheLineAndTheHost(t *testing.T) {
+	history := []store.Attempt{
+		{Slot: 3000, Token: 9},
+		{Slot: 1000, Token: 1, Status: store.StatusInterrupted, Instance: "web-2-4711-0badcafe" + store.AskedBy + "kim"},
+	}
+	for name, c := range map[string]struct {
+		notice supervision.Notice
+		want   string
+	}{
+		"failed here":           {supervision.Notice{Kind: supervision.Failed, Slot: 3000}, "Host: this-host\n"},
+		"closed by a takeover":  {supervision.Notice{Kind: supervision.Died, Slot: 1000}, "Host: web-2\nReported by: this-host\n"},
+		"closed by a newer run": {supervision.Notice{Kind: supervision.Granted, Slot: 3000, Token: 9}, "Host: web-2\nReported by: this-host\n"},
+		"not in the history":    {supervision.Notice{Kind: supervision.Died, Slot: 500}, "Reported by: this-host\n"},
+	} {
+		path := filepath.Join(t.TempDir(), "report")
+		h := newFailureReporter(newTestHook(t, onFailure, `cat >"$OUT"`, append(os.Environ(), "OUT="+path), io.Discard), nil, model.New(model.Options{}))
+		h.history = func(context.Context, string, int) ([]store.Attempt, error) { return history, nil }
+		h.setLine(crontab.Job{Name: "job", File: "jobs/backup", Line: 3})
+		c.notice.Job = "job"
+		h.notify(c.notice)
+		h.finish(time.Now().Add(time.Hour))
+		if got, _ := os.ReadFile(path); !strings.Contains(string(got), "\nLine: /etc/jobs/backup:3\n"+c.want) {
+			t.Errorf("%s: want the line and %q in:%s", name, c.want, got)
+		}
+	}
+}
+
+func TestHookAppendsTheDaemonsPath(t *testing.T) {
+	daemon := []string{"PATH=/daemon"}
+	for _, c := range []struct {
+		job       crontab.Job
+		inherited []string
+		want      string
+	}{
+		{crontab.Job{}, daemon, "/daemon"},
+		{crontab.Job{Env: []string{"PATH=/line"}}, daemon, "/line:/daemon"},
+		{crontab.Job{Env: []string{"PATH="}}, daemon, "/daemon"},
+		{crontab.Job{Env: []string{"PATH=/line"}}, nil, "/line"},
+		{crontab.Job{User: "another-user"}, daemon, "/usr/bin:/bin:/daemon"},
+	} {
+		if got := lookupPath(appendPath(lineEnv(c.job, c.inherited), c.inherited)); got != c.want {
+			t.Errorf("user %q, variables %q, daemon %q: PATH is %q, want %q", c.job.User, c.job.Env, c.inherited, got, c.want)
+		}
+	}
+}
+
 func TestHookBoundsItsHistoryReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		var reads int
-		h := &failureHook{ctx: t.Context(), log: slog.New(slog.NewTextHandler(&log, nil)), reads: make(chan struct{}, 1)}
+		h := newFailureReporter(&hook{ctx: t.Context(), log: slog.New(slog.NewTextHandler(&log, nil))}, nil, nil)
 		h.history = func(_ context.Context, _ string, limit int) ([]store.Attempt, error) {
 			if reads++; reads > maxHistoryTries || limit > recentOverlappingAttempts {
 				t.Fatalf("read %d requests %d attempts, want at most %d reads of %d", reads, limit, maxHistoryTries, recentOverlappingAttempts)

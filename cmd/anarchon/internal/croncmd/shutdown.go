@@ -9,7 +9,7 @@ import (
 // exitMargin is how long a shutdown waits for a process after SIGKILL was due.
 const exitMargin = time.Second
 
-// finishShutdown waits for the background work of commands and for the -on-failure commands, after
+// finishShutdown waits for the background work of commands and for the commands of the hooks, after
 // the scheduler has stopped. grace is done at graceEnd. The wait is bounded even if a process cannot
 // be killed.
 func (d *cronDaemon) finishShutdown(grace context.Context, graceEnd time.Time) {
@@ -20,8 +20,8 @@ func (d *cronDaemon) finishShutdown(grace context.Context, graceEnd time.Time) {
 	deadline := graceEnd.Add(longest + killMargin)
 	var waits sync.WaitGroup
 	waits.Go(func() { awaitUntil(deadline, func() { d.runner.Drain(grace) }) })
-	if d.hook != nil {
-		d.hook.finish(deadline.Add(exitMargin)) // the scheduler reports a stuck run at the deadline
+	for _, h := range d.hooks {
+		waits.Go(func() { h.finish(deadline.Add(exitMargin)) }) // the scheduler reports a stuck run at the deadline
 	}
 	waits.Wait()
 }

@@ -1,0 +1,48 @@
+package croncmd
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/internal/supervision"
+)
+
+func TestEachBlockingRunCausesOneWarningInTheFleet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var text strings.Builder
+		log, st := slog.New(slog.NewTextHandler(&text, nil)), model.New(model.Options{})
+		ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), supervision.Key{}, supervision.Mode{}), 19*time.Minute+50*time.Second)
+		defer cancel()
+		time.Sleep(10 * time.Second) // the first slot is 00:01
+		var hosts sync.WaitGroup
+		for range 3 {
+			s, err := core.New(st, core.Options{Logger: slog.New(slog.DiscardHandler), OnEvent: warnOfBlockedSlots(log)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			err = s.Add(core.Job{Name: "job", Schedule: core.Every(time.Minute), Handler: func(_ context.Context, run core.Run) error {
+				if run.ScheduledAt.Minute()%10 == 2 {
+					time.Sleep(3*time.Minute + 30*time.Second)
+				}
+				return nil
+			}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			hosts.Go(func() { s.Run(ctx) })
+		}
+		hosts.Wait()
+		for _, want := range []string{"slot=2000-01-01T00:03:00Z run=2000-01-01T00:02:00Z", "slot=2000-01-01T00:13:00Z run=2000-01-01T00:12:00Z"} {
+			if got := text.String(); !strings.Contains(got, want) || strings.Count(got, "level=WARN") != 2 {
+				t.Errorf("want %q among two warnings:\n%s", want, got)
+			}
+		}
+	})
+}

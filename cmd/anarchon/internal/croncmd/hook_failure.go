@@ -1,0 +1,123 @@
+package croncmd
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/supervision"
+)
+
+const (
+	// maxStoreReads bounds the concurrent reads of histories and stop requests.
+	maxStoreReads = 8
+	// recentAttempts is how many attempts are searched for the runs that a grant has closed.
+	recentAttempts = 20
+	// recentOverlappingAttempts replaces it if newer runs can have started beside the crashed one.
+	recentOverlappingAttempts = 200
+	// A failed search is repeated after historyRetryDelay, which doubles each time.
+	historyRetryDelay = time.Second
+	maxHistoryTries   = 10
+)
+
+// failureReporter passes the runs that have finally failed to the hook of -on-failure.
+type failureReporter struct {
+	*hook
+	history func(ctx context.Context, job string, limit int) ([]store.Attempt, error)
+	store   store.Store
+	reads   chan struct{} // a semaphore
+}
+
+func newFailureReporter(h *hook, scheduler *core.Scheduler, st store.Store) *failureReporter {
+	return &failureReporter{hook: h, history: scheduler.History, store: st, reads: make(chan struct{}, maxStoreReads)}
+}
+
+// notify handles a notice of the scheduler without blocking.
+func (h *failureReporter) notify(n supervision.Notice) {
+	job := h.line(n.Job)
+	h.tasks.Go(func() {
+		switch n.Kind {
+		case supervision.Granted:
+			h.reportClosedBy(job, store.Token(n.Token))
+		case supervision.Died:
+			if f := failureOf(n); !h.wasStopped(f) {
+				f.host = h.findHost(job, n.Slot)
+				h.report(job, f)
+			}
+		default:
+			f := failureOf(n)
+			f.host = h.host
+			h.report(job, f)
+		}
+	})
+}
+
+// reportClosedBy reports the runs that were closed by the grant that has the given token.
+func (h *failureReporter) reportClosedBy(job crontab.Job, token store.Token) {
+	for _, f := range closedBy(job.Name, token, h.readHistory(job)) {
+		if h.wasStopped(f) {
+			continue
+		}
+		h.log.Error("run died: a newer run closed it", "job", f.job, "slot", formatSlot(f.slot), "attempt", f.attempt, "err", f.reason)
+		h.tasks.Go(func() { h.report(job, f) })
+	}
+}
+
+// findHost returns the host of the run's last attempt, or "" if the history does not show it. A failed
+// read is not repeated, because that would delay the report.
+func (h *failureReporter) findHost(job crontab.Job, slot int64) string {
+	history, _ := h.readHistoryOnce(job)
+	for _, a := range history {
+		if a.Slot == slot {
+			return hostOf(a.Instance)
+		}
+	}
+	return ""
+}
+
+// wasStopped reports whether a stop request names the run that this host has closed. It returns false
+// if the requests cannot be read, because a needless report is better than a lost one.
+func (h *failureReporter) wasStopped(f failure) bool {
+	h.reads <- struct{}{}
+	defer func() { <-h.reads }()
+	ctx, cancel := context.WithTimeout(h.ctx, ReadTimeout)
+	defer cancel()
+	records, err := operator.Read(ctx, h.store)
+	return err == nil && records.Namespace.Value.Cancellation(f.job, f.slot) != nil
+}
+
+// readHistory returns the job's newest attempts, or nil if maxHistoryTries reads have failed.
+func (h *failureReporter) readHistory(job crontab.Job) []store.Attempt {
+	for try, isLastTry := 1, false; ; try++ {
+		history, err := h.readHistoryOnce(job)
+		if err == nil {
+			return history
+		}
+		if isLastTry || errors.Is(err, store.ErrInvalid) {
+			h.log.Warn("cannot read the history: -on-failure may miss a crashed run of the job", "job", job.Name, "err", err)
+			return nil
+		}
+		select {
+		case <-time.After(historyRetryDelay << (try - 1)):
+			isLastTry = try+1 == maxHistoryTries
+		case <-h.stopping:
+			isLastTry = true
+		}
+	}
+}
+
+func (h *failureReporter) readHistoryOnce(job crontab.Job) ([]store.Attempt, error) {
+	limit := recentAttempts
+	if job.Timing.Overlap == core.OverlapAllow {
+		limit = recentOverlappingAttempts
+	}
+	h.reads <- struct{}{}
+	defer func() { <-h.reads }()
+	ctx, cancel := context.WithTimeout(h.ctx, ReadTimeout)
+	defer cancel()
+	return h.history(ctx, job.Name, limit)
+}
