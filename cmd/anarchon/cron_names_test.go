@@ -13,6 +13,20 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 )
 
+func TestCronCheckMarksGeneratedNames(t *testing.T) {
+	unsetStoreEnv(t)
+	file := cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), "@every 1h sh a\n@every 1h sh b\n@every 1h alone\n# anarchon: name=own jitter=5m\n@every 1h sh c\n")
+	_, out, errs := runCommand(t, "cron", "-check", file)
+	for _, want := range []string{
+		"sh (line 1): every 1h (provisional name)\n", "sh:2 (line 2): every 1h (provisional name)\n",
+		"alone (line 3): every 1h (provisional name)\n", "own (line 5): every 1h\n",
+	} {
+		if !strings.Contains(out, want) || strings.Contains(errs, "sh:2") {
+			t.Errorf("want %q, and no name in a warning:\n%s%s", want, out, errs)
+		}
+	}
+}
+
 func TestCronKeepsGeneratedNames(t *testing.T) {
 	database := "sqlite://" + filepath.Join(t.TempDir(), "shared.db")
 	// Each command appends its job's name to the file that is named after its argument.

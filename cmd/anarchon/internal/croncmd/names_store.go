@@ -1,12 +1,13 @@
 package croncmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
@@ -49,9 +50,7 @@ func (k *nameKeeper) load(ctx context.Context, file crontab.File, check nameChec
 	if result.refusal != nil {
 		return result.refusal
 	}
-	if result.outage == nil {
-		k.logOtherNames(file.Jobs, result.jobs)
-	} else {
+	if result.outage != nil {
 		isRunning := map[string]bool{}
 		for _, job := range k.running {
 			isRunning[job.Name] = true
@@ -62,6 +61,9 @@ func (k *nameKeeper) load(ctx context.Context, file crontab.File, check nameChec
 		}
 	}
 	k.file, k.running, k.isPending = file, result.jobs, result.outage != nil
+	if !k.isPending {
+		k.warnAboutNumbers()
+	}
 	return nil
 }
 
@@ -73,20 +75,22 @@ func (k *nameKeeper) verify(ctx context.Context) (changed bool) {
 		return false
 	}
 	changed = !slices.EqualFunc(k.running, result.jobs, func(a, b crontab.Job) bool { return a.Name == b.Name })
-	if changed {
-		k.logOtherNames(k.file.Jobs, result.jobs)
+	if k.running = result.jobs; changed || k.isPending {
+		k.warnAboutNumbers()
 	}
-	k.running, k.isPending = result.jobs, false
+	k.isPending = false
 	return changed
 }
 
-// logOtherNames logs each name that differs from the one that -check and the file's warnings show.
-func (k *nameKeeper) logOtherNames(file, named []crontab.Job) {
-	for i, job := range named {
-		if job.Name != file[i].Name {
-			k.log.Info("job is named as the store remembers, not as -check prints", "job", job.Name,
-				"file", cmp.Or(job.File, k.path), "line", job.Line, "check_name", file[i].Name)
-		}
+// warnAboutNumbers logs, in one warning, which line has which of the numbered names in k.running.
+func (k *nameKeeper) warnAboutNumbers() {
+	var names []string
+	for _, job := range crontab.Numbered(k.running) {
+		names = append(names, fmt.Sprintf("%s (%s)", job.Name, job.Position()))
+	}
+	if len(names) > 0 {
+		k.log.Warn("lines with the same program have numbered names, which some edits can move to other lines", "file", k.path, "jobs", strings.Join(names, ", "),
+			"remedy", `put "# anarchon: name=NAME" above each line, with the name listed here; any other name makes a new job without the history and pause`)
 	}
 }
 

@@ -50,7 +50,7 @@ func TestDirectoryFilesShareOnlyNames(t *testing.T) {
 		"b": "@daily root php x",
 		"c": "@daily root c\n# anarchon: name=n\n@daily root d",
 	})
-	checkDirectory(t, []string{"a:2 php:2 [A=1]", "a:4 n [A=1]", "b:1 php []"}, `c:3: the job at a:4 is also named "n"`, "a:2: job php:2")
+	checkDirectory(t, []string{"a:2 php:2 [A=1]", "a:4 n [A=1]", "b:1 php []"}, `c:3: the job at a:4 is also named "n"`, ".: lines with the same program")
 }
 
 func TestDirectoryIgnoresNamesAsCronDoes(t *testing.T) {
@@ -93,4 +93,19 @@ func TestDirectoryChecksOwners(t *testing.T) {
 	must(t, os.Chown("file", 4242, 0))
 	must(t, os.Lchown("link", 4242, 0))
 	checkDirectory(t, []string{"good:1 b []"}, "file: the file is owned by user ID 4242", "link: the symbolic link is owned", "target: the file is owned")
+}
+
+func TestWarnsAboutPathsOfTheSystemCron(t *testing.T) {
+	const job = "@daily root a"
+	writeDirectory(t, map[string]string{"cron.d/a": job, "cron.d/own/a": job, "crontab": job, "own/a": job})
+	must(t, os.Symlink("cron.d", "link"))
+	defer func(paths []string) { systemCronPaths = paths }(systemCronPaths)
+	systemCronPaths = []string{"missing", "cron.d", "crontab"}
+	for path, want := range map[string]bool{"cron.d": true, "./cron.d/": true, "link": true, "cron.d/a": true, "crontab": true, "cron.d/own": false, "own": false, "own/a": false} {
+		f, err := Load(path, Options{System: true, Zone: time.UTC})
+		must(t, err)
+		if got := strings.Contains(strings.Join(f.Warnings, "\n"), "the system's cron reads"); got != want {
+			t.Errorf("%s: got the warnings %q; want one about the system's cron: %t", path, f.Warnings, want)
+		}
+	}
 }

@@ -34,21 +34,36 @@ func (p *parser) assignNames() {
 	for _, program := range slices.Sorted(maps.Keys(groups)) {
 		jobs := groups[program]
 		slices.SortStableFunc(jobs, func(a, b *Job) int {
-			return cmp.Or(compareCommands(a, b), cmp.Compare(a.Schedule.String(), b.Schedule.String()))
+			return cmp.Or(cmp.Compare(a.Command, b.Command), cmp.Compare(a.User, b.User), slices.Compare(a.Env, b.Env),
+				cmp.Compare(a.Schedule.String(), b.Schedule.String()))
 		})
 		n := 0
-		for i, j := range jobs {
+		for _, j := range jobs {
 			for j.Name == "" || taken[j.Name] != 0 {
 				n++
 				j.Name = NumberedName(program, n)
 			}
-			if i > 0 && compareCommands(jobs[i-1], j) == 0 {
-				p.warnAt(j, `job %s has the same command as %s, so editing or reordering these lines can swap their names; put "# anarchon: name=NAME" above each`, j.Name, jobs[i-1].Position())
-			} else if n > 1 {
-				p.warnAt(j, `job %s is numbered because another job is named %s; a store that remembers these commands may use other numbers, and on a store without control records, adding, removing or editing one can rename the others; put "# anarchon: name=NAME" above each`, j.Name, program)
-			}
 		}
 	}
+}
+
+// NumberedWarning ends the warning about a file with numbered names. It names no job, because only
+// the daemon knows which line has which name in the store.
+const NumberedWarning = `lines with the same program have numbered names, which a store may assign differently and some edits can move to other lines; ` +
+	`put "# anarchon: name=NAME" above each, with the name that anarchon cron logs, because any other name makes a new job without the history and pause`
+
+// Numbered returns the jobs with generated names for whose program at least one such name has a number.
+func Numbered(jobs []Job) []Job {
+	hasNumber := map[string]bool{}
+	for _, j := range jobs {
+		if program, number := SplitName(j.Name); j.HasGeneratedName && number > 1 {
+			hasNumber[program] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(jobs), func(j Job) bool {
+		program, _ := SplitName(j.Name)
+		return !j.HasGeneratedName || !hasNumber[program]
+	})
 }
 
 // Program returns the name that the job would get if it had no name and were alone in its file.
@@ -69,10 +84,6 @@ func SplitName(name string) (program string, number int) {
 		return program, int(n)
 	}
 	return name, 1
-}
-
-func compareCommands(a, b *Job) int {
-	return cmp.Or(cmp.Compare(a.Command, b.Command), cmp.Compare(a.User, b.User), slices.Compare(a.Env, b.Env))
 }
 
 // plainText matches an escape or a variable, whose end is certain without parsing nested shell syntax.

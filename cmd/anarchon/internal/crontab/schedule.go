@@ -72,7 +72,7 @@ func cutFiveFields(line string) (fields []string, rest string, err error) {
 		var field string
 		switch field, rest = cutWord(rest); {
 		case randomValue.MatchString(field):
-			return nil, "", fmt.Errorf(`the %s field has a random value, on which hosts could not agree; write a fixed value, and for a random delay put "# anarchon: jitter=10m max-late=15m" above the line`, name)
+			return nil, "", fmt.Errorf(`the %s field has a random value, on which hosts could not agree; write a fixed value, and for a random delay put "# anarchon: jitter=10m" above the line`, name)
 		case fieldLike.MatchString(field):
 			fields = append(fields, field)
 		case len(fields) == 0:
