@@ -7,15 +7,19 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// jobJSON is a job in the format of `anarchon runs -overview -json`, with two more fields.
+// jobJSON is a job in the format of `anarchon runs -overview -json`, with three more fields.
 type jobJSON struct {
 	overview.JobJSON
-	State string `json:"state"`
-	Look  string `json:"look"` // why the job needs attention; empty if it does not
+	State string         `json:"state"`
+	Look  string         `json:"look"`  // why the job needs attention; empty if it does not
+	Cause overview.Cause `json:"cause"` // as in `anarchon runs -check`; empty if the job has none
 }
 
 func jsonOfRow(r *row) jobJSON {
-	out := jobJSON{r.JSON(), r.State, r.Why}
+	out := jobJSON{r.JSON(), r.State, r.Why, ""}
+	if r.Finding != nil {
+		out.Cause = r.Finding.Cause
+	}
 	out.Schedule = r.Schedule
 	return out
 }

@@ -43,6 +43,30 @@ func TestOwedSlotIsWaiting(t *testing.T) {
 	})
 }
 
+// The precedent for a long run is older than the attempts that either page displays.
+func TestBlockedJobIsListed(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h, noon := newHistory(t), time.Now().Truncate(time.Hour)
+		for job, longest := range map[string]time.Duration{"hung": time.Second, "slow": 90 * time.Minute} {
+			r := run{job: job, schedule: "* * * * * UTC", on: "a", slot: noon.Add(-8 * time.Hour), took: longest, outcome: store.OutcomeSuccess}
+			h.run(r)
+			for i := range slotsPerPage {
+				r.slot, r.took = noon.Add(-5*time.Hour+time.Duration(i)*time.Minute), time.Second
+				h.run(r)
+			}
+			r.slot, r.took, r.lease = noon.Add(-2*time.Hour), 0, 3*time.Hour
+			h.run(r)
+		}
+		h.advance(0)
+		page := pageOf(t, h.Store, asKim)
+		wantText(t, pageText(get(t, page, "?job=hung")), "Needs attention", "later slots are skipped")
+		wantText(t, get(t, page, "?format=json&job=slow"), `"look": ""`, `"cause": ""`)
+		page = pageOf(t, h.Store, asKim)
+		wantText(t, pageText(get(t, page, "")), "1 failing", "hung running", "later slots are skipped")
+		wantText(t, get(t, page, "?format=json&show=look"), `"state": "running"`, `"cause": "blocked"`)
+	})
+}
+
 func TestOneOffSlotIsMissedBehindPauseOfAllJobs(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
 		noon := time.Now().Truncate(time.Hour)

@@ -76,6 +76,24 @@ func TestRunsJSON(t *testing.T) {
 	}
 }
 
+func TestRunsCheck(t *testing.T) {
+	plugin, path := populatedStore(t, time.Hour)
+	for _, c := range []struct {
+		args []string
+		code int
+		out  string
+	}{
+		{[]string{"-config", "path=" + path}, cli.ExitFailed, `last run on "host\x1b[31m": "first line\nsecond"`},
+		{[]string{"-config", "path=" + filepath.Join(t.TempDir(), "absent.db")}, cli.ExitNoResult, ""},
+		{[]string{"-config", "path=" + path, "-follow"}, cli.ExitUsage, ""},
+	} {
+		code, out, errs := runCommand(t, append([]string{"runs", "-check", "-plugin", plugin}, c.args...)...)
+		if code != c.code || !strings.Contains(out, c.out) || c.out == "" && out != "" {
+			t.Errorf("%q: exit code %d, %s%s", c.args, code, out, errs)
+		}
+	}
+}
+
 // Existing attempts are printed oldest first, and Ctrl-C exits successfully.
 func TestRunsFollow(t *testing.T) {
 	plugin, path := populatedStore(t, time.Minute)

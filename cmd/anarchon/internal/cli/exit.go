@@ -14,7 +14,7 @@ const (
 	ExitOK       = 0
 	ExitFailed   = 1 // a check or the command failed
 	ExitUsage    = 2 // a flag, argument, named file or plugin option is missing or invalid
-	ExitNoResult = 3 // doctor and certify only: no result, for example because the store was unreachable
+	ExitNoResult = 3 // doctor, certify and runs -check only: no result, for example because the store was unreachable
 )
 
 // usageError is an error in the command line.

@@ -1,0 +1,61 @@
+package runscmd
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+func TestCheck(t *testing.T) {
+	h := cmdtest.NewHistory(t, store.KindLease)
+	h.Run("removed", "0 1 * * * UTC", "1 01:00", time.Minute, store.OutcomeSuccess)
+	h.Run("db/backup", "0 2 * * * UTC", "19 02:00", time.Minute, store.OutcomeSuccess)
+	h.Run("mail", "0 3 * * * UTC", "20 03:00", time.Minute, store.OutcomeFailed)
+	h.Run("db/vacuum", "0 4 * * * UTC", "20 04:00", time.Minute, store.OutcomeSuccess)
+	h.Run("local", "0 5 * * * Local", "20 05:00", time.Minute, store.OutcomeSuccess)
+	h.PauseJob("typo", "20 06:00", store.Forever, "")
+	const failed = "mail: failed, slot 2027-03-20 03:00:00 UTC, last run on a: no space left\n"
+	for _, c := range []struct {
+		args      string
+		code      int
+		lines     int
+		out, errs string
+	}{
+		{"", cli.ExitFailed, 2, failed, "local: unchecked: "},
+		{"db/*", cli.ExitFailed, 1, "db/backup: missed, slot 2027-03-20 02:00:00 UTC, last run on a: ", ""},
+		{"mail none", cli.ExitFailed, 1, failed, "none: no job matches"},
+		{"db/vacuum removed", cli.ExitOK, 0, "", ""},
+		{"db/vacuum none*", cli.ExitNoResult, 0, "", "none*: no job matches"},
+		{"typo", cli.ExitNoResult, 0, "", "typo: no job matches"},
+		{"db/vacuum local", cli.ExitNoResult, 0, "", "Name a time zone"},
+		{"removed", cli.ExitNoResult, 0, "", ""},
+	} {
+		report, err := overview.Check(t.Context(), h, overview.CheckOptions{Jobs: strings.Fields(c.args)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var out, errs bytes.Buffer
+		code := cli.ExitCode(runsOptions{loc: time.UTC}.printCheck(&out, &errs, report))
+		if code != c.code || strings.Count(out.String(), "\n") != c.lines || !strings.Contains(out.String(), c.out) || !strings.Contains(errs.String(), c.errs) {
+			t.Errorf("%q: exit code %d, output %q, errors %q", c.args, code, &out, &errs)
+		}
+	}
+}
+
+func TestCheckJSON(t *testing.T) {
+	report := overview.Report{Jobs: 3, Findings: []overview.Finding{
+		{Job: "a", Cause: overview.Failed, Slot: cmdtest.At(t, "1 03:00"), Instance: "host", Detail: "x"}, {Job: "b", Detail: "y", Unchecked: true},
+	}}
+	var out bytes.Buffer
+	code := cli.ExitCode(runsOptions{json: true}.printCheck(&out, &out, report))
+	const want = `{"jobs":3,"attention":[{"job":"a","cause":"failed","slot":"2027-03-01T03:00:00Z","instance":"host","detail":"x"}],"unchecked":[{"job":"b","detail":"y"}],"unmatched":[]}` + "\n"
+	if code != cli.ExitFailed || out.String() != want {
+		t.Errorf("exit code %d, output %s", code, &out)
+	}
+}
