@@ -1,0 +1,144 @@
+//go:build linux || darwin
+
+package croncmd
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/supervision"
+	"github.com/anarchon-go/anarchon/internal/wrap"
+)
+
+// watchFor runs a daemon with -on-attention in virtual time, and returns its reports as "cause job".
+// The jobs call handler instead of a command. The hook's time has already passed, so each report is
+// logged as a failure and starts no process.
+func watchFor(t *testing.T, duration time.Duration, st store.Store, file *crontab.File, handler core.Handler) (reports []string) {
+	var log strings.Builder
+	d := &cronDaemon{log: slog.New(slog.NewTextHandler(&log, nil))}
+	h, err := d.addHook(onAttention, "true")
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.close()
+	d.attention = &attentionReporter{hook: h}
+	if d.scheduler, err = core.New(st, core.Options{Logger: slog.New(slog.DiscardHandler)}); err != nil {
+		t.Fatal(err)
+	}
+	for _, job := range file.Jobs {
+		h.setLine(job)
+		if err := d.scheduler.Add(schedulerJob(job, handler)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), supervision.Key{}, supervision.Mode{}), duration)
+	defer cancel()
+	var watching sync.WaitGroup
+	watching.Go(func() { d.watchJobs(ctx) })
+	d.scheduler.Run(ctx)
+	watching.Wait()
+	h.tasks.Wait()
+	for _, m := range regexp.MustCompile(`-on-attention command failed.* job=(\S+) .* cause=(\S+)`).FindAllStringSubmatch(log.String(), -1) {
+		reports = append(reports, m[2]+" "+m[1])
+	}
+	return reports
+}
+
+func loadCrontab(t *testing.T, text string, zone *time.Location) *crontab.File {
+	file, err := crontab.Load(cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), text), crontab.Options{Zone: zone})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+func TestAttentionAfterAnOutageAroundANightlySlot(t *testing.T) {
+	missed := []string{"missed backup"}
+	for name, c := range map[string]struct {
+		zone   *time.Location
+		outage time.Duration // starts 30 s before the slot
+		want   []string
+	}{
+		"six minutes":    {time.UTC, 6 * time.Minute, missed},
+		"the local zone": {time.Local, 6 * time.Minute, missed},
+		"caught up":      {time.UTC, 3 * time.Minute, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				file := loadCrontab(t, "30 2 * * * backup", c.zone)
+				time.Sleep(time.Until(file.Jobs[0].Schedule.Next(time.Now().Add(time.Hour))) - 10*time.Minute)
+				var isDown atomic.Bool
+				st := &wrap.Store{To: model.New(model.Options{}), By: func(ctx context.Context, _ any, call func(context.Context) (any, error)) (any, error) {
+					if isDown.Load() {
+						return nil, store.ErrNotApplied
+					}
+					return call(ctx)
+				}}
+				time.AfterFunc(9*time.Minute+30*time.Second, func() { isDown.Store(true) })
+				time.AfterFunc(9*time.Minute+30*time.Second+c.outage, func() { isDown.Store(false) })
+				for _, start := range []string{"first start", "restart"} {
+					if got := watchFor(t, 30*time.Minute, st, file, func(context.Context, core.Run) error { return nil }); !slices.Equal(got, c.want) {
+						t.Errorf("%s: reported %q, want %q", start, got, c.want)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestAttentionForAHungCommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		file := loadCrontab(t, "*/10 * * * * hangs\n*/10 * * * * fails", time.UTC)
+		got := watchFor(t, 2*time.Hour, model.New(model.Options{}), file, func(ctx context.Context, run core.Run) error {
+			if run.Job == "hangs" {
+				<-ctx.Done()
+			}
+			return io.EOF
+		})
+		if want := []string{"blocked hangs"}; !slices.Equal(got, want) {
+			t.Errorf("reported %q, want %q", got, want)
+		}
+	})
+}
+
+func TestAttentionReportsEachNewCauseOfItsOwnLines(t *testing.T) {
+	var log strings.Builder
+	path := filepath.Join(t.TempDir(), "reports")
+	script := `{ echo "$ANARCHON_JOB $ANARCHON_CAUSE [$ANARCHON_ATTEMPT] [$OF_LINE]"; cat; } >>"$OUT"`
+	h := &attentionReporter{hook: newTestHook(t, onAttention, script, append(os.Environ(), "OUT="+path), &log)}
+	h.setLine(crontab.Job{Name: "job", Line: 7, Env: []string{"OF_LINE=1"}})
+	h.setLine(crontab.Job{Name: "theirs", Line: 8, Env: []string{"OF_LINE=1"}, User: "no-such-user"})
+	h.setLine(crontab.Job{Name: "removed"})
+	missed := overview.Finding{Job: "job", Cause: overview.Missed, Slot: 1000, Instance: "web-2-4711-0badcafe", Detail: "Check it."}
+	unchecked := overview.Finding{Job: "job", Unchecked: true}
+	for _, findings := range [][]overview.Finding{
+		{missed, {Job: "removed", Cause: overview.Missed}}, {missed}, nil, {missed}, {unchecked}, {unchecked}, {{Job: "theirs", Cause: overview.Blocked}},
+	} {
+		h.update(findings, []core.JobStatus{{Name: "job"}, {Name: "theirs"}})
+		h.tasks.Wait()
+	}
+	const report = "job missed [] [1]\n\nJob \"job\", slot 1970-01-01T00:00:01Z: missed\nLine: /etc/jobs:7\nHost: web-2\nReported by: this-host\n\nError:\n  Check it.\n"
+	if got, _ := os.ReadFile(path); !strings.HasPrefix(string(got), report+report+"theirs blocked [] []\n") || strings.Count(string(got), "\nJob ") != 3 {
+		t.Errorf("want two reports of job, and one of theirs without its user and variables:\n%s\nlog:\n%s", got, &log)
+	}
+	if n := strings.Count(log.String(), "cannot report some jobs"); n != 1 {
+		t.Errorf("%d warnings about the unchecked job, want 1:\n%s", n, &log)
+	}
+}
