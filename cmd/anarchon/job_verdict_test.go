@@ -21,7 +21,7 @@ func TestDoctorReadsCrontab(t *testing.T) {
 	if code != cli.ExitFailed || strings.Contains(out+errs, "hunter2") {
 		t.Errorf("exit code %d, want %d and no arguments in the output:\n%s%s", code, cli.ExitFailed, out, errs)
 	}
-	for _, want := range []string{"Asia/Tokyo", "crontab:1: MAILTO is ignored", "1 of 2 jobs can't run on this store: poll"} {
+	for _, want := range []string{"Asia/Tokyo", "crontab:1: MAILTO is only passed", "1 of 2 jobs can't run on this store: poll"} {
 		if !strings.Contains(out+errs, want) {
 			t.Errorf("the output lacks %q:\n%s%s", want, out, errs)
 		}

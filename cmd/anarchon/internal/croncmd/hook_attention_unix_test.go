@@ -121,10 +121,10 @@ func TestAttentionForAHungCommand(t *testing.T) {
 func TestAttentionReportsEachNewCauseOfItsOwnLines(t *testing.T) {
 	var log strings.Builder
 	path := filepath.Join(t.TempDir(), "reports")
-	script := `{ echo "$ANARCHON_JOB $ANARCHON_CAUSE [$ANARCHON_ATTEMPT] [$OF_LINE]"; cat; } >>"$OUT"`
-	h := &attentionReporter{hook: newTestHook(t, onAttention, script, append(os.Environ(), "OUT="+path), &log)}
+	script := `{ echo "$ANARCHON_JOB $ANARCHON_CAUSE [$ANARCHON_ATTEMPT] [$OF_LINE] [$MAILTO]"; cat; } >>"$OUT"`
+	h := &attentionReporter{hook: newTestHook(t, onAttention, script, append(os.Environ(), "OUT="+path, "MAILTO="), &log)}
 	h.setLine(crontab.Job{Name: "job", Line: 7, Env: []string{"OF_LINE=1"}})
-	h.setLine(crontab.Job{Name: "theirs", Line: 8, Env: []string{"OF_LINE=1"}, User: "no-such-user"})
+	h.setLine(crontab.Job{Name: "theirs", Line: 8, Env: []string{"OF_LINE=1"}, Mail: []string{"MAILTO=ops"}, User: "no-such-user"})
 	h.setLine(crontab.Job{Name: "removed"})
 	missed := overview.Finding{Job: "job", Cause: overview.Missed, Slot: 1000, Instance: "web-2-4711-0badcafe", Detail: "Check it."}
 	unchecked := overview.Finding{Job: "job", Unchecked: true}
@@ -134,9 +134,9 @@ func TestAttentionReportsEachNewCauseOfItsOwnLines(t *testing.T) {
 		h.update(findings, []core.JobStatus{{Name: "job"}, {Name: "theirs"}})
 		h.tasks.Wait()
 	}
-	const report = "job missed [] [1]\n\nJob \"job\", slot 1970-01-01T00:00:01Z: missed\nLine: /etc/jobs:7\nHost: web-2\nReported by: this-host\n\nError:\n  Check it.\n"
-	if got, _ := os.ReadFile(path); !strings.HasPrefix(string(got), report+report+"theirs blocked [] []\n") || strings.Count(string(got), "\nJob ") != 3 {
-		t.Errorf("want two reports of job, and one of theirs without its user and variables:\n%s\nlog:\n%s", got, &log)
+	const report = "job missed [] [1] []\n\nJob \"job\", slot 1970-01-01T00:00:01Z: missed\nLine: /etc/jobs:7\nHost: web-2\nReported by: this-host\n\nError:\n  Check it.\n"
+	if got, _ := os.ReadFile(path); !strings.HasPrefix(string(got), report+report+"theirs blocked [] [] [ops]\n") || strings.Count(string(got), "\nJob ") != 3 {
+		t.Errorf("want two reports of job, and one of theirs with only MAILTO of its line:\n%s\nlog:\n%s", got, &log)
 	}
 	if n := strings.Count(log.String(), "cannot report some jobs"); n != 1 {
 		t.Errorf("%d warnings about the unchecked job, want 1:\n%s", n, &log)
