@@ -15,11 +15,9 @@ import (
 func ExampleOpen() {
 	ctx := context.Background() // bounds the launch only
 	plugin, err := storekit.Open(ctx, storekit.Plugin{
-		Name: "sqlite",
-		Config: map[string]any{
-			"path":        "jobs.db",
-			"busyTimeout": 3 * time.Second,
-		},
+		URL:       "sqlite:jobs.db",
+		Namespace: "billing",
+		Config:    map[string]any{"busyTimeout": 3 * time.Second},
 	})
 	if err != nil {
 		log.Fatal(err) // the error includes the cause and a remedy

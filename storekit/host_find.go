@@ -6,6 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/anarchon-go/anarchon/internal/storeurl"
+	"github.com/anarchon-go/anarchon/internal/version"
 )
 
 // findPluginFile returns the absolute path of the plugin's executable. The error lists every path
@@ -14,7 +17,7 @@ func findPluginFile(p Plugin) (string, error) {
 	target := p.target()
 	switch {
 	case target == "":
-		return "", errors.New("neither Name nor Path is set; set Name to a plugin's name, as \"sqlite\", Path to its file, or InProcess; " + describeEmbedded())
+		return "", errors.New("URL is empty, and neither Name nor Path is set; set URL to the store's URL, Name to a plugin's name, as \"sqlite\", Path to its file, or InProcess; " + describeEmbedded())
 	case strings.ContainsRune(target, filepath.Separator):
 		path, err := filepath.Abs(target)
 		if err != nil {
@@ -39,7 +42,11 @@ func findPluginFile(p Plugin) (string, error) {
 			tried = append(tried, "\t"+err.Error())
 		}
 	}
-	remedy := "embed the plugin in this program (call storekit.Embed first thing in main), put it into one of these directories, or set Dirs, $" + envDirs + " or Path"
+	howToEmbed := "call storekit.Embed first thing in main"
+	if storeurl.IsBundled(target) {
+		howToEmbed = fmt.Sprintf(`import _ "%s/plugins/%s/embed"`, version.Module, target)
+	}
+	remedy := "embed the plugin in this program (" + howToEmbed + "), put it into one of these directories, or set Dirs, $" + envDirs + " or Path"
 	if !p.SearchPATH {
 		remedy += " (SearchPATH is off)"
 	}

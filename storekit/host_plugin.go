@@ -9,15 +9,25 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Plugin specifies which plugin to run and how. The zero value of each field selects its default. A
-// program that embeds exactly one plugin (see [Embed]) can omit even the name.
+// Plugin specifies which plugin to run and how. Most programs set only URL and Namespace. The zero
+// value of each field selects its default.
 type Plugin struct {
-	// Name is the plugin's name, such as "sqlite". A plugin embedded with [Embed] is used if there
-	// is one. Otherwise Open searches for the file anarchon-plugin-sqlite (or sqlite) in Dirs, the
-	// directories in $ANARCHON_PLUGIN_DIR, the directory of the running program and, if SearchPATH
-	// is set, $PATH.
+	// URL locates the store, as in "postgres://host/database" or "sqlite:jobs.db", and sets the
+	// plugin's option url or path. Its scheme selects the plugin, unless Name, Path or InProcess is
+	// set. "@FILE" reads the URL from a file, as in Config.
+	URL string
+	// Namespace sets the option of that name, which separates the jobs of services that share a
+	// store. A deployed service that gets a new namespace has moved to another, empty store.
+	Namespace string
+
+	// Name is the plugin's name, such as "sqlite". The default follows from URL, or else is the only
+	// embedded plugin. An embedded plugin of that name is used if there is one. Otherwise Open
+	// searches for the file anarchon-plugin-sqlite (or sqlite) in Dirs, the directories in
+	// $ANARCHON_PLUGIN_DIR, the directory of the running program and, if SearchPATH is set, $PATH.
 	Name string
 	// Path is the plugin's executable, and overrides the search for Name. A relative path starts
 	// from the working directory and must contain a slash, as in "./sqlite". A Path without a slash
@@ -34,7 +44,8 @@ type Plugin struct {
 	// Config holds the plugin's options by name; `anarchon-plugin-NAME describe` lists them. A
 	// string that begins with "@" names a file whose contents, without the final line break, are
 	// the value. Use this for secrets. Write "@@" for a literal leading "@". The file is read again
-	// whenever the plugin reconnects, so a password can be rotated while the service runs.
+	// whenever the plugin reconnects, so a password can be rotated while the service runs. It is
+	// an error to repeat what URL or Namespace sets.
 	Config map[string]any
 
 	// Logger receives the plugin's log and the host's messages about the plugin. It is called on a
@@ -88,6 +99,17 @@ type Plugin struct {
 // Open finds, starts and configures a plugin. ctx bounds only the launch. The plugin then runs
 // until [Client.Close] is called or this process ends for any reason.
 //
+// To link a bundled plugin into the program, import its package embed:
+//
+//	import _ "github.com/anarchon-go/anarchon/plugins/postgres/embed"
+//
+// Open then starts a second copy of the program, which becomes the plugin while that package is
+// initialized. The importing package is therefore not initialized twice, and main does not run
+// twice. Any package that does not depend on the import may be initialized in both processes.
+//
+// If the plugin was imported or [Plugin.Namespace] is set, Open fails unless something locates the
+// store, so that an unset variable does not select a driver's default server.
+//
 // Errors never contain the value of a secret option. If ctx was canceled, the error matches
 // context.Canceled, so that a service that is stopped during startup need not report a failure.
 func Open(ctx context.Context, p Plugin) (*Client, error) {
@@ -136,6 +158,9 @@ type Inspection struct {
 // newLauncher fills in the defaults of p and validates everything that can be validated without
 // starting the plugin.
 func newLauncher(p Plugin) (l launcher, err error) {
+	if p, err = p.expandStore(); err != nil {
+		return l, openError(fmt.Errorf("%w: %w", store.ErrInvalid, err))
+	}
 	if names := embeddedNames(); len(names) == 1 && p.target() == "" && p.InProcess == nil {
 		p.Name = names[0]
 	}

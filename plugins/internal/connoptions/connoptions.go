@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/anarchon-go/anarchon/internal/storeurl"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
@@ -23,7 +24,7 @@ func (f Filter) Schema() []storekit.Option {
 	schema := slices.Clone(f.Options)
 	for i, o := range schema {
 		if !slices.Contains(f.Keep, o.Name) {
-			schema[i] = storekit.Option{Name: o.Name, Type: o.Type, Secret: o.Secret, Help: "Not allowed with " + f.Constructor + "; configure the pool instead."}
+			schema[i] = storekit.Option{Name: o.Name, Type: o.Type, Secret: o.Secret, Help: storeurl.DisabledHelp + f.Constructor + "; configure the pool instead."}
 		}
 	}
 	return schema

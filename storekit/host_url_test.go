@@ -1,0 +1,77 @@
+package storekit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/storeurl"
+)
+
+// echoBackend refuses every configuration with an error that shows what it received.
+type echoBackend struct {
+	Unimplemented
+	name    string
+	locator Option
+}
+
+func (b echoBackend) Info() Info {
+	return Info{Name: b.name, Version: "1.0.0", Options: []Option{b.locator, {Name: "namespace", Type: TypeString}}}
+}
+
+func (b echoBackend) Configure(_ context.Context, cfg Config) error {
+	return fmt.Errorf("%w: received <%s> <%s>", store.ErrInvalid, cfg.String(b.locator.Name), cfg.String("namespace"))
+}
+
+func TestURLAndNamespace(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("PGHOST", "db")
+	t.Setenv(envDirs, "")
+	if err := errors.Join(os.WriteFile("url", []byte("redis://a\n"), 0o600), os.WriteFile("empty", nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	newEcho := func(name, option, help string) Factory {
+		return func(Env) Backend {
+			return echoBackend{name: name, locator: Option{Name: option, Type: TypeString, Help: help}}
+		}
+	}
+	echo := newEcho("echo", "url", "")
+	for name, test := range map[string]struct {
+		plugin Plugin
+		want   string
+	}{
+		"both fields":          {Plugin{InProcess: echo, URL: "redis://a", Namespace: "n", Config: map[string]any{}}, "<redis://a> <n>"},
+		"file":                 {Plugin{InProcess: echo, URL: "@url"}, "<redis://a> <>"},
+		"connection string":    {Plugin{InProcess: echo, URL: "host=a"}, "<host=a> <>"},
+		"url as an option":     {Plugin{InProcess: echo, Namespace: "n", Config: map[string]any{"url": "a"}}, "<a> <n>"},
+		"released default":     {Plugin{InProcess: echo, Config: map[string]any{"namespace": "n"}}, "<> <n>"},
+		"service's pool":       {Plugin{InProcess: newEcho("echo", "url", storeurl.DisabledHelp), Namespace: "n"}, "<> <n>"},
+		"another option":       {Plugin{InProcess: newEcho("echo", "endpoint", ""), Namespace: "n"}, "<> <n>"},
+		"PGHOST":               {Plugin{InProcess: newEcho("postgres", "url", ""), Namespace: "n"}, "<> <n>"},
+		"unset variable":       {Plugin{InProcess: echo, Namespace: "n", StartWithoutStore: true}, "Plugin.URL is empty"},
+		"empty option":         {Plugin{InProcess: echo, Namespace: "n", Config: map[string]any{"url": "@empty"}}, "Plugin.URL is empty"},
+		"URL twice":            {Plugin{URL: "redis://:secret@a", Config: map[string]any{"addrs": "a"}}, `URL and Config["addrs"]`},
+		"namespace twice":      {Plugin{Namespace: "n", Config: map[string]any{"namespace": "n"}}, `Namespace and Config["namespace"]`},
+		"no scheme":            {Plugin{URL: "app:secret@a"}, "no scheme"},
+		"missing import":       {Plugin{URL: "amqp://app:secret@a"}, `import _ "github.com/anarchon-go/anarchon/plugins/rabbitmq/embed"`},
+		"files are searched":   {Plugin{URL: "etcd://a", Dirs: []string{"/plugins"}}, "/plugins/anarchon-plugin-etcd"},
+		"name over the scheme": {Plugin{URL: "redis://a", Name: "other"}, "plugin other: not found"},
+		"path over the scheme": {Plugin{URL: "redis://a", Path: "/plugins/other"}, "plugin other: /plugins/other"},
+	} {
+		options := len(test.plugin.Config)
+		_, err := Open(t.Context(), test.plugin)
+		if err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%s: got %v; want an error with %q and without the password", name, err, test.want)
+		}
+		if len(test.plugin.Config) != options {
+			t.Errorf("%s: Open changed the caller's Config to %v", name, test.plugin.Config)
+		}
+	}
+	if err := Remove(t.Context(), Plugin{InProcess: echo, Namespace: "n"}); err == nil || !strings.Contains(err.Error(), "Plugin.URL is empty") {
+		t.Errorf("Remove without a URL: got %v; want a refusal", err)
+	}
+}
