@@ -84,9 +84,17 @@ func (k *nameKeeper) verify(ctx context.Context) (changed bool) {
 
 // warnAboutNumbers logs, in one warning, which line has which of the numbered names in k.running.
 func (k *nameKeeper) warnAboutNumbers() {
+	hasNumber := map[string]bool{} // by program
+	for _, job := range k.running {
+		if program, number := crontab.SplitName(job.Name); job.HasGeneratedName && number > 1 {
+			hasNumber[program] = true
+		}
+	}
 	var names []string
-	for _, job := range crontab.Numbered(k.running) {
-		names = append(names, fmt.Sprintf("%s (%s)", job.Name, job.Position()))
+	for _, job := range k.running {
+		if program, _ := crontab.SplitName(job.Name); job.HasGeneratedName && hasNumber[program] {
+			names = append(names, fmt.Sprintf("%s (%s)", job.Name, job.Position()))
+		}
 	}
 	if len(names) > 0 {
 		k.log.Warn("lines with the same program have numbered names, which some edits can move to other lines", "file", k.path, "jobs", strings.Join(names, ", "),

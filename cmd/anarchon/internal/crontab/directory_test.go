@@ -50,7 +50,7 @@ func TestDirectoryFilesShareOnlyNames(t *testing.T) {
 		"b": "@daily root php x",
 		"c": "@daily root c\n# anarchon: name=n\n@daily root d",
 	})
-	checkDirectory(t, []string{"a:2 php:2 [A=1]", "a:4 n [A=1]", "b:1 php []"}, `c:3: the job at a:4 is also named "n"`, ".: lines with the same program")
+	checkDirectory(t, []string{"a:2 php:2 [A=1]", "a:4 n [A=1]", "b:1 php []"}, `c:3: the job at a:4 is also named "n"`)
 }
 
 func TestDirectoryIgnoresNamesAsCronDoes(t *testing.T) {

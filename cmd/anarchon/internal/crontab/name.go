@@ -47,25 +47,6 @@ func (p *parser) assignNames() {
 	}
 }
 
-// NumberedWarning ends the warning about a file with numbered names. It names no job, because only
-// the daemon knows which line has which name in the store.
-const NumberedWarning = `lines with the same program have numbered names, which a store may assign differently and some edits can move to other lines; ` +
-	`put "# anarchon: name=NAME" above each, with the name that anarchon cron logs, because any other name makes a new job without the history and pause`
-
-// Numbered returns the jobs with generated names for whose program at least one such name has a number.
-func Numbered(jobs []Job) []Job {
-	hasNumber := map[string]bool{}
-	for _, j := range jobs {
-		if program, number := SplitName(j.Name); j.HasGeneratedName && number > 1 {
-			hasNumber[program] = true
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(jobs), func(j Job) bool {
-		program, _ := SplitName(j.Name)
-		return !j.HasGeneratedName || !hasNumber[program]
-	})
-}
-
 // Program returns the name that the job would get if it had no name and were alone in its file.
 func (j Job) Program() string { return programName(j.Command) }
 

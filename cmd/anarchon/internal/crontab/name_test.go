@@ -80,17 +80,3 @@ func TestEqualCommandsKeepTheirNamesWhenReordered(t *testing.T) {
 		t.Errorf("before: %+v\nafter: %+v", before, after)
 	}
 }
-
-func TestNumberedNamesCauseOneWarningWithoutNames(t *testing.T) {
-	for text, want := range map[string]int{
-		"@daily a hunter2\n@daily a b":             1,
-		strings.Repeat("@daily a hunter2\n", 200):  1,
-		"# anarchon: name=a\n@daily b\n@daily a":   1,
-		"# anarchon: name=a:2\n@daily a\n@daily a": 0,
-	} {
-		f, err := load(t, text)
-		if err != nil || len(f.Warnings) != want || want > 0 && !strings.HasSuffix(f.Warnings[0], "jobs: "+NumberedWarning) {
-			t.Errorf("%.60q: got %+.200v, %v; want %d warnings", text, f, err, want)
-		}
-	}
-}
