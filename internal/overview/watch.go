@@ -56,7 +56,7 @@ func checkScheduler(ctx context.Context, s *core.Scheduler) (Report, error) {
 	jobs := s.Jobs()
 	own, parsed := make(map[string]core.Schedule, len(jobs)), map[string]core.Schedule{}
 	for _, j := range jobs {
-		if _, ok := parsed[j.Schedule]; !ok {
+		if _, ok := parsed[j.Schedule]; !ok { // assumes that all instances have the same local zone
 			parsed[j.Schedule], _ = core.ParseSchedule(j.Schedule, time.Local) // nil for a custom schedule
 		}
 		own[j.Name] = parsed[j.Schedule]
