@@ -247,6 +247,7 @@ func (p *simProcess) addAgain(no int) {
 	p.node.disturb()
 	p.jobs[no] = newSimJobView(p, no)
 	v := p.jobs[no]
+	v.addedAgainAt = p.w.now
 	p.w.record(simEntry{actor: p.name, what: "adds the job again", job: v.spec.Name})
 	p.step(func(m *machine, now instant) { m.add(now, newJob(v.spec.Name), v.spec) })
 	p.register()
