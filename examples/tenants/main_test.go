@@ -4,7 +4,6 @@ import (
 	"context"
 	_ "embed"
 	"errors"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 )
@@ -52,17 +52,20 @@ func TestReplicasFollowTheTable(t *testing.T) {
 			'BEGIN INSERT INTO calls VALUES (NEW.message); RETURN NEW; END';
 		CREATE TRIGGER record_call BEFORE INSERT ON deliveries FOR EACH ROW EXECUTE FUNCTION record_call()`)
 
-	// Rows with infinite times stay in the table, and must not stop the other rows.
-	exec(`INSERT INTO schedules (tenant, message, schedule, remind_at, starts_at) VALUES ('d', 'infinite', NULL, 'infinity', now()),
-		('d', 'infinite', 'every 1s', NULL, 'infinity'), ('d', 'infinite', 'every 1s', NULL, '-infinity')`)
-	rows, err := postgresTable{pool}.loadRows(t.Context())
-	if err != nil || len(rows) != 3 {
-		t.Fatalf("loadRows returned %d rows and the error %v, want 3 rows", len(rows), err)
+	if _, err := pool.Exec(t.Context(), `INSERT INTO schedules (tenant, message, schedule, starts_at) VALUES ('d', 'infinite', 'every 1s', 'infinity')`); err == nil {
+		t.Fatal("the table accepts an infinite time, which would stop the other rows")
 	}
-	for _, r := range rows {
-		if _, err := r.job(); err == nil || !strings.Contains(err.Error(), "infinity") {
-			t.Errorf("row %d: error = %v, want one that names the value", r.ID, err)
-		}
+
+	// A refused reminder fails the run, is postponed, and does not hold up the next reminder.
+	exec(`ALTER TABLE deliveries ADD CONSTRAINT outage CHECK (message <> 'refused');
+		INSERT INTO reminders (tenant, message, send_at) VALUES ('b', 'refused', '-infinity'), ('b', 'next', now()), ('b', 'not due', 'infinity')`)
+	if err := (postgresTable{pool}).sendReminders(t.Context(), core.Run{}); err == nil || count("next") != 1 {
+		t.Errorf("sendReminders returned %v and sent the next reminder %d times, want an error and 1", err, count("next"))
+	}
+	exec(`ALTER TABLE deliveries DROP CONSTRAINT outage`)
+	retried, err := pool.Exec(t.Context(), `UPDATE reminders SET send_at = now() WHERE failures = 1 AND last_error LIKE '%outage%' AND send_at > now()`)
+	if err != nil || retried.RowsAffected() != 1 {
+		t.Fatalf("%d rows record the failure (%v), want 1", retried.RowsAffected(), err)
 	}
 
 	ctx, stop := context.WithCancel(t.Context())
@@ -72,7 +75,7 @@ func TestReplicasFollowTheTable(t *testing.T) {
 	for range 3 {
 		replicas.Go(func() {
 			for ctx.Err() == nil { // restart like a supervisor, because a stalled machine can make the startup time out
-				if err := run(ctx, url, 200*time.Millisecond); err != nil && !errors.Is(err, context.Canceled) {
+				if err := run(ctx, url, time.Second); err != nil && !errors.Is(err, context.Canceled) {
 					t.Log(err)
 					time.Sleep(time.Second)
 				}
@@ -80,8 +83,8 @@ func TestReplicasFollowTheTable(t *testing.T) {
 		})
 	}
 
-	exec(`INSERT INTO schedules (tenant, message, schedule, remind_at) VALUES
-		('a', 'invalid', 'sometimes', NULL), ('a', 'report', 'every 1s', NULL), ('b', 'reminder', NULL, now() + interval '1 second')`)
+	exec(`INSERT INTO schedules (tenant, message, schedule) VALUES ('a', 'invalid', 'sometimes'), ('a', 'report', 'every 1s');
+		INSERT INTO reminders (tenant, message, send_at) VALUES ('b', 'reminder', now() + interval '1 second')`)
 	// The newest slot of this schedule is within CatchUp, but precedes starts_at.
 	exec(`INSERT INTO schedules (tenant, message, schedule, starts_at) VALUES ('c', 'not started', 'every 1h', now() + interval '1 day')`)
 	await.Until(t, "the report and the reminder", func() bool { return count("report") > 0 && count("reminder") > 0 })
@@ -90,7 +93,7 @@ func TestReplicasFollowTheTable(t *testing.T) {
 	exec(`UPDATE schedules SET schedule = 'every 1s', message = 'corrected', starts_at = now() WHERE message = 'invalid'`)
 	await.Until(t, "the changed rows to take effect", func() bool { return count("new text") > 0 && count("corrected") > 0 })
 
-	for message, want := range map[string]int{"reminder": 1, "invalid": 0, "infinite": 0, "not started": 0} {
+	for message, want := range map[string]int{"reminder": 1, "invalid": 0, "refused": 1, "next": 1, "not due": 0, "not started": 0} {
 		if got := count(message); got != want {
 			t.Errorf("%q was delivered %d times, want %d", message, got, want)
 		}

@@ -1,22 +1,25 @@
--- A row has either a recurring schedule or the time of a one-off reminder.
 CREATE TABLE schedules (
+    id        bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+    tenant    text NOT NULL,
+    message   text NOT NULL,
+    schedule  text NOT NULL, -- such as '0 9 * * * Europe/Berlin' or 'every 1h'
+    starts_at timestamptz NOT NULL DEFAULT now(), -- set it again when the schedule changes
+    CHECK (isfinite(starts_at)) -- one infinite time would fail the query for all tenants
+);
+
+CREATE TABLE reminders (
     id         bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     tenant     text NOT NULL,
     message    text NOT NULL,
-    schedule   text,        -- such as '0 9 * * * Europe/Berlin' or 'every 1h'
-    remind_at  timestamptz,
-    starts_at  timestamptz NOT NULL DEFAULT now(), -- set it again when the schedule changes
-    CHECK ((schedule IS NULL) <> (remind_at IS NULL))
+    send_at    timestamptz NOT NULL, -- postponed after each failure
+    sent_at    timestamptz,
+    failures   integer NOT NULL DEFAULT 0,
+    last_error text
 );
+CREATE INDEX ON reminders (send_at) WHERE sent_at IS NULL;
 
--- Lets a poll skip the old reminders.
-CREATE INDEX ON schedules (remind_at);
-
--- The primary key makes a repeated run harmless.
 CREATE TABLE deliveries (
-    schedule_id bigint,
-    slot        timestamptz,
-    tenant      text NOT NULL,
-    message     text NOT NULL,
-    PRIMARY KEY (schedule_id, slot)
+    key     text PRIMARY KEY, -- makes a repeated send harmless
+    tenant  text NOT NULL,
+    message text NOT NULL
 );

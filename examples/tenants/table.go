@@ -7,68 +7,76 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/anarchon-go/anarchon/core"
 )
+
+// message is what a schedule or a reminder sends.
+type message struct {
+	ID           int64
+	Tenant, Text string
+}
 
 // row is a row of the table schedules.
 type row struct {
-	ID                        int64
-	Tenant, Message, Schedule string
-	RemindAt                  *time.Time
-	StartsAt                  time.Time
-	Err                       error // why the row cannot be used, or nil
+	message
+	Schedule string
+	StartsAt time.Time
 }
 
 // table is the service's own data. Tests replace it, so that they can run in virtual time.
 type table interface {
 	loadRows(ctx context.Context) ([]row, error)
 	loadRow(ctx context.Context, id int64) (r row, found bool, err error)
-	send(ctx context.Context, r row, slot time.Time) error
+	send(ctx context.Context, key string, m message) error
 }
 
 type postgresTable struct{ pool *pgxpool.Pool }
 
-const selectRows = `SELECT id, tenant, message, coalesce(schedule, ''), remind_at, starts_at FROM schedules `
+const selectRows = `SELECT id, tenant, message, schedule, starts_at FROM schedules `
 
-// scanRow reports an infinite time in the row's Err. Scanning that value into a time.Time would fail
-// the whole query, and so stop the schedules of every tenant.
-func scanRow(from pgx.CollectableRow) (r row, err error) {
-	var remindAt, startsAt pgtype.Timestamptz
-	if err := from.Scan(&r.ID, &r.Tenant, &r.Message, &r.Schedule, &remindAt, &startsAt); err != nil {
-		return row{}, err
-	}
-	r.StartsAt = startsAt.Time
-	switch {
-	case remindAt.InfinityModifier != pgtype.Finite:
-		r.Err = fmt.Errorf("remind_at is %v; set a finite time", remindAt.InfinityModifier)
-	case startsAt.InfinityModifier != pgtype.Finite:
-		r.Err = fmt.Errorf("starts_at is %v; set a finite time", startsAt.InfinityModifier)
-	case remindAt.Valid:
-		r.RemindAt = &remindAt.Time
-	}
-	return r, nil
-}
-
-// loadRows omits the reminders that are well past CatchUp, so that Sync removes their jobs.
 func (t postgresTable) loadRows(ctx context.Context) ([]row, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	rows, _ := t.pool.Query(ctx, selectRows+`WHERE remind_at IS NULL OR remind_at > now() - interval '1 day'`)
-	return pgx.CollectRows(rows, scanRow) // also returns the error of Query
+	rows, _ := t.pool.Query(ctx, selectRows+`ORDER BY id`)
+	return pgx.CollectRows(rows, pgx.RowToStructByPos[row]) // also returns the error of Query
 }
 
 func (t postgresTable) loadRow(ctx context.Context, id int64) (row, bool, error) {
 	rows, _ := t.pool.Query(ctx, selectRows+`WHERE id = $1`, id)
-	r, err := pgx.CollectOneRow(rows, scanRow)
+	r, err := pgx.CollectOneRow(rows, pgx.RowToStructByPos[row])
 	if errors.Is(err, pgx.ErrNoRows) {
 		return row{}, false, nil
 	}
 	return r, err == nil, err
 }
 
-// send stands in for sending the message.
-func (t postgresTable) send(ctx context.Context, r row, slot time.Time) error {
-	_, err := t.pool.Exec(ctx, `INSERT INTO deliveries VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING`, r.ID, slot, r.Tenant, r.Message)
+// send stands in for sending the message to a receiver that ignores a repeated key.
+func (t postgresTable) send(ctx context.Context, key string, m message) error {
+	_, err := t.pool.Exec(ctx, `INSERT INTO deliveries VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`, key, m.Tenant, m.Text)
 	return err
+}
+
+// sendReminders sends the reminders that are due. A failed send is recorded in its row and fails
+// the run, and a later run tries again.
+func (t postgresTable) sendReminders(ctx context.Context, _ core.Run) error {
+	rows, _ := t.pool.Query(ctx, `SELECT id, tenant, message FROM reminders
+		WHERE sent_at IS NULL AND send_at <= now() ORDER BY send_at LIMIT 1000`)
+	due, err := pgx.CollectRows(rows, pgx.RowToStructByPos[message])
+	errs := []error{err}
+	for _, m := range due {
+		sendErr := t.send(ctx, fmt.Sprint("reminder/", m.ID), m)
+		if sendErr == nil {
+			_, err = t.pool.Exec(ctx, `UPDATE reminders SET sent_at = now() WHERE id = $1`, m.ID)
+		} else {
+			_, err = t.pool.Exec(ctx, `UPDATE reminders SET failures = failures + 1, last_error = $2,
+				send_at = now() + (failures + 1) * interval '1 minute' WHERE id = $1`, m.ID, sendErr.Error())
+		}
+		if err != nil {
+			return err
+		}
+		errs = append(errs, sendErr)
+	}
+	return errors.Join(errs...)
 }

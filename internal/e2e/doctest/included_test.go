@@ -88,7 +88,7 @@ func readSource(ref string) (string, error) {
 func declares(decl ast.Decl, name string) (doc *ast.CommentGroup, found bool) {
 	switch d := decl.(type) {
 	case *ast.FuncDecl:
-		return d.Doc, d.Recv == nil && d.Name.Name == name
+		return d.Doc, d.Name.Name == name
 	case *ast.GenDecl:
 		for _, spec := range d.Specs {
 			switch s := spec.(type) {

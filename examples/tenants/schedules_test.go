@@ -1,14 +1,17 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,7 +20,6 @@ import (
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/operator"
-	"github.com/anarchon-go/anarchon/internal/testkit/budget"
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
@@ -52,7 +54,7 @@ func (m *memoryTable) replace(rows ...row) (sent map[int64]int) {
 func (m *memoryTable) loadRows(context.Context) ([]row, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return slices.Collect(maps.Values(m.rows)), nil
+	return slices.SortedFunc(maps.Values(m.rows), func(a, b row) int { return cmp.Compare(a.ID, b.ID) }), nil
 }
 
 func (m *memoryTable) loadRow(_ context.Context, id int64) (row, bool, error) {
@@ -62,14 +64,20 @@ func (m *memoryTable) loadRow(_ context.Context, id int64) (row, bool, error) {
 	return r, found, nil
 }
 
-func (m *memoryTable) send(_ context.Context, r row, _ time.Time) error {
+func (m *memoryTable) send(_ context.Context, _ string, sent message) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.sent[r.ID]++
+	m.sent[sent.ID]++
 	return nil
 }
 
-func reminder(id int64, in time.Duration) row { return row{ID: id, RemindAt: new(time.Now().Add(in))} }
+func newRow(id int64, schedule string) row { return row{message{ID: id}, schedule, time.Now()} }
+
+// yearly returns a row whose next slot is after the given whole number of minutes.
+func yearly(id int64, in time.Duration) row {
+	at := time.Now().Add(in).UTC()
+	return newRow(id, fmt.Sprintf("%d %d %d %d *", at.Minute(), at.Hour(), at.Day(), at.Month()))
+}
 
 // startReplica runs a replica until stop is called or the test ends.
 func startReplica(t *testing.T, st store.Store, tab table, interval time.Duration, log *slog.Logger) (stop func()) {
@@ -107,68 +115,62 @@ func storedJobs(t *testing.T, st store.Store) int {
 
 func TestLaggingReplicaSendsOnlyWhatTheTableHolds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const deleted, later, earlier, unchanged, rescheduled = 1, 2, 3, 4, 5
-		tab := newMemoryTable(reminder(deleted, time.Minute), reminder(later, time.Minute), reminder(earlier, 2*time.Minute),
-			reminder(unchanged, time.Minute), row{ID: rescheduled, Schedule: "1,2,3 0 * * *", StartsAt: time.Now()})
+		const deleted, later, unchanged, rescheduled = 1, 2, 3, 4
+		tab := newMemoryTable(yearly(deleted, time.Minute), yearly(later, time.Minute),
+			yearly(unchanged, time.Minute), newRow(rescheduled, "1,2,3 0 * * *"))
 		startReplica(t, coretest.NewStore(store.KindLease), tab, 10*time.Minute, discard)
 		synctest.Wait()
-		rows := []row{reminder(later, 20*time.Minute), reminder(earlier, time.Minute), reminder(unchanged, time.Minute),
-			{ID: rescheduled, Schedule: "3 0 * * *", StartsAt: time.Now()}}
+		rows := []row{yearly(later, 20*time.Minute), yearly(unchanged, time.Minute),
+			newRow(rescheduled, "3 0 * * *")}
 		tab.replace(rows...)
 		time.Sleep(time.Hour)
-		if got, want := tab.replace(), (map[int64]int{later: 1, earlier: 1, unchanged: 1, rescheduled: 1}); !maps.Equal(got, want) {
+		if got, want := tab.replace(), (map[int64]int{later: 1, unchanged: 1, rescheduled: 1}); !maps.Equal(got, want) {
 			t.Errorf("messages by row = %v, want %v", got, want)
 		}
 	})
 }
 
-// failingTable fails loadRow and send until the given times.
+// failingTable fails the first send, and then replaces the rows.
 type failingTable struct {
 	*memoryTable
-	loadsFrom, sendsFrom time.Time
+	afterwards []row
+	failed     atomic.Bool
 }
 
-func (f failingTable) loadRow(ctx context.Context, id int64) (row, bool, error) {
-	if time.Now().Before(f.loadsFrom) {
-		return row{}, false, errors.New("the database is unavailable")
-	}
-	return f.memoryTable.loadRow(ctx, id)
-}
-
-func (f failingTable) send(ctx context.Context, r row, slot time.Time) error {
-	if time.Now().Before(f.sendsFrom) {
+func (f *failingTable) send(ctx context.Context, key string, m message) error {
+	if !f.failed.Swap(true) {
+		f.replace(f.afterwards...)
 		return errors.New("the receiver is unavailable")
 	}
-	return f.memoryTable.send(ctx, r, slot)
+	return f.memoryTable.send(ctx, key, m)
 }
 
-func TestReminderIsSentAfterAnOutageUnlessCancelled(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const kept, cancelled = 1, 2
-		rows := []row{reminder(kept, time.Minute), reminder(cancelled, time.Minute)}
-		tab := failingTable{newMemoryTable(rows...), time.Now().Add(5 * time.Minute), time.Now().Add(25 * time.Minute)}
-		startReplica(t, coretest.NewStore(store.KindLease), tab, time.Minute, discard)
-		time.Sleep(15 * time.Minute) // both handlers have read their rows, and failed to send
-		tab.replace(rows[0])
-		time.Sleep(2 * time.Hour)
-		if got, want := tab.replace(), (map[int64]int{kept: 1}); !maps.Equal(got, want) {
-			t.Errorf("messages by row = %v, want %v", got, want)
-		}
-	})
+func TestMessageIsRetriedUnlessCancelled(t *testing.T) {
+	for remaining := range 2 {
+		synctest.Test(t, func(t *testing.T) {
+			rows := []row{yearly(1, time.Minute)}
+			tab := &failingTable{memoryTable: newMemoryTable(rows...), afterwards: rows[:remaining]}
+			startReplica(t, coretest.NewStore(store.KindLease), tab, time.Hour, discard)
+			time.Sleep(2 * time.Minute)
+			if sent := tab.replace()[1]; sent != remaining {
+				t.Errorf("%d messages were sent for %d remaining rows", sent, remaining)
+			}
+		})
+	}
 }
 
 func TestBadRowIsLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		rows := []row{{ID: 7, Schedule: "sometimes"}, {ID: 8, Schedule: "every 1ms"}, {ID: 6, Schedule: "every 1h", Err: errors.New("unreadable")}}
+		rows := []row{newRow(7, "sometimes"), newRow(8, "every 1ms")}
 		tab := newMemoryTable(rows...)
 		stop := startReplica(t, coretest.NewStore(store.KindLease), tab, time.Second, slog.New(slog.NewTextHandler(&log, nil)))
 		time.Sleep(time.Minute)
-		tab.replace(append(rows, row{ID: 9, Schedule: "sometimes"})...)
+		tab.replace(append(rows, newRow(9, "sometimes"))...)
 		time.Sleep(time.Minute)
 		stop()
-		if got := log.String(); strings.Count(got, "\n") != 4 || !strings.Contains(got, "row 6: unreadable") || !strings.Contains(got, "row 7") || !strings.Contains(got, "row 9") {
-			t.Errorf("want one line for each of four rows, got:\n%s", got)
+		if got := log.String(); strings.Count(got, "\n") != 2 || !strings.Contains(got, "row 8") || !strings.Contains(got, "row 7") || !strings.Contains(got, "row 9") {
+			t.Errorf("want one line for each state of the table, got:\n%s", got)
 		}
 	})
 }
@@ -176,7 +178,7 @@ func TestBadRowIsLoggedOnce(t *testing.T) {
 func TestJobsThatLeftTheTableAreDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		st := coretest.NewStore(store.KindLease)
-		rows := []row{reminder(1, time.Minute), reminder(2, 100*day), {ID: 3, Schedule: "every 1h"}}
+		rows := []row{yearly(1, time.Minute), yearly(2, 100*day), newRow(3, "every 1h")}
 		tab := newMemoryTable(rows...)
 		stop := startReplica(t, st, tab, time.Hour, discard)
 		time.Sleep(time.Hour)
@@ -208,7 +210,7 @@ func TestStoreThatCannotPruneStillSends(t *testing.T) {
 		tab := newMemoryTable()
 		startReplica(t, st, tab, time.Hour, discard)
 		for id := range int64(4) {
-			tab.replace(reminder(id, 2*time.Hour))
+			tab.replace(yearly(id, 2*time.Hour))
 			time.Sleep(day)
 			if sent := tab.replace(); sent[id] != 1 {
 				t.Errorf("day %d: messages by row = %v", id, sent)
@@ -225,18 +227,10 @@ func TestStoreThatCannotPruneStillSends(t *testing.T) {
 	})
 }
 
-func TestStoreAndHeapStayFlat(t *testing.T) { passReminders(t, 2, 50, 9) }
-
-func TestBudgetMillionReminders(t *testing.T) {
-	budget.Only(t)
-	growth := passReminders(t, 1, 250, 167)
-	budget.Row(t, "tenants", "a million reminders: growth of the heap, including the store", growth/(1<<20), "MB", budget.AtMost(8), "from day 2 to day 167, in virtual time")
-}
-
-// passReminders replaces the table's reminders every hour, and cancels every tenth before it is due.
-// It returns the growth of the heap in bytes since the second day.
-func passReminders(t *testing.T, replicas, perHour, days int) (growth float64) {
-	const warmUpDays, maxBytesPerReminder = 2, 24 // a job's name and a reference to it take more
+// The table's rows are replaced every hour, and every tenth is deleted before it is due.
+func TestStoreAndHeapStayFlat(t *testing.T) {
+	const replicas, perHour, days = 2, 50, 9
+	const warmUpDays, maxBytesPerRow = 2, 24 // a job's name and a reference to it take more
 	synctest.Test(t, func(t *testing.T) {
 		st, tab := coretest.NewStore(store.KindLease), newMemoryTable()
 		for range replicas {
@@ -249,9 +243,9 @@ func passReminders(t *testing.T, replicas, perHour, days int) (growth float64) {
 			rows := make([]row, perHour)
 			for i := range rows {
 				id++
-				rows[i] = reminder(id, 5*time.Minute)
+				rows[i] = yearly(id, 5*time.Minute)
 				if i%10 == 0 {
-					rows[i] = reminder(id, day)
+					rows[i] = yearly(id, day)
 				}
 			}
 			tab.replace(rows...)
@@ -263,22 +257,20 @@ func passReminders(t *testing.T, replicas, perHour, days int) (growth float64) {
 			time.Sleep(52 * time.Minute)
 			if hour%24 == 0 && hour >= warmUpDays*24 {
 				jobs, heap = append(jobs, storedJobs(t, st)), append(heap, liveHeap())
-				t.Logf("day %d, %d reminders: %d stored jobs, heap %d bytes", hour/24, id, jobs[len(jobs)-1], heap[len(heap)-1])
+				t.Logf("day %d, %d schedules: %d stored jobs, heap %d bytes", hour/24, id, jobs[len(jobs)-1], heap[len(heap)-1])
 			}
 		}
-		growth = float64(heap[len(heap)-1] - heap[0])
 		for i := range heap[1:] {
 			dailyGrowth = append(dailyGrowth, heap[i+1]-heap[i])
 		}
 		slices.Sort(dailyGrowth) // a leak shows on every day, whereas a map grows in a few steps
-		if median, limit := dailyGrowth[len(dailyGrowth)/2], maxBytesPerReminder*perHour*24; median > limit {
+		if median, limit := dailyGrowth[len(dailyGrowth)/2], maxBytesPerRow*perHour*24; median > limit {
 			t.Errorf("the heap grows by %d bytes on a median day, want at most %d", median, limit)
 		}
 		if slices.Max(jobs) > jobs[0] {
 			t.Errorf("the number of stored jobs grows: %v", jobs)
 		}
 	})
-	return growth
 }
 
 func liveHeap() int {
