@@ -7,6 +7,9 @@
 #
 #   scripts/release.sh [SYSTEM/ARCH …]     default: Linux, macOS and Windows on amd64 and arm64
 #
+# If IMAGE_BASE names a Debian image, such as debian:stable-slim, the script also builds the image
+# anarchon-cron:VERSION for this machine's architecture, and saves it in dist/ for "docker load".
+#
 # No C compiler is needed. The Linux binaries are static and also run in a scratch image.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -51,6 +54,15 @@ link_to_repository() {
 # pack writes the directory dist/$1 to a reproducible dist/$1.tar.gz.
 pack() {
   tar --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$stamp" -C dist -c "$1" | gzip -n >"dist/$1.tar.gz"
+}
+
+# build_image builds examples/cron/Dockerfile from the archive dist/$1.tar.gz, and saves the image.
+build_image() {
+  local image=anarchon-cron:$version
+  tar -c -C "$PWD/dist" "$1.tar.gz" -C "$PWD/examples/cron" Dockerfile crontab |
+    docker build -q --build-arg "BASE=$IMAGE_BASE" -t "$image" -
+  docker run --rm --network none "$image" --version
+  docker save "$image" | gzip -n >"dist/${1/anarchon/anarchon-cron-image}.docker.gz"
 }
 
 version=$(git describe --tags --always --dirty)
@@ -114,4 +126,5 @@ if [ -e "dist/$name.tar.gz" ]; then
   cd "$OLDPWD"
   echo "release: $name passed the smoke test in an empty environment"
 fi
+[ -z "${IMAGE_BASE:-}" ] || build_image "$name"
 (cd dist && sha256sum -- anarchon-* >SHA256SUMS && cat SHA256SUMS)
