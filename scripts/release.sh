@@ -87,7 +87,7 @@ for target in "$@"; do
     done
   done
   cp -r LICENSE README.md CHANGELOG.md docs "$dir/" # error messages refer to pages in docs
-  go run ./conformance/matrix "$dir/docs/internals/conformance-matrix.md"
+  go run ./tools/matrix "$dir/docs/internals/conformance-matrix.md"
   git ls-files -z examples/cron | xargs -0 cp --parents -t "$dir"
   link_to_repository "$dir"
   chmod -R u=rwX,go=rX "$dir" # the builder's umask must not reach the archive

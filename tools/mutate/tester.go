@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -21,17 +22,15 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// testerSpec names a variant of a plugin or, without a variant, the tests of a package.
+// testerSpec names a variant of a plugin, and the targets whose code it executes.
 type testerSpec struct {
 	dir, variant string
-	tests        string // if set, a regular expression that selects the package's tests
-	only         string // if set, the only target that the tester runs
+	targets      []string
 }
 
-func (s testerSpec) String() string { return s.dir + ":" + cmp.Or(s.variant, ownTests) }
+func (s testerSpec) String() string { return s.dir + ":" + s.variant }
 
-// ownTests stands for the variant in the name of a tester that runs a package's own tests.
-const ownTests = "tests"
+func (s testerSpec) executes(m mutant) bool { return slices.Contains(s.targets, m.target) }
 
 // tester runs checks on an instrumented build.
 type tester interface {
@@ -46,9 +45,6 @@ type tester interface {
 }
 
 func (s testerSpec) open(ctx context.Context, seed uint64) (tester, error) {
-	if s.variant == "" {
-		return openPackageTests(ctx, s)
-	}
 	p, err := subject.Load(ctx, subject.Options{Path: s.dir, Variant: s.variant})
 	if err != nil {
 		return nil, err

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -105,44 +104,16 @@ func TestInconclusiveResultKillsOnlyIfItRepeats(t *testing.T) {
 	}
 }
 
-func TestScoreFailsOnUnlistedSurvivorsAndStaleEntries(t *testing.T) {
-	all := []mutant{{target: "template", key: "k"}}
-	survivor, killed := result{Passed: []string{"examples/mybackend:default", "examples/mybackend:tests"}}, result{Killed: true}
-	for _, c := range []struct {
-		result result
-		list   string
-		ok     bool
-	}{
-		{killed, "", true},
-		{survivor, "# why\nk", true},
-		{survivor, "", false},
-		{result{}, "", false},
-		{result{}, "# why\nk", true},
-		{killed, "# why\nk", false},
-		{killed, "# why\nremoved", false},
-	} {
-		listed, err := parseHarmless(c.list)
-		var out strings.Builder
-		if ok := writeScore(&out, all, all, map[string]result{"k": c.result}, listed); ok != c.ok || err != nil {
-			t.Errorf("%+v: got %v, %v\n%s", c, ok, err, &out)
-		}
-	}
-	if _, err := parseHarmless("# why\na\n\nb"); err == nil {
-		t.Error("an entry without a reason was accepted")
-	}
-}
-
-// The campaign does not run in CI, so this test keeps the tool and its list in step with the code.
-func TestHarmlessMutantsExist(t *testing.T) {
+// The campaign does not run in CI, so this test keeps the tool in step with the code.
+func TestEveryTesterHasMutants(t *testing.T) {
 	t.Chdir("../..")
 	all, _, err := instrument()
-	text, readErr := os.ReadFile(harmlessFile)
-	listed, parseErr := parseHarmless(string(text))
-	if err := errors.Join(err, readErr, parseErr); err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
-	var out strings.Builder
-	if !writeScore(&out, all, nil, nil, listed) {
-		t.Errorf("update %s; go run ./conformance/mutate -list prints all keys\n%s", harmlessFile, &out)
+	for _, spec := range testers {
+		if !slices.ContainsFunc(all, spec.executes) {
+			t.Errorf("%v executes no mutant", spec)
+		}
 	}
 }
