@@ -46,6 +46,12 @@ func TestNewBackend(t *testing.T) {
 			t.Errorf("with -cells, %s, %v: want it to contain %s\n%s", file, err, want, text)
 		}
 	}
+	if code, out := command("-claim-only", "cache", "-anarchon", root); code != 0 || !strings.Contains(out, "Redis") {
+		t.Fatalf("with -claim-only, exit code %d: %s", code, out)
+	}
+	if out := mustRun(t, "cache", nil, "go", "run", ".", "describe"); !strings.Contains(out, `"cache"`) {
+		t.Errorf("the claim-only backend does not have its name: %s", out)
+	}
 	for _, test := range []struct {
 		args []string
 		code int
@@ -54,6 +60,7 @@ func TestNewBackend(t *testing.T) {
 		{[]string{"mysql"}, 1, "already exists"},
 		{[]string{"My SQL"}, 2, "lower case"},
 		{[]string{"../x"}, 2, "lower case"},
+		{[]string{"other", "-cells", "-claim-only"}, 2, "give one"},
 		{[]string{}, 2, "name"},
 		{[]string{"other", "-anarchon", "mysql"}, 2, "checkout"},
 	} {

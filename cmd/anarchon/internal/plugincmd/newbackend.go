@@ -14,10 +14,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/version"
 )
 
 // newBackendFiles has a copy of each template's example, which cannot be embedded directly because
-// it is a separate module. A test keeps the copies identical.
+// it is outside this directory. A test keeps the copies identical.
 //
 //go:embed newbackend
 var newBackendFiles embed.FS
@@ -28,18 +29,20 @@ const ExampleBackend = "mybackend"
 // backendTemplate is a module that new-backend can write.
 type backendTemplate struct {
 	example string // directory in examples and in newBackendFiles
+	inRoot  bool   // the example is part of the root module
 	store   string // what the backend uses, for the output
 }
 
 var (
-	storeTemplate = backendTemplate{example: "mybackend", store: "a SQLite file"}
-	cellsTemplate = backendTemplate{example: "mongodb", store: "MongoDB"}
+	storeTemplate     = backendTemplate{example: "mybackend", store: "a SQLite file"}
+	cellsTemplate     = backendTemplate{example: "mongodb", store: "MongoDB"}
+	claimOnlyTemplate = backendTemplate{example: "claimonly", store: "Redis", inRoot: true}
 )
 
 // NewBackendCommand returns the command new-backend.
 func NewBackendCommand() *cobra.Command {
 	var checkout string
-	var cells bool
+	var cells, claimOnly bool
 	cmd := &cobra.Command{
 		Use:   "new-backend NAME",
 		Short: "Create a new backend from a template that passes the conformance suite",
@@ -50,20 +53,29 @@ your store; docs/backends/writing-a-backend.md explains how, and what to check f
 With -cells, the backend uses MongoDB instead, and its test needs a container engine.
 Start from that template if your store can compare-and-set a record, but cannot write
 500 records in one transaction. etcd is such a store. It also has no clock to read, so a
-backend for etcd is safe only while the clocks of all hosts are synchronized.`,
+backend for etcd is safe only while the clocks of all hosts are synchronized.
+
+With -claim-only, the backend only decides which instance runs a slot. It is the shortest
+template. It uses Redis, and its test needs a container engine.`,
 		Example: `  anarchon new-backend mysql -anarchon ../anarchon
   anarchon new-backend -cells etcd`,
 		Args: cli.One("give the new backend's name, such as mysql"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			template := storeTemplate
-			if cells {
+			switch {
+			case cells && claimOnly:
+				return cli.Usagef("-cells and -claim-only select different templates; give one of them")
+			case cells:
 				template = cellsTemplate
+			case claimOnly:
+				template = claimOnlyTemplate
 			}
 			return newBackend(cmd.OutOrStdout(), template, args[0], checkout)
 		},
 	}
 	cmd.Flags().StringVar(&checkout, "anarchon", "", "path of an anarchon checkout for the module to use; default: the latest release")
 	cmd.Flags().BoolVar(&cells, "cells", false, "use the template for compare-and-set stores, which implements record.Cells")
+	cmd.Flags().BoolVar(&claimOnly, "claim-only", false, "use the template for a claim-only backend")
 	return cmd
 }
 
@@ -93,7 +105,7 @@ func newBackend(out io.Writer, template backendTemplate, name, checkout string) 
 		return err
 	}
 	// The example names an image that only a checkout can build.
-	files["conformance.yaml"] = strings.Replace(files["conformance.yaml"], "image: mongodb-", "image: mongo:", 1)
+	files["conformance.yaml"] = strings.NewReplacer("image: mongodb-", "image: mongo:", "image: redis-", "image: redis:").Replace(files["conformance.yaml"])
 	for file, text := range files {
 		if err := os.WriteFile(filepath.Join(name, file), []byte(text), 0o644); err != nil {
 			return err
@@ -118,15 +130,19 @@ func moduleFiles(template backendTemplate, name, checkout string) (map[string]st
 	if err != nil {
 		return nil, err
 	}
+	source, dependency := filepath.Join(dir, "examples", template.example), ""
+	if template.inRoot {
+		source, dependency = dir, fmt.Sprintf("\nrequire %[1]s v0.0.0\n\nreplace %[1]s => %q\n", version.Module, dir)
+	}
 	files := map[string]string{}
 	for _, file := range []string{"go.mod", "go.sum"} {
-		text, err := os.ReadFile(filepath.Join(dir, "examples", template.example, file))
+		text, err := os.ReadFile(filepath.Join(source, file))
 		if err != nil {
 			return nil, cli.Usagef("-anarchon is %q; it must be the root of a checkout of anarchon: %w", checkout, err)
 		}
 		files[file] = string(text)
 	}
 	_, rest, _ := strings.Cut(files["go.mod"], "\n")
-	files["go.mod"] = module + strings.Replace(rest, "anarchon => ../..", fmt.Sprintf("anarchon => %q", dir), 1)
+	files["go.mod"] = module + strings.Replace(rest, "anarchon => ../..", fmt.Sprintf("anarchon => %q", dir), 1) + dependency
 	return files, nil
 }

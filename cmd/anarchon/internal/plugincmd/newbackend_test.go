@@ -11,7 +11,7 @@ import (
 
 // Each template of new-backend is identical to its example, which is compiled and tested.
 func TestNewBackendIsTheExample(t *testing.T) {
-	for _, template := range []backendTemplate{storeTemplate, cellsTemplate} {
+	for _, template := range []backendTemplate{storeTemplate, cellsTemplate, claimOnlyTemplate} {
 		t.Run(template.example, func(t *testing.T) { compareWithExample(t, template.example) })
 	}
 }
