@@ -42,12 +42,13 @@ func TestClaimOnlyWinsAttemptOne(t *testing.T) {
 // those of a process do that answers from a copy that lags behind the store.
 type staleFingerprint struct {
 	store.Store
-	first *sync.Map // fingerprints by job
+	namespace string
+	first     *sync.Map // fingerprints by namespace and job
 }
 
 func (s staleFingerprint) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	answer, err := s.Store.Claim(ctx, req)
-	if first, loaded := s.first.LoadOrStore(req.Job, req.Fingerprint); loaded && err == nil {
+	if first, loaded := s.first.LoadOrStore([2]string{s.namespace, req.Job}, req.Fingerprint); loaded && err == nil {
 		answer.Fingerprint = first.(string)
 	}
 	return answer, err
@@ -60,7 +61,8 @@ func TestOnlyClaimOnlyMayReturnEarlierFingerprint(t *testing.T) {
 		for kind, want := range map[store.Kind]kit.Outcome{store.KindClaimOnly: kit.Pass, store.KindLease: kit.Fail} {
 			res := runCheck(t, 1, c, func() kit.Subject {
 				m, first := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*subject.Memory), &sync.Map{}
-				m.Front = func(s store.Store) store.Store { return staleFingerprint{s, first} }
+				open := m.Process
+				m.Process = func(namespace string) store.Store { return staleFingerprint{open(namespace), namespace, first} }
 				return m
 			})
 			if res.Outcome != want || want == kit.Fail && !strings.Contains(res.Reason, "fingerprint") {

@@ -58,11 +58,14 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 		r.Blame(strings.ToUpper(verb[:1]) + verb[1:] + " is not implemented yet: the plugin returned store.ErrUnsupported, as storekit.Unimplemented does for every method that the backend does not define")
 	}
 	if fault := checkAnswer(request, outcome, r.Leases()); fault != "" {
-		r.Blame("the response is malformed, regardless of the rule that this check tests")
+		r.Blame(malformed)
 		r.Fatalf("%s returned a malformed response: %s", c.name, fault)
 	}
 	return a, span, err
 }
+
+// malformed is the cause of a failure that checkAnswer found.
+const malformed = "the response is malformed, regardless of the rule that this check tests"
 
 // verbOf returns the name of the request's verb and reports whether the subject must implement it.
 func (r *Run) verbOf(request any) (verb string, needed bool) {

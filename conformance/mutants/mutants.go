@@ -52,7 +52,7 @@ func List() []Mutant {
 			})
 		}
 	}
-	for _, b := range slices.Concat(contractMutants, declarationMutants, claimMutants, recallMutants, jobMutants, keyMutants, controlMutants, pruneMutants, signalMutants, batchMutants, combinationMutants, processMutants, serverMutants, diskMutants) {
+	for _, b := range slices.Concat(contractMutants, declarationMutants, claimMutants, recallMutants, jobMutants, keyMutants, controlMutants, pruneMutants, signalMutants, batchMutants, combinationMutants, namespaceMutants, processMutants, serverMutants, diskMutants) {
 		for _, kind := range b.kinds {
 			list = append(list, Mutant{
 				Name: b.name, Says: b.description, Kind: kind, Breaks: b.breaks, Check: b.check,

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/conformance/promise"
 )
 
 // Limits that keep a conclusion on one screen. The report files have the complete texts.
@@ -16,6 +15,7 @@ const (
 	maxOtherFailures = 5   // names of further checks that did not pass
 	maxOtherProblems = 3   // problems that belong to no check
 	maxReasonLines   = 8   // lines of the first failure's observation
+	maxExampleLines  = 24  // replaces maxReasonLines for the calls that break a promise
 	maxLineLength    = 500 // characters
 )
 
@@ -33,7 +33,7 @@ func (r *Report) Conclusion(prefix, dir string, again func(id string) string) st
 	if dir != "" {
 		fmt.Fprintf(&b, "report: %s (every failure with its calls; the plugin's log and a web page are next to it)\n", filepath.Join(dir, failuresFile))
 	}
-	failures, problems := r.failures(), r.otherProblems()
+	failures, problems := r.distinctFailures(), r.otherProblems()
 	if len(failures) > 1 {
 		var ids []string
 		for _, res := range failures[1:] {
@@ -67,6 +67,33 @@ func (r *Report) failures() []kit.Result {
 	return append(final, inconclusive...)
 }
 
+// distinctFailures is like failures, but reports each error of the store once, with the number of
+// further checks that the error ended.
+func (r *Report) distinctFailures() []kit.Result {
+	failures := r.failures()
+	for _, first := range r.failures() {
+		isFirst := func(res kit.Result) bool { return res.Check.ID == first.Check.ID }
+		message := rootMessage(first.StoreError)
+		if message == "" || !slices.ContainsFunc(failures, isFirst) {
+			continue
+		}
+		before := len(failures)
+		failures = slices.DeleteFunc(failures, func(res kit.Result) bool {
+			return !isFirst(res) && rootMessage(cmp.Or(res.StoreError, res.Reason)) == message
+		})
+		if n := before - len(failures); n > 0 {
+			failures[slices.IndexFunc(failures, isFirst)].Reason += fmt.Sprintf("\nfurther checks that ended with the same error: %d", n)
+		}
+	}
+	return failures
+}
+
+// rootMessage returns an error's text without the prefixes that name the operation and the job.
+func rootMessage(text string) string {
+	parts := strings.Split(firstLine(text), ": ")
+	return parts[len(parts)-1]
+}
+
 // otherProblems returns the verdict's problems, without those that only name a failed check.
 func (r *Report) otherProblems() []string {
 	problems := slices.Clone(r.Verdict.Problems)
@@ -79,24 +106,30 @@ func (r *Report) otherProblems() []string {
 
 // writeFailure writes a short form of [kit.Result.Text].
 func writeFailure(b *strings.Builder, prefix string, res kit.Result) {
-	lines := abridge(strings.Split(strings.TrimSpace(res.Reason), "\n"), maxReasonLines, "… %d more lines are in the report")
+	limit := maxReasonLines
+	if res.Broken != "" {
+		limit = maxExampleLines
+	}
+	lines := abridge(strings.Split(strings.TrimSpace(res.Reason), "\n"), limit, "… %d more lines are in the report")
 	fmt.Fprintf(b, "%s%s: %v: %s\n", prefix, res.Check.ID, res.Outcome, clip(lines[0]))
 	for _, line := range lines[1:] {
 		fmt.Fprintf(b, "          %s\n", clip(line))
 	}
-	for _, id := range res.Check.Promises {
-		if p, ok := promise.Get(id); ok {
-			fmt.Fprintf(b, "  rule:   %s: %s\n", p.ID, p.Sentence)
-		}
+	for _, p := range res.Rules() {
+		fmt.Fprintf(b, "  rule:   %s: %s\n", p.ID, p.Sentence)
 	}
 	fmt.Fprintf(b, "  check:  %s\n", res.Check.Says)
-	fmt.Fprintf(b, "  likely cause: %s\n", likelyCause(res))
+	if cause := likelyCause(res); cause != "" {
+		fmt.Fprintf(b, "  likely cause: %s\n", cause)
+	}
 }
 
 func likelyCause(res kit.Result) string {
 	const slow = "a slow or overloaded machine; if the result repeats on an idle machine: "
 	cause := cmp.Or(res.Cause, res.Check.Causes, "the backend breaks the rule above")
 	switch {
+	case res.StoreError != "" || res.Broken != "":
+		return res.Cause
 	case res.Outcome == kit.Fail && res.Inconclusive:
 		return slow + cause
 	case res.Outcome == kit.Fail:
@@ -110,7 +143,7 @@ func likelyCause(res kit.Result) string {
 // failuresText returns the complete text of every failure and problem.
 func (r *Report) failuresText() string {
 	var b strings.Builder
-	for _, res := range r.failures() {
+	for _, res := range r.distinctFailures() {
 		fmt.Fprintln(&b, res.Text())
 	}
 	for _, p := range r.otherProblems() {

@@ -53,6 +53,9 @@ func (c Certificate) Headline() string {
 	for _, d := range c.Verdict.Inapplicable {
 		line += "; DECLARED NOT APPLICABLE: " + d.String()
 	}
+	if short := c.Verdict.ShortExploration; short != "" {
+		line += "; SHORT EXPLORATION: " + short
+	}
 	if slices.ContainsFunc(c.Checks, Checked.notRun) {
 		line += "; the run was stopped early"
 	} else if !c.Verdict.Complete {

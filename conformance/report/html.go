@@ -20,6 +20,7 @@ var pageTemplate = template.Must(template.New("page").Parse(pageText))
 // page is the data for the HTML template.
 type page struct {
 	Cert     Certificate
+	Problems []string // that belong to no check
 	Bad      []badCheck
 	Families []family
 	Figures  []figure
@@ -48,23 +49,20 @@ type figure struct {
 // HTML returns the report as one self-contained page. Failures come first, with the diagrams that
 // their checks attached.
 func (r *Report) HTML() ([]byte, error) {
-	p := page{Cert: r.Certificate()}
-	for i, res := range r.Results {
-		c := p.Cert.Checks[i]
+	p := page{Cert: r.Certificate(), Problems: r.otherProblems()}
+	byID := map[string]Checked{}
+	for _, c := range p.Cert.Checks {
+		byID[c.ID] = c
 		for _, f := range c.Figures {
 			p.Figures = append(p.Figures, figure{c.ID, f})
 		}
-		if !c.Bad() {
-			continue
-		}
-		bad := badCheck{Checked: c, Again: fmt.Sprintf("-run '%s$' -seed %d", c.ID, r.Seed)}
+	}
+	for _, res := range r.distinctFailures() {
+		c := byID[res.Check.ID]
+		c.Reason = res.Reason
+		bad := badCheck{Checked: c, Rules: res.Rules(), Again: fmt.Sprintf("-run '%s$' -seed %d", c.ID, r.Seed)}
 		if r.Again != nil {
 			bad.Again = r.Again(c.ID)
-		}
-		for _, id := range c.Promises {
-			if rule, ok := promise.Get(id); ok {
-				bad.Rules = append(bad.Rules, rule)
-			}
 		}
 		for _, f := range res.Files {
 			if strings.HasSuffix(f.Name, ".html") {

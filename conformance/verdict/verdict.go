@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/explorer"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -30,6 +31,9 @@ type Verdict struct {
 	// Inapplicable lists the checks that were skipped because the backend's author declares that
 	// their faults cannot affect the backend. The suite does not verify these declarations.
 	Inapplicable []Declaration `json:"inapplicable,omitempty"`
+	// ShortExploration says how much of the random exploration ran, if the store was too slow, or its
+	// memory window too short, for all of it. Otherwise it is empty.
+	ShortExploration string `json:"shortExploration,omitempty"`
 }
 
 // Declaration is an author's reason why some checks do not apply to a backend.
@@ -92,6 +96,11 @@ func Judge(expected []Expected, results []kit.Result) Verdict {
 			v.Add("%s: expected, but did not run", e.ID)
 		case r.Outcome == kit.Pass:
 			v.Passed++
+			for _, f := range r.Figures {
+				if f.Name == explorer.ShortFigure {
+					v.ShortExploration = f.Value
+				}
+			}
 		case r.Outcome == kit.Disabled:
 			v.Complete = false
 		case r.Outcome == kit.Skip && e.Needs&r.Lacks != 0:

@@ -39,7 +39,7 @@ func (e *explorer) burstTakeovers(j *job) {
 		q := e.newClaim(j, j.slot)
 		q.Lease, q.MaxAttempts = time.Millisecond, pick(e, 10, 11)
 		e.claim(j, q)
-		e.r.Sleep(2 * time.Millisecond)
+		e.sleep(2 * time.Millisecond)
 		if len(j.grants) > 1 && e.chance(30) { // from the holder that was replaced
 			e.finish(j, j.grants[len(j.grants)-2].End(store.OutcomeSuccess, ""))
 		}
@@ -93,4 +93,7 @@ func (e *explorer) burstVersions(*job) {
 		e.putRecords(store.ControlRecord{Key: key, Value: pick(e, controlValues...), Version: version})
 	}
 	e.readRecords(store.GetControlRequest{Keys: []string{key}})
+	if e.supports.controlListing {
+		e.readRecords(store.GetControlRequest{Prefix: e.prefix, Limit: 1})
+	}
 }

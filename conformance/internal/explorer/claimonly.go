@@ -123,8 +123,9 @@ func (c *claimOnlyChecker) history(got []store.Attempt) string {
 			want = append(want, c.runs[slot].attempt())
 		}
 	}
-	if !slices.EqualFunc(want, got, func(want, got store.Attempt) bool { return c.runs[want.Slot].agrees(got) }) {
-		return contrast(want, got)
+	agrees := func(want, got store.Attempt) bool { return c.runs[want.Slot].agrees(got) }
+	if !slices.EqualFunc(want, got, agrees) {
+		return contrast(want, got, agrees)
 	}
 	return ""
 }
@@ -133,13 +134,13 @@ func (c *claimOnlyChecker) state(_ int64, got store.JobState) string {
 	newest, granted := c.newest()
 	if !granted {
 		if got != (store.JobState{}) {
-			return "no job, because none of its claims was granted\n got " + describe(got)
+			return "no job, because none of its claims was granted" + butGot + describe(got)
 		}
 		return ""
 	}
 	run := c.runs[newest]
 	if !got.Granted || got.Newest != newest || got.Unfinished || got.Last != (store.Attempt{}) && !run.agrees(got.Last) || !isZeroOr(got.Schedule, run.claim.Schedule) {
-		return describe(store.JobState{Granted: true, Newest: newest, Last: run.attempt(), Schedule: run.claim.Schedule}) + "\n got " + describe(got)
+		return describe(store.JobState{Granted: true, Newest: newest, Last: run.attempt(), Schedule: run.claim.Schedule}) + butGot + describe(got)
 	}
 	return ""
 }

@@ -11,17 +11,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The keys and prefixes follow keyPrefix. Some of them are patterns in some store.
+// The keys and prefixes follow sequence.prefix. Some of them are patterns in some store.
 var (
 	controlKeys     = []string{"a", "A", "a/b", "a.b", "a*", "a_", "é"}
 	controlPrefixes = []string{"", "", "a", "a/", "a*", "a_", "%", "é"}
 	controlValues   = []string{`{}`, `{"b": 1.0,  "a": 2}`, " [1e2]\n", `"é😀 <%20>"`, `null`, `10`}
 )
 
-// keyPrefix starts all keys, because the namespace may be shared.
-func (e *explorer) keyPrefix() string { return e.r.Job("") }
-
-func (e *explorer) drawKey() string { return e.keyPrefix() + pick(e, controlKeys...) }
+func (e *explorer) drawKey() string { return e.prefix + pick(e, controlKeys...) }
 
 // wrongVersions returns the versions that a careless comparison could confuse with version. For a
 // small version, some of them are equal to it.
@@ -45,13 +42,14 @@ func (e *explorer) putSomeRecords() {
 }
 
 func (e *explorer) putRecords(records ...store.ControlRecord) {
-	c, q := e.client(), store.PutControlRequest{Records: records}
+	q := store.PutControlRequest{Records: records}
+	c := e.begin(q)
 	got := c.PutControl(q)
-	e.record(c, got.Now, describe(q), describe(got), e.keyPrefix())
+	e.record(got.Now, describe(q), describe(got), e.prefix)
 	for i, record := range records {
 		stored := e.records[record.Key].Version
 		if want := record.Version == stored; got.Written[i] != want {
-			e.fail(e.keyPrefix(), fmt.Sprintf("Written: %t for %q, whose stored version is %d", want, record.Key, stored))
+			e.fail("R-CONTROL-1", e.prefix, fmt.Sprintf("Written: %t for %q, whose stored version is %d", want, record.Key, stored))
 		}
 		if got.Written[i] {
 			record.Version++
@@ -68,7 +66,7 @@ func (e *explorer) readSomeRecords() {
 			q.Keys = append(q.Keys, e.drawKey())
 		}
 	case !e.isolated || e.chance(80):
-		q.Prefix = e.keyPrefix() + pick(e, controlPrefixes...)
+		q.Prefix = e.prefix + pick(e, controlPrefixes...)
 	}
 	e.readRecords(q)
 }
@@ -81,20 +79,25 @@ func (e *explorer) readRecords(q store.GetControlRequest) {
 	byKey := func(a, b store.ControlRecord) int { return cmp.Compare(a.Key, b.Key) }
 	slices.SortFunc(want, byKey)
 	var records []store.ControlRecord
-	c := e.client()
+	rule := "R-CONTROL-5"
+	if q.Keys != nil {
+		rule = "R-CONTROL-3"
+	}
+	c := e.begin(q)
 	for range maxPages {
 		got := c.GetControl(q)
-		e.record(c, got.Now, describe(q), describe(got), e.keyPrefix())
+		e.record(got.Now, describe(q), describe(got), e.prefix)
 		records = append(records, got.Records...)
 		if q.Page = got.Next; q.Page == "" {
+			records = slices.DeleteFunc(records, func(record store.ControlRecord) bool { return e.isLeftover(record.Key) })
 			slices.SortFunc(records, byKey)
 			if records = slices.Compact(records); !slices.Equal(records, want) {
-				e.fail(e.keyPrefix(), contrast(want, records))
+				e.fail(rule, e.prefix, contrast(want, records, func(a, b store.ControlRecord) bool { return a == b }))
 			}
 			return
 		}
 	}
-	e.fail(e.keyPrefix(), fmt.Sprintf("a last page within %d pages", maxPages))
+	e.fail(rule, e.prefix, fmt.Sprintf("a last page within %d pages", maxPages))
 }
 
 // pruneSome prunes one or both jobs of the episode. It often ends their runs first, because most
@@ -106,30 +109,39 @@ func (e *explorer) pruneSome() {
 		for _, g := range e.openGrants(first) {
 			e.finish(first, g.End(store.OutcomeSuccess, ""))
 		}
-		e.r.Sleep(5 * time.Millisecond)
+		e.sleep(5 * time.Millisecond)
 		e.readUnfinished([]string{first.name}) // advances e.now past the last token
 	}
-	q := e.drawPrune(jobs)
-	c := e.client()
+	e.prune(e.drawPrune(jobs))
+}
+
+func (e *explorer) prune(q store.PruneRequest) {
+	var jobs []*job
+	for _, named := range q.Jobs {
+		jobs = append(jobs, e.findJob(named.Job))
+	}
+	c := e.begin(q)
 	if q.Before > e.now {
 		got, err := store.Prune(e.r.Context(), c.Store(), q)
-		if err == nil {
-			e.record(c, got.Now, describe(q), describe(got), first.name)
-			e.fail(first.name, "store.ErrInvalid, because Before is in the store's future")
-		}
-		e.wantRejected(err, "a prune whose Before is in the store's future")
+		e.record(got.Now, describe(q), describeResult(got, err), namesOf(jobs)...)
+		e.wantRejected("R-PRUNE-6", jobs[0].name, err, "Before is in the store's future")
 		return
 	}
 	got := c.Prune(q)
-	e.record(c, got.Now, describe(q), fmt.Sprintf("Kept: %q, Now: %d", got.Kept, got.Now), append(namesOf(jobs), e.keyPrefix())...)
+	e.record(got.Now, describe(q), fmt.Sprintf("Kept: %q, Now: %d", got.Kept, got.Now), append(namesOf(jobs), e.prefix)...)
 	for i, j := range jobs {
 		record := q.Jobs[i].Record
 		want := j.leases().keepReason(got.Now, q.Before)
 		if stored, exists := e.records[record.Key]; want == 0 && exists && stored != record {
 			want = store.KeepRecordChanged
 		}
+		rule := pruneRule(cmp.Or(want, got.Kept[i]))
+		e.pruneRules[j.name] = rule
+		if _, exists := e.records[record.Key]; exists {
+			e.pruneRules[e.prefix] = rule
+		}
 		if got.Kept[i] != want {
-			e.fail(j.name, fmt.Sprintf("%q for job %q", want, j.name))
+			e.fail(rule, j.name, fmt.Sprintf("%q for job %q", want, j.name))
 		}
 		if want == 0 {
 			j.rules, j.settings = newLeaseChecker(e.supports.pause), nil
@@ -149,7 +161,7 @@ func (e *explorer) drawPrune(jobs []*job) store.PruneRequest {
 	}
 	offset := e.r.IntN(len(controlKeys))
 	for i, j := range jobs {
-		key := e.keyPrefix() + controlKeys[(offset+i)%len(controlKeys)]
+		key := e.prefix + controlKeys[(offset+i)%len(controlKeys)]
 		record := cmp.Or(e.records[key], store.ControlRecord{Key: key, Value: "{}", Version: 1})
 		switch change := e.r.IntN(5); {
 		case change == 0 || !e.supports.control:

@@ -6,6 +6,10 @@
 // operations, because a state such as "paused, with an expired manual run" is rare if all
 // operations are always equally likely. Bursts repeat one operation until a count has several digits.
 //
+// A second namespace has jobs and control records of the same names, so a statement that omits the
+// namespace causes a wrong response in one of the two. After a wrong response, the explorer replays
+// ever fewer of the calls on new jobs, and reports the shortest sequence that still fails.
+//
 // The explorer does not control the store's clock, and accepts whatever the protocol leaves open.
 // Both distinguish it from the tests that compare this repository's backends with the model field
 // by field.
@@ -28,21 +32,42 @@ const (
 	maxDuration = 30 * time.Second
 )
 
-// explorer is the state of one exploration.
-type explorer struct {
-	r        *kit.Run
-	clients  []*kit.Client
-	isolated bool // the namespace holds only the explorer's data
-	supports features
-	started  time.Time
+// ShortFigure names the figure that [Run] records if it had no time for all episodes.
+const ShortFigure = "short exploration"
+
+// sequence is the state that the namespaces of one exploration, or of one replay, share.
+type sequence struct {
+	r           *kit.Run
+	isolated    bool // the namespaces hold only the explorer's data
+	supports    features
+	started     time.Time
+	prefix      string          // starts all job names and control keys
+	pickProcess func(n int) int // selects the process for the next action
 
 	now   int64     // the greatest Now of any response, or 0
 	nowAt time.Time // when that response arrived
 
+	actions      []action
+	episodeStart int // index of the current episode's first action
+	calls        []call
+}
+
+// explorer sends and verifies the calls of one namespace.
+type explorer struct {
+	*sequence
+	namespace string // "A" or "B" in reports
+	clients   []*kit.Client
+	neighbour *explorer // the other namespace; nil in namespace B, and if the subject has no namespaces
+
 	jobs    []*job // of all episodes
 	episode episode
 	records map[string]store.ControlRecord // the stored control records, by key
-	calls   []call
+	// pruneRules holds, by subject (see call.subjects), the rule that states the effect of its last prune.
+	pruneRules map[string]string
+}
+
+func (s *sequence) newExplorer(namespace string, clients ...*kit.Client) *explorer {
+	return &explorer{sequence: s, namespace: namespace, clients: clients, records: map[string]store.ControlRecord{}, pruneRules: map[string]string{}}
 }
 
 // features lists the optional operations that a store supports.
@@ -60,15 +85,27 @@ type episode struct {
 
 // Run explores the subject of r, and ends the check at the first response that breaks a rule.
 func Run(r *kit.Run) {
-	e := &explorer{r: r, records: map[string]store.ControlRecord{}}
-	e.openClients()
+	e := open(r)
 	e.detectFeatures()
 	e.started = time.Now()
 	n := 0
-	for ; e.hasTimeFor(n); n++ {
-		e.runEpisode(n)
+	v := catch(func() {
+		for ; e.hasTimeFor(n); n++ {
+			e.runEpisode(n)
+			if n == 0 && e.neighbour != nil && e.hasTimeFor(n) {
+				e.runInBothNamespaces()
+			}
+		}
+	})
+	if v != nil {
+		e.explain(v)
+		return
 	}
-	r.Figure("explored", "%d of %d episodes, %d calls", n, maxEpisodes, len(e.calls))
+	extent := fmt.Sprintf("%d of %d episodes, %d calls", n, maxEpisodes, countCalls(e.calls))
+	r.Figure("explored", "%s", extent)
+	if n < maxEpisodes {
+		r.Figure(ShortFigure, "%s", extent)
+	}
 }
 
 // hasTimeFor reports whether episode n may start.
@@ -80,17 +117,21 @@ func (e *explorer) hasTimeFor(n int) bool {
 	return n < minEpisodes || n < maxEpisodes && elapsed < maxDuration
 }
 
-// openClients opens two processes, in a namespace of their own if the subject has namespaces.
-func (e *explorer) openClients() {
-	for range 2 {
-		c, err := e.r.OpenNamespace(e.r.Namespace("explore"))
+// open opens two processes. If the subject has namespaces, they get a namespace of their own, and a
+// third process gets another.
+func open(r *kit.Run) *explorer {
+	s := &sequence{r: r, prefix: r.Job(""), pickProcess: r.IntN}
+	var clients []*kit.Client
+	for _, name := range []string{"explore", "explore", "beside"} {
+		c, err := r.OpenNamespace(r.Namespace(name))
 		if err != nil {
-			e.clients = e.r.Open(2)
-			return
+			return s.newExplorer("A", r.Open(2)...)
 		}
-		e.clients = append(e.clients, c)
+		clients = append(clients, c)
 	}
-	e.isolated = true
+	e := s.newExplorer("A", clients[:2]...)
+	e.isolated, e.neighbour = true, s.newExplorer("B", clients[2])
+	return e
 }
 
 // detectFeatures sends each optional request in a form that changes nothing.
@@ -111,8 +152,10 @@ func (e *explorer) detectFeatures() {
 	e.supports.controlListing = e.supports.control && c.SupportsControl(store.GetControlRequest{Prefix: name, Limit: 1})
 }
 
-func (e *explorer) runEpisode(n int) {
-	name := e.r.Job(fmt.Sprint(n))
+// startEpisode draws the jobs and frequencies of an episode. The neighbour gets jobs with the same
+// names and slots.
+func (e *explorer) startEpisode(name string) {
+	e.episodeStart = len(e.actions)
 	e.episode = episode{
 		jobs:   []*job{e.newJob(name), e.newJob(name + pick(e, "/a", ".", " ", ":0"))},
 		steps:  e.drawSteps(),
@@ -121,13 +164,33 @@ func (e *explorer) runEpisode(n int) {
 		brief:  pick(e, 20, 50, 80),
 		sizes:  pick(e, []int{100}, []int{100}, []int{1}, []int{2, 3}, []int{1, 2, 10, store.MaxHistory}),
 	}
+	if b := e.neighbour; b != nil {
+		b.episode = e.episode
+		b.episode.jobs, b.episode.steps = nil, b.drawSteps()
+		for _, j := range e.episode.jobs {
+			twin := b.newJob(j.name)
+			twin.slot, twin.slotGap = j.slot, j.slotGap
+			b.episode.jobs = append(b.episode.jobs, twin)
+		}
+	}
+}
+
+func (e *explorer) runEpisode(n int) {
+	e.startEpisode(e.prefix + fmt.Sprint(n))
 	if bursts := e.bursts(); n > 0 && n <= len(bursts) { // a simple bug fails the first episode, with simpler calls
 		bursts[n-1](e.episode.jobs[0])
 	}
+	withNeighbour := e.neighbour != nil && n%4 == 3
 	for range stepsPerEpisode {
 		pick(e, e.episode.steps...)()
+		if withNeighbour && e.chance(30) {
+			e.stepInNeighbour()
+		}
 	}
 	e.readEpisode()
+	if withNeighbour {
+		e.neighbour.readEpisode()
+	}
 }
 
 // drawSteps returns the supported steps with random weights.
@@ -146,7 +209,7 @@ func (e *explorer) drawSteps() (steps []func()) {
 	add(true, e.finishSome, 3, 6, 10)
 	add(leases, e.reuseClaimID, 1, 2)
 	add(leases, e.heartbeatSome, 3, 6)
-	add(leases, func() { e.r.Sleep(time.Duration(2+e.r.IntN(30)) * time.Millisecond) }, 2, 5)
+	add(leases, func() { e.sleep(time.Duration(2+e.r.IntN(30)) * time.Millisecond) }, 2, 5)
 	add(leases, func() { e.readUnfinished(e.drawFilter()) }, 2)
 	add(e.supports.history, func() { e.readHistory(e.drawJob(), pick(e, 1, 2, 3, 10, store.MaxHistory)) }, 2)
 	add(e.supports.jobs, e.readSomeJobs, 3)
@@ -174,7 +237,12 @@ func (e *explorer) readEpisode() {
 	}
 }
 
-func (e *explorer) client() *kit.Client { return pick(e, e.clients...) }
+// sleep lets leases and pauses expire.
+func (e *explorer) sleep(d time.Duration) {
+	e.begin(d)
+	e.calls = append(e.calls, call{request: "wait " + kit.Wait(d)})
+	e.r.Sleep(d)
+}
 
 // observeClock records the Now of a response.
 func (e *explorer) observeClock(now int64) {

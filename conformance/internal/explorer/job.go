@@ -26,6 +26,8 @@ type job struct {
 type checker interface {
 	claim(q store.ClaimRequest, got store.ClaimAnswer) (want string)
 	finish(q store.FinishRequest, got store.FinishAnswer) (want string)
+	// claimRule returns the id of the rule that a response breaks, after claim has rejected it.
+	claimRule(q store.ClaimRequest, got store.ClaimAnswer) string
 	// history takes the attempts of all pages.
 	history(got []store.Attempt) (want string)
 	// state takes the zero value for a job that the response omits. It ignores the fields Job,
@@ -49,6 +51,14 @@ func (e *explorer) newJob(name string) *job {
 	}
 	e.jobs = append(e.jobs, j)
 	return j
+}
+
+// findJob returns the job of that name, or nil.
+func (e *explorer) findJob(name string) *job {
+	if i := slices.IndexFunc(e.jobs, func(j *job) bool { return j.name == name }); i >= 0 {
+		return e.jobs[i]
+	}
+	return nil
 }
 
 // leases returns the checker of a job in a lease store.

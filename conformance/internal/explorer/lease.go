@@ -86,7 +86,7 @@ func (l *leaseChecker) claim(q store.ClaimRequest, got store.ClaimAnswer) string
 	}
 	if !l.advance(func(j *model.Job) []*model.Job { return withDistinctRuns(got.Now, allowed.Claim(j, untrimmed, got)) }) {
 		want, _ := l.example().Claim(got.Now, untrimmed)
-		return fmt.Sprintf("%s\nstate before the call: %v", describe(want), l.states[0])
+		return describe(want)
 	}
 	if got.Verdict == store.VerdictWon && got.Token > l.lastToken {
 		l.granted[got.Token], l.lastToken, l.historySize = q, got.Token, q.HistorySize
@@ -120,7 +120,7 @@ func withDistinctRuns(now int64, jobs []*model.Job) []*model.Job {
 
 func (l *leaseChecker) heartbeat(q store.HeartbeatRequest, got store.HeartbeatAnswer) string {
 	if !l.keep(func(j *model.Job) bool { return j.Heartbeat(got.Now, q).Renewed == got.Renewed }) {
-		return fmt.Sprintf("Renewed: %t\nstate before the call: %v", !got.Renewed, l.states[0])
+		return fmt.Sprintf("Renewed: %t", !got.Renewed)
 	}
 	l.renewals[q.Token] = append(l.renewals[q.Token], q.Lease)
 	return ""
@@ -129,7 +129,7 @@ func (l *leaseChecker) heartbeat(q store.HeartbeatRequest, got store.HeartbeatAn
 func (l *leaseChecker) finish(q store.FinishRequest, got store.FinishAnswer) string {
 	mayBeLost := l.trimmable[q.Slot] && !got.Recorded
 	if !l.keep(func(j *model.Job) bool { return j.Finish(got.Now, q).Recorded == got.Recorded || mayBeLost }) {
-		return fmt.Sprintf("Recorded: %t\nstate before the call: %v", !got.Recorded, l.states[0])
+		return fmt.Sprintf("Recorded: %t", !got.Recorded)
 	}
 	l.markTrimmable(got.Now)
 	return ""
@@ -170,7 +170,7 @@ func (l *leaseChecker) unfinished(now int64, took time.Duration, got []store.Unf
 		return allowed.Run(want, got)
 	}
 	if !l.keep(func(j *model.Job) bool { return slices.EqualFunc(j.Clone().Unfinished(now), got, agrees) }) {
-		return contrast(l.runs(now), got)
+		return contrast(l.runs(now), got, agrees)
 	}
 	return ""
 }
@@ -192,7 +192,7 @@ func (l *leaseChecker) history(got []store.Attempt) string {
 		})
 	}
 	if !l.keep(func(j *model.Job) bool { return slices.EqualFunc(kept(j), got, l.attemptAgrees) }) {
-		return contrast(kept(l.states[0]), got)
+		return contrast(kept(l.states[0]), got, l.attemptAgrees)
 	}
 	return ""
 }
@@ -213,7 +213,7 @@ func (l *leaseChecker) state(now int64, got store.JobState) string {
 	if !legal {
 		want := l.example().State(now)
 		want.Job, want.Fingerprint, want.HistorySize = got.Job, got.Fingerprint, got.HistorySize // the caller verifies them
-		return describe(want) + "\n got " + describe(got)
+		return describe(want) + butGot + describe(got)
 	}
 	return ""
 }

@@ -25,22 +25,22 @@ func (e *explorer) selectJobs(filter []string) []*job {
 }
 
 // verifySelected fails if a recall returned a job that does not exist or that it did not request.
-func (e *explorer) verifySelected(filter []string, name string) {
-	if (filter != nil || e.isolated) && !slices.Contains(namesOf(e.selectJobs(filter)), name) {
-		e.fail(name, fmt.Sprintf("only requested jobs that exist, which excludes %q", name))
+func (e *explorer) verifySelected(rule string, filter []string, name string) {
+	if (filter != nil || e.isolated) && !e.isLeftover(name) && !slices.Contains(namesOf(e.selectJobs(filter)), name) {
+		e.fail(rule, name, fmt.Sprintf("only requested jobs that exist, which excludes %q", name))
 	}
 }
 
 func (e *explorer) readUnfinished(filter []string) {
-	c := e.client()
+	c := e.begin(store.UnfinishedRequest{Jobs: filter})
 	got := c.Unfinished(filter...)
-	e.record(c, got.Now, describe(store.UnfinishedRequest{Jobs: filter}), fmt.Sprintf("%d runs, Now: %d", len(got.Runs), got.Now), filter...)
+	e.record(got.Now, describe(store.UnfinishedRequest{Jobs: filter}), fmt.Sprintf("%d runs, Now: %d", len(got.Runs), got.Now), filter...)
 	for _, u := range got.Runs {
-		e.verifySelected(filter, u.Job)
+		e.verifySelected("R-RECALL-1", filter, u.Job)
 	}
 	for _, j := range e.selectJobs(filter) {
 		runs := slices.DeleteFunc(slices.Clone(got.Runs), func(u store.UnfinishedRun) bool { return u.Job != j.name })
-		e.verify(j.name, j.leases().unfinished(got.Now, got.Returned.Sub(got.Called), runs))
+		e.verify("R-RECALL-1", j.name, j.leases().unfinished(got.Now, got.Returned.Sub(got.Called), runs))
 	}
 }
 
@@ -48,17 +48,17 @@ func (e *explorer) readUnfinished(filter []string) {
 func (e *explorer) readHistory(j *job, limit int) {
 	var attempts []store.Attempt
 	q := store.HistoryRequest{Job: j.name, Limit: limit}
-	c := e.client()
+	c := e.begin(q)
 	for range maxPages {
 		got := c.HistoryPage(q)
-		e.record(c, got.Now, describe(q), fmt.Sprintf("%d attempts, Next: %q", len(got.Attempts), got.Next), j.name)
+		e.record(got.Now, describe(q), fmt.Sprintf("%d attempts, Next: %q", len(got.Attempts), got.Next), j.name)
 		attempts = append(attempts, got.Attempts...)
 		if q.Page = got.Next; q.Page == "" {
-			e.verify(j.name, j.rules.history(attempts))
+			e.verify("R-HISTORY-1", j.name, j.rules.history(attempts))
 			return
 		}
 	}
-	e.fail(j.name, fmt.Sprintf("a last page within %d pages", maxPages))
+	e.fail("R-HISTORY-1", j.name, fmt.Sprintf("a last page within %d pages", maxPages))
 }
 
 func (e *explorer) readSomeJobs() {
@@ -78,23 +78,23 @@ func (e *explorer) readSomeJobs() {
 // readJobs reads all pages of a recall of jobs.
 func (e *explorer) readJobs(q store.JobsRequest) {
 	states, previous := map[string]store.JobState{}, ""
-	c := e.client()
+	c := e.begin(q)
 	for range maxPages {
 		got := c.Jobs(q)
-		e.record(c, got.Now, describe(q), fmt.Sprintf("%d jobs, Next: %q, Filtered: %t, Open: %q", len(got.Jobs), got.Next, got.Filtered, got.Open), q.Jobs...)
+		e.record(got.Now, describe(q), fmt.Sprintf("%d jobs, Next: %q, Filtered: %t, Open: %q", len(got.Jobs), got.Next, got.Filtered, got.Open), q.Jobs...)
 		switch {
 		case got.Filtered:
 			e.verifyOpen(q, got)
 			return
 		case q.Jobs == nil && len(got.Jobs) > q.Limit:
-			e.fail("", "a page that respects the limit")
+			e.fail("R-RECALL-3", "", "a page that respects the limit")
 		case q.Jobs != nil && got.Next != "":
-			e.fail("", "all named jobs in one response, without a next page")
+			e.fail("R-RECALL-3", "", "all named jobs in one response, without a next page")
 		}
 		for _, s := range got.Jobs {
-			e.verifySelected(q.Jobs, s.Job)
+			e.verifySelected("R-RECALL-3", q.Jobs, s.Job)
 			if e.isolated && s.Job <= previous {
-				e.fail(s.Job, fmt.Sprintf("jobs in order and without duplicates, but %q follows %q", s.Job, previous))
+				e.fail("R-RECALL-3", s.Job, fmt.Sprintf("jobs in order and without duplicates, but %q follows %q", s.Job, previous))
 			}
 			states[s.Job], previous = s, s.Job
 		}
@@ -105,20 +105,20 @@ func (e *explorer) readJobs(q store.JobsRequest) {
 			return
 		}
 	}
-	e.fail("", fmt.Sprintf("a last page within %d pages", maxPages))
+	e.fail("R-RECALL-3", "", fmt.Sprintf("a last page within %d pages", maxPages))
 }
 
 func (e *explorer) verifyState(j *job, got store.JobState) {
-	e.verify(j.name, j.rules.state(e.now, got))
+	e.verify("R-RECALL-3", j.name, j.rules.state(e.now, got))
 	if fingerprints, sizes := e.storedSettings(j); !isZeroOr(got.Fingerprint, fingerprints...) || !isZeroOr(got.HistorySize, sizes...) {
-		e.fail(j.name, "the fingerprint and history size of the last granted claim or of a claim after it\n got "+describe(got))
+		e.fail("R-RECALL-3", j.name, "the fingerprint and history size of the last granted claim or of a claim after it"+butGot+describe(got))
 	}
 }
 
 // verifyOpen verifies a response that the store filtered by the open slot.
 func (e *explorer) verifyOpen(q store.JobsRequest, got store.JobsAnswer) {
 	if q.Jobs == nil || q.OpenSlot == 0 {
-		e.fail("", "an unfiltered response, because the filter needs both job names and an open slot")
+		e.fail("R-RECALL-3", "", "an unfiltered response, because the filter needs both job names and an open slot")
 	}
 	for _, name := range q.Jobs {
 		isOpen := !slices.ContainsFunc(e.selectJobs([]string{name}), func(j *job) bool {
@@ -126,7 +126,7 @@ func (e *explorer) verifyOpen(q store.JobsRequest, got store.JobsAnswer) {
 			return granted && newest == q.OpenSlot
 		})
 		if isOpen && !slices.Contains(got.Open, name) {
-			e.fail(name, fmt.Sprintf("%q among the open jobs, because its newest granted slot is not the open slot", name))
+			e.fail("R-RECALL-3", name, fmt.Sprintf("%q among the open jobs, because its newest granted slot is not the open slot", name))
 		}
 	}
 }

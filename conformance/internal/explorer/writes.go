@@ -9,6 +9,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
 // The texts include the longest values, and characters that some store must escape.
@@ -20,8 +21,14 @@ var (
 	pauseReasons = []string{"", "bad data", "<a % b>: 'é'\n", strings.Repeat("w", store.MaxWhy)}
 )
 
+// wideBound is a MaxLate or MaxEarly that no claim of the explorer exceeds.
+const wideBound = 24 * time.Hour
+
 // drawJob returns a job of the episode, usually the first.
 func (e *explorer) drawJob() *job { return e.episode.jobs[pick(e, 0, 0, 0, 0, 1)] }
+
+// maxShortLease exceeds every lease and pause that expires during the check.
+const maxShortLease = 65 * time.Millisecond
 
 // drawLease returns a lease that expires immediately, within a few steps, or not during the check.
 func (e *explorer) drawLease() time.Duration {
@@ -37,7 +44,7 @@ func (e *explorer) newClaim(j *job, slot int64) store.ClaimRequest {
 	q := store.ClaimRequest{
 		Job: j.name, Slot: slot, ID: store.NewClaimID(), After: j.rules.lastAttempt(slot), Instance: pick(e, instances...),
 		Reason: pick(e, store.ReasonScheduled, store.ReasonCatchUp, store.ReasonTakeover), Lease: e.drawLease(),
-		MaxEarly: pick(e, 24*time.Hour, store.MaxBound), MaxLate: pick(e, 24*time.Hour, store.MaxBound),
+		MaxEarly: pick(e, wideBound, store.MaxBound), MaxLate: pick(e, wideBound, store.MaxBound),
 		Overlap: store.OverlapSkip, MaxAttempts: pick(e, 1, 2, 2, 3, 3, 10, store.MaxAttemptsCap), HistorySize: pick(e, e.episode.sizes...),
 		Fingerprint: pick(e, fingerprints...), Schedule: pick(e, schedules...), ByHand: e.chance(e.episode.manual),
 	}
@@ -66,26 +73,37 @@ func (e *explorer) drawClaim(j *job) store.ClaimRequest {
 	return q
 }
 
-// claim sends a claim, verifies the response and reports whether it was a grant.
+// claim is like sendClaim, but usually waits for a brief lease to expire, because a fast store would
+// otherwise receive many calls first.
 func (e *explorer) claim(j *job, q store.ClaimRequest) bool {
+	won := e.sendClaim(j, q)
+	if won && e.r.Leases() && q.Lease == time.Millisecond && e.chance(80) {
+		e.sleep(2 * time.Millisecond)
+	}
+	return won
+}
+
+// sendClaim sends a claim, verifies the response and reports whether it was a grant.
+func (e *explorer) sendClaim(j *job, q store.ClaimRequest) bool {
 	if runs := e.r.Description().Memory.Runs; runs > 0 && len(j.grants) >= runs {
 		return false // the store may forget a run at the next grant
 	}
-	c := e.client()
+	c := e.begin(q)
 	got := c.Claim(q)
-	e.record(c, got.Now, describe(q), describe(got.ClaimAnswer), j.name)
-	e.verify(j.name, j.rules.claim(q, got.ClaimAnswer))
+	sent := &e.actions[len(e.actions)-1]
+	sent.token, sent.followsLastAttempt = got.Token, q.After == j.rules.lastAttempt(q.Slot)
+	e.record(got.Now, describe(q), describe(got.ClaimAnswer), j.name)
+	if want := j.rules.claim(q, got.ClaimAnswer); want != "" {
+		e.fail(j.rules.claimRule(q, got.ClaimAnswer), j.name, want)
+	}
 	if stored, _ := e.storedSettings(j); !isZeroOr(got.Fingerprint, stored...) {
-		e.fail(j.name, fmt.Sprintf("no fingerprint, or one that was stored before this claim: %q", stored))
+		e.fail("R-CLAIM-12", j.name, fmt.Sprintf("no fingerprint, or one that was stored before this claim: %q", stored))
 	}
 	won := got.Verdict == store.VerdictWon
 	if won && !slices.ContainsFunc(j.grants, func(g kit.Grant) bool { return g.Req.ID == q.ID && g.Token == got.Token }) {
 		j.grants, j.slot, j.settings = append(j.grants, kit.Grant{Claimed: got, Req: q}), max(j.slot, q.Slot), nil
 	}
 	j.claims, j.settings = append(j.claims, q), append(j.settings, q)
-	if won && got.Left == time.Millisecond && e.chance(80) {
-		e.r.Sleep(2 * time.Millisecond) // a fast store would otherwise receive many calls before the lease expires
-	}
 	return won
 }
 
@@ -115,19 +133,27 @@ func (e *explorer) reuseClaimID() {
 	default:
 		q.Instance = "another"
 	}
-	c := e.client()
-	got, err := c.TryClaim(q)
-	if err == nil {
-		e.record(c, got.Now, describe(q), describe(got.ClaimAnswer), j.name)
-		e.fail(j.name, "store.ErrInvalid, because an open attempt with another job, slot or instance has this claim id")
-	}
-	e.wantRejected(err, "a claim that reuses the id of an open attempt")
+	e.sendReusedID(q)
 }
 
-// wantRejected ends the check unless err guarantees that the request had no effect.
-func (e *explorer) wantRejected(err error, request string) {
-	if !errors.Is(err, store.ErrInvalid) && !errors.Is(err, store.ErrNotApplied) {
-		e.r.Unexpected(err, "%s: want store.ErrInvalid, got %v", request, err)
+// reusedID is the action of a claim that must be rejected.
+type reusedID store.ClaimRequest
+
+func (e *explorer) sendReusedID(q store.ClaimRequest) {
+	c := e.begin(reusedID(q))
+	got, err := c.TryClaim(q)
+	e.record(got.Now, describe(q), describeResult(got.ClaimAnswer, err), q.Job)
+	e.wantRejected("R-CLAIM-3", q.Job, err, "an open attempt with another job, slot or instance has this claim id")
+}
+
+// wantRejected fails unless err guarantees that the request had no effect.
+func (e *explorer) wantRejected(rule, subject string, err error, why string) {
+	switch {
+	case errors.Is(err, store.ErrInvalid), errors.Is(err, store.ErrNotApplied):
+	case transient.Is(err):
+		e.r.Overdue("want store.ErrInvalid, because %s; got %v", why, err)
+	default:
+		e.fail(rule, subject, "store.ErrInvalid, because "+why)
 	}
 }
 
@@ -175,10 +201,14 @@ func (e *explorer) heartbeatSome() {
 	if len(j.grants) == 0 {
 		return
 	}
-	c, q := e.client(), e.drawGrant(j).Beat(e.drawLease())
+	e.heartbeat(j, e.drawGrant(j).Beat(e.drawLease()))
+}
+
+func (e *explorer) heartbeat(j *job, q store.HeartbeatRequest) {
+	c := e.begin(q)
 	got := c.Heartbeat(q)
-	e.record(c, got.Now, describe(q), fmt.Sprintf("Renewed: %t, Now: %d", got.Renewed, got.Now), j.name)
-	e.verify(j.name, j.leases().heartbeat(q, got.HeartbeatAnswer))
+	e.record(got.Now, describe(q), fmt.Sprintf("Renewed: %t, Now: %d", got.Renewed, got.Now), j.name)
+	e.verify(heartbeatRule(got.Renewed), j.name, j.leases().heartbeat(q, got.HeartbeatAnswer))
 }
 
 func (e *explorer) finishSome() {
@@ -198,19 +228,25 @@ func (e *explorer) finishSome() {
 }
 
 func (e *explorer) finish(j *job, q store.FinishRequest) {
-	c := e.client()
+	c := e.begin(q)
 	got := c.Finish(q)
-	e.record(c, got.Now, describe(q), fmt.Sprintf("Recorded: %t, Now: %d", got.Recorded, got.Now), j.name)
-	e.verify(j.name, j.rules.finish(q, got.FinishAnswer))
+	e.record(got.Now, describe(q), fmt.Sprintf("Recorded: %t, Now: %d", got.Recorded, got.Now), j.name)
+	if want := j.rules.finish(q, got.FinishAnswer); want != "" {
+		e.fail(e.finishRule(j, q, got.Recorded), j.name, want)
+	}
 }
 
 func (e *explorer) pauseSome() {
-	c, j, now := e.client(), e.drawJob(), e.estimateNow()
-	q := store.PauseRequest{
+	j, now := e.drawJob(), e.estimateNow()
+	e.pause(j, store.PauseRequest{
 		Job: j.name, By: pick(e, instances...), Why: pick(e, pauseReasons...),
 		Until: pick(e, 0, 0, now-1000, now+int64(e.r.IntN(60)), now+time.Hour.Milliseconds(), store.Forever),
-	}
+	})
+}
+
+func (e *explorer) pause(j *job, q store.PauseRequest) {
+	c := e.begin(q)
 	got := c.Pause(q)
-	e.record(c, got.Now, describe(q), describe(got), j.name)
-	e.verify(j.name, j.leases().pause(q, got))
+	e.record(got.Now, describe(q), describe(got), j.name)
+	e.verify("R-PAUSE-3", j.name, j.leases().pause(q, got))
 }

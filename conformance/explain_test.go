@@ -1,0 +1,157 @@
+package conformance
+
+import (
+	"context"
+	"fmt"
+	"html"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/mutants"
+	"github.com/anarchon-go/anarchon/conformance/report"
+	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/conformance/verdict"
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wrap"
+)
+
+// render returns the end of the terminal output and the top of the web page.
+func render(t *testing.T, results ...kit.Result) (terminal, page string) {
+	var expected []verdict.Expected
+	for _, res := range results {
+		expected = append(expected, verdict.Expected{ID: res.Check.ID})
+	}
+	r := &report.Report{Results: results, Verdict: verdict.Judge(expected, results)}
+	b, err := r.HTML()
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, _, _ = strings.Cut(html.UnescapeString(string(b)), "Backend under test")
+	return r.Line() + "\n" + r.Conclusion("", "", func(string) string { return "" }), page
+}
+
+// intercepted returns s with a function that runs before each call, and can fail the call.
+func intercepted(s kit.Subject, before func(request any) error) kit.Subject {
+	s.(*subject.Memory).Front = func(behind store.Store) store.Store {
+		return &wrap.Store{To: behind, By: func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
+			if err := before(request); err != nil {
+				return nil, err
+			}
+			return do(ctx)
+		}}
+	}
+	return s
+}
+
+var (
+	citedRule = regexp.MustCompile(`R-[A-Z]+-\d+`)
+	// shortExample matches a failure that has fewer than ten calls.
+	shortExample = regexp.MustCompile(`^namespace ., process .: \w+Request.*\nexpected: .+\nobserved: .+\nshrunk from \d+ calls to \d\b`)
+)
+
+func TestExplorerShowsFewCallsAndTheBrokenRule(t *testing.T) {
+	kitTest(t)
+	t.Parallel()
+	c, _ := checks.Get("explore/rules")
+	others := []string{
+		"manual-ignores-overlap", "manual-never-late", "catch-up-ignores-pause", "manual-heartbeat-lost",
+		"prune-ignores-manual-run", "later-pages-without-errors", "limit-applies-to-names", "after-ignored-when-released", "prune-leaves-record",
+	}
+	for _, m := range mutants.List() {
+		if !strings.HasSuffix(m.Name, "-omits-namespace") && !slices.Contains(others, m.Name) {
+			continue
+		}
+		t.Run(fmt.Sprintf("%v/%s", m.Kind, m.Name), func(t *testing.T) {
+			t.Parallel()
+			res := runCheck(t, 1, c, func() kit.Subject { return m.Open(mutants.Setting{}) })
+			if !shortExample.MatchString(res.Reason) {
+				t.Fatalf("want a short example, got\n%s", res.Text())
+			}
+			terminal, page := render(t, res)
+			for _, text := range []string{res.Text(), terminal, page} {
+				if !slices.Equal(citedRule.FindAllString(text, -1), []string{m.Breaks}) || strings.Contains(text, c.Causes) {
+					t.Fatalf("want only the rule %s and no guess, got\n%s", m.Breaks, text)
+				}
+				wantOutput(t, text, strings.Split(res.Reason, "\n")...)
+			}
+		})
+	}
+}
+
+func TestTroubleWhileShrinkingKeepsTheViolation(t *testing.T) {
+	kitTest(t)
+	c, _ := checks.Get("explore/rules")
+	all := mutants.List()
+	m := all[slices.IndexFunc(all, func(m mutants.Mutant) bool { return m.Name == "manual-ignores-overlap" })]
+	replayedJob := regexp.MustCompile(` r\d+ `)
+	for name, trouble := range map[string]func() error{
+		"error":   func() error { return store.ErrUnknown },
+		"timeout": func() error { return context.DeadlineExceeded },
+		"slow":    func() error { time.Sleep(25 * time.Second); return nil },
+	} {
+		res := runCheck(t, 1, c, func() kit.Subject {
+			return intercepted(m.Open(mutants.Setting{}), func(request any) error {
+				if replayedJob.MatchString(fmt.Sprint(request)) {
+					return trouble()
+				}
+				return nil
+			})
+		})
+		if res.Outcome != kit.Fail || res.Inconclusive || res.Broken != m.Breaks || res.StoreError != "" || res.Took > 40*time.Second || !strings.Contains(res.Reason, "no replay did") {
+			t.Errorf("%s: want the original violation within 40s; got after %v\n%s", name, res.Took, res.Text())
+		}
+	}
+}
+
+func TestStoreErrorIsShownOnceWithoutAGuess(t *testing.T) {
+	kitTest(t)
+	t.Parallel()
+	const message = "database space exceeded"
+	for _, class := range []error{store.ErrNotApplied, store.ErrUnknown, store.ErrUnavailable} {
+		var results []kit.Result
+		for _, id := range []string{"describe/verbs", "explore/rules", "claim/running", "late/bound"} {
+			c, _ := checks.Get(id)
+			results = append(results, runCheck(t, 1, c, func() kit.Subject {
+				return intercepted(mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}), func(request any) error {
+					if q, ok := request.(store.ClaimRequest); ok {
+						return fmt.Errorf("%w: writing %q: %s", class, q.Job, message)
+					}
+					return nil
+				})
+			}))
+		}
+		results[0].Calls = nil // they quote the error
+		terminal, page := render(t, append(results, kit.Result{Check: kit.Check{ID: "other/bug"}, Outcome: kit.Fail, Reason: "two winners"})...)
+		if results[0].Inconclusive { // the violation comes first
+			terminal, _ = render(t, results...)
+		} else {
+			wantOutput(t, terminal, "also did not pass: other/bug\n")
+		}
+		wantOutput(t, page, "two winners")
+		for _, text := range []string{terminal, page} {
+			wantOutput(t, text, "the same error: 3")
+			if strings.Count(text, message) != 1 || strings.Contains(text, "cause") || strings.Contains(text, "late/bound") || citedRule.MatchString(text) {
+				t.Errorf("%v: want the error once, without a cause, a rule or the other checks:\n%s", class, text)
+			}
+		}
+	}
+}
+
+func TestVerdictSaysWhenTheExplorationWasShort(t *testing.T) {
+	kitTest(t)
+	c, _ := checks.Get("explore/rules")
+	for lag, short := range map[time.Duration]bool{0: false, 100 * time.Millisecond: true} {
+		terminal, page := render(t, runCheck(t, 1, c, func() kit.Subject {
+			return mutants.Model(store.KindLease, model.NoFault, mutants.Setting{Lag: func() time.Duration { return lag }})
+		}))
+		if !strings.HasPrefix(terminal, "PASS") || strings.Contains(terminal, "SHORT EXPLORATION") != short || strings.Contains(page, "short (6 of 24 episodes") != short {
+			t.Errorf("latency %v: want a pass, short: %t; got\n%s\n%s", lag, short, terminal, page)
+		}
+	}
+}
