@@ -90,6 +90,7 @@ func TestCertify(t *testing.T) {
 		"fewer than declared":           {claimOnly(count(25), count(50)), "granted again after 25 newer runs"},
 		"one too few":                   {claimOnly(count(49), count(50)), "granted again after 49 newer runs"},
 		"expiry set at the first grant": {misdeclaringStore{&expiringJobs{jobs: map[string]expiringJob{}}, window(time.Minute)}, "a slot of a job that kept running was granted again after at most 45s"},
+		"expiry of three windows":       {misdeclaringStore{&expiringJobs{jobs: map[string]expiringJob{}}, window(20 * time.Second)}, "a slot of a job that kept running was granted again after at most 15s"},
 		"late claims granted":           {misdeclaringStore{model.New(model.Options{ClaimOnly: &model.ClaimOnly{}, Fault: model.FaultLateNever}), store.Memory{Forever: true}}, "did not refuse a claim that was 15s late"},
 		"an undeclared run limit":       {claimOnly(store.Memory{Window: time.Minute, Runs: 100}, window(time.Minute)), "granted again after 100 newer runs"},
 		"an undeclared window":          {claimOnly(store.Memory{Window: 2 * time.Second, Runs: 50}, count(50)), "granted again after at most 2.5s"},
@@ -147,6 +148,18 @@ func TestJobsAreValidatedAgainstDeclaredWindow(t *testing.T) {
 		}
 		if !r.Scaled() || len(r.Lies) > 0 || !r.Jobs[0].OK() || r.Jobs[1].OK() || r.OK() {
 			t.Errorf("%+v", r)
+		}
+	})
+}
+
+// One store with the shorter window stands for a backend whose sweep ignores the namespace.
+func TestSweepOfNeighboursIsFound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		small := store.Memory{Window: 6 * time.Second}
+		s := claimOnly(small, store.Memory{Window: 5 * time.Minute})
+		r, err := Certify(t.Context(), Probe{Store: s, Prefix: "p", Claimant: "c"}, s.describe(t), &Short{Probe{Store: s, Prefix: "short", Claimant: "c"}, small}, nil)
+		if err != nil || len(r.Lies) != 1 || !strings.Contains(r.Lies[0], "claims of all namespaces") {
+			t.Errorf("found %q, %v; want the loss of the neighbour's claim", r.Lies, err)
 		}
 	})
 }
