@@ -66,6 +66,9 @@ func TestFaultyPluginsAreCaught(t *testing.T) {
 		{"no-heartbeat", "describe/verbs", 1, []string{"describe/verbs: fail: ", "heartbeat fails"}},
 		{"no-history", "describe/verbs", 1, []string{"describe/verbs: fail: ", "history fails"}},
 		{"renews", "lease/idle-host", 1, []string{"lease/idle-host: fail: "}},
+		{"local-time", "describe/now", 1, []string{"describe/now: fail: ", "different time zones"}},
+		{"short-batches", "batch/many-at-once", 1, []string{"item 11 in a batch of "}},
+		{"creates", "format/set-up-at-once", 0, []string{"lacks or ignores the option create"}},
 		{"own-clock", "late/bound", 1, []string{"late/bound: fail: "}},
 	} {
 		t.Run(tc.variant, func(t *testing.T) {

@@ -36,8 +36,8 @@ var controlKeyChecks = only(promise.Lease, []kit.Check{{
 	},
 }, {
 	ID:       "control/largest",
-	Promises: []string{"R-CONTROL-4"},
-	Says:     "one request writes almost 2 MiB in values of 40 KiB, and another has 1,024 records, of which 64 have the stored version; each batch is read back in one request",
+	Promises: []string{"R-CONTROL-4", "R-CONTROL-5"},
+	Says:     "one request writes almost 2 MiB in values of 40 KiB, and another has 1,024 records, of which 64 have the stored version; each batch is read back in one request, and all records are listed in the largest pages",
 	Causes:   "the value column is too short; a statement or script has too many parameters; a query has a default limit; the batch is sent as one message that exceeds the store's limit",
 	Do: func(r *kit.Run) {
 		c := openControl(r, 1)[0]
@@ -52,7 +52,8 @@ var controlKeyChecks = only(promise.Lease, []kit.Check{{
 		for i := range large {
 			large[i].Value = padded(`"`, store.MaxControlValue, fmt.Sprintf(`%d"`, i))
 		}
-		wantRecords(r, c, "after writing the largest values", mustWrite(r, c, large...))
+		large = mustWrite(r, c, large...)
+		wantRecords(r, c, "after writing the largest values", large)
 
 		// A store may sync each record separately, so no single call has to write 1,024 of them.
 		const writesPerCall = 64
@@ -70,6 +71,9 @@ var controlKeyChecks = only(promise.Lease, []kit.Check{{
 			}
 		}
 		wantRecords(r, c, "after the largest batch", stored)
+		if c.SupportsControl(store.GetControlRequest{Prefix: r.Job(""), Limit: 1}) {
+			wantListing(r, c, r.Job(""), store.MaxControlRecords, append(stored, large...))
+		}
 	},
 }, {
 	ID:       "control/list",

@@ -103,7 +103,7 @@ var describeChecks = []kit.Check{{
 	ID:       "describe/now",
 	Promises: []string{"R-DESCRIBE-2"},
 	Says:     "every response carries the store's current time, which never decreases between responses, through any process, and advances at the rate of the local clock; if no clock is declared, the time is 0",
-	Causes:   "the response for a rare verdict omits Now; one call uses the plugin's clock and another the store's",
+	Causes:   "the clock is read as local time, although the processes run in different time zones; the response for a rare verdict omits Now; one call uses the plugin's clock and another the store's",
 	Basic:    true,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)

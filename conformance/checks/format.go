@@ -25,6 +25,9 @@ var formatChecks = []kit.Check{{
 			r.Parallel(n, func(i int) { clients[i] = r.OpenFresh(name) })
 			contend(r, clients, func(int) store.ClaimRequest { return r.Ask(r.Job(name), 0, "a") }, takenVerdict(r))
 		}
+		if r.OpensMissing("missing") { // not a violation, because older templates ignore the option
+			r.Advise("the plugin lacks or ignores the option create, so \"anarchon doctor\" creates a store at a mistyped location; with create=false, refuse a missing store with an error that contains \"create=false\"")
+		}
 	},
 }, {
 	ID:       "format/newer",

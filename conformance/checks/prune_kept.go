@@ -2,6 +2,7 @@ package checks
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
@@ -41,6 +42,15 @@ var pruneKeptChecks = only(promise.Lease, []kit.Check{{
 		c.Record(held, store.OutcomeSuccess, "")
 		c.Pause(store.PauseRequest{Job: handedOver, By: "bob"})
 		complete(c, released.Next("b"))
+
+		// A limit on the query for unfinished runs shows only if every job of the request has one.
+		c, as := openIsolated(r)
+		grants, names := make([]kit.Grant, store.MaxPruneJobs), make([]string, store.MaxPruneJobs)
+		inWaves(r, "grants", len(names), func(i int) {
+			names[i] = as(fmt.Sprint("running ", i))
+			grants[i] = c.Win(r.Ask(names[i], 0, "a"))
+		})
+		wantPrune(r, c, pruneOf(pruneTime(r, c, grants...), names...), slices.Repeat([]store.KeepReason{store.KeepUnfinished}, len(names))...)
 	},
 }, {
 	ID:       "prune/recent",

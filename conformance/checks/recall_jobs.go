@@ -3,28 +3,32 @@ package checks
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// maxNames is the largest number of names that a host sends in one recall.
+const maxNames = 1024
+
 // jobListChecks tests the limits of the optional recall of jobs.
 var jobListChecks = []kit.Check{{
 	ID:       "recall/many-jobs",
 	Promises: []string{"R-RECALL-3"},
-	Says:     "151 jobs have run: recall of jobs lists each of them once, in pages of 40, 120 and 10,000 jobs, and by 1024 names",
+	Says:     "1100 jobs have run: recall of jobs lists each of them once, in pages of 300, 1024 and 10,000 jobs, and by 1024 names",
 	Causes:   "a query has a default limit, such as 100 rows; a truncated page has no next page; only the first names are read",
 	Needs:    kit.NeedJobs,
+	Limit:    2 * time.Minute,
 	Do: func(r *kit.Run) {
-		const known, maxNames = 151, 1024
+		const known = 1100
 		c, as := openIsolated(r)
-		names := make([]string, maxNames) // sorted
+		names := make([]string, known) // sorted
 		for i := range names {
 			names[i] = as(fmt.Sprintf("job %04d", i))
 		}
-		want := names[maxNames-known:]
-		inWaves(r, "grants", known, func(i int) { c.Win(r.Ask(want[i], 0, "a")) })
-		wantAll := func(how string, jobs []store.JobState) {
+		inWaves(r, "grants", known, func(i int) { c.Win(r.Ask(names[i], 0, "a")) })
+		wantAll := func(how string, want []string, jobs []store.JobState) {
 			var got []string
 			for _, j := range jobs {
 				if _, ours := slices.BinarySearch(names, j.Job); ours {
@@ -32,13 +36,16 @@ var jobListChecks = []kit.Check{{
 				}
 			}
 			if !slices.Equal(got, want) {
-				r.Fatalf("recall of jobs %s: want each of the %d jobs once and in order, got %d jobs", how, known, len(got))
+				r.Fatalf("recall of jobs %s: want each of the %d jobs once and in order, got %d jobs", how, len(want), len(got))
 			}
 		}
-		for _, limit := range []int{40, 120, store.MaxHistory} {
-			wantAll(fmt.Sprintf("in pages of %d", limit), listJobs(r, c, limit))
+		for _, limit := range []int{300, maxNames, store.MaxHistory} {
+			wantAll(fmt.Sprintf("in pages of %d", limit), names, listJobs(r, c, limit))
 		}
-		wantAll(fmt.Sprintf("by %d names", maxNames), c.Jobs(store.JobsRequest{Jobs: names}).Jobs)
+		wantAll(fmt.Sprintf("by %d names", maxNames), names[:maxNames], c.Jobs(store.JobsRequest{Jobs: names[:maxNames]}).Jobs)
+		if a := c.Jobs(store.JobsRequest{Jobs: names[:maxNames], OpenSlot: r.Slot(1)}); a.Filtered && len(a.Open) != maxNames {
+			r.Fatalf("recall of %d jobs with a slot that none of them has run: want all reported as open, got %d", maxNames, len(a.Open))
+		}
 	},
 }, {
 	ID:       "recall/open-slot",
@@ -63,7 +70,7 @@ var jobListChecks = []kit.Check{{
 		}
 		open := []string{older.Job, newer.Job, as("never ran")}
 		wantOpen(open...)
-		for i := range 300 {
+		for i := range maxNames - 1 - len(open) {
 			open = append(open, as(fmt.Sprintf("never ran %03d", i)))
 		}
 		wantOpen(open...)

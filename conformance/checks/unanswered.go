@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
 // This file has helpers for calls that may get no response, and for waiting until a process has
@@ -164,6 +165,9 @@ func retryUntilResponse[Q, A any](r *kit.Run, c *kit.Client, want int, do verb[Q
 		}
 		wantNotInvalid(r, "a call of "+c.Name()+", which was disconnected or suspended,", err)
 		if time.Now().After(end) {
+			if !transient.NamesOverload(err) && r.TryOpen(r.Context()) == nil {
+				r.Fatalf("%s must recover once the store is available; a new process opens the store, but the calls of %[1]s have failed for %v: %v", c.Name(), recoveryTimeout, err)
+			}
 			r.Overdue("%s must recover within %v after being disconnected or suspended, but its calls still fail: %v", c.Name(), recoveryTimeout, err)
 		}
 		answers = nil

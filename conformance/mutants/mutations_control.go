@@ -83,6 +83,12 @@ var controlMutants = []mutantSpec{
 		})},
 	{"control-few-keys", "a read of control records uses only the first thousand keys", lease, "R-CONTROL-4", "control/largest",
 		before(func(c *getControl) { c.req.Keys = first(1000, c.req.Keys) })},
+	{"control-list-at-most-1000", "a listing of control records has a limit of a thousand rows", lease, "R-CONTROL-5", "control/largest",
+		after(func(c *getControl) {
+			if len(c.req.Keys) == 0 {
+				c.answer.Records = first(1000, c.answer.Records)
+			}
+		})},
 
 	{"control-one-page", "a listing of control records never returns a next page", lease, "R-CONTROL-5", "control/list",
 		after(func(c *getControl) { c.answer.Next = "" })},

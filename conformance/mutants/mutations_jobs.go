@@ -16,6 +16,10 @@ var jobMutants = []mutantSpec{
 				c.answer.Jobs, c.answer.Next = c.answer.Jobs[:100], ""
 			}
 		})},
+	{"jobs-at-most-1000", "recall of jobs has a limit of a thousand rows", both, "R-RECALL-3", "recall/many-jobs",
+		after(func(c *jobs) { c.answer.Jobs = first(1000, c.answer.Jobs) })},
+	{"open-at-most-1000", "the filter by open slot has a limit of a thousand rows", both, "R-RECALL-3", "recall/open-slot",
+		after(func(c *jobs) { c.answer.Open = first(1000, c.answer.Open) })},
 	{"jobs-one-page", "recall of jobs never returns a next page", both, "R-RECALL-3", "recall/many-jobs",
 		after(func(c *jobs) { c.answer.Next = "" })},
 	{"jobs-page-ignored", "recall of jobs always returns the first page", lease, "R-RECALL-3", "recall/many-jobs",

@@ -11,6 +11,12 @@ import (
 
 // pruneMutants have bugs in the deletion of jobs.
 var pruneMutants = []mutantSpec{
+	{"prune-reads-200-runs", "the query for unfinished runs has a limit of 200 rows", lease, "R-PRUNE-1", "prune/in-use",
+		after(func(c *prune) {
+			if len(c.answer.Kept) > 200 {
+				clear(c.answer.Kept[200:])
+			}
+		})},
 	{"prune-unfinished", "a job is pruned although it has an unfinished run", lease, "R-PRUNE-1", "prune/in-use",
 		ignoreReason(store.KeepUnfinished, func(*prune, store.PruneJob) bool { return true })},
 	{"prune-paused", "the pause of a job that never ran does not prevent a prune", lease, "R-PRUNE-1", "prune/in-use",

@@ -32,3 +32,13 @@ variants:
   own-clock:
     kind: lease
     config: {path: "${tmp}/store.db", mood: own-clock}
+  local-time:
+    kind: lease
+    config: {path: "${tmp}/store.db", mood: local-time}
+  short-batches:
+    kind: lease
+    config: {path: "${tmp}/store.db", mood: short-batches}
+  creates:
+    kind: lease
+    config: {path: "${tmp}/store.db", mood: creates}
+    fresh: {path: "${tmp}/${fresh}.db"}
