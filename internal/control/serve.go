@@ -100,7 +100,7 @@ func (n *Namespace) Prune(now int64) error {
 
 // droppedUpToAt returns DroppedUpTo, unless that id was issued while the store's clock was ahead
 // and would refuse every request until the clock reaches it again. It then returns a time in the
-// recent past.
+// recent past. During the last maxIDLead before the clock reaches that id, requests are refused.
 func (n *Namespace) droppedUpToAt(now int64) int64 {
 	if lead := maxIDLead.Milliseconds(); n.DroppedUpTo > now+lead {
 		return now - lead
