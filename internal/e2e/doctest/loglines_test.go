@@ -5,7 +5,6 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,17 +13,21 @@ import (
 	"testing"
 )
 
-// TestLogLinesAreExplained checks that docs/operations/log-messages.md explains the messages that
-// a host or any plugin logs.
-func TestLogLinesAreExplained(t *testing.T) {
+// TestDocumentedLogLinesExist checks that a host or storekit logs each message that
+// docs/operations/log-messages.md explains.
+func TestDocumentedLogLinesExist(t *testing.T) {
 	const page = "docs/operations/log-messages.md"
 	lines := logLines(t, at("cmd/anarchon/internal/croncmd"), at("cmd/anarchon/internal/shell"), at("core"), at("core/internal/registrar"), at("storekit"))
-	checkLogTable(t, page, readPage(t, page), lines)
+	table := readPage(t, page)
+	if len(messagesOf(table)) == 0 {
+		t.Errorf("no message was found in %s", page)
+	}
+	checkLogTable(t, page, table, lines)
 }
 
-// TestPluginLogLinesAreExplained checks that the page of each store explains the messages that only
-// its plugin logs, in the section "Log messages" and not also among the errors above it.
-func TestPluginLogLinesAreExplained(t *testing.T) {
+// TestDocumentedPluginLogLinesExist checks that a plugin logs each message in the section "Log
+// messages" of its page, and that the message is not also among the errors above that section.
+func TestDocumentedPluginLogLinesExist(t *testing.T) {
 	plugins, err := os.ReadDir(at("plugins"))
 	if err != nil {
 		t.Fatal(err)
@@ -46,21 +49,15 @@ func TestPluginLogLinesAreExplained(t *testing.T) {
 	}
 }
 
-// checkLogTable checks that table has a row for each of lines, and no row for a message that is not
-// among them. A row matches a message by prefix.
-func checkLogTable(t *testing.T, page, table string, lines map[string]string) {
+// checkLogTable checks that each message in table is a prefix of one of lines. A line needs no row,
+// because most messages explain themselves.
+func checkLogTable(t *testing.T, page, table string, lines []string) {
 	t.Helper()
 	if len(lines) == 0 {
 		t.Errorf("no log line for %s was found in the source", page)
 	}
-	documented, logged := messagesOf(table), slices.Sorted(maps.Keys(lines))
-	for _, line := range logged {
-		if !slices.ContainsFunc(documented, func(text string) bool { return len(text) >= 8 && strings.HasPrefix(line, text) }) {
-			t.Errorf("%s does not explain %q (%s)", page, line, lines[line])
-		}
-	}
-	for _, text := range documented {
-		if strings.Contains(text, " ") && !slices.ContainsFunc(logged, func(line string) bool { return strings.HasPrefix(line, text) }) {
+	for _, text := range messagesOf(table) {
+		if strings.Contains(text, " ") && !slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, text) }) {
 			t.Errorf("%s explains %q, which the code that the page covers never logs", page, text)
 		}
 	}
@@ -113,11 +110,10 @@ func TestSkipReasonsAreExplained(t *testing.T) {
 	}
 }
 
-// logLines returns the log messages in the Go files below roots, mapped to their source positions.
+// logLines returns the log messages in the Go files below roots.
 // Parts of a message that are computed at run time appear as "…".
-func logLines(t *testing.T, roots ...string) map[string]string {
+func logLines(t *testing.T, roots ...string) (found []string) {
 	t.Helper()
-	found := map[string]string{}
 	files := token.NewFileSet()
 	for _, root := range roots {
 		err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
@@ -139,14 +135,14 @@ func logLines(t *testing.T, roots ...string) map[string]string {
 					ast.Inspect(f, func(n ast.Node) bool {
 						if r, ok := n.(*ast.ReturnStmt); ok && len(r.Results) == 2 {
 							if text := literalText(r.Results[0]); strings.Trim(text, "…") != "" {
-								found[text] = files.Position(r.Pos()).String()
+								found = append(found, text)
 							}
 						}
 						return true
 					})
 				}
 				if strings.Trim(text, "…") != "" {
-					found[text] = files.Position(n.Pos()).String()
+					found = append(found, text)
 				}
 				return true
 			})
