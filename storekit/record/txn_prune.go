@@ -61,7 +61,8 @@ func (p *pruning) pruneShortHistories(ctx context.Context, jobs []*pruneTarget) 
 }
 
 // pruneAlone prunes one job. The first step decides, and deletes the job's record. Further steps
-// follow only if the history is too long for one.
+// follow only if the history is too long for one. If they are interrupted and the job returns before
+// the prune is repeated, its history stays longer than HistorySize by the runs that were left.
 func (p *pruning) pruneAlone(ctx context.Context, j *pruneTarget) error {
 	page := prefixRange(runPrefix(j.key), maxPruneStepAttempts)
 	for first := true; page.From != ""; first = false {

@@ -24,6 +24,8 @@ const hostCheckInterval = time.Minute
 // If every host responds and exactly one server accepts writes, last does not matter, so a running
 // backend and a newly opened one agree. In any other situation the backend stays on last, or moves
 // to the only writer that can have succeeded last.
+// A former primary that accepts writes again without a restart therefore keeps its instances,
+// because the failover looks like a standby that was promoted for a drill.
 func choosePrimary(last serverIdentity, s survey) (serverIdentity, error) {
 	switch {
 	case s.complete && len(s.writers) == 1:
@@ -74,6 +76,7 @@ type primaryGuard struct {
 }
 
 // guardHosts checks the hosts of the url and returns their guard, or nil if there is only one host.
+// One host name with several addresses is therefore not guarded.
 func guardHosts(ctx context.Context, set settings, log *slog.Logger) (*primaryGuard, error) {
 	cfg, err := set.parse()
 	if err != nil || !hasSeveralHosts(cfg.ConnConfig) {
