@@ -12,6 +12,8 @@ import (
 
 // retention is how long the series of a removed job outlive the removal and their last update, so
 // that their final values are collected.
+// The series remain if the Removed event was dropped, or if OnEvent is used without Handler and a
+// run ends after this time.
 const retention = 5 * time.Minute
 
 // maxZeroedLabels limits the number of job labels whose counters are initialized to 0. The SDK

@@ -25,6 +25,8 @@ const (
 )
 
 // failureReporter passes the runs that have finally failed to the hook of -on-failure.
+// A report is lost if the host crashes or loses the store's response just as it ends the run, if no
+// host has the line any more, or if a crashed run has left the history, as with history-size=1.
 type failureReporter struct {
 	*hook
 	history func(ctx context.Context, job string, limit int) ([]store.Attempt, error)

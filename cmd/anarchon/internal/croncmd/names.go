@@ -287,6 +287,7 @@ type numbering struct {
 
 // inherit tries each key in turn, and gives the lines without a number the free numbers of the old
 // lines with the same key, in file order.
+// Lines with equal commands can therefore swap names if their schedules and order both change.
 func (n numbering) inherit(old []namedLine, keys ...lineKey) {
 	for _, key := range keys {
 		free := map[string][]int{}

@@ -33,8 +33,10 @@ it keeps the others. It can be interrupted and repeated.
 
 JOB is a name, or a pattern in which * matches any text. A job is kept until its CatchUp
 and MaxLate have passed too, so that no slot runs again if the job returns. It is also
-kept while it has an unfinished run, a pause or an open trigger request.`,
-		Example: `  anarchon prune -store sqlite:jobs.db -older-than 30d 'reminders/*'`,
+kept while it has an unfinished run, a pause or an open trigger request.
+
+With -json each job is a line: {"pruned":{"job":…}} or {"kept":{"job":…,"reason":…}}.`,
+		Example: `  anarchon prune -store sqlite:jobs.db -older-than 30d 'tenants/*'`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if err := o.requireJobs(cmd, args); err != nil {
 				return err
