@@ -21,6 +21,34 @@ func ClaimOf(job string, slot int64) store.ClaimRequest {
 	}
 }
 
+// newClaim returns a claim of a new job, which wins however long the test takes.
+func newClaim() store.ClaimRequest {
+	q := ClaimOf(store.NewClaimID().String(), time.Now().UnixMilli())
+	q.MaxLate, q.MaxEarly = time.Hour, time.Hour
+	return q
+}
+
+func heartbeatOf(q store.ClaimRequest, won store.ClaimAnswer) store.HeartbeatRequest {
+	return store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Lease: q.Lease}
+}
+
+func finishOf(q store.ClaimRequest, won store.ClaimAnswer, o store.Outcome) store.FinishRequest {
+	return store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Outcome: o, ID: q.ID}
+}
+
+// MustRenew sends a heartbeat, and stops the test unless the lease is renewed.
+func MustRenew(t testing.TB, b store.Store, q store.HeartbeatRequest) store.HeartbeatAnswer {
+	t.Helper()
+	a, err := b.Heartbeat(t.Context(), q)
+	if err != nil {
+		testerr.Fatal(t, fmt.Errorf("heartbeat %q %d: %w", q.Job, q.Slot, err))
+	}
+	if !a.Renewed {
+		t.Fatalf("heartbeat %q %d = %+v", q.Job, q.Slot, a)
+	}
+	return a
+}
+
 // MustClaim sends a claim, and stops the test unless the verdict is want.
 func MustClaim(t testing.TB, b store.Store, q store.ClaimRequest, want store.Verdict) store.ClaimAnswer {
 	t.Helper()

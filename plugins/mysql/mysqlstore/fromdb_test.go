@@ -8,11 +8,11 @@ import (
 	"maps"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
@@ -163,31 +163,13 @@ func TestFromDBDiscardsReadOnlyConnection(t *testing.T) {
 func TestFromDBHeartbeatWaitsForExhaustedPool(t *testing.T) {
 	o := freshOptions(t)
 	db := serviceDB(t, o["url"].(string))
-	b, err := startOn(t, db, map[string]any{"table": o["table"]})
-	if err != nil {
-		t.Fatal(err)
-	}
-	q := claimOf("job")
-	q.Lease = time.Hour
-	won, err := b.Claim(t.Context(), q)
-	if err != nil {
-		testerr.Fatal(t, err)
-	}
-	beat := store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Lease: q.Lease}
-	held, err := db.Conn(t.Context())
-	if err != nil {
-		testerr.Fatal(t, err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	_, err = b.Heartbeat(ctx, beat)
-	held.Close()
-	if !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("heartbeat: %v; want not applied", err)
-	}
-	if a, err := b.Heartbeat(t.Context(), beat); err != nil || !a.Renewed {
-		t.Errorf("heartbeat after the connection was released = %+v, %v", a, err)
-	}
+	backendtest.HeartbeatWaitsForExhaustedPool(t, mustStartOn(t, db, o), func() func() {
+		held, err := db.Conn(t.Context())
+		if err != nil {
+			testerr.Fatal(t, err)
+		}
+		return func() { held.Close() }
+	})
 }
 
 func TestFromDBRefusals(t *testing.T) {

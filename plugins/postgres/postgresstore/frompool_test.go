@@ -130,22 +130,13 @@ func refuseExtraConnection(c *pgxpool.Config) {
 func TestFromPoolHeartbeatWaitsForExhaustedPool(t *testing.T) {
 	set := testSettings(t)
 	pool := servicePool(t, set.url, refuseExtraConnection)
-	b := openOn(t, pool, set)
-	q := claimOf("job", time.Now().UnixMilli())
-	q.Lease = time.Hour
-	beat := store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: mustClaim(t, b.Backend, q, store.VerdictWon).Token, Lease: q.Lease}
-	held, err := pool.Acquire(t.Context())
-	if err != nil {
-		testerr.Fatal(t, err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	_, err = b.Heartbeat(ctx, beat)
-	held.Release()
-	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "all 1 connections of the pool are in use") {
-		t.Errorf("heartbeat: %v; want not applied because the pool is exhausted", err)
-	}
-	mustRenew(t, b.Backend, beat)
+	backendtest.HeartbeatWaitsForExhaustedPool(t, openOn(t, pool, set), func() func() {
+		held, err := pool.Acquire(t.Context())
+		if err != nil {
+			testerr.Fatal(t, err)
+		}
+		return held.Release
+	}, "all 1 connections of the pool are in use")
 }
 
 func TestFromPoolResumesAfterSilentFailover(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
@@ -24,6 +23,7 @@ import (
 var (
 	claimOf    = backendtest.ClaimOf
 	mustClaim  = backendtest.MustClaim
+	mustRenew  = backendtest.MustRenew
 	mustFinish = backendtest.MustFinish
 	history    = backendtest.History
 	testEnv    = backendtest.Env
@@ -208,18 +208,6 @@ func (c *clock) set(now int64) {
 
 func (c *clock) use(b *Backend) {
 	b.now = fmt.Sprintf("(SELECT ms FROM %s.test_clock)", quoteName(c.schema))
-}
-
-func mustRenew(t testing.TB, b *Backend, q store.HeartbeatRequest) store.HeartbeatAnswer {
-	t.Helper()
-	a, err := b.Heartbeat(t.Context(), q)
-	if err != nil {
-		testerr.Fatal(t, fmt.Errorf("heartbeat %q %d: %w", q.Job, q.Slot, err))
-	}
-	if !a.Renewed {
-		t.Fatalf("heartbeat %q %d = %+v", q.Job, q.Slot, a)
-	}
-	return a
 }
 
 // checkTables verifies that redundant columns agree with the rows that they summarize.
