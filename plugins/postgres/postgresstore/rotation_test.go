@@ -1,11 +1,8 @@
 package postgresstore
 
 import (
-	"errors"
 	"fmt"
 	"net/url"
-	"os"
-	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -27,7 +24,7 @@ func TestRotatedPassword(t *testing.T) {
 	a := newAdmin(t, set)
 	open(t, set) // creates the schema
 	for option, write := range map[string]func(role, password string) string{
-		"password": func(_, password string) string { return password + "\n" },
+		"password": func(_, password string) string { return password },
 		"url": func(role, password string) string {
 			return set.withURL(t, func(u *url.URL) { u.User = url.UserPassword(role, password) }).url
 		},
@@ -35,15 +32,9 @@ func TestRotatedPassword(t *testing.T) {
 		t.Run(option, func(t *testing.T) {
 			role := a.role()
 			a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
-			file := filepath.Join(t.TempDir(), "secret")
-			save := func(password string) {
-				if err := errors.Join(os.WriteFile(file+".new", []byte(write(role, password)), 0o600), os.Rename(file+".new", file)); err != nil {
-					t.Fatal(err)
-				}
-			}
-			save(testPassword)
+			file := backendtest.NewSecret(t, write(role, testPassword))
 			options := map[string]any{"url": set.as(t, role).withURL(t, func(u *url.URL) { u.User = url.User(role) }).url, "schema": set.schema, "maxConnLifetime": "1s"}
-			options[option] = "@" + file
+			options[option] = file.Option()
 			cfg, err := storekit.ReadConfig(Info().Options, options)
 			if err != nil {
 				t.Fatal(err)
@@ -79,7 +70,7 @@ func TestRotatedPassword(t *testing.T) {
 			for i := range 3 {
 				password := fmt.Sprint("rotated-", i)
 				a.exec(fmt.Sprintf("ALTER ROLE %s PASSWORD '%s'", quoteName(role), password))
-				save(password)
+				file.Change(write(role, password))
 				b.pool.Reset()
 				await.Success(t, "a new connection", func() error { return b.pool.exec(t.Context(), "SELECT") })
 				if _, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil {

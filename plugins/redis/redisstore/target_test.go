@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -162,14 +163,14 @@ func TestDefaults(t *testing.T) {
 // Credentials come from the current contents of the url and password files. If a file becomes
 // invalid, the initial credentials are used.
 func TestLoginIsCurrent(t *testing.T) {
-	url, password := newSecretFile(t, "redis://u:old@h"), newSecretFile(t, "old")
+	url, password := backendtest.NewSecret(t, "redis://u:old@h"), backendtest.NewSecret(t, "old")
 	for name, o := range map[string]options{
-		"in the url":     {"url": url.option()},
-		"beside the url": {"url": "redis://u@h", "password": password.option()},
-		"beside addrs":   {"addrs": "h", "username": "u", "password": password.option()},
+		"in the url":     {"url": url.Option()},
+		"beside the url": {"url": "redis://u@h", "password": password.Option()},
+		"beside addrs":   {"addrs": "h", "username": "u", "password": password.Option()},
 	} {
-		url.put("redis://u:old@h")
-		password.put("old")
+		url.Change("redis://u:old@h")
+		password.Change("old")
 		cfg, err := storekit.ReadConfig(Info().Options, o)
 		if err != nil {
 			t.Fatal(err)
@@ -179,13 +180,13 @@ func TestLoginIsCurrent(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, want := range []string{"old", "new"} {
-			url.put("redis://u:" + want + "@h")
-			password.put(want)
+			url.Change("redis://u:" + want + "@h")
+			password.Change(want)
 			if user, got := target.login(); user != "u" || got != want {
 				t.Errorf("%s: %s, %s; want u, %s", name, user, got, want)
 			}
 		}
-		if url.put("http://"); name == "in the url" {
+		if url.Change("http://"); name == "in the url" {
 			if user, got := target.login(); user != "u" || got != "old" {
 				t.Errorf("%s: %s, %s; want the initial credentials", name, user, got)
 			}
