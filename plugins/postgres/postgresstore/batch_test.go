@@ -1,24 +1,17 @@
 package postgresstore
 
 import (
-	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
-func claims(n int, slot int64) []store.ClaimRequest {
-	var qs []store.ClaimRequest
-	for i := range n {
-		qs = append(qs, claimOf(fmt.Sprint("j", i), slot))
-	}
-	return qs
-}
+var claims = backendtest.Claims
 
 // An item that the database rejects, immediately or at commit, stores nothing and does not fail the
 // other items.
@@ -40,31 +33,10 @@ func TestBadItem(t *testing.T) {
 				END $$`)
 			a.exec("ALTER FUNCTION disturb SET search_path = " + quoteName(set.schema))
 			a.exec(trigger)
-			qs := claims(6, time.Now().UnixMilli())
-			want := map[int]error{2: store.ErrNotApplied}
-			for i, r := range b.ClaimBatch(t.Context(), qs) {
-				if e := want[i]; !errors.Is(r.Err, e) || e == nil && r.Answer.Verdict != store.VerdictWon {
-					t.Errorf("item %d: %+v, %v; want %v", i, r.Answer, r.Err, e)
-				}
-				if i == 2 && !strings.Contains(r.Err.Error(), "disturbed") {
-					t.Errorf("item 2: %v does not describe the problem", r.Err)
-				}
-			}
-			if n := get[int](a, "SELECT count(*) FROM attempt"); n != 5 {
-				t.Errorf("%d attempts are kept; want 5", n)
-			}
-			a.exec("DROP TRIGGER bad ON attempt")
-			mustClaim(t, b, qs[2], store.VerdictWon)
+			countAttempts := func() int { return get[int](a, "SELECT count(*) FROM attempt") }
+			backendtest.BadItemFailsAlone(t, b, countAttempts, func() { a.exec("DROP TRIGGER bad ON attempt") })
 			checkTables(a)
 		})
-	}
-}
-
-// An empty batch returns no results and no error.
-func TestEmptyBatch(t *testing.T) {
-	b := open(t, testSettings(t))
-	if r := b.ClaimBatch(t.Context(), nil); len(r) != 0 {
-		t.Errorf("got %v", r)
 	}
 }
 
@@ -130,25 +102,8 @@ func TestOneRoundTrip(t *testing.T) {
 	}
 }
 
-// A later item of a batch sees the effect of an earlier one.
-func TestSameJobInBatch(t *testing.T) {
-	b := open(t, testSettings(t))
-	now := time.Now().UnixMilli()
-	q, other := claimOf("j", now), claimOf("j", now)
-	r := b.ClaimBatch(t.Context(), []store.ClaimRequest{q, q, other})
-	if r[0].Answer.Verdict != store.VerdictWon || r[1].Answer.Token != r[0].Answer.Token || r[2].Answer.Verdict != store.VerdictRunning {
-		t.Errorf("got %+v", r)
-	}
-	end := store.FinishRequest{Job: "j", Slot: now, Token: r[0].Answer.Token, Outcome: store.OutcomeFailed, Error: "x"}
-	again, late := end, end
-	again.Error, late.Outcome = "y", store.OutcomeSuccess
-	f := b.FinishBatch(t.Context(), []store.FinishRequest{end, again, late})
-	if !f[0].Answer.Recorded || !f[1].Answer.Recorded || f[2].Answer.Recorded {
-		t.Errorf("got %+v", f)
-	}
-	if h := history(t, b, "j"); len(h) != 1 || h[0].Error != "x" {
-		t.Errorf("history %+v; want the first finish's error", h)
-	}
+func TestBatchIsEvaluatedInOrder(t *testing.T) {
+	backendtest.BatchIsEvaluatedInOrder(t, open(t, testSettings(t)))
 }
 
 // On the general path, the clock is read for each item.

@@ -3,12 +3,10 @@ package redisstore
 import (
 	"fmt"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/testkit/modelwalk"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 // A history that is longer than maxHistoryRuns is returned in pages, complete and in order.
@@ -82,64 +80,6 @@ func TestManyUnfinished(t *testing.T) {
 	}
 }
 
-// Exactly one of many concurrent claims for a run wins.
-func TestOneWinner(t *testing.T) {
-	for _, strategy := range strategies {
-		t.Run(strategy, func(t *testing.T) {
-			requireStrategy(t, strategy)
-			o := fresh(t).with(options{"strategy": strategy})
-			backends := make([]*Backend, 6)
-			for i := range backends {
-				backends[i] = open(t, o)
-			}
-			base := claimNow("j")
-			for n := range int64(50) {
-				var won atomic.Int32
-				var wg sync.WaitGroup
-				for i, b := range backends {
-					wg.Go(func() {
-						q := base
-						q.Slot, q.ID, q.Instance, q.Overlap = base.Slot+n, store.NewClaimID(), fmt.Sprint("i", i), store.OverlapAllow
-						a, err := b.Claim(bg, q)
-						if err != nil {
-							t.Error(err)
-						}
-						if a.Verdict == store.VerdictWon {
-							won.Add(1)
-						}
-					})
-				}
-				wg.Wait()
-				if won.Load() != 1 {
-					t.Fatalf("slot %d was granted %d times", n, won.Load())
-				}
-			}
-		})
-	}
-}
-
-// The items of a batch are evaluated in order, and an invalid item does not affect the others.
-func TestBatch(t *testing.T) {
-	b := open(t, fresh(t))
-	first := claimNow("a")
-	foreign := claimNow("c")
-	foreign.ID = first.ID
-	next := first
-	next.ID, next.Instance = store.NewClaimID(), "b"
-	got := b.ClaimBatch(t.Context(), []store.ClaimRequest{first, first, foreign, next, claimNow("d")})
-	for i, want := range []any{store.VerdictWon, store.VerdictWon, "claim id", store.VerdictRunning, store.VerdictWon} {
-		switch want := want.(type) {
-		case store.Verdict:
-			if got[i].Err != nil || got[i].Answer.Verdict != want {
-				t.Errorf("item %d: %+v, %v; want %v", i, got[i].Answer, got[i].Err, want)
-			}
-		case string:
-			if !modelwalk.SameError(got[i].Err, &store.InvalidError{Field: want, Value: first.ID.String()}) {
-				t.Errorf("item %d: %+v, %v; want invalid, %s", i, got[i].Answer, got[i].Err, want)
-			}
-		}
-	}
-	if none := b.ClaimBatch(t.Context(), nil); len(none) != 0 {
-		t.Errorf("an empty batch returned %+v", none)
-	}
+func TestBatchIsEvaluatedInOrder(t *testing.T) {
+	backendtest.BatchIsEvaluatedInOrder(t, open(t, fresh(t)))
 }

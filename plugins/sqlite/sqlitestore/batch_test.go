@@ -2,7 +2,6 @@ package sqlitestore
 
 import (
 	"errors"
-	"fmt"
 	"reflect"
 	"strings"
 	"sync"
@@ -11,40 +10,26 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
-func claims(n int, slot int64) []store.ClaimRequest {
-	var qs []store.ClaimRequest
-	for i := range n {
-		qs = append(qs, claimOf(fmt.Sprint("j", i), slot))
-	}
-	return qs
-}
+var claims = backendtest.Claims
 
-// TestBadItem checks that a request that fails partway through its writes leaves no changes and
-// does not fail the rest of its batch.
+// TestBadItem fails a request after it has written its job's row. ABORT ends only the statement,
+// and ROLLBACK the whole transaction.
 func TestBadItem(t *testing.T) {
-	set := testSettings(t)
-	b := open(t, set)
-	db := raw(t, set.path)
-	mustExec(t, db, `CREATE TRIGGER bad BEFORE INSERT ON anarchon_attempt
-		WHEN (SELECT name FROM anarchon_job WHERE id = NEW.job) = CAST('j2' AS BLOB)
-		BEGIN SELECT RAISE(ABORT, 'disturbed'); END`)
-	qs := claims(6, time.Now().UnixMilli())
-	want := map[int]error{2: store.ErrNotApplied}
-	for i, r := range b.ClaimBatch(t.Context(), qs) {
-		if e := want[i]; !errors.Is(r.Err, e) || e == nil && r.Answer.Verdict != store.VerdictWon {
-			t.Errorf("item %d: %+v, %v; want %v", i, r.Answer, r.Err, e)
-		}
-		if i == 2 && !strings.Contains(r.Err.Error(), "disturbed") {
-			t.Errorf("item 2: %v does not say what went wrong", r.Err)
-		}
+	for _, action := range []string{"ABORT", "ROLLBACK"} {
+		t.Run(action, func(t *testing.T) {
+			set := testSettings(t)
+			b := open(t, set)
+			db := raw(t, set.path)
+			mustExec(t, db, `CREATE TRIGGER bad BEFORE INSERT ON anarchon_attempt
+				WHEN (SELECT name FROM anarchon_job WHERE id = NEW.job) = CAST('j2' AS BLOB)
+				BEGIN SELECT RAISE(`+action+`, 'disturbed'); END`)
+			countJobs := func() int { return query[int](t, db, "SELECT count(*) FROM anarchon_job") }
+			backendtest.BadItemFailsAlone(t, b, countJobs, func() { mustExec(t, db, "DROP TRIGGER bad") })
+		})
 	}
-	if n := query[int](t, db, "SELECT count(*) FROM anarchon_job"); n != 5 {
-		t.Errorf("%d jobs are kept; want 5: the failing request's row was written before it failed", n)
-	}
-	mustExec(t, db, "DROP TRIGGER bad")
-	mustClaim(t, b, qs[2], store.VerdictWon)
 }
 
 // TestBadRow checks that an invalid row affects only its own job.
@@ -65,29 +50,6 @@ func TestBadRow(t *testing.T) {
 		}
 		mustExec(t, db, "UPDATE anarchon_attempt SET status = 'running', overlap = 'skip', claim = randomblob(16), unfinished = 1, lease = 30000 WHERE job = 2")
 	}
-}
-
-// TestLostTransaction checks that a request that makes SQLite abort the transaction does not fail
-// the rest of its batch.
-func TestLostTransaction(t *testing.T) {
-	set := testSettings(t)
-	b := open(t, set)
-	db := raw(t, set.path)
-	mustExec(t, db, `CREATE TRIGGER bad BEFORE INSERT ON anarchon_attempt
-		WHEN (SELECT name FROM anarchon_job WHERE id = NEW.job) = CAST('j2' AS BLOB)
-		BEGIN SELECT RAISE(ROLLBACK, 'gone'); END`)
-	qs := claims(4, time.Now().UnixMilli())
-	want := map[int]error{2: store.ErrNotApplied}
-	for i, r := range b.ClaimBatch(t.Context(), qs) {
-		if e := want[i]; !errors.Is(r.Err, e) || e == nil && r.Answer.Verdict != store.VerdictWon {
-			t.Errorf("item %d: %+v, %v; want %v", i, r.Answer, r.Err, e)
-		}
-	}
-	if n := query[int](t, db, "SELECT count(*) FROM anarchon_job"); n != 3 {
-		t.Errorf("%d jobs are kept; want 3", n)
-	}
-	mustExec(t, db, "DROP TRIGGER bad")
-	mustClaim(t, b, qs[2], store.VerdictWon)
 }
 
 // TestCommitFails checks that a failed COMMIT gives an unknown outcome for every request without an
@@ -154,34 +116,6 @@ func TestConcurrentBatches(t *testing.T) {
 	}
 }
 
-// TestEmptyBatch checks that an empty batch returns no results.
-func TestEmptyBatch(t *testing.T) {
-	b := open(t, testSettings(t))
-	if r := b.ClaimBatch(t.Context(), nil); len(r) != 0 {
-		t.Errorf("got %v", r)
-	}
-}
-
-// TestSameJobInBatch checks that a request sees the changes of earlier requests in its batch.
-func TestSameJobInBatch(t *testing.T) {
-	b := open(t, testSettings(t))
-	now := time.Now().UnixMilli()
-	q := claimOf("j", now)
-	other := claimOf("j", now)
-	r := b.ClaimBatch(t.Context(), []store.ClaimRequest{q, q, other})
-	if r[0].Answer.Verdict != store.VerdictWon || r[1].Answer.Token != r[0].Answer.Token || r[2].Answer.Verdict != store.VerdictRunning {
-		t.Errorf("got %+v", r)
-	}
-	token := r[0].Answer.Token
-	f := b.FinishBatch(t.Context(), []store.FinishRequest{
-		{Job: "j", Slot: now, Token: token, Outcome: store.OutcomeFailed, Error: "x"},
-		{Job: "j", Slot: now, Token: token, Outcome: store.OutcomeFailed, Error: "y"},
-		{Job: "j", Slot: now, Token: token, Outcome: store.OutcomeSuccess},
-	})
-	if !f[0].Answer.Recorded || !f[1].Answer.Recorded || f[2].Answer.Recorded {
-		t.Errorf("got %+v", f)
-	}
-	if h := history(t, b, "j"); len(h) != 1 || h[0].Error != "x" {
-		t.Errorf("history %+v; want the first finish's error", h)
-	}
+func TestBatchIsEvaluatedInOrder(t *testing.T) {
+	backendtest.BatchIsEvaluatedInOrder(t, open(t, testSettings(t)))
 }
