@@ -59,10 +59,10 @@ func TestReadmeCommandShowsTheVerdict(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	command := regexp.MustCompile(`(?m)^(go test .*-plugin=)\./mybackend`).FindSubmatch(readme)
+	command := regexp.MustCompile(`(?m)^(go test .*-plugin=)\./mybackend([^#\n]*)`).FindSubmatch(readme)
 	if command == nil {
 		t.Fatal("the README has no command that tests ./mybackend")
 	}
-	out := execShell(t, "..", string(command[1])+plugin+" -variant good -run 'TestConformance/^(describe|format)$/^(complete|newer)'")
+	out := execShell(t, "..", string(command[1])+plugin+string(command[2])+" -variant good -run 'TestConformance/^(describe|format)$/^(complete|newer)'")
 	wantOutput(t, out, "PARTIAL: plugin islands", "NOT COVERED: format/newer", "not covered: format/newer")
 }
