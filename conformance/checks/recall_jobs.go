@@ -3,7 +3,6 @@ package checks
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -19,7 +18,6 @@ var jobListChecks = []kit.Check{{
 	Says:     "1100 jobs have run: recall of jobs lists each of them once, in pages of 300, 1024 and 10,000 jobs, and by 1024 names",
 	Causes:   "a query has a default limit, such as 100 rows; a truncated page has no next page; only the first names are read",
 	Needs:    kit.NeedJobs,
-	Limit:    2 * time.Minute,
 	Do: func(r *kit.Run) {
 		const known = 1100
 		c, as := openIsolated(r)
