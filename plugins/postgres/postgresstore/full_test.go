@@ -59,19 +59,23 @@ func TestStartWithoutFreeConnection(t *testing.T) {
 	}
 }
 
-// exhaust connects to server until it refuses, and returns a function that closes the connections.
+// exhaust connects to server until it keeps refusing, and returns a function that closes the
+// connections. One refusal is not enough, because a server briefly counts a closed connection.
 func exhaust(t *testing.T, server string) (release func()) {
 	var conns []*pgx.Conn
-	for {
-		conn, err := pgx.Connect(t.Context(), server+"?application_name=filler")
-		if err != nil {
-			t.Logf("after %d connections: %v", len(conns), err)
-			return func() {
-				for _, conn := range conns {
-					conn.Close(context.Background())
-				}
-			}
+	refusals := 0
+	await.Until(t, "ten consecutive refusals", func() bool {
+		// Without sslmode, a connection that tries TLS precedes each connection that is kept.
+		if conn, err := pgx.Connect(t.Context(), server+"?application_name=filler&sslmode=disable"); err != nil {
+			refusals++
+		} else {
+			conns, refusals = append(conns, conn), 0
 		}
-		conns = append(conns, conn)
+		return refusals == 10
+	})
+	return func() {
+		for _, conn := range conns {
+			conn.Close(context.Background())
+		}
 	}
 }
