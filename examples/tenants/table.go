@@ -54,6 +54,8 @@ func (t postgresTable) loadRow(ctx context.Context, id int64) (row, bool, error)
 
 // send stands in for sending the message to a receiver that ignores a repeated key.
 func (t postgresTable) send(ctx context.Context, key string, m message) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // a receiver that hangs must not block other messages
+	defer cancel()
 	_, err := t.pool.Exec(ctx, `INSERT INTO deliveries VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`, key, m.Tenant, m.Text)
 	return err
 }
