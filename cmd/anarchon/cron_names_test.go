@@ -44,8 +44,8 @@ func TestCronKeepsGeneratedNames(t *testing.T) {
 		for argument := range want {
 			p.awaitLines(argument, 1)
 		}
-		p.signal(syscall.SIGTERM)
-		p.awaitSuccess()
+		p.Signal(syscall.SIGTERM)
+		p.AwaitSuccess()
 		for argument, name := range want {
 			if got := slices.Compact(strings.Fields(p.read(argument))); !slices.Equal(got, []string{name}) {
 				t.Errorf("%s ran as %q, want only %s", argument, got, name)
@@ -56,7 +56,7 @@ func TestCronKeepsGeneratedNames(t *testing.T) {
 	first := startCronProcess(t, write(t.TempDir(), "invoices", "purge"), nil, "-store", database)
 	first.awaitLines("invoices", 1)
 	write(first.dir, "archive", "invoices", "purge")
-	first.signal(syscall.SIGHUP)
+	first.Signal(syscall.SIGHUP)
 	if added := first.awaitLog("crontab reloaded")["added"]; added != "sh:3" {
 		t.Errorf("the reload added %v, want sh:3", added)
 	}

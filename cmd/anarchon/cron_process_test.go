@@ -16,12 +16,12 @@ import (
 func TestCronTreatsSIGQUITLikeSIGTERM(t *testing.T) {
 	p := startCronProcess(t, cronDir(t, `{name: a, schedule: "@every 1s", command: "echo >>started; until [ -e go ]; do sleep 0.05; done; echo >>finished"}`), nil)
 	p.awaitLines("started", 1)
-	p.signal(syscall.SIGQUIT)
+	p.Signal(syscall.SIGQUIT)
 	p.awaitLog("shutting down")
 	if err := os.WriteFile(filepath.Join(p.dir, "go"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p.awaitSuccess()
+	p.AwaitSuccess()
 	if p.read("finished") == "" {
 		t.Error("the command did not finish within the grace period")
 	}
@@ -38,8 +38,8 @@ func TestCronKeepsBackgroundWorkUntilItEnds(t *testing.T) {
 			if output, run := p.awaitLog("command output"), p.awaitLog("run started"); output["slot"] != run["slot"] {
 				t.Errorf("the output has the slot %v, want %v", output["slot"], run["slot"])
 			}
-			p.signal(stop)
-			await.Until(t, "the process to exit", p.hasExited)
+			p.Signal(stop)
+			await.Until(t, "the process to exit", p.HasExited)
 			for text := range strings.FieldsSeq(p.read("pids")) {
 				pid, err := strconv.Atoi(text)
 				if err != nil {

@@ -5,7 +5,6 @@ package main
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -22,6 +21,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
+	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -37,10 +37,8 @@ type cronCluster struct {
 
 // cronHost is one "anarchon cron" process.
 type cronHost struct {
-	t       testing.TB
-	cmd     *exec.Cmd
-	logPath string
-	exited  chan struct{}
+	*proc.Process
+	t testing.TB
 }
 
 // cronLogEntry holds the fields of a log line that the tests read.
@@ -85,29 +83,10 @@ func (c *cronCluster) writeCrontab(text string) {
 // start starts a host and waits until its scheduler runs.
 func (c *cronCluster) start() *cronHost {
 	c.t.Helper()
-	h := &cronHost{t: c.t, logPath: c.path(fmt.Sprintf("host-%d.log", len(c.hosts))), exited: make(chan struct{})}
-	log, err := os.Create(h.logPath)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer log.Close()
-	h.cmd = exec.Command(c.program, "cron", "-store", c.url, "-tz", "UTC", "-grace", "1m", "-log-format", "json", "crontab")
-	h.cmd.Dir, h.cmd.Stdout, h.cmd.Stderr = c.dir, log, log
-	h.cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "DIR=" + c.dir, "ANARCHON_PLUGIN_DIR=" + filepath.Dir(c.plugin)}
-	if err := h.cmd.Start(); err != nil {
-		c.t.Fatal(err)
-	}
-	go func() {
-		defer close(h.exited)
-		_ = h.cmd.Wait() // stop checks the exit status
-	}()
-	c.t.Cleanup(func() {
-		_ = h.cmd.Process.Kill() // the process may have exited
-		<-h.exited
-		if c.t.Failed() {
-			c.t.Logf("%s:\n%s", filepath.Base(h.logPath), strings.Join(completeLines(c.t, h.logPath), "\n"))
-		}
-	})
+	cmd := exec.Command(c.program, "cron", "-store", c.url, "-tz", "UTC", "-grace", "1m", "-log-format", "json", "crontab")
+	cmd.Dir = c.dir
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "DIR=" + c.dir, "ANARCHON_PLUGIN_DIR=" + filepath.Dir(c.plugin)}
+	h := &cronHost{proc.Start(c.t, cmd), c.t}
 	c.hosts = append(c.hosts, h)
 	h.awaitLog("scheduler running")
 	return h
@@ -126,40 +105,16 @@ func (c *cronCluster) openStore() (history func(job string) []store.Attempt) {
 	}
 }
 
-func (h *cronHost) signal(s syscall.Signal) {
-	h.t.Helper()
-	if err := h.cmd.Process.Signal(s); err != nil {
-		h.t.Fatalf("send %v: %v", s, err)
-	}
-}
-
-func (h *cronHost) hasExited() bool {
-	select {
-	case <-h.exited:
-		return true
-	default:
-		return false
-	}
-}
-
 // stop shuts the host down gracefully.
 func (h *cronHost) stop() {
 	h.t.Helper()
-	h.signal(syscall.SIGTERM)
-	h.awaitSuccess()
-}
-
-func (h *cronHost) awaitSuccess() {
-	h.t.Helper()
-	await.Until(h.t, "the host to exit", h.hasExited)
-	if !h.cmd.ProcessState.Success() {
-		h.t.Fatalf("after SIGTERM: %v; want exit status 0", h.cmd.ProcessState)
-	}
+	h.Signal(syscall.SIGTERM)
+	h.AwaitSuccess()
 }
 
 func (h *cronHost) log() (entries []cronLogEntry) {
 	h.t.Helper()
-	for _, line := range completeLines(h.t, h.logPath) {
+	for line := range strings.Lines(h.Stdout() + h.Stderr()) {
 		var e cronLogEntry
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			h.t.Fatalf("log line %q: %v", line, err)
@@ -172,10 +127,7 @@ func (h *cronHost) log() (entries []cronLogEntry) {
 // awaitLog waits for a log message that contains text.
 func (h *cronHost) awaitLog(text string) {
 	h.t.Helper()
-	await.Until(h.t, "the log message "+text, func() bool {
-		if h.hasExited() {
-			h.t.Fatalf("the host exited (%v) before it logged %q", h.cmd.ProcessState, text)
-		}
+	h.Await("the log message "+text, func() bool {
 		return slices.ContainsFunc(h.log(), func(e cronLogEntry) bool { return strings.Contains(e.Msg, text) })
 	})
 }

@@ -98,7 +98,7 @@ func (p *cronProof) killMidCommand() []*cronHost {
 			p.failUnlessStalled("process %s of a held command ended before the kill", pid)
 		}
 	}
-	p.killed.signal(syscall.SIGKILL)
+	p.killed.Signal(syscall.SIGKILL)
 
 	await.Until(p.t, "the restart of the killed run", func() bool { return p.lastRun("restartable") != first })
 	for _, pid := range pids {
@@ -137,12 +137,12 @@ func (p *cronProof) restartInTurn(hosts []*cronHost) {
 		inconclusive.Fatalf(p.t, "no host has logged the start of %+v yet", held)
 	}
 	hosts[0], hosts[first] = hosts[first], hosts[0]
-	hosts[0].signal(syscall.SIGTERM)
+	hosts[0].Signal(syscall.SIGTERM)
 	p.awaitRuns(p.jobs[1:])
 	if err := os.Remove(p.path("graceful.held")); err != nil {
 		p.t.Fatal(err)
 	}
-	hosts[0].awaitSuccess()
+	hosts[0].AwaitSuccess()
 	for _, a := range p.history(held.job) {
 		if a.Slot == held.slot && a.Status != store.StatusSuccess {
 			p.failUnlessStalled("a command did not finish within the grace period: %+v", a)
@@ -161,7 +161,7 @@ func (p *cronProof) restartInTurn(hosts []*cronHost) {
 func (p *cronProof) reload(hosts []*cronHost) (removed string) {
 	p.writeCrontab("61 * * * * true\n")
 	for _, h := range hosts {
-		h.signal(syscall.SIGHUP)
+		h.Signal(syscall.SIGHUP)
 		h.awaitLog("crontab not reloaded")
 	}
 	p.awaitRuns(p.jobs)
@@ -171,7 +171,7 @@ func (p *cronProof) reload(hosts []*cronHost) (removed string) {
 	p.writeVersion("v2")
 	addedAt := time.Now().UnixMilli()
 	for i, h := range hosts {
-		h.signal([]syscall.Signal{syscall.SIGHUP, syscall.SIGUSR2}[i%2])
+		h.Signal([]syscall.Signal{syscall.SIGHUP, syscall.SIGUSR2}[i%2])
 		h.awaitLog("crontab reloaded")
 	}
 	reloadedAt := time.Now().UnixMilli()
@@ -293,7 +293,7 @@ func (p *cronProof) checkSlots(job string) {
 		case slices.ContainsFunc(runs, func(r proofRun) bool { return r.isAttempt(a) }):
 		case a.Status == store.StatusSuccess:
 			p.t.Errorf("%s: the history has a success for which no command ran: %+v", job, a)
-		case strings.Contains(a.Instance, "-"+strconv.Itoa(p.killed.cmd.Process.Pid)+"-"):
+		case strings.Contains(a.Instance, "-"+strconv.Itoa(p.killed.Cmd.Process.Pid)+"-"):
 			accounted[a.Slot] = true
 		}
 	}

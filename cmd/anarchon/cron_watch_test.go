@@ -36,8 +36,8 @@ func TestCronServesMetrics(t *testing.T) {
 	scrape := first.awaitMetrics(
 		`anarchon_runs_total\{anarchon_job_name="b\\"ad",anarchon_outcome="failed"\} [1-9]\d*`,
 		`anarchon_plugin_starts_total 1`, `anarchon_store_failing 0`, lastSuccess)
-	first.signal(syscall.SIGTERM)
-	first.awaitSuccess()
+	first.Signal(syscall.SIGTERM)
+	first.AwaitSuccess()
 
 	t.Run("the last success survives a restart", func(t *testing.T) {
 		writeCronJobs(t, dir, `{name: good, schedule: "@every 1s", command: "false"}`)
@@ -71,8 +71,8 @@ func TestCommandWithoutStoreNamesTheDefaultDatabase(t *testing.T) {
 	p := startCronProcess(t, cronDir(t, `{name: tick, schedule: "@every 1s", command: "echo >>ticks"}`), nil)
 	p.awaitLines("ticks", 1)
 	runs := func(args ...string) (string, error) {
-		cmd := exec.Command(p.cmd.Path, append([]string{"runs"}, args...)...)
-		cmd.Env = p.cmd.Env
+		cmd := exec.Command(p.Cmd.Path, append([]string{"runs"}, args...)...)
+		cmd.Env = p.Cmd.Env
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
+	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 )
 
 // TestThreeReplicas follows the getting-started page: it starts three replicas on an empty
@@ -22,10 +23,7 @@ import (
 func TestThreeReplicas(t *testing.T) {
 	url := startPostgres(t)
 	dir := t.TempDir()
-	binary := filepath.Join(dir, "reports")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, ".").CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
+	binary := proc.Program{Package: "."}.Build(t, "reports")
 	output, err := os.OpenFile(filepath.Join(dir, "output"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		t.Fatal(err)

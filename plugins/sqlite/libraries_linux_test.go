@@ -3,7 +3,6 @@
 package main
 
 import (
-	"bufio"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 )
 
 // TestTwoLibraries runs services that open the store's file themselves, in every kind of build.
@@ -94,36 +95,18 @@ func TestLinksOneLibrary(t *testing.T) {
 
 func buildService(t *testing.T, tags string) string {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), "service")
-	if out, err := exec.Command("go", "build", "-tags="+tags, "-o", program, "./testdata/libraries").CombinedOutput(); err != nil {
-		t.Fatalf("go build -tags=%s: %v\n%s", tags, err, out)
-	}
-	return program
+	return proc.Program{Package: "./testdata/libraries", Flags: []string{"-tags=" + tags}}.Build(t, "service")
 }
 
 // startService starts a process. The result sends it a command and checks the response.
 func startService(t *testing.T, program, path string) func(command, want string) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), program, path)
-	cmd.Stderr = t.Output()
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cmd.Wait() }) // the test's context kills it
-	lines := bufio.NewScanner(out)
+	service := proc.Start(t, exec.Command(program, path))
 	return func(command, want string) {
 		t.Helper()
-		fmt.Fprintln(in, command)
-		if !lines.Scan() || !strings.Contains(lines.Text(), want) {
-			t.Fatalf("%s: got %q; want %q", command, lines.Text(), want)
+		fmt.Fprintln(service.Stdin, command)
+		if got := service.Line(); !strings.Contains(got, want) {
+			t.Fatalf("%s: got %q; want %q", command, got, want)
 		}
 	}
 }

@@ -2,9 +2,10 @@ package main
 
 import (
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 )
 
 // TestRunFromShell builds the plugin with and without cgo, and runs it as an operator would.
@@ -20,19 +21,9 @@ func TestRunFromShell(t *testing.T) {
 	if _, err := exec.LookPath(program); err != nil {
 		t.Skipf("needs a C compiler: %v", err)
 	}
-	binary := filepath.Join(t.TempDir(), "anarchon-plugin-sqlite")
-	run := func(cgo string, args ...string) (string, error) {
-		t.Helper()
-		build := exec.Command("go", "build", "-o", binary, ".")
-		build.Env = append(build.Environ(), "CGO_ENABLED="+cgo)
-		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("go build with CGO_ENABLED=%s: %v\n%s", cgo, err, out)
-		}
-		out, err := exec.Command(binary, args...).CombinedOutput()
-		return string(out), err
-	}
 	for _, cgo := range []string{"1", "0"} {
-		if out, err := run(cgo, "describe"); err != nil || !strings.Contains(out, `"busyTimeout"`) {
+		binary := proc.Program{Package: ".", Env: []string{"CGO_ENABLED=" + cgo}}.Build(t, "anarchon-plugin-sqlite")
+		if out, err := exec.Command(binary, "describe").CombinedOutput(); err != nil || !strings.Contains(string(out), `"busyTimeout"`) {
 			t.Errorf("describe, with CGO_ENABLED=%s: %v\n%s", cgo, err, out)
 		}
 	}

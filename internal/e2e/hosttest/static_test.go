@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -43,15 +44,8 @@ func TestStaticBuilds(t *testing.T) {
 
 func buildStatic(t *testing.T, packages, names []string) {
 	t.Helper()
-	dir := t.TempDir()
-	build := exec.CommandContext(t.Context(), "go", append([]string{"build", "-o", dir + "/"}, packages...)...)
-	build.Dir = "../../.."
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	for _, name := range names {
-		path := filepath.Join(dir, name)
+	for i, name := range names {
+		path := proc.Program{Package: packages[i], Flags: []string{"-C", "../../.."}, Env: []string{"CGO_ENABLED=0"}}.Build(t, name)
 		if runtime.GOOS == "linux" {
 			f, err := elf.Open(path)
 			if err != nil {

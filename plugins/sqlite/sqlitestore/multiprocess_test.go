@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -39,7 +40,7 @@ func TestConcurrentSetUp(t *testing.T) {
 			set = testSettings(t)
 		}
 		for _, c := range spawnAll(t, 8, "open", set.path) {
-			if got := c.rest(); len(got) != 1 || got[0] != "open" {
+			if got := c.AwaitSuccess(); len(got) != 1 || got[0] != "open" {
 				t.Errorf("child printed %q", got)
 			}
 		}
@@ -125,7 +126,7 @@ func TestOneWinner(t *testing.T) {
 			tokens := make([]int64, raceSlots)
 			winners := 0
 			for _, c := range spawnAll(t, 6, role, set.path) {
-				lines := c.rest()
+				lines := c.AwaitSuccess()
 				for _, line := range lines {
 					var i int
 					var token int64
@@ -194,15 +195,15 @@ func TestKilled(t *testing.T) {
 	for round := range 4 {
 		name := fmt.Sprint("round", round)
 		c, neighbour := spawn(t, "load", set.path, name), spawn(t, "load", set.path, name+"n")
-		for _, c := range []*child{c, neighbour} {
-			c.expect("ready")
-			c.start.Close()
+		for _, c := range []*proc.Process{c, neighbour} {
+			c.Expect("ready")
+			c.Stdin.Close()
 		}
-		read := func(c *child, n int) {
+		read := func(c *proc.Process, n int) {
 			for range n {
 				var job string
 				var g grant
-				line := c.line()
+				line := c.Line()
 				if _, err := fmt.Sscan(line, &job, &g.slot, &g.token); err != nil {
 					t.Fatalf("%q: %v", line, err)
 				}
@@ -210,9 +211,9 @@ func TestKilled(t *testing.T) {
 			}
 		}
 		read(c, 100+rand.N(100))
-		c.kill()
+		c.Kill()
 		read(neighbour, 100) // the other process still makes progress
-		neighbour.kill()
+		neighbour.Kill()
 	}
 
 	b := open(t, set)

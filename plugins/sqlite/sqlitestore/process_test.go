@@ -1,16 +1,16 @@
 package sqlitestore
 
 import (
-	"bufio"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
-	"strings"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 )
 
 // roleEnv is the environment variable that makes the test binary run one of roles as a child
@@ -55,107 +55,32 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// child is a process that plays a role.
-type child struct {
-	t     testing.TB
-	cmd   *exec.Cmd
-	start io.Closer
-	lines chan string // what it prints; closed at its end
-	err   strings.Builder
-}
-
 // startSlot is the same in all processes of a run.
 var startSlot = time.Now().UnixMilli()
 
 // spawn starts a child process, which is killed when the test ends.
-func spawn(t testing.TB, role, path, name string, change ...func(*exec.Cmd)) *child {
+func spawn(t testing.TB, role, path, name string, change ...func(*exec.Cmd)) *proc.Process {
 	t.Helper()
-	c := &child{t: t, cmd: exec.Command(os.Args[0], path, name, fmt.Sprint(startSlot)), lines: make(chan string, 1024)}
-	c.cmd.Env = append(os.Environ(), roleEnv+"="+role)
-	c.cmd.Stderr = &c.err
+	cmd := exec.Command(os.Args[0], path, name, fmt.Sprint(startSlot))
+	cmd.Env = append(os.Environ(), roleEnv+"="+role)
 	for _, f := range change {
-		f(c.cmd)
+		f(cmd)
 	}
-	stdin, err1 := c.cmd.StdinPipe()
-	stdout, err2 := c.cmd.StdoutPipe()
-	if err1 != nil || err2 != nil {
-		t.Fatal(err1, err2)
-	}
-	c.start = stdin
-	if err := c.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		defer close(c.lines)
-		for s := bufio.NewScanner(stdout); s.Scan(); {
-			c.lines <- s.Text()
-		}
-	}()
-	t.Cleanup(func() {
-		if c.cmd.ProcessState == nil {
-			c.kill()
-		}
-	})
-	return c
+	return proc.Start(t, cmd)
 }
 
 // spawnAll starts child processes and releases them simultaneously.
-func spawnAll(t testing.TB, n int, role, path string) []*child {
+func spawnAll(t testing.TB, n int, role, path string) []*proc.Process {
 	t.Helper()
-	var all []*child
+	var all []*proc.Process
 	for i := range n {
 		all = append(all, spawn(t, role, path, fmt.Sprint("p", i)))
 	}
 	for _, c := range all {
-		c.expect("ready")
+		c.Expect("ready")
 	}
 	for _, c := range all {
-		c.start.Close()
+		c.Stdin.Close()
 	}
 	return all
-}
-
-func (c *child) expect(want string) {
-	c.t.Helper()
-	if got := c.line(); got != want {
-		c.t.Fatalf("child printed %q; want %q", got, want)
-	}
-}
-
-// line returns the child's next line of output. Its timeout allows for a loaded machine.
-func (c *child) line() string {
-	c.t.Helper()
-	select {
-	case line, ok := <-c.lines:
-		if !ok {
-			c.t.Fatalf("child ended early: %v: %s", c.cmd.Wait(), c.err.String())
-		}
-		return line
-	case <-time.After(time.Minute):
-		c.t.Fatal("child printed nothing for a minute")
-		return ""
-	}
-}
-
-// rest returns the child's remaining output, and checks that the child exits successfully.
-func (c *child) rest() []string {
-	c.t.Helper()
-	var all []string
-	for line := range c.lines {
-		all = append(all, line)
-	}
-	if err := c.cmd.Wait(); err != nil {
-		c.t.Fatalf("child: %v: %s", err, c.err.String())
-	}
-	return all
-}
-
-// kill sends SIGKILL. Output printed before that remains available in lines.
-func (c *child) kill() {
-	_ = c.cmd.Process.Kill()
-	go func() { // drain the output, so that a full pipe cannot block Wait
-		for range c.lines {
-		}
-	}()
-	_ = c.cmd.Wait()
 }

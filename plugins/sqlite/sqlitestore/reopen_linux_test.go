@@ -115,7 +115,7 @@ func TestDeletedLogIsCheckpointed(t *testing.T) {
 		set := fastSettings(t)
 		b := open(t, set)
 		other := spawn(t, "idle", set.path, "other")
-		other.expect("ready")
+		other.Expect("ready")
 		q := raceClaim("j", startSlot, "a")
 		mustClaim(t, b, q, store.VerdictWon)
 		if err := removeFiles(set.path, suffixes...); err != nil {
@@ -125,7 +125,7 @@ func TestDeletedLogIsCheckpointed(t *testing.T) {
 		if _, err := b.Claim(t.Context(), q); !errors.Is(err, store.ErrNotApplied) {
 			t.Errorf("while another process uses the deleted log, the claim returned %v; want not applied", err)
 		}
-		other.kill()
+		other.Kill()
 		b.busy = set.busy
 		mustClaim(t, b, raceClaim("j", startSlot, "a"), store.VerdictRunning)
 	}
