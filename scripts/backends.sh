@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Generates docs/stores/conformance-results.md and docs/internals/certificates.md from the
-# certificates that "make certificates" saved in report/certificates.
+# Generates docs/stores/conformance-results.md from the certificates that "make certificates"
+# saved in report/certificates.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -19,19 +19,9 @@ This table shows the results of the [conformance suite](../backends/conformance-
 
 $(sed '/^Checks that did not/,$d' <<<"$compared")
 
-A check is not applicable if it needs something that the backend does not have, and not covered if it could not run in the test environment. The [certificates](../internals/certificates.md) give the reason for each such check and the settings of each server.
+A check is not applicable if it needs something that the backend does not have, and not covered if it could not run in the test environment. The [certificates of a release](../internals/development.md#releases) give the reason for each such check and the settings of each server.
 
 RabbitMQ was tested with \`slotTtl\` set to 2 minutes. The default is 5 minutes.
 
 \`make test-servers\` also tests the other variants: older servers, Valkey, Redis Cluster, Sentinel, PgBouncer and a skewed clock.
-PAGE
-
-cat >docs/internals/certificates.md <<PAGE
-$header
-
-# Certificates
-
-This page lists the checks that the [conformance suite](../backends/conformance-suite.md) skipped on each store, and the server settings that it observed. See the [conformance results](../stores/conformance-results.md) for a summary. \`make certificates\` writes the complete certificates, and a [release](development.md#releases) carries them.
-
-$(sed -n '/^Checks that did not/,$p' <<<"$compared")
 PAGE

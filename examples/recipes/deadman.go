@@ -13,7 +13,8 @@ import (
 
 // deadMansSwitch returns middleware that requests a job's URL after each successful run. urls maps
 // job names to URLs. A failed ping is logged and does not fail the run, because the work is done.
-// The ping counts towards Job.Timeout, so leave five seconds for it.
+// The ping counts towards Job.Timeout, so leave five seconds for it. Set the monitor's grace period
+// above the job's duration plus Jitter and MaxLate. A run that is repeated can ping twice.
 func deadMansSwitch(client *http.Client, urls map[string]string, log *slog.Logger) func(core.Handler) core.Handler {
 	return func(next core.Handler) core.Handler {
 		return func(ctx context.Context, run core.Run) error {
