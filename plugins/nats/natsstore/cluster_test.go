@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 // startCluster starts three embedded servers. Each change function may modify a server's options,
@@ -133,77 +135,23 @@ func TestCluster(t *testing.T) {
 		mustClaimWithin(t, b, claimOf("j", noon+1), store.VerdictWon)
 	})
 
-	const claimers, slots = 10, 150
-	var mu sync.Mutex
-	winners := map[int64][]string{}
-	var all sync.WaitGroup
-	claims := func(n int, b *Backend, from, to int64) {
-		for slot := from; slot < to; slot++ {
-			q := claimOf("j", noon+slot)
-			q.Instance = fmt.Sprint("i", n)
-			for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-				a, err := b.Claim(t.Context(), q)
-				if err == nil {
-					if a.Verdict == store.VerdictWon {
-						mu.Lock()
-						winners[slot] = append(winners[slot], q.Instance)
-						mu.Unlock()
-					}
-					break
-				}
-				if time.Now().After(end) {
-					t.Errorf("slot %d: %v", slot, err)
-					return
-				}
-			}
-		}
-	}
-	once := func(what string) {
-		t.Helper()
-		for slot, w := range winners {
-			if len(w) != 1 {
-				t.Errorf("%s: slot %d was won by %q; want exactly one winner", what, slot, w)
-			}
-		}
-	}
 	nc, err := nats.Connect(servers[0].ClientURL())
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
 	defer nc.Close()
-	for n := range claimers {
-		all.Go(func() { claims(n, backends[n%3], 0, slots) })
-	}
+	contest := backendtest.StartContest(t, slices.Repeat(backends, 3))
 	for range 4 {
-		time.Sleep(200 * time.Millisecond) // somewhere in the middle
+		contest.AwaitWins(30, "before the leader steps down")
 		_, _ = nc.Request("$JS.API.STREAM.LEADER.STEPDOWN.anarchon_default_claims", nil, 2*time.Second)
 	}
-	all.Wait()
-	if len(winners) != slots {
-		t.Errorf("%d of %d slots were won", len(winners), slots)
+	contest.AwaitWins(30, "leaders changed")
+	servers[0].Shutdown() // its clients reconnect to another server
+	contest.AwaitWins(150, "a server shut down")
+	for slot := range contest.End() {
+		mustClaimWithin(t, backends[1], claimOf(backendtest.ContestedJob, slot), store.VerdictFinished)
 	}
-	once("leaders changed")
-
-	// Shut down one server. Its clients reconnect to another.
-	gone := servers[0]
-	for n := range claimers {
-		all.Go(func() { claims(n, backends[n%3], slots, 2*slots) })
-	}
-	await.Within(t, "claims of the second half", 30*time.Second, func() bool {
-		mu.Lock()
-		defer mu.Unlock()
-		return len(winners) > slots
-	})
-	gone.Shutdown()
-	all.Wait()
-	if len(winners) != 2*slots {
-		t.Errorf("%d of %d slots were won", len(winners), 2*slots)
-	}
-	once("a server shut down")
-	for slot := range winners {
-		mustClaimWithin(t, backends[1], claimOf("j", noon+slot), store.VerdictFinished)
-	}
-	if h := history(t, backends[2], "j"); len(h) != 100 {
+	if h := history(t, backends[2], backendtest.ContestedJob); len(h) != 100 {
 		t.Errorf("the history has %d runs", len(h))
 	}
 }
