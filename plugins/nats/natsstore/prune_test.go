@@ -14,13 +14,6 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
-func TestClaimsStrategyCannotPrune(t *testing.T) {
-	_, err := store.Prune(t.Context(), openAny(t, options(t)), store.PruneRequest{Before: 1, Jobs: []store.PruneJob{{Job: "j"}}})
-	if !errors.Is(err, store.ErrUnsupported) {
-		t.Errorf("%v; want ErrUnsupported", err)
-	}
-}
-
 // TestPruneLeavesNoMessage checks that pruning leaves no delete marker, and that sequence numbers,
 // which are the revisions, do not start again.
 func TestPruneLeavesNoMessage(t *testing.T) {

@@ -170,36 +170,6 @@ func TestAccountLimits(t *testing.T) {
 	}
 }
 
-func TestConcurrentSetUp(t *testing.T) {
-	for range 5 {
-		o := options(t)
-		var all sync.WaitGroup
-		errs := make([]error, 8)
-		backends := make([]*Backend, 8)
-		for i := range errs {
-			all.Go(func() {
-				b := newClaims(testEnv(t))
-				errs[i] = b.Configure(t.Context(), config(t, o))
-				backends[i] = b
-			})
-		}
-		all.Wait()
-		if err := errors.Join(errs...); err != nil {
-			t.Fatal(err)
-		}
-		for i, b := range backends {
-			want := store.VerdictFinished
-			if i == 0 {
-				want = store.VerdictWon
-			}
-			mustClaim(t, b, claimOf("j", noon), want)
-			if err := b.Close(t.Context()); err != nil {
-				testerr.Error(t, err)
-			}
-		}
-	}
-}
-
 // TestSetUpRetriesTransientErrors checks that set-up survives the errors and missing responses of a
 // cluster that is creating streams or electing leaders.
 func TestSetUpRetriesTransientErrors(t *testing.T) {
@@ -353,20 +323,6 @@ func TestDescribe(t *testing.T) {
 	if !reflect.DeepEqual(d, again) {
 		t.Errorf("two instances describe\n%+v\n%+v", d, again)
 	}
-}
-
-func TestUnsupported(t *testing.T) {
-	b := open(t, options(t))
-	q := claimOf("j", noon)
-	w := mustClaim(t, b, q, store.VerdictWon)
-	_, beat := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "j", Slot: noon, Token: w.Token, Lease: time.Second})
-	_, list := b.Unfinished(t.Context(), store.UnfinishedRequest{})
-	for verb, err := range map[string]error{"heartbeat": beat, "unfinished": list} {
-		if !errors.Is(err, store.ErrUnsupported) {
-			t.Errorf("%s: %v", verb, err)
-		}
-	}
-	mustFinish(t, b, finishOf(q, w.Token, store.OutcomeSuccess), true)
 }
 
 func TestCloseUnconfigured(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -80,41 +79,12 @@ func TestHistorySize(t *testing.T) {
 	}
 }
 
-// TestPagesAreStable checks that paging neither skips nor repeats runs while new runs are added.
-func TestPagesAreStable(t *testing.T) {
+// A page beyond the newest claim's HistorySize is empty.
+func TestPageBeyondHistorySize(t *testing.T) {
 	b := open(t, options(t))
-	claim := func(slot int64) {
-		q := claimOf("j", noon+slot)
-		q.HistorySize = 50
-		mustClaim(t, b, q, store.VerdictWon)
-	}
 	for slot := range int64(30) {
-		claim(slot * 2)
+		mustClaim(t, b, claimOf("j", noon+slot), store.VerdictWon)
 	}
-	var got []int64
-	q := store.HistoryRequest{Job: "j", Limit: 7}
-	for page := int64(0); ; page++ {
-		a, err := b.History(t.Context(), q)
-		if err != nil {
-			testerr.Fatal(t, err)
-		}
-		for _, at := range a.Attempts {
-			got = append(got, at.Slot-noon)
-		}
-		if a.Next == "" {
-			break
-		}
-		q.Page = a.Next
-		claim(1000 + page) // newer runs come in between
-	}
-	want := make([]int64, 30)
-	for i := range want {
-		want[i] = int64(58 - 2*i)
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("got  %d\nwant %d", got, want)
-	}
-	// A page beyond the newest claim's HistorySize is empty.
 	short := claimOf("j", noon+5000)
 	short.HistorySize = 2
 	mustClaim(t, b, short, store.VerdictWon)

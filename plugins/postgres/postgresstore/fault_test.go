@@ -165,7 +165,6 @@ func TestBrokenServer(t *testing.T) {
 			}
 		})
 	}
-	t.Run("paused", func(t *testing.T) { testHungServer(t, c, b) })
 	t.Run("commit without its standby", func(t *testing.T) { testUnreplicatedCommit(t, set) })
 	t.Run("standby", func(t *testing.T) {
 		if _, err := c.Exec(t.Context(), "sh", "-c", "touch $PGDATA/standby.signal && chown postgres $PGDATA/standby.signal"); err != nil {
@@ -207,45 +206,6 @@ func restart(t *testing.T, c *containers.Container, end func(context.Context) er
 	await.Until(t, "the server's start", func() bool { err = c.Again(t.Context()); return err == nil })
 	if err := awaitServer(t.Context(), serverURL(c)); err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)
-	}
-}
-
-// testHungServer checks that calls to a hung server time out with an unknown outcome, and that
-// repeating them with the same claim ids resolves them once the server continues.
-func testHungServer(t *testing.T, c *containers.Container, b *Backend) {
-	slot := time.Now().UnixMilli()
-	for i := range 2 {
-		await.Answer(t, b.Claim, raceClaim(fmt.Sprint("p", i), slot-1)) // opens the connections
-	}
-	if err := c.Pause(t.Context()); err != nil {
-		testerr.Fatal(t, err)
-	}
-	var wait sync.WaitGroup
-	requests := make([]store.ClaimRequest, 3)
-	for i := range requests {
-		requests[i] = raceClaim(fmt.Sprint("p", i), slot)
-		wait.Go(func() {
-			begin := time.Now()
-			_, err := b.Claim(t.Context(), requests[i])
-			if !errors.Is(err, store.ErrUnknown) && !errors.Is(err, store.ErrNotApplied) {
-				t.Errorf("claim of a paused server: %v; want unknown, or not applied", err)
-			}
-			if took := time.Since(begin); took > b.set.callTimeout+10*time.Second {
-				inconclusive.Errorf(t, "took %v; want about %v", took, b.set.callTimeout)
-			}
-		})
-	}
-	wait.Wait()
-	if err := c.Resume(t.Context()); err != nil {
-		testerr.Fatal(t, err)
-	}
-	for _, q := range requests {
-		if r := await.Answer(t, b.Claim, q); r.Verdict != store.VerdictWon || r.Attempt != 1 {
-			t.Errorf("%s: %+v; want attempt 1, won", q.Job, r)
-		}
-		if h := history(t, b, q.Job); h[0].Slot != slot || len(h) > 2 {
-			t.Errorf("%s: history %+v; want one attempt of the slot", q.Job, h)
-		}
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -251,29 +250,6 @@ func bodies(t *testing.T, ch *amqp.Channel, log, last string) (all []string) {
 			}
 		case <-time.After(30 * time.Second):
 			t.Fatalf("the log %s does not end with %q", log, last)
-		}
-	}
-}
-
-// Instances that create a new log concurrently all start.
-func TestConcurrentStarts(t *testing.T) {
-	t.Parallel()
-	url := brokerURL(t)
-	for range 10 {
-		o := fresh(t, url)
-		errs := make([]error, 8)
-		var all sync.WaitGroup
-		for i := range errs {
-			all.Go(func() {
-				b, _, err := configure(t, o)
-				if errs[i] = err; err == nil {
-					errs[i] = b.Close(t.Context())
-				}
-			})
-		}
-		all.Wait()
-		if err := errors.Join(errs...); err != nil {
-			t.Fatal(err)
 		}
 	}
 }

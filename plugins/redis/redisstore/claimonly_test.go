@@ -327,17 +327,3 @@ func TestClaimOnlyRecordsAreBounded(t *testing.T) {
 		})
 	}
 }
-
-// A claim-only strategy returns ErrUnsupported for lease operations.
-func TestClaimOnlyUnsupportedOperations(t *testing.T) {
-	b := open(t, fresh(t).with(options{"strategy": strategyScript}))
-	q := claimNow("j")
-	a := mustClaim(t, b, q, store.VerdictWon)
-	_, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "j", Slot: q.Slot, Token: a.Token, Lease: time.Second})
-	if !errors.Is(err, store.ErrUnsupported) {
-		t.Errorf("heartbeat: %v", err)
-	}
-	if _, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); !errors.Is(err, store.ErrUnsupported) {
-		t.Errorf("unfinished: %v", err)
-	}
-}

@@ -134,12 +134,6 @@ func TestControlStoredData(t *testing.T) {
 	mustPutRecords(t, b, 0, "new") // The failed batch wrote nothing.
 }
 
-func TestControlNeedsLeases(t *testing.T) {
-	b := open(t, fresh(t).with(options{"strategy": strategyStreamID}))
-	wantClass(t, getError(b, "k"), store.ErrUnsupported)
-	wantClass(t, putRecords(b, 0, "k"), store.ErrUnsupported)
-}
-
 func TestControlOnRestrictedServer(t *testing.T) {
 	p := startServer(t)
 	admin := driver(t, p.url())

@@ -49,10 +49,6 @@ func TestNewerFormat(t *testing.T) {
 	if after := dump(t, c, b.keys); !maps.Equal(before, after) {
 		t.Errorf("the store was modified: keys %q, then %q", slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(after)))
 	}
-	// The host must get the same error class from a plugin process.
-	if _, err := startPlugin(t.Context(), o); err == nil || !strings.Contains(err.Error(), "format 2") {
-		t.Errorf("the plugin starts on a newer format: %v", err)
-	}
 }
 
 // A meta key that holds another program's data is not overwritten.

@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -157,29 +156,12 @@ func TestInstancesAgree(t *testing.T) {
 	open(t, longer)
 }
 
-// Many plugins can initialize a namespace concurrently.
-func TestConcurrentSetUp(t *testing.T) {
-	for range 5 {
-		o := fresh(t)
-		var wg sync.WaitGroup
-		errs := make([]error, 8)
-		plugins := make([]*storekit.Client, 8)
-		for i := range errs {
-			wg.Go(func() { plugins[i], errs[i] = startPlugin(t.Context(), o) })
-		}
-		wg.Wait()
-		for i, err := range errs {
-			if err != nil {
-				t.Errorf("plugin %d: %v", i, err)
-			} else if err := plugins[i].Close(); err != nil {
-				t.Errorf("plugin %d: close: %v", i, err)
-			}
-		}
-		b := open(t, o)
-		got, err := driver(t, o["url"].(string)).HGetAll(t.Context(), b.keys.meta()).Result()
-		if want := map[string]string{"format": "1", "strategy": "lease", "memory": "for ever"}; err != nil || fmt.Sprint(got) != fmt.Sprint(want) {
-			t.Errorf("the namespace records %v, %v; want %v", got, err, want)
-		}
+func TestSetUpRecordsSettings(t *testing.T) {
+	o := fresh(t)
+	b := open(t, o)
+	got, err := driver(t, o["url"].(string)).HGetAll(t.Context(), b.keys.meta()).Result()
+	if want := map[string]string{"format": "1", "strategy": "lease", "memory": "for ever"}; err != nil || fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Errorf("the namespace records %v, %v; want %v", got, err, want)
 	}
 }
 

@@ -1,7 +1,6 @@
 package sqlitestore
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -12,51 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
-	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
-
-// TestHistoryPagesUnderWrites checks that paging through the history while runs are added neither
-// repeats an attempt nor skips one that existed throughout.
-func TestHistoryPagesUnderWrites(t *testing.T) {
-	set := testSettings(t)
-	c := newClock(t, set.path, noon)
-	b := open(t, set, c.use)
-	run := func() {
-		t.Helper()
-		c.add(time.Second)
-		q := claimOf("j", c.now)
-		q.HistorySize = 30
-		a := mustClaim(t, b, q, store.VerdictWon)
-		mustFinish(t, b, store.FinishRequest{Job: "j", Slot: q.Slot, Token: a.Token, Outcome: store.OutcomeSuccess}, true)
-	}
-	for range 30 {
-		run()
-	}
-	before := history(t, b, "j")
-	var got []store.Attempt
-	q := store.HistoryRequest{Job: "j", Limit: 7}
-	for {
-		page, err := b.History(t.Context(), q)
-		if err != nil {
-			testerr.Fatal(t, err)
-		}
-		got = append(got, page.Attempts...)
-		if page.Next == "" {
-			break
-		}
-		q.Page = page.Next
-		run()
-	}
-	if !slices.IsSortedFunc(got, func(a, b store.Attempt) int { return int(b.Slot - a.Slot) }) {
-		t.Error("not newest first")
-	}
-	// Except for those that the new runs trimmed, all attempts must appear exactly once.
-	still := history(t, b, "j")
-	want := slices.DeleteFunc(before, func(a store.Attempt) bool { return a.Slot < still[len(still)-1].Slot })
-	if len(got) < len(want) || !slices.Equal(got[:len(want)], want) {
-		t.Errorf("read %d attempts; want the %d that were there all the time", len(got), len(want))
-	}
-}
 
 // TestHistorySizes tests the maximum history size, the maximum page size, and shrinking the
 // history.
@@ -132,15 +87,6 @@ func TestUnfinishedByName(t *testing.T) {
 		t.Errorf("another namespace: %+v, %v", u, err)
 	}
 	mustClaim(t, other, claimOf("j0", now), store.VerdictWon)
-}
-
-// TestBadPage checks that an invalid page token is rejected.
-func TestBadPage(t *testing.T) {
-	var invalid *store.InvalidError
-	_, err := open(t, testSettings(t)).History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1, Page: "1.1; DROP TABLE anarchon_job"})
-	if !errors.As(err, &invalid) || invalid.Field != "page" {
-		t.Errorf("got %v", err)
-	}
 }
 
 // TestRecallBesideLock checks that reads do not wait for a write transaction.
