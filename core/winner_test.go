@@ -1,14 +1,12 @@
 package core_test
 
 import (
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/model"
-	"github.com/anarchon-go/anarchon/internal/testkit/budget"
 )
 
 // wins runs three instances with the given clock offsets for 3000 slots and counts the slots that
@@ -47,28 +45,14 @@ func wins(t *testing.T, ahead [3]time.Duration) (n [3]int) {
 // TestWinnerIsNearlyRandom runs a chi-square test over three instances with equal clocks. With
 // random winners, the statistic exceeds 27.6 once in a million runs (2 degrees of freedom).
 func TestWinnerIsNearlyRandom(t *testing.T) {
-	n, chi := chiSquare(t)
-	t.Logf("wins %v, chi-square %.2f", n, chi)
-	if chi > maxChiSquare {
-		t.Errorf("wins per instance %v are not uniform: chi-square is %.1f", n, chi)
-	}
-}
-
-const maxChiSquare = 27.6
-
-func chiSquare(t *testing.T) (n [3]int, chi float64) {
-	n = wins(t, [3]time.Duration{})
+	n, chi := wins(t, [3]time.Duration{}), 0.0
 	for _, won := range n {
 		chi += float64((won-1000)*(won-1000)) / 1000
 	}
-	return n, chi
-}
-
-// TestBudgetWinner reports the chi-square of wins per instance in the table of make bench.
-func TestBudgetWinner(t *testing.T) {
-	budget.Only(t)
-	n, chi := chiSquare(t)
-	budget.Row(t, "core", "random winner, 3 instances, 3 000 slots: chi-square", chi, "", budget.AtMost(maxChiSquare), fmt.Sprintf("wins %v; uniformly random winners exceed the limit once in a million runs", n))
+	t.Logf("wins %v, chi-square %.2f", n, chi)
+	if chi > 27.6 {
+		t.Errorf("wins per instance %v are not uniform: chi-square is %.1f", n, chi)
+	}
 }
 
 // TestClockAheadWinsMoreOften checks the advantage of a fast clock, and that no slot is lost or run

@@ -15,7 +15,6 @@ import (
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
-	"github.com/anarchon-go/anarchon/internal/testkit/budget"
 )
 
 // counting counts the calls to a store.
@@ -135,22 +134,6 @@ func testNotModified(t *testing.T) {
 	if again.StatusCode != http.StatusNotModified || text != "" || again.Header.Get("Store-Time") == "" {
 		t.Errorf("%s, %d bytes", again.Status, len(text))
 	}
-}
-
-// TestBudgetPage measures the page with 10,000 jobs of 100 runs each.
-func TestBudgetPage(t *testing.T) {
-	budget.Only(t)
-	h := largeStore(t, time.Now(), 10_000, 100)
-	var took []float64
-	var size int
-	for range 5 {
-		page := pageOf(t, h.Store, Options{}) // starts with an empty cache
-		began := time.Now()
-		size = len(get(t, page, ""))
-		took = append(took, float64(time.Since(began).Microseconds())/1000)
-	}
-	budget.Row(t, "status page", "first page, 10 000 jobs with 100 runs each", budget.Least(took), "ms", budget.AtMost(300), fmt.Sprintf("in-memory store; fastest of these times in ms: %.0f", took))
-	budget.Row(t, "status page", "its size", float64(size)/1024, "kB", budget.AtMost(1024), "with the runs of 50 jobs")
 }
 
 // Before the store has responded, the next slot of a local job is computed with the local clock.

@@ -4,40 +4,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 )
-
-func TestParseStat(t *testing.T) {
-	// A name may hold spaces and parentheses.
-	got, err := parseStat("42 (a (b) c) S 1 42 42 0 -1 4194560 9 8 7 6 150 50 30 20 20 0 12 0 777 99999 256 18446744073709551615\n")
-	if want := 2 * time.Second; err != nil || got != want {
-		t.Errorf("%v, %v; want %v", got, err, want)
-	}
-	for _, bad := range []string{"", "42 (a) S 1 2 3", "42 (a) S 1 42 42 0 -1 4194560 9 8 7 6 x 50 30 20 20 0 12 0 777 99999 256 1"} {
-		if got, err := parseStat(bad); err == nil {
-			t.Errorf("parseStat(%q) = %v, want an error", bad, got)
-		}
-	}
-}
-
-func TestParsePSS(t *testing.T) {
-	got, err := parsePSS("55d0-7ffc ---p 00000000 00:00 0    [rollup]\nRss:     4096 kB\nPss:     1024 kB\nPss_Anon: 512 kB\n")
-	if err != nil || got != 1<<20 {
-		t.Errorf("%d, %v; want a megabyte", got, err)
-	}
-	for _, bad := range []string{"", "Rss: 1 kB\n", "Pss: x kB\n"} {
-		if got, err := parsePSS(bad); err == nil {
-			t.Errorf("parsePSS(%q) = %d, want an error", bad, got)
-		}
-	}
-	if u, err := readUsage([]int{os.Getpid()}, true); err != nil || u.memory < 1<<20 {
-		t.Errorf("readUsage of this process = %+v, %v; want at least 1 MiB of memory", u, err)
-	}
-}
 
 func TestParseCommands(t *testing.T) {
 	calls, reads, err := parseCommands("# Stats\r\ntotal_connections_received:1\r\ntotal_commands_processed:70\r\ntotal_reads_processed:7\r\n")
@@ -47,17 +18,6 @@ func TestParseCommands(t *testing.T) {
 	for _, bad := range []string{"", "total_commands_processed:70\r\n", "total_commands_processed:x\r\ntotal_reads_processed:7\r\n"} {
 		if _, _, err := parseCommands(bad); err == nil {
 			t.Errorf("parseCommands(%q) succeeded, want an error", bad)
-		}
-	}
-}
-
-func TestParseCPU(t *testing.T) {
-	if got, err := parseCPU("123456789\n"); err != nil || got != 123456789 {
-		t.Errorf("%v, %v", got, err)
-	}
-	for _, bad := range []string{"", "none", "1 2"} {
-		if got, err := parseCPU(bad); err == nil {
-			t.Errorf("parseCPU(%q) = %v, want an error", bad, got)
 		}
 	}
 }

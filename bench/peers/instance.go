@@ -11,6 +11,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"github.com/anarchon-go/anarchon/bench/internal/rig"
 )
 
 // childConfig configures a child process. It is passed as JSON in an environment variable.
@@ -93,7 +95,7 @@ func awaitIdle(pids []int) error {
 		if err != nil {
 			return err
 		}
-		if idleSince.IsZero() || u.cpu-base > tick {
+		if idleSince.IsZero() || u.cpu-base > rig.Tick {
 			idleSince, base = time.Now(), u.cpu
 		} else if time.Since(idleSince) >= idleWindow {
 			return nil

@@ -9,9 +9,9 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"strconv"
-	"strings"
 	"time"
+
+	"github.com/anarchon-go/anarchon/bench/internal/rig"
 )
 
 // process is the parent's handle for a child process.
@@ -109,16 +109,13 @@ type usage struct {
 
 func (u usage) plus(v usage) usage { return usage{u.cpu + v.cpu, u.memory + v.memory} }
 
-// tick is the unit of CPU times in /proc (USER_HZ is 100).
-const tick = 10 * time.Millisecond
-
 // readUsage returns the total resource use of the processes; see proc(5). Memory is optional,
 // because reading it is slow.
 func readUsage(pids []int, withMemory bool) (total usage, err error) {
 	for _, pid := range pids {
 		var u usage
-		if u.cpu, err = readProc(pid, "stat", parseStat); err == nil && withMemory {
-			u.memory, err = readProc(pid, "smaps_rollup", parsePSS)
+		if u.cpu, err = rig.ProcessCPU(pid); err == nil && withMemory {
+			u.memory, err = rig.ProcessMemory(pid)
 		}
 		if err != nil {
 			return usage{}, err
@@ -126,40 +123,4 @@ func readUsage(pids []int, withMemory bool) (total usage, err error) {
 		total = total.plus(u)
 	}
 	return total, nil
-}
-
-// readProc reads and parses a file in the /proc directory of a process.
-func readProc[T any](pid int, file string, parse func(string) (T, error)) (value T, err error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
-	if err != nil {
-		return value, fmt.Errorf("measuring memory and CPU time needs Linux with /proc: %w", err)
-	}
-	return parse(string(text))
-}
-
-func parseStat(stat string) (time.Duration, error) {
-	// The second field, the program's name in parentheses, may hold anything.
-	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
-	if len(fields) < 13 {
-		return 0, fmt.Errorf("%q has %d fields; want 13", stat, len(fields))
-	}
-	user, err1 := strconv.ParseInt(fields[11], 10, 64)
-	system, err2 := strconv.ParseInt(fields[12], 10, 64)
-	return time.Duration(user+system) * tick, errors.Join(err1, err2)
-}
-
-// parsePSS returns the proportional set size in bytes, which divides each shared page among the
-// processes that map it.
-func parsePSS(maps string) (int64, error) {
-	kB, err := parseField(maps, "Pss")
-	return kB << 10, err
-}
-
-// parseField returns the non-zero number in the line "name: number" of text.
-func parseField(text, name string) (n int64, err error) {
-	_, value, _ := strings.Cut("\n"+text, "\n"+name+":")
-	if _, err := fmt.Sscanf(value, "%d", &n); err != nil || n == 0 {
-		return 0, fmt.Errorf("%q has no non-zero field %s", text, name)
-	}
-	return n, nil
 }

@@ -3,42 +3,16 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"runtime"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/anarchon-go/anarchon/bench/internal/rig"
 	"github.com/anarchon-go/anarchon/conformance/containers"
 )
 
-const password = "peers"
-
-func postgresURL(addr string) string {
-	return "postgres://postgres:" + password + "@" + addr + "/postgres"
-}
-
-// maxConnections lets every instance fill its default pools, so that no scheduler waits for the
-// server's limit. An anarchon instance opens up to 6 connections. A River client opens one for
-// LISTEN in addition to pgx's pool, which has one connection per CPU and at least 4.
-var maxConnections = max(300, manyInstances*(runtime.NumCPU()+1)+20)
-
-// specs configures the servers. Both sync every write before acknowledging it, because a lost claim
-// would cause a duplicate run.
-var specs = map[string]containers.Spec{
-	"redis": {
-		Image: "redis-8.6", Port: 6379, Ready: "Ready to accept connections",
-		Command: []string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no", "--appendonly", "yes", "--appendfsync", "always"},
-	},
-	"postgres": {
-		Image: "postgres-18", Port: 5432, Ready: "database system is ready to accept connections",
-		Command: []string{"postgres", "-c", fmt.Sprint("max_connections=", maxConnections), "-c", "shared_preload_libraries=pg_stat_statements"},
-		Env:     map[string]string{"POSTGRES_PASSWORD": password},
-	},
-}
+func postgresURL(addr string) string { return rig.URL("postgres", addr) }
 
 // server is a store under measurement.
 type server struct {
@@ -49,7 +23,7 @@ type server struct {
 
 // serve starts a fresh server.
 func serve(ctx context.Context, kind string) (*server, error) {
-	c, err := containers.Start(ctx, specs[kind])
+	c, err := containers.Start(ctx, rig.Servers[kind])
 	if err != nil {
 		return nil, err
 	}
@@ -112,28 +86,14 @@ func (s *server) load(ctx context.Context) (l load, err error) {
 	if err != nil {
 		return load{}, err
 	}
-	// Read the container's CPU time from cgroup v1 or v2.
-	used, err := s.Exec(ctx, "sh", "-c", "cat /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || sed -n 's/usage_usec //p' /sys/fs/cgroup/cpu.stat | sed 's/$/000/'")
-	if err != nil {
-		return load{}, err
-	}
-	l.cpu, err = parseCPU(used)
+	l.cpu, err = rig.ContainerCPU(ctx, s.Container)
 	return l, err
-}
-
-// parseCPU parses a number of nanoseconds.
-func parseCPU(used string) (time.Duration, error) {
-	ns, err := strconv.ParseInt(strings.TrimSpace(used), 10, 64)
-	if err != nil {
-		return 0, fmt.Errorf("CPU time of the container: %w", err)
-	}
-	return time.Duration(ns), nil
 }
 
 // parseCommands extracts the numbers of commands (including those in scripts) and socket reads from
 // the output of Redis INFO.
 func parseCommands(info string) (calls, reads int64, err error) {
-	calls, err1 := parseField(info, "total_commands_processed")
-	reads, err2 := parseField(info, "total_reads_processed")
+	calls, err1 := rig.ParseField(info, "total_commands_processed")
+	reads, err2 := rig.ParseField(info, "total_reads_processed")
 	return calls, reads, errors.Join(err1, err2)
 }

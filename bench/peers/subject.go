@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/anarchon-go/anarchon/bench/internal/rig"
 	"github.com/anarchon-go/anarchon/core"
 )
 
@@ -32,7 +33,7 @@ func (s subject) id() string {
 
 const (
 	fewInstances  = 3
-	manyInstances = 30
+	manyInstances = rig.ManyInstances
 
 	shortWork = 10 * time.Millisecond
 	longWork  = time.Second

@@ -1,29 +1,33 @@
-//go:build linux
-
-package main
+package bench
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
-	"slices"
+	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/anarchon-go/anarchon/bench/internal/rig"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/operator"
-	"github.com/anarchon-go/anarchon/internal/testkit/budget"
+	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 	"github.com/anarchon-go/anarchon/status"
 	"github.com/anarchon-go/anarchon/storekit"
 )
+
+// command is built by make bench, along with the plugins.
+const command = "../bin/anarchon"
 
 const liveJobs = 100_000
 
@@ -59,48 +63,52 @@ SELECT 'default', ('job/' || name)::bytea, 1, format('{"definition":{"schedule":
 FROM plan;
 ANALYZE`
 
-// TestBudgetTools measures the tools with 100,000 live jobs on PostgreSQL.
-func TestBudgetTools(t *testing.T) {
-	budget.Only(t)
-	c := newCronCluster(t)
-	client, err := storekit.Open(t.Context(), storekit.Plugin{Path: c.plugin, Config: map[string]any{"url": c.url}})
-	if err != nil {
-		t.Fatal(err)
+// TestTools compares the times of the tools with the time of one plain listing of 100,000 live jobs
+// on PostgreSQL.
+func TestTools(t *testing.T) {
+	s := newServer(t, "postgres")
+	client, db := s.openPlugin(t), s.connectPostgres(t)
+	_, err := db.Exec(t.Context(), strings.Replace(seedJobsSQL, "$JOBS", fmt.Sprint(liveJobs), 1))
+	check(t, err)
+	listing := median(alternate(3, func() float64 { return timeListing(t, client) })[0])
+	t.Logf("one listing: %.2f s", listing)
+	compare := func(what string, took time.Duration, limit float64) {
+		atMost(t, fmt.Sprintf("%s (%.2f s) / one listing", what, took.Seconds()), took.Seconds()/listing, limit)
 	}
-	defer client.Close()
-	db, err := pgx.Connect(t.Context(), c.url)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close(t.Context())
-	if _, err := db.Exec(t.Context(), strings.Replace(seedJobsSQL, "$JOBS", fmt.Sprint(liveJobs), 1)); err != nil {
-		t.Fatal(err)
-	}
-	measureRuns(t, c)
-	measureStatusPage(t, client, db)
-	measureMarkFollowing(t, client, db)
+	compare("anarchon runs", measureRuns(t, s), 10)
+	first, later := measureStatusPage(t, client, db)
+	compare("status page, first list", first, 10)
+	compare("status page, slowest later view", later, 2)
+	compare("following the marks of a pause", measureMarkFollowing(t, client, db), 3)
 }
 
-func measureRuns(t *testing.T, c *cronCluster) {
-	cmd, start := exec.Command(c.program, "runs", "-plugin", c.plugin, "-store", c.url), time.Now()
+// timeListing returns the seconds that it takes to read the state of all jobs.
+func timeListing(t *testing.T, client *storekit.Client) float64 {
+	start := time.Now()
+	for request := (store.JobsRequest{Limit: 10_000}); ; {
+		answer, err := client.Jobs(t.Context(), request)
+		check(t, err)
+		if request.Page = answer.Next; request.Page == "" {
+			return time.Since(start).Seconds()
+		}
+	}
+}
+
+func measureRuns(t *testing.T, s server) time.Duration {
+	cmd, start := exec.Command(command, "runs", "-store", s.url), time.Now()
 	var progress strings.Builder
 	cmd.Stderr = &progress
 	out, err := cmd.Output()
 	if n := strings.Count(string(out), " success ") + strings.Count(string(out), " never ran "); err != nil || n != liveJobs {
 		t.Fatalf("runs listed %d jobs, want %d: %v\n%s", n, liveJobs, err, &progress)
 	}
-	// The times include the plugin, because the command waits for that process.
-	cpu := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-	budget.Row(t, "anarchon runs", "CPU time of command and plugin, 100 000 jobs on PostgreSQL", cpu.Seconds(), "s", budget.AtMost(10),
-		fmt.Sprintf("%.1f s elapsed, %d lines of progress", time.Since(start).Seconds(), strings.Count(progress.String(), "\n")))
+	return time.Since(start)
 }
 
 // measureStatusPage views the page of a scheduler that has all the jobs, as often as a browser does.
-func measureStatusPage(t *testing.T, s store.Store, db *pgx.Conn) {
+func measureStatusPage(t *testing.T, s store.Store, db *pgx.Conn) (first, later time.Duration) {
 	scheduler, err := core.New(s, core.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	var name, text string
 	rows, _ := db.Query(t.Context(), "SELECT name, schedule FROM plan") // ForEachRow returns the error
 	if _, err := pgx.ForEachRow(rows, []any{&name, &text}, func() error {
@@ -113,13 +121,13 @@ func measureStatusPage(t *testing.T, s store.Store, db *pgx.Conn) {
 		t.Fatal(err)
 	}
 	page := status.New(scheduler, status.Options{})
-	var took []float64
+	size := 0
 	view := func(query string) string {
 		w, start := httptest.NewRecorder(), time.Now()
 		if page.ServeHTTP(w, httptest.NewRequest("GET", "/"+query, nil)); w.Code != http.StatusOK {
 			t.Fatalf("%s: status %d\n%s", query, w.Code, w.Body)
 		}
-		took = append(took, time.Since(start).Seconds())
+		later, size = max(later, time.Since(start)), max(size, w.Body.Len())
 		return w.Body.String()
 	}
 	heap, start := heapMegabytes(), time.Now()
@@ -128,34 +136,31 @@ func measureStatusPage(t *testing.T, s store.Store, db *pgx.Conn) {
 			t.Fatalf("the page does not list all jobs:\n%s", view(""))
 		}
 	}
-	loaded, cpu := time.Since(start), processCPU(t)
-	start, took = time.Now(), nil
+	first, later = time.Since(start), 0
 	for _, query := range []string{"", "?q=digest", "?order=last&page=900", "?job=digest/0", "?show=look", "", "", "", "", ""} {
 		time.Sleep(2 * time.Second)
 		view(query)
 	}
-	budget.Row(t, "status page", "slowest of 10 views after the first, 100 000 jobs on PostgreSQL", slices.Max(took), "s", budget.AtMost(2),
-		fmt.Sprintf("views of %.2f s; loaded in %.1f s; then %.2f cores and %.0f MB of heap", took, loaded.Seconds(), (processCPU(t)-cpu).Seconds()/time.Since(start).Seconds(), heapMegabytes()-heap))
+	atMost(t, "status page, MB of heap", heapMegabytes()-heap, 200)
+	atMost(t, "status page, kB of HTML", float64(size)/1000, 1000)
 	runtime.KeepAlive(page)
+	return first, later
 }
 
 // measureMarkFollowing measures the listing with which an instance starts to follow the marks of a pause.
-func measureMarkFollowing(t *testing.T, s store.Store, db *pgx.Conn) {
+func measureMarkFollowing(t *testing.T, s store.Store, db *pgx.Conn) time.Duration {
 	op := operator.Operator{Store: s, Who: "kim", Why: "maintenance"}
 	res, err := op.PauseAll(t.Context(), 0, operator.PauseAllOptions{NoWait: true, NoMarks: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	if _, err := db.Exec(t.Context(), "UPDATE anarchon.job SET paused_from = $1, paused_until = $2, paused_by = $3", res.Pause.From, res.Pause.Until, []byte(res.Pause.By)); err != nil {
 		t.Fatal(err)
 	}
 	runtime.GC()
-	follower, cpu, start := operator.MarkFollower{Operator: op}, processCPU(t), time.Now()
+	follower, start := operator.MarkFollower{Operator: op}, time.Now()
 	if _, err := follower.Follow(t.Context(), 0); err != nil {
 		t.Fatal(err)
 	}
-	budget.Row(t, "pause -all", "an instance's CPU time for one listing of the marks, 100 000 jobs on PostgreSQL", (processCPU(t) - cpu).Seconds(), "s", budget.AtMost(2),
-		fmt.Sprintf("without the plugin; %.1f s elapsed", time.Since(start).Seconds()))
+	return time.Since(start)
 }
 
 func heapMegabytes() float64 {
@@ -165,10 +170,31 @@ func heapMegabytes() float64 {
 	return float64(m.HeapAlloc) / 1e6
 }
 
-func processCPU(t *testing.T) time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		t.Fatal(err)
+// TestCronMemory measures anarchon cron and its plugin with 1,000 lines that are not due.
+func TestCronMemory(t *testing.T) {
+	var lines []byte
+	for i := range 1000 {
+		lines = fmt.Appendf(lines, "%d %d 29 2 * /bin/echo customer %d\n", i%60, i/60, i)
 	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	crontab := filepath.Join(t.TempDir(), "crontab")
+	check(t, os.WriteFile(crontab, lines, 0o600))
+	cmd := exec.Command(command, "cron", "-store", newServer(t, "postgres").url, "-tz", "UTC", crontab)
+	proc.Start(t, cmd)
+	time.Sleep(15 * time.Second) // includes the registration of the jobs and a poll of the store
+	atMost(t, "MB of memory", float64(treeMemory(t, cmd.Process.Pid))/1e6, 80)
+}
+
+// treeMemory returns the memory of a process and its descendants in bytes.
+func treeMemory(t *testing.T, root int) int64 {
+	total, err := rig.ProcessMemory(root)
+	check(t, err)
+	entries, err := os.ReadDir("/proc")
+	check(t, err)
+	for _, entry := range entries {
+		text, _ := os.ReadFile("/proc/" + entry.Name() + "/status") // not every entry is a live process
+		if pid, err := strconv.Atoi(entry.Name()); err == nil && bytes.Contains(text, fmt.Appendf(nil, "\nPPid:\t%d\n", root)) {
+			total += treeMemory(t, pid)
+		}
+	}
+	return total
 }

@@ -1,13 +1,11 @@
-package load
+package bench
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
@@ -16,7 +14,7 @@ import (
 )
 
 // hostConfig configures an instance. It is the first line on the instance's standard input. Each
-// later line requests a report, and the instance exits at the end of the input.
+// later line requests a report for a slot, and the instance exits at the end of the input.
 type hostConfig struct {
 	Name   string
 	Plugin pluginConfig
@@ -41,22 +39,17 @@ type pluginConfig struct {
 // hostReport is an instance's response to a report request.
 type hostReport struct {
 	PluginPID int
-	Counts    counts
-	Starts    map[int64][]int32 // slot -> start delays in milliseconds; only for schedules with a finite Count
+	Counts    map[string]int // see countingStore
+	Starts    []int32        // the slot's start delays in milliseconds; only for schedules with a finite Count
 }
 
 // hostMain is the main function of an instance.
 func hostMain(in io.Reader, out io.Writer) error {
-	lines := bufio.NewScanner(in)
-	lines.Buffer(nil, 1<<20)
-	if !lines.Scan() {
-		return fmt.Errorf("load: an instance got no configuration: %w", errors.Join(lines.Err(), io.EOF))
-	}
+	input := json.NewDecoder(in)
 	var cfg hostConfig
-	if err := json.Unmarshal(lines.Bytes(), &cfg); err != nil {
-		return fmt.Errorf("load: configuration of an instance: %w", err)
+	if err := input.Decode(&cfg); err != nil {
+		return fmt.Errorf("configuration of an instance: %w", err)
 	}
-	quiet := slog.New(slog.DiscardHandler)
 	client, err := storekit.Open(context.Background(), storekit.Plugin{Name: cfg.Plugin.Name, Config: cfg.Plugin.Config, Env: cfg.Plugin.Env, Logger: quiet})
 	if err != nil {
 		return err
@@ -76,8 +69,8 @@ func hostMain(in io.Reader, out io.Writer) error {
 	go func() { ended <- s.Run(ctx) }()
 
 	enc := json.NewEncoder(out)
-	for lines.Scan() {
-		if err := enc.Encode(st.report()); err != nil {
+	for slot := int64(0); input.Decode(&slot) == nil; {
+		if err := enc.Encode(st.report(slot)); err != nil {
 			return err
 		}
 	}
@@ -102,10 +95,11 @@ func (cfg *hostConfig) add(s *core.Scheduler, st *countingStore) error {
 	}
 	for i := range cfg.Held {
 		err := s.Add(core.Job{Name: fmt.Sprintf("held/%06d", i), Schedule: cfg.HeldSlots, Timing: cfg.HeldTiming, Handler: func(ctx context.Context, run core.Run) error {
-			st.recordHeld(run)
+			st.add("held run", 1)
+			st.recordStart(run, false)
 			<-ctx.Done()
-			if cause := context.Cause(ctx); !errors.Is(cause, core.ErrStopped) {
-				st.recordCancel(cause)
+			if !errors.Is(context.Cause(ctx), core.ErrStopped) {
+				st.add("held run cancelled", 1)
 			}
 			return nil
 		}})

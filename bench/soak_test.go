@@ -1,98 +1,66 @@
-package load
+package bench
 
 import (
 	"bufio"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"math"
 	"os"
 	"path/filepath"
+	"runtime"
+	"runtime/metrics"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/bench/internal/rig"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-var soak = flag.Duration("soak", 0, "soak: duration; 0 runs a few seconds on SQLite without checking for growth")
+var soak = flag.Duration("soak", 90*time.Second, "duration of TestSoak")
 
 const (
 	soakInstances = 2
 	soakJobs      = 500 // each due every second on two instances, which makes 1,000 claims per second
 	soakHistory   = 20
-	soakShort     = 5 * time.Second
 )
 
 // TestSoak sends 1,000 claims per second for a long time. Half of them are granted, run and
 // finished. Once the histories are full, the stored data must not grow, nor may the heap,
 // goroutines and file descriptors of any process.
 func TestSoak(t *testing.T) {
-	span, name := *soak, *backend
-	if span == 0 {
-		if testing.Short() {
-			t.Skip("takes some seconds")
-		}
-		span, name = soakShort, "sqlite"
+	for name, sizer := range map[string]func(*testing.T, server) storeSize{"postgres": postgresSize, "redis": redisSize, "sqlite": sqliteSize} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newServer(t, name)
+			runSoak(t, s, sizer(t, s))
+		})
 	}
-	s := newServer(t, name)
-	dir := *profiles
-	if dir == "" {
-		dir = t.TempDir()
-	} else if err := os.MkdirAll(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
+}
+
+func runSoak(t *testing.T, s server, size storeSize) {
+	dir := t.TempDir()
 	cfg := hostConfig{Plugin: s.plugin, Jobs: soakJobs, Slots: hostprog.Series{First: time.Now().Add(2 * time.Second).UnixMilli(), Every: time.Second}, Timing: core.Timing{HistorySize: soakHistory}}
 	f := launch(t, dir, slices.Repeat([]hostConfig{cfg}, soakInstances)...)
 	f.waitFor(t, "the first run to finish", 30*time.Second, func() bool {
-		return f.sum(func(c *counts) int { return c.Recorded }) > 0
+		return f.sum("recorded") > 0
 	})
-	begin := time.Now()
-	before := f.readUsage(t, s)
-	recorded := f.sum(func(c *counts) int { return c.Recorded })
-	var sizes []map[string]int64
-	stopProfile := func() {}
-	for time.Since(begin) < span {
-		time.Sleep(min(5*time.Second, span))
-		sizes = append(sizes, s.size())
-		f.refreshReports(t)
-		if n := f.sum(func(c *counts) int { return c.Events["Lost"] }); n > 0 {
-			t.Fatalf("%d runs were lost", n)
-		}
-		if *profiles != "" && len(sizes) == 6 {
-			stopProfile = profile(t, dir)
-		} else if len(sizes) == 12 {
-			stopProfile()
-			stopProfile = func() {}
+	begin, before := time.Now(), f.sum("recorded")
+	sizes := map[string][]float64{}
+	for time.Since(begin) < *soak {
+		time.Sleep(sampleEvery)
+		for what, n := range size() {
+			sizes[what] = append(sizes[what], float64(n))
 		}
 	}
-	stopProfile()
 	f.refreshReports(t)
-	took := time.Since(begin)
-	w := f.readUsage(t, s).since(before)
-	runs := f.sum(func(c *counts) int { return c.Recorded }) - recorded
-	rate := float64(w.calls["claim"]) / took.Seconds()
-	t.Logf("%s: %v; %d claims, %.0f a second; %d runs", name, took.Round(time.Second), w.calls["claim"], rate, runs)
-	t.Log(w.format(runs))
-	for i, m := range f {
-		t.Logf("instance %d: verdicts %v, failed %v, events %v", i+1, m.last.Counts.Verdicts, m.last.Counts.Failed, m.last.Counts.Events)
-	}
-	f.end(t)
-	if *soak == 0 { // the throughput of a short run on a busy machine is not meaningful
-		if runs == 0 {
-			t.Error("no run ended")
-		}
-		return
-	}
-	if want := soakJobs * took.Seconds(); float64(runs) < 0.9*want {
-		t.Errorf("%d runs in %v of %d jobs each second", runs, took, soakJobs)
-	}
-	for what := range sizes[0] {
-		var v []float64
-		for _, size := range sizes {
-			v = append(v, float64(size[what]))
-		}
+	atLeast(t, "runs per second", float64(f.sum("recorded")-before)/time.Since(begin).Seconds(), 0.9*soakJobs)
+	atMost(t, "lost runs", float64(f.sum("core.Lost")), 0)
+	f.end()
+	for what, v := range sizes {
 		more := 0.0
 		if strings.HasSuffix(what, "-wal") {
 			more = 16 << 20 // SQLite's log keeps the size of the longest stretch without a checkpoint
@@ -120,8 +88,7 @@ func checkNoGrowth(t *testing.T, what string, v []float64, share, more float64) 
 		return
 	}
 	third := len(v) / 3
-	t.Logf("%-36s first third %.0f, second %.0f, last %.0f; from %.0f to %.0f in the last two",
-		what, median(v[:third]), median(v[third:2*third]), median(v[2*third:]), slices.Min(v[third:]), slices.Max(v[third:]))
+	t.Logf("%s: middle third %.0f, last third %.0f", what, median(v[third:2*third]), median(v[2*third:]))
 	if grew(v, share, more) {
 		t.Errorf("%s grew", what)
 	}
@@ -135,14 +102,10 @@ func grew(v []float64, share, more float64) bool {
 	return median(v[2*third:]) > median(v[third:2*third])*(1+share)+more
 }
 
-func median(v []float64) float64 { return slices.Sorted(slices.Values(v))[len(v)/2] }
-
 func readVitals(t *testing.T, file string) (heap, goroutines, fds []float64) {
 	t.Helper()
 	f, err := os.Open(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	defer f.Close()
 	for lines := bufio.NewScanner(f); lines.Scan(); {
 		var v vitals
@@ -177,5 +140,66 @@ func TestGrew(t *testing.T) {
 		if got := grew(c.v, 0.1, 2); got != c.grew {
 			t.Errorf("%s: grew is %v, want %v", c.name, got, c.grew)
 		}
+	}
+}
+
+const sampleEvery = 2 * time.Second
+
+// vitals is a sample of a process's resource use.
+type vitals struct {
+	Heap       uint64 // live bytes after the last garbage collection
+	Goroutines int
+	FDs        int
+}
+
+// watch periodically appends this process's vitals to a JSON lines file in dir.
+func watch(dir, role string) {
+	f, err := os.Create(filepath.Join(dir, fmt.Sprintf("%s-%d.jsonl", role, os.Getpid())))
+	if err != nil {
+		panic(err)
+	}
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	for range time.Tick(sampleEvery) {
+		metrics.Read(live)
+		fds, _ := os.ReadDir("/proc/self/fd")
+		json.NewEncoder(f).Encode(vitals{Heap: live[0].Value.Uint64(), Goroutines: runtime.NumGoroutine(), FDs: len(fds)})
+	}
+}
+
+// A storeSize returns the current size of the stored data, by one or more measures.
+type storeSize func() map[string]int64
+
+func postgresSize(t *testing.T, s server) storeSize {
+	conn := s.connectPostgres(t)
+	return func() map[string]int64 {
+		// With autovacuum alone, the size takes several minutes to settle.
+		_, err := conn.Exec(t.Context(), "VACUUM anarchon.job, anarchon.attempt")
+		check(t, err)
+		var size, attempts int64
+		check(t, conn.QueryRow(t.Context(), "SELECT pg_database_size(current_database()), count(*) FROM anarchon.attempt").Scan(&size, &attempts))
+		return map[string]int64{"bytes": size, "attempts": attempts}
+	}
+}
+
+func redisSize(t *testing.T, s server) storeSize {
+	client := s.connectRedis(t)
+	return func() map[string]int64 {
+		keys, err := client.DBSize(t.Context()).Result()
+		check(t, err)
+		size, err := rig.ParseField(client.Info(t.Context(), "memory").Val(), "used_memory_dataset")
+		check(t, err)
+		return map[string]int64{"bytes": size, "keys": keys}
+	}
+}
+
+func sqliteSize(t *testing.T, s server) storeSize {
+	return func() map[string]int64 {
+		sizes := map[string]int64{}
+		for _, file := range []string{s.url, s.url + "-wal"} {
+			info, err := os.Stat(file)
+			check(t, err)
+			sizes["bytes of "+info.Name()] = info.Size()
+		}
+		return sizes
 	}
 }

@@ -1,0 +1,76 @@
+package rig
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/containers"
+)
+
+// ContainerCPU reads a container's CPU time from cgroup v1 or v2.
+func ContainerCPU(ctx context.Context, c *containers.Container) (time.Duration, error) {
+	used, err := c.Exec(ctx, "sh", "-c", "cat /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || sed -n 's/usage_usec //p' /sys/fs/cgroup/cpu.stat | sed 's/$/000/'")
+	if err != nil {
+		return 0, err
+	}
+	return parseCPU(used)
+}
+
+// ProcessCPU returns the CPU time of a process, rounded down to 10 ms.
+func ProcessCPU(pid int) (time.Duration, error) { return readProc(pid, "stat", parseStat) }
+
+// ProcessMemory returns the proportional set size of a process in bytes.
+func ProcessMemory(pid int) (int64, error) { return readProc(pid, "smaps_rollup", parsePSS) }
+
+// parseCPU parses a number of nanoseconds.
+func parseCPU(used string) (time.Duration, error) {
+	ns, err := strconv.ParseInt(strings.TrimSpace(used), 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("CPU time of the container: %w", err)
+	}
+	return time.Duration(ns), nil
+}
+
+// Tick is the unit of CPU times in /proc (USER_HZ is 100).
+const Tick = 10 * time.Millisecond
+
+// readProc reads and parses a file in the /proc directory of a process.
+func readProc[T any](pid int, file string, parse func(string) (T, error)) (value T, err error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
+	if err != nil {
+		return value, fmt.Errorf("measuring memory and CPU time needs Linux with /proc: %w", err)
+	}
+	return parse(string(text))
+}
+
+func parseStat(stat string) (time.Duration, error) {
+	// The second field, the program's name in parentheses, may hold anything.
+	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
+	if len(fields) < 13 {
+		return 0, fmt.Errorf("%q has %d fields; want 13", stat, len(fields))
+	}
+	user, err1 := strconv.ParseInt(fields[11], 10, 64)
+	system, err2 := strconv.ParseInt(fields[12], 10, 64)
+	return time.Duration(user+system) * Tick, errors.Join(err1, err2)
+}
+
+// parsePSS returns the proportional set size in bytes, which divides each shared page among the
+// processes that map it.
+func parsePSS(maps string) (int64, error) {
+	kB, err := ParseField(maps, "Pss")
+	return kB << 10, err
+}
+
+// ParseField returns the non-zero number in the line "name: number" of text.
+func ParseField(text, name string) (n int64, err error) {
+	_, value, _ := strings.Cut("\n"+text, "\n"+name+":")
+	if _, err := fmt.Sscanf(value, "%d", &n); err != nil || n == 0 {
+		return 0, fmt.Errorf("%q has no non-zero field %s", text, name)
+	}
+	return n, nil
+}

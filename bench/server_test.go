@@ -1,0 +1,66 @@
+package bench
+
+import (
+	"context"
+	"path/filepath"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/anarchon-go/anarchon/bench/internal/rig"
+	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// server is a store under measurement.
+type server struct {
+	url       string // for SQLite, the path of the file
+	plugin    pluginConfig
+	container *containers.Container // nil for SQLite
+}
+
+// newServer starts one of rig.Servers or "sqlite", and removes it when the test ends.
+func newServer(t *testing.T, name string) server {
+	t.Helper()
+	if name == "sqlite" {
+		file := filepath.Join(t.TempDir(), "jobs.db")
+		return server{url: file, plugin: pluginConfig{Name: name, Config: map[string]any{"path": file}}}
+	}
+	c := containertest.Start(t, rig.Servers[name])
+	url := rig.URL(name, c.Addr())
+	if name == "mariadb" {
+		name = "mysql"
+	}
+	return server{url, pluginConfig{Name: name, Config: map[string]any{"url": url}}, c}
+}
+
+func (s server) openPlugin(t *testing.T) *storekit.Client {
+	return s.open(t, storekit.Plugin{Name: s.plugin.Name})
+}
+
+func (s server) openInProcess(t *testing.T) *storekit.Client {
+	return s.open(t, storekit.Plugin{InProcess: backends[s.plugin.Name]})
+}
+
+func (s server) open(t *testing.T, p storekit.Plugin) *storekit.Client {
+	p.Config, p.Logger = s.plugin.Config, quiet
+	client, err := storekit.Open(t.Context(), p)
+	check(t, err)
+	t.Cleanup(func() { client.Close() })
+	return client
+}
+
+func (s server) connectRedis(t *testing.T) *redis.Client {
+	client := redis.NewClient(&redis.Options{Addr: s.container.Addr(), PoolSize: driverConnections})
+	t.Cleanup(func() { client.Close() })
+	return client
+}
+
+func (s server) connectPostgres(t *testing.T) *pgx.Conn {
+	conn, err := pgx.Connect(t.Context(), s.url)
+	check(t, err)
+	t.Cleanup(func() { conn.Close(context.Background()) })
+	return conn
+}
