@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
 // runJob claims, renews and finishes a run of a new job.
@@ -50,11 +51,17 @@ func (p Pool) mustRunJobs(t *testing.T, n int) {
 		all.Go(func() { errs[i] = runJob(t.Context(), p.Backend) })
 	}
 	all.Wait()
-	if err := errors.Join(errs...); err != nil {
-		if p.EndIfStalled != nil {
-			p.EndIfStalled(t, err)
+	var worst error // a timeout must not hide another error
+	for _, err := range errs {
+		if err != nil && (worst == nil || transient.Timeout(worst)) {
+			worst = err
 		}
-		testerr.Fatal(t, err)
+	}
+	if worst != nil {
+		if p.EndIfStalled != nil {
+			p.EndIfStalled(t, worst)
+		}
+		testerr.Fatal(t, worst)
 	}
 }
 
@@ -150,8 +157,10 @@ func RenewsWhilePoolIsExhausted(t *testing.T, b store.Store, exhaust Exhaust, is
 	if a, err := b.Heartbeat(ctx, heartbeatOf(q, won)); err != nil || !a.Renewed {
 		t.Errorf("the first heartbeat = %+v, %v; want the lease renewed", a, err)
 	}
-	if a, err := b.Finish(ctx, finishOf(q, won, store.OutcomeSuccess)); err != nil || !a.Recorded {
-		t.Errorf("finish = %+v, %v; want it recorded", a, err)
+	if a, err := b.Finish(ctx, finishOf(q, won, store.OutcomeSuccess)); err != nil {
+		testerr.Error(t, err)
+	} else if !a.Recorded {
+		t.Errorf("finish = %+v; want it recorded", a)
 	}
 	release()
 	await.Until(t, "the connection is returned after the finish", isIdle)

@@ -22,6 +22,31 @@ func putOf(keys ...string) (q store.PutControlRequest) {
 	return q
 }
 
+// TestConcurrentControlWrites checks that each record of a full batch has exactly one winner.
+func TestConcurrentControlWrites(t *testing.T) {
+	o := withLease(options(t))
+	var keys []string
+	for i := range store.MaxControlRecords {
+		keys = append(keys, fmt.Sprint("job/Report.", i))
+	}
+	answers := make(chan []bool)
+	for _, b := range []storekit.Backend{openAny(t, o), openAny(t, o)} {
+		go func() {
+			a, err := store.PutControl(t.Context(), b, putOf(keys...))
+			if err != nil {
+				testerr.Error(t, err)
+			}
+			answers <- a.Written
+		}()
+	}
+	first, second := <-answers, <-answers
+	for i := range min(len(first), len(second)) {
+		if first[i] == second[i] {
+			t.Errorf("%s: written is %v for both writers", keys[i], first[i])
+		}
+	}
+}
+
 func TestControlPermissions(t *testing.T) {
 	user := func(name string, subjects ...string) string {
 		return fmt.Sprintf(`{user: %s, password: p, permissions: {publish: ["%s"], subscribe: "_INBOX.>"}}`, name, strings.Join(slices.Concat(subjects, leaseReadSubjects), `", "`))

@@ -1,6 +1,7 @@
 package sqlitestore
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -87,6 +88,15 @@ func TestUnfinishedByName(t *testing.T) {
 		t.Errorf("another namespace: %+v, %v", u, err)
 	}
 	mustClaim(t, other, claimOf("j0", now), store.VerdictWon)
+}
+
+// TestBadPage checks that an invalid page token is rejected.
+func TestBadPage(t *testing.T) {
+	var invalid *store.InvalidError
+	_, err := open(t, testSettings(t)).History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1, Page: "1.1; DROP TABLE anarchon_job"})
+	if !errors.As(err, &invalid) || invalid.Field != "page" {
+		t.Errorf("got %v", err)
+	}
 }
 
 // TestRecallBesideLock checks that reads do not wait for a write transaction.
