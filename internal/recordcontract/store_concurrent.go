@@ -73,10 +73,11 @@ func (t storeTester) testClockAfterLocks() {
 	var found []Record
 	var now, beforeRelease int64
 	t.whileLocked(func(release func()) {
+		// Read the clock first, because the two steps may occupy all of the backend's connections.
+		beforeRelease = t.now() + 2*clockWait.Milliseconds()
 		t.run(func() { found, now = t.readInStep(lock, read) }, func() {
 			defer release()
-			time.Sleep(clockWait)
-			beforeRelease = t.now()
+			time.Sleep(3 * clockWait)
 		})
 	})
 	// A step that saw the write read its records after the release.
