@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
 // These tests verify that a store passes if it differs from the model only in ways that the
@@ -86,6 +87,39 @@ func TestOpenSlotMayBeIgnored(t *testing.T) {
 	wantPass(t, c, store.KindLease, func(m *subject.Memory) {
 		m.Front = func(s store.Store) store.Store { return ignoresOpenSlot{s} }
 	})
+}
+
+// A store may evaluate each job of a prune in a step of its own, so the response's Now can lie on
+// the other side of the end of a pause.
+func TestPauseMayEndDuringPrune(t *testing.T) {
+	kitTest(t)
+	const gap = 100 * time.Millisecond // longer than the explorer's short pauses
+	c, _ := checks.Get("explore/rules")
+	for name, shift := range map[string]time.Duration{"clock read first": -gap, "clock read last": gap} {
+		pruneSlowly := func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
+			if _, ok := request.(store.PruneRequest); !ok {
+				return do(ctx)
+			}
+			time.Sleep(max(0, -shift))
+			response, err := do(ctx)
+			time.Sleep(max(0, shift))
+			answer := response.(store.PruneAnswer)
+			if err == nil {
+				answer.Now += shift.Milliseconds()
+			}
+			return answer, err
+		}
+		for seed := range uint64(4) {
+			res := runCheck(t, seed, c, func() kit.Subject {
+				m := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*subject.Memory)
+				m.Front = func(s store.Store) store.Store { return &wrap.Store{To: s, By: pruneSlowly} }
+				return m
+			})
+			if res.Outcome != kit.Pass {
+				t.Errorf("%s, seed %d: %s", name, seed, res.Text())
+			}
+		}
+	}
 }
 
 // renewOnTamper simulates stores in which any write to a record, including tampering, restarts its

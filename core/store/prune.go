@@ -51,7 +51,7 @@ type PruneJob struct {
 // PruneAnswer reports the outcome for each job. The deletions are durable.
 type PruneAnswer struct {
 	Kept []KeepReason // in request order; 0 if the job was deleted or the store did not know it
-	Now  int64        // as in [ClaimAnswer]
+	Now  int64        // the store's clock at some time during the call
 }
 
 // KeepReason is why a store did not delete a job. If several apply, the store reports the first.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/anarchon-go/anarchon/conformance/internal/allowed"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -127,11 +128,19 @@ func (e *explorer) prune(q store.PruneRequest) {
 		e.wantRejected("R-PRUNE-6", jobs[0].name, err, "Before is in the store's future")
 		return
 	}
+	called := time.Now()
 	got := c.Prune(q)
+	took := time.Since(called).Milliseconds() + allowed.Tolerance
 	e.record(got.Now, describe(q), fmt.Sprintf("Kept: %q, Now: %d", got.Kept, got.Now), append(namesOf(jobs), e.prefix)...)
 	for i, j := range jobs {
 		record := q.Jobs[i].Record
-		want := j.leases().keepReason(got.Now, q.Before)
+		// The store may evaluate each job at any time during the call, so a pause that ends meanwhile
+		// allows both results.
+		evaluatedAt := got.Now + took
+		if got.Kept[i] == store.KeepPaused {
+			evaluatedAt = got.Now - took
+		}
+		want := j.leases().keepReason(evaluatedAt, q.Before)
 		if stored, exists := e.records[record.Key]; want == 0 && exists && stored != record {
 			want = store.KeepRecordChanged
 		}
