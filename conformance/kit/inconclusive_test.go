@@ -2,6 +2,7 @@ package kit_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -56,6 +57,9 @@ func TestOnlyTransientErrorsAreInconclusive(t *testing.T) {
 	for err, inconclusive := range map[error]bool{
 		store.ErrUnavailable: true, context.DeadlineExceeded: true,
 		store.ErrInvalid: false, store.ErrUnknown: false, nil: false,
+		fmt.Errorf("%w: the cluster has no leader", store.ErrUnknown): true,
+		fmt.Errorf("%w: stream is offline", store.ErrUnknown):         true,
+		fmt.Errorf("%w: no such column", store.ErrUnknown):            false,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			res := runCheck(t, &fake{claim: func(context.Context, store.Store, store.ClaimRequest) (store.ClaimAnswer, error) {

@@ -182,7 +182,7 @@ func TestRefusedClaims(t *testing.T) {
 		{"10071, and the stream is gone", refusalOf(10071, taken), always(refusalOf(10059, "stream not found")), store.ClaimAnswer{}, store.ErrUnknown, "stream not found"},
 		{"10164, another's at last", refusalOf(10164, constant), after(3, others), lost, nil, ""},
 		{"10164, our own at last", refusalOf(10164, constant), after(3, own), won, nil, ""},
-		{"10164, never seen", refusalOf(10164, constant), noMessage, store.ClaimAnswer{}, store.ErrUnknown, "same claim id"},
+		{"10164, never seen", refusalOf(10164, constant), noMessage, store.ClaimAnswer{}, store.ErrUnknown, "timed out while a claim of this slot was being stored, so its winner is not known yet; retry with the same claim id"},
 		{"10158, another's at last", refusalOf(10158, inProcess), after(1, others), lost, nil, ""},
 		{"10158, our own at last", refusalOf(10158, inProcess), after(1, own), won, nil, ""},
 		{"10158, never seen", refusalOf(10158, inProcess), noMessage, store.ClaimAnswer{}, store.ErrUnknown, "10158"},
