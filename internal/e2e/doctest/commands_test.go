@@ -40,16 +40,17 @@ func TestCommandsExist(t *testing.T) {
 
 // TestStoreSetupHasAnEffect checks that no page advises "anarchon store setup" as if it changed the
 // store. Without -run it only prints SQL and succeeds, so running the command would not show the error.
+// With -run it needs -store, because it may otherwise connect to the driver's default server.
 func TestStoreSetupHasAnEffect(t *testing.T) {
 	mention := regexp.MustCompile("(?m)`anarchon store setup[^`]*`( prints)?|^ *anarchon store setup.*")
-	effect := regexp.MustCompile(` -run\b| \| | prints$`)
+	effect := regexp.MustCompile(` -run .*-store | \| | prints$`)
 	for name := range documents(t) {
 		if name == "docs/reference/command-line.md" { // it describes the command itself
 			continue
 		}
 		for _, command := range mention.FindAllString(readPage(t, name), -1) {
 			if !effect.MatchString(command) {
-				t.Errorf("%s: %s only prints SQL; add -run, pipe it to a client, or say that it prints", name, command)
+				t.Errorf("%s: %s does not set up the reader's store; add -run -store URL, pipe it to a client, or say that it prints", name, command)
 			}
 		}
 	}
