@@ -9,7 +9,7 @@ import (
 )
 
 // everyOtherFriday returns a job that calls pay at 09:00 on the Friday of first, and every two
-// weeks from then on. first is 09:00 in the job's time zone.
+// weeks from then on. first is 09:00 in the job's time zone, as time.LoadLocation returns it.
 func everyOtherFriday(first time.Time, pay core.Handler) core.Job {
 	const week = 7 * 24 * time.Hour
 	return core.Job{
