@@ -1,11 +1,13 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -59,12 +61,25 @@ func TestDemoStopsOnInterrupt(t *testing.T) {
 	}
 }
 
+// anarchonWithPlugin is like anarchon, but has let the command build its SQLite plugin. With an empty
+// build cache that takes minutes, which must not count against a demo's deadline.
+var anarchonWithPlugin = sync.OnceValues(func() (string, error) {
+	binary, err := anarchon()
+	if err != nil {
+		return "", err
+	}
+	if out, err := exec.Command(binary, "plugin", "info", "sqlite").CombinedOutput(); err != nil {
+		return "", fmt.Errorf("anarchon plugin info sqlite: %w\n%s", err, out)
+	}
+	return binary, nil
+})
+
 // runDemoUntil runs the demo as a process, interrupts it as soon as enough returns true, and returns
 // its output.
 func runDemoUntil(t *testing.T, enough func(seen string) bool) string {
 	t.Helper()
 	t.Parallel()
-	binary, err := anarchon()
+	binary, err := anarchonWithPlugin()
 	if err != nil {
 		t.Fatal(err)
 	}
