@@ -78,7 +78,7 @@ func (o *invocation) prune(ctx context.Context, patterns []string, olderThan tim
 		outcome.print(o.cmd.OutOrStdout(), "Deleted", "Kept")
 	}
 	if errors.Is(err, store.ErrUnsupported) {
-		return fmt.Errorf("%w; update the plugin, and apply the output of anarchon store setup", err)
+		return fmt.Errorf("%w; update the plugin and the store's schema", err)
 	}
 	return err
 }

@@ -64,7 +64,8 @@ func storeSetupCommand() *cobra.Command {
 mysql, prints a script for the mysql or mariadb client that creates the plugin's table.
 With -run it connects using -store or -config and executes the script. With -role it also
 grants that role or user the privileges that a service needs, none of which allow
-schema changes. Without -role it lists those privileges.
+schema changes. Without -role it lists those privileges. If you name the plugin,
+$ANARCHON_STORE is ignored.
 
 The other plugins create what they need when they first start.`,
 		Example: `  anarchon store setup postgres -role billing | psql -v ON_ERROR_STOP=1 "$OWNER_URL"
