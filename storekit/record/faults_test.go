@@ -153,7 +153,8 @@ func (c faultCase) run(base *world, contended bool, at trip, f fault) *faultRun 
 }
 
 // Each round trip of each call fails in turn. The call must report the cause in the right class, and
-// repeating the call must have the same effect as if nothing had failed.
+// repeating the call must have the same effect as if nothing had failed. -short omits the contended
+// calls, which use the same goroutines.
 func TestEveryRoundTripMayFail(t *testing.T) {
 	onEveryKind(t, func(t *testing.T, w *world) {
 		for _, c := range newFaultCases(w) {
@@ -162,7 +163,7 @@ func TestEveryRoundTripMayFail(t *testing.T) {
 				c.prepare(base)
 			}
 			for _, contended := range []bool{false, true} {
-				if !contended || w.kind != kindSteps {
+				if !contended || w.kind != kindSteps && !testing.Short() {
 					c.failEachTrip(t, base, contended)
 				}
 			}

@@ -15,6 +15,9 @@ import (
 
 // The reads and writes of a call do not grow with the history.
 func TestCostsWithHistory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: fills the longest history, one call at a time")
+	}
 	m := newMemory(noon)
 	b := open(t, m, "n")
 	type cost struct{ reads, writes, bytes int }

@@ -52,11 +52,20 @@ func (s Suite) run(t *testing.T, p Params, done func(*Walk)) {
 	}
 }
 
+// shortSeeds limits the walks under -short, and so under the race detector, which makes a walk about
+// ten times slower. CI also runs all walks without the race detector.
+const shortSeeds = 6
+
 // Compare runs the walks against the correct model and fails the test at the first
 // difference. A walk proves nothing about a kind of answer that it never receives, so
 // each of the required kinds of [Counts] must occur once per walk on average.
+//
+// With -short, it runs at most shortSeeds walks.
 func Compare(t *testing.T, s Suite, required []string) {
 	t.Helper()
+	if testing.Short() {
+		s.Seeds = min(s.Seeds, shortSeeds)
+	}
 	total, walks := Counts{}, 0
 	for seed := range uint64(s.Seeds) {
 		s.run(t, Params{Seed: seed}, func(w *Walk) {

@@ -12,9 +12,6 @@ import (
 // TestAgainstModel compares the backend with the model on random requests.
 func TestAgainstModel(t *testing.T) {
 	suite := modelwalk.Suite{Seeds: 24, Steps: 300, New: newWalk}
-	if testing.Short() {
-		suite.Seeds = 6
-	}
 	modelwalk.Compare(t, suite, modelwalk.LeaseAnswers(modelwalk.ControlAnswers()...))
 }
 
