@@ -12,9 +12,6 @@ import (
 // TestAgainstModel compares the backend with the model on random requests.
 func TestAgainstModel(t *testing.T) {
 	suite := modelwalk.Suite{Seeds: 12, Steps: 150, New: newWalk}
-	if testing.Short() {
-		suite.Seeds = 3
-	}
 	modelwalk.Compare(t, suite, []string{
 		"won", "won again", "finished running", "finished success", "finished failed", "finished interrupted", "finished status(0)",
 		"invalid page", "recorded true", "recorded false", "next page", "full history", "jobs",

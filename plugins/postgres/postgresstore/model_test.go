@@ -16,9 +16,6 @@ import (
 // TestAgainstModel compares the backend with the model on random requests.
 func TestAgainstModel(t *testing.T) {
 	suite := modelwalk.Suite{Seeds: 16, Steps: 300, New: newWalk}
-	if testing.Short() {
-		suite.Seeds = 4
-	}
 	shared.URL(t) // Skip the test if there is no server.
 	modelwalk.Compare(t, suite, modelwalk.LeaseAnswers(append(modelwalk.ControlAnswers(), newestBelowHighest)...))
 }

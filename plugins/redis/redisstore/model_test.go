@@ -29,15 +29,11 @@ var takenAnswers = []string{"won", "finished", "late", "early", "recorded true",
 
 // TestAgainstModel compares the backend with the model on random requests.
 func TestAgainstModel(t *testing.T) {
-	seeds := 24
-	if testing.Short() {
-		seeds = 6
-	}
 	for n, v := range walkVariants {
 		t.Run(fmt.Sprint(v.strategy, n), func(t *testing.T) {
 			requireStrategy(t, v.strategy)
 			t.Parallel()
-			modelwalk.Compare(t, modelwalk.Suite{Seeds: seeds, Steps: 300, New: v.newWalk}, v.answers)
+			modelwalk.Compare(t, modelwalk.Suite{Seeds: 24, Steps: 300, New: v.newWalk}, v.answers)
 		})
 	}
 }
