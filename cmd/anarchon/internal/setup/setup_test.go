@@ -57,7 +57,7 @@ func TestStoreSetupBadInput(t *testing.T) {
 		args []string
 		want string
 	}{
-		"no plugin":      {nil, "-store URL"},
+		"no plugin":      {nil, "name one plugin, give its path, or give -store URL"},
 		"another plugin": {[]string{"redis"}, "redis has nothing to set up"},
 		"no such plugin": {[]string{"postgress"}, `does not support plugin "postgress"`},
 		"both":           {[]string{"postgres", "-run", "-print"}, "exclude each other"},
