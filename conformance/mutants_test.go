@@ -19,6 +19,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 // These tests run checks in synctest bubbles, so a lease expires as soon as all goroutines wait for
@@ -47,10 +48,14 @@ func runCheck(t *testing.T, seed uint64, c kit.Check, open func() kit.Subject) (
 	return res
 }
 
-// seedCount returns how many seeds a test uses: all of them, or one under -short.
+// seedCount returns how many seeds a test uses: one under -short, a fifth before a merge, and
+// otherwise all of them.
 func seedCount(all int) uint64 {
-	if testing.Short() {
+	switch {
+	case testing.Short():
 		return uint64(min(all, 1))
+	case tier.IsMerge():
+		return uint64(all+4) / 5
 	}
 	return uint64(all)
 }
@@ -150,7 +155,7 @@ var lags = map[string]func() time.Duration{
 	},
 }
 
-// Correct stores pass every check with twenty seeds each, under every latency profile. Under
+// Correct stores pass every check with up to five seeds for each latency profile. Under
 // -short, one store of each kind runs one seed with stalls.
 func TestCorrectStoresPass(t *testing.T) {
 	kitTest(t)

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 var (
@@ -41,6 +43,7 @@ func TestMutants(t *testing.T) {
 	if testing.Short() || raceDetector || *mutantOn >= 0 {
 		t.Skip("rebuilds the package and runs it for each mutant")
 	}
+	tier.Nightly(t, "tests the tests, not the scheduler")
 	binary := buildMutants(t)
 	results := make([]*caught, len(mutants))
 	var wg sync.WaitGroup

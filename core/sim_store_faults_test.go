@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 // undetectableFaults lists the store faults that the simulation cannot detect, with the reason. The
@@ -50,6 +51,7 @@ func TestSimulationStoreFaults(t *testing.T) {
 	if testing.Short() || raceDetector {
 		t.Skip("simulates days for each fault")
 	}
+	tier.Nightly(t, "tests the simulation, not the scheduler")
 	var faults []model.Fault
 	for _, f := range model.Faults(store.KindLease) {
 		if undetectableFaults[f] == "" {

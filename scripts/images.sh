@@ -32,7 +32,8 @@ probe_registry() {
 }
 
 # base SUITE pulls a minimal Debian image, or bootstraps one if no registry is reachable. It
-# accepts expired Release files, because the mirror may be a snapshot.
+# accepts expired Release files, because the mirror may be a snapshot. Like Debian's own images, it
+# keeps no translations and no cache of apt, which would add over 100 MB to every image.
 base() {
   local suite=$1 tar
   have "anarchon/debian:$suite" && return
@@ -45,7 +46,8 @@ base() {
   echo "images: Debian $suite"
   tar=$(mktemp --suffix=.tar)
   if ! mmdebstrap --quiet --variant=minbase --aptopt='Acquire::Check-Valid-Until "false"' \
-    --include=ca-certificates "$suite" "$tar" 2>"$tar.log"; then
+    --aptopt='Acquire::Languages "none"' --aptopt='Dir::Cache::srcpkgcache ""' \
+    --dpkgopt=force-unsafe-io --include=ca-certificates "$suite" "$tar" 2>"$tar.log"; then
     cat "$tar.log" >&2
     fail "cannot create the base image for Debian $suite"
   fi

@@ -15,7 +15,7 @@ func TestBuildLinksWhatChanged(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir, "go.mod", "module m\n")
 	write(t, dir, "watch", "#!/bin/sh\ncase \"$1 $2\" in */link\\ -o) echo >>"+dir+"/links;; esac\nexec \"$@\"\n")
-	t.Setenv("GOFLAGS", "-toolexec="+filepath.Join(dir, "watch"))
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -toolexec="+filepath.Join(dir, "watch"))
 	for _, word := range []string{"one", "one", "two"} {
 		write(t, dir, "main.go", "package main\nfunc main() { print(`"+word+"`) }\n")
 		binary, err := Build(t.Context(), dir, t.TempDir())

@@ -62,7 +62,7 @@ variants:
     damage: true
     clear: true
     faults: {space: InnoDB ends the server when its disk is full}
-  mariadb-10:
+  mariadb-10: # tier: nightly
     kind: lease
     config: {url: "mysql://root:conformance@${mariadb-10}/jobs"}
     fresh: {table: "${fresh}"}
@@ -78,7 +78,7 @@ variants:
     damage: true
     clear: true
     faults: {space: InnoDB ends the server when its disk is full}
-  mysql-8:
+  mysql-8: # tier: nightly
     kind: lease
     config: {url: "mysql://root:conformance@${mysql-8}/jobs"}
     fresh: {table: "${fresh}"}
@@ -86,7 +86,7 @@ variants:
     damage: true
     clear: true
     faults: {space: InnoDB ends the server when its disk is full}
-  skewed:
+  skewed: # tier: nightly except clock pause/clock-back
     kind: lease
     config: {url: "mysql://root:conformance@${skewed}/jobs"}
     fresh: {table: "${fresh}"}

@@ -101,7 +101,7 @@ variants:
       strategy: lease
     tamper: [./tamper/lease, tamper]
     damage: true
-  lease-cluster:
+  lease-cluster: # tier: nightly
     kind: lease
     config:
       url: nats://${cluster}
@@ -109,14 +109,14 @@ variants:
       replicas: 3
     tamper: [./tamper/lease, tamper]
     damage: true
-  lease-older:
+  lease-older: # tier: nightly
     kind: lease
     config:
       url: nats://${nats-older}
       strategy: lease
     tamper: [./tamper/lease, tamper]
     damage: true
-  memory:
+  memory: # tier: nightly
     kind: claim-only
     config:
       url: nats://${nats}
@@ -126,14 +126,14 @@ variants:
     damage: true
     faults:
       crash: in-memory streams are lost when the server stops; the plugin warns about this, and TestMemoryIsLost in natsstore covers it
-  nats-older:
+  nats-older: # tier: nightly
     kind: claim-only
     config:
       url: nats://${nats-older}
     tamper: [./tamper]
     clear: true
     damage: true
-  cluster:
+  cluster: # tier: nightly
     kind: claim-only
     config:
       url: nats://${cluster}

@@ -100,21 +100,21 @@ variants:
     fresh: {schema: "${fresh}"}
     tamper: [./tamper]
     clear: true
-  postgres-15:
+  postgres-15: # tier: nightly
     kind: lease
     config:
       url: postgres://postgres:conformance@${postgres-15}/postgres
     fresh: {schema: "${fresh}"}
     tamper: [./tamper]
     clear: true
-  postgres-14:
+  postgres-14: # tier: nightly
     kind: lease
     config:
       url: postgres://postgres:conformance@${postgres-14}/postgres
     fresh: {schema: "${fresh}"}
     tamper: [./tamper]
     clear: true
-  pgbouncer:
+  pgbouncer: # tier: nightly
     kind: lease
     config:
       url: postgres://postgres:conformance@${pgbouncer}/postgres
@@ -123,7 +123,7 @@ variants:
     clear: true
     faults:
       space: PgBouncer stores no data; variant default fills the server behind it
-  pgbouncer-15:
+  pgbouncer-15: # tier: nightly
     kind: lease
     config:
       url: postgres://postgres:conformance@${pgbouncer-15}/postgres
@@ -132,14 +132,14 @@ variants:
     clear: true
     faults:
       space: PgBouncer stores no data; variant postgres-15 fills the server behind it
-  skewed:
+  skewed: # tier: nightly except clock pause/clock-back
     kind: lease
     config:
       url: postgres://postgres:conformance@${skewed}/postgres
     fresh: {schema: "${fresh}"}
     tamper: [./tamper]
     clear: true
-  strict:
+  strict: # tier: nightly
     kind: lease
     config:
       url: postgres://postgres:conformance@${strict}/postgres

@@ -100,45 +100,45 @@ variants:
     clear: true
     damage: true
 
-  redis-7:
+  redis-7: # tier: nightly
     kind: lease
     config: {url: "redis://${redis-7}", strategy: lease}
     tamper: [./tamper]
     clear: true
     damage: true
-  redis-7-stream-id:
+  redis-7-stream-id: # tier: nightly
     kind: claim-only
     config: {url: "redis://${redis-7}", strategy: stream-id}
     tamper: [./tamper]
     clear: true
     damage: true
-  redis-7-script:
+  redis-7-script: # tier: nightly
     kind: claim-only
     config: {url: "redis://${redis-7}", strategy: script}
     tamper: [./tamper]
     clear: true
     damage: true
 
-  valkey:
+  valkey: # tier: nightly
     kind: lease
     config: {url: "redis://${valkey}", strategy: lease}
     tamper: [./tamper]
     clear: true
     damage: true
-  valkey-stream-id:
+  valkey-stream-id: # tier: nightly
     kind: claim-only
     config: {url: "redis://${valkey}", strategy: stream-id}
     tamper: [./tamper]
     clear: true
     damage: true
-  valkey-script:
+  valkey-script: # tier: nightly
     kind: claim-only
     config: {url: "redis://${valkey}", strategy: script}
     tamper: [./tamper]
     clear: true
     damage: true
 
-  cluster:
+  cluster: # tier: nightly
     kind: lease
     config: {addrs: "${cluster}", cluster: true, strategy: lease}
     tamper: [./tamper]
@@ -146,7 +146,7 @@ variants:
     damage: true
     faults:
       link: the nodes announce their own addresses, so clients bypass any proxy
-  sentinel:
+  sentinel: # tier: nightly
     kind: lease
     config: {addrs: "${sentinel}", sentinelMaster: main, waitReplicas: 1, strategy: lease}
     tamper: [./tamper]

@@ -101,6 +101,7 @@ func (m *cellMemory) Keys(_ context.Context, prefix string) (keys []string, err 
 // A grant takes three round trips and a refusal two, and the size of a write does not grow with the
 // history.
 func TestCellCosts(t *testing.T) {
+	leaveRaceToNightly(t)
 	m := newCells(noon)
 	b := open(t, Steps(m), "n")
 	maxCellSize, costlyGrants := 0, 0

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 // faultCase is a call whose round trips fail one at a time.
@@ -156,6 +157,7 @@ func (c faultCase) run(base *world, contended bool, at trip, f fault) *faultRun 
 // repeating the call must have the same effect as if nothing had failed. -short omits the contended
 // calls, which use the same goroutines.
 func TestEveryRoundTripMayFail(t *testing.T) {
+	leaveRaceToNightly(t)
 	onEveryKind(t, func(t *testing.T, w *world) {
 		for _, c := range newFaultCases(w) {
 			base := w.clone()
@@ -206,5 +208,14 @@ func (c faultCase) failEachTrip(t *testing.T, base *world, contended bool) {
 				fail("the repeated call returned %v and left\n%s\nwant\n%s", err, got.observe(), after)
 			}
 		}
+	}
+}
+
+// leaveRaceToNightly keeps a test that enumerates many cases out of the race detector's run before a
+// merge, which is the only run of make check with -short.
+func leaveRaceToNightly(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		tier.Nightly(t, "repeats many cases under the race detector")
 	}
 }

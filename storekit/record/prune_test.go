@@ -221,6 +221,7 @@ func TestPruneKeepsOnlyTheDamagedJob(t *testing.T) {
 
 // The connection is lost at every round trip in turn, before and after the store applied it.
 func TestInterruptedPruneCanBeRepeated(t *testing.T) {
+	leaveRaceToNightly(t)
 	forBothKinds(t, func(t *testing.T, kind string, long int) {
 		for cut := 1; ; cut++ { // odd: the response to a round trip is lost; even: the next one is not sent
 			f := newPruneFixture(t, kind)
@@ -256,6 +257,7 @@ func TestInterruptedPruneCanBeRepeated(t *testing.T) {
 
 // Another instance writes before every round trip in turn. Its write must survive.
 func TestPruneBesideOtherWriters(t *testing.T) {
+	leaveRaceToNightly(t)
 	writers := map[string]func(f *pruneFixture) (survived func() bool){
 		"claim": func(f *pruneFixture) func() bool {
 			q := newClaim("j", pruneBefore)

@@ -1,5 +1,6 @@
 # official: mariadb:10.5
 # base: bullseye
+# tier: nightly
 # like: mariadb-11.8
 ARG BASE
 FROM ${BASE}

@@ -1,6 +1,7 @@
 # official: nats:2.10-alpine
 # The suite runs commands in the container, and only the alpine variant has a shell.
 # base: trixie
+# tier: nightly
 ARG BASE
 FROM ${BASE}
 RUN apt-get update -qq \

@@ -1,5 +1,6 @@
 # official: postgres:15
 # base: bookworm
+# tier: nightly
 # like: postgres-18
 ARG BASE
 FROM ${BASE}

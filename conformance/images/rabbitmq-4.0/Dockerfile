@@ -1,5 +1,6 @@
 # official: rabbitmq:4.0
 # base: trixie
+# tier: nightly
 ARG BASE
 FROM ${BASE}
 RUN apt-get update -qq \

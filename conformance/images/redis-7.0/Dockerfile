@@ -1,5 +1,6 @@
 # official: redis:7.0
 # base: bookworm
+# tier: nightly
 ARG BASE
 FROM ${BASE}
 RUN apt-get update -qq \

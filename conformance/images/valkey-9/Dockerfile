@@ -1,5 +1,6 @@
 # official: valkey/valkey:9
 # base: sid
+# tier: nightly
 ARG BASE
 FROM ${BASE}
 RUN apt-get update -qq \

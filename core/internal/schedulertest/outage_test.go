@@ -342,7 +342,7 @@ func (l batchLink) Batches() store.Batches {
 func TestCatchUpCostsAtMostThreeOrdinarySlots(t *testing.T) {
 	const instances, interval, period = 10, 10 * time.Minute, 15 * time.Second
 	jobs := 1000
-	if raceDetector {
+	if isReduced() {
 		jobs = 200
 	}
 	inControlWorld(t, func(t *testing.T, w *world) {

@@ -90,7 +90,7 @@ func TestSurvivingDefinitionReturns(t *testing.T) {
 // TestCanaryCostsLittle runs two versions for an hour, and then only the first. They differ in
 // one setting of one of 1,000 jobs, which an instance reads in 4 batches.
 func TestCanaryCostsLittle(t *testing.T) {
-	skipStatisticsUnderRace(t)
+	skipStatisticsIfReduced(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		st, jobs := &redefinitionStore{Store: w.st}, namedJobs(1000)

@@ -200,7 +200,7 @@ func TestScreeningNeedsJitter(t *testing.T) {
 // TestScreeningKeepsWinnersEven uses five instances, because with that number some instances read
 // while others do not.
 func TestScreeningKeepsWinnersEven(t *testing.T) {
-	skipStatisticsUnderRace(t)
+	skipStatisticsIfReduced(t)
 	synctest.Test(t, func(t *testing.T) {
 		const n, minutes = 5, 60
 		f := startScreenFleet(t, n, core.Timing{}, 0, noLag)

@@ -45,7 +45,7 @@ func wins(t *testing.T, ahead [3]time.Duration) (n [3]int) {
 // TestWinnerIsNearlyRandom runs a chi-square test over three instances with equal clocks. With
 // random winners, the statistic exceeds 27.6 once in a million runs (2 degrees of freedom).
 func TestWinnerIsNearlyRandom(t *testing.T) {
-	skipStatisticsUnderRace(t)
+	skipStatisticsIfReduced(t)
 	n, chi := wins(t, [3]time.Duration{}), 0.0
 	for _, won := range n {
 		chi += float64((won-1000)*(won-1000)) / 1000
@@ -61,7 +61,7 @@ func TestWinnerIsNearlyRandom(t *testing.T) {
 // integral, over its own delay, of the probability that both others draw a later one). Six standard
 // deviations are 5.4%.
 func TestClockAheadWinsMoreOften(t *testing.T) {
-	skipStatisticsUnderRace(t)
+	skipStatisticsIfReduced(t)
 	n := wins(t, [3]time.Duration{500 * time.Millisecond, 0, 0})
 	t.Logf("wins %v", n)
 	if share := float64(n[0]) / 3000; share < 0.524 || share > 0.632 {

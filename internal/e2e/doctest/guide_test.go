@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -37,7 +38,9 @@ func TestGuideCanBeFollowed(t *testing.T) {
 	}
 	cmd := exec.CommandContext(t.Context(), "bash", "-c", script)
 	cmd.Dir = t.TempDir()
-	cmd.Env = append(os.Environ(), "ANARCHON="+repoRoot, "GOWORK=off", "GOFLAGS=")
+	// A reader has no GOFLAGS. Keep only the compiler's flags, because the build cache depends on them.
+	compilerFlags := regexp.MustCompile(`-gcflags=\S+`).FindString(os.Getenv("GOFLAGS"))
+	cmd.Env = append(os.Environ(), "ANARCHON="+repoRoot, "GOWORK=off", "GOFLAGS="+compilerFlags)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

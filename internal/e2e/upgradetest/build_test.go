@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -21,6 +22,9 @@ var compiling sync.Mutex
 // the program's path. All programs of a version share a directory, as in an installation.
 func (v *version) build(t *testing.T, name, target string, goCommand ...string) string {
 	t.Helper()
+	if v.isOlder() && tier.IsMerge() {
+		t.Fatalf("the test builds %s of the older release %s before a merge; call leaveOlderToNightly first", target, v.name)
+	}
 	dir, program := v.dir(t), filepath.Join(temp, v.name, name)
 	once, _ := v.builds.LoadOrStore(name, sync.OnceValue(func() error {
 		cmd := exec.Command("go", append(goCommand, "-o", program, target)...)

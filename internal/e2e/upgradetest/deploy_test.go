@@ -14,15 +14,10 @@ type site struct {
 	midway func(t *testing.T, f *fleet)
 }
 
-// forEachLeasePlugin runs test as a parallel subtest for each plugin with leases of the recent
-// releases, and for the plugins in ofOlder of all other releases.
-func forEachLeasePlugin(t *testing.T, ofOlder []string, test func(t *testing.T, release *version, plugin string)) {
+// forEachLeasePlugin runs test as a parallel subtest for each plugin with leases of each release.
+func forEachLeasePlugin(t *testing.T, test func(t *testing.T, release *version, plugin string)) {
 	forEachRelease(t, func(t *testing.T, release *version) {
-		plugins := ofOlder
-		if release.isRecent() {
-			plugins = release.plugins(t)
-		}
-		for _, plugin := range plugins {
+		for _, plugin := range release.plugins(t) {
 			if plugin == "rabbitmq" || plugin == "nats" && !slices.Contains(describe(t, release.plugin(t, plugin)).Strategies, "lease") {
 				continue
 			}
@@ -47,7 +42,7 @@ func leaseStore(t *testing.T, plugin string) map[string]any {
 // back in between. The history of all calls must satisfy the protocol's rules.
 func TestDeploy(t *testing.T) {
 	t.Parallel()
-	forEachLeasePlugin(t, nil, func(t *testing.T, release *version, plugin string) {
+	forEachLeasePlugin(t, func(t *testing.T, release *version, plugin string) {
 		old, today := release.plugin(t, plugin), current.plugin(t, plugin)
 		s := newSite(t, release, plugin)
 		f := newFleet(t, 4, s.config)
@@ -91,7 +86,7 @@ func newSite(t *testing.T, release *version, plugin string) site {
 // created and that holds control records throughout. TestDeploy covers a store of the release.
 func TestMixedVersions(t *testing.T) {
 	t.Parallel()
-	forEachLeasePlugin(t, []string{"postgres"}, func(t *testing.T, release *version, plugin string) {
+	forEachLeasePlugin(t, func(t *testing.T, release *version, plugin string) {
 		old, today := release.plugin(t, plugin), current.plugin(t, plugin)
 		f := newFleet(t, 4, same(leaseStore(t, plugin)))
 		f.replace(0, today)

@@ -175,7 +175,7 @@ func checkJobState(t *testing.T, f *fleet, release *version, req store.PauseRequ
 		t.Errorf("today's plugin returned %+v for a paused job", a)
 	}
 	won := claim(old, base, false)
-	if release.has(t, "core/store/pause.go") {
+	if release.hasPauses(t) {
 		if !won.Paused {
 			t.Errorf("the released plugin returned %+v for a paused job", won)
 		}

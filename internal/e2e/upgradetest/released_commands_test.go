@@ -27,6 +27,7 @@ func TestReleasedCommands(t *testing.T) {
 	t.Run("script", func(t *testing.T) {
 		for _, p := range pairs {
 			t.Run(p.command.name+" command, "+p.instance.name+" instance", func(t *testing.T) {
+				p.command.leaveOlderToNightly(t)
 				t.Parallel()
 				codes := runOperatorScript(t, p.command, p.instance)
 				mu.Lock()
@@ -131,6 +132,7 @@ func TestReleasedResumeAll(t *testing.T) {
 			},
 		} {
 			t.Run(release.name+"/"+name, func(t *testing.T) {
+				release.leaveOlderToNightly(t)
 				t.Parallel()
 				database := filepath.Join(t.TempDir(), "jobs.db")
 				sh := newShell(t, current, database)
@@ -157,9 +159,12 @@ func TestPauseAllAndResumeAllShareADeadline(t *testing.T) {
 	in.awaitRunning()
 }
 
+// hasPauses reports whether the version can pause jobs.
+func (v *version) hasPauses(t *testing.T) bool { return v.has(t, "core/store/pause.go") }
+
 func releasesWithPauses(t *testing.T) (found []*version) {
 	for _, release := range releases {
-		if release.has(t, "core/store/pause.go") {
+		if release.hasPauses(t) {
 			found = append(found, release)
 		}
 	}

@@ -10,7 +10,7 @@ containers:
     connections: {idle: 320}
 
 variants:
-  default:
+  default: # tier: nightly
     kind: lease
     config: {url: "root:conformance@tcp(${mariadb})/jobs"}
     fresh: {table: "${fresh}"}

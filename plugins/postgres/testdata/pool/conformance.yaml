@@ -28,7 +28,7 @@ containers:
     connections: {idle: 700} # the server accepts twice max_connections before authentication
 
 variants:
-  default:
+  default: # tier: nightly
     kind: lease
     config:
       url: postgres://postgres:conformance@${postgres}/postgres

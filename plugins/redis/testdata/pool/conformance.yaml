@@ -12,7 +12,7 @@ containers:
     connections: {idle: 500}
 
 variants:
-  default:
+  default: # tier: nightly
     kind: lease
     config: {url: "redis://${redis}", strategy: lease}
     tamper: [../../tamper]

@@ -26,7 +26,7 @@ containers:
             -c "ALTER INDEX ALL IN TABLESPACE small SET TABLESPACE pg_default" -c "DROP TABLESPACE small"
     connections: {idle: 700}
 variants:
-  default:
+  default: # tier: nightly
     kind: lease
     config:
       url: postgres://postgres:conformance@${postgres}/postgres

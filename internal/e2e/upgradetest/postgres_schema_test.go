@@ -1,0 +1,98 @@
+package upgradetest
+
+import (
+	"bytes"
+	"compress/gzip"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+)
+
+// TestUpgradedSchemaEqualsNewSchema checks that the current set-up turns the PostgreSQL schema of each
+// release into the schema that it creates in an empty database. An edit of a released SQL file would
+// otherwise pass its tests, which use new schemas, and reach no existing database.
+func TestUpgradedSchemaEqualsNewSchema(t *testing.T) {
+	t.Parallel()
+	url := postgresURL("postgres", start(t, postgres))
+	var conn *pgx.Conn
+	await.Until(t, "the server to accept a connection", func() bool {
+		var err error
+		conn, err = pgx.Connect(t.Context(), url)
+		return err == nil
+	})
+	defer conn.Close(t.Context())
+	schemaAfter := func(t *testing.T, scripts ...string) facts {
+		for _, script := range append([]string{"DROP SCHEMA IF EXISTS anarchon CASCADE"}, scripts...) {
+			must(conn.PgConn().Exec(t.Context(), script).ReadAll())(t)
+		}
+		return describeSchema(t, conn)
+	}
+	script := setupScript(t, current)
+	want := schemaAfter(t, script)
+	for _, release := range releases {
+		t.Run(release.name, func(t *testing.T) {
+			got := schemaAfter(t, recordedSetupScript(t, release), script)
+			for object, definition := range want {
+				if got[object] != definition {
+					t.Errorf("%s differs after an upgrade; add a revision instead of editing a released file", object)
+				}
+			}
+			for object := range got {
+				if want[object] == "" {
+					t.Errorf("%s exists only after an upgrade; keep creating it for the instances of this release", object)
+				}
+			}
+		})
+	}
+}
+
+func setupScript(t *testing.T, v *version) string {
+	return run(t, ".", v.command(t), "store", "setup", "postgres")
+}
+
+// recordedSetupScript returns the release's script from testdata, so that no release has to be built.
+// With -update it first records the script.
+func recordedSetupScript(t *testing.T, release *version) string {
+	path := filepath.Join("testdata", release.name, "postgres-setup.sql.gz")
+	if *update {
+		var compressed bytes.Buffer
+		w := gzip.NewWriter(&compressed)
+		must(io.WriteString(w, setupScript(t, release)))(t)
+		if err := w.Close(); err != nil {
+			t.Fatal(err)
+		}
+		writeFile(t, path, compressed.String())
+	}
+	compressed, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatalf("%v; record it with: go test ./internal/e2e/upgradetest -run UpgradedSchema -update", err)
+	}
+	return string(must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(compressed)))(t)))(t))
+}
+
+const schemaObjects = `
+SELECT 'function ' || oid::regprocedure, pg_get_functiondef(oid) FROM pg_proc WHERE pronamespace = 'anarchon'::regnamespace
+UNION ALL SELECT 'index ' || indexname, indexdef FROM pg_indexes WHERE schemaname = 'anarchon'
+UNION ALL SELECT 'constraint ' || conname, pg_get_constraintdef(oid) FROM pg_constraint WHERE connamespace = 'anarchon'::regnamespace
+UNION ALL SELECT 'column ' || table_name || '.' || column_name, concat_ws(' ', udt_name, is_nullable, column_default)
+FROM information_schema.columns WHERE table_schema = 'anarchon'`
+
+// sqlCommentOrSpace also matches a string literal, as its group, so that literals can be kept whole.
+var sqlCommentOrSpace = regexp.MustCompile(`('[^']*')|--.*|\s+`)
+
+// describeSchema returns the definition of each object in the schema, without comments and white space.
+func describeSchema(t *testing.T, conn *pgx.Conn) facts {
+	schema := facts{}
+	var object, definition string
+	must(pgx.ForEachRow(must(conn.Query(t.Context(), schemaObjects))(t), []any{&object, &definition}, func() error {
+		schema[object] = sqlCommentOrSpace.ReplaceAllString(definition, "$1")
+		return nil
+	}))(t)
+	return schema
+}

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// placement says what runs before a merge. make check-all runs everything, and so does the zero value.
+//
+// It is declared in a comment, because conformance.yaml is a public format and tiers concern only
+// this repository. The comment follows a variant's name, or is a line of an image's Dockerfile:
+//
+//	# tier: nightly
+//	# tier: nightly except clock pause/clock-back
+type placement struct {
+	isNightly bool
+	except    []string // the families and checks of a nightly variant that also run before a merge
+}
+
+var (
+	tierComment = regexp.MustCompile(`(?m)^# *tier:.*`)
+	nightlyTier = regexp.MustCompile(`^# tier: nightly(?: except((?: [\w/-]+)+))?$`)
+)
+
+// parsePlacement returns the placement that a comment in text declares.
+func parsePlacement(text string) (placement, error) {
+	comment := strings.TrimSpace(tierComment.FindString(text))
+	if comment == "" {
+		return placement{}, nil
+	}
+	match := nightlyTier.FindStringSubmatch(comment)
+	if match == nil {
+		return placement{}, fmt.Errorf(`%q is not a tier; write "# tier: nightly", optionally followed by "except" and the checks that run before a merge`, comment)
+	}
+	return placement{isNightly: true, except: strings.Fields(match[1])}, nil
+}
+
+// splitForMerge returns the tasks that run before a merge, and the variants that make check-all must
+// still run. A variant with exceptions is in both lists, and is reduced to those checks in the first.
+func splitForMerge(tasks []task) (merge, nightly []task) {
+	for _, t := range tasks {
+		if t.isNightly {
+			nightly = append(nightly, t)
+			if len(t.except) == 0 {
+				continue
+			}
+			t.command = slices.Clone(t.command)
+			t.command[slices.Index(t.command, "-run")+1] = checkPattern(t.except)
+		}
+		merge = append(merge, t)
+	}
+	return merge, nightly
+}
+
+// checkPattern returns the value of -run that selects the named families and checks.
+func checkPattern(names []string) string {
+	patterns := make([]string, len(names))
+	for i, name := range names {
+		patterns[i] = wholeSuite + "/^" + strings.ReplaceAll(name, "/", "$/^") + "$"
+	}
+	return strings.Join(patterns, "|")
+}
+
+// imageNames returns the names of the servers' images, without the nightly ones if isMerge is set.
+func imageNames(isMerge bool) (names []string, err error) {
+	files, err := filepath.Glob("conformance/images/*/Dockerfile")
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		p, err := parsePlacement(string(text))
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", file, err)
+		}
+		if !isMerge || !p.isNightly {
+			names = append(names, filepath.Base(filepath.Dir(file)))
+		}
+	}
+	return names, nil
+}
+
+// describeNightly returns the line of the summary that says what a run before a merge left out.
+func describeNightly(variants []task, results []result) string {
+	var inPart, tests int
+	for _, v := range variants {
+		if len(v.except) > 0 {
+			inPart++
+		}
+	}
+	for _, r := range results {
+		tests += r.nightlyTests
+	}
+	return fmt.Sprintf("left to make check-all: %d variants (%d of them in part) and %d tests", len(variants), inPart, tests)
+}

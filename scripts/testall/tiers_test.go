@@ -1,0 +1,138 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
+)
+
+func TestVariantDeclaresItsTier(t *testing.T) {
+	for comment, want := range map[string]*placement{ // nil if the comment must be refused
+		"":                                  {},
+		"# an older server":                 {},
+		"# tier: nightly":                   {isNightly: true, except: []string{}},
+		"# tier: nightly except clock a/b ": {isNightly: true, except: []string{"clock", "a/b"}},
+		"# tier: weekly":                    nil,
+		"#tier:nightly":                     nil,
+		"# tier: nightly except":            nil,
+		"# tier: nightly except a, b":       nil,
+	} {
+		file := filepath.Join(t.TempDir(), subject.SettingsFile)
+		if err := os.WriteFile(file, []byte("variants:\n  a: "+comment+"\n    kind: lease\n  b:\n    kind: lease\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		found, err := readVariants(file)
+		switch {
+		case want == nil:
+			if err == nil || !strings.Contains(err.Error(), file+`:2: "`+comment+`" is not a tier`) {
+				t.Errorf("%q: error = %v; want a refusal with the file and the line", comment, err)
+			}
+		case err != nil || !reflect.DeepEqual(found, []variant{{name: "a", placement: *want}, {name: "b"}}):
+			t.Errorf("%q: got %+v, %v; want %+v for the first variant only", comment, found, err, *want)
+		}
+	}
+}
+
+// planAll returns the command line of each task of the target "all", and the nightly variants.
+func planAll(t *testing.T, isMerge bool) (commands map[string]string, nightly []task) {
+	t.Helper()
+	tasks, nightly, err := plan([]string{"all"}, isMerge)
+	if err != nil {
+		t.Fatal(err)
+	}
+	commands = map[string]string{}
+	for _, task := range tasks {
+		commands[task.name] = task.commandLine()
+	}
+	return commands, nightly
+}
+
+func TestTiers(t *testing.T) {
+	t.Chdir("../..")
+	all, left := planAll(t, false)
+	if len(left) > 0 {
+		t.Errorf("make check-all leaves out %d variants", len(left))
+	}
+	merge, left := planAll(t, true)
+	for name, command := range all {
+		isLeft := slices.ContainsFunc(left, func(v task) bool { return v.name == name })
+		if name != "images" && isLeft == (merge[name] == command) {
+			t.Errorf("%s runs as %q before a merge, and is reported as left: %v", name, merge[name], isLeft)
+		}
+	}
+	for _, name := range []string{
+		"sqlite/default", "postgres/default", "mysql/default", "mysql/mysql", "nats/default", "nats/lease", "rabbitmq/default",
+		"redis/default", "redis/stream-id", "redis/idmp", "redis/script", "python-backend/default",
+	} {
+		if !strings.HasSuffix(merge[name], " -run '^TestConformance$'") {
+			t.Errorf("%s runs as %q before a merge; want the whole suite for every backend and strategy", name, merge[name])
+		}
+	}
+	if got, want := merge["postgres/skewed"], " -run '^TestConformance$/^clock$|^TestConformance$/^pause$/^clock-back$'"; !strings.HasSuffix(got, want) {
+		t.Errorf("postgres/skewed runs as %q before a merge; want it to end with %q", got, want)
+	}
+	if merge["redis/valkey"] != "" || strings.Contains(merge["images"], "valkey-9") || !strings.Contains(all["images"], "valkey-9") {
+		t.Errorf("only make check-all must run redis/valkey and build its image; got %q before a merge and %q otherwise", merge["images"], all["images"])
+	}
+	if !strings.Contains(merge["images"], "chromium") {
+		t.Errorf("%q lacks an image that only a package needs", merge["images"])
+	}
+}
+
+// Only a skewed server covers the checks of the store's clock, so each must run there before a merge.
+func TestClockChecksRunBeforeAMerge(t *testing.T) {
+	t.Chdir("../..")
+	variants, err := findTasks([]string{"postgres/skewed", "mysql/skewed"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, v := range variants {
+		for _, c := range checks.All() {
+			if c.Needs&(kit.NeedSkew|kit.NeedClock) != 0 && !slices.Contains(v.except, c.ID) && !slices.Contains(v.except, c.Family()) {
+				t.Errorf("%s needs a skewed clock; add it to the tier comment of %s", c.ID, v.name)
+			}
+		}
+	}
+}
+
+// A misspelled exception selects nothing, so the check would silently run only nightly.
+func TestExceptionsNameChecks(t *testing.T) {
+	t.Chdir("../..")
+	_, nightly := planAll(t, true)
+	for _, v := range nightly {
+		for _, name := range v.except {
+			if !slices.ContainsFunc(checks.All(), func(c kit.Check) bool { return name == c.ID || name == c.Family() }) {
+				t.Errorf("the tier comment of %s names %q, which is neither a family nor a check", v.name, name)
+			}
+		}
+	}
+}
+
+func TestNightlyVariantAloneIsRefusedBeforeAMerge(t *testing.T) {
+	t.Chdir("../..")
+	_, _, err := plan([]string{"images", "redis/valkey"}, true)
+	if want := "redis/valkey is nightly, so make check does not run it; use make check-all"; err == nil || err.Error() != want {
+		t.Errorf("error = %v; want %q", err, want)
+	}
+}
+
+func TestSummaryCountsWhatIsLeft(t *testing.T) {
+	var r result
+	for _, output := range []string{"    a_test.go:9: " + tier.SkipPrefix + "an older server\n", "    a_test.go:20: needs root\n"} {
+		r.addEvent(event{Action: "output", Test: "TestA", Output: output})
+		r.addEvent(event{Action: "skip", Test: "TestA"})
+	}
+	whole, inPart := task{placement: placement{isNightly: true}}, task{placement: placement{isNightly: true, except: []string{"clock"}}}
+	got := describeNightly([]task{whole, inPart, whole, whole}, []result{r, r})
+	if want := "left to make check-all: 4 variants (1 of them in part) and 2 tests"; got != want {
+		t.Errorf("got %q; want %q", got, want)
+	}
+}
