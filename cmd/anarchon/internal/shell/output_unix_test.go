@@ -37,7 +37,7 @@ func TestTailIsBoundedText(t *testing.T) {
 		}
 		end.Write([]byte("last\n"))
 		got := lastText(end.String(), maxTailBytes)
-		if len(end.data) > 2*maxStreamBytes || len(got) > maxTailBytes+len("…") {
+		if len(end.data) > 2*end.size() || len(got) > maxTailBytes+len("…") {
 			t.Errorf("%q: kept %d bytes and returned %d", filler, len(end.data), len(got))
 		}
 		if !utf8.ValidString(got) || !strings.HasPrefix(got, "…") || !strings.HasSuffix(got, "last") {
@@ -50,7 +50,7 @@ func TestErrorTailKeepsMessageOfLongStack(t *testing.T) {
 	const message, frame = "panic: no such customer", "\nmain.load(0x1)\n\t/app/main.go:7 +0x1d"
 	short := message + "\n\ngoroutine 1 [running]:" + frame
 	for stderr, want := range map[string]string{short: short, short + strings.Repeat(frame, 100): message} {
-		if got := errorTail(stderr); got != want {
+		if got := errorTail(stderr, maxTailBytes, 0); got != want {
 			t.Errorf("of %d bytes: got %q, want %q", len(stderr), got, want)
 		}
 	}

@@ -150,6 +150,19 @@ func TestRunPassesInputAndReturnsBothStreams(t *testing.T) {
 	f.wantLogged("job=report slot=1970-01-01T00:00:01.5Z stream=stderr line=oops\n")
 }
 
+func TestRunKeepsMessageAboveLongStack(t *testing.T) {
+	const message, frame = "java.lang.StackOverflowError", "\n\tat com.example.billing.export.CustomerTreeExporter.visitChildren(CustomerTreeExporter.java:118)"
+	stderr := strings.Repeat("exported a row\n", 5000) + message + strings.Repeat(frame, 1024)
+	err := newFixture(t).run(Command{Script: `cat >&2; exit 1`, Input: stderr})
+	failure, ok := errors.AsType[*Error](err)
+	if !ok || !strings.HasSuffix(err.Error(), "row\n"+message) {
+		t.Fatalf("got %v, want an *Error that ends with the message", err)
+	}
+	if !strings.Contains(failure.Stderr, message+frame) || !strings.HasSuffix(failure.Stderr, frame+"\n\t…") || len(failure.Stderr) > maxStreamBytes+len("…") {
+		t.Errorf("got stderr %q, want the message, the first frames and an ellipsis", failure.Stderr)
+	}
+}
+
 func TestShellReceivesEnvironmentAsInCron(t *testing.T) {
 	bash, err := exec.LookPath("bash")
 	if err != nil {

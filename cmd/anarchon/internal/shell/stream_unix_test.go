@@ -1,0 +1,38 @@
+//go:build linux || darwin
+
+package shell
+
+import (
+	"bufio"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestFailureKeepsItsCauseWhileTheLogIsStalled(t *testing.T) {
+	f := newFixture(t)
+	reader, writer := io.Pipe()
+	f.runner.log, f.runner.linger = slog.New(slog.NewTextHandler(writer, nil)), time.Millisecond
+	// The command continues when the first byte of its first line has been read from the log.
+	wait := f.background(func() error {
+		return f.runner.Run(t.Context(), Command{Env: f.env(), Script: `echo first >&2
+			until [ -e "$DIR/stalled" ]; do sleep 0.01; done; echo the-cause >&2; exit 1`})
+	})
+	if _, err := reader.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(f.dir, "stalled"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := wait(); err == nil || !strings.HasSuffix(err.Error(), "first\nthe-cause") {
+		t.Errorf("got %v, want an error that ends with both lines", err)
+	}
+	log := bufio.NewScanner(reader)
+	if log.Scan(); !log.Scan() || !strings.HasSuffix(log.Text(), "line=the-cause") {
+		t.Errorf("the log resumed with %q, want the second line", log.Text())
+	}
+}
