@@ -13,3 +13,6 @@ var reloadSignals []os.Signal
 
 // StopOnQuit returns cmd, because this platform has no SIGQUIT.
 func StopOnQuit(cmd *cobra.Command) *cobra.Command { return cmd }
+
+// surviveBrokenPipe does nothing, because this platform has no SIGPIPE.
+func surviveBrokenPipe() {}

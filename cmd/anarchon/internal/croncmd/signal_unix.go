@@ -30,3 +30,7 @@ func StopOnQuit(cmd *cobra.Command) *cobra.Command {
 	}
 	return cmd
 }
+
+// surviveBrokenPipe keeps the process alive when the reader of its log has exited. It catches SIGPIPE
+// instead of ignoring it, because commands would inherit an ignored signal.
+func surviveBrokenPipe() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }

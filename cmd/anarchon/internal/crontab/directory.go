@@ -68,7 +68,7 @@ func loadDirectory(dir string, o Options) (*File, error) {
 	f, all := new(File), new(parser)
 	for _, entry := range entries {
 		path := filepath.Join(dir, entry.Name())
-		if info, err := os.Stat(path); leftoverName.MatchString(entry.Name()) || err == nil && info.IsDir() {
+		if isIgnored(path) {
 			continue
 		}
 		if !crontabName.MatchString(entry.Name()) {
@@ -86,6 +86,16 @@ func loadDirectory(dir string, o Options) (*File, error) {
 		f.Warnings = append(f.Warnings, dir+": the directory defines no jobs")
 	}
 	return f, nil
+}
+
+// isIgnored reports whether the entry of a directory at path is ignored without a warning.
+func isIgnored(path string) bool {
+	return leftoverName.MatchString(filepath.Base(path)) || isDirectory(path)
+}
+
+func isDirectory(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
 }
 
 // addFile adds the jobs and warnings of a valid file to p. The file has its own parser, so that its

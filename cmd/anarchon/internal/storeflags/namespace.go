@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 )
@@ -46,6 +47,10 @@ func (s *Flags) applyNamespace(p Plugin) (Plugin, error) {
 	if name := s.RequestedNamespace(); name != "" && p.isUnset(namespaceOption) {
 		p = p.With(namespaceOption, name)
 		p.hasEnvNamespace = s.namespace == ""
+		// The name is neither trimmed nor refused, because jobs may be running in that namespace.
+		if strings.TrimRight(name, "\r\n") != name {
+			p.Logger.Warn("the namespace ends in a line break, and so differs from the namespace without it; check "+NamespaceEnv+" or the flag on every host", "namespace", name)
+		}
 	}
 	s.found = Namespace(p.Value(namespaceOption))
 	return p, nil

@@ -1,0 +1,48 @@
+//go:build linux || darwin
+
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/internal/testkit/proc"
+)
+
+func TestCronOutlivesTheReaderOfItsLog(t *testing.T) {
+	// The command prints more than the pipe and the daemon's queue hold. It then records the exit
+	// status of a program that writes to a closed pipe.
+	const job = `{name: a, schedule: every 1s, command: "echo >>started; until [ -e release ]; do sleep 0.05; done; seq 20000; { yes; echo $? >>status; } | true"}`
+	for _, reader := range []string{"exits", "stalls"} {
+		t.Run(reader, func(t *testing.T) {
+			t.Parallel()
+			dir := cronDir(t, job)
+			if err := syscall.Mkfifo(filepath.Join(dir, "log"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			log, err := os.OpenFile(filepath.Join(dir, "log"), os.O_RDWR, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer log.Close()
+			cmd := cronCommand(t, dir, nil)
+			cmd.Path, cmd.Args = "/bin/sh", append([]string{"sh", "-c", `exec "$@" 2>log`, "sh"}, cmd.Args...)
+			p := &cronProcess{proc.Start(t, cmd), t, dir}
+			p.awaitLines("started", 1)
+			if reader == "exits" {
+				log.Close()
+			}
+			cmdtest.WriteFile(t, filepath.Join(dir, "release"), "")
+			p.awaitLines("status", 2)
+			if got := p.read("status"); !strings.HasPrefix(got, "141\n") {
+				t.Errorf("the exit statuses are %q, want 141 for the default action of SIGPIPE", got)
+			}
+			p.Signal(syscall.SIGTERM)
+			p.AwaitSuccess()
+		})
+	}
+}

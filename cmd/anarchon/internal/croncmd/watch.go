@@ -1,0 +1,42 @@
+package croncmd
+
+import (
+	"context"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
+)
+
+// watchInterval is how often -watch reads the file. Unlike notifications, polling also works for
+// network file systems, and for the symbolic links that Kubernetes replaces.
+const watchInterval = 5 * time.Second
+
+// changeDetector decides from successive snapshots of the file when an edit is complete.
+type changeDetector struct {
+	handled  crontab.Snapshot // was last loaded, successfully or not, or was reported as empty
+	previous crontab.Snapshot // of the previous poll
+}
+
+// observe reports whether current is a change that has lasted since the previous poll.
+func (c *changeDetector) observe(current crontab.Snapshot) bool {
+	isChange := current == c.previous && current != c.handled
+	c.previous = current
+	return isChange
+}
+
+// reloadIfChanged polls the file, and reloads it after a change. It does not load an empty file,
+// because a failed or unfinished write leaves one.
+func (d *cronDaemon) reloadIfChanged(ctx context.Context) {
+	switch current := crontab.TakeSnapshot(d.source.path); {
+	case !d.watcher.observe(current):
+	case current.IsEmpty:
+		d.watcher.handled = current
+		d.log.Warn("crontab is empty or missing: the previous jobs remain", "file", d.source.path)
+	default:
+		// Another edit may begin while the store responds. One that begins after this check is loaded
+		// unfinished, and later polls correct that unless the edit restores the same content.
+		if responds := d.refreshDescription(ctx); crontab.TakeSnapshot(d.source.path) == current {
+			d.reloadFile(ctx, responds)
+		}
+	}
+}

@@ -1,0 +1,118 @@
+//go:build linux || darwin
+
+package croncmd
+
+import (
+	"context"
+	"os"
+	"os/user"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+)
+
+// watchedDaemon is a daemon with -watch that runs only during expect.
+type watchedDaemon struct {
+	*cronDaemon
+	t      *testing.T
+	output *strings.Builder
+}
+
+func startWatching(t *testing.T, path string) watchedDaemon {
+	d, log, start := newTestDaemon(t, newFaultyStore(), path)
+	d.watcher, d.source.options.Zone = new(changeDetector), time.UTC
+	start()
+	return watchedDaemon{d, t, log}
+}
+
+var reloadMessage = regexp.MustCompile(`msg="crontab (reloaded|not reloaded|is empty)`)
+
+// expect serves reloads for the given number of polls. It then checks the jobs, and the messages about
+// reloads that were logged meanwhile.
+func (d watchedDaemon) expect(polls time.Duration, wantJobs, wantMessages string) {
+	d.t.Helper()
+	d.output.Reset()
+	ctx, cancel := context.WithTimeout(d.t.Context(), polls*watchInterval+time.Second)
+	defer cancel()
+	d.serveReloads(ctx, nil)
+	var messages []string
+	for _, match := range reloadMessage.FindAllStringSubmatch(d.output.String(), -1) {
+		messages = append(messages, match[1])
+	}
+	if jobs := joinNames(d.jobs); jobs != wantJobs || strings.Join(messages, ", ") != wantMessages {
+		d.t.Errorf("the jobs are %q, want %q and the messages %q; the log:\n%s", jobs, wantJobs, wantMessages, d.output)
+	}
+}
+
+func TestWatchFollowsAFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "crontab")
+		write := func(text string) { cmdtest.WriteFile(t, path, text) }
+		write("@daily a")
+		d := startWatching(t, path)
+		d.expect(10, "a", "")
+
+		for _, unfinished := range []string{"@daily b", "@daily b\n@daily c"} {
+			write(unfinished)
+			d.expect(1, "a", "")
+		}
+		d.expect(1, "b c", "reloaded")
+
+		write("@dayly d")
+		d.expect(10, "b c", "not reloaded")
+		for _, empty := range []string{"", " \n"} {
+			write(empty)
+			d.expect(10, "b c", "is empty")
+		}
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+		d.expect(10, "b c", "is empty")
+		write("@daily d")
+		d.expect(2, "d", "reloaded")
+
+		// A signal applies an empty file. The polls must notice the restored file without having seen it empty.
+		write("")
+		d.reload(t.Context())
+		write("@daily d")
+		d.expect(2, "d", "reloaded")
+
+		write("# no jobs")
+		d.expect(2, "", "reloaded")
+	})
+}
+
+func TestWatchFollowsADirectory(t *testing.T) {
+	self, err := user.Current()
+	if err != nil {
+		t.Skip("the test needs a named user who can run commands")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		t.Chdir(t.TempDir())
+		write := func(file, program string) { cmdtest.WriteFile(t, file, "@daily "+self.Username+" "+program) }
+		must := func(err error) {
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		write("first", "a")
+		d := startWatching(t, ".")
+
+		write(".first.swp", "ignored")
+		d.expect(10, "a", "")
+		write("second", "b")
+		must(os.Chmod("second", 0o666))
+		d.expect(10, "a", "reloaded")
+		must(os.Chmod("second", 0o644))
+		d.expect(2, "a b", "reloaded")
+		must(os.Remove("first"))
+		d.expect(2, "b", "reloaded")
+		must(os.Rename("second", "second.old"))
+		d.expect(10, "b", "is empty")
+	})
+}

@@ -1,0 +1,70 @@
+# Runs a crontab in two pods. Each run starts in only one of them. Build the image from the
+# Dockerfile in this directory, push it to your registry, set "image" below, and then:
+#
+#   kubectl create secret generic mycron --from-literal=store=postgres://user:password@db/app
+#   kubectl apply -f deploy.yaml
+#
+# To change the jobs, edit the crontab below and apply this file again. The pods keep running, and
+# reload the crontab after the kubelet has updated their copy.
+#
+# A Kubernetes API server has accepted this file at the Pod Security level "restricted", but no
+# cluster has run it.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: mycron
+data:
+  # Run "anarchon cron -check" on an edit before you apply it. If the crontab is invalid, a running
+  # pod keeps its previous jobs, but a new pod cannot start.
+  crontab: |
+    CRON_TZ=UTC
+
+    # anarchon: name=hello timeout=1m
+    * * * * * echo "slot $ANARCHON_SLOT runs on $(uname -n)"
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: mycron
+spec:
+  replicas: 2
+  selector:
+    matchLabels: {app: mycron}
+  template:
+    metadata:
+      labels: {app: mycron}
+    spec:
+      # Must be at least -grace + 35 s, and more if a line raises stop-timeout above 10 s.
+      terminationGracePeriodSeconds: 120
+      containers:
+        - name: cron
+          image: mycron:1
+          # The kubelet probes the pod's address, so -listen needs the host 0.0.0.0. Other pods can
+          # then read the status page and /metrics, unless a NetworkPolicy prevents it.
+          args: [cron, -watch, -grace, 1m, -listen, "0.0.0.0:8080", /etc/anarchon/crontab]
+          env:
+            - name: ANARCHON_STORE
+              valueFrom: {secretKeyRef: {name: mycron, key: store}}
+          # /healthz also succeeds during a store outage, because a restart would only terminate
+          # the running commands.
+          livenessProbe:
+            httpGet: {path: /healthz, port: 8080}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          volumeMounts:
+            # Do not use subPath, because the kubelet never updates such a mount.
+            - {name: crontab, mountPath: /etc/anarchon, readOnly: true}
+            # Holds the plugin's socket and the commands' temporary files. The home directory,
+            # in which commands start, is read-only.
+            - {name: tmp, mountPath: /tmp}
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 65532
+            runAsGroup: 65532
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+            seccompProfile: {type: RuntimeDefault}
+      volumes:
+        - {name: crontab, configMap: {name: mycron}}
+        - {name: tmp, emptyDir: {}}
