@@ -27,8 +27,8 @@ type Discovery struct {
 
 	pace          listingPace
 	jobs, records listing
-	spent         time.Duration // the duration of the calls of the current listing of jobs
-	recordsDue    bool          // the store has listed the jobs, but not yet the records
+	listedAt      int64 // the store's time at the end of its last complete listing of jobs
+	recordsDue    bool  // the store has listed the jobs, but not yet the records
 	err           error
 }
 
@@ -37,6 +37,7 @@ type listing struct {
 	known   map[string]bool // the jobs that the last complete listing returned, and those read since
 	found   map[string]bool // the jobs that the store's current listing has returned
 	pending []string        // the names or keys that the current listing has yet to read
+	spent   time.Duration   // the duration of the calls of the current listing
 }
 
 // NewDiscovery returns a Discovery that reads s, and always includes localJobs.
@@ -65,7 +66,7 @@ func (d *Discovery) Err() (hasListed bool, err error) { return d.pace.hasListed,
 func (d *Discovery) listJobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
 	start := time.Now()
 	if q.Page == "" {
-		d.spent, d.jobs.found, d.jobs.pending = 0, map[string]bool{}, nil
+		d.jobs.spent, d.jobs.found, d.jobs.pending = 0, map[string]bool{}, nil
 		if !d.pace.isDue(start) {
 			d.jobs.pending = d.names()
 		}
@@ -78,13 +79,13 @@ func (d *Discovery) listJobs(ctx context.Context, q store.JobsRequest) (store.Jo
 		d.pace.recordFailure(time.Now(), time.Since(start), rand.Float64())
 		return ans, err
 	}
-	d.spent += time.Since(start)
+	d.jobs.spent += time.Since(start)
 	for _, j := range ans.Jobs {
 		d.jobs.found[j.Job] = true
 	}
 	if ans.Next == "" {
-		d.jobs.known, d.recordsDue = d.jobs.found, true
-		d.pace.recordListing(time.Now(), d.spent, rand.Float64())
+		d.jobs.known, d.listedAt, d.recordsDue = d.jobs.found, ans.Now, true
+		d.pace.recordListing(time.Now(), d.jobs.spent, rand.Float64())
 	}
 	return ans, nil
 }
@@ -101,8 +102,8 @@ func (d *Discovery) readKnownJobs(ctx context.Context, limit int) (store.JobsAns
 	for _, j := range ans.Jobs {
 		d.jobs.known[j.Job] = true // a local job stays known after its removal
 	}
-	if d.spent += time.Since(start); next == "" {
-		d.pace.recordReadByName(d.spent)
+	if d.jobs.spent += time.Since(start); next == "" {
+		d.pace.recordReadByName(d.jobs.spent)
 	}
 	ans.Next = next
 	return ans, nil
@@ -112,7 +113,7 @@ func (d *Discovery) readKnownJobs(ctx context.Context, limit int) (store.JobsAns
 // record is known but whose state was not read would appear to have missed its slots.
 func (d *Discovery) listRecords(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
 	if q.Page == "" {
-		d.records.found, d.records.pending = map[string]bool{}, nil
+		d.records.spent, d.records.found, d.records.pending = 0, map[string]bool{}, nil
 		if !d.recordsDue {
 			d.records.pending = []string{control.NamespaceKey}
 			for _, name := range d.names() {
@@ -127,10 +128,13 @@ func (d *Discovery) listRecords(ctx context.Context, q store.GetControlRequest) 
 		ans.Next = next
 		return ans, err
 	}
+	start := time.Now()
 	ans, err := store.GetControl(ctx, d.To, q)
+	d.records.spent += time.Since(start)
 	addJobsOf(d.records.found, ans.Records)
 	if err == nil && ans.Next == "" {
 		d.records.known, d.recordsDue = d.records.found, false
+		d.pace.recordListingOfRecords(d.records.spent)
 	}
 	return ans, err
 }

@@ -17,6 +17,8 @@ import (
 type sharedStore struct {
 	wrap.Store
 	listing, byName time.Duration // the duration of a listing, and of a read of jobs by name
+	stall           time.Duration // the extra duration of the next listing
+	recordsErr      error         // the error of every read of records
 	spent           time.Duration // the duration of all listings
 }
 
@@ -25,8 +27,12 @@ func newSharedStore(listing, byName time.Duration) *sharedStore {
 	s.Store = wrap.Store{To: coretest.NewStore(store.KindLease), By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 		jobs, isJobs := request.(store.JobsRequest)
 		records, isRecords := request.(store.GetControlRequest)
+		if isRecords && s.recordsErr != nil {
+			return nil, s.recordsErr
+		}
 		if isJobs && len(jobs.Jobs) == 0 || isRecords && len(records.Keys) == 0 {
-			took := min(s.listing, 10*time.Second)
+			took := min(s.listing+s.stall, 10*time.Second)
+			s.stall = 0
 			time.Sleep(took)
 			if s.spent += took; took < s.listing {
 				return nil, context.DeadlineExceeded
@@ -129,6 +135,37 @@ func TestDiscoveryFindsNewJobs(t *testing.T) {
 				}
 				if got := hasNewJob(); got != c.want {
 					t.Errorf("the new job is listed: %v, want %v", got, c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestSlowFirstListingNeedsConfirmation(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]struct {
+		listing, stall time.Duration
+		recordsErr     error
+		want           time.Duration // the duration of all listings in five reads
+	}{
+		"a stall":                          {listing: ms, stall: time.Second, want: time.Second + 10*ms},
+		"a stall, without records":         {listing: ms, stall: time.Second, recordsErr: store.ErrUnsupported, want: time.Second + 5*ms},
+		"a large database":                 {listing: time.Second, want: 2 * time.Second},
+		"a large database without records": {listing: time.Second, recordsErr: store.ErrUnsupported, want: 2 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				shared := newSharedStore(c.listing, ms)
+				shared.stall, shared.recordsErr = c.stall, c.recordsErr
+				d := NewDiscovery(shared, func() []core.JobStatus { return nil })
+				for range 5 {
+					if _, err := List(t.Context(), d, nil); err != nil {
+						t.Fatal(err)
+					}
+					time.Sleep(time.Minute)
+				}
+				if shared.spent != c.want {
+					t.Errorf("listings took %v, want %v", shared.spent, c.want)
 				}
 			})
 		})

@@ -32,6 +32,8 @@ type Job struct {
 
 	Record    control.Job        // zero if the job has no control record
 	Namespace *control.Namespace // shared between jobs and never modified; may be nil
+
+	idle idlePeriod // of the namespace; only [Check] sets it
 }
 
 // nextSlots is the maximum length of Job.Next.

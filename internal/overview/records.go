@@ -28,6 +28,19 @@ func Records(ctx context.Context, s store.Store, jobs ...string) (control.Snapsh
 // them. The error matches [store.ErrUnsupported] if the store cannot list jobs. With a
 // [control.DamagedError], List also returns the jobs, and their namespace record is empty.
 func List(ctx context.Context, s store.Store, names []string) ([]Job, error) {
+	jobs, err := listWithForgotten(ctx, s, names)
+	if len(names) == 0 {
+		jobs = dropForgotten(jobs)
+	}
+	return jobs, err
+}
+
+func dropForgotten(jobs []Job) []Job {
+	return slices.DeleteFunc(jobs, func(j Job) bool { return j.Forgotten() })
+}
+
+// listWithForgotten is like [List], but includes the forgotten jobs.
+func listWithForgotten(ctx context.Context, s store.Store, names []string) ([]Job, error) {
 	states, now, err := operator.Jobs(ctx, s, names)
 	if err != nil {
 		return nil, err
@@ -47,10 +60,7 @@ func List(ctx context.Context, s store.Store, names []string) ([]Job, error) {
 	}
 	jobs := make([]Job, 0, len(byName))
 	for name, state := range byName {
-		j := Job{JobState: state, Now: now, Record: records.Jobs[name].Value, Namespace: &records.Namespace.Value}
-		if len(names) > 0 || !j.Forgotten() {
-			jobs = append(jobs, j)
-		}
+		jobs = append(jobs, Job{JobState: state, Now: now, Record: records.Jobs[name].Value, Namespace: &records.Namespace.Value})
 	}
 	slices.SortFunc(jobs, func(a, b Job) int { return strings.Compare(a.Job, b.Job) })
 	return jobs, err
