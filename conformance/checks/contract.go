@@ -20,7 +20,7 @@ var contractChecks = []kit.Check{{
 	ID:       "contract/record",
 	Promises: []string{"R-RECORD-1"},
 	Says:     "the methods of record.Store or record.Cells are called directly, with the longest key, the largest value, exact and large ranges, deletes, and concurrent and cancelled calls: every result is as their documentation requires",
-	Causes:   "a column is too small or has a collation; a query reads only one page; a write is not in a transaction; a revision restarts after a delete",
+	Causes:   "a column is too small or has a collation; a query reads only one page; a write is not in a transaction; a revision restarts after a delete; a lock is released with a context that may be cancelled",
 	Applies:  promise.Lease,
 	Basic:    true,
 	Limit:    6 * time.Minute, // the subject may have to build its tamper program first

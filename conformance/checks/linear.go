@@ -2,6 +2,7 @@ package checks
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -174,9 +175,33 @@ func reportJudgement(r *kit.Run, h *history.History, j history.Judgement) {
 		attachFile(r, "least.jsonl", minimal.Write)
 		attachFile(r, "least.html", func(w io.Writer) error { return history.HTML(w, minimal) })
 		r.ShowsCalls()
+		if !r.Leases() && regrantedAfterLease(h, j.Job) {
+			r.Blame("a run was granted again after the lease of its claim; a claim-only backend must ignore the lease and keep the run for the whole memory window, even before the run finishes")
+		}
 		r.Blame(history.Evidence(h, j.Job))
 		r.Fatalf("%s. The minimised history (%s) is also illegal:\n%s", j.Reason, strings.Join(steps, "; "), history.Ladder(minimal)+history.Turn(minimal))
 	}
+}
+
+// regrantedAfterLease reports whether a run of the job was granted to several claims, but never to
+// claims that were concurrent or less than a lease apart. That suggests expiry rather than a race.
+func regrantedAfterLease(h *history.History, job string) (regranted bool) {
+	first := map[int64]*history.Op{} // by slot
+	for _, o := range slices.SortedFunc(slices.Values(h.Ops), func(a, b *history.Op) int { return cmp.Compare(a.Call, b.Call) }) {
+		if o.Claim == nil || o.Claim.Job != job || o.Class != history.Answered || o.Claimed.Verdict != store.VerdictWon {
+			continue
+		}
+		switch w := first[o.Claim.Slot]; {
+		case w == nil:
+			first[o.Claim.Slot] = o
+		case w.Claim.ID == o.Claim.ID:
+		case o.Call < w.Return || o.Return < w.Call+w.Claim.Lease-kit.Slack:
+			return false
+		default:
+			regranted = true
+		}
+	}
+	return regranted
 }
 
 // attachFile attaches the output of write to the check's result.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/anarchon-go/anarchon/conformance/internal/refusal"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -12,21 +13,30 @@ import (
 var linkStateChecks = []kit.Check{{
 	ID:       "link/cut",
 	Promises: []string{"R-ERROR-3", "R-ERROR-4", "R-CLAIM-2"},
-	Says:     "the connections of a process are closed and new ones are refused for a while: its calls return in time, with errors other than invalid; calls reported as not applied had no effect; the same process recovers afterwards, and every retried claim wins, with one attempt",
-	Causes:   "the plugin never reconnects; a network error is reported as a verdict; a claim is buffered and sent later",
+	Says:     "the connections of a process are closed, and for a while new ones are closed too, or refused (on Linux); then the network stalls until calls time out: its calls return in time, with errors other than invalid; calls reported as not applied had no effect; the same process recovers afterwards, and every retried claim wins, with one attempt, and no call gets the response to an earlier call",
+	Causes:   "the plugin never reconnects; a network error or a failed dial is reported as a verdict; a claim is buffered and sent later",
 	Needs:    kit.NeedLink,
 	Limit:    2 * time.Minute,
 	Do: func(r *kit.Run) {
 		c, link := r.OpenLinked()
-		for range 3 {
+		for _, cut := range []func(){func() { refusal.Cut(link) }, link.Cut, link.Cut} {
 			pause := time.Duration(r.IntN(2000)) * time.Microsecond
+			end := time.Now().Add(responseTimeout)
 			t := claimAround(r, []*kit.Client{c}, 6, "whose connection was cut", func() {
 				r.Sleep(pause)
-				link.Cut()
+				cut()
 			})
+			// Claims that fail quickly may only have used up the closed connections of a pool.
+			const enoughToDial = 10
+			for len(t.all) < enoughToDial && time.Now().Before(end) {
+				t.all = append(t.all, tryFresh(r, c, faultyStoreLimits, t.when))
+			}
 			link.Mend()
 			measureRecovery(r, c)
 			t.verify(r, c)
+		}
+		if l, ok := link.(stallingLink); ok {
+			wantNoStaleResponse(r, c, l)
 		}
 	},
 }, {
@@ -114,6 +124,45 @@ const (
 	// server that other checks share.
 	maxPoolGrowth = 5 * concurrentCalls
 )
+
+// stallingLink is a link that can delay all traffic until Mend, and keeps the connections open.
+type stallingLink interface {
+	kit.Link
+	Stall()
+}
+
+// wantNoStaleResponse lets claims of new jobs time out, so that their grants arrive late. It then
+// claims a run that is taken, and fails if such a claim receives one of those grants.
+func wantNoStaleResponse(r *kit.Run, c *kit.Client, link stallingLink) {
+	const stalled = 3
+	taken := c.Win(freshClaim(r))
+	t := sentClaims{when: "whose connection stalled"}
+	before := link.Traffic()
+	link.Stall()
+	for timeout := responseTimeout; timeout < faultyStoreLimits.timeout; timeout *= 2 {
+		claims := make([]sentClaim, stalled)
+		r.Parallel(stalled, func(i int) {
+			claims[i] = tryFresh(r, c, callLimits{timeout, faultyStoreLimits.limit}, t.when)
+		})
+		t.all = append(t.all, claims...)
+		if link.Traffic() != before { // on a busy machine, a claim can time out before it is sent
+			break
+		}
+	}
+	r.Sleep(deliveryDelay) // the plugin's deadline is a little later than the caller's
+	link.Mend()
+	for range 2 * stalled { // a pool may use its other connections first
+		req := rivalClaim(r, taken, "b")
+		a := retryUntilResponse(r, c, 1, c.TryClaimContext, req)
+		endIfWindowPassed(r, a, taken.Called)
+		if a.Verdict == store.VerdictWon {
+			r.Blame("a connection is reused after a call on it timed out, so the next call reads the earlier call's response; close the connection after a timeout")
+		}
+		c.Want(req, a, takenVerdict(r))
+	}
+	awaitRecovery(r, c)
+	t.verify(r, c)
+}
 
 // completeConcurrently claims and finishes runs of new jobs, and returns the number of calls.
 func completeConcurrently(r *kit.Run, c *kit.Client) (calls int) {

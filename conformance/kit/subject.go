@@ -87,8 +87,8 @@ type Link interface {
 	Hold()
 	// Delay adds a latency of d in each direction.
 	Delay(d time.Duration)
-	// Cut closes all connections and refuses new ones. Held requests may or may not arrive: a proxy
-	// drops them, and an in-process link delivers them.
+	// Cut closes all connections, including new ones, although a dial may succeed first. Held
+	// requests may or may not arrive: a proxy drops them, and an in-process link delivers them.
 	Cut()
 	// Strand closes all connections on the side of the process only. At the store they stay open
 	// and idle, and count towards its connection limit, until the next Mend or Cut. New connections

@@ -110,11 +110,9 @@ var claimMutants = []mutantSpec{
 	{"old-slots-granted-again", "a sweeper forgets runs whose slot is more than a day old", lease, "R-MEMORY-1", "memory/age",
 		wonAnyway(store.VerdictFinished, func(c *claim) bool { return old(c.req.Slot) })},
 	{"forgets-after-lease", "a claim-only store remembers a slot for as long as the claim's lease", claimOnly, "R-MEMORY-1", "taken/stays",
-		func(r *rig) {
-			ends := map[run]time.Time{}
-			r.with(on(store.VerdictWon, func(c *claim) { ends[runOf(c)] = cmp.Or(ends[runOf(c)], time.Now().Add(c.req.Lease)) }))
-			r.with(wonAnyway(store.VerdictFinished, func(c *claim) bool { return !ends[runOf(c)].IsZero() && time.Now().After(ends[runOf(c)]) }))
-		}},
+		forgetsAfter(func(lease time.Duration) time.Duration { return lease })},
+	{"forgets-after-rounded-lease", "a claim-only store remembers a slot for the claim's lease, rounded up to seconds, and one more second", claimOnly, "R-MEMORY-1", "taken/stays",
+		forgetsAfter(func(lease time.Duration) time.Duration { return (lease + 2*time.Second - 1).Truncate(time.Second) })},
 	{"expiry-set-once", "a claim-only store keeps a job's slots under one key, whose expiry is set only at the first grant", claimOnly, "R-MEMORY-1", "taken/keeps-running",
 		func(r *rig) {
 			keyEnds, ends := map[string]time.Time{}, map[run]time.Time{} // by job; and by run, the end of the key that holds the run
@@ -190,4 +188,13 @@ func followsLast(so func(*claim) bool) mutation {
 			c.send()
 		}
 	})
+}
+
+// forgetsAfter makes a claim-only store forget a run after a time that depends on the claim's lease.
+func forgetsAfter(expiry func(lease time.Duration) time.Duration) mutation {
+	return func(r *rig) {
+		ends := map[run]time.Time{}
+		r.with(on(store.VerdictWon, func(c *claim) { ends[runOf(c)] = cmp.Or(ends[runOf(c)], time.Now().Add(expiry(c.req.Lease))) }))
+		r.with(wonAnyway(store.VerdictFinished, func(c *claim) bool { return !ends[runOf(c)].IsZero() && time.Now().After(ends[runOf(c)]) }))
+	}
 }

@@ -12,13 +12,15 @@ import (
 var contractMutants = []mutantSpec{
 	{name: "short-keys", description: "The store truncates keys to 191 characters.", kinds: lease, breaks: "R-RECORD-1", check: "contract/record", mutate: recordStore("keys of 191 characters")},
 	{name: "short-values", description: "The store truncates values to 64 KB.", kinds: lease, breaks: "R-RECORD-1", check: "contract/record", mutate: recordStore("values of 64 KB")},
+	{name: "cancelled-unlock", description: "The store takes a session lock and unlocks with the caller's context, so a cancelled step keeps the lock.", kinds: lease, breaks: "R-RECORD-1", check: "contract/record", mutate: recordStore("unlocks with the caller's context")},
 }
 
 // recordStore selects the store on which the contract test runs.
 func recordStore(fault faulty.Fault) mutation {
 	return func(r *rig) {
 		r.Contract = func(ctx context.Context) error {
-			if f := recordcontract.CheckStore(ctx, faulty.NewStore(fault), "run.model."); f != nil {
+			s := faulty.NewStore(fault)
+			if f := recordcontract.CheckStore(ctx, s, s.Open, "run.model."); f != nil {
 				return f
 			}
 			return nil

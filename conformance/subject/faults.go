@@ -60,6 +60,9 @@ func (p *Plugin) Lacks(need kit.Needs) string {
 		if len(p.variant.Tamper) == 0 {
 			return `not covered: the plugin's settings name no program that modifies the store directly ("tamper")`
 		}
+		if err := p.checkIsolation(context.Background()); errors.Is(err, errSharedStore) { // Tamper reports other errors
+			return "not covered: " + err.Error()
+		}
 	}
 	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
@@ -36,7 +37,8 @@ type memoryProcess struct {
 // linkFault is the fault that is injected into a link. The zero value is a healthy link.
 type linkFault struct {
 	swallows, holds, cut bool
-	spare                int // responses to let through before dropping starts
+	refuses              bool // during a cut, dials fail
+	spare                int  // responses to let through before dropping starts
 	delay                time.Duration
 }
 
@@ -90,6 +92,12 @@ func (l *memoryProcess) Hold()                 { l.setFault(linkFault{holds: tru
 func (l *memoryProcess) Delay(d time.Duration) { l.setFault(linkFault{delay: d}) }
 func (l *memoryProcess) Cut()                  { l.setFault(linkFault{cut: true}) }
 func (l *memoryProcess) Mend()                 { l.setFault(linkFault{}) }
+
+// Refuse is like Cut, but calls fail with ECONNREFUSED.
+func (l *memoryProcess) Refuse() { l.setFault(linkFault{cut: true, refuses: true}) }
+
+// Stall is the same as Hold, because the simulated link has no connections that Mend could close.
+func (l *memoryProcess) Stall() { l.Hold() }
 
 // Strand makes the next call reconnect. It leaves no half-open connection, because the simulated
 // server does not count connections.
@@ -164,8 +172,10 @@ func (l *memoryProcess) send(serveUnanswered func()) (delay time.Duration, unans
 	switch {
 	case l.life.Err() != nil:
 		err = fmt.Errorf("%w: %w", store.ErrNotApplied, errEnded)
+	case l.fault.refuses:
+		err = fmt.Errorf("%w: %w", store.ErrNotApplied, syscall.ECONNREFUSED)
 	case l.fault.cut:
-		err = fmt.Errorf("%w: connection refused", store.ErrNotApplied)
+		err = fmt.Errorf("%w: connection reset before the request was sent", store.ErrNotApplied)
 	case l.lost:
 		err = l.server.accept()
 	}

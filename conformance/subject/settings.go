@@ -80,7 +80,9 @@ import (
 // The verdict lists the checks of the former as not covered, and quotes the reasons of the latter.
 //
 // ${fresh} is a new unique name. Without a fresh section, that name is used as the namespace
-// option.
+// option. Unless the fresh section selects a new store, by using ${fresh} in an option other than
+// namespace, the checks that tamper are not covered if the tamper program's dump of one namespace
+// shows another.
 //
 // The tamper program is a command or a directory of Go source. It runs in the directory of the
 // settings file, and ANARCHON_PLUGIN_WORKDIR holds the plugin's working directory, which is the

@@ -81,8 +81,8 @@ func (p *Plugin) probeProxy() (addr, none string) {
 // cleanup may drop the whole store.
 func (p *Plugin) recordPreexistingStore(ctx context.Context) {
 	p.createdStores = map[string]bool{}
-	if !p.variant.Clear || len(p.variant.Fresh) == 0 {
-		return // without "fresh" options, a store is only a namespace
+	if !p.variant.Clear || !p.variant.createsStores() {
+		return // a fresh store is only a namespace
 	}
 	lines, err := p.runTamper(ctx, p.config, kit.Dump)
 	p.createdStores[storeKey(p.variant, p.config)] = err == nil && len(lines) == 0

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,7 +26,11 @@ func contractCommand(ctx context.Context, p Plugin, command string, options io.R
 	// With one thread, Go would not interrupt a step of an embedded store for a concurrent read. With
 	// several threads the operating system does, even on one CPU.
 	runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), 4))
-	b, err := openDirectly(ctx, p, options)
+	raw, err := io.ReadAll(options)
+	if err != nil {
+		return err
+	}
+	b, err := openDirectly(ctx, p, bytes.NewReader(raw))
 	if err != nil {
 		return err
 	}
@@ -35,10 +40,19 @@ func contractCommand(ctx context.Context, p Plugin, command string, options io.R
 	if c, ok := b.store.(*casStore); ok {
 		report.Failure = contract.CheckCells(ctx, contractCells(c.Cells), prefix)
 	} else {
-		report.Failure = contract.CheckStore(ctx, contractStore{b.store}, prefix)
+		// The second client stays open until the process exits, because it may share its state with the
+		// first. A backend whose second Open ends the process cannot pass.
+		open := func(ctx context.Context) (contract.Store, error) {
+			second, err := openDirectly(ctx, p, bytes.NewReader(raw))
+			if err != nil {
+				return nil, err
+			}
+			return contractStore{second.store}, nil
+		}
+		report.Failure = contract.CheckStore(ctx, contractStore{b.store}, open, prefix)
 	}
 	if report.Failure == nil { // after a failure, a call may still hang and block Close
-		defer b.Close(ctx)
+		defer contract.Attempt(ctx, b.Close) // the second Open may still block, or may have broken b
 	}
 	return json.NewEncoder(out).Encode(report)
 }

@@ -136,7 +136,9 @@ type Plugin struct {
 	// Open connects to the store and creates any missing tables or buckets, unless the option
 	// "create" is false, as it is for the commands that only read. In the description it sets
 	// Product, Settings and Warnings from what it observes, and WriterClock if the time comes from
-	// the machine that runs the plugin; this package fills in the rest.
+	// the machine that runs the plugin; this package fills in the rest. The conformance suite's
+	// contract check may call Open a second time in one process; if the backend does not support
+	// that, Open should return an error rather than exit.
 	Open func(ctx context.Context, cfg storekit.Config) (Store, store.Description, error)
 }
 

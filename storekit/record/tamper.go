@@ -63,6 +63,8 @@ func openDirectly(ctx context.Context, p Plugin, options io.Reader) (*backend, e
 	return b, err
 }
 
+// tamper applies an operation. Only newer and drop modify more than the options' namespace. A dump
+// lists all namespaces, which shows the suite that they share the format record.
 func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out io.Writer) error {
 	b, err := openDirectly(ctx, p, options)
 	if err != nil {
@@ -70,8 +72,12 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 	}
 	defer b.Close(ctx)
 	if _, ok := b.store.(*casStore); ok { // rewriting each job flushes the records that its cell buffers
-		jobs, _, err := b.store.Read(ctx, []Range{prefixRange("job.", math.MaxInt)})
-		if err := errors.Join(err, b.put(ctx, "job.", jobs...)); err != nil {
+		prefix := b.space.prefix("job") // a rewrite could undo a concurrent write in another namespace
+		if what == "drop" {
+			prefix = "job."
+		}
+		jobs, _, err := b.store.Read(ctx, []Range{prefixRange(prefix, math.MaxInt)})
+		if err := errors.Join(err, b.put(ctx, prefix, jobs...)); err != nil {
 			return err
 		}
 	}
@@ -83,7 +89,8 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 	n := 0
 	for _, r := range all {
 		kind, _, _ := strings.Cut(r.Key, ".")
-		ofJob := kind == "job" || kind == "run"
+		inNamespace := strings.HasPrefix(r.Key, b.space.prefix(kind))
+		ofJob := inNamespace && (kind == "job" || kind == "run")
 		text := string(r.Data)
 		switch {
 		case what == "dump":
@@ -104,8 +111,7 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 			text = damages[n%len(damages)](text)
 			n++
 			fmt.Fprintln(out, r.Key, text)
-		case what == "drop",
-			what == "clear" && strings.HasPrefix(r.Key, b.space.prefix(kind)):
+		case what == "drop", what == "clear" && inNamespace:
 			text = ""
 		default:
 			continue

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -72,12 +73,40 @@ func (t *table) put(r contract.Record) {
 // Store is a [contract.Store] with one lock for all keys.
 type Store struct {
 	table
-	locked chan struct{} // holds a value while a step has the lock
+	locked    chan struct{} // holds a value while a step has the lock
+	abandoned atomic.Bool   // the first client's session has kept the lock after its last step
+	retried   atomic.Bool   // the second client has requested a retry
 }
 
 // NewStore returns an empty store with the fault.
 func NewStore(fault Fault) *Store {
-	return &Store{table{fault: fault, start: time.Now(), data: map[string][]byte{}}, make(chan struct{}, 1)}
+	return &Store{table: table{fault: fault, start: time.Now(), data: map[string][]byte{}}, locked: make(chan struct{}, 1)}
+}
+
+// Open returns a second client of the store.
+func (s *Store) Open(context.Context) (contract.Store, error) { return secondClient{s}, nil }
+
+// secondClient waits for an abandoned lock, which the first client can take again.
+type secondClient struct{ *Store }
+
+func (c secondClient) Step(ctx context.Context, lock []string, ranges []contract.Range, decide contract.Decide) error {
+	if c.fault == "unlocks with the caller's context, and requests a retry" && !c.retried.Swap(true) {
+		return contract.ErrRetry
+	}
+	for start := time.Now(); c.abandoned.Load(); {
+		switch waited := time.Since(start); {
+		case c.fault == "an abandoned lock expires" && waited > 10*time.Second: // allowed by the contract
+			c.abandoned.Store(false)
+		case c.fault == "unlocks with the caller's context, and limits lock waits" && waited > time.Second:
+			return errors.New("lock wait timeout exceeded")
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(10 * latency):
+		}
+	}
+	return c.Store.Step(ctx, lock, ranges, decide)
 }
 
 // Read implements [contract.Store].
@@ -185,13 +214,24 @@ func (s *Store) Step(ctx context.Context, lock []string, ranges []contract.Range
 		now = s.now()
 	}
 	write, err := decide(s.find(ranges), now)
+	if s.fault == "unlocks with a derived context" {
+		derived, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer func() { s.abandoned.Store(derived.Err() != nil) }()
+	}
 	switch {
 	case err != nil && s.fault == "hides the error of decide":
 		return nil
 	case err != nil && s.fault != "writes despite an error", len(write) == 0:
 		return err
 	}
-	return errors.Join(err, s.commit(ctx, write))
+	err = errors.Join(err, s.commit(ctx, write))
+	switch s.fault {
+	case "unlocks with the caller's context", "unlocks with the caller's context, and limits lock waits",
+		"unlocks with the caller's context, and requests a retry", "an abandoned lock expires":
+		s.abandoned.Store(err == nil && ctx.Err() != nil) // only a cancellation just after the commit
+	}
+	return err
 }
 
 func (s *Store) commit(ctx context.Context, write []contract.Record) error {

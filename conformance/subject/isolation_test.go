@@ -1,0 +1,71 @@
+package subject
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
+)
+
+// The suite neither modifies nor drops a user's store unless the "fresh" options select a new one.
+func TestTamperNeedsIsolation(t *testing.T) {
+	if _, err := exec.LookPath("sh"); err != nil || testing.Short() {
+		t.Skip("the test builds a plugin and needs a shell")
+	}
+	dir := t.TempDir()
+	binary, err := Build(t.Context(), "../../examples/mybackend", dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const (
+		wholeStore   = `"$plugin" tamper "$1"`
+		oneNamespace = `[ "$1" != dump ] || echo "format, dumped by process $$"` // the text varies
+	)
+	for name, tc := range map[string]struct {
+		fresh, script    string
+		covered, tampers bool
+		drops, nightly   bool
+	}{
+		"no fresh":        {fresh: `{}`, script: wholeStore},
+		"fresh namespace": {fresh: `{namespace: "${fresh}"}`, script: wholeStore, nightly: true},
+		"constant fresh":  {fresh: `{namespace: test}`, script: wholeStore, nightly: true},
+		"fresh file":      {fresh: `{path: "${tmp}/${fresh}.db"}`, script: wholeStore, covered: true, tampers: true, drops: true, nightly: true},
+		"narrow program":  {fresh: `{}`, script: oneNamespace, covered: true, tampers: true},
+		"failing dump":    {fresh: `{}`, script: `[ "$1" != dump ]`, covered: true, nightly: true}, // the check reports the error
+	} {
+		t.Run(name, func(t *testing.T) {
+			if tc.nightly {
+				tier.Nightly(t, "each case starts several plugin processes")
+			}
+			log := write(t, t.TempDir(), "operations", "")
+			t.Setenv("plugin", binary)
+			t.Setenv("log", log)
+			write(t, dir, "tamper.sh", `echo "$1" >>"$log"; `+tc.script)
+			write(t, dir, SettingsFile, "variants: {default: {tamper: [sh, tamper.sh], clear: true, fresh: "+tc.fresh+"}}")
+			p, err := Load(t.Context(), Options{Path: binary, Config: map[string]string{"path": filepath.Join(t.TempDir(), "jobs.db")}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer p.Close()
+			if why := p.Lacks(kit.NeedTamper); (why == "") != tc.covered {
+				t.Errorf("Lacks returned %q; want covered: %t", why, tc.covered)
+			}
+			if err := p.claimIn(t.Context(), "name"); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := p.Tamper(t.Context(), "name", kit.Newer); (err == nil) != tc.tampers || errors.Is(err, errSharedStore) == tc.covered {
+				t.Errorf("Tamper returned %v; want success: %t", err, tc.tampers)
+			}
+			p.clearOpened()
+			text, err := os.ReadFile(log)
+			if got := string(text); err != nil || strings.Contains(got, "newer") != tc.tampers || strings.Contains(got, "drop") != tc.drops {
+				t.Errorf("the program ran %q (%v); want newer: %t, drop: %t", got, err, tc.tampers, tc.drops)
+			}
+		})
+	}
+}
