@@ -35,7 +35,7 @@ func TestCertify(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, out, errs := runCommand(t, "certify", "-plugin", plugin, "-config", "create=true", "-config", "path="+filepath.Join(t.TempDir(), "new.db"), "-jobs", jobs)
-	for _, want := range []string{"SQLite", "by age    forever    5", "by count  unlimited  201 runs", "safe", "REFUSED", "jitter is 1s, half the smallest gap is 1s"} {
+	for _, want := range []string{"SQLite", "neither restarted nor filled", "by age    forever    5", "by count  unlimited  201 runs", "safe", "REFUSED", "jitter is 1s, half the smallest gap is 1s"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the output lacks %q", want)
 		}
@@ -104,7 +104,7 @@ func TestCertifyInService(t *testing.T) {
 	args := []string{"certify", "-plugin", plugin, "-config", "url=" + url, "-config", "namespace=shop", "-jobs", jobs, "-scaled", "2s"}
 	code, out, errs := runCommand(t, args...)
 	option := regexp.MustCompile(`large enough for all jobs if every instance sets (duplicateWindow=\S+)`).FindStringSubmatch(out)
-	edit := regexp.MustCompile(`before that: .*nats stream edit (\S+) --max-age=(\w+)"`).FindStringSubmatch(out)
+	edit := regexp.MustCompile(`before that: .*nats stream edit (\S+) --max-age=(\w+)`).FindStringSubmatch(out)
 	if code != cli.ExitFailed || option == nil || edit == nil || !strings.Contains(errs, "namespaces that start with shop-certify-") || strings.Contains(errs, "could not verify") {
 		t.Fatalf("exit code %d\n%s%s", code, out, errs)
 	}
@@ -123,17 +123,22 @@ func TestCertifyInService(t *testing.T) {
 	if _, err := js.UpdateStream(t.Context(), config); err != nil {
 		testerr.Fatal(t, err)
 	}
-	// With a valid job, certify would wait for 90 s, so doctor validates the job.
+	// With a valid job, or with none, certify would wait for over 80 s. So doctor validates the job,
+	// and certify measures the store with a job that is invalid on every store.
 	withoutJobs := []string{"-plugin", plugin, "-config", "url=" + url, "-config", "namespace=shop", "-config", option[1]}
 	if code, out, errs := runCommand(t, slices.Concat([]string{"doctor", "-jobs", jobs}, withoutJobs)...); code != cli.ExitOK {
 		t.Errorf("doctor, with all of the advice applied: exit code %d\n%s%s", code, out, errs)
 	}
-	code, out, errs = runCommand(t, slices.Concat([]string{"certify", "-scaled", "2s", "-json"}, withoutJobs)...)
+	if err := os.WriteFile(jobs, []byte("jobs:\n- {name: bad, schedule: every 5m, jitter: 3m}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	code, out, errs = runCommand(t, slices.Concat([]string{"certify", "-scaled", "2s", "-json", "-jobs", jobs}, withoutJobs)...)
 	var report struct {
-		Certified bool
+		Faults    []string
+		Scaled    bool
 		Namespace string
 	}
-	if err := json.Unmarshal([]byte(out), &report); err != nil || code != cli.ExitOK || !report.Certified || report.Namespace != "shop" {
+	if err := json.Unmarshal([]byte(out), &report); err != nil || code != cli.ExitFailed || len(report.Faults) > 0 || !report.Scaled || report.Namespace != "shop" {
 		t.Errorf("with all of the advice applied: exit code %d, %v\n%s%s", code, err, out, errs)
 	}
 	if got := streams(); !slices.Equal(got, want) {

@@ -60,6 +60,34 @@ func TestConfiguredStoreIsObservedAsLongAsJobsNeed(t *testing.T) {
 	}
 }
 
+func TestStoreIsObservedForDefaultTimingWithoutJobs(t *testing.T) {
+	const s = time.Second
+	for name, c := range map[string]struct {
+		declared, has time.Duration // a declared window of 0 means forever
+		took          time.Duration
+		ok            bool
+	}{
+		"correct":                      {time.Hour, time.Hour, 82 * s, true},
+		"expiry of 45s":                {time.Hour, 45 * s, 82 * s, false},
+		"expiry of 45s, no window":     {0, 45 * s, 82 * s, false},
+		"correct, window of 50s":       {50 * s, 50 * s, 49 * s, true},
+		"expiry of 45s, window of 50s": {50 * s, 45 * s, 49 * s, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			configured := claimOnly(store.Memory{Window: c.has}, store.Memory{Window: c.declared, Forever: c.declared == 0})
+			var short *Short
+			if scaled := (store.Memory{Window: 6 * s}); c.declared > 0 {
+				short = &Short{Probe{Store: claimOnly(scaled, scaled), Prefix: "p", Claimant: "c"}, scaled}
+			}
+			begin := time.Now()
+			r, err := Certify(t.Context(), Probe{Store: configured, Prefix: "p", Claimant: "c"}, configured.describe(t), short, nil)
+			if took := time.Since(begin); err != nil || took != c.took || r.OK() != c.ok || len(r.Jobs) > 0 {
+				t.Errorf("%s: found %q, %v and %d jobs after %v; want OK=%t and no jobs after %v", name, r.Lies, err, len(r.Jobs), took, c.ok, c.took)
+			}
+		})
+	}
+}
+
 func TestOnlyClaimOnlyStoreWithoutWindowIsObservedAsLongAsJobsNeed(t *testing.T) {
 	forever := store.Memory{Forever: true}
 	for name, c := range map[string]struct {

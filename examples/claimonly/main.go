@@ -45,11 +45,14 @@ func (b *backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	return b.client.Ping(ctx).Err()
 }
 
+// Describe warns about each way in which the store can forget a grant early, because certify neither
+// restarts nor fills the server. Omit the warning only if Configure has checked the server's settings.
 func (b *backend) Describe(context.Context) (store.Description, error) {
 	return store.Description{
 		Kind: store.KindClaimOnly, Clock: store.ClockNone, Product: "Redis", Format: 1,
 		Memory:   store.Memory{Window: b.window}, // never declare more than the store provides
 		Settings: []store.Setting{{Name: "window", Value: store.FormatDuration(b.window)}},
+		Warnings: []string{"a slot can run twice if the server restarts or evicts keys, unless it has appendonly yes, appendfsync always and maxmemory-policy noeviction"},
 	}, nil
 }
 

@@ -21,8 +21,33 @@ func (c *certification) findOptions(ctx context.Context, o *storeflags.Store) (e
 	if err != nil {
 		return err
 	}
+	if len(c.windows) == 0 {
+		c.findWindowWithMargin(ctx, o)
+	}
 	c.counts, err = optionsThatSet(ctx, c.temp, o, storekit.TypeInt, strconv.Atoi, func(m store.Memory) int { return m.Runs })
 	return err
+}
+
+// findWindowWithMargin finds the window option of a plugin that declares less than the option's
+// value, for example because its server expires keys up to a second early. It doubles each option
+// that exceeds the declared window by at most that window, until the declared window changes.
+func (c *certification) findWindowWithMargin(ctx context.Context, o *storeflags.Store) {
+	declared := o.Description.Memory.Window
+	for i, option := range o.Plugin.Info.Options {
+		value, err := time.ParseDuration(o.Plugin.Value(option.Name))
+		if option.Type != storekit.TypeDuration || err != nil || value <= declared || value > 2*declared {
+			continue
+		}
+		other, err := c.temp.open(ctx, o.Plugin.With(option.Name, (2*value).String()), fmt.Sprintf("-margin%d", i))
+		if err != nil {
+			continue // an unrelated option may not allow that value
+		}
+		other.Close()
+		if other.Description.Memory.Window != declared {
+			c.windows, c.windowMargin = []string{option.Name}, value-declared
+			return
+		}
+	}
 }
 
 // optionsThatSet returns the options that control one limit of the memory window. The candidates
@@ -60,8 +85,9 @@ func (c *certification) openScaled(ctx context.Context, p storeflags.Plugin) (*s
 	if len(c.windows) == 0 {
 		return nil, errors.New("the plugin has no option that sets its memory window, so a shorter window cannot be measured" + instead)
 	}
+	value := c.scaled + c.windowMargin
 	for _, option := range c.windows {
-		p = p.With(option, c.scaled.String())
+		p = p.With(option, value.String())
 	}
 	brief, err := c.temp.open(ctx, p, "-short")
 	options := strings.Join(c.windows, ", ")
@@ -69,7 +95,7 @@ func (c *certification) openScaled(ctx context.Context, p storeflags.Plugin) (*s
 		return nil, fmt.Errorf("with a memory window of %v (%s): %w%s, or choose another with -scaled", c.scaled, options, err, instead)
 	}
 	if m := brief.Description.Memory; m.Window != c.scaled {
-		return nil, errors.Join(fmt.Errorf("the plugin was configured for %v (%s) and declares %v%s", c.scaled, options, m, instead), brief.Close())
+		return nil, errors.Join(fmt.Errorf("the plugin was configured for %v (%s) and declares %v%s", value, options, m, instead), brief.Close())
 	}
 	return brief, nil
 }
@@ -87,7 +113,7 @@ func (c *certification) advise(ctx context.Context, p storeflags.Plugin) []strin
 		}
 	}
 	if window > 0 {
-		set(c.windows, store.FormatDuration(window))
+		set(c.windows, store.FormatDuration(window+c.windowMargin))
 	}
 	if runs > 0 {
 		set(c.counts, strconv.Itoa(runs))
