@@ -22,6 +22,7 @@ type urlBackend struct {
 func (urlBackend) Info() Info {
 	return Info{Name: "postgres", Version: "1.0.0", Options: []Option{
 		{Name: "url", Type: TypeString, Secret: true}, {Name: "namespace", Type: TypeString},
+		{Name: "password", Type: TypeString, Secret: true},
 	}}
 }
 
@@ -39,6 +40,11 @@ func actAsPostgresService(init string) {
 	case "prints":
 		if isPlugin {
 			fmt.Print("banner|1|a|b\nusing ", p.URL, "\nno line break")
+		}
+	case "prints the password":
+		p.Config = map[string]any{"password": "hunter2-option"}
+		if isPlugin {
+			fmt.Println("using", p.Config["password"])
 		}
 	case "binds":
 		listener, err := net.Listen("unix", "port")
@@ -73,13 +79,14 @@ func TestExistingServiceOpensItsStore(t *testing.T) {
 		init, url string
 		want      []string
 	}{
-		"connection string":    {"is empty", keywords, []string{opened}},
-		"string in a file":     {"is empty", "@url", []string{opened}},
-		"another plugin's DSN": {"is empty", "app:hunter2@tcp(db)/app", []string{"no scheme", "Plugin.Name"}},
-		"init prints":          {"prints", keywords, []string{opened, "INFO banner|1|a|b", "INFO using [secret]", "INFO no line break "}},
-		"init binds a port":    {"binds", keywords, []string{"address already in use", "Plugin.InProcess", "Embed first thing in main"}},
-		"goroutine exits":      {"exits later", keywords, []string{"exit status 3", "Plugin.InProcess"}},
-		"init blocks":          {"blocks", keywords, []string{"no handshake in time", "Plugin.InProcess"}},
+		"connection string":     {"is empty", keywords, []string{opened}},
+		"string in a file":      {"is empty", "@url", []string{opened}},
+		"another plugin's DSN":  {"is empty", "app:hunter2@tcp(db)/app", []string{"no scheme", "Plugin.Name"}},
+		"init prints":           {"prints", keywords, []string{opened, "INFO banner|1|a|b", "INFO using [secret]", "INFO no line break "}},
+		"init prints an option": {"prints the password", "host=db", []string{opened, "INFO using [secret]"}},
+		"init binds a port":     {"binds", keywords, []string{"address already in use", "Plugin.InProcess", "Embed first thing in main"}},
+		"goroutine exits":       {"exits later", keywords, []string{"exit status 3", "Plugin.InProcess"}},
+		"init blocks":           {"blocks", keywords, []string{"no handshake in time", "Plugin.InProcess"}},
 	} {
 		cmd := exec.Command(selfPath(t), test.url)
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), envActAs+"=embeds postgres, "+test.init)

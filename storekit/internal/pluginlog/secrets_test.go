@@ -38,3 +38,26 @@ func TestPasswordOfMySQLDSNIsRedacted(t *testing.T) {
 		}
 	}
 }
+
+// After "user= ", the driver reads the next pair as the user's name, and quotes it in errors.
+func TestPasswordOfConnectionStringIsRedacted(t *testing.T) {
+	for _, c := range []struct{ secret, text, want string }{
+		{`host=h user= password=ab&cd;ef port=1`, `user=password=ab&cd;ef port=1`, `user=password=[secret] port=1`},
+		{`host=h password=&abcd`, `&abcd`, `[secret]`},
+		{`host=h password = abcd;efgh`, `abcd;efgh`, `[secret]`},
+		{`host=h password=ab\ cd\\ef`, `ab cd\ef, "ab cd\\ef"`, `[secret], "[secret]"`},
+		{`host=h password='it\'s a&b\''`, `it's a&b'`, `[secret]`},
+		{`host=h password='ab&cd`, `ab&cd`, `[secret]`},
+		{`host=h sslpassword=ab&cd`, `ab&cd`, `[secret]`},
+		{`host=h user= password=a&b`, `user=password=a&b`, `user=[secret]`},
+		{`host=h password=`, `set password=`, `set password=`},
+		{`postgres://h/d?password=ab%26cd&sslmode=require`, `ab&cd, sslmode=require`, `[secret], sslmode=require`},
+		{`Server=h;Password=abcd;Database=d`, `abcd, Database=d`, `[secret], Database=d`},
+	} {
+		var s Scrubber
+		s.add(c.secret)
+		if got := s.Scrub(c.text); got != c.want {
+			t.Errorf("secret %s: %s became %s, want %s", c.secret, c.text, got, c.want)
+		}
+	}
+}
