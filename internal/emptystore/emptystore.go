@@ -31,6 +31,10 @@ func IsMonitor() bool { return os.Getenv(MonitorEnv) != "" }
 // options would fail to start.
 const CannotStart = "an instance with these options can't start here: "
 
+// NotShown is part of the warning that a monitor may not read the control records. A monitor prints
+// that warning, because its output is incomplete.
+const NotShown = "job definitions and operator requests are not shown"
+
 // marker is the setting that identifies the description of a store that does not exist.
 var marker = store.Setting{Name: "store exists", Value: "no"}
 
