@@ -2,6 +2,7 @@ package connpool
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"strings"
 	"sync/atomic"
@@ -121,6 +122,43 @@ func TestKeptConnectionIsExchangedForExtraOne(t *testing.T) {
 			t.Error("the extra connection is kept without a run")
 		}
 	})
+}
+
+func TestClosedLenderIsReplacedOnlyWhileRunsAreHeld(t *testing.T) {
+	for _, size := range []int{1, 4} {
+		synctest.Test(t, func(t *testing.T) {
+			errPoolClosed := errors.New("closed pool")
+			var closed atomic.Bool
+			f := newFixture(t, func(c *Config[int]) {
+				open := c.Open
+				c.Lender = lenderOf(t, size)
+				c.Lender.OpenExtra, c.Lender.ErrClosed = open, errPoolClosed
+				c.Open = func(ctx context.Context) (int, error) {
+					if closed.Load() {
+						return 0, errPoolClosed
+					}
+					return open(ctx)
+				}
+			})
+			f.claim(store.VerdictWon)
+			closed.Store(true)
+			f.room.Store(0)
+			time.Sleep(2 * reviewInterval)
+			if err := f.Do(t.Context(), Finish, lasting(0)); !errors.Is(err, errFull) {
+				t.Errorf("size %d, on a full server: got %v; want %v", size, err, errFull)
+			}
+			f.room.Store(1)
+			f.wantWait(Finish, 0)
+			f.heartbeat(false)
+			f.wantOpen("without a run", 0)
+			f.TrackClaims(nil, func() []store.Result[store.ClaimAnswer] {
+				if err := f.Do(t.Context(), Bulk, lasting(0)); !errors.Is(err, errPoolClosed) {
+					t.Errorf("size %d, a claim without a run: got %v; want %v", size, err, errPoolClosed)
+				}
+				return nil
+			})
+		})
+	}
 }
 
 func TestUnresponsiveIdleConnectionsAreProbedTogether(t *testing.T) {

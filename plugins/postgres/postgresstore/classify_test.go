@@ -30,6 +30,14 @@ func TestRemedyOfCrowdedPooler(t *testing.T) {
 	}
 }
 
+func TestStartError(t *testing.T) {
+	for code, want := range map[string]bool{diskFull: true, serverFull: true, noPrivilege: false} {
+		if err := startError("start", &pgconn.PgError{Code: code}); errors.Is(err, store.ErrUnavailable) != want {
+			t.Errorf("%v: unavailable is %v; want %v", err, !want, want)
+		}
+	}
+}
+
 func TestClassify(t *testing.T) {
 	server := func(severity, code string) error {
 		return fmt.Errorf("wrapped: %w", &pgconn.PgError{Severity: "FEHLER", SeverityUnlocalized: severity, Code: code})

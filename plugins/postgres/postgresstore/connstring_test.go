@@ -3,11 +3,17 @@ package postgresstore
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"os"
+	"reflect"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 func TestParse(t *testing.T) {
@@ -22,6 +28,8 @@ func TestParse(t *testing.T) {
 		{settings{url: "host=h user=u dbname=d port=99", password: `it's a \ "secret"`}, "h", "u", `it's a \ "secret"`, "d", 99},
 		{settings{url: "host=h user=u password=old dbname=d", password: "new"}, "h", "u", "new", "d", 5432},
 		{settings{url: "postgres://u@h1:1,h2:2/d", password: "p"}, "h1", "u", "p", "d", 1},
+		{settings{url: "postgres://u:a?b@h/d", password: "new"}, "h", "u", "new", "d", 5432},
+		{settings{url: " postgres://u@h/d\n", password: "new"}, "h", "u", "new", "d", 5432},
 	} {
 		cfg, err := test.set.parse()
 		if err != nil {
@@ -43,7 +51,10 @@ func TestParseTLS(t *testing.T) {
 		"require":     {true, false, false},
 		"verify-full": {true, true, false},
 	} {
-		for _, url := range []string{"postgres://h/d", "host=h", "postgres://h/d?sslmode=allow"} {
+		for _, url := range []string{
+			"postgres://h/d", "host=h", "postgres://h/d?sslmode=allow",
+			"host=h password=", `host=h password=a\`, "postgres://u:a?b@h/d", "postgres://h/d?", "postgres://h/d?user=u&", "postgres://h/d?password=a?",
+		} {
 			if mode == "" && strings.Contains(url, "allow") {
 				continue
 			}
@@ -65,6 +76,76 @@ func TestParseTLS(t *testing.T) {
 	}
 }
 
+// The driver's parser is the reference: if it accepts a keyword string, every option takes effect
+// and nothing else changes. If it rejects the string, no option makes the string valid.
+func TestOptionsApplyToAnyKeywordString(t *testing.T) {
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "PG") {
+			t.Setenv(name, "")
+		}
+	}
+	t.Setenv("HOME", t.TempDir()) // no default certificates or passfile
+	cert, key := backendtest.SelfSignedFiles(t, t.TempDir(), "client")
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(from ...string) string { return from[random.IntN(len(from))] }
+	space := func() string { return pick("", "", "", " ", "  ", "\t", "\n", "\v", "\f\r") }
+	value := func() (text string) {
+		for range random.IntN(4) {
+			text += pick("a", "b", "é", "\u00a0", "\xff", "=", "&", ";", "'", `\`, `\\`, `\'`, `\ `, "\\\n", " ")
+		}
+		return text
+	}
+	const total = 5000
+	accepted := 0
+	for range total {
+		s := settings{url: space() + "host=h user=u"}
+		for range random.IntN(4) {
+			quote := pick("", "", "'")
+			s.url += pick(" ", " ", "\v", "") + pick("password", "user", "dbname", "application_name") + space() + "=" + space() + quote + value() + quote + space()
+		}
+		s.password, s.sslMode = value(), pick("", "disable", "verify-full")
+		if s.sslMode == "verify-full" && random.IntN(4) == 0 {
+			s.sslRootCert, s.sslCert, s.sslKey = cert, cert, key
+		}
+		want, wantErr := pgconn.ParseConfig(s.url)
+		var got *pgconn.Config
+		text, err := s.connString()
+		if err == nil {
+			got, err = pgconn.ParseConfig(text)
+		}
+		if (err == nil) != (wantErr == nil) {
+			t.Fatalf("%q became %q: got error %v, want %v", s.url, text, err, wantErr)
+		}
+		if err != nil {
+			continue
+		}
+		accepted++
+		if s.password != "" {
+			want.Password = s.password
+		}
+		fields := func(c *pgconn.Config) []any {
+			return []any{c.Host, c.Port, c.User, c.Password, c.Database, c.RuntimeParams}
+		}
+		if !reflect.DeepEqual(fields(got), fields(want)) {
+			t.Fatalf("%q became %q: got %q, want %q", s.url, text, fields(got), fields(want))
+		}
+		mode, c := "", got.TLSConfig
+		switch {
+		case c == nil:
+			mode = "disable"
+		case !c.InsecureSkipVerify && len(got.Fallbacks) == 0:
+			mode = "verify-full"
+		}
+		// The driver does not expose the client certificate, but fails if sslcert or sslkey arrives alone.
+		if mode != s.sslMode || c != nil && (c.RootCAs != nil) != (s.sslRootCert != "") {
+			t.Fatalf("%q became %q: got mode %q, want %q with the authority %q", s.url, text, mode, s.sslMode, s.sslRootCert)
+		}
+	}
+	if accepted < total/4 || accepted == total {
+		t.Errorf("the driver accepted %d of %d strings; want many valid and some invalid ones", accepted, total)
+	}
+}
+
 // The error for a malformed url never contains the password.
 func TestBrokenURLs(t *testing.T) {
 	const secret = "s3cretw0rd"
@@ -74,6 +155,7 @@ func TestBrokenURLs(t *testing.T) {
 		"postgres://[u:%s@h/d", "postgres://u:x y%s@h:-1/d", "host=h password=%s port=none", "host=h password='%s", "password=%s nonsense",
 		"mysql://u:%s@h/d", "u:%s@h/d", "postgres:/u:%s@h/d", "postgres://h/d?password=%s&sslmode=odd",
 		"postgres://u:%s@h/d?target_session_attrs=odd", "postgres://u:%s@h/d?statement_cache_capacity=odd", "postgres://u:%s@h/d?pool_max_conns=odd",
+		"host=h target_session_attrs=` password=%s",
 	} {
 		s := settings{url: fmt.Sprintf(url, secret)}
 		_, err := s.parse()

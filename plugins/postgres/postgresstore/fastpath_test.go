@@ -12,6 +12,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 // Instances concurrently claim and finish overlapping sets of jobs, in batches in any order. Each
@@ -85,18 +86,26 @@ func TestConcurrentBatches(t *testing.T) {
 // TestJobsOfABatch checks how the jobs of a batch are found and locked. Servers older than 17 take
 // a different code path.
 func TestJobsOfABatch(t *testing.T) {
-	on := func(t *testing.T, server string) {
-		for name, test := range map[string]func(*testing.T, settings){
+	on := func(t *testing.T, server string, countsRows bool) {
+		tests := map[string]func(*testing.T, settings){
 			"new jobs among known ones": testNewJobAmongKnown,
 			"terms that differ":         termsDiffer,
 			"locks in one order":        locksInOneOrder,
-			"no walk of all jobs":       testNoScanOfAllJobs,
-		} {
+		}
+		if countsRows {
+			tests["no walk of all jobs"] = testNoScanOfAllJobs
+		}
+		for name, test := range tests {
 			t.Run(name, func(t *testing.T) { test(t, settingsOn(t, server)) })
 		}
 	}
-	t.Run("18", func(t *testing.T) { on(t, shared.URL(t)) })
-	t.Run("15", func(t *testing.T) { on(t, serverURL(privateServer(t, "postgres-15"))) })
+	t.Run("18", func(t *testing.T) { on(t, shared.URL(t), true) })
+	t.Run("15", func(t *testing.T) {
+		tier.Nightly(t, "version 14 takes the same code path")
+		on(t, serverURL(privateServer(t, "postgres-15")), true)
+	})
+	// Version 14 updates its statistics asynchronously, so the rows that a call read cannot be counted.
+	t.Run("14", func(t *testing.T) { on(t, serverURL(privateServer(t, "postgres-14")), false) })
 }
 
 // testNewJobAmongKnown checks that each claim gets its own job's result, wherever a new job is in the

@@ -43,7 +43,7 @@ func startSessionPooler(t *testing.T, c *containers.Container) *containers.Conta
 
 // checkPoolAtLimit checks that the service's queries and the heartbeats succeed while a run is held,
 // on a server that allows only limitedPoolSize connections. The service is idle at first, so that
-// an extra connection would find room, and then exhausts its pool.
+// an extra connection would find room, then exhausts its pool, and finally closes it.
 func checkPoolAtLimit(t *testing.T, set settings) {
 	var connects atomic.Int32
 	pool := servicePool(t, set.url, func(c *pgxpool.Config) {
@@ -91,4 +91,8 @@ func checkPoolAtLimit(t *testing.T, set settings) {
 	service.Wait()
 	go pool.Close()
 	await.Until(t, "the pool to close while the run is held", func() bool { return pool.Stat().TotalConns() == 0 })
+	await.Until(t, "a finish after the pool was closed", func() bool { // the server may not have room yet
+		_, err := b.Finish(t.Context(), store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Outcome: store.OutcomeSuccess})
+		return err == nil
+	})
 }

@@ -139,15 +139,20 @@ func probeHost(ctx context.Context, host *pgconn.Config) (serverIdentity, error)
 // splitHosts returns one configuration for each host, with that host's TLS fallbacks.
 func splitHosts(cfg *pgconn.Config) []*pgconn.Config {
 	var hosts []*pgconn.Config
-	first := &pgconn.FallbackConfig{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}
-	for _, f := range append([]*pgconn.FallbackConfig{first}, cfg.Fallbacks...) {
-		if i := slices.IndexFunc(hosts, func(h *pgconn.Config) bool { return h.Host == f.Host && h.Port == f.Port }); i >= 0 {
-			hosts[i].Fallbacks = append(hosts[i].Fallbacks, f)
+	for _, address := range allAddresses(cfg) {
+		if slices.ContainsFunc(hosts, func(h *pgconn.Config) bool { return h.Host == address.Host && h.Port == address.Port }) {
 			continue
 		}
+		// Use the TLS configurations of the copy, because pgx finds the client certificate by their pointers.
 		host := cfg.Copy()
-		host.Host, host.Port, host.TLSConfig, host.Fallbacks, host.ValidateConnect = f.Host, f.Port, f.TLSConfig, nil, nil
+		own := slices.DeleteFunc(allAddresses(host), func(f *pgconn.FallbackConfig) bool { return f.Host != address.Host || f.Port != address.Port })
+		host.Host, host.Port, host.TLSConfig, host.Fallbacks, host.ValidateConnect = address.Host, address.Port, own[0].TLSConfig, own[1:], nil
 		hosts = append(hosts, host)
 	}
 	return hosts
+}
+
+// allAddresses returns the first address of cfg and its fallbacks.
+func allAddresses(cfg *pgconn.Config) []*pgconn.FallbackConfig {
+	return append([]*pgconn.FallbackConfig{{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}}, cfg.Fallbacks...)
 }

@@ -98,8 +98,8 @@ func keepAlive(given map[string]string) (net.KeepAliveConfig, error) {
 }
 
 func limitTLS(cfg *pgx.ConnConfig) error {
-	configs := []*tls.Config{cfg.TLSConfig}
-	for _, f := range cfg.Fallbacks {
+	var configs []*tls.Config
+	for _, f := range allAddresses(&cfg.Config) {
 		configs = append(configs, f.TLSConfig)
 	}
 	for name, set := range map[string]func(*tls.Config, uint16){

@@ -278,15 +278,24 @@ func TestFromPoolFinishesBetweenHeartbeats(t *testing.T) {
 
 func TestServiceCanCloseItsPoolWhileRunsAreHeld(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t, testSettings(t), core.Options{Timing: core.Timing{StopTimeout: time.Second}}) // the finish cannot succeed
-	pool := servicePool(t, f.set.url, func(c *pgxpool.Config) { c.MaxConns = 4 })
-	f.add(1, soon(), func(context.Context, core.Run) error {
-		<-t.Context().Done()
-		return nil
-	}, f.startOn(FromPool(pool), map[string]any{"schema": f.set.schema}))
-	await.Until(t, "the run to start", func() bool { return f.starts.Load() > 0 })
-	go pool.Close()
-	await.Until(t, "the kept connection to be closed", func() bool { return pool.Stat().TotalConns() == 0 })
+	for _, size := range []int32{1, 4} { // the only connection of a pool is not kept
+		t.Run(fmt.Sprint("MaxConns=", size), func(t *testing.T) {
+			t.Parallel()
+			set := testSettings(t)
+			pool := servicePool(t, set.url, func(c *pgxpool.Config) { c.MaxConns = size })
+			b := openOn(t, pool, set)
+			q := claimOf("job", time.Now().UnixMilli())
+			q.Lease = 5 * time.Minute
+			won := mustClaim(t, b, q, store.VerdictWon)
+			var closed atomic.Bool
+			go func() {
+				pool.Close()
+				closed.Store(true)
+			}()
+			await.Until(t, "the pool to close", closed.Load)
+			mustFinish(t, b, store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Outcome: store.OutcomeSuccess}, true)
+		})
+	}
 }
 
 // New connections cost a server far more than calls do, so a small server does not recover from a

@@ -162,7 +162,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 		starts.Wait()
 		stop()
 		load.Wait()
-		if got := get[string](a, "SELECT string_agg(key || ' ' || value, ', ' ORDER BY key) FROM meta"); got != "format 1, revision 8" {
+		if got := get[string](a, "SELECT string_agg(key || ' ' || value, ', ' ORDER BY key) FROM meta"); got != fmt.Sprint("format 1, revision ", len(revisions)) {
 			t.Errorf("meta holds %q", got)
 		}
 		checkTables(a)
