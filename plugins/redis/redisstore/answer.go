@@ -156,7 +156,7 @@ func reusedClaimIDError(q *store.ClaimRequest, what, whose string) error {
 
 // streamSettingsError reports that a stream's IDMP settings differ from those of the namespace.
 func streamSettingsError(seconds, ids, key, wantSeconds, wantIDs string) error {
-	return fmt.Errorf("%w: redis: the job's stream has IDMP-DURATION %s and IDMP-MAXSIZE %s, which differ from the options duration and maxSize. Changing them clears the stream's deduplication state. Once no late claim can arrive, run XCFGSET '%s' IDMP-DURATION %s IDMP-MAXSIZE %s in redis-cli", store.ErrNotApplied, seconds, ids, key, wantSeconds, wantIDs)
+	return fmt.Errorf("%w: redis: the job's stream has IDMP-DURATION %s and IDMP-MAXSIZE %s, which differ from the options duration and maxSize. Changing them clears the stream's deduplication state. Once no late claim can arrive, select the store's database in redis-cli and run XCFGSET '%s' IDMP-DURATION %s IDMP-MAXSIZE %s", store.ErrNotApplied, seconds, ids, key, wantSeconds, wantIDs)
 }
 
 // parseBoolAnswer decodes a reply of two words: one of the two given verdicts, and the store's

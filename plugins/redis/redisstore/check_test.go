@@ -155,7 +155,7 @@ func TestNamespaceCompatibility(t *testing.T) {
 		{namespaceMeta{"1", "script", "5m0s"}, store.ErrNotApplied, []string{`"script"`, `"lease"`, "another namespace"}},
 		{namespaceMeta{"1", "lease", "5m0s and 10 runs per job"}, store.ErrNotApplied, []string{"5m0s and 10 runs", "for ever", "memory"}},
 	} {
-		err := mine.checkCompatible(c.there, "the-key")
+		err := mine.checkCompatible(c.there, "the-key", "redis-cli")
 		if !errors.Is(err, c.class) || (err == nil) != (c.class == nil) {
 			t.Errorf("%v: %v; want class %v", c.there, err, c.class)
 		} else if err != nil {

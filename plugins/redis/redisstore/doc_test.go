@@ -63,7 +63,7 @@ func TestPageListsPermissions(t *testing.T) {
 		for _, create := range []bool{true, false} {
 			s := settings{strategy: strategy, namespace: "default", create: create, waitReplicas: 1}
 			s.target = target{login: usernameOnly("app"), cluster: true, db: 1}
-			want := strings.Fields(strings.Replace(s.aclCommand(), "ACL SETUSER app", "on >password", 1))
+			want := strings.Fields(strings.NewReplacer("ACL SETUSER app", "on >password", "'+cluster|slots'", "+cluster|slots").Replace(s.aclCommand()))
 			got := strings.Fields(documentedRules(t, strategy, create, "The option `cluster`", "The option `db`", "The option `waitReplicas`"))
 			slices.Sort(want)
 			if slices.Sort(got); !slices.Equal(got, want) {

@@ -63,12 +63,12 @@ func refusalOf(err error) refusal {
 	return refusal{}
 }
 
-// markUnavailable marks the refusals that a failover or a lack of free connections causes as
-// [store.ErrUnavailable], so that StartWithoutStore waits for their end. It returns other errors
-// unchanged.
+// markUnavailable marks the refusals that a failover, a full disk or a lack of free connections
+// causes as [store.ErrUnavailable], so that StartWithoutStore waits for their end. It returns other
+// errors unchanged.
 func markUnavailable(err error) error {
 	switch refusalOf(err).prefix {
-	case "READONLY", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "NOREPLICAS", "LOADING", "BUSY", "ERR max number of clients":
+	case "READONLY", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "NOREPLICAS", "LOADING", "BUSY", "MISCONF", "ERR max number of clients":
 		return fmt.Errorf("%w: %s", store.ErrUnavailable, strings.TrimPrefix(err.Error(), store.ErrNotApplied.Error()+": "))
 	}
 	return err

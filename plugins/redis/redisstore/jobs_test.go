@@ -127,8 +127,8 @@ func TestAllJobsNeedScan(t *testing.T) {
 	}
 }
 
-// Measures the server's cost of listing 10,000 jobs in pages, and compares reading one job with a
-// lost claim. The limit is several times the measured cost.
+// Listing 10,000 jobs in pages costs the server less for each job than a lost claim does, by a factor
+// of about four. The test compares the two, because the costs themselves depend on the machine.
 func TestManyJobs(t *testing.T) {
 	o := fresh(t)
 	b, c := open(t, o), driver(t, o["url"].(string))
@@ -173,7 +173,7 @@ func TestManyJobs(t *testing.T) {
 			break
 		}
 	}
-	all.stop(t, c, 1)
+	all.stop(t, c, jobs)
 	if !slices.Equal(got, names) {
 		t.Errorf("%d jobs are listed, or out of order; want %d", len(got), jobs)
 	}
@@ -194,7 +194,7 @@ func TestManyJobs(t *testing.T) {
 	}
 	one.stop(t, c, named)
 	t.Logf("all %d jobs %v; one that is named %v; a lost claim %v", jobs, all.work.Round(time.Millisecond), &one, &lost)
-	if all.work > 100*time.Millisecond {
-		t.Errorf("all jobs cost the server %v", all.work)
+	if all.work/jobs > lost.work/named {
+		t.Errorf("a listed job costs the server %v, more than the %v of a lost claim", all.work/jobs, lost.work/named)
 	}
 }

@@ -136,6 +136,49 @@ func TestReplacedCA(t *testing.T) {
 	}
 }
 
+// While caFile is empty, the authority that it last held is trusted, and not a retired one.
+func TestEmptyCAFileKeepsLastAuthority(t *testing.T) {
+	for _, host := range []string{"127.0.0.1", "redis.test"} {
+		start := func() (authority []byte, addr string) {
+			ca, cert, key := certificates(t, host)
+			pair, err := tls.LoadX509KeyPair(cert, key)
+			if err == nil {
+				authority, err = os.ReadFile(ca)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			return authority, pong(t, &tls.Config{Certificates: []tls.Certificate{pair}})
+		}
+		retiredCA, retired := start()
+		currentCA, current := start()
+		caFile := filepath.Join(t.TempDir(), "ca.pem")
+		write := func(content []byte) {
+			if err := os.WriteFile(caFile, content, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write(retiredCA)
+		s, err := readOptions(t, options{"addrs": host, "caFile": caFile})
+		if err != nil {
+			t.Fatal(err)
+		}
+		d := &dialer{target: &s.target, timeout: waitLimit}
+		for _, content := range [][]byte{currentCA, nil} {
+			write(content)
+			for addr, trusted := range map[string]bool{retired: false, current: true} {
+				conn, err := d.dial(t.Context(), "tcp", addr)
+				if err == nil {
+					conn.Close()
+				}
+				if (err == nil) != trusted {
+					t.Errorf("%s, caFile of %d bytes: got error %v, want trusted = %v", host, len(content), err, trusted)
+				}
+			}
+		}
+	}
+}
+
 // pong starts a TLS server that responds to any request.
 func pong(t testing.TB, c *tls.Config) (addr string) {
 	t.Helper()

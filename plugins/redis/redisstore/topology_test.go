@@ -198,6 +198,7 @@ func TestMarkUnavailable(t *testing.T) {
 		"MASTERDOWN Link with MASTER is down":                   true,
 		"CLUSTERDOWN The cluster is down":                       true,
 		"NOREPLICAS Not enough good replicas to write.":         true,
+		"MISCONF Errors writing to the AOF file":                true,
 		"WRONGPASS invalid username-password pair":              false,
 		"NOPERM User u has no permissions":                      false,
 	} {

@@ -1,0 +1,41 @@
+package redisstore
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/advice"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// TestAdvice runs each advised command in a shell, as it appears in a log.
+func TestAdvice(t *testing.T) {
+	p := startServer(t)
+	shell := func(command string) {
+		t.Helper()
+		if _, err := runInContainer(strings.ReplaceAll(command, "redis-cli", fmt.Sprint("redis-cli -e -p ", p.port))); err != nil {
+			testerr.Fatal(t, err)
+		}
+	}
+	o := options{"url": p.url() + "/3", "username": "billing&app", "password": "pw", "namespace": "my shop", "strategy": strategyScript, "callTimeout": "20s"}
+	startError := func() error { _, _, err := configure(t, o); return err }
+
+	shell("redis-cli ACL SETUSER 'billing&app' on '>pw'")
+	shell("redis-cli " + advice.Copy(t, startError(), "ACL SETUSER"))
+	mustClaim(t, open(t, o), claimNow("a"), store.VerdictWon)
+
+	shell("redis-cli -n 3 HSET '" + newKeyspace("my shop").meta() + "' memory other")
+	shell(advice.Copy(t, startError(), "redis-cli"))
+	mustClaim(t, open(t, o), claimNow("b"), store.VerdictWon)
+
+	b := newBackend(backendtest.Env(t))
+	defer b.Close(t.Context())
+	shell(advice.Copy(t, storekit.Remover(b).Remove(t.Context(), backendtest.Config(t, Info(), o)), "redis-cli"))
+	if n, err := driver(t, p.url()+"/3").DBSize(t.Context()).Result(); err != nil || n != 0 {
+		t.Errorf("%d keys remain, %v; want none", n, err)
+	}
+}
