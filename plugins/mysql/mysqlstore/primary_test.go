@@ -123,6 +123,18 @@ func TestStartWaitsDuringSwitchover(t *testing.T) {
 	}
 }
 
+func TestStartWaitsWhileDiskIsFull(t *testing.T) {
+	for e, want := range map[*mysql.MySQLError]bool{
+		{Number: 3675}: true,
+		{Number: 3, Message: `Error writing file './app/t.frm' (Errcode: 28 "No space left on device")`}: true,
+		{Number: 3, Message: `Error writing file './app/t.frm' (Errcode: 13 "Permission denied")`}:       false,
+	} {
+		if err := explainStart(e); errors.Is(err, store.ErrUnavailable) != want {
+			t.Errorf("%v: unavailable is %v; want %v", err, !want, want)
+		}
+	}
+}
+
 // TestFailoverDecision selects host a beside host b, and then loses the connection to a.
 func TestFailoverDecision(t *testing.T) {
 	var (

@@ -50,7 +50,7 @@ func TestPrune(t *testing.T) {
 	})
 
 	_, err := store.Prune(t.Context(), startAs("w", "SELECT, INSERT, UPDATE"), q)
-	if n := countRows(); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "grant the user") || n != 3 {
+	if n := countRows(); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "GRANT SELECT, INSERT, UPDATE, DELETE ON") || n != 3 {
 		t.Errorf("without DELETE: %v, %d rows; want ErrNotApplied with the privileges, and 3 rows", err, n)
 	}
 	answer, err := store.Prune(t.Context(), startAs("s", "SELECT, INSERT, UPDATE, DELETE"), q)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 
+	"github.com/anarchon-go/anarchon/plugins/internal/shellword"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -35,7 +36,10 @@ func SetupSQL(table, user string) (string, error) {
 
 // GrantSQL returns a statement that grants user the minimum privileges that a service needs on the
 // table.
-func GrantSQL(table, user string) string {
+func GrantSQL(table, user string) string { return grantSQL(quote(table), user) }
+
+// grantSQL is [GrantSQL] for a quoted name, which may include the database.
+func grantSQL(table, user string) string {
 	name, host := user, "%"
 	if i := strings.LastIndexByte(user, '@'); i >= 0 {
 		name, host = user[:i], user[i+1:]
@@ -43,7 +47,17 @@ func GrantSQL(table, user string) string {
 	literal := func(s string) string {
 		return "'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(strings.Trim(s, "'`")) + "'"
 	}
-	return fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %s TO %s@%s", quote(table), literal(name), literal(host))
+	return fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %s TO %s@%s", table, literal(name), literal(host))
+}
+
+// setupCommand returns the command that creates the table, and that lets user use it unless user is
+// empty. The operator must replace URL.
+func setupCommand(table, user string) string {
+	command := "anarchon store setup mysql -run -config table=" + table
+	if user != "" {
+		command += " -role " + shellword.Quote(user)
+	}
+	return command + " -store URL"
 }
 
 // Setup runs the script from [SetupSQL], logged in with the credentials in cfg.

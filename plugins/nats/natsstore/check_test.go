@@ -124,7 +124,6 @@ func TestWindowsThatDiffer(t *testing.T) {
 	// Following the advice in the error must fix the problem.
 	_, err = tryOpen(t, o)
 	_, flag, _ := strings.Cut(err.Error(), "nats stream edit "+b.settings.layout.claims+" --max-age=")
-	flag, _, _ = strings.Cut(flag, `"`)
 	age, err := time.ParseDuration(flag)
 	if err != nil {
 		t.Fatal(err)

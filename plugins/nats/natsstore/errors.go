@@ -55,6 +55,7 @@ func asUnknown(doing string, err error) error {
 const (
 	codeNoPeers            jetstream.ErrorCode = 10005
 	codeClusterUnavailable jetstream.ErrorCode = 10008
+	codeCreateFailed       jetstream.ErrorCode = 10049
 	codeStreamMismatch     jetstream.ErrorCode = 10060
 	codeStoreFailed        jetstream.ErrorCode = 10077
 	codeStreamOffline      jetstream.ErrorCode = 10118
@@ -153,6 +154,9 @@ func setUpOrReadError(doing string, err error) error {
 	switch {
 	case err == nil || errors.Is(err, store.ErrInvalid) || errors.Is(err, store.ErrNotApplied):
 		return err
+	case errors.As(err, &e) && e.ErrorCode == codeCreateFailed && strings.Contains(e.Description, "error creating store"):
+		// The server reports the cause only in its log.
+		return &classifiedError{store.ErrUnavailable, fmt.Errorf("%s: %w: the server's disk may be full; see its log", doing, e)}
 	case errors.As(err, &e):
 		return notApplied("%s: %w%s", doing, e, remedySuffix(e))
 	case errors.Is(err, context.DeadlineExceeded):

@@ -57,6 +57,15 @@ func TestPublishErrors(t *testing.T) {
 	}
 }
 
+func TestFullDiskIsUnavailableAtSetUp(t *testing.T) {
+	for description, want := range map[string]bool{"error creating store for stream": true, "another failure": false} {
+		err := setUpOrReadError("create stream", &jetstream.APIError{ErrorCode: codeCreateFailed, Description: description})
+		if errors.Is(err, store.ErrUnavailable) != want {
+			t.Errorf("%v: unavailable is %v; want %v", err, !want, want)
+		}
+	}
+}
+
 // TestClassesAreNotMixed checks that a reclassified error matches only its new class.
 func TestClassesAreNotMixed(t *testing.T) {
 	inner := unknown("no answer")

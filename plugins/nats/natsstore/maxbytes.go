@@ -54,7 +54,7 @@ func (b *Backend) limitWarnings(ctx context.Context, have *jetstream.StreamConfi
 		return nil
 	}
 	if want := b.settings.maxBytes; want > have.MaxBytes {
-		all = append(all, fmt.Sprintf("maxBytes is %d, but stream %s is limited to %d bytes: %s", want, have.Name, have.MaxBytes, raiseLimitAdvice(have.Name)))
+		all = append(all, fmt.Sprintf("maxBytes is %d, but stream %s is limited to %d bytes: %s", want, have.Name, have.MaxBytes, b.settings.raiseLimitAdvice(have.Name)))
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxAttemptTimeout)
 	defer cancel()
@@ -62,7 +62,7 @@ func (b *Backend) limitWarnings(ctx context.Context, have *jetstream.StreamConfi
 	case err != nil:
 		all = append(all, fmt.Sprintf("cannot read how full stream %s is: %v", have.Name, stripClass(err)))
 	case info.State.Bytes >= have.MaxBytes/4*3:
-		all = append(all, fmt.Sprintf("stream %s uses %d of its %d bytes, and a full stream stops every job: %s", have.Name, info.State.Bytes, have.MaxBytes, raiseLimitAdvice(have.Name)))
+		all = append(all, fmt.Sprintf("stream %s uses %d of its %d bytes, and a full stream stops every job: %s", have.Name, info.State.Bytes, have.MaxBytes, b.settings.raiseLimitAdvice(have.Name)))
 	}
 	return all
 }
@@ -72,6 +72,6 @@ func isStreamFull(e *jetstream.APIError) bool {
 	return e != nil && e.ErrorCode == codeStoreFailed && e.Description == "maximum bytes exceeded"
 }
 
-func raiseLimitAdvice(stream string) string {
-	return fmt.Sprintf("raise the limit with \"nats stream edit %s --max-bytes=BYTES\", because maxBytes does not change an existing stream", stream)
+func (s *settings) raiseLimitAdvice(stream string) string {
+	return "maxBytes does not change an existing stream, so raise the limit with " + s.streamCommand("edit "+stream+" --max-bytes=BYTES")
 }

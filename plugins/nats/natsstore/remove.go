@@ -22,17 +22,18 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 		return err
 	}
 	defer b.link.close()
-	var left []string
+	var left, commands []string
 	var errs []error
 	for _, want := range []*jetstream.StreamConfig{set.historyConfig(), set.claimsConfig(0), set.leaseConfig()} {
 		if err := b.removeStream(ctx, want); err != nil {
 			left, errs = append(left, want.Name), append(errs, err)
+			commands = append(commands, set.streamCommand("rm "+want.Name))
 		}
 	}
 	if len(left) == 0 {
 		return nil
 	}
-	return fmt.Errorf("nats: could not remove the streams %[1]s; remove each with \"nats stream rm NAME\", as a user who may publish to $JS.API.STREAM.DELETE.NAME: %[2]w", strings.Join(left, " and "), errors.Join(errs...))
+	return fmt.Errorf("nats: could not remove the streams %s: %w; as a user who may publish to $JS.API.STREAM.DELETE.NAME, run %s", strings.Join(left, " and "), errors.Join(errs...), strings.Join(commands, "; "))
 }
 
 func (b *Backend) removeStream(ctx context.Context, want *jetstream.StreamConfig) error {

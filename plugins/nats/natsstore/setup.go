@@ -162,15 +162,15 @@ func (s *settings) acceptStream(have *jetstream.StreamConfig) error {
 func (s *settings) validateStream(have *jetstream.StreamConfig) error {
 	switch have.Name {
 	case s.layout.history:
-		return checkStream(have, s.historyConfig())
+		return s.checkStream(have, s.historyConfig())
 	case s.layout.lease:
-		return checkStream(have, s.leaseConfig())
+		return s.checkStream(have, s.leaseConfig())
 	}
 	var e era // stays invalid if the stream has no era, so that the subjects do not match
 	if len(have.Subjects) == 1 {
 		e, _ = s.layout.parseEraFilter(have.Subjects[0])
 	}
-	return checkStream(have, s.claimsConfig(e))
+	return s.checkStream(have, s.claimsConfig(e))
 }
 
 // createStream creates a stream. If another instance has just created it, createStream validates

@@ -46,6 +46,13 @@ func isBusy(err error) bool {
 	return codeOf(err) == driver.Busy
 }
 
+// isDiskFull reports whether SQLite could not extend one of its files. For the -shm file, which the
+// first connection creates, it reports an I/O error.
+func isDiskFull(err error) bool {
+	const shmSize = driver.IOErr | 19<<8 // SQLITE_IOERR_SHMSIZE
+	return codeOf(err) == driver.Full || driver.Code(err) == shmSize
+}
+
 // canceledError returns the error for a request whose context ended before anything was written.
 func canceledError(ctx context.Context) error {
 	return fmt.Errorf("%w: sqlite: canceled before the commit: %w", store.ErrNotApplied, context.Cause(ctx))

@@ -187,6 +187,7 @@ func (d *database) mustNotOwn(role, schema string) {
 // An owner sets up a schema with the script or with -run. A role without the CREATE privilege gets
 // instructions before the setup and works after it.
 func TestStoreSetup(t *testing.T) {
+	t.Parallel()
 	d := newDatabase(t)
 	password := filepath.Join(t.TempDir(), "url")
 	if err := os.WriteFile(password, []byte(d.url("owner")+"\n"), 0o600); err != nil {
@@ -222,6 +223,7 @@ func TestStoreSetup(t *testing.T) {
 			d.mustNotOwn("app", schema)
 		})
 	}
+	t.Run("advice", func(t *testing.T) { testPostgresAdvice(t, &database{t, d.c, d.root}) })
 	t.Run("again", func(t *testing.T) {
 		out, err := storeSetup(t, "postgres", "-run", "-config", "url=@"+password, "-config", "schema=by_run")
 		if err != nil || !strings.Contains(out, `"by_run" is set up`) || !strings.Contains(out, `GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA "by_run" TO "NAME"`) {
