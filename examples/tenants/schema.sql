@@ -23,3 +23,8 @@ CREATE TABLE deliveries (
     tenant  text NOT NULL,
     message text NOT NULL
 );
+
+-- To try the example:
+--   INSERT INTO schedules (tenant, message, schedule) VALUES ('acme', 'Daily report', '0 9 * * * Europe/Berlin');
+--   INSERT INTO reminders (tenant, message, send_at) VALUES ('acme', 'Call Kim', now() + interval '10 seconds');
+--   SELECT * FROM deliveries; -- lists the reminder once it is due
