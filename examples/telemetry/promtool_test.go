@@ -1,0 +1,109 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// findPromtool returns the path of Prometheus's promtool, or skips the test. With CI=true, a
+// missing promtool fails the test instead.
+func findPromtool(t *testing.T) string {
+	path, err := exec.LookPath("promtool")
+	if err != nil {
+		const message = "promtool is not in PATH; run make setup, or install Prometheus"
+		if os.Getenv("CI") == "true" {
+			t.Fatal(message)
+		}
+		t.Skip(message)
+	}
+	return path
+}
+
+// checkAlerts uses promtool to evaluate the rules on the scraped metrics, and compares the result
+// with firing.
+func (s *scenario) checkAlerts(t *testing.T, promtool string, firing map[string]string) {
+	type input struct {
+		Series string `yaml:"series"`
+		Values string `yaml:"values"`
+	}
+	type sample struct {
+		Labels string  `yaml:"labels"`
+		Value  float64 `yaml:"value"`
+	}
+	type expression struct {
+		Expr    string   `yaml:"expr"`
+		At      string   `yaml:"eval_time"`
+		Samples []sample `yaml:"exp_samples"`
+	}
+	type alert struct {
+		Labels      map[string]string `yaml:"exp_labels"`
+		Annotations map[string]string `yaml:"exp_annotations"`
+	}
+	type alertTest struct {
+		Name   string  `yaml:"alertname"`
+		At     string  `yaml:"eval_time"`
+		Alerts []alert `yaml:"exp_alerts"`
+	}
+	type testGroup struct {
+		Alerts   []alertTest  `yaml:"alert_rule_test"`
+		Interval string       `yaml:"interval"`
+		Input    []input      `yaml:"input_series"`
+		Tests    []expression `yaml:"promql_expr_test"`
+	}
+	p := testGroup{Interval: s.step.String()}
+	for _, name := range slices.Sorted(maps.Keys(s.series)) {
+		p.Input = append(p.Input, input{name, strings.Join(s.paddedSeries(name), " ")})
+	}
+	for at, alerts := range firing {
+		// The label alert is the alert's name, with the job or the namespace for the rules that need one.
+		e := expression{At: at, Expr: `count by (alert) (label_join(ALERTS{alertstate="firing",alertname=~"JobNeedsAttention|JobStaysPaused"}, "alert", ":", "alertname", "anarchon_job_name")
+			or ignoring (alert) label_join(ALERTS{alertstate="firing",anarchon_namespace!=""}, "alert", ":", "alertname", "anarchon_namespace")
+			or ignoring (alert) label_join(ALERTS{alertstate="firing"}, "alert", "", "alertname"))`}
+		for _, a := range strings.Fields(alerts) {
+			e.Samples = append(e.Samples, sample{fmt.Sprintf("{alert=%q}", a), 1})
+		}
+		p.Tests = append(p.Tests, e)
+	}
+	end := (time.Duration(max(s.scrapes-1, 0)) * s.step).String()
+	if firing == nil {
+		p.Tests = append(p.Tests, expression{Expr: `count_over_time(ALERTS{alertstate="firing"}[1y])`, At: end})
+	}
+	if s.neverFires != "" {
+		p.Tests = append(p.Tests, expression{Expr: fmt.Sprintf(`count_over_time(ALERTS{alertname=~%q}[1y])`, s.neverFires), At: end})
+	}
+	if s.summaries != nil {
+		want := alertTest{Name: "JobNeedsAttention", At: end}
+		for job, cause := range s.summaries {
+			want.Alerts = append(want.Alerts, alert{
+				map[string]string{"anarchon_job_name": job, "severity": "page"},
+				map[string]string{"summary": fmt.Sprintf("%s needs attention (%s; see anarchon runs -check)", job, cause)},
+			})
+		}
+		// An alert that flaps starts again, which changes its time in ALERTS_FOR_STATE.
+		p.Alerts, p.Tests = []alertTest{want}, append(p.Tests, expression{Expr: `changes(ALERTS_FOR_STATE{alertname="JobNeedsAttention"}[1y]) > 0`, At: end})
+	}
+	rules, err := filepath.Abs("alerts*.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := yaml.Marshal(map[string]any{"rule_files": []string{rules}, "evaluation_interval": s.step.String(), "tests": []testGroup{p}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "incident.yml")
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.Command(promtool, "test", "rules", file).CombinedOutput(); err != nil {
+		t.Errorf("promtool: %v\n%s", err, out)
+	}
+}
