@@ -21,7 +21,6 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 	"github.com/anarchon-go/anarchon/plugins/mysql/mysqlstore"
 	"github.com/anarchon-go/anarchon/plugins/postgres/postgresstore"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -140,14 +139,11 @@ func (s *service) awaitAdvice(b storekit.Backend, start string) string {
 
 // testPostgresAdvice follows each piece of advice as it appears in a log.
 func testPostgresAdvice(t *testing.T, d *database) {
-	for i, c := range []struct{ schema, role, sqlStart string }{
+	for _, c := range []struct{ schema, role, sqlStart string }{
 		{"Cron-Jobs", "billing app@example.com", "DO $$"},
 		{"cron_jobs", "billing", ""},
 		{"order", "user", "DO $$"}, // reserved words
 	} {
-		if i > 0 && tier.IsMerge() {
-			break // the other names repeat the same steps
-		}
 		schema, role := `"`+c.schema+`"`, `"`+c.role+`"`
 		d.exec("CREATE ROLE " + role + " LOGIN PASSWORD '" + testSecret + "'")
 		s := newService(t, postgresstore.New, map[string]any{"url": d.url(c.role), "schema": c.schema, "namespace": "shop"})
