@@ -91,8 +91,12 @@ func checkPoolAtLimit(t *testing.T, set settings) {
 	service.Wait()
 	go pool.Close()
 	await.Until(t, "the pool to close while the run is held", func() bool { return pool.Stat().TotalConns() == 0 })
-	await.Until(t, "a finish after the pool was closed", func() bool { // the server may not have room yet
-		_, err := b.Finish(t.Context(), store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Outcome: store.OutcomeSuccess})
-		return err == nil
+	var finish store.FinishAnswer
+	await.Success(t, "a finish after the pool was closed", func() (err error) { // the server may not have room yet
+		finish, err = b.Finish(t.Context(), store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Outcome: store.OutcomeSuccess})
+		return err
 	})
+	if !finish.Recorded {
+		t.Error("the finish after the pool was closed was not recorded")
+	}
 }
