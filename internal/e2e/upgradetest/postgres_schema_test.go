@@ -80,6 +80,7 @@ const schemaObjects = `
 SELECT 'function ' || oid::regprocedure, pg_get_functiondef(oid) FROM pg_proc WHERE pronamespace = 'anarchon'::regnamespace
 UNION ALL SELECT 'index ' || indexname, indexdef FROM pg_indexes WHERE schemaname = 'anarchon'
 UNION ALL SELECT 'constraint ' || conname, pg_get_constraintdef(oid) FROM pg_constraint WHERE connamespace = 'anarchon'::regnamespace
+UNION ALL SELECT 'options of ' || relname, reloptions::text FROM pg_class WHERE relnamespace = 'anarchon'::regnamespace AND reloptions IS NOT NULL
 UNION ALL SELECT 'column ' || table_name || '.' || column_name, concat_ws(' ', udt_name, is_nullable, column_default)
 FROM information_schema.columns WHERE table_schema = 'anarchon'`
 
