@@ -101,7 +101,7 @@ func TestCertifyProtectsServiceFromRemove(t *testing.T) {
 		Faults, Warnings, LeftBehind []string
 	}
 	code, out, errs := runCommand(t, thirdPartyArgs(t, "removes-all", path, "-json")...)
-	if err := json.Unmarshal([]byte(out), &result); err != nil || code != cli.ExitOK || len(result.LeftBehind) != 1 || len(result.Warnings) != 2 || result.Warnings[1] != thirdPartyWarning {
+	if err := json.Unmarshal([]byte(out), &result); err != nil || code != cli.ExitOK || !result.Certified || len(result.LeftBehind) != 1 || len(result.Warnings) != 2 || result.Warnings[1] != thirdPartyWarning {
 		t.Fatalf("exit code %d, %v\n%s%s", code, err, out, errs)
 	}
 	for _, want := range []string{"thirdparty has no conformance certificate", result.LeftBehind[0] + " is left behind", "neither restarted nor filled"} {

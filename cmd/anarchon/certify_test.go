@@ -18,6 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -141,6 +142,14 @@ func TestCertifyInService(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &report); err != nil || code != cli.ExitFailed || len(report.Faults) > 0 || !report.Scaled || report.Namespace != "shop" {
 		t.Errorf("with all of the advice applied: exit code %d, %v\n%s%s", code, err, out, errs)
 	}
+	t.Run("without jobs", func(t *testing.T) {
+		tier.Nightly(t, "observes the store for 82 s")
+		code, out, errs := runCommand(t, slices.Concat([]string{"certify", "-scaled", "2s", "-json"}, withoutJobs)...)
+		var report struct{ Certified bool }
+		if err := json.Unmarshal([]byte(out), &report); err != nil || code != cli.ExitOK || !report.Certified {
+			t.Errorf("exit code %d, %v\n%s%s", code, err, out, errs)
+		}
+	})
 	if got := streams(); !slices.Equal(got, want) {
 		t.Errorf("remaining namespaces are %q; want %q", got, want)
 	}
