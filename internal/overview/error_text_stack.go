@@ -106,10 +106,11 @@ func scanFrames(lines []string) (n int, isTrace bool) {
 	return n, isTrace
 }
 
-// isTwoLineFrame reports whether function is a bare name, and position is the place of its code.
+// isTwoLineFrame reports whether function is a bare name, and position is the place of its code. A
+// name above a complete frame is that of an exception without a message.
 func isTwoLineFrame(function, position string) bool {
 	return strings.HasPrefix(position, "\t") && strings.Contains(function, ".") && !strings.Contains(function, " ") &&
-		!sentence.MatchString(position) && endsWithPosition(position)
+		!sentence.MatchString(position) && endsWithPosition(position) && !commonFrame.MatchString(position)
 }
 
 // lineKind is the evidence that a line gives for a stack trace.
