@@ -193,6 +193,7 @@ type Tampering string
 
 const (
 	// Dump lists the store's entire contents, line by line, in an order that the store chooses.
+	// It must not write, because the suite also dumps a store that is in use.
 	Dump Tampering = "dump"
 	// Unknown adds fields that no version knows (columns, hash fields, headers) to every record. It
 	// returns the lines of Dump, or parts of lines, that show these fields.

@@ -221,8 +221,8 @@ func TestRewrittenCellKeepsHistory(t *testing.T) {
 	w := newWorld(t, kindConfirmer)
 	w.complete(noon, 3, 100)
 	before := w.observe()
-	var dump strings.Builder
-	if err := tamper(t.Context(), w.b.plugin, "dump", strings.NewReader(`{"namespace":"n"}`), &dump); err != nil || w.observe() != before {
+	var fields strings.Builder
+	if err := tamper(t.Context(), w.b.plugin, "unknown", strings.NewReader(`{"namespace":"n"}`), &fields); err != nil || w.observe() != before {
 		t.Errorf("got %v and\n%s\nwant\n%s", err, w.observe(), before)
 	}
 	w.overwrite("job.n.j", `"text"`)

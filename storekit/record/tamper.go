@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"os"
 	"slices"
@@ -64,14 +65,16 @@ func openDirectly(ctx context.Context, p Plugin, options io.Reader) (*backend, e
 }
 
 // tamper applies an operation. Only newer and drop modify more than the options' namespace. A dump
-// lists all namespaces, which shows the suite that they share the format record.
+// lists all namespaces, which shows the suite that they share the format record. It writes nothing,
+// because the suite also dumps a store whose jobs may be running.
 func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out io.Writer) error {
 	b, err := openDirectly(ctx, p, options)
 	if err != nil {
 		return err
 	}
 	defer b.Close(ctx)
-	if _, ok := b.store.(*casStore); ok { // rewriting each job flushes the records that its cell buffers
+	cells, hasCells := b.store.(*casStore)
+	if hasCells && what != "dump" { // rewriting each job flushes the records that its cell buffers
 		prefix := b.space.prefix("job") // a rewrite could undo a concurrent write in another namespace
 		if what == "drop" {
 			prefix = "job."
@@ -82,6 +85,9 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 		}
 	}
 	all, _, err := b.store.Read(ctx, []Range{{From: "-", To: "~", Limit: 1_000_000}})
+	if err == nil && hasCells && what == "dump" {
+		all, err = withBuffered(ctx, cells, all, b.space.prefix("job"))
+	}
 	if err != nil {
 		return err
 	}
@@ -121,6 +127,22 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 		}
 	}
 	return nil
+}
+
+// withBuffered returns records together with those that the cells of the jobs with the given prefix
+// buffer. A buffered record replaces a stored one.
+func withBuffered(ctx context.Context, c *casStore, records []Record, prefix string) ([]Record, error) {
+	all := index(records)
+	for _, job := range all.keys(prefix) {
+		cell, err := c.getCell(ctx, job)
+		if err != nil {
+			return nil, err
+		}
+		if d, err := cell.decode(); err == nil { // records already shows a damaged cell
+			maps.Copy(all, d.Aside)
+		}
+	}
+	return mapSlice(all.keys(""), func(key string) Record { return Record{key, all[key]} }), nil
 }
 
 // damages are ways to corrupt a record. The list is short because the suite's damage check stores

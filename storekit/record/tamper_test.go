@@ -22,3 +22,20 @@ func TestTamperLeavesOtherNamespaces(t *testing.T) {
 		}
 	}
 }
+
+// The suite dumps the user's own namespace, whose jobs may be running, to see if the store is empty.
+func TestDumpListsBufferedRunsWithoutWriting(t *testing.T) {
+	w := newWorld(t, kindConfirmer)
+	w.complete(noon, 3, 100)
+	before := maps.Clone(w.cells)
+	var dump strings.Builder
+	if err := tamper(t.Context(), w.b.plugin, "dump", strings.NewReader(`{"namespace":"n"}`), &dump); err != nil {
+		t.Fatal(err)
+	}
+	if !reflect.DeepEqual(w.cells, before) {
+		t.Error("the dump modified the cells")
+	}
+	if n := strings.Count(dump.String(), "\nrun.n.j."); n != 3 {
+		t.Errorf("the dump has %d runs, want 3:\n%s", n, &dump)
+	}
+}
