@@ -1,6 +1,7 @@
 package redisstore
 
 import (
+	"crypto/tls"
 	"fmt"
 	"strings"
 	"testing"
@@ -17,18 +18,19 @@ func TestAdvice(t *testing.T) {
 	p := startServer(t)
 	shell := func(command string) {
 		t.Helper()
-		if _, err := runInContainer(strings.ReplaceAll(command, "redis-cli", fmt.Sprint("redis-cli -e -p ", p.port))); err != nil {
+		if _, err := runInContainer(strings.ReplaceAll(command, "redis-cli", "redis-cli -e")); err != nil {
 			testerr.Fatal(t, err)
 		}
 	}
+	admin := fmt.Sprintf("redis-cli -p %d ", p.port)
 	o := options{"url": p.url() + "/3", "username": "billing&app", "password": "pw", "namespace": "my shop", "strategy": strategyScript, "callTimeout": "20s"}
 	startError := func() error { _, _, err := configure(t, o); return err }
 
-	shell("redis-cli ACL SETUSER 'billing&app' on '>pw'")
-	shell("redis-cli " + advice.Copy(t, startError(), "ACL SETUSER"))
+	shell(admin + "ACL SETUSER 'billing&app' on '>pw'")
+	shell(admin + advice.Copy(t, startError(), "ACL SETUSER"))
 	mustClaim(t, open(t, o), claimNow("a"), store.VerdictWon)
 
-	shell("redis-cli -n 3 HSET '" + newKeyspace("my shop").meta() + "' memory other")
+	shell(admin + "-n 3 HSET '" + newKeyspace("my shop").meta() + "' memory other")
 	shell(advice.Copy(t, startError(), "redis-cli"))
 	mustClaim(t, open(t, o), claimNow("b"), store.VerdictWon)
 
@@ -37,5 +39,22 @@ func TestAdvice(t *testing.T) {
 	shell(advice.Copy(t, storekit.Remover(b).Remove(t.Context(), backendtest.Config(t, Info(), o)), "redis-cli"))
 	if n, err := driver(t, p.url()+"/3").DBSize(t.Context()).Result(); err != nil || n != 0 {
 		t.Errorf("%d keys remain, %v; want none", n, err)
+	}
+}
+
+func TestAdvisedCommandNamesServer(t *testing.T) {
+	const unknown = "redis-cli -h PRIMARY_HOST -p PRIMARY_PORT"
+	for _, c := range []struct {
+		target target
+		want   string
+	}{
+		{target{addrs: []string{"[::1]:6380"}, db: 3, tls: new(tls.Config)}, "redis-cli -h ::1 -p 6380 --tls -n 3"},
+		{target{addrs: []string{"a:26379"}, sentinelMaster: "shop"}, unknown},
+		{target{addrs: []string{"a:6379"}, cluster: true}, unknown},
+		{target{addrs: []string{"FailoverClient"}}, unknown},
+	} {
+		if got := c.target.cliCommand(); got != c.want {
+			t.Errorf("%v: got %q, want %q", &c.target, got, c.want)
+		}
 	}
 }

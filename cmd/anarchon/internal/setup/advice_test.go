@@ -187,6 +187,11 @@ func testPostgresAdvice(t *testing.T, d *database) {
 		d.exec("DROP SCHEMA " + schema + " CASCADE")
 		runSQL(s.startError(), "GRANT CREATE")
 		s.start().Close(t.Context())
+
+		d.exec("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")
+		runSQL(s.startError(), "GRANT CONNECT")
+		s.start().Close(t.Context())
+		d.exec("GRANT CONNECT ON DATABASE postgres TO PUBLIC")
 	}
 }
 
