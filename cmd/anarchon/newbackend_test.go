@@ -46,6 +46,9 @@ func TestNewBackend(t *testing.T) {
 			t.Errorf("with -cells, %s, %v: want it to contain %s\n%s", file, err, want, text)
 		}
 	}
+	if text, err := os.ReadFile("docs/conformance.yaml"); err != nil || !strings.Contains(string(text), "  # disk: ") {
+		t.Errorf("with -cells, %v: want the setting disk commented out, because its image is not public\n%s", err, text)
+	}
 	if code, out := command("-claim-only", "cache", "-anarchon", root); code != 0 || !strings.Contains(out, "Redis") {
 		t.Fatalf("with -claim-only, exit code %d: %s", code, out)
 	}

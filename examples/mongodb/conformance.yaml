@@ -4,6 +4,7 @@ containers:
     image: mongodb-8.0
     port: 27017
     ready: Waiting for connections
+    disk: {preload: true}
 variants:
   default:
     kind: lease

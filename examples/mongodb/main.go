@@ -77,9 +77,20 @@ func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Descrip
 	db := client.Database(cfg.String("database"))
 	c := cells{db.Collection(cfg.String("collection"))}
 	var build struct{ Version string }
-	if err := db.RunCommand(ctx, bson.M{"buildInfo": 1}).Decode(&build); err != nil {
+	var hello struct {
+		SetName string `bson:"setName"` // the name of the replica set
+		Msg     string `bson:"msg"`     // set by the router of a sharded cluster
+	}
+	if err = db.RunCommand(ctx, bson.M{"buildInfo": 1}).Decode(&build); err == nil {
+		err = db.RunCommand(ctx, bson.M{"hello": 1}).Decode(&hello)
+	}
+	if err != nil {
 		c.Close()
 		return nil, d, errs.Connect("connecting", err, settings.TLSConfig != nil)
+	}
+	if hello.SetName == "" && hello.Msg == "" {
+		// With "majority", a standalone MongoDB 8.0 acknowledges a write before its journal has it.
+		c.collection = c.collection.Clone(options.Collection().SetWriteConcern(&writeconcern.WriteConcern{W: 1, Journal: new(true)}))
 	}
 	d.Product = "MongoDB " + build.Version
 	return record.Steps(c), d, nil

@@ -104,8 +104,12 @@ func newBackend(out io.Writer, template backendTemplate, name, checkout string) 
 	if err != nil {
 		return err
 	}
-	// The example names an image that only a checkout can build.
-	files["conformance.yaml"] = strings.NewReplacer("image: mongodb-", "image: mongo:", "image: redis-", "image: redis:").Replace(files["conformance.yaml"])
+	// The example needs images that only a checkout can build.
+	files["conformance.yaml"] = strings.NewReplacer(
+		"image: mongodb-", "image: mongo:",
+		"image: redis-", "image: redis:",
+		"disk: {preload: true}", `# disk: {preload: true} # needs "make images IMAGES=disk-stall" in the anarchon repository`,
+	).Replace(files["conformance.yaml"])
 	for file, text := range files {
 		if err := os.WriteFile(filepath.Join(name, file), []byte(text), 0o644); err != nil {
 			return err
