@@ -3,11 +3,13 @@
 package main
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
@@ -44,5 +46,35 @@ func TestCronOutlivesTheReaderOfItsLog(t *testing.T) {
 			p.Signal(syscall.SIGTERM)
 			p.AwaitSuccess()
 		})
+	}
+}
+
+// The command ends long before the reader has read its output.
+func TestCronGivesASlowReaderTheGracePeriod(t *testing.T) {
+	t.Parallel()
+	dir := cronDir(t, `{name: a, schedule: every 1s, command: "echo >>started; until [ -e release ]; do sleep 0.05; done; seq 2000"}`)
+	if err := syscall.Mkfifo(filepath.Join(dir, "log"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cmd := cronCommand(t, dir, nil, "-grace", "2m")
+	cmd.Path, cmd.Args = "/bin/sh", append([]string{"sh", "-c", `exec "$@" 2>log`, "sh"}, cmd.Args...)
+	p := &cronProcess{proc.Start(t, cmd), t, dir}
+	pipe, err := os.Open(filepath.Join(dir, "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pipe.Close()
+	p.awaitLines("started", 1)
+	p.Signal(syscall.SIGTERM)
+	cmdtest.WriteFile(t, filepath.Join(dir, "release"), "")
+
+	var log strings.Builder
+	for err == nil {
+		time.Sleep(125 * time.Millisecond) // reading the whole log takes about 10 s
+		_, err = io.CopyN(&log, pipe, 4<<10)
+	}
+	p.AwaitSuccess()
+	if n := strings.Count(log.String(), "command output"); n < 2000 {
+		t.Errorf("the log has %d lines of output, want 2000", n)
 	}
 }

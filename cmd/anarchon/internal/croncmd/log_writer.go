@@ -10,7 +10,7 @@ import (
 
 const (
 	// logStallTimeout is how long a write to the log may take before its reader counts as stalled. It
-	// also limits the wait for the reader at the exit.
+	// is also the least time that a slow reader gets at the exit.
 	logStallTimeout = 5 * time.Second
 	// maxLogQueue is the number of queued bytes at which the next line waits or is dropped.
 	maxLogQueue = 16 << 10
