@@ -32,6 +32,7 @@ func TestSuiteLeavesBystander(t *testing.T) {
 		t.Run(tc.template, func(t *testing.T) {
 			if tc.image != "" {
 				containers.NeedImage(t, tc.image)
+				containers.NeedImage(t, containers.StallImage)
 			}
 			owner, err := subject.Load(t.Context(), subject.Options{Path: "../examples/" + tc.template})
 			if err != nil {
