@@ -70,8 +70,8 @@ func TestCronGivesASlowReaderTheGracePeriod(t *testing.T) {
 
 	var log strings.Builder
 	for err == nil {
-		time.Sleep(125 * time.Millisecond) // reading the whole log takes about 10 s
-		_, err = io.CopyN(&log, pipe, 4<<10)
+		time.Sleep(time.Second) // reading the whole log takes about 10 s
+		_, err = io.CopyN(&log, pipe, 32<<10) // more than the daemon's queue holds
 	}
 	p.AwaitSuccess()
 	if n := strings.Count(log.String(), "command output"); n < 2000 {

@@ -12,6 +12,9 @@ const (
 	// logStallTimeout is how long a write to the log may take before its reader counts as stalled. It
 	// is also the least time that a slow reader gets at the exit.
 	logStallTimeout = 5 * time.Second
+	// logRefillDelay is how long a flush waits for more lines, because one large read can empty the queue
+	// while a command's output is still being logged.
+	logRefillDelay = 200 * time.Millisecond
 	// maxLogQueue is the number of queued bytes at which the next line waits or is dropped.
 	maxLogQueue = 16 << 10
 	// maxLogWrite limits a write of several lines. Linux does not interleave a write of this size with
@@ -108,6 +111,11 @@ func (w *logWriter) flush(deadline time.Time) bool {
 	defer w.mu.Unlock()
 	for w.queue.Len() > 0 && !w.isStalled && time.Now().Before(deadline) {
 		w.changed.Wait()
+		if w.queue.Len() == 0 {
+			w.mu.Unlock()
+			time.Sleep(logRefillDelay)
+			w.mu.Lock()
+		}
 	}
 	return w.queue.Len() == 0
 }
