@@ -49,6 +49,7 @@ func TestAdvisedCommandNamesServer(t *testing.T) {
 		want   string
 	}{
 		{target{addrs: []string{"[::1]:6380"}, db: 3, tls: new(tls.Config)}, "redis-cli -h ::1 -p 6380 --tls -n 3"},
+		{target{addrs: []string{":6380"}}, "redis-cli -h localhost -p 6380"},
 		{target{addrs: []string{"a:26379"}, sentinelMaster: "shop"}, unknown},
 		{target{addrs: []string{"a:6379"}, cluster: true}, unknown},
 		{target{addrs: []string{"FailoverClient"}}, unknown},
