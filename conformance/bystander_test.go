@@ -32,6 +32,8 @@ func TestSuiteLeavesBystander(t *testing.T) {
 		t.Run(tc.template, func(t *testing.T) {
 			if tc.image != "" {
 				containers.NeedImage(t, tc.image)
+			}
+			if tc.template == "mongodb" {
 				containers.NeedImage(t, containers.StallImage)
 			}
 			owner, err := subject.Load(t.Context(), subject.Options{Path: "../examples/" + tc.template})

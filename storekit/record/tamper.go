@@ -130,7 +130,7 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 }
 
 // withBuffered returns records together with those that the cells of the jobs with the given prefix
-// buffer. A buffered record replaces a stored one.
+// buffer. A buffered record replaces a stored one, and is null if it is to be deleted.
 func withBuffered(ctx context.Context, c *casStore, records []Record, prefix string) ([]Record, error) {
 	all := index(records)
 	for _, job := range all.keys(prefix) {

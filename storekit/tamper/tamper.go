@@ -20,6 +20,7 @@ type Store interface {
 	// Dump lists everything in the store. A [Dropper] must also list the store itself, so that an
 	// empty result means that Drop would remove nothing. Dump must cover every namespace that
 	// Unknown, Newer or Damage affects, because the suite uses it to detect a shared store.
+	// It must not write, because the suite also dumps a store that is in use.
 	Dump(ctx context.Context) ([]string, error)
 	// Unknown adds fields that no version knows to every record. It returns substrings by which the
 	// suite can find those fields in the output of Dump.
