@@ -70,7 +70,7 @@ func TestCronGivesASlowReaderTheGracePeriod(t *testing.T) {
 
 	var log strings.Builder
 	for err == nil {
-		time.Sleep(time.Second) // reading the whole log takes about 10 s
+		time.Sleep(time.Second)               // reading the whole log takes about 10 s
 		_, err = io.CopyN(&log, pipe, 32<<10) // more than the daemon's queue holds
 	}
 	p.AwaitSuccess()
