@@ -15,6 +15,24 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 )
 
+// startCronWithLogPipe starts a daemon that logs to a pipe, and returns the pipe's only reader.
+func startCronWithLogPipe(t *testing.T, dir string, flags ...string) (*cronProcess, *os.File) {
+	t.Helper()
+	path := filepath.Join(dir, "log")
+	if err := syscall.Mkfifo(path, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cmd := cronCommand(t, dir, nil, flags...)
+	cmd.Path, cmd.Args = "/bin/sh", append([]string{"sh", "-c", `exec "$@" 2>log`, "sh"}, cmd.Args...)
+	p := &cronProcess{proc.Start(t, cmd), t, dir}
+	pipe, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { pipe.Close() })
+	return p, pipe
+}
+
 func TestCronOutlivesTheReaderOfItsLog(t *testing.T) {
 	// The command prints more than the pipe and the daemon's queue hold. It then records the exit
 	// status of a program that writes to a closed pipe.
@@ -23,17 +41,7 @@ func TestCronOutlivesTheReaderOfItsLog(t *testing.T) {
 		t.Run(reader, func(t *testing.T) {
 			t.Parallel()
 			dir := cronDir(t, job)
-			if err := syscall.Mkfifo(filepath.Join(dir, "log"), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			log, err := os.OpenFile(filepath.Join(dir, "log"), os.O_RDWR, 0)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer log.Close()
-			cmd := cronCommand(t, dir, nil)
-			cmd.Path, cmd.Args = "/bin/sh", append([]string{"sh", "-c", `exec "$@" 2>log`, "sh"}, cmd.Args...)
-			p := &cronProcess{proc.Start(t, cmd), t, dir}
+			p, log := startCronWithLogPipe(t, dir)
 			p.awaitLines("started", 1)
 			if reader == "exits" {
 				log.Close()
@@ -53,23 +61,13 @@ func TestCronOutlivesTheReaderOfItsLog(t *testing.T) {
 func TestCronGivesASlowReaderTheGracePeriod(t *testing.T) {
 	t.Parallel()
 	dir := cronDir(t, `{name: a, schedule: every 1s, command: "echo >>started; until [ -e release ]; do sleep 0.05; done; seq 2000"}`)
-	if err := syscall.Mkfifo(filepath.Join(dir, "log"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	cmd := cronCommand(t, dir, nil, "-grace", "2m")
-	cmd.Path, cmd.Args = "/bin/sh", append([]string{"sh", "-c", `exec "$@" 2>log`, "sh"}, cmd.Args...)
-	p := &cronProcess{proc.Start(t, cmd), t, dir}
-	pipe, err := os.Open(filepath.Join(dir, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer pipe.Close()
+	p, pipe := startCronWithLogPipe(t, dir, "-grace", "2m")
 	p.awaitLines("started", 1)
 	p.Signal(syscall.SIGTERM)
 	cmdtest.WriteFile(t, filepath.Join(dir, "release"), "")
 
 	var log strings.Builder
-	for err == nil {
+	for err := error(nil); err == nil; {
 		time.Sleep(time.Second)               // reading the whole log takes about 10 s
 		_, err = io.CopyN(&log, pipe, 32<<10) // more than the daemon's queue holds
 	}
