@@ -1,5 +1,5 @@
 # official: mariadb:11.8
-# base: sid
+# base: trixie
 ARG BASE
 FROM ${BASE}
 RUN apt-get update -qq \
