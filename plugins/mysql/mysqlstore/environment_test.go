@@ -15,7 +15,7 @@ import (
 )
 
 // TestRotatedPassword changes the password while a job runs. It covers both a password file and a
-// url file.
+// url file. The new password has the quote and the backslash that testPassword lacks.
 func TestRotatedPassword(t *testing.T) {
 	o := freshOptions(t)
 	url, table := o["url"].(string), o["table"].(string)
@@ -35,8 +35,8 @@ func TestRotatedPassword(t *testing.T) {
 				p["url"], p["username"] = urlForUser(t, url, "", ""), user
 			}
 			backendtest.NoSlotIsLost(t, backendtest.OpenPlugin(t, "mysql", p), func() {
-				a.exec("ALTER USER " + user + " IDENTIFIED BY 'new'")
-				file.Change(write(user, "new"))
+				a.exec("ALTER USER " + user + ` IDENTIFIED BY 'it''s new\\'`)
+				file.Change(write(user, `it's new\`))
 				a.killConnections(user)
 			})
 		})
