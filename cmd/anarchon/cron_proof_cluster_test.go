@@ -15,9 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
-	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
@@ -49,10 +46,7 @@ type cronLogEntry struct {
 
 func newCronCluster(t testing.TB) *cronCluster {
 	t.Helper()
-	db := containertest.Start(t, containers.Spec{
-		Image: "postgres-18", Env: map[string]string{"POSTGRES_PASSWORD": "secret"}, Port: 5432,
-		Command: []string{"postgres"}, Ready: "database system is ready to accept",
-	})
+	db := containertest.Start(t, containertest.Postgres("secret"))
 	c := &cronCluster{t: t, dir: t.TempDir(), url: "postgres://postgres:secret@" + db.Addr() + "/postgres"}
 	var err error
 	if c.program, err = anarchon(); err != nil {
@@ -61,13 +55,6 @@ func newCronCluster(t testing.TB) *cronCluster {
 	if c.plugin, err = cronPostgresPlugin(); err != nil {
 		t.Fatal(err)
 	}
-	await.Success(t, "PostgreSQL to accept connections", func() error {
-		conn, err := pgx.Connect(t.Context(), c.url)
-		if err != nil {
-			return err
-		}
-		return conn.Close(t.Context())
-	})
 	return c
 }
 

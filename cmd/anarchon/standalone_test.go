@@ -7,10 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
-
-	"github.com/anarchon-go/anarchon/conformance/containers"
-	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 )
 
@@ -45,18 +41,8 @@ func TestStandaloneFile(t *testing.T) {
 		runAlone(t, "CREATE TABLE IF NOT EXISTS `anarchon`", "store", "setup", "mysql", "-role", "app")
 	})
 	t.Run("run", func(t *testing.T) {
-		db := containertest.Start(t, containers.Spec{
-			Image: "postgres-18", Env: map[string]string{"POSTGRES_PASSWORD": "secret"}, Port: 5432,
-			Command: []string{"postgres"}, Ready: "database system is ready to accept",
-		})
+		db := containertest.Start(t, containertest.Postgres("secret"))
 		url := "postgres://postgres:secret@" + db.Addr() + "/postgres"
-		await.Success(t, "PostgreSQL to accept connections", func() error {
-			conn, err := pgx.Connect(t.Context(), url)
-			if err != nil {
-				return err
-			}
-			return conn.Close(t.Context())
-		})
 		runAlone(t, `Schema "jobs" is set up`, "store", "setup", "postgres", "-run", "-config", "url="+url, "-config", "schema=jobs")
 		out, err := db.Exec(t.Context(), "psql", "postgres://postgres:secret@127.0.0.1/postgres", "-Atc", "SELECT key FROM jobs.meta")
 		if err != nil || !strings.Contains(out, "revision") {

@@ -10,9 +10,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
-
-	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
@@ -93,19 +90,8 @@ func checkNoRepeats(t *testing.T, output *os.File) {
 // startPostgres starts a server and returns its URL once it accepts connections.
 func startPostgres(t *testing.T) string {
 	t.Helper()
-	db := containertest.Start(t, containers.Spec{
-		Image: "postgres-18", Port: 5432, Env: map[string]string{"POSTGRES_PASSWORD": "secret"},
-		Command: []string{"postgres"}, Ready: "database system is ready to accept",
-	})
-	url := "postgres://postgres:secret@" + db.Addr() + "/postgres"
-	await.Success(t, "PostgreSQL to accept connections", func() error {
-		conn, err := pgx.Connect(t.Context(), url)
-		if err != nil {
-			return err
-		}
-		return conn.Close(t.Context())
-	})
-	return url
+	db := containertest.Start(t, containertest.Postgres("secret"))
+	return "postgres://postgres:secret@" + db.Addr() + "/postgres"
 }
 
 // progress is a line that the handler printed.

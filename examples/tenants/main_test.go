@@ -10,7 +10,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
@@ -21,17 +20,13 @@ var schema string
 
 // TestReplicasFollowTheTable changes the table while three replicas run.
 func TestReplicasFollowTheTable(t *testing.T) {
-	db := containertest.Start(t, containers.Spec{
-		Image: "postgres-18", Port: 5432, Env: map[string]string{"POSTGRES_PASSWORD": "secret"},
-		Command: []string{"postgres"}, Ready: "database system is ready to accept",
-	})
+	db := containertest.Start(t, containertest.Postgres("secret"))
 	url := "postgres://postgres:secret@" + db.Addr() + "/postgres"
 	pool, err := pgxpool.New(t.Context(), url)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer pool.Close()
-	await.Success(t, "PostgreSQL to accept connections", func() error { return pool.Ping(t.Context()) })
 	exec := func(sql string) {
 		t.Helper()
 		if _, err := pool.Exec(t.Context(), sql); err != nil {

@@ -19,7 +19,7 @@ func postgresSite(t *testing.T, release *version) site {
 	})
 	sql := func(script string) {
 		t.Helper()
-		must(c.Exec(t.Context(), "sh", "-ec", "until pg_isready -qU postgres; do sleep 0.1; done; "+script))(t)
+		must(c.Exec(t.Context(), "sh", "-ec", script))(t)
 	}
 	setUp := func(command string) {
 		t.Helper()

@@ -38,3 +38,14 @@ func Start(t testing.TB, spec containers.Spec) *containers.Container {
 	})
 	return c
 }
+
+// Postgres describes a PostgreSQL server with the given password for the role postgres and the given
+// arguments. The server accepts logins as soon as [Start] returns.
+func Postgres(password string, args ...string) containers.Spec {
+	return containers.Spec{
+		Image: "postgres-18", Port: 5432, Env: map[string]string{"POSTGRES_PASSWORD": password},
+		Command: append([]string{"postgres"}, args...),
+		// Name process 1, because the official image first runs a temporary server in another process.
+		Ready: "[1] LOG:  database system is ready to accept connections",
+	}
+}

@@ -18,6 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/postgres/postgresstore"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -86,34 +87,8 @@ type database struct {
 
 func newDatabase(t *testing.T) *database {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a PostgreSQL server")
-	}
-	containers.NeedImage(t, "postgres-18")
-	c, err := containers.Start(t.Context(), containers.Spec{
-		Image: "postgres-18", Env: map[string]string{"POSTGRES_PASSWORD": testSecret}, Port: 5432,
-		Command: []string{"postgres"}, Ready: "database system is ready to accept",
-	})
-	if err != nil {
-		testerr.Fatal(t, err)
-	}
-	t.Cleanup(func() {
-		if err := c.Remove(); err != nil {
-			testerr.Error(t, err)
-		}
-	})
-	d := &database{t: t, c: c}
+	d := &database{t: t, c: containertest.Start(t, containertest.Postgres(testSecret))}
 	d.root = d.url("postgres")
-	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) { // the port opens before the server is ready
-		conn, err := pgx.Connect(t.Context(), d.root)
-		if err == nil {
-			_ = conn.Close(t.Context())
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatal(err)
-		}
-	}
 	d.exec("CREATE ROLE owner LOGIN PASSWORD '" + testSecret + "'; GRANT CREATE ON DATABASE postgres TO owner")
 	d.exec("CREATE ROLE app LOGIN PASSWORD '" + testSecret + "'")
 	// Revoke the default privileges, as a careful administrator would.
