@@ -116,3 +116,46 @@ func TestWatchFollowsADirectory(t *testing.T) {
 		d.expect(10, "b", "is empty")
 	})
 }
+
+// The kubelet never modifies a ConfigMap's file or its link. It writes a new directory, renames a new
+// link over ..data, and removes the old directory.
+func TestWatchFollowsAConfigMap(t *testing.T) {
+	self, err := user.Current()
+	if err != nil {
+		t.Skip("the test needs a named user who can run commands")
+	}
+	for name, test := range map[string]struct{ path, prefix string }{
+		"file":      {"crontab", "@daily "},
+		"directory": {".", "@daily " + self.Username + " "},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				t.Chdir(t.TempDir())
+				must := func(err error) {
+					if err != nil {
+						t.Fatal(err)
+					}
+				}
+				publish := func(version, program string) {
+					previous, _ := os.Readlink("..data") // empty for the first version
+					must(os.Mkdir(version, 0o755))
+					cmdtest.WriteFile(t, filepath.Join(version, "crontab"), test.prefix+program)
+					must(os.Symlink(version, "..data_tmp"))
+					must(os.Rename("..data_tmp", "..data"))
+					must(os.RemoveAll(previous))
+				}
+				publish("..1", "a")
+				must(os.Symlink("..data/crontab", "crontab"))
+				d := startWatching(t, test.path)
+				d.expect(10, "a", "")
+
+				publish("..2", "b")
+				d.expect(2, "b", "reloaded")
+				publish("..3", "b") // as when another key of the ConfigMap changes
+				d.expect(10, "b", "")
+				publish("..4", "c")
+				d.expect(2, "c", "reloaded")
+			})
+		})
+	}
+}
