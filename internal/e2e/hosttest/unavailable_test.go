@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/plugins/mysql/mysqlstore"
 	"github.com/anarchon-go/anarchon/plugins/nats/natsstore"
 	"github.com/anarchon-go/anarchon/plugins/postgres/postgresstore"
@@ -22,12 +23,7 @@ import (
 // Each backend distinguishes a server that is down from one that rejects it, so that
 // StartWithoutStore works.
 func TestStoreIsDown(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	down := listener.Addr().String() // nothing listens on the port from now on
-	listener.Close()
+	down := port.RefusingAddr(t)
 	for name, test := range map[string]struct {
 		factory storekit.Factory
 		url     string

@@ -3,7 +3,6 @@ package mysqlstore
 import (
 	"context"
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -89,12 +89,7 @@ func TestReadOnly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dead, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	dead.Close()
-	several := fmt.Sprintf("mysql://%s,%s/%s", dead.Addr(), c.Addr, c.DBName)
+	several := fmt.Sprintf("mysql://%s,%s/%s", port.RefusingAddr(t), c.Addr, c.DBName)
 	checkWorks(t, mustStart(t, with(o, "url", several, "username", c.User, "password", c.Passwd)))
 }
 

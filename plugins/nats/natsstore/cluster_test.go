@@ -3,7 +3,6 @@ package natsstore
 import (
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
@@ -27,12 +27,7 @@ func startCluster(t *testing.T, change ...func(i int, ports [3]int, o *server.Op
 	var ports [3]int
 	var routes []string
 	for i := range ports {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		ports[i] = l.Addr().(*net.TCPAddr).Port
-		l.Close()
+		ports[i] = port.Reserve(t)
 		routes = append(routes, fmt.Sprint("nats://127.0.0.1:", ports[i]))
 	}
 	// Start the servers concurrently, because none becomes ready without the others.

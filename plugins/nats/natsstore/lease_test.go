@@ -13,6 +13,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 	records "github.com/anarchon-go/anarchon/storekit/record"
@@ -315,21 +316,16 @@ func TestMirror(t *testing.T) {
 
 // TestLeaseOutlivesItsServer checks that a lease survives a server restart.
 func TestLeaseOutlivesItsServer(t *testing.T) {
-	dir := t.TempDir()
-	s := ownServer(t, &server.Options{JetStream: true, StoreDir: dir})
+	dir, at := t.TempDir(), port.Reserve(t)
+	s := ownServer(t, &server.Options{JetStream: true, StoreDir: dir, Port: at})
 	o := withLease(map[string]any{"url": s.ClientURL()})
 	b := openAny(t, o)
 	q := dueClaim("j", "a")
 	won := mustClaimAny(t, b, q, store.VerdictWon)
-	port := s.Addr().String()
 	s.Shutdown()
 	s.WaitForShutdown()
 	if _, err := b.Claim(t.Context(), dueClaim("k", "a")); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("without a server: %v; want not applied", err)
-	}
-	var at int
-	if _, err := fmt.Sscanf(port[strings.LastIndexByte(port, ':')+1:], "%d", &at); err != nil {
-		t.Fatal(err)
 	}
 	ownServer(t, &server.Options{JetStream: true, StoreDir: dir, Port: at})
 	await.Within(t, "the connection is back", 20*time.Second, func() bool {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -34,7 +34,8 @@ func (w *lossWarnings) Write(line []byte) (int, error) {
 func TestServerRestartsWithoutData(t *testing.T) {
 	for _, strategy := range strategies {
 		t.Run(strategy, func(t *testing.T) {
-			s := ownServer(t, &server.Options{JetStream: true})
+			at := port.Reserve(t)
+			s := ownServer(t, &server.Options{JetStream: true, Port: at})
 			o := map[string]any{"url": s.ClientURL(), "strategy": strategy, "callTimeout": "10s"}
 			var warnings lossWarnings
 			b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(&warnings, nil))})
@@ -50,10 +51,9 @@ func TestServerRestartsWithoutData(t *testing.T) {
 			}
 			before := mustClaimAny(t, b, dueClaim("j", "a"), store.VerdictWon)
 
-			port := s.Addr().(*net.TCPAddr).Port
 			s.Shutdown()
 			s.WaitForShutdown()
-			s = ownServer(t, &server.Options{JetStream: true, Port: port})
+			s = ownServer(t, &server.Options{JetStream: true, Port: at})
 
 			await.Within(t, "the reader's refusal to create the stream", 30*time.Second, func() bool {
 				err := read()

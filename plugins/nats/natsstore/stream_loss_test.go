@@ -3,7 +3,6 @@ package natsstore
 import (
 	"encoding/json"
 	"errors"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
@@ -101,7 +101,7 @@ func TestStreamsRemoved(t *testing.T) {
 
 // A server that had the streams in memory comes back without them.
 func TestMemoryIsLost(t *testing.T) {
-	so := &server.Options{JetStream: true, StoreDir: t.TempDir()}
+	so := &server.Options{JetStream: true, StoreDir: t.TempDir(), Port: port.Reserve(t)}
 	s, err := startServer(so)
 	if err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)
@@ -109,7 +109,6 @@ func TestMemoryIsLost(t *testing.T) {
 	o := map[string]any{"url": s.ClientURL(), "storage": "memory"}
 	b := open(t, o)
 	first := mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
-	so.Port = s.Addr().(*net.TCPAddr).Port
 	awaitReconnect(t, b, func() {
 		s.Shutdown()
 		s.WaitForShutdown()

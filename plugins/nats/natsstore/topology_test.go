@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -131,16 +131,17 @@ func TestStartBeforeJetStream(t *testing.T) {
 func TestServerIsReplaced(t *testing.T) {
 	dir := t.TempDir()
 	ca := filepath.Join(dir, "ca.pem")
-	start := func(name string, port int) *server.Server {
+	at := port.Reserve(t)
+	start := func(name string) *server.Server {
 		cert, key := backendtest.SelfSignedFiles(t, dir, name)
 		pair, err := tls.LoadX509KeyPair(cert, key)
 		pem, readErr := os.ReadFile(cert)
 		if err := errors.Join(err, readErr, os.WriteFile(ca, pem, 0o600)); err != nil {
 			t.Fatal(err)
 		}
-		return ownServer(t, &server.Options{JetStream: true, Port: port, TLS: true, TLSTimeout: 5, TLSConfig: &tls.Config{Certificates: []tls.Certificate{pair}}})
+		return ownServer(t, &server.Options{JetStream: true, Port: at, TLS: true, TLSTimeout: 5, TLSConfig: &tls.Config{Certificates: []tls.Certificate{pair}}})
 	}
-	s := start("first", 0)
+	s := start("first")
 	p := newProxy(t, s.Addr().String())
 	url := backendtest.NewSecret(t, asTLS(p.url()))
 	o := withLease(map[string]any{"url": url.Option(), "caFile": ca})
@@ -150,10 +151,9 @@ func TestServerIsReplaced(t *testing.T) {
 	}
 	defer b.Close(context.Background())
 
-	port := s.Addr().(*net.TCPAddr).Port
 	s.Shutdown()
 	s.WaitForShutdown()
-	s = start("second", port)
+	s = start("second")
 	requireUsable(t, "with another CA", b, o)
 
 	p.Stop()

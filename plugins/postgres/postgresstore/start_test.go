@@ -15,6 +15,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -117,11 +118,6 @@ func TestBadServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed.Close()
 	host := func(addr string) func(*url.URL) { return func(u *url.URL) { u.Host = addr } }
 	for name, test := range map[string]struct {
 		change func(*url.URL)
@@ -132,7 +128,7 @@ func TestBadServer(t *testing.T) {
 		"no such role":   {func(u *url.URL) { u.User = url.UserPassword("nobody", "wrong-s3cret") }, store.ErrNotApplied, "check user and password"},
 		"no such host": {host("no-such..host:5432"), // invalid, so no resolver is queried
 			store.ErrNotApplied, "no such host"},
-		"closed port":   {host(closed.Addr().String()), store.ErrNotApplied, "nothing listens"},
+		"closed port":   {host(port.RefusingAddr(t)), store.ErrNotApplied, "nothing listens"},
 		"silent server": {host(silent.Addr().String()), store.ErrNotApplied, "no host responded in time"},
 		"silent server, one attempt": {func(u *url.URL) { u.Host, u.RawQuery = silent.Addr().String(), "sslmode=disable" }, store.ErrNotApplied,
 			"no host responded in time"},

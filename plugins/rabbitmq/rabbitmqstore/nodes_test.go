@@ -3,12 +3,12 @@ package rabbitmqstore
 import (
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/port"
 )
 
 // The backend switches to another node when one is unresponsive or down. If all fail, the error
@@ -50,16 +50,12 @@ func TestNextNode(t *testing.T) {
 func TestFirstNodes(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed.Close()
+	closed := port.RefusingAddr(t)
 	o := fresh(t, url)
-	both := o.with("url", url+","+closed.Addr().String())
+	both := o.with("url", url+","+closed)
 	for range 4 {
 		d, err := open(t, both).Describe(t.Context())
-		if err != nil || !strings.Contains(fmt.Sprint(d.Settings), closed.Addr().String()) {
+		if err != nil || !strings.Contains(fmt.Sprint(d.Settings), closed) {
 			t.Errorf("%+v, %v; want both addresses", d.Settings, err)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -50,15 +50,11 @@ func TestBadStarts(t *testing.T) {
 	c := broker(t)
 	url := urlOf(c)
 	o := fresh(t, url)
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed.Close()
+	closed := port.RefusingAddr(t)
 
 	t.Run("connection", func(t *testing.T) {
 		mustRefuse(t, o.with("url", "amqp://no..such.host"), store.ErrNotApplied, "resolver") // an empty label fails without a DNS query
-		mustRefuse(t, o.with("url", "amqp://"+closed.Addr().String()), store.ErrNotApplied, "nothing listens there")
+		mustRefuse(t, o.with("url", "amqp://"+closed), store.ErrNotApplied, "nothing listens there")
 		mustRefuse(t, o.with("url", "amqps://"+c.Addr()), store.ErrNotApplied, "TLS")
 	})
 	t.Run("user", func(t *testing.T) {

@@ -160,12 +160,3 @@ func (p *proc) signal(name string) error {
 	_, err := runInContainer(`pid=$(cat "$1/pid"); if kill -0 $pid; then kill -$2 $pid; fi 2>/dev/null`, p.dir(), name)
 	return err
 }
-
-func freePort() (int, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return 0, err
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port, nil
-}

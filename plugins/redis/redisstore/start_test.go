@@ -15,6 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -41,11 +42,7 @@ func mustRefuse(t *testing.T, o options, class error, words ...string) {
 }
 
 func TestNoServer(t *testing.T) {
-	port, err := freePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	unusedAddr := fmt.Sprintf("127.0.0.1:%d", port)
+	unusedAddr := port.RefusingAddr(t)
 	mustRefuse(t, options{"addrs": unusedAddr}, store.ErrNotApplied, unusedAddr, "nothing listens")
 	mustRefuse(t, options{"url": "redis://u:" + testSecret + "@" + unusedAddr}, store.ErrNotApplied, unusedAddr, "nothing listens")
 	mustRefuse(t, options{"addrs": unusedAddr, "cluster": true}, store.ErrNotApplied, unusedAddr, "nothing listens")
