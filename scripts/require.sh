@@ -31,7 +31,7 @@ require_cc() {
 require_engine() {
   local reason
   reason=$(go run ./scripts/engine 2>&1 >/dev/null) ||
-    fail "${reason%$'\n'exit status*}; on Debian run make setup as root, elsewhere start Docker (root or rootless)" \
+    fail "${reason%$'\n'exit status*}; on Debian run make setup as root, elsewhere start Docker" \
       "or Podman's socket (systemctl --user start podman.socket), or set DOCKER_HOST"
 }
 
