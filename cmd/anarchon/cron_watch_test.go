@@ -3,6 +3,7 @@
 package main
 
 import (
+	"net/http"
 	"os"
 	"os/exec"
 	"regexp"
@@ -64,6 +65,28 @@ func TestCronServesMetrics(t *testing.T) {
 			t.Errorf("promtool: %v\n%s", err, out)
 		}
 	})
+}
+
+// A kubelet sends the pod's address as the host, and no credentials.
+func TestCronProbesAcceptAnyHost(t *testing.T) {
+	t.Parallel()
+	p := startCronProcess(t, cronDir(t, `{name: idle, schedule: "@daily", command: "true"}`), nil, "-listen", "0")
+	url := strings.TrimSuffix(p.awaitLog("serving the status page")["url"].(string), "/")
+	for _, path := range []string{"/healthz", "/readyz"} {
+		probe, err := http.NewRequest("GET", url+path, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		probe.Host = "192.0.2.7:8080"
+		await.Until(t, path+" to respond with 200", func() bool {
+			resp, err := http.DefaultClient.Do(probe)
+			if err != nil {
+				t.Fatal(err)
+			}
+			resp.Body.Close()
+			return resp.StatusCode == http.StatusOK
+		})
+	}
 }
 
 func TestCommandWithoutStoreNamesTheDefaultDatabase(t *testing.T) {
