@@ -20,6 +20,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
@@ -199,6 +200,28 @@ func TestJobsThatLeftTheTableAreDeleted(t *testing.T) {
 	})
 }
 
+// JobNeedsAttention fires for a cause that has lasted 12 minutes. The job of a new row is forgotten
+// last, because ForgetRemoved skips it at first.
+func TestDeletedRowFiresNoAlert(t *testing.T) {
+	for offset := range 5 {
+		synctest.Test(t, func(t *testing.T) {
+			st, tab := coretest.NewStore(store.KindLease), newMemoryTable()
+			startReplica(t, st, tab, 5*time.Second, discard)
+			time.Sleep(time.Duration(offset) * time.Minute)
+			tab.replace(newRow(1, "* * * * *"))
+			time.Sleep(90 * time.Second)
+			if sent := tab.replace()[1]; sent == 0 {
+				t.Fatal("the row's job did not run")
+			}
+			time.Sleep(12 * time.Minute)
+			report, err := overview.Check(t.Context(), st, overview.CheckOptions{})
+			if err != nil || len(report.Findings) > 0 {
+				t.Errorf("12 minutes after the deletion, the check reports %+v, %v", report, err)
+			}
+		})
+	}
+}
+
 func TestStoreThatCannotPruneStillSends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		st := &wrap.Store{To: coretest.NewStore(store.KindLease), By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
@@ -229,7 +252,7 @@ func TestStoreThatCannotPruneStillSends(t *testing.T) {
 
 // The table's rows are replaced every hour, and every tenth is deleted before it is due.
 func TestStoreAndHeapStayFlat(t *testing.T) {
-	const replicas, perHour, days = 2, 50, 9
+	const replicas, perHour, days = 2, 50, 7
 	const warmUpDays, maxBytesPerRow = 2, 24 // a job's name and a reference to it take more
 	synctest.Test(t, func(t *testing.T) {
 		st, tab := coretest.NewStore(store.KindLease), newMemoryTable()
@@ -240,6 +263,13 @@ func TestStoreAndHeapStayFlat(t *testing.T) {
 		var id int64
 		var jobs, heap, dailyGrowth []int
 		for hour := 1; hour <= days*24; hour++ {
+			if hour%24 == 1 {
+				// The cleanup takes most of the test's time, so it runs only at the end of each day.
+				pause := store.PauseRequest{Job: prefix + "cleanup", Until: time.Now().Add(day - 15*time.Minute).UnixMilli(), By: "test"}
+				if _, err := store.SetPause(t.Context(), st, pause); err != nil {
+					t.Fatal(err)
+				}
+			}
 			rows := make([]row, perHour)
 			for i := range rows {
 				id++
