@@ -36,7 +36,7 @@ func TestCronServesMetrics(t *testing.T) {
 	const lastSuccess = `anarchon_job_last_success_seconds\{anarchon_job_name="good"\} \d{10}(\.\d+)?`
 	scrape := first.awaitMetrics(
 		`anarchon_runs_total\{anarchon_job_name="b\\"ad",anarchon_outcome="failed"\} [1-9]\d*`,
-		`anarchon_plugin_starts_total 1`, `anarchon_store_failing 0`, lastSuccess)
+		`anarchon_plugin_starts_total 1`, `anarchon_store_failing 0`, `anarchon_cron_crontab_not_applied 0`, lastSuccess)
 	first.Signal(syscall.SIGTERM)
 	first.AwaitSuccess()
 

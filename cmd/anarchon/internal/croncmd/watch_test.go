@@ -4,6 +4,7 @@ package croncmd
 
 import (
 	"context"
+	"net/http/httptest"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -26,6 +27,10 @@ type watchedDaemon struct {
 func startWatching(t *testing.T, path string) watchedDaemon {
 	d, log, start := newTestDaemon(t, newFaultyStore(), path)
 	d.watcher, d.source.options.Zone = new(changeDetector), time.UTC
+	var err error
+	if d.metrics, err = newCronMetrics(); err != nil {
+		t.Fatal(err)
+	}
 	start()
 	return watchedDaemon{d, t, log}
 }
@@ -46,6 +51,39 @@ func (d watchedDaemon) expect(polls time.Duration, wantJobs, wantMessages string
 	}
 	if jobs := joinNames(d.jobs); jobs != wantJobs || strings.Join(messages, ", ") != wantMessages {
 		d.t.Errorf("the jobs are %q, want %q and the messages %q; the log:\n%s", jobs, wantJobs, wantMessages, d.output)
+	}
+}
+
+// expectNotApplied checks the value of the gauge that the alert CrontabNotApplied selects.
+func (d watchedDaemon) expectNotApplied(want string) {
+	d.t.Helper()
+	scrape := httptest.NewRecorder()
+	d.metrics.ServeHTTP(scrape, httptest.NewRequest("GET", MetricsPath, nil))
+	if line := "anarchon_cron_crontab_not_applied " + want; !strings.Contains(scrape.Body.String(), "\n"+line+"\n") {
+		d.t.Errorf("the metrics lack %q:\n%s", line, scrape.Body)
+	}
+}
+
+func TestWatchReportsARejectedEditUntilItIsUndone(t *testing.T) {
+	for name, test := range map[string]struct{ edit, message string }{
+		"invalid": {"@dayly a", "not reloaded"},
+		"empty":   {"", "is empty"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				path := cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), "@daily a")
+				d := startWatching(t, path)
+				d.expectNotApplied("0")
+				for _, program := range []string{"a", "b"} { // the previous content, and then new content
+					cmdtest.WriteFile(t, path, test.edit)
+					d.expect(10, "a", test.message)
+					d.expectNotApplied("1")
+					cmdtest.WriteFile(t, path, "@daily "+program)
+					d.expect(2, program, "reloaded")
+					d.expectNotApplied("0")
+				}
+			})
+		})
 	}
 }
 
@@ -108,8 +146,11 @@ func TestWatchFollowsADirectory(t *testing.T) {
 		write("second", "b")
 		must(os.Chmod("second", 0o666))
 		d.expect(10, "a", "reloaded")
+		d.expectNotApplied("1")
+		startWatching(t, ".").expectNotApplied("1") // a restart skips the file too
 		must(os.Chmod("second", 0o644))
 		d.expect(2, "a b", "reloaded")
+		d.expectNotApplied("0")
 		must(os.Remove("first"))
 		d.expect(2, "b", "reloaded")
 		must(os.Rename("second", "second.old"))
