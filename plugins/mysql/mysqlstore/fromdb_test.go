@@ -201,3 +201,16 @@ func TestBorrowedServerLosesVariable(t *testing.T) {
 		testerr.Error(t, err)
 	}
 }
+
+func TestServiceCanCloseItsPoolWhileRunsAreHeld(t *testing.T) {
+	t.Parallel()
+	backendtest.ClosedPool(t, true, func(t *testing.T) func() backendtest.Service {
+		o := freshOptions(t)
+		return func() backendtest.Service {
+			db := serviceDB(t, o["url"].(string))
+			db.SetMaxOpenConns(4)
+			plugin := storekit.Plugin{InProcess: FromDB(db), Config: map[string]any{"table": o["table"]}}
+			return backendtest.Service{Plugin: plugin, Ping: db.PingContext, Close: func() { db.Close() }}
+		}
+	})
+}

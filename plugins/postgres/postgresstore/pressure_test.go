@@ -17,6 +17,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -281,19 +282,14 @@ func TestServiceCanCloseItsPoolWhileRunsAreHeld(t *testing.T) {
 	for _, size := range []int32{1, 4} { // the only connection of a pool is not kept
 		t.Run(fmt.Sprint("MaxConns=", size), func(t *testing.T) {
 			t.Parallel()
-			set := testSettings(t)
-			pool := servicePool(t, set.url, func(c *pgxpool.Config) { c.MaxConns = size })
-			b := openOn(t, pool, set)
-			q := claimOf("job", time.Now().UnixMilli())
-			q.Lease = 5 * time.Minute
-			won := mustClaim(t, b, q, store.VerdictWon)
-			var closed atomic.Bool
-			go func() {
-				pool.Close()
-				closed.Store(true)
-			}()
-			await.Until(t, "the pool to close", closed.Load)
-			mustFinish(t, b, store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Outcome: store.OutcomeSuccess}, true)
+			backendtest.ClosedPool(t, true, func(t *testing.T) func() backendtest.Service {
+				set := testSettings(t)
+				return func() backendtest.Service {
+					pool := servicePool(t, set.url, func(c *pgxpool.Config) { c.MaxConns = size })
+					plugin := storekit.Plugin{InProcess: FromPool(pool), Config: map[string]any{"schema": set.schema}}
+					return backendtest.Service{Plugin: plugin, Ping: pool.Ping, Close: pool.Close}
+				}
+			})
 		})
 	}
 }

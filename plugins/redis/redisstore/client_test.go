@@ -13,6 +13,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -326,4 +327,20 @@ func TestFromClientOnCluster(t *testing.T) {
 	run(to, "cluster", "setslot", slot, "node", c.ids[to])
 	run(from, "cluster", "setslot", slot, "node", c.ids[to])
 	mustClaim(t, b, claimNow("after"), store.VerdictWon)
+}
+
+// Closing a client also closes the connection that the backend keeps, so no result is recorded.
+func TestServiceCanCloseItsClientWhileRunsAreHeld(t *testing.T) {
+	t.Parallel()
+	backendtest.ClosedPool(t, false, func(t *testing.T) func() backendtest.Service {
+		o := fresh(t)
+		return func() backendtest.Service {
+			client := newServiceClient(t, redis.Options{Addr: driver(t, o["url"].(string)).Options().Addr})
+			return backendtest.Service{
+				Plugin: storekit.Plugin{InProcess: FromClient(client), Config: map[string]any{"namespace": o["namespace"]}},
+				Ping:   func(ctx context.Context) error { return client.Ping(ctx).Err() },
+				Close:  func() { client.Close() },
+			}
+		}
+	})
 }
