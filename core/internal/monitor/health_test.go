@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/anarchon-go/anarchon/core/internal/monotonic"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -34,5 +35,30 @@ func TestEachOutageCauseIsReportedOnce(t *testing.T) {
 	}
 	if told != maxCauses {
 		t.Errorf("%d causes were reported for one outage", told)
+	}
+}
+
+func TestFailingFinishKeepsStoreUnhealthy(t *testing.T) {
+	type call struct {
+		verb     string
+		err      error
+		retrying int
+	}
+	denied := fmt.Errorf("%w: denied", store.ErrNotApplied)
+	for name, calls := range map[string][]call{ // the last call must end the outage
+		"until a finish succeeds": {
+			{"finish", denied, 0}, {"heartbeat", nil, 1}, {"claim", nil, 1}, {"recall", nil, 1}, {"claim", denied, 1}, {"claim", nil, 2}, {"finish", nil, 2},
+		},
+		"until it is abandoned":   {{"finish", denied, 0}, {"claim", nil, 1}, {"recall", nil, 0}},
+		"unless reads failed too": {{"finish", denied, 0}, {"recall", denied, 1}, {"finish", denied, 1}, {"recall", nil, 1}, {"claim", nil, 1}},
+	} {
+		var h Health
+		for i, c := range calls {
+			h.RetryingWrites = c.retrying
+			now, last := monotonic.Time(i+1), i == len(calls)-1
+			if r := h.Record(now, c.verb, now, c.err, true); r.Ended != last || (h.Err() == nil) != last {
+				t.Errorf("%s: call %d (%s): Ended = %v, Err = %v", name, i, c.verb, r.Ended, h.Err())
+			}
+		}
 	}
 }
