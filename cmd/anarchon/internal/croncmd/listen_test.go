@@ -7,11 +7,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -67,4 +69,21 @@ func TestReadinessWaitsForTheStoreOnlyOnce(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDaemonWithRejectedJobsIsNotReady(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		forgetful := model.New(model.Options{ClaimOnly: &model.ClaimOnly{Memory: store.Memory{Window: 10 * time.Second}}})
+		s := &undescribedStore{faultyStore: &faultyStore{Store: forgetful}}
+		d, log, start := newTestDaemon(t, s, cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), "@daily a"))
+		s.describeErr, s.readErr = store.ErrUnavailable, store.ErrUnavailable
+		start()
+		s.describeErr, s.readErr = nil, nil
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		d.serveReloads(ctx, nil)
+		if d.isReady.Load() || !strings.Contains(log.String(), "do not suit the store") {
+			t.Errorf("isReady = %v; want false, and a rejected job in the log:\n%s", d.isReady.Load(), log)
+		}
+	})
 }
