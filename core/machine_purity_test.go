@@ -15,7 +15,7 @@ const modulePath = "github.com/anarchon-go/anarchon/"
 
 // pureImports are the packages of the standard library that the machine may reach. Packages for
 // locks, contexts and I/O are deliberately absent.
-var pureImports = []string{"bytes", "cmp", "encoding/json", "errors", "fmt", "maps", "math", "math/rand/v2", "reflect", "slices", "strings", "time"}
+var pureImports = []string{"bytes", "cmp", "encoding/json", "errors", "fmt", "hash/fnv", "maps", "math", "math/rand/v2", "reflect", "slices", "strings", "time"}
 
 // parseSources parses the files that match pattern, except tests.
 func parseSources(t *testing.T, fset *token.FileSet, pattern string) (files []*ast.File) {
