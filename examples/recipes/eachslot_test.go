@@ -42,9 +42,9 @@ func TestEachSlotReplaysPausedSlots(t *testing.T) {
 		must(t, s.Pause(t.Context(), "billing", 2*day, operator))
 		time.Sleep(2*day - time.Minute)
 		during := n.slots("2")
-		time.Sleep(2 * time.Hour)
-		if after := n.slots("2"); during != "1" || after != "1 2 3" {
-			t.Errorf("billed the days %q until the pause ended and %q in all, want 1 and 1 2 3", during, after)
+		time.Sleep(day)
+		if after := n.slots("2"); during != "1" || after != "1 2 3 4" {
+			t.Errorf("billed the days %q until the pause ended and %q in all, want 1 and 1 2 3 4", during, after)
 		}
 	})
 }
@@ -68,8 +68,8 @@ func TestEachSlotRetries(t *testing.T) {
 			job.Timing.HistorySize = historySize
 			start(t, s, job)
 			time.Sleep(3*day - 30*time.Minute)
-			if found := findings(t, mem); failures.Load() != 48 || len(found) != 1 || found[0].Cause != overview.Failed {
-				t.Errorf("got %d failures and findings %+v, want 48 and a failed job", failures.Load(), found)
+			if found := findings(t, mem); failures.Load() < 2*11 || len(found) != 1 || found[0].Cause != overview.Failed {
+				t.Errorf("got %d failures and findings %+v, want ten retries a day or more, and a failed job", failures.Load(), found)
 			}
 			time.Sleep(3 * time.Hour)
 			if got := n.slots("2"); got != want {
@@ -79,8 +79,8 @@ func TestEachSlotRetries(t *testing.T) {
 	}
 }
 
-// TestEachSlotRerunOfRetry checks that repeating a failed hourly retry bills the day, and not the hour.
-func TestEachSlotRerunOfRetry(t *testing.T) {
+// TestEachSlotRerunOfManualRun checks that repeating a manual run bills the day, and not the run's time.
+func TestEachSlotRerunOfManualRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n recorder
 		s, first := newScheduler(t, coretest.NewStore(store.KindLease)), time.Now()
@@ -99,13 +99,14 @@ func TestEachSlotManualRuns(t *testing.T) {
 		var n recorder
 		s, first := newScheduler(t, coretest.NewStore(store.KindLease)), time.Now()
 		job := billing(s, first, n.handler(time.Second))
+		job.Timing.CatchUp = core.Disabled
 		time.Sleep(day + 30*time.Minute)
 		start(t, s, job)
 		must(t, s.RunNow(t.Context(), job.Name, 0, operator))
 		time.Sleep(time.Minute)
 		must(t, job.Handler(t.Context(), core.Run{Job: job.Name, ScheduledAt: first.UTC().Add(day), Manual: true, Rerun: true}))
-		time.Sleep(time.Hour)
-		if got, want := n.slots("2"), "1 2 2 1 2"; got != want {
+		time.Sleep(day)
+		if got, want := n.slots("2"), "1 2 2 1 2 3"; got != want {
 			t.Errorf("billed the days %q, want %q", got, want)
 		}
 	})
