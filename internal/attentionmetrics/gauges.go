@@ -14,8 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// maxNamedJobs limits the job names in anarchon.job.attention. Further jobs share a series without
-// a name.
+// maxNamedJobs limits the job names in the gauges. Further jobs share a series without a name.
 const maxNamedJobs = 100
 
 // unchecked is the value of anarchon.cause under which jobs that could not be checked are counted.
@@ -33,6 +32,7 @@ type snapshot struct {
 	readAt  time.Time
 	byCause map[overview.Cause]int
 	byJob   map[jobKey]int
+	retries map[string]*overview.PendingRetry // the earliest of each label
 }
 
 type jobKey struct {
@@ -49,7 +49,11 @@ func New(m metric.Meter, label func(job string) string) (*Gauges, error) {
 		metric.WithDescription("1 while the job needs attention; for a group, the number of such jobs."))
 	lastRead, readErr := m.Float64ObservableGauge("anarchon.attention.last_read", metric.WithUnit("s"),
 		metric.WithDescription("Unix time at which this instance last checked the jobs in the store."))
-	if err := errors.Join(causeErr, jobErr, readErr); err != nil {
+	retryDue, dueErr := m.Float64ObservableGauge("anarchon.job.next_retry", metric.WithUnit("s"),
+		metric.WithDescription("Unix time at which the job's next retry is due; for a group, the earliest."))
+	retryNumber, numberErr := m.Float64ObservableGauge("anarchon.job.next_retry_number", metric.WithUnit("{retry}"),
+		metric.WithDescription("Number of the job's next retry, from 1; for a group, that of the earliest."))
+	if err := errors.Join(causeErr, jobErr, readErr, dueErr, numberErr); err != nil {
 		return nil, err
 	}
 	_, err := m.RegisterCallback(func(_ context.Context, o metric.Observer) error {
@@ -64,17 +68,25 @@ func New(m metric.Meter, label func(job string) string) (*Gauges, error) {
 		for key, n := range last.byJob {
 			o.ObserveFloat64(byJob, float64(n), key.attrs())
 		}
+		for label, r := range last.retries {
+			attrs := metric.WithAttributes(nameAttrs(label)...)
+			o.ObserveFloat64(retryDue, float64(r.Due)/1000, attrs)
+			o.ObserveFloat64(retryNumber, float64(r.Number), attrs)
+		}
 		return nil
-	}, byCause, byJob, lastRead)
+	}, byCause, byJob, lastRead, retryDue, retryNumber)
 	return g, err
 }
 
 func (k jobKey) attrs() metric.MeasurementOption {
-	attrs := []attribute.KeyValue{attribute.String("anarchon.cause", string(k.cause))}
-	if k.label != "" {
-		attrs = append(attrs, attribute.String("anarchon.job.name", k.label))
+	return metric.WithAttributes(append(nameAttrs(k.label), attribute.String("anarchon.cause", string(k.cause)))...)
+}
+
+func nameAttrs(label string) []attribute.KeyValue {
+	if label == "" {
+		return nil
 	}
-	return metric.WithAttributes(attrs...)
+	return []attribute.KeyValue{attribute.String("anarchon.job.name", label)}
 }
 
 // Record replaces the values of the gauges. All instances name the same jobs, because the findings
@@ -84,6 +96,7 @@ func (g *Gauges) Record(report overview.Report) {
 		readAt:  time.Now(),
 		byCause: map[overview.Cause]int{overview.Blocked: 0, overview.Missed: 0, overview.Failed: 0, unchecked: 0},
 		byJob:   map[jobKey]int{},
+		retries: map[string]*overview.PendingRetry{},
 	}
 	named := map[string]bool{}
 	for _, f := range report.Findings {
@@ -99,6 +112,9 @@ func (g *Gauges) Record(report overview.Report) {
 		}
 		next.byCause[f.Cause]++
 		next.byJob[jobKey{label, f.Cause}]++
+		if r, earliest := f.NextRetry, next.retries[label]; r != nil && (earliest == nil || r.Due < earliest.Due) {
+			next.retries[label] = r
+		}
 	}
 	g.last.Store(next)
 }

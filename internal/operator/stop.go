@@ -82,7 +82,7 @@ func (o Operator) Stop(ctx context.Context, a Activity) (res StopResult, errs []
 		case r.Err != nil:
 			errs = append(errs, r.Err)
 		case !r.Stopped:
-			errs = append(errs, Refusal("the run of slot "+utcText(r.Run.Slot)+" has just ended or was taken over; check whether the job is still running and try again"))
+			errs = append(errs, Refusal("the run of slot "+NameRun(r.Run.Slot, r.Run.Holder).SlotText(utcText)+" has just ended or was taken over; check whether the job is still running and try again"))
 		default:
 			res.Stopped++
 			res.Directly = res.Directly || r.Fallback != "" && r.Fallback != NoLease
@@ -93,6 +93,6 @@ func (o Operator) Stop(ctx context.Context, a Activity) (res StopResult, errs []
 
 // Close ends a run that no instance holds, so that it is not taken over.
 func (o Operator) Close(ctx context.Context, run store.UnfinishedRun) CancelResult {
-	closed, err := store.EndRun(ctx, o.Store, run, o.Who, store.ClosedBy+o.String())
+	closed, err := store.EndRun(ctx, o.Store, run, o.holderForEnding(run), store.ClosedBy+o.String())
 	return CancelResult{Run: run, Stopped: closed, Err: err}
 }

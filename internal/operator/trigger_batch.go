@@ -26,6 +26,7 @@ type Skipped string
 const (
 	SkippedPaused    Skipped = "it is paused"
 	SkippedRequested Skipped = "a manual run is already requested or has started"
+	SkippedRetried   Skipped = "a retry of the slot is in progress or has succeeded"
 )
 
 func (s Skipped) Error() string { return "skipped, because " + string(s) }
@@ -212,6 +213,8 @@ func checkBatched(ctx context.Context, s store.Store, req TriggerRequest, state 
 		return SkippedPaused
 	case repeated, state.Last.ByHand && state.Last.StartedAt > viewedAt:
 		return SkippedRequested
+	case IsRetried(state, req.Rerun):
+		return SkippedRetried
 	case state.Last.StartedAt <= viewedAt || n.DroppedUpTo < viewedAt:
 		return nil
 	}
@@ -221,7 +224,7 @@ func checkBatched(ctx context.Context, s store.Store, req TriggerRequest, state 
 		return fmt.Errorf("%w: %v", store.ErrNotApplied, err)
 	}
 	for _, a := range attempts {
-		if _, slot := control.CutRerunSuffix(a.Instance); slot == req.Rerun && a.StartedAt > viewedAt {
+		if _, slot := control.CutRerunSuffix(a.Instance); slot == req.Rerun && a.StartedAt > viewedAt && control.RetryNumber(a.Slot, a.Instance) == 0 {
 			return SkippedRequested
 		}
 	}

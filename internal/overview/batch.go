@@ -10,6 +10,8 @@ func (j *Job) SkippedInBatch(named bool) operator.Skipped {
 		return operator.SkippedPaused
 	case j.OpenRequest() != nil, j.Unfinished && j.Last.ByHand:
 		return operator.SkippedRequested
+	case j.Unfinished && j.LastRun().Retry > 0:
+		return operator.SkippedRetried
 	}
 	return ""
 }

@@ -90,7 +90,7 @@ func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, le
 // MayHideHoles reports whether the job's history can show holes that its state does not. s is as for
 // [Job.FindHoles]. A one-off job whose last run was for its only slot has none.
 func (j *Job) MayHideHoles(s core.Schedule) bool {
-	return s != nil && j.Granted && !(j.IsOneOff() && hasSlot(s, j.Newest))
+	return s != nil && j.Granted && !(j.IsOneOff() && hasSlot(s, j.LastRun().Slot))
 }
 
 // holeAt returns the hole for a slot that was not granted, or the zero value if the slot may still
@@ -142,9 +142,10 @@ func grantedSlots(s core.Schedule, job *store.JobState, attempts []store.Attempt
 	ran, from = []int64{job.Newest}, job.Newest
 	sameSchedule := true
 	for _, a := range attempts {
-		ran = append(ran, a.Slot)
+		slot := NameOf(a).Slot
+		ran = append(ran, slot)
 		if sameSchedule && a.EndedAt != 0 { // an unfinished run may be older than the retained history
-			from, sameSchedule = min(from, a.Slot), a.ByHand || hasSlot(s, a.Slot)
+			from, sameSchedule = min(from, slot), a.ByHand || hasSlot(s, slot)
 		}
 	}
 	slices.Sort(ran)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // JobJSON is the JSON form of a job. Times are RFC 3339, UTC.
@@ -92,6 +93,8 @@ type AttemptJSON struct {
 	TriggeredBy string     `json:"triggeredBy,omitempty"` // who triggered a manual run and why
 	Rerun       *time.Time `json:"rerun,omitempty"`       // the slot that a manual run repeats
 	RepeatedBy  *time.Time `json:"repeatedBy,omitempty"`  // the slot of the re-run that repeated this run successfully
+	Retry       int        `json:"retry,omitempty"`       // the number of the retry of Slot
+	RetryAt     *time.Time `json:"retryAt,omitempty"`     // when the retry that follows this attempt is due; see [PendingRetry.At]
 }
 
 // UnfinishedJSON is the JSON form of an unfinished run.
@@ -104,7 +107,8 @@ type UnfinishedJSON struct {
 	Open      bool        `json:"open"` // false: handed over, not yet taken
 	LeaseLeft float64     `json:"leaseLeftSeconds"`
 	Counted   int         `json:"countedAttempts"`
-	ByHand    bool        `json:"byHand"` // the run was triggered manually
+	ByHand    bool        `json:"byHand"`          // the run was triggered manually
+	Retry     int         `json:"retry,omitempty"` // the number of the retry of Slot
 }
 
 // JSON returns the JSON form of j.
@@ -122,7 +126,7 @@ func (j *Job) JSON() JobJSON {
 	for _, r := range j.Running {
 		out.Unfinished = append(out.Unfinished, JSONOfUnfinished(r))
 		if c := j.Cancellation(r.Slot); c != nil {
-			out.Cancellations = append(out.Cancellations, CancellationJSON{store.Time(c.Slot), c.Who, c.Why, store.Time(c.At), c.AcknowledgedBy})
+			out.Cancellations = append(out.Cancellations, CancellationJSON{store.Time(operator.NameRun(r.Slot, r.Holder).Slot), c.Who, c.Why, store.Time(c.At), c.AcknowledgedBy})
 		}
 	}
 	if r := j.LastRequest(); r != nil {
@@ -158,6 +162,9 @@ func (j *Job) AttemptJSON(a store.Attempt) AttemptJSON {
 	out := JSONOfAttempt(j.Job, a)
 	requester, rerun := j.Origin(a)
 	out.TriggeredBy, out.Rerun = requester, timeOrNull(rerun)
+	if r := j.Retry; r != nil && a.Slot == r.StoredSlot()-1 && a.Status == store.StatusFailed {
+		out.RetryAt = timeOrNull(r.At())
+	}
 	return out
 }
 
@@ -166,7 +173,7 @@ func (j *Job) HistoryJSON(attempts []store.Attempt, repeats map[int64]int64) []A
 	all := make([]AttemptJSON, len(attempts))
 	for i, a := range attempts {
 		all[i] = j.AttemptJSON(a)
-		all[i].RepeatedBy = timeOrNull(repeats[a.Slot])
+		all[i].RepeatedBy = timeOrNull(repeats[NameOf(a).Slot])
 	}
 	return all
 }
@@ -182,16 +189,18 @@ func JSONOfPause(p store.Pause) *PauseJSON {
 
 // JSONOfAttempt returns the JSON form of an attempt of job.
 func JSONOfAttempt(job string, a store.Attempt) AttemptJSON {
+	run := NameOf(a)
 	return AttemptJSON{
-		Job: job, Slot: store.Time(a.Slot), Attempt: a.Attempt, Token: a.Token, Instance: withoutRerunSuffix(a.Instance), Reason: a.Reason,
+		Job: job, Slot: store.Time(run.Slot), Retry: run.Retry, Attempt: a.Attempt, Token: a.Token, Instance: withoutRerunSuffix(run.Holder), Reason: a.Reason,
 		Status: a.Status, HandedOver: a.HandedOver, Started: timeOrNull(a.StartedAt), Ended: timeOrNull(a.EndedAt), Error: a.Error, ByHand: a.ByHand,
 	}
 }
 
 // JSONOfUnfinished returns the JSON form of r.
 func JSONOfUnfinished(r store.UnfinishedRun) UnfinishedJSON {
+	run := operator.NameRun(r.Slot, r.Holder)
 	return UnfinishedJSON{
-		Job: r.Job, Slot: store.Time(r.Slot), Attempt: r.Attempt, Token: r.Token, Holder: withoutRerunSuffix(r.Holder), Open: r.Open,
+		Job: r.Job, Slot: store.Time(run.Slot), Retry: run.Retry, Attempt: r.Attempt, Token: r.Token, Holder: withoutRerunSuffix(run.Holder), Open: r.Open,
 		LeaseLeft: r.Left.Seconds(), Counted: r.Counted, ByHand: r.ByHand,
 	}
 }

@@ -71,7 +71,7 @@ func (j *Job) pastSlots(s core.Schedule, attempts []store.Attempt, lease bool) *
 	}
 	for _, a := range p.attempts {
 		if !a.ByHand {
-			p.scheduledRuns = append(p.scheduledRuns, a.Slot)
+			p.scheduledRuns = append(p.scheduledRuns, NameOf(a).Slot)
 		}
 	}
 	slices.Sort(p.scheduledRuns)
@@ -149,12 +149,12 @@ func (w *WaitingSlot) Reason() string {
 	return "an instance"
 }
 
-// CheckDue sets j.Waiting, j.Missed and j.Cancelled. It does not need the history. s is the parsed
-// [Job.ScheduleText], and lease is whether the store has leases.
+// CheckDue sets j.Waiting, j.Missed, j.Cancelled and j.Retry. It does not need the history. s is the
+// parsed [Job.ScheduleText], and lease is whether the store has leases.
 func (j *Job) CheckDue(s core.Schedule, lease bool) {
-	j.Waiting, j.Missed, j.Cancelled = nil, 0, false
+	j.Waiting, j.Missed, j.Cancelled, j.Retry = nil, 0, false, j.FindRetry(s)
 	p := j.pastSlots(s, nil, lease)
-	if p == nil || p.newest == j.Newest {
+	if p == nil || p.newest == j.LastRun().Slot {
 		return
 	}
 	decidedBefore := j.Now - j.ClaimWindow() + 1

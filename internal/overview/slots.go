@@ -9,7 +9,7 @@ import (
 // Slot is the outcome of one slot, or of consecutive slots that did not run.
 type Slot struct {
 	At       int64           // the slot, or the last slot of Hole
-	Attempts []store.Attempt // oldest first; empty if the slot did not run
+	Attempts []store.Attempt // oldest first, including those of retries; empty if the slot did not run
 	Hole     Hole            // set if Attempts is empty
 }
 
@@ -19,8 +19,8 @@ func Slots(attempts []store.Attempt, holes []Hole) []Slot {
 	var all []Slot
 	add := func(h Hole) { all = append(all, Slot{At: h.Last, Hole: h}) }
 	for len(attempts) > 0 {
-		at, n := attempts[0].Slot, 1
-		for n < len(attempts) && attempts[n].Slot == at {
+		at, n := NameOf(attempts[0]).Slot, 1
+		for n < len(attempts) && NameOf(attempts[n]).Slot == at {
 			n++
 		}
 		for len(holes) > 0 && holes[0].Last > at {
