@@ -60,9 +60,11 @@ func flagText(set bool, name string) string {
 	return ""
 }
 
+func retryText(r Run) string { return flagText(r.Retry > 0, fmt.Sprint("retry=", r.Retry)) }
+
 func (s *script) eventText(e Event) string {
 	of := func(what string, r Run) string {
-		return fmt.Sprintf("%s %s %s attempt=%d", what, r.Job, s.slot(r.Slot), r.Attempt)
+		return fmt.Sprintf("%s %s %s attempt=%d", what, r.Job, s.slot(r.Slot), r.Attempt) + retryText(r)
 	}
 	switch e := e.(type) {
 	case Started:
@@ -70,7 +72,8 @@ func (s *script) eventText(e Event) string {
 	case Succeeded:
 		return of("succeeded", e.Run) + fmt.Sprintf(" took=%v", e.Took) + flagText(e.Unproven, "unproven")
 	case Failed:
-		return of("failed", e.Run) + fmt.Sprintf(" took=%v", e.Took) + errText(e.Err) + flagText(e.Unproven, "unproven")
+		return of("failed", e.Run) + fmt.Sprintf(" took=%v", e.Took) + errText(e.Err) + flagText(e.Unproven, "unproven") +
+			flagText(!e.RetryAt.IsZero(), "retry-at="+s.slot(e.RetryAt.UnixMilli()))
 	case Interrupted:
 		return of("interrupted", e.Run) + fmt.Sprintf(" took=%v", e.Took) + flagText(e.HandedOver, "handed-over") + errText(e.Err) + flagText(e.Unproven, "unproven")
 	case Lost:
