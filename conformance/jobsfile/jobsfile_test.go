@@ -26,7 +26,9 @@ jobs:
     history-size: 7
     stop-timeout: 3s
     no-catch-up-when-new: true
+    retry-for: disabled
 defaults:
+  retry-for: 6h
   lease: 12s
   heartbeat: 3s
 `
@@ -41,12 +43,12 @@ func TestRead(t *testing.T) {
 	}
 	night, tick := jobs[0], jobs[1]
 	if night.Name != "invoices/nightly" || night.Line != 3 || night.Schedule.MinGap() != 24*time.Hour ||
-		night.Timing != (core.Timing{Jitter: core.Disabled, CatchUp: time.Hour, Lease: 12 * time.Second, Heartbeat: 3 * time.Second}) {
+		night.Timing != (core.Timing{Jitter: core.Disabled, CatchUp: time.Hour, Lease: 12 * time.Second, Heartbeat: 3 * time.Second, RetryFor: 6 * time.Hour}) {
 		t.Errorf("first job parsed incorrectly: %+v", night)
 	}
 	if tick.Schedule != core.Every(10*time.Second) || tick.Timing != (core.Timing{
 		MaxLate: 20 * time.Second, Lease: 12 * time.Second, Heartbeat: 2 * time.Second,
-		Overlap: core.OverlapAllow, MaxAttempts: 1, HistorySize: 7, StopTimeout: 3 * time.Second, NoCatchUpWhenNew: true,
+		Overlap: core.OverlapAllow, MaxAttempts: 1, HistorySize: 7, StopTimeout: 3 * time.Second, NoCatchUpWhenNew: true, RetryFor: core.Disabled,
 	}) {
 		t.Errorf("second job parsed incorrectly: %+v", tick)
 	}
@@ -134,7 +136,7 @@ func TestReadToleratesInputVariants(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a := jobs[0]; a.Schedule != core.Every(5*time.Minute) || a.Timing != (core.Timing{Overlap: core.OverlapAllow, Jitter: core.Disabled, Heartbeat: 3 * time.Second}) {
+	if a := jobs[0]; a.Schedule != core.Every(5*time.Minute) || a.Timing != (core.Timing{Overlap: core.OverlapAllow, Jitter: core.Disabled, Heartbeat: 3 * time.Second, RetryFor: 6 * time.Hour}) {
 		t.Errorf("job a parsed incorrectly: %+v", a)
 	}
 	if b := jobs[1]; b.Schedule != core.Every(90*time.Minute) || b.Timing.Overlap != core.OverlapSkip {

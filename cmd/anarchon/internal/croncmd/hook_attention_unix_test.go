@@ -141,7 +141,7 @@ func TestAttentionRetriesAFailedReportWhileItsCauseHolds(t *testing.T) {
 func TestAttentionReportsEachNewCauseOfItsOwnLines(t *testing.T) {
 	var log strings.Builder
 	path := filepath.Join(t.TempDir(), "reports")
-	script := `{ echo "$ANARCHON_JOB $ANARCHON_CAUSE [$ANARCHON_ATTEMPT] [$OF_LINE] [$MAILTO]"; cat; } >>"$OUT"`
+	script := `{ echo "$ANARCHON_JOB $ANARCHON_CAUSE $ANARCHON_RETRY [$ANARCHON_ATTEMPT] [$OF_LINE] [$MAILTO]"; cat; } >>"$OUT"`
 	h := &attentionReporter{hook: newTestHook(t, onAttention, script, append(os.Environ(), "OUT="+path, "MAILTO="), &log)}
 	h.setLine(crontab.Job{Name: "job", Line: 7, Env: []string{"OF_LINE=1"}})
 	h.setLine(crontab.Job{Name: "theirs", Line: 8, Env: []string{"OF_LINE=1"}, Mail: []string{"MAILTO=ops"}, User: "no-such-user"})
@@ -149,13 +149,13 @@ func TestAttentionReportsEachNewCauseOfItsOwnLines(t *testing.T) {
 	missed := overview.Finding{Job: "job", Cause: overview.Missed, Slot: 1000, Instance: "web-2-4711-0badcafe", Detail: "Check it."}
 	unchecked := overview.Finding{Job: "job", Unchecked: true}
 	for _, findings := range [][]overview.Finding{
-		{missed, {Job: "removed", Cause: overview.Missed}}, {missed}, nil, {missed}, {unchecked}, {unchecked}, {{Job: "theirs", Cause: overview.Blocked}},
+		{missed, {Job: "removed", Cause: overview.Missed}}, {missed}, nil, {missed}, {unchecked}, {unchecked}, {{Job: "theirs", Cause: overview.Blocked, Retry: 2}},
 	} {
 		h.update(findings, []core.JobStatus{{Name: "job"}, {Name: "theirs"}})
 		h.tasks.Wait()
 	}
-	const report = "job missed [] [1] []\n\nJob \"job\", slot 1970-01-01T00:00:01Z: missed\nLine: /etc/jobs:7\nHost: web-2\nReported by: this-host\n\nError:\n  Check it.\n"
-	if got, _ := os.ReadFile(path); !strings.HasPrefix(string(got), report+report+"theirs blocked [] [] [ops]\n") || strings.Count(string(got), "\nJob ") != 3 {
+	const report = "job missed 0 [] [1] []\n\nJob \"job\", slot 1970-01-01T00:00:01Z: missed\nLine: /etc/jobs:7\nHost: web-2\nReported by: this-host\n\nError:\n  Check it.\n"
+	if got, _ := os.ReadFile(path); !strings.HasPrefix(string(got), report+report+"theirs blocked 2 [] [] [ops]\n") || strings.Count(string(got), "\nJob ") != 3 {
 		t.Errorf("want two reports of job, and one of theirs with only MAILTO of its line:\n%s\nlog:\n%s", got, &log)
 	}
 	if n := strings.Count(log.String(), "cannot report some jobs"); n != 1 {

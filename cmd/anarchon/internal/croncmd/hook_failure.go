@@ -24,7 +24,8 @@ const (
 	maxHistoryTries   = 10
 )
 
-// failureReporter passes the runs that have finally failed to the hook of -on-failure.
+// failureReporter passes the runs that have failed to the hook of -on-failure. Of a slot that is
+// retried it passes the last failure, and also the first, because a pause or an outage can drop a retry.
 // A report is lost if the host crashes or loses the store's response just as it ends the run, if no
 // host has the line any more, or if a crashed run has left the history, as with history-size=1.
 type failureReporter struct {
@@ -40,6 +41,9 @@ func newFailureReporter(h *hook, scheduler *core.Scheduler, st store.Store) *fai
 
 // notify handles a notice of the scheduler without blocking.
 func (h *failureReporter) notify(n supervision.Notice) {
+	if n.Retry > 0 && !n.RetryAt.IsZero() {
+		return // neither the first nor the last failure
+	}
 	job := h.line(n.Job)
 	h.tasks.Go(func() {
 		switch n.Kind {
@@ -64,7 +68,7 @@ func (h *failureReporter) reportClosedBy(job crontab.Job, token store.Token) {
 		if h.wasStopped(f) {
 			continue
 		}
-		h.log.Error("run died: a newer run closed it", "job", f.job, "slot", formatSlot(f.slot), "attempt", f.attempt, "err", f.reason)
+		h.log.Error("run died: a newer run closed it", "job", f.job, "slot", formatSlot(f.slot), retryAttr(f.retry), "attempt", f.attempt, "err", f.reason)
 		h.tasks.Go(func() { h.report(job, f) })
 	}
 }
@@ -89,7 +93,7 @@ func (h *failureReporter) wasStopped(f failure) bool {
 	ctx, cancel := context.WithTimeout(h.ctx, ReadTimeout)
 	defer cancel()
 	records, err := operator.Read(ctx, h.store)
-	return err == nil && records.Namespace.Value.Cancellation(f.job, f.slot) != nil
+	return err == nil && records.Namespace.Value.Cancellation(f.job, f.storedSlot()) != nil
 }
 
 // readHistory returns the job's newest attempts, or nil if maxHistoryTries reads have failed.

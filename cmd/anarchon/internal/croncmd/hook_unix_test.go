@@ -66,7 +66,7 @@ func TestHookReportsEveryFailureOfABurst(t *testing.T) {
 func TestHookDoesNotReportAStoppedRunAsDied(t *testing.T) {
 	st := model.New(model.Options{})
 	record := control.Versioned[control.Namespace]{}
-	record.Value.Cancellations = []control.Cancellation{{Job: "job", Slot: 1000, Who: "kim"}}
+	record.Value.Cancellations = []control.Cancellation{{Job: "job", Slot: 1000, Who: "kim"}, {Job: "job", Slot: 4002, Who: "kim"}}
 	if _, err := store.PutControl(t.Context(), st, store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.NamespaceKey)}}); err != nil {
 		t.Fatal(err)
 	}
@@ -77,6 +77,7 @@ func TestHookDoesNotReportAStoppedRunAsDied(t *testing.T) {
 	}
 	h.notify(supervision.Notice{Kind: supervision.Died, Job: "job", Slot: 1000})
 	h.notify(supervision.Notice{Kind: supervision.Died, Job: "job", Slot: 2000})
+	h.notify(supervision.Notice{Kind: supervision.Died, Job: "job", Slot: 4002, Retry: 2})
 	h.notify(supervision.Notice{Kind: supervision.Granted, Job: "job", Slot: 3000, Token: 9})
 	h.finish(time.Now().Add(time.Hour))
 	if got, _ := os.ReadFile(path); string(got) != "1970-01-01T00:00:02Z\n" {
@@ -107,6 +108,55 @@ func TestReportNamesTheLineAndTheHost(t *testing.T) {
 		h.finish(time.Now().Add(time.Hour))
 		if got, _ := os.ReadFile(path); !strings.Contains(string(got), "\nLine: /etc/jobs/backup:3\n"+c.want) {
 			t.Errorf("%s: want the line and %q in:%s", name, c.want, got)
+		}
+	}
+}
+
+func TestHookReportsTheFirstAndLastFailureOfARetriedSlot(t *testing.T) {
+	const (
+		slot   = "1970-01-01T00:00:01Z"
+		first  = "0 " + slot + "\nJob \"job\", slot " + slot + ", attempt 1: "
+		second = "2 " + slot + "\nJob \"job\", slot " + slot + ", retry 2, attempt 1: "
+		line   = "\nLine: /etc/jobs:7\n"
+		here   = line + "Host: this-host\n"
+		there  = line + "Host: web-2\nReported by: this-host\n"
+		none   = "Next retry: none\n"
+	)
+	due := time.Unix(60, 0)
+	history := []store.Attempt{{Slot: 3000, Token: 9}, {
+		Slot: 1002, Attempt: 1, Token: 1, Status: store.StatusInterrupted,
+		Instance: "web-2-4711-0badcafe" + store.AskedBy + control.RetryRequester(2) + control.RerunSuffix(1000),
+	}}
+	for name, c := range map[string]struct {
+		retryFor time.Duration
+		notice   supervision.Notice
+		want     string // the variables, and the report up to its first section
+	}{
+		"without retry-for": {0, supervision.Notice{Kind: supervision.Failed, Slot: 1000}, first + "failed" + here},
+		"first": {time.Hour, supervision.Notice{Kind: supervision.Failed, Slot: 1000, RetryAt: due},
+			first + "failed" + here + "Next retry: due at 1970-01-01T00:01:00Z; of the retries, only a failure of the last is reported\n"},
+		"first and last":        {time.Hour, supervision.Notice{Kind: supervision.Failed, Slot: 1000}, first + "failed" + here + none},
+		"between":               {time.Hour, supervision.Notice{Kind: supervision.Failed, Slot: 1002, Retry: 2, RetryAt: due}, ""},
+		"last":                  {time.Hour, supervision.Notice{Kind: supervision.Failed, Slot: 1002, Retry: 2}, second + "failed" + here + none},
+		"timed out":             {time.Hour, supervision.Notice{Kind: supervision.TimedOut, Slot: 1002, Retry: 2}, second + "timeout" + here + none},
+		"interrupted":           {time.Hour, supervision.Notice{Kind: supervision.Interrupted, Slot: 1002, Retry: 2}, second + "interrupted" + here + none},
+		"closed by a takeover":  {time.Hour, supervision.Notice{Kind: supervision.Died, Slot: 1002, Retry: 2}, second + "died" + there + none},
+		"closed by a newer run": {0, supervision.Notice{Kind: supervision.Granted, Slot: 3000, Token: 9}, second + "died" + there + none},
+	} {
+		path, log := filepath.Join(t.TempDir(), "report"), new(strings.Builder)
+		const script = `{ printf %s "$ANARCHON_RETRY $ANARCHON_SLOT"; cat; } >"$OUT"`
+		h := newFailureReporter(newTestHook(t, onFailure, script, append(os.Environ(), "OUT="+path), log), nil, model.New(model.Options{}))
+		h.history = func(context.Context, string, int) ([]store.Attempt, error) { return history, nil }
+		h.setLine(crontab.Job{Name: "job", Line: 7, Timing: core.Timing{RetryFor: c.retryFor}})
+		c.notice.Job, c.notice.Attempt = "job", 1
+		h.notify(c.notice)
+		h.finish(time.Now().Add(time.Hour))
+		report, _ := os.ReadFile(path) // a missing file is no report
+		if got, _, _ := strings.Cut(string(report), "\nError:"); got != c.want || strings.Contains(string(report)+log.String(), store.AskedBy) {
+			t.Errorf("%s: reported\n%s\nand logged\n%s\nwant no requester, and\n%s", name, report, log, c.want)
+		}
+		if c.notice.Kind == supervision.Granted && !strings.Contains(log.String(), "slot="+slot+" retry=2 ") {
+			t.Errorf("%s: the log lacks the slot and the retry:\n%s", name, log)
 		}
 	}
 }
