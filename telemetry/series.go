@@ -57,7 +57,7 @@ type seriesKey struct {
 	counter *jobCounter
 	gauge   *jobGauge
 	owner   *jobLabel // nil for a series without a job name, which never expires
-	extra   attribute.KeyValue
+	extra   extraAttrs
 }
 
 type series struct {
@@ -72,6 +72,9 @@ func (e *series) setGauge(unixMilli int64) {
 		e.gauge.synchronous.Record(context.Background(), float64(unixMilli)/1000, e.attrs)
 	}
 }
+
+// extraAttrs holds the attributes of a series besides the job name. An unused element is noAttr.
+type extraAttrs [2]attribute.KeyValue
 
 // noAttr is the extra attribute of a series that has only the job name.
 var noAttr attribute.KeyValue
@@ -94,12 +97,13 @@ func (s *jobSeries) withLabel(job string, f func(name string, l *jobLabel)) {
 	f(name, l)
 }
 
-// attrsOf returns the attributes of a series: extra unless it is noAttr, and the job label if named
-// is set.
-func attrsOf(label string, named bool, extra attribute.KeyValue) metric.MeasurementOption {
+// attrsOf returns the attributes of a series: extra, and the job label if named is set.
+func attrsOf(label string, named bool, extra extraAttrs) metric.MeasurementOption {
 	var attrs []attribute.KeyValue
-	if extra.Valid() {
-		attrs = append(attrs, extra)
+	for _, attr := range extra {
+		if attr.Valid() {
+			attrs = append(attrs, attr)
+		}
 	}
 	if named {
 		attrs = append(attrs, keyJob.String(label))
@@ -120,6 +124,11 @@ func (s *jobSeries) findOrCreate(key seriesKey, name string) *series {
 
 // add adds n to a counter of job.
 func (s *jobSeries) add(ctx context.Context, counter *jobCounter, job string, extra attribute.KeyValue, n int64) {
+	s.addWithAttrs(ctx, counter, job, extraAttrs{extra}, n)
+}
+
+// addWithAttrs is like add for a series with two extra attributes.
+func (s *jobSeries) addWithAttrs(ctx context.Context, counter *jobCounter, job string, extra extraAttrs, n int64) {
 	if !s.observable {
 		counter.synchronous.Add(ctx, n, attrsOf(s.group(job), !s.noJobNames, extra))
 		return

@@ -138,6 +138,63 @@ func TestScheduler(t *testing.T) {
 }
 
 // Seed reports a job's last success from the store before this instance has run the job.
+func TestRetryIsNeitherLateNorSkipped(t *testing.T) {
+	for _, cfg := range []Config{{}, {DropRemovedJobs: true}} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newProbe(t, cfg)
+			s, err := core.New(p.Attach(coretest.NewStore(store.KindLease), core.Options{}))
+			if err != nil {
+				t.Fatal(err)
+			}
+			timing := core.Timing{Jitter: core.Disabled, CatchUp: core.Disabled, RetryFor: time.Hour}
+			err = s.Add(core.Job{Name: "j", Schedule: core.Every(time.Hour), Timing: timing, Handler: func(_ context.Context, run core.Run) error {
+				if run.Retry < 3 {
+					return errors.New("the relay is down")
+				}
+				return nil
+			}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 90*time.Minute)
+			defer cancel()
+			if err := s.Run(ctx); err != nil {
+				t.Fatal(err)
+			}
+			got := p.read(t)
+			for series, want := range map[string]float64{
+				"anarchon.runs{anarchon.job.name=j,anarchon.outcome=failed}":                     1,
+				"anarchon.runs{anarchon.job.name=j,anarchon.outcome=failed,anarchon.retry=true}": 2,
+				"anarchon.runs{anarchon.job.name=j,anarchon.outcome=success}":                    1,
+				"anarchon.start.lateness{anarchon.job.name=j,anarchon.reason=scheduled}":         1,
+				"anarchon.start.lateness{anarchon.job.name=j,anarchon.reason=retry}":             3,
+				"sum of anarchon.start.lateness{anarchon.job.name=j,anarchon.reason=retry}":      0,
+				"anarchon.retries{anarchon.job.name=j}":                                          0,
+			} {
+				if got[series] != want {
+					t.Errorf("%s is %v, want %v", series, got[series], want)
+				}
+			}
+			for series, n := range got {
+				if strings.HasPrefix(series, "anarchon.skips") && n > 0 {
+					t.Errorf("%s is %v, want 0", series, n)
+				}
+			}
+			var spans []string
+			for _, span := range p.spans.Ended() {
+				attrs := attribute.NewSet(span.Attributes()...)
+				slot, _ := attrs.Value("anarchon.run.slot")
+				retry, _ := attrs.Value("anarchon.run.retry")
+				reason, _ := attrs.Value(keyReason)
+				spans = append(spans, fmt.Sprint(slot.AsString(), " ", reason.AsString(), " ", retry.AsInt64()))
+			}
+			if got, want := strings.Join(spans, ", "), fmt.Sprintf("%s scheduled 0, %[1]s retry 1, %[1]s retry 2, %[1]s retry 3", "2000-01-01T01:00:00Z"); got != want {
+				t.Errorf("the spans are %s, want %s", got, want)
+			}
+		})
+	}
+}
+
 func TestSeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := coretest.NewStore(store.KindLease)
