@@ -22,7 +22,8 @@ var (
 	mutantOn    = flag.Int("mutant.on", -1, "in a test binary that TestMutants built: index of the mutant to enable")
 )
 
-// mutant is a deliberate bug in the machine.
+// mutant is a deliberate bug in the machine. A bug in several places has one entry for each, with the
+// same name.
 type mutant struct {
 	name string
 	file string
@@ -32,6 +33,11 @@ type mutant struct {
 	typ   string
 	new   string
 	by    string // the simulation invariant, script, case or test that must catch the mutant
+}
+
+// index returns the index of the first entry with the mutant's name, which enables all of them.
+func (m *mutant) index() int {
+	return slices.IndexFunc(mutants, func(o mutant) bool { return o.name == m.name })
 }
 
 // TestMutants tests the tests: each mutant of the machine must violate the invariant, or fail the
@@ -56,7 +62,7 @@ func TestMutants(t *testing.T) {
 		})
 	}
 	for i, m := range mutants {
-		if *mutantNamed == "" || *mutantNamed == m.name {
+		if m.index() == i && (*mutantNamed == "" || *mutantNamed == m.name) {
 			next <- i
 		}
 	}
@@ -154,6 +160,11 @@ func tryMutant(t *testing.T, binary string, i int) *caught {
 	} else if i < len(mutants) {
 		cmd.Args = append(cmd.Args, "-sim.screen=off") // screening avoids most denied claims, which other mutants need
 	}
+	if i < len(mutants) && slices.Contains(retryRules, mutants[i].by) {
+		cmd.Args = append(cmd.Args, "-sim.retry=only")
+	} else if i < len(mutants) {
+		cmd.Args = append(cmd.Args, "-sim.retry=off")
+	}
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1") // run the seeds in order, so that the same ones fail every time
 	out, err := cmd.CombinedOutput()
 	if *mutantNamed != "" && i < len(mutants) {
@@ -246,10 +257,11 @@ type edit struct {
 // place are nested.
 func withSwitches(source, file string) (string, error) {
 	var edits []edit
-	for i, m := range mutants {
+	for _, m := range mutants {
 		if m.file != file {
 			continue
 		}
+		i := m.index()
 		before, rest, ok1 := strings.Cut(m.place, "⟦")
 		old, after, ok2 := strings.Cut(rest, "⟧")
 		at := strings.Index(source, before+old+after)

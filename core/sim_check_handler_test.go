@@ -118,6 +118,7 @@ func (p *simProcess) recordReturn(h *simHandler) {
 	if _, finished := p.checks.ended[h.r]; finished {
 		return // the attempt was already finished because the handler ignored its timeout or its cancellation
 	}
+	h.recordRetryDuty()
 	var panicked *PanicError
 	out := store.OutcomeFailed
 	switch {
@@ -146,6 +147,9 @@ type simEnded struct {
 func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
 	if h := p.handler(r); h != nil && !(h.stuck && (errors.Is(h.cause, ErrTimeout) || h.grant.run.cancelled)) {
 		p.fail(ruleReturned, r, "finishes the attempt as %v while its handler is still running", req.Outcome)
+	}
+	if h := p.handler(r); h != nil {
+		h.recordRetryDuty()
 	}
 	if p.checks.lost[r] {
 		p.fail(ruleLost, r, "reports %v after the store reported the run as lost", req.Outcome)

@@ -21,6 +21,7 @@ func (p *simProcess) event(e Event) {
 		note(e.Run, "emits: attempt {n} succeeded", nil)
 	case Failed:
 		seen.Failed++
+		p.checkRetryAt(&e)
 		p.unproven(e.Unproven)
 		var panicked *PanicError
 		if errors.As(e.Err, &panicked) {
@@ -79,11 +80,14 @@ func (p *simProcess) event(e Event) {
 		seen.RivalsPossible++
 	case Standby:
 		seen.Backups++
+		p.checkNamesNoRetry(e, e.Job, e.Slot)
 	case Skipped:
 		p.countSkip(&e)
+		p.checkNamesNoRetry(e, e.Job, e.Slot, e.Last)
 		p.view(e.Job).checkSkipped(&e)
 	case Missed:
 		seen.Missed++
+		p.checkNamesNoRetry(e, e.Job, e.First, e.Last)
 		p.view(e.Job).missed = e.Last
 		w.record(simEntry{actor: p.name, what: "emits: missed, from {text}", job: e.Job, slot: e.Last, text: simSlot(e.First)})
 	case ClockJump:

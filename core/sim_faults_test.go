@@ -125,6 +125,7 @@ var simWorldFaults = map[string]func(*simWorld, *rand.Rand){
 	"lost-grant": func(w *simWorld, r *rand.Rand) {
 		w.faults.atClaims = append(w.faults.atClaims, simDeferredFault{r, loseGrant})
 	},
+	"dependency":     failDependency,
 	"reschedule":     reschedule,
 	"raise-catch-up": raiseCatchUp,
 	"power": func(w *simWorld, r *rand.Rand) {

@@ -215,6 +215,7 @@ func (c *simCall) applyAndRespond(f simFate) {
 			c.resolve(reply)
 		} else if !c.done {
 			w.coverage.AnswersLost++
+			c.markFaulty() // the partition may have begun after the call was sent
 			c.awaitDeadline()
 		}
 	})
@@ -253,7 +254,7 @@ func (c *simCall) expire() {
 		c.awaitDeadline() // the node was suspended, so its monotonic clock has not reached the deadline
 		return
 	}
-	c.markFaulty() // covers a partition that began while the response was in flight
+	c.markFaulty()
 	c.close()
 	c.p.step(c.fail(errSimTimeout))
 }

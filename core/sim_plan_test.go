@@ -27,6 +27,7 @@ type simPlan struct {
 	noRecords   bool          // the store keeps no control records
 	operator    bool          // an operator uses the control records
 	screens     bool          // the instances are crowded for much of the time, and screen their slots
+	retries     bool          // most jobs have RetryFor, and handlers fail more often
 	supervised  bool          // the instances run in the mode of anarchon cron
 	idlePoll    time.Duration // Options.IdlePoll of every node
 	claimOnly   model.ClaimOnly
@@ -154,6 +155,9 @@ func (l *simWorkload) draw(w *simWorld, run *Run) simWork {
 	if r.Float64() < l.hangs {
 		work.takes, work.obeys = 6*time.Hour, ignores
 	}
+	if w.plan.retries {
+		w.varyFailure(&work, r)
+	}
 	return work
 }
 
@@ -210,7 +214,7 @@ func (p *simPlan) describe(job string) string {
 			if version == 1 && t == p.spec(i, 0).Timing {
 				break
 			}
-			fmt.Fprintf(&b, "\n%s: %v, overlap %v, lease %v/%v, jitter %v, max late %v, catch-up %v, max attempts %d, works about %v", j.name, j.schedule, t.Overlap, t.Lease, t.Heartbeat, t.Jitter, t.MaxLate, t.CatchUp, t.MaxAttempts, j.work.typical)
+			fmt.Fprintf(&b, "\n%s: %v, overlap %v, lease %v/%v, jitter %v, max late %v, catch-up %v, max attempts %d, retry for %v, works about %v", j.name, j.schedule, t.Overlap, t.Lease, t.Heartbeat, t.Jitter, t.MaxLate, t.CatchUp, t.MaxAttempts, t.RetryFor, j.work.typical)
 		}
 	}
 	return b.String()

@@ -33,6 +33,7 @@ var (
 	simReplayLine  = flag.String("sim.replay", "", "replay the shrunk simulation that a failing seed printed")
 	simOnlyControl = flag.Bool("sim.control", false, "skip the seeds without operator control")
 	simScreen      = flag.String("sim.screen", "", `"only" skips the seeds that do not screen; with "off", no seed screens`)
+	simRetry       = flag.String("sim.retry", "", `"only" skips the seeds without RetryFor; with "off", no seed has it`)
 	simLong        = flag.Bool("sim.long", false, "print the unfiltered trace of a failure")
 )
 
@@ -69,7 +70,7 @@ func TestSimulation(t *testing.T) {
 	var mu sync.Mutex
 	forEachSeed(seeds, func(seed uint64) bool {
 		seed += *simFirst
-		if *simOnlyControl && !seedHasControl(seed) || *simScreen == "only" && !seedScreens(seed) {
+		if *simOnlyControl && !seedHasControl(seed) || *simScreen == "only" && !seedScreens(seed) || *simRetry == "only" && !seedRetries(seed) {
 			return true
 		}
 		r := simReplay{seed: seed, length: length}
@@ -92,7 +93,7 @@ func TestSimulation(t *testing.T) {
 		return
 	}
 	t.Logf("%d seeds of %v in %v\n%v", seeds, length, time.Since(began).Round(time.Millisecond), &total)
-	if missing := total.missing(); len(missing) > 0 && seeds >= 200 && !*simOnlyControl && *simScreen == "" {
+	if missing := total.missing(); len(missing) > 0 && seeds >= 200 && !*simOnlyControl && *simScreen == "" && *simRetry == "" {
 		t.Errorf("no seed covered these situations: %v", missing)
 	}
 }
@@ -108,7 +109,8 @@ func TestSimulationIsDeterministic(t *testing.T) {
 		seeds = min(seeds, 16)
 	}
 	forEachSeed(seeds, func(seed uint64) bool {
-		first, second := simulate(planForSeed(seed, time.Hour)), simulate(planForSeed(seed, time.Hour))
+		r := simReplay{seed: seed, length: time.Hour}
+		first, second := simulate(r.plan()), simulate(r.plan())
 		if first.trace.hash != second.trace.hash || *first.coverage != *second.coverage {
 			t.Errorf("seed %d produced two different traces, with %d and %d events", seed, first.coverage.Events, second.coverage.Events)
 			return false

@@ -35,9 +35,10 @@ type simWorld struct {
 	coverage  *simCoverage
 	violation *simViolation
 
-	tolerated     string // an invariant whose violations a simCase ignores
-	clocksAheadAt int64  // true time when the "ahead" fault last moved all clocks forward
-	healed        bool   // fault injection has ended; pending faults and duplicate requests are dropped
+	tolerated        string // an invariant whose violations a simCase ignores
+	clocksAheadAt    int64  // true time when the "ahead" fault last moved all clocks forward
+	dependencyBackAt int64  // true time until which handlers fail; see failDependency
+	healed           bool   // fault injection has ended; pending faults and duplicate requests are dropped
 }
 
 // simEpoch is the start of the simulation, 2026-01-01, in Unix nanoseconds.
@@ -145,6 +146,9 @@ func (w *simWorld) start() {
 	stagger := w.random("stagger")
 	for _, n := range w.nodes {
 		w.at(stagger.Int64N(int64(20*time.Second)), n.start)
+	}
+	if w.plan.retries && w.plan.kind == store.KindLease && w.plan.hasJobsQuery() {
+		w.coverage.SeedsWithRetries++
 	}
 	w.faults.begin()
 	w.scheduleOwedAudits()
