@@ -136,7 +136,7 @@ func TestReadToleratesInputVariants(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a := jobs[0]; a.Schedule != core.Every(5*time.Minute) || a.Timing != (core.Timing{Overlap: core.OverlapAllow, Jitter: core.Disabled, Heartbeat: 3 * time.Second, RetryFor: 6 * time.Hour}) {
+	if a := jobs[0]; a.Schedule != core.Every(5*time.Minute) || a.Timing != (core.Timing{Overlap: core.OverlapAllow, Jitter: core.Disabled, Heartbeat: 3 * time.Second}) {
 		t.Errorf("job a parsed incorrectly: %+v", a)
 	}
 	if b := jobs[1]; b.Schedule != core.Every(90*time.Minute) || b.Timing.Overlap != core.OverlapSkip {

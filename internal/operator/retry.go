@@ -39,14 +39,11 @@ func IsRetried(state *store.JobState, slot int64) bool {
 	return last.Retry > 0 && last.Slot == slot && (state.Unfinished || state.Last.Status == store.StatusSuccess)
 }
 
-// maxHolderLen is the limit of [store.ClaimRequest.Instance], in bytes.
-const maxHolderLen = 200
-
 // holderForEnding returns the holder of the attempt with which o ends a released run. For a retry it
 // keeps the suffix by which tools find the scheduled slot.
 func (o Operator) holderForEnding(run store.UnfinishedRun) string {
 	name := NameRun(run.Slot, run.Holder)
-	if holder := o.Who + strings.TrimPrefix(run.Holder, name.Holder); len(holder) <= maxHolderLen {
+	if holder := o.Who + strings.TrimPrefix(run.Holder, name.Holder); len(holder) <= store.MaxNameBytes {
 		return holder
 	}
 	return o.Who

@@ -134,7 +134,7 @@ func TestHookReportsTheFirstAndLastFailureOfARetriedSlot(t *testing.T) {
 	}{
 		"without retry-for": {0, supervision.Notice{Kind: supervision.Failed, Slot: 1000}, first + "failed" + here},
 		"first": {time.Hour, supervision.Notice{Kind: supervision.Failed, Slot: 1000, RetryAt: due},
-			first + "failed" + here + "Next retry: due at 1970-01-01T00:01:00Z; of the retries, only a failure of the last is reported\n"},
+			first + "failed" + here + "Next retry: due at 1970-01-01T00:01:00Z; another report follows only if the last retry fails\n"},
 		"first and last":        {time.Hour, supervision.Notice{Kind: supervision.Failed, Slot: 1000}, first + "failed" + here + none},
 		"between":               {time.Hour, supervision.Notice{Kind: supervision.Failed, Slot: 1002, Retry: 2, RetryAt: due}, ""},
 		"last":                  {time.Hour, supervision.Notice{Kind: supervision.Failed, Slot: 1002, Retry: 2}, second + "failed" + here + none},

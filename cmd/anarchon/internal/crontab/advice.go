@@ -23,8 +23,6 @@ var (
 		"max attempts", "max-attempts",
 		"history size", "history-size",
 		"stop timeout", "stop-timeout",
-		"retry for", "retry-for",
-		"retry a shorter failure within its run", "use retries for a shorter failure",
 		"use core.Disabled to turn catch-up off", "shorten catch-up, or set it to disabled",
 		"a handler may need to return", "the command may need to exit after SIGTERM",
 		"Job.End is", "end is", "before Start", "before start", "leave End zero", "omit end",
