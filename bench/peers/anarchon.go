@@ -71,3 +71,21 @@ func (a anarchon) start(ctx context.Context, in *instance) (stop func()) {
 		plugin.Close()
 	}
 }
+
+// fillAnarchon creates anarchon's tables, and fills the histories with successful runs.
+func fillAnarchon(ctx context.Context, in instance, gap time.Duration) error {
+	plugin, err := storekit.Open(ctx, storekit.Plugin{InProcess: postgresstore.New, Config: map[string]any{"url": postgresURL(in.Addr)}, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	plugin.Close()
+	return fillHistory(ctx, in, gap, `
+INSERT INTO anarchon.job (namespace, name, newest, last_token, history, ended, oldest)
+SELECT 'default', name::bytea, max(ms), max(ms), count(*), count(*), min(ms) FROM past GROUP BY name ORDER BY name;
+
+INSERT INTO anarchon.attempt (job, slot, token, lease, lease_end, started_at, ended_at, attempt, max_attempts, counted,
+    unfinished, handed_over, reason, overlap, status, claim, instance, error, schedule)
+SELECT j.id, ms, ms, 30000, ms + 30000, ms, ms + 10, 1, 3, 1,
+    false, false, 'scheduled', 'skip', 'success', uuid_send(gen_random_uuid()), 'an-earlier-instance', '', schedule::bytea
+FROM past JOIN anarchon.job AS j ON j.name = past.name::bytea ORDER BY ms, j.id`)
+}

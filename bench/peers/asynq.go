@@ -53,7 +53,7 @@ func startAsynq(in *instance, scheduling bool, options func(asynqRun) []asynq.Op
 	scheduler := asynq.NewScheduler(redis, &asynq.SchedulerOpts{LogLevel: asynq.FatalLevel, PreEnqueueFunc: func(t *asynq.Task, _ []asynq.Option) {
 		var r asynqRun
 		json.Unmarshal(t.Payload(), &r) // cannot fail: the payload is created below
-		r.Slot = in.slot()
+		r.Slot = in.slot(r.Job, time.Now())
 		*t = *asynq.NewTask(t.Type(), payload(r), options(r)...)
 	}})
 	// asynq's cron syntax has no seconds, and @every counts from the scheduler's start. The
@@ -66,7 +66,7 @@ func startAsynq(in *instance, scheduling bool, options func(asynqRun) []asynq.Op
 		must(scheduler.Register(spec, asynq.NewTask("job", payload(asynqRun{Job: i}))))
 	}
 	if in.Period > 0 {
-		time.Sleep(time.Until(in.slot().Add(in.Period)))
+		time.Sleep(time.Until(in.slot(0, time.Now()).Add(in.Period)))
 	}
 	check(scheduler.Start())
 	return func() {

@@ -26,6 +26,7 @@ func TestTables(t *testing.T) {
 	var out strings.Builder
 	r := result{
 		subject:   subject{name: "some", store: "postgres", instances: 30},
+		workload:  workload{jobs: 1000, slots: 4},
 		counts:    counts{runs: 10, busiest: 4, once: 7, more: 1, lost: 2, median: 3 * time.Millisecond, p99: 40 * time.Millisecond, longest: 1500 * time.Millisecond},
 		store:     load{calls: 25, trips: 5, cpu: time.Millisecond},
 		instances: usage{cpu: 20 * time.Millisecond, memory: 64 << 20},
@@ -33,8 +34,8 @@ func TestTables(t *testing.T) {
 	var tables report
 	tables.addRuns(r)
 	tables.addIdle("some", waits{Bytes: 1036.4, Goroutines: 2, Add: 0.126}, waits{Bytes: 600})
-	tables.print(&out, workload{jobs: 1000, period: 4 * time.Second, slots: 4}, 3, 10_000)
-	const want = `Peers (1,000 jobs due every 4s, 3 × 4 slots):
+	tables.print(&out, 3, 10_000)
+	const want = `Peers (jobs due together every 4s; rounds: 3):
 
 | Scheduler | Store | Instances | Duplicated | Missed | Start delay, median | Start delay, p99 | Store CPU per run | Instance CPU per run | Memory |
 |---|---|---|---|---|---|---|---|---|---|
@@ -42,9 +43,9 @@ func TestTables(t *testing.T) {
 
 Details:
 
-| Scheduler | Store | Instances | Ran once | Busiest instance's share of a slot | Start delay, maximum | Commands per run | Round trips per run |
-|---|---|---|---|---|---|---|---|
-| some | PostgreSQL | 30 | 7 | 40% | 1,500 ms | 2.50 | 0.50 |
+| Scheduler | Store | Instances | Jobs | Slots | Ran once | Busiest instance's share of a slot | Start delay, maximum | Commands per run | Round trips per run |
+|---|---|---|---|---|---|---|---|---|---|
+| some | PostgreSQL | 30 | 1,000 | 4 | 7 | 40% | 1,500 ms | 2.50 | 0.50 |
 
 Memory per job (10,000 idle jobs in one process):
 
@@ -68,7 +69,7 @@ func TestSelectRows(t *testing.T) {
 	for _, c := range []struct{ run, only, store, want string }{
 		{run: "/30$", want: "anarchon, in-process/redis/30; anarchon, in-process/postgres/30; River/postgres/30"},
 		{run: "^robfig", want: "robfig/cron/none/idle"},
-		{only: "River", want: "River/postgres/3; River/postgres/30; River/postgres/idle"},
+		{only: "River", want: "River/postgres/3; River/postgres/30; River/postgres/3/spread; River/postgres/3/none due; River/postgres/idle"},
 		{run: "/30$", store: "redis", want: "anarchon, in-process/redis/30"},
 	} {
 		wanted, err := selectRows(c.run, c.only, c.store)
@@ -124,7 +125,7 @@ func TestRowOfRounds(t *testing.T) {
 	var tables report
 	tables.addRuns(result{}.plus(round(1)).plus(round(3)))
 	got := fmt.Sprint(tables.runs, tables.runsDetails)
-	if want := "[[one Redis 3 4 0 20 ms 40 ms 20 µs 40 µs 20 MB]] [[one Redis 3 196 40% 90 ms 2.00 0.20]]"; got != want {
+	if want := "[[one Redis 3 4 0 20 ms 40 ms 20 µs 40 µs 20 MB]] [[one Redis 3 0 0 196 40% 90 ms 2.00 0.20]]"; got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

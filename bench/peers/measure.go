@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 )
 
@@ -12,6 +14,8 @@ const (
 	// memory is measured, because instances that share pages appear smaller than they would on
 	// separate machines. More copies would load the disk that the store writes to.
 	privateCopies = fewInstances
+	// launchInterval keeps the start of many instances from saturating the machine.
+	launchInterval = 400 * time.Millisecond
 	// sampleLead is how long before a slot the counters are sampled.
 	sampleLead = 800 * time.Millisecond
 	// maxStartupSlots is how many slots a scheduler may take to start running jobs, for example
@@ -19,90 +23,170 @@ const (
 	maxStartupSlots = 10
 )
 
-// workload is the load that every subject must handle.
-type workload struct {
-	jobs      int
-	period    time.Duration
-	slots     int // that are measured
-	warmSlots int // that run before the measured ones, once the scheduler has started
-}
-
 // result holds the measurements of a subject.
 type result struct {
 	subject
 	counts
-	store     load  // during the measured slots
-	instances usage // total CPU time during the measured slots, and mean memory per instance
-	rounds    int   // number of rounds; the other fields are sums, except longest
+	workload    workload      // of each round
+	store       load          // during the measured slots
+	instances   usage         // total CPU time during the measured slots, and mean memory per instance
+	readingCost time.Duration // CPU time that measureLight subtracted from store
+	rounds      int           // number of rounds; the other fields are sums, except longest
 }
 
 // plus adds another round of the subject.
 func (r result) plus(s result) result {
 	return result{
-		subject: s.subject,
+		subject: s.subject, workload: s.workload,
 		counts: counts{
 			runs: r.runs + s.runs, busiest: r.busiest + s.busiest, once: r.once + s.once, more: r.more + s.more, lost: r.lost + s.lost,
 			median: r.median + s.median, p99: r.p99 + s.p99, longest: max(r.longest, s.longest),
 		},
-		store:     load{r.store.calls + s.store.calls, r.store.trips + s.store.trips, r.store.cpu + s.store.cpu},
-		instances: r.instances.plus(s.instances),
-		rounds:    r.rounds + s.rounds,
+		store:       r.store.plus(s.store),
+		instances:   r.instances.plus(s.instances),
+		readingCost: r.readingCost + s.readingCost,
+		rounds:      r.rounds + s.rounds,
 	}
 }
 
-// measure runs one round of the workload on subjects[i].
-func measure(ctx context.Context, i int, w workload) (r result, err error) {
-	r.subject, r.rounds = subjects[i], 1
+// trial is one round of a subject, on its own server.
+type trial struct {
+	result
+	index    int      // in subjects
+	template instance // the parameters that all instances share
+	server   *server
+	group    group
+}
+
+// measure runs one round of the workload on the subjects of a session; see planSessions. No subject
+// is measured before all have started, and none stops before all are measured.
+func measure(ctx context.Context, session []int, w workload) (results []result, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s, err := serve(ctx, r.subject.store)
-	if err != nil {
-		return r, err
-	}
-	defer s.close()
-	g, err := launchAll(ctx, i, s.Addr(), w)
-	defer func() {
-		g.stop()
-		if r.counts.lost > 0 || err != nil {
-			g.printStderr()
+	var trials []*trial
+	for turn, i := range session {
+		s := subjects[i]
+		in := instance{Store: s.store, Jobs: w.jobs, Period: w.period, Offset: turnOffset(turn, len(session)), Spread: s.due == dueSpread}
+		if s.due == dueNever {
+			in.Period, in.Offset = 0, 0
 		}
-	}()
-	if err != nil {
-		return r, err
+		trials = append(trials, &trial{result: result{subject: s, workload: w, rounds: 1}, index: i, template: in})
 	}
-	if err := g.awaitFirstSlot(w); err != nil {
-		return r, err
+	defer forEach(ctx, trials, func(t *trial, _ context.Context) error {
+		t.stop(err != nil)
+		return nil
+	})
+	if err := forEach(ctx, trials, (*trial).launch); err != nil {
+		return nil, err
 	}
+	if err := forEach(ctx, trials, (*trial).measure); err != nil {
+		return nil, err
+	}
+	for _, t := range trials {
+		results = append(results, t.result)
+	}
+	return results, nil
+}
+
+// forEach calls f for all trials concurrently, and returns their errors.
+func forEach(ctx context.Context, trials []*trial, f func(*trial, context.Context) error) error {
+	errs := make([]error, len(trials))
+	var wg sync.WaitGroup
+	for i, t := range trials {
+		wg.Go(func() {
+			if err := f(t, ctx); err != nil {
+				errs[i] = fmt.Errorf("%s: %w", t.id(), err)
+			}
+		})
+	}
+	wg.Wait()
+	return errors.Join(errs...)
+}
+
+// launch starts the server and the instances, and waits until the scheduler is ready.
+func (t *trial) launch(ctx context.Context) (err error) {
+	if t.server, err = serve(ctx, t.subject.store); err != nil {
+		return err
+	}
+	t.template.Addr = t.server.Addr()
+	if t.fill != nil {
+		if err := t.fill(ctx, t.template, t.workload.period); err != nil {
+			return err
+		}
+	}
+	if t.group, err = launchAll(ctx, t.index, t.template); err != nil || t.due != dueTogether {
+		return err
+	}
+	return t.group.awaitFirstSlot(ctx, t.template)
+}
+
+// measure waits for the warm-up, and stores the measurements of the following slots in t.result.
+func (t *trial) measure(ctx context.Context) error {
+	if t.due != dueTogether {
+		return t.measureLight(ctx)
+	}
+	w := t.workload
 	// Skip at least one more slot. The first may have been a catch-up, which opens only a few
 	// connections.
-	first := time.Now().Add(sampleLead).Round(w.period).Add(time.Duration(1+w.warmSlots) * w.period)
-	load0, usage0, err := g.sampleBefore(ctx, s, first)
+	first := t.template.slot(0, time.Now().Add(sampleLead+w.period/2)).Add(time.Duration(1+w.warmSlots) * w.period)
+	load0, usage0, err := t.group.sampleBefore(ctx, t.server, first)
 	if err != nil {
-		return r, err
+		return err
 	}
-	load1, usage1, err := g.sampleBefore(ctx, s, first.Add(time.Duration(w.slots)*w.period))
+	load1, usage1, err := t.group.sampleBefore(ctx, t.server, first.Add(time.Duration(w.slots)*w.period))
 	if err != nil {
-		return r, err
+		return err
 	}
-	if r.counts, err = g.count(w, first); err != nil {
-		return r, err
+	t.store = load1.minus(load0)
+	t.instances = usage{usage1.cpu - usage0.cpu, usage1.memory / privateCopies}
+	t.counts, err = t.group.count(w, first)
+	return err
+}
+
+// measureLight measures a workload whose jobs are not due together. Any whole number of periods
+// contains the same runs, so the measurement can begin at any time. Reading the server's counters
+// costs a noticeable share of such a load, so the cost of one reading is subtracted.
+func (t *trial) measureLight(ctx context.Context) (err error) {
+	w := t.workload
+	first := time.Now().Add(time.Duration(w.warmSlots) * w.period)
+	var loads [3]load
+	for i, at := range []time.Time{first, first, first.Add(time.Duration(w.slots) * w.period)} {
+		sleepUntil(ctx, at)
+		if loads[i], err = t.server.load(ctx); err != nil {
+			return err
+		}
 	}
-	r.store = load1.minus(load0)
-	r.instances = usage{usage1.cpu - usage0.cpu, usage1.memory / privateCopies}
-	return r, nil
+	t.store, t.readingCost = loads[2].minus(loads[1]), loads[1].cpu-loads[0].cpu
+	t.store.cpu -= t.readingCost
+	if t.due == dueSpread {
+		t.counts, err = t.group.count(w, first)
+	}
+	return err
+}
+
+// stop stops the instances and removes the server.
+func (t *trial) stop(failed bool) {
+	t.group.stop()
+	if failed || t.lost > 0 {
+		t.group.printStderr()
+	}
+	if t.server != nil {
+		t.server.close()
+	}
 }
 
 // group holds the instances of a subject.
 type group []*process
 
 // launchAll starts the instances of a subject, and waits until all are ready.
-func launchAll(ctx context.Context, subject int, addr string, w workload) (g group, err error) {
-	for i := range subjects[subject].instances {
-		p, err := launch(ctx, childConfig{Subject: subject, Instance: instance{Index: i, Store: subjects[subject].store, Addr: addr, Jobs: w.jobs, Period: w.period}})
+func launchAll(ctx context.Context, subject int, in instance) (g group, err error) {
+	for in.Index = range subjects[subject].instances {
+		p, err := launch(ctx, childConfig{Subject: subject, Instance: in})
 		if err != nil {
 			return g, err
 		}
 		g = append(g, p)
+		time.Sleep(launchInterval)
 	}
 	for _, p := range g {
 		var r ready
@@ -116,15 +200,15 @@ func launchAll(ctx context.Context, subject int, addr string, w workload) (g gro
 
 // awaitFirstSlot waits until most jobs have run in one slot, and returns shortly before the next slot. It
 // does not wait for all jobs, because some schedulers lose runs.
-func (g group) awaitFirstSlot(w workload) error {
+func (g group) awaitFirstSlot(ctx context.Context, in instance) error {
 	for range maxStartupSlots {
-		next := time.Now().Add(sampleLead).Truncate(w.period).Add(w.period)
-		sleepUntil(next.Add(-sampleLead))
+		next := in.slot(0, time.Now().Add(sampleLead)).Add(in.Period)
+		sleepUntil(ctx, next.Add(-sampleLead))
 		starts, err := g.starts()
 		if err != nil {
 			return err
 		}
-		if c := count(starts, workload{jobs: w.jobs, period: w.period, slots: 1}, next.Add(-w.period)); c.lost < w.jobs/2 {
+		if c := count(starts, workload{jobs: in.Jobs, period: in.Period, slots: 1}, next.Add(-in.Period)); c.lost < in.Jobs/2 {
 			return nil
 		}
 	}
@@ -133,7 +217,7 @@ func (g group) awaitFirstSlot(w workload) error {
 
 // sampleBefore reads the counters of the store and the instances shortly before slot.
 func (g group) sampleBefore(ctx context.Context, s *server, slot time.Time) (l load, u usage, err error) {
-	sleepUntil(slot.Add(-sampleLead))
+	sleepUntil(ctx, slot.Add(-sampleLead))
 	for i, p := range g {
 		one, err := readUsage(p.pids, i < privateCopies)
 		if err != nil {
@@ -193,7 +277,12 @@ func (g group) printStderr() {
 	}
 }
 
-func sleepUntil(t time.Time) { time.Sleep(time.Until(t)) }
+func sleepUntil(ctx context.Context, t time.Time) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(time.Until(t)):
+	}
+}
 
 // measureIdle starts a child process with idle jobs and returns their cost.
 func measureIdle(ctx context.Context, i, jobs int) (w waits, err error) {

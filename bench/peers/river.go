@@ -30,7 +30,7 @@ func startRiver(ctx context.Context, in *instance) (stop func()) {
 	var jobs []*river.PeriodicJob
 	for i := range in.Jobs {
 		schedule := must(parser.Parse(in.cron(i)))
-		jobs = append(jobs, river.NewPeriodicJob(schedule, func() (river.JobArgs, *river.InsertOpts) { return riverJob{i, in.slot()}, nil }, &river.PeriodicJobOpts{ID: job(i)}))
+		jobs = append(jobs, river.NewPeriodicJob(schedule, func() (river.JobArgs, *river.InsertOpts) { return riverJob{i, in.slot(i, time.Now())}, nil }, &river.PeriodicJobOpts{ID: job(i)}))
 	}
 	workers := river.NewWorkers()
 	river.AddWorker(workers, river.WorkFunc(func(_ context.Context, j *river.Job[riverJob]) error {
@@ -42,6 +42,8 @@ func startRiver(ctx context.Context, in *instance) (stop func()) {
 		PeriodicJobs: jobs,
 		Queues:       map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: min(in.Jobs, river.QueueNumWorkersMax)}}, // the other schedulers have no concurrency limit
 		Workers:      workers,
+
+		CompletedJobRetentionPeriod: historySize * in.Period, // keep as many runs as anarchon does
 	})
 	check(err)
 	check(client.Start(ctx))
@@ -59,4 +61,13 @@ func migrateRiver(ctx context.Context, pool *pgxpool.Pool) error {
 	}
 	_, err = migrator.Migrate(ctx, rivermigrate.DirectionUp, nil)
 	return err
+}
+
+// fillRiver fills River's table with completed jobs.
+func fillRiver(ctx context.Context, in instance, gap time.Duration) error {
+	return fillHistory(ctx, in, gap, `
+INSERT INTO river_job (kind, state, attempt, max_attempts, created_at, scheduled_at, attempted_at, finalized_at, attempted_by, args, metadata)
+SELECT 'job', 'completed', 1, 25, at, at, at, at, '{an-earlier-instance}',
+    jsonb_build_object('Job', job, 'Slot', at), jsonb_build_object('periodic', true, 'river:periodic_job_id', name)
+FROM past ORDER BY at, job`)
 }

@@ -32,7 +32,7 @@ func serve(ctx context.Context, kind string) (*server, error) {
 	case "redis":
 		s.redis = redis.NewClient(&redis.Options{Addr: c.Addr()})
 	case "postgres":
-		err = s.sql(ctx, func(db *pgxpool.Pool) error {
+		err = withPool(ctx, s.Addr(), func(db *pgxpool.Pool) error {
 			_, err := db.Exec(ctx, "CREATE EXTENSION pg_stat_statements")
 			return errors.Join(err, migrateRiver(ctx, db))
 		})
@@ -51,8 +51,8 @@ func (s *server) close() error {
 	return s.Remove()
 }
 
-func (s *server) sql(ctx context.Context, f func(*pgxpool.Pool) error) error {
-	db, err := pgxpool.New(ctx, postgresURL(s.Addr()))
+func withPool(ctx context.Context, addr string, f func(*pgxpool.Pool) error) error {
+	db, err := pgxpool.New(ctx, postgresURL(addr))
 	if err != nil {
 		return err
 	}
@@ -62,14 +62,22 @@ func (s *server) sql(ctx context.Context, f func(*pgxpool.Pool) error) error {
 
 // load holds a server's counters since it started.
 type load struct {
-	calls int64 // Redis commands, including those in scripts, or SQL statements
-	trips int64 // round trips: socket reads for Redis, statements for PostgreSQL
-	cpu   time.Duration
+	calls  int64 // Redis commands, including those in scripts, or SQL statements
+	trips  int64 // round trips: socket reads for Redis, statements for PostgreSQL
+	cpu    time.Duration
+	upkeep // PostgreSQL only
 }
 
-func (l load) minus(m load) load { return load{l.calls - m.calls, l.trips - m.trips, l.cpu - m.cpu} }
+func (l load) plus(m load) load {
+	return load{l.calls + m.calls, l.trips + m.trips, l.cpu + m.cpu, l.upkeep.plus(m.upkeep)}
+}
 
-// load reads the server's counters. The query itself adds a small constant load.
+func (l load) minus(m load) load {
+	return load{l.calls - m.calls, l.trips - m.trips, l.cpu - m.cpu, l.upkeep.minus(m.upkeep)}
+}
+
+// load reads the server's counters. The CPU time is that of the whole container, so it includes
+// background work such as autovacuum, and the reading itself.
 func (s *server) load(ctx context.Context) (l load, err error) {
 	switch s.kind {
 	case "redis":
@@ -78,8 +86,10 @@ func (s *server) load(ctx context.Context) (l load, err error) {
 			l.calls, l.trips, err = parseCommands(info)
 		}
 	case "postgres":
-		err = s.sql(ctx, func(db *pgxpool.Pool) error {
-			return db.QueryRow(ctx, "SELECT sum(calls)::bigint FROM pg_stat_statements WHERE toplevel").Scan(&l.calls)
+		err = withPool(ctx, s.Addr(), func(db *pgxpool.Pool) error {
+			return errors.Join(
+				db.QueryRow(ctx, "SELECT sum(calls)::bigint FROM pg_stat_statements WHERE toplevel").Scan(&l.calls),
+				db.QueryRow(ctx, selectUpkeep).Scan(&l.rows, &l.deleted, &l.vacuums, &l.analyses))
 		})
 		l.trips = l.calls // the drivers cache prepared statements, so each call is one round trip
 	}

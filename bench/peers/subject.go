@@ -18,9 +18,13 @@ type subject struct {
 	store     string        // "redis", "postgres", or "" for none
 	instances int           // number of processes; 0 in idleSubjects
 	work      time.Duration // duration of a handler
+	due       pattern
 	// start starts an instance and returns once its jobs are scheduled. stop shuts it down
 	// gracefully.
 	start func(ctx context.Context, in *instance) (stop func())
+	// fill stores a history of runs that are gap apart, before the instances start. If it is nil, the
+	// store starts empty.
+	fill func(ctx context.Context, in instance, gap time.Duration) error
 }
 
 // id returns the name by which the flag -run selects the subject.
@@ -28,7 +32,7 @@ func (s subject) id() string {
 	if s.instances == 0 {
 		return s.name + "/" + cmp.Or(s.store, "none") + "/idle"
 	}
-	return fmt.Sprintf("%s/%s/%d", s.name, s.store, s.instances)
+	return strings.TrimSuffix(fmt.Sprintf("%s/%s/%d/%s", s.name, s.store, s.instances, s.due), "/")
 }
 
 const (
@@ -44,35 +48,41 @@ const (
 
 // subjects lists the scheduler configurations to compare.
 var subjects = []subject{
-	{"anarchon, no jitter", "redis", fewInstances, shortWork, anarchon{jitter: core.Disabled}.start},
-	{"anarchon, no jitter, in-process", "redis", fewInstances, shortWork, anarchon{jitter: core.Disabled, inProcess: true}.start},
-	{"anarchon", "redis", fewInstances, shortWork, anarchon{}.start},
-	{"anarchon, in-process", "redis", fewInstances, shortWork, anarchon{inProcess: true}.start},
-	{"anarchon, clock skew", "redis", fewInstances, shortWork, anarchon{skew: clockSkew}.start},
-	{"gocron", "redis", fewInstances, shortWork, gocronLocker{}.start},
-	{"gocron, 1 s handlers", "redis", fewInstances, longWork, gocronLocker{}.start},
-	{"gocron, clock skew", "redis", fewInstances, shortWork, gocronLocker{skew: clockSkew}.start},
-	{"asynq, one scheduler", "redis", fewInstances, shortWork, startAsynqOne},
-	{"asynq, three schedulers", "redis", fewInstances, shortWork, startAsynqAll},
-	{"anarchon, no jitter", "postgres", fewInstances, shortWork, anarchon{jitter: core.Disabled}.start},
-	{"anarchon, no jitter, in-process", "postgres", fewInstances, shortWork, anarchon{jitter: core.Disabled, inProcess: true}.start},
-	{"anarchon", "postgres", fewInstances, shortWork, anarchon{}.start},
-	{"anarchon, in-process", "postgres", fewInstances, shortWork, anarchon{inProcess: true}.start},
-	{"River", "postgres", fewInstances, shortWork, startRiver},
-	{"anarchon, in-process", "redis", manyInstances, shortWork, anarchon{inProcess: true}.start},
-	{"anarchon, in-process", "postgres", manyInstances, shortWork, anarchon{inProcess: true}.start},
-	{"River", "postgres", manyInstances, shortWork, startRiver},
+	{"anarchon, no jitter", "redis", fewInstances, shortWork, dueTogether, anarchon{jitter: core.Disabled}.start, nil},
+	{"anarchon, no jitter, in-process", "redis", fewInstances, shortWork, dueTogether, anarchon{jitter: core.Disabled, inProcess: true}.start, nil},
+	{"anarchon", "redis", fewInstances, shortWork, dueTogether, anarchon{}.start, nil},
+	{"anarchon, in-process", "redis", fewInstances, shortWork, dueTogether, anarchon{inProcess: true}.start, nil},
+	{"anarchon, clock skew", "redis", fewInstances, shortWork, dueTogether, anarchon{skew: clockSkew}.start, nil},
+	{"gocron", "redis", fewInstances, shortWork, dueTogether, gocronLocker{}.start, nil},
+	{"gocron, 1 s handlers", "redis", fewInstances, longWork, dueTogether, gocronLocker{}.start, nil},
+	{"gocron, clock skew", "redis", fewInstances, shortWork, dueTogether, gocronLocker{skew: clockSkew}.start, nil},
+	{"asynq, one scheduler", "redis", fewInstances, shortWork, dueTogether, startAsynqOne, nil},
+	{"asynq, three schedulers", "redis", fewInstances, shortWork, dueTogether, startAsynqAll, nil},
+	{"anarchon, in-process", "redis", manyInstances, shortWork, dueTogether, anarchon{inProcess: true}.start, nil},
+
+	{"anarchon", "postgres", fewInstances, shortWork, dueTogether, anarchon{}.start, fillAnarchon},
+	{"anarchon, in-process", "postgres", fewInstances, shortWork, dueTogether, anarchon{inProcess: true}.start, fillAnarchon},
+	{"anarchon, no jitter", "postgres", fewInstances, shortWork, dueTogether, anarchon{jitter: core.Disabled}.start, fillAnarchon},
+	{"River", "postgres", fewInstances, shortWork, dueTogether, startRiver, fillRiver},
+
+	{"anarchon, in-process", "postgres", manyInstances, shortWork, dueTogether, anarchon{inProcess: true}.start, fillAnarchon},
+	{"River", "postgres", manyInstances, shortWork, dueTogether, startRiver, fillRiver},
+
+	{"anarchon", "postgres", fewInstances, longWork, dueSpread, anarchon{}.start, fillAnarchon},
+	{"River", "postgres", fewInstances, longWork, dueSpread, startRiver, fillRiver},
+	{"anarchon", "postgres", fewInstances, longWork, dueNever, anarchon{}.start, fillAnarchon},
+	{"River", "postgres", fewInstances, longWork, dueNever, startRiver, fillRiver},
 }
 
 // idleSubjects are measured for the cost of idle jobs.
 var idleSubjects = []subject{
-	{"anarchon, with a plugin", "redis", 0, shortWork, anarchon{}.start},
-	{"anarchon, in-process", "redis", 0, shortWork, anarchon{inProcess: true}.start},
-	{"robfig/cron", "", 0, shortWork, startRobfig},
-	{"netresearch/go-cron", "", 0, shortWork, startNetresearch},
-	{"gocron", "", 0, shortWork, gocronLocker{}.start},
-	{"asynq", "redis", 0, shortWork, startAsynqOne},
-	{"River", "postgres", 0, shortWork, startRiver},
+	{"anarchon, with a plugin", "redis", 0, shortWork, dueNever, anarchon{}.start, nil},
+	{"anarchon, in-process", "redis", 0, shortWork, dueNever, anarchon{inProcess: true}.start, nil},
+	{"robfig/cron", "", 0, shortWork, dueNever, startRobfig, nil},
+	{"netresearch/go-cron", "", 0, shortWork, dueNever, startNetresearch, nil},
+	{"gocron", "", 0, shortWork, dueNever, gocronLocker{}.start, nil},
+	{"asynq", "redis", 0, shortWork, dueNever, startAsynqOne, nil},
+	{"River", "postgres", 0, shortWork, dueNever, startRiver, nil},
 }
 
 // instance holds the parameters of one instance of a subject.
@@ -81,7 +91,9 @@ type instance struct {
 	Store  string        // redis or postgres
 	Addr   string        // of the store
 	Jobs   int           // number of jobs
-	Period time.Duration // between slots, which are aligned to the epoch; 0: the jobs are due once a year
+	Period time.Duration // between slots; 0: the jobs are due once a year
+	Offset time.Duration // of the slots from multiples of Period, unless Spread is set
+	Spread bool          // the jobs' slots are spread evenly over Period
 
 	ran  func(job int, slot time.Time) // the handler of every job; slot is zero if the scheduler does not report it
 	pids *[]int                        // the subject appends the processes that it starts
@@ -101,11 +113,21 @@ func (in *instance) cron(job int) string {
 			months = append(months, strconv.Itoa((month-1+i)%12+1))
 		}
 	}
-	return fmt.Sprintf("*/%d * * * %s *", int(in.Period.Seconds()), strings.Join(months, ","))
+	return fmt.Sprintf("%d/%d * * * %s *", in.offset(job)/time.Second, in.Period/time.Second, strings.Join(months, ","))
 }
 
 // job returns the name of job i.
 func job(i int) string { return fmt.Sprintf("job-%05d", i) }
 
-// slot returns the most recent slot, to which a task enqueued now belongs.
-func (in *instance) slot() time.Time { return time.Now().Truncate(max(in.Period, 1)) }
+// offset returns how long after a multiple of Period a job is due.
+func (in *instance) offset(job int) time.Duration {
+	if in.Spread {
+		return (in.Period * time.Duration(job) / time.Duration(in.Jobs)).Truncate(time.Second)
+	}
+	return in.Offset
+}
+
+// slot returns a job's most recent slot at time t.
+func (in *instance) slot(job int, t time.Time) time.Time {
+	return t.Add(-in.offset(job)).Truncate(max(in.Period, 1)).Add(in.offset(job))
+}

@@ -10,11 +10,13 @@ import (
 	"time"
 )
 
-// The tables with runsHead and idleHead are those of docs/reference/benchmarks.md. The other two
-// help to explain a result.
+// The tables with runsHead, lightHead and idleHead are those of docs/reference/benchmarks.md. The
+// others help to explain a result.
 const (
 	runsHead        = "Scheduler|Store|Instances|Duplicated|Missed|Start delay, median|Start delay, p99|Store CPU per run|Instance CPU per run|Memory"
-	runsDetailsHead = "Scheduler|Store|Instances|Ran once|Busiest instance's share of a slot|Start delay, maximum|Commands per run|Round trips per run"
+	runsDetailsHead = "Scheduler|Store|Instances|Jobs|Slots|Ran once|Busiest instance's share of a slot|Start delay, maximum|Commands per run|Round trips per run"
+	lightHead       = "Scheduler|Jobs|Duplicated|Missed|Store CPU per minute|Subtracted for the measurement"
+	upkeepHead      = "Row|Runs kept|Runs added|Runs deleted|Vacuums|Analyses"
 	idleHead        = "Scheduler|Bytes per job, including connections|Bytes per additional job"
 	idleDetailsHead = "Scheduler|Goroutines|Time to add all, without background work"
 )
@@ -23,7 +25,7 @@ var storeNames = map[string]string{"redis": "Redis", "postgres": "PostgreSQL"}
 
 // report holds the rows of the tables.
 type report struct {
-	runs, runsDetails, idle, idleDetails [][]string
+	runs, runsDetails, light, upkeep, idle, idleDetails [][]string
 }
 
 // addRuns adds the rows for r. Slot counts are totals over all rounds, the longest delay is a
@@ -33,13 +35,24 @@ func (t *report) addRuns(r result) {
 	perRun := func(n int64) string { return fmt.Sprintf("%.2f", float64(n)/float64(runs)) }
 	cpu := func(d time.Duration) string { return formatInt(d.Microseconds()/int64(runs)) + " µs" }
 	ms := func(d time.Duration) string { return formatInt(d.Milliseconds()) + " ms" }
+	if u := r.store.upkeep; r.fill != nil {
+		t.upkeep = append(t.upkeep, []string{r.id(), formatInt(u.rows / int64(rounds)), formatInt(r.runs), formatInt(u.deleted), formatInt(u.vacuums), formatInt(u.analyses)})
+	}
+	w := r.workload
+	if r.due != dueTogether {
+		minutes := rounds * time.Duration(w.slots) * w.period / time.Minute
+		t.light = append(t.light, []string{
+			r.name, fmt.Sprintf("%d, %s", w.jobs, r.due), formatInt(r.more), formatInt(r.lost), ms(r.store.cpu / minutes), ms(r.readingCost / minutes),
+		})
+		return
+	}
 	name, store, instances := r.name, storeNames[r.subject.store], formatInt(r.subject.instances)
 	t.runs = append(t.runs, []string{
 		name, store, instances, formatInt(r.more), formatInt(r.lost), ms(r.median / rounds), ms(r.p99 / rounds),
 		cpu(r.store.cpu), cpu(r.instances.cpu), formatInt(r.instances.memory/int64(rounds)>>20) + " MB",
 	})
 	t.runsDetails = append(t.runsDetails, []string{
-		name, store, instances, formatInt(r.once), fmt.Sprintf("%d%%", 100*r.busiest/runs), ms(r.longest), perRun(r.store.calls), perRun(r.store.trips),
+		name, store, instances, formatInt(w.jobs), formatInt(w.slots), formatInt(r.once), fmt.Sprintf("%d%%", 100*r.busiest/runs), ms(r.longest), perRun(r.store.calls), perRun(r.store.trips),
 	})
 }
 
@@ -52,9 +65,11 @@ func (t *report) addIdle(name string, w, twice waits) {
 }
 
 // print prints the tables that have rows.
-func (t *report) print(out io.Writer, w workload, rounds, idleJobs int) {
-	printTable(out, fmt.Sprintf("Peers (%s jobs due every %v, %d × %d slots)", formatInt(w.jobs), w.period, rounds, w.slots), runsHead, t.runs)
+func (t *report) print(out io.Writer, rounds, idleJobs int) {
+	printTable(out, fmt.Sprintf("Peers (jobs due together every %v; rounds: %d)", period, rounds), runsHead, t.runs)
 	printTable(out, "Details", runsDetailsHead, t.runsDetails)
+	printTable(out, "Light load on PostgreSQL", lightHead, t.light)
+	printTable(out, "Histories on PostgreSQL", upkeepHead, t.upkeep)
 	printTable(out, fmt.Sprintf("Memory per job (%s idle jobs in one process)", formatInt(idleJobs)), idleHead, t.idle)
 	printTable(out, "Details", idleDetailsHead, t.idleDetails)
 }
