@@ -47,12 +47,12 @@ func fillHistory(ctx context.Context, in instance, gap time.Duration, insert str
 
 // upkeep holds PostgreSQL's statistics of the table in which a scheduler keeps its runs.
 type upkeep struct {
-	rows                       int64 // currently in the table
+	rows                       int64 // after the measurement; see countHistory
 	deleted, vacuums, analyses int64 // counters; vacuums and analyses are those of autovacuum
 }
 
 const selectUpkeep = `
-SELECT sum(n_live_tup)::bigint, sum(n_tup_del)::bigint, sum(autovacuum_count)::bigint, sum(autoanalyze_count)::bigint
+SELECT sum(n_tup_del)::bigint, sum(autovacuum_count)::bigint, sum(autoanalyze_count)::bigint
 FROM pg_stat_user_tables WHERE relname IN ('attempt', 'river_job')`
 
 func (u upkeep) plus(v upkeep) upkeep {
@@ -60,7 +60,19 @@ func (u upkeep) plus(v upkeep) upkeep {
 }
 
 func (u upkeep) minus(v upkeep) upkeep {
-	return upkeep{u.rows, u.deleted - v.deleted, u.vacuums - v.vacuums, u.analyses - v.analyses}
+	return upkeep{u.rows - v.rows, u.deleted - v.deleted, u.vacuums - v.vacuums, u.analyses - v.analyses}
+}
+
+// countHistory returns the number of stored runs. The statistics have only a rough estimate.
+func countHistory(ctx context.Context, addr string) (n int64, err error) {
+	err = withPool(ctx, addr, func(db *pgxpool.Pool) error {
+		var table string
+		if err := db.QueryRow(ctx, "SELECT coalesce(to_regclass('anarchon.attempt'), 'river_job')::text").Scan(&table); err != nil {
+			return err
+		}
+		return db.QueryRow(ctx, "SELECT count(*) FROM "+table).Scan(&n)
+	})
+	return n, err
 }
 
 // verifyUpkeep returns an error if one round on PostgreSQL lacked work that production has. The

@@ -121,10 +121,20 @@ func (t *trial) launch(ctx context.Context) (err error) {
 }
 
 // measure waits for the warm-up, and stores the measurements of the following slots in t.result.
-func (t *trial) measure(ctx context.Context) error {
-	if t.due != dueTogether {
-		return t.measureLight(ctx)
+func (t *trial) measure(ctx context.Context) (err error) {
+	if t.due == dueTogether {
+		err = t.measureTogether(ctx)
+	} else {
+		err = t.measureLight(ctx)
 	}
+	if err == nil && t.fill != nil {
+		t.store.rows, err = countHistory(ctx, t.server.Addr())
+	}
+	return err
+}
+
+// measureTogether measures from shortly before one slot until shortly before a later slot.
+func (t *trial) measureTogether(ctx context.Context) error {
 	w := t.workload
 	// Skip at least one more slot. The first may have been a catch-up, which opens only a few
 	// connections.

@@ -89,7 +89,7 @@ func (s *server) load(ctx context.Context) (l load, err error) {
 		err = withPool(ctx, s.Addr(), func(db *pgxpool.Pool) error {
 			return errors.Join(
 				db.QueryRow(ctx, "SELECT sum(calls)::bigint FROM pg_stat_statements WHERE toplevel").Scan(&l.calls),
-				db.QueryRow(ctx, selectUpkeep).Scan(&l.rows, &l.deleted, &l.vacuums, &l.analyses))
+				db.QueryRow(ctx, selectUpkeep).Scan(&l.deleted, &l.vacuums, &l.analyses))
 		})
 		l.trips = l.calls // the drivers cache prepared statements, so each call is one round trip
 	}
