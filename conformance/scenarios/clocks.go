@@ -13,7 +13,7 @@ const clockSkew = 20 * time.Second
 
 // clockOff gives instance A a skewed clock through core's clock option. A's timers and slots follow
 // that clock, but its events carry the true time. A is the only instance when the slot is due, so
-// that it becomes the runner.
+// that it becomes the holder.
 func clockOff(id int, name, title string, by time.Duration) *Scenario {
 	ahead := by > 0
 	return &Scenario{
@@ -32,15 +32,15 @@ func clockOff(id int, name, title string, by time.Duration) *Scenario {
 				on(store.KindClaimOnly, after(t.takeoverWait())))
 		},
 		Lease: []Expectation{
-			{"the runner reports its clock skew", checkSkewReported},
-			{pick(ahead, "the run does not start before the slot: the store's clock decides", "the run starts late, by the runner's clock"), checkStartTime(by)},
-			{"no instance takes over while the runner renews: a lease expires by the store's clock", noneBeforeKill},
+			{"the holder reports its clock skew", checkSkewReported},
+			{pick(ahead, "the run does not start before the slot: the store's clock decides", "the run starts late, by the holder's clock"), checkStartTime(by)},
+			{"no instance takes over while the holder renews: a lease expires by the store's clock", noneBeforeKill},
 			takenOverAfter("kill -9"),
 			neverEarly(),
 			logMatches(job),
 		},
 		ClaimOnly: ranOnce("running",
-			Expectation{pick(ahead, "the run starts 20 s early, unless the store has a clock that prevents it", "the run starts late, by the runner's clock"), checkStartTime(by)}),
+			Expectation{pick(ahead, "the run starts 20 s early, unless the store has a clock that prevents it", "the run starts late, by the holder's clock"), checkStartTime(by)}),
 	}
 }
 
@@ -50,10 +50,10 @@ func checkSkewReported(r *Record) (string, error) {
 			return fmt.Sprintf("store − instance %+.1f s", l.Left.Seconds()), nil
 		}
 	}
-	return "", fmt.Errorf("the runner never reported clock skew")
+	return "", fmt.Errorf("the holder never reported clock skew")
 }
 
-// checkStartTime returns a check that the run starts at the expected true time, given the runner's
+// checkStartTime returns a check that the run starts at the expected true time, given the holder's
 // clock offset.
 func checkStartTime(by time.Duration) func(*Record) (string, error) {
 	return func(r *Record) (string, error) {
@@ -63,7 +63,7 @@ func checkStartTime(by time.Duration) func(*Record) (string, error) {
 		}
 		at := startEvents[0].At.Sub(r.Zero)
 		figure := fmt.Sprintf("at %+.1f s", at.Seconds())
-		from := -by // without a store clock, the runner's clock decides
+		from := -by // without a store clock, the holder's clock decides
 		if by > 0 && r.Store.Clock == store.ClockStore {
 			from = 0
 		}

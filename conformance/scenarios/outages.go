@@ -27,7 +27,7 @@ func cutOff(id int, name, title string, cancels bool) *Scenario {
 		},
 		Lease: ranAgain(
 			takenOverAfter("cut"),
-			emits("runner", "unconfirmed", job, "the runner reports that its lease expired without a response from the store", nil)),
+			emits("runner", "unconfirmed", job, "the holder reports that its lease expired without a response from the store", nil)),
 	}
 	if cancels {
 		s.Lease = append(s.Lease,
@@ -35,7 +35,7 @@ func cutOff(id int, name, title string, cancels bool) *Scenario {
 			Expectation{"the old handler is cancelled before the new one starts", cancelledFirst})
 	} else {
 		s.Lease = append(s.Lease,
-			emits("runner", "cancelled", job, "the handler continues until the runner learns that the run is lost", causeIs(core.ErrLost)))
+			emits("runner", "cancelled", job, "the handler continues until the holder learns that the run is lost", causeIs(core.ErrLost)))
 		s.ClaimOnly = ranOnce("success")
 	}
 	return s
@@ -67,7 +67,7 @@ func storeRestarts() *Scenario {
 			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(3*t.Heartbeat),
 				storeDown(), after(t.Heartbeat), storeUp(), awaitRecorded(job))
 		},
-		// Whether the runner's lease expires depends on how long the server takes to restart.
+		// Whether the holder's lease expires depends on how long the server takes to restart.
 		Lease: []Expectation{
 			{"the run continues, or is taken over if the store was down for longer than the lease", survivesRestart},
 			neverEarly(),
@@ -81,7 +81,7 @@ func storeRestarts() *Scenario {
 func survivesRestart(r *Record) (string, error) {
 	downtime := r.act("up", 1).At.Sub(r.act("down", 1).At)
 	figure := fmt.Sprintf("down for %.1f s, %d attempts", downtime.Seconds(), len(r.History[job]))
-	// A plugin reconnects with exponential backoff, so the runner may lack a connection for as
+	// A plugin reconnects with exponential backoff, so the holder may lack a connection for as
 	// long again as the store was down, up to the longest delay.
 	const maxReconnectDelay = 2 * time.Second
 	unreachable := downtime + min(downtime, maxReconnectDelay)

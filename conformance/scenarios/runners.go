@@ -55,7 +55,7 @@ func longerThanInterval() *Scenario {
 
 func runnerKilled() *Scenario {
 	return &Scenario{
-		ID: 2, Name: "runner-killed", Title: "The runner is killed",
+		ID: 2, Name: "runner-killed", Title: "The holder is killed",
 		Jobs: func(t Timing) []hostprog.Job { return once(t.Lease) },
 		Script: func(t Timing) []Step {
 			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(3*t.Heartbeat), kill("runner"),
@@ -69,7 +69,7 @@ func runnerKilled() *Scenario {
 
 func runnerFrozen() *Scenario {
 	return &Scenario{
-		ID: 3, Name: "runner-frozen", Title: "The runner freezes past its lease",
+		ID: 3, Name: "runner-frozen", Title: "The holder freezes past its lease",
 		Jobs: func(t Timing) []hostprog.Job { return once(2*t.Lease + 12*t.Heartbeat) },
 		Script: func(t Timing) []Step {
 			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"),
@@ -84,8 +84,8 @@ func runnerFrozen() *Scenario {
 		},
 		Lease: ranAgain(
 			takenOverAfter("SIGSTOP"),
-			emits("runner", "heartbeat", job, "on waking, the old runner's heartbeat is refused", func(l hostprog.Line) bool { return l.Answer == "lost" }),
-			emits("runner", "lost", job, "the old runner reports that the run is lost", nil),
+			emits("runner", "heartbeat", job, "on waking, the old holder's heartbeat is refused", func(l hostprog.Line) bool { return l.Answer == "lost" }),
+			emits("runner", "lost", job, "the old holder reports that the run is lost", nil),
 			emits("runner", "cancelled", job, "its handler's context is cancelled with the cause core.ErrLost", causeIs(core.ErrLost)),
 			staleFinishRefused("finish", "its finish is refused")),
 		ClaimOnly: ranOnce("success", neverEmits("lost", job, "no instance reports a lost run")),
@@ -109,7 +109,7 @@ func anotherRestarts() *Scenario {
 
 func runnerStops() *Scenario {
 	return &Scenario{
-		ID: 5, Name: "runner-stops", Title: "The runner stops gracefully",
+		ID: 5, Name: "runner-stops", Title: "The holder stops gracefully",
 		Jobs: func(t Timing) []hostprog.Job { return once(t.Lease) },
 		Script: func(t Timing) []Step {
 			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(3*t.Heartbeat), stop("runner"),
@@ -118,7 +118,7 @@ func runnerStops() *Scenario {
 		},
 		Lease: []Expectation{
 			emits("runner", "cancelled", job, "its handler's context is cancelled with the cause core.ErrStopped", causeIs(core.ErrStopped)),
-			emits("runner", "interrupted", job, "the runner hands the run over", func(l hostprog.Line) bool { return l.Handed }),
+			emits("runner", "interrupted", job, "the holder hands the run over", func(l hostprog.Line) bool { return l.Handed }),
 			startedWithin(job, 2, "SIGTERM", func(t Timing) time.Duration { return 2 * t.Heartbeat }, "2 heartbeats"),
 			probed("counted", "attempt 2, 1 counted", "the attempt that was handed over does not count"),
 			history(job, first+"interrupted, handed over", takenBy+"success"),

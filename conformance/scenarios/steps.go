@@ -106,7 +106,7 @@ func awaitLine(role, what, job string) Step {
 	})
 }
 
-// awaitRenewed waits until the job's lease has been renewed the given number of times. The runner's
+// awaitRenewed waits until the job's lease has been renewed the given number of times. The holder's
 // plugin is idle right after a renewal, so it can be frozen without holding a lock that would block
 // the other instances.
 func awaitRenewed(job string, times int) Step {

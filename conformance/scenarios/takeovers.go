@@ -38,10 +38,10 @@ func (st *Stage) Pauses(ctx context.Context, t Timing, pause time.Duration, time
 			return script(startBefore("A", "B"), awaitRun(job, 1, "runner"), betweenBeats(t), freeze("runner"), after(pause), thaw("runner"),
 				awaitLine("", "succeeded", job))
 		},
-		Lease: []Expectation{neverEarly(), {"the runner keeps its run, unless it was frozen for longer than intended", func(r *Record) (string, error) {
+		Lease: []Expectation{neverEarly(), {"the holder keeps its run, unless it was frozen for longer than intended", func(r *Record) (string, error) {
 			by := r.act("SIGCONT", 1).At.Sub(r.act("SIGSTOP", 1).At) - pause
 			if len(r.History[job]) > 1 && by > 50*time.Millisecond {
-				return "", fmt.Errorf("%w: the runner was frozen %v longer than intended", errTooSlow, by)
+				return "", fmt.Errorf("%w: the holder was frozen %v longer than intended", errTooSlow, by)
 			}
 			return "", nil
 		}}},

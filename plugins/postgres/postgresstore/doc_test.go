@@ -28,8 +28,7 @@ func TestPageListsChecks(t *testing.T) {
 	}
 }
 
-// TestPageSQL runs the SQL in docs/stores/postgres.md: the grants suffice for a role, and the
-// history can be read.
+// TestPageSQL runs the SQL in docs/stores/postgres.md: the grants suffice for a role.
 func TestPageSQL(t *testing.T) {
 	text, err := os.ReadFile(page)
 	if err != nil {
@@ -42,8 +41,8 @@ func TestPageSQL(t *testing.T) {
 	a.exec("REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA " + quoteName(set.schema) + " FROM PUBLIC")
 	names := strings.NewReplacer("SCHEMA anarchon", "SCHEMA "+quoteName(set.schema), "anarchon.", quoteName(set.schema)+".", "TO monitor;", "TO "+quoteName(monitor)+";", "TO app;", "TO "+quoteName(role)+";")
 	blocks := regexp.MustCompile("(?s)```sql\n(.*?)```").FindAllStringSubmatch(string(text), -1)
-	if len(blocks) != 4 {
-		t.Fatalf("the page has %d blocks of SQL; want the grants, the grant for pruning, the grants of a monitor, and how to read the history", len(blocks))
+	if len(blocks) != 3 {
+		t.Fatalf("the page has %d blocks of SQL; want the grants, the grant for pruning, and the grants of a monitor", len(blocks))
 	}
 	run := func(i int) {
 		t.Helper()
@@ -56,5 +55,4 @@ func TestPageSQL(t *testing.T) {
 	mustPrune(t, service, pruneOf(1, "reports/old"), 0)
 	run(2)
 	checkMonitor(t, set.as(t, monitor), owner)
-	run(3)
 }

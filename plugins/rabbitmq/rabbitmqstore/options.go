@@ -45,7 +45,7 @@ func Info() storekit.Info {
 			},
 			{
 				Name: "historyTtl", Type: storekit.TypeDuration, Default: "24h", Min: ptr(1000), Max: millis(maxHistoryTTL),
-				Help: "How long a new log keeps history. The plugin reads that much of the log at every start, so lower it for a busy namespace.",
+				Help: "How long a new log keeps history. The plugin reads that much of the log at every start, so choose a lower value before the first start of a busy namespace.",
 			},
 			{
 				Name: "callTimeout", Type: storekit.TypeDuration, Default: "2s", Min: ptr(10), Max: millis(time.Minute),
