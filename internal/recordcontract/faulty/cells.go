@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"regexp"
 	"strings"
 	"time"
@@ -43,6 +44,9 @@ func (c *Cells) Methods() contract.Cells {
 		m.MaxRecordSize = func() int { return smallRecord }
 	case "overstates its size limit":
 		m.MaxRecordSize = func() int { return smallRecord + 1 }
+	case "compares ETags", // allowed by the contract
+		"ignores If-Match on a delete", "ignores If-Match on a missing key":
+		m.Set = c.readAndSet
 	}
 	return m
 }
@@ -121,11 +125,29 @@ func (c *Cells) accepts(r contract.Record, rev uint64) bool {
 		return c.fault != "compares AnyRev"
 	case c.fault == "rev 0 overwrites" && rev == 0,
 		c.fault == "creates with any revision" && current == 0,
-		c.fault == "deletes unconditionally" && len(r.Data) == 0:
+		c.fault == "ignores If-Match on a missing key" && current == 0,
+		c.fault == "deletes unconditionally" && len(r.Data) == 0,
+		c.fault == "ignores If-Match on a delete" && len(r.Data) == 0:
 		return true
 	default:
 		return rev == current && !c.seemsPending(r.Key)
 	}
+}
+
+// readAndSet is the Set of a backend for an object store: one request reads the revision, and a
+// second request writes on the condition that the object is unchanged.
+func (c *Cells) readAndSet(ctx context.Context, r contract.Record, rev uint64) (uint64, error) {
+	if rev != contract.AnyRev {
+		time.Sleep(latency + rand.N(4*latency))
+		if c.rev(r.Key) != rev {
+			return 0, contract.ErrChanged
+		}
+		if err := ctx.Err(); err != nil {
+			return 0, err
+		}
+		time.Sleep(latency + rand.N(4*latency))
+	}
+	return c.set(ctx, r, rev)
 }
 
 func (c *Cells) set(ctx context.Context, r contract.Record, rev uint64) (uint64, error) {

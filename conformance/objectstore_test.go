@@ -1,0 +1,48 @@
+package conformance
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/recordcontract"
+)
+
+// A claim on an object store takes several requests of about 100 ms each.
+func TestBadNeighbourAdaptsToTheStoresSpeed(t *testing.T) {
+	kitTest(t)
+	c, _ := checks.Get("batch/bad-neighbour")
+	if res := runAtSpeed(t, c, 500*time.Millisecond); res.Outcome != kit.Pass {
+		t.Errorf("want a pass\n%s", res.Text())
+	}
+}
+
+func TestContractCheckDistinguishesThrottlingFromABug(t *testing.T) {
+	kitTest(t)
+	c, _ := checks.Get("contract/record")
+	for text, throttled := range map[string]bool{
+		"503 SlowDown":                      true,
+		"503 Service Unavailable: SlowDown": true,
+		"409 ConditionalRequestConflict":    false, // Set must return ErrChanged instead
+	} {
+		res := runCheck(t, 1, c, func() kit.Subject {
+			s := model.New(model.Options{})
+			return &subject.Memory{
+				Process: func(string) store.Store { return s },
+				Contract: func(context.Context) error {
+					return &recordcontract.Failure{Method: "Cells.Set", Got: text, Err: text}
+				},
+			}
+		})
+		named, blamed := strings.Contains(res.Text(), "throttling"), strings.Contains(res.Text(), "breaks the contract")
+		if res.Outcome == kit.Pass || res.Inconclusive != throttled || named != throttled || blamed == throttled {
+			t.Errorf("%s: want throttling to be reported: %v\n%s", text, throttled, res.Text())
+		}
+	}
+}
