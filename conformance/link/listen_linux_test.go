@@ -5,8 +5,6 @@ import (
 	"net"
 	"syscall"
 	"testing"
-
-	"github.com/anarchon-go/anarchon/conformance/internal/refusal"
 )
 
 // A proxy that refuses dials keeps its port, and can be mended or closed.
@@ -16,7 +14,7 @@ func TestRefusalKeepsPort(t *testing.T) {
 		c, r := dial(t, p)
 		sendLine(t, c, "a")
 		wantLine(t, r, "re a")
-		refusal.Cut(p)
+		p.Refuse()
 		wantClosed(t, r)
 		if _, err := net.Dial("tcp", p.Addr()); !errors.Is(err, syscall.ECONNREFUSED) {
 			t.Fatalf("dial: got %v, want connection refused", err)
@@ -26,5 +24,5 @@ func TestRefusalKeepsPort(t *testing.T) {
 		}
 		p.Mend()
 	}
-	refusal.Cut(p)
+	p.Refuse()
 }
