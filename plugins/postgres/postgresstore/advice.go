@@ -1,7 +1,6 @@
 package postgresstore
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,24 +22,18 @@ var reservedWords = strings.Fields(`all analyse analyze and any array as asc asy
 	symmetric system_user table tablesample then to trailing true union unique user using variadic
 	verbose when where window with`)
 
-// adviseSQL rewrites statements for an error or a warning so that they have no double quotes, which
-// package slog would escape. If a name needs quotes, the result is a DO block in which the server
-// adds them. The statements must have no string literals.
+// adviseSQL joins statements for an error or a warning, and removes the quotes that their names do
+// not need, because package slog escapes quotes. If quotes remain, a comment refers the reader of a
+// log to doctor. The statements must have no string literals.
 func adviseSQL(statements ...string) string {
-	var arguments []string
 	sql := quotedName.ReplaceAllStringFunc(strings.Join(statements, "; "), func(quoted string) string {
-		name := strings.ReplaceAll(quoted[1:len(quoted)-1], `""`, `"`)
-		if plainName.MatchString(name) && !slices.Contains(reservedWords, name) {
+		if name := quoted[1 : len(quoted)-1]; plainName.MatchString(name) && !slices.Contains(reservedWords, name) {
 			return name
 		}
-		literal := "'" + strings.ReplaceAll(name, "'", "''") + "'"
-		if !slices.Contains(arguments, literal) {
-			arguments = append(arguments, literal)
-		}
-		return fmt.Sprintf("%%%d$I", slices.Index(arguments, literal)+1)
+		return quoted
 	})
-	if len(arguments) == 0 {
-		return sql
+	if strings.Contains(sql, `"`) {
+		sql += " /* if a log escaped the quotes, copy this SQL from anarchon doctor */"
 	}
-	return fmt.Sprintf("DO $$BEGIN EXECUTE format('%s', %s); END$$", sql, strings.Join(arguments, ", "))
+	return sql
 }

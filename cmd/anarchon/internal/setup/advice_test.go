@@ -137,22 +137,30 @@ func (s *service) awaitAdvice(b storekit.Backend, start string) string {
 	return advice.Copy(s.t, err, start)
 }
 
-// testPostgresAdvice follows each piece of advice as it appears in a log.
+// testPostgresAdvice follows each piece of advice as it appears in a log, or as doctor prints it if
+// a name needs quotes.
 func testPostgresAdvice(t *testing.T, d *database) {
-	for _, c := range []struct{ schema, role, sqlStart string }{
-		{"Cron-Jobs", "billing app@example.com", "DO $$"},
-		{"cron_jobs", "billing", ""},
-		{"order", "user", "DO $$"}, // reserved words
+	for _, c := range []struct {
+		schema, role string
+		needsQuotes  bool
+	}{
+		{"Cron-Jobs", "billing app@example.com", true},
+		{"cron_jobs", "billing", false},
+		{"order", "user", true}, // reserved words
 	} {
 		schema, role := `"`+c.schema+`"`, `"`+c.role+`"`
 		d.exec("CREATE ROLE " + role + " LOGIN PASSWORD '" + testSecret + "'")
 		s := newService(t, postgresstore.New, map[string]any{"url": d.url(c.role), "schema": c.schema, "namespace": "shop"})
 		runSQL := func(err error, start string) {
 			t.Helper()
-			if c.sqlStart != "" {
-				start = c.sqlStart
+			statements := advice.Copy(t, err, start)
+			if refers := strings.Contains(statements, "anarchon doctor"); refers != c.needsQuotes {
+				t.Errorf("%s refers to doctor: %t; want %t", statements, refers, c.needsQuotes)
 			}
-			d.exec(advice.Copy(t, err, start))
+			if c.needsQuotes {
+				statements = err.Error()[strings.Index(err.Error(), start):]
+			}
+			d.exec(statements)
 		}
 
 		command, _, _ := strings.Cut(advice.Copy(t, s.startError(), "anarchon store"), " or ")
