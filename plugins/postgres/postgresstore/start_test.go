@@ -134,7 +134,7 @@ func TestBadServer(t *testing.T) {
 			"no host responded in time"},
 		"no such database": {func(u *url.URL) { u.Path = "/no_such_db" }, store.ErrNotApplied, "create the database"},
 		"no schema, and no privilege to create it": {func(u *url.URL) { u.User = url.UserPassword(role, testPassword) }, store.ErrNotApplied,
-			"GRANT CREATE ON DATABASE postgres TO %1$I', '" + role},
+			"GRANT CREATE ON DATABASE postgres TO " + quoteName(role)},
 		"TLS is required but unavailable": {func(u *url.URL) { u.RawQuery = "sslmode=require" }, store.ErrNotApplied, "refused TLS"},
 		"read-only transactions":          {func(u *url.URL) { u.RawQuery = "default_transaction_read_only=on" }, store.ErrInvalid, "default_transaction_read_only"},
 	} {
