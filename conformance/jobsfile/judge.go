@@ -32,6 +32,8 @@ func Judge(jobs []Job, d store.Description) []Judgement {
 		if s, ok := j.Schedule.(interface{ Warnings() []string }); ok {
 			warnings = append(warnings, s.Warnings()...)
 		}
+		warnings = append(warnings, retryWarnings(j, full.RetryFor)...)
+
 		out = append(out, Judgement{
 			Job: j, Gap: gap, Timing: full, Need: core.MemoryNeed(full), Warnings: warnings, Faults: ruleErrors(err),
 		})
