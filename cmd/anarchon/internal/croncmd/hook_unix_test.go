@@ -161,6 +161,42 @@ func TestHookReportsTheFirstAndLastFailureOfARetriedSlot(t *testing.T) {
 	}
 }
 
+func TestHookReceivesRetryTimes(t *testing.T) {
+	slot := time.Date(2027, 3, 1, 3, 0, 0, 0, time.UTC)
+	due := slot.Add(time.Minute)
+	for name, c := range map[string]struct {
+		retryAt, end          time.Time
+		wantVariable, wantEnd string
+	}{
+		"a retry follows":     {retryAt: due, wantVariable: "2027-03-01T03:01:00Z", wantEnd: "2027-03-01T03:30:00Z"},
+		"the job's last slot": {retryAt: due, end: slot, wantVariable: "2027-03-01T03:01:00Z", wantEnd: "2027-03-01T09:00:00Z"},
+		"no retry follows":    {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			const script = `{ echo "$ANARCHON_RETRY_AT"; sed -n 's/^Retries end: //p'; } >"$OUT"`
+			path := filepath.Join(t.TempDir(), "report")
+			inherited := append(os.Environ(), "OUT="+path, "ANARCHON_RETRY_AT=inherited")
+			h := newFailureReporter(newTestHook(t, onFailure, script, inherited, io.Discard), nil, nil)
+			h.setLine(crontab.Job{Name: "job", Schedule: core.Every(time.Hour), End: c.end, Timing: core.Timing{RetryFor: 6 * time.Hour}})
+
+			h.notify(supervision.Notice{Kind: supervision.Failed, Job: "job", Slot: slot.UnixMilli(), Attempt: 1, RetryAt: c.retryAt})
+			h.finish(time.Now().Add(time.Hour))
+
+			out, err := os.ReadFile(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			variable, end, _ := strings.Cut(strings.TrimSuffix(string(out), "\n"), "\n")
+			if variable != c.wantVariable {
+				t.Errorf("ANARCHON_RETRY_AT = %q, want %q", variable, c.wantVariable)
+			}
+			if end != c.wantEnd {
+				t.Errorf("the retries end at %q, want %q", end, c.wantEnd)
+			}
+		})
+	}
+}
+
 func TestHookAppendsTheDaemonsPath(t *testing.T) {
 	daemon := []string{"PATH=/daemon"}
 	for _, c := range []struct {
