@@ -95,6 +95,7 @@ type AttemptJSON struct {
 	RepeatedBy  *time.Time `json:"repeatedBy,omitempty"`  // the slot of the re-run that repeated this run successfully
 	Retry       int        `json:"retry,omitempty"`       // the number of the retry of Slot
 	RetryAt     *time.Time `json:"retryAt,omitempty"`     // when the retry that follows this attempt is due; see [PendingRetry.At]
+	RetryUntil  *time.Time `json:"retryUntil,omitempty"`  // the deadline of that retry, even if a pause outlasts it
 }
 
 // UnfinishedJSON is the JSON form of an unfinished run.
@@ -164,6 +165,7 @@ func (j *Job) AttemptJSON(a store.Attempt) AttemptJSON {
 	out.TriggeredBy, out.Rerun = requester, timeOrNull(rerun)
 	if r := j.Retry; r != nil && a.Slot == r.StoredSlot()-1 && a.Status == store.StatusFailed {
 		out.RetryAt = timeOrNull(r.At())
+		out.RetryUntil = timeOrNull(r.Deadline)
 	}
 	return out
 }
