@@ -41,7 +41,7 @@ type Outcome uint8
 
 const (
 	OutcomeSuccess     Outcome = iota + 1 // the run succeeded
-	OutcomeFailed                         // the run failed and is not retried
+	OutcomeFailed                         // the run failed and is not granted again
 	OutcomeInterrupted                    // the run was stopped before it completed and is not retried
 	OutcomeReleased                       // the run is handed over to another instance; the attempt does not count towards MaxAttempts
 )

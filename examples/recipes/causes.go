@@ -31,7 +31,7 @@ func patient(work func(ctx context.Context) error, undo func()) core.Job {
 			case errors.Is(cause, core.ErrStopped):
 				return cause // returning an error hands the run over; nil would mark it as done
 			}
-			return err // the work itself failed: the run is recorded as failed and not retried
+			return err // the work itself failed: the run is recorded as failed, and by default not retried
 		},
 	}
 }

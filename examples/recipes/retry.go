@@ -19,3 +19,17 @@ func upload(send func(context.Context, core.Run) error, errRefused error) core.H
 		return err
 	})
 }
+
+// dailyExport returns a job that is due at midnight UTC, and whose work is useful until 06:00.
+func dailyExport(export core.Handler) core.Job {
+	return core.Job{
+		Name:     "export",
+		Schedule: core.Every(24 * time.Hour),
+		Handler:  export,
+		Timeout:  10 * time.Minute, // a run that hangs fails, and is retried
+		Timing: core.Timing{
+			RetryFor: 6 * time.Hour, // the run has failed
+			CatchUp:  6 * time.Hour, // the run could not start, because the store or all instances were down
+		},
+	}
+}
