@@ -42,6 +42,12 @@ func TestRetry(t *testing.T) {
 	wantOutput(t, h, runsOptions{jobs: mail, json: true}, `"byHand":false,`+dueJSON, `"error":"no space left","byHand":false}`)
 	wantOutput(t, h, runsOptions{overviewOnly: true, json: true}, dueJSON, `"failedSlot":"2027-03-01T03:00:00Z"`)
 
+	const limit, limitJSON = "retries end at 2027-03-01 04:00:00", `"retryUntil":"2027-03-01T04:00:00Z"`
+	wantOutput(t, h, runsOptions{}, limit)
+	wantOutput(t, h, runsOptions{jobs: mail}, limit)
+	wantOutput(t, h, runsOptions{jobs: mail, json: true}, limitJSON)
+	wantOutput(t, h, runsOptions{overviewOnly: true, json: true}, limitJSON)
+
 	report, err := overview.Check(t.Context(), h, overview.CheckOptions{})
 	if err != nil {
 		t.Fatal(err)
@@ -50,6 +56,9 @@ func TestRetry(t *testing.T) {
 		var out strings.Builder
 		if err := (runsOptions{json: asJSON, loc: time.UTC}).printCheck(&out, &out, report); err == nil || !strings.Contains(out.String(), want) {
 			t.Errorf("-check returned %v and printed %q, want an error and %q", err, &out, want)
+		}
+		if asJSON && !strings.Contains(out.String(), limitJSON) {
+			t.Errorf("-check printed %q, want %q", &out, limitJSON)
 		}
 	}
 
