@@ -13,6 +13,7 @@ import (
 type simFaults struct {
 	w                    *simWorld
 	atClaims, atHandlers []simDeferredFault
+	atGrantRead          *rand.Rand // source of the pending outage-after-read; nil if none is pending
 }
 
 type simDeferredFault struct {
@@ -124,6 +125,9 @@ var simWorldFaults = map[string]func(*simWorld, *rand.Rand){
 	"run-now": func(w *simWorld, r *rand.Rand) { oneOf(r, w.nodes...).runNow(oneOf(r, w.ledger...), r) },
 	"lost-grant": func(w *simWorld, r *rand.Rand) {
 		w.faults.atClaims = append(w.faults.atClaims, simDeferredFault{r, loseGrant})
+	},
+	"outage-after-read": func(w *simWorld, r *rand.Rand) {
+		w.faults.atGrantRead = r
 	},
 	"dependency":     failDependency,
 	"reschedule":     reschedule,

@@ -23,15 +23,16 @@ type simPlan struct {
 	specs  [][2]*Job // cache for spec, indexed by job and version
 	grace  time.Duration
 
-	noJobsQuery bool          // the plugin lacks the jobs query, and then also control records
-	noRecords   bool          // the store keeps no control records
-	operator    bool          // an operator uses the control records
-	screens     bool          // the instances are crowded for much of the time, and screen their slots
-	retries     bool          // most jobs have RetryFor, and handlers fail more often
-	supervised  bool          // the instances run in the mode of anarchon cron
-	idlePoll    time.Duration // Options.IdlePoll of every node
-	claimOnly   model.ClaimOnly
-	fault       model.Fault
+	noJobsQuery  bool          // the plugin lacks the jobs query, and then also control records
+	noRecords    bool          // the store keeps no control records
+	operator     bool          // an operator uses the control records
+	screens      bool          // the instances are crowded for much of the time, and screen their slots
+	largeBatches bool          // the instances that screen are not crowded, and treat every batch as large
+	retries      bool          // most jobs have RetryFor, and handlers fail more often
+	supervised   bool          // the instances run in the mode of anarchon cron
+	idlePoll     time.Duration // Options.IdlePoll of every node
+	claimOnly    model.ClaimOnly
+	fault        model.Fault
 
 	skews          []time.Duration // wall clock offset of each node
 	maxRuns        []int           // MaxRuns of each node

@@ -8,16 +8,33 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// This file simulates screening. A simulated fleet is too small to be crowded, so the seeds that
-// screen record losses against instances that do not exist.
+// This file simulates screening. A simulated fleet is too small to be crowded, so half of the seeds
+// that screen record losses against instances that do not exist. The other half read as a small fleet
+// does before a large batch, although their batches are small.
 
 // seedScreens selects every third group of eight seeds, so that screening meets every fault profile
 // and operator control.
 func seedScreens(seed uint64) bool { return seed/8%3 == 1 && *simScreen != "off" }
 
+// seedHasLargeBatches selects every second group of the seeds that screen.
+func seedHasLargeBatches(seed uint64) bool { return seed/8%6 == 4 }
+
+// startScreening makes a new process screen its slots, if the plan requires that.
+func (p *simProcess) startScreening() {
+	switch plan := p.w.plan; {
+	case plan.largeBatches:
+		p.m.screen.MinBatch = 1
+		for i := range 64 { // as after the first slot of a large batch
+			p.m.screen.Record(i%plan.nodes == 0, len(p.jobs))
+		}
+	case plan.screens:
+		p.scheduleLosses()
+	}
+}
+
 // scheduleLosses makes the process crowded in three of four hours. Its real wins end that state.
 func (p *simProcess) scheduleLosses() {
-	if p.dead || !p.w.plan.screens {
+	if p.dead {
 		return
 	}
 	if p.rand.IntN(4) > 0 {
@@ -33,6 +50,9 @@ func (p *simProcess) scheduleLosses() {
 func (p *simProcess) readOpenSlots(q *openQuery, timeout time.Duration) {
 	w, req := p.w, q.request()
 	p.checkReadIsPunctual(q, timeout)
+	if !p.m.screen.IsCrowded() {
+		w.coverage.ScreenedUncrowded++
+	}
 	if p.rand.IntN(2) == 0 {
 		req.OpenSlot = 0
 	}
@@ -95,6 +115,31 @@ func (p *simProcess) interruptRead(job string) {
 	}
 }
 
+// onGrantRead injects a pending outage-after-read, if the run that a read has shown as granted is still
+// going. The outage starts before the sweep that follows the read is due, outlasts the run's lease, and
+// ends during the jitter of a later slot or shortly before that slot.
+func (f *simFaults) onGrantRead(v *simJobView, slot int64) {
+	w, r, t := f.w, f.atGrantRead, v.spec.Timing
+	if r == nil {
+		return
+	}
+
+	run := v.l.runs[slot]
+	w.after(shortBiased(r, t.Heartbeat), func() {
+		now := w.store.now()
+		untilSlot := elapsed(v.next(now+t.Lease.Milliseconds()), now)
+		isRunning := run != nil && !run.ended
+		slotIsNear := untilSlot > 0 && untilSlot < 10*time.Minute
+		if !isRunning || !slotIsNear || w.healed || w.store.down() {
+			return
+		}
+
+		f.atGrantRead = nil
+		w.coverage.OutagesAfterRead++
+		w.store.fail(oneOf(r, outageRefuses, outageRefuses, outageSilent), untilSlot+between(r, -t.Jitter, t.Jitter))
+	})
+}
+
 // injectNodeFault is set by init, because simNodeFaults refers to interruptRead.
 var injectNodeFault func(kind string, n *simNode, r *rand.Rand)
 
@@ -103,8 +148,8 @@ func init() {
 }
 
 // openSlotsAnswered delivers the result of a read. granted lists the jobs whose slot the response
-// rightly shows as granted. Such a response counts as the verdict Running, so the bounds on takeover
-// and handover are those of an instance that has claimed the slot.
+// rightly shows as granted. Such a response counts as the verdict Running, so the rules on takeover,
+// handover and outages are those of an instance that has claimed the slot.
 func (p *simProcess) openSlotsAnswered(m *machine, now instant, q *openQuery, ans store.JobsAnswer, granted []string, err error) {
 	c := p.w.coverage
 	switch {
@@ -127,7 +172,8 @@ func (p *simProcess) openSlotsAnswered(m *machine, now instant, q *openQuery, an
 		case slices.Contains(granted, j.spec.Name):
 			c.ScreenedOut++
 			result, v.settled = "granted", max(v.settled, q.slot)
-			v.l.markAware(p, q.slot)
+			v.l.markReported(p, q.slot)
+			p.w.faults.onGrantRead(v, q.slot)
 			v.expectStandby(v.l.runs[q.slot])
 		case v.next(q.slot) <= now.ms():
 			c.ScreenOutlastedSlot++

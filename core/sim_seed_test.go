@@ -20,6 +20,7 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 		p.claimOnly = oneOf(r, model.ClaimOnly{}, model.ClaimOnly{NoFence: true}, model.ClaimOnly{Memory: store.Memory{Window: 4 * time.Minute}})
 	}
 	p.screens = seedScreens(seed) && p.kind == store.KindLease
+	p.largeBatches = p.screens && seedHasLargeBatches(seed)
 	if seed/8%10 == 2 { // an older plugin, or one without the optional calls
 		p.noRecords, p.noJobsQuery = true, !p.screens
 	}
@@ -230,5 +231,8 @@ func (p *simPlan) addFaults(r *rand.Rand, sort uint64) {
 		add(sort == 2, simFaultRate{"ahead", 8 * time.Hour})
 		add(sort == 1 || sort == 4, simFaultRate{"long-outage", time.Hour})
 		add(sort == 3, simFaultRate{"lost-grant", 30 * time.Minute})
+	}
+	if p.screens && (sort == 1 || sort == 4) {
+		p.faults = append(p.faults, simFaultRate{kind: "outage-after-read", every: 20 * time.Minute})
 	}
 }
