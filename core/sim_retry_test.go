@@ -109,7 +109,16 @@ func (v *simJobView) retryWindow(r *simRun) simRetryWindow {
 	slot := r.slot - int64(r.retry)
 	limit := min(slot+v.spec.Timing.RetryFor.Milliseconds(), slot+(v.next(slot)-slot)/2)
 	delay, last := min(time.Minute<<min(r.retry, 6), time.Hour).Milliseconds(), limit-time.Minute.Milliseconds()
-	return simRetryWindow{min(r.endedAt+delay/2, last) - 1000, min(r.endedAt+delay, last), limit}
+
+	var spread int64
+	if r.retry > 0 {
+		spread = min((limit-slot)/10, (30 * time.Minute).Milliseconds())
+	}
+	return simRetryWindow{
+		earliest: min(r.endedAt+delay/2, last-spread) - 1000,
+		latest:   min(r.endedAt+delay, last),
+		limit:    limit,
+	}
 }
 
 // checkRetryClaim verifies the claim of a retry's first attempt when the process sends it.
@@ -269,11 +278,14 @@ func (v *simJobView) checkRetryIsNotOverdue(r *simRun) {
 		return
 	}
 	window := v.retryWindow(r)
-	if window.latest <= r.endedAt+1000 || elapsed(window.limit, w.store.now()) < 5*time.Second {
-		return // the failure was too late for a retry, or the limit has passed
+	if window.earliest <= r.endedAt || elapsed(window.limit, w.store.now()) < 5*time.Second {
+		return // the failure may have been too late for a retry, or the limit has passed
 	}
 	since, _ := p.healthySince()
 	since = max(since, w.store.dueAt(window.latest), v.replacedAt, l.lastEnd, w.operator.pauseNoticedUntil(l.no))
+	if r.last().proc.node == p.node { // the other instances get the first chance
+		since = max(since, l.lastEnd+int64(maxSweepInterval))
+	}
 	if idle := time.Duration(w.now - since); idle > simRetryNotice {
 		l.fail(ruleRetryStarts, r.slot, "%s could have claimed retry %d for %v", p.name, r.retry+1, idle)
 	}

@@ -134,7 +134,7 @@ func TestRetriesEndBeforeTheNextSlot(t *testing.T) {
 			at(retriedSlot + min(tt.interval, 3*time.Hour) - time.Second)
 			runs := w.wantRetries(tt.minRetries, tt.maxRetries)
 			last := len(runs) - 1
-			if late := since(runs[last].begin) - retriedSlot - tt.lastRun; late < 0 || late > 41*time.Second { // a poll and a sweep
+			if late := since(runs[last].begin) - retriedSlot - tt.lastRun; late < -tt.lastRun/10 || late > 41*time.Second { // the spread; a poll and a sweep
 				t.Errorf("every %v: the last run started at %v", tt.interval, runs[last].begin)
 			}
 			for n, f := range failuresOf(all) {
