@@ -39,3 +39,30 @@ func TestHolderNamesRepeatedSlot(t *testing.T) {
 		}
 	}
 }
+
+func TestParseManualHolder(t *testing.T) {
+	const slot int64 = 1_767_225_600_000
+	by := By{Who: "kim", Why: "retry 1"}
+
+	got := parseManualHolder(rerunHolderName("a", by, slot))
+	if got == nil {
+		t.Fatal("the holder of a re-run is not recognized as manual")
+	}
+	if got.by.String() != by.String() {
+		t.Errorf("requester = %q, want %q", got.by, by)
+	}
+	if got.rerun != slot {
+		t.Errorf("rerun = %d, want %d", got.rerun, slot)
+	}
+}
+
+// A retry that passed for a manual run would ignore a pause.
+func TestTruncatedRetryHolderIsNotManual(t *testing.T) {
+	by := By{Who: control.RetryRequester(23)}
+	for length := 1; length <= store.MaxNameBytes; length++ {
+		holder := rerunHolderName(strings.Repeat("a", length), by, 1_767_225_600_000)
+		if got := parseManualHolder(holder); got != nil {
+			t.Errorf("parseManualHolder(%q) = %+v, want nil", holder, got)
+		}
+	}
+}

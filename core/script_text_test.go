@@ -126,3 +126,8 @@ func (s *script) skippedText(e Skipped) string {
 	}
 	return text + errText(e.Err)
 }
+
+// manualTakeoverText describes a takeover of a manual run. For a first attempt, the claim shows the requester.
+func manualTakeoverText(r Run) string {
+	return flagText(r.Manual && r.Attempt > 1, fmt.Sprintf("manual by=%q", r.By))
+}
