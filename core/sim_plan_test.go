@@ -42,6 +42,8 @@ type simPlan struct {
 	stormRates     simRates // network fault rates during a storm
 	faults         []simFaultRate
 	disabledFaults map[string]bool // fault kinds that are disabled in a shrunk plan
+
+	safetyOnly bool // a violation of one of the tolerableRules does not end the simulation
 }
 
 // simJob is a job of the fleet. It has two versions of its timing, and a deploy switches the nodes

@@ -24,7 +24,8 @@ import (
 //
 // A failing seed is shrunk and its trace is printed, together with a -sim.replay line that can be
 // added to testdata/simulations as a regression test. TestSimulationStoreFaults and TestMutants
-// verify that the simulation detects bugs in the store and in the machine.
+// verify that the simulation detects bugs in the store and in the machine. TestSimulationSearch
+// runs fresh seeds, of which a few are expected to fail.
 var (
 	simSeeds       = flag.Int("sim.seeds", 200, "number of seeds to simulate")
 	simFirst       = flag.Uint64("sim.first", 0, "first seed to simulate")

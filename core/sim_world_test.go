@@ -34,6 +34,7 @@ type simWorld struct {
 	trace     simTrace
 	coverage  *simCoverage
 	violation *simViolation
+	tolerable []*simViolation // with simPlan.safetyOnly, the first violation of each of the tolerableRules
 
 	tolerated        string // an invariant whose violations a simCase ignores
 	clocksAheadAt    int64  // true time when the "ahead" fault last moved all clocks forward
@@ -136,10 +137,14 @@ func (w *simWorld) run(until int64) {
 // runs the final checks of [simWorld.finish].
 func simulate(plan *simPlan) *simWorld {
 	w := newSimWorld(plan, &simCoverage{})
-	w.start()
-	w.run(int64(plan.length))
-	w.finish()
+	w.runPlan()
 	return w
+}
+
+func (w *simWorld) runPlan() {
+	w.start()
+	w.run(int64(w.plan.length))
+	w.finish()
 }
 
 func (w *simWorld) start() {
