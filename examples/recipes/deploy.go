@@ -11,7 +11,15 @@ import (
 var unhurried = core.Options{Grace: 25 * time.Minute}
 
 // payOut returns a job that starts at most once per slot. A run that is interrupted by a crash or a
-// shutdown is not restarted.
+// shutdown is not restarted, and a run that fails is not retried.
 func payOut(pay core.Handler) core.Job {
-	return core.Job{Name: "pay-out", Schedule: core.Every(time.Hour), Handler: pay, Timing: core.Timing{MaxAttempts: 1}}
+	return core.Job{
+		Name:     "pay-out",
+		Schedule: core.Every(time.Hour),
+		Handler:  pay,
+		Timing: core.Timing{
+			MaxAttempts: 1,
+			RetryFor:    core.Disabled, // zero would inherit the value of Options.Timing
+		},
+	}
 }

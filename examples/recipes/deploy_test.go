@@ -2,6 +2,7 @@ package recipes
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -120,4 +121,26 @@ func TestServiceContextDuringGrace(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPayOutIgnoresDefaultRetryFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		options := core.Options{Timing: core.Timing{RetryFor: 6 * time.Hour}}
+		s, err := core.New(coretest.NewStore(store.KindLease), options)
+		must(t, err)
+
+		starts := 0
+		must(t, s.Add(payOut(func(context.Context, core.Run) error {
+			starts++
+			return errors.New("the bank did not respond")
+		})))
+
+		ctx, cancel := context.WithTimeout(t.Context(), 59*time.Minute) // covers only the slot at midnight
+		defer cancel()
+		must(t, s.Run(ctx))
+
+		if starts != 1 {
+			t.Errorf("the payment started %d times, want 1", starts)
+		}
+	})
 }
