@@ -23,3 +23,16 @@ func TestRivalStart(t *testing.T) {
 		}
 	}
 }
+
+// A run that only a read has shown has probably ended long ago, so the verdict Superseded is no sign
+// that it died.
+func TestOnlyRunWithKnownHolderIsReportedAsDied(t *testing.T) {
+	for holder, want := range map[string]int{"B": 1, "": 0} {
+		m := &machine{machineConfig: machineConfig{supervised: true}}
+		m.notifyClosed(&claim{runBase: newRunBase(newJob("a"), 0), origin: originTakeover, holder: holder})
+
+		if got := len(m.drainActions()); got != want {
+			t.Errorf("holder %q: got %d notices, want %d", holder, got, want)
+		}
+	}
+}
