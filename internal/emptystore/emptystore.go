@@ -31,6 +31,10 @@ func IsMonitor() bool { return os.Getenv(MonitorEnv) != "" }
 // options would fail to start.
 const CannotStart = "an instance with these options can't start here: "
 
+// CannotRunJobs is part of the warning that the store denies its user the writes that jobs need.
+// anarchon cron is not ready while the store has that warning. Released plugins send this text.
+const CannotRunJobs = "cannot run jobs"
+
 // NotShown is part of the warning that a monitor may not read the control records. A monitor prints
 // that warning, because its output is incomplete.
 const NotShown = "job definitions and operator requests are not shown"

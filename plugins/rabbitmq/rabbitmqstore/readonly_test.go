@@ -88,7 +88,7 @@ func TestReadOnly(t *testing.T) {
 	mustClaim(t, b, claimOf("j", 2), store.VerdictFinished)
 }
 
-// A read-only user can read the log, and is warned that it cannot run jobs.
+// A read-only user can read the log, and is warned that it may be unable to run jobs.
 func TestReadOnlyUser(t *testing.T) {
 	c := broker(t)
 	o := fresh(t, urlOf(c))
@@ -102,7 +102,7 @@ func TestReadOnlyUser(t *testing.T) {
 	if a, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 10}); err != nil || len(a.Attempts) != 1 {
 		t.Errorf("the history is %+v, %v", a, err)
 	}
-	if d, _ := b.Describe(t.Context()); !strings.Contains(fmt.Sprint(d.Warnings), "cannot run jobs") {
+	if d, _ := b.Describe(t.Context()); !strings.Contains(fmt.Sprint(d.Warnings), "may be unable to run jobs") {
 		t.Errorf("%q", d.Warnings)
 	}
 }

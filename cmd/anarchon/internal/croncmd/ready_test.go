@@ -4,6 +4,7 @@ package croncmd
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 )
 
 // undescribedStore is a faultyStore whose Describe fails with describeErr.
@@ -43,13 +45,15 @@ func TestReadinessWaitsForTheStoreOnlyOnce(t *testing.T) {
 				s := &undescribedStore{faultyStore: newFaultyStore()}
 				path := cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), test.crontab)
 				d, log, start := newTestDaemon(t, s, path)
+				d.readiness = &readiness{log: d.log}
 				expect := func(when string, want int) {
 					t.Helper()
 					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 					defer cancel()
 					d.serveReloads(ctx, nil)
 					response := httptest.NewRecorder()
-					if d.serveReady(response, nil); response.Code != want {
+					d.readiness.ServeHTTP(response, nil)
+					if response.Code != want {
 						t.Errorf("%s, the status is %d, want %d; the log:\n%s", when, response.Code, want, log)
 					}
 				}
@@ -76,14 +80,50 @@ func TestDaemonWithRejectedJobsIsNotReady(t *testing.T) {
 		forgetful := model.New(model.Options{ClaimOnly: &model.ClaimOnly{Memory: store.Memory{Window: 10 * time.Second}}})
 		s := &undescribedStore{faultyStore: &faultyStore{Store: forgetful}}
 		d, log, start := newTestDaemon(t, s, cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), "@daily a"))
+		d.readiness = &readiness{log: d.log}
 		s.describeErr, s.readErr = store.ErrUnavailable, store.ErrUnavailable
 		start()
 		s.describeErr, s.readErr = nil, nil
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		d.serveReloads(ctx, nil)
-		if d.isReady.Load() || !strings.Contains(log.String(), "do not suit the store") {
-			t.Errorf("isReady = %v; want false, and a rejected job in the log:\n%s", d.isReady.Load(), log)
+		if d.readiness.isReady.Load() || !strings.Contains(log.String(), "do not suit the store") {
+			t.Errorf("isReady = %v; want false, and a rejected job in the log:\n%s", d.readiness.isReady.Load(), log)
 		}
 	})
+}
+
+func TestReadinessWaitsForWriteAccess(t *testing.T) {
+	const cause = "user app cannot write table t, so it cannot run jobs"
+	denied := store.Description{Warnings: []string{"replication is asynchronous", emptystore.CannotStart + cause}}
+	granted := store.Description{Warnings: []string{emptystore.CannotStart + "the retention differs"}}
+
+	for name, test := range map[string]struct {
+		atStart, later store.Description
+		laterErr       error
+		want           string
+	}{
+		"other warnings":        {atStart: granted, laterErr: store.ErrUnavailable, want: "ok"},
+		"no grant":              {atStart: denied, later: denied, want: "not ready: " + cause},
+		"an outage is no grant": {atStart: denied, laterErr: store.ErrUnavailable, want: "not ready: " + cause},
+		"a grant":               {atStart: denied, later: granted, want: "ok"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := &readiness{
+					log:      slog.New(slog.DiscardHandler),
+					describe: func(context.Context) (store.Description, error) { return test.later, test.laterErr },
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				r.awaitWriteAccess(ctx, test.atStart)
+
+				response := httptest.NewRecorder()
+				r.ServeHTTP(response, nil)
+				if got := strings.TrimSpace(response.Body.String()); got != test.want {
+					t.Errorf("body = %q, want %q", got, test.want)
+				}
+			})
+		})
+	}
 }
