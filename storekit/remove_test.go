@@ -51,6 +51,19 @@ func TestRemove(t *testing.T) {
 	}
 }
 
+// A backend's error ends with the remedy, which can be several SQL statements long.
+func TestRemoveReturnsLongErrorWhole(t *testing.T) {
+	namespace := strings.Repeat("n", 2000) // the backend's error quotes it
+	config := map[string]any{"namespace": namespace, "password": "sesame-open"}
+
+	err := Remove(t.Context(), Plugin{Path: selfPath(t), Config: config, Env: []string{envActAs + "=forgetful"}})
+
+	want := "left is " + namespace + ", for [secret]"
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("Remove = %v, want an error that contains %q", err, want)
+	}
+}
+
 // Remove returns at its deadline even if an in-process backend ignores the context.
 func TestRemoveInProcessIsBounded(t *testing.T) {
 	release := make(chan struct{})
