@@ -9,18 +9,22 @@ import (
 )
 
 // router is implemented by a [Store] whose steps queue for connections, with renewals ahead of
-// claims. Each Route method must call evaluate once and return its results. The context that it
-// passes reaches the Store's methods, which return promptly when it ends. Close may wait for calls.
+// claims. Each Route method returns one result for each request. It calls evaluate at most once, with
+// the requests that it does not refuse. The context that it passes reaches the Store's methods, which
+// return promptly when it ends. Close may wait for calls.
 type router interface {
 	// OnConnected returns a context with which Step calls connected once it has a connection.
 	OnConnected(ctx context.Context, connected func()) context.Context
 	// AsPoll returns a context with which Read goes ahead of claims.
 	AsPoll(ctx context.Context) context.Context
 
-	RouteClaims(ctx context.Context, qs []store.ClaimRequest, evaluate func(context.Context) []store.Result[store.ClaimAnswer]) []store.Result[store.ClaimAnswer]
-	RouteHeartbeats(ctx context.Context, qs []store.HeartbeatRequest, evaluate func(context.Context) []store.Result[store.HeartbeatAnswer]) []store.Result[store.HeartbeatAnswer]
-	RouteFinishes(ctx context.Context, qs []store.FinishRequest, evaluate func(context.Context) []store.Result[store.FinishAnswer]) []store.Result[store.FinishAnswer]
+	RouteClaims(context.Context, []store.ClaimRequest, evaluator[store.ClaimRequest, store.ClaimAnswer]) []store.Result[store.ClaimAnswer]
+	RouteHeartbeats(context.Context, []store.HeartbeatRequest, evaluator[store.HeartbeatRequest, store.HeartbeatAnswer]) []store.Result[store.HeartbeatAnswer]
+	RouteFinishes(context.Context, []store.FinishRequest, evaluator[store.FinishRequest, store.FinishAnswer]) []store.Result[store.FinishAnswer]
 }
+
+// evaluator evaluates a batch. It is an alias, so that other packages can implement [router].
+type evaluator[Q, A any] = func(context.Context, []Q) []store.Result[A]
 
 // startLockTimer returns the context for Store.Step, and a timer that calls expired after timeout,
 // or never if timeout is 0. The time in a router's queue does not count, because splitting a batch
@@ -48,11 +52,11 @@ func (b *backend) asPoll(ctx context.Context) context.Context {
 // routeBatch calls evaluateBatch through route, a method of [router], if the store implements it.
 func routeBatch[Q, A any](
 	ctx context.Context, b *backend, qs []Q, v operation[Q, A],
-	route func(router, context.Context, []Q, func(context.Context) []store.Result[A]) []store.Result[A],
+	route func(router, context.Context, []Q, evaluator[Q, A]) []store.Result[A],
 ) []store.Result[A] {
-	evaluate := func(ctx context.Context) []store.Result[A] { return evaluateBatch(ctx, b, qs, v) }
+	evaluate := func(ctx context.Context, qs []Q) []store.Result[A] { return evaluateBatch(ctx, b, qs, v) }
 	if r, ok := b.store.(router); ok {
 		return route(r, ctx, qs, evaluate)
 	}
-	return evaluate(ctx)
+	return evaluate(ctx, qs)
 }

@@ -34,9 +34,11 @@ func (s *queueingStore) AsPoll(ctx context.Context) context.Context {
 	return context.WithValue(ctx, pollKey{}, true)
 }
 
-func (s *queueingStore) RouteClaims(ctx context.Context, _ []store.ClaimRequest, evaluate func(context.Context) []store.Result[store.ClaimAnswer]) []store.Result[store.ClaimAnswer] {
+func (s *queueingStore) RouteClaims(
+	ctx context.Context, qs []store.ClaimRequest, evaluate evaluator[store.ClaimRequest, store.ClaimAnswer],
+) []store.Result[store.ClaimAnswer] {
 	s.routed++
-	return evaluate(ctx)
+	return evaluate(ctx, qs)
 }
 
 func (s *queueingStore) Step(ctx context.Context, lock []string, read []Range, decide Decide) error {

@@ -31,15 +31,21 @@ func (f *fixture) heartbeat(renewed bool) {
 	f.TrackHeartbeats([]store.HeartbeatRequest{{Job: "j", Token: 1, Lease: lease}}, []store.Result[store.HeartbeatAnswer]{{Answer: store.HeartbeatAnswer{Renewed: renewed}}})
 }
 
+// finish tracks a finish that returns sendErr if it is sent.
+func (f *fixture) finish(outcome store.Outcome, sendErr error) error {
+	send := func(context.Context, []store.FinishRequest) []store.Result[store.FinishAnswer] {
+		return []store.Result[store.FinishAnswer]{{Err: sendErr}}
+	}
+	return f.TrackFinishes(context.Background(), []store.FinishRequest{{Job: "j", Token: 1, Outcome: outcome}}, send)[0].Err
+}
+
 func TestBorrowedConnectionIsKeptOnlyWhileRunsAreHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, func(c *Config[int]) { c.Lender = lenderOf(t, 4) })
 		f.claim(store.VerdictRunning)
 		f.wantOpen("after a refusal", 0)
 		for name, end := range map[string]func(){
-			"a finish": func() {
-				f.TrackFinishes([]store.FinishRequest{{Job: "j", Token: 1}}, make([]store.Result[store.FinishAnswer], 1))
-			},
+			"a finish":                   func() { f.finish(store.OutcomeSuccess, nil) },
 			"a lost lease":               func() { f.heartbeat(false) },
 			"a lease without heartbeats": func() { time.Sleep(lease + time.Second) },
 		} {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"strings"
@@ -204,13 +205,19 @@ func TestBorrowedServerLosesVariable(t *testing.T) {
 
 func TestServiceCanCloseItsPoolWhileRunsAreHeld(t *testing.T) {
 	t.Parallel()
-	backendtest.ClosedPool(t, true, func(t *testing.T) func() backendtest.Service {
-		o := freshOptions(t)
-		return func() backendtest.Service {
-			db := serviceDB(t, o["url"].(string))
-			db.SetMaxOpenConns(4)
-			plugin := storekit.Plugin{InProcess: FromDB(db), Config: map[string]any{"table": o["table"]}}
-			return backendtest.Service{Plugin: plugin, Ping: db.PingContext, Close: func() { db.Close() }}
-		}
-	})
+	for _, size := range []int{1, 4} {
+		t.Run(fmt.Sprint("MaxOpenConns=", size), func(t *testing.T) {
+			t.Parallel()
+			keepsConnection := size > 1
+			backendtest.ClosedPool(t, keepsConnection, func(t *testing.T) func() backendtest.Service {
+				o := freshOptions(t)
+				return func() backendtest.Service {
+					db := serviceDB(t, o["url"].(string))
+					db.SetMaxOpenConns(size)
+					plugin := storekit.Plugin{InProcess: FromDB(db), Config: map[string]any{"table": o["table"]}}
+					return backendtest.Service{Plugin: plugin, Ping: db.PingContext, Close: func() { db.Close() }}
+				}
+			})
+		})
+	}
 }

@@ -39,13 +39,8 @@ func (b *Backend) HeartbeatBatch(ctx context.Context, qs []store.HeartbeatReques
 
 // FinishBatch ends attempts as if in order, in one transaction or two.
 func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
-	if err := b.pool.CheckFinishes(ctx, qs); err != nil {
-		if len(qs) == 1 {
-			return []store.Result[store.FinishAnswer]{{Err: err}}
-		}
-		half := len(qs) / 2 // the batch may also contain successes
-		return append(b.FinishBatch(ctx, qs[:half]), b.FinishBatch(ctx, qs[half:])...)
-	}
-	f := finishBatch{b, qs}
-	return b.pool.TrackFinishes(qs, sendBatch(ctx, len(qs), f.plain(), f.sendPlain, f.sendGeneral))
+	return b.pool.TrackFinishes(ctx, qs, func(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
+		f := finishBatch{b, qs}
+		return sendBatch(ctx, len(qs), f.plain(), f.sendPlain, f.sendGeneral)
+	})
 }

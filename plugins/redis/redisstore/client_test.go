@@ -3,6 +3,7 @@ package redisstore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -329,18 +330,51 @@ func TestFromClientOnCluster(t *testing.T) {
 	mustClaim(t, b, claimNow("after"), store.VerdictWon)
 }
 
+func TestFinishIsDroppedOnlyIfClientIsClosed(t *testing.T) {
+	t.Parallel()
+	o := fresh(t)
+	client := newServiceClient(t, redis.Options{Addr: driver(t, o["url"].(string)).Options().Addr})
+	b := openOnClient(t, client, options{"namespace": o["namespace"]})
+	client.AddHook(pipelineHook(func(context.Context, []redis.Cmder, redis.ProcessPipelineHook) error {
+		return redis.ErrClosed // like the client of a former Sentinel
+	}))
+	finish := finishOf(claimNow("job"), store.ClaimAnswer{Token: 1}, store.OutcomeSuccess)
+
+	_, err := b.Finish(t.Context(), finish)
+	requireClass(t, err, store.ErrNotApplied)
+
+	client.Close()
+	_, err = b.Finish(t.Context(), finish)
+	requireClass(t, err, store.ErrInvalid, "close the pool after the plugin")
+}
+
+func TestFinishIsDroppedIfClusterClientIsClosed(t *testing.T) {
+	c := startCluster(t)
+	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{c.nodes[0].addr()}, ReadTimeout: waitLimit})
+	b := openOnClient(t, client, nil)
+
+	client.Close()
+	_, err := b.Finish(t.Context(), finishOf(claimNow("job"), store.ClaimAnswer{Token: 1}, store.OutcomeSuccess))
+	requireClass(t, err, store.ErrInvalid, "close the pool after the plugin")
+}
+
 // Closing a client also closes the connection that the backend keeps, so no result is recorded.
 func TestServiceCanCloseItsClientWhileRunsAreHeld(t *testing.T) {
 	t.Parallel()
-	backendtest.ClosedPool(t, false, func(t *testing.T) func() backendtest.Service {
-		o := fresh(t)
-		return func() backendtest.Service {
-			client := newServiceClient(t, redis.Options{Addr: driver(t, o["url"].(string)).Options().Addr})
-			return backendtest.Service{
-				Plugin: storekit.Plugin{InProcess: FromClient(client), Config: map[string]any{"namespace": o["namespace"]}},
-				Ping:   func(ctx context.Context) error { return client.Ping(ctx).Err() },
-				Close:  func() { client.Close() },
-			}
-		}
-	})
+	for _, size := range []int{1, 4} { // the only connection of a pool is not kept
+		t.Run(fmt.Sprint("PoolSize=", size), func(t *testing.T) {
+			t.Parallel()
+			backendtest.ClosedPool(t, false, func(t *testing.T) func() backendtest.Service {
+				o := fresh(t)
+				return func() backendtest.Service {
+					client := newServiceClient(t, redis.Options{Addr: driver(t, o["url"].(string)).Options().Addr, PoolSize: size})
+					return backendtest.Service{
+						Plugin: storekit.Plugin{InProcess: FromClient(client), Config: map[string]any{"namespace": o["namespace"]}},
+						Ping:   func(ctx context.Context) error { return client.Ping(ctx).Err() },
+						Close:  func() { client.Close() },
+					}
+				}
+			})
+		})
+	}
 }
