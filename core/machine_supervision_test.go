@@ -1,6 +1,10 @@
 package core
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
 
 func TestRivalStart(t *testing.T) {
 	const leaseEnd, earlier, later = 100, 90, 500
@@ -26,13 +30,21 @@ func TestRivalStart(t *testing.T) {
 
 // A run that only a read has shown has probably ended long ago, so the verdict Superseded is no sign
 // that it died.
-func TestOnlyRunWithKnownHolderIsReportedAsDied(t *testing.T) {
-	for holder, want := range map[string]int{"B": 1, "": 0} {
+func TestOnlyUnfinishedRunIsReportedAsDied(t *testing.T) {
+	for _, tt := range []struct {
+		holder  string
+		verdict store.Verdict
+		want    int
+	}{
+		{"B", store.VerdictSuperseded, 1},
+		{"", store.VerdictSuperseded, 0},
+		{"", store.VerdictExhausted, 1},
+	} {
 		m := &machine{machineConfig: machineConfig{supervised: true}}
-		m.notifyClosed(&claim{runBase: newRunBase(newJob("a"), 0), origin: originTakeover, holder: holder})
+		m.notifyClosed(&claim{runBase: newRunBase(newJob("a"), 0), origin: originTakeover, holder: tt.holder}, tt.verdict)
 
-		if got := len(m.drainActions()); got != want {
-			t.Errorf("holder %q: got %d notices, want %d", holder, got, want)
+		if got := len(m.drainActions()); got != tt.want {
+			t.Errorf("holder %q, %v: got %d notices, want %d", tt.holder, tt.verdict, got, tt.want)
 		}
 	}
 }

@@ -157,3 +157,31 @@ func TestRetryRunsOnABusyInstance(t *testing.T) {
 		w.wantRetries(1, 1)
 	})
 }
+
+func TestRetriesYieldToATakeover(t *testing.T) {
+	inControlWorld(t, func(t *testing.T, w *world) {
+		const crashAt = retriedSlot + 10*time.Minute
+		long := w.retriedJob(func(ctx context.Context, _ core.Run) error {
+			<-ctx.Done()
+			return ctx.Err()
+		})
+		failing := named(long, "failing")
+		failing.Handler = func(_ context.Context, run core.Run) error {
+			if run.Retry > 0 {
+				time.Sleep(time.Minute)
+			}
+			return errRelayDown
+		}
+
+		holder := w.start(core.Options{}, long)
+		at(afterFailure)
+		w.start(core.Options{MaxRuns: 1}, append(copiesOf(failing, 60), long)...)
+		at(crashAt)
+		crashAll(holder)
+
+		at(crashAt + 95*time.Second) // a lease, and the retry that is running at its end
+		if got := len(w.ran()); got != 2 {
+			t.Errorf("the crashed run has had %d attempts, want 2", got)
+		}
+	})
+}
