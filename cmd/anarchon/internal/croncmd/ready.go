@@ -89,7 +89,9 @@ func (r *readiness) awaitWriteAccess(ctx context.Context, desc store.Description
 // differences in the options, which do not prevent jobs from running.
 func writeDenial(desc store.Description) string {
 	for _, warning := range desc.Warnings {
-		if strings.Contains(warning, emptystore.CannotRunJobs) {
+		// The RabbitMQ plugin of 0.8 and earlier says this without having tested the permission to write.
+		isUntested := strings.Contains(warning, "can read the log but")
+		if strings.Contains(warning, emptystore.CannotRunJobs) && !isUntested {
 			return strings.TrimPrefix(warning, emptystore.CannotStart)
 		}
 	}
