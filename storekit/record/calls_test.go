@@ -29,7 +29,7 @@ func (w *world) roundTrips(do func(b *backend)) string {
 func TestRoundTripsOfCommonCalls(t *testing.T) {
 	for _, kind := range []storeKind{kindSteps, kindConfirmer} {
 		w, q := newWorld(t, kind), newClaim("j", noon+100)
-		w.complete(noon, flushRecords/2+1, 100) // the cell has just been flushed
+		w.complete(noon, 2, 100) // one run is flushed, and one is buffered
 		var token store.Token
 		for _, c := range []struct {
 			name, steps, cells string
@@ -42,7 +42,7 @@ func TestRoundTripsOfCommonCalls(t *testing.T) {
 			}},
 			{"poll", "Read", "Get Now", func(b *backend) { b.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"j"}}) }},
 			{"state of a running job", "Read", "Get Now", func(b *backend) { b.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"j"}}) }},
-			{"finish", "Step commit", "Get Get Now Set", func(b *backend) { mustFinish(t, b, q, token) }},
+			{"finish", "Step commit", "Get Get Get Now Set Set Set", func(b *backend) { mustFinish(t, b, q, token) }},
 			{"claim of a run that just ended", "Step", "Get Now Unchanged", func(b *backend) { b.Claim(t.Context(), newClaim("j", q.Slot)) }},
 			{"grants of two jobs", "Step commit", "Get Get Get Now Set Set Set Set", func(b *backend) { wantGrants(t, b, "a", "b") }},
 			{"lost finish of a job without flushed runs", "Step Step", "Get Now Unchanged", func(b *backend) { b.Finish(t.Context(), store.FinishRequest{Job: "a", Slot: noon}) }},

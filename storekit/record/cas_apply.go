@@ -120,6 +120,10 @@ func (c *casStore) tryApply(ctx context.Context, a jobRequests) error {
 
 	next := l.cell.successor(l.head)
 	next.Ask = a.encodeRequests()
+	if next.Ask.Verb == finishOp.name {
+		c.flushEarly(ctx, a.key, next)
+	}
+
 	data, err := c.encodeWithin(ctx, a, l, next, limit)
 	if err != nil {
 		return err

@@ -20,11 +20,15 @@ import (
 const cellFormat = 1
 
 const (
-	flushRecords   = 16       // number of buffered records that triggers a flush
-	flushBytes     = 16 << 10 // their total size that triggers a flush; error texts can be long, and stores limit record sizes
+	flushRecords   = 16       // number of buffered records that forces a flush
+	flushBytes     = 16 << 10 // their total size that forces a flush; error texts can be long, and stores limit record sizes
 	maxWriteStamps = 16       // timestamps in cellDoc.Writes
 	maxOldestKeys  = 32       // keys in cellDoc.First
 )
+
+// maxStampAge limits the time that cellDoc.Writes spans, in milliseconds, because every sweep reads
+// the stamps. A writer that needs an older stamp reports an unknown outcome.
+const maxStampAge = 30_000
 
 // cellDoc is the envelope that is stored under a job's key in [Cells].
 type cellDoc struct {
@@ -32,7 +36,7 @@ type cellDoc struct {
 	Job    jsontext.Value `json:"job,omitzero"` // the job's record before Ask is applied
 	// the requests of the last write; nil after replay
 	Ask *pendingRequests `json:"ask,omitempty"`
-	// Aside buffers records that belong under other keys, so that they can be flushed in batches. A
+	// Aside buffers records that belong under other keys, until a later write flushes them. A
 	// JSON null marks a record to delete.
 	Aside   recordMap `json:"aside,omitempty"`
 	Outside bool      `json:"outside,omitzero"` // some records have been flushed to their own keys
@@ -49,6 +53,9 @@ func (d *cellDoc) successor(head Cell) *cellDoc {
 	if d.replayed {
 		next.Writes = append(next.Writes, stamp{head.Rev, ms(head.Time)})
 		next.Writes = next.Writes[max(0, len(next.Writes)-maxWriteStamps):]
+		for head.Time-int64(next.Writes[0].At) > maxStampAge { // stops at the stamp of head
+			next.Writes = next.Writes[1:]
+		}
 	}
 	return next
 }
@@ -173,7 +180,7 @@ func (d *cellDoc) oldestKeys(prefix string, n int) (keys []string, known bool) {
 	return keys, len(keys) == n
 }
 
-// needsFlush reports whether the buffered records should be written to their own keys.
+// needsFlush reports whether the buffered records must be flushed before the next write.
 func (d *cellDoc) needsFlush() bool {
 	size := 0
 	for _, data := range d.Aside {

@@ -146,7 +146,7 @@ type plainLimitedCells struct {
 // The replay of a cell can make it larger, so a confirming write gives up optional parts too.
 func TestConfirmingWriteRespectsLimit(t *testing.T) {
 	base := newWorld(t, kindPlain)
-	base.complete(noon, 3, 100)
+	base.complete(noon, 1, 100)
 	next := base.cell().successor(base.cells["job.n.j"])
 	whole := len(marshal(next))
 	next.markFlushed("run.n.j.")
@@ -220,7 +220,7 @@ func TestCellShrinksOnePartAtATime(t *testing.T) {
 	old := base.history("j")[size-5]
 	batch = append(batch, store.FinishRequest{Job: "j", Slot: old.Slot, Token: old.Token, Outcome: store.OutcomeSuccess})
 	limit := 0
-	for _, want := range []string{"buffer trim schedules stamps", "trim schedules stamps", "schedules stamps", "stamps", ""} {
+	for _, want := range []string{"trim schedules stamps", "schedules stamps", "stamps", ""} {
 		w := base.clone()
 		for i, r := range w.limited(limit).FinishBatch(t.Context(), batch) {
 			if r.Err != nil || !r.Answer.Recorded {
