@@ -37,6 +37,19 @@ func (f recordMap) keys(prefix string) (keys []string) {
 	return keys
 }
 
+// groupByJob returns the record and the attempts of each job, by the job's key.
+func (f recordMap) groupByJob() map[string]recordMap {
+	jobs := map[string]recordMap{}
+	for key, data := range f {
+		job := jobOf(key)
+		if jobs[job] == nil {
+			jobs[job] = recordMap{}
+		}
+		jobs[job][key] = data
+	}
+	return jobs
+}
+
 // jobState is a job's decoded record, with the changes that the current step has made.
 type jobState struct {
 	rules.Job

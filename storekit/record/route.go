@@ -12,6 +12,8 @@ import (
 // claims. Each Route method returns one result for each request. It calls evaluate at most once, with
 // the requests that it does not refuse. The context that it passes reaches the Store's methods, which
 // return promptly when it ends. Close may wait for calls.
+//
+// Read must return a range from one snapshot, because sweeps rely on that; see sweep.go.
 type router interface {
 	// OnConnected returns a context with which Step calls connected once it has a connection.
 	OnConnected(ctx context.Context, connected func()) context.Context

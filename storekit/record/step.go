@@ -26,15 +26,15 @@ type step struct {
 }
 
 func newStep(in space, now int64, ranges []Range, read recordMap) *step {
-	s := &step{space: in, now: now, ranges: ranges, read: read, jobs: map[string]recordMap{}, states: map[string]*jobState{}, won: map[store.ClaimID]string{}}
-	for k, data := range read {
-		job := jobOf(k)
-		if s.jobs[job] == nil {
-			s.jobs[job] = recordMap{}
-		}
-		s.jobs[job][k] = data
+	return &step{
+		space:  in,
+		now:    now,
+		ranges: ranges,
+		read:   read,
+		jobs:   read.groupByJob(),
+		states: map[string]*jobState{},
+		won:    map[store.ClaimID]string{},
 	}
-	return s
 }
 
 func notApplied(err error) error {
@@ -112,7 +112,7 @@ func (s *step) barriers() (write []Record) {
 }
 
 // grantedIDs returns the records of the claim ids that the step granted. Claims for other jobs read
-// them to detect a reused id.
+// them to detect a reused id, and sweeps to find the unfinished runs; see sweep.go.
 func (s *step) grantedIDs() (ids []Record) {
 	for _, p := range s.states {
 		for _, a := range p.New {
