@@ -49,6 +49,27 @@ func TestSimulationCases(t *testing.T) {
 	}
 }
 
+// A takeover can wait for a call whose response a short partition has dropped. The observer must not
+// expect that takeover before the call has timed out, although the partition has ended.
+func TestSimulationCountsADroppedResponseAsAFault(t *testing.T) {
+	c := simCase{nodes: 1, job: sameTiming(time.Second, Timing{})}
+	c.setup = func(w *simWorld) {
+		node := w.nodes[0]
+		w.scriptFates("a", "claim", simFate{requestDelay: time.Millisecond, responseDelay: 90 * time.Millisecond})
+		w.at(clock(10, 0.05), func() { node.cutOff(partitionOneWay, 100*time.Millisecond) })
+
+		w.at(clock(10, 1), func() {
+			if _, isHealthy := node.proc.healthySince(); isHealthy {
+				t.Error("the process counts as healthy while it waits for the dropped response")
+			}
+		})
+	}
+
+	if w, _ := c.run(model.NoFault); w.violation != nil {
+		t.Error(w.report())
+	}
+}
+
 func (c *simCase) run(f model.Fault) (w *simWorld, started int) {
 	c.job.name = "job"
 	if c.length == 0 {
