@@ -222,7 +222,7 @@ func TestLongErrorsAreFlushedEarly(t *testing.T) {
 	for n := range int64(flushRecords / 2) {
 		end := store.FinishRequest{Job: "j", Slot: noon + n, Outcome: store.OutcomeFailed, Error: strings.Repeat("😀", store.MaxErrorLength)}
 		end.Token = mustWin(t, w.b, newClaim("j", end.Slot)).Token
-		if _, err := w.b.Finish(t.Context(), end); err != nil || len(w.cells["job.n.j"].Data) > 2*flushBytes {
+		if _, err := w.withoutFlush().Finish(t.Context(), end); err != nil || len(w.cells["job.n.j"].Data) > 2*flushBytes {
 			t.Fatalf("got %v and a cell of %d bytes", err, len(w.cells["job.n.j"].Data))
 		}
 	}

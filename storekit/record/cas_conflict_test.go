@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -91,5 +92,47 @@ func TestCellWriterIsOvertaken(t *testing.T) {
 		if a := mustWin(t, b, q); a.Attempt != 1 {
 			t.Errorf("repeated claim after %d writes by other instances: %+v; want attempt 1", others, a)
 		}
+	}
+}
+
+// A call with a long timeout can outlast the stamp of its write. Its outcome is then unknown, and
+// repeating the claim returns the same grant.
+func TestSlowWriterOutlastsItsStamp(t *testing.T) {
+	for name, test := range map[string]struct {
+		stall       int64 // milliseconds
+		laterWrites int64
+		unknown     bool
+	}{
+		"at the age limit":  {stall: maxStampAge, laterWrites: 2},
+		"overwritten once":  {stall: 2 * maxStampAge, laterWrites: 1},
+		"overwritten twice": {stall: maxStampAge + 1, laterWrites: 2, unknown: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, kindConfirmer)
+			q := newClaim("j", noon)
+			q.Lease = time.Hour
+			want := mustWin(t, w.clone().b, q).Token
+			slow := w.before(trip{method: "Get", key: "job.n.j", n: 1}, func() {
+				w.cellMemory.mu.Lock()
+				w.now += test.stall
+				w.cellMemory.mu.Unlock()
+
+				for n := range test.laterWrites {
+					mustWin(t, w.b, newClaim("j", noon+1+n))
+				}
+			})
+
+			_, err := slow.Claim(t.Context(), q)
+			if test.unknown && !store.IsUnknown(err) {
+				t.Errorf("error = %v, want an unknown outcome", err)
+			}
+			if !test.unknown && err != nil {
+				t.Errorf("error = %v, want none", err)
+			}
+
+			if got := mustWin(t, w.b, q).Token; got != want {
+				t.Errorf("token of the repeated claim = %d, want %d", got, want)
+			}
+		})
 	}
 }

@@ -8,7 +8,8 @@ import (
 )
 
 // maxParallelFlushes limits the records of all jobs that are flushed concurrently, because claims and
-// heartbeats queue behind them in the store.
+// heartbeats queue behind them in the store. The price is a rate of about eight runs per round trip:
+// with thousands of jobs on a distant store, buffers fill and some claims wait for their flush.
 const maxParallelFlushes = 32
 
 // flushEarly tries to empty the buffer of next, the cell that a finish is about to write. A finish is

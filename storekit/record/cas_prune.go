@@ -60,7 +60,7 @@ func (p *pruning) pruneCell(ctx context.Context, c *casStore, j *pruneTarget) er
 // tryDeleteCell evaluates the job after its pending requests, and deletes the cell if it is
 // unchanged. That also deletes the attempts that the cell buffers. A write that is based on the cell
 // normally fails afterwards. On a NATS cluster, a racing write can survive the deletion. That is
-// harmless: it holds the job's whole state, as if it had come first and the cell had been kept.
+// harmless, because the write holds all the state that decides claims.
 //
 // A decision to keep the job needs no confirmation, because it starts no run.
 func (p *pruning) tryDeleteCell(ctx context.Context, c *casStore, j *pruneTarget) (prunable bool, _ error) {

@@ -146,7 +146,7 @@ type plainLimitedCells struct {
 // The replay of a cell can make it larger, so a confirming write gives up optional parts too.
 func TestConfirmingWriteRespectsLimit(t *testing.T) {
 	base := newWorld(t, kindPlain)
-	base.complete(noon, 1, 100)
+	base.completeBuffered(noon, 3, 100)
 	next := base.cell().successor(base.cells["job.n.j"])
 	whole := len(marshal(next))
 	next.markFlushed("run.n.j.")

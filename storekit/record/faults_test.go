@@ -42,7 +42,7 @@ func newFaultCases(w *world) []faultCase {
 	running, idle := newClaim("j", noon), newClaim("idle", noon)
 	token := mustWin(w, w.b, running).Token
 	mustFinish(w, w.b, idle, mustWin(w, w.b, idle).Token)
-	w.complete(noon+1, flushRecords, 100)
+	w.completeBuffered(noon+1, flushRecords, 100)
 	record := store.ControlRecord{Key: "k", Value: "1"}
 	mustPutControl(w.T, w.b, record)
 	record.Version++

@@ -381,7 +381,9 @@ func TestPruneCellWithOnlyRefusedClaim(t *testing.T) {
 func TestPruneBesideStalledWriter(t *testing.T) {
 	for at := 1; ; at++ {
 		f := newPruneFixture(t, "cells")
-		job := f.oldJob("j", flushRecords/2)
+		w := &world{T: t, cellMemory: f.cells, kind: kindConfirmer, b: f.b}
+		w.completeBuffered(noon, flushRecords/2, 100)
+		job := f.oldJob("j", 0)
 		f.age()
 		stalled := &pruneFixture{T: t}
 		stalled.intercept = func(n int, call func() error) error {

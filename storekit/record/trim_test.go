@@ -268,7 +268,7 @@ func TestHistoryOfLastYear(t *testing.T) {
 // A replay that believed that it had the oldest runs would trim buffered runs in their place.
 func TestCellClaimsNoOldestRunsThatItLacks(t *testing.T) {
 	w := newWorld(t, kindConfirmer)
-	w.complete(noon, flushRecords-1, 100)
+	w.completeBuffered(noon, flushRecords-1, 100)
 	if mustWin(t, w.b, newClaim("j", noon+100)); w.storedCell().Ask.Oldest != 0 {
 		t.Errorf("the cell claims to have the %d oldest runs", w.storedCell().Ask.Oldest)
 	}

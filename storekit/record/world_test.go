@@ -123,6 +123,26 @@ func (w *world) complete(first int64, n, historySize int) {
 	}
 }
 
+// withoutFlush returns a backend that can write only the cells of jobs, so that its flushes fail.
+func (w *world) withoutFlush() *backend {
+	return w.backend(func(at trip, call func() error) error {
+		if at.method == "Set" && !strings.HasPrefix(at.key, "job.") {
+			return errInjected
+		}
+		return call()
+	})
+}
+
+// completeBuffered is like complete, but only a full buffer is flushed, as in releases up to 0.8.
+func (w *world) completeBuffered(first int64, n, historySize int) {
+	w.Helper()
+	for i := range int64(n) {
+		q := newClaim("j", first+i)
+		q.HistorySize = historySize
+		mustFinish(w, w.withoutFlush(), q, mustWin(w, w.b, q).Token)
+	}
+}
+
 func (w *world) history(job string) []store.Attempt {
 	w.Helper()
 	a, err := w.b.History(w.Context(), store.HistoryRequest{Job: job, Limit: 1000})

@@ -1,0 +1,142 @@
+package record
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+const shortHistory = 3
+
+// startRunAfterFullHistory returns the finish of a run of job j. The cell buffers a run, the deletion
+// of its claim id, and the deletion of a trimmed run.
+func (w *world) startRunAfterFullHistory() store.FinishRequest {
+	w.complete(noon, 2*shortHistory, shortHistory)
+
+	q := newClaim("j", noon+10)
+	q.HistorySize = shortHistory
+	return store.FinishRequest{Job: "j", Slot: q.Slot, Token: mustWin(w, w.b, q).Token, Outcome: store.OutcomeSuccess}
+}
+
+func TestFinishSurvivesFailedFlush(t *testing.T) {
+	base := newWorld(t, kindConfirmer)
+	finish := faultCase{call: calling((*backend).Finish, base.startRunAfterFullHistory())}
+	want := finish.run(base, false, trip{}, fault{})
+
+	flushTrips := slices.DeleteFunc(want.trips, func(at trip) bool { return base.cell().Aside[at.key] == nil })
+	if len(flushTrips) != 4 {
+		t.Fatalf("round trips of the flush = %v, want a read and three writes", flushTrips)
+	}
+
+	for _, at := range flushTrips {
+		for _, f := range faults {
+			got := finish.run(base, false, at, f)
+			if got.err != nil {
+				t.Fatalf("%v %s: %v", at, f.name, got.err)
+			}
+			if got.observe() != want.observe() {
+				t.Errorf("%v %s: state = %s, want %s", at, f.name, got.observe(), want.observe())
+			}
+			if got.cell().Aside[at.key] == nil {
+				t.Errorf("%v %s: the record left the buffer, want it kept for the next flush", at, f.name)
+			}
+		}
+	}
+}
+
+// A process is killed after each write of a finish in turn, and another one repeats the finish.
+func TestKillDuringFinish(t *testing.T) {
+	base := newWorld(t, kindConfirmer)
+	finish := calling((*backend).Finish, base.startRunAfterFullHistory())
+
+	var mu sync.Mutex
+	var killed []*world
+	want, err := finish(t.Context(), base.backend(func(at trip, call func() error) error {
+		mu.Lock()
+		defer mu.Unlock()
+		err := call()
+		if at.writes() {
+			killed = append(killed, base.clone())
+		}
+		return err
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for i, w := range killed {
+		got, err := finish(t.Context(), w.b)
+		if err != nil {
+			t.Fatalf("after write %d: %v", i+1, err)
+		}
+		if got != want {
+			t.Errorf("after write %d: response = %s, want %s", i+1, got, want)
+		}
+		if w.observe() != base.observe() {
+			t.Errorf("after write %d: state = %s, want %s", i+1, w.observe(), base.observe())
+		}
+	}
+}
+
+// The writes of an abandoned flush arrive after their run was trimmed.
+func TestLateFlushIsTrimmedAgain(t *testing.T) {
+	w := newWorld(t, kindConfirmer)
+	w.startRunAfterFullHistory()
+	abandoned := w.cell().Aside
+	w.complete(noon+20, 2*shortHistory, shortHistory)
+	want := w.clone()
+
+	if err := w.b.store.(*casStore).flush(t.Context(), "job.n.j", abandoned); err != nil {
+		t.Fatal(err)
+	}
+
+	w.complete(noon+30, 1, shortHistory)
+	want.complete(noon+30, 1, shortHistory)
+	if !slices.Equal(w.slots(), want.slots()) {
+		t.Errorf("slots = %d, want %d", w.slots(), want.slots())
+	}
+}
+
+func TestFinishWaitsBrieflyForOtherFlushes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, kindConfirmer)
+		end := w.startRunAfterFullHistory()
+		for range maxParallelFlushes {
+			w.b.store.(*casStore).flushing <- struct{}{}
+		}
+
+		ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
+		defer cancel()
+		start := time.Now()
+		if _, err := w.b.Finish(ctx, end); err != nil {
+			t.Fatal(err)
+		}
+
+		if got := time.Since(start); got != 2*time.Second {
+			t.Errorf("the finish took %v, want 2s", got)
+		}
+	})
+}
+
+// A write that does not fit flushes the buffer before it gives up any other part of the cell.
+func TestSizeLimitForcesFlush(t *testing.T) {
+	w := newWorld(t, kindConfirmer)
+	w.completeBuffered(noon, 5, 100)
+	q := newClaim("j", noon+10)
+	unlimited := w.clone()
+	mustWin(t, unlimited.b, q)
+
+	mustWin(t, w.limited(len(unlimited.cells["job.n.j"].Data)-1), q)
+
+	if got := len(w.storedCell().Aside); got != 0 {
+		t.Errorf("%d records are buffered, want none", got)
+	}
+	if got, want := len(w.storedCell().Writes), len(unlimited.storedCell().Writes); got != want {
+		t.Errorf("the cell has %d stamps, want %d", got, want)
+	}
+}
