@@ -28,7 +28,13 @@ func newServer(t *testing.T, name string) server {
 		file := filepath.Join(t.TempDir(), "jobs.db")
 		return server{url: file, plugin: pluginConfig{Name: name, Config: map[string]any{"path": file}}}
 	}
-	c := containertest.Start(t, rig.Servers[name])
+	return startServer(t, name, rig.Servers[name])
+}
+
+// startServer is like newServer, but takes the configuration of the container.
+func startServer(t *testing.T, name string, spec containers.Spec) server {
+	t.Helper()
+	c := containertest.Start(t, spec)
 	url := rig.URL(name, c.Addr())
 	if name == "mariadb" {
 		name = "mysql"
