@@ -28,15 +28,21 @@ type jobRequests struct {
 	evaluate       func(s *step)
 	prefetched     *snapshot   // read once for the whole batch; nil if the keys must be read
 	checkpoint     *checkpoint // set once a refusal has conflicted with another write
+	flushWindow    flushWindow // zero unless this is the first try of a finish
 }
 
 // compareAndSet evaluates a batch with one compare-and-set per job, for several jobs concurrently.
 func compareAndSet[Q, A any](ctx context.Context, c *casStore, in space, qs []Q, v operation[Q, A]) (results []store.Result[A]) {
+	var window flushWindow
+	if v.name == finishOp.name {
+		window = newFlushWindow(ctx)
+	}
+
 	var do func(own []Q, known *snapshot) []store.Result[A]
 	do = func(own []Q, known *snapshot) []store.Result[A] {
 		answers := make([]store.Result[A], len(own))
 		job := v.job(&own[0])
-		a := jobRequests{space: in, key: in.job(job), job: job, keys: v.keys(in, own), prefetched: known}
+		a := jobRequests{space: in, key: in.job(job), job: job, keys: v.keys(in, own), prefetched: known, flushWindow: window}
 		a.encodeRequests = func() *pendingRequests { return &pendingRequests{Verb: v.name, Requests: marshalRequests(own)} }
 		a.evaluate = func(s *step) { v.evaluateAll(s, own, answers) }
 		for i := 0; v.slot != nil && i < len(own); i++ {
@@ -82,7 +88,9 @@ func (c *casStore) retryConflicts(ctx context.Context, a jobRequests) error {
 	if !errors.Is(err, ErrChanged) {
 		return err
 	}
+
 	a.prefetched = nil
+	a.flushWindow = flushWindow{} // Claims and heartbeats wait for the same lock.
 	turn := c.retryLocks[crc32.ChecksumIEEE([]byte(a.key))%uint32(len(c.retryLocks))]
 	select {
 	case turn <- struct{}{}:
@@ -102,8 +110,8 @@ func (c *casStore) retryConflicts(ctx context.Context, a jobRequests) error {
 
 // tryApply reads the job and evaluates the requests. If they change the job or need a barrier write,
 // it writes them and evaluates them again at the time of the write. A barrier write always
-// differs from the previous cell, because Writes grows or that cell has no requests. The error is
-// ErrChanged on a conflict.
+// differs from the previous cell, because either Writes gains the stamp of that cell or that cell has
+// no requests. The error is ErrChanged on a conflict.
 func (c *casStore) tryApply(ctx context.Context, a jobRequests) error {
 	l, err := c.readAndEvaluate(ctx, a)
 	if err != nil {
@@ -120,9 +128,7 @@ func (c *casStore) tryApply(ctx context.Context, a jobRequests) error {
 
 	next := l.cell.successor(l.head)
 	next.Ask = a.encodeRequests()
-	if next.Ask.Verb == finishOp.name {
-		c.flushEarly(ctx, a.key, next)
-	}
+	c.flushEarly(ctx, a.key, next, a.flushWindow)
 
 	data, err := c.encodeWithin(ctx, a, l, next, limit)
 	if err != nil {

@@ -7,29 +7,57 @@ import (
 	"time"
 )
 
-// maxParallelFlushes limits the records of all jobs that are flushed concurrently, because claims and
-// heartbeats queue behind them in the store. The price is a rate of about eight runs per round trip:
-// with thousands of jobs on a distant store, buffers fill and some claims wait for their flush.
-const maxParallelFlushes = 32
+const (
+	// maxParallelFlushes limits the jobs that flushEarly flushes concurrently, because claims and
+	// heartbeats queue behind their writes in the store.
+	maxParallelFlushes = 32
+
+	// maxFlushWait limits the wait for other flushes in a call with a distant deadline or none.
+	maxFlushWait = 5 * time.Second
+)
+
+// flushWindow is the time that all jobs of one call share for flushEarly. The zero value allows no flush.
+type flushWindow struct {
+	startBy time.Time
+	endBy   time.Time // later than startBy, because an interrupted flush must be repeated in full
+}
+
+// newFlushWindow lets flushes start in the first half of the time that ctx has left. The rest is for
+// the cells: a finish takes half as many writes as the claim before it.
+func newFlushWindow(ctx context.Context) flushWindow {
+	wait := maxFlushWait
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)/2)
+	}
+
+	startBy := time.Now().Add(wait)
+	return flushWindow{startBy: startBy, endBy: startBy.Add(wait / 4)}
+}
 
 // flushEarly tries to empty the buffer of next, the cell that a finish is about to write. A finish is
 // the best time, because only one instance sends it and every sweep reads the cell that it leaves.
 // Otherwise jobs that run together would fill their buffers together, and every instance would flush
 // all of them in the claims of one slot.
 //
-// The flush may use a quarter of the time that ctx has left. If it fails, the records stay in the
-// buffer, which overrides whatever was written. A lasting error is reported when the buffer is full.
-func (c *casStore) flushEarly(ctx context.Context, job string, next *cellDoc) {
-	if len(next.Aside) == 0 || next.needsFlush() { // encodeWithin flushes a full buffer
+// If the flush misses its window or fails, the records stay in the buffer, which overrides whatever was
+// written. A full buffer is left to encodeWithin, which waits for no other flush and reports errors.
+func (c *casStore) flushEarly(ctx context.Context, job string, next *cellDoc, window flushWindow) {
+	wait := time.Until(window.startBy)
+	if wait <= 0 || len(next.Aside) == 0 || next.needsFlush() {
 		return
 	}
 
-	if deadline, ok := ctx.Deadline(); ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/4)
-		defer cancel()
+	select {
+	case c.flushing <- struct{}{}:
+		defer func() { <-c.flushing }()
+	case <-time.After(wait):
+		return
+	case <-ctx.Done():
+		return
 	}
 
+	ctx, cancel := context.WithDeadline(ctx, window.endBy)
+	defer cancel()
 	if err := c.flush(ctx, job, next.Aside); err == nil {
 		next.markFlushed(runPrefix(job))
 	}
@@ -40,13 +68,6 @@ func (c *casStore) flushEarly(ctx context.Context, job string, next *cellDoc) {
 func (c *casStore) flush(ctx context.Context, job string, aside recordMap) error {
 	keys := aside.keys("")
 	return runParallel(len(keys), maxParallelWrites, func(i int) error {
-		select {
-		case c.flushing <- struct{}{}:
-			defer func() { <-c.flushing }()
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-
 		return c.flushRecord(ctx, job, Record{Key: keys[i], Data: aside[keys[i]]})
 	})
 }

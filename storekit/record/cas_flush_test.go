@@ -85,42 +85,66 @@ func TestKillDuringFinish(t *testing.T) {
 
 // The writes of an abandoned flush arrive after their run was trimmed.
 func TestLateFlushIsTrimmedAgain(t *testing.T) {
-	w := newWorld(t, kindConfirmer)
-	w.startRunAfterFullHistory()
-	abandoned := w.cell().Aside
-	w.complete(noon+20, 2*shortHistory, shortHistory)
-	want := w.clone()
+	for name, test := range map[string]struct{ historySize, runsUntilTrimmed int }{
+		"short history": {historySize: shortHistory, runsUntilTrimmed: 1},
+		"long history":  {historySize: 100, runsUntilTrimmed: maxOldestKeys}, // keys are listed when cellDoc.First runs out
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, kindConfirmer)
+			w.complete(noon, 2*shortHistory, test.historySize)
+			abandoned := w.cell().Aside
+			w.complete(noon+20, test.historySize+3, test.historySize)
+			want := w.clone()
 
-	if err := w.b.store.(*casStore).flush(t.Context(), "job.n.j", abandoned); err != nil {
-		t.Fatal(err)
-	}
+			if err := w.b.store.(*casStore).flush(t.Context(), "job.n.j", abandoned); err != nil {
+				t.Fatal(err)
+			}
 
-	w.complete(noon+30, 1, shortHistory)
-	want.complete(noon+30, 1, shortHistory)
-	if !slices.Equal(w.slots(), want.slots()) {
-		t.Errorf("slots = %d, want %d", w.slots(), want.slots())
+			w.complete(noon+200, test.runsUntilTrimmed, test.historySize)
+			want.complete(noon+200, test.runsUntilTrimmed, test.historySize)
+			if !slices.Equal(w.slots(), want.slots()) {
+				t.Errorf("slots = %d, want %d", w.slots(), want.slots())
+			}
+		})
 	}
 }
 
 func TestFinishWaitsBrieflyForOtherFlushes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, kindConfirmer)
-		end := w.startRunAfterFullHistory()
-		for range maxParallelFlushes {
-			w.b.store.(*casStore).flushing <- struct{}{}
-		}
+	for name, test := range map[string]struct {
+		jobs          int
+		timeout, want time.Duration
+	}{
+		"one job":                    {jobs: 1, timeout: 8 * time.Second, want: 4 * time.Second},
+		"more jobs than run at once": {jobs: maxParallelJobs + 1, timeout: 8 * time.Second, want: 4 * time.Second},
+		"no deadline":                {jobs: 1, want: maxFlushWait},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFleet(t, test.jobs, shortHistory)
+				f.instances = f.instances[:1]
+				f.finish(f.claimSlot())
+				finishes := f.claimSlot()[0]
+				f.limitFlushes(0)
 
-		ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
-		defer cancel()
-		start := time.Now()
-		if _, err := w.b.Finish(ctx, end); err != nil {
-			t.Fatal(err)
-		}
+				ctx := t.Context()
+				if test.timeout > 0 {
+					var cancel context.CancelFunc
+					ctx, cancel = context.WithTimeout(ctx, test.timeout)
+					defer cancel()
+				}
 
-		if got := time.Since(start); got != 2*time.Second {
-			t.Errorf("the finish took %v, want 2s", got)
-		}
-	})
+				start := time.Now()
+				for _, r := range f.instances[0].FinishBatch(ctx, finishes) {
+					if r.Err != nil {
+						t.Fatal(r.Err)
+					}
+				}
+				if got := time.Since(start); got != test.want {
+					t.Errorf("the finishes took %v, want %v", got, test.want)
+				}
+			})
+		})
+	}
 }
 
 // A write that does not fit flushes the buffer before it gives up any other part of the cell.

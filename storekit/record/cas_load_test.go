@@ -205,17 +205,45 @@ func TestTrafficOfMinutelyJob(t *testing.T) {
 	})
 }
 
-// The disk is as busy as one that takes a millisecond per write for 500 jobs.
-func TestSlowDiskMissesNoSlot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFleet(t, 25, 3)
-		f.disk.syncTime = 20 * time.Millisecond
-		f.disk.roundTrip = 2 * time.Millisecond
+func TestSlowStoreMissesNoSlot(t *testing.T) {
+	// To save CPU time, one job and one concurrent flush stand for this many, on a disk that is as much slower.
+	const scale = 16
 
-		for slot := range 12 {
-			if got := f.finish(f.claimSlot()); got != len(f.jobs) {
-				t.Errorf("slot %d: %d runs completed, want %d", slot, got, len(f.jobs))
-			}
-		}
-	})
+	for name, test := range map[string]struct {
+		jobs, historySize   int
+		syncTime, roundTrip time.Duration
+		bufferedRuns        int // runs that an older release left in each cell
+		slots               int
+	}{
+		"busy disk":     {jobs: 1000, historySize: 3, syncTime: time.Millisecond, roundTrip: 2 * time.Millisecond, slots: 12},
+		"slow disk":     {jobs: 300, historySize: 8, syncTime: 5 * time.Millisecond, roundTrip: 2 * time.Millisecond, slots: 30},
+		"distant store": {jobs: 200, historySize: 3, roundTrip: 400 * time.Millisecond, slots: 14},
+		"full buffers":  {jobs: 1000, historySize: 100, roundTrip: 50 * time.Millisecond, bufferedRuns: flushRecords / 2, slots: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFleet(t, (test.jobs+scale-1)/scale, test.historySize)
+				f.limitFlushes(0)
+				for range test.bufferedRuns {
+					f.finish(f.claimSlot())
+				}
+
+				f.limitFlushes(maxParallelFlushes / scale)
+				f.disk.syncTime = scale * test.syncTime
+				f.disk.roundTrip = test.roundTrip
+				for slot := range test.slots {
+					if got := f.finish(f.claimSlot()); got != len(f.jobs) {
+						t.Errorf("slot %d: %d runs completed, want %d", slot, got, len(f.jobs))
+					}
+				}
+			})
+		})
+	}
+}
+
+// limitFlushes replaces maxParallelFlushes on every instance.
+func (f *fleet) limitFlushes(limit int) {
+	for _, b := range f.instances {
+		b.store.(*casStore).flushing = make(chan struct{}, limit)
+	}
 }
