@@ -1,2 +1,2 @@
-// Package textutil prepares text for messages and terminals.
+// Package textutil decodes text files, and prepares text for messages and terminals.
 package textutil

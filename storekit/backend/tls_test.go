@@ -93,3 +93,25 @@ func TestTLS(t *testing.T) {
 		t.Errorf("certificate %d is presented; want the renewed one, 2", n)
 	}
 }
+
+func TestTLSFilesWrittenByPowerShell(t *testing.T) {
+	cert := filepath.Join(t.TempDir(), "cert.pem")
+	key := filepath.Join(t.TempDir(), "key.pem")
+	writePair(t, cert, key, 1)
+
+	for _, file := range []string{cert, key} {
+		content, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text := "\ufeff" + strings.ReplaceAll(string(content), "\n", "\r\n")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	options := map[string]any{"caFile": cert, "certFile": cert, "keyFile": key}
+	if _, err := backend.TLS(config(t, options), true); err != nil {
+		t.Errorf("TLS returned %v, want no error", err)
+	}
+}
