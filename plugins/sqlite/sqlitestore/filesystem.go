@@ -21,14 +21,18 @@ const (
 	fitNetwork                 // shared with other hosts, which do not see locks or shared memory
 	fitVolatile                // in RAM, and lost on reboot
 	fitLayer                   // a container's private layer, deleted with the container
+	fitSuspect                 // not known to be a local disk
 )
 
 // validate returns an error if the file system is unsafe for SQLite, and a warning if it can lose
-// the file.
+// the file or may be unsafe.
 func (f filesystem) validate(path string) (warning string, err error) {
 	switch f.fit {
 	case fitNetwork:
 		return "", fmt.Errorf("%w: sqlite: %s is on %s, a network or user-space file system; SQLite's locks and shared memory are unreliable there, so a slot could run twice or the file could be damaged: put the file on a local disk, or use a backend with a server", store.ErrInvalid, path, f.name)
+	case fitSuspect:
+		return fmt.Sprintf("%s is on %s, which may be a network file system: SQLite's locks are unreliable there, "+
+			"so a slot could run twice or the file could be damaged; put the file on a local disk", path, f.name), nil
 	case fitVolatile:
 		return fmt.Sprintf("%s is on %s, which a restart of the machine empties: slots could run again; put the file on a disk", path, f.name), nil
 	case fitLayer:

@@ -2,7 +2,6 @@ package sqlitestore
 
 import (
 	"fmt"
-	"io/fs"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -58,13 +57,6 @@ func byMagic(magic int64) filesystem {
 		return f
 	}
 	return filesystem{fmt.Sprintf("type %#x", magic), fitGood}
-}
-
-func hardLinks(info fs.FileInfo) uint64 {
-	if st, ok := info.Sys().(*syscall.Stat_t); ok {
-		return uint64(st.Nlink)
-	}
-	return 1
 }
 
 // readable returns an error if this user cannot read the file. It does not open the file.

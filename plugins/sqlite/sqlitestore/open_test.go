@@ -140,9 +140,15 @@ func TestDanglingLink(t *testing.T) {
 	b := open(t, links, func(b *Backend) {
 		b.fsType = func(dir string) (filesystem, error) { validated = dir; return filesystem{"ext", fitGood}, nil }
 	})
-	if validated != filepath.Dir(set.path) {
-		t.Errorf("the file system of %s was validated; want that of %s", validated, filepath.Dir(set.path))
+
+	want, err := filepath.EvalSymlinks(filepath.Dir(set.path)) // on macOS, TMPDIR is behind a symlink
+	if err != nil {
+		t.Fatal(err)
 	}
+	if validated != want {
+		t.Errorf("the file system of %s was validated; want that of %s", validated, want)
+	}
+
 	now := time.Now().UnixMilli()
 	mustClaim(t, b, claimOf("j", now), store.VerdictWon)
 	mustClaim(t, open(t, set), claimOf("j", now), store.VerdictRunning)
@@ -165,6 +171,7 @@ func TestFileSystems(t *testing.T) {
 	for want, kind := range map[string]filesystem{
 		"restart of the machine empties": {"tmpfs", fitVolatile},
 		"deleted with the container":     {"overlayfs", fitLayer},
+		"may be a network file system":   {name: "smbfs", fit: fitSuspect},
 	} {
 		d := open(t, testSettings(t), pretend(kind, nil)).description
 		if len(d.Warnings) != 1 || !strings.Contains(d.Warnings[0], want) {
