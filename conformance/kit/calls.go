@@ -31,6 +31,7 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 	span.Returned = time.Now()
 	outcome := cmp.Or[any](err, a)
 	r.trace.recordReturn(verb, tracedCall{span, c.name, request, outcome})
+	r.drift.record(span, outcome)
 
 	switch {
 	case errors.Is(err, errHang):

@@ -49,9 +49,7 @@ func (s *Suite) Start(ctx context.Context) (store.Description, error) {
 	s.Age = cmp.Or(s.Age, DefaultAge)
 	s.CallLimit = cmp.Or(s.CallLimit, DefaultCallLimit)
 	s.pool.subject = s.Subject
-	now := time.Now()
-	s.tag = fmt.Sprintf("%x", uint64(now.UnixNano())^s.Seed)
-	s.base = now.Add(-2 * time.Hour).Truncate(time.Second).UnixMilli()
+	s.tag = fmt.Sprintf("%x", uint64(time.Now().UnixNano())^s.Seed)
 
 	ctx, cancel := context.WithTimeout(ctx, s.CallLimit)
 	defer cancel()
@@ -66,6 +64,7 @@ func (s *Suite) Start(ctx context.Context) (store.Description, error) {
 	}
 	s.description = d
 	s.probe(ctx, procs[0])
+	s.base = firstSlot(s.skew)
 	s.pool.put(procs[0])
 	return d, nil
 }
@@ -81,11 +80,9 @@ func (s *Suite) probe(ctx context.Context, p Process) {
 	s.lacking = map[Needs]string{NeedHistory: "", NeedSkew: "", NeedJobs: "", NeedPauses: ""}
 	if !s.description.History {
 		s.lacking[NeedHistory] = "the plugin declares no history"
-	} else if s.description.Clock == store.ClockStore {
-		if a, err := bounded.History(ctx, store.HistoryRequest{Job: job, Limit: 1}); err == nil && a.Now > 0 {
-			s.skew = time.Until(store.Time(a.Now)).Round(time.Second)
-		}
 	}
+
+	s.skew = s.measureSkew(ctx, bounded, job)
 	if s.skew.Abs() < minSkew {
 		s.lacking[NeedSkew] = fmt.Sprintf("not covered: the store's clock is less than %v from this machine's, so the check cannot detect which clock the plugin uses; to cover this, run the server in a container with a shifted clock, and give the container a \"clock:\" command in conformance.yaml", store.FormatDuration(minSkew))
 		if lacker, ok := s.Subject.(Lacker); ok { // the subject may know that its clock can never differ

@@ -93,12 +93,25 @@ func (p *Plugin) claimIn(ctx context.Context, name string) error {
 		return err
 	}
 	defer process.Close(ctx) // Complaints reports a process that remains
+	return claimCurrentSlot(ctx, process, name)
+}
 
+// claimCurrentSlot stores a run of a new job, and returns an error unless the claim is granted.
+func claimCurrentSlot(ctx context.Context, process store.Store, job string) error {
 	const maxSkew = 30 * 24 * time.Hour // the store's clock may be shifted
-	answer, err := process.Claim(ctx, store.ClaimRequest{
-		Job: name, Slot: time.Now().Unix() * 1000, ID: store.NewClaimID(), Instance: "conformance", Reason: store.ReasonScheduled,
+	req := store.ClaimRequest{
+		Job: job, Slot: time.Now().Unix() * 1000, ID: store.NewClaimID(), Instance: "conformance", Reason: store.ReasonScheduled,
 		Lease: kit.Long, MaxEarly: maxSkew, MaxLate: maxSkew, Overlap: store.OverlapSkip, MaxAttempts: 1, HistorySize: 1,
-	})
+	}
+	answer, err := process.Claim(ctx, req)
+
+	// The store's clock is behind, and a claim-only store may have a lower limit than MaxEarly.
+	if err == nil && answer.Verdict == store.VerdictEarly {
+		req.Slot = store.Time(answer.Now).Truncate(time.Second).UnixMilli()
+		req.ID = store.NewClaimID()
+		answer, err = process.Claim(ctx, req)
+	}
+
 	if err == nil && answer.Verdict != store.VerdictWon {
 		return fmt.Errorf("the first claim of a job has the verdict %v; want %v", answer.Verdict, store.VerdictWon)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -64,8 +65,29 @@ func (p *Plugin) Server() kit.Server { return server{p.named[0]} }
 // SetClock runs the container's "clock" command from the settings file.
 func (p *Plugin) SetClock(ctx context.Context, ahead time.Duration) error {
 	c := p.named[0]
-	_, err := c.Exec(ctx, append(slices.Clone(c.Spec().Clock), fmt.Sprintf("%+d", int(ahead.Seconds())))...)
+	offset := ahead - engineSkew(ctx, c.Exec) // the command's offset is relative to the engine's clock
+	_, err := c.Exec(ctx, append(slices.Clone(c.Spec().Clock), fmt.Sprintf("%+d", int(offset.Seconds())))...)
 	return err
+}
+
+// engineSkew returns how far the container engine's clock is at least ahead of the local clock, in
+// whole seconds. exec runs a command in a container. The result is 0 if the image has no date
+// command; the checks verify the clock that they set.
+func engineSkew(ctx context.Context, exec func(context.Context, ...string) (string, error)) time.Duration {
+	before := time.Now().Unix()
+	out, err := exec(ctx, "env", "-u", "LD_PRELOAD", "date", "+%s") // a preloaded library may shift the time
+	if err != nil {
+		return 0
+	}
+	after := time.Now().Unix()
+
+	engine, err := strconv.ParseInt(strings.TrimSpace(out), 10, 64)
+	if err != nil {
+		return 0
+	}
+
+	nearestLocal := min(max(engine, before), after)
+	return time.Duration(engine-nearestLocal) * time.Second
 }
 
 // StallDisk stalls the server's disk as the container's "disk" key describes.
