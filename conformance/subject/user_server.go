@@ -114,8 +114,14 @@ func (v Variant) cannotClearReason() string {
 	return `the plugin's settings don't declare that the "tamper" program supports the arguments clear and drop; implement them and set "clear: true"`
 }
 
-// clearTimeout limits the whole cleanup of a user-supplied store.
-const clearTimeout = 2 * time.Minute
+// The cleanup as a whole has no time limit, because a run opens more than a hundred namespaces.
+const (
+	// clearStepTimeout limits the removal of one namespace or store.
+	clearStepTimeout = 2 * time.Minute
+	// unresponsiveAfter is how long all steps must fail before the cleanup is abandoned. One
+	// timeout is not enough, because a lock may block only that namespace.
+	unresponsiveAfter = 2 * clearStepTimeout
+)
 
 // clearOpened removes the suite's data from a user-supplied server and returns a message for each
 // failure. It does not clear a namespace that the user specified.
@@ -131,18 +137,55 @@ func (p *Plugin) clearOpened() (complaints []string) {
 		p.logger.Warn("the suite's test data remains in the store: " + p.variant.cannotClearReason())
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), clearTimeout)
-	defer cancel()
+
+	var steps []clearStep
 	for _, config := range opened {
-		what := kit.Clear
-		if p.createdStores[storeKey(p.variant, config)] {
-			what = kit.Drop
-		} else if p.runNamespace == "" && config[namespaceOption] == p.config[namespaceOption] {
+		isUsersNamespace := p.runNamespace == "" && config[namespaceOption] == p.config[namespaceOption]
+		switch {
+		case p.createdStores[storeKey(p.variant, config)]:
+			steps = append(steps, clearStep{config: config, what: kit.Drop})
+		case !isUsersNamespace:
+			steps = append(steps, clearStep{config: config, what: kit.Clear})
+		}
+	}
+
+	p.Prepare(context.Background(), kit.NeedTamper) // the build must not count against the first step
+	return runClearSteps(steps, func(ctx context.Context, step clearStep) error {
+		_, err := p.runTamper(ctx, step.config, step.what)
+		return err
+	})
+}
+
+// clearStep is the removal of one namespace or store.
+type clearStep struct {
+	config map[string]any // the plugin's options
+	what   kit.Tampering  // kit.Clear or kit.Drop
+}
+
+// runClearSteps calls remove for each step, until the store stops responding. It returns a message
+// for each step that failed or was not attempted.
+func runClearSteps(steps []clearStep, remove func(context.Context, clearStep) error) (complaints []string) {
+	lastSuccess := time.Now()
+	attempt := func(step clearStep) error {
+		if time.Since(lastSuccess) >= unresponsiveAfter {
+			return fmt.Errorf("the cleanup was abandoned, because no removal succeeded for %v", unresponsiveAfter)
+		}
+
+		ctx, cancel := context.WithTimeout(context.Background(), clearStepTimeout)
+		defer cancel()
+		err := remove(ctx, step)
+		if err != nil && ctx.Err() != nil {
+			return fmt.Errorf("the removal timed out after %v: %w", clearStepTimeout, err)
+		}
+		return err
+	}
+
+	for _, step := range steps {
+		if err := attempt(step); err != nil {
+			complaints = append(complaints, fmt.Sprintf("the suite's test data in namespace %q remains in the store: %v", step.config[namespaceOption], err))
 			continue
 		}
-		if _, err := p.runTamper(ctx, config, what); err != nil {
-			complaints = append(complaints, fmt.Sprintf("the suite's test data in namespace %q remains in the store: %v", config[namespaceOption], err))
-		}
+		lastSuccess = time.Now()
 	}
 	return complaints
 }

@@ -1,8 +1,14 @@
 package subject
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 func TestServerAddress(t *testing.T) {
@@ -30,5 +36,43 @@ func TestServerAddress(t *testing.T) {
 	}
 	if got, none := serverAddress(map[string]any{"url": "redis://localhost/0"}, "url"); got != "" || !strings.Contains(none, "port") {
 		t.Errorf("without a port: address %q, reason %q", got, none)
+	}
+}
+
+func TestCleanupContinuesWhileStoreResponds(t *testing.T) {
+	const steps = 120
+	for name, tc := range map[string]struct {
+		latency        time.Duration
+		hangEvery      int // every n-th call hangs; 0 means none
+		err            error
+		wantCalls      int
+		wantComplaints int
+	}{
+		"slow store":           {latency: time.Minute, wantCalls: steps},
+		"locked namespaces":    {latency: time.Second, hangEvery: 40, wantCalls: steps, wantComplaints: 3},
+		"immediate errors":     {err: errors.New("permission denied"), wantCalls: steps, wantComplaints: steps},
+		"unresponsive store":   {hangEvery: 1, wantCalls: 2, wantComplaints: steps},
+		"timeouts of a driver": {latency: 30 * time.Second, err: errors.New("i/o timeout"), wantCalls: 8, wantComplaints: steps},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				calls := 0
+				complaints := runClearSteps(make([]clearStep, steps), func(ctx context.Context, _ clearStep) error {
+					calls++
+					if tc.hangEvery > 0 && calls%tc.hangEvery == 0 {
+						<-ctx.Done()
+						return ctx.Err()
+					}
+					return errors.Join(wait.For(ctx, tc.latency), tc.err)
+				})
+
+				if calls != tc.wantCalls {
+					t.Errorf("attempted %d steps, want %d", calls, tc.wantCalls)
+				}
+				if len(complaints) != tc.wantComplaints {
+					t.Errorf("got %d complaints, want %d", len(complaints), tc.wantComplaints)
+				}
+			})
+		})
 	}
 }
