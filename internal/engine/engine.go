@@ -1,5 +1,5 @@
-// Package engine finds the local container engine: Docker, rootless Docker or Podman. It imports
-// only the standard library, so that scripts can use it.
+// Package engine finds the container engine, Docker or Podman, and the host of its published ports.
+// It imports only the standard library, so that scripts can use it.
 package engine
 
 import (
@@ -14,13 +14,16 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 )
 
 // Remedy is the advice to show when no engine is reachable.
-const Remedy = "start Docker (root or rootless) or Podman's socket (systemctl --user start podman.socket), or name an engine with DOCKER_HOST"
+const Remedy = "start Docker (root or rootless) or Podman's socket (systemctl --user start podman.socket, or podman machine start), " +
+	"or name an engine with DOCKER_HOST"
 
 // pingTimeout bounds the check of one engine address.
 const pingTimeout = 10 * time.Second
@@ -36,7 +39,7 @@ func Host(ctx context.Context) (string, error) {
 		return host, nil
 	}
 	var tried []error
-	for _, host := range candidateHosts() {
+	for _, host := range candidateHosts(runtime.GOOS) {
 		err := ping(ctx, host)
 		if err == nil {
 			return host, nil
@@ -51,25 +54,36 @@ func Host(ctx context.Context) (string, error) {
 	return "", fmt.Errorf("no container engine answers: %w", errors.Join(tried...))
 }
 
-// candidateHosts returns the addresses to try, in order.
-func candidateHosts() []string {
+// candidateHosts returns the addresses to try on the given operating system, in order.
+func candidateHosts(goos string) []string {
 	var all []string
 	home, _ := os.UserHomeDir()
 	if host := dockerContextHost(home); host != "" {
 		all = append(all, host)
 	}
+
+	if goos == "windows" {
+		return append(all, "npipe:////./pipe/docker_engine", "npipe:////./pipe/podman-machine-default")
+	}
+
 	run := os.Getenv("XDG_RUNTIME_DIR")
 	if run == "" {
 		run = "/run/user/" + strconv.Itoa(os.Getuid())
 	}
-	for _, socket := range []string{
+	sockets := []string{
 		"/var/run/docker.sock",
 		run + "/docker.sock",
 		home + "/.docker/run/docker.sock",
 		home + "/.docker/desktop/docker.sock",
 		run + "/podman/podman.sock",
 		"/run/podman/podman.sock",
-	} {
+		home + "/.local/share/containers/podman/machine/podman.sock",
+	}
+	if goos == "darwin" { // elsewhere, other users can write to the temporary directory
+		sockets = append(sockets, filepath.Join(os.TempDir(), "podman", "podman-machine-default-api.sock"))
+	}
+
+	for _, socket := range sockets {
 		all = append(all, "unix://"+socket)
 	}
 	return all
@@ -107,8 +121,8 @@ func readJSON(path string, v any) {
 	}
 }
 
-// ping checks that an engine responds on a Unix socket. For a TCP address, it checks only that a
-// connection succeeds. Other schemes are not checked.
+// ping checks that an engine responds on a Unix socket. For a TCP address or a named pipe, it
+// checks only that a connection succeeds. Other schemes are not checked.
 func ping(ctx context.Context, host string) error {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
@@ -142,6 +156,22 @@ func ping(ctx context.Context, host string) error {
 			return err
 		}
 		conn.Close()
+	case "npipe":
+		return pingPipe(filepath.FromSlash(at.Path))
 	}
 	return nil
+}
+
+// pingPipe checks that a server listens on a named pipe of Windows.
+func pingPipe(path string) error {
+	const errPipeBusy = syscall.Errno(231) // ERROR_PIPE_BUSY: the server is accepting another client
+
+	pipe, err := os.OpenFile(path, os.O_RDWR, 0)
+	if errors.Is(err, errPipeBusy) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return pipe.Close()
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -106,12 +107,49 @@ func TestSockets(t *testing.T) {
 		}
 		serve(t, run+"/"+socket, http.StatusOK)
 		found := false
-		for _, place := range candidateHosts() {
+		for _, place := range candidateHosts("linux") {
 			found = found || place == host && ping(t.Context(), place) == nil
 		}
 		if !found {
 			t.Errorf("%s is not a reachable candidate", host)
 		}
+	}
+}
+
+func TestCandidatesDependOnTheSystem(t *testing.T) {
+	home, run := isolateEnv(t)
+	t.Setenv("TMPDIR", run)
+	machineSocket := "unix://" + run + "/podman/podman-machine-default-api.sock"
+
+	for _, tt := range []struct {
+		goos, host string
+		want       bool
+	}{
+		{goos: "windows", host: "npipe:////./pipe/docker_engine", want: true},
+		{goos: "windows", host: "npipe:////./pipe/podman-machine-default", want: true},
+		{goos: "windows", host: "unix:///var/run/docker.sock", want: false},
+		{goos: "darwin", host: "unix://" + home + "/.local/share/containers/podman/machine/podman.sock", want: true},
+		{goos: "darwin", host: machineSocket, want: true},
+		{goos: "linux", host: machineSocket, want: false},
+	} {
+		if got := slices.Contains(candidateHosts(tt.goos), tt.host); got != tt.want {
+			t.Errorf("%s is a candidate on %s: got %t, want %t", tt.host, tt.goos, got, tt.want)
+		}
+	}
+}
+
+// A regular file replaces the pipe, because Windows opens both in the same way.
+func TestPingOpensNamedPipe(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "docker_engine")
+	if err := ping(t.Context(), "npipe://"+path); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("ping of a missing pipe = %v, want os.ErrNotExist", err)
+	}
+
+	if err := os.WriteFile(path, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := ping(t.Context(), "npipe://"+path); err != nil {
+		t.Errorf("ping of an existing pipe = %v, want nil", err)
 	}
 }
 
