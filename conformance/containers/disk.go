@@ -54,17 +54,23 @@ func (c *Container) StallDisk(ctx context.Context) error {
 	return err
 }
 
-// preloadStallLibrary adds the library for Disk.Preload to the files and the environment of req.
+// preloadStallLibrary adds the library for Disk.Preload to req, with a file system for its marker.
 func preloadStallLibrary(ctx context.Context, req *testcontainers.ContainerRequest) error {
 	library, err := readImageFile(ctx, StallImage, stallLibrarySource)
 	if err != nil {
 		return fmt.Errorf("loading the library that stalls the disk: %w", err)
 	}
 	req.Files = append(req.Files, testcontainers.ContainerFile{ContainerFilePath: stallLibraryPath, Reader: bytes.NewReader(library), FileMode: 0o755})
+
 	env := map[string]string{}
 	maps.Copy(env, req.Env)
 	env["LD_PRELOAD"] = strings.TrimSpace(stallLibraryPath + " " + env["LD_PRELOAD"])
 	req.Env = env
+
+	// A restart must remove stallMarker, but the /dev/shm that Podman provides can survive one.
+	tmpfs := map[string]string{"/dev/shm": "mode=1777"}
+	maps.Copy(tmpfs, req.Tmpfs)
+	req.Tmpfs = tmpfs
 	return nil
 }
 

@@ -53,9 +53,13 @@ func (c *Container) Stop(ctx context.Context) error {
 // Again restarts a stopped or killed server with the same data and address, and waits until it is
 // ready.
 func (c *Container) Again(ctx context.Context) error {
-	since := time.Now()
 	if err := c.c.Start(ctx); err != nil {
 		return fmt.Errorf("container of %s failed to restart: %w", c.spec.Image, err)
 	}
-	return c.awaitReady(ctx, since)
+
+	state, err := c.c.State(ctx)
+	if err != nil {
+		return fmt.Errorf("container of %s could not be inspected after its restart: %w", c.spec.Image, err)
+	}
+	return c.awaitReady(ctx, state.FinishedAt)
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"strconv"
 	"time"
 
 	"github.com/moby/moby/client"
@@ -22,16 +21,31 @@ import (
 // machine may give them a tenth of a core.
 const startTimeout = 4 * time.Minute
 
-// awaitReady waits until a connection to the server's port stays open and, if Spec.Ready is set,
-// the server has logged that text since the given time.
-func (c *Container) awaitReady(ctx context.Context, since time.Time) error {
+// dialTimeout limits one connection attempt, because a firewall may drop it without a response.
+const dialTimeout = 5 * time.Second
+
+// awaitReady waits until the server has logged Spec.Ready and a connection to its port stays open.
+//
+// stoppedAt is the end of the server's previous run, or "" at its first start. The time must come
+// from the engine, which timestamps the log, because its clock can differ from this machine's.
+func (c *Container) awaitReady(ctx context.Context, stoppedAt string) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
+
+	route := routeWatch{spec: c.spec, isDone: stoppedAt != ""}
+	checkLog := func() error { return c.checkLog(ctx, stoppedAt) }
 	for {
-		err := c.checkReady(ctx, since)
+		err := checkStaysOpen(ctx, c.addr)
+		if routeErr := route.observe(ctx, err, checkLog); routeErr != nil {
+			return routeErr
+		}
+		if err == nil {
+			err = checkLog()
+		}
 		if err == nil {
 			return nil
 		}
+
 		if state, stateErr := c.c.State(ctx); stateErr == nil && !state.Running {
 			return fmt.Errorf("container of %s ended: exit code %d%s", c.spec.Image, state.ExitCode, logTail(c.c))
 		}
@@ -41,14 +55,13 @@ func (c *Container) awaitReady(ctx context.Context, since time.Time) error {
 	}
 }
 
-func (c *Container) checkReady(ctx context.Context, since time.Time) error {
-	if err := checkStaysOpen(ctx, c.addr); err != nil || c.spec.Ready == "" {
-		return err
+// checkLog verifies that the server has logged Spec.Ready, if that is set, since the given time.
+func (c *Container) checkLog(ctx context.Context, since string) error {
+	if c.spec.Ready == "" {
+		return nil
 	}
-	options := client.ContainerLogsOptions{ShowStdout: true, ShowStderr: true}
-	if !since.IsZero() {
-		options.Since = strconv.FormatFloat(float64(since.UnixMilli())/1000, 'f', 3, 64)
-	}
+
+	options := client.ContainerLogsOptions{ShowStdout: true, ShowStderr: true, Since: since}
 	return withEngine(ctx, func(e *testcontainers.DockerClient) error {
 		logs, err := e.ContainerLogs(ctx, c.c.GetContainerID(), options)
 		if err != nil {
@@ -68,10 +81,10 @@ func (c *Container) checkReady(ctx context.Context, since time.Time) error {
 // server listens.
 func checkStaysOpen(ctx context.Context, addr string) error {
 	const timeout = 100 * time.Millisecond
-	var d net.Dialer
+	d := net.Dialer{Timeout: dialTimeout}
 	conn, err := d.DialContext(ctx, "tcp", addr)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %w", errUnreachable, err)
 	}
 	defer conn.Close()
 	if err := conn.SetReadDeadline(time.Now().Add(timeout)); err != nil {
