@@ -64,6 +64,7 @@ func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Descrip
 	var d store.Description
 	settings := options.Client().
 		SetServerSelectionTimeout(5 * time.Second).
+		SetConnectTimeout(5 * time.Second). // With the default, one lost dial delays a reconnect by 30 s.
 		SetMaxPoolSize(32).
 		ApplyURI(cfg.String("url")).
 		SetRetryWrites(false).                                                          // Set must not be sent twice.
