@@ -55,19 +55,22 @@ func (r *Report) Conclusion(prefix, dir string, again func(id string) string) st
 }
 
 // failures returns the results that fail the run, in the order of the checks. Inconclusive results
-// come last, because a timeout must not hide a violation.
+// come last, because a timeout must not hide a violation. Among those, the sequential checks lead,
+// because they run first and may have left the server stopped.
 func (r *Report) failures() []kit.Result {
-	var final, inconclusive []kit.Result
+	var final, sequential, parallel []kit.Result
 	for _, res := range r.Results {
 		switch {
 		case !res.Outcome.Bad():
-		case res.Inconclusive:
-			inconclusive = append(inconclusive, res)
-		default:
+		case !res.Inconclusive:
 			final = append(final, res)
+		case res.Check.Basic || res.Check.Alone:
+			sequential = append(sequential, res)
+		default:
+			parallel = append(parallel, res)
 		}
 	}
-	return append(final, inconclusive...)
+	return slices.Concat(final, sequential, parallel)
 }
 
 // distinctFailures is like failures, but reports each error of the store once, with the number of
