@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/anarchon-go/anarchon/internal/platform"
 	"github.com/anarchon-go/anarchon/internal/storeurl"
 	"github.com/anarchon-go/anarchon/internal/version"
 )
@@ -18,8 +19,8 @@ func findPluginFile(p Plugin) (string, error) {
 	switch {
 	case target == "":
 		return "", errors.New("URL is empty, and neither Name nor Path is set; set URL to the store's URL, Name to a plugin's name, as \"sqlite\", Path to its file, or InProcess; " + describeEmbedded())
-	case strings.ContainsRune(target, filepath.Separator):
-		path, err := filepath.Abs(target)
+	case platform.HasSeparator(target):
+		path, err := filepath.Abs(platform.Executable(target))
 		if err != nil {
 			return "", err
 		}
@@ -28,7 +29,7 @@ func findPluginFile(p Plugin) (string, error) {
 	var tried []string
 	for _, dir := range searchDirs(p) {
 		for _, file := range []string{BinaryPrefix + target, target} {
-			path, err := filepath.Abs(filepath.Join(dir, file))
+			path, err := filepath.Abs(filepath.Join(dir, platform.Executable(file)))
 			if err != nil {
 				return "", err
 			}
@@ -83,7 +84,7 @@ func checkExecutable(path string) error {
 		return fmt.Errorf("%s: %w; build it first (go build -o FILE %s) if it holds a plugin's source", path, errDirectory, path)
 	case !st.Mode().IsRegular():
 		return fmt.Errorf("%s: is not a regular file", path)
-	case st.Mode().Perm()&0o111 == 0:
+	case !platform.MayExecute(st.Mode()):
 		return fmt.Errorf("%s: is not executable (chmod +x)", path)
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"runtime"
 	"strings"
 	"syscall"
@@ -52,6 +53,10 @@ func execProgram(file string, args []string) error {
 	if runtime.GOOS != "windows" {
 		return syscall.Exec(file, cmd.Args, os.Environ())
 	}
+
+	// Windows cannot replace a process. Ctrl-C reaches both programs, and this one must wait until the
+	// other has cleaned up.
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	err := cmd.Run()
 	if cmd.ProcessState != nil {

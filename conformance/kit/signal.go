@@ -1,6 +1,9 @@
 package kit
 
-import "os"
+import (
+	"errors"
+	"os"
+)
 
 // Signaler is a [Process] that can receive signals.
 type Signaler interface {
@@ -18,6 +21,9 @@ func (r *Run) Signal(c *Client, sig os.Signal) (running func() bool) {
 		r.skip(NeedKill, "not covered: the subject's processes cannot receive signals")
 	}
 	running, err := s.Signal(sig)
+	if errors.Is(err, errors.ErrUnsupported) {
+		r.skip(NeedKill, "not covered: this system cannot send signals")
+	}
 	r.must(err, "sending the signal %q to the plugin of %s", sig, c.name)
 	return running
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/link"
+	"github.com/anarchon-go/anarchon/internal/platform"
 	"github.com/anarchon-go/anarchon/internal/sigstop"
 )
 
@@ -31,6 +32,10 @@ func (p *Plugin) Lacks(need kit.Needs) string {
 	switch need {
 	case kit.NeedLink, kit.NeedPause, kit.NeedCrash, kit.NeedSpace, kit.NeedConnections:
 		return p.lacksServer(need)
+	case kit.NeedFreeze:
+		if platform.Windows {
+			return "not covered: Windows has no signal that suspends a process"
+		}
 	case kit.NeedSkew:
 		if p.lacksServer(kit.NeedCrash) == noServer {
 			return "not applicable: the plugin's options name no server, so the store has no clock other than this machine's"

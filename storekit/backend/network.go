@@ -10,6 +10,7 @@ import (
 	"os"
 	"syscall"
 
+	"github.com/anarchon-go/anarchon/internal/platform"
 	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
@@ -48,7 +49,7 @@ func Hint(err error) string {
 		return "the server's certificate is for another name; use a host name that the certificate lists"
 	case errors.As(err, &certificate):
 		return "the server's certificate is not valid"
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case platform.IsSocketError(err, syscall.ECONNREFUSED):
 		return "nothing listens there; check host and port, and that the server is running"
 	case ConnectionClosed(err):
 		return hintClosed
@@ -88,6 +89,8 @@ func ConnectionClosed(err error) bool {
 	if errors.As(err, &network) && network.Op == "remote error" || errors.As(err, &certificate) {
 		return false
 	}
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
-		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.ECONNABORTED) || errors.Is(err, syscall.EPIPE)
+
+	isEOF := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	isReset := platform.IsSocketError(err, syscall.ECONNRESET) || platform.IsSocketError(err, syscall.ECONNABORTED)
+	return isEOF || isReset || errors.Is(err, syscall.EPIPE)
 }

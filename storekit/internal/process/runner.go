@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/go-plugin/runner"
+
+	"github.com/anarchon-go/anarchon/internal/platform"
 )
 
 // ErrNotUnixSocket means that the address in the plugin's handshake is not a Unix socket.
@@ -35,6 +37,12 @@ func (r processRunner) ID() string                  { return fmt.Sprintf("%p", r
 func (processRunner) Diagnose(context.Context) string { return "" }
 
 func (processRunner) PluginToHost(network, address string) (string, string, error) {
+	// On Windows, go-plugin serves only TCP. The host then requires mutual TLS.
+	isLoopback := network == "tcp" && strings.HasPrefix(address, "127.0.0.1:")
+	if platform.Windows && isLoopback {
+		return network, address, nil
+	}
+
 	if network != "unix" {
 		return "", "", fmt.Errorf("it listens on %q (%s); %w", network, address, ErrNotUnixSocket)
 	}

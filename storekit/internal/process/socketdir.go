@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/platform"
 )
 
 // SocketDir is a directory for one plugin's socket, accessible only to this user. The host holds a
@@ -40,8 +42,8 @@ func MakeSocketDir() (*SocketDir, error) {
 			errs = append(errs, err)
 			continue
 		}
-		// The plugin names its socket "plugin" followed by up to ten digits.
-		if n := len(filepath.Join(dir, "plugin0123456789")); n > maxSocketPath {
+		// The plugin names its socket "plugin" followed by up to ten digits. On Windows it uses a port.
+		if n := len(filepath.Join(dir, "plugin0123456789")); n > maxSocketPath && !platform.Windows {
 			os.Remove(dir)
 			errs = append(errs, fmt.Errorf("%s: the socket path would be %d bytes long; the maximum is %d", base, n, maxSocketPath))
 			continue

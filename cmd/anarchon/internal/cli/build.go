@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/anarchon-go/anarchon/internal/platform"
 	"github.com/anarchon-go/anarchon/internal/version"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -164,7 +165,7 @@ var buildFlags = map[string][]string{
 // build builds the program in folder and caches it. A module version is built with go install, so
 // that the program records its version.
 func build(ctx context.Context, from *source, name, folder string) (string, error) {
-	file := filepath.Join(from.cache, name)
+	file := filepath.Join(from.cache, platform.Executable(name))
 	if from.version == "" {
 		return file, goBuild(ctx, from, file, folder)
 	}
@@ -180,7 +181,7 @@ func build(ctx context.Context, from *source, name, folder string) (string, erro
 	if err := runGo(ctx, name, bin, []string{"GOBIN=" + bin}, args...); err != nil {
 		return "", err
 	}
-	return file, os.Rename(filepath.Join(bin, filepath.Base(folder)), file)
+	return file, os.Rename(filepath.Join(bin, platform.Executable(filepath.Base(folder))), file)
 }
 
 // goBuild builds the program in folder. The go command skips the work if file is up to date.

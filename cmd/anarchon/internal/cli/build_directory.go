@@ -10,12 +10,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/anarchon-go/anarchon/internal/platform"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
 // isPath reports whether the value of -plugin is a path and not a plugin's name.
 func isPath(named string) bool {
-	return named == "." || named == ".." || strings.ContainsRune(named, filepath.Separator)
+	return named == "." || named == ".." || platform.HasSeparator(named)
 }
 
 // pluginAtPath returns the executable for a path, which it builds first if the path is a directory.
@@ -26,6 +27,7 @@ func pluginAtPath(ctx context.Context, path string) (string, error) {
 		}
 		return buildDirectory(ctx, path)
 	}
+	path = platform.Executable(path)
 	if why := WhyNotExecutable(path); why != "" {
 		return "", Usagef("plugin %s: %s", path, why)
 	}
@@ -49,7 +51,7 @@ func buildDirectory(ctx context.Context, dir string) (string, error) {
 	if err := os.MkdirAll(into, 0o700); err != nil {
 		return "", err
 	}
-	file := filepath.Join(into, storekit.BinaryPrefix+filepath.Base(abs))
+	file := filepath.Join(into, platform.Executable(storekit.BinaryPrefix+filepath.Base(abs)))
 	fmt.Fprintf(os.Stderr, "building %s …\n", dir)
 	cmd := exec.CommandContext(ctx, "go", "build", "-o", file, ".")
 	cmd.Dir = abs

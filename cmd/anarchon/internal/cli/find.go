@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/mod/modfile"
 
+	"github.com/anarchon-go/anarchon/internal/platform"
 	"github.com/anarchon-go/anarchon/internal/textutil"
 	"github.com/anarchon-go/anarchon/internal/version"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -25,7 +26,7 @@ func PluginFile(named string, known ...string) (string, error) {
 	for _, d := range searchDirs() {
 		files, _ := filepath.Glob(filepath.Join(d, storekit.BinaryPrefix+"*"))
 		for _, f := range files {
-			known = append(known, strings.TrimPrefix(filepath.Base(f), storekit.BinaryPrefix))
+			known = append(known, strings.TrimPrefix(platform.ProgramName(f), storekit.BinaryPrefix))
 		}
 	}
 	if near := textutil.NearestWord(named, known); near != "" && near != named {
@@ -58,7 +59,7 @@ func searchDirs() []string {
 func findExecutable(names ...string) (file string, tried []string) {
 	for _, d := range searchDirs() {
 		for i, name := range names {
-			file, err := filepath.Abs(filepath.Join(d, name))
+			file, err := filepath.Abs(filepath.Join(d, platform.Executable(name)))
 			if err != nil {
 				tried = append(tried, "\t"+err.Error())
 				continue
@@ -85,7 +86,7 @@ func WhyNotExecutable(file string) string {
 		return err.Error()
 	case !info.Mode().IsRegular():
 		return "it is not a file"
-	case info.Mode().Perm()&0o111 == 0:
+	case !platform.MayExecute(info.Mode()):
 		return "it is not executable (chmod +x)"
 	}
 	return ""

@@ -19,6 +19,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/platform"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -122,7 +123,7 @@ func (d *demo) run(ctx context.Context) error {
 	defer s.Close()
 
 	stage := &supervisor{
-		view: view{out: os.Stdout, live: !d.plain && output.IsTerminal(os.Stdout) && os.Getenv("TERM") != "dumb"},
+		view: view{out: os.Stdout, live: !d.plain && canRedraw()},
 		args: []string{
 			"demo", "instance", "--json", "--lifeline", "--plugin", path, "--config", "path=" + db,
 			"--lease", demoLease.String(), "--heartbeat", demoHeartbeat.String(), "--grace", demoGrace.String(),
@@ -165,4 +166,12 @@ func closeAbandonedRuns(ctx context.Context, s store.Store, jobs []string) error
 		}
 	}
 	return nil
+}
+
+// canRedraw reports whether standard output is a terminal that interprets escape sequences. Windows
+// Terminal, which sets WT_SESSION, does so, but the classic console of Windows prints them.
+func canRedraw() bool {
+	isClassicConsole := platform.Windows && os.Getenv("WT_SESSION") == ""
+	isDumb := os.Getenv("TERM") == "dumb"
+	return output.IsTerminal(os.Stdout) && !isClassicConsole && !isDumb
 }

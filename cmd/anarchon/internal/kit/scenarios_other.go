@@ -9,7 +9,12 @@ import (
 )
 
 func scenariosCommand() *cobra.Command {
-	return &cobra.Command{Use: "scenarios", Hidden: true, RunE: func(*cobra.Command, []string) error {
-		return errors.New("the scenarios command needs Unix signals and is not supported on this system")
-	}}
+	return &cobra.Command{
+		Use:                "scenarios",
+		Hidden:             true,
+		DisableFlagParsing: true, // otherwise "unknown flag" would replace the explanation
+		RunE: func(*cobra.Command, []string) error {
+			return errors.New("the scenarios command needs Unix signals and is not supported on this system")
+		},
+	}
 }

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix || windows
 
 package storekit
 
@@ -23,7 +23,7 @@ func watchLifeline(s *server.Server, logger *slog.Logger) bool {
 		logger.Warn("the host passed no lifeline pipe: this plugin will not notice if the host dies", "variable", process.EnvLifeline)
 		return false
 	}
-	syscall.CloseOnExec(fd) // the plugin's children must not inherit it
+	syscall.CloseOnExec(process.Descriptor(fd)) // the plugin's children must not inherit it
 	pipe := os.NewFile(uintptr(fd), "lifeline")
 	if _, err := pipe.Stat(); err != nil {
 		logger.Warn("the lifeline is not an open file descriptor", "variable", process.EnvLifeline, "error", err)

@@ -1,7 +1,0 @@
-//go:build !unix
-
-package hostprog
-
-import "syscall"
-
-var ownGroup *syscall.SysProcAttr
