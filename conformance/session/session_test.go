@@ -3,6 +3,7 @@ package session_test
 import (
 	"context"
 	"errors"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -155,6 +156,17 @@ func TestOpenFailuresThatAreNotRetried(t *testing.T) {
 		c, _ := checks.Get("claim/follows")
 		if res := s.Run(t.Context(), c); res.Outcome != kit.Error || res.Inconclusive != tc.inconclusive {
 			t.Errorf("%v: outcome %v, inconclusive %v; want an error, inconclusive %v", tc.err, res.Outcome, res.Inconclusive, tc.inconclusive)
+		}
+	}
+}
+
+func TestAtOnceIsLimitedOnLargeMachines(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+
+	for cpus, want := range map[int]int{2: 4, 12: 8, 64: 8} {
+		runtime.GOMAXPROCS(cpus)
+		if got := session.AtOnce(); got != want {
+			t.Errorf("AtOnce() with %d CPUs = %d, want %d", cpus, got, want)
 		}
 	}
 }
