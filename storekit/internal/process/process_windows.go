@@ -28,5 +28,6 @@ func detach(cmd *exec.Cmd, lifeline *os.File) Descriptor {
 	return handle
 }
 
-// killGroup kills only the plugin, because Windows cannot kill a process group.
+// killGroup kills only the plugin, because Windows cannot kill a process group. The status is
+// then "exit status 1", so a kill cannot be distinguished from a crash.
 func killGroup(leader *os.Process) { leader.Kill() }
