@@ -68,7 +68,7 @@ func preloadStallLibrary(ctx context.Context, req *testcontainers.ContainerReque
 	req.Env = env
 
 	// A restart must remove stallMarker, but the /dev/shm that Podman provides can survive one.
-	tmpfs := map[string]string{"/dev/shm": "mode=1777"}
+	tmpfs := map[string]string{"/dev/shm": "mode=1777,size=64m"}
 	maps.Copy(tmpfs, req.Tmpfs)
 	req.Tmpfs = tmpfs
 	return nil
