@@ -20,7 +20,7 @@ var simSearchSeeds = flag.Int("sim.search", 0, "number of seeds that TestSimulat
 
 // knownFailureRate is the measured share of fresh seeds that violate one of the tolerableRules, at the
 // default -sim.hours. docs/internals/core-proof.md gives the same figure.
-const knownFailureRate = 4.0 / 680
+const knownFailureRate = 8.0 / 2000
 
 // ruleNoPanic stands for a panic of the machine or of the simulation in the results of a search.
 const ruleNoPanic = "nothing panics"
