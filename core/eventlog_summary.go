@@ -62,7 +62,8 @@ func (s *summarizer) record(now time.Time, e Event) slog.Level {
 		s.bursts = append(s.bursts, &warningBurst{reason: skip.Reason, inFull: map[string]bool{}, first: skip.Slot, last: skip.Last, start: now})
 	}
 	b := s.bursts[i]
-	b.first, b.last = min(b.first, skip.Slot), max(b.last, skip.Last)
+	b.first = min(b.first, skip.Slot)
+	b.last = max(b.last, skip.Last)
 	b.end = b.start.Add(min(now.Sub(b.start)+burstGap, maxBurstLength))
 	if _, seen := b.inFull[skip.Job]; !seen {
 		b.inFull[skip.Job] = len(b.inFull) < maxJobsInFull

@@ -23,7 +23,8 @@ func chainMiddleware(middleware []func(Handler) Handler) (Handler, error) {
 		if wrap == nil {
 			return nil, fmt.Errorf("Options.Middleware[%d] is nil; remove it from the list", i)
 		}
-		if chain = wrap(chain); chain == nil {
+		chain = wrap(chain)
+		if chain == nil {
 			return nil, fmt.Errorf("Options.Middleware[%d] returned a nil handler; to do nothing, it must return its argument", i)
 		}
 	}

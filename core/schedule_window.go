@@ -25,7 +25,7 @@ func withWindow(s Schedule, w control.Window) Schedule {
 	if w == (control.Window{}) {
 		return s
 	}
-	return windowed{s, w}
+	return windowed{Schedule: s, window: w}
 }
 
 // splitWindow is the inverse of withWindow.

@@ -118,11 +118,14 @@ func addSingleSlotJob(s *core.Scheduler, job core.Job, only singleSlot) error {
 		}
 		job.Schedule = only
 	}
-	job.Start, job.End = time.Time{}, time.Time{}
+	job.Start = time.Time{}
+	job.End = time.Time{}
 	job.OnUnconfirmed = core.ContinueHandler // no other instance can take the run over
-	job.Timing.Jitter, job.Timing.CatchUp = core.Disabled, core.Disabled
+	job.Timing.Jitter = core.Disabled
+	job.Timing.CatchUp = core.Disabled
 	job.Timing.MaxLate = time.Hour // tolerate a slow machine
-	job.Timing.Lease, job.Timing.Heartbeat = time.Second, 200*time.Millisecond
+	job.Timing.Lease = time.Second
+	job.Timing.Heartbeat = 200 * time.Millisecond
 	return s.Add(job)
 }
 

@@ -36,7 +36,8 @@ func (e *ParseError) Unwrap() error { return e.err }
 
 func (e *ParseError) excerpt() string {
 	const around = 40
-	from, to := max(e.Column-1-around, 0), min(e.Column-1+around, len(e.Expr))
+	from := max(e.Column-1-around, 0)
+	to := min(e.Column-1+around, len(e.Expr))
 	if len(e.Expr) <= 2*around {
 		from, to = 0, len(e.Expr)
 	}

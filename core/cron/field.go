@@ -193,7 +193,8 @@ func parseNumber(text string) (int, bool) {
 		if c < '0' || c > '9' {
 			return 0, false
 		}
-		if n = n*10 + int(c-'0'); n > 9999 {
+		n = n*10 + int(c-'0')
+		if n > 9999 {
 			n = 99999
 		}
 	}

@@ -77,7 +77,7 @@ func (s *Schedule) minDayDistance() int {
 	gap, prev := daysPerEra, -daysPerEra
 	everyYear := true
 	start := monthStart(2001, 1)
-	for year := 2001; gap > 1 && (year <= 2001+28 || !everyYear && year <= 2001+yearsPerEra+40); year++ {
+	for year := 2001; gap > 1 && (year <= 2001+28 || (!everyYear && year <= 2001+yearsPerEra+40)); year++ {
 		leap := daysInMonth(year, 2) - 28
 		w := weekdayOf(start)
 		k := &kinds[leap][w]
@@ -102,7 +102,9 @@ func (s *Schedule) minDayDistance() int {
 // last matching day (0-based, negative if no day matches) and the smallest distance between two
 // matching days.
 func (s *Schedule) daysInYear(leap, w int) (first, last, gap int) {
-	first, last, gap = -1, -1, daysPerEra
+	first = -1
+	last = -1
+	gap = daysPerEra
 	start := 0
 	for month := 1; month <= 12 && gap > 1; month++ {
 		length := daysInMonth(2000+1-leap, month)

@@ -49,7 +49,7 @@ type token struct{ from, to int }
 func (p *parser) checkCommand(tokens []token) error {
 	for _, t := range tokens[min(fieldCount-1, len(tokens)):] {
 		word := p.expr[t.from:t.to]
-		if _, place, _ := strings.Cut(word, "/"); word == "UTC" || isLetter(word[0]) && place != "" && isLetter(place[0]) { // matches Europe/Athens but not MON-FRI/2
+		if _, place, _ := strings.Cut(word, "/"); word == "UTC" || (isLetter(word[0]) && place != "" && isLetter(place[0])) { // matches Europe/Athens but not MON-FRI/2
 			return p.fail(t.from, fmt.Sprintf("the time zone, %s, is not part of an expression", truncate(word)), "give it as the location argument")
 		}
 		if isCommand(word) {

@@ -131,7 +131,8 @@ func (s *Schedule) nextCivil(from, limit int64) (int64, bool) {
 		} else {
 			year, month = year+1, bits.TrailingZeros16(s.months)
 		}
-		if first = monthStart(year, month); first > lastDay {
+		first = monthStart(year, month)
+		if first > lastDay {
 			return 0, false
 		}
 	}
@@ -178,7 +179,9 @@ func (s *Schedule) daysOf(year, month, first int) uint32 {
 
 // timeFrom returns the first matching second of the day at or after second.
 func (s *Schedule) timeFrom(second int) (int, bool) {
-	h, m, sec := second/3600, second/60%60, second%60
+	h := second / 3600
+	m := second / 60 % 60
+	sec := second % 60
 	if s.hours>>h&1 != 0 {
 		if s.minutes>>m&1 != 0 {
 			if rest := s.seconds >> sec; rest != 0 {
@@ -197,7 +200,9 @@ func (s *Schedule) timeFrom(second int) (int, bool) {
 
 // timeUpTo returns the last matching second of the day at or before second.
 func (s *Schedule) timeUpTo(second int) (int, bool) {
-	h, m, sec := second/3600, second/60%60, second%60
+	h := second / 3600
+	m := second / 60 % 60
+	sec := second % 60
 	if s.hours>>h&1 != 0 {
 		if s.minutes>>m&1 != 0 {
 			if rest := s.seconds & (1<<(sec+1) - 1); rest != 0 {

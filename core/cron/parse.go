@@ -48,7 +48,7 @@ func (p *parser) parse() (fieldItems, error) {
 		return fields, p.fail(maxLength, fmt.Sprintf("the expression has %d characters", len(p.expr)), fmt.Sprintf("the limit is %d", maxLength))
 	}
 	for i := range len(p.expr) {
-		if c := p.expr[i]; c > '~' || c < ' ' && !isSpace(c) {
+		if c := p.expr[i]; c > '~' || (c < ' ' && !isSpace(c)) {
 			return fields, p.invalidCharError(i)
 		}
 	}
@@ -74,7 +74,7 @@ func (p *parser) parse() (fieldItems, error) {
 func (p *parser) parseZonePrefix(at int) (int, error) {
 	end := p.skipWord(at)
 	key, name, ok := strings.Cut(p.expr[at:end], "=")
-	if !ok || !strings.EqualFold(key, "TZ") && !strings.EqualFold(key, "CRON_TZ") {
+	if !ok || (!strings.EqualFold(key, "TZ") && !strings.EqualFold(key, "CRON_TZ")) {
 		return at, nil
 	}
 	const hint = "use a name from the tz database, such as Europe/Athens or UTC"
@@ -114,7 +114,7 @@ func (p *parser) parseFields(at int) (fields fieldItems, err error) {
 	for i := at; i < len(p.expr) && n < len(tokens); {
 		from := i
 		i = p.skipWord(i)
-		tokens[n] = token{from, i}
+		tokens[n] = token{from: from, to: i}
 		n++
 		i = p.skipSpace(i)
 	}
@@ -191,4 +191,4 @@ func (p *parser) skipWord(at int) int {
 	return at
 }
 
-func isSpace(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }
+func isSpace(c byte) bool { return c == ' ' || (c >= '\t' && c <= '\r') }

@@ -53,7 +53,8 @@ func Parse(expr string, loc *time.Location) (*Schedule, error) {
 				"choose another hour, or write the hours and minutes without * and /, so that a skipped time runs after the gap")
 		}
 	}
-	s.minGap, s.warning = s.nominalGap(), p.warning
+	s.minGap = s.nominalGap()
+	s.warning = p.warning
 	s.calendar = s.calendar.intern()
 	return s, nil
 }
@@ -155,7 +156,8 @@ func setOf(field int, items []item) uint64 {
 		}
 		for n, step := it.size(f), max(int(it.step), 1); n > 0; n -= step {
 			set |= 1 << lo
-			if lo += step; lo > f.max {
+			lo += step
+			if lo > f.max {
 				lo -= f.count()
 			}
 		}

@@ -24,7 +24,8 @@ func (s *Schedule) Warnings() []string {
 // ambiguityWarning returns the warning for the five or six fields of a valid expression, or "".
 func (p *parser) ambiguityWarning(tokens []token) string {
 	text := func(t token) string { return p.expr[t.from:t.to] }
-	dom, dow := text(tokens[len(tokens)-3]), text(tokens[len(tokens)-1])
+	dom := text(tokens[len(tokens)-3])
+	dow := text(tokens[len(tokens)-1])
 	if dom == "*" || dow == "*" || dow == "?" {
 		return ""
 	}

@@ -144,7 +144,9 @@ func (z *zone) at(unix int64) segment {
 	if unix >= z.horizon {
 		shift := (unix - repeatFrom) / cycleSeconds * cycleSeconds
 		g := z.at(unix - shift)
-		g.start, g.end, g.from = g.start+shift, g.end+shift, g.from+shift
+		g.start = g.start + shift
+		g.end = g.end + shift
+		g.from = g.from + shift
 		return g
 	}
 	i := len(z.segments) - 1

@@ -92,7 +92,9 @@ var referenceClaimOnlyHooks = claimOnlyHooks{
 		return r.Token == req.Token
 	},
 	record: func(r *claimOnlyRun, o store.Outcome, now int64, text string) {
-		r.Status, r.EndedAt, r.Error = o.Status(), now, text
+		r.Status = o.Status()
+		r.EndedAt = now
+		r.Error = text
 	},
 	cutError: store.CutError,
 	endedAs:  func(r *claimOnlyRun, o store.Outcome) bool { return r.Status == o.Status() },
@@ -111,7 +113,8 @@ func (t *claimOnlyJob) holds(store.ClaimID) bool { return false }
 
 func (t *claimOnlyJob) clone() jobData {
 	c := *t
-	c.runs, c.bySlot = nil, map[int64]*claimOnlyRun{}
+	c.runs = nil
+	c.bySlot = map[int64]*claimOnlyRun{}
 	for _, r := range t.runs {
 		r := *r
 		c.runs, c.bySlot[r.Slot] = append(c.runs, &r), &r
@@ -127,7 +130,8 @@ func (t *claimOnlyJob) Claim(now int64, req store.ClaimRequest) (store.ClaimAnsw
 	a := t.evaluateClaim(r, now, &req)
 	a.Fingerprint, a.Now = t.fingerprint, t.reportedTime(now)
 	if t.granted {
-		t.fingerprint, t.historySize = req.Fingerprint, req.HistorySize
+		t.fingerprint = req.Fingerprint
+		t.historySize = req.HistorySize
 	}
 	return a, nil
 }
@@ -146,7 +150,8 @@ func (t *claimOnlyJob) evaluateClaim(r *claimOnlyRun, now int64, req *store.Clai
 			return a
 		}
 	}
-	t.granted, t.lastToken = true, max(t.lastToken+1, store.Token(now))
+	t.granted = true
+	t.lastToken = max(t.lastToken+1, store.Token(now))
 	r = &claimOnlyRun{id: req.ID, at: now, Attempt: store.Attempt{
 		Slot: req.Slot, Attempt: 1, Token: t.lastToken, Instance: req.Instance, Reason: req.Reason,
 		Status: store.StatusRunning, StartedAt: t.reportedTime(now), ByHand: req.ByHand,
@@ -207,8 +212,9 @@ func (t *claimOnlyJob) State(now int64) store.JobState {
 
 // forget drops the runs that are outside the memory window.
 func (t *claimOnlyJob) forget(now int64) {
-	window, maxRuns := rules.MS(t.memory.Window), t.hooks.runs(t.memory.Runs, t.historySize)
-	for len(t.runs) > 0 && (window > 0 && now-t.runs[0].at >= window || maxRuns > 0 && len(t.runs) > maxRuns) {
+	window := rules.MS(t.memory.Window)
+	maxRuns := t.hooks.runs(t.memory.Runs, t.historySize)
+	for len(t.runs) > 0 && ((window > 0 && now-t.runs[0].at >= window) || (maxRuns > 0 && len(t.runs) > maxRuns)) {
 		delete(t.bySlot, t.runs[0].Slot)
 		t.runs = t.runs[1:]
 	}

@@ -34,7 +34,7 @@ type observableAttempt struct {
 }
 
 func observe(a *rules.Attempt) observableAttempt {
-	return observableAttempt{a.Entry, a.Schedule, a.Overlap, a.Lease, a.End(), a.Max}
+	return observableAttempt{entry: a.Entry, schedule: a.Schedule, overlap: a.Overlap, lease: a.Lease, end: a.End(), max: a.Max}
 }
 
 // Key returns a string that is the same for equal jobs and differs for others.

@@ -29,7 +29,7 @@ func (s *Store) GetControl(ctx context.Context, req store.GetControlRequest) (a 
 			return nil
 		}
 		for _, key := range slices.Compact(slices.Sorted(slices.Values(req.Keys))) {
-			if r, ok := s.control[controlKey{s.namespace, key}]; ok {
+			if r, ok := s.control[controlKey{namespace: s.namespace, key: key}]; ok {
 				a.Records = append(a.Records, r)
 			}
 		}
@@ -60,8 +60,9 @@ func (s *Store) PutControl(ctx context.Context, req store.PutControlRequest) (a 
 		}
 		a.Written = make([]bool, len(req.Records))
 		for i, r := range req.Records {
-			key := controlKey{s.namespace, r.Key}
-			if a.Written[i] = s.control[key].Version == r.Version; a.Written[i] {
+			key := controlKey{namespace: s.namespace, key: r.Key}
+			a.Written[i] = s.control[key].Version == r.Version
+			if a.Written[i] {
 				r.Version++
 				s.control[key] = r
 			}

@@ -32,7 +32,8 @@ var claimFaults = map[Fault]faultSpec{
 		doc: "a retry of the winning claim gets a new token",
 		job: afterDuplicate(func(j *Job, r *rules.Attempt, now int64, _ *store.ClaimRequest, a *store.ClaimAnswer) {
 			r.Token = max(j.job.LastToken+1, store.Token(now))
-			j.job.LastToken, a.Token = r.Token, r.Token
+			j.job.LastToken = r.Token
+			a.Token = r.Token
 		}),
 	},
 	FaultRepeatRenews: {
@@ -239,7 +240,7 @@ var claimFaults = map[Fault]faultSpec{
 		doc: "a run whose lease expired or was released blocks other runs until it ends",
 		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			for _, r := range j.job.Runs {
-				if r.Slot == req.Slot || r.Live(now) || req.Overlap != store.OverlapSkip && r.Overlap != store.OverlapSkip {
+				if r.Slot == req.Slot || r.Live(now) || (req.Overlap != store.OverlapSkip && r.Overlap != store.OverlapSkip) {
 					continue
 				}
 				try := j.Clone()
@@ -328,7 +329,8 @@ func discardChangesOn(v store.Verdict) func(*jobHooks) {
 
 // completeAnswer sets the fields that every claim response has.
 func (j *Job) completeAnswer(now int64, a store.ClaimAnswer) store.ClaimAnswer {
-	a.Fingerprint, a.Now = j.job.Fingerprint, now
+	a.Fingerprint = j.job.Fingerprint
+	a.Now = now
 	return a
 }
 

@@ -28,7 +28,8 @@ var controlFaults = map[Fault]faultSpec{
 					j.drop(j.past[len(j.past)-1].Slot)
 					j.job.Ended--
 				}
-				j.job.Newest, j.job.Gaps = latest, nil
+				j.job.Newest = latest
+				j.job.Gaps = nil
 			}
 		}),
 	},

@@ -24,7 +24,7 @@ var finishFaults = map[Fault]faultSpec{
 		doc: "a late finish overwrites the outcome of a run that was closed as interrupted",
 		job: replaceFinish(func(j *Job, now int64, req store.FinishRequest, a *rules.Attempt, open bool) bool {
 			closed := a != nil && a.Status == store.StatusInterrupted && !a.HandedOver
-			return closed && j.overwriteOutcome(a, req.Outcome) || j.finish(now, req).Recorded
+			return (closed && j.overwriteOutcome(a, req.Outcome)) || j.finish(now, req).Recorded
 		}),
 	},
 	FaultFinishTwice: {
@@ -32,7 +32,7 @@ var finishFaults = map[Fault]faultSpec{
 		doc: "a second finish with another outcome replaces the first",
 		job: replaceFinish(func(j *Job, now int64, req store.FinishRequest, a *rules.Attempt, open bool) bool {
 			finished := a != nil && !open && a.Status != store.StatusInterrupted
-			return finished && j.overwriteOutcome(a, req.Outcome) || j.finish(now, req).Recorded
+			return (finished && j.overwriteOutcome(a, req.Outcome)) || j.finish(now, req).Recorded
 		}),
 		claimOnlyJob: func(hooks *claimOnlyHooks) {
 			hooks.endedAs = func(r *claimOnlyRun, o store.Outcome) bool { r.Status = o.Status(); return true }

@@ -55,7 +55,7 @@ type storeHooks struct {
 
 var referenceStoreHooks = storeHooks{
 	refuse:       func(err error) error { return err },
-	key:          func(namespace, job string) jobKey { return jobKey{namespace, job} },
+	key:          func(namespace, job string) jobKey { return jobKey{namespace: namespace, job: job} },
 	slot:         func(slot int64) int64 { return slot },
 	checkID:      checkIDAcrossJobs,
 	claim:        (*Store).claim,
@@ -129,7 +129,8 @@ func replaceFinish(op func(j *Job, now int64, req store.FinishRequest, a *rules.
 // attempts.
 func (j *Job) reopen(a *rules.Attempt, status store.Status) *rules.Attempt {
 	c := *a
-	c.Unfinished, c.Status = true, status
+	c.Unfinished = true
+	c.Status = status
 	j.past = without(j.past, a)
 	j.job.Runs = append(j.job.Runs, &c)
 	j.sortRuns()
@@ -139,7 +140,8 @@ func (j *Job) reopen(a *rules.Attempt, status store.Status) *rules.Attempt {
 
 // endAs moves an unfinished run to the history with the given status.
 func (j *Job) endAs(a *rules.Attempt, status store.Status) {
-	a.Unfinished, a.Status = false, status
+	a.Unfinished = false
+	a.Status = status
 	j.job.Runs = without(j.job.Runs, a)
 	j.addPast(a)
 	j.job.Ended++

@@ -113,7 +113,9 @@ var leaseFaults = map[Fault]faultSpec{
 		doc: "a heartbeat that arrives after the hand-over takes the run back",
 		job: replaceHeartbeat(func(j *Job, now int64, req store.HeartbeatRequest) store.HeartbeatAnswer {
 			if r := j.job.Run(req.Slot); r != nil && !r.Open() && r.Token == req.Token {
-				r.Status, r.HandedOver, r.EndedAt = store.StatusRunning, false, 0
+				r.Status = store.StatusRunning
+				r.HandedOver = false
+				r.EndedAt = 0
 				r.Counted++
 			}
 			return j.heartbeat(now, req)

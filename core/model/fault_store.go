@@ -38,13 +38,15 @@ var nameFaults = map[Fault]faultSpec{
 		name: "names-joined", breaks: "R-NAME-2", kinds: both,
 		doc: "namespace and job are joined by a colon, so job c in namespace a:b collides with job b:c in namespace a",
 		store: func(hooks *storeHooks) {
-			hooks.key = func(namespace, job string) jobKey { return jobKey{"", namespace + ":" + job} }
+			hooks.key = func(namespace, job string) jobKey { return jobKey{namespace: "", job: namespace + ":" + job} }
 		},
 	},
 	FaultNamespaceIgnored: {
 		name: "namespace-ignored", breaks: "R-NAME-2", kinds: both,
-		doc:   "namespaces are ignored",
-		store: func(hooks *storeHooks) { hooks.key = func(_, job string) jobKey { return jobKey{"", job} } },
+		doc: "namespaces are ignored",
+		store: func(hooks *storeHooks) {
+			hooks.key = func(_, job string) jobKey { return jobKey{namespace: "", job: job} }
+		},
 	},
 	FaultSlotSeconds: {
 		name: "slot-seconds", breaks: "R-NAME-3", kinds: both,
@@ -72,7 +74,7 @@ var nameFaults = map[Fault]faultSpec{
 
 func rewriteName(mutate func(string) string) func(*storeHooks) {
 	return func(hooks *storeHooks) {
-		hooks.key = func(namespace, job string) jobKey { return jobKey{namespace, mutate(job)} }
+		hooks.key = func(namespace, job string) jobKey { return jobKey{namespace: namespace, job: mutate(job)} }
 	}
 }
 

@@ -7,7 +7,9 @@ import "github.com/anarchon-go/anarchon/core/store"
 // [store.JobsRecaller] or [store.Pauser] and ignores pauses. After the store's clock was ahead, it
 // refuses a job's slots until the clock catches up. It preserves stored fields that it does not
 // know.
-func (s *Store) FirstRelease() *Store { return &Store{s.shared, s.namespace, true} }
+func (s *Store) FirstRelease() *Store {
+	return &Store{shared: s.shared, namespace: s.namespace, firstRelease: true}
+}
 
 func (s *Store) requireNewerRelease() error {
 	if s.firstRelease {
@@ -23,10 +25,14 @@ func (s *Store) hideNewerFields(of jobData) (restore func()) {
 	if !ok || !s.firstRelease {
 		return func() {}
 	}
-	gaps, pause, token := j.job.Gaps, j.job.Pause, j.job.LastToken
-	j.job.Gaps, j.job.Pause = nil, store.Pause{}
+	gaps := j.job.Gaps
+	pause := j.job.Pause
+	token := j.job.LastToken
+	j.job.Gaps = nil
+	j.job.Pause = store.Pause{}
 	return func() {
-		j.job.Gaps, j.job.Pause = gaps, pause
+		j.job.Gaps = gaps
+		j.job.Pause = pause
 		for _, a := range j.job.Runs {
 			a.ByHand = a.ByHand && a.Token <= token // the first release does not pass ByHand on to a new attempt
 		}

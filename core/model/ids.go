@@ -23,9 +23,11 @@ type scopedID struct {
 }
 
 func (x *idIndex) add(id store.ClaimID, key jobKey, jobs map[jobKey]jobData) {
-	x.jobByID[scopedID{key.namespace, id}] = key.job
+	x.jobByID[scopedID{namespace: key.namespace, id: id}] = key.job
 	if len(x.jobByID) > x.sweepAt {
-		maps.DeleteFunc(x.jobByID, func(own scopedID, job string) bool { return !holdsID(jobs[jobKey{own.namespace, job}], own.id) })
+		maps.DeleteFunc(x.jobByID, func(own scopedID, job string) bool {
+			return !holdsID(jobs[jobKey{namespace: own.namespace, job: job}], own.id)
+		})
 		x.sweepAt = max(1024, 2*len(x.jobByID))
 	}
 }
@@ -33,8 +35,8 @@ func (x *idIndex) add(id store.ClaimID, key jobKey, jobs map[jobKey]jobData) {
 // checkIDAcrossJobs refuses an ID that another job of the namespace holds (R-CLAIM-3). Reuse within
 // one job is checked by that job.
 func checkIDAcrossJobs(s *Store, key jobKey, id store.ClaimID) error {
-	used, found := s.ids.jobByID[scopedID{key.namespace, id}]
-	if !found || used == key.job || !holdsID(s.jobs[jobKey{key.namespace, used}], id) {
+	used, found := s.ids.jobByID[scopedID{namespace: key.namespace, id: id}]
+	if !found || used == key.job || !holdsID(s.jobs[jobKey{namespace: key.namespace, job: used}], id) {
 		return nil
 	}
 	return rules.UsedID(id, fmt.Sprintf("for job %q", used))

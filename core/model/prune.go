@@ -28,7 +28,8 @@ func (s *Store) Prune(ctx context.Context, req store.PruneRequest) (a store.Prun
 // prune deletes one job, or returns the reason to keep it. The caller must hold s.mu. The job's
 // entries in s.ids have no effect without the job, and the index removes them itself.
 func (s *Store) prune(now, before int64, j store.PruneJob) store.KeepReason {
-	key, recordKey := s.hooks.key(s.namespace, j.Job), controlKey{s.namespace, j.Record.Key}
+	key := s.hooks.key(s.namespace, j.Job)
+	recordKey := controlKey{namespace: s.namespace, key: j.Record.Key}
 	if reason := s.job(key).(*Job).job.Keep(now, before); reason != 0 {
 		return reason
 	}

@@ -71,7 +71,7 @@ func (j *Job) attempts(yield func(store.Attempt) bool) {
 	u, p := len(j.job.Runs)-1, len(j.past)-1
 	for u >= 0 || p >= 0 {
 		var a *rules.Attempt
-		if p < 0 || u >= 0 && j.job.Runs[u].Slot >= j.past[p].Slot {
+		if p < 0 || (u >= 0 && j.job.Runs[u].Slot >= j.past[p].Slot) {
 			a, u = j.job.Runs[u], u-1
 		} else {
 			a, p = j.past[p], p-1

@@ -77,7 +77,13 @@ func New(o Options) *Store {
 
 // Namespace returns a view of the same store in another namespace. Namespaces do not see each
 // other's jobs.
-func (s *Store) Namespace(name string) *Store { return &Store{s.shared, name, s.firstRelease} }
+func (s *Store) Namespace(name string) *Store {
+	return &Store{
+		shared:       s.shared,
+		namespace:    name,
+		firstRelease: s.firstRelease,
+	}
+}
 
 // Describe returns the capabilities of the store.
 func (s *Store) Describe(ctx context.Context) (store.Description, error) {
@@ -116,7 +122,8 @@ func (s *Store) Claim(ctx context.Context, req store.ClaimRequest) (a store.Clai
 	err = s.atomically(ctx, req.Validate(), &a.Now, func(now int64) error {
 		req.Slot = s.hooks.slot(req.Slot)
 		if s.firstRelease {
-			req.Schedule, req.ByHand = "", false
+			req.Schedule = ""
+			req.ByHand = false
 		}
 		a, err = s.hooks.claim(s, s.hooks.key(s.namespace, req.Job), now, req)
 		return err
@@ -281,7 +288,8 @@ func (s *Store) Pause(ctx context.Context, req store.PauseRequest) (a store.Paus
 	err = s.atomically(ctx, cmp.Or(s.requireNewerRelease(), s.requireLeaseStore(), req.Validate()), &a.Now, func(now int64) error {
 		key := s.hooks.key(s.namespace, req.Job)
 		j := s.job(key).(*Job)
-		if a = j.Pause(now, req); j.used() {
+		a = j.Pause(now, req)
+		if j.used() {
 			s.jobs[key] = j
 		}
 		return nil

@@ -16,7 +16,8 @@ func (j *Job) Heartbeat(now int64, q *store.HeartbeatRequest) store.HeartbeatAns
 	end := max(a.LeaseEnd, now+MS(q.Lease))
 	length := max(MS(q.Lease), end-now)
 	if end != a.LeaseEnd || length != a.Lease {
-		a.LeaseEnd, a.Lease = end, length
+		a.LeaseEnd = end
+		a.Lease = length
 		j.markUpdated(a)
 	}
 	return store.HeartbeatAnswer{Renewed: true, Now: now}

@@ -24,15 +24,18 @@ func (j *Job) Claim(now int64, q *store.ClaimRequest, ended *Attempt) (store.Cla
 	// lease would promise protection that the store does not give.
 	if a := j.Run(q.Slot); a != nil && a.Open() && a.Claim == q.ID {
 		answer := a.wonAnswer(now)
-		answer.Fingerprint, answer.Now = j.Fingerprint, now
+		answer.Fingerprint = j.Fingerprint
+		answer.Now = now
 		return answer, nil
 	}
 
 	fingerprint := j.Fingerprint
 	answer := j.evaluateClaim(now, q, ended)
-	answer.Fingerprint, answer.Now = fingerprint, now
+	answer.Fingerprint = fingerprint
+	answer.Now = now
 	if j.Granted && (j.HistorySize != q.HistorySize || j.Fingerprint != q.Fingerprint) {
-		j.HistorySize, j.Fingerprint = q.HistorySize, q.Fingerprint
+		j.HistorySize = q.HistorySize
+		j.Fingerprint = q.Fingerprint
 		j.Settings = true
 	}
 	j.trimHistory(now)
@@ -115,7 +118,10 @@ func (j *Job) grant(now int64, q *store.ClaimRequest, last *Attempt) store.Claim
 		Max: q.MaxAttempts, Counted: 1, Unfinished: true, Schedule: q.Schedule,
 	}
 	if last != nil {
-		a.Attempt, a.Max, a.Counted, a.ByHand = last.Attempt+1, last.Max, last.Counted+1, q.ByHand || last.ByHand
+		a.Attempt = last.Attempt + 1
+		a.Max = last.Max
+		a.Counted = last.Counted + 1
+		a.ByHand = q.ByHand || last.ByHand
 		j.interrupt(last, now)
 		last.Unfinished = false
 		j.markUpdated(last)

@@ -68,24 +68,26 @@ func (j *Job) Latest(now int64) int64 { return j.newestFor(now, now) }
 // distinct interval in its schedule, and a few more after a clock incident.
 func (j *Job) recordGrant(now, slot int64) {
 	if !j.Granted { // the clock may already be wrong at the first grant
-		j.Granted, j.Newest = true, slot-firstGapWidth
+		j.Granted = true
+		j.Newest = slot - firstGapWidth
 	}
-	at, below := j.gapIndex(now, slot), j.newestFor(now, slot)
+	at := j.gapIndex(now, slot)
+	below := j.newestFor(now, slot)
 	if slot == below {
 		return // a further attempt of the same run
 	}
 	var gaps []Gap // build a new slice, because clones of the job share j.Gaps
 	for i, g := range j.Gaps {
 		if i == at {
-			gaps = append(gaps, Gap{below, slot})
+			gaps = append(gaps, Gap{From: below, To: slot})
 			g.From = slot
 		}
-		if width, ago := g.To-g.From, slot-g.To; ago < width || ago < 4*width && width != slot-below {
+		if width, ago := g.To-g.From, slot-g.To; ago < width || (ago < 4*width && width != slot-below) {
 			gaps = append(gaps, g)
 		}
 	}
 	if at == len(j.Gaps) {
-		gaps = append(gaps, Gap{below, slot})
+		gaps = append(gaps, Gap{From: below, To: slot})
 		j.Newest = slot
 	}
 	j.Gaps = gaps[:min(len(gaps), maxGaps)]
@@ -114,7 +116,7 @@ func (j *Job) SetGaps(last [4]int64, older []int64) error {
 	j.Gaps = nil
 	for _, edges := range [][]int64{older, last[:]} {
 		for i := 0; i < len(edges); i += 2 {
-			if g := (Gap{edges[i], edges[i+1]}); g.From < g.To {
+			if g := (Gap{From: edges[i], To: edges[i+1]}); g.From < g.To {
 				j.Gaps = append(j.Gaps, g)
 			}
 		}

@@ -127,10 +127,13 @@ func (j *Job) State(last *Attempt, now int64) store.JobState {
 		return s
 	}
 	s.Granted, s.Newest, s.Unfinished = true, j.Latest(now), len(j.Runs) > 0
-	s.Fingerprint, s.HistorySize = j.Fingerprint, j.HistorySize
+	s.Fingerprint = j.Fingerprint
+	s.HistorySize = j.HistorySize
 	if last != nil {
 		s.Last, s.End, s.Schedule = last.Entry, last.End(), last.Schedule
-		s.Lease, s.Overlap, s.MaxAttempts = Span(last.Lease), last.Overlap, last.Max
+		s.Lease = Span(last.Lease)
+		s.Overlap = last.Overlap
+		s.MaxAttempts = last.Max
 	}
 	return s
 }
@@ -165,7 +168,8 @@ func (j *Job) markUpdated(a *Attempt) {
 // interrupt marks an open attempt as interrupted. It leaves a released attempt unchanged.
 func (j *Job) interrupt(a *Attempt, now int64) {
 	if a.Open() {
-		a.Status, a.EndedAt = store.StatusInterrupted, now
+		a.Status = store.StatusInterrupted
+		a.EndedAt = now
 	}
 }
 

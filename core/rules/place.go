@@ -18,14 +18,14 @@ type Place struct {
 }
 
 // First is the cursor of the first page. It precedes every attempt.
-var First = Place{math.MaxInt64, math.MaxInt32}
+var First = Place{Slot: math.MaxInt64, Attempt: math.MaxInt32}
 
 // PlaceOf returns the cursor that identifies a.
-func PlaceOf(a *store.Attempt) Place { return Place{a.Slot, a.Attempt} }
+func PlaceOf(a *store.Attempt) Place { return Place{Slot: a.Slot, Attempt: a.Attempt} }
 
 // Precedes reports whether a comes after p in history order, that is, whether a is older.
 func (p Place) Precedes(a *store.Attempt) bool {
-	return a.Slot < p.Slot || a.Slot == p.Slot && a.Attempt < p.Attempt
+	return a.Slot < p.Slot || (a.Slot == p.Slot && a.Attempt < p.Attempt)
 }
 
 // String encodes p for [store.HistoryAnswer.Next]. The encoding is opaque to callers.

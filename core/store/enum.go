@@ -80,13 +80,13 @@ const (
 )
 
 var (
-	kindNames    = enumNames[Kind]{"kind", []string{"", "lease", "claim-only"}}
-	overlapNames = enumNames[Overlap]{"overlap", []string{"", "skip", "allow"}}
-	reasonNames  = enumNames[Reason]{"reason", []string{"", "scheduled", "catch-up", "takeover"}}
-	outcomeNames = enumNames[Outcome]{"outcome", []string{"", "success", "failed", "interrupted", "released"}}
-	statusNames  = enumNames[Status]{"status", []string{"", "running", "success", "failed", "interrupted"}}
-	verdictNames = enumNames[Verdict]{"verdict", []string{"", "won", "running", "overlap", "finished", "superseded", "exhausted", "late", "early"}}
-	clockNames   = enumNames[Clock]{"clock", []string{"", "store", "none"}}
+	kindNames    = enumNames[Kind]{typeName: "kind", texts: []string{"", "lease", "claim-only"}}
+	overlapNames = enumNames[Overlap]{typeName: "overlap", texts: []string{"", "skip", "allow"}}
+	reasonNames  = enumNames[Reason]{typeName: "reason", texts: []string{"", "scheduled", "catch-up", "takeover"}}
+	outcomeNames = enumNames[Outcome]{typeName: "outcome", texts: []string{"", "success", "failed", "interrupted", "released"}}
+	statusNames  = enumNames[Status]{typeName: "status", texts: []string{"", "running", "success", "failed", "interrupted"}}
+	verdictNames = enumNames[Verdict]{typeName: "verdict", texts: []string{"", "won", "running", "overlap", "finished", "superseded", "exhausted", "late", "early"}}
+	clockNames   = enumNames[Clock]{typeName: "clock", texts: []string{"", "store", "none"}}
 )
 
 func (k Kind) String() string    { return kindNames.format(k) }

@@ -31,7 +31,8 @@ func AllJobs(ctx context.Context, s Store, names ...string) (JobsAnswer, error) 
 		if err != nil {
 			return JobsAnswer{}, err
 		}
-		all.Jobs, all.Now = append(all.Jobs, ans.Jobs...), ans.Now
+		all.Jobs = append(all.Jobs, ans.Jobs...)
+		all.Now = ans.Now
 		switch {
 		case ans.Next == "" || len(names) > 0:
 			return all, nil

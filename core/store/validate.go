@@ -103,7 +103,11 @@ func (r *JobsRequest) Validate() error {
 func (r *PauseRequest) Validate() error {
 	var until error
 	if r.Until < 0 || r.Until > Forever {
-		until = &InvalidError{"until", strconv.FormatInt(r.Until, 10), fmt.Sprintf("Unix milliseconds from 0 to %d, which means indefinitely", Forever)}
+		until = &InvalidError{
+			Field: "until",
+			Value: strconv.FormatInt(r.Until, 10),
+			Rule:  fmt.Sprintf("Unix milliseconds from 0 to %d, which means indefinitely", Forever),
+		}
 	}
 	return firstError(CheckName("job", r.Job), until, CheckName("by", r.By), checkText("why", r.Why, 0, MaxWhy))
 }
@@ -124,47 +128,55 @@ func checkText(field, s string, low, high int) error {
 	default:
 		return nil
 	}
-	return &InvalidError{field, value, fmt.Sprintf("%d to %d bytes of UTF-8", low, high)}
+	return &InvalidError{Field: field, Value: value, Rule: fmt.Sprintf("%d to %d bytes of UTF-8", low, high)}
 }
 
 func checkSlot(slot int64) error {
 	if slot < MinSlot || slot > MaxSlot {
-		return &InvalidError{"slot", strconv.FormatInt(slot, 10), fmt.Sprintf("Unix milliseconds from %d to %d (the years 1 to 9999)", MinSlot, MaxSlot)}
+		return &InvalidError{
+			Field: "slot",
+			Value: strconv.FormatInt(slot, 10),
+			Rule:  fmt.Sprintf("Unix milliseconds from %d to %d (the years 1 to 9999)", MinSlot, MaxSlot),
+		}
 	}
 	return nil
 }
 
 func checkID(id ClaimID) error {
 	if id.IsZero() {
-		return &InvalidError{"claim id", "all zero", "128 random bits"}
+		return &InvalidError{Field: "claim id", Value: "all zero", Rule: "128 random bits"}
 	}
 	return nil
 }
 
 func checkToken(t Token) error {
 	if t < 0 {
-		return &InvalidError{"token", strconv.FormatInt(int64(t), 10), "at least 0"}
+		return &InvalidError{Field: "token", Value: strconv.FormatInt(int64(t), 10), Rule: "at least 0"}
 	}
 	return nil
 }
 
 func checkInt(field string, n, low, high int) error {
 	if n < low || n > high {
-		return &InvalidError{field, strconv.Itoa(n), fmt.Sprintf("%d to %d", low, high)}
+		return &InvalidError{Field: field, Value: strconv.Itoa(n), Rule: fmt.Sprintf("%d to %d", low, high)}
 	}
 	return nil
 }
 
 func checkDuration(field string, d, low, high time.Duration) error {
 	if d < low || d > high {
-		return &InvalidError{field, FormatDuration(d), fmt.Sprintf("%s to %s", FormatDuration(low), FormatDuration(high))}
+		return &InvalidError{
+			Field: field,
+			Value: FormatDuration(d),
+			Rule:  fmt.Sprintf("%s to %s", FormatDuration(low), FormatDuration(high)),
+		}
 	}
 	return nil
 }
 
 func checkEnum[T ~uint8](n enumNames[T], v T) error {
 	if !n.valid(v) {
-		return &InvalidError{n.typeName, n.format(v), "one of " + strings.Join(n.texts[1:], ", ")}
+		return &InvalidError{Field: n.typeName, Value: n.format(v), Rule: "one of " + strings.Join(n.texts[1:], ", ")}
 	}
 	return nil
 }

@@ -22,8 +22,8 @@ type ownRunChecks struct {
 // awaitsOwnRunCheck reports whether r must wait for a read of the history, and sends that read.
 // bindable is true if r would otherwise be bound now.
 func (c *Controller) awaitsOwnRunCheck(r *control.Request, bindable bool) bool {
-	run := Run{r.Job, r.Rerun}
-	if !r.UnlessRun || c.ownRuns.absent[run] || !bindable && c.host.NewestGranted(r.Job) != r.Rerun {
+	run := Run{Job: r.Job, Slot: r.Rerun}
+	if !r.UnlessRun || c.ownRuns.absent[run] || (!bindable && c.host.NewestGranted(r.Job) != r.Rerun) {
 		return false
 	}
 	if !c.ownRuns.inFlight[run] {
@@ -52,7 +52,10 @@ func (c *Controller) ownRunCheckAnswered(run Run, ans store.HistoryAnswer, err e
 		if r == nil || !r.UnlessRun || r.Rerun != run.Slot || r.Slot != 0 {
 			return false
 		}
-		r.Outcome, r.ClosedAt, r.EndedAt, r.Instance = control.Started, now, now, instance
+		r.Outcome = control.Started
+		r.ClosedAt = now
+		r.EndedAt = now
+		r.Instance = instance
 		return true
 	})
 }

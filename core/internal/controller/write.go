@@ -59,7 +59,8 @@ func (c *Controller) write(now Time, n control.Namespace, carried int) {
 		return
 	}
 	_ = n.Prune(c.storeTime(now)) // a full record still has room for the fields that instances set
-	w.inFlight, w.carried = &control.Versioned[control.Namespace]{Value: n, Version: c.record.Version}, carried
+	w.inFlight = &control.Versioned[control.Namespace]{Value: n, Version: c.record.Version}
+	w.carried = carried
 	c.host.WriteRecord(w.inFlight.Encode(control.NamespaceKey))
 }
 
@@ -72,14 +73,17 @@ func (c *Controller) WriteAnswered(now Time, written bool, err error) {
 	case err != nil:
 		w.retries++
 		w.retryAt = now.Mono.Add(c.backoff(w.retries, maxErrorBackoff))
-		if w.errors++; w.errors >= errorsBeforeWarning {
+		w.errors++
+		if w.errors >= errorsBeforeWarning {
 			c.reportProblem(now, Unwritable, err)
 		}
 	case !written:
-		w.retries, w.errors = w.retries+1, 0
+		w.retries = w.retries + 1
+		w.errors = 0
 		w.retryAt = now.Mono.Add(c.backoff(w.retries, maxConflictBackoff))
 	default:
-		w.retries, w.errors = 0, 0
+		w.retries = 0
+		w.errors = 0
 		w.edits = slices.Delete(w.edits, 0, min(w.carried, len(w.edits)))
 		if c.Enforced() && c.record.Version == sent.Version { // otherwise a read has shown this write or a later one
 			sent.Version++

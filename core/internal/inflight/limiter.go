@@ -62,11 +62,13 @@ func (l *Limiter[T]) Dequeue() (x T, ok bool) {
 	l.head++
 	switch left := l.waiting[l.head:]; {
 	case len(left) == 0:
-		l.waiting, l.head = nil, 0
+		l.waiting = nil
+		l.head = 0
 	case len(left) <= l.head: // compact, or a queue that is never empty would grow indefinitely
 		copy(l.waiting, left)
 		clear(l.waiting[len(left):])
-		l.waiting, l.head = l.waiting[:len(left)], 0
+		l.waiting = l.waiting[:len(left)]
+		l.head = 0
 	}
 	return x, true
 }

@@ -46,7 +46,8 @@ func (s *Skew) Record(low, high, maxLate, maxEarly time.Duration) (report, sever
 		level = skewSmall
 	}
 	if level > s.reported {
-		s.reported, report = level, true
+		s.reported = level
+		report = true
 	}
 	blocksClaims := func(by time.Duration) bool { return by > maxLate+store.LateTolerance || -by > max(maxLate, maxEarly) }
 	switch {
@@ -72,9 +73,13 @@ type ClockError time.Duration
 
 // Error returns the skew, its effect and the remedy.
 func (e ClockError) Error() string {
-	by, direction, refused := time.Duration(e), "behind", "late"
+	by := time.Duration(e)
+	direction := "behind"
+	refused := "late"
 	if by < 0 {
-		by, direction, refused = -by, "ahead of", "early"
+		by = -by
+		direction = "ahead of"
+		refused = "early"
 	}
 	return fmt.Sprintf("this instance's clock is %s %s the store's, so its claims are too %s; synchronize the clocks", store.FormatDuration(by.Round(time.Second)), direction, refused)
 }

@@ -32,7 +32,8 @@ func (r *Registrar) followMarks(ctx context.Context) {
 		call, cancel := context.WithTimeout(ctx, followTimeout)
 		ended, err := follower.Follow(call, r.host.JobCount())
 		cancel()
-		if failures++; err == nil {
+		failures++
+		if err == nil {
 			failures = 0
 		}
 		if ended != (store.Pause{}) {

@@ -38,7 +38,8 @@ func (r *Registrar) announceRedefinition(ctx context.Context) {
 	defer cancel()
 	_, err := storecall.Await(ctx, func() (struct{}, error) { return struct{}{}, operator.AnnounceRedefinition(ctx, r.store) })
 	if err == nil {
-		r.mustAnnounce, r.announceDelay = false, 0
+		r.mustAnnounce = false
+		r.announceDelay = 0
 		return
 	}
 	r.announceDelay = min(max(2*r.announceDelay, namespaceRetryDelay), registerInterval)
@@ -54,7 +55,8 @@ func (r *Registrar) advanceRefresh() {
 	}
 	r.seenRedefinedAt = at
 	delay := redefineDelay - rand.N(redefineDelay/6) + time.Duration(r.host.JobCount()/registerBatch)*redefineDelayPerBatch
-	age, sinceRefresh := max(time.Since(store.Time(at)), 0), time.Since(r.refreshedAt)
+	age := max(time.Since(store.Time(at)), 0)
+	sinceRefresh := time.Since(r.refreshedAt)
 	if age-sinceRefresh >= delay { // the last refresh was late enough
 		return
 	}

@@ -44,7 +44,7 @@ type entry struct {
 }
 
 func (x entry) before(y entry) bool {
-	return x.due < y.due || x.due == y.due && x.order < y.order
+	return x.due < y.due || (x.due == y.due && x.order < y.order)
 }
 
 func (h *Heap[T, Time]) newEntry(due int64, handle int32) entry {
@@ -121,7 +121,8 @@ func (h *Heap[T, Time]) Remove(item T) {
 	h.free = append(h.free, handle)
 	last := len(h.heap) - 1
 	moved := &h.heap[last]
-	if h.heap = h.heap[:last]; i < last {
+	h.heap = h.heap[:last]
+	if i < last {
 		h.sift(i, *moved)
 	}
 }
