@@ -89,10 +89,11 @@ func newClient(l launcher) *Client {
 	c.claims = batch.New(c.life, c.sendClaims)
 	c.heartbeats = batch.New(c.life, c.sendHeartbeats)
 	c.finishes = batch.New(c.life, c.sendFinishes)
-	c.claims.Eager, c.finishes.Linger = true, finishLinger
-	c.events = pluginlog.Mailbox[Event]{MaxSize: maxEvents, Deliver: c.deliverEvent, ReportDropped: func(n int) { c.deliverEvent(EventsDropped{time.Now(), n}) }}
+	c.claims.Eager = true
+	c.finishes.Linger = finishLinger
+	c.events = pluginlog.Mailbox[Event]{MaxSize: maxEvents, Deliver: c.deliverEvent, ReportDropped: func(n int) { c.deliverEvent(EventsDropped{At: time.Now(), Count: n}) }}
 	logger := l.spec.Logger.With("plugin", l.name)
-	c.log = pluginlog.NewQueue(logger, func(n int) { c.emit(LinesDropped{time.Now(), n}) })
+	c.log = pluginlog.NewQueue(logger, func(n int) { c.emit(LinesDropped{At: time.Now(), Lines: n}) })
 	return c
 }
 
@@ -153,7 +154,8 @@ func (c *Client) close() (err error) {
 	c.mu.Lock()
 	c.beginClose()
 	c.mu.Unlock()
-	deadline, forCalls := time.Now().Add(c.spec.CloseTimeout), c.spec.CloseTimeout*2/5
+	deadline := time.Now().Add(c.spec.CloseTimeout)
+	forCalls := c.spec.CloseTimeout * 2 / 5
 	if !wait.EndsWithin(forCalls, c.calls.Wait) {
 		err = fmt.Errorf("%s within %v", transient.CallsNotEnded, forCalls)
 	}
@@ -178,7 +180,7 @@ func (c *Client) markClosed(err error) {
 	c.mu.Lock()
 	c.setState(StateClosed)
 	c.mu.Unlock()
-	c.emit(Closed{time.Now(), err})
+	c.emit(Closed{At: time.Now(), Err: err})
 	grace := time.Now().Add(flushGrace)
 	c.log.Flush(grace) // first, because it can emit LinesDropped
 	c.events.Flush(grace)

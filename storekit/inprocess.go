@@ -89,7 +89,8 @@ func checkResult[A any](c *Client, g *generation, verb string, r store.Result[A]
 	if r.Err != nil {
 		return store.Result[A]{Err: c.annotate(verb, wire.CheckError(r.Err, g.log.Scrub))}
 	}
-	if r.Answer, r.Err = check(r.Answer); r.Err != nil {
+	r.Answer, r.Err = check(r.Answer)
+	if r.Err != nil {
 		r.Err = c.protocolError(verb, r.Err)
 	}
 	return r

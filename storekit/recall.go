@@ -32,8 +32,11 @@ func (c *Client) Unfinished(ctx context.Context, req store.UnfinishedRequest) (a
 func chunkNames(names []string, maxBytes int) (out [][]string) {
 	from, size := 0, 0
 	for i, n := range names {
-		if size += len(n) + 8; size > maxBytes {
-			out, from, size = append(out, names[from:i]), i, len(n)+8
+		size += len(n) + 8
+		if size > maxBytes {
+			out = append(out, names[from:i])
+			from = i
+			size = len(n) + 8
 		}
 	}
 	return append(out, names[from:])
@@ -120,13 +123,13 @@ type recallQuery[Q, A, P any] struct {
 
 var (
 	recallUnfinished = recallQuery[store.UnfinishedRequest, store.UnfinishedAnswer, pb.UnfinishedAnswer]{
-		(*server.Server).Unfinished, wire.CheckUnfinishedAnswer, wire.Unfinished, (*pb.RecallResult).GetUnfinished, wire.ToUnfinishedAnswer,
+		serve: (*server.Server).Unfinished, check: wire.CheckUnfinishedAnswer, encode: wire.Unfinished, pick: (*pb.RecallResult).GetUnfinished, decode: wire.ToUnfinishedAnswer,
 	}
 	recallHistory = recallQuery[store.HistoryRequest, store.HistoryAnswer, pb.HistoryAnswer]{
-		(*server.Server).History, wire.CheckHistoryAnswer, wire.History, (*pb.RecallResult).GetHistory, wire.ToHistoryAnswer,
+		serve: (*server.Server).History, check: wire.CheckHistoryAnswer, encode: wire.History, pick: (*pb.RecallResult).GetHistory, decode: wire.ToHistoryAnswer,
 	}
 	recallJobs = recallQuery[store.JobsRequest, store.JobsAnswer, pb.JobsAnswer]{
-		(*server.Server).Jobs, wire.CheckJobsAnswer, wire.Jobs, (*pb.RecallResult).GetJobs, wire.ToJobsAnswer,
+		serve: (*server.Server).Jobs, check: wire.CheckJobsAnswer, encode: wire.Jobs, pick: (*pb.RecallResult).GetJobs, decode: wire.ToJobsAnswer,
 	}
 )
 

@@ -103,7 +103,7 @@ func newServer(b Backend, logger *slog.Logger) *server.Server {
 	return server.New(b, server.Setup{
 		Info: func() *pb.InfoResponse { return infoToProto(b.Info()) },
 		ParseConfig: func(req *pb.ConfigureRequest) (func(context.Context) error, error) {
-			cfg, err := parseConfig(b.Info().Options, settings{req.GetConfig(), req.GetFiles()})
+			cfg, err := parseConfig(b.Info().Options, settings{values: req.GetConfig(), files: req.GetFiles()})
 			if err != nil {
 				return nil, err
 			}

@@ -58,7 +58,7 @@ func (c *Client) start(ctx context.Context) error {
 	c.setState(StateStarting)
 	c.mu.Unlock()
 	begin := time.Now()
-	c.emit(Starting{begin, failures})
+	c.emit(Starting{At: begin, Failures: failures})
 	g, err := c.launch(ctx)
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func (c *Client) start(ctx context.Context) error {
 	}
 	pid, took := g.proc.PID(), g.readyAt.Sub(begin)
 	c.log.LogHost(level, "plugin started", "pid", pid, "version", g.info.Version, "took", took)
-	c.emit(Ready{g.readyAt, pid, g.info.Version, took})
+	c.emit(Ready{At: g.readyAt, PID: pid, Version: g.info.Version, Took: took})
 	return nil
 }
 
@@ -136,7 +136,9 @@ func (c *Client) recordDown(d Down) time.Duration {
 			c.lastOpenWarning = d.At
 		}
 	case c.breaker.broken():
-		state, level, d.Broken = StateBroken, slog.LevelError, true
+		state = StateBroken
+		level = slog.LevelError
+		d.Broken = true
 	}
 	c.lastErr = d.Err
 	c.setState(state)
@@ -171,7 +173,7 @@ func (c *Client) checkHealth(g *generation) {
 		}
 		pid := g.proc.PID()
 		g.log.LogHost(slog.LevelError, "killing unresponsive plugin", "silent", c.healthTimeout, "pid", pid)
-		c.emit(Hung{time.Now(), pid, c.healthTimeout})
+		c.emit(Hung{At: time.Now(), PID: pid, Silent: c.healthTimeout})
 		g.proc.KillFor(fmt.Sprintf("it hung, with no answer to a health check within %v, and was killed", c.healthTimeout))
 	}()
 }

@@ -49,7 +49,7 @@ func (e Errors) Connect(doing string, err error, secure bool) error {
 // Call classifies the error of a write. It returns [Errors.NotApplied] if [NotSent] or Sure reports
 // true, and [Errors.Unknown] otherwise.
 func (e Errors) Call(doing string, err error) error {
-	if NotSent(err) || e.Sure != nil && e.Sure(err) {
+	if NotSent(err) || (e.Sure != nil && e.Sure(err)) {
 		return e.NotApplied(doing, err)
 	}
 	return e.Unknown(doing, err)

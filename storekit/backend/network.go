@@ -21,8 +21,8 @@ func NotSent(err error) bool {
 	var network *net.OpError
 	var header tls.RecordHeaderError
 	var certificate *tls.CertificateVerificationError
-	return errors.As(err, &dns) || errors.As(err, &network) && network.Op == "dial" || errors.As(err, &certificate) ||
-		errors.As(err, &header) && header.Conn != nil // Conn is set only for the first TLS record; a later one may be a response
+	return errors.As(err, &dns) || (errors.As(err, &network) && network.Op == "dial") || errors.As(err, &certificate) ||
+		(errors.As(err, &header) && header.Conn != nil) // Conn is set only for the first TLS record; a later one may be a response
 }
 
 const (
@@ -86,7 +86,7 @@ func ConnectHint(err error, secure bool) string {
 func ConnectionClosed(err error) bool {
 	var network *net.OpError
 	var certificate *tls.CertificateVerificationError
-	if errors.As(err, &network) && network.Op == "remote error" || errors.As(err, &certificate) {
+	if (errors.As(err, &network) && network.Op == "remote error") || errors.As(err, &certificate) {
 		return false
 	}
 

@@ -33,7 +33,8 @@ func NamesAfter(all []string, name string, limit int) (names []string, next stri
 	if found {
 		from++
 	}
-	if names = all[from:]; len(names) > limit {
+	names = all[from:]
+	if len(names) > limit {
 		names = names[:limit]
 		next = names[limit-1]
 	}

@@ -104,7 +104,7 @@ func (f Form) parse(where, text string) (*url.URL, error) {
 func Login(cfg storekit.Config, u *url.URL, userOption, passwordOption string) (user, password string, err error) {
 	user, password = cfg.Current(userOption), cfg.Current(passwordOption)
 	inURL, _ := u.User.Password()
-	if u.User.Username() != "" && user != "" || inURL != "" && password != "" {
+	if (u.User.Username() != "" && user != "") || (inURL != "" && password != "") {
 		return "", "", Invalid("the user or password is set both in url and as an option; give it once")
 	}
 	return cmp.Or(u.User.Username(), user), cmp.Or(inURL, password), nil

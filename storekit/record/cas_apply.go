@@ -134,7 +134,7 @@ func (c *casStore) tryApply(ctx context.Context, a jobRequests) error {
 	if err != nil {
 		return err
 	}
-	rev, err := c.Set(ctx, Record{a.key, data}, l.head.Rev)
+	rev, err := c.Set(ctx, Record{Key: a.key, Data: data}, l.head.Rev)
 	if err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ type cellDoc struct {
 func (d *cellDoc) successor(head Cell) *cellDoc {
 	next := &cellDoc{Format: cellFormat, Job: d.Job, Aside: d.Aside, Outside: d.Outside, First: d.First, Writes: d.Writes}
 	if d.replayed {
-		next.Writes = append(next.Writes, stamp{head.Rev, ms(head.Time)})
+		next.Writes = append(next.Writes, stamp{Rev: head.Rev, At: ms(head.Time)})
 		next.Writes = next.Writes[max(0, len(next.Writes)-maxWriteStamps):]
 		for head.Time-int64(next.Writes[0].At) > maxStampAge { // stops at the stamp of head
 			next.Writes = next.Writes[1:]
@@ -107,7 +107,8 @@ var replayers = map[string]func(s *step, requests []byte) error{
 
 // replay applies the pending requests at the time at, updates Job and Aside, and clears Ask.
 func (d *cellDoc) replay(key string, at int64) error {
-	s, answer := d.replayStep(key, at), replayers[d.Ask.Verb]
+	s := d.replayStep(key, at)
+	answer := replayers[d.Ask.Verb]
 	if answer == nil {
 		return fmt.Errorf("%w: the cell holds the operation %.20q, which this version does not support; upgrade this instance", store.ErrStoreFormat, d.Ask.Verb)
 	}
@@ -129,7 +130,8 @@ func (d *cellDoc) replay(key string, at int64) error {
 			d.Aside[r.Key] = r.Data
 		}
 	}
-	d.Ask, d.replayed = nil, true
+	d.Ask = nil
+	d.replayed = true
 	return nil
 }
 
@@ -197,7 +199,8 @@ func (d *cellDoc) markFlushed(prefix string) {
 		keys = append(keys, slices.DeleteFunc(d.bufferedKeys(prefix), func(k string) bool { return k >= last })...)
 	}
 	d.setOldestKeys(prefix, keys)
-	d.Aside, d.Outside = nil, true
+	d.Aside = nil
+	d.Outside = true
 }
 
 // setOldestKeys stores the lowest of keys in First. keys must include every run key up to its

@@ -72,7 +72,8 @@ func (c *casStore) apply(ctx context.Context, a jobRequests) error {
 		case err != nil && !errors.Is(err, ErrChanged):
 			return notApplied(fmt.Errorf("confirming a refusal: %w", err))
 		}
-		a.prefetched, a.checkpoint = nil, &checkpoint{refusal.at, rev}
+		a.prefetched = nil
+		a.checkpoint = &checkpoint{at: refusal.at, rev: rev}
 	}
 }
 
@@ -84,7 +85,7 @@ func (c *casStore) confirmRefusal(ctx context.Context, a jobRequests, l *evaluat
 	if a.checkpoint.passedBy(l.head) {
 		return nil
 	}
-	return &unconfirmedError{l.now, l.head.Rev}
+	return &unconfirmedError{at: l.now, rev: l.head.Rev}
 }
 
 // replaceRevision reads a job's cell, replaces it with a confirming write, and returns the revision
@@ -114,11 +115,13 @@ func (c *casStore) replaceRevision(ctx context.Context, key string, now int64) (
 			return 0, err
 		}
 		next.markFlushed(runPrefix(key))
-		if data = marshal(next); len(data) > limit {
-			next.First, next.Writes = nil, nil
+		data = marshal(next)
+		if len(data) > limit {
+			next.First = nil
+			next.Writes = nil
 			data = marshal(next)
 		}
 	}
-	_, err = c.Set(ctx, Record{key, data}, head.Rev)
+	_, err = c.Set(ctx, Record{Key: key, Data: data}, head.Rev)
 	return head.Rev, err
 }

@@ -52,7 +52,7 @@ func (b *backend) putControlCell(ctx context.Context, c *casStore, key string, w
 		if err := cmp.Or(ctx.Err(), wait.For(ctx, delay)); err != nil {
 			return false, notApplied(err)
 		}
-		if _, err = c.Set(ctx, Record{key, data}, was.Rev); !errors.Is(err, ErrChanged) {
+		if _, err = c.Set(ctx, Record{Key: key, Data: data}, was.Rev); !errors.Is(err, ErrChanged) {
 			return err == nil, err
 		}
 		if was, err = c.getCell(ctx, key); err != nil {

@@ -70,7 +70,8 @@ func (p *pruning) tryDeleteCell(ctx context.Context, c *casStore, j *pruneTarget
 	}
 	head := s.cells[j.key]
 	d, err := head.decode()
-	if j.unreadable = err; err != nil {
+	j.unreadable = err
+	if err != nil {
 		return false, nil
 	}
 	now, err := c.clockAfter(ctx, head, s.now)

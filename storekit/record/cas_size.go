@@ -81,7 +81,8 @@ func (c *casStore) encodeWithin(ctx context.Context, a jobRequests, l *evaluatio
 		func() { next.Writes = nil }, // A writer that misses its write's time reports an unknown outcome.
 	} {
 		shrink()
-		if data = marshal(next); len(data) <= limit {
+		data = marshal(next)
+		if len(data) <= limit {
 			return data, nil
 		}
 	}
@@ -91,7 +92,8 @@ func (c *casStore) encodeWithin(ctx context.Context, a jobRequests, l *evaluatio
 // postponeTrim removes the keys of the oldest runs, which only serve to trim the history. A
 // later step lists the keys again. Runs that were read for a request's own slot stay.
 func (d *cellDoc) postponeTrim(key string, ranges []Range) {
-	d.First, d.Ask.Oldest = nil, 0
+	d.First = nil
+	d.Ask.Oldest = 0
 	maps.DeleteFunc(d.Ask.Read, func(k string, _ jsontext.Value) bool {
 		return !isClaim(k) && !slices.ContainsFunc(ranges, func(r Range) bool {
 			return r.From != runPrefix(key) && strings.HasPrefix(k, r.From)

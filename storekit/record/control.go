@@ -45,7 +45,8 @@ func (b *backend) GetControl(ctx context.Context, q store.GetControlRequest) (an
 // the last part of the page's last stored key. Damaged records are omitted because their keys are
 // unknown.
 func (b *backend) listControl(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
-	root, prefix := b.space.prefix("control"), escapePrefix(q.Prefix)
+	root := b.space.prefix("control")
+	prefix := escapePrefix(q.Prefix)
 	page := Range{From: root + prefix, To: root + prefix + "~", Limit: q.Limit}
 	if q.Page != "" {
 		if !strings.HasPrefix(q.Page, prefix) || !isEscaped(q.Page) {
@@ -57,7 +58,8 @@ func (b *backend) listControl(ctx context.Context, q store.GetControlRequest) (s
 	if err != nil {
 		return store.GetControlAnswer{}, err
 	}
-	answer, keys := store.GetControlAnswer{Now: now}, found.keys("")
+	answer := store.GetControlAnswer{Now: now}
+	keys := found.keys("")
 	if len(keys) >= q.Limit {
 		answer.Next = strings.TrimPrefix(keys[len(keys)-1], root)
 	}
@@ -115,20 +117,23 @@ func (b *backend) controlKeys(records []store.ControlRecord) []string {
 // each committed write. The transactions run in sequence, which leaves connections free for claims.
 func (b *backend) putControlSteps(ctx context.Context, records []store.ControlRecord, written []bool) (now int64, _ error) {
 	for batch := range slices.Chunk(records, maxStepJobs) {
-		keys, matched := b.controlKeys(batch), make([]bool, len(batch))
+		keys := b.controlKeys(batch)
+		matched := make([]bool, len(batch))
 		lock := unique(keys)
 		var formatErr error
 		err := b.runStep(ctx, 0, lock, mapSlice(lock, keyRange), func(s *step) {
 			now = s.now
 			for i, r := range batch {
 				var stored controlDoc
-				if stored, formatErr = b.loadControl(keys[i], s.read[keys[i]]); formatErr != nil {
+				stored, formatErr = b.loadControl(keys[i], s.read[keys[i]])
+				if formatErr != nil {
 					s.direct = nil
 					return
 				}
 				data := stored.successor(r)
-				if matched[i] = data != nil; matched[i] {
-					s.direct = append(s.direct, Record{keys[i], data})
+				matched[i] = data != nil
+				if matched[i] {
+					s.direct = append(s.direct, Record{Key: keys[i], Data: data})
 				}
 			}
 			slices.SortFunc(s.direct, func(x, y Record) int { return strings.Compare(x.Key, y.Key) }) // Inserts lock rows too.

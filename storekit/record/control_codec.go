@@ -36,7 +36,8 @@ func decodeControl(key string, data []byte) (d controlDoc, err error) {
 	}
 	err = unmarshal(data, &d)
 	if d.Base64 != nil {
-		d.Value, d.Base64 = string(d.Base64), nil
+		d.Value = string(d.Base64)
+		d.Base64 = nil
 	}
 	switch {
 	case err == nil && d.Format != Format, d.Format > Format:

@@ -104,7 +104,10 @@ func (p *jobState) decode(raw []byte) error {
 	if err := checkFormat(doc.Format); err != nil {
 		return err
 	}
-	p.name, p.outcome, p.repeats, p.others = cmp.Or(p.name, doc.Job), doc.Outcome, doc.Repeats, doc.Others
+	p.name = cmp.Or(p.name, doc.Job)
+	p.outcome = doc.Outcome
+	p.repeats = doc.Repeats
+	p.others = doc.Others
 	switch {
 	case doc.Job == "" || doc.Job != p.name || !strings.HasSuffix(p.key, "."+escape(doc.Job)):
 		return fmt.Errorf("the record names job %q, which does not match its key", doc.Job)
@@ -113,20 +116,24 @@ func (p *jobState) decode(raw []byte) error {
 	case doc.Newest == nil || doc.LastToken < 1 || doc.HistorySize < 1 || doc.Ended < 0 || len(doc.Gaps) > 4 || len(doc.Gaps)%2 != 0:
 		return errors.New("one of the fields newest, lastToken, historySize, ended and gaps is missing or invalid")
 	}
-	p.Granted, p.Newest, p.LastToken = doc.LastToken > 0, int64(*doc.Newest), doc.LastToken
+	p.Granted = doc.LastToken > 0
+	p.Newest = int64(*doc.Newest)
+	p.LastToken = doc.LastToken
 	p.Pause = store.Pause{From: int64(doc.PausedFrom), Until: int64(doc.PausedUntil), By: doc.PausedBy, Why: doc.PausedWhy}
 	var last [4]int64
 	copy(last[:], converted[int64](doc.Gaps))
 	if err := p.SetGaps(last, converted[int64](doc.OlderGaps)); err != nil {
 		return err
 	}
-	p.Ended, p.HistorySize, p.Fingerprint = doc.Ended, doc.HistorySize, doc.Fingerprint
+	p.Ended = doc.Ended
+	p.HistorySize = doc.HistorySize
+	p.Fingerprint = doc.Fingerprint
 	for _, run := range doc.Runs {
 		a, err := run.attempt()
 		if err != nil {
 			return err
 		}
-		if n := len(p.Runs); n > 0 && p.Runs[n-1].Slot >= a.Slot || a.Slot > p.Newest {
+		if n := len(p.Runs); (n > 0 && p.Runs[n-1].Slot >= a.Slot) || a.Slot > p.Newest {
 			return errors.New("the job's runs are not sorted by slot")
 		}
 		p.Runs, p.unknown[a] = append(p.Runs, a), run.Others

@@ -93,7 +93,7 @@ func (s *step) lastEndedAttempt(p *jobState, slot int64) (*rules.Attempt, error)
 func (s *step) checkID(id store.ClaimID, p *jobState) (err error) {
 	job := s.won[id]
 	if key := s.space.claim(id); job == "" && s.read[key] != nil {
-		job, err = claimedFor(Record{key, s.read[key]})
+		job, err = claimedFor(Record{Key: key, Data: s.read[key]})
 	}
 	if job == "" || job == p.name {
 		return err

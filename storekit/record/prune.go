@@ -74,10 +74,12 @@ func (j *pruneTarget) keys() []string {
 // evaluate reports whether the job may be deleted at now, and otherwise stores the reason in j.
 // control is the stored control record, or empty if there is none.
 func (p *pruning) evaluate(j *pruneTarget, state *jobState, control []byte, now int64) (prunable bool) {
-	j.kept, j.unreadable = state.Keep(now, p.before), state.err
+	j.kept = state.Keep(now, p.before)
+	j.unreadable = state.err
 	if j.kept == 0 && j.unreadable == nil && len(control) > 0 {
 		var same bool
-		if same, j.unreadable = p.isRequestedRecord(j, control); !same {
+		same, j.unreadable = p.isRequestedRecord(j, control)
+		if !same {
 			j.kept = store.KeepRecordChanged
 		}
 	}

@@ -78,24 +78,25 @@ func (s *step) writes() (write []Record) {
 	for _, p := range s.changedJobs() {
 		for _, a := range p.endedAttempts() {
 			doc := docOf(a, p.unknown[a])
-			doc.Format, doc.Job = Format, p.name
+			doc.Format = Format
+			doc.Job = p.name
 			others[runKey(p.key, a.Slot, a.Attempt)] = marshal(&doc)
 			others[s.space.claim(a.Claim)] = nil
 			if a.Slot == p.Newest && !s.replaying { // not in a replay, whose result must be equal in all versions
-				p.outcome = outcome{a.Token, a.Status}
+				p.outcome = outcome{Token: a.Token, Status: a.Status}
 			}
 		}
 		for _, k := range s.trim(p) {
 			others[k] = nil
 		}
-		heads = append(heads, Record{p.key, p.encode()})
+		heads = append(heads, Record{Key: p.key, Data: p.encode()})
 	}
 	for _, id := range s.grantedIDs() { // overrides the deletion of an id that another job released in this step
 		others[id.Key] = id.Data
 	}
 	write = make([]Record, 0, len(others)+len(heads))
 	for _, k := range others.keys("") {
-		write = append(write, Record{k, others[k]})
+		write = append(write, Record{Key: k, Data: others[k]})
 	}
 	return append(write, heads...)
 }
@@ -105,7 +106,7 @@ func (s *step) barriers() (write []Record) {
 	for _, key := range slices.Sorted(maps.Keys(s.states)) {
 		if p := s.states[key]; p.needsBarrier() {
 			p.repeats++
-			write = append(write, Record{key, p.encode()})
+			write = append(write, Record{Key: key, Data: p.encode()})
 		}
 	}
 	return write
@@ -117,7 +118,7 @@ func (s *step) grantedIDs() (ids []Record) {
 	for _, p := range s.states {
 		for _, a := range p.New {
 			if a.Unfinished {
-				ids = append(ids, Record{s.space.claim(a.Claim), marshal(&claimDoc{Format, p.name})})
+				ids = append(ids, Record{Key: s.space.claim(a.Claim), Data: marshal(&claimDoc{Format: Format, Job: p.name})})
 			}
 		}
 	}

@@ -122,7 +122,7 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 		default:
 			continue
 		}
-		if err := b.put(ctx, r.Key, Record{r.Key, []byte(text)}); err != nil {
+		if err := b.put(ctx, r.Key, Record{Key: r.Key, Data: []byte(text)}); err != nil {
 			return err
 		}
 	}
@@ -142,7 +142,7 @@ func withBuffered(ctx context.Context, c *casStore, records []Record, prefix str
 			maps.Copy(all, d.Aside)
 		}
 	}
-	return mapSlice(all.keys(""), func(key string) Record { return Record{key, all[key]} }), nil
+	return mapSlice(all.keys(""), func(key string) Record { return Record{Key: key, Data: all[key]} }), nil
 }
 
 // damages are ways to corrupt a record. The list is short because the suite's damage check stores

@@ -26,7 +26,8 @@ type pastRun struct {
 // trimmed. The result can include earlier attempts of unfinished runs; trim counts those as read
 // but keeps them.
 func (s *step) pastRuns(p *jobState) (runs []pastRun) {
-	prefix, tokens := runPrefix(p.key), map[string]store.Token{}
+	prefix := runPrefix(p.key)
+	tokens := map[string]store.Token{}
 	for _, a := range p.endedAttempts() {
 		tokens[runKey(p.key, a.Slot, a.Attempt)] = a.Token
 	}
@@ -84,7 +85,8 @@ func (s *step) oldestLimit(key string) (limit int) {
 // few records were read, trim adds a range to s.missing and returns nil.
 func (s *step) trim(p *jobState) (drop []string) {
 	if rest := p.Trim - maxTrimRuns; rest > 0 {
-		p.Trim, p.Ended = maxTrimRuns, p.Ended+rest
+		p.Trim = maxTrimRuns
+		p.Ended = p.Ended + rest
 	}
 	if p.Trim == 0 {
 		return nil
@@ -101,7 +103,8 @@ func (s *step) trim(p *jobState) (drop []string) {
 			if runs == p.Trim {
 				return drop
 			}
-			if read += r.read; !all && read >= limit {
+			read += r.read
+			if !all && read >= limit {
 				break // this run may have unread attempts, and unread runs may precede the next one
 			}
 			if !slices.ContainsFunc(p.Runs, func(a *rules.Attempt) bool { return slotKey(a.Slot) == r.slot }) {

@@ -49,7 +49,7 @@ func evaluateOrSplit[Q, A any](ctx context.Context, b *backend, qs []Q, v operat
 	// A store that ignores cancellation has one global lock, so splitting would not help. A router
 	// never ignores it, and is late only because the step queued for a connection.
 	_, queues := b.store.(router)
-	if !errors.Is(err, ErrHeld) || !queues && time.Since(began) > 2*batchLockTimeout {
+	if !errors.Is(err, ErrHeld) || (!queues && time.Since(began) > 2*batchLockTimeout) {
 		return results
 	}
 	return forEachJob(qs, maxParallelSteps, v.job, func(own []Q) []store.Result[A] {

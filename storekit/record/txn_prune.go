@@ -72,7 +72,8 @@ func (p *pruning) pruneAlone(ctx context.Context, j *pruneTarget) error {
 			if first && !p.evaluate(j, s.job(j.Job), s.read[j.controlKey], s.now) {
 				return nil
 			}
-			if drop, next = p.traces(s, j, page.Limit); first {
+			drop, next = p.traces(s, j, page.Limit)
+			if first {
 				drop = append(drop, j.key)
 			}
 			return drop
@@ -109,7 +110,8 @@ func (p *pruning) deleteInStep(ctx context.Context, lockTimeout time.Duration, l
 	deleting := false
 	lock = unique(lock)
 	err := p.runStep(ctx, lockTimeout, lock, append(mapSlice(lock, keyRange), more...), func(s *step) {
-		if p.now, invalid = s.now, rules.CheckPruneTime(s.now, p.before); invalid == nil {
+		p.now, invalid = s.now, rules.CheckPruneTime(s.now, p.before)
+		if invalid == nil {
 			for _, key := range unique(choose(s)) {
 				// A key without a record may be unlocked, and another step may be creating it.
 				if s.read[key] != nil {

@@ -33,11 +33,12 @@ func (b *backend) runStep(ctx context.Context, lockTimeout time.Duration, lock [
 			writing = len(write) > 0
 			return write, nil
 		})
-		if bound.Stop(); s == nil && context.Cause(waiting) == ErrHeld {
+		bound.Stop()
+		if s == nil && context.Cause(waiting) == ErrHeld {
 			err = ErrHeld
 		}
 		stop(nil)
-		again := errors.Is(err, ErrAgain) || errors.Is(err, ErrHeld) && (lockTimeout == 0 || time.Since(began) < lockTimeout)
+		again := errors.Is(err, ErrAgain) || (errors.Is(err, ErrHeld) && (lockTimeout == 0 || time.Since(began) < lockTimeout))
 		switch {
 		case s != nil && len(s.missing) > 0: // do not rely on the store to return errReadMore
 			reads = append(slices.Clone(reads), s.missing...)

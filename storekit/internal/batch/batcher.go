@@ -89,7 +89,8 @@ func (b *Batcher[R, A]) Submit(ctx context.Context, reqs []R) ([]store.Result[A]
 
 	select {
 	case r := <-w.result:
-		w.reqs, w.call = nil, nil
+		w.reqs = nil
+		w.call = nil
 		b.freeWaiters.Put(w) // the sender no longer uses w
 		return r, nil
 	case <-ctx.Done():
@@ -98,16 +99,17 @@ func (b *Batcher[R, A]) Submit(ctx context.Context, reqs []R) ([]store.Result[A]
 	defer b.mu.Unlock()
 	if w.call == nil {
 		b.abandon(w)
-		return nil, &AbandonedError{store.ErrNotApplied, context.Cause(ctx)}
+		return nil, &AbandonedError{Class: store.ErrNotApplied, Cause: context.Cause(ctx)}
 	}
-	if w.call.waiting--; w.call.waiting == 0 {
+	w.call.waiting--
+	if w.call.waiting == 0 {
 		defer w.call.cancel() // deferred, or the select below could mistake the cancellation error for the response
 	}
 	select {
 	case r := <-w.result: // the response arrived just as ctx ended
 		return r, nil
 	default:
-		return nil, &AbandonedError{store.ErrUnknown, context.Cause(ctx)}
+		return nil, &AbandonedError{Class: store.ErrUnknown, Cause: context.Cause(ctx)}
 	}
 }
 
@@ -226,7 +228,7 @@ func (b *Batcher[R, A]) shouldLinger(waits int) bool {
 	if b.Linger == 0 || b.queued == 0 || b.queued >= MaxCallSize {
 		return false
 	}
-	return waits == 0 || waits < maxLingers && b.queued >= burstSize && b.queued > len(b.queue)
+	return waits == 0 || (waits < maxLingers && b.queued >= burstSize && b.queued > len(b.queue))
 }
 
 // nextBatchSize returns the number of requests for the next call. A large backlog is divided evenly

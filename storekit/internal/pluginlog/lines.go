@@ -38,9 +38,10 @@ func (w *LineWriter) Write(p []byte) (int, error) {
 			w.buf = append(w.buf, part[:min(len(part), room)]...)
 			if full := len(w.buf) == MaxLine; full || ended {
 				if line := bytes.TrimRight(w.buf, "\r"); len(line) > 0 {
-					w.Emit(line, full && !ended || len(part) > room)
+					w.Emit(line, (full && !ended) || len(part) > room)
 				}
-				w.buf, w.dropped = w.buf[:0], full
+				w.buf = w.buf[:0]
+				w.dropped = full
 			}
 		}
 		if ended {

@@ -36,7 +36,7 @@ func (m *Mailbox[T]) Put(item T, size int) bool {
 		m.dropped++
 		return false
 	}
-	m.items = append(m.items, sized[T]{item, size, m.dropped})
+	m.items = append(m.items, sized[T]{item: item, size: size, after: m.dropped})
 	m.size += size
 	m.dropped = 0
 	m.start()
@@ -63,8 +63,10 @@ func (m *Mailbox[T]) drain(empty chan struct{}) {
 	for {
 		m.mu.Lock()
 		batch, rest := m.items, 0
-		if m.items = nil; len(batch) == 0 {
-			rest, m.dropped = m.dropped, 0
+		m.items = nil
+		if len(batch) == 0 {
+			rest = m.dropped
+			m.dropped = 0
 		}
 		if len(batch) == 0 && rest == 0 {
 			m.empty = nil

@@ -56,7 +56,9 @@ func (q *Queue) admits(bytes int, now time.Time) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if age := now.Sub(q.second); age < 0 || age >= time.Second {
-		q.second, q.lines, q.bytes = now, 0, 0
+		q.second = now
+		q.lines = 0
+		q.bytes = 0
 	}
 	if q.lines >= maxLinesPerSecond || q.bytes+bytes > maxBytesPerSecond {
 		q.box.drop()

@@ -48,7 +48,7 @@ func MakeSocketDir() (*SocketDir, error) {
 			errs = append(errs, fmt.Errorf("%s: the socket path would be %d bytes long; the maximum is %d", base, n, maxSocketPath))
 			continue
 		}
-		return &SocketDir{dir, lockDir(dir)}, nil
+		return &SocketDir{Path: dir, lock: lockDir(dir)}, nil
 	}
 	return nil, fmt.Errorf("no directory for the plugin's socket; set TMPDIR to a writable directory with a short path:\n%w", errors.Join(errs...))
 }

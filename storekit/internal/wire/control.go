@@ -44,7 +44,8 @@ func checkControlRecords(req store.GetControlRequest, a store.GetControlAnswer) 
 	case !isListing && a.Next != "":
 		return errors.New("a next page, although the request had keys")
 	}
-	requested, seen := make(map[string]bool, len(req.Keys)), make(map[string]bool, len(a.Records))
+	requested := make(map[string]bool, len(req.Keys))
+	seen := make(map[string]bool, len(a.Records))
 	for _, key := range req.Keys {
 		requested[key] = true
 	}

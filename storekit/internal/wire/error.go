@@ -37,7 +37,9 @@ func classOf(err error) pb.ErrorClass {
 }
 
 // WithMessage returns an error whose text is exactly message and that wraps causes.
-func WithMessage(message string, causes ...error) error { return &messageError{message, causes} }
+func WithMessage(message string, causes ...error) error {
+	return &messageError{message: message, causes: causes}
+}
 
 type messageError struct {
 	message string

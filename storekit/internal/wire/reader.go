@@ -79,7 +79,8 @@ func readList[P, V any](r *reader, items []P, take func(P) V) []V {
 	}
 	values := make([]V, len(items))
 	for i, p := range items {
-		if values[i] = take(p); r.err != nil {
+		values[i] = take(p)
+		if r.err != nil {
 			r.err = fmt.Errorf("item %d, which has %w", i, r.err)
 			return nil
 		}

@@ -93,7 +93,7 @@ func ToFinish(p *pb.Finish) (store.FinishRequest, error) {
 }
 
 func checkID(id []byte, optional bool) error {
-	if len(id) == len(store.ClaimID{}) || len(id) == 0 && optional {
+	if len(id) == len(store.ClaimID{}) || (len(id) == 0 && optional) {
 		return nil
 	}
 	return &store.InvalidError{Field: "claim id", Value: fmt.Sprintf("%d bytes", len(id)), Rule: "16 random bytes"}
