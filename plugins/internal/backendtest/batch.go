@@ -34,7 +34,8 @@ func BatchIsEvaluatedInOrder(t *testing.T, b Batcher) {
 	q, foreign := newClaim(), newClaim()
 	foreign.ID = q.ID
 	rival := q
-	rival.ID, rival.Instance = store.NewClaimID(), "b"
+	rival.ID = store.NewClaimID()
+	rival.Instance = "b"
 	r := b.ClaimBatch(t.Context(), []store.ClaimRequest{q, q, foreign, rival, newClaim()})
 	for i, want := range map[int]store.Verdict{0: store.VerdictWon, 1: store.VerdictWon, 3: store.VerdictRunning, 4: store.VerdictWon} {
 		if r[i].Err != nil || r[i].Answer.Verdict != want {

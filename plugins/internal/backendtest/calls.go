@@ -24,7 +24,8 @@ func ClaimOf(job string, slot int64) store.ClaimRequest {
 // newClaim returns a claim of a new job, which wins however long the test takes.
 func newClaim() store.ClaimRequest {
 	q := ClaimOf(store.NewClaimID().String(), time.Now().UnixMilli())
-	q.MaxLate, q.MaxEarly = time.Hour, time.Hour
+	q.MaxLate = time.Hour
+	q.MaxEarly = time.Hour
 	return q
 }
 

@@ -63,7 +63,7 @@ func RereadsCA(t testing.TB, caFile string, connect func() error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := Secret{t, caFile}
+	file := Secret{t: t, path: caFile}
 	other, _ := SelfSigned(t, "another authority")
 	file.Change(other)
 	await.Until(t, "a connection that fails with another authority in the CA file", func() bool {

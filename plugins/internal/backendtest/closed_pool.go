@@ -31,7 +31,8 @@ func ClosedPool(t *testing.T, recordsSuccess bool, newStore func(*testing.T) fun
 		t.Run("a success is recorded", func(t *testing.T) {
 			t.Parallel()
 			newService := newStore(t)
-			closing, other := startInstance(t, newService()), startInstance(t, newService())
+			closing := startInstance(t, newService())
+			other := startInstance(t, newService())
 			job := core.Job{Timing: core.Timing{Lease: time.Minute}, Handler: func(context.Context, core.Run) error { return nil }}
 			closing.closeDuring(t, job)()
 			if got := other.awaitResult(t); got.Status != store.StatusSuccess || got.Attempt != 1 {

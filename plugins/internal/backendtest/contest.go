@@ -114,7 +114,7 @@ func (c *Contest) record(q store.ClaimRequest, a store.ClaimAnswer, err error) {
 		if first, ok := c.winners[q.Slot]; ok {
 			c.t.Errorf("slot %d was won by %s and %s; want one winner", q.Slot, first.Instance, q.Instance)
 		}
-		c.winners[q.Slot] = Winner{q.Instance, a.Token}
+		c.winners[q.Slot] = Winner{Instance: q.Instance, Token: a.Token}
 		c.gap, c.lastWin = max(c.gap, time.Since(c.lastWin)), time.Now()
 	case a.Verdict != store.VerdictFinished:
 		c.t.Errorf("slot %d: %+v; want won or finished", q.Slot, a)

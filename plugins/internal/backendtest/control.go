@@ -50,11 +50,12 @@ func readControl(t *testing.T, c store.Controller, q store.GetControlRequest) (a
 	t.Helper()
 	for {
 		a, err := c.GetControl(t.Context(), q)
-		if err != nil || a.Now == 0 || len(q.Keys) == 0 && len(a.Records) > q.Limit || a.Next != "" && a.Next == q.Page {
+		if err != nil || a.Now == 0 || (len(q.Keys) == 0 && len(a.Records) > q.Limit) || (a.Next != "" && a.Next == q.Page) {
 			t.Fatalf("GetControl(%+v) = %.30v, %v", q, a, err)
 		}
 		all = append(all, a.Records...)
-		if q.Page = a.Next; q.Page == "" {
+		q.Page = a.Next
+		if q.Page == "" {
 			slices.SortFunc(all, func(a, b store.ControlRecord) int { return strings.Compare(a.Key, b.Key) })
 			return all
 		}

@@ -41,7 +41,8 @@ func ResumesAfterSilentFailover(t *testing.T, target string, open func(addr stri
 		return err
 	})
 	took := time.Since(begin)
-	if t.Logf("resumed after %v", took); took > 15*time.Second {
+	t.Logf("resumed after %v", took)
+	if took > 15*time.Second {
 		inconclusive.Errorf(t, "calls resumed after %v; want at most 15 s", took)
 	}
 }

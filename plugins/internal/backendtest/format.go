@@ -16,7 +16,8 @@ func CallsKeepUnknownFields(t *testing.T, running store.Store, q store.ClaimRequ
 		check("heartbeat")
 		MustFinish(t, b, finishOf(q, won, store.OutcomeReleased), true)
 		check("release")
-		q.ID, q.After = store.NewClaimID(), q.After+1
+		q.ID = store.NewClaimID()
+		q.After = q.After + 1
 		won = MustClaim(t, b, q, store.VerdictWon)
 		check("takeover")
 		if u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(u.Runs) != 1 {

@@ -46,7 +46,8 @@ func OpenJobs(t *testing.T, b, neighbour store.Store) {
 			testerr.Fatal(t, err)
 		}
 		want := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(granted, name) })
-		if slices.Sort(a.Open); !a.Filtered || len(a.Jobs) > 0 || a.Now == 0 || !slices.Equal(a.Open, want) {
+		slices.Sort(a.Open)
+		if !a.Filtered || len(a.Jobs) > 0 || a.Now == 0 || !slices.Equal(a.Open, want) {
 			t.Errorf("%d names: filtered %v, %d states, now %d, open %q; want %q open", len(names), a.Filtered, len(a.Jobs), a.Now, a.Open, want)
 		}
 	}

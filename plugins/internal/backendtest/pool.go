@@ -87,7 +87,8 @@ func (p Pool) GrowsShrinksAndCloses(t *testing.T, delay time.Duration, minConns,
 			}
 		})
 	}
-	if workers.Wait(); !grown.Load() {
+	workers.Wait()
+	if !grown.Load() {
 		inconclusive.Fatalf(t, "%d connections while calls queued; want at least %d", l.open.Load(), minConns)
 	}
 	if n := l.open.Load(); n > maxConns {

@@ -22,7 +22,7 @@ type Secret struct {
 
 // NewSecret writes secret to a temporary file.
 func NewSecret(t testing.TB, secret string) Secret {
-	s := Secret{t, filepath.Join(t.TempDir(), "secret")}
+	s := Secret{t: t, path: filepath.Join(t.TempDir(), "secret")}
 	s.Change(secret)
 	return s
 }

@@ -44,7 +44,7 @@ func newSessionProfile(has map[string]string) sessionProfile {
 	}
 	lacks := func(name string) bool { _, ok := has[name]; return !ok }
 	maps.DeleteFunc(want, func(name, _ string) bool { return lacks(name) })
-	return sessionProfile{want, slices.DeleteFunc(slices.Concat(slices.Sorted(maps.Keys(want)), observedVariables), lacks)}
+	return sessionProfile{want: want, read: slices.DeleteFunc(slices.Concat(slices.Sorted(maps.Keys(want)), observedVariables), lacks)}
 }
 
 // statements returns the SQL that sets the profile's values, and the SQL that restores the values

@@ -60,7 +60,7 @@ func (c *connector) connectSelected(ctx context.Context, all []*mysql.Config) (d
 		return nil, err
 	}
 	c.logServerChange(h)
-	return &primaryConn{h.conn, c, h.addr, h.writer()}, nil
+	return &primaryConn{driverConn: h.conn, connector: c, addr: h.addr, writer: h.writer()}, nil
 }
 
 // primaryConn is a connection that the pool discards once another host has been selected.
@@ -93,7 +93,8 @@ func (c *connector) checkHosts(ctx context.Context) error {
 		c.background.Go(func() {
 			defer close(check.done)
 			for range 5 {
-				if check.err = c.selectPrimary(c.life); !errors.Is(check.err, errRecordChanged) {
+				check.err = c.selectPrimary(c.life)
+				if !errors.Is(check.err, errRecordChanged) {
 					break
 				}
 			}

@@ -50,7 +50,7 @@ func rejectPrimary(h *host, hosts []*host, known primaryRecord) string {
 	record := newestRecord(h, hosts, known)
 	elected := h.cluster != "" || h.inGroup
 	wasStandby := slices.ContainsFunc(record.Standbys, h.id.sameServer)
-	circular := record.Replicates && wasStandby ||
+	circular := (record.Replicates && wasStandby) ||
 		!slices.ContainsFunc(hosts, func(other *host) bool { return other.err != nil || other.replication != replicationOn })
 	primaryMayRun := slices.ContainsFunc(hosts, func(other *host) bool {
 		return refusedLogin(other.err) && (known.addr == "" || known.addr == other.addr)

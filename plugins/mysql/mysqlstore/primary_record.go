@@ -77,14 +77,17 @@ func newestRecord(h *host, hosts []*host, known primaryRecord) primaryRecord {
 func nextRecord(h *host, hosts []*host, known primaryRecord) primaryRecord {
 	r := newestRecord(h, hosts, known)
 	if r.Lineage == "" {
-		r.Lineage, r.Generation = rand.Text(), 1
+		r.Lineage = rand.Text()
+		r.Generation = 1
 	}
 	for _, other := range copies(r.Lineage, hosts, known) {
 		if other.Writer != h.writer() {
 			r.Generation = max(r.Generation, other.Generation+1)
 		}
 	}
-	r.Writer, r.UUID, r.Replicates = h.writer(), h.id.UUID, h.replication == replicationOn
+	r.Writer = h.writer()
+	r.UUID = h.id.UUID
+	r.Replicates = h.replication == replicationOn
 	r.addr, r.unpromoted, r.Standbys = h.addr, withoutReadOnly(known.unpromoted, hosts), slices.Clone(r.Standbys)
 	r.Writable = nil
 	for _, other := range hosts {

@@ -82,7 +82,8 @@ func servers(cfg storekit.Config) ([]*mysql.Config, error) {
 			return nil, err
 		}
 		if t != nil {
-			c.TLS, c.AllowFallbackToPlaintext = t, false
+			c.TLS = t
+			c.AllowFallbackToPlaintext = false
 			// Without caFile the name is still checked, because anyone can get a certificate
 			// from one of the system's authorities.
 			if verifyCA && t.RootCAs != nil && !t.InsecureSkipVerify {

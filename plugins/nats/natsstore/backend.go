@@ -76,7 +76,8 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 		return err
 	}
 	b.streamCache.current.Store(h)
-	if b.description = b.describe(ctx, version, h); warning != "" {
+	b.description = b.describe(ctx, version, h)
+	if warning != "" {
 		b.description.Warnings = append(b.description.Warnings, warning)
 	}
 	b.trimmer = newTrimmer(b.log, func(ctx context.Context, job string, size int) error {

@@ -32,7 +32,7 @@ func (c *cells) Get(ctx context.Context, keys []string) ([]records.Cell, error) 
 			return found, err
 		}
 	}
-	return c.getWith(ctx, keys, func(subject string) request { return c.lookupRequest(lookup{c.stream, subject}) }, parseAPIReply)
+	return c.getWith(ctx, keys, func(subject string) request { return c.lookupRequest(lookup{stream: c.stream, subject: subject}) }, parseAPIReply)
 }
 
 // maxInFlightReads limits the requests of one read that are in flight together. A server silently
@@ -51,7 +51,8 @@ func (c *cells) getWith(ctx context.Context, keys []string, newRequest func(subj
 				if err != nil {
 					return nil, setUpOrReadError("read "+batch[i], err)
 				}
-				if cell.Key = batch[i]; cell.Rev != 0 {
+				cell.Key = batch[i]
+				if cell.Rev != 0 {
 					found = append(found, cell)
 				}
 			}

@@ -103,7 +103,8 @@ func (l *link) dial(life context.Context, s *settings) (wait func() error, err e
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.conn, l.down = conn, nil
+	l.conn = conn
+	l.down = nil
 	return wait, nil
 }
 

@@ -20,12 +20,12 @@ func (e *classifiedError) Unwrap() []error { return []error{e.class, e.err} }
 
 // notApplied formats an error for a request that definitely had no effect.
 func notApplied(format string, args ...any) error {
-	return &classifiedError{store.ErrNotApplied, fmt.Errorf(format, args...)}
+	return &classifiedError{class: store.ErrNotApplied, err: fmt.Errorf(format, args...)}
 }
 
 // unknown formats an error for a request that was sent and may have taken effect.
 func unknown(format string, args ...any) error {
-	return &classifiedError{store.ErrUnknown, fmt.Errorf(format, args...)}
+	return &classifiedError{class: store.ErrUnknown, err: fmt.Errorf(format, args...)}
 }
 
 // stripClass removes the class from an error, so that the caller can assign another.
@@ -156,7 +156,7 @@ func setUpOrReadError(doing string, err error) error {
 		return err
 	case errors.As(err, &e) && e.ErrorCode == codeCreateFailed && strings.Contains(e.Description, "error creating store"):
 		// The server reports the cause only in its log.
-		return &classifiedError{store.ErrUnavailable, fmt.Errorf("%s: %w: the server's disk may be full; see its log", doing, e)}
+		return &classifiedError{class: store.ErrUnavailable, err: fmt.Errorf("%s: %w: the server's disk may be full; see its log", doing, e)}
 	case errors.As(err, &e):
 		return notApplied("%s: %w%s", doing, e, remedySuffix(e))
 	case errors.Is(err, context.DeadlineExceeded):

@@ -30,7 +30,7 @@ func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []s
 	pollUntilResolved(ctx, all, func(left []int) (again []int) {
 		finds := make([]lookup, len(left))
 		for n, i := range left {
-			finds[n] = lookup{h.claims.Name, b.settings.layout.slotSubject(h.era, qs[i].Job, qs[i].Slot)}
+			finds[n] = lookup{stream: h.claims.Name, subject: b.settings.layout.slotSubject(h.era, qs[i].Job, qs[i].Slot)}
 		}
 		var requests []request
 		var sent []int
@@ -39,7 +39,8 @@ func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []s
 		for n, f := range b.lastMessagesWithHistory(ctx, finds) {
 			i := left[n]
 			write, recorded := decideFinish(f.storedRecord, &qs[i])
-			if results[i].Answer.Recorded, results[i].Err = recorded, f.err; write != nil {
+			results[i].Answer.Recorded, results[i].Err = recorded, f.err
+			if write != nil {
 				requests = append(requests, conditionalPublish(finds[n].subject, f.seq, h.claims.Name, write.encode()))
 				sent = append(sent, i)
 			}

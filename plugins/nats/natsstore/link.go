@@ -74,7 +74,8 @@ func (l *link) exchange(ctx context.Context, requests []request) []reply {
 		return x.replies
 	}
 	l.mu.Lock()
-	if l.unsent = append(l.unsent, x); len(l.unsent) == 1 {
+	l.unsent = append(l.unsent, x)
+	if len(l.unsent) == 1 {
 		go l.sendAll()
 	}
 	l.mu.Unlock()
@@ -120,8 +121,11 @@ func (l *link) sendAll() {
 // publishes.
 func (l *link) sendNext(x *exchange) {
 	l.lastID++
-	id, r, conn, losses := l.lastID, x.requests[len(x.ids)], l.conn, l.losses
-	l.waiting[id] = pendingRequest{x, len(x.ids)}
+	id := l.lastID
+	r := x.requests[len(x.ids)]
+	conn := l.conn
+	losses := l.losses
+	l.waiting[id] = pendingRequest{exchange: x, i: len(x.ids)}
 	x.ids = append(x.ids, id)
 	if l.down != nil {
 		l.resolve(id, reply{err: notApplied("not sent: %w (reconnecting): %w", errConnectionLost, stripClass(l.down))})
@@ -151,7 +155,8 @@ func (l *link) setConnectionState(conn *nats.Conn, why error) {
 	if l.conn != conn {
 		return
 	}
-	if l.down = why; why == nil {
+	l.down = why
+	if why == nil {
 		return
 	}
 	l.losses++
@@ -204,7 +209,8 @@ func (l *link) resolve(id uint64, r reply) {
 	}
 	delete(l.waiting, id)
 	p.replies[p.i] = r
-	if p.remaining--; p.remaining == 0 {
+	p.remaining--
+	if p.remaining == 0 {
 		close(p.done)
 	}
 }

@@ -106,7 +106,7 @@ func (a *api) streamInfo(ctx context.Context, stream string, body any) (*apiResp
 	if err != nil || a.isLocal() {
 		return info, err
 	}
-	if c := info.Cluster; c.Leader != "" && c.Leader == conn.ConnectedServerName() || c.Name != "" && c.Name == conn.ConnectedClusterName() {
+	if c := info.Cluster; (c.Leader != "" && c.Leader == conn.ConnectedServerName()) || (c.Name != "" && c.Name == conn.ConnectedClusterName()) {
 		a.localGeneration.Store(generation)
 	}
 	return info, nil
@@ -133,14 +133,14 @@ func (a *api) scanSubjects(ctx context.Context, stream, filter string, before *a
 	seen := map[string]bool{}
 	first := max(1, before.State.FirstSeq)
 	for pass := 1; ; pass++ {
-		if err := a.scanRange(ctx, stream, filter, seqRange{first, before.State.LastSeq}, seen); err != nil {
+		if err := a.scanRange(ctx, stream, filter, seqRange{first: first, last: before.State.LastSeq}, seen); err != nil {
 			return nil, setUpOrReadError("list the subjects of stream "+stream, err)
 		}
 		after, err := a.countSubjects(ctx, stream, filter)
 		if err != nil {
 			return nil, err
 		}
-		if after.State.LastSeq == before.State.LastSeq || pass > 1 && len(seen) >= min(before.Total, after.Total) {
+		if after.State.LastSeq == before.State.LastSeq || (pass > 1 && len(seen) >= min(before.Total, after.Total)) {
 			return slices.Collect(maps.Keys(seen)), nil
 		}
 		first, before = before.State.LastSeq+1, after
@@ -181,10 +181,10 @@ func (a *api) scanRange(ctx context.Context, stream, filter string, whole seqRan
 			switch first, last := next.Message.Seq+1, ranges[i].last; {
 			case first < last && spare > 0:
 				middle := first + (last-first)/2
-				rest = append(rest, seqRange{first, middle}, seqRange{middle + 1, last})
+				rest = append(rest, seqRange{first: first, last: middle}, seqRange{first: middle + 1, last: last})
 				spare--
 			case first <= last:
-				rest = append(rest, seqRange{first, last})
+				rest = append(rest, seqRange{first: first, last: last})
 			}
 		}
 		ranges = rest

@@ -105,7 +105,8 @@ func parsePlainAck(data []byte) (seq uint64, ok bool) {
 func (b *Backend) publish(ctx context.Context, requests []request) []publishResult {
 	all := make([]publishResult, len(requests))
 	for i, r := range b.link.exchange(ctx, requests) {
-		if all[i] = parseAck(r); !all[i].conflicted() {
+		all[i] = parseAck(r)
+		if !all[i].conflicted() {
 			b.streamCache.invalidateIfMissing(all[i].failure())
 		}
 	}

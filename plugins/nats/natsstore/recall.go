@@ -133,7 +133,7 @@ func (b *Backend) locateRuns(ctx context.Context, names []string) (map[string][]
 					return err
 				}
 				for _, s := range subjects {
-					lists[i] = append(lists[i], lookup{stream, s})
+					lists[i] = append(lists[i], lookup{stream: stream, subject: s})
 				}
 			}
 			return nil
@@ -152,7 +152,7 @@ func (l *layout) groupRunsByJob(messages []lookup) map[string][]runLocation {
 	for _, m := range messages {
 		e, slot, ok := parseSubject(m.subject)
 		if name, named := l.jobOf(m.subject); ok && named {
-			jobs[name] = append(jobs[name], runLocation{m, slot, e})
+			jobs[name] = append(jobs[name], runLocation{lookup: m, slot: slot, era: e})
 		}
 	}
 	for name, runs := range jobs {
@@ -168,13 +168,14 @@ func (l *layout) groupRunsByJob(messages []lookup) map[string][]runLocation {
 // that the claims stream no longer has. This order misses nothing, because the server copies a
 // record long before it expires from the claims stream.
 func (b *Backend) lastMessagesWithHistory(ctx context.Context, finds []lookup) []lookupResult {
-	all, history := b.api.lastMessages(ctx, finds), b.settings.layout.history
+	all := b.api.lastMessages(ctx, finds)
+	history := b.settings.layout.history
 	var again []lookup
 	var at []int
 	for n, f := range all {
 		b.streamCache.invalidateIfMissing(f.err)
 		if f.storedRecord == nil && f.err == nil && finds[n].stream != history {
-			again = append(again, lookup{history, finds[n].subject})
+			again = append(again, lookup{stream: history, subject: finds[n].subject})
 			at = append(at, n)
 		}
 	}

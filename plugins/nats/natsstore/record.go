@@ -74,7 +74,8 @@ func decodeRecord(b []byte) (*record, error) {
 		return nil, err
 	}
 	if r.Reason != "" && r.record.Reason.UnmarshalText([]byte(r.Reason)) != nil {
-		r.record.Reason, r.hasUnknownReason = store.ReasonScheduled, true
+		r.record.Reason = store.ReasonScheduled
+		r.hasUnknownReason = true
 	}
 	if r.ID == "" || r.Instance == "" || r.Status == 0 || r.record.Reason == 0 {
 		return nil, errors.New("id, instance, status or reason is missing")

@@ -70,7 +70,7 @@ func (b *Backend) selectStreamServer(ctx context.Context, stream string) error {
 	conn, _ := b.link.current()
 	own := conn.ConnectedServerId()
 	hasJetStream, _ := conn.ConnectedServerJetStream()
-	forwards := !hasJetStream || b.settings.domain != "" && b.settings.domain != conn.ConnectedDomain()
+	forwards := !hasJetStream || (b.settings.domain != "" && b.settings.domain != conn.ConnectedDomain())
 	if conn.IsConnected() && (forwards || conn.ConnectedClusterName() != "") {
 		return nil
 	}
@@ -78,11 +78,13 @@ func (b *Backend) selectStreamServer(ctx context.Context, stream string) error {
 	if err != nil || t.count == 1 {
 		return asRead(err)
 	}
-	ids, errs := make([]string, t.count), make([]error, t.count)
+	ids := make([]string, t.count)
+	errs := make([]error, t.count)
 	var lookups sync.WaitGroup
 	for i, server := range strings.Split(t.servers, ",") {
 		one := t
-		one.servers, one.count = server, 1
+		one.servers = server
+		one.count = 1
 		lookups.Go(func() { ids[i], errs[i] = b.lookUpOnServer(ctx, one, stream) })
 	}
 	lookups.Wait()

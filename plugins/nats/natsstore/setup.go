@@ -64,8 +64,8 @@ func (b *Backend) retrySetUp(ctx context.Context, try func(context.Context) erro
 		// A leaf node without its hub cannot be told from a server without JetStream. Report
 		// that immediately, unless the link can switch to another server.
 		conn, _ := b.link.current()
-		if !transient && len(conn.Servers()) < 2 || wait.For(ctx, 160*time.Millisecond) != nil {
-			return &classifiedError{store.ErrUnavailable, stripClass(err)}
+		if (!transient && len(conn.Servers()) < 2) || wait.For(ctx, 160*time.Millisecond) != nil {
+			return &classifiedError{class: store.ErrUnavailable, err: stripClass(err)}
 		}
 		if timedOut {
 			timeout = wait.NextBackoff(timeout, maxAttemptTimeout)
@@ -79,7 +79,7 @@ func isTransient(err error) bool {
 	var e *jetstream.APIError
 	return errors.Is(err, errStreamNotReady) || errors.Is(err, errConnectionLost) || errors.Is(err, errOtherServer) ||
 		hasCode(err, codeClusterUnavailable) || hasCode(err, codeStreamOffline) ||
-		errors.As(err, &e) && e.ErrorCode == codeNoPeers && strings.Contains(e.Description, "peer offline")
+		(errors.As(err, &e) && e.ErrorCode == codeNoPeers && strings.Contains(e.Description, "peer offline"))
 }
 
 // markNotReady converts a "no responders" error from a stream that is known to exist to
@@ -249,9 +249,13 @@ func (b *Backend) overlappingStreams(ctx context.Context, want *jetstream.Stream
 // overlapError explains why the named streams prevent creating want. It returns nil if names is
 // empty.
 func (b *Backend) overlapError(want *jetstream.StreamConfig, names []string) error {
-	mine, other, theirs := strategyClaims, strategyLease, b.settings.layout.lease
+	mine := strategyClaims
+	other := strategyLease
+	theirs := b.settings.layout.lease
 	if want.Name == theirs {
-		mine, other, theirs = strategyLease, strategyClaims, b.settings.layout.claims
+		mine = strategyLease
+		other = strategyClaims
+		theirs = b.settings.layout.claims
 	}
 	if slices.Contains(names, theirs) {
 		return notApplied("namespace %q is used with the strategy %s (stream %s), and this instance is configured for %s; they would not see each other's runs. Use the same strategy on all instances; to change it, stop them all and start them with another namespace", b.settings.namespace, other, theirs, mine)

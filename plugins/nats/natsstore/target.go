@@ -45,7 +45,8 @@ func readTarget(cfg storekit.Config) (target, error) {
 	}
 	t.servers = strings.Join(servers, ",")
 
-	user, password := cfg.Current("user"), cfg.Current("password")
+	user := cfg.Current("user")
+	password := cfg.Current("password")
 	if password != "" && user == "" {
 		return t, backend.Invalid("password is set but user is not; set both or neither")
 	}
@@ -83,7 +84,8 @@ func readTarget(cfg storekit.Config) (target, error) {
 		t.options = append(t.options, nats.Secure(secure))
 		t.secure, t.insecure, t.roots = true, secure.InsecureSkipVerify, secure.RootCAs
 	}
-	if t.tlsFirst = cfg.Bool("tlsFirst"); t.tlsFirst {
+	t.tlsFirst = cfg.Bool("tlsFirst")
+	if t.tlsFirst {
 		t.options = append(t.options, nats.TLSHandshakeFirst())
 	}
 	return t, nil

@@ -37,7 +37,7 @@ func open(_ context.Context, o options) (tamper.Store, error) {
 	}
 	js, err := jetstream.New(conn)
 	claims, history := natsstore.StreamNames(cmp.Or(o.StreamPrefix, "anarchon"), cmp.Or(o.Namespace, "default"))
-	return streams{conn, js, []string{claims, history}}, err
+	return streams{conn: conn, js: js, names: []string{claims, history}}, err
 }
 
 func (s streams) Close() error { s.conn.Close(); return nil }

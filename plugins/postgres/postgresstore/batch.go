@@ -68,7 +68,8 @@ func sendBatch[A any](ctx context.Context, n int, plain []int, sendPlain, sendGe
 		if r.Err == errUnhandled || errors.Is(r.Err, store.ErrUnsupported) { // unsupported: a backup without the function was restored
 			continue
 		}
-		if results[plain[k]] = r; r.Err != nil && !concernsItem(r.Err) {
+		results[plain[k]] = r
+		if r.Err != nil && !concernsItem(r.Err) {
 			failed = r.Err
 		}
 	}

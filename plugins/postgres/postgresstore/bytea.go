@@ -17,7 +17,8 @@ func byteaArray[T any](items []T, text func(*T) string) [][]byte {
 		texts[i] = text(&items[i])
 		size += len(texts[i])
 	}
-	values, buf := make([][]byte, len(items)), make([]byte, size)
+	values := make([][]byte, len(items))
+	buf := make([]byte, size)
 	for i, s := range texts {
 		n := copy(buf, s)
 		values[i], buf = buf[:n:n], buf[n:]

@@ -32,7 +32,8 @@ func readIdentity(ctx context.Context, conn *pgconn.PgConn) (serverIdentity, err
 	if err != nil {
 		return id, err
 	}
-	id.writable, id.started = string(row[0]) == "off", string(row[1])
+	id.writable = string(row[0]) == "off"
+	id.started = string(row[1])
 	row, err = queryRow(ctx, conn, "SELECT system_identifier FROM pg_control_system()")
 	switch state := sqlState(err); {
 	case err == nil:
@@ -106,7 +107,8 @@ func surveyHosts(ctx context.Context, set settings) survey {
 }
 
 func probeHosts(ctx context.Context, hosts []*pgconn.Config) survey {
-	ids, failures := make([]serverIdentity, len(hosts)), make([]error, len(hosts))
+	ids := make([]serverIdentity, len(hosts))
+	failures := make([]error, len(hosts))
 	var wg sync.WaitGroup
 	for i, host := range hosts {
 		wg.Go(func() { ids[i], failures[i] = probeHost(ctx, host) })
@@ -146,7 +148,11 @@ func splitHosts(cfg *pgconn.Config) []*pgconn.Config {
 		// Use the TLS configurations of the copy, because pgx finds the client certificate by their pointers.
 		host := cfg.Copy()
 		own := slices.DeleteFunc(allAddresses(host), func(f *pgconn.FallbackConfig) bool { return f.Host != address.Host || f.Port != address.Port })
-		host.Host, host.Port, host.TLSConfig, host.Fallbacks, host.ValidateConnect = address.Host, address.Port, own[0].TLSConfig, own[1:], nil
+		host.Host = address.Host
+		host.Port = address.Port
+		host.TLSConfig = own[0].TLSConfig
+		host.Fallbacks = own[1:]
+		host.ValidateConnect = nil
 		hosts = append(hosts, host)
 	}
 	return hosts

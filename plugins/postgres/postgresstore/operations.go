@@ -26,7 +26,7 @@ func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.Fini
 // disk flush, or two if only some claims are plain; see the package documentation.
 // A claim id that two jobs use concurrently may go undetected; the scheduler never does that.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	c := claimBatch{b, qs}
+	c := claimBatch{b: b, qs: qs}
 	return b.pool.TrackClaims(qs, func() []store.Result[store.ClaimAnswer] {
 		return sendBatch(ctx, len(qs), c.plain(), c.sendPlain, c.sendGeneral)
 	})
@@ -40,7 +40,7 @@ func (b *Backend) HeartbeatBatch(ctx context.Context, qs []store.HeartbeatReques
 // FinishBatch ends attempts as if in order, in one transaction or two.
 func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
 	return b.pool.TrackFinishes(ctx, qs, func(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
-		f := finishBatch{b, qs}
+		f := finishBatch{b: b, qs: qs}
 		return sendBatch(ctx, len(qs), f.plain(), f.sendPlain, f.sendGeneral)
 	})
 }

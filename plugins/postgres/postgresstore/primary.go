@@ -38,7 +38,8 @@ func choosePrimary(last serverIdentity, s survey) (serverIdentity, error) {
 	var refusal error
 	for _, w := range s.writers {
 		hosts = append(hosts, w.host)
-		if refusal = checkSuccessor(last, w); refusal == nil {
+		refusal = checkSuccessor(last, w)
+		if refusal == nil {
 			successors = append(successors, w)
 		}
 	}

@@ -12,7 +12,9 @@ import (
 func (b *Backend) sendHeartbeats(ctx context.Context, qs []store.HeartbeatRequest) ([]store.Result[store.HeartbeatAnswer], error) {
 	n := len(qs)
 	jobs := byteaArray(qs, func(q *store.HeartbeatRequest) string { return q.Job })
-	slots, tokens, leases := make([]int64, n), make([]int64, n), make([]int64, n)
+	slots := make([]int64, n)
+	tokens := make([]int64, n)
+	leases := make([]int64, n)
 	for i := range qs {
 		q := &qs[i]
 		slots[i], tokens[i], leases[i] = q.Slot, int64(q.Token), rules.MS(q.Lease)

@@ -96,7 +96,10 @@ func (t sqlTemplates) statements(revision int) statements {
 		all.pause = ""
 	}
 	if revision < 5 {
-		all.claims, all.finishes, all.plainClaims, all.plainFinishes = all.claim, all.finish, "", ""
+		all.claims = all.claim
+		all.finishes = all.finish
+		all.plainClaims = ""
+		all.plainFinishes = ""
 	}
 	return all
 }

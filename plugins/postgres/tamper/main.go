@@ -31,7 +31,7 @@ func open(ctx context.Context, o options) (tamper.Store, error) {
 	config.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol // works through PgBouncer
 	config.RuntimeParams["client_encoding"] = "UTF8"
 	conn, err := pgx.ConnectConfig(ctx, config)
-	return schema{conn, cmp.Or(o.Schema, "anarchon"), cmp.Or(o.Namespace, "default")}, err
+	return schema{conn: conn, name: cmp.Or(o.Schema, "anarchon"), namespace: cmp.Or(o.Namespace, "default")}, err
 }
 
 func (s schema) Close() error { return s.conn.Close(context.Background()) }

@@ -47,7 +47,9 @@ func (l *link) read(s *session, b *logState, resume bool, deliveries <-chan amqp
 			if err := l.readOne(s, b, resume, &d); err != nil {
 				return err
 			}
-			last, unacked, resume = d, unacked+1, false
+			last = d
+			unacked = unacked + 1
+			resume = false
 			if unseen && l.last.offset >= s.newest {
 				unseen = false
 				close(s.caughtUp)
@@ -69,7 +71,7 @@ func (l *link) readOne(s *session, b *logState, resume bool, d *amqp.Delivery) e
 	if !ok {
 		return errors.New("a delivery has no offset: the log's queue is not a stream")
 	}
-	at := position{true, offset, sha256.Sum256(d.Body)}
+	at := position{known: true, offset: offset, digest: sha256.Sum256(d.Body)}
 	if resume {
 		if at != l.last {
 			l.handleReplacedLog()

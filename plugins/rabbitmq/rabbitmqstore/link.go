@@ -81,7 +81,8 @@ func openLink(ctx context.Context, set settings, log *slog.Logger) (*link, error
 func (l *link) setSession(s *session, why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.session, l.why = s, why
+	l.session = s
+	l.why = why
 	close(l.changed)
 	l.changed = make(chan struct{})
 }
@@ -179,7 +180,9 @@ func (l *link) roundTrip(ctx context.Context, entries []entry) ([]answer, error)
 func (l *link) awaitSession(ctx context.Context) (*session, error) {
 	for {
 		l.mu.Lock()
-		s, changed, why := l.session, l.changed, l.why
+		s := l.session
+		changed := l.changed
+		why := l.why
 		l.mu.Unlock()
 		switch {
 		case s != nil:

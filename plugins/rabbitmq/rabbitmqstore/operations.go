@@ -42,8 +42,10 @@ func runBatch[Q, A any](ctx context.Context, l *link, qs []Q, known func(*logSta
 	l.withState(func(b *logState) {
 		for i := range qs {
 			var done bool
-			if results[i].Answer, done = known(b, &qs[i]); !done {
-				entries, indexes = append(entries, entryOf(&qs[i])), append(indexes, i)
+			results[i].Answer, done = known(b, &qs[i])
+			if !done {
+				entries = append(entries, entryOf(&qs[i]))
+				indexes = append(indexes, i)
 			}
 		}
 	})

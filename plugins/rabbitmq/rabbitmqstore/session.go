@@ -66,7 +66,7 @@ func dial(ctx context.Context, set settings, t *target) (s *session, err error) 
 			raw.Close()
 		}
 	}()
-	socket := net.Conn(&writeTimeoutConn{raw, set.callTimeout})
+	socket := net.Conn(&writeTimeoutConn{Conn: raw, timeout: set.callTimeout})
 	if t.tls != nil {
 		secure := tls.Client(socket, t.tls)
 		if err := secure.HandshakeContext(ctx); backend.ConnectionClosed(err) {
@@ -154,7 +154,7 @@ func (c *readErrorConn) cause(err error) error {
 		return closedEarly(*ended)
 	}
 	var reply *amqp.Error
-	if ended == nil || errors.As(err, &reply) && reply != amqp.ErrClosed {
+	if ended == nil || (errors.As(err, &reply) && reply != amqp.ErrClosed) {
 		return err
 	}
 	return *ended

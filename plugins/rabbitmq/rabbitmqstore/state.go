@@ -83,7 +83,9 @@ func (b *logState) claim(now time.Duration, e *entry) store.ClaimAnswer {
 		r.seen = now
 		a := takenAnswer(j, r)
 		if r.id == e.ID && r.Instance == e.Instance && r.Status == store.StatusRunning {
-			a.Verdict, a.Attempt, a.Status = store.VerdictWon, 1, 0
+			a.Verdict = store.VerdictWon
+			a.Attempt = 1
+			a.Status = 0
 		}
 		return a
 	}
@@ -93,7 +95,8 @@ func (b *logState) claim(now time.Duration, e *entry) store.ClaimAnswer {
 	}
 	if e.After > 0 {
 		// A takeover implies that the slot was granted, although the run has been pruned.
-		a.Verdict, a.Attempt = store.VerdictFinished, 0
+		a.Verdict = store.VerdictFinished
+		a.Attempt = 0
 		return a
 	}
 	if j == nil {
@@ -123,7 +126,8 @@ func (b *logState) finish(e *entry) store.FinishAnswer {
 	case r == nil || r.id != e.ID:
 		return store.FinishAnswer{}
 	case r.Status == store.StatusRunning:
-		r.Status, r.Error = e.status(), e.Error
+		r.Status = e.status()
+		r.Error = e.Error
 		return store.FinishAnswer{Recorded: true}
 	}
 	return store.FinishAnswer{Recorded: r.Status == e.status()}
@@ -180,12 +184,13 @@ func (b *logState) prune() {
 		for i, r := range j.runs {
 			age := b.horizon - r.seen
 			listed := r.Status == store.StatusRunning || len(j.runs)-i <= j.size
-			if age <= b.memory || age <= b.history && listed {
+			if age <= b.memory || (age <= b.history && listed) {
 				kept = append(kept, r)
 			}
 		}
 		clear(j.runs[len(kept):])
-		if j.runs = kept; len(kept) == 0 {
+		j.runs = kept
+		if len(kept) == 0 {
 			delete(b.jobs, name)
 		}
 	}

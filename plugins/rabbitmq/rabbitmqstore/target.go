@@ -25,7 +25,7 @@ func (t *target) String() string { return net.JoinHostPort(t.host, t.port) }
 // loopback reports whether the host is "localhost" or a loopback address.
 func (t *target) loopback() bool {
 	ip := net.ParseIP(t.host)
-	return t.host == "localhost" || ip != nil && ip.IsLoopback()
+	return t.host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
 // form returns the syntax of the option url. The default port depends on whether TLS is used.
@@ -59,7 +59,8 @@ func readTargets(cfg storekit.Config) ([]target, error) {
 	}
 	switch {
 	case t.username == "" && t.password == "":
-		t.username, t.password = "guest", "guest"
+		t.username = "guest"
+		t.password = "guest"
 	case t.username == "":
 		return nil, backend.Invalid("password is set and username is not; set both or neither")
 	case t.password == "":

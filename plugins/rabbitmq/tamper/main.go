@@ -35,7 +35,7 @@ func open(_ context.Context, o options) (tamper.Store, error) {
 		return nil, err
 	}
 	ch, err := conn.Channel()
-	return log{conn, ch, rabbitmqstore.LogName(o.Namespace)}, err
+	return log{conn: conn, ch: ch, name: rabbitmqstore.LogName(o.Namespace)}, err
 }
 
 func (l log) Close() error { return l.conn.Close() }

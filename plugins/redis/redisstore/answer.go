@@ -108,7 +108,8 @@ func parseClaimAnswer(q *store.ClaimRequest, s *script, words []string) (store.C
 	}
 	var a store.ClaimAnswer
 	if verdict == "paused" {
-		a.Verdict, a.Paused = store.VerdictOverlap, true
+		a.Verdict = store.VerdictOverlap
+		a.Paused = true
 	} else if err := a.Verdict.UnmarshalText([]byte(verdict)); err != nil {
 		return store.ClaimAnswer{}, unexpectedReply(s, words)
 	}
@@ -164,7 +165,7 @@ func streamSettingsError(seconds, ids, key, wantSeconds, wantIDs string) error {
 func parseBoolAnswer(s *script, words []string, affirmative, negative string) (bool, int64, error) {
 	d := decoder{words: words}
 	verdict, now := d.text(), d.number()
-	if d.err != nil || verdict != affirmative && verdict != negative {
+	if d.err != nil || (verdict != affirmative && verdict != negative) {
 		return false, 0, unexpectedReply(s, words)
 	}
 	return verdict == affirmative, now, nil

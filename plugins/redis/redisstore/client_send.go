@@ -14,7 +14,8 @@ import (
 func (c *borrowedConn) exec(ctx context.Context, to route, b *batch, which []int, evalsha bool) []reply {
 	calls, confirm := b.calls, b.confirm
 	// The goroutine may outlive this call, so it works on copies.
-	copies, guards := make([]call, len(which)), make([]*writeGuard, len(which))
+	copies := make([]call, len(which))
+	guards := make([]*writeGuard, len(which))
 	cmds := make([]noRetryCmd, len(which))
 	for n, i := range which {
 		copies[n] = calls[i]

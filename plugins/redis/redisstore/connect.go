@@ -95,7 +95,9 @@ func newClient(s *settings, dialer *dialer) (single *redis.Client, cluster *redi
 	switch {
 	case t.cluster:
 		o := all.Cluster()
-		o.DisableRoutingPolicies, o.ClusterStateReloadInterval, o.OnConnect = true, 10*time.Second, requireClusterNode
+		o.DisableRoutingPolicies = true
+		o.ClusterStateReloadInterval = 10 * time.Second
+		o.OnConnect = requireClusterNode
 		cluster = redis.NewClusterClient(o)
 	case t.sentinelMaster != "":
 		single = redis.NewFailoverClient(all.Failover())
@@ -188,7 +190,7 @@ func (c *ownConn) exec(ctx context.Context, to route, b *batch, which []int, eva
 // isBroken is true for a client that could not reconnect, so that calls use the other connections.
 // The last client is kept, because it may know Sentinels or Cluster nodes that are not configured.
 func (c *ownConn) isBroken(err error) bool {
-	return c.closed.Load() || errors.As(err, new(*dialError)) && c.clients.remove(c, 1)
+	return c.closed.Load() || (errors.As(err, new(*dialError)) && c.clients.remove(c, 1))
 }
 
 func (c *ownConn) close() {

@@ -145,7 +145,7 @@ func (d *dialer) preferFirstResponder(ctx context.Context) (done func(), err err
 			if err == nil {
 				_ = conn.Close()
 			}
-			answers <- answer{addr, err}
+			answers <- answer{addr: addr, err: err}
 		}()
 	}
 	for range d.target.addrs {

@@ -50,7 +50,7 @@ func (k keyspace) claimOnlyKeys(job string) [jobKeys]string {
 // characters are escaped, so that keys are unambiguous, the hash tag stays intact and patterns
 // match literally. Non-ASCII bytes are never escaped, which keeps UTF-8 readable.
 func plainInKey(c byte) bool {
-	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || strings.IndexByte("-_./@+=,~", c) >= 0
+	return ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z') || ('0' <= c && c <= '9') || strings.IndexByte("-_./@+=,~", c) >= 0
 }
 
 // plainInWord reports whether an ASCII byte needs no escaping in a space-separated record.

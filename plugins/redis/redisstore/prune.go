@@ -37,7 +37,8 @@ func (b *Backend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneA
 		if err != nil {
 			return store.PruneAnswer{}, err
 		}
-		answer.Kept, answer.Now = append(answer.Kept, some.Kept...), some.Now
+		answer.Kept = append(answer.Kept, some.Kept...)
+		answer.Now = some.Now
 	}
 	return answer, nil
 }
@@ -71,14 +72,16 @@ func (b *Backend) pruneFirst(ctx context.Context, before int64, jobs []store.Pru
 
 // pruneCall returns a call of lua/prune.lua.
 func (b *Backend) pruneCall(before int64, jobs []store.PruneJob) call {
-	keys, args := make([]string, 0, 3*len(jobs)), []any{before, prunedRunsPerCall}
+	keys := make([]string, 0, 3*len(jobs))
+	args := []any{before, prunedRunsPerCall}
 	for _, j := range jobs {
 		own := b.keys.leaseKeys(escape(j.Job, plainInKey))
 		record, version := own[0], "" // the script ignores this key
 		if j.Record.Key != "" {
 			record, version = b.keys.control(j.Record.Key), strconv.FormatInt(j.Record.Version, 10)
 		}
-		keys, args = append(keys, own[0], own[1], record), append(args, version, j.Record.Value)
+		keys = append(keys, own[0], own[1], record)
+		args = append(args, version, j.Record.Value)
 	}
 	return scriptCall(b.strategy.prune, keys, args...)
 }

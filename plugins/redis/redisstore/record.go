@@ -28,7 +28,8 @@ func parseAttempts(slot int64, lines string) ([]store.Attempt, error) {
 		}
 		d := decoder{words: words}
 		a := store.Attempt{Slot: slot, Attempt: d.count(), Token: store.Token(d.number())}
-		if d.execution(&a); d.err != nil {
+		d.execution(&a)
+		if d.err != nil {
 			return nil, fmt.Errorf("the record of slot %d is damaged: %w", slot, d.err)
 		}
 		all = append(all, a)
@@ -65,7 +66,8 @@ func parseJob(fields []string) (*jobRecord, error) {
 	j := &jobRecord{}
 	if fields[3] != "" {
 		d := decoder{words: strings.Split(fields[3], " ")}
-		if j.Pause = d.pause(); d.err != nil {
+		j.Pause = d.pause()
+		if d.err != nil {
 			return nil, d.err
 		}
 	}
@@ -132,7 +134,11 @@ func (j *jobRecord) parseRun(text string) (*rules.Attempt, error) {
 		return nil, errors.New("a stored run has no positive attempt limit or lease length")
 	}
 	of := j.withSchedule(a)
-	of.LeaseEnd, of.Lease, of.Overlap, of.Max, of.Counted = end, lease, overlap, maxAttempts, counted
+	of.LeaseEnd = end
+	of.Lease = lease
+	of.Overlap = overlap
+	of.Max = maxAttempts
+	of.Counted = counted
 	return of, nil
 }
 
@@ -150,7 +156,8 @@ func (j *jobRecord) withSchedule(a store.Attempt) *rules.Attempt {
 func (j *jobRecord) findLatest(now int64) {
 	j.CutLeases(now)
 	slot := j.Latest(now)
-	if j.latest = j.Run(slot); j.latest == nil && j.ended != nil && j.ended.Slot == slot {
+	j.latest = j.Run(slot)
+	if j.latest == nil && j.ended != nil && j.ended.Slot == slot {
 		j.latest = j.ended
 	}
 }

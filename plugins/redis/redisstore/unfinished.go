@@ -41,7 +41,8 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 			if r.Err != nil {
 				return store.UnfinishedAnswer{}, r.Err
 			}
-			answer.Runs, answer.Now = append(answer.Runs, r.Answer.Runs...), max(answer.Now, r.Answer.Now)
+			answer.Runs = append(answer.Runs, r.Answer.Runs...)
+			answer.Now = max(answer.Now, r.Answer.Now)
 		}
 	}
 	return answer, nil
@@ -61,7 +62,8 @@ func parseUnfinishedRuns(job *string, s *script, words []string) (store.Unfinish
 		open := d.text() == "1"
 		a.LeaseEnd, a.Counted = d.number(), d.count()
 		line := decoder{words: strings.Split(d.text(), " ")}
-		if line.execution(&a.Entry); line.err != nil || open != a.Open() {
+		line.execution(&a.Entry)
+		if line.err != nil || open != a.Open() {
 			d.fail("malformed run record")
 		}
 		runs = append(runs, store.UnfinishedRun{

@@ -34,9 +34,13 @@ func open(_ context.Context, o options) (tamper.Store, error) {
 		if err != nil {
 			return nil, err
 		}
-		all.Addrs, all.Username, all.Password, all.DB, all.TLSConfig = []string{server.Addr}, server.Username, server.Password, server.DB, server.TLSConfig
+		all.Addrs = []string{server.Addr}
+		all.Username = server.Username
+		all.Password = server.Password
+		all.DB = server.DB
+		all.TLSConfig = server.TLSConfig
 	}
-	return keyspace{redis.NewUniversalClient(all), redisstore.KeyPrefix(o.Namespace)}, nil
+	return keyspace{UniversalClient: redis.NewUniversalClient(all), prefix: redisstore.KeyPrefix(o.Namespace)}, nil
 }
 
 // keys returns all keys of the namespace.

@@ -23,7 +23,8 @@ func retryWhileBusy(ctx context.Context, timeout time.Duration, try func() error
 		// host would never learn that the file was locked and nothing was written.
 		left := time.Until(d)
 		margin := min(max(left/20, 50*time.Millisecond), left/4)
-		if d = d.Add(-margin); d.Before(deadline) {
+		d = d.Add(-margin)
+		if d.Before(deadline) {
 			deadline = d
 		}
 	}

@@ -37,7 +37,7 @@ func connect(l *location, params string) (*connection, error) {
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	return &connection{conn, db}, nil
+	return &connection{Conn: conn, db: db}, nil
 }
 
 func (c *connection) exec(text string, args ...any) error {

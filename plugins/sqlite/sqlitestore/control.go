@@ -16,10 +16,12 @@ func (b *Backend) GetControl(ctx context.Context, q store.GetControlRequest) (st
 	if err := q.Validate(); err != nil {
 		return store.GetControlAnswer{}, err
 	}
-	query, args := "control_keys", []any{[]byte(b.namespace), encodeNames(q.Keys)}
+	query := "control_keys"
+	args := []any{[]byte(b.namespace), encodeNames(q.Keys)}
 	if len(q.Keys) == 0 {
 		from, to := controlpage.Range(q)
-		query, args = "control_page", []any{[]byte(b.namespace), from, to, q.Limit + 1}
+		query = "control_page"
+		args = []any{[]byte(b.namespace), from, to, q.Limit + 1}
 	}
 	var answer store.GetControlAnswer
 	err := b.each(ctx, query, args, func(rows *sql.Rows) error {

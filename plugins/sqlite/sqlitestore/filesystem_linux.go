@@ -56,7 +56,7 @@ func byMagic(magic int64) filesystem {
 	if f, ok := filesystemsByMagic[magic]; ok {
 		return f
 	}
-	return filesystem{fmt.Sprintf("type %#x", magic), fitGood}
+	return filesystem{name: fmt.Sprintf("type %#x", magic), fit: fitGood}
 }
 
 // readable returns an error if this user cannot read the file. It does not open the file.

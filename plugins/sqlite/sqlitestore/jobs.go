@@ -17,7 +17,8 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 	if q.OpenSlot != 0 && len(q.Jobs) > 0 {
 		return b.openJobs(ctx, q.Jobs, q.OpenSlot)
 	}
-	query, args := "names_page", []any{[]byte(b.namespace), []byte(q.Page), q.Limit + 1}
+	query := "names_page"
+	args := []any{[]byte(b.namespace), []byte(q.Page), q.Limit + 1}
 	if len(q.Jobs) > 0 {
 		query, args = "names_given", []any{[]byte(b.namespace), encodeNames(q.Jobs)}
 	}
@@ -28,7 +29,7 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 	columns := r.columns(&answer.Now)
 	err := b.each(ctx, query, args, func(rows *sql.Rows) error {
 		r = stateRow{}
-		if err := rows.Scan(columns...); err != nil || r.id == 0 && r.job.Pause == (store.Pause{}) {
+		if err := rows.Scan(columns...); err != nil || (r.id == 0 && r.job.Pause == (store.Pause{})) {
 			return err // err is nil for an unknown job, which is skipped
 		}
 		r.job.Granted = r.id != 0
@@ -41,7 +42,7 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 			tooLong = append(tooLong, state.Job)
 		}
 		if r.job.Granted && r.job.Latest(answer.Now) != r.job.Newest {
-			ahead = append(ahead, aheadJob{r, len(answer.Jobs)})
+			ahead = append(ahead, aheadJob{stateRow: r, at: len(answer.Jobs)})
 		}
 		answer.Jobs = append(answer.Jobs, state)
 		return nil
@@ -101,7 +102,8 @@ func (r *stateRow) state(last *rules.Attempt, now int64) store.JobState {
 		r.job.CutLeases(now)
 	}
 	s := r.job.State(last, now)
-	s.Job, s.Unfinished = string(r.name), r.begun.Valid
+	s.Job = string(r.name)
+	s.Unfinished = r.begun.Valid
 	return s
 }
 

@@ -19,7 +19,7 @@ type checkpointState struct {
 func (g *ofdGuard) readCheckpointState() (checkpointState, error) {
 	var shm [132]byte
 	_, err := g.shm.ReadAt(shm[:], 0)
-	return checkpointState{[8]byte(shm[32:]), [4]byte(shm[96:]), [4]byte(shm[128:])}, err
+	return checkpointState{salt: [8]byte(shm[32:]), backfilled: [4]byte(shm[96:]), attempted: [4]byte(shm[128:])}, err
 }
 
 // overwritten relies on the fact that in WAL mode only a checkpoint writes to the database. It
@@ -36,7 +36,7 @@ func (g *ofdGuard) overwritten() bool {
 	}
 	now := fileSample{checkpoint: checkpoint, modified: info.ModTime()}
 	_, _ = g.db.ReadAt(now.header[:], 0) // a truncated file leaves zeros, which differ from any header
-	changed := now.header != g.last.header || !now.modified.Equal(g.last.modified) && statFiles(g.path).wal == nil
+	changed := now.header != g.last.header || (!now.modified.Equal(g.last.modified) && statFiles(g.path).wal == nil)
 	if changed && !g.last.modified.IsZero() {
 		// Read the state again, because a checkpoint may have started in the meantime.
 		if c, err := g.readCheckpointState(); err == nil && c == g.last.checkpoint && c.backfilled == c.attempted {

@@ -49,7 +49,7 @@ func (r *reader) statements() (statements, error) {
 		return r.recalls, nil
 	}
 	has, err := countAdditions(r.db)
-	if err != nil || has == r.additionCount && r.recalls != nil {
+	if err != nil || (has == r.additionCount && r.recalls != nil) {
 		return r.recalls, err
 	}
 	all, err := prepare(r.db, readStatements, func(name string) string {

@@ -30,11 +30,13 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	})
 	err := b.each(ctx, "unfinished", []any{[]byte(b.namespace)}, func(rows *sql.Rows) error {
 		name = ""
-		if err := rows.Scan(columns...); err != nil || name == "" || len(wanted) > 0 && !wanted[string(name)] {
+		if err := rows.Scan(columns...); err != nil || name == "" || (len(wanted) > 0 && !wanted[string(name)]) {
 			return err
 		}
-		if j.CutLeases(answer.Now); len(j.Updated) > 0 {
-			tooLong, j.Updated = append(tooLong, string(name)), nil
+		j.CutLeases(answer.Now)
+		if len(j.Updated) > 0 {
+			tooLong = append(tooLong, string(name))
+			j.Updated = nil
 		}
 		run := j.Recall(a, answer.Now)
 		run.Job = string(name)

@@ -148,7 +148,8 @@ func (w *writer) disconnect() (err error) {
 	if w.conn != nil {
 		err = errors.Join(err, w.conn.close())
 	}
-	w.conn, w.step = nil, nil
+	w.conn = nil
+	w.step = nil
 	return err
 }
 

@@ -20,7 +20,7 @@ import (
 func main() {
 	tamper.Main(func(_ context.Context, options struct{ Path, Namespace string }) (tamper.Store, error) {
 		db, err := sql.Open(driver.Name(), "file:"+options.Path+"?mode=rw&_busy_timeout=5000")
-		return file{db, options.Path, cmp.Or(options.Namespace, "default")}, err
+		return file{DB: db, path: options.Path, namespace: cmp.Or(options.Namespace, "default")}, err
 	})
 }
 
