@@ -111,7 +111,7 @@ func (g *Gauges) Record(report overview.Report) {
 			label = ""
 		}
 		next.byCause[f.Cause]++
-		next.byJob[jobKey{label, f.Cause}]++
+		next.byJob[jobKey{label: label, cause: f.Cause}]++
 		if r, earliest := f.NextRetry, next.retries[label]; r != nil && (earliest == nil || r.Due < earliest.Due) {
 			next.retries[label] = r
 		}

@@ -26,7 +26,7 @@ func Decode[R Record](r store.ControlRecord) (Versioned[R], error) {
 		return v, nil
 	}
 	if err := json.Unmarshal([]byte(r.Value), &v.Value); err != nil {
-		return Versioned[R]{Version: r.Version}, &DamagedError{r.Key, err}
+		return Versioned[R]{Version: r.Version}, &DamagedError{Key: r.Key, Err: err}
 	}
 	return v, nil
 }

@@ -30,7 +30,7 @@ func (w Window) Prev(s Slots, at time.Time) time.Time {
 }
 
 func (w Window) filter(slot time.Time) time.Time {
-	if ms := slot.UnixMilli(); w.Start != 0 && ms < w.Start || w.End != 0 && ms > w.End {
+	if ms := slot.UnixMilli(); (w.Start != 0 && ms < w.Start) || (w.End != 0 && ms > w.End) {
 		return time.Time{}
 	}
 	return slot
@@ -41,7 +41,7 @@ func (d *Definition) Window() Window {
 	if d == nil {
 		return Window{}
 	}
-	return Window{d.Start, d.End}
+	return Window{Start: d.Start, End: d.End}
 }
 
 // LastWidened returns the value that WidenedAt has after an instance registers the window w at the

@@ -193,7 +193,8 @@ func (f *SlotFacts) delayed(fate Fate, slot, now int64) Verdict {
 	v := Verdict{Fate: fate, Through: slot}
 	for p := range f.pauses {
 		if p.Stands(now) {
-			v.Obstacle, v.Pause = ObstaclePause, p
+			v.Obstacle = ObstaclePause
+			v.Pause = p
 			return v
 		}
 	}

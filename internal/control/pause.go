@@ -26,9 +26,12 @@ func (n *Namespace) StartPause(now, until int64, by, why string) {
 		n.Pauses = n.Pauses.With(Span{From: p.From, Until: p.Until})
 		*p = NamespacePause{From: min(now, until), Until: until, By: by, Why: why}
 	case until > p.Until:
-		p.Until, p.By, p.Why = until, by, why
+		p.Until = until
+		p.By = by
+		p.Why = why
 	}
-	n.Pause.Exempt, n.Pause.ResumingBy = nil, ""
+	n.Pause.Exempt = nil
+	n.Pause.ResumingBy = ""
 }
 
 // EndPause ends the active namespace pause as a store ends the pause of a job, and reports whether

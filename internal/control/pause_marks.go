@@ -23,7 +23,8 @@ func (n *Namespace) FollowMarks(states map[string]store.JobState, records map[st
 	var last store.Pause
 	for job, state := range states {
 		if mark := state.Pause; p.ResumedWithoutRecord(job, mark) {
-			if resumed[job] = mark.Until; mark.Until > last.Until {
+			resumed[job] = mark.Until
+			if mark.Until > last.Until {
 				last = mark
 			}
 		}
@@ -31,7 +32,8 @@ func (n *Namespace) FollowMarks(states map[string]store.JobState, records map[st
 	if len(resumed) == 0 {
 		return
 	}
-	if maps.Copy(resumed, p.Exempt); !p.holdsOtherJobs(resumed, states, records, now) {
+	maps.Copy(resumed, p.Exempt)
+	if !p.holdsOtherJobs(resumed, states, records, now) {
 		_, by, _ := strings.Cut(last.Why, endedBy)
 		n.EndPause(min(last.Until, now), by)
 	} else if encodedSize(resumed) <= maxExemptSize {
@@ -49,7 +51,7 @@ func (p NamespacePause) holdsOtherJobs(resumed map[string]int64, states map[stri
 		record := records[job].Value
 		mayBeNew := (state.Pause == store.Pause{} || record.ForgottenAt != 0) && lastGrantedAt(&state) > p.From
 		lacksMark := !isResumed && !mayBeNew && record.NeedsMark(&state, now)
-		if active := state.Pause.Stands(now); active && state.Pause.IsForAll() || !active && lacksMark {
+		if active := state.Pause.Stands(now); (active && state.Pause.IsForAll()) || (!active && lacksMark) {
 			return true
 		}
 	}

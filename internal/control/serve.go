@@ -76,7 +76,8 @@ func (n *Namespace) Prune(now int64) error {
 	for i := len(n.Requests) - 1; i >= 0; i-- {
 		r := &n.Requests[i]
 		if r.Outcome == "" && !r.OpenAt(now) {
-			r.Outcome, r.ClosedAt = Expired, r.Expires
+			r.Outcome = Expired
+			r.ClosedAt = r.Expires
 		}
 		if end := r.end(); end != 0 && now-end >= RequestRetention.Milliseconds() {
 			n.dropRequest(i)

@@ -17,7 +17,7 @@ type Span struct {
 }
 
 // SpanOf returns the span of a job's pause.
-func SpanOf(p store.Pause) Span { return Span{p.From, p.Until, WasForAll(p)} }
+func SpanOf(p store.Pause) Span { return Span{From: p.From, Until: p.Until, ForAll: WasForAll(p)} }
 
 // KeepPause records the job's stored pause p as far as it has lasted at now. It must be called
 // before another pause overwrites an ended pause, and before a pause by name replaces a mark.
@@ -81,7 +81,7 @@ func (s Spans) With(span Span) Spans {
 	for len(s) > maxSpans {
 		i := s.indexToMerge()
 		a, b := s[i], s[i+1]
-		s = slices.Replace(s, i, i+2, Span{min(a.From, b.From), max(a.Until, b.Until), a.ForAll && b.ForAll})
+		s = slices.Replace(s, i, i+2, Span{From: min(a.From, b.From), Until: max(a.Until, b.Until), ForAll: a.ForAll && b.ForAll})
 	}
 	return s
 }

@@ -56,7 +56,8 @@ func ParseJob(text string) (Job, error) {
 		case "takes":
 			j.Takes, err = time.ParseDuration(value)
 		case "overlap":
-			if j.Overlap = value; value != "skip" && value != "allow" {
+			j.Overlap = value
+			if value != "skip" && value != "allow" {
 				err = errors.New("it must be skip or allow")
 			}
 		case "ignores":

@@ -53,7 +53,8 @@ type writer struct {
 func (w *writer) write(l Line) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if l.Instance = w.instance; l.At.IsZero() {
+	l.Instance = w.instance
+	if l.At.IsZero() {
 		l.At = time.Now()
 	}
 	// Ignore errors: the instance keeps running even if the reader has exited.
@@ -76,7 +77,8 @@ func (w *writer) writeEvent(e core.Event) {
 	case core.Interrupted:
 		l.setRun(e.Run)
 		l.setError(e.Err)
-		l.Handed, l.Unproven = e.HandedOver, e.Unproven
+		l.Handed = e.HandedOver
+		l.Unproven = e.Unproven
 	case core.Lost:
 		l.setRun(e.Run)
 		l.Answer = e.During
@@ -92,19 +94,30 @@ func (w *writer) writeEvent(e core.Event) {
 		l.setRun(e.Run)
 	case core.Standby:
 		l.What = "backup"
-		l.Job, l.Slot, l.Holder, l.Left = e.Job, e.Slot, e.Holder, e.Left
+		l.Job = e.Job
+		l.Slot = e.Slot
+		l.Holder = e.Holder
+		l.Left = e.Left
 	case core.Skipped:
-		l.Job, l.Slot, l.Last, l.Reason, l.Holder = e.Job, e.Slot, e.Last, string(e.Reason), e.Holder
+		l.Job = e.Job
+		l.Slot = e.Slot
+		l.Last = e.Last
+		l.Reason = string(e.Reason)
+		l.Holder = e.Holder
 		l.setError(e.Err)
 	case core.Missed:
-		l.Job, l.Slot, l.Last = e.Job, e.First, e.Last
+		l.Job = e.Job
+		l.Slot = e.First
+		l.Last = e.Last
 	case core.StoreFailed:
 		l.What = "storeerror"
 		l.setError(e.Err)
 	case core.ScheduleBroken:
-		l.Job, l.Error = e.Job, e.Panic
+		l.Job = e.Job
+		l.Error = e.Panic
 	case core.Warning:
-		l.Job, l.Error = e.Job, e.Text
+		l.Job = e.Job
+		l.Error = e.Text
 	case core.ClockJump:
 		l.Left = e.By
 	case core.ClockSkew:

@@ -31,7 +31,8 @@ func Self(args ...string) *exec.Cmd {
 // Start starts an instance. It calls onLine for each line of output, in order, and then onExit.
 func Start(cmd *exec.Cmd, onLine func(Line), onExit func(error)) (p *Process, err error) {
 	p = &Process{Log: &textutil.TailBuffer{Keep: 4 << 10}, Gone: make(chan struct{})}
-	cmd.SysProcAttr, cmd.Stderr = ownGroup, p.Log
+	cmd.SysProcAttr = ownGroup
+	cmd.Stderr = p.Log
 	if p.Input, err = cmd.StdinPipe(); err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ type Series struct {
 }
 
 func (s Series) slot(n int64) time.Time {
-	if n < 0 || s.Count > 0 && n >= int64(s.Count) {
+	if n < 0 || (s.Count > 0 && n >= int64(s.Count)) {
 		return time.Time{}
 	}
 	return time.UnixMilli(s.First + n*s.Every.Milliseconds()).UTC()

@@ -46,7 +46,9 @@ func (f *MarkFollower) Follow(ctx context.Context, ownJobs int) (ended store.Pau
 		return store.Pause{}, err
 	}
 	if p.RequestedAt() != f.requestedAt || p.Until != f.until {
-		f.requestedAt, f.until, f.needsListing = p.RequestedAt(), p.Until, true
+		f.requestedAt = p.RequestedAt()
+		f.until = p.Until
+		f.needsListing = true
 		// Truncate, so that a small namespace is listed now instead of after the next poll.
 		f.listAfter = time.Now().Add(rand.N(time.Duration(ownJobs)*listDelayPerJob + 1).Truncate(time.Second))
 	}
@@ -57,7 +59,8 @@ func (f *MarkFollower) Follow(ctx context.Context, ownJobs int) (ended store.Pau
 		return store.Pause{}, err
 	}
 	ended, err = f.list(ctx, p)
-	if f.listFailures++; err == nil {
+	f.listFailures++
+	if err == nil {
 		f.listFailures = 0
 	}
 	delay := time.Duration(max(ownJobs, f.listed)) * listDelayPerJob << min(f.listFailures, maxListDoublings)
@@ -82,11 +85,14 @@ func (f *MarkFollower) list(ctx context.Context, p control.NamespacePause) (ende
 	if err != nil {
 		return store.Pause{}, err
 	}
-	f.listed, f.marked, f.next = len(states), nil, 0
+	f.listed = len(states)
+	f.marked = nil
+	f.next = 0
 	markedAt := p.RequestedAt()
 	for job, state := range states {
 		if mark := state.Pause; mark.Stands(now) && mark.IsForAll() {
-			f.marked, markedAt = append(f.marked, job), max(markedAt, mark.From)
+			f.marked = append(f.marked, job)
+			markedAt = max(markedAt, mark.From)
 		}
 	}
 	rand.Shuffle(len(f.marked), func(i, j int) { f.marked[i], f.marked[j] = f.marked[j], f.marked[i] })
@@ -115,7 +121,8 @@ func (o Operator) followMarks(ctx context.Context, inv Inventory) (ended store.P
 	_, err = o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
 		wasActive := n.Pause.By != ""
 		n.FollowMarks(inv.States, inv.Records.Jobs, now)
-		if result = n.Pause.Whole(); wasActive && result.By == "" {
+		result = n.Pause.Whole()
+		if wasActive && result.By == "" {
 			ended = result
 		}
 		return nil

@@ -50,7 +50,7 @@ func (o Operator) ForgetRemoved(ctx context.Context, sel Selection) (forgotten i
 		return err
 	})
 	if err != nil && (forgotten > 0 || store.IsUnknown(err)) {
-		err = &incompleteError{fmt.Sprintf("jobs known to be forgotten: %d", forgotten), err}
+		err = &incompleteError{done: fmt.Sprintf("jobs known to be forgotten: %d", forgotten), cause: err}
 	}
 	return forgotten, err
 }

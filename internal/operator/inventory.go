@@ -85,7 +85,8 @@ func (inv *Inventory) Has(job string) bool {
 func (inv *Inventory) Names() []string {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(inv.States)), maps.Keys(inv.Records.Jobs))
 	return slices.DeleteFunc(distinct(names), func(job string) bool {
-		state, record := inv.States[job], inv.Records.Jobs[job].Value
+		state := inv.States[job]
+		record := inv.Records.Jobs[job].Value
 		return !inv.Has(job) || record.Hidden(&state, inv.Now)
 	})
 }
@@ -93,7 +94,8 @@ func (inv *Inventory) Names() []string {
 // Pause returns the job's own pause if it is active, or else the namespace pause as it applies to
 // the job. active is false if neither pause is active.
 func (inv *Inventory) Pause(job string) (p store.Pause, active bool) {
-	if p = inv.States[job].Pause; !p.Stands(inv.Now) {
+	p = inv.States[job].Pause
+	if !p.Stands(inv.Now) {
 		p = inv.Records.Namespace.Value.Pause.For(job)
 	}
 	return p, p.Stands(inv.Now)

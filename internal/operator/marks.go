@@ -96,10 +96,11 @@ func (m *marker) apply(ctx context.Context, jobs []string, req store.PauseReques
 		} else if done += len(changed); len(changed) == 0 {
 			failures++
 		}
-		if err == nil || store.IsUnknown(batchErr) && !store.IsUnknown(err) {
+		if err == nil || (store.IsUnknown(batchErr) && !store.IsUnknown(err)) {
 			err = batchErr
 		}
-		if m.refresh(ctx); m.hasRecord && overtaken() {
+		m.refresh(ctx)
+		if m.hasRecord && overtaken() {
 			return updated, errOvertaken
 		}
 		if failures == maxFailedBatches {
@@ -128,7 +129,8 @@ func (m *marker) refresh(ctx context.Context) {
 		return
 	}
 	if records, err := Read(ctx, m.Store); err == nil {
-		m.pause, m.now = records.Namespace.Value.Pause, records.Now
+		m.pause = records.Namespace.Value.Pause
+		m.now = records.Now
 	}
 }
 
@@ -141,13 +143,14 @@ func (m *marker) markRequest() store.PauseRequest {
 // pause by name is never replaced, because ResumeAll would then end it. A mark that is left from an
 // earlier pause is renewed, unless that would shorten it. The store keeps the start of such a mark.
 func (m *marker) needsMark(p store.Pause, now, until int64) bool {
-	return !p.Stands(now) || p.IsForAll() && (p.Until < until || p.Until == until && p.From < m.pause.From)
+	return !p.Stands(now) || (p.IsForAll() && (p.Until < until || (p.Until == until && p.From < m.pause.From)))
 }
 
 // showsNamespacePause reports whether the pauses of the jobs show that the namespace is paused: a
 // tool with control records has resumed a job while a mark that is still active existed.
 func showsNamespacePause(states map[string]store.JobState, now int64) bool {
-	firstMarked, lastResumed := int64(store.Forever), int64(0)
+	firstMarked := int64(store.Forever)
+	lastResumed := int64(0)
 	for _, state := range states {
 		if p := state.Pause; p.Stands(now) && p.IsForAll() {
 			firstMarked = min(firstMarked, p.From)

@@ -60,7 +60,7 @@ func (o Operator) PauseMatches(ctx context.Context, jobs, named []string, length
 		p := states[job].Pause
 		_, isNamed := slices.BinarySearch(named, job)
 		// A mark is always replaced, because ResumeAll may end it at any time.
-		keep := !isNamed && p.Stands(now) && !p.IsForAll() && (p.Until > req.Until || p.Until == req.Until && p.By != o.Who)
+		keep := !isNamed && p.Stands(now) && !p.IsForAll() && (p.Until > req.Until || (p.Until == req.Until && p.By != o.Who))
 		if keep {
 			kept = append(kept, JobPause{Job: job, Pause: p, Kept: true})
 		}
@@ -88,7 +88,8 @@ func (o Operator) ResumeJobs(ctx context.Context, jobs []string) ([]JobPause, er
 	jobs = distinct(jobs)
 	var exempted control.NamespacePause // zero unless the namespace is paused
 	_, err := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
-		if exempted = (control.NamespacePause{}); !n.Pause.Whole().Stands(now) {
+		exempted = (control.NamespacePause{})
+		if !n.Pause.Whole().Stands(now) {
 			return nil
 		}
 		err := n.Pause.ExemptJobs(jobs, now)
@@ -139,7 +140,7 @@ func (o Operator) ValidatePause(length time.Duration) error {
 func (o Operator) keepPauses(ctx context.Context, jobs []string, states map[string]store.JobState, now int64, byName bool) error {
 	affected := slices.DeleteFunc(slices.Clone(jobs), func(job string) bool {
 		p := states[job].Pause
-		return p.Until <= p.From || p.Stands(now) && !(byName && p.IsForAll())
+		return p.Until <= p.From || (p.Stands(now) && !(byName && p.IsForAll()))
 	})
 	_, err := o.updateJobs(ctx, affected, func(job string, record *control.Job, _ int64) {
 		record.KeepPause(states[job].Pause, now)
@@ -151,7 +152,8 @@ func (o Operator) keepPauses(ctx context.Context, jobs []string, states map[stri
 // error, because repeating a pause is harmless but omitting a job is not. It returns the first
 // error with an unknown outcome, or else the first error.
 func (o Operator) setPauses(ctx context.Context, jobs []string, req store.PauseRequest) (updated []JobPause, err error) {
-	answers, errs := make([]store.PauseAnswer, len(jobs)), make([]error, len(jobs))
+	answers := make([]store.PauseAnswer, len(jobs))
+	errs := make([]error, len(jobs))
 	forEach(len(jobs), func(i int) {
 		req := req
 		req.Job = jobs[i]

@@ -62,7 +62,8 @@ func (r *AllResult) Wait(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
 	defer cancel()
-	if r.marker.refresh(ctx); r.marker.pause.Resumed() {
+	r.marker.refresh(ctx)
+	if r.marker.pause.Resumed() {
 		return resumedError(r.marker.pause)
 	} else if !r.marker.pause.Exists() {
 		return errPauseLost
@@ -129,7 +130,7 @@ func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts Pause
 		return AllResult{}, errPauseLost
 	}
 	deadline, hasDeadline := ctx.Deadline()
-	if opts.NoWait || !res.NeedsWait() || hasDeadline && !deadline.After(res.written.Add(control.PauseDelay)) {
+	if opts.NoWait || !res.NeedsWait() || (hasDeadline && !deadline.After(res.written.Add(control.PauseDelay))) {
 		return res, nil
 	}
 	err = res.Wait(ctx)
@@ -169,7 +170,9 @@ func (m *marker) pauseNamespace(ctx context.Context, length time.Duration, inv *
 	if err != nil {
 		return AllResult{}, err
 	}
-	m.hasRecord, m.pause, m.now = true, pause, now
+	m.hasRecord = true
+	m.pause = pause
+	m.now = now
 	return AllResult{
 		Namespace: true, Pause: pause.Whole(), AlreadyPaused: pause.Until > pauseUntil(started, length),
 		EffectiveAt: now + control.PauseDelay.Milliseconds(), marker: m, written: time.Now(),

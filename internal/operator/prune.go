@@ -48,15 +48,15 @@ func (o Operator) Prune(ctx context.Context, opts PruneOptions) (PruneResult, er
 	}
 	p := pruner{store: o.Store, PruneOptions: opts, unknown: map[string]bool{}}
 	err := scanJobs(ctx, o.Store, opts.Jobs, func(jobs []storedJob, now int64) error { return p.prunePage(ctx, jobs, now) })
-	if _, isListing := errors.AsType[unrecordedError](err); err == nil || isListing && ctx.Err() == nil {
+	if _, isListing := errors.AsType[unrecordedError](err); err == nil || (isListing && ctx.Err() == nil) {
 		err = p.skippedError() // a job without a record is not forgotten, so the scan missed none to delete
 	}
 	switch {
 	case err == nil || opts.Preview:
 	case len(p.unknown) > 0:
-		err = &incompleteError{fmt.Sprintf("jobs deleted: %d; jobs whose outcome is unknown: %d", p.pruned, len(p.unknown)), err}
+		err = &incompleteError{done: fmt.Sprintf("jobs deleted: %d; jobs whose outcome is unknown: %d", p.pruned, len(p.unknown)), cause: err}
 	case p.pruned > 0:
-		err = &incompleteError{fmt.Sprintf("jobs deleted: %d", p.pruned), err}
+		err = &incompleteError{done: fmt.Sprintf("jobs deleted: %d", p.pruned), cause: err}
 	}
 	return PruneResult{Pruned: p.pruned, AsOf: p.AsOf}, err
 }
@@ -124,11 +124,13 @@ func pruneRequests(before int64, jobs []store.PruneJob) (requests []store.PruneR
 	for len(jobs) > 0 {
 		n, size := 1, len(jobs[0].Record.Value)
 		for ; n < min(len(jobs), store.MaxPruneJobs); n++ {
-			if size += len(jobs[n].Record.Value); size > store.MaxControlPut {
+			size += len(jobs[n].Record.Value)
+			if size > store.MaxControlPut {
 				break
 			}
 		}
-		requests, jobs = append(requests, store.PruneRequest{Before: before, Jobs: jobs[:n]}), jobs[n:]
+		requests = append(requests, store.PruneRequest{Before: before, Jobs: jobs[:n]})
+		jobs = jobs[n:]
 	}
 	return requests
 }
@@ -176,7 +178,8 @@ func (p *pruner) sendRequest(ctx context.Context, req store.PruneRequest, outcom
 
 // skipJob records that a job could not be deleted. It returns an error once there are too many.
 func (p *pruner) skipJob(j store.PruneJob, err error) error {
-	if p.skipped++; p.skipErr == nil {
+	p.skipped++
+	if p.skipErr == nil {
 		p.skipErr = fmt.Errorf("job %q: %w", j.Job, err)
 	}
 	if p.skipped < maxSkippedJobs {

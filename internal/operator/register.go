@@ -84,12 +84,14 @@ func writeDefinitions(ctx context.Context, s store.Store, jobs []string, define 
 			continue
 		}
 		write := record.Encode(control.JobKey(job))
-		if size += len(write.Value); size > store.MaxControlPut {
+		size += len(write.Value)
+		if size > store.MaxControlPut {
 			r.Again = append(r.Again, job)
 			continue
 		}
-		r.Redefined = r.Redefined || old != nil && old.Differs(*record.Value.Definition)
-		req.Records, changed = append(req.Records, write), append(changed, job)
+		r.Redefined = r.Redefined || (old != nil && old.Differs(*record.Value.Definition))
+		req.Records = append(req.Records, write)
+		changed = append(changed, job)
 	}
 	if len(changed) == 0 {
 		return r, nil

@@ -23,10 +23,12 @@ func (o Operator) ResumeAll(ctx context.Context) (AllResult, error) {
 	}
 	m, paused := marker{Operator: o}, false
 	_, recordErr := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
-		if paused = n.Pause.Whole().Stands(now); paused {
+		paused = n.Pause.Whole().Stands(now)
+		if paused {
 			n.Pause.ResumingBy = o.Who
 		}
-		m.pause, m.now = n.Pause, now
+		m.pause = n.Pause
+		m.now = now
 		return nil
 	})
 	if err := resumeError(recordErr, paused); err != nil {
@@ -61,7 +63,9 @@ var errPauseUnreachable = errors.New("the marks of the jobs were ended, but the 
 // since the jobs were listed. It adds both to res.
 func (m *marker) endNamespacePause(ctx context.Context, res *AllResult) error {
 	_, err := m.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
-		if m.pause, m.now = n.Pause, now; m.pauseIsInForce() {
+		m.pause = n.Pause
+		m.now = now
+		if m.pauseIsInForce() {
 			return errOvertaken
 		}
 		n.EndPause(now, m.Who)

@@ -21,7 +21,7 @@ func NameRun(slot int64, holder string) RunName {
 	if n > 0 {
 		holder, _, _ = strings.Cut(holder, store.AskedBy)
 	}
-	return RunName{slot - int64(n), n, holder}
+	return RunName{Slot: slot - int64(n), Retry: n, Holder: holder}
 }
 
 // SlotText returns the slot, which format converts to text, and the number of a retry.

@@ -85,7 +85,7 @@ func (o Operator) Stop(ctx context.Context, a Activity) (res StopResult, errs []
 			errs = append(errs, Refusal("the run of slot "+NameRun(r.Run.Slot, r.Run.Holder).SlotText(utcText)+" has just ended or was taken over; check whether the job is still running and try again"))
 		default:
 			res.Stopped++
-			res.Directly = res.Directly || r.Fallback != "" && r.Fallback != NoLease
+			res.Directly = res.Directly || (r.Fallback != "" && r.Fallback != NoLease)
 		}
 	}
 	return res, errs

@@ -65,7 +65,8 @@ func (o Operator) trySubmit(ctx context.Context, r control.Request, batch *batch
 	if err := errors.Join(store.CheckName("job", r.Job), o.Validate()); err != nil {
 		return r, err
 	}
-	r.Who, r.Why = o.Who, o.Why
+	r.Who = o.Who
+	r.Why = o.Why
 	var stored control.Request
 	_, err := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
 		r.ID = cmp.Or(r.ID, now)
@@ -99,7 +100,8 @@ func (o Operator) Withdraw(ctx context.Context, job string, id int64) (control.R
 		}
 		// Close an expired request too, so that an instance that read it earlier cannot bind it.
 		if r.Outcome == "" && r.Slot == 0 {
-			r.Outcome, r.ClosedAt = control.Withdrawn, now
+			r.Outcome = control.Withdrawn
+			r.ClosedAt = now
 			if now >= r.Expires {
 				r.Outcome = control.Expired
 			}

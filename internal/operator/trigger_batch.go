@@ -74,7 +74,8 @@ func (b Batch) Submit(ctx context.Context, queue []TriggerRequest, until time.Ti
 			continue
 		}
 		b.Report(queue[0], StartedRun{}, err)
-		if queue = queue[1:]; endsBatch(err) {
+		queue = queue[1:]
+		if endsBatch(err) {
 			break
 		}
 	}
@@ -108,10 +109,12 @@ func (b Batch) Run(ctx context.Context, queue []TriggerRequest) {
 				b.OnFull = nil
 			case !submitted:
 			case err == nil:
-				open, queue = append(open, batchEntry{req, t, time.Now().Add(timeout)}), queue[1:]
+				open = append(open, batchEntry{req: req, Triggered: t, deadline: time.Now().Add(timeout)})
+				queue = queue[1:]
 			default:
 				b.Report(req, StartedRun{}, err)
-				if queue = queue[1:]; endsBatch(err) {
+				queue = queue[1:]
+				if endsBatch(err) {
 					giveUpAt = time.Time{}
 				}
 			}
@@ -121,7 +124,8 @@ func (b Batch) Run(ctx context.Context, queue []TriggerRequest) {
 		}
 		// Poll after every submission too, because the next one may drop a request whose run has ended.
 		var started bool
-		if open, started = b.poll(ctx, open); started && !giveUpAt.IsZero() {
+		open, started = b.poll(ctx, open)
+		if started && !giveUpAt.IsZero() {
 			giveUpAt = time.Now().Add(timeout)
 		}
 		if !time.Now().Before(giveUpAt) {
@@ -134,7 +138,8 @@ func (b Batch) Run(ctx context.Context, queue []TriggerRequest) {
 }
 
 func (b Batch) trigger(ctx context.Context, req TriggerRequest) (Triggered, error) {
-	req.Expiry, req.batch = b.Timeout, &b.progress
+	req.Expiry = b.Timeout
+	req.batch = &b.progress
 	t, err := Trigger(ctx, b.Operator, req, b.Parse)
 	if errors.Is(err, control.ErrRequestOpen) {
 		err = SkippedRequested

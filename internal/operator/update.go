@@ -134,7 +134,8 @@ func (o Operator) updateJobs(ctx context.Context, jobs []string, change func(job
 				return nil
 			})
 		})
-		if done += n; err != nil {
+		done += n
+		if err != nil {
 			return done, err
 		}
 	}

@@ -66,7 +66,9 @@ func (d *Discovery) Err() (hasListed bool, err error) { return d.pace.hasListed,
 func (d *Discovery) listJobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
 	start := time.Now()
 	if q.Page == "" {
-		d.jobs.spent, d.jobs.found, d.jobs.pending = 0, map[string]bool{}, nil
+		d.jobs.spent = 0
+		d.jobs.found = map[string]bool{}
+		d.jobs.pending = nil
 		if !d.pace.isDue(start) {
 			d.jobs.pending = d.names()
 		}
@@ -75,7 +77,8 @@ func (d *Discovery) listJobs(ctx context.Context, q store.JobsRequest) (store.Jo
 		return d.readKnownJobs(ctx, q.Limit)
 	}
 	ans, err := store.Jobs(ctx, d.To, q)
-	if d.err = err; err != nil {
+	d.err = err
+	if err != nil {
 		d.pace.recordFailure(time.Now(), time.Since(start), rand.Float64())
 		return ans, err
 	}
@@ -84,7 +87,9 @@ func (d *Discovery) listJobs(ctx context.Context, q store.JobsRequest) (store.Jo
 		d.jobs.found[j.Job] = true
 	}
 	if ans.Next == "" {
-		d.jobs.known, d.listedAt, d.recordsDue = d.jobs.found, ans.Now, true
+		d.jobs.known = d.jobs.found
+		d.listedAt = ans.Now
+		d.recordsDue = true
 		d.pace.recordListing(time.Now(), d.jobs.spent, rand.Float64())
 	}
 	return ans, nil
@@ -102,7 +107,8 @@ func (d *Discovery) readKnownJobs(ctx context.Context, limit int) (store.JobsAns
 	for _, j := range ans.Jobs {
 		d.jobs.known[j.Job] = true // a local job stays known after its removal
 	}
-	if d.jobs.spent += time.Since(start); next == "" {
+	d.jobs.spent += time.Since(start)
+	if next == "" {
 		d.pace.recordReadByName(d.jobs.spent)
 	}
 	ans.Next = next
@@ -113,7 +119,9 @@ func (d *Discovery) readKnownJobs(ctx context.Context, limit int) (store.JobsAns
 // record is known but whose state was not read would appear to have missed its slots.
 func (d *Discovery) listRecords(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
 	if q.Page == "" {
-		d.records.spent, d.records.found, d.records.pending = 0, map[string]bool{}, nil
+		d.records.spent = 0
+		d.records.found = map[string]bool{}
+		d.records.pending = nil
 		if !d.recordsDue {
 			d.records.pending = []string{control.NamespaceKey}
 			for _, name := range d.names() {
@@ -133,7 +141,8 @@ func (d *Discovery) listRecords(ctx context.Context, q store.GetControlRequest) 
 	d.records.spent += time.Since(start)
 	addJobsOf(d.records.found, ans.Records)
 	if err == nil && ans.Next == "" {
-		d.records.known, d.recordsDue = d.records.found, false
+		d.records.known = d.records.found
+		d.recordsDue = false
 		d.pace.recordListingOfRecords(d.records.spent)
 	}
 	return ans, err
@@ -165,7 +174,9 @@ func (d *Discovery) names() []string {
 // takePending removes one page from pending, and returns it with the token of the next page.
 func (l *listing) takePending(limit int) (page []string, next string) {
 	n := min(limit, len(l.pending))
-	if page, l.pending = l.pending[:n:n], l.pending[n:]; len(l.pending) > 0 {
+	page = l.pending[:n:n]
+	l.pending = l.pending[n:]
+	if len(l.pending) > 0 {
 		next = l.pending[0]
 	}
 	return page, next

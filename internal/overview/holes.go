@@ -59,7 +59,7 @@ func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, le
 	case d == nil:
 		known, _ := slices.BinarySearch(ran, from)
 		p.facts.ScheduledSince = min(j.Newest, scheduleConfirmedFrom(s, ran[known:]))
-	case !j.Granted || j.Schedule != "" && j.Schedule != d.Schedule:
+	case !j.Granted || (j.Schedule != "" && j.Schedule != d.Schedule):
 		from = max(from, j.DueAfter())
 	case lease && n > 0 && n < min(limit, j.HistorySize, d.HistorySize):
 		from = min(from, j.DueAfter())
@@ -105,10 +105,12 @@ func (p *pastSlots) holeAt(slot int64) Hole {
 	case v.Fate == control.SlotUnscheduled:
 		h.ReplacedBy, h.Cancelled = p.replacedBy(slot), p.isCancelled(slot)
 	case v.Fate == control.SlotPaused:
-		h.Why, h.Pause = Paused, v.Pause
+		h.Why = Paused
+		h.Pause = v.Pause
 	case v.Fate == control.SlotOverlapped:
 		if last := p.previous(slot); !p.wasClosedByNextRun(last) {
-			h.Why, h.Behind = Overlap, last
+			h.Why = Overlap
+			h.Behind = last
 		}
 	}
 	return h

@@ -127,7 +127,13 @@ func (j *Job) JSON() JobJSON {
 	for _, r := range j.Running {
 		out.Unfinished = append(out.Unfinished, JSONOfUnfinished(r))
 		if c := j.Cancellation(r.Slot); c != nil {
-			out.Cancellations = append(out.Cancellations, CancellationJSON{store.Time(operator.NameRun(r.Slot, r.Holder).Slot), c.Who, c.Why, store.Time(c.At), c.AcknowledgedBy})
+			out.Cancellations = append(out.Cancellations, CancellationJSON{
+				Slot:           store.Time(operator.NameRun(r.Slot, r.Holder).Slot),
+				By:             c.Who,
+				Why:            c.Why,
+				At:             store.Time(c.At),
+				AcknowledgedBy: c.AcknowledgedBy,
+			})
 		}
 	}
 	if r := j.LastRequest(); r != nil {
@@ -140,13 +146,20 @@ func (j *Job) JSON() JobJSON {
 		out.Pause = JSONOfPause(j.ActivePause())
 	}
 	if w := j.Waiting; w != nil {
-		out.Waiting = &WaitingJSON{store.Time(w.Slot), obstacleNames[w.Obstacle], w.Overdue}
+		out.Waiting = &WaitingJSON{Slot: store.Time(w.Slot), Obstacle: obstacleNames[w.Obstacle], Overdue: w.Overdue}
 	}
 	if j.Failure != nil {
 		out.FailedSlot = new(store.Time(j.Failure.For))
 	}
 	for _, h := range j.Holes {
-		out.Holes = append(out.Holes, HoleJSON{h.Why, store.Time(h.First), store.Time(h.Last), h.Slots, timeOrNull(h.ReplacedBy), timeOrNull(h.RepeatedBy)})
+		out.Holes = append(out.Holes, HoleJSON{
+			Why:        h.Why,
+			First:      store.Time(h.First),
+			Last:       store.Time(h.Last),
+			Slots:      h.Slots,
+			ReplacedBy: timeOrNull(h.ReplacedBy),
+			RepeatedBy: timeOrNull(h.RepeatedBy),
+		})
 	}
 	return out
 }

@@ -62,7 +62,7 @@ type pastSlots struct {
 // pastSlots returns nil if the job has no past slot, or if nothing shows that an instance ever had
 // the schedule s. attempts is the job's history, if it has been read.
 func (j *Job) pastSlots(s core.Schedule, attempts []store.Attempt, lease bool) *pastSlots {
-	if s == nil || !j.Granted && j.Definition() == nil {
+	if s == nil || (!j.Granted && j.Definition() == nil) {
 		return nil
 	}
 	p := &pastSlots{job: j, facts: j.facts(), schedule: Within(s, j.Window()), otherUntil: j.otherScheduleUntil()}
@@ -76,7 +76,8 @@ func (j *Job) pastSlots(s core.Schedule, attempts []store.Attempt, lease bool) *
 	}
 	slices.Sort(p.scheduledRuns)
 	var exists bool
-	if p.newest, exists = p.before(j.Now + 1); !exists {
+	p.newest, exists = p.before(j.Now + 1)
+	if !exists {
 		return nil
 	}
 	return p
@@ -109,11 +110,11 @@ func (p *pastSlots) evaluate(slot int64) control.Verdict {
 		f.Previous = control.RunOf(last, 0)
 	}
 	v := f.Evaluate(slot, j.Now)
-	if v.Fate == control.SlotGranted || slot < p.newest && j.Now-slot >= j.ClaimWindow() {
+	if v.Fate == control.SlotGranted || (slot < p.newest && j.Now-slot >= j.ClaimWindow()) {
 		v = f.Explain(slot, j.Now)
 	}
-	if (v.Fate == control.SlotMissed || v.Fate == control.SlotClaimable) && p.mayHaveHadOtherSchedule(slot) ||
-		(v.Fate == control.SlotMissed || mayRun(v)) && p.isCancelled(slot) {
+	if ((v.Fate == control.SlotMissed || v.Fate == control.SlotClaimable) && p.mayHaveHadOtherSchedule(slot)) ||
+		((v.Fate == control.SlotMissed || mayRun(v)) && p.isCancelled(slot)) {
 		return control.Verdict{Fate: control.SlotUnscheduled, Through: slot}
 	}
 	return v
@@ -177,7 +178,8 @@ func (j *Job) CheckHistory(s core.Schedule, attempts []store.Attempt, lease bool
 	if j.Missed != 0 || len(attempts) == 0 || !j.Last.ByHand {
 		return
 	}
-	p, results := j.pastSlots(s, attempts, lease), j.results(attempts)
+	p := j.pastSlots(s, attempts, lease)
+	results := j.results(attempts)
 	if p == nil || len(results) == 0 || results[0].Slot != j.Newest || p.newest > j.Newest || p.newest <= ofNewestSlot(results).For {
 		return
 	}

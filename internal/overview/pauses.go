@@ -28,7 +28,8 @@ func ActivePauses(own store.Pause, n *control.Namespace, job string, now int64) 
 		p.ByName = own
 	}
 	if all := NamespacePause(n, job); all.Stands(now) {
-		p.All, p.repeatedAt = all, n.Pause.RepeatedAt
+		p.All = all
+		p.repeatedAt = n.Pause.RepeatedAt
 	} else {
 		p.All = NewerMark(store.Pause{}, own, now)
 	}
@@ -68,5 +69,5 @@ func (p Pauses) ID() string {
 // OverridesPause reports whether pausing a job by name would shorten own, which is the job's own
 // pause, or replace another person's pause. length is 0 for an indefinite pause.
 func OverridesPause(own store.Pause, who string, length time.Duration, now int64) bool {
-	return own.Stands(now) && (own.By != who || length != 0 && own.Until-now > length.Milliseconds())
+	return own.Stands(now) && (own.By != who || (length != 0 && own.Until-now > length.Milliseconds()))
 }

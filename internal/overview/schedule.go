@@ -19,7 +19,7 @@ func Schedule(text string) core.Schedule {
 	}
 	// ParseSchedule also accepts forms that only a custom schedule can have stored, such as a cron
 	// expression without a zone.
-	if c, isCron := s.(*cron.Schedule); isCron && strings.HasSuffix(text, " "+c.Location().String()) ||
+	if c, isCron := s.(*cron.Schedule); (isCron && strings.HasSuffix(text, " "+c.Location().String())) ||
 		strings.HasPrefix(text, "every ") || s.String() == text {
 		return s
 	}
@@ -33,7 +33,8 @@ func TriggerSchedule(text string) operator.Schedule { return Schedule(text) }
 func After(s core.Schedule, after time.Time, n int) []time.Time {
 	slots := make([]time.Time, 0, n)
 	for range n {
-		if after = s.Next(after); after.IsZero() {
+		after = s.Next(after)
+		if after.IsZero() {
 			break
 		}
 		slots = append(slots, after)

@@ -38,7 +38,8 @@ func Watch(ctx context.Context, s *core.Scheduler, onReport func(Report), onErro
 		case err == nil:
 			// Only two slow checks in a row lengthen the delay, and a failed check never does, because
 			// the time spent waiting for a stalled store would suspend the checks long after the stall.
-			delay, previous = max(delay, watchIdleFactor*min(took, previous)), took
+			delay = max(delay, watchIdleFactor*min(took, previous))
+			previous = took
 			onReport(report)
 		case !failing:
 			onError(err)
@@ -65,7 +66,8 @@ func withCallTimeout(s store.Store) store.Store {
 // jobs, the scheduler's jobs are unchecked.
 func checkScheduler(ctx context.Context, s *core.Scheduler, from store.Store) (Report, error) {
 	jobs := s.Jobs()
-	own, parsed := make(map[string]core.Schedule, len(jobs)), map[string]core.Schedule{}
+	own := make(map[string]core.Schedule, len(jobs))
+	parsed := map[string]core.Schedule{}
 	for _, j := range jobs {
 		if _, ok := parsed[j.Schedule]; !ok { // assumes that all instances have the same local zone
 			parsed[j.Schedule], _ = core.ParseSchedule(j.Schedule, time.Local) // nil for a custom schedule

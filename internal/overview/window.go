@@ -20,7 +20,7 @@ func Within(s core.Schedule, w control.Window) core.Schedule {
 	if s == nil || w == (control.Window{}) {
 		return s
 	}
-	return windowed{s, w}
+	return windowed{Schedule: s, window: w}
 }
 
 // Window returns the registered start and end of the job.

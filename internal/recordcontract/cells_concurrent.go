@@ -14,10 +14,11 @@ import (
 func (t cellsTester) testOneWinner() {
 	for round := range 10 {
 		name := fmt.Sprint("k", round/2)
-		rev, errs := t.cell(t.key(name)).Rev, make([]error, workers)
+		rev := t.cell(t.key(name)).Rev
+		errs := make([]error, workers)
 		record := func(i int) Record { return t.record(name, round*workers+i) }
 		t.forEach(workers, func(i int) { _, errs[i] = t.trySet(record(i), rev) })
-		c := call{"Cells.Set", fmt.Sprintf("%d concurrent calls for %q with the current %s", workers, t.key(name), describeRev(rev))}
+		c := call{method: "Cells.Set", input: fmt.Sprintf("%d concurrent calls for %q with the current %s", workers, t.key(name), describeRev(rev))}
 		var winners []Record
 		for i, err := range errs {
 			if !errors.Is(err, ErrChanged) {
@@ -44,7 +45,7 @@ func (t cellsTester) testCancellation() {
 	setTime := min(time.Since(start), time.Second)
 	for i, r := range t.series(sets) {
 		delay := setTime * time.Duration(i) / sets
-		c := call{"Cells.Set", fmt.Sprintf("%s, rev 0, and the context is cancelled after %v", describeRecord(r), delay)}
+		c := call{method: "Cells.Set", input: fmt.Sprintf("%s, rev 0, and the context is cancelled after %v", describeRecord(r), delay)}
 		t.track(r)
 		err := t.invoke(c, func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, delay)
@@ -81,7 +82,7 @@ func (t cellsTester) testFailedReads() {
 }
 
 func unchangedCall(key string, rev uint64) call {
-	return call{"Confirmer.Unchanged", fmt.Sprintf("%q, %s", key, describeRev(rev))}
+	return call{method: "Confirmer.Unchanged", input: fmt.Sprintf("%q, %s", key, describeRev(rev))}
 }
 
 // isUnchanged reports whether Unchanged returns nil instead of ErrChanged.

@@ -33,7 +33,8 @@ func (t cellsTester) testStalledWrites() {
 		name := fmt.Sprint("k", point)
 		replaced := false
 		c, written := t.stallSet(name, t.record(name, 3), point, func(rev uint64) {
-			if replaced = t.setIfUnchanged(t.record(name, 2), rev); replaced {
+			replaced = t.setIfUnchanged(t.record(name, 2), rev)
+			if replaced {
 				t.set(Record{Key: t.key(name)}, AnyRev)
 			}
 		})
@@ -70,7 +71,7 @@ func (t cellsTester) stallSet(name string, r Record, point int, interfere func(r
 	t.parallel(func() {
 		err := t.invoke(c, func(ctx context.Context) error {
 			close(started)
-			_, err := t.cells.Set(stallingContext{ctx, time.Now().Add(delay), stall.Done()}, r, rev)
+			_, err := t.cells.Set(stallingContext{Context: ctx, from: time.Now().Add(delay), resume: stall.Done()}, r, rev)
 			return err
 		})
 		if !errors.Is(err, ErrChanged) {

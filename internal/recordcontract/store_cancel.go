@@ -24,7 +24,7 @@ func (t storeTester) testCancellation() {
 	// Counting the uses of the context does not depend on scheduling. The delay covers a store that
 	// derives its own context, and so uses the caller's context only once.
 	n, meter := steps+1, &writeMeter{Store: t.store}
-	storeTester{t.tester, meter}.write(t.generation(n, maxStepWrite)...)
+	storeTester{tester: t.tester, store: meter}.write(t.generation(n, maxStepWrite)...)
 	for _, percent := range []int64{50, 90} {
 		t.wantAllOrNone(n+1, maxStepWrite, cancelAtUse(max(1, meter.uses*percent/100)))
 		t.wantAllOrNone(n+2, maxStepWrite, cancelAfter(meter.took*time.Duration(percent)/100))
@@ -39,12 +39,12 @@ type cancellation struct {
 }
 
 func cancelAfter(delay time.Duration) cancellation {
-	return cancellation{fmt.Sprintf("%v later", delay), func(ctx *countingContext) { time.AfterFunc(delay, ctx.cancel) }}
+	return cancellation{when: fmt.Sprintf("%v later", delay), arm: func(ctx *countingContext) { time.AfterFunc(delay, ctx.cancel) }}
 }
 
 func cancelAtUse(n int64) cancellation {
 	when := fmt.Sprintf("at the store's call number %d of Done or Err after that", n)
-	return cancellation{when, func(ctx *countingContext) { ctx.cancelAt.Store(ctx.uses.Load() + n) }}
+	return cancellation{when: when, arm: func(ctx *countingContext) { ctx.cancelAt.Store(ctx.uses.Load() + n) }}
 }
 
 // countingContext counts the calls of Done and Err, which most drivers make for every statement.
@@ -90,8 +90,9 @@ func (m *writeMeter) Step(parent context.Context, lock []string, read []Range, d
 
 // wantAllOrNone cancels a step that writes generation n, and compares its result with the records.
 func (t storeTester) wantAllOrNone(n, size int, at cancellation) {
-	lock, write := []string{t.key("k0")}, t.generation(n, size)
-	c := call{"Store.Step", fmt.Sprintf("decide returns %d records, and the context is cancelled %s", size, at.when)}
+	lock := []string{t.key("k0")}
+	write := t.generation(n, size)
+	c := call{method: "Store.Step", input: fmt.Sprintf("decide returns %d records, and the context is cancelled %s", size, at.when)}
 	err := t.invoke(c, func(parent context.Context) error {
 		ctx := newCountingContext(parent)
 		defer ctx.cancel()

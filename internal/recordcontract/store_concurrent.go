@@ -26,7 +26,7 @@ func (t storeTester) testLocks() {
 		slices.Sort(seen)
 		for i, n := range seen {
 			if first := round * workers; n != first+i {
-				t.fail(call{"Store.Step", fmt.Sprintf("%d concurrent steps that each lock another key and %q, and increment that counter (0 means no record)", workers, counter)},
+				t.fail(call{method: "Store.Step", input: fmt.Sprintf("%d concurrent steps that each lock another key and %q, and increment that counter (0 means no record)", workers, counter)},
 					fmt.Sprintf("the steps that succeed read each value from %d to %d once", first, first+workers-1), fmt.Sprintf("they read %v", seen))
 			}
 		}
@@ -37,9 +37,12 @@ func (t storeTester) testLocks() {
 // starts inside, and keeps the step there until inside calls release or returns.
 func (t storeTester) whileLocked(inside func(release func())) {
 	t.write(t.record("a", 1))
-	locked, released := make(chan struct{}), make(chan struct{})
-	signalLocked, release := sync.OnceFunc(func() { close(locked) }), sync.OnceFunc(func() { close(released) })
-	lock, ranges := []string{t.key("a")}, []Range{keyRange(t.key("a"))}
+	locked := make(chan struct{})
+	released := make(chan struct{})
+	signalLocked := sync.OnceFunc(func() { close(locked) })
+	release := sync.OnceFunc(func() { close(released) })
+	lock := []string{t.key("a")}
+	ranges := []Range{keyRange(t.key("a"))}
 	t.parallel(func() {
 		defer signalLocked()
 		t.step(lock, ranges, func([]Record, int64) ([]Record, error) {
@@ -69,7 +72,8 @@ func (t storeTester) testReadDuringStep() {
 }
 
 func (t storeTester) testClockAfterLocks() {
-	lock, read := []string{t.key("a")}, keyRange(t.key("a"))
+	lock := []string{t.key("a")}
+	read := keyRange(t.key("a"))
 	var found []Record
 	var now, beforeRelease int64
 	t.whileLocked(func(release func()) {
@@ -160,8 +164,9 @@ func (t storeTester) testAtomicVisibility() {
 				continue
 			}
 			size = min(2*size, maxStepWrite)
-			if missed += time.Since(start); missed > overlapTimeout {
-				t.abort(call{"Store.Step or Store.Read", "steps that write several records, and concurrent reads"},
+			missed += time.Since(start)
+			if missed > overlapTimeout {
+				t.abort(call{method: "Store.Step or Store.Read", input: "steps that write several records, and concurrent reads"},
 					fmt.Sprintf("reads that start during the writes of %d steps", minOverlaps), fmt.Sprintf("reads overlapped %d of %d steps", overlaps, n), noOverlap)
 			}
 		}
@@ -176,7 +181,7 @@ func (t storeTester) wantOneGeneration() {
 	found, _ := t.read(keyRange(keys[0]), keyRange(keys[1]), keyRange(keys[2]))
 	for i, later := range keys[1:] {
 		if a, b := numberIn(found, keys[i]), numberIn(found, later); b < a {
-			t.fail(call{"Store.Step or Store.Read", fmt.Sprintf("a Read of %q and then %q, while steps write the same increasing number to both", keys[i], later)},
+			t.fail(call{method: "Store.Step or Store.Read", input: fmt.Sprintf("a Read of %q and then %q, while steps write the same increasing number to both", keys[i], later)},
 				fmt.Sprintf("at least %d in the second record, as in the first", a), fmt.Sprint(b))
 		}
 	}
@@ -184,7 +189,8 @@ func (t storeTester) wantOneGeneration() {
 
 // testFailedReads cancels a Read, and a Step that writes nothing.
 func (t storeTester) testFailedReads() {
-	all, ranges := t.series(minGeneration), []Range{t.everything()}
+	all := t.series(minGeneration)
+	ranges := []Range{t.everything()}
 	t.write(all...)
 	t.cancelReads(readCall(ranges...), keysOf(all), func(ctx context.Context) ([]string, error) {
 		found, now, err := t.store.Read(ctx, ranges)

@@ -82,7 +82,8 @@ func writeNothing([]Record, int64) ([]Record, error) { return nil, nil }
 // A store that derives its own context hides those uses, so the test can cancel its steps only at
 // the start and in decide.
 func (t storeTester) testUnlock(waiter Store) {
-	lock, other := []string{t.key("a")}, storeTester{t.tester, waiter}
+	lock := []string{t.key("a")}
+	other := storeTester{tester: t.tester, store: waiter}
 	t.track(t.record("a", 1))
 	polls := 0
 	for _, write := range [][]Record{{t.record("a", 1)}, nil} {
@@ -105,7 +106,7 @@ func (t storeTester) cancelStep(lock []string, write []Record, use int64) (c cal
 	if use == 0 {
 		when = "in decide"
 	}
-	c = call{"Store.Step", fmt.Sprintf("lock %s, decide returns %s, and the context is cancelled %s", describeKeys(lock), describeRecords(write), when)}
+	c = call{method: "Store.Step", input: fmt.Sprintf("lock %s, decide returns %s, and the context is cancelled %s", describeKeys(lock), describeRecords(write), when)}
 	_ = t.invoke(c, func(parent context.Context) error { // testCancellation checks the result of a cancelled step
 		ctx := newCountingContext(parent)
 		defer ctx.cancel()

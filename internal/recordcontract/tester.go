@@ -122,7 +122,7 @@ func (t *tester) cancelReads(c call, want []string, read func(context.Context) (
 	readTime := min(time.Since(start), time.Second)
 	for i := range reads {
 		delay := readTime * time.Duration(i) / reads
-		c := call{c.method, fmt.Sprintf("%s, and the context is cancelled after %v", c.input, delay)}
+		c := call{method: c.method, input: fmt.Sprintf("%s, and the context is cancelled after %v", c.input, delay)}
 		var got []string
 		err := t.invoke(c, func(ctx context.Context) (err error) {
 			ctx, cancel := context.WithTimeout(ctx, delay)
@@ -140,7 +140,7 @@ func (t *tester) cancelReads(c call, want []string, read func(context.Context) (
 func (t *tester) key(name string) string { return t.prefix + name }
 
 func (t *tester) record(name string, n int) Record {
-	return Record{t.key(name), fmt.Appendf(nil, `{"n":%d}`, n)}
+	return Record{Key: t.key(name), Data: fmt.Appendf(nil, `{"n":%d}`, n)}
 }
 
 // numberIn returns the number that tester.record stored under key, or 0 if there is none.
@@ -220,7 +220,7 @@ type call struct{ method, input string }
 
 // after adds the calls that came before c to its description.
 func (c call) after(format string, args ...any) call {
-	return call{c.method, c.input + ", after " + fmt.Sprintf(format, args...)}
+	return call{method: c.method, input: c.input + ", after " + fmt.Sprintf(format, args...)}
 }
 
 // fail records a wrong result and ends the goroutine.
@@ -238,7 +238,7 @@ func (t *tester) abort(c call, want, got, errText string) {
 	short := strings.NewReplacer(t.prefix, "…").Replace
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.failure == nil || t.failure.Err != "" && errText == "" {
+	if t.failure == nil || (t.failure.Err != "" && errText == "") {
 		t.failure = &Failure{Rule: brokenRule(t.rule, c), Method: c.method, Input: short(c.input), Want: short(want), Got: short(got), Err: errText, Prefix: t.prefix}
 	}
 	runtime.Goexit()
@@ -248,7 +248,8 @@ func (t *tester) abort(c call, want, got, errText string) {
 func (t *tester) invoke(c call, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(t.ctx, callTimeout)
 	defer cancel()
-	returned, panicked := make(chan error, 1), make(chan any, 1)
+	returned := make(chan error, 1)
+	panicked := make(chan any, 1)
 	go func() {
 		defer func() {
 			if p := recover(); p != nil {
@@ -276,7 +277,7 @@ func (t *tester) wantRecords(c call, want, got []Record) {
 	wanted := byKey(want)
 	for _, r := range got {
 		if !sameJSON(wanted[r.Key], r.Data) {
-			t.fail(c, describeRecord(Record{r.Key, wanted[r.Key]}), describeRecord(r))
+			t.fail(c, describeRecord(Record{Key: r.Key, Data: wanted[r.Key]}), describeRecord(r))
 		}
 	}
 }

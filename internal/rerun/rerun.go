@@ -119,7 +119,7 @@ func goTestFlags() (words []string) {
 		if f == nil {
 			continue
 		}
-		if value := f.Value.String(); name == "timeout" && value != defaultTimeout || name != "timeout" && value != f.DefValue {
+		if value := f.Value.String(); (name == "timeout" && value != defaultTimeout) || (name != "timeout" && value != f.DefValue) {
 			words = append(words, "-"+name+"="+quote(value))
 		}
 	}

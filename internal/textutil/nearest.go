@@ -11,7 +11,8 @@ func NearestWord(s string, known []string) string {
 	if len(s) > 64 { // too long to be a typo, and expensive to compare
 		return ""
 	}
-	best, least := "", max(2, utf8.RuneCountInString(s)/3)+1
+	best := ""
+	least := max(2, utf8.RuneCountInString(s)/3) + 1
 	for _, k := range known {
 		if d := distance(strings.ToLower(s), strings.ToLower(k)); d < least {
 			best, least = k, d
@@ -24,7 +25,9 @@ func NearestWord(s string, known []string) string {
 // that turn a into b (optimal string alignment distance).
 func distance(a, b string) int {
 	ra, rb := []rune(a), []rune(b)
-	before, prev, row := make([]int, len(rb)+1), make([]int, len(rb)+1), make([]int, len(rb)+1)
+	before := make([]int, len(rb)+1)
+	prev := make([]int, len(rb)+1)
+	row := make([]int, len(rb)+1)
 	for j := range prev {
 		prev[j] = j
 	}

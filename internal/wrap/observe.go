@@ -13,7 +13,7 @@ type Observer func(ctx context.Context, sent time.Time, request, answer any, err
 // Observe returns a store that reports each call of s to observe. An observer cannot alter calls,
 // so the returned store keeps the batch support of s.
 func Observe(s store.Store, observe Observer) store.Store {
-	return &observed{observe, Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+	return &observed{observe: observe, Store: Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 		sent := time.Now()
 		answer, err := call(ctx)
 		observe(ctx, sent, request, answer, err)

@@ -33,7 +33,9 @@ func (e *expander) expand(node *yaml.Node) error {
 			return fmt.Errorf("line %d: the alias %s is inside its own anchor; remove the alias", node.Line, Quote("*"+node.Value))
 		}
 		value := *node.Alias
-		value.Line, value.Column, value.Anchor = node.Line, node.Column, ""
+		value.Line = node.Line
+		value.Column = node.Column
+		value.Anchor = ""
 		*node = value
 		return e.grow(size, node.Line)
 	}
@@ -56,7 +58,8 @@ func (e *expander) expand(node *yaml.Node) error {
 }
 
 func (e *expander) grow(size, line int) error {
-	if e.size += size; e.size > e.maxSize {
+	e.size += size
+	if e.size > e.maxSize {
 		return fmt.Errorf("line %d: with its aliases expanded, the file is larger than the limit of %d MB; use fewer or shorter values, or split the file", line, e.maxSize>>20)
 	}
 	return nil

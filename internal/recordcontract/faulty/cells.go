@@ -205,7 +205,7 @@ func (c *Cells) unchanged(_ context.Context, key string, rev uint64) error {
 		c.writing <- struct{}{}
 		defer func() { <-c.writing }()
 	}
-	if c.fault == "Unchanged always fails" || c.seemsPending(key) || c.rev(key) != rev && c.fault != "Unchanged never fails" {
+	if c.fault == "Unchanged always fails" || c.seemsPending(key) || (c.rev(key) != rev && c.fault != "Unchanged never fails") {
 		return contract.ErrChanged
 	}
 	return nil

@@ -106,7 +106,8 @@ func (w *Walk) collectControlPages(backend store.Controller, q store.GetControlR
 		for _, record := range page.Records {
 			records[record] = true
 		}
-		if q.Page = page.Next; q.Page == "" {
+		q.Page = page.Next
+		if q.Page == "" {
 			return store.GetControlAnswer{Records: slices.Collect(maps.Keys(records)), Now: page.Now}, nil
 		}
 	}

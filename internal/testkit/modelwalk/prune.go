@@ -58,12 +58,15 @@ func (w *Walk) prune(ns *Namespace) {
 // pruneRequest returns a random request, and the state of each of its jobs.
 // Before is often at a boundary: the store's time, or the first job's newest slot or token.
 func (w *Walk) pruneRequest(ns *Namespace) (q store.PruneRequest, states []store.JobState) {
-	m, keys := w.references[0].store.Namespace(ns.Name), w.Rand.Perm(len(controlKeys))
+	m := w.references[0].store.Namespace(ns.Name)
+	keys := w.Rand.Perm(len(controlKeys))
 	for n, i := range w.Rand.Perm(len(w.Jobs))[:1+w.Rand.IntN(min(4, len(w.Jobs)))] {
 		q.Jobs = append(q.Jobs, store.PruneJob{Job: w.Jobs[i], Record: w.pruneRecord(m, controlKeys[keys[n]])})
 		states = append(states, w.recallJob(ns, m, w.Jobs[i]))
 	}
-	now, slot, token := w.clock.Now(), states[0].Newest, int64(states[0].Last.Token)
+	now := w.clock.Now()
+	slot := states[0].Newest
+	token := int64(states[0].Last.Token)
 	q.Before = max(1, Pick(w.Rand, []int64{now, now, now, now + 1, now - w.Rand.Int64N(600_000), slot, slot + 1, token, token + 1}))
 	return q, states
 }

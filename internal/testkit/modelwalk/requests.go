@@ -109,7 +109,8 @@ func (g *timedGenerator) claim(ns *Namespace) store.ClaimRequest {
 		g.ids[r.IntN(len(g.ids))] = q.ID
 	}
 	if r.IntN(3) == 0 {
-		q.MaxLate, q.MaxEarly = 10*time.Minute, 10*time.Minute
+		q.MaxLate = 10 * time.Minute
+		q.MaxEarly = 10 * time.Minute
 		if r.IntN(10) == 0 {
 			q.MaxEarly = 60 * 24 * time.Hour
 		}
@@ -189,8 +190,12 @@ func (g clocklessGenerator) finish(ns *Namespace) store.FinishRequest {
 	if len(ns.grants) == 0 || g.Rand.IntN(10) == 0 {
 		return q
 	}
-	target, other := pickRecent(g.Walk, ns.grants, Pick(g.Rand, []int{6, len(ns.grants)})), Pick(g.Rand, ns.grants)
-	q.Job, q.Slot, q.ID, q.Token = target.Job, target.Slot, target.ID, target.token
+	target := pickRecent(g.Walk, ns.grants, Pick(g.Rand, []int{6, len(ns.grants)}))
+	other := Pick(g.Rand, ns.grants)
+	q.Job = target.Job
+	q.Slot = target.Slot
+	q.ID = target.ID
+	q.Token = target.token
 	switch g.Rand.IntN(16) {
 	case 0:
 		q.Token = other.token

@@ -19,7 +19,11 @@ type scopedToken struct {
 }
 
 func newTokenMap() tokenMap {
-	return tokenMap{map[scopedToken]store.Token{}, map[scopedToken]store.Token{}, map[*Namespace]store.Token{}}
+	return tokenMap{
+		toBackend: map[scopedToken]store.Token{},
+		toModel:   map[scopedToken]store.Token{},
+		highest:   map[*Namespace]store.Token{},
+	}
 }
 
 // translateClaim replaces the token in the model's answer with the backend's. It pairs
@@ -29,12 +33,12 @@ func (m tokenMap) translateClaim(ns *Namespace, got store.ClaimAnswer, want *sto
 		want.Token = got.Token
 		return nil
 	}
-	key := scopedToken{ns, want.Token}
+	key := scopedToken{namespace: ns, token: want.Token}
 	if _, paired := m.toBackend[key]; !paired {
 		if got.Token <= m.highest[ns] {
 			return fmt.Errorf("token %d was granted after token %d", got.Token, m.highest[ns])
 		}
-		m.toBackend[key], m.toModel[scopedToken{ns, got.Token}], m.highest[ns] = got.Token, want.Token, got.Token
+		m.toBackend[key], m.toModel[scopedToken{namespace: ns, token: got.Token}], m.highest[ns] = got.Token, want.Token, got.Token
 	}
 	want.Token = m.toBackend[key]
 	return nil
@@ -44,9 +48,11 @@ func (m tokenMap) translateClaim(ns *Namespace, got store.ClaimAnswer, want *sto
 // and the token of the model's attempt with the backend's.
 func (m tokenMap) translateAttempt(ns *Namespace, got store.Attempt, want *store.Attempt) error {
 	ended := got.EndedAt != 0
-	if got.StartedAt == 0 || ended == (got.Status == store.StatusRunning) || ended && got.EndedAt < got.StartedAt {
+	if got.StartedAt == 0 || ended == (got.Status == store.StatusRunning) || (ended && got.EndedAt < got.StartedAt) {
 		return fmt.Errorf("attempt has inconsistent times: %+v", got)
 	}
-	want.StartedAt, want.EndedAt, want.Token = got.StartedAt, got.EndedAt, m.toBackend[scopedToken{ns, want.Token}]
+	want.StartedAt = got.StartedAt
+	want.EndedAt = got.EndedAt
+	want.Token = m.toBackend[scopedToken{namespace: ns, token: want.Token}]
 	return nil
 }

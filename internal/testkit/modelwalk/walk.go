@@ -215,7 +215,8 @@ func (w *Walk) takeStep() {
 	}
 	n := w.Rand.IntN(total)
 	for _, step := range steps {
-		if n -= step.Weight; n < 0 {
+		n -= step.Weight
+		if n < 0 {
 			step.Do(ns)
 			return
 		}

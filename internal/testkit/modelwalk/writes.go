@@ -32,7 +32,8 @@ func (w *Walk) writer(ns *Namespace) Backend {
 
 // claim sends a batch of claims to the backend, and its items one by one to the models.
 func (w *Walk) claim(ns *Namespace) {
-	backend, requests := w.writer(ns), batch(w, ns, w.MaxClaimBatch, w.requests.claim)
+	backend := w.writer(ns)
+	requests := batch(w, ns, w.MaxClaimBatch, w.requests.claim)
 	if w.AdjustClaims != nil {
 		w.AdjustClaims(requests)
 	}
@@ -83,7 +84,7 @@ func (w *Walk) recordClaim(ns *Namespace, q store.ClaimRequest, got store.Result
 	case a.Verdict == store.VerdictWon && slices.ContainsFunc(ns.grants, isSameGrant):
 		kind = "won again"
 	case a.Verdict == store.VerdictWon:
-		ns.grants = append(ns.grants, grant{q, a.Token})
+		ns.grants = append(ns.grants, grant{ClaimRequest: q, token: a.Token})
 	}
 	w.Counts[kind]++
 	if a.Paused {
@@ -133,7 +134,7 @@ func (w *Walk) CompareFinishes(ns *Namespace, requests ...store.FinishRequest) {
 		w.check(ns, func(r *reference, m *model.Store) error {
 			translated := q
 			if w.ServerTokensAndTimes {
-				translated.Token = r.tokens.toModel[scopedToken{ns, q.Token}]
+				translated.Token = r.tokens.toModel[scopedToken{namespace: ns, token: q.Token}]
 			}
 			want, err := m.Finish(w.t.Context(), translated)
 			return inBatch(i, len(requests), difference(q, got.Answer, got.Err, want, err))

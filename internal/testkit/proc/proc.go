@@ -34,7 +34,8 @@ func Start(t testing.TB, cmd *exec.Cmd) *Process {
 	stderr, err := os.Create(filepath.Join(p.dir, "stderr"))
 	p.check(err)
 	defer stderr.Close()
-	cmd.Stdout, cmd.Stderr = stdout, stderr
+	cmd.Stdout = stdout
+	cmd.Stderr = stderr
 	if cmd.Stdin == nil {
 		p.Stdin, err = cmd.StdinPipe()
 		p.check(err)

@@ -47,7 +47,8 @@ func main() {
 			}
 			fields = append(fields, list)
 		}
-		expr, zone := strings.Join(fields, " "), zones[rng.IntN(len(zones))]
+		expr := strings.Join(fields, " ")
+		zone := zones[rng.IntN(len(zones))]
 		fmt.Fprintf(out, "%s %s:", expr, zone)
 		s, err := cron.Parse(expr, zone)
 		if err != nil {

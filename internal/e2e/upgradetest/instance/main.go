@@ -22,7 +22,9 @@ import (
 )
 
 func main() {
-	name, plugin, database := os.Args[1], os.Args[2], os.Args[3]
+	name := os.Args[1]
+	plugin := os.Args[2]
+	database := os.Args[3]
 	client, err := storekit.Open(context.Background(), storekit.Plugin{Path: plugin, Config: map[string]any{"path": database}})
 	check(err)
 	defer client.Close()
