@@ -91,7 +91,8 @@ func (s *randomSchedule) run(r *kit.Run, c *kit.Client, slot int64) bool {
 	req := with(r.Ask(s.name, 0, "a"), at(slot), keeping(s.historySize))
 	got := kit.Grant{Claimed: c.Claim(req), Req: req}
 	want, _ := s.model.Claim(got.Now, req) // only a reused claim id is an error
-	won, due := got.Verdict == store.VerdictWon, want.Verdict == store.VerdictWon
+	won := got.Verdict == store.VerdictWon
+	due := want.Verdict == store.VerdictWon
 	switch {
 	case won && slices.Contains(s.granted, slot):
 		r.Fatalf("slot %d of job %+q was granted twice; its slots in the order of their grants: %d", slot, s.name, s.granted)

@@ -99,7 +99,8 @@ var controlKeyChecks = only(promise.Lease, []kit.Check{{
 	Do: func(r *kit.Run) {
 		openControl(r, 1)
 		// The namespace "c" with the key "2j" must differ from the namespace "c2" with the key "j".
-		c, other := mustOpenNamespace(r, r.Namespace("c")), mustOpenNamespace(r, r.Namespace("c2"))
+		c := mustOpenNamespace(r, r.Namespace("c"))
+		other := mustOpenNamespace(r, r.Namespace("c2"))
 		records := mustWrite(r, c, newRecords("j", "2j", "job/j")...)
 		wantSameRecords(r, "in another namespace", other.GetControl(readOf(controlKeys(records)...)).Records, nil)
 		otherRecords := mustWrite(r, other, store.ControlRecord{Key: "j", Value: `"other"`})

@@ -112,7 +112,8 @@ var describeChecks = []kit.Check{{
 		responses, wholeSeconds := 0, true
 		checkNow := func(what string, now int64) {
 			responses++
-			if wholeSeconds = wholeSeconds && now%1000 == 0; clock && wholeSeconds && responses == 10 {
+			wholeSeconds = wholeSeconds && now%1000 == 0
+			if clock && wholeSeconds && responses == 10 {
 				r.Blame("the store's clock is read in whole seconds; milliseconds are needed")
 			}
 			switch {
@@ -134,8 +135,10 @@ var describeChecks = []kit.Check{{
 				checkNow("a claim that returned running", p[(i+1)%2].Refused(g.Next("b"), store.VerdictRunning).Now)
 				checkNow("a claim that returned overlap", p[(i+1)%2].Refused(r.Ask(job, 2, "b"), store.VerdictOverlap).Now)
 				checkNow("a claim that was superseded", p[(i+1)%2].Refused(r.Ask(job, 0, "b"), store.VerdictSuperseded).Now)
-				late, early := r.Ask(job+" late", 0, "b"), r.Ask(job+" early", 0, "b")
-				late.MaxLate, early.MaxEarly = 0, 0
+				late := r.Ask(job+" late", 0, "b")
+				early := r.Ask(job+" early", 0, "b")
+				late.MaxLate = 0
+				early.MaxEarly = 0
 				early.Slot = g.Now + 3_600_000
 				checkNow("a claim that was late", c.Refused(late, store.VerdictLate).Now)
 				checkNow("a claim that was early", c.Refused(early, store.VerdictEarly).Now)

@@ -27,7 +27,9 @@ var errorChecks = []kit.Check{{
 			wantUntouched(r, p[1], job, nil, "an invalid claim")
 		}
 		// Reuse the claim id, to show that the invalid claims stored nothing.
-		good.Lease, good.MaxEarly, good.MaxLate = store.MaxLease, store.MaxBound, store.MaxBound
+		good.Lease = store.MaxLease
+		good.MaxEarly = store.MaxBound
+		good.MaxLate = store.MaxBound
 		good.MaxAttempts, good.HistorySize, good.Fingerprint = store.MaxAttemptsCap, store.MaxHistory, strings.Repeat("x", store.MaxFingerprint)
 		g := p[1].Win(good)
 		if r.Leases() {
@@ -134,7 +136,7 @@ var errorChecks = []kit.Check{{
 			ctx, cancel := r.Within(time.Duration(r.IntN(5000)) * time.Microsecond)
 			a, err := p[0].TryClaimContext(ctx, req)
 			cancel()
-			t.all = append(t.all, sentClaim{req, a, err})
+			t.all = append(t.all, sentClaim{req: req, answer: a, err: err})
 		}
 		t.verify(r, p[1])
 	},
@@ -187,7 +189,7 @@ type invalidField[Q any] struct {
 // badNames as the job. Every copy must fail as invalid and name the field.
 func wantEachInvalid[Q, A any](r *kit.Run, what string, good Q, faults []invalidField[Q], job func(*Q) *string, send func(Q) (A, error)) {
 	for _, name := range badNames {
-		faults = append(faults, invalidField[Q]{"job", func(q *Q) { *job(q) = name }})
+		faults = append(faults, invalidField[Q]{field: "job", set: func(q *Q) { *job(q) = name }})
 	}
 	for _, fault := range faults {
 		req := good

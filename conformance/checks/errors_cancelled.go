@@ -30,7 +30,7 @@ type leakProbe struct {
 // same claim id, because the cancelled call may still take effect. latencies are those of some claims.
 func wantNoLeaks(r *kit.Run, canceller, other *kit.Client, latencies []time.Duration) {
 	slices.Sort(latencies)
-	p := leakProbe{r, canceller, other, latencies[len(latencies)/2]}
+	p := leakProbe{r: r, canceller: canceller, other: other, latency: latencies[len(latencies)/2]}
 	var grants []kit.Grant
 	for n := range cancelledJobs {
 		req := r.Ask(r.Job(fmt.Sprintf("in flight %d", n)), 0, "a")

@@ -148,7 +148,8 @@ func wantRecalled(r *kit.Run, c *kit.Client, when string, g kit.Grant, open bool
 	want := store.UnfinishedRun{Job: g.Req.Job, Slot: g.Req.Slot, Attempt: g.Attempt, Open: open, Holder: g.Req.Instance, Token: g.Token, Counted: counted, Newest: newest}
 	u := c.Unfinished(g.Req.Job)
 	if len(u.Runs) == 1 {
-		want.Left, want.End = u.Runs[0].Left, u.Runs[0].End
+		want.Left = u.Runs[0].Left
+		want.End = u.Runs[0].End
 	}
 	if len(u.Runs) != 1 || u.Runs[0] != want {
 		r.Fatalf("%s, recall through %s must list (ignoring the remaining lease)\n  %+v\ngot\n  %+v", when, c.Name(), want, u.Runs)

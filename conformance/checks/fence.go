@@ -69,7 +69,8 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 			if t == g.Token {
 				continue // the other job's token may be the same number
 			}
-			beat, end := g.Beat(kit.Long*2), g.End(store.OutcomeSuccess, "")
+			beat := g.Beat(kit.Long * 2)
+			end := g.End(store.OutcomeSuccess, "")
 			beat.Token, end.Token = t, t
 			p[1].BeatLost(beat, "whose token was never granted for the run")
 			p[0].FinishLost(end, "whose token was never granted for the run")

@@ -45,7 +45,7 @@ var historyChecks = []kit.Check{{
 		reads := func(got store.Attempt, g kit.Grant, status store.Status, handed bool, text string) {
 			wantEntry(r, got, g, status, handed)
 			ended := got.EndedAt != 0
-			if got.Error != text || !near(got.StartedAt, g.Now) || ended == (status == store.StatusRunning) || ended && got.EndedAt < got.StartedAt {
+			if got.Error != text || !near(got.StartedAt, g.Now) || ended == (status == store.StatusRunning) || (ended && got.EndedAt < got.StartedAt) {
 				r.Fatalf("history entry: want error %q, start time %d, and a later end time unless the attempt is running; got %+v", text, g.Now, got)
 			}
 		}
@@ -107,7 +107,8 @@ var historyChecks = []kit.Check{{
 				got = append(got, a.Slot)
 				attempts[a.Slot]++
 			}
-			if got = slices.Compact(got); !slices.Equal(got, want) {
+			got = slices.Compact(got)
+			if !slices.Equal(got, want) {
 				r.Fatalf("%s the history must have the slots %d; got %d", when, want, got)
 			}
 			for slot, n := range attempts {
@@ -225,7 +226,7 @@ func checkPagingWhileRunsEnd(r *kit.Run, p []*kit.Client) {
 		p[0].Record(grants[i], store.OutcomeSuccess, "")
 		a := p[1].HistoryPage(req)
 		got = append(got, a.Attempts...)
-		if len(got) != len(grants)-i || got[len(got)-1].Slot != r.Slot(i) || got[len(got)-1].Status != store.StatusSuccess || a.Next == "" && i > 0 {
+		if len(got) != len(grants)-i || got[len(got)-1].Slot != r.Slot(i) || got[len(got)-1].Status != store.StatusSuccess || (a.Next == "" && i > 0) {
 			r.Fatalf("a page must show current outcomes: four running runs each ended just before their page was read; want page %d to show slot %d as success; got pages %+v, next page %q", len(grants)-i, r.Slot(i), got, a.Next)
 		}
 		req.Page = a.Next
@@ -264,7 +265,8 @@ func readAllPages(r *kit.Run, p []*kit.Client, job string, limit, maxAttempts in
 	for page := 1; ; page++ {
 		a := p[page%len(p)].HistoryPage(req)
 		all = append(all, a.Attempts...)
-		if req.Page = a.Next; a.Next == "" {
+		req.Page = a.Next
+		if a.Next == "" {
 			return all
 		}
 		if len(a.Attempts) == 0 || page > maxAttempts {

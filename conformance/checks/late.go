@@ -54,7 +54,8 @@ var lateChecks = []kit.Check{{
 					continue
 				}
 				req := r.Ask(r.Job(fmt.Sprintf("%v-%d", maxEarly, i)), 0, "a")
-				req.MaxEarly, req.MaxLate = maxEarly, time.Hour
+				req.MaxEarly = maxEarly
+				req.MaxLate = time.Hour
 				req.Slot = claimTime(r, c) + (maxEarly + off).Milliseconds()
 				wantBoundEnforced(r, c, req, store.VerdictEarly, func(now int64) time.Duration { return msSpan(req.Slot-now) - maxEarly }, maxEarly)
 			}
@@ -142,7 +143,8 @@ func wantBoundEnforced(r *kit.Run, c *kit.Client, req store.ClaimRequest, refuse
 		r.Fatalf("the claim is %v: got By %v, want %v according to the store's time in the response", refused, a.By, bound+over)
 	}
 	again := req
-	again.MaxEarly, again.MaxLate = 24*time.Hour, 24*time.Hour
+	again.MaxEarly = 24 * time.Hour
+	again.MaxLate = 24 * time.Hour
 	if a := c.Claim(again); a.Verdict != store.VerdictWon || a.Attempt != 1 {
 		r.Fatalf("a claim that was refused as %v is retried with a wider bound: want won, attempt 1; got %v, attempt %d", refused, a.Verdict, a.Attempt)
 	}

@@ -140,7 +140,7 @@ func wantNoDoubleGrant(r *kit.Run, h *history.History) {
 		if o.Claim == nil || o.Class != history.Answered || o.Claimed.Verdict != store.VerdictWon {
 			continue
 		}
-		key := attempt{o.Claim.Job, o.Claim.Slot, o.Claimed.Attempt}
+		key := attempt{job: o.Claim.Job, slot: o.Claim.Slot, number: o.Claimed.Attempt}
 		if other := winners[key]; other != nil && other.Claim.ID != o.Claim.ID {
 			r.Fatalf("attempt %d of slot %d of job %q was granted twice, to %s and to %s", key.number, key.slot, key.job, other.Claim.Instance, o.Claim.Instance)
 		}

@@ -58,19 +58,19 @@ type writeCall struct {
 func writeVerbs(r *kit.Run, c *kit.Client) []writeVerb {
 	verbs := []writeVerb{{"claim", prepareClaimCall, 1}}
 	if r.Leases() {
-		verbs = append(verbs, writeVerb{"heartbeat", prepareHeartbeatCall, 1})
+		verbs = append(verbs, writeVerb{name: "heartbeat", prepare: prepareHeartbeatCall, processes: 1})
 	}
 	if r.Leases() || r.Description().History {
-		verbs = append(verbs, writeVerb{"finish", prepareFinishCall, 1})
+		verbs = append(verbs, writeVerb{name: "finish", prepare: prepareFinishCall, processes: 1})
 	}
 	if r.Leases() && canPause(r, c) {
-		verbs = append(verbs, writeVerb{"pause", preparePauseCall, 1})
+		verbs = append(verbs, writeVerb{name: "pause", prepare: preparePauseCall, processes: 1})
 	}
 	if r.Leases() && supportsControl(r, c) {
-		verbs = append(verbs, writeVerb{"write of control records", prepareControlCall, 1})
+		verbs = append(verbs, writeVerb{name: "write of control records", prepare: prepareControlCall, processes: 1})
 	}
 	if r.Leases() && canPrune(r, c) {
-		verbs = append(verbs, writeVerb{"prune", preparePruneCall, 2})
+		verbs = append(verbs, writeVerb{name: "prune", prepare: preparePruneCall, processes: 2})
 	}
 	return verbs
 }
@@ -191,7 +191,8 @@ func sweepWrite(r *kit.Run, verb writeVerb, other *kit.Client) (total closeTally
 	for _, delay := range closeDelays {
 		r.Parallel(len(sweeps), func(i int) {
 			s := &sweeps[i]
-			s.closeDelay, s.tally = delay, closeTally{}
+			s.closeDelay = delay
+			s.tally = closeTally{}
 			s.forEachPoint(i, len(sweeps), func(at closePoint) bool { return s.tryWrite(verb, other, at) })
 		})
 		for _, s := range sweeps {

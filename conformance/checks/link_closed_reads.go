@@ -93,7 +93,7 @@ func readVerbs(r *kit.Run, c *kit.Client, isolated bool) []readVerb {
 		return a.Verdict.String(), err
 	}}}
 	if r.Leases() || r.Description().History {
-		verbs = append(verbs, readVerb{"read of the history", func(ctx context.Context, c *kit.Client) (string, error) {
+		verbs = append(verbs, readVerb{name: "read of the history", send: func(ctx context.Context, c *kit.Client) (string, error) {
 			return showPages(func(page string) ([]string, string, error) {
 				a, err := c.Store().History(ctx, store.HistoryRequest{Job: job, Limit: 10, Page: page})
 				return showEach(a.Attempts, showAttemptState), a.Next, err
@@ -113,18 +113,19 @@ func readVerbs(r *kit.Run, c *kit.Client, isolated bool) []readVerb {
 		}
 		verbs = slices.Concat(verbs, controlReadVerbs(r, c), refusedVerbs(r, c, ended, held))
 	}
-	return append(verbs, readVerb{"request for the description", func(ctx context.Context, c *kit.Client) (string, error) {
+	return append(verbs, readVerb{name: "request for the description", send: func(ctx context.Context, c *kit.Client) (string, error) {
 		d, err := c.Store().Describe(ctx)
 		return fmt.Sprintf("%v with the memory window %v", d.Kind, d.Memory), err
 	}})
 }
 
 func jobsVerb(name string, jobs ...string) readVerb {
-	return readVerb{name, func(ctx context.Context, c *kit.Client) (string, error) {
+	return readVerb{name: name, send: func(ctx context.Context, c *kit.Client) (string, error) {
 		return showPages(func(page string) ([]string, string, error) {
 			req := store.JobsRequest{Jobs: jobs}
 			if len(jobs) == 0 {
-				req.Limit, req.Page = 10, page
+				req.Limit = 10
+				req.Page = page
 			}
 			a, err := store.Jobs(ctx, c.Store(), req)
 			return showEach(a.Jobs, func(j store.JobState) string {
@@ -135,7 +136,7 @@ func jobsVerb(name string, jobs ...string) readVerb {
 }
 
 func unfinishedVerb(name string, jobs ...string) readVerb {
-	return readVerb{name, func(ctx context.Context, c *kit.Client) (string, error) {
+	return readVerb{name: name, send: func(ctx context.Context, c *kit.Client) (string, error) {
 		a, err := c.Store().Unfinished(ctx, store.UnfinishedRequest{Jobs: jobs})
 		return fmt.Sprintf("%q", showEach(a.Runs, func(u store.UnfinishedRun) string {
 			return fmt.Sprintf("%s: slot %d, attempt %d, holder %s", u.Job, u.Slot, u.Attempt, u.Holder)
@@ -152,7 +153,7 @@ func controlReadVerbs(r *kit.Run, c *kit.Client) []readVerb {
 	stale := newRecords(prefix+"a", prefix+"b")
 	mustWrite(r, c, stale...)
 	get := func(name string, req store.GetControlRequest) readVerb {
-		return readVerb{name, func(ctx context.Context, c *kit.Client) (string, error) {
+		return readVerb{name: name, send: func(ctx context.Context, c *kit.Client) (string, error) {
 			return showPages(func(page string) ([]string, string, error) {
 				req.Page = page
 				a, err := store.GetControl(ctx, c.Store(), req)
@@ -183,7 +184,7 @@ func refusedVerbs(r *kit.Run, c *kit.Client, ended, held kit.Grant) []readVerb {
 	}}}
 	if canPrune(r, c) {
 		req := pruneOf(pruneTime(r, c, held), held.Req.Job)
-		verbs = append(verbs, readVerb{"prune of a job with an unfinished run", func(ctx context.Context, c *kit.Client) (string, error) {
+		verbs = append(verbs, readVerb{name: "prune of a job with an unfinished run", send: func(ctx context.Context, c *kit.Client) (string, error) {
 			a, err := store.Prune(ctx, c.Store(), req)
 			return fmt.Sprint(a.Kept), err
 		}})
@@ -197,7 +198,8 @@ func showPages(read func(page string) (items []string, next string, err error)) 
 	for page := ""; ; {
 		items, next, err := read(page)
 		all = append(all, items...)
-		if page = next; err != nil || next == "" {
+		page = next
+		if err != nil || next == "" {
 			slices.Sort(all)
 			return fmt.Sprintf("%q", slices.Compact(all)), err
 		}

@@ -61,8 +61,8 @@ func (s *closeSweep) forEachPoint(first, step int, try func(closePoint) (reached
 	if _, countsResponses := s.link.(kit.LaterLink); countsResponses {
 		limit = maxRoundTrips
 	}
-	for n := first; n < limit && try(closePoint{n, false}); n += step {
-		try(closePoint{n, true})
+	for n := first; n < limit && try(closePoint{responses: n, refuseReconnects: false}); n += step {
+		try(closePoint{responses: n, refuseReconnects: true})
 	}
 }
 

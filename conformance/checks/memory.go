@@ -111,7 +111,8 @@ var memoryChecks = []kit.Check{{
 			if end || r.Leases() {
 				p[i%2].Record(g, store.OutcomeSuccess, "")
 			}
-			req.ID, req.Instance = store.NewClaimID(), "b"
+			req.ID = store.NewClaimID()
+			req.Instance = "b"
 			requests = append(requests, req)
 		}
 		r.SleepUntil(last.Add(wait))

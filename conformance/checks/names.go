@@ -22,7 +22,8 @@ var nameChecks = []kit.Check{{
 		c, as := openIsolated(r)
 		var names []string
 		for _, name := range nastyNames() {
-			if name = as(name); !slices.Contains(names, name) {
+			name = as(name)
+			if !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}
@@ -150,7 +151,9 @@ var nameChecks = []kit.Check{{
 		c := r.Open(1)[0]
 		for i, slot := range []int64{0, 1, 999, 1000, math.MaxInt32, math.MaxInt32 + 1, store.MaxSlot, store.MaxSlot - 1, store.MaxSlot - 999} {
 			req := r.Ask(r.Job(fmt.Sprintf("j%d", i)), 0, "a")
-			req.Slot, req.MaxEarly, req.MaxLate = slot, store.MaxBound, store.MaxBound
+			req.Slot = slot
+			req.MaxEarly = store.MaxBound
+			req.MaxLate = store.MaxBound
 			if !r.Leases() {
 				if a := c.Refused(req, store.VerdictLate, store.VerdictEarly, store.VerdictWon); a.Verdict == store.VerdictWon {
 					c.Refused(rivalClaim(r, kit.Grant{Claimed: a, Req: req}, "b"), store.VerdictFinished)
@@ -172,7 +175,7 @@ var nameChecks = []kit.Check{{
 			}
 			// time.Duration overflows at 292 years. Beyond that, the maximum is accepted.
 			const maxMillis = math.MaxInt64 / int64(time.Millisecond)
-			if exact := a.By == msSpan(by); by <= maxMillis && !exact || a.By < msSpan(min(by, maxMillis)) {
+			if exact := a.By == msSpan(by); (by <= maxMillis && !exact) || a.By < msSpan(min(by, maxMillis)) {
 				r.Fatalf("slot %d (%v) is %v: want By %d ms, got %v", slot, store.Time(slot).Format(time.DateOnly), a.Verdict, by, a.By)
 			}
 		}

@@ -112,7 +112,8 @@ func wantHistory(r *kit.Run, c *kit.Client, limit int, want []kit.Grant) {
 	for len(got) <= len(want) {
 		page := c.HistoryPage(req)
 		got = append(got, page.Attempts...)
-		if req.Page = page.Next; req.Page == "" {
+		req.Page = page.Next
+		if req.Page == "" {
 			break
 		}
 	}

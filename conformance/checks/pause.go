@@ -71,7 +71,8 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 		}
 		wantPaused(r, p[1], r.Ask(job, 1, "a"))
 		next := g.Next("a")
-		next.Lease, next.ByHand = kit.Long, false
+		next.Lease = kit.Long
+		next.ByHand = false
 		complete(p[1], next)
 		for _, a := range p[0].History(job) {
 			if !a.ByHand {

@@ -45,7 +45,9 @@ var pauseStateChecks = only(promise.Lease, []kit.Check{{
 		s := r.Server()
 		restart := once(func() { controlServer(r, "starting the store again", s.Again) })
 		defer restart()
-		ran, neverRan, resumed := r.Job("ran"), r.Job("never ran"), r.Job("resumed")
+		ran := r.Job("ran")
+		neverRan := r.Job("never ran")
+		resumed := r.Job("resumed")
 		complete(c, r.Ask(ran, 0, "a"))
 		for _, job := range []string{resumed, ran, neverRan} {
 			c.Pause(pauseRequest(job, store.Forever))

@@ -86,7 +86,8 @@ var pruneChecks = only(promise.Lease, []kit.Check{{
 	Do: func(r *kit.Run) {
 		openPrune(r, 1)
 		// The namespace "p" with the job "2a" must differ from the namespace "p2" with the job "a".
-		c, other := mustOpenNamespace(r, r.Namespace("p")), mustOpenNamespace(r, r.Namespace("p2"))
+		c := mustOpenNamespace(r, r.Namespace("p"))
+		other := mustOpenNamespace(r, r.Namespace("p2"))
 		names := []string{"a", "2a", "a%", "a*", "a_", "A", "a ", "ab", "a.1", "a/1", "a:1", "a\x00"}
 		const deleted = 5 // the first names
 		grants := make([]kit.Grant, len(names))

@@ -19,8 +19,13 @@ var pruneKeptChecks = only(promise.Lease, []kit.Check{{
 	Needs:    kit.NeedPauses,
 	Do: func(r *kit.Run) {
 		c := openPrune(r, 1)[0]
-		running, handedOver, paused, neverRan, idle := r.Job("running"), r.Job("handed over"), r.Job("paused"), r.Job("never ran"), r.Job("idle")
-		held, released := c.Win(r.Ask(running, 0, "a")), handOver(c, r.Ask(handedOver, 0, "a"))
+		running := r.Job("running")
+		handedOver := r.Job("handed over")
+		paused := r.Job("paused")
+		neverRan := r.Job("never ran")
+		idle := r.Job("idle")
+		held := c.Win(r.Ask(running, 0, "a"))
+		released := handOver(c, r.Ask(handedOver, 0, "a"))
 		before := pruneTime(r, c, held, released, complete(c, r.Ask(idle, 0, "a")))
 		recent := complete(c, r.Ask(paused, 0, "a"))
 		for _, job := range []string{handedOver, paused, neverRan} {
@@ -45,7 +50,8 @@ var pruneKeptChecks = only(promise.Lease, []kit.Check{{
 
 		// A limit on the query for unfinished runs shows only if every job of the request has one.
 		c, as := openIsolated(r)
-		grants, names := make([]kit.Grant, store.MaxPruneJobs), make([]string, store.MaxPruneJobs)
+		grants := make([]kit.Grant, store.MaxPruneJobs)
+		names := make([]string, store.MaxPruneJobs)
 		inWaves(r, "grants", len(names), func(i int) {
 			names[i] = as(fmt.Sprint("running ", i))
 			grants[i] = c.Win(r.Ask(names[i], 0, "a"))
@@ -150,7 +156,8 @@ func racePrune(r *kit.Run, reason store.KeepReason, write func(c *kit.Client, ol
 	// The write starts this much later than the prune, so that it meets different steps of the prune.
 	delays := []time.Duration{0, 0, 250 * time.Microsecond, 500 * time.Microsecond, time.Millisecond, 2 * time.Millisecond, 4 * time.Millisecond, 8 * time.Millisecond}
 	p := openPrune(r, 2)
-	names, grants := make([]string, len(delays)), make([]kit.Grant, len(delays))
+	names := make([]string, len(delays))
+	grants := make([]kit.Grant, len(delays))
 	r.Parallel(len(delays), func(i int) {
 		names[i] = r.Job(fmt.Sprint(i))
 		grants[i] = complete(p[1], r.Ask(names[i], 0, "a"))

@@ -144,7 +144,10 @@ var recallChecks = []kit.Check{{
 			names = append(names, job)
 			newClaim := func(slot int, schedule string) store.ClaimRequest {
 				req := r.Ask(job, slot, fmt.Sprintf("i%d", slot))
-				req.Schedule, req.Fingerprint, req.MaxAttempts, req.HistorySize = schedule, "f "+schedule, 2+slot, 10+slot
+				req.Schedule = schedule
+				req.Fingerprint = "f " + schedule
+				req.MaxAttempts = 2 + slot
+				req.HistorySize = 10 + slot
 				return req
 			}
 			complete(c, newClaim(0, "every 1m"))
@@ -167,7 +170,8 @@ var recallChecks = []kit.Check{{
 					paged = append(paged, j.Job)
 				}
 			}
-			if page = a.Next; page == "" {
+			page = a.Next
+			if page == "" {
 				break
 			}
 		}

@@ -53,7 +53,9 @@ var jobListChecks = []kit.Check{{
 	Needs:    kit.NeedJobs,
 	Do: func(r *kit.Run) {
 		c, as := openIsolated(r)
-		older, granted, newer := r.Ask(as("older"), 0, "a"), r.Ask(as("granted"), 1, "a"), r.Ask(as("newer"), 2, "a")
+		older := r.Ask(as("older"), 0, "a")
+		granted := r.Ask(as("granted"), 1, "a")
+		newer := r.Ask(as("newer"), 2, "a")
 		for _, req := range []store.ClaimRequest{older, granted, newer} {
 			complete(c, req)
 		}
@@ -61,7 +63,7 @@ var jobListChecks = []kit.Check{{
 			a := c.Jobs(store.JobsRequest{Jobs: append([]string{granted.Job}, open...), OpenSlot: granted.Slot})
 			for _, name := range open {
 				reportedGranted := slices.ContainsFunc(a.Jobs, func(j store.JobState) bool { return j.Job == name && j.Newest == granted.Slot })
-				if reportedGranted || a.Filtered && !slices.Contains(a.Open, name) {
+				if reportedGranted || (a.Filtered && !slices.Contains(a.Open, name)) {
 					r.Fatalf("recall of %d jobs with an open slot: want job %q reported as open, because its newest granted slot is not that slot; got it reported as granted", len(open)+1, name)
 				}
 			}

@@ -144,7 +144,7 @@ func (s *outage) checkExistingRuns(r *kit.Run, c *kit.Client) {
 	}
 	finish := func() {
 		a, err := callWithLimits(r, faultyStoreLimits, "a finish "+s.when, c.TryFinishContext, s.ending.End(store.OutcomeFailed, "on purpose"))
-		if err == nil && !a.Recorded && (r.Leases() || !s.recorded && !s.maybeRecorded) {
+		if err == nil && !a.Recorded && (r.Leases() || (!s.recorded && !s.maybeRecorded)) {
 			r.Fatalf("a finish of the holder %s: want recorded or an error, got lost", s.when)
 		}
 		s.recorded, s.maybeRecorded = s.recorded || err == nil, s.maybeRecorded || store.IsUnknown(err)
@@ -164,7 +164,7 @@ func (s *outage) verifyRecovered(r *kit.Run, c *kit.Client) {
 		c.Renew(s.held, kit.Long)
 	}
 	c.Record(s.held, store.OutcomeSuccess, "")
-	if r.Leases() || !s.recorded && !s.maybeRecorded {
+	if r.Leases() || (!s.recorded && !s.maybeRecorded) {
 		c.Record(s.ending, store.OutcomeFailed, "on purpose")
 	}
 	c.Refused(rivalClaim(r, s.ending, "b"), store.VerdictFinished)

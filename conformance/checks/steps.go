@@ -91,7 +91,8 @@ func takenVerdict(r *kit.Run) store.Verdict {
 func rivalClaim(r *kit.Run, g kit.Grant, instance string) store.ClaimRequest {
 	req := g.Next(instance)
 	if !r.Leases() {
-		req.After, req.Reason = 0, store.ReasonScheduled
+		req.After = 0
+		req.Reason = store.ReasonScheduled
 	}
 	return req
 }

@@ -22,8 +22,8 @@ type verb[Q, A any] = func(context.Context, Q) (A, error)
 type callLimits struct{ timeout, limit time.Duration }
 
 var (
-	faultyStoreLimits  = callLimits{2 * time.Second, 6 * time.Second}                 // for a store with an injected fault
-	frozenPluginLimits = callLimits{responseTimeout, responseTimeout + 3*time.Second} // for a suspended plugin
+	faultyStoreLimits  = callLimits{timeout: 2 * time.Second, limit: 6 * time.Second}                 // for a store with an injected fault
+	frozenPluginLimits = callLimits{timeout: responseTimeout, limit: responseTimeout + 3*time.Second} // for a suspended plugin
 )
 
 // callWithLimits makes a call that may fail. It ends the check if the call exceeds its limit or
@@ -57,7 +57,7 @@ type sentClaim struct {
 func tryFresh(r *kit.Run, c *kit.Client, limits callLimits, when string) sentClaim {
 	req := freshClaim(r)
 	a, err := callWithLimits(r, limits, "a claim "+when, c.TryClaimContext, req)
-	return sentClaim{req, a, err}
+	return sentClaim{req: req, answer: a, err: err}
 }
 
 // resend sends the claim again with the same claim id. It fails unless the claim wins, with the
@@ -70,7 +70,7 @@ func (x sentClaim) resend(r *kit.Run, c *kit.Client, when string) kit.Grant {
 		r.Fatalf("a claim %s must get the same grant when it is retried: the retry won token %d; the first response was %v, attempt %d, token %d", when, g.Token, a.Verdict, a.Attempt, a.Token)
 	}
 	if r.Description().History {
-		if h := c.History(x.req.Job); len(h) == 0 || len(h) > 1 && h[1].Slot == x.req.Slot {
+		if h := c.History(x.req.Job); len(h) == 0 || (len(h) > 1 && h[1].Slot == x.req.Slot) {
 			r.Fatalf("a claim %s was retried: want exactly one attempt of its run in the history, got %+v", when, h)
 		}
 	}
@@ -86,7 +86,7 @@ type sentClaims struct {
 // claimAround sends n claims around a fault: half of them while inject runs, and the other half
 // after it returns.
 func claimAround(r *kit.Run, p []*kit.Client, n int, when string, inject func()) sentClaims {
-	t := sentClaims{when, make([]sentClaim, n)}
+	t := sentClaims{when: when, all: make([]sentClaim, n)}
 	half := func(from int) {
 		r.Parallel(n/2, func(i int) {
 			r.Sleep(time.Duration(i) * 4 * time.Millisecond)

@@ -65,7 +65,7 @@ func claimTaken(t taken, q *store.ClaimRequest, a store.ClaimAnswer) []taken {
 			return t.bind(a.Token)
 		}
 	case store.VerdictFinished:
-		if !again && (t.status != 0 && (a.Status == 0 || a.Status == t.status) || t.status == 0 && q.After > 0) {
+		if !again && ((t.status != 0 && (a.Status == 0 || a.Status == t.status)) || (t.status == 0 && q.After > 0)) {
 			return []taken{t}
 		}
 	case store.VerdictSuperseded: // allowed for a store that can only grant slots in order
@@ -89,7 +89,8 @@ func (t taken) bind(token store.Token) []taken {
 	if t.bound && t.token != token {
 		return nil
 	}
-	t.token, t.bound = token, true
+	t.token = token
+	t.bound = true
 	return []taken{t}
 }
 
@@ -97,10 +98,11 @@ func finishTaken(t taken, o *Op) []taken {
 	q := o.Finish
 	ended := t
 	ended.status = q.Outcome.Status()
-	may := t.status != 0 && (q.Token != 0 && (!t.bound || q.Token == t.token) || q.Token == 0 && t.id == q.ID)
+	may := t.status != 0 && ((q.Token != 0 && (!t.bound || q.Token == t.token)) || (q.Token == 0 && t.id == q.ID))
 	must := may && (q.Token == 0 || t.bound) && t.status == store.StatusRunning
 	if q.Token != 0 && may {
-		ended.token, ended.bound = q.Token, true
+		ended.token = q.Token
+		ended.bound = true
 	}
 	switch {
 	case o.Class == Lost && may:

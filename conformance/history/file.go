@@ -51,7 +51,7 @@ func (h *History) Write(w io.Writer) error {
 	b := bufio.NewWriter(w)
 	enc := json.NewEncoder(b)
 	enc.SetEscapeHTML(false)
-	if err := enc.Encode(wireHead{FileVersion, &h.Kind, h.About}); err != nil {
+	if err := enc.Encode(wireHead{Version: FileVersion, Kind: &h.Kind, About: h.About}); err != nil {
 		return fmt.Errorf("history: %w", err)
 	}
 	for i, o := range h.Ops {
@@ -104,7 +104,8 @@ func (h *History) readHead(line []byte) error {
 	if head.Kind == nil {
 		return errors.New("kind is missing; it must be \"lease\" or \"claim-only\"")
 	}
-	h.Kind, h.About = *head.Kind, head.About
+	h.Kind = *head.Kind
+	h.About = head.About
 	return nil
 }
 

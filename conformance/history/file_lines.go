@@ -165,29 +165,61 @@ func toWire(o *Op) wireOp {
 	case o.Claim != nil:
 		q, a := o.Claim, o.Claimed
 		w.Claim = &wireClaim{
-			q.Job, q.Slot, q.ID.String(), q.After, q.Instance, q.Reason, wireSpan(q.Lease), wireSpan(q.MaxEarly), wireSpan(q.MaxLate),
-			q.Overlap, q.MaxAttempts, q.HistorySize, q.Fingerprint, q.Schedule, q.ByHand,
+			Job: q.Job, Slot: q.Slot, ID: q.ID.String(), After: q.After, Instance: q.Instance, Reason: q.Reason, Lease: wireSpan(q.Lease), MaxEarly: wireSpan(q.MaxEarly), MaxLate: wireSpan(q.MaxLate),
+			Overlap: q.Overlap, MaxAttempts: q.MaxAttempts, HistorySize: q.HistorySize, Fingerprint: q.Fingerprint, Schedule: q.Schedule, ByHand: q.ByHand,
 		}
-		w.Claimed = &wireClaimed{a.Verdict, a.Attempt, a.Token, wireSpan(a.Left), a.Holder, a.Slot, a.Status, wireSpan(a.By), a.Fingerprint, a.Now, a.Paused}
+		w.Claimed = &wireClaimed{
+			Verdict:     a.Verdict,
+			Attempt:     a.Attempt,
+			Token:       a.Token,
+			Left:        wireSpan(a.Left),
+			Holder:      a.Holder,
+			Slot:        a.Slot,
+			Status:      a.Status,
+			By:          wireSpan(a.By),
+			Fingerprint: a.Fingerprint,
+			Now:         a.Now,
+			Paused:      a.Paused,
+		}
 	case o.Heartbeat != nil:
 		q := o.Heartbeat
-		w.Heartbeat = &wireHeartbeat{q.Job, q.Slot, q.Token, wireSpan(q.Lease)}
+		w.Heartbeat = &wireHeartbeat{Job: q.Job, Slot: q.Slot, Token: q.Token, Lease: wireSpan(q.Lease)}
 		w.Beaten = (*wireBeaten)(&o.Beaten)
 	case o.Finish != nil:
 		q := o.Finish
-		w.Finish = &wireFinish{q.Job, q.Slot, q.Token, q.Outcome, q.Error, q.ID.String()}
+		w.Finish = &wireFinish{Job: q.Job, Slot: q.Slot, Token: q.Token, Outcome: q.Outcome, Error: q.Error, ID: q.ID.String()}
 		w.Finished = (*wireFinished)(&o.Finished)
 	case o.Unfinished != nil:
 		w.Unfinished = (*wireUnfinished)(o.Unfinished)
 		w.Listed = &wireListed{Now: o.Listed.Now, Runs: mapSlice(o.Listed.Runs, func(r store.UnfinishedRun) wireRun {
-			return wireRun{r.Job, r.Slot, r.Attempt, r.Open, r.Holder, r.Token, wireSpan(r.Left), r.Counted, r.Newest, r.End, r.ByHand}
+			return wireRun{
+				Job:     r.Job,
+				Slot:    r.Slot,
+				Attempt: r.Attempt,
+				Open:    r.Open,
+				Holder:  r.Holder,
+				Token:   r.Token,
+				Left:    wireSpan(r.Left),
+				Counted: r.Counted,
+				Newest:  r.Newest,
+				End:     r.End,
+				ByHand:  r.ByHand,
+			}
 		})}
 	case o.History != nil:
 		w.History = (*wireHistory)(o.History)
-		w.Page = &wirePage{mapSlice(o.Page.Attempts, func(a store.Attempt) wireAttempt { return wireAttempt(a) }), o.Page.Next, o.Page.Now}
+		w.Page = &wirePage{
+			Attempts: mapSlice(o.Page.Attempts, func(a store.Attempt) wireAttempt { return wireAttempt(a) }),
+			Next:     o.Page.Next,
+			Now:      o.Page.Now,
+		}
 	}
 	if o.Class != Answered {
-		w.Claimed, w.Beaten, w.Finished, w.Listed, w.Page = nil, nil, nil, nil, nil
+		w.Claimed = nil
+		w.Beaten = nil
+		w.Finished = nil
+		w.Listed = nil
+		w.Page = nil
 	}
 	if o.Maybe != nil {
 		list := []wireEffect{}
@@ -218,8 +250,8 @@ func (w *wireOp) op() (*Op, error) {
 	if requests != 1 {
 		return nil, fmt.Errorf("the call has %d requests; it must have one of claim, heartbeat, finish, unfinished and history", requests)
 	}
-	fits := w.Claim != nil && w.Claimed != nil || w.Heartbeat != nil && w.Beaten != nil || w.Finish != nil && w.Finished != nil ||
-		w.Unfinished != nil && w.Listed != nil || w.History != nil && w.Page != nil
+	fits := (w.Claim != nil && w.Claimed != nil) || (w.Heartbeat != nil && w.Beaten != nil) || (w.Finish != nil && w.Finished != nil) ||
+		(w.Unfinished != nil && w.Listed != nil) || (w.History != nil && w.Page != nil)
 	answers := count(w.Claimed != nil, w.Beaten != nil, w.Finished != nil, w.Listed != nil, w.Page != nil)
 	if answered := o.Class == Answered; answers > 1 || (answers == 1) != answered || fits != answered {
 		return nil, errors.New("an answered call must have the answer that matches its request, and any other call must have none")
@@ -271,7 +303,8 @@ func (w *wireOp) fill(o *Op) (err error) {
 	default:
 		o.History = &store.HistoryRequest{Job: w.History.Job, Limit: w.History.Limit, Page: w.History.Page}
 		if w.Page != nil {
-			o.Page.Next, o.Page.Now = w.Page.Next, w.Page.Now
+			o.Page.Next = w.Page.Next
+			o.Page.Now = w.Page.Now
 			o.Page.Attempts = mapSlice(w.Page.Attempts, func(a wireAttempt) store.Attempt { return store.Attempt(a) })
 		}
 	}

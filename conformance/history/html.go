@@ -68,7 +68,8 @@ func newDrawing(h *History) *drawing {
 	ops := h.inOrder()
 	d := &drawing{About: h.About, Kind: h.Kind}
 	if len(ops) == 0 {
-		d.Width, d.Height = columnWidth, headHeight
+		d.Width = columnWidth
+		d.Height = headHeight
 		return d
 	}
 	d.Legend = legend(ops)
@@ -78,13 +79,13 @@ func newDrawing(h *History) *drawing {
 	laneOf := map[int64]int{}
 	for _, slot := range slotsOf(ops) {
 		laneOf[slot] = x
-		d.Columns = append(d.Columns, drawnColumn{slotText(slot), x + laneWidth/2, headHeight, d.Height})
+		d.Columns = append(d.Columns, drawnColumn{Name: slotText(slot), X: x + laneWidth/2, Top: headHeight, Foot: d.Height})
 		x += laneWidth
 	}
 	columnOf := map[string]int{}
 	for _, p := range processes(ops) {
 		columnOf[p] = x
-		d.Columns = append(d.Columns, drawnColumn{p, x + columnWidth/2, headHeight, d.Height})
+		d.Columns = append(d.Columns, drawnColumn{Name: p, X: x + columnWidth/2, Top: headHeight, Foot: d.Height})
 		x += columnWidth
 	}
 	d.Width = x + 4
@@ -107,7 +108,8 @@ func drawCall(n int, o *Op, begin time.Duration, x int, s scale) drawnCall {
 		c.Class = "pending"
 		c.Height = max(minCall, s.foot()-c.Y)
 	}
-	c.TextX, c.TextY = c.X+c.Width/2, c.Y+12
+	c.TextX = c.X + c.Width/2
+	c.TextY = c.Y + 12
 	return c
 }
 
@@ -177,7 +179,14 @@ func leasesOf(ops []*Op) []leaseBar {
 		case o.won() && o.Claimed.Now != 0:
 			l, known := byToken[o.Claimed.Token]
 			if !known {
-				l = &leaseBar{o.Claim.Slot, o.Claimed.Token, o.Claimed.Attempt, o.Claim.Instance, o.Claimed.Now, 0}
+				l = &leaseBar{
+					slot:    o.Claim.Slot,
+					token:   o.Claimed.Token,
+					attempt: o.Claimed.Attempt,
+					holder:  o.Claim.Instance,
+					from:    o.Claimed.Now,
+					to:      0,
+				}
 				byToken[o.Claimed.Token] = l
 			}
 			l.from = min(l.from, o.Claimed.Now)

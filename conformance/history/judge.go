@@ -142,12 +142,13 @@ func (b *budget) spend() bool {
 func (r rules[S]) search(ops []*Op, b *budget) (Verdict, []*Op) {
 	calls := make([]porcupine.Operation, 0, len(ops))
 	for _, o := range ops {
-		if o.Class == NotApplied || o.Class == Invalid || o.Class == Lost && o.reads() || r.skip != nil && r.skip(o) {
+		if o.Class == NotApplied || o.Class == Invalid || (o.Class == Lost && o.reads()) || (r.skip != nil && r.skip(o)) {
 			continue
 		}
 		c := porcupine.Operation{Input: o, Call: int64(o.Call), Return: int64(o.Return)}
 		if w, known := r.when[o]; known {
-			c.Call, c.Return = int64(w[0]), int64(w[1])
+			c.Call = int64(w[0])
+			c.Return = int64(w[1])
 		}
 		if isPending(o) {
 			c.Return = forever

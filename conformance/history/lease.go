@@ -45,7 +45,7 @@ func leaseRules(ops []*Op, b *budget) rules[leaseState] {
 		}
 	}
 	r := rules[leaseState]{
-		init:   leaseState{new(model.Job), math.MinInt64 / 2, string(make([]byte, (len(l.pending)+7)/8))},
+		init:   leaseState{job: new(model.Job), now: math.MinInt64 / 2, over: string(make([]byte, (len(l.pending)+7)/8))},
 		step:   l.step,
 		skip:   isPending,
 		covers: leaseState.covers,
@@ -93,9 +93,9 @@ func (l *leaseChecker) step(before leaseState, o *Op) (after []leaseState) {
 // previous write.
 func (l *leaseChecker) changed(s leaseState, job *model.Job, now int64) (leaseState, bool) {
 	if !l.rising {
-		return leaseState{job, s.now, s.over}, true
+		return leaseState{job: job, now: s.now, over: s.over}, true
 	}
-	return leaseState{job, max(now, s.now), s.over}, now >= s.now-clockOrder
+	return leaseState{job: job, now: max(now, s.now), over: s.over}, now >= s.now-clockOrder
 }
 
 // covers reports whether every continuation that is legal from t is also legal from s. That is the
@@ -127,8 +127,8 @@ func answeredStep(before *model.Job, o *Op) (after []*model.Job) {
 		return allowed.Claim(before, *o.Claim, o.Claimed)
 	}
 	j := before.Clone()
-	if o.Heartbeat != nil && j.Heartbeat(o.Now(), *o.Heartbeat).Renewed == o.Beaten.Renewed ||
-		o.Finish != nil && j.Finish(o.Now(), *o.Finish).Recorded == o.Finished.Recorded {
+	if (o.Heartbeat != nil && j.Heartbeat(o.Now(), *o.Heartbeat).Renewed == o.Beaten.Renewed) ||
+		(o.Finish != nil && j.Finish(o.Now(), *o.Finish).Recorded == o.Finished.Recorded) {
 		after = append(after, j)
 	}
 	return after
@@ -175,7 +175,8 @@ func effectWindows(ops []*Op) map[*Op][2]time.Duration {
 	answered := where(ops, func(o *Op) bool { return o.Class == Answered && !o.InFlight })
 	for _, o := range answered {
 		if now := o.Now(); now != 0 {
-			low, high = max(low, now*ms-int64(o.Return)), min(high, (now+1)*ms-int64(o.Call))
+			low = max(low, now*ms-int64(o.Return))
+			high = min(high, (now+1)*ms-int64(o.Call))
 		}
 	}
 	const slack = (clockOrder + clockSlack) * ms

@@ -135,7 +135,7 @@ func (m *minimiser) changesNothing(o *Op) bool {
 // The call then clamps that lease to its nominal length, which is a change.
 func (m *minimiser) cutsLeases(o *Op) bool {
 	return slices.ContainsFunc(m.ops, func(p *Op) bool {
-		return p != o && p.Call <= o.Return && (p.won() || p.Heartbeat != nil && p.Beaten.Renewed) && o.Now() < p.Now()
+		return p != o && p.Call <= o.Return && (p.won() || (p.Heartbeat != nil && p.Beaten.Renewed)) && o.Now() < p.Now()
 	})
 }
 

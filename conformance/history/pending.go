@@ -28,7 +28,7 @@ func (o *Op) latest() int64 {
 
 // hasToken reports whether the call is a heartbeat or finish whose token satisfies such.
 func (o *Op) hasToken(such func(store.Token) bool) bool {
-	return o.Heartbeat != nil && such(o.Heartbeat.Token) || o.Finish != nil && such(o.Finish.Token)
+	return (o.Heartbeat != nil && such(o.Heartbeat.Token)) || (o.Finish != nil && such(o.Finish.Token))
 }
 
 // branches returns s and all states that pending calls can have produced from s before o takes
@@ -59,7 +59,7 @@ func (l *leaseChecker) branches(s leaseState, o *Op) []leaseState {
 func (l *leaseChecker) effects(s leaseState, n int, o *Op) (after []leaseState) {
 	p, by := l.pending[n], o.Now()
 	try := func(job *model.Job, at int64) {
-		if l.rising && at > by+clockOrder || job.Equal(s.job) {
+		if (l.rising && at > by+clockOrder) || job.Equal(s.job) {
 			return // the effect is later than o, or changes nothing
 		}
 		if next, ok := l.changed(s, job, at); ok {
@@ -86,7 +86,7 @@ func (l *leaseChecker) effects(s leaseState, n int, o *Op) (after []leaseState) 
 			}
 			e.At = max(e.At, first)
 		}
-		if l.rising && (e.At > by+clockOrder || e.At < first) || l.laterTwin(s, n, o, e) {
+		if (l.rising && (e.At > by+clockOrder || e.At < first)) || l.laterTwin(s, n, o, e) {
 			continue
 		}
 		if !l.budget.spend() {
@@ -141,7 +141,7 @@ func (l *leaseChecker) settled(s leaseState) leaseState {
 		switch {
 		case run < 0 && granted && slot <= newest, // the run has ended, or can never be granted
 			run >= 0 && p.hasToken(func(t store.Token) bool {
-				return t < runs[run].Token || t == runs[run].Token && !runs[run].Open
+				return t < runs[run].Token || (t == runs[run].Token && !runs[run].Open)
 			}),
 			l.last[n] < s.now-clockOrder:
 			s.over = mark(s.over, n)

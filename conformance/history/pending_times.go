@@ -111,14 +111,14 @@ func (t *traces) claim(o *Op) []Effect {
 			continue
 		}
 		if a.Instance == o.Claim.Instance && a.Attempt == o.Claim.After+1 {
-			list = append(list, Effect{a.StartedAt, a.Token})
+			list = append(list, Effect{At: a.StartedAt, Token: a.Token})
 		}
 		switch {
 		case granted[a.Attempt+1]: // the next attempt ended this one
 		case a.HandedOver:
 			list = append(list, Effect{})
 		case a.Status == store.StatusInterrupted:
-			list = append(list, Effect{a.EndedAt, 0})
+			list = append(list, Effect{At: a.EndedAt, Token: 0})
 		}
 	}
 	return t.possible(o, list)
@@ -130,7 +130,7 @@ func (t *traces) finish(o *Op) []Effect {
 	list := []Effect{}
 	for _, a := range t.attempts {
 		if a.Token == o.Finish.Token && a.EndedAt != 0 {
-			list = append(list, Effect{a.EndedAt, 0})
+			list = append(list, Effect{At: a.EndedAt, Token: 0})
 		}
 	}
 	return t.possible(o, list)
@@ -150,7 +150,7 @@ func (t *traces) heartbeat(o *Op) []Effect {
 	list := []Effect{{t.earliest(o), 0}}
 	seen := func(now, end int64) { // an attempt that has ended has no lease to observe
 		if of.EndedAt == 0 || now <= of.EndedAt+clockOrder {
-			list = append(list, Effect{end - lease, 0})
+			list = append(list, Effect{At: end - lease, Token: 0})
 		}
 	}
 	for _, a := range t.attempts { // also covers unanswered claims

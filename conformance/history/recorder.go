@@ -53,19 +53,25 @@ func (r *Recorder) recorded(process string, s store.Store, deaf bool) store.Stor
 		o.Return = r.Elapsed()
 		switch q := request.(type) {
 		case store.ClaimRequest:
-			o.Claim, o.Claimed = &q, a.(store.ClaimAnswer)
+			o.Claim = &q
+			o.Claimed = a.(store.ClaimAnswer)
 		case store.HeartbeatRequest:
-			o.Heartbeat, o.Beaten = &q, a.(store.HeartbeatAnswer)
+			o.Heartbeat = &q
+			o.Beaten = a.(store.HeartbeatAnswer)
 		case store.FinishRequest:
-			o.Finish, o.Finished = &q, a.(store.FinishAnswer)
+			o.Finish = &q
+			o.Finished = a.(store.FinishAnswer)
 		case store.UnfinishedRequest:
-			o.Unfinished, o.Listed = &q, a.(store.UnfinishedAnswer)
+			o.Unfinished = &q
+			o.Listed = a.(store.UnfinishedAnswer)
 		case store.HistoryRequest:
-			o.History, o.Page = &q, a.(store.HistoryAnswer)
+			o.History = &q
+			o.Page = a.(store.HistoryAnswer)
 		default:
 			return a, err // no rule covers this request type
 		}
-		if o.Class = ClassOf(err); err != nil {
+		o.Class = ClassOf(err)
+		if err != nil {
 			o.Error = err.Error()
 		}
 		r.mu.Lock()

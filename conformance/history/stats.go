@@ -38,7 +38,7 @@ func (h *History) Stats() Stats {
 		s.Unheard += count(o.Unheard)
 		switch {
 		case o.Claim != nil:
-			k := runKey{o.Claim.Job, o.Claim.Slot}
+			k := runKey{job: o.Claim.Job, slot: o.Claim.Slot}
 			claims[k] = append(claims[k], o)
 		case o.Class != Answered:
 		case o.Finish != nil && o.Finished.Recorded:
@@ -49,14 +49,14 @@ func (h *History) Stats() Stats {
 		case o.History != nil:
 			for _, a := range o.Page.Attempts {
 				if a.HandedOver {
-					released[grantKey{runKey{o.History.Job, a.Slot}, a.Attempt}] = true
+					released[grantKey{run: runKey{job: o.History.Job, slot: a.Slot}, attempt: a.Attempt}] = true
 				}
 			}
 		}
 	}
 	s.Won = len(granted)
 	for g := range granted {
-		switch before := (grantKey{g.run, g.attempt - 1}); {
+		switch before := (grantKey{run: g.run, attempt: g.attempt - 1}); {
 		case g.attempt < 2:
 		case released[before]:
 			s.HandOvers++
@@ -81,7 +81,9 @@ type grantKey struct {
 }
 
 // grant returns the key of the attempt that a claim won.
-func (o *Op) grant() grantKey { return grantKey{runKey{o.Claim.Job, o.Claim.Slot}, o.Claimed.Attempt} }
+func (o *Op) grant() grantKey {
+	return grantKey{run: runKey{job: o.Claim.Job, slot: o.Claim.Slot}, attempt: o.Claimed.Attempt}
+}
 
 // contended reports whether two processes claimed at the same time.
 func contended(claims []*Op) bool {

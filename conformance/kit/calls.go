@@ -30,7 +30,7 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 	a, err := callBounded(bound, func() (A, error) { return do(bound, req) })
 	span.Returned = time.Now()
 	outcome := cmp.Or[any](err, a)
-	r.trace.recordReturn(verb, tracedCall{span, c.name, request, outcome})
+	r.trace.recordReturn(verb, tracedCall{Span: span, process: c.name, request: request, outcome: outcome})
 	r.drift.record(span, outcome)
 
 	switch {
@@ -39,7 +39,7 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 			r.suite.hung.recordTimeout(verb, span)
 		}
 		r.abortTimedOut("%s through %s: %v%s", show(request), c.name, err, r.trace.progress(verb))
-	case errors.Is(err, errPanic), transient.Crashed(err) && (isDone(r.ctx) || errors.Is(err, context.DeadlineExceeded) && !isDone(ctx)):
+	case errors.Is(err, errPanic), transient.Crashed(err) && (isDone(r.ctx) || (errors.Is(err, context.DeadlineExceeded) && !isDone(ctx))):
 		r.end(Error, crash, fmt.Sprintf("%s through %s: %v", show(request), c.name, err))
 		runtime.Goexit()
 	case err != nil && isDone(r.ctx):
@@ -63,7 +63,7 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 		r.Fatalf("%s returned a malformed response: %s", c.name, fault)
 	}
 	if transient.Is(err) {
-		err = &repeatableError{err, func() error { _, _, err := call(r.ctx, c, do, req); return err }}
+		err = &repeatableError{error: err, repeat: func() error { _, _, err := call(r.ctx, c, do, req); return err }}
 	}
 	return a, span, err
 }
@@ -103,7 +103,7 @@ func (r *Run) verbOf(request any) (verb string, needed bool) {
 // timer of ctx has fired.
 func isDone(ctx context.Context) bool {
 	deadline, limited := ctx.Deadline()
-	return ctx.Err() != nil || limited && !time.Now().Before(deadline)
+	return ctx.Err() != nil || (limited && !time.Now().Before(deadline))
 }
 
 // errCallLimit is the cancellation cause of a call that exceeded Suite.CallLimit.
@@ -181,7 +181,8 @@ func (s *hungVerbs) recordTimeout(verb string, span Span) {
 	switch {
 	case !ok:
 		if s.timedOut == nil {
-			s.timedOut, s.why = map[string]Span{}, map[string]string{}
+			s.timedOut = map[string]Span{}
+			s.why = map[string]string{}
 		}
 		s.timedOut[verb] = span
 	case s.why[verb] == "" && !span.Called.Before(first.Returned):
@@ -266,11 +267,11 @@ func checkClaimed(q store.ClaimRequest, a store.ClaimAnswer, leases bool) string
 		return fmt.Sprintf("verdict %d is not defined by the protocol", v)
 	case v == store.VerdictWon && (a.Attempt < 1 || a.Token < 0 || a.Left < 0 || a.Left > store.MaxLease):
 		return fmt.Sprintf("the verdict won requires Attempt >= 1, Token >= 0 and Left between 0 and %v", store.MaxLease)
-	case v == store.VerdictRunning && (a.Attempt < 0 || a.Left < 0 || a.Left > 0 && a.Holder == ""):
+	case v == store.VerdictRunning && (a.Attempt < 0 || a.Left < 0 || (a.Left > 0 && a.Holder == "")):
 		return "the verdict running requires Attempt >= 0, Left >= 0 and, for a live lease, a Holder"
 	case v == store.VerdictOverlap && ((a.Slot == q.Slot) != a.Paused || a.Holder == "" || a.Left < 0):
 		return "the verdict overlap requires a Holder, Left >= 0, and either another Slot or Paused with the requested Slot"
-	case v == store.VerdictFinished && (a.Status > store.StatusInterrupted || leases && a.Status == store.StatusRunning):
+	case v == store.VerdictFinished && (a.Status > store.StatusInterrupted || (leases && a.Status == store.StatusRunning)):
 		return "the verdict finished requires the Status with which the run ended, or no Status"
 	case v == store.VerdictSuperseded && a.Slot <= q.Slot:
 		return "the verdict superseded requires a Slot that is newer than the requested slot"
@@ -293,7 +294,7 @@ func checkListed(a store.UnfinishedAnswer) string {
 			return fmt.Sprintf("unfinished run %s: want a Job, a Holder, Attempt >= 1, Counted between 0 and Attempt, Left >= 0 and Newest >= Slot; got %+v", showRun(r.Job, r.Slot), r)
 		case !r.Open && r.Left != 0:
 			return fmt.Sprintf("unfinished run %s was handed over: want no remaining lease, got %v", showRun(r.Job, r.Slot), r.Left)
-		case i > 0 && (a.Runs[i-1].Job > r.Job || a.Runs[i-1].Job == r.Job && a.Runs[i-1].Slot >= r.Slot):
+		case i > 0 && (a.Runs[i-1].Job > r.Job || (a.Runs[i-1].Job == r.Job && a.Runs[i-1].Slot >= r.Slot)):
 			return fmt.Sprintf("unfinished runs must be sorted by job and slot, without duplicates; got %s after %s", showRun(r.Job, r.Slot), showRun(a.Runs[i-1].Job, a.Runs[i-1].Slot))
 		}
 	}
@@ -318,7 +319,7 @@ func checkPage(q store.HistoryRequest, a store.HistoryAnswer) string {
 }
 
 func newer(a, b store.Attempt) bool {
-	return a.Slot > b.Slot || a.Slot == b.Slot && a.Attempt > b.Attempt
+	return a.Slot > b.Slot || (a.Slot == b.Slot && a.Attempt > b.Attempt)
 }
 
 // checkJobs validates the invariants of a response to a recall of jobs.

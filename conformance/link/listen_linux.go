@@ -38,7 +38,8 @@ func setListening(l net.Listener, on bool) error {
 	if err != nil {
 		return err
 	}
-	reuse, change := 0, func(fd int) error { return syscall.Shutdown(fd, syscall.SHUT_RD) }
+	reuse := 0
+	change := func(fd int) error { return syscall.Shutdown(fd, syscall.SHUT_RD) }
 	if on {
 		reuse, change = 1, func(fd int) error { return syscall.Listen(fd, syscall.SOMAXCONN) }
 	}

@@ -43,7 +43,7 @@ func (p *Proxy) pump(c *pair, from, to net.Conn, filter func(*pair, []byte) (boo
 		if n > 0 {
 			b := append([]byte(nil), buf[:n]...)
 			if pass, delay := filter(c, b); pass {
-				pieces <- chunk{b, time.Now().Add(delay)}
+				pieces <- chunk{b: b, due: time.Now().Add(delay)}
 			}
 		}
 		if err != nil {

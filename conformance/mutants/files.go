@@ -103,7 +103,8 @@ func (f *files) serve(x *file) wrap.Func {
 		case store.HeartbeatRequest:
 			job = q.Job
 		case store.FinishRequest:
-			if job = q.Job; f.mutation == dropUnknown {
+			job = q.Job
+			if f.mutation == dropUnknown {
 				x.unknown = nil
 			}
 		}

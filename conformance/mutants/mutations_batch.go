@@ -31,7 +31,8 @@ var batchMutants = []mutantSpec{
 	{"batch-equal-fails", "the second of two identical claims in a batch fails", lease, "R-BATCH-1", "batch/many-at-once",
 		batched(func(batch []*claim) {
 			for i, c := range batch {
-				if c.send(); slices.ContainsFunc(batch[:i], func(other *claim) bool { return other.req == c.req }) {
+				c.send()
+				if slices.ContainsFunc(batch[:i], func(other *claim) bool { return other.req == c.req }) {
 					c.fail(store.ErrUnknown, "the batch contains the same record twice")
 				}
 			}

@@ -20,7 +20,8 @@ var claimMutants = []mutantSpec{
 		instead(func(c *claim) {
 			free := !c.granted(c.req.Job, c.req.Slot)
 			time.Sleep(time.Millisecond)
-			if c.send(); free && c.answer.Verdict == store.VerdictFinished {
+			c.send()
+			if free && c.answer.Verdict == store.VerdictFinished {
 				win(c)
 			}
 		})},
@@ -37,10 +38,10 @@ var claimMutants = []mutantSpec{
 		func(r *rig) {
 			won := map[processClaim]store.ClaimAnswer{}
 			r.with(after(func(c *claim) {
-				if a, again := won[processClaim{c.by, c.req.ID}]; again {
+				if a, again := won[processClaim{by: c.by, id: c.req.ID}]; again {
 					c.answer = a
 				} else if c.answer.Verdict == store.VerdictWon {
-					won[processClaim{c.by, c.req.ID}] = c.answer
+					won[processClaim{by: c.by, id: c.req.ID}] = c.answer
 				}
 			}))
 		}},
@@ -99,7 +100,8 @@ var claimMutants = []mutantSpec{
 			if requested <= store.MaxLease && requested.Milliseconds() > math.MaxInt32 {
 				c.req.Lease = time.Millisecond // it ended long ago
 			}
-			if c.send(); c.answer.Verdict == store.VerdictWon && c.req.Lease != requested {
+			c.send()
+			if c.answer.Verdict == store.VerdictWon && c.req.Lease != requested {
 				c.answer.Left = requested
 			}
 		})},
@@ -156,7 +158,7 @@ type processClaim struct {
 	id store.ClaimID
 }
 
-func runOf(c *claim) run { return run{c.req.Job, c.req.Slot} }
+func runOf(c *claim) run { return run{job: c.req.Job, slot: c.req.Slot} }
 
 func old(slot int64) bool { return time.Since(store.Time(slot)) > 24*time.Hour }
 
@@ -173,7 +175,8 @@ func takeoverNotAtomic(crashed bool) mutation {
 		r := c.run(c.req.Job, c.req.Slot)
 		free := c.req.After > 0 && r.Attempt == c.req.After && r.Left == 0 && (r.Open || !crashed)
 		time.Sleep(time.Millisecond)
-		if c.send(); free && c.answer.Verdict == store.VerdictRunning {
+		c.send()
+		if free && c.answer.Verdict == store.VerdictRunning {
 			win(c)
 		}
 	})

@@ -124,7 +124,8 @@ var controlMutants = []mutantSpec{
 		inPlugin(after(func(c *putControl) { closedNotApplied(c) }))},
 	{"control-resent", "a write of control records is resent after its connection was closed, and conflicts with its first copy", lease, "R-ERROR-3", "link/closed",
 		inPlugin(instead(func(c *putControl) {
-			if c.send(); c.err != nil && c.ctx.Err() == nil {
+			c.send()
+			if c.err != nil && c.ctx.Err() == nil {
 				c.send()
 			}
 		}))},

@@ -13,7 +13,8 @@ var jobMutants = []mutantSpec{
 	{"jobs-at-most-100", "recall of jobs stops after a hundred jobs", both, "R-RECALL-3", "recall/many-jobs",
 		after(func(c *jobs) {
 			if len(c.answer.Jobs) > 100 {
-				c.answer.Jobs, c.answer.Next = c.answer.Jobs[:100], ""
+				c.answer.Jobs = c.answer.Jobs[:100]
+				c.answer.Next = ""
 			}
 		})},
 	{"jobs-at-most-1000", "recall of jobs has a limit of a thousand rows", both, "R-RECALL-3", "recall/many-jobs",

@@ -51,12 +51,14 @@ var namespaceMutants = []mutantSpec{
 		other.send()
 	}),
 	omitsNamespace("get-control", "a listing of control records returns the values of another namespace", lease, func(c, other *getControl) {
-		if other.send(); len(c.req.Keys) == 0 && len(other.answer.Records) == len(c.answer.Records) {
+		other.send()
+		if len(c.req.Keys) == 0 && len(other.answer.Records) == len(c.answer.Records) {
 			c.answer.Records = other.answer.Records
 		}
 	}),
 	omitsNamespace("unfinished", "a recall by name finds the unfinished runs of another namespace", lease, func(c, other *recall) {
-		if other.send(); len(c.req.Jobs) > 0 && len(c.answer.Runs) == 0 {
+		other.send()
+		if len(c.req.Jobs) > 0 && len(c.answer.Runs) == 0 {
 			c.answer.Runs = other.answer.Runs
 		}
 	}),
@@ -108,7 +110,7 @@ func join(a *store.Attempt, candidates []store.Attempt) {
 // omitsNamespace returns a mutant that calls leak after each successful call, with an unsent copy of
 // the call for each other namespace that has received a claim.
 func omitsNamespace[Q, A any](statement, description string, kinds []store.Kind, leak func(c, other *call[Q, A])) mutantSpec {
-	return mutantSpec{statement + "-omits-namespace", description, kinds, "R-NAME-2", "explore/rules", func(r *rig) {
+	return mutantSpec{name: statement + "-omits-namespace", description: description, kinds: kinds, breaks: "R-NAME-2", check: "explore/rules", mutate: func(r *rig) {
 		stores := map[string]store.Store{}
 		r.with(after(func(c *claim) { stores[c.by.namespace] = c.good }), after(func(c *call[Q, A]) {
 			for namespace, s := range stores {

@@ -38,14 +38,16 @@ var processMutants = []mutantSpec{
 		inPlugin(after(func(c *claim) { closedNotApplied(c) }))},
 	{"closed-commit-not-applied", "a heartbeat reads and then writes, and every error of the write is reported as not applied", lease, "R-ERROR-3", "link/closed",
 		inPlugin(instead(func(c *heartbeat) {
-			if _, c.err = c.good.Unfinished(c.ctx, store.UnfinishedRequest{Jobs: []string{c.req.Job}}); c.err == nil {
+			_, c.err = c.good.Unfinished(c.ctx, store.UnfinishedRequest{Jobs: []string{c.req.Job}})
+			if c.err == nil {
 				c.send()
 				closedNotApplied(c)
 			}
 		}))},
 	{"closed-last-error", "a finish is resent after its connection was closed, and only the error of the second try is reported", both, "R-ERROR-3", "link/closed",
 		inPlugin(instead(func(c *finish) {
-			if c.send(); c.err != nil && c.ctx.Err() == nil {
+			c.send()
+			if c.err != nil && c.ctx.Err() == nil {
 				c.send()
 			}
 		}))},
@@ -104,7 +106,8 @@ var processMutants = []mutantSpec{
 				if known, again := written.Load(id); again {
 					c.req.ID = known.(store.ClaimID)
 				}
-				if c.send(); wait.For(c.ctx, 2*time.Millisecond) != nil {
+				c.send()
+				if wait.For(c.ctx, 2*time.Millisecond) != nil {
 					c.fail(store.ErrUnknown, "the call was interrupted")
 					return
 				}
@@ -141,7 +144,8 @@ var processMutants = []mutantSpec{
 func cutOffNotApplied[Q, A any](c *call[Q, A]) {
 	callerCtx := c.ctx
 	c.ctx = context.WithoutCancel(callerCtx)
-	if c.send(); c.err == nil && wait.For(callerCtx, 3*time.Millisecond) != nil {
+	c.send()
+	if c.err == nil && wait.For(callerCtx, 3*time.Millisecond) != nil {
 		c.fail(store.ErrNotApplied, "the call was interrupted")
 	}
 }

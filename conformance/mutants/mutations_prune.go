@@ -65,7 +65,8 @@ var pruneMutants = []mutantSpec{
 		instead(func(c *prune) {
 			job := c.req.Jobs[0].Job
 			wasPaused := c.state(job).Pause != store.Pause{}
-			if c.send(); wasPaused {
+			c.send()
+			if wasPaused {
 				store.SetPause(c.ctx, c.good, store.PauseRequest{Job: job, Until: store.Forever, By: "ann"})
 				store.SetPause(c.ctx, c.good, store.PauseRequest{Job: job, By: "ann"})
 			}
@@ -79,7 +80,7 @@ var pruneMutants = []mutantSpec{
 					c.answer = store.ClaimAnswer{Verdict: store.VerdictSuperseded, Slot: cached.slot, Now: c.answer.Now}
 					return
 				}
-				newest[c.by] = run{c.req.Job, c.req.Slot}
+				newest[c.by] = run{job: c.req.Job, slot: c.req.Slot}
 			}))
 		}},
 	{"prune-repeated", "a repeated prune deletes a job that has returned", lease, "R-PRUNE-4", "prune/returns",
@@ -142,7 +143,8 @@ func checkThenDelete(reason store.KeepReason) mutation {
 		s := c.state(j.Job)
 		passed := !s.Unfinished && s.Pause == store.Pause{} && c.record(j.Record.Key) == j.Record
 		time.Sleep(5 * time.Millisecond)
-		if c.send(); c.err == nil && passed && c.answer.Kept[0] == reason {
+		c.send()
+		if c.err == nil && passed && c.answer.Kept[0] == reason {
 			forcePrune(c, j)
 			c.answer.Kept[0] = 0
 		}

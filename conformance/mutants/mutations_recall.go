@@ -69,7 +69,7 @@ var recallMutants = []mutantSpec{
 			r.with(after(func(c *claim) { last[runOf(c)] = c.req.Instance }))
 			r.with(after(func(c *history) {
 				for i, a := range c.answer.Attempts {
-					c.answer.Attempts[i].Instance = cmp.Or(last[run{c.req.Job, a.Slot}], a.Instance)
+					c.answer.Attempts[i].Instance = cmp.Or(last[run{job: c.req.Job, slot: a.Slot}], a.Instance)
 				}
 			}))
 		}},
@@ -84,11 +84,13 @@ var recallMutants = []mutantSpec{
 				return
 			}
 			c.req.Page = ""
-			if c.send(); c.err != nil {
+			c.send()
+			if c.err != nil {
 				return
 			}
 			all := c.attempts(c.req.Job)
-			c.answer.Attempts, c.answer.Next = first(c.req.Limit, all[min(from, len(all)):]), ""
+			c.answer.Attempts = first(c.req.Limit, all[min(from, len(all)):])
+			c.answer.Next = ""
 			if next := from + c.req.Limit; next < len(all) {
 				c.answer.Next = strconv.Itoa(next)
 			}

@@ -37,7 +37,7 @@ func (p *process) RemoveNamespace(named string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for other := range n.removals {
-		if n.removes == nil && other == named || n.removes != nil && n.removes(named, other) {
+		if (n.removes == nil && other == named) || (n.removes != nil && n.removes(named, other)) {
 			n.removals[other]++
 		}
 	}

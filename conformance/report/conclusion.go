@@ -33,7 +33,8 @@ func (r *Report) Conclusion(prefix, dir string, again func(id string) string) st
 	if dir != "" {
 		fmt.Fprintf(&b, "report: %s (every failure with its calls; the plugin's log and a web page are next to it)\n", filepath.Join(dir, failuresFile))
 	}
-	failures, problems := r.distinctFailures(), r.otherProblems()
+	failures := r.distinctFailures()
+	problems := r.otherProblems()
 	if len(failures) > 1 {
 		var ids []string
 		for _, res := range failures[1:min(len(failures), 1+maxOtherFailures)] {

@@ -14,7 +14,9 @@ import (
 // Tally counts the checks by result, as in "105 passed, 0 failed, 17 not applicable". It mentions
 // errors and checks that were not covered, not selected or not run only if there are any.
 func (c Certificate) Tally() string {
-	n, notCovered, notRun := map[string]int{}, 0, 0
+	n := map[string]int{}
+	notCovered := 0
+	notRun := 0
 	for _, k := range c.Checks {
 		if k.Outcome == kit.Skip.String() && strings.HasPrefix(k.Reason, "not covered") {
 			notCovered++

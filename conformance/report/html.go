@@ -54,7 +54,7 @@ func (r *Report) HTML() ([]byte, error) {
 	for _, c := range p.Cert.Checks {
 		byID[c.ID] = c
 		for _, f := range c.Figures {
-			p.Figures = append(p.Figures, figure{c.ID, f})
+			p.Figures = append(p.Figures, figure{ID: c.ID, Figure: f})
 		}
 	}
 	for _, res := range r.distinctFailures() {

@@ -32,7 +32,8 @@ func (st *Stage) Chaos(ctx context.Context, t Timing, length time.Duration, seed
 	if c.Play, err = st.open(ctx, s, t, 3*time.Second); err != nil {
 		return nil, err
 	}
-	longestStall, longestResponse := watchStalls(), c.watchStore()
+	longestStall := watchStalls()
+	longestResponse := c.watchStore()
 	err = c.injectFaults()
 	late, endErr := c.recoverAndDrain()
 	r := &ChaosResult{Backend: st.Name, Seed: seed, Length: length, Hosts: len(c.hosts)}
@@ -110,7 +111,7 @@ func (c *chaos) injectFaults() error {
 }
 
 func (c *chaos) later(after time.Duration, do func() error) {
-	c.undo = append(c.undo, pendingRepair{time.Now().Add(after), do})
+	c.undo = append(c.undo, pendingRepair{at: time.Now().Add(after), do: do})
 	slices.SortFunc(c.undo, func(a, b pendingRepair) int { return a.at.Compare(b.at) })
 }
 

@@ -59,7 +59,8 @@ func (k grantKey) in(r *Record) string {
 // two leases after the final instance started. dir is the play's directory, which is checked for
 // leftover sockets.
 func (r *ChaosResult) evaluate(dir string, late []store.UnfinishedRun) {
-	r.Acts, r.Fates = map[string]int{}, map[string]int{}
+	r.Acts = map[string]int{}
+	r.Fates = map[string]int{}
 	for _, a := range r.Record.Acts {
 		r.Acts[a.What]++
 	}
@@ -84,7 +85,7 @@ func (r *ChaosResult) evaluate(dir string, late []store.UnfinishedRun) {
 		if strings.HasPrefix(e.Name(), "anarchon") {
 			r.violation("a socket was left: %s", e.Name())
 			// An instance that was too slow to stop (r.Err) was killed during its cleanup.
-			r.unsafe = r.unsafe || r.Err == nil && !r.Record.killedWithoutPlugin()
+			r.unsafe = r.unsafe || (r.Err == nil && !r.Record.killedWithoutPlugin())
 		}
 	}
 }
@@ -119,7 +120,7 @@ func (r *ChaosResult) checkSafety() map[grantKey]store.Attempt {
 	history := map[grantKey]store.Attempt{}
 	for job, attempts := range r.Record.History {
 		for _, a := range attempts {
-			k := grantKey{job, a.Slot, a.Attempt}
+			k := grantKey{job: job, slot: a.Slot, attempt: a.Attempt}
 			if _, twice := history[k]; twice {
 				r.violation("%s is in the history twice", k.in(r.Record))
 			}
@@ -151,9 +152,10 @@ func (r *ChaosResult) violation(format string, args ...any) {
 
 // oneWinner verifies that each attempt was granted to one instance and started once.
 func (r *ChaosResult) oneWinner() {
-	won, started := map[grantKey]hostprog.Line{}, map[grantKey]string{}
+	won := map[grantKey]hostprog.Line{}
+	started := map[grantKey]string{}
 	for _, l := range r.Record.Lines {
-		switch k := (grantKey{l.Job, l.Slot, l.Attempt}); {
+		switch k := (grantKey{job: l.Job, slot: l.Slot, attempt: l.Attempt}); {
 		case l.What == "claim" && l.Answer == "won":
 			if other, twice := won[k]; twice && (other.Instance != l.Instance || other.Token != l.Token) {
 				r.violation("%s has two winners, %s and %s", k.in(r.Record), other.Instance, l.Instance)
@@ -177,7 +179,7 @@ func (r *ChaosResult) successIsFinal(history map[grantKey]store.Attempt) {
 	}
 	for _, l := range r.Record.Lines {
 		if l.What == "succeeded" && !l.Unproven {
-			succeeded[grantKey{l.Job, l.Slot, l.Attempt}] = true
+			succeeded[grantKey{job: l.Job, slot: l.Slot, attempt: l.Attempt}] = true
 		}
 	}
 	for _, l := range r.Record.Lines {
@@ -185,7 +187,7 @@ func (r *ChaosResult) successIsFinal(history map[grantKey]store.Attempt) {
 			continue
 		}
 		for attempt := 1; attempt < l.Attempt; attempt++ {
-			if k := (grantKey{l.Job, l.Slot, attempt}); succeeded[k] {
+			if k := (grantKey{job: l.Job, slot: l.Slot, attempt: attempt}); succeeded[k] {
 				r.violation("%s was recorded as a success, but %s started attempt %d", k.in(r.Record), l.Instance, l.Attempt)
 			}
 		}
@@ -198,7 +200,7 @@ func (r *ChaosResult) historyNamesWinners(history map[grantKey]store.Attempt) {
 		if l.What != "claim" || l.Answer != "won" || !r.Record.recalled(l.Job) {
 			continue
 		}
-		k := grantKey{l.Job, l.Slot, l.Attempt}
+		k := grantKey{job: l.Job, slot: l.Slot, attempt: l.Attempt}
 		if a, known := history[k]; !known {
 			r.violation("%s was won by %s but is missing from the history", k.in(r.Record), l.Instance)
 		} else if hostprog.NameOf(a.Instance) != l.Instance {
@@ -235,16 +237,24 @@ func (r *ChaosResult) tokensRise() {
 		if l.What != "claim" {
 			continue
 		}
-		k := claimKey{l.Instance, l.Job, l.Slot}
+		k := claimKey{instance: l.Instance, job: l.Job, slot: l.Slot}
 		if first[k].IsZero() {
 			first[k] = l.At.Add(-l.Took)
 		}
 		if l.Error != "" {
 			continue
 		}
-		if a := (answer{l.Instance, grantKey{l.Job, l.Slot, l.Attempt}, l.Token}); l.Answer == "won" && !seenGrants[a] {
+		if a := (answer{
+			instance: l.Instance,
+			grantKey: grantKey{
+				job:     l.Job,
+				slot:    l.Slot,
+				attempt: l.Attempt,
+			},
+			token: l.Token,
+		}); l.Answer == "won" && !seenGrants[a] {
 			seenGrants[a] = true
-			grants = append(grants, grant{l, first[k]})
+			grants = append(grants, grant{Line: l, sent: first[k]})
 		}
 		delete(first, k)
 	}
@@ -258,7 +268,15 @@ func (r *ChaosResult) tokensRise() {
 			answered++
 		}
 		if n := newest[g.Job]; g.Token <= n.Token {
-			r.violation("%s got token %d, after %s had got %d", grantKey{g.Job, g.Slot, g.Attempt}.in(r.Record), g.Token, grantKey{n.Job, n.Slot, n.Attempt}.in(r.Record), n.Token)
+			r.violation("%s got token %d, after %s had got %d", grantKey{
+				job:     g.Job,
+				slot:    g.Slot,
+				attempt: g.Attempt,
+			}.in(r.Record), g.Token, grantKey{
+				job:     n.Job,
+				slot:    n.Slot,
+				attempt: n.Attempt,
+			}.in(r.Record), n.Token)
 		}
 	}
 }
@@ -267,7 +285,7 @@ func (r *ChaosResult) tokensRise() {
 // history.
 func (r *ChaosResult) outcomesStand(history map[grantKey]store.Attempt) {
 	for _, l := range r.Record.Lines {
-		k := grantKey{l.Job, l.Slot, l.Attempt}
+		k := grantKey{job: l.Job, slot: l.Slot, attempt: l.Attempt}
 		if l.What == "succeeded" && !l.Unproven && r.Record.recalled(l.Job) && history[k].Status != store.StatusSuccess {
 			r.violation("%s was reported by %s as a recorded success, but the history shows %v", k.in(r.Record), l.Instance, history[k].Status)
 		}
@@ -300,7 +318,7 @@ func (r *ChaosResult) neverTwoLeases(jobs []hostprog.Job, holds []hold) {
 func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostprog.Job, end time.Time) {
 	outcomes := map[runKey]string{}
 	for k := range history {
-		outcomes[runKey{k.job, k.slot}] = "ran"
+		outcomes[runKey{job: k.job, slot: k.slot}] = "ran"
 	}
 	every := map[string]int64{}
 	for _, j := range jobs {
@@ -311,7 +329,7 @@ func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostp
 			continue
 		}
 		for slot := l.Slot; slot <= max(l.Last, l.Slot); slot += every[l.Job] {
-			if k := (runKey{l.Job, slot}); outcomes[k] == "" {
+			if k := (runKey{job: l.Job, slot: slot}); outcomes[k] == "" {
 				outcomes[k] = l.Reason
 			}
 		}
@@ -325,7 +343,7 @@ func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostp
 				break
 			}
 			r.Slots++
-			f := outcomes[runKey{j.Name, slot}]
+			f := outcomes[runKey{job: j.Name, slot: slot}]
 			if f == "" {
 				// An instance reports a skipped slot by the time the next slot is due, plus the
 				// time for a store call.
@@ -355,9 +373,10 @@ func (r *Record) upTimes() []upTime {
 				continue
 			}
 			if last.What != "SIGSTOP" { // frozen time does not count
-				all = append(all, upTime{l.Instance, last.At, a.At})
+				all = append(all, upTime{instance: l.Instance, from: last.At, to: a.At})
 			}
-			if last = a; a.What == "kill -9" || a.What == "SIGTERM" || a.What == "ended" {
+			last = a
+			if a.What == "kill -9" || a.What == "SIGTERM" || a.What == "ended" {
 				break
 			}
 		}

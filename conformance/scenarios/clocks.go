@@ -40,7 +40,7 @@ func clockOff(id int, name, title string, by time.Duration) *Scenario {
 			logMatches(job),
 		},
 		ClaimOnly: ranOnce("running",
-			Expectation{pick(ahead, "the run starts 20 s early, unless the store has a clock that prevents it", "the run starts late, by the holder's clock"), checkStartTime(by)}),
+			Expectation{Says: pick(ahead, "the run starts 20 s early, unless the store has a clock that prevents it", "the run starts late, by the holder's clock"), Check: checkStartTime(by)}),
 	}
 }
 

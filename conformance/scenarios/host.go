@@ -171,7 +171,8 @@ func (p *Play) orphans() error {
 	p.mu.Unlock()
 	for _, plugin := range plugins {
 		for plugin.Alive() {
-			if polls--; polls < 0 {
+			polls--
+			if polls < 0 {
 				return safetyErrorf("the plugin of %s (process %d) is still running after its host exited", plugin.instance, plugin.PID)
 			}
 			time.Sleep(interval)

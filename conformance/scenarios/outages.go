@@ -32,7 +32,7 @@ func cutOff(id int, name, title string, cancels bool) *Scenario {
 	if cancels {
 		s.Lease = append(s.Lease,
 			emits("runner", "cancelled", job, "its handler's context is cancelled with the cause core.ErrUnconfirmed", causeIs(core.ErrUnconfirmed)),
-			Expectation{"the old handler is cancelled before the new one starts", cancelledFirst})
+			Expectation{Says: "the old handler is cancelled before the new one starts", Check: cancelledFirst})
 	} else {
 		s.Lease = append(s.Lease,
 			emits("runner", "cancelled", job, "the handler continues until the holder learns that the run is lost", causeIs(core.ErrLost)))
@@ -45,7 +45,8 @@ func cutOff(id int, name, title string, cancels bool) *Scenario {
 // before the new one starts. It allows 100 ms, because the two times are recorded in different
 // processes.
 func cancelledFirst(r *Record) (string, error) {
-	cancelled, startEvents := r.events("cancelled", job), r.events("started", job)
+	cancelled := r.events("cancelled", job)
+	startEvents := r.events("started", job)
 	if len(cancelled) == 0 || len(startEvents) < 2 {
 		return "", fmt.Errorf("%d handlers were cancelled and %d started; want at least 1 and 2", len(cancelled), len(startEvents))
 	}
@@ -110,7 +111,7 @@ func storeDownOverSlot() *Scenario {
 
 // ranAfterOutage expects the slot to run exactly once, soon after the store is available again.
 func ranAfterOutage() Expectation {
-	return Expectation{"the slot runs soon after the store is back: claims are retried within a heartbeat", func(r *Record) (string, error) {
+	return Expectation{Says: "the slot runs soon after the store is back: claims are retried within a heartbeat", Check: func(r *Record) (string, error) {
 		down, up := r.act("down", 1).At, r.act("up", 1).At
 		startEvents := r.events("started", job)
 		if len(startEvents) != 1 {
@@ -139,8 +140,8 @@ func pluginKilled() *Scenario {
 			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(3*t.Heartbeat),
 				killPlugin("runner"), awaitLine("runner", "succeeded", job))
 		},
-		Lease:     ranOnce("success", Expectation{"the host starts the plugin again", pluginAgain}, nothingOpen()),
-		ClaimOnly: ranOnce("success", Expectation{"the host starts the plugin again", pluginAgain}),
+		Lease:     ranOnce("success", Expectation{Says: "the host starts the plugin again", Check: pluginAgain}, nothingOpen()),
+		ClaimOnly: ranOnce("success", Expectation{Says: "the host starts the plugin again", Check: pluginAgain}),
 	}
 }
 

@@ -102,7 +102,7 @@ func (p *picture) layout() []placed {
 			s.end = p.to
 		}
 		lane := s.lane()
-		all = append(all, placed{s, freeRow(ends, lane, s.At, s.end)})
+		all = append(all, placed{run: s, row: freeRow(ends, lane, s.At, s.end)})
 	}
 	if holds := p.holds(); p.Store.Kind == store.KindLease && len(holds) <= 12 { // more would be unreadable
 		for _, h := range holds {
@@ -171,7 +171,9 @@ func (p *picture) spans() {
 	until := map[string]string{"start": "ended", "SIGSTOP": "SIGCONT", "cut": "mended", "down": "up"}
 	shades := map[string]string{"SIGSTOP": "frozen", "cut": "cut off", "down": "down"}
 	for i, a := range p.Acts {
-		end, top, tall := p.to, p.y[a.Lane], p.tall[a.Lane]
+		end := p.to
+		top := p.y[a.Lane]
+		tall := p.tall[a.Lane]
 		if n := slices.IndexFunc(p.Acts[i:], func(b Act) bool { return b.Lane == a.Lane && b.What == until[a.What] }); n >= 0 {
 			end = p.Acts[i+n].At
 		}
@@ -187,7 +189,8 @@ func (p *picture) spans() {
 // leases draws each attempt's lease in the store's lane. For a claim-only backend, it marks which
 // instance won each slot.
 func (p *picture) leases() {
-	y, each := p.y["store"], p.tall["store"]/float64(p.rows["store"])
+	y := p.y["store"]
+	each := p.tall["store"] / float64(p.rows["store"])
 	for i, h := range p.holds() {
 		lane := laneOf(h.Instance)
 		x := p.x(h.from)
@@ -300,7 +303,7 @@ func (p *picture) eventLabels() []eventLabel {
 		default:
 			continue
 		}
-		w := eventLabel{laneOf(l.Instance), p.x(l.At), text}
+		w := eventLabel{lane: laneOf(l.Instance), x: p.x(l.At), text: text}
 		i, ok := last[w.lane]
 		switch {
 		case !ok || w.x > all[i].x+6*float64(len(all[i].text)):

@@ -109,7 +109,7 @@ func (p *Play) recordLine(l hostprog.Line) {
 	defer p.mu.Unlock()
 	p.rec.Lines = append(p.rec.Lines, l)
 	if l.What == "plugin" {
-		p.plugins = append(p.plugins, pluginProcess{sigstop.Identify(l.PID), l.Instance})
+		p.plugins = append(p.plugins, pluginProcess{Process: sigstop.Identify(l.PID), instance: l.Instance})
 	}
 	close(p.news)
 	p.news = make(chan struct{})
@@ -119,7 +119,7 @@ func (p *Play) recordLine(l hostprog.Line) {
 func (p *Play) recordAct(lane, what string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.rec.Acts = append(p.rec.Acts, Act{time.Now(), lane, what})
+	p.rec.Acts = append(p.rec.Acts, Act{At: time.Now(), Lane: lane, What: what})
 }
 
 // await returns the first matching event, waiting for it if necessary. It fails after the timeout

@@ -69,7 +69,8 @@ func (r *Record) events(what, job string) []hostprog.Line {
 func (r *Record) act(what string, nth int) Act {
 	for _, a := range r.Acts {
 		if a.What == what {
-			if nth--; nth <= 0 {
+			nth--
+			if nth <= 0 {
 				return a
 			}
 		}
@@ -97,7 +98,7 @@ func (r run) lane() string { return laneOf(r.Instance) }
 func (r *Record) runs(job string) []run {
 	var runs []run
 	for i, started := range r.Lines {
-		if started.What != "started" || job != "" && started.Job != job {
+		if started.What != "started" || (job != "" && started.Job != job) {
 			continue
 		}
 		s := run{Line: started}
@@ -109,12 +110,15 @@ func (r *Record) runs(job string) []run {
 			case "returned":
 				s.end = l.At
 			case "succeeded", "failed", "interrupted", "lost", "unrecorded", "stuck":
-				s.end, s.how, s.handed = cmp.Or(s.end, l.At), l.What, l.Handed
+				s.end = cmp.Or(s.end, l.At)
+				s.how = l.What
+				s.handed = l.Handed
 			}
 		}
 		for _, a := range r.Acts { // without an end event, the execution ended when its instance died
 			if s.how == "" && a.Lane == s.lane() && a.At.After(s.At) && (a.What == "kill -9" || a.What == "ended") {
-				s.end, s.how = cmp.Or(s.end, a.At), a.What
+				s.end = cmp.Or(s.end, a.At)
+				s.how = a.What
 			}
 		}
 		runs = append(runs, s)
@@ -141,7 +145,7 @@ func (r *Record) holds() []hold {
 	}
 	holds := make(map[key]*hold)
 	for _, l := range r.Lines {
-		k := key{l.Job, l.Slot, l.Token}
+		k := key{job: l.Job, slot: l.Slot, token: l.Token}
 		switch {
 		case l.What == "claim" && l.Answer == "won":
 			if holds[k] == nil {
@@ -157,7 +161,8 @@ func (r *Record) holds() []hold {
 			// A finish without a response may also have been recorded, at any time after it was
 			// sent.
 			if h, sent := holds[k], l.At.Add(-l.Took); !h.released && sent.Before(h.to) {
-				h.to, h.released = sent, true
+				h.to = sent
+				h.released = true
 			}
 		}
 	}
@@ -165,13 +170,14 @@ func (r *Record) holds() []hold {
 	// finish emits no event for it. Only a finish can store an error.
 	for job, attempts := range r.History {
 		for _, a := range attempts {
-			h := holds[key{job, a.Slot, int64(a.Token)}]
+			h := holds[key{job: job, slot: a.Slot, token: int64(a.Token)}]
 			byHolder := a.HandedOver || a.Error != "" || a.Status == store.StatusSuccess || a.Status == store.StatusFailed
 			if h == nil || !byHolder {
 				continue
 			}
 			if end := time.UnixMilli(a.EndedAt); a.EndedAt != 0 && end.Before(h.to) {
-				h.to, h.released = end, true
+				h.to = end
+				h.released = true
 			}
 		}
 	}

@@ -157,7 +157,7 @@ func (r *Result) evaluate(all []Expectation) {
 	}
 	for _, e := range all {
 		figure, err := e.Check(r.Record)
-		r.Judged = append(r.Judged, Judged{e.Says, figure, err})
+		r.Judged = append(r.Judged, Judged{Says: e.Says, Figure: figure, Err: err})
 	}
 	if err := r.Record.checkSafety(); err != nil {
 		r.Judged = append(r.Judged, Judged{Says: "no safety rule is violated", Err: err})

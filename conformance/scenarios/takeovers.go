@@ -84,11 +84,13 @@ func (st *Stage) repeat(ctx context.Context, t Timing, times, maxConcurrent int,
 	}
 	var plays errgroup.Group
 	plays.SetLimit(maxConcurrent)
-	records, faults := make([]*Record, times), make([]error, times)
+	records := make([]*Record, times)
+	faults := make([]error, times)
 	for i := range times {
 		plays.Go(func() error {
 			r := st.Play(ctx, s, t)
-			if faults[i] = r.joinedErrors(); faults[i] == nil {
+			faults[i] = r.joinedErrors()
+			if faults[i] == nil {
 				records[i] = r.Record
 			}
 			return nil

@@ -17,11 +17,11 @@ func (r *Record) Timeline(w io.Writer) { fmt.Fprint(w, r.timeline()) }
 func (r *Record) timeline() string {
 	var all []Act // actions and events, with What as display text
 	for _, a := range r.Acts {
-		all = append(all, Act{a.At, a.Lane, cmp.Or(actWords[a.What], a.What)})
+		all = append(all, Act{At: a.At, Lane: a.Lane, What: cmp.Or(actWords[a.What], a.What)})
 	}
 	for _, l := range r.Lines {
 		if text := r.lineText(l); text != "" {
-			all = append(all, Act{l.At, l.Instance, pick(len(r.History) > 1 && l.Job != "", l.Job+": ", "") + text})
+			all = append(all, Act{At: l.At, Lane: l.Instance, What: pick(len(r.History) > 1 && l.Job != "", l.Job+": ", "") + text})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Act) int { return a.At.Compare(b.At) })
@@ -50,7 +50,8 @@ var actWords = map[string]string{
 
 // lineText returns the timeline text of an instance's event, or "" to omit the event.
 func (r *Record) lineText(l hostprog.Line) string {
-	slot, answer := r.slot(l.Slot), cmp.Or(l.Answer, "no answer")
+	slot := r.slot(l.Slot)
+	answer := cmp.Or(l.Answer, "no answer")
 	switch {
 	case l.What == "claim" && answer == "won":
 		return fmt.Sprintf("claims %s: won, attempt %d (%s)", slot, l.Attempt, l.Reason)

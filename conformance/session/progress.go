@@ -15,9 +15,10 @@ const progressInterval = 15 * time.Second
 func (s *Session) BriefProgress(res kit.Result) string {
 	s.mu.Lock()
 	firstFailure := res.Outcome.Bad() && !s.failureShown
-	due := firstFailure || res.Outcome == kit.Pass && len(res.Retries) > 0 || time.Since(s.lastProgress) >= progressInterval
+	due := firstFailure || (res.Outcome == kit.Pass && len(res.Retries) > 0) || time.Since(s.lastProgress) >= progressInterval
 	if due {
-		s.lastProgress, s.failureShown = time.Now(), s.failureShown || firstFailure
+		s.lastProgress = time.Now()
+		s.failureShown = s.failureShown || firstFailure
 	}
 	s.mu.Unlock()
 	if !due {

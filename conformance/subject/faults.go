@@ -82,7 +82,7 @@ func (p *Plugin) lacksServer(need kit.Needs) string {
 	}
 	if len(p.named) == 1 {
 		spec := p.named[0].Spec()
-		if need == kit.NeedSpace && spec.Space.None() || need == kit.NeedConnections && spec.Connections.None() {
+		if (need == kit.NeedSpace && spec.Space.None()) || (need == kit.NeedConnections && spec.Connections.None()) {
 			return fmt.Sprintf("not covered: the plugin's settings don't say how its server runs out of %v", need)
 		}
 		return ""

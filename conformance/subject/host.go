@@ -68,7 +68,7 @@ func hostMain() error {
 		return err
 	}
 	defer io.Copy(io.Discard, os.Stdin)
-	return gob.NewEncoder(os.Stdout).Encode(hostReply{a, c.PID()})
+	return gob.NewEncoder(os.Stdout).Encode(hostReply{Answer: a, PID: c.PID()})
 }
 
 // StartHost starts a host process that opens the plugin and sends req.
@@ -93,7 +93,7 @@ func (p *Plugin) StartHost(ctx context.Context, namespace string, req store.Clai
 	if err := h.cmd.Start(); err != nil {
 		return nil, err
 	}
-	err = json.NewEncoder(h.input).Encode(hostTask{p.binary, p.Launch(namespace, nil).Config, req})
+	err = json.NewEncoder(h.input).Encode(hostTask{Path: p.binary, Config: p.Launch(namespace, nil).Config, Claim: req})
 	if err == nil {
 		err = gob.NewDecoder(out).Decode(&h.reply)
 	}

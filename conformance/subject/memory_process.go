@@ -111,14 +111,16 @@ func (l *memoryProcess) Strand() {
 func (l *memoryProcess) setFault(f linkFault) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.fault, l.lost = f, l.lost || f.cut
+	l.fault = f
+	l.lost = l.lost || f.cut
 	if f.cut || f == (linkFault{}) {
 		for _, deliver := range l.held {
 			l.traffic.Delivered++
 			go deliver()
 		}
 		close(l.mended)
-		l.held, l.mended = nil, make(chan struct{})
+		l.held = nil
+		l.mended = make(chan struct{})
 	}
 }
 
@@ -179,7 +181,8 @@ func (l *memoryProcess) send(serveUnanswered func()) (delay time.Duration, unans
 	case l.lost:
 		err = l.server.accept()
 	}
-	if l.lost = err != nil; l.lost {
+	l.lost = err != nil
+	if l.lost {
 		return 0, nil, err
 	}
 	if l.fault.holds {
@@ -189,7 +192,8 @@ func (l *memoryProcess) send(serveUnanswered func()) (delay time.Duration, unans
 	}
 	l.traffic.Delivered++
 	l.traffic.Answers++
-	if l.fault.spare--; !l.fault.swallows || l.fault.spare >= 0 {
+	l.fault.spare--
+	if !l.fault.swallows || l.fault.spare >= 0 {
 		return l.fault.delay, nil, nil
 	}
 	go func() {

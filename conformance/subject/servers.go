@@ -49,7 +49,8 @@ func (p *Plugin) startContainer(ctx context.Context, name string, above []string
 		p.network = network
 		p.atClose(network.Remove)
 	}
-	spec.Env, spec.Network = env, p.network
+	spec.Env = env
+	spec.Network = p.network
 	c, err := containers.Start(ctx, spec)
 	if err != nil {
 		return nil, fmt.Errorf("container %q: %w", name, err)

@@ -239,7 +239,7 @@ func (s Settings) checkContainer(name string, spec containers.Spec) error {
 	}
 	for _, x := range []containers.Shortage{spec.Space, spec.Connections} {
 		commands := len(x.Take) > 0 && len(x.Give) > 0
-		if !x.None() && commands == (x.Idle > 0) || !commands && len(x.Take)+len(x.Give) > 0 {
+		if (!x.None() && commands == (x.Idle > 0)) || (!commands && len(x.Take)+len(x.Give) > 0) {
 			return fmt.Errorf("container %q: a shortage needs the commands take and give, or a number of idle connections", name)
 		}
 	}

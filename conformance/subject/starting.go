@@ -42,5 +42,5 @@ var startingPhrases = regexp.MustCompile(`(?i)starting up|connection (refused|re
 // mayBeStarting reports whether a server that is still starting can explain why a plugin did not
 // open its store.
 func mayBeStarting(err error) bool {
-	return errors.Is(err, store.ErrUnavailable) || !transient.Final(err) && startingPhrases.MatchString(err.Error())
+	return errors.Is(err, store.ErrUnavailable) || (!transient.Final(err) && startingPhrases.MatchString(err.Error()))
 }

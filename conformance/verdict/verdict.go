@@ -51,7 +51,8 @@ func (d Declaration) String() string {
 func (v *Verdict) addInapplicable(id, reason string) {
 	i := slices.IndexFunc(v.Inapplicable, func(d Declaration) bool { return d.Reason == reason })
 	if i < 0 {
-		i, v.Inapplicable = len(v.Inapplicable), append(v.Inapplicable, Declaration{Reason: reason})
+		i = len(v.Inapplicable)
+		v.Inapplicable = append(v.Inapplicable, Declaration{Reason: reason})
 	}
 	v.Inapplicable[i].Checks = append(v.Inapplicable[i].Checks, id)
 }
@@ -70,7 +71,7 @@ func For(kind store.Kind) (list []Expected, err error) {
 		return nil, fmt.Errorf("no checks exist for backends of kind %v", kind)
 	}
 	for _, c := range checks.For(kind) {
-		e := Expected{c.ID, c.Needs}
+		e := Expected{ID: c.ID, Needs: c.Needs}
 		if kind == store.KindLease { // a lease backend must have a history
 			e.Needs &^= kit.NeedHistory
 		}

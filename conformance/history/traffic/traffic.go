@@ -151,7 +151,8 @@ func (w *Worker) tryRun(ctx context.Context) error {
 			break
 		}
 		_ = wait.For(ctx, min(a.Left, w.t.Lease)) // wait for the lease to expire, as a standby does
-		req.After, req.Reason = a.Attempt, store.ReasonTakeover
+		req.After = a.Attempt
+		req.Reason = store.ReasonTakeover
 	}
 	if w.rng.IntN(4) == 0 {
 		w.read(ctx, req.Job)
@@ -186,7 +187,8 @@ func (w *Worker) hold(ctx context.Context, req store.ClaimRequest, a store.Claim
 	case roll == 0: // simulate a crash
 		return nil
 	case roll == 1:
-		end.Outcome, end.Error = store.OutcomeFailed, "it went wrong"
+		end.Outcome = store.OutcomeFailed
+		end.Error = "it went wrong"
 	case roll < 5 && w.t.Kind == store.KindLease:
 		end.Outcome = store.OutcomeReleased
 	}
@@ -223,7 +225,8 @@ func (w *Worker) processName() string { return fmt.Sprintf("p%d", w.process+1) }
 func callUntilAnswered[Q, A any](ctx context.Context, w *Worker, call func(store.Store, context.Context, Q) (A, error), req Q) (A, error) {
 	for {
 		rec := w.t.Recorder
-		s, deaf := rec.Store(w.processName(), w.t.Stores[w.process]), w.rng.IntN(16) == 0
+		s := rec.Store(w.processName(), w.t.Stores[w.process])
+		deaf := w.rng.IntN(16) == 0
 		if deaf {
 			s = rec.Deaf(w.processName(), w.t.Stores[w.process])
 		}

@@ -35,14 +35,17 @@ func Claim(before *model.Job, q store.ClaimRequest, got store.ClaimAnswer) (afte
 // Run reports whether got is acceptable where the model recalls want. It ignores the job's name.
 func Run(want, got store.UnfinishedRun) bool {
 	ok := Near(rules.MS(want.Left), rules.MS(got.Left)) && (got.End == 0 || Near(want.End, got.End))
-	got.Job, got.Left, got.End = want.Job, want.Left, want.End
+	got.Job = want.Job
+	got.Left = want.Left
+	got.End = want.End
 	return ok && want == got
 }
 
 // Attempt reports whether got is acceptable where the model's history has want.
 func Attempt(want, got store.Attempt) bool {
 	ok := Near(want.StartedAt, got.StartedAt) && Near(want.EndedAt, got.EndedAt) && (want.EndedAt == 0) == (got.EndedAt == 0)
-	got.StartedAt, got.EndedAt = want.StartedAt, want.EndedAt
+	got.StartedAt = want.StartedAt
+	got.EndedAt = want.EndedAt
 	return ok && want == got
 }
 
@@ -98,9 +101,9 @@ func claimAgrees(before *model.Job, now int64, want, got store.ClaimAnswer) bool
 	case store.VerdictWon:
 		return want.Attempt == got.Attempt && want.Token == got.Token && left
 	case store.VerdictRunning:
-		return want.Attempt == got.Attempt && left && (want.Holder == got.Holder || got.Holder == "" && got.Left == 0)
+		return want.Attempt == got.Attempt && left && (want.Holder == got.Holder || (got.Holder == "" && got.Left == 0))
 	case store.VerdictOverlap:
-		return want.Slot == got.Slot && want.Holder == got.Holder && left || !want.Paused && isLiveOverlap(before, now, got)
+		return (want.Slot == got.Slot && want.Holder == got.Holder && left) || (!want.Paused && isLiveOverlap(before, now, got))
 	case store.VerdictFinished:
 		return want.Status == got.Status || got.Status == 0
 	case store.VerdictSuperseded:

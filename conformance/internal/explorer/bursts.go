@@ -66,7 +66,8 @@ func (e *explorer) burstHandovers(j *job) {
 func (e *explorer) burstOverlaps(j *job) {
 	for range burstLength {
 		q := e.newClaim(j, j.slot+j.slotGap)
-		q.Lease, q.Overlap = kit.Long, store.OverlapAllow
+		q.Lease = kit.Long
+		q.Overlap = store.OverlapAllow
 		e.claim(j, q)
 	}
 	e.readBurst(j)

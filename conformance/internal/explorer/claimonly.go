@@ -179,7 +179,9 @@ func (r *takenRun) attempt() store.Attempt {
 // agrees reports whether got can be the run's history entry. Times and ByHand are optional.
 func (r *takenRun) agrees(got store.Attempt) bool {
 	want := r.attempt()
-	want.StartedAt, want.EndedAt, want.ByHand = got.StartedAt, got.EndedAt, want.ByHand && got.ByHand
+	want.StartedAt = got.StartedAt
+	want.EndedAt = got.EndedAt
+	want.ByHand = want.ByHand && got.ByHand
 	for _, q := range r.finishes {
 		if got.Status == q.Outcome.Status() {
 			want.Status = got.Status

@@ -75,7 +75,7 @@ func (e *explorer) readSomeRecords() {
 // readRecords compares the union of all pages, because a record may appear on several pages.
 func (e *explorer) readRecords(q store.GetControlRequest) {
 	want := slices.DeleteFunc(slices.Collect(maps.Values(e.records)), func(record store.ControlRecord) bool {
-		return !strings.HasPrefix(record.Key, q.Prefix) || q.Keys != nil && !slices.Contains(q.Keys, record.Key)
+		return !strings.HasPrefix(record.Key, q.Prefix) || (q.Keys != nil && !slices.Contains(q.Keys, record.Key))
 	})
 	byKey := func(a, b store.ControlRecord) int { return cmp.Compare(a.Key, b.Key) }
 	slices.SortFunc(want, byKey)
@@ -89,10 +89,12 @@ func (e *explorer) readRecords(q store.GetControlRequest) {
 		got := c.GetControl(q)
 		e.record(got.Now, describe(q), describe(got), e.prefix)
 		records = append(records, got.Records...)
-		if q.Page = got.Next; q.Page == "" {
+		q.Page = got.Next
+		if q.Page == "" {
 			records = slices.DeleteFunc(records, func(record store.ControlRecord) bool { return e.isLeftover(record.Key) })
 			slices.SortFunc(records, byKey)
-			if records = slices.Compact(records); !slices.Equal(records, want) {
+			records = slices.Compact(records)
+			if !slices.Equal(records, want) {
 				e.fail(rule, e.prefix, contrast(want, records, func(a, b store.ControlRecord) bool { return a == b }))
 			}
 			return
@@ -153,7 +155,8 @@ func (e *explorer) prune(q store.PruneRequest) {
 			e.fail(rule, j.name, fmt.Sprintf("%q for job %q", want, j.name))
 		}
 		if want == 0 {
-			j.rules, j.settings = newLeaseChecker(e.supports.pause), nil
+			j.rules = newLeaseChecker(e.supports.pause)
+			j.settings = nil
 			delete(e.records, record.Key)
 		}
 	}

@@ -114,7 +114,7 @@ func (e *explorer) hasTimeFor(n int) bool {
 	if window := e.r.Description().Memory.Window; window > 0 && elapsed > window/4 {
 		return false // the episode must end before the store may forget the first one
 	}
-	return n < minEpisodes || n < maxEpisodes && elapsed < maxDuration
+	return n < minEpisodes || (n < maxEpisodes && elapsed < maxDuration)
 }
 
 // open opens two processes. If the subject has namespaces, they get a namespace of their own, and a
@@ -169,7 +169,8 @@ func (e *explorer) startEpisode(name string) {
 		b.episode.jobs, b.episode.steps = nil, b.drawSteps()
 		for _, j := range e.episode.jobs {
 			twin := b.newJob(j.name)
-			twin.slot, twin.slotGap = j.slot, j.slotGap
+			twin.slot = j.slot
+			twin.slotGap = j.slotGap
 			b.episode.jobs = append(b.episode.jobs, twin)
 		}
 	}

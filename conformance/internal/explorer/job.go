@@ -73,7 +73,8 @@ func (e *explorer) storedSettings(j *job) (fingerprints []string, sizes []int) {
 		claims = j.claims
 	}
 	for _, q := range claims {
-		fingerprints, sizes = append(fingerprints, q.Fingerprint), append(sizes, q.HistorySize)
+		fingerprints = append(fingerprints, q.Fingerprint)
+		sizes = append(sizes, q.HistorySize)
 	}
 	return fingerprints, sizes
 }

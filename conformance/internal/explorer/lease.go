@@ -170,7 +170,7 @@ func (l *leaseChecker) unfinished(now int64, took time.Duration, got []store.Unf
 		if want.Open {
 			got.Left += min(max(want.Left-got.Left, -took), took)
 		}
-		got.ByHand = got.ByHand || want.ByHand && !l.storesByHand
+		got.ByHand = got.ByHand || (want.ByHand && !l.storesByHand)
 		return allowed.Run(want, got)
 	}
 	if !l.keep(func(j *model.Job) bool { return slices.EqualFunc(j.Clone().Unfinished(now), got, agrees) }) {
@@ -180,7 +180,7 @@ func (l *leaseChecker) unfinished(now int64, took time.Duration, got []store.Unf
 }
 
 func (l *leaseChecker) attemptAgrees(want, got store.Attempt) bool {
-	got.ByHand = got.ByHand || want.ByHand && !l.storesByHand
+	got.ByHand = got.ByHand || (want.ByHand && !l.storesByHand)
 	return allowed.Attempt(want, got)
 }
 

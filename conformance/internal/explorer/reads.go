@@ -14,7 +14,8 @@ const maxPages = 2000
 // drawFilter returns the job names for a recall, which may be unsorted, repeated or unknown. Nil
 // selects all jobs.
 func (e *explorer) drawFilter() []string {
-	first, second := e.episode.jobs[0].name, e.episode.jobs[1].name
+	first := e.episode.jobs[0].name
+	second := e.episode.jobs[1].name
 	return pick(e, nil, []string{first}, []string{first}, []string{second}, []string{second, first},
 		[]string{first, e.r.Job("unknown"), pick(e, e.jobs...).name, first})
 }
@@ -53,7 +54,8 @@ func (e *explorer) readHistory(j *job, limit int) {
 		got := c.HistoryPage(q)
 		e.record(got.Now, describe(q), fmt.Sprintf("%d attempts, Next: %q", len(got.Attempts), got.Next), j.name)
 		attempts = append(attempts, got.Attempts...)
-		if q.Page = got.Next; q.Page == "" {
+		q.Page = got.Next
+		if q.Page == "" {
 			e.verify("R-HISTORY-1", j.name, j.rules.history(attempts))
 			return
 		}
@@ -98,7 +100,8 @@ func (e *explorer) readJobs(q store.JobsRequest) {
 			}
 			states[s.Job], previous = s, s.Job
 		}
-		if q.Page = got.Next; q.Page == "" {
+		q.Page = got.Next
+		if q.Page == "" {
 			for _, j := range e.selectJobs(q.Jobs) {
 				e.verifyState(j, states[j.name])
 			}

@@ -70,7 +70,7 @@ func (p *replay) send(a action) {
 		e.sleep(q)
 	case store.ClaimRequest:
 		if j := p.job(q.Job); e.sendClaim(j, p.claim(q)) && a.token != 0 {
-			p.tokens[jobToken{j, a.token}] = p.actions[len(p.actions)-1].token
+			p.tokens[jobToken{job: j, token: a.token}] = p.actions[len(p.actions)-1].token
 		}
 	case reusedID:
 		claim := p.claim(store.ClaimRequest(q))
@@ -91,7 +91,8 @@ func (p *replay) send(a action) {
 		}
 	case store.PauseRequest:
 		j := p.job(q.Job)
-		if q.Job = j.name; q.Until != 0 && q.Until != store.Forever {
+		q.Job = j.name
+		if q.Until != 0 && q.Until != store.Forever {
 			q.Until += time.Since(a.at).Milliseconds()
 		}
 		e.pause(j, q)
@@ -142,7 +143,7 @@ func (p *replay) id(recorded store.ClaimID) store.ClaimID {
 // token keeps the distance of a deliberately wrong token from the granted one.
 func (p *replay) token(j *job, recorded store.Token) store.Token {
 	for _, distance := range []store.Token{0, 1, -1, 1 << 32} {
-		if token, ok := p.tokens[jobToken{j, recorded - distance}]; ok {
+		if token, ok := p.tokens[jobToken{job: j, token: recorded - distance}]; ok {
 			return max(1, token+distance)
 		}
 	}
@@ -177,7 +178,8 @@ func (p *replay) claim(q store.ClaimRequest) store.ClaimRequest {
 // record gives the stored version to a record that had the stored version.
 func (p *replay) record(record store.ControlRecord) store.ControlRecord {
 	wasStored := record.Version == p.current.records[record.Key].Version
-	if record.Key = p.name(record.Key); wasStored {
+	record.Key = p.name(record.Key)
+	if wasStored {
 		record.Version = p.explorer().records[record.Key].Version
 	}
 	return record
@@ -194,7 +196,8 @@ func (p *replay) prune(q store.PruneRequest) store.PruneRequest {
 		q.Before = min(p.now, int64(before))
 	}
 	q.Jobs = convert(q.Jobs, func(named store.PruneJob) store.PruneJob {
-		if named.Job = p.job(named.Job).name; named.Record.Key != "" {
+		named.Job = p.job(named.Job).name
+		if named.Record.Key != "" {
 			named.Record = p.record(named.Record)
 			named.Record.Version = max(1, named.Record.Version)
 		}

@@ -49,7 +49,13 @@ func formatCalls(calls []call) string {
 // record logs a call, and observes the Now of its response.
 func (e *explorer) record(now int64, request, response string, subjects ...string) {
 	e.observeClock(now)
-	e.calls = append(e.calls, call{e.namespace, e.actions[len(e.actions)-1].process + 1, request, response, subjects})
+	e.calls = append(e.calls, call{
+		namespace: e.namespace,
+		process:   e.actions[len(e.actions)-1].process + 1,
+		request:   request,
+		response:  response,
+		subjects:  subjects,
+	})
 }
 
 // violation is a wrong response to the last call of a sequence.
@@ -72,14 +78,15 @@ func (e *explorer) fail(rule, subject, want string) {
 	if window := e.r.Description().Memory.Window; window > 0 && time.Since(e.started) > window-kit.Slack {
 		e.r.Inconclusive("the calls took longer than the memory window of %s", kit.Wait(window))
 	}
-	panic(&violation{e, rule, subject, want})
+	panic(&violation{explorer: e, rule: rule, subject: subject, want: want})
 }
 
 // catch calls send, and returns the violation that ended it, or nil.
 func catch(send func()) (v *violation) {
 	defer func() {
 		p := recover()
-		if v, _ = p.(*violation); v == nil && p != nil {
+		v, _ = p.(*violation)
+		if v == nil && p != nil {
 			panic(p)
 		}
 	}()
@@ -104,7 +111,8 @@ func (v *violation) report(original *violation) {
 	}
 	values, fields, marked := strings.Cut(v.want, differsIn)
 	want, got, _ := strings.Cut(values, butGot)
-	if got = cmp.Or(got, last.response); marked {
+	got = cmp.Or(got, last.response)
+	if marked {
 		got += differsIn + fields
 	}
 	text := fmt.Sprintf("%s\nexpected: %s\nobserved: %s\n%s\n%s", last.heading(), want, got, heading, formatCalls(earlier))

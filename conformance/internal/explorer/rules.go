@@ -29,7 +29,8 @@ func refusalRule(a store.ClaimAnswer) string {
 
 func (l *leaseChecker) claimRule(q store.ClaimRequest, got store.ClaimAnswer) string {
 	want, _ := l.example().Claim(got.Now, q)
-	required, applied := refusalRule(want), refusalRule(got)
+	required := refusalRule(want)
+	applied := refusalRule(got)
 	switch {
 	case required == "" && want.Token <= l.lastToken:
 		return "R-CLAIM-2"

@@ -33,7 +33,7 @@ func (e *explorer) explain(v *violation) {
 	s := &shrinker{original: v, best: v, deadline: time.Now().Add(maxShrinkDuration)}
 	episode := v.actions[v.episodeStart:]
 	earlierRecords := slices.DeleteFunc(slices.Clone(v.actions[:v.episodeStart]), func(a action) bool { return !isA[store.PutControlRequest](a) })
-	if s.passes(episode) && s.passes(append(earlierRecords, episode...)) && s.passes(v.actions) || s.best == v {
+	if (s.passes(episode) && s.passes(append(earlierRecords, episode...)) && s.passes(v.actions)) || s.best == v {
 		return
 	}
 	s.removeReads()

@@ -68,7 +68,8 @@ func (e *explorer) drawClaim(j *job) store.ClaimRequest {
 	if e.chance(20) {
 		late := time.Duration(e.estimateNow()-q.Slot)*time.Millisecond - store.LateTolerance
 		margin := pick(e, -store.MaxBound, -3*time.Second, 3*time.Second)
-		q.MaxLate, q.MaxEarly = max(0, late+margin), max(0, -late-store.LateTolerance+margin)
+		q.MaxLate = max(0, late+margin)
+		q.MaxEarly = max(0, -late-store.LateTolerance+margin)
 	}
 	return q
 }
@@ -101,9 +102,12 @@ func (e *explorer) sendClaim(j *job, q store.ClaimRequest) bool {
 	}
 	won := got.Verdict == store.VerdictWon
 	if won && !slices.ContainsFunc(j.grants, func(g kit.Grant) bool { return g.Req.ID == q.ID && g.Token == got.Token }) {
-		j.grants, j.slot, j.settings = append(j.grants, kit.Grant{Claimed: got, Req: q}), max(j.slot, q.Slot), nil
+		j.grants = append(j.grants, kit.Grant{Claimed: got, Req: q})
+		j.slot = max(j.slot, q.Slot)
+		j.settings = nil
 	}
-	j.claims, j.settings = append(j.claims, q), append(j.settings, q)
+	j.claims = append(j.claims, q)
+	j.settings = append(j.settings, q)
 	return won
 }
 
@@ -179,7 +183,8 @@ func (e *explorer) drawGrant(j *job) kit.Grant {
 		g.Req.Slot += j.slotGap * pick[int64](e, -1, 1)
 	case 1:
 		other := pick(e, j.grants...)
-		g.Token, g.Req.ID = other.Token, other.Req.ID
+		g.Token = other.Token
+		g.Req.ID = other.Req.ID
 	case 2:
 		if e.r.Description().Fenced {
 			g.Token = pick(e, g.Token+1, max(1, g.Token-1), g.Token+1<<32)
