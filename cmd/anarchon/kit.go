@@ -31,7 +31,7 @@ func placeholder(use, short string) func() *cobra.Command {
 
 // isForKit reports whether anarchon-kit must handle the command line.
 func isForKit(args []string) bool {
-	if len(args) > 1 && args[0] == "help" || len(args) > 2 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
+	if (len(args) > 1 && args[0] == "help") || (len(args) > 2 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd)) {
 		args = args[1:] // help and completion take the command as their first argument
 	}
 	return len(args) > 0 && kitCommands[args[0]] != nil
@@ -57,7 +57,9 @@ func execProgram(file string, args []string) error {
 	// Windows cannot replace a process. Ctrl-C reaches both programs, and this one must wait until the
 	// other has cleaned up.
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.Stdin = os.Stdin
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	err := cmd.Run()
 	if cmd.ProcessState != nil {
 		os.Exit(cmd.ProcessState.ExitCode())

@@ -44,7 +44,8 @@ func (c *certification) findWindowWithMargin(ctx context.Context, o *storeflags.
 		}
 		other.Close()
 		if other.Description.Memory.Window != declared {
-			c.windows, c.windowMargin = []string{option.Name}, value-declared
+			c.windows = []string{option.Name}
+			c.windowMargin = value - declared
 			return
 		}
 	}

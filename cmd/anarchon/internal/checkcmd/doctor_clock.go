@@ -52,7 +52,8 @@ func detectClockRollback(ctx context.Context, s store.Store, d store.Description
 		defer mu.Unlock()
 		found.Jobs++
 		if at := attempts[0].StartedAt; at > last {
-			last, found.Such = at, states[i].Job
+			last = at
+			found.Such = states[i].Job
 		}
 		return nil
 	})

@@ -21,7 +21,7 @@ func checkReads(ctx context.Context, s store.Store, jobs []jobsfile.Job) (record
 	}
 	_, controlErr := operator.Read(ctx, s, job)
 	_, damaged := errors.AsType[*control.DamagedError](controlErr)
-	if damaged || errors.Is(controlErr, store.ErrInvalid) && !errors.Is(controlErr, store.ErrUnsupported) {
+	if damaged || (errors.Is(controlErr, store.ErrInvalid) && !errors.Is(controlErr, store.ErrUnsupported)) {
 		recordError, controlErr = controlErr.Error(), nil
 	}
 	_, recallErr := s.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{job}})

@@ -63,7 +63,7 @@ func (h History) PauseJob(job, from string, until int64, why string) {
 // NewHistory returns an empty store of the given kind, with a clock that the test sets.
 func NewHistory(t *testing.T, kind store.Kind) History {
 	clock := coretest.NewClock(time.Time{})
-	return History{t, clock, coretest.NewStore(kind, coretest.WithClock(clock))}
+	return History{t: t, Clock: clock, Store: coretest.NewStore(kind, coretest.WithClock(clock))}
 }
 
 // FirstRelease is a store that cannot list its jobs.

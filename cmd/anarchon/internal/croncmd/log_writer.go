@@ -40,7 +40,8 @@ type logWriter struct {
 // newLogWriter returns a writer that reports dropped lines in the format of newLogger.
 func newLogWriter(to io.Writer, newLogger func(io.Writer) *slog.Logger) *logWriter {
 	w := &logWriter{to: pollIfSocket(to)}
-	w.notices, w.changed.L = newLogger(&w.queue), &w.mu
+	w.notices = newLogger(&w.queue)
+	w.changed.L = &w.mu
 	return w
 }
 
@@ -82,7 +83,8 @@ func (w *logWriter) drain() {
 		if w.dropped > 0 {
 			w.notices.Warn("log lines were dropped: the reader of the log stalled", "lines", w.dropped)
 		}
-		w.isStalled, w.dropped = false, 0
+		w.isStalled = false
+		w.dropped = 0
 		w.changed.Broadcast()
 	}
 }

@@ -85,7 +85,8 @@ func skippedDigests(file crontab.File) map[string]bool {
 // for the old and the new version of a rollout.
 func groupByProgram(file crontab.File) map[string]*nameGroup {
 	jobs, skipped := file.Jobs, skippedDigests(file)
-	groups, programs := map[string]*nameGroup{}, make([]string, len(jobs))
+	groups := map[string]*nameGroup{}
+	programs := make([]string, len(jobs))
 	for i, job := range jobs {
 		programs[i] = job.Program()
 		if prefix, _ := crontab.SplitName(job.Name); prefix == programs[i] {
@@ -94,9 +95,19 @@ func groupByProgram(file crontab.File) map[string]*nameGroup {
 	}
 	for i, job := range jobs {
 		prefix, number := crontab.SplitName(job.Name)
-		line := namedLine{lineDigests{commandDigest(job), digest(job.Schedule.String()), digest(fmt.Sprintf("%q", job.Env))}, number, fileDigest(job.File)}
+		line := namedLine{
+			lineDigests: lineDigests{
+				command:   commandDigest(job),
+				schedule:  digest(job.Schedule.String()),
+				variables: digest(fmt.Sprintf("%q", job.Env)),
+			},
+			number: number,
+			file:   fileDigest(job.File),
+		}
 		if g := groups[prefix]; g != nil {
-			g.lines, g.jobs, g.pinned = append(g.lines, line), append(g.jobs, i), append(g.pinned, !job.HasGeneratedName)
+			g.lines = append(g.lines, line)
+			g.jobs = append(g.jobs, i)
+			g.pinned = append(g.pinned, !job.HasGeneratedName)
 		}
 		if g := groups[programs[i]]; g != nil && !job.HasGeneratedName {
 			g.named[line.command+line.schedule] = true
@@ -116,7 +127,8 @@ func groupByProgram(file crontab.File) map[string]*nameGroup {
 // isLoading is true if the file was just read, which makes it the version that the next edit is
 // compared with. It is false for a daemon that only verifies its names.
 func decideNames(file crontab.File, remembered map[string]nameMemory, isLoading bool) ([]crontab.Job, map[string]nameMemory) {
-	named, next := slices.Clone(file.Jobs), map[string]nameMemory{}
+	named := slices.Clone(file.Jobs)
+	next := map[string]nameMemory{}
 	for program, g := range groupByProgram(file) {
 		memory := remembered[program]
 		lines := g.findVersion(memory)
@@ -188,13 +200,15 @@ func haveSameDigests(a, b []namedLine) bool {
 
 // with returns the memory after a file with the given lines was loaded.
 func (m nameMemory) with(lines []namedLine) nameMemory {
-	next, size := nameMemory{[][]namedLine{lines}, m.highest}, len(lines)
+	next := nameMemory{versions: [][]namedLine{lines}, highest: m.highest}
+	size := len(lines)
 	for _, line := range lines {
 		next.highest = max(next.highest, line.number)
 	}
 	for _, version := range m.versions {
 		if !haveSameDigests(version, lines) && len(next.versions) < maxVersions && size+len(version) <= maxRememberedLines {
-			next.versions, size = append(next.versions, version), size+len(version)
+			next.versions = append(next.versions, version)
+			size = size + len(version)
 		}
 	}
 	return next
@@ -219,7 +233,8 @@ func byOrder([]namedLine, int) string                   { return "" }
 // keepsNumbers reports whether the lines that two versions have in common have the same numbers.
 func keepsNumbers(a, b []namedLine) bool {
 	for _, key := range []lineKey{byAllDigests, byCommandAndSchedule, byCommand} {
-		keyOfNumber, unmatched := map[int]string{}, map[string]int{}
+		keyOfNumber := map[int]string{}
+		unmatched := map[string]int{}
 		for i, line := range a {
 			keyOfNumber[line.number] = key(a, i)
 			unmatched[key(a, i)]++
@@ -251,7 +266,7 @@ func (g *nameGroup) deriveVersion(m nameMemory) []namedLine {
 	if len(m.versions) == 0 {
 		return g.lines
 	}
-	n := numbering{slices.Clone(g.lines), map[int]bool{}}
+	n := numbering{lines: slices.Clone(g.lines), taken: map[int]bool{}}
 	for i, line := range g.lines {
 		if g.pinned[i] {
 			n.taken[line.number] = true

@@ -82,7 +82,15 @@ func decodeNames(value string) nameMemory {
 				return nameMemory{}
 			}
 			seen[number] = true
-			version = append(version, namedLine{lineDigests{word[:n], word[n : 2*n], word[2*n : 3*n]}, number, file})
+			version = append(version, namedLine{
+				lineDigests: lineDigests{
+					command:   word[:n],
+					schedule:  word[n : 2*n],
+					variables: word[2*n : 3*n],
+				},
+				number: number,
+				file:   file,
+			})
 		}
 		m.versions = append(m.versions, version)
 	}
@@ -127,7 +135,8 @@ func writeRecords(ctx context.Context, s store.Store, records map[string]store.C
 		var req store.PutControlRequest
 		size := 0
 		for _, name := range names[:min(len(names), store.MaxControlRecords)] {
-			if size += len(records[name].Value); size > store.MaxControlPut {
+			size += len(records[name].Value)
+			if size > store.MaxControlPut {
 				break
 			}
 			req.Records = append(req.Records, records[name])

@@ -60,7 +60,9 @@ func (k *nameKeeper) load(ctx context.Context, file crontab.File, check nameChec
 			k.log.Warn("jobs without a name wait for the store, which remembers their generated names", "jobs", waiting, "err", result.outage)
 		}
 	}
-	k.file, k.running, k.isPending = file, result.jobs, result.outage != nil
+	k.file = file
+	k.running = result.jobs
+	k.isPending = result.outage != nil
 	if !k.isPending {
 		k.warnAboutNumbers()
 	}
@@ -71,11 +73,12 @@ func (k *nameKeeper) load(ctx context.Context, file crontab.File, check nameChec
 // stored for the same file. It reports whether k.running has changed.
 func (k *nameKeeper) verify(ctx context.Context) (changed bool) {
 	result := k.decide(ctx, k.file, k.isPending, acceptNames)
-	if result.outage != nil || result.isUnreadable && !k.isPending {
+	if result.outage != nil || (result.isUnreadable && !k.isPending) {
 		return false
 	}
 	changed = !slices.EqualFunc(k.running, result.jobs, func(a, b crontab.Job) bool { return a.Name == b.Name })
-	if k.running = result.jobs; changed || k.isPending {
+	k.running = result.jobs
+	if changed || k.isPending {
 		k.warnAboutNumbers()
 	}
 	k.isPending = false

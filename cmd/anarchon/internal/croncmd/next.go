@@ -51,7 +51,8 @@ prefix. "@every 1h30m", "at 2027-03-27T09:00:00Z" and "manual" are also accepted
 				return cli.Usage(crontab.RewordForJobsFile(err))
 			}
 			if expr, ok := s.(*cron.Schedule); ok {
-				if loc = expr.Location(); cmd.Flags().Changed("tz") && loc.String() != zone {
+				loc = expr.Location()
+				if cmd.Flags().Changed("tz") && loc.String() != zone {
 					return cli.Usagef("-tz is %s, but the expression names the zone %s; remove one of them", zone, loc)
 				}
 				for _, warning := range expr.Warnings() {

@@ -46,7 +46,8 @@ func findRenames(previous, next []crontab.Job, identity func(crontab.Job) string
 	lostNames := map[string][]string{} // by identity
 	for _, job := range previous {
 		id := identity(job)
-		if before[job.Name] = id; after[job.Name] != id {
+		before[job.Name] = id
+		if after[job.Name] != id {
 			lostNames[id] = append(lostNames[id], job.Name)
 		}
 	}

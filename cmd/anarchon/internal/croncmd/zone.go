@@ -34,7 +34,8 @@ func nameZone(local *time.Location, candidates ...string) *time.Location {
 		if _, below, ok := strings.Cut(name, "zoneinfo/"); ok {
 			name = below
 		}
-		if name = strings.TrimPrefix(name, ":"); name == "Etc/UTC" {
+		name = strings.TrimPrefix(name, ":")
+		if name == "Etc/UTC" {
 			name = "UTC"
 		}
 		if loc, err := jobsfile.Zone(name); err == nil && rules(loc) == rules(local) {

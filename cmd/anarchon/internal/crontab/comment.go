@@ -57,7 +57,7 @@ func (p *parser) parseComment(line string) {
 
 func isMistypedMarker(word string) bool {
 	word = strings.ToLower(word)
-	return word == "anarchon" || word != "anacron" && textutil.NearestWord(word, []string{"anarchon"}) != ""
+	return word == "anarchon" || (word != "anacron" && textutil.NearestWord(word, []string{"anarchon"}) != "")
 }
 
 // rejectUnusedSettings reports settings that are not directly above a job. Carrying them further

@@ -36,10 +36,11 @@ func (p *parser) warnAboutDialects(s core.Schedule, fields []string, command str
 // sixFieldsWarning returns a warning if supercronic accepts the fields as five fields and a year.
 // The two readings never agree.
 func sixFieldsWarning(fields []string) string {
-	if len(fields) != 6 || fields[5] != "*" && fields[5] != "*/1" {
+	if len(fields) != 6 || (fields[5] != "*" && fields[5] != "*/1") {
 		return ""
 	}
-	five, six := strings.Join(fields[:5], " "), strings.Join(fields, " ")
+	five := strings.Join(fields[:5], " ")
+	six := strings.Join(fields, " ")
 	if _, err := cron.Parse(five, time.UTC); err != nil {
 		return ""
 	}
@@ -60,13 +61,14 @@ func starredDayWarning(fields []string) string {
 		return ""
 	}
 	dom, dow := fields[2], fields[4]
-	if dom == "*" || dow == "*" || dom[0] != '*' && dow[0] != '*' || nonCronieDay.MatchString(dom+" "+dow) {
+	if dom == "*" || dow == "*" || (dom[0] != '*' && dow[0] != '*') || nonCronieDay.MatchString(dom+" "+dow) {
 		return ""
 	}
 	withDays := func(dom, dow string) string {
 		return fmt.Sprintf("%q", strings.Join([]string{fields[0], fields[1], dom, fields[3], dow}, " "))
 	}
-	everyDom, everyDow := selectSameDays(dom+" * *", "* * *"), selectSameDays("* * "+dow, "* * *")
+	everyDom := selectSameDays(dom+" * *", "* * *")
+	everyDow := selectSameDays("* * "+dow, "* * *")
 	week := slices.IndexFunc(weeksOfMonth, func(days string) bool { return selectSameDays(dom+" * *", days+" * *") })
 	either := withDays(strings.ReplaceAll(dom, "*", "1-31"), strings.ReplaceAll(dow, "*", "0-6"))
 	both := withDays(dom, "*") + " and test the weekday in the command"

@@ -30,7 +30,7 @@ type SkippedFile struct {
 // Skip removes the jobs of one file of a directory, and adds the reason to the warnings.
 func (f *File) Skip(path string, reason error) {
 	f.Jobs = slices.DeleteFunc(slices.Clone(f.Jobs), func(j Job) bool { return j.File == path })
-	f.Skipped = append(f.Skipped, SkippedFile{path, reason})
+	f.Skipped = append(f.Skipped, SkippedFile{Path: path, Err: reason})
 	for line := range strings.SplitSeq(reason.Error(), "\n") {
 		f.Warnings = append(f.Warnings, line+" (no job of this file runs)")
 	}
@@ -122,7 +122,8 @@ func (p *parser) addFile(path string, o Options) error {
 	if len(one.errors) > 0 {
 		return &InvalidError{Errors: formatFindings(path, one.errors)}
 	}
-	p.jobs, p.warnings = jobs, append(p.warnings, one.warnings...)
+	p.jobs = jobs
+	p.warnings = append(p.warnings, one.warnings...)
 	return nil
 }
 

@@ -91,7 +91,7 @@ func programName(command string) string {
 	fallback, inArguments := "", false
 	for {
 		m := shellToken.FindStringSubmatch(command)
-		if m == nil || strings.HasPrefix(m[2], "#") || m[1] == "(" && inArguments {
+		if m == nil || strings.HasPrefix(m[2], "#") || (m[1] == "(" && inArguments) {
 			return cmp.Or(fallback, "job")
 		}
 		command = command[len(m[0])-len(m[3]):]

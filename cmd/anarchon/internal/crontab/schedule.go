@@ -115,7 +115,7 @@ func cutMacro(line string, zone *time.Location) (s core.Schedule, rest string, e
 		interval, rest := cutWord(rest)
 		next, _ := cutWord(rest)
 		_, nextErr := time.ParseDuration(next) // "1h 30m" must not run the program 30m
-		if s, err = core.ParseSchedule("every "+interval, nil); err != nil || nextErr == nil && next != "0" {
+		if s, err = core.ParseSchedule("every "+interval, nil); err != nil || (nextErr == nil && next != "0") {
 			return nil, "", errors.New("@every must be followed by one interval of at least 1s in whole milliseconds, with the units h, m or s; write it as: @every 1h30m")
 		}
 		return s, rest, nil

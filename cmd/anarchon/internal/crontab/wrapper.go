@@ -37,7 +37,7 @@ func wrapperPattern(option, operands string) *regexp.Regexp {
 func wrappedProgram(program, arguments string) string {
 	dir, file := path.Split(program)
 	pattern := wrappers[file]
-	if pattern == nil || dir != "" && dir != "/bin/" && dir != "/usr/bin/" {
+	if pattern == nil || (dir != "" && dir != "/bin/" && dir != "/usr/bin/") {
 		return ""
 	}
 	m := pattern.FindStringSubmatchIndex(arguments)

@@ -54,7 +54,8 @@ func (ln *demoInstance) record(l hostprog.Line) {
 	case "ready":
 		ln.state = "up"
 	case "started":
-		ln.runs, ln.standbyFor = append(ln.runs, l), ""
+		ln.runs = append(ln.runs, l)
+		ln.standbyFor = ""
 	case "succeeded", "failed", "interrupted", "lost":
 		ln.runs = slices.DeleteFunc(ln.runs, func(r hostprog.Line) bool { return r.Job == l.Job && r.Slot == l.Slot })
 	case "skipped":

@@ -50,7 +50,8 @@ the scheduler and the plugin are logged to standard error; use 2>FILE to separat
 			if lifeline {
 				ctx = hostprog.UntilEOF(ctx, os.Stdin)
 			}
-			c.Plugin, c.Log = p.Plugin, os.Stderr
+			c.Plugin = p.Plugin
+			c.Log = os.Stderr
 			out := io.Writer(os.Stdout)
 			if !lines {
 				fmt.Fprintf(os.Stderr, "instance %s is process %d: try kill -9, -STOP, -CONT or -TERM on it\n", c.Name, os.Getpid())

@@ -34,7 +34,9 @@ type supervisor struct {
 // run runs the instances until ctx is done, then stops them gracefully. Instances that do not stop
 // in time are killed.
 func (s *supervisor) run(ctx context.Context) error {
-	s.instances, s.runners, s.events = map[string]*demoInstance{}, map[string]string{}, make(chan func(), 100)
+	s.instances = map[string]*demoInstance{}
+	s.runners = map[string]string{}
+	s.events = make(chan func(), 100)
 	for _, name := range []string{"A", "B", "C"} {
 		s.spawn(name)
 	}
@@ -56,7 +58,9 @@ func (s *supervisor) run(ctx context.Context) error {
 		case <-end:
 			s.announce("stopping all instances gracefully; running jobs finish first")
 			s.stopped, tooLate = time.Now(), time.After(stopWithin)
-			end, s.kill, s.restart = nil, nil, nil
+			end = nil
+			s.kill = nil
+			s.restart = nil
 			for _, ln := range s.instances {
 				_ = ln.Input.Close()
 			}

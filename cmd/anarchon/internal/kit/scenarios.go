@@ -238,7 +238,8 @@ func (f *scenarioFlags) applyURL() error {
 		return cli.Usagef("-store is for one plugin; it excludes -all and a repeated -plugin")
 	}
 	plugin, config, err := f.url.ResolveArgument(f.plugins, f.config)
-	f.plugins, f.config = []string{plugin}, config
+	f.plugins = []string{plugin}
+	f.config = config
 	return err
 }
 

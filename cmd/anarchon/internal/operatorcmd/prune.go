@@ -151,7 +151,8 @@ type jobSample struct {
 func (s pruneSummary) add(job string, keep operator.KeepReason) {
 	const maxNames = 5
 	group := s[keep]
-	if group.count++; group.count <= maxNames {
+	group.count++
+	if group.count <= maxNames {
 		group.names = append(group.names, job)
 	}
 	s[keep] = group

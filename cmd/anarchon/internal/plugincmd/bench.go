@@ -150,7 +150,8 @@ func benchCaller(ctx context.Context, s *storeflags.Store, job string, end time.
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("stopped: %w", context.Cause(ctx))
 		}
-		req.ID, req.Slot = store.NewClaimID(), req.Slot+1
+		req.ID = store.NewClaimID()
+		req.Slot = req.Slot + 1
 		sent := time.Now()
 		answered := func(verb string) {
 			if n > 0 {

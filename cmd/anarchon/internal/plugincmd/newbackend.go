@@ -134,7 +134,8 @@ func moduleFiles(template backendTemplate, name, checkout string) (map[string]st
 	if err != nil {
 		return nil, err
 	}
-	source, dependency := filepath.Join(dir, "examples", template.example), ""
+	source := filepath.Join(dir, "examples", template.example)
+	dependency := ""
 	if template.inRoot {
 		source, dependency = dir, fmt.Sprintf("\nrequire %[1]s v0.0.0\n\nreplace %[1]s => %q\n", version.Module, dir)
 	}

@@ -19,14 +19,16 @@ type background struct {
 func (b *background) start(watch func(context.Context)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.count++; b.count == 1 {
+	b.count++
+	if b.count == 1 {
 		b.idle = make(chan struct{})
 	}
 	go func() {
 		watch(b.stopped)
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		if b.count--; b.count == 0 {
+		b.count--
+		if b.count == 0 {
 			close(b.idle)
 		}
 	}()
