@@ -81,7 +81,7 @@ func (h *handler) perform(ctx context.Context, op operator.Operator, do, job str
 // pause pauses a job, or all jobs if job is empty. shown is as for [handler.resume].
 func (h *handler) pause(ctx context.Context, op operator.Operator, job, lengthText, shown string) (done string, err error) {
 	length, err := time.ParseDuration(cmp.Or(lengthText, "0"))
-	if err != nil || length < time.Second && lengthText != "" && lengthText != "0" {
+	if err != nil || (length < time.Second && lengthText != "" && lengthText != "0") {
 		return "", fmt.Errorf("%w: the length is %q; it must be at least 1s, such as 2h, or 0 to pause indefinitely", store.ErrInvalid, strings.TrimSpace(lengthText))
 	}
 	if job != "" {

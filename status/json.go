@@ -16,7 +16,7 @@ type jobJSON struct {
 }
 
 func jsonOfRow(r *row) jobJSON {
-	out := jobJSON{r.JSON(), r.State, r.Why, ""}
+	out := jobJSON{JobJSON: r.JSON(), State: r.State, Look: r.Why, Cause: ""}
 	if r.Finding != nil {
 		out.Cause = r.Finding.Cause
 	}
@@ -41,7 +41,18 @@ type storeJSON struct {
 }
 
 func jsonOfStore(p *page, l refreshResult) storeJSON {
-	s := storeJSON{p.Store.Product, p.Store.Error, store.Time(p.Now).Format(time.RFC3339Nano), l.skew.Seconds(), []string{}, p.Stale, nil, nil, p.Store.Loading, nil}
+	s := storeJSON{
+		Product:     p.Store.Product,
+		Error:       p.Store.Error,
+		Now:         store.Time(p.Now).Format(time.RFC3339Nano),
+		SkewSeconds: l.skew.Seconds(),
+		Warnings:    []string{},
+		Stale:       p.Stale,
+		AsOf:        nil,
+		Pause:       nil,
+		Loading:     p.Store.Loading,
+		OldestRead:  nil,
+	}
 	if p.Store.OldestRead != 0 {
 		s.OldestRead = new(store.Time(p.Store.OldestRead))
 	}
@@ -87,7 +98,14 @@ func jsonOfJob(p *page, l refreshResult, slots []overview.Slot, repeats map[int6
 	all := make([]slotJSON, len(slots))
 	for i, s := range slots {
 		v := p.Slots[i]
-		all[i] = slotJSON{store.Time(v.First), store.Time(v.Last), v.Slots, v.Verdict, v.Text, p.Job.HistoryJSON(s.Attempts, repeats)}
+		all[i] = slotJSON{
+			First:    store.Time(v.First),
+			Last:     store.Time(v.Last),
+			Slots:    v.Slots,
+			Verdict:  v.Verdict,
+			Why:      v.Text,
+			Attempts: p.Job.HistoryJSON(s.Attempts, repeats),
+		}
 	}
 	return struct {
 		Store storeJSON  `json:"store"`

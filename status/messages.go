@@ -48,7 +48,7 @@ type notApplied struct{ cause error }
 
 func (e notApplied) Error() string { return e.cause.Error() }
 func (e notApplied) Is(target error) bool {
-	return target == store.ErrNotApplied || target == store.ErrUnsupported && errors.Is(e.cause, target)
+	return target == store.ErrNotApplied || (target == store.ErrUnsupported && errors.Is(e.cause, target))
 }
 
 // httpStatus returns the HTTP status code for a failed action.

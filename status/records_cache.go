@@ -39,7 +39,8 @@ func (w *jobsCache) readRecords(ctx context.Context, all bool) error {
 		w.scan = recordScan{} // the page token may have expired
 		return err
 	}
-	w.result.namespace, w.result.damaged = nil, damaged
+	w.result.namespace = nil
+	w.result.damaged = damaged
 	if err == nil && damaged == nil {
 		w.result.namespace = &read.Namespace.Value
 	}
@@ -76,7 +77,8 @@ func (w *jobsCache) scanRecords(ctx context.Context, read *control.Snapshot, all
 		if err == nil {
 			err = errors.Join(ignoreDamage(read.Add(ans)), checkNextPage(w.scan.page, ans.Next))
 		}
-		if w.scan.page = ans.Next; err != nil || ans.Next == "" || !all {
+		w.scan.page = ans.Next
+		if err != nil || ans.Next == "" || !all {
 			return ans.Next == "", err
 		}
 	}
