@@ -165,7 +165,8 @@ func (s *jobSeries) addRunning(job string, n int) {
 // per label, for at most maxZeroedLabels labels at a time.
 func (s *jobSeries) markZeroed(job string) (marked bool) {
 	s.withLabel(job, func(_ string, l *jobLabel) {
-		if marked = !l.zeroed && s.zeroed < maxZeroedLabels; marked {
+		marked = !l.zeroed && s.zeroed < maxZeroedLabels
+		if marked {
 			l.zeroed = true
 			s.zeroed++
 		}

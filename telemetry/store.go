@@ -98,7 +98,7 @@ func (m *storeObserver) onResponse(ctx context.Context, sent time.Time, request,
 		m.recordDuration(ctx, "finish", sent, err)
 		if err == nil {
 			m.mu.Lock()
-			delete(m.leases, attemptKey{q.Job, q.Slot, q.Token})
+			delete(m.leases, attemptKey{job: q.Job, slot: q.Slot, token: q.Token})
 			m.mu.Unlock()
 		}
 	case store.UnfinishedRequest:
@@ -111,16 +111,16 @@ func (m *storeObserver) onResponse(ctx context.Context, sent time.Time, request,
 func (m *storeObserver) recordClaim(ctx context.Context, req store.ClaimRequest, ans store.ClaimAnswer, sent time.Time) {
 	m.t.series.add(ctx, &m.t.m.claims, req.Job, keyVerdict.String(ans.Verdict.String()), 1)
 	if ans.Verdict == store.VerdictWon && ans.Token != 0 {
-		m.trackLease(attemptKey{req.Job, req.Slot, ans.Token}, lease{sent, ans.Left})
+		m.trackLease(attemptKey{job: req.Job, slot: req.Slot, token: ans.Token}, lease{sent: sent, length: ans.Left})
 	}
 }
 
 func (m *storeObserver) recordHeartbeat(ctx context.Context, req store.HeartbeatRequest, ans store.HeartbeatAnswer, sent time.Time) {
-	key := attemptKey{req.Job, req.Slot, req.Token}
+	key := attemptKey{job: req.Job, slot: req.Slot, token: req.Token}
 	m.mu.Lock()
 	before, known := m.leases[key]
 	if ans.Renewed {
-		m.leases[key] = lease{sent, req.Lease}
+		m.leases[key] = lease{sent: sent, length: req.Lease}
 	} else {
 		delete(m.leases, key)
 	}
