@@ -36,7 +36,8 @@ func (a anarchon) start(ctx context.Context, in *instance) (stop func()) {
 	quiet := slog.New(slog.DiscardHandler)
 	p := storekit.Plugin{Name: in.Store, Config: map[string]any{"url": url}, Logger: quiet}
 	if a.inProcess {
-		p.Name, p.InProcess = "", backends[in.Store]
+		p.Name = ""
+		p.InProcess = backends[in.Store]
 	}
 	plugin := must(storekit.Open(ctx, p))
 	if !a.inProcess {

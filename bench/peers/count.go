@@ -32,12 +32,12 @@ func count(starts []start, w workload, first time.Time) (c counts) {
 		if s.Slot != 0 {
 			slot = time.UnixMicro(s.Slot)
 		}
-		r := run{s.Job, int(slot.Sub(first) / w.period)}
+		r := run{job: s.Job, slot: int(slot.Sub(first) / w.period)}
 		if slot.Before(first) || r.slot >= w.slots {
 			continue
 		}
 		c.runs++
-		own := share{r.slot, s.Instance}
+		own := share{slot: r.slot, instance: s.Instance}
 		shares[own]++
 		busiest[r.slot] = max(busiest[r.slot], shares[own])
 		times[r]++
@@ -63,6 +63,8 @@ func count(starts []start, w workload, first time.Time) (c counts) {
 		return c
 	}
 	slices.Sort(lates)
-	c.median, c.p99, c.longest = lates[len(lates)/2], lates[len(lates)*99/100], lates[len(lates)-1]
+	c.median = lates[len(lates)/2]
+	c.p99 = lates[len(lates)*99/100]
+	c.longest = lates[len(lates)-1]
 	return c
 }

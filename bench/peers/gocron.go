@@ -21,7 +21,7 @@ type gocronLocker struct {
 // on all instances. Without a store, no locker is used.
 func (g gocronLocker) start(_ context.Context, in *instance) (stop func()) {
 	behind := time.Duration(in.Index) * g.skew
-	options := []gocron.SchedulerOption{gocron.WithClock(behindClock{clockwork.NewRealClock(), behind})}
+	options := []gocron.SchedulerOption{gocron.WithClock(behindClock{Clock: clockwork.NewRealClock(), by: behind})}
 	var client *redis.Client
 	if in.Addr != "" {
 		client = redis.NewClient(&redis.Options{Addr: in.Addr})

@@ -56,11 +56,21 @@ SELECT sum(n_tup_del)::bigint, sum(autovacuum_count)::bigint, sum(autoanalyze_co
 FROM pg_stat_user_tables WHERE relname IN ('attempt', 'river_job')`
 
 func (u upkeep) plus(v upkeep) upkeep {
-	return upkeep{u.rows + v.rows, u.deleted + v.deleted, u.vacuums + v.vacuums, u.analyses + v.analyses}
+	return upkeep{
+		rows:     u.rows + v.rows,
+		deleted:  u.deleted + v.deleted,
+		vacuums:  u.vacuums + v.vacuums,
+		analyses: u.analyses + v.analyses,
+	}
 }
 
 func (u upkeep) minus(v upkeep) upkeep {
-	return upkeep{u.rows - v.rows, u.deleted - v.deleted, u.vacuums - v.vacuums, u.analyses - v.analyses}
+	return upkeep{
+		rows:     u.rows - v.rows,
+		deleted:  u.deleted - v.deleted,
+		vacuums:  u.vacuums - v.vacuums,
+		analyses: u.analyses - v.analyses,
+	}
 }
 
 // countHistory returns the number of stored runs. The statistics have only a rough estimate.
@@ -82,7 +92,9 @@ func (r result) verifyUpkeep() error {
 	if r.fill == nil {
 		return nil
 	}
-	u, runs, full := r.store.upkeep, int64(r.runs), int64(r.workload.jobs*historySize)
+	u := r.store.upkeep
+	runs := int64(r.runs)
+	full := int64(r.workload.jobs * historySize)
 	var errs []error
 	if u.rows < full*8/10 || u.rows > full*12/10 {
 		errs = append(errs, fmt.Errorf("the history has %d runs; want about %d", u.rows, full))

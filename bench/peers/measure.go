@@ -68,7 +68,8 @@ func measure(ctx context.Context, session []int, w workload) (results []result, 
 		s := subjects[i]
 		in := instance{Store: s.store, Jobs: w.jobs, Period: w.period, Offset: turnOffset(turn, len(session)), Spread: s.due == dueSpread}
 		if s.due == dueNever {
-			in.Period, in.Offset = 0, 0
+			in.Period = 0
+			in.Offset = 0
 		}
 		trials = append(trials, &trial{result: result{subject: s, workload: w, rounds: 1}, index: i, template: in})
 	}
@@ -148,7 +149,7 @@ func (t *trial) measureTogether(ctx context.Context) error {
 		return err
 	}
 	t.store = load1.minus(load0)
-	t.instances = usage{usage1.cpu - usage0.cpu, usage1.memory / privateCopies}
+	t.instances = usage{cpu: usage1.cpu - usage0.cpu, memory: usage1.memory / privateCopies}
 	t.counts, err = t.group.count(w, first)
 	return err
 }
@@ -166,7 +167,8 @@ func (t *trial) measureLight(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	t.store, t.readingCost = loads[2].minus(loads[1]), loads[1].cpu-loads[0].cpu
+	t.store = loads[2].minus(loads[1])
+	t.readingCost = loads[1].cpu - loads[0].cpu
 	t.store.cpu -= t.readingCost
 	if t.due == dueSpread {
 		t.counts, err = t.group.count(w, first)
@@ -262,7 +264,8 @@ func (g group) count(w workload, first time.Time) (c counts, err error) {
 			return c, err
 		}
 		all = append(all, starts...)
-		if c = count(all, w, first); c.lost == 0 || time.Now().After(end) {
+		c = count(all, w, first)
+		if c.lost == 0 || time.Now().After(end) {
 			return c, nil
 		}
 	}

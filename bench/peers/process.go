@@ -107,7 +107,7 @@ type usage struct {
 	memory int64         // current bytes; shared pages are counted once
 }
 
-func (u usage) plus(v usage) usage { return usage{u.cpu + v.cpu, u.memory + v.memory} }
+func (u usage) plus(v usage) usage { return usage{cpu: u.cpu + v.cpu, memory: u.memory + v.memory} }
 
 // readUsage returns the total resource use of the processes; see proc(5). Memory is optional,
 // because reading it is slow.

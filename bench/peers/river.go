@@ -30,7 +30,7 @@ func startRiver(ctx context.Context, in *instance) (stop func()) {
 	var jobs []*river.PeriodicJob
 	for i := range in.Jobs {
 		schedule := must(parser.Parse(in.cron(i)))
-		jobs = append(jobs, river.NewPeriodicJob(schedule, func() (river.JobArgs, *river.InsertOpts) { return riverJob{i, in.slot(i, time.Now())}, nil }, &river.PeriodicJobOpts{ID: job(i)}))
+		jobs = append(jobs, river.NewPeriodicJob(schedule, func() (river.JobArgs, *river.InsertOpts) { return riverJob{Job: i, Slot: in.slot(i, time.Now())}, nil }, &river.PeriodicJobOpts{ID: job(i)}))
 	}
 	workers := river.NewWorkers()
 	river.AddWorker(workers, river.WorkFunc(func(_ context.Context, j *river.Job[riverJob]) error {

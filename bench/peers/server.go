@@ -69,11 +69,11 @@ type load struct {
 }
 
 func (l load) plus(m load) load {
-	return load{l.calls + m.calls, l.trips + m.trips, l.cpu + m.cpu, l.upkeep.plus(m.upkeep)}
+	return load{calls: l.calls + m.calls, trips: l.trips + m.trips, cpu: l.cpu + m.cpu, upkeep: l.upkeep.plus(m.upkeep)}
 }
 
 func (l load) minus(m load) load {
-	return load{l.calls - m.calls, l.trips - m.trips, l.cpu - m.cpu, l.upkeep.minus(m.upkeep)}
+	return load{calls: l.calls - m.calls, trips: l.trips - m.trips, cpu: l.cpu - m.cpu, upkeep: l.upkeep.minus(m.upkeep)}
 }
 
 // load reads the server's counters. The CPU time is that of the whole container, so it includes

@@ -31,7 +31,8 @@ type report struct {
 // addRuns adds the rows for r. Slot counts are totals over all rounds, the longest delay is a
 // maximum, and the other values are means.
 func (t *report) addRuns(r result) {
-	runs, rounds := max(r.runs, 1), time.Duration(max(r.rounds, 1))
+	runs := max(r.runs, 1)
+	rounds := time.Duration(max(r.rounds, 1))
 	perRun := func(n int64) string { return fmt.Sprintf("%.2f", float64(n)/float64(runs)) }
 	cpu := func(d time.Duration) string { return formatInt(d.Microseconds()/int64(runs)) + " µs" }
 	ms := func(d time.Duration) string { return formatInt(d.Milliseconds()) + " ms" }
