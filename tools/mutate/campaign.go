@@ -60,7 +60,7 @@ func planTrials(ctx context.Context, t tester) (map[int][]trial, error) {
 	for _, check := range t.checks() {
 		for range maxTries {
 			start := time.Now()
-			res, runErr := runOne(ctx, t, 0, trial{check, time.Hour})
+			res, runErr := runOne(ctx, t, 0, trial{check: check, took: time.Hour})
 			took := time.Since(start)
 			reached, err := t.takeReached(ctx)
 			switch err = cmp.Or(runErr, err); {
@@ -74,7 +74,7 @@ func planTrials(ctx context.Context, t tester) (map[int][]trial, error) {
 			case res.Outcome == kit.Pass:
 				slices.Sort(reached)
 				for _, id := range slices.Compact(reached) {
-					trials[id] = append(trials[id], trial{check, took})
+					trials[id] = append(trials[id], trial{check: check, took: took})
 				}
 			}
 			break
@@ -156,11 +156,13 @@ func runUntilFailure(ctx context.Context, t tester, id int, trials []trial) (bad
 	rest = slices.Clone(trials)
 	results := make(chan kit.Result)
 	running, alone := 0, false
-	for next := 0; running > 0 || bad == nil && next < len(trials); {
+	for next := 0; running > 0 || (bad == nil && next < len(trials)); {
 		width := min(maxParallelChecks, 1+(len(trials)-len(rest))/2)
-		if bad == nil && next < len(trials) && (running == 0 || running < width && !alone && !trials[next].check.Alone) {
+		if bad == nil && next < len(trials) && (running == 0 || (running < width && !alone && !trials[next].check.Alone)) {
 			tr := trials[next]
-			next, running, alone = next+1, running+1, tr.check.Alone
+			next = next + 1
+			running = running + 1
+			alone = tr.check.Alone
 			go func() {
 				limited, cancel := context.WithTimeout(ctx, tr.timeout())
 				defer cancel()

@@ -56,7 +56,8 @@ func (s *source) add(scope string, from, to int, c change) int {
 	if s.seen == nil {
 		s.seen = map[string]int{}
 	}
-	if s.seen[key]++; s.seen[key] > 1 {
+	s.seen[key]++
+	if s.seen[key] > 1 {
 		key += fmt.Sprintf(" #%d", s.seen[key])
 	}
 	id := s.firstID + len(s.mutants)
@@ -89,7 +90,7 @@ const (
 // wrap surrounds text[from:to]. An enclosing piece must be wrapped before the pieces inside it.
 func (s *source) wrap(from, to int, prefix, suffix string) {
 	n := len(s.insertions) + 1
-	s.insertions = append(s.insertions, insertion{from, n, prefix}, insertion{to, -n, suffix})
+	s.insertions = append(s.insertions, insertion{offset: from, order: n, text: prefix}, insertion{offset: to, order: -n, text: suffix})
 }
 
 // instrumented returns the text with all insertions.

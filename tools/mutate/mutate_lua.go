@@ -58,7 +58,7 @@ func mutateLua(s *source) error {
 // mutants of their conditions.
 func mutateLuaStatements(s *source, nodes []luaNode) {
 	for i, first := range nodes {
-		if i > 0 && !nodes[i-1].is("\n then else do") || first.is("\n error damaged "+luaKeywords) {
+		if (i > 0 && !nodes[i-1].is("\n then else do")) || first.is("\n error damaged "+luaKeywords) {
 			continue
 		}
 		last := i
@@ -79,12 +79,13 @@ func mutateLuaOperands(s *source, nodes []luaNode, inCondition bool) {
 		n := slices.IndexFunc(nodes, func(n luaNode) bool { return n.is("\n , = and or " + luaKeywords) })
 		var separator luaNode
 		operand := nodes
-		if nodes = nil; n >= 0 {
+		nodes = nil
+		if n >= 0 {
 			operand, separator, nodes = operand[:n], operand[n], operand[n+1:]
 		}
 		next := junctions[separator.text]
 		isCondition := inCondition || next == and || slices.ContainsFunc(operand, func(n luaNode) bool { return n.is(luaComparisons) })
-		isGroup := len(operand) > 0 && operand[len(operand)-1].is("(") && (len(operand) == 1 || len(operand) == 2 && operand[0].is("not"))
+		isGroup := len(operand) > 0 && operand[len(operand)-1].is("(") && (len(operand) == 1 || (len(operand) == 2 && operand[0].is("not")))
 		if isCondition && !isGroup && len(operand) > 0 && !operand[0].is("true") {
 			s.addCondition("", operand[0].from, operand[len(operand)-1].to, previous, next)
 		}
@@ -92,6 +93,6 @@ func mutateLuaOperands(s *source, nodes []luaNode, inCondition bool) {
 			mutateLuaOperands(s, part.inner, isCondition && isGroup)
 		}
 		previous = next
-		inCondition = separator.is("if elseif while") || inCondition && next != 0
+		inCondition = separator.is("if elseif while") || (inCondition && next != 0)
 	}
 }

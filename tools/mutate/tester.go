@@ -102,7 +102,7 @@ func (t *suiteTester) start(ctx context.Context, id int) (func(context.Context, 
 			return nil, nil, err
 		}
 	}
-	suite := &kit.Suite{Subject: isolated{t, "conf_" + store.NewClaimID().String()[:12]}, Seed: t.seed}
+	suite := &kit.Suite{Subject: isolated{suiteTester: t, namespace: "conf_" + store.NewClaimID().String()[:12]}, Seed: t.seed}
 	open := sync.OnceValue(func() error { _, err := suite.Start(ctx); return err })
 	run := func(ctx context.Context, c kit.Check) kit.Result {
 		if err := open(); err != nil {
