@@ -69,8 +69,8 @@ func allEvents() []Event {
 		schedulerStarted{desc: unknownStore, storeUnavailable: true, jobs: 3},
 		schedulerStopped{stuck: 1},
 		rivalPossible{run},
-		uncertainResult{run, nil, time.Second},
-		uncertainResult{run, err, time.Second},
+		uncertainResult{run: run, err: nil, took: time.Second},
+		uncertainResult{run: run, err: err, took: time.Second},
 	}
 }
 

@@ -34,7 +34,8 @@ func TestClaimsOfASlotGoTogether(t *testing.T) {
 			}
 			moments[d] = instance
 		}
-		if n = len(moments) - n; n != len(jitterSteps)-1 {
+		n = len(moments) - n
+		if n != len(jitterSteps)-1 {
 			t.Errorf("%s claims 1000 jobs at %d moments, want %d", instance, n, len(jitterSteps)-1)
 		}
 	}

@@ -212,7 +212,8 @@ func buildMutants(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	config, binary := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "mutants.test")
+	config := filepath.Join(dir, "overlay.json")
+	binary := filepath.Join(dir, "mutants.test")
 	if err := os.WriteFile(config, overlay, 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -269,7 +270,7 @@ func withSwitches(source, file string) (string, error) {
 			return "", fmt.Errorf("mutant %s: its place occurs %d times in %s; it must occur once, with ⟦ and ⟧ in it", m.name, n, file)
 		}
 		from := at + len(before)
-		e := edit{from, from + len(old), m.with(i, old)}
+		e := edit{from: from, to: from + len(old), text: m.with(i, old)}
 		if k := slices.IndexFunc(edits, func(o edit) bool { return o.from == e.from && o.to == e.to }); k >= 0 {
 			edits[k].text = m.with(i, edits[k].text)
 			continue

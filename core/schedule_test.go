@@ -105,16 +105,19 @@ func TestSlotsOfCustomSchedules(t *testing.T) {
 		{"before the year 1", presetSchedule{next: func(time.Time) time.Time { return time.Date(-5, 1, 1, 0, 0, 0, 0, time.UTC) }}, []int64{noSlot}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			m, j := newMachine(machineConfig{}), &job{spec: jobSpec{Schedule: tt.s}}
+			m := newMachine(machineConfig{})
+			j := &job{spec: jobSpec{Schedule: tt.s}}
 			at := start.UnixMilli()
 			for i, want := range tt.want {
-				if at = m.nextSlot(j, at); at != want {
+				at = m.nextSlot(j, at)
+				if at != want {
 					t.Fatalf("slot %d is %d, want %d", i, at, want)
 				}
 			}
 		})
 	}
-	m, j := newMachine(machineConfig{}), &job{spec: jobSpec{Schedule: fractional{every(10 * time.Second)}}}
+	m := newMachine(machineConfig{})
+	j := &job{spec: jobSpec{Schedule: fractional{every(10 * time.Second)}}}
 	for at, want := range map[int64]int64{1_009_999: 1_000_000, 1_010_000: 1_010_000, 1_010_001: 1_010_000, 1_019_999: 1_010_000} {
 		if got := m.prevSlot(j, at); got != want {
 			t.Errorf("newest slot at %d is %d, want %d", at, got, want)

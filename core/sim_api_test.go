@@ -78,7 +78,8 @@ func (p *simProcess) checkReply(req *triggerRequest, err error) {
 // spec returns the job as an instance of the given version is given it now.
 func (l *simLedger) spec(version int) Job {
 	spec := *l.w.plan.spec(l.no, version)
-	spec.Schedule, spec.Timing.CatchUp = l.schedule, max(spec.Timing.CatchUp, l.catchUp)
+	spec.Schedule = l.schedule
+	spec.Timing.CatchUp = max(spec.Timing.CatchUp, l.catchUp)
 	return spec
 }
 
@@ -131,9 +132,14 @@ func (v *simJobView) replace() {
 		p.w.coverage.Rescheduled++
 		ms := p.instant().ms()
 		v.formerSlot, v.l.rescheduledAt = v.prev(ms), max(ms, p.w.store.now())
-		v.gap, v.cursor, v.claimCursor, v.since = spec.Schedule.MinGap(), ms, ms, ms
+		v.gap = spec.Schedule.MinGap()
+		v.cursor = ms
+		v.claimCursor = ms
+		v.since = ms
 	}
-	v.spec, v.replacedAt, v.l.audited = spec, p.w.now, simAudit{}
+	v.spec = spec
+	v.replacedAt = p.w.now
+	v.l.audited = simAudit{}
 	v.recoveries++
 	p.step(func(m *machine, now instant) { m.addOrReplace(now, newJob(spec.Name), spec, nil) })
 	p.register()

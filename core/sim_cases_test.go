@@ -97,7 +97,8 @@ func (c *simCase) run(f model.Fault) (w *simWorld, started int) {
 // caseJob returns a job that is due every 10 minutes and whose handler runs for the given time.
 func caseJob(works time.Duration, first, second Timing) simJob {
 	for _, t := range []*Timing{&first, &second} {
-		t.Jitter, t.CatchUp = Disabled, Disabled
+		t.Jitter = Disabled
+		t.CatchUp = Disabled
 	}
 	return simJob{schedule: Every(10 * time.Minute), timings: [2]Timing{first, second}, work: simWorkload{typical: works, fixedDuration: true}}
 }

@@ -55,7 +55,7 @@ func (p *simProcess) checkNotice(n *supervision.Notice) {
 	if n.Kind == supervision.Granted || p.w.plan.kind != store.KindLease {
 		return
 	}
-	if !l.remembers(r) || n.Kind == supervision.Interrupted && r.ended && r.attempt(store.Token(n.Token)).outcome == 0 {
+	if !l.remembers(r) || (n.Kind == supervision.Interrupted && r.ended && r.attempt(store.Token(n.Token)).outcome == 0) {
 		return // see notifyClosed and notifyOutcome
 	}
 	if a := r.attempt(store.Token(n.Token)); n.Kind == supervision.Interrupted && a != r.last() && a.outcome == 0 && r.max > 1 && p.jobs[l.no].spec.Timing.MaxAttempts == 1 {
@@ -134,7 +134,7 @@ func (p *simProcess) recordReturn(h *simHandler) {
 	case h.cause != nil:
 		out = store.OutcomeInterrupted
 	}
-	p.checks.ended[h.r] = simEnded{out, p.node.mono(), h.stuck && p.stopping}
+	p.checks.ended[h.r] = simEnded{outcome: out, at: p.node.mono(), once: h.stuck && p.stopping}
 }
 
 // simEnded holds the expected outcome of an attempt whose handler returned or never started.
@@ -159,7 +159,7 @@ func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
 	}
 	e, ok := p.checks.ended[r]
 	if !ok { // its handler never started
-		p.checks.ended[r] = simEnded{req.Outcome, p.node.mono(), p.stopping && r.renewalStopped}
+		p.checks.ended[r] = simEnded{outcome: req.Outcome, at: p.node.mono(), once: p.stopping && r.renewalStopped}
 	} else if e.outcome != req.Outcome {
 		p.fail(ruleOutcome, r, "finishes the attempt as %v, but the handler's result implies %v", req.Outcome, e.outcome)
 	}

@@ -53,7 +53,7 @@ func (l *simLedger) checkRecallResponse(runs []store.UnfinishedRun) {
 func (l *simLedger) isNewest(slot, now int64) bool {
 	const beforeFirst = 24*3600_000 + 1 // the store may report a placeholder this long before the job's first slot
 	known := l.runs[slot] != nil || slot == l.first-beforeFirst
-	return slot == l.newest || slot < l.newest && l.wentBack(now) && known
+	return slot == l.newest || (slot < l.newest && l.wentBack(now) && known)
 }
 
 // remembers reports whether the store must still know the run. A lease store retains all unfinished
@@ -62,7 +62,7 @@ func (l *simLedger) remembers(r *simRun) bool {
 	if l.w.plan.kind == store.KindClaimOnly {
 		return !l.forgotten(r.last())
 	}
-	return !r.ended || !l.mixed && slices.Contains(l.retainedRuns(), r)
+	return !r.ended || (!l.mixed && slices.Contains(l.retainedRuns(), r))
 }
 
 // retainedRuns returns the runs that the history holds, newest first.
@@ -72,7 +72,8 @@ func (l *simLedger) retainedRuns() []*simRun {
 	for _, slot := range slices.Backward(l.slots) {
 		r := l.runs[slot]
 		if r.ended {
-			if ended++; ended > l.historySize {
+			ended++
+			if ended > l.historySize {
 				continue
 			}
 		}

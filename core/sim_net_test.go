@@ -196,7 +196,8 @@ func (c *simCall) awaitDeadline() {
 // applyAndRespond applies the request to the store and sends the response.
 func (c *simCall) applyAndRespond(f simFate) {
 	w := c.p.w
-	c.applied, c.isDuplicate = true, false
+	c.applied = true
+	c.isDuplicate = false
 	if c.done || c.p.dead {
 		w.coverage.AppliedAfterDeadline++
 	}
@@ -303,10 +304,13 @@ func (c simPartition) String() string {
 func (c simPartition) applyTo(f *simFate) {
 	switch c {
 	case partitionSilent:
-		f.requestLost, f.callerErr = true, nil
+		f.requestLost = true
+		f.callerErr = nil
 	case partitionRefused:
-		f.requestLost, f.callerErr = true, errSimRefused
+		f.requestLost = true
+		f.callerErr = errSimRefused
 	case partitionOneWay:
-		f.responseLost, f.callerErr = true, nil
+		f.responseLost = true
+		f.callerErr = nil
 	}
 }

@@ -50,7 +50,8 @@ func (n *simNode) disturb() { n.disturbedAt, n.ownFaultAt = max(n.disturbedAt, n
 // notice the change until its timer next fires.
 func (n *simNode) disturbClocks() {
 	n.disturbedAt = n.w.now + int64(maxSleep+time.Second)
-	n.settledAt, n.ownFaultAt = n.disturbedAt, n.w.now
+	n.settledAt = n.disturbedAt
+	n.ownFaultAt = n.w.now
 }
 
 // start starts a process unless one is running.
@@ -89,7 +90,9 @@ func (n *simNode) pause(d time.Duration, suspend bool) {
 		return
 	}
 	n.disturb()
-	n.paused, n.suspended, n.pausedAt = true, suspend, n.w.now
+	n.paused = true
+	n.suspended = suspend
+	n.pausedAt = n.w.now
 	n.pauses++
 	what := "freezes for {d}"
 	if suspend {
@@ -116,7 +119,9 @@ func (n *simNode) wake() {
 		// A claim that was waiting for the store's clock resumes its wait only now.
 		n.settledAt += int64(n.w.plan.maxTiming(func(t *Timing) time.Duration { return t.MaxLate }))
 	}
-	n.paused, n.suspended, n.resumed = false, false, n.w.now
+	n.paused = false
+	n.suspended = false
+	n.resumed = n.w.now
 	n.disturb()
 	n.settledAt = max(n.settledAt, n.w.now)
 	n.w.record(simEntry{actor: n.name, what: "wakes"})
@@ -148,7 +153,8 @@ func (n *simNode) wentBack() bool { return n.w.now-n.clockSetBackAt < int64(15*t
 
 // cutOff partitions the node from the store for d.
 func (n *simNode) cutOff(how simPartition, d time.Duration) {
-	n.partition, n.partitionEnds = how, n.w.now+int64(d)
+	n.partition = how
+	n.partitionEnds = n.w.now + int64(d)
 	n.disturb()
 	n.w.record(simEntry{actor: n.name, what: "is cut off from the store for {d}: {text}", d: d, text: how.String()})
 	n.w.after(d, func() {

@@ -156,7 +156,8 @@ func (l *simWorkload) draw(w *simWorld, run *Run) simWork {
 		work.obeys = obeysWithNil
 	}
 	if r.Float64() < l.hangs {
-		work.takes, work.obeys = 6*time.Hour, ignores
+		work.takes = 6 * time.Hour
+		work.obeys = ignores
 	}
 	if w.plan.retries {
 		w.varyFailure(&work, r)

@@ -23,9 +23,12 @@ func (p *simPlan) addRetries() {
 	r := rand.New(rand.NewPCG(p.seed, 0xA6A1))
 	flaky := p.job(r, "flaky")
 	flaky.schedule = Every(oneOf(r, 10*time.Minute, 20*time.Minute, time.Hour, 2*time.Hour))
-	flaky.work.typical, flaky.work.fails = oneOf(r, time.Second, 10*time.Second, 40*time.Second), 0.4
+	flaky.work.typical = oneOf(r, time.Second, 10*time.Second, 40*time.Second)
+	flaky.work.fails = 0.4
 	flaky.timeout = oneOf(r, 0, flaky.work.typical*3/2)
-	p.jobs, p.specs, p.retries = append(p.jobs, flaky), nil, true
+	p.jobs = append(p.jobs, flaky)
+	p.specs = nil
+	p.retries = true
 	for i := range p.jobs {
 		j := &p.jobs[i]
 		if j.name != flaky.name && r.IntN(4) == 0 {
@@ -108,7 +111,8 @@ type simRetryWindow struct {
 func (v *simJobView) retryWindow(r *simRun) simRetryWindow {
 	slot := r.slot - int64(r.retry)
 	limit := min(slot+v.spec.Timing.RetryFor.Milliseconds(), slot+(v.next(slot)-slot)/2)
-	delay, last := min(time.Minute<<min(r.retry, 6), time.Hour).Milliseconds(), limit-time.Minute.Milliseconds()
+	delay := min(time.Minute<<min(r.retry, 6), time.Hour).Milliseconds()
+	last := limit - time.Minute.Milliseconds()
 
 	var spread int64
 	if r.retry > 0 {
@@ -148,7 +152,8 @@ func (v *simJobView) checkRetryClaim(req *store.ClaimRequest) {
 
 // checkRetryGrant verifies the time of a retry's first grant.
 func (l *simLedger) checkRetryGrant(r *simRun, req *store.ClaimRequest, now int64) {
-	window, failed := l.retryWindows[req.ID], l.runs[r.slot-1]
+	window := l.retryWindows[req.ID]
+	failed := l.runs[r.slot-1]
 	switch {
 	case failed == nil: // checkRetryClaim has failed
 	case now < window.earliest && !l.w.store.wentBackSince(failed.last().closedAt):
@@ -162,7 +167,7 @@ func (l *simLedger) checkRetryGrant(r *simRun, req *store.ClaimRequest, now int6
 func (p *simProcess) checkRetryStart(a *attempt, got Run) {
 	l, seen := p.w.store.ledgerOf(got.Job), p.w.coverage
 	r := l.runs[a.slot]
-	if r == nil || r.retry == 0 && got.Retry == 0 {
+	if r == nil || (r.retry == 0 && got.Retry == 0) {
 		return
 	}
 	if slot := r.slot - int64(r.retry); got.Retry != r.retry || got.Slot != slot || got.ScheduledAt.UnixMilli() != slot || got.Manual || got.Rerun || got.Reason == store.ReasonCatchUp {
@@ -200,7 +205,7 @@ func (p *simProcess) checkRetryAt(e *Failed) {
 	v, at := p.view(e.Run.Job), e.RetryAt.UnixMilli()
 	r := v.l.runs[p.w.storedRun(e.Run).Slot]
 	window := v.retryWindow(r)
-	if r.request != nil || r.last().retryDuty == retryForbidden || at >= window.limit || at < window.earliest && !p.w.store.wentBackSince(r.last().closedAt) {
+	if r.request != nil || r.last().retryDuty == retryForbidden || at >= window.limit || (at < window.earliest && !p.w.store.wentBackSince(r.last().closedAt)) {
 		v.l.fail(ruleRetryAt, r.slot, "%s announces a retry at %s after the error %q; the limit is %s", p.name, simSlot(at), r.last().text, simSlot(window.limit))
 	}
 }

@@ -70,7 +70,8 @@ func (p *simProcess) readOpenSlots(q *openQuery, timeout time.Duration) {
 		var granted []string
 		for _, name := range req.Jobs {
 			l := w.store.ledgerOf(name)
-			if l.clampLeases(w.store.now()); l.runs[q.slot] != nil && !openSlots(&ans, q.slot)(name) {
+			l.clampLeases(w.store.now())
+			if l.runs[q.slot] != nil && !openSlots(&ans, q.slot)(name) {
 				granted = append(granted, name)
 			}
 		}
@@ -107,7 +108,8 @@ func (p *simProcess) interruptRead(job string) {
 		injectNodeFault(kind, p.node, p.rand)
 	} else if kind == "replace" {
 		spec := v.spec
-		if spec.Timeout = p.m.jobs[job].spec.Timeout - 1; spec.Timeout < 0 { // a change that no handler notices
+		spec.Timeout = p.m.jobs[job].spec.Timeout - 1
+		if spec.Timeout < 0 { // a change that no handler notices
 			spec.Timeout = 10_000 * time.Hour
 		}
 		w.record(simEntry{actor: p.name, what: "replaces the job", job: job})
@@ -119,7 +121,9 @@ func (p *simProcess) interruptRead(job string) {
 // going. The outage starts before the sweep that follows the read is due, outlasts the run's lease, and
 // ends during the jitter of a later slot or shortly before that slot.
 func (f *simFaults) onGrantRead(v *simJobView, slot int64) {
-	w, r, t := f.w, f.atGrantRead, v.spec.Timing
+	w := f.w
+	r := f.atGrantRead
+	t := v.spec.Timing
 	if r == nil {
 		return
 	}
@@ -171,7 +175,8 @@ func (p *simProcess) openSlotsAnswered(m *machine, now instant, q *openQuery, an
 			result = "no longer awaited"
 		case slices.Contains(granted, j.spec.Name):
 			c.ScreenedOut++
-			result, v.settled = "granted", max(v.settled, q.slot)
+			result = "granted"
+			v.settled = max(v.settled, q.slot)
 			v.l.markReported(p, q.slot)
 			p.w.faults.onGrantRead(v, q.slot)
 			v.expectStandby(v.l.runs[q.slot])

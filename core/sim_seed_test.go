@@ -22,7 +22,8 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 	p.screens = seedScreens(seed) && p.kind == store.KindLease
 	p.largeBatches = p.screens && seedHasLargeBatches(seed)
 	if seed/8%10 == 2 { // an older plugin, or one without the optional calls
-		p.noRecords, p.noJobsQuery = true, !p.screens
+		p.noRecords = true
+		p.noJobsQuery = !p.screens
 	}
 	p.supervised = seed%7 == 3
 	if seed%11 == 5 {
@@ -52,7 +53,7 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 	if p.operator || seed%5 == 2 {
 		p.addOneOffJob(r)
 	}
-	if p.operator && r.IntN(3) == 0 || seed%16 == 12 {
+	if (p.operator && r.IntN(3) == 0) || seed%16 == 12 {
 		for i := range p.maxRuns { // the whole fleet is short of capacity
 			p.maxRuns[i] = 1 + r.IntN(2)
 		}
@@ -76,7 +77,8 @@ func seedHasControl(seed uint64) bool { return seed/8%5 == 4 }
 // addOperator enables the operator's actions. They fill the namespace record, which is expensive to
 // decode, so the simulation is shorter and its faults are more frequent.
 func (p *simPlan) addOperator() {
-	p.operator, p.length = true, min(p.length, 2*time.Hour)
+	p.operator = true
+	p.length = min(p.length, 2*time.Hour)
 	for i := range p.faults {
 		p.faults[i].every /= 2
 	}
@@ -98,7 +100,8 @@ func between(r *rand.Rand, low, high time.Duration) time.Duration {
 func (p *simPlan) addJobs(r *rand.Rand) {
 	affordable := oneOf(r, 10_000, 20_000, 20_000, 60_000) // calls per day
 	for {
-		p.jobs, p.specs = nil, nil
+		p.jobs = nil
+		p.specs = nil
 		for i := range 2 + r.IntN(4) {
 			p.jobs = append(p.jobs, p.job(r, fmt.Sprintf("job%d", i+1)))
 		}
@@ -132,7 +135,8 @@ func (p *simPlan) callsPerDay() int {
 		gap := float64(p.jobs[i].schedule.MinGap())
 		slots += day / gap
 		busy += min(1, float64(p.jobs[i].work.typical)/gap)
-		lease, beat = min(lease, t.Lease), min(beat, t.Heartbeat)
+		lease = min(lease, t.Lease)
+		beat = min(beat, t.Heartbeat)
 	}
 	calls := slots
 	if p.kind == store.KindLease {

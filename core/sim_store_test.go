@@ -62,10 +62,13 @@ func (s *simStore) down() bool { return s.outage != 0 }
 
 func (s *simStore) fail(how simOutage, d time.Duration) {
 	s.w.record(simEntry{actor: "store", what: "is unavailable for {d}: it {text}", d: d, text: how.String()})
-	s.outage, s.until = how, s.w.now+int64(d)
-	s.blackout.from, s.blackout.until = 0, 0
+	s.outage = how
+	s.until = s.w.now + int64(d)
+	s.blackout.from = 0
+	s.blackout.until = 0
 	if how != outageLocked && s.w.now-s.disturbedAt > int64(s.w.plan.maxLease()+time.Minute) {
-		s.blackout.from, s.blackout.until = s.w.now, s.until
+		s.blackout.from = s.w.now
+		s.blackout.until = s.until
 	}
 	s.disturbedAt = s.w.now
 	s.w.after(d, func() {
@@ -76,7 +79,8 @@ func (s *simStore) fail(how simOutage, d time.Duration) {
 }
 
 func (s *simStore) restore() {
-	s.outage, s.disturbedAt = 0, s.w.now
+	s.outage = 0
+	s.disturbedAt = s.w.now
 	s.w.record(simEntry{actor: "store", what: "is back"})
 	held := s.held
 	s.held = nil
@@ -90,7 +94,8 @@ func (s *simStore) restore() {
 func (s *simStore) jump(by time.Duration) {
 	s.w.record(simEntry{actor: "store", what: "has its clock moved by {d}", d: by})
 	s.offset += int64(by)
-	s.disturbedAt, s.jumpedAt = s.w.now, s.w.now
+	s.disturbedAt = s.w.now
+	s.jumpedAt = s.w.now
 	s.w.coverage.StoreJumps++
 	s.w.operator.updatePauseEnds()
 	if by < 0 {
@@ -126,7 +131,8 @@ func (s *simStore) receive(c *simCall, f simFate) {
 		return
 	case outageMute:
 		c.markFaulty()
-		f.responseLost, f.callerErr = true, nil
+		f.responseLost = true
+		f.callerErr = nil
 	case outageStalled:
 		c.markFaulty()
 		s.held = append(s.held, func() { c.applyAndRespond(f) })

@@ -42,7 +42,8 @@ var (
 func TestSimulation(t *testing.T) {
 	length := time.Duration(*simHours * float64(time.Hour))
 	if *simSeed >= 0 || *simReplayLine != "" {
-		r, err := simReplay{seed: uint64(*simSeed), length: length}, error(nil)
+		r := simReplay{seed: uint64(*simSeed), length: length}
+		err := error(nil)
 		if *simReplayLine != "" {
 			r, err = parseReplay(*simReplayLine)
 		}
@@ -71,7 +72,7 @@ func TestSimulation(t *testing.T) {
 	var mu sync.Mutex
 	forEachSeed(seeds, func(seed uint64) bool {
 		seed += *simFirst
-		if *simOnlyControl && !seedHasControl(seed) || *simScreen == "only" && !seedScreens(seed) || *simRetry == "only" && !seedRetries(seed) {
+		if (*simOnlyControl && !seedHasControl(seed)) || (*simScreen == "only" && !seedScreens(seed)) || (*simRetry == "only" && !seedRetries(seed)) {
 			return true
 		}
 		r := simReplay{seed: seed, length: length}

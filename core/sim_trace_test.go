@@ -109,7 +109,7 @@ func (v *simViolation) concerns(e *simEntry, now, from int64) bool {
 	case e.slot == v.slot || v.slot == 0:
 		return true
 	}
-	return e.at >= now-int64(10*time.Second) || e.actor == "store" && e.at >= now-int64(2*time.Minute)
+	return e.at >= now-int64(10*time.Second) || (e.actor == "store" && e.at >= now-int64(2*time.Minute))
 }
 
 // kind returns the fields that an entry shares with its repetitions.

@@ -80,7 +80,7 @@ func (w *simWorld) after(d time.Duration, do func()) { w.at(w.now+int64(d), do) 
 
 func (w *simWorld) at(t int64, do func()) {
 	w.seq++
-	q := append(w.queue, simEvent{max(t, w.now), w.seq, do})
+	q := append(w.queue, simEvent{at: max(t, w.now), seq: w.seq, do: do})
 	i := len(q) - 1
 	for i > 0 {
 		parent := (i - 1) / 2
@@ -94,7 +94,7 @@ func (w *simWorld) at(t int64, do func()) {
 }
 
 func (e *simEvent) before(o *simEvent) bool {
-	return e.at < o.at || e.at == o.at && e.seq < o.seq
+	return e.at < o.at || (e.at == o.at && e.seq < o.seq)
 }
 
 func (w *simWorld) pop() simEvent {

@@ -8,7 +8,8 @@ import (
 
 // Schedules with the same days share a calendar, which is freed when the last of them is.
 func TestCalendarsAreShared(t *testing.T) {
-	a, b := MustParse("0 9 13 * 5L", time.UTC), MustParse("30 5 13 * 5L", time.UTC)
+	a := MustParse("0 9 13 * 5L", time.UTC)
+	b := MustParse("30 5 13 * 5L", time.UTC)
 	if a.calendar != b.calendar {
 		t.Error("two schedules of the same days do not share a table")
 	}

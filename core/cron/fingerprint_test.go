@@ -8,7 +8,8 @@ import (
 )
 
 func TestFingerprint(t *testing.T) {
-	athens, newYork := mustLoad(t, "Europe/Athens"), mustLoad(t, "America/New_York")
+	athens := mustLoad(t, "Europe/Athens")
+	newYork := mustLoad(t, "America/New_York")
 	base := cron.MustParse("30 2 * * *", athens).Fingerprint()
 	if len(base) != 12 {
 		t.Errorf("fingerprint %q does not have 12 digits", base)

@@ -47,7 +47,8 @@ func FuzzParse(f *testing.F) {
 		at := time.Unix(unix, 0)
 		for range 5 {
 			checkSchedule(t, s, at)
-			if at = s.Next(at); at.IsZero() {
+			at = s.Next(at)
+			if at.IsZero() {
 				break
 			}
 		}

@@ -81,7 +81,9 @@ func TestMinGapAgainstOracle(t *testing.T) {
 
 // bruteGap computes MinGap by enumerating all firings of a day and all days of many years.
 func bruteGap(o *oracleExpr, years int32) time.Duration {
-	first, prev, gap := -1, -1, 0
+	first := -1
+	prev := -1
+	gap := 0
 	closer := func(d int) {
 		if gap == 0 || d < gap {
 			gap = d

@@ -82,13 +82,14 @@ func allows(list string, value, lowest, highest int, names []string) bool {
 			}
 		}
 		for v, n := first, 0; ; n++ {
-			if n%step == 0 && (v == value || names != nil && lowest == 0 && v == value+7) {
+			if n%step == 0 && (v == value || (names != nil && lowest == 0 && v == value+7)) {
 				return true
 			}
 			if v == last {
 				break
 			}
-			if v++; v > highest && v != last {
+			v++
+			if v > highest && v != last {
 				v = lowest
 			}
 		}
@@ -100,7 +101,7 @@ func allows(list string, value, lowest, highest int, names []string) bool {
 // not special.
 func isSpecial(elem string) bool {
 	return elem[0] == 'L' || strings.HasSuffix(elem, "W") || strings.Contains(elem, "#") ||
-		strings.HasSuffix(elem, "L") && !strings.HasSuffix(elem, "JUL")
+		(strings.HasSuffix(elem, "L") && !strings.HasSuffix(elem, "JUL"))
 }
 
 // allowsDay reports whether the day fields and the month field match a day, counted from
@@ -117,7 +118,8 @@ func (o *oracleExpr) allowsDay(day int32) bool {
 
 func (o *oracleExpr) allowsDayOfMonth(date time.Time) bool {
 	dom, dow := o.fields[3], o.fields[5]
-	anyDom, anyDow := dom == "*" || dom == "?", dow == "*" || dow == "?"
+	anyDom := dom == "*" || dom == "?"
+	anyDow := dow == "*" || dow == "?"
 	byDom := allows(dom, date.Day(), 1, 31, nil)
 	for _, elem := range strings.Split(strings.ToUpper(dom), ",") {
 		byDom = byDom || specialDom(elem, date)
@@ -203,7 +205,14 @@ func walkClock(loc *time.Location, from, to time.Time, step time.Duration) []tic
 	ticks := make([]tick, 0, int(to.Sub(from)/step)*6/5)
 	add := func(civil, interval, fixed int64) { // civil is the wall clock in seconds since 1970-01-01 00:00; all walks start after that
 		s := civil % (24 * 60 * 60)
-		ticks = append(ticks, tick{uint8(s / 3600), uint8(s / 60 % 60), uint8(s % 60), int32(civil / (24 * 60 * 60)), interval, fixed})
+		ticks = append(ticks, tick{
+			hour:     uint8(s / 3600),
+			min:      uint8(s / 60 % 60),
+			sec:      uint8(s % 60),
+			day:      int32(civil / (24 * 60 * 60)),
+			interval: interval,
+			fixed:    fixed,
+		})
 	}
 	offsetAt := func(t time.Time) int {
 		_, offset := t.In(loc).Zone()

@@ -134,7 +134,8 @@ func TestErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	gotLines, wantLines := strings.Split(got.String(), "\n"), strings.Split(string(want), "\n")
+	gotLines := strings.Split(got.String(), "\n")
+	wantLines := strings.Split(string(want), "\n")
 	for i := range max(len(gotLines), len(wantLines)) {
 		if i >= len(gotLines) || i >= len(wantLines) || gotLines[i] != wantLines[i] {
 			t.Fatalf("line %d of %s differs (-cron.update rewrites it); got\n%s", i+1, file, strings.Join(gotLines[i:min(i+1, len(gotLines))], ""))
@@ -166,7 +167,8 @@ func TestSuggestedExpressionsParse(t *testing.T) {
 // A step restricts its day field, even inside a list, and a day needs to match only one of two
 // restricted fields.
 func TestStepRestrictsDayField(t *testing.T) {
-	from, to := time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(2028, 1, 1, 0, 0, 0, 0, time.UTC)
+	from := time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC)
+	to := time.Date(2028, 1, 1, 0, 0, 0, 0, time.UTC)
 	ticks := walkClock(time.UTC, from, to, time.Hour)
 	for _, expr := range []string{
 		"0 0 */2,5 * MON", "0 0 */2 * MON", "0 0 */31,1-7 */1 MON", "0 0 8-14,*/31 * tue", "0 0 1-7 * */7,SUN", "0 0 */10,31 * *", "0 0 1-7/20 * */7",
@@ -174,12 +176,14 @@ func TestStepRestrictsDayField(t *testing.T) {
 		s := cron.MustParse(expr, time.UTC)
 		at := from.Add(-1)
 		for _, want := range newOracle(expr).firings(ticks, from.Unix(), to.Unix()) {
-			if at = s.Next(at); at.Unix() != want {
+			at = s.Next(at)
+			if at.Unix() != want {
 				t.Errorf("%s fires at %s, the oracle returns %s", expr, at, time.Unix(want, 0).UTC())
 				break
 			}
 		}
-		if at = s.Next(at); at.Before(to) {
+		at = s.Next(at)
+		if at.Before(to) {
 			t.Errorf("%s also fires at %s", expr, at)
 		}
 	}

@@ -99,11 +99,11 @@ func compare(t *testing.T, rng *rand.Rand, loc *time.Location, expr string, tick
 		}
 		when := time.Unix(unix, rng.Int64N(2)*rng.Int64N(1e9))
 		i, _ := slices.BinarySearch(want, unix+1) // want[i] is the first after unix
-		if next := s.Next(when).Unix(); i < len(want) && next != want[i] || i == len(want) && next < hi {
+		if next := s.Next(when).Unix(); (i < len(want) && next != want[i]) || (i == len(want) && next < hi) {
 			t.Errorf("%q in %s: Next(%s) = %s, the oracle returns %s", expr, loc, stamp(unix, loc), stamp(next, loc), nth(want, i, loc))
 			return 0
 		}
-		if prev := s.Prev(when).Unix(); i > 0 && prev != want[i-1] || i == 0 && prev >= lo {
+		if prev := s.Prev(when).Unix(); (i > 0 && prev != want[i-1]) || (i == 0 && prev >= lo) {
 			t.Errorf("%q in %s: Prev(%s) = %s, the oracle returns %s", expr, loc, stamp(unix, loc), stamp(prev, loc), nth(want, i-1, loc))
 			return 0
 		}

@@ -94,7 +94,9 @@ func TestEqualZonesShareATable(t *testing.T) {
 		}
 		return MustParse("30 2 * * *", loc)
 	}
-	a, b, other := load("Europe/Athens"), load("Europe/Athens"), load("Europe/Helsinki")
+	a := load("Europe/Athens")
+	b := load("Europe/Athens")
+	other := load("Europe/Helsinki")
 	if a.loc != b.loc || a.zone != b.zone {
 		t.Errorf("locations %p and %p have the tables %p and %p", a.loc, b.loc, a.zone, b.zone)
 	}
@@ -111,7 +113,8 @@ func TestEqualZonesShareATable(t *testing.T) {
 	runtime.KeepAlive(b)
 	b = nil
 	for deadline := time.Now().Add(10 * time.Second); kept.Value() != nil; runtime.Gosched() {
-		if runtime.GC(); time.Now().After(deadline) {
+		runtime.GC()
+		if time.Now().After(deadline) {
 			t.Fatal("the table was not freed")
 		}
 	}

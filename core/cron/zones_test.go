@@ -60,7 +60,8 @@ func (s *zoneSource) add(seen map[string]bool, name string, data []byte) {
 
 func systemZones(t testing.TB) zoneSource {
 	const root = "/usr/share/zoneinfo"
-	s, seen := zoneSource{name: "system"}, map[string]bool{}
+	s := zoneSource{name: "system"}
+	seen := map[string]bool{}
 	_ = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return nil // this machine has no system tz database
@@ -83,7 +84,8 @@ func systemZones(t testing.TB) zoneSource {
 }
 
 func bundledZones(t testing.TB) zoneSource {
-	s, seen := zoneSource{name: "bundled"}, map[string]bool{}
+	s := zoneSource{name: "bundled"}
+	seen := map[string]bool{}
 	root, err := exec.Command("go", "env", "GOROOT").Output()
 	if err != nil {
 		return s

@@ -54,7 +54,8 @@ func TestControlListingIsPaged(t *testing.T) {
 	req := store.GetControlRequest{Prefix: "j/", Limit: 2}
 	for i, keys := range [][2]string{{"j/1", "j/2"}, {"j/3", "j/4"}} {
 		a, err := s.GetControl(t.Context(), req)
-		want, last := []store.ControlRecord{controlRecord(keys[0], "1", 1), controlRecord(keys[1], "1", 1)}, i == 1
+		want := []store.ControlRecord{controlRecord(keys[0], "1", 1), controlRecord(keys[1], "1", 1)}
+		last := i == 1
 		if err != nil || !slices.Equal(a.Records, want) || (a.Next == "") != last {
 			t.Fatalf("page %d = %+v, %v; want %+v, last page %v", i, a, err, want, last)
 		}

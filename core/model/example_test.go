@@ -24,7 +24,9 @@ func Example() {
 	a, err := s.Claim(ctx, claim)
 	fmt.Println("A:", a.Verdict, "attempt", a.Attempt, err)
 
-	claim.ID, claim.Instance, claim.After = store.NewClaimID(), "B", 1
+	claim.ID = store.NewClaimID()
+	claim.Instance = "B"
+	claim.After = 1
 	now = now.Add(10 * time.Second)
 	a, err = s.Claim(ctx, claim)
 	fmt.Println("B:", a.Verdict, "held by", a.Holder, "for", a.Left, err)

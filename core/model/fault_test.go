@@ -26,7 +26,7 @@ func TestFaultTable(t *testing.T) {
 		if what.job == nil && what.claimOnlyJob == nil && what.store == nil {
 			t.Errorf("fault %v replaces no hook", f)
 		}
-		if what.kinds == 0 || what.claimOnlyJob != nil && what.kinds&claimOnly == 0 {
+		if what.kinds == 0 || (what.claimOnlyJob != nil && what.kinds&claimOnly == 0) {
 			t.Errorf("fault %v: wrong kinds", f)
 		}
 	}
@@ -51,7 +51,8 @@ func TestEveryHookIsUsedByAFault(t *testing.T) {
 		for _, pair := range [][2]any{
 			{jobHooksByFault[f], referenceJobHooks}, {claimOnlyHooksByFault[f], referenceClaimOnlyHooks}, {storeHooksByFault[f], referenceStoreHooks},
 		} {
-			is, was := reflect.ValueOf(pair[0]), reflect.ValueOf(pair[1])
+			is := reflect.ValueOf(pair[0])
+			was := reflect.ValueOf(pair[1])
 			for i := range is.NumField() {
 				if name := is.Type().String() + "." + is.Type().Field(i).Name; is.Field(i).Pointer() != was.Field(i).Pointer() {
 					replaced[name] = true

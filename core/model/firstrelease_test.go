@@ -88,7 +88,9 @@ func TestMixedReleases(t *testing.T) {
 			slot   int64
 			number int
 		}
-		granted, newest, last := map[attempt]bool{}, int64(0), store.Token(0)
+		granted := map[attempt]bool{}
+		newest := int64(0)
+		last := store.Token(0)
 		for range 150 {
 			now += r.Int64N(40) * second
 			switch r.IntN(25) {
@@ -101,7 +103,9 @@ func TestMixedReleases(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			view, slot, after := views[r.IntN(2)], now/gap*gap, 0
+			view := views[r.IntN(2)]
+			slot := now / gap * gap
+			after := 0
 			open, err := view.Unfinished(t.Context(), store.UnfinishedRequest{})
 			if err != nil {
 				t.Fatal(err)
@@ -125,7 +129,8 @@ func TestMixedReleases(t *testing.T) {
 			} else {
 				granted[is], last = true, a.Token
 			}
-			if grants++; slot < newest {
+			grants++
+			if slot < newest {
 				older++
 			}
 			newest = max(newest, slot)

@@ -29,7 +29,7 @@ func (s *randomWalk) check(before *Job, was []store.UnfinishedRun) {
 			s.fail("Unfinished does not match the grant: %+v", r)
 		}
 		g := s.byToken(r.Token)
-		if over := g != nil && g.recorded == store.OutcomeReleased; over && r.End > g.ended || !over && r.End-s.now > rules.MS(maxLease) || r.ByHand != (g != nil && g.byHand) {
+		if over := g != nil && g.recorded == store.OutcomeReleased; (over && r.End > g.ended) || (!over && r.End-s.now > rules.MS(maxLease)) || r.ByHand != (g != nil && g.byHand) {
 			s.fail("Unfinished reports a wrong lease or ByHand: %+v", r)
 		}
 		for _, other := range is[:i] {
@@ -95,7 +95,7 @@ func (s *randomWalk) checkHistory(before *Job, is []store.UnfinishedRun) {
 	ended := map[int64]bool{}
 	for i, a := range all {
 		if i > 0 {
-			if p := all[i-1]; p.Slot < a.Slot || p.Slot == a.Slot && p.Attempt <= a.Attempt {
+			if p := all[i-1]; p.Slot < a.Slot || (p.Slot == a.Slot && p.Attempt <= a.Attempt) {
 				s.fail("history is not newest first")
 			}
 		}
@@ -107,7 +107,7 @@ func (s *randomWalk) checkHistory(before *Job, is []store.UnfinishedRun) {
 			s.fail("history has the wrong status %v for slot %d, attempt %d", a.Status, a.Slot, a.Attempt)
 		}
 		if g := s.byToken(a.Token); g == nil || g.attempt != a.Attempt || g.req.Instance != a.Instance || g.at != a.StartedAt ||
-			g.recorded != 0 && g.recorded.Status() != a.Status || a.HandedOver != (g.recorded == store.OutcomeReleased) || a.ByHand != g.byHand {
+			(g.recorded != 0 && g.recorded.Status() != a.Status) || a.HandedOver != (g.recorded == store.OutcomeReleased) || a.ByHand != g.byHand {
 			s.fail("a history record does not match its grant: %+v", a)
 		}
 	}
@@ -130,7 +130,8 @@ func (s *randomWalk) read(j *Job, limit int) (all []store.Attempt) {
 			s.fail("history: %v", err)
 		}
 		all = append(all, page.Attempts...)
-		if req.Page = page.Next; req.Page == "" {
+		req.Page = page.Next
+		if req.Page == "" {
 			return all
 		}
 	}

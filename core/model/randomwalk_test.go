@@ -71,7 +71,7 @@ func (s *randomWalk) outOfOrder() bool { return s.older > 0 || s.wentBack() }
 // isNewest reports whether the job may report slot as its newest granted slot.
 func (s *randomWalk) isNewest(slot, newest int64) bool {
 	known := len(s.ofSlot(slot)) > 0 || slot == s.grants[0].req.Slot-beforeFirst
-	return slot == newest || s.wentBack() && slot < newest && known
+	return slot == newest || (s.wentBack() && slot < newest && known)
 }
 
 // beforeFirst is how long before its first slot a job may report a newest slot; see rules.Gap.
@@ -101,7 +101,8 @@ func (s *randomWalk) step() {
 		s.now -= s.rng.Int64N(60) * second
 	case n < 63:
 		s.now -= s.by
-		if s.by = 0; s.rng.IntN(2) == 0 {
+		s.by = 0
+		if s.rng.IntN(2) == 0 {
 			s.by = s.rng.Int64N(3600) * second
 		}
 		s.now += s.by
@@ -187,7 +188,7 @@ func (s *randomWalk) claim(before *Job, open []store.UnfinishedRun, req store.Cl
 		s.last = max(s.last, a.Token)
 	case store.VerdictRunning:
 		live := held != nil && held.Left > 0
-		if !live && req.After == len(mine) || live && (held.Left != a.Left || held.Holder != a.Holder) {
+		if (!live && req.After == len(mine)) || (live && (held.Left != a.Left || held.Holder != a.Holder)) {
 			s.fail("incorrect Running verdict")
 		}
 	case store.VerdictOverlap:
@@ -198,7 +199,7 @@ func (s *randomWalk) claim(before *Job, open []store.UnfinishedRun, req store.Cl
 			break
 		}
 		other := findRun(open, a.Slot)
-		if other == nil || other.Left != a.Left || other.Left <= 0 || a.Slot == req.Slot || req.Overlap != store.OverlapSkip && !s.usesOverlapSkip(other) {
+		if other == nil || other.Left != a.Left || other.Left <= 0 || a.Slot == req.Slot || (req.Overlap != store.OverlapSkip && !s.usesOverlapSkip(other)) {
 			s.fail("incorrect Overlap verdict")
 		}
 	case store.VerdictFinished:
@@ -244,7 +245,8 @@ func (s *randomWalk) checkGrant(before *Job, open []store.UnfinishedRun, req sto
 		s.fail("a grant with a lease of %v reports %v remaining", req.Lease, a.Left)
 	}
 	if newest, granted := before.Newest(); granted && req.Slot < newest {
-		if s.older++; !s.wentBack() {
+		s.older++
+		if !s.wentBack() {
 			s.fail("granted after a newer slot")
 		}
 	}
@@ -317,7 +319,8 @@ func (s *randomWalk) finish(before *Job, open []store.UnfinishedRun, g *grant) {
 		if isOpen(s.job.Unfinished(s.now), g) {
 			s.fail("a recorded finish leaves the attempt open")
 		}
-		g.recorded, g.ended = o, s.now
+		g.recorded = o
+		g.ended = s.now
 	case !s.job.Equal(before):
 		s.fail("the finish of an ended attempt changed the job")
 	case a.Recorded && g.recorded != o:

@@ -103,7 +103,8 @@ func (p *player) do(words []string) ([]string, error) {
 }
 
 func (p *player) claim(s *Store, args args, instance string, slot int64) ([]string, error) {
-	job, after := args.text("job", "j"), args.number("after", 0)
+	job := args.text("job", "j")
+	after := args.number("after", 0)
 	req := store.ClaimRequest{
 		Job: job, Slot: slot, Instance: instance, After: after,
 		ID:          p.claimID(args.text("id", fmt.Sprintf("%s %s %d %d", instance, job, slot, after))),

@@ -64,9 +64,13 @@ func TestSmallClockStepDoesNotOpenGaps(t *testing.T) {
 }
 
 func TestGrantsInAGap(t *testing.T) {
-	ahead, held1 := held(slot3, slot1), held(slot3+1, slot3+30_000, allowing)
+	ahead := held(slot3, slot1)
+	held1 := held(slot3+1, slot3+30_000, allowing)
 	j := jobState(slot1, slot3+1, ahead, held1)
-	j.LastToken, j.Gaps, j.HistorySize, j.Ended = store.Token(slot3), []Gap{{0, slot3}}, 1, 1
+	j.LastToken = store.Token(slot3)
+	j.Gaps = []Gap{{0, slot3}}
+	j.HistorySize = 1
+	j.Ended = 1
 	q := claimFor(slot1, func(q *store.ClaimRequest) { q.Overlap, q.HistorySize = store.OverlapAllow, 1 })
 	if a, err := j.Claim(slot1, q, nil); err != nil || a.Verdict != store.VerdictWon {
 		t.Fatal(a, err)
@@ -168,7 +172,7 @@ type clockJumpSim struct {
 func (p *clockJumpSim) run(r *rand.Rand, from, to, by int64) {
 	silent := 0
 	for slot := ((from+by)/p.step + 1) * p.step; slot <= to+by; slot += p.step {
-		if !p.planned(slot) || by == 0 && !p.always && r.IntN(20) == 0 { // simulate a missed slot
+		if !p.planned(slot) || (by == 0 && !p.always && r.IntN(20) == 0) { // simulate a missed slot
 			continue
 		}
 		now := slot + r.Int64N(2000)
@@ -192,7 +196,7 @@ func (p *clockJumpSim) run(r *rand.Rand, from, to, by int64) {
 	if by < 0 { // a clock that is behind repeats slots
 		return
 	}
-	if silent > 1 || silent > 0 && p.step > MS(clockBackThreshold) { // one slot may fall within clockBackThreshold
+	if silent > 1 || (silent > 0 && p.step > MS(clockBackThreshold)) { // one slot may fall within clockBackThreshold
 		p.t.Errorf("%d slots were refused although they never ran", silent)
 	}
 }

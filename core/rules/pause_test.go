@@ -35,7 +35,8 @@ func TestPausedJob(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			before := test.state.Pause
-			test.want.Fingerprint, test.want.Now = "f0", slot2
+			test.want.Fingerprint = "f0"
+			test.want.Now = slot2
 			if a, err := test.state.Claim(slot2, test.req, nil); err != nil || a != test.want {
 				t.Errorf("\n got %+v, %v\nwant %+v", a, err, test.want)
 			}

@@ -33,7 +33,9 @@ func held(slot, leaseEnd int64, change ...func(*Attempt)) *Attempt {
 }
 
 func released(a *Attempt) {
-	a.Status, a.HandedOver, a.Counted = store.StatusInterrupted, true, a.Counted-1
+	a.Status = store.StatusInterrupted
+	a.HandedOver = true
+	a.Counted = a.Counted - 1
 }
 func allowing(a *Attempt) { a.Overlap = store.OverlapAllow }
 
@@ -121,7 +123,8 @@ func TestClaim(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			got, err := test.state.Claim(test.state.now, test.req, test.ended)
-			test.want.Fingerprint, test.want.Now = "f0", test.state.now
+			test.want.Fingerprint = "f0"
+			test.want.Now = test.state.now
 			if err != nil || got != test.want {
 				t.Errorf("\n got %+v, %v\nwant %+v", got, err, test.want)
 			}
@@ -130,7 +133,9 @@ func TestClaim(t *testing.T) {
 }
 
 func TestGrantClosesOlderRuns(t *testing.T) {
-	old, dead, last := held(slot1, slot1), held(slot2, slot2, released), held(slot3, slot3)
+	old := held(slot1, slot1)
+	dead := held(slot2, slot2, released)
+	last := held(slot3, slot3)
 	s := jobState(slot3, slot3, old, dead, last)
 	s.HistorySize = 1
 	q := claimFor(slot3, after(1))

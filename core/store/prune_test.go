@@ -29,7 +29,7 @@ func TestPruneRequestValidate(t *testing.T) {
 	} {
 		err := tc.req.Validate()
 		var invalid *InvalidError
-		if (err == nil) != (tc.field == "") || err != nil && (!errors.As(err, &invalid) || invalid.Field != tc.field) {
+		if (err == nil) != (tc.field == "") || (err != nil && (!errors.As(err, &invalid) || invalid.Field != tc.field)) {
 			t.Errorf("before %d, %d jobs: got %v, want the invalid field %q", tc.req.Before, len(tc.req.Jobs), err, tc.field)
 		}
 	}

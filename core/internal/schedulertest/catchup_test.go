@@ -73,7 +73,8 @@ func TestCatchUpWithControlRecords(t *testing.T) {
 	for name, test := range map[string]func(w *world){
 		"paused twice": func(w *world) {
 			w.runBetween(h(2.9), h(3.1), w.st, w.daily(3))
-			pause, resume := store.PauseRequest{Job: "job", By: "kim", Until: store.Forever}, store.PauseRequest{Job: "job", By: "kim"}
+			pause := store.PauseRequest{Job: "job", By: "kim", Until: store.Forever}
+			resume := store.PauseRequest{Job: "job", By: "kim"}
 			setPause(w, 26.9, pause)
 			setPause(w, 27.1, resume)
 			w.editJobRecord("job", func(j *control.Job) { j.Pauses = j.Pauses.With(spanOfHours(26.9, 27.1)) })

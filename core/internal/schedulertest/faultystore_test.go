@@ -33,7 +33,7 @@ func TestStoresThatMisbehave(t *testing.T) {
 					t.Errorf("%d StoreFailed events", n)
 				}
 				s := eventsOf[core.Skipped](in)
-				if len(s) != 1 || s[0].Reason != core.SkipUnreachable && s[0].Reason != core.SkipUnknown {
+				if len(s) != 1 || (s[0].Reason != core.SkipUnreachable && s[0].Reason != core.SkipUnknown) {
 					t.Errorf("skipped %+v", s)
 				}
 				in.link.set(whole)

@@ -35,7 +35,8 @@ func TestIdlePollCallsPerDay(t *testing.T) {
 			job.Schedule = core.Every(24 * time.Hour)
 			in := w.start(core.Options{IdlePoll: idlePoll}, job)
 			at(time.Hour + 10*time.Minute + 5*time.Second) // between two sweeps
-			before, recalls := in.link.total(), in.link.called("recall")
+			before := in.link.total()
+			recalls := in.link.called("recall")
 			time.Sleep(24 * time.Hour)
 			calls := in.link.total() - before
 			t.Logf("IdlePoll %v: %d calls a day", idlePoll, calls)

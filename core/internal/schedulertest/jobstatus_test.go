@@ -67,14 +67,16 @@ func TestJobs(t *testing.T) {
 		if got := quiet.Jobs(); len(got) != 1 || got[0].Name != "a" || got[0].Schedule != "every 1h" || len(got[0].Next) != 3 || since(got[0].Next[2]) != 3*time.Hour || got[0].Runs != nil {
 			t.Errorf("before Run: %+v", got)
 		}
-		a, b := w.start(core.Options{Instance: "a"}, job), w.start(core.Options{Instance: "b"}, job)
+		a := w.start(core.Options{Instance: "a"}, job)
+		b := w.start(core.Options{Instance: "b"}, job)
 		ok(t, a.RunNow(t.Context(), "job", 0, kim))
 		time.Sleep(time.Minute)
 		now := a.Jobs()[0].Runs
 		if len(now) != 1 || now[0].Doing != core.Running || now[0].Holder != "a" || now[0].Attempt != 1 || since(now[0].Since).Round(time.Second) != 6*time.Minute || now[0].Left < 20*time.Second {
 			t.Errorf("the runner: %+v", now)
 		}
-		if now = b.Jobs()[0].Runs; len(now) != 1 || now[0].Doing != core.StandingBy || now[0].Holder != "a, asked by kim: to see" || now[0].Left < 20*time.Second {
+		now = b.Jobs()[0].Runs
+		if len(now) != 1 || now[0].Doing != core.StandingBy || now[0].Holder != "a, asked by kim: to see" || now[0].Left < 20*time.Second {
 			t.Errorf("the standby: %+v", now)
 		}
 		a.stop()

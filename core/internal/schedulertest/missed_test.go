@@ -22,7 +22,8 @@ func TestMissedAfterACrash(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					w := newWorld(t, model.Options{})
 					job := hourly(w.working(10 * time.Minute))
-					job.Timing.CatchUp, job.Timing.MaxAttempts = 5*time.Minute, attempts
+					job.Timing.CatchUp = 5 * time.Minute
+					job.Timing.MaxAttempts = attempts
 					at(6 * time.Minute)
 					all := startThree(w, job)
 					at(time.Hour + 5*time.Minute)

@@ -77,7 +77,8 @@ func TestStoreOutageLogsASummary(t *testing.T) {
 		at(30 * time.Minute)
 		for i := range 400 {
 			job := named(hourly(func(context.Context, core.Run) error { return nil }), fmt.Sprintf("job%03d", i))
-			job.Timing.CatchUp, job.Timing.Jitter = core.Disabled, 30*time.Second
+			job.Timing.CatchUp = core.Disabled
+			job.Timing.Jitter = 30 * time.Second
 			ok(t, s.Add(job))
 		}
 		time.AfterFunc(29*time.Minute, func() { st.SetDown(true) })

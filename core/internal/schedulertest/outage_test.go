@@ -43,7 +43,8 @@ func TestOutageRepeatsNoHealthyRun(t *testing.T) {
 						at(time.Hour + 4*time.Minute)
 						w.wantEachRanOnce(time.Hour, jobs)
 						for _, j := range specs {
-							if w.wantHistory(j.Name, "1h0m0s/1 success"); t.Failed() {
+							w.wantHistory(j.Name, "1h0m0s/1 success")
+							if t.Failed() {
 								t.Fatalf("the outage began %v after the slot", from)
 							}
 						}
@@ -188,7 +189,8 @@ func TestLongRunSurvivesAnOutage(t *testing.T) {
 				for _, f := range []fault{hung, cut} {
 					inControlWorld(t, func(t *testing.T, w *world) {
 						w.runThroughOutage(interval, f, from, until)
-						if w.wantHistory("job", "1h0m0s/1 success"); t.Failed() {
+						w.wantHistory("job", "1h0m0s/1 success")
+						if t.Failed() {
 							t.Logf("every %v, fault %v from %v until %v", interval, f, from, until)
 						}
 					})
@@ -297,7 +299,8 @@ func TestReadOnlyStoreRepeatsNoHealthyRun(t *testing.T) {
 				}
 				time.Sleep(25 * time.Second) // a retry and the grace
 				for _, j := range specs {
-					if w.wantHistory(j.Name, want); t.Failed() {
+					w.wantHistory(j.Name, want)
+					if t.Failed() {
 						t.Fatalf("all calls failed for %v, and then %v", down, tt.refused)
 					}
 				}

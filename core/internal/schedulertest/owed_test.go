@@ -78,7 +78,8 @@ func TestPauseAfterTheSlotKeepsJobsThatWaitForCapacity(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inControlWorld(t, func(t *testing.T, w *world) {
 				job := w.daily(1)
-				job.Handler, job.Timing.CatchUp = w.working(8*time.Second), 8*time.Hour
+				job.Handler = w.working(8 * time.Second)
+				job.Timing.CatchUp = 8 * time.Hour
 				in := w.start(core.Options{MaxRuns: 2}, copiesOf(job, 20)...)
 				at(time.Hour + 4*time.Second)
 				w.wantEachRanOnce(time.Hour, 2)
@@ -96,7 +97,8 @@ func TestPauseAfterTheSlotKeepsJobsThatWaitForTheirJitter(t *testing.T) {
 	for range 5 { // the jitter is random, and may end outside the pause for all jobs
 		inControlWorld(t, func(t *testing.T, w *world) {
 			job := w.daily(1)
-			job.Timing.Jitter, job.Timing.MaxLate = time.Minute, 2*time.Minute
+			job.Timing.Jitter = time.Minute
+			job.Timing.MaxLate = 2 * time.Minute
 			in := w.start(core.Options{}, copiesOf(job, 20)...)
 			at(time.Hour + 2*time.Second)
 			ok(t, in.PauseAll(t.Context(), 0, kim)) // returns after control.PauseDelay
@@ -144,7 +146,8 @@ func TestPausedSlotStaysSkippedOnAnInstanceThatMissedThePause(t *testing.T) {
 			t.Run(fmt.Sprint(name, " until ", until), func(t *testing.T) {
 				inControlWorld(t, func(t *testing.T, w *world) {
 					job := w.hourlyWithCatchUp()
-					healthy, unavailable := w.start(core.Options{}, job), w.start(core.Options{Now: clock}, job)
+					healthy := w.start(core.Options{}, job)
+					unavailable := w.start(core.Options{Now: clock}, job)
 					at(from)
 					unavailable.link.set(tt.fault)
 					at(time.Hour - 20*time.Second)
@@ -354,7 +357,8 @@ func TestPauseByNameSkipsAOneOffJobOnlyIfItCoversTheSlot(t *testing.T) {
 func TestManyPausesAfterTheSlotKeepJobsThatWaitForCapacity(t *testing.T) {
 	inControlWorld(t, func(t *testing.T, w *world) {
 		job := w.daily(1)
-		job.Handler, job.Timing.CatchUp = w.working(time.Minute), 8*time.Hour
+		job.Handler = w.working(time.Minute)
+		job.Timing.CatchUp = 8 * time.Hour
 		in := w.start(core.Options{MaxRuns: 1}, copiesOf(job, 5)...)
 		cycle := func() {
 			w.pauseAll(0)

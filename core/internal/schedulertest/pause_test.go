@@ -21,7 +21,8 @@ func TestPause(t *testing.T) {
 		at(6 * time.Minute)
 		job := hourly(w.working(10 * time.Minute))
 		job.Timing.CatchUp = 50 * time.Minute
-		a, b := w.start(core.Options{Instance: "a"}, job), w.start(core.Options{Instance: "b"}, job)
+		a := w.start(core.Options{Instance: "a"}, job)
+		b := w.start(core.Options{Instance: "b"}, job)
 		at(time.Hour + time.Minute)
 		ok(t, a.Pause(t.Context(), "job", 0, kim))
 		at(2*time.Hour + time.Minute)
@@ -62,7 +63,8 @@ func TestPauseInTheJitter(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		at(6 * time.Minute)
 		job := hourly(w.working(0))
-		job.Timing.Jitter, job.Timing.MaxLate = 20*time.Minute, 25*time.Minute
+		job.Timing.Jitter = 20 * time.Minute
+		job.Timing.MaxLate = 25 * time.Minute
 		both := []*instance{w.start(core.Options{Instance: "a"}, job), w.start(core.Options{Instance: "b"}, job)}
 		for at(time.Hour); len(w.history("job")) == 0; {
 			time.Sleep(time.Second)
@@ -108,7 +110,8 @@ func TestPauseAll(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		at(6 * time.Minute)
 		job := hourly(w.working(0))
-		a, b := w.start(core.Options{}, named(job, "one"), named(job, "two")), w.start(core.Options{}, named(job, "three"))
+		a := w.start(core.Options{}, named(job, "one"), named(job, "two"))
+		b := w.start(core.Options{}, named(job, "three"))
 		ok(t, a.Pause(t.Context(), "one", 0, kim))
 		at(time.Hour + time.Minute) // the store knows three
 		ok(t, a.PauseAll(t.Context(), 0, core.By{Who: "lee", Why: "moving"}))

@@ -70,7 +70,8 @@ func (w *world) deploy(st store.Store, jobs ...core.Job) *instance {
 func (w *world) deployWith(st store.Store, opts core.Options, jobs ...core.Job) *instance {
 	w.t.Helper()
 	in := &instance{w: w}
-	opts.Logger, opts.OnEvent = discard, in.note
+	opts.Logger = discard
+	opts.OnEvent = in.note
 	s, err := core.New(st, opts)
 	if err != nil {
 		w.t.Fatal(err)

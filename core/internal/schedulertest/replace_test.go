@@ -20,7 +20,8 @@ func TestReplaceKeepsTheLeaseOfARunningHandler(t *testing.T) {
 		holder := w.start(core.Options{}, job)
 		at(10 * time.Second)
 		w.start(core.Options{}, job)
-		job.Timing.Lease, job.OnUnconfirmed = 3*time.Second, core.CancelHandler
+		job.Timing.Lease = 3 * time.Second
+		job.OnUnconfirmed = core.CancelHandler
 		mustChange(t, holder.Replace(job))
 		at(time.Minute)
 		holder.link.set(cut)

@@ -87,7 +87,8 @@ func TestRequestKeepsTheScheduledSlot(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			inControlWorld(t, func(t *testing.T, w *world) {
 				job := hourly(w.working(100 * time.Millisecond))
-				job.Timing.Jitter, job.Timing.MaxLate = tt.jitter, 5*time.Minute
+				job.Timing.Jitter = tt.jitter
+				job.Timing.MaxLate = 5 * time.Minute
 				time.Sleep(time.Second) // a sweep then falls 1 s after the slot
 				for range 2 {
 					w.start(core.Options{Now: func() time.Time { return time.Now().Add(tt.skew) }}, job)

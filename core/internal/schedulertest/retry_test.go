@@ -36,7 +36,8 @@ func TestRetry(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				calls := 0
 				err := core.Retry(test.times, time.Second, func(context.Context, core.Run) error {
-					if calls++; calls <= test.fails {
+					calls++
+					if calls <= test.fails {
 						return test.err
 					}
 					return nil

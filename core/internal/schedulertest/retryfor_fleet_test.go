@@ -130,7 +130,8 @@ func TestRetriesYieldToAHealthyJob(t *testing.T) {
 		return runs.Load()
 	}
 
-	with, without := healthyRuns(2*time.Hour), healthyRuns(0)
+	with := healthyRuns(2 * time.Hour)
+	without := healthyRuns(0)
 	t.Logf("of 36 slots, the healthy job ran %d with retries and %d without", with, without)
 	if with < without-1 {
 		t.Errorf("the healthy job ran %d slots, want about %d as without retries", with, without)

@@ -129,7 +129,8 @@ func TestRetriesEndBeforeTheNextSlot(t *testing.T) {
 	} {
 		inControlWorld(t, func(t *testing.T, w *world) {
 			job := w.reportJob(24 * time.Hour)
-			job.Schedule, job.Timing.CatchUp = core.Every(tt.interval), core.Disabled
+			job.Schedule = core.Every(tt.interval)
+			job.Timing.CatchUp = core.Disabled
 			all := startThree(w, job)
 			at(retriedSlot + min(tt.interval, 3*time.Hour) - time.Second)
 			runs := w.wantRetries(tt.minRetries, tt.maxRetries)
@@ -202,7 +203,7 @@ func TestEventsBetweenAFailureAndItsRetry(t *testing.T) {
 				job := w.reportJob(afterFailure - retriedSlot)
 				all := startThree(w, job)
 				at(afterFailure)
-				tt.event(fleet{w, all, job})
+				tt.event(fleet{world: w, all: all, job: job})
 				at(retriedSlot + 3*time.Hour)
 				w.wantRetries(tt.retries, tt.retries)
 			})
@@ -304,7 +305,8 @@ func TestTakeoverOfARetryKeepsItsSlotAndNumber(t *testing.T) {
 func TestOneOffJobIsRetriedAndThenLeftAlone(t *testing.T) {
 	inControlWorld(t, func(t *testing.T, w *world) {
 		job := w.reportJob(30 * time.Minute)
-		job.Schedule, w.withControl = core.At(midnight.Add(retriedSlot)), false
+		job.Schedule = core.At(midnight.Add(retriedSlot))
+		w.withControl = false
 		in := w.start(core.Options{}, job)
 		at(retriedSlot + 70*time.Minute)
 		w.wantRetries(5, 6)
@@ -341,7 +343,8 @@ func TestManyJobsAreRetriedWithFewQueries(t *testing.T) {
 			jobs[i] = w.retriedJob(func(_ context.Context, run core.Run) error {
 				mu.Lock()
 				defer mu.Unlock()
-				if calls[run.Job]++; calls[run.Job] != run.Retry+1 {
+				calls[run.Job]++
+				if calls[run.Job] != run.Retry+1 {
 					t.Errorf("call %d of the job is %#v", calls[run.Job], run)
 				}
 				if i < failingCount && since(time.Now()) < retriedSlot+10*time.Minute {

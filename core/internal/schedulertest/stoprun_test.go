@@ -21,7 +21,8 @@ func TestStop(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		at(6 * time.Minute)
 		job := hourly(w.working(time.Hour / 2))
-		a, b := w.start(core.Options{}, job), w.start(core.Options{}, job)
+		a := w.start(core.Options{}, job)
+		b := w.start(core.Options{}, job)
 		wantError(t, a.Stop(t.Context(), "job", kim), core.ErrRefused, "the job has no unfinished run")
 		for i, from := range []*instance{a, b} {
 			ok(t, a.RunNow(t.Context(), "job", 0, kim))
@@ -30,7 +31,7 @@ func TestStop(t *testing.T) {
 			ok(t, from.Stop(t.Context(), "job", kim))
 			time.Sleep(time.Minute)
 			r := w.ran()[i]
-			if took := r.end.Sub(stopped); !errors.Is(r.cause, core.ErrLost) || took > 6*time.Second || from == a && took > 100*time.Millisecond {
+			if took := r.end.Sub(stopped); !errors.Is(r.cause, core.ErrLost) || took > 6*time.Second || (from == a && took > 100*time.Millisecond) {
 				t.Errorf("%+v after %v", r, took)
 			}
 		}

@@ -98,13 +98,16 @@ func TestSupervisedHandlerWithoutLease(t *testing.T) {
 				}
 				holder.link.set(cut)
 				time.AfterFunc(c.back-minute, func() { holder.link.set(whole) })
-				if sleepUntil(5 * minute); c.cutOff != nil {
+				sleepUntil(5 * minute)
+				if c.cutOff != nil {
 					c.cutOff(t, holder, peer)
 				}
-				if sleepUntil(15 * minute); c.connected != nil {
+				sleepUntil(15 * minute)
+				if c.connected != nil {
 					c.connected(t, holder, peer)
 				}
-				if sleepUntil(59 * minute); !slices.Equal(notices(), c.notices) {
+				sleepUntil(59 * minute)
+				if !slices.Equal(notices(), c.notices) {
 					t.Errorf("notices %v, want %v", notices(), c.notices)
 				}
 				sleepUntil(75 * minute)

@@ -41,7 +41,8 @@ func (l *runLog) check(t *testing.T, want ...string) {
 	t.Helper()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if slices.Sort(l.runs); !slices.Equal(l.runs, want) {
+	slices.Sort(l.runs)
+	if !slices.Equal(l.runs, want) {
 		t.Errorf("runs are %q, want %q", l.runs, want)
 	}
 }

@@ -27,7 +27,8 @@ func TestShortHeartbeats(t *testing.T) {
 				for i := range repetitions(20) {
 					synctest.Test(t, func(t *testing.T) { worst = max(worst, takeoverDelay(t, timing, end, i)) })
 				}
-				if t.Logf("at worst after %v", worst); worst > bound {
+				t.Logf("at worst after %v", worst)
+				if worst > bound {
 					t.Errorf("after %v, want at most %v", worst, bound)
 				}
 			})
@@ -43,7 +44,8 @@ func takeoverDelay(t *testing.T, timing core.Timing, end string, i int) time.Dur
 		<-ctx.Done()
 		return ctx.Err()
 	})
-	timing.Jitter, timing.CatchUp = core.Disabled, core.Disabled
+	timing.Jitter = core.Disabled
+	timing.CatchUp = core.Disabled
 	job.Timing = timing
 	at(time.Hour - time.Second)
 	all := startThree(w, job)
@@ -68,9 +70,11 @@ func TestStandbyRecallsAtItsJobsHeartbeat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		at(50 * time.Minute)
-		long, fast := hourly(w.working(30*time.Minute)), named(hourly(w.working(0)), "fast")
+		long := hourly(w.working(30 * time.Minute))
+		fast := named(hourly(w.working(0)), "fast")
 		fast.Timing.Heartbeat = 100 * time.Millisecond
-		a, b := w.start(core.Options{}, long, fast), w.start(core.Options{}, long, fast)
+		a := w.start(core.Options{}, long, fast)
+		b := w.start(core.Options{}, long, fast)
 		at(time.Hour + time.Minute)
 		before := a.link.called("recall") + b.link.called("recall")
 		time.Sleep(10 * time.Minute)

@@ -231,7 +231,7 @@ func TestScheduleThatPanics(t *testing.T) {
 					return nil
 				}
 				for name, schedule := range map[string]core.Schedule{
-					"bad":  panickingSchedule{core.Every(time.Second), method, time.Now().Add(10 * time.Second)},
+					"bad":  panickingSchedule{Schedule: core.Every(time.Second), method: method, from: time.Now().Add(10 * time.Second)},
 					"good": core.Every(time.Second),
 				} {
 					if err := s.Add(core.Job{Name: name, Schedule: schedule, Handler: count}); err != nil {
@@ -242,7 +242,11 @@ func TestScheduleThatPanics(t *testing.T) {
 				// here.
 				go func() {
 					time.Sleep(20 * time.Second)
-					if err := s.Add(core.Job{Name: "late", Schedule: panickingSchedule{core.Every(time.Second), method, time.Now().Add(-time.Hour)}, Handler: count}); err != nil {
+					if err := s.Add(core.Job{Name: "late", Schedule: panickingSchedule{
+						Schedule: core.Every(time.Second),
+						method:   method,
+						from:     time.Now().Add(-time.Hour),
+					}, Handler: count}); err != nil {
 						t.Error(err)
 					}
 				}()

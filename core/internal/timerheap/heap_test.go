@@ -63,7 +63,7 @@ func checkHeap(t *testing.T, h *Heap[*testItem, int64], in []*testItem) {
 	if h.Len() != len(in) {
 		t.Fatalf("%d items, want %d", h.Len(), len(in))
 	}
-	if due, ok := h.NextDue(); ok != (len(in) > 0) || ok && due != in[0].due {
+	if due, ok := h.NextDue(); ok != (len(in) > 0) || (ok && due != in[0].due) {
 		t.Fatalf("NextDue returned %d, %v", due, ok)
 	}
 	for i := root; i < len(h.heap); i++ {
@@ -101,7 +101,8 @@ func TestHeapDoesNotAllocate(t *testing.T) {
 // Six standard deviations are 58.
 func TestSeedOrdersTiesFairly(t *testing.T) {
 	const items, each = 17, 100
-	h, first := Heap[*testItem, int64]{Seed: 7}, map[*testItem]int{}
+	h := Heap[*testItem, int64]{Seed: 7}
+	first := map[*testItem]int{}
 	var jobs []*testItem
 	for range items {
 		jobs = append(jobs, &testItem{at: -1})
