@@ -191,7 +191,7 @@ func wantErrorClasses(t *testing.T, c *Client) {
 			t.Errorf("%s: %v matches two error classes", test.job, err)
 		}
 		invalid, ok := errors.AsType[*store.InvalidError](err)
-		if ok != (test.class == store.ErrInvalid) || ok && *invalid != (store.InvalidError{Field: "job", Value: "x", Rule: "y"}) {
+		if ok != (test.class == store.ErrInvalid) || (ok && *invalid != (store.InvalidError{Field: "job", Value: "x", Rule: "y"})) {
 			t.Errorf("%s: InvalidError %+v", test.job, invalid)
 		}
 	}

@@ -60,7 +60,8 @@ func BenchmarkClaims(b *testing.B) {
 	run := func(form string, c *Client) {
 		for _, n := range []int{1, 64} {
 			b.Run(fmt.Sprint(form, "/", n), func(b *testing.B) {
-				reqs, claimBatch := slices.Repeat([]store.ClaimRequest{claim("a")}, n), c.Batches().Claim
+				reqs := slices.Repeat([]store.ClaimRequest{claim("a")}, n)
+				claimBatch := c.Batches().Claim
 				b.ReportAllocs()
 				for b.Loop() {
 					if err := claimBatch(b.Context(), reqs)[0].Err; err != nil {

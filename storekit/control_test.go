@@ -45,7 +45,8 @@ type fullController struct {
 func (b *fullController) GetControl(_ context.Context, req store.GetControlRequest) (a store.GetControlAnswer, _ error) {
 	b.maxKeys.Store(max(b.maxKeys.Load(), int64(len(req.Keys))))
 	for i := range req.Limit {
-		req.Keys, a.Next = append(req.Keys, fmt.Sprint(i)), "more"
+		req.Keys = append(req.Keys, fmt.Sprint(i))
+		a.Next = "more"
 	}
 	value := strings.Repeat("1", store.MaxControlValue)
 	for _, key := range req.Keys {
@@ -105,7 +106,8 @@ func TestControlAnswersThatBreakTheProtocol(t *testing.T) {
 		}
 		return a
 	}
-	byKey, listing := store.GetControlRequest{Keys: []string{"a"}}, store.GetControlRequest{Prefix: "a", Limit: 1}
+	byKey := store.GetControlRequest{Keys: []string{"a"}}
+	listing := store.GetControlRequest{Prefix: "a", Limit: 1}
 	for _, test := range []struct {
 		req    store.GetControlRequest
 		answer *pb.GetControlAnswer

@@ -25,7 +25,8 @@ func TestWithheldVariablesAreNamed(t *testing.T) {
 	if !slices.Contains(env, want) || strings.Contains(strings.Join(env, " "), "s3cret") {
 		t.Errorf("the plugin's environment is %q; want %s and no withheld value", env, want)
 	}
-	if env = addServiceEnv(env); !slices.Contains(env, want) || strings.Contains(env[len(env)-1], withheldenv.Var) {
+	env = addServiceEnv(env)
+	if !slices.Contains(env, want) || strings.Contains(env[len(env)-1], withheldenv.Var) {
 		t.Errorf("an embedded plugin does not keep %s", want)
 	}
 }

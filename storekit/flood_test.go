@@ -42,7 +42,8 @@ func TestFloodOfLogLines(t *testing.T) {
 			// Close waits a second for a logger, which may not be enough on a busy machine.
 			c.log.Flush(time.Now().Add(waitTimeout))
 			c.events.Flush(time.Now().Add(waitTimeout))
-			lines, dropped := strings.Count(out.String(), "flooding "), 0
+			lines := strings.Count(out.String(), "flooding ")
+			dropped := 0
 			for _, e := range log.await(t, "end", func(e Event) bool { _, ok := e.(Closed); return ok }) {
 				if d, ok := e.(LinesDropped); ok {
 					dropped += d.Lines

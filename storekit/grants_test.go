@@ -22,24 +22,24 @@ func TestGrantsThatContradictEachOther(t *testing.T) {
 		now    won
 		broken bool
 	}{
-		{"the first", nil, won{10, 1, 100}, false},
-		{"repeated", []won{{10, 1, 100}}, won{10, 1, 100}, false},
-		{"a later slot", []won{{10, 1, 100}}, won{20, 1, 101}, false},
-		{"a takeover", []won{{10, 1, 100}}, won{10, 2, 101}, false},
-		{"an older slot, received late", []won{{20, 1, 200}}, won{10, 1, 100}, false},
-		{"an older attempt, received late", []won{{10, 2, 200}}, won{10, 1, 100}, false},
-		{"a store from a backup", []won{{20, 3, 200}}, won{10, 1, 900}, false},
-		{"and what follows there", []won{{20, 3, 200}, {10, 1, 900}}, won{10, 2, 901}, false},
-		{"below one that was ahead", []won{{99, 1, 990}}, won{20, 1, 991}, false},
-		{"the one ahead, repeated", []won{{99, 1, 990}, {20, 1, 991}}, won{99, 1, 990}, false},
-		{"after the one ahead, less", []won{{99, 1, 990}, {20, 1, 991}}, won{109, 1, 989}, true},
-		{"a later slot, less", []won{{10, 1, 100}}, won{20, 1, 99}, true},
-		{"a later slot, the same", []won{{10, 1, 100}}, won{20, 1, 100}, true},
-		{"a takeover, less", []won{{10, 1, 100}}, won{10, 2, 99}, true},
-		{"a takeover, the same", []won{{10, 1, 100}}, won{10, 2, 100}, true},
-		{"the same attempt, less", []won{{10, 1, 100}}, won{10, 1, 99}, true},
-		{"after an older one was received late", []won{{20, 1, 200}, {10, 1, 100}}, won{30, 1, 150}, true},
-		{"no fencing", []won{{10, 1, 100}}, won{20, 1, 0}, false},
+		{"the first", nil, won{slot: 10, attempt: 1, token: 100}, false},
+		{"repeated", []won{{10, 1, 100}}, won{slot: 10, attempt: 1, token: 100}, false},
+		{"a later slot", []won{{10, 1, 100}}, won{slot: 20, attempt: 1, token: 101}, false},
+		{"a takeover", []won{{10, 1, 100}}, won{slot: 10, attempt: 2, token: 101}, false},
+		{"an older slot, received late", []won{{20, 1, 200}}, won{slot: 10, attempt: 1, token: 100}, false},
+		{"an older attempt, received late", []won{{10, 2, 200}}, won{slot: 10, attempt: 1, token: 100}, false},
+		{"a store from a backup", []won{{20, 3, 200}}, won{slot: 10, attempt: 1, token: 900}, false},
+		{"and what follows there", []won{{20, 3, 200}, {10, 1, 900}}, won{slot: 10, attempt: 2, token: 901}, false},
+		{"below one that was ahead", []won{{99, 1, 990}}, won{slot: 20, attempt: 1, token: 991}, false},
+		{"the one ahead, repeated", []won{{99, 1, 990}, {20, 1, 991}}, won{slot: 99, attempt: 1, token: 990}, false},
+		{"after the one ahead, less", []won{{99, 1, 990}, {20, 1, 991}}, won{slot: 109, attempt: 1, token: 989}, true},
+		{"a later slot, less", []won{{10, 1, 100}}, won{slot: 20, attempt: 1, token: 99}, true},
+		{"a later slot, the same", []won{{10, 1, 100}}, won{slot: 20, attempt: 1, token: 100}, true},
+		{"a takeover, less", []won{{10, 1, 100}}, won{slot: 10, attempt: 2, token: 99}, true},
+		{"a takeover, the same", []won{{10, 1, 100}}, won{slot: 10, attempt: 2, token: 100}, true},
+		{"the same attempt, less", []won{{10, 1, 100}}, won{slot: 10, attempt: 1, token: 99}, true},
+		{"after an older one was received late", []won{{20, 1, 200}, {10, 1, 100}}, won{slot: 30, attempt: 1, token: 150}, true},
+		{"no fencing", []won{{10, 1, 100}}, won{slot: 20, attempt: 1, token: 0}, false},
 	} {
 		var g grantChecker
 		for _, w := range append(test.before, test.now) {
@@ -76,7 +76,9 @@ func TestGrantsThatBreakTheProtocol(t *testing.T) {
 	}
 	now := time.Now().UnixMilli()
 	claimWithAnswer := func(slot int64, a *pb.ClaimAnswer) error {
-		a.Verdict, a.Attempt, a.NowMs = pb.Verdict_VERDICT_WON, 1, now
+		a.Verdict = pb.Verdict_VERDICT_WON
+		a.Attempt = 1
+		a.NowMs = now
 		service.claims = func(*pb.ClaimRequest) (*pb.ClaimResponse, error) {
 			return &pb.ClaimResponse{Results: []*pb.ClaimResult{{Result: &pb.ClaimResult_Answer{Answer: a}}}}, nil
 		}

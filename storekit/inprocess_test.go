@@ -68,7 +68,8 @@ func TestInProcess(t *testing.T) {
 func TestHangInProcess(t *testing.T) {
 	release := make(chan struct{})
 	p := inProcessPlugin(t, func(env Env) Backend { return &deadlineIgnorer{newFake(env).(*fake), release} }, nil)
-	p.CallTimeout, p.CloseTimeout = 100*time.Millisecond, time.Second
+	p.CallTimeout = 100 * time.Millisecond
+	p.CloseTimeout = time.Second
 	c := open(t, p)
 	for range 2 * batch.CallsPerVerb {
 		if _, err := c.Claim(t.Context(), claim("a")); !errors.Is(err, store.ErrUnknown) || !strings.Contains(err.Error(), "no answer within 100ms") {
@@ -104,7 +105,8 @@ func TestInProcessRefuses(t *testing.T) {
 		{"panic", func(p *Plugin) { p.Config = map[string]any{"do": "panic in configure"} }, "no store today"},
 		{"version", func(p *Plugin) { p.MinVersion = "2.0.0" }, "the plugin's version is 1.2.3"},
 		{"time", func(p *Plugin) {
-			p.Config, p.StartTimeout = map[string]any{"do": "hang in configure"}, 50*time.Millisecond
+			p.Config = map[string]any{"do": "hang in configure"}
+			p.StartTimeout = 50 * time.Millisecond
 		}, "the start timeout is 50ms"},
 		{"path", func(p *Plugin) { p.Path = "./x" }, "InProcess and Path (./x) are both set"},
 		{"sum", func(p *Plugin) { p.SHA256 = strings.Repeat("0", 64) }, "SHA256 and InProcess are both set"},

@@ -17,7 +17,9 @@ import (
 func TestJobsAndPausesThroughAProcess(t *testing.T) {
 	c := open(t, testPlugin(t, "model", nil))
 	req := claim("a")
-	req.Slot, req.Schedule, req.Fingerprint = time.Now().UnixMilli(), "0 3 * * * Europe/Berlin", "f"
+	req.Slot = time.Now().UnixMilli()
+	req.Schedule = "0 3 * * * Europe/Berlin"
+	req.Fingerprint = "f"
 	if _, err := c.Claim(t.Context(), req); err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +53,8 @@ func TestJobsAndPausesThroughAProcess(t *testing.T) {
 	if a, err := c.Claim(t.Context(), req); err != nil || a.Verdict != store.VerdictOverlap || !a.Paused || a.Holder != "paused by ann: moving house" || a.Left != store.MaxLease {
 		t.Errorf("%+v, %v", a, err)
 	}
-	req.ID, req.ByHand = store.NewClaimID(), true
+	req.ID = store.NewClaimID()
+	req.ByHand = true
 	if a, err := c.Claim(t.Context(), req); err != nil || a.Verdict != store.VerdictWon {
 		t.Errorf("manual claim: %+v, %v", a, err)
 	}

@@ -161,7 +161,9 @@ func observeBatch[R, A any](ctx context.Context, g arbitrary, call func(context.
 // same values in process as through gRPC.
 func TestInProcessMatchesGRPC(t *testing.T) {
 	const seeds = 1000
-	ctx, directBackend, remoteBackend := t.Context(), &arbitraryBackend{}, &arbitraryBackend{}
+	ctx := t.Context()
+	directBackend := &arbitraryBackend{}
+	remoteBackend := &arbitraryBackend{}
 	p := inProcessPlugin(t, func(Env) Backend { return directBackend }, map[string]any{"password": paritySecret})
 	p.Logger = slog.New(slog.DiscardHandler)
 	direct, remote := open(t, p), serving(t, remoteBackend)
@@ -186,10 +188,12 @@ func TestInProcessMatchesGRPC(t *testing.T) {
 		var texts []string
 		for seed := range uint64(seeds) {
 			run := func(c *Client, b *arbitraryBackend) []outcome {
-				b.arbitrary, b.requests = arbitrary{rand.New(rand.NewPCG(seed, 1))}, nil
+				b.arbitrary = arbitrary{rand.New(rand.NewPCG(seed, 1))}
+				b.requests = nil
 				return call(c, arbitrary{rand.New(rand.NewPCG(seed, 2))})
 			}
-			got, want := run(direct, directBackend), run(remote, remoteBackend)
+			got := run(direct, directBackend)
+			want := run(remote, remoteBackend)
 			if !reflect.DeepEqual(directBackend.requests, remoteBackend.requests) {
 				t.Fatalf("%s, seed %d: the backend received\n%#v in process, and\n%#v through gRPC", verb, seed, directBackend.requests, remoteBackend.requests)
 			}
@@ -241,7 +245,8 @@ func TestInProcessBackendSharesNoSlicesWithCallers(t *testing.T) {
 		jobs:   []store.JobState{{Job: "a", Granted: true}},
 	}
 	c := open(t, inProcessPlugin(t, func(Env) Backend { return b }, nil))
-	reqs, names := []store.ClaimRequest{claim("a")}, []string{"a"}
+	reqs := []store.ClaimRequest{claim("a")}
+	names := []string{"a"}
 	claims := c.Batches().Claim(t.Context(), reqs)
 	unfinished, unfinishedErr := c.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: names})
 	jobs, jobsErr := c.Jobs(t.Context(), store.JobsRequest{Jobs: names})
@@ -273,7 +278,8 @@ func TestInProcessErrorThatPanicsIsUnknown(t *testing.T) {
 // Messages would cost several allocations per claim. In process, only a call as a whole allocates.
 func TestInProcessClaimsDoNotAllocatePerItem(t *testing.T) {
 	c := open(t, inProcessPlugin(t, func(env Env) Backend { return granting{newFake(env).(*fake)} }, nil))
-	reqs, claimBatch := slices.Repeat([]store.ClaimRequest{claim("a")}, batch.MaxCallSize), c.Batches().Claim
+	reqs := slices.Repeat([]store.ClaimRequest{claim("a")}, batch.MaxCallSize)
+	claimBatch := c.Batches().Claim
 	allocs := testing.AllocsPerRun(100, func() {
 		if err := claimBatch(t.Context(), reqs)[0].Err; err != nil {
 			t.Fatal(err)

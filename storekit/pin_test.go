@@ -72,7 +72,8 @@ func TestMinVersion(t *testing.T) {
 	}
 	p.MinVersion = "1.2"
 	wantOpenError(t, p, `MinVersion: "1.2" is not a semantic version`)
-	p.MinVersion, p.Config = "1.2.3-rc.1", nil
+	p.MinVersion = "1.2.3-rc.1"
+	p.Config = nil
 	open(t, p)
 }
 

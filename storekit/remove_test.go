@@ -27,7 +27,8 @@ func (removingBackend) Remove(_ context.Context, cfg Config) error {
 func (removingBackend) Close(context.Context) error { return nil }
 
 func TestRemove(t *testing.T) {
-	own, other := map[string]any{"namespace": "own"}, map[string]any{"namespace": "other", "password": "sesame-open"}
+	own := map[string]any{"namespace": "own"}
+	other := map[string]any{"namespace": "other", "password": "sesame-open"}
 	for _, c := range []struct {
 		as     string
 		config map[string]any
@@ -45,7 +46,7 @@ func TestRemove(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		err := Remove(ctx, Plugin{Path: selfPath(t), SHA256: c.sum, Config: c.config, Env: []string{envActAs + "=" + c.as}})
 		cancel()
-		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		if (err == nil) != (c.want == "") || (err != nil && !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s, %v: %v; want %q", c.as, c.config, err, c.want)
 		}
 	}

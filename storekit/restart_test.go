@@ -168,7 +168,8 @@ func TestCrashLoop(t *testing.T) {
 	p.OnEvent = log.add
 	c := open(t, p)
 	c.mu.Lock()
-	c.breaker.minDelay, c.breaker.maxDelay = 10*time.Millisecond, 2*time.Second
+	c.breaker.minDelay = 10 * time.Millisecond
+	c.breaker.maxDelay = 2 * time.Second
 	c.mu.Unlock()
 	if err := os.WriteFile(fire, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -238,7 +239,8 @@ func TestHangIsNoticedBeforeTheDeadline(t *testing.T) {
 	p.OnEvent = log.add
 	p.CallTimeout = 10 * time.Minute
 	c := open(t, p)
-	c.slowAfter, c.healthTimeout = 50*time.Millisecond, time.Second
+	c.slowAfter = 50 * time.Millisecond
+	c.healthTimeout = time.Second
 	pid := c.PID()
 	if err := sigstop.Freeze(pid); err != nil {
 		t.Fatal(err)
@@ -256,9 +258,12 @@ func TestHangIsNoticedBeforeTheDeadline(t *testing.T) {
 // A plugin under a debugger may be unresponsive for a long time.
 func TestDebuggedPluginIsNotKilled(t *testing.T) {
 	p := testPlugin(t, "plugin", nil)
-	p.Debug, p.StartTimeout, p.CallTimeout = true, 0, 0
+	p.Debug = true
+	p.StartTimeout = 0
+	p.CallTimeout = 0
 	c := open(t, p)
-	c.slowAfter, c.healthTimeout = 10*time.Millisecond, 10*time.Millisecond
+	c.slowAfter = 10 * time.Millisecond
+	c.healthTimeout = 10 * time.Millisecond
 	if c.spec.CallTimeout != time.Hour || c.spec.StartTimeout != time.Hour {
 		t.Error("Debug did not extend the call timeout")
 	}

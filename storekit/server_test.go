@@ -156,7 +156,8 @@ func TestBatchesOfCallers(t *testing.T) {
 	var wg sync.WaitGroup
 	for _, n := range []int{0, 1, 2, 64, 100, batch.MaxCallSize, 3*batch.MaxCallSize + 1} {
 		wg.Go(func() {
-			reqs, want := make([]store.ClaimRequest, n), make([]string, n)
+			reqs := make([]store.ClaimRequest, n)
+			want := make([]string, n)
 			for i := range reqs {
 				name := fmt.Sprintf("<%d of %d>", i, n)
 				switch reqs[i] = claim(name); {

@@ -117,7 +117,8 @@ func TestCallerCancels(t *testing.T) {
 // A process on a loaded machine can need more than a second to exit.
 func TestCloseWaitsForSlowExit(t *testing.T) {
 	p := testPlugin(t, "plugin", nil)
-	p.Path, p.CloseTimeout = filepath.Join(t.TempDir(), "slow"), 20*time.Second
+	p.Path = filepath.Join(t.TempDir(), "slow")
+	p.CloseTimeout = 20 * time.Second
 	if err := os.WriteFile(p.Path, fmt.Appendf(nil, "#!/bin/sh\n%q\nsleep 1.5\n", selfPath(t)), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +142,8 @@ func TestClose(t *testing.T) {
 		t.Run(test.do+" "+test.job, func(t *testing.T) {
 			p := testPlugin(t, "plugin", map[string]any{"do": test.do})
 			log := new(logBuffer)
-			p.Logger, p.CloseTimeout = log.logger(), 20*time.Second
+			p.Logger = log.logger()
+			p.CloseTimeout = 20 * time.Second
 			if test.want != "" {
 				p.CloseTimeout = 1500 * time.Millisecond
 			}
@@ -163,12 +165,12 @@ func TestClose(t *testing.T) {
 			if took := time.Since(begin); took > p.CloseTimeout+5*time.Second {
 				inconclusive.Errorf(t, "Close took %v; its bound is %v", took, p.CloseTimeout)
 			}
-			if (err == nil) != (test.want == "") || err != nil && !regexp.MustCompile(test.want).MatchString(err.Error()) {
+			if (err == nil) != (test.want == "") || (err != nil && !regexp.MustCompile(test.want).MatchString(err.Error())) {
 				t.Errorf("Close: %v; want %q", err, test.want)
 			}
 			if test.job != "" {
 				err := <-answered
-				if slow := test.job == "slow"; slow && err != nil || !slow && !store.IsUnknown(err) {
+				if slow := test.job == "slow"; (slow && err != nil) || (!slow && !store.IsUnknown(err)) {
 					t.Errorf("the call in flight: %v", err)
 				}
 			}

@@ -104,7 +104,9 @@ func (b lateStore) Configure(context.Context, Config) error {
 // when the kind of error changes.
 func TestUnavailableStoreWarningsAreThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		at, log, tries := time.Now().Add(12*time.Minute), new(logBuffer), 0
+		at := time.Now().Add(12 * time.Minute)
+		log := new(logBuffer)
+		tries := 0
 		p := inProcessPlugin(t, func(env Env) Backend { return lateStore{newFake(env).(*fake), at} }, nil)
 		p.StartWithoutStore, p.Logger = true, slog.New(slog.NewTextHandler(log, nil))
 		p.OnEvent = func(e Event) {
@@ -115,7 +117,8 @@ func TestUnavailableStoreWarningsAreThrottled(t *testing.T) {
 		c := open(t, p)
 		time.Sleep(13 * time.Minute)
 		c.Close()
-		all, passwordWarnings := strings.Count(log.String(), `WARN msg="plugin is down`), strings.Count(log.String(), "wrong password")
+		all := strings.Count(log.String(), `WARN msg="plugin is down`)
+		passwordWarnings := strings.Count(log.String(), "wrong password")
 		if all != 4 || passwordWarnings != 1 || tries < int(13*time.Minute/maxUnavailableDelay) {
 			t.Errorf("%d warnings, %d about the password, %d events; want 4, 1, and one event per attempt", all, passwordWarnings, tries)
 		}

@@ -58,7 +58,8 @@ func TestEveryVerbThroughAProcess(t *testing.T) {
 		t.Fatalf("claim: %+v, %v", won, err)
 	}
 	other := req
-	other.ID, other.Instance = store.NewClaimID(), "other"
+	other.ID = store.NewClaimID()
+	other.Instance = "other"
 	if a, err := c.Claim(ctx, other); err != nil || a.Verdict != store.VerdictRunning || a.Holder != "me" || a.Left <= 0 {
 		t.Errorf("claim by another instance: %+v, %v", a, err)
 	}

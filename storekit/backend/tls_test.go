@@ -43,7 +43,9 @@ func writePair(t *testing.T, cert, key string, number int64) {
 
 func TestTLS(t *testing.T) {
 	dir := t.TempDir()
-	cert, key, junk := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), filepath.Join(dir, "junk.pem")
+	cert := filepath.Join(dir, "cert.pem")
+	key := filepath.Join(dir, "key.pem")
+	junk := filepath.Join(dir, "junk.pem")
 	writePair(t, cert, key, 1)
 	if err := os.WriteFile(junk, []byte("none"), 0o600); err != nil {
 		t.Fatal(err)

@@ -140,7 +140,7 @@ func FuzzParseURL(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		urls, err := form.ParseURL(text)
-		if err == nil && len(urls) == 0 || err != nil && !errors.Is(err, store.ErrInvalid) {
+		if (err == nil && len(urls) == 0) || (err != nil && !errors.Is(err, store.ErrInvalid)) {
 			t.Fatalf("%q: %v, %v", text, urls, err)
 		}
 		for _, u := range urls {

@@ -152,7 +152,8 @@ func TestSetUpEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	m, tries := newMemory(noon), 0
 	m.after = func(func()) error {
-		if tries++; tries > 1 {
+		tries++
+		if tries > 1 {
 			t.Fatal("the set-up continues after its context ended")
 		}
 		cancel()

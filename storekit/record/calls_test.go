@@ -211,7 +211,8 @@ func TestLargestControlRecordFitsIn64KiB(t *testing.T) {
 	b := open(t, Steps(c), "n")
 	r := store.ControlRecord{Key: "k", Value: `"` + strings.Repeat(`\"`, store.MaxControlValue/2-1) + `"`}
 	mustPutControl(t, b, r)
-	c.reported, r.Version = 1000, 1
+	c.reported = 1000
+	r.Version = 1
 	if _, err := b.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{r}}); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "raise the limit") {
 		t.Errorf("above the limit: got %v; want ErrNotApplied and the remedy", err)
 	}
@@ -247,7 +248,8 @@ func TestTornHistoryIsReadAgain(t *testing.T) {
 		token := mustWin(t, w.b, q).Token
 		w.complete(noon+1, 1, 100)
 		w.handOver(noon+2, 2, 100)
-		want, stale := len(w.history("j")), w.records["job.n.j"]
+		want := len(w.history("j"))
+		stale := w.records["job.n.j"]
 		c.change(w, q, token)
 		w.overwrite("job.n.j", stale) // as if each read saw the job's record before the change
 		var got store.HistoryAnswer

@@ -42,7 +42,7 @@ func (c *earlyCells) Set(_ context.Context, r Record, rev uint64) (uint64, error
 		return 0, ErrChanged
 	}
 	c.m.rev++
-	c.m.cells[r.Key] = Cell{r, c.m.rev, at}
+	c.m.cells[r.Key] = Cell{Record: r, Rev: c.m.rev, Time: at}
 	return c.m.rev, nil
 }
 
@@ -94,7 +94,8 @@ func TestCellConfirmingWriteKeepsJob(t *testing.T) {
 		m, slot := newCells(0), time.Now().UnixMilli()
 		behind := newEarlyCells(m, delay(0))
 		behind.skew = -5 * time.Second
-		holder, other := open(t, Steps(newEarlyCells(m, delay(0))), "n"), open(t, Steps(behind), "n")
+		holder := open(t, Steps(newEarlyCells(m, delay(0))), "n")
+		other := open(t, Steps(behind), "n")
 		q := newClaim("j", slot)
 		mustWin(t, holder, q)
 		for job, writes := range map[string]uint64{"a": 0, "j": 1} {

@@ -48,7 +48,7 @@ func TestCellConflicts(t *testing.T) {
 	}
 	ended := 0
 	for i, a := range h.Attempts {
-		if a.Attempt != 1 || i > 0 && h.Attempts[i-1].Token <= a.Token {
+		if a.Attempt != 1 || (i > 0 && h.Attempts[i-1].Token <= a.Token) {
 			t.Errorf("%+v was granted before %+v", a, h.Attempts[max(0, i-1)])
 		}
 		if a.Status == store.StatusSuccess {
@@ -75,9 +75,11 @@ func retryUnknown[Q, A any](t *testing.T, call func(context.Context, Q) (A, erro
 func TestCellWriterIsOvertaken(t *testing.T) {
 	for others, unknown := range map[int64]bool{maxWriteStamps: false, maxWriteStamps + 1: true} {
 		m := newCells(noon)
-		b, other := open(t, Steps(m), "n"), open(t, Steps(m), "n")
+		b := open(t, Steps(m), "n")
+		other := open(t, Steps(m), "n")
 		m.set = func(r Record, write func()) error {
-			if write(); r.Key == "job.n.j" {
+			write()
+			if r.Key == "job.n.j" {
 				m.set = nil
 				for n := range others {
 					mustWin(t, other, newClaim("j", noon+1+n))
@@ -86,7 +88,7 @@ func TestCellWriterIsOvertaken(t *testing.T) {
 			return nil
 		}
 		q := newClaim("j", noon)
-		if _, err := b.Claim(t.Context(), q); store.IsUnknown(err) != unknown || err != nil && !unknown {
+		if _, err := b.Claim(t.Context(), q); store.IsUnknown(err) != unknown || (err != nil && !unknown) {
 			t.Errorf("after %d writes by other instances: %v; want unknown: %t", others, err, unknown)
 		}
 		if a := mustWin(t, b, q); a.Attempt != 1 {

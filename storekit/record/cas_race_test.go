@@ -16,10 +16,12 @@ import (
 // These tests let another writer act between two round trips of a call on Cells.
 
 // confirmingRead is the read that precedes the confirming write of job j.
-var confirmingRead = trip{"Get", "job.n.j", 1}
+var confirmingRead = trip{method: "Get", key: "job.n.j", n: 1}
 
 func TestRefusalSeesWriteBeforeItsConfirmation(t *testing.T) {
-	w, q, next := newWorld(t, kindPlain), newClaim("j", noon), newClaim("j", noon+1)
+	w := newWorld(t, kindPlain)
+	q := newClaim("j", noon)
+	next := newClaim("j", noon+1)
 	token := mustWin(t, w.b, q).Token
 	next.Overlap = store.OverlapSkip
 	mustWin(t, w.before(confirmingRead, func() { mustFinish(t, w.b, q, token) }), next)
@@ -29,7 +31,7 @@ func TestRefusalSeesWriteBeforeItsConfirmation(t *testing.T) {
 func TestRefusalTakesTimeOfConfirmingWrite(t *testing.T) {
 	w, q := newWorld(t, kindPlain), newClaim("j", noon)
 	mustWin(t, w.b, q)
-	b := w.before(trip{"Set", "job.n.j", 1}, func() {
+	b := w.before(trip{method: "Set", key: "job.n.j", n: 1}, func() {
 		w.now += 1000
 		mustWin(t, w.b, newClaim("j", noon+1))
 		w.now += 5000
@@ -43,7 +45,7 @@ func TestConfirmingWriteLeavesRemovedOrDamagedJob(t *testing.T) {
 	for data, want := range map[string]error{"": nil, `"text"`: store.ErrNotApplied} {
 		w := newWorld(t, kindPlain)
 		mustWin(t, w.b, newClaim("j", noon))
-		b := w.before(trip{"Get", "job.n.j", 2}, func() { w.overwrite("job.n.j", data) })
+		b := w.before(trip{method: "Get", key: "job.n.j", n: 2}, func() { w.overwrite("job.n.j", data) })
 		_, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "j", Slot: noon, Token: 1, Lease: time.Hour})
 		if got := string(w.cells["job.n.j"].Data); !errors.Is(err, want) || got != data {
 			t.Errorf("got %v and the record %q; want %v and %q", err, got, want, data)
@@ -61,7 +63,8 @@ func TestEachRefusalIsConfirmedAfterAnInterval(t *testing.T) {
 			err     error
 		}{{time.Hour, 1, nil}, {time.Hour, 1, nil}, {minConfirmInterval / 2, 0, store.ErrNotApplied}} {
 			ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
-			w.gets, w.sets = 0, 0
+			w.gets = 0
+			w.sets = 0
 			if _, err := w.b.Claim(ctx, newClaim("j", noon)); !errors.Is(err, c.err) || w.sets != c.writes || w.gets != 2 {
 				t.Errorf("got %v after %d reads and %d writes; want %v after 2 and %d", err, w.gets, w.sets, c.err, c.writes)
 			}
@@ -104,7 +107,7 @@ func TestEndlessConflictsEndWithContext(t *testing.T) {
 func TestConfirmerConfirmsRefusalOfNewJob(t *testing.T) {
 	w := newWorld(t, kindConfirmer)
 	late := newClaim("j", noon-2*hourMS)
-	b := w.before(trip{"Unchanged", "job.n.j", 1}, func() { mustWin(t, w.b, newClaim("j", noon)) })
+	b := w.before(trip{method: "Unchanged", key: "job.n.j", n: 1}, func() { mustWin(t, w.b, newClaim("j", noon)) })
 	if a, err := b.Claim(t.Context(), late); err != nil || a.Verdict != store.VerdictSuperseded {
 		t.Errorf("got %+v, %v; want superseded", a, err)
 	}
@@ -125,7 +128,7 @@ func TestHistoryOfChangingCell(t *testing.T) {
 	for _, kind := range []storeKind{kindConfirmer, kindPlain} {
 		w := newWorld(t, kind)
 		w.complete(noon, flushRecords, 20)
-		b := w.before(trip{"Keys", "run.n.j.", 1}, func() {
+		b := w.before(trip{method: "Keys", key: "run.n.j.", n: 1}, func() {
 			w.overwrite(runKey("job.n.j", noon, 1), "")
 			w.overwrite("job.n.j", "")
 		})
@@ -148,9 +151,10 @@ func TestHistoryOfChangingCell(t *testing.T) {
 }
 
 func TestClaimOfRunThatIsTrimmedMeanwhile(t *testing.T) {
-	w, key := newWorld(t, kindConfirmer), runKey("job.n.j", noon, 1)
+	w := newWorld(t, kindConfirmer)
+	key := runKey("job.n.j", noon, 1)
 	w.complete(noon, flushRecords, 100)
-	b := w.before(trip{"Get", key, 1}, func() { w.overwrite(key, "") })
+	b := w.before(trip{method: "Get", key: key, n: 1}, func() { w.overwrite(key, "") })
 	if a, err := b.Claim(t.Context(), newClaim("j", noon)); err != nil || a.Verdict != store.VerdictSuperseded {
 		t.Errorf("got %+v, %v; want superseded", a, err)
 	}
@@ -175,11 +179,13 @@ func TestCellReadSelectsRanges(t *testing.T) {
 				found, _, err := w.store(func(at trip, call func() error) error {
 					err := call()
 					if at.method == "Keys" {
-						if w.overwrite(deleted, ""); at.key != prefix {
+						w.overwrite(deleted, "")
+						if at.key != prefix {
 							t.Errorf("%v lists the prefix %q; want %q", r, at.key, prefix)
 						}
 					} else if at.method == "Get" {
-						if gets++; gets > 1 {
+						gets++
+						if gets > 1 {
 							return failure
 						}
 					}
@@ -249,9 +255,9 @@ func TestPruneStartsNothingAfterErrorOrCancellation(t *testing.T) {
 func TestOneUnknownControlWriteMakesCallUnknown(t *testing.T) {
 	b := newWorld(t, kindConfirmer).backend(func(at trip, call func() error) error {
 		switch at {
-		case trip{"Set", "control.n.job/0", 1}:
+		case trip{method: "Set", key: "control.n.job/0", n: 1}:
 			return store.ErrNotApplied
-		case trip{"Set", "control.n.job/1", 1}:
+		case trip{method: "Set", key: "control.n.job/1", n: 1}:
 			return errInjected
 		}
 		return call()

@@ -91,7 +91,8 @@ func TestFullRecordRecovers(t *testing.T) {
 		},
 		"hand over and expire": func(t *testing.T, f fixture) {
 			for _, run := range f.runs {
-				run.Outcome, run.Error = store.OutcomeReleased, "stopping"
+				run.Outcome = store.OutcomeReleased
+				run.Error = "stopping"
 				if got, err := f.b.Finish(t.Context(), run); !got.Recorded && !(f.stuck && errors.Is(err, errNoRoom)) {
 					t.Fatalf("hand-over = %+v, %v; want recorded", got, err)
 				}
@@ -110,7 +111,8 @@ func TestFullRecordRecovers(t *testing.T) {
 					}
 					b := open(t, Steps(c), "n")
 					q := newClaim("j", noon)
-					q.Schedule, q.HistorySize = strings.Repeat("*", schedule), 20
+					q.Schedule = strings.Repeat("*", schedule)
+					q.HistorySize = 20
 					for range 30 { // The history is full, so finishes also trim it.
 						mustFinish(t, b, q, mustWin(t, b, q).Token)
 						q.Slot, q.ID = q.Slot+1, store.NewClaimID()
@@ -121,7 +123,7 @@ func TestFullRecordRecovers(t *testing.T) {
 					}
 
 					c.reported = testSizeLimit
-					exit(t, fixture{b, c, runs, stuck})
+					exit(t, fixture{b: b, cells: c, runs: runs, stuck: stuck})
 					for q.Slot = noon + 2000; q.Slot < noon+2005; q.Slot++ {
 						q.ID = store.NewClaimID()
 						mustFinish(t, b, q, mustWin(t, b, q).Token)
@@ -175,7 +177,8 @@ func TestConfirmingWriteRespectsLimit(t *testing.T) {
 
 // Only decisions that add a run or a text need half of the limit to be free.
 func TestGrowthLimits(t *testing.T) {
-	open, ended := &rules.Attempt{Unfinished: true}, &rules.Attempt{Entry: rules.Entry{HandedOver: true, Error: "boom"}}
+	open := &rules.Attempt{Unfinished: true}
+	ended := &rules.Attempt{Entry: rules.Entry{HandedOver: true, Error: "boom"}}
 	released := &rules.Attempt{Unfinished: true, Entry: rules.Entry{HandedOver: true}}
 	withText := &rules.Attempt{Unfinished: true, Entry: ended.Entry}
 	type attempts = []*rules.Attempt
@@ -252,7 +255,8 @@ func TestPostponedTrimKeepsWhatRequestsRead(t *testing.T) {
 	if got := d.Ask.Read.keys(""); !slices.Equal(got, []string{"claim.n.1", needed}) {
 		t.Errorf("the cell keeps %q", got)
 	}
-	if d.dropOldSchedules("job.n.j", "j"); d.Job != nil {
+	d.dropOldSchedules("job.n.j", "j")
+	if d.Job != nil {
 		t.Errorf("a job without a record became %s", d.Job)
 	}
 }

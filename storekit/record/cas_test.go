@@ -74,7 +74,7 @@ func (m *cellMemory) Set(_ context.Context, r Record, rev uint64) (now uint64, e
 			return
 		}
 		m.rev++
-		now, m.cells[r.Key] = m.rev, Cell{r, m.rev, m.now}
+		now, m.cells[r.Key] = m.rev, Cell{Record: r, Rev: m.rev, Time: m.now}
 	}
 	if set != nil {
 		if lost := set(r, write); lost != nil {
@@ -108,12 +108,14 @@ func TestCellCosts(t *testing.T) {
 	for n := range int64(1000) {
 		q := newClaim("j", noon+n)
 		q.HistorySize = 300
-		m.gets, m.sets = 0, 0
+		m.gets = 0
+		m.sets = 0
 		a := mustWin(t, b, q)
 		if m.gets != 2 || m.sets != 2 {
 			costlyGrants++ // occasionally ended runs are flushed, or the oldest keys are listed
 		}
-		m.gets, m.sets = 0, 0
+		m.gets = 0
+		m.sets = 0
 		other := q
 		other.ID = store.NewClaimID()
 		if r, err := b.Claim(t.Context(), other); err != nil || r.Verdict != store.VerdictRunning || m.gets != 2 || m.sets != 0 {
@@ -296,7 +298,7 @@ func TestCellLateWrite(t *testing.T) {
 			if test.want == 1 && (h.Attempts[0].Instance == "other") != test.between {
 				t.Errorf("the run was granted to the wrong instance, %q", h.Attempts[0].Instance)
 			}
-			if u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(u.Runs) == 1 && !test.between && u.Runs[0].Left != q.Lease {
+			if u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || (len(u.Runs) == 1 && !test.between && u.Runs[0].Left != q.Lease) {
 				t.Errorf("%+v, %v; want the lease to count from the write", u, err)
 			}
 		})
@@ -384,16 +386,16 @@ func TestCellReplayIsStable(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range cases {
-		d, err := Cell{Record{"job.n.j", c.Cell}, 7, int64(c.At)}.decode()
+		d, err := Cell{Record: Record{"job.n.j", c.Cell}, Rev: 7, Time: int64(c.At)}.decode()
 		if err != nil {
 			t.Fatal(err)
 		}
 		var again cellDoc
-		if err := unmarshalStrict(c.Cell, &again); err != nil || string(marshal(again)) != string(c.Cell) || len(d.Job) > 0 && string(d.Job) != string(c.Job) {
+		if err := unmarshalStrict(c.Cell, &again); err != nil || string(marshal(again)) != string(c.Cell) || (len(d.Job) > 0 && string(d.Job) != string(c.Job)) {
 			t.Errorf("%s\nis encoded differently, %v:\n%s\n%s", c.Cell, err, marshal(again), d.Job)
 		}
 		var got, want any
-		if len(d.Job) > 0 && json.Unmarshal(d.Job, &got) != nil || json.Unmarshal(c.Job, &want) != nil || !reflect.DeepEqual(got, want) {
+		if (len(d.Job) > 0 && json.Unmarshal(d.Job, &got) != nil) || json.Unmarshal(c.Job, &want) != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s\nat %v:\n got %s\nwant %s", c.Cell, c.At, d.Job, c.Job)
 		}
 	}

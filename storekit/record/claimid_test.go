@@ -47,7 +47,11 @@ func TestReleasedIDIsHeldAgain(t *testing.T) {
 func TestFlushKeepsIDThatMovesMeanwhile(t *testing.T) {
 	w, q := newWorld(t, kindConfirmer), newClaim("j", noon)
 	mustFinish(t, w.b, q, mustWin(t, w.b, q).Token)
-	b := w.before(trip{"Set", space("n").claim(q.ID), 1}, func() { mustWin(t, w.b, claimWithID("other", noon, q.ID)) })
+	b := w.before(trip{
+		method: "Set",
+		key:    space("n").claim(q.ID),
+		n:      1,
+	}, func() { mustWin(t, w.b, claimWithID("other", noon, q.ID)) })
 	if err := b.store.(*casStore).flush(t.Context(), "job.n.j", w.cell().Aside); err != nil {
 		t.Error(err)
 	}
@@ -77,11 +81,14 @@ func TestIDThatMovesInBatchHasOneHolder(t *testing.T) {
 // A lease expires between the read and the write, so another claim of the batch wins than expected.
 func TestIDOfUnexpectedGrantIsStored(t *testing.T) {
 	for _, failure := range []error{nil, errInjected} {
-		w, blocking, skipping := newWorld(t, kindConfirmer), newClaim("j", noon), newClaim("j", noon+1)
-		blocking.Lease, skipping.Overlap = time.Second, store.OverlapSkip
+		w := newWorld(t, kindConfirmer)
+		blocking := newClaim("j", noon)
+		skipping := newClaim("j", noon+1)
+		blocking.Lease = time.Second
+		skipping.Overlap = store.OverlapSkip
 		mustWin(t, w.b, blocking)
 		b := w.backend(func(at trip, call func() error) error {
-			if at == (trip{"Set", "job.n.j", 1}) {
+			if at == (trip{method: "Set", key: "job.n.j", n: 1}) {
 				w.now += 1000
 			} else if at.method == "Set" && at.key == space("n").claim(skipping.ID) && failure != nil {
 				return failure

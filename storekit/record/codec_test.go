@@ -48,7 +48,8 @@ func TestBothLibrariesReadTheSame(t *testing.T) {
 		var ours, theirs store.ClaimRequest
 		written, err := json.Marshal(q)
 		err = errors.Join(err, unmarshalStrict(written, &ours), json.Unmarshal(marshalRequests(q), &theirs))
-		if q.Job = string([]rune(text)); err != nil || ours != q || theirs != q {
+		q.Job = string([]rune(text))
+		if err != nil || ours != q || theirs != q {
 			t.Errorf("%q: this package decodes %+v, encoding/json %+v, %v", text, ours, theirs, err)
 		}
 	}

@@ -34,13 +34,14 @@ func readControl(t *testing.T, b *backend, q store.GetControlRequest) map[string
 	all := map[string]store.ControlRecord{}
 	for {
 		a, err := b.GetControl(t.Context(), q)
-		if err != nil || a.Now != noon || len(q.Keys) == 0 && len(a.Records) > q.Limit {
+		if err != nil || a.Now != noon || (len(q.Keys) == 0 && len(a.Records) > q.Limit) {
 			t.Fatalf("GetControl(%+v): %+v, %v", q, a, err)
 		}
 		for _, r := range a.Records {
 			all[r.Key] = r
 		}
-		if q.Page = a.Next; q.Page == "" {
+		q.Page = a.Next
+		if q.Page == "" {
 			return all
 		}
 	}
@@ -58,7 +59,8 @@ func TestControlKeysAndValuesArePreserved(t *testing.T) {
 	keys := []string{"a", "A", "a-", "a.b", "a/b", "a=2eb", "\x00", `a,"value":`, long + "x", long + "yz", long[:40]}
 	values := []string{"1", " {\n\"b\" : 1.0,\"value\":\"\\u00e9<é\"}\t", `"` + strings.Repeat(`\"`, store.MaxControlValue/2-1) + `"`}
 	onBothStores(t, func(t *testing.T, s Store) {
-		b, other := open(t, s, strings.Repeat("N", store.MaxNameBytes)), open(t, s, "n")
+		b := open(t, s, strings.Repeat("N", store.MaxNameBytes))
+		other := open(t, s, "n")
 		mustPutControl(t, other, store.ControlRecord{Key: "a", Value: "0"})
 		want := map[string]store.ControlRecord{}
 		for i, key := range keys {
@@ -88,7 +90,8 @@ func TestControlKeysAndValuesArePreserved(t *testing.T) {
 
 func TestControlWritesAreIndependent(t *testing.T) {
 	onBothStores(t, func(t *testing.T, s Store) {
-		b, records := open(t, s, "n"), newControlRecords(store.MaxControlRecords)
+		b := open(t, s, "n")
+		records := newControlRecords(store.MaxControlRecords)
 		mustPutControl(t, b, records[0], records[500], records[1000])
 		records[1].Version, records[1000].Version = 1, 1
 		for i, written := range mustPutControl(t, b, records...) {
@@ -105,7 +108,8 @@ func TestControlWritesAreIndependent(t *testing.T) {
 
 func TestControlConflictOnCells(t *testing.T) {
 	m := newCells(noon)
-	b, r := open(t, Steps(m), "n"), store.ControlRecord{Key: "k", Value: "1"}
+	b := open(t, Steps(m), "n")
+	r := store.ControlRecord{Key: "k", Value: "1"}
 	m.set = func(_ Record, write func()) error { // Another writer wins between the read and the write.
 		m.set = nil
 		mustPutControl(t, b, store.ControlRecord{Key: "k", Value: "2"})
@@ -116,7 +120,8 @@ func TestControlConflictOnCells(t *testing.T) {
 		t.Error("the write replaced a concurrent write")
 	}
 	m.set = func(Record, func()) error { m.set = nil; return ErrChanged } // The conflicting write is never stored.
-	if r.Version = 1; !mustPutControl(t, b, r)[0] {
+	r.Version = 1
+	if !mustPutControl(t, b, r)[0] {
 		t.Error("the write was refused although the stored version matched")
 	}
 }
@@ -194,7 +199,8 @@ func TestDamagedAndNewerControlRecords(t *testing.T) {
 
 func TestRemoveDeletesControlRecords(t *testing.T) {
 	onBothStores(t, func(t *testing.T, s Store) {
-		b, other := open(t, s, "default"), open(t, s, "default2")
+		b := open(t, s, "default")
+		other := open(t, s, "default2")
 		mustPutControl(t, b, newControlRecords(3)...)
 		mustPutControl(t, other, newControlRecords(3)...)
 		cfg, err := storekit.ParseConfig(b.Info().Options, []byte(`{}`))

@@ -127,7 +127,7 @@ func TestNewerControlRecordStopsItsCall(t *testing.T) {
 		}
 		_, err := w.b.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{{Key: "a", Value: "1"}, newer, {Key: "z", Value: "1"}}})
 		got, _ := w.b.GetControl(t.Context(), store.GetControlRequest{Keys: []string{"a", "z"}})
-		if err == nil || len(got.Records) > 0 && !store.IsUnknown(err) {
+		if err == nil || (len(got.Records) > 0 && !store.IsUnknown(err)) {
 			t.Errorf("the put returned %v and wrote %v", err, got.Records)
 		}
 	})

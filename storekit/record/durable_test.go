@@ -34,7 +34,8 @@ func (s volatileSteps) Step(ctx context.Context, lock []string, ranges []Range, 
 	if s.stalled {
 		return errStalled
 	}
-	keys, records := slices.Clone(s.keys), maps.Clone(s.records)
+	keys := slices.Clone(s.keys)
+	records := maps.Clone(s.records)
 	s.crash = func() { s.keys, s.records = keys, records }
 	return nil
 }

@@ -39,7 +39,8 @@ func calling[Q, A any](method func(*backend, context.Context, Q) (A, error), q Q
 
 // newFaultCases gives job j an open run and a history, whose next write flushes the cell.
 func newFaultCases(w *world) []faultCase {
-	running, idle := newClaim("j", noon), newClaim("idle", noon)
+	running := newClaim("j", noon)
+	idle := newClaim("idle", noon)
 	token := mustWin(w, w.b, running).Token
 	mustFinish(w, w.b, idle, mustWin(w, w.b, idle).Token)
 	w.completeBuffered(noon+1, flushRecords, 100)
@@ -47,8 +48,10 @@ func newFaultCases(w *world) []faultCase {
 	mustPutControl(w.T, w.b, record)
 	record.Version++
 
-	trimming, reused := newClaim("j", noon+100), newClaim("other", noon)
-	trimming.HistorySize, reused.ID = 2, running.ID
+	trimming := newClaim("j", noon+100)
+	reused := newClaim("other", noon)
+	trimming.HistorySize = 2
+	reused.ID = running.ID
 	batch := []store.ClaimRequest{newClaim("j", noon+100), newClaim("idle", noon+1)}
 	finish := store.FinishRequest{Job: "j", Slot: noon, Token: token, Outcome: store.OutcomeFailed, Error: "boom"}
 	many := []string{"j"}
@@ -133,7 +136,7 @@ func (c faultCase) run(base *world, contended bool, at trip, f fault) *faultRun 
 		case !contended:
 		case t.method == "Set" && t.n == 1 && !isClaim(t.key) && !strings.HasPrefix(t.key, "run."):
 			r.rev++
-			r.cells[t.key] = Cell{Record{t.key, r.cells[t.key].Data}, r.rev, r.cells[t.key].Time}
+			r.cells[t.key] = Cell{Record: Record{t.key, r.cells[t.key].Data}, Rev: r.rev, Time: r.cells[t.key].Time}
 		case t.method == "Now" && t.n%2 == 1 != strings.HasPrefix(c.name, "prune"): // Prune first reads only the clock
 			r.now--
 			defer func() { r.now++ }()
@@ -144,7 +147,7 @@ func (c faultCase) run(base *world, contended bool, at trip, f fault) *faultRun 
 		} else if f.applied {
 			_ = call()
 		}
-		r.maybeWritten = r.maybeWritten || t.writes() && !errors.Is(err, store.ErrNotApplied) && !errors.Is(err, ErrChanged)
+		r.maybeWritten = r.maybeWritten || (t.writes() && !errors.Is(err, store.ErrNotApplied) && !errors.Is(err, ErrChanged))
 		return err
 	})
 	ctx, cancel := context.WithTimeout(base.Context(), time.Minute)
@@ -165,7 +168,7 @@ func TestEveryRoundTripMayFail(t *testing.T) {
 				c.prepare(base)
 			}
 			for _, contended := range []bool{false, true} {
-				if !contended || w.kind != kindSteps && !testing.Short() {
+				if !contended || (w.kind != kindSteps && !testing.Short()) {
 					c.failEachTrip(t, base, contended)
 				}
 			}
@@ -182,7 +185,8 @@ func (c faultCase) failEachTrip(t *testing.T, base *world, contended bool) {
 	kinds := map[string]int{}
 	for _, at := range want.trips {
 		kind, _, _ := strings.Cut(at.key, ".")
-		if kinds[at.method+kind]++; kinds[at.method+kind] > 2 && (kind == "run" || kind == "claim") {
+		kinds[at.method+kind]++
+		if kinds[at.method+kind] > 2 && (kind == "run" || kind == "claim") {
 			continue // a flush treats all of its records alike
 		}
 		for _, f := range faults {
@@ -192,7 +196,7 @@ func (c faultCase) failEachTrip(t *testing.T, base *world, contended bool) {
 			}
 			switch {
 			case !slices.Contains(got.trips, at): // concurrent jobs interleaved differently
-			case got.err == nil && (c.recovers || at.method == "Step" && f.applied) && got.answer == want.answer && got.observe() == after:
+			case got.err == nil && (c.recovers || (at.method == "Step" && f.applied)) && got.answer == want.answer && got.observe() == after:
 			case got.err == nil || !strings.Contains(got.err.Error(), errInjected.Error()):
 				fail("got %s, %v; want the store's error", got.answer, got.err)
 			case c.partial:

@@ -82,11 +82,13 @@ func (m *memory) Step(_ context.Context, lock []string, ranges []Range, decide D
 	if len(unique(mapSlice(write, func(r Record) string { return r.Key }))) != len(write) {
 		panic("a step writes one key twice, which an upsert rejects")
 	}
-	m.reads, m.writes, m.bytes = len(found), len(write), 0
+	m.reads = len(found)
+	m.writes = len(write)
+	m.bytes = 0
 	apply := func() {
 		for _, r := range write {
 			m.bytes += len(r.Data)
-			if len(r.Data) > 0 && !json.Valid(r.Data) || len(r.Key) > 250 || strings.Trim(r.Key, "abcdefghijklmnopqrstuvwxyz0123456789-_./=") != "" {
+			if (len(r.Data) > 0 && !json.Valid(r.Data)) || len(r.Key) > 250 || strings.Trim(r.Key, "abcdefghijklmnopqrstuvwxyz0123456789-_./=") != "" {
 				panic("invalid key or JSON in record: " + r.Key)
 			}
 			m.write(r)

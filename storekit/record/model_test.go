@@ -49,14 +49,16 @@ func newWalk(t testing.TB, p modelwalk.Params, mem *memory, s Store) *modelwalk.
 	var w *modelwalk.Walk
 	setClock := func(now int64) {
 		back := now < mem.now
-		if mem.now = now; back {
+		mem.now = now
+		if back {
 			shortenLeases(w)
 		}
 	}
 	w = modelwalk.New(t, p, modelwalk.Clock{Now: func() int64 { return mem.now }, Set: setClock}, nil)
 	w.AddNamespace("n", open(t, s, "n"))
 	w.AddNamespace("n.a", open(t, s, "n.a"))
-	w.Jobs, w.SamePageTokens = walkJobs, true
+	w.Jobs = walkJobs
+	w.SamePageTokens = true
 	// A refusal writes nothing, so the history size and the fingerprint are constant in a walk.
 	w.HistorySizes = []int{modelwalk.Pick(w.Rand, []int{1, 2, 3, 100})}
 	// Cells evaluate the jobs of a batch concurrently, so a batch has no order across jobs.

@@ -52,7 +52,7 @@ func TestPruneSparesWhatIsWrittenMeanwhile(t *testing.T) {
 func TestPruneKeepsLongJobThatRunsAgain(t *testing.T) {
 	w := newWorld(t, kindSteps)
 	job := w.longJob("j")
-	a, err := w.prune(w.before(trip{"Step", "", 2}, func() {
+	a, err := w.prune(w.before(trip{method: "Step", key: "", n: 2}, func() {
 		q := newClaim("j", w.now)
 		q.HistorySize = store.MaxHistory
 		mustWin(t, w.b, q)
@@ -65,7 +65,7 @@ func TestPruneKeepsLongJobThatRunsAgain(t *testing.T) {
 func TestFailedPruneOfLongJobKeepsControlRecord(t *testing.T) {
 	w := newWorld(t, kindSteps)
 	b := w.backend(func(at trip, call func() error) error {
-		if at == (trip{"Step", "", 3}) {
+		if at == (trip{method: "Step", key: "", n: 3}) {
 			return errInjected
 		}
 		return call()

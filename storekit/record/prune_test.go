@@ -33,7 +33,8 @@ type pruneFixture struct {
 func (f *pruneFixture) roundTrip(call func() error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.calls++; f.intercept == nil {
+	f.calls++
+	if f.intercept == nil {
 		return call()
 	}
 	return f.intercept(f.calls, call)
@@ -244,7 +245,7 @@ func TestInterruptedPruneCanBeRepeated(t *testing.T) {
 			if len(keys) > 0 && !slices.Contains(keys, "control.n.job/j") {
 				t.Fatalf("cut %d: the control record was deleted before %q", cut, keys)
 			}
-			if exists := slices.Contains(keys, "job.n.j"); exists && len(f.history("j")) != long || !exists && errors.Is(err, store.ErrNotApplied) {
+			if exists := slices.Contains(keys, "job.n.j"); (exists && len(f.history("j")) != long) || (!exists && errors.Is(err, store.ErrNotApplied)) {
 				t.Fatalf("cut %d: %v, but the job exists: %v, with %d attempts", cut, err, exists, len(f.history("j")))
 			}
 			f.intercept = nil
@@ -308,7 +309,7 @@ func TestPruneBesideOtherWriters(t *testing.T) {
 					t.Fatalf("%s before round trip %d: %+v, %v; the write did not survive, keys %q", name, at, a, err, f.keys())
 				}
 				old := slices.DeleteFunc(f.history("j"), func(a store.Attempt) bool { return a.Slot >= pruneBefore })
-				if kept := a.Kept[0]; kept == 0 && len(old) > 0 || kept != 0 && kept != store.KeepRecordChanged && len(old) != long {
+				if kept := a.Kept[0]; (kept == 0 && len(old) > 0) || (kept != 0 && kept != store.KeepRecordChanged && len(old) != long) {
 					t.Fatalf("%s before round trip %d: %v, with %d of %d old attempts", name, at, kept, len(old), long)
 				}
 			}

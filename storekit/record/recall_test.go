@@ -15,7 +15,8 @@ type rangeByRange struct {
 
 func (s *rangeByRange) Read(ctx context.Context, ranges []Range) ([]Record, int64, error) {
 	between := s.between
-	if s.between = nil; between == nil {
+	s.between = nil
+	if between == nil {
 		return s.memory.Read(ctx, ranges)
 	}
 	first, _, _ := s.memory.Read(ctx, ranges[:1])
@@ -43,7 +44,8 @@ func TestHistoryLacksNoEarlierGrant(t *testing.T) {
 	s := &rangeByRange{memory: newMemory(1_800_000_000_000)}
 	b := open(t, s, "default")
 	s.between = func() {
-		running, finished := newClaim("a", s.now-1), newClaim("a", s.now)
+		running := newClaim("a", s.now-1)
+		finished := newClaim("a", s.now)
 		running.Overlap, finished.Overlap = store.OverlapAllow, store.OverlapAllow
 		mustWin(t, b, running)
 		end := store.FinishRequest{Job: "a", Slot: finished.Slot, Token: mustWin(t, b, finished).Token, Outcome: store.OutcomeSuccess}

@@ -27,13 +27,13 @@ func TestCostsWithHistory(t *testing.T) {
 		q := newClaim("j", noon+int64(n))
 		q.HistorySize = store.MaxHistory
 		a := mustWin(t, b, q)
-		costs[0] = cost{m.reads, m.writes, m.bytes}
+		costs[0] = cost{reads: m.reads, writes: m.writes, bytes: m.bytes}
 		if r, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "j", Slot: q.Slot, Token: a.Token, Lease: time.Minute}); err != nil || !r.Renewed {
 			t.Fatal(r, err)
 		}
-		costs[1] = cost{m.reads, m.writes, m.bytes}
+		costs[1] = cost{reads: m.reads, writes: m.writes, bytes: m.bytes}
 		mustFinish(t, b, q, a.Token)
-		costs[2] = cost{m.reads, m.writes, m.bytes}
+		costs[2] = cost{reads: m.reads, writes: m.writes, bytes: m.bytes}
 		if n == 10 {
 			few = costs
 			t.Logf("grant, heartbeat, finish: %+v", costs)
@@ -93,7 +93,8 @@ func TestErrorClasses(t *testing.T) {
 			if !errors.Is(err, broken) || store.IsUnknown(err) != test.unknown || a != (store.ClaimAnswer{}) {
 				t.Errorf("got %+v, %v, unknown %v; want the store's error, unknown %v", a, err, store.IsUnknown(err), test.unknown)
 			}
-			m.before, m.after = nil, nil
+			m.before = nil
+			m.after = nil
 			if a := mustWin(t, b, q); a.Attempt != 1 {
 				t.Errorf("the same claim again: %+v; want attempt 1", a)
 			}
@@ -140,7 +141,8 @@ func TestRolledBackStepIsRetried(t *testing.T) {
 	b := open(t, m, "n")
 	tries := 0
 	m.after = func(write func()) error {
-		if tries++; tries < 4 {
+		tries++
+		if tries < 4 {
 			m.now++
 			return fmt.Errorf("deadlock: %w", ErrAgain)
 		}
@@ -250,13 +252,15 @@ func TestTamper(t *testing.T) {
 	if !strings.Contains(m.records["job.n.j"], `"later1":{"a":[1]}`) {
 		t.Errorf("an unknown field was lost: %s", m.records["job.n.j"])
 	}
-	if run("newer"); m.records["format"] != "2" {
+	run("newer")
+	if m.records["format"] != "2" {
 		t.Error("the format is not newer")
 	}
 	if err := b.ensureFormat(t.Context()); !errors.Is(err, store.ErrStoreFormat) {
 		t.Errorf("a newer format: %v", err)
 	}
-	if run("clear"); len(m.keys) != 1 {
+	run("clear")
+	if len(m.keys) != 1 {
 		t.Errorf("records after clear: %q; want only the format record", m.keys)
 	}
 }
@@ -294,7 +298,8 @@ func TestLocks(t *testing.T) {
 	if !slices.Equal(m.lock, want) {
 		t.Errorf("two claims lock %q; want %q", m.lock, want)
 	}
-	if mustFinish(t, b, q, store.Token(noon)); !slices.Equal(m.lock, []string{"job.n.b"}) {
+	mustFinish(t, b, q, store.Token(noon))
+	if !slices.Equal(m.lock, []string{"job.n.b"}) {
 		t.Errorf("a finish locks %q; want its job", m.lock)
 	}
 }

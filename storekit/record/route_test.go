@@ -102,7 +102,8 @@ func TestCloseOfRouterEndsWithItsContext(t *testing.T) {
 func TestTimeInQueueDoesNotSplitBatch(t *testing.T) {
 	withQueueingStore(t, func(t *testing.T, s *queueingStore, b *backend) {
 		s.steps.Store(0)
-		if wantGrants(t, b, "a", "b"); s.steps.Load() != 1 || s.routed != 1 || len(s.lock) != 4 {
+		wantGrants(t, b, "a", "b")
+		if s.steps.Load() != 1 || s.routed != 1 || len(s.lock) != 4 {
 			t.Errorf("%d steps in %d routed calls, and the last locked %q; want one step for both jobs", s.steps.Load(), s.routed, s.lock)
 		}
 	})

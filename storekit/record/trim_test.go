@@ -13,7 +13,9 @@ func (w *world) handOver(slot int64, n, historySize int) (next store.ClaimReques
 	w.Helper()
 	for after := 0; ; after++ {
 		q := newClaim("j", slot)
-		if q.After, q.HistorySize = after, historySize; after == n {
+		q.After = after
+		q.HistorySize = historySize
+		if after == n {
 			return q
 		}
 		end := store.FinishRequest{Job: "j", Slot: slot, Token: mustWin(w, w.b, q).Token, Outcome: store.OutcomeReleased}
@@ -73,7 +75,7 @@ func TestTrimDeletesWholeOldestRuns(t *testing.T) {
 			got := w.slots()
 			kept := len(slices.Compact(slices.Clone(got))) - 1
 			mayPostpone := w.kind != kindSteps && n < 30
-			if want := min(size, len(runs)); kept < want || kept > want && !mayPostpone || !slices.Equal(got, append([]int64{0, 0}, slices.Concat(runs[len(runs)-kept:]...)...)) {
+			if want := min(size, len(runs)); kept < want || (kept > want && !mayPostpone) || !slices.Equal(got, append([]int64{0, 0}, slices.Concat(runs[len(runs)-kept:]...)...)) {
 				t.Fatalf("after slot %d, the history has the slots %d", 1+n, got)
 			}
 		}
@@ -83,7 +85,8 @@ func TestTrimDeletesWholeOldestRuns(t *testing.T) {
 func TestBufferedRunIsTrimmedImmediately(t *testing.T) {
 	onEveryKind(t, func(t *testing.T, w *world) {
 		w.run(noon, 6, 1)
-		if w.run(noon+1, 1, 1); !slices.Equal(w.slots(), []int64{1}) {
+		w.run(noon+1, 1, 1)
+		if !slices.Equal(w.slots(), []int64{1}) {
 			t.Errorf("the history has the slots %d", w.slots())
 		}
 	})
@@ -95,7 +98,8 @@ func TestTrimAfterClockWentBack(t *testing.T) {
 		const size = 20
 		var granted []int64
 		for n := range int64(size + 25) {
-			if w.now = noon + n; n < size {
+			w.now = noon + n
+			if n < size {
 				w.now += hourMS
 			}
 			w.run(w.now, 1, size)
@@ -106,7 +110,8 @@ func TestTrimAfterClockWentBack(t *testing.T) {
 		}
 		q := newClaim("j", w.now+1)
 		q.HistorySize = size - 1
-		if mustWin(t, w.b, q); w.kind != kindSteps {
+		mustWin(t, w.b, q)
+		if w.kind != kindSteps {
 			if read := w.storedCell().Ask.Read; len(read) > size/2 || len(marshal(read)) > 60*len(read) {
 				t.Errorf("the cell carries more than the tokens of a few runs: %s", marshal(read))
 			}
@@ -126,10 +131,11 @@ func TestLeaseThatExpiresBeforeWriteTrimsHistory(t *testing.T) {
 	const size = flushRecords
 	w := newWorld(t, kindConfirmer)
 	w.complete(noon, size, size)
-	expiring, next := newClaim("j", noon+size), newClaim("j", noon+size+1)
+	expiring := newClaim("j", noon+size)
+	next := newClaim("j", noon+size+1)
 	expiring.HistorySize, next.HistorySize = size, size
 	mustWin(t, w.b, expiring)
-	mustWin(t, w.before(trip{"Set", "job.n.j", 1}, func() { w.now += expiring.Lease.Milliseconds() }), next)
+	mustWin(t, w.before(trip{method: "Set", key: "job.n.j", n: 1}, func() { w.now += expiring.Lease.Milliseconds() }), next)
 	if got := w.slots(); len(got) != size+1 || got[0] != 1 {
 		t.Errorf("the history has the slots %d; want the first one trimmed", got)
 	}
@@ -169,7 +175,8 @@ func TestBatchSeesItsOwnEndedRuns(t *testing.T) {
 		for n := range int64(8) {
 			q := newClaim("j", noon+1+n)
 			q.HistorySize = 2
-			if claims = append(claims, q); n < 7 {
+			claims = append(claims, q)
+			if n < 7 {
 				ends = append(ends, store.FinishRequest{Job: "j", Slot: q.Slot, Token: mustWin(t, w.b, q).Token, Outcome: store.OutcomeSuccess})
 			}
 		}
@@ -192,7 +199,8 @@ func TestBatchSeesItsOwnEndedRuns(t *testing.T) {
 
 func TestRecountLeavesJobWithoutGrant(t *testing.T) {
 	d := &cellDoc{}
-	if d.recountEnded(loadJob(nil, "job.n.j", "j"), []string{runKey("job.n.j", noon, 1)}); d.Job != nil {
+	d.recountEnded(loadJob(nil, "job.n.j", "j"), []string{runKey("job.n.j", noon, 1)})
+	if d.Job != nil {
 		t.Errorf("the job became %s", d.Job)
 	}
 }
@@ -252,7 +260,8 @@ func TestTrimNeedsOnlyKeys(t *testing.T) {
 		}
 		return call()
 	})
-	if w.complete(noon+size, 8, size); lists != 1 {
+	w.complete(noon+size, 8, size)
+	if lists != 1 {
 		t.Errorf("the runs were listed %d times; want once", lists)
 	}
 }
@@ -260,7 +269,8 @@ func TestTrimNeedsOnlyKeys(t *testing.T) {
 func TestHistoryOfLastYear(t *testing.T) {
 	w := newWorld(t, kindSteps)
 	w.now = store.MaxSlot - hourMS
-	if w.complete(w.now, 1, 100); len(w.history("j")) != 1 {
+	w.complete(w.now, 1, 100)
+	if len(w.history("j")) != 1 {
 		t.Error("the run is not in the history")
 	}
 }
@@ -269,7 +279,8 @@ func TestHistoryOfLastYear(t *testing.T) {
 func TestCellClaimsNoOldestRunsThatItLacks(t *testing.T) {
 	w := newWorld(t, kindConfirmer)
 	w.completeBuffered(noon, flushRecords-1, 100)
-	if mustWin(t, w.b, newClaim("j", noon+100)); w.storedCell().Ask.Oldest != 0 {
+	mustWin(t, w.b, newClaim("j", noon+100))
+	if w.storedCell().Ask.Oldest != 0 {
 		t.Errorf("the cell claims to have the %d oldest runs", w.storedCell().Ask.Oldest)
 	}
 }
@@ -283,7 +294,8 @@ func TestStepTrimsLimitedRuns(t *testing.T) {
 	if n := len(w.slots()); n != 11 {
 		t.Errorf("after the grant, the history has %d attempts; want 11", n)
 	}
-	if mustFinish(t, w.b, q, token); len(w.slots()) != 1 {
+	mustFinish(t, w.b, q, token)
+	if len(w.slots()) != 1 {
 		t.Errorf("after the finish, the history has the slots %d", w.slots())
 	}
 }

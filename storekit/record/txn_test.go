@@ -52,14 +52,16 @@ func TestSingleJobWaitsForItsLock(t *testing.T) {
 	var stepCtx context.Context
 	withSteps(t, func(ctx context.Context, n int, apply func() error) error {
 		time.Sleep(time.Minute)
-		if stepCtx = ctx; ctx.Err() != nil {
+		stepCtx = ctx
+		if ctx.Err() != nil {
 			panic("the step was cancelled while it waited")
 		} else if n == 1 {
 			return ErrHeld // the server's own timeout
 		}
 		return apply()
 	}, func(t *testing.T, _ *memory, b *backend) {
-		if wantGrants(t, b, "j"); stepCtx.Err() == nil {
+		wantGrants(t, b, "j")
+		if stepCtx.Err() == nil {
 			t.Error("the context of the step outlives it")
 		}
 	})
@@ -72,7 +74,8 @@ func TestBatchRetriesShortLockTimeoutWithoutSplitting(t *testing.T) {
 		}
 		return apply()
 	}, func(t *testing.T, m *memory, b *backend) {
-		if wantGrants(t, b, "a", "b"); len(m.lock) != 4 {
+		wantGrants(t, b, "a", "b")
+		if len(m.lock) != 4 {
 			t.Errorf("the last step locked %q; want both jobs and their ids", m.lock)
 		}
 	})
@@ -168,7 +171,8 @@ func TestNotAppliedKeepsClassifiedErrors(t *testing.T) {
 
 func TestRunParallelOverlapsCallsAndKeepsClasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		start, errs := time.Now(), []error{store.ErrNotApplied, errors.New(store.ErrNotApplied.Error())}
+		start := time.Now()
+		errs := []error{store.ErrNotApplied, errors.New(store.ErrNotApplied.Error())}
 		err := runParallel(2, 2, func(i int) error { time.Sleep(time.Second); return errs[i] })
 		if took := time.Since(start); took != time.Second || !errors.Is(err, errs[1]) {
 			t.Errorf("got %v after %v; want both errors after a second", err, took)

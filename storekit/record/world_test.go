@@ -100,7 +100,7 @@ func (w *world) overwrite(key, data string) {
 	w.cellMemory.mu.Lock()
 	defer w.cellMemory.mu.Unlock()
 	w.rev++
-	w.cells[key] = Cell{Record{key, []byte(data)}, w.rev, w.now}
+	w.cells[key] = Cell{Record: Record{key, []byte(data)}, Rev: w.rev, Time: w.now}
 	w.write(Record{key, []byte(data)})
 }
 
@@ -176,8 +176,8 @@ func (l *link) do(method, key string, call func() error) error {
 		return call()
 	}
 	l.mu.Lock()
-	l.counts[trip{method, key, 0}]++
-	t := trip{method, key, l.counts[trip{method, key, 0}]}
+	l.counts[trip{method: method, key: key, n: 0}]++
+	t := trip{method: method, key: key, n: l.counts[trip{method: method, key: key, n: 0}]}
 	l.mu.Unlock()
 	return l.intercept(t, call)
 }

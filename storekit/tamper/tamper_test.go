@@ -31,7 +31,7 @@ func TestRun(t *testing.T) {
 			}
 			return fakeRecords{&closed}, nil
 		})
-		if out.String() != tc.out || (err == nil) != (tc.fault == "") || err != nil && !strings.Contains(err.Error(), tc.fault) {
+		if out.String() != tc.out || (err == nil) != (tc.fault == "") || (err != nil && !strings.Contains(err.Error(), tc.fault)) {
 			t.Errorf("%s of %s: %q, %v; want %q, %q", tc.what, tc.in, out.String(), err, tc.out, tc.fault)
 		}
 		if opened := strings.Contains(tc.in, `"x"`); closed != opened {

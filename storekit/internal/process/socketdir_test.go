@@ -60,7 +60,10 @@ func TestStaleSocketDirsAreRemoved(t *testing.T) {
 		}
 		return dir
 	}
-	stale, empty, unrelated, file := mkdir("anarchon-s1", "plugin.sock"), mkdir("anarchon-s22", ""), mkdir("anarchon-runs-3", ""), mkdir("anarchon-s4", "")
+	stale := mkdir("anarchon-s1", "plugin.sock")
+	empty := mkdir("anarchon-s22", "")
+	unrelated := mkdir("anarchon-runs-3", "")
+	file := mkdir("anarchon-s4", "")
 	if err := os.Mkdir(filepath.Join(stale, "plugin-dir1"), 0o700); err != nil { // go-plugin creates a subdirectory
 		t.Fatal(err)
 	}

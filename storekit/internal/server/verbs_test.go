@@ -27,7 +27,7 @@ func TestBadItemsDoNotFailTheirNeighbours(t *testing.T) {
 		}
 		for i, want := range []string{"", "max attempts is 0", "the store said x", "", "claim id is 5 bytes", "claim id is 0 bytes"} {
 			r := resp.Results[i]
-			if want == "" && r.GetAnswer().GetVerdict() != pb.Verdict_VERDICT_WON || !strings.Contains(r.GetError().GetMessage(), want) {
+			if (want == "" && r.GetAnswer().GetVerdict() != pb.Verdict_VERDICT_WON) || !strings.Contains(r.GetError().GetMessage(), want) {
 				t.Errorf("%s: result %d is %v; want %q", name, i, r, want)
 			}
 		}

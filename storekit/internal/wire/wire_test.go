@@ -196,7 +196,7 @@ func TestLeaseLeft(t *testing.T) {
 
 func checkLeaseLeft(t *testing.T, ms int64, ok bool, err error) {
 	t.Helper()
-	if (err == nil) != ok || err != nil && !strings.Contains(err.Error(), fmt.Sprintf("lease left %d ms; it must be 0 to %d", min(ms, maxMillis), store.MaxLease.Milliseconds())) {
+	if (err == nil) != ok || (err != nil && !strings.Contains(err.Error(), fmt.Sprintf("lease left %d ms; it must be 0 to %d", min(ms, maxMillis), store.MaxLease.Milliseconds()))) {
 		t.Errorf("lease left %d: %v", ms, err)
 	}
 }
