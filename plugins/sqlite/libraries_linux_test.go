@@ -20,7 +20,9 @@ func TestTwoLibraries(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds three programs")
 	}
-	mattn, both, forced := buildService(t, ""), buildService(t, "imports_modernc"), buildService(t, "anarchon_modernc")
+	mattn := buildService(t, "")
+	both := buildService(t, "imports_modernc")
+	forced := buildService(t, "anarchon_modernc")
 	for _, c := range []struct {
 		name, program, peer string
 		backend, service    string // the drivers
@@ -33,7 +35,8 @@ func TestTwoLibraries(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "jobs.db")
 			slot := fmt.Sprint(time.Now().UnixMilli())
-			a, b := startService(t, c.program, path), startService(t, c.peer, path)
+			a := startService(t, c.program, path)
+			b := startService(t, c.peer, path)
 			a("start", "{driver "+c.backend+"}")
 			a("claim before "+slot, "won=true")
 
@@ -86,7 +89,8 @@ func TestLinksOneLibrary(t *testing.T) {
 		if err != nil {
 			t.Fatalf("go list: %v\n%s", err, out)
 		}
-		mattn, modernc := strings.Contains(string(out), "mattn/go-sqlite3"), strings.Contains(string(out), "modernc.org/sqlite")
+		mattn := strings.Contains(string(out), "mattn/go-sqlite3")
+		modernc := strings.Contains(string(out), "modernc.org/sqlite")
 		if mattn != c.mattn || modernc == c.mattn {
 			t.Errorf("CGO_ENABLED=%s, tags %q: links mattn %t, modernc %t; want %t, %t", c.cgo, c.tags, mattn, modernc, c.mattn, !c.mattn)
 		}

@@ -11,7 +11,8 @@ const env = "ANARCHON_TEST_TESTSERVER_URL"
 var (
 	starts, ends int
 	server       = Server{Env: env, Start: func(t testing.TB) (string, func() error, error) {
-		if starts++; starts == 1 {
+		starts++
+		if starts == 1 {
 			t.Skip("no engine")
 		}
 		return "there", func() error { ends++; return nil }, nil

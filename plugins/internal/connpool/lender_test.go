@@ -86,7 +86,8 @@ func TestKeptConnectionIsExchangedForExtraOne(t *testing.T) {
 			c.Lender = lenderOf(t, 4)
 			c.Lender.Stats = func() (int, int) { return 0, int(inUse.Load()) }
 			c.Lender.OpenExtra = func(context.Context) (int, error) {
-				if tries.Add(1); !allowed.Load() {
+				tries.Add(1)
+				if !allowed.Load() {
 					return 0, errFull
 				}
 				extraOpen.Store(true)
@@ -103,12 +104,14 @@ func TestKeptConnectionIsExchangedForExtraOne(t *testing.T) {
 		})
 		f.claim(store.VerdictWon)
 		time.Sleep(5 * reviewInterval)
-		if f.wantOpen("while the pool has room", 1); tries.Load() != 0 {
+		f.wantOpen("while the pool has room", 1)
+		if tries.Load() != 0 {
 			t.Errorf("%d tries to open the extra connection while the pool has room; want 0", tries.Load())
 		}
 		inUse.Store(4)
 		time.Sleep(extraRetryDelay)
-		if f.wantOpen("while the server refuses", 1); tries.Load() != 1 {
+		f.wantOpen("while the server refuses", 1)
+		if tries.Load() != 1 {
 			t.Errorf("%d tries to open the extra connection; want 1", tries.Load())
 		}
 		allowed.Store(true)
@@ -116,7 +119,8 @@ func TestKeptConnectionIsExchangedForExtraOne(t *testing.T) {
 		f.wantOpen("beside the extra connection", 0)
 		inUse.Store(3)
 		time.Sleep(reviewInterval)
-		if f.wantOpen("when the pool has room again", 1); extraOpen.Load() {
+		f.wantOpen("when the pool has room again", 1)
+		if extraOpen.Load() {
 			t.Error("the extra connection is kept although the pool has room")
 		}
 		inUse.Store(4)
@@ -124,7 +128,8 @@ func TestKeptConnectionIsExchangedForExtraOne(t *testing.T) {
 		f.wantOpen("when the pool is exhausted again", 0)
 		f.room.Store(0)
 		f.wantWait(Heartbeat, 0)
-		if f.heartbeat(false); extraOpen.Load() {
+		f.heartbeat(false)
+		if extraOpen.Load() {
 			t.Error("the extra connection is kept without a run")
 		}
 	})
@@ -138,7 +143,8 @@ func TestClosedLenderIsReplacedOnlyWhileRunsAreHeld(t *testing.T) {
 			f := newFixture(t, func(c *Config[int]) {
 				open := c.Open
 				c.Lender = lenderOf(t, size)
-				c.Lender.OpenExtra, c.Lender.ErrClosed = open, errPoolClosed
+				c.Lender.OpenExtra = open
+				c.Lender.ErrClosed = errPoolClosed
 				c.Open = func(ctx context.Context) (int, error) {
 					if closed.Load() {
 						return 0, errPoolClosed

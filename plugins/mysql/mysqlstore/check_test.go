@@ -25,10 +25,10 @@ func TestBadServers(t *testing.T) {
 	} {
 		s := &server{version: test.version, vars: test.vars, engine: test.engine}
 		err := s.check()
-		if (err != nil) != (test.refused != "") || err != nil && !strings.Contains(err.Error(), test.refused) {
+		if (err != nil) != (test.refused != "") || (err != nil && !strings.Contains(err.Error(), test.refused)) {
 			t.Errorf("%+v: %v", test, err)
 		}
-		if w := strings.Join(s.warnings(), "\n"); test.refused == "" && !strings.Contains(w, test.warned) || test.warned == "" && test.refused == "" && w != "" {
+		if w := strings.Join(s.warnings(), "\n"); (test.refused == "" && !strings.Contains(w, test.warned)) || (test.warned == "" && test.refused == "" && w != "") {
 			t.Errorf("%+v: warnings %q", test, w)
 		}
 	}

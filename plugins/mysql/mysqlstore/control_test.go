@@ -26,7 +26,8 @@ func TestControlRecords(t *testing.T) {
 		a.exec(fmt.Sprintf("GRANT %s ON %s TO %s", privileges, table, user))
 		return mustStart(t, with(o, "url", urlForUser(t, url, user, "pw"), "create", false))
 	}
-	service, reader := startAs("s", "SELECT, INSERT, UPDATE, DELETE"), startAs("r", "SELECT")
+	service := startAs("s", "SELECT, INSERT, UPDATE, DELETE")
+	reader := startAs("r", "SELECT")
 
 	records := []store.ControlRecord{{Key: strings.Repeat("É", store.MaxControlKey/2), Value: " {\"a\": \"it's \\\\ ? 🙂; \"} "}}
 	for i := 1; i < store.MaxControlRecords; i++ {

@@ -39,9 +39,11 @@ func TestRepeatedCallsSurviveKill(t *testing.T) {
 	}
 
 	claim := claimOf("job")
-	claim.Lease, claim.MaxLate = store.MaxLease, store.MaxBound
+	claim.Lease = store.MaxLease
+	claim.MaxLate = store.MaxBound
 	rival := claim
-	rival.ID, rival.Instance = store.NewClaimID(), "b"
+	rival.ID = store.NewClaimID()
+	rival.Instance = "b"
 	var token store.Token
 	repeatAndKill(func() {
 		got, err := b.Claim(t.Context(), claim)

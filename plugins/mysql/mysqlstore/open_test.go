@@ -96,7 +96,8 @@ func TestReadOnly(t *testing.T) {
 // TestNoCreateWritesNothing checks that a reading backend leaves a new, unused table empty.
 func TestNoCreateWritesNothing(t *testing.T) {
 	o := freshOptions(t)
-	a, name := newAdmin(t, o["url"].(string)), o["table"].(string)
+	a := newAdmin(t, o["url"].(string))
+	name := o["table"].(string)
 	a.exec(tableSQL(name))
 	mustStart(t, with(o, "create", false))
 	if n := a.value("SELECT COUNT(*) FROM " + name); n != "0" {

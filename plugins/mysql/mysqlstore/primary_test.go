@@ -22,7 +22,9 @@ func TestChoosePrimary(t *testing.T) {
 		return primaryRecord{Lineage: "x", Generation: generation, Writer: h.writer(), UUID: h.id.UUID, Standbys: []identity{testIdentity(standby)}}
 	}
 	var none primaryRecord
-	a1, b1, b2 := recordOf("a", "b", 1), recordOf("b", "a", 1), recordOf("b", "a", 2)
+	a1 := recordOf("a", "b", 1)
+	b1 := recordOf("b", "a", 1)
+	b2 := recordOf("b", "a", 2)
 	unrelated := b2
 	unrelated.Lineage, unrelated.unpromoted = "y", []identity{testIdentity("a"), testIdentity("b")}
 	const on, off, unknown = replicationOn, replicationOff, replicationUnknown
@@ -163,10 +165,13 @@ func TestFailoverDecision(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a := c.a
-			a.addr, a.id = "a", identity{ServerID: "1"}
+			a.addr = "a"
+			a.id = identity{ServerID: "1"}
 			var known primaryRecord
 			for i, b := range c.b {
-				b.addr, b.id, b.record = "b", identity{ServerID: "2"}, a.record
+				b.addr = "b"
+				b.id = identity{ServerID: "2"}
+				b.record = a.record
 				if i == len(c.b)-1 {
 					_, err := choosePrimary([]*host{{addr: "a", err: c.aErr}, &b}, known)
 					if !errors.Is(err, c.wantErr) {
@@ -192,7 +197,9 @@ func TestWritableReplicaWithTablePrivileges(t *testing.T) {
 		readOnly   string
 		replicates bool
 	}
-	standby, writableReplica, promoted := state{"read_only", true}, state{"", true}, state{"", false}
+	standby := state{"read_only", true}
+	writableReplica := state{"", true}
+	promoted := state{"", false}
 	for _, c := range []struct {
 		name    string
 		b       []state // the states of b while a is in use

@@ -92,7 +92,8 @@ func frozenStep(t *testing.T, tab *table) {
 // during the wait, the step must see the job as well as its runs.
 func TestStepThatWaits(t *testing.T) {
 	o := freshOptions(t)
-	a, tab := newAdmin(t, o["url"].(string)), openTable(t, with(o, "url", o["url"].(string)+"?time_zone=%27-05:00%27"))
+	a := newAdmin(t, o["url"].(string))
+	tab := openTable(t, with(o, "url", o["url"].(string)+"?time_zone=%27-05:00%27"))
 	if err := put(t, tab, `1`, func() {}); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -108,10 +109,12 @@ func TestStepThatWaits(t *testing.T) {
 	done := make(chan error, 1)
 	go func() {
 		err := record.ErrHeld
-		lock, runs := []string{"job.default.0", "job.default.a"}, []record.Range{{From: "run.", To: "run/", Limit: 9}}
+		lock := []string{"job.default.0", "job.default.a"}
+		runs := []record.Range{{From: "run.", To: "run/", Limit: 9}}
 		for errors.Is(err, record.ErrHeld) || errors.Is(err, record.ErrAgain) {
 			err = tab.Step(t.Context(), lock, runs, func(found []record.Record, now int64) ([]record.Record, error) {
-				if stepTime = now; len(found) != 3 {
+				stepTime = now
+				if len(found) != 3 {
 					t.Errorf("found %s; want two jobs and a run", found)
 				}
 				return nil, nil

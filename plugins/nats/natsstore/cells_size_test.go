@@ -25,7 +25,9 @@ func TestFullRecordCanFinish(t *testing.T) {
 				editStream(t, admin(t, s.ClientURL()), "anarchon_full_lease", func(c *jetstream.StreamConfig) { c.MaxMsgSize = minMessageSize })
 			}
 			q := dueClaim("j", "a")
-			q.Overlap, q.Lease, q.MaxLate = store.OverlapAllow, store.MaxLease, store.MaxBound
+			q.Overlap = store.OverlapAllow
+			q.Lease = store.MaxLease
+			q.MaxLate = store.MaxBound
 			var runs []store.FinishRequest
 			for ; ; q.Slot++ {
 				q.ID = store.NewClaimID()

@@ -22,7 +22,8 @@ func testSettings(t *testing.T) *settings {
 // TestDrift checks that weaker stream settings are reported and stronger ones are accepted.
 func TestDrift(t *testing.T) {
 	s := testSettings(t)
-	claims, history := func() *jetstream.StreamConfig { return s.claimsConfig(7) }, s.historyConfig
+	claims := func() *jetstream.StreamConfig { return s.claimsConfig(7) }
+	history := s.historyConfig
 	for name, c := range map[string]struct {
 		make   func() *jetstream.StreamConfig
 		change func(*jetstream.StreamConfig)

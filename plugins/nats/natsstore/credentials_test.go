@@ -200,7 +200,9 @@ func reconfigure(t *testing.T, s *server.Server, file, text string) {
 		t.Fatal(err)
 	}
 	_, port, _ := strings.Cut(strings.TrimPrefix(s.ClientURL(), "nats://"), ":")
-	o.Host, o.NoLog, o.NoSigs = "127.0.0.1", true, true
+	o.Host = "127.0.0.1"
+	o.NoLog = true
+	o.NoSigs = true
 	if _, err := fmt.Sscan(port, &o.Port); err != nil {
 		t.Fatal(err)
 	}

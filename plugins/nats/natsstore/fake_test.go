@@ -111,7 +111,9 @@ func (f *fake) next(which int) string {
 func (f *fake) script(publish, get func(n int) string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.publish, f.get, f.counts = publish, get, [2]int{}
+	f.publish = publish
+	f.get = get
+	f.counts = [2]int{}
 }
 
 func refusalOf(code int, text string) string {
@@ -161,7 +163,8 @@ func TestRefusedClaims(t *testing.T) {
 	stranger := claimOf("j", noon)
 	stranger.Instance = "b"
 	const base = 1000 // the era
-	own, others := messageResponse(7, claimRecord(&q)), messageResponse(7, claimRecord(&stranger))
+	own := messageResponse(7, claimRecord(&q))
+	others := messageResponse(7, claimRecord(&stranger))
 	const constant, inProcess, taken = "wrong last sequence", "duplicate message id is in process", "wrong last sequence: 7"
 	const full, disk = "maximum messages per subject exceeded", "write 1.blk: no space left on device"
 	won := store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: base + 7}
@@ -201,7 +204,7 @@ func TestRefusedClaims(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			f.script(always(c.publish), c.get)
 			a, err := b.Claim(callContext(t, c.publish == "" || c.get(1) == ""), q)
-			if a != c.want || (err == nil) != (c.class == nil) || err != nil && (!errors.Is(err, c.class) || !strings.Contains(err.Error(), c.text)) {
+			if a != c.want || (err == nil) != (c.class == nil) || (err != nil && (!errors.Is(err, c.class) || !strings.Contains(err.Error(), c.text))) {
 				t.Errorf("%+v, %v; want %+v, %v", a, err, c.want, c.class)
 			}
 			if c.class == store.ErrUnknown && !store.IsUnknown(err) {
@@ -251,7 +254,8 @@ func TestRefusedFinishes(t *testing.T) {
 	q := claimOf("j", noon)
 	running := claimRecord(&q)
 	failed := *running
-	failed.Status, failed.Token = store.StatusFailed, 1007
+	failed.Status = store.StatusFailed
+	failed.Token = 1007
 	req := finishOf(q, 1007, store.OutcomeSuccess)
 	ok := `{"stream":"s","seq":8}`
 	for _, c := range []struct {
@@ -285,7 +289,7 @@ func TestRefusedFinishes(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			f.script(c.publish, c.get)
 			a, err := b.Finish(callContext(t, c.publish(1) == "" || c.get(1) == ""), req)
-			if a.Recorded != c.recorded || (err == nil) != (c.class == nil) || err != nil && (!errors.Is(err, c.class) || !strings.Contains(err.Error(), c.text)) {
+			if a.Recorded != c.recorded || (err == nil) != (c.class == nil) || (err != nil && (!errors.Is(err, c.class) || !strings.Contains(err.Error(), c.text))) {
 				t.Errorf("%+v, %v; want %v, %v", a, err, c.recorded, c.class)
 			}
 		})

@@ -71,7 +71,9 @@ func startContainer(t testing.TB, image string, args ...string) *containers.Cont
 
 // startServer runs a server in this process.
 func startServer(o *server.Options) (*server.Server, error) {
-	o.Host, o.NoLog, o.NoSigs = "127.0.0.1", true, true
+	o.Host = "127.0.0.1"
+	o.NoLog = true
+	o.NoSigs = true
 	if o.Port == 0 {
 		o.Port = -1
 	}

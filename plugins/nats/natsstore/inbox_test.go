@@ -37,7 +37,11 @@ authorization: {users: [{user: u, password: p, permissions: {publish: ">", subsc
 	allow := func(subscribe string) {
 		t.Helper()
 		o := parse(subscribe)
-		o.Host, o.Port, o.NoLog, o.NoSigs, o.StoreDir = first.Host, first.Port, first.NoLog, first.NoSigs, first.StoreDir
+		o.Host = first.Host
+		o.Port = first.Port
+		o.NoLog = first.NoLog
+		o.NoSigs = first.NoSigs
+		o.StoreDir = first.StoreDir
 		if err := s.ReloadOptions(o); err != nil {
 			t.Fatal(err)
 		}

@@ -74,7 +74,8 @@ func TestLeaseInACluster(t *testing.T) {
 			job := fmt.Sprint(what, " ", n)
 			for _, i := range instances {
 				q := claimOf(job, slot)
-				q.Instance, q.Lease = fmt.Sprint(i), 10*time.Minute
+				q.Instance = fmt.Sprint(i)
+				q.Lease = 10 * time.Minute
 				all.Go(func() {
 					for end := time.Now().Add(4 * time.Minute); ; time.Sleep(50 * time.Millisecond) {
 						a, err := backends[i].Claim(t.Context(), q)
@@ -142,12 +143,14 @@ func TestLeaseInACluster(t *testing.T) {
 		other := newProxy(t, servers[rest[0]].ClientURL())
 		other.SetUnreachable(true)
 		o := map[string]any{"url": servers[cut].ClientURL() + "," + other.url(), "strategy": strategy, "namespace": strategy, "replicas": 3, "callTimeout": "1s"}
-		roaming, roamingOptions = append(roaming, openAny(t, o)), append(roamingOptions, o)
+		roaming = append(roaming, openAny(t, o))
+		roamingOptions = append(roamingOptions, o)
 		other.SetUnreachable(false)
 	}
 	w.setPartitioned(cut, true)
 	start := time.Now()
-	small, large := claims("cut", cut), claims("cut", rest...)
+	small := claims("cut", cut)
+	large := claims("cut", rest...)
 	// One of the two servers may take longer to learn the new leader.
 	await.Within(t, "the majority grants all runs", 2*time.Minute, func() bool { return won("cut", rest...) == 10 })
 	t.Logf("the majority recovered after %v", time.Since(start).Round(time.Millisecond))

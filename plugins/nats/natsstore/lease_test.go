@@ -184,7 +184,7 @@ func TestCheckLeaseServer(t *testing.T) {
 	} {
 		for i, replicas := range []int{1, 3} {
 			err := checkLeaseServer(version, replicas)
-			if (err != nil) != want[i] || err != nil && (!strings.Contains(err.Error(), version) || !strings.Contains(err.Error(), "upgrade")) {
+			if (err != nil) != want[i] || (err != nil && (!strings.Contains(err.Error(), version) || !strings.Contains(err.Error(), "upgrade"))) {
 				t.Errorf("%s with %d replicas: %v; want an error %v", version, replicas, err, want[i])
 			}
 		}
@@ -336,6 +336,7 @@ func TestLeaseOutlivesItsServer(t *testing.T) {
 		return err == nil
 	})
 	other := q
-	other.ID, other.Instance = store.NewClaimID(), "b"
+	other.ID = store.NewClaimID()
+	other.Instance = "b"
 	mustClaimAny(t, b, other, store.VerdictRunning)
 }

@@ -241,7 +241,7 @@ func TestServerThatDoesNotRead(t *testing.T) {
 		cancel()
 		for i, r := range rs {
 			// Data that the proxy was reading when it stalled still gets through.
-			if r.Err == nil && round == rounds-1 || errors.Is(r.Err, store.ErrInvalid) {
+			if (r.Err == nil && round == rounds-1) || errors.Is(r.Err, store.ErrInvalid) {
 				t.Fatalf("round %d, item %d: %+v", round, i, r)
 			}
 			if errors.Is(r.Err, store.ErrNotApplied) {

@@ -83,7 +83,8 @@ func TestLimitNeedsKnownVersion(t *testing.T) {
 func TestFullLeaseStream(t *testing.T) {
 	const stream, advice = "anarchon_default_lease", "nats stream edit anarchon_default_lease --max-bytes"
 	url := limitedAccount(t)
-	b, js := openAny(t, withLease(map[string]any{"url": url, "maxBytes": 1 << 20, "callTimeout": "10s"})), admin(t, url)
+	b := openAny(t, withLease(map[string]any{"url": url, "maxBytes": 1 << 20, "callTimeout": "10s"}))
+	js := admin(t, url)
 	warnings := func(o map[string]any) string {
 		o["url"] = url
 		d, _ := openAny(t, o).Describe(t.Context())
@@ -106,7 +107,8 @@ func TestFullLeaseStream(t *testing.T) {
 			backendtest.WantWords(t, err.Error(), []string{"is full", advice})
 			break
 		}
-		if won = append(won, q); err != nil || a.Verdict != store.VerdictWon || len(won) > 1000 {
+		won = append(won, q)
+		if err != nil || a.Verdict != store.VerdictWon || len(won) > 1000 {
 			t.Fatalf("claim %d: %+v, %v", len(won), a, err)
 		}
 		warned = warned || strings.Contains(warnings(map[string]any{"create": false}), advice)

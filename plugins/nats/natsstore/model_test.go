@@ -47,7 +47,8 @@ func newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 		Now:       func() time.Time { now++; return store.Time(now) },
 		ClaimOnly: &model.ClaimOnly{Memory: store.Memory{Window: 5 * time.Minute}, NoClock: true},
 	})
-	w.Jobs, w.ServerTokensAndTimes = walkJobs, true
+	w.Jobs = walkJobs
+	w.ServerTokensAndTimes = true
 	w.AdjustClaims = func(batch []store.ClaimRequest) {
 		for i := range batch {
 			batch[i].Fingerprint = ""

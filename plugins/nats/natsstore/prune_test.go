@@ -81,7 +81,8 @@ func TestJoinPagesMissesNoSubjectBesideDeletions(t *testing.T) {
 		}
 		want := slices.Clone(list[deleted:])
 		got, err := joinPages(func(offset int) ([]string, int, error) {
-			page, total := list[min(offset, len(list)):min(offset+pageSize, len(list))], len(list)
+			page := list[min(offset, len(list)):min(offset+pageSize, len(list))]
+			total := len(list)
 			list = want
 			return page, total, nil
 		})

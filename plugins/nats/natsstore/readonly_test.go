@@ -48,7 +48,8 @@ func TestCreateFalseChangesNothing(t *testing.T) {
 	if err != nil || d.Memory.Window != 2*time.Minute || !strings.Contains(said, "can't start here") || !strings.Contains(said, "--max-age=630s") {
 		t.Errorf("window %v, %v, warnings\n%s", d.Memory.Window, err, said)
 	}
-	if d, _ = open(t, looking("duplicateWindow", "2m")).Describe(t.Context()); strings.Contains(strings.Join(d.Warnings, "\n"), "can't start here") {
+	d, _ = open(t, looking("duplicateWindow", "2m")).Describe(t.Context())
+	if strings.Contains(strings.Join(d.Warnings, "\n"), "can't start here") {
 		t.Errorf("with the service's own options: %q", d.Warnings)
 	}
 	if after := streamState(t, js, claims) + streamState(t, js, copies); after != before {

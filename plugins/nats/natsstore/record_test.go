@@ -17,7 +17,9 @@ func TestRecordFormat(t *testing.T) {
 	for i := range q.ID {
 		q.ID[i] = byte(i)
 	}
-	q.Instance, q.HistorySize, q.Fingerprint = "i\x00<1>", 7, "f"
+	q.Instance = "i\x00<1>"
+	q.HistorySize = 7
+	q.Fingerprint = "f"
 	got := string(claimRecord(&q).encode())
 	if want := strings.NewReplacer("<", `\u003c`, ">", `\u003e`).Replace(golden); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
@@ -148,7 +150,7 @@ func TestPlainAck(t *testing.T) {
 		{`{"error":{"code":503},"stream":"s","seq":1}`, 0},
 		{``, 0},
 	} {
-		if seq, ok := parsePlainAck([]byte(c.text)); seq != c.seq && ok || ok != (c.seq > 0) {
+		if seq, ok := parsePlainAck([]byte(c.text)); (seq != c.seq && ok) || ok != (c.seq > 0) {
 			t.Errorf("%s is read as %d, %v; want %d", c.text, seq, ok, c.seq)
 		}
 	}

@@ -105,7 +105,8 @@ func testUnrelatedServers(t *testing.T, strategy string) {
 	}
 	b, q := openAny(t, o), dueClaim("j", "a")
 	mustClaimAny(t, b, q, store.VerdictWon)
-	q.ID, q.Instance = store.NewClaimID(), "b"
+	q.ID = store.NewClaimID()
+	q.Instance = "b"
 	holder := holders()[0]
 
 	proxies[holder].SetUnreachable(true)

@@ -77,7 +77,7 @@ func TestBadOptions(t *testing.T) {
 func TestURLIsNotRepeated(t *testing.T) {
 	for _, url := range []string{"http://u:secret@host", "nats://u:secret%zz@host", "nats://u:secret@:4222", "nats://u:secret@host/x", "secret://"} {
 		_, err := tryOpen(t, map[string]any{"url": url})
-		if err == nil || strings.Contains(err.Error(), "secret") && url != "secret://" {
+		if err == nil || (strings.Contains(err.Error(), "secret") && url != "secret://") {
 			t.Errorf("%s: %v", url, err)
 		}
 	}

@@ -22,7 +22,8 @@ var (
 )
 
 func TestEscapedNamesAreDistinct(t *testing.T) {
-	subjects, streams := map[string]string{}, map[string]string{}
+	subjects := map[string]string{}
+	streams := map[string]string{}
 	for _, name := range nastyNames {
 		l := newLayout("p", "s", name)
 		subject := l.slotSubject(77, name, -5)

@@ -70,7 +70,8 @@ func requireUsable(t *testing.T, when string, running storekit.Backend, o map[st
 		return err
 	})
 	defer opened.Close(context.Background())
-	q.ID, q.Instance = store.NewClaimID(), "other"
+	q.ID = store.NewClaimID()
+	q.Instance = "other"
 	if a := await.Answer(t, opened.Claim, q); a.Verdict == store.VerdictWon {
 		t.Fatalf("%s: the running and a new backend were granted the same slot", when)
 	}
@@ -164,7 +165,8 @@ func TestServerIsReplaced(t *testing.T) {
 // TestPermissionGrantedLater checks that a backend that started as a read-only user can write once
 // the user has the permission.
 func TestPermissionGrantedLater(t *testing.T) {
-	file, dir := filepath.Join(t.TempDir(), "nats.conf"), t.TempDir()
+	file := filepath.Join(t.TempDir(), "nats.conf")
+	dir := t.TempDir()
 	conf := func(subjects ...string) string {
 		return fmt.Sprintf(`jetstream: {store_dir: %q}, authorization: {users: [{user: admin, password: p},
 			{user: u, password: p, permissions: {publish: ["%s"], subscribe: "_INBOX.>"}}]}`, dir, strings.Join(append(subjects, leaseReadSubjects...), `", "`))

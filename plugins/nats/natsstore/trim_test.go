@@ -155,7 +155,8 @@ func TestLongHistory(t *testing.T) {
 			t.Fatalf("a page of %d", len(a.Attempts))
 		}
 		for _, at := range a.Attempts {
-			if next--; at.Slot != next {
+			next--
+			if at.Slot != next {
 				t.Fatalf("slot %d; want %d", at.Slot-noon, next-noon)
 			}
 		}

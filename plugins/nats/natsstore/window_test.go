@@ -84,8 +84,12 @@ func TestLongRuns(t *testing.T) {
 	o := options(t)
 	o["duplicateWindow"] = "3s" // plus a margin of 1 s; the last claim below must fall within it
 	a, b := open(t, o), open(t, o)
-	long, failed, taken := claimOf("j", noon), claimOf("j", noon+1), claimOf("j", noon+2)
-	wl, wf, wt := mustClaim(t, a, long, store.VerdictWon), mustClaim(t, a, failed, store.VerdictWon), mustClaim(t, a, taken, store.VerdictWon)
+	long := claimOf("j", noon)
+	failed := claimOf("j", noon+1)
+	taken := claimOf("j", noon+2)
+	wl := mustClaim(t, a, long, store.VerdictWon)
+	wf := mustClaim(t, a, failed, store.VerdictWon)
+	wt := mustClaim(t, a, taken, store.VerdictWon)
 	await.Within(t, "the claims stream has forgotten", 30*time.Second, func() bool {
 		slots, err := b.api.subjects(t.Context(), b.settings.layout.claims, b.settings.layout.jobFilter("j"))
 		return err == nil && len(slots) == 0

@@ -75,7 +75,8 @@ func TestOneRoundTrip(t *testing.T) {
 	for _, level := range []string{"read committed", "serializable"} {
 		t.Run(level, func(t *testing.T) {
 			through, p := newProxy(t, testSettings(t).with(t, map[string]string{"default_transaction_isolation": level}))
-			through.poolSize, through.heartbeatPoolSize = 1, 1
+			through.poolSize = 1
+			through.heartbeatPoolSize = 1
 			b := open(t, through)
 			slot := time.Now().UnixMilli()
 			all := func(size int) {
@@ -115,7 +116,7 @@ func TestClockIsReadPerItem(t *testing.T) {
 	a.exec("CREATE TRIGGER slow BEFORE INSERT ON attempt FOR EACH ROW EXECUTE FUNCTION dawdle()")
 	last := int64(0)
 	for i, r := range b.ClaimBatch(t.Context(), claims(5, time.Now().UnixMilli())) {
-		if r.Err != nil || i > 0 && r.Answer.Now < last+20 {
+		if r.Err != nil || (i > 0 && r.Answer.Now < last+20) {
 			t.Errorf("item %d was evaluated at %d, the previous item at %d; want 20 ms between them (%v)", i, r.Answer.Now, last, r.Err)
 		}
 		last = r.Answer.Now

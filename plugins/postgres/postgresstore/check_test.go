@@ -34,7 +34,7 @@ func TestCheckServer(t *testing.T) {
 	} {
 		f := goodFacts(test.change)
 		err := f.checkServer()
-		if !errors.Is(err, test.class) || err != nil && !strings.Contains(err.Error(), test.want) {
+		if !errors.Is(err, test.class) || (err != nil && !strings.Contains(err.Error(), test.want)) {
 			t.Errorf("%s: %v; want %v and %q", name, err, test.class, test.want)
 		}
 	}

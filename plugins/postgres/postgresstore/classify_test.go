@@ -121,7 +121,7 @@ func TestBisectFindsBadItem(t *testing.T) {
 		t.Fatalf("%d results", len(results))
 	}
 	for i, r := range results {
-		if bad[i] != errors.Is(r.Err, store.ErrNotApplied) || !bad[i] && (r.Answer != 10*i || answered[i] != 1) {
+		if bad[i] != errors.Is(r.Err, store.ErrNotApplied) || (!bad[i] && (r.Answer != 10*i || answered[i] != 1)) {
 			t.Errorf("item %d: %+v, sent %d times", i, r, answered[i])
 		}
 	}

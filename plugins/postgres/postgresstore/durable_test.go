@@ -24,7 +24,8 @@ func TestBatchesWaitForTheDisk(t *testing.T) {
 			now := time.Now().UnixMilli()
 			for round, kind := range []string{"all plain", "one refused beside them", "one refused by a second call", "none plain"} {
 				slot := now + int64(round)
-				qs, outcome := claims(minBulkItems, slot), store.OutcomeSuccess
+				qs := claims(minBulkItems, slot)
+				outcome := store.OutcomeSuccess
 				switch kind {
 				case "one refused beside them":
 					mustClaim(t, b, claimOf("held", slot), store.VerdictWon)
@@ -58,7 +59,8 @@ func TestRefusalsDontWaitForTheDisk(t *testing.T) {
 	b.ClaimBatch(t.Context(), claims(minBulkItems, now))
 	sql := &b.schema.Load().sql
 	sql.plainClaims += " WHERE current_setting('synchronous_commit' || r.o_misuse) = 'off'" // referring to the empty column makes the setting be read after the function has run
-	sql.claim, sql.claims = "", ""
+	sql.claim = ""
+	sql.claims = ""
 	for i, r := range b.ClaimBatch(t.Context(), claims(minBulkItems, now)) {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictRunning {
 			t.Errorf("claim %d: %+v, %v; want it refused, in a transaction that does not wait", i, r.Answer, r.Err)

@@ -63,7 +63,8 @@ func exerciseAll(t *testing.T, b, other *Backend) {
 	job, text := "é😀\x00j", "bad 😀\x00"
 	now := time.Now().UnixMilli()
 	q := claimOf(job, now)
-	q.Instance, q.Fingerprint = "\\xi\x00ñ", "f"
+	q.Instance = "\\xi\x00ñ"
+	q.Fingerprint = "f"
 	won := mustClaim(t, b, q, store.VerdictWon)
 	if d := time.Duration(won.Now-time.Now().UnixMilli()) * time.Millisecond; d.Abs() > 5*time.Second {
 		t.Errorf("the store's clock is %v ahead of this machine's", d)
@@ -86,7 +87,8 @@ func exerciseAll(t *testing.T, b, other *Backend) {
 	mustFinish(t, b, end, true)
 	mustFinish(t, b, end, true)
 	next := claimOf(job, now)
-	next.After, next.Reason = 1, store.ReasonTakeover
+	next.After = 1
+	next.Reason = store.ReasonTakeover
 	second := mustClaim(t, other, next, store.VerdictWon)
 	if second.Attempt != 2 || second.Token <= won.Token {
 		t.Errorf("second attempt: %+v after %+v", second, won)

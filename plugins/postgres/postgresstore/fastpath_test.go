@@ -36,7 +36,8 @@ func TestConcurrentBatches(t *testing.T) {
 				var qs []store.ClaimRequest
 				for _, j := range r.Perm(jobs)[:1+r.IntN(jobs)] {
 					q := claimOf(fmt.Sprint("j", j), slot)
-					q.Instance, q.HistorySize = fmt.Sprint(i), 3
+					q.Instance = fmt.Sprint(i)
+					q.HistorySize = 3
 					qs = append(qs, q)
 				}
 				var ends []store.FinishRequest
@@ -124,8 +125,9 @@ func testNewJobAmongKnown(t *testing.T, set settings) {
 			}
 		}
 		for i, r := range b.ClaimBatch(t.Context(), qs) {
-			won, holder := r.Answer.Verdict == store.VerdictWon, r.Answer.Holder
-			if r.Err != nil || won != (i == fresh) || !won && holder != "holder of "+qs[i].Job {
+			won := r.Answer.Verdict == store.VerdictWon
+			holder := r.Answer.Holder
+			if r.Err != nil || won != (i == fresh) || (!won && holder != "holder of "+qs[i].Job) {
 				t.Errorf("claim %d is of a new job; claim %d: %+v, %v", fresh, i, r.Answer, r.Err)
 			}
 		}
@@ -215,7 +217,8 @@ func TestSecondCall(t *testing.T) {
 	answers := func(text string, left int) sender[int, string] {
 		return func(_ context.Context, which []int) (results []result, _ error) {
 			for _, i := range which {
-				if results = append(results, result{Answer: fmt.Sprint(text, i)}); i == left {
+				results = append(results, result{Answer: fmt.Sprint(text, i)})
+				if i == left {
 					results[len(results)-1] = result{Err: errUnhandled}
 				}
 			}
@@ -225,7 +228,8 @@ func TestSecondCall(t *testing.T) {
 	fails := func(err error) sender[int, string] {
 		return func(context.Context, []int) ([]result, error) { return nil, err }
 	}
-	unknown, notApplied := result{Err: store.ErrUnknown}, result{Err: store.ErrNotApplied}
+	unknown := result{Err: store.ErrUnknown}
+	notApplied := result{Err: store.ErrNotApplied}
 	for name, test := range map[string]struct {
 		first, second sender[int, string]
 		want          []result

@@ -79,7 +79,8 @@ func TestTerminatedAtRandom(t *testing.T) {
 			killed += n
 			// Otherwise, on a busy machine, no new connection would survive until its first
 			// response.
-			if pause += 20; answered.Swap(false) {
+			pause += 20
+			if answered.Swap(false) {
 				pause = 20
 			}
 			time.Sleep(time.Duration(rand.IntN(pause)) * time.Millisecond)
@@ -146,7 +147,8 @@ func TestBrokenServer(t *testing.T) {
 				return q
 			}
 			for i := range 20 {
-				if won[i] = await.Answer(t, b.Claim, send(i)); won[i].Verdict != store.VerdictWon {
+				won[i] = await.Answer(t, b.Claim, send(i))
+				if won[i].Verdict != store.VerdictWon {
 					t.Fatalf("job %d: %+v; want a grant", i, won[i])
 				}
 			}

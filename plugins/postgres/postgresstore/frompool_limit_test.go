@@ -71,7 +71,8 @@ func checkPoolAtLimit(t *testing.T, set settings) {
 			for ctx.Err() == nil {
 				query, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 				_, err := pool.Exec(query, "SELECT pg_sleep(0.05)")
-				if cancel(); err != nil {
+				cancel()
+				if err != nil {
 					testerr.Error(t, fmt.Errorf("a query of the service: %w", err))
 					stop()
 				}

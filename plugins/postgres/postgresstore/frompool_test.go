@@ -146,7 +146,8 @@ func TestFromPoolResumesAfterSilentFailover(t *testing.T) {
 	set.withURL(t, func(u *url.URL) { target = u.Host })
 	backendtest.ResumesAfterSilentFailover(t, target, func(addr string) store.Store {
 		pool := servicePool(t, set.withURL(t, func(u *url.URL) { u.Host = addr }).url, func(c *pgxpool.Config) {
-			c.MaxConns, c.MinConns = backendtest.IdleConnections, backendtest.IdleConnections
+			c.MaxConns = backendtest.IdleConnections
+			c.MinConns = backendtest.IdleConnections
 			c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return true } // as after an idle second
 		})
 		b := openOn(t, pool, set)
@@ -174,7 +175,7 @@ func TestFromPoolLogsExhaustedPool(t *testing.T) {
 	}
 	defer held.Release()
 	const message = "the service's connection pool is exhausted"
-	for calls := 0; calls < 3 || !strings.Contains(log.String(), message) && calls < 1000; calls++ {
+	for calls := 0; calls < 3 || (!strings.Contains(log.String(), message) && calls < 1000); calls++ {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		plugin.Unfinished(ctx, store.UnfinishedRequest{})
 		cancel()

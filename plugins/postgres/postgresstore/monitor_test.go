@@ -13,7 +13,8 @@ import (
 // checkMonitor checks that a monitor reads what the owner has written.
 func checkMonitor(t *testing.T, set settings, owner *Backend) {
 	t.Helper()
-	set.noCreate, set.monitor = true, true
+	set.noCreate = true
+	set.monitor = true
 	b := open(t, set)
 	if _, err := owner.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{{Key: "job/j", Value: "{}"}}}); err != nil {
 		testerr.Fatal(t, err)
@@ -35,10 +36,11 @@ func TestMonitorWithReadOnlyRole(t *testing.T) {
 	owner, role := open(t, set), a.role()
 	service := set.as(t, role)
 	monitor := service
-	monitor.noCreate, monitor.monitor = true, true
+	monitor.noCreate = true
+	monitor.monitor = true
 	wantRefusal := func(set settings, text string) {
 		t.Helper()
-		if err := tryOpen(t, set); !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), text) || set.monitor && strings.Contains(err.Error(), "INSERT") {
+		if err := tryOpen(t, set); !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), text) || (set.monitor && strings.Contains(err.Error(), "INSERT")) {
 			t.Errorf("%v; want ErrInvalid with %q, and no INSERT for a monitor", err, text)
 		}
 	}

@@ -128,7 +128,8 @@ func TestServersClock(t *testing.T) {
 		t.Errorf("late by %v; want about %v", late.By, ahead)
 	}
 	q := claimOf("j", host+rules.MS(ahead))
-	q.MaxEarly, q.MaxLate = margin, margin
+	q.MaxEarly = margin
+	q.MaxLate = margin
 	won := mustClaim(t, b, q, store.VerdictWon)
 	if d := time.Duration(won.Now-host)*time.Millisecond - ahead; d.Abs() > margin || int64(won.Token) < won.Now {
 		t.Errorf("won at %d with token %d; the server's clock shows about %d", won.Now, won.Token, q.Slot)

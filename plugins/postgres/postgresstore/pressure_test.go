@@ -134,7 +134,7 @@ func (f *fleet) fatalf(format string, args ...any) {
 func (f *fleet) wantEachRunOnce(n int) {
 	f.t.Helper()
 	await.Until(f.t, "the runs to be recorded", func() bool {
-		return f.starts.Load() > int64(n) || f.starts.Load() == int64(n) && f.successes() == n
+		return f.starts.Load() > int64(n) || (f.starts.Load() == int64(n) && f.successes() == n)
 	})
 	if got := f.starts.Load(); got != int64(n) {
 		f.fatalf("%d starts; want %d", got, n)
@@ -169,7 +169,8 @@ func TestThirtyInstancesLeaveConnectionsToTheService(t *testing.T) {
 		_, largest := f.connections()
 		return largest <= 2
 	})
-	if t.Logf("at most %d connections", peak); peak > 70 {
+	t.Logf("at most %d connections", peak)
+	if peak > 70 {
 		inconclusive.Errorf(t, "%d connections in the burst; want at most 70", peak)
 	}
 }
@@ -214,7 +215,8 @@ func TestFromPoolRenewsWhileHandlersExhaustThePool(t *testing.T) {
 	f := newFleet(t, testSettings(t), shortLease)
 	config := map[string]any{"schema": f.set.schema}
 	pool := servicePool(t, f.set.url, func(c *pgxpool.Config) { c.MaxConns = 4 })
-	holder, standby := f.startOn(FromPool(pool), config), f.startOn(FromPool(servicePool(t, f.set.url, nil)), config)
+	holder := f.startOn(FromPool(pool), config)
+	standby := f.startOn(FromPool(servicePool(t, f.set.url, nil)), config)
 	f.watchForStalls()
 	slot, allStarted := soon(), make(chan struct{})
 	f.add(jobs, slot, func(ctx context.Context, _ core.Run) error {
@@ -323,7 +325,8 @@ func TestFreezeCausesFewNewConnections(t *testing.T) {
 	}
 	awaitCompleteSlot()
 	opened := get[int](f.admin, sessions) - before
-	if t.Logf("%d new connections", opened); opened > 4*instances {
+	t.Logf("%d new connections", opened)
+	if opened > 4*instances {
 		// The pools rightly grow on a machine that stalls, which cannot be told from the freeze.
 		inconclusive.Errorf(t, "%d connections were opened; want at most 4 for each of %d instances", opened, instances)
 	}

@@ -52,7 +52,8 @@ func TestUnrelatedPrimaries(t *testing.T) {
 	second.SetUnreachable(true)
 	log := &logMatcher{text: "several PostgreSQL servers accept writes"}
 	b := open(t, both, func(b *Backend) {
-		b.log, b.hostCheckInterval = slog.New(slog.NewTextHandler(log, nil)), 50*time.Millisecond
+		b.log = slog.New(slog.NewTextHandler(log, nil))
+		b.hostCheckInterval = 50 * time.Millisecond
 	})
 	second.SetUnreachable(false)
 	await.Until(t, "the second primary is logged", log.seen.Load)
@@ -123,7 +124,7 @@ func TestChoosePrimary(t *testing.T) {
 		slices.Reverse(reversed.writers)
 		for _, hosts := range []survey{test.hosts, reversed} {
 			got, err := choosePrimary(test.last, hosts)
-			if got != test.want || (err == nil) != (test.refusal == "") || err != nil && !strings.Contains(err.Error(), test.refusal) {
+			if got != test.want || (err == nil) != (test.refusal == "") || (err != nil && !strings.Contains(err.Error(), test.refusal)) {
 				t.Errorf("%s: got %+v, %v; want %+v, %q", name, got, err, test.want, test.refusal)
 			}
 		}

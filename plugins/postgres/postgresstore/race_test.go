@@ -17,7 +17,9 @@ import (
 // raceClaim returns a claim that can lose only to another claim.
 func raceClaim(job string, slot int64) store.ClaimRequest {
 	q := claimOf(job, slot)
-	q.Overlap, q.MaxLate, q.MaxEarly = store.OverlapAllow, store.MaxBound, store.MaxBound
+	q.Overlap = store.OverlapAllow
+	q.MaxLate = store.MaxBound
+	q.MaxEarly = store.MaxBound
 	return q
 }
 
@@ -56,7 +58,7 @@ func oneWinner(t *testing.T, a *admin, open func() *Backend, slots int) {
 		wait.Wait()
 		for i, w := range wins {
 			// A slot may go unclaimed only if a newer one was granted first.
-			if len(w) > 1 || len(w) == 0 && i == slots-1 {
+			if len(w) > 1 || (len(w) == 0 && i == slots-1) {
 				t.Errorf("slot %d was won %d times", i, len(w))
 			}
 		}

@@ -245,7 +245,8 @@ func TestCloseIsBounded(t *testing.T) {
 	if err := b.open(t.Context(), set); err != nil {
 		testerr.Fatal(t, err)
 	}
-	started, end := make(chan struct{}), make(chan struct{})
+	started := make(chan struct{})
+	end := make(chan struct{})
 	go b.pool.Use(t.Context(), connpool.Bulk, func(context.Context, *connection) error {
 		close(started)
 		<-end

@@ -63,7 +63,7 @@ func startNode(t *testing.T) node {
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
-	return node{c, t, ip}
+	return node{Container: c, t: t, ip: ip}
 }
 
 func asPostgres(script string) []string {

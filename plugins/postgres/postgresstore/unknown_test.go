@@ -21,7 +21,9 @@ func TestLostAnswer(t *testing.T) {
 			set := testSettings(t)
 			direct := open(t, set)
 			through, p := newProxy(t, set)
-			through.poolSize, through.heartbeatPoolSize, through.callTimeout = 1, 1, 3*time.Second
+			through.poolSize = 1
+			through.heartbeatPoolSize = 1
+			through.callTimeout = 3 * time.Second
 			b := open(t, through)
 			q := claimOf("j", time.Now().UnixMilli())
 			warm := func() {
@@ -97,7 +99,8 @@ func TestLostAnswer(t *testing.T) {
 // If the context ends while the call waits for a lock, the outcome is unknown.
 func TestCancelledCall(t *testing.T) {
 	set := testSettings(t)
-	set.poolSize, set.callTimeout = 1, 5*time.Second
+	set.poolSize = 1
+	set.callTimeout = 5 * time.Second
 	b := open(t, set)
 	a := newAdmin(t, set)
 	q := claimOf("j", time.Now().UnixMilli())

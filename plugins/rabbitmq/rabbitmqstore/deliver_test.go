@@ -55,7 +55,7 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 		}
 		expect := func(when string, tags int, last uint64) {
 			t.Helper()
-			if len(a.tags) != tags || tags > 0 && a.tags[tags-1] != last {
+			if len(a.tags) != tags || (tags > 0 && a.tags[tags-1] != last) {
 				t.Fatalf("%s: acknowledged %v; want %d acknowledgements, the last for %d", when, a.tags, tags, last)
 			}
 		}

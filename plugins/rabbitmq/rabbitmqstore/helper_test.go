@@ -78,7 +78,8 @@ func startShared() {
 	if err == nil {
 		_, err = ch.QueueDeclare("first", true, false, false, false, amqp.Table{"x-queue-type": "stream"})
 	}
-	shared.since, shared.err = time.Now(), err
+	shared.since = time.Now()
+	shared.err = err
 }
 
 // broker is the shared broker's container, for tests that need more than its URL.

@@ -23,7 +23,8 @@ func TestStates(t *testing.T) {
 	var claims []store.ClaimRequest
 	for range 300 {
 		q := claimOf(modelwalk.Pick(r, modelwalk.DefaultJobs), 1_790_000_000_000+r.Int64N(5)*1000)
-		q.HistorySize, q.Fingerprint = 3, "f"
+		q.HistorySize = 3
+		q.Fingerprint = "f"
 		q.Schedule, q.ByHand = modelwalk.Pick(r, []string{"", "@hourly UTC"}), r.IntN(2) == 0
 		claims = append(claims, q)
 		want, err := m.Claim(t.Context(), q)
@@ -47,7 +48,8 @@ func TestStates(t *testing.T) {
 			if err != nil || !reflect.DeepEqual(got, want) {
 				t.Fatalf("%+v\n got %+v\nwant %+v, %v", req, got, want, err)
 			}
-			req.Page, more = got.Next, got.Next != ""
+			req.Page = got.Next
+			more = got.Next != ""
 		}
 	}
 	if a := b.states(&store.JobsRequest{Limit: 100}); len(a.Jobs) != len(modelwalk.DefaultJobs) {

@@ -47,7 +47,7 @@ func TestWindow(t *testing.T) {
 	// No other claim may win the slot now, whether or not b has forgotten the first grant.
 	for _, b := range []*Backend{b, other} {
 		a, err := b.Claim(t.Context(), claimAt(1))
-		if age := time.Since(again); err != nil || a.Verdict != store.VerdictFinished && age < window {
+		if age := time.Since(again); err != nil || (a.Verdict != store.VerdictFinished && age < window) {
 			t.Errorf("at most %v after the slot was granted again, its claim returned %+v, %v", age, a, err)
 		}
 	}

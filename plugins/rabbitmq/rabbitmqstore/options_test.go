@@ -142,7 +142,7 @@ func TestQueueHints(t *testing.T) {
 		"PRECONDITION_FAILED - something else": "",
 	} {
 		hint := hintOf(&amqp.Error{Code: amqp.PreconditionFailed, Reason: reason}, &target{}, "q")
-		if !strings.Contains(hint, want) || want == "" && hint != "" || want == "add_replica" && strings.Contains(hint, "remove") {
+		if !strings.Contains(hint, want) || (want == "" && hint != "") || (want == "add_replica" && strings.Contains(hint, "remove")) {
 			t.Errorf("%s: the hint is %q; want %q", reason, hint, want)
 		}
 	}

@@ -234,7 +234,7 @@ func manyViews(seed uint64, trusting bool) (grants int, err error) {
 			sent := now
 			now += time.Duration(r.Int64N(int64(2 * time.Second)))
 			slot := int64(r.IntN(3))
-			log = append(log, written{now, i, claimRecord(fmt.Sprint(n), slot)})
+			log = append(log, written{at: now, writer: i, e: claimRecord(fmt.Sprint(n), slot)})
 			wrote := now
 			if r.IntN(6) == 0 { // and its answer is late
 				now += time.Duration(r.Int64N(int64(90 * time.Second)))
@@ -246,7 +246,7 @@ func manyViews(seed uint64, trusting bool) (grants int, err error) {
 				}
 				last[slot] = wrote
 				if r.IntN(6) > 0 { // most runs end
-					log = append(log, written{now, i, finishRecord(fmt.Sprint(n), slot)})
+					log = append(log, written{at: now, writer: i, e: finishRecord(fmt.Sprint(n), slot)})
 				}
 			}
 		}

@@ -41,7 +41,7 @@ func FuzzAnswers(f *testing.F) {
 	s := &script{name: "lease_claim"}
 	f.Fuzz(func(t *testing.T, text string) {
 		words := strings.Split(text, "\n")
-		if a, err := parseClaimAnswer(&store.ClaimRequest{}, s, words); err != nil && !backend.Classed(err) || err == nil && a.Verdict == 0 {
+		if a, err := parseClaimAnswer(&store.ClaimRequest{}, s, words); (err != nil && !backend.Classed(err)) || (err == nil && a.Verdict == 0) {
 			t.Errorf("%q is parsed as %+v, %v", words, a, err)
 		}
 		if _, _, err := parseBoolAnswer(s, words, "recorded", "lost"); err != nil && !errors.Is(err, store.ErrUnknown) {

@@ -224,7 +224,9 @@ func TestLongRunsOutlastTheMemory(t *testing.T) {
 				t.Errorf("status after twenty minutes and newer runs is %v; want running", got)
 			}
 			again := long
-			again.ID, again.Instance, again.MaxLate = store.NewClaimID(), "b", time.Hour
+			again.ID = store.NewClaimID()
+			again.Instance = "b"
+			again.MaxLate = time.Hour
 			mustClaim(t, b, again, store.VerdictFinished)
 			mustFinish(t, b, finishOf(long, granted, store.OutcomeSuccess), true)
 			if got := status(); got != store.StatusSuccess {
@@ -251,7 +253,8 @@ func TestDeadRunsAreBounded(t *testing.T) {
 		var qs []store.ClaimRequest
 		for n := range int64(300) {
 			q := claimNow("j")
-			q.Slot, q.HistorySize = q.Slot+n, 20
+			q.Slot = q.Slot + n
+			q.HistorySize = 20
 			qs = append(qs, q)
 		}
 		for i, r := range b.ClaimBatch(t.Context(), qs) {
@@ -289,7 +292,8 @@ func TestIDMPDrift(t *testing.T) {
 	if err := c.Do(t.Context(), "xcfgset", stream, "IDMP-DURATION", 60, "IDMP-MAXSIZE", 5).Err(); err != nil {
 		testerr.Fatal(t, err)
 	}
-	q.ID, q.Slot = store.NewClaimID(), q.Slot+1
+	q.ID = store.NewClaimID()
+	q.Slot = q.Slot + 1
 	_, err = b.Claim(t.Context(), q)
 	if !errors.Is(err, store.ErrNotApplied) {
 		t.Fatalf("a claim on changed settings: %v; want ErrNotApplied", err)
@@ -315,7 +319,8 @@ func TestClaimOnlyRecordsAreBounded(t *testing.T) {
 			c := driver(t, o["url"].(string))
 			for n := range int64(200) {
 				q := claimNow("j")
-				q.Slot, q.HistorySize = q.Slot+n, 20
+				q.Slot = q.Slot + n
+				q.HistorySize = 20
 				mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
 			}
 			if n := c.HLen(t.Context(), b.strategy.keys("j")[1]).Val(); n != 20 {

@@ -20,7 +20,8 @@ import (
 
 // newServiceClient returns a client as a service would create it, with timeouts for a busy machine.
 func newServiceClient(t *testing.T, o redis.Options) *redis.Client {
-	o.DialTimeout, o.ReadTimeout = waitLimit, time.Hour
+	o.DialTimeout = waitLimit
+	o.ReadTimeout = time.Hour
 	client := redis.NewClient(&o)
 	t.Cleanup(func() { client.Close() })
 	return client
@@ -251,7 +252,8 @@ func TestFromClientAbandonedCallIsUnknown(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	resume, sent := make(chan struct{}), make(chan struct{})
+	resume := make(chan struct{})
+	sent := make(chan struct{})
 	client.AddHook(pipelineHook(func(_ context.Context, cmds []redis.Cmder, next redis.ProcessPipelineHook) error {
 		defer close(sent)
 		cancel()

@@ -36,7 +36,9 @@ func startCluster(t testing.TB) *testCluster {
 		if err != nil {
 			testerr.Fatal(t, err)
 		}
-		c.nodes, c.clients, c.ids = append(c.nodes, p), append(c.clients, d), append(c.ids, id)
+		c.nodes = append(c.nodes, p)
+		c.clients = append(c.clients, d)
+		c.ids = append(c.ids, id)
 	}
 	for _, d := range c.clients[1:] {
 		if err := d.ClusterMeet(ctx, c.nodes[0].host(), fmt.Sprint(c.nodes[0].port)).Err(); err != nil {
@@ -108,7 +110,8 @@ func TestCluster(t *testing.T) {
 // or granted twice. The backend runs as the documented user.
 func TestClusterMovesANamespace(t *testing.T) {
 	c := startCluster(t)
-	o, rules := c.options("default"), documentedRules(t, strategyLease, true, "The option `cluster`")
+	o := c.options("default")
+	rules := documentedRules(t, strategyLease, true, "The option `cluster`")
 	var user, earlier options
 	for _, admin := range c.clients {
 		user, earlier = createUser(t, admin, "app", rules), createUser(t, admin, "earlier", rules+" -asking")

@@ -94,7 +94,8 @@ func TestFromClientResumesAfterSilentFailover(t *testing.T) {
 
 func TestLastClientSurvivesWhenAllFailTogether(t *testing.T) {
 	clients := &clientSet{live: map[*ownConn]bool{}}
-	first, last := &ownConn{clients: clients}, &ownConn{clients: clients}
+	first := &ownConn{clients: clients}
+	last := &ownConn{clients: clients}
 	clients.add(first)
 	clients.add(last)
 	for range 2 { // the batch checks, and then the pool

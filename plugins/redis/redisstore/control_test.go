@@ -57,7 +57,8 @@ func listKeys(t *testing.T, b *Backend, q store.GetControlRequest) (keys []strin
 		for _, r := range a.Records {
 			keys = append(keys, r.Key)
 		}
-		if q.Page = a.Next; q.Page == "" {
+		q.Page = a.Next
+		if q.Page == "" {
 			return slices.Compact(slices.Sorted(slices.Values(keys)))
 		}
 	}

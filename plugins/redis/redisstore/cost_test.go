@@ -29,7 +29,9 @@ func TestCost(t *testing.T) {
 			var claims []store.ClaimRequest
 			for i := range jobs {
 				q := claimOf(fmt.Sprint("reports/customer-", i), first+1000*round)
-				q.MaxLate, q.HistorySize, q.Instance = 2*time.Hour, remembered, "host-1.example-4711"
+				q.MaxLate = 2 * time.Hour
+				q.HistorySize = remembered
+				q.Instance = "host-1.example-4711"
 				claims = append(claims, q)
 			}
 			granted.start(t, c)
@@ -102,13 +104,16 @@ type cost struct {
 func (c *cost) start(t testing.TB, server *redis.Client) {
 	t.Helper()
 	bytes, work := serverUsage(t, server)
-	c.bytes, c.work = c.bytes-bytes, c.work-work
+	c.bytes = c.bytes - bytes
+	c.work = c.work - work
 }
 
 func (c *cost) stop(t testing.TB, server *redis.Client, n int) {
 	t.Helper()
 	bytes, work := serverUsage(t, server)
-	c.n, c.bytes, c.work = c.n+n, c.bytes+bytes, c.work+work
+	c.n = c.n + n
+	c.bytes = c.bytes + bytes
+	c.work = c.work + work
 }
 
 func (c *cost) log() int64 { return c.bytes / int64(max(c.n, 1)) }

@@ -27,7 +27,7 @@ func TestLargeDatabaseWarning(t *testing.T) {
 		{map[string]string{"db2": large, "config cluster-databases": "4", "cluster_enabled": "1"}, "anarchon a database number"},
 	} {
 		got := strings.Join(healthyServer(c.change).warnings(&settings{target: target{db: 2}}), "\n")
-		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if !strings.Contains(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%v: got the warnings %q, want %q", c.change, got, c.want)
 		}
 	}

@@ -31,8 +31,11 @@ func TestOutOfMemory(t *testing.T) {
 		o := options{"url": srv.url(), "namespace": strategy, "strategy": strategy}
 		limit("0")
 		b := open(t, o)
-		q, q2, q3 := claimNow("j"), claimNow("j2"), claimNow("j3")
-		a, a2 := mustClaim(t, b, q, store.VerdictWon), mustClaim(t, b, q2, store.VerdictWon)
+		q := claimNow("j")
+		q2 := claimNow("j2")
+		q3 := claimNow("j3")
+		a := mustClaim(t, b, q, store.VerdictWon)
+		a2 := mustClaim(t, b, q2, store.VerdictWon)
 
 		limit("1")
 		_, err := b.Claim(ctx, q3)
@@ -163,7 +166,8 @@ func (w *workload) hammer(name string) (all []acked) {
 		if err == nil && n%2 == 0 {
 			f, err := w.b.Finish(bg, finishOf(k.claim, a, store.OutcomeSuccess))
 			k.ended = err == nil && f.Recorded
-			if k.begun = !errors.Is(err, store.ErrNotApplied); k.begun && err != nil {
+			k.begun = !errors.Is(err, store.ErrNotApplied)
+			if k.begun && err != nil {
 				w.unknown.Add(1)
 			}
 		}
@@ -190,14 +194,16 @@ func (k *acked) check(t *testing.T, b *Backend, lease bool) {
 		}
 	default:
 		a := mustClaim(t, b, k.claim, store.VerdictWon)
-		if a.Attempt != 1 || k.answer.Token != 0 && a.Token != k.answer.Token {
+		if a.Attempt != 1 || (k.answer.Token != 0 && a.Token != k.answer.Token) {
 			t.Errorf("a claim returned %+v, and its retry %+v", k.answer, a)
 		}
 		if h := history(t, b, k.claim.Job); len(h) != 1 {
 			t.Errorf("one claim left %d attempts", len(h))
 		}
 		other := k.claim
-		other.ID, other.Instance, other.After = store.NewClaimID(), "another", 1
+		other.ID = store.NewClaimID()
+		other.Instance = "another"
+		other.After = 1
 		want := store.VerdictFinished
 		if lease {
 			want = store.VerdictRunning
@@ -290,7 +296,8 @@ func TestMemoryOutlastsARewrite(t *testing.T) {
 			}
 			again := open(t, options{"url": srv.url(), "strategy": strategy, "maxSize": 20, "historySize": 20})
 			for _, q := range qs[30:] { // the slots that every strategy in this test still remembers
-				q.ID, q.Instance = store.NewClaimID(), "another"
+				q.ID = store.NewClaimID()
+				q.Instance = "another"
 				if a, err := again.Claim(t.Context(), q); err != nil || a.Verdict == store.VerdictWon {
 					t.Errorf("slot %d after the restart: %+v, %v; it was granted before", q.Slot, a, err)
 				}

@@ -159,7 +159,9 @@ func TestUnknownIsKept(t *testing.T) {
 				must(err)
 				mustFinish(t, b, finishOf(q, a, store.OutcomeReleased), true)
 				next := q
-				next.ID, next.After, next.Instance = store.NewClaimID(), 1, "b"
+				next.ID = store.NewClaimID()
+				next.After = 1
+				next.Instance = "b"
 				last = finishOf(next, mustClaim(t, b, next, store.VerdictWon), store.OutcomeFailed)
 				u, err := b.Unfinished(ctx, store.UnfinishedRequest{})
 				must(err)

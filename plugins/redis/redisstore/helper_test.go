@@ -143,7 +143,8 @@ func (c *clock) use(b *Backend) {
 // claimNow is a claim that wins on a fresh store, whatever its clock shows.
 func claimNow(job string) store.ClaimRequest {
 	q := claimOf(job, time.Now().UnixMilli()/1000*1000)
-	q.MaxLate, q.MaxEarly = time.Hour, time.Hour
+	q.MaxLate = time.Hour
+	q.MaxEarly = time.Hour
 	return q
 }
 

@@ -40,7 +40,11 @@ func TestJobOfTheFirstRelease(t *testing.T) {
 	c.HSet(t.Context(), key, "state", strings.Join(words[:4], " "))
 	c.HDel(t.Context(), key, "last")
 	want := full
-	want.End, want.Schedule, want.Lease, want.Overlap, want.MaxAttempts = 0, "", 0, 0, 0
+	want.End = 0
+	want.Schedule = ""
+	want.Lease = 0
+	want.Overlap = 0
+	want.MaxAttempts = 0
 	if got := jobOf(t, b, "j"); !reflect.DeepEqual(got, want) {
 		t.Errorf("the job is reported as\n%+v\nwant\n%+v", got, want)
 	}
@@ -169,7 +173,8 @@ func TestManyJobs(t *testing.T) {
 		for _, s := range a.Jobs {
 			got = append(got, s.Job)
 		}
-		if q.Page = a.Next; q.Page == "" {
+		q.Page = a.Next
+		if q.Page == "" {
 			break
 		}
 	}

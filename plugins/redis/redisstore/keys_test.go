@@ -40,7 +40,8 @@ func TestKeysAreUnambiguous(t *testing.T) {
 		k := newKeyspace(ns)
 		keys := []string{k.meta(), k.open()}
 		for _, job := range []string{"b", "b:c", ":b", "meta", "}", "{b}"} {
-			lease, taken := k.leaseKeys(escape(job, plainInKey)), k.claimOnlyKeys(escape(job, plainInKey))
+			lease := k.leaseKeys(escape(job, plainInKey))
+			taken := k.claimOnlyKeys(escape(job, plainInKey))
 			keys = append(keys, lease[0], lease[1], taken[1], taken[2])
 			if lease[2] != k.open() || taken[0] != lease[0] {
 				t.Errorf("keys of %q: %q, %q", job, lease, taken)

@@ -14,7 +14,8 @@ import (
 // While a failed snapshot stops writes, a start is unavailable, and an inspection reports why.
 func TestFailedSnapshot(t *testing.T) {
 	p := startServer(t, "--save", "3600 1")
-	admin, o := driver(t, p.url()), options{"url": p.url(), "callTimeout": "20s"}
+	admin := driver(t, p.url())
+	o := options{"url": p.url(), "callTimeout": "20s"}
 	open(t, o)
 	// A snapshot cannot replace a directory.
 	if out, err := runInContainer("mkdir " + p.dir() + "/dump.rdb"); err != nil {

@@ -35,7 +35,7 @@ func TestPermissionsMatchScripts(t *testing.T) {
 		s := b.strategy
 		runs := map[string]bool{"eval": true, "evalsha": true}
 		for _, script := range []*script{b.scripts.setup, b.scripts.rights, b.scripts.open, s.claim, s.heartbeat, s.finish, s.history, s.unfinished, s.prune} {
-			if script == nil || script == b.scripts.open && s.kind != store.KindLease {
+			if script == nil || (script == b.scripts.open && s.kind != store.KindLease) {
 				continue
 			}
 			for _, m := range command.FindAllStringSubmatch(script.text, -1) {
@@ -89,7 +89,8 @@ func TestMissingPermissions(t *testing.T) {
 			}
 		}
 		mustFinish(t, b, finishOf(q, a, store.OutcomeSuccess), true)
-		q.ID, q.HistorySize = store.NewClaimID(), 1
+		q.ID = store.NewClaimID()
+		q.HistorySize = 1
 		mustClaim(t, b, q, store.VerdictFinished)
 		for range 3 { // the history is trimmed
 			q.Slot, q.ID = q.Slot+1, store.NewClaimID()

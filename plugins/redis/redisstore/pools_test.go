@@ -13,7 +13,9 @@ import (
 // occupy simulates a call of p that hangs until release is called.
 func occupy(t *testing.T, p *pool) (release func()) {
 	t.Helper()
-	started, stop, done := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+	started := make(chan struct{})
+	stop := make(chan struct{})
+	done := make(chan error, 1)
 	go func() {
 		done <- p.use(t.Context(), func(route) error {
 			close(started)

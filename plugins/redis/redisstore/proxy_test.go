@@ -58,7 +58,8 @@ func (p *proxy) state() (swallow, cut bool) {
 func (p *proxy) set(swallow, cut bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.swallow, p.cut = swallow, cut
+	p.swallow = swallow
+	p.cut = cut
 }
 
 // executions returns the number of scripts that the server has completed or rejected.

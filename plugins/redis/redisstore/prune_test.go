@@ -63,7 +63,8 @@ func wantKeysOf(t *testing.T, admin *redis.Client, b *Backend, jobs ...store.Pru
 	}
 	got := admin.Keys(bg, string(b.keys)+"*").Val()
 	slices.Sort(want)
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("the keys are %q; want %q", got, want)
 	}
 }

@@ -46,7 +46,8 @@ func TestLongHistory(t *testing.T) {
 					t.Fatalf("%s: a page of %d has %d attempts, %v", strategy, limit, len(a.Attempts), err)
 				}
 				all = append(all, a.Attempts...)
-				if q.Page = a.Next; q.Page == "" {
+				q.Page = a.Next
+				if q.Page == "" {
 					break
 				}
 			}

@@ -41,7 +41,9 @@ func newScriptJob(t *testing.T, more options) *scriptJob {
 
 func (j *scriptJob) request(slot int64) store.ClaimRequest {
 	q := claimOf("j", slot)
-	q.MaxLate, q.Overlap, q.HistorySize = 24*time.Hour, store.OverlapAllow, j.historySize
+	q.MaxLate = 24 * time.Hour
+	q.Overlap = store.OverlapAllow
+	q.HistorySize = j.historySize
 	return q
 }
 
@@ -83,7 +85,8 @@ func (j *scriptJob) wantHistory(want ...int64) {
 		for _, attempt := range a.Attempts {
 			got = append(got, attempt.Slot)
 		}
-		if q.Page = a.Next; q.Page == "" {
+		q.Page = a.Next
+		if q.Page == "" {
 			break
 		}
 	}
@@ -192,7 +195,10 @@ func TestScriptStoresSettingsOfRefusedClaim(t *testing.T) {
 			j.clock.add(time.Minute)
 			want = want[:1]
 		}
-		q.ID, q.After, q.HistorySize, q.Fingerprint = store.NewClaimID(), 1, 1, "new"
+		q.ID = store.NewClaimID()
+		q.After = 1
+		q.HistorySize = 1
+		q.Fingerprint = "new"
 		mustClaim(t, j.b, q, verdict)
 		if got := jobOf(t, j.b, "j"); got.HistorySize != 1 || got.Fingerprint != "new" {
 			t.Errorf("after %v, the job is %+v", verdict, got)
@@ -312,7 +318,8 @@ func TestScriptReportsEndOfExhaustedRun(t *testing.T) {
 	q.MaxAttempts = 1
 	mustClaim(t, j.b, q, store.VerdictWon)
 	j.clock.add(time.Minute)
-	q.ID, q.After = store.NewClaimID(), 1
+	q.ID = store.NewClaimID()
+	q.After = 1
 	mustClaim(t, j.b, q, store.VerdictExhausted)
 	if words := strings.Fields(j.field("last")); words[3] != "0" {
 		t.Errorf("the ended run is stored as open: %q", words)
@@ -336,7 +343,8 @@ func TestScriptPrunesWithoutControlRecord(t *testing.T) {
 // the error names the remedy.
 func TestScriptChecksEachPermissionFirst(t *testing.T) {
 	p := startServer(t)
-	admin, o := driver(t, p.url()), options{"addrs": p.addr(), "callTimeout": "20s"}
+	admin := driver(t, p.url())
+	o := options{"addrs": p.addr(), "callTimeout": "20s"}
 	service := open(t, o)
 	job := retire(t, service, "old")
 	const all = "on >password ~* +@all"
@@ -367,7 +375,8 @@ func TestScriptTreatsRenamedCommandAsDenied(t *testing.T) {
 // The entry that creates the stream must not count as a claim when the stream is trimmed.
 func TestScriptOfIDMPLeavesOnlyClaimsInStream(t *testing.T) {
 	j := newScriptJob(t, options{"strategy": strategyIDMP})
-	if j.runAt(noon); j.admin.XLen(bg, j.keys[2]).Val() != 1 {
+	j.runAt(noon)
+	if j.admin.XLen(bg, j.keys[2]).Val() != 1 {
 		t.Errorf("the stream holds %v", j.admin.XRange(bg, j.keys[2], "-", "+").Val())
 	}
 }
@@ -383,7 +392,8 @@ func (j *scriptJob) wantRecords(want ...int64) {
 		}
 		got = append(got, slot)
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		j.Fatalf("the slots with a record are %v; want %v", got, want)
 	}
 }

@@ -131,7 +131,7 @@ func (p *proc) start() error {
 	defer c.Close()
 	for deadline := time.Now().Add(waitLimit); ; time.Sleep(5 * time.Millisecond) {
 		err := c.Ping(bg).Err()
-		if err == nil || isReply(err) && !redis.IsLoadingError(err) {
+		if err == nil || (isReply(err) && !redis.IsLoadingError(err)) {
 			return nil
 		}
 		if time.Now().After(deadline) {

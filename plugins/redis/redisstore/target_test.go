@@ -154,7 +154,8 @@ func TestDefaults(t *testing.T) {
 		"lease": {Forever: true}, "stream-id": {Forever: true},
 		"idmp": {Window: s.duration, Runs: 1000}, "script": {Window: s.window, Runs: 1000},
 	} {
-		if s.strategy = strategy; s.memory() != want {
+		s.strategy = strategy
+		if s.memory() != want {
 			t.Errorf("strategy %s remembers %v; want %v", strategy, s.memory(), want)
 		}
 	}
@@ -163,7 +164,8 @@ func TestDefaults(t *testing.T) {
 // Credentials come from the current contents of the url and password files. If a file becomes
 // invalid, the initial credentials are used.
 func TestLoginIsCurrent(t *testing.T) {
-	url, password := backendtest.NewSecret(t, "redis://u:old@h"), backendtest.NewSecret(t, "old")
+	url := backendtest.NewSecret(t, "redis://u:old@h")
+	password := backendtest.NewSecret(t, "old")
 	for name, o := range map[string]options{
 		"in the url":     {"url": url.Option()},
 		"beside the url": {"url": "redis://u@h", "password": password.Option()},
@@ -186,7 +188,8 @@ func TestLoginIsCurrent(t *testing.T) {
 				t.Errorf("%s: %s, %s; want u, %s", name, user, got, want)
 			}
 		}
-		if url.Change("http://"); name == "in the url" {
+		url.Change("http://")
+		if name == "in the url" {
 			if user, got := target.login(); user != "u" || got != "old" {
 				t.Errorf("%s: %s, %s; want the initial credentials", name, user, got)
 			}

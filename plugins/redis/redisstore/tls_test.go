@@ -106,7 +106,7 @@ func TestCertificateOfANode(t *testing.T) {
 			if signer == otherCA && !strings.HasPrefix(word, "127") {
 				word = "unknown authority"
 			}
-			if (err == nil) != (word == "") || err != nil && !strings.Contains(err.Error(), word) {
+			if (err == nil) != (word == "") || (err != nil && !strings.Contains(err.Error(), word)) {
 				t.Errorf("a certificate for %s at %s, with addresses %v: %v; want %q", c.certificate, addr, c.addrs, err, word)
 			}
 		}

@@ -214,8 +214,10 @@ func TestMarkUnavailable(t *testing.T) {
 func TestClusterFailover(t *testing.T) {
 	openServerHost(t)
 	args := []string{"--cluster-enabled", "yes", "--cluster-announce-ip", serverHost.ip, "--repl-diskless-sync-delay", "0"}
-	old, next := startServer(t, args...), startServer(t, args...)
-	primary, replica := driver(t, old.url()), driver(t, next.url())
+	old := startServer(t, args...)
+	next := startServer(t, args...)
+	primary := driver(t, old.url())
+	replica := driver(t, next.url())
 	mustDo(t, primary, "cluster", "addslotsrange", 0, 16383)
 	mustDo(t, replica, "cluster", "meet", old.host(), old.port)
 	await.Success(t, "the replica knows the primary", func() error {

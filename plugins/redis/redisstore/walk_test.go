@@ -69,7 +69,8 @@ func (v walkVariant) newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 // The model forgets at every call and the backend only at claims, so the clock must not go
 // back. The model also forgets unfinished runs, so every run finishes immediately.
 func allowShortWindow(w *modelwalk.Walk) {
-	w.Mix.ClockBack, w.MaxClaimBatch = 0, 1
+	w.Mix.ClockBack = 0
+	w.MaxClaimBatch = 1
 	w.AfterClaim = func(ns *modelwalk.Namespace, q store.ClaimRequest, a store.ClaimAnswer) {
 		if a.Verdict == store.VerdictWon {
 			w.CompareFinishes(ns, finishOf(q, a, store.OutcomeSuccess))
@@ -121,14 +122,21 @@ func (l lastGrants) adjustJob(ns *modelwalk.Namespace, got store.JobState, want 
 		return
 	}
 	if want.Last == (store.Attempt{}) && got.Last.Slot == want.Newest { // The attempt has left the model's history.
-		want.Last, want.End, want.Schedule = got.Last, got.End, got.Schedule
-		want.Lease, want.Overlap, want.MaxAttempts = got.Lease, got.Overlap, got.MaxAttempts
+		want.Last = got.Last
+		want.End = got.End
+		want.Schedule = got.Schedule
+		want.Lease = got.Lease
+		want.Overlap = got.Overlap
+		want.MaxAttempts = got.MaxAttempts
 	}
 	if got.Schedule == "" {
 		want.Schedule = ""
 	}
 	if got.Lease == 0 {
-		want.End, want.Lease, want.Overlap, want.MaxAttempts = 0, 0, 0, 0
+		want.End = 0
+		want.Lease = 0
+		want.Overlap = 0
+		want.MaxAttempts = 0
 	}
 }
 

@@ -102,7 +102,8 @@ func TestWriteToFirstRelease(t *testing.T) {
 	set.noCreate = true
 	b := open(t, set)
 	q := claimOf("ended", time.Now().UnixMilli())
-	q.Schedule, q.ByHand = "@hourly UTC", true
+	q.Schedule = "@hourly UTC"
+	q.ByHand = true
 	mustClaim(t, b, q, store.VerdictWon)
 	a, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"ended"}})
 	if err != nil || len(a.Jobs) != 1 || a.Jobs[0].Schedule != q.Schedule || !a.Jobs[0].Last.ByHand {

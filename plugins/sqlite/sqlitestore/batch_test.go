@@ -44,7 +44,7 @@ func TestBadRow(t *testing.T) {
 	} {
 		mustExec(t, db, "UPDATE anarchon_attempt SET "+damage+" WHERE job = 2")
 		for i, r := range b.ClaimBatch(t.Context(), claims(3, now+1)) {
-			if bad := i == 1; bad != errors.Is(r.Err, store.ErrNotApplied) || bad && !strings.Contains(r.Err.Error(), "is invalid") {
+			if bad := i == 1; bad != errors.Is(r.Err, store.ErrNotApplied) || (bad && !strings.Contains(r.Err.Error(), "is invalid")) {
 				t.Errorf("%s: item %d: %+v, %v", damage, i, r.Answer, r.Err)
 			}
 		}

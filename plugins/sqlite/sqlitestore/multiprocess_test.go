@@ -56,8 +56,10 @@ const raceSlots = 100
 
 func raceClaim(job string, slot int64, name string) store.ClaimRequest {
 	q := claimOf(job, slot)
-	q.Instance, q.Overlap = name, store.OverlapAllow
-	q.MaxLate, q.MaxEarly = store.MaxBound, store.MaxBound
+	q.Instance = name
+	q.Overlap = store.OverlapAllow
+	q.MaxLate = store.MaxBound
+	q.MaxEarly = store.MaxBound
 	return q
 }
 
@@ -194,7 +196,8 @@ func TestKilled(t *testing.T) {
 	acknowledged := map[string]grant{} // newest by job
 	for round := range 4 {
 		name := fmt.Sprint("round", round)
-		c, neighbour := spawn(t, "load", set.path, name), spawn(t, "load", set.path, name+"n")
+		c := spawn(t, "load", set.path, name)
+		neighbour := spawn(t, "load", set.path, name+"n")
 		for _, c := range []*proc.Process{c, neighbour} {
 			c.Expect("ready")
 			c.Stdin.Close()

@@ -57,7 +57,8 @@ func TestPruneDeletesAllRowsOfTheJobOnly(t *testing.T) {
 	b := open(t, set, c.use)
 	set.namespace = "other"
 	retire(t, open(t, set, c.use), c, "old")
-	changed, old := retire(t, b, c, "changed"), retire(t, b, c, "old")
+	changed := retire(t, b, c, "changed")
+	old := retire(t, b, c, "old")
 	changed.Record.Value = `"stale"`
 	recent := retire(t, b, c, "recent")
 	jobs := []store.PruneJob{changed, old, recent, {Job: "unknown"}}

@@ -30,7 +30,10 @@ func TestHistorySizes(t *testing.T) {
 		var qs []store.ClaimRequest
 		for i := range n {
 			q := claimOf("j", noon+int64(from+i))
-			q.MaxEarly, q.HistorySize, q.Overlap, q.Lease = time.Hour, size, store.OverlapAllow, time.Millisecond
+			q.MaxEarly = time.Hour
+			q.HistorySize = size
+			q.Overlap = store.OverlapAllow
+			q.Lease = time.Millisecond
 			qs = append(qs, q)
 		}
 		var fs []store.FinishRequest
@@ -159,7 +162,9 @@ func spread(slot int64) []store.ClaimRequest {
 	var qs []store.ClaimRequest
 	for i := range 64 {
 		q := claimOf(fmt.Sprint(i, strings.Repeat("-", 150)), slot)
-		q.MaxEarly, q.Lease, q.Overlap = time.Hour, time.Millisecond, store.OverlapAllow
+		q.MaxEarly = time.Hour
+		q.Lease = time.Millisecond
+		q.Overlap = store.OverlapAllow
 		qs = append(qs, q)
 	}
 	return qs

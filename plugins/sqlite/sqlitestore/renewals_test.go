@@ -43,7 +43,8 @@ func TestWarnsWhileRenewalWaitsForLock(t *testing.T) {
 	if err := <-renewed; err != nil {
 		t.Errorf("heartbeat after the commit: %v", err)
 	}
-	if b.renewals.warn(set.path, time.Second); len(logged) > 0 {
+	b.renewals.warn(set.path, time.Second)
+	if len(logged) > 0 {
 		t.Errorf("a second warning followed within %v", renewalWarnInterval)
 	}
 }

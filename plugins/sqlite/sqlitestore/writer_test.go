@@ -206,7 +206,9 @@ func TestCloseWaits(t *testing.T) {
 	if err := b.open(t.Context(), testSettings(t)); err != nil {
 		testerr.Fatal(t, err)
 	}
-	in, out, done := make(chan bool), make(chan bool), make(chan error)
+	in := make(chan bool)
+	out := make(chan bool)
+	done := make(chan error)
 	go func() {
 		done <- b.write.transact(context.Background(), func(*step) error { close(in); <-out; return nil })
 	}()
