@@ -14,7 +14,8 @@ func TestNamespaceSubmit(t *testing.T) {
 	const now = 100_000_000
 	many := func(n int, r Request) (all []Request) {
 		for i := range n {
-			r.Job, r.ID = fmt.Sprint("other", i), int64(i+1)
+			r.Job = fmt.Sprint("other", i)
+			r.ID = int64(i + 1)
 			all = append(all, r)
 		}
 		return all

@@ -108,7 +108,7 @@ func TestSockets(t *testing.T) {
 		serve(t, run+"/"+socket, http.StatusOK)
 		found := false
 		for _, place := range candidateHosts("linux") {
-			found = found || place == host && ping(t.Context(), place) == nil
+			found = found || (place == host && ping(t.Context(), place) == nil)
 		}
 		if !found {
 			t.Errorf("%s is not a reachable candidate", host)

@@ -56,10 +56,11 @@ func TestCancel(t *testing.T) {
 				time.AfterFunc(2900*time.Millisecond, func() { c.instance(f, run) })
 			}
 			got, _ := f.op.Cancel(f.ctx, run)
-			if got.Run = (store.UnfinishedRun{}); got != c.want || time.Since(start) != c.took {
+			got.Run = (store.UnfinishedRun{})
+			if got != c.want || time.Since(start) != c.took {
 				f.Errorf("%s: Cancel = %+v after %v, want %+v after %v", name, got, time.Since(start), c.want, c.took)
 			}
-			if state := f.inventory().States["a"]; state.Unfinished != c.held || c.want.Fallback != "" && state.Last.Error != "stopped by kim: moving" {
+			if state := f.inventory().States["a"]; state.Unfinished != c.held || (c.want.Fallback != "" && state.Last.Error != "stopped by kim: moving") {
 				f.Errorf("%s: state = %+v", name, state)
 			}
 		})
@@ -81,7 +82,8 @@ func TestCancelInterruptedIsUnknown(t *testing.T) {
 // Cancellations that do not fit use the fallback, and those of ended runs free their space.
 func TestCancelManyRuns(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.op.Why, f.op.AckTimeout = strings.Repeat("w", 500), time.Second
+		f.op.Why = strings.Repeat("w", 500)
+		f.op.AckTimeout = time.Second
 		var runs []store.UnfinishedRun
 		for i := range 61 {
 			f.register(fmt.Sprint(i))

@@ -99,11 +99,14 @@ func TestJobDeployedDuringThePauseDoesNotKeepIt(t *testing.T) {
 func TestFollowerProbesInsteadOfListing(t *testing.T) {
 	for _, opts := range []operator.PauseAllOptions{noWait, noMarks} {
 		withFixture(t, func(f *fixture) {
-			jobs, listings, named := f.registerMany(), 0, 0
+			jobs := f.registerMany()
+			listings := 0
+			named := 0
 			f.check(f.op.PauseAll(f.ctx, 0, opts))
 			f.inject(func(request any) error {
 				if req, ok := request.(store.JobsRequest); ok {
-					if named += len(req.Jobs); len(req.Jobs) == 0 {
+					named += len(req.Jobs)
+					if len(req.Jobs) == 0 {
 						listings++
 					}
 				}
@@ -118,7 +121,8 @@ func TestFollowerProbesInsteadOfListing(t *testing.T) {
 			}
 			poll(7)
 			listings, named = 0, 0
-			if poll(20); listings != 0 || named > 20*100 || opts.NoMarks && named != 0 {
+			poll(20)
+			if listings != 0 || named > 20*100 || (opts.NoMarks && named != 0) {
 				f.Errorf("%+v: 20 polls made %d listings and read %d jobs by name", opts, listings, named)
 			}
 			if opts.NoMarks {
@@ -209,7 +213,7 @@ func TestResumeAllThroughAnOldPlugin(t *testing.T) {
 				return nil
 			})
 			res, err := f.op.ResumeAll(f.ctx)
-			if (err != nil) != evident || evident && !strings.Contains(err.Error(), "newer plugin") || res.RecordErr == nil || f.countMarks() != 0 {
+			if (err != nil) != evident || (evident && !strings.Contains(err.Error(), "newer plugin")) || res.RecordErr == nil || f.countMarks() != 0 {
 				f.Errorf("evident %t: ResumeAll = %+v, %v; %d marks remain", evident, res, err, f.countMarks())
 			}
 		})

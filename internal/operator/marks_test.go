@@ -27,7 +27,8 @@ func (f *fixture) registerMany() (jobs []string) {
 func (f *fixture) atPause(n int, do func(lee operator.Operator)) {
 	f.inject(func(request any) error {
 		if _, ok := request.(store.PauseRequest); ok {
-			if n--; n == 0 {
+			n--
+			if n == 0 {
 				do(operator.Operator{Store: f.store, Who: "lee", Why: "other work"})
 			}
 		}

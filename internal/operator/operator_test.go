@@ -28,7 +28,7 @@ type fixture struct {
 func withFixture(t *testing.T, test func(f *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := model.New(model.Options{})
-		test(&fixture{t, t.Context(), s, operator.Operator{Store: s, Who: "kim", Why: "moving"}})
+		test(&fixture{T: t, ctx: t.Context(), store: s, op: operator.Operator{Store: s, Who: "kim", Why: "moving"}})
 	})
 }
 

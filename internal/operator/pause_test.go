@@ -56,7 +56,7 @@ func TestPauseAllExtendsAndNeverShortens(t *testing.T) {
 				}
 			}
 			s := f.inventory().States
-			if s["a"].Pause.Until != until || s["local"].Pause.Until != until || s["own"].Pause.By != "kim" || records && f.namespace().Pause.Until != until {
+			if s["a"].Pause.Until != until || s["local"].Pause.Until != until || s["own"].Pause.By != "kim" || (records && f.namespace().Pause.Until != until) {
 				f.Errorf("records %t: states = %+v, namespace = %+v", records, s, f.namespace())
 			}
 			f.check(f.op.ResumeAll(f.ctx))

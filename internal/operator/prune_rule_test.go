@@ -47,7 +47,7 @@ func TestEvaluatePrune(t *testing.T) {
 		}}
 		c.change(&f)
 		before, keep := evaluatePrune(&f.storedJob, &f.namespace, time.Hour, now)
-		if keep != c.keep || keep == "" && now-before != c.age {
+		if keep != c.keep || (keep == "" && now-before != c.age) {
 			t.Errorf("%s: keep = %q, age = %d; want %q, %d", name, keep, now-before, c.keep, c.age)
 		}
 	}

@@ -52,7 +52,8 @@ func TestInterruptedPruneIsCompletedByRepeating(t *testing.T) {
 			calls := 0
 			_, err := f.interceptedOperator(func(request any) error {
 				if _, prunes := request.(store.PruneRequest); prunes {
-					if calls++; calls >= c.failAt {
+					calls++
+					if calls >= c.failAt {
 						return c.cause
 					}
 				}
@@ -78,7 +79,7 @@ func TestPruneSplitsRequestsThatTimeOut(t *testing.T) {
 			if isSlow && len(req.Jobs) == 1 {
 				slowTries++
 			}
-			if len(req.Jobs) > 20 || isSlow && slowTries < 3 {
+			if len(req.Jobs) > 20 || (isSlow && slowTries < 3) {
 				return store.ErrUnknown
 			}
 			return nil
@@ -96,7 +97,7 @@ func TestDamagedJobsDoNotBlockThePruneOfOthers(t *testing.T) {
 			prune, _ := request.(store.PruneRequest)
 			read, reads := request.(store.JobsRequest)
 			if slices.ContainsFunc(prune.Jobs, func(j store.PruneJob) bool { return j.Job == "old/1" }) ||
-				reads && (len(read.Jobs) == 0 || slices.Contains(read.Jobs, "old/0")) {
+				(reads && (len(read.Jobs) == 0 || slices.Contains(read.Jobs, "old/0"))) {
 				return fmt.Errorf("%w: damaged", store.ErrNotApplied)
 			}
 			return nil

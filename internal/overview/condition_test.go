@@ -36,7 +36,10 @@ func TestCause(t *testing.T) {
 		}
 		failed  = ended(store.StatusFailed, "exit status 2")
 		running = func(f *fixture) {
-			f.Unfinished, f.Last.Status, f.Last.EndedAt, f.End = true, store.StatusRunning, 0, f.Now+1000
+			f.Unfinished = true
+			f.Last.Status = store.StatusRunning
+			f.Last.EndedAt = 0
+			f.End = f.Now + 1000
 		}
 		crashed    = func(f *fixture) { running(f); f.End = on("01:01") }
 		handedOver = func(f *fixture) { f.Unfinished, f.Last.Status, f.Last.HandedOver = true, store.StatusInterrupted, true }
@@ -129,7 +132,8 @@ func TestCause(t *testing.T) {
 		for _, change := range c.changes {
 			change(f)
 		}
-		if f.Evidence.Schedule = Schedule(f.ScheduleText()); f.Granted {
+		f.Evidence.Schedule = Schedule(f.ScheduleText())
+		if f.Granted {
 			f.Attempts = []store.Attempt{f.Last, f.before}
 		}
 		condition := f.Classify(f.Evidence)

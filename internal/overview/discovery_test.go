@@ -30,11 +30,12 @@ func newSharedStore(listing, byName time.Duration) *sharedStore {
 		if isRecords && s.recordsErr != nil {
 			return nil, s.recordsErr
 		}
-		if isJobs && len(jobs.Jobs) == 0 || isRecords && len(records.Keys) == 0 {
+		if (isJobs && len(jobs.Jobs) == 0) || (isRecords && len(records.Keys) == 0) {
 			took := min(s.listing+s.stall, 10*time.Second)
 			s.stall = 0
 			time.Sleep(took)
-			if s.spent += took; took < s.listing {
+			s.spent += took
+			if took < s.listing {
 				return nil, context.DeadlineExceeded
 			}
 		} else if isJobs {
@@ -82,7 +83,8 @@ func TestWatchBacksOffItsListings(t *testing.T) {
 				defer cancel()
 				reports, failures := 0, 0
 				Watch(ctx, s, func(r Report) {
-					if reports++; len(r.Findings) != c.missed || r.Findings[c.missed-1].Job != "own" || r.Findings[0].Cause != Missed {
+					reports++
+					if len(r.Findings) != c.missed || r.Findings[c.missed-1].Job != "own" || r.Findings[0].Cause != Missed {
 						t.Fatalf("got the findings %+v, want %d missed jobs", r.Findings, c.missed)
 					}
 				}, func(error) { failures++ })
@@ -127,7 +129,8 @@ func TestDiscoveryFindsNewJobs(t *testing.T) {
 				if _, err := store.SetPause(t.Context(), shared, store.PauseRequest{Job: "new", By: "kim", Until: store.Forever}); err != nil {
 					t.Fatal(err)
 				}
-				if time.Sleep(c.wait); c.isLocal {
+				time.Sleep(c.wait)
+				if c.isLocal {
 					local = []core.JobStatus{{Name: "new"}}
 				}
 				if c.expire {
@@ -156,7 +159,8 @@ func TestSlowFirstListingNeedsConfirmation(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				shared := newSharedStore(c.listing, ms)
-				shared.stall, shared.recordsErr = c.stall, c.recordsErr
+				shared.stall = c.stall
+				shared.recordsErr = c.recordsErr
 				d := NewDiscovery(shared, func() []core.JobStatus { return nil })
 				for range 5 {
 					if _, err := List(t.Context(), d, nil); err != nil {
@@ -176,11 +180,13 @@ func TestStallsAndOutagesDoNotDelayListings(t *testing.T) {
 	now := time.Now()
 	var p listingPace
 	p.recordListing(now, time.Millisecond, 0)
-	if p.recordListing(now, 5*time.Second, 0); !p.isDue(now) {
+	p.recordListing(now, 5*time.Second, 0)
+	if !p.isDue(now) {
 		t.Error("one stalled listing delays the next one")
 	}
 	p.recordFailure(now, 10*time.Second, 0)
-	if p.recordOutage(); !p.isDue(now) {
+	p.recordOutage()
+	if !p.isDue(now) {
 		t.Error("an outage delays the next listing")
 	}
 }

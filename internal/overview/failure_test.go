@@ -52,7 +52,8 @@ func TestFailureAndRepeats(t *testing.T) {
 func TestJSONHolderOmitsRepeatedSlot(t *testing.T) {
 	const name = "a" + store.AskedBy + "kim: empty report"
 	holder := name + control.RerunSuffix(1000)
-	attempt, run := JSONOfAttempt("job", store.Attempt{Instance: holder}), JSONOfUnfinished(store.UnfinishedRun{Holder: holder})
+	attempt := JSONOfAttempt("job", store.Attempt{Instance: holder})
+	run := JSONOfUnfinished(store.UnfinishedRun{Holder: holder})
 	if attempt.Instance != name || run.Holder != name {
 		t.Errorf("instance = %q, holder = %q; want %q", attempt.Instance, run.Holder, name)
 	}

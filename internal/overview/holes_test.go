@@ -79,7 +79,8 @@ func TestHoles(t *testing.T) {
 				if w[3] == "running" {
 					job.End = at(t, c.now) + 30_000
 				}
-				if a.HandedOver = slices.Contains(w, "handed"); a.HandedOver || slices.Contains(w, "broken") {
+				a.HandedOver = slices.Contains(w, "handed")
+				if a.HandedOver || slices.Contains(w, "broken") {
 					a.Status = store.StatusInterrupted
 				}
 				attempts = slices.Insert(attempts, 0, a)

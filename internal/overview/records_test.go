@@ -28,7 +28,9 @@ func TestMissedSlotsWithRecords(t *testing.T) {
 	}{
 		"missed": {func(*Job) {}, true, "missed 02:00"},
 		"long jitter": {func(j *Job) {
-			j.Now, j.Record.Definition.Jitter, j.Record.Definition.MaxLate = on("02:10"), 20*time.Minute, 21*time.Minute
+			j.Now = on("02:10")
+			j.Record.Definition.Jitter = 20 * time.Minute
+			j.Record.Definition.MaxLate = 21 * time.Minute
 		}, false, ""},
 		"overlap during a run that was handed over": {func(j *Job) {
 			j.Last.Attempt, j.Last.StartedAt, j.Last.EndedAt = 2, on("02:10"), on("02:20")

@@ -54,7 +54,8 @@ func TestJobFailsUntilRetrySucceeds(t *testing.T) {
 			f.watch(40 * time.Minute)
 			f.start(1, j)
 			time.Sleep(80 * time.Minute)
-			if job, _ = f.summary(); size > 1 && (len(job.Holes) != 1 || job.Holes[0].Why != overview.HoleMissed) {
+			job, _ = f.summary()
+			if size > 1 && (len(job.Holes) != 1 || job.Holes[0].Why != overview.HoleMissed) {
 				f.Errorf("got the holes %+v, want the missed slot between the retried ones", job.Holes)
 			}
 		})
@@ -98,7 +99,8 @@ func TestPendingRetry(t *testing.T) {
 			f.start(1, f.retriedJob(0, -1))
 			time.Sleep(40 * time.Second)
 			for job, _ := f.summary(); job.Retry == nil || job.Retry.Number < 4; job, _ = f.summary() {
-				if time.Sleep(5 * time.Second); job.Now%time.Hour.Milliseconds() > (30 * time.Minute).Milliseconds() {
+				time.Sleep(5 * time.Second)
+				if job.Now%time.Hour.Milliseconds() > (30 * time.Minute).Milliseconds() {
 					f.Fatal("retry 4 was never pending")
 				}
 			}
@@ -108,7 +110,8 @@ func TestPendingRetry(t *testing.T) {
 			got := ""
 			if job.Retry != nil {
 				got = job.Retry.Describe(func(ms int64) string { return store.Time(ms).Format("15:04") })
-				if job.Record.ForgottenAt = job.Now; !job.Paused() && job.FindRetry(overview.Schedule(job.ScheduleText())) != nil {
+				job.Record.ForgottenAt = job.Now
+				if !job.Paused() && job.FindRetry(overview.Schedule(job.ScheduleText())) != nil {
 					f.Error("a forgotten job has a pending retry")
 				}
 			}

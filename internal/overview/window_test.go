@@ -29,7 +29,8 @@ func TestFiniteSchedules(t *testing.T) {
 		c.definition.Since = on("02:00")
 		j := Job{Now: on("02:30"), Record: control.Job{Definition: &c.definition}}
 		s := Schedule(j.ScheduleText())
-		if j.Plan(s); !slices.Equal(j.Next, c.next) || j.NoMoreSlots != (c.next == nil) {
+		j.Plan(s)
+		if !slices.Equal(j.Next, c.next) || j.NoMoreSlots != (c.next == nil) {
 			t.Errorf("%s: Next = %v, NoMoreSlots = %v; want %v", name, j.Next, j.NoMoreSlots, c.next)
 		}
 		j.Summarize(s, nil, 0, true)

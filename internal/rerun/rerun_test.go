@@ -18,7 +18,8 @@ func shellRuns(t *testing.T, program, command string, env ...string) (string, er
 		t.Fatal(err)
 	}
 	cmd := exec.Command("/bin/sh", "-c", command)
-	cmd.Dir, cmd.Env = bin, append(env, "PATH="+bin)
+	cmd.Dir = bin
+	cmd.Env = append(env, "PATH="+bin)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

@@ -17,7 +17,8 @@ func TestWriteItem(t *testing.T) {
 		"a " + full + "longer": "  head\n      a\n      " + full + "longer\n",
 	} {
 		var out strings.Builder
-		if WriteItem(&out, "head", text); out.String() != want {
+		WriteItem(&out, "head", text)
+		if out.String() != want {
 			t.Errorf("%q: got\n%s\nwant\n%s", text, &out, want)
 		}
 	}

@@ -70,7 +70,7 @@ func checkCommand(line string, targets []string) error {
 			w = value
 		}
 		w = strings.TrimSuffix(w, "/...")
-		if w == "." || !strings.HasPrefix(w, "./") && !strings.HasPrefix(w, ".ci/") ||
+		if w == "." || (!strings.HasPrefix(w, "./") && !strings.HasPrefix(w, ".ci/")) ||
 			strings.HasPrefix(w, "./my") || strings.HasPrefix(w, "./bin/") {
 			continue
 		}

@@ -112,7 +112,8 @@ func startReadmeProgram(t *testing.T, bin string) *site {
 }
 
 func (s *site) startQuickstart() {
-	s.database, s.namespace = "quickstart.db", "hello"
+	s.database = "quickstart.db"
+	s.namespace = "hello"
 	s.start("quickstart")
 	s.runs = func() []string {
 		return slices.DeleteFunc(s.stdout(), func(line string) bool { return !strings.HasPrefix(line, "run of ") })

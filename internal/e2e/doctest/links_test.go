@@ -90,7 +90,7 @@ func TestFollow(t *testing.T) {
 	}
 	for _, tt := range tests {
 		err := checkLink(docs, d, tt.target)
-		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+		if (err == nil) != (tt.want == "") || (err != nil && !strings.Contains(err.Error(), tt.want)) {
 			t.Errorf("checkLink(%q) = %v, want an error with %q", tt.target, err, tt.want)
 		}
 	}

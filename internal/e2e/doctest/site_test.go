@@ -115,7 +115,9 @@ func (s *site) awaitRun(what string) {
 func (s *site) expectPause() {
 	s.t.Helper()
 	skips := func(r *proc.Process) int { return strings.Count(r.Stderr(), "why=paused") }
-	before, first, second := len(s.runs()), skips(s.replicas[0]), skips(s.replicas[1])
+	before := len(s.runs())
+	first := skips(s.replicas[0])
+	second := skips(s.replicas[1])
 	s.await("skipped slots", func() bool {
 		if runs := s.runs(); len(runs) > before+1 {
 			s.t.Fatalf("the job keeps running during the pause: %q", runs)

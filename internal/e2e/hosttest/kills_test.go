@@ -46,7 +46,8 @@ func (h *host) open(t *testing.T) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.client, h.kills = c, 0
+	h.client = c
+	h.kills = 0
 }
 
 func (h *host) current() *storekit.Client {

@@ -68,7 +68,8 @@ func (w *worker) tryRun() error {
 			return nil
 		}
 		time.Sleep(min(a.Left, w.lease)) // act as a standby
-		req.After, req.Reason = a.Attempt, store.ReasonTakeover
+		req.After = a.Attempt
+		req.Reason = store.ReasonTakeover
 	}
 }
 
@@ -94,7 +95,8 @@ func (w *worker) hold(req store.ClaimRequest, a store.ClaimAnswer) error {
 	finish := store.FinishRequest{Job: req.Job, Slot: req.Slot, Token: a.Token, ID: req.ID, Outcome: store.OutcomeSuccess}
 	switch w.rng.IntN(6) {
 	case 0:
-		finish.Outcome, finish.Error = store.OutcomeFailed, "it went wrong"
+		finish.Outcome = store.OutcomeFailed
+		finish.Error = "it went wrong"
 	case 1:
 		finish.Outcome = store.OutcomeReleased
 	case 2:

@@ -39,12 +39,12 @@ const volume = "/mnt" // holds the database
 var (
 	private      = mount{At: "/", Flags: unix.MS_REC | unix.MS_PRIVATE}
 	readOnlyRoot = mount{At: "/", Flags: unix.MS_REMOUNT | unix.MS_BIND | unix.MS_RDONLY}
-	data         = mount{volume, "tmpfs", unix.MS_NOEXEC | unix.MS_NOSUID, "mode=0777"}
-	noTmp        = mount{"/tmp", "tmpfs", unix.MS_RDONLY, ""}
-	noShm        = mount{"/dev/shm", "tmpfs", unix.MS_RDONLY, ""}
-	noexecTmp    = mount{"/tmp", "tmpfs", unix.MS_NOEXEC, "mode=1777"}
-	fullTmp      = mount{"/tmp", "tmpfs", 0, "mode=1777,nr_inodes=1"} // use the service's own directory
-	almostFull   = mount{"/tmp", "tmpfs", 0, "mode=1777,nr_inodes=2"}
+	data         = mount{At: volume, Type: "tmpfs", Flags: unix.MS_NOEXEC | unix.MS_NOSUID, Data: "mode=0777"}
+	noTmp        = mount{At: "/tmp", Type: "tmpfs", Flags: unix.MS_RDONLY, Data: ""}
+	noShm        = mount{At: "/dev/shm", Type: "tmpfs", Flags: unix.MS_RDONLY, Data: ""}
+	noexecTmp    = mount{At: "/tmp", Type: "tmpfs", Flags: unix.MS_NOEXEC, Data: "mode=1777"}
+	fullTmp      = mount{At: "/tmp", Type: "tmpfs", Flags: 0, Data: "mode=1777,nr_inodes=1"} // use the service's own directory
+	almostFull   = mount{At: "/tmp", Type: "tmpfs", Flags: 0, Data: "mode=1777,nr_inodes=2"}
 )
 
 func init() {
@@ -61,7 +61,8 @@ func init() {
 		}
 		inner := exec.Command("/proc/self/exe", args[0])
 		inner.Env = append(w.Env, envRole+"=live in a world")
-		inner.Stdout, inner.Stderr = os.Stdout, os.Stderr
+		inner.Stdout = os.Stdout
+		inner.Stderr = os.Stderr
 		inner.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(w.UID), Gid: uint32(w.UID)}}
 		return fail(inner.Run())
 	}

@@ -26,7 +26,8 @@ func startService(t *testing.T, file string, stdin *os.File, attr *syscall.SysPr
 	}
 	cmd := exec.Command(self, file)
 	cmd.Env = append(os.Environ(), envRole+"=instance")
-	cmd.Stdin, cmd.SysProcAttr = stdin, attr
+	cmd.Stdin = stdin
+	cmd.SysProcAttr = attr
 	return proc.Start(t, cmd)
 }
 

@@ -27,7 +27,8 @@ func TestStaticBuilds(t *testing.T) {
 	var packages, names []string
 	for _, m := range mains {
 		name := filepath.Base(filepath.Dir(m))
-		packages, names = append(packages, "./plugins/"+name), append(names, name)
+		packages = append(packages, "./plugins/"+name)
+		names = append(names, name)
 	}
 	list := exec.CommandContext(t.Context(), "go", append([]string{"list", "-deps", "-f", "{{.ImportPath}}"}, packages...)...)
 	list.Dir = "../../.."

@@ -19,7 +19,8 @@ import (
 func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 	const deaths = 4
 	c := open(t, sqlite(newFile(t)))
-	running, release := make(chan core.Run, 1), make(chan struct{})
+	running := make(chan core.Run, 1)
+	release := make(chan struct{})
 	var mu sync.Mutex
 	var events []core.Event
 	ended := make(chan core.Event, 1)

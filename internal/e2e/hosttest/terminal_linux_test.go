@@ -25,7 +25,8 @@ func openTerminal(t *testing.T) (screen, line *os.File) {
 	var number int
 	var failed error
 	err = raw.Control(func(fd uintptr) {
-		if failed = unix.IoctlSetPointerInt(int(fd), unix.TIOCSPTLCK, 0); failed == nil {
+		failed = unix.IoctlSetPointerInt(int(fd), unix.TIOCSPTLCK, 0)
+		if failed == nil {
 			number, failed = unix.IoctlGetInt(int(fd), unix.TIOCGPTN)
 		}
 	})

@@ -25,7 +25,8 @@ func pauseAllCoversEveryJob(f *fixture) {
 	f.check(f.op.Pause(f.ctx, "own-pause", time.Millisecond))
 	f.add(a, frequent("added"))
 	f.start("b", frequent("never-ran"), frequent("deployed"))
-	jobs, from := []string{"never-ran", "own-pause", "added", "deployed"}, f.passSlot()
+	jobs := []string{"never-ran", "own-pause", "added", "deployed"}
+	from := f.passSlot()
 	for _, job := range jobs {
 		f.awaitSkip(job, core.SkipPaused, from)
 	}

@@ -40,7 +40,8 @@ func waitingTriggerFollowsCatchUp(f *fixture) {
 
 func triggerOfFrequentJob(f *fixture) {
 	job := core.Job{Name: report, Schedule: core.Every(5 * time.Second), Timing: core.Timing{Jitter: time.Second}}
-	a, b := f.start("a", job, frequentSweeps), f.start("b", job)
+	a := f.start("a", job, frequentSweeps)
+	b := f.start("b", job)
 	var want []string
 	for _, why := range []string{"first", "second", "third"} {
 		triggered := f.request(why, operator.TriggerRequest{Job: report})
@@ -76,7 +77,7 @@ func checkTriggerKeepsSlot(f *fixture, jitter, clockBehind time.Duration) {
 	f.awaitTime(slot)
 	f.trigger("now")
 	await.Until(f, "the slot to run or be skipped", func() bool { return len(f.runs.all())+len(eventsOf[core.Skipped](f)) >= 2 })
-	if runs := f.runs.all(); len(runs) != 2 || runs[0].Slot != slot && runs[1].Slot != slot {
+	if runs := f.runs.all(); len(runs) != 2 || (runs[0].Slot != slot && runs[1].Slot != slot) {
 		f.Errorf("runs = %+v, skipped = %+v; want the scheduled run and the manual run", runs, eventsOf[core.Skipped](f))
 	}
 }

@@ -25,7 +25,8 @@ func (v *version) build(t *testing.T, name, target string, goCommand ...string) 
 	if v.isOlder() && tier.IsMerge() {
 		t.Fatalf("the test builds %s of the older release %s before a merge; call leaveOlderToNightly first", target, v.name)
 	}
-	dir, program := v.dir(t), filepath.Join(temp, v.name, name)
+	dir := v.dir(t)
+	program := filepath.Join(temp, v.name, name)
 	once, _ := v.builds.LoadOrStore(name, sync.OnceValue(func() error {
 		cmd := exec.Command("go", append(goCommand, "-o", program, target)...)
 		cmd.Dir = dir
@@ -109,11 +110,13 @@ func try(t *testing.T, dir, name string, args ...string) result {
 	t.Helper()
 	var stdout, stderr strings.Builder
 	cmd := exec.CommandContext(t.Context(), name, args...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &stdout, &stderr
+	cmd.Dir = dir
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	if err := cmd.Run(); err != nil && !errors.As(err, new(*exec.ExitError)) {
 		t.Fatal(err)
 	}
-	return result{cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()}
+	return result{code: cmd.ProcessState.ExitCode(), stdout: stdout.String(), stderr: stderr.String()}
 }
 
 func writeFile(t *testing.T, path, content string) {

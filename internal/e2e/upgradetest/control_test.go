@@ -61,7 +61,7 @@ func (v *version) hasControl(t *testing.T) bool { return v.has(t, "core/store/co
 // holds only control records, and that it reads the records if the release has them.
 func checkReleasedControl(t *testing.T, release *version, old *storekit.Client, records []store.ControlRecord) {
 	t.Helper()
-	if a, err := old.Jobs(t.Context(), store.JobsRequest{Limit: 100}); len(a.Jobs) > 0 || err != nil && !errors.Is(err, store.ErrUnsupported) {
+	if a, err := old.Jobs(t.Context(), store.JobsRequest{Limit: 100}); len(a.Jobs) > 0 || (err != nil && !errors.Is(err, store.ErrUnsupported)) {
 		t.Errorf("the released plugin lists the jobs %+v, %v; want none", a.Jobs, err)
 	}
 	if a := must(old.Unfinished(t.Context(), store.UnfinishedRequest{}))(t); len(a.Runs) > 0 {

@@ -18,7 +18,7 @@ type site struct {
 func forEachLeasePlugin(t *testing.T, test func(t *testing.T, release *version, plugin string)) {
 	forEachRelease(t, func(t *testing.T, release *version) {
 		for _, plugin := range release.plugins(t) {
-			if plugin == "rabbitmq" || plugin == "nats" && !slices.Contains(describe(t, release.plugin(t, plugin)).Strategies, "lease") {
+			if plugin == "rabbitmq" || (plugin == "nats" && !slices.Contains(describe(t, release.plugin(t, plugin)).Strategies, "lease")) {
 				continue
 			}
 			t.Run(plugin, func(t *testing.T) {
@@ -43,7 +43,8 @@ func leaseStore(t *testing.T, plugin string) map[string]any {
 func TestDeploy(t *testing.T) {
 	t.Parallel()
 	forEachLeasePlugin(t, func(t *testing.T, release *version, plugin string) {
-		old, today := release.plugin(t, plugin), current.plugin(t, plugin)
+		old := release.plugin(t, plugin)
+		today := current.plugin(t, plugin)
 		s := newSite(t, release, plugin)
 		f := newFleet(t, 4, s.config)
 		for i := range f.instances {
@@ -87,7 +88,8 @@ func newSite(t *testing.T, release *version, plugin string) site {
 func TestMixedVersions(t *testing.T) {
 	t.Parallel()
 	forEachLeasePlugin(t, func(t *testing.T, release *version, plugin string) {
-		old, today := release.plugin(t, plugin), current.plugin(t, plugin)
+		old := release.plugin(t, plugin)
+		today := current.plugin(t, plugin)
 		f := newFleet(t, 4, same(leaseStore(t, plugin)))
 		f.replace(0, today)
 		records := writeControl(t, f.instances[0].now.Load())

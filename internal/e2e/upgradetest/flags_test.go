@@ -28,7 +28,9 @@ var (
 
 // commandFlags reads the commands and their flags from the help texts.
 func commandFlags(t *testing.T, v *version) facts {
-	program, dir, found := v.command(t), t.TempDir(), facts{}
+	program := v.command(t)
+	dir := t.TempDir()
+	found := facts{}
 	var visit func(words ...string)
 	visit = func(words ...string) {
 		help := run(t, dir, program, append(words, "--help")...)

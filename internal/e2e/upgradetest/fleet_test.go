@@ -66,7 +66,8 @@ func newFleet(t *testing.T, size int, config func(int) map[string]any) *fleet {
 	}}
 	for range size {
 		m := &member{}
-		f.instances, f.traffic.Stores = append(f.instances, m), append(f.traffic.Stores, m)
+		f.instances = append(f.instances, m)
+		f.traffic.Stores = append(f.traffic.Stores, m)
 	}
 	f.workers = f.traffic.Workers()
 	t.Cleanup(f.checkHistory) // also runs if a timeout stops the test
@@ -147,7 +148,8 @@ func (f *fleet) checkHistory() {
 func checkJobState(t *testing.T, f *fleet, release *version, req store.PauseRequest) {
 	t.Helper()
 	base := dueSlot()
-	today, old := f.instances[1].now.Load(), f.instances[2].now.Load()
+	today := f.instances[1].now.Load()
+	old := f.instances[2].now.Load()
 	claim := func(c *storekit.Client, slot int64, byHand bool) store.ClaimAnswer {
 		t.Helper()
 		return must(c.Claim(t.Context(), store.ClaimRequest{

@@ -12,7 +12,8 @@ import (
 // the role that the command grants access to, every second instance through PgBouncer.
 // During the deploy, a dump from before the upgrade is restored and then migrated under load.
 func postgresSite(t *testing.T, release *version) site {
-	oldCommand, command := release.command(t), current.command(t)
+	oldCommand := release.command(t)
+	command := current.command(t)
 	c := start(t, postgres)
 	pooler := start(t, containers.Spec{
 		Image: "pgbouncer", Port: 6432, Env: map[string]string{"SERVER_HOST": must(c.IP(t.Context()))(t), "POSTGRES_USER": "app", "POSTGRES_PASSWORD": "upgrade"},

@@ -195,7 +195,14 @@ type shell struct {
 
 func newShell(t *testing.T, v *version, database string) *shell {
 	t.Helper()
-	return &shell{t, v.commandWithoutKit(t), v.plugin(t, "sqlite"), database, v.hasControl(t), facts{}}
+	return &shell{
+		t:         t,
+		command:   v.commandWithoutKit(t),
+		plugin:    v.plugin(t, "sqlite"),
+		database:  database,
+		hasNoWait: v.hasControl(t),
+		exitCodes: facts{},
+	}
 }
 
 // try runs a command line that may exit with any code.

@@ -47,7 +47,8 @@ func TestRetriesInAMixedFleet(t *testing.T) {
 	oldCommand := command(release, "cron", "old.yaml")
 
 	slot := time.Now().UTC().Truncate(time.Second)
-	scheduled, stored := slot.Format(time.RFC3339), slot.Add(time.Millisecond).Format(time.RFC3339Nano)
+	scheduled := slot.Format(time.RFC3339)
+	stored := slot.Add(time.Millisecond).Format(time.RFC3339Nano)
 	const defaults = "lease: 6s, max-attempts: 2, no-catch-up-when-new: false"
 	writeFile(t, filepath.Join(dir, "old.yaml"), fmt.Sprintf(retriedJobs, defaults, scheduled))
 	writeFile(t, filepath.Join(dir, "today.yaml"), fmt.Sprintf(retriedJobs, defaults+", retry-for: 1h", scheduled))
@@ -84,7 +85,8 @@ func TestRetriesInAMixedFleet(t *testing.T) {
 		p.AwaitSuccess()
 	}
 
-	failed, retried := scheduled+" attempt 1 retry unset", scheduled+" attempt 1 retry 1"
+	failed := scheduled + " attempt 1 retry unset"
+	retried := scheduled + " attempt 1 retry 1"
 	for job, want := range map[string][]string{
 		"recovers": {failed, retried},
 		"crashes":  {failed, retried, stored + " attempt 2 retry unset"}, // the release shows its command the stored slot
@@ -97,7 +99,7 @@ func TestRetriesInAMixedFleet(t *testing.T) {
 	hasRun := map[string]bool{}
 	for _, tick := range runs("tick") {
 		slot, rest, _ := strings.Cut(tick, " ")
-		if hasRun[slot] || rest != "attempt 1 retry 0" && rest != "attempt 1 retry unset" {
+		if hasRun[slot] || (rest != "attempt 1 retry 0" && rest != "attempt 1 retry unset") {
 			t.Errorf("tick ran again: %s", tick)
 		}
 		hasRun[slot] = true

@@ -23,7 +23,8 @@ func TestSchedules(t *testing.T) {
 			if strings.HasSuffix(want[i], " refused") {
 				continue
 			}
-			if accepted++; got[i] != want[i] && broken < 10 {
+			accepted++
+			if got[i] != want[i] && broken < 10 {
 				broken++
 				t.Errorf("got  %s\nwant %s", got[i], want[i])
 			}

@@ -11,7 +11,8 @@ import (
 func TestWire(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, release *version) {
-		host, plugin := release.command(t), current.plugin(t, "sqlite")
+		host := release.command(t)
+		plugin := current.plugin(t, "sqlite")
 		store := "path=" + filepath.Join(t.TempDir(), "jobs.db")
 		report := run(t, ".", host, "plugin", "bench", plugin, "-config", store, "-for", "1s", "-callers", "2", "-json")
 		_, job, _ := strings.Cut(report, `"job": "`)

@@ -48,7 +48,7 @@ func TestOnlyTimeoutsAreInconclusive(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := &recorder{TB: t}
 				test.wait(r)
-				if !strings.HasPrefix(r.message, test.want) || test.want == "" && r.message != "" {
+				if !strings.HasPrefix(r.message, test.want) || (test.want == "" && r.message != "") {
 					t.Errorf("fatal message %q; want %q", r.message, test.want)
 				}
 			})
@@ -63,7 +63,8 @@ func TestProcessExitKillsAProcessThatStays(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		r := &recorder{TB: t}
-		if ProcessExit(r, sleep.Process.Pid); !strings.HasPrefix(r.message, "inconclusive: process") {
+		ProcessExit(r, sleep.Process.Pid)
+		if !strings.HasPrefix(r.message, "inconclusive: process") {
 			t.Fatalf("fatal message %q for a running process", r.message)
 		}
 	})

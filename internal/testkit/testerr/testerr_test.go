@@ -31,11 +31,13 @@ func TestOnlyTimeoutsAreInconclusive(t *testing.T) {
 	} {
 		want := prefix + err.Error()
 		r := &recorder{TB: t}
-		if Error(r, err); r.message != want || r.stopped {
+		Error(r, err)
+		if r.message != want || r.stopped {
 			t.Errorf("Error reported %q, stopped = %v; want %q, false", r.message, r.stopped, want)
 		}
 		r = &recorder{TB: t}
-		if Fatal(r, err); r.message != want || !r.stopped {
+		Fatal(r, err)
+		if r.message != want || !r.stopped {
 			t.Errorf("Fatal reported %q, stopped = %v; want %q, true", r.message, r.stopped, want)
 		}
 	}
