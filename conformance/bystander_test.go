@@ -82,7 +82,8 @@ func wantTamperingSkipped(t *testing.T, dir string) {
 // startBystander completes a run in the default namespace. The returned function checks that the
 // run is unchanged, and that the job's next slot can run.
 func startBystander(t *testing.T, p *subject.Plugin) (verify func()) {
-	ctx, first := t.Context(), time.Now().Add(-time.Second).Truncate(time.Second)
+	ctx := t.Context()
+	first := time.Now().Add(-time.Second).Truncate(time.Second)
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -109,7 +110,8 @@ func startBystander(t *testing.T, p *subject.Plugin) (verify func()) {
 			must(err)
 		}
 		d, err := s.Describe(ctx)
-		if must(err); !d.History {
+		must(err)
+		if !d.History {
 			return nil
 		}
 		history, err := s.History(ctx, store.HistoryRequest{Job: req.Job, Limit: 10})

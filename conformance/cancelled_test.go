@@ -39,7 +39,7 @@ func TestStallAfterCancelledCallIsNoLeak(t *testing.T) {
 			}
 			return s
 		})
-		if passed := res.Outcome == kit.Pass; passed != wantPass || !passed && !res.Inconclusive || res.Took < min(stall, 30*time.Second) {
+		if passed := res.Outcome == kit.Pass; passed != wantPass || (!passed && !res.Inconclusive) || res.Took < min(stall, 30*time.Second) {
 			t.Errorf("a stall of %v: want a pass: %t, and no conclusive failure; got after %v\n%s", stall, wantPass, res.Took, res.Text())
 		}
 	}

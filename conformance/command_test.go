@@ -68,7 +68,8 @@ func execWithEnv(t *testing.T, env []string, args ...string) (string, int) {
 	cmd := exec.CommandContext(t.Context(), self, args...)
 	cmd.Env = append(cmd.Environ(), env...)
 	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.Stdout = &out
+	cmd.Stderr = &out
 	err = cmd.Run()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {

@@ -232,7 +232,7 @@ func TestPersistentErrorIsNotBlamedOnTheMachine(t *testing.T) {
 			})
 		})
 		terminal, _ := render(t, res)
-		if res.Outcome != kit.Fail || res.Inconclusive != test.inconclusive || strings.Contains(terminal, "overloaded machine") != test.inconclusive || strings.Contains(terminal, c.Causes) && !test.inconclusive {
+		if res.Outcome != kit.Fail || res.Inconclusive != test.inconclusive || strings.Contains(terminal, "overloaded machine") != test.inconclusive || (strings.Contains(terminal, c.Causes) && !test.inconclusive) {
 			t.Errorf("%+v: got\n%s", test, terminal)
 		}
 	}

@@ -41,7 +41,8 @@ func (s stalling) Claim(ctx context.Context, req store.ClaimRequest) (store.Clai
 // runWithStall runs a check against a stalling store, in virtual time.
 func runWithStall(t *testing.T, c kit.Check, s stalling) (res kit.Result) {
 	synctest.Test(t, func(t *testing.T) {
-		s.Store, s.claims = model.New(model.Options{}), new(atomic.Int32)
+		s.Store = model.New(model.Options{})
+		s.claims = new(atomic.Int32)
 		suite := &kit.Suite{Subject: &subject.Memory{Process: func(string) store.Store { return s }}, Seed: 1}
 		if _, err := suite.Start(t.Context()); err != nil {
 			t.Fatal(err)
@@ -118,7 +119,8 @@ func TestVerdictWithAnyOtherProblemIsFinal(t *testing.T) {
 	if !onlyInconclusive(r) {
 		t.Error("a report with only a timeout is treated as a final failure; want inconclusive")
 	}
-	if r.Verdict.Add("the plugin flooded its log"); onlyInconclusive(r) {
+	r.Verdict.Add("the plugin flooded its log")
+	if onlyInconclusive(r) {
 		t.Error("a report with a timeout and a problem outside any check is inconclusive; want a final failure")
 	}
 	if onlyInconclusive(reportOf(timedOut, violated)) {

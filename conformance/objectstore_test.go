@@ -40,7 +40,8 @@ func TestContractCheckDistinguishesThrottlingFromABug(t *testing.T) {
 				},
 			}
 		})
-		named, blamed := strings.Contains(res.Text(), "throttling"), strings.Contains(res.Text(), "breaks the contract")
+		named := strings.Contains(res.Text(), "throttling")
+		blamed := strings.Contains(res.Text(), "breaks the contract")
 		if res.Outcome == kit.Pass || res.Inconclusive != throttled || named != throttled || blamed == throttled {
 			t.Errorf("%s: want throttling to be reported: %v\n%s", text, throttled, res.Text())
 		}

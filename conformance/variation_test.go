@@ -61,12 +61,19 @@ func TestOnlyClaimOnlyMayReturnEarlierFingerprint(t *testing.T) {
 		c, _ := checks.Get(id)
 		for kind, want := range map[store.Kind]kit.Outcome{store.KindClaimOnly: kit.Pass, store.KindLease: kit.Fail} {
 			res := runCheck(t, 1, c, func() kit.Subject {
-				m, first := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*subject.Memory), &sync.Map{}
+				m := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*subject.Memory)
+				first := &sync.Map{}
 				open := m.Process
-				m.Process = func(namespace string) store.Store { return staleFingerprint{open(namespace), namespace, first} }
+				m.Process = func(namespace string) store.Store {
+					return staleFingerprint{
+						Store:     open(namespace),
+						namespace: namespace,
+						first:     first,
+					}
+				}
 				return m
 			})
-			if res.Outcome != want || want == kit.Fail && !strings.Contains(res.Reason, "fingerprint") {
+			if res.Outcome != want || (want == kit.Fail && !strings.Contains(res.Reason, "fingerprint")) {
 				t.Errorf("%v store: want %v, got: %s", kind, want, res.Text())
 			}
 		}

@@ -95,7 +95,8 @@ func TestTurn(t *testing.T) {
 	}
 	// With a further call appended, the last answer is no longer the one that reveals the bug.
 	c := *h.Ops[1]
-	c.Call, c.Return = h.Ops[4].Return+time.Millisecond, h.Ops[4].Return+2*time.Millisecond
+	c.Call = h.Ops[4].Return + time.Millisecond
+	c.Return = h.Ops[4].Return + 2*time.Millisecond
 	h.Ops = append(h.Ops, &c)
 	if got := history.Turn(h); got != "" {
 		t.Errorf("Turn = %q; want an empty string", got)
@@ -142,7 +143,8 @@ func TestUnknown(t *testing.T) {
 		o := *sampleHistory().Ops[0]
 		c := *o.Claim
 		c.ID, c.Instance, c.Overlap, c.Slot = store.ClaimID{byte(i), 1}, fmt.Sprint("i", i), store.OverlapAllow, c.Slot+int64(i)
-		o.Claim, o.Claimed.Token = &c, o.Claimed.Token+store.Token((i*37)%60)
+		o.Claim = &c
+		o.Claimed.Token = o.Claimed.Token + store.Token((i*37)%60)
 		tooMany.Ops = append(tooMany.Ops, &o)
 	}
 	for name, tc := range map[string]struct {
@@ -166,7 +168,8 @@ func ExampleJudge() {
 	s := rec.Store("p1", grantingStore{})
 	request := *sampleHistory().Ops[0].Claim
 	s.Claim(context.Background(), request)
-	request.ID, request.Instance = store.ClaimID{9}, "another"
+	request.ID = store.ClaimID{9}
+	request.Instance = "another"
 	s.Claim(context.Background(), request)
 
 	j := history.Judge(rec.History(), 0)

@@ -23,7 +23,8 @@ func TestEvidence(t *testing.T) {
 		return store.ClaimAnswer{Verdict: store.VerdictRunning, Attempt: 1, Holder: holder, Left: time.Second, Now: now}
 	}
 	notApplied := func(o *history.Op) *history.Op {
-		o.Class, o.Error = history.NotApplied, "the disk is full"
+		o.Class = history.NotApplied
+		o.Error = "the disk is full"
 		return o
 	}
 	end := &history.Op{Finish: &store.FinishRequest{Job: "j", Slot: 1000, Token: 5, Outcome: store.OutcomeSuccess}, Class: history.Answered}

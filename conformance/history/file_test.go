@@ -18,7 +18,8 @@ func TestWriteReadRoundTrip(t *testing.T) {
 	all := model.New(model.Options{})
 	h := record(t, 5, store.KindLease, 2*time.Second, func() store.Store { return newFlaky(all, 5, false) })
 	one := *h.Ops[slices.IndexFunc(h.Ops, func(o *history.Op) bool { return o.Class == history.Lost })]
-	one.InFlight, one.Maybe = true, []history.Effect{{At: 0}, {At: 1_893_456_000_123, Token: 7}}
+	one.InFlight = true
+	one.Maybe = []history.Effect{{At: 0}, {At: 1_893_456_000_123, Token: 7}}
 	other := one
 	other.Maybe = []history.Effect{} // empty must stay distinct from nil
 	h.Ops = append(h.Ops, &one, &other)

@@ -45,7 +45,7 @@ func TestMostSevereFindingIsTheResult(t *testing.T) {
 				}
 				res := runCheck(t, &fake{}, c)
 				want(t, res, tc.outcome, tc.reason)
-				if res.Inconclusive != tc.inconclusive || res.Disturbed && !res.Inconclusive {
+				if res.Inconclusive != tc.inconclusive || (res.Disturbed && !res.Inconclusive) {
 					t.Errorf("inconclusive %v, disturbed %v; want inconclusive %v", res.Inconclusive, res.Disturbed, tc.inconclusive)
 				}
 			})

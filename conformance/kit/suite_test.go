@@ -303,7 +303,8 @@ func TestPreparingTakesNoneOfTheChecksTime(t *testing.T) {
 		defer suite.Close()
 		startTime := time.Now()
 		c := winOnce
-		c.Limit, c.Needs = time.Minute, kit.NeedKill
+		c.Limit = time.Minute
+		c.Needs = kit.NeedKill
 		want(t, suite.Run(t.Context(), c), kit.Skip, "not covered")
 		if took := time.Since(startTime); took > 0 {
 			t.Errorf("preparing a skipped check took %v; want 0", took)
@@ -345,7 +346,8 @@ func TestMalformedResponseIsAFailure(t *testing.T) {
 		"Left of centuries": func(a *store.ClaimAnswer) { a.Left = 1 << 62 },
 		"negative Now":      func(a *store.ClaimAnswer) { a.Now = -1 },
 		"overlap with itself": func(a *store.ClaimAnswer) {
-			a.Verdict, a.Holder = store.VerdictOverlap, "x"
+			a.Verdict = store.VerdictOverlap
+			a.Holder = "x"
 		},
 		"superseded without a newer slot": func(a *store.ClaimAnswer) { a.Verdict = store.VerdictSuperseded },
 		"late without a delay":            func(a *store.ClaimAnswer) { a.Verdict = store.VerdictLate },
@@ -385,7 +387,8 @@ func TestNotAppliedIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := 0
 		res := runCheck(t, &fake{claim: func(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
-			if n++; n < 4 {
+			n++
+			if n < 4 {
 				return store.ClaimAnswer{}, store.ErrNotApplied
 			}
 			return good.Claim(ctx, req)

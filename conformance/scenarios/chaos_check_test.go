@@ -27,7 +27,10 @@ func calmRecord() *Record {
 		return l
 	}
 	won := func(l *hostprog.Line) {
-		l.Answer, l.Reason, l.Left, l.Took = "won", "scheduled", 4*time.Second, time.Millisecond
+		l.Answer = "won"
+		l.Reason = "scheduled"
+		l.Left = 4 * time.Second
+		l.Took = time.Millisecond
 	}
 	finish := func(l *hostprog.Line) { l.Answer, l.Reason, l.Took = "recorded", "success", time.Millisecond }
 	up := func(at int64, instance string) hostprog.Line {
@@ -88,7 +91,9 @@ func TestChaosDetectsViolations(t *testing.T) {
 		{name: "no violation", mutate: func(*Record) {}},
 		{name: "two winners", want: "two winners", mutate: func(r *Record) {
 			l := *line(r, 100, "claim")
-			l.At, l.Instance, l.Token = ms(200), "B", 11
+			l.At = ms(200)
+			l.Instance = "B"
+			l.Token = 11
 			r.Lines = append(r.Lines[:4], append([]hostprog.Line{l}, r.Lines[4:]...)...)
 		}},
 		{name: "history names another winner", want: "the history shows B-1", mutate: func(r *Record) { r.History["j"][0].Instance = "B-1" }},
@@ -128,7 +133,10 @@ func TestChaosDetectsViolations(t *testing.T) {
 		}},
 		{name: "a retried claim that returns after a later grant", mutate: func(r *Record) {
 			lost := *line(r, 10_100, "claim")
-			lost.Answer, lost.Token, lost.Attempt, lost.Error = "", 0, 0, "outcome unknown"
+			lost.Answer = ""
+			lost.Token = 0
+			lost.Attempt = 0
+			lost.Error = "outcome unknown"
 			l := line(r, 10_100, "claim")
 			l.At, l.Took, l.Left = ms(14_300), 200*time.Millisecond, 0 // returned before B's claim
 			r.Lines = append(r.Lines, lost)
@@ -141,7 +149,7 @@ func TestChaosDetectsViolations(t *testing.T) {
 		{name: "a slot that is neither run nor reported as skipped", want: "slot +20s did not run, and no instance reported skipping it", timing: true, mutate: func(r *Record) { r.Lines = r.Lines[:len(r.Lines)-1] }},
 		{name: "a slot during which no instance was running", mutate: func(r *Record) {
 			r.Lines = r.Lines[:len(r.Lines)-1]
-			r.Acts = append(r.Acts[:4], Act{ms(21_000), "B", "kill -9"}, Act{ms(21_000), "B", "ended"})
+			r.Acts = append(r.Acts[:4], Act{At: ms(21_000), Lane: "B", What: "kill -9"}, Act{At: ms(21_000), Lane: "B", What: "ended"})
 		}},
 		{name: "a run that never ends", want: "still running two leases", timing: true, mutate: func(*Record) {}, late: []store.UnfinishedRun{{Job: "j", Slot: ms(0).UnixMilli(), Holder: "A-1"}}},
 		{name: "an instance that exits unexpectedly", want: "B exited unexpectedly", mutate: func(r *Record) { r.Acts[4].What = "start-ish" }},
@@ -152,7 +160,7 @@ func TestChaosDetectsViolations(t *testing.T) {
 			r.Record.Jobs = []hostprog.Job{{Name: "j", Every: 10 * time.Second, First: zero.UnixMilli(), Count: 10, Overlap: "skip"}}
 			r.evaluate(t.TempDir(), c.late)
 			got := strings.Join(r.Violations, "\n")
-			if c.want == "" && got != "" || !strings.Contains(got, c.want) {
+			if (c.want == "" && got != "") || !strings.Contains(got, c.want) {
 				t.Errorf("violations %q; want one with %q", got, c.want)
 			}
 			if r.inconclusive(nil) {

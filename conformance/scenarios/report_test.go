@@ -77,7 +77,8 @@ func TestPageBeginsWithVerdicts(t *testing.T) {
 // TestDisturbedPlaysAreRepeated checks that a play that failed on a busy machine is retried and
 // each retry is listed, and that a failure on an idle machine is final.
 func TestDisturbedPlaysAreRepeated(t *testing.T) {
-	failed, slow := errors.New("red"), fmt.Errorf("slow: %w", errTooSlow)
+	failed := errors.New("red")
+	slow := fmt.Errorf("slow: %w", errTooSlow)
 	type played struct {
 		err   error
 		stall time.Duration

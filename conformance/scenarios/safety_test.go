@@ -72,11 +72,13 @@ func TestOnlyTimingFailuresAreRetried(t *testing.T) {
 
 func TestDoubleGrantFailsAScenarioThatMeetsItsExpectations(t *testing.T) {
 	r := &Result{Record: calmRecord()}
-	if r.evaluate(nil); !r.OK() {
+	r.evaluate(nil)
+	if !r.OK() {
 		t.Fatalf("a correct record fails: %v", r.joinedErrors())
 	}
 	injectDoubleGrant(r.Record)
-	if r.evaluate(nil); !r.violated() {
+	r.evaluate(nil)
+	if !r.violated() {
 		t.Errorf("got %v; want a safety violation", r.joinedErrors())
 	}
 }
@@ -84,7 +86,8 @@ func TestDoubleGrantFailsAScenarioThatMeetsItsExpectations(t *testing.T) {
 func TestEverySafetyRuleAppliesToAScenarioThatMeetsItsExpectations(t *testing.T) {
 	r := &Result{Record: calmRecord()}
 	r.Record.Lines[6].Token = 10 // the token does not increase
-	if r.evaluate(nil); !r.violated() {
+	r.evaluate(nil)
+	if !r.violated() {
 		t.Errorf("got %v; want a safety violation", r.joinedErrors())
 	}
 }
@@ -101,7 +104,8 @@ func TestLeftoverSocketIsRetriedOnlyAfterAKillDuringAPluginStart(t *testing.T) {
 			r.Record.Lines = append(r.Record.Lines, hostprog.Line{At: ms(-2050), Instance: "A", What: "plugin", PID: 1})
 			sortLines(r.Record)
 		}
-		if r.evaluate(dir, nil); r.OK() || r.inconclusive(nil) == pluginReady {
+		r.evaluate(dir, nil)
+		if r.OK() || r.inconclusive(nil) == pluginReady {
 			t.Errorf("plugin ready %v: inconclusive %v, violations %q", pluginReady, r.inconclusive(nil), r.Violations)
 		}
 	}

@@ -99,7 +99,8 @@ type flakyOpen struct {
 }
 
 func (s *flakyOpen) Open(ctx context.Context, namespace string) (kit.Process, error) {
-	if s.opened++; s.opened > 1 && s.opened <= 1+s.n {
+	s.opened++
+	if s.opened > 1 && s.opened <= 1+s.n {
 		return nil, errors.New("the machine is busy")
 	}
 	return s.Subject.Open(ctx, namespace)
@@ -109,7 +110,7 @@ func (s *flakyOpen) Open(ctx context.Context, namespace string) (kit.Process, er
 func TestDisturbedChecksAreRepeated(t *testing.T) {
 	for n, want := range []kit.Outcome{kit.Pass, kit.Pass, kit.Pass, kit.Error} {
 		good := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{})
-		s, err := session.Open(t.Context(), &kit.Suite{Subject: &flakyOpen{good, 0, n}}, 0)
+		s, err := session.Open(t.Context(), &kit.Suite{Subject: &flakyOpen{Subject: good, opened: 0, n: n}}, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +132,8 @@ type failsOnce struct {
 }
 
 func (s *failsOnce) Open(ctx context.Context, namespace string) (kit.Process, error) {
-	if s.opened++; s.opened == 2 {
+	s.opened++
+	if s.opened == 2 {
 		return nil, s.err
 	}
 	return s.Subject.Open(ctx, namespace)

@@ -39,7 +39,8 @@ func TestBuildLinksWhatChanged(t *testing.T) {
 // that file.
 func TestBuildMakesWhatGoBuildDoes(t *testing.T) {
 	ownCache(t)
-	dir, into := filepath.Join(t.TempDir(), "my plugin"), t.TempDir()
+	dir := filepath.Join(t.TempDir(), "my plugin")
+	into := t.TempDir()
 	write(t, dir, "go.mod", "module same\n")
 	write(t, dir, "main.go", "package main\nfunc main() {}\n")
 	theirs := filepath.Join(into, "theirs")

@@ -20,7 +20,8 @@ func TestTamperBuildDoesNotBlockPlugins(t *testing.T) {
 	t.Setenv("PATH", filepath.Join(dir, "bin")+string(os.PathListSeparator)+os.Getenv("PATH"))
 	p := &Plugin{dir: dir, tmp: dir, variant: Variant{Tamper: []string{"./tamper"}}}
 
-	built, recorded := make(chan struct{}), make(chan struct{})
+	built := make(chan struct{})
+	recorded := make(chan struct{})
 	go func() { defer close(built); p.Prepare(t.Context(), kit.NeedTamper) }()
 	for !isFile(filepath.Join(dir, "began")) {
 		time.Sleep(time.Millisecond)

@@ -84,7 +84,7 @@ func TestFirstConnectionWaitsForStartingServer(t *testing.T) {
 				p.named = []*containers.Container{new(containers.Container)}
 			}
 			err := p.identify(t.Context(), defaultVariant)
-			if (err == nil) != (tc.want == "") || err != nil && !strings.Contains(err.Error(), tc.want) {
+			if (err == nil) != (tc.want == "") || (err != nil && !strings.Contains(err.Error(), tc.want)) {
 				t.Errorf("identify returned %v; want %q", err, tc.want)
 			}
 		})

@@ -15,8 +15,10 @@ func result(id string, o kit.Outcome, needs kit.Needs) kit.Result {
 }
 
 func TestJudge(t *testing.T) {
-	a, b := Expected{ID: "f/a"}, Expected{ID: "f/b", Needs: kit.NeedHistory}
-	passA, passB := result("f/a", kit.Pass, 0), result("f/b", kit.Pass, kit.NeedHistory)
+	a := Expected{ID: "f/a"}
+	b := Expected{ID: "f/b", Needs: kit.NeedHistory}
+	passA := result("f/a", kit.Pass, 0)
+	passB := result("f/b", kit.Pass, kit.NeedHistory)
 	for _, tc := range []struct {
 		name     string
 		results  []kit.Result
@@ -62,7 +64,8 @@ func TestLists(t *testing.T) {
 		}
 		var want, got []string
 		for line := range strings.Lines(string(text)) {
-			if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+			line = strings.TrimSpace(line)
+			if line != "" && line[0] != '#' {
 				want = append(want, line)
 			}
 		}

@@ -136,8 +136,10 @@ func TestBounds(t *testing.T) {
 // memory window, even if a shorter one is measured.
 func TestJobsAreValidatedAgainstDeclaredWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		small, real := store.Memory{Window: 6 * time.Second, Runs: 50}, store.Memory{Window: 5 * time.Minute, Runs: 50}
-		short, s := claimOnly(small, small), claimOnly(real, real)
+		small := store.Memory{Window: 6 * time.Second, Runs: 50}
+		real := store.Memory{Window: 5 * time.Minute, Runs: 50}
+		short := claimOnly(small, small)
+		s := claimOnly(real, real)
 		jobs, err := jobsfile.Read(strings.NewReader("jobs:\n- {name: fits, schedule: every 5m, max-late: 1m}\n- {name: late, schedule: every 5m, max-late: 5m}\n"))
 		if err != nil {
 			t.Fatal(err)
