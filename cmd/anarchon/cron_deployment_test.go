@@ -119,7 +119,7 @@ func TestCronDeployment(t *testing.T) {
 
 	cmd := cronCommand(t, dir, env)
 	cmd.Args = slices.Concat(cmd.Args[:1], args, []string{"-log-format", "json"})
-	p := &cronProcess{proc.Start(t, cmd), t, dir}
+	p := &cronProcess{Process: proc.Start(t, cmd), t: t, dir: dir}
 	if status, body := p.request(probe.Path); status != http.StatusOK {
 		t.Errorf("the probe %s responded with %d, want 200: %s", probe.Path, status, body)
 	}

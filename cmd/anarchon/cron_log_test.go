@@ -23,8 +23,9 @@ func startCronWithLogPipe(t *testing.T, dir string, flags ...string) (*cronProce
 		t.Fatal(err)
 	}
 	cmd := cronCommand(t, dir, nil, flags...)
-	cmd.Path, cmd.Args = "/bin/sh", append([]string{"sh", "-c", `exec "$@" 2>log`, "sh"}, cmd.Args...)
-	p := &cronProcess{proc.Start(t, cmd), t, dir}
+	cmd.Path = "/bin/sh"
+	cmd.Args = append([]string{"sh", "-c", `exec "$@" 2>log`, "sh"}, cmd.Args...)
+	p := &cronProcess{Process: proc.Start(t, cmd), t: t, dir: dir}
 	pipe, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)

@@ -305,7 +305,7 @@ func (p *cronProof) checkSlots(job string) {
 	}
 	for slot := runs[0].slot; slot < runs[len(runs)-1].slot; slot += proofInterval.Milliseconds() {
 		if !accounted[slot] && !slices.ContainsFunc(skips, func(e cronLogEntry) bool {
-			return slot == e.Slot.UnixMilli() || e.Slot.UnixMilli() < slot && slot <= e.To.UnixMilli()
+			return slot == e.Slot.UnixMilli() || (e.Slot.UnixMilli() < slot && slot <= e.To.UnixMilli())
 		}) {
 			p.failUnlessStalled("%s: slot %v did not run, and neither the history nor a log explains why", job, time.UnixMilli(slot).UTC())
 		}

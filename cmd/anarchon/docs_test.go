@@ -37,7 +37,7 @@ func allSnippets(t *testing.T) (all []snippet) {
 			return err
 		}
 		for _, m := range fence.FindAllStringSubmatch(string(b), -1) {
-			all = append(all, snippet{path, m[1], m[2]})
+			all = append(all, snippet{where: path, info: m[1], text: m[2]})
 		}
 		return nil
 	})
@@ -47,7 +47,7 @@ func allSnippets(t *testing.T) (all []snippet) {
 	var visit func(c *cobra.Command)
 	visit = func(c *cobra.Command) {
 		if c.Example != "" {
-			all = append(all, snippet{c.CommandPath() + " --help", "sh", c.Example})
+			all = append(all, snippet{where: c.CommandPath() + " --help", info: "sh", text: c.Example})
 		}
 		for _, sub := range c.Commands() {
 			visit(sub)
@@ -131,7 +131,7 @@ func parses(words []string) error {
 func TestShownJobsAreRead(t *testing.T) {
 	n := 0
 	for _, s := range allSnippets(t) {
-		if s.info != "yaml" || !strings.Contains(s.text, "\njobs:\n") && !strings.HasPrefix(s.text, "jobs:\n") {
+		if s.info != "yaml" || (!strings.Contains(s.text, "\njobs:\n") && !strings.HasPrefix(s.text, "jobs:\n")) {
 			continue
 		}
 		n++

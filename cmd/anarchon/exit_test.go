@@ -141,7 +141,8 @@ var exitCases = []struct {
 func TestExitCodes(t *testing.T) {
 	plugin, db := populatedStore(t, time.Minute)
 	dir := t.TempDir()
-	jobs, text := filepath.Join(dir, "jobs.yaml"), filepath.Join(dir, "text.json")
+	jobs := filepath.Join(dir, "jobs.yaml")
+	text := filepath.Join(dir, "text.json")
 	for file, holds := range map[string]string{jobs: "jobs: [{name: a, schedule: every 1s, jitter: 900ms}]", text: "text"} {
 		if err := os.WriteFile(file, []byte(holds), 0o600); err != nil {
 			t.Fatal(err)

@@ -27,7 +27,9 @@ func TestInstalled(t *testing.T) {
 	t.Parallel()
 	v, env := publish(t)
 	t.Run("command", func(t *testing.T) {
-		bin, empty, cache := t.TempDir(), t.TempDir(), t.TempDir()
+		bin := t.TempDir()
+		empty := t.TempDir()
+		cache := t.TempDir()
 		if err := os.WriteFile(filepath.Join(cache, "go.mod"), []byte("broken {"), 0o600); err != nil { // an unrelated, broken go.mod must be ignored
 			t.Fatal(err)
 		}
@@ -42,7 +44,8 @@ func TestInstalled(t *testing.T) {
 			}
 		}
 		misspelled := exec.Command(filepath.Join(bin, "anarchon"), "plugin", "info", "postgers")
-		misspelled.Dir, misspelled.Env = empty, env
+		misspelled.Dir = empty
+		misspelled.Env = env
 		if out, err := misspelled.CombinedOutput(); err == nil || !strings.Contains(string(out), `did you mean "postgres"?`) {
 			t.Errorf("misspelled name: %v, %s", err, out)
 		}
@@ -68,7 +71,9 @@ func TestInstalled(t *testing.T) {
 func runsUntil(t *testing.T, cmd *exec.Cmd, dir string, env []string, want string) {
 	t.Helper()
 	var errs strings.Builder
-	cmd.Dir, cmd.Env, cmd.Stderr = dir, env, &errs
+	cmd.Dir = dir
+	cmd.Env = env
+	cmd.Stderr = &errs
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -94,7 +99,9 @@ func mustRun(t *testing.T, dir string, env []string, name string, args ...string
 	t.Helper()
 	var errs strings.Builder
 	cmd := exec.CommandContext(t.Context(), name, args...)
-	cmd.Dir, cmd.Env, cmd.Stderr = dir, env, &errs
+	cmd.Dir = dir
+	cmd.Env = env
+	cmd.Stderr = &errs
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("%s %s: %v\n%s%s", filepath.Base(name), strings.Join(args, " "), err, out, &errs)

@@ -28,7 +28,7 @@ func TestNewBackend(t *testing.T) {
 	for file, want := range map[string]string{
 		"main.go": `Name: "mysql"`, "go.mod": "module example.org/mysql\n", "go.sum": "modernc.org/sqlite", "conformance.yaml": "variants:", "conformance_test.go": "conformance.Run",
 	} {
-		if text, err := os.ReadFile("mysql/" + file); err != nil || !strings.Contains(string(text), want) || strings.Contains(string(text), plugincmd.ExampleBackend) && file != "go.sum" {
+		if text, err := os.ReadFile("mysql/" + file); err != nil || !strings.Contains(string(text), want) || (strings.Contains(string(text), plugincmd.ExampleBackend) && file != "go.sum") {
 			t.Errorf("%s, %v: want it to contain %s\n%s", file, err, want, text)
 		}
 	}

@@ -98,7 +98,8 @@ func commonFlags(commands []*cobra.Command) []flagRow {
 	count := map[flagRow]int{}
 	for _, c := range commands {
 		for _, row := range flagRows(c) {
-			if count[row]++; count[row] == 3 {
+			count[row]++
+			if count[row] == 3 {
 				rows = append(rows, row)
 			}
 		}
@@ -154,7 +155,7 @@ func flagRows(c *cobra.Command) (rows []flagRow) {
 		if !slices.Contains([]string{"", "false", "0", "0s", "[]"}, f.DefValue) {
 			value = "`" + f.DefValue + "`"
 		}
-		rows = append(rows, flagRow{"`-" + f.Name + "`", syntax, value, escapeMarkdown(usage)})
+		rows = append(rows, flagRow{name: "`-" + f.Name + "`", syntax: syntax, value: value, usage: escapeMarkdown(usage)})
 	})
 	return rows
 }

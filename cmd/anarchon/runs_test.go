@@ -90,7 +90,7 @@ func TestRunsCheck(t *testing.T) {
 		{[]string{"-config", "path=" + path, "-max-pause", "24h", "-check=false"}, cli.ExitUsage, ""},
 	} {
 		code, out, errs := runCommand(t, append([]string{"runs", "-check", "-plugin", plugin}, c.args...)...)
-		if code != c.code || !strings.Contains(out, c.out) || c.out == "" && out != "" {
+		if code != c.code || !strings.Contains(out, c.out) || (c.out == "" && out != "") {
 			t.Errorf("%q: exit code %d, %s%s", c.args, code, out, errs)
 		}
 	}

@@ -25,7 +25,8 @@ func runAlone(t *testing.T, want string, args ...string) {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), program, args...)
-	cmd.Dir, cmd.Env = dir, []string{"PATH="}
+	cmd.Dir = dir
+	cmd.Env = []string{"PATH="}
 	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), want) {
 		t.Fatalf("anarchon %q: %v; want %q in:\n%s", args, err, want, out)
 	}

@@ -86,7 +86,8 @@ func TestWindowOptionWithMarginIsScaledAndAdvised(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.Jobs, c.effectiveMemory = jobsfile.Judge(jobs, configured.Description), configured.Description.Memory
+	c.Jobs = jobsfile.Judge(jobs, configured.Description)
+	c.effectiveMemory = configured.Description.Memory
 	if advice := c.advise(t.Context(), p); len(advice) != 1 || !strings.HasSuffix(advice[0], "window=5m24s") {
 		t.Errorf("got the advice %q; want window=5m24s", advice)
 	}

@@ -33,7 +33,8 @@ func TestBundledPluginNeedsNameAndPackage(t *testing.T) {
 
 func TestCertificateMustCoverExecutableAndRemove(t *testing.T) {
 	type certificate = conformancereport.Certificate
-	plugin, file := filepath.Join(t.TempDir(), "plugin"), filepath.Join(t.TempDir(), "conformance.json")
+	plugin := filepath.Join(t.TempDir(), "plugin")
+	file := filepath.Join(t.TempDir(), "conformance.json")
 	if err := os.WriteFile(plugin, []byte("program"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +48,8 @@ func TestCertificateMustCoverExecutableAndRemove(t *testing.T) {
 	} {
 		c := certificate{Report: 1, Checks: []conformancereport.Checked{{ID: "claim/finished", Outcome: "pass"}, {ID: "remove/namespace", Outcome: "pass"}}}
 		c.Subject.Hash = fmt.Sprintf("sha256:%x", sha256.Sum256([]byte("program")))
-		c.Verdict.OK, c.Verdict.Complete = true, true
+		c.Verdict.OK = true
+		c.Verdict.Complete = true
 		change(&c)
 		text, err := json.Marshal(c)
 		if err := errors.Join(err, os.WriteFile(file, text, 0o600)); err != nil {

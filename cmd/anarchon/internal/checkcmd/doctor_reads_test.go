@@ -54,10 +54,18 @@ func TestDoctorMakesTheReadsOfAnInstance(t *testing.T) {
 	}
 	forbidden := errors.New("this command is not allowed from a script")
 	for _, read := range []string{"control", "recall", "jobs", "history"} {
-		if _, err := diagnose(t.Context(), failingReads{s, read, forbidden}, desc, nil); !errors.Is(err, forbidden) {
+		if _, err := diagnose(t.Context(), failingReads{
+			Store: s,
+			read:  read,
+			err:   forbidden,
+		}, desc, nil); !errors.Is(err, forbidden) {
 			t.Errorf("with a failing %s read, the error is %v; want %v", read, err, forbidden)
 		}
-		if r, err := diagnose(t.Context(), failingReads{s, read, store.ErrUnsupported}, desc, nil); err != nil || r.NamespaceRecord != "" {
+		if r, err := diagnose(t.Context(), failingReads{
+			Store: s,
+			read:  read,
+			err:   store.ErrUnsupported,
+		}, desc, nil); err != nil || r.NamespaceRecord != "" {
 			t.Errorf("with an unsupported %s read, the result is %q, %v; want neither a warning nor an error", read, r.NamespaceRecord, err)
 		}
 	}

@@ -11,7 +11,8 @@ func TestBuildInWorkspace(t *testing.T) {
 	for name, uses := range map[string]string{"listed": "use ./module\n", "not listed": ""} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			root, cache := filepath.Join(dir, "module"), t.TempDir()
+			root := filepath.Join(dir, "module")
+			cache := t.TempDir()
 			for file, text := range map[string]string{
 				"go.work":                "go 1.26\n" + uses,
 				"module/go.mod":          "module example.com/m\n\ngo 1.26\n",

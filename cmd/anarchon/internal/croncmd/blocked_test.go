@@ -17,7 +17,8 @@ import (
 func TestEachBlockingRunCausesOneWarningInTheFleet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var text strings.Builder
-		log, st := slog.New(slog.NewTextHandler(&text, nil)), model.New(model.Options{})
+		log := slog.New(slog.NewTextHandler(&text, nil))
+		st := model.New(model.Options{})
 		ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), supervision.Key{}, supervision.Mode{}), 19*time.Minute+50*time.Second)
 		defer cancel()
 		time.Sleep(10 * time.Second) // the first slot is 00:01

@@ -98,7 +98,7 @@ func TestCronDetectsRenames(t *testing.T) {
 		{b, b + b, ""},
 	} {
 		err := source.checkRenames(load(test.before), load(test.after))
-		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
+		if (err == nil) != (test.want == "") || (err != nil && !strings.Contains(err.Error(), test.want)) {
 			t.Errorf("from %q to %q: got %v, want %q", test.before, test.after, err, test.want)
 		}
 	}

@@ -15,7 +15,8 @@ func TestClosedByFindsOnlyTheRunsThatTheGrantClosed(t *testing.T) {
 		return store.Attempt{Slot: 10, Attempt: 1, Token: 1, Status: store.StatusInterrupted, EndedAt: endedAt, Error: text, HandedOver: handedOver}
 	}
 	takeover := grant
-	takeover.Slot, takeover.Attempt = 10, 2
+	takeover.Slot = 10
+	takeover.Attempt = 2
 	for name, c := range map[string]struct {
 		history []store.Attempt
 		want    string

@@ -125,7 +125,8 @@ func TestAttentionRetriesAFailedReportWhileItsCauseHolds(t *testing.T) {
 	h := &attentionReporter{hook: newTestHook(t, onAttention, script, append(os.Environ(), "OUT="+dir), new(strings.Builder))}
 	h.setLine(crontab.Job{Name: "lasts"})
 	h.setLine(crontab.Job{Name: "ends"})
-	lasts, ends := overview.Finding{Job: "lasts", Cause: overview.Missed}, overview.Finding{Job: "ends", Cause: overview.Missed}
+	lasts := overview.Finding{Job: "lasts", Cause: overview.Missed}
+	ends := overview.Finding{Job: "ends", Cause: overview.Missed}
 	for _, found := range []overview.Finding{ends, lasts, lasts, lasts} {
 		h.update([]overview.Finding{found}, []core.JobStatus{{Name: "lasts"}, {Name: "ends"}})
 		h.tasks.Wait()

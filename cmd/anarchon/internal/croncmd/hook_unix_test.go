@@ -143,12 +143,14 @@ func TestHookReportsTheFirstAndLastFailureOfARetriedSlot(t *testing.T) {
 		"closed by a takeover":  {time.Hour, supervision.Notice{Kind: supervision.Died, Slot: 1002, Retry: 2}, second + "died" + there + none},
 		"closed by a newer run": {0, supervision.Notice{Kind: supervision.Granted, Slot: 3000, Token: 9}, second + "died" + there + none},
 	} {
-		path, log := filepath.Join(t.TempDir(), "report"), new(strings.Builder)
+		path := filepath.Join(t.TempDir(), "report")
+		log := new(strings.Builder)
 		const script = `{ printf %s "$ANARCHON_RETRY $ANARCHON_SLOT"; cat; } >"$OUT"`
 		h := newFailureReporter(newTestHook(t, onFailure, script, append(os.Environ(), "OUT="+path), log), nil, model.New(model.Options{}))
 		h.history = func(context.Context, string, int) ([]store.Attempt, error) { return history, nil }
 		h.setLine(crontab.Job{Name: "job", Line: 7, Timing: core.Timing{RetryFor: c.retryFor}})
-		c.notice.Job, c.notice.Attempt = "job", 1
+		c.notice.Job = "job"
+		c.notice.Attempt = 1
 		h.notify(c.notice)
 		h.finish(time.Now().Add(time.Hour))
 		report, _ := os.ReadFile(path) // a missing file is no report
@@ -222,7 +224,8 @@ func TestHookBoundsItsHistoryReads(t *testing.T) {
 		var reads int
 		h := newFailureReporter(&hook{ctx: t.Context(), log: slog.New(slog.NewTextHandler(&log, nil))}, nil, nil)
 		h.history = func(_ context.Context, _ string, limit int) ([]store.Attempt, error) {
-			if reads++; reads > maxHistoryTries || limit > recentOverlappingAttempts {
+			reads++
+			if reads > maxHistoryTries || limit > recentOverlappingAttempts {
 				t.Fatalf("read %d requests %d attempts, want at most %d reads of %d", reads, limit, maxHistoryTries, recentOverlappingAttempts)
 			}
 			return nil, errors.New("permission denied")

@@ -15,7 +15,8 @@ func TestSlowLogReaderOfASocketLosesNothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		reader, writer := os.NewFile(uintptr(fds[0]), "reader"), os.NewFile(uintptr(fds[1]), "writer")
+		reader := os.NewFile(uintptr(fds[0]), "reader")
+		writer := os.NewFile(uintptr(fds[1]), "writer")
 		defer reader.Close()
 		written := make(chan string, 1)
 		go func() {

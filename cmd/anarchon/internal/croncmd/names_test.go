@@ -28,7 +28,8 @@ func shJobs(words string) []crontab.Job {
 	for word := range strings.FieldsSeq(words) {
 		word, name, _ := strings.Cut(word, "=")
 		argument, hour, _ := strings.Cut(word, "@")
-		if taken[name] = true; name == "" {
+		taken[name] = true
+		if name == "" {
 			generated = append(generated, len(jobs))
 		}
 		jobs = append(jobs, crontab.Job{Name: name, HasGeneratedName: name == "", Command: "sh " + argument, Schedule: cron.MustParse("0 0"+hour+" * * *", time.UTC)})
@@ -50,7 +51,8 @@ func shDirectory(words string) (dir crontab.File) {
 			dir.Skipped = append(dir.Skipped, crontab.SkippedFile{Path: file})
 		} else {
 			file, line := path.Split(word)
-			files, lines = append(files, strings.TrimSuffix(file, "/")), append(lines, line)
+			files = append(files, strings.TrimSuffix(file, "/"))
+			lines = append(lines, line)
 		}
 	}
 	dir.Jobs = shJobs(strings.Join(lines, " "))
@@ -124,14 +126,16 @@ type faultyStore struct {
 func newFaultyStore() *faultyStore { return &faultyStore{Store: model.New(model.Options{})} }
 
 func (s *faultyStore) GetControl(ctx context.Context, req store.GetControlRequest) (store.GetControlAnswer, error) {
-	if s.reads++; s.readErr != nil {
+	s.reads++
+	if s.readErr != nil {
 		return store.GetControlAnswer{}, s.readErr
 	}
 	return s.Store.GetControl(ctx, req)
 }
 
 func (s *faultyStore) PutControl(ctx context.Context, req store.PutControlRequest) (store.PutControlAnswer, error) {
-	if s.writes++; s.writeErr != nil {
+	s.writes++
+	if s.writeErr != nil {
 		return store.PutControlAnswer{}, s.writeErr
 	}
 	if f := s.beforeWrite; f != nil {
@@ -183,7 +187,9 @@ func TestNamesAreStableDuringRandomRollouts(t *testing.T) {
 	distinct := strings.Fields("a b c d e f")
 	colliding := []string{"a", "b", "c", collidingArgument("a"), collidingArgument("b")}
 	for seed := range uint64(60) {
-		r, s, arguments := rand.New(rand.NewPCG(seed, 0)), newFaultyStore(), distinct
+		r := rand.New(rand.NewPCG(seed, 0))
+		s := newFaultyStore()
+		arguments := distinct
 		hasCollisions := seed%4 == 0 // an unchanged command may then be mistaken for another
 		if hasCollisions {
 			arguments = colliding
@@ -211,7 +217,8 @@ func TestNamesAreStableDuringRandomRollouts(t *testing.T) {
 					observed := map[string]string{fmt.Sprint(files[host]): joinNames(k.running)}
 					seen := map[string]bool{}
 					for i, job := range k.running {
-						if seen[job.Name] = true; !hasCollisions {
+						seen[job.Name] = true
+						if !hasCollisions {
 							observed[files[host][i]] = job.Name
 						}
 					}
@@ -248,12 +255,14 @@ func TestNamesAreStableDuringRandomRollouts(t *testing.T) {
 
 func TestNamesAreStableWhileRandomFilesAreSkipped(t *testing.T) {
 	for seed := range uint64(60) {
-		r, s := rand.New(rand.NewPCG(seed, 0)), newFaultyStore()
+		r := rand.New(rand.NewPCG(seed, 0))
+		s := newFaultyStore()
 		files := [][]string{{"a"}, {"b"}, {"c"}}
 		names := map[string]string{} // by command; an edit passes the name on
 		var hosts [3]*nameKeeper
 		for step := range 20 {
-			changed, argument := r.IntN(len(files)), fmt.Sprint("n", step)
+			changed := r.IntN(len(files))
+			argument := fmt.Sprint("n", step)
 			if step > 0 && r.IntN(2) == 0 {
 				names["sh "+argument], files[changed][0] = names["sh "+files[changed][0]], argument
 			} else {
@@ -276,7 +285,7 @@ func TestNamesAreStableWhileRandomFilesAreSkipped(t *testing.T) {
 				}
 				for _, job := range hosts[host].running {
 					want, isKnown := names[job.Command]
-					if isKnown && job.Name != want || !isKnown && slices.Contains(slices.Collect(maps.Values(names)), job.Name) {
+					if (isKnown && job.Name != want) || (!isKnown && slices.Contains(slices.Collect(maps.Values(names)), job.Name)) {
 						t.Fatalf("seed %d, %s: %q is named %s after the names %v", seed, words, job.Command, job.Name, names)
 					}
 					names[job.Command] = job.Name
@@ -328,7 +337,8 @@ func TestNamesWithoutUsableControlRecords(t *testing.T) {
 		}
 		k.verify(t.Context())
 		wantNames(t, name, k, "sh:2 sh")
-		s.readErr, s.writeErr = nil, nil
+		s.readErr = nil
+		s.writeErr = nil
 		k.verify(t.Context())
 		wantNames(t, name+", then repaired", startKeeper(t, s, shJobs("c b a")), "sh:2 sh sh:3")
 	}
@@ -370,7 +380,8 @@ func TestNamesOfLargeFileNeedFewCalls(t *testing.T) {
 	want := joinNames(startKeeper(t, s, shJobs(words)).running)
 	for i := range 10 {
 		words, want = fmt.Sprint("added", i, " ", words), fmt.Sprint("sh:", 1001+i, " ", want)
-		s.reads, s.writes = 0, 0
+		s.reads = 0
+		s.writes = 0
 		k := startKeeper(t, s, shJobs(words))
 		k.verify(t.Context())
 		if joinNames(k.running) != want || s.reads != 2 || s.writes != 1 {
@@ -399,7 +410,8 @@ func TestNameConflictIsLoggedOnceAndEnds(t *testing.T) {
 			}
 		}
 	}
-	if run(time.Hour, 0, 0, "a", "a", "a"); s.writes != 1 {
+	run(time.Hour, 0, 0, "a", "a", "a")
+	if s.writes != 1 {
 		t.Errorf("daemons that agree wrote %d times, want once", s.writes)
 	}
 	run(4*time.Minute, 0, 0, "a", "a", "b") // a rollout

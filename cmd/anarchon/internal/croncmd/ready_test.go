@@ -57,16 +57,19 @@ func TestReadinessWaitsForTheStoreOnlyOnce(t *testing.T) {
 						t.Errorf("%s, the status is %d, want %d; the log:\n%s", when, response.Code, want, log)
 					}
 				}
-				s.describeErr, s.readErr = test.describeErr, store.ErrUnavailable
+				s.describeErr = test.describeErr
+				s.readErr = store.ErrUnavailable
 				start()
 				expect("after the start", http.StatusServiceUnavailable)
 				d.reload(t.Context())
 				expect("after a reload", http.StatusServiceUnavailable)
 
-				s.describeErr, s.readErr = nil, nil
+				s.describeErr = nil
+				s.readErr = nil
 				expect("after the outage", http.StatusOK)
 
-				s.describeErr, s.readErr = store.ErrUnavailable, store.ErrUnavailable
+				s.describeErr = store.ErrUnavailable
+				s.readErr = store.ErrUnavailable
 				cmdtest.WriteFile(t, path, test.crontab+"\n@daily b")
 				d.reload(t.Context())
 				expect("after a reload during a later outage", http.StatusOK)
@@ -81,9 +84,11 @@ func TestDaemonWithRejectedJobsIsNotReady(t *testing.T) {
 		s := &undescribedStore{faultyStore: &faultyStore{Store: forgetful}}
 		d, log, start := newTestDaemon(t, s, cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), "@daily a"))
 		d.readiness = &readiness{log: d.log}
-		s.describeErr, s.readErr = store.ErrUnavailable, store.ErrUnavailable
+		s.describeErr = store.ErrUnavailable
+		s.readErr = store.ErrUnavailable
 		start()
-		s.describeErr, s.readErr = nil, nil
+		s.describeErr = nil
+		s.readErr = nil
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		d.serveReloads(ctx, nil)

@@ -26,13 +26,14 @@ type watchedDaemon struct {
 
 func startWatching(t *testing.T, path string) watchedDaemon {
 	d, log, start := newTestDaemon(t, newFaultyStore(), path)
-	d.watcher, d.source.options.Zone = new(changeDetector), time.UTC
+	d.watcher = new(changeDetector)
+	d.source.options.Zone = time.UTC
 	var err error
 	if d.metrics, err = newCronMetrics(); err != nil {
 		t.Fatal(err)
 	}
 	start()
-	return watchedDaemon{d, t, log}
+	return watchedDaemon{cronDaemon: d, t: t, output: log}
 }
 
 var reloadMessage = regexp.MustCompile(`msg="crontab (reloaded|not reloaded|is empty)`)

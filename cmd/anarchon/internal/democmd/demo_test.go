@@ -64,7 +64,8 @@ func TestView(t *testing.T) {
 		var out strings.Builder
 		v := view{out: &out, live: live}
 		v.draw("", []string{"A", "B"})
-		if v.printEvent("A RUNS"); out.String() != want {
+		v.printEvent("A RUNS")
+		if out.String() != want {
 			t.Errorf("got %q, want %q", &out, want)
 		}
 	}

@@ -29,9 +29,10 @@ func TestNarrate(t *testing.T) {
 		{hostprog.Line{What: "lost", Instance: "A", Job: "report", Attempt: 1}, "LOST 10:00:00 to another instance: its handler is cancelled"},
 		{hostprog.Line{What: "interrupted", Instance: "B", Job: "report", Handed: true}, "hands 10:00:00 over"},
 	} {
-		c.line.At, c.line.Slot = at, slot
+		c.line.At = at
+		c.line.Slot = slot
 		got := narrate(c.line)
-		if c.want == "" && got != "" || !strings.HasSuffix(got, c.want) {
+		if (c.want == "" && got != "") || !strings.HasSuffix(got, c.want) {
 			t.Errorf("%s by %s: %q, want it to end with %q", c.line.What, c.line.Instance, got, c.want)
 		}
 	}

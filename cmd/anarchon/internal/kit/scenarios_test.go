@@ -14,7 +14,7 @@ func TestChooseScenarios(t *testing.T) {
 		t.Fatalf("%d scenarios, %v", len(all), err)
 	}
 	for i, s := range all {
-		if s.ID != i+1 || s.Name == "" || s.Title == "" || s.Lease == nil && s.ClaimOnly == nil {
+		if s.ID != i+1 || s.Name == "" || s.Title == "" || (s.Lease == nil && s.ClaimOnly == nil) {
 			t.Errorf("scenario %d is %+v", i+1, s)
 		}
 	}

@@ -36,7 +36,8 @@ func TestPruneShowsThePlanAndDeletesOnlyThat(t *testing.T) {
 		confirmAfter(t, o, func() { time.Sleep(time.Hour) }) // r/young becomes old enough
 		wantOutput(t, o.prune(t.Context(), patterns, age), out, "Deleted 7 jobs: r/1", "Kept 1 job (forgotten within -older-than): r/young")
 
-		o.json, o.yes = true, true
+		o.json = true
+		o.yes = true
 		const kept = `{"kept":{"job":"r/live","reason":"not-forgotten"}}` + "\n"
 		for _, want := range []string{kept + `{"pruned":{"job":"r/young"}}` + "\n", kept} {
 			out.Reset()

@@ -33,7 +33,8 @@ func (f *tenants) start(t *testing.T) (stop func()) {
 		err = sched.Add(core.Job{Name: fmt.Sprintf("t/%03d", i), Schedule: core.Every(time.Hour), Timing: core.Timing{NoCatchUpWhenNew: true}, Handler: func(_ context.Context, run core.Run) error {
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			if f.runs = append(f.runs, run); run.Manual || i == 0 {
+			f.runs = append(f.runs, run)
+			if run.Manual || i == 0 {
 				return nil
 			}
 			return errors.New("the database is down")

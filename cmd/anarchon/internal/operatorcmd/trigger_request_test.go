@@ -68,7 +68,8 @@ anarchon: the request is waiting for a run to end
 		synctest.Test(t, func(t *testing.T) {
 			s := storeWithDefinitions(t, "n")
 			o, out, errs := newTestOperator(t, s)
-			o.json, o.why = true, "again"
+			o.json = true
+			o.why = "again"
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			go func() {
@@ -187,7 +188,8 @@ func TestTriggerWarnsThatItReplacesHeldSlot(t *testing.T) {
 		inv.Records.Jobs = map[string]control.Versioned[control.Job]{"n": {Value: control.Job{Definition: &control.Definition{Schedule: "every 1h", CatchUp: time.Hour}}}}
 		inv.Records.Namespace.Value.StartPause(pausedAt, store.Forever, "kim"+store.ForAll, "migration")
 		o, _, errs := newTestOperator(t, nil)
-		if o.warnTriggerEffects("n", &inv); strings.Contains(errs.String(), warning) != replaces {
+		o.warnTriggerEffects("n", &inv)
+		if strings.Contains(errs.String(), warning) != replaces {
 			t.Errorf("paused %d ms after the slot: got %q", pausedAt-slot, errs)
 		}
 	}

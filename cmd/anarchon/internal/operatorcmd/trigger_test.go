@@ -71,7 +71,8 @@ func TestTriggerAndStop(t *testing.T) { synctest.Test(t, testTriggerAndStop) }
 
 func testTriggerAndStop(t *testing.T) {
 	s := withoutControl(coretest.NewStore(store.KindLease))
-	began, cause := make(chan core.Run, 10), make(chan error, 10)
+	began := make(chan core.Run, 10)
+	cause := make(chan error, 10)
 	instance(t, s, func(ctx context.Context, run core.Run) error {
 		began <- run
 		<-ctx.Done()
@@ -117,7 +118,10 @@ func testTriggerWithoutInstances(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	req := cmdtest.Due("n")
 	req.Slot -= 1000
-	req.Lease, req.MaxAttempts, req.HistorySize, req.Fingerprint = 50*time.Millisecond, 1, 7, "f"
+	req.Lease = 50 * time.Millisecond
+	req.MaxAttempts = 1
+	req.HistorySize = 7
+	req.Fingerprint = "f"
 	won, err := s.Claim(t.Context(), req)
 	if err != nil || won.Verdict != store.VerdictWon {
 		t.Fatal(won, err)
@@ -140,7 +144,9 @@ func testTriggerWithoutInstances(t *testing.T) {
 	if err != nil || after.Unfinished || after.Last.Status != store.StatusInterrupted || after.Last.Error != "closed by kim: no instance took it" {
 		t.Errorf("%+v, %v", after, err)
 	}
-	after.Newest, after.Last, after.End = before.Newest, before.Last, before.End
+	after.Newest = before.Newest
+	after.Last = before.Last
+	after.End = before.End
 	if after != before {
 		t.Errorf("the job changed from\n%+v to\n%+v", before, after)
 	}
@@ -243,7 +249,8 @@ type lossy struct {
 
 func (l *lossy) Finish(ctx context.Context, req store.FinishRequest) (store.FinishAnswer, error) {
 	ans, err := l.Store.Finish(ctx, req)
-	if l.lose--; l.lose >= 0 {
+	l.lose--
+	if l.lose >= 0 {
 		return store.FinishAnswer{}, store.ErrUnknown
 	}
 	return ans, err

@@ -101,7 +101,8 @@ func TestPluginBench(t *testing.T) {
 		}
 	}
 	var out bytes.Buffer
-	if r.Print(&out); strings.Count(out.String(), "heartbeat") != 2 {
+	r.Print(&out)
+	if strings.Count(out.String(), "heartbeat") != 2 {
 		t.Error(&out)
 	}
 	// The records are in the benchmark's namespace, and the service's namespace is unchanged.

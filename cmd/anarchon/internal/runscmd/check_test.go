@@ -112,7 +112,8 @@ func TestCheckMaxPause(t *testing.T) {
 				t.Fatal(err)
 			}
 			var out bytes.Buffer
-			code, wantCode := cli.ExitCode(runsOptions{loc: time.UTC}.printCheck(&out, &out, report)), cli.ExitFailed
+			code := cli.ExitCode(runsOptions{loc: time.UTC}.printCheck(&out, &out, report))
+			wantCode := cli.ExitFailed
 			if c.want == "" {
 				wantCode = cli.ExitOK
 			}

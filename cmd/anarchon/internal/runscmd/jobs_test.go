@@ -69,7 +69,9 @@ func TestRunsShowsControlRecords(t *testing.T) {
 
 func TestLongJobNamesStayDistinguishable(t *testing.T) {
 	long := strings.Repeat("x", 30)
-	a, b, c := long+"a"+long, long+"b"+long, long+long+"/c"
+	a := long + "a" + long
+	b := long + "b" + long
+	c := long + long + "/c"
 	cells := jobCells([]string{a, b, c, c}, 40)
 	if cells[a] != a || cells[b] != b || cells[c] == c || !strings.HasSuffix(cells[c], "/c") {
 		t.Errorf("%q", cells)

@@ -15,7 +15,8 @@ import (
 func wantOutput(t *testing.T, s store.Store, o runsOptions, texts ...string) {
 	t.Helper()
 	var out bytes.Buffer
-	o.limit, o.loc = 20, time.UTC
+	o.limit = 20
+	o.loc = time.UTC
 	d, err := s.Describe(t.Context())
 	if err == nil {
 		err = o.show(t.Context(), &out, s, d)

@@ -14,7 +14,8 @@ import (
 
 func TestRetry(t *testing.T) {
 	const schedule = "0 3 * * * UTC"
-	h, slot := cmdtest.NewHistory(t, store.KindLease), cmdtest.At(t, "1 03:00")
+	h := cmdtest.NewHistory(t, store.KindLease)
+	slot := cmdtest.At(t, "1 03:00")
 	h.Clock.Set(store.Time(slot - 1000))
 	mail := []string{"mail"}
 	if _, err := operator.RegisterJobs(t.Context(), h, mail, func() map[string]control.Definition {

@@ -22,7 +22,9 @@ func TestRunsFit(t *testing.T) {
 		StartedAt: slot + 30_800, EndedAt: slot + 7_530_800, Error: "instance stops",
 	}
 	early := failed
-	early.Instance, early.StartedAt, early.Error = "a-long-name-of-a-cluster."+pod, slot-200, ""
+	early.Instance = "a-long-name-of-a-cluster." + pod
+	early.StartedAt = slot - 200
+	early.Error = ""
 	var out bytes.Buffer
 	o := runsOptions{loc: time.UTC}
 	err := errors.Join(

@@ -74,7 +74,7 @@ func newService(t *testing.T, factory storekit.Factory, options map[string]any) 
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { log.Close() })
-	return &service{t, factory, options, log}
+	return &service{t: t, factory: factory, options: options, log: log}
 }
 
 func (s *service) newBackend() (storekit.Backend, storekit.Config) {

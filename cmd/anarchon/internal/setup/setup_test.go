@@ -30,7 +30,8 @@ const testSecret = "s3cret/?"
 func storeSetup(t *testing.T, args ...string) (string, error) {
 	t.Helper()
 	cmd := Command()
-	cmd.SilenceUsage, cmd.SilenceErrors = true, true
+	cmd.SilenceUsage = true
+	cmd.SilenceErrors = true
 	var out bytes.Buffer
 	cmd.SetOut(&out)
 	cmd.SetArgs(cli.LongFlags(append([]string{"setup"}, args...)))
@@ -183,7 +184,7 @@ func TestStoreSetup(t *testing.T) {
 	}
 	for name, way := range ways {
 		t.Run(name, func(t *testing.T) {
-			d := &database{t, d.c, d.root}
+			d := &database{t: t, c: d.c, root: d.root}
 			schema := "by_" + name
 			if err := d.use("app", schema); err == nil || !strings.Contains(err.Error(), "anarchon store setup postgres") || !strings.Contains(err.Error(), "GRANT CREATE ON DATABASE") {
 				t.Errorf("before the setup: %v; want an error that names the command and the privilege", err)
@@ -198,7 +199,7 @@ func TestStoreSetup(t *testing.T) {
 			d.mustNotOwn("app", schema)
 		})
 	}
-	t.Run("advice", func(t *testing.T) { testPostgresAdvice(t, &database{t, d.c, d.root}) })
+	t.Run("advice", func(t *testing.T) { testPostgresAdvice(t, &database{t: t, c: d.c, root: d.root}) })
 	t.Run("again", func(t *testing.T) {
 		out, err := storeSetup(t, "postgres", "-run", "-config", "url=@"+password, "-config", "schema=by_run")
 		if err != nil || !strings.Contains(out, `"by_run" is set up`) || !strings.Contains(out, `GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA "by_run" TO "NAME"`) {

@@ -21,7 +21,9 @@ func openDescriptors() int {
 
 func TestBackgroundWorkContinuesAndLeavesNothing(t *testing.T) {
 	f := newFixture(t)
-	goroutines, descriptors, processes := runtime.NumGoroutine(), openDescriptors(), len(children(os.Getpid()))
+	goroutines := runtime.NumGoroutine()
+	descriptors := openDescriptors()
+	processes := len(children(os.Getpid()))
 	ctx, cancel := context.WithCancel(t.Context())
 	if err := f.start(ctx, Command{Script: `(until [ -e $DIR/go ]; do sleep 0.01; done; echo late) &`})(); err != nil {
 		t.Fatal(err)

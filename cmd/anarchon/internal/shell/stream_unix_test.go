@@ -16,7 +16,8 @@ import (
 func TestFailureKeepsItsCauseWhileTheLogIsStalled(t *testing.T) {
 	f := newFixture(t)
 	reader, writer := io.Pipe()
-	f.runner.log, f.runner.linger = slog.New(slog.NewTextHandler(writer, nil)), time.Millisecond
+	f.runner.log = slog.New(slog.NewTextHandler(writer, nil))
+	f.runner.linger = time.Millisecond
 	// The command continues when the first byte of its first line has been read from the log.
 	wait := f.background(func() error {
 		return f.runner.Run(t.Context(), Command{Env: f.env(), Script: `echo first >&2
@@ -32,7 +33,8 @@ func TestFailureKeepsItsCauseWhileTheLogIsStalled(t *testing.T) {
 		t.Errorf("got %v, want an error that ends with both lines", err)
 	}
 	log := bufio.NewScanner(reader)
-	if log.Scan(); !log.Scan() || !strings.HasSuffix(log.Text(), "line=the-cause") {
+	log.Scan()
+	if !log.Scan() || !strings.HasSuffix(log.Text(), "line=the-cause") {
 		t.Errorf("the log resumed with %q, want the second line", log.Text())
 	}
 }
