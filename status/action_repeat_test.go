@@ -110,7 +110,8 @@ func TestResubmittedRepeatFormRepeatsNoSlot(t *testing.T) {
 				r := &n.Requests[0]
 				r.Slot, r.Outcome, r.ClosedAt = rerun.UnixMilli(), control.Started, rerun.UnixMilli()
 				if c.dropped {
-					n.DroppedUpTo, n.Requests = r.ID, nil
+					n.DroppedUpTo = r.ID
+					n.Requests = nil
 				}
 			})
 			if c.later == 0 {

@@ -17,7 +17,8 @@ func TestOutdatedResumeFormIsRefused(t *testing.T) {
 		lee := operator.Operator{Store: s, Who: "lee"}
 		change := func(why string) { // resumes, and pauses again if why is not empty
 			var err error
-			if lee.Why = why; job == "" {
+			lee.Why = why
+			if job == "" {
 				if _, err = lee.ResumeAll(t.Context()); err == nil && why != "" {
 					_, err = lee.PauseAll(t.Context(), 0, operator.PauseAllOptions{NoWait: true, Jobs: []string{"j"}})
 				}
@@ -29,7 +30,8 @@ func TestOutdatedResumeFormIsRefused(t *testing.T) {
 			}
 		}
 		change("first")
-		a, address := newService(t, s, Options{Visitor: kim}), link("job", job, "do", "resume")
+		a := newService(t, s, Options{Visitor: kim})
+		address := link("job", job, "do", "resume")
 		outdated := form(t, a.page, address)
 		for _, c := range []struct{ why, want string }{{"", "has already ended"}, {"second", "the pause has changed"}} {
 			change(c.why)
@@ -60,7 +62,8 @@ func TestResumeFormNamesThePauseOfAllJobs(t *testing.T) {
 	const address = "?job=j&do=resume"
 	wantText(t, pageText(get(t, a.page, address)), "The job is paused by lee: moving", "All jobs are paused by lee, all jobs: moving. Resuming overrides", "To undo that")
 	r, text := post(a.page, address, form(t, a.page, address))
-	if wantRedirect(t, r, text); !strings.Contains(r.Header.Get("Location"), doneExempt) {
+	wantRedirect(t, r, text)
+	if !strings.Contains(r.Header.Get("Location"), doneExempt) {
 		t.Errorf("redirected to %s", r.Header.Get("Location"))
 	}
 }

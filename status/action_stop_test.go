@@ -34,13 +34,16 @@ func TestStopFormWithdrawsOnlyTheRequestThatItShowed(t *testing.T) {
 			h := newHistory(t)
 			h.run(run{job: "j", slot: time.Now(), on: "a"})
 			page := pageOf(t, h.Store, asKim)
-			values, want := form(t, page, stopJ), "which the form did not name and which remains"
+			values := form(t, page, stopJ)
+			want := "which the form did not name and which remains"
 			if _, err := (operator.Operator{Store: h.Store, Who: "lee"}).Submit(t.Context(), control.Request{Job: "j"}); err != nil {
 				t.Fatal(err)
 			}
-			if h.advance(10 * time.Second); shown {
+			h.advance(10 * time.Second)
+			if shown {
 				wantText(t, pageText(get(t, page, stopJ)), "request for a manual run is withdrawn. lee made it")
-				values, want = form(t, page, stopJ), "withdrawn before it ran"
+				values = form(t, page, stopJ)
+				want = "withdrawn before it ran"
 			}
 			wantText(t, submit(t, page, stopJ, values), "Stopped", want)
 			h.editNamespace(func(n *control.Namespace) {

@@ -128,7 +128,8 @@ func jobOf(t *testing.T, s store.Store) store.JobState {
 // one run. The history records the user and the reason.
 func TestOneClickOneRun(t *testing.T) {
 	s := newStoreWithoutRecords()
-	a, b := newService(t, s, Options{Visitor: kim}), newService(t, s, Options{Visitor: kim})
+	a := newService(t, s, Options{Visitor: kim})
+	b := newService(t, s, Options{Visitor: kim})
 	f := form(t, a.page, "?job=j&do=run")
 	f.Set("why", "the report was empty")
 	for _, page := range []http.Handler{a.page, a.page, b.page} {
@@ -201,7 +202,8 @@ func testRunWithoutInstances(t *testing.T) {
 // Submitting the form anyway is refused.
 func TestRunRefusedWhileRunning(t *testing.T) {
 	s := newStoreWithoutRecords()
-	a, b := newService(t, s, Options{Visitor: kim}), newService(t, s, Options{Visitor: kim})
+	a := newService(t, s, Options{Visitor: kim})
+	b := newService(t, s, Options{Visitor: kim})
 	if err := a.RunNow(t.Context(), "j", 0, core.By{Who: "lee"}); err != nil {
 		t.Fatal(err)
 	}

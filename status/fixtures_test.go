@@ -21,7 +21,7 @@ type history struct {
 
 func newHistory(t testing.TB) history {
 	clock := coretest.NewClock(time.Time{})
-	return history{t, clock, coretest.NewStore(store.KindLease, coretest.WithClock(clock))}
+	return history{t: t, clock: clock, Store: coretest.NewStore(store.KindLease, coretest.WithClock(clock))}
 }
 
 // run describes an attempt of a job: its start delay, duration and outcome.

@@ -67,7 +67,8 @@ func TestDamagedNamespaceRecordHidesNoJob(t *testing.T) {
 // An old instance ran the job once more after the new version had registered another schedule.
 func TestTwoSchedulesAreNotMissedSlots(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
-		h, noon := newHistory(t), time.Now().Truncate(time.Hour)
+		h := newHistory(t)
+		noon := time.Now().Truncate(time.Hour)
 		h.register(noon.Add(time.Minute), "j")
 		h.run(run{job: "j", schedule: "every 10m", slot: noon.Add(10 * time.Minute), on: "old", took: time.Second, outcome: store.OutcomeSuccess})
 		h.advance(0)

@@ -35,7 +35,8 @@ func TestRerunOfOlderSlotKeepsJobFailing(t *testing.T) {
 
 func TestRerunOfOlderSlotKeepsJobMissed(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
-		h, noon := newHistory(t), time.Now().Truncate(time.Hour)
+		h := newHistory(t)
+		noon := time.Now().Truncate(time.Hour)
 		h.run(run{job: "j", schedule: hourly, slot: noon.Add(-2 * time.Hour), on: "a", took: time.Second, outcome: store.OutcomeSuccess})
 		h.register(noon.Add(-121*time.Minute), "j")
 		page := pageOf(t, h.Store, asKim)

@@ -76,7 +76,8 @@ func shrink(from, to string) error {
 	for y := range area.Dy() {
 		for x := range area.Dx() {
 			c := full.At(x, y)
-			if often[c]++; often[c] == 1 {
+			often[c]++
+			if often[c] == 1 {
 				colours = append(colours, c)
 			}
 		}

@@ -186,7 +186,8 @@ func withoutLeases(t *testing.T) {
 	h.run(run{job: "j", schedule: "every 1h", slot: now.Truncate(time.Hour), on: "a"})
 	h.clock.Set(now)
 	page := pageOf(t, h.Store, Options{Visitor: kim})
-	list, text := pageText(get(t, page, "")), pageText(get(t, page, "?job=j"))
+	list := pageText(get(t, page, ""))
+	text := pageText(get(t, page, "?job=j"))
 	wantText(t, list, "j on a since", "j every 1h started")
 	wantText(t, text, "j started", "This store has no leases", "started on a")
 	if strings.Contains(text, "Run now") || strings.Contains(list, "Pause all") {

@@ -46,15 +46,19 @@ func TestOwedSlotIsWaiting(t *testing.T) {
 // The precedent for a long run is older than the attempts that either page displays.
 func TestBlockedJobIsListed(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
-		h, noon := newHistory(t), time.Now().Truncate(time.Hour)
+		h := newHistory(t)
+		noon := time.Now().Truncate(time.Hour)
 		for job, longest := range map[string]time.Duration{"hung": time.Second, "slow": 90 * time.Minute} {
 			r := run{job: job, schedule: "* * * * * UTC", on: "a", slot: noon.Add(-8 * time.Hour), took: longest, outcome: store.OutcomeSuccess}
 			h.run(r)
 			for i := range slotsPerPage {
-				r.slot, r.took = noon.Add(-5*time.Hour+time.Duration(i)*time.Minute), time.Second
+				r.slot = noon.Add(-5*time.Hour + time.Duration(i)*time.Minute)
+				r.took = time.Second
 				h.run(r)
 			}
-			r.slot, r.took, r.lease = noon.Add(-2*time.Hour), 0, 3*time.Hour
+			r.slot = noon.Add(-2 * time.Hour)
+			r.took = 0
+			r.lease = 3 * time.Hour
 			h.run(r)
 		}
 		h.advance(0)
