@@ -89,7 +89,8 @@ func TestScheduler(t *testing.T) {
 		n := 0
 		err = s.Add(core.Job{Name: "hourly", Schedule: core.Every(time.Hour), Handler: p.Handler(func(ctx context.Context, run core.Run) error {
 			time.Sleep(12 * time.Second)
-			if n++; n == 2 {
+			n++
+			if n == 2 {
 				return errors.New("second one fails")
 			}
 			return nil
@@ -426,7 +427,7 @@ func TestLeasesAreSwept(t *testing.T) {
 		p := newProbe(t, Config{})
 		m := newStoreObserver(p.Telemetry)
 		for i := range 10 * minSweepSize {
-			m.trackLease(attemptKey{"j", int64(i), 1}, lease{time.Now(), time.Second})
+			m.trackLease(attemptKey{job: "j", slot: int64(i), token: 1}, lease{time.Now(), time.Second})
 			time.Sleep(time.Second)
 		}
 		if len(m.leases) > 2*minSweepSize {

@@ -39,7 +39,8 @@ func TestWatch(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p, mem := newProbe(t, c.cfg), coretest.NewStore(store.KindLease)
+				p := newProbe(t, c.cfg)
+				mem := coretest.NewStore(store.KindLease)
 				if c.group != nil {
 					p.series.group = c.group
 				}
