@@ -42,7 +42,9 @@ func TestWatchingCostsACallPerHeartbeat(t *testing.T) {
 	recalls := func() int { return f.sum("unfinished") }
 	f.waitFor(t, "the second Unfinished call", time.Minute, func() bool { return recalls() >= 2 })
 	begin := time.Now() // before the baseline report, because reading the server's counters takes time
-	before, scriptsBefore, first := f.readUsage(t, s), countScripts(), recalls()
+	before := f.readUsage(t, s)
+	scriptsBefore := countScripts()
+	first := recalls()
 	f.waitFor(t, "ten more Unfinished calls", time.Minute, func() bool { return recalls() >= first+beats })
 	scripts, done, took := countScripts()-scriptsBefore, f.usageSince(t, s, before), time.Since(begin)
 	// Calls are at least one heartbeat interval apart, so n calls span at least n-1 intervals.

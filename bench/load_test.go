@@ -45,7 +45,8 @@ func runBoundary(t *testing.T, backend string, jobs int, gap time.Duration) {
 		f.waitFor(t, "all jobs to finish, with no calls in flight", 90*time.Second, func() bool {
 			return f.sum("recorded") >= (n+1)*jobs && f.sum("in flight") == 0
 		})
-		used, starts := f.usageSince(t, s, before), f.starts(t, slot)
+		used := f.usageSince(t, s, before)
+		starts := f.starts(t, slot)
 		if len(starts) != jobs {
 			t.Fatalf("%d handlers started for %d jobs", len(starts), jobs)
 		}

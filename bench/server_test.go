@@ -39,7 +39,7 @@ func startServer(t *testing.T, name string, spec containers.Spec) server {
 	if name == "mariadb" {
 		name = "mysql"
 	}
-	return server{url, pluginConfig{Name: name, Config: map[string]any{"url": url}}, c}
+	return server{url: url, plugin: pluginConfig{Name: name, Config: map[string]any{"url": url}}, container: c}
 }
 
 func (s server) openPlugin(t *testing.T) *storekit.Client {
@@ -51,7 +51,8 @@ func (s server) openInProcess(t *testing.T) *storekit.Client {
 }
 
 func (s server) open(t *testing.T, p storekit.Plugin) *storekit.Client {
-	p.Config, p.Logger = s.plugin.Config, quiet
+	p.Config = s.plugin.Config
+	p.Logger = quiet
 	client, err := storekit.Open(t.Context(), p)
 	check(t, err)
 	t.Cleanup(func() { client.Close() })

@@ -112,7 +112,9 @@ func readVitals(t *testing.T, file string) (heap, goroutines, fds []float64) {
 		if err := json.Unmarshal(lines.Bytes(), &v); err != nil {
 			t.Fatalf("%s: %v", file, err)
 		}
-		heap, goroutines, fds = append(heap, float64(v.Heap)), append(goroutines, float64(v.Goroutines)), append(fds, float64(v.FDs))
+		heap = append(heap, float64(v.Heap))
+		goroutines = append(goroutines, float64(v.Goroutines))
+		fds = append(fds, float64(v.FDs))
 	}
 	return heap, goroutines, fds
 }

@@ -88,14 +88,16 @@ func timeListing(t *testing.T, client *storekit.Client) float64 {
 	for request := (store.JobsRequest{Limit: 10_000}); ; {
 		answer, err := client.Jobs(t.Context(), request)
 		check(t, err)
-		if request.Page = answer.Next; request.Page == "" {
+		request.Page = answer.Next
+		if request.Page == "" {
 			return time.Since(start).Seconds()
 		}
 	}
 }
 
 func measureRuns(t *testing.T, s server) time.Duration {
-	cmd, start := exec.Command(command, "runs", "-store", s.url), time.Now()
+	cmd := exec.Command(command, "runs", "-store", s.url)
+	start := time.Now()
 	var progress strings.Builder
 	cmd.Stderr = &progress
 	out, err := cmd.Output()
@@ -124,7 +126,8 @@ func measureStatusPage(t *testing.T, s store.Store, db *pgx.Conn) (first, later 
 	size := 0
 	view := func(query string) string {
 		w, start := httptest.NewRecorder(), time.Now()
-		if page.ServeHTTP(w, httptest.NewRequest("GET", "/"+query, nil)); w.Code != http.StatusOK {
+		page.ServeHTTP(w, httptest.NewRequest("GET", "/"+query, nil))
+		if w.Code != http.StatusOK {
 			t.Fatalf("%s: status %d\n%s", query, w.Code, w.Body)
 		}
 		later, size = max(later, time.Since(start)), max(size, w.Body.Len())
@@ -156,7 +159,8 @@ func measureMarkFollowing(t *testing.T, s store.Store, db *pgx.Conn) time.Durati
 		t.Fatal(err)
 	}
 	runtime.GC()
-	follower, start := operator.MarkFollower{Operator: op}, time.Now()
+	follower := operator.MarkFollower{Operator: op}
+	start := time.Now()
 	if _, err := follower.Follow(t.Context(), 0); err != nil {
 		t.Fatal(err)
 	}
