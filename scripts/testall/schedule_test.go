@@ -29,7 +29,8 @@ func TestSchedule(t *testing.T) {
 		tasks, index[c.name] = append(tasks, task{name: c.name, stage: c.stage}), i
 	}
 	synctest.Test(t, func(t *testing.T) {
-		began, started := time.Now(), make([]time.Time, len(cases))
+		began := time.Now()
+		started := make([]time.Time, len(cases))
 		schedule(tasks, 2, func(t task) {
 			started[index[t.name]] = time.Now()
 			time.Sleep(cases[index[t.name]].takes)

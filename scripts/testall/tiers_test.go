@@ -130,7 +130,8 @@ func TestSummaryCountsWhatIsLeft(t *testing.T) {
 		r.addEvent(event{Action: "output", Test: "TestA", Output: output})
 		r.addEvent(event{Action: "skip", Test: "TestA"})
 	}
-	whole, inPart := task{placement: placement{isNightly: true}}, task{placement: placement{isNightly: true, except: []string{"clock"}}}
+	whole := task{placement: placement{isNightly: true}}
+	inPart := task{placement: placement{isNightly: true, except: []string{"clock"}}}
 	got := describeNightly([]task{whole, inPart, whole, whole}, []result{r, r})
 	if want := "left to make check-all: 4 variants (1 of them in part) and 2 tests"; got != want {
 		t.Errorf("got %q; want %q", got, want)
