@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -29,7 +30,7 @@ type Run struct {
 func (r Run) Conform(id string) string {
 	return strings.Join(slices.Concat(
 		[]string{"(cd", workDir(), "&&"}, environment(),
-		[]string{"anarchon conform", quote(r.Plugin), "-run", quote(exactly(id))}, r.flags(),
+		[]string{"anarchon conform", textutil.ShellWord(r.Plugin), "-run", textutil.ShellWord(exactly(id))}, r.flags(),
 	), " ") + ")"
 }
 
@@ -41,25 +42,25 @@ func (r Run) GoTest(test, id string, hasFlags bool) string {
 		levels[i] = exactly(name)
 	}
 	// Without a package argument, go test neither caches the result nor hides the verdict.
-	words := slices.Concat(environment(), []string{"go test -C", workDir()}, goTestFlags(), []string{"-run", quote(strings.Join(levels, "/"))})
+	words := slices.Concat(environment(), []string{"go test -C", workDir()}, goTestFlags(), []string{"-run", textutil.ShellWord(strings.Join(levels, "/"))})
 	if !hasFlags {
 		return fmt.Sprintf("%s=%d %s", inconclusive.SeedVariable, r.Seed, strings.Join(words, " "))
 	}
-	return strings.Join(slices.Concat(words, []string{"-plugin", quote(r.Plugin)}, r.flags()), " ")
+	return strings.Join(slices.Concat(words, []string{"-plugin", textutil.ShellWord(r.Plugin)}, r.flags()), " ")
 }
 
 // flags returns the flags that both commands share. A secret is replaced by a shell variable.
 func (r Run) flags() []string {
 	words := []string{fmt.Sprintf("-seed %d", r.Seed)}
 	if r.Variant != "" {
-		words = append(words, "-variant", quote(r.Variant))
+		words = append(words, "-variant", textutil.ShellWord(r.Variant))
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Config)) {
-		value := quote(r.Config[name])
+		value := textutil.ShellWord(r.Config[name])
 		if r.isSecret(name) {
 			value = required("OPTION_" + strings.ToUpper(notInVariable.ReplaceAllString(name, "_")))
 		}
-		words = append(words, "-config", quote(name)+"="+value)
+		words = append(words, "-config", textutil.ShellWord(name)+"="+value)
 	}
 	return words
 }
@@ -98,7 +99,7 @@ func environment() (words []string) {
 		case name == "DOCKER_HOST" && strings.Contains(value, "@"), name == "GOFLAGS" && strings.Contains(value, "-X"):
 			words = append(words, name+"="+required(name))
 		default:
-			words = append(words, name+"="+quote(value))
+			words = append(words, name+"="+textutil.ShellWord(value))
 		}
 	}
 	return words
@@ -109,7 +110,7 @@ func goTestFlags() (words []string) {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
 			if s.Key == "-race" || s.Key == "-tags" {
-				words = append(words, s.Key+"="+quote(s.Value))
+				words = append(words, s.Key+"="+textutil.ShellWord(s.Value))
 			}
 		}
 	}
@@ -120,7 +121,7 @@ func goTestFlags() (words []string) {
 			continue
 		}
 		if value := f.Value.String(); (name == "timeout" && value != defaultTimeout) || (name != "timeout" && value != f.DefValue) {
-			words = append(words, "-"+name+"="+quote(value))
+			words = append(words, "-"+name+"="+textutil.ShellWord(value))
 		}
 	}
 	return words
@@ -131,18 +132,8 @@ func workDir() string {
 	if err != nil {
 		return "."
 	}
-	return quote(dir)
+	return textutil.ShellWord(dir)
 }
 
 // exactly returns a regular expression that matches only name.
 func exactly(name string) string { return "^" + regexp.QuoteMeta(name) + "$" }
-
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-// quote returns text as one word of a POSIX shell.
-func quote(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-}

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"strings"
 
-	"github.com/anarchon-go/anarchon/plugins/internal/shellword"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -55,7 +55,7 @@ func grantSQL(table, user string) string {
 func setupCommand(table, user string) string {
 	command := "anarchon store setup mysql -run -config table=" + table
 	if user != "" {
-		command += " -role " + shellword.Quote(user)
+		command += " -role " + textutil.ShellWord(user)
 	}
 	return command + " -store URL"
 }

@@ -10,7 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/plugins/internal/shellword"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -90,5 +90,5 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 		}
 		errs = append(errs, err)
 	}
-	return fmt.Errorf("rabbitmq: could not delete the queue %s: %w; remove it with rabbitmqctl delete_queue -p %s %[1]s", l.name, errors.Join(errs...), shellword.Quote(set.nodes[0].vhost))
+	return fmt.Errorf("rabbitmq: could not delete the queue %s: %w; remove it with rabbitmqctl delete_queue -p %s %[1]s", l.name, errors.Join(errs...), textutil.ShellWord(set.nodes[0].vhost))
 }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // maxListedDatabases bounds the default databases that an error lists.
@@ -30,22 +32,15 @@ func StateDir() (string, error) {
 }
 
 // storeFlag returns the flag that points a command at an SQLite file, quoted for a shell.
-func storeFlag(path string) string { return "-store sqlite:" + quoteForShell(path) }
+func storeFlag(path string) string { return "-store sqlite:" + textutil.ShellWord(path) }
 
 // DatabaseFlags returns the flags that point a command at an SQLite file and at the namespace that
 // the user has requested, quoted for a shell.
 func (s *Flags) DatabaseFlags(path string) string {
 	if name := s.RequestedNamespace(); name != "" {
-		return storeFlag(path) + " -namespace " + quoteForShell(name)
+		return storeFlag(path) + " -namespace " + textutil.ShellWord(name)
 	}
 	return storeFlag(path)
-}
-
-func quoteForShell(word string) string {
-	if UnsafeInPath.MatchString(word) {
-		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-	}
-	return word
 }
 
 // defaultDatabasesHint returns lines that name the default databases of anarchon cron, or "" if
