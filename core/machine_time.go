@@ -13,7 +13,7 @@ import (
 //     the deadlines of claims. Use instant.ms to read them, and elapsed to subtract them.
 //   - Unix nanoseconds, as int64, are the wall clock in instant.wall and the timers of slots.
 //   - Monotonic time, as monotonic.Time, drives all other timers, because setting the wall clock
-//     must not move a heartbeat or a retry.
+//     must not move a heartbeat or a resend.
 
 // instant is one reading of both clocks, in nanoseconds. The wall clock decides when a slot is due.
 // Durations that must not be underestimated, such as the age of a lease, use whichever clock

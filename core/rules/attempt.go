@@ -34,7 +34,7 @@ func (j *Job) Finish(now int64, q *store.FinishRequest, a *Attempt) store.Finish
 		return store.FinishAnswer{Now: now}
 	case !a.Open():
 		// (R-FINISH-2, R-FINISH-3) If the attempt already ended with the same outcome, this request
-		// is a retry after a lost response. If it ended in another way, the caller has lost the
+		// is a resend after a lost response. If it ended in another way, the caller has lost the
 		// lease.
 		same := a.Status == q.Outcome.Status() && a.HandedOver == released
 		return store.FinishAnswer{Recorded: same, Now: now}

@@ -20,9 +20,9 @@ type writeState struct {
 	carried  int                                   // how many of edits that record includes
 
 	answeredAt Mark           // when the last write was answered
-	retries    int            // consecutive conflicts and errors
+	resends    int            // consecutive conflicts and errors
 	errors     int            // errors since the store last answered a write
-	retryAt    monotonic.Time // time before which no write is sent
+	resendAt   monotonic.Time // time before which no write is sent
 }
 
 const (
@@ -54,8 +54,8 @@ func (c *Controller) applyEdits(n *control.Namespace, storeNow int64) {
 // error, it waits for a backoff and a new read instead.
 func (c *Controller) write(now Time, n control.Namespace, carried int) {
 	w := &c.writes
-	if w.retries > 0 && (now.Mono < w.retryAt || !c.HasReadAfter(w.answeredAt)) {
-		c.needRead(w.retryAt)
+	if w.resends > 0 && (now.Mono < w.resendAt || !c.HasReadAfter(w.answeredAt)) {
+		c.needRead(w.resendAt)
 		return
 	}
 	_ = n.Prune(c.storeTime(now)) // a full record still has room for the fields that instances set
@@ -71,18 +71,18 @@ func (c *Controller) WriteAnswered(now Time, written bool, err error) {
 	w.inFlight, w.answeredAt, c.needsStep = nil, c.Mark(), true
 	switch {
 	case err != nil:
-		w.retries++
-		w.retryAt = now.Mono.Add(c.backoff(w.retries, maxErrorBackoff))
+		w.resends++
+		w.resendAt = now.Mono.Add(c.backoff(w.resends, maxErrorBackoff))
 		w.errors++
 		if w.errors >= errorsBeforeWarning {
 			c.reportProblem(now, Unwritable, err)
 		}
 	case !written:
-		w.retries = w.retries + 1
+		w.resends = w.resends + 1
 		w.errors = 0
-		w.retryAt = now.Mono.Add(c.backoff(w.retries, maxConflictBackoff))
+		w.resendAt = now.Mono.Add(c.backoff(w.resends, maxConflictBackoff))
 	default:
-		w.retries = 0
+		w.resends = 0
 		w.errors = 0
 		w.edits = slices.Delete(w.edits, 0, min(w.carried, len(w.edits)))
 		if c.Enforced() && c.record.Version == sent.Version { // otherwise a read has shown this write or a later one

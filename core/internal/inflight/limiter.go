@@ -9,7 +9,7 @@ const minLimit = 32
 //
 // Sending more requests than a store can handle does not make it respond sooner. Each
 // request in flight costs a goroutine and a message, and each one that times out is
-// retried, which adds load to a store that is already behind. A queued request costs
+// resent, which adds load to a store that is already behind. A queued request costs
 // only a slice element.
 //
 // The store's capacity is unknown and shared with other clients, so the limit adapts:

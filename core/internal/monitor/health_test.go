@@ -40,9 +40,9 @@ func TestEachOutageCauseIsReportedOnce(t *testing.T) {
 
 func TestFailingFinishKeepsStoreUnhealthy(t *testing.T) {
 	type call struct {
-		verb     string
-		err      error
-		retrying int
+		verb      string
+		err       error
+		resending int
 	}
 	denied := fmt.Errorf("%w: denied", store.ErrNotApplied)
 	for name, calls := range map[string][]call{ // the last call must end the outage
@@ -54,7 +54,7 @@ func TestFailingFinishKeepsStoreUnhealthy(t *testing.T) {
 	} {
 		var h Health
 		for i, c := range calls {
-			h.RetryingWrites = c.retrying
+			h.ResendingWrites = c.resending
 			now, last := monotonic.Time(i+1), i == len(calls)-1
 			if r := h.Record(now, c.verb, now, c.err, true); r.Ended != last || (h.Err() == nil) != last {
 				t.Errorf("%s: call %d (%s): Ended = %v, Err = %v", name, i, c.verb, r.Ended, h.Err())

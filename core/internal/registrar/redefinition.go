@@ -29,7 +29,7 @@ const (
 
 // announceRedefinition updates the namespace record if this instance has replaced a definition. After
 // an error it backs off, because a damaged or unwritable record can stay so. With Options.IdlePoll, the
-// retry waits for an idle poll, so that it does not wake the store.
+// resend waits for an idle poll, so that it does not wake the store.
 func (r *Registrar) announceRedefinition(ctx context.Context) {
 	if !r.mustAnnounce || ctx.Err() != nil {
 		return
@@ -42,7 +42,7 @@ func (r *Registrar) announceRedefinition(ctx context.Context) {
 		r.announceDelay = 0
 		return
 	}
-	r.announceDelay = min(max(2*r.announceDelay, namespaceRetryDelay), registerInterval)
+	r.announceDelay = min(max(2*r.announceDelay, namespaceResendDelay), registerInterval)
 	r.announceAt = r.host.NextPoll(time.Now().Add(r.announceDelay))
 }
 

@@ -55,11 +55,11 @@ type Registrar struct {
 
 	// The remaining fields belong to the goroutine of registerJobs.
 
-	queue            []string  // jobs that await registration
-	refreshAt        time.Time // when all jobs are queued again
-	refreshedAt      time.Time // when all jobs were last queued
-	failures         int       // consecutive failed passes
-	namespaceRetryAt time.Time // when registerNamespace may try again after a failure
+	queue             []string  // jobs that await registration
+	refreshAt         time.Time // when all jobs are queued again
+	refreshedAt       time.Time // when all jobs were last queued
+	failures          int       // consecutive failed passes
+	namespaceResendAt time.Time // when registerNamespace may try again after a failure
 
 	seenRedefinedAt int64           // the last announcement that advanceRefresh handled
 	mustAnnounce    bool            // a definition was replaced, and the namespace record does not show it yet

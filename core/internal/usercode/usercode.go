@@ -45,7 +45,7 @@ func (e *StoreError) Error() string { return e.text }
 // Unwrap lets an OnEvent callback match the store's own errors.
 func (e *StoreError) Unwrap() error { return e.err }
 
-// Invalid reports whether the store rejected the request, so that a retry would fail too.
+// Invalid reports whether the store rejected the request, so that a resend would fail too.
 func (e *StoreError) Invalid() bool { return e.class == store.ErrInvalid }
 
 // Unknown reports whether the call may have taken effect.
