@@ -31,7 +31,9 @@ func placeholder(use, short string) func() *cobra.Command {
 
 // isForKit reports whether anarchon-kit must handle the command line.
 func isForKit(args []string) bool {
-	if (len(args) > 1 && args[0] == "help") || (len(args) > 2 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd)) {
+	isHelp := len(args) > 1 && args[0] == "help"
+	isCompletion := len(args) > 2 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd)
+	if isHelp || isCompletion {
 		args = args[1:] // help and completion take the command as their first argument
 	}
 	return len(args) > 0 && kitCommands[args[0]] != nil
