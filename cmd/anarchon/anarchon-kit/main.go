@@ -23,6 +23,7 @@ func main() {
 	for _, command := range kit.Commands {
 		root.AddCommand(command())
 	}
+
 	cli.Finish(root)
 	cli.Main(root)
 }
