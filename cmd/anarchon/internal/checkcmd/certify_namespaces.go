@@ -29,8 +29,12 @@ const tempMarker = "certify-"
 
 func newTempNamespaces(p storeflags.Plugin, trust pluginTrust) *tempNamespaces {
 	n := &tempNamespaces{
-		service: p.Value("namespace"), prefix: tempMarker + store.NewClaimID().String()[:12], supported: p.Has("namespace"),
-		created: map[string]storekit.Plugin{}, opened: map[string]bool{}, trust: trust,
+		service:   p.Value("namespace"),
+		prefix:    tempMarker + store.NewClaimID().String()[:12],
+		supported: p.Has("namespace"),
+		created:   map[string]storekit.Plugin{},
+		opened:    map[string]bool{},
+		trust:     trust,
 	}
 	if prefixed := n.service + "-" + n.prefix; n.supported && store.CheckName("namespace", prefixed+"-short") == nil {
 		n.prefix = prefixed
@@ -57,16 +61,20 @@ func (n *tempNamespaces) open(ctx context.Context, p storeflags.Plugin, suffix s
 	if !n.supported {
 		return p.Open(ctx)
 	}
-	p = p.With("namespace", n.prefix+suffix)
-	n.created[n.prefix+suffix] = p.Plugin // recorded first, because a failed open may create part of the namespace
+
+	name := n.prefix + suffix
+	p = p.With("namespace", name)
+	n.created[name] = p.Plugin // recorded first, because a failed open may create part of the namespace
 	o, err := p.Open(ctx)
 	if err != nil {
-		if storeflags.IsMissingStore(err) && !n.opened[n.prefix+suffix] {
-			delete(n.created, n.prefix+suffix) // with create=false, the plugin created nothing
+		if storeflags.IsMissingStore(err) && !n.opened[name] {
+			delete(n.created, name) // with create=false, the plugin created nothing
 		}
 		return nil, n.addPermissionHint(err)
 	}
-	n.connected, n.opened[n.prefix+suffix] = true, true
+
+	n.connected = true
+	n.opened[name] = true
 	return o, nil
 }
 
@@ -77,7 +85,9 @@ func (n *tempNamespaces) addPermissionHint(err error) error {
 	for _, word := range []string{"noperm", "permission", "privilege", "may not ", "lacks a right", "access_refused", "access refused"} {
 		if strings.Contains(text, word) {
 			start, _, _ := strings.Cut(n.prefix, tempMarker)
-			return fmt.Errorf("%w\ncertify writes to namespaces that start with %s%s and needs the same permissions there as a service needs in its own; the store's page in docs/ lists them", err, start, tempMarker)
+			return fmt.Errorf("%w\ncertify writes to namespaces that start with %s%s "+
+				"and needs the same permissions there as a service needs in its own; "+
+				"the store's page in docs/ lists them", err, start, tempMarker)
 		}
 	}
 	return err

@@ -17,14 +17,17 @@ import (
 
 // findOptions finds the plugin options that set the memory window.
 func (c *certification) findOptions(ctx context.Context, o *storeflags.Store) (err error) {
-	c.windows, err = optionsThatSet(ctx, c.temp, o, storekit.TypeDuration, time.ParseDuration, func(m store.Memory) time.Duration { return m.Window })
+	windowOf := func(m store.Memory) time.Duration { return m.Window }
+	c.windows, err = optionsThatSet(ctx, c.temp, o, storekit.TypeDuration, time.ParseDuration, windowOf)
 	if err != nil {
 		return err
 	}
 	if len(c.windows) == 0 {
 		c.findWindowWithMargin(ctx, o)
 	}
-	c.counts, err = optionsThatSet(ctx, c.temp, o, storekit.TypeInt, strconv.Atoi, func(m store.Memory) int { return m.Runs })
+
+	runsOf := func(m store.Memory) int { return m.Runs }
+	c.counts, err = optionsThatSet(ctx, c.temp, o, storekit.TypeInt, strconv.Atoi, runsOf)
 	return err
 }
 
@@ -35,9 +38,12 @@ func (c *certification) findWindowWithMargin(ctx context.Context, o *storeflags.
 	declared := o.Description.Memory.Window
 	for i, option := range o.Plugin.Info.Options {
 		value, err := time.ParseDuration(o.Plugin.Value(option.Name))
-		if option.Type != storekit.TypeDuration || err != nil || value <= declared || value > 2*declared {
+		isDuration := option.Type == storekit.TypeDuration && err == nil
+		isJustAbove := declared < value && value <= 2*declared
+		if !isDuration || !isJustAbove {
 			continue
 		}
+
 		other, err := c.temp.open(ctx, o.Plugin.With(option.Name, (2*value).String()), fmt.Sprintf("-margin%d", i))
 		if err != nil {
 			continue // an unrelated option may not allow that value
@@ -54,17 +60,23 @@ func (c *certification) findWindowWithMargin(ctx context.Context, o *storeflags.
 // optionsThatSet returns the options that control one limit of the memory window. The candidates
 // are the options of the given type whose value equals the limit. If there are several, it halves
 // each in turn and keeps those that change the limit.
-func optionsThatSet[T int | time.Duration](ctx context.Context, own *tempNamespaces, o *storeflags.Store, kind storekit.OptionType, parse func(string) (T, error), bound func(store.Memory) T) ([]string, error) {
+func optionsThatSet[T int | time.Duration](
+	ctx context.Context, own *tempNamespaces, o *storeflags.Store,
+	kind storekit.OptionType, parse func(string) (T, error), bound func(store.Memory) T,
+) ([]string, error) {
 	value := bound(o.Description.Memory)
 	var candidates, confirmed []string
 	for _, option := range o.Plugin.Info.Options {
-		if has, err := parse(o.Plugin.Value(option.Name)); option.Type == kind && err == nil && has != 0 && has == value {
+		configured, err := parse(o.Plugin.Value(option.Name))
+		hasKind := option.Type == kind && err == nil
+		if hasKind && configured != 0 && configured == value {
 			candidates = append(candidates, option.Name)
 		}
 	}
 	if len(candidates) < 2 {
 		return candidates, nil
 	}
+
 	for i, option := range candidates {
 		other, err := own.open(ctx, o.Plugin.With(option, fmt.Sprint(value/2)), fmt.Sprintf("-%s%d", kind, i))
 		if err != nil {
@@ -86,6 +98,7 @@ func (c *certification) openScaled(ctx context.Context, p storeflags.Plugin) (*s
 	if len(c.windows) == 0 {
 		return nil, errors.New("the plugin has no option that sets its memory window, so a shorter window cannot be measured" + instead)
 	}
+
 	value := c.scaled + c.windowMargin
 	for _, option := range c.windows {
 		p = p.With(option, value.String())
@@ -95,6 +108,7 @@ func (c *certification) openScaled(ctx context.Context, p storeflags.Plugin) (*s
 	if err != nil {
 		return nil, fmt.Errorf("with a memory window of %v (%s): %w%s, or choose another with -scaled", c.scaled, options, err, instead)
 	}
+
 	if m := brief.Description.Memory; m.Window != c.scaled {
 		return nil, errors.Join(fmt.Errorf("the plugin was configured for %v (%s) and declares %v%s", value, options, m, instead), brief.Close())
 	}
@@ -113,6 +127,7 @@ func (c *certification) advise(ctx context.Context, p storeflags.Plugin) []strin
 			flags = append(flags, o+"="+value)
 		}
 	}
+
 	if window > 0 {
 		set(c.windows, store.FormatDuration(window+c.windowMargin))
 	}
@@ -122,14 +137,19 @@ func (c *certification) advise(ctx context.Context, p storeflags.Plugin) []strin
 	if len(flags) == 0 {
 		return nil
 	}
+
 	tried, err := c.temp.open(ctx, p, "-advice")
 	if err != nil {
-		return []string{fmt.Sprintf("the jobs need %s, but the store cannot be opened with that; reduce MaxLate instead (%v)", strings.Join(flags, " and "), err)}
+		return []string{fmt.Sprintf("the jobs need %s, but the store cannot be opened with that; reduce MaxLate instead (%v)",
+			strings.Join(flags, " and "), err)}
 	}
 	defer tried.Close()
-	if still, more := requiredMemory(jobsfile.Judge(c.jobs, tried.Description), tried.Description.Memory); still > 0 || more > 0 {
+
+	judged := jobsfile.Judge(c.jobs, tried.Description)
+	if needsWindow, needsRuns := requiredMemory(judged, tried.Description.Memory); needsWindow > 0 || needsRuns > 0 {
 		return nil
 	}
+
 	lines := []string{fmt.Sprintf("the memory window is large enough for all jobs if every instance sets %s", strings.Join(flags, " and "))}
 	if c.inService != nil {
 		there, err := p.With("create", "false").Describe(ctx)
@@ -149,6 +169,7 @@ func requiredMemory(jobs []jobsfile.Judgement, m store.Memory) (window time.Dura
 	if m.Forever {
 		return 0, 0
 	}
+
 	for _, j := range jobs {
 		if m.Window > 0 && j.Need >= m.Window { // the window must be strictly greater than Need
 			window = max(window, j.Need.Truncate(time.Second)+time.Second)

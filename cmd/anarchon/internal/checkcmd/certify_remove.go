@@ -33,9 +33,11 @@ func (n *tempNamespaces) cleanUp(ctx context.Context, p storeflags.Plugin, out i
 		clear(n.created) // the store was never reached, so there is nothing to remove or to report
 		return nil
 	case !n.trust.allowsRemove():
-		n.reportKept(out, "certify does not call Remove on a plugin without a certificate, because a faulty Remove could delete a service's data; "+howToAllowRemove)
+		n.reportKept(out, "certify does not call Remove on a plugin without a certificate, "+
+			"because a faulty Remove could delete a service's data; "+howToAllowRemove)
 		return nil
 	}
+
 	if err := n.checkRemove(ctx, p, out); err != nil {
 		n.reportKept(out, err.Error())
 		if errors.Is(err, errUnsafeRemove) {
@@ -43,6 +45,7 @@ func (n *tempNamespaces) cleanUp(ctx context.Context, p storeflags.Plugin, out i
 		}
 		return nil
 	}
+
 	n.removeAll(ctx, out)
 	return nil
 }
@@ -53,10 +56,12 @@ func (n *tempNamespaces) cleanUp(ctx context.Context, p storeflags.Plugin, out i
 func (n *tempNamespaces) checkRemove(ctx context.Context, p storeflags.Plugin, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()
+
 	err := n.verifyRemove(ctx, p)
 	if err == nil || errors.Is(err, errUnsafeRemove) {
 		return err
 	}
+
 	err = fmt.Errorf("could not verify that Remove deletes only the named namespace: %w", err)
 	if !n.trust.bundled {
 		return err
@@ -72,6 +77,7 @@ func (n *tempNamespaces) verifyRemove(ctx context.Context, p storeflags.Plugin) 
 	const removed, kept = "-r", "-r2"
 	begin := time.Now()
 	var memory store.Memory
+
 	// claim uses a new plugin process each time, because a process may cache its grants.
 	claim := func(suffix string) (won bool, err error) {
 		o, err := n.open(ctx, p, suffix)
@@ -82,17 +88,24 @@ func (n *tempNamespaces) verifyRemove(ctx context.Context, p storeflags.Plugin) 
 		memory = o.Description.Memory
 		return claimSlot(ctx, o, n.prefix, begin.UnixMilli())
 	}
+
 	for _, step := range []struct {
 		suffix  string
 		wantWon bool
 	}{{removed, true}, {kept, true}, {kept, false}} {
-		if won, err := claim(step.suffix); err != nil {
+		won, err := claim(step.suffix)
+		if err != nil {
 			return err
-		} else if won != step.wantWon {
+		}
+		if won != step.wantWon {
 			return fmt.Errorf("before Remove, a claim in the namespace %s returned won=%t; want %t", n.prefix+step.suffix, won, step.wantWon)
 		}
 	}
-	deletedTooMuch := fmt.Errorf("%w: removing the namespace %s also deleted the runs of %s; check whether the namespace %q and others in this store lost their data", errUnsafeRemove, n.prefix+removed, n.prefix+kept, n.service)
+
+	deletedTooMuch := fmt.Errorf("%w: removing the namespace %s also deleted the runs of %s; "+
+		"check whether the namespace %q and others in this store lost their data",
+		errUnsafeRemove, n.prefix+removed, n.prefix+kept, n.service)
+
 	// A Remove that returns an error may still have deleted too much, so check before reporting it.
 	removeErr := storekit.Remove(ctx, n.created[n.prefix+removed])
 	switch won, err := claim(kept); {
@@ -107,6 +120,7 @@ func (n *tempNamespaces) verifyRemove(ctx context.Context, p storeflags.Plugin) 
 	case removeErr != nil:
 		return removeErr
 	}
+
 	won, err := claim(removed)
 	if err == nil && !won {
 		err = fmt.Errorf("the namespace %s still has its run after Remove reported success", n.prefix+removed)
@@ -117,8 +131,17 @@ func (n *tempNamespaces) verifyRemove(ctx context.Context, p storeflags.Plugin) 
 // claimSlot claims a slot and reports whether the store granted it.
 func claimSlot(ctx context.Context, s store.Store, claimant string, slot int64) (won bool, err error) {
 	answer, err := s.Claim(ctx, store.ClaimRequest{
-		Job: "remove", Slot: slot, ID: store.NewClaimID(), Instance: claimant, Reason: store.ReasonScheduled,
-		Lease: time.Hour, MaxEarly: time.Hour, MaxLate: 24 * time.Hour, Overlap: store.OverlapAllow, MaxAttempts: 1, HistorySize: 1,
+		Job:         "remove",
+		Slot:        slot,
+		ID:          store.NewClaimID(),
+		Instance:    claimant,
+		Reason:      store.ReasonScheduled,
+		Lease:       time.Hour,
+		MaxEarly:    time.Hour,
+		MaxLate:     24 * time.Hour,
+		Overlap:     store.OverlapAllow,
+		MaxAttempts: 1,
+		HistorySize: 1,
 	})
 	return answer.Verdict == store.VerdictWon, err
 }
@@ -130,9 +153,11 @@ func (n *tempNamespaces) remaining() []string { return slices.Sorted(maps.Keys(n
 func (n *tempNamespaces) removeAll(ctx context.Context, out io.Writer) {
 	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()
+
 	for _, name := range n.remaining() {
 		if err := storekit.Remove(ctx, n.created[name]); err != nil {
-			fmt.Fprintf(out, "%s: %v\nto try again: anarchon certify … -remove %s (with the same -store, -plugin and -config)\n", n.leftBehind(name), err, name)
+			fmt.Fprintf(out, "%s: %v\nto try again: anarchon certify … -remove %s (with the same -store, -plugin and -config)\n",
+				n.leftBehind(name), err, name)
 			continue
 		}
 		delete(n.created, name)
@@ -157,12 +182,16 @@ func (n *tempNamespaces) leftBehind(name string) string {
 // removeLeftover removes a namespace left by an earlier certify.
 func (n *tempNamespaces) removeLeftover(ctx context.Context, out, progress io.Writer, p storeflags.Plugin, name string) error {
 	if !strings.Contains(name, tempMarker) {
-		return cli.Usagef("-remove is %q; it must be a namespace created by certify, with %q in its name, because any other may belong to a service", name, tempMarker)
+		return cli.Usagef("-remove is %q; it must be a namespace created by certify, with %q in its name, "+
+			"because any other may belong to a service", name, tempMarker)
 	}
+
 	if !n.trust.allowsRemove() {
 		// -remove is itself a request to call Remove, so a missing certificate does not refuse it.
-		fmt.Fprintf(progress, "warning: the plugin %s has no conformance certificate; if its Remove is faulty, -remove can delete a service's data\n", p.Info.Name)
+		fmt.Fprintf(progress, "warning: the plugin %s has no conformance certificate; "+
+			"if its Remove is faulty, -remove can delete a service's data\n", p.Info.Name)
 	}
+
 	if n.supported {
 		if err := n.checkRemove(ctx, p, progress); err != nil {
 			if n.connected {
@@ -174,6 +203,7 @@ func (n *tempNamespaces) removeLeftover(ctx context.Context, out, progress io.Wr
 			defer n.removeAll(context.WithoutCancel(ctx), progress)
 		}
 	}
+
 	if err := storekit.Remove(ctx, p.With("namespace", name).Plugin); err != nil {
 		return err
 	}

@@ -34,6 +34,7 @@ func detectClockRollback(ctx context.Context, s store.Store, d store.Description
 	if err != nil {
 		return nil, err
 	}
+
 	const slack = int64(time.Minute / time.Millisecond) // the same allowance as in package rules
 	var (
 		mu    sync.Mutex
@@ -48,6 +49,7 @@ func detectClockRollback(ctx context.Context, s store.Store, d store.Description
 		if err != nil || len(attempts) == 0 || attempts[0].StartedAt <= now+slack {
 			return err
 		}
+
 		mu.Lock()
 		defer mu.Unlock()
 		found.Jobs++
@@ -60,7 +62,9 @@ func detectClockRollback(ctx context.Context, s store.Store, d store.Description
 	if err != nil || found.Jobs == 0 {
 		return nil, err
 	}
-	found.Ahead, found.Until = float64(last-now)/1000, store.Time(last)
+
+	found.Ahead = float64(last-now) / 1000
+	found.Until = store.Time(last)
 	return &found, nil
 }
 
@@ -69,10 +73,13 @@ func (c *clockRollback) String() string {
 		return fmt.Sprintf("the machine that last ran %s recorded a start time %s ahead of this machine's clock; check NTP on both machines",
 			output.Cell(c.Such, 60), store.FormatDuration(time.Duration(c.Ahead)*time.Second))
 	}
+
 	jobs := "this job"
 	if c.Jobs > 1 {
 		jobs = fmt.Sprintf("%d jobs", c.Jobs)
 	}
-	return fmt.Sprintf("the store's clock was %s ahead when %s ran and has since been set back; check NTP on that server. Instances of version 0.1.0 skip %s until %s UTC",
-		store.FormatDuration(time.Duration(c.Ahead)*time.Second), output.Cell(c.Such, 60), jobs, output.FormatTime(c.Until.UnixMilli(), time.UTC))
+	return fmt.Sprintf("the store's clock was %s ahead when %s ran and has since been set back; check NTP on that server. "+
+		"Instances of version 0.1.0 skip %s until %s UTC",
+		store.FormatDuration(time.Duration(c.Ahead)*time.Second), output.Cell(c.Such, 60),
+		jobs, output.FormatTime(c.Until.UnixMilli(), time.UTC))
 }

@@ -19,14 +19,19 @@ func checkReads(ctx context.Context, s store.Store, jobs []jobsfile.Job) (record
 	if len(jobs) > 0 && store.CheckName("job", jobs[0].Name) == nil {
 		job = jobs[0].Name
 	}
+
 	_, controlErr := operator.Read(ctx, s, job)
 	_, damaged := errors.AsType[*control.DamagedError](controlErr)
-	if damaged || (errors.Is(controlErr, store.ErrInvalid) && !errors.Is(controlErr, store.ErrUnsupported)) {
-		recordError, controlErr = controlErr.Error(), nil
+	rejected := errors.Is(controlErr, store.ErrInvalid) && !errors.Is(controlErr, store.ErrUnsupported)
+	if damaged || rejected {
+		recordError = controlErr.Error()
+		controlErr = nil
 	}
+
 	_, recallErr := s.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{job}})
 	_, jobsErr := store.Jobs(ctx, s, store.JobsRequest{Jobs: []string{job}})
 	_, historyErr := s.History(ctx, store.HistoryRequest{Job: job, Limit: 1})
+
 	for _, read := range []struct {
 		consequence string
 		err         error

@@ -37,8 +37,8 @@ type checkFlags struct {
 	jobs []jobsfile.Job
 }
 
-func (j *checkFlags) add(cmd *cobra.Command) {
-	j.Flags.Add(cmd)
+func (f *checkFlags) add(cmd *cobra.Command) {
+	f.Flags.Add(cmd)
 	var options crontab.Options
 	path := cmd.Flags().String("jobs", "", "a YAML jobs file or a crontab with jobs to validate")
 	cmd.Flags().BoolVar(&options.System, "system", false, "the crontab has a user column, as /etc/crontab does")
@@ -46,10 +46,12 @@ func (j *checkFlags) add(cmd *cobra.Command) {
 		options.Zone, err = jobsfile.Zone(name)
 		return err
 	})
+
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if *path == "" {
 			return nil
 		}
+
 		file, err := crontab.Load(*path, options)
 		if err != nil {
 			return cli.Usage(err)
@@ -57,10 +59,11 @@ func (j *checkFlags) add(cmd *cobra.Command) {
 		if len(file.Jobs) == 0 {
 			return cli.Usage(fmt.Errorf("%s: the file defines no jobs; it must be a crontab with a job, or have a list \"jobs\"", *path))
 		}
+
 		for _, w := range file.Warnings {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s\n", output.Sanitize(w))
 		}
-		j.jobs = file.Entries()
+		f.jobs = file.Entries()
 		return nil
 	}
 }
@@ -93,9 +96,16 @@ type jobVerdict struct {
 
 func verdictOf(j jobsfile.Judgement) jobVerdict {
 	v := jobVerdict{
-		Name: j.Job.Name, Schedule: j.Job.Schedule.String(), Gap: j.Gap.Seconds(), Need: j.Need.Seconds(),
-		OK: j.OK(), Faults: []string{}, Warnings: append([]string{}, j.Warnings...), rules: j.Faults,
-		GapText: store.FormatDuration(j.Gap), NeedText: store.FormatDuration(j.Need),
+		Name:     j.Job.Name,
+		Schedule: j.Job.Schedule.String(),
+		Gap:      j.Gap.Seconds(),
+		Need:     j.Need.Seconds(),
+		OK:       j.OK(),
+		Faults:   []string{},
+		Warnings: append([]string{}, j.Warnings...),
+		rules:    j.Faults,
+		GapText:  store.FormatDuration(j.Gap),
+		NeedText: store.FormatDuration(j.Need),
 	}
 	for _, f := range j.Faults {
 		v.Faults = append(v.Faults, f.Error())
@@ -123,12 +133,14 @@ func (v jobVerdict) printFindings(out io.Writer, help func(*core.RuleError) []st
 		if help == nil || i >= len(v.rules) {
 			continue
 		}
+
 		_, mentioned, _ := strings.Cut(f, "the plugin's options") // core lists the options if the plugin declares them
 		known := func(option string) bool { return strings.Contains(mentioned, option) }
 		if options := slices.DeleteFunc(slices.Clone(help(v.rules[i])), known); len(options) > 0 {
 			fmt.Fprintf(out, "  plugin option to change: %s\n", strings.Join(options, ", "))
 		}
 	}
+
 	for _, w := range v.Warnings {
 		fmt.Fprintf(out, "%s: warning: %s\n", output.Sanitize(v.Name), w)
 	}
