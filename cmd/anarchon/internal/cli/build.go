@@ -29,6 +29,7 @@ func Plugin(ctx context.Context, named string) (string, error) {
 	if file, err := PluginFile(named); err == nil {
 		return file, nil
 	}
+
 	from, err := findSource(ctx)
 	if err != nil {
 		return "", err
@@ -46,6 +47,7 @@ func PluginSource(ctx context.Context, named string) (string, error) {
 	if isPath(named) {
 		return named, nil
 	}
+
 	from, err := findSource(ctx)
 	if err != nil {
 		return "", err
@@ -67,12 +69,15 @@ func Program(ctx context.Context, name, folder string) (string, error) {
 		}
 		tried = []string{fmt.Sprintf("\t%s: has version %s, but anarchon has version %s", file, theirs, version.String())}
 	}
+
 	from, err := findSource(ctx)
 	if err != nil {
 		return "", err
 	}
 	if from == nil {
-		return "", fmt.Errorf("this command needs the program %s, which comes with anarchon; searched\n%s\ninstall the same version of it next to anarchon, or run inside a checkout of anarchon to build it automatically", name, strings.Join(tried, "\n"))
+		return "", fmt.Errorf("this command needs the program %s, which comes with anarchon; searched\n%s\n"+
+			"install the same version of it next to anarchon, or run inside a checkout of anarchon to build it automatically",
+			name, strings.Join(tried, "\n"))
 	}
 	return build(ctx, from, name, folder)
 }
@@ -89,6 +94,7 @@ func (s *source) plugins() (names []string) {
 	if s == nil {
 		return nil
 	}
+
 	found, _ := fs.Glob(os.DirFS(s.root), "plugins/*/main.go")
 	for _, f := range found {
 		names = append(names, filepath.Base(filepath.Dir(f)))
@@ -107,6 +113,7 @@ func findSource(ctx context.Context) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	from := &source{root: root}
 	key := version.Installed()
 	switch {
@@ -119,6 +126,7 @@ func findSource(ctx context.Context) (*source, error) {
 	default:
 		from.version = key
 	}
+
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return nil, fmt.Errorf("cannot find a cache directory to build in: %w", err)
@@ -127,6 +135,7 @@ func findSource(ctx context.Context) (*source, error) {
 	if err := os.MkdirAll(from.cache, 0o700); err != nil || from.version == "" {
 		return from, err
 	}
+
 	// This go.mod keeps the go command from reading one in a parent directory, which may be broken.
 	if err := os.WriteFile(filepath.Join(from.cache, "go.mod"), []byte("module anarchon.invalid/cache\n"), 0o600); err != nil {
 		return nil, err
@@ -145,6 +154,7 @@ func moduleDir(ctx context.Context, dir, module string) (string, error) {
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), noWorkspace)
 	out, err := cmd.Output()
+
 	var found struct{ Dir, Error string }
 	if bad := json.Unmarshal(out, &found); bad == nil && found.Error != "" {
 		return "", fmt.Errorf("downloading the source of %s: %s", module, found.Error)
@@ -172,11 +182,13 @@ func build(ctx context.Context, from *source, name, folder string) (string, erro
 	if WhyNotExecutable(file) == "" {
 		return file, nil
 	}
+
 	bin, err := os.MkdirTemp(from.cache, "bin-")
 	if err != nil {
 		return "", err
 	}
 	defer os.RemoveAll(bin)
+
 	args := slices.Concat([]string{"install"}, buildFlags[folder], []string{version.Module + "/" + folder + "@" + from.version})
 	if err := runGo(ctx, name, bin, []string{"GOBIN=" + bin}, args...); err != nil {
 		return "", err
@@ -199,9 +211,12 @@ func runGo(ctx context.Context, name, dir string, env []string, args ...string) 
 	// GOGC=400 makes compiling SQLite about a quarter faster. The user's own GOGC comes later in
 	// the list and takes precedence.
 	cmd.Env = slices.Concat([]string{"GOGC=400"}, os.Environ(), []string{noWorkspace, "GOOS=" + runtime.GOOS, "GOARCH=" + runtime.GOARCH}, env)
-	if out, err := cmd.CombinedOutput(); ctx.Err() != nil {
+
+	out, err := cmd.CombinedOutput()
+	if ctx.Err() != nil {
 		return fmt.Errorf("interrupted while building %s", name)
-	} else if err != nil {
+	}
+	if err != nil {
 		return fmt.Errorf("building %s failed (%w); if the C compiler failed, set CGO_ENABLED=0:\n%s", name, err, bytes.TrimSpace(out))
 	}
 	return nil

@@ -22,11 +22,13 @@ func isPath(named string) bool {
 // pluginAtPath returns the executable for a path, which it builds first if the path is a directory.
 func pluginAtPath(ctx context.Context, path string) (string, error) {
 	if entries, err := os.ReadDir(path); err == nil {
-		if !slices.ContainsFunc(entries, func(e os.DirEntry) bool { return filepath.Ext(e.Name()) == ".go" }) {
+		isGoFile := func(e os.DirEntry) bool { return filepath.Ext(e.Name()) == ".go" }
+		if !slices.ContainsFunc(entries, isGoFile) {
 			return "", Usagef("plugin %s: the directory has no Go files; give a directory with a plugin's main package, or a built plugin", path)
 		}
 		return buildDirectory(ctx, path)
 	}
+
 	path = platform.Executable(path)
 	if why := WhyNotExecutable(path); why != "" {
 		return "", Usagef("plugin %s: %s", path, why)
@@ -46,18 +48,22 @@ func buildDirectory(ctx context.Context, dir string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("cannot find a cache directory to build in: %w", err)
 	}
+
 	key := sha256.Sum256([]byte(abs))
 	into := filepath.Join(cache, "anarchon", fmt.Sprintf("directory-%x", key[:8]))
 	if err := os.MkdirAll(into, 0o700); err != nil {
 		return "", err
 	}
 	file := filepath.Join(into, platform.Executable(storekit.BinaryPrefix+filepath.Base(abs)))
+
 	fmt.Fprintf(os.Stderr, "building %s …\n", dir)
 	cmd := exec.CommandContext(ctx, "go", "build", "-o", file, ".")
 	cmd.Dir = abs
 	// With GOTMPDIR on the same file system, the executable is moved into place atomically.
 	cmd.Env = append(cmd.Environ(), "GOTMPDIR="+into)
-	switch out, err := cmd.CombinedOutput(); {
+
+	out, err := cmd.CombinedOutput()
+	switch {
 	case ctx.Err() != nil:
 		return "", fmt.Errorf("interrupted while building %s", dir)
 	case err != nil:

@@ -22,11 +22,15 @@ func (d *DaysDuration) Set(text string) error {
 	} else if strings.ContainsAny(rest, "+-") {
 		return errDaysDuration
 	}
+
 	hours, daysErr := time.ParseDuration(days + "h") // one hour for each day
 	length, err := time.ParseDuration(rest)
-	if daysErr != nil || err != nil || strings.Trim(days, "0123456789.") != "" || hours > (math.MaxInt64-max(length, 0))/24 {
+	isWellFormed := daysErr == nil && err == nil && strings.Trim(days, "0123456789.") == ""
+	overflows := hours > (math.MaxInt64-max(length, 0))/24
+	if !isWellFormed || overflows {
 		return errDaysDuration
 	}
+
 	*d = DaysDuration(24*hours + length)
 	return nil
 }

@@ -23,6 +23,7 @@ func PluginFile(named string, known ...string) (string, error) {
 	if file != "" {
 		return file, nil
 	}
+
 	for _, d := range searchDirs() {
 		files, _ := filepath.Glob(filepath.Join(d, storekit.BinaryPrefix+"*"))
 		for _, f := range files {
@@ -32,6 +33,7 @@ func PluginFile(named string, known ...string) (string, error) {
 	if near := textutil.NearestWord(named, known); near != "" && near != named {
 		return "", Usagef("plugin %q is not found; did you mean %q?", named, near)
 	}
+
 	return "", Usagef("plugin %q is not found; searched\n%s\n"+
 		"give -plugin PATH (plugin and conform take PATH as their argument), put %s%s beside anarchon, "+
 		"set $ANARCHON_PLUGIN_DIR to the directory where it is, or run inside a checkout of anarchon, where the plugin is built from its source",
@@ -64,6 +66,7 @@ func findExecutable(names ...string) (file string, tried []string) {
 				tried = append(tried, "\t"+err.Error())
 				continue
 			}
+
 			why := WhyNotExecutable(file)
 			if why == "" {
 				return file, nil
@@ -105,6 +108,7 @@ func ModuleRoot() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("cannot determine the working directory: %w", err)
 	}
+
 	for {
 		b, err := os.ReadFile(filepath.Join(dir, "go.mod"))
 		if err == nil && modfile.ModulePath(b) == version.Module {
@@ -113,6 +117,7 @@ func ModuleRoot() (string, error) {
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return "", err
 		}
+
 		parent := filepath.Dir(dir)
 		if parent == dir {
 			return "", nil
