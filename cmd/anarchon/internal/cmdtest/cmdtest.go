@@ -13,8 +13,18 @@ import (
 // Due returns a claim for a slot that is due now.
 func Due(job string) store.ClaimRequest {
 	return store.ClaimRequest{
-		Job: job, Slot: time.Now().UnixMilli(), ID: store.NewClaimID(), Instance: "host-b", Reason: store.ReasonScheduled, Lease: time.Minute,
-		MaxEarly: time.Minute, MaxLate: time.Minute, Overlap: store.OverlapAllow, MaxAttempts: 3, HistorySize: 100, Schedule: "every 1m",
+		Job:         job,
+		Slot:        time.Now().UnixMilli(),
+		ID:          store.NewClaimID(),
+		Instance:    "host-b",
+		Reason:      store.ReasonScheduled,
+		Lease:       time.Minute,
+		MaxEarly:    time.Minute,
+		MaxLate:     time.Minute,
+		Overlap:     store.OverlapAllow,
+		MaxAttempts: 3,
+		HistorySize: 100,
+		Schedule:    "every 1m",
 	}
 }
 

@@ -32,21 +32,35 @@ func (h History) Run(job, schedule, slot string, took time.Duration, outcome sto
 	due := store.Time(At(h.t, slot))
 	h.Clock.Set(due)
 	won, err := h.Claim(h.t.Context(), store.ClaimRequest{
-		Job: job, Slot: due.UnixMilli(), ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled, Lease: 3 * time.Hour,
-		MaxLate: time.Minute, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100, Schedule: schedule,
+		Job:         job,
+		Slot:        due.UnixMilli(),
+		ID:          store.NewClaimID(),
+		Instance:    "a",
+		Reason:      store.ReasonScheduled,
+		Lease:       3 * time.Hour,
+		MaxLate:     time.Minute,
+		Overlap:     store.OverlapSkip,
+		MaxAttempts: 3,
+		HistorySize: 100,
+		Schedule:    schedule,
 	})
-	if err != nil || won.Verdict != store.VerdictWon {
-		h.t.Fatal(won, err)
+	if err != nil {
+		h.t.Fatalf("Claim: %v", err)
+	}
+	if won.Verdict != store.VerdictWon {
+		h.t.Fatalf("Claim = %+v, want the verdict %v", won, store.VerdictWon)
 	}
 	if took == 0 {
 		return
 	}
+
 	h.Clock.Advance(took)
 	var text string
 	if outcome == store.OutcomeFailed {
 		text = "no space left"
 	}
-	if _, err := h.Finish(h.t.Context(), store.FinishRequest{Job: job, Slot: due.UnixMilli(), Token: won.Token, Outcome: outcome, Error: text}); err != nil {
+	finish := store.FinishRequest{Job: job, Slot: due.UnixMilli(), Token: won.Token, Outcome: outcome, Error: text}
+	if _, err := h.Finish(h.t.Context(), finish); err != nil {
 		h.t.Fatal(err)
 	}
 }
