@@ -19,9 +19,13 @@ func warnOfBlockedSlots(log *slog.Logger) func(core.Event) {
 			delete(unreported, e.Job)
 		case core.Skipped:
 			run, ok := unreported[e.Job]
-			if ok && e.Reason == core.SkipOverlap && e.Slot > run.Slot && strings.HasPrefix(e.Holder, run.Instance) {
+			if !ok || e.Reason != core.SkipOverlap {
+				return
+			}
+			if e.Slot > run.Slot && strings.HasPrefix(e.Holder, run.Instance) {
 				delete(unreported, e.Job)
-				log.Warn("a run blocks its job: slots are skipped until the command ends", "job", e.Job, "slot", formatSlot(e.Slot), "run", formatSlot(run.Slot), retryAttr(run.Retry))
+				log.Warn("a run blocks its job: slots are skipped until the command ends",
+					"job", e.Job, "slot", formatSlot(e.Slot), "run", formatSlot(run.Slot), retryAttr(run.Retry))
 			}
 		}
 	}

@@ -21,6 +21,7 @@ func defaultDatabase(crontabPath string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	sum := sha256.Sum256([]byte(abs))
 	name := storeflags.UnsafeInPath.ReplaceAllString(filepath.Base(abs), "_")
 	return filepath.Join(dir, fmt.Sprintf("%.40s-%x.db", name, sum[:6])), nil
@@ -33,7 +34,8 @@ func createDefaultDatabaseDir(crontabPath string) (string, error) {
 		return "", err
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return "", fmt.Errorf("cannot create the directory of the default database: %w; set $XDG_STATE_HOME to a writable directory, or give -store", err)
+		return "", fmt.Errorf("cannot create the directory of the default database: %w; "+
+			"set $XDG_STATE_HOME to a writable directory, or give -store", err)
 	}
 	return path, nil
 }

@@ -44,6 +44,7 @@ func (h *failureReporter) notify(n supervision.Notice) {
 	if n.Retry > 0 && !n.RetryAt.IsZero() {
 		return // neither the first nor the last failure
 	}
+
 	job := h.line(n.Job)
 	h.tasks.Go(func() {
 		switch n.Kind {
@@ -68,7 +69,8 @@ func (h *failureReporter) reportClosedBy(job crontab.Job, token store.Token) {
 		if h.wasStopped(f) {
 			continue
 		}
-		h.log.Error("run died: a newer run closed it", "job", f.job, "slot", formatSlot(f.slot), retryAttr(f.retry), "attempt", f.attempt, "err", f.reason)
+		h.log.Error("run died: a newer run closed it",
+			"job", f.job, "slot", formatSlot(f.slot), retryAttr(f.retry), "attempt", f.attempt, "err", f.reason)
 		h.tasks.Go(func() { h.report(job, f) })
 	}
 }
@@ -90,6 +92,7 @@ func (h *failureReporter) findHost(job crontab.Job, slot int64) string {
 func (h *failureReporter) wasStopped(f failure) bool {
 	h.reads <- struct{}{}
 	defer func() { <-h.reads }()
+
 	ctx, cancel := context.WithTimeout(h.ctx, ReadTimeout)
 	defer cancel()
 	records, err := operator.Read(ctx, h.store)
@@ -98,7 +101,8 @@ func (h *failureReporter) wasStopped(f failure) bool {
 
 // readHistory returns the job's newest attempts, or nil if maxHistoryTries reads have failed.
 func (h *failureReporter) readHistory(job crontab.Job) []store.Attempt {
-	for try, isLastTry := 1, false; ; try++ {
+	isLastTry := false
+	for try := 1; ; try++ {
 		history, err := h.readHistoryOnce(job)
 		if err == nil {
 			return history
@@ -107,6 +111,7 @@ func (h *failureReporter) readHistory(job crontab.Job) []store.Attempt {
 			h.log.Warn("cannot read the history: -on-failure may miss a crashed run of the job", "job", job.Name, "err", err)
 			return nil
 		}
+
 		select {
 		case <-time.After(historyRetryDelay << (try - 1)):
 			isLastTry = try+1 == maxHistoryTries
@@ -121,8 +126,10 @@ func (h *failureReporter) readHistoryOnce(job crontab.Job) ([]store.Attempt, err
 	if job.Timing.Overlap == core.OverlapAllow {
 		limit = recentOverlappingAttempts
 	}
+
 	h.reads <- struct{}{}
 	defer func() { <-h.reads }()
+
 	ctx, cancel := context.WithTimeout(h.ctx, ReadTimeout)
 	defer cancel()
 	return h.history(ctx, job.Name, limit)

@@ -28,7 +28,8 @@ type polledSocket struct{ file *os.File }
 
 func (s polledSocket) Write(p []byte) (written int, err error) {
 	for written < len(p) {
-		switch n, err := syscall.SendmsgN(int(s.file.Fd()), p[written:], nil, nil, syscall.MSG_DONTWAIT); err {
+		n, err := syscall.SendmsgN(int(s.file.Fd()), p[written:], nil, nil, syscall.MSG_DONTWAIT)
+		switch err {
 		case nil:
 			written += n
 		case syscall.EAGAIN:

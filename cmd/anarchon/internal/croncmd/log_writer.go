@@ -49,6 +49,7 @@ func newLogWriter(to io.Writer, newLogger func(io.Writer) *slog.Logger) *logWrit
 func (w *logWriter) Write(line []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	for w.queue.Len() >= maxLogQueue {
 		if w.isStalled {
 			w.dropped++
@@ -56,6 +57,7 @@ func (w *logWriter) Write(line []byte) (int, error) {
 		}
 		w.changed.Wait()
 	}
+
 	if w.queue.Len() == 0 {
 		go w.drain()
 	}
@@ -66,6 +68,7 @@ func (w *logWriter) Write(line []byte) (int, error) {
 func (w *logWriter) logWithoutWaiting(msg string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	if w.queue.Len() == 0 {
 		go w.drain()
 	}
@@ -76,10 +79,12 @@ func (w *logWriter) logWithoutWaiting(msg string, args ...any) {
 func (w *logWriter) drain() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	for w.queue.Len() > 0 {
 		lines := bytes.Clone(leadingLines(w.queue.Bytes(), maxLogWrite))
 		w.writeUnlocked(lines)
 		w.queue.Next(len(lines))
+
 		if w.dropped > 0 {
 			w.notices.Warn("log lines were dropped: the reader of the log stalled", "lines", w.dropped)
 		}
@@ -92,14 +97,16 @@ func (w *logWriter) drain() {
 // writeUnlocked releases mu while it writes lines, and sets isStalled if that takes too long.
 func (w *logWriter) writeUnlocked(lines []byte) {
 	isWriting := true
-	defer time.AfterFunc(logStallTimeout, func() {
+	stallTimer := time.AfterFunc(logStallTimeout, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if isWriting {
 			w.isStalled = true
 			w.changed.Broadcast()
 		}
-	}).Stop()
+	})
+	defer stallTimer.Stop()
+
 	w.mu.Unlock()
 	_, _ = w.to.Write(lines) // after an error the lines are lost uncounted, but a later write may succeed
 	w.mu.Lock()
@@ -111,6 +118,7 @@ func (w *logWriter) writeUnlocked(lines []byte) {
 func (w *logWriter) flush(deadline time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	for w.queue.Len() > 0 && !w.isStalled && time.Now().Before(deadline) {
 		w.changed.Wait()
 		if w.queue.Len() == 0 {

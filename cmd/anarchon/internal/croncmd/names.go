@@ -84,7 +84,8 @@ func skippedDigests(file crontab.File) map[string]bool {
 // groupByProgram returns the groups whose names the store can remember. A group must be small enough
 // for the old and the new version of a rollout.
 func groupByProgram(file crontab.File) map[string]*nameGroup {
-	jobs, skipped := file.Jobs, skippedDigests(file)
+	jobs := file.Jobs
+	skipped := skippedDigests(file)
 	groups := map[string]*nameGroup{}
 	programs := make([]string, len(jobs))
 	for i, job := range jobs {
@@ -93,6 +94,7 @@ func groupByProgram(file crontab.File) map[string]*nameGroup {
 			groups[prefix] = &nameGroup{named: map[string]bool{}, skipped: skipped}
 		}
 	}
+
 	for i, job := range jobs {
 		prefix, number := crontab.SplitName(job.Name)
 		line := namedLine{
@@ -104,6 +106,7 @@ func groupByProgram(file crontab.File) map[string]*nameGroup {
 			number: number,
 			file:   fileDigest(job.File),
 		}
+
 		if g := groups[prefix]; g != nil {
 			g.lines = append(g.lines, line)
 			g.jobs = append(g.jobs, i)
@@ -113,6 +116,7 @@ func groupByProgram(file crontab.File) map[string]*nameGroup {
 			g.named[line.command+line.schedule] = true
 		}
 	}
+
 	for program, g := range groups {
 		if len(g.lines) > maxRememberedLines/2 {
 			delete(groups, program)
@@ -139,6 +143,7 @@ func decideNames(file crontab.File, remembered map[string]nameMemory, isLoading 
 			}
 			memory = memory.with(slices.Concat(lines, withoutNumbersOf(reserved, lines)))
 		}
+
 		next[program] = memory
 		for i, line := range lines {
 			named[g.jobs[i]].Name = crontab.NumberedName(program, line.number)
@@ -205,10 +210,12 @@ func (m nameMemory) with(lines []namedLine) nameMemory {
 	for _, line := range lines {
 		next.highest = max(next.highest, line.number)
 	}
+
 	for _, version := range m.versions {
-		if !haveSameDigests(version, lines) && len(next.versions) < maxVersions && size+len(version) <= maxRememberedLines {
+		fits := len(next.versions) < maxVersions && size+len(version) <= maxRememberedLines
+		if fits && !haveSameDigests(version, lines) {
 			next.versions = append(next.versions, version)
-			size = size + len(version)
+			size += len(version)
 		}
 	}
 	return next
@@ -239,6 +246,7 @@ func keepsNumbers(a, b []namedLine) bool {
 			keyOfNumber[line.number] = key(a, i)
 			unmatched[key(a, i)]++
 		}
+
 		var others []string // the keys of b's lines that a does not have under the same number
 		for i, line := range b {
 			if k := key(b, i); keyOfNumber[line.number] == k {
@@ -247,7 +255,9 @@ func keepsNumbers(a, b []namedLine) bool {
 				others = append(others, k)
 			}
 		}
-		if slices.ContainsFunc(others, func(k string) bool { return unmatched[k] > 0 }) {
+
+		hasOtherNumber := func(k string) bool { return unmatched[k] > 0 }
+		if slices.ContainsFunc(others, hasOtherNumber) {
 			return false
 		}
 	}
@@ -266,6 +276,7 @@ func (g *nameGroup) deriveVersion(m nameMemory) []namedLine {
 	if len(m.versions) == 0 {
 		return g.lines
 	}
+
 	n := numbering{lines: slices.Clone(g.lines), taken: map[int]bool{}}
 	for i, line := range g.lines {
 		if g.pinned[i] {
@@ -274,15 +285,18 @@ func (g *nameGroup) deriveVersion(m nameMemory) []namedLine {
 			n.lines[i].number = 0
 		}
 	}
+
 	last, reserved := g.splitLast(m)
 	for _, version := range m.versions {
 		read, _ := g.split(version)
 		n.inherit(withoutNumbersOf(read, reserved), byContext, byAllDigests, byCommandAndSchedule, byCommandAndVariables, byCommand)
 		n.inherit(reserved, byAllDigests)
 	}
+
 	// A command that received a name of its own has not been edited into another.
 	editable := slices.DeleteFunc(last, func(old namedLine) bool { return g.named[old.command+old.schedule] })
 	n.inherit(editable, bySchedule, byOrder)
+
 	unused := m.highest + 1
 	for i := range n.lines {
 		for ; n.lines[i].number == 0; unused++ {
@@ -311,9 +325,11 @@ func (n numbering) inherit(old []namedLine, keys ...lineKey) {
 				free[key(old, i)] = append(free[key(old, i)], line.number)
 			}
 		}
+
 		for i := range n.lines {
 			if k := key(n.lines, i); n.lines[i].number == 0 && len(free[k]) > 0 {
-				n.lines[i].number, free[k] = free[k][0], free[k][1:]
+				n.lines[i].number = free[k][0]
+				free[k] = free[k][1:]
 				n.taken[n.lines[i].number] = true
 			}
 		}

@@ -52,7 +52,8 @@ func (m nameMemory) record() namesRecord {
 		words := make([]string, len(version))
 		for i, line := range version {
 			words[i] = line.command + line.schedule + line.variables + strconv.Itoa(line.number)
-			if line.file != "" && (i == 0 || line.file != version[i-1].file) {
+			startsFile := i == 0 || line.file != version[i-1].file
+			if line.file != "" && startsFile {
 				words[i] += "." + line.file
 			}
 		}
@@ -67,6 +68,7 @@ func decodeNames(value string) nameMemory {
 	if json.Unmarshal([]byte(value), &r) != nil {
 		return nameMemory{}
 	}
+
 	const n = digestLength
 	m := nameMemory{highest: max(r.Highest, 0)}
 	for _, text := range r.Versions {
@@ -77,11 +79,13 @@ func decodeNames(value string) nameMemory {
 			if !startsFile && len(version) > 0 {
 				file = version[len(version)-1].file
 			}
+
 			number, err := strconv.Atoi(word[min(3*n, len(word)):])
 			if err != nil || number < 1 || seen[number] {
 				return nameMemory{}
 			}
 			seen[number] = true
+
 			version = append(version, namedLine{
 				lineDigests: lineDigests{
 					command:   word[:n],
@@ -105,7 +109,9 @@ func updateRecord[R namesRecord | commandRecord](stored store.ControlRecord, fie
 	known, _ := json.Marshal(fields)                   // the fields are strings and integers
 	_ = json.Unmarshal(known, &members)
 	value, _ := json.Marshal(members)
-	return store.ControlRecord{Key: stored.Key, Value: string(value), Version: stored.Version}, string(value) != stored.Value
+
+	write = store.ControlRecord{Key: stored.Key, Value: string(value), Version: stored.Version}
+	return write, write.Value != stored.Value
 }
 
 // readRecords returns the record with the key prefix+name for each name. A record that does not
@@ -115,8 +121,10 @@ func readRecords(ctx context.Context, s store.Store, prefix string, names []stri
 	for chunk := range slices.Chunk(names, store.MaxControlRecords) {
 		keys := make([]string, len(chunk))
 		for i, name := range chunk {
-			keys[i], records[name] = prefix+name, store.ControlRecord{Key: prefix + name}
+			keys[i] = prefix + name
+			records[name] = store.ControlRecord{Key: keys[i]}
 		}
+
 		ans, err := store.GetControl(ctx, s, store.GetControlRequest{Keys: keys})
 		if err != nil {
 			return nil, err
@@ -141,10 +149,12 @@ func writeRecords(ctx context.Context, s store.Store, records map[string]store.C
 			}
 			req.Records = append(req.Records, records[name])
 		}
+
 		ans, err := store.PutControl(ctx, s, req)
 		if err != nil {
 			return written, err
 		}
+
 		for i, isWritten := range ans.Written {
 			if isWritten {
 				written = append(written, names[i])

@@ -50,6 +50,7 @@ func (k *nameKeeper) load(ctx context.Context, file crontab.File, check nameChec
 	if result.refusal != nil {
 		return result.refusal
 	}
+
 	if result.outage != nil {
 		isRunning := map[string]bool{}
 		for _, job := range k.running {
@@ -60,6 +61,7 @@ func (k *nameKeeper) load(ctx context.Context, file crontab.File, check nameChec
 			k.log.Warn("jobs without a name wait for the store, which remembers their generated names", "jobs", waiting, "err", result.outage)
 		}
 	}
+
 	k.file = file
 	k.running = result.jobs
 	k.isPending = result.outage != nil
@@ -73,9 +75,13 @@ func (k *nameKeeper) load(ctx context.Context, file crontab.File, check nameChec
 // stored for the same file. It reports whether k.running has changed.
 func (k *nameKeeper) verify(ctx context.Context) (changed bool) {
 	result := k.decide(ctx, k.file, k.isPending, acceptNames)
-	if result.outage != nil || (result.isUnreadable && !k.isPending) {
+	if result.outage != nil {
 		return false
 	}
+	if result.isUnreadable && !k.isPending {
+		return false
+	}
+
 	changed = !slices.EqualFunc(k.running, result.jobs, func(a, b crontab.Job) bool { return a.Name == b.Name })
 	k.running = result.jobs
 	if changed || k.isPending {
@@ -93,14 +99,17 @@ func (k *nameKeeper) warnAboutNumbers() {
 			hasNumber[program] = true
 		}
 	}
+
 	var names []string
 	for _, job := range k.running {
 		if program, _ := crontab.SplitName(job.Name); job.HasGeneratedName && hasNumber[program] {
 			names = append(names, fmt.Sprintf("%s (%s)", job.Name, job.Position()))
 		}
 	}
+
 	if len(names) > 0 {
-		k.log.Warn("lines with the same program have numbered names, which some edits can move to other lines", "file", k.path, "jobs", strings.Join(names, ", "),
+		k.log.Warn("lines with the same program have numbered names, which some edits can move to other lines",
+			"file", k.path, "jobs", strings.Join(names, ", "),
 			"remedy", `put "# anarchon: name=NAME" above each line, with the name listed here; any other name makes a new job without the history and pause`)
 	}
 }
@@ -118,6 +127,7 @@ type nameDecision struct {
 func (k *nameKeeper) decide(ctx context.Context, file crontab.File, isLoading bool, check nameCheck) nameDecision {
 	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
 	defer cancel()
+
 	programs := slices.Sorted(maps.Keys(groupByProgram(file)))
 	for round := 1; ; round++ {
 		records, err := k.read(ctx, programs)
@@ -125,11 +135,13 @@ func (k *nameKeeper) decide(ctx context.Context, file crontab.File, isLoading bo
 			k.warnNotStored(err)
 			return nameDecision{jobs: file.Jobs, refusal: check(file.Jobs), isUnreadable: true}
 		}
+
 		named, next := decideNames(file, k.remembered, isLoading)
 		result := nameDecision{jobs: named, refusal: check(named), outage: err}
 		if result.refusal != nil || result.outage != nil {
 			return result
 		}
+
 		isStored, err := k.write(ctx, records, next)
 		switch {
 		case isStored:
@@ -165,6 +177,7 @@ func (k *nameKeeper) write(ctx context.Context, records map[string]store.Control
 			writes[program] = write
 		}
 	}
+
 	written, err := writeRecords(ctx, k.store, writes)
 	for _, program := range written {
 		k.remembered[program] = next[program]

@@ -42,6 +42,7 @@ prefix. "@every 1h30m", "at 2027-03-27T09:00:00Z" and "manual" are also accepted
 			if number < 1 || number > 10_000 {
 				return cli.Usagef("-n is %d; it must be 1 to 10000", number)
 			}
+
 			loc, err := jobsfile.Zone(zone)
 			if err != nil {
 				return cli.Usagef("-tz: %w", err)
@@ -50,6 +51,7 @@ prefix. "@every 1h30m", "at 2027-03-27T09:00:00Z" and "manual" are also accepted
 			if err != nil {
 				return cli.Usage(crontab.RewordForJobsFile(err))
 			}
+
 			if expr, ok := s.(*cron.Schedule); ok {
 				loc = expr.Location()
 				if cmd.Flags().Changed("tz") && loc.String() != zone {
@@ -59,12 +61,14 @@ prefix. "@every 1h30m", "at 2027-03-27T09:00:00Z" and "manual" are also accepted
 					fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s\n", warning)
 				}
 			}
+
 			at := time.Now()
 			if from != "" {
 				if at, err = parseFrom(from, loc); err != nil {
 					return err
 				}
 			}
+
 			slots := overview.After(s, at, number)
 			if asJSON {
 				return output.PrintJSON(cmd.OutOrStdout(), slots)
@@ -73,6 +77,7 @@ prefix. "@every 1h30m", "at 2027-03-27T09:00:00Z" and "manual" are also accepted
 			return nil
 		},
 	}
+
 	f := cmd.Flags()
 	f.StringVar(&zone, "tz", "UTC", "the time zone of the expression, e.g. Europe/Athens")
 	f.StringVar(&from, "from", "", "show slots from this day on (2027-03-27), or after this time (RFC 3339); default: now")
@@ -87,6 +92,7 @@ func parseFrom(from string, loc *time.Location) (time.Time, error) {
 	if day, err := time.Parse(time.DateOnly, from); err == nil {
 		return startOfDay(day, loc).Add(-time.Second), nil // include a slot at exactly midnight
 	}
+
 	at, err := time.Parse(time.RFC3339, from)
 	if err != nil {
 		return at, cli.Usagef("-from is %q; it must be a day such as 2027-03-27, or a time such as 2027-03-27T00:00:00Z (RFC 3339)", from)
@@ -109,7 +115,8 @@ func startOfDay(day time.Time, loc *time.Location) time.Time {
 // changesBetween describes the clock changes of loc in (from, to]. It finds each by binary search,
 // assuming that changes are at least 12 hours apart.
 func changesBetween(from, to time.Time, loc *time.Location) (changes []string) {
-	const stride, layout = 12 * 60 * 60, "15:04:05 MST"
+	const stride = 12 * 60 * 60 // seconds
+	const layout = "15:04:05 MST"
 	zone := func(second int64) (string, int) { return time.Unix(second, 0).In(loc).Zone() }
 	for t := from.Unix(); t < to.Unix(); t += stride {
 		span := min(stride, to.Unix()-t)
@@ -118,11 +125,13 @@ func changesBetween(from, to time.Time, loc *time.Location) (changes []string) {
 		if before == after {
 			continue
 		}
+
 		n := sort.Search(int(span), func(n int) bool {
 			_, offset := zone(t + int64(n))
 			return offset != before
 		})
 		at := time.Unix(t+int64(n), 0).In(loc)
+
 		way, between := "forward", "don't exist"
 		if after < before {
 			way, between = "back", "occur twice"
@@ -148,6 +157,7 @@ func printSlots(out io.Writer, s core.Schedule, from time.Time, slots []time.Tim
 		fmt.Fprintln(out, "The schedule has no later slots.")
 		return
 	}
+
 	row := func(slot, utc, gap string) {
 		line := fmt.Sprintf("  %-28s  %-20s  %s", slot, utc, gap)
 		if loc == time.UTC { // the second column would repeat the first
@@ -156,6 +166,7 @@ func printSlots(out io.Writer, s core.Schedule, from time.Time, slots []time.Tim
 		fmt.Fprintln(out, strings.TrimRight(line, " "))
 	}
 	row("slot", "in UTC", "since previous")
+
 	last := from
 	for i, slot := range slots {
 		// Slots can be decades apart, and listing every change would bury them.
@@ -167,6 +178,7 @@ func printSlots(out io.Writer, s core.Schedule, from time.Time, slots []time.Tim
 		for _, c := range changes {
 			fmt.Fprintf(out, "  %s\n", c)
 		}
+
 		gap := ""
 		if i > 0 {
 			gap = store.FormatDuration(slot.Sub(slots[i-1]))
@@ -182,9 +194,14 @@ func usesBothDayFields(s core.Schedule) bool {
 	if _, ok := s.(*cron.Schedule); !ok {
 		return false
 	}
+
 	fields := strings.Fields(s.String()) // the last is the time zone
 	n := len(fields)
-	return n > 5 && fields[n-4] != "*" && fields[n-2] != "*"
+	if n <= 5 {
+		return false
+	}
+	dayOfMonth, dayOfWeek := fields[n-4], fields[n-2]
+	return dayOfMonth != "*" && dayOfWeek != "*"
 }
 
 const slotLayout = "Mon 2006-01-02 15:04:05 MST"

@@ -27,6 +27,7 @@ func formatPrometheus(collected metricdata.ResourceMetrics) []byte {
 			if m.Unit == "s" {
 				name += "_seconds"
 			}
+
 			switch data := m.Data.(type) {
 			case metricdata.Sum[int64]:
 				if data.IsMonotonic {
@@ -70,6 +71,7 @@ func writeHistogram(b *bytes.Buffer, name, help string, points []metricdata.Hist
 			cumulative += count
 			writeSample(b, name+"_bucket", append(labels, attribute.String("le", bound)), float64(cumulative))
 		}
+
 		writeSample(b, name+"_sum", labels, p.Sum)
 		writeSample(b, name+"_count", labels, float64(p.Count))
 	}

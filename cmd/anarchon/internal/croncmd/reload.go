@@ -16,18 +16,21 @@ const maxLoggedJobs = 20
 func (s cronSource) checkRenames(previous, next []crontab.Job) error {
 	// The first identity tells apart lines with equal commands. The second still recognizes a line
 	// whose variables or schedule were edited.
-	renames := findRenames(previous, next, func(j crontab.Job) string {
-		return fmt.Sprintf("%q %q %q %s", j.Command, j.User, j.Env, j.Schedule)
-	})
-	for name, old := range findRenames(previous, next, func(j crontab.Job) string { return j.User + " " + j.Command }) {
+	wholeLine := func(j crontab.Job) string { return fmt.Sprintf("%q %q %q %s", j.Command, j.User, j.Env, j.Schedule) }
+	userAndCommand := func(j crontab.Job) string { return j.User + " " + j.Command }
+	renames := findRenames(previous, next, wholeLine)
+	for name, old := range findRenames(previous, next, userAndCommand) {
 		if renames[name] == "" {
 			renames[name] = old
 		}
 	}
+
 	var errs []error
 	for _, job := range next {
 		if old := renames[job.Name]; old != "" && len(errs) < maxLoggedJobs {
-			errs = append(errs, s.errorAt(job, fmt.Errorf(`job %s would be renamed to %s and lose its pause and history; put "# anarchon: name=%[1]s" above the line`, old, job.Name)))
+			err := fmt.Errorf(`job %s would be renamed to %s and lose its pause and history; put "# anarchon: name=%[1]s" above the line`,
+				old, job.Name)
+			errs = append(errs, s.errorAt(job, err))
 		}
 	}
 	if more := len(renames) - len(errs); more > 0 {
@@ -43,6 +46,7 @@ func findRenames(previous, next []crontab.Job, identity func(crontab.Job) string
 	for _, job := range next {
 		after[job.Name] = identity(job)
 	}
+
 	lostNames := map[string][]string{} // by identity
 	for _, job := range previous {
 		id := identity(job)
@@ -51,11 +55,13 @@ func findRenames(previous, next []crontab.Job, identity func(crontab.Job) string
 			lostNames[id] = append(lostNames[id], job.Name)
 		}
 	}
+
 	renames := map[string]string{}
 	for _, job := range next {
 		id := after[job.Name]
 		if lost := lostNames[id]; job.HasGeneratedName && before[job.Name] != id && len(lost) > 0 {
-			renames[job.Name], lostNames[id] = lost[0], lost[1:]
+			renames[job.Name] = lost[0]
+			lostNames[id] = lost[1:]
 		}
 	}
 	return renames
@@ -67,6 +73,7 @@ func namesOnlyIn(jobs, others []crontab.Job) (names []string) {
 	for _, job := range others {
 		known[job.Name] = true
 	}
+
 	for _, job := range jobs {
 		if !known[job.Name] {
 			names = append(names, job.Name)

@@ -18,8 +18,10 @@ func (d *cronDaemon) finishShutdown(grace context.Context, graceEnd time.Time) {
 		longest = max(longest, killDelay(job))
 	}
 	deadline := graceEnd.Add(longest + killMargin)
+
 	var waits sync.WaitGroup
-	waits.Go(func() { awaitUntil(deadline, func() { d.runner.Drain(grace) }) })
+	drain := func() { d.runner.Drain(grace) }
+	waits.Go(func() { awaitUntil(deadline, drain) })
 	for _, h := range d.hooks {
 		waits.Go(func() { h.finish(deadline.Add(exitMargin)) }) // the scheduler reports a stuck run at the deadline
 	}
@@ -33,6 +35,7 @@ func awaitUntil(deadline time.Time, wait func()) {
 		defer close(done)
 		wait()
 	}()
+
 	select {
 	case <-done:
 	case <-time.After(time.Until(deadline)):

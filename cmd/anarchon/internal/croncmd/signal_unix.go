@@ -20,6 +20,7 @@ func StopOnQuit(cmd *cobra.Command) *cobra.Command {
 		if os.Getpid() == 1 {
 			return // Process 1 forwards the signal to its child, which would otherwise receive two.
 		}
+
 		quits := make(chan os.Signal, 1)
 		signal.Notify(quits, syscall.SIGQUIT)
 		go func() {

@@ -38,6 +38,7 @@ func nameZone(local *time.Location, candidates ...string) *time.Location {
 		if name == "Etc/UTC" {
 			name = "UTC"
 		}
+
 		if loc, err := jobsfile.Zone(name); err == nil && rules(loc) == rules(local) {
 			return loc
 		}
@@ -58,6 +59,7 @@ func describeZones(file *crontab.File, byDefault *time.Location, now time.Time) 
 	if len(zones) == 0 {
 		return describe(byDefault)
 	}
+
 	slices.Sort(zones)
 	return strings.Join(slices.Compact(zones), ", ")
 }
@@ -69,12 +71,14 @@ func (d *cronDaemon) warnAboutZones(ctx context.Context, file *crontab.File) {
 	for i, job := range file.Jobs {
 		names[i] = job.Name
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
 	defer cancel()
 	records, err := overview.Records(ctx, d.scheduler.Store(), names...)
 	if err != nil {
 		return // the store is unavailable or keeps no definitions
 	}
+
 	for _, job := range file.Jobs {
 		if stored := records.Jobs[job.Name].Value.Definition; stored != nil && differsInZone(job.Schedule, stored) {
 			d.log.Warn("time zones disagree: another host, or an earlier start, registered this job with other zone rules; set CRON_TZ or -tz on every host",
