@@ -34,19 +34,22 @@ var (
 func (p *parser) parseComment(line string) {
 	m := settingsLine.FindStringSubmatch(line)
 	if m == nil {
-		if like := settingsLike.FindStringSubmatch(line); like != nil && isMistypedMarker(like[1]) && slices.Contains(commentKeys, like[2]) {
+		like := settingsLike.FindStringSubmatch(line)
+		if like != nil && isMistypedMarker(like[1]) && slices.Contains(commentKeys, like[2]) {
 			p.failf(p.line, `the comment resembles a settings comment; begin it with "# anarchon:", or reword it`)
 			return
 		}
 		p.rejectUnusedSettings()
 		return
 	}
+
 	p.settings.line = p.line
 	for word := range strings.FieldsSeq(m[1]) {
 		key, value, _ := strings.Cut(word, "=")
 		if value == "" {
 			// The word is not quoted, because it may be part of a command.
-			p.failf(p.line, "a settings comment may contain only key=value pairs separated by spaces; write it as: # anarchon: name=backup timeout=1h")
+			p.failf(p.line, "a settings comment may contain only key=value pairs separated by spaces; "+
+				"write it as: # anarchon: name=backup timeout=1h")
 			return
 		}
 		if err := p.settings.set(key, value); err != nil {
@@ -57,7 +60,10 @@ func (p *parser) parseComment(line string) {
 
 func isMistypedMarker(word string) bool {
 	word = strings.ToLower(word)
-	return word == "anarchon" || (word != "anacron" && textutil.NearestWord(word, []string{"anarchon"}) != "")
+	if word == "anarchon" {
+		return true
+	}
+	return word != "anacron" && textutil.NearestWord(word, []string{"anarchon"}) != ""
 }
 
 // rejectUnusedSettings reports settings that are not directly above a job. Carrying them further
@@ -78,6 +84,7 @@ func (c *comment) set(key, value string) (err error) {
 		}
 		return fmt.Errorf("unknown setting %.40q; valid settings are %s", key, strings.Join(commentKeys, ", "))
 	}
+
 	written := key
 	if key == "attempts" {
 		key = "max-attempts"
@@ -86,10 +93,12 @@ func (c *comment) set(key, value string) (err error) {
 		return fmt.Errorf("%s is set twice for one job; remove one", written)
 	}
 	c.keys = append(c.keys, key)
+
 	switch key {
 	case "name":
 		if !validName.MatchString(value) {
-			return fmt.Errorf("name %.40q must begin with a letter or digit and contain only letters, digits and _ . : / @ + -; write it without quotes", value)
+			return fmt.Errorf("name %.40q must begin with a letter or digit and contain only letters, digits and _ . : / @ + -; "+
+				"write it without quotes", value)
 		}
 		c.name = value
 		return store.CheckName("name", value)

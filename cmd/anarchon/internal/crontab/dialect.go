@@ -25,7 +25,8 @@ func (p *parser) warnAboutDialects(s core.Schedule, fields []string, command str
 		}
 	}
 	if m := cronOption.FindStringSubmatch(command); m != nil {
-		p.warnf(p.line, "%s before the command is an option in cronie or BSD cron, but here it is passed to the shell, so every run fails; remove %[1]s", m[1])
+		p.warnf(p.line, "%s before the command is an option in cronie or BSD cron, "+
+			"but here it is passed to the shell, so every run fails; remove %[1]s", m[1])
 	}
 	if tz := p.options.unknownTZ; tz != "" && p.zone == nil && dependsOnZone(s, tz) {
 		p.warnf(p.line, "%s", unknownTZWarning(tz))
@@ -36,15 +37,20 @@ func (p *parser) warnAboutDialects(s core.Schedule, fields []string, command str
 // sixFieldsWarning returns a warning if supercronic accepts the fields as five fields and a year.
 // The two readings never agree.
 func sixFieldsWarning(fields []string) string {
-	if len(fields) != 6 || (fields[5] != "*" && fields[5] != "*/1") {
+	if len(fields) != 6 {
 		return ""
 	}
+	if year := fields[5]; year != "*" && year != "*/1" {
+		return ""
+	}
+
 	five := strings.Join(fields[:5], " ")
 	six := strings.Join(fields, " ")
 	if _, err := cron.Parse(five, time.UTC); err != nil {
 		return ""
 	}
-	return fmt.Sprintf("%q has six fields, which start with the seconds here, but end with the year in supercronic; write %q to keep the current meaning, or %q for the supercronic meaning",
+	return fmt.Sprintf("%q has six fields, which start with the seconds here, but end with the year in supercronic; "+
+		"write %q to keep the current meaning, or %q for the supercronic meaning",
 		six, six+" *", five)
 }
 
@@ -60,16 +66,22 @@ func starredDayWarning(fields []string) string {
 	if len(fields) != 5 {
 		return ""
 	}
+
 	dom, dow := fields[2], fields[4]
-	if dom == "*" || dow == "*" || (dom[0] != '*' && dow[0] != '*') || nonCronieDay.MatchString(dom+" "+dow) {
+	hasPlainStar := dom == "*" || dow == "*"
+	startsWithStar := dom[0] == '*' || dow[0] == '*'
+	if hasPlainStar || !startsWithStar || nonCronieDay.MatchString(dom+" "+dow) {
 		return ""
 	}
+
 	withDays := func(dom, dow string) string {
 		return fmt.Sprintf("%q", strings.Join([]string{fields[0], fields[1], dom, fields[3], dow}, " "))
 	}
 	everyDom := selectSameDays(dom+" * *", "* * *")
 	everyDow := selectSameDays("* * "+dow, "* * *")
 	week := slices.IndexFunc(weeksOfMonth, func(days string) bool { return selectSameDays(dom+" * *", days+" * *") })
+
+	// either and both are the unambiguous spellings of the two meanings.
 	either := withDays(strings.ReplaceAll(dom, "*", "1-31"), strings.ReplaceAll(dow, "*", "0-6"))
 	both := withDays(dom, "*") + " and test the weekday in the command"
 	switch {
@@ -82,7 +94,10 @@ func starredDayWarning(fields []string) string {
 	case week >= 0 && !strings.ContainsAny(dow, ",-/"):
 		both = withDays("*", fmt.Sprintf("%s#%d", dow, week+1))
 	}
-	return fmt.Sprintf("%s has a day field that starts with *; a day needs to match only one day field here, but both in cronie and Debian's cron; write %s to keep the current meaning, or %s for their meaning",
+
+	return fmt.Sprintf("%s has a day field that starts with *; "+
+		"a day needs to match only one day field here, but both in cronie and Debian's cron; "+
+		"write %s to keep the current meaning, or %s for their meaning",
 		withDays(dom, dow), either, both)
 }
 
@@ -103,7 +118,9 @@ var (
 // unknownHostTZ returns the value of TZ if zone is the host's zone, and package time has fallen back
 // to UTC because it cannot read that value. It does so for POSIX rules such as JST-9.
 func unknownHostTZ(zone *time.Location) string {
-	if tz := os.Getenv("TZ"); (zone == nil || zone == time.Local) && time.Local.String() == "UTC" && !meansUTC.MatchString(tz) {
+	tz := os.Getenv("TZ")
+	isHostZone := zone == nil || zone == time.Local
+	if isHostZone && time.Local.String() == "UTC" && !meansUTC.MatchString(tz) {
 		return tz
 	}
 	return ""
@@ -114,6 +131,7 @@ func dependsOnZone(s core.Schedule, tz string) bool {
 	if _, ok := s.(*cron.Schedule); !ok {
 		return false
 	}
+
 	sameInBoth := "* * * * * UTC" // every minute
 	if wholeHourTZ.MatchString(tz) {
 		sameInBoth = " * * * * UTC" // every hour
@@ -128,5 +146,6 @@ func unknownTZWarning(tz string) string {
 	} else if m != nil {
 		example = "Etc/GMT+" + m[2]
 	}
-	return fmt.Sprintf("the host's TZ, %.60q, is not a name from the tz database, so schedules run in UTC; write CRON_TZ=UTC above this line to keep that, or name the zone, as in CRON_TZ=%s", tz, example)
+	return fmt.Sprintf("the host's TZ, %.60q, is not a name from the tz database, so schedules run in UTC; "+
+		"write CRON_TZ=UTC above this line to keep that, or name the zone, as in CRON_TZ=%s", tz, example)
 }

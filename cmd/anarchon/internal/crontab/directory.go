@@ -50,7 +50,8 @@ func (f *File) SkipReasons() error {
 func (f *File) CheckReplaces(previous []Job) error {
 	var errs []error
 	for _, skipped := range f.Skipped {
-		if slices.ContainsFunc(previous, func(j Job) bool { return j.File == skipped.Path }) {
+		isInFile := func(j Job) bool { return j.File == skipped.Path }
+		if slices.ContainsFunc(previous, isInFile) {
 			errs = append(errs, skipped.Err)
 		}
 	}
@@ -64,21 +65,26 @@ func loadDirectory(dir string, o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	o.System = true
-	f, all := new(File), new(parser)
+	f := new(File)
+	all := new(parser)
 	for _, entry := range entries {
 		path := filepath.Join(dir, entry.Name())
 		if isIgnored(path) {
 			continue
 		}
 		if !crontabName.MatchString(entry.Name()) {
-			f.Warnings = append(f.Warnings, fmt.Sprintf("%s: the file %q is ignored, as in Debian's cron; to run its jobs, give it a name of only ASCII letters, digits, _ and -", dir, entry.Name()))
+			f.Warnings = append(f.Warnings, fmt.Sprintf("%s: the file %q is ignored, as in Debian's cron; "+
+				"to run its jobs, give it a name of only ASCII letters, digits, _ and -", dir, entry.Name()))
 		} else if err := all.addFile(path, o); err != nil {
 			f.Skip(path, err)
 		}
 	}
+
 	all.assignNames()
-	f.Jobs, f.Warnings = all.jobs, append(f.Warnings, formatFindings(dir, all.warnings)...)
+	f.Jobs = all.jobs
+	f.Warnings = append(f.Warnings, formatFindings(dir, all.warnings)...)
 	if len(f.Jobs) == 0 {
 		if err := f.SkipReasons(); err != nil {
 			return nil, &InvalidError{Errors: strings.Split(err.Error(), "\n")}
@@ -108,8 +114,10 @@ func (p *parser) addFile(path string, o Options) error {
 	if err := checkText(path, text); err != nil {
 		return err
 	}
+
 	one := &parser{options: o, file: path} // a file with a user column needs no isUser
 	one.parseLines(text)
+
 	jobs := append(p.jobs, one.jobs...)
 	named := map[string]*Job{}
 	for i := range jobs {
@@ -122,6 +130,7 @@ func (p *parser) addFile(path string, o Options) error {
 	if len(one.errors) > 0 {
 		return &InvalidError{Errors: formatFindings(path, one.errors)}
 	}
+
 	p.jobs = jobs
 	p.warnings = append(p.warnings, one.warnings...)
 	return nil
@@ -134,11 +143,13 @@ func readTrustedFile(path string) (string, error) {
 	if err != nil {
 		return "", withoutPath(err)
 	}
+
 	f, err := os.OpenFile(path, openFlags, 0)
 	if err != nil {
 		return "", withoutPath(err)
 	}
 	defer f.Close()
+
 	info, err := f.Stat()
 	if err != nil {
 		return "", withoutPath(err)
@@ -149,6 +160,7 @@ func readTrustedFile(path string) (string, error) {
 	if err := checkPermissions(link, info); err != nil {
 		return "", err
 	}
+
 	data, err := io.ReadAll(io.LimitReader(f, maxSize+1))
 	return string(data), withoutPath(err)
 }

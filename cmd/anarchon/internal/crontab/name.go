@@ -31,12 +31,18 @@ func (p *parser) assignNames() {
 			taken[j.Name] = j.Line
 		}
 	}
+
 	for _, program := range slices.Sorted(maps.Keys(groups)) {
 		jobs := groups[program]
 		slices.SortStableFunc(jobs, func(a, b *Job) int {
-			return cmp.Or(cmp.Compare(a.Command, b.Command), cmp.Compare(a.User, b.User), slices.Compare(a.Env, b.Env),
-				cmp.Compare(a.Schedule.String(), b.Schedule.String()))
+			return cmp.Or(
+				cmp.Compare(a.Command, b.Command),
+				cmp.Compare(a.User, b.User),
+				slices.Compare(a.Env, b.Env),
+				cmp.Compare(a.Schedule.String(), b.Schedule.String()),
+			)
 		})
+
 		n := 0
 		for _, j := range jobs {
 			for j.Name == "" || taken[j.Name] != 0 {
@@ -72,7 +78,9 @@ const plainText = `\\.|\$\w+|\$\{\w+\}`
 
 var (
 	// shellToken matches a separator, or a word together with the character that ends it.
-	shellToken = regexp.MustCompile(`^[ \t]*(?:(&&|\|\||;|\()|((?:` + plainText + `|[<>]&|'[^']*'|"(?:` + plainText + "|[^\"\\\\$`])*\"|[^ \\t'\"\\\\$`;&|()])+)([ \\t;&|)]|$))")
+	shellToken = regexp.MustCompile(`^[ \t]*(?:(&&|\|\||;|\()|((?:` + plainText +
+		`|[<>]&|'[^']*'|"(?:` + plainText +
+		"|[^\"\\\\$`])*\"|[^ \\t'\"\\\\$`;&|()])+)([ \\t;&|)]|$))")
 	assignment = regexp.MustCompile(`^\w+=`)
 	// programFile matches the file names that are used as job names. They contain no colon, so they
 	// cannot collide with a numbered name.
@@ -88,18 +96,29 @@ var (
 // preludes and wrappers. It stops at any syntax that it does not fully understand, such as a command
 // substitution, because it could otherwise mistake an argument for a program.
 func programName(command string) string {
-	fallback, inArguments := "", false
+	fallback := ""       // the first prelude that is a valid name
+	inArguments := false // the words up to the next separator are the arguments of a prelude
 	for {
 		m := shellToken.FindStringSubmatch(command)
-		if m == nil || strings.HasPrefix(m[2], "#") || (m[1] == "(" && inArguments) {
+		if m == nil {
 			return cmp.Or(fallback, "job")
 		}
-		command = command[len(m[0])-len(m[3]):]
-		word := m[2]
-		if word == "" || inArguments || slices.Contains(keywords, word) || assignment.MatchString(word) {
-			inArguments = inArguments && word != ""
+		separator := m[1]
+		word, wordEnd := m[2], m[3]
+		isNested := separator == "(" && inArguments
+		if isNested || strings.HasPrefix(word, "#") {
+			return cmp.Or(fallback, "job")
+		}
+
+		command = command[len(m[0])-len(wordEnd):]
+		if word == "" {
+			inArguments = false
 			continue
 		}
+		if inArguments || slices.Contains(keywords, word) || assignment.MatchString(word) {
+			continue
+		}
+
 		name := path.Base(strings.Trim(word, `"'`))
 		// A quoted word with blanks may be a whole command line that was quoted by mistake.
 		isValid := programFile.MatchString(name) && !strings.ContainsAny(word, "<>= \t")

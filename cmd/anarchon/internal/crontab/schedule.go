@@ -38,6 +38,7 @@ func cutSchedule(line string, zone *time.Location, system bool) (s core.Schedule
 		s, rest, err = cutMacro(line, zone)
 		return s, nil, rest, err
 	}
+
 	if fields, rest, err = cutFiveFields(line); err != nil {
 		return nil, nil, "", err
 	}
@@ -46,9 +47,11 @@ func cutSchedule(line string, zone *time.Location, system bool) (s core.Schedule
 	if !fieldLike.MatchString(sixth) {
 		return five, fields, rest, fiveErr
 	}
+
 	// A word such as "mon" may also be a program or a user, and a number may be a user ID.
 	mustBeField := func(word string) bool {
-		return fieldLike.MatchString(word) && !letters.MatchString(word) && !(system && digits.MatchString(word))
+		mayBeUserID := system && digits.MatchString(word)
+		return fieldLike.MatchString(word) && !letters.MatchString(word) && !mayBeUserID
 	}
 	six, sixErr := parseFields(append(fields, sixth), zone)
 	if seventh, afterSeventh := cutWord(afterSixth); sixErr == nil && mustBeField(seventh) {
@@ -57,11 +60,13 @@ func cutSchedule(line string, zone *time.Location, system bool) (s core.Schedule
 		}
 		return six, append(fields, sixth, seventh), afterSeventh, nil
 	}
+
 	if fiveErr == nil && !mustBeField(sixth) {
 		if sixErr != nil || afterSixth == "" {
 			return five, fields, rest, nil
 		}
-		return nil, nil, "", fmt.Errorf("the line is ambiguous: %q may be the last of six fields, or the program or user after five; write a day as a range, such as MON-MON or 1-1, or a program with its path", sixth)
+		return nil, nil, "", fmt.Errorf("the line is ambiguous: %q may be the last of six fields, or the program or user after five; "+
+			"write a day as a range, such as MON-MON or 1-1, or a program with its path", sixth)
 	}
 	return six, append(fields, sixth), afterSixth, sixErr
 }
@@ -70,15 +75,19 @@ func cutFiveFields(line string) (fields []string, rest string, err error) {
 	rest = line
 	for _, name := range fieldNames {
 		var field string
-		switch field, rest = cutWord(rest); {
+		field, rest = cutWord(rest)
+		switch {
 		case randomValue.MatchString(field):
 			return nil, "", fmt.Errorf(`the %s field has a random value, on which hosts could not agree; write a fixed value, and for a random delay put "# anarchon: jitter=10m" above the line`, name)
 		case fieldLike.MatchString(field):
 			fields = append(fields, field)
 		case len(fields) == 0:
-			return nil, "", errors.New("the line is not a job, a variable or a comment; begin it with a schedule such as 30 2 * * *, with NAME= (without export), or with #")
+			return nil, "", errors.New("the line is not a job, a variable or a comment; " +
+				"begin it with a schedule such as 30 2 * * *, with NAME= (without export), or with #")
 		default:
-			return nil, "", fmt.Errorf("the %s field is missing or invalid; write minute, hour, day of month, month and day of week before the command, with numbers or three-letter names, separated by spaces or tabs", name)
+			return nil, "", fmt.Errorf("the %s field is missing or invalid; "+
+				"write minute, hour, day of month, month and day of week before the command, "+
+				"with numbers or three-letter names, separated by spaces or tabs", name)
 		}
 	}
 	return fields, rest, nil
@@ -101,27 +110,36 @@ func parseYears(field string, zone *time.Location) (start, end time.Time, err er
 	first, _ := strconv.Atoi(from) // 0 is rejected below
 	last, _ := strconv.Atoi(to)
 	if first < minYear || last < first || last > maxYear {
-		return start, end, fmt.Errorf("the seventh field, the year, is %.40q; it must be *, a year from %d to %d, or a range such as 2027-2029; for other years, write one line for each range", field, minYear, maxYear)
+		return start, end, fmt.Errorf("the seventh field, the year, is %.40q; "+
+			"it must be *, a year from %d to %d, or a range such as 2027-2029; "+
+			"for other years, write one line for each range", field, minYear, maxYear)
 	}
 	return time.Date(first, 1, 1, 0, 0, 0, 0, zone), time.Date(last, 12, 31, 23, 59, 59, 0, zone), nil
 }
 
 func cutMacro(line string, zone *time.Location) (s core.Schedule, rest string, err error) {
 	macro, rest := cutWord(line)
-	switch macro = strings.ToLower(macro); {
+	macro = strings.ToLower(macro)
+	switch {
 	case macro == "@reboot":
-		return nil, "", errors.New("@reboot is not supported, because hosts start at different times and so have no common slot to run once; run the command before starting anarchon cron")
+		return nil, "", errors.New("@reboot is not supported, " +
+			"because hosts start at different times and so have no common slot to run once; " +
+			"run the command before starting anarchon cron")
 	case macro == "@every":
 		interval, rest := cutWord(rest)
 		next, _ := cutWord(rest)
 		_, nextErr := time.ParseDuration(next) // "1h 30m" must not run the program 30m
-		if s, err = core.ParseSchedule("every "+interval, nil); err != nil || (nextErr == nil && next != "0") {
-			return nil, "", errors.New("@every must be followed by one interval of at least 1s in whole milliseconds, with the units h, m or s; write it as: @every 1h30m")
+		hasSecondInterval := nextErr == nil && next != "0"
+		s, err = core.ParseSchedule("every "+interval, nil)
+		if err != nil || hasSecondInterval {
+			return nil, "", errors.New("@every must be followed by one interval of at least 1s in whole milliseconds, " +
+				"with the units h, m or s; write it as: @every 1h30m")
 		}
 		return s, rest, nil
 	case !slices.Contains(macros, macro):
 		return nil, "", fmt.Errorf("the word after @ is not a known schedule; use %s or @every", strings.Join(macros, ", "))
 	}
+
 	s, err = parseFields([]string{macro}, zone)
 	return s, rest, err
 }

@@ -21,11 +21,16 @@ type Snapshot struct {
 // TakeSnapshot reads the file or directory at path, which must not be a pipe. An error counts as
 // content, so that the snapshot changes when a file's owner or mode is repaired.
 func TakeSnapshot(path string) Snapshot {
-	hash, isEmpty := sha256.New(), true
+	hash := sha256.New()
+	isEmpty := true
 	add := func(file, text string, err error) {
 		fmt.Fprintf(hash, "%q %v %d %s", file, err, len(text), text)
-		isEmpty = isEmpty && strings.TrimSpace(text) == "" && (err == nil || errors.Is(err, fs.ErrNotExist))
+		isUnreadable := err != nil && !errors.Is(err, fs.ErrNotExist)
+		if isUnreadable || strings.TrimSpace(text) != "" {
+			isEmpty = false
+		}
 	}
+
 	if isDirectory(path) {
 		entries, err := os.ReadDir(path)
 		add(path, "", err)
@@ -43,5 +48,6 @@ func TakeSnapshot(path string) Snapshot {
 		data, err := readFile(path)
 		add(path, string(data), err)
 	}
+
 	return Snapshot{IsEmpty: isEmpty, digest: [sha256.Size]byte(hash.Sum(nil))}
 }

@@ -37,13 +37,16 @@ func wrapperPattern(option, operands string) *regexp.Regexp {
 func wrappedProgram(program, arguments string) string {
 	dir, file := path.Split(program)
 	pattern := wrappers[file]
-	if pattern == nil || (dir != "" && dir != "/bin/" && dir != "/usr/bin/") {
+	isSystemProgram := dir == "" || dir == "/bin/" || dir == "/usr/bin/"
+	if pattern == nil || !isSystemProgram {
 		return ""
 	}
+
 	m := pattern.FindStringSubmatchIndex(arguments)
 	if m == nil {
 		return ""
 	}
+
 	inner := arguments[m[2]:m[3]]
 	if name := path.Base(inner); programFile.MatchString(name) {
 		return cmp.Or(wrappedProgram(inner, arguments[m[3]:]), name)
