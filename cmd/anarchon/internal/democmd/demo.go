@@ -106,17 +106,20 @@ func (d *demo) run(ctx context.Context) error {
 		return cli.Usagef("-for is %v; it must be at least %v to show a takeover", d.length, minDemoLength)
 	}
 	fmt.Print(demoIntro, "\n")
+
 	dir, err := os.MkdirTemp("", "anarchon-demo-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
 	db := cmp.Or(d.db, filepath.Join(dir, "demo.db"))
+
 	path, err := cli.Plugin(ctx, d.plugin)
 	if err != nil {
 		return err
 	}
-	s, err := storeflags.Plugin{Plugin: storekit.Plugin{Path: path}}.With("path", db).Open(ctx)
+	plugin := storeflags.Plugin{Plugin: storekit.Plugin{Path: path}}
+	s, err := plugin.With("path", db).Open(ctx)
 	if err != nil {
 		return err // fail here once instead of in every instance
 	}
@@ -134,17 +137,20 @@ func (d *demo) run(ctx context.Context) error {
 		stage.args = append(stage.args, "--job", j.String())
 		names = append(names, j.Name)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, d.length)
 	defer cancel()
 	if err := stage.run(ctx); err != nil {
 		return err
 	}
+
 	ctx = context.WithoutCancel(ctx)
 	if d.db == "" { // the user's own instances may hold runs in the file of -db
 		if err := closeAbandonedRuns(ctx, s.Client, names); err != nil {
 			return err
 		}
 	}
+
 	if err := runscmd.Show(ctx, os.Stdout, s.Client, s.Description, names, 12); err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func narrate(l hostprog.Line) string {
 	case l.What == "skipped" && l.Reason == "overlap" && l.Holder != "":
 		// The holder may have been killed, so it is not described as running.
 		text = "skips " + slot + ": overlap, " + hostprog.NameOf(l.Holder) + " holds an earlier run"
-	case l.What != "claim":
+	case l.What != "claim": // the remaining cases describe claims
 	case l.Answer == "won" && l.Reason == "takeover":
 		text = fmt.Sprintf("TAKES OVER %s: attempt %d", slot, l.Attempt)
 	case l.Answer == "won", l.Answer == "overlap", l.Answer == "running": // the next event is more informative
@@ -33,6 +33,7 @@ func narrate(l hostprog.Line) string {
 	default:
 		text = "claims " + slot + ": " + cmp.Or(l.Error, l.Answer)
 	}
+
 	if text == "" {
 		return ""
 	}
@@ -49,39 +50,40 @@ type demoInstance struct {
 }
 
 // record updates the state from an event.
-func (ln *demoInstance) record(l hostprog.Line) {
+func (inst *demoInstance) record(l hostprog.Line) {
 	switch l.What {
 	case "ready":
-		ln.state = "up"
+		inst.state = "up"
 	case "started":
-		ln.runs = append(ln.runs, l)
-		ln.standbyFor = ""
+		inst.runs = append(inst.runs, l)
+		inst.standbyFor = ""
 	case "succeeded", "failed", "interrupted", "lost":
-		ln.runs = slices.DeleteFunc(ln.runs, func(r hostprog.Line) bool { return r.Job == l.Job && r.Slot == l.Slot })
+		inst.runs = slices.DeleteFunc(inst.runs, func(r hostprog.Line) bool { return r.Job == l.Job && r.Slot == l.Slot })
 	case "skipped":
-		ln.last = "skipped " + l.Job + " " + clock(l.Slot) + " (" + l.Reason + ")"
+		inst.last = "skipped " + l.Job + " " + clock(l.Slot) + " (" + l.Reason + ")"
 	case "backup":
-		ln.standbyFor = l.Job + " " + clock(l.Slot)
+		inst.standbyFor = l.Job + " " + clock(l.Slot)
 	}
 }
 
 // status returns a one-line summary of what the instance is doing.
-func (ln *demoInstance) status(now time.Time) string {
-	if ln.state != "up" {
-		return cmp.Or(ln.state, "starting")
+func (inst *demoInstance) status(now time.Time) string {
+	if inst.state != "up" {
+		return cmp.Or(inst.state, "starting")
 	}
-	if len(ln.runs) > 0 {
+
+	if len(inst.runs) > 0 {
 		var parts []string
-		for _, r := range ln.runs {
+		for _, r := range inst.runs {
 			parts = append(parts, fmt.Sprintf("%s %s (attempt %d) for %s", r.Job, clock(r.Slot), r.Attempt, output.Tenths(now.Sub(r.At))))
 		}
 		return "running " + strings.Join(parts, ", ")
 	}
-	if ln.standbyFor != "" {
-		return "waiting, standby for " + ln.standbyFor
+	if inst.standbyFor != "" {
+		return "waiting, standby for " + inst.standbyFor
 	}
-	if ln.last != "" {
-		return "waiting; " + ln.last
+	if inst.last != "" {
+		return "waiting; " + inst.last
 	}
 	return "waiting"
 }

@@ -42,6 +42,7 @@ the scheduler and the plugin are logged to standard error; use 2>FILE to separat
 			if len(c.Jobs) == 0 {
 				c.Jobs = demoJobs
 			}
+
 			ctx := cmd.Context()
 			p, err := where.Find(ctx)
 			if err != nil {
@@ -50,6 +51,7 @@ the scheduler and the plugin are logged to standard error; use 2>FILE to separat
 			if lifeline {
 				ctx = hostprog.UntilEOF(ctx, os.Stdin)
 			}
+
 			c.Plugin = p.Plugin
 			c.Log = os.Stderr
 			out := io.Writer(os.Stdout)
@@ -60,11 +62,14 @@ the scheduler and the plugin are logged to standard error; use 2>FILE to separat
 			return hostprog.Run(ctx, out, c)
 		},
 	}
+
 	f := cmd.Flags()
 	f.StringVar(&c.Name, "name", "A", "the instance's name")
 	where.URL.IgnoreEnv = true
 	where.Add(cmd)
-	f.StringArrayVar(&jobs, "job", nil, "a job, NAME,every=10s,takes=1s[,overlap=allow][,ignores=true][,first=2026-01-02T15:04:05Z]; repeatable; default: the demo's")
+	f.StringArrayVar(&jobs, "job", nil,
+		"a job, NAME,every=10s,takes=1s[,overlap=allow][,ignores=true][,first=2026-01-02T15:04:05Z]; "+
+			"repeatable; default: the demo's")
 	f.DurationVar(&c.Lease, "lease", 6*time.Second, "lease of a run")
 	f.DurationVar(&c.Heartbeat, "heartbeat", time.Second, "time between lease renewals")
 	f.DurationVar(&c.Grace, "grace", 0, "how long running jobs may continue at shutdown before they are cancelled")

@@ -40,38 +40,44 @@ func (s *supervisor) run(ctx context.Context) error {
 	for _, name := range []string{"A", "B", "C"} {
 		s.spawn(name)
 	}
+
 	var tooLate <-chan time.Time
-	for end, frames := ctx.Done(), time.Tick(100*time.Millisecond); s.running > 0; {
+	end := ctx.Done()
+	frames := time.Tick(100 * time.Millisecond)
+	for s.running > 0 {
 		select {
-		case take := <-s.events:
-			take()
+		case handle := <-s.events:
+			handle()
 		case now := <-frames:
 			s.draw(now)
 		case s.killed = <-s.kill:
 			s.announce(fmt.Sprintf("kill -9 %s, which runs %s %s", s.victim.Instance, s.victim.Job, clock(s.victim.Slot)))
-			ln := s.instances[s.victim.Instance]
-			_ = ln.Kill() // an error means that the process has already exited
-			ln.state, s.restart = "killed", time.After(restartAfter)
+			inst := s.instances[s.victim.Instance]
+			_ = inst.Kill() // an error means that the process has already exited
+			inst.state = "killed"
+			s.restart = time.After(restartAfter)
 		case <-s.restart:
 			s.announce("restarting " + s.victim.Instance)
 			s.spawn(s.victim.Instance)
 		case <-end:
 			s.announce("stopping all instances gracefully; running jobs finish first")
-			s.stopped, tooLate = time.Now(), time.After(stopWithin)
+			s.stopped = time.Now()
+			tooLate = time.After(stopWithin)
 			end = nil
 			s.kill = nil
 			s.restart = nil
-			for _, ln := range s.instances {
-				_ = ln.Input.Close()
+			for _, inst := range s.instances {
+				_ = inst.Input.Close()
 			}
 		case <-tooLate:
 			s.fault("%d instances did not stop within %v", s.running, stopWithin)
-			for _, ln := range s.instances {
-				_ = ln.Kill()
+			for _, inst := range s.instances {
+				_ = inst.Kill()
 			}
 			s.running = 0
 		}
 	}
+
 	s.view.draw("\n", nil)
 	if s.stopped.IsZero() {
 		return fmt.Errorf("all instances exited unexpectedly:\n%s", strings.Join(s.faults, "\n"))
@@ -88,16 +94,20 @@ func (s *supervisor) spawn(name string) {
 		s.fault("cannot start instance %s: %v", name, err)
 		return
 	}
+
 	s.instances[name] = &demoInstance{Process: p}
 	s.running++
 }
 
 func (s *supervisor) handleLine(l hostprog.Line) {
 	s.instances[l.Instance].record(l)
+
 	// Every run has standbys. Showing them for all jobs would bury the takeover.
-	if text := narrate(l); text != "" && (l.What != "backup" || l.Job == victimJob) {
+	isHidden := l.What == "backup" && l.Job != victimJob
+	if text := narrate(l); text != "" && !isHidden {
 		s.view.printEvent(text)
 	}
+
 	if l.What == "started" { // verify the demo's main point: no attempt runs twice
 		attempt := fmt.Sprintf("%s %s, attempt %d", l.Job, clock(l.Slot), l.Attempt)
 		if first, twice := s.runners[attempt]; twice {
@@ -105,13 +115,19 @@ func (s *supervisor) handleLine(l hostprog.Line) {
 		}
 		s.runners[attempt] = l.Instance
 	}
-	switch alive := s.killed.IsZero(); {
-	case l.Job != victimJob:
+
+	if l.Job != victimJob {
+		return
+	}
+	alive := s.killed.IsZero()
+	awaitsTakeover := !alive && s.takeover.IsZero()
+	switch {
 	case l.What == "started" && alive && s.stopped.IsZero():
-		s.victim, s.kill = l, time.After(killAfter)
+		s.victim = l
+		s.kill = time.After(killAfter)
 	case l.What == "succeeded" && alive:
 		s.kill = nil // the run finished before the kill
-	case l.What == "started" && !alive && l.Slot == s.victim.Slot && s.takeover.IsZero():
+	case l.What == "started" && awaitsTakeover && l.Slot == s.victim.Slot:
 		s.takeover = l.At
 		s.announce(fmt.Sprintf("takeover %s after the kill; the lease is %v", output.Tenths(l.At.Sub(s.killed)), demoLease))
 	}
@@ -119,12 +135,12 @@ func (s *supervisor) handleLine(l hostprog.Line) {
 
 func (s *supervisor) handleExit(name string, err error) {
 	s.running--
-	switch ln := s.instances[name]; {
+	switch inst := s.instances[name]; {
 	case !s.stopped.IsZero():
-		ln.state = "stopped"
-	case ln.state != "killed":
-		ln.state = "gone"
-		s.fault("instance %s exited unexpectedly: %v\n%s", name, err, ln.Log)
+		inst.state = "stopped"
+	case inst.state != "killed":
+		inst.state = "gone"
+		s.fault("instance %s exited unexpectedly: %v\n%s", name, err, inst.Log)
 	}
 }
 
@@ -137,8 +153,8 @@ func (s *supervisor) fault(format string, args ...any) {
 func (s *supervisor) draw(now time.Time) {
 	lines := []string{""}
 	for _, name := range slices.Sorted(maps.Keys(s.instances)) {
-		ln := s.instances[name]
-		lines = append(lines, fmt.Sprintf("  %s  pid %-8d %s", name, ln.Pid, ln.status(now)))
+		inst := s.instances[name]
+		lines = append(lines, fmt.Sprintf("  %s  pid %-8d %s", name, inst.Pid, inst.status(now)))
 	}
 	s.view.draw("", append(lines, "Ctrl-C stops"))
 }
@@ -151,6 +167,7 @@ func (s *supervisor) verdict(out io.Writer) error {
 	if len(s.faults) > 0 {
 		return fmt.Errorf("%s", strings.Join(s.faults, "\n"))
 	}
+
 	fmt.Fprintf(out, "%d runs were started, each by one instance only.\n", len(s.runners))
 	switch {
 	case s.killed.IsZero():

@@ -35,16 +35,17 @@ func (v *view) printEvent(line string) {
 // draw overwrites the status lines with text and redraws them below it. It leaves the cursor above
 // the status lines, because Ctrl-C makes a terminal discard pending output, and a discarded cursor
 // movement must not erase an event.
-func (v *view) draw(text string, lanes []string) {
+func (v *view) draw(text string, statusLines []string) {
 	if v.live {
-		const lineUp, eraseBelow = "\x1b[A", "\r\x1b[J"
+		const lineUp = "\x1b[A"
+		const eraseBelow = "\r\x1b[J"
 		text = eraseBelow + text
 		width, _, _ := term.GetSize(int(os.Stdout.Fd()))
-		for _, line := range lanes {
+		for _, line := range statusLines {
 			text += overview.Clip(line, cmp.Or(width, 80)) + "\n" // a wrapped line would not be erased
 		}
-		text += strings.Repeat(lineUp, len(lanes))
-		v.statusLines = lanes
+		text += strings.Repeat(lineUp, len(statusLines))
+		v.statusLines = statusLines
 	}
 	fmt.Fprint(v.out, text)
 }
