@@ -46,16 +46,20 @@ func verifyCertificate(out io.Writer, path string) error {
 	if err != nil {
 		return err
 	}
+
 	fmt.Fprintf(out, "%s\n  %s\n", path, c.Headline())
 	if text := c.ObservedMemory(); text != "" {
 		fmt.Fprintf(out, "  memory window: %s\n", text)
 	}
-	histories, faults := 0, []error{}
+
+	histories := 0
+	faults := []error{}
 	for _, k := range c.Checks {
 		for _, name := range k.Files {
 			if !strings.HasSuffix(name, ".jsonl") { // not a history
 				continue
 			}
+
 			histories++
 			err := verifyHistory(out, filepath.Join(filepath.Dir(path), filepath.Base(name)))
 			switch {
@@ -70,6 +74,7 @@ func verifyCertificate(out io.Writer, path string) error {
 			}
 		}
 	}
+
 	if histories == 0 {
 		fmt.Fprintln(out, "  the certificate has no saved histories to verify")
 	}
@@ -87,10 +92,12 @@ func verifyHistory(out io.Writer, path string) error {
 		return err
 	}
 	defer f.Close()
+
 	_, j, err := history.JudgeFile(f)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
+
 	fmt.Fprintf(out, "  %s: %v, %d calls of %d jobs\n", path, j.Verdict, j.Ops, j.Jobs)
 	switch j.Verdict {
 	case history.Legal:

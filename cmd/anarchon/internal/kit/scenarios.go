@@ -60,6 +60,7 @@ such a container.`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) },
 	}
+
 	fl := cmd.Flags()
 	fl.StringArrayVar(&f.plugins, "plugin", nil, "a plugin: a directory with its source, a binary, or a name; repeatable; default: sqlite")
 	fl.BoolVar(&f.all, "all", false, "all plugins of this module, in their default variants")
@@ -74,10 +75,13 @@ such a container.`,
 	fl.IntVar(&f.takeovers, "takeovers", 0, "instead of scenarios, kill, stop and freeze this many runners and report takeover times")
 	fl.DurationVar(&f.chaos, "chaos", 0, "instead of scenarios, inject random failures for this long and verify the invariants")
 	fl.Uint64Var(&f.seed, "seed", 0, "seed of -chaos; default: a random one")
+
 	cmd.AddCommand(&cobra.Command{
-		Use: "host", Hidden: true, Args: cobra.NoArgs,
-		Short: "Run one instance, controlled through standard input",
-		Run:   func(*cobra.Command, []string) { os.Exit(scenarios.HostMain()) },
+		Use:    "host",
+		Hidden: true,
+		Args:   cobra.NoArgs,
+		Short:  "Run one instance, controlled through standard input",
+		Run:    func(*cobra.Command, []string) { os.Exit(scenarios.HostMain()) },
 	})
 	return cmd
 }
@@ -93,6 +97,7 @@ func (f *scenarioFlags) run(ctx context.Context, out io.Writer) error {
 	if err := f.applyURL(); err != nil {
 		return err
 	}
+
 	options, err := f.stages(ctx)
 	if err != nil {
 		return err
@@ -101,10 +106,12 @@ func (f *scenarioFlags) run(ctx context.Context, out io.Writer) error {
 	if f.real {
 		timing = scenarios.Real
 	}
+
 	stages, err := scenarios.OpenAll(ctx, options)
 	if err != nil {
 		return asUsageError(err)
 	}
+
 	switch {
 	case f.chaos > 0:
 		err = f.runChaos(ctx, out, stages, timing)
@@ -118,7 +125,8 @@ func (f *scenarioFlags) run(ctx context.Context, out io.Writer) error {
 
 // check validates the flags before any scenario starts.
 func (f *scenarioFlags) check() error {
-	plays := f.chaos == 0 && f.takeovers == 0
+	runsScenarios := f.chaos == 0 && f.takeovers == 0
+	hasScenarioFlags := f.only != "" || f.report != "" || f.pictures != ""
 	switch {
 	case f.parallel < 1:
 		return cli.Usagef("-parallel is %d; it must be at least 1", f.parallel)
@@ -128,13 +136,15 @@ func (f *scenarioFlags) check() error {
 		return cli.Usagef("-takeovers is %d; it must be at least 1", f.takeovers)
 	case f.chaos > 0 && f.takeovers > 0:
 		return cli.Usagef("-chaos and -takeovers exclude each other: one disturbs what the other measures")
-	case !plays && (f.only != "" || f.report != "" || f.pictures != ""):
+	case hasScenarioFlags && !runsScenarios:
 		return cli.Usagef("-only, -report and -pictures apply only to scenarios; they cannot be used with -chaos or -takeovers")
 	}
 	return errors.Join(prepareOutputDir("report", f.report), prepareOutputDir("pictures", f.pictures))
 }
 
-func (f *scenarioFlags) runScenarios(ctx context.Context, out io.Writer, stages []*scenarios.Stage, chosen []*scenarios.Scenario, t scenarios.Timing) error {
+func (f *scenarioFlags) runScenarios(
+	ctx context.Context, out io.Writer, stages []*scenarios.Stage, chosen []*scenarios.Scenario, t scenarios.Timing,
+) error {
 	fmt.Fprintf(out, "%s\n\n", scenarios.Times)
 	var results []*scenarios.Result
 	scenarios.Perform(ctx, stages, chosen, t, f.parallel, func(r *scenarios.Result) {
@@ -142,6 +152,7 @@ func (f *scenarioFlags) runScenarios(ctx context.Context, out io.Writer, stages 
 		scenarios.Tell(out, r, len(chosen) == 1)
 	})
 	scenarios.Table(out, results)
+
 	var errs []error
 	if f.report != "" {
 		errs = append(errs, scenarios.Report(f.report, results))
@@ -149,8 +160,9 @@ func (f *scenarioFlags) runScenarios(ctx context.Context, out io.Writer, stages 
 	if f.pictures != "" {
 		errs = append(errs, scenarios.Pictures(f.pictures, results))
 	}
-	if failed := len(slices.DeleteFunc(slices.Clone(results), (*scenarios.Result).OK)); failed > 0 {
-		errs = append(errs, fmt.Errorf("%d of %d scenario runs failed", failed, len(results)))
+	failed := slices.DeleteFunc(slices.Clone(results), (*scenarios.Result).OK)
+	if len(failed) > 0 {
+		errs = append(errs, fmt.Errorf("%d of %d scenario runs failed", len(failed), len(results)))
 	}
 	return errors.Join(errs...)
 }
@@ -171,8 +183,9 @@ func (f *scenarioFlags) runTakeovers(ctx context.Context, out io.Writer, stages 
 		if took, err = st.HandOvers(ctx, t, f.takeovers, f.parallel); err != nil {
 			return err
 		}
+		seconds := func(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }
 		fmt.Fprintf(out, "%s: %d runners stopped with SIGTERM, heartbeat %v; from the signal to the standby's start: %s\n",
-			st.Name, len(took), t.Heartbeat, formatSpread(took, func(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }))
+			st.Name, len(took), t.Heartbeat, formatSpread(took, seconds))
 		stopped := took[len(took)-1]
 
 		for _, t := range []scenarios.Timing{scenarios.Brisk, scenarios.Real} {
@@ -184,6 +197,7 @@ func (f *scenarioFlags) runTakeovers(ctx context.Context, out io.Writer, stages 
 			fmt.Fprintf(out, "%s: %d of %d healthy runners kept their run when they were frozen for %v, lease %v, heartbeat %v\n",
 				st.Name, kept, f.takeovers, pause, t.Lease, t.Heartbeat)
 		}
+
 		switch {
 		case killed > t.Lease+time.Second:
 			return fmt.Errorf("%s: the slowest takeover took %v; the limit is the lease plus 1 s", st.Name, killed)
@@ -211,6 +225,7 @@ func (f *scenarioFlags) runChaos(ctx context.Context, out io.Writer, stages []*s
 	for _, st := range stages {
 		wg.Go(func() {
 			r, err := st.Chaos(ctx, t, f.chaos, seed)
+
 			mu.Lock()
 			defer mu.Unlock()
 			if r != nil {
@@ -237,6 +252,7 @@ func (f *scenarioFlags) applyURL() error {
 	if f.all || len(f.plugins) > 1 {
 		return cli.Usagef("-store is for one plugin; it excludes -all and a repeated -plugin")
 	}
+
 	plugin, config, err := f.url.ResolveArgument(f.plugins, f.config)
 	f.plugins = []string{plugin}
 	f.config = config
@@ -266,6 +282,7 @@ func (f *scenarioFlags) stages(ctx context.Context) ([]scenarios.Options, error)
 	case len(plugins) == 0:
 		plugins = []string{"sqlite"}
 	}
+
 	variants := f.variants
 	if len(variants) == 0 {
 		variants = []string{""}
@@ -289,6 +306,7 @@ func chooseScenarios(only string) ([]*scenarios.Scenario, error) {
 	if only == "" {
 		return all, nil
 	}
+
 	var chosen []*scenarios.Scenario
 	for text := range strings.SplitSeq(only, ",") {
 		n, err := strconv.Atoi(strings.TrimSpace(text))
