@@ -25,6 +25,7 @@ func (o *invocation) confirmPause(ctx context.Context, inv *operator.Inventory, 
 			return !slices.Contains(named, job) || remains || !overview.OverridesPause(own, o.by, length, inv.Now)
 		})
 	}
+
 	replaced := pauseGroups{}
 	for _, job := range overridden(inv) {
 		replaced.add(output.PauseText(inv.States[job].Pause, o.loc), job)
@@ -33,10 +34,12 @@ func (o *invocation) confirmPause(ctx context.Context, inv *operator.Inventory, 
 	for pause, jobs := range replaced.all() {
 		fmt.Fprintf(&notes, "This replaces the pause of %s: %s.\n", jobs, pause)
 	}
+
 	err := o.confirm(fmt.Sprintf("%sPause %s %s?", &notes, jobList(jobs), pauseLengthText(length)))
 	if err != nil || !o.prompts() || inv.States == nil {
 		return err
 	}
+
 	current, err := operator.ReadInventory(ctx, o.store, jobs...)
 	if err != nil {
 		return err
@@ -66,8 +69,13 @@ func (o *invocation) othersPauseOfAll(inv *operator.Inventory) (p store.Pause, o
 // warnReplacedPauseOfAll names another person's pause of all jobs in before, if res has replaced it.
 func (o *invocation) warnReplacedPauseOfAll(before *operator.Inventory, res operator.AllResult) {
 	earlier, ok := o.othersPauseOfAll(before)
+	if !ok {
+		return
+	}
+
 	replaces := func(p store.Pause) bool { return p.By == o.by+store.ForAll && p.Until >= earlier.Until }
-	if ok && (replaces(res.Pause) || slices.ContainsFunc(res.Jobs, func(u operator.JobPause) bool { return replaces(u.Pause) })) {
+	replacesForJob := func(u operator.JobPause) bool { return replaces(u.Pause) }
+	if replaces(res.Pause) || slices.ContainsFunc(res.Jobs, replacesForJob) {
 		o.warn("replaced another person's pause of all jobs: %s", output.PauseText(earlier, o.loc))
 	}
 }
@@ -78,11 +86,13 @@ func (o *invocation) checkShownPauses(shown, current *operator.Inventory, jobs .
 	if !o.prompts() {
 		return nil
 	}
+
 	for _, job := range jobs {
 		active := overview.PausesIn(current, job)
 		if active == overview.PausesIn(shown, job) || active == (overview.Pauses{}) {
 			continue
 		}
+
 		var text string
 		if active.ByName.By != "" {
 			text = fmt.Sprintf("; %s is now %s", output.Sanitize(job), output.PauseText(active.ByName, o.loc))
@@ -90,7 +100,8 @@ func (o *invocation) checkShownPauses(shown, current *operator.Inventory, jobs .
 		if active.All.By != "" {
 			text += "; all jobs are now " + output.PauseText(active.All, o.loc)
 		}
-		return operator.Refusal("nothing was changed, because the pause has changed since the prompt was shown" + text + "; to override that pause, repeat the command")
+		return operator.Refusal("nothing was changed, because the pause has changed since the prompt was shown" + text +
+			"; to override that pause, repeat the command")
 	}
 	return nil
 }

@@ -16,13 +16,15 @@ const (
 	unresponsiveTimeout = 30 * time.Second
 )
 
-var errUnresponsive = fmt.Errorf("gave up, because the store has not responded for %s; check it with anarchon doctor, and repeat the command", unresponsiveTimeout)
+var errUnresponsive = fmt.Errorf("gave up, because the store has not responded for %s; "+
+	"check it with anarchon doctor, and repeat the command", unresponsiveTimeout)
 
 // withProgress calls do, which must not print, and reports its progress on standard error. It
 // cancels the context of do when no store call has succeeded for unresponsiveTimeout.
 func (o *invocation) withProgress(ctx context.Context, do func(context.Context, operator.Operator) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+
 	var responded atomic.Bool
 	var progress atomic.Pointer[string]
 	op := o.control()
@@ -38,6 +40,7 @@ func (o *invocation) withProgress(ctx context.Context, do func(context.Context, 
 	go func() { result <- do(ctx, op) }()
 	ticker := time.NewTicker(progressInterval)
 	defer ticker.Stop()
+
 	var silence time.Duration
 	for {
 		select {
@@ -48,7 +51,9 @@ func (o *invocation) withProgress(ctx context.Context, do func(context.Context, 
 			return err
 		case <-ticker.C:
 		}
-		switch silence += progressInterval; {
+
+		silence += progressInterval
+		switch {
 		case responded.Swap(false):
 			silence = 0
 			o.warn("%s", *progress.Load())

@@ -24,7 +24,7 @@ import (
 func PruneCommand() *cobra.Command {
 	var o invocation
 	var olderThan cli.DaysDuration
-	cmd := o.command(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "prune -older-than DURATION JOB …",
 		Short: "Delete jobs that were forgotten long ago",
 		Long: `Permanently deletes jobs, with their history, that anarchon forget hid more than
@@ -46,7 +46,9 @@ With -json each job is a line: {"pruned":{"job":…}} or {"kept":{"job":…,"rea
 			}
 			return nil
 		},
-	}, func(ctx context.Context, args []string) error { return o.prune(ctx, args, time.Duration(olderThan)) })
+	}
+
+	o.command(cmd, func(ctx context.Context, args []string) error { return o.prune(ctx, args, time.Duration(olderThan)) })
 	cmd.Flags().Var(&olderThan, "older-than", "minimum time since a job was forgotten, such as 30d or 12h; required")
 	return cmd
 }
@@ -61,22 +63,26 @@ func (o *invocation) prune(ctx context.Context, patterns []string, olderThan tim
 		o.warn("no job in %s matches %s", o.namespace.Phrase(), jobList(patterns))
 	case res.Pruned > 0:
 		plan.print(o.cmd.ErrOrStderr(), "Will delete", "Will keep")
-		if err := o.confirm(fmt.Sprintf("Permanently delete %s from %s?", jobCount(res.Pruned), o.namespace.Phrase())); err != nil {
+		question := fmt.Sprintf("Permanently delete %s from %s?", jobCount(res.Pruned), o.namespace.Phrase())
+		if err := o.confirm(question); err != nil {
 			return err
 		}
 		opts.Preview = false
 	}
+
 	opts.AsOf = res.AsOf
 	outcome := plan
 	if !opts.Preview || o.json {
 		outcome, _, err = o.runPrune(ctx, opts, res.Pruned, o.json)
 	}
+
 	if !o.json {
 		if err == nil && outcome[""].count == 0 {
 			fmt.Fprintln(o.cmd.OutOrStdout(), "Nothing was deleted.")
 		}
 		outcome.print(o.cmd.OutOrStdout(), "Deleted", "Kept")
 	}
+
 	if errors.Is(err, store.ErrUnsupported) {
 		return fmt.Errorf("%w; update the plugin and the store's schema", err)
 	}
@@ -85,14 +91,18 @@ func (o *invocation) prune(ctx context.Context, patterns []string, olderThan tim
 
 // runPrune makes one pass over the jobs. planned is the number of jobs that the preview would delete.
 // If printsJSON is true, it prints a line for each job.
-func (o *invocation) runPrune(ctx context.Context, opts operator.PruneOptions, planned int, printsJSON bool) (summary pruneSummary, res operator.PruneResult, err error) {
+func (o *invocation) runPrune(
+	ctx context.Context, opts operator.PruneOptions, planned int, printsJSON bool,
+) (summary pruneSummary, res operator.PruneResult, err error) {
 	summary = pruneSummary{}
 	err = o.withProgress(ctx, func(ctx context.Context, op operator.Operator) (err error) {
 		opts.OnJob = func(job string, keep operator.KeepReason) error {
 			summary.add(job, keep)
-			if done := summary[""].count; !opts.Preview {
+			if !opts.Preview {
+				done := summary[""].count
 				op.OnProgress(done, max(done, planned))
 			}
+
 			switch {
 			case !printsJSON:
 			case keep != "":
@@ -102,6 +112,7 @@ func (o *invocation) runPrune(ctx context.Context, opts operator.PruneOptions, p
 			}
 			return nil
 		}
+
 		res, err = op.Prune(ctx, opts)
 		return err
 	})
@@ -118,9 +129,16 @@ func selectionOf(patterns []string) operator.Selection {
 			prefix = prefix[:len(prefix)-size]
 		}
 	}
-	return operator.Selection{Prefix: prefix, Match: func(job string) bool {
-		return slices.ContainsFunc(patterns, func(pattern string) bool { return len(overview.Match(pattern, []string{job})) > 0 })
-	}}
+
+	matchesAny := func(job string) bool {
+		for _, pattern := range patterns {
+			if len(overview.Match(pattern, []string{job})) > 0 {
+				return true
+			}
+		}
+		return false
+	}
+	return operator.Selection{Prefix: prefix, Match: matchesAny}
 }
 
 // keepTexts explains each reason and gives its remedy, if there is one.
@@ -165,6 +183,7 @@ func (s pruneSummary) print(w io.Writer, deleteVerb, keepVerb string) {
 		if more := group.count - len(group.names); more > 0 {
 			names += fmt.Sprintf(" and %d more", more)
 		}
+
 		if keep == "" {
 			fmt.Fprintf(w, "%s %s: %s\n", deleteVerb, jobCount(group.count), names)
 		} else {
