@@ -20,7 +20,9 @@ type StoreReport struct {
 }
 
 // WriterClockWarning is the warning for a store whose description has WriterClock.
-const WriterClockWarning = "if instances run on several machines, synchronize the clocks of all these machines with NTP: the backend uses each machine's own clock, so leases and lateness are wrong by as much as the clocks differ, and this command cannot compare them"
+const WriterClockWarning = "if instances run on several machines, synchronize the clocks of all these machines with NTP: " +
+	"the backend uses each machine's own clock, so leases and lateness are wrong by as much as the clocks differ, " +
+	"and this command cannot compare them"
 
 // Table returns the report as a table, to which the caller may add rows.
 func (r *StoreReport) Table() *Table {
@@ -39,6 +41,7 @@ func (r *StoreReport) Table() *Table {
 	t.Row("  fences stale runners", yesNo(r.Fenced))
 	t.Row("  keeps history", yesNo(r.History))
 	t.Row("  format", r.Format)
+
 	for _, s := range r.Settings {
 		t.Row("  "+s.Name, s.Value)
 	}
@@ -54,10 +57,19 @@ func (r *StoreReport) Table() *Table {
 // NewStoreReport converts d to a report. It leaves Unfinished nil.
 func NewStoreReport(d store.Description) StoreReport {
 	r := StoreReport{
-		Kind: d.Kind, Strategy: d.Strategy, Memory: d.Memory.String(), Clock: d.Clock, Fenced: d.Fenced, History: d.History,
-		Product: d.Product, Format: d.Format, Settings: []storeSetting{}, Warnings: append([]string{}, d.Warnings...),
+		Kind:        d.Kind,
+		Strategy:    d.Strategy,
+		Memory:      d.Memory.String(),
+		Clock:       d.Clock,
+		Fenced:      d.Fenced,
+		History:     d.History,
+		Product:     d.Product,
+		Format:      d.Format,
+		Settings:    []storeSetting{},
+		Warnings:    append([]string{}, d.Warnings...),
 		WriterClock: d.WriterClock,
 	}
+
 	if d.WriterClock {
 		r.Warnings = append(r.Warnings, WriterClockWarning)
 	}
