@@ -44,9 +44,11 @@ namespace anarchon-bench, unless -config names another.`,
 			return nil
 		},
 	}
+
 	f := cmd.Flags()
 	f.DurationVar(&length, "for", 6*time.Second, "total duration; the first third uses one caller")
 	f.IntVar(&callers, "callers", 64, "number of concurrent callers in the second phase")
+
 	bench := func(ctx context.Context, p storeflags.Plugin) (*benchReport, error) {
 		return benchPlugin(ctx, p, length, callers)
 	}
@@ -102,9 +104,14 @@ func benchPlugin(ctx context.Context, p storeflags.Plugin, length time.Duration,
 		return nil, err
 	}
 	defer s.Close()
+
 	r := &benchReport{
-		Plugin: p.Info.Name, Version: p.Info.Version, Store: s.Description.Product, Kind: s.Description.Kind,
-		Start: milliseconds(time.Since(begin)), Parts: []benchPart{{Callers: 1}, {Callers: callers}},
+		Plugin:  p.Info.Name,
+		Version: p.Info.Version,
+		Store:   s.Description.Product,
+		Kind:    s.Description.Kind,
+		Start:   milliseconds(time.Since(begin)),
+		Parts:   []benchPart{{Callers: 1}, {Callers: callers}},
 	}
 	if err := r.Parts[0].measure(ctx, s, length/3); err != nil {
 		return nil, err
@@ -124,7 +131,9 @@ func (p *benchPart) measure(ctx context.Context, s *storeflags.Store, length tim
 		})
 	}
 	err := all.Wait()
-	p.Job, p.Took = jobs+"0", milliseconds(time.Since(begin))
+
+	p.Job = jobs + "0"
+	p.Took = milliseconds(time.Since(begin))
 	for _, verb := range []string{"claim", "heartbeat", "finish"} {
 		var ofVerb []time.Duration
 		for _, ofCaller := range times {
@@ -142,16 +151,26 @@ func (p *benchPart) measure(ctx context.Context, s *storeflags.Store, length tim
 // least one run is always counted.
 func benchCaller(ctx context.Context, s *storeflags.Store, job string, end time.Time) (map[string][]time.Duration, error) {
 	req := store.ClaimRequest{
-		Job: job, Slot: time.Now().UnixMilli(), Instance: "anarchon-bench", Reason: store.ReasonScheduled,
-		Lease: time.Minute, MaxEarly: store.MaxBound, MaxLate: store.MaxBound, Overlap: store.OverlapSkip, MaxAttempts: 1, HistorySize: 10,
+		Job:         job,
+		Slot:        time.Now().UnixMilli(),
+		Instance:    "anarchon-bench",
+		Reason:      store.ReasonScheduled,
+		Lease:       time.Minute,
+		MaxEarly:    store.MaxBound,
+		MaxLate:     store.MaxBound,
+		Overlap:     store.OverlapSkip,
+		MaxAttempts: 1,
+		HistorySize: 10,
 	}
+
 	times := map[string][]time.Duration{}
 	for n := 0; n < 2 || time.Now().Before(end); n++ {
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("stopped: %w", context.Cause(ctx))
 		}
+
 		req.ID = store.NewClaimID()
-		req.Slot = req.Slot + 1
+		req.Slot++
 		sent := time.Now()
 		answered := func(verb string) {
 			if n > 0 {
@@ -159,6 +178,7 @@ func benchCaller(ctx context.Context, s *storeflags.Store, job string, end time.
 			}
 			sent = time.Now()
 		}
+
 		won, err := s.Claim(ctx, req)
 		if err != nil {
 			return nil, err
@@ -167,13 +187,17 @@ func benchCaller(ctx context.Context, s *storeflags.Store, job string, end time.
 			return nil, fmt.Errorf("the store rejected an uncontended claim: %v", won.Verdict)
 		}
 		answered("claim")
+
 		if s.Description.Kind == store.KindLease {
-			if _, err := s.Heartbeat(ctx, store.HeartbeatRequest{Job: job, Slot: req.Slot, Token: won.Token, Lease: req.Lease}); err != nil {
+			heartbeat := store.HeartbeatRequest{Job: job, Slot: req.Slot, Token: won.Token, Lease: req.Lease}
+			if _, err := s.Heartbeat(ctx, heartbeat); err != nil {
 				return nil, err
 			}
 			answered("heartbeat")
 		}
-		if _, err := s.Finish(ctx, store.FinishRequest{Job: job, Slot: req.Slot, Token: won.Token, ID: req.ID, Outcome: store.OutcomeSuccess}); err != nil {
+
+		finish := store.FinishRequest{Job: job, Slot: req.Slot, Token: won.Token, ID: req.ID, Outcome: store.OutcomeSuccess}
+		if _, err := s.Finish(ctx, finish); err != nil {
 			return nil, err
 		}
 		answered("finish")
@@ -185,13 +209,18 @@ func summary(verb string, times []time.Duration, took time.Duration) benchVerb {
 	slices.Sort(times)
 	at := func(q float64) milliseconds { return milliseconds(times[int(q*float64(len(times)-1))]) }
 	return benchVerb{
-		Verb: verb, Calls: len(times), PerSecond: float64(len(times)) / took.Seconds(),
-		Median: at(0.5), P99: at(0.99), Worst: at(1),
+		Verb:      verb,
+		Calls:     len(times),
+		PerSecond: float64(len(times)) / took.Seconds(),
+		Median:    at(0.5),
+		P99:       at(0.99),
+		Worst:     at(1),
 	}
 }
 
 func (r *benchReport) Print(out io.Writer) {
 	fmt.Fprintf(out, "%s %s, %s, %v\nstarted in %v\n", r.Plugin, r.Version, r.Store, r.Kind, r.Start)
+
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(t, "callers\tverb\tcalls\tper second\tmedian\tp99\tworst\t")
 	for _, p := range r.Parts {

@@ -40,7 +40,9 @@ func pluginInfoCommand() *cobra.Command {
 }
 
 // withPluginReport makes cmd print a report about the plugin that its argument or its store's URL names.
-func withPluginReport[R output.Report](where *storeflags.Flags, collect func(context.Context, storeflags.Plugin) (R, error), cmd *cobra.Command) *cobra.Command {
+func withPluginReport[R output.Report](
+	where *storeflags.Flags, collect func(context.Context, storeflags.Plugin) (R, error), cmd *cobra.Command,
+) *cobra.Command {
 	where.AddOptions(cmd)
 	cmd.Args = where.URL.PluginArgument
 	return output.WithReport(cmd, func(ctx context.Context, args []string) (output.Report, error) {
@@ -78,11 +80,13 @@ func inspect(ctx context.Context, p storeflags.Plugin) (*pluginReport, error) {
 	if !p.IsConfigured() && len(r.Options) > 0 {
 		return r, nil
 	}
+
 	plugin, err := p.OpenReadOnly(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer plugin.Close()
+
 	r.Store = new(output.NewStoreReport(plugin.Description))
 	if r.Store.Kind == store.KindLease {
 		runs, err := plugin.Unfinished(ctx, store.UnfinishedRequest{})
@@ -103,6 +107,7 @@ func (r *pluginReport) Print(out io.Writer) {
 		t.Row("strategies", strings.Join(r.Strategies, ", "))
 	}
 	t.Print(out)
+
 	if len(r.Options) == 0 {
 		fmt.Fprintln(out, "\nThe plugin has no options.")
 	} else {
@@ -111,6 +116,7 @@ func (r *pluginReport) Print(out io.Writer) {
 	for _, o := range r.Options {
 		textutil.WriteItem(out, o.String(), o.Help)
 	}
+
 	fmt.Fprintln(out)
 	if r.Store == nil {
 		fmt.Fprintln(out, "The store was not opened: give -config key=value.")

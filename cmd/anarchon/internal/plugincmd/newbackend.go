@@ -73,6 +73,7 @@ template. It uses Redis, and its test needs a container engine.`,
 			return newBackend(cmd.OutOrStdout(), template, args[0], checkout)
 		},
 	}
+
 	cmd.Flags().StringVar(&checkout, "anarchon", "", "path of an anarchon checkout for the module to use; default: the latest release")
 	cmd.Flags().BoolVar(&cells, "cells", false, "use the template for compare-and-set stores, which implements record.Cells")
 	cmd.Flags().BoolVar(&claimOnly, "claim-only", false, "use the template for a claim-only backend")
@@ -81,8 +82,10 @@ template. It uses Redis, and its test needs a container engine.`,
 
 func newBackend(out io.Writer, template backendTemplate, name, checkout string) error {
 	if !regexp.MustCompile(`^[a-z][a-z0-9-]{0,39}$`).MatchString(name) {
-		return cli.Usagef("the name is %q; it must have 1 to 40 lower case letters, digits and hyphens, and start with a letter, because it is used as a directory name, a program name and an option value", name)
+		return cli.Usagef("the name is %q; it must have 1 to 40 lower case letters, digits and hyphens, and start with a letter, "+
+			"because it is used as a directory name, a program name and an option value", name)
 	}
+
 	files, err := moduleFiles(template, name, checkout)
 	if err != nil {
 		return err
@@ -93,6 +96,7 @@ func newBackend(out io.Writer, template backendTemplate, name, checkout string) 
 		}
 		return err
 	}
+
 	err = fs.WalkDir(newBackendFiles, "newbackend/"+template.example, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
@@ -104,17 +108,20 @@ func newBackend(out io.Writer, template backendTemplate, name, checkout string) 
 	if err != nil {
 		return err
 	}
+
 	// The example needs images that only a checkout can build.
 	files["conformance.yaml"] = strings.NewReplacer(
 		"image: mongodb-", "image: mongo:",
 		"image: redis-", "image: redis:",
 		"disk: {preload: true}", `# disk: {preload: true} # needs "make images IMAGES=disk-stall" in the anarchon repository`,
 	).Replace(files["conformance.yaml"])
+
 	for file, text := range files {
 		if err := os.WriteFile(filepath.Join(name, file), []byte(text), 0o644); err != nil {
 			return err
 		}
 	}
+
 	fmt.Fprintf(out, "Created %s, a backend that uses %s. Test it, then adapt main.go:\n\n  cd %s\n", name, template.store, name)
 	if checkout == "" {
 		fmt.Fprintln(out, "  go get github.com/anarchon-go/anarchon@latest\n  go mod tidy")
@@ -130,6 +137,7 @@ func moduleFiles(template backendTemplate, name, checkout string) (map[string]st
 	if checkout == "" {
 		return map[string]string{"go.mod": module + "\ngo 1.26.0\n"}, nil
 	}
+
 	dir, err := filepath.Abs(checkout)
 	if err != nil {
 		return nil, err
@@ -137,8 +145,10 @@ func moduleFiles(template backendTemplate, name, checkout string) (map[string]st
 	source := filepath.Join(dir, "examples", template.example)
 	dependency := ""
 	if template.inRoot {
-		source, dependency = dir, fmt.Sprintf("\nrequire %[1]s v0.0.0\n\nreplace %[1]s => %q\n", version.Module, dir)
+		source = dir
+		dependency = fmt.Sprintf("\nrequire %[1]s v0.0.0\n\nreplace %[1]s => %q\n", version.Module, dir)
 	}
+
 	files := map[string]string{}
 	for _, file := range []string{"go.mod", "go.sum"} {
 		text, err := os.ReadFile(filepath.Join(source, file))
@@ -147,6 +157,7 @@ func moduleFiles(template backendTemplate, name, checkout string) (map[string]st
 		}
 		files[file] = string(text)
 	}
+
 	_, rest, _ := strings.Cut(files["go.mod"], "\n")
 	files["go.mod"] = module + strings.Replace(rest, "anarchon => ../..", fmt.Sprintf("anarchon => %q", dir), 1) + dependency
 	return files, nil
