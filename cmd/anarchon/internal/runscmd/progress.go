@@ -21,15 +21,18 @@ func (p *progress) report(w io.Writer) (stop func()) {
 	if w == nil {
 		return func() {}
 	}
+
 	stopped := make(chan struct{})
 	var reporter sync.WaitGroup
 	reporter.Go(func() {
-		for ticks := time.Tick(progressInterval); ; {
+		ticks := time.Tick(progressInterval)
+		for {
 			select {
 			case <-stopped:
 				return
 			case <-ticks:
 			}
+
 			if total := p.total.Load(); total == 0 {
 				fmt.Fprintln(w, "anarchon: reading the jobs")
 			} else {
@@ -37,5 +40,9 @@ func (p *progress) report(w io.Writer) (stop func()) {
 			}
 		}
 	})
-	return func() { close(stopped); reporter.Wait() }
+
+	return func() {
+		close(stopped)
+		reporter.Wait()
+	}
 }
