@@ -39,12 +39,18 @@ type provisioner struct {
 
 var provisioners = map[string]provisioner{
 	"postgres": {
-		info: postgresstore.Info, nameOption: "schema", sql: postgresstore.SetupSQL, run: postgresstore.Setup,
+		info:       postgresstore.Info,
+		nameOption: "schema",
+		sql:        postgresstore.SetupSQL,
+		run:        postgresstore.Setup,
 		doneFormat: fmt.Sprintf("Schema %%q is set up: plugin postgres %s, format %d.", postgresstore.Version, postgresstore.Format),
 		grants:     postgresstore.GrantsSQL,
 	},
 	"mysql": {
-		info: mysqlstore.Info, nameOption: "table", sql: mysqlstore.SetupSQL, run: mysqlstore.Setup,
+		info:       mysqlstore.Info,
+		nameOption: "table",
+		sql:        mysqlstore.SetupSQL,
+		run:        mysqlstore.Setup,
 		doneFormat: "Table %q is set up: plugin mysql " + mysqlstore.Version + ".",
 		grants:     func(table, role string) (string, error) { return mysqlstore.GrantSQL(table, role) + ";", nil },
 	},
@@ -76,6 +82,7 @@ The other plugins create what they need when they first start.`,
 			if run && echo {
 				return cli.Usagef("-print and -run exclude each other")
 			}
+
 			plugin, config, err := url.ResolveArgument(args, config)
 			if err != nil {
 				return err
@@ -84,6 +91,7 @@ The other plugins create what they need when they first start.`,
 			if !known {
 				return nothingToSetUp(plugin)
 			}
+
 			values := config.Values()
 			for _, o := range s.info().Options {
 				if o.Required && !run && values[o.Name] == nil {
@@ -94,15 +102,18 @@ The other plugins create what they need when they first start.`,
 			if err != nil {
 				return cli.Usage(err)
 			}
+
 			place := cfg.String(s.nameOption)
 			if !run {
 				script, err := s.sql(place, role)
 				fmt.Fprint(cmd.OutOrStdout(), script)
 				return err
 			}
+
 			if err := s.run(cmd.Context(), cfg, role); err != nil {
 				return err
 			}
+
 			heading := fmt.Sprintf("Granted to %q:", role)
 			if role == "" {
 				heading = "A role other than the owner needs these privileges (-role NAME grants them):"
@@ -112,10 +123,12 @@ The other plugins create what they need when they first start.`,
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), s.doneFormat+"\n%s\n  %s\n", place, heading, strings.ReplaceAll(strings.TrimSpace(grants), "\n", "\n  "))
+			indented := strings.ReplaceAll(strings.TrimSpace(grants), "\n", "\n  ")
+			fmt.Fprintf(cmd.OutOrStdout(), s.doneFormat+"\n%s\n  %s\n", place, heading, indented)
 			return nil
 		},
 	}
+
 	f := cmd.Flags()
 	f.BoolVar(&echo, "print", false, "print the SQL (the default); only the -config options schema and table are used")
 	f.BoolVar(&run, "run", false, "execute the SQL")
