@@ -19,12 +19,15 @@ type background struct {
 func (b *background) start(watch func(context.Context)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	b.count++
 	if b.count == 1 {
 		b.idle = make(chan struct{})
 	}
+
 	go func() {
 		watch(b.stopped)
+
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.count--
@@ -39,7 +42,9 @@ func (b *background) start(watch func(context.Context)) {
 // background work holds no lease.
 func (r *Runner) Drain(ctx context.Context) {
 	b := &r.background
-	defer context.AfterFunc(ctx, b.stop)()
+	unregister := context.AfterFunc(ctx, b.stop)
+	defer unregister()
+
 	b.mu.Lock()
 	idle := b.idle
 	b.mu.Unlock()

@@ -77,7 +77,8 @@ func (g *group) findProcesses() {
 	for i := 0; i < len(g.sessions); i++ {
 		g.sessions[i].refresh()
 		for _, id := range g.sessions[i].childSessions() {
-			if !slices.ContainsFunc(g.sessions, func(s *session) bool { return s.id == id }) {
+			hasID := func(s *session) bool { return s.id == id }
+			if !slices.ContainsFunc(g.sessions, hasID) {
 				g.sessions = append(g.sessions, &session{id: id})
 			}
 		}
@@ -96,11 +97,13 @@ func (g *group) terminate(killAfter time.Duration) bool {
 	g.findProcesses()
 	g.signal(syscall.SIGTERM)
 	g.signal(syscall.SIGCONT) // A stopped process cannot handle SIGTERM.
+
 	ctx, cancel := context.WithTimeout(context.Background(), killAfter)
 	defer cancel()
 	if g.poll(ctx, g.isEmpty) {
 		return true
 	}
+
 	g.findProcesses()
 	var unkillable []int
 	g.poll(context.Background(), func() bool {
@@ -112,6 +115,7 @@ func (g *group) terminate(killAfter time.Duration) bool {
 		}
 		return len(unkillable) > 0
 	})
+
 	if len(unkillable) > 0 {
 		g.log.Error("command's processes cannot be killed: they belong to another user", "pids", unkillable,
 			"remedy", "kill them as root; replace sudo with a user column and -system, or make the command exit on SIGTERM")
@@ -136,6 +140,7 @@ func (g *group) replaceWatchdog() {
 		g.terminate(g.watchdog.killAfter)
 		return
 	}
+
 	g.watchdog = replacement
 	g.log.Warn("command's watchdog died and was restarted")
 }

@@ -18,6 +18,7 @@ func RunAsInit() {
 	if os.Getpid() != 1 {
 		return
 	}
+
 	code, err := superviseChild()
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "anarchon: cannot act as process 1: %v; use an init process, such as docker run --init\n", err)
@@ -31,6 +32,7 @@ func RunAsInit() {
 func superviseChild() (int, error) {
 	signals := make(chan os.Signal, 16)
 	signal.Notify(signals, syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2)
+
 	path, err := os.Executable()
 	if err != nil {
 		return 0, err
@@ -43,11 +45,13 @@ func superviseChild() (int, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	go func() {
 		for s := range signals {
 			child.Signal(s)
 		}
 	}()
+
 	for {
 		var status syscall.WaitStatus
 		pid, err := syscall.Wait4(-1, &status, 0, nil)

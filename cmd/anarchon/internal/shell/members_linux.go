@@ -59,6 +59,7 @@ func sessionMembers(id int) []int {
 	called := time.Now()
 	lastScan.Lock()
 	defer lastScan.Unlock()
+
 	if !lastScan.start.After(called) {
 		time.Sleep(minScanInterval - time.Since(lastScan.end))
 		lastScan.start = time.Now()
@@ -72,6 +73,7 @@ func scanSessions() map[int][]int {
 	if !hasOwnProc() {
 		return nil
 	}
+
 	sessions := map[int][]int{}
 	entries, _ := os.ReadDir("/proc")
 	for _, entry := range entries {
@@ -94,7 +96,8 @@ func hasOwnProc() bool {
 func isZombie(pid int) bool {
 	// The state follows the name, which is in parentheses and may contain any character.
 	stat, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
-	return bytes.HasPrefix(stat[bytes.LastIndexByte(stat, ')')+1:], []byte(" Z"))
+	afterName := stat[bytes.LastIndexByte(stat, ')')+1:]
+	return bytes.HasPrefix(afterName, []byte(" Z"))
 }
 
 // children returns the child processes of a process that sessionMembers returned.

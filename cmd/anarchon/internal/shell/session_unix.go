@@ -37,6 +37,7 @@ func (s *session) hasEnded() bool {
 	if slices.ContainsFunc(s.members, s.isRunning) {
 		return false
 	}
+
 	// One scan can miss a child whose parent exits during the scan.
 	for range 2 {
 		if !s.refresh() {
@@ -54,6 +55,7 @@ func (s *session) signal(sig syscall.Signal) {
 			groups = append(groups, id)
 		}
 	}
+
 	for _, id := range groups {
 		syscall.Kill(-id, sig)
 	}

@@ -25,6 +25,7 @@ type streamReader struct {
 func (s *streamReader) Read(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.ahead.Len() > 0 {
 		return s.ahead.Read(p)
 	}
@@ -65,10 +66,12 @@ func (t *tail) size() int { return 2*maxStreamBytes + t.extra }
 func (t *tail) Write(p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	t.data = append(t.data, p...)
 	// Discard in batches, because each short write would otherwise move all the data.
 	if excess := len(t.data) - t.size(); excess > t.size()/4 {
-		t.data = t.data[:copy(t.data, t.data[excess:])]
+		kept := copy(t.data, t.data[excess:])
+		t.data = t.data[:kept]
 	}
 	return len(p), nil
 }
@@ -77,5 +80,6 @@ func (t *tail) Write(p []byte) (int, error) {
 func (t *tail) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return printable(bytes.TrimSpace(t.data[max(0, len(t.data)-t.size()):]))
+	start := max(0, len(t.data)-t.size())
+	return printable(bytes.TrimSpace(t.data[start:]))
 }

@@ -11,7 +11,9 @@ import (
 
 // quotingDiagnostic matches a message in which a shell quotes its input. The last alternative is
 // bash's copy of the line, in any language. The "Syntax error" of dash quotes only operators.
-var quotingDiagnostic = regexp.MustCompile("syntax error|parse error|bad substitution|bad math|error token|arithmetic expression|condition expected|unexpected '|: (-c|eval|command substitution): .*[`»«„“]")
+var quotingDiagnostic = regexp.MustCompile("syntax error|parse error|bad substitution|bad math|error token|" +
+	"arithmetic expression|condition expected|unexpected '|" +
+	": (-c|eval|command substitution): .*[`»«„“]")
 
 // programPrefix matches the program's name at the start of a message. mksh puts a severity first.
 var programPrefix = regexp.MustCompile(`^(?:[EW]: )?([^: ]*)`)
@@ -31,5 +33,7 @@ func hideSyntaxErrors(stderr, shell string) string {
 			lines[i] = replacement
 		}
 	}
-	return strings.Join(slices.CompactFunc(lines, func(a, b string) bool { return a == replacement && b == a }), "\n")
+
+	bothReplaced := func(a, b string) bool { return a == replacement && b == replacement }
+	return strings.Join(slices.CompactFunc(lines, bothReplaced), "\n")
 }

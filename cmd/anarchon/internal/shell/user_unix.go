@@ -33,12 +33,15 @@ func lookupUser(name string, euid int) (*user.User, *syscall.Credential, error) 
 		return account, nil, nil
 	}
 	if euid != 0 {
-		return nil, nil, fmt.Errorf("cannot run commands as %q: only root can switch users, and this process has uid %d; start it as root or as %q", name, euid, name)
+		return nil, nil, fmt.Errorf("cannot run commands as %q: only root can switch users, and this process has uid %d; "+
+			"start it as root or as %q", name, euid, name)
 	}
+
 	groups, err := account.GroupIds()
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot run commands as %q: list its groups: %w", name, err)
 	}
+
 	var ids []uint32
 	for _, text := range append([]string{account.Uid, account.Gid}, groups...) {
 		id, err := strconv.ParseInt(text, 10, 64) // On macOS, nobody has the id -2.
@@ -56,12 +59,14 @@ func setUser(cmd *exec.Cmd, name string) error {
 	if err != nil {
 		return err
 	}
+
 	home := account.HomeDir
 	for _, entry := range cmd.Env {
 		if value, ok := strings.CutPrefix(entry, "HOME="); ok && value != os.Getenv("HOME") {
 			home = value
 		}
 	}
+
 	cmd.SysProcAttr.Credential = credential
 	cmd.Env = append(cmd.Env, "HOME="+home, "LOGNAME="+account.Username, "USER="+account.Username)
 	cmd.Dir = "/" // System accounts often have no home directory.

@@ -19,6 +19,18 @@ import (
 // The script follows the descendants of the shell. Signalling the group of a descendant that leads
 // none has no effect. If the shell has exited, the script searches /proc for the session's other
 // groups. The only program that it starts is sleep, without which it waits in a busy loop.
+//
+// The first line blocks until the input ends. $groups lists the process groups to terminate, and the
+// functions are:
+//
+//   - tick sets $now, in hundredths of a second, or advances it by one sleep if there is no /proc.
+//     The 1 before the fraction keeps 08 from being read as octal.
+//   - collect adds the descendants of the process $1 to $groups.
+//   - term sends SIGTERM to the group $1, and SIGCONT in case the group is stopped.
+//   - add takes the fields of /proc/PID/stat that follow the name. It adds and terminates the
+//     group $3 if the group is new and $4 is the command's session.
+//
+// The last two loops poll the groups until the deadline, and kill those that remain.
 const watchdogScript = `trap '' HUP INT QUIT TERM USR1 USR2 PIPE ALRM TSTP TTIN TTOU; echo; read -r line
 tick() {
 	if read -r up rest </proc/uptime; then now=$((${up%.*} * 100 + 1${up#*.})); else now=$((now + 10)); fi
@@ -67,16 +79,20 @@ func startWatchdog(sessionID int, killAfter time.Duration, l *lifeline, out *out
 	if l.closed {
 		return nil, errClosed
 	}
-	cmd := exec.Command(systemShell, "-c", watchdogScript, "watchdog", strconv.Itoa(sessionID), strconv.FormatInt(killAfter.Milliseconds()/10, 10))
+
+	hundredths := strconv.FormatInt(killAfter.Milliseconds()/10, 10)
+	cmd := exec.Command(systemShell, "-c", watchdogScript, "watchdog", strconv.Itoa(sessionID), hundredths)
 	cmd.Env = []string{}
 	cmd.Stdin = l.reader
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+
 	// The watchdog keeps the output pipes open, so that SIGPIPE does not interrupt a command that
 	// handles SIGTERM after this process has died.
 	cmd.ExtraFiles = out.copyReaders()
 	for _, file := range cmd.ExtraFiles {
 		defer file.Close()
 	}
+
 	stdout, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -84,12 +100,14 @@ func startWatchdog(sessionID int, killAfter time.Duration, l *lifeline, out *out
 	if err != nil {
 		return nil, fmt.Errorf("start the watchdog: %w", err)
 	}
+
 	died := make(chan struct{})
 	w := &watchdog{cmd: cmd, killAfter: killAfter, died: died}
 	if _, err := stdout.Read(make([]byte, 1)); err != nil {
 		w.stop()
 		return nil, fmt.Errorf("the watchdog exited at startup: %v", cmd.ProcessState)
 	}
+
 	go func() {
 		io.Copy(io.Discard, stdout)
 		close(died)
