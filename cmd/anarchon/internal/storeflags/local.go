@@ -51,6 +51,7 @@ func defaultDatabasesHint() string {
 	if err != nil {
 		return ""
 	}
+
 	entries, _ := os.ReadDir(dir) // the hint is optional
 	var flags []string
 	for _, entry := range entries {
@@ -58,6 +59,7 @@ func defaultDatabasesHint() string {
 			flags = append(flags, storeFlag(filepath.Join(dir, entry.Name())))
 		}
 	}
+
 	if len(flags) == 0 {
 		return ""
 	}

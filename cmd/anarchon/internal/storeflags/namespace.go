@@ -20,7 +20,8 @@ func (s *Flags) addNamespaceFlag() {
 	if s.URL.IgnoreEnv {
 		byDefault = "this command ignores $" + NamespaceEnv
 	}
-	s.flags.StringVar(&s.namespace, namespaceOption, "", "the `NAME` of the namespace that holds the jobs, as in the service's Plugin.Namespace; "+byDefault)
+	s.flags.StringVar(&s.namespace, namespaceOption, "",
+		"the `NAME` of the namespace that holds the jobs, as in the service's Plugin.Namespace; "+byDefault)
 }
 
 // RequestedNamespace returns the namespace that -config, -namespace or NamespaceEnv gives, in that
@@ -44,14 +45,17 @@ func (s *Flags) applyNamespace(p Plugin) (Plugin, error) {
 	case isConfigured && configured != s.namespace:
 		return p, cli.Usagef("-namespace is %q, but -config gives the namespace %q; give only one of them", s.namespace, configured)
 	}
+
 	if name := s.RequestedNamespace(); name != "" && p.isUnset(namespaceOption) {
 		p = p.With(namespaceOption, name)
 		p.hasEnvNamespace = s.namespace == ""
 		// The name is neither trimmed nor refused, because jobs may be running in that namespace.
 		if strings.TrimRight(name, "\r\n") != name {
-			p.Logger.Warn("the namespace ends in a line break, and so differs from the namespace without it; check "+NamespaceEnv+" or the flag on every host", "namespace", name)
+			p.Logger.Warn("the namespace ends in a line break, and so differs from the namespace without it; check "+NamespaceEnv+" or the flag on every host",
+				"namespace", name)
 		}
 	}
+
 	s.found = Namespace(p.Value(namespaceOption))
 	return p, nil
 }
