@@ -20,6 +20,7 @@ func PageTitle(product string, option func(name string) string) string {
 	} else if u, err := url.Parse(option("url")); err == nil && u.Host != "" && !strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") {
 		title += " at " + u.Host + u.Path // a later @ would mean that a password was parsed as the host
 	}
+
 	if namespace := option("namespace"); namespace != "" {
 		title += ", namespace " + namespace
 	}
@@ -34,8 +35,11 @@ func LoopbackOnly(page http.Handler) http.Handler {
 		if h, _, err := net.SplitHostPort(host); err == nil {
 			host = h
 		}
-		if ip := net.ParseIP(host); host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-			http.Error(w, fmt.Sprintf("This page is served only to this machine, not for the host %q. Open it at http://127.0.0.1", host), http.StatusMisdirectedRequest)
+
+		isLoopback := host == "localhost" || net.ParseIP(host).IsLoopback()
+		if !isLoopback {
+			text := fmt.Sprintf("This page is served only to this machine, not for the host %q. Open it at http://127.0.0.1", host)
+			http.Error(w, text, http.StatusMisdirectedRequest)
 			return
 		}
 		page.ServeHTTP(w, r)
@@ -53,6 +57,7 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler) error {
 		}
 	})
 	defer stop()
+
 	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
