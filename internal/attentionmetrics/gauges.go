@@ -43,6 +43,7 @@ type jobKey struct {
 // New creates the gauges. label returns the anarchon.job.name of a job, or "" to omit it.
 func New(m metric.Meter, label func(job string) string) (*Gauges, error) {
 	g := &Gauges{label: label}
+
 	byCause, causeErr := m.Float64ObservableGauge("anarchon.attention.jobs", metric.WithUnit("{job}"),
 		metric.WithDescription("Jobs in the store that need attention or could not be checked, by cause."))
 	byJob, jobErr := m.Float64ObservableGauge("anarchon.job.attention", metric.WithUnit("{job}"),
@@ -56,11 +57,13 @@ func New(m metric.Meter, label func(job string) string) (*Gauges, error) {
 	if err := errors.Join(causeErr, jobErr, readErr, dueErr, numberErr); err != nil {
 		return nil, err
 	}
+
 	_, err := m.RegisterCallback(func(_ context.Context, o metric.Observer) error {
 		last := g.last.Load()
 		if last == nil {
 			return nil
 		}
+
 		o.ObserveFloat64(lastRead, float64(last.readAt.UnixMilli())/1000)
 		for cause, n := range last.byCause {
 			o.ObserveFloat64(byCause, float64(n), jobKey{cause: cause}.attrs())
@@ -98,23 +101,29 @@ func (g *Gauges) Record(report overview.Report) {
 		byJob:   map[jobKey]int{},
 		retries: map[string]*overview.PendingRetry{},
 	}
+
 	named := map[string]bool{}
 	for _, f := range report.Findings {
 		if f.Unchecked {
 			next.byCause[unchecked]++
 			continue
 		}
+
 		label := g.label(f.Job)
 		if len(named) < maxNamedJobs {
 			named[label] = true
 		} else if !named[label] {
 			label = ""
 		}
+
 		next.byCause[f.Cause]++
 		next.byJob[jobKey{label: label, cause: f.Cause}]++
-		if r, earliest := f.NextRetry, next.retries[label]; r != nil && (earliest == nil || r.Due < earliest.Due) {
+		r := f.NextRetry
+		earliest := next.retries[label]
+		if r != nil && (earliest == nil || r.Due < earliest.Due) {
 			next.retries[label] = r
 		}
 	}
+
 	g.last.Store(next)
 }
