@@ -15,11 +15,13 @@ func (n *Namespace) AddCancellation(c Cancellation) bool {
 	if n.Cancellation(c.Job, c.Slot) != nil {
 		return true
 	}
+
 	next := n.Clone()
 	next.Cancellations = append(next.Cancellations, c)
 	if next.Prune(c.At) != nil || encodedSize(next)+ackSize*len(next.Cancellations) > store.MaxControlValue {
 		return false
 	}
+
 	*n = next
 	return true
 }

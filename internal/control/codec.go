@@ -25,6 +25,7 @@ func Decode[R Record](r store.ControlRecord) (Versioned[R], error) {
 	if r.Version == 0 {
 		return v, nil
 	}
+
 	if err := json.Unmarshal([]byte(r.Value), &v.Value); err != nil {
 		return Versioned[R]{Version: r.Version}, &DamagedError{Key: r.Key, Err: err}
 	}
@@ -61,10 +62,12 @@ func unmarshal[T any](data []byte, fields *T) (unknownFields, error) {
 	if err := json.Unmarshal(data, fields); err != nil {
 		return nil, err
 	}
+
 	var unknown unknownFields
 	if err := json.Unmarshal(data, &unknown); err != nil {
 		return nil, err
 	}
+
 	for field := range reflect.TypeFor[T]().Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		delete(unknown, name)
@@ -81,10 +84,12 @@ func marshal[T any](fields T, unknown unknownFields) ([]byte, error) {
 	if err != nil || len(unknown) == 0 {
 		return known, err
 	}
+
 	rest, err := json.Marshal(unknown)
 	if err != nil || string(known) == "{}" {
 		return rest, err
 	}
+
 	return append(append(known[:len(known)-1], ','), rest[1:]...), nil
 }
 
@@ -98,6 +103,7 @@ func (n Namespace) MarshalJSON() ([]byte, error) {
 
 func (n *Namespace) UnmarshalJSON(data []byte) (err error) {
 	type fields Namespace
+
 	// Instances decode the record in their scheduling loop, and a single pass suffices for a record
 	// without unknown fields. The outer Requests hides the embedded one and its UnmarshalJSON.
 	type request Request
@@ -105,6 +111,7 @@ func (n *Namespace) UnmarshalJSON(data []byte) (err error) {
 		fields
 		Requests []request `json:"requests"`
 	}
+
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.DisallowUnknownFields()
 	if decoder.Decode(&known) == nil {
@@ -114,6 +121,7 @@ func (n *Namespace) UnmarshalJSON(data []byte) (err error) {
 		}
 		return nil
 	}
+
 	n.unknown, err = unmarshal(data, (*fields)(n))
 	return err
 }
@@ -158,6 +166,7 @@ func (j Job) MarshalJSON() ([]byte, error) {
 
 func (j *Job) UnmarshalJSON(data []byte) (err error) {
 	type fields Job
+
 	// An instance decodes a record for each of its jobs, and a single pass suffices for a record
 	// without unknown fields. The outer Definition hides the embedded one and its UnmarshalJSON.
 	type definition Definition
@@ -165,6 +174,7 @@ func (j *Job) UnmarshalJSON(data []byte) (err error) {
 		fields
 		Definition *definition `json:"definition"`
 	}
+
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.DisallowUnknownFields()
 	if decoder.Decode(&known) == nil {
@@ -172,6 +182,7 @@ func (j *Job) UnmarshalJSON(data []byte) (err error) {
 		j.Definition = (*Definition)(known.Definition)
 		return nil
 	}
+
 	j.unknown, err = unmarshal(data, (*fields)(j))
 	return err
 }

@@ -30,7 +30,10 @@ func (w Window) Prev(s Slots, at time.Time) time.Time {
 }
 
 func (w Window) filter(slot time.Time) time.Time {
-	if ms := slot.UnixMilli(); (w.Start != 0 && ms < w.Start) || (w.End != 0 && ms > w.End) {
+	ms := slot.UnixMilli()
+	beforeStart := w.Start != 0 && ms < w.Start
+	afterEnd := w.End != 0 && ms > w.End
+	if beforeStart || afterEnd {
 		return time.Time{}
 	}
 	return slot

@@ -79,6 +79,7 @@ func RunOf(last store.Attempt, leaseEnd int64) Run {
 	if last.Attempt > 1 {
 		r.From = last.Slot
 	}
+
 	switch {
 	case r.Open:
 		r.Until = cmp.Or(leaseEnd, store.Forever)
@@ -104,7 +105,9 @@ const maxGrantLead = time.Minute
 // A one-off job has no next slot, so an overlap or a pause of all jobs only delays its slot. Only
 // the newest past slot of a job is ever run.
 func (f *SlotFacts) Evaluate(slot, now int64) Verdict {
-	if s := f.State; s != nil && s.Granted && slot <= s.Newest && s.Newest <= now+maxGrantLead.Milliseconds() {
+	s := f.State
+	hasUsableGrant := s != nil && s.Granted && s.Newest <= now+maxGrantLead.Milliseconds()
+	if hasUsableGrant && slot <= s.Newest {
 		return Verdict{Fate: SlotGranted, Through: s.Newest}
 	}
 	return f.EvaluateUngranted(slot, now)
@@ -117,6 +120,7 @@ func (f *SlotFacts) EvaluateUngranted(slot, now int64) Verdict {
 	if v.Fate == SlotPaused || v.Fate == SlotOverlapped {
 		return v
 	}
+
 	limit := f.ageLimit(slot, now).Milliseconds()
 	missedAge := max(limit, (f.Settings.MaxLate + store.LateTolerance).Milliseconds())
 	switch age := now - slot; {
@@ -125,6 +129,7 @@ func (f *SlotFacts) EvaluateUngranted(slot, now int64) Verdict {
 	case v.Fate == SlotMissed && age < missedAge:
 		return f.delayed(SlotClaimable, slot, now)
 	}
+
 	// A later slot may have a longer limit, but never one above CatchUp or MaxLate.
 	v.Through = max(slot, min(v.Through, now-missedAge, now-f.Settings.CatchUp.Milliseconds()))
 	return v
@@ -138,17 +143,19 @@ func (f *SlotFacts) Explain(slot, now int64) Verdict {
 	if after := f.DueAfter(now); slot <= after {
 		v = Verdict{Fate: SlotUnscheduled, Through: after}
 	}
+
 	for p, forAll := range f.pauses {
 		switch {
-		case oneOff && forAll:
+		case oneOff && forAll: // such a pause only delays the slot
 		case p.From <= slot && slot < p.Until:
 			return Verdict{Fate: SlotPaused, Pause: p, Through: p.Until - 1}
 		case slot < p.From:
 			v.Through = min(v.Through, p.From-1)
 		}
 	}
+
 	switch r := f.Previous; {
-	case oneOff || !f.Settings.SkipsOverlap():
+	case oneOff || !f.Settings.SkipsOverlap(): // another run never skips the slot
 	case r.Contains(slot):
 		return Verdict{Fate: SlotOverlapped, Through: min(v.Through, r.Until-1, max(slot, now))}
 	case slot < r.From:
@@ -163,10 +170,20 @@ func (f *SlotFacts) DueAfter(now int64) int64 {
 	after := f.registeredSince()
 	if f.Settings.IsOneOff() {
 		after = store.MinSlot - 1
-	} else if s := f.State; s != nil && s.Granted && s.Schedule != "" && s.Schedule == f.Settings.Schedule {
-		after = min(after, s.Newest)
+	} else if f.wasGrantedWithSchedule() {
+		after = min(after, f.State.Newest)
 	}
+
 	return min(max(after, f.widenedAt(now)), cmp.Or(f.ScheduledSince, store.Forever))
+}
+
+// wasGrantedWithSchedule reports whether the job's state shows a grant with the caller's schedule.
+func (f *SlotFacts) wasGrantedWithSchedule() bool {
+	s := f.State
+	if s == nil || !s.Granted {
+		return false
+	}
+	return s.Schedule != "" && s.Schedule == f.Settings.Schedule
 }
 
 // ageLimit returns how long after its time a slot stays owed.
@@ -175,13 +192,20 @@ func (f *SlotFacts) ageLimit(slot, now int64) time.Duration {
 	if f.ScheduledSince != 0 && f.ScheduledSince < slot {
 		return max(d.CatchUp, d.MaxLate)
 	}
-	limit, oneOff, registered := d.CatchUp, d.IsOneOff(), f.registeredSince() < slot
+
+	oneOff := d.IsOneOff()
+	registered := f.registeredSince() < slot
+	isNewJob := !registered && !HasRun(f.State)
+	isNewSchedule := !registered && d.AwaitsFirstRun(f.State)
+
+	limit := d.CatchUp
 	switch {
-	case !registered && !HasRun(f.State) && d.NoCatchUpWhenNew:
+	case isNewJob && d.NoCatchUpWhenNew:
 		limit = 0
-	case !registered && d.AwaitsFirstRun(f.State) && !oneOff, slot <= f.widenedAt(now):
+	case isNewSchedule && !oneOff, slot <= f.widenedAt(now):
 		limit = min(limit, d.MaxLate)
 	}
+
 	if oneOff {
 		return max(limit, d.MaxLate)
 	}
@@ -198,6 +222,7 @@ func (f *SlotFacts) delayed(fate Fate, slot, now int64) Verdict {
 			return v
 		}
 	}
+
 	if r := f.Previous; f.Settings.SkipsOverlap() && r.Open && now < r.Until {
 		v.Obstacle = ObstacleRun
 	}
@@ -207,6 +232,7 @@ func (f *SlotFacts) delayed(fate Fate, slot, now int64) Verdict {
 // pauses yields the known pauses of the job, the most recent ones first, and for each whether it
 // was a pause of all jobs.
 func (f *SlotFacts) pauses(yield func(p store.Pause, forAll bool) bool) {
+	// Both functions skip empty pauses, and report whether to continue.
 	one := func(p store.Pause, forAll bool) bool { return p.Until <= p.From || yield(p, forAll) }
 	earlier := func(spans Spans, forAll bool) bool {
 		for _, s := range spans {
@@ -216,6 +242,7 @@ func (f *SlotFacts) pauses(yield func(p store.Pause, forAll bool) bool) {
 		}
 		return true
 	}
+
 	n := f.Namespace
 	if f.State != nil && !one(f.Record.withOwnStart(f.State.Pause), WasForAll(f.State.Pause)) {
 		return

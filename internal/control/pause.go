@@ -30,6 +30,7 @@ func (n *Namespace) StartPause(now, until int64, by, why string) {
 		p.By = by
 		p.Why = why
 	}
+
 	n.Pause.Exempt = nil
 	n.Pause.ResumingBy = ""
 }
@@ -41,7 +42,11 @@ func (n *Namespace) EndPause(now int64, by string) bool {
 	if !p.Whole().Stands(now) {
 		return false
 	}
-	p.From, p.Until, p.By, p.Why = min(p.From, now), now, "", p.Whole().String()+endedBy+by
+
+	p.Why = p.Whole().String() + endedBy + by // first, because it describes the pause as it was
+	p.From = min(p.From, now)
+	p.Until = now
+	p.By = ""
 	p.ResumingBy = ""
 	return true
 }
@@ -60,8 +65,11 @@ func (p *NamespacePause) ExemptJobs(jobs []string, now int64) error {
 			p.Exempt[job] = now
 		}
 	}
+
 	if size := encodedSize(p.Exempt); size > maxExemptSize {
-		return fmt.Errorf("%w: %d jobs would be exempt from the pause of all jobs, which takes %d bytes, and the limit is %d; pause the other jobs by name, and then resume all jobs", store.ErrInvalid, len(p.Exempt), size, maxExemptSize)
+		return fmt.Errorf("%w: %d jobs would be exempt from the pause of all jobs, which takes %d bytes, and the limit is %d; "+
+			"pause the other jobs by name, and then resume all jobs",
+			store.ErrInvalid, len(p.Exempt), size, maxExemptSize)
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ func (n *Namespace) FollowMarks(states map[string]store.JobState, records map[st
 	if !p.Whole().Stands(now) {
 		return
 	}
+
 	resumed := map[string]int64{}
 	var last store.Pause
 	for job, state := range states {
@@ -32,6 +33,7 @@ func (n *Namespace) FollowMarks(states map[string]store.JobState, records map[st
 	if len(resumed) == 0 {
 		return
 	}
+
 	maps.Copy(resumed, p.Exempt)
 	if !p.holdsOtherJobs(resumed, states, records, now) {
 		_, by, _ := strings.Cut(last.Why, endedBy)
@@ -51,14 +53,19 @@ func (p NamespacePause) holdsOtherJobs(resumed map[string]int64, states map[stri
 		record := records[job].Value
 		mayBeNew := (state.Pause == store.Pause{} || record.ForgottenAt != 0) && lastGrantedAt(&state) > p.From
 		lacksMark := !isResumed && !mayBeNew && record.NeedsMark(&state, now)
-		if active := state.Pause.Stands(now); (active && state.Pause.IsForAll()) || (!active && lacksMark) {
+
+		active := state.Pause.Stands(now)
+		isMarked := active && state.Pause.IsForAll()
+		if isMarked || (!active && lacksMark) {
 			return true
 		}
 	}
+
 	for job, record := range records {
 		_, isResumed := resumed[job]
 		j := record.Value
-		if !isResumed && !states[job].Pause.Stands(now) && j.ForgottenAt == 0 && j.Definition != nil && j.Definition.Since <= p.From {
+		predatesPause := j.ForgottenAt == 0 && j.Definition != nil && j.Definition.Since <= p.From
+		if predatesPause && !isResumed && !states[job].Pause.Stands(now) {
 			return true
 		}
 	}
@@ -70,7 +77,9 @@ func (p NamespacePause) holdsOtherJobs(resumed map[string]int64, states map[stri
 // the tool may have been resuming an earlier pause.
 func (p NamespacePause) ResumedWithoutRecord(job string, mark store.Pause) bool {
 	_, exempt := p.Exempt[job]
-	return !exempt && mark.By == "" && WasForAll(mark) && !EndedWithRecord(mark) && mark.From >= p.From && mark.Until > p.RequestedAt()
+	endedByOlderTool := mark.By == "" && WasForAll(mark) && !EndedWithRecord(mark)
+	belongsToPause := mark.From >= p.From && mark.Until > p.RequestedAt()
+	return !exempt && endedByOlderTool && belongsToPause
 }
 
 // RequestedAt returns when all jobs were last paused, as far as the record shows.

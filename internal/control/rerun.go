@@ -27,6 +27,7 @@ func CutRerunSuffix(text string) (rest string, slot int64) {
 	if i < 0 {
 		return text, 0
 	}
+
 	at, err := time.Parse(time.RFC3339Nano+")", text[i+len(rerunPrefix):])
 	if err != nil {
 		return text, 0

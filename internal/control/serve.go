@@ -30,7 +30,8 @@ const (
 var (
 	ErrRequestOpen   = errors.New("the job already has an open request for a manual run")
 	ErrRequestTooOld = errors.New("the request is too old to be told apart from a repeat; send a new request")
-	ErrRecordFull    = errors.New("the namespace has too many unfinished manual runs and cancellations; wait for some to end, or withdraw a request on the status page")
+	ErrRecordFull    = errors.New("the namespace has too many unfinished manual runs and cancellations; " +
+		"wait for some to end, or withdraw a request on the status page")
 )
 
 // Submit adds a request at the store's time now. If the job already has a request with the same id,
@@ -40,23 +41,30 @@ func (n *Namespace) Submit(r Request, now int64) error {
 	if n.Request(r.Job, r.ID) != nil {
 		return nil
 	}
+
 	if r.ID <= 0 || r.ID > now+maxIDLead.Milliseconds() {
-		return fmt.Errorf("%w: request id %d; it must be the time of the request in Unix milliseconds, and the store's time is %d", store.ErrInvalid, r.ID, now)
+		return fmt.Errorf("%w: request id %d; it must be the time of the request in Unix milliseconds, and the store's time is %d",
+			store.ErrInvalid, r.ID, now)
 	}
 	if r.ID <= n.droppedUpToAt(now) {
 		return ErrRequestTooOld
 	}
 	if open := n.OpenRequest(r.Job, now); open != nil {
-		return fmt.Errorf("%w, from %q; wait for that run, or withdraw the request on the job's status page or by interrupting the anarchon trigger that made it", ErrRequestOpen, open.Who)
+		return fmt.Errorf("%w, from %q; wait for that run, "+
+			"or withdraw the request on the job's status page or by interrupting the anarchon trigger that made it",
+			ErrRequestOpen, open.Who)
 	}
+
 	if r.Expires == 0 {
 		r.Expires = now + DefaultExpiry.Milliseconds()
 	}
+
 	next := n.Clone()
 	next.Requests = append(next.Requests, r)
 	if err := next.Prune(now); err != nil {
 		return err
 	}
+
 	*n = next
 	return nil
 }
@@ -64,7 +72,8 @@ func (n *Namespace) Submit(r Request, now int64) error {
 // Clone returns a copy of n whose requests and cancellations can be changed without affecting n.
 func (n *Namespace) Clone() Namespace {
 	c := *n
-	c.Requests, c.Cancellations = slices.Clone(n.Requests), slices.Clone(n.Cancellations)
+	c.Requests = slices.Clone(n.Requests)
+	c.Cancellations = slices.Clone(n.Cancellations)
 	return c
 }
 
@@ -73,6 +82,7 @@ func (n *Namespace) Clone() Namespace {
 // enough. Call it after adding an entry.
 func (n *Namespace) Prune(now int64) error {
 	defer func() { n.DroppedUpTo = n.droppedUpToAt(now) }()
+
 	for i := len(n.Requests) - 1; i >= 0; i-- {
 		r := &n.Requests[i]
 		if r.Outcome == "" && !r.OpenAt(now) {
@@ -83,9 +93,11 @@ func (n *Namespace) Prune(now int64) error {
 			n.dropRequest(i)
 		}
 	}
+
 	n.Cancellations = slices.DeleteFunc(n.Cancellations, func(c Cancellation) bool {
 		return now-c.At >= takeoverRetention.Milliseconds()
 	})
+
 	for len(n.Requests) > maxRequests {
 		if !n.evictRequest(now) {
 			return ErrRecordFull
@@ -124,6 +136,7 @@ func (n *Namespace) evictRequest(now int64) bool {
 	if i < 0 {
 		i = slices.IndexFunc(n.Requests, func(r Request) bool { return r.Outcome != "" && !r.isUnfinishedRerun(now) })
 	}
+
 	if i >= 0 {
 		n.dropRequest(i)
 	}

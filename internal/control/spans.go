@@ -8,6 +8,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// A mark is the pause of its own that each known job gets during a pause of all jobs, for instances
+// that do not read the namespace record; see [store.ForAll]. Any other pause of a job is a pause by name.
+
 // Span is the time from From up to, but not including, Until.
 type Span struct {
 	From  int64 `json:"from"`
@@ -33,6 +36,7 @@ func (j *Job) withOwnStart(p store.Pause) store.Pause {
 	if j == nil || WasForAll(p) {
 		return p
 	}
+
 	storedFrom := p.From
 	for _, s := range j.Pauses {
 		if s.ForAll && s.From == storedFrom {
@@ -77,11 +81,13 @@ func (s Spans) With(span Span) Spans {
 	if span.Until <= span.From || slices.ContainsFunc(s, covers) {
 		return s
 	}
+
 	s = append(slices.Clone(s), span)
 	for len(s) > maxSpans {
 		i := s.indexToMerge()
 		a, b := s[i], s[i+1]
-		s = slices.Replace(s, i, i+2, Span{From: min(a.From, b.From), Until: max(a.Until, b.Until), ForAll: a.ForAll && b.ForAll})
+		merged := Span{From: min(a.From, b.From), Until: max(a.Until, b.Until), ForAll: a.ForAll && b.ForAll}
+		s = slices.Replace(s, i, i+2, merged)
 	}
 	return s
 }
@@ -92,6 +98,7 @@ func (s Spans) indexToMerge() int {
 	if s[len(s)-1].Until-s[1].From > staleGapAge.Milliseconds() {
 		return 0
 	}
+
 	best := 0
 	for i := range len(s) - exactSpans - 1 {
 		if mergeCost(s[i], s[i+1]) < mergeCost(s[best], s[best+1]) {
