@@ -27,8 +27,10 @@ func main() {
 	rng := rand.New(rand.NewPCG(1, 1))
 	pick := func(from []string) string { return from[rng.IntN(len(from))] }
 	from := time.Date(2024, 1, 30, 12, 0, 0, 0, time.UTC)
+
 	out := bufio.NewWriter(os.Stdout)
 	defer out.Flush()
+
 	zones := []*time.Location{time.UTC}
 	for _, name := range []string{"America/New_York", "Australia/Lord_Howe"} {
 		zone, err := time.LoadLocation(name)
@@ -38,6 +40,7 @@ func main() {
 		}
 		zones = append(zones, zone)
 	}
+
 	for range 20_000 {
 		var fields []string
 		for _, of := range elements[rng.IntN(2):] {
@@ -49,12 +52,14 @@ func main() {
 		}
 		expr := strings.Join(fields, " ")
 		zone := zones[rng.IntN(len(zones))]
+
 		fmt.Fprintf(out, "%s %s:", expr, zone)
 		s, err := cron.Parse(expr, zone)
 		if err != nil {
 			fmt.Fprintln(out, " refused")
 			continue
 		}
+
 		for at, n := s.Next(from), 0; n < 20 && !at.IsZero(); at, n = s.Next(at), n+1 {
 			fmt.Fprint(out, " ", at.Unix())
 		}

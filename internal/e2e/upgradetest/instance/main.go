@@ -25,20 +25,25 @@ func main() {
 	name := os.Args[1]
 	plugin := os.Args[2]
 	database := os.Args[3]
+
 	client, err := storekit.Open(context.Background(), storekit.Plugin{Path: plugin, Config: map[string]any{"path": database}})
 	check(err)
 	defer client.Close()
+
 	s, err := core.New(client, core.Options{
 		Instance: name, OnEvent: printEvent,
 		Timing: core.Timing{Jitter: core.Disabled, Lease: time.Minute, Heartbeat: time.Second},
 	})
 	check(err)
-	check(s.Add(core.Job{Name: name + "/frequent", Schedule: core.Every(time.Second), Handler: func(context.Context, core.Run) error { return nil }}))
+
+	succeed := func(context.Context, core.Run) error { return nil }
+	check(s.Add(core.Job{Name: name + "/frequent", Schedule: core.Every(time.Second), Handler: succeed}))
 	for _, job := range []string{name + "/long", "shared"} {
 		// These jobs catch up one slot at startup, and otherwise run only if they are triggered.
 		const interval = 5000 * time.Hour
 		check(s.Add(core.Job{Name: job, Schedule: core.Every(interval), Handler: untilCancelled, Timing: core.Timing{CatchUp: interval}}))
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
 		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
@@ -52,6 +57,7 @@ func main() {
 func call(s *core.Scheduler, methods []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
+
 	by := core.By{Who: "kim", Why: "maintenance"}
 	for _, method := range methods {
 		switch method {

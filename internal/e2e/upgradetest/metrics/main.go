@@ -28,8 +28,10 @@ func main() {
 		fmt.Printf("%s\t%v in %s\n", i.Name, i.Kind, i.Unit)
 		return sdk.Stream{}, false
 	}
-	tel, err := telemetry.New(telemetry.Config{MeterProvider: sdk.NewMeterProvider(sdk.WithReader(reader), sdk.WithView(printInstrument))})
+	provider := sdk.NewMeterProvider(sdk.WithReader(reader), sdk.WithView(printInstrument))
+	tel, err := telemetry.New(telemetry.Config{MeterProvider: provider})
 	check(err)
+
 	emitEvents(tel)
 	callStore(ctx, tel.Store(coretest.NewStore(store.KindLease)))
 
@@ -55,11 +57,13 @@ func emitEvents(tel *telemetry.Telemetry) {
 	} {
 		tel.OnEvent(e)
 	}
+
 	for _, reason := range []core.SkipReason{
 		core.SkipLate, core.SkipEarly, core.SkipCapacity, core.SkipUnreachable, core.SkipUnknown, core.SkipRefused, core.SkipExhausted,
 	} {
 		tel.OnEvent(core.Skipped{Job: run.Job, Reason: reason})
 	}
+
 	tel.OnPluginEvent(storekit.Down{})
 }
 
@@ -70,10 +74,13 @@ func callStore(ctx context.Context, s store.Store) {
 		MaxLate: time.Hour, Overlap: store.OverlapSkip, MaxAttempts: 1, HistorySize: 1,
 	})
 	check(err)
+
 	_, err = s.Heartbeat(ctx, store.HeartbeatRequest{Job: "job", Slot: slot, Token: won.Token, Lease: time.Hour})
 	check(err)
+
 	_, err = s.Finish(ctx, store.FinishRequest{Job: "job", Slot: slot, Token: won.Token, Outcome: store.OutcomeSuccess})
 	check(err)
+
 	_, _ = s.Claim(ctx, store.ClaimRequest{}) // invalid, so that error.type is recorded
 }
 
