@@ -61,7 +61,8 @@ func (e *Error) Unwrap() error { return e.Err }
 func (e *Error) ReadClock(read func() (int64, error)) {
 	sent := time.Now()
 	if now, err := read(); err == nil {
-		e.serverTime, e.readAt = now, sent.Add(time.Since(sent)/2)
+		e.serverTime = now
+		e.readAt = sent.Add(time.Since(sent) / 2)
 	}
 }
 
