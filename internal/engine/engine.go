@@ -38,6 +38,7 @@ func Host(ctx context.Context) (string, error) {
 		}
 		return host, nil
 	}
+
 	var tried []error
 	for _, host := range candidateHosts(runtime.GOOS) {
 		err := ping(ctx, host)
@@ -48,6 +49,7 @@ func Host(ctx context.Context) (string, error) {
 			tried = append(tried, fmt.Errorf("%s: %w", host, err))
 		}
 	}
+
 	if len(tried) == 0 {
 		return "", errors.New("there is no container engine")
 	}
@@ -96,6 +98,7 @@ func dockerContextHost(home string) string {
 	if dir == "" {
 		dir = filepath.Join(home, ".docker")
 	}
+
 	name := os.Getenv("DOCKER_CONTEXT")
 	if name == "" {
 		var config struct{ CurrentContext string }
@@ -105,6 +108,7 @@ func dockerContextHost(home string) string {
 	if name == "" || name == "default" {
 		return ""
 	}
+
 	sum := sha256.Sum256([]byte(name))
 	var meta struct {
 		Endpoints map[string]struct{ Host string }
@@ -126,10 +130,12 @@ func readJSON(path string, v any) {
 func ping(ctx context.Context, host string) error {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
+
 	at, err := url.Parse(host)
 	if err != nil {
 		return err
 	}
+
 	var d net.Dialer
 	switch at.Scheme {
 	case "unix":
@@ -142,6 +148,7 @@ func ping(ctx context.Context, host string) error {
 		if err != nil {
 			return err
 		}
+
 		resp, err := client.Do(req)
 		if err != nil {
 			return errors.Unwrap(err) // drop the placeholder URL from the message
