@@ -39,18 +39,22 @@ func ParseJob(text string) (Job, error) {
 	if name == "" {
 		return j, fmt.Errorf("job %q has no name; write NAME,every=10s,takes=1s", text)
 	}
+
 	for setting := range strings.SplitSeq(rest, ",") {
 		if setting == "" {
 			continue
 		}
+
 		key, value, ok := strings.Cut(setting, "=")
 		if !ok || !slices.Contains(jobKeys, key) {
 			return j, fmt.Errorf("job %q: %q is not a setting; valid settings are %s", name, setting, strings.Join(jobKeys, "=, ")+"=")
 		}
+
 		var err error
 		switch key {
 		case "every":
-			if j.Every, err = time.ParseDuration(value); err == nil && j.Every < time.Second {
+			j.Every, err = time.ParseDuration(value)
+			if err == nil && j.Every < time.Second {
 				err = errors.New("it must be at least 1s")
 			}
 		case "takes":
@@ -115,8 +119,11 @@ func (j Job) run(ctx context.Context, run core.Run, w *writer) error {
 		l.setError(cause)
 		w.write(l)
 	}
+
 	defer report("returned", nil)
-	defer context.AfterFunc(ctx, func() { report("cancelled", context.Cause(ctx)) })()
+	stop := context.AfterFunc(ctx, func() { report("cancelled", context.Cause(ctx)) })
+	defer stop()
+
 	if j.Ignores {
 		time.Sleep(j.Takes)
 		return nil

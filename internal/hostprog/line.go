@@ -15,9 +15,11 @@ import (
 
 // Line is one line of an instance's output. What determines which other fields are set.
 type Line struct {
-	At       time.Time     `json:"at"`
-	Instance string        `json:"instance"`
-	What     string        `json:"what"` // a core event such as "started", or "claim", "heartbeat", "finish", "cancelled", "returned", "asked", "plugin", "ready", "stopped"
+	At       time.Time `json:"at"`
+	Instance string    `json:"instance"`
+	// What is a core event such as "started", or "claim", "heartbeat", "finish", "cancelled", "returned",
+	// "asked", "plugin", "ready" or "stopped".
+	What     string        `json:"what"`
 	Job      string        `json:"job,omitempty"`
 	Slot     int64         `json:"slot,omitempty"`
 	Last     int64         `json:"last,omitempty"` // the last slot of a skipped or missed range that begins at Slot
@@ -53,10 +55,12 @@ type writer struct {
 func (w *writer) write(l Line) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	l.Instance = w.instance
 	if l.At.IsZero() {
 		l.At = time.Now()
 	}
+
 	// Ignore errors: the instance keeps running even if the reader has exited.
 	_ = json.NewEncoder(w.out).Encode(l)
 }
@@ -128,11 +132,16 @@ func (w *writer) writeEvent(e core.Event) {
 		l.What = "paused"
 		l.Left = e.For
 	}
+
 	w.write(l)
 }
 
 func (l *Line) setRun(r core.Run) {
-	l.Job, l.Slot, l.Attempt, l.Token, l.Reason = r.Job, r.Slot, r.Attempt, int64(r.Token), r.Reason.String()
+	l.Job = r.Job
+	l.Slot = r.Slot
+	l.Attempt = r.Attempt
+	l.Token = int64(r.Token)
+	l.Reason = r.Reason.String()
 }
 
 func (l *Line) setError(err error) {

@@ -23,6 +23,7 @@ func (a Ask) perform(ctx context.Context, s *core.Scheduler, w *writer) {
 	if wait.For(ctx, time.Until(time.UnixMilli(a.At))) != nil {
 		return
 	}
+
 	by := core.By{Who: "operator of " + w.instance, Why: "a play"}
 	var err error
 	switch a.What {
@@ -35,6 +36,7 @@ func (a Ask) perform(ctx context.Context, s *core.Scheduler, w *writer) {
 	default:
 		err = fmt.Errorf("unknown request %q; use run-now, pause or resume", a.What)
 	}
+
 	l := Line{What: "asked", Job: a.Job, Slot: a.Slot, Reason: a.What}
 	l.setError(err)
 	w.write(l)

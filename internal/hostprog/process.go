@@ -33,6 +33,7 @@ func Start(cmd *exec.Cmd, onLine func(Line), onExit func(error)) (p *Process, er
 	p = &Process{Log: &textutil.TailBuffer{Keep: 4 << 10}, Gone: make(chan struct{})}
 	cmd.SysProcAttr = ownGroup
 	cmd.Stderr = p.Log
+
 	if p.Input, err = cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
@@ -40,10 +41,12 @@ func Start(cmd *exec.Cmd, onLine func(Line), onExit func(error)) (p *Process, er
 	if err != nil {
 		return nil, err
 	}
+
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
 	p.Process = cmd.Process
+
 	go func() {
 		defer close(p.Gone)
 		lines := bufio.NewScanner(out)
@@ -64,6 +67,8 @@ func (p *Process) IsGone(within time.Duration) bool {
 	case <-p.Gone:
 	case <-time.After(within):
 	}
+
+	// Check again, because select chooses at random if both cases are ready.
 	select {
 	case <-p.Gone:
 		return true

@@ -32,6 +32,7 @@ type Config struct {
 func Run(ctx context.Context, out io.Writer, c Config) error {
 	w := &writer{out: out, instance: c.Name}
 	log := slog.New(slog.NewTextHandler(c.Log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+
 	c.Plugin.Logger = log
 	c.Plugin.OnEvent = w.writePluginEvent
 	plugin, err := storekit.Open(ctx, c.Plugin)
@@ -39,6 +40,7 @@ func Run(ctx context.Context, out io.Writer, c Config) error {
 		return err
 	}
 	defer plugin.Close()
+
 	s, err := core.New(traced(plugin, w), core.Options{
 		// Add the start time, because instance names must be unique per process start.
 		Instance: fmt.Sprintf("%s-%d", c.Name, time.Now().UnixMilli()),
@@ -51,6 +53,7 @@ func Run(ctx context.Context, out io.Writer, c Config) error {
 	if err != nil {
 		return err
 	}
+
 	for _, j := range c.Jobs {
 		if err := s.Add(j.coreJob(w)); err != nil {
 			return err
@@ -59,6 +62,7 @@ func Run(ctx context.Context, out io.Writer, c Config) error {
 	for _, a := range c.Asks {
 		go a.perform(ctx, s, w)
 	}
+
 	w.write(Line{What: "ready"})
 	defer w.write(Line{What: "stopped"})
 	return s.Run(ctx)

@@ -25,6 +25,7 @@ func (s Series) slotsThrough(at time.Time) int64 {
 	if at.UnixMilli() < s.First {
 		return 0
 	}
+
 	n := (at.UnixMilli()-s.First)/s.Every.Milliseconds() + 1
 	if s.Count > 0 {
 		n = min(n, int64(s.Count))

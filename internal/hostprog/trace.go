@@ -15,18 +15,32 @@ func traced(s store.Store, w *writer) store.Store {
 		switch q := request.(type) {
 		case store.ClaimRequest:
 			ans := a.(store.ClaimAnswer)
-			l = Line{What: "claim", Job: q.Job, Slot: q.Slot, Reason: q.Reason.String(), Attempt: ans.Attempt, Token: int64(ans.Token), Holder: ans.Holder, Left: ans.Left, Answer: ans.Verdict.String()}
+			l = Line{
+				What:    "claim",
+				Job:     q.Job,
+				Slot:    q.Slot,
+				Reason:  q.Reason.String(),
+				Attempt: ans.Attempt,
+				Token:   int64(ans.Token),
+				Holder:  ans.Holder,
+				Left:    ans.Left,
+				Answer:  ans.Verdict.String(),
+			}
 		case store.HeartbeatRequest:
-			l = Line{What: "heartbeat", Job: q.Job, Slot: q.Slot, Token: int64(q.Token), Answer: pick(a.(store.HeartbeatAnswer).Renewed, "renewed", "lost")}
+			answer := pick(a.(store.HeartbeatAnswer).Renewed, "renewed", "lost")
+			l = Line{What: "heartbeat", Job: q.Job, Slot: q.Slot, Token: int64(q.Token), Answer: answer}
 		case store.FinishRequest:
-			l = Line{What: "finish", Job: q.Job, Slot: q.Slot, Token: int64(q.Token), Reason: q.Outcome.String(), Answer: pick(a.(store.FinishAnswer).Recorded, "recorded", "lost")}
+			answer := pick(a.(store.FinishAnswer).Recorded, "recorded", "lost")
+			l = Line{What: "finish", Job: q.Job, Slot: q.Slot, Token: int64(q.Token), Reason: q.Outcome.String(), Answer: answer}
 		default:
 			return
 		}
+
 		if err != nil {
 			l.Answer = ""
 		}
 		l.setError(err)
+
 		// Read the clock only once for At and Took, because the process may be frozen at any
 		// moment.
 		l.At = time.Now()

@@ -18,7 +18,8 @@ func (l Line) Words(slot string) string {
 	case "stopped":
 		return "has stopped"
 	case "started":
-		return fmt.Sprintf("RUNS %s, attempt %d%s", slot, l.Attempt, pick(l.Reason == "scheduled" || l.Reason == "", "", " ("+l.Reason+")"))
+		reason := pick(l.Reason == "scheduled" || l.Reason == "", "", " ("+l.Reason+")")
+		return fmt.Sprintf("RUNS %s, attempt %d%s", slot, l.Attempt, reason)
 	case "succeeded":
 		return "done " + slot
 	case "failed":
@@ -30,7 +31,8 @@ func (l Line) Words(slot string) string {
 	case "unconfirmed", "confirmed", "unrecorded", "stuck":
 		return slot + " is " + l.What
 	case "skipped":
-		return "skips " + slot + ": " + l.Reason + pick(l.Reason == "overlap" && l.Holder != "", ", "+NameOf(l.Holder)+" still runs", "")
+		holder := pick(l.Reason == "overlap" && l.Holder != "", ", "+NameOf(l.Holder)+" still runs", "")
+		return "skips " + slot + ": " + l.Reason + holder
 	case "backup":
 		return fmt.Sprintf("is standby of %s for %s, lease left %s", NameOf(l.Holder), slot, left)
 	case "asked":
