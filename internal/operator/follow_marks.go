@@ -45,25 +45,32 @@ func (f *MarkFollower) Follow(ctx context.Context, ownJobs int) (ended store.Pau
 	if err != nil || !p.Whole().Stands(records.Now) {
 		return store.Pause{}, err
 	}
+
 	if p.RequestedAt() != f.requestedAt || p.Until != f.until {
 		f.requestedAt = p.RequestedAt()
 		f.until = p.Until
 		f.needsListing = true
+
 		// Truncate, so that a small namespace is listed now instead of after the next poll.
-		f.listAfter = time.Now().Add(rand.N(time.Duration(ownJobs)*listDelayPerJob + 1).Truncate(time.Second))
+		jitter := rand.N(time.Duration(ownJobs)*listDelayPerJob + 1)
+		f.listAfter = time.Now().Add(jitter.Truncate(time.Second))
 	}
+
 	if !f.needsListing {
 		f.needsListing, err = f.probe(ctx, p)
 	}
 	if !f.needsListing || time.Now().Before(f.listAfter) {
 		return store.Pause{}, err
 	}
+
 	ended, err = f.list(ctx, p)
 	f.listFailures++
 	if err == nil {
 		f.listFailures = 0
 	}
-	delay := time.Duration(max(ownJobs, f.listed)) * listDelayPerJob << min(f.listFailures, maxListDoublings)
+
+	delay := time.Duration(max(ownJobs, f.listed)) * listDelayPerJob
+	delay <<= min(f.listFailures, maxListDoublings)
 	f.listAfter = time.Now().Add(wait.Jitter(delay))
 	return ended, err
 }
@@ -73,6 +80,7 @@ func (f *MarkFollower) probe(ctx context.Context, p control.NamespacePause) (boo
 	if len(f.marked) == 0 {
 		return false, nil
 	}
+
 	end := min(f.next+probeSize, len(f.marked))
 	states, _, err := readStates(ctx, f.Operator.Store, f.marked[f.next:end])
 	f.next = end % len(f.marked)
@@ -85,6 +93,7 @@ func (f *MarkFollower) list(ctx context.Context, p control.NamespacePause) (ende
 	if err != nil {
 		return store.Pause{}, err
 	}
+
 	f.listed = len(states)
 	f.marked = nil
 	f.next = 0
@@ -96,6 +105,7 @@ func (f *MarkFollower) list(ctx context.Context, p control.NamespacePause) (ende
 		}
 	}
 	rand.Shuffle(len(f.marked), func(i, j int) { f.marked[i], f.marked[j] = f.marked[j], f.marked[i] })
+
 	if anyResumed(p, states) {
 		ended, err = f.Operator.followMarks(ctx, Inventory{States: states, Now: now})
 	}
@@ -117,6 +127,7 @@ func (o Operator) followMarks(ctx context.Context, inv Inventory) (ended store.P
 	if err := inv.readRecords(ctx, o.Store, nil); err != nil {
 		return store.Pause{}, err
 	}
+
 	var result store.Pause
 	_, err = o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
 		wasActive := n.Pause.By != ""

@@ -17,6 +17,7 @@ func (o Operator) Forget(ctx context.Context, jobs ...string) error {
 	if err := checkNames(jobs); err != nil {
 		return err
 	}
+
 	jobs = distinct(jobs)
 	var at int64 // fixed by the first read, so that a repeated attempt recognizes its own write
 	done, err := o.updateJobs(ctx, jobs, func(_ string, record *control.Job, now int64) {
@@ -41,6 +42,7 @@ func (o Operator) ForgetRemoved(ctx context.Context, sel Selection) (forgotten i
 				names = append(names, jobs[i].name)
 			}
 		}
+
 		done, err := o.updateJobs(ctx, names, func(job string, record *control.Job, _ int64) {
 			if sel.contains(job) && !isNew(record, now) { // the job may have returned since the scan
 				record.ForgottenAt = max(record.ForgottenAt, now)
@@ -56,7 +58,10 @@ func (o Operator) ForgetRemoved(ctx context.Context, sel Selection) (forgotten i
 }
 
 func needsForgetting(j *storedJob, now int64) bool {
-	return !j.unreadable && (j.record.ForgottenAt == 0 || j.ranSinceForgotten()) && !j.state.Unfinished && !isNew(&j.record, now)
+	if j.unreadable || j.state.Unfinished || isNew(&j.record, now) {
+		return false
+	}
+	return j.record.ForgottenAt == 0 || j.ranSinceForgotten()
 }
 
 func isNew(record *control.Job, now int64) bool {

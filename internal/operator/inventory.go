@@ -26,6 +26,7 @@ func ReadInventory(ctx context.Context, s store.Store, jobs ...string) (Inventor
 	if err != nil {
 		return Inventory{}, err
 	}
+
 	inv := Inventory{States: states, Now: now}
 	err = inv.readRecords(ctx, s, jobs)
 	return inv, err
@@ -35,9 +36,13 @@ func ReadInventory(ctx context.Context, s store.Store, jobs ...string) (Inventor
 func (inv *Inventory) readRecords(ctx context.Context, s store.Store, jobs []string) (err error) {
 	if len(jobs) > 0 {
 		inv.Records, err = Read(ctx, s, jobs...)
-	} else if inv.Records, err = ReadAll(ctx, s); errors.Is(err, store.ErrUnsupported) {
-		inv.Records, err = Read(ctx, s, slices.Collect(maps.Keys(inv.States))...)
+	} else {
+		inv.Records, err = ReadAll(ctx, s)
+		if errors.Is(err, store.ErrUnsupported) {
+			inv.Records, err = Read(ctx, s, slices.Collect(maps.Keys(inv.States))...)
+		}
 	}
+
 	if isDamaged(err) {
 		return nil
 	}

@@ -36,10 +36,12 @@ var errOvertaken = errors.New("overtaken")
 // mark applies req to those of the jobs that still need it. It returns errOvertaken if the
 // namespace pause is ended meanwhile.
 func (m *marker) mark(ctx context.Context, jobs []string, req store.PauseRequest) ([]JobPause, error) {
-	return m.apply(ctx, jobs, req, func() bool { return m.pause.Resumed() }, func(job string, p store.Pause, now int64) bool {
+	overtaken := func() bool { return m.pause.Resumed() }
+	needed := func(job string, p store.Pause, now int64) bool {
 		_, exempt := m.pause.Exempt[job]
 		return !exempt && m.needsMark(p, now, req.Until)
-	})
+	}
+	return m.apply(ctx, jobs, req, overtaken, needed)
 }
 
 // unmark ends the marks of the jobs. It returns errOvertaken if all jobs are paused again meanwhile.
@@ -48,7 +50,9 @@ func (m *marker) unmark(ctx context.Context, jobs []string) ([]JobPause, error) 
 	if m.hasRecord {
 		req.By += store.ForAll // see control.EndedWithRecord
 	}
-	return m.apply(ctx, jobs, req, m.pauseIsInForce, func(_ string, p store.Pause, now int64) bool { return p.Stands(now) && p.IsForAll() })
+
+	isMarked := func(_ string, p store.Pause, now int64) bool { return p.Stands(now) && p.IsForAll() }
+	return m.apply(ctx, jobs, req, m.pauseIsInForce, isMarked)
 }
 
 // unmarkAll is like unmark for all jobs, and also returns the jobs that are paused by name.
@@ -58,6 +62,7 @@ func (m *marker) unmarkAll(ctx context.Context) (updated []JobPause, kept []stri
 		return nil, nil, nil // PauseAll sets no marks in a store that cannot list jobs
 	}
 	m.pauseIsEvident = showsNamespacePause(states, now)
+
 	var jobs []string
 	for _, job := range slices.Sorted(maps.Keys(states)) {
 		if p := states[job].Pause; p.Stands(now) && p.IsForAll() {
@@ -66,6 +71,7 @@ func (m *marker) unmarkAll(ctx context.Context) (updated []JobPause, kept []stri
 			kept = append(kept, job)
 		}
 	}
+
 	if err == nil {
 		updated, err = m.unmark(ctx, jobs)
 	}
@@ -78,9 +84,14 @@ func (m *marker) unmarkAll(ctx context.Context) (updated []JobPause, kept []stri
 // pauseIsInForce reports whether the namespace is paused and nobody has started to resume it.
 func (m *marker) pauseIsInForce() bool { return m.pause.Whole().Stands(m.now) && !m.pause.Resumed() }
 
+// pauseFilter selects a job by its own pause p at the store's time now.
+type pauseFilter func(job string, p store.Pause, now int64) bool
+
 // apply sends req for each job for which needed returns true. Like setPauses, it continues after a
 // store error, but not after maxFailedBatches.
-func (m *marker) apply(ctx context.Context, jobs []string, req store.PauseRequest, overtaken func() bool, needed func(job string, p store.Pause, now int64) bool) (updated []JobPause, err error) {
+func (m *marker) apply(
+	ctx context.Context, jobs []string, req store.PauseRequest, overtaken func() bool, needed pauseFilter,
+) (updated []JobPause, err error) {
 	done, failures := 0, 0
 	for batch := range slices.Chunk(jobs, markBatch) {
 		if ctx.Err() != nil {
@@ -89,16 +100,24 @@ func (m *marker) apply(ctx context.Context, jobs []string, req store.PauseReques
 		if m.OnProgress != nil {
 			m.OnProgress(done, len(jobs))
 		}
+
 		changed, batchErr := m.applyBatch(ctx, batch, req, needed)
 		updated = append(updated, changed...)
-		if batchErr == nil {
-			done, failures = done+len(batch), 0
-		} else if done += len(changed); len(changed) == 0 {
+		switch {
+		case batchErr == nil:
+			done += len(batch)
+			failures = 0
+		case len(changed) > 0:
+			done += len(changed)
+		default:
 			failures++
 		}
-		if err == nil || (store.IsUnknown(batchErr) && !store.IsUnknown(err)) {
+
+		isFirstUnknown := store.IsUnknown(batchErr) && !store.IsUnknown(err)
+		if err == nil || isFirstUnknown {
 			err = batchErr
 		}
+
 		m.refresh(ctx)
 		if m.hasRecord && overtaken() {
 			return updated, errOvertaken
@@ -110,11 +129,12 @@ func (m *marker) apply(ctx context.Context, jobs []string, req store.PauseReques
 	return updated, err
 }
 
-func (m *marker) applyBatch(ctx context.Context, jobs []string, req store.PauseRequest, needed func(job string, p store.Pause, now int64) bool) ([]JobPause, error) {
+func (m *marker) applyBatch(ctx context.Context, jobs []string, req store.PauseRequest, needed pauseFilter) ([]JobPause, error) {
 	states, now, err := readStates(ctx, m.Store, jobs)
 	if err != nil {
 		return nil, err
 	}
+
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(job string) bool { return !needed(job, states[job].Pause, now) })
 	if err := m.keepPauses(ctx, jobs, states, now, false); err != nil {
 		return nil, err
@@ -128,6 +148,7 @@ func (m *marker) refresh(ctx context.Context) {
 	if !m.hasRecord {
 		return
 	}
+
 	if records, err := Read(ctx, m.Store); err == nil {
 		m.pause = records.Namespace.Value.Pause
 		m.now = records.Now
@@ -143,7 +164,13 @@ func (m *marker) markRequest() store.PauseRequest {
 // pause by name is never replaced, because ResumeAll would then end it. A mark that is left from an
 // earlier pause is renewed, unless that would shorten it. The store keeps the start of such a mark.
 func (m *marker) needsMark(p store.Pause, now, until int64) bool {
-	return !p.Stands(now) || (p.IsForAll() && (p.Until < until || (p.Until == until && p.From < m.pause.From)))
+	if !p.Stands(now) {
+		return true
+	}
+
+	endsTooEarly := p.Until < until
+	isLeftOver := p.Until == until && p.From < m.pause.From
+	return p.IsForAll() && (endsTooEarly || isLeftOver)
 }
 
 // showsNamespacePause reports whether the pauses of the jobs show that the namespace is paused: a

@@ -69,7 +69,13 @@ func (e *PartialError) Is(target error) bool { return target == store.ErrUnknown
 
 // orNil returns nil if nothing failed, Err if no part is known to be done, and otherwise e.
 func (e *PartialError) orNil() error {
-	if e.Err == nil || (!e.Namespace && e.Done == 0 && (e.Total <= 1 || !store.IsUnknown(e.Err))) {
+	if e.Err == nil {
+		return nil
+	}
+
+	partlyDone := e.Namespace || e.Done != 0
+	mayBePartlyDone := e.Total > 1 && store.IsUnknown(e.Err)
+	if !partlyDone && !mayBePartlyDone {
 		return e.Err
 	}
 	return e

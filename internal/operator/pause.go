@@ -48,24 +48,30 @@ func (o Operator) PauseMatches(ctx context.Context, jobs, named []string, length
 	if err := errors.Join(checkNames(jobs), o.ValidatePause(length)); err != nil || len(jobs) == 0 {
 		return nil, err
 	}
+
 	jobs = distinct(jobs)
 	states, now, err := readStates(ctx, o.Store, jobs)
 	if err != nil {
 		return nil, err
 	}
+
 	req := store.PauseRequest{Until: pauseUntil(now, length), By: o.Who, Why: o.Why}
 	named = distinct(named)
 	var kept []JobPause
 	jobs = slices.DeleteFunc(jobs, func(job string) bool {
 		p := states[job].Pause
 		_, isNamed := slices.BinarySearch(named, job)
+
 		// A mark is always replaced, because ResumeAll may end it at any time.
-		keep := !isNamed && p.Stands(now) && !p.IsForAll() && (p.Until > req.Until || (p.Until == req.Until && p.By != o.Who))
+		pausedByName := p.Stands(now) && !p.IsForAll()
+		takesPrecedence := p.Until > req.Until || (p.Until == req.Until && p.By != o.Who)
+		keep := !isNamed && pausedByName && takesPrecedence
 		if keep {
 			kept = append(kept, JobPause{Job: job, Pause: p, Kept: true})
 		}
 		return keep
 	})
+
 	if err := o.keepPauses(ctx, jobs, states, now, true); err != nil {
 		return nil, err
 	}
@@ -75,8 +81,10 @@ func (o Operator) PauseMatches(ctx context.Context, jobs, named []string, length
 			updated[i].Replaced = p
 		}
 	}
+
 	err = (&PartialError{Done: len(updated), Total: len(jobs), Err: err}).orNil()
-	return slices.SortedFunc(slices.Values(append(updated, kept...)), compareJobs), err
+	all := append(updated, kept...)
+	return slices.SortedFunc(slices.Values(all), compareJobs), err
 }
 
 // ResumeJobs ends the pauses of jobs, and exempts the jobs from an active namespace pause. It is
@@ -85,10 +93,11 @@ func (o Operator) ResumeJobs(ctx context.Context, jobs []string) ([]JobPause, er
 	if err := errors.Join(checkNames(jobs), o.Validate()); err != nil || len(jobs) == 0 {
 		return nil, err
 	}
+
 	jobs = distinct(jobs)
 	var exempted control.NamespacePause // zero unless the namespace is paused
 	_, err := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
-		exempted = (control.NamespacePause{})
+		exempted = control.NamespacePause{}
 		if !n.Pause.Whole().Stands(now) {
 			return nil
 		}
@@ -99,11 +108,13 @@ func (o Operator) ResumeJobs(ctx context.Context, jobs []string) ([]JobPause, er
 	if err := resumeError(err, exempted.By != ""); err != nil {
 		return nil, err
 	}
+
 	inNamespace := err == nil && exempted.By != ""
 	req := store.PauseRequest{By: o.Who, Why: o.Why}
 	if inNamespace {
 		req.By += store.ForAll // see control.EndedWithRecord
 	}
+
 	updated, err := o.setPauses(ctx, jobs, req)
 	for i, u := range updated {
 		if inNamespace && u.Pause.Until <= exempted.From { // only the namespace pause applied to the job
@@ -129,7 +140,8 @@ func resumeError(err error, paused bool) error {
 // ValidatePause is like [Operator.Validate], and also checks the length of a pause.
 func (o Operator) ValidatePause(length time.Duration) error {
 	if length < 0 {
-		return fmt.Errorf("%w: a pause of %s; it must be positive, or 0 to pause until the job is resumed", store.ErrInvalid, store.FormatDuration(length))
+		return fmt.Errorf("%w: a pause of %s; it must be positive, or 0 to pause until the job is resumed",
+			store.ErrInvalid, store.FormatDuration(length))
 	}
 	return o.Validate()
 }
@@ -140,8 +152,12 @@ func (o Operator) ValidatePause(length time.Duration) error {
 func (o Operator) keepPauses(ctx context.Context, jobs []string, states map[string]store.JobState, now int64, byName bool) error {
 	affected := slices.DeleteFunc(slices.Clone(jobs), func(job string) bool {
 		p := states[job].Pause
-		return p.Until <= p.From || (p.Stands(now) && !(byName && p.IsForAll()))
+		isEmpty := p.Until <= p.From
+		replacesMark := byName && p.IsForAll()
+		continues := p.Stands(now) && !replacesMark
+		return isEmpty || continues
 	})
+
 	_, err := o.updateJobs(ctx, affected, func(job string, record *control.Job, _ int64) {
 		record.KeepPause(states[job].Pause, now)
 	})
@@ -159,6 +175,7 @@ func (o Operator) setPauses(ctx context.Context, jobs []string, req store.PauseR
 		req.Job = jobs[i]
 		answers[i], errs[i] = store.SetPause(ctx, o.Store, req)
 	})
+
 	for i, job := range jobs {
 		switch {
 		case errs[i] == nil:
@@ -176,6 +193,7 @@ func (o Operator) setPauses(ctx context.Context, jobs []string, req store.PauseR
 func forEach(n int, f func(i int)) {
 	const maxConcurrent = 16
 	semaphore := make(chan struct{}, maxConcurrent)
+
 	var calls sync.WaitGroup
 	for i := range n {
 		semaphore <- struct{}{}

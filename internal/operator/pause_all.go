@@ -60,14 +60,17 @@ func (r *AllResult) Wait(ctx context.Context) error {
 	if wait.For(ctx, time.Until(r.written.Add(control.PauseDelay))) != nil {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
 	defer cancel()
 	r.marker.refresh(ctx)
 	if r.marker.pause.Resumed() {
 		return resumedError(r.marker.pause)
-	} else if !r.marker.pause.Exists() {
+	}
+	if !r.marker.pause.Exists() {
 		return errPauseLost
 	}
+
 	r.Effective = true
 	return nil
 }
@@ -100,16 +103,20 @@ func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts Pause
 	if err := errors.Join(checkNames(opts.Jobs), o.ValidatePause(length)); err != nil {
 		return AllResult{}, err
 	}
+
 	// Read first, so that nothing is changed if the jobs must be marked and cannot be listed.
 	inv, listErr := ReadInventory(ctx, o.Store)
-	if listErr != nil && !(opts.NoMarks && errors.Is(listErr, store.ErrUnsupported)) {
+	worksWithoutList := opts.NoMarks && errors.Is(listErr, store.ErrUnsupported)
+	if listErr != nil && !worksWithoutList {
 		return AllResult{}, listErr
 	}
+
 	m := &marker{Operator: o}
 	res, err := m.pauseNamespace(ctx, length, &inv)
 	if ignoreUnsupported(err) != nil {
 		return AllResult{}, err
 	}
+
 	mark := m.markRequest()
 	if !res.Namespace {
 		if listErr != nil {
@@ -117,20 +124,24 @@ func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts Pause
 		}
 		mark = store.PauseRequest{Until: pauseUntil(inv.Now, length), By: o.Who + store.ForAll, Why: o.Why}
 	}
+
 	var jobs []string
 	jobs, res.Kept = jobsToMark(&inv, opts.Jobs)
 	if !opts.NoMarks || !res.Namespace {
 		res.Jobs, err = m.mark(ctx, jobs, mark)
 	}
-	if err == errOvertaken {
+	switch {
+	case err == errOvertaken:
 		return AllResult{}, m.abandonMarks(ctx)
-	} else if err != nil {
+	case err != nil:
 		return res, (&PartialError{Namespace: res.Namespace, Done: len(res.Jobs), Total: len(jobs), Err: err}).orNil()
-	} else if res.Namespace && !m.pause.Exists() {
+	case res.Namespace && !m.pause.Exists():
 		return AllResult{}, errPauseLost
 	}
+
 	deadline, hasDeadline := ctx.Deadline()
-	if opts.NoWait || !res.NeedsWait() || (hasDeadline && !deadline.After(res.written.Add(control.PauseDelay))) {
+	lacksTime := hasDeadline && !deadline.After(res.written.Add(control.PauseDelay))
+	if opts.NoWait || !res.NeedsWait() || lacksTime {
 		return res, nil
 	}
 	err = res.Wait(ctx)
@@ -159,6 +170,7 @@ func (m *marker) pauseNamespace(ctx context.Context, length time.Duration, inv *
 		if started == 0 { // a repeated attempt must not move the end
 			started = now
 		}
+
 		n.FollowMarks(inv.States, inv.Records.Jobs, now) // a pause that an older tool has ended must not be extended
 		n.StartPause(now, pauseUntil(started, length), m.Who+store.ForAll, m.Why)
 		if started > n.Pause.RequestedAt() {
@@ -170,12 +182,17 @@ func (m *marker) pauseNamespace(ctx context.Context, length time.Duration, inv *
 	if err != nil {
 		return AllResult{}, err
 	}
+
 	m.hasRecord = true
 	m.pause = pause
 	m.now = now
 	return AllResult{
-		Namespace: true, Pause: pause.Whole(), AlreadyPaused: pause.Until > pauseUntil(started, length),
-		EffectiveAt: now + control.PauseDelay.Milliseconds(), marker: m, written: time.Now(),
+		Namespace:     true,
+		Pause:         pause.Whole(),
+		AlreadyPaused: pause.Until > pauseUntil(started, length),
+		EffectiveAt:   now + control.PauseDelay.Milliseconds(),
+		marker:        m,
+		written:       time.Now(),
 	}, nil
 }
 
@@ -188,6 +205,7 @@ func jobsToMark(inv *Inventory, extra []string) (jobs, kept []string) {
 			names = append(names, job)
 		}
 	}
+
 	for _, job := range distinct(names) {
 		if p := inv.States[job].Pause; p.Stands(inv.Now) && !p.IsForAll() {
 			kept = append(kept, job)

@@ -46,13 +46,17 @@ func (o Operator) Prune(ctx context.Context, opts PruneOptions) (PruneResult, er
 	if opts.OlderThan < 0 {
 		return PruneResult{}, &store.InvalidError{Field: "age", Value: opts.OlderThan.String(), Rule: "0 or more"}
 	}
+
 	p := pruner{store: o.Store, PruneOptions: opts, unknown: map[string]bool{}}
 	err := scanJobs(ctx, o.Store, opts.Jobs, func(jobs []storedJob, now int64) error { return p.prunePage(ctx, jobs, now) })
-	if _, isListing := errors.AsType[unrecordedError](err); err == nil || (isListing && ctx.Err() == nil) {
+	_, isListing := errors.AsType[unrecordedError](err)
+	onlyListingFailed := isListing && ctx.Err() == nil
+	if err == nil || onlyListingFailed {
 		err = p.skippedError() // a job without a record is not forgotten, so the scan missed none to delete
 	}
+
 	switch {
-	case err == nil || opts.Preview:
+	case err == nil || opts.Preview: // nothing is partly done
 	case len(p.unknown) > 0:
 		err = &incompleteError{done: fmt.Sprintf("jobs deleted: %d; jobs whose outcome is unknown: %d", p.pruned, len(p.unknown)), cause: err}
 	case p.pruned > 0:
@@ -89,6 +93,7 @@ func (p *pruner) prunePage(ctx context.Context, jobs []storedJob, now int64) err
 	if err != nil && !isDamaged(err) { // instances ignore the requests of a damaged record too
 		return err
 	}
+
 	byBefore := map[int64][]store.PruneJob{}
 	for i := range jobs {
 		j := &jobs[i]
@@ -99,6 +104,7 @@ func (p *pruner) prunePage(ctx context.Context, jobs []storedJob, now int64) err
 			return err
 		}
 	}
+
 	for _, before := range slices.Sorted(maps.Keys(byBefore)) {
 		for _, req := range pruneRequests(before, byBefore[before]) {
 			if err := p.deleteJobs(ctx, req); err != nil {
@@ -122,13 +128,15 @@ func (p *pruner) report(job string, keep KeepReason) error {
 // pruneRequests divides jobs into requests that are within the store's limits.
 func pruneRequests(before int64, jobs []store.PruneJob) (requests []store.PruneRequest) {
 	for len(jobs) > 0 {
-		n, size := 1, len(jobs[0].Record.Value)
+		n := 1
+		size := len(jobs[0].Record.Value)
 		for ; n < min(len(jobs), store.MaxPruneJobs); n++ {
 			size += len(jobs[n].Record.Value)
 			if size > store.MaxControlPut {
 				break
 			}
 		}
+
 		requests = append(requests, store.PruneRequest{Before: before, Jobs: jobs[:n]})
 		jobs = jobs[n:]
 	}
@@ -137,7 +145,7 @@ func pruneRequests(before int64, jobs []store.PruneJob) (requests []store.PruneR
 
 func (p *pruner) deleteJobs(ctx context.Context, req store.PruneRequest) error {
 	outcomes := make(map[string]store.KeepReason, len(req.Jobs))
-	err := splitter[store.PruneJob]{
+	requests := splitter[store.PruneJob]{
 		send: func(jobs []store.PruneJob) error {
 			return p.sendRequest(ctx, store.PruneRequest{Before: req.Before, Jobs: jobs}, outcomes)
 		},
@@ -146,7 +154,9 @@ func (p *pruner) deleteJobs(ctx context.Context, req store.PruneRequest) error {
 			return err
 		},
 		skip: p.skipJob,
-	}.sendAll(ctx, req.Jobs)
+	}
+	err := requests.sendAll(ctx, req.Jobs)
+
 	var commandKeys []string
 	for _, j := range req.Jobs {
 		if kept, known := outcomes[j.Job]; known {
@@ -165,6 +175,7 @@ func (p *pruner) sendRequest(ctx context.Context, req store.PruneRequest, outcom
 	if err == nil && len(ans.Kept) != len(req.Jobs) {
 		err = fmt.Errorf("the plugin returned %d results for %d jobs; report this bug to the plugin's author", len(ans.Kept), len(req.Jobs))
 	}
+
 	for i, j := range req.Jobs {
 		if err == nil {
 			outcomes[j.Job] = ans.Kept[i]
@@ -182,6 +193,7 @@ func (p *pruner) skipJob(j store.PruneJob, err error) error {
 	if p.skipErr == nil {
 		p.skipErr = fmt.Errorf("job %q: %w", j.Job, err)
 	}
+
 	if p.skipped < maxSkippedJobs {
 		return nil
 	}
@@ -201,10 +213,12 @@ func (p *pruner) deleteCommandRecords(ctx context.Context, before int64, keys []
 	if len(keys) == 0 {
 		return nil
 	}
+
 	ans, err := store.GetControl(ctx, p.store, store.GetControlRequest{Keys: keys})
 	if err != nil {
 		return err
 	}
+
 	jobs := make([]store.PruneJob, len(ans.Records))
 	for i, r := range ans.Records {
 		jobs[i] = store.PruneJob{Job: r.Key[len(CommandRecordPrefix):], Record: r}

@@ -39,6 +39,7 @@ const (
 func evaluatePrune(j *storedJob, namespace *control.Namespace, olderThan time.Duration, now int64) (before int64, keep KeepReason) {
 	forgottenAt := j.record.ForgottenAt
 	before = now - max(olderThan, claimWindow(&j.record)+clockTolerance).Milliseconds()
+
 	switch {
 	case j.unreadable:
 		return 0, KeepUnreadable

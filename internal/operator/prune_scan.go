@@ -61,6 +61,7 @@ func scanJobs(ctx context.Context, s store.Store, sel Selection, visit visitFunc
 	if err != nil {
 		return err
 	}
+
 	states := store.JobsRequest{Limit: store.MaxControlRecords}
 	return forEachPage(ctx, &states.Page, func() (string, error) {
 		ans, err := store.Jobs(ctx, s, states)
@@ -99,13 +100,16 @@ func visitRecords(ctx context.Context, s store.Store, sel Selection, records []s
 	byName := make(map[string]store.ControlRecord, len(records))
 	var names []string
 	for _, r := range records {
-		if name := strings.TrimPrefix(r.Key, control.JobKey("")); sel.contains(name) && store.CheckName("job", name) == nil {
-			byName[name], names = r, append(names, name)
+		name := strings.TrimPrefix(r.Key, control.JobKey(""))
+		if sel.contains(name) && store.CheckName("job", name) == nil {
+			byName[name] = r
+			names = append(names, name)
 		}
 	}
 	if len(names) == 0 {
 		return nil
 	}
+
 	slices.Sort(names)
 	var jobs []storedJob
 	var now int64
@@ -114,7 +118,8 @@ func visitRecords(ctx context.Context, s store.Store, sel Selection, records []s
 		now = cmp.Or(now, at)
 		return states, err
 	}
-	err := splitter[string]{
+
+	requests := splitter[string]{
 		send: func(names []string) error {
 			states, err := read(names)
 			if err != nil {
@@ -133,8 +138,8 @@ func visitRecords(ctx context.Context, s store.Store, sel Selection, records []s
 			jobs = append(jobs, storedJob{name: name, unreadable: true})
 			return nil
 		},
-	}.sendAll(ctx, names)
-	if err != nil {
+	}
+	if err := requests.sendAll(ctx, names); err != nil {
 		return err
 	}
 	return visit(jobs, now)
@@ -147,6 +152,7 @@ func visitStates(ctx context.Context, s store.Store, sel Selection, states []sto
 	if len(states) == 0 {
 		return nil
 	}
+
 	keys := make([]string, len(states))
 	for i := range states {
 		keys[i] = control.JobKey(states[i].Job)
@@ -155,10 +161,12 @@ func visitStates(ctx context.Context, s store.Store, sel Selection, states []sto
 	if err != nil {
 		return err
 	}
+
 	byKey := make(map[string]store.ControlRecord, len(ans.Records))
 	for _, r := range ans.Records {
 		byKey[r.Key] = r
 	}
+
 	var jobs []storedJob
 	for i, state := range states {
 		if stored, exists := byKey[keys[i]]; !exists || !listed {

@@ -29,6 +29,7 @@ func (s splitter[Job]) sendAll(ctx context.Context, jobs []Job) error {
 		if err := ctx.Err(); err != nil {
 			return notApplied{err}
 		}
+
 		err := s.send(jobs)
 		switch {
 		case err == nil, errors.Is(err, store.ErrInvalid), ctx.Err() != nil, s.probe() != nil:

@@ -20,7 +20,8 @@ func Jobs(ctx context.Context, s store.Store, names []string) (jobs []store.JobS
 		if err != nil {
 			return nil, 0, fmt.Errorf("jobs: %w", err)
 		}
-		jobs, now = append(jobs, ans.Jobs...), ans.Now
+		jobs = append(jobs, ans.Jobs...)
+		now = ans.Now
 	}
 	return jobs, cmp.Or(now, time.Now().UnixMilli()), nil
 }
@@ -66,12 +67,14 @@ func History(ctx context.Context, s store.Store, job string, limit int) ([]store
 		if err != nil {
 			return nil, fmt.Errorf("history of %q: %w", job, err)
 		}
+
 		all = append(all, ans.Attempts...)
 		if ans.Next == "" || len(all) >= limit {
 			return all, nil
 		}
 		if ans.Next == req.Page {
-			return nil, fmt.Errorf("history of %q: the plugin returned page token %q as its own successor; report this to the plugin's author", job, ans.Next)
+			return nil, fmt.Errorf("history of %q: the plugin returned page token %q as its own successor; "+
+				"report this to the plugin's author", job, ans.Next)
 		}
 		req.Page = ans.Next
 	}

@@ -32,11 +32,13 @@ func Read(ctx context.Context, s store.Store, jobs ...string) (control.Snapshot,
 func ReadAll(ctx context.Context, s store.Store) (control.Snapshot, error) {
 	var snapshot control.Snapshot
 	var damaged error
-	for req := (store.GetControlRequest{Limit: store.MaxControlRecords}); ; {
+	req := store.GetControlRequest{Limit: store.MaxControlRecords}
+	for {
 		ans, err := store.GetControl(ctx, s, req)
 		if err != nil {
 			return control.Snapshot{}, err
 		}
+
 		damaged = cmp.Or(snapshot.Add(ans), damaged)
 		switch {
 		case ans.Next == "":

@@ -64,6 +64,7 @@ func writeDefinitions(ctx context.Context, s store.Store, jobs []string, define 
 	if err != nil {
 		return r, err
 	}
+
 	var (
 		definitions = define()
 		req         store.PutControlRequest
@@ -78,17 +79,20 @@ func writeDefinitions(ctx context.Context, s store.Store, jobs []string, define 
 		if d.AwaitsFirstRun(states[job]) {
 			r.Rescheduled = append(r.Rescheduled, job)
 		}
+
 		record := stored.Jobs[job]
 		old := record.Value.Definition
 		if !apply(&record.Value, d, states[job], stored.Now) {
 			continue
 		}
+
 		write := record.Encode(control.JobKey(job))
 		size += len(write.Value)
 		if size > store.MaxControlPut {
 			r.Again = append(r.Again, job)
 			continue
 		}
+
 		r.Redefined = r.Redefined || (old != nil && old.Differs(*record.Value.Definition))
 		req.Records = append(req.Records, write)
 		changed = append(changed, job)
@@ -96,6 +100,7 @@ func writeDefinitions(ctx context.Context, s store.Store, jobs []string, define 
 	if len(changed) == 0 {
 		return r, nil
 	}
+
 	ans, err := store.PutControl(ctx, s, req)
 	if err != nil {
 		return r, err
@@ -103,6 +108,7 @@ func writeDefinitions(ctx context.Context, s store.Store, jobs []string, define 
 	if len(ans.Written) != len(changed) {
 		return r, fmt.Errorf("the store returned %d results for %d control records", len(ans.Written), len(changed))
 	}
+
 	for i, job := range changed {
 		if !ans.Written[i] {
 			r.Again = append(r.Again, job)
@@ -121,10 +127,12 @@ func readForRegistration(ctx context.Context, s store.Store, jobs []string) (sto
 	if err != nil || len(stored.Jobs) == 0 {
 		return stored, nil, err
 	}
+
 	ans, err := store.Jobs(ctx, s, store.JobsRequest{Jobs: slices.Collect(maps.Keys(stored.Jobs))})
 	if err != nil && !errors.Is(err, store.ErrUnsupported) {
 		return stored, nil, err
 	}
+
 	stored.Now = max(stored.Now, ans.Now) // a new Since must not precede the grants in ans
 	states = make(map[string]*store.JobState, len(ans.Jobs))
 	for i := range ans.Jobs {

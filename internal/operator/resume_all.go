@@ -21,7 +21,9 @@ func (o Operator) ResumeAll(ctx context.Context) (AllResult, error) {
 	if err := o.Validate(); err != nil {
 		return AllResult{}, err
 	}
-	m, paused := marker{Operator: o}, false
+
+	m := marker{Operator: o}
+	paused := false
 	_, recordErr := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
 		paused = n.Pause.Whole().Stands(now)
 		if paused {
@@ -35,6 +37,7 @@ func (o Operator) ResumeAll(ctx context.Context) (AllResult, error) {
 		return AllResult{}, err
 	}
 	m.hasRecord = recordErr == nil
+
 	res := AllResult{RecordErr: recordErr}
 	var err error
 	res.Jobs, res.Kept, err = m.unmarkAll(ctx)
@@ -42,9 +45,11 @@ func (o Operator) ResumeAll(ctx context.Context) (AllResult, error) {
 	if unmarked && paused {
 		err = m.endNamespacePause(ctx, &res)
 	}
+
 	switch {
 	case errors.Is(err, errOvertaken):
-		refusal := fmt.Sprintf("all jobs were paused again meanwhile, and stay paused (%q); to end that pause too, resume all jobs again", m.pause.Whole().String())
+		refusal := fmt.Sprintf("all jobs were paused again meanwhile, and stay paused (%q); "+
+			"to end that pause too, resume all jobs again", m.pause.Whole().String())
 		return AllResult{}, m.restoreMarks(ctx, res.Jobs, Refusal(refusal))
 	case err != nil && unmarked: // use %v, because the marks were ended whatever the class of err
 		return AllResult{}, fmt.Errorf("%w: the namespace may still be paused; resume all jobs again: %v", store.ErrUnknown, err)
@@ -57,7 +62,9 @@ func (o Operator) ResumeAll(ctx context.Context) (AllResult, error) {
 }
 
 // errPauseUnreachable has no class, because the marks were ended.
-var errPauseUnreachable = errors.New("the marks of the jobs were ended, but the namespace was paused through a plugin with control records, and this plugin cannot end that pause; resume all jobs again through the newer plugin")
+var errPauseUnreachable = errors.New("the marks of the jobs were ended, " +
+	"but the namespace was paused through a plugin with control records, and this plugin cannot end that pause; " +
+	"resume all jobs again through the newer plugin")
 
 // endNamespacePause ends the namespace pause, and then the marks that a concurrent PauseAll has set
 // since the jobs were listed. It adds both to res.
@@ -68,6 +75,7 @@ func (m *marker) endNamespacePause(ctx context.Context, res *AllResult) error {
 		if m.pauseIsInForce() {
 			return errOvertaken
 		}
+
 		n.EndPause(now, m.Who)
 		m.pause = n.Pause
 		return nil
@@ -75,14 +83,18 @@ func (m *marker) endNamespacePause(ctx context.Context, res *AllResult) error {
 	if err != nil {
 		return err
 	}
-	res.Namespace, res.Pause = true, m.pause.Whole()
+
+	res.Namespace = true
+	res.Pause = m.pause.Whole()
 	res.Pause.By = "" // still set if the pause has expired meanwhile
+
 	// An error is ignored, because the PauseAll that sets such marks also ends them.
 	late, _, err := m.unmarkAll(ctx)
 	res.Jobs = append(res.Jobs, late...)
 	if err == errOvertaken {
 		return err
 	}
+
 	slices.SortStableFunc(res.Jobs, compareJobs)
 	res.Jobs = slices.CompactFunc(res.Jobs, func(a, b JobPause) bool { return a.Job == b.Job })
 	return nil
@@ -95,9 +107,12 @@ func (m *marker) restoreMarks(ctx context.Context, unmarked []JobPause, outcome 
 	for i, u := range unmarked {
 		jobs[i] = u.Job
 	}
-	if _, err := m.mark(ctx, jobs, m.markRequest()); err == errOvertaken {
+
+	_, err := m.mark(ctx, jobs, m.markRequest())
+	if err == errOvertaken {
 		return m.abandonMarks(ctx)
-	} else if err != nil {
+	}
+	if err != nil {
 		// Use %v, because the class of err describes only the last step.
 		return fmt.Errorf("all jobs were paused again meanwhile, but older instances may run some of them; pause all jobs again: %v", err)
 	}

@@ -36,7 +36,8 @@ func (n RunName) SlotText(format func(ms int64) string) string {
 // so that a re-run of the slot could do the work twice.
 func IsRetried(state *store.JobState, slot int64) bool {
 	last := NameRun(state.Last.Slot, state.Last.Instance)
-	return last.Retry > 0 && last.Slot == slot && (state.Unfinished || state.Last.Status == store.StatusSuccess)
+	isRetryOfSlot := last.Retry > 0 && last.Slot == slot
+	return isRetryOfSlot && (state.Unfinished || state.Last.Status == store.StatusSuccess)
 }
 
 // holderForEnding returns the holder of the attempt with which o ends a released run. For a retry it

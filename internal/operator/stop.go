@@ -26,9 +26,11 @@ func ReadActivity(ctx context.Context, s store.Store, jobs ...string) (a Activit
 	if ignoreUnsupported(err) != nil && !isDamaged(err) { // instances serve no request of a damaged record
 		a.RequestsErr = fmt.Errorf("cannot read the requests for manual runs, so a waiting request may remain: %v", err)
 	}
+
 	if a.Runs, err = Unfinished(ctx, s, jobs...); err != nil {
 		return Activity{}, err
 	}
+
 	for _, r := range records.Namespace.Value.Requests {
 		if r.OpenAt(records.Now) && slices.Contains(jobs, r.Job) && findRun(a.Runs, r.Job, r.Slot) == nil {
 			a.Requests = append(a.Requests, r)
@@ -38,12 +40,14 @@ func ReadActivity(ctx context.Context, s store.Store, jobs ...string) (a Activit
 }
 
 // ErrAccepted is the refusal to withdraw a request that an instance has bound.
-const ErrAccepted = Refusal("an instance has already accepted the request for a manual run, so it cannot be withdrawn; stop the job again when that run has started")
+const ErrAccepted = Refusal("an instance has already accepted the request for a manual run, so it cannot be withdrawn; " +
+	"stop the job again when that run has started")
 
 // WithdrawWaiting withdraws a request, or returns [ErrAccepted]. It returns false and no error if the
 // request has meanwhile led to one of the runs that the caller is about to stop.
 func (o Operator) WithdrawWaiting(ctx context.Context, r control.Request, stopping []store.UnfinishedRun) (withdrawn bool, err error) {
-	switch r, err := o.Withdraw(ctx, r.Job, r.ID); {
+	r, err = o.Withdraw(ctx, r.Job, r.ID)
+	switch {
 	case err != nil:
 		return false, err
 	case r.Outcome != "" && r.Outcome != control.Started && r.Outcome != control.Unknown:
@@ -70,6 +74,7 @@ func (o Operator) Stop(ctx context.Context, a Activity) (res StopResult, errs []
 	if len(a.Requests)+len(a.Runs) == 0 {
 		return res, []error{Refusal("the job has no unfinished run")}
 	}
+
 	for _, r := range a.Requests {
 		if withdrawn, err := o.WithdrawWaiting(ctx, r, a.Runs); err != nil {
 			errs = append(errs, err)
@@ -77,15 +82,20 @@ func (o Operator) Stop(ctx context.Context, a Activity) (res StopResult, errs []
 			res.Withdrawn++
 		}
 	}
+
 	for _, r := range o.CancelRuns(ctx, a.Runs) {
 		switch {
 		case r.Err != nil:
 			errs = append(errs, r.Err)
 		case !r.Stopped:
-			errs = append(errs, Refusal("the run of slot "+NameRun(r.Run.Slot, r.Run.Holder).SlotText(utcText)+" has just ended or was taken over; check whether the job is still running and try again"))
+			slot := NameRun(r.Run.Slot, r.Run.Holder).SlotText(utcText)
+			errs = append(errs, Refusal("the run of slot "+slot+" has just ended or was taken over; "+
+				"check whether the job is still running and try again"))
 		default:
 			res.Stopped++
-			res.Directly = res.Directly || (r.Fallback != "" && r.Fallback != NoLease)
+			if r.Fallback != "" && r.Fallback != NoLease {
+				res.Directly = true
+			}
 		}
 	}
 	return res, errs

@@ -41,6 +41,7 @@ func (o Operator) markEndedReruns(ctx context.Context) bool {
 	if err != nil || len(started) == 0 {
 		return false
 	}
+
 	var jobs []string
 	for _, r := range started {
 		jobs = append(jobs, r.Job)
@@ -50,6 +51,7 @@ func (o Operator) markEndedReruns(ctx context.Context) bool {
 	if err != nil || len(ended) == 0 {
 		return false
 	}
+
 	_, err = o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
 		for _, e := range ended {
 			if r := n.RequestOfRun(e.Job, e.Slot); r != nil {
@@ -65,6 +67,7 @@ func (o Operator) trySubmit(ctx context.Context, r control.Request, batch *batch
 	if err := errors.Join(store.CheckName("job", r.Job), o.Validate()); err != nil {
 		return r, err
 	}
+
 	r.Who = o.Who
 	r.Why = o.Why
 	var stored control.Request
@@ -75,11 +78,13 @@ func (o Operator) trySubmit(ctx context.Context, r control.Request, batch *batch
 				return err
 			}
 		}
+
 		if err := n.Submit(r, now); store.IsUnknown(err) {
 			return notApplied{err}
 		} else if err != nil {
 			return err
 		}
+
 		stored = *n.Request(r.Job, r.ID)
 		return nil
 	})
@@ -98,6 +103,7 @@ func (o Operator) Withdraw(ctx context.Context, job string, id int64) (control.R
 		if r == nil {
 			return ErrNoRequest
 		}
+
 		// Close an expired request too, so that an instance that read it earlier cannot bind it.
 		if r.Outcome == "" && r.Slot == 0 {
 			r.Outcome = control.Withdrawn

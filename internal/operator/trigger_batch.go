@@ -54,8 +54,10 @@ type batchProgress struct{ ids map[string]int64 }
 // admit returns an error unless the batch may add a request to n. It is called within the update
 // of n, so that the batch never uses the room that a withdrawal has freed.
 func (p *batchProgress) admit(n *control.Namespace, now int64) error {
+	isOwnWithdrawn := func(r control.Request) bool { return r.Outcome == control.Withdrawn && p.ids[r.Job] == r.ID }
+
 	switch {
-	case slices.ContainsFunc(n.Requests, func(r control.Request) bool { return r.Outcome == control.Withdrawn && p.ids[r.Job] == r.ID }):
+	case slices.ContainsFunc(n.Requests, isOwnWithdrawn):
 		return ErrBatchWithdrawn
 	case !n.HasRoomForBatch(now):
 		return notApplied{control.ErrRecordFull}
@@ -73,6 +75,7 @@ func (b Batch) Submit(ctx context.Context, queue []TriggerRequest, until time.Ti
 			_ = wait.For(ctx, triggerPollInterval) // the loop's condition handles cancellation
 			continue
 		}
+
 		b.Report(queue[0], StartedRun{}, err)
 		queue = queue[1:]
 		if endsBatch(err) {
@@ -94,8 +97,10 @@ type batchEntry struct {
 func (b Batch) Run(ctx context.Context, queue []TriggerRequest) {
 	timeout := cmp.Or(b.Timeout, control.DefaultExpiry)
 	b.progress.ids = map[string]int64{}
+
 	var open []batchEntry
-	for giveUpAt := time.Now().Add(timeout); len(queue)+len(open) > 0 && ctx.Err() == nil; {
+	giveUpAt := time.Now().Add(timeout) // when the queue is abandoned; zero after an error that ends the batch
+	for len(queue)+len(open) > 0 && ctx.Err() == nil {
 		submitted := false
 		if len(queue) > 0 {
 			req := queue[0]
@@ -103,11 +108,14 @@ func (b Batch) Run(ctx context.Context, queue []TriggerRequest) {
 			if ctx.Err() != nil && errors.Is(err, store.ErrNotApplied) {
 				break // req is reported with the rest of the queue
 			}
-			switch submitted = !lacksRoom(err); {
-			case !submitted && b.OnFull != nil:
-				b.OnFull(len(queue))
-				b.OnFull = nil
+
+			submitted = !lacksRoom(err)
+			switch {
 			case !submitted:
+				if b.OnFull != nil {
+					b.OnFull(len(queue))
+					b.OnFull = nil
+				}
 			case err == nil:
 				open = append(open, batchEntry{req: req, Triggered: t, deadline: time.Now().Add(timeout)})
 				queue = queue[1:]
@@ -119,9 +127,11 @@ func (b Batch) Run(ctx context.Context, queue []TriggerRequest) {
 				}
 			}
 		}
+
 		if !submitted && wait.For(ctx, triggerPollInterval) != nil {
 			break
 		}
+
 		// Poll after every submission too, because the next one may drop a request whose run has ended.
 		var started bool
 		open, started = b.poll(ctx, open)
@@ -133,6 +143,7 @@ func (b Batch) Run(ctx context.Context, queue []TriggerRequest) {
 			queue = nil
 		}
 	}
+
 	b.withdraw(ctx, open)
 	b.abandon(queue)
 }
@@ -140,6 +151,7 @@ func (b Batch) Run(ctx context.Context, queue []TriggerRequest) {
 func (b Batch) trigger(ctx context.Context, req TriggerRequest) (Triggered, error) {
 	req.Expiry = b.Timeout
 	req.batch = &b.progress
+
 	t, err := Trigger(ctx, b.Operator, req, b.Parse)
 	if errors.Is(err, control.ErrRequestOpen) {
 		err = SkippedRequested
@@ -158,7 +170,8 @@ func lacksRoom(err error) bool {
 // endsBatch reports whether err is a failure of the store, which every further request would meet.
 func endsBatch(err error) bool {
 	_, skipped := errors.AsType[Skipped](err)
-	return err != nil && !skipped && !errors.Is(err, ErrRefused) && !errors.Is(err, store.ErrInvalid)
+	concernsOneJob := skipped || errors.Is(err, ErrRefused) || errors.Is(err, store.ErrInvalid)
+	return err != nil && !concernsOneJob
 }
 
 // poll reports the requests that are closed or have timed out. It returns the others, and whether a
@@ -167,6 +180,7 @@ func (b Batch) poll(ctx context.Context, open []batchEntry) (waiting []batchEntr
 	if len(open) == 0 {
 		return nil, false
 	}
+
 	records, readErr := Read(ctx, b.Operator.Store) // the requests remain stored during an outage
 	var overdue []batchEntry
 	waiting = slices.DeleteFunc(open, func(e batchEntry) bool {
@@ -184,6 +198,7 @@ func (b Batch) poll(ctx context.Context, open []batchEntry) (waiting []batchEntr
 		}
 		return true
 	})
+
 	b.withdraw(ctx, overdue)
 	return waiting, started
 }
@@ -193,6 +208,7 @@ func (b Batch) withdraw(ctx context.Context, entries []batchEntry) {
 	interrupted := ctx.Err() != nil
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
 	defer cancel()
+
 	for _, e := range entries {
 		delete(b.progress.ids, e.req.Job)
 		run, err := e.withdrawWithin(ctx, b.Operator, interrupted)
@@ -211,10 +227,14 @@ func (b Batch) abandon(queue []TriggerRequest) {
 func checkBatched(ctx context.Context, s store.Store, req TriggerRequest, state *store.JobState, records *control.Snapshot, viewedAt int64) error {
 	n := &records.Namespace.Value
 	repeated := slices.ContainsFunc(n.Requests, func(r control.Request) bool {
-		return r.Job == req.Job && r.Rerun == req.Rerun && r.ClosedAt > viewedAt && (r.Outcome == control.Started || r.Outcome == control.Unknown)
+		sameSlot := r.Job == req.Job && r.Rerun == req.Rerun
+		mayHaveStarted := r.Outcome == control.Started || r.Outcome == control.Unknown
+		return sameSlot && mayHaveStarted && r.ClosedAt > viewedAt
 	})
+	paused := state.Pause.Stands(records.Now) || n.Pause.For(req.Job).Stands(records.Now)
+
 	switch {
-	case !req.Named && (state.Pause.Stands(records.Now) || n.Pause.For(req.Job).Stands(records.Now)):
+	case paused && !req.Named:
 		return SkippedPaused
 	case repeated, state.Last.ByHand && state.Last.StartedAt > viewedAt:
 		return SkippedRequested
@@ -223,13 +243,16 @@ func checkBatched(ctx context.Context, s store.Store, req TriggerRequest, state 
 	case state.Last.StartedAt <= viewedAt || n.DroppedUpTo < viewedAt:
 		return nil
 	}
+
 	// A full record drops requests early, so only the history may still show a re-run.
 	attempts, err := History(ctx, s, req.Job, store.MaxHistory)
 	if err != nil {
 		return fmt.Errorf("%w: %v", store.ErrNotApplied, err)
 	}
 	for _, a := range attempts {
-		if _, slot := control.CutRerunSuffix(a.Instance); slot == req.Rerun && a.StartedAt > viewedAt && control.RetryNumber(a.Slot, a.Instance) == 0 {
+		_, slot := control.CutRerunSuffix(a.Instance)
+		isRerun := slot == req.Rerun && control.RetryNumber(a.Slot, a.Instance) == 0
+		if isRerun && a.StartedAt > viewedAt {
 			return SkippedRequested
 		}
 	}

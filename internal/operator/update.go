@@ -35,17 +35,21 @@ func update(ctx context.Context, s store.Store, keys []string, edit editFunc) (d
 	var unknown []error // of the writes that may have taken effect
 	for try := 1; ; try++ {
 		var writes []store.ControlRecord
-		if writes, now, err = prepareWrites(ctx, s, pending, edit); err != nil {
+		writes, now, err = prepareWrites(ctx, s, pending, edit)
+		if err != nil {
 			break
 		}
 		if len(writes) == 0 {
 			return len(keys), now, nil
 		}
+
 		var ans store.PutControlAnswer
 		ans, err = store.PutControl(ctx, s, store.PutControlRequest{Records: writes})
 		if err == nil && len(ans.Written) != len(writes) {
-			err = fmt.Errorf("the plugin returned %d results for %d control records; report this bug to the plugin's author", len(ans.Written), len(writes))
+			err = fmt.Errorf("the plugin returned %d results for %d control records; report this bug to the plugin's author",
+				len(ans.Written), len(writes))
 		}
+
 		pending = nil
 		for i, w := range writes {
 			if err != nil || !ans.Written[i] {
@@ -55,6 +59,7 @@ func update(ctx context.Context, s store.Store, keys []string, edit editFunc) (d
 		if len(pending) == 0 {
 			return len(keys), ans.Now, nil
 		}
+
 		if store.IsUnknown(err) {
 			unknown = append(unknown, err)
 		} else if err != nil {
@@ -62,10 +67,16 @@ func update(ctx context.Context, s store.Store, keys []string, edit editFunc) (d
 		} else {
 			err = errContended
 		}
-		if try == maxWrites || len(unknown) == maxUnknownWrites || wait.For(ctx, rand.N(time.Duration(try)*20*time.Millisecond)) != nil {
+
+		if try == maxWrites || len(unknown) == maxUnknownWrites {
+			break
+		}
+		backoff := rand.N(time.Duration(try) * 20 * time.Millisecond)
+		if wait.For(ctx, backoff) != nil {
 			break
 		}
 	}
+
 	if len(unknown) > 0 && !store.IsUnknown(err) {
 		// Use %v for err, because its class does not apply to the earlier write.
 		err = fmt.Errorf("%w; the next attempt failed: %v", unknown[0], err)
@@ -79,11 +90,14 @@ func prepareWrites(ctx context.Context, s store.Store, keys []string, edit editF
 	if err != nil {
 		return nil, 0, err
 	}
+
 	for _, key := range keys {
 		stored := store.ControlRecord{Key: key}
-		if r := control.Find(ans.Records, func(r store.ControlRecord) bool { return r.Key == key }); r != nil {
+		r := control.Find(ans.Records, func(r store.ControlRecord) bool { return r.Key == key })
+		if r != nil {
 			stored = *r
 		}
+
 		write, err := edit(stored, ans.Now)
 		if err != nil {
 			return nil, ans.Now, err
@@ -110,14 +124,17 @@ func editRecord[R control.Record](stored store.ControlRecord, v control.Versione
 // updateNamespace applies change to the namespace record and returns the store's time afterwards.
 // change must be idempotent; see [editFunc].
 func (o Operator) updateNamespace(ctx context.Context, change func(n *control.Namespace, now int64) error) (int64, error) {
-	_, now, err := update(ctx, o.Store, []string{control.NamespaceKey}, func(stored store.ControlRecord, now int64) (store.ControlRecord, error) {
+	edit := func(stored store.ControlRecord, now int64) (store.ControlRecord, error) {
 		v, err := control.Decode[control.Namespace](stored)
 		if err != nil {
 			return stored, err
 		}
 		return editRecord(stored, v, func(n *control.Namespace) error { return change(n, now) })
-	})
-	if o.NamespaceChanged != nil && (err == nil || store.IsUnknown(err)) {
+	}
+
+	_, now, err := update(ctx, o.Store, []string{control.NamespaceKey}, edit)
+	mayHaveChanged := err == nil || store.IsUnknown(err)
+	if o.NamespaceChanged != nil && mayHaveChanged {
 		o.NamespaceChanged()
 	}
 	return now, err
@@ -127,13 +144,16 @@ func (o Operator) updateNamespace(ctx context.Context, change func(n *control.Na
 func (o Operator) updateJobs(ctx context.Context, jobs []string, change func(job string, record *control.Job, now int64)) (done int, err error) {
 	for batch := range slices.Chunk(jobs, updateBatch) {
 		keys := jobKeys(batch)
-		n, _, err := update(ctx, o.Store, keys, func(stored store.ControlRecord, now int64) (store.ControlRecord, error) {
+		edit := func(stored store.ControlRecord, now int64) (store.ControlRecord, error) {
+			job := batch[slices.Index(keys, stored.Key)]
 			v, _ := control.Decode[control.Job](stored) // a damaged record is replaced; see Snapshot.Jobs
 			return editRecord(stored, v, func(record *control.Job) error {
-				change(batch[slices.Index(keys, stored.Key)], record, now)
+				change(job, record, now)
 				return nil
 			})
-		})
+		}
+
+		n, _, err := update(ctx, o.Store, keys, edit)
 		done += n
 		if err != nil {
 			return done, err
