@@ -28,10 +28,12 @@ func (j *Job) otherScheduleUntil() int64 {
 	if d == nil {
 		return 0
 	}
+
 	s := Within(Schedule(d.Schedule), d.Window())
 	if s == nil {
 		return store.Forever
 	}
+
 	next := s.Next(store.Time(j.Newest))
 	if next.IsZero() || next.Add(d.MaxLate+store.LateTolerance).UnixMilli() > j.Now {
 		return store.Forever
@@ -44,13 +46,16 @@ func (p *pastSlots) mayHaveHadOtherSchedule(slot int64) bool {
 	if p.job.Newest < slot && slot < p.otherUntil {
 		return true
 	}
+
 	d := p.job.Definition()
 	if d == nil {
 		return false
 	}
+
 	// p.scheduledRuns[i-1] and p.scheduledRuns[i] are the runs before and after the slot.
 	i, _ := slices.BinarySearch(p.scheduledRuns, slot)
-	return slices.ContainsFunc(p.scheduledRuns[max(i-1, 0):min(i+1, len(p.scheduledRuns))], func(run int64) bool {
+	neighbours := p.scheduledRuns[max(i-1, 0):min(i+1, len(p.scheduledRuns))]
+	return slices.ContainsFunc(neighbours, func(run int64) bool {
 		return run >= d.Since && !hasSlot(p.schedule, run)
 	})
 }

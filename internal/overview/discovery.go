@@ -43,7 +43,9 @@ type listing struct {
 // NewDiscovery returns a Discovery that reads s, and always includes localJobs.
 func NewDiscovery(s store.Store, localJobs func() []core.JobStatus) *Discovery {
 	d := &Discovery{localJobs: localJobs}
-	d.jobs.known, d.records.known = map[string]bool{}, map[string]bool{}
+	d.jobs.known = map[string]bool{}
+	d.records.known = map[string]bool{}
+
 	d.Store = wrap.Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 		if q, ok := request.(store.JobsRequest); ok && len(q.Jobs) == 0 {
 			return d.listJobs(ctx, q)
@@ -76,12 +78,14 @@ func (d *Discovery) listJobs(ctx context.Context, q store.JobsRequest) (store.Jo
 	if len(d.jobs.pending) > 0 {
 		return d.readKnownJobs(ctx, q.Limit)
 	}
+
 	ans, err := store.Jobs(ctx, d.To, q)
 	d.err = err
 	if err != nil {
 		d.pace.recordFailure(time.Now(), time.Since(start), rand.Float64())
 		return ans, err
 	}
+
 	d.jobs.spent += time.Since(start)
 	for _, j := range ans.Jobs {
 		d.jobs.found[j.Job] = true
@@ -104,9 +108,11 @@ func (d *Discovery) readKnownJobs(ctx context.Context, limit int) (store.JobsAns
 		d.pace.recordOutage()
 		return ans, err
 	}
+
 	for _, j := range ans.Jobs {
 		d.jobs.known[j.Job] = true // a local job stays known after its removal
 	}
+
 	d.jobs.spent += time.Since(start)
 	if next == "" {
 		d.pace.recordReadByName(d.jobs.spent)
@@ -129,6 +135,7 @@ func (d *Discovery) listRecords(ctx context.Context, q store.GetControlRequest) 
 			}
 		}
 	}
+
 	if len(d.records.pending) > 0 {
 		keys, next := d.records.takePending(q.Limit)
 		ans, err := store.GetControl(ctx, d.To, store.GetControlRequest{Keys: keys})
@@ -136,6 +143,7 @@ func (d *Discovery) listRecords(ctx context.Context, q store.GetControlRequest) 
 		ans.Next = next
 		return ans, err
 	}
+
 	start := time.Now()
 	ans, err := store.GetControl(ctx, d.To, q)
 	d.records.spent += time.Since(start)
@@ -167,6 +175,7 @@ func (d *Discovery) names() []string {
 	if len(names) == 0 {
 		return []string{"any"}
 	}
+
 	slices.Sort(names)
 	return slices.Compact(names)
 }

@@ -25,10 +25,12 @@ func dropNodeObjects(lines []string) []string {
 	var kept []string
 	for len(lines) > 0 {
 		line := lines[0]
-		kept, lines = append(kept, line), lines[1:]
+		lines = lines[1:]
+		kept = append(kept, line)
 		if !strings.HasSuffix(line, " {") || !commonFrame.MatchString(line) {
 			continue
 		}
+
 		properties := lines[:countIndented(lines, 0)]
 		lines = lines[len(properties):]
 		if plain := withoutObjects(properties); len(properties)-len(plain) > maxObjectLines {

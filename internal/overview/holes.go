@@ -41,6 +41,13 @@ func (h Hole) Reason() string {
 	return h.Why
 }
 
+// hasSameReason reports whether two neighbouring holes can be shown as one.
+func (h Hole) hasSameReason(other Hole) bool {
+	sameCause := h.Why == other.Why && h.Pause == other.Pause
+	sameManualRuns := h.ReplacedBy == other.ReplacedBy && h.RepeatedBy == other.RepeatedBy
+	return sameCause && sameManualRuns
+}
+
 // MaxSlots limits how many slots of a job are examined, newest first. Without a limit, an abandoned
 // job that was due every second would take too long.
 const MaxSlots = 2000
@@ -54,16 +61,19 @@ func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, le
 	if p == nil {
 		return nil
 	}
+
 	ran, from := grantedSlots(s, &j.JobState, attempts)
-	switch d, n := j.Definition(), len(attempts); {
+	d := j.Definition()
+	switch n := len(attempts); {
 	case d == nil:
 		known, _ := slices.BinarySearch(ran, from)
 		p.facts.ScheduledSince = min(j.Newest, scheduleConfirmedFrom(s, ran[known:]))
-	case !j.Granted || (j.Schedule != "" && j.Schedule != d.Schedule):
+	case !j.Granted, j.Schedule != "" && j.Schedule != d.Schedule: // no run with the registered schedule
 		from = max(from, j.DueAfter())
-	case lease && n > 0 && n < min(limit, j.HistorySize, d.HistorySize):
+	case lease && n > 0 && n < min(limit, j.HistorySize, d.HistorySize): // the whole history is known
 		from = min(from, j.DueAfter())
 	}
+
 	repeats := j.Repeats(attempts)
 	extendsHole := false // the slot examined just before this one is part of the last entry in holes
 	slot, exists := p.newest, true
@@ -73,14 +83,16 @@ func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, le
 			h = p.holeAt(slot)
 			h.RepeatedBy = repeats[slot]
 		}
+
 		switch i := len(holes) - 1; {
-		case h.Slots == 0:
-		case extendsHole && holes[i].Why == h.Why && holes[i].Pause == h.Pause && holes[i].ReplacedBy == h.ReplacedBy && holes[i].RepeatedBy == h.RepeatedBy:
+		case h.Slots == 0: // the slot ran, or still may
+		case extendsHole && holes[i].hasSameReason(h):
 			holes[i].First = slot
 			holes[i].Slots++
 		default:
 			holes = append(holes, h)
 		}
+
 		extendsHole = h.Slots > 0
 		slot, exists = p.before(slot)
 	}
@@ -90,7 +102,12 @@ func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, le
 // MayHideHoles reports whether the job's history can show holes that its state does not. s is as for
 // [Job.FindHoles]. A one-off job whose last run was for its only slot has none.
 func (j *Job) MayHideHoles(s core.Schedule) bool {
-	return s != nil && j.Granted && !(j.IsOneOff() && hasSlot(s, j.LastRun().Slot))
+	if s == nil || !j.Granted {
+		return false
+	}
+
+	ranOnlySlot := j.IsOneOff() && hasSlot(s, j.LastRun().Slot)
+	return !ranOnlySlot
 }
 
 // holeAt returns the hole for a slot that was not granted, or the zero value if the slot may still
@@ -101,9 +118,11 @@ func (p *pastSlots) holeAt(slot int64) Hole {
 	case mayRun(v):
 		return Hole{}
 	case v.Fate == control.SlotMissed:
-		h.Why, h.ReplacedBy = HoleMissed, p.replacedBy(slot)
+		h.Why = HoleMissed
+		h.ReplacedBy = p.replacedBy(slot)
 	case v.Fate == control.SlotUnscheduled:
-		h.ReplacedBy, h.Cancelled = p.replacedBy(slot), p.isCancelled(slot)
+		h.ReplacedBy = p.replacedBy(slot)
+		h.Cancelled = p.isCancelled(slot)
 	case v.Fate == control.SlotPaused:
 		h.Why = Paused
 		h.Pause = v.Pause
@@ -123,7 +142,9 @@ func (p *pastSlots) replacedBy(slot int64) int64 {
 		if next.Slot <= slot {
 			continue
 		}
-		if newest, _ := p.before(next.Slot + 1); next.ByHand && newest == slot && mayRun(p.facts.EvaluateUngranted(slot, next.Slot)) {
+
+		newest, _ := p.before(next.Slot + 1)
+		if next.ByHand && newest == slot && mayRun(p.facts.EvaluateUngranted(slot, next.Slot)) {
 			return next.Slot
 		}
 		break
@@ -134,22 +155,29 @@ func (p *pastSlots) replacedBy(slot int64) int64 {
 // wasClosedByNextRun reports whether the attempt crashed and was closed by the grant of a newer
 // slot. The history does not show how long before that grant its lease had expired.
 func (p *pastSlots) wasClosedByNextRun(a store.Attempt) bool {
-	return a.Status == store.StatusInterrupted && !a.HandedOver &&
-		slices.ContainsFunc(p.attempts, func(next store.Attempt) bool { return next.Slot > a.Slot && next.StartedAt == a.EndedAt })
+	if a.Status != store.StatusInterrupted || a.HandedOver {
+		return false
+	}
+	return slices.ContainsFunc(p.attempts, func(next store.Attempt) bool {
+		return next.Slot > a.Slot && next.StartedAt == a.EndedAt
+	})
 }
 
 // grantedSlots returns the slots that ran, oldest first. The history ends at the slot from, or that
 // slot is the newest that belongs to another schedule.
 func grantedSlots(s core.Schedule, job *store.JobState, attempts []store.Attempt) (ran []int64, from int64) {
-	ran, from = []int64{job.Newest}, job.Newest
+	ran = []int64{job.Newest}
+	from = job.Newest
 	sameSchedule := true
 	for _, a := range attempts {
 		slot := NameOf(a).Slot
 		ran = append(ran, slot)
 		if sameSchedule && a.EndedAt != 0 { // an unfinished run may be older than the retained history
-			from, sameSchedule = min(from, slot), a.ByHand || hasSlot(s, slot)
+			from = min(from, slot)
+			sameSchedule = a.ByHand || hasSlot(s, slot)
 		}
 	}
+
 	slices.Sort(ran)
 	return slices.Compact(ran), from
 }

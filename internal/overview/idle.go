@@ -12,11 +12,13 @@ func findIdlePeriod(s store.Store, jobs []Job) (idle idlePeriod) {
 	for i := range jobs {
 		j := &jobs[i]
 		// The state shows only the lease of the newest run, and none if the store lacks its record.
-		if j.Unfinished && (j.Overlap == store.OverlapAllow || j.End == 0) {
+		mayHideLease := j.Overlap == store.OverlapAllow || j.End == 0
+		if j.Unfinished && mayHideLease {
 			return idlePeriod{}
 		}
 		idle = idlePeriod{start: max(idle.start, j.End, j.Last.EndedAt), end: j.Now}
 	}
+
 	if d, ok := s.(*Discovery); ok {
 		idle.end = d.listedAt // a job that was added since then may be running
 	}

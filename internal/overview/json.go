@@ -121,6 +121,7 @@ func (j *Job) JSON() JobJSON {
 	if end := j.Window().End; end != 0 {
 		out.End = new(store.Time(end))
 	}
+
 	if j.Last.Attempt != 0 {
 		out.Last = new(j.AttemptJSON(j.Last))
 	}
@@ -136,6 +137,7 @@ func (j *Job) JSON() JobJSON {
 			})
 		}
 	}
+
 	if r := j.LastRequest(); r != nil {
 		out.Request = requestJSON(r, j.Now)
 	}
@@ -148,6 +150,7 @@ func (j *Job) JSON() JobJSON {
 	if w := j.Waiting; w != nil {
 		out.Waiting = &WaitingJSON{Slot: store.Time(w.Slot), Obstacle: obstacleNames[w.Obstacle], Overdue: w.Overdue}
 	}
+
 	if j.Failure != nil {
 		out.FailedSlot = new(store.Time(j.Failure.For))
 	}
@@ -166,8 +169,14 @@ func (j *Job) JSON() JobJSON {
 
 func requestJSON(r *control.Request, now int64) *RequestJSON {
 	return &RequestJSON{
-		ID: store.Time(r.ID), By: r.Who, Why: r.Why, State: RequestState(r, now), Detail: DescribeRequest(r, now),
-		Expires: store.Time(r.Expires), Slot: timeOrNull(r.Slot), Rerun: timeOrNull(r.Rerun),
+		ID:      store.Time(r.ID),
+		By:      r.Who,
+		Why:     r.Why,
+		State:   RequestState(r, now),
+		Detail:  DescribeRequest(r, now),
+		Expires: store.Time(r.Expires),
+		Slot:    timeOrNull(r.Slot),
+		Rerun:   timeOrNull(r.Rerun),
 	}
 }
 
@@ -175,7 +184,9 @@ func requestJSON(r *control.Request, now int64) *RequestJSON {
 func (j *Job) AttemptJSON(a store.Attempt) AttemptJSON {
 	out := JSONOfAttempt(j.Job, a)
 	requester, rerun := j.Origin(a)
-	out.TriggeredBy, out.Rerun = requester, timeOrNull(rerun)
+	out.TriggeredBy = requester
+	out.Rerun = timeOrNull(rerun)
+
 	if r := j.Retry; r != nil && a.Slot == r.StoredSlot()-1 && a.Status == store.StatusFailed {
 		out.RetryAt = timeOrNull(r.At())
 		out.RetryUntil = timeOrNull(r.Deadline)
@@ -206,8 +217,19 @@ func JSONOfPause(p store.Pause) *PauseJSON {
 func JSONOfAttempt(job string, a store.Attempt) AttemptJSON {
 	run := NameOf(a)
 	return AttemptJSON{
-		Job: job, Slot: store.Time(run.Slot), Retry: run.Retry, Attempt: a.Attempt, Token: a.Token, Instance: withoutRerunSuffix(run.Holder), Reason: a.Reason,
-		Status: a.Status, HandedOver: a.HandedOver, Started: timeOrNull(a.StartedAt), Ended: timeOrNull(a.EndedAt), Error: a.Error, ByHand: a.ByHand,
+		Job:        job,
+		Slot:       store.Time(run.Slot),
+		Retry:      run.Retry,
+		Attempt:    a.Attempt,
+		Token:      a.Token,
+		Instance:   withoutRerunSuffix(run.Holder),
+		Reason:     a.Reason,
+		Status:     a.Status,
+		HandedOver: a.HandedOver,
+		Started:    timeOrNull(a.StartedAt),
+		Ended:      timeOrNull(a.EndedAt),
+		Error:      a.Error,
+		ByHand:     a.ByHand,
 	}
 }
 
@@ -215,8 +237,16 @@ func JSONOfAttempt(job string, a store.Attempt) AttemptJSON {
 func JSONOfUnfinished(r store.UnfinishedRun) UnfinishedJSON {
 	run := operator.NameRun(r.Slot, r.Holder)
 	return UnfinishedJSON{
-		Job: r.Job, Slot: store.Time(run.Slot), Retry: run.Retry, Attempt: r.Attempt, Token: r.Token, Holder: withoutRerunSuffix(run.Holder), Open: r.Open,
-		LeaseLeft: r.Left.Seconds(), Counted: r.Counted, ByHand: r.ByHand,
+		Job:       r.Job,
+		Slot:      store.Time(run.Slot),
+		Retry:     run.Retry,
+		Attempt:   r.Attempt,
+		Token:     r.Token,
+		Holder:    withoutRerunSuffix(run.Holder),
+		Open:      r.Open,
+		LeaseLeft: r.Left.Seconds(),
+		Counted:   r.Counted,
+		ByHand:    r.ByHand,
 	}
 }
 

@@ -18,24 +18,28 @@ func (j *Job) findLongPause(maxPause time.Duration) *Finding {
 	if maxPause == 0 || j.Forgotten() {
 		return nil
 	}
+
 	// Check both pauses, because a recent one must not hide an old one. A pause by name comes first,
 	// because it outlasts "resume -all".
 	pauses := []store.Pause{NamespacePause(j.Namespace, j.Job), j.Pause}
 	if !j.Pause.IsForAll() {
 		slices.Reverse(pauses)
 	}
+
 	for _, p := range pauses {
 		if !p.Stands(j.Now) || p.Until != store.Forever || j.since(p.From) <= maxPause {
 			continue
 		}
+
 		resume := "anarchon resume JOB"
 		if p.IsForAll() {
 			resume = "anarchon resume -all"
 		}
+		lasted := store.FormatDuration(j.since(p.From).Truncate(time.Second))
+		detail := fmt.Sprintf("The pause has lasted %s and has no end time (%s). End it with %q.", lasted, p, resume)
+
 		instance, _ := SplitHolder(j.Last.Instance)
-		return &Finding{Job: j.Job, Cause: PausedTooLong, Instance: instance, Detail: fmt.Sprintf(
-			"The pause has lasted %s and has no end time (%s). End it with %q.",
-			store.FormatDuration(j.since(p.From).Truncate(time.Second)), p, resume)}
+		return &Finding{Job: j.Job, Cause: PausedTooLong, Instance: instance, Detail: detail}
 	}
 	return nil
 }

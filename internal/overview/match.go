@@ -15,6 +15,7 @@ func Match(pattern string, names []string) []string {
 	if slices.Contains(names, pattern) {
 		return []string{pattern}
 	}
+
 	parts := strings.Split(pattern, "*")
 	var matched []string
 	for _, name := range names {

@@ -11,13 +11,15 @@ const InactiveAfter = 7 * 24 * time.Hour
 // forgotten before its slot is therefore cancelled immediately, and any other job once the slot has
 // been reported as missed for [InactiveAfter].
 func (p *pastSlots) isCancelled(slot int64) bool {
-	j, d := p.job, p.facts.Settings
+	j := p.job
+	d := p.facts.Settings
 	if !d.IsOneOff() {
 		return false
 	}
 	if at := j.Record.ForgottenAt; at != 0 && at <= slot {
 		return true
 	}
+
 	missedAt := max(slot+max(d.CatchUp, d.MaxLate).Milliseconds(), d.Since)
 	return j.Now-missedAt > InactiveAfter.Milliseconds()
 }

@@ -62,9 +62,11 @@ type pastSlots struct {
 // pastSlots returns nil if the job has no past slot, or if nothing shows that an instance ever had
 // the schedule s. attempts is the job's history, if it has been read.
 func (j *Job) pastSlots(s core.Schedule, attempts []store.Attempt, lease bool) *pastSlots {
-	if s == nil || (!j.Granted && j.Definition() == nil) {
+	wasScheduled := j.Granted || j.Definition() != nil
+	if s == nil || !wasScheduled {
 		return nil
 	}
+
 	p := &pastSlots{job: j, facts: j.facts(), schedule: Within(s, j.Window()), otherUntil: j.otherScheduleUntil()}
 	if lease {
 		p.attempts = append(j.LastAttempts(), attempts...)
@@ -75,6 +77,7 @@ func (j *Job) pastSlots(s core.Schedule, attempts []store.Attempt, lease bool) *
 		}
 	}
 	slices.Sort(p.scheduledRuns)
+
 	var exists bool
 	p.newest, exists = p.before(j.Now + 1)
 	if !exists {
@@ -91,8 +94,10 @@ func (p *pastSlots) before(t int64) (slot int64, exists bool) {
 
 // previous returns the last attempt of the newest run before slot, or the zero value.
 func (p *pastSlots) previous(slot int64) store.Attempt {
-	if i := slices.IndexFunc(p.attempts, func(a store.Attempt) bool { return a.Slot < slot }); i >= 0 {
-		return p.attempts[i]
+	for _, a := range p.attempts {
+		if a.Slot < slot {
+			return a
+		}
 	}
 	return store.Attempt{}
 }
@@ -100,7 +105,8 @@ func (p *pastSlots) previous(slot int64) store.Attempt {
 // evaluate returns the verdict for a slot that was not granted. A slot can no longer run once a
 // newer slot was granted, or once a newer slot is due and the store refuses a scheduled claim.
 func (p *pastSlots) evaluate(slot int64) control.Verdict {
-	j, f := p.job, p.facts
+	j := p.job
+	f := p.facts
 	switch last := p.previous(slot); {
 	case last.Attempt == 0:
 		f.Previous = control.Run{}
@@ -109,12 +115,17 @@ func (p *pastSlots) evaluate(slot int64) control.Verdict {
 	default:
 		f.Previous = control.RunOf(last, 0)
 	}
+
 	v := f.Evaluate(slot, j.Now)
-	if v.Fate == control.SlotGranted || (slot < p.newest && j.Now-slot >= j.ClaimWindow()) {
+	tooLateToClaim := slot < p.newest && j.Now-slot >= j.ClaimWindow()
+	if v.Fate == control.SlotGranted || tooLateToClaim {
 		v = f.Explain(slot, j.Now)
 	}
-	if ((v.Fate == control.SlotMissed || v.Fate == control.SlotClaimable) && p.mayHaveHadOtherSchedule(slot)) ||
-		((v.Fate == control.SlotMissed || mayRun(v)) && p.isCancelled(slot)) {
+
+	missed := v.Fate == control.SlotMissed
+	rescheduled := (missed || v.Fate == control.SlotClaimable) && p.mayHaveHadOtherSchedule(slot)
+	cancelled := (missed || mayRun(v)) && p.isCancelled(slot)
+	if rescheduled || cancelled {
 		return control.Verdict{Fate: control.SlotUnscheduled, Through: slot}
 	}
 	return v
@@ -153,11 +164,16 @@ func (w *WaitingSlot) Reason() string {
 // CheckDue sets j.Waiting, j.Missed, j.Cancelled and j.Retry. It does not need the history. s is the
 // parsed [Job.ScheduleText], and lease is whether the store has leases.
 func (j *Job) CheckDue(s core.Schedule, lease bool) {
-	j.Waiting, j.Missed, j.Cancelled, j.Retry = nil, 0, false, j.FindRetry(s)
+	j.Retry = j.FindRetry(s)
+	j.Waiting = nil
+	j.Missed = 0
+	j.Cancelled = false
+
 	p := j.pastSlots(s, nil, lease)
 	if p == nil || p.newest == j.LastRun().Slot {
 		return
 	}
+
 	decidedBefore := j.Now - j.ClaimWindow() + 1
 	v := p.evaluate(p.newest)
 	j.Cancelled = v.Fate == control.SlotUnscheduled && p.newest > j.Newest && p.isCancelled(p.newest)
@@ -166,7 +182,9 @@ func (j *Job) CheckDue(s core.Schedule, lease bool) {
 		j.Waiting = &WaitingSlot{Slot: p.newest, Obstacle: v.Obstacle, Overdue: late && v.Obstacle == control.NoObstacle}
 		decidedBefore = min(decidedBefore, p.newest)
 	}
-	if slot, exists := p.before(decidedBefore); exists && slot > j.Newest && p.evaluate(slot).Fate == control.SlotMissed {
+
+	slot, exists := p.before(decidedBefore)
+	if exists && slot > j.Newest && p.evaluate(slot).Fate == control.SlotMissed {
 		j.Missed = slot
 	}
 }
@@ -178,13 +196,24 @@ func (j *Job) CheckHistory(s core.Schedule, attempts []store.Attempt, lease bool
 	if j.Missed != 0 || len(attempts) == 0 || !j.Last.ByHand {
 		return
 	}
+
 	p := j.pastSlots(s, attempts, lease)
 	results := j.results(attempts)
-	if p == nil || len(results) == 0 || results[0].Slot != j.Newest || p.newest > j.Newest || p.newest <= ofNewestSlot(results).For {
+	if p == nil || len(results) == 0 {
 		return
 	}
+
+	lastRunEnded := results[0].Slot == j.Newest
+	followedOnlyByReruns := p.newest <= j.Newest && p.newest > ofNewestSlot(results).For
+	if !lastRunEnded || !followedOnlyByReruns {
+		return
+	}
+
 	isGranted := slices.ContainsFunc(attempts, func(a store.Attempt) bool { return a.Slot == p.newest })
-	if h := p.holeAt(p.newest); !isGranted && h.Why == HoleMissed && h.ReplacedBy == 0 && attempts[len(attempts)-1].Slot < p.newest {
+	historyCoversSlot := attempts[len(attempts)-1].Slot < p.newest
+	hole := p.holeAt(p.newest)
+	isMissed := hole.Why == HoleMissed && hole.ReplacedBy == 0
+	if historyCoversSlot && !isGranted && isMissed {
 		j.Missed = p.newest
 	}
 }

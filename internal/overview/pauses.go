@@ -50,7 +50,16 @@ func PausesIn(inv *operator.Inventory, job string) Pauses {
 // NewerMark returns p if it is an active mark of a pause of all jobs that follows mark, and
 // otherwise mark.
 func NewerMark(mark, p store.Pause, now int64) store.Pause {
-	if p.Stands(now) && p.IsForAll() && cmp.Or(cmp.Compare(p.From, mark.From), cmp.Compare(p.Until, mark.Until), cmp.Compare(p.String(), mark.String())) > 0 {
+	if !p.Stands(now) || !p.IsForAll() {
+		return mark
+	}
+
+	order := cmp.Or(
+		cmp.Compare(p.From, mark.From),
+		cmp.Compare(p.Until, mark.Until),
+		cmp.Compare(p.String(), mark.String()),
+	)
+	if order > 0 {
 		return p
 	}
 	return mark
@@ -69,5 +78,6 @@ func (p Pauses) ID() string {
 // OverridesPause reports whether pausing a job by name would shorten own, which is the job's own
 // pause, or replace another person's pause. length is 0 for an indefinite pause.
 func OverridesPause(own store.Pause, who string, length time.Duration, now int64) bool {
-	return own.Stands(now) && (own.By != who || (length != 0 && own.Until-now > length.Milliseconds()))
+	shortens := length != 0 && own.Until-now > length.Milliseconds()
+	return own.Stands(now) && (own.By != who || shortens)
 }

@@ -17,10 +17,12 @@ func Schedule(text string) core.Schedule {
 	if err != nil {
 		return nil
 	}
+
 	// ParseSchedule also accepts forms that only a custom schedule can have stored, such as a cron
 	// expression without a zone.
-	if c, isCron := s.(*cron.Schedule); (isCron && strings.HasSuffix(text, " "+c.Location().String())) ||
-		strings.HasPrefix(text, "every ") || s.String() == text {
+	c, isCron := s.(*cron.Schedule)
+	isCronWithZone := isCron && strings.HasSuffix(text, " "+c.Location().String())
+	if isCronWithZone || strings.HasPrefix(text, "every ") || s.String() == text {
 		return s
 	}
 	return nil

@@ -19,19 +19,23 @@ func Slots(attempts []store.Attempt, holes []Hole) []Slot {
 	var all []Slot
 	add := func(h Hole) { all = append(all, Slot{At: h.Last, Hole: h}) }
 	for len(attempts) > 0 {
-		at, n := NameOf(attempts[0]).Slot, 1
+		at := NameOf(attempts[0]).Slot
+		n := 1 // the number of attempts for that slot
 		for n < len(attempts) && NameOf(attempts[n]).Slot == at {
 			n++
 		}
+
 		for len(holes) > 0 && holes[0].Last > at {
 			add(holes[0])
 			holes = holes[1:]
 		}
+
 		run := slices.Clone(attempts[:n])
 		slices.Reverse(run)
 		all = append(all, Slot{At: at, Attempts: run})
 		attempts = attempts[n:]
 	}
+
 	for _, h := range holes {
 		add(h)
 	}

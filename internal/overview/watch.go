@@ -28,10 +28,13 @@ const (
 func Watch(ctx context.Context, s *core.Scheduler, onReport func(Report), onError func(error)) {
 	jobs := NewDiscovery(withCallTimeout(s.Store()), s.Jobs)
 	var previous time.Duration // the duration of the last successful check
-	for failing := false; ; {
+	failing := false
+	for {
 		start := time.Now()
 		report, err := checkScheduler(ctx, s, jobs)
-		took, delay := time.Since(start), minWatchInterval
+		took := time.Since(start)
+
+		delay := minWatchInterval
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -45,6 +48,7 @@ func Watch(ctx context.Context, s *core.Scheduler, onReport func(Report), onErro
 			onError(err)
 		}
 		failing = err != nil
+
 		select {
 		case <-time.After(delay):
 		case <-ctx.Done():
@@ -74,10 +78,12 @@ func checkScheduler(ctx context.Context, s *core.Scheduler, from store.Store) (R
 		}
 		own[j.Name] = parsed[j.Schedule]
 	}
+
 	report, err := Check(ctx, from, CheckOptions{Schedule: func(job string) core.Schedule { return own[job] }})
 	if !errors.Is(err, store.ErrUnsupported) {
 		return report, err
 	}
+
 	report = Report{Now: time.Now().UnixMilli(), Jobs: len(jobs)}
 	for _, j := range jobs {
 		report.Findings = append(report.Findings, Finding{Job: j.Name, Unchecked: true, Detail: "The store cannot list jobs."})
