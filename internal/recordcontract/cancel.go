@@ -9,10 +9,16 @@ import (
 // until a call ends uncancelled. That reaches steps that are too short to hit with a timer.
 func (t *tester) cancelAtEachPoll(c call, want []string, read func(context.Context) (keys []string, err error)) {
 	const maxPolls = 24
-	for polls, cancelled := int64(1), true; cancelled && polls <= maxPolls; polls++ {
+	cancelled := true
+	for polls := int64(1); cancelled && polls <= maxPolls; polls++ {
 		c := call{method: c.method, input: fmt.Sprintf("%s, and the context is cancelled at call %d of Done or Err", c.input, polls)}
+
 		// Replace a connection that the last cancellation closed, so that connecting is not counted.
-		_ = t.invoke(c, func(ctx context.Context) error { _, err := read(ctx); return err })
+		_ = t.invoke(c, func(ctx context.Context) error {
+			_, err := read(ctx)
+			return err
+		})
+
 		var got []string
 		err := t.invoke(c, func(ctx context.Context) (err error) {
 			counting := newCountingContext(ctx)

@@ -18,6 +18,7 @@ func (t cellsTester) testOneWinner() {
 		errs := make([]error, workers)
 		record := func(i int) Record { return t.record(name, round*workers+i) }
 		t.forEach(workers, func(i int) { _, errs[i] = t.trySet(record(i), rev) })
+
 		c := call{method: "Cells.Set", input: fmt.Sprintf("%d concurrent calls for %q with the current %s", workers, t.key(name), describeRev(rev))}
 		var winners []Record
 		for i, err := range errs {
@@ -30,6 +31,7 @@ func (t cellsTester) testOneWinner() {
 			t.set(record(0), rev)
 			winners = append(winners, record(0))
 		}
+
 		if len(winners) > 1 {
 			t.fail(c, "one call succeeds, and the others return ErrChanged", fmt.Sprintf("%d calls succeeded", len(winners)))
 		}
@@ -43,6 +45,7 @@ func (t cellsTester) testCancellation() {
 	start := time.Now()
 	t.set(t.record("a", 1), 0)
 	setTime := min(time.Since(start), time.Second)
+
 	for i, r := range t.series(sets) {
 		delay := setTime * time.Duration(i) / sets
 		c := call{method: "Cells.Set", input: fmt.Sprintf("%s, rev 0, and the context is cancelled after %v", describeRecord(r), delay)}
@@ -56,6 +59,7 @@ func (t cellsTester) testCancellation() {
 		if err == nil {
 			t.wantStored(r)
 		}
+
 		// Create the record, so that a write that is still in flight cannot succeed after the cleanup.
 		_, conflict := t.trySet(r, 0)
 		if !errors.Is(conflict, ErrChanged) {
@@ -71,6 +75,7 @@ func (t cellsTester) testFailedReads() {
 	all := t.series(3)
 	t.roundTrip(all...)
 	keys := keysOf(all)
+
 	t.cancelReads(getCall(keys...), keys, func(ctx context.Context) (found []string, err error) {
 		cells, err := t.cells.Get(ctx, keys)
 		for _, cell := range cells {
@@ -108,6 +113,7 @@ func (t cellsTester) testUnchanged() {
 			}
 		}
 	}
+
 	verify()
 	first := t.set(t.record("a", 1), t.cell(key).Rev)
 	verify(0)
@@ -121,19 +127,26 @@ func (t cellsTester) testUnchanged() {
 // revision must not be older than the last confirmation of that revision.
 func (t cellsTester) testPendingWrites() {
 	key := t.key("a")
-	confirmedAt, replacedAt := map[uint64]int64{}, map[uint64]int64{} // by revision
+	confirmedAt := map[uint64]int64{} // by revision
+	replacedAt := map[uint64]int64{}  // by revision
 	rev := t.set(t.record("a", 0), 0)
-	t.readWhileWriting(func() {
+
+	confirm := func() {
 		seen := t.cell(key).Rev
-		if now := t.now(); t.isUnchanged(key, seen) {
+		now := t.now()
+		if t.isUnchanged(key, seen) {
 			confirmedAt[seen] = now
 		}
-	}, func() {
+	}
+	replace := func() {
 		for n := range 20 {
 			next := t.set(t.record("a", n+1), rev)
-			replacedAt[rev], rev = t.cell(key).Time, next
+			replacedAt[rev] = t.cell(key).Time
+			rev = next
 		}
-	})
+	}
+	t.readWhileWriting(confirm, replace)
+
 	for rev, replaced := range replacedAt {
 		if confirmed := confirmedAt[rev]; replaced < confirmed-clockSlack {
 			t.fail(unchangedCall(key, rev).after("Now returned %d", confirmed),

@@ -18,8 +18,12 @@ const stallPoints = 10
 func (t cellsTester) testStalledDeletes() {
 	for point := range stallPoints {
 		name := fmt.Sprint("k", point)
-		deletion, replaced := Record{Key: t.key(name)}, false
-		c, _ := t.stallSet(name, deletion, point, func(rev uint64) { replaced = t.setIfUnchanged(t.record(name, 2), rev) })
+		deletion := Record{Key: t.key(name)}
+		replaced := false
+		c, _ := t.stallSet(name, deletion, point, func(rev uint64) {
+			replaced = t.setIfUnchanged(t.record(name, 2), rev)
+		})
+
 		if replaced && len(t.cell(deletion.Key).Data) == 0 {
 			t.fail(c.after("a concurrent Set replaced that revision"), "ErrChanged, and the new record remains",
 				"the new record was deleted, as on a server that ignores If-Match on a delete")
@@ -38,6 +42,7 @@ func (t cellsTester) testStalledWrites() {
 				t.set(Record{Key: t.key(name)}, AnyRev)
 			}
 		})
+
 		if replaced && written {
 			t.fail(c.after("concurrent Sets replaced that revision and deleted the record"), "ErrChanged",
 				"no error, as on a server that ignores If-Match on a missing key")
@@ -61,17 +66,21 @@ func (t cellsTester) stallSet(name string, r Record, point int, interfere func(r
 	start := time.Now()
 	rev := t.set(t.record(name, 1), 0)
 	setTime := min(time.Since(start), time.Second)
+
 	// Most points are early, because the read comes first and load can inflate setTime.
 	delay := setTime * time.Duration((point+1)*(point+1)) / (stallPoints * stallPoints)
+
 	// The stall has a limit, because the stalled call may hold a lock that interfere needs.
 	stall, resume := context.WithTimeout(t.ctx, 10*setTime+100*time.Millisecond)
 	defer resume()
+
 	c = setCall(r, rev)
 	started := make(chan struct{})
 	t.parallel(func() {
 		err := t.invoke(c, func(ctx context.Context) error {
 			close(started)
-			_, err := t.cells.Set(stallingContext{Context: ctx, from: time.Now().Add(delay), resume: stall.Done()}, r, rev)
+			stalling := stallingContext{Context: ctx, from: time.Now().Add(delay), resume: stall.Done()}
+			_, err := t.cells.Set(stalling, r, rev)
 			return err
 		})
 		if !errors.Is(err, ErrChanged) {
@@ -101,6 +110,17 @@ func (c stallingContext) wait() {
 	}
 }
 
-func (c stallingContext) Done() <-chan struct{} { c.wait(); return c.Context.Done() }
-func (c stallingContext) Err() error            { c.wait(); return c.Context.Err() }
-func (c stallingContext) Value(key any) any     { c.wait(); return c.Context.Value(key) }
+func (c stallingContext) Done() <-chan struct{} {
+	c.wait()
+	return c.Context.Done()
+}
+
+func (c stallingContext) Err() error {
+	c.wait()
+	return c.Context.Err()
+}
+
+func (c stallingContext) Value(key any) any {
+	c.wait()
+	return c.Context.Value(key)
+}

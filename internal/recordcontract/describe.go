@@ -11,10 +11,12 @@ func describeList[T any](items []T, noun string, describe func(T) string) string
 	if len(items) == 0 {
 		return "no " + noun
 	}
+
 	var shown []string
 	for _, item := range items[:min(len(items), maxShown)] {
 		shown = append(shown, describe(item))
 	}
+
 	if len(items) > maxShown {
 		return fmt.Sprintf("%d %s [%s and more]", len(items), noun, strings.Join(shown, ", "))
 	}

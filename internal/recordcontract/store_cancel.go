@@ -17,14 +17,18 @@ func (t storeTester) testCancellation() {
 	start := time.Now()
 	t.write(t.generation(0, minGeneration)...)
 	stepTime := min(time.Since(start), time.Second)
+
 	for n := 1; n <= steps; n++ {
 		t.wantAllOrNone(n, minGeneration, cancelAfter(stepTime*time.Duration(n-1)/steps))
 	}
 
 	// Counting the uses of the context does not depend on scheduling. The delay covers a store that
 	// derives its own context, and so uses the caller's context only once.
-	n, meter := steps+1, &writeMeter{Store: t.store}
-	storeTester{tester: t.tester, store: meter}.write(t.generation(n, maxStepWrite)...)
+	n := steps + 1
+	meter := &writeMeter{Store: t.store}
+	metered := storeTester{tester: t.tester, store: meter}
+	metered.write(t.generation(n, maxStepWrite)...)
+
 	for _, percent := range []int64{50, 90} {
 		t.wantAllOrNone(n+1, maxStepWrite, cancelAtUse(max(1, meter.uses*percent/100)))
 		t.wantAllOrNone(n+2, maxStepWrite, cancelAfter(meter.took*time.Duration(percent)/100))
@@ -60,8 +64,15 @@ func newCountingContext(parent context.Context) *countingContext {
 	return &countingContext{Context: ctx, cancel: cancel}
 }
 
-func (c *countingContext) Done() <-chan struct{} { c.use(); return c.Context.Done() }
-func (c *countingContext) Err() error            { c.use(); return c.Context.Err() }
+func (c *countingContext) Done() <-chan struct{} {
+	c.use()
+	return c.Context.Done()
+}
+
+func (c *countingContext) Err() error {
+	c.use()
+	return c.Context.Err()
+}
 
 func (c *countingContext) use() {
 	if c.uses.Add(1) == c.cancelAt.Load() {
@@ -77,14 +88,18 @@ type writeMeter struct {
 }
 
 func (m *writeMeter) Step(parent context.Context, lock []string, read []Range, decide Decide) error {
-	ctx, start := newCountingContext(parent), time.Now()
+	ctx := newCountingContext(parent)
 	defer ctx.cancel()
+
+	start := time.Now()
 	err := m.Store.Step(ctx, lock, read, func(found []Record, now int64) ([]Record, error) {
 		start = time.Now()
 		ctx.uses.Store(0)
 		return decide(found, now)
 	})
-	m.took, m.uses = time.Since(start), ctx.uses.Load()
+
+	m.took = time.Since(start)
+	m.uses = ctx.uses.Load()
 	return err
 }
 
@@ -93,6 +108,7 @@ func (t storeTester) wantAllOrNone(n, size int, at cancellation) {
 	lock := []string{t.key("k0")}
 	write := t.generation(n, size)
 	c := call{method: "Store.Step", input: fmt.Sprintf("decide returns %d records, and the context is cancelled %s", size, at.when)}
+
 	err := t.invoke(c, func(parent context.Context) error {
 		ctx := newCountingContext(parent)
 		defer ctx.cancel()
@@ -101,6 +117,7 @@ func (t storeTester) wantAllOrNone(n, size int, at cancellation) {
 			return write, nil
 		})
 	})
+
 	found, _ := t.readInStep(lock, t.everything()) // the lock waits for a commit that is still in flight
 	written := 0
 	for _, r := range found {
@@ -108,6 +125,7 @@ func (t storeTester) wantAllOrNone(n, size int, at cancellation) {
 			written++
 		}
 	}
+
 	got := fmt.Sprintf("%d records were written, and Step returned %s", written, describeError(err))
 	switch {
 	case err == nil && written < size:

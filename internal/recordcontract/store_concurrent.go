@@ -17,17 +17,22 @@ func (t storeTester) testLocks() {
 	for round := range 2 {
 		seen := make([]int, workers)
 		t.forEach(workers, func(i int) {
-			t.step([]string{t.key(fmt.Sprint("a", i)), counter}, []Range{keyRange(counter)}, func(found []Record, _ int64) ([]Record, error) {
+			lock := []string{t.key(fmt.Sprint("a", i)), counter}
+			t.step(lock, []Range{keyRange(counter)}, func(found []Record, _ int64) ([]Record, error) {
 				seen[i] = numberIn(found, counter)
 				time.Sleep(10 * time.Millisecond) // lets the other steps read, unless they are locked out
 				return []Record{t.record("counter", seen[i]+1)}, nil
 			})
 		})
+
 		slices.Sort(seen)
+		first := round * workers
 		for i, n := range seen {
-			if first := round * workers; n != first+i {
-				t.fail(call{method: "Store.Step", input: fmt.Sprintf("%d concurrent steps that each lock another key and %q, and increment that counter (0 means no record)", workers, counter)},
-					fmt.Sprintf("the steps that succeed read each value from %d to %d once", first, first+workers-1), fmt.Sprintf("they read %v", seen))
+			if n != first+i {
+				input := fmt.Sprintf("%d concurrent steps that each lock another key and %q, "+
+					"and increment that counter (0 means no record)", workers, counter)
+				want := fmt.Sprintf("the steps that succeed read each value from %d to %d once", first, first+workers-1)
+				t.fail(call{method: "Store.Step", input: input}, want, fmt.Sprintf("they read %v", seen))
 			}
 		}
 	}
@@ -37,10 +42,12 @@ func (t storeTester) testLocks() {
 // starts inside, and keeps the step there until inside calls release or returns.
 func (t storeTester) whileLocked(inside func(release func())) {
 	t.write(t.record("a", 1))
+
 	locked := make(chan struct{})
 	released := make(chan struct{})
 	signalLocked := sync.OnceFunc(func() { close(locked) })
 	release := sync.OnceFunc(func() { close(released) })
+
 	lock := []string{t.key("a")}
 	ranges := []Range{keyRange(t.key("a"))}
 	t.parallel(func() {
@@ -61,12 +68,14 @@ func (t storeTester) testReadDuringStep() {
 	t.whileLocked(func(release func()) {
 		ranges := []Range{keyRange(t.key("a"))}
 		c := readCall(ranges...).after("a step locked that key and while the step is in decide")
+
 		const timeout = callTimeout / 2 // expires before the step's own timeout
 		timer := time.AfterFunc(timeout, release)
 		found, _ := t.read(ranges...)
 		if !timer.Stop() {
 			t.abort(c, "a result while the step holds its lock", fmt.Sprintf("no result within %v", timeout), "timed out")
 		}
+
 		t.wantRecords(c, []Record{t.record("a", 1)}, found)
 	})
 }
@@ -76,14 +85,19 @@ func (t storeTester) testClockAfterLocks() {
 	read := keyRange(t.key("a"))
 	var found []Record
 	var now, beforeRelease int64
+
 	t.whileLocked(func(release func()) {
 		// Read the clock first, because the two steps may occupy all of the backend's connections.
 		beforeRelease = t.now() + 2*clockWait.Milliseconds()
-		t.run(func() { found, now = t.readInStep(lock, read) }, func() {
+
+		waitingStep := func() { found, now = t.readInStep(lock, read) }
+		releaseLater := func() {
 			defer release()
 			time.Sleep(3 * clockWait)
-		})
+		}
+		t.run(waitingStep, releaseLater)
 	})
+
 	// A step that saw the write read its records after the release.
 	if numberIn(found, lock[0]) == 2 && now < beforeRelease-clockSlack {
 		t.fail(stepCall(lock, read).after("another step locked that key"),
@@ -94,18 +108,22 @@ func (t storeTester) testClockAfterLocks() {
 func (t storeTester) testClockAfterRecords() {
 	read := keyRange(t.key("a"))
 	start := t.now() // times are stored relative to start, so that they fit in an int
-	t.readWhileWriting(func() {
+
+	checkTime := func() {
 		found, now := t.read(read)
 		if written := start + int64(numberIn(found, read.From)); now < written-clockSlack {
-			t.fail(readCall(read), fmt.Sprintf("a time of at least %d, the time of the step whose write it returned", written), fmt.Sprint(now))
+			want := fmt.Sprintf("a time of at least %d, the time of the step whose write it returned", written)
+			t.fail(readCall(read), want, fmt.Sprint(now))
 		}
-	}, func() {
+	}
+	writeTimes := func() {
 		for range 10 {
 			t.step([]string{read.From}, nil, func(_ []Record, now int64) ([]Record, error) {
 				return []Record{t.record("a", int(now-start))}, nil
 			})
 		}
-	})
+	}
+	t.readWhileWriting(checkTime, writeTimes)
 }
 
 // generation returns the records of a multi-record write, which all hold the number n.
@@ -153,21 +171,28 @@ func (d *overlapDetector) Read(ctx context.Context, read []Range) ([]Record, int
 func (t storeTester) testAtomicVisibility() {
 	detector := &overlapDetector{Store: t.store}
 	t.store = detector
+
 	t.readWhileWriting(t.wantOneGeneration, func() {
 		var missed time.Duration
-		for n, size, overlaps := 1, minGeneration, 0; overlaps < minOverlaps && t.firstFailure() == nil; n++ {
-			start, records := time.Now(), t.generation(n, size)
+		size := minGeneration
+		overlaps := 0
+		for n := 1; overlaps < minOverlaps && t.firstFailure() == nil; n++ {
+			start := time.Now()
+			records := t.generation(n, size)
 			records[size-1].Key = t.key("last") // the last key at any size, in the slice and in key order
 			t.write(records...)
 			if detector.overlapped.Swap(false) {
 				overlaps++
 				continue
 			}
+
 			size = min(2*size, maxStepWrite)
 			missed += time.Since(start)
 			if missed > overlapTimeout {
-				t.abort(call{method: "Store.Step or Store.Read", input: "steps that write several records, and concurrent reads"},
-					fmt.Sprintf("reads that start during the writes of %d steps", minOverlaps), fmt.Sprintf("reads overlapped %d of %d steps", overlaps, n), noOverlap)
+				c := call{method: "Store.Step or Store.Read", input: "steps that write several records, and concurrent reads"}
+				want := fmt.Sprintf("reads that start during the writes of %d steps", minOverlaps)
+				got := fmt.Sprintf("reads overlapped %d of %d steps", overlaps, n)
+				t.abort(c, want, got, noOverlap)
 			}
 		}
 	})
@@ -179,10 +204,14 @@ func (t storeTester) testAtomicVisibility() {
 func (t storeTester) wantOneGeneration() {
 	keys := []string{t.key("k0"), t.key("last"), t.key("k1")}
 	found, _ := t.read(keyRange(keys[0]), keyRange(keys[1]), keyRange(keys[2]))
+
 	for i, later := range keys[1:] {
-		if a, b := numberIn(found, keys[i]), numberIn(found, later); b < a {
-			t.fail(call{method: "Store.Step or Store.Read", input: fmt.Sprintf("a Read of %q and then %q, while steps write the same increasing number to both", keys[i], later)},
-				fmt.Sprintf("at least %d in the second record, as in the first", a), fmt.Sprint(b))
+		first := numberIn(found, keys[i])
+		second := numberIn(found, later)
+		if second < first {
+			input := fmt.Sprintf("a Read of %q and then %q, while steps write the same increasing number to both", keys[i], later)
+			want := fmt.Sprintf("at least %d in the second record, as in the first", first)
+			t.fail(call{method: "Store.Step or Store.Read", input: input}, want, fmt.Sprint(second))
 		}
 	}
 }
@@ -192,14 +221,17 @@ func (t storeTester) testFailedReads() {
 	all := t.series(minGeneration)
 	ranges := []Range{t.everything()}
 	t.write(all...)
+
 	t.cancelReads(readCall(ranges...), keysOf(all), func(ctx context.Context) ([]string, error) {
 		found, now, err := t.store.Read(ctx, ranges)
 		return keysAndClock(found, now), err
 	})
+
 	t.cancelReads(stepCall(t.spareLock(), ranges...), keysOf(all), func(ctx context.Context) (keys []string, err error) {
 		decided := false
 		err = t.store.Step(ctx, t.spareLock(), ranges, func(found []Record, now int64) ([]Record, error) {
-			keys, decided = keysAndClock(found, now), true
+			keys = keysAndClock(found, now)
+			decided = true
 			return nil, nil
 		})
 		if decided { // decide must never receive a partial result, even if Step fails later

@@ -29,6 +29,7 @@ func Attempt(ctx context.Context, do func(context.Context) error) error {
 func attemptWithin(ctx context.Context, timeout time.Duration, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	returned := make(chan error, 1)
 	go func() {
 		defer func() {
@@ -38,6 +39,7 @@ func attemptWithin(ctx context.Context, timeout time.Duration, do func(context.C
 		}()
 		returned <- do(ctx)
 	}()
+
 	select {
 	case err := <-returned:
 		return err
@@ -62,14 +64,15 @@ func openSecond(ctx context.Context, first Store, open func(context.Context) (St
 
 // canLock reports whether a step succeeds. It repeats the step for as long as s requests a retry.
 func canLock(ctx context.Context, s Store, lock []string) bool {
-	return attemptWithin(ctx, callTimeout, func(ctx context.Context) error {
+	err := attemptWithin(ctx, callTimeout, func(ctx context.Context) error {
 		for {
 			if err := s.Step(ctx, lock, nil, writeNothing); !errors.Is(err, ErrRetry) || ctx.Err() != nil {
 				return err
 			}
 			time.Sleep(rand.N(10 * time.Millisecond))
 		}
-	}) == nil
+	})
+	return err == nil
 }
 
 const unlockRule = "a cancelled step releases its locks"
@@ -85,6 +88,7 @@ func (t storeTester) testUnlock(waiter Store) {
 	lock := []string{t.key("a")}
 	other := storeTester{tester: t.tester, store: waiter}
 	t.track(t.record("a", 1))
+
 	polls := 0
 	for _, write := range [][]Record{{t.record("a", 1)}, nil} {
 		// The limit on polls ends the test early for a store whose abandoned locks expire slowly.
@@ -106,11 +110,15 @@ func (t storeTester) cancelStep(lock []string, write []Record, use int64) (c cal
 	if use == 0 {
 		when = "in decide"
 	}
-	c = call{method: "Store.Step", input: fmt.Sprintf("lock %s, decide returns %s, and the context is cancelled %s", describeKeys(lock), describeRecords(write), when)}
+	input := fmt.Sprintf("lock %s, decide returns %s, and the context is cancelled %s",
+		describeKeys(lock), describeRecords(write), when)
+	c = call{method: "Store.Step", input: input}
+
 	_ = t.invoke(c, func(parent context.Context) error { // testCancellation checks the result of a cancelled step
 		ctx := newCountingContext(parent)
 		defer ctx.cancel()
 		ctx.cancelAt.Store(use)
+
 		err := t.store.Step(ctx, lock, nil, func([]Record, int64) ([]Record, error) {
 			if use == 0 {
 				ctx.cancel()
@@ -128,6 +136,7 @@ func (t storeTester) cancelStep(lock []string, write []Record, use int64) (c cal
 func (t storeTester) wantUnlocked(c call, lock []string) int {
 	ctx, cancel := context.WithCancel(t.ctx)
 	defer cancel()
+
 	var lastErr atomic.Pointer[error]
 	locked := make(chan struct{})
 	go func() {
@@ -144,6 +153,7 @@ func (t storeTester) wantUnlocked(c call, lock []string) int {
 			}
 		}
 	}()
+
 	for polls := range maxLockPolls {
 		select {
 		case <-locked:
@@ -152,7 +162,9 @@ func (t storeTester) wantUnlocked(c call, lock []string) int {
 			t.read(keyRange(lock[0]))
 		}
 	}
-	got := fmt.Sprintf("the lock %s was still held after %v, while the store responded to %d reads", describeKeys(lock), maxLockPolls*lockPollInterval, maxLockPolls)
+
+	got := fmt.Sprintf("the lock %s was still held after %v, while the store responded to %d reads",
+		describeKeys(lock), maxLockPolls*lockPollInterval, maxLockPolls)
 	if err := lastErr.Load(); err != nil {
 		got += "; the waiting step returned " + describeError(*err)
 	}

@@ -51,6 +51,7 @@ func runRules[T any](ctx context.Context, prefix string, rules []rule[T], bind f
 			t := &tester{ctx: ctx, rule: r.text, prefix: fmt.Sprintf("%s%d-%d.", prefix, i, try), written: map[string]bool{}}
 			t.run(func() { r.test(bind(t)) })
 			t.run(func() { cleanUp(bind(t)) })
+
 			f := t.firstFailure()
 			if f == nil {
 				break
@@ -100,7 +101,11 @@ func shares(n int, f func(i int)) (functions []func()) {
 // readWhileWriting calls read repeatedly until write has returned.
 func (t *tester) readWhileWriting(read, write func()) {
 	done := make(chan struct{})
-	t.parallel(func() { defer close(done); write() }, func() {
+	writer := func() {
+		defer close(done)
+		write()
+	}
+	reader := func() {
 		for {
 			read()
 			select {
@@ -109,7 +114,9 @@ func (t *tester) readWhileWriting(read, write func()) {
 			case <-time.After(200 * time.Microsecond):
 			}
 		}
-	})
+	}
+
+	t.parallel(writer, reader)
 }
 
 // cancelReads cancels read before it starts and at several points of its round trip. Each call must
@@ -118,8 +125,12 @@ func (t *tester) readWhileWriting(read, write func()) {
 func (t *tester) cancelReads(c call, want []string, read func(context.Context) (keys []string, err error)) {
 	const reads = 4
 	start := time.Now()
-	_ = t.invoke(c, func(ctx context.Context) error { _, err := read(ctx); return err }) // only measures the time
+	_ = t.invoke(c, func(ctx context.Context) error { // only measures the time
+		_, err := read(ctx)
+		return err
+	})
 	readTime := min(time.Since(start), time.Second)
+
 	for i := range reads {
 		delay := readTime * time.Duration(i) / reads
 		c := call{method: c.method, input: fmt.Sprintf("%s, and the context is cancelled after %v", c.input, delay)}
@@ -134,6 +145,7 @@ func (t *tester) cancelReads(c call, want []string, read func(context.Context) (
 			t.wantKeys(c, want, got)
 		}
 	}
+
 	t.cancelAtEachPoll(c, want, read)
 }
 
@@ -236,10 +248,21 @@ func (t *tester) must(c call, err error) {
 // abort records a failure and ends the goroutine. A wrong result replaces an earlier error.
 func (t *tester) abort(c call, want, got, errText string) {
 	short := strings.NewReplacer(t.prefix, "…").Replace
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.failure == nil || (t.failure.Err != "" && errText == "") {
-		t.failure = &Failure{Rule: brokenRule(t.rule, c), Method: c.method, Input: short(c.input), Want: short(want), Got: short(got), Err: errText, Prefix: t.prefix}
+
+	replacesError := t.failure != nil && t.failure.Err != "" && errText == ""
+	if t.failure == nil || replacesError {
+		t.failure = &Failure{
+			Rule:   brokenRule(t.rule, c),
+			Method: c.method,
+			Input:  short(c.input),
+			Want:   short(want),
+			Got:    short(got),
+			Err:    errText,
+			Prefix: t.prefix,
+		}
 	}
 	runtime.Goexit()
 }
@@ -248,6 +271,7 @@ func (t *tester) abort(c call, want, got, errText string) {
 func (t *tester) invoke(c call, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(t.ctx, callTimeout)
 	defer cancel()
+
 	returned := make(chan error, 1)
 	panicked := make(chan any, 1)
 	go func() {
@@ -258,6 +282,7 @@ func (t *tester) invoke(c call, do func(context.Context) error) error {
 		}()
 		returned <- do(ctx)
 	}()
+
 	select {
 	case err := <-returned:
 		if err == nil || ctx.Err() == nil {
@@ -267,6 +292,7 @@ func (t *tester) invoke(c call, do func(context.Context) error) error {
 		t.fail(c, "a result", fmt.Sprintf("a panic: %v", p))
 	case <-ctx.Done():
 	}
+
 	t.abort(c, "a result", fmt.Sprintf("no result within %v", callTimeout), "timed out")
 	return nil
 }
@@ -274,6 +300,7 @@ func (t *tester) invoke(c call, do func(context.Context) error) error {
 // wantRecords fails unless got holds the records of want, in any order and possibly repeated.
 func (t *tester) wantRecords(c call, want, got []Record) {
 	t.wantKeys(c, keysOf(want), keysOf(got))
+
 	wanted := byKey(want)
 	for _, r := range got {
 		if !sameJSON(wanted[r.Key], r.Data) {
@@ -284,10 +311,12 @@ func (t *tester) wantRecords(c call, want, got []Record) {
 
 // wantKeys fails unless got holds the keys of want, in any order and possibly repeated.
 func (t *tester) wantKeys(c call, want, got []string) {
-	want, got = slices.Compact(slices.Sorted(slices.Values(want))), slices.Compact(slices.Sorted(slices.Values(got)))
+	want = slices.Compact(slices.Sorted(slices.Values(want)))
+	got = slices.Compact(slices.Sorted(slices.Values(got)))
 	if slices.Equal(want, got) {
 		return
 	}
+
 	text := describeKeys(got)
 	if missing := without(want, got); len(missing) > 0 && len(got) > 0 {
 		text += "; missing: " + describeKeys(missing)
@@ -304,9 +333,12 @@ func (t *tester) checkClock(c call, now func() int64) {
 	if year := time.UnixMilli(first).Year(); year < 2000 || year > 2200 {
 		t.fail(c, fmt.Sprintf("Unix milliseconds, such as %d", time.Now().UnixMilli()), fmt.Sprint(first))
 	}
+
 	time.Sleep(clockWait)
-	if second, minimum := now(), first+clockWait.Milliseconds()/2; second < minimum {
-		t.fail(c.after("the same call returned %d and %v passed", first, clockWait), fmt.Sprintf("a time of at least %d", minimum), fmt.Sprint(second))
+	minimum := first + clockWait.Milliseconds()/2
+	if second := now(); second < minimum {
+		c = c.after("the same call returned %d and %v passed", first, clockWait)
+		t.fail(c, fmt.Sprintf("a time of at least %d", minimum), fmt.Sprint(second))
 	}
 }
 
@@ -344,6 +376,7 @@ func sameJSON(a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true
 	}
+
 	var values [2]any
 	for i, text := range [][]byte{a, b} {
 		d := json.NewDecoder(bytes.NewReader(text))

@@ -28,7 +28,9 @@ type Cells struct {
 func NewCells(fault Fault) *Cells {
 	return &Cells{
 		table:   table{fault: fault, start: time.Now(), data: map[string][]byte{}},
-		writing: make(chan struct{}, 1), revs: map[string]uint64{}, times: map[string]int64{},
+		writing: make(chan struct{}, 1),
+		revs:    map[string]uint64{},
+		times:   map[string]int64{},
 	}
 }
 
@@ -39,6 +41,7 @@ const smallRecord = 4096
 func (c *Cells) Methods() contract.Cells {
 	m := contract.Cells{Get: c.get, Set: c.set, Keys: c.keys, Unchanged: c.unchanged}
 	m.Now = func(context.Context) (int64, error) { return c.now(), nil }
+
 	switch c.fault {
 	case "declares its size limit": // allowed by the contract
 		m.MaxRecordSize = func() int { return smallRecord }
@@ -55,8 +58,10 @@ func (c *Cells) get(ctx context.Context, keys []string) (found []contract.Cell, 
 	if c.fault == "a failed Get finds nothing" && ctx.Err() != nil {
 		return nil, nil
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if c.fault == "Get returns one batch" {
 		keys = keys[:min(len(keys), 101)]
 	}
@@ -78,8 +83,10 @@ func (c *Cells) keys(ctx context.Context, prefix string) (keys []string, _ error
 	if c.fault == "a failed Keys finds nothing" && ctx.Err() != nil {
 		return nil, nil
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	pattern := regexp.QuoteMeta(prefix)
 	switch c.fault {
 	case "prefix is a regular expression":
@@ -91,12 +98,15 @@ func (c *Cells) keys(ctx context.Context, prefix string) (keys []string, _ error
 			return nil, nil
 		}
 	}
+
 	matches := regexp.MustCompile("^" + pattern).MatchString
 	for key := range c.revs {
-		if matches(key) && (c.data[key] != nil || c.fault == "Keys lists deleted records") {
+		isListed := c.data[key] != nil || c.fault == "Keys lists deleted records"
+		if isListed && matches(key) {
 			keys = append(keys, key)
 		}
 	}
+
 	if c.fault == "Keys returns one page" {
 		keys = keys[:min(len(keys), 100)]
 	}
@@ -155,6 +165,7 @@ func (c *Cells) set(ctx context.Context, r contract.Record, rev uint64) (uint64,
 		c.writing <- struct{}{}
 		defer func() { <-c.writing }()
 	}
+
 	if strings.HasSuffix(string(c.fault), "size limit") && len(r.Data) > smallRecord {
 		return 0, errors.New("the record is too large")
 	}
@@ -167,9 +178,11 @@ func (c *Cells) set(ctx context.Context, r contract.Record, rev uint64) (uint64,
 		}
 		return 0, contract.ErrChanged
 	}
+
 	stamp := c.now()
 	time.Sleep(latency)
 	next := c.commit(r, stamp)
+
 	switch {
 	case ctx.Err() != nil && c.fault == "every error is not applied":
 		return 0, fmt.Errorf("%w: %w", store.ErrNotApplied, ctx.Err())
@@ -182,16 +195,19 @@ func (c *Cells) set(ctx context.Context, r contract.Record, rev uint64) (uint64,
 func (c *Cells) commit(r contract.Record, stamp int64) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if c.fault != "time of the first write" || c.revs[r.Key] == 0 {
 		c.times[r.Key] = stamp
 	}
 	c.put(r)
+
 	c.lastRev++
 	if c.fault == "revisions restart after a delete" {
 		c.revs[r.Key]++
 	} else {
 		c.revs[r.Key] = c.lastRev
 	}
+
 	keepsRev := c.fault == "keeps deleted revisions" || c.fault == "Keys lists deleted records" // the first is allowed by the contract
 	if c.data[r.Key] == nil && !keepsRev {
 		delete(c.revs, r.Key)
@@ -205,7 +221,11 @@ func (c *Cells) unchanged(_ context.Context, key string, rev uint64) error {
 		c.writing <- struct{}{}
 		defer func() { <-c.writing }()
 	}
-	if c.fault == "Unchanged always fails" || c.seemsPending(key) || (c.rev(key) != rev && c.fault != "Unchanged never fails") {
+
+	if c.fault == "Unchanged always fails" || c.seemsPending(key) {
+		return contract.ErrChanged
+	}
+	if c.rev(key) != rev && c.fault != "Unchanged never fails" {
 		return contract.ErrChanged
 	}
 	return nil

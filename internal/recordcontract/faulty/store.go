@@ -63,6 +63,7 @@ func (t *table) put(r contract.Record) {
 	case "three-byte UTF-8":
 		r.Data = []byte(strings.ReplaceAll(string(r.Data), "🕑", "?"))
 	}
+
 	if len(r.Data) > 0 {
 		t.data[r.Key] = r.Data
 	} else if t.fault != "ignores deletes" {
@@ -93,6 +94,7 @@ func (c secondClient) Step(ctx context.Context, lock []string, ranges []contract
 	if c.fault == "unlocks with the caller's context, and requests a retry" && !c.retried.Swap(true) {
 		return contract.ErrRetry
 	}
+
 	for start := time.Now(); c.abandoned.Load(); {
 		switch waited := time.Since(start); {
 		case c.fault == "an abandoned lock expires" && waited > 10*time.Second: // allowed by the contract
@@ -100,6 +102,7 @@ func (c secondClient) Step(ctx context.Context, lock []string, ranges []contract
 		case c.fault == "unlocks with the caller's context, and limits lock waits" && waited > time.Second:
 			return errors.New("lock wait timeout exceeded")
 		}
+
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -134,9 +137,11 @@ func (s *Store) Read(ctx context.Context, ranges []contract.Range) ([]contract.R
 func (s *Store) find(ranges []contract.Range) (found []contract.Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.fault == "reads only the first range" {
 		ranges = ranges[:min(len(ranges), 1)]
 	}
+
 	all := slices.Sorted(maps.Keys(s.data))
 	for _, r := range ranges {
 		var keys []string
@@ -145,6 +150,7 @@ func (s *Store) find(ranges []contract.Range) (found []contract.Record) {
 				keys = append(keys, key)
 			}
 		}
+
 		if r.Last && s.fault != "ignores Last" {
 			slices.Reverse(keys)
 		}
@@ -154,6 +160,7 @@ func (s *Store) find(ranges []contract.Range) (found []contract.Record) {
 		case "one page":
 			r.Limit = min(r.Limit, 1000)
 		}
+
 		for _, key := range keys[:min(len(keys), r.Limit)] {
 			found = append(found, contract.Record{Key: key, Data: s.data[key]})
 		}
@@ -178,6 +185,7 @@ func (s *Store) inRange(key string, r contract.Range) bool {
 func (s *Store) takesLock(lock []string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	switch s.fault {
 	case "locks only existing records":
 		return slices.ContainsFunc(lock, func(key string) bool { return s.data[key] != nil })
@@ -198,6 +206,7 @@ func (s *Store) Step(ctx context.Context, lock []string, ranges []contract.Range
 	if s.fault == "writes between reads" { // allowed by the contract
 		time.Sleep(time.Second + time.Nanosecond)
 	}
+
 	now := s.now()
 	if s.takesLock(lock) {
 		if s.fault == "requests retries" && len(s.locked) > 0 { // allowed by the contract
@@ -206,13 +215,15 @@ func (s *Store) Step(ctx context.Context, lock []string, ranges []contract.Range
 		s.locked <- struct{}{}
 		defer func() { <-s.locked }()
 	}
+
 	switch s.fault {
-	case "time of the transaction's start":
+	case "time of the transaction's start": // keep the time from before the lock
 	case "Step uses the local clock":
 		now = time.Now().UnixMilli()
 	default:
 		now = s.now()
 	}
+
 	write, err := decide(s.find(ranges), now)
 	if s.fault == "unlocks with a derived context" {
 		derived, cancel := context.WithCancel(ctx)
@@ -225,6 +236,7 @@ func (s *Store) Step(ctx context.Context, lock []string, ranges []contract.Range
 	case err != nil && s.fault != "writes despite an error", len(write) == 0:
 		return err
 	}
+
 	err = errors.Join(err, s.commit(ctx, write))
 	switch s.fault {
 	case "unlocks with the caller's context", "unlocks with the caller's context, and limits lock waits",
@@ -257,6 +269,7 @@ func (s *Store) commit(ctx context.Context, write []contract.Record) error {
 		defer cancel()
 		return s.commitInChunks(ctx, write, latency)
 	}
+
 	time.Sleep(latency)
 	switch {
 	case ctx.Err() == nil:
@@ -287,6 +300,7 @@ func (s *Store) commitInChunks(ctx context.Context, write []contract.Record, del
 func (s *Store) apply(write []contract.Record) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	for _, r := range write {
 		switch exists := s.data[r.Key] != nil; {
 		case s.fault == "cannot delete a missing record" && !exists && len(r.Data) == 0:
