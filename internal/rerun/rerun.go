@@ -28,10 +28,11 @@ type Run struct {
 
 // Conform returns the anarchon command that repeats a check.
 func (r Run) Conform(id string) string {
-	return strings.Join(slices.Concat(
-		[]string{"(cd", workDir(), "&&"}, environment(),
-		[]string{"anarchon conform", textutil.ShellWord(r.Plugin), "-run", textutil.ShellWord(exactly(id))}, r.flags(),
-	), " ") + ")"
+	words := []string{"cd", workDir(), "&&"}
+	words = append(words, environment()...)
+	words = append(words, "anarchon conform", textutil.ShellWord(r.Plugin), "-run", textutil.ShellWord(exactly(id)))
+	words = append(words, r.flags()...)
+	return "(" + strings.Join(words, " ") + ")"
 }
 
 // GoTest returns the go test command that repeats a check, which is a subtest of test. hasFlags
@@ -41,12 +42,18 @@ func (r Run) GoTest(test, id string, hasFlags bool) string {
 	for i, name := range levels {
 		levels[i] = exactly(name)
 	}
+
 	// Without a package argument, go test neither caches the result nor hides the verdict.
-	words := slices.Concat(environment(), []string{"go test -C", workDir()}, goTestFlags(), []string{"-run", textutil.ShellWord(strings.Join(levels, "/"))})
+	words := append(environment(), "go test -C", workDir())
+	words = append(words, goTestFlags()...)
+	words = append(words, "-run", textutil.ShellWord(strings.Join(levels, "/")))
 	if !hasFlags {
 		return fmt.Sprintf("%s=%d %s", inconclusive.SeedVariable, r.Seed, strings.Join(words, " "))
 	}
-	return strings.Join(slices.Concat(words, []string{"-plugin", textutil.ShellWord(r.Plugin)}, r.flags()), " ")
+
+	words = append(words, "-plugin", textutil.ShellWord(r.Plugin))
+	words = append(words, r.flags()...)
+	return strings.Join(words, " ")
 }
 
 // flags returns the flags that both commands share. A secret is replaced by a shell variable.
@@ -55,6 +62,7 @@ func (r Run) flags() []string {
 	if r.Variant != "" {
 		words = append(words, "-variant", textutil.ShellWord(r.Variant))
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(r.Config)) {
 		value := textutil.ShellWord(r.Config[name])
 		if r.isSecret(name) {
@@ -79,6 +87,7 @@ func (r Run) isSecret(name string) bool {
 	if strings.HasPrefix(value, "@") && !strings.HasPrefix(value, "@@") { // the name of a file that holds the value
 		return false
 	}
+
 	public := slices.ContainsFunc(r.Schema, func(o storekit.Option) bool { return o.Name == name && !o.Secret })
 	return !public || secretName.MatchString(name) || secretValue.MatchString(value)
 }
@@ -114,13 +123,19 @@ func goTestFlags() (words []string) {
 			}
 		}
 	}
+
 	const defaultTimeout = "10m0s" // the go command passes it if the user gives none
 	for _, name := range []string{"cpu", "short", "timeout"} {
 		f := flag.Lookup("test." + name)
 		if f == nil {
 			continue
 		}
-		if value := f.Value.String(); (name == "timeout" && value != defaultTimeout) || (name != "timeout" && value != f.DefValue) {
+
+		defaultValue := f.DefValue
+		if name == "timeout" {
+			defaultValue = defaultTimeout
+		}
+		if value := f.Value.String(); value != defaultValue {
 			words = append(words, "-"+name+"="+textutil.ShellWord(value))
 		}
 	}
