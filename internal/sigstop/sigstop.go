@@ -26,6 +26,7 @@ func Freeze(pid int) error {
 	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 		return fmt.Errorf("stop process %d: %w", pid, err)
 	}
+
 	for deadline := time.Now().Add(stopTimeout); hasRunningThread(pid); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("process %d still runs %v after SIGSTOP", pid, stopTimeout)
@@ -66,6 +67,7 @@ func Alive(pid int) bool {
 	if pid <= 0 || errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) {
 		return false
 	}
+
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	return err != nil || parseState(stat) != 'Z' // without /proc, rely on the result of Kill
 }
