@@ -23,6 +23,7 @@ func CopyFromLog(t testing.TB, log, start string) string {
 	if i < 0 {
 		t.Fatalf("no advice starts with %q in: %s", start, log)
 	}
+
 	end := i
 	for ; end < len(log) && log[end] != '"'; end++ {
 		if log[end] == '\\' {

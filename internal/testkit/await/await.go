@@ -38,7 +38,12 @@ func Within(t testing.TB, what string, timeout time.Duration, condition func() b
 func Success(t testing.TB, what string, try func() error) {
 	t.Helper()
 	var err error
-	if !poll(Timeout, func() bool { err = try(); return err == nil || t.Failed() }) {
+	ended := poll(Timeout, func() bool {
+		err = try()
+		return err == nil || t.Failed()
+	})
+
+	if !ended {
 		inconclusive.Fatalf(t, "timed out after %v waiting for: %s: %v", Timeout, what, err)
 	} else if err != nil {
 		t.FailNow()

@@ -22,9 +22,12 @@ func ProcessExit(t testing.TB, pid int) {
 		t.Fatalf("find process %d: %v", pid, err)
 	}
 	defer process.Release()
+
 	exited := poll(Timeout, func() bool {
 		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)) // Only Linux has this file.
-		return errors.Is(process.Signal(syscall.Signal(0)), os.ErrProcessDone) || strings.Contains(string(stat), ") Z ")
+		isZombie := strings.Contains(string(stat), ") Z ")
+		err := process.Signal(syscall.Signal(0))
+		return errors.Is(err, os.ErrProcessDone) || isZombie
 	})
 	if !exited {
 		_ = process.Kill()

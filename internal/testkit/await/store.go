@@ -22,6 +22,7 @@ func Answer[Q, A any](t testing.TB, call func(context.Context, Q) (A, error), re
 		answer, err = call(t.Context(), request)
 		return !errors.Is(err, store.ErrUnknown) && !errors.Is(err, store.ErrNotApplied)
 	})
+
 	switch {
 	case !done:
 		inconclusive.Fatalf(t, "timed out after %v waiting for an answer to %+v: %v", Timeout, request, err)

@@ -16,6 +16,7 @@ func Need(t testing.TB, images ...string) {
 	if testing.Short() {
 		t.Skip("-short: the test needs a server in a container")
 	}
+
 	containers.Need(t)
 	for _, image := range images {
 		containers.NeedImage(t, image)
@@ -27,6 +28,7 @@ func Need(t testing.TB, images ...string) {
 func Start(t testing.TB, spec containers.Spec) *containers.Container {
 	t.Helper()
 	Need(t, spec.Image)
+
 	c, err := containers.Start(t.Context(), spec)
 	if err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)
@@ -43,7 +45,9 @@ func Start(t testing.TB, spec containers.Spec) *containers.Container {
 // arguments. The server accepts logins as soon as [Start] returns.
 func Postgres(password string, args ...string) containers.Spec {
 	return containers.Spec{
-		Image: "postgres-18", Port: 5432, Env: map[string]string{"POSTGRES_PASSWORD": password},
+		Image:   "postgres-18",
+		Port:    5432,
+		Env:     map[string]string{"POSTGRES_PASSWORD": password},
 		Command: append([]string{"postgres"}, args...),
 		// Name process 1, because the official image first runs a temporary server in another process.
 		Ready: "[1] LOG:  database system is ready to accept connections",

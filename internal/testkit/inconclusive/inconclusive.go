@@ -88,9 +88,11 @@ func record(t testing.TB, r Record) bool {
 	if _, real := t.(*testing.T); !real || recordFile == "" {
 		return false
 	}
+
 	// Reading the variable makes it part of the key of go test's result cache. Its value
 	// differs in every run, so this result is never replayed as a pass.
 	os.Getenv(FileVariable)
+
 	r.Test = t.Name()
 	f, err := os.OpenFile(recordFile, os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {

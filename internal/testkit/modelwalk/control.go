@@ -34,11 +34,13 @@ func (w *Walk) takeControlStep() {
 	if w.FirstRelease || w.controlRand.IntN(8) > 0 {
 		return
 	}
+
 	ns := Pick(w.controlRand, w.Namespaces)
 	backend, ok := Pick(w.controlRand, ns.Instances).(store.Controller)
 	if !ok {
 		return
 	}
+
 	switch w.controlRand.IntN(4) {
 	case 0:
 		w.readControl(ns, backend)
@@ -52,11 +54,14 @@ func (w *Walk) takeControlStep() {
 func (w *Walk) putControl(ns *Namespace, backend store.Controller) {
 	r := w.controlRand
 	var q store.PutControlRequest
-	for _, i := range r.Perm(len(controlKeys))[:1+r.IntN(5)] {
+	shuffled := r.Perm(len(controlKeys))
+	count := 1 + r.IntN(5)
+	for _, i := range shuffled[:count] {
 		current := ns.versions[controlKeys[i]]
 		version := Pick(r, []int64{current, current, current, current, 0, max(0, current-1), current + 1, current + 1<<32})
 		q.Records = append(q.Records, store.ControlRecord{Key: controlKeys[i], Value: Pick(r, controlValues), Version: version})
 	}
+
 	got, gotErr := backend.PutControl(w.t.Context(), q)
 	if errors.Is(gotErr, store.ErrUnsupported) {
 		return
@@ -65,6 +70,7 @@ func (w *Walk) putControl(ns *Namespace, backend store.Controller) {
 		want, err := m.PutControl(w.t.Context(), q)
 		return difference(q, got, gotErr, want, err)
 	})
+
 	for i, written := range got.Written {
 		w.Counts[fmt.Sprint("control written ", written)]++
 		if written {
@@ -78,6 +84,7 @@ func (w *Walk) readControl(ns *Namespace, backend store.Controller) {
 	for range 1 + w.controlRand.IntN(8) { // A key may occur twice.
 		q.Keys = append(q.Keys, Pick(w.controlRand, controlKeys))
 	}
+
 	got, gotErr := backend.GetControl(w.t.Context(), q)
 	w.compareControl(ns, "control read", q, got, gotErr)
 }
@@ -103,6 +110,7 @@ func (w *Walk) collectControlPages(backend store.Controller, q store.GetControlR
 		if len(page.Records) > q.Limit {
 			return store.GetControlAnswer{}, fmt.Errorf("a page has %d records, but the limit is %d", len(page.Records), q.Limit)
 		}
+
 		for _, record := range page.Records {
 			records[record] = true
 		}
@@ -119,10 +127,12 @@ func (w *Walk) compareControl(ns *Namespace, kind string, q store.GetControlRequ
 	if errors.Is(gotErr, store.ErrUnsupported) {
 		return
 	}
+
 	sorted := func(a store.GetControlAnswer) store.GetControlAnswer {
 		a.Records = slices.SortedFunc(slices.Values(a.Records), func(a, b store.ControlRecord) int { return cmp.Compare(a.Key, b.Key) })
 		return a
 	}
+
 	w.check(ns, func(_ *reference, m *model.Store) error {
 		want, err := m.GetControl(w.t.Context(), q)
 		return difference(q, sorted(got), gotErr, sorted(want), err)

@@ -18,6 +18,7 @@ func ComparePrune(t *testing.T, s Suite) {
 		w.Mix.Extra = append(w.Mix.Extra, Step{Weight: 12, Do: w.prune}, Step{Weight: 6, Do: w.finishAll})
 		return w
 	}
+
 	required := []string{"pruned a job that ran", "invalid prune"}
 	for reason := range store.KeepRecordChanged + 1 {
 		required = append(required, "prune: "+reason.String())
@@ -43,11 +44,13 @@ func (w *Walk) prune(ns *Namespace) {
 		w.Counts["invalid prune"]++
 		return
 	}
+
 	for i, reason := range got.Kept {
 		w.Counts["prune: "+reason.String()]++
 		if reason != 0 {
 			continue
 		}
+
 		delete(ns.versions, q.Jobs[i].Record.Key)
 		if states[i].Granted {
 			w.Counts["pruned a job that ran"]++
@@ -60,10 +63,13 @@ func (w *Walk) prune(ns *Namespace) {
 func (w *Walk) pruneRequest(ns *Namespace) (q store.PruneRequest, states []store.JobState) {
 	m := w.references[0].store.Namespace(ns.Name)
 	keys := w.Rand.Perm(len(controlKeys))
-	for n, i := range w.Rand.Perm(len(w.Jobs))[:1+w.Rand.IntN(min(4, len(w.Jobs)))] {
+	jobs := w.Rand.Perm(len(w.Jobs))
+	count := 1 + w.Rand.IntN(min(4, len(w.Jobs)))
+	for n, i := range jobs[:count] {
 		q.Jobs = append(q.Jobs, store.PruneJob{Job: w.Jobs[i], Record: w.pruneRecord(m, controlKeys[keys[n]])})
 		states = append(states, w.recallJob(ns, m, w.Jobs[i]))
 	}
+
 	now := w.clock.Now()
 	slot := states[0].Newest
 	token := int64(states[0].Last.Token)
@@ -75,14 +81,22 @@ func (w *Walk) pruneRequest(ns *Namespace) (q store.PruneRequest, states []store
 // model's leases after the clock went back, so Unfinished first does the same in the backend.
 func (w *Walk) recallJob(ns *Namespace, m *model.Store, job string) store.JobState {
 	w.CompareUnfinished(ns, job)
+
 	a, _ := m.Jobs(w.t.Context(), store.JobsRequest{Jobs: []string{job}})
-	return append(a.Jobs, store.JobState{})[0]
+	if len(a.Jobs) == 0 {
+		return store.JobState{}
+	}
+	return a.Jobs[0]
 }
 
 // pruneRecord returns no record, the stored record, or one that differs from it.
 func (w *Walk) pruneRecord(m *model.Store, key string) store.ControlRecord {
 	a, _ := m.GetControl(w.t.Context(), store.GetControlRequest{Keys: []string{key}})
-	record := append(a.Records, store.ControlRecord{Key: key, Value: "{}", Version: 1})[0]
+	record := store.ControlRecord{Key: key, Value: "{}", Version: 1}
+	if len(a.Records) > 0 {
+		record = a.Records[0]
+	}
+
 	switch w.Rand.IntN(5) {
 	case 0:
 		return store.ControlRecord{}

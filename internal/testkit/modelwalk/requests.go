@@ -46,9 +46,18 @@ func (w *Walk) perturb(slot int64) int64 {
 // newClaim returns a claim with random values in the fields that every store records.
 func (w *Walk) newClaim(slot int64) store.ClaimRequest {
 	return store.ClaimRequest{
-		Job: w.job(), Slot: slot, ID: store.NewClaimID(), Instance: Pick(w.Rand, instanceNames),
-		Reason: store.Reason(1 + w.Rand.IntN(3)), Schedule: Pick(w.Rand, schedules), ByHand: w.Rand.IntN(6) == 0,
-		Lease: 30 * time.Second, MaxEarly: 10 * time.Second, MaxLate: time.Minute, Overlap: store.OverlapSkip, MaxAttempts: 3,
+		Job:         w.job(),
+		Slot:        slot,
+		ID:          store.NewClaimID(),
+		Instance:    Pick(w.Rand, instanceNames),
+		Reason:      store.Reason(1 + w.Rand.IntN(3)),
+		Schedule:    Pick(w.Rand, schedules),
+		ByHand:      w.Rand.IntN(6) == 0,
+		Lease:       30 * time.Second,
+		MaxEarly:    10 * time.Second,
+		MaxLate:     time.Minute,
+		Overlap:     store.OverlapSkip,
+		MaxAttempts: 3,
 	}
 }
 
@@ -101,13 +110,18 @@ func (g *timedGenerator) knownRun(ns *Namespace) (store.UnfinishedRun, bool) {
 func (g *timedGenerator) claim(ns *Namespace) store.ClaimRequest {
 	r := g.Rand
 	q := g.newClaim(g.slot())
-	q.Overlap, q.Lease, q.MaxAttempts = store.Overlap(1+r.IntN(2)), Pick(r, leases), 1+r.IntN(3)
-	q.HistorySize, q.Fingerprint = Pick(r, g.HistorySizes), Pick(r, []string{"", "f\x00", "g"})
+	q.Overlap = store.Overlap(1 + r.IntN(2))
+	q.Lease = Pick(r, leases)
+	q.MaxAttempts = 1 + r.IntN(3)
+	q.HistorySize = Pick(r, g.HistorySizes)
+	q.Fingerprint = Pick(r, []string{"", "f\x00", "g"})
+
 	if r.IntN(2) == 0 {
 		q.ID = Pick(r, g.ids)
 	} else if r.IntN(4) == 0 {
 		g.ids[r.IntN(len(g.ids))] = q.ID
 	}
+
 	if r.IntN(3) == 0 {
 		q.MaxLate = 10 * time.Minute
 		q.MaxEarly = 10 * time.Minute
@@ -115,8 +129,11 @@ func (g *timedGenerator) claim(ns *Namespace) store.ClaimRequest {
 			q.MaxEarly = 60 * 24 * time.Hour
 		}
 	}
+
 	if run, ok := g.knownRun(ns); ok && r.IntN(2) == 0 { // Attempt a takeover, as an instance would.
-		q.Job, q.Slot, q.After = run.Job, run.Slot, run.Attempt-r.IntN(2)
+		q.Job = run.Job
+		q.Slot = run.Slot
+		q.After = run.Attempt - r.IntN(2)
 	}
 	return q
 }
@@ -163,6 +180,7 @@ func (g clocklessGenerator) claim(ns *Namespace) store.ClaimRequest {
 	if len(ns.grants) == 0 {
 		return q
 	}
+
 	earlier := Pick(g.Rand, ns.grants).ClaimRequest
 	switch g.Rand.IntN(12) {
 	case 0, 1, 2: // The winner repeats its claim.
@@ -184,18 +202,23 @@ func (g clocklessGenerator) heartbeat(*Namespace) store.HeartbeatRequest {
 
 func (g clocklessGenerator) finish(ns *Namespace) store.FinishRequest {
 	q := store.FinishRequest{
-		Job: g.job(), Slot: g.slot(), ID: store.NewClaimID(),
-		Outcome: store.Outcome(1 + g.Rand.IntN(3)), Error: Pick(g.Rand, errorTexts),
+		Job:     g.job(),
+		Slot:    g.slot(),
+		ID:      store.NewClaimID(),
+		Outcome: store.Outcome(1 + g.Rand.IntN(3)),
+		Error:   Pick(g.Rand, errorTexts),
 	}
 	if len(ns.grants) == 0 || g.Rand.IntN(10) == 0 {
 		return q
 	}
+
 	target := pickRecent(g.Walk, ns.grants, Pick(g.Rand, []int{6, len(ns.grants)}))
 	other := Pick(g.Rand, ns.grants)
 	q.Job = target.Job
 	q.Slot = target.Slot
 	q.ID = target.ID
 	q.Token = target.token
+
 	switch g.Rand.IntN(16) {
 	case 0:
 		q.Token = other.token

@@ -44,6 +44,7 @@ func (s Suite) run(t *testing.T, p Params, done func(*Walk)) {
 		}
 		done(w)
 	})
+
 	if !passed {
 		t.FailNow()
 	}
@@ -66,7 +67,9 @@ func Compare(t *testing.T, s Suite, required []string) {
 	if testing.Short() {
 		s.Seeds = min(s.Seeds, shortSeeds)
 	}
-	total, walks := Counts{}, 0
+
+	total := Counts{}
+	walks := 0
 	for seed := range uint64(s.Seeds) {
 		s.run(t, Params{Seed: seed}, func(w *Walk) {
 			walks++
@@ -78,6 +81,7 @@ func Compare(t *testing.T, s Suite, required []string) {
 	if walks < s.Seeds {
 		return // The -run flag selected some of the seeds.
 	}
+
 	for _, kind := range required {
 		if total[kind] < s.Seeds {
 			t.Errorf("%d answers of kind %q in %d walks; the walk must produce more", total[kind], kind, s.Seeds)
@@ -95,6 +99,7 @@ func DetectFaults(t *testing.T, s Suite, kind store.Kind, undetectable map[model
 		// A walk has no concurrent callers, and the SDK validates requests before a backend sees them.
 		return f == model.FaultClaimNotAtomic || f == model.FaultInvalidAccepted || undetectable[f] != ""
 	})
+
 	for seed := uint64(0); seed < uint64(s.Seeds) && len(remaining) > 0; seed++ {
 		s.run(t, Params{Seed: seed, faults: remaining}, func(w *Walk) {
 			remaining = nil
@@ -103,6 +108,7 @@ func DetectFaults(t *testing.T, s Suite, kind store.Kind, undetectable map[model
 			}
 		})
 	}
+
 	if len(remaining) > 0 {
 		t.Errorf("%d walks found no difference with the faults %v", s.Seeds, remaining)
 	}

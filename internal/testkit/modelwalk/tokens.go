@@ -33,13 +33,17 @@ func (m tokenMap) translateClaim(ns *Namespace, got store.ClaimAnswer, want *sto
 		want.Token = got.Token
 		return nil
 	}
+
 	key := scopedToken{namespace: ns, token: want.Token}
 	if _, paired := m.toBackend[key]; !paired {
 		if got.Token <= m.highest[ns] {
 			return fmt.Errorf("token %d was granted after token %d", got.Token, m.highest[ns])
 		}
-		m.toBackend[key], m.toModel[scopedToken{namespace: ns, token: got.Token}], m.highest[ns] = got.Token, want.Token, got.Token
+		m.toBackend[key] = got.Token
+		m.toModel[scopedToken{namespace: ns, token: got.Token}] = want.Token
+		m.highest[ns] = got.Token
 	}
+
 	want.Token = m.toBackend[key]
 	return nil
 }
@@ -48,9 +52,12 @@ func (m tokenMap) translateClaim(ns *Namespace, got store.ClaimAnswer, want *sto
 // and the token of the model's attempt with the backend's.
 func (m tokenMap) translateAttempt(ns *Namespace, got store.Attempt, want *store.Attempt) error {
 	ended := got.EndedAt != 0
-	if got.StartedAt == 0 || ended == (got.Status == store.StatusRunning) || (ended && got.EndedAt < got.StartedAt) {
+	contradictsStatus := ended == (got.Status == store.StatusRunning)
+	endsBeforeStart := ended && got.EndedAt < got.StartedAt
+	if got.StartedAt == 0 || contradictsStatus || endsBeforeStart {
 		return fmt.Errorf("attempt has inconsistent times: %+v", got)
 	}
+
 	want.StartedAt = got.StartedAt
 	want.EndedAt = got.EndedAt
 	want.Token = m.toBackend[scopedToken{namespace: ns, token: want.Token}]

@@ -139,10 +139,16 @@ type Params struct {
 // New returns a walk for a store whose clock the test controls. If claimOnly is nil,
 // the store has leases.
 func New(t testing.TB, p Params, clock Clock, claimOnly *model.ClaimOnly) *Walk {
-	w := newWalk(t, p, model.Options{Now: func() time.Time { return store.Time(clock.Now()) }, ClaimOnly: claimOnly})
-	w.clock, w.requests = clock, newTimedGenerator(w, claimOnly != nil)
+	now := func() time.Time { return store.Time(clock.Now()) }
+	w := newWalk(t, p, model.Options{Now: now, ClaimOnly: claimOnly})
+	w.clock = clock
+	w.requests = newTimedGenerator(w, claimOnly != nil)
 	w.HistorySizes = []int{1, 1, 2, 3, 100}
-	w.Mix = Mix{ClockForward: 20, ClockJump: 3, ClockBack: 3, Claim: 33, Heartbeat: 11, Finish: 11, Pause: 3, Jobs: 5, Unfinished: 6, History: 6}
+	w.Mix = Mix{
+		ClockForward: 20, ClockJump: 3, ClockBack: 3,
+		Claim: 33, Heartbeat: 11, Finish: 11, Pause: 3,
+		Jobs: 5, Unfinished: 6, History: 6,
+	}
 	return w
 }
 
@@ -158,11 +164,19 @@ func NewClockless(t testing.TB, p Params, options model.Options) *Walk {
 
 func newWalk(t testing.TB, p Params, options model.Options) *Walk {
 	w := &Walk{
-		Rand: rand.New(rand.NewPCG(p.Seed, 7)), Counts: Counts{}, Jobs: DefaultJobs,
-		MaxClaimBatch: 8, MaxUpdateBatch: 6, t: t, seed: p.Seed, controlRand: rand.New(rand.NewPCG(p.Seed, 8)),
+		Rand:           rand.New(rand.NewPCG(p.Seed, 7)),
+		Counts:         Counts{},
+		Jobs:           DefaultJobs,
+		MaxClaimBatch:  8,
+		MaxUpdateBatch: 6,
+		t:              t,
+		seed:           p.Seed,
+		controlRand:    rand.New(rand.NewPCG(p.Seed, 8)),
 	}
-	for _, options.Fault = range append([]model.Fault{model.NoFault}, p.faults...) {
-		w.references = append(w.references, &reference{fault: options.Fault, store: model.New(options), tokens: newTokenMap()})
+
+	for _, fault := range append([]model.Fault{model.NoFault}, p.faults...) {
+		options.Fault = fault
+		w.references = append(w.references, &reference{fault: fault, store: model.New(options), tokens: newTokenMap()})
 	}
 	return w
 }
@@ -180,6 +194,7 @@ func (w *Walk) Run(steps int) error {
 		w.takeControlStep()
 		w.step++
 	}
+
 	if w.Verify != nil && w.difference() == nil {
 		w.Verify()
 	}
@@ -194,6 +209,7 @@ func (w *Walk) takeStep() {
 	if w.Rand.IntN(3) == 0 {
 		ns = Pick(w.Rand, w.Namespaces)
 	}
+
 	moveClock := func(direction, limit int64) func(*Namespace) {
 		return func(*Namespace) { w.clock.Set(w.clock.Now() + direction*w.Rand.Int64N(limit)) }
 	}
@@ -209,6 +225,7 @@ func (w *Walk) takeStep() {
 		{w.Mix.Unfinished, w.unfinished},
 		{w.Mix.History, w.history},
 	}, w.Mix.Extra...)
+
 	total := 0
 	for _, step := range steps {
 		total += step.Weight

@@ -40,6 +40,7 @@ func (w *Walk) claim(ns *Namespace) {
 	if backend == ns.OldInstance {
 		AsFirstRelease(requests)
 	}
+
 	results := backend.ClaimBatch(w.t.Context(), requests)
 	for i, q := range requests {
 		got := results[i]
@@ -47,6 +48,7 @@ func (w *Walk) claim(ns *Namespace) {
 			if w.AcceptClaim != nil && w.AcceptClaim(m, q, got.Answer) {
 				return nil
 			}
+
 			want, err := m.Claim(w.t.Context(), q)
 			if w.ServerTokensAndTimes {
 				if err := r.tokens.translateClaim(ns, got.Answer, &want); err != nil {
@@ -57,6 +59,7 @@ func (w *Walk) claim(ns *Namespace) {
 		})
 		w.recordClaim(ns, q, got)
 	}
+
 	if w.AfterClaim != nil {
 		for i, q := range requests {
 			w.AfterClaim(ns, q, results[i].Answer)
@@ -67,15 +70,20 @@ func (w *Walk) claim(ns *Namespace) {
 // AsFirstRelease clears the fields of claims that the first release did not have.
 func AsFirstRelease(requests []store.ClaimRequest) {
 	for i := range requests {
-		requests[i].Schedule, requests[i].ByHand = "", false
+		requests[i].Schedule = ""
+		requests[i].ByHand = false
 	}
 }
 
 // recordClaim counts an answer and keeps a grant, so that later requests can refer to it.
 func (w *Walk) recordClaim(ns *Namespace, q store.ClaimRequest, got store.Result[store.ClaimAnswer]) {
 	a := got.Answer
+	isSameGrant := func(g grant) bool {
+		sameRun := g.Job == q.Job && g.Slot == q.Slot
+		return sameRun && g.ID == q.ID && g.token == a.Token
+	}
+
 	kind := a.Verdict.String()
-	isSameGrant := func(g grant) bool { return g.ID == q.ID && g.Job == q.Job && g.Slot == q.Slot && g.token == a.Token }
 	switch {
 	case got.Err != nil:
 		kind = "invalid claim"
@@ -86,6 +94,7 @@ func (w *Walk) recordClaim(ns *Namespace, q store.ClaimRequest, got store.Result
 	case a.Verdict == store.VerdictWon:
 		ns.grants = append(ns.grants, grant{ClaimRequest: q, token: a.Token})
 	}
+
 	w.Counts[kind]++
 	if a.Paused {
 		w.Counts["paused"]++
@@ -110,11 +119,13 @@ func (w *Walk) CompareHeartbeats(ns *Namespace, requests ...store.HeartbeatReque
 }
 
 func sendHeartbeats(ctx context.Context, backend Backend, requests []store.HeartbeatRequest) (results []store.Result[store.HeartbeatAnswer]) {
-	if batcher, ok := backend.(interface {
+	type heartbeatBatcher interface {
 		HeartbeatBatch(context.Context, []store.HeartbeatRequest) []store.Result[store.HeartbeatAnswer]
-	}); ok {
+	}
+	if batcher, ok := backend.(heartbeatBatcher); ok {
 		return batcher.HeartbeatBatch(ctx, requests)
 	}
+
 	for _, q := range requests {
 		answer, err := backend.Heartbeat(ctx, q)
 		results = append(results, store.Result[store.HeartbeatAnswer]{Answer: answer, Err: err})
@@ -148,9 +159,12 @@ func (w *Walk) CompareFinishes(ns *Namespace, requests ...store.FinishRequest) {
 func (w *Walk) pause(ns *Namespace) {
 	now := w.clock.Now()
 	q := store.PauseRequest{
-		Job: w.job(), By: Pick(w.Rand, instanceNames), Why: Pick(w.Rand, []string{"", "bad data\x00é", "<a % b>", "="}),
+		Job:   w.job(),
+		By:    Pick(w.Rand, instanceNames),
+		Why:   Pick(w.Rand, []string{"", "bad data\x00é", "<a % b>", "="}),
 		Until: Pick(w.Rand, []int64{0, 0, now - 1, now, now + w.Rand.Int64N(60_000), now + w.Rand.Int64N(60_000), store.Forever}),
 	}
+
 	got, gotErr := Pick(w.Rand, ns.Instances).(store.Pauser).Pause(w.t.Context(), q)
 	w.check(ns, func(_ *reference, m *model.Store) error {
 		want, err := m.Pause(w.t.Context(), q)

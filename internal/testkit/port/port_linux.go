@@ -13,12 +13,14 @@ func reserve(t testing.TB) (int, error) {
 		return 0, err
 	}
 	t.Cleanup(func() { syscall.Close(fd) })
+
 	if err := syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}); err != nil {
 		return 0, err
 	}
 	if err := syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1); err != nil {
 		return 0, err
 	}
+
 	addr, err := syscall.Getsockname(fd)
 	if err != nil {
 		return 0, err

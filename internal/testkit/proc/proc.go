@@ -28,12 +28,14 @@ type Process struct {
 func Start(t testing.TB, cmd *exec.Cmd) *Process {
 	t.Helper()
 	p := &Process{Cmd: cmd, t: t, dir: t.TempDir(), exited: make(chan struct{})}
+
 	stdout, err := os.Create(filepath.Join(p.dir, "stdout"))
 	p.check(err)
 	defer stdout.Close()
 	stderr, err := os.Create(filepath.Join(p.dir, "stderr"))
 	p.check(err)
 	defer stderr.Close()
+
 	cmd.Stdout = stdout
 	cmd.Stderr = stderr
 	if cmd.Stdin == nil {
@@ -41,10 +43,12 @@ func Start(t testing.TB, cmd *exec.Cmd) *Process {
 		p.check(err)
 	}
 	p.check(cmd.Start())
+
 	go func() {
 		defer close(p.exited)
 		_ = cmd.Wait() // AwaitSuccess checks the exit status
 	}()
+
 	t.Cleanup(func() {
 		p.Kill()
 		if t.Failed() {
