@@ -11,6 +11,7 @@ func NearestWord(s string, known []string) string {
 	if len(s) > 64 { // too long to be a typo, and expensive to compare
 		return ""
 	}
+
 	best := ""
 	least := max(2, utf8.RuneCountInString(s)/3) + 1
 	for _, k := range known {
@@ -25,12 +26,15 @@ func NearestWord(s string, known []string) string {
 // that turn a into b (optimal string alignment distance).
 func distance(a, b string) int {
 	ra, rb := []rune(a), []rune(b)
+
+	// row[j] is the distance between ra[:i] and rb[:j]; prev and before are the rows for i-1 and i-2.
 	before := make([]int, len(rb)+1)
 	prev := make([]int, len(rb)+1)
 	row := make([]int, len(rb)+1)
 	for j := range prev {
 		prev[j] = j
 	}
+
 	for i := 1; i <= len(ra); i++ {
 		row[0] = i
 		for j := 1; j <= len(rb); j++ {
@@ -39,7 +43,9 @@ func distance(a, b string) int {
 				cost = 0
 			}
 			row[j] = min(prev[j]+1, row[j-1]+1, prev[j-1]+cost)
-			if i > 1 && j > 1 && ra[i-1] == rb[j-2] && ra[i-2] == rb[j-1] {
+
+			isSwap := i > 1 && j > 1 && ra[i-1] == rb[j-2] && ra[i-2] == rb[j-1]
+			if isSwap {
 				row[j] = min(row[j], before[j-2]+1)
 			}
 		}

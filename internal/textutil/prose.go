@@ -16,6 +16,7 @@ const (
 // characters. A word that is too long gets its own line.
 func WriteItem(w io.Writer, head, text string) {
 	fmt.Fprintf(w, "  %s\n", head)
+
 	line := ""
 	for _, word := range strings.Fields(text) {
 		if line != "" && utf8.RuneCountInString(indent+line+" "+word) > width {
