@@ -28,6 +28,7 @@ func Fits(file string) (theirs string, ok bool) {
 	if err != nil {
 		return devel, true
 	}
+
 	ours := String()
 	theirs = fromBuildInfo(info)
 	return theirs, ours == theirs || ours == devel || theirs == devel
