@@ -26,6 +26,7 @@ func Append(env []string) []string {
 	if len(names) == 0 {
 		return env
 	}
+
 	slices.Sort(names)
 	return append(env, Var+"="+strings.Join(names, ","))
 }
