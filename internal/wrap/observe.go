@@ -13,12 +13,13 @@ type Observer func(ctx context.Context, sent time.Time, request, answer any, err
 // Observe returns a store that reports each call of s to observe. An observer cannot alter calls,
 // so the returned store keeps the batch support of s.
 func Observe(s store.Store, observe Observer) store.Store {
-	return &observed{observe: observe, Store: Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+	interceptor := func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 		sent := time.Now()
 		answer, err := call(ctx)
 		observe(ctx, sent, request, answer, err)
 		return answer, err
-	}}}
+	}
+	return &observed{observe: observe, Store: Store{To: s, By: interceptor}}
 }
 
 type observed struct {
@@ -28,12 +29,21 @@ type observed struct {
 
 // Batches implements [store.Batcher].
 func (o *observed) Batches() store.Batches {
-	if batcher, ok := o.To.(store.Batcher); ok {
-		if b := batcher.Batches(); b.Of == o.To {
-			return store.Batches{Of: o, Claim: observeBatch(o.observe, b.Claim), Heartbeat: observeBatch(o.observe, b.Heartbeat), Finish: observeBatch(o.observe, b.Finish)}
-		}
+	batcher, ok := o.To.(store.Batcher)
+	if !ok {
+		return store.Batches{}
 	}
-	return store.Batches{}
+	b := batcher.Batches()
+	if b.Of != o.To {
+		return store.Batches{}
+	}
+
+	return store.Batches{
+		Of:        o,
+		Claim:     observeBatch(o.observe, b.Claim),
+		Heartbeat: observeBatch(o.observe, b.Heartbeat),
+		Finish:    observeBatch(o.observe, b.Finish),
+	}
 }
 
 // observeBatch wraps many so that observe is called for each request of a batch.
