@@ -15,23 +15,27 @@ func explainSyntaxError(b []byte, err error) error {
 	if bytes.HasPrefix(b, []byte{0xff, 0xfe}) || bytes.HasPrefix(b, []byte{0xfe, 0xff}) {
 		return err // UTF-16, which the parser supports
 	}
+
 	n := 0
 	for line := range bytes.Lines(b) {
 		n++
 		text := strings.TrimRightFunc(string(line), unicode.IsSpace)
-		indent := text[:len(text)-len(strings.TrimLeftFunc(text, unicode.IsSpace))]
+		content := strings.TrimLeftFunc(text, unicode.IsSpace)
+		indent := text[:len(text)-len(content)]
+
 		switch {
 		case !utf8.Valid(line):
 			return fmt.Errorf("line %d: %s is not UTF-8; save the file as UTF-8 (%w)", n, describeInvalidByte(line), err)
-		case strings.HasPrefix(text[len(indent):], "```"):
+		case strings.HasPrefix(content, "```"):
 			return fmt.Errorf("line %d: ``` is a Markdown code fence, not YAML; remove the opening and closing fences (%w)", n, err)
-		case strings.HasPrefix(text[len(indent):], "#"):
+		case strings.HasPrefix(content, "#"): // ignore comments
 		case strings.Contains(indent, "\t"):
 			return fmt.Errorf("line %d: indented with a tab; YAML allows only spaces (%w)", n, err)
 		default:
 			if i := strings.IndexFunc(text, isOddSpace); i >= 0 {
 				r, _ := utf8.DecodeRuneInString(text[i:])
-				return fmt.Errorf("line %d: the space in column %d is %U; replace it with an ASCII space (%w)", n, utf8.RuneCountInString(text[:i])+1, r, err)
+				column := utf8.RuneCountInString(text[:i]) + 1
+				return fmt.Errorf("line %d: the space in column %d is %U; replace it with an ASCII space (%w)", n, column, r, err)
 			}
 		}
 	}
@@ -50,6 +54,7 @@ func describeInvalidByte(line []byte) string {
 		}
 		i += size
 	}
+
 	before := line[:i]
 	if len(before) > 20 {
 		before = before[bytes.LastIndexByte(before, ' ')+1:]

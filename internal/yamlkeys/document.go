@@ -20,12 +20,14 @@ func Document(b []byte) (*yaml.Node, error) {
 	case err != nil:
 		return nil, explainSyntaxError(b, truncateError(err))
 	}
+
 	switch err := d.Decode(&second); {
 	case err == nil:
 		return nil, fmt.Errorf("line %d: a second document begins; only one YAML document is allowed, so remove the %q", second.Line, "---")
 	case !errors.Is(err, io.EOF):
 		return nil, explainSyntaxError(b, truncateError(err))
 	}
+
 	if len(first.Content) == 0 {
 		return nil, nil
 	}

@@ -32,6 +32,7 @@ func (e *expander) expand(node *yaml.Node) error {
 		if !complete {
 			return fmt.Errorf("line %d: the alias %s is inside its own anchor; remove the alias", node.Line, Quote("*"+node.Value))
 		}
+
 		value := *node.Alias
 		value.Line = node.Line
 		value.Column = node.Column
@@ -39,6 +40,7 @@ func (e *expander) expand(node *yaml.Node) error {
 		*node = value
 		return e.grow(size, node.Line)
 	}
+
 	start := e.size
 	if err := e.grow(nodeSize+len(node.Value), node.Line); err != nil {
 		return err
@@ -51,6 +53,7 @@ func (e *expander) expand(node *yaml.Node) error {
 	if node.Anchor != "" {
 		e.anchorSizes[node] = e.size - start
 	}
+
 	if node.Kind == yaml.MappingNode {
 		return applyMergeKey(node)
 	}
@@ -60,7 +63,8 @@ func (e *expander) expand(node *yaml.Node) error {
 func (e *expander) grow(size, line int) error {
 	e.size += size
 	if e.size > e.maxSize {
-		return fmt.Errorf("line %d: with its aliases expanded, the file is larger than the limit of %d MB; use fewer or shorter values, or split the file", line, e.maxSize>>20)
+		return fmt.Errorf("line %d: with its aliases expanded, the file is larger than the limit of %d MB; "+
+			"use fewer or shorter values, or split the file", line, e.maxSize>>20)
 	}
 	return nil
 }
@@ -79,18 +83,21 @@ func applyMergeKey(mapping *yaml.Node) error {
 	if at < 0 {
 		return nil
 	}
+
 	value := mapping.Content[at+1]
 	sources := []*yaml.Node{value}
 	if value.Kind == yaml.SequenceNode {
 		sources = value.Content
 	}
 	mapping.Content = append(mapping.Content[:at], mapping.Content[at+2:]...)
+
 	present := map[string]bool{}
 	recorded := 0
 	for _, source := range sources {
 		if source.Kind != yaml.MappingNode {
 			return fmt.Errorf("line %d: the value of \"<<\" must be a mapping or a list of mappings, such as <<: *base", source.Line)
 		}
+
 		// Keys are recorded between sources, so that Each still finds a duplicate within one source.
 		for ; recorded < len(mapping.Content); recorded += 2 {
 			present[mapping.Content[recorded].Value] = true

@@ -21,9 +21,11 @@ func into(node *yaml.Node, to reflect.Value) error {
 		for i := range to.NumField() {
 			if f := to.Type().Field(i); f.Tag.Get("yaml") != "-" {
 				key := strings.ToLower(f.Name)
-				fields[key], known = to.Field(i), append(known, key)
+				fields[key] = to.Field(i)
+				known = append(known, key)
 			}
 		}
+
 		return Each(node, known, func(key string, value *yaml.Node) error {
 			if err := into(value, fields[key]); err != nil {
 				return fmt.Errorf("%s: %w", key, err)
@@ -42,6 +44,7 @@ func into(node *yaml.Node, to reflect.Value) error {
 			return nil
 		})
 	}
+
 	if err := node.Decode(to.Addr().Interface()); err != nil {
 		return fmt.Errorf("line %d: %w", node.Line, err)
 	}

@@ -25,6 +25,7 @@ func Each(node *yaml.Node, known []string, f func(key string, value *yaml.Node) 
 	if node.Kind != yaml.MappingNode {
 		return fmt.Errorf("line %d: expected a mapping of keys to values", node.Line)
 	}
+
 	seen := map[string]bool{}
 	for i := 0; i+1 < len(node.Content); i += 2 {
 		key := node.Content[i]
@@ -40,6 +41,7 @@ func Each(node *yaml.Node, known []string, f func(key string, value *yaml.Node) 
 			return fmt.Errorf("line %d: duplicate key %s", key.Line, Quote(key.Value))
 		}
 		seen[key.Value] = true
+
 		if err := f(key.Value, node.Content[i+1]); err != nil {
 			return err
 		}
