@@ -32,14 +32,15 @@ func dateOf(day int) (year, month, dom int) {
 	quarters := 4*uint32(day+dayShift) + 3
 	century := quarters / daysPerEra
 	quarters = quarters%daysPerEra | 3
-	doy := quarters % 1461 / 4
-	mp := (5*doy + 2) / 153
-	dom = int(doy-(153*mp+2)/5) + 1
+	dayOfYear := quarters % 1461 / 4
+	monthsSinceMarch := (5*dayOfYear + 2) / 153
+
+	dom = int(dayOfYear-(153*monthsSinceMarch+2)/5) + 1
 	year = int(100*century+quarters/1461) - yearShift
-	if mp < 10 {
-		return year, int(mp) + 3, dom
+	if monthsSinceMarch < 10 {
+		return year, int(monthsSinceMarch) + 3, dom
 	}
-	return year + 1, int(mp) - 9, dom
+	return year + 1, int(monthsSinceMarch) - 9, dom
 }
 
 // monthStart returns the day on which a month starts.
@@ -50,6 +51,7 @@ func monthStart(year, month int) int {
 	} else {
 		m -= 12
 	}
+
 	y := uint32(year + yearShift)
 	return int(y*365+y/4-y/100+y/400+(153*m+2)/5) - dayShift
 }
@@ -69,5 +71,7 @@ func daysInMonth(year, month int) int {
 		}
 		return 28
 	}
+
+	// The odd months up to July have 31 days, and the even months from August.
 	return 30 + (month+month>>3)&1
 }

@@ -35,6 +35,7 @@ func (c calendar) intern() *calendar {
 			}
 			calendars.CompareAndDelete(c, found) // the calendar was just garbage collected
 		}
+
 		own := new(c)
 		p := weak.Make(own)
 		if _, there := calendars.LoadOrStore(c, p); !there {
@@ -95,6 +96,7 @@ func (r *dayRule) byDate(length, w int) uint32 {
 			}
 		}
 	}
+
 	if r.lastWorkday {
 		days |= 1 << nearestWorkday(length, length, w)
 	}
@@ -125,7 +127,9 @@ func (r *dayRule) byWeekday(length, w int) uint32 {
 	for k, set := range r.nthDow {
 		days |= uint32(uint64(rotate(set, w)) << (1 + 7*k))
 	}
-	days |= rotate(r.lastDow, (w+length)%7) << (length - 6) // the last seven days begin on the weekday that would follow the month
+
+	// The last seven days begin on the weekday that would follow the month.
+	days |= rotate(r.lastDow, (w+length)%7) << (length - 6)
 	return days
 }
 

@@ -42,6 +42,7 @@ func (e *ParseError) excerpt() string {
 		from, to = 0, len(e.Expr)
 	}
 	from = min(from, to)
+
 	text := fmt.Sprintf("%q", e.Expr[from:to])
 	if from > 0 {
 		text = "…" + text

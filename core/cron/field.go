@@ -68,6 +68,7 @@ func (p *parser) parseItem(f *fieldSpec, text string, at int) (item, error) {
 	if it, ok, err := p.parseSpecial(f, text, at); ok || err != nil {
 		return it, err
 	}
+
 	loText, hiText, isRange := strings.Cut(base, "-")
 	lo, err := p.parseValue(f, loText, at)
 	if err != nil {
@@ -77,20 +78,25 @@ func (p *parser) parseItem(f *fieldSpec, text string, at int) (item, error) {
 		if !hasStep {
 			return item{kind: kindRange, lo: f.fold(lo), hi: f.fold(lo)}, nil
 		}
+
 		if lo > f.max {
-			return item{}, p.fail(at, fmt.Sprintf("%q starts at 7, which is the end of the week", truncate(text)), "write 0 or SUN to start on Sunday")
+			return item{}, p.fail(at, fmt.Sprintf("%q starts at 7, which is the end of the week", truncate(text)),
+				"write 0 or SUN to start on Sunday")
 		}
 		step, err := p.parseStep(f, text, at, truncate(base))
 		return item{kind: kindRange, lo: uint8(lo), hi: uint8(f.max), step: step}, err
 	}
+
 	hiAt := at + len(loText) + 1
 	if i := strings.IndexByte(hiText, '-'); i >= 0 {
-		return item{}, p.fail(hiAt+i, fmt.Sprintf("%q has more than one -", truncate(base)), "a range is FIRST-LAST; separate several by commas")
+		return item{}, p.fail(hiAt+i, fmt.Sprintf("%q has more than one -", truncate(base)),
+			"a range is FIRST-LAST; separate several by commas")
 	}
 	hi, err := p.parseValue(f, hiText, hiAt)
 	if err != nil {
 		return item{}, err
 	}
+
 	it := item{kind: kindRange, lo: f.fold(lo), hi: f.fold(hi)}
 	if f.field == fieldDow && lo == 0 && hi == 7 {
 		it.hi = 6 // from Sunday to Sunday: all week
@@ -128,6 +134,7 @@ func (p *parser) parseAny(f *fieldSpec, text string, at int, hasStep bool) (item
 			return it, p.fail(at, fmt.Sprintf("%q puts a step on ?", truncate(text)), "write * instead of ?")
 		}
 	}
+
 	var err error
 	if hasStep {
 		it.step, err = p.parseStep(f, text, at, "*")
@@ -142,10 +149,12 @@ func (p *parser) parseStep(f *fieldSpec, text string, at int, base string) (uint
 	i := strings.IndexByte(text, '/') + 1
 	stepText := text[i:]
 	at += i
+
 	step, ok := parseNumber(stepText)
 	switch {
 	case stepText == "":
-		return 0, p.fail(at, fmt.Sprintf("%q has no step after the /", truncate(text)), fmt.Sprintf("write %s/2 for every second one", base))
+		return 0, p.fail(at, fmt.Sprintf("%q has no step after the /", truncate(text)),
+			fmt.Sprintf("write %s/2 for every second one", base))
 	case !ok:
 		return 0, p.fail(at, fmt.Sprintf("%q is not a step", truncate(stepText)), "a step is a whole number, at least 1")
 	case step == 0:
@@ -154,10 +163,12 @@ func (p *parser) parseStep(f *fieldSpec, text string, at int, base string) (uint
 		hint := fmt.Sprintf("use 1 to %d", size)
 		if f.field <= fieldHour {
 			hint += "; for an interval that cron cannot express, use core.Every"
-		} else if f.field == fieldDom { // cronie users write */100,1-7 * MON, because a leading * makes cronie require both day fields
+		} else if f.field == fieldDom {
+			// cronie users write */100,1-7 * MON, because a leading * makes cronie require both day fields.
 			hint += "; for the first Monday of a month, write * in this field and MON#1 as the day of the week"
 		}
-		return 0, p.fail(at, fmt.Sprintf("a step of %s is more than the %d values of the %s field", truncate(stepText), size, f.name), hint)
+		msg := fmt.Sprintf("a step of %s is more than the %d values of the %s field", truncate(stepText), size, f.name)
+		return 0, p.fail(at, msg, hint)
 	}
 	return uint8(step), nil
 }
@@ -167,6 +178,7 @@ func (p *parser) parseValue(f *fieldSpec, text string, at int) (int, error) {
 	if text == "" {
 		return 0, p.fail(at, fmt.Sprintf("a value is missing in the %s field", f.name), "a range is FIRST-LAST")
 	}
+
 	if n, ok := parseNumber(text); ok {
 		top := f.max
 		if f.field == fieldDow {
@@ -177,11 +189,13 @@ func (p *parser) parseValue(f *fieldSpec, text string, at int) (int, error) {
 		}
 		return n, nil
 	}
+
 	if len(text) == 3 && f.names != "" {
 		if i := strings.Index(f.names, strings.ToUpper(text)); i >= 0 && i%3 == 0 {
 			return f.min + i/3, nil
 		}
 	}
+
 	return 0, p.fail(at, fmt.Sprintf("%q is not a value of the %s field", truncate(text), f.name), "use "+f.values)
 }
 

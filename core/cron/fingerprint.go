@@ -27,6 +27,7 @@ func (s *Schedule) Fingerprint() string {
 	if s.calendar == nil {
 		return ""
 	}
+
 	sum := s.fingerprint.Load()
 	if sum == 0 { // concurrent callers compute the same value, so no lock is needed
 		sum = s.computeFingerprint()
@@ -46,6 +47,7 @@ func (s *Schedule) computeFingerprint() uint64 {
 			h.Write(binary.BigEndian.AppendUint64(nil, x))
 		}
 	}
+
 	h.Write([]byte("cron fingerprint 1"))
 	fixed := uint64(0)
 	if s.fixed {
@@ -57,8 +59,10 @@ func (s *Schedule) computeFingerprint() uint64 {
 			put(uint64(days))
 		}
 	}
+
 	for _, g := range s.zone.changes(fingerprintFrom, fingerprintUntil) {
 		put(uint64(max(g.start, fingerprintFrom)), uint64(g.offset))
 	}
+
 	return binary.BigEndian.Uint64(h.Sum(nil))>>16<<16 | 1
 }

@@ -28,12 +28,14 @@ func LoadLocation(name string) (*time.Location, error) {
 	if len(name) > maxZoneName {
 		return nil, fmt.Errorf("unknown time zone %s", truncate(name))
 	}
+
 	loc, err := time.LoadLocation(name)
 	// A zone file has any number of paths, such as Europe//Athens. Caching them all would let user
 	// input grow the cache without limit.
 	if err != nil || name == "Local" || path.Clean(name) != name {
 		return loc, err
 	}
+
 	first, _ := loaded.LoadOrStore(strings.Clone(name), loc)
 	return first.(*time.Location), nil
 }
@@ -52,6 +54,7 @@ func sharedLocation(loc *time.Location) *time.Location {
 	if loc == time.UTC || loc == time.Local { // package time recognizes these two by address
 		return loc
 	}
+
 	key := weak.Make(loc)
 	if _, ok := zones.Load(key); ok {
 		return loc
@@ -59,6 +62,7 @@ func sharedLocation(loc *time.Location) *time.Location {
 	if shared, ok := duplicates.Load(key); ok {
 		return shared.(*time.Location)
 	}
+
 	name := loc.String()
 	if latest, ok := latestByName.Load(name); ok {
 		// The name does not identify the rules: time.FixedZone and time.LoadLocationFromTZData accept
@@ -71,6 +75,7 @@ func sharedLocation(loc *time.Location) *time.Location {
 			return shared
 		}
 	}
+
 	latestByName.Store(name, key)
 	runtime.AddCleanup(loc, func(key weak.Pointer[time.Location]) { latestByName.CompareAndDelete(name, key) }, key)
 	return loc

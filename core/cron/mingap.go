@@ -23,6 +23,7 @@ func (s *Schedule) nominalGap() time.Duration {
 	gap := none
 	spanSeconds := span(s.seconds)
 	spanMinutes := span(s.minutes)*60 + spanSeconds
+
 	if n := minDistance(s.seconds); n > 0 {
 		gap = n
 	}
@@ -32,11 +33,14 @@ func (s *Schedule) nominalGap() time.Duration {
 	if n := minDistance(uint64(s.hours)); n > 0 {
 		gap = min(gap, n*3600-spanMinutes)
 	}
-	if between := secondsPerDay - (s.lastTime() - s.firstTime()); gap > between {
-		// Matching days are at least one day apart, so only in this case can the gap between days
-		// be the shortest.
-		if days := s.minDayDistance(); gap == none || int64(days)*secondsPerDay-int64(s.lastTime()-s.firstTime()) < int64(gap) {
-			return time.Duration(int64(days)*secondsPerDay-int64(s.lastTime()-s.firstTime())) * time.Second
+
+	// Matching days are at least one day apart, so the gap between days can be the shortest only if
+	// it would be so for consecutive days.
+	spanDay := s.lastTime() - s.firstTime()
+	if gap > secondsPerDay-spanDay {
+		betweenDays := int64(s.minDayDistance())*secondsPerDay - int64(spanDay)
+		if gap == none || betweenDays < int64(gap) {
+			return time.Duration(betweenDays) * time.Second
 		}
 	}
 	return time.Duration(gap) * time.Second
@@ -48,6 +52,7 @@ func minDistance(set uint64) int {
 	if set&(set>>1) != 0 {
 		return 1
 	}
+
 	gap := 0
 	for rest := set & (set - 1); rest != 0; rest, set = rest&(rest-1), rest {
 		if d := bits.TrailingZeros64(rest) - bits.TrailingZeros64(set); gap == 0 || d < gap {
@@ -74,10 +79,11 @@ func (s *Schedule) minDayDistance() int {
 		first, last int // 0-based days of the year; last < 0 if no day matches
 	}
 	var kinds [2][7]kind
+
 	gap, prev := daysPerEra, -daysPerEra
-	everyYear := true
+	lastYear := 2001 + 28
 	start := monthStart(2001, 1)
-	for year := 2001; gap > 1 && (year <= 2001+28 || (!everyYear && year <= 2001+yearsPerEra+40)); year++ {
+	for year := 2001; gap > 1 && year <= lastYear; year++ {
 		leap := daysInMonth(year, 2) - 28
 		w := weekdayOf(start)
 		k := &kinds[leap][w]
@@ -87,12 +93,14 @@ func (s *Schedule) minDayDistance() int {
 			k.known = true
 			gap = min(gap, inside)
 		}
+
 		if k.last >= 0 {
 			gap = min(gap, start+k.first-prev)
 			prev = start + k.last
 		} else {
-			everyYear = false
+			lastYear = 2001 + yearsPerEra + 40
 		}
+
 		start += 365 + leap
 	}
 	return gap
@@ -105,10 +113,12 @@ func (s *Schedule) daysInYear(leap, w int) (first, last, gap int) {
 	first = -1
 	last = -1
 	gap = daysPerEra
+
 	start := 0
 	for month := 1; month <= 12 && gap > 1; month++ {
 		length := daysInMonth(2000+1-leap, month)
-		if days := uint64(s.days[length-28][(w+start)%7]); days != 0 && s.months>>month&1 != 0 {
+		days := uint64(s.days[length-28][(w+start)%7])
+		if days != 0 && s.months>>month&1 != 0 {
 			if n := minDistance(days); n > 0 {
 				gap = min(gap, n)
 			}

@@ -33,11 +33,13 @@ func (p *parser) invalidCharError(at int) error {
 	case r > '\uff00' && r < '\uff5f':
 		hint = fmt.Sprintf("write %c", r-0xfee0) // the full-width form of an ASCII character
 	}
+
 	for _, l := range lookalikes {
 		if strings.ContainsRune(l.chars, r) {
 			hint = l.hint
 		}
 	}
+
 	return p.fail(at, fmt.Sprintf("%q (%U) is not a valid character in an expression", r, r), hint)
 }
 
@@ -49,15 +51,28 @@ type token struct{ from, to int }
 func (p *parser) checkCommand(tokens []token) error {
 	for _, t := range tokens[min(fieldCount-1, len(tokens)):] {
 		word := p.expr[t.from:t.to]
-		if _, place, _ := strings.Cut(word, "/"); word == "UTC" || (isLetter(word[0]) && place != "" && isLetter(place[0])) { // matches Europe/Athens but not MON-FRI/2
-			return p.fail(t.from, fmt.Sprintf("the time zone, %s, is not part of an expression", truncate(word)), "give it as the location argument")
+		if isZoneName(word) {
+			return p.fail(t.from, fmt.Sprintf("the time zone, %s, is not part of an expression", truncate(word)),
+				"give it as the location argument")
 		}
+
 		if isCommand(word) {
-			return p.fail(t.from, fmt.Sprintf("%q is not a field: a command, a user or a comment is not part of an expression", truncate(word)),
-				fmt.Sprintf("write %q", strings.TrimSpace(p.expr[tokens[0].from:t.from])))
+			fields := strings.TrimSpace(p.expr[tokens[0].from:t.from])
+			return p.fail(t.from,
+				fmt.Sprintf("%q is not a field: a command, a user or a comment is not part of an expression", truncate(word)),
+				fmt.Sprintf("write %q", fields))
 		}
 	}
 	return nil
+}
+
+// isZoneName reports whether word looks like a time zone: UTC or Europe/Athens, but not MON-FRI/2.
+func isZoneName(word string) bool {
+	if word == "UTC" {
+		return true
+	}
+	_, place, _ := strings.Cut(word, "/")
+	return isLetter(word[0]) && place != "" && isLetter(place[0])
 }
 
 // isCommand reports whether word appears to be part of a command line rather than a field. A
@@ -69,8 +84,10 @@ func isCommand(word string) bool {
 	case word[0] == '/':
 		return len(word) > 1 && isLetter(word[1])
 	}
+
 	upper := strings.ToUpper(word)
-	if !isLetter(word[0]) || upper == word || upper == "L" || upper == "LW" {
+	isLastDay := upper == "L" || upper == "LW"
+	if !isLetter(word[0]) || upper == word || isLastDay {
 		return false
 	}
 	if len(word) < 3 {
@@ -90,12 +107,15 @@ func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }
 // Markdown or from a cloud console.
 func (p *parser) checkQuoting(fields []token) error {
 	at := fields[0].from
-	text := strings.ToLower(p.expr[at:fields[min(len(fields), fieldCount-1)-1].to])
+	last := fields[min(len(fields), fieldCount-1)-1]
+	text := strings.ToLower(p.expr[at:last.to])
+
 	switch i := strings.IndexAny(text, "\"'`\\"); {
 	case i >= 0:
 		return p.fail(at+i, fmt.Sprintf("%c is not part of an expression", text[i]), "leave it out")
 	case strings.HasPrefix(text, "cron("):
-		return p.fail(at, "cron(…) is AWS syntax, whose last field is a year", "write only the first five fields; write weekdays by name, because AWS numbers Sunday as 1")
+		return p.fail(at, "cron(…) is AWS syntax, whose last field is a year",
+			"write only the first five fields; write weekdays by name, because AWS numbers Sunday as 1")
 	case strings.HasPrefix(text, "rate("):
 		return p.fail(at, "rate(…) is an interval, not a calendar", "use core.Every, which is aligned so that all instances agree")
 	}
@@ -105,17 +125,28 @@ func (p *parser) checkQuoting(fields []token) error {
 // checkYear rejects six fields of which the last is a year, as in AWS and some libraries. Parsed
 // with the seconds first, such an expression would fire far too often.
 func (p *parser) checkYear(tokens []token) error {
-	text := func(i int) string { return p.expr[tokens[i].from:tokens[i].to] }
 	if len(tokens) != fieldCount {
 		return nil
 	}
-	year, _ := parseNumber(text(5)[:min(4, len(text(5)))])
-	if text(2) != "?" && text(4) != "?" && (year < 1970 || year > 2199) {
+
+	// Read the fields as AWS would.
+	text := func(i int) string { return p.expr[tokens[i].from:tokens[i].to] }
+	dom := text(2)
+	dow := text(4)
+	last := text(5)
+	year, _ := parseNumber(last[:min(4, len(last))])
+
+	hasAWSDays := dom == "?" || dow == "?"
+	endsInYear := year >= 1970 && year <= 2199
+	if !hasAWSDays && !endsInYear {
 		return nil
 	}
-	hint := fmt.Sprintf("leave the year out: %q", strings.Join(strings.Fields(p.expr[tokens[0].from:tokens[4].to]), " "))
-	if strings.ContainsAny(text(4), "01234567") {
+
+	firstFive := strings.Fields(p.expr[tokens[0].from:tokens[4].to])
+	hint := fmt.Sprintf("leave the year out: %q", strings.Join(firstFive, " "))
+	if strings.ContainsAny(dow, "01234567") {
 		hint += "; write weekdays by name, because AWS numbers Sunday as 1"
 	}
-	return p.fail(tokens[5].from, "the last of the six fields is a year, as in AWS syntax; here six fields start with the seconds", hint)
+	return p.fail(tokens[5].from,
+		"the last of the six fields is a year, as in AWS syntax; here six fields start with the seconds", hint)
 }

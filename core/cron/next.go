@@ -65,6 +65,7 @@ func (s *Schedule) next(unix int64) (int64, bool) {
 		}
 		return s.zone.instant(civil, g), true
 	}
+
 	for limit := unix + searchSpan; ; g = s.zone.at(unix) {
 		if civil, ok := s.nextCivil(unix+g.offset, min(g.end-1, limit)+g.offset); ok {
 			return civil - g.offset, true
@@ -87,6 +88,7 @@ func (s *Schedule) prev(unix int64) (int64, bool) {
 		}
 		return s.zone.instant(civil, g), true
 	}
+
 	for limit := unix - searchSpan; ; g = s.zone.at(unix) {
 		if civil, ok := s.prevCivil(unix+g.offset, max(g.start, limit)+g.offset); ok {
 			return civil - g.offset, true
@@ -109,6 +111,7 @@ func (s *Schedule) nextCivil(from, limit int64) (int64, bool) {
 		civil := from + int64(t-second)
 		return civil, civil <= limit
 	}
+
 	year, month, dom := dateOf(day)
 	first := day - dom + 1
 	if s.daysOf(year, month, first)>>dom&1 != 0 {
@@ -117,6 +120,7 @@ func (s *Schedule) nextCivil(from, limit int64) (int64, bool) {
 			return civil, civil <= limit
 		}
 	}
+
 	lastDay, _ := splitDay(limit)
 	for later := dom + 1; ; later = 1 {
 		// later may be past the end of the month, which is harmless because the mask has no bits
@@ -126,6 +130,7 @@ func (s *Schedule) nextCivil(from, limit int64) (int64, bool) {
 			civil := int64(day)*secondsPerDay + int64(s.firstTime())
 			return civil, civil <= limit
 		}
+
 		if ahead := s.months >> (month + 1); ahead != 0 {
 			month += 1 + bits.TrailingZeros16(ahead)
 		} else {
@@ -149,6 +154,7 @@ func (s *Schedule) prevCivil(from, limit int64) (int64, bool) {
 			return civil, civil >= limit
 		}
 	}
+
 	firstDay, _ := splitDay(limit)
 	for earlier := uint32(1)<<dom - 1; ; earlier = ^uint32(0) {
 		if rest := s.daysOf(year, month, first) & earlier; rest != 0 {
@@ -159,6 +165,7 @@ func (s *Schedule) prevCivil(from, limit int64) (int64, bool) {
 		if first <= firstDay {
 			return 0, false
 		}
+
 		if behind := s.months & (1<<month - 1); behind != 0 {
 			month = bits.Len16(behind) - 1
 		} else {
@@ -182,6 +189,7 @@ func (s *Schedule) timeFrom(second int) (int, bool) {
 	h := second / 3600
 	m := second / 60 % 60
 	sec := second % 60
+
 	if s.hours>>h&1 != 0 {
 		if s.minutes>>m&1 != 0 {
 			if rest := s.seconds >> sec; rest != 0 {
@@ -203,6 +211,7 @@ func (s *Schedule) timeUpTo(second int) (int, bool) {
 	h := second / 3600
 	m := second / 60 % 60
 	sec := second % 60
+
 	if s.hours>>h&1 != 0 {
 		if s.minutes>>m&1 != 0 {
 			if rest := s.seconds & (1<<(sec+1) - 1); rest != 0 {

@@ -11,10 +11,17 @@ func sortItems(items []item, start int) []item {
 	if len(items)-start < 2 {
 		return items
 	}
+
 	slices.SortFunc(items[start:], func(a, b item) int {
-		return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.lo, b.lo), cmp.Compare(a.hi, b.hi), cmp.Compare(a.step, b.step))
+		return cmp.Or(
+			cmp.Compare(a.kind, b.kind),
+			cmp.Compare(a.lo, b.lo),
+			cmp.Compare(a.hi, b.hi),
+			cmp.Compare(a.step, b.step),
+		)
 	})
-	return items[:start+len(slices.Compact(items[start:]))]
+	distinct := slices.Compact(items[start:])
+	return items[:start+len(distinct)]
 }
 
 // normalForm formats sorted fields as an expression. If the result equals expr, it returns expr to
@@ -26,6 +33,7 @@ func normalForm(fields *fieldItems, expr string) string {
 		if f == fieldSecond && len(items) == 1 && items[0] == (item{kind: kindRange}) {
 			continue
 		}
+
 		if len(out) > 0 {
 			out = append(out, ' ')
 		}
@@ -36,6 +44,7 @@ func normalForm(fields *fieldItems, expr string) string {
 			out = it.append(out)
 		}
 	}
+
 	if string(out) == expr {
 		return expr
 	}
@@ -73,6 +82,7 @@ func (it item) append(out []byte) []byte {
 		out = append(out, '#')
 		num(it.hi)
 	}
+
 	if it.step != 0 {
 		out = append(out, '/')
 		num(it.step)

@@ -45,18 +45,23 @@ const macroNames = "@yearly, @annually, @monthly, @weekly, @daily, @midnight or 
 func (p *parser) parse() (fieldItems, error) {
 	var fields fieldItems
 	if len(p.expr) > maxLength {
-		return fields, p.fail(maxLength, fmt.Sprintf("the expression has %d characters", len(p.expr)), fmt.Sprintf("the limit is %d", maxLength))
+		return fields, p.fail(maxLength, fmt.Sprintf("the expression has %d characters", len(p.expr)),
+			fmt.Sprintf("the limit is %d", maxLength))
 	}
 	for i := range len(p.expr) {
-		if c := p.expr[i]; c > '~' || (c < ' ' && !isSpace(c)) {
+		c := p.expr[i]
+		isControl := c < ' ' && !isSpace(c)
+		if c > '~' || isControl {
 			return fields, p.invalidCharError(i)
 		}
 	}
+
 	text := p.expr
 	at, err := p.parseZonePrefix(p.skipSpace(0))
 	if err != nil {
 		return fields, err
 	}
+
 	switch {
 	case at == len(text):
 		return fields, p.fail(at, "the expression is empty", "write five fields: minute, hour, day of month, month, day of week")
@@ -74,19 +79,24 @@ func (p *parser) parse() (fieldItems, error) {
 func (p *parser) parseZonePrefix(at int) (int, error) {
 	end := p.skipWord(at)
 	key, name, ok := strings.Cut(p.expr[at:end], "=")
-	if !ok || (!strings.EqualFold(key, "TZ") && !strings.EqualFold(key, "CRON_TZ")) {
+	isZoneKey := strings.EqualFold(key, "TZ") || strings.EqualFold(key, "CRON_TZ")
+	if !ok || !isZoneKey {
 		return at, nil
 	}
+
 	const hint = "use a name from the tz database, such as Europe/Athens or UTC"
 	at += len(key) + 1
 	name = strings.Trim(name, `"'`)
 	if name == "" || name == "Local" {
 		return 0, p.fail(at, fmt.Sprintf("the time zone %q is not the same on every machine", name), hint)
 	}
+
 	loc, err := LoadLocation(name)
 	if err != nil {
-		return 0, p.fail(at, fmt.Sprintf("the time zone %q is unknown", truncate(name)), hint+", and import time/tzdata if the machine has no time zone data")
+		return 0, p.fail(at, fmt.Sprintf("the time zone %q is unknown", truncate(name)),
+			hint+", and import time/tzdata if the machine has no time zone data")
 	}
+
 	p.loc = loc
 	return p.skipSpace(end), nil
 }
@@ -96,6 +106,7 @@ func (p *parser) parseMacro(at int) (string, error) {
 	if full, ok := macros[name]; ok {
 		return full, nil
 	}
+
 	first, rest, _ := strings.Cut(name, " ")
 	switch {
 	case strings.HasPrefix(name, "@every"):
@@ -118,6 +129,7 @@ func (p *parser) parseFields(at int) (fields fieldItems, err error) {
 		n++
 		i = p.skipSpace(i)
 	}
+
 	if err := p.checkQuoting(tokens[:n]); err != nil {
 		return fields, err
 	}
@@ -128,13 +140,16 @@ func (p *parser) parseFields(at int) (fields fieldItems, err error) {
 	case n > fieldCount+1:
 		return fields, p.fail(tokens[fieldCount+1].from, "more than seven fields", "write five, or six with the seconds first")
 	case n > fieldCount && p.expr[tokens[fieldCount].from:tokens[fieldCount].to] != "*":
-		return fields, p.fail(tokens[fieldCount].from, "the seventh field, the year, must be *", "leave it out; to limit a job to certain years, set its start and end times")
+		return fields, p.fail(tokens[fieldCount].from, "the seventh field, the year, must be *",
+			"leave it out; to limit a job to certain years, set its start and end times")
 	case n < fieldCount-1:
-		return fields, p.fail(len(p.expr), fmt.Sprintf("only %d of five fields", n), "write minute, hour, day of month, month, day of week; with six fields the seconds come first")
+		return fields, p.fail(len(p.expr), fmt.Sprintf("only %d of five fields", n),
+			"write minute, hour, day of month, month, day of week; with six fields the seconds come first")
 	}
 	if err := p.checkYear(tokens[:n]); err != nil {
 		return fields, err
 	}
+
 	n = min(n, fieldCount) // ignore the year
 	items := make([]item, 0, 16)
 	for i := range n {
@@ -146,6 +161,7 @@ func (p *parser) parseFields(at int) (fields fieldItems, err error) {
 		}
 		fields[f] = items[start:len(items):len(items)]
 	}
+
 	if n < fieldCount {
 		fields[fieldSecond] = secondZero
 	}
@@ -162,6 +178,7 @@ func (p *parser) parseList(f *fieldSpec, text string, at int, items []item) ([]i
 		if elem == "" {
 			return nil, p.fail(at, fmt.Sprintf("the list of the %s field has an empty element", f.name), "write one value between two commas")
 		}
+
 		it, err := p.parseItem(f, elem, at)
 		if err != nil {
 			return nil, err
@@ -169,9 +186,11 @@ func (p *parser) parseList(f *fieldSpec, text string, at int, items []item) ([]i
 		if it.kind == kindAny && it.step == 0 && len(elem) != len(text) {
 			return nil, p.fail(at, fmt.Sprintf("%s in a list makes the other elements redundant", elem), "write it alone, or leave it out")
 		}
+
 		items = append(items, it)
 		at += len(elem) + 1
 	}
+
 	return sortItems(items, start), nil
 }
 

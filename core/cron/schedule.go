@@ -37,15 +37,19 @@ func Parse(expr string, loc *time.Location) (*Schedule, error) {
 	if loc == nil {
 		return nil, p.fail(0, "the location is nil", "pass time.UTC or the result of time.LoadLocation")
 	}
+
 	fields, err := p.parse()
 	if err != nil {
 		return nil, err
 	}
+
 	loc = sharedLocation(p.loc)
 	s := &Schedule{expr: normalForm(&fields, expr)}
 	s.compile(&fields, loc)
+
 	if !s.days.fires(s.months) {
-		return nil, p.neverFiresError("none of its months has such a day", "correct the day-of-month or the month field; for a job that runs only when triggered, use core.Manual")
+		return nil, p.neverFiresError("none of its months has such a day",
+			"correct the day-of-month or the month field; for a job that runs only when triggered, use core.Manual")
 	}
 	if !s.fixed {
 		if _, ok := s.next(fingerprintFrom); !ok {
@@ -53,6 +57,7 @@ func Parse(expr string, loc *time.Location) (*Schedule, error) {
 				"choose another hour, or write the hours and minutes without * and /, so that a skipped time runs after the gap")
 		}
 	}
+
 	s.minGap = s.nominalGap()
 	s.warning = p.warning
 	s.calendar = s.calendar.intern()
@@ -97,6 +102,7 @@ func (s *Schedule) compile(fields *fieldItems, loc *time.Location) {
 			s.fixed = s.fixed && it.kind != kindAny && it.step == 0
 		}
 	}
+
 	s.minutes = setOf(fieldMinute, fields[fieldMinute])
 	s.hours = uint32(setOf(fieldHour, fields[fieldHour]))
 	s.months = uint16(setOf(fieldMonth, fields[fieldMonth]))
@@ -112,8 +118,14 @@ func (s *Schedule) compile(fields *fieldItems, loc *time.Location) {
 			rule.add(it)
 		}
 	}
+
 	s.daily = rule.anyDom && rule.anyDow && bits.OnesCount16(s.months) == 12
-	s.calendar = &calendar{days: rule.table(), loc: loc, zone: zoneOf(loc), seconds: setOf(fieldSecond, fields[fieldSecond])}
+	s.calendar = &calendar{
+		days:    rule.table(),
+		loc:     loc,
+		zone:    zoneOf(loc),
+		seconds: setOf(fieldSecond, fields[fieldSecond]),
+	}
 }
 
 // firstTime is the second of the day of the first firing.
@@ -150,10 +162,12 @@ func setOf(field int, items []item) uint64 {
 		if it.kind >= kindSpecials {
 			continue
 		}
+
 		lo := f.min
 		if it.kind == kindRange {
 			lo = int(it.lo)
 		}
+
 		for n, step := it.size(f), max(int(it.step), 1); n > 0; n -= step {
 			set |= 1 << lo
 			lo += step

@@ -62,6 +62,7 @@ func (p *parser) parseSpecialDow(f *fieldSpec, text string, at int) (item, bool,
 		}
 		return item{kind: kindNthDow, lo: f.fold(dow), hi: uint8(n)}, true, nil
 	}
+
 	switch {
 	case text == "L":
 		return fail(at, "L alone does not name a weekday",

@@ -29,6 +29,7 @@ func (p *parser) ambiguityWarning(tokens []token) string {
 	if dom == "*" || dow == "*" || dow == "?" {
 		return ""
 	}
+
 	fields := strings.Fields(p.expr[tokens[0].from:tokens[len(tokens)-1].to])
 	switch {
 	case dom == "?":
@@ -52,7 +53,9 @@ func weekdayNumberWarning(fields []string) string {
 	if ours == dow {
 		return ""
 	}
-	warning := fmt.Sprintf("%q has a numeric weekday beside ?; weekdays count from Sunday = 0 here, but from Sunday = 1 in Quartz; write %q to keep the current meaning",
+
+	warning := fmt.Sprintf("%q has a numeric weekday beside ?; "+
+		"weekdays count from Sunday = 0 here, but from Sunday = 1 in Quartz; write %q to keep the current meaning",
 		strings.Join(fields, " "), withDays(fields, "?", ours))
 	if quartz, ok := nameWeekdays(dow, 1); ok {
 		warning += fmt.Sprintf(", or %q for the Quartz meaning", withDays(fields, "?", quartz))
@@ -67,6 +70,9 @@ func nameWeekdays(field string, sunday int) (string, bool) {
 	for i, elem := range elems {
 		end := strings.IndexAny(elem+"/", "/#Ll") // no weekday name contains an L
 		days := strings.Split(elem[:end], "-")
+		first, _, _ := strings.Cut(elem, "-")
+		startsOnSunday := strings.Trim(first, "0") == "" || strings.EqualFold(first, "SUN")
+
 		for k, day := range days {
 			n, isNumber := parseNumber(day)
 			if !isNumber {
@@ -75,11 +81,13 @@ func nameWeekdays(field string, sunday int) (string, bool) {
 			if n < sunday {
 				return "", false
 			}
+
 			n -= sunday
-			if first, _, _ := strings.Cut(elem, "-"); k == 1 && n == 7 && (strings.Trim(first, "0") == "" || strings.EqualFold(first, "SUN")) {
+			if k == 1 && n == 7 && startsOnSunday {
 				n = 6 // 0-7 is the whole week, but SUN-SUN is one day
 			}
-			days[k] = fieldSpecs[fieldDow].names[n%7*3:][:3]
+			nameAt := n % 7 * 3
+			days[k] = fieldSpecs[fieldDow].names[nameAt : nameAt+3]
 		}
 		elems[i] = strings.Join(days, "-") + elem[end:]
 	}
@@ -95,10 +103,13 @@ func bothDaysWarning(fields []string) string {
 	if second, ok := parseNumber(fields[fieldSecond]); !ok || second != 0 {
 		either = fmt.Sprintf("use two jobs, %q and %q,", withDays(fields, dom, "*"), withDays(fields, "*", dow))
 	}
+
 	both := fmt.Sprintf("write %q and let the job check the weekday", withDays(fields, dom, "*"))
 	if week := slices.Index(weeksOfMonth, dom); week >= 0 && !strings.ContainsAny(dow, ",-/#Ll") {
 		both = fmt.Sprintf("write %q", withDays(fields, "*", fmt.Sprintf("%s#%d", dow, week+1)))
 	}
-	return fmt.Sprintf("%q restricts both day fields; a day needs to match only one of them here, but both in Spring; %s to keep the current meaning, or %s for the Spring meaning",
+
+	return fmt.Sprintf("%q restricts both day fields; a day needs to match only one of them here, but both in Spring; "+
+		"%s to keep the current meaning, or %s for the Spring meaning",
 		strings.Join(fields, " "), either, both)
 }

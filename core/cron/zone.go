@@ -59,6 +59,7 @@ func zoneOf(loc *time.Location) *zone {
 	if z, ok := zones.Load(key); ok {
 		return z.(*zone)
 	}
+
 	z, loaded := zones.LoadOrStore(key, internZone(newZone(loc)))
 	if !loaded {
 		runtime.AddCleanup(loc, func(k weak.Pointer[time.Location]) { zones.Delete(k) }, key)
@@ -81,11 +82,14 @@ func internZone(z *zone) *zone {
 		maphash.WriteComparable(&h, g)
 	}
 	key := h.Sum64()
+
 	if p, ok := tables.Load(key); ok {
-		if o := p.(weak.Pointer[zone]).Value(); o != nil && o.horizon == z.horizon && slices.Equal(o.segments, z.segments) {
-			return o
+		existing := p.(weak.Pointer[zone]).Value()
+		if existing != nil && existing.horizon == z.horizon && slices.Equal(existing.segments, z.segments) {
+			return existing
 		}
 	}
+
 	p := weak.Make(z)
 	tables.Store(key, p)
 	runtime.AddCleanup(z, func(p weak.Pointer[zone]) { tables.CompareAndDelete(key, p) }, p)
@@ -98,6 +102,7 @@ func newZone(loc *time.Location) *zone {
 		offset, end := probe(loc, at)
 		g := segment{start: at, end: end, offset: offset, from: -forever}
 		at = end
+
 		if n := len(z.segments); n > 0 {
 			prev := &z.segments[n-1]
 			if prev.offset == offset {
@@ -108,10 +113,12 @@ func newZone(loc *time.Location) *zone {
 		}
 		z.segments = append(z.segments, g)
 	}
+
 	z.segments = append([]segment(nil), z.segments...) // drop the spare capacity, because the table is long-lived
 	if z.segments[len(z.segments)-1].end != forever {
 		z.horizon = repeatUntil
 	}
+
 	for i, g := range z.segments[:len(z.segments)-1] {
 		for int64(len(z.index))<<indexShift < g.end {
 			z.index = append(z.index, uint32(i))
@@ -129,6 +136,7 @@ func probe(loc *time.Location, at int64) (offset, end int64) {
 	if e.IsZero() {
 		return int64(o), forever
 	}
+
 	end = e.Unix()
 	if end <= at {
 		// Where a zone follows its yearly rule, ZoneBounds assumes that every year has 365 days. On
@@ -144,17 +152,19 @@ func (z *zone) at(unix int64) segment {
 	if unix >= z.horizon {
 		shift := (unix - repeatFrom) / cycleSeconds * cycleSeconds
 		g := z.at(unix - shift)
-		g.start = g.start + shift
-		g.end = g.end + shift
-		g.from = g.from + shift
+		g.start += shift
+		g.end += shift
+		g.from += shift
 		return g
 	}
+
 	i := len(z.segments) - 1
 	if unix < 0 {
 		i = 0
 	} else if bucket := unix >> indexShift; bucket < int64(len(z.index)) {
 		i = int(z.index[bucket])
 	}
+
 	for unix >= z.segments[i].end {
 		i++
 	}
