@@ -91,6 +91,7 @@ func (r *GetControlRequest) Validate() error {
 	if len(r.Keys) == 0 {
 		return firstError(checkText("prefix", r.Prefix, 0, MaxControlKey), checkInt("limit", r.Limit, 1, MaxControlRecords))
 	}
+
 	if err := checkInt("number of keys", len(r.Keys), 1, MaxControlRecords); err != nil {
 		return err
 	}
@@ -110,7 +111,9 @@ func (r *PutControlRequest) Validate() error {
 	if err := checkInt("number of records", len(r.Records), 1, MaxControlRecords); err != nil {
 		return err
 	}
-	seen, size := make(map[string]bool, len(r.Records)), 0
+
+	seen := make(map[string]bool, len(r.Records))
+	size := 0
 	for _, record := range r.Records {
 		if err := record.validate(); err != nil {
 			return err
@@ -121,6 +124,7 @@ func (r *PutControlRequest) Validate() error {
 		seen[record.Key] = true
 		size += len(record.Value)
 	}
+
 	return checkInt("total size of the values", size, 1, MaxControlPut)
 }
 
@@ -135,7 +139,11 @@ func (r ControlRecord) validate() error {
 		return &InvalidError{Field: "value", Value: fmt.Sprintf("%.60q", r.Value), Rule: "JSON text"}
 	}
 	if r.Version < 0 || r.Version >= maxControlVersion {
-		return &InvalidError{Field: "version", Value: strconv.FormatInt(r.Version, 10), Rule: "the version that was read, or 0 for a new record"}
+		return &InvalidError{
+			Field: "version",
+			Value: strconv.FormatInt(r.Version, 10),
+			Rule:  "the version that was read, or 0 for a new record",
+		}
 	}
 	return nil
 }

@@ -85,8 +85,11 @@ var (
 	reasonNames  = enumNames[Reason]{typeName: "reason", texts: []string{"", "scheduled", "catch-up", "takeover"}}
 	outcomeNames = enumNames[Outcome]{typeName: "outcome", texts: []string{"", "success", "failed", "interrupted", "released"}}
 	statusNames  = enumNames[Status]{typeName: "status", texts: []string{"", "running", "success", "failed", "interrupted"}}
-	verdictNames = enumNames[Verdict]{typeName: "verdict", texts: []string{"", "won", "running", "overlap", "finished", "superseded", "exhausted", "late", "early"}}
-	clockNames   = enumNames[Clock]{typeName: "clock", texts: []string{"", "store", "none"}}
+	verdictNames = enumNames[Verdict]{
+		typeName: "verdict",
+		texts:    []string{"", "won", "running", "overlap", "finished", "superseded", "exhausted", "late", "early"},
+	}
+	clockNames = enumNames[Clock]{typeName: "clock", texts: []string{"", "store", "none"}}
 )
 
 func (k Kind) String() string    { return kindNames.format(k) }

@@ -33,6 +33,7 @@ func AllJobs(ctx context.Context, s Store, names ...string) (JobsAnswer, error) 
 		}
 		all.Jobs = append(all.Jobs, ans.Jobs...)
 		all.Now = ans.Now
+
 		switch {
 		case ans.Next == "" || len(names) > 0:
 			return all, nil

@@ -13,14 +13,27 @@ import (
 // preceding attempt, or 0 for a first attempt.
 func (s JobState) ByHand(job string, slot int64, after int, by string) ClaimRequest {
 	req := ClaimRequest{
-		Job: job, Slot: slot, ID: NewClaimID(), After: after, Instance: by, Reason: ReasonScheduled, ByHand: true,
-		MaxEarly: LateTolerance, MaxLate: time.Minute,
-		Lease: s.Lease, Overlap: s.Overlap, MaxAttempts: s.MaxAttempts, HistorySize: s.HistorySize,
-		Fingerprint: s.Fingerprint, Schedule: s.Schedule,
+		Job:      job,
+		Slot:     slot,
+		ID:       NewClaimID(),
+		After:    after,
+		Instance: by,
+		Reason:   ReasonScheduled,
+		ByHand:   true,
+		MaxEarly: LateTolerance,
+		MaxLate:  time.Minute,
+
+		Lease:       s.Lease,
+		Overlap:     s.Overlap,
+		MaxAttempts: s.MaxAttempts,
+		HistorySize: s.HistorySize,
+		Fingerprint: s.Fingerprint,
+		Schedule:    s.Schedule,
 	}
 	if after > 0 {
 		req.Reason = ReasonTakeover
 	}
+
 	// Use defaults for missing settings. The store has no settings for a job that never ran, and
 	// version 0.1 plugins do not report them.
 	if req.Lease == 0 {
@@ -50,7 +63,9 @@ func HandOver(ctx context.Context, s Store, req ClaimRequest) (ClaimAnswer, erro
 	if err != nil || ans.Verdict != VerdictWon {
 		return ans, err
 	}
-	_, err = retryUnknown(ctx, s.Finish, FinishRequest{Job: req.Job, Slot: req.Slot, Token: ans.Token, Outcome: OutcomeReleased, ID: req.ID})
+
+	release := FinishRequest{Job: req.Job, Slot: req.Slot, Token: ans.Token, Outcome: OutcomeReleased, ID: req.ID}
+	_, err = retryUnknown(ctx, s.Finish, release)
 	return ans, err
 }
 
@@ -68,7 +83,9 @@ func EndRun(ctx context.Context, s Store, run UnfinishedRun, by, text string) (e
 		}
 		token = won
 	}
-	ans, err := retryUnknown(ctx, s.Finish, FinishRequest{Job: run.Job, Slot: run.Slot, Token: token, Outcome: OutcomeInterrupted, Error: text})
+
+	finish := FinishRequest{Job: run.Job, Slot: run.Slot, Token: token, Outcome: OutcomeInterrupted, Error: text}
+	ans, err := retryUnknown(ctx, s.Finish, finish)
 	return ans.Recorded, err
 }
 
@@ -79,10 +96,12 @@ func claimReleased(ctx context.Context, s Store, run UnfinishedRun, by string) (
 	if err != nil && !errors.Is(err, ErrUnsupported) {
 		return 0, false, err
 	}
+
 	var state JobState
 	if len(jobs.Jobs) > 0 {
 		state = jobs.Jobs[0]
 	}
+
 	ans, err := retryUnknown(ctx, s.Claim, state.ByHand(run.Job, run.Slot, run.Attempt, by))
 	switch {
 	case err != nil:
@@ -105,6 +124,7 @@ func retryUnknown[Q, A any](ctx context.Context, call func(context.Context, Q) (
 		if !IsUnknown(err) || try == 5 || ctx.Err() != nil {
 			return ans, err
 		}
+
 		select {
 		case <-ctx.Done():
 		case <-time.After(time.Duration(try) * 200 * time.Millisecond):

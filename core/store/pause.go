@@ -65,7 +65,8 @@ func (p Pause) Stands(now int64) bool { return p.By != "" && now < p.Until }
 // Left returns the remaining duration of the pause, capped at [MaxLease], which is the most that
 // [ClaimAnswer.Left] can report.
 func (p Pause) Left(now int64) time.Duration {
-	return time.Duration(min(max(0, p.Until-now), MaxLease.Milliseconds())) * time.Millisecond
+	left := max(0, p.Until-now)
+	return time.Duration(min(left, MaxLease.Milliseconds())) * time.Millisecond
 }
 
 // String describes who paused the job and why. A claim that is refused because of the pause

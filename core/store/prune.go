@@ -90,6 +90,7 @@ func (r *PruneRequest) Validate() error {
 	if err := checkInt("number of jobs", len(r.Jobs), 1, MaxPruneJobs); err != nil {
 		return err
 	}
+
 	var records PutControlRequest // has the same limits
 	seen := make(map[string]bool, len(r.Jobs))
 	for _, j := range r.Jobs {
@@ -100,10 +101,12 @@ func (r *PruneRequest) Validate() error {
 			return &InvalidError{Field: "job", Value: fmt.Sprintf("%.60q", j.Job), Rule: "unique in the request"}
 		}
 		seen[j.Job] = true
+
 		if j.Record != (ControlRecord{}) {
 			records.Records = append(records.Records, j.Record)
 		}
 	}
+
 	if len(records.Records) == 0 {
 		return nil
 	}

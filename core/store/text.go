@@ -14,6 +14,7 @@ func CutError(s string) string {
 	if len(s) <= MaxErrorLength {
 		return s
 	}
+
 	n := 0
 	for i := range s {
 		if n == MaxErrorLength {
@@ -30,6 +31,7 @@ func clip(s string) string {
 	if len(s) <= maxBytes {
 		return s
 	}
+
 	cut := maxBytes
 	for cut > 0 && !utf8.RuneStart(s[cut]) {
 		cut--

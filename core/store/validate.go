@@ -93,6 +93,7 @@ func (r *JobsRequest) Validate() error {
 			return err
 		}
 	}
+
 	if len(r.Jobs) > 0 {
 		return nil
 	}
