@@ -36,8 +36,10 @@ func BatchIsEvaluatedInOrder(t *testing.T, b Batcher) {
 	rival := q
 	rival.ID = store.NewClaimID()
 	rival.Instance = "b"
+
 	r := b.ClaimBatch(t.Context(), []store.ClaimRequest{q, q, foreign, rival, newClaim()})
-	for i, want := range map[int]store.Verdict{0: store.VerdictWon, 1: store.VerdictWon, 3: store.VerdictRunning, 4: store.VerdictWon} {
+	verdicts := map[int]store.Verdict{0: store.VerdictWon, 1: store.VerdictWon, 3: store.VerdictRunning, 4: store.VerdictWon}
+	for i, want := range verdicts {
 		if r[i].Err != nil || r[i].Answer.Verdict != want {
 			t.Errorf("item %d: %+v; want %v", i, r[i], want)
 		}
@@ -51,7 +53,10 @@ func BatchIsEvaluatedInOrder(t *testing.T, b Batcher) {
 
 	end := finishOf(q, r[0].Answer, store.OutcomeFailed)
 	again, late := end, end
-	end.Error, again.Error, late.Outcome = "x", "y", store.OutcomeSuccess
+	end.Error = "x"
+	again.Error = "y"
+	late.Outcome = store.OutcomeSuccess
+
 	f := b.FinishBatch(t.Context(), []store.FinishRequest{end, again, late})
 	if !f[0].Answer.Recorded || !f[1].Answer.Recorded || f[2].Answer.Recorded {
 		t.Errorf("finishes %+v; want only the first two recorded", f)
@@ -59,6 +64,7 @@ func BatchIsEvaluatedInOrder(t *testing.T, b Batcher) {
 	if h := History(t, b, q.Job); len(h) != 1 || h[0].Error != "x" {
 		t.Errorf("history %+v; want the first finish's error", h)
 	}
+
 	if r := b.ClaimBatch(t.Context(), nil); len(r) != 0 {
 		t.Errorf("an empty batch returned %+v", r)
 	}
@@ -70,16 +76,19 @@ func BatchIsEvaluatedInOrder(t *testing.T, b Batcher) {
 func BadItemFailsAlone(t *testing.T, b Batcher, countRows func() int, repair func()) {
 	qs := Claims(6, time.Now().UnixMilli())
 	for i, r := range b.ClaimBatch(t.Context(), qs) {
-		if i != 2 && (r.Err != nil || r.Answer.Verdict != store.VerdictWon) {
-			t.Errorf("item %d: %+v; want won", i, r)
-		}
-		if i == 2 && (!errors.Is(r.Err, store.ErrNotApplied) || !strings.Contains(r.Err.Error(), "disturbed")) {
+		if i != 2 {
+			if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
+				t.Errorf("item %d: %+v; want won", i, r)
+			}
+		} else if !errors.Is(r.Err, store.ErrNotApplied) || !strings.Contains(r.Err.Error(), "disturbed") {
 			t.Errorf("item 2: %+v; want not applied, with the database's message", r)
 		}
 	}
+
 	if n := countRows(); n != 5 {
 		t.Errorf("%d rows are kept; want 5", n)
 	}
+
 	repair()
 	MustClaim(t, b, qs[2], store.VerdictWon)
 }

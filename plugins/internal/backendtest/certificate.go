@@ -27,18 +27,25 @@ func SelfSigned(t testing.TB, name string) (cert, key string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true,
-		KeyUsage:    x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		SerialNumber:          big.NewInt(time.Now().UnixNano()),
+		Subject:               pkix.Name{CommonName: name},
+		NotBefore:             time.Now().Add(-time.Hour),
+		NotAfter:              time.Now().Add(time.Hour),
+		IPAddresses:           []net.IP{net.IPv4(127, 0, 0, 1)},
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
+		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
+
 	der, err1 := x509.CreateCertificate(rand.Reader, template, template, &private.PublicKey, private)
 	secret, err2 := x509.MarshalPKCS8PrivateKey(private)
 	if err := errors.Join(err1, err2); err != nil {
 		t.Fatal(err)
 	}
+
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})),
 		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}))
 }
@@ -48,8 +55,12 @@ func SelfSigned(t testing.TB, name string) (cert, key string) {
 func SelfSignedFiles(t testing.TB, dir, name string) (certFile, keyFile string) {
 	t.Helper()
 	cert, key := SelfSigned(t, name)
-	certFile, keyFile = filepath.Join(dir, name+".pem"), filepath.Join(dir, name+".key")
-	if err := errors.Join(os.WriteFile(certFile, []byte(cert), 0o600), os.WriteFile(keyFile, []byte(key), 0o600)); err != nil {
+	certFile = filepath.Join(dir, name+".pem")
+	keyFile = filepath.Join(dir, name+".key")
+
+	certErr := os.WriteFile(certFile, []byte(cert), 0o600)
+	keyErr := os.WriteFile(keyFile, []byte(key), 0o600)
+	if err := errors.Join(certErr, keyErr); err != nil {
 		t.Fatal(err)
 	}
 	return certFile, keyFile
@@ -63,6 +74,7 @@ func RereadsCA(t testing.TB, caFile string, connect func() error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	file := Secret{t: t, path: caFile}
 	other, _ := SelfSigned(t, "another authority")
 	file.Change(other)
@@ -70,6 +82,7 @@ func RereadsCA(t testing.TB, caFile string, connect func() error) {
 		err := connect()
 		return err != nil && strings.Contains(err.Error(), "unknown authority")
 	})
+
 	file.Change(string(right))
 	await.Until(t, "a connection with the server's authority in the CA file", func() bool { return connect() == nil })
 }

@@ -34,7 +34,9 @@ func ClosedPool(t *testing.T, recordsSuccess bool, newStore func(*testing.T) fun
 			closing := startInstance(t, newService())
 			other := startInstance(t, newService())
 			job := core.Job{Timing: core.Timing{Lease: time.Minute}, Handler: func(context.Context, core.Run) error { return nil }}
-			closing.closeDuring(t, job)()
+
+			resume := closing.closeDuring(t, job)
+			resume()
 			if got := other.awaitResult(t); got.Status != store.StatusSuccess || got.Attempt != 1 {
 				t.Errorf("the run ended as %+v; want a success of attempt 1", got)
 			}
@@ -49,10 +51,12 @@ func ClosedPool(t *testing.T, recordsSuccess bool, newStore func(*testing.T) fun
 			checkTakeoverAfterShutdown(t, newStore(t), nil)
 		})
 	}
+
 	t.Run("another instance completes a failure", func(t *testing.T) {
 		t.Parallel()
 		checkTakeoverAfterShutdown(t, newStore(t), errors.New("the pool is closed"))
 	})
+
 	t.Run("no slot is claimed", func(t *testing.T) {
 		t.Parallel()
 		closing := startInstance(t, newStore(t)())
@@ -62,13 +66,17 @@ func ClosedPool(t *testing.T, recordsSuccess bool, newStore func(*testing.T) fun
 			_, err := closing.History(t.Context(), manualJobName, 1)
 			return errors.Is(err, store.ErrNotApplied)
 		})
+
 		var started atomic.Bool
 		closing.add(t, core.Job{Name: "frequent", Schedule: core.Every(time.Second), Handler: func(context.Context, core.Run) error {
 			started.Store(true)
 			return nil
 		}})
+
 		await.Until(t, "the instance is unhealthy", func() bool { return closing.Healthy() != nil })
-		for end := time.Now().Add(1500 * time.Millisecond); time.Now().Before(end); time.Sleep(10 * time.Millisecond) { // a slot, and many heartbeats
+
+		// This period includes a slot and many heartbeats.
+		for end := time.Now().Add(1500 * time.Millisecond); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 			if err := closing.Healthy(); err == nil || started.Load() {
 				t.Fatalf("Healthy = %v, and a run started: %v; want an error and no run", err, started.Load())
 			}
@@ -190,7 +198,9 @@ const manualJobName = "manual"
 
 // manualJob completes job, so that it runs only when it is triggered.
 func manualJob(job core.Job) core.Job {
-	job.Name, job.Schedule, job.Timing.CatchUp = manualJobName, core.Every(10000*time.Hour), core.Disabled
+	job.Name = manualJobName
+	job.Schedule = core.Every(10000 * time.Hour)
+	job.Timing.CatchUp = core.Disabled
 	return job
 }
 
@@ -198,7 +208,8 @@ func manualJob(job core.Job) core.Job {
 func (in instance) closeDuring(t *testing.T, job core.Job) (resume func()) {
 	t.Helper()
 	var started atomic.Bool
-	resumed, handler := make(chan struct{}), job.Handler
+	resumed := make(chan struct{})
+	handler := job.Handler
 	job.Handler = func(ctx context.Context, run core.Run) error {
 		started.Store(true)
 		select {
@@ -208,9 +219,13 @@ func (in instance) closeDuring(t *testing.T, job core.Job) (resume func()) {
 			return nil
 		}
 	}
+
 	in.add(t, manualJob(job))
-	await.Success(t, "the run is triggered", func() error { return in.RunNow(t.Context(), manualJobName, 0, core.By{Who: "test"}) })
+	await.Success(t, "the run is triggered", func() error {
+		return in.RunNow(t.Context(), manualJobName, 0, core.By{Who: "test"})
+	})
 	await.Until(t, "the run starts", started.Load)
+
 	in.service.closePool(t)
 	return func() { close(resumed) }
 }

@@ -58,6 +58,7 @@ func StartContest[S store.Store](t *testing.T, backends []S) *Contest {
 			}
 		})
 	}
+
 	t.Cleanup(c.callers.Wait)
 	return c
 }
@@ -71,8 +72,10 @@ func (c *Contest) beginSlot(slot int64) bool {
 	isIncluded := slot < c.next
 	_, isWon := c.winners[slot]
 	c.mu.Unlock()
+
 	if !isWon { // a caller that is behind catches up
-		time.Sleep(time.Until(time.Now().Truncate(contestPace).Add(contestPace)))
+		nextTick := time.Now().Truncate(contestPace).Add(contestPace)
+		time.Sleep(time.Until(nextTick))
 	}
 	return isIncluded
 }
@@ -85,6 +88,7 @@ func (c *Contest) claim(b store.Store, q store.ClaimRequest) bool {
 	for deadline := time.Now().Add(contestTimeout); c.t.Context().Err() == nil; time.Sleep(20 * time.Millisecond) {
 		a, err := b.Claim(c.t.Context(), q)
 		c.record(q, a, err)
+
 		switch {
 		case err == nil:
 			return true
@@ -115,7 +119,8 @@ func (c *Contest) record(q store.ClaimRequest, a store.ClaimAnswer, err error) {
 			c.t.Errorf("slot %d was won by %s and %s; want one winner", q.Slot, first.Instance, q.Instance)
 		}
 		c.winners[q.Slot] = Winner{Instance: q.Instance, Token: a.Token}
-		c.gap, c.lastWin = max(c.gap, time.Since(c.lastWin)), time.Now()
+		c.gap = max(c.gap, time.Since(c.lastWin))
+		c.lastWin = time.Now()
 	case a.Verdict != store.VerdictFinished:
 		c.t.Errorf("slot %d: %+v; want won or finished", q.Slot, a)
 	}
@@ -141,9 +146,11 @@ func (c *Contest) AwaitWins(n int, when string) (gap time.Duration) {
 	c.t.Helper()
 	want := c.Won() + n
 	await.Within(c.t, fmt.Sprintf("%s: %d more slots are won", when, n), contestTimeout, func() bool { return c.Won() >= want })
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	gap, c.gap = c.gap, 0
+	gap = c.gap
+	c.gap = 0
 	c.t.Logf("%s: at most %v without a grant; %d retries so far", when, gap.Round(time.Millisecond), c.retries)
 	return gap
 }
@@ -156,6 +163,7 @@ func (c *Contest) End() map[int64]Winner {
 	c.isEnding = true
 	c.mu.Unlock()
 	c.callers.Wait()
+
 	for slot := int64(Noon); slot < c.next; slot++ {
 		_, isAbandoned := c.abandoned.Load(slot)
 		if _, isWon := c.winners[slot]; !isWon && !isAbandoned {

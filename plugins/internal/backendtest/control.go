@@ -17,7 +17,12 @@ var (
 		"\x00", "a", "A", "a ", "a\x00", "a\x00b", "a%", "a_", "ab", "a\U0010ffff", "b", `'"\x41,{}`, "NULL", "\u00e9", "e\u0301",
 		strings.Repeat("k", store.MaxControlKey),
 	}
-	controlValues = []string{"0", ` {"b": 1.0, "b": "\u0000"} `, "\"\uffff\U0010ffff'\\\\\"", `"` + strings.Repeat("v", store.MaxControlValue-2) + `"`}
+	controlValues = []string{
+		"0",
+		` {"b": 1.0, "b": "\u0000"} `,
+		"\"\uffff\U0010ffff'\\\\\"",
+		`"` + strings.Repeat("v", store.MaxControlValue-2) + `"`,
+	}
 )
 
 // CompareControlWithModel sends the same calls to c and to the reference model, and compares the
@@ -26,17 +31,32 @@ func CompareControlWithModel(t *testing.T, c store.Controller) {
 	t.Helper()
 	reference := model.New(model.Options{})
 	random := rand.New(rand.NewPCG(1, 2))
+
 	for round := range len(controlKeys) {
 		var put store.PutControlRequest
 		for _, i := range random.Perm(len(controlKeys))[:1+round] {
-			put.Records = append(put.Records, store.ControlRecord{Key: controlKeys[i], Value: controlValues[random.IntN(len(controlValues))], Version: random.Int64N(3)})
+			put.Records = append(put.Records, store.ControlRecord{
+				Key:     controlKeys[i],
+				Value:   controlValues[random.IntN(len(controlValues))],
+				Version: random.Int64N(3),
+			})
 		}
+
 		want, _ := reference.PutControl(t.Context(), put)
-		if got, err := c.PutControl(t.Context(), put); err != nil || got.Now == 0 || !slices.Equal(got.Written, want.Written) {
-			t.Fatalf("round %d: PutControl = %v, %v; want %v", round, got, err, want.Written)
+		got, err := c.PutControl(t.Context(), put)
+		switch {
+		case err != nil:
+			t.Fatalf("round %d: PutControl: %v", round, err)
+		case got.Now == 0:
+			t.Fatalf("round %d: PutControl: Now = 0, want the store's clock", round)
+		case !slices.Equal(got.Written, want.Written):
+			t.Fatalf("round %d: PutControl: Written = %v, want %v", round, got.Written, want.Written)
 		}
+
 		for _, q := range []store.GetControlRequest{
-			{Keys: slices.Concat(controlKeys[round:], controlKeys[round:])}, {Limit: 1 + round}, {Prefix: controlKeys[round], Limit: 2},
+			{Keys: slices.Concat(controlKeys[round:], controlKeys[round:])},
+			{Limit: 1 + round},
+			{Prefix: controlKeys[round], Limit: 2},
 		} {
 			if got, want := readControl(t, c, q), readControl(t, reference, q); !slices.Equal(got, want) {
 				t.Fatalf("round %d: GetControl(%+v) = %.30v; want %.30v", round, q, got, want)
@@ -50,9 +70,17 @@ func readControl(t *testing.T, c store.Controller, q store.GetControlRequest) (a
 	t.Helper()
 	for {
 		a, err := c.GetControl(t.Context(), q)
-		if err != nil || a.Now == 0 || (len(q.Keys) == 0 && len(a.Records) > q.Limit) || (a.Next != "" && a.Next == q.Page) {
-			t.Fatalf("GetControl(%+v) = %.30v, %v", q, a, err)
+		switch {
+		case err != nil:
+			t.Fatalf("GetControl(%+v): %v", q, err)
+		case a.Now == 0:
+			t.Fatalf("GetControl(%+v): Now = 0, want the store's clock", q)
+		case len(q.Keys) == 0 && len(a.Records) > q.Limit:
+			t.Fatalf("GetControl(%+v) returned %d records, want at most %d", q, len(a.Records), q.Limit)
+		case a.Next != "" && a.Next == q.Page:
+			t.Fatalf("GetControl(%+v): Next = %q, want another page than the requested one", q, a.Next)
 		}
+
 		all = append(all, a.Records...)
 		q.Page = a.Next
 		if q.Page == "" {

@@ -30,8 +30,10 @@ func ResumesAfterSilentFailover(t *testing.T, target string, open func(addr stri
 			return data, false
 		}, nil
 	})
+
 	b := open(proxy.Addr())
 	defer proxy.Stop() // so that the drivers close their connections promptly
+
 	failedOver.Store(true)
 	begin := time.Now()
 	await.Success(t, "a claim after the failover", func() error {
@@ -40,6 +42,7 @@ func ResumesAfterSilentFailover(t *testing.T, target string, open func(addr stri
 		_, err := b.Claim(ctx, ClaimOf("job", time.Now().UnixMilli()))
 		return err
 	})
+
 	took := time.Since(begin)
 	t.Logf("resumed after %v", took)
 	if took > 15*time.Second {

@@ -14,12 +14,15 @@ func CallsKeepUnknownFields(t *testing.T, running store.Store, q store.ClaimRequ
 	use := func(b store.Store) {
 		MustRenew(t, b, heartbeatOf(q, won))
 		check("heartbeat")
+
 		MustFinish(t, b, finishOf(q, won, store.OutcomeReleased), true)
 		check("release")
+
 		q.ID = store.NewClaimID()
-		q.After = q.After + 1
+		q.After++
 		won = MustClaim(t, b, q, store.VerdictWon)
 		check("takeover")
+
 		if u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(u.Runs) != 1 {
 			t.Fatalf("unfinished = %+v, %v; want one run", u, err)
 		}
@@ -28,9 +31,11 @@ func CallsKeepUnknownFields(t *testing.T, running store.Store, q store.ClaimRequ
 		}
 		check("recalls")
 	}
+
 	use(running)
 	use(open())
 	use(running)
+
 	MustFinish(t, running, finishOf(q, won, store.OutcomeSuccess), true)
 	check("finish")
 }

@@ -29,19 +29,23 @@ func NewLink(t *testing.T, target string) *Link {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	l := &Link{}
 	l.Proxy = testproxy.Serve(t, listener, func(p *testproxy.Proxy, client net.Conn) {
-		n, open := int64(p.Accepted()), l.open.Add(1)
+		n := int64(p.Accepted())
+		open := l.open.Add(1)
 		defer l.open.Add(-1)
 		if refusal := l.refusal.Load(); refusal != nil && open > 1 {
 			_, _ = io.WriteString(client, *refusal)
 			return
 		}
+
 		server, err := p.Dial(target)
 		if err != nil {
 			return
 		}
 		defer server.Close()
+
 		go func() {
 			defer client.Close()
 			buf := make([]byte, 1<<20)

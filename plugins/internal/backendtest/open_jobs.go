@@ -35,9 +35,11 @@ func OpenJobs(t *testing.T, b, neighbour store.Store) {
 			granted = append(granted, name)
 		}
 	}
+
 	if _, ok := b.(store.Pauser); ok { // a job with a record but no slot; claim-only strategies refuse
 		store.SetPause(t.Context(), b, store.PauseRequest{Job: all[0], Until: store.Forever, By: "ann"})
 	}
+
 	for _, names := range [][]string{all, everyFourth, granted, all[:1], granted[:1], all[:11]} {
 		reversed := slices.Clone(names)
 		slices.Reverse(reversed)
@@ -45,10 +47,20 @@ func OpenJobs(t *testing.T, b, neighbour store.Store) {
 		if err != nil {
 			testerr.Fatal(t, err)
 		}
+
 		want := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(granted, name) })
 		slices.Sort(a.Open)
-		if !a.Filtered || len(a.Jobs) > 0 || a.Now == 0 || !slices.Equal(a.Open, want) {
-			t.Errorf("%d names: filtered %v, %d states, now %d, open %q; want %q open", len(names), a.Filtered, len(a.Jobs), a.Now, a.Open, want)
+		if !slices.Equal(a.Open, want) {
+			t.Errorf("%d names: Open = %q, want %q", len(names), a.Open, want)
+		}
+		if !a.Filtered {
+			t.Errorf("%d names: Filtered = false, want true", len(names))
+		}
+		if len(a.Jobs) > 0 {
+			t.Errorf("%d names: got %d job states, want none", len(names), len(a.Jobs))
+		}
+		if a.Now == 0 {
+			t.Errorf("%d names: Now = 0, want the store's clock", len(names))
 		}
 	}
 }

@@ -34,7 +34,7 @@ func optionTable(options []storekit.Option) string {
 	var table strings.Builder
 	table.WriteString("| option | type | default | |\n|---|---|---|---|\n")
 	for _, o := range options {
-		kind, byDefault := string(o.Type), "–"
+		kind := string(o.Type)
 		switch {
 		case o.Secret:
 			kind += ", secret"
@@ -43,12 +43,15 @@ func optionTable(options []storekit.Option) string {
 		case len(o.Enum) > 0:
 			kind = "`" + strings.Join(o.Enum, "` `") + "`"
 		}
+
+		byDefault := "–"
 		switch {
 		case o.Required:
 			byDefault = "required"
 		case o.Default != "":
 			byDefault = "`" + o.Default + "`"
 		}
+
 		fmt.Fprintf(&table, "| `%s` | %s | %s | %s |\n", o.Name, kind, byDefault, o.Help)
 	}
 	return table.String()

@@ -21,6 +21,7 @@ func OpenPlugins(t testing.TB, name string, options map[string]any, n int) (clie
 	t.Helper()
 	path := proc.Program{Package: "github.com/anarchon-go/anarchon/plugins/" + name}.Build(t, "anarchon-plugin-"+name)
 	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
+
 	for range n {
 		client, err := storekit.Open(t.Context(), storekit.Plugin{Path: path, Config: options, Logger: logger})
 		if err != nil {

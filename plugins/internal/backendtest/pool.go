@@ -51,12 +51,14 @@ func (p Pool) mustRunJobs(t *testing.T, n int) {
 		all.Go(func() { errs[i] = runJob(t.Context(), p.Backend) })
 	}
 	all.Wait()
+
 	var worst error // a timeout must not hide another error
 	for _, err := range errs {
 		if err != nil && (worst == nil || transient.Timeout(worst)) {
 			worst = err
 		}
 	}
+
 	if worst != nil {
 		if p.EndIfStalled != nil {
 			p.EndIfStalled(t, worst)
@@ -70,6 +72,7 @@ func (p Pool) mustRunJobs(t *testing.T, n int) {
 func (p Pool) GrowsShrinksAndCloses(t *testing.T, delay time.Duration, minConns, maxConns int64) {
 	b, l := p.Backend, p.Link
 	l.delay.Store(int64(delay))
+
 	var workers sync.WaitGroup
 	var grown atomic.Bool
 	growing, cancel := context.WithTimeout(t.Context(), await.Timeout)
@@ -88,12 +91,14 @@ func (p Pool) GrowsShrinksAndCloses(t *testing.T, delay time.Duration, minConns,
 		})
 	}
 	workers.Wait()
+
 	if !grown.Load() {
 		inconclusive.Fatalf(t, "%d connections while calls queued; want at least %d", l.open.Load(), minConns)
 	}
 	if n := l.open.Load(); n > maxConns {
 		t.Errorf("%d connections; want at most %d", n, maxConns)
 	}
+
 	l.delay.Store(0)
 	await.Until(t, "at most 2 connections remain while a few calls continue", func() bool {
 		time.Sleep(250 * time.Millisecond)
@@ -122,6 +127,7 @@ func (p Pool) TimeoutKeepsConnection(t *testing.T) (timeouts error) {
 		_, err := p.Backend.Claim(ctx, newClaim())
 		return err
 	}
+
 	for range 5 {
 		l.frozen.Lock()
 		err := claimWithin(50 * time.Millisecond)
@@ -152,6 +158,7 @@ func RenewsWhilePoolIsExhausted(t *testing.T, b store.Store, exhaust Exhaust, is
 	q := newClaim()
 	q.Lease = time.Hour
 	won := MustClaim(t, b, q, store.VerdictWon)
+
 	release := exhaust()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
@@ -178,11 +185,13 @@ func HeartbeatWaitsForExhaustedPool(t *testing.T, b store.Store, exhaust Exhaust
 	q := newClaim()
 	q.Lease = time.Hour
 	beat := heartbeatOf(q, MustClaim(t, b, q, store.VerdictWon))
+
 	release := exhaust()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	_, err := b.Heartbeat(ctx, beat)
 	release()
+
 	if !errors.Is(err, store.ErrNotApplied) {
 		t.Fatalf("heartbeat: %v; want not applied", err)
 	}

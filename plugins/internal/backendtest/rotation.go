@@ -49,16 +49,19 @@ func NoSlotIsLost(t testing.TB, s store.Store, rotate func()) {
 	first := time.Now().Add(time.Second).Truncate(time.Second).Add(time.Second)
 	slots := schedule{first, first.Add(2 * time.Second)}
 	ran := make(chan time.Time, 8)
-	scheduler, err := core.New(s, core.Options{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
-	if err == nil {
-		err = scheduler.Add(core.Job{Name: "rotation", Schedule: slots, Handler: func(_ context.Context, run core.Run) error {
-			ran <- run.ScheduledAt
-			return nil
-		}})
+	handler := func(_ context.Context, run core.Run) error {
+		ran <- run.ScheduledAt
+		return nil
 	}
+
+	scheduler, err := core.New(s, core.Options{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
 	if err != nil {
 		t.Fatal(err)
 	}
+	if err := scheduler.Add(core.Job{Name: "rotation", Schedule: slots, Handler: handler}); err != nil {
+		t.Fatal(err)
+	}
+
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -68,6 +71,7 @@ func NoSlotIsLost(t testing.TB, s store.Store, rotate func()) {
 	})
 	defer running.Wait()
 	defer stop()
+
 	for i, slot := range slots {
 		select {
 		case at := <-ran:

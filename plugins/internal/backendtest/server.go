@@ -30,6 +30,7 @@ func (s *Server) URL(t testing.TB) string {
 	if given := os.Getenv(s.Env); s.Env != "" && given != "" {
 		return given
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.url == "" && s.err == nil { // also true if Start skipped an earlier test

@@ -23,6 +23,7 @@ func Config(t testing.TB, info storekit.Info, options map[string]any) storekit.C
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cfg, err := storekit.ParseConfig(info.Options, raw)
 	if err != nil {
 		t.Fatal(err)
@@ -35,20 +36,29 @@ func Config(t testing.TB, info storekit.Info, options map[string]any) storekit.C
 // The function configs returns the options to try for the proxy's address.
 func StartBehindClosingProxy(t *testing.T, newBackend func(storekit.Env) storekit.Backend, configs func(addr string) []map[string]any) {
 	t.Helper()
-	for behavior, handle := range map[string]func(*testproxy.Proxy, net.Conn){
+	behaviors := map[string]func(*testproxy.Proxy, net.Conn){
 		"closes": func(*testproxy.Proxy, net.Conn) {},
 		"resets": func(_ *testproxy.Proxy, c net.Conn) { _ = c.(*net.TCPConn).SetLinger(0) },
 		"reads and closes": func(_ *testproxy.Proxy, c net.Conn) {
 			_ = c.SetReadDeadline(time.Now().Add(100 * time.Millisecond)) // the client may send nothing
 			_, _ = c.Read(make([]byte, 16<<10))
 		},
-	} {
+	}
+
+	for behavior, handle := range behaviors {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, config := range configs(testproxy.Serve(t, listener, handle).Addr()) {
-			c, err := storekit.Open(t.Context(), storekit.Plugin{InProcess: newBackend, Config: config, StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler)})
+		proxy := testproxy.Serve(t, listener, handle)
+
+		for _, config := range configs(proxy.Addr()) {
+			c, err := storekit.Open(t.Context(), storekit.Plugin{
+				InProcess:         newBackend,
+				Config:            config,
+				StartWithoutStore: true,
+				Logger:            slog.New(slog.DiscardHandler),
+			})
 			if err != nil {
 				t.Errorf("the proxy %s, config %v: %v", behavior, config, err)
 				continue
