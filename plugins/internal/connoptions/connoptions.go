@@ -24,7 +24,12 @@ func (f Filter) Schema() []storekit.Option {
 	schema := slices.Clone(f.Options)
 	for i, o := range schema {
 		if !slices.Contains(f.Keep, o.Name) {
-			schema[i] = storekit.Option{Name: o.Name, Type: o.Type, Secret: o.Secret, Help: storeurl.DisabledHelp + f.Constructor + "; configure the pool instead."}
+			schema[i] = storekit.Option{
+				Name:   o.Name,
+				Type:   o.Type,
+				Secret: o.Secret,
+				Help:   storeurl.DisabledHelp + f.Constructor + "; configure the pool instead.",
+			}
 		}
 	}
 	return schema
@@ -39,10 +44,12 @@ func (f Filter) Check(cfg storekit.Config) error {
 			set = append(set, o.Name)
 		}
 	}
+
 	if len(set) == 0 {
 		return nil
 	}
-	return backend.Invalid("%s uses the service's connections, so connection options are not allowed: remove %s from Plugin.Config, and configure the pool instead",
+	return backend.Invalid("%s uses the service's connections, so connection options are not allowed: "+
+		"remove %s from Plugin.Config, and configure the pool instead",
 		f.Constructor, strings.Join(set, ", "))
 }
 

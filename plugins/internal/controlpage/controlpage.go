@@ -21,6 +21,7 @@ func Range(q store.GetControlRequest) (from, to []byte) {
 func Truncate(a *store.GetControlAnswer, limit int) {
 	slices.SortFunc(a.Records, func(a, b store.ControlRecord) int { return strings.Compare(a.Key, b.Key) })
 	if len(a.Records) > limit {
-		a.Records, a.Next = a.Records[:limit], a.Records[limit-1].Key
+		a.Next = a.Records[limit-1].Key
+		a.Records = a.Records[:limit]
 	}
 }

@@ -46,6 +46,7 @@ func StartOn(t testing.TB, listener net.Listener, target string, filters Filters
 		if err != nil {
 			return
 		}
+
 		var requests, responses Filter
 		if filters != nil {
 			requests, responses = filters()
@@ -75,6 +76,7 @@ func Serve(t testing.TB, listener net.Listener, handle func(p *Proxy, client net
 			}
 		}
 	})
+
 	t.Cleanup(func() {
 		p.Stop()
 		p.goroutines.Wait()
@@ -156,6 +158,7 @@ func (p *Proxy) track(conn net.Conn, isClient bool) bool {
 		conn.Close()
 		return false
 	}
+
 	if isClient {
 		p.accepted++
 	}
@@ -174,13 +177,16 @@ func (p *Proxy) release(conn net.Conn) {
 func (p *Proxy) forward(from, to net.Conn, filter Filter) {
 	defer p.release(from)
 	defer p.release(to)
+
 	buf := make([]byte, 64<<10)
 	for {
 		n, readErr := from.Read(buf)
-		data, disconnect := buf[:n], false
+		data := buf[:n]
+		disconnect := false
 		if n > 0 && filter != nil {
 			data, disconnect = filter(data)
 		}
+
 		if len(data) > 0 {
 			if _, err := to.Write(data); err != nil {
 				return

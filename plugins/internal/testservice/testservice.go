@@ -37,6 +37,7 @@ func (s *service) Configure(ctx context.Context, cfg storekit.Config) error {
 	if err != nil {
 		return err
 	}
+
 	plugin.Logger = s.env.Logger
 	s.Client, err = storekit.Open(ctx, plugin)
 	return err
