@@ -16,16 +16,30 @@ import (
 // borrowedVariables are the settings of [sessionSQL], as session variables. No server has all of
 // them. The character set of the connection follows from its collation.
 var borrowedVariables = map[string]string{
-	"character_set_client": "utf8mb4", "character_set_results": "utf8mb4", "collation_connection": "utf8mb4_general_ci",
-	"transaction_isolation": "READ-COMMITTED", "tx_isolation": "READ-COMMITTED",
-	"completion_type": "NO_CHAIN", "sql_mode": "STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION",
-	"sql_select_limit": "18446744073709551615", "sql_safe_updates": "0", "sql_big_selects": "1",
-	"innodb_lock_wait_timeout": "1", "lock_wait_timeout": "5", "net_read_timeout": "2", "net_write_timeout": "2",
-	"idle_transaction_timeout": "0", "idle_readonly_transaction_timeout": "0", "idle_write_transaction_timeout": "0",
+	"character_set_client":              "utf8mb4",
+	"character_set_results":             "utf8mb4",
+	"collation_connection":              "utf8mb4_general_ci",
+	"transaction_isolation":             "READ-COMMITTED",
+	"tx_isolation":                      "READ-COMMITTED",
+	"completion_type":                   "NO_CHAIN",
+	"sql_mode":                          "STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION",
+	"sql_select_limit":                  "18446744073709551615",
+	"sql_safe_updates":                  "0",
+	"sql_big_selects":                   "1",
+	"innodb_lock_wait_timeout":          "1",
+	"lock_wait_timeout":                 "5",
+	"net_read_timeout":                  "2",
+	"net_write_timeout":                 "2",
+	"idle_transaction_timeout":          "0",
+	"idle_readonly_transaction_timeout": "0",
+	"idle_write_transaction_timeout":    "0",
 }
 
 // observedVariables are read from every borrowed connection, in addition to those that are set.
-var observedVariables = slices.Concat([]string{"autocommit", "wait_timeout", "server_uuid", "server_id", "hostname", "port"}, readOnlyVariables)
+var observedVariables = slices.Concat(
+	[]string{"autocommit", "wait_timeout", "server_uuid", "server_id", "hostname", "port"},
+	readOnlyVariables,
+)
 
 // sessionProfile lists the variables that apply to one kind of server.
 type sessionProfile struct {
@@ -42,9 +56,15 @@ func newSessionProfile(has map[string]string) sessionProfile {
 	case has["group_replication_group_name"] != "":
 		want["group_replication_consistency"] = "BEFORE"
 	}
-	lacks := func(name string) bool { _, ok := has[name]; return !ok }
+
+	lacks := func(name string) bool {
+		_, ok := has[name]
+		return !ok
+	}
 	maps.DeleteFunc(want, func(name, _ string) bool { return lacks(name) })
-	return sessionProfile{want: want, read: slices.DeleteFunc(slices.Concat(slices.Sorted(maps.Keys(want)), observedVariables), lacks)}
+
+	read := slices.Concat(slices.Sorted(maps.Keys(want)), observedVariables)
+	return sessionProfile{want: want, read: slices.DeleteFunc(read, lacks)}
 }
 
 // statements returns the SQL that sets the profile's values, and the SQL that restores the values
@@ -94,18 +114,21 @@ func (t *borrowedTable) loadProfile(ctx context.Context, conn *sql.Conn) (*sessi
 	if p := t.profile.Load(); p != nil {
 		return p, nil
 	}
+
 	// One query per name, because sql_select_limit may truncate a longer result.
 	has := map[string]string{}
 	cluster := []string{"wsrep_on", "wsrep_sync_wait", "group_replication_group_name", "group_replication_consistency"}
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(borrowedVariables)), observedVariables, cluster) {
 		var value sql.NullString
-		switch err := conn.QueryRowContext(ctx, "SELECT @@"+name+" LIMIT 1").Scan(&value); {
+		err := conn.QueryRowContext(ctx, "SELECT @@"+name+" LIMIT 1").Scan(&value)
+		switch {
 		case err == nil:
 			has[name] = value.String
 		case !hasNumber(err, 1193): // unknown variable
 			return nil, err
 		}
 	}
+
 	p := newSessionProfile(has)
 	t.profile.Store(&p)
 	return &p, nil
@@ -136,6 +159,7 @@ func (t *borrowedTable) prepareSession(ctx context.Context, conn *sql.Conn) (res
 	if err != nil {
 		return "", err
 	}
+
 	found, err := t.readSession(ctx, conn, profile)
 	if hasNumber(err, 1193) { // the pool now leads to a server that lacks a variable
 		t.profile.Store(nil)
@@ -143,22 +167,32 @@ func (t *borrowedTable) prepareSession(ctx context.Context, conn *sql.Conn) (res
 	if err != nil {
 		return "", err
 	}
+
 	if found["autocommit"].String != "1" {
-		return "", unusableSession("autocommit is off on the pool's connections, so they can hold open transactions of the service: add autocommit=1 to the DSN")
+		return "", unusableSession("autocommit is off on the pool's connections, " +
+			"so they can hold open transactions of the service: add autocommit=1 to the DSN")
 	}
 	for _, name := range readOnlyVariables {
 		if isEnabled(found[name].String) {
 			return "", fmt.Errorf("%w (%s is on)", errReadOnly, name)
 		}
 	}
+
 	// This statement fails inside a transaction, which START TRANSACTION would silently commit.
 	if _, err := conn.ExecContext(ctx, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"); hasNumber(err, 1568) {
-		return "", unusableSession("a connection was returned to the pool inside a transaction: start the service's transactions with BeginTx, not with Exec")
+		return "", unusableSession("a connection was returned to the pool inside a transaction: " +
+			"start the service's transactions with BeginTx, not with Exec")
 	} else if err != nil {
 		return "", err
 	}
-	id := identity{UUID: found["server_uuid"].String, ServerID: found["server_id"].String, Host: found["hostname"].String + ":" + found["port"].String}
+
+	id := identity{
+		UUID:     found["server_uuid"].String,
+		ServerID: found["server_id"].String,
+		Host:     found["hostname"].String + ":" + found["port"].String,
+	}
 	t.connector.logServerChange(&host{addr: "the service's pool", id: id})
+
 	set, restore := profile.statements(found)
 	_, err = conn.ExecContext(ctx, set)
 	return restore, err
@@ -172,12 +206,16 @@ func (t *borrowedTable) readSession(ctx context.Context, conn *sql.Conn, profile
 	for i := range values {
 		row = append(row, &values[i])
 	}
-	if err := conn.QueryRowContext(ctx, "SELECT DATABASE(), @@"+strings.Join(profile.read, ", @@")+" LIMIT 1").Scan(row...); err != nil {
+
+	query := "SELECT DATABASE(), @@" + strings.Join(profile.read, ", @@") + " LIMIT 1"
+	if err := conn.QueryRowContext(ctx, query).Scan(row...); err != nil {
 		return nil, err
 	}
 	if database.String != t.database {
-		return nil, unusableSession(fmt.Sprintf("a connection of the pool uses database %q instead of %q: do not run USE on the pool's connections", database.String, t.database))
+		return nil, unusableSession(fmt.Sprintf("a connection of the pool uses database %q instead of %q: "+
+			"do not run USE on the pool's connections", database.String, t.database))
 	}
+
 	found := make(map[string]sql.NullString, len(values))
 	for i, name := range profile.read {
 		found[name] = values[i]

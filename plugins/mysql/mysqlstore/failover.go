@@ -47,9 +47,11 @@ func (c *connector) connectSelected(ctx context.Context, all []*mysql.Config) (d
 	if i < 0 {
 		return nil, errors.New("no host of the url is selected")
 	}
+
 	h := c.dial(ctx, all[i], true)
 	err := h.writeError()
-	if err == nil && (h.writer() != selected.record.Writer || h.record.Generation > selected.record.Generation) {
+	roleChanged := h.writer() != selected.record.Writer || h.record.Generation > selected.record.Generation
+	if err == nil && roleChanged {
 		err = fmt.Errorf("%s: %w: its role has changed", h.addr, errNotPrimary)
 	}
 	if err != nil {
@@ -59,6 +61,7 @@ func (c *connector) connectSelected(ctx context.Context, all []*mysql.Config) (d
 		}
 		return nil, err
 	}
+
 	c.logServerChange(h)
 	return &primaryConn{driverConn: h.conn, connector: c, addr: h.addr, writer: h.writer()}, nil
 }
@@ -86,6 +89,7 @@ func (c *connector) checkHosts(ctx context.Context) error {
 		c.mu.Unlock()
 		return err
 	}
+
 	check := c.check
 	if check == nil {
 		check = &hostCheck{done: make(chan struct{})}
@@ -98,12 +102,14 @@ func (c *connector) checkHosts(ctx context.Context) error {
 					break
 				}
 			}
+
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			c.check = nil
 		})
 	}
 	c.mu.Unlock()
+
 	select {
 	case <-check.done:
 		return check.err
@@ -121,6 +127,7 @@ func (c *connector) selectPrimary(ctx context.Context) error {
 	if len(all) == 1 {
 		return nil
 	}
+
 	hosts := make([]*host, len(all))
 	var dials sync.WaitGroup
 	for i, s := range all {
@@ -130,16 +137,19 @@ func (c *connector) selectPrimary(ctx context.Context) error {
 	for _, h := range hosts {
 		defer h.close()
 	}
+
 	known := c.selection().record
 	h, err := choosePrimary(hosts, known)
 	if err != nil {
 		c.deselect(hosts)
 		return err
 	}
+
 	conflict := checkSingleWriter(hosts)
 	if conflict != nil {
 		c.log.Error("several MySQL hosts accept writes", "using", h.addr, "error", conflict)
 	}
+
 	next := nextRecord(h, hosts, known)
 	if c.cfg.Bool("create") && !c.restore.isWaiting() {
 		ctx, cancel := context.WithTimeout(ctx, c.cfg.Duration("connectTimeout"))
@@ -152,6 +162,7 @@ func (c *connector) selectPrimary(ctx context.Context) error {
 		}
 	}
 	next.Lineage, next.Generation = h.record.Lineage, h.record.Generation // as stored
+
 	c.mu.Lock()
 	c.selected = selection{addr: h.addr, record: next, conflict: conflict}
 	c.mu.Unlock()
@@ -167,7 +178,9 @@ func (c *connector) deselect(hosts []*host) {
 	defer c.mu.Unlock()
 	c.selected.needsCheck = true
 	c.selected.record.unpromoted = withoutReadOnly(c.selected.record.unpromoted, hosts)
-	if slices.ContainsFunc(hosts, func(h *host) bool { return h.addr == c.selected.addr && h.err == nil }) {
+
+	selectedResponded := slices.ContainsFunc(hosts, func(h *host) bool { return h.addr == c.selected.addr && h.err == nil })
+	if selectedResponded {
 		c.selected.addr = ""
 	}
 }

@@ -87,18 +87,22 @@ func (h *host) close() {
 // because a Galera node that has lost its cluster is not read-only, but refuses transactions.
 func (h *host) startSession(ctx context.Context) error {
 	h.vars = map[string]string{}
-	err := h.readVariables(ctx, sessionSQL+"; START TRANSACTION; ROLLBACK; SHOW SESSION VARIABLES", append([]string{
-		"server_uuid", "server_id", "hostname", "port", "wsrep_on", "group_replication_group_name", "group_replication_single_primary_mode",
-	}, readOnlyVariables...))
+	names := append([]string{
+		"server_uuid", "server_id", "hostname", "port",
+		"wsrep_on", "group_replication_group_name", "group_replication_single_primary_mode",
+	}, readOnlyVariables...)
+	err := h.readVariables(ctx, sessionSQL+"; START TRANSACTION; ROLLBACK; SHOW SESSION VARIABLES", names)
 	if err != nil {
 		return err
 	}
+
 	h.id = identity{UUID: h.vars["server_uuid"], ServerID: h.vars["server_id"], Host: h.vars["hostname"] + ":" + h.vars["port"]}
 	for _, name := range readOnlyVariables {
 		if isEnabled(h.vars[name]) {
 			h.readOnly = cmp.Or(h.readOnly, name)
 		}
 	}
+
 	// After a failover, the next node must have applied everything that the previous node wrote.
 	switch {
 	case h.readOnly != "":
@@ -119,6 +123,7 @@ func (h *host) readRole(ctx context.Context, table string) error {
 	if h.vars["wsrep_on"] == "ON" {
 		h.cluster = h.vars["wsrep_cluster_state_uuid"]
 	}
+
 	if err := h.readGroup(ctx); err != nil {
 		return err
 	}
@@ -133,10 +138,13 @@ func (h *host) readGroup(ctx context.Context) error {
 	if name == "" {
 		return nil
 	}
-	online, err := h.query(ctx, "SELECT 1 FROM performance_schema.replication_group_members WHERE MEMBER_ID = @@server_uuid AND MEMBER_STATE = 'ONLINE'")
+
+	online, err := h.query(ctx, "SELECT 1 FROM performance_schema.replication_group_members "+
+		"WHERE MEMBER_ID = @@server_uuid AND MEMBER_STATE = 'ONLINE'")
 	if err != nil && !denied(err) {
 		return err
 	}
+
 	h.inGroup = len(online) > 0 || denied(err)
 	if h.inGroup && h.vars["group_replication_single_primary_mode"] == "OFF" {
 		h.cluster = name
@@ -153,11 +161,13 @@ func (h *host) readReplication(ctx context.Context) error {
 		}
 		return nil
 	}
+
 	channels, err := h.query(ctx, "SHOW REPLICA STATUS")
 	if hasNumber(err, 1227, 1064) { // no privilege, or MySQL before 8.0.22
 		h.replication = replicationUnknown
 		return nil
 	}
+
 	h.noSource = err == nil && len(channels) == 0
 	for _, channel := range channels {
 		if channel["Replica_SQL_Running"] == "Yes" && !strings.HasPrefix(channel["Channel_Name"], "group_replication_") {
@@ -183,6 +193,7 @@ func (h *host) query(ctx context.Context, query string) ([]map[string]string, er
 		return nil, err
 	}
 	defer rows.Close()
+
 	var all []map[string]string
 	columns := rows.Columns()
 	values := make([]driver.Value, len(columns))
@@ -192,6 +203,7 @@ func (h *host) query(ctx context.Context, query string) ([]map[string]string, er
 		} else if err != nil {
 			return nil, err
 		}
+
 		row := map[string]string{}
 		for i, name := range columns {
 			text, _ := values[i].([]byte)

@@ -29,6 +29,7 @@ func startMonitor(t *table, s *server) {
 func (m *monitor) run(ctx context.Context) {
 	ticker := time.NewTicker(monitorInterval)
 	defer ticker.Stop()
+
 	for {
 		select {
 		case <-ctx.Done():
@@ -59,6 +60,7 @@ func (m *monitor) check(ctx context.Context) {
 	if !m.table.borrowed {
 		_ = m.table.connector.checkHosts(ctx)
 	}
+
 	if !m.semiSync {
 		return
 	}
@@ -70,6 +72,7 @@ func (m *monitor) check(ctx context.Context) {
 	if err != nil || len(rows) == 0 {
 		return
 	}
+
 	fellBack := rows[0]["Value"] != "ON"
 	if fellBack && !m.fellBack {
 		m.table.connector.log.Warn("semi-synchronous replication has fallen back to asynchronous: a failover now may run slots again")

@@ -21,16 +21,22 @@ var Plugin = record.Plugin{
 		[]storekit.Option{
 			{
 				Name: "url", Type: storekit.TypeString, Required: true, Secret: true,
-				Help: "The database, as mysql://[user[:password]@]host[:port]/database, or as a DSN of the Go driver, user:password@tcp(host:3306)/database. The database must exist. If several hosts are separated by commas, the primary is used, and the others must be read-only or nodes of the same cluster.",
+				Help: "The database, as mysql://[user[:password]@]host[:port]/database, " +
+					"or as a DSN of the Go driver, user:password@tcp(host:3306)/database. The database must exist. " +
+					"If several hosts are separated by commas, the primary is used, and the others must be read-only or nodes of the same cluster.",
 			},
 			{Name: "username", Type: storekit.TypeString, Help: "The user, if not in url."},
-			{Name: "password", Type: storekit.TypeString, Secret: true, Help: "The user's password, if not in url. Prefer @file, which is read again for each connection."},
+			{
+				Name: "password", Type: storekit.TypeString, Secret: true,
+				Help: "The user's password, if not in url. Prefer @file, which is read again for each connection.",
+			},
 		},
 		backend.TLSOptions("mysqls"),
 		[]storekit.Option{
 			{
 				Name: "table", Type: storekit.TypeString, Default: defaultTable,
-				Help: "The table's name. A missing table is created at startup if the user has the CREATE privilege. Change the name to keep several stores in one database.",
+				Help: "The table's name. A missing table is created at startup if the user has the CREATE privilege. " +
+					"Change the name to keep several stores in one database.",
 			},
 			{
 				Name: "poolSize", Type: storekit.TypeInt, Default: "6", Min: new(int64(2)), Max: new(int64(1000)),

@@ -20,6 +20,7 @@ func choosePrimary(hosts []*host, known primaryRecord) (*host, error) {
 	if allRespond(hosts) {
 		known = primaryRecord{}
 	}
+
 	candidates := hosts
 	if err := checkSingleWriter(hosts); err != nil {
 		candidates = slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool {
@@ -29,6 +30,7 @@ func choosePrimary(hosts []*host, known primaryRecord) (*host, error) {
 			return nil, err
 		}
 	}
+
 	var errs []error
 	for _, h := range candidates {
 		if err := h.writeError(); err != nil {
@@ -50,25 +52,35 @@ func rejectPrimary(h *host, hosts []*host, known primaryRecord) string {
 	record := newestRecord(h, hosts, known)
 	elected := h.cluster != "" || h.inGroup
 	wasStandby := slices.ContainsFunc(record.Standbys, h.id.sameServer)
-	circular := (record.Replicates && wasStandby) ||
-		!slices.ContainsFunc(hosts, func(other *host) bool { return other.err != nil || other.replication != replicationOn })
+	wasWritableReplica := slices.ContainsFunc(h.record.Writable, h.id.sameServer) && slices.ContainsFunc(hosts, record.names)
+	wasUnpromoted := record.Writer != h.writer() && slices.Contains(known.unpromoted, h.id)
+
+	allReplicate := !slices.ContainsFunc(hosts, func(other *host) bool {
+		return other.err != nil || other.replication != replicationOn
+	})
+	wasCircular := record.Replicates && wasStandby
+	circular := wasCircular || allReplicate
+
 	primaryMayRun := slices.ContainsFunc(hosts, func(other *host) bool {
 		return refusedLogin(other.err) && (known.addr == "" || known.addr == other.addr)
 	})
-	wasWritableReplica := slices.ContainsFunc(h.record.Writable, h.id.sameServer) && slices.ContainsFunc(hosts, record.names)
+
 	switch {
 	case known.Writer != "" && known.Writer != h.writer() && known.Lineage != h.record.Lineage:
 		return "its table is not a copy of the table in use" + remedy
 	case !allRespond(hosts) && h.record.Generation < record.Generation && !record.names(h):
 		return "it has missed a failover; make it a read-only replica of the current primary"
-	case record.Writer != h.writer() && slices.Contains(known.unpromoted, h.id) && !elected && !h.noSource:
+	case wasUnpromoted && !elected && !h.noSource:
 		return "it accepted writes without replicating while the primary was in use" + remedy
 	case isRecordedWriter(h, hosts, known):
 		return ""
 	case h.replication == replicationOn && !circular:
-		return "it is a replica; set read_only = ON on it, or, only if the primary is permanently gone, stop its replication to promote it"
+		return "it is a replica; set read_only = ON on it, " +
+			"or, only if the primary is permanently gone, stop its replication to promote it"
 	case h.replication == replicationUnknown && wasWritableReplica && !elected:
-		return "it may be a replica, because it accepted writes while it replicated from the primary; set read_only = ON on it, or, if it has been promoted, grant the user REPLICATION CLIENT or remove the former primary from url"
+		return "it may be a replica, because it accepted writes while it replicated from the primary; " +
+			"set read_only = ON on it, " +
+			"or, if it has been promoted, grant the user REPLICATION CLIENT or remove the former primary from url"
 	case allRespond(hosts):
 		return ""
 	case elected:
@@ -76,9 +88,11 @@ func rejectPrimary(h *host, hosts []*host, known primaryRecord) string {
 	case primaryMayRun:
 		return "a host that refuses connections is running, and may still be the primary" + remedy
 	case h.replication == replicationUnknown && record.Writer == "":
-		return "it may be a replica, because a host does not respond and no primary is recorded yet, as at the first start after version 0.2.0" + remedy + ", or grant the user REPLICATION CLIENT"
+		return "it may be a replica, because a host does not respond and no primary is recorded yet, " +
+			"as at the first start after version 0.2.0" + remedy + ", or grant the user REPLICATION CLIENT"
 	case h.replication == replicationUnknown && !wasStandby:
-		return "it may be a replica, because it was not read-only beside the primary" + remedy + ", or grant the user REPLICATION CLIENT"
+		return "it may be a replica, because it was not read-only beside the primary" +
+			remedy + ", or grant the user REPLICATION CLIENT"
 	}
 	return ""
 }
@@ -91,7 +105,8 @@ func allRespond(hosts []*host) bool {
 // writer under a new host name, so a host with the recorded name takes precedence.
 func isRecordedWriter(h *host, hosts []*host, known primaryRecord) bool {
 	record := newestRecord(h, hosts, known)
-	if slices.ContainsFunc(hosts, func(other *host) bool { return other.writer() == record.Writer }) {
+	hasRecordedName := func(other *host) bool { return other.writer() == record.Writer }
+	if slices.ContainsFunc(hosts, hasRecordedName) {
 		return h.writer() == record.Writer
 	}
 	return record.names(h)
@@ -101,10 +116,16 @@ func isRecordedWriter(h *host, hosts []*host, known primaryRecord) bool {
 // with an equally new record does not replicate. That is the result of a switchover that no
 // instance has recorded.
 func mayBeDemoted(h *host, hosts []*host) bool {
-	return h.replication == replicationOn && slices.ContainsFunc(hosts, func(other *host) bool {
+	if h.replication != replicationOn {
+		return false
+	}
+
+	return slices.ContainsFunc(hosts, func(other *host) bool {
 		r := other.record
-		return other.writeError() == nil && other.replication == replicationOff && other.writer() != h.writer() &&
-			r.Lineage == h.record.Lineage && r.Generation >= h.record.Generation && !r.Replicates
+		isOtherWriter := other.writeError() == nil && other.writer() != h.writer()
+		isEquallyNew := r.Lineage == h.record.Lineage && r.Generation >= h.record.Generation
+		doesNotReplicate := other.replication == replicationOff && !r.Replicates
+		return isOtherWriter && isEquallyNew && doesNotReplicate
 	})
 }
 
@@ -131,6 +152,7 @@ func severalWritersRemedy(a, b *host) string {
 	if a.record.Lineage != "" && b.record.Lineage != "" && a.record.Lineage != b.record.Lineage {
 		return "their tables are not copies of each other, so remove from url the host that this service should not use"
 	}
+
 	for _, pair := range [][2]*host{{a, b}, {b, a}} {
 		h, other := pair[0], pair[1]
 		if h.record.Lineage != "" && h.record.Generation < other.record.Generation && other.record.names(other) {

@@ -64,6 +64,7 @@ func newestRecord(h *host, hosts []*host, known primaryRecord) primaryRecord {
 	if newest.Lineage == "" {
 		newest = known
 	}
+
 	for _, r := range copies(newest.Lineage, hosts, known) {
 		if r.Generation > newest.Generation {
 			newest = r
@@ -85,11 +86,15 @@ func nextRecord(h *host, hosts []*host, known primaryRecord) primaryRecord {
 			r.Generation = max(r.Generation, other.Generation+1)
 		}
 	}
+
 	r.Writer = h.writer()
 	r.UUID = h.id.UUID
 	r.Replicates = h.replication == replicationOn
-	r.addr, r.unpromoted, r.Standbys = h.addr, withoutReadOnly(known.unpromoted, hosts), slices.Clone(r.Standbys)
+	r.addr = h.addr
+	r.unpromoted = withoutReadOnly(known.unpromoted, hosts)
+	r.Standbys = slices.Clone(r.Standbys)
 	r.Writable = nil
+
 	for _, other := range hosts {
 		if other.writeError() != nil {
 			continue
@@ -98,6 +103,7 @@ func nextRecord(h *host, hosts []*host, known primaryRecord) primaryRecord {
 		if other.writer() == h.writer() {
 			continue
 		}
+
 		if other.replication == replicationUnknown {
 			r.Writable = append(r.Writable, other.id)
 		}
@@ -105,14 +111,19 @@ func nextRecord(h *host, hosts []*host, known primaryRecord) primaryRecord {
 			r.unpromoted = append(r.unpromoted, other.id)
 		}
 	}
+
 	for _, other := range hosts {
 		if other.err == nil && other.readOnly != "" && !slices.Contains(r.Standbys, other.id) {
 			r.Standbys = append(r.Standbys, other.id)
 		}
 	}
 	r.Standbys = r.Standbys[max(0, len(r.Standbys)-maxStandbys):]
+
 	if h.cluster != "" {
-		r.UUID, r.Replicates, r.Standbys = "", false, nil // every node must compute the same record
+		// Every node must compute the same record.
+		r.UUID = ""
+		r.Replicates = false
+		r.Standbys = nil
 	}
 	return r
 }
@@ -136,6 +147,7 @@ func (h *host) readRecord(ctx context.Context, table string) error {
 		}
 		return err
 	}
+
 	h.recordText = rows[0]["data"]
 	if err := json.Unmarshal([]byte(h.recordText), &h.record); err != nil {
 		return fmt.Errorf("the row %q of table %s is damaged: %v; delete the row", primaryKey, table, err)
@@ -149,12 +161,14 @@ func (h *host) writeRecord(ctx context.Context, table string, r primaryRecord) e
 	if err != nil || string(text) == h.recordText {
 		return err
 	}
+
 	query := "INSERT INTO " + table + " (k, data) VALUES ('" + primaryKey + "', ?)"
 	args := []driver.NamedValue{{Ordinal: 1, Value: string(text)}}
 	if h.recordText != "" {
 		query = "UPDATE " + table + " SET data = ? WHERE k = '" + primaryKey + "' AND data = ?"
 		args = append(args, driver.NamedValue{Ordinal: 2, Value: h.recordText})
 	}
+
 	result, err := h.conn.ExecContext(ctx, query, args)
 	if hasNumber(err, 1020, 1062, 1213, 3101) {
 		return errRecordChanged
@@ -164,6 +178,7 @@ func (h *host) writeRecord(ctx context.Context, table string, r primaryRecord) e
 	if n, _ := result.RowsAffected(); n == 0 {
 		return errRecordChanged
 	}
+
 	h.record = r
 	return nil
 }

@@ -27,6 +27,7 @@ func SetupSQL(table, user string) (string, error) {
 	if err := checkTable(table); err != nil {
 		return "", err
 	}
+
 	script := tableSQL(table) + ";\n"
 	if user != "" {
 		script += GrantSQL(table, user) + ";\n"
@@ -44,6 +45,7 @@ func grantSQL(table, user string) string {
 	if i := strings.LastIndexByte(user, '@'); i >= 0 {
 		name, host = user[:i], user[i+1:]
 	}
+
 	literal := func(s string) string {
 		return "'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(strings.Trim(s, "'`")) + "'"
 	}
@@ -66,6 +68,7 @@ func Setup(ctx context.Context, cfg storekit.Config, user string) error {
 	if err != nil {
 		return err
 	}
+
 	c := newConnector(cfg, slog.New(slog.DiscardHandler))
 	defer c.stop()
 	pool := sql.OpenDB(c)

@@ -41,12 +41,14 @@ func servers(cfg storekit.Config) ([]*mysql.Config, error) {
 	if strings.Contains("&"+parameters, "&strict=") { // the driver panics on it
 		return nil, backend.Invalid("url has strict after ?, which the Go driver no longer supports; remove it")
 	}
+
 	secure := false
 	var all []*mysql.Config
 	if !scheme.MatchString(text) && driverForm.MatchString(text) {
 		c, err := mysql.ParseDSN(strings.TrimSuffix(text+"?"+parameters, "?"))
 		if err != nil {
-			return nil, backend.Invalid("url cannot be parsed; it must be %s, or a DSN of the Go driver, user:password@tcp(host:3306)/database?name=value, with values URL-encoded", form.Text)
+			return nil, backend.Invalid("url cannot be parsed; it must be %s, or a DSN of the Go driver, "+
+				"user:password@tcp(host:3306)/database?name=value, with values URL-encoded", form.Text)
 		}
 		all = append(all, c)
 	} else {
@@ -54,33 +56,43 @@ func servers(cfg storekit.Config) ([]*mysql.Config, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		for _, u := range urls {
 			c, err := mysql.ParseDSN("tcp(" + u.Host + ")/?" + parameters)
 			if err != nil {
-				return nil, backend.Invalid("the part of url after ? cannot be parsed; it may contain parameters of the Go driver, such as tls=true, or ssl-mode")
+				return nil, backend.Invalid("the part of url after ? cannot be parsed; " +
+					"it may contain parameters of the Go driver, such as tls=true, or ssl-mode")
 			}
-			c.DBName, c.User = strings.Trim(u.Path, "/"), u.User.Username()
+			c.DBName = strings.Trim(u.Path, "/")
+			c.User = u.User.Username()
 			c.Passwd, _ = u.User.Password()
 			secure = secure || u.Scheme == "mysqls"
 			all = append(all, c)
 		}
 	}
+
 	for _, c := range all {
 		if c.DBName == "" {
 			return nil, backend.Invalid("url names no database; it must be %s", form.Text)
 		}
 		for name := range c.Params { // the driver sets unknown parameters as session variables
 			if credentialParam.MatchString(name) {
-				return nil, backend.Invalid("url has %s after ?; put user and password before the host, or use the options username and password: %s", strings.ToLower(name), form.Text)
+				return nil, backend.Invalid("url has %s after ?; "+
+					"put user and password before the host, or use the options username and password: %s",
+					strings.ToLower(name), form.Text)
 			}
 		}
+
 		t, err := backend.TLS(cfg, secure)
-		if err == nil {
-			c.User, c.Passwd, err = backend.Login(cfg, &url.URL{User: url.UserPassword(c.User, c.Passwd)}, "username", "password")
-		}
 		if err != nil {
 			return nil, err
 		}
+		login := &url.URL{User: url.UserPassword(c.User, c.Passwd)}
+		c.User, c.Passwd, err = backend.Login(cfg, login, "username", "password")
+		if err != nil {
+			return nil, err
+		}
+
 		if t != nil {
 			c.TLS = t
 			c.AllowFallbackToPlaintext = false
@@ -102,6 +114,7 @@ func verifyChainOnly(t *tls.Config) {
 		for _, cert := range state.PeerCertificates[1:] {
 			options.Intermediates.AddCert(cert)
 		}
+
 		if _, err := state.PeerCertificates[0].Verify(options); err != nil {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
 		}
@@ -111,7 +124,11 @@ func verifyChainOnly(t *tls.Config) {
 
 // tlsModes maps the values of MySQL's ssl-mode to those of the driver's tls parameter.
 var tlsModes = map[string]string{
-	"disabled": "false", "preferred": "preferred", "required": "skip-verify", "verify_ca": "true", "verify_identity": "true",
+	"disabled":        "false",
+	"preferred":       "preferred",
+	"required":        "skip-verify",
+	"verify_ca":       "true",
+	"verify_identity": "true",
 }
 
 // cutParameters splits the url at the first ? after the host, and translates ssl-mode into the
@@ -120,6 +137,7 @@ var tlsModes = map[string]string{
 func cutParameters(text string) (server, parameters string, verifyCA bool) {
 	begin := strings.LastIndexByte(text, '@') + 1
 	host, parameters, _ := strings.Cut(text[begin:], "?")
+
 	var all []string
 	for p := range strings.SplitSeq(parameters, "&") {
 		name, value, _ := strings.Cut(p, "=")
@@ -127,7 +145,8 @@ func cutParameters(text string) (server, parameters string, verifyCA bool) {
 		case "ssl-mode", "sslmode", "ssl_mode":
 			value = strings.ReplaceAll(strings.ToLower(value), "-", "_")
 			if mode, known := tlsModes[value]; known {
-				p, verifyCA = "tls="+mode, value == "verify_ca"
+				p = "tls=" + mode
+				verifyCA = value == "verify_ca"
 			}
 		}
 		all = append(all, p)

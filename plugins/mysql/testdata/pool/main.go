@@ -19,7 +19,10 @@ func setup(cfg storekit.Config) (storekit.Plugin, error) {
 	}
 	db.SetMaxOpenConns(6)
 	db.SetMaxIdleConns(6)
+
 	return storekit.Plugin{InProcess: mysqlstore.FromDB(db), Config: map[string]any{
-		"table": cfg.String("table"), "namespace": cfg.String("namespace"), "create": cfg.Bool("create"),
+		"table":     cfg.String("table"),
+		"namespace": cfg.String("namespace"),
+		"create":    cfg.Bool("create"),
 	}}, nil
 }
