@@ -32,6 +32,7 @@ func adviseSQL(statements ...string) string {
 		}
 		return quoted
 	})
+
 	if strings.Contains(sql, `"`) {
 		sql += " /* if a log escaped the quotes, remove the backslashes, or copy the SQL from anarchon doctor */"
 	}

@@ -33,10 +33,12 @@ func selectPlain[Q any](b *Backend, qs []Q, job func(*Q) string, plain func(*Q) 
 	if b.schema.Load().sql.plainClaims == "" {
 		return nil
 	}
+
 	which := slices.DeleteFunc(allIndexes(len(qs)), func(i int) bool { return !plain(&qs[i]) })
 	if !b.useBulk(len(which)) || !distinct(qs, job) {
 		return nil
 	}
+
 	slices.SortFunc(which, func(i, j int) int { return strings.Compare(job(&qs[i]), job(&qs[j])) })
 	return which
 }
@@ -65,7 +67,8 @@ func sendBatch[A any](ctx context.Context, n int, plain []int, sendPlain, sendGe
 	results := slices.Repeat([]store.Result[A]{{Err: errUnhandled}}, n)
 	var failed error
 	for k, r := range sendOrBisect(ctx, plain, sendPlain) {
-		if r.Err == errUnhandled || errors.Is(r.Err, store.ErrUnsupported) { // unsupported: a backup without the function was restored
+		// The function is unsupported after a backup without it was restored.
+		if r.Err == errUnhandled || errors.Is(r.Err, store.ErrUnsupported) {
 			continue
 		}
 		results[plain[k]] = r
@@ -73,6 +76,7 @@ func sendBatch[A any](ctx context.Context, n int, plain []int, sendPlain, sendGe
 			failed = r.Err
 		}
 	}
+
 	rest := slices.DeleteFunc(allIndexes(n), func(i int) bool { return results[i].Err != errUnhandled })
 	if failed != nil {
 		sendGeneral = func(context.Context, []int) ([]store.Result[A], error) {
@@ -92,10 +96,12 @@ func sendOrBisect[Q, A any](ctx context.Context, qs []Q, send sender[Q, A]) []st
 	if len(qs) == 0 {
 		return nil
 	}
+
 	results, err := send(ctx, qs)
 	if err == nil {
 		return results
 	}
+
 	if half := len(qs) / 2; half > 0 && concernsItem(err) {
 		return append(sendOrBisect(ctx, qs[:half], send), sendOrBisect(ctx, qs[half:], send)...)
 	}
@@ -106,7 +112,9 @@ func sendOrBisect[Q, A any](ctx context.Context, qs []Q, send sender[Q, A]) []st
 type scanner[A any] func(pgx.Rows) (item int, r store.Result[A], err error)
 
 // querySome runs a call for n items. An item without a row gets errUnhandled.
-func querySome[A any](ctx context.Context, b *Backend, c *caller, n int, call func(*schema) (string, []any), scan scanner[A]) ([]store.Result[A], error) {
+func querySome[A any](
+	ctx context.Context, b *Backend, c *caller, n int, call func(*schema) (string, []any), scan scanner[A],
+) ([]store.Result[A], error) {
 	results := slices.Repeat([]store.Result[A]{{Err: errUnhandled}}, n)
 	err := b.query(ctx, c, call, func(rows pgx.Rows) error {
 		item, r, err := scan(rows)
@@ -123,10 +131,15 @@ func querySome[A any](ctx context.Context, b *Backend, c *caller, n int, call fu
 }
 
 // queryAll is like querySome, for a SQL function that must return a row for every item.
-func queryAll[A any](ctx context.Context, b *Backend, c *caller, n int, call func(*schema) (string, []any), scan scanner[A]) ([]store.Result[A], error) {
+func queryAll[A any](
+	ctx context.Context, b *Backend, c *caller, n int, call func(*schema) (string, []any), scan scanner[A],
+) ([]store.Result[A], error) {
 	results, err := querySome(ctx, b, c, n, call, scan)
-	if i := slices.IndexFunc(results, func(r store.Result[A]) bool { return r.Err == errUnhandled }); err == nil && i >= 0 {
-		err = fmt.Errorf("%w: postgres: a function returned no row for item %d of %d; the function differs from the one that this plugin installs: restore the schema from a backup", store.ErrUnknown, i+1, n)
+	i := slices.IndexFunc(results, func(r store.Result[A]) bool { return r.Err == errUnhandled })
+	if err == nil && i >= 0 {
+		err = fmt.Errorf("%w: postgres: a function returned no row for item %d of %d; "+
+			"the function differs from the one that this plugin installs: restore the schema from a backup",
+			store.ErrUnknown, i+1, n)
 	}
 	return results, err
 }

@@ -12,16 +12,19 @@ import (
 // byteaArray returns one bytea value per item. The values share a buffer, and none is nil, which
 // would be NULL.
 func byteaArray[T any](items []T, text func(*T) string) [][]byte {
-	texts, size := make([]string, len(items)), 0
+	texts := make([]string, len(items))
+	size := 0
 	for i := range items {
 		texts[i] = text(&items[i])
 		size += len(texts[i])
 	}
+
 	values := make([][]byte, len(items))
 	buf := make([]byte, size)
 	for i, s := range texts {
 		n := copy(buf, s)
-		values[i], buf = buf[:n:n], buf[n:]
+		values[i] = buf[:n:n]
+		buf = buf[n:]
 	}
 	return values
 }
@@ -59,6 +62,7 @@ func (p byteaTextPlan) Scan(src []byte, target any) error {
 	if src == nil || bytes.HasPrefix(src, []byte(`\x`)) {
 		return p.hex.Scan(src, target)
 	}
+
 	decoded, err := unescapeBytea(src)
 	if err != nil {
 		return err
@@ -73,15 +77,18 @@ func unescapeBytea(src []byte) ([]byte, error) {
 	for len(src) > 0 {
 		switch {
 		case src[0] != '\\':
-			decoded, src = append(decoded, src[0]), src[1:]
+			decoded = append(decoded, src[0])
+			src = src[1:]
 		case bytes.HasPrefix(src, []byte(`\\`)):
-			decoded, src = append(decoded, '\\'), src[2:]
+			decoded = append(decoded, '\\')
+			src = src[2:]
 		default:
 			n, err := strconv.ParseUint(string(src[1:min(4, len(src))]), 8, 8)
 			if err != nil || len(src) < 4 {
 				return nil, errors.New("invalid escape sequence in a bytea value")
 			}
-			decoded, src = append(decoded, byte(n)), src[4:]
+			decoded = append(decoded, byte(n))
+			src = src[4:]
 		}
 	}
 	return decoded, nil

@@ -18,7 +18,9 @@ func (s settings) complete(c *pgx.ConnConfig) {
 	if c.ConnectTimeout == 0 {
 		c.ConnectTimeout = s.connectTimeout
 	}
-	lookUp, timeout := c.LookupFunc, c.ConnectTimeout
+
+	timeout := c.ConnectTimeout
+	lookUp := c.LookupFunc
 	if s.lookUp != nil {
 		lookUp = s.lookUp
 	}
@@ -27,19 +29,24 @@ func (s settings) complete(c *pgx.ConnConfig) {
 		defer cancel()
 		return lookUp(ctx, host)
 	}
+
 	// Accept only the primary, which changes with a failover.
 	if s.guard != nil {
 		c.ValidateConnect = s.guard.validate
 	} else if hasSeveralHosts(c) { // the url gained a host after the start
 		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 	}
+
 	// By default the driver allocates 512 entries for each cache on every connection.
 	c.StatementCacheCapacity = min(c.StatementCacheCapacity, statementCacheSize)
 	c.DescriptionCacheCapacity = min(c.DescriptionCacheCapacity, statementCacheSize)
+
 	// The driver quotes arguments itself in this mode, and refuses a session with other settings.
 	if c.DefaultQueryExecMode == pgx.QueryExecModeSimpleProtocol {
-		c.RuntimeParams["client_encoding"], c.RuntimeParams["standard_conforming_strings"] = "UTF8", "on"
+		c.RuntimeParams["client_encoding"] = "UTF8"
+		c.RuntimeParams["standard_conforming_strings"] = "on"
 	}
+
 	c.OnNotice = recordWarning
 	if c.RuntimeParams["application_name"] == "" {
 		c.RuntimeParams["application_name"] = "anarchon"

@@ -34,6 +34,7 @@ func readIdentity(ctx context.Context, conn *pgconn.PgConn) (serverIdentity, err
 	}
 	id.writable = string(row[0]) == "off"
 	id.started = string(row[1])
+
 	row, err = queryRow(ctx, conn, "SELECT system_identifier FROM pg_control_system()")
 	switch state := sqlState(err); {
 	case err == nil:
@@ -41,6 +42,7 @@ func readIdentity(ctx context.Context, conn *pgconn.PgConn) (serverIdentity, err
 	case state != noPrivilege && state != noFunction:
 		return id, err
 	}
+
 	if id.writable {
 		id.timeline, err = readTimeline(ctx, conn)
 		return id, err
@@ -98,6 +100,7 @@ func surveyHosts(ctx context.Context, set settings) survey {
 	if err != nil {
 		return survey{} // connecting reports the error
 	}
+
 	hosts := splitHosts(&cfg.ConnConfig.Config)
 	s := probeHosts(ctx, hosts)
 	if len(s.writers) > 1 {
@@ -114,6 +117,7 @@ func probeHosts(ctx context.Context, hosts []*pgconn.Config) survey {
 		wg.Go(func() { ids[i], failures[i] = probeHost(ctx, host) })
 	}
 	wg.Wait()
+
 	s := survey{complete: true}
 	for i, id := range ids {
 		if failures[i] != nil {
@@ -133,6 +137,7 @@ func probeHost(ctx context.Context, host *pgconn.Config) (serverIdentity, error)
 		return serverIdentity{}, err
 	}
 	defer conn.Close(ctx)
+
 	id, err := readIdentity(ctx, conn)
 	id.host = net.JoinHostPort(host.Host, strconv.Itoa(int(host.Port)))
 	return id, err
@@ -142,12 +147,16 @@ func probeHost(ctx context.Context, host *pgconn.Config) (serverIdentity, error)
 func splitHosts(cfg *pgconn.Config) []*pgconn.Config {
 	var hosts []*pgconn.Config
 	for _, address := range allAddresses(cfg) {
-		if slices.ContainsFunc(hosts, func(h *pgconn.Config) bool { return h.Host == address.Host && h.Port == address.Port }) {
+		hasAddress := func(h *pgconn.Config) bool { return h.Host == address.Host && h.Port == address.Port }
+		if slices.ContainsFunc(hosts, hasAddress) {
 			continue
 		}
+
 		// Use the TLS configurations of the copy, because pgx finds the client certificate by their pointers.
 		host := cfg.Copy()
-		own := slices.DeleteFunc(allAddresses(host), func(f *pgconn.FallbackConfig) bool { return f.Host != address.Host || f.Port != address.Port })
+		own := slices.DeleteFunc(allAddresses(host), func(f *pgconn.FallbackConfig) bool {
+			return f.Host != address.Host || f.Port != address.Port
+		})
 		host.Host = address.Host
 		host.Port = address.Port
 		host.TLSConfig = own[0].TLSConfig

@@ -38,7 +38,12 @@ var (
 
 	keepAlives = []string{"keepalives", "keepalives_idle", "keepalives_interval", "keepalives_count"}
 
-	tlsVersions = map[string]uint16{"TLSv1": tls.VersionTLS10, "TLSv1.1": tls.VersionTLS11, "TLSv1.2": tls.VersionTLS12, "TLSv1.3": tls.VersionTLS13}
+	tlsVersions = map[string]uint16{
+		"TLSv1":   tls.VersionTLS10,
+		"TLSv1.1": tls.VersionTLS11,
+		"TLSv1.2": tls.VersionTLS12,
+		"TLSv1.3": tls.VersionTLS13,
+	}
 )
 
 // applyParameters applies the libpq parameters that the driver does not know, and removes them from
@@ -48,15 +53,22 @@ func applyParameters(cfg *pgx.ConnConfig) error {
 	if slices.Contains([]string{"false", "off", "no", "0"}, strings.ToLower(given["replication"])) {
 		delete(given, "replication") // these values request an ordinary connection
 	}
+
 	for name, remedy := range rejectedParameters {
 		if _, ok := given[name]; ok {
-			return fmt.Errorf("without libpq's parameter %s, which this plugin does not support: leave it out%s", name, strings.TrimSuffix("; "+remedy, "; "))
+			return fmt.Errorf("without libpq's parameter %s, which this plugin does not support: leave it out%s",
+				name, strings.TrimSuffix("; "+remedy, "; "))
 		}
 	}
 	if given["gssencmode"] == "require" {
 		return fmt.Errorf("without gssencmode=require: this plugin does not support GSSAPI encryption; use sslMode")
 	}
-	if slices.ContainsFunc(keepAlives, func(name string) bool { _, ok := given[name]; return ok }) {
+
+	isGiven := func(name string) bool {
+		_, ok := given[name]
+		return ok
+	}
+	if slices.ContainsFunc(keepAlives, isGiven) {
 		keep, err := keepAlive(given)
 		if err != nil {
 			return err
@@ -64,13 +76,16 @@ func applyParameters(cfg *pgx.ConnConfig) error {
 		dialer := net.Dialer{KeepAliveConfig: keep, KeepAlive: -1} // KeepAlive applies only if keep is disabled
 		cfg.DialFunc = dialer.DialContext
 	}
+
 	if err := limitTLS(cfg); err != nil {
 		return err
 	}
 	if name, ok := given["fallback_application_name"]; ok && given["application_name"] == "" {
 		given["application_name"] = name
 	}
-	for _, name := range slices.Concat(ignoredParameters, keepAlives, []string{"ssl_min_protocol_version", "ssl_max_protocol_version", "fallback_application_name"}) {
+
+	applied := []string{"ssl_min_protocol_version", "ssl_max_protocol_version", "fallback_application_name"}
+	for _, name := range slices.Concat(ignoredParameters, keepAlives, applied) {
 		delete(given, name)
 	}
 	return nil
@@ -78,13 +93,14 @@ func applyParameters(cfg *pgx.ConnConfig) error {
 
 // keepAlive parses libpq's keepalive parameters. Omitted parameters keep the system's defaults.
 func keepAlive(given map[string]string) (net.KeepAliveConfig, error) {
-	var n [4]int
+	var n [4]int // in the order of keepAlives; -1 selects the default
 	for i, name := range keepAlives {
 		value, ok := given[name]
 		if !ok {
 			n[i] = -1
 			continue
 		}
+
 		var err error
 		if n[i], err = strconv.Atoi(value); err != nil || n[i] < 0 {
 			return net.KeepAliveConfig{}, fmt.Errorf("with a non-negative integer for %s", name)
@@ -93,6 +109,7 @@ func keepAlive(given map[string]string) (net.KeepAliveConfig, error) {
 			n[i] = -1
 		}
 	}
+
 	seconds := func(n int) time.Duration { return time.Duration(n) * time.Second }
 	return net.KeepAliveConfig{Enable: n[0] != 0, Idle: seconds(n[1]), Interval: seconds(n[2]), Count: n[3]}, nil
 }
@@ -102,10 +119,12 @@ func limitTLS(cfg *pgx.ConnConfig) error {
 	for _, f := range allAddresses(&cfg.Config) {
 		configs = append(configs, f.TLSConfig)
 	}
-	for name, set := range map[string]func(*tls.Config, uint16){
+
+	setters := map[string]func(*tls.Config, uint16){
 		"ssl_min_protocol_version": func(c *tls.Config, v uint16) { c.MinVersion = v },
 		"ssl_max_protocol_version": func(c *tls.Config, v uint16) { c.MaxVersion = v },
-	} {
+	}
+	for name, set := range setters {
 		value, ok := cfg.RuntimeParams[name]
 		if !ok || value == "" {
 			continue
@@ -114,6 +133,7 @@ func limitTLS(cfg *pgx.ConnConfig) error {
 		if !known {
 			return fmt.Errorf("with TLSv1, TLSv1.1, TLSv1.2 or TLSv1.3 for %s", name)
 		}
+
 		for _, c := range configs {
 			if c != nil {
 				set(c, version)

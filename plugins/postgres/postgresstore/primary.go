@@ -33,6 +33,7 @@ func choosePrimary(last serverIdentity, s survey) (serverIdentity, error) {
 	case s.hasWriter(last.serverProcess):
 		return last, nil
 	}
+
 	var successors []serverIdentity
 	var hosts []string
 	var refusal error
@@ -43,11 +44,13 @@ func choosePrimary(last serverIdentity, s survey) (serverIdentity, error) {
 			successors = append(successors, w)
 		}
 	}
+
 	switch {
 	case len(successors) == 1:
 		return successors[0], nil
 	case len(s.writers) == 1:
-		return serverIdentity{}, fmt.Errorf("%w; bring the primary back or, if this server is the primary now, start the other hosts of the url as its standbys or remove them from the url", refusal)
+		return serverIdentity{}, fmt.Errorf("%w; bring the primary back or, if this server is the primary now, "+
+			"start the other hosts of the url as its standbys or remove them from the url", refusal)
 	}
 	return serverIdentity{}, fmt.Errorf("%s are different servers that all accept writes, so instances could each run every slot; "+
 		"name only one primary and its standbys in the url, and stop a former primary or make it a standby", strings.Join(hosts, " and "))
@@ -59,9 +62,11 @@ func checkSuccessor(last, next serverIdentity) error {
 	switch {
 	case last == serverIdentity{}:
 	case next.system != last.system && next.host != last.host:
-		return fmt.Errorf("%s is not a promoted standby of %s: its system identifier is %q, not %q", next.host, last.host, next.system, last.system)
+		return fmt.Errorf("%s is not a promoted standby of %s: its system identifier is %q, not %q",
+			next.host, last.host, next.system, last.system)
 	case next.system == last.system && next.timeline != 0 && next.timeline < last.timeline:
-		return fmt.Errorf("%s is a former primary: its timeline is %d, but %s had timeline %d", next.host, next.timeline, last.host, last.timeline)
+		return fmt.Errorf("%s is a former primary: its timeline is %d, but %s had timeline %d",
+			next.host, next.timeline, last.host, last.timeline)
 	}
 	return nil
 }
@@ -94,6 +99,7 @@ func findPrimary(ctx context.Context, set settings) (serverIdentity, error) {
 	if len(s.writers) == 0 {
 		return serverIdentity{}, nil // connecting reports the cause
 	}
+
 	id, err := choosePrimary(serverIdentity{}, s)
 	if err != nil {
 		return id, backend.Invalid("postgres: %v", err)
@@ -113,7 +119,9 @@ func (g *primaryGuard) warnings() []string {
 	if g == nil || g.primary().system != "" {
 		return nil
 	}
-	return []string{"the role may not call pg_control_system(), so the plugin cannot check that the hosts of the url are one primary and its standbys; grant EXECUTE on the function"}
+	return []string{"the role may not call pg_control_system(), " +
+		"so the plugin cannot check that the hosts of the url are one primary and its standbys; " +
+		"grant EXECUTE on the function"}
 }
 
 // connectedTo is the CustomData key of a connection's serverProcess.
@@ -128,10 +136,12 @@ func (g *primaryGuard) validate(ctx context.Context, conn *pgconn.PgConn) error 
 	if !id.writable {
 		return pgconn.ErrReadOnlyConnection
 	}
+
 	conn.CustomData()[connectedTo] = id.serverProcess
 	if id.serverProcess == g.primary().serverProcess {
 		return nil
 	}
+
 	// Each host gets a full timeout, however much of its own this connection has used.
 	s := surveyHosts(context.WithoutCancel(ctx), g.set)
 	s.add(id) // the survey reaches only one address of each host name
@@ -150,6 +160,7 @@ func (g *primaryGuard) choose(s survey) (serverIdentity, error) {
 	if err != nil {
 		return chosen, err
 	}
+
 	if g.current.host != "" && g.current.host != chosen.host && g.current.serverProcess != chosen.serverProcess {
 		g.log.Warn("the PostgreSQL primary changed", "from", g.current.host, "to", chosen.host)
 	}
@@ -192,5 +203,9 @@ func (g *primaryGuard) monitor(interval time.Duration) (stop func()) {
 			g.checkHosts(ctx)
 		}
 	})
-	return func() { cancel(); wg.Wait() }
+
+	return func() {
+		cancel()
+		wg.Wait()
+	}
 }

@@ -17,11 +17,15 @@ func (b *Backend) sendHeartbeats(ctx context.Context, qs []store.HeartbeatReques
 	leases := make([]int64, n)
 	for i := range qs {
 		q := &qs[i]
-		slots[i], tokens[i], leases[i] = q.Slot, int64(q.Token), rules.MS(q.Lease)
+		slots[i] = q.Slot
+		tokens[i] = int64(q.Token)
+		leases[i] = rules.MS(q.Lease)
 	}
+
 	call := func(s *schema) (string, []any) {
 		return s.sql.heartbeat, []any{b.namespace(), jobs, slots, tokens, leases}
 	}
+
 	var a store.HeartbeatAnswer
 	var item int
 	row := []any{&a.Renewed, &a.Now, &item}
@@ -40,7 +44,9 @@ type finishBatch struct {
 // plain returns the indexes of the finishes that the SQL function finish_v5 can handle. It excludes
 // released runs.
 func (f finishBatch) plain() []int {
-	return selectPlain(f.b, f.qs, func(q *store.FinishRequest) string { return q.Job }, func(q *store.FinishRequest) bool { return q.Outcome != store.OutcomeReleased })
+	jobOf := func(q *store.FinishRequest) string { return q.Job }
+	isPlain := func(q *store.FinishRequest) bool { return q.Outcome != store.OutcomeReleased }
+	return selectPlain(f.b, f.qs, jobOf, isPlain)
 }
 
 func (f finishBatch) sendPlain(ctx context.Context, which []int) ([]store.Result[store.FinishAnswer], error) {
@@ -74,14 +80,20 @@ type finishArrays struct {
 func (f finishBatch) arrays(which []int) finishArrays {
 	n := len(which)
 	a := finishArrays{
-		jobs:  byteaArray(which, func(i *int) string { return f.qs[*i].Job }),
-		texts: byteaArray(which, func(i *int) string { return store.CutError(f.qs[*i].Error) }),
-		slots: make([]int64, n), tokens: make([]int64, n), statuses: make([]string, n), released: make([]bool, n),
+		jobs:     byteaArray(which, func(i *int) string { return f.qs[*i].Job }),
+		texts:    byteaArray(which, func(i *int) string { return store.CutError(f.qs[*i].Error) }),
+		slots:    make([]int64, n),
+		tokens:   make([]int64, n),
+		statuses: make([]string, n),
+		released: make([]bool, n),
 	}
+
 	for k, i := range which {
 		q := &f.qs[i]
-		a.slots[k], a.tokens[k] = q.Slot, int64(q.Token)
-		a.statuses[k], a.released[k] = q.Outcome.Status().String(), q.Outcome == store.OutcomeReleased
+		a.slots[k] = q.Slot
+		a.tokens[k] = int64(q.Token)
+		a.statuses[k] = q.Outcome.Status().String()
+		a.released[k] = q.Outcome == store.OutcomeReleased
 	}
 	return a
 }

@@ -32,13 +32,22 @@ func (t sqlTemplates) fill(sql string) string {
 // quoteName quotes name as a SQL identifier.
 func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
+// The schema revisions that determine which statements the plugin uses.
+const (
+	firstRevision    = 1 // has no pauses, schedules, gaps or manual flag of runs
+	twoGapsRevision  = 2 // keeps two gaps instead of a list
+	fastPathRevision = 5 // the first whose bulk and fast-path functions the plugin calls
+)
+
 // statements holds the SQL of each operation. A statement is empty if the schema's revision lacks
 // it.
 type statements struct {
-	claim, heartbeat, finish, unfinished, history, pause string
+	heartbeat, unfinished, history, pause string
 
-	claims, finishes           string // like claim and finish, but faster for large batches
-	plainClaims, plainFinishes string // the fast path, which skips items that are not plain
+	// Claims and finishes have three statements each, all of which take a batch.
+	claim, finish              string // the general path, for a few items
+	claims, finishes           string // the general path, faster for large batches; see useBulk
+	plainClaims, plainFinishes string // the fast path, which skips items that are not plain; see selectPlain
 
 	job, jobs, page string // the state of one job, of named jobs, and of a page of all jobs
 
@@ -52,15 +61,19 @@ type statements struct {
 // statements returns the statements for the given schema revision.
 func (t sqlTemplates) statements(revision int) statements {
 	s := quoteName(t.schema)
+
 	// The warning that recordWarning needs must be sent whatever the role's defaults are. Set
 	// client_min_messages in each transaction, because a pooler neither keeps session settings
 	// between transactions nor accepts this one at connection time.
 	selectFrom := "SELECT r.* FROM set_config('client_min_messages', 'warning', true), " + s
-	jobs, attempts := s+".job", s+".attempt"
-	switch revision { // substitute defaults for the columns that the revision lacks
-	case 2:
+
+	// Substitute defaults for the columns that the revision lacks.
+	jobs := s + ".job"
+	attempts := s + ".attempt"
+	switch revision {
+	case twoGapsRevision:
 		jobs = "(SELECT *, NULL::bigint[] AS gaps FROM " + jobs + ")"
-	case 1:
+	case firstRevision:
 		jobs = `(SELECT id, namespace, name, newest, last_token, history, unfinished_from, fingerprint,
 			NULL::bigint[] AS gaps, 0 AS gap_from, 0 AS gap_to, 0 AS gap2_from, 0 AS gap2_to,
 			0::bigint AS paused_from, 0::bigint AS paused_until, ''::bytea AS paused_by, ''::bytea AS paused_why FROM ` + jobs + ")"
@@ -70,6 +83,7 @@ func (t sqlTemplates) statements(revision int) statements {
 	recall := func(name, which string) string {
 		return strings.NewReplacer("$JOB", jobs, "$ATTEMPT", attempts, "$WHICH", which).Replace(t.file(name))
 	}
+
 	all := statements{
 		claim:         selectFrom + ".claim_v2($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) WITH ORDINALITY AS r",
 		claims:        selectFrom + ".claim_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) AS r",
@@ -88,14 +102,17 @@ func (t sqlTemplates) statements(revision int) statements {
 		putControl:    selectFrom + ".put_control_v6($1, $2, $3, $4) AS r",
 		prune:         selectFrom + ".prune_v7($1, $2, $3, $4, $5, $6) AS r",
 		controlUsable: t.file("control_usable"),
+
+		grantedInRange: t.file("granted_in_range"),
+		grantedByName:  t.file("granted_by_name"),
 	}
-	all.grantedInRange, all.grantedByName = t.file("granted_in_range"), t.file("granted_by_name")
-	if revision == 1 {
+
+	if revision == firstRevision {
 		all.claim = selectFrom + ".claim_v1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) WITH ORDINALITY AS r"
 		all.unfinished = "SELECT *, 0::bigint, false FROM " + s + ".unfinished_v1($1, $2)"
 		all.pause = ""
 	}
-	if revision < 5 {
+	if revision < fastPathRevision {
 		all.claims = all.claim
 		all.finishes = all.finish
 		all.plainClaims = ""

@@ -12,12 +12,26 @@ import (
 // libpqVariables maps the variables that decide where and how securely the plugin connects to
 // the connection parameters that override them.
 var libpqVariables = map[string]string{
-	"PGHOST": "host", "PGPORT": "port", "PGDATABASE": "dbname", "PGUSER": "user",
-	"PGPASSWORD": "password", "PGPASSFILE": "passfile", "PGSERVICE": "service", "PGSERVICEFILE": "servicefile",
-	"PGOPTIONS": "options", "PGTARGETSESSIONATTRS": "target_session_attrs",
-	"PGSSLMODE": "sslmode", "PGSSLROOTCERT": "sslrootcert", "PGSSLCERT": "sslcert", "PGSSLKEY": "sslkey",
-	"PGSSLCERTMODE": "sslcertmode", "PGSSLPASSWORD": "sslpassword", "PGSSLSNI": "sslsni", "PGSSLNEGOTIATION": "sslnegotiation",
-	"PGCHANNELBINDING": "channel_binding", "PGREQUIREAUTH": "require_auth",
+	"PGHOST":               "host",
+	"PGPORT":               "port",
+	"PGDATABASE":           "dbname",
+	"PGUSER":               "user",
+	"PGPASSWORD":           "password",
+	"PGPASSFILE":           "passfile",
+	"PGSERVICE":            "service",
+	"PGSERVICEFILE":        "servicefile",
+	"PGOPTIONS":            "options",
+	"PGTARGETSESSIONATTRS": "target_session_attrs",
+	"PGSSLMODE":            "sslmode",
+	"PGSSLROOTCERT":        "sslrootcert",
+	"PGSSLCERT":            "sslcert",
+	"PGSSLKEY":             "sslkey",
+	"PGSSLCERTMODE":        "sslcertmode",
+	"PGSSLPASSWORD":        "sslpassword",
+	"PGSSLSNI":             "sslsni",
+	"PGSSLNEGOTIATION":     "sslnegotiation",
+	"PGCHANNELBINDING":     "channel_binding",
+	"PGREQUIREAUTH":        "require_auth",
 }
 
 // passwordVariables do not matter once the login has succeeded.
@@ -39,6 +53,7 @@ func givenParameters(connString string) map[string]bool {
 	for _, match := range parameterName.FindAllStringSubmatch(connString, -1) {
 		given[match[1]] = true
 	}
+
 	given["dbname"] = given["dbname"] || given["database"]
 	given["passfile"] = given["passfile"] || given["password"]
 	return given
@@ -50,6 +65,7 @@ func (s settings) withheldVariables() []string {
 	if s.borrowed {
 		return nil
 	}
+
 	connString, _ := s.connString() // parse reports the error
 	given := givenParameters(connString)
 	return slices.DeleteFunc(withheldenv.Names(), func(name string) bool {
@@ -64,7 +80,8 @@ func (s settings) explainWithheld(err error) error {
 	if len(names) == 0 {
 		return err
 	}
-	return fmt.Errorf("%w; %s: add the names to Plugin.Env (-env on the command line), or put the settings in the url", err, describeWithheld(names))
+	return fmt.Errorf("%w; %s: add the names to Plugin.Env (-env on the command line), or put the settings in the url",
+		err, describeWithheld(names))
 }
 
 // withheldWarnings warns if the plugin may have connected differently from the service.
@@ -74,7 +91,8 @@ func (s settings) withheldWarnings() []string {
 		return nil
 	}
 	return []string{describeWithheld(names) + ", so the plugin may use another server, database or TLS mode than the service. " +
-		"To keep this connection, put its settings in the url. To use the variables, add their names to Plugin.Env (-env on the command line); " +
+		"To keep this connection, put its settings in the url. " +
+		"To use the variables, add their names to Plugin.Env (-env on the command line); " +
 		"if that changes the database, stop all instances first, because instances on different databases each run every slot"}
 }
 

@@ -28,6 +28,7 @@ func open(ctx context.Context, o options) (tamper.Store, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	config.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol // works through PgBouncer
 	config.RuntimeParams["client_encoding"] = "UTF8"
 	conn, err := pgx.ConnectConfig(ctx, config)
@@ -46,11 +47,14 @@ func (s schema) Clear(ctx context.Context) error {
 	if err != nil || len(tables) == 0 {
 		return err
 	}
+
 	ours := " (SELECT id FROM " + s.table("job") + " WHERE namespace = $1)"
-	statements := "DELETE FROM " + s.table("attempt") + " WHERE job IN" + ours + "; DELETE FROM " + s.table("job") + " WHERE id IN" + ours
+	statements := "DELETE FROM " + s.table("attempt") + " WHERE job IN" + ours +
+		"; DELETE FROM " + s.table("job") + " WHERE id IN" + ours
 	if slices.Contains(tables, "control_record") { // a schema of an earlier release lacks the table
 		statements += "; DELETE FROM " + s.table("control_record") + " WHERE namespace = $1"
 	}
+
 	_, err = s.conn.Exec(ctx, statements, []byte(s.namespace))
 	return err
 }

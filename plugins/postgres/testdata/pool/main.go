@@ -19,10 +19,14 @@ func setup(cfg storekit.Config) (storekit.Plugin, error) {
 	if err != nil {
 		return storekit.Plugin{}, backend.Invalid("url is not a connection string")
 	}
+
 	poolConfig.MaxConns = 6
 	poolConfig.ConnConfig.ConnectTimeout = cfg.Duration("connectTimeout")
 	pool, err := pgxpool.NewWithConfig(context.Background(), poolConfig)
+
 	return storekit.Plugin{InProcess: postgresstore.FromPool(pool), Config: map[string]any{
-		"schema": cfg.String("schema"), "namespace": cfg.String("namespace"), "create": cfg.Bool("create"),
+		"schema":    cfg.String("schema"),
+		"namespace": cfg.String("namespace"),
+		"create":    cfg.Bool("create"),
 	}}, err
 }
