@@ -28,13 +28,16 @@ func retryWhileBusy(ctx context.Context, timeout time.Duration, try func() error
 			deadline = d
 		}
 	}
+
 	for pause := minRetryDelay; ; pause = wait.NextBackoff(pause, maxRetryDelay) {
 		err := try()
 		left := time.Until(deadline)
 		if !isBusy(err) || left <= 0 {
 			return err
 		}
-		if wait.For(ctx, min(left, pause/2+rand.N(pause))) != nil {
+
+		jittered := pause/2 + rand.N(pause)
+		if wait.For(ctx, min(left, jittered)) != nil {
 			return err
 		}
 	}

@@ -56,6 +56,7 @@ func prepareFile(conn *connection, create bool) error {
 	if err != nil {
 		return err
 	}
+
 	if format != noFormat {
 		// SQLite silently opens an unwritable file read-only, and even BEGIN IMMEDIATE then
 		// succeeds. This UPDATE detects that. It matches no row, so it writes nothing.
@@ -65,6 +66,7 @@ func prepareFile(conn *connection, create bool) error {
 	} else if !create {
 		return errVanished
 	}
+
 	// With a write-ahead log readers and the writer don't wait for each other.
 	if err := expectPragma(conn, "journal_mode = WAL", "wal"); err != nil {
 		return err
@@ -84,6 +86,7 @@ func makeDurable(conn *connection) error {
 			return err
 		}
 	}
+
 	// With NORMAL, a power loss could undo the last commits, and their slots would be granted
 	// again.
 	return expectPragma(conn, "synchronous", "2")
@@ -92,7 +95,8 @@ func makeDurable(conn *connection) error {
 func expectPragma(conn *connection, name, want string) error {
 	got, err := pragma(conn, name)
 	if err == nil && got != want {
-		err = fmt.Errorf("PRAGMA %s returned %q; it must be %q: put the file on a local disk that supports shared memory", name, got, want)
+		err = fmt.Errorf("PRAGMA %s returned %q; it must be %q: "+
+			"put the file on a local disk that supports shared memory", name, got, want)
 	}
 	return err
 }
@@ -117,6 +121,7 @@ func checkOpenUnderOtherName(l *location) error {
 	if !l.exists || l.hasWAL() {
 		return nil
 	}
+
 	// In exclusive locking mode, the first read locks the whole file or fails with SQLITE_BUSY.
 	conn, err := connect(l, "mode=rw&_pragma=locking_mode(EXCLUSIVE)&_locking_mode=EXCLUSIVE")
 	if err == nil {
@@ -125,7 +130,11 @@ func checkOpenUnderOtherName(l *location) error {
 	if !isBusy(err) || l.hasWAL() {
 		return nil // the writer reports other errors when it connects
 	}
-	return fmt.Errorf("the file is locked but has no write-ahead log next to it; if an instance has it open under another name (a hard link, or a mount of the file alone), both would be granted the same slots: use the same name in all instances, and mount the directory, not the file: %w", err)
+
+	return fmt.Errorf("the file is locked but has no write-ahead log next to it; "+
+		"if an instance has it open under another name (a hard link, or a mount of the file alone), "+
+		"both would be granted the same slots: use the same name in all instances, "+
+		"and mount the directory, not the file: %w", err)
 }
 
 // checkVersion returns the version of the SQLite library. Both drivers bundle a recent one, but
@@ -134,15 +143,19 @@ func checkVersion(conn *connection) (version string, warnings []string, err erro
 	if err := conn.QueryRowContext(context.Background(), "SELECT sqlite_version()").Scan(&version); err != nil {
 		return "", nil, wrap("read the version", err)
 	}
+
 	v := make([]int, 3)
 	if _, err := fmt.Sscanf(version, "%d.%d.%d", &v[0], &v[1], &v[2]); err != nil {
 		return "", nil, fmt.Errorf("parse SQLite version %q: %w", version, err)
 	}
+
 	switch {
 	case slices.Compare(v, []int{3, 42, 0}) < 0:
-		err = fmt.Errorf("SQLite %s has no clock in milliseconds; it must be 3.42.0 or newer: build without the tag libsqlite3", version)
+		err = fmt.Errorf("SQLite %s has no clock in milliseconds; it must be 3.42.0 or newer: "+
+			"build without the tag libsqlite3", version)
 	case slices.Compare(v, []int{3, 51, 3}) < 0:
-		warnings = append(warnings, fmt.Sprintf("SQLite %s has a bug that can damage a file which several processes write, fixed in 3.51.3: build without the tag libsqlite3", version))
+		warnings = append(warnings, fmt.Sprintf("SQLite %s has a bug that can damage a file which several processes write, "+
+			"fixed in 3.51.3: build without the tag libsqlite3", version))
 	}
 	return version, warnings, err
 }
@@ -154,10 +167,15 @@ func describe(conn *connection, l *location, set settings) (store.Description, e
 	if err != nil {
 		return store.Description{}, err
 	}
+
 	d := store.Description{
-		Kind: store.KindLease, Memory: store.Memory{Forever: true}, Clock: store.ClockStore,
-		Fenced: true, History: true,
-		Product: "SQLite " + version, Format: Format,
+		Kind:     store.KindLease,
+		Memory:   store.Memory{Forever: true},
+		Clock:    store.ClockStore,
+		Fenced:   true,
+		History:  true,
+		Product:  "SQLite " + version,
+		Format:   Format,
 		Warnings: slices.Concat(l.warnings, warnings, unguardedWarnings(runtime.GOOS, driver.Linked, driver.Name())),
 		Settings: []store.Setting{
 			{Name: "path", Value: l.path},
@@ -167,8 +185,10 @@ func describe(conn *connection, l *location, set settings) (store.Description, e
 			{Name: "driver", Value: driver.Name()},
 		},
 	}
+
 	for _, name := range []string{
-		"journal_mode", "synchronous", "fullfsync", "locking_mode", "page_size", "wal_autocheckpoint", "journal_size_limit", "encoding",
+		"journal_mode", "synchronous", "fullfsync", "locking_mode",
+		"page_size", "wal_autocheckpoint", "journal_size_limit", "encoding",
 	} {
 		value, err := pragma(conn, name)
 		if err != nil {

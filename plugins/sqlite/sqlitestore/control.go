@@ -16,6 +16,7 @@ func (b *Backend) GetControl(ctx context.Context, q store.GetControlRequest) (st
 	if err := q.Validate(); err != nil {
 		return store.GetControlAnswer{}, err
 	}
+
 	query := "control_keys"
 	args := []any{[]byte(b.namespace), encodeNames(q.Keys)}
 	if len(q.Keys) == 0 {
@@ -23,6 +24,7 @@ func (b *Backend) GetControl(ctx context.Context, q store.GetControlRequest) (st
 		query = "control_page"
 		args = []any{[]byte(b.namespace), from, to, q.Limit + 1}
 	}
+
 	var answer store.GetControlAnswer
 	err := b.each(ctx, query, args, func(rows *sql.Rows) error {
 		var r store.ControlRecord
@@ -35,6 +37,7 @@ func (b *Backend) GetControl(ctx context.Context, q store.GetControlRequest) (st
 	if err != nil {
 		return store.GetControlAnswer{}, err
 	}
+
 	if len(q.Keys) == 0 {
 		controlpage.Truncate(&answer, q.Limit)
 	}
@@ -46,6 +49,7 @@ func (b *Backend) PutControl(ctx context.Context, q store.PutControlRequest) (st
 	if err := q.Validate(); err != nil {
 		return store.PutControlAnswer{}, err
 	}
+
 	answer := store.PutControlAnswer{Written: make([]bool, len(q.Records))}
 	err := b.transact(ctx, func(p *step) (err error) {
 		for i, r := range q.Records {

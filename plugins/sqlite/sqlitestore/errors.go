@@ -20,24 +20,30 @@ func remedy(err error) string {
 	if code == 0 {
 		return ""
 	}
-	text := map[int]string{
+
+	remedies := map[int]string{
 		driver.Busy:     locked,
 		driver.Locked:   locked,
 		driver.Full:     "the disk or a quota is full; free space",
 		driver.ReadOnly: unwritable,
 		driver.Perm:     unwritable,
-		driver.CantOpen: "the file, or its -wal or -shm file, could not be opened or created, possibly because the file system is read-only; instances must be able to write the file and its directory",
-		driver.IOErr:    "the disk failed a read or a write; see the kernel's log, and free space if it is full",
-		driver.Corrupt:  "the file is damaged; stop all instances, keep a copy, and restore a backup",
-		driver.NotADB:   "the file is not a SQLite database, or is encrypted; set path to another file",
-		driver.NoMem:    "out of memory",
-	}[codeOf(err)]
-	return strings.TrimSuffix(fmt.Sprintf("SQLite code %d: %s", code, text), ": ")
+		driver.CantOpen: "the file, or its -wal or -shm file, could not be opened or created, " +
+			"possibly because the file system is read-only; " +
+			"instances must be able to write the file and its directory",
+		driver.IOErr:   "the disk failed a read or a write; see the kernel's log, and free space if it is full",
+		driver.Corrupt: "the file is damaged; stop all instances, keep a copy, and restore a backup",
+		driver.NotADB:  "the file is not a SQLite database, or is encrypted; set path to another file",
+		driver.NoMem:   "out of memory",
+	}
+	text := fmt.Sprintf("SQLite code %d: %s", code, remedies[codeOf(err)])
+	return strings.TrimSuffix(text, ": ")
 }
 
 const (
-	locked     = "another connection held the lock until the timeout; check for a stuck transaction, a backup or an sqlite3 shell on the file, or raise busyTimeout"
-	unwritable = "the file or its file system is read-only for this user; instances must be able to write the file and to create files in its directory"
+	locked = "another connection held the lock until the timeout; " +
+		"check for a stuck transaction, a backup or an sqlite3 shell on the file, or raise busyTimeout"
+	unwritable = "the file or its file system is read-only for this user; " +
+		"instances must be able to write the file and to create files in its directory"
 )
 
 // isBusy reports whether err is SQLITE_BUSY: another connection holds the lock, and a retry may

@@ -29,14 +29,19 @@ const (
 func (f filesystem) validate(path string) (warning string, err error) {
 	switch f.fit {
 	case fitNetwork:
-		return "", fmt.Errorf("%w: sqlite: %s is on %s, a network or user-space file system; SQLite's locks and shared memory are unreliable there, so a slot could run twice or the file could be damaged: put the file on a local disk, or use a backend with a server", store.ErrInvalid, path, f.name)
+		return "", fmt.Errorf("%w: sqlite: %s is on %s, a network or user-space file system; "+
+			"SQLite's locks and shared memory are unreliable there, so a slot could run twice or the file could be damaged: "+
+			"put the file on a local disk, or use a backend with a server", store.ErrInvalid, path, f.name)
 	case fitSuspect:
 		return fmt.Sprintf("%s is on %s, which may be a network file system: SQLite's locks are unreliable there, "+
 			"so a slot could run twice or the file could be damaged; put the file on a local disk", path, f.name), nil
 	case fitVolatile:
-		return fmt.Sprintf("%s is on %s, which a restart of the machine empties: slots could run again; put the file on a disk", path, f.name), nil
+		return fmt.Sprintf("%s is on %s, which a restart of the machine empties: "+
+			"slots could run again; put the file on a disk", path, f.name), nil
 	case fitLayer:
-		return fmt.Sprintf("%s is on %s, a container's own layer: the file is deleted with the container and is not shared, so each container would run every slot; put the file on a volume", path, f.name), nil
+		return fmt.Sprintf("%s is on %s, a container's own layer: "+
+			"the file is deleted with the container and is not shared, so each container would run every slot; "+
+			"put the file on a volume", path, f.name), nil
 	}
 	return "", nil
 }

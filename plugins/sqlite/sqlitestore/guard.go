@@ -44,10 +44,15 @@ func unguardedWarnings(goos, linked, used string) []string {
 	if goos == "linux" || goos == "windows" || linked == used {
 		return nil
 	}
-	return []string{secondLibrary(fmt.Sprintf("the program also links the driver %q, and on %s the backend cannot detect whether that driver opens the file", linked, goos)).Error()}
+
+	problem := fmt.Sprintf("the program also links the driver %q, "+
+		"and on %s the backend cannot detect whether that driver opens the file", linked, goos)
+	return []string{secondLibrary(problem).Error()}
 }
 
 // secondLibrary describes a problem with a second library, and adds the remedy.
 func secondLibrary(problem string) error {
-	return fmt.Errorf("%s; two SQLite libraries in one process break each other's locks: open the file only with the database/sql driver %q, or run the plugin as a separate process instead of InProcess", problem, driver.Name())
+	return fmt.Errorf("%s; two SQLite libraries in one process break each other's locks: "+
+		"open the file only with the database/sql driver %q, or run the plugin as a separate process instead of InProcess",
+		problem, driver.Name())
 }

@@ -15,6 +15,7 @@ func newGuard(string) (guard, error) {
 	if runtime.GOOS == "windows" || driver.Linked == driver.Mattn {
 		return noGuard{}, nil
 	}
+
 	other, err := sql.Open(driver.Mattn, ":memory:")
 	if err != nil {
 		return noGuard{}, nil // not registered
@@ -23,7 +24,9 @@ func newGuard(string) (guard, error) {
 	if other.Ping() != nil {
 		return noGuard{}, nil // the stub that mattn/go-sqlite3 registers without cgo
 	}
-	return nil, secondLibrary(`the program also links the driver "sqlite3", which must be removed on ` + runtime.GOOS + ` unless the build uses cgo without the tag anarchon_modernc`)
+
+	return nil, secondLibrary(`the program also links the driver "sqlite3", which must be removed on ` + runtime.GOOS +
+		` unless the build uses cgo without the tag anarchon_modernc`)
 }
 
 // newGuardIfOpen returns nil, because this system does not show whether the file is open.

@@ -17,27 +17,36 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 	if q.OpenSlot != 0 && len(q.Jobs) > 0 {
 		return b.openJobs(ctx, q.Jobs, q.OpenSlot)
 	}
+
 	query := "names_page"
 	args := []any{[]byte(b.namespace), []byte(q.Page), q.Limit + 1}
 	if len(q.Jobs) > 0 {
-		query, args = "names_given", []any{[]byte(b.namespace), encodeNames(q.Jobs)}
+		query = "names_given"
+		args = []any{[]byte(b.namespace), encodeNames(q.Jobs)}
 	}
+
 	var answer store.JobsAnswer
 	var tooLong []string
 	var ahead []aheadJob
 	var r stateRow
 	columns := r.columns(&answer.Now)
+
 	err := b.each(ctx, query, args, func(rows *sql.Rows) error {
 		r = stateRow{}
-		if err := rows.Scan(columns...); err != nil || (r.id == 0 && r.job.Pause == (store.Pause{})) {
-			return err // err is nil for an unknown job, which is skipped
+		if err := rows.Scan(columns...); err != nil {
+			return err
 		}
+		if r.id == 0 && r.job.Pause == (store.Pause{}) {
+			return nil // an unknown job is skipped
+		}
+
 		r.job.Granted = r.id != 0
 		state := r.state(&r.last, answer.Now)
 		if n := len(answer.Jobs); n > 0 && answer.Jobs[n-1].Job == state.Job {
 			answer.Jobs[n-1] = state // a later attempt of the same run
 			return nil
 		}
+
 		if r.begun.Valid && r.begun.Int64 > answer.Now {
 			tooLong = append(tooLong, state.Job)
 		}
@@ -47,6 +56,7 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 		answer.Jobs = append(answer.Jobs, state)
 		return nil
 	})
+
 	if err == nil {
 		err = b.readAhead(ctx, ahead, &answer)
 	}
@@ -56,6 +66,7 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 	if err != nil {
 		return store.JobsAnswer{}, err
 	}
+
 	slices.SortFunc(answer.Jobs, func(a, b store.JobState) int { return strings.Compare(a.Job, b.Job) })
 	if len(q.Jobs) == 0 {
 		backend.CutJobs(&answer, q.Limit)
@@ -90,7 +101,12 @@ type stateRow struct {
 }
 
 func (r *stateRow) columns(now *int64) []any {
-	return slices.Concat([]any{now, &r.name, &r.begun, &r.id}, jobColumns(&r.job), pauseColumns(&r.job.Pause), attemptColumns(&r.last))
+	return slices.Concat(
+		[]any{now, &r.name, &r.begun, &r.id},
+		jobColumns(&r.job),
+		pauseColumns(&r.job.Pause),
+		attemptColumns(&r.last),
+	)
 }
 
 // state computes the job's state. The attempt last is zero if none is stored.
@@ -101,6 +117,7 @@ func (r *stateRow) state(last *rules.Attempt, now int64) store.JobState {
 		r.job.Runs = []*rules.Attempt{last}
 		r.job.CutLeases(now)
 	}
+
 	s := r.job.State(last, now)
 	s.Job = string(r.name)
 	s.Unfinished = r.begun.Valid

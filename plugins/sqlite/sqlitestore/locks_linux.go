@@ -21,19 +21,22 @@ var fcntlFlock = unix.FcntlFlock
 
 // setLock sets or removes an OFD lock without waiting. A size of 0 extends to the end.
 func setLock(f *os.File, kind int16, start, size int64) error {
-	return lockError(f, fcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: kind, Start: start, Len: size}))
+	lock := unix.Flock_t{Type: kind, Start: start, Len: size}
+	return lockError(f, fcntlFlock(f.Fd(), unix.F_OFD_SETLK, &lock))
 }
 
 // setProcessLock sets, converts or removes this process's POSIX lock on one byte without waiting.
 func setProcessLock(f *os.File, kind int16, offset int64) error {
-	return lockError(f, fcntlFlock(f.Fd(), unix.F_SETLK, &unix.Flock_t{Type: kind, Start: offset, Len: 1}))
+	lock := unix.Flock_t{Type: kind, Start: offset, Len: 1}
+	return lockError(f, fcntlFlock(f.Fd(), unix.F_SETLK, &lock))
 }
 
 // findLock returns the start of a lock in the range, other than the OFD locks of f.
 func findLock(f *os.File, start, size int64) (offset int64, found bool, err error) {
 	holder := unix.Flock_t{Type: unix.F_WRLCK, Start: start, Len: size}
 	err = fcntlFlock(f.Fd(), unix.F_OFD_GETLK, &holder)
-	return holder.Start, err == nil && holder.Type != unix.F_UNLCK, lockError(f, err)
+	found = err == nil && holder.Type != unix.F_UNLCK
+	return holder.Start, found, lockError(f, err)
 }
 
 func lockError(f *os.File, err error) error {
@@ -46,7 +49,11 @@ func lockError(f *os.File, err error) error {
 // lacksOFDLocks reports whether err shows that the kernel or a sandbox does not offer OFD locks.
 func lacksOFDLocks(err error) bool {
 	errno, _ := errors.AsType[unix.Errno](err)
-	return errno == unix.EINVAL || errno == unix.ENOSYS || errno == unix.EOPNOTSUPP || errno == unix.EPERM
+	switch errno {
+	case unix.EINVAL, unix.ENOSYS, unix.EOPNOTSUPP, unix.EPERM:
+		return true
+	}
+	return false
 }
 
 // descriptorPool keeps the descriptors of guards open while their files are locked, because
@@ -66,6 +73,7 @@ func (p *descriptorPool) take(path string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for f, inUse := range p.inUse {
 		if inUse || f.Name() != path {
 			continue
@@ -75,6 +83,7 @@ func (p *descriptorPool) take(path string) (*os.File, error) {
 			return f, nil
 		}
 	}
+
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err == nil {
 		p.inUse[f] = true
@@ -88,7 +97,10 @@ func (p *descriptorPool) closeUnused() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for f, inUse := range p.inUse {
-		if !inUse && (isDeleted(f) || setLock(f, unix.F_WRLCK, 0, 0) == nil) {
+		if inUse {
+			continue
+		}
+		if isDeleted(f) || setLock(f, unix.F_WRLCK, 0, 0) == nil {
 			delete(p.inUse, f)
 			_ = f.Close() // nothing was written through it
 		}

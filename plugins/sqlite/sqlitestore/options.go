@@ -28,7 +28,9 @@ func Info() storekit.Info {
 		Options: []storekit.Option{
 			{
 				Name: "path", Type: storekit.TypeString, Required: true,
-				Help: "The database file, created if missing. A relative path is resolved against the service's working directory. The directory must exist and be on a local disk.",
+				Help: "The database file, created if missing. " +
+					"A relative path is resolved against the service's working directory. " +
+					"The directory must exist and be on a local disk.",
 			},
 			{
 				Name: "namespace", Type: storekit.TypeString, Default: defaultNamespace,
@@ -36,7 +38,8 @@ func Info() storekit.Info {
 			},
 			{
 				Name: "busyTimeout", Type: storekit.TypeDuration, Default: defaultBusy.String(), Min: &low, Max: &high,
-				Help: "How long a call waits for the file's write lock, unless the call's deadline comes first. The default covers a short disk stall.",
+				Help: "How long a call waits for the file's write lock, unless the call's deadline comes first. " +
+					"The default covers a short disk stall.",
 			},
 			{
 				Name: "create", Type: storekit.TypeBool, Default: "true",

@@ -34,15 +34,21 @@ func (g *ofdGuard) overwritten() bool {
 	if err != nil || statErr != nil {
 		return false
 	}
+
 	now := fileSample{checkpoint: checkpoint, modified: info.ModTime()}
 	_, _ = g.db.ReadAt(now.header[:], 0) // a truncated file leaves zeros, which differ from any header
-	changed := now.header != g.last.header || (!now.modified.Equal(g.last.modified) && statFiles(g.path).wal == nil)
+
+	changed := now.header != g.last.header
+	if !changed && !now.modified.Equal(g.last.modified) {
+		changed = statFiles(g.path).wal == nil
+	}
 	if changed && !g.last.modified.IsZero() {
 		// Read the state again, because a checkpoint may have started in the meantime.
 		if c, err := g.readCheckpointState(); err == nil && c == g.last.checkpoint && c.backfilled == c.attempted {
 			return true
 		}
 	}
+
 	g.last = now
 	return false
 }

@@ -33,8 +33,10 @@ func locate(path string, fsType func(dir string) (filesystem, error)) (location,
 	case strings.ContainsRune(path, 0):
 		return location{}, badPath(path, "contains a NUL byte", "name a file")
 	case path == ":memory:" || strings.HasPrefix(path, "file:"):
-		return location{}, badPath(path, "is not the name of a file", "name a plain file: instances must share the file, and the plugin sets the URI parameters itself")
+		return location{}, badPath(path, "is not the name of a file",
+			"name a plain file: instances must share the file, and the plugin sets the URI parameters itself")
 	}
+
 	abs, err := filepath.Abs(path)
 	if err != nil {
 		return location{}, badPath(path, err.Error(), "use an absolute path")
@@ -43,12 +45,15 @@ func locate(path string, fsType func(dir string) (filesystem, error)) (location,
 	if l.path, err = followLinks(abs); err != nil {
 		return location{}, err
 	}
+
 	if err := l.checkFile(); err != nil {
 		return location{}, err
 	}
+
 	l.kind, err = fsType(filepath.Dir(l.path))
 	if err != nil {
-		l.warnings = append(l.warnings, fmt.Sprintf("the file system under %s could not be detected: %v; make sure that it is not a network file system", l.path, err))
+		l.warnings = append(l.warnings, fmt.Sprintf("the file system under %s could not be detected: %v; "+
+			"make sure that it is not a network file system", l.path, err))
 		return l, nil
 	}
 	warning, err := l.kind.validate(l.path)
@@ -67,6 +72,7 @@ func followLinks(path string) (string, error) {
 		if err != nil {
 			return "", err
 		}
+
 		path = filepath.Join(dir, filepath.Base(path))
 		target, err := os.Readlink(path)
 		if err != nil {
@@ -84,9 +90,11 @@ func checkDir(dir string) (string, error) {
 	bad := func(what, remedy string) (string, error) {
 		return "", fmt.Errorf("%w: sqlite: the directory %q of path %s; %s", store.ErrInvalid, dir, what, remedy)
 	}
+
 	resolved, err := filepath.EvalSymlinks(dir)
 	info, statErr := os.Stat(dir)
-	switch err = cmp.Or(err, statErr); {
+	err = cmp.Or(err, statErr)
+	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return bad("does not exist", "create it (the plugin does not, so that a mistyped path cannot become an empty database)")
 	case err != nil:
@@ -107,15 +115,21 @@ func (l *location) checkFile() error {
 	case !info.Mode().IsRegular():
 		return badPath(l.path, "is not a regular file ("+info.Mode().Type().String()+")", "name a file")
 	}
+
 	if err := readable(l.path); err != nil {
 		return badPath(l.path, "can't be read: "+err.Error(), "name a file that this user can read and write")
 	}
 	if isMountPoint(l.path) {
-		return badPath(l.path, "is mounted by itself, without the -wal and -shm files beside it: instances that use it elsewhere would be granted the same slots", "mount the directory that contains it")
+		return badPath(l.path, "is mounted by itself, without the -wal and -shm files beside it: "+
+			"instances that use it elsewhere would be granted the same slots",
+			"mount the directory that contains it")
 	}
+
 	l.exists = true
 	if n := hardLinks(info); n > 1 {
-		l.warnings = append(l.warnings, fmt.Sprintf("%s has %d names (hard links); an instance that opens it under another name is granted the same slots, and damages it: remove the other names", l.path, n))
+		l.warnings = append(l.warnings, fmt.Sprintf("%s has %d names (hard links); "+
+			"an instance that opens it under another name is granted the same slots, and damages it: "+
+			"remove the other names", l.path, n))
 	}
 	return nil
 }
@@ -147,9 +161,11 @@ func badPath(path, what, remedy string) error {
 // -wal and -shm files, and reports whether it did. This lets a program with create=false read a
 // file on a read-only mount or in another user's directory, provided that no process has it open.
 func (l *location) freeze(err error) bool {
-	if !slices.Contains([]int{driver.CantOpen, driver.ReadOnly, driver.Perm}, codeOf(err)) || l.hasWAL() {
+	isUnwritable := slices.Contains([]int{driver.CantOpen, driver.ReadOnly, driver.Perm}, codeOf(err))
+	if !isUnwritable || l.hasWAL() {
 		return false
 	}
+
 	info, err := os.Stat(l.path)
 	if err == nil {
 		l.frozen = info.ModTime()

@@ -25,7 +25,9 @@ type reader struct {
 }
 
 // readStatements names the read queries in sql/. The names_* queries are substituted into jobs.sql.
-var readStatements = []string{"unfinished", "history", "names_page", "names_given", "open_jobs", "last_attempt", "control_keys", "control_page"}
+var readStatements = []string{
+	"unfinished", "history", "names_page", "names_given", "open_jobs", "last_attempt", "control_keys", "control_page",
+}
 
 func (r *reader) open() (err error) {
 	if r.db == nil {
@@ -35,6 +37,7 @@ func (r *reader) open() (err error) {
 		r.db.SetMaxOpenConns(maxReaders)
 		r.db.SetMaxIdleConns(maxReaders)
 	}
+
 	_, err = r.statements()
 	return err
 }
@@ -48,10 +51,13 @@ func (r *reader) statements() (statements, error) {
 	if r.additionCount == len(additions) {
 		return r.recalls, nil
 	}
+
 	has, err := countAdditions(r.db)
-	if err != nil || (has == r.additionCount && r.recalls != nil) {
+	isPrepared := has == r.additionCount && r.recalls != nil
+	if err != nil || isPrepared {
 		return r.recalls, err
 	}
+
 	all, err := prepare(r.db, readStatements, func(name string) string {
 		text := sqlText(name, r.now)
 		if strings.HasPrefix(name, "names_") {
@@ -60,7 +66,8 @@ func (r *reader) statements() (statements, error) {
 		return adaptQuery(has, name, text)
 	})
 	if err == nil {
-		r.recalls, r.additionCount = all, has // the old statements may be in use; reader.close releases them
+		r.recalls = all // the old statements may be in use; reader.close releases them
+		r.additionCount = has
 	}
 	return all, err
 }
@@ -78,6 +85,7 @@ func (r *reader) each(ctx context.Context, query string, args []any, row func(*s
 	if ctx.Err() != nil {
 		return canceledError(ctx)
 	}
+
 	err := retryWhileBusy(ctx, r.busy, func() error {
 		if err := r.location.checkFrozen(); err != nil {
 			return err

@@ -21,23 +21,35 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	for _, name := range q.Jobs {
 		wanted[name] = true
 	}
+
 	var name text
 	a := &rules.Attempt{}
 	j := &rules.Job{Granted: true, Runs: []*rules.Attempt{a}}
-	columns := slices.Concat([]any{(*number)(&answer.Now), &name, (*number)(&j.Newest), (*number)(&j.LastToken)}, gapColumns(j), []any{
-		(*number)(&a.Slot), (*count)(&a.Attempt), (*number)(&a.Token), (*text)(&a.Instance), word{&a.Status},
-		(*number)(&a.EndedAt), (*flag)(&a.ByHand), (*number)(&a.Lease), (*number)(&a.LeaseEnd), (*count)(&a.Counted),
-	})
+	columns := slices.Concat(
+		[]any{(*number)(&answer.Now), &name, (*number)(&j.Newest), (*number)(&j.LastToken)},
+		gapColumns(j),
+		[]any{
+			(*number)(&a.Slot), (*count)(&a.Attempt), (*number)(&a.Token), (*text)(&a.Instance), word{&a.Status},
+			(*number)(&a.EndedAt), (*flag)(&a.ByHand), (*number)(&a.Lease), (*number)(&a.LeaseEnd), (*count)(&a.Counted),
+		},
+	)
+
 	err := b.each(ctx, "unfinished", []any{[]byte(b.namespace)}, func(rows *sql.Rows) error {
 		name = ""
-		if err := rows.Scan(columns...); err != nil || name == "" || (len(wanted) > 0 && !wanted[string(name)]) {
+		if err := rows.Scan(columns...); err != nil {
 			return err
 		}
+		isWanted := len(wanted) == 0 || wanted[string(name)]
+		if name == "" || !isWanted {
+			return nil
+		}
+
 		j.CutLeases(answer.Now)
 		if len(j.Updated) > 0 {
 			tooLong = append(tooLong, string(name))
 			j.Updated = nil
 		}
+
 		run := j.Recall(a, answer.Now)
 		run.Job = string(name)
 		answer.Runs = append(answer.Runs, run)
@@ -49,6 +61,7 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	if err != nil {
 		return store.UnfinishedAnswer{}, err
 	}
+
 	slices.SortFunc(answer.Runs, func(a, b store.UnfinishedRun) int {
 		return cmp.Or(strings.Compare(a.Job, b.Job), cmp.Compare(a.Slot, b.Slot))
 	})
@@ -62,6 +75,7 @@ func (b *Backend) clampLeases(ctx context.Context, jobs []string) error {
 	if len(jobs) == 0 || !b.hasWritten.Load() {
 		return nil
 	}
+
 	return b.transact(ctx, func(p *step) error {
 		for _, name := range jobs {
 			if err := p.load(name, nil); err != nil {
@@ -83,6 +97,7 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	if err != nil {
 		return store.HistoryAnswer{}, err
 	}
+
 	var answer store.HistoryAnswer
 	args := []any{[]byte(b.namespace), []byte(q.Job), from.Slot, from.Attempt, q.Limit + 1}
 	var a store.Attempt
@@ -98,6 +113,7 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	if err != nil {
 		return store.HistoryAnswer{}, err
 	}
+
 	backend.CutHistory(&answer, q.Limit)
 	return answer, nil
 }

@@ -29,7 +29,9 @@ func (m *renewalMonitor) watch(ctx context.Context, set settings) (stop func() b
 		limit = min(limit, time.Until(deadline)/2)
 	}
 	limit = max(limit, 10*time.Millisecond)
-	return time.AfterFunc(limit, func() { m.warn(set.path, limit) }).Stop
+
+	timer := time.AfterFunc(limit, func() { m.warn(set.path, limit) })
+	return timer.Stop
 }
 
 func (m *renewalMonitor) warn(path string, waited time.Duration) {
@@ -38,7 +40,9 @@ func (m *renewalMonitor) warn(path string, waited time.Duration) {
 	if time.Since(m.warned) < renewalWarnInterval {
 		return
 	}
+
 	m.warned = time.Now()
 	m.logger.Warn("lease renewals are waiting for the SQLite write lock", "path", path, "waited", waited.Round(time.Millisecond),
-		"remedy", "a job can start a second time if a write transaction outlasts its lease: shorten the transaction, or give the store its own file")
+		"remedy", "a job can start a second time if a write transaction outlasts its lease: "+
+			"shorten the transaction, or give the store its own file")
 }

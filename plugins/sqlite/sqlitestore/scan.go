@@ -16,7 +16,8 @@ import (
 
 // jobColumns returns destinations for newest, last_token, history, fingerprint and gapColumns.
 func jobColumns(j *rules.Job) []any {
-	return append([]any{(*number)(&j.Newest), (*number)(&j.LastToken), (*count)(&j.HistorySize), (*text)(&j.Fingerprint)}, gapColumns(j)...)
+	columns := []any{(*number)(&j.Newest), (*number)(&j.LastToken), (*count)(&j.HistorySize), (*text)(&j.Fingerprint)}
+	return append(columns, gapColumns(j)...)
 }
 
 // gapColumns returns destinations for gap1_from, gap1_to, gap2_from, gap2_to and older_gaps.
@@ -69,6 +70,7 @@ func (g *gaps) Scan(v any) error {
 	if err := words.Scan(v); err != nil || v == nil {
 		return err
 	}
+
 	var older []int64
 	for word := range strings.FieldsSeq(string(words)) {
 		ms, err := strconv.ParseInt(word, 10, 64)
@@ -137,7 +139,9 @@ func (w word) Scan(v any) error {
 }
 
 func (c *claimID) Scan(v any) error {
-	if b, ok := v.([]byte); !ok || copy(c[:], b) != len(b) || len(b) != len(c) {
+	b, _ := v.([]byte)
+	copy(c[:], b)
+	if len(b) != len(c) {
 		return fmt.Errorf("the claim id has %d bytes; want 16", len(b))
 	}
 	return nil

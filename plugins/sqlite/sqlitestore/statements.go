@@ -46,7 +46,8 @@ func prepare(db database, names []string, text func(name string) string) (statem
 	for _, name := range names {
 		stmt, err := db.PrepareContext(context.Background(), text(name))
 		if codeOf(err) == driver.Error { // the SQL does not match the schema
-			err = fmt.Errorf("%w; the tables do not match format %d and must have been altered: restore the file from a backup", err, Format)
+			err = fmt.Errorf("%w; the tables do not match format %d and must have been altered: "+
+				"restore the file from a backup", err, Format)
 		}
 		if err != nil {
 			return nil, errors.Join(wrap("prepare "+name, err), all.close())
@@ -72,6 +73,7 @@ func (s statements) eachRow(ctx context.Context, name string, args []any, row fu
 		return err
 	}
 	defer func() { err = errors.Join(err, rows.Close()) }()
+
 	for rows.Next() {
 		if err := row(rows); err != nil {
 			return err

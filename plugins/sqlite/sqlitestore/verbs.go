@@ -68,6 +68,7 @@ func batch[Q, A any](ctx context.Context, b *Backend, qs []Q, apply func(*step, 
 		}
 		return nil
 	})
+
 	for i := range qs {
 		switch {
 		case errors.Is(err, errHalfWritten) && len(qs) > 1:

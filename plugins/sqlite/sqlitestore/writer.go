@@ -36,6 +36,7 @@ func (w *writer) transact(ctx context.Context, apply func(*step) error) (err err
 	case <-ctx.Done():
 		return canceledError(ctx)
 	}
+
 	if err := w.begin(ctx); err != nil {
 		return errs.NotApplied("begin", err)
 	}
@@ -46,15 +47,18 @@ func (w *writer) transact(ctx context.Context, apply func(*step) error) (err err
 			w.rollback()
 		}
 	}()
+
 	if err := apply(w.step); err != nil {
 		return errs.NotApplied("transaction", err)
 	}
+
 	if ctx.Err() != nil {
 		return canceledError(ctx)
 	}
 	if err := errors.Join(w.files.check(w.location.path), w.guard.check()); err != nil {
 		return errs.NotApplied("transaction", err)
 	}
+
 	// COMMIT runs without ctx, because the outcome of an interrupted commit would be unknown.
 	if _, err := w.step.sql["COMMIT"].Exec(); err != nil {
 		return errs.Unknown("commit", err)
@@ -64,14 +68,16 @@ func (w *writer) transact(ctx context.Context, apply func(*step) error) (err err
 }
 
 func (w *writer) begin(ctx context.Context) error {
+	beginImmediate := func() error {
+		_, err := w.step.sql["BEGIN IMMEDIATE"].Exec()
+		return err
+	}
+
 	return retryWhileBusy(ctx, w.busy, func() error {
 		if err := w.ensureReady(); err != nil {
 			return err
 		}
-		return w.guard.lock(func() error {
-			_, err := w.step.sql["BEGIN IMMEDIATE"].Exec()
-			return err
-		}, w.rollback)
+		return w.guard.lock(beginImmediate, w.rollback)
 	})
 }
 
@@ -91,6 +97,7 @@ func (w *writer) ensureReady() error {
 	if w.step != nil {
 		return nil
 	}
+
 	err := prepareFile(w.conn, !w.started)
 	if err == nil && w.guard == nil {
 		w.guard, err = newGuard(w.location.path)
@@ -104,6 +111,7 @@ func (w *writer) ensureReady() error {
 	if err != nil {
 		return errors.Join(err, w.disconnect())
 	}
+
 	w.hasWritten.Store(true)
 	return nil
 }
@@ -122,6 +130,7 @@ func (w *writer) connect() (err error) {
 	if err := w.files.check(w.location.path); err != nil {
 		return err
 	}
+
 	mode := "rw"
 	if !w.started && !w.noCreate {
 		mode = "rwc"
@@ -129,7 +138,9 @@ func (w *writer) connect() (err error) {
 	if w.conn, err = connect(&w.location, "mode="+mode+"&_synchronous=FULL"); err != nil {
 		return err
 	}
-	if _, err = readFormat(w.conn); err == nil {
+
+	_, err = readFormat(w.conn)
+	if err == nil {
 		err = makeDurable(w.conn)
 	}
 	if err == nil && w.file == nil {
@@ -162,11 +173,13 @@ func (w *writer) shutDown() error {
 
 // close waits for the current transaction, or until ctx ends, and closes the connection.
 func (w *writer) close(ctx context.Context) error {
+	// Try without ctx first, so that an idle writer is closed even if ctx has ended.
 	select {
 	case w.lock <- struct{}{}:
 		return w.shutDown() // keep the lock, so that no further transaction starts
 	default:
 	}
+
 	select {
 	case w.lock <- struct{}{}:
 		return w.shutDown()

@@ -44,14 +44,17 @@ func (f file) Clear(ctx context.Context) error {
 	if err != nil || len(tables) == 0 {
 		return err
 	}
+
 	const ours = " IN (SELECT id FROM anarchon_job WHERE namespace = ?)"
 	statements := []string{
-		"DELETE FROM anarchon_attempt WHERE job" + ours, "DELETE FROM anarchon_job WHERE id" + ours,
+		"DELETE FROM anarchon_attempt WHERE job" + ours,
+		"DELETE FROM anarchon_job WHERE id" + ours,
 		"DELETE FROM anarchon_pause WHERE namespace = ?",
 	}
 	if slices.Contains(tables, "anarchon_control") { // a file of an earlier release lacks the table
 		statements = append(statements, "DELETE FROM anarchon_control WHERE namespace = ?")
 	}
+
 	for _, statement := range statements {
 		if _, err := f.ExecContext(ctx, statement, []byte(f.namespace)); err != nil {
 			return err
@@ -73,11 +76,21 @@ func (f file) Damage(ctx context.Context) (lines []string, err error) {
 	if err := f.QueryRowContext(ctx, "SELECT count(*)"+of, []byte(f.namespace)).Scan(&n); err != nil {
 		return nil, err
 	}
-	damages := []string{"status = 'nonsense'", "claim = x'00'", "lease = 0", "overlap = ''", "reason = 'because'", "handed_over = 7", "attempt = -attempt"}
+
+	damages := []string{
+		"status = 'nonsense'",
+		"claim = x'00'",
+		"lease = 0",
+		"overlap = ''",
+		"reason = 'because'",
+		"handed_over = 7",
+		"attempt = -attempt",
+	}
 	for i := range n {
 		damage := damages[i%len(damages)]
-		_, err := f.ExecContext(ctx, "UPDATE anarchon_attempt SET "+damage+
-			" WHERE (job, slot, abs(attempt)) IN (SELECT job, slot, abs(attempt)"+of+" ORDER BY job, slot, abs(attempt) LIMIT 1 OFFSET ?)", []byte(f.namespace), i)
+		row := "SELECT job, slot, abs(attempt)" + of + " ORDER BY job, slot, abs(attempt) LIMIT 1 OFFSET ?"
+		update := "UPDATE anarchon_attempt SET " + damage + " WHERE (job, slot, abs(attempt)) IN (" + row + ")"
+		_, err := f.ExecContext(ctx, update, []byte(f.namespace), i)
 		if err != nil {
 			return nil, err
 		}
@@ -91,9 +104,11 @@ func (f file) Damage(ctx context.Context) (lines []string, err error) {
 func (f file) Unknown(ctx context.Context) (lines []string, err error) {
 	tables, err := f.tables(ctx)
 	for _, table := range tables {
-		if _, err := f.ExecContext(ctx, fmt.Sprintf("ALTER TABLE %s ADD COLUMN later TEXT; UPDATE %s SET later = hex(randomblob(8))", table, table)); err != nil {
+		addColumn := fmt.Sprintf("ALTER TABLE %s ADD COLUMN later TEXT; UPDATE %s SET later = hex(randomblob(8))", table, table)
+		if _, err := f.ExecContext(ctx, addColumn); err != nil {
 			return nil, err
 		}
+
 		values, err := f.column(ctx, "SELECT later FROM "+table)
 		if err != nil {
 			return nil, err
@@ -108,6 +123,7 @@ func (f file) Dump(ctx context.Context) (lines []string, err error) {
 	if _, err := os.Lstat(f.path); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
+
 	lines = []string{"file " + f.path}
 	tables, err := f.tables(ctx)
 	for _, table := range tables {
@@ -140,6 +156,7 @@ func (f file) column(ctx context.Context, query string) (values []string, err er
 		return nil, err
 	}
 	defer rows.Close()
+
 	for rows.Next() {
 		var s string
 		if err := rows.Scan(&s); err != nil {
