@@ -12,17 +12,20 @@ import (
 var attemptChecks = only(promise.Lease, []kit.Check{{
 	ID:       "attempt/handed-over",
 	Promises: []string{"R-FINISH-4"},
-	Says:     "a released run is unfinished and has no lease; another instance can claim it immediately; the released attempt is recorded as interrupted and handed over",
-	Causes:   "a release leaves the lease to expire; a release ends the run; the record is deleted",
+	Says: "a released run is unfinished and has no lease; another instance can claim it immediately; " +
+		"the released attempt is recorded as interrupted and handed over",
+	Causes: "a release leaves the lease to expire; a release ends the run; the record is deleted",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
 		p[0].Record(g, store.OutcomeReleased, "stopping")
+
 		if a := wantAttempt(r, p[1], g, store.StatusInterrupted, true); a.Error != "stopping" {
 			r.Fatalf("error text of a released attempt: got %q, want \"stopping\"", a.Error)
 		}
 		wantRecalled(r, p[1], "after a handover", g, false, 0, r.Slot(0))
 		p[0].BeatLost(g.Beat(kit.Long), "after it was released")
+
 		next := complete(p[1], g.Next("b"))
 		wantAttempt(r, p[0], g, store.StatusInterrupted, true)
 		wantAttempt(r, p[0], next, store.StatusSuccess, false)
@@ -30,12 +33,15 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "attempt/numbers",
 	Promises: []string{"R-CLAIM-8"},
-	Says:     "attempts are numbered 1 to 13 across takeovers and handovers, and each grant records the previous open attempt as interrupted at the time of the grant",
-	Causes:   "only counted attempts increment the number; attempt numbers are sorted as text, so that 9 follows 10; the earlier attempt is overwritten or stays running",
+	Says: "attempts are numbered 1 to 13 across takeovers and handovers, " +
+		"and each grant records the previous open attempt as interrupted at the time of the grant",
+	Causes: "only counted attempts increment the number; attempt numbers are sorted as text, so that 9 follows 10; " +
+		"the earlier attempt is overwritten or stays running",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		req := with(r.Ask(job, 0, "a"), maxAttempts(100))
+
 		var grants []kit.Grant
 		released := map[int]bool{1: true, 3: true, 4: true, 7: true, 8: true, 9: true, 10: true, 11: true}
 		for n := range 12 {
@@ -49,15 +55,21 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 			}
 			req = g.Next(fmt.Sprintf("i%d", n))
 		}
+
 		last := p[0].Win(req)
 		p[1].Record(last, store.OutcomeSuccess, "")
+
 		for n, g := range grants {
 			a := wantAttempt(r, p[n%2], g, store.StatusInterrupted, released[n])
-			next := append(grants, last)[n+1]
+			next := last
+			if n+1 < len(grants) {
+				next = grants[n+1]
+			}
 			if !released[n] && !near(a.EndedAt, next.Now) {
 				r.Fatalf("attempt %d must end when it is taken over: want end time %d, got %d", g.Attempt, next.Now, a.EndedAt)
 			}
 		}
+
 		if h := p[1].History(job); len(h) != len(grants)+1 {
 			r.Fatalf("history of the run: got %d attempts, want %d", len(h), len(grants)+1)
 		}
@@ -65,8 +77,10 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "attempt/exhausted",
 	Promises: []string{"R-CLAIM-10"},
-	Says:     "runs with MaxAttempts 1, 2 and 3 crash that many times: the next claim returns exhausted with that number and closes the run as interrupted, and a further claim returns finished",
-	Causes:   "the maximum is off by one; exhausted does not close the run; a live attempt is reported as exhausted",
+	Says: "runs with MaxAttempts 1, 2 and 3 crash that many times: " +
+		"the next claim returns exhausted with that number and closes the run as interrupted, " +
+		"and a further claim returns finished",
+	Causes: "the maximum is off by one; exhausted does not close the run; a live attempt is reported as exhausted",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		r.Parallel(3, func(i int) {
@@ -74,6 +88,7 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 			job := r.Job(fmt.Sprintf("max%d", maximum))
 			g := crash(r, p[0], with(r.Ask(job, 0, "a"), maxAttempts(maximum)), maximum)
 			wantExhausted(r, p[1], g, maximum)
+
 			wantAttempt(r, p[0], g, store.StatusInterrupted, false)
 			wantSlots(r, p[0], job, "after the run was exhausted")
 			wantFinished(r, p[0], g.Next("c"), store.StatusInterrupted)
@@ -83,8 +98,9 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "attempt/release-not-counted",
 	Promises: []string{"R-CLAIM-10", "R-FINISH-4"},
-	Says:     "a run with MaxAttempts 1 can still be claimed after five handovers; its first crash exhausts it; a crash before a handover still counts afterwards",
-	Causes:   "handovers count as attempts; a handover resets the count",
+	Says: "a run with MaxAttempts 1 can still be claimed after five handovers; " +
+		"its first crash exhausts it; a crash before a handover still counts afterwards",
+	Causes: "handovers count as attempts; a handover resets the count",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		req := with(r.Ask(r.Job("j"), 0, "a"), maxAttempts(1))
@@ -92,6 +108,7 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 			g := handOver(p[n%2], req)
 			req = g.Next(fmt.Sprintf("i%d", n))
 		}
+
 		g := crash(r, p[0], req, 1)
 		wantExhausted(r, p[1], g, 1)
 
@@ -109,6 +126,7 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 		p := r.Open(2)
 		g := crash(r, p[0], with(r.Ask(r.Job("widened"), 0, "a"), maxAttempts(1)), 1)
 		p[1].Refused(with(g.Next("b"), maxAttempts(100)), store.VerdictExhausted)
+
 		g = crash(r, p[0], with(r.Ask(r.Job("narrowed"), 0, "a"), maxAttempts(3)), 1)
 		complete(p[1], with(g.Next("b"), maxAttempts(1)))
 	},
@@ -118,6 +136,7 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 // given number of counted attempts.
 func wantExhausted(r *kit.Run, c *kit.Client, g kit.Grant, counted int) {
 	if a := c.Refused(g.Next("next"), store.VerdictExhausted); a.Attempt != counted {
-		r.Fatalf("the verdict exhausted must count crashed attempts but not handovers: got %d attempts, want %d", a.Attempt, counted)
+		r.Fatalf("the verdict exhausted must count crashed attempts but not handovers: got %d attempts, want %d",
+			a.Attempt, counted)
 	}
 }

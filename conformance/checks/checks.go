@@ -19,7 +19,8 @@ import (
 func All() []kit.Check {
 	return slices.Concat(
 		contractChecks,
-		describeChecks, claimChecks, fingerprintChecks, takenChecks, retryChecks, fenceChecks, leaseChecks, overlapChecks, manyRunsChecks, lateChecks, finishChecks,
+		describeChecks, claimChecks, fingerprintChecks, takenChecks, retryChecks, fenceChecks,
+		leaseChecks, overlapChecks, manyRunsChecks, lateChecks, finishChecks,
 		attemptChecks, memoryChecks, historyChecks, recallChecks, jobListChecks, pauseChecks, pauseStateChecks,
 		controlSupportChecks, controlChecks, controlKeyChecks, pruneSupportChecks, pruneChecks, pruneKeptChecks,
 		nameChecks, nameKeyChecks, removeChecks, errorChecks, batchChecks, killChecks, signalChecks,

@@ -23,18 +23,26 @@ type randomSchedule struct {
 }
 
 func drawSchedules(r *kit.Run) (all randomSchedules) {
+	// There is one schedule for each combination of these numbers of intervals.
+	pastCounts := []int{0, 1, 4, 24}
+	aheadCounts := []int{0, 1, 3, 6}
+	choices := []time.Duration{time.Minute, 10 * time.Minute, time.Hour, 15 * time.Hour}
+
 	for i := range 16 {
-		intervals := []time.Duration{time.Minute, 10 * time.Minute, time.Hour, 15 * time.Hour}
-		intervals = []time.Duration{pick(r, intervals...), pick(r, intervals...), pick(r, intervals...)}[:1+r.IntN(3)]
+		intervals := []time.Duration{pick(r, choices...), pick(r, choices...), pick(r, choices...)}
+		intervals = intervals[:1+r.IntN(3)]
 		draw := func(n int) (drawn []time.Duration) {
 			for range n {
 				drawn = append(drawn, pick(r, intervals...))
 			}
 			return drawn
 		}
+
 		all = append(all, &randomSchedule{
-			name: r.Job(fmt.Sprint("random ", i)), historySize: pick(r, 1, 2, 100),
-			past: draw([]int{0, 1, 4, 24}[i%4]), ahead: draw([]int{0, 1, 3, 6}[i/4]),
+			name:        r.Job(fmt.Sprint("random ", i)),
+			historySize: pick(r, 1, 2, 100),
+			past:        draw(pastCounts[i%4]),
+			ahead:       draw(aheadCounts[i/4]),
 		})
 	}
 	return all
@@ -44,10 +52,12 @@ func drawSchedules(r *kit.Run) (all randomSchedules) {
 func (all randomSchedules) runPast(r *kit.Run, c *kit.Client) {
 	now := storeNow(r, c)
 	r.Parallel(len(all), func(i int) {
-		s, slot := all[i], now
+		s := all[i]
+		slot := now
 		for _, d := range s.past {
 			slot -= d.Milliseconds()
 		}
+
 		for _, d := range s.past {
 			s.run(r, c, slot)
 			slot += d.Milliseconds()
@@ -59,7 +69,8 @@ func (all randomSchedules) runPast(r *kit.Run, c *kit.Client) {
 func (all randomSchedules) runAhead(r *kit.Run, c *kit.Client) {
 	now := storeNow(r, c)
 	r.Parallel(len(all), func(i int) {
-		s, slot := all[i], now
+		s := all[i]
+		slot := now
 		s.run(r, c, slot)
 		for _, d := range s.ahead {
 			slot += d.Milliseconds()
@@ -79,6 +90,7 @@ func (all randomSchedules) runCorrected(r *kit.Run, c *kit.Client) {
 			}
 			s.wantLastRunKept(r, c)
 		}
+
 		for _, slot := range s.granted[max(0, len(s.granted)-12):] {
 			s.run(r, c, slot)
 		}
@@ -91,18 +103,23 @@ func (s *randomSchedule) run(r *kit.Run, c *kit.Client, slot int64) bool {
 	req := with(r.Ask(s.name, 0, "a"), at(slot), keeping(s.historySize))
 	got := kit.Grant{Claimed: c.Claim(req), Req: req}
 	want, _ := s.model.Claim(got.Now, req) // only a reused claim id is an error
+
 	won := got.Verdict == store.VerdictWon
 	due := want.Verdict == store.VerdictWon
 	switch {
 	case won && slices.Contains(s.granted, slot):
 		r.Fatalf("slot %d of job %+q was granted twice; its slots in the order of their grants: %d", slot, s.name, s.granted)
 	case due && !won:
-		r.Fatalf("slot %d of job %+q lies in a gap that the store must keep: want won, got %v; its slots in the order of their grants: %d", slot, s.name, got.Verdict, s.granted)
+		r.Fatalf("slot %d of job %+q lies in a gap that the store must keep: want won, got %v; "+
+			"its slots in the order of their grants: %d",
+			slot, s.name, got.Verdict, s.granted)
 	}
+
 	if won {
 		s.granted = append(s.granted, slot)
 		c.Record(got, store.OutcomeSuccess, "")
 	}
+
 	if due {
 		finish := got.End(store.OutcomeSuccess, "")
 		finish.Token = want.Token
@@ -113,8 +130,12 @@ func (s *randomSchedule) run(r *kit.Run, c *kit.Client, slot int64) bool {
 
 // wantLastRunKept fails if the run that was granted last was trimmed in favour of future slots.
 func (s *randomSchedule) wantLastRunKept(r *kit.Run, c *kit.Client) {
-	last, history := s.granted[len(s.granted)-1], c.History(s.name)
-	if !slices.ContainsFunc(history, func(a store.Attempt) bool { return a.Slot == last }) {
-		r.Fatalf("after the clock went back, history must be trimmed lowest token first, but slot %d of job %+q, which was granted last, is missing from %+v", last, s.name, history)
+	last := s.granted[len(s.granted)-1]
+	history := c.History(s.name)
+	isKept := slices.ContainsFunc(history, func(a store.Attempt) bool { return a.Slot == last })
+	if !isKept {
+		r.Fatalf("after the clock went back, history must be trimmed lowest token first, "+
+			"but slot %d of job %+q, which was granted last, is missing from %+v",
+			last, s.name, history)
 	}
 }

@@ -15,8 +15,10 @@ import (
 var controlKeyChecks = only(promise.Lease, []kit.Check{{
 	ID:       "control/exact",
 	Promises: []string{"R-CONTROL-4"},
-	Says:     "keys that differ only in case, trailing spaces, NUL, wildcard characters or their 220th byte are different records, and values are returned byte for byte",
-	Causes:   "the key column has a collation or is too short; a key is not encoded; the value is stored in a JSON column, or decoded and encoded again",
+	Says: "keys that differ only in case, trailing spaces, NUL, " +
+		"wildcard characters or their 220th byte are different records, and values are returned byte for byte",
+	Causes: "the key column has a collation or is too short; a key is not encoded; " +
+		"the value is stored in a JSON column, or decoded and encoded again",
 	Do: func(r *kit.Run) {
 		c := openControl(r, 1)[0]
 		base := r.Job("")
@@ -28,8 +30,10 @@ var controlKeyChecks = only(promise.Lease, []kit.Check{{
 		} {
 			records[i].Value = value
 		}
+
 		records = mustWrite(r, c, records...)
 		wantRecords(r, c, "after writing similar keys", records)
+
 		records[0] = mustWrite(r, c, records[0])[0]
 		wantRecords(r, c, "after updating one of several similar keys", records)
 		wantRecords(r, c, "when reading one of several similar keys", records[:1])
@@ -37,8 +41,11 @@ var controlKeyChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "control/largest",
 	Promises: []string{"R-CONTROL-4", "R-CONTROL-5"},
-	Says:     "one request writes almost 2 MiB in values of 40 KiB, and another has 1,024 records, of which 64 have the stored version; each batch is read back in one request, and all records are listed in the largest pages",
-	Causes:   "the value column is too short; a statement or script has too many parameters; a query has a default limit; the batch is sent as one message that exceeds the store's limit",
+	Says: "one request writes almost 2 MiB in values of 40 KiB, " +
+		"and another has 1,024 records, of which 64 have the stored version; " +
+		"each batch is read back in one request, and all records are listed in the largest pages",
+	Causes: "the value column is too short; a statement or script has too many parameters; " +
+		"a query has a default limit; the batch is sent as one message that exceeds the store's limit",
 	Do: func(r *kit.Run) {
 		c := openControl(r, 1)[0]
 		numbered := func(name string, n int) []store.ControlRecord {
@@ -48,6 +55,7 @@ var controlKeyChecks = only(promise.Lease, []kit.Check{{
 			}
 			return newRecords(keys...)
 		}
+
 		large := numbered("large", store.MaxControlPut/store.MaxControlValue)
 		for i := range large {
 			large[i].Value = padded(`"`, store.MaxControlValue, fmt.Sprintf(`%d"`, i))
@@ -62,15 +70,19 @@ var controlKeyChecks = only(promise.Lease, []kit.Check{{
 		for chunk := range slices.Chunk(batch, writesPerCall) {
 			stored = append(stored, mustWrite(r, c, chunk...)...)
 		}
+
 		for i := len(batch) - 1; i >= 0; i -= len(batch) / writesPerCall { // the other records keep version 0
-			batch[i].Version, stored[i].Version = 1, 2
+			batch[i].Version = 1
+			stored[i].Version = 2
 		}
 		for i, written := range c.PutControl(store.PutControlRequest{Records: batch}).Written {
 			if want := batch[i].Version == 1; written != want {
-				r.Fatalf("record %d of a batch of %d, with version %d for the stored version 1: want written=%v, got %v", i+1, len(batch), batch[i].Version, want, written)
+				r.Fatalf("record %d of a batch of %d, with version %d for the stored version 1: want written=%v, got %v",
+					i+1, len(batch), batch[i].Version, want, written)
 			}
 		}
 		wantRecords(r, c, "after the largest batch", stored)
+
 		if c.SupportsControl(store.GetControlRequest{Prefix: r.Job(""), Limit: 1}) {
 			wantListing(r, c, r.Job(""), store.MaxControlRecords, append(stored, large...))
 		}
@@ -78,13 +90,16 @@ var controlKeyChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "control/list",
 	Promises: []string{"R-CONTROL-5"},
-	Says:     "a listing returns exactly the records whose keys begin with its prefix, in small and large pages, also if the prefix contains wildcard characters or is a whole key",
-	Causes:   "the prefix is used as a LIKE or glob pattern; the end of the key range excludes keys with high bytes; a full page has no next page; the cursor skips a record",
+	Says: "a listing returns exactly the records whose keys begin with its prefix, " +
+		"in small and large pages, also if the prefix contains wildcard characters or is a whole key",
+	Causes: "the prefix is used as a LIKE or glob pattern; the end of the key range excludes keys with high bytes; " +
+		"a full page has no next page; the cursor skips a record",
 	Do: func(r *kit.Run) {
 		base := r.Job("")
 		openControl(r, 1)[0].RequireControl(store.GetControlRequest{Prefix: base, Limit: 1})
 		c, _ := openIsolated(r) // a backend may scan the whole namespace for each listing
 		records := mustWrite(r, c, newRecords(trickyKeys(base)...)...)
+
 		wantListing(r, c, base, 1, records)
 		wantListing(r, c, base, 7, records)
 		for _, prefix := range []string{"", "a", "A", "a ", "a\x00", "a%", "a_", "a*", "a?", "a[", "a\\", "a.", "a/", "é", "none"} {
@@ -94,13 +109,16 @@ var controlKeyChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "control/isolated",
 	Promises: []string{"R-CONTROL-6", "R-NAME-2"},
-	Says:     "two namespaces use the same keys, and a job has the same name as a key: each namespace sees only its own records, a record creates no job and blocks no claim, and a run changes no record",
-	Causes:   "the key lacks the namespace, or is appended to it without a separator; control records share a key range with the records of jobs",
+	Says: "two namespaces use the same keys, and a job has the same name as a key: " +
+		"each namespace sees only its own records, a record creates no job and blocks no claim, and a run changes no record",
+	Causes: "the key lacks the namespace, or is appended to it without a separator; " +
+		"control records share a key range with the records of jobs",
 	Do: func(r *kit.Run) {
 		openControl(r, 1)
 		// The namespace "c" with the key "2j" must differ from the namespace "c2" with the key "j".
 		c := mustOpenNamespace(r, r.Namespace("c"))
 		other := mustOpenNamespace(r, r.Namespace("c2"))
+
 		records := mustWrite(r, c, newRecords("j", "2j", "job/j")...)
 		wantSameRecords(r, "in another namespace", other.GetControl(readOf(controlKeys(records)...)).Records, nil)
 		otherRecords := mustWrite(r, other, store.ControlRecord{Key: "j", Value: `"other"`})
@@ -110,6 +128,7 @@ var controlKeyChecks = only(promise.Lease, []kit.Check{{
 				r.Fatalf("recall of jobs in a namespace that has only control records: want no jobs, got %+v", jobs)
 			}
 		}
+
 		g := c.Win(r.Ask("j", 0, "a"))
 		records = mustWrite(r, c, records...)
 		wantHolder(r, c.Unfinished(), g)
@@ -148,11 +167,15 @@ func wantListing(r *kit.Run, c *kit.Client, prefix string, limit int, stored []s
 		if a.Next == "" {
 			break
 		}
+
 		if a.Next == req.Page {
 			r.Fatalf("paging through control records makes no progress: the page %q names itself as the next page", req.Page)
 		}
 		req.Page = a.Next
 	}
-	want := slices.DeleteFunc(slices.Clone(stored), func(record store.ControlRecord) bool { return !strings.HasPrefix(record.Key, prefix) })
+
+	want := slices.DeleteFunc(slices.Clone(stored), func(record store.ControlRecord) bool {
+		return !strings.HasPrefix(record.Key, prefix)
+	})
 	wantSameRecords(r, fmt.Sprintf("in a listing with the prefix %+q and pages of %d", prefix, limit), got, want)
 }

@@ -51,8 +51,10 @@ func afterWrite(records []store.ControlRecord) []store.ControlRecord {
 
 // mustWrite fails unless every record is written. It returns the records with their new versions.
 func mustWrite(r *kit.Run, c *kit.Client, records ...store.ControlRecord) []store.ControlRecord {
-	if i := slices.Index(c.PutControl(store.PutControlRequest{Records: records}).Written, false); i >= 0 {
-		r.Fatalf("write of the control record %+q with its current version %d through %s: want written, got a conflict", records[i].Key, records[i].Version, c.Name())
+	put := c.PutControl(store.PutControlRequest{Records: records})
+	if i := slices.Index(put.Written, false); i >= 0 {
+		r.Fatalf("write of the control record %+q with its current version %d through %s: want written, got a conflict",
+			records[i].Key, records[i].Version, c.Name())
 	}
 	return afterWrite(records)
 }
@@ -65,13 +67,15 @@ func wantRecords(r *kit.Run, c *kit.Client, when string, want []store.ControlRec
 // wantSameRecords fails unless got and want hold the same records, in any order.
 func wantSameRecords(r *kit.Run, when string, got, want []store.ControlRecord) {
 	for _, g := range got {
-		switch i := slices.IndexFunc(want, func(w store.ControlRecord) bool { return w.Key == g.Key }); {
+		i := slices.IndexFunc(want, func(w store.ControlRecord) bool { return w.Key == g.Key })
+		switch {
 		case i < 0:
 			r.Fatalf("control record %+q %s: want no record, got %s", g.Key, when, showRecord(g))
 		case g != want[i]:
 			r.Fatalf("control record %+q %s: want %s, got %s", g.Key, when, showRecord(want[i]), showRecord(g))
 		}
 	}
+
 	for _, w := range want {
 		if !slices.Contains(got, w) {
 			r.Fatalf("control record %+q %s: want %s, got no record", w.Key, when, showRecord(w))

@@ -13,9 +13,11 @@ import (
 var describeChecks = []kit.Check{{
 	ID:       "describe/complete",
 	Promises: []string{"R-DESCRIBE-1"},
-	Says:     "the description includes the kind, memory window, clock, product and format; a lease backend also declares fencing, history, a clock and unlimited memory; every process returns the same description every time",
-	Causes:   "a field is left at its zero value",
-	Basic:    true,
+	Says: "the description includes the kind, memory window, clock, product and format; " +
+		"a lease backend also declares fencing, history, a clock and unlimited memory; " +
+		"every process returns the same description every time",
+	Causes: "a field is left at its zero value",
+	Basic:  true,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		d := p[0].Describe()
@@ -25,6 +27,7 @@ var describeChecks = []kit.Check{{
 				r.Fatalf("%s; got %+v", what, d)
 			}
 		}
+
 		wrong(d.Kind != store.KindLease && d.Kind != store.KindClaimOnly, "Kind must be lease or claim-only")
 		wrong(d.Memory.IsZero(), "Memory must declare how long the store remembers a slot")
 		wrong(d.Memory.Window < 0 || d.Memory.Runs < 0, "Memory.Window and Memory.Runs must not be negative")
@@ -32,54 +35,67 @@ var describeChecks = []kit.Check{{
 		wrong(d.Clock != store.ClockStore && d.Clock != store.ClockNone, "Clock must be ClockStore or ClockNone")
 		wrong(d.Product == "", "Product must name the store")
 		wrong(d.Format < 1, "Format must be at least 1")
+
 		wrong(lease && !d.Fenced, "a lease backend must declare Fenced")
 		wrong(lease && !d.History, "a lease backend must declare History")
 		wrong(lease && d.Clock != store.ClockStore, "a lease backend must declare ClockStore")
 		wrong(lease && !d.Memory.Forever, "a lease backend must declare Memory.Forever")
+
 		for _, w := range d.Warnings {
 			wrong(w == "", "Warnings must not contain an empty string")
 		}
+
 		for _, c := range p {
 			if again := c.Describe(); !reflect.DeepEqual(d, again) {
 				r.Fatalf("the description must not change\n  want %+v\n  got  %+v", d, again)
 			}
 		}
+
 		r.Figure("memory", "%v", d.Memory)
 		r.Figure("product", "%s", d.Product)
 	},
 }, {
 	ID:       "describe/verbs",
 	Promises: []string{"R-DESCRIBE-1", "R-ERROR-2"},
-	Says:     "the calls of the declared kind work, and the others fail as unsupported: a lease backend renews and recalls, and a claim-only backend does not; history is available if and only if it is declared",
-	Causes:   "the hard-coded description is out of date",
-	Basic:    true,
+	Says: "the calls of the declared kind work, and the others fail as unsupported: " +
+		"a lease backend renews and recalls, and a claim-only backend does not; " +
+		"history is available if and only if it is declared",
+	Causes: "the hard-coded description is out of date",
+	Basic:  true,
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		d := r.Description()
 		job := r.Job("j")
 		g := c.Win(r.Ask(job, 0, "a"))
-		_, beat := c.TryHeartbeat(g.Beat(kit.Long))
-		_, list := c.TryUnfinished(job)
-		page, hist := c.TryHistory(store.HistoryRequest{Job: job, Limit: 10})
+
+		_, heartbeatErr := c.TryHeartbeat(g.Beat(kit.Long))
+		_, recallErr := c.TryUnfinished(job)
+		page, historyErr := c.TryHistory(store.HistoryRequest{Job: job, Limit: 10})
 		for _, verb := range []struct {
 			name     string
 			declared bool
 			err      error
 		}{
-			{"heartbeat", r.Leases(), beat},
-			{"recall of unfinished runs", r.Leases(), list},
-			{"history", d.History, hist},
+			{"heartbeat", r.Leases(), heartbeatErr},
+			{"recall of unfinished runs", r.Leases(), recallErr},
+			{"history", d.History, historyErr},
 		} {
+			isEmptyHistory := verb.name == "history" && verb.err == nil && len(page.Attempts) == 0
 			switch {
 			case verb.declared && verb.err != nil:
-				r.Unexpected(verb.err, "the plugin declares kind %v and history %v, but %s fails: %v", d.Kind, d.History, verb.name, verb.err)
-			case !verb.declared && verb.name == "history" && verb.err == nil && len(page.Attempts) == 0:
-			// An empty history is equivalent to an unsupported one.
+				r.Unexpected(verb.err, "the plugin declares kind %v and history %v, but %s fails: %v",
+					d.Kind, d.History, verb.name, verb.err)
+			case !verb.declared && isEmptyHistory:
+				// An empty history is equivalent to an unsupported one.
 			case !verb.declared && !errors.Is(verb.err, store.ErrUnsupported):
-				r.Unexpected(verb.err, "the plugin declares kind %v and history %v; %s: want store.ErrUnsupported, got %v", d.Kind, d.History, verb.name, verb.err)
+				r.Unexpected(verb.err, "the plugin declares kind %v and history %v; "+
+					"%s: want store.ErrUnsupported, got %v",
+					d.Kind, d.History, verb.name, verb.err)
 			}
 		}
-		if d.History && (len(page.Attempts) != 1 || page.Attempts[0].Status != store.StatusRunning) {
+
+		hasOneRunning := len(page.Attempts) == 1 && page.Attempts[0].Status == store.StatusRunning
+		if d.History && !hasOneRunning {
 			r.Fatalf("the plugin declares history: want one running attempt after a grant, got %+v", page.Attempts)
 		}
 		c.Record(g, store.OutcomeSuccess, "")
@@ -94,7 +110,8 @@ var describeChecks = []kit.Check{{
 		for slot := range 3 {
 			g := c.Win(r.Ask(r.Job("j"), slot, "a"))
 			if fenced := r.Description().Fenced; fenced != (g.Token > 0) {
-				r.Fatalf("a token must be positive if and only if Fenced is declared: Fenced is %v, got token %d", fenced, g.Token)
+				r.Fatalf("a token must be positive if and only if Fenced is declared: Fenced is %v, got token %d",
+					fenced, g.Token)
 			}
 			c.Record(g, store.OutcomeSuccess, "")
 		}
@@ -102,39 +119,49 @@ var describeChecks = []kit.Check{{
 }, {
 	ID:       "describe/now",
 	Promises: []string{"R-DESCRIBE-2"},
-	Says:     "every response carries the store's current time, which never decreases between responses, through any process, and advances at the rate of the local clock; if no clock is declared, the time is 0",
-	Causes:   "the clock is read as local time, although the processes run in different time zones; the response for a rare verdict omits Now; one call uses the plugin's clock and another the store's",
-	Basic:    true,
+	Says: "every response carries the store's current time, " +
+		"which never decreases between responses, through any process, and advances at the rate of the local clock; " +
+		"if no clock is declared, the time is 0",
+	Causes: "the clock is read as local time, although the processes run in different time zones; " +
+		"the response for a rare verdict omits Now; one call uses the plugin's clock and another the store's",
+	Basic: true,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		clock := r.Description().Clock == store.ClockStore
+
 		var last int64
-		responses, wholeSeconds := 0, true
+		responses := 0
+		wholeSeconds := true
 		checkNow := func(what string, now int64) {
 			responses++
 			wholeSeconds = wholeSeconds && now%1000 == 0
 			if clock && wholeSeconds && responses == 10 {
 				r.Blame("the store's clock is read in whole seconds; milliseconds are needed")
 			}
+
 			switch {
 			case !clock && now != 0:
 				r.Fatalf("the plugin declares no clock; Now in the response to %s: want 0, got %d", what, now)
 			case clock && now <= 0:
 				r.Fatalf("Now in the response to %s: want the store's current time, got none", what)
 			case clock && now < last-2: // the clock may be read separately from the decision
-				r.Fatalf("the store's time must not decrease; Now in the response to %s: got %d, want at least %d", what, now, last)
+				r.Fatalf("the store's time must not decrease; Now in the response to %s: got %d, want at least %d",
+					what, now, last)
 			}
 			last = max(last, now)
 		}
+
 		round := func(i int, job string) {
-			c := p[i%2]
+			c, other := p[i%2], p[(i+1)%2]
 			g := c.Win(r.Ask(job, 1, "a"))
 			checkNow("a claim that won", g.Now)
 			checkNow("the same claim again", c.Claim(g.Req).Now)
+
 			if r.Leases() {
-				checkNow("a claim that returned running", p[(i+1)%2].Refused(g.Next("b"), store.VerdictRunning).Now)
-				checkNow("a claim that returned overlap", p[(i+1)%2].Refused(r.Ask(job, 2, "b"), store.VerdictOverlap).Now)
-				checkNow("a claim that was superseded", p[(i+1)%2].Refused(r.Ask(job, 0, "b"), store.VerdictSuperseded).Now)
+				checkNow("a claim that returned running", other.Refused(g.Next("b"), store.VerdictRunning).Now)
+				checkNow("a claim that returned overlap", other.Refused(r.Ask(job, 2, "b"), store.VerdictOverlap).Now)
+				checkNow("a claim that was superseded", other.Refused(r.Ask(job, 0, "b"), store.VerdictSuperseded).Now)
+
 				late := r.Ask(job+" late", 0, "b")
 				early := r.Ask(job+" early", 0, "b")
 				late.MaxLate = 0
@@ -142,35 +169,48 @@ var describeChecks = []kit.Check{{
 				early.Slot = g.Now + 3_600_000
 				checkNow("a claim that was late", c.Refused(late, store.VerdictLate).Now)
 				checkNow("a claim that was early", c.Refused(early, store.VerdictEarly).Now)
+
 				checkNow("a heartbeat", c.Heartbeat(g.Beat(kit.Long)).Now)
 				wrong := g.Beat(kit.Long)
 				wrong.Token++
 				checkNow("a heartbeat that returned lost", c.Heartbeat(wrong).Now)
 				wrong.Job += " unknown"
 				checkNow("a heartbeat of an unknown job", c.Heartbeat(wrong).Now)
+
 				checkNow("a recall of unfinished runs", c.Unfinished(job).Now)
 				checkNow("a recall of unfinished runs of an unknown job", c.Unfinished(job+" unknown").Now)
+
 				wrongEnd := g.End(store.OutcomeSuccess, "")
 				wrongEnd.Token++
 				checkNow("a finish that returned lost", c.Finish(wrongEnd).Now)
 			}
+
 			if r.Description().History {
 				checkNow("a history", c.HistoryPage(store.HistoryRequest{Job: job, Limit: 1}).Now)
 			}
 			checkNow("a finish", c.Record(g, store.OutcomeSuccess, "").Now)
-			checkNow("a claim that returned finished", p[(i+1)%2].Refused(g.Next("b"), store.VerdictFinished).Now)
+			checkNow("a claim that returned finished", other.Refused(g.Next("b"), store.VerdictFinished).Now)
 		}
 
 		called := time.Now()
 		round(0, r.Job("j0"))
-		returned, first := time.Now(), last
+		returned := time.Now()
+		first := last
+
 		r.Sleep(r.Lease() / 2)
 		again := time.Now()
 		g := p[1].Win(r.Ask(r.Job("pace"), 0, "a"))
 		checkNow("a claim", g.Now)
-		if low, high := again.Sub(returned)-kit.Slack, g.Returned.Sub(called)+kit.Slack; clock && (msSpan(last-first) < low || msSpan(last-first) > high) {
-			r.Fatalf("the store's time must advance like the local clock: want between %v and %v from one response to the next, got %d ms", kit.Wait(low), kit.Wait(high), last-first)
+
+		low := again.Sub(returned) - kit.Slack
+		high := g.Returned.Sub(called) + kit.Slack
+		advanced := msSpan(last - first)
+		if clock && (advanced < low || advanced > high) {
+			r.Fatalf("the store's time must advance like the local clock: "+
+				"want between %v and %v from one response to the next, got %d ms",
+				kit.Wait(low), kit.Wait(high), last-first)
 		}
+
 		round(1, r.Job("j1"))
 	},
 }}

@@ -16,21 +16,29 @@ import (
 var errorChecks = []kit.Check{{
 	ID:       "errors/claim-bounds",
 	Promises: []string{"R-ERROR-1"},
-	Says:     "a claim with one field just out of bounds is invalid, the error names the field, and nothing is written; the same claim with values just within bounds is granted its full lease",
-	Causes:   "a bound is not validated, or only the store rejects the value; the error has the wrong class; a month in milliseconds overflows 32 bits",
+	Says: "a claim with one field just out of bounds is invalid, the error names the field, and nothing is written; " +
+		"the same claim with values just within bounds is granted its full lease",
+	Causes: "a bound is not validated, or only the store rejects the value; " +
+		"the error has the wrong class; a month in milliseconds overflows 32 bits",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		good := r.Ask(job, 0, "a")
-		wantEachInvalid(r, "a claim", good, badClaims(), func(c *store.ClaimRequest) *string { return &c.Job }, p[0].TryClaim)
+
+		jobField := func(c *store.ClaimRequest) *string { return &c.Job }
+		wantEachInvalid(r, "a claim", good, badClaims(), jobField, p[0].TryClaim)
 		if r.Description().History {
 			wantUntouched(r, p[1], job, nil, "an invalid claim")
 		}
+
 		// Reuse the claim id, to show that the invalid claims stored nothing.
 		good.Lease = store.MaxLease
 		good.MaxEarly = store.MaxBound
 		good.MaxLate = store.MaxBound
-		good.MaxAttempts, good.HistorySize, good.Fingerprint = store.MaxAttemptsCap, store.MaxHistory, strings.Repeat("x", store.MaxFingerprint)
+		good.MaxAttempts = store.MaxAttemptsCap
+		good.HistorySize = store.MaxHistory
+		good.Fingerprint = strings.Repeat("x", store.MaxFingerprint)
+
 		g := p[1].Win(good)
 		if r.Leases() {
 			wantRunning(r, p[0], g.Next("b"), g)
@@ -46,12 +54,16 @@ var errorChecks = []kit.Check{{
 		p := r.Open(2)
 		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
 		good := g.End(store.OutcomeSuccess, "")
-		wantEachInvalid(r, "a finish", good, []invalidField[store.FinishRequest]{
+
+		badFields := []invalidField[store.FinishRequest]{
 			{"slot", func(f *store.FinishRequest) { f.Slot = store.MaxSlot + 1 }},
 			{"token", func(f *store.FinishRequest) { f.Token = -1 }},
 			{"outcome", func(f *store.FinishRequest) { f.Outcome = 0 }},
 			{"outcome", func(f *store.FinishRequest) { f.Outcome = 5 }},
-		}, func(f *store.FinishRequest) *string { return &f.Job }, p[0].TryFinish)
+		}
+		jobField := func(f *store.FinishRequest) *string { return &f.Job }
+		wantEachInvalid(r, "a finish", good, badFields, jobField, p[0].TryFinish)
+
 		p[1].Refused(rivalClaim(r, g, "b"), takenVerdict(r))
 		p[1].Record(g, store.OutcomeSuccess, "")
 	},
@@ -65,12 +77,15 @@ var errorChecks = []kit.Check{{
 		p := r.Open(2)
 		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
 		good := g.Beat(store.MaxLease)
-		wantEachInvalid(r, "a heartbeat", good, []invalidField[store.HeartbeatRequest]{
+
+		badFields := []invalidField[store.HeartbeatRequest]{
 			{"slot", func(h *store.HeartbeatRequest) { h.Slot = store.MaxSlot + 1 }},
 			{"token", func(h *store.HeartbeatRequest) { h.Token = -1 }},
 			{"lease", func(h *store.HeartbeatRequest) { h.Lease = 0 }},
 			{"lease", func(h *store.HeartbeatRequest) { h.Lease = store.MaxLease + time.Millisecond }},
-		}, func(h *store.HeartbeatRequest) *string { return &h.Job }, p[0].TryHeartbeat)
+		}
+		jobField := func(h *store.HeartbeatRequest) *string { return &h.Job }
+		wantEachInvalid(r, "a heartbeat", good, badFields, jobField, p[0].TryHeartbeat)
 		wantRunning(r, p[1], g.Next("b"), g)
 
 		g = p[0].Renew(g, store.MaxLease)
@@ -79,14 +94,16 @@ var errorChecks = []kit.Check{{
 }, {
 	ID:       "errors/recall-bounds",
 	Promises: []string{"R-ERROR-1"},
-	Says:     "a history request with a limit of 0 or 10,001, and a recall with an invalid job name, fail as invalid and name the field",
-	Causes:   "a limit of 0 is treated as unlimited",
+	Says: "a history request with a limit of 0 or 10,001, " +
+		"and a recall with an invalid job name, fail as invalid and name the field",
+	Causes: "a limit of 0 is treated as unlimited",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		for _, limit := range []int{0, -1, store.MaxHistory + 1} {
 			_, err := c.TryHistory(store.HistoryRequest{Job: r.Job("j"), Limit: limit})
 			wantInvalid(r, "a history with a bad limit", "limit", err)
 		}
+
 		for _, name := range badNames {
 			_, err := c.TryHistory(store.HistoryRequest{Job: name, Limit: 1})
 			wantInvalid(r, "the history of a job with a bad name", "job", err)
@@ -112,22 +129,32 @@ var errorChecks = []kit.Check{{
 				p[0].Win(r.Ask(job, 5, "a"))
 				before = p[0].History(job)
 			}
+
 			ghost := kit.Grant{Req: r.Ask(job, 6, "ghost")}
-			for _, ghost.Token = range []store.Token{0, 1, 1 << 40} {
+			for _, token := range []store.Token{0, 1, 1 << 40} {
+				ghost.Token = token
 				p[0].BeatLost(ghost.Beat(kit.Long), "of a run that was never granted")
 				for _, o := range allOutcomes {
 					p[1].FinishLost(ghost.End(o, "ghost"), "of a run that was never granted")
 				}
 			}
 			wantUntouched(r, p[1], job, before, "a call for a run that was never granted")
-			p[1].Refused(ghost.Req, map[bool]store.Verdict{false: store.VerdictWon, true: store.VerdictOverlap}[known])
+
+			want := store.VerdictWon
+			if known {
+				want = store.VerdictOverlap
+			}
+			p[1].Refused(ghost.Req, want)
 		}
 	},
 }, {
 	ID:       "errors/cut-off",
 	Promises: []string{"R-ERROR-3", "R-CLAIM-2"},
-	Says:     "the caller cancels claims after 0 to 5 ms: each claim returns a response, an unknown error, or not applied, in which case nothing was written; a retry with the same claim id wins, and there is one attempt",
-	Causes:   "an error after the write is reported as not applied; a cancelled call is reported as invalid; the interrupted step keeps its lock",
+	Says: "the caller cancels claims after 0 to 5 ms: " +
+		"each claim returns a response, an unknown error, or not applied, in which case nothing was written; " +
+		"a retry with the same claim id wins, and there is one attempt",
+	Causes: "an error after the write is reported as not applied; " +
+		"a cancelled call is reported as invalid; the interrupted step keeps its lock",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		t := sentClaims{when: "that was cancelled by its caller"}
@@ -138,18 +165,22 @@ var errorChecks = []kit.Check{{
 			cancel()
 			t.all = append(t.all, sentClaim{req: req, answer: a, err: err})
 		}
+
 		t.verify(r, p[1])
 	},
 }, {
 	ID:       "errors/cancelled",
 	Promises: []string{"R-ERROR-3", "R-CLAIM-2"},
-	Says:     "a claim with an already cancelled context returns within two seconds; after calls are cancelled in flight, a second process and the first can use the same jobs within 30 seconds",
-	Causes:   "the context is not passed on; a cancelled call does not release its lock, transaction or connection, for example because the cleanup uses the cancelled context",
-	Alone:    true, // a leaked lock can block the whole store
+	Says: "a claim with an already cancelled context returns within two seconds; " +
+		"after calls are cancelled in flight, a second process and the first can use the same jobs within 30 seconds",
+	Causes: "the context is not passed on; a cancelled call does not release its lock, " +
+		"transaction or connection, for example because the cleanup uses the cancelled context",
+	Alone: true, // a leaked lock can block the whole store
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		ctx, cancel := context.WithCancel(r.Context())
 		cancel()
+
 		var latencies []time.Duration
 		for n := range 5 {
 			req := r.Ask(r.Job(fmt.Sprintf("j%d", n)), 0, "a")
@@ -161,10 +192,12 @@ var errorChecks = []kit.Check{{
 			if err != nil && errors.Is(err, store.ErrInvalid) {
 				r.Fatalf("a claim with a cancelled context must not fail as invalid; got %v", err)
 			}
+
 			g := p[0].Win(req)
 			latencies = append(latencies, g.Returned.Sub(g.Called))
 			p[1].Refused(kit.Grant{Req: req}.Next("b"), takenVerdict(r))
 		}
+
 		wantNoLeaks(r, p[0], p[1], latencies)
 	},
 }}
@@ -191,6 +224,7 @@ func wantEachInvalid[Q, A any](r *kit.Run, what string, good Q, faults []invalid
 	for _, name := range badNames {
 		faults = append(faults, invalidField[Q]{field: "job", set: func(q *Q) { *job(q) = name }})
 	}
+
 	for _, fault := range faults {
 		req := good
 		fault.set(&req)
@@ -231,4 +265,11 @@ func badClaims() []invalidField[store.ClaimRequest] {
 }
 
 // badNames are invalid job names.
-var badNames = []string{"", strings.Repeat("x", store.MaxNameBytes+1), strings.Repeat("x", 100_000), "\xff", "a\xc3", strings.Repeat("é", store.MaxNameBytes/2) + "x"}
+var badNames = []string{
+	"",
+	strings.Repeat("x", store.MaxNameBytes+1),
+	strings.Repeat("x", 100_000),
+	"\xff",
+	"a\xc3",
+	strings.Repeat("é", store.MaxNameBytes/2) + "x",
+}

@@ -31,23 +31,27 @@ type leakProbe struct {
 func wantNoLeaks(r *kit.Run, canceller, other *kit.Client, latencies []time.Duration) {
 	slices.Sort(latencies)
 	p := leakProbe{r: r, canceller: canceller, other: other, latency: latencies[len(latencies)/2]}
+
 	var grants []kit.Grant
 	for n := range cancelledJobs {
 		req := r.Ask(r.Job(fmt.Sprintf("in flight %d", n)), 0, "a")
 		cancelInFlight(p, canceller.TryClaimContext, req)
 		g := kit.Grant{Claimed: awaitUnblocked(p, other, "claim", other.TryClaimContext, req), Req: req}
 		other.Want(req, g.Claimed, store.VerdictWon)
+
 		if r.Leases() {
 			cancelInFlight(p, canceller.TryHeartbeatContext, g.Beat(kit.Long))
 		}
 		if r.Description().History {
 			cancelInFlight(p, canceller.Store().History, store.HistoryRequest{Job: req.Job, Limit: 1})
 		}
+
 		end := g.End(store.OutcomeSuccess, "")
 		cancelInFlight(p, canceller.TryFinishContext, end)
 		awaitUnblocked(p, other, "finish", other.TryFinishContext, end)
 		grants = append(grants, g)
 	}
+
 	for _, g := range grants { // only the first process is affected by a leak in its own memory
 		awaitUnblocked(p, canceller, "claim", canceller.TryClaimContext, rivalClaim(r, g, "b"))
 	}
@@ -56,7 +60,13 @@ func wantNoLeaks(r *kit.Run, canceller, other *kit.Client, latencies []time.Dura
 // cancelInFlight sends a call that is cancelled at a random point of its expected duration. Early
 // points are more likely, because a read takes less time than a claim.
 func cancelInFlight[Q, A any](p leakProbe, do verb[Q, A], req Q) {
-	ctx, cancel := p.r.Within(p.latency * time.Duration(1+p.r.IntN(100)) / 100 >> p.r.IntN(2))
+	percent := time.Duration(1 + p.r.IntN(100))
+	timeout := p.latency * percent / 100
+	if p.r.IntN(2) == 1 {
+		timeout /= 2
+	}
+
+	ctx, cancel := p.r.Within(timeout)
 	defer cancel()
 	_, err := do(ctx, req)
 	wantNotInvalid(p.r, "a call that was cancelled in flight", err)
@@ -72,6 +82,7 @@ func awaitUnblocked[Q, A any](p leakProbe, c *kit.Client, name string, do verb[Q
 		wantNotInvalid(p.r, what, err)
 		return err
 	}
+
 	if p.retry(leakTimeout, send) != nil {
 		p.diagnose(what, send)
 	}
@@ -80,10 +91,12 @@ func awaitUnblocked[Q, A any](p leakProbe, c *kit.Client, name string, do verb[Q
 
 // retry calls send until it succeeds or d has passed, and returns its last error.
 func (p leakProbe) retry(d time.Duration, send func() error) error {
-	for end := time.Now().Add(d); ; p.r.Sleep(100 * time.Millisecond) {
+	end := time.Now().Add(d)
+	for {
 		if err := send(); err == nil || time.Now().After(end) {
 			return err
 		}
+		p.r.Sleep(100 * time.Millisecond)
 	}
 }
 
@@ -98,22 +111,28 @@ func (p leakProbe) diagnose(what string, send func() error) {
 	if err == nil {
 		return
 	}
-	blocked := fmt.Sprintf("a cancelled call must release its locks and its connection: after calls of %s were cancelled in flight, %s failed for %v", p.canceller.Name(), what, leakTimeout)
+
+	blocked := fmt.Sprintf("a cancelled call must release its locks and its connection: "+
+		"after calls of %s were cancelled in flight, %s failed for %v",
+		p.canceller.Name(), what, leakTimeout)
 	if newJobErr == nil {
 		p.r.Fatalf("%s, while %s could claim a new job: %v", blocked, p.other.Name(), err)
 	}
+
 	// A leaked lock can cover the whole store. The calls are concurrent, because the leak can also
 	// make Close fail, which ends its goroutine.
 	concurrently(p.r, func() { p.r.Close(p.canceller) }, func() {
 		claim := freshClaim(p.r)
-		if p.retry(cancelledCallTime, func() error {
+		sendClaim := func() error {
 			ctx, cancel := p.r.Within(faultyStoreLimits.timeout)
 			defer cancel()
 			_, err := p.other.TryClaimContext(ctx, claim)
 			return err
-		}) == nil {
+		}
+		if p.retry(cancelledCallTime, sendClaim) == nil {
 			p.r.Fatalf("%s, and no job could be claimed until %s was closed: %v", blocked, p.canceller.Name(), err)
 		}
 	})
+
 	p.r.Overdue("%s failed for %v, and the store is unavailable for other jobs too: %v", what, leakTimeout, err)
 }

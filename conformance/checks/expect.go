@@ -24,9 +24,12 @@ func wantAttempt(r *kit.Run, c *kit.Client, g kit.Grant, status store.Status, ha
 	if !r.Leases() && !r.Description().History {
 		return store.Attempt{}
 	}
+
 	a, ok := findAttempt(c, g)
 	if !ok {
-		r.Fatalf("the history read through %s must contain attempt %d of slot %d, which was granted to %s, but the attempt is missing", c.Name(), g.Attempt, g.Req.Slot, g.Req.Instance)
+		r.Fatalf("the history read through %s must contain attempt %d of slot %d, "+
+			"which was granted to %s, but the attempt is missing",
+			c.Name(), g.Attempt, g.Req.Slot, g.Req.Instance)
 	}
 	wantEntry(r, a, g, status, handedOver)
 	return a
@@ -38,9 +41,11 @@ func wantEntry(r *kit.Run, a store.Attempt, g kit.Grant, status store.Status, ha
 	case a.Slot != g.Req.Slot || a.Attempt != g.Attempt:
 		r.Fatalf("history entry: want attempt %d of slot %d, got %+v", g.Attempt, g.Req.Slot, a)
 	case a.Status != status || a.HandedOver != handedOver:
-		r.Fatalf("history entry of attempt %d of slot %d: got status %v, handed over %v; want %v, %v", g.Attempt, g.Req.Slot, a.Status, a.HandedOver, status, handedOver)
+		r.Fatalf("history entry of attempt %d of slot %d: got status %v, handed over %v; want %v, %v",
+			g.Attempt, g.Req.Slot, a.Status, a.HandedOver, status, handedOver)
 	case a.Instance != g.Req.Instance || a.Token != g.Token || a.Reason != g.Req.Reason:
-		r.Fatalf("history entry of attempt %d of slot %d: got instance %q, token %d, reason %v; want %q, %d, %v", g.Attempt, g.Req.Slot, a.Instance, a.Token, a.Reason, g.Req.Instance, g.Token, g.Req.Reason)
+		r.Fatalf("history entry of attempt %d of slot %d: got instance %q, token %d, reason %v; want %q, %d, %v",
+			g.Attempt, g.Req.Slot, a.Instance, a.Token, a.Reason, g.Req.Instance, g.Token, g.Req.Reason)
 	}
 }
 
@@ -72,9 +77,11 @@ func wantSlots(r *kit.Run, c *kit.Client, job, when string, grants ...kit.Grant)
 		want = append(want, g.Req.Slot)
 	}
 	slices.Sort(want)
+
 	for _, u := range c.Unfinished(job).Runs {
 		got = append(got, u.Slot)
 	}
+
 	if !slices.Equal(got, want) {
 		r.Fatalf("unfinished runs %s: want slots %d; %s returned %d", when, want, c.Name(), got)
 	}
@@ -92,7 +99,8 @@ func wantUntouched(r *kit.Run, c *kit.Client, job string, before []store.Attempt
 func wantRunning(r *kit.Run, c *kit.Client, req store.ClaimRequest, g kit.Grant) {
 	a := c.Refused(req, store.VerdictRunning)
 	if a.Holder != g.Req.Instance || a.Attempt != g.Attempt {
-		r.Fatalf("the verdict running must name the holder: got attempt %d of %+q, want attempt %d of %+q", a.Attempt, a.Holder, g.Attempt, g.Req.Instance)
+		r.Fatalf("the verdict running must name the holder: got attempt %d of %+q, want attempt %d of %+q",
+			a.Attempt, a.Holder, g.Attempt, g.Req.Instance)
 	}
 	wantRemainingLease(r, g, a.Left, a.Span)
 }
@@ -107,8 +115,12 @@ func wantListed(r *kit.Run, got kit.Listed, g kit.Grant) {
 // wantHolder is like wantListed, but ignores the remaining lease, which an injected fault may have
 // changed.
 func wantHolder(r *kit.Run, got kit.Listed, g kit.Grant) {
-	if u := got.Runs; len(u) != 1 || u[0].Job != g.Req.Job || !u[0].Open || u[0].Holder != g.Req.Instance || u[0].Token != g.Token {
-		r.Fatalf("recall must list one run, of job %+q, held by %+q with token %d; got %+v", g.Req.Job, g.Req.Instance, g.Token, u)
+	u := got.Runs
+	isOnlyRun := len(u) == 1 && u[0].Job == g.Req.Job
+	isHeld := isOnlyRun && u[0].Open
+	if !isHeld || u[0].Holder != g.Req.Instance || u[0].Token != g.Token {
+		r.Fatalf("recall must list one run, of job %+q, held by %+q with token %d; got %+v",
+			g.Req.Job, g.Req.Instance, g.Token, u)
 	}
 }
 
@@ -133,8 +145,10 @@ func wantRemainingLease(r *kit.Run, g kit.Grant, left time.Duration, at kit.Span
 	low := g.HoldsUntil().Sub(at.Returned)
 	high := g.OverBy().Sub(at.Called)
 	if left < low || left > high {
-		r.Blame("the remaining lease must be the lease's end minus the store's current time; the backend may be returning the full length, reading the clock in whole seconds, or mixing two clocks")
-		r.Fatalf("remaining lease: got %v of a lease of %v, want between %v and %v", left, g.Req.Lease, max(0, low), max(0, high))
+		r.Blame("the remaining lease must be the lease's end minus the store's current time; " +
+			"the backend may be returning the full length, reading the clock in whole seconds, or mixing two clocks")
+		r.Fatalf("remaining lease: got %v of a lease of %v, want between %v and %v",
+			left, g.Req.Lease, max(0, low), max(0, high))
 	}
 }
 
@@ -145,14 +159,26 @@ func near(a, b int64) bool { return a-b <= 2 && b-a <= 2 }
 // wantRecalled fails unless the run of g is the job's only unfinished run and has the given fields.
 // The caller verifies the remaining lease.
 func wantRecalled(r *kit.Run, c *kit.Client, when string, g kit.Grant, open bool, counted int, newest int64) kit.Listed {
-	want := store.UnfinishedRun{Job: g.Req.Job, Slot: g.Req.Slot, Attempt: g.Attempt, Open: open, Holder: g.Req.Instance, Token: g.Token, Counted: counted, Newest: newest}
+	want := store.UnfinishedRun{
+		Job:     g.Req.Job,
+		Slot:    g.Req.Slot,
+		Attempt: g.Attempt,
+		Open:    open,
+		Holder:  g.Req.Instance,
+		Token:   g.Token,
+		Counted: counted,
+		Newest:  newest,
+	}
+
 	u := c.Unfinished(g.Req.Job)
 	if len(u.Runs) == 1 {
 		want.Left = u.Runs[0].Left
 		want.End = u.Runs[0].End
 	}
+
 	if len(u.Runs) != 1 || u.Runs[0] != want {
-		r.Fatalf("%s, recall through %s must list (ignoring the remaining lease)\n  %+v\ngot\n  %+v", when, c.Name(), want, u.Runs)
+		r.Fatalf("%s, recall through %s must list (ignoring the remaining lease)\n  %+v\ngot\n  %+v",
+			when, c.Name(), want, u.Runs)
 	}
 	return u
 }
@@ -160,6 +186,7 @@ func wantRecalled(r *kit.Run, c *kit.Client, when string, g kit.Grant, open bool
 // wantSameGrant fails unless a repeated claim returned the same attempt and token as g.
 func wantSameGrant(r *kit.Run, g kit.Grant, again kit.Claimed) {
 	if again.Verdict != store.VerdictWon || again.Attempt != g.Attempt || again.Token != g.Token {
-		r.Fatalf("repeated claim: want won with the original attempt %d and token %d; got %v, attempt %d, token %d", g.Attempt, g.Token, again.Verdict, again.Attempt, again.Token)
+		r.Fatalf("repeated claim: want won with the original attempt %d and token %d; got %v, attempt %d, token %d",
+			g.Attempt, g.Token, again.Verdict, again.Attempt, again.Token)
 	}
 }

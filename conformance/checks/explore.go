@@ -16,10 +16,12 @@ import (
 var exploreChecks = []kit.Check{{
 	ID:       "explore/rules",
 	Promises: []string{"R-CLAIM-2", "R-CLAIM-1", "R-CLAIM-7", "R-CLAIM-10", "R-OVERLAP-1", "R-TOKEN-3", "R-FINISH-1"},
-	Says:     "a random sequence of every operation that the backend supports, with random values in every field, runs one call at a time: every response matches the protocol's rules",
-	Causes:   "a rule works in isolation but not in combination with another, or not with numbers of several digits; see the listed calls",
-	Limit:    4 * time.Minute,
-	Do:       func(r *kit.Run) { explorer.Run(r) },
+	Says: "a random sequence of every operation that the backend supports, with random values in every field, " +
+		"runs one call at a time: every response matches the protocol's rules",
+	Causes: "a rule works in isolation but not in combination with another, or not with numbers of several digits; " +
+		"see the listed calls",
+	Limit: 4 * time.Minute,
+	Do:    func(r *kit.Run) { explorer.Run(r) },
 }, {
 	ID:       "explore/names",
 	Promises: []string{"R-NAME-1"},
@@ -29,7 +31,8 @@ var exploreChecks = []kit.Check{{
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		for set := range 60 {
-			wantSeparateJobs(r, p, claimEach(r, p, drawNames(r, r.Job(fmt.Sprintf("%d|", set)))))
+			names := drawNames(r, r.Job(fmt.Sprintf("%d|", set)))
+			wantSeparateJobs(r, p, claimEach(r, p, names))
 		}
 	},
 }}
@@ -42,9 +45,12 @@ func pick[T any](r randomSource, of ...T) T { return of[r.IntN(len(of))] }
 
 // nameFragments are strings that some stores interpret, escape or normalise.
 var nameFragments = []string{
-	"a", "b", "A", "0", "00", "1", " ", "  ", "\t", "\n", "\r\n", "\x00", "\x01", "\x7f", "/", "//", "\\", ":", "::", ".", "..", "*", ">", "#", "%", "%2F", "%41",
-	"_", "-", "$", "$JS", "{", "}", "{a}", "[", "]", "'", "''", "\"", "`", ";", "--", "+", "&", "=", "?", "|", ",", "~", "^", "@", "é", "e\u0301", "ß", "ss", "İ", "i", "ı",
-	"Ω", "\u2126", "ﬁ", "fi", "\u200d", "\u00a0", "\ufeff", "\ufffd", "\u202e", "日本", "🙂", "👩\u200d👩\u200d👧", "\U0010ffff", "null", "NULL", "0x1", "1e3", "true",
+	"a", "b", "A", "0", "00", "1", " ", "  ", "\t", "\n", "\r\n", "\x00", "\x01", "\x7f", "/", "//",
+	"\\", ":", "::", ".", "..", "*", ">", "#", "%", "%2F", "%41",
+	"_", "-", "$", "$JS", "{", "}", "{a}", "[", "]", "'", "''", "\"", "`", ";", "--", "+", "&", "=",
+	"?", "|", ",", "~", "^", "@", "é", "e\u0301", "ß", "ss", "İ", "i", "ı",
+	"Ω", "\u2126", "ﬁ", "fi", "\u200d", "\u00a0", "\ufeff", "\ufffd", "\u202e", "日本", "🙂",
+	"👩\u200d👩\u200d👧", "\U0010ffff", "null", "NULL", "0x1", "1e3", "true",
 }
 
 // drawNames returns a random name and up to three names that differ from it slightly.
@@ -53,14 +59,18 @@ func drawNames(r randomSource, prefix string) (names []string) {
 	for i := range pieces {
 		pieces[i] = pick(r, nameFragments...)
 	}
+
 	if r.IntN(5) == 0 { // pad to the maximum name length
 		for len(strings.Join(pieces, "")) < store.MaxNameBytes {
 			pieces = append(pieces, pick(r, pieces...))
 		}
 	}
+
 	for n := range 4 {
-		other, i := slices.Clone(pieces), r.IntN(len(pieces))
-		switch change := r.IntN(5); {
+		other := slices.Clone(pieces)
+		i := r.IntN(len(pieces))
+		change := r.IntN(5)
+		switch {
 		case n == 0: // unchanged
 		case change == 0:
 			other = slices.Insert(other, i, other[i]) // duplicate a fragment
@@ -73,6 +83,7 @@ func drawNames(r randomSource, prefix string) (names []string) {
 		case change == 4:
 			slices.Reverse(other)
 		}
+
 		name := prefix + strings.Join(other, "")
 		for len(name) > store.MaxNameBytes || !utf8.ValidString(name) {
 			name = name[:min(len(name)-1, store.MaxNameBytes)]

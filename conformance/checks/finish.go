@@ -13,10 +13,11 @@ import (
 var finishChecks = []kit.Check{{
 	ID:       "finish/recorded",
 	Promises: []string{"R-FINISH-1", "R-HISTORY-1", "R-HISTORY-3"},
-	Says:     "the outcomes success, failed and interrupted are recorded with their error text and end time, and are immediately visible to other processes",
-	Causes:   "the error text is stored only for failed runs; the end time is not written",
-	Needs:    kit.NeedHistory,
-	Basic:    true,
+	Says: "the outcomes success, failed and interrupted are recorded with their error text and end time, " +
+		"and are immediately visible to other processes",
+	Causes: "the error text is stored only for failed runs; the end time is not written",
+	Needs:  kit.NeedHistory,
+	Basic:  true,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		for _, o := range endings {
@@ -25,21 +26,25 @@ var finishChecks = []kit.Check{{
 			r.Sleep(time.Duration(100+r.IntN(100)) * time.Millisecond)
 			text := "why it ended as " + o.String() + ": \"ünïcödé\"\n\tsecond line"
 			end := p[0].Record(g, o, text)
+
 			a := wantAttempt(r, p[1], g, o.Status(), false)
 			if a.Error != text {
 				r.Fatalf("error text of an attempt that ended as %v: got %q, want %q", o, a.Error, text)
 			}
-			if r.Description().Clock == store.ClockStore && !(near(a.StartedAt, g.Now) && near(a.EndedAt, end.Now)) {
-				r.Fatalf("the history must use the store's time: want start %d and end %d, got %d and %d", g.Now, end.Now, a.StartedAt, a.EndedAt)
+			hasStoreTimes := near(a.StartedAt, g.Now) && near(a.EndedAt, end.Now)
+			if r.Description().Clock == store.ClockStore && !hasStoreTimes {
+				r.Fatalf("the history must use the store's time: want start %d and end %d, got %d and %d",
+					g.Now, end.Now, a.StartedAt, a.EndedAt)
 			}
 		}
 	},
 }, {
 	ID:       "finish/repeated",
 	Promises: []string{"R-FINISH-2"},
-	Says:     "a finish that is repeated with the same outcome returns recorded and changes nothing, not even the error text; with another outcome it returns lost",
-	Causes:   "the retry after a lost response is refused; the last finish overwrites the first",
-	Applies:  promise.Lease,
+	Says: "a finish that is repeated with the same outcome returns recorded and changes nothing, not even the error text; " +
+		"with another outcome it returns lost",
+	Causes:  "the retry after a lost response is refused; the last finish overwrites the first",
+	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		for _, o := range allOutcomes {
@@ -47,10 +52,12 @@ var finishChecks = []kit.Check{{
 			g := p[0].Win(r.Ask(job, 0, "a"))
 			p[0].Record(g, o, "first")
 			before := p[1].History(job)
+
 			again := func(when string) {
 				r.Sleep(kit.Slack / 2)
 				p[1].Record(g, o, "second")
 				wantUntouched(r, p[0], job, before, "a repeated finish "+when)
+
 				for _, other := range allOutcomes {
 					if other != o {
 						p[0].FinishLost(g.End(other, "third"), when)
@@ -58,6 +65,7 @@ var finishChecks = []kit.Check{{
 				}
 				wantUntouched(r, p[1], job, before, "a finish with another outcome "+when)
 			}
+
 			again("after " + o.String())
 			if o == store.OutcomeReleased {
 				next := p[1].Win(g.Next("b"))
@@ -85,17 +93,22 @@ var finishChecks = []kit.Check{{
 }, {
 	ID:       "finish/error-text",
 	Promises: []string{"R-FINISH-6", "R-FINISH-1"},
-	Says:     "error texts of up to 2000 characters are stored in full, and longer texts are truncated to 2000 whole characters; NUL and invalid UTF-8 are read back as U+FFFD",
-	Causes:   "the limit counts bytes instead of characters; truncation splits a character; a column or a message rejects NUL or invalid UTF-8",
-	Needs:    kit.NeedHistory,
+	Says: "error texts of up to 2000 characters are stored in full, " +
+		"and longer texts are truncated to 2000 whole characters; NUL and invalid UTF-8 are read back as U+FFFD",
+	Causes: "the limit counts bytes instead of characters; " +
+		"truncation splits a character; a column or a message rejects NUL or invalid UTF-8",
+	Needs: kit.NeedHistory,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		for slot, text := range errorTexts() {
 			g := p[0].Win(r.Ask(job, slot, "a"))
 			p[0].Record(g, store.OutcomeFailed, text)
-			if got, want := wantNewest(r, p[1], g, store.StatusFailed).Error, store.CutError(text); got != want {
-				r.Fatalf("an error text of %d bytes and %d characters, %.40q…, reads back as %d bytes and %d characters, %.40q…; want %d bytes and %d characters",
+
+			got := wantNewest(r, p[1], g, store.StatusFailed).Error
+			if want := store.CutError(text); got != want {
+				r.Fatalf("an error text of %d bytes and %d characters, %.40q…, "+
+					"reads back as %d bytes and %d characters, %.40q…; want %d bytes and %d characters",
 					len(text), len([]rune(text)), text, len(got), len([]rune(got)), got, len(want), len([]rune(want)))
 			}
 		}
@@ -106,7 +119,8 @@ var finishChecks = []kit.Check{{
 func errorTexts() []string {
 	const maxLength = store.MaxErrorLength
 	texts := []string{
-		"", " ", "x", "NUL \x00 inside", "\x00", "not UTF-8: \xff\xfe", "cut character: \xe2\x82", "'; DROP TABLE runs; --", "{\"json\":\"\\u0000\"}",
+		"", " ", "x", "NUL \x00 inside", "\x00", "not UTF-8: \xff\xfe", "cut character: \xe2\x82",
+		"'; DROP TABLE runs; --", "{\"json\":\"\\u0000\"}",
 		"line\r\nline\u2028line", "\ufeffbom", "\ufffd", strings.Repeat("x", 100_000),
 	}
 	for _, char := range []string{"x", "é", "€", "😀", "\x00", "\xff"} {

@@ -15,36 +15,45 @@ import (
 var formatChecks = []kit.Check{{
 	ID:       "format/set-up-at-once",
 	Promises: []string{"R-FORMAT-3", "R-CLAIM-1"},
-	Says:     "five processes set up the same new store concurrently, three times: all of them start, and exactly one of their claims of a run is granted",
-	Causes:   "the setup has several steps that two processes interleave; an object that already exists causes an error",
-	Needs:    kit.NeedFresh,
+	Says: "five processes set up the same new store concurrently, three times: " +
+		"all of them start, and exactly one of their claims of a run is granted",
+	Causes: "the setup has several steps that two processes interleave; an object that already exists causes an error",
+	Needs:  kit.NeedFresh,
 	Do: func(r *kit.Run) {
 		for _, name := range []string{"one", "two", "three"} {
 			const n = 5
 			clients := make([]*kit.Client, n)
 			r.Parallel(n, func(i int) { clients[i] = r.OpenFresh(name) })
-			contend(r, clients, func(int) store.ClaimRequest { return r.Ask(r.Job(name), 0, "a") }, takenVerdict(r))
+
+			newClaim := func(int) store.ClaimRequest { return r.Ask(r.Job(name), 0, "a") }
+			contend(r, clients, newClaim, takenVerdict(r))
 		}
+
 		if r.OpensMissing("missing") { // not a violation, because older templates ignore the option
-			r.Advise("the plugin lacks or ignores the option create, so \"anarchon doctor\" creates a store at a mistyped location; with create=false, refuse a missing store with an error that contains \"create=false\"")
+			r.Advise("the plugin lacks or ignores the option create, " +
+				"so \"anarchon doctor\" creates a store at a mistyped location; " +
+				"with create=false, refuse a missing store with an error that contains \"create=false\"")
 		}
 	},
 }, {
 	ID:       "format/newer",
 	Promises: []string{"R-FORMAT-1"},
-	Says:     "a store is marked with the next format version: opening it fails with store.ErrStoreFormat, the error names both formats, and the store is unchanged",
-	Causes:   "the format is not checked, or is checked only after the setup",
-	Needs:    kit.NeedFresh | kit.NeedTamper,
+	Says: "a store is marked with the next format version: " +
+		"opening it fails with store.ErrStoreFormat, the error names both formats, and the store is unchanged",
+	Causes: "the format is not checked, or is checked only after the setup",
+	Needs:  kit.NeedFresh | kit.NeedTamper,
 	Do: func(r *kit.Run) {
 		c := r.OpenFresh("store")
 		complete(c, r.Ask(r.Job("j"), 0, "a"))
 		c.Win(r.Ask(r.Job("j"), 1, "a"))
 		r.Close(c)
+
 		r.Tamper("store", kit.Newer)
 		before := r.Tamper("store", kit.Dump)
 		if len(before) < 2 {
 			r.Inconclusive("the dump of a store with two runs has only %d lines; want at least 2", len(before))
 		}
+
 		mine := r.Description().Format
 		for range 2 {
 			_, err := r.TryOpenFresh("store")
@@ -57,26 +66,31 @@ var formatChecks = []kit.Check{{
 				r.Fatalf("the error must name the store's format %d and the plugin's format %d; got: %v", mine+1, mine, err)
 			}
 		}
+
 		if after := r.Tamper("store", kit.Dump); !slices.Equal(before, after) {
-			r.Fatalf("a plugin that refuses a store with a newer format must not modify it, but the dump changed\n  %s", difference(before, after))
+			r.Fatalf("a plugin that refuses a store with a newer format must not modify it, but the dump changed\n  %s",
+				difference(before, after))
 		}
 	},
 }, {
 	ID:       "format/unknown-kept",
 	Promises: []string{"R-FORMAT-2"},
-	Says:     "unknown fields are added to every record of a store; every call still works on old and new runs, and the unknown fields are preserved",
-	Causes:   "records are decoded and rewritten as a whole; SELECT *; a decoder rejects unknown fields",
-	Needs:    kit.NeedFresh | kit.NeedTamper,
+	Says: "unknown fields are added to every record of a store; " +
+		"every call still works on old and new runs, and the unknown fields are preserved",
+	Causes: "records are decoded and rewritten as a whole; SELECT *; a decoder rejects unknown fields",
+	Needs:  kit.NeedFresh | kit.NeedTamper,
 	Do: func(r *kit.Run) {
 		c := r.OpenFresh("store")
 		old, open := r.Job("old"), r.Job("open")
 		complete(c, r.Ask(old, 0, "a"))
 		held := c.Win(r.Ask(open, 0, "a"))
 		r.Close(c)
+
 		fields := r.Tamper("store", kit.Unknown)
 		if len(fields) == 0 {
 			r.Inconclusive("the tamper program did not add any unknown field to the store")
 		}
+
 		kept := func(when string) {
 			dump := strings.Join(r.Tamper("store", kit.Dump), "\n")
 			for _, f := range fields {
@@ -91,6 +105,7 @@ var formatChecks = []kit.Check{{
 		wantSameGrant(r, held, c.Claim(held.Req))
 		c.Refused(kit.Grant{Req: r.Ask(old, 0, "a")}.Next("b"), store.VerdictFinished)
 		fresh := c.Win(r.Ask(r.Job("fresh"), 0, "a"))
+
 		if r.Leases() {
 			wantHolder(r, c.Unfinished(open), held)
 			c.Refused(held.Next("b"), store.VerdictRunning)
@@ -98,6 +113,7 @@ var formatChecks = []kit.Check{{
 			c.Record(held, store.OutcomeReleased, "")
 			held = c.Renew(c.Win(held.Next("b")), kit.Long)
 		}
+
 		c.Record(held, store.OutcomeFailed, "on purpose")
 		complete(c, r.Ask(old, 1, "b"))
 		c.Record(fresh, store.OutcomeInterrupted, "")
@@ -108,6 +124,7 @@ var formatChecks = []kit.Check{{
 				}
 			}
 		}
+
 		r.Close(c)
 		kept("after every kind of call")
 		r.Figure("unknown fields kept", "%d", len(fields))
@@ -115,18 +132,22 @@ var formatChecks = []kit.Check{{
 }, {
 	ID:       "format/damaged",
 	Promises: []string{"R-FORMAT-4", "R-ERROR-3", "R-CLAIM-4"},
-	Says:     "every run record is corrupted (truncated, text instead of a number, a key of the wrong type): no call hangs, panics or fails as invalid; a run that was granted or has ended is not granted again; its holder does not get lost; a claim of another job is granted or returns an error",
-	Causes:   "an unreadable record is treated as missing; an unreadable number is treated as 0; a decoder panics",
-	Needs:    kit.NeedFresh | kit.NeedTamper | kit.NeedDamage,
+	Says: "every run record is corrupted (truncated, text instead of a number, a key of the wrong type): " +
+		"no call hangs, panics or fails as invalid; a run that was granted or has ended is not granted again; " +
+		"its holder does not get lost; a claim of another job is granted or returns an error",
+	Causes: "an unreadable record is treated as missing; an unreadable number is treated as 0; a decoder panics",
+	Needs:  kit.NeedFresh | kit.NeedTamper | kit.NeedDamage,
 	Do: func(r *kit.Run) {
 		c := r.OpenFresh("store")
 		s := newOutage(r, c, "on damaged records")
 		r.Close(c)
+
 		changed := r.Tamper("store", kit.Damage)
 		if len(changed) == 0 {
 			r.Inconclusive("the tamper program did not damage any record")
 		}
 		r.Figure("records damaged", "%d", len(changed))
+
 		c, err := r.TryOpenFresh("store")
 		if err != nil {
 			if errors.Is(err, store.ErrInvalid) {
@@ -136,16 +157,22 @@ var formatChecks = []kit.Check{{
 			r.Figure("opening it", "%v", err)
 			return
 		}
+
 		for range 2 {
 			s.checkExistingRuns(r, c)
 			s.claim(r, c)
 		}
+
 		for _, g := range []kit.Grant{s.ended, s.held, s.ending} {
 			if r.Leases() {
-				_, _ = callWithLimits(r, faultyStoreLimits, "a recall of unfinished runs "+s.when, withoutDeadline(r, c.Store().Unfinished), store.UnfinishedRequest{Jobs: []string{g.Req.Job}})
+				recall := withoutDeadline(r, c.Store().Unfinished)
+				req := store.UnfinishedRequest{Jobs: []string{g.Req.Job}}
+				_, _ = callWithLimits(r, faultyStoreLimits, "a recall of unfinished runs "+s.when, recall, req)
 			}
 			if r.Description().History {
-				_, err := callWithLimits(r, faultyStoreLimits, "a history "+s.when, withoutDeadline(r, c.Store().History), store.HistoryRequest{Job: g.Req.Job, Limit: 10})
+				readHistory := withoutDeadline(r, c.Store().History)
+				req := store.HistoryRequest{Job: g.Req.Job, Limit: 10}
+				_, err := callWithLimits(r, faultyStoreLimits, "a history "+s.when, readHistory, req)
 				if err != nil && g.Req.Job == s.ended.Req.Job {
 					r.Figure("error from reading the history", "%v", err)
 				}

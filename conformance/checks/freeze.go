@@ -12,10 +12,13 @@ import (
 var freezeChecks = []kit.Check{{
 	ID:       "freeze/holder",
 	Promises: []string{"R-ERROR-4", "R-ERROR-3", "R-LEASE-1", "R-LEASE-2", "R-TOKEN-3"},
-	Says:     "a plugin process is suspended while it holds a lease: its calls return in time and are not reported as refused; the lease expires on schedule and the run is taken over; after the process resumes, its heartbeat and finish return lost",
-	Causes:   "a call waits forever; heartbeats are served from the plugin's own state; a lock lasts as long as the session",
-	Applies:  promise.Lease,
-	Needs:    kit.NeedFreeze,
+	Says: "a plugin process is suspended while it holds a lease: " +
+		"its calls return in time and are not reported as refused; " +
+		"the lease expires on schedule and the run is taken over; " +
+		"after the process resumes, its heartbeat and finish return lost",
+	Causes:  "a call waits forever; heartbeats are served from the plugin's own state; a lock lasts as long as the session",
+	Applies: promise.Lease,
+	Needs:   kit.NeedFreeze,
 	Do: func(r *kit.Run) {
 		c := r.OpenOwn("frozen")
 		p := r.Open(2)
@@ -23,7 +26,9 @@ var freezeChecks = []kit.Check{{
 		a := c.Win(req)
 		thaw := r.Freeze(c)
 
-		if _, err := callWithLimits(r, frozenPluginLimits, "a heartbeat through a suspended plugin", c.TryHeartbeatContext, a.Beat(req.Lease)); err == nil {
+		const what = "a heartbeat through a suspended plugin"
+		_, err := callWithLimits(r, frozenPluginLimits, what, c.TryHeartbeatContext, a.Beat(req.Lease))
+		if err == nil {
 			r.Fatalf("a heartbeat through a suspended plugin: want an error, got a response")
 		}
 
@@ -32,31 +37,38 @@ var freezeChecks = []kit.Check{{
 		late := a
 		late.Span.Returned = time.Now()
 		next := pollForTakeover(r, p, late)
+
 		thaw()
 		if retryUntilResponse(r, c, 1, c.TryHeartbeatContext, a.Beat(kit.Long)).Renewed {
 			r.Fatalf("a heartbeat from a plugin that was suspended until its run was taken over: want lost, got renewed")
 		}
 		c.FinishLost(a.End(store.OutcomeSuccess, "too late"), "after it was suspended and the run was taken over")
+
 		p[0].Record(next, store.OutcomeSuccess, "")
 		wantAttempt(r, p[1], next, store.StatusSuccess, false)
-		r.Figure("taken over after the plugin was stopped", "%v for a lease of %v", kit.Wait(next.Returned.Sub(a.Called)), req.Lease)
+		r.Figure("taken over after the plugin was stopped", "%v for a lease of %v",
+			kit.Wait(next.Returned.Sub(a.Called)), req.Lease)
 	},
 }, {
 	ID:       "freeze/mid-claim",
 	Promises: []string{"R-ERROR-4", "R-CLAIM-1", "R-CLAIM-2"},
-	Says:     "a plugin process is suspended during claims: its calls return in time; a retry with the same claim id through another process is granted, and each run has one attempt, even after the first process resumes",
-	Causes:   "a suspended process keeps a transaction or a lock open; the claim and its record are written in two steps",
-	Needs:    kit.NeedFreeze,
-	Alone:    true, // the process may be suspended while it holds a lock that blocks other checks
+	Says: "a plugin process is suspended during claims: its calls return in time; " +
+		"a retry with the same claim id through another process is granted, " +
+		"and each run has one attempt, even after the first process resumes",
+	Causes: "a suspended process keeps a transaction or a lock open; the claim and its record are written in two steps",
+	Needs:  kit.NeedFreeze,
+	Alone:  true, // the process may be suspended while it holds a lock that blocks other checks
 	Do: func(r *kit.Run) {
 		other := r.Open(1)[0]
 		var waited time.Duration
 		defer func() { r.Figure("longest wait of another process", "%v", kit.Wait(waited)) }()
+
 		for range 2 {
 			c := r.OpenOwn("frozen")
 			const when = "through a plugin that was suspended"
 			all := make([]sentClaim, 8)
 			pause := time.Duration(r.IntN(3000)) * time.Microsecond
+
 			var thaw func()
 			concurrently(r, func() {
 				r.Sleep(pause)
@@ -64,11 +76,13 @@ var freezeChecks = []kit.Check{{
 			}, func() {
 				r.Parallel(len(all), func(i int) { all[i] = tryFresh(r, c, frozenPluginLimits, when) })
 			})
+
 			startTime := time.Now()
 			for _, x := range all {
 				x.resend(r, other, when)
 			}
 			waited = max(waited, time.Since(startTime))
+
 			thaw()
 			r.Sleep(deliveryDelay)
 			for _, x := range all {

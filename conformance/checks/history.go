@@ -14,13 +14,16 @@ import (
 var historyChecks = []kit.Check{{
 	ID:       "history/order",
 	Promises: []string{"R-HISTORY-1"},
-	Says:     "history lists every attempt of every run, newest first by slot and then by attempt, with holder, reason, status, token, times and error text, whatever order the runs ended in",
-	Causes:   "the history is sorted by start or end time; it has one entry per run instead of per attempt; numbers are sorted as text",
-	Applies:  promise.Lease,
+	Says: "history lists every attempt of every run, newest first by slot and then by attempt, " +
+		"with holder, reason, status, token, times and error text, whatever order the runs ended in",
+	Causes: "the history is sorted by start or end time; " +
+		"it has one entry per run instead of per attempt; numbers are sorted as text",
+	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		reasons := []store.Reason{store.ReasonScheduled, store.ReasonCatchUp, store.ReasonTakeover}
+
 		// Each run gets two attempts. All runs stay held until the last is granted, because a newer
 		// grant would close a run without a live lease.
 		var firsts, lasts []kit.Grant
@@ -32,6 +35,7 @@ var historyChecks = []kit.Check{{
 			firsts = append(firsts, g)
 			lasts = append(lasts, p[1].Win(g.Next(fmt.Sprintf("backup%d", slot))))
 		}
+
 		ended := map[int]store.Outcome{}
 		for _, i := range []int{7, 2, 11, 0, 5, 9} {
 			ended[i] = endings[i%3]
@@ -42,31 +46,45 @@ var historyChecks = []kit.Check{{
 		if len(got) != 24 {
 			r.Fatalf("history of 12 runs with 2 attempts each: want 24 attempts, got %d", len(got))
 		}
+
 		reads := func(got store.Attempt, g kit.Grant, status store.Status, handed bool, text string) {
 			wantEntry(r, got, g, status, handed)
-			ended := got.EndedAt != 0
-			if got.Error != text || !near(got.StartedAt, g.Now) || ended == (status == store.StatusRunning) || (ended && got.EndedAt < got.StartedAt) {
-				r.Fatalf("history entry: want error %q, start time %d, and a later end time unless the attempt is running; got %+v", text, g.Now, got)
+
+			hasEnd := got.EndedAt != 0
+			wantsEnd := status != store.StatusRunning
+			endsBeforeStart := hasEnd && got.EndedAt < got.StartedAt
+			hasWrongTimes := !near(got.StartedAt, g.Now) || hasEnd != wantsEnd || endsBeforeStart
+			if got.Error != text || hasWrongTimes {
+				r.Fatalf("history entry: want error %q, start time %d, "+
+					"and a later end time unless the attempt is running; got %+v",
+					text, g.Now, got)
 			}
 		}
 		for i := range 12 {
 			status, text := store.StatusRunning, ""
 			if o, over := ended[i]; over {
-				status, text = o.Status(), "of "+lasts[i].Req.Instance
+				status = o.Status()
+				text = "of " + lasts[i].Req.Instance
 			}
-			reads(got[2*(11-i)+1], firsts[i], store.StatusInterrupted, true, "stopping")
-			reads(got[2*(11-i)], lasts[i], status, false, text)
+
+			newest := 2 * (11 - i) // index of the run's second attempt; the history is newest first
+			reads(got[newest+1], firsts[i], store.StatusInterrupted, true, "stopping")
+			reads(got[newest], lasts[i], status, false, text)
 		}
 	},
 }, {
 	ID:       "history/pages",
 	Promises: []string{"R-HISTORY-1"},
-	Says:     "pages of 1, 2, 3, 7 and 10,000 attempts yield the same list, and the last page has no next page; paging while runs are added, finished and trimmed skips no attempt, repeats none, and returns current outcomes",
-	Causes:   "the offset is off by one, or is a count that shifts when runs are added; a page that ends inside a run drops its other attempts; later pages come from a snapshot taken for the first; the last page still sets Next",
-	Needs:    kit.NeedHistory,
+	Says: "pages of 1, 2, 3, 7 and 10,000 attempts yield the same list, and the last page has no next page; " +
+		"paging while runs are added, finished and trimmed skips no attempt, repeats none, and returns current outcomes",
+	Causes: "the offset is off by one, or is a count that shifts when runs are added; " +
+		"a page that ends inside a run drops its other attempts; " +
+		"later pages come from a snapshot taken for the first; the last page still sets Next",
+	Needs: kit.NeedHistory,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
+
 		// Runs with one attempt and, on lease backends, with up to four.
 		for slot := range 15 {
 			g := p[0].Win(r.Ask(job, slot, "a"))
@@ -78,28 +96,36 @@ var historyChecks = []kit.Check{{
 			}
 			p[0].Record(g, store.OutcomeSuccess, "")
 		}
+
 		whole := p[0].History(job)
 		if len(whole) < 15 {
 			r.Fatalf("history of 15 runs: want at least 15 attempts, got %d", len(whole))
 		}
+
 		for _, limit := range []int{1, 2, 3, 7, len(whole), len(whole) - 1, store.MaxHistory} {
 			slices.Reverse(p) // alternate the process that reads the first page
 			if got := readAllPages(r, p, job, limit, len(whole)); !slices.Equal(got, whole) {
-				r.Fatalf("paging must not change the history: pages of %d returned %d attempts, a single page %d\n  paged       %+v\n  single page %+v", limit, len(got), len(whole), got, whole)
+				r.Fatalf("paging must not change the history: pages of %d returned %d attempts, a single page %d\n"+
+					"  paged       %+v\n  single page %+v",
+					limit, len(got), len(whole), got, whole)
 			}
 		}
+
 		checkPagingWhileRunsStart(r, p)
 		checkPagingWhileRunsEnd(r, p)
 	},
 }, {
 	ID:       "history/trimmed",
 	Promises: []string{"R-HISTORY-2"},
-	Says:     "ended runs are trimmed to the HistorySize of the last claim, oldest slot first, with all attempts of a run together; a size of 1 keeps the newest run, and a size of 120 keeps 120 runs",
-	Causes:   "the size from the first claim is used; runs are trimmed by end time instead of slot; attempts are counted instead of runs; nothing is trimmed",
-	Applies:  promise.Lease,
+	Says: "ended runs are trimmed to the HistorySize of the last claim, oldest slot first, " +
+		"with all attempts of a run together; a size of 1 keeps the newest run, and a size of 120 keeps 120 runs",
+	Causes: "the size from the first claim is used; runs are trimmed by end time instead of slot; " +
+		"attempts are counted instead of runs; nothing is trimmed",
+	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
+
 		kept := func(when string, want ...int64) {
 			var got []int64
 			attempts := map[int64]int{}
@@ -108,6 +134,7 @@ var historyChecks = []kit.Check{{
 				attempts[a.Slot]++
 			}
 			got = slices.Compact(got)
+
 			if !slices.Equal(got, want) {
 				r.Fatalf("%s the history must have the slots %d; got %d", when, want, got)
 			}
@@ -117,22 +144,27 @@ var historyChecks = []kit.Check{{
 				}
 			}
 		}
+
 		run := func(slot, size int) (end func()) {
 			g := handOver(p[0], with(overlappingClaim(r, job, slot), keeping(size)))
 			g = p[0].Win(g.Next("b"))
 			return func() { p[1].Record(g, store.OutcomeSuccess, "") }
 		}
+
 		s := r.Slot
 		for slot := range 6 {
 			run(slot, 5)()
 		}
 		kept("with a size of 5, after 6 runs,", s(5), s(4), s(3), s(2), s(1))
+
 		// The older slot ends last, but still counts as older for trimming.
-		older, newer := run(6, 3), run(7, 3)
+		older := run(6, 3)
+		newer := run(7, 3)
 		newer()
 		r.Sleep(kit.Slack) // the end times must differ
 		older()
 		kept("with a size of 3, after 8 runs that ended out of slot order,", s(7), s(6), s(5))
+
 		run(8, 2)()
 		kept("after one more run with a size of 2,", s(8), s(7))
 		run(9, 4)()
@@ -147,7 +179,9 @@ var historyChecks = []kit.Check{{
 		}
 		all := readAllPages(r, p[1:], job, store.MaxHistory, size) // a page may be shorter than its limit
 		if len(all) != size || all[size-1].Slot != s(5) {
-			r.Fatalf("history with a size of %d after %d runs: want exactly the newest runs up to that size, got %d attempts", size, size+5, len(all))
+			r.Fatalf("history with a size of %d after %d runs: "+
+				"want exactly the newest runs up to that size, got %d attempts",
+				size, size+5, len(all))
 		}
 	},
 }, {
@@ -166,6 +200,7 @@ var historyChecks = []kit.Check{{
 			if r.Leases() {
 				wantSlots(r, reader, job, "after a claim through "+w.Name(), g)
 			}
+
 			w.Record(g, store.OutcomeSuccess, "")
 			wantNewest(r, reader, g, store.StatusSuccess)
 			if r.Leases() {
@@ -183,15 +218,17 @@ var historyChecks = []kit.Check{{
 		c := r.Open(1)[0]
 		a := c.HistoryPage(store.HistoryRequest{Job: r.Job("never"), Limit: 10})
 		if len(a.Attempts) != 0 || a.Next != "" {
-			r.Fatalf("history of a job that never ran: want an empty last page, got %d attempts and next page %q", len(a.Attempts), a.Next)
+			r.Fatalf("history of a job that never ran: want an empty last page, got %d attempts and next page %q",
+				len(a.Attempts), a.Next)
 		}
 	},
 }, {
 	ID:       "history/strange-page",
 	Promises: []string{"R-ERROR-1", "R-HISTORY-1"},
-	Says:     "a malformed page token fails as invalid, and a plausible one either fails as invalid or returns a page; the next read works in both cases",
-	Causes:   "the page token is inserted into a query unescaped; parsing the token panics",
-	Needs:    kit.NeedHistory,
+	Says: "a malformed page token fails as invalid, and a plausible one either fails as invalid or returns a page; " +
+		"the next read works in both cases",
+	Causes: "the page token is inserted into a query unescaped; parsing the token panics",
+	Needs:  kit.NeedHistory,
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		job := r.Job("j")
@@ -199,15 +236,20 @@ var historyChecks = []kit.Check{{
 			complete(c, r.Ask(job, slot, "a"))
 		}
 		before := c.History(job)
+
 		for _, page := range []string{" ", "next page", "' OR 1=1 --", "\x00", "{}", "%00", "😀", "\xff"} {
 			_, err := c.TryHistory(store.HistoryRequest{Job: job, Limit: 2, Page: page})
 			wantInvalid(r, fmt.Sprintf("page %q", page), "page", err)
 		}
+
 		for _, page := range []string{"0", "-1", "99999999999999999999", "1/2", "1:2"} {
-			if a, err := c.TryHistory(store.HistoryRequest{Job: job, Limit: 2, Page: page}); err != nil && !errors.Is(err, store.ErrInvalid) {
-				r.Unexpected(err, "page token %q: want a response or store.ErrInvalid; got %d attempts, error %v", page, len(a.Attempts), err)
+			a, err := c.TryHistory(store.HistoryRequest{Job: job, Limit: 2, Page: page})
+			if err != nil && !errors.Is(err, store.ErrInvalid) {
+				r.Unexpected(err, "page token %q: want a response or store.ErrInvalid; got %d attempts, error %v",
+					page, len(a.Attempts), err)
 			}
 		}
+
 		wantUntouched(r, c, job, before, "a read with a made-up page token")
 	},
 }}
@@ -220,14 +262,21 @@ func checkPagingWhileRunsEnd(r *kit.Run, p []*kit.Client) {
 	for slot := range 4 {
 		grants = append(grants, p[slot%2].Win(with(r.Ask(job, slot, "a"), allow)))
 	}
+
 	var got []store.Attempt
 	req := store.HistoryRequest{Job: job, Limit: 1}
 	for i := len(grants) - 1; i >= 0; i-- {
 		p[0].Record(grants[i], store.OutcomeSuccess, "")
 		a := p[1].HistoryPage(req)
 		got = append(got, a.Attempts...)
-		if len(got) != len(grants)-i || got[len(got)-1].Slot != r.Slot(i) || got[len(got)-1].Status != store.StatusSuccess || (a.Next == "" && i > 0) {
-			r.Fatalf("a page must show current outcomes: four running runs each ended just before their page was read; want page %d to show slot %d as success; got pages %+v, next page %q", len(grants)-i, r.Slot(i), got, a.Next)
+
+		last := len(got) - 1
+		showsSuccess := len(got) == len(grants)-i && got[last].Slot == r.Slot(i) && got[last].Status == store.StatusSuccess
+		endsEarly := a.Next == "" && i > 0
+		if !showsSuccess || endsEarly {
+			r.Fatalf("a page must show current outcomes: four running runs each ended just before their page was read; "+
+				"want page %d to show slot %d as success; got pages %+v, next page %q",
+				len(grants)-i, r.Slot(i), got, a.Next)
 		}
 		req.Page = a.Next
 	}
@@ -240,15 +289,21 @@ func checkPagingWhileRunsStart(r *kit.Run, p []*kit.Client) {
 	for slot := range 6 {
 		complete(p[0], r.Ask(job, slot, "a"))
 	}
+
 	req := store.HistoryRequest{Job: job, Limit: 2}
 	for i, want := range [][]int64{{r.Slot(5), r.Slot(4)}, {r.Slot(3), r.Slot(2)}} {
 		a := p[i%2].HistoryPage(req)
-		if len(a.Attempts) != 2 || a.Attempts[0].Slot != want[0] || a.Attempts[1].Slot != want[1] || a.Next == "" {
-			r.Fatalf("new runs must not shift later pages: %d runs were added to six after the first page was read; want page %d to have slots %d and a next page; got %+v, next page %q", i, i+1, want, a.Attempts, a.Next)
+		hasWantedSlots := len(a.Attempts) == 2 && a.Attempts[0].Slot == want[0] && a.Attempts[1].Slot == want[1]
+		if !hasWantedSlots || a.Next == "" {
+			r.Fatalf("new runs must not shift later pages: %d runs were added to six after the first page was read; "+
+				"want page %d to have slots %d and a next page; got %+v, next page %q",
+				i, i+1, want, a.Attempts, a.Next)
 		}
+
 		complete(p[0], r.Ask(job, 6+i, "a"))
 		req.Page = a.Next
 	}
+
 	if !r.Leases() { // a claim-only store chooses how much history it keeps
 		return
 	}
@@ -270,7 +325,8 @@ func readAllPages(r *kit.Run, p []*kit.Client, job string, limit, maxAttempts in
 			return all
 		}
 		if len(a.Attempts) == 0 || page > maxAttempts {
-			r.Fatalf("paging with a limit of %d does not terminate: page %d has %d attempts and still sets Next", limit, page, len(a.Attempts))
+			r.Fatalf("paging with a limit of %d does not terminate: page %d has %d attempts and still sets Next",
+				limit, page, len(a.Attempts))
 		}
 	}
 }

@@ -13,38 +13,51 @@ import (
 var lateChecks = []kit.Check{{
 	ID:       "late/bound",
 	Promises: []string{"R-LATE-1"},
-	Says:     "slots around MaxLate plus 10 s in the past are claimed: each is granted or refused as late exactly as the store's time in the response implies, with the correct lateness; a refused slot is granted to a claim with a wider bound; a backend without a clock may grant or refuse such a slot",
-	Causes:   "the tolerance of 10 s is omitted or added twice; the caller's clock is used; times are rounded to seconds; a refused claim leaves a record",
+	Says: "slots around MaxLate plus 10 s in the past are claimed: " +
+		"each is granted or refused as late exactly as the store's time in the response implies, with the correct lateness; " +
+		"a refused slot is granted to a claim with a wider bound; " +
+		"a backend without a clock may grant or refuse such a slot",
+	Causes: "the tolerance of 10 s is omitted or added twice; the caller's clock is used; " +
+		"times are rounded to seconds; a refused claim leaves a record",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		if r.Description().Clock == store.ClockNone {
 			claimWithoutClock(r, c, -time.Minute, store.VerdictLate)
 			return
 		}
+
 		for _, maxLate := range []time.Duration{0, 1500 * time.Millisecond, time.Minute} {
 			bound := maxLate + store.LateTolerance
 			for i, off := range offsets {
 				if off <= -bound {
 					continue // that slot lies in the future
 				}
+
 				req := r.Ask(r.Job(fmt.Sprintf("%v-%d", maxLate, i)), 0, "a")
 				req.MaxLate = maxLate
 				req.Slot = claimTime(r, c) - (bound + off).Milliseconds()
-				wantBoundEnforced(r, c, req, store.VerdictLate, func(now int64) time.Duration { return msSpan(now-req.Slot) - bound }, bound)
+
+				beyond := func(now int64) time.Duration { return msSpan(now-req.Slot) - bound }
+				wantBoundEnforced(r, c, req, store.VerdictLate, beyond, bound)
 			}
 		}
 	},
 }, {
 	ID:       "late/early-bound",
 	Promises: []string{"R-LATE-2"},
-	Says:     "slots around MaxEarly in the future are claimed: each is granted or refused as early exactly as the store's time in the response implies, with the correct difference; a refused slot is granted to a claim with a wider bound; a backend without a clock may grant or refuse such a slot",
-	Causes:   "MaxLate is used for both bounds; a tolerance is added to MaxEarly; an early claim updates the newest granted slot",
+	Says: "slots around MaxEarly in the future are claimed: " +
+		"each is granted or refused as early exactly as the store's time in the response implies, with the correct difference; " +
+		"a refused slot is granted to a claim with a wider bound; " +
+		"a backend without a clock may grant or refuse such a slot",
+	Causes: "MaxLate is used for both bounds; a tolerance is added to MaxEarly; " +
+		"an early claim updates the newest granted slot",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		if r.Description().Clock == store.ClockNone {
 			claimWithoutClock(r, c, maxClaimOnlyLead, store.VerdictEarly)
 			return
 		}
+
 		for _, maxEarly := range []time.Duration{0, 1500 * time.Millisecond, 10 * time.Second, time.Minute} {
 			for i, off := range offsets {
 				if off <= -maxEarly {
@@ -53,26 +66,32 @@ var lateChecks = []kit.Check{{
 				if !r.Leases() && maxEarly+off > maxClaimOnlyLead {
 					continue
 				}
+
 				req := r.Ask(r.Job(fmt.Sprintf("%v-%d", maxEarly, i)), 0, "a")
 				req.MaxEarly = maxEarly
 				req.MaxLate = time.Hour
 				req.Slot = claimTime(r, c) + (maxEarly + off).Milliseconds()
-				wantBoundEnforced(r, c, req, store.VerdictEarly, func(now int64) time.Duration { return msSpan(req.Slot-now) - maxEarly }, maxEarly)
+
+				beyond := func(now int64) time.Duration { return msSpan(req.Slot-now) - maxEarly }
+				wantBoundEnforced(r, c, req, store.VerdictEarly, beyond, maxEarly)
 			}
 		}
 	},
 }, {
 	ID:       "late/later-attempts",
 	Promises: []string{"R-LATE-3"},
-	Says:     "a run that has started is never late or early, however narrow the claim's bounds: a claim returns running while the run is held, is granted after a handover or an expired lease, and returns finished after the run ended",
-	Causes:   "lateness is checked before the run is looked up",
-	Applies:  promise.Lease,
+	Says: "a run that has started is never late or early, however narrow the claim's bounds: " +
+		"a claim returns running while the run is held, is granted after a handover or an expired lease, " +
+		"and returns finished after the run ended",
+	Causes:  "lateness is checked before the run is looked up",
+	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		now := storeNow(r, p[0])
 		for name, slot := range map[string]int64{"past": now - 7_200_000, "future": now + 7_200_000} {
 			g := p[0].Win(with(r.Ask(r.Job(name), 0, "a"), at(slot)))
 			p[1].Refused(with(g.Next("b"), punctual), store.VerdictRunning)
+
 			p[0].Record(g, store.OutcomeReleased, "")
 			g = p[1].Win(with(g.Next("b"), punctual, leaseOf(r.Lease()/2)))
 			r.SleepUntil(g.OverBy())
@@ -90,10 +109,12 @@ var lateChecks = []kit.Check{{
 		p := r.Open(2)
 		now := storeNow(r, p[0])
 		job := r.Job("j")
+
 		p[0].Refused(with(r.Ask(job, 0, "a"), at(now-3_600_000), punctual), store.VerdictLate)
 		p[0].Refused(with(r.Ask(job, 0, "a"), at(now+3_600_000), punctual), store.VerdictEarly)
 		wantUntouched(r, p[1], job, nil, "a claim that was late or early")
 		wantSlots(r, p[1], job, "after claims that were late and early")
+
 		// If the early slot had become the newest granted slot, this claim would be superseded.
 		p[1].Win(r.Ask(job, 0, "a"))
 	},
@@ -115,7 +136,9 @@ const maxClaimOnlyLead = 15 * time.Second
 func claimWithoutClock(r *kit.Run, c *kit.Client, offset time.Duration, refused store.Verdict) {
 	req := with(r.Ask(r.Job("j"), 0, "a"), at(time.Now().Add(offset).UnixMilli()), punctual)
 	if c.Refused(req, store.VerdictWon, refused).Verdict == refused {
-		r.Advise("the plugin declares no clock, but refused a claim as %v; if it reads the clock of its own machine, declare ClockStore and WriterClock", refused)
+		r.Advise("the plugin declares no clock, but refused a claim as %v; "+
+			"if it reads the clock of its own machine, declare ClockStore and WriterClock",
+			refused)
 	}
 }
 
@@ -130,22 +153,30 @@ func claimTime(r *kit.Run, c *kit.Client) int64 {
 
 // wantBoundEnforced sends req and fails unless the verdict is consistent with the store's time in
 // the response. beyond returns how far the slot exceeds the bound at a given time.
-func wantBoundEnforced(r *kit.Run, c *kit.Client, req store.ClaimRequest, refused store.Verdict, beyond func(now int64) time.Duration, bound time.Duration) {
+func wantBoundEnforced(
+	r *kit.Run, c *kit.Client, req store.ClaimRequest, refused store.Verdict,
+	beyond func(now int64) time.Duration, bound time.Duration,
+) {
 	a := c.Refused(req, store.VerdictWon, refused)
 	over := beyond(a.Now)
 	if (over > 0) != (a.Verdict == refused) {
-		r.Fatalf("a slot must be refused if and only if it exceeds the bound: at the store's time in the response it is %v beyond the bound of %v (negative means within); got %v", over, bound, a.Verdict)
+		r.Fatalf("a slot must be refused if and only if it exceeds the bound: "+
+			"at the store's time in the response it is %v beyond the bound of %v (negative means within); got %v",
+			over, bound, a.Verdict)
 	}
+
 	if a.Verdict != refused {
 		return
 	}
 	if a.By != bound+over {
 		r.Fatalf("the claim is %v: got By %v, want %v according to the store's time in the response", refused, a.By, bound+over)
 	}
+
 	again := req
 	again.MaxEarly = 24 * time.Hour
 	again.MaxLate = 24 * time.Hour
 	if a := c.Claim(again); a.Verdict != store.VerdictWon || a.Attempt != 1 {
-		r.Fatalf("a claim that was refused as %v is retried with a wider bound: want won, attempt 1; got %v, attempt %d", refused, a.Verdict, a.Attempt)
+		r.Fatalf("a claim that was refused as %v is retried with a wider bound: want won, attempt 1; got %v, attempt %d",
+			refused, a.Verdict, a.Attempt)
 	}
 }

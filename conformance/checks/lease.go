@@ -14,13 +14,16 @@ import (
 var leaseChecks = only(promise.Lease, []kit.Check{{
 	ID:       "lease/length",
 	Promises: []string{"R-LEASE-1", "R-LEASE-2"},
-	Says:     "two other processes keep claiming runs with leases of several lengths: no claim is granted before the lease can have expired, and none is refused after it must have expired",
-	Causes:   "lengths are rounded to seconds; seconds and milliseconds are confused; the lease is counted from the slot; expiry depends on a sweeper that is slow or missing",
+	Says: "two other processes keep claiming runs with leases of several lengths: " +
+		"no claim is granted before the lease can have expired, and none is refused after it must have expired",
+	Causes: "lengths are rounded to seconds; seconds and milliseconds are confused; " +
+		"the lease is counted from the slot; expiry depends on a sweeper that is slow or missing",
 	Do: func(r *kit.Run) {
 		p := r.Open(3)
 		lengths := []time.Duration{r.Lease() / 4, r.Lease() / 2, r.Lease() + 7*time.Millisecond, 5 * r.Lease() / 2}
 		r.Parallel(len(lengths), func(i int) {
-			g := p[0].Win(with(r.Ask(r.Job(lengths[i].String()), 0, "holder"), leaseOf(lengths[i])))
+			job := r.Job(lengths[i].String())
+			g := p[0].Win(with(r.Ask(job, 0, "holder"), leaseOf(lengths[i])))
 			wantRemainingLease(r, g, g.Left, g.Span)
 			next := pollForTakeover(r, p[1:], g)
 			r.Figure(fmt.Sprintf("lease of %v granted again after", lengths[i]), "%v", kit.Wait(next.Returned.Sub(g.Called)))
@@ -29,8 +32,10 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "lease/from-heartbeat",
 	Promises: []string{"R-LEASE-1", "R-LEASE-2"},
-	Says:     "a lease counts from the last heartbeat: a takeover is refused until that heartbeat's lease length has elapsed, and granted afterwards",
-	Causes:   "a heartbeat adds to the previous end; a heartbeat does not reach the store; the renewal uses the lease length of the claim",
+	Says: "a lease counts from the last heartbeat: " +
+		"a takeover is refused until that heartbeat's lease length has elapsed, and granted afterwards",
+	Causes: "a heartbeat adds to the previous end; a heartbeat does not reach the store; " +
+		"the renewal uses the lease length of the claim",
 	Do: func(r *kit.Run) {
 		p := r.Open(3)
 		g := p[0].Win(with(r.Ask(r.Job("j"), 0, "holder"), leaseOf(r.Lease())))
@@ -38,6 +43,7 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 			r.Sleep(r.Lease() / part)
 			g = p[0].Renew(g, r.Lease())
 		}
+
 		// Renew with a different length than the claim's, and through a different process.
 		r.Sleep(r.Lease() / 2)
 		g = p[1].Renew(g, 3*r.Lease()/2)
@@ -46,8 +52,9 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "lease/holders-length",
 	Promises: []string{"R-LEASE-3"},
-	Says:     "a lease has the length that its holder requested: a claimant's long lease does not extend a short one, and a claimant's short lease does not shorten a long one",
-	Causes:   "the claimant's lease length is compared with the age of the holder's grant",
+	Says: "a lease has the length that its holder requested: " +
+		"a claimant's long lease does not extend a short one, and a claimant's short lease does not shorten a long one",
+	Causes: "the claimant's lease length is compared with the age of the holder's grant",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		concurrently(r, func() {
@@ -73,17 +80,21 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 		job := r.Job("j")
 		req := with(r.Ask(job, 0, "holder"), leaseOf(r.Lease()/2), allow)
 		g := p[0].Win(req)
-		if other := p[1].Win(overlappingClaim(r, job, 1)); !other.Returned.Before(g.HoldsUntil()) {
+		other := p[1].Win(overlappingClaim(r, job, 1))
+		if !other.Returned.Before(g.HoldsUntil()) {
 			// The machine was too slow, and the newer grant may have closed the run. Fall back to
 			// the case without a second slot.
 			job = r.Job("alone")
-			req.Job, req.ID = job, store.NewClaimID()
+			req.Job = job
+			req.ID = store.NewClaimID()
 			g = p[0].Win(req)
 		}
+
 		for range 2 {
 			r.SleepUntil(g.OverBy().Add(r.Lease() / 4))
 			g = p[0].Renew(g, r.Lease()/2)
 		}
+
 		r.SleepUntil(g.OverBy())
 		g = p[1].Renew(g, kit.Long)
 		wantRunning(r, p[1], g.Next("asker"), g)
@@ -100,6 +111,7 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 		for _, short := range []time.Duration{time.Millisecond, r.Lease() / 4, kit.Long / 2} {
 			p[0].Renew(g, short)
 		}
+
 		r.Sleep(r.Lease() / 2)
 		wantRunning(r, p[1], g.Next("asker"), g)
 		wantListed(r, p[1].Unfinished(g.Req.Job), g)
@@ -107,13 +119,15 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "lease/nothing-else-renews",
 	Promises: []string{"R-LEASE-6"},
-	Says:     "the lease expires on time while the holder's process makes every other kind of call (claims, heartbeats and finishes of other runs, recalls, wrong tokens)",
-	Causes:   "any call from an instance renews all its leases; reading the record resets its expiry",
+	Says: "the lease expires on time while the holder's process makes every other kind of call (claims, " +
+		"heartbeats and finishes of other runs, recalls, wrong tokens)",
+	Causes: "any call from an instance renews all its leases; reading the record resets its expiry",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		g := p[0].Win(with(r.Ask(job, 0, "holder"), leaseOf(r.Lease())))
 		mate := p[0].Win(r.Ask(r.Job("mate"), 0, "holder"))
+
 		for n := 0; time.Now().Before(g.OverBy()); n++ {
 			mate = p[0].Renew(mate, kit.Long)
 			p[0].Refused(mate.Next("holder"), store.VerdictRunning)
@@ -121,10 +135,12 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 			p[0].Unfinished(job)
 			p[0].Unfinished()
 			p[0].History(job)
+
 			wrong := g.Beat(kit.Long)
 			wrong.Token++
 			p[0].BeatLost(wrong, "whose token was never granted")
 			wantSameGrant(r, g, p[0].Claim(g.Req))
+
 			if a := p[0].Claim(r.Ask(job, 1, "holder")); a.Verdict != store.VerdictOverlap {
 				// The lease may have expired since the loop condition was evaluated.
 				if a.Verdict == store.VerdictWon && a.Returned.After(g.HoldsUntil()) {
@@ -134,13 +150,15 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 			}
 			r.Sleep(r.Lease() / 20)
 		}
+
 		p[1].Win(g.Next("asker"))
 	},
 }, {
 	ID:       "lease/idle-host",
 	Promises: []string{"R-LEASE-2", "R-LEASE-6"},
-	Says:     "the lease expires while the holder's host and plugin are alive but idle, and the first claim from another instance is granted",
-	Causes:   "the plugin or its client library renews in the background",
+	Says: "the lease expires while the holder's host and plugin are alive but idle, " +
+		"and the first claim from another instance is granted",
+	Causes: "the plugin or its client library renews in the background",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		g := p[0].Win(with(r.Ask(r.Job("j"), 0, "holder"), leaseOf(r.Lease())))

@@ -21,26 +21,39 @@ import (
 var linearChecks = []kit.Check{{
 	ID:       "linear/shared",
 	Promises: []string{"R-CLAIM-1", "R-CLAIM-2", "R-TOKEN-1", "R-TOKEN-3", "R-LEASE-1", "R-LEASE-2", "R-HISTORY-3"},
-	Says:     "six processes with two instances each claim, renew, stall, hand over, take over and finish runs of the same jobs, with lost responses and duplicate claims: the calls are linearizable, so some order of them explains every response",
-	Causes:   "a step is not atomic, for example a read before the lock or a write after it; see the listed calls and the attached files",
-	Limit:    linearLimit,
-	Do:       func(r *kit.Run) { linearCheck(r, 0) },
+	Says: "six processes with two instances each claim, renew, stall, hand over, " +
+		"take over and finish runs of the same jobs, with lost responses and duplicate claims: " +
+		"the calls are linearizable, so some order of them explains every response",
+	Causes: "a step is not atomic, for example a read before the lock or a write after it; " +
+		"see the listed calls and the attached files",
+	Limit: linearLimit,
+	Do:    func(r *kit.Run) { linearCheck(r, 0) },
 }, {
 	ID:       "linear/cut-off",
 	Promises: []string{"R-ERROR-3", "R-CLAIM-1", "R-CLAIM-2", "R-FINISH-1"},
-	Says:     "as linear/shared, but callers cancel some calls after 0 to 3 ms: a call without a response took effect at most once, and a call reported as not applied had no effect",
-	Causes:   "a cancelled call is applied partially or twice; an error after the write is reported as not applied; a step is not atomic",
-	Limit:    linearLimit,
-	Do:       func(r *kit.Run) { linearCheck(r, 3*time.Millisecond) },
+	Says: "as linear/shared, but callers cancel some calls after 0 to 3 ms: " +
+		"a call without a response took effect at most once, and a call reported as not applied had no effect",
+	Causes: "a cancelled call is applied partially or twice; " +
+		"an error after the write is reported as not applied; a step is not atomic",
+	Limit: linearLimit,
+	Do:    func(r *kit.Run) { linearCheck(r, 3*time.Millisecond) },
 }}
 
 const (
-	linearTurn        = 2500 * time.Millisecond // minimum duration of a turn, after which coverage is evaluated
-	linearTurns       = 2                       // minimum number of turns, because violations are rare
-	linearSides       = 2                       // concurrent workloads per turn, each with its own jobs and instances; they mostly wait
-	linearMaxDuration = 150 * time.Second       // time limit for reaching coverage; with 500 ms calls, 90 s was too short about once in a few thousand runs
-	linearLimit       = 5 * time.Minute
-	linearPace        = 12 // minimum length of a lease, in median call durations
+	// linearTurn is the minimum duration of a turn, after which coverage is evaluated.
+	linearTurn = 2500 * time.Millisecond
+	// linearTurns is the minimum number of turns, because violations are rare.
+	linearTurns = 2
+	// linearSides is the number of concurrent workloads per turn, each with its own jobs and
+	// instances. They mostly wait.
+	linearSides = 2
+	// linearMaxDuration is the time limit for reaching coverage. With 500 ms calls, 90 s was too
+	// short about once in a few thousand runs.
+	linearMaxDuration = 150 * time.Second
+	// linearLimit is the Limit of each check.
+	linearLimit = 5 * time.Minute
+	// linearPace is the minimum length of a lease, in median call durations.
+	linearPace = 12
 )
 
 // linearRounds is the maximum number of times that the workload is run. The cost of the search for
@@ -55,6 +68,7 @@ func linearCheck(r *kit.Run, cutOff time.Duration) {
 	for _, c := range r.Open(processes) {
 		stores = append(stores, c.Store())
 	}
+
 	for round := 1; ; round++ {
 		h := runWorkload(r, stores, cutOff, round)
 		startTime := time.Now()
@@ -64,12 +78,16 @@ func linearCheck(r *kit.Run, cutOff time.Duration) {
 			r.Figure("not verified", "%d calls: %s", len(h.Ops), j.Reason)
 			continue
 		}
+
 		stats := h.Stats()
 		r.Figure("calls", "%v", stats)
 		r.Figure("verified", "%d jobs, in %v", j.Jobs, kit.Wait(time.Since(startTime)))
 		reportJudgement(r, h, j)
-		if lacks := stats.Lacks(kind); len(lacks) > 0 { // checked last, because even a short illegal history proves a violation
-			r.Inconclusive("the workload did not cover enough cases within %v; missing: %s", linearMaxDuration, strings.Join(lacks, ", "))
+
+		// Coverage is checked last, because even a short illegal history proves a violation.
+		if lacks := stats.Lacks(kind); len(lacks) > 0 {
+			r.Inconclusive("the workload did not cover enough cases within %v; missing: %s",
+				linearMaxDuration, strings.Join(lacks, ", "))
 		}
 		return
 	}
@@ -82,7 +100,9 @@ func runWorkload(r *kit.Run, stores []store.Store, cutOff time.Duration, round i
 	rec := history.NewRecorder(fmt.Sprintf("%v store, %s", kind, r.Description().Product), kind)
 	lease := r.Lease() / 4
 	lacks := []string{"anything"}
-	settled, aborted := rec.History(), true // settled holds the turns that were completed
+
+	settled := rec.History() // the turns that were completed
+	aborted := true
 	defer func() {
 		if !aborted {
 			return
@@ -94,17 +114,29 @@ func runWorkload(r *kit.Run, stores []store.Store, cutOff time.Duration, round i
 		}
 		wantNoDoubleGrant(r, rec.History())
 	}()
-	for turn := 0; (turn < linearTurns || len(lacks) > 0) && rec.Elapsed() < linearMaxDuration; turn++ {
+
+	needsTurn := func(turn int) bool { return turn < linearTurns || len(lacks) > 0 }
+	for turn := 0; needsTurn(turn) && rec.Elapsed() < linearMaxDuration; turn++ {
 		var sides []*traffic.Traffic
 		var workers []*traffic.Worker
 		for side := range linearSides {
 			t := &traffic.Traffic{
-				Recorder: rec, Kind: kind, History: r.Description().History, Stores: stores, Seed: uint64(r.IntN(1 << 30)),
-				Lease: lease, Slot: r.Slot, CutOff: cutOff,
-				Job: func(part, i int) string { return r.Job(fmt.Sprintf("j%d-%d-%d-%d-%d", round, turn, side, part, i)) },
+				Recorder: rec,
+				Kind:     kind,
+				History:  r.Description().History,
+				Stores:   stores,
+				Seed:     uint64(r.IntN(1 << 30)),
+				Lease:    lease,
+				Slot:     r.Slot,
+				CutOff:   cutOff,
+				Job: func(part, i int) string {
+					return r.Job(fmt.Sprintf("j%d-%d-%d-%d-%d", round, turn, side, part, i))
+				},
 			}
-			sides, workers = append(sides, t), append(workers, t.Workers()...)
+			sides = append(sides, t)
+			workers = append(workers, t.Workers()...)
 		}
+
 		work, cancel := context.WithTimeout(r.Context(), max(linearTurn, 20*lease))
 		r.Parallel(len(workers), func(i int) {
 			if err := workers[i].Run(r.Context(), work); err != nil {
@@ -112,17 +144,21 @@ func runWorkload(r *kit.Run, stores []store.Store, cutOff time.Duration, round i
 			}
 		})
 		cancel()
+
 		for _, t := range sides {
 			if err := t.Settle(r.Context()); err != nil {
 				r.Unexpected(err, "want a response after the workload stopped, got an error: %v", err)
 			}
 		}
+
 		settled = rec.History()
 		lacks = settled.Stats().Lacks(kind)
+
 		// Lengthen the lease on an overloaded machine, where runs would otherwise end before they
 		// can be taken over.
 		lease = min(max(lease, linearPace*medianCallDuration(settled)), 2*time.Second)
 	}
+
 	aborted = false
 	return settled
 }
@@ -135,17 +171,25 @@ func wantNoDoubleGrant(r *kit.Run, h *history.History) {
 		slot   int64
 		number int
 	}
+
 	winners := map[attempt]*history.Op{}
 	for _, o := range h.Ops {
-		if o.Claim == nil || o.Class != history.Answered || o.Claimed.Verdict != store.VerdictWon {
+		if !isWonClaim(o) {
 			continue
 		}
+
 		key := attempt{job: o.Claim.Job, slot: o.Claim.Slot, number: o.Claimed.Attempt}
 		if other := winners[key]; other != nil && other.Claim.ID != o.Claim.ID {
-			r.Fatalf("attempt %d of slot %d of job %q was granted twice, to %s and to %s", key.number, key.slot, key.job, other.Claim.Instance, o.Claim.Instance)
+			r.Fatalf("attempt %d of slot %d of job %q was granted twice, to %s and to %s",
+				key.number, key.slot, key.job, other.Claim.Instance, o.Claim.Instance)
 		}
 		winners[key] = o
 	}
+}
+
+// isWonClaim reports whether o is a claim whose response was a grant.
+func isWonClaim(o *history.Op) bool {
+	return o.Claim != nil && o.Class == history.Answered && o.Claimed.Verdict == store.VerdictWon
 }
 
 // medianCallDuration returns the median duration of the calls in h, or 0 if there are none.
@@ -154,9 +198,11 @@ func medianCallDuration(h *history.History) time.Duration {
 	for _, o := range h.Ops {
 		took = append(took, o.Return-o.Call)
 	}
+
 	if len(took) == 0 {
 		return 0
 	}
+
 	slices.Sort(took)
 	return took[len(took)/2]
 }
@@ -174,12 +220,16 @@ func reportJudgement(r *kit.Run, h *history.History, j history.Judgement) {
 		minimal, steps := history.Minimise(j.Culprit, 0, time.Now().Add(15*time.Second))
 		attachFile(r, "least.jsonl", minimal.Write)
 		attachFile(r, "least.html", func(w io.Writer) error { return history.HTML(w, minimal) })
+
 		r.ShowsCalls()
 		if !r.Leases() && regrantedAfterLease(h, j.Job) {
-			r.Blame("a run was granted again after the lease of its claim; a claim-only backend must ignore the lease and keep the run for the whole memory window, even before the run finishes")
+			r.Blame("a run was granted again after the lease of its claim; " +
+				"a claim-only backend must ignore the lease and keep the run for the whole memory window, " +
+				"even before the run finishes")
 		}
 		r.Blame(history.Evidence(h, j.Job))
-		r.Fatalf("%s. The minimised history (%s) is also illegal:\n%s", j.Reason, strings.Join(steps, "; "), history.Ladder(minimal)+history.Turn(minimal))
+		r.Fatalf("%s. The minimised history (%s) is also illegal:\n%s",
+			j.Reason, strings.Join(steps, "; "), history.Ladder(minimal)+history.Turn(minimal))
 	}
 }
 
@@ -187,14 +237,16 @@ func reportJudgement(r *kit.Run, h *history.History, j history.Judgement) {
 // claims that were concurrent or less than a lease apart. That suggests expiry rather than a race.
 func regrantedAfterLease(h *history.History, job string) (regranted bool) {
 	first := map[int64]*history.Op{} // by slot
-	for _, o := range slices.SortedFunc(slices.Values(h.Ops), func(a, b *history.Op) int { return cmp.Compare(a.Call, b.Call) }) {
-		if o.Claim == nil || o.Claim.Job != job || o.Class != history.Answered || o.Claimed.Verdict != store.VerdictWon {
+	byCallTime := func(a, b *history.Op) int { return cmp.Compare(a.Call, b.Call) }
+	for _, o := range slices.SortedFunc(slices.Values(h.Ops), byCallTime) {
+		if !isWonClaim(o) || o.Claim.Job != job {
 			continue
 		}
+
 		switch w := first[o.Claim.Slot]; {
 		case w == nil:
 			first[o.Claim.Slot] = o
-		case w.Claim.ID == o.Claim.ID:
+		case w.Claim.ID == o.Claim.ID: // a copy of the first claim
 		case o.Call < w.Return || o.Return < w.Call+w.Claim.Lease-kit.Slack:
 			return false
 		default:

@@ -15,10 +15,17 @@ import (
 var closedCheck = kit.Check{
 	ID:       "link/closed",
 	Promises: []string{"R-ERROR-3"},
-	Says:     "for each round trip of every call, the request reaches the store and the connection is closed in place of the response, once with reconnects accepted and once with reconnects refused: a call that took effect is never reported as not applied or as refused, and a read or a call that must be refused returns the correct response or an error",
-	Causes:   "an error of a read is treated as a missing record or as the end of the results; every error of a write or a COMMIT is wrapped in store.ErrNotApplied; the driver resends the write and reports only the error of the last try; a resent write conflicts with its own first copy",
-	Needs:    kit.NeedLink,
-	Limit:    3 * time.Minute,
+	Says: "for each round trip of every call, " +
+		"the request reaches the store and the connection is closed in place of the response, " +
+		"once with reconnects accepted and once with reconnects refused: " +
+		"a call that took effect is never reported as not applied or as refused, " +
+		"and a read or a call that must be refused returns the correct response or an error",
+	Causes: "an error of a read is treated as a missing record or as the end of the results; " +
+		"every error of a write or a COMMIT is wrapped in store.ErrNotApplied; " +
+		"the driver resends the write and reports only the error of the last try; " +
+		"a resent write conflicts with its own first copy",
+	Needs: kit.NeedLink,
+	Limit: 3 * time.Minute,
 	Do: func(r *kit.Run) {
 		concurrently(r, func() { sweepWrites(r) }, func() { sweepReads(r) })
 	},
@@ -30,8 +37,11 @@ func sweepWrites(r *kit.Run) {
 	verbs := writeVerbs(r, other)
 	tallies := make([]closeTally, len(verbs))
 	r.Parallel(len(verbs), func(i int) { tallies[i] = sweepWrite(r, verbs[i], other) })
+
 	for i, t := range tallies {
-		r.Figure("connections closed during a "+verbs[i].name, "%d, of which %d after the write; %d calls did not return on their own", t.closed, t.applied, t.abandoned)
+		r.Figure("connections closed during a "+verbs[i].name, "%d, of which %d after the write; "+
+			"%d calls did not return on their own",
+			t.closed, t.applied, t.abandoned)
 	}
 }
 
@@ -56,7 +66,7 @@ type writeCall struct {
 
 // writeVerbs returns the verbs that the subject implements and whose effect can be observed.
 func writeVerbs(r *kit.Run, c *kit.Client) []writeVerb {
-	verbs := []writeVerb{{"claim", prepareClaimCall, 1}}
+	verbs := []writeVerb{{name: "claim", prepare: prepareClaimCall, processes: 1}}
 	if r.Leases() {
 		verbs = append(verbs, writeVerb{name: "heartbeat", prepare: prepareHeartbeatCall, processes: 1})
 	}
@@ -188,6 +198,7 @@ func sweepWrite(r *kit.Run, verb writeVerb, other *kit.Client) (total closeTally
 		c, link := r.OpenLinked()
 		sweeps[i] = closeSweep{r: r, c: c, link: link}
 	})
+
 	for _, delay := range closeDelays {
 		r.Parallel(len(sweeps), func(i int) {
 			s := &sweeps[i]
@@ -195,6 +206,7 @@ func sweepWrite(r *kit.Run, verb writeVerb, other *kit.Client) (total closeTally
 			s.tally = closeTally{}
 			s.forEachPoint(i, len(sweeps), func(at closePoint) bool { return s.tryWrite(verb, other, at) })
 		})
+
 		for _, s := range sweeps {
 			total.add(s.tally)
 		}
@@ -202,6 +214,7 @@ func sweepWrite(r *kit.Run, verb writeVerb, other *kit.Client) (total closeTally
 			return total
 		}
 	}
+
 	r.Inconclusive("no %s both took effect and lost its response, although %d connections were closed", verb.name, total.closed)
 	return total
 }
@@ -218,6 +231,7 @@ func (s *closeSweep) tryWrite(verb writeVerb, other *kit.Client, at closePoint) 
 		refused, err = call.send(ctx, s.c)
 		return err
 	})
+
 	what := at.describe(verb.name)
 	wantNotInvalid(s.r, what, err)
 	switch {
@@ -226,6 +240,7 @@ func (s *closeSweep) tryWrite(verb writeVerb, other *kit.Client, at closePoint) 
 	case err == nil && !closed:
 		return false
 	}
+
 	applied := call.applied()
 	switch {
 	case err == nil && !applied:
@@ -233,6 +248,7 @@ func (s *closeSweep) tryWrite(verb writeVerb, other *kit.Client, at closePoint) 
 	case err != nil && applied && !store.IsUnknown(err):
 		s.r.Fatalf("%s took effect: want an error for which store.IsUnknown is true, got %v", what, err)
 	}
+
 	if closed && applied {
 		s.tally.applied++
 	}

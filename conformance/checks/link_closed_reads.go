@@ -32,20 +32,30 @@ func sweepReads(r *kit.Run) {
 	namespace := r.Namespace("reads")
 	other, err := r.OpenNamespace(namespace)
 	if err != nil { // the subject has no namespaces
-		namespace, other = "", r.Open(1)[0]
+		namespace = ""
+		other = r.Open(1)[0]
 	}
+
 	stored := time.Now()
 	verbs := readVerbs(r, other, namespace != "")
+
 	tallies := make([]closeTally, len(verbs))
 	var taken atomic.Int64
 	r.Parallel(min(readProcesses, len(verbs)), func(int) {
 		c, link := r.OpenLinkedIn(namespace)
-		for i := int(taken.Add(1)) - 1; i < len(verbs); i = int(taken.Add(1)) - 1 {
-			tallies[i] = (&closeSweep{r: r, c: c, link: link}).runRead(verbs[i], other, stored)
+		for {
+			i := int(taken.Add(1)) - 1
+			if i >= len(verbs) {
+				return
+			}
+			sweep := &closeSweep{r: r, c: c, link: link}
+			tallies[i] = sweep.runRead(verbs[i], other, stored)
 		}
 	})
+
 	for i, t := range tallies {
-		r.Figure("connections closed during a "+verbs[i].name, "%d; %d calls did not return on their own", t.closed, t.abandoned)
+		r.Figure("connections closed during a "+verbs[i].name, "%d; %d calls did not return on their own",
+			t.closed, t.abandoned)
 	}
 }
 
@@ -65,6 +75,7 @@ func (s *closeSweep) runRead(verb readVerb, other *kit.Client, stored time.Time)
 	reconnect := func(when string) {
 		compare("a "+verb.name+" "+when, retryUntilResponse(s.r, s.c, 1, verb.send, s.c))
 	}
+
 	reconnect("over a healthy connection")
 	s.forEachPoint(0, 1, func(at closePoint) bool {
 		var got string
@@ -72,6 +83,7 @@ func (s *closeSweep) runRead(verb readVerb, other *kit.Client, stored time.Time)
 			got, err = verb.send(ctx, s.c)
 			return err
 		})
+
 		wantNotInvalid(s.r, at.describe(verb.name), err)
 		if err == nil {
 			compare(at.describe(verb.name), got)
@@ -88,10 +100,12 @@ func readVerbs(r *kit.Run, c *kit.Client, isolated bool) []readVerb {
 	job := r.Job("read")
 	ended := complete(c, r.Ask(job, 0, "a"))
 	held := c.Win(with(r.Ask(job, 1, "a"), leaseOf(4*kit.Long)))
-	verbs := []readVerb{{"claim of a run that is taken", func(ctx context.Context, c *kit.Client) (string, error) {
+
+	verbs := []readVerb{{name: "claim of a run that is taken", send: func(ctx context.Context, c *kit.Client) (string, error) {
 		a, err := c.TryClaimContext(ctx, r.Ask(job, 1, "b"))
 		return a.Verdict.String(), err
 	}}}
+
 	if r.Leases() || r.Description().History {
 		verbs = append(verbs, readVerb{name: "read of the history", send: func(ctx context.Context, c *kit.Client) (string, error) {
 			return showPages(func(page string) ([]string, string, error) {
@@ -100,12 +114,18 @@ func readVerbs(r *kit.Run, c *kit.Client, isolated bool) []readVerb {
 			})
 		}})
 	}
-	if _, err := store.Jobs(r.Context(), c.Store(), store.JobsRequest{Jobs: []string{job}}); !errors.Is(err, store.ErrUnsupported) {
+
+	supportsJobs := func(req store.JobsRequest) bool {
+		_, err := store.Jobs(r.Context(), c.Store(), req)
+		return !errors.Is(err, store.ErrUnsupported)
+	}
+	if supportsJobs(store.JobsRequest{Jobs: []string{job}}) {
 		verbs = append(verbs, jobsVerb("recall of a job", job))
-		if _, err := store.Jobs(r.Context(), c.Store(), store.JobsRequest{Limit: 1}); isolated && !errors.Is(err, store.ErrUnsupported) {
+		if supportsJobs(store.JobsRequest{Limit: 1}) && isolated {
 			verbs = append(verbs, jobsVerb("recall of all jobs"))
 		}
 	}
+
 	if r.Leases() {
 		verbs = append(verbs, unfinishedVerb("recall of a job's unfinished runs", job))
 		if isolated {
@@ -113,6 +133,7 @@ func readVerbs(r *kit.Run, c *kit.Client, isolated bool) []readVerb {
 		}
 		verbs = slices.Concat(verbs, controlReadVerbs(r, c), refusedVerbs(r, c, ended, held))
 	}
+
 	return append(verbs, readVerb{name: "request for the description", send: func(ctx context.Context, c *kit.Client) (string, error) {
 		d, err := c.Store().Describe(ctx)
 		return fmt.Sprintf("%v with the memory window %v", d.Kind, d.Memory), err
@@ -120,6 +141,11 @@ func readVerbs(r *kit.Run, c *kit.Client, isolated bool) []readVerb {
 }
 
 func jobsVerb(name string, jobs ...string) readVerb {
+	showJob := func(j store.JobState) string {
+		return fmt.Sprintf("%s: newest slot %d, unfinished %t, last %s",
+			j.Job, j.Newest, j.Unfinished, showAttemptState(j.Last))
+	}
+
 	return readVerb{name: name, send: func(ctx context.Context, c *kit.Client) (string, error) {
 		return showPages(func(page string) ([]string, string, error) {
 			req := store.JobsRequest{Jobs: jobs}
@@ -128,19 +154,19 @@ func jobsVerb(name string, jobs ...string) readVerb {
 				req.Page = page
 			}
 			a, err := store.Jobs(ctx, c.Store(), req)
-			return showEach(a.Jobs, func(j store.JobState) string {
-				return fmt.Sprintf("%s: newest slot %d, unfinished %t, last %s", j.Job, j.Newest, j.Unfinished, showAttemptState(j.Last))
-			}), a.Next, err
+			return showEach(a.Jobs, showJob), a.Next, err
 		})
 	}}
 }
 
 func unfinishedVerb(name string, jobs ...string) readVerb {
+	showRun := func(u store.UnfinishedRun) string {
+		return fmt.Sprintf("%s: slot %d, attempt %d, holder %s", u.Job, u.Slot, u.Attempt, u.Holder)
+	}
+
 	return readVerb{name: name, send: func(ctx context.Context, c *kit.Client) (string, error) {
 		a, err := c.Store().Unfinished(ctx, store.UnfinishedRequest{Jobs: jobs})
-		return fmt.Sprintf("%q", showEach(a.Runs, func(u store.UnfinishedRun) string {
-			return fmt.Sprintf("%s: slot %d, attempt %d, holder %s", u.Job, u.Slot, u.Attempt, u.Holder)
-		})), err
+		return fmt.Sprintf("%q", showEach(a.Runs, showRun)), err
 	}}
 }
 
@@ -149,9 +175,11 @@ func controlReadVerbs(r *kit.Run, c *kit.Client) []readVerb {
 	if !supportsControl(r, c) {
 		return nil
 	}
+
 	prefix := r.Job("read") + "/"
 	stale := newRecords(prefix+"a", prefix+"b")
 	mustWrite(r, c, stale...)
+
 	get := func(name string, req store.GetControlRequest) readVerb {
 		return readVerb{name: name, send: func(ctx context.Context, c *kit.Client) (string, error) {
 			return showPages(func(page string) ([]string, string, error) {
@@ -161,13 +189,17 @@ func controlReadVerbs(r *kit.Run, c *kit.Client) []readVerb {
 			})
 		}}
 	}
-	verbs := []readVerb{get("read of control records", readOf(controlKeys(stale)...)), {
-		"write of a control record with an old version", func(ctx context.Context, c *kit.Client) (string, error) {
-			a, err := store.PutControl(ctx, c.Store(), store.PutControlRequest{Records: stale[:1]})
-			return fmt.Sprint("written: ", a.Written), err
-		},
-	}}
-	if list := (store.GetControlRequest{Prefix: prefix, Limit: 10}); c.SupportsControl(list) {
+	putStale := func(ctx context.Context, c *kit.Client) (string, error) {
+		a, err := store.PutControl(ctx, c.Store(), store.PutControlRequest{Records: stale[:1]})
+		return fmt.Sprint("written: ", a.Written), err
+	}
+
+	verbs := []readVerb{
+		get("read of control records", readOf(controlKeys(stale)...)),
+		{name: "write of a control record with an old version", send: putStale},
+	}
+	list := store.GetControlRequest{Prefix: prefix, Limit: 10}
+	if c.SupportsControl(list) {
 		verbs = append(verbs, get("listing of control records", list))
 	}
 	return verbs
@@ -175,19 +207,26 @@ func controlReadVerbs(r *kit.Run, c *kit.Client) []readVerb {
 
 // refusedVerbs returns the calls that a lease backend must refuse, apart from a claim.
 func refusedVerbs(r *kit.Run, c *kit.Client, ended, held kit.Grant) []readVerb {
-	verbs := []readVerb{{"heartbeat of an ended attempt", func(ctx context.Context, c *kit.Client) (string, error) {
+	heartbeat := func(ctx context.Context, c *kit.Client) (string, error) {
 		a, err := c.TryHeartbeatContext(ctx, ended.Beat(kit.Long))
 		return fmt.Sprint("renewed: ", a.Renewed), err
-	}}, {"finish of an ended attempt with another outcome", func(ctx context.Context, c *kit.Client) (string, error) {
+	}
+	finish := func(ctx context.Context, c *kit.Client) (string, error) {
 		a, err := c.TryFinishContext(ctx, ended.End(store.OutcomeFailed, "too late"))
 		return fmt.Sprint("recorded: ", a.Recorded), err
-	}}}
+	}
+	verbs := []readVerb{
+		{name: "heartbeat of an ended attempt", send: heartbeat},
+		{name: "finish of an ended attempt with another outcome", send: finish},
+	}
+
 	if canPrune(r, c) {
 		req := pruneOf(pruneTime(r, c, held), held.Req.Job)
-		verbs = append(verbs, readVerb{name: "prune of a job with an unfinished run", send: func(ctx context.Context, c *kit.Client) (string, error) {
+		prune := func(ctx context.Context, c *kit.Client) (string, error) {
 			a, err := store.Prune(ctx, c.Store(), req)
 			return fmt.Sprint(a.Kept), err
-		}})
+		}
+		verbs = append(verbs, readVerb{name: "prune of a job with an unfinished run", send: prune})
 	}
 	return verbs
 }
@@ -195,7 +234,8 @@ func refusedVerbs(r *kit.Run, c *kit.Client, ended, held kit.Grant) []readVerb {
 // showPages reads all pages, and formats their items in sorted order and without duplicates.
 func showPages(read func(page string) (items []string, next string, err error)) (string, error) {
 	var all []string
-	for page := ""; ; {
+	page := ""
+	for {
 		items, next, err := read(page)
 		all = append(all, items...)
 		page = next

@@ -61,7 +61,12 @@ func (s *closeSweep) forEachPoint(first, step int, try func(closePoint) (reached
 	if _, countsResponses := s.link.(kit.LaterLink); countsResponses {
 		limit = maxRoundTrips
 	}
-	for n := first; n < limit && try(closePoint{responses: n, refuseReconnects: false}); n += step {
+
+	for n := first; n < limit; n += step {
+		reached := try(closePoint{responses: n, refuseReconnects: false})
+		if !reached {
+			return
+		}
 		try(closePoint{responses: n, refuseReconnects: true})
 	}
 }
@@ -75,6 +80,7 @@ func (s *closeSweep) closeDuring(at closePoint, call func(context.Context) error
 	} else {
 		s.link.Swallow()
 	}
+
 	ctx, cancel := s.r.Within(faultHitTimeout)
 	defer cancel()
 	var abandoned bool
@@ -85,6 +91,7 @@ func (s *closeSweep) closeDuring(at closePoint, call func(context.Context) error
 	}, func() {
 		closed = s.closeOnResponse(ctx, before, at.refuseReconnects)
 	})
+
 	if closed {
 		s.tally.closed++
 		if abandoned {
@@ -104,6 +111,7 @@ func (s *closeSweep) closeOnResponse(ctx context.Context, swallowedBefore int64,
 		}
 		s.r.Sleep(2 * time.Millisecond)
 	}
+
 	_ = wait.For(ctx, s.closeDelay) // ctx ends when the call returns
 	if refuseReconnects {
 		s.link.Cut()

@@ -16,23 +16,27 @@ import (
 var nameChecks = []kit.Check{{
 	ID:       "names/jobs",
 	Promises: []string{"R-NAME-1"},
-	Says:     "jobs with similar names or special characters are each granted the same slot, and each job has its own separate history",
-	Causes:   "a name contains the separator of a composite key; wildcards in a topic; a collation that ignores case or accents; Unicode normalisation; a truncated name; NUL terminates the string",
+	Says: "jobs with similar names or special characters are each granted the same slot, " +
+		"and each job has its own separate history",
+	Causes: "a name contains the separator of a composite key; wildcards in a topic; " +
+		"a collation that ignores case or accents; Unicode normalisation; a truncated name; NUL terminates the string",
 	Do: func(r *kit.Run) {
-		c, as := openIsolated(r)
+		c, jobName := openIsolated(r)
 		var names []string
 		for _, name := range nastyNames() {
-			name = as(name)
+			name = jobName(name)
 			if !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}
+
 		grants := claimEach(r, []*kit.Client{c}, names)
 		if r.Leases() {
 			if u := c.Unfinished().Runs; len(u) < len(grants) {
 				r.Fatalf("recall of all jobs, which have unusual names: want at least %d runs, got %d", len(grants), len(u))
 			}
 		}
+
 		wantSeparateJobs(r, []*kit.Client{c}, grants)
 		r.Figure("distinct names tested", "%d", len(names))
 	},
@@ -58,8 +62,9 @@ var nameChecks = []kit.Check{{
 }, {
 	ID:       "names/namespaces",
 	Promises: []string{"R-NAME-2", "R-RECALL-2"},
-	Says:     "the same job and slot is granted once in each namespace, even if one namespace is a prefix of another; history and recall return only the runs of their own namespace",
-	Causes:   "a table, stream or script without the namespace; namespaces matched by prefix",
+	Says: "the same job and slot is granted once in each namespace, even if one namespace is a prefix of another; " +
+		"history and recall return only the runs of their own namespace",
+	Causes: "a table, stream or script without the namespace; namespaces matched by prefix",
 	Do: func(r *kit.Run) {
 		job := "the same job"
 		var all []*kit.Client
@@ -70,12 +75,14 @@ var nameChecks = []kit.Check{{
 			}
 			all = append(all, c)
 		}
+
 		var grants []kit.Grant
 		for _, c := range all {
 			g := c.Win(r.Ask(job, 0, "holder of "+c.Name()))
 			c.Refused(rivalClaim(r, g, "another"), takenVerdict(r))
 			grants = append(grants, g)
 		}
+
 		for i, c := range all {
 			if r.Leases() {
 				wantListed(r, c.Unfinished(), grants[i])
@@ -83,6 +90,7 @@ var nameChecks = []kit.Check{{
 			wantOnlyAttempt(r, c, grants[i])
 			c.Record(grants[i], store.OutcomeSuccess, "")
 		}
+
 		// A newer slot in one namespace must not supersede slots in another.
 		all[0].Win(r.Ask(job, 9, "holder"))
 		all[1].Win(r.Ask(job, 1, "holder"))
@@ -90,20 +98,23 @@ var nameChecks = []kit.Check{{
 }, {
 	ID:       "names/namespace-job",
 	Promises: []string{"R-NAME-2"},
-	Says:     "job a:b in namespace n and job b in namespace n:a are different jobs, for each of six separators that the backend allows in a namespace",
-	Causes:   "the namespace and the job are joined with a separator that both may contain",
+	Says: "job a:b in namespace n and job b in namespace n:a are different jobs, " +
+		"for each of six separators that the backend allows in a namespace",
+	Causes: "the namespace and the job are joined with a separator that both may contain",
 	Do: func(r *kit.Run) {
 		short := r.Namespace("j")
 		c, err := r.OpenNamespace(short)
 		if err != nil {
 			r.Fatalf("%v", err)
 		}
+
 		tried := 0
 		for _, sep := range []string{":", "/", ".", "|", "_", "-"} {
 			long, err := r.TryOpenNamespace(short + sep + "a")
 			if err != nil {
 				continue // namespaces cannot contain this separator, so it is unambiguous
 			}
+
 			tried++
 			c.Win(r.Ask("a"+sep+"b", 0, "holder"))
 			long.Win(r.Ask("b", 0, "holder"))
@@ -129,6 +140,7 @@ var nameChecks = []kit.Check{{
 			p[1].Record(g, store.OutcomeSuccess, "")
 			want = append([]int64{req.Slot}, want...)
 		}
+
 		if !r.Description().History {
 			return
 		}
@@ -145,38 +157,61 @@ var nameChecks = []kit.Check{{
 }, {
 	ID:       "names/far-slots",
 	Promises: []string{"R-NAME-3", "R-LATE-1", "R-LATE-2"},
-	Says:     "slots from 1970 to 9999 are late or early by exactly their distance from the store's time, as far as a duration can express it; a claim-only store may instead grant each of them",
-	Causes:   "arithmetic overflows; 0 is treated as absent; seconds are stored in 32 bits",
+	Says: "slots from 1970 to 9999 are late or early by exactly their distance from the store's time, " +
+		"as far as a duration can express it; a claim-only store may instead grant each of them",
+	Causes: "arithmetic overflows; 0 is treated as absent; seconds are stored in 32 bits",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
-		for i, slot := range []int64{0, 1, 999, 1000, math.MaxInt32, math.MaxInt32 + 1, store.MaxSlot, store.MaxSlot - 1, store.MaxSlot - 999} {
+		slots := []int64{
+			0,
+			1,
+			999,
+			1000,
+			math.MaxInt32,
+			math.MaxInt32 + 1,
+			store.MaxSlot,
+			store.MaxSlot - 1,
+			store.MaxSlot - 999,
+		}
+		for i, slot := range slots {
 			req := r.Ask(r.Job(fmt.Sprintf("j%d", i)), 0, "a")
 			req.Slot = slot
 			req.MaxEarly = store.MaxBound
 			req.MaxLate = store.MaxBound
+
 			if !r.Leases() {
-				if a := c.Refused(req, store.VerdictLate, store.VerdictEarly, store.VerdictWon); a.Verdict == store.VerdictWon {
-					c.Refused(rivalClaim(r, kit.Grant{Claimed: a, Req: req}, "b"), store.VerdictFinished)
-					wantAttempt(r, c, kit.Grant{Claimed: a, Req: req}, store.StatusRunning, false)
+				a := c.Refused(req, store.VerdictLate, store.VerdictEarly, store.VerdictWon)
+				if a.Verdict == store.VerdictWon {
+					g := kit.Grant{Claimed: a, Req: req}
+					c.Refused(rivalClaim(r, g, "b"), store.VerdictFinished)
+					wantAttempt(r, c, g, store.StatusRunning, false)
 					continue
 				}
 			}
+
 			a := c.Refused(req, store.VerdictLate, store.VerdictEarly)
 			if a.Now == 0 {
 				continue
 			}
+
 			by := a.Now - slot
 			want := store.VerdictLate
 			if by < 0 {
-				by, want = -by, store.VerdictEarly
+				by = -by
+				want = store.VerdictEarly
 			}
 			if a.Verdict != want {
-				r.Fatalf("claim of slot %d (%v) at the store's time %d: want %v, got %v", slot, store.Time(slot).Format(time.DateOnly), a.Now, want, a.Verdict)
+				r.Fatalf("claim of slot %d (%v) at the store's time %d: want %v, got %v",
+					slot, store.Time(slot).Format(time.DateOnly), a.Now, want, a.Verdict)
 			}
+
 			// time.Duration overflows at 292 years. Beyond that, the maximum is accepted.
 			const maxMillis = math.MaxInt64 / int64(time.Millisecond)
-			if exact := a.By == msSpan(by); (by <= maxMillis && !exact) || a.By < msSpan(min(by, maxMillis)) {
-				r.Fatalf("slot %d (%v) is %v: want By %d ms, got %v", slot, store.Time(slot).Format(time.DateOnly), a.Verdict, by, a.By)
+			isInexact := by <= maxMillis && a.By != msSpan(by)
+			isTooSmall := a.By < msSpan(min(by, maxMillis))
+			if isInexact || isTooSmall {
+				r.Fatalf("slot %d (%v) is %v: want By %d ms, got %v",
+					slot, store.Time(slot).Format(time.DateOnly), a.Verdict, by, a.By)
 			}
 		}
 	},
@@ -186,11 +221,16 @@ var nameChecks = []kit.Check{{
 func nastyNames() []string {
 	long := strings.Repeat("x", store.MaxNameBytes-1)
 	return []string{
-		"a", "A", "b", " ", "a ", " a", "  a", "a:b", "a/b", "a.b", "a|b", "a-b", "a_b", "a,b", "a;b", "a=b", "a b", "a\tb", "a\nb", "a\r\nb", "a\\b", "a\\\\b",
-		"a:", ":a", "a::b", "a:b:c", "a.", ".a", "a..b", ".", "..", "/", "//", "a/", "/a", "*", "a*", "a.*", ">", "a.>", "#", "a.#", "$", "$a", "%", "a%", "a%b", "%61", "_", "a?", "[a]", "{a}", "{a", "a}",
+		"a", "A", "b", " ", "a ", " a", "  a", "a:b", "a/b", "a.b", "a|b", "a-b", "a_b", "a,b", "a;b",
+		"a=b", "a b", "a\tb", "a\nb", "a\r\nb", "a\\b", "a\\\\b",
+		"a:", ":a", "a::b", "a:b:c", "a.", ".a", "a..b", ".", "..", "/", "//", "a/", "/a", "*", "a*",
+		"a.*", ">", "a.>", "#", "a.#", "$", "$a", "%", "a%", "a%b", "%61", "_", "a?", "[a]", "{a}",
+		"{a", "a}",
 		"'", "a'", "a''", "\"", "\"a\"", "`a`", "a--", "a/*", "(a)", "a&b", "a+b", "~", "!", "@", "^",
-		"é", "e\u0301", "É", "ß", "ss", "SS", "\u017f", "s", "S", "\u0131", "i", "I", "\u0130", "\ufb01", "fi", "\u00c5", "\u212b", "A\u030a", "\u00b5", "\u03bc", "\u03a9", "\u2126",
-		"😀", "😀\u200d", "a\u200bb", "ab", "\ufeffa", "a\u0000", "\u0000a", "a\u0000b", "\u0000", "\u00a0", "\u2028", "日本", "ﾆ", "ニ",
+		"é", "e\u0301", "É", "ß", "ss", "SS", "\u017f", "s", "S", "\u0131", "i", "I", "\u0130",
+		"\ufb01", "fi", "\u00c5", "\u212b", "A\u030a", "\u00b5", "\u03bc", "\u03a9", "\u2126",
+		"😀", "😀\u200d", "a\u200bb", "ab", "\ufeffa", "a\u0000", "\u0000a", "a\u0000b", "\u0000",
+		"\u00a0", "\u2028", "日本", "ﾆ", "ニ",
 		"null", "NULL", "nil", "0", "00", "1", "01", "-1", "1e3", "1000", "true", "newest", "all",
 		long + "a", long + "b", long, strings.Repeat("é", store.MaxNameBytes/2), strings.Repeat("😀", store.MaxNameBytes/4),
 	}
@@ -203,9 +243,11 @@ func openIsolated(r *kit.Run) (c *kit.Client, name func(string) string) {
 	c, err := r.OpenNamespace(r.Namespace("names"))
 	if errors.Is(err, kit.ErrNoNamespace) {
 		prefix := fmt.Sprintf("%d ", r.IntN(1_000_000_000))
-		return r.Open(1)[0], func(s string) string {
-			return strings.ToValidUTF8(prefix+s[:min(len(s), store.MaxNameBytes-len(prefix))], "")
+		addPrefix := func(s string) string {
+			length := min(len(s), store.MaxNameBytes-len(prefix))
+			return strings.ToValidUTF8(prefix+s[:length], "")
 		}
+		return r.Open(1)[0], addPrefix
 	}
 	return c, func(s string) string { return s }
 }
@@ -217,7 +259,9 @@ func claimEach(r *kit.Run, p []*kit.Client, names []string) []kit.Grant {
 		req := r.Ask(name, 0, fmt.Sprintf("i%d", i))
 		a := p[i%len(p)].Claim(req)
 		if a.Verdict != store.VerdictWon {
-			r.Fatalf("first claim of job %+q (%d bytes): want won, got %v with holder %q; the name collides with an earlier one, such as %+q", name, len(name), a.Verdict, a.Holder, names[max(0, i-5):i])
+			r.Fatalf("first claim of job %+q (%d bytes): want won, got %v with holder %q; "+
+				"the name collides with an earlier one, such as %+q",
+				name, len(name), a.Verdict, a.Holder, names[max(0, i-5):i])
 		}
 		grants[i] = kit.Grant{Claimed: a, Req: req}
 	}

@@ -13,8 +13,10 @@ import (
 var nameKeyChecks = []kit.Check{{
 	ID:       "names/longest",
 	Promises: []string{"R-NAME-1", "R-NAME-2"},
-	Says:     "jobs with names of up to 200 bytes, in namespaces of up to 200 bytes if the backend accepts them, are claimed, finished and read back; long names that differ only in their last byte stay separate",
-	Causes:   "keys are truncated or rejected above a length, such as 191 characters in a MySQL index; encoding a name makes it longer than its column",
+	Says: "jobs with names of up to 200 bytes, in namespaces of up to 200 bytes if the backend accepts them, " +
+		"are claimed, finished and read back; long names that differ only in their last byte stay separate",
+	Causes: "keys are truncated or rejected above a length, such as 191 characters in a MySQL index; " +
+		"encoding a name makes it longer than its column",
 	Do: func(r *kit.Run) {
 		// A backend may hash long names, so the longest name need not produce the longest key.
 		var jobs []string
@@ -22,8 +24,14 @@ var nameKeyChecks = []kit.Check{{
 			jobs = append(jobs, padded("", n, "a"))
 		}
 		jobs = append(jobs, padded("", store.MaxNameBytes, "b"), strings.Repeat("😀", store.MaxNameBytes/4))
+
 		base := r.Namespace("")
-		namespaces := []string{padded(base, 64, "a"), padded(base, store.MaxNameBytes, "a"), padded(base, store.MaxNameBytes, "b")}
+		namespaces := []string{
+			padded(base, 64, "a"),
+			padded(base, store.MaxNameBytes, "a"),
+			padded(base, store.MaxNameBytes, "b"),
+		}
+
 		longest := 0
 		for _, namespace := range namespaces {
 			c, ok := openIfValid(r, namespace)
@@ -38,9 +46,12 @@ var nameKeyChecks = []kit.Check{{
 }, {
 	ID:       "names/prefixes",
 	Promises: []string{"R-NAME-1", "R-HISTORY-1", "R-MEMORY-3"},
-	Says:     "job a and jobs such as a/b and a.b each have several runs: every history lists exactly the runs of its own job, in pages of any size, and trimming the history of job a does not affect the other jobs",
-	Causes:   "a scan for the keys of job a also matches the keys of a/b or a.b; the end of a key range is inclusive; the limit is applied before other jobs are filtered out",
-	Needs:    kit.NeedHistory,
+	Says: "job a and jobs such as a/b and a.b each have several runs: " +
+		"every history lists exactly the runs of its own job, in pages of any size, " +
+		"and trimming the history of job a does not affect the other jobs",
+	Causes: "a scan for the keys of job a also matches the keys of a/b or a.b; " +
+		"the end of a key range is inclusive; the limit is applied before other jobs are filtered out",
+	Needs: kit.NeedHistory,
 	Do: func(r *kit.Run) {
 		const runs = 3
 		c := r.Open(1)[0]
@@ -48,15 +59,19 @@ var nameKeyChecks = []kit.Check{{
 		for _, suffix := range []string{"", "/b", ".b", ":b", "-b", "_b", "|b", " b", "\x00b", "/", ".", "0", "b"} {
 			jobs = append(jobs, r.Job("a"+suffix))
 		}
+
 		grants := make([][]kit.Grant, len(jobs)) // by job, newest first
 		r.Parallel(len(jobs), func(i int) {
 			for slot := range runs {
-				grants[i] = slices.Insert(grants[i], 0, complete(c, r.Ask(jobs[i], slot*len(jobs)+i, "a")))
+				g := complete(c, r.Ask(jobs[i], slot*len(jobs)+i, "a"))
+				grants[i] = slices.Insert(grants[i], 0, g)
 			}
 		})
+
 		wantHistory(r, c, 1, grants[0])
 		wantHistory(r, c, runs, grants[0])
 		wantHistory(r, c, store.MaxHistory, grants[0])
+
 		last := complete(c, with(r.Ask(jobs[0], runs*len(jobs), "a"), keeping(2)))
 		if r.Leases() {
 			wantHistory(r, c, store.MaxHistory, []kit.Grant{last, grants[0][0]})
@@ -98,6 +113,7 @@ func runTwice(r *kit.Run, c *kit.Client, job string) {
 	instance := padded("", store.MaxNameBytes, "a")
 	first := complete(c, r.Ask(job, 0, instance))
 	second := complete(c, r.Ask(job, 1, instance))
+
 	c.Refused(rivalClaim(r, second, "b"), store.VerdictFinished)
 	if r.Description().History {
 		wantHistory(r, c, store.MaxHistory, []kit.Grant{second, first})
@@ -117,8 +133,10 @@ func wantHistory(r *kit.Run, c *kit.Client, limit int, want []kit.Grant) {
 			break
 		}
 	}
+
 	if len(got) != len(want) {
-		r.Fatalf("history of job %+q (%d bytes) in pages of %d: want %d attempts, got %d: %+v", req.Job, len(req.Job), limit, len(want), len(got), got)
+		r.Fatalf("history of job %+q (%d bytes) in pages of %d: want %d attempts, got %d: %+v",
+			req.Job, len(req.Job), limit, len(want), len(got), got)
 	}
 	for i, g := range want {
 		wantEntry(r, got[i], g, store.StatusSuccess, false)

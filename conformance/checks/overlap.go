@@ -13,27 +13,32 @@ import (
 var overlapChecks = only(promise.Lease, []kit.Check{{
 	ID:       "overlap/slots-at-once",
 	Promises: []string{"R-OVERLAP-1", "R-CLAIM-6"},
-	Says:     "six processes concurrently claim six different slots of a job with overlap skip: exactly one is granted, newer slots return overlap, and older slots return superseded",
-	Causes:   "the overlap check reads before the claim writes, so claims of different slots do not see each other (write skew)",
+	Says: "six processes concurrently claim six different slots of a job with overlap skip: " +
+		"exactly one is granted, newer slots return overlap, and older slots return superseded",
+	Causes: "the overlap check reads before the claim writes, " +
+		"so claims of different slots do not see each other (write skew)",
 	Do: func(r *kit.Run) {
 		procs := r.Open(processes)
 		for n := range 15 {
 			job := r.Job(fmt.Sprintf("j%d", n))
-			order := rand.New(rand.NewPCG(uint64(r.IntN(1<<30)), 0)).Perm(processes) // the slot of each process
-			contend(r, procs, func(i int) store.ClaimRequest {
-				return r.Ask(job, order[i], fmt.Sprintf("i%d", i))
-			}, store.VerdictOverlap, store.VerdictSuperseded)
+			seed := uint64(r.IntN(1 << 30))
+			order := rand.New(rand.NewPCG(seed, 0)).Perm(processes) // the slot of each process
+
+			newClaim := func(i int) store.ClaimRequest { return r.Ask(job, order[i], fmt.Sprintf("i%d", i)) }
+			contend(r, procs, newClaim, store.VerdictOverlap, store.VerdictSuperseded)
 		}
 	},
 }, {
 	ID:       "overlap/older-still-runs",
 	Promises: []string{"R-OVERLAP-1"},
-	Says:     "an older slot is still running after one, and later twenty, newer slots have finished: the next claim with overlap skip returns overlap, with the older slot, its holder and its remaining lease",
-	Causes:   "the overlap check reads only the most recent slots, or reads the history, which is trimmed",
+	Says: "an older slot is still running after one, and later twenty, newer slots have finished: " +
+		"the next claim with overlap skip returns overlap, with the older slot, its holder and its remaining lease",
+	Causes: "the overlap check reads only the most recent slots, or reads the history, which is trimmed",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		older := p[0].Win(overlappingClaim(r, job, 0))
+
 		slot := 1
 		for _, newer := range []int{1, 20} {
 			for ; slot <= newer; slot++ {
@@ -43,6 +48,7 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 				wantOverlap(r, c, r.Ask(job, slot, "asker"), older)
 			}
 		}
+
 		p[0].Record(older, store.OutcomeSuccess, "")
 		p[0].Win(r.Ask(job, slot, "asker"))
 	},
@@ -53,17 +59,19 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 	Causes:   "the holder's overlap policy is not stored with the grant; only the claimant's policy is checked",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
-		for _, o := range [][2]store.Overlap{
+		for _, o := range []struct{ holder, claimant store.Overlap }{
 			{store.OverlapSkip, store.OverlapSkip},
 			{store.OverlapSkip, store.OverlapAllow},
 			{store.OverlapAllow, store.OverlapSkip},
 		} {
-			req := r.Ask(r.Job(fmt.Sprintf("%v-%v", o[0], o[1])), 0, "holder")
-			req.Overlap = o[0]
+			req := r.Ask(r.Job(fmt.Sprintf("%v-%v", o.holder, o.claimant)), 0, "holder")
+			req.Overlap = o.holder
 			g := p[0].Win(req)
+
 			req = r.Ask(req.Job, 1, "asker")
-			req.Overlap = o[1]
+			req.Overlap = o.claimant
 			wantOverlap(r, p[1], req, g)
+
 			p[0].Record(g, store.OutcomeSuccess, "")
 			p[1].Win(req)
 		}
@@ -77,6 +85,7 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 		p := r.Open(2)
 		g := crash(r, p[0], r.Ask(r.Job("ran-out"), 0, "holder"), 1)
 		p[1].Win(r.Ask(g.Req.Job, 1, "asker"))
+
 		for _, o := range allOutcomes {
 			job := r.Job(o.String())
 			p[0].Record(p[0].Win(r.Ask(job, 0, "holder")), o, "")
@@ -109,6 +118,7 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 			grants = append(grants, p[slot%2].Win(overlappingClaim(r, job, slot)))
 		}
 		wantSlots(r, p[0], job, "with overlap allow", grants...)
+
 		for i, g := range grants {
 			grants[i] = p[i%2].Renew(g, kit.Long)
 		}
@@ -120,14 +130,17 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "overlap/takeover",
 	Promises: []string{"R-OVERLAP-1"},
-	Says:     "overlap is also checked for later attempts: a run that was handed over is not granted to a claim with overlap skip while an older slot is held",
-	Causes:   "overlap is checked only for first attempts",
+	Says: "overlap is also checked for later attempts: " +
+		"a run that was handed over is not granted to a claim with overlap skip while an older slot is held",
+	Causes: "overlap is checked only for first attempts",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		older := p[0].Win(overlappingClaim(r, job, 0))
-		next := with(handOver(p[1], overlappingClaim(r, job, 1)).Next("backup"), skip)
+		released := handOver(p[1], overlappingClaim(r, job, 1))
+		next := with(released.Next("backup"), skip)
 		wantOverlap(r, p[0], next, older)
+
 		p[0].Record(older, store.OutcomeSuccess, "")
 		p[0].Win(next)
 	},
@@ -138,7 +151,8 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 func wantOverlap(r *kit.Run, c *kit.Client, req store.ClaimRequest, g kit.Grant) {
 	a := c.Refused(req, store.VerdictOverlap)
 	if a.Slot != g.Req.Slot || a.Holder != g.Req.Instance {
-		r.Fatalf("the verdict overlap must name the blocking run: got slot %d of %q, want slot %d of %q", a.Slot, a.Holder, g.Req.Slot, g.Req.Instance)
+		r.Fatalf("the verdict overlap must name the blocking run: got slot %d of %q, want slot %d of %q",
+			a.Slot, a.Holder, g.Req.Slot, g.Req.Instance)
 	}
 	wantRemainingLease(r, g, a.Left, a.Span)
 }

@@ -13,21 +13,26 @@ import (
 var pauseChecks = only(promise.Lease, []kit.Check{{
 	ID:       "pause/stops",
 	Promises: []string{"R-PAUSE-1", "R-PAUSE-3"},
-	Says:     "while a job is paused, no process is granted a new slot or the takeover of a crashed or handed-over run: claims return overlap, marked as paused, with who paused the job, the reason and the remaining time; other jobs are unaffected; the same claims win after the pause is ended or expires",
-	Causes:   "the pause is checked only for first attempts; the pause is kept in one process; a refused claim leaves a record",
-	Needs:    kit.NeedPauses,
+	Says: "while a job is paused, no process is granted a new slot or the takeover of a crashed or handed-over run: " +
+		"claims return overlap, marked as paused, with who paused the job, the reason and the remaining time; " +
+		"other jobs are unaffected; the same claims win after the pause is ended or expires",
+	Causes: "the pause is checked only for first attempts; the pause is kept in one process; a refused claim leaves a record",
+	Needs:  kit.NeedPauses,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		crashed := crash(r, p[0], r.Ask(job, 0, "a"), 1)
 		given := handOver(p[0], r.Ask(r.Job("given"), 0, "a"))
 		before := p[0].History(job)
+
 		for _, g := range []kit.Grant{crashed, given} {
 			a := p[1].Pause(pauseRequest(g.Req.Job, store.Forever))
-			if want := (store.Pause{From: a.Now, Until: store.Forever, By: "ann", Why: "moving house"}); a.Pause != want {
+			want := store.Pause{From: a.Now, Until: store.Forever, By: "ann", Why: "moving house"}
+			if a.Pause != want {
 				r.Fatalf("pausing a job indefinitely: want %+v, got %+v", want, a.Pause)
 			}
 		}
+
 		takeovers := []store.ClaimRequest{crashed.Next("b"), given.Next("b")}
 		for _, c := range p {
 			wantPaused(r, c, takeovers[0])
@@ -36,6 +41,7 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 		}
 		wantUntouched(r, p[0], job, before, "claims that a pause refused")
 		p[0].Win(r.Ask(r.Job("other"), 0, "b"))
+
 		for _, req := range takeovers {
 			if a := p[0].Pause(store.PauseRequest{Job: req.Job, By: "bob"}); a.Pause.Stands(a.Now) {
 				r.Fatalf("after a request to end the pause: want no active pause, got %+v", a.Pause)
@@ -45,9 +51,14 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 		}
 
 		timed := r.Ask(job, 2, "b")
-		a := p[0].Pause(pauseRequest(job, p[0].Unfinished(job).Now+r.Lease().Milliseconds()))
+		until := p[0].Unfinished(job).Now + r.Lease().Milliseconds()
+		a := p[0].Pause(pauseRequest(job, until))
 		end := time.Now().Add(msSpan(a.Pause.Until-a.Now) + kit.Slack)
-		if got := p[1].Claim(timed); got.Verdict != store.VerdictWon || got.Now < a.Pause.Until { // on a slow machine the pause may already have expired
+
+		// On a slow machine, the pause may already have expired.
+		got := p[1].Claim(timed)
+		wonAfterExpiry := got.Verdict == store.VerdictWon && got.Now >= a.Pause.Until
+		if !wonAfterExpiry {
 			p[1].Want(timed, got, store.VerdictOverlap)
 			r.SleepUntil(end)
 			p[1].Win(timed)
@@ -56,13 +67,15 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "pause/by-hand",
 	Promises: []string{"R-PAUSE-2"},
-	Says:     "a manual run is granted while its job is paused, and so is its takeover; recall and history mark the run as manual; the pause remains active",
-	Causes:   "the claim's ByHand flag is not stored with the run; the grant ends the pause",
-	Needs:    kit.NeedPauses,
+	Says: "a manual run is granted while its job is paused, and so is its takeover; " +
+		"recall and history mark the run as manual; the pause remains active",
+	Causes: "the claim's ByHand flag is not stored with the run; the grant ends the pause",
+	Needs:  kit.NeedPauses,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		p[0].Pause(pauseRequest(job, store.Forever))
+
 		req := r.Ask(job, 0, "bob")
 		req.ByHand = true
 		g := crash(r, p[0], req, 1)
@@ -70,6 +83,7 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 			r.Fatalf("recall of a manual run: want one run with ByHand set, got %+v", u)
 		}
 		wantPaused(r, p[1], r.Ask(job, 1, "a"))
+
 		next := g.Next("a")
 		next.Lease = kit.Long
 		next.ByHand = false
@@ -79,28 +93,37 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 				r.Fatalf("history of a manual run: want ByHand set on attempt %d, got %+v", a.Attempt, a)
 			}
 		}
+
 		wantPaused(r, p[0], r.Ask(job, 1, "a"))
 	},
 }, {
 	ID:       "pause/runners",
 	Promises: []string{"R-PAUSE-3"},
-	Says:     "a run that is held when its job is paused can still be renewed and finished by its holder; the pause outlives the process that set it, keeps its start time when it is changed, and can be set before the job's first grant",
-	Causes:   "heartbeats or finishes check the pause; the pause is stored with the job's last run, or in the plugin",
-	Needs:    kit.NeedPauses,
+	Says: "a run that is held when its job is paused can still be renewed and finished by its holder; " +
+		"the pause outlives the process that set it, keeps its start time when it is changed, " +
+		"and can be set before the job's first grant",
+	Causes: "heartbeats or finishes check the pause; the pause is stored with the job's last run, or in the plugin",
+	Needs:  kit.NeedPauses,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		g := p[0].Win(r.Ask(job, 0, "a"))
+
 		passing := r.OpenOwn("passing")
 		first := passing.Pause(pauseRequest(job, store.Forever))
 		r.Close(passing)
+
 		wantSameGrant(r, g, p[0].Claim(g.Req))
 		g = p[0].Renew(g, 2*kit.Long)
 		p[1].Refused(g.Next("b"), store.VerdictRunning)
+
 		r.Sleep(kit.Slack)
-		if again := p[1].Pause(pauseRequest(job, store.Forever-1)); again.Pause.From != first.Pause.From || again.Pause.Until != store.Forever-1 {
-			r.Fatalf("changing a pause must keep its start: want From %d and Until %d, got %+v", first.Pause.From, store.Forever-1, again.Pause)
+		again := p[1].Pause(pauseRequest(job, store.Forever-1))
+		if again.Pause.From != first.Pause.From || again.Pause.Until != store.Forever-1 {
+			r.Fatalf("changing a pause must keep its start: want From %d and Until %d, got %+v",
+				first.Pause.From, store.Forever-1, again.Pause)
 		}
+
 		p[0].Record(g, store.OutcomeSuccess, "")
 		wantPaused(r, p[1], r.Ask(job, 1, "b"))
 
@@ -118,7 +141,10 @@ func pauseRequest(job string, until int64) store.PauseRequest {
 // wantPaused sends a claim and fails unless the response describes the pause from pauseRequest.
 func wantPaused(r *kit.Run, c *kit.Client, req store.ClaimRequest) {
 	a := c.Refused(req, store.VerdictOverlap)
-	if !a.Paused || !strings.Contains(a.Holder, "ann") || !strings.Contains(a.Holder, "moving house") || a.Left <= 0 {
-		r.Fatalf("claim of a paused job: want Paused, a Holder that contains \"ann\" and \"moving house\", and Left > 0; got Paused %v, Holder %q, Left %v", a.Paused, a.Holder, a.Left)
+	describesPause := strings.Contains(a.Holder, "ann") && strings.Contains(a.Holder, "moving house")
+	if !a.Paused || !describesPause || a.Left <= 0 {
+		r.Fatalf("claim of a paused job: want Paused, a Holder that contains \"ann\" and \"moving house\", and Left > 0; "+
+			"got Paused %v, Holder %q, Left %v",
+			a.Paused, a.Holder, a.Left)
 	}
 }

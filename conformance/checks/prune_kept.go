@@ -14,9 +14,11 @@ import (
 var pruneKeptChecks = only(promise.Lease, []kit.Check{{
 	ID:       "prune/in-use",
 	Promises: []string{"R-PRUNE-1"},
-	Says:     "a request of the maximum size has jobs that are running, handed over, paused or recent, or several of these: each is kept unchanged with the first reason that applies, and the last job of the request is deleted",
-	Causes:   "only a live lease counts as unfinished; the pause of a job that never ran is not read; the reasons are checked in another order; one kept job rolls back the batch; the results are in name order",
-	Needs:    kit.NeedPauses,
+	Says: "a request of the maximum size has jobs that are running, handed over, paused or recent, or several of these: " +
+		"each is kept unchanged with the first reason that applies, and the last job of the request is deleted",
+	Causes: "only a live lease counts as unfinished; the pause of a job that never ran is not read; " +
+		"the reasons are checked in another order; one kept job rolls back the batch; the results are in name order",
+	Needs: kit.NeedPauses,
 	Do: func(r *kit.Run) {
 		c := openPrune(r, 1)[0]
 		running := r.Job("running")
@@ -24,45 +26,54 @@ var pruneKeptChecks = only(promise.Lease, []kit.Check{{
 		paused := r.Job("paused")
 		neverRan := r.Job("never ran")
 		idle := r.Job("idle")
+
 		held := c.Win(r.Ask(running, 0, "a"))
 		released := handOver(c, r.Ask(handedOver, 0, "a"))
-		before := pruneTime(r, c, held, released, complete(c, r.Ask(idle, 0, "a")))
+		ended := complete(c, r.Ask(idle, 0, "a"))
+		before := pruneTime(r, c, held, released, ended)
 		recent := complete(c, r.Ask(paused, 0, "a"))
 		for _, job := range []string{handedOver, paused, neverRan} {
 			c.Pause(pauseRequest(job, store.Forever))
 		}
 
 		jobs := withRecords(r, c, pruneOf(before, running, handedOver, paused, neverRan, idle)).Jobs
-		kept, last := jobs[:4:4], jobs[4]
-		req := store.PruneRequest{Before: before, Jobs: append(append(kept, unknownJobs(r, store.MaxPruneJobs-len(jobs))...), last)}
+		kept, last := jobs[:4], jobs[4]
+		padding := unknownJobs(r, store.MaxPruneJobs-len(jobs))
+		req := store.PruneRequest{Before: before, Jobs: slices.Concat(kept, padding, []store.PruneJob{last})}
 		wantPrune(r, c, req, store.KeepUnfinished, store.KeepUnfinished, store.KeepPaused, store.KeepPaused)
 
 		wantNoTrace(r, c, last)
 		for _, j := range kept {
 			wantRecordKept(r, c, j)
 		}
+
 		wantOnlyAttempt(r, c, recent)
 		wantPaused(r, c, r.Ask(paused, 1, "b"))
 		wantPaused(r, c, r.Ask(neverRan, 1, "b"))
+
 		c.Record(held, store.OutcomeSuccess, "")
 		c.Pause(store.PauseRequest{Job: handedOver, By: "bob"})
 		complete(c, released.Next("b"))
 
 		// A limit on the query for unfinished runs shows only if every job of the request has one.
-		c, as := openIsolated(r)
+		c, jobName := openIsolated(r)
 		grants := make([]kit.Grant, store.MaxPruneJobs)
 		names := make([]string, store.MaxPruneJobs)
 		inWaves(r, "grants", len(names), func(i int) {
-			names[i] = as(fmt.Sprint("running ", i))
+			names[i] = jobName(fmt.Sprint("running ", i))
 			grants[i] = c.Win(r.Ask(names[i], 0, "a"))
 		})
-		wantPrune(r, c, pruneOf(pruneTime(r, c, grants...), names...), slices.Repeat([]store.KeepReason{store.KeepUnfinished}, len(names))...)
+
+		req = pruneOf(pruneTime(r, c, grants...), names...)
+		allUnfinished := slices.Repeat([]store.KeepReason{store.KeepUnfinished}, len(names))
+		wantPrune(r, c, req, allUnfinished...)
 	},
 }, {
 	ID:       "prune/recent",
 	Promises: []string{"R-PRUNE-1"},
-	Says:     "one job's token is above its slot, and another's slot is above its token: each is kept if Before equals the greater value, and deleted if Before is 1 ms later",
-	Causes:   "only the slot or only the token is compared; the comparison is off by one; the end of the last run is compared",
+	Says: "one job's token is above its slot, and another's slot is above its token: " +
+		"each is kept if Before equals the greater value, and deleted if Before is 1 ms later",
+	Causes: "only the slot or only the token is compared; the comparison is off by one; the end of the last run is compared",
 	Do: func(r *kit.Run) {
 		c := openPrune(r, 1)[0]
 		for i, slot := range []int64{r.Slot(0), storeNow(r, c) + 500} {
@@ -70,8 +81,10 @@ var pruneKeptChecks = only(promise.Lease, []kit.Check{{
 			claim.MaxEarly = time.Minute
 			g := complete(c, claim)
 			req := withRecords(r, c, pruneOf(pruneTime(r, c, g), claim.Job))
+
 			wantPrune(r, c, store.PruneRequest{Before: req.Before - 1, Jobs: req.Jobs}, store.KeepRecent)
 			wantIntact(r, c, g, req.Jobs[0])
+
 			wantPrune(r, c, req)
 			wantNoTrace(r, c, req.Jobs[0])
 		}
@@ -79,8 +92,11 @@ var pruneKeptChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "prune/record",
 	Promises: []string{"R-PRUNE-2"},
-	Says:     "a job is kept if its control record differs from the request's in only the version or only the value, even if the job never ran; a record that does not exist keeps no job, and a request without a record deletes none",
-	Causes:   "only the version is compared, although versions start again after a deletion; values are compared as JSON; the job is deleted before the record is compared",
+	Says: "a job is kept if its control record differs from the request's in only the version or only the value, " +
+		"even if the job never ran; " +
+		"a record that does not exist keeps no job, and a request without a record deletes none",
+	Causes: "only the version is compared, although versions start again after a deletion; " +
+		"values are compared as JSON; the job is deleted before the record is compared",
 	Do: func(r *kit.Run) {
 		c := openPrune(r, 1)[0]
 		c.RequireControl(readOf(r.Job("probe")))
@@ -88,6 +104,7 @@ var pruneKeptChecks = only(promise.Lease, []kit.Check{{
 		grants := make([]kit.Grant, 4)
 		r.Parallel(len(grants), func(i int) { grants[i] = complete(c, r.Ask(names[i], 0, "a")) })
 		req := withRecords(r, c, pruneOf(pruneTime(r, c, grants...), names...))
+
 		stored := append([]store.PruneJob(nil), req.Jobs...)
 		stored[0].Record = mustWrite(r, c, stored[0].Record)[0]
 		req.Jobs[1].Record.Value += " "
@@ -107,8 +124,10 @@ var pruneKeptChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "prune/race-claim",
 	Promises: []string{"R-PRUNE-1", "R-PRUNE-4"},
-	Says:     "one process prunes a job while another claims it: the run is granted with a greater token, stays in the history, and can be finished",
-	Causes:   "the job is checked and deleted in separate steps; a claim that waited for the job's lock does not notice the deletion; the clean-up deletes the new attempt",
+	Says: "one process prunes a job while another claims it: " +
+		"the run is granted with a greater token, stays in the history, and can be finished",
+	Causes: "the job is checked and deleted in separate steps; " +
+		"a claim that waited for the job's lock does not notice the deletion; the clean-up deletes the new attempt",
 	Do: func(r *kit.Run) {
 		racePrune(r, store.KeepUnfinished, func(c *kit.Client, old kit.Grant, _ store.PruneJob) func() {
 			g := c.Win(r.Ask(old.Req.Job, 1, "b"))
@@ -135,8 +154,9 @@ var pruneKeptChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "prune/race-record",
 	Promises: []string{"R-PRUNE-2"},
-	Says:     "one process prunes a job while another updates its control record: either the update is written and stays, or it conflicts and the record is deleted",
-	Causes:   "the record is compared and deleted in separate steps",
+	Says: "one process prunes a job while another updates its control record: " +
+		"either the update is written and stays, or it conflicts and the record is deleted",
+	Causes: "the record is compared and deleted in separate steps",
 	Do: func(r *kit.Run) {
 		openControl(r, 1)
 		racePrune(r, store.KeepRecordChanged, func(c *kit.Client, _ kit.Grant, j store.PruneJob) func() {
@@ -154,7 +174,11 @@ var pruneKeptChecks = only(promise.Lease, []kit.Check{{
 // called after the prune, to verify the state.
 func racePrune(r *kit.Run, reason store.KeepReason, write func(c *kit.Client, old kit.Grant, j store.PruneJob) (verify func())) {
 	// The write starts this much later than the prune, so that it meets different steps of the prune.
-	delays := []time.Duration{0, 0, 250 * time.Microsecond, 500 * time.Microsecond, time.Millisecond, 2 * time.Millisecond, 4 * time.Millisecond, 8 * time.Millisecond}
+	delays := []time.Duration{
+		0, 0, 250 * time.Microsecond, 500 * time.Microsecond,
+		time.Millisecond, 2 * time.Millisecond, 4 * time.Millisecond, 8 * time.Millisecond,
+	}
+
 	p := openPrune(r, 2)
 	names := make([]string, len(delays))
 	grants := make([]kit.Grant, len(delays))
@@ -163,10 +187,12 @@ func racePrune(r *kit.Run, reason store.KeepReason, write func(c *kit.Client, ol
 		grants[i] = complete(p[1], r.Ask(names[i], 0, "a"))
 	})
 	req := withRecords(r, p[1], pruneOf(pruneTime(r, p[0], grants...), names...))
+
 	for i, j := range req.Jobs {
 		var verify func()
 		concurrently(r, func() {
-			if got := p[0].Prune(store.PruneRequest{Before: req.Before, Jobs: []store.PruneJob{j}}).Kept[0]; got != pruned && got != reason {
+			got := p[0].Prune(store.PruneRequest{Before: req.Before, Jobs: []store.PruneJob{j}}).Kept[0]
+			if got != pruned && got != reason {
 				r.Fatalf("prune of job %q during a write: want the result %q or %q, got %q", j.Job, pruned, reason, got)
 			}
 		}, func() {

@@ -24,8 +24,11 @@ func pruneTime(r *kit.Run, c *kit.Client, grants ...kit.Grant) (before int64) {
 		before = max(before, g.Req.Slot+1, int64(g.Token)+1)
 	}
 	if ahead := msSpan(before - storeNow(r, c)); ahead > time.Minute {
-		r.Fatalf("a job can be pruned only after the store's clock has passed its tokens: want tokens close to the store's time, got one that is %v ahead", kit.Wait(ahead))
+		r.Fatalf("a job can be pruned only after the store's clock has passed its tokens: "+
+			"want tokens close to the store's time, got one that is %v ahead",
+			kit.Wait(ahead))
 	}
+
 	awaitStoreTime(r, c, before)
 	return before
 }
@@ -56,6 +59,7 @@ func withRecords(r *kit.Run, c *kit.Client, req store.PruneRequest) store.PruneR
 	if !supportsControl(r, c) {
 		return req
 	}
+
 	var keys []string
 	for _, j := range req.Jobs {
 		keys = append(keys, "job/"+j.Job)
@@ -71,7 +75,8 @@ func wantPrune(r *kit.Run, c *kit.Client, req store.PruneRequest, want ...store.
 	want = append(want, make([]store.KeepReason, len(req.Jobs)-len(want))...)
 	for i, got := range c.Prune(req).Kept {
 		if got != want[i] {
-			r.Fatalf("prune of job %+q before %d through %s: want the result %q, got %q", req.Jobs[i].Job, req.Before, c.Name(), want[i], got)
+			r.Fatalf("prune of job %+q before %d through %s: want the result %q, got %q",
+				req.Jobs[i].Job, req.Before, c.Name(), want[i], got)
 		}
 	}
 }

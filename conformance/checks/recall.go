@@ -14,9 +14,12 @@ import (
 var recallChecks = []kit.Check{{
 	ID:       "recall/fields",
 	Promises: []string{"R-RECALL-1"},
-	Says:     "an unfinished run is recalled with its slot, attempt, holder, token, remaining lease, counted attempts and the job's newest granted slot: while it is held, after its lease expired, and after a handover",
-	Causes:   "the holder of the first attempt is returned; runs without a lease are omitted; handovers are counted; Newest is the run's own slot",
-	Applies:  promise.Lease,
+	Says: "an unfinished run is recalled with its slot, attempt, holder, token, " +
+		"remaining lease, counted attempts and the job's newest granted slot: " +
+		"while it is held, after its lease expired, and after a handover",
+	Causes: "the holder of the first attempt is returned; runs without a lease are omitted; " +
+		"handovers are counted; Newest is the run's own slot",
+	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
@@ -34,11 +37,13 @@ var recallChecks = []kit.Check{{
 		wantRecalled(r, p[1], "after a handover", g, false, 0, r.Slot(0))
 		g = p[1].Win(with(g.Next("b"), leaseOf(r.Lease()/2)))
 		wantRecalled(r, p[0], "as second attempt", g, true, 1, r.Slot(0))
+
 		r.SleepUntil(g.OverBy())
 		u = wantRecalled(r, p[0], "after its lease ran out", g, true, 1, r.Slot(0))
 		if u.Runs[0].Left != 0 {
 			r.Fatalf("remaining lease of a recalled run whose lease expired: got %v, want 0", u.Runs[0].Left)
 		}
+
 		g = p[0].Win(with(g.Next("c"), leaseOf(kit.Long)))
 		wantRecalled(r, p[1], "after a takeover", g, true, 2, r.Slot(0))
 		p[0].Record(g, store.OutcomeSuccess, "")
@@ -63,6 +68,7 @@ var recallChecks = []kit.Check{{
 			if i%2 == 1 {
 				p[i%2].Record(g, store.OutcomeReleased, "")
 			}
+
 			u := p[0].Unfinished(job).Runs
 			if len(u) != 1 {
 				r.Fatalf("recall of a job: want 1 unfinished run, got %d", len(u))
@@ -70,12 +76,14 @@ var recallChecks = []kit.Check{{
 			u[0].Left = 0
 			want[job] = u[0]
 		}
+
 		ended := r.Job("j5")
 		for _, c := range p {
 			found := 0
 			for _, u := range c.Unfinished().Runs { // includes the runs of other checks
 				u.Left = 0
-				switch w, mine := want[u.Job]; {
+				w, mine := want[u.Job]
+				switch {
 				case u.Job == ended:
 					r.Fatalf("recall without names must not list a run that ended; got %+v", u)
 				case mine && w != u:
@@ -84,29 +92,36 @@ var recallChecks = []kit.Check{{
 					found++
 				}
 			}
+
 			if found != len(want) {
-				r.Fatalf("recall without names through %s: got %d of this check's unfinished runs, want %d", c.Name(), found, len(want))
+				r.Fatalf("recall without names through %s: got %d of this check's unfinished runs, want %d",
+					c.Name(), found, len(want))
 			}
 		}
 	},
 }, {
 	ID:       "recall/many",
 	Promises: []string{"R-RECALL-1", "R-RECALL-2", "R-MEMORY-3"},
-	Says:     "1100 jobs run concurrently: recall without names lists all of them, and so does recall with their names and 10,000 others; a run that ended earlier is still remembered as finished",
-	Causes:   "a limit on query results, query parameters or script arguments; only the first page of a scan is read; a limit on the number of jobs",
-	Applies:  promise.Lease,
-	Limit:    2 * time.Minute,
+	Says: "1100 jobs run concurrently: " +
+		"recall without names lists all of them, and so does recall with their names and 10,000 others; " +
+		"a run that ended earlier is still remembered as finished",
+	Causes: "a limit on query results, query parameters or script arguments; " +
+		"only the first page of a scan is read; a limit on the number of jobs",
+	Applies: promise.Lease,
+	Limit:   2 * time.Minute,
 	Do: func(r *kit.Run) {
 		const running, others = 1100, 10_000
-		c, as := openIsolated(r)        // keeps these runs out of the recalls of other checks
+		c, jobName := openIsolated(r)   // keeps these runs out of the recalls of other checks
 		jobs := make([]string, running) // sorted
 		grants := make([]kit.Grant, running)
 		for i := range jobs {
-			jobs[i] = as(fmt.Sprintf("running %04d", i))
+			jobs[i] = jobName(fmt.Sprintf("running %04d", i))
 		}
-		before := complete(c, r.Ask(as("before"), 0, "a"))
+
+		before := complete(c, r.Ask(jobName("before"), 0, "a"))
 		inWaves(r, "grants", running, func(i int) { grants[i] = c.Win(r.Ask(jobs[i], 0, "a")) })
 		c.Refused(before.Next("b"), store.VerdictFinished)
+
 		all := func(how string, got kit.Listed) {
 			var names []string
 			for _, u := range got.Runs {
@@ -119,12 +134,14 @@ var recallChecks = []kit.Check{{
 			}
 		}
 		all("without names", c.Unfinished())
+
 		queried := slices.Clone(jobs)
 		for i := range others {
-			queried = append(queried, as(fmt.Sprintf("idle %05d", i)))
+			queried = append(queried, jobName(fmt.Sprintf("idle %05d", i)))
 		}
 		slices.Reverse(queried) // put the running jobs last
 		all(fmt.Sprintf("by %d names", len(queried)), c.Unfinished(queried...))
+
 		inWaves(r, "finishes", running, func(i int) { c.Record(grants[i], store.OutcomeSuccess, "") })
 		if left := c.Unfinished(jobs...).Runs; len(left) > 0 {
 			r.Fatalf("recall after all %d runs ended: want no runs, got %d", running, len(left))
@@ -133,14 +150,17 @@ var recallChecks = []kit.Check{{
 }, {
 	ID:       "recall/jobs",
 	Promises: []string{"R-RECALL-3"},
-	Says:     "a job is recalled with its newest granted slot, that slot's last attempt as in the history, and the settings and schedule of its claim, both while it runs and after it ended; unknown names are omitted, and paging lists each job once",
-	Causes:   "the schedule or settings come from an earlier grant; the last attempt is chosen by time instead of by slot; a page repeats the last job of the previous page",
-	Needs:    kit.NeedJobs | kit.NeedHistory,
+	Says: "a job is recalled with its newest granted slot, that slot's last attempt as in the history, " +
+		"and the settings and schedule of its claim, both while it runs and after it ended; " +
+		"unknown names are omitted, and paging lists each job once",
+	Causes: "the schedule or settings come from an earlier grant; " +
+		"the last attempt is chosen by time instead of by slot; a page repeats the last job of the previous page",
+	Needs: kit.NeedJobs | kit.NeedHistory,
 	Do: func(r *kit.Run) {
-		c, as := openIsolated(r)
+		c, jobName := openIsolated(r)
 		var names []string
 		for i := range 7 {
-			job := as(fmt.Sprintf("job %d", i))
+			job := jobName(fmt.Sprintf("job %d", i))
 			names = append(names, job)
 			newClaim := func(slot int, schedule string) store.ClaimRequest {
 				req := r.Ask(job, slot, fmt.Sprintf("i%d", slot))
@@ -150,17 +170,21 @@ var recallChecks = []kit.Check{{
 				req.HistorySize = 10 + slot
 				return req
 			}
+
 			complete(c, newClaim(0, "every 1m"))
 			g := c.Win(newClaim(1, "30 2 * * * Europe/Athens"))
 			wantJobState(r, c, g, true)
 			c.Record(g, store.OutcomeFailed, "no luck")
 			wantJobState(r, c, g, false)
 		}
-		if a := c.Jobs(store.JobsRequest{Jobs: []string{names[3], as("nobody's"), names[1], names[3]}}); len(a.Jobs) != 2 {
+
+		if a := c.Jobs(store.JobsRequest{Jobs: []string{names[3], jobName("nobody's"), names[1], names[3]}}); len(a.Jobs) != 2 {
 			r.Fatalf("recall of two known jobs, one of them named twice, and an unknown job: want 2 jobs, got %d", len(a.Jobs))
 		}
+
 		var paged []string
-		for page := ""; ; {
+		page := ""
+		for {
 			a := c.Jobs(store.JobsRequest{Limit: 3, Page: page})
 			if len(a.Jobs) > 3 {
 				r.Fatalf("a page of jobs must respect its limit: want at most 3 jobs, got %d", len(a.Jobs))
@@ -170,11 +194,13 @@ var recallChecks = []kit.Check{{
 					paged = append(paged, j.Job)
 				}
 			}
+
 			page = a.Next
 			if page == "" {
 				break
 			}
 		}
+
 		if !slices.Equal(paged, names) {
 			r.Fatalf("recall of jobs in pages of 3: got %q, want %q", paged, names)
 		}
@@ -197,6 +223,7 @@ var recallChecks = []kit.Check{{
 				r.Fatalf("end of the lease %s: want %d; recall of the job returned %d", when, want, state.End)
 			}
 		}
+
 		g := p[0].Win(r.Ask(r.Job("given"), 0, "a"))
 		ends(g, "after a grant", g.Now+g.Req.Lease.Milliseconds())
 		g = p[0].Renew(g, 2*kit.Long)
@@ -217,17 +244,27 @@ func wantJobState(r *kit.Run, c *kit.Client, g kit.Grant, runs bool) {
 	if !r.Leases() && got.Last == (store.Attempt{}) && len(last) == 1 {
 		got.Last = last[0]
 	}
-	if !got.Granted || got.Newest != g.Req.Slot || len(last) != 1 || got.Last != last[0] {
-		r.Fatalf("recall of the job: want newest slot %d and last attempt %+v; got slot %d, %+v", g.Req.Slot, last, got.Newest, got.Last)
+
+	hasLastAttempt := len(last) == 1 && got.Last == last[0]
+	if !got.Granted || got.Newest != g.Req.Slot || !hasLastAttempt {
+		r.Fatalf("recall of the job: want newest slot %d and last attempt %+v; got slot %d, %+v",
+			g.Req.Slot, last, got.Newest, got.Last)
 	}
-	if got.Schedule != g.Req.Schedule && (r.Leases() || got.Schedule != "") {
+	omitsSchedule := !r.Leases() && got.Schedule == ""
+	if got.Schedule != g.Req.Schedule && !omitsSchedule {
 		r.Fatalf("recall of the job: want schedule %q, got %q", g.Req.Schedule, got.Schedule)
 	}
+
 	if !r.Leases() {
 		return
 	}
-	if got.Unfinished != runs || got.Lease != g.Req.Lease || got.Overlap != g.Req.Overlap || got.MaxAttempts != g.Req.MaxAttempts || got.HistorySize != g.Req.HistorySize {
+	hasSameSettings := got.Lease == g.Req.Lease &&
+		got.Overlap == g.Req.Overlap &&
+		got.MaxAttempts == g.Req.MaxAttempts &&
+		got.HistorySize == g.Req.HistorySize
+	if got.Unfinished != runs || !hasSameSettings {
 		r.Fatalf("recall of the job: want Lease %v, Overlap %v, MaxAttempts %d, HistorySize %d, Unfinished %v; got %v, %v, %d, %d, %v",
-			g.Req.Lease, g.Req.Overlap, g.Req.MaxAttempts, g.Req.HistorySize, runs, got.Lease, got.Overlap, got.MaxAttempts, got.HistorySize, got.Unfinished)
+			g.Req.Lease, g.Req.Overlap, g.Req.MaxAttempts, g.Req.HistorySize, runs,
+			got.Lease, got.Overlap, got.MaxAttempts, got.HistorySize, got.Unfinished)
 	}
 }

@@ -12,27 +12,45 @@ import (
 var removeChecks = []kit.Check{{
 	ID:       "remove/namespace",
 	Promises: []string{"R-REMOVE-1", "R-NAME-2"},
-	Says:     "a namespace is removed: its runs and control records are forgotten, and those of other namespaces remain, even if their names are a prefix or an extension of the removed name",
-	Causes:   "the deletion has no condition on the namespace; the namespace is matched as a prefix or a pattern; only some kinds of record are deleted",
-	Needs:    kit.NeedFresh,
-	Alone:    true, // a broken removal would destroy the data of other checks
+	Says: "a namespace is removed: its runs and control records are forgotten, " +
+		"and those of other namespaces remain, even if their names are a prefix or an extension of the removed name",
+	Causes: "the deletion has no condition on the namespace; " +
+		"the namespace is matched as a prefix or a pattern; only some kinds of record are deleted",
+	Needs: kit.NeedFresh,
+	Alone: true, // a broken removal would destroy the data of other checks
 	Do: func(r *kit.Run) {
 		removed := r.Namespace("rm_a")
 		r.Close(mustOpenNamespace(r, removed))
 		r.RequireRemoval(removed)
 
 		// "rmxa" matches "rm_a" as an SQL pattern.
-		names := []string{removed, r.Namespace("rm"), r.Namespace("rmxa"), removed + "2", removed + ".b", removed + ":b", removed + "/b"}
+		names := []string{
+			removed,
+			r.Namespace("rm"),
+			r.Namespace("rmxa"),
+			removed + "2",
+			removed + ".b",
+			removed + ":b",
+			removed + "/b",
+		}
 		all := make([]namespaceRuns, len(names))
 		r.Parallel(len(names), func(i int) {
-			if c, ok := openIfValid(r, names[i]); ok {
-				all[i] = namespaceRuns{name: names[i], ended: complete(c, r.Ask("ended", 0, "a")), held: c.Win(r.Ask("held", 0, "a"))}
-				if r.Leases() && supportsControl(r, c) {
-					all[i].control = mustWrite(r, c, newRecords(names[i])...)
-				}
-				r.Close(c) // a new process has no cached data
+			c, ok := openIfValid(r, names[i])
+			if !ok {
+				return
 			}
+
+			all[i] = namespaceRuns{
+				name:  names[i],
+				ended: complete(c, r.Ask("ended", 0, "a")),
+				held:  c.Win(r.Ask("held", 0, "a")),
+			}
+			if r.Leases() && supportsControl(r, c) {
+				all[i].control = mustWrite(r, c, newRecords(names[i])...)
+			}
+			r.Close(c) // a new process has no cached data
 		})
+
 		others := slices.DeleteFunc(all[1:], func(n namespaceRuns) bool { return n.name == "" })
 		r.RemoveNamespace(removed)
 		r.Parallel(len(others), func(i int) { others[i].wantKept(r, removed) })
@@ -59,6 +77,7 @@ func (n namespaceRuns) wantKept(r *kit.Run, removed string) {
 			r.Fatalf("%s, but the history of its job %q is now empty", lost, g.Req.Job)
 		}
 	}
+
 	if !c.Finish(n.held.End(store.OutcomeSuccess, "")).Recorded {
 		r.Fatalf("%s, but the finish of its held run returned lost", lost)
 	}
@@ -80,6 +99,7 @@ func (n namespaceRuns) wantRemoved(r *kit.Run) {
 			r.Fatalf("claim of a run of job %q after its namespace was removed: want won, got %v", g.Req.Job, a.Verdict)
 		}
 	}
+
 	if n.control != nil {
 		wantSameRecords(r, "after its namespace was removed", c.GetControl(readOf(controlKeys(n.control)...)).Records, nil)
 	}

@@ -13,8 +13,9 @@ import (
 var retryChecks = []kit.Check{{
 	ID:       "retry/same-grant",
 	Promises: []string{"R-CLAIM-2"},
-	Says:     "a claim repeated with the same claim id, through the same process and through others, gets the same attempt and token again; the history has one attempt",
-	Causes:   "the claim id is not stored with the grant, or is kept only inside one process; the repeat counts as an attempt",
+	Says: "a claim repeated with the same claim id, through the same process and through others, " +
+		"gets the same attempt and token again; the history has one attempt",
+	Causes: "the claim id is not stored with the grant, or is kept only inside one process; the repeat counts as an attempt",
 	Do: func(r *kit.Run) {
 		p := r.Open(3)
 		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
@@ -23,6 +24,7 @@ var retryChecks = []kit.Check{{
 				wantSameGrant(r, g, c.Claim(g.Req))
 			}
 		}
+
 		wantOnlyAttempt(r, p[1], g)
 		wantAttempt(r, p[1], g, store.StatusRunning, false)
 		p[2].Record(g, store.OutcomeSuccess, "")
@@ -30,8 +32,9 @@ var retryChecks = []kit.Check{{
 }, {
 	ID:       "retry/at-once",
 	Promises: []string{"R-CLAIM-1", "R-CLAIM-2"},
-	Says:     "six copies of one claim arrive at the same moment through six processes; all get the same grant, and there is one attempt",
-	Causes:   "the claim id is looked up outside the atomic step that grants the run",
+	Says: "six copies of one claim arrive at the same moment through six processes; " +
+		"all get the same grant, and there is one attempt",
+	Causes: "the claim id is looked up outside the atomic step that grants the run",
 	Do: func(r *kit.Run) {
 		procs := r.Open(processes)
 		job := r.Job("j")
@@ -39,6 +42,7 @@ var retryChecks = []kit.Check{{
 			req := r.Ask(job, slot, "a")
 			answers := make([]kit.Claimed, processes)
 			r.Parallel(processes, func(i int) { answers[i] = procs[i].Claim(req) })
+
 			g := sentClaim{req: req, answer: answers[0]}.resend(r, procs[1], "that was sent six times concurrently")
 			for _, a := range answers {
 				wantSameGrant(r, g, a)
@@ -57,14 +61,20 @@ var retryChecks = []kit.Check{{
 		req := with(r.Ask(r.Job("j"), 0, "a"), leaseOf(2*r.Lease()))
 		g := p[0].Win(req)
 		wantRemainingLease(r, g, g.Left, g.Span)
+
 		for time.Now().Before(g.OverBy()) {
 			again := p[0].Claim(req)
 			wantSameGrant(r, g, again)
-			if low := g.HoldsUntil().Sub(again.Returned); again.Left < low || again.Left > max(0, g.OverBy().Sub(again.Called)) {
-				r.Fatalf("remaining lease of a repeated claim: got %v of a lease of %v, want between %v and %v", again.Left, req.Lease, max(0, low), max(0, g.OverBy().Sub(again.Called)))
+
+			low := g.HoldsUntil().Sub(again.Returned)
+			high := max(0, g.OverBy().Sub(again.Called))
+			if again.Left < low || again.Left > high {
+				r.Fatalf("remaining lease of a repeated claim: got %v of a lease of %v, want between %v and %v",
+					again.Left, req.Lease, max(0, low), high)
 			}
 			r.Sleep(r.Lease() / 8)
 		}
+
 		again := p[0].Claim(req)
 		wantSameGrant(r, g, again)
 		if again.Left != 0 {
@@ -106,9 +116,10 @@ var retryChecks = []kit.Check{{
 }, {
 	ID:       "retry/foreign-id",
 	Promises: []string{"R-CLAIM-3"},
-	Says:     "a claim that reuses the claim id of an unfinished run's last attempt with another job, slot or instance is invalid and writes nothing; the original attempt is unaffected",
-	Causes:   "the claim id is matched without job, slot and instance; it is looked up per job only",
-	Applies:  promise.Lease,
+	Says: "a claim that reuses the claim id of an unfinished run's last attempt with another job, " +
+		"slot or instance is invalid and writes nothing; the original attempt is unaffected",
+	Causes:  "the claim id is matched without job, slot and instance; it is looked up per job only",
+	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job, other := r.Job("j"), r.Job("other")
@@ -118,15 +129,19 @@ var retryChecks = []kit.Check{{
 		foreign := func(what string, differs claimOption) {
 			for _, c := range p {
 				if a, err := c.TryClaim(with(g.Req, allow, differs)); !errors.Is(err, store.ErrInvalid) {
-					r.Unexpected(err, "a claim that reuses a claim id with another %s: want store.ErrInvalid, got %v, error %v", what, a.Verdict, err)
+					r.Unexpected(err, "a claim that reuses a claim id with another %s: "+
+						"want store.ErrInvalid, got %v, error %v",
+						what, a.Verdict, err)
 				}
 			}
 			wantUntouched(r, p[1], job, before, "a claim with another "+what)
 		}
+
 		foreign("newer slot", at(g.Req.Slot+1))
 		foreign("older slot", at(g.Req.Slot-1))
 		foreign("instance", func(q *store.ClaimRequest) { q.Instance = "b" })
 		foreign("job", func(q *store.ClaimRequest) { q.Job = other })
+
 		wantUntouched(r, p[1], other, nil, "an invalid claim")
 		wantSameGrant(r, g, p[1].Claim(g.Req))
 		p[1].Renew(g, kit.Long)

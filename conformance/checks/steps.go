@@ -116,6 +116,7 @@ func contend(r *kit.Run, procs []*kit.Client, newClaim func(i int) store.ClaimRe
 	claims := make([]kit.Grant, len(procs)) // valid only for the claims that win
 	defer wantAtMostOneWinner(r, claims)
 	allowed := append(others, store.VerdictWon)
+
 	r.Parallel(len(procs), func(i int) {
 		req := newClaim(i)
 		claims[i] = kit.Grant{Claimed: procs[i].Refused(req, allowed...), Req: req}
@@ -178,6 +179,7 @@ func pollForTakeover(r *kit.Run, procs []*kit.Client, g kit.Grant) kit.Grant {
 			req := g.Next(fmt.Sprintf("w%d", i))
 			a := procs[i].Refused(req, store.VerdictWon, store.VerdictRunning)
 			claims[i] = kit.Grant{Claimed: a, Req: req}
+
 			if a.Verdict == store.VerdictWon {
 				wantLeaseRespected(r, g, a)
 				return
@@ -186,7 +188,9 @@ func pollForTakeover(r *kit.Run, procs []*kit.Client, g kit.Grant) kit.Grant {
 				return // another process won
 			}
 			if a.Called.After(g.OverBy()) {
-				r.Fatalf("the lease of %v of attempt %d must have expired, but a claim still returned running %v after its latest possible end", g.Req.Lease, g.Attempt, kit.Wait(a.Called.Sub(g.OverBy())))
+				r.Fatalf("the lease of %v of attempt %d must have expired, "+
+					"but a claim still returned running %v after its latest possible end",
+					g.Req.Lease, g.Attempt, kit.Wait(a.Called.Sub(g.OverBy())))
 			}
 			r.Sleep(r.Lease() / 80)
 		}
@@ -198,11 +202,15 @@ func pollForTakeover(r *kit.Run, procs []*kit.Client, g kit.Grant) kit.Grant {
 // the local clock or, more precisely, the store's clock.
 func wantLeaseRespected(r *kit.Run, g kit.Grant, a kit.Claimed) {
 	if early := g.HoldsUntil().Sub(a.Returned); early > 0 {
-		r.Fatalf("attempt %d was granted at least %v too early: the lease of %v of attempt %d cannot have expired yet", a.Attempt, kit.Wait(early), g.Req.Lease, g.Attempt)
+		r.Fatalf("attempt %d was granted at least %v too early: the lease of %v of attempt %d cannot have expired yet",
+			a.Attempt, kit.Wait(early), g.Req.Lease, g.Attempt)
 	}
+
 	const reading = 2 // tolerance in ms, because a store may read its clock separately from its decision
 	if g.Now > 0 && a.Now > 0 && a.Now-g.Now < g.Req.Lease.Milliseconds()-reading {
-		r.Fatalf("attempt %d was granted after only %d ms on the store's clock; want at least the lease of %v of attempt %d", a.Attempt, a.Now-g.Now, g.Req.Lease, g.Attempt)
+		r.Fatalf("attempt %d was granted after only %d ms on the store's clock; "+
+			"want at least the lease of %v of attempt %d",
+			a.Attempt, a.Now-g.Now, g.Req.Lease, g.Attempt)
 	}
 }
 
@@ -213,10 +221,12 @@ func concurrently(r *kit.Run, funcs ...func()) {
 
 // eventually reports whether cond becomes true within five seconds.
 func eventually(r *kit.Run, cond func() bool) bool {
-	for end := time.Now().Add(5 * time.Second); !cond(); r.Sleep(20 * time.Millisecond) {
+	end := time.Now().Add(5 * time.Second)
+	for !cond() {
 		if time.Now().After(end) {
 			return false
 		}
+		r.Sleep(20 * time.Millisecond)
 	}
 	return true
 }

@@ -22,8 +22,10 @@ type verb[Q, A any] = func(context.Context, Q) (A, error)
 type callLimits struct{ timeout, limit time.Duration }
 
 var (
-	faultyStoreLimits  = callLimits{timeout: 2 * time.Second, limit: 6 * time.Second}                 // for a store with an injected fault
-	frozenPluginLimits = callLimits{timeout: responseTimeout, limit: responseTimeout + 3*time.Second} // for a suspended plugin
+	// faultyStoreLimits applies to a store with an injected fault.
+	faultyStoreLimits = callLimits{timeout: 2 * time.Second, limit: 6 * time.Second}
+	// frozenPluginLimits applies to a suspended plugin.
+	frozenPluginLimits = callLimits{timeout: responseTimeout, limit: responseTimeout + 3*time.Second}
 )
 
 // callWithLimits makes a call that may fail. It ends the check if the call exceeds its limit or
@@ -31,11 +33,13 @@ var (
 func callWithLimits[Q, A any](r *kit.Run, limits callLimits, what string, do verb[Q, A], req Q) (A, error) {
 	ctx, cancel := r.Within(limits.timeout)
 	defer cancel()
+
 	called := time.Now()
 	a, err := do(ctx, req)
 	wantNotInvalid(r, what, err)
 	if took := time.Since(called); took > limits.limit {
-		r.Overdue("%s must respect its deadline, but returned after %v; the timeout was %v", what, kit.Wait(took), limits.timeout)
+		r.Overdue("%s must respect its deadline, but returned after %v; the timeout was %v",
+			what, kit.Wait(took), limits.timeout)
 	}
 	return a, err
 }
@@ -65,12 +69,20 @@ func tryFresh(r *kit.Run, c *kit.Client, limits callLimits, when string) sentCla
 // exactly one attempt.
 func (x sentClaim) resend(r *kit.Run, c *kit.Client, when string) kit.Grant {
 	wantNotInvalid(r, "a claim "+when, x.err)
+
 	g := c.Win(x.req)
-	if a := x.answer; x.err == nil && (a.Verdict != store.VerdictWon || a.Token != g.Token) {
-		r.Fatalf("a claim %s must get the same grant when it is retried: the retry won token %d; the first response was %v, attempt %d, token %d", when, g.Token, a.Verdict, a.Attempt, a.Token)
+	a := x.answer
+	isSameGrant := a.Verdict == store.VerdictWon && a.Token == g.Token
+	if x.err == nil && !isSameGrant {
+		r.Fatalf("a claim %s must get the same grant when it is retried: the retry won token %d; "+
+			"the first response was %v, attempt %d, token %d",
+			when, g.Token, a.Verdict, a.Attempt, a.Token)
 	}
+
 	if r.Description().History {
-		if h := c.History(x.req.Job); len(h) == 0 || (len(h) > 1 && h[1].Slot == x.req.Slot) {
+		h := c.History(x.req.Job)
+		hasSecondAttempt := len(h) > 1 && h[1].Slot == x.req.Slot
+		if len(h) == 0 || hasSecondAttempt {
 			r.Fatalf("a claim %s was retried: want exactly one attempt of its run in the history, got %+v", when, h)
 		}
 	}
@@ -93,6 +105,7 @@ func claimAround(r *kit.Run, p []*kit.Client, n int, when string, inject func())
 			t.all[from+i] = tryFresh(r, p[(from+i)%len(p)], faultyStoreLimits, when)
 		})
 	}
+
 	concurrently(r, func() { half(0) }, func() {
 		inject()
 		half(n / 2)
@@ -119,15 +132,19 @@ func (t sentClaims) verify(r *kit.Run, c *kit.Client) {
 			b := r.Ask(x.req.Job, 0, "b")
 			a := c.Claim(b)
 			if a.Verdict != store.VerdictWon {
-				r.Fatalf("a claim %s was reported as not applied, so another claim of the run must win; got %v; the error was: %v", t.when, a.Verdict, x.err)
+				r.Fatalf("a claim %s was reported as not applied, so another claim of the run must win; "+
+					"got %v; the error was: %v",
+					t.when, a.Verdict, x.err)
 			}
 			c.Record(kit.Grant{Claimed: a, Req: b}, store.OutcomeSuccess, "")
 			continue
 		}
+
 		g := x.resend(r, c, t.when)
 		wantOnlyAttempt(r, c, g)
 		c.Record(g, store.OutcomeSuccess, "")
 	}
+
 	r.Figure("claims "+t.when, "%d won, %d not applied, %d unknown", won, notApplied, len(t.all)-won-notApplied)
 }
 
@@ -155,7 +172,8 @@ const recoveryTimeout = 15 * time.Second
 // first of those responses.
 func retryUntilResponse[Q, A any](r *kit.Run, c *kit.Client, want int, do verb[Q, A], req Q) A {
 	var answers []A
-	for end := time.Now().Add(recoveryTimeout); len(answers) < want; {
+	end := time.Now().Add(recoveryTimeout)
+	for len(answers) < want {
 		ctx, cancel := r.Within(faultyStoreLimits.timeout)
 		a, err := do(ctx, req)
 		cancel()
@@ -163,13 +181,18 @@ func retryUntilResponse[Q, A any](r *kit.Run, c *kit.Client, want int, do verb[Q
 			answers = append(answers, a)
 			continue
 		}
+
 		wantNotInvalid(r, "a call of "+c.Name()+", which was disconnected or suspended,", err)
 		if time.Now().After(end) {
 			if !transient.NamesOverload(err) && r.TryOpen(r.Context()) == nil {
-				r.Fatalf("%s must recover once the store is available; a new process opens the store, but the calls of %[1]s have failed for %v: %v", c.Name(), recoveryTimeout, err)
+				r.Fatalf("%s must recover once the store is available; "+
+					"a new process opens the store, but the calls of %[1]s have failed for %v: %v",
+					c.Name(), recoveryTimeout, err)
 			}
-			r.Overdue("%s must recover within %v after being disconnected or suspended, but its calls still fail: %v", c.Name(), recoveryTimeout, err)
+			r.Overdue("%s must recover within %v after being disconnected or suspended, but its calls still fail: %v",
+				c.Name(), recoveryTimeout, err)
 		}
+
 		answers = nil
 		r.Sleep(50 * time.Millisecond)
 	}
@@ -213,7 +236,8 @@ func awaitHeartbeat(r *kit.Run, c *kit.Client, times int, g kit.Grant) {
 
 // awaitFinish is like awaitHeartbeat for a finish. A claim-only store may refuse a repeated finish.
 func awaitFinish(r *kit.Run, c *kit.Client, times int, g kit.Grant) {
-	if !retryUntilResponse(r, c, times, c.TryFinishContext, g.End(store.OutcomeSuccess, "text")).Recorded && r.Leases() {
+	a := retryUntilResponse(r, c, times, c.TryFinishContext, g.End(store.OutcomeSuccess, "text"))
+	if !a.Recorded && r.Leases() {
 		r.Fatalf("a finish that is repeated with the same outcome: want recorded, got lost")
 	}
 }

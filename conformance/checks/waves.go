@@ -19,17 +19,21 @@ const (
 // the queue of a store that is correct but slow. inWaves reports the speed under the name what.
 func inWaves(r *kit.Run, what string, n int, f func(i int)) {
 	start := time.Now()
-	for done, size := 0, firstWave; done < n; {
+	size := firstWave
+	for done := 0; done < n; {
 		size = min(size, n-done)
 		waveStart := time.Now()
 		r.Parallel(size, func(i int) { f(done + i) })
 		done += size
 		size = nextWaveSize(size, time.Since(waveStart))
 	}
+
 	rate := float64(n) / max(time.Since(start), time.Millisecond).Seconds()
 	r.Figure(what+" per second", "%.0f", rate)
 	if rate < advisedRate {
-		r.Advise("the store completed %.0f %s per second while other checks ran. Slowness is not a violation, but at this speed about %.0f concurrent calls would use up the default call timeout of 10 s", rate, what, 10*rate)
+		r.Advise("the store completed %.0f %s per second while other checks ran. Slowness is not a violation, "+
+			"but at this speed about %.0f concurrent calls would use up the default call timeout of 10 s",
+			rate, what, 10*rate)
 	}
 }
 
@@ -43,16 +47,20 @@ func nextWaveSize(size int, took time.Duration) int {
 // given number of calls. It measures a few claims through c, and returns n unless the store is so
 // slow that the last calls would wait for more than half of the host's call timeout.
 func burstSize(r *kit.Run, c *kit.Client, n, calls int) int {
-	const samples, maxWait = 4, 5 * time.Second
+	const samples = 4
+	const maxWait = 5 * time.Second
+
 	start := time.Now()
 	for i := range samples {
 		c.Win(r.Ask(r.Job(fmt.Sprintf("speed%d", i)), 0, "a"))
 	}
 	perCall := max(time.Since(start)/samples, time.Microsecond)
+
 	size := max(2, int(maxWait/perCall)/calls)
 	if size >= n {
 		return n
 	}
+
 	r.Advise("a claim took %v, so the check sent %d calls at a time instead of %d", kit.Wait(perCall), size*calls, n*calls)
 	return size
 }
