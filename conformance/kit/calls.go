@@ -18,11 +18,13 @@ import (
 // call makes one store call, bounded by ctx and Suite.CallLimit, and records it in the trace. It
 // ends the check if the call does not return in time or if its response is malformed.
 func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) (A, error), req Q) (A, Span, error) {
-	r, request := c.run, any(req)
+	r := c.run
+	request := any(req)
 	verb, needed := r.verbOf(request)
 	if why := r.suite.hung.reason(verb); why != "" {
 		r.abortTimedOut("%s through %s was not sent: %s", show(request), c.name, why)
 	}
+
 	bound, cancel := context.WithTimeoutCause(ctx, r.suite.CallLimit, errCallLimit)
 	defer cancel()
 	span := Span{Called: time.Now()}
@@ -39,7 +41,7 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 			r.suite.hung.recordTimeout(verb, span)
 		}
 		r.abortTimedOut("%s through %s: %v%s", show(request), c.name, err, r.trace.progress(verb))
-	case errors.Is(err, errPanic), transient.Crashed(err) && (isDone(r.ctx) || (errors.Is(err, context.DeadlineExceeded) && !isDone(ctx))):
+	case errors.Is(err, errPanic), transient.Crashed(err) && r.hitTimeLimit(ctx, err):
 		r.end(Error, crash, fmt.Sprintf("%s through %s: %v", show(request), c.name, err))
 		runtime.Goexit()
 	case err != nil && isDone(r.ctx):
@@ -55,17 +57,33 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 	case err == nil || !isDone(ctx): // an error that arrives in time counts as a response
 		r.suite.hung.recordResponse(verb)
 	}
+
 	if needed && errors.Is(err, store.ErrUnsupported) {
-		r.Blame(strings.ToUpper(verb[:1]) + verb[1:] + " is not implemented yet: the plugin returned store.ErrUnsupported, as storekit.Unimplemented does for every method that the backend does not define")
+		r.Blame(strings.ToUpper(verb[:1]) + verb[1:] + " is not implemented yet: the plugin returned store.ErrUnsupported, " +
+			"as storekit.Unimplemented does for every method that the backend does not define")
 	}
 	if fault := checkAnswer(request, outcome, r.Leases()); fault != "" {
 		r.Blame(malformed)
 		r.Fatalf("%s returned a malformed response: %s", c.name, fault)
 	}
+
 	if transient.Is(err) {
-		err = &repeatableError{error: err, repeat: func() error { _, _, err := call(r.ctx, c, do, req); return err }}
+		repeat := func() error {
+			_, _, err := call(r.ctx, c, do, req)
+			return err
+		}
+		err = &repeatableError{error: err, repeat: repeat}
 	}
 	return a, span, err
+}
+
+// hitTimeLimit reports whether the check's context has ended, or err is a timeout that the caller's
+// own ctx did not cause.
+func (r *Run) hitTimeLimit(ctx context.Context, err error) bool {
+	if isDone(r.ctx) {
+		return true
+	}
+	return errors.Is(err, context.DeadlineExceeded) && !isDone(ctx)
 }
 
 // malformed is the cause of a failure that checkAnswer found.
@@ -102,8 +120,11 @@ func (r *Run) verbOf(request any) (verb string, needed bool) {
 // directly, because on an overloaded machine the plugin's "deadline exceeded" can arrive before the
 // timer of ctx has fired.
 func isDone(ctx context.Context) bool {
+	if ctx.Err() != nil {
+		return true
+	}
 	deadline, limited := ctx.Deadline()
-	return ctx.Err() != nil || (limited && !time.Now().Before(deadline))
+	return limited && !time.Now().Before(deadline)
 }
 
 // errCallLimit is the cancellation cause of a call that exceeded Suite.CallLimit.
@@ -146,12 +167,15 @@ func (t *trace) recordStart(verb string, at time.Time) {
 func (t *trace) recordReturn(verb string, c tracedCall) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.calls = append(t.calls[max(0, len(t.calls)+1-keptCalls):], c)
+
+	dropped := max(0, len(t.calls)+1-keptCalls)
+	t.calls = append(t.calls[dropped:], c)
 	t.n++
 	if _, failed := c.outcome.(error); !failed {
 		p := t.paces[verb]
 		p.answered++
-		p.last, p.slowest = c.Returned, max(p.slowest, c.Returned.Sub(c.Called))
+		p.last = c.Returned
+		p.slowest = max(p.slowest, c.Returned.Sub(c.Called))
 	}
 }
 
@@ -177,6 +201,7 @@ func (s *hungVerbs) recordResponse(verb string) {
 func (s *hungVerbs) recordTimeout(verb string, span Span) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	first, ok := s.timedOut[verb]
 	switch {
 	case !ok:
@@ -186,7 +211,9 @@ func (s *hungVerbs) recordTimeout(verb string, span Span) {
 		}
 		s.timedOut[verb] = span
 	case s.why[verb] == "" && !span.Called.Before(first.Returned):
-		s.why[verb] = fmt.Sprintf("the plugin no longer responds to %s calls: one timed out after %v, and a later one after %v", verb, first.took(), span.took())
+		s.why[verb] = fmt.Sprintf("the plugin no longer responds to %s calls: "+
+			"one timed out after %v, and a later one after %v",
+			verb, first.took(), span.took())
 	}
 }
 
@@ -228,6 +255,7 @@ func callBounded[A any](ctx context.Context, f func() (A, error)) (A, error) {
 		return res.Answer, res.Err
 	case <-ctx.Done():
 	}
+
 	select {
 	case res := <-ch:
 		return res.Answer, res.Err
@@ -262,76 +290,139 @@ func checkAnswer(request, answer any, leases bool) string {
 }
 
 func checkClaimed(q store.ClaimRequest, a store.ClaimAnswer, leases bool) string {
-	switch v := a.Verdict; {
-	case v < store.VerdictWon || v > store.VerdictEarly:
-		return fmt.Sprintf("verdict %d is not defined by the protocol", v)
-	case v == store.VerdictWon && (a.Attempt < 1 || a.Token < 0 || a.Left < 0 || a.Left > store.MaxLease):
-		return fmt.Sprintf("the verdict won requires Attempt >= 1, Token >= 0 and Left between 0 and %v", store.MaxLease)
-	case v == store.VerdictRunning && (a.Attempt < 0 || a.Left < 0 || (a.Left > 0 && a.Holder == "")):
-		return "the verdict running requires Attempt >= 0, Left >= 0 and, for a live lease, a Holder"
-	case v == store.VerdictOverlap && ((a.Slot == q.Slot) != a.Paused || a.Holder == "" || a.Left < 0):
-		return "the verdict overlap requires a Holder, Left >= 0, and either another Slot or Paused with the requested Slot"
-	case v == store.VerdictFinished && (a.Status > store.StatusInterrupted || (leases && a.Status == store.StatusRunning)):
-		return "the verdict finished requires the Status with which the run ended, or no Status"
-	case v == store.VerdictSuperseded && a.Slot <= q.Slot:
-		return "the verdict superseded requires a Slot that is newer than the requested slot"
-	case v == store.VerdictExhausted && a.Attempt < 1:
-		return "the verdict exhausted requires the number of counted attempts in Attempt"
-	case (v == store.VerdictLate || v == store.VerdictEarly) && a.By <= 0:
-		return "the verdict " + v.String() + " requires By > 0"
-	case a.Now < 0:
+	if rule := checkVerdictFields(q, a, leases); rule != "" {
+		return rule
+	}
+	if a.Now < 0 {
 		return fmt.Sprintf("Now must not be negative, but is %d", a.Now)
-	case !leases && (v == store.VerdictRunning || v == store.VerdictOverlap || v == store.VerdictExhausted):
+	}
+
+	v := a.Verdict
+	needsLeases := v == store.VerdictRunning || v == store.VerdictOverlap || v == store.VerdictExhausted
+	if needsLeases && !leases {
 		return "a claim-only backend must not return running, overlap or exhausted"
+	}
+	return ""
+}
+
+// checkVerdictFields validates the verdict of a, and the fields that the verdict requires.
+func checkVerdictFields(q store.ClaimRequest, a store.ClaimAnswer, leases bool) string {
+	v := a.Verdict
+	if v < store.VerdictWon || v > store.VerdictEarly {
+		return fmt.Sprintf("verdict %d is not defined by the protocol", v)
+	}
+
+	switch v {
+	case store.VerdictWon:
+		hasValidLease := a.Left >= 0 && a.Left <= store.MaxLease
+		if a.Attempt < 1 || a.Token < 0 || !hasValidLease {
+			return fmt.Sprintf("the verdict won requires Attempt >= 1, Token >= 0 and Left between 0 and %v", store.MaxLease)
+		}
+	case store.VerdictRunning:
+		lacksHolder := a.Left > 0 && a.Holder == ""
+		if a.Attempt < 0 || a.Left < 0 || lacksHolder {
+			return "the verdict running requires Attempt >= 0, Left >= 0 and, for a live lease, a Holder"
+		}
+	case store.VerdictOverlap:
+		isRequestedSlot := a.Slot == q.Slot
+		if isRequestedSlot != a.Paused || a.Holder == "" || a.Left < 0 {
+			return "the verdict overlap requires a Holder, Left >= 0, and either another Slot or Paused with the requested Slot"
+		}
+	case store.VerdictFinished:
+		isStillHeld := leases && a.Status == store.StatusRunning
+		if a.Status > store.StatusInterrupted || isStillHeld {
+			return "the verdict finished requires the Status with which the run ended, or no Status"
+		}
+	case store.VerdictSuperseded:
+		if a.Slot <= q.Slot {
+			return "the verdict superseded requires a Slot that is newer than the requested slot"
+		}
+	case store.VerdictExhausted:
+		if a.Attempt < 1 {
+			return "the verdict exhausted requires the number of counted attempts in Attempt"
+		}
+	case store.VerdictLate, store.VerdictEarly:
+		if a.By <= 0 {
+			return "the verdict " + v.String() + " requires By > 0"
+		}
 	}
 	return ""
 }
 
 func checkListed(a store.UnfinishedAnswer) string {
 	for i, r := range a.Runs {
+		hasNames := r.Job != "" && r.Holder != ""
+		hasValidCounts := r.Attempt >= 1 && r.Counted >= 0 && r.Counted <= r.Attempt
+		hasValidTimes := r.Left >= 0 && r.Newest >= r.Slot
+
 		switch {
-		case r.Attempt < 1 || r.Counted < 0 || r.Counted > r.Attempt || r.Left < 0 || r.Newest < r.Slot || r.Job == "" || r.Holder == "":
-			return fmt.Sprintf("unfinished run %s: want a Job, a Holder, Attempt >= 1, Counted between 0 and Attempt, Left >= 0 and Newest >= Slot; got %+v", showRun(r.Job, r.Slot), r)
+		case !hasNames || !hasValidCounts || !hasValidTimes:
+			return fmt.Sprintf("unfinished run %s: "+
+				"want a Job, a Holder, Attempt >= 1, Counted between 0 and Attempt, Left >= 0 and Newest >= Slot; got %+v",
+				showRun(r.Job, r.Slot), r)
 		case !r.Open && r.Left != 0:
-			return fmt.Sprintf("unfinished run %s was handed over: want no remaining lease, got %v", showRun(r.Job, r.Slot), r.Left)
-		case i > 0 && (a.Runs[i-1].Job > r.Job || (a.Runs[i-1].Job == r.Job && a.Runs[i-1].Slot >= r.Slot)):
-			return fmt.Sprintf("unfinished runs must be sorted by job and slot, without duplicates; got %s after %s", showRun(r.Job, r.Slot), showRun(a.Runs[i-1].Job, a.Runs[i-1].Slot))
+			return fmt.Sprintf("unfinished run %s was handed over: want no remaining lease, got %v",
+				showRun(r.Job, r.Slot), r.Left)
+		case i > 0 && !sortsBefore(a.Runs[i-1], r):
+			return fmt.Sprintf("unfinished runs must be sorted by job and slot, without duplicates; got %s after %s",
+				showRun(r.Job, r.Slot), showRun(a.Runs[i-1].Job, a.Runs[i-1].Slot))
 		}
 	}
 	return ""
+}
+
+// sortsBefore reports whether a precedes b by job, and then by slot.
+func sortsBefore(a, b store.UnfinishedRun) bool {
+	if a.Job != b.Job {
+		return a.Job < b.Job
+	}
+	return a.Slot < b.Slot
 }
 
 func checkPage(q store.HistoryRequest, a store.HistoryAnswer) string {
 	if len(a.Attempts) > q.Limit {
 		return fmt.Sprintf("a history page must respect its limit: want at most %d attempts, got %d", q.Limit, len(a.Attempts))
 	}
+
 	for i, t := range a.Attempts {
+		hasValidStatus := t.Status >= store.StatusRunning && t.Status <= store.StatusInterrupted
+		hasEnded := t.EndedAt != 0 || t.HandedOver
+
 		switch {
-		case t.Attempt < 1 || t.Status < store.StatusRunning || t.Status > store.StatusInterrupted || t.Token < 0:
+		case t.Attempt < 1 || !hasValidStatus || t.Token < 0:
 			return fmt.Sprintf("an attempt in the history requires Attempt >= 1, a valid Status and Token >= 0; got %+v", t)
-		case t.Status == store.StatusRunning && (t.EndedAt != 0 || t.HandedOver), t.HandedOver && t.Status != store.StatusInterrupted:
-			return fmt.Sprintf("a running attempt must have no end time, and a handed-over attempt must have status interrupted; got %+v", t)
+		case t.Status == store.StatusRunning && hasEnded, t.HandedOver && t.Status != store.StatusInterrupted:
+			return fmt.Sprintf("a running attempt must have no end time, "+
+				"and a handed-over attempt must have status interrupted; got %+v",
+				t)
 		case i > 0 && !newer(a.Attempts[i-1], t):
-			return fmt.Sprintf("history must be sorted newest first, by slot and attempt; got %d/%d after %d/%d", t.Slot, t.Attempt, a.Attempts[i-1].Slot, a.Attempts[i-1].Attempt)
+			return fmt.Sprintf("history must be sorted newest first, by slot and attempt; got %d/%d after %d/%d",
+				t.Slot, t.Attempt, a.Attempts[i-1].Slot, a.Attempts[i-1].Attempt)
 		}
 	}
 	return ""
 }
 
 func newer(a, b store.Attempt) bool {
-	return a.Slot > b.Slot || (a.Slot == b.Slot && a.Attempt > b.Attempt)
+	if a.Slot != b.Slot {
+		return a.Slot > b.Slot
+	}
+	return a.Attempt > b.Attempt
 }
 
 // checkJobs validates the invariants of a response to a recall of jobs.
 func checkJobs(a store.JobsAnswer) string {
 	for i, j := range a.Jobs {
+		hasRunData := j.Newest != 0 || j.Unfinished || j.Last != (store.Attempt{})
 		switch {
 		case j.Job == "":
 			return fmt.Sprintf("a recalled job must have a name; got %+v", j)
-		case !j.Granted && (j.Newest != 0 || j.Unfinished || j.Last != (store.Attempt{})):
-			return fmt.Sprintf("job %s was never granted, so it must have no slot, attempt or unfinished run; got %+v", shortJobName(j.Job), j)
+		case !j.Granted && hasRunData:
+			return fmt.Sprintf("job %s was never granted, so it must have no slot, attempt or unfinished run; got %+v",
+				shortJobName(j.Job), j)
 		case i > 0 && a.Jobs[i-1].Job >= j.Job:
-			return fmt.Sprintf("jobs must be sorted by name, without duplicates; got %s after %s", shortJobName(j.Job), shortJobName(a.Jobs[i-1].Job))
+			return fmt.Sprintf("jobs must be sorted by name, without duplicates; got %s after %s",
+				shortJobName(j.Job), shortJobName(a.Jobs[i-1].Job))
 		}
 	}
 	return ""

@@ -29,8 +29,15 @@ func (s *Suite) measureSkew(ctx context.Context, from store.Store, job string) t
 		// Only the response to a write has the time. This claim is late, so it stores nothing.
 		slot := time.Now().Add(-2 * maxClockLag).Truncate(time.Second)
 		response, err = from.Claim(ctx, store.ClaimRequest{
-			Job: job, Slot: slot.UnixMilli(), ID: store.NewClaimID(), Instance: "conformance", Reason: store.ReasonScheduled,
-			Lease: Long, Overlap: store.OverlapSkip, MaxAttempts: 1, HistorySize: 1,
+			Job:         job,
+			Slot:        slot.UnixMilli(),
+			ID:          store.NewClaimID(),
+			Instance:    "conformance",
+			Reason:      store.ReasonScheduled,
+			Lease:       Long,
+			Overlap:     store.OverlapSkip,
+			MaxAttempts: 1,
+			HistorySize: 1,
 		})
 	}
 

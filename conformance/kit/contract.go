@@ -15,7 +15,8 @@ type ContractTester interface {
 }
 
 // ErrNoContract reports that a subject cannot run the contract test of package record.
-var ErrNoContract = errors.New("not applicable: the plugin is not built on package storekit/record, or uses a version without the contract test")
+var ErrNoContract = errors.New("not applicable: the plugin is not built on package storekit/record, " +
+	"or uses a version without the contract test")
 
 // TestContract runs the subject's contract test and returns its error. If the subject has no such
 // test, TestContract ends the check as skipped.
@@ -24,6 +25,7 @@ func (r *Run) TestContract() error {
 	if tester, ok := r.suite.Subject.(ContractTester); ok {
 		err = tester.TestContract(r.ctx, r.Namespace("contract"))
 	}
+
 	if errors.Is(err, ErrNoContract) {
 		r.end(Skip, noFinding, ErrNoContract.Error())
 		runtime.Goexit()

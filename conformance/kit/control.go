@@ -20,6 +20,7 @@ func (c *Client) RequireControl(req store.GetControlRequest) {
 	if c.SupportsControl(req) {
 		return
 	}
+
 	call := "GetControl"
 	if len(req.Keys) == 0 {
 		call = "GetControl with a prefix"
@@ -41,12 +42,16 @@ func (c *Client) SupportsControl(req store.GetControlRequest) bool {
 
 // GetControl reads control records and ends the check on an error.
 func (c *Client) GetControl(req store.GetControlRequest) store.GetControlAnswer {
-	return mustCall(c, "read of control records", func() (store.GetControlAnswer, error) { return store.GetControl(c.run.ctx, c.Store(), req) })
+	return mustCall(c, "read of control records", func() (store.GetControlAnswer, error) {
+		return store.GetControl(c.run.ctx, c.Store(), req)
+	})
 }
 
 // PutControl writes control records and ends the check on an error.
 func (c *Client) PutControl(req store.PutControlRequest) store.PutControlAnswer {
-	return mustCall(c, "write of control records", func() (store.PutControlAnswer, error) { return store.PutControl(c.run.ctx, c.Store(), req) })
+	return mustCall(c, "write of control records", func() (store.PutControlAnswer, error) {
+		return store.PutControl(c.run.ctx, c.Store(), req)
+	})
 }
 
 // checkControlRead validates the invariants of a response to GetControl.
@@ -56,8 +61,10 @@ func checkControlRead(q store.GetControlRequest, a store.GetControlAnswer) strin
 	case byKey && a.Next != "":
 		return fmt.Sprintf("a read of control records by key must have no next page; got %.40q", a.Next)
 	case !byKey && len(a.Records) > q.Limit:
-		return fmt.Sprintf("a page of control records must respect its limit: want at most %d records, got %d", q.Limit, len(a.Records))
+		return fmt.Sprintf("a page of control records must respect its limit: want at most %d records, got %d",
+			q.Limit, len(a.Records))
 	}
+
 	seen := make(map[string]bool, len(a.Records))
 	for _, record := range a.Records {
 		switch {
@@ -66,7 +73,9 @@ func checkControlRead(q store.GetControlRequest, a store.GetControlAnswer) strin
 		case !strings.HasPrefix(record.Key, q.Prefix):
 			return fmt.Sprintf("the key of the control record %+q does not begin with the prefix %+q", record.Key, q.Prefix)
 		case record.Version < 1:
-			return fmt.Sprintf("the control record %+q must have a version of at least 1, or be omitted if it does not exist; got version %d", record.Key, record.Version)
+			return fmt.Sprintf("the control record %+q must have a version of at least 1, "+
+				"or be omitted if it does not exist; got version %d",
+				record.Key, record.Version)
 		case seen[record.Key]:
 			return fmt.Sprintf("the control record %+q appears twice in one response", record.Key)
 		}

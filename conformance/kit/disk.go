@@ -20,6 +20,7 @@ func (r *Run) Disk() Stallable {
 	if ok {
 		reason = disk.LacksDisk()
 	}
+
 	if reason != "" {
 		r.skip(NeedCrash, reason)
 	}

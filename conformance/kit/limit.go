@@ -22,13 +22,17 @@ func (r *Run) enforceLimit(limit time.Duration, cancel context.CancelCauseFunc) 
 		if wait.For(r.ctx, left) != nil {
 			return
 		}
-		left = min(time.Until(end), time.Until(r.trace.lastResponse().Add(r.suite.CallLimit)))
+		silenceLimit := r.trace.lastResponse().Add(r.suite.CallLimit)
+		left = min(time.Until(end), time.Until(silenceLimit))
 	}
+
 	if time.Now().Before(end) {
 		cancel(fmt.Errorf("the check took longer than its limit of %v", limit))
 		return
 	}
-	cancel(fmt.Errorf("the check took longer than its limit of %v, which was extended to %v because the store kept responding", limit, maxLimitFactor*limit))
+	cancel(fmt.Errorf("the check took longer than its limit of %v, "+
+		"which was extended to %v because the store kept responding",
+		limit, maxLimitFactor*limit))
 }
 
 // lastResponse returns when a call last succeeded, or the zero time if no call did.

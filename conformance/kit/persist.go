@@ -15,12 +15,14 @@ const persisted = "\nthe call kept failing when it was repeated, and the error n
 // every store has its own words for overload. The caller must end the check if err is not nil,
 // because a retry may have taken effect.
 func (r *Run) persists(err error, retry func() error) bool {
-	for delay := 125 * time.Millisecond; err != nil && !transient.NamesOverload(err) && !isDone(r.ctx); delay *= 2 {
+	delay := 125 * time.Millisecond
+	for err != nil && !transient.NamesOverload(err) && !isDone(r.ctx) {
 		if delay > time.Second {
 			return true
 		}
 		r.Sleep(delay)
 		err = retry()
+		delay *= 2
 	}
 	return false
 }
@@ -37,7 +39,11 @@ func (e *repeatableError) Unwrap() error { return e.error }
 // another way, such as store.ErrInvalid, shows that err was transient.
 func (r *Run) repeats(err error) bool {
 	failed, ok := errors.AsType[*repeatableError](err)
-	return ok && r.persists(err, func() error {
+	if !ok {
+		return false
+	}
+
+	return r.persists(err, func() error {
 		if err := failed.repeat(); transient.Is(err) {
 			return err
 		}

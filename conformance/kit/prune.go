@@ -16,12 +16,14 @@ var ErrNoPrune = errors.New("not applicable: the plugin does not implement the o
 // the family "prune".
 func (c *Client) RequirePrune() {
 	supported := mustCall(c, "prune", func() (bool, error) {
-		_, err := store.Prune(c.run.ctx, c.Store(), store.PruneRequest{Before: 1, Jobs: []store.PruneJob{{Job: c.run.Job("probe")}}})
+		req := store.PruneRequest{Before: 1, Jobs: []store.PruneJob{{Job: c.run.Job("probe")}}}
+		_, err := store.Prune(c.run.ctx, c.Store(), req)
 		if errors.Is(err, store.ErrUnsupported) {
 			return false, nil
 		}
 		return true, err
 	})
+
 	if !supported {
 		c.run.end(Skip, noFinding, ErrNoPrune.Error())
 		runtime.Goexit()

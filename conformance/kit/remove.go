@@ -23,15 +23,18 @@ func (reason RemovalSkipped) Error() string { return string(reason) }
 // remove namespaces. A broken removal can destroy the whole store, so the check must declare
 // [NeedFresh] and set [Check.Alone].
 func (r *Run) RequireRemoval(namespace string) {
+	err := r.remove(namespace)
+
 	var skipped RemovalSkipped
-	switch err := r.remove(namespace); {
+	switch {
 	case errors.As(err, &skipped):
 		r.skip(NeedFresh, string(skipped))
 	case errors.Is(err, errPanic):
 		r.must(err, "removing an empty namespace")
 	case err != nil:
 		// A plugin without this optional feature may fail in any way, because it tries to serve.
-		r.skip(NeedFresh, "not covered: the plugin failed to remove an empty namespace, which is expected if it does not support ANARCHON_REMOVE: "+err.Error())
+		r.skip(NeedFresh, "not covered: the plugin failed to remove an empty namespace, "+
+			"which is expected if it does not support ANARCHON_REMOVE: "+err.Error())
 	}
 }
 
@@ -57,6 +60,7 @@ func (r *Run) skip(need Needs, reason string) {
 	r.mu.Lock()
 	r.result.Lacks = need
 	r.mu.Unlock()
+
 	r.end(Skip, noFinding, reason)
 	runtime.Goexit()
 }

@@ -20,6 +20,7 @@ func (r *Run) Signal(c *Client, sig os.Signal) (running func() bool) {
 	if !ok {
 		r.skip(NeedKill, "not covered: the subject's processes cannot receive signals")
 	}
+
 	running, err := s.Signal(sig)
 	if errors.Is(err, errors.ErrUnsupported) {
 		r.skip(NeedKill, "not covered: this system cannot send signals")

@@ -47,7 +47,8 @@ type Killer interface {
 }
 
 // ErrNoNamespace reports that the plugin has no "namespace" option.
-var ErrNoNamespace = errors.New("the plugin has no option \"namespace\"; every backend must support it, so that services can share a store")
+var ErrNoNamespace = errors.New("the plugin has no option \"namespace\"; " +
+	"every backend must support it, so that services can share a store")
 
 // The interfaces below inject faults into a subject. All are optional. A subject implements
 // [Lacker] to explain which are unavailable, and the checks that need them are skipped with that

@@ -57,11 +57,13 @@ func (s *Suite) Start(ctx context.Context) (store.Description, error) {
 	if err != nil {
 		return store.Description{}, fmt.Errorf("opening the subject: %w", err)
 	}
+
 	d, err := callBounded(ctx, func() (store.Description, error) { return procs[0].Describe(ctx) })
 	if err != nil {
 		closeAll(procs)
 		return store.Description{}, fmt.Errorf("reading the subject's description: %w", err)
 	}
+
 	s.description = d
 	s.probe(ctx, procs[0])
 	s.base = firstSlot(s.skew)
@@ -77,6 +79,7 @@ func (s *Suite) probe(ctx context.Context, p Process) {
 	bounded := &wrap.Store{To: p, By: func(ctx context.Context, _ any, do func(context.Context) (any, error)) (any, error) {
 		return callBounded(ctx, func() (any, error) { return do(ctx) })
 	}}
+
 	s.lacking = map[Needs]string{NeedHistory: "", NeedSkew: "", NeedJobs: "", NeedPauses: ""}
 	if !s.description.History {
 		s.lacking[NeedHistory] = "the plugin declares no history"
@@ -84,7 +87,11 @@ func (s *Suite) probe(ctx context.Context, p Process) {
 
 	s.skew = s.measureSkew(ctx, bounded, job)
 	if s.skew.Abs() < minSkew {
-		s.lacking[NeedSkew] = fmt.Sprintf("not covered: the store's clock is less than %v from this machine's, so the check cannot detect which clock the plugin uses; to cover this, run the server in a container with a shifted clock, and give the container a \"clock:\" command in conformance.yaml", store.FormatDuration(minSkew))
+		s.lacking[NeedSkew] = fmt.Sprintf("not covered: the store's clock is less than %v from this machine's, "+
+			"so the check cannot detect which clock the plugin uses; "+
+			"to cover this, run the server in a container with a shifted clock, "+
+			"and give the container a \"clock:\" command in conformance.yaml",
+			store.FormatDuration(minSkew))
 		if lacker, ok := s.Subject.(Lacker); ok { // the subject may know that its clock can never differ
 			s.lacking[NeedSkew] = cmp.Or(lacker.Lacks(NeedSkew), s.lacking[NeedSkew])
 		}
@@ -93,6 +100,7 @@ func (s *Suite) probe(ctx context.Context, p Process) {
 		const why = "not applicable: the plugin declares that it uses the clock of its own machine, not the store's"
 		s.lacking[NeedSkew], s.lacking[NeedClock] = why, why
 	}
+
 	if _, err := bounded.Jobs(ctx, store.JobsRequest{Jobs: []string{job}}); errors.Is(err, store.ErrUnsupported) {
 		s.lacking[NeedJobs] = "the plugin does not implement recall of jobs, which is optional"
 	}
@@ -111,22 +119,28 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 	if need, why := s.lacks(c); why != "" {
 		return Result{Check: c, Outcome: Skip, Lacks: need, Reason: why, Seed: s.Seed}
 	}
+
 	if p, ok := s.Subject.(Preparer); ok {
 		p.Prepare(ctx, c.Needs)
 	}
+
 	limit := cmp.Or(c.Limit, DefaultLimit)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
-	startTime, seed := time.Now(), s.Seed^hash(c.ID)
+	startTime := time.Now()
+	seed := s.Seed ^ hash(c.ID)
 	r := &Run{
-		ctx: ctx, suite: s, check: c,
+		ctx:    ctx,
+		suite:  s,
+		check:  c,
 		trace:  trace{paces: map[string]*verbStats{}},
 		tag:    fmt.Sprintf("%s_%d", s.tag, s.runs.Add(1)),
 		rand:   rand.New(rand.NewPCG(seed, seed>>32)),
 		result: Result{Check: c, Seed: s.Seed},
 	}
 	go r.enforceLimit(limit, cancel)
+
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -145,8 +159,10 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 			r.end(Error, transientFailure, "the check has not returned: "+context.Cause(ctx).Error())
 		}
 	}
+
 	if took := time.Since(startTime); took > limit && ctx.Err() == nil {
-		r.Advise("the check took %v, and usually needs less than %v; the store or this machine is slow", Wait(took), Wait(limit))
+		r.Advise("the check took %v, and usually needs less than %v; the store or this machine is slow",
+			Wait(took), Wait(limit))
 	}
 	return r.close(startTime)
 }
@@ -165,6 +181,7 @@ func (s *Suite) lacks(c Check) (uncovered Needs, reason string) {
 		default:
 			why = "not covered: the subject does not support this kind of fault injection"
 		}
+
 		if why != "" && !strings.HasPrefix(why, "not covered") {
 			return need, why
 		}
@@ -212,10 +229,12 @@ func (p *pool) take(ctx context.Context, n int) ([]Process, error) {
 		wg.Go(func() { lent[i], errs[i] = open(ctx, p.subject, "") })
 	}
 	wg.Wait()
+
 	err := errors.Join(errs...)
 	if err == nil {
 		return lent, nil
 	}
+
 	for i, proc := range lent {
 		if errs[i] == nil {
 			p.put(proc)

@@ -77,12 +77,16 @@ func show(x any) string {
 func (t *trace) last(start time.Time) (lines []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	if t.n > keptCalls {
 		lines = append(lines, fmt.Sprintf("… %d calls before", t.n-keptCalls))
 	}
+
 	ms := func(at time.Time) float64 { return at.Sub(start).Seconds() * 1000 }
 	for _, c := range t.calls {
-		lines = append(lines, fmt.Sprintf("[%8.2f .. %8.2f ms] %s %s -> %s", ms(c.Called), ms(c.Returned), c.process, show(c.request), show(c.outcome)))
+		line := fmt.Sprintf("[%8.2f .. %8.2f ms] %s %s -> %s",
+			ms(c.Called), ms(c.Returned), c.process, show(c.request), show(c.outcome))
+		lines = append(lines, line)
 	}
 	return lines
 }
@@ -99,7 +103,8 @@ func (t *trace) progress(verb string) string {
 		return fmt.Sprintf("\nnone of %d %s calls had returned a response by then", p.made, verb)
 	default:
 		each := p.last.Sub(p.first) / time.Duration(p.answered)
-		return fmt.Sprintf("\n%d of %d %s calls had returned a response by then, one every %v, the slowest after %v", p.answered, p.made, verb, each.Round(10*time.Microsecond), Wait(p.slowest))
+		return fmt.Sprintf("\n%d of %d %s calls had returned a response by then, one every %v, the slowest after %v",
+			p.answered, p.made, verb, each.Round(10*time.Microsecond), Wait(p.slowest))
 	}
 }
 
