@@ -15,6 +15,7 @@ func catcher(kind store.Kind, f model.Fault) (string, bool) {
 			return "", false
 		}
 	}
+
 	check, ok := catchers[f]
 	return check, ok
 }

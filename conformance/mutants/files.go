@@ -51,11 +51,13 @@ func (b fileMutation) apply(r *rig) { r.Fresh.(*files).mutation = b }
 func (f *files) Open(name string) (store.Store, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	x := f.byName[name]
 	if x == nil || f.mutation == setUpInTwoSteps {
 		x = &file{Store: model.New(f.options), format: 1, jobs: map[string]bool{}}
 		f.byName[name] = x
 	}
+
 	if x.format > 1 && f.mutation != openNewer {
 		if f.mutation == touchNewer {
 			x.touched++
@@ -69,6 +71,7 @@ func (f *files) Open(name string) (store.Store, error) {
 func (f *files) Tamper(name string, what kit.Tampering) ([]string, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	x := f.byName[name]
 	switch what {
 	case kit.Newer:
@@ -78,14 +81,18 @@ func (f *files) Tamper(name string, what kit.Tampering) ([]string, error) {
 		if f.mutation == damageIsNone {
 			x.Store = model.New(f.options)
 		} else {
-			x.damaged, x.jobs, x.blank = x.jobs, map[string]bool{}, model.New(f.options)
+			x.damaged = x.jobs
+			x.jobs = map[string]bool{}
+			x.blank = model.New(f.options)
 		}
 		return []string{"all records"}, nil
 	case kit.Unknown:
 		x.unknown = []string{"a field of every run", "a field of every job"}
 		return x.unknown, nil
 	}
-	return slices.Concat([]string{fmt.Sprintf("format %d", x.format), fmt.Sprintf("touched %d", x.touched)}, x.unknown), nil
+
+	dump := []string{fmt.Sprintf("format %d", x.format), fmt.Sprintf("touched %d", x.touched)}
+	return slices.Concat(dump, x.unknown), nil
 }
 
 // serve rejects writes to jobs whose records are corrupt, and tracks which jobs have been claimed.
@@ -93,13 +100,15 @@ func (f *files) serve(x *file) wrap.Func {
 	return func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
+
 		var job string
 		switch q := request.(type) {
 		case store.ClaimRequest:
 			if x.damaged[q.Job] && f.mutation == damageUnclaimed {
 				return x.blank.Claim(ctx, q)
 			}
-			job, x.jobs[q.Job] = q.Job, true
+			job = q.Job
+			x.jobs[job] = true
 		case store.HeartbeatRequest:
 			job = q.Job
 		case store.FinishRequest:
@@ -108,6 +117,7 @@ func (f *files) serve(x *file) wrap.Func {
 				x.unknown = nil
 			}
 		}
+
 		if x.damaged[job] {
 			return nil, fmt.Errorf("%w: the record of %q can't be read", store.ErrNotApplied, job)
 		}

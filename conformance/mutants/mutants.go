@@ -48,16 +48,30 @@ func List() []Mutant {
 				continue // see Uncovered
 			}
 			list = append(list, Mutant{
-				Name: f.String(), Says: f.Doc(), Kind: kind, Breaks: f.Breaks(), Check: check,
-				Open: func(s Setting) kit.Subject { return Model(kind, f, s) },
+				Name:   f.String(),
+				Says:   f.Doc(),
+				Kind:   kind,
+				Breaks: f.Breaks(),
+				Check:  check,
+				Open:   func(s Setting) kit.Subject { return Model(kind, f, s) },
 			})
 		}
 	}
-	for _, b := range slices.Concat(contractMutants, declarationMutants, claimMutants, recallMutants, jobMutants, keyMutants, controlMutants, pruneMutants, signalMutants, batchMutants, combinationMutants, namespaceMutants, processMutants, serverMutants, diskMutants) {
-		for _, kind := range b.kinds {
+
+	specs := slices.Concat(
+		contractMutants, declarationMutants, claimMutants, recallMutants, jobMutants,
+		keyMutants, controlMutants, pruneMutants, signalMutants, batchMutants,
+		combinationMutants, namespaceMutants, processMutants, serverMutants, diskMutants,
+	)
+	for _, spec := range specs {
+		for _, kind := range spec.kinds {
 			list = append(list, Mutant{
-				Name: b.name, Says: b.description, Kind: kind, Breaks: b.breaks, Check: b.check,
-				Open: func(s Setting) kit.Subject { return build(kind, s, b.mutate) },
+				Name:   spec.name,
+				Says:   spec.description,
+				Kind:   kind,
+				Breaks: spec.breaks,
+				Check:  spec.check,
+				Open:   func(s Setting) kit.Subject { return build(kind, s, spec.mutate) },
 			})
 		}
 	}

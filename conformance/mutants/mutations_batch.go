@@ -10,47 +10,79 @@ import (
 
 // batchMutants mishandle calls that are sent in one batch.
 var batchMutants = []mutantSpec{
-	{"batch-shifted", "each claim in a batch gets the answer to another claim", lease, "R-BATCH-1", "batch/many-at-once",
-		batched(func(batch []*claim) {
+	{
+		name:        "batch-shifted",
+		description: "each claim in a batch gets the answer to another claim",
+		kinds:       lease,
+		breaks:      "R-BATCH-1",
+		check:       "batch/many-at-once",
+		mutate: batched(func(batch []*claim) {
 			first := batch[0].req
 			for i, c := range batch[1:] {
 				batch[i].req = c.req
 			}
 			batch[len(batch)-1].req = first
 			sendAll(batch)
-		})},
-	{"batch-all-or-nothing", "one invalid claim fails its whole batch", lease, "R-BATCH-1", "batch/bad-neighbour",
-		batched(func(batch []*claim) {
+		}),
+	},
+	{
+		name:        "batch-all-or-nothing",
+		description: "one invalid claim fails its whole batch",
+		kinds:       lease,
+		breaks:      "R-BATCH-1",
+		check:       "batch/bad-neighbour",
+		mutate: batched(func(batch []*claim) {
 			sendAll(batch)
-			if slices.ContainsFunc(batch, func(c *claim) bool { return errors.Is(c.err, store.ErrInvalid) }) {
+			hasInvalid := slices.ContainsFunc(batch, func(c *claim) bool { return errors.Is(c.err, store.ErrInvalid) })
+			if hasInvalid {
 				for _, c := range batch {
 					c.fail(store.ErrInvalid, "another claim in the batch is invalid")
 				}
 			}
-		})},
-	{"batch-equal-fails", "the second of two identical claims in a batch fails", lease, "R-BATCH-1", "batch/many-at-once",
-		batched(func(batch []*claim) {
+		}),
+	},
+	{
+		name:        "batch-equal-fails",
+		description: "the second of two identical claims in a batch fails",
+		kinds:       lease,
+		breaks:      "R-BATCH-1",
+		check:       "batch/many-at-once",
+		mutate: batched(func(batch []*claim) {
 			for i, c := range batch {
 				c.send()
-				if slices.ContainsFunc(batch[:i], func(other *claim) bool { return other.req == c.req }) {
+				isDuplicate := slices.ContainsFunc(batch[:i], func(other *claim) bool { return other.req == c.req })
+				if isDuplicate {
 					c.fail(store.ErrUnknown, "the batch contains the same record twice")
 				}
 			}
-		})},
-	{"batch-one-lease", "all heartbeats in a batch get the lease of the first", lease, "R-BATCH-1", "batch/finishes",
-		batched(func(batch []*heartbeat) {
+		}),
+	},
+	{
+		name:        "batch-one-lease",
+		description: "all heartbeats in a batch get the lease of the first",
+		kinds:       lease,
+		breaks:      "R-BATCH-1",
+		check:       "batch/finishes",
+		mutate: batched(func(batch []*heartbeat) {
 			for _, c := range batch {
 				c.req.Lease = batch[0].req.Lease
 				c.send()
 			}
-		})},
-	{"batch-one-outcome", "all finishes in a batch get the outcome of the first", lease, "R-BATCH-1", "batch/finishes",
-		batched(func(batch []*finish) {
+		}),
+	},
+	{
+		name:        "batch-one-outcome",
+		description: "all finishes in a batch get the outcome of the first",
+		kinds:       lease,
+		breaks:      "R-BATCH-1",
+		check:       "batch/finishes",
+		mutate: batched(func(batch []*finish) {
 			for _, c := range batch {
 				c.req.Outcome = batch[0].req.Outcome
 				c.send()
 			}
-		})},
+		}),
+	},
 }
 
 func sendAll(batch []*claim) {
@@ -68,7 +100,9 @@ func batched[Q, A any](serve func([]*call[Q, A])) mutation {
 			r.mu.Lock()
 			waiting[c.by] = append(waiting[c.by], c)
 			r.mu.Unlock()
+
 			time.Sleep(time.Millisecond)
+
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			if slices.Contains(waiting[c.by], c) {

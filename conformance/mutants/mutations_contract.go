@@ -10,11 +10,47 @@ import (
 // contractMutants break the contract of record.Store or record.Cells. The tests of package
 // recordcontract have a faulty store for each rule.
 var contractMutants = []mutantSpec{
-	{name: "short-keys", description: "The store truncates keys to 191 characters.", kinds: lease, breaks: "R-RECORD-1", check: "contract/record", mutate: recordStore("keys of 191 characters")},
-	{name: "short-values", description: "The store truncates values to 64 KB.", kinds: lease, breaks: "R-RECORD-1", check: "contract/record", mutate: recordStore("values of 64 KB")},
-	{name: "cancelled-unlock", description: "The store takes a session lock and unlocks with the caller's context, so a cancelled step keeps the lock.", kinds: lease, breaks: "R-RECORD-1", check: "contract/record", mutate: recordStore("unlocks with the caller's context")},
-	{name: "unconditional-delete", description: "Set compares the revision first, but the server ignores If-Match on a delete.", kinds: lease, breaks: "R-RECORD-1", check: "contract/record", mutate: recordCells("ignores If-Match on a delete")},
-	{name: "write-after-delete", description: "Set compares the revision first, but the server ignores If-Match on a missing key.", kinds: lease, breaks: "R-RECORD-1", check: "contract/record", mutate: recordCells("ignores If-Match on a missing key")},
+	{
+		name:        "short-keys",
+		description: "The store truncates keys to 191 characters.",
+		kinds:       lease,
+		breaks:      "R-RECORD-1",
+		check:       "contract/record",
+		mutate:      recordStore("keys of 191 characters"),
+	},
+	{
+		name:        "short-values",
+		description: "The store truncates values to 64 KB.",
+		kinds:       lease,
+		breaks:      "R-RECORD-1",
+		check:       "contract/record",
+		mutate:      recordStore("values of 64 KB"),
+	},
+	{
+		name: "cancelled-unlock",
+		description: "The store takes a session lock and unlocks with the caller's context, " +
+			"so a cancelled step keeps the lock.",
+		kinds:  lease,
+		breaks: "R-RECORD-1",
+		check:  "contract/record",
+		mutate: recordStore("unlocks with the caller's context"),
+	},
+	{
+		name:        "unconditional-delete",
+		description: "Set compares the revision first, but the server ignores If-Match on a delete.",
+		kinds:       lease,
+		breaks:      "R-RECORD-1",
+		check:       "contract/record",
+		mutate:      recordCells("ignores If-Match on a delete"),
+	},
+	{
+		name:        "write-after-delete",
+		description: "Set compares the revision first, but the server ignores If-Match on a missing key.",
+		kinds:       lease,
+		breaks:      "R-RECORD-1",
+		check:       "contract/record",
+		mutate:      recordCells("ignores If-Match on a missing key"),
+	},
 }
 
 // recordStore selects the store on which the contract test runs.

@@ -15,40 +15,86 @@ import (
 
 // controlMutants have bugs in their control records.
 var controlMutants = []mutantSpec{
-	{"control-upsert", "a control record is written regardless of its version", lease, "R-CONTROL-1", "control/versions",
-		instead(overwrite)},
-	{"control-newer-version", "a write with a version above the stored version is accepted", lease, "R-CONTROL-1", "control/versions",
-		before(changeRecords(func(c *putControl, r *store.ControlRecord) { r.Version = min(r.Version, c.versionOf(r.Key)) }))},
-	{"control-read-then-write", "the version is compared in one step, and the record is written in another", lease, "R-CONTROL-1", "control/one-winner",
-		instead(func(c *putControl) {
+	{
+		name:        "control-upsert",
+		description: "a control record is written regardless of its version",
+		kinds:       lease,
+		breaks:      "R-CONTROL-1",
+		check:       "control/versions",
+		mutate:      instead(overwrite),
+	},
+	{
+		name:        "control-newer-version",
+		description: "a write with a version above the stored version is accepted",
+		kinds:       lease,
+		breaks:      "R-CONTROL-1",
+		check:       "control/versions",
+		mutate: before(changeRecords(func(c *putControl, r *store.ControlRecord) {
+			r.Version = min(r.Version, c.versionOf(r.Key))
+		})),
+	},
+	{
+		name:        "control-read-then-write",
+		description: "the version is compared in one step, and the record is written in another",
+		kinds:       lease,
+		breaks:      "R-CONTROL-1",
+		check:       "control/one-winner",
+		mutate: instead(func(c *putControl) {
 			if slices.ContainsFunc(c.req.Records, c.conflicts) {
 				c.send()
 				return
 			}
+
 			time.Sleep(time.Millisecond)
 			overwrite(c)
-		})},
-	{"control-all-or-nothing", "one conflict rolls back all writes of the batch", lease, "R-CONTROL-2", "control/versions",
-		instead(func(c *putControl) {
+		}),
+	},
+	{
+		name:        "control-all-or-nothing",
+		description: "one conflict rolls back all writes of the batch",
+		kinds:       lease,
+		breaks:      "R-CONTROL-2",
+		check:       "control/versions",
+		mutate: instead(func(c *putControl) {
 			if slices.ContainsFunc(c.req.Records, c.conflicts) {
 				c.answer = store.PutControlAnswer{Written: make([]bool, len(c.req.Records)), Now: time.Now().UnixMilli()}
 			} else {
 				c.send()
 			}
-		})},
-	{"control-sorted-results", "the results of a batch are in key order", lease, "R-CONTROL-2", "control/versions",
-		before(func(c *putControl) {
-			c.req.Records = slices.SortedFunc(slices.Values(c.req.Records), func(a, b store.ControlRecord) int { return cmp.Compare(a.Key, b.Key) })
-		})},
-	{"control-empty-without-time", "a read that finds no control record does not carry the store's time", lease, "R-DESCRIBE-2", "control/versions",
-		after(func(c *getControl) {
+		}),
+	},
+	{
+		name:        "control-sorted-results",
+		description: "the results of a batch are in key order",
+		kinds:       lease,
+		breaks:      "R-CONTROL-2",
+		check:       "control/versions",
+		mutate: before(func(c *putControl) {
+			c.req.Records = slices.SortedFunc(slices.Values(c.req.Records), func(a, b store.ControlRecord) int {
+				return cmp.Compare(a.Key, b.Key)
+			})
+		}),
+	},
+	{
+		name:        "control-empty-without-time",
+		description: "a read that finds no control record does not carry the store's time",
+		kinds:       lease,
+		breaks:      "R-DESCRIBE-2",
+		check:       "control/versions",
+		mutate: after(func(c *getControl) {
 			if len(c.answer.Records) == 0 {
 				c.answer.Now = 0
 			}
-		})},
+		}),
+	},
 
-	{"control-cached", "each process caches the control records that it has read", lease, "R-CONTROL-3", "control/visible",
-		func(r *rig) {
+	{
+		name:        "control-cached",
+		description: "each process caches the control records that it has read",
+		kinds:       lease,
+		breaks:      "R-CONTROL-3",
+		check:       "control/visible",
+		mutate: func(r *rig) {
 			cache := map[*process][]store.ControlRecord{}
 			r.with(after(func(c *getControl) {
 				if cache[c.by] == nil {
@@ -56,84 +102,206 @@ var controlMutants = []mutantSpec{
 				}
 				c.answer.Records = cache[c.by]
 			}))
-		}},
-	{"control-lost-at-restart", "control records are lost when the server restarts", lease, "R-CONTROL-3", "control/restart",
-		func(r *rig) { r.Crash = separateControl(r) }},
+		},
+	},
+	{
+		name:        "control-lost-at-restart",
+		description: "control records are lost when the server restarts",
+		kinds:       lease,
+		breaks:      "R-CONTROL-3",
+		check:       "control/restart",
+		mutate:      func(r *rig) { r.Crash = separateControl(r) },
+	},
 
-	{"control-keys-fold-case", "the keys of control records are compared without regard to case", lease, "R-CONTROL-4", "control/exact",
-		controlKeysCollide(strings.ToLower)},
-	{"control-keys-padded", "trailing spaces in the key of a control record are ignored", lease, "R-CONTROL-4", "control/exact",
-		controlKeysCollide(func(key string) string { return strings.TrimRight(key, " ") })},
-	{"control-keys-end-at-nul", "the key of a control record ends at its first NUL", lease, "R-CONTROL-4", "control/exact",
-		controlKeysCollide(func(key string) string { return strings.Split(key, "\x00")[0] })},
-	{"control-keys-truncated", "the key of a control record is truncated to 219 bytes", lease, "R-CONTROL-4", "control/exact",
-		controlKeysCollide(func(key string) string { return truncate(key, store.MaxControlKey-1) })},
-	{"control-json-column", "the value of a control record is stored without its white space", lease, "R-CONTROL-4", "control/exact",
-		before(changeRecords(func(_ *putControl, r *store.ControlRecord) {
+	{
+		name:        "control-keys-fold-case",
+		description: "the keys of control records are compared without regard to case",
+		kinds:       lease,
+		breaks:      "R-CONTROL-4",
+		check:       "control/exact",
+		mutate:      controlKeysCollide(strings.ToLower),
+	},
+	{
+		name:        "control-keys-padded",
+		description: "trailing spaces in the key of a control record are ignored",
+		kinds:       lease,
+		breaks:      "R-CONTROL-4",
+		check:       "control/exact",
+		mutate:      controlKeysCollide(func(key string) string { return strings.TrimRight(key, " ") }),
+	},
+	{
+		name:        "control-keys-end-at-nul",
+		description: "the key of a control record ends at its first NUL",
+		kinds:       lease,
+		breaks:      "R-CONTROL-4",
+		check:       "control/exact",
+		mutate:      controlKeysCollide(func(key string) string { return strings.Split(key, "\x00")[0] }),
+	},
+	{
+		name:        "control-keys-truncated",
+		description: "the key of a control record is truncated to 219 bytes",
+		kinds:       lease,
+		breaks:      "R-CONTROL-4",
+		check:       "control/exact",
+		mutate:      controlKeysCollide(func(key string) string { return truncate(key, store.MaxControlKey-1) }),
+	},
+	{
+		name:        "control-json-column",
+		description: "the value of a control record is stored without its white space",
+		kinds:       lease,
+		breaks:      "R-CONTROL-4",
+		check:       "control/exact",
+		mutate: before(changeRecords(func(_ *putControl, r *store.ControlRecord) {
 			var compact bytes.Buffer
 			if json.Compact(&compact, []byte(r.Value)) == nil {
 				r.Value = compact.String()
 			}
-		}))},
-	{"control-values-truncated", "the value of a control record is truncated to 32 KiB", lease, "R-CONTROL-4", "control/largest",
-		after(func(c *getControl) {
+		})),
+	},
+	{
+		name:        "control-values-truncated",
+		description: "the value of a control record is truncated to 32 KiB",
+		kinds:       lease,
+		breaks:      "R-CONTROL-4",
+		check:       "control/largest",
+		mutate: after(func(c *getControl) {
 			for i, r := range c.answer.Records {
 				c.answer.Records[i].Value = truncate(r.Value, 32<<10)
 			}
-		})},
-	{"control-few-keys", "a read of control records uses only the first thousand keys", lease, "R-CONTROL-4", "control/largest",
-		before(func(c *getControl) { c.req.Keys = first(1000, c.req.Keys) })},
-	{"control-list-at-most-1000", "a listing of control records has a limit of a thousand rows", lease, "R-CONTROL-5", "control/largest",
-		after(func(c *getControl) {
+		}),
+	},
+	{
+		name:        "control-few-keys",
+		description: "a read of control records uses only the first thousand keys",
+		kinds:       lease,
+		breaks:      "R-CONTROL-4",
+		check:       "control/largest",
+		mutate:      before(func(c *getControl) { c.req.Keys = first(1000, c.req.Keys) }),
+	},
+	{
+		name:        "control-list-at-most-1000",
+		description: "a listing of control records has a limit of a thousand rows",
+		kinds:       lease,
+		breaks:      "R-CONTROL-5",
+		check:       "control/largest",
+		mutate: after(func(c *getControl) {
 			if len(c.req.Keys) == 0 {
 				c.answer.Records = first(1000, c.answer.Records)
 			}
-		})},
+		}),
+	},
 
-	{"control-one-page", "a listing of control records never returns a next page", lease, "R-CONTROL-5", "control/list",
-		after(func(c *getControl) { c.answer.Next = "" })},
-	{"control-page-ignored", "a listing of control records always returns the first page", lease, "R-CONTROL-5", "control/list",
-		before(func(c *getControl) { c.req.Page = "" })},
-	{"control-prefix-is-pattern", "the prefix of a listing is used as a glob pattern", lease, "R-CONTROL-5", "control/list",
-		instead(func(c *getControl) {
+	{
+		name:        "control-one-page",
+		description: "a listing of control records never returns a next page",
+		kinds:       lease,
+		breaks:      "R-CONTROL-5",
+		check:       "control/list",
+		mutate:      after(func(c *getControl) { c.answer.Next = "" }),
+	},
+	{
+		name:        "control-page-ignored",
+		description: "a listing of control records always returns the first page",
+		kinds:       lease,
+		breaks:      "R-CONTROL-5",
+		check:       "control/list",
+		mutate:      before(func(c *getControl) { c.req.Page = "" }),
+	},
+	{
+		name:        "control-prefix-is-pattern",
+		description: "the prefix of a listing is used as a glob pattern",
+		kinds:       lease,
+		breaks:      "R-CONTROL-5",
+		check:       "control/list",
+		mutate: instead(func(c *getControl) {
 			pattern := strings.ReplaceAll(c.req.Prefix, "/", "|") + "*" // in path.Match, * does not match a slash
 			c.req.Prefix = ""
 			c.send()
+
 			c.answer.Records = slices.DeleteFunc(c.answer.Records, func(r store.ControlRecord) bool {
 				matches, _ := path.Match(pattern, strings.ReplaceAll(r.Key, "/", "|"))
 				return !matches
 			})
-		})},
+		}),
+	},
 
-	{"control-without-namespace", "all namespaces share their control records", lease, "R-NAME-2", "control/isolated",
-		func(r *rig) { separateControl(r) }},
-	{"control-creates-jobs", "writing a control record creates a job of the same name", lease, "R-CONTROL-6", "control/isolated",
-		after(func(c *putControl) {
+	{
+		name:        "control-without-namespace",
+		description: "all namespaces share their control records",
+		kinds:       lease,
+		breaks:      "R-NAME-2",
+		check:       "control/isolated",
+		mutate:      func(r *rig) { separateControl(r) },
+	},
+	{
+		name:        "control-creates-jobs",
+		description: "writing a control record creates a job of the same name",
+		kinds:       lease,
+		breaks:      "R-CONTROL-6",
+		check:       "control/isolated",
+		mutate: after(func(c *putControl) {
 			store.SetPause(c.ctx, c.good, store.PauseRequest{Job: c.req.Records[0].Key, Until: c.answer.Now + 1, By: "nobody"})
-		})},
-	{"control-not-removed", "removing a namespace leaves its control records", lease, "R-REMOVE-1", "remove/namespace",
-		func(r *rig) { separateControl(r) }},
+		}),
+	},
+	{
+		name:        "control-not-removed",
+		description: "removing a namespace leaves its control records",
+		kinds:       lease,
+		breaks:      "R-REMOVE-1",
+		check:       "remove/namespace",
+		mutate:      func(r *rig) { separateControl(r) },
+	},
 
-	{"control-validated-late", "the records that precede an invalid record are written", lease, "R-ERROR-1", "control/invalid",
-		before(func(c *putControl) {
+	{
+		name:        "control-validated-late",
+		description: "the records that precede an invalid record are written",
+		kinds:       lease,
+		breaks:      "R-ERROR-1",
+		check:       "control/invalid",
+		mutate: before(func(c *putControl) {
 			if c.req.Validate() != nil {
 				store.PutControl(c.ctx, c.good, store.PutControlRequest{Records: first(1, c.req.Records)})
 			}
-		})},
-	{"control-closed-not-applied", "a write of control records whose connection was closed is reported as not applied", lease, "R-ERROR-3", "link/closed",
-		inPlugin(after(func(c *putControl) { closedNotApplied(c) }))},
-	{"control-resent", "a write of control records is resent after its connection was closed, and conflicts with its first copy", lease, "R-ERROR-3", "link/closed",
-		inPlugin(instead(func(c *putControl) {
+		}),
+	},
+	{
+		name:        "control-closed-not-applied",
+		description: "a write of control records whose connection was closed is reported as not applied",
+		kinds:       lease,
+		breaks:      "R-ERROR-3",
+		check:       "link/closed",
+		mutate:      inPlugin(after(func(c *putControl) { closedNotApplied(c) })),
+	},
+	{
+		name:        "control-resent",
+		description: "a write of control records is resent after its connection was closed, and conflicts with its first copy",
+		kinds:       lease,
+		breaks:      "R-ERROR-3",
+		check:       "link/closed",
+		mutate: inPlugin(instead(func(c *putControl) {
 			c.send()
 			if c.err != nil && c.ctx.Err() == nil {
 				c.send()
 			}
-		}))},
+		})),
+	},
 
-	{"control-read-only", "GetControl is implemented, but PutControl is not", lease, "R-CONTROL-7", "control/unsupported",
-		instead(func(c *putControl) { c.fail(store.ErrUnsupported, "PutControl") })},
-	{"control-always-empty", "a backend without control records returns an empty response to GetControl", claimOnly, "R-CONTROL-7", "control/unsupported",
-		instead(func(*getControl) {})},
+	{
+		name:        "control-read-only",
+		description: "GetControl is implemented, but PutControl is not",
+		kinds:       lease,
+		breaks:      "R-CONTROL-7",
+		check:       "control/unsupported",
+		mutate:      instead(func(c *putControl) { c.fail(store.ErrUnsupported, "PutControl") }),
+	},
+	{
+		name:        "control-always-empty",
+		description: "a backend without control records returns an empty response to GetControl",
+		kinds:       claimOnly,
+		breaks:      "R-CONTROL-7",
+		check:       "control/unsupported",
+		mutate:      instead(func(*getControl) {}),
+	},
 }
 
 // record returns a control record of the underlying store, or the zero value.
@@ -165,7 +333,9 @@ func changeRecords(change func(*putControl, *store.ControlRecord)) func(*putCont
 func overwrite(c *putControl) {
 	c.by.rig.mu.Lock()
 	defer c.by.rig.mu.Unlock()
-	changeRecords(func(c *putControl, r *store.ControlRecord) { r.Version = c.versionOf(r.Key) })(c)
+
+	useStoredVersions := changeRecords(func(c *putControl, r *store.ControlRecord) { r.Version = c.versionOf(r.Key) })
+	useStoredVersions(c)
 	c.send()
 }
 
@@ -176,7 +346,8 @@ func controlKeysCollide(fold func(key string) string) mutation {
 		seen := map[string]bool{}
 		for i, written := range c.answer.Written {
 			key := fold(c.req.Records[i].Key)
-			c.answer.Written[i], seen[key] = written && !seen[key], true
+			c.answer.Written[i] = written && !seen[key]
+			seen[key] = true
 		}
 	})
 }
@@ -195,7 +366,9 @@ func separateControl(r *rig) (empty func()) {
 		defer r.mu.Unlock()
 		return separate
 	}
+
 	empty()
-	r.with(before(func(c *getControl) { c.good = current() }), before(func(c *putControl) { c.good = current() }))
+	r.with(before(func(c *getControl) { c.good = current() }))
+	r.with(before(func(c *putControl) { c.good = current() }))
 	return empty
 }

@@ -9,14 +9,38 @@ import (
 
 // diskMutants acknowledge writes that a stalled disk has not stored.
 var diskMutants = []mutantSpec{
-	{"claim-before-journal", "a claim is acknowledged before the journal has it", both, "R-MEMORY-1", "server/stalled-disk",
-		losesStalledWrites(1, win)},
-	{"finish-before-journal", "a finish is acknowledged before the journal has it", both, "R-MEMORY-1", "server/stalled-disk",
-		losesStalledWrites(1, reportRecorded)},
-	{"repeated-claim-not-durable", "a repeated claim is granted from a write that is visible but not durable", both, "R-CLAIM-2", "server/stalled-disk",
-		losesStalledWrites(2, win)},
-	{"repeated-finish-not-durable", "a repeated finish is acknowledged from a write that is visible but not durable", lease, "R-MEMORY-1", "server/stalled-disk",
-		losesStalledWrites(2, reportRecorded)},
+	{
+		name:        "claim-before-journal",
+		description: "a claim is acknowledged before the journal has it",
+		kinds:       both,
+		breaks:      "R-MEMORY-1",
+		check:       "server/stalled-disk",
+		mutate:      losesStalledWrites(1, win),
+	},
+	{
+		name:        "finish-before-journal",
+		description: "a finish is acknowledged before the journal has it",
+		kinds:       both,
+		breaks:      "R-MEMORY-1",
+		check:       "server/stalled-disk",
+		mutate:      losesStalledWrites(1, reportRecorded),
+	},
+	{
+		name:        "repeated-claim-not-durable",
+		description: "a repeated claim is granted from a write that is visible but not durable",
+		kinds:       both,
+		breaks:      "R-CLAIM-2",
+		check:       "server/stalled-disk",
+		mutate:      losesStalledWrites(2, win),
+	},
+	{
+		name:        "repeated-finish-not-durable",
+		description: "a repeated finish is acknowledged from a write that is visible but not durable",
+		kinds:       lease,
+		breaks:      "R-MEMORY-1",
+		check:       "server/stalled-disk",
+		mutate:      losesStalledWrites(2, reportRecorded),
+	},
 }
 
 func reportRecorded(c *finish) { c.answer.Recorded = true }
@@ -27,13 +51,18 @@ func losesStalledWrites[Q comparable, A any](fromCall int64, acknowledge func(*c
 	return func(r *rig) {
 		var stalled atomic.Bool
 		var calls sync.Map // from Q to *atomic.Int64
-		r.Stall, r.Crash = func() { stalled.Store(true) }, func() { stalled.Store(false) }
+		r.Stall = func() { stalled.Store(true) }
+		r.Crash = func() { stalled.Store(false) }
+
 		r.with(instead(func(c *call[Q, A]) {
 			if !stalled.Load() {
 				c.send()
 				return
 			}
-			if n, _ := calls.LoadOrStore(c.req, new(atomic.Int64)); n.(*atomic.Int64).Add(1) < fromCall {
+
+			counter, _ := calls.LoadOrStore(c.req, new(atomic.Int64))
+			n := counter.(*atomic.Int64).Add(1)
+			if n < fromCall {
 				c.fail(store.ErrUnknown, "timed out waiting for the disk")
 				return
 			}

@@ -47,7 +47,9 @@ var namespaceMutants = []mutantSpec{
 		}
 	}),
 	omitsNamespace("put-control", "an update of a control record applies in every namespace", lease, func(c, other *putControl) {
-		other.req.Records = slices.DeleteFunc(slices.Clone(c.req.Records), func(r store.ControlRecord) bool { return r.Version == 0 })
+		other.req.Records = slices.DeleteFunc(slices.Clone(c.req.Records), func(r store.ControlRecord) bool {
+			return r.Version == 0
+		})
 		other.send()
 	}),
 	omitsNamespace("get-control", "a listing of control records returns the values of another namespace", lease, func(c, other *getControl) {
@@ -102,7 +104,8 @@ var namespaceMutants = []mutantSpec{
 
 // join replaces an attempt by the candidate with the same slot and number.
 func join(a *store.Attempt, candidates []store.Attempt) {
-	if i := slices.IndexFunc(candidates, func(b store.Attempt) bool { return a.Slot == b.Slot && a.Attempt == b.Attempt }); i >= 0 {
+	i := slices.IndexFunc(candidates, func(b store.Attempt) bool { return a.Slot == b.Slot && a.Attempt == b.Attempt })
+	if i >= 0 {
 		*a = candidates[i]
 	}
 }
@@ -110,14 +113,24 @@ func join(a *store.Attempt, candidates []store.Attempt) {
 // omitsNamespace returns a mutant that calls leak after each successful call, with an unsent copy of
 // the call for each other namespace that has received a claim.
 func omitsNamespace[Q, A any](statement, description string, kinds []store.Kind, leak func(c, other *call[Q, A])) mutantSpec {
-	return mutantSpec{name: statement + "-omits-namespace", description: description, kinds: kinds, breaks: "R-NAME-2", check: "explore/rules", mutate: func(r *rig) {
+	mutate := func(r *rig) {
 		stores := map[string]store.Store{}
-		r.with(after(func(c *claim) { stores[c.by.namespace] = c.good }), after(func(c *call[Q, A]) {
+		r.with(after(func(c *claim) { stores[c.by.namespace] = c.good }))
+		r.with(after(func(c *call[Q, A]) {
 			for namespace, s := range stores {
 				if c.err == nil && namespace != c.by.namespace {
 					leak(c, &call[Q, A]{ctx: c.ctx, good: s, req: c.req})
 				}
 			}
 		}))
-	}}
+	}
+
+	return mutantSpec{
+		name:        statement + "-omits-namespace",
+		description: description,
+		kinds:       kinds,
+		breaks:      "R-NAME-2",
+		check:       "explore/rules",
+		mutate:      mutate,
+	}
 }

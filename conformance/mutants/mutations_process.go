@@ -13,92 +13,213 @@ import (
 // processMutants misbehave when a caller times out or stays idle, or when a process is frozen or
 // killed.
 var processMutants = []mutantSpec{
-	{"cut-off-not-applied", "a claim that timed out is reported as not applied, although it was applied", lease, "R-ERROR-3", "errors/cut-off",
-		instead(func(c *claim) { cutOffNotApplied(c) })},
-	{"taken-cut-off-not-applied", "a claim that timed out is reported as not applied, although it was applied", claimOnly, "R-ERROR-3", "linear/cut-off",
-		instead(func(c *claim) { cutOffNotApplied(c) })},
-	{"cut-off-finish-not-applied", "a finish that timed out is reported as not applied, although it was applied", lease, "R-ERROR-3", "linear/cut-off",
-		instead(func(c *finish) { cutOffNotApplied(c) })},
-	{"cancelled-invalid", "a cancelled claim is reported as invalid", lease, "R-ERROR-3", "errors/cancelled",
-		after(func(c *claim) {
+	{
+		name:        "cut-off-not-applied",
+		description: "a claim that timed out is reported as not applied, although it was applied",
+		kinds:       lease,
+		breaks:      "R-ERROR-3",
+		check:       "errors/cut-off",
+		mutate:      instead(func(c *claim) { cutOffNotApplied(c) }),
+	},
+	{
+		name:        "taken-cut-off-not-applied",
+		description: "a claim that timed out is reported as not applied, although it was applied",
+		kinds:       claimOnly,
+		breaks:      "R-ERROR-3",
+		check:       "linear/cut-off",
+		mutate:      instead(func(c *claim) { cutOffNotApplied(c) }),
+	},
+	{
+		name:        "cut-off-finish-not-applied",
+		description: "a finish that timed out is reported as not applied, although it was applied",
+		kinds:       lease,
+		breaks:      "R-ERROR-3",
+		check:       "linear/cut-off",
+		mutate:      instead(func(c *finish) { cutOffNotApplied(c) }),
+	},
+	{
+		name:        "cancelled-invalid",
+		description: "a cancelled claim is reported as invalid",
+		kinds:       lease,
+		breaks:      "R-ERROR-3",
+		check:       "errors/cancelled",
+		mutate: after(func(c *claim) {
 			if c.ctx.Err() != nil {
 				c.fail(store.ErrInvalid, "the caller cancelled the claim")
 			}
-		})},
-	{"cancelled-keeps-job-lock", "a claim that is cancelled in flight never releases the lock of its job", both, "R-ERROR-3", "errors/cancelled",
-		leaksWhenCancelled(1, func(c *claim) any { return c.req.Job })},
-	{"cancelled-finish-keeps-lock", "a finish that is cancelled in flight never releases the lock of its job", both, "R-ERROR-3", "errors/cancelled",
-		leaksWhenCancelled(1, func(c *finish) any { return c.req.Job })},
-	{"cancelled-keeps-store-lock", "a claim that is cancelled in flight locks the whole store until its process ends", both, "R-ERROR-3", "errors/cancelled",
-		leaksWhenCancelled(1, func(*claim) any { return "store" })},
-	{"cancelled-keeps-connection", "a claim that is cancelled in flight never returns its connection to a pool of four", both, "R-ERROR-3", "errors/cancelled",
-		leaksWhenCancelled(4, func(c *claim) any { return c.by })},
+		}),
+	},
+	{
+		name:        "cancelled-keeps-job-lock",
+		description: "a claim that is cancelled in flight never releases the lock of its job",
+		kinds:       both,
+		breaks:      "R-ERROR-3",
+		check:       "errors/cancelled",
+		mutate:      leaksWhenCancelled(1, func(c *claim) any { return c.req.Job }),
+	},
+	{
+		name:        "cancelled-finish-keeps-lock",
+		description: "a finish that is cancelled in flight never releases the lock of its job",
+		kinds:       both,
+		breaks:      "R-ERROR-3",
+		check:       "errors/cancelled",
+		mutate:      leaksWhenCancelled(1, func(c *finish) any { return c.req.Job }),
+	},
+	{
+		name:        "cancelled-keeps-store-lock",
+		description: "a claim that is cancelled in flight locks the whole store until its process ends",
+		kinds:       both,
+		breaks:      "R-ERROR-3",
+		check:       "errors/cancelled",
+		mutate:      leaksWhenCancelled(1, func(*claim) any { return "store" }),
+	},
+	{
+		name:        "cancelled-keeps-connection",
+		description: "a claim that is cancelled in flight never returns its connection to a pool of four",
+		kinds:       both,
+		breaks:      "R-ERROR-3",
+		check:       "errors/cancelled",
+		mutate:      leaksWhenCancelled(4, func(c *claim) any { return c.by }),
+	},
 
-	{"closed-not-applied", "a claim whose connection was closed after the write is reported as not applied", both, "R-ERROR-3", "link/closed",
-		inPlugin(after(func(c *claim) { closedNotApplied(c) }))},
-	{"closed-commit-not-applied", "a heartbeat reads and then writes, and every error of the write is reported as not applied", lease, "R-ERROR-3", "link/closed",
-		inPlugin(instead(func(c *heartbeat) {
+	{
+		name:        "closed-not-applied",
+		description: "a claim whose connection was closed after the write is reported as not applied",
+		kinds:       both,
+		breaks:      "R-ERROR-3",
+		check:       "link/closed",
+		mutate:      inPlugin(after(func(c *claim) { closedNotApplied(c) })),
+	},
+	{
+		name:        "closed-commit-not-applied",
+		description: "a heartbeat reads and then writes, and every error of the write is reported as not applied",
+		kinds:       lease,
+		breaks:      "R-ERROR-3",
+		check:       "link/closed",
+		mutate: inPlugin(instead(func(c *heartbeat) {
 			_, c.err = c.good.Unfinished(c.ctx, store.UnfinishedRequest{Jobs: []string{c.req.Job}})
 			if c.err == nil {
 				c.send()
 				closedNotApplied(c)
 			}
-		}))},
-	{"closed-last-error", "a finish is resent after its connection was closed, and only the error of the second try is reported", both, "R-ERROR-3", "link/closed",
-		inPlugin(instead(func(c *finish) {
+		})),
+	},
+	{
+		name:        "closed-last-error",
+		description: "a finish is resent after its connection was closed, and only the error of the second try is reported",
+		kinds:       both,
+		breaks:      "R-ERROR-3",
+		check:       "link/closed",
+		mutate: inPlugin(instead(func(c *finish) {
 			c.send()
 			if c.err != nil && c.ctx.Err() == nil {
 				c.send()
 			}
-		}))},
-	{"closed-pause-not-applied", "a pause whose connection was closed after the write is reported as not applied", lease, "R-ERROR-3", "link/closed",
-		inPlugin(instead(func(c *call[store.PauseRequest, store.PauseAnswer]) {
+		})),
+	},
+	{
+		name:        "closed-pause-not-applied",
+		description: "a pause whose connection was closed after the write is reported as not applied",
+		kinds:       lease,
+		breaks:      "R-ERROR-3",
+		check:       "link/closed",
+		mutate: inPlugin(instead(func(c *call[store.PauseRequest, store.PauseAnswer]) {
 			c.answer, c.err = store.SetPause(c.ctx, c.good, c.req)
 			closedNotApplied(c)
-		}))},
+		})),
+	},
 
-	{"renews-in-background", "a plugin renews its host's leases in the background", lease, "R-LEASE-6", "lease/idle-host",
-		on(store.VerdictWon, func(c *claim) {
+	{
+		name:        "renews-in-background",
+		description: "a plugin renews its host's leases in the background",
+		kinds:       lease,
+		breaks:      "R-LEASE-6",
+		check:       "lease/idle-host",
+		mutate: on(store.VerdictWon, func(c *claim) {
 			go func() {
 				for !c.by.ended.Load() && renew(c) {
 					time.Sleep(c.req.Lease / 3)
 				}
 			}()
-		})},
-	{"any-call-renews", "any call of a process renews all of its leases", lease, "R-LEASE-6", "lease/nothing-else-renews",
-		func(r *rig) {
+		}),
+	},
+	{
+		name:        "any-call-renews",
+		description: "any call of a process renews all of its leases",
+		kinds:       lease,
+		breaks:      "R-LEASE-6",
+		check:       "lease/nothing-else-renews",
+		mutate: func(r *rig) {
 			var held []*claim
 			touch := func(p *process) {
 				held = slices.DeleteFunc(held, func(c *claim) bool { return c.by == p && !renew(c) })
 			}
+
 			r.with(on(store.VerdictWon, func(c *claim) { held = append(held, c) }))
-			r.with(after(func(c *claim) { touch(c.by) }), after(func(c *heartbeat) { touch(c.by) }))
-		}},
-	{"renewed-from-memory", "a plugin that has renewed once answers heartbeats from a cache", lease, "R-TOKEN-3", "freeze/holder",
-		inPlugin(func(r *rig) {
+			r.with(after(func(c *claim) { touch(c.by) }))
+			r.with(after(func(c *heartbeat) { touch(c.by) }))
+		},
+	},
+	{
+		name:        "renewed-from-memory",
+		description: "a plugin that has renewed once answers heartbeats from a cache",
+		kinds:       lease,
+		breaks:      "R-TOKEN-3",
+		check:       "freeze/holder",
+		mutate: inPlugin(func(r *rig) {
 			winner := map[store.Token]*process{}
 			r.with(on(store.VerdictWon, func(c *claim) { winner[c.answer.Token] = c.by }))
 			r.with(after(func(c *heartbeat) { c.answer.Renewed = c.answer.Renewed || winner[c.req.Token] == c.by }))
-		})},
-	{"stopped-keeps-lock", "a process that is stopped while it claims keeps a lock, and no other process can claim", lease, "R-ERROR-4", "freeze/mid-claim",
-		instead(func(c *claim) {
+		}),
+	},
+	{
+		name:        "stopped-keeps-lock",
+		description: "a process that is stopped while it claims keeps a lock, and no other process can claim",
+		kinds:       lease,
+		breaks:      "R-ERROR-4",
+		check:       "freeze/mid-claim",
+		mutate: instead(func(c *claim) {
 			if c.by.rig.frozen.Load() > 0 {
 				c.fail(store.ErrNotApplied, "the store is locked by another process")
 				return
 			}
 			c.send()
-		})},
+		}),
+	},
 
-	{"orphan", "a plugin outlives its host", lease, "R-ERROR-4", "kill/host",
-		func(r *rig) { r.Orphans = true }},
-	{"orphan", "a plugin outlives its host", claimOnly, "R-ERROR-4", "kill/host-taken",
-		func(r *rig) { r.Orphans = true }},
-	{"lease-of-session", "the leases of a process end with it", lease, "R-ERROR-4", "kill/holder",
-		on(store.VerdictWon, func(c *claim) {
+	{
+		name:        "orphan",
+		description: "a plugin outlives its host",
+		kinds:       lease,
+		breaks:      "R-ERROR-4",
+		check:       "kill/host",
+		mutate:      func(r *rig) { r.Orphans = true },
+	},
+	{
+		name:        "orphan",
+		description: "a plugin outlives its host",
+		kinds:       claimOnly,
+		breaks:      "R-ERROR-4",
+		check:       "kill/host-taken",
+		mutate:      func(r *rig) { r.Orphans = true },
+	},
+	{
+		name:        "lease-of-session",
+		description: "the leases of a process end with it",
+		kinds:       lease,
+		breaks:      "R-ERROR-4",
+		check:       "kill/holder",
+		mutate: on(store.VerdictWon, func(c *claim) {
 			c.by.atEnd = append(c.by.atEnd, func() { release(c.good, runOf(c), c.answer.Token) })
-		})},
-	{"claim-in-two-steps", "the claim id is written in a second step, which a killed process never reaches", lease, "R-ERROR-4", "kill/mid-claim",
-		func(r *rig) {
+		}),
+	},
+	{
+		name:        "claim-in-two-steps",
+		description: "the claim id is written in a second step, which a killed process never reaches",
+		kinds:       lease,
+		breaks:      "R-ERROR-4",
+		check:       "kill/mid-claim",
+		mutate: func(r *rig) {
 			var written sync.Map // maps a request's claim id to the id that was stored
 			r.with(instead(func(c *claim) {
 				id := c.req.ID
@@ -106,6 +227,7 @@ var processMutants = []mutantSpec{
 				if known, again := written.Load(id); again {
 					c.req.ID = known.(store.ClaimID)
 				}
+
 				c.send()
 				if wait.For(c.ctx, 2*time.Millisecond) != nil {
 					c.fail(store.ErrUnknown, "the call was interrupted")
@@ -113,30 +235,50 @@ var processMutants = []mutantSpec{
 				}
 				written.Store(id, c.req.ID)
 			}))
-		}},
-	{"claims-before-writing", "a plugin acknowledges a claim ten milliseconds before writing it", both, "R-CLAIM-1", "kill/answered",
-		func(r *rig) {
+		},
+	},
+	{
+		name:        "claims-before-writing",
+		description: "a plugin acknowledges a claim ten milliseconds before writing it",
+		kinds:       both,
+		breaks:      "R-CLAIM-1",
+		check:       "kill/answered",
+		mutate: func(r *rig) {
 			lost := map[run]bool{}
 			r.with(after(func(c *claim) {
 				if lost[runOf(c)] {
 					delete(lost, runOf(c))
 					win(c)
 				}
-				if at := time.Now(); c.answer.Verdict == store.VerdictWon {
+				if c.answer.Verdict == store.VerdictWon {
+					at := time.Now()
 					c.by.atEnd = append(c.by.atEnd, func() { lost[runOf(c)] = time.Since(at) < writeDelay })
 				}
 			}))
-		}},
-	{"finishes-before-writing", "a plugin acknowledges a finish ten milliseconds before writing it", both, "R-FINISH-1", "kill/answered",
-		instead(func(c *finish) {
+		},
+	},
+	{
+		name:        "finishes-before-writing",
+		description: "a plugin acknowledges a finish ten milliseconds before writing it",
+		kinds:       both,
+		breaks:      "R-FINISH-1",
+		check:       "kill/answered",
+		mutate: instead(func(c *finish) {
 			sendLater(*c)
 			c.answer = store.FinishAnswer{Recorded: true, Now: time.Now().UnixMilli()}
-		})},
-	{"renews-before-writing", "a plugin acknowledges a heartbeat ten milliseconds before writing it", lease, "R-LEASE-1", "kill/answered",
-		instead(func(c *heartbeat) {
+		}),
+	},
+	{
+		name:        "renews-before-writing",
+		description: "a plugin acknowledges a heartbeat ten milliseconds before writing it",
+		kinds:       lease,
+		breaks:      "R-LEASE-1",
+		check:       "kill/answered",
+		mutate: instead(func(c *heartbeat) {
 			sendLater(*c)
 			c.answer = store.HeartbeatAnswer{Renewed: current(c), Now: time.Now().UnixMilli()}
-		})},
+		}),
+	},
 }
 
 // cutOffNotApplied applies a call, but reports it as not applied if the caller's context ends. It
@@ -159,6 +301,7 @@ func leaksWhenCancelled[Q, A any](capacity int, resource func(*call[Q, A]) any) 
 			r.mu.Lock()
 			exhausted := leaked[resource(c)] >= capacity
 			r.mu.Unlock()
+
 			switch {
 			case exhausted || c.ctx.Err() != nil:
 				<-c.ctx.Done()
@@ -173,7 +316,9 @@ func leaksWhenCancelled[Q, A any](capacity int, resource func(*call[Q, A]) any) 
 				c.send()
 			}
 		}))
-		r.with(before(func(c *claim) { wait.For(c.ctx, 100*time.Microsecond) })) // the check measures the latency of claims
+
+		// The check measures the latency of claims.
+		r.with(before(func(c *claim) { wait.For(c.ctx, 100*time.Microsecond) }))
 	}
 }
 
@@ -187,7 +332,8 @@ func closedNotApplied[Q, A any](c *call[Q, A]) {
 
 // renew sends a heartbeat for the attempt that c won, and reports whether the lease was renewed.
 func renew(c *claim) bool {
-	a, _ := c.good.Heartbeat(context.Background(), store.HeartbeatRequest{Job: c.req.Job, Slot: c.req.Slot, Token: c.answer.Token, Lease: c.req.Lease})
+	req := store.HeartbeatRequest{Job: c.req.Job, Slot: c.req.Slot, Token: c.answer.Token, Lease: c.req.Lease}
+	a, _ := c.good.Heartbeat(context.Background(), req)
 	return a.Renewed
 }
 

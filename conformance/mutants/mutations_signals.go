@@ -7,10 +7,22 @@ import (
 
 // signalMutants exit on a signal that a plugin must ignore.
 var signalMutants = []mutantSpec{
-	{"exits-on-sigterm", "the plugin exits on SIGTERM", both, "R-PROCESS-1", "kill/signals",
-		func(r *rig) { r.exitSignal = syscall.SIGTERM }},
-	{"exits-on-sighup", "the plugin exits on SIGHUP", lease, "R-PROCESS-1", "kill/signals",
-		func(r *rig) { r.exitSignal = syscall.SIGHUP }},
+	{
+		name:        "exits-on-sigterm",
+		description: "the plugin exits on SIGTERM",
+		kinds:       both,
+		breaks:      "R-PROCESS-1",
+		check:       "kill/signals",
+		mutate:      func(r *rig) { r.exitSignal = syscall.SIGTERM },
+	},
+	{
+		name:        "exits-on-sighup",
+		description: "the plugin exits on SIGHUP",
+		kinds:       lease,
+		breaks:      "R-PROCESS-1",
+		check:       "kill/signals",
+		mutate:      func(r *rig) { r.exitSignal = syscall.SIGHUP },
+	},
 }
 
 // ExitsOn is called by [subject.Memory].

@@ -21,9 +21,11 @@ type namespaces struct {
 func (n *namespaces) storedAs(namespace string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	if n.maxLen > 0 {
 		namespace = truncate(namespace, n.maxLen)
 	}
+
 	if n.removals == nil {
 		n.removals = map[string]int{}
 	}
@@ -36,8 +38,13 @@ func (p *process) RemoveNamespace(named string) {
 	n := &p.rig.namespaces
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	for other := range n.removals {
-		if (n.removes == nil && other == named) || (n.removes != nil && n.removes(named, other)) {
+		isRemoved := other == named
+		if n.removes != nil {
+			isRemoved = n.removes(named, other)
+		}
+		if isRemoved {
 			n.removals[other]++
 		}
 	}
