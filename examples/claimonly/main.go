@@ -27,11 +27,16 @@ type backend struct {
 }
 
 func (*backend) Info() storekit.Info {
-	return storekit.Info{Name: "mybackend", Version: "0.1.0", Options: []storekit.Option{
-		{Name: "url", Type: storekit.TypeString, Required: true, Secret: true, Help: "The server, which must sync every write and evict nothing."},
-		{Name: "namespace", Type: storekit.TypeString, Default: "default", Help: "Separates the jobs of services that share a server."},
-		{Name: "window", Type: storekit.TypeDuration, Default: "1h", Min: new(time.Second.Milliseconds()), Help: "How long a grant is remembered."},
-	}}
+	return storekit.Info{Name: "mybackend", Version: "0.1.0", Options: []storekit.Option{{
+		Name: "url", Type: storekit.TypeString, Required: true, Secret: true,
+		Help: "The server, which must sync every write and evict nothing.",
+	}, {
+		Name: "namespace", Type: storekit.TypeString, Default: "default",
+		Help: "Separates the jobs of services that share a server.",
+	}, {
+		Name: "window", Type: storekit.TypeDuration, Default: "1h", Min: new(time.Second.Milliseconds()),
+		Help: "How long a grant is remembered.",
+	}}}
 }
 
 func (b *backend) Configure(ctx context.Context, cfg storekit.Config) error {
@@ -41,7 +46,10 @@ func (b *backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	}
 	options.MaxRetries = -1 // only the scheduler may repeat a call whose outcome is unknown
 	options.ContextTimeoutEnabled = true
-	b.client, b.namespace, b.window = redis.NewClient(options), cfg.String("namespace"), cfg.Duration("window")
+
+	b.client = redis.NewClient(options)
+	b.namespace = cfg.String("namespace")
+	b.window = cfg.Duration("window")
 	return b.client.Ping(ctx).Err()
 }
 
@@ -52,7 +60,8 @@ func (b *backend) Describe(context.Context) (store.Description, error) {
 		Kind: store.KindClaimOnly, Clock: store.ClockNone, Product: "Redis", Format: 1,
 		Memory:   store.Memory{Window: b.window}, // never declare more than the store provides
 		Settings: []store.Setting{{Name: "window", Value: store.FormatDuration(b.window)}},
-		Warnings: []string{"a slot can run twice if the server restarts or evicts keys, unless it has appendonly yes, appendfsync always and maxmemory-policy noeviction"},
+		Warnings: []string{"a slot can run twice if the server restarts or evicts keys, " +
+			"unless it has appendonly yes, appendfsync always and maxmemory-policy noeviction"},
 	}, nil
 }
 
@@ -64,7 +73,8 @@ func (b *backend) key(job string, slot int64) string {
 // Claim decides in one atomic step. It returns the driver's error unchanged, which reports the
 // outcome as unknown.
 func (b *backend) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAnswer, error) {
-	stored, err := b.client.SetArgs(ctx, b.key(r.Job, r.Slot), r.ID.String(), redis.SetArgs{Mode: "NX", Get: true, TTL: b.window}).Result()
+	ifAbsent := redis.SetArgs{Mode: "NX", Get: true, TTL: b.window}
+	stored, err := b.client.SetArgs(ctx, b.key(r.Job, r.Slot), r.ID.String(), ifAbsent).Result()
 	switch {
 	case errors.Is(err, redis.Nil), stored == r.ID.String(): // a repeated claim wins again
 		return store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1}, nil

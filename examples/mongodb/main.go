@@ -71,28 +71,35 @@ func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Descrip
 		SetWriteConcern(&writeconcern.WriteConcern{W: "majority", Journal: new(true)}). // A write survives a crash and a failover.
 		SetReadPreference(readpref.Primary()).                                          // A secondary may lag.
 		SetReadConcern(readconcern.Majority())                                          // A read sees nothing that a failover rolls back.
+
 	client, err := mongo.Connect(settings)
 	if err != nil { // The driver's error may quote a part of the password.
-		return nil, d, backend.Invalid("url is not a usable connection string; write it as mongodb://user:password@host:27017/, with special characters percent-encoded")
+		return nil, d, backend.Invalid("url is not a usable connection string; " +
+			"write it as mongodb://user:password@host:27017/, with special characters percent-encoded")
 	}
 	db := client.Database(cfg.String("database"))
 	c := cells{db.Collection(cfg.String("collection"))}
+
 	var build struct{ Version string }
 	var hello struct {
 		SetName string `bson:"setName"` // the name of the replica set
 		Msg     string `bson:"msg"`     // set by the router of a sharded cluster
 	}
-	if err = db.RunCommand(ctx, bson.M{"buildInfo": 1}).Decode(&build); err == nil {
+	err = db.RunCommand(ctx, bson.M{"buildInfo": 1}).Decode(&build)
+	if err == nil {
 		err = db.RunCommand(ctx, bson.M{"hello": 1}).Decode(&hello)
 	}
 	if err != nil {
 		c.Close()
 		return nil, d, errs.Connect("connecting", err, settings.TLSConfig != nil)
 	}
+
 	if hello.SetName == "" && hello.Msg == "" {
 		// With "majority", a standalone MongoDB 8.0 acknowledges a write before its journal has it.
-		c.collection = c.collection.Clone(options.Collection().SetWriteConcern(&writeconcern.WriteConcern{W: 1, Journal: new(true)}))
+		journaled := &writeconcern.WriteConcern{W: 1, Journal: new(true)}
+		c.collection = c.collection.Clone(options.Collection().SetWriteConcern(journaled))
 	}
+
 	d.Product = "MongoDB " + build.Version
 	return record.Steps(c), d, nil
 }
@@ -113,7 +120,8 @@ func (c cells) Get(ctx context.Context, keys []string) (found []record.Cell, err
 }
 
 func (c cells) Keys(ctx context.Context, prefix string) (keys []string, err error) {
-	docs, err := c.find(ctx, bson.M{"$regex": "^" + regexp.QuoteMeta(prefix)}, options.Find().SetProjection(bson.M{"_id": 1}))
+	hasPrefix := bson.M{"$regex": "^" + regexp.QuoteMeta(prefix)}
+	docs, err := c.find(ctx, hasPrefix, options.Find().SetProjection(bson.M{"_id": 1}))
 	for _, d := range docs {
 		keys = append(keys, d.Key)
 	}
@@ -146,16 +154,21 @@ func (c cells) Set(ctx context.Context, r record.Record, rev uint64) (uint64, er
 	if len(r.Data) == 0 {
 		return 0, c.remove(ctx, r.Key, rev, filter)
 	}
+
 	// Revisions are random, because a counter would start again after the record is deleted.
 	next := 1 + rand.Int64N(math.MaxInt64)
 	update := bson.A{bson.M{"$set": bson.M{"data": bson.M{"$literal": string(r.Data)}, "rev": next, "time": "$$NOW"}}}
+
 	// No document has revision 0, so that upsert either inserts or fails with a duplicate key.
-	result, err := c.collection.UpdateOne(ctx, filter, update, options.UpdateOne().SetUpsert(rev == 0 || rev == record.AnyRev))
+	mayInsert := rev == 0 || rev == record.AnyRev
+	result, err := c.collection.UpdateOne(ctx, filter, update, options.UpdateOne().SetUpsert(mayInsert))
 	switch {
-	case rev == 0 && mongo.IsDuplicateKeyError(err), err == nil && result.MatchedCount+result.UpsertedCount == 0:
+	case rev == 0 && mongo.IsDuplicateKeyError(err):
 		return 0, record.ErrChanged
 	case err != nil:
 		return 0, errs.Call("writing a record", err)
+	case result.MatchedCount+result.UpsertedCount == 0:
+		return 0, record.ErrChanged
 	}
 	return uint64(next), nil
 }
@@ -169,6 +182,7 @@ func (c cells) remove(ctx context.Context, key string, rev uint64, filter bson.M
 		}
 		return err
 	}
+
 	result, err := c.collection.DeleteOne(ctx, filter)
 	if err == nil && result.DeletedCount == 0 && rev != record.AnyRev {
 		return record.ErrChanged

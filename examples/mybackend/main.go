@@ -38,29 +38,42 @@ type database struct{ *sql.DB }
 // before it returns.
 func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Description, error) {
 	d := store.Description{WriterClock: true} // SQLite reads this machine's clock; remove this for a server's clock
-	mode, setUp := "_journal_mode=WAL", `CREATE TABLE IF NOT EXISTS anarchon (key TEXT PRIMARY KEY, data TEXT NOT NULL) STRICT, WITHOUT ROWID`
+
+	mode := "_journal_mode=WAL"
+	setUp := `CREATE TABLE IF NOT EXISTS anarchon (key TEXT PRIMARY KEY, data TEXT NOT NULL) STRICT, WITHOUT ROWID`
 	if !cfg.Bool("create") { // commands such as anarchon doctor must not create a file or a table
-		mode, setUp = "mode=rw", `SELECT 1 FROM anarchon LIMIT 0`
+		mode = "mode=rw"
+		setUp = `SELECT 1 FROM anarchon LIMIT 0`
 	}
+
 	file := url.URL{Scheme: "file", Opaque: url.PathEscape(cfg.String("path"))}
 	db, err := sql.Open("sqlite", file.String()+"?_txlock=immediate&_synchronous=FULL&_busy_timeout=10000&"+mode)
 	if err != nil {
 		return nil, d, err
 	}
+
 	_, err = db.ExecContext(ctx, setUp)
-	for busy := (*sqlite.Error)(nil); errors.As(err, &busy) && busy.Code()&0xff == sqlite3.SQLITE_BUSY && ctx.Err() == nil; {
+	for isBusy(err) && ctx.Err() == nil {
 		_, err = db.ExecContext(ctx, setUp) // switching to WAL ignores busy_timeout, so retry
 	}
 	if err != nil {
 		db.Close()
 		_, statErr := os.Stat(cfg.String("path"))
-		if missing := errors.Is(statErr, os.ErrNotExist) || strings.Contains(err.Error(), "no such table"); missing && !cfg.Bool("create") {
+		missing := errors.Is(statErr, os.ErrNotExist) || strings.Contains(err.Error(), "no such table")
+		if missing && !cfg.Bool("create") {
 			err = fmt.Errorf("%w, and create=false prevents creating it", err) // "create=false" marks a missing store
 		}
 		return nil, d, fmt.Errorf("opening %s: %w", cfg.String("path"), err)
 	}
+
 	err = db.QueryRowContext(ctx, `SELECT 'SQLite ' || sqlite_version()`).Scan(&d.Product)
 	return database{db}, d, err
+}
+
+// isBusy reports whether err means that another connection has locked the file.
+func isBusy(err error) bool {
+	var sqliteErr *sqlite.Error
+	return errors.As(err, &sqliteErr) && sqliteErr.Code()&0xff == sqlite3.SQLITE_BUSY
 }
 
 // Step ignores the keys to lock, because a SQLite transaction locks the whole file.
@@ -70,14 +83,17 @@ func (db database) Step(ctx context.Context, _ []string, ranges []record.Range, 
 		return err
 	}
 	defer tx.Rollback() // does nothing after a commit
+
 	found, now, err := read(ctx, tx, ranges)
 	if err != nil {
 		return err
 	}
+
 	write, err := decide(found, now)
 	if err != nil || len(write) == 0 {
 		return err
 	}
+
 	for _, r := range write {
 		if len(r.Data) == 0 {
 			_, err = tx.ExecContext(ctx, `DELETE FROM anarchon WHERE key = ?`, r.Key)
@@ -95,16 +111,20 @@ func (db database) Read(ctx context.Context, ranges []record.Range) ([]record.Re
 	return read(ctx, db, ranges)
 }
 
-// read returns the records in the ranges and then the clock, inside or outside a transaction.
-func read(ctx context.Context, on interface {
+// querier is a database or a transaction.
+type querier interface {
 	QueryContext(context.Context, string, ...any) (*sql.Rows, error)
-}, ranges []record.Range) (found []record.Record, now int64, err error) {
+}
+
+// read returns the records in the ranges and then the clock, inside or outside a transaction.
+func read(ctx context.Context, on querier, ranges []record.Range) (found []record.Record, now int64, err error) {
 	query := func(each func(*sql.Rows) error, text string, args ...any) error {
 		rows, err := on.QueryContext(ctx, text, args...)
 		if err != nil {
 			return err
 		}
 		defer rows.Close()
+
 		for rows.Next() {
 			if err := each(rows); err != nil {
 				return err
@@ -112,21 +132,24 @@ func read(ctx context.Context, on interface {
 		}
 		return rows.Err()
 	}
+	scanRecord := func(rows *sql.Rows) error {
+		var rec record.Record
+		err := rows.Scan(&rec.Key, &rec.Data)
+		found = append(found, rec)
+		return err
+	}
+
 	for _, r := range ranges {
 		text := `SELECT key, data FROM anarchon WHERE key >= ? AND key < ? ORDER BY key LIMIT ?`
 		if r.Last {
 			text = `SELECT key, data FROM anarchon WHERE key >= ? AND key < ? ORDER BY key DESC LIMIT ?`
 		}
-		err := query(func(rows *sql.Rows) error {
-			var rec record.Record
-			err := rows.Scan(&rec.Key, &rec.Data)
-			found = append(found, rec)
-			return err
-		}, text, r.From, r.To, r.Limit)
-		if err != nil {
+		if err := query(scanRecord, text, r.From, r.To, r.Limit); err != nil {
 			return nil, 0, err
 		}
 	}
-	err = query(func(rows *sql.Rows) error { return rows.Scan(&now) }, `SELECT CAST(unixepoch('subsec') * 1000 AS INTEGER)`)
+
+	scanClock := func(rows *sql.Rows) error { return rows.Scan(&now) }
+	err = query(scanClock, `SELECT CAST(unixepoch('subsec') * 1000 AS INTEGER)`)
 	return found, now, err
 }

@@ -31,6 +31,7 @@ func reindex(pages int, page func(context.Context, int) error, progress checkpoi
 		if err != nil {
 			return err
 		}
+
 		for ; done < pages; done++ {
 			if ctx.Err() != nil {
 				return context.Cause(ctx) // after core.ErrStopped, the next attempt resumes here
@@ -38,6 +39,7 @@ func reindex(pages int, page func(context.Context, int) error, progress checkpoi
 			if err := page(ctx, done); err != nil {
 				return err
 			}
+
 			// The fencing token lets Save reject an instance whose run has been taken over.
 			err := progress.Save(ctx, run.Job, run.Slot, int64(run.Token), done+1)
 			if errors.Is(err, errStaleToken) {

@@ -19,6 +19,7 @@ func deadMansSwitch(client *http.Client, urls map[string]string, log *slog.Logge
 	return func(next core.Handler) core.Handler {
 		return func(ctx context.Context, run core.Run) error {
 			err := next(ctx, run)
+
 			// A run that exceeded Job.Timeout fails even if its handler returns nil.
 			succeeded := err == nil && !errors.Is(context.Cause(ctx), core.ErrTimeout)
 			if url := urls[run.Job]; succeeded && url != "" {
@@ -35,15 +36,18 @@ func deadMansSwitch(client *http.Client, urls map[string]string, log *slog.Logge
 func ping(ctx context.Context, client *http.Client, url string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
+
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return err
 	}
+
 	resp, err := client.Do(req)
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
+
 	if resp.StatusCode >= 300 {
 		return fmt.Errorf("the monitor responded with %s", resp.Status)
 	}

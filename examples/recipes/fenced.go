@@ -30,6 +30,7 @@ func saveReport(ctx context.Context, db *sql.DB, run core.Run, body string) erro
 	if err != nil {
 		return err
 	}
+
 	rows, err := res.RowsAffected()
 	if err == nil && rows == 0 {
 		err = fmt.Errorf("attempt %d was taken over: a later attempt has already written the report", run.Attempt)

@@ -18,7 +18,8 @@ func everyOtherFriday(first time.Time, pay core.Handler) core.Job {
 		Start:    first,
 		Handler: func(ctx context.Context, run core.Run) error {
 			weeks := run.ScheduledAt.Sub(first).Round(week) / week // rounding absorbs clock changes
-			if weeks%2 != 0 && (!run.Manual || run.Rerun) {
+			isExtraRun := run.Manual && !run.Rerun
+			if weeks%2 != 0 && !isExtraRun {
 				return nil
 			}
 			return pay(ctx, run)

@@ -12,7 +12,8 @@ import (
 func showJobs(mux *http.ServeMux, s *core.Scheduler, login func(*http.Request) (user string, operator bool)) {
 	mux.Handle("/admin/jobs/", status.New(s, status.Options{
 		Visitor: func(r *http.Request) status.Visitor {
-			switch user, operator := login(r); {
+			user, operator := login(r)
+			switch {
 			case operator:
 				return status.Visitor{Name: user, May: status.All}
 			case user != "":

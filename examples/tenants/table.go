@@ -67,6 +67,7 @@ func (t postgresTable) sendReminders(ctx context.Context, _ core.Run) error {
 		WHERE sent_at IS NULL AND send_at <= now() ORDER BY send_at LIMIT 1000`)
 	due, err := pgx.CollectRows(rows, pgx.RowToStructByPos[message])
 	errs := []error{err}
+
 	for _, m := range due {
 		sendErr := t.send(ctx, fmt.Sprint("reminder/", m.ID), m)
 		if sendErr == nil {
