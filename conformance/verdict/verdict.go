@@ -70,6 +70,7 @@ func For(kind store.Kind) (list []Expected, err error) {
 	if kind != store.KindLease && kind != store.KindClaimOnly {
 		return nil, fmt.Errorf("no checks exist for backends of kind %v", kind)
 	}
+
 	for _, c := range checks.For(kind) {
 		e := Expected{ID: c.ID, Needs: c.Needs}
 		if kind == store.KindLease { // a lease backend must have a history
@@ -90,6 +91,7 @@ func Judge(expected []Expected, results []kit.Result) Verdict {
 		}
 		byID[r.Check.ID] = r
 	}
+
 	for _, e := range expected {
 		r, ran := byID[e.ID]
 		switch {
@@ -110,20 +112,22 @@ func Judge(expected []Expected, results []kit.Result) Verdict {
 			} else if reason, ok := strings.CutPrefix(r.Reason, kit.DeclaredInapplicable); ok {
 				v.addInapplicable(e.ID, reason)
 			}
-		case r.Outcome == kit.Skip && r.Reason == kit.ErrNoContract.Error():
-		case r.Outcome == kit.Skip && r.Check.Family() == "control" && strings.HasPrefix(r.Reason, kit.ErrNoControl.Error()):
-		case r.Outcome == kit.Skip && r.Check.Family() == "prune" && (r.Reason == kit.ErrNoPrune.Error() || strings.HasPrefix(r.Reason, kit.ErrNoControl.Error())):
+		case r.Outcome == kit.Skip && lacksOptionalFeature(r):
+			// The check does not apply to the backend.
 		case r.Outcome == kit.Skip:
 			v.Add("%s: skipped for a reason that is not allowed: %s", e.ID, r.Reason)
 		default:
 			v.Add("%s: %v", e.ID, r.Outcome)
 		}
 	}
+
 	for _, r := range results {
-		if !slices.ContainsFunc(expected, func(e Expected) bool { return e.ID == r.Check.ID }) {
+		isExpected := slices.ContainsFunc(expected, func(e Expected) bool { return e.ID == r.Check.ID })
+		if !isExpected {
 			v.Add("%s: ran, but is not on the list of expected checks", r.Check.ID)
 		}
 	}
+
 	v.NotCovered = byFamily(v.NotCovered, expected)
 	for i, d := range v.Inapplicable {
 		v.Inapplicable[i].Checks = byFamily(d.Checks, expected)
@@ -131,12 +135,33 @@ func Judge(expected []Expected, results []kit.Result) Verdict {
 	return v
 }
 
+// lacksOptionalFeature reports whether the reason of a skipped result is that the backend does not
+// implement an optional feature that the check tests.
+func lacksOptionalFeature(r kit.Result) bool {
+	if r.Reason == kit.ErrNoContract.Error() {
+		return true
+	}
+
+	lacksControl := strings.HasPrefix(r.Reason, kit.ErrNoControl.Error())
+	switch r.Check.Family() {
+	case "control":
+		return lacksControl
+	case "prune":
+		return lacksControl || r.Reason == kit.ErrNoPrune.Error()
+	}
+	return false
+}
+
 // notCovered is the prefix of a skip reason that leaves a rule untested.
 const notCovered = "not covered"
 
 // byFamily replaces the ids of a family with family/* if ids contains the whole family.
 func byFamily(ids []string, expected []Expected) (short []string) {
-	family := func(id string) string { f, _, _ := strings.Cut(id, "/"); return f }
+	family := func(id string) string {
+		f, _, _ := strings.Cut(id, "/")
+		return f
+	}
+
 	size := map[string]int{}
 	for _, e := range expected {
 		size[family(e.ID)]++
@@ -144,6 +169,7 @@ func byFamily(ids []string, expected []Expected) (short []string) {
 	for _, id := range ids {
 		size[family(id)]--
 	}
+
 	for _, id := range ids {
 		if size[family(id)] == 0 {
 			id = family(id) + "/*"
