@@ -50,6 +50,7 @@ func (v operation[Q, A]) evaluateAll(s *step, qs []Q, results []store.Result[A])
 			results[i].Err = p.err
 			continue
 		}
+
 		results[i].Answer, results[i].Err = v.evaluate(s, p, &qs[i])
 		p.accepted = p.accepted || v.accepts(results[i].Answer)
 	}
@@ -67,12 +68,14 @@ func evaluateBatch[Q, A any](ctx context.Context, b *backend, qs []Q, v operatio
 // forEachJob groups the requests by job and calls do for each group, with at most limit calls
 // running concurrently. The results are in the order of qs.
 func forEachJob[Q, A any](qs []Q, limit int, job func(*Q) string, do func(own []Q) []store.Result[A]) []store.Result[A] {
-	results := make([]store.Result[A], len(qs))
 	jobs := map[string][]int{}
 	for i := range qs {
-		jobs[job(&qs[i])] = append(jobs[job(&qs[i])], i)
+		name := job(&qs[i])
+		jobs[name] = append(jobs[name], i)
 	}
 	indexes := slices.Collect(maps.Values(jobs))
+
+	results := make([]store.Result[A], len(qs))
 	_ = runParallel(len(indexes), limit, func(j int) error {
 		var own []Q
 		for _, n := range indexes[j] {
@@ -99,24 +102,33 @@ func runParallel(n, limit int, do func(i int) error) error {
 				panicked.Store(fmt.Sprintf("%v, in %s", v, debug.Stack()))
 			}
 		}()
-		for i := int(taken.Add(1)); i <= n; i = int(taken.Add(1)) {
-			errs[i-1] = do(i - 1)
+
+		for {
+			i := int(taken.Add(1)) - 1
+			if i >= n {
+				return
+			}
+			errs[i] = do(i)
 		}
 	}
+
 	var others sync.WaitGroup
 	for range min(n, limit) - 1 {
 		others.Go(work)
 	}
 	work()
 	others.Wait()
+
 	if text := panicked.Load(); text != nil {
 		panic(text)
 	}
+
 	// When the connection is lost, every call fails in the same way. Report that once.
 	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
-	return errors.Join(slices.CompactFunc(errs, func(a, b error) bool {
+	errs = slices.CompactFunc(errs, func(a, b error) bool {
 		return a.Error() == b.Error() && store.IsUnknown(a) == store.IsUnknown(b)
-	})...)
+	})
+	return errors.Join(errs...)
 }
 
 // withStepError sets err on every result that has no error of its own, and clears the response of

@@ -42,38 +42,58 @@ func compareAndSet[Q, A any](ctx context.Context, c *casStore, in space, qs []Q,
 	do = func(own []Q, known *snapshot) []store.Result[A] {
 		answers := make([]store.Result[A], len(own))
 		job := v.job(&own[0])
-		a := jobRequests{space: in, key: in.job(job), job: job, keys: v.keys(in, own), prefetched: known, flushWindow: window}
+		a := jobRequests{
+			space:       in,
+			key:         in.job(job),
+			job:         job,
+			keys:        v.keys(in, own),
+			prefetched:  known,
+			flushWindow: window,
+		}
 		a.encodeRequests = func() *pendingRequests { return &pendingRequests{Verb: v.name, Requests: marshalRequests(own)} }
 		a.evaluate = func(s *step) { v.evaluateAll(s, own, answers) }
-		for i := 0; v.slot != nil && i < len(own); i++ {
-			a.runs = append(a.runs, lastInPrefix(slotPrefix(a.key, v.slot(&own[i])), 1))
+		if v.slot != nil {
+			for i := range own {
+				prefix := slotPrefix(a.key, v.slot(&own[i]))
+				a.runs = append(a.runs, lastInPrefix(prefix, 1))
+			}
 		}
+
 		err := c.apply(ctx, a)
 		if errors.Is(err, errNoRoom) { // Nothing was written, and a smaller write may fit.
 			if half := len(own) / 2; half > 0 {
 				return append(do(own[:half], nil), do(own[half:], nil)...)
 			}
-			if q := own[0]; v.shorten != nil && v.shorten(&q) {
-				return do([]Q{q}, nil)
+			shorter := own[0]
+			if v.shorten != nil && v.shorten(&shorter) {
+				return do([]Q{shorter}, nil)
 			}
 		}
 		return withStepError(answers, err)
 	}
+
 	if len(qs) == 1 || v.sharesID(qs) { // in sequence, because the second request with an id must see the first one's write
 		for i := range qs {
 			results = append(results, do(qs[i:i+1], nil)...)
 		}
 		return results
 	}
-	known, _ := c.readSnapshot(ctx, v.keys(in, qs)) // One read is cheaper than one per job. If it fails, each job reads for itself.
+
+	// One read is cheaper than one per job. If it fails, each job reads for itself.
+	known, _ := c.readSnapshot(ctx, v.keys(in, qs))
 	return forEachJob(qs, maxParallelJobs, v.job, func(own []Q) []store.Result[A] { return do(own, known) })
 }
 
 // sharesID reports whether the requests use one claim id for two different jobs.
 func (v operation[Q, A]) sharesID(qs []Q) bool {
+	if v.id == nil {
+		return false
+	}
+
 	jobs := map[store.ClaimID]string{}
-	for i := 0; v.id != nil && i < len(qs); i++ {
-		id, job := v.id(&qs[i]), v.job(&qs[i])
+	for i := range qs {
+		id := v.id(&qs[i])
+		job := v.job(&qs[i])
 		if other, there := jobs[id]; there && other != job {
 			return true
 		}
@@ -91,17 +111,21 @@ func (c *casStore) retryConflicts(ctx context.Context, a jobRequests) error {
 
 	a.prefetched = nil
 	a.flushWindow = flushWindow{} // Claims and heartbeats wait for the same lock.
-	turn := c.retryLocks[crc32.ChecksumIEEE([]byte(a.key))%uint32(len(c.retryLocks))]
+
+	hash := crc32.ChecksumIEEE([]byte(a.key))
+	turn := c.retryLocks[hash%uint32(len(c.retryLocks))]
 	select {
 	case turn <- struct{}{}:
 		defer func() { <-turn }()
 	case <-ctx.Done():
 	}
+
 	for delay := time.Millisecond; errors.Is(err, ErrChanged); delay = wait.NextBackoff(delay, 20*time.Millisecond) {
 		if ctx.Err() != nil {
 			return notApplied(fmt.Errorf("every try conflicted with another writer of the job: %w", ctx.Err()))
 		}
-		if err = c.tryApply(ctx, a); errors.Is(err, ErrChanged) {
+		err = c.tryApply(ctx, a)
+		if errors.Is(err, ErrChanged) {
 			time.Sleep(rand.N(delay))
 		}
 	}
@@ -117,10 +141,12 @@ func (c *casStore) tryApply(ctx context.Context, a jobRequests) error {
 	if err != nil {
 		return notApplied(err)
 	}
+
 	p := l.job(a.job)
 	if !p.modified() && !p.needsBarrier() {
 		return c.confirmRefusal(ctx, a, l)
 	}
+
 	limit := c.sizeLimit()
 	if err := checkGrowth(p, limit); err != nil {
 		return err
@@ -154,13 +180,16 @@ func (c *casStore) tryApply(ctx context.Context, a jobRequests) error {
 	if err != nil {
 		return fmt.Errorf("%w: write succeeded, but reading its timestamp failed: %v", store.ErrUnknown, err)
 	}
+
 	s := next.replayStep(a.key, at)
 	a.evaluate(s)
 	for _, r := range s.grantedIDs() { // a blocking lease may have expired before the write, which grants more claims
-		if !slices.ContainsFunc(ids, func(id Record) bool { return id.Key == r.Key }) {
-			if _, err := c.Set(ctx, r, AnyRev); err != nil {
-				return fmt.Errorf("%w: write succeeded, but storing the claim id failed: %v", store.ErrUnknown, err)
-			}
+		isStored := slices.ContainsFunc(ids, func(id Record) bool { return id.Key == r.Key })
+		if isStored {
+			continue
+		}
+		if _, err := c.Set(ctx, r, AnyRev); err != nil {
+			return fmt.Errorf("%w: write succeeded, but storing the claim id failed: %v", store.ErrUnknown, err)
 		}
 	}
 	return nil
@@ -177,15 +206,19 @@ type evaluation struct {
 // needs no further records. It writes nothing.
 func (c *casStore) readAndEvaluate(ctx context.Context, a jobRequests) (l *evaluation, err error) {
 	if a.prefetched == nil {
-		if a.prefetched, err = c.readSnapshot(ctx, a.keys); err != nil {
+		a.prefetched, err = c.readSnapshot(ctx, a.keys)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	l = &evaluation{head: a.prefetched.cells[a.key]}
 	l.head.Key = a.key // set even if the record does not exist
-	if l.cell, err = l.head.decode(); err != nil {
+	l.cell, err = l.head.decode()
+	if err != nil {
 		return nil, err
 	}
+
 	now, err := c.clockAfter(ctx, l.head, a.prefetched.now)
 	if err != nil {
 		return nil, err
@@ -193,16 +226,12 @@ func (c *casStore) readAndEvaluate(ctx context.Context, a jobRequests) (l *evalu
 	if a.checkpoint.passedBy(l.head) {
 		now = min(now, max(a.checkpoint.at, l.head.Time)) // No pending write is earlier than this.
 	}
-	others := recordMap{}
-	for _, key := range a.keys {
-		if id := a.prefetched.cells[key]; key != a.key && len(id.Data) > 0 {
-			if held, err := c.heldByOtherJob(ctx, a, id); err != nil {
-				return nil, err
-			} else if held {
-				others[key] = id.Data
-			}
-		}
+
+	others, err := c.idsOfOtherJobs(ctx, a)
+	if err != nil {
+		return nil, err
 	}
+
 	var ranges []Range
 	if !l.cell.Outside {
 		ranges = append(ranges, prefixRange(runPrefix(a.key), allRuns)) // the cell holds the whole history
@@ -214,9 +243,13 @@ func (c *casStore) readAndEvaluate(ctx context.Context, a jobRequests) (l *evalu
 			}
 		}
 		ranges = append(ranges, more...)
+
 		l.step = newStep(a.space, now, ranges, l.cell.records(a.key, others))
 		a.evaluate(l.step)
-		if p := l.job(a.job); l.oldestLimit(a.key) == 0 && len(p.New) > 0 && p.Ended+len(p.Runs)-len(p.New) > p.HistorySize {
+
+		p := l.job(a.job)
+		historyMayOverflow := len(p.New) > 0 && p.Ended+len(p.Runs)-len(p.New) > p.HistorySize
+		if l.oldestLimit(a.key) == 0 && historyMayOverflow {
 			// A lease may expire before the write. Its run then enters the history, which must be
 			// trimmed.
 			l.missing = append(l.missing, prefixRange(runPrefix(a.key), 2*len(p.Runs)+trimFirst))
@@ -227,4 +260,24 @@ func (c *casStore) readAndEvaluate(ctx context.Context, a jobRequests) (l *evalu
 		}
 	}
 	return l, nil
+}
+
+// idsOfOtherJobs returns the prefetched records of those claim ids that another job still holds.
+func (c *casStore) idsOfOtherJobs(ctx context.Context, a jobRequests) (recordMap, error) {
+	ids := recordMap{}
+	for _, key := range a.keys {
+		id := a.prefetched.cells[key]
+		if key == a.key || len(id.Data) == 0 {
+			continue
+		}
+
+		held, err := c.heldByOtherJob(ctx, a, id)
+		if err != nil {
+			return nil, err
+		}
+		if held {
+			ids[key] = id.Data
+		}
+	}
+	return ids, nil
 }

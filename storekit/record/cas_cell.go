@@ -79,6 +79,7 @@ func (c Cell) decode() (*cellDoc, error) {
 	if len(c.Data) == 0 {
 		return &cellDoc{Format: cellFormat}, nil
 	}
+
 	d := &cellDoc{}
 	err := unmarshalStrict(c.Data, d)
 	if err != nil {
@@ -86,11 +87,14 @@ func (c Cell) decode() (*cellDoc, error) {
 		_ = unmarshal(c.Data, &fields)
 		_ = unmarshal(fields["cell"], &d.Format)
 	}
+
 	if d.Format > cellFormat {
-		err = fmt.Errorf("%w: the cell has format %d, but this version supports only up to %d; upgrade this instance", store.ErrStoreFormat, d.Format, cellFormat)
+		err = fmt.Errorf("%w: the cell has format %d, but this version supports only up to %d; upgrade this instance",
+			store.ErrStoreFormat, d.Format, cellFormat)
 	} else if err == nil && d.Format < 1 {
 		err = errors.New("the field \"cell\" with the format number is missing or below 1")
 	}
+
 	if err == nil && d.Ask != nil {
 		err = d.replay(c.Key, c.Time)
 	}
@@ -102,19 +106,24 @@ func (c Cell) decode() (*cellDoc, error) {
 
 // replayers maps the stored name of an operation to the function that replays its requests.
 var replayers = map[string]func(s *step, requests []byte) error{
-	claimOp.name: claimOp.replay, heartbeatOp.name: heartbeatOp.replay, finishOp.name: finishOp.replay, pauseOp.name: pauseOp.replay,
+	claimOp.name:     claimOp.replay,
+	heartbeatOp.name: heartbeatOp.replay,
+	finishOp.name:    finishOp.replay,
+	pauseOp.name:     pauseOp.replay,
 }
 
 // replay applies the pending requests at the time at, updates Job and Aside, and clears Ask.
 func (d *cellDoc) replay(key string, at int64) error {
 	s := d.replayStep(key, at)
-	answer := replayers[d.Ask.Verb]
-	if answer == nil {
-		return fmt.Errorf("%w: the cell holds the operation %.20q, which this version does not support; upgrade this instance", store.ErrStoreFormat, d.Ask.Verb)
+	replayRequests := replayers[d.Ask.Verb]
+	if replayRequests == nil {
+		return fmt.Errorf("%w: the cell holds the operation %.20q, which this version does not support; "+
+			"upgrade this instance", store.ErrStoreFormat, d.Ask.Verb)
 	}
-	if err := answer(s, d.Ask.Requests); err != nil {
+	if err := replayRequests(s, d.Ask.Requests); err != nil {
 		return err
 	}
+
 	if d.Aside == nil {
 		d.Aside = recordMap{}
 	}
@@ -130,6 +139,7 @@ func (d *cellDoc) replay(key string, at int64) error {
 			d.Aside[r.Key] = r.Data
 		}
 	}
+
 	d.Ask = nil
 	d.replayed = true
 	return nil
@@ -146,7 +156,8 @@ func (v operation[Q, A]) replay(s *step, requests []byte) error {
 
 // replayStep returns the step that evaluates the pending requests using only the cell's contents.
 func (d *cellDoc) replayStep(key string, at int64) *step {
-	s := newStep(spaceIn(key), at, []Range{prefixRange(runPrefix(key), d.Ask.Oldest)}, d.records(key, d.Ask.Read))
+	oldest := prefixRange(runPrefix(key), d.Ask.Oldest)
+	s := newStep(spaceIn(key), at, []Range{oldest}, d.records(key, d.Ask.Read))
 	s.replaying = true
 	return s
 }
@@ -165,6 +176,7 @@ func (d *cellDoc) records(key string, others recordMap) recordMap {
 			delete(f, k)
 		}
 	}
+
 	if len(d.Job) > 0 {
 		f[key] = d.Job
 	}
@@ -196,9 +208,11 @@ func (d *cellDoc) markFlushed(prefix string) {
 	keys, _ := d.oldestKeys(prefix, maxOldestKeys)
 	if n := len(keys); n > 0 {
 		last := keys[n-1] // only keys before this one can be added without leaving a gap
-		keys = append(keys, slices.DeleteFunc(d.bufferedKeys(prefix), func(k string) bool { return k >= last })...)
+		older := slices.DeleteFunc(d.bufferedKeys(prefix), func(k string) bool { return k >= last })
+		keys = append(keys, older...)
 	}
 	d.setOldestKeys(prefix, keys)
+
 	d.Aside = nil
 	d.Outside = true
 }

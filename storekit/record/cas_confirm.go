@@ -58,11 +58,13 @@ func (c *casStore) apply(ctx context.Context, a jobRequests) error {
 		if !ok {
 			return err
 		}
+
 		if a.checkpoint != nil { // The write that won the conflict is not visible yet.
 			if err := wait.For(ctx, minConfirmInterval); err != nil {
 				return notApplied(err)
 			}
 		}
+
 		rev, err := c.replaceRevision(ctx, a.key, refusal.at)
 		switch {
 		case err == nil && rev == refusal.rev:
@@ -72,6 +74,7 @@ func (c *casStore) apply(ctx context.Context, a jobRequests) error {
 		case err != nil && !errors.Is(err, ErrChanged):
 			return notApplied(fmt.Errorf("confirming a refusal: %w", err))
 		}
+
 		a.prefetched = nil
 		a.checkpoint = &checkpoint{at: refusal.at, rev: rev}
 	}
@@ -102,14 +105,17 @@ func (c *casStore) replaceRevision(ctx context.Context, key string, now int64) (
 	if err != nil {
 		return 0, err
 	}
+
 	if !d.replayed {
 		age := time.Duration(max(0, now-head.Time)) * time.Millisecond // another writer's clock may be ahead
 		if err := wait.For(ctx, c.confirmInterval-age); err != nil {
 			return 0, err
 		}
 	}
+
 	next := d.successor(head)
-	data, limit := marshal(next), c.sizeLimit()
+	data := marshal(next)
+	limit := c.sizeLimit()
 	if len(data) > limit { // The replay has made the cell larger.
 		if err := c.flush(ctx, key, next.Aside); err != nil {
 			return 0, err
@@ -122,6 +128,7 @@ func (c *casStore) replaceRevision(ctx context.Context, key string, now int64) (
 			data = marshal(next)
 		}
 	}
+
 	_, err = c.Set(ctx, Record{Key: key, Data: data}, head.Rev)
 	return head.Rev, err
 }

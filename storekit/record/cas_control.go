@@ -20,11 +20,13 @@ func (b *backend) putControlCells(ctx context.Context, c *casStore, records []st
 	if err != nil {
 		return 0, notApplied(err)
 	}
+
 	errs := make([]error, len(records))
 	_ = runParallel(len(records), maxParallelJobs, func(i int) error {
 		written[i], errs[i] = b.putControlCell(ctx, c, keys[i], s.cells[keys[i]], records[i])
 		return nil
 	})
+
 	// The errors are not joined, because one unknown outcome makes the whole call unknown.
 	if i := slices.IndexFunc(errs, store.IsUnknown); i >= 0 {
 		return 0, errs[i]
@@ -42,20 +44,26 @@ func (b *backend) putControlCell(ctx context.Context, c *casStore, key string, w
 		if err != nil {
 			return false, err
 		}
+
 		data := stored.successor(r)
 		if data == nil {
 			return false, nil
 		}
 		if limit := c.sizeLimit(); len(data) > limit {
-			return false, notApplied(fmt.Errorf("the control record %q needs %d bytes, but the store's limit is %d; raise the limit (max_payload on NATS)", r.Key, len(data), limit))
+			return false, notApplied(fmt.Errorf("the control record %q needs %d bytes, but the store's limit is %d; "+
+				"raise the limit (max_payload on NATS)", r.Key, len(data), limit))
 		}
+
 		if err := cmp.Or(ctx.Err(), wait.For(ctx, delay)); err != nil {
 			return false, notApplied(err)
 		}
-		if _, err = c.Set(ctx, Record{Key: key, Data: data}, was.Rev); !errors.Is(err, ErrChanged) {
+		_, err = c.Set(ctx, Record{Key: key, Data: data}, was.Rev)
+		if !errors.Is(err, ErrChanged) {
 			return err == nil, err
 		}
-		if was, err = c.getCell(ctx, key); err != nil {
+
+		was, err = c.getCell(ctx, key)
+		if err != nil {
 			return false, notApplied(err)
 		}
 	}

@@ -23,12 +23,14 @@ const (
 
 // pruneCells prunes jobs, and starts no further job after an error.
 func (p *pruning) pruneCells(ctx context.Context, c *casStore, jobs []*pruneTarget) (err error) {
-	if p.now, err = c.Now(ctx); err != nil {
+	p.now, err = c.Now(ctx)
+	if err != nil {
 		return notApplied(err)
 	}
 	if err := rules.CheckPruneTime(p.now, p.before); err != nil {
 		return err
 	}
+
 	return runUntilError(len(jobs), maxParallelPrunes, func(i int) error { return p.pruneCell(ctx, c, jobs[i]) })
 }
 
@@ -42,9 +44,11 @@ func (p *pruning) pruneCell(ctx context.Context, c *casStore, j *pruneTarget) er
 	if err != nil || !prunable {
 		return err
 	}
+
 	if err := p.deleteAttempts(ctx, c, j); err != nil || j.controlKey == "" {
 		return err
 	}
+
 	return retryChanged(ctx, func() error {
 		control, err := c.getCell(ctx, j.controlKey)
 		if err != nil {
@@ -68,22 +72,26 @@ func (p *pruning) tryDeleteCell(ctx context.Context, c *casStore, j *pruneTarget
 	if err != nil {
 		return false, notApplied(err)
 	}
+
 	head := s.cells[j.key]
 	d, err := head.decode()
 	j.unreadable = err
 	if err != nil {
 		return false, nil
 	}
+
 	now, err := c.clockAfter(ctx, head, s.now)
 	if err != nil {
 		return false, notApplied(err)
 	}
-	if !p.evaluate(j, loadJob(d.records(j.key, nil), j.key, j.Job), s.cells[j.controlKey].Data, now) {
+	state := loadJob(d.records(j.key, nil), j.key, j.Job)
+	if !p.evaluate(j, state, s.cells[j.controlKey].Data, now) {
 		return false, nil
 	}
 	if len(head.Data) == 0 {
 		return true, nil
 	}
+
 	// The claim ids go first, because only the cell names them. The job holds none of them, so
 	// their deletion applies no part of the request, whatever its outcome: use %v.
 	if err := c.flush(ctx, j.key, releasedIDs(head, d)); err != nil {
@@ -102,14 +110,28 @@ func releasedIDs(head Cell, d *cellDoc) recordMap {
 			ids[key] = null
 		}
 	}
-	var stored cellDoc
-	var claims []store.ClaimRequest
-	if unmarshal(head.Data, &stored) == nil && stored.Ask != nil && stored.Ask.Verb == claimOp.name && unmarshal(stored.Ask.Requests, &claims) == nil {
-		for _, q := range claims {
-			ids[spaceIn(head.Key).claim(q.ID)] = null
-		}
+
+	for _, q := range pendingClaims(head) {
+		ids[spaceIn(head.Key).claim(q.ID)] = null
 	}
 	return ids
+}
+
+// pendingClaims returns the claims that are stored in head, or nil if it has none that can be decoded.
+func pendingClaims(head Cell) []store.ClaimRequest {
+	var stored cellDoc
+	if err := unmarshal(head.Data, &stored); err != nil {
+		return nil
+	}
+	if stored.Ask == nil || stored.Ask.Verb != claimOp.name {
+		return nil
+	}
+
+	var claims []store.ClaimRequest
+	if err := unmarshal(stored.Ask.Requests, &claims); err != nil {
+		return nil
+	}
+	return claims
 }
 
 // deleteAttempts deletes the old attempts that are stored under their own keys. It lists them even
@@ -120,6 +142,7 @@ func (p *pruning) deleteAttempts(ctx context.Context, c *casStore, j *pruneTarge
 	if err != nil {
 		return notApplied(err)
 	}
+
 	for keys := range slices.Chunk(all, pruneReadAttempts) {
 		err := retryChanged(ctx, func() error { // a stalled flush may write an attempt again
 			found, err := c.Get(ctx, keys)
@@ -141,6 +164,7 @@ func (p *pruning) deleteCell(ctx context.Context, c *casStore, was Cell) error {
 	if err := ctx.Err(); err != nil {
 		return notApplied(err)
 	}
+
 	_, err := c.Set(ctx, Record{Key: was.Key}, was.Rev)
 	if !errors.Is(err, ErrChanged) && !errors.Is(err, store.ErrNotApplied) {
 		p.maybeDeleted.Store(true)
@@ -171,6 +195,7 @@ func runUntilError(n, limit int, do func(i int) error) error {
 		}
 		return nil
 	})
+
 	if err := first.Load(); err != nil {
 		return *err
 	}

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -18,8 +17,10 @@ import (
 var errNoRoom = errors.New("the job's record is full")
 
 func noRoomError(p *jobState, size, allowed, limit int) error {
-	return notApplied(fmt.Errorf("%w: job %q would need %d bytes for %d unfinished runs, and this call may use %d of the store's limit of %d; "+
-		"wait for runs to end, or raise the store's size limit (max_payload on NATS)", errNoRoom, p.name, size, len(p.Runs), allowed, limit))
+	return notApplied(fmt.Errorf("%w: job %q would need %d bytes for %d unfinished runs, "+
+		"and this call may use %d of the store's limit of %d; "+
+		"wait for runs to end, or raise the store's size limit (max_payload on NATS)",
+		errNoRoom, p.name, size, len(p.Runs), allowed, limit))
 }
 
 // sizeLimit returns the maximum size of a cell in bytes.
@@ -38,6 +39,7 @@ func (c *casStore) sizeLimit() int {
 func checkGrowth(p *jobState, limit int) error {
 	handedOver := func(a *rules.Attempt) bool { return a.Unfinished && a.HandedOver }
 	addsText := func(a *rules.Attempt) bool { return handedOver(a) && a.Error != "" }
+
 	var allowed int
 	switch {
 	case len(p.New) > len(p.endedAttempts()), slices.ContainsFunc(p.Updated, addsText):
@@ -49,6 +51,7 @@ func checkGrowth(p *jobState, limit int) error {
 	default:
 		return nil
 	}
+
 	if size := len(p.encode()); size > allowed {
 		return noRoomError(p, size, allowed, limit)
 	}
@@ -68,6 +71,7 @@ func (c *casStore) encodeWithin(ctx context.Context, a jobRequests, l *evaluatio
 		next.Ask.Read, next.Ask.Oldest = l.replayInputs(a, next)
 		return marshal(next), nil
 	}
+
 	data, err := encode(next.needsFlush())
 	if err == nil && len(data) > limit && len(next.Aside) > 0 {
 		data, err = encode(true)
@@ -75,11 +79,13 @@ func (c *casStore) encodeWithin(ctx context.Context, a jobRequests, l *evaluatio
 	if err != nil || len(data) <= limit {
 		return data, err
 	}
-	for _, shrink := range []func(){
+
+	shrinkSteps := []func(){
 		func() { next.postponeTrim(a.key, l.ranges) },
 		func() { next.dropOldSchedules(a.key, a.job) },
 		func() { next.Writes = nil }, // A writer that misses its write's time reports an unknown outcome.
-	} {
+	}
+	for _, shrink := range shrinkSteps {
 		shrink()
 		data = marshal(next)
 		if len(data) <= limit {
@@ -95,9 +101,7 @@ func (d *cellDoc) postponeTrim(key string, ranges []Range) {
 	d.First = nil
 	d.Ask.Oldest = 0
 	maps.DeleteFunc(d.Ask.Read, func(k string, _ jsontext.Value) bool {
-		return !isClaim(k) && !slices.ContainsFunc(ranges, func(r Range) bool {
-			return r.From != runPrefix(key) && strings.HasPrefix(k, r.From)
-		})
+		return !isClaim(k) && !inRequestedSlot(k, key, ranges)
 	})
 }
 
@@ -108,6 +112,7 @@ func (d *cellDoc) dropOldSchedules(key, job string) {
 	if len(p.Runs) == 0 {
 		return
 	}
+
 	for _, a := range p.Runs {
 		if a.Slot != p.Newest {
 			a.Schedule = ""

@@ -122,10 +122,25 @@ func marshalRequests(q any) jsontext.Value { return marshal(q, json.OmitZeroStru
 
 func docOf(a *rules.Attempt, others unknownFields) attemptDoc {
 	return attemptDoc{
-		Slot: ms(a.Slot), Attempt: a.Attempt, Status: a.Status, Holder: a.Instance, Started: ms(a.StartedAt), LeaseEnd: ms(a.LeaseEnd),
-		Ended: ms(a.EndedAt), HandedOver: a.HandedOver, Error: a.Error, Reason: a.Reason, Overlap: a.Overlap,
-		LeaseMS: a.Lease, Max: a.Max, Counted: a.Counted, Token: a.Token, Claim: a.Claim.String(),
-		Schedule: a.Schedule, ByHand: a.ByHand, Others: others,
+		Slot:       ms(a.Slot),
+		Attempt:    a.Attempt,
+		Status:     a.Status,
+		Holder:     a.Instance,
+		Started:    ms(a.StartedAt),
+		LeaseEnd:   ms(a.LeaseEnd),
+		Ended:      ms(a.EndedAt),
+		HandedOver: a.HandedOver,
+		Error:      a.Error,
+		Reason:     a.Reason,
+		Overlap:    a.Overlap,
+		LeaseMS:    a.Lease,
+		Max:        a.Max,
+		Counted:    a.Counted,
+		Token:      a.Token,
+		Claim:      a.Claim.String(),
+		Schedule:   a.Schedule,
+		ByHand:     a.ByHand,
+		Others:     others,
 	}
 }
 
@@ -133,9 +148,11 @@ func docOf(a *rules.Attempt, others unknownFields) attemptDoc {
 // fields are not kept.
 func (f recordMap) attempt(key string) (a *rules.Attempt, err error) {
 	var doc attemptDoc
-	if err = unmarshal(f[key], &doc); err == nil {
-		a, err = doc.attempt()
+	if err := unmarshal(f[key], &doc); err != nil {
+		return nil, damagedError(key, err)
 	}
+
+	a, err = doc.attempt()
 	if err != nil {
 		return nil, damagedError(key, err)
 	}
@@ -145,14 +162,29 @@ func (f recordMap) attempt(key string) (a *rules.Attempt, err error) {
 func (doc *attemptDoc) attempt() (a *rules.Attempt, err error) {
 	a = &rules.Attempt{
 		Entry: rules.Entry{
-			Slot: int64(doc.Slot), Attempt: doc.Attempt, Token: doc.Token, Instance: doc.Holder, Reason: doc.Reason, Status: doc.Status,
-			HandedOver: doc.HandedOver, StartedAt: int64(doc.Started), EndedAt: int64(doc.Ended), Error: doc.Error, ByHand: doc.ByHand,
+			Slot:       int64(doc.Slot),
+			Attempt:    doc.Attempt,
+			Token:      doc.Token,
+			Instance:   doc.Holder,
+			Reason:     doc.Reason,
+			Status:     doc.Status,
+			HandedOver: doc.HandedOver,
+			StartedAt:  int64(doc.Started),
+			EndedAt:    int64(doc.Ended),
+			Error:      doc.Error,
+			ByHand:     doc.ByHand,
 		},
-		Overlap: doc.Overlap, Lease: doc.LeaseMS, LeaseEnd: int64(doc.LeaseEnd), Max: doc.Max, Counted: doc.Counted,
+		Overlap:    doc.Overlap,
+		Lease:      doc.LeaseMS,
+		LeaseEnd:   int64(doc.LeaseEnd),
+		Max:        doc.Max,
+		Counted:    doc.Counted,
 		Unfinished: doc.Job == "", // only ended attempts have a separate record, which names the job
 		Schedule:   doc.Schedule,
 	}
-	if a.Claim, err = store.ParseClaimID(doc.Claim); err != nil {
+
+	a.Claim, err = store.ParseClaimID(doc.Claim)
+	if err != nil {
 		return nil, err
 	}
 	return a, errors.Join(checkFormat(max(1, doc.Format)), a.Check())
@@ -164,7 +196,8 @@ func checkFormat(n int) error {
 	case n < 1:
 		return fmt.Errorf("the format is %d, but must be a positive integer", n)
 	case n > Format:
-		return fmt.Errorf("%w: the data has format %d, but this version supports only up to %d; upgrade this instance", store.ErrStoreFormat, n, Format)
+		return fmt.Errorf("%w: the data has format %d, but this version supports only up to %d; upgrade this instance",
+			store.ErrStoreFormat, n, Format)
 	}
 	return nil
 }

@@ -23,9 +23,11 @@ func contractCommand(ctx context.Context, p Plugin, command string, options io.R
 	if command != contract.Run {
 		return fmt.Errorf("unknown contract command %q; use %s or %s", command, contract.Probe, contract.Run)
 	}
+
 	// With one thread, Go would not interrupt a step of an embedded store for a concurrent read. With
 	// several threads the operating system does, even on one CPU.
 	runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), 4))
+
 	raw, err := io.ReadAll(options)
 	if err != nil {
 		return err
@@ -34,6 +36,7 @@ func contractCommand(ctx context.Context, p Plugin, command string, options io.R
 	if err != nil {
 		return err
 	}
+
 	// No escaped job name contains "=t", so these keys cannot belong to a job.
 	prefix := b.space.prefix("run") + "contract=test." + store.NewClaimID().String()[:8] + "."
 	var report contract.Report
@@ -51,6 +54,7 @@ func contractCommand(ctx context.Context, p Plugin, command string, options io.R
 		}
 		report.Failure = contract.CheckStore(ctx, contractStore{b.store}, open, prefix)
 	}
+
 	if report.Failure == nil { // after a failure, a call may still hang and block Close
 		defer contract.Attempt(ctx, b.Close) // the second Open may still block, or may have broken b
 	}
@@ -91,6 +95,7 @@ func contractCells(c Cells) contract.Cells {
 			return rev, toContractError(err)
 		},
 	}
+
 	if c, ok := c.(Confirmer); ok {
 		methods.Unchanged = func(ctx context.Context, key string, rev uint64) error {
 			return toContractError(c.Unchanged(ctx, key, rev))

@@ -21,12 +21,14 @@ func (b *backend) GetControl(ctx context.Context, q store.GetControlRequest) (an
 	if len(q.Keys) == 0 {
 		return b.listControl(ctx, q)
 	}
+
 	for names := range slices.Chunk(unique(q.Keys), readControlKeys) {
 		keys := mapSlice(names, b.space.control)
 		found, now, err := b.read(b.asPoll(ctx), mapSlice(keys, keyRange)...)
 		if err != nil {
 			return store.GetControlAnswer{}, err
 		}
+
 		answer.Now = now
 		for i, key := range keys {
 			d, err := b.loadControl(key, found[key])
@@ -50,14 +52,20 @@ func (b *backend) listControl(ctx context.Context, q store.GetControlRequest) (s
 	page := Range{From: root + prefix, To: root + prefix + "~", Limit: q.Limit}
 	if q.Page != "" {
 		if !strings.HasPrefix(q.Page, prefix) || !isEscaped(q.Page) {
-			return store.GetControlAnswer{}, &store.InvalidError{Field: "page", Value: fmt.Sprintf("%.60q", q.Page), Rule: "empty, or Next from the previous page"}
+			return store.GetControlAnswer{}, &store.InvalidError{
+				Field: "page",
+				Value: fmt.Sprintf("%.60q", q.Page),
+				Rule:  "empty, or Next from the previous page",
+			}
 		}
 		page.From = keyRange(root + q.Page).To
 	}
+
 	found, now, err := b.read(ctx, page)
 	if err != nil {
 		return store.GetControlAnswer{}, err
 	}
+
 	answer := store.GetControlAnswer{Now: now}
 	keys := found.keys("")
 	if len(keys) >= q.Limit {
@@ -83,6 +91,7 @@ func (b *backend) loadControl(key string, data []byte) (controlDoc, error) {
 	if err == nil || errors.Is(err, store.ErrStoreFormat) {
 		return d, err
 	}
+
 	if _, logged := b.logged.LoadOrStore(err.Error(), true); !logged {
 		b.log.Error("a control record is unreadable", "error", err)
 	}
@@ -94,12 +103,14 @@ func (b *backend) PutControl(ctx context.Context, q store.PutControlRequest) (an
 	if err := q.Validate(); err != nil {
 		return answer, err
 	}
+
 	answer.Written = make([]bool, len(q.Records))
 	if c, ok := b.store.(*casStore); ok {
 		answer.Now, err = b.putControlCells(ctx, c, q.Records, answer.Written)
 	} else {
 		answer.Now, err = b.putControlSteps(ctx, q.Records, answer.Written)
 	}
+
 	switch {
 	case err == nil:
 		return answer, nil
@@ -120,6 +131,7 @@ func (b *backend) putControlSteps(ctx context.Context, records []store.ControlRe
 		keys := b.controlKeys(batch)
 		matched := make([]bool, len(batch))
 		lock := unique(keys)
+
 		var formatErr error
 		err := b.runStep(ctx, 0, lock, mapSlice(lock, keyRange), func(s *step) {
 			now = s.now
@@ -130,18 +142,23 @@ func (b *backend) putControlSteps(ctx context.Context, records []store.ControlRe
 					s.direct = nil
 					return
 				}
+
 				data := stored.successor(r)
 				matched[i] = data != nil
 				if matched[i] {
 					s.direct = append(s.direct, Record{Key: keys[i], Data: data})
 				}
 			}
-			slices.SortFunc(s.direct, func(x, y Record) int { return strings.Compare(x.Key, y.Key) }) // Inserts lock rows too.
+
+			// Write in the order of the keys, because inserts lock rows too.
+			slices.SortFunc(s.direct, func(x, y Record) int { return strings.Compare(x.Key, y.Key) })
 		})
 		if err := errors.Join(err, formatErr); err != nil {
 			return 0, err
 		}
-		written = written[copy(written, matched):]
+
+		n := copy(written, matched)
+		written = written[n:]
 	}
 	return now, nil
 }

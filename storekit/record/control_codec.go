@@ -34,11 +34,13 @@ func decodeControl(key string, data []byte) (d controlDoc, err error) {
 	if len(data) == 0 {
 		return d, nil
 	}
+
 	err = unmarshal(data, &d)
 	if d.Base64 != nil {
 		d.Value = string(d.Base64)
 		d.Base64 = nil
 	}
+
 	switch {
 	case err == nil && d.Format != Format, d.Format > Format:
 		err = checkFormat(d.Format)
@@ -61,10 +63,13 @@ func (d controlDoc) successor(r store.ControlRecord) []byte {
 	if d.Version != r.Version {
 		return nil
 	}
+
 	next := controlDoc{Format: Format, Key: r.Key, Version: r.Version + 1, Value: r.Value, Others: d.Others}
 	if data := marshal(&next); len(data) <= maxQuotedControl {
 		return data
 	}
-	next.Value, next.Base64 = "", []byte(r.Value)
+
+	next.Value = ""
+	next.Base64 = []byte(r.Value)
 	return marshal(&next)
 }

@@ -76,7 +76,8 @@ func loadJob(f recordMap, key, name string) *jobState {
 
 // modified reports whether the step's decisions changed the job.
 func (p *jobState) modified() bool {
-	return p.Changes.Job || p.Paused || len(p.New) > 0 || len(p.Updated) > 0
+	attemptsChanged := len(p.New) > 0 || len(p.Updated) > 0
+	return p.Changes.Job || p.Paused || attemptsChanged
 }
 
 // needsBarrier reports whether the step accepted a request without changing the job, which
@@ -104,57 +105,95 @@ func (p *jobState) decode(raw []byte) error {
 	if err := checkFormat(doc.Format); err != nil {
 		return err
 	}
+
 	p.name = cmp.Or(p.name, doc.Job)
 	p.outcome = doc.Outcome
 	p.repeats = doc.Repeats
 	p.others = doc.Others
+
 	switch {
 	case doc.Job == "" || doc.Job != p.name || !strings.HasSuffix(p.key, "."+escape(doc.Job)):
 		return fmt.Errorf("the record names job %q, which does not match its key", doc.Job)
-	case doc.Newest == nil && doc.LastToken == 0 && len(doc.Runs) == 0 && doc.PausedUntil != 0: // only ever paused; the pause may have ended
+	case doc.wasOnlyPaused():
 		doc.Newest = new(ms)
-	case doc.Newest == nil || doc.LastToken < 1 || doc.HistorySize < 1 || doc.Ended < 0 || len(doc.Gaps) > 4 || len(doc.Gaps)%2 != 0:
+	case !doc.isValidAfterGrant():
 		return errors.New("one of the fields newest, lastToken, historySize, ended and gaps is missing or invalid")
 	}
+
 	p.Granted = doc.LastToken > 0
 	p.Newest = int64(*doc.Newest)
 	p.LastToken = doc.LastToken
 	p.Pause = store.Pause{From: int64(doc.PausedFrom), Until: int64(doc.PausedUntil), By: doc.PausedBy, Why: doc.PausedWhy}
+
 	var last [4]int64
 	copy(last[:], converted[int64](doc.Gaps))
 	if err := p.SetGaps(last, converted[int64](doc.OlderGaps)); err != nil {
 		return err
 	}
+
 	p.Ended = doc.Ended
 	p.HistorySize = doc.HistorySize
 	p.Fingerprint = doc.Fingerprint
+
 	for _, run := range doc.Runs {
 		a, err := run.attempt()
 		if err != nil {
 			return err
 		}
-		if n := len(p.Runs); (n > 0 && p.Runs[n-1].Slot >= a.Slot) || a.Slot > p.Newest {
+
+		n := len(p.Runs)
+		isOutOfOrder := n > 0 && p.Runs[n-1].Slot >= a.Slot
+		if isOutOfOrder || a.Slot > p.Newest {
 			return errors.New("the job's runs are not sorted by slot")
 		}
-		p.Runs, p.unknown[a] = append(p.Runs, a), run.Others
+		p.Runs = append(p.Runs, a)
+		p.unknown[a] = run.Others
 	}
 	return nil
 }
 
+// wasOnlyPaused reports whether the job was paused but never granted. The pause may have ended.
+func (doc *jobDoc) wasOnlyPaused() bool {
+	neverGranted := doc.Newest == nil && doc.LastToken == 0 && len(doc.Runs) == 0
+	return neverGranted && doc.PausedUntil != 0
+}
+
+// isValidAfterGrant reports whether doc has valid values in the fields that a grant sets.
+func (doc *jobDoc) isValidAfterGrant() bool {
+	hasGrant := doc.Newest != nil && doc.LastToken >= 1
+	validHistory := doc.HistorySize >= 1 && doc.Ended >= 0
+	validGaps := len(doc.Gaps) <= 4 && len(doc.Gaps)%2 == 0
+	return hasGrant && validHistory && validGaps
+}
+
 func (p *jobState) encode() []byte {
 	doc := jobDoc{
-		Format: Format, Job: p.name, LastToken: p.LastToken, Runs: make([]attemptDoc, len(p.Runs)), Others: p.others,
-		Ended: p.Ended, HistorySize: p.HistorySize, Fingerprint: p.Fingerprint, Repeats: p.repeats,
-		PausedFrom: ms(p.Pause.From), PausedUntil: ms(p.Pause.Until), PausedBy: p.Pause.By, PausedWhy: p.Pause.Why,
+		Format:      Format,
+		Job:         p.name,
+		LastToken:   p.LastToken,
+		Runs:        make([]attemptDoc, len(p.Runs)),
+		Others:      p.others,
+		Ended:       p.Ended,
+		HistorySize: p.HistorySize,
+		Fingerprint: p.Fingerprint,
+		Repeats:     p.repeats,
+		PausedFrom:  ms(p.Pause.From),
+		PausedUntil: ms(p.Pause.Until),
+		PausedBy:    p.Pause.By,
+		PausedWhy:   p.Pause.Why,
 	}
-	if newest := ms(p.Newest); p.Granted {
-		doc.Newest = &newest
+
+	if p.Granted {
+		doc.Newest = new(ms(p.Newest))
 	}
 	if p.outcome.Token == p.LastToken {
 		doc.Outcome = p.outcome
 	}
+
 	last, older := p.KeptGaps()
-	doc.Gaps, doc.OlderGaps = converted[ms](last[:min(4, 2*len(p.Gaps))]), converted[ms](older)
+	doc.Gaps = converted[ms](last[:min(4, 2*len(p.Gaps))])
+	doc.OlderGaps = converted[ms](older)
+
 	for i, a := range p.Runs {
 		doc.Runs[i] = docOf(a, p.unknown[a])
 	}
@@ -175,6 +214,7 @@ func (s *step) slotAttempts(p *jobState, slot int64) (past []*rules.Attempt, err
 		}
 		past = append(past, a)
 	}
+
 	for _, a := range p.endedAttempts() {
 		if a.Slot == slot && !slices.Contains(dropped, runKey(p.key, slot, a.Attempt)) {
 			past = append(past, a)

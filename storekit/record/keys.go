@@ -80,6 +80,7 @@ func escape(name string) string {
 	if b.Len() <= maxName {
 		return b.String()
 	}
+
 	sum := sha256.Sum256([]byte(name))
 	return b.String()[:keptName] + "==" + hex.EncodeToString(sum[:16])
 }
@@ -127,8 +128,11 @@ const msText = "2006-01-02T15:04:05.000Z"
 // formats that layout several times faster than any other, and records consist largely of times.
 func (t ms) AppendText(b []byte) ([]byte, error) {
 	at := store.Time(int64(t))
-	b, n := at.AppendFormat(b, time.RFC3339), at.Nanosecond()/1e6
-	return append(b[:len(b)-1], '.', '0'+byte(n/100), '0'+byte(n/10%10), '0'+byte(n%10), 'Z'), nil
+	b = at.AppendFormat(b, time.RFC3339)
+	b = b[:len(b)-len("Z")]
+
+	n := at.Nanosecond() / 1e6
+	return append(b, '.', '0'+byte(n/100), '0'+byte(n/10%10), '0'+byte(n%10), 'Z'), nil
 }
 
 func (t *ms) UnmarshalText(b []byte) (err error) {

@@ -54,6 +54,7 @@ var claimOp = operation[store.ClaimRequest, store.ClaimAnswer]{
 		if err != nil {
 			return store.ClaimAnswer{}, err
 		}
+
 		answer, err := p.Claim(s.now, q, ended)
 		if answer.Verdict == store.VerdictWon {
 			s.won[q.ID] = p.name
@@ -72,9 +73,13 @@ func (s *step) lastEndedAttempt(p *jobState, slot int64) (*rules.Attempt, error)
 		return nil, nil
 	case slot == p.Newest && p.outcome.Token == p.LastToken: // this run is trimmed last, whether by slot or by token
 		return &rules.Attempt{Entry: rules.Entry{Status: p.outcome.Status}}, nil
-	case !s.require(lastInPrefix(slotPrefix(p.key, slot), 1)):
+	}
+
+	lastOfSlot := lastInPrefix(slotPrefix(p.key, slot), 1)
+	if !s.require(lastOfSlot) {
 		return nil, nil
 	}
+
 	// Decode only the last attempt: a cell may have placeholders for the earlier ones.
 	dropped := s.trim(p)
 	for _, a := range slices.Backward(p.endedAttempts()) {
@@ -82,6 +87,7 @@ func (s *step) lastEndedAttempt(p *jobState, slot int64) (*rules.Attempt, error)
 			return a, nil
 		}
 	}
+
 	keys := p.read.keys(slotPrefix(p.key, slot))
 	if len(keys) == 0 || slices.Contains(dropped, keys[len(keys)-1]) {
 		return nil, nil
@@ -98,6 +104,7 @@ func (s *step) checkID(id store.ClaimID, p *jobState) (err error) {
 	if job == "" || job == p.name {
 		return err
 	}
+
 	if other := s.states[s.space.job(job)]; other != nil && !other.Holds(id) {
 		return nil // the other job released the id in this step
 	}
@@ -123,9 +130,12 @@ var finishOp = operation[store.FinishRequest, store.FinishAnswer]{
 		if a := p.Run(q.Slot); a != nil && a.Token == q.Token {
 			return p.Finish(s.now, q, a), nil
 		}
-		if !p.Granted || !s.require(prefixRange(slotPrefix(p.key, q.Slot), store.MaxHistory)) {
+
+		allOfSlot := prefixRange(slotPrefix(p.key, q.Slot), store.MaxHistory)
+		if !p.Granted || !s.require(allOfSlot) {
 			return p.Finish(s.now, q, nil), nil
 		}
+
 		past, err := s.slotAttempts(p, q.Slot)
 		if err != nil {
 			return store.FinishAnswer{}, err

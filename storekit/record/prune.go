@@ -15,6 +15,7 @@ func (b *backend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneA
 	if err := q.Validate(); err != nil {
 		return store.PruneAnswer{}, err
 	}
+
 	p := &pruning{backend: b, before: q.Before}
 	jobs := mapSlice(q.Jobs, b.newPruneTarget)
 	var err error
@@ -23,10 +24,13 @@ func (b *backend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneA
 	} else {
 		err = p.pruneInSteps(ctx, jobs)
 	}
+
 	answer := store.PruneAnswer{Now: p.now}
 	for _, j := range jobs {
-		answer.Kept, err = append(answer.Kept, j.kept), cmp.Or(err, j.unreadable)
+		answer.Kept = append(answer.Kept, j.kept)
+		err = cmp.Or(err, j.unreadable)
 	}
+
 	switch {
 	case err == nil:
 		return answer, nil
@@ -90,7 +94,10 @@ func (p *pruning) evaluate(j *pruneTarget, state *jobState, control []byte, now 
 // the request names. The version alone is not enough, because it starts again after a deletion.
 func (p *pruning) isRequestedRecord(j *pruneTarget, data []byte) (bool, error) {
 	d, err := p.loadControl(j.controlKey, data)
-	return len(data) > 0 && err == nil && d.Version == j.Record.Version && d.Value == j.Record.Value, err
+	if err != nil || len(data) == 0 {
+		return false, err
+	}
+	return d.Version == j.Record.Version && d.Value == j.Record.Value, nil
 }
 
 // isOldAttempt reports whether data is an attempt of the job that was pruned. A job that has

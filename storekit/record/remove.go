@@ -16,23 +16,29 @@ func (b *backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	if err := b.Configure(ctx, cfg); err != nil {
 		return err
 	}
+
 	for _, kind := range []string{"job", "run", "claim", "control"} {
-		prefix := b.space.prefix(kind)
-		for {
-			left, _, err := b.store.Read(ctx, []Range{prefixRange(prefix, removeBatchSize)})
-			if err == nil && len(left) > 0 {
-				for i := range left {
-					left[i].Data = nil
-				}
-				err = b.put(ctx, prefix+"remove", left...)
-			}
-			if err != nil {
-				return fmt.Errorf("removal is incomplete; records may remain under the key prefixes job.%[1]s., run.%[1]s., claim.%[1]s. and control.%[1]s.: %[2]w", b.space, err)
-			}
-			if len(left) == 0 {
-				break
-			}
+		if err := b.removePrefix(ctx, b.space.prefix(kind)); err != nil {
+			return fmt.Errorf("removal is incomplete; records may remain under the key prefixes "+
+				"job.%[1]s., run.%[1]s., claim.%[1]s. and control.%[1]s.: %[2]w", b.space, err)
 		}
 	}
 	return nil
+}
+
+// removePrefix deletes all records whose keys begin with prefix, one batch at a time.
+func (b *backend) removePrefix(ctx context.Context, prefix string) error {
+	for {
+		left, _, err := b.store.Read(ctx, []Range{prefixRange(prefix, removeBatchSize)})
+		if err != nil || len(left) == 0 {
+			return err
+		}
+
+		for i := range left {
+			left[i].Data = nil
+		}
+		if err := b.put(ctx, prefix+"remove", left...); err != nil {
+			return err
+		}
+	}
 }

@@ -20,9 +20,15 @@ type router interface {
 	// AsPoll returns a context with which Read goes ahead of claims.
 	AsPoll(ctx context.Context) context.Context
 
-	RouteClaims(context.Context, []store.ClaimRequest, evaluator[store.ClaimRequest, store.ClaimAnswer]) []store.Result[store.ClaimAnswer]
-	RouteHeartbeats(context.Context, []store.HeartbeatRequest, evaluator[store.HeartbeatRequest, store.HeartbeatAnswer]) []store.Result[store.HeartbeatAnswer]
-	RouteFinishes(context.Context, []store.FinishRequest, evaluator[store.FinishRequest, store.FinishAnswer]) []store.Result[store.FinishAnswer]
+	RouteClaims(
+		context.Context, []store.ClaimRequest, evaluator[store.ClaimRequest, store.ClaimAnswer],
+	) []store.Result[store.ClaimAnswer]
+	RouteHeartbeats(
+		context.Context, []store.HeartbeatRequest, evaluator[store.HeartbeatRequest, store.HeartbeatAnswer],
+	) []store.Result[store.HeartbeatAnswer]
+	RouteFinishes(
+		context.Context, []store.FinishRequest, evaluator[store.FinishRequest, store.FinishAnswer],
+	) []store.Result[store.FinishAnswer]
 }
 
 // evaluator evaluates a batch. It is an alias, so that other packages can implement [router].
@@ -36,6 +42,7 @@ func (b *backend) startLockTimer(ctx context.Context, timeout time.Duration, exp
 	if timeout == 0 {
 		return ctx, timer
 	}
+
 	if r, ok := b.store.(router); ok {
 		return r.OnConnected(ctx, func() { timer.Reset(timeout) }), timer
 	}

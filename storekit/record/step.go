@@ -62,13 +62,13 @@ func (s *step) job(job string) *jobState {
 }
 
 // changedJobs returns the jobs that the step modified, sorted by key. A refusal modifies nothing.
-func (s *step) changedJobs() (pages []*jobState) {
+func (s *step) changedJobs() (jobs []*jobState) {
 	for _, key := range slices.Sorted(maps.Keys(s.states)) {
 		if p := s.states[key]; p.modified() {
-			pages = append(pages, p)
+			jobs = append(jobs, p)
 		}
 	}
-	return pages
+	return jobs
 }
 
 // writes returns the records that store the step's decisions. The records of jobs come last.
@@ -86,14 +86,17 @@ func (s *step) writes() (write []Record) {
 				p.outcome = outcome{Token: a.Token, Status: a.Status}
 			}
 		}
+
 		for _, k := range s.trim(p) {
 			others[k] = nil
 		}
 		heads = append(heads, Record{Key: p.key, Data: p.encode()})
 	}
+
 	for _, id := range s.grantedIDs() { // overrides the deletion of an id that another job released in this step
 		others[id.Key] = id.Data
 	}
+
 	write = make([]Record, 0, len(others)+len(heads))
 	for _, k := range others.keys("") {
 		write = append(write, Record{Key: k, Data: others[k]})
@@ -118,7 +121,8 @@ func (s *step) grantedIDs() (ids []Record) {
 	for _, p := range s.states {
 		for _, a := range p.New {
 			if a.Unfinished {
-				ids = append(ids, Record{Key: s.space.claim(a.Claim), Data: marshal(&claimDoc{Format: Format, Job: p.name})})
+				data := marshal(&claimDoc{Format: Format, Job: p.name})
+				ids = append(ids, Record{Key: s.space.claim(a.Claim), Data: data})
 			}
 		}
 	}

@@ -86,7 +86,8 @@ func jobsHolding(ids recordMap, among []string) ([]string, error) {
 // runs.
 func (b *backend) readUnfinished(ctx context.Context, names []string) (store.UnfinishedAnswer, error) {
 	var runs []store.UnfinishedRun
-	now, err := b.visitJobs(ctx, names, len(names) > readNamed, func(p *jobState, now int64) {
+	listFirst := len(names) > readNamed
+	now, err := b.visitJobs(ctx, names, listFirst, func(p *jobState, now int64) {
 		for _, a := range p.Runs {
 			run := p.Recall(a, now)
 			run.Job = p.name

@@ -24,8 +24,13 @@ const workDir = "ANARCHON_PLUGIN_WORKDIR"
 // isTamperCommand reports whether the conformance suite started this process with the arguments
 // "tamper OPERATION" or "tamper contract COMMAND".
 func isTamperCommand(args []string) bool {
+	if len(args) < 2 || args[0] != "tamper" || os.Getenv(workDir) == "" {
+		return false
+	}
+
+	isOperation := len(args) == 2
 	isContract := len(args) == 3 && args[1] == recordcontract.Command
-	return (len(args) == 2 || isContract) && args[0] == "tamper" && os.Getenv(workDir) != ""
+	return isOperation || isContract
 }
 
 // tamperMain accesses the store directly. The conformance suite uses it to run the contract test,
@@ -54,11 +59,13 @@ func openDirectly(ctx context.Context, p Plugin, options io.Reader) (*backend, e
 	if err != nil {
 		return nil, err
 	}
+
 	b := &backend{plugin: p}
 	cfg, err := storekit.ParseConfig(b.Info().Options, raw)
 	if err != nil {
 		return nil, err
 	}
+
 	b.space = spaceOf(cfg.String("namespace"))
 	b.store, _, err = p.Open(ctx, cfg)
 	return b, err
@@ -73,6 +80,7 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 		return err
 	}
 	defer b.Close(ctx)
+
 	cells, hasCells := b.store.(*casStore)
 	if hasCells && what != "dump" { // rewriting each job flushes the records that its cell buffers
 		prefix := b.space.prefix("job") // a rewrite could undo a concurrent write in another namespace
@@ -80,10 +88,12 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 			prefix = "job."
 		}
 		jobs, _, err := b.store.Read(ctx, []Range{prefixRange(prefix, math.MaxInt)})
-		if err := errors.Join(err, b.put(ctx, prefix, jobs...)); err != nil {
+		putErr := b.put(ctx, prefix, jobs...)
+		if err := errors.Join(err, putErr); err != nil {
 			return err
 		}
 	}
+
 	all, _, err := b.store.Read(ctx, []Range{{From: "-", To: "~", Limit: 1_000_000}})
 	if err == nil && hasCells && what == "dump" {
 		all, err = withBuffered(ctx, cells, all, b.space.prefix("job"))
@@ -92,11 +102,13 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 		return err
 	}
 	slices.SortFunc(all, func(x, y Record) int { return strings.Compare(x.Key, y.Key) })
+
 	n := 0
 	for _, r := range all {
 		kind, _, _ := strings.Cut(r.Key, ".")
 		inNamespace := strings.HasPrefix(r.Key, b.space.prefix(kind))
 		ofJob := inNamespace && (kind == "job" || kind == "run")
+
 		text := string(r.Data)
 		switch {
 		case what == "dump":
@@ -106,15 +118,16 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 			text = strconv.Itoa(Format + 1)
 		case what == "unknown" && ofJob: // add an unknown field to every JSON object
 			parts := strings.Split(text, `{"`)
-			for i := range parts[1:] {
+			for i := 1; i < len(parts); i++ {
 				n++
 				field := fmt.Sprintf(`"later%d":{"a":[1]}`, n)
 				fmt.Fprintln(out, field)
-				parts[i+1] = "{" + field + `,"` + parts[i+1]
+				parts[i] = "{" + field + `,"` + parts[i]
 			}
 			text = strings.Join(parts, "")
 		case what == "damage" && ofJob:
-			text = damages[n%len(damages)](text)
+			damage := damages[n%len(damages)]
+			text = damage(text)
 			n++
 			fmt.Fprintln(out, r.Key, text)
 		case what == "drop", what == "clear" && inNamespace:
@@ -122,6 +135,7 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 		default:
 			continue
 		}
+
 		if err := b.put(ctx, r.Key, Record{Key: r.Key, Data: []byte(text)}); err != nil {
 			return err
 		}
@@ -142,6 +156,7 @@ func withBuffered(ctx context.Context, c *casStore, records []Record, prefix str
 			maps.Copy(all, d.Aside)
 		}
 	}
+
 	return mapSlice(all.keys(""), func(key string) Record { return Record{Key: key, Data: all[key]} }), nil
 }
 

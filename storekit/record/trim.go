@@ -31,6 +31,7 @@ func (s *step) pastRuns(p *jobState) (runs []pastRun) {
 	for _, a := range p.endedAttempts() {
 		tokens[runKey(p.key, a.Slot, a.Attempt)] = a.Token
 	}
+
 	keys := p.read.keys(prefix)
 	for k := range tokens {
 		if _, read := p.read[k]; !read {
@@ -38,10 +39,12 @@ func (s *step) pastRuns(p *jobState) (runs []pastRun) {
 		}
 	}
 	slices.Sort(keys)
+
 	for _, k := range keys {
 		if slot := slotOf(k, prefix); len(runs) == 0 || runs[len(runs)-1].slot != slot {
 			runs = append(runs, pastRun{slot: slot})
 		}
+
 		r := &runs[len(runs)-1]
 		r.keys = append(r.keys, k)
 		data, read := p.read[k]
@@ -52,6 +55,7 @@ func (s *step) pastRuns(p *jobState) (runs []pastRun) {
 			r.token = cmp.Or(tokens[k], tokenIn(data))
 		}
 	}
+
 	slices.SortStableFunc(runs, func(x, y pastRun) int { return cmp.Compare(x.token, y.token) })
 	return runs
 }
@@ -86,39 +90,47 @@ func (s *step) oldestLimit(key string) (limit int) {
 func (s *step) trim(p *jobState) (drop []string) {
 	if rest := p.Trim - maxTrimRuns; rest > 0 {
 		p.Trim = maxTrimRuns
-		p.Ended = p.Ended + rest
+		p.Ended += rest
 	}
 	if p.Trim == 0 {
 		return nil
 	}
+
 	limit := s.oldestLimit(p.key)
 	more := 2*(limit+p.Trim) + trimFirst
 	if p.ByToken {
 		more = allRuns
 	}
+
 	if !p.ByToken || s.replaying || limit == allRuns {
-		all := len(p.read.keys(runPrefix(p.key))) < limit
+		readAll := len(p.read.keys(runPrefix(p.key))) < limit
 		runs, read := 0, 0
 		for _, r := range s.pastRuns(p) {
 			if runs == p.Trim {
 				return drop
 			}
 			read += r.read
-			if !all && read >= limit {
+			if !readAll && read >= limit {
 				break // this run may have unread attempts, and unread runs may precede the next one
 			}
-			if !slices.ContainsFunc(p.Runs, func(a *rules.Attempt) bool { return slotKey(a.Slot) == r.slot }) {
-				runs, drop = runs+1, append(drop, r.keys...)
+
+			isUnfinished := slices.ContainsFunc(p.Runs, func(a *rules.Attempt) bool { return slotKey(a.Slot) == r.slot })
+			if !isUnfinished {
+				runs++
+				drop = append(drop, r.keys...)
 			}
 		}
-		if all || runs == p.Trim {
+
+		if readAll || runs == p.Trim {
 			return drop
 		}
 		if s.replaying {
-			p.Trim, p.Ended = runs, p.Ended+p.Trim-runs // a later step trims the rest
+			p.Ended += p.Trim - runs // a later step trims the rest
+			p.Trim = runs
 			return drop
 		}
 	}
+
 	s.missing = append(s.missing, prefixRange(runPrefix(p.key), more))
 	return nil
 }

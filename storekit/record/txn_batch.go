@@ -25,11 +25,16 @@ const (
 func evaluateInSteps[Q, A any](ctx context.Context, b *backend, qs []Q, v operation[Q, A]) []store.Result[A] {
 	results := make([]store.Result[A], 0, len(qs))
 	for len(qs) > 0 {
-		n, jobs := 0, map[string]bool{}
-		for n < len(qs) && (len(jobs) < maxStepJobs || jobs[v.job(&qs[n])]) {
-			jobs[v.job(&qs[n])] = true
-			n++
+		n := 0 // the requests of this step
+		jobs := map[string]bool{}
+		for ; n < len(qs); n++ {
+			job := v.job(&qs[n])
+			if len(jobs) >= maxStepJobs && !jobs[job] {
+				break
+			}
+			jobs[job] = true
 		}
+
 		if len(jobs) == 1 {
 			some, _ := evaluateInStep(ctx, b, qs[:n], v, 0)
 			results = append(results, some...)
@@ -46,12 +51,17 @@ func evaluateInSteps[Q, A any](ctx context.Context, b *backend, qs []Q, v operat
 func evaluateOrSplit[Q, A any](ctx context.Context, b *backend, qs []Q, v operation[Q, A]) []store.Result[A] {
 	began := time.Now()
 	results, err := evaluateInStep(ctx, b, qs, v, batchLockTimeout)
+	if !errors.Is(err, ErrHeld) {
+		return results
+	}
+
 	// A store that ignores cancellation has one global lock, so splitting would not help. A router
 	// never ignores it, and is late only because the step queued for a connection.
 	_, queues := b.store.(router)
-	if !errors.Is(err, ErrHeld) || (!queues && time.Since(began) > 2*batchLockTimeout) {
+	if !queues && time.Since(began) > 2*batchLockTimeout {
 		return results
 	}
+
 	return forEachJob(qs, maxParallelSteps, v.job, func(own []Q) []store.Result[A] {
 		answers, _ := evaluateInStep(ctx, b, own, v, jobLockTimeout)
 		return answers
@@ -60,7 +70,9 @@ func evaluateOrSplit[Q, A any](ctx context.Context, b *backend, qs []Q, v operat
 
 // evaluateInStep evaluates the requests in one step. It returns the step's error, which is also set
 // on the results.
-func evaluateInStep[Q, A any](ctx context.Context, b *backend, qs []Q, v operation[Q, A], lockTimeout time.Duration) ([]store.Result[A], error) {
+func evaluateInStep[Q, A any](
+	ctx context.Context, b *backend, qs []Q, v operation[Q, A], lockTimeout time.Duration,
+) ([]store.Result[A], error) {
 	results := make([]store.Result[A], len(qs))
 	lock := v.keys(b.space, qs)
 	reads := make([]Range, 0, len(lock))
@@ -70,6 +82,7 @@ func evaluateInStep[Q, A any](ctx context.Context, b *backend, qs []Q, v operati
 			reads = append(reads, prefixRange(runPrefix(key), trimFirst))
 		}
 	}
+
 	err := b.runStep(ctx, lockTimeout, lock, reads, func(s *step) { v.evaluateAll(s, qs, results) })
 	return withStepError(results, err), err
 }

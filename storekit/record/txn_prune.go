@@ -22,13 +22,15 @@ func (p *pruning) pruneInSteps(ctx context.Context, jobs []*pruneTarget) error {
 	for batch := range slices.Chunk(jobs, maxPruneStepJobs) {
 		left, err := p.pruneShortHistories(ctx, batch)
 		if errors.Is(err, ErrHeld) { // Do not hold the locks of the other jobs while waiting for one.
-			left, err = batch, nil
-		}
-		for i := 0; err == nil && i < len(left); i++ {
-			err = p.pruneAlone(ctx, left[i])
-		}
-		if err != nil {
+			left = batch
+		} else if err != nil {
 			return err
+		}
+
+		for _, j := range left {
+			if err := p.pruneAlone(ctx, j); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -41,8 +43,10 @@ func (p *pruning) pruneShortHistories(ctx context.Context, jobs []*pruneTarget) 
 	var lock []string
 	var histories []Range
 	for _, j := range jobs {
-		lock, histories = append(lock, j.keys()...), append(histories, prefixRange(runPrefix(j.key), limit))
+		lock = append(lock, j.keys()...)
+		histories = append(histories, prefixRange(runPrefix(j.key), limit))
 	}
+
 	err := p.deleteInStep(ctx, batchLockTimeout, lock, histories, func(s *step) (drop []string) {
 		left = nil
 		for _, j := range jobs {
@@ -50,7 +54,8 @@ func (p *pruning) pruneShortHistories(ctx context.Context, jobs []*pruneTarget) 
 				continue
 			}
 			if traces, next := p.traces(s, j, limit); next == "" {
-				drop = append(append(drop, j.key), traces...)
+				drop = append(drop, j.key)
+				drop = append(drop, traces...)
 			} else {
 				left = append(left, j)
 			}
@@ -72,6 +77,7 @@ func (p *pruning) pruneAlone(ctx context.Context, j *pruneTarget) error {
 			if first && !p.evaluate(j, s.job(j.Job), s.read[j.controlKey], s.now) {
 				return nil
 			}
+
 			drop, next = p.traces(s, j, page.Limit)
 			if first {
 				drop = append(drop, j.key)
@@ -96,6 +102,7 @@ func (p *pruning) traces(s *step, j *pruneTarget, limit int) (drop []string, nex
 	if len(attempts) >= limit {
 		next = keyRange(attempts[len(attempts)-1]).To
 	}
+
 	drop = slices.DeleteFunc(attempts, func(k string) bool { return !p.isOldAttempt(s.read[k]) })
 	if same, _ := p.isRequestedRecord(j, s.read[j.controlKey]); same && next == "" {
 		drop = append(drop, j.controlKey)
@@ -105,12 +112,17 @@ func (p *pruning) traces(s *step, j *pruneTarget, limit int) (drop []string, nex
 
 // deleteInStep runs one step that locks and reads the keys in lock, reads the ranges in more, and
 // deletes the keys that choose returns.
-func (p *pruning) deleteInStep(ctx context.Context, lockTimeout time.Duration, lock []string, more []Range, choose func(*step) []string) error {
+func (p *pruning) deleteInStep(
+	ctx context.Context, lockTimeout time.Duration, lock []string, more []Range, choose func(*step) []string,
+) error {
 	var invalid error
 	deleting := false
 	lock = unique(lock)
-	err := p.runStep(ctx, lockTimeout, lock, append(mapSlice(lock, keyRange), more...), func(s *step) {
-		p.now, invalid = s.now, rules.CheckPruneTime(s.now, p.before)
+	reads := append(mapSlice(lock, keyRange), more...)
+
+	err := p.runStep(ctx, lockTimeout, lock, reads, func(s *step) {
+		p.now = s.now
+		invalid = rules.CheckPruneTime(s.now, p.before)
 		if invalid == nil {
 			for _, key := range unique(choose(s)) {
 				// A key without a record may be unlocked, and another step may be creating it.
@@ -121,6 +133,7 @@ func (p *pruning) deleteInStep(ctx context.Context, lockTimeout time.Duration, l
 		}
 		deleting = len(s.direct) > 0
 	})
+
 	if deleting && !errors.Is(err, store.ErrNotApplied) {
 		p.maybeDeleted.Store(true)
 	}

@@ -16,14 +16,17 @@ import (
 func (b *backend) runStep(ctx context.Context, lockTimeout time.Duration, lock []string, reads []Range, evaluate func(*step)) error {
 	began := time.Now()
 	for delay := time.Millisecond; ; delay = wait.NextBackoff(delay, 50*time.Millisecond) {
-		var s *step
-		writing := false
 		waiting, stop := context.WithCancelCause(ctx)
-		waiting, bound := b.startLockTimer(waiting, lockTimeout, func() { stop(ErrHeld) })
+		waiting, lockTimer := b.startLockTimer(waiting, lockTimeout, func() { stop(ErrHeld) })
+
+		var s *step // nil until the store calls decide in time
+		writing := false
 		err := b.store.Step(waiting, lock, reads, func(records []Record, now int64) ([]Record, error) {
-			if !bound.Stop() && s == nil {
+			inTime := lockTimer.Stop()
+			if !inTime && s == nil {
 				return nil, ErrHeld
 			}
+
 			s = newStep(b.space, now, reads, index(records))
 			evaluate(s)
 			write := slices.Concat(s.writes(), s.barriers(), s.direct)
@@ -33,12 +36,15 @@ func (b *backend) runStep(ctx context.Context, lockTimeout time.Duration, lock [
 			writing = len(write) > 0
 			return write, nil
 		})
-		bound.Stop()
+
+		lockTimer.Stop()
 		if s == nil && context.Cause(waiting) == ErrHeld {
 			err = ErrHeld
 		}
 		stop(nil)
-		again := errors.Is(err, ErrAgain) || (errors.Is(err, ErrHeld) && (lockTimeout == 0 || time.Since(began) < lockTimeout))
+
+		mayWaitLonger := errors.Is(err, ErrHeld) && (lockTimeout == 0 || time.Since(began) < lockTimeout)
+		again := errors.Is(err, ErrAgain) || mayWaitLonger
 		switch {
 		case s != nil && len(s.missing) > 0: // do not rely on the store to return errReadMore
 			reads = append(slices.Clone(reads), s.missing...)
