@@ -81,6 +81,7 @@ func (b *Batcher[R, A]) Submit(ctx context.Context, reqs []R) ([]store.Result[A]
 	}
 	w.reqs = reqs
 	w.deadline, _ = ctx.Deadline()
+
 	b.mu.Lock()
 	b.queue = append(b.queue, w)
 	b.queued += len(reqs)
@@ -95,16 +96,19 @@ func (b *Batcher[R, A]) Submit(ctx context.Context, reqs []R) ([]store.Result[A]
 		return r, nil
 	case <-ctx.Done():
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if w.call == nil {
 		b.abandon(w)
 		return nil, &AbandonedError{Class: store.ErrNotApplied, Cause: context.Cause(ctx)}
 	}
+
 	w.call.waiting--
 	if w.call.waiting == 0 {
 		defer w.call.cancel() // deferred, or the select below could mistake the cancellation error for the response
 	}
+
 	select {
 	case r := <-w.result: // the response arrived just as ctx ended
 		return r, nil
@@ -133,17 +137,22 @@ func (b *Batcher[R, A]) compactQueue() {
 
 // takeBatch removes the requests for the next call from the queue. b.mu must be held.
 func (b *Batcher[R, A]) takeBatch() (group []*waiter[R, A], reqs []R) {
-	share, seen := b.nextBatchSize(), 0
+	share := b.nextBatchSize()
 	reqs = make([]R, 0, share)
+	seen := 0
 	for ; seen < len(b.queue); seen++ {
-		if w := b.queue[seen]; w.abandoned {
+		w := b.queue[seen]
+		if w.abandoned {
 			b.abandoned--
-		} else if len(group) == 0 || len(reqs)+len(w.reqs) <= share {
-			group, reqs = append(group, w), append(reqs, w.reqs...)
-		} else {
+			continue
+		}
+		if len(group) > 0 && len(reqs)+len(w.reqs) > share {
 			break
 		}
+		group = append(group, w)
+		reqs = append(reqs, w.reqs...)
 	}
+
 	b.queue = slices.Delete(b.queue, 0, seen)
 	b.compactQueue()
 	b.queued -= len(reqs)
@@ -182,6 +191,7 @@ func (b *Batcher[R, A]) sendLoop() {
 		for waits := 0; b.shouldLinger(waits); waits++ {
 			time.Sleep(b.Linger)
 		}
+
 		b.mu.Lock()
 		group, reqs := b.takeBatch()
 		b.collecting--
@@ -190,7 +200,7 @@ func (b *Batcher[R, A]) sendLoop() {
 			b.mu.Unlock()
 			return
 		}
-		f, ctx := b.newCall(group)
+		call, ctx := b.newCall(group)
 		b.maybeStartSender()
 		b.mu.Unlock()
 
@@ -200,7 +210,8 @@ func (b *Batcher[R, A]) sendLoop() {
 			w.result <- results[:n:n]
 			results = results[n:]
 		}
-		f.cancel()
+		call.cancel()
+
 		b.mu.Lock()
 		b.inFlight -= len(reqs)
 		b.collecting++
@@ -211,10 +222,13 @@ func (b *Batcher[R, A]) sendLoop() {
 // yieldToCallers yields the processor until the queue stops growing. A single yield lets only a few
 // dozen callers run.
 func (b *Batcher[R, A]) yieldToCallers() {
-	for before, now := 0, 1; before < now && now < MaxCallSize; {
+	before, now := 0, 1
+	for before < now && now < MaxCallSize {
 		runtime.Gosched()
+
+		before = now
 		b.mu.Lock()
-		before, now = now, b.queued
+		now = b.queued
 		b.mu.Unlock()
 	}
 }
@@ -228,7 +242,9 @@ func (b *Batcher[R, A]) shouldLinger(waits int) bool {
 	if b.Linger == 0 || b.queued == 0 || b.queued >= MaxCallSize {
 		return false
 	}
-	return waits == 0 || (waits < maxLingers && b.queued >= burstSize && b.queued > len(b.queue))
+
+	isBurst := b.queued >= burstSize && b.queued > len(b.queue)
+	return waits == 0 || (isBurst && waits < maxLingers)
 }
 
 // nextBatchSize returns the number of requests for the next call. A large backlog is divided evenly
@@ -250,12 +266,13 @@ func (b *Batcher[R, A]) newCall(group []*waiter[R, A]) (*batchCall, context.Cont
 			deadline = w.deadline
 		}
 	}
+
 	// Pass the latest caller's deadline to the plugin, plus a margin so that the callers' own
 	// contexts expire first, because their causes make better error messages.
 	ctx, cancel := context.WithDeadline(b.life, deadline.Add(100*time.Millisecond))
-	f := &batchCall{cancel: cancel, waiting: len(group)}
+	call := &batchCall{cancel: cancel, waiting: len(group)}
 	for _, w := range group {
-		w.call = f
+		w.call = call
 	}
-	return f, ctx
+	return call, ctx
 }

@@ -33,17 +33,20 @@ func (w *LineWriter) Write(p []byte) (int, error) {
 	for len(p) > 0 {
 		part, rest, ended := bytes.Cut(p, []byte{'\n'})
 		p = rest
+
 		if !w.dropped {
 			room := MaxLine - len(w.buf)
 			w.buf = append(w.buf, part[:min(len(part), room)]...)
 			if full := len(w.buf) == MaxLine; full || ended {
 				if line := bytes.TrimRight(w.buf, "\r"); len(line) > 0 {
-					w.Emit(line, (full && !ended) || len(part) > room)
+					cut := (full && !ended) || len(part) > room
+					w.Emit(line, cut)
 				}
 				w.buf = w.buf[:0]
 				w.dropped = full
 			}
 		}
+
 		if ended {
 			w.dropped = false
 		}

@@ -12,12 +12,14 @@ import (
 func NewLogger(w io.Writer, level string) *slog.Logger {
 	var minLevel slog.Level
 	_ = minLevel.UnmarshalText([]byte(level)) // an invalid level leaves the default, info
+
 	return slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{
 		Level: minLevel,
 		ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {
 			if len(groups) > 0 {
 				return a
 			}
+
 			switch a.Key {
 			case slog.TimeKey:
 				if t, ok := a.Value.Any().(time.Time); ok {

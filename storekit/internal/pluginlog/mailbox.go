@@ -32,10 +32,12 @@ type sized[T any] struct {
 func (m *Mailbox[T]) Put(item T, size int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if m.size+size > m.MaxSize {
 		m.dropped++
 		return false
 	}
+
 	m.items = append(m.items, sized[T]{item: item, size: size, after: m.dropped})
 	m.size += size
 	m.dropped = 0
@@ -62,8 +64,9 @@ func (m *Mailbox[T]) start() {
 func (m *Mailbox[T]) drain(empty chan struct{}) {
 	for {
 		m.mu.Lock()
-		batch, rest := m.items, 0
+		batch := m.items
 		m.items = nil
+		rest := 0 // items dropped after the last one that was delivered
 		if len(batch) == 0 {
 			rest = m.dropped
 			m.dropped = 0
@@ -75,15 +78,18 @@ func (m *Mailbox[T]) drain(empty chan struct{}) {
 			return
 		}
 		m.mu.Unlock()
+
 		for _, s := range batch {
 			if s.after > 0 {
 				m.ReportDropped(s.after)
 			}
 			m.Deliver(s.item)
+
 			m.mu.Lock()
 			m.size -= s.size
 			m.mu.Unlock()
 		}
+
 		if rest > 0 {
 			m.ReportDropped(rest)
 		}
@@ -98,6 +104,7 @@ func (m *Mailbox[T]) Flush(deadline time.Time) {
 	}
 	empty := m.empty
 	m.mu.Unlock()
+
 	if empty != nil {
 		wait.ClosedWithin(time.Until(deadline), empty)
 	}

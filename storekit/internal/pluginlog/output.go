@@ -50,9 +50,11 @@ func (o *Output) LogHost(level slog.Level, message string, args ...any) {
 // plain text.
 func (o *Output) HandleStderr(line []byte, cut bool) {
 	if !o.queue.admits(len(line), time.Now()) {
-		o.recordLine(o.scrubLine(string(line), cut), nil, !bytes.HasPrefix(line, []byte("{")))
+		isPlain := !bytes.HasPrefix(line, []byte("{"))
+		o.recordLine(o.scrubLine(string(line), cut), nil, isPlain)
 		return
 	}
+
 	level, message, attrs, ok := o.parse(line, cut)
 	if cut {
 		attrs = append(attrs, slog.Bool("cut", true))
@@ -60,6 +62,7 @@ func (o *Output) HandleStderr(line []byte, cut bool) {
 	if crash := o.recordLine(message, attrs, !ok); crash {
 		level = slog.LevelError
 	}
+
 	o.queue.put(level, message, len(line), attrs...)
 }
 
@@ -71,6 +74,7 @@ func (o *Output) PlainHandler(stream string) func([]byte, bool) {
 		if !o.queue.admits(len(line), time.Now()) {
 			return
 		}
+
 		attrs := []slog.Attr{slog.String("stream", stream)}
 		if cut {
 			attrs = append(attrs, slog.Bool("cut", true))
@@ -89,6 +93,7 @@ func (o *Output) parse(line []byte, cut bool) (level slog.Level, message string,
 	if !ok {
 		return slog.LevelInfo, o.scrubLine(string(line), cut), nil, false
 	}
+
 	level = levelFrom(fields["@level"])
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
 		switch key {
@@ -108,6 +113,7 @@ func levelFrom(v any) slog.Level {
 	if strings.EqualFold(s, "trace") {
 		return slog.LevelDebug - 4
 	}
+
 	var l slog.Level
 	if l.UnmarshalText([]byte(s)) != nil {
 		return slog.LevelInfo
@@ -142,12 +148,14 @@ func (o *Output) recordLine(message string, attrs []slog.Attr, plain bool) bool 
 		}
 	}
 	line := wire.Clip(b.String(), keptLength)
+
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	crashed := plain && (len(o.crash) > 0 || strings.HasPrefix(message, "panic:") || strings.HasPrefix(message, "fatal error:"))
+	crashed := plain && (len(o.crash) > 0 || startsCrashReport(message))
 	if crashed && len(o.crash) < keptLines {
 		o.crash = append(o.crash, line)
 	}
+
 	if len(o.last) == keptLines {
 		o.last = slices.Delete(o.last, 0, 1)
 	}
@@ -155,11 +163,17 @@ func (o *Output) recordLine(message string, attrs []slog.Attr, plain bool) bool 
 	return crashed
 }
 
+// startsCrashReport reports whether line is the first line of a Go crash report.
+func startsCrashReport(line string) bool {
+	return strings.HasPrefix(line, "panic:") || strings.HasPrefix(line, "fatal error:")
+}
+
 // LastOutput returns the plugin's last lines of output for an error message, or "" if there were
 // none. After a crash it returns the beginning of the crash report instead.
 func (o *Output) LastOutput() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+
 	lines := o.crash
 	if len(lines) == 0 {
 		lines = o.last[max(0, len(o.last)-5):]

@@ -55,15 +55,18 @@ func ignorePanic() { _ = recover() }
 func (q *Queue) admits(bytes int, now time.Time) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+
 	if age := now.Sub(q.second); age < 0 || age >= time.Second {
 		q.second = now
 		q.lines = 0
 		q.bytes = 0
 	}
+
 	if q.lines >= maxLinesPerSecond || q.bytes+bytes > maxBytesPerSecond {
 		q.box.drop()
 		return false
 	}
+
 	q.lines++
 	q.bytes += bytes
 	return true

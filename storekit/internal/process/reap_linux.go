@@ -11,6 +11,7 @@ func (p *Process) reap() {
 			break
 		}
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	killGroup(p.cmd.Process)

@@ -27,12 +27,21 @@ func (p *Process) Runner(env []string) runner.Runner {
 type processRunner struct{ p *Process }
 
 func (r processRunner) Start(context.Context) error { return r.p.start() }
-func (r processRunner) Wait(context.Context) error  { <-r.p.done; return nil }
-func (r processRunner) Kill(context.Context) error  { r.p.Kill(); return nil }
-func (r processRunner) Stdout() io.ReadCloser       { return r.p.handshake }
-func (r processRunner) Stderr() io.ReadCloser       { return io.NopCloser(strings.NewReader("")) }
-func (r processRunner) Name() string                { return r.p.cmd.Path }
-func (r processRunner) ID() string                  { return fmt.Sprintf("%p", r.p) }
+
+func (r processRunner) Wait(context.Context) error {
+	<-r.p.done
+	return nil
+}
+
+func (r processRunner) Kill(context.Context) error {
+	r.p.Kill()
+	return nil
+}
+
+func (r processRunner) Stdout() io.ReadCloser { return r.p.handshake }
+func (r processRunner) Stderr() io.ReadCloser { return io.NopCloser(strings.NewReader("")) }
+func (r processRunner) Name() string          { return r.p.cmd.Path }
+func (r processRunner) ID() string            { return fmt.Sprintf("%p", r.p) }
 
 func (processRunner) Diagnose(context.Context) string { return "" }
 

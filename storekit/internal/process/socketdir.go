@@ -37,11 +37,13 @@ func MakeSocketDir() (*SocketDir, error) {
 		if _, done := swept.LoadOrStore(base, true); !done {
 			removeStaleSocketDirs(base, time.Now())
 		}
+
 		dir, err := os.MkdirTemp(base, socketDirPrefix) // mode 0700
 		if err != nil {
 			errs = append(errs, err)
 			continue
 		}
+
 		// The plugin names its socket "plugin" followed by up to ten digits. On Windows it uses a port.
 		if n := len(filepath.Join(dir, "plugin0123456789")); n > maxSocketPath && !platform.Windows {
 			os.Remove(dir)
@@ -50,7 +52,9 @@ func MakeSocketDir() (*SocketDir, error) {
 		}
 		return &SocketDir{Path: dir, lock: lockDir(dir)}, nil
 	}
-	return nil, fmt.Errorf("no directory for the plugin's socket; set TMPDIR to a writable directory with a short path:\n%w", errors.Join(errs...))
+
+	return nil, fmt.Errorf("no directory for the plugin's socket; "+
+		"set TMPDIR to a writable directory with a short path:\n%w", errors.Join(errs...))
 }
 
 // Remove deletes the directory and releases its lock.
@@ -69,6 +73,7 @@ func socketBases() []string {
 	if dir := os.Getenv("XDG_RUNTIME_DIR"); dir != "" {
 		bases = append(bases, dir)
 	}
+
 	bases = append(bases, os.TempDir())
 	if !slices.Contains(bases, "/tmp") {
 		bases = append(bases, "/tmp")
@@ -96,6 +101,7 @@ func removeStaleSocketDirs(base string, now time.Time) {
 	if err != nil {
 		return
 	}
+
 	for _, e := range entries {
 		if !e.IsDir() || !socketDirName.MatchString(e.Name()) {
 			continue
@@ -104,6 +110,7 @@ func removeStaleSocketDirs(base string, now time.Time) {
 		if err != nil || now.Sub(info.ModTime()) < sweepAge || !ownedByUs(info) {
 			continue
 		}
+
 		path := filepath.Join(base, e.Name())
 		if lock := lockDir(path); lock != nil {
 			clearSocketDir(path)
@@ -127,7 +134,8 @@ func clearSocketDir(dir string) {
 // RemoveOwnSocketDir removes the directory named by EnvSocket. A plugin calls it before it exits,
 // because its host may have died.
 func RemoveOwnSocketDir() {
-	if dir := os.Getenv(EnvSocket); socketDirName.MatchString(filepath.Base(dir)) { // only a directory that an anarchon host created
+	dir := os.Getenv(EnvSocket)
+	if socketDirName.MatchString(filepath.Base(dir)) { // only a directory that an anarchon host created
 		clearSocketDir(dir)
 	}
 }

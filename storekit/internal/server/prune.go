@@ -12,11 +12,14 @@ import (
 func (s *Server) Prune(ctx context.Context, req *pb.PruneRequest) (*pb.PruneResponse, error) {
 	ctx, leave, notReady := s.beginCall(ctx)
 	defer leave()
+
 	r, invalid := wire.ToPrune(req)
 	if err := cmp.Or(notReady, invalid); err != nil {
 		return wire.PruneResponse(store.PruneAnswer{}, err), nil
 	}
-	return wire.PruneResponse(callBackend(s, "Prune", store.ErrUnknown, func() (store.PruneAnswer, error) {
+
+	answer, err := callBackend(s, "Prune", store.ErrUnknown, func() (store.PruneAnswer, error) {
 		return store.Prune(ctx, s.backend, r)
-	})), nil
+	})
+	return wire.PruneResponse(answer, err), nil
 }

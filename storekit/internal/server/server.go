@@ -60,6 +60,7 @@ const (
 func New(backend Backend, setup Setup, logger *slog.Logger) *Server {
 	s := &Server{backend: backend, setup: setup, logger: logger, OnInfo: func() {}, stopped: make(chan struct{})}
 	s.base, s.endBase = context.WithCancel(context.Background())
+
 	s.Claims = newWriteVerb(s, wire.CheckClaim, batched(s, "Claim", backend.Claim, claimBatcher.ClaimBatch))
 	s.Heartbeats = newWriteVerb(s, wire.CheckHeartbeat, batched(s, "Heartbeat", backend.Heartbeat, heartbeatBatcher.HeartbeatBatch))
 	s.Finishes = newWriteVerb(s, s.checkFinish, batched(s, "Finish", backend.Finish, finishBatcher.FinishBatch))
@@ -93,6 +94,7 @@ func (s *Server) configure(ctx context.Context, req *pb.ConfigureRequest) error 
 	if err != nil {
 		return err
 	}
+
 	if !s.advance(phaseNew, phaseConfiguring) {
 		return fmt.Errorf("%w: the plugin is already configured; Configure may be called only once", store.ErrInvalid)
 	}
@@ -102,13 +104,21 @@ func (s *Server) configure(ctx context.Context, req *pb.ConfigureRequest) error 
 	if err != nil {
 		return err
 	}
-	about, err := callBackend(s, "Describe", store.ErrNotApplied, func() (store.Description, error) { return s.backend.Describe(ctx) })
+
+	about, err := s.describeBackend(ctx)
 	s.claimOnly = err == nil && about.Kind == store.KindClaimOnly
+
 	if !s.advance(phaseConfiguring, phaseReady) {
 		err := fmt.Errorf("%w: the plugin is stopping", store.ErrNotApplied)
 		return errors.Join(err, s.closeBackend(context.WithoutCancel(ctx))) // stop ran during Configure and did not close the backend
 	}
 	return nil
+}
+
+func (s *Server) describeBackend(ctx context.Context) (store.Description, error) {
+	return callBackend(s, "Describe", store.ErrNotApplied, func() (store.Description, error) {
+		return s.backend.Describe(ctx)
+	})
 }
 
 func (s *Server) closeBackend(ctx context.Context) error {
@@ -129,14 +139,15 @@ func (s *Server) advance(from, to phase) bool {
 func (s *Server) Describe(ctx context.Context, _ *pb.DescribeRequest) (*pb.DescribeResponse, error) {
 	ctx, leave, err := s.beginCall(ctx)
 	defer leave()
+
+	var d store.Description
 	if err == nil {
-		var d store.Description
-		d, err = callBackend(s, "Describe", store.ErrNotApplied, func() (store.Description, error) { return s.backend.Describe(ctx) })
-		if err == nil {
-			return &pb.DescribeResponse{Result: &pb.DescribeResponse_Description{Description: wire.Description(d)}}, nil
-		}
+		d, err = s.describeBackend(ctx)
 	}
-	return &pb.DescribeResponse{Result: &pb.DescribeResponse_Error{Error: wire.Error(err)}}, nil
+	if err != nil {
+		return &pb.DescribeResponse{Result: &pb.DescribeResponse_Error{Error: wire.Error(err)}}, nil
+	}
+	return &pb.DescribeResponse{Result: &pb.DescribeResponse_Description{Description: wire.Description(d)}}, nil
 }
 
 func (s *Server) Health(context.Context, *pb.HealthRequest) (*pb.HealthResponse, error) {
@@ -158,6 +169,7 @@ func (s *Server) Stop(ctx context.Context, req *pb.StopRequest) (*pb.StopRespons
 	if ms := req.GetTimeoutMs(); ms > 0 && ms < stopGrace.Milliseconds() {
 		timeout = time.Duration(ms) * time.Millisecond
 	}
+
 	if err := s.stop(ctx, timeout); err != nil {
 		return &pb.StopResponse{Error: wire.Error(err)}, nil
 	}
@@ -171,6 +183,7 @@ func (s *Server) stop(ctx context.Context, timeout time.Duration) error {
 	before := s.phase
 	s.phase = phaseStopping
 	s.mu.Unlock()
+
 	if before != phaseStopping {
 		s.stopErr = s.drainAndClose(ctx, timeout, before)
 		close(s.stopped)
@@ -185,13 +198,17 @@ func (s *Server) drainAndClose(ctx context.Context, timeout time.Duration, befor
 	if before != phaseReady {
 		return nil // nothing was opened
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	deadline, _ := ctx.Deadline()
-	defer time.AfterFunc(time.Until(deadline)/2, s.endBase).Stop()
+
+	cancelCalls := time.AfterFunc(time.Until(deadline)/2, s.endBase)
+	defer cancelCalls.Stop()
 	if !wait.EndsWithin(time.Until(deadline), s.calls.Wait) {
 		return fmt.Errorf("%w: %s; the store was not closed", store.ErrUnknown, transient.CallsNotEnded)
 	}
+
 	var err error
 	if !wait.EndsWithin(time.Until(deadline), func() { err = s.closeBackend(ctx) }) {
 		return fmt.Errorf("%w: %s", store.ErrUnknown, transient.StoreNotClosed)

@@ -9,7 +9,9 @@ import (
 
 // CheckClaim truncates the durations of r and validates r. The error is a [store.InvalidError].
 func CheckClaim(r *store.ClaimRequest) error {
-	r.Lease, r.MaxEarly, r.MaxLate = wholeMillis(r.Lease), wholeMillis(r.MaxEarly), wholeMillis(r.MaxLate)
+	r.Lease = wholeMillis(r.Lease)
+	r.MaxEarly = wholeMillis(r.MaxEarly)
+	r.MaxLate = wholeMillis(r.MaxLate)
 	return r.Validate()
 }
 
@@ -33,13 +35,17 @@ func CheckClaimAnswer(a store.ClaimAnswer) (store.ClaimAnswer, error) {
 }
 
 func (r *reader) claimAnswer(a store.ClaimAnswer) (store.ClaimAnswer, error) {
-	a.Attempt, a.By = int(clampInt32(a.Attempt)), wholeMillis(a.By)
-	a.Holder, a.Fingerprint = Text(a.Holder), Text(a.Fingerprint)
+	a.Attempt = int(clampInt32(a.Attempt))
+	a.By = wholeMillis(a.By)
+	a.Holder = Text(a.Holder)
+	a.Fingerprint = Text(a.Fingerprint)
+
 	enum(r, "verdict", a.Verdict, 1, lastVerdict)
 	enum(r, "status", a.Status, 0, lastStatus)
 	r.token(a.Token)
 	a.Left = r.lease("lease left", a.Left)
 	r.time("now", a.Now)
+
 	switch a.Verdict { // check the fields that each verdict requires
 	case store.VerdictWon:
 		r.count("won, attempt", a.Attempt, 1)
@@ -80,7 +86,9 @@ func (r *reader) unfinishedAnswer(runs []store.UnfinishedRun, now int64) (store.
 }
 
 func (r *reader) run(u store.UnfinishedRun) store.UnfinishedRun {
-	u.Job, u.Holder = Text(u.Job), Text(u.Holder)
+	u.Job = Text(u.Job)
+	u.Holder = Text(u.Holder)
+
 	r.fail(store.CheckName("job", u.Job))
 	r.time("slot", u.Slot)
 	u.Attempt = r.count("attempt", u.Attempt, 1)
@@ -103,7 +111,9 @@ func (r *reader) historyAnswer(attempts []store.Attempt, next string, now int64)
 }
 
 func (r *reader) attempt(t store.Attempt) store.Attempt {
-	t.Instance, t.Error = Text(t.Instance), Text(t.Error)
+	t.Instance = Text(t.Instance)
+	t.Error = Text(t.Error)
+
 	r.time("slot", t.Slot)
 	t.Attempt = r.count("attempt", t.Attempt, 1)
 	r.token(t.Token)
@@ -118,9 +128,13 @@ func (r *reader) attempt(t store.Attempt) store.Attempt {
 func CheckJobsAnswer(a store.JobsAnswer) (store.JobsAnswer, error) {
 	r := new(reader)
 	job := func(s store.JobState) store.JobState {
-		return r.job(s, s.Last != store.Attempt{}, s.Pause != store.Pause{})
+		hasLast := s.Last != store.Attempt{}
+		hasPause := s.Pause != store.Pause{}
+		return r.job(s, hasLast, hasPause)
 	}
-	a.Jobs, a.Open = readList(r, a.Jobs, job), append([]string(nil), Texts(a.Open)...)
+
+	a.Jobs = readList(r, a.Jobs, job)
+	a.Open = append([]string(nil), Texts(a.Open)...) // nil if empty
 	return r.jobsAnswer(a)
 }
 
@@ -137,7 +151,10 @@ func (r *reader) jobsAnswer(a store.JobsAnswer) (store.JobsAnswer, error) {
 
 // job checks a job's state. hasLast and hasPause report whether the backend set s.Last and s.Pause.
 func (r *reader) job(s store.JobState, hasLast, hasPause bool) store.JobState {
-	s.Job, s.Schedule, s.Fingerprint = Text(s.Job), Text(s.Schedule), Text(s.Fingerprint)
+	s.Job = Text(s.Job)
+	s.Schedule = Text(s.Schedule)
+	s.Fingerprint = Text(s.Fingerprint)
+
 	r.fail(store.CheckName("job", s.Job))
 	r.time("newest slot", s.Newest)
 	r.time("end of the lease", s.End)
@@ -146,6 +163,7 @@ func (r *reader) job(s store.JobState, hasLast, hasPause bool) store.JobState {
 	s.MaxAttempts = r.count("max attempts", s.MaxAttempts, 0)
 	s.HistorySize = r.count("history size", s.HistorySize, 0)
 	s.Pause = r.pause(s.Pause)
+
 	if hasLast {
 		s.Last = r.attempt(s.Last)
 	}

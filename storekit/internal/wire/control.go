@@ -30,7 +30,11 @@ func GetControlAnswer(a store.GetControlAnswer) *pb.GetControlResponse {
 // Values are not validated, because one damaged record must not hide the others.
 func ToGetControlAnswer(req store.GetControlRequest, p *pb.GetControlAnswer) (store.GetControlAnswer, error) {
 	r := new(reader)
-	a := store.GetControlAnswer{Records: readList(r, p.GetRecords(), toControlRecord), Next: string(p.GetNext()), Now: r.time("now", p.GetNowMs())}
+	a := store.GetControlAnswer{
+		Records: readList(r, p.GetRecords(), toControlRecord),
+		Next:    string(p.GetNext()),
+		Now:     r.time("now", p.GetNowMs()),
+	}
 	r.fail(checkControlRecords(req, a))
 	return checked(r, "answered a read of control records", a)
 }
@@ -44,11 +48,13 @@ func checkControlRecords(req store.GetControlRequest, a store.GetControlAnswer) 
 	case !isListing && a.Next != "":
 		return errors.New("a next page, although the request had keys")
 	}
+
 	requested := make(map[string]bool, len(req.Keys))
-	seen := make(map[string]bool, len(a.Records))
 	for _, key := range req.Keys {
 		requested[key] = true
 	}
+
+	seen := make(map[string]bool, len(a.Records))
 	for _, record := range a.Records {
 		switch key := record.Key; {
 		case key == "" || len(key) > store.MaxControlKey:
@@ -81,7 +87,8 @@ func PutControlResponse(a store.PutControlAnswer, err error) *pb.PutControlRespo
 	if err != nil {
 		return &pb.PutControlResponse{Result: &pb.PutControlResponse_Error{Error: Error(err)}}
 	}
-	return &pb.PutControlResponse{Result: &pb.PutControlResponse_Answer{Answer: &pb.PutControlAnswer{Written: a.Written, NowMs: a.Now}}}
+	answer := &pb.PutControlAnswer{Written: a.Written, NowMs: a.Now}
+	return &pb.PutControlResponse{Result: &pb.PutControlResponse_Answer{Answer: answer}}
 }
 
 // ToPutControlAnswer decodes the answer to req. An error means that the peer violated the protocol.

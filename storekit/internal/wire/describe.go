@@ -28,7 +28,8 @@ func Description(d store.Description) *pb.Description {
 
 // ToDescription decodes a description. An error means that the peer violated the protocol.
 func ToDescription(p *pb.Description) (store.Description, error) {
-	r, m := new(reader), p.GetMemory()
+	r := new(reader)
+	m := p.GetMemory()
 	d := store.Description{
 		Kind:     enum(r, "kind", p.GetKind(), 1, lastKind),
 		Strategy: p.GetStrategy(),
@@ -46,6 +47,7 @@ func ToDescription(p *pb.Description) (store.Description, error) {
 
 		WriterClock: p.GetWriterClock(),
 	}
+
 	for _, s := range p.GetSettings() {
 		d.Settings = append(d.Settings, store.Setting{Name: s.GetName(), Value: s.GetValue()})
 	}

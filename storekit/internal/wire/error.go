@@ -15,7 +15,9 @@ import (
 func Error(err error) *pb.Error {
 	p := &pb.Error{Class: classOf(err), Message: Text(err.Error())}
 	if invalid, ok := errors.AsType[*store.InvalidError](err); ok && p.Class == pb.ErrorClass_ERROR_CLASS_INVALID {
-		p.Field, p.Value, p.Rule = Text(invalid.Field), Text(invalid.Value), Text(invalid.Rule)
+		p.Field = Text(invalid.Field)
+		p.Value = Text(invalid.Value)
+		p.Rule = Text(invalid.Rule)
 	}
 	return p
 }
@@ -67,8 +69,10 @@ func ToError(p *pb.Error, redact func(string) string) error {
 		}
 		return invalid
 	}
+
 	class := cmp.Or(classes[p.GetClass()], store.ErrUnknown)
-	return WithMessage(cmp.Or(scrub(p.GetMessage()), class.Error()), class)
+	message := cmp.Or(scrub(p.GetMessage()), class.Error())
+	return WithMessage(message, class)
 }
 
 // CheckError returns a backend's error as [ToError] would decode it. The result does not wrap err,

@@ -11,14 +11,18 @@ import (
 // FilterOpen applies req.OpenSlot to an answer that ignored it. It returns any other answer
 // unchanged.
 func FilterOpen(req store.JobsRequest, a store.JobsAnswer) store.JobsAnswer {
-	if req.OpenSlot == 0 || len(req.Jobs) == 0 || a.Filtered || len(a.Open) > 0 { // the host rejects Open without Filtered
+	wantsFilter := req.OpenSlot != 0 && len(req.Jobs) > 0
+	ignoredFilter := !a.Filtered && len(a.Open) == 0 // the host rejects Open without Filtered
+	if !wantsFilter || !ignoredFilter {
 		return a
 	}
+
 	granted := make(map[string]bool, len(a.Jobs))
 	for i := range a.Jobs {
 		j := &a.Jobs[i]
 		granted[j.Job] = j.Granted && j.Newest == req.OpenSlot
 	}
+
 	filtered := store.JobsAnswer{Now: a.Now, Filtered: true}
 	for _, name := range req.Jobs {
 		if !granted[name] {
@@ -35,6 +39,7 @@ func CheckFilter(req store.JobsRequest, a store.JobsAnswer) error {
 	if a.Filtered && req.OpenSlot == 0 {
 		return errors.New("it filtered the jobs, but the request has no open slot")
 	}
+
 	for _, name := range a.Open {
 		if _, requested := slices.BinarySearch(req.Jobs, name); !requested {
 			return fmt.Errorf("it listed job %.200q as open, which was not requested", name)

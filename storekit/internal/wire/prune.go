@@ -9,13 +9,15 @@ import (
 
 // Prune encodes a request to delete jobs.
 func Prune(r store.PruneRequest) *pb.PruneRequest {
-	return &pb.PruneRequest{BeforeMs: r.Before, Jobs: Each(r.Jobs, func(j *store.PruneJob) *pb.PruneJob {
-		p := &pb.PruneJob{Job: Text(j.Job)}
-		if j.Record != (store.ControlRecord{}) {
-			p.Record = encodeControlRecord(&j.Record)
-		}
-		return p
-	})}
+	return &pb.PruneRequest{BeforeMs: r.Before, Jobs: Each(r.Jobs, encodePruneJob)}
+}
+
+func encodePruneJob(j *store.PruneJob) *pb.PruneJob {
+	p := &pb.PruneJob{Job: Text(j.Job)}
+	if j.Record != (store.ControlRecord{}) {
+		p.Record = encodeControlRecord(&j.Record)
+	}
+	return p
 }
 
 // ToPrune decodes a request to delete jobs. The error is a [store.InvalidError].
@@ -32,6 +34,7 @@ func PruneResponse(a store.PruneAnswer, err error) *pb.PruneResponse {
 	if err != nil {
 		return &pb.PruneResponse{Result: &pb.PruneResponse_Error{Error: Error(err)}}
 	}
+
 	p := &pb.PruneAnswer{NowMs: a.Now}
 	for _, reason := range a.Kept {
 		p.Kept = append(p.Kept, pb.KeepReason(clampInt32(int(reason))))
@@ -50,6 +53,7 @@ func ToPruneAnswer(req store.PruneRequest, p *pb.PruneAnswer) (store.PruneAnswer
 		}
 		a.Kept = append(a.Kept, store.KeepReason(reason))
 	}
+
 	if len(a.Kept) != len(req.Jobs) {
 		r.fail(fmt.Errorf("%d outcomes for %d jobs", len(a.Kept), len(req.Jobs)))
 	}

@@ -77,6 +77,7 @@ func readList[P, V any](r *reader, items []P, take func(P) V) []V {
 	if len(items) == 0 {
 		return nil
 	}
+
 	values := make([]V, len(items))
 	for i, p := range items {
 		values[i] = take(p)

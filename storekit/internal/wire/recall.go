@@ -130,7 +130,13 @@ func ToJobs(p *pb.RecallJobs) store.JobsRequest {
 
 // JobsAnswer encodes a page of job states.
 func JobsAnswer(a store.JobsAnswer) *pb.RecallResult {
-	p := &pb.JobsAnswer{Jobs: Each(a.Jobs, encodeJob), Next: []byte(a.Next), NowMs: a.Now, Filtered: a.Filtered, Open: Texts(a.Open)}
+	p := &pb.JobsAnswer{
+		Jobs:     Each(a.Jobs, encodeJob),
+		Next:     []byte(a.Next),
+		NowMs:    a.Now,
+		Filtered: a.Filtered,
+		Open:     Texts(a.Open),
+	}
 	return &pb.RecallResult{Result: &pb.RecallResult_Jobs{Jobs: p}}
 }
 
@@ -159,8 +165,11 @@ func encodeJob(s *store.JobState) *pb.JobState {
 func ToJobsAnswer(p *pb.JobsAnswer) (store.JobsAnswer, error) {
 	r := new(reader)
 	return r.jobsAnswer(store.JobsAnswer{
-		Jobs: readList(r, p.GetJobs(), r.decodeJob), Next: string(p.GetNext()), Now: p.GetNowMs(),
-		Filtered: p.GetFiltered(), Open: p.GetOpen(),
+		Jobs:     readList(r, p.GetJobs(), r.decodeJob),
+		Next:     string(p.GetNext()),
+		Now:      p.GetNowMs(),
+		Filtered: p.GetFiltered(),
+		Open:     p.GetOpen(),
 	})
 }
 

@@ -61,7 +61,12 @@ func Heartbeat(r *store.HeartbeatRequest) *pb.Heartbeat {
 
 // ToHeartbeat decodes a heartbeat. The error is always nil.
 func ToHeartbeat(p *pb.Heartbeat) (store.HeartbeatRequest, error) {
-	return store.HeartbeatRequest{Job: p.GetJob(), Slot: p.GetSlotMs(), Token: store.Token(p.GetToken()), Lease: duration(p.GetLeaseMs())}, nil
+	return store.HeartbeatRequest{
+		Job:   p.GetJob(),
+		Slot:  p.GetSlotMs(),
+		Token: store.Token(p.GetToken()),
+		Lease: duration(p.GetLeaseMs()),
+	}, nil
 }
 
 // Finish encodes a finish and truncates its error text to the length that stores must support.
@@ -144,7 +149,8 @@ func HeartbeatResult(a store.HeartbeatAnswer, err error) *pb.HeartbeatResult {
 	if err != nil {
 		return &pb.HeartbeatResult{Result: &pb.HeartbeatResult_Error{Error: Error(err)}}
 	}
-	return &pb.HeartbeatResult{Result: &pb.HeartbeatResult_Answer{Answer: &pb.HeartbeatAnswer{Renewed: a.Renewed, NowMs: a.Now}}}
+	answer := &pb.HeartbeatAnswer{Renewed: a.Renewed, NowMs: a.Now}
+	return &pb.HeartbeatResult{Result: &pb.HeartbeatResult_Answer{Answer: answer}}
 }
 
 // ToHeartbeatAnswer decodes the answer to a heartbeat; see [ToClaimAnswer].
@@ -157,7 +163,8 @@ func FinishResult(a store.FinishAnswer, err error) *pb.FinishResult {
 	if err != nil {
 		return &pb.FinishResult{Result: &pb.FinishResult_Error{Error: Error(err)}}
 	}
-	return &pb.FinishResult{Result: &pb.FinishResult_Answer{Answer: &pb.FinishAnswer{Recorded: a.Recorded, NowMs: a.Now}}}
+	answer := &pb.FinishAnswer{Recorded: a.Recorded, NowMs: a.Now}
+	return &pb.FinishResult{Result: &pb.FinishResult_Answer{Answer: answer}}
 }
 
 // ToFinishAnswer decodes the answer to a finish; see [ToClaimAnswer].
@@ -180,13 +187,18 @@ func PauseResult(a store.PauseAnswer, err error) *pb.PauseResult {
 	if err != nil {
 		return &pb.PauseResult{Result: &pb.PauseResult_Error{Error: Error(err)}}
 	}
-	return &pb.PauseResult{Result: &pb.PauseResult_Answer{Answer: &pb.PauseAnswer{Pause: encodePause(a.Pause), NowMs: a.Now}}}
+	answer := &pb.PauseAnswer{Pause: encodePause(a.Pause), NowMs: a.Now}
+	return &pb.PauseResult{Result: &pb.PauseResult_Answer{Answer: answer}}
 }
 
 // ToPauseAnswer decodes the answer to a pause request; see [ToClaimAnswer].
 func ToPauseAnswer(p *pb.PauseAnswer) (store.PauseAnswer, error) {
 	r := new(reader)
-	return checked(r, "answered a pause", store.PauseAnswer{Pause: r.pause(toPause(p.GetPause())), Now: r.time("now", p.GetNowMs())})
+	a := store.PauseAnswer{
+		Pause: r.pause(toPause(p.GetPause())),
+		Now:   r.time("now", p.GetNowMs()),
+	}
+	return checked(r, "answered a pause", a)
 }
 
 // Text replaces invalid UTF-8 in s, which protobuf rejects.
