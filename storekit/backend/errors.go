@@ -63,6 +63,7 @@ func (e Errors) wrapWithHint(class error, doing string, err error, hintOf func(e
 	if err == nil || Classed(err) {
 		return err
 	}
+
 	hint := ""
 	if e.Hint != nil {
 		hint = e.Hint(err)
@@ -73,6 +74,7 @@ func (e Errors) wrapWithHint(class error, doing string, err error, hintOf func(e
 	if hint != "" {
 		hint = ": " + hint
 	}
+
 	return fmt.Errorf("%w: %s: %s: %w%s", class, e.Backend, doing, err, hint)
 }
 

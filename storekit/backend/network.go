@@ -21,8 +21,11 @@ func NotSent(err error) bool {
 	var network *net.OpError
 	var header tls.RecordHeaderError
 	var certificate *tls.CertificateVerificationError
-	return errors.As(err, &dns) || (errors.As(err, &network) && network.Op == "dial") || errors.As(err, &certificate) ||
-		(errors.As(err, &header) && header.Conn != nil) // Conn is set only for the first TLS record; a later one may be a response
+
+	dialFailed := errors.As(err, &dns) || (errors.As(err, &network) && network.Op == "dial")
+	// Conn is set only for the first TLS record; a later one may be a response.
+	handshakeFailed := errors.As(err, &certificate) || (errors.As(err, &header) && header.Conn != nil)
+	return dialFailed || handshakeFailed
 }
 
 const (
@@ -38,6 +41,7 @@ func Hint(err error) string {
 	var host x509.HostnameError
 	var certificate *tls.CertificateVerificationError
 	var network net.Error
+
 	switch {
 	case errors.As(err, &dns):
 		return "the host name can't be resolved; check the name and the DNS resolver"
@@ -53,7 +57,9 @@ func Hint(err error) string {
 		return "nothing listens there; check host and port, and that the server is running"
 	case ConnectionClosed(err):
 		return hintClosed
-	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded), errors.As(err, &network) && network.Timeout():
+	case errors.Is(err, os.ErrDeadlineExceeded),
+		errors.Is(err, context.DeadlineExceeded),
+		errors.As(err, &network) && network.Timeout():
 		return hintTimeout
 	}
 	return ""
@@ -62,12 +68,15 @@ func Hint(err error) string {
 // ConnectHint is like [Hint] for the first connection, where a wrong setting is more likely than an
 // outage. secure reports whether the client used TLS.
 func ConnectHint(err error, secure bool) string {
-	var network *net.OpError
 	switch hint := Hint(err); {
-	case hint == hintClosed && secure, errors.As(err, &network) && network.Op == "remote error":
-		return "the server ended the TLS handshake: it may require a client certificate or a different one (certFile and keyFile), or have reached its connection limit"
+	case hint == hintClosed && secure, isTLSAlert(err):
+		return "the server ended the TLS handshake: " +
+			"it may require a client certificate or a different one (certFile and keyFile), " +
+			"or have reached its connection limit"
 	case hint == hintClosed:
-		return "the server closed the connection immediately; it may require TLS (then set tls), have reached its connection limit, or run in a container and listen only on the container's 127.0.0.1"
+		return "the server closed the connection immediately; " +
+			"it may require TLS (then set tls), have reached its connection limit, " +
+			"or run in a container and listen only on the container's 127.0.0.1"
 	case hint == hintTimeout && secure:
 		return hintTimeout + ", or it does not speak TLS on this port"
 	case hint == hintTimeout:
@@ -77,6 +86,12 @@ func ConnectHint(err error, secure bool) string {
 	}
 }
 
+// isTLSAlert reports whether err is a TLS alert that the peer sent.
+func isTLSAlert(err error) bool {
+	var network *net.OpError
+	return errors.As(err, &network) && network.Op == "remote error"
+}
+
 // ConnectionClosed reports whether err means that the peer closed or reset the connection
 // without giving a reason. A proxy does this while the server behind it is starting, so a
 // backend that gets such an error from its first connection returns store.ErrUnavailable, as
@@ -84,9 +99,8 @@ func ConnectHint(err error, secure bool) string {
 // A TLS alert or a rejected certificate is a reason, and ConnectionClosed reports false
 // even if the connection was closed afterwards.
 func ConnectionClosed(err error) bool {
-	var network *net.OpError
 	var certificate *tls.CertificateVerificationError
-	if (errors.As(err, &network) && network.Op == "remote error") || errors.As(err, &certificate) {
+	if isTLSAlert(err) || errors.As(err, &certificate) {
 		return false
 	}
 

@@ -33,6 +33,7 @@ func NamesAfter(all []string, name string, limit int) (names []string, next stri
 	if found {
 		from++
 	}
+
 	names = all[from:]
 	if len(names) > limit {
 		names = names[:limit]

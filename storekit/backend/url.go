@@ -35,7 +35,8 @@ var nextURL = regexp.MustCompile(`,\s*([A-Za-z][A-Za-z0-9+.-]*://)`)
 // [store.ErrInvalid] and never quote text, because it may contain a password.
 func (f Form) ParseURL(text string) ([]*url.URL, error) {
 	var texts []string
-	for one := range strings.SplitSeq(nextURL.ReplaceAllString(text, "\n$1"), "\n") {
+	onePerLine := nextURL.ReplaceAllString(text, "\n$1")
+	for one := range strings.SplitSeq(onePerLine, "\n") {
 		one = strings.TrimSpace(one)
 		if !strings.Contains(one, "://") {
 			scheme, _, _ := strings.Cut(f.Text, "://")
@@ -43,16 +44,19 @@ func (f Form) ParseURL(text string) ([]*url.URL, error) {
 		}
 		texts = append(texts, splitHosts(one)...)
 	}
+
 	urls := make([]*url.URL, len(texts))
 	for i, text := range texts {
 		where := "url"
 		if len(texts) > 1 {
 			where = fmt.Sprintf("url, server %d,", i+1)
 		}
-		var err error
-		if urls[i], err = f.parse(where, text); err != nil {
+
+		u, err := f.parse(where, text)
+		if err != nil {
 			return nil, err
 		}
+		urls[i] = u
 	}
 	return urls, nil
 }
@@ -66,6 +70,7 @@ func splitHosts(text string) []string {
 		end = begin + n
 	}
 	begin += strings.LastIndexByte(text[begin:end], '@') + 1
+
 	hosts := strings.Split(strings.TrimRight(text[begin:end], ", "), ",")
 	for i, host := range hosts {
 		hosts[i] = text[:begin] + strings.TrimSpace(host) + text[end:]
@@ -76,19 +81,25 @@ func splitHosts(text string) []string {
 func (f Form) parse(where, text string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil {
-		return nil, Invalid("%s can't be read; it must be %s. In a password, write / # ? @ : %% as %%2F %%23 %%3F %%40 %%3A %%25, or pass the password as a separate option", where, f.Text)
+		return nil, Invalid("%s can't be read; it must be %s. "+
+			"In a password, write / # ? @ : %% as %%2F %%23 %%3F %%40 %%3A %%25, "+
+			"or pass the password as a separate option", where, f.Text)
 	}
+
 	port, known := f.Ports[u.Scheme]
 	switch {
 	case !known:
-		return nil, Invalid("%s must begin with %s: it must be %s", where, strings.Join(slices.Sorted(maps.Keys(f.Ports)), " or "), f.Text)
+		schemes := slices.Sorted(maps.Keys(f.Ports))
+		return nil, Invalid("%s must begin with %s: it must be %s", where, strings.Join(schemes, " or "), f.Text)
 	case u.Hostname() == "":
 		return nil, Invalid("%s names no host; it must be %s", where, f.Text)
 	case u.RawQuery != "" || u.ForceQuery || u.Fragment != "":
-		return nil, Invalid("%s has a part after ? or #; pass settings as separate options. In a password, write ? as %%3F and # as %%23", where)
+		return nil, Invalid("%s has a part after ? or #; pass settings as separate options. "+
+			"In a password, write ? as %%3F and # as %%23", where)
 	case !f.Path && strings.Trim(u.Path, "/") != "":
 		return nil, Invalid("%s has a part after the host; nothing may follow it: %s", where, f.Text)
 	}
+
 	if u.Port() != "" {
 		port = u.Port()
 	}
@@ -104,7 +115,10 @@ func (f Form) parse(where, text string) (*url.URL, error) {
 func Login(cfg storekit.Config, u *url.URL, userOption, passwordOption string) (user, password string, err error) {
 	user, password = cfg.Current(userOption), cfg.Current(passwordOption)
 	inURL, _ := u.User.Password()
-	if (u.User.Username() != "" && user != "") || (inURL != "" && password != "") {
+
+	hasTwoUsers := u.User.Username() != "" && user != ""
+	hasTwoPasswords := inURL != "" && password != ""
+	if hasTwoUsers || hasTwoPasswords {
 		return "", "", Invalid("the user or password is set both in url and as an option; give it once")
 	}
 	return cmp.Or(u.User.Username(), user), cmp.Or(inURL, password), nil
