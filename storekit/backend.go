@@ -75,23 +75,30 @@ type FinishBatcher interface {
 type Unimplemented struct{}
 
 func (Unimplemented) Configure(context.Context, Config) error { return store.ErrUnsupported }
+
 func (Unimplemented) Describe(context.Context) (store.Description, error) {
 	return store.Description{}, store.ErrUnsupported
 }
+
 func (Unimplemented) Claim(context.Context, store.ClaimRequest) (store.ClaimAnswer, error) {
 	return store.ClaimAnswer{}, store.ErrUnsupported
 }
+
 func (Unimplemented) Heartbeat(context.Context, store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
 	return store.HeartbeatAnswer{}, store.ErrUnsupported
 }
+
 func (Unimplemented) Finish(context.Context, store.FinishRequest) (store.FinishAnswer, error) {
 	return store.FinishAnswer{}, store.ErrUnsupported
 }
+
 func (Unimplemented) Unfinished(context.Context, store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
 	return store.UnfinishedAnswer{}, store.ErrUnsupported
 }
+
 func (Unimplemented) History(context.Context, store.HistoryRequest) (store.HistoryAnswer, error) {
 	return store.HistoryAnswer{}, store.ErrUnsupported
 }
+
 func (Unimplemented) Close(context.Context) error { return nil }
 func (Unimplemented) mustEmbedUnimplemented()     {}

@@ -38,6 +38,7 @@ func (b *breaker) recordFailure(ran time.Duration) time.Duration {
 	if ran >= b.healthyAfter {
 		b.failures = 0
 	}
+
 	p := b.restartDelay(b.failures)
 	b.failures++
 	return p

@@ -25,6 +25,7 @@ func (c *Client) admitRead(ctx context.Context, l bulkLimiter, verb string, n in
 	if n <= batch.MaxCallSize {
 		return func() {}, nil
 	}
+
 	ctx, cancel := c.withCallTimeout(ctx)
 	defer cancel()
 	select {
@@ -33,6 +34,7 @@ func (c *Client) admitRead(ctx context.Context, l bulkLimiter, verb string, n in
 	case <-c.closing.Done():
 		return nil, c.callError(verb, store.ErrNotApplied, errClosed)
 	case <-ctx.Done():
-		return nil, c.callError(verb, store.ErrNotApplied, fmt.Errorf("%w; the call was waiting for earlier reads of many jobs", context.Cause(ctx)))
+		why := fmt.Errorf("%w; the call was waiting for earlier reads of many jobs", context.Cause(ctx))
+		return nil, c.callError(verb, store.ErrNotApplied, why)
 	}
 }

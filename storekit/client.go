@@ -83,15 +83,22 @@ func newClient(l launcher) *Client {
 		changed:       make(chan struct{}),
 		breaker:       breaker{restartPolicy: defaultPolicy},
 	}
+
 	c.closing, c.beginClose = context.WithCancel(context.Background())
 	c.life, c.endLife = context.WithCancelCause(context.Background())
 	c.closeOnce = sync.OnceValue(c.close)
+
 	c.claims = batch.New(c.life, c.sendClaims)
 	c.heartbeats = batch.New(c.life, c.sendHeartbeats)
 	c.finishes = batch.New(c.life, c.sendFinishes)
 	c.claims.Eager = true
 	c.finishes.Linger = finishLinger
-	c.events = pluginlog.Mailbox[Event]{MaxSize: maxEvents, Deliver: c.deliverEvent, ReportDropped: func(n int) { c.deliverEvent(EventsDropped{At: time.Now(), Count: n}) }}
+
+	c.events = pluginlog.Mailbox[Event]{
+		MaxSize:       maxEvents,
+		Deliver:       c.deliverEvent,
+		ReportDropped: func(n int) { c.deliverEvent(EventsDropped{At: time.Now(), Count: n}) },
+	}
 	logger := l.spec.Logger.With("plugin", l.name)
 	c.log = pluginlog.NewQueue(logger, func(n int) { c.emit(LinesDropped{At: time.Now(), Lines: n}) })
 	return c
@@ -154,16 +161,19 @@ func (c *Client) close() (err error) {
 	c.mu.Lock()
 	c.beginClose()
 	c.mu.Unlock()
+
 	deadline := time.Now().Add(c.spec.CloseTimeout)
 	forCalls := c.spec.CloseTimeout * 2 / 5
 	if !wait.EndsWithin(forCalls, c.calls.Wait) {
 		err = fmt.Errorf("%s within %v", transient.CallsNotEnded, forCalls)
 	}
+
 	c.endLife(errClosed)
 	c.supervisor.Wait() // a launch in progress was canceled and cleans up in bounded time
 	if c.gen != nil {
 		err = errors.Join(err, c.gen.close(deadline))
 	}
+
 	if err != nil {
 		err = c.annotate("close", err)
 	}
@@ -180,6 +190,7 @@ func (c *Client) markClosed(err error) {
 	c.mu.Lock()
 	c.setState(StateClosed)
 	c.mu.Unlock()
+
 	c.emit(Closed{At: time.Now(), Err: err})
 	grace := time.Now().Add(flushGrace)
 	c.log.Flush(grace) // first, because it can emit LinesDropped

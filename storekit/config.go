@@ -85,6 +85,7 @@ func parseConfig(schema []Option, s settings) (Config, error) {
 		// The decoder's error is not passed on: it may quote a secret.
 		return Config{}, errors.New("the configuration is not a JSON object of option names and values")
 	}
+
 	var errs []error
 	known := wire.Each(schema, func(o *Option) string { return o.Name })
 	for _, name := range slices.Sorted(maps.Keys(given)) {
@@ -92,6 +93,7 @@ func parseConfig(schema []Option, s settings) (Config, error) {
 			errs = append(errs, unknownOption(name, known))
 		}
 	}
+
 	values := make(map[string]any, len(schema))
 	for _, o := range schema {
 		v, err := o.parseValue(given[o.Name])
@@ -101,6 +103,7 @@ func parseConfig(schema []Option, s settings) (Config, error) {
 		}
 		values[o.Name] = v
 	}
+
 	if len(errs) > 0 {
 		return Config{}, errors.Join(errs...)
 	}
@@ -122,6 +125,7 @@ func checkSchema(schema []Option) error {
 			errs = append(errs, fmt.Errorf("option %q is required and has a default; remove one of the two", o.Name))
 		}
 		seen[o.Name] = true
+
 		if !o.Required {
 			if _, err := o.parseValue(nil); err != nil {
 				errs = append(errs, fmt.Errorf("default of %w", err))
@@ -138,7 +142,9 @@ func unknownOption(name string, known []string) error {
 	case len(known) == 0:
 		return fmt.Errorf("unknown option %q; this plugin has no options", name)
 	}
-	return fmt.Errorf("unknown option %q; valid options are %s", name, strings.Join(slices.Sorted(slices.Values(known)), ", "))
+
+	sorted := slices.Sorted(slices.Values(known))
+	return fmt.Errorf("unknown option %q; valid options are %s", name, strings.Join(sorted, ", "))
 }
 
 // parseValue parses and validates the option's value. raw is nil if the option was not set.
@@ -159,6 +165,7 @@ func (o Option) parseValue(raw json.RawMessage) (any, error) {
 		}
 		return t.zero, nil
 	}
+
 	if err == nil {
 		err = o.check(v)
 	}
@@ -184,16 +191,38 @@ type optionType struct {
 }
 
 var optionTypes = map[OptionType]optionType{
-	TypeString: {"a string", "", func(s string) (any, error) { return s, nil }, false},
-	TypeInt:    {"a whole number", int64(0), func(s string) (any, error) { return strconv.ParseInt(s, 10, 64) }, true},
-	TypeBool: {"true or false", false, func(s string) (any, error) {
-		if s != "true" && s != "false" {
-			return nil, strconv.ErrSyntax
-		}
-		return s == "true", nil
-	}, true},
-	TypeDuration: {`a duration with its unit, as "5m" or "1.5s"`, time.Duration(0), func(s string) (any, error) { return time.ParseDuration(s) }, false},
-	TypeStrings:  {"a list of strings, or one string with commas", []string(nil), func(s string) (any, error) { return splitList(s), nil }, false},
+	TypeString: {
+		rule: "a string",
+		zero: "",
+		read: func(s string) (any, error) { return s, nil },
+	},
+	TypeInt: {
+		rule:  "a whole number",
+		zero:  int64(0),
+		read:  func(s string) (any, error) { return strconv.ParseInt(s, 10, 64) },
+		plain: true,
+	},
+	TypeBool: {
+		rule: "true or false",
+		zero: false,
+		read: func(s string) (any, error) {
+			if s != "true" && s != "false" {
+				return nil, strconv.ErrSyntax
+			}
+			return s == "true", nil
+		},
+		plain: true,
+	},
+	TypeDuration: {
+		rule: `a duration with its unit, as "5m" or "1.5s"`,
+		zero: time.Duration(0),
+		read: func(s string) (any, error) { return time.ParseDuration(s) },
+	},
+	TypeStrings: {
+		rule: "a list of strings, or one string with commas",
+		zero: []string(nil),
+		read: func(s string) (any, error) { return splitList(s), nil },
+	},
 }
 
 // fromJSON parses a JSON value. A JSON string is parsed as text, whatever the option's type. An
@@ -203,12 +232,15 @@ func (o Option) fromJSON(raw json.RawMessage) (any, error) {
 	if raw[0] == '"' && json.Unmarshal(raw, &s) == nil {
 		return o.fromText(s)
 	}
-	var list []*string // pointers distinguish null from ""
-	switch {
-	case optionTypes[o.Type].plain:
+	if optionTypes[o.Type].plain {
 		return o.fromText(string(raw))
-	case o.Type == TypeStrings && raw[0] == '[' && json.Unmarshal(raw, &list) == nil && !slices.Contains(list, nil):
-		return wire.Each(list, func(p **string) string { return **p }), nil
+	}
+
+	if o.Type == TypeStrings && raw[0] == '[' {
+		var list []*string // pointers distinguish null from ""
+		if err := json.Unmarshal(raw, &list); err == nil && !slices.Contains(list, nil) {
+			return wire.Each(list, func(p **string) string { return **p }), nil
+		}
 	}
 	return nil, o.typeRule()
 }
@@ -261,7 +293,8 @@ func (o Option) check(v any) error {
 	case int64:
 		return o.checkRange(v, func(n int64) string { return strconv.FormatInt(n, 10) })
 	case time.Duration:
-		return o.checkRange(v.Milliseconds(), func(n int64) string { return store.FormatDuration(time.Duration(n) * time.Millisecond) })
+		show := func(ms int64) string { return store.FormatDuration(time.Duration(ms) * time.Millisecond) }
+		return o.checkRange(v.Milliseconds(), show)
 	}
 	return nil
 }
@@ -277,13 +310,16 @@ func (o Option) checkEnum(s string) error {
 }
 
 func (o Option) checkRange(n int64, show func(int64) string) error {
-	low, high := o.Min != nil, o.Max != nil
+	hasMin, hasMax := o.Min != nil, o.Max != nil
+	tooLow := hasMin && n < *o.Min
+	tooHigh := hasMax && n > *o.Max
+
 	switch {
-	case (!low || n >= *o.Min) && (!high || n <= *o.Max):
+	case !tooLow && !tooHigh:
 		return nil
-	case low && high:
+	case hasMin && hasMax:
 		return fmt.Errorf("%s to %s", show(*o.Min), show(*o.Max))
-	case low:
+	case hasMin:
 		return fmt.Errorf("at least %s", show(*o.Min))
 	}
 	return fmt.Errorf("at most %s", show(*o.Max))

@@ -21,6 +21,7 @@ func (c *Client) GetControl(ctx context.Context, req store.GetControlRequest) (a
 	if len(req.Keys) <= maxControlKeys {
 		return c.getControl(ctx, req)
 	}
+
 	ctx, cancel := c.withCallTimeout(ctx) // one deadline for all parts
 	defer cancel()
 	release, err := c.admitRead(ctx, c.controlReads, rpcGetControl.verb, len(req.Keys))
@@ -28,12 +29,15 @@ func (c *Client) GetControl(ctx context.Context, req store.GetControlRequest) (a
 		return all, err
 	}
 	defer release()
-	for keys := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(req.Keys))), maxControlKeys) {
+
+	distinct := slices.Compact(slices.Sorted(slices.Values(req.Keys)))
+	for keys := range slices.Chunk(distinct, maxControlKeys) {
 		a, err := c.getControl(ctx, store.GetControlRequest{Keys: keys})
 		if err != nil {
 			return store.GetControlAnswer{}, err
 		}
-		all.Records, all.Now = append(all.Records, a.Records...), cmp.Or(all.Now, a.Now)
+		all.Records = append(all.Records, a.Records...)
+		all.Now = cmp.Or(all.Now, a.Now)
 	}
 	return all, nil
 }
@@ -42,7 +46,9 @@ func (c *Client) GetControl(ctx context.Context, req store.GetControlRequest) (a
 func (c *Client) getControl(ctx context.Context, req store.GetControlRequest) (store.GetControlAnswer, error) {
 	resp, err := rpcGetControl.callUnbatched(ctx, c, nil, wire.GetControl(req))
 	decode := func(p *pb.GetControlAnswer) (store.GetControlAnswer, error) { return wire.ToGetControlAnswer(req, p) }
-	return singleResult(decodeResults(c, rpcGetControl.verb, 1, []*pb.GetControlResponse{resp}, err, (*pb.GetControlResponse).GetAnswer, decode))
+	responses := []*pb.GetControlResponse{resp}
+	results := decodeResults(c, rpcGetControl.verb, 1, responses, err, (*pb.GetControlResponse).GetAnswer, decode)
+	return singleResult(results)
 }
 
 // PutControl implements [store.Controller]. It returns [store.ErrUnsupported] if the plugin does not
@@ -50,5 +56,7 @@ func (c *Client) getControl(ctx context.Context, req store.GetControlRequest) (s
 func (c *Client) PutControl(ctx context.Context, req store.PutControlRequest) (store.PutControlAnswer, error) {
 	resp, err := rpcPutControl.callUnbatched(ctx, c, req.Validate(), wire.PutControl(req))
 	decode := func(p *pb.PutControlAnswer) (store.PutControlAnswer, error) { return wire.ToPutControlAnswer(req, p) }
-	return singleResult(decodeResults(c, rpcPutControl.verb, 1, []*pb.PutControlResponse{resp}, err, (*pb.PutControlResponse).GetAnswer, decode))
+	responses := []*pb.PutControlResponse{resp}
+	results := decodeResults(c, rpcPutControl.verb, 1, responses, err, (*pb.PutControlResponse).GetAnswer, decode)
+	return singleResult(results)
 }

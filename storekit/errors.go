@@ -49,6 +49,7 @@ func (c *Client) classifyTransportError(ctx context.Context, g *generation, verb
 	if !sent {
 		class = store.ErrNotApplied
 	}
+
 	switch code := status.Code(err); {
 	case expired(ctx, err):
 		if sent {
@@ -76,7 +77,9 @@ func (c *Client) classifyTransportError(ctx context.Context, g *generation, verb
 			return c.callError(verb, class, context.Cause(ctx))
 		}
 	}
-	return c.callError(verb, class, errors.New(wire.CutMessage(g.log.Scrub(err.Error()))))
+
+	message := wire.CutMessage(g.log.Scrub(err.Error()))
+	return c.callError(verb, class, errors.New(message))
 }
 
 // expired reports whether a call failed because ctx is done. The timers of gRPC and of the plugin
@@ -86,10 +89,12 @@ func expired(ctx context.Context, err error) bool {
 	if ctx.Err() != nil {
 		return true
 	}
+
 	deadline, ok := ctx.Deadline()
 	if !ok || status.Code(err) != codes.DeadlineExceeded || time.Until(deadline) > time.Second {
 		return false
 	}
+
 	<-ctx.Done()
 	return true
 }
@@ -97,7 +102,8 @@ func expired(ctx context.Context, err error) bool {
 // protocolError returns the error for a response that violates the protocol. Its class is
 // ErrUnknown because the host cannot know what the plugin did.
 func (c *Client) protocolError(verb string, err error) error {
-	return c.callError(verb, store.ErrUnknown, fmt.Errorf("the plugin breaks the protocol: %v", err)) // %v, because err's own class could contradict ErrUnknown
+	// Use %v, because err's own class could contradict ErrUnknown.
+	return c.callError(verb, store.ErrUnknown, fmt.Errorf("the plugin breaks the protocol: %v", err))
 }
 
 // openError returns the error for a failed Configure. The result still matches err's class, but the
@@ -105,7 +111,9 @@ func (c *Client) protocolError(verb string, err error) error {
 // caller of Open made none.
 func openError(err error) error {
 	// Older plugins report store.ErrNotApplied and store.ErrUnavailable with these texts.
-	text := strings.TrimPrefix(strings.TrimPrefix(err.Error(), "surely not applied: "), "the store is away: ")
+	text := strings.TrimPrefix(err.Error(), "surely not applied: ")
+	text = strings.TrimPrefix(text, "the store is away: ")
+
 	for _, class := range []error{store.ErrUnavailable, store.ErrInvalid, store.ErrNotApplied, store.ErrUnknown} {
 		text = strings.TrimPrefix(text, class.Error()+": ")
 	}

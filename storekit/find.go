@@ -18,7 +18,9 @@ func findPluginFile(p Plugin) (string, error) {
 	target := p.target()
 	switch {
 	case target == "":
-		return "", errors.New("URL is empty, and neither Name nor Path is set; set URL to the store's URL, Name to a plugin's name, as \"sqlite\", Path to its file, or InProcess; " + describeEmbedded())
+		return "", errors.New("URL is empty, and neither Name nor Path is set; " +
+			"set URL to the store's URL, Name to a plugin's name, as \"sqlite\", Path to its file, or InProcess; " +
+			describeEmbedded())
 	case platform.HasSeparator(target):
 		path, err := filepath.Abs(platform.Executable(target))
 		if err != nil {
@@ -26,6 +28,7 @@ func findPluginFile(p Plugin) (string, error) {
 		}
 		return path, checkExecutable(path)
 	}
+
 	var tried []string
 	for _, dir := range searchDirs(p) {
 		for _, file := range []string{BinaryPrefix + target, target} {
@@ -33,6 +36,7 @@ func findPluginFile(p Plugin) (string, error) {
 			if err != nil {
 				return "", err
 			}
+
 			err = checkExecutable(path)
 			if err == nil {
 				return path, nil
@@ -43,11 +47,13 @@ func findPluginFile(p Plugin) (string, error) {
 			tried = append(tried, "\t"+err.Error())
 		}
 	}
+
 	howToEmbed := "call storekit.Embed first thing in main"
 	if storeurl.IsBundled(target) {
 		howToEmbed = fmt.Sprintf(`import _ "%s/plugins/%s/embed"`, version.Module, target)
 	}
-	remedy := "embed the plugin in this program (" + howToEmbed + "), put it into one of these directories, or set Dirs, $" + envDirs + " or Path"
+	remedy := "embed the plugin in this program (" + howToEmbed + "), " +
+		"put it into one of these directories, or set Dirs, $" + envDirs + " or Path"
 	if !p.SearchPATH {
 		remedy += " (SearchPATH is off)"
 	}
@@ -61,6 +67,7 @@ func searchDirs(p Plugin) []string {
 	if self, err := os.Executable(); err == nil {
 		dirs = append(dirs, filepath.Dir(self))
 	}
+
 	if p.SearchPATH {
 		for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
 			if filepath.IsAbs(dir) { // an empty or relative entry depends on the working directory, which is unsafe

@@ -55,6 +55,7 @@ func (o Option) String() string {
 	case o.Type == TypeString && byDefault != "":
 		byDefault = strconv.Quote(byDefault)
 	}
+
 	if o.Secret {
 		kind += ", secret"
 	}
@@ -76,7 +77,13 @@ var wireTypes = map[OptionType]pb.OptionType{
 }
 
 func infoToProto(info Info) *pb.InfoResponse {
-	p := &pb.InfoResponse{Name: wire.Text(info.Name), Version: wire.Text(info.Version), Strategies: wire.Texts(info.Strategies), Protocols: []int32{ProtocolVersion}}
+	p := &pb.InfoResponse{
+		Name:       wire.Text(info.Name),
+		Version:    wire.Text(info.Version),
+		Strategies: wire.Texts(info.Strategies),
+		Protocols:  []int32{ProtocolVersion},
+	}
+
 	for _, o := range info.Options {
 		p.Options = append(p.Options, &pb.Option{
 			Name:     wire.Text(o.Name),
@@ -103,6 +110,7 @@ func infoFromProto(p *pb.InfoResponse) (Info, error) {
 	for _, v := range p.GetProtocols() {
 		info.Protocols = append(info.Protocols, int(v))
 	}
+
 	for _, o := range p.GetOptions() {
 		option := Option{
 			Name:     o.GetName(),
@@ -114,6 +122,7 @@ func infoFromProto(p *pb.InfoResponse) (Info, error) {
 			Max:      o.Max,
 			Help:     o.GetHelp(),
 		}
+
 		for name, number := range wireTypes {
 			if number == o.GetType() {
 				option.Type = name
@@ -124,6 +133,7 @@ func infoFromProto(p *pb.InfoResponse) (Info, error) {
 		}
 		info.Options = append(info.Options, option)
 	}
+
 	if err := checkSchema(info.Options); err != nil {
 		return Info{}, fmt.Errorf("the plugin's option schema is invalid: %w", err)
 	}

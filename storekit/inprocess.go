@@ -19,14 +19,17 @@ func (p Plugin) checkInProcess() (string, error) {
 	name := cmp.Or(p.Name, "in process")
 	switch {
 	case p.Path != "":
-		return name, fmt.Errorf("InProcess and Path (%s) are both set; set InProcess to run the backend in this process, or Path to run a file", clip(p.Path))
+		return name, fmt.Errorf("InProcess and Path (%s) are both set; "+
+			"set InProcess to run the backend in this process, or Path to run a file", clip(p.Path))
 	case p.SHA256 != "":
 		return name, errors.New("SHA256 and InProcess are both set, but an in-process backend has no file to verify; remove one of them")
 	}
+
 	b, err := p.InProcess.newBackend(Env{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return name, err
 	}
+
 	if p.Name == "" {
 		err = safeCall("Info", func() { name = b.Info().Name })
 	}
@@ -52,6 +55,7 @@ func (l *launcher) startInProcess(ctx context.Context) (*generation, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	proc := process.NewInProcess(log)
 	g := &generation{proc: proc, log: log, server: newServer(b, logger)}
 	return g, g.fetchInfo(ctx, l)
@@ -59,9 +63,13 @@ func (l *launcher) startInProcess(ctx context.Context) (*generation, error) {
 
 // writeInProcess passes a batch to an in-process backend and returns the checked results in a new
 // slice. It takes ownership of reqs. pick selects the verb from the current generation's server.
-func writeInProcess[R, A any](ctx context.Context, c *Client, verb string, pick func(*server.Server) server.WriteVerb[R, A], reqs []R, check func(A) (A, error)) []store.Result[A] {
+func writeInProcess[R, A any](
+	ctx context.Context, c *Client, verb string,
+	pick func(*server.Server) server.WriteVerb[R, A], reqs []R, check func(A) (A, error),
+) []store.Result[A] {
 	results, err := callInProcess(ctx, c, verb, func(g *generation) []store.Result[A] {
-		return wire.Each(pick(g.server).Serve(ctx, reqs, nil), func(r *store.Result[A]) store.Result[A] { return checkResult(c, g, verb, *r, check) })
+		served := pick(g.server).Serve(ctx, reqs, nil)
+		return wire.Each(served, func(r *store.Result[A]) store.Result[A] { return checkResult(c, g, verb, *r, check) })
 	})
 	if err != nil {
 		return wire.AllFailed[A](len(reqs), err)
@@ -71,7 +79,10 @@ func writeInProcess[R, A any](ctx context.Context, c *Client, verb string, pick 
 
 // recallInProcess makes one query to an in-process backend and returns a checked copy of the
 // answer. The backend may keep or modify the slices in req.
-func recallInProcess[Q, A any](ctx context.Context, c *Client, invalid error, req Q, query func(*server.Server, context.Context, Q) (A, error), check func(A) (A, error)) (A, error) {
+func recallInProcess[Q, A any](
+	ctx context.Context, c *Client, invalid error, req Q,
+	query func(*server.Server, context.Context, Q) (A, error), check func(A) (A, error),
+) (A, error) {
 	var result store.Result[A]
 	err := c.callWithRetry(ctx, rpcRecall.verb, invalid, func(ctx context.Context) (err error) {
 		result, err = callInProcess(ctx, c, rpcRecall.verb, func(g *generation) store.Result[A] {
@@ -102,6 +113,7 @@ func callInProcess[T any](ctx context.Context, c *Client, verb string, call func
 	if g.ended() {
 		return none, c.callError(verb, store.ErrNotApplied, errPluginGone)
 	}
+
 	v, started, err := startCall(ctx, func() (T, error) { return call(g), nil })
 	if err != nil {
 		const mutates = true // never resend, because the backend already owns the request

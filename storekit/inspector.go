@@ -21,10 +21,11 @@ var _ store.Controller = (*inspector)(nil)
 func (i *inspector) Info() Info { return i.backend.Info() }
 
 func (i *inspector) Configure(ctx context.Context, cfg Config) error {
-	if err := i.backend.Configure(ctx, cfg); !errors.As(err, &i.empty) {
-		return err
+	err := i.backend.Configure(ctx, cfg)
+	if errors.As(err, &i.empty) {
+		return nil
 	}
-	return nil
+	return err
 }
 
 func (i *inspector) Describe(ctx context.Context) (store.Description, error) {

@@ -23,18 +23,22 @@ func watchLifeline(s *server.Server, logger *slog.Logger) bool {
 		logger.Warn("the host passed no lifeline pipe: this plugin will not notice if the host dies", "variable", process.EnvLifeline)
 		return false
 	}
+
 	syscall.CloseOnExec(process.Descriptor(fd)) // the plugin's children must not inherit it
 	pipe := os.NewFile(uintptr(fd), "lifeline")
 	if _, err := pipe.Stat(); err != nil {
 		logger.Warn("the lifeline is not an open file descriptor", "variable", process.EnvLifeline, "error", err)
 		return false
 	}
+
 	go func() {
-		for buf := make([]byte, 64); ; {
+		buf := make([]byte, 64)
+		for {
 			if _, err := pipe.Read(buf); err != nil {
 				break
 			}
 		}
+
 		s.StopBounded()
 		process.RemoveOwnSocketDir()
 		os.Exit(0)

@@ -15,9 +15,12 @@ import (
 // checkPins validates the syntax of SHA256 and MinVersion.
 func (p Plugin) checkPins() error {
 	var errs []error
-	if b, err := hex.DecodeString(p.SHA256); p.SHA256 != "" && (err != nil || len(b) != sha256.Size) {
+	sum, err := hex.DecodeString(p.SHA256)
+	isChecksum := err == nil && len(sum) == sha256.Size
+	if p.SHA256 != "" && !isChecksum {
 		errs = append(errs, fmt.Errorf("SHA256 is %q; it must be 64 hexadecimal digits, as sha256sum prints them", clip(p.SHA256)))
 	}
+
 	if p.MinVersion != "" {
 		if err := checkSemver(p.MinVersion); err != nil {
 			errs = append(errs, fmt.Errorf("MinVersion: %w", err))
@@ -31,17 +34,21 @@ func checkSum(path, want string) error {
 	if want == "" {
 		return nil
 	}
+
 	f, err := os.Open(path)
 	if err != nil {
 		return fmt.Errorf("cannot read the plugin file to verify its checksum: %w", err)
 	}
 	defer f.Close()
+
 	h := sha256.New()
 	if _, err := io.Copy(h, f); err != nil {
 		return fmt.Errorf("cannot read the plugin file to verify its checksum: %w", err)
 	}
+
 	if got := hex.EncodeToString(h.Sum(nil)); !strings.EqualFold(got, want) {
-		return fmt.Errorf("the plugin file has the SHA-256 sum %s, but %s is pinned: the file is a different build or was modified, so it was not started", got, strings.ToLower(want))
+		return fmt.Errorf("the plugin file has the SHA-256 sum %s, but %s is pinned: "+
+			"the file is a different build or was modified, so it was not started", got, strings.ToLower(want))
 	}
 	return nil
 }
@@ -54,6 +61,7 @@ func checkVersion(has, minimum string) error {
 	if err := checkSemver(has); err != nil {
 		return fmt.Errorf("cannot compare the plugin's version with the minimum version %s: %w", minimum, err)
 	}
+
 	if semver.Compare(withV(has), withV(minimum)) < 0 {
 		return fmt.Errorf("the plugin's version is %s, but at least %s is required: install a newer plugin", clip(has), minimum)
 	}

@@ -13,5 +13,7 @@ import (
 func (c *Client) Prune(ctx context.Context, req store.PruneRequest) (store.PruneAnswer, error) {
 	resp, err := rpcPrune.callUnbatched(ctx, c, req.Validate(), wire.Prune(req))
 	decode := func(p *pb.PruneAnswer) (store.PruneAnswer, error) { return wire.ToPruneAnswer(req, p) }
-	return singleResult(decodeResults(c, rpcPrune.verb, 1, []*pb.PruneResponse{resp}, err, (*pb.PruneResponse).GetAnswer, decode))
+	responses := []*pb.PruneResponse{resp}
+	results := decodeResults(c, rpcPrune.verb, 1, responses, err, (*pb.PruneResponse).GetAnswer, decode)
+	return singleResult(results)
 }

@@ -22,7 +22,8 @@ func (c *Client) Unfinished(ctx context.Context, req store.UnfinishedRequest) (a
 		if err != nil {
 			return store.UnfinishedAnswer{}, err
 		}
-		all.Runs, all.Now = appendOwned(all.Runs, a.Runs), cmp.Or(all.Now, a.Now)
+		all.Runs = appendOwned(all.Runs, a.Runs)
+		all.Now = cmp.Or(all.Now, a.Now)
 	}
 	return all, nil
 }
@@ -47,7 +48,8 @@ func chunkNames(names []string, maxBytes int) (out [][]string) {
 func (c *Client) History(ctx context.Context, req store.HistoryRequest) (store.HistoryAnswer, error) {
 	a, err := recallHistory.call(ctx, c, req.Validate(), req)
 	if err == nil && len(a.Attempts) > req.Limit {
-		return store.HistoryAnswer{}, c.protocolError("recall", fmt.Errorf("it returned %d attempts for a limit of %d", len(a.Attempts), req.Limit))
+		tooMany := fmt.Errorf("it returned %d attempts for a limit of %d", len(a.Attempts), req.Limit)
+		return store.HistoryAnswer{}, c.protocolError("recall", tooMany)
 	}
 	return a, err
 }
@@ -62,18 +64,21 @@ func (c *Client) Jobs(ctx context.Context, req store.JobsRequest) (all store.Job
 	if len(req.Jobs) == 0 {
 		a, err := c.queryJobs(ctx, invalid, store.JobsRequest{Limit: req.Limit, Page: req.Page})
 		if err == nil && len(a.Jobs) > req.Limit {
-			return store.JobsAnswer{}, c.protocolError("recall", fmt.Errorf("it returned %d jobs for a limit of %d", len(a.Jobs), req.Limit))
+			tooMany := fmt.Errorf("it returned %d jobs for a limit of %d", len(a.Jobs), req.Limit)
+			return store.JobsAnswer{}, c.protocolError("recall", tooMany)
 		}
 		return a, err
 	}
 	if invalid != nil {
 		return all, c.annotate(rpcRecall.verb, invalid)
 	}
+
 	release, err := c.admitRead(ctx, c.jobReads, rpcRecall.verb, len(req.Jobs))
 	if err != nil {
 		return all, err
 	}
 	defer release()
+
 	names := slices.Clone(req.Jobs)
 	slices.Sort(names)
 	for some := range slices.Chunk(slices.Compact(names), wire.MaxBatch) {
@@ -81,8 +86,11 @@ func (c *Client) Jobs(ctx context.Context, req store.JobsRequest) (all store.Job
 		if err != nil {
 			return store.JobsAnswer{}, err
 		}
-		all.Jobs, all.Now = appendOwned(all.Jobs, a.Jobs), cmp.Or(all.Now, a.Now)
-		all.Filtered, all.Open = a.Filtered, appendOwned(all.Open, a.Open)
+
+		all.Jobs = appendOwned(all.Jobs, a.Jobs)
+		all.Now = cmp.Or(all.Now, a.Now)
+		all.Filtered = a.Filtered
+		all.Open = appendOwned(all.Open, a.Open)
 	}
 	return all, nil
 }
@@ -123,13 +131,25 @@ type recallQuery[Q, A, P any] struct {
 
 var (
 	recallUnfinished = recallQuery[store.UnfinishedRequest, store.UnfinishedAnswer, pb.UnfinishedAnswer]{
-		serve: (*server.Server).Unfinished, check: wire.CheckUnfinishedAnswer, encode: wire.Unfinished, pick: (*pb.RecallResult).GetUnfinished, decode: wire.ToUnfinishedAnswer,
+		serve:  (*server.Server).Unfinished,
+		check:  wire.CheckUnfinishedAnswer,
+		encode: wire.Unfinished,
+		pick:   (*pb.RecallResult).GetUnfinished,
+		decode: wire.ToUnfinishedAnswer,
 	}
 	recallHistory = recallQuery[store.HistoryRequest, store.HistoryAnswer, pb.HistoryAnswer]{
-		serve: (*server.Server).History, check: wire.CheckHistoryAnswer, encode: wire.History, pick: (*pb.RecallResult).GetHistory, decode: wire.ToHistoryAnswer,
+		serve:  (*server.Server).History,
+		check:  wire.CheckHistoryAnswer,
+		encode: wire.History,
+		pick:   (*pb.RecallResult).GetHistory,
+		decode: wire.ToHistoryAnswer,
 	}
 	recallJobs = recallQuery[store.JobsRequest, store.JobsAnswer, pb.JobsAnswer]{
-		serve: (*server.Server).Jobs, check: wire.CheckJobsAnswer, encode: wire.Jobs, pick: (*pb.RecallResult).GetJobs, decode: wire.ToJobsAnswer,
+		serve:  (*server.Server).Jobs,
+		check:  wire.CheckJobsAnswer,
+		encode: wire.Jobs,
+		pick:   (*pb.RecallResult).GetJobs,
+		decode: wire.ToJobsAnswer,
 	}
 )
 
@@ -138,6 +158,7 @@ func (q recallQuery[Q, A, P]) call(ctx context.Context, c *Client, invalid error
 	if c.spec.InProcess != nil {
 		return recallInProcess(ctx, c, invalid, req, q.serve, q.check)
 	}
+
 	resp, err := rpcRecall.callUnbatched(ctx, c, invalid, &pb.RecallRequest{Recalls: []*pb.Recall{q.encode(req)}})
 	return singleResult(decodeResults(c, rpcRecall.verb, 1, resp.GetResults(), err, q.pick, q.decode))
 }
@@ -145,7 +166,10 @@ func (q recallQuery[Q, A, P]) call(ctx context.Context, c *Client, invalid error
 // Describe implements [store.Store].
 func (c *Client) Describe(ctx context.Context) (store.Description, error) {
 	resp, err := rpcDescribe.callUnbatched(ctx, c, nil, &pb.DescribeRequest{})
-	d, err := singleResult(decodeResults(c, "describe", 1, []*pb.DescribeResponse{resp}, err, (*pb.DescribeResponse).GetDescription, wire.ToDescription))
+	responses := []*pb.DescribeResponse{resp}
+	results := decodeResults(c, "describe", 1, responses, err, (*pb.DescribeResponse).GetDescription, wire.ToDescription)
+
+	d, err := singleResult(results)
 	if err == nil {
 		c.isLeaseBackend.Store(d.Kind == store.KindLease)
 	}

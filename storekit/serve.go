@@ -46,10 +46,12 @@ func Serve(factory Factory) {
 	if os.Getenv(envRemove) != "" {
 		os.Exit(removeNamespace(factory, os.Stdin, os.Stderr))
 	}
+
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(pluginGC)
 		runtime.GC() // the runtime collects every two minutes only after a first collection, so an idle plugin would grow
 	}
+
 	stdout, stderr := os.Stdout, os.Stderr
 	logger := pluginlog.NewLogger(stderr, os.Getenv(envLogLevel))
 	slog.SetDefault(logger)
@@ -59,16 +61,19 @@ func Serve(factory Factory) {
 		backend = &inspector{backend: backend}
 	}
 	s := newServer(backend, logger)
+
 	// go-plugin replaces stdout and stderr with pipes that it streams over gRPC, which loses the
 	// last output before an exit. The host also reads the real descriptors, so restore them on the
 	// first call, which comes after go-plugin's swap.
 	s.OnInfo = sync.OnceFunc(func() { os.Stdout, os.Stderr = stdout, stderr })
+
 	if watchLifeline(s, logger) {
 		// Use Notify with an unread channel instead of Ignore, which the plugin's children would
 		// inherit. Notify also turns SIGPIPE into a write error, so that logging after the host has
 		// died does not interrupt Close.
 		signal.Notify(make(chan os.Signal, 1), ignoredSignals...)
 	}
+
 	plugin.Serve(&plugin.ServeConfig{
 		HandshakeConfig:  handshake,
 		VersionedPlugins: versionedPlugins(s),
@@ -93,7 +98,8 @@ func serverOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.MaxRecvMsgSize(maxMessage),
 		grpc.MaxSendMsgSize(maxMessage),
-		grpc.InitialWindowSize(flowControlWindow), grpc.InitialConnWindowSize(flowControlWindow),
+		grpc.InitialWindowSize(flowControlWindow),
+		grpc.InitialConnWindowSize(flowControlWindow),
 		grpc.NumStreamWorkers(streamWorkers),
 	}
 }

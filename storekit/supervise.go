@@ -25,6 +25,7 @@ var ErrCrashLoop = errors.New(transient.CrashLoop)
 func (c *Client) open(parent context.Context) error {
 	ctx, cancel := c.startContext(parent)
 	defer cancel()
+
 	err := c.start(ctx)
 	if errors.Is(err, store.ErrUnavailable) && c.spec.StartWithoutStore && parent.Err() == nil {
 		c.mu.Lock()
@@ -37,11 +38,13 @@ func (c *Client) open(parent context.Context) error {
 			c.log.LogHost(slog.LevelInfo, err.Error())
 		}
 		err = fmt.Errorf("plugin %s (%s): %w", c.name, c.displayPath, err)
+
 		c.beginClose()
 		c.endLife(errClosed)
 		c.markClosed(err)
 		return err
 	}
+
 	c.supervisor.Go(func() { c.supervise(err) })
 	return nil
 }
@@ -57,12 +60,14 @@ func (c *Client) start(ctx context.Context) error {
 	failures := c.breaker.failures
 	c.setState(StateStarting)
 	c.mu.Unlock()
+
 	begin := time.Now()
 	c.emit(Starting{At: begin, Failures: failures})
 	g, err := c.launch(ctx)
 	if err != nil {
 		return err
 	}
+
 	c.mu.Lock()
 	if c.gen == nil { // the earlier failures were the store's, not the plugin's
 		c.breaker.failures = 0
@@ -70,11 +75,13 @@ func (c *Client) start(ctx context.Context) error {
 	c.gen = g
 	c.setState(StateReady)
 	c.mu.Unlock()
+
 	level := slog.LevelDebug
 	if failures > 0 {
 		level = slog.LevelInfo
 	}
-	pid, took := g.proc.PID(), g.readyAt.Sub(begin)
+	pid := g.proc.PID()
+	took := g.readyAt.Sub(begin)
 	c.log.LogHost(level, "plugin started", "pid", pid, "version", g.info.Version, "took", took)
 	c.emit(Ready{At: g.readyAt, PID: pid, Version: g.info.Version, Took: took})
 	return nil
@@ -99,19 +106,24 @@ func (c *Client) setState(s State) {
 func (c *Client) supervise(err error) {
 	for c.closing.Err() == nil {
 		down := Down{Err: err}
-		if g := c.current(); err == nil {
+		if err == nil {
+			g := c.current()
 			select {
 			case <-g.proc.Done():
 			case <-c.closing.Done():
 				return
 			}
+
 			exit := g.proc.Exit()
 			down = Down{PID: exit.PID, Ran: exit.At.Sub(g.readyAt), Err: errors.New(g.proc.DescribeExit())}
 			g.destroy()
 		}
-		if wait.ClosedWithin(c.recordDown(down), c.closing.Done()) {
+
+		delay := c.recordDown(down)
+		if wait.ClosedWithin(delay, c.closing.Done()) {
 			return
 		}
+
 		ctx, cancel := c.startContext(c.closing)
 		err = c.start(ctx)
 		cancel()
@@ -121,16 +133,22 @@ func (c *Client) supervise(err error) {
 // recordDown records that the plugin exited or failed to start, and returns the delay before the
 // next start.
 func (c *Client) recordDown(d Down) time.Duration {
-	state, level := StateBackoff, slog.LevelWarn
+	state := StateBackoff
+	level := slog.LevelWarn
+
 	c.mu.Lock()
-	d.At, d.Pause = time.Now(), c.breaker.recordFailure(d.Ran)
+	d.At = time.Now()
+	d.Pause = c.breaker.recordFailure(d.Ran)
 	d.Failures = c.breaker.failures
+
 	switch {
 	case c.gen == nil: // the store has never been opened, so the plugin is not to blame
 		d.Pause = min(d.Pause, maxUnavailableDelay)
 		// Warn when the kind of failure changes, for example when the store comes up and rejects
 		// the password. Otherwise warn only every unavailableWarnInterval.
-		if errors.Is(d.Err, store.ErrUnavailable) == errors.Is(c.lastErr, store.ErrUnavailable) && d.At.Sub(c.lastOpenWarning) < unavailableWarnInterval {
+		sameKind := errors.Is(d.Err, store.ErrUnavailable) == errors.Is(c.lastErr, store.ErrUnavailable)
+		warnedRecently := d.At.Sub(c.lastOpenWarning) < unavailableWarnInterval
+		if sameKind && warnedRecently {
 			level = slog.LevelDebug
 		} else {
 			c.lastOpenWarning = d.At
@@ -140,9 +158,11 @@ func (c *Client) recordDown(d Down) time.Duration {
 		level = slog.LevelError
 		d.Broken = true
 	}
+
 	c.lastErr = d.Err
 	c.setState(state)
 	c.mu.Unlock()
+
 	c.log.LogHost(level, "plugin is down; restarting", "after", d.Pause, "failures", d.Failures, "broken", d.Broken, "error", d.Err)
 	c.emit(d)
 	return d.Pause
@@ -163,14 +183,17 @@ func (c *Client) checkHealth(g *generation) {
 	if g.proc.InProcess() || !g.probing.CompareAndSwap(false, true) {
 		return
 	}
+
 	go func() {
 		defer g.probing.Store(false)
 		ctx, cancel := context.WithTimeout(c.life, c.healthTimeout)
 		defer cancel()
+
 		_, _, err := rpcHealth.call(ctx, g, &pb.HealthRequest{})
 		if status.Code(err) != codes.DeadlineExceeded || c.life.Err() != nil || c.spec.Debug {
 			return
 		}
+
 		pid := g.proc.PID()
 		g.log.LogHost(slog.LevelError, "killing unresponsive plugin", "silent", c.healthTimeout, "pid", pid)
 		c.emit(Hung{At: time.Now(), PID: pid, Silent: c.healthTimeout})

@@ -22,6 +22,7 @@ func runFromShell(factory Factory, args []string, stdout, stderr io.Writer) int 
 	if info.Options == nil {
 		info.Options = []Option{}
 	}
+
 	verb := ""
 	if len(args) == 2 {
 		verb = strings.TrimLeft(args[1], "-")
@@ -42,6 +43,7 @@ func runFromShell(factory Factory, args []string, stdout, stderr io.Writer) int 
 		printUsage(info, args[0], stdout)
 		return 0
 	}
+
 	if len(args) > 1 {
 		fmt.Fprintf(stderr, "unknown arguments %q\n\n", args[1:])
 	}
@@ -62,6 +64,7 @@ Commands:
 	%s --version
 
 `, info.Name, info.Version, info.Name, program, program)
+
 	if len(info.Options) == 0 {
 		fmt.Fprintln(w, "This plugin has no options.")
 		return

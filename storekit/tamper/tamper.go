@@ -65,7 +65,9 @@ func Main[Options any](open func(context.Context, Options) (Store, error)) {
 			os.Exit(1)
 		}
 	}
-	if err := run(os.Args[len(os.Args)-1], os.Stdin, os.Stdout, open); err != nil {
+
+	command := os.Args[len(os.Args)-1]
+	if err := run(command, os.Stdin, os.Stdout, open); err != nil {
 		fmt.Fprintln(os.Stderr, "tamper:", err)
 		os.Exit(1)
 	}
@@ -74,15 +76,18 @@ func Main[Options any](open func(context.Context, Options) (Store, error)) {
 func run[Options any](command string, in io.Reader, out io.Writer, open func(context.Context, Options) (Store, error)) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
+
 	var options Options
 	if err := json.NewDecoder(in).Decode(&options); err != nil {
 		return fmt.Errorf("reading the plugin's options as JSON from standard input: %w", err)
 	}
+
 	s, err := open(ctx, options)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
+
 	lines, err := runCommand(ctx, s, command)
 	for _, l := range lines {
 		fmt.Fprintln(out, l)
@@ -94,6 +99,7 @@ func runCommand(ctx context.Context, s Store, command string) ([]string, error) 
 	d, damages := s.(Damager)
 	c, clears := s.(Clearer)
 	whole, drops := s.(Dropper)
+
 	switch {
 	case command == "dump":
 		return s.Dump(ctx)
