@@ -22,6 +22,7 @@ func (t *Telemetry) Attach(s store.Store, opts core.Options) (store.Store, core.
 	t.attached.Store(true)
 	opts.OnEvent = core.CombineListeners(t.recordEvent, opts.OnEvent)
 	opts.Middleware = slices.Concat([]func(core.Handler) core.Handler{t.traceHandler}, opts.Middleware)
+
 	if s == nil {
 		return nil, opts // let core.New report the nil store
 	}

@@ -48,6 +48,7 @@ var (
 func newInstruments(m metric.Meter, series *jobSeries) (i instruments, err error) {
 	var errs []error
 	var observables []metric.Observable
+
 	perJob := func(into *jobCounter, name, unit, text string) {
 		var err error
 		if series.observable {
@@ -58,6 +59,7 @@ func newInstruments(m metric.Meter, series *jobSeries) (i instruments, err error
 		}
 		errs = append(errs, err)
 	}
+
 	upDownPerJob := func(into *jobCounter, name, unit, text string) {
 		var err error
 		if series.observable {
@@ -68,6 +70,7 @@ func newInstruments(m metric.Meter, series *jobSeries) (i instruments, err error
 		}
 		errs = append(errs, err)
 	}
+
 	timePerJob := func(into *jobGauge, name, text string) {
 		var err error
 		if series.observable {
@@ -78,16 +81,20 @@ func newInstruments(m metric.Meter, series *jobSeries) (i instruments, err error
 		}
 		errs = append(errs, err)
 	}
+
 	counter := func(into *metric.Int64Counter, name, unit, text string) {
 		var err error
 		*into, err = m.Int64Counter(name, metric.WithUnit(unit), metric.WithDescription(text))
 		errs = append(errs, err)
 	}
+
 	histogram := func(into *metric.Float64Histogram, name, unit, text string, bounds []float64) {
 		var err error
-		*into, err = m.Float64Histogram(name, metric.WithUnit(unit), metric.WithDescription(text), metric.WithExplicitBucketBoundaries(bounds...))
+		*into, err = m.Float64Histogram(name, metric.WithUnit(unit), metric.WithDescription(text),
+			metric.WithExplicitBucketBoundaries(bounds...))
 		errs = append(errs, err)
 	}
+
 	perJob(&i.runs, "anarchon.runs", "{run}", "Runs that ended, by outcome.")
 	perJob(&i.retries, "anarchon.retries", "{retry}", "Failed handler calls for which core.Retry scheduled another call.")
 	perJob(&i.takeovers, "anarchon.takeovers", "{run}", "Runs that this instance took over.")
@@ -100,16 +107,21 @@ func newInstruments(m metric.Meter, series *jobSeries) (i instruments, err error
 	counter(&i.pluginStarts, "anarchon.plugin.starts", "{start}", "Times that the plugin's process became ready.")
 	counter(&i.pluginFailures, "anarchon.plugin.failures", "{failure}", "Times that the plugin died, hung or did not start.")
 	counter(&i.dropped, "anarchon.events.dropped", "{event}", "Events that were dropped because their consumer was too slow.")
+
 	upDownPerJob(&i.active, "anarchon.runs.active", "{run}", "Handlers currently running in this instance.")
-	i.failing, err = m.Int64UpDownCounter("anarchon.store.failing", metric.WithUnit("{store}"), metric.WithDescription("1 while this instance's store calls are failing, otherwise 0."))
+	i.failing, err = m.Int64UpDownCounter("anarchon.store.failing", metric.WithUnit("{store}"),
+		metric.WithDescription("1 while this instance's store calls are failing, otherwise 0."))
 	errs = append(errs, err)
+
 	timePerJob(&i.lastSuccess, "anarchon.job.last_success", "Unix time of the job's last successful run known to this instance.")
 	timePerJob(&i.lastMissed, "anarchon.job.last_missed", "Unix time at which this instance last found missed slots of the job.")
+
 	histogram(&i.duration, "anarchon.run.duration", "s", "Time from a handler's start to its end.", runBounds)
 	histogram(&i.lateness, "anarchon.start.lateness", "s", "Time from a slot to its handler's start.", latenessBounds)
 	histogram(&i.operation, "anarchon.store.operation.duration", "s", "Duration of a store call.", operationBounds)
 	histogram(&i.margin, "anarchon.lease.margin", "s", "Time left on a lease when its renewal was confirmed.", marginBounds)
 	histogram(&i.remaining, "anarchon.lease.remaining", "1", "Fraction of a lease left when its renewal was confirmed.", fractionBounds)
+
 	if err := errors.Join(errs...); err != nil || !series.observable {
 		return i, err
 	}

@@ -80,7 +80,13 @@ type extraAttrs [2]attribute.KeyValue
 var noAttr attribute.KeyValue
 
 func newJobSeries(group func(string) string, cfg Config) *jobSeries {
-	return &jobSeries{group: group, noJobNames: cfg.NoJobNames, observable: cfg.DropRemovedJobs, labels: map[string]*jobLabel{}, index: map[seriesKey]*series{}}
+	return &jobSeries{
+		group:      group,
+		noJobNames: cfg.NoJobNames,
+		observable: cfg.DropRemovedJobs,
+		labels:     map[string]*jobLabel{},
+		index:      map[seriesKey]*series{},
+	}
 }
 
 // withLabel calls f with s.mu held and the label of job, which it creates if necessary.
@@ -88,6 +94,7 @@ func (s *jobSeries) withLabel(job string, f func(name string, l *jobLabel)) {
 	name := s.group(job) // user-supplied, so it is called without the lock
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	l := s.labels[name]
 	if l == nil {
 		l = &jobLabel{jobs: map[string]struct{}{}}
@@ -116,6 +123,7 @@ func (s *jobSeries) findOrCreate(key seriesKey, name string) *series {
 	if found := s.index[key]; found != nil {
 		return found
 	}
+
 	created := &series{seriesKey: key, attrs: attrsOf(name, key.owner != nil, key.extra)}
 	s.index[key] = created
 	s.all = append(s.all, created)
@@ -133,11 +141,13 @@ func (s *jobSeries) addWithAttrs(ctx context.Context, counter *jobCounter, job s
 		counter.synchronous.Add(ctx, n, attrsOf(s.group(job), !s.noJobNames, extra))
 		return
 	}
+
 	s.withLabel(job, func(name string, l *jobLabel) {
 		if s.noJobNames {
 			l = nil
 		}
-		s.findOrCreate(seriesKey{counter: counter, owner: l, extra: extra}, name).value += n
+		found := s.findOrCreate(seriesKey{counter: counter, owner: l, extra: extra}, name)
+		found.value += n
 	})
 }
 
@@ -195,6 +205,7 @@ func (s *jobSeries) removeJob(job string) {
 func (s *jobSeries) sweep() {
 	now := time.Now()
 	s.sweptAt = now
+
 	for name, l := range s.labels {
 		if l.expired(now) {
 			delete(s.labels, name)
@@ -203,6 +214,7 @@ func (s *jobSeries) sweep() {
 			}
 		}
 	}
+
 	s.all = slices.DeleteFunc(s.all, func(e *series) bool {
 		expired := e.owner != nil && e.owner.expired(now)
 		if expired {
@@ -221,6 +233,7 @@ func (s *jobSeries) observe(_ context.Context, o metric.Observer) error {
 		snapshot[i] = *e
 	}
 	s.mu.Unlock()
+
 	for _, e := range snapshot {
 		if e.counter != nil {
 			o.ObserveInt64(e.counter.observable, e.value, e.attrs)

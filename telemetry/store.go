@@ -18,6 +18,7 @@ func (t *Telemetry) Store(s store.Store) store.Store {
 	if s == nil {
 		return nil // let core.New report the nil store
 	}
+
 	observer := newStoreObserver(t)
 	return wrap.Observe(s, func(ctx context.Context, sent time.Time, request, response any, err error) {
 		if !t.attached.Load() {
@@ -43,20 +44,22 @@ func newStoreObserver(t *Telemetry) *storeObserver {
 	return &storeObserver{t: t, leases: map[attemptKey]lease{}, sweepAt: minSweepSize}
 }
 
-// trackLease records a granted lease. The caller must not hold m.mu.
-func (m *storeObserver) trackLease(a attemptKey, l lease) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.leases[a] = l
-	if len(m.leases) < m.sweepAt {
+// trackLease records a granted lease. The caller must not hold o.mu.
+func (o *storeObserver) trackLease(a attemptKey, l lease) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+
+	o.leases[a] = l
+	if len(o.leases) < o.sweepAt {
 		return
 	}
-	for a, l := range m.leases {
+
+	for a, l := range o.leases {
 		if time.Since(l.sent) > 2*l.length {
-			delete(m.leases, a)
+			delete(o.leases, a)
 		}
 	}
-	m.sweepAt = max(minSweepSize, 2*len(m.leases))
+	o.sweepAt = max(minSweepSize, 2*len(o.leases))
 }
 
 type attemptKey struct {
@@ -74,60 +77,64 @@ type lease struct {
 
 // recordDuration records the duration of a store call by the local clock, with the error class if
 // the call failed.
-func (m *storeObserver) recordDuration(ctx context.Context, operation string, sent time.Time, err error) {
+func (o *storeObserver) recordDuration(ctx context.Context, operation string, sent time.Time, err error) {
 	attrs := []attribute.KeyValue{keyOperation.String(operation)}
 	if err != nil {
 		attrs = append(attrs, keyError.String(errorType(err)))
 	}
-	m.t.m.operation.Record(ctx, time.Since(sent).Seconds(), metric.WithAttributeSet(attribute.NewSet(attrs...)))
+	o.t.m.operation.Record(ctx, time.Since(sent).Seconds(), metric.WithAttributeSet(attribute.NewSet(attrs...)))
 }
 
-func (m *storeObserver) onResponse(ctx context.Context, sent time.Time, request, a any, err error) {
+func (o *storeObserver) onResponse(ctx context.Context, sent time.Time, request, a any, err error) {
 	switch q := request.(type) {
 	case store.ClaimRequest:
-		m.recordDuration(ctx, "claim", sent, err)
+		o.recordDuration(ctx, "claim", sent, err)
 		if err == nil {
-			m.recordClaim(ctx, q, a.(store.ClaimAnswer), sent)
+			o.recordClaim(ctx, q, a.(store.ClaimAnswer), sent)
 		}
 	case store.HeartbeatRequest:
-		m.recordDuration(ctx, "heartbeat", sent, err)
+		o.recordDuration(ctx, "heartbeat", sent, err)
 		if err == nil {
-			m.recordHeartbeat(ctx, q, a.(store.HeartbeatAnswer), sent)
+			o.recordHeartbeat(ctx, q, a.(store.HeartbeatAnswer), sent)
 		}
 	case store.FinishRequest:
-		m.recordDuration(ctx, "finish", sent, err)
+		o.recordDuration(ctx, "finish", sent, err)
 		if err == nil {
-			m.mu.Lock()
-			delete(m.leases, attemptKey{job: q.Job, slot: q.Slot, token: q.Token})
-			m.mu.Unlock()
+			o.mu.Lock()
+			delete(o.leases, attemptKey{job: q.Job, slot: q.Slot, token: q.Token})
+			o.mu.Unlock()
 		}
 	case store.UnfinishedRequest:
-		m.recordDuration(ctx, "unfinished", sent, err)
+		o.recordDuration(ctx, "unfinished", sent, err)
 	case store.HistoryRequest:
-		m.recordDuration(ctx, "history", sent, err)
+		o.recordDuration(ctx, "history", sent, err)
 	}
 }
 
-func (m *storeObserver) recordClaim(ctx context.Context, req store.ClaimRequest, ans store.ClaimAnswer, sent time.Time) {
-	m.t.series.add(ctx, &m.t.m.claims, req.Job, keyVerdict.String(ans.Verdict.String()), 1)
+func (o *storeObserver) recordClaim(ctx context.Context, req store.ClaimRequest, ans store.ClaimAnswer, sent time.Time) {
+	o.t.series.add(ctx, &o.t.m.claims, req.Job, keyVerdict.String(ans.Verdict.String()), 1)
 	if ans.Verdict == store.VerdictWon && ans.Token != 0 {
-		m.trackLease(attemptKey{job: req.Job, slot: req.Slot, token: ans.Token}, lease{sent: sent, length: ans.Left})
+		key := attemptKey{job: req.Job, slot: req.Slot, token: ans.Token}
+		o.trackLease(key, lease{sent: sent, length: ans.Left})
 	}
 }
 
-func (m *storeObserver) recordHeartbeat(ctx context.Context, req store.HeartbeatRequest, ans store.HeartbeatAnswer, sent time.Time) {
+func (o *storeObserver) recordHeartbeat(ctx context.Context, req store.HeartbeatRequest, ans store.HeartbeatAnswer, sent time.Time) {
 	key := attemptKey{job: req.Job, slot: req.Slot, token: req.Token}
-	m.mu.Lock()
-	before, known := m.leases[key]
+
+	o.mu.Lock()
+	before, known := o.leases[key]
 	if ans.Renewed {
-		m.leases[key] = lease{sent: sent, length: req.Lease}
+		o.leases[key] = lease{sent: sent, length: req.Lease}
 	} else {
-		delete(m.leases, key)
+		delete(o.leases, key)
 	}
-	m.mu.Unlock()
+	o.mu.Unlock()
+
 	if known && ans.Renewed {
 		left := before.length - time.Since(before.sent)
-		m.t.m.margin.Record(ctx, left.Seconds(), m.t.jobAttrs(req.Job, noAttr))
-		m.t.m.remaining.Record(ctx, max(left.Seconds(), 0)/before.length.Seconds(), m.t.jobAttrs(req.Job, noAttr))
+		fraction := max(left.Seconds(), 0) / before.length.Seconds()
+		o.t.m.margin.Record(ctx, left.Seconds(), o.t.jobAttrs(req.Job, noAttr))
+		o.t.m.remaining.Record(ctx, fraction, o.t.jobAttrs(req.Job, noAttr))
 	}
 }
