@@ -51,6 +51,7 @@ func RunAttempt(ctx context.Context, job core.Job, slot time.Time, attempt int) 
 	if attempt < 1 {
 		return Result{}, fmt.Errorf("coretest: attempt is %d; it must be at least 1", attempt)
 	}
+
 	slot = store.Time(slot.UnixMilli())
 	c := &slotClock{first: slot.Add(-time.Millisecond)}
 	if isManual(job) {
@@ -62,7 +63,7 @@ func RunAttempt(ctx context.Context, job core.Job, slot time.Time, attempt int) 
 	running, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	ended := make(chan core.Event, 1)
-	s, err := core.New(st, core.Options{Now: c.now, Logger: slog.New(slog.DiscardHandler), OnEvent: func(e core.Event) {
+	onEvent := func(e core.Event) {
 		switch e.(type) {
 		case core.Succeeded, core.Failed, core.Interrupted, core.Stuck, core.Skipped, core.Lost, core.Unrecorded:
 			select {
@@ -71,16 +72,20 @@ func RunAttempt(ctx context.Context, job core.Job, slot time.Time, attempt int) 
 			default: // only the first final event matters
 			}
 		}
-	}})
+	}
+	s, err := core.New(st, core.Options{Now: c.now, Logger: slog.New(slog.DiscardHandler), OnEvent: onEvent})
 	if err != nil {
 		return Result{}, err
 	}
-	if err := addSingleSlotJob(s, job, singleSlot{Schedule: job.Schedule, clock: c, slot: slot, past: attempt > 1}); err != nil {
+
+	schedule := singleSlot{Schedule: job.Schedule, clock: c, slot: slot, past: attempt > 1}
+	if err := addSingleSlotJob(s, job, schedule); err != nil {
 		return Result{}, err
 	}
 	if err := simulateAttempts(ctx, st, job, slot, attempt-1); err != nil {
 		return Result{}, err
 	}
+
 	if isManual(job) && attempt == 1 {
 		go func() { // RunNow returns no later than Run
 			if err := s.RunNow(context.WithoutCancel(ctx), job.Name, slot.UnixMilli(), core.By{Who: "coretest"}); err != nil {
@@ -88,6 +93,7 @@ func RunAttempt(ctx context.Context, job core.Job, slot time.Time, attempt int) 
 			}
 		}()
 	}
+
 	err = s.Run(running) // returns when the run has ended, was cancelled, or is stuck
 	select {
 	case e := <-ended:
@@ -109,6 +115,7 @@ func addSingleSlotJob(s *core.Scheduler, job core.Job, only singleSlot) error {
 	if err := s.Remove(job.Name); err != nil {
 		return err
 	}
+
 	if !isSchedulable(only.slot) {
 		return fmt.Errorf("coretest: %s is out of range; a slot must be in the years 1678 to 2262", formatSlot(only.slot))
 	}
@@ -118,6 +125,7 @@ func addSingleSlotJob(s *core.Scheduler, job core.Job, only singleSlot) error {
 		}
 		job.Schedule = only
 	}
+
 	job.Start = time.Time{}
 	job.End = time.Time{}
 	job.OnUnconfirmed = core.ContinueHandler // no other instance can take the run over
@@ -133,11 +141,14 @@ func addSingleSlotJob(s *core.Scheduler, job core.Job, only singleSlot) error {
 func checkSlot(job core.Job, slot time.Time) error {
 	switch prev := job.Schedule.Prev(slot); {
 	case !prev.Equal(slot):
-		return fmt.Errorf("coretest: %s is not a slot of %v; the nearest slots are %s and %s", formatSlot(slot), job.Schedule, formatSlot(prev), formatSlot(job.Schedule.Next(slot)))
+		return fmt.Errorf("coretest: %s is not a slot of %v; the nearest slots are %s and %s",
+			formatSlot(slot), job.Schedule, formatSlot(prev), formatSlot(job.Schedule.Next(slot)))
 	case slot.Before(job.Start.Truncate(time.Millisecond)):
-		return fmt.Errorf("coretest: slot %s is before Job.Start, %s, so it is never run; use a later slot, or clear Start", formatSlot(slot), formatSlot(job.Start))
+		return fmt.Errorf("coretest: slot %s is before Job.Start, %s, so it is never run; use a later slot, or clear Start",
+			formatSlot(slot), formatSlot(job.Start))
 	case !job.End.IsZero() && slot.After(job.End):
-		return fmt.Errorf("coretest: slot %s is after Job.End, %s, so it is never run; use an earlier slot, or clear End", formatSlot(slot), formatSlot(job.End))
+		return fmt.Errorf("coretest: slot %s is after Job.End, %s, so it is never run; use an earlier slot, or clear End",
+			formatSlot(slot), formatSlot(job.End))
 	}
 	return nil
 }
@@ -208,8 +219,19 @@ func (o singleSlot) Prev(at time.Time) time.Time {
 func simulateAttempts(ctx context.Context, st store.Store, job core.Job, slot time.Time, attempts int) error {
 	for n := range attempts {
 		_, err := store.HandOver(ctx, st, store.ClaimRequest{
-			Job: job.Name, ByHand: isManual(job), Slot: slot.UnixMilli(), ID: store.NewClaimID(), After: n, Instance: "before", Reason: store.ReasonScheduled,
-			Lease: time.Minute, MaxEarly: time.Minute, MaxLate: time.Minute, Overlap: store.OverlapSkip, MaxAttempts: 1, HistorySize: 1,
+			Job:         job.Name,
+			ByHand:      isManual(job),
+			Slot:        slot.UnixMilli(),
+			ID:          store.NewClaimID(),
+			After:       n,
+			Instance:    "before",
+			Reason:      store.ReasonScheduled,
+			Lease:       time.Minute,
+			MaxEarly:    time.Minute,
+			MaxLate:     time.Minute,
+			Overlap:     store.OverlapSkip,
+			MaxAttempts: 1,
+			HistorySize: 1,
 		})
 		if err != nil {
 			return fmt.Errorf("coretest: simulating earlier attempt %d: %w", n+1, err)

@@ -36,6 +36,7 @@ func NewStore(kind store.Kind, options ...Option) *Store {
 	default:
 		panic(fmt.Sprintf("coretest: %v is not a valid store kind; use store.KindLease or store.KindClaimOnly", kind))
 	}
+
 	for _, option := range options {
 		if option.apply != nil {
 			option.apply(&o)
