@@ -103,7 +103,13 @@ var referenceClaimOnlyHooks = claimOnlyHooks{
 
 func newClaimOnlyJob(c ClaimOnly, f Fault) *claimOnlyJob {
 	hooks := &claimOnlyHooksByFault[f]
-	return &claimOnlyJob{ClaimOnly: c, hooks: hooks, commonHooks: &jobHooksByFault[f], memory: hooks.memory(c.memory()), bySlot: map[int64]*claimOnlyRun{}}
+	return &claimOnlyJob{
+		ClaimOnly:   c,
+		hooks:       hooks,
+		commonHooks: &jobHooksByFault[f],
+		memory:      hooks.memory(c.memory()),
+		bySlot:      map[int64]*claimOnlyRun{},
+	}
 }
 
 func (t *claimOnlyJob) used() bool { return t.granted }
@@ -116,8 +122,9 @@ func (t *claimOnlyJob) clone() jobData {
 	c.runs = nil
 	c.bySlot = map[int64]*claimOnlyRun{}
 	for _, r := range t.runs {
-		r := *r
-		c.runs, c.bySlot[r.Slot] = append(c.runs, &r), &r
+		copied := *r
+		c.runs = append(c.runs, &copied)
+		c.bySlot[r.Slot] = &copied
 	}
 	return &c
 }
@@ -125,10 +132,13 @@ func (t *claimOnlyJob) clone() jobData {
 // Claim grants the slot to the first claim for it.
 func (t *claimOnlyJob) Claim(now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	t.forget(now)
+
 	req = t.commonHooks.rewriteClaim(req)
 	r := t.bySlot[req.Slot]
 	a := t.evaluateClaim(r, now, &req)
-	a.Fingerprint, a.Now = t.fingerprint, t.reportedTime(now)
+	a.Fingerprint = t.fingerprint
+	a.Now = t.reportedTime(now)
+
 	if t.granted {
 		t.fingerprint = req.Fingerprint
 		t.historySize = req.HistorySize
@@ -150,15 +160,28 @@ func (t *claimOnlyJob) evaluateClaim(r *claimOnlyRun, now int64, req *store.Clai
 			return a
 		}
 	}
+
 	t.granted = true
 	t.lastToken = max(t.lastToken+1, store.Token(now))
-	r = &claimOnlyRun{id: req.ID, at: now, Attempt: store.Attempt{
-		Slot: req.Slot, Attempt: 1, Token: t.lastToken, Instance: req.Instance, Reason: req.Reason,
-		Status: store.StatusRunning, StartedAt: t.reportedTime(now), ByHand: req.ByHand,
-	}, schedule: req.Schedule}
+	r = &claimOnlyRun{
+		id: req.ID,
+		at: now,
+		Attempt: store.Attempt{
+			Slot:      req.Slot,
+			Attempt:   1,
+			Token:     t.lastToken,
+			Instance:  req.Instance,
+			Reason:    req.Reason,
+			Status:    store.StatusRunning,
+			StartedAt: t.reportedTime(now),
+			ByHand:    req.ByHand,
+		},
+		schedule: req.Schedule,
+	}
 	if t.NoFence {
 		r.Token = 0
 	}
+
 	t.runs = append(t.runs, r)
 	t.bySlot[r.Slot] = r
 	t.forget(now)
@@ -169,10 +192,12 @@ func (t *claimOnlyJob) evaluateClaim(r *claimOnlyRun, now int64, req *store.Clai
 // claim ID.
 func (t *claimOnlyJob) Finish(now int64, req store.FinishRequest) store.FinishAnswer {
 	t.forget(now)
+
 	a := store.FinishAnswer{Now: t.reportedTime(now)}
 	r := t.bySlot[req.Slot]
 	switch {
 	case r == nil || !t.hooks.finish(t, r, &req):
+		// The slot is unknown, or the request is not the winner's, so nothing is recorded.
 	case r.Status == store.StatusRunning:
 		t.hooks.record(r, req.Outcome, t.reportedTime(now), t.hooks.cutError(req.Error))
 		a.Recorded = true
@@ -185,9 +210,11 @@ func (t *claimOnlyJob) Finish(now int64, req store.FinishRequest) store.FinishAn
 // History returns a page of the runs that are remembered.
 func (t *claimOnlyJob) History(now int64, req store.HistoryRequest) (store.HistoryAnswer, error) {
 	t.forget(now)
+
 	runs := slices.DeleteFunc(slices.Clone(t.runs), func(r *claimOnlyRun) bool { return !t.hooks.listed(r) })
 	slices.SortFunc(runs, func(a, b *claimOnlyRun) int { return cmp.Compare(b.Slot, a.Slot) })
 	runs = runs[:min(len(runs), t.historySize)]
+
 	return historyPage(t.commonHooks, t.reportedTime(now), req, func(yield func(store.Attempt) bool) {
 		for _, r := range runs {
 			if !yield(r.Attempt) {
@@ -203,6 +230,7 @@ func (t *claimOnlyJob) State(now int64) store.JobState {
 	if len(t.runs) == 0 {
 		return store.JobState{}
 	}
+
 	last := slices.MaxFunc(t.runs, func(a, b *claimOnlyRun) int { return cmp.Compare(a.Slot, b.Slot) })
 	return store.JobState{
 		Granted: true, Newest: last.Slot, Last: last.Attempt, Schedule: last.schedule,
@@ -214,8 +242,16 @@ func (t *claimOnlyJob) State(now int64) store.JobState {
 func (t *claimOnlyJob) forget(now int64) {
 	window := rules.MS(t.memory.Window)
 	maxRuns := t.hooks.runs(t.memory.Runs, t.historySize)
-	for len(t.runs) > 0 && ((window > 0 && now-t.runs[0].at >= window) || (maxRuns > 0 && len(t.runs) > maxRuns)) {
-		delete(t.bySlot, t.runs[0].Slot)
+
+	for len(t.runs) > 0 {
+		oldest := t.runs[0]
+		tooOld := window > 0 && now-oldest.at >= window
+		tooMany := maxRuns > 0 && len(t.runs) > maxRuns
+		if !tooOld && !tooMany {
+			return
+		}
+
+		delete(t.bySlot, oldest.Slot)
 		t.runs = t.runs[1:]
 	}
 }

@@ -18,10 +18,18 @@ func (j *Job) Newest() (slot int64, granted bool) { return j.job.Newest, j.job.G
 // distinguish them. Faults are not compared.
 func (j *Job) Equal(o *Job) bool {
 	a, b := &j.job, &o.job
-	return a.Granted == b.Granted && a.Newest == b.Newest && a.LastToken == b.LastToken &&
-		a.HistorySize == b.HistorySize && a.Fingerprint == b.Fingerprint && a.Ended == b.Ended && slices.Equal(a.Gaps, b.Gaps) && a.Pause == b.Pause &&
-		slices.EqualFunc(a.Runs, b.Runs, func(x, y *rules.Attempt) bool { return *x == *y }) &&
-		slices.EqualFunc(j.past, o.past, func(x, y *rules.Attempt) bool { return x == y || observe(x) == observe(y) })
+	sameGrants := a.Granted == b.Granted && a.Newest == b.Newest && a.LastToken == b.LastToken
+	if !sameGrants || !slices.Equal(a.Gaps, b.Gaps) {
+		return false
+	}
+	sameSettings := a.HistorySize == b.HistorySize && a.Fingerprint == b.Fingerprint
+	if !sameSettings || a.Pause != b.Pause {
+		return false
+	}
+
+	sameRun := func(x, y *rules.Attempt) bool { return *x == *y }
+	samePast := func(x, y *rules.Attempt) bool { return x == y || observe(x) == observe(y) }
+	return a.Ended == b.Ended && slices.EqualFunc(a.Runs, b.Runs, sameRun) && slices.EqualFunc(j.past, o.past, samePast)
 }
 
 // observableAttempt holds the fields of an ended attempt that can still affect a response.
@@ -54,12 +62,18 @@ func (j *Job) AppendKey(b []byte) []byte {
 	b = binary.AppendVarint(b, int64(j.job.LastToken))
 	b = binary.AppendVarint(b, int64(j.job.HistorySize))
 	b = appendText(b, j.job.Fingerprint)
+
 	b = binary.AppendUvarint(b, uint64(len(j.job.Gaps)))
 	for _, g := range j.job.Gaps {
-		b = binary.AppendVarint(binary.AppendVarint(b, g.From), g.To)
+		b = binary.AppendVarint(b, g.From)
+		b = binary.AppendVarint(b, g.To)
 	}
-	b = binary.AppendVarint(binary.AppendVarint(b, j.job.Pause.From), j.job.Pause.Until)
-	b = appendText(appendText(b, j.job.Pause.By), j.job.Pause.Why)
+
+	b = binary.AppendVarint(b, j.job.Pause.From)
+	b = binary.AppendVarint(b, j.job.Pause.Until)
+	b = appendText(b, j.job.Pause.By)
+	b = appendText(b, j.job.Pause.Why)
+
 	b = binary.AppendVarint(b, int64(len(j.job.Runs)))
 	for _, a := range j.job.Runs {
 		b = binary.AppendVarint(b, int64(a.Counted))
@@ -67,6 +81,7 @@ func (j *Job) AppendKey(b []byte) []byte {
 		b = binary.AppendVarint(b, a.LeaseEnd)
 		b = appendAttempt(b, a)
 	}
+
 	for _, a := range j.past {
 		b = appendAttempt(b, a)
 	}
@@ -80,6 +95,7 @@ func appendAttempt(b []byte, of *rules.Attempt) []byte {
 	b = binary.AppendVarint(b, t.lease)
 	b = binary.AppendVarint(b, t.end)
 	b = binary.AppendVarint(b, int64(t.max))
+
 	a := &t.entry
 	b = appendBool(b, a.ByHand)
 	b = binary.AppendVarint(b, a.Slot)
@@ -114,6 +130,7 @@ func (j *Job) String() string {
 	if !j.job.Granted {
 		return b.String() + "nothing granted yet"
 	}
+
 	fmt.Fprintf(&b, "newest %d, token %d", j.job.Newest, j.job.LastToken)
 	for _, a := range j.job.Runs {
 		fmt.Fprintf(&b, "; %d: attempt %d of %s", a.Slot, a.Attempt, a.Instance)

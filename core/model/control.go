@@ -28,7 +28,9 @@ func (s *Store) GetControl(ctx context.Context, req store.GetControlRequest) (a 
 			a.Records, a.Next = s.listControl(req)
 			return nil
 		}
-		for _, key := range slices.Compact(slices.Sorted(slices.Values(req.Keys))) {
+
+		keys := slices.Sorted(slices.Values(req.Keys))
+		for _, key := range slices.Compact(keys) {
 			if r, ok := s.control[controlKey{namespace: s.namespace, key: key}]; ok {
 				a.Records = append(a.Records, r)
 			}
@@ -45,6 +47,7 @@ func (s *Store) listControl(req store.GetControlRequest) (page []store.ControlRe
 			page = append(page, r)
 		}
 	}
+
 	slices.SortFunc(page, func(a, b store.ControlRecord) int { return cmp.Compare(a.Key, b.Key) })
 	if len(page) > req.Limit {
 		return page[:req.Limit], page[req.Limit-1].Key
@@ -58,6 +61,7 @@ func (s *Store) PutControl(ctx context.Context, req store.PutControlRequest) (a 
 		if s.control == nil {
 			s.control = map[controlKey]store.ControlRecord{}
 		}
+
 		a.Written = make([]bool, len(req.Records))
 		for i, r := range req.Records {
 			key := controlKey{namespace: s.namespace, key: r.Key}

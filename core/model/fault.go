@@ -42,7 +42,10 @@ var (
 
 func init() {
 	for f := range faultCount {
-		jobHooksByFault[f], claimOnlyHooksByFault[f], storeHooksByFault[f] = referenceJobHooks, referenceClaimOnlyHooks, referenceStoreHooks
+		jobHooksByFault[f] = referenceJobHooks
+		claimOnlyHooksByFault[f] = referenceClaimOnlyHooks
+		storeHooksByFault[f] = referenceStoreHooks
+
 		if mutate := faults[f].job; mutate != nil {
 			mutate(&jobHooksByFault[f])
 		}
@@ -86,11 +89,17 @@ func (f Fault) String() string {
 }
 
 // Doc returns a one-sentence description of the bug.
-func (f Fault) Doc() string { f.mustBeValid(); return faults[f].doc }
+func (f Fault) Doc() string {
+	f.mustBeValid()
+	return faults[f].doc
+}
 
 // Breaks returns the ID of the promise in docs/backends/protocol.md that the fault breaks, or "" for
 // NoFault.
-func (f Fault) Breaks() string { f.mustBeValid(); return faults[f].breaks }
+func (f Fault) Breaks() string {
+	f.mustBeValid()
+	return faults[f].breaks
+}
 
 // mustBeValid panics if f is not a declared fault. Ignoring an unknown fault would silently test a
 // correct store instead of a faulty one.

@@ -57,6 +57,7 @@ var attemptFaults = map[Fault]faultSpec{
 		doc: "the attempt after a hand-over reuses the previous attempt's number",
 		job: afterClaim(func(j *Job, _ int64, req *store.ClaimRequest, a *store.ClaimAnswer, fresh bool) {
 			from, to := j.pastRange(req.Slot)
+
 			if fresh && from < to && j.past[to-1].HandedOver {
 				a.Attempt = j.past[to-1].Attempt
 				j.job.Run(req.Slot).Attempt = a.Attempt
@@ -69,11 +70,17 @@ var attemptFaults = map[Fault]faultSpec{
 		job: func(hooks *jobHooks) {
 			afterClaim(func(j *Job, _ int64, req *store.ClaimRequest, _ *store.ClaimAnswer, fresh bool) {
 				if from, to := j.pastRange(req.Slot); fresh && from < to && !j.past[to-1].HandedOver {
-					j.past[to-1].Status, j.past[to-1].EndedAt = store.StatusRunning, 0
+					previous := j.past[to-1]
+					previous.Status = store.StatusRunning
+					previous.EndedAt = 0
 				}
 			})(hooks)
+
 			replaceFinish(func(j *Job, now int64, req store.FinishRequest, a *rules.Attempt, open bool) bool {
-				return (!open || a.Unfinished) && j.finish(now, req).Recorded
+				if open && !a.Unfinished {
+					return false
+				}
+				return j.finish(now, req).Recorded
 			})(hooks)
 		},
 	},
@@ -85,6 +92,7 @@ var attemptFaults = map[Fault]faultSpec{
 			dead := func(r *rules.Attempt) bool { return r.Slot < req.Slot && !r.Live(now) }
 			j.job.Runs = slices.DeleteFunc(slices.Clone(all), dead)
 			a, err := j.claim(now, req)
+
 			for _, r := range all {
 				if dead(r) {
 					j.job.Runs = append(j.job.Runs, r)
@@ -150,10 +158,12 @@ func overrideMaxAttempts(mutate func(r *rules.Attempt, requested int) int) func(
 		if r == nil {
 			return j.claim(now, req)
 		}
+
 		original := r.Max
 		r.Max = mutate(r, req.MaxAttempts)
 		a, err := j.claim(now, req)
 		r.Max = original
+
 		if next := j.job.Run(req.Slot); next != nil {
 			next.Max = original
 		}
@@ -168,7 +178,8 @@ func overrideToken(next func(j *Job, last store.Token, now int64, attempt int) s
 		a, err := j.claim(now, req)
 		if err == nil && j.job.LastToken != last {
 			a.Token = next(j, last, now, a.Attempt)
-			j.job.Run(req.Slot).Token, j.job.LastToken = a.Token, max(last, a.Token)
+			j.job.Run(req.Slot).Token = a.Token
+			j.job.LastToken = max(last, a.Token)
 		}
 		return a, err
 	})

@@ -59,7 +59,8 @@ var claimFaults = map[Fault]faultSpec{
 			if r == nil || r.Claim != req.ID || r.Instance != req.Instance {
 				return j.claim(now, req)
 			}
-			return j.completeAnswer(now, store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: r.Attempt, Token: r.Token, Left: r.Left(now)}), nil
+			won := store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: r.Attempt, Token: r.Token, Left: r.Left(now)}
+			return j.completeAnswer(now, won), nil
 		}),
 	},
 	FaultRepeatByInstance: {
@@ -89,6 +90,7 @@ var claimFaults = map[Fault]faultSpec{
 			if j.job.Run(req.Slot) != nil {
 				return j.claim(now, req)
 			}
+
 			id := req.ID
 			req.ID[7] ^= 0xff
 			a, err := j.claim(now, req)
@@ -182,7 +184,9 @@ var claimFaults = map[Fault]faultSpec{
 		name: "late-takeover", breaks: "R-LATE-3", kinds: lease,
 		doc: "a takeover is refused as late",
 		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-			if r := j.job.Run(req.Slot); r != nil && !r.Live(now) && j.duplicateOf(&req) == nil && req.Slot == j.job.Newest {
+			r := j.job.Run(req.Slot)
+			isTakeover := r != nil && !r.Live(now) && j.duplicateOf(&req) == nil
+			if isTakeover && req.Slot == j.job.Newest {
 				if a, _ := rules.Lateness(now, &req); a.Verdict == store.VerdictLate {
 					return j.completeAnswer(now, a), nil
 				}
@@ -240,13 +244,18 @@ var claimFaults = map[Fault]faultSpec{
 		doc: "a run whose lease expired or was released blocks other runs until it ends",
 		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			for _, r := range j.job.Runs {
-				if r.Slot == req.Slot || r.Live(now) || (req.Overlap != store.OverlapSkip && r.Overlap != store.OverlapSkip) {
+				bothAllow := req.Overlap != store.OverlapSkip && r.Overlap != store.OverlapSkip
+				if r.Slot == req.Slot || r.Live(now) || bothAllow {
 					continue
 				}
+
 				try := j.Clone()
 				a, err := try.claim(now, req)
-				if fresh := try.job.LastToken != j.job.LastToken; err == nil && (fresh || a.Verdict == store.VerdictExhausted) {
-					return j.completeAnswer(now, store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: r.Slot, Holder: r.Instance}), nil
+				granted := try.job.LastToken != j.job.LastToken
+				passedOverlapRule := granted || a.Verdict == store.VerdictExhausted
+				if err == nil && passedOverlapRule {
+					refusal := store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: r.Slot, Holder: r.Instance}
+					return j.completeAnswer(now, refusal), nil
 				}
 			}
 			return j.claim(now, req)
@@ -268,7 +277,8 @@ var claimFaults = map[Fault]faultSpec{
 // run is the claimed run (nil for a first attempt), and skip is whether the claim uses OverlapSkip.
 func overrideOverlap(blocks func(j *Job, other, run *rules.Attempt, skip bool) bool) func(*jobHooks) {
 	return replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-		run, requested := j.job.Run(req.Slot), req.Overlap
+		run := j.job.Run(req.Slot)
+		requested := req.Overlap
 		for _, r := range j.job.Runs {
 			overlap := store.OverlapAllow
 			if r != run && blocks(j, r, run, requested == store.OverlapSkip) {
@@ -276,6 +286,7 @@ func overrideOverlap(blocks func(j *Job, other, run *rules.Attempt, skip bool) b
 			}
 			defer override(&r.Overlap, overlap)()
 		}
+
 		req.Overlap = store.OverlapAllow
 		a, err := j.claim(now, req)
 		if r := j.job.Run(req.Slot); r != nil && r != run {
@@ -309,6 +320,7 @@ func (j *Job) claimIgnoringNewest(now int64, req store.ClaimRequest, forget func
 	if !j.job.Granted || !forget(newest) {
 		return j.claim(now, req)
 	}
+
 	j.job.Newest = req.Slot - 1
 	a, err := j.claim(now, req)
 	j.job.Newest = max(j.job.Newest, newest)

@@ -28,6 +28,7 @@ var controlFaults = map[Fault]faultSpec{
 					j.drop(j.past[len(j.past)-1].Slot)
 					j.job.Ended--
 				}
+
 				j.job.Newest = latest
 				j.job.Gaps = nil
 			}
@@ -105,7 +106,10 @@ var controlFaults = map[Fault]faultSpec{
 	FaultRecallEndAsAsked: {
 		name: "recall-end-as-asked", breaks: "R-RECALL-1", kinds: lease,
 		doc: "for a released lease, Unfinished reports the original expiry instead of the release time",
-		job: rewriteUnfinished(func(u *store.UnfinishedRun, a *rules.Attempt) bool { u.End = a.LeaseEnd; return true }),
+		job: rewriteUnfinished(func(u *store.UnfinishedRun, a *rules.Attempt) bool {
+			u.End = a.LeaseEnd
+			return true
+		}),
 	},
 }
 

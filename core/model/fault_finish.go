@@ -24,7 +24,10 @@ var finishFaults = map[Fault]faultSpec{
 		doc: "a late finish overwrites the outcome of a run that was closed as interrupted",
 		job: replaceFinish(func(j *Job, now int64, req store.FinishRequest, a *rules.Attempt, open bool) bool {
 			closed := a != nil && a.Status == store.StatusInterrupted && !a.HandedOver
-			return (closed && j.overwriteOutcome(a, req.Outcome)) || j.finish(now, req).Recorded
+			if closed && j.overwriteOutcome(a, req.Outcome) {
+				return true
+			}
+			return j.finish(now, req).Recorded
 		}),
 	},
 	FaultFinishTwice: {
@@ -32,10 +35,16 @@ var finishFaults = map[Fault]faultSpec{
 		doc: "a second finish with another outcome replaces the first",
 		job: replaceFinish(func(j *Job, now int64, req store.FinishRequest, a *rules.Attempt, open bool) bool {
 			finished := a != nil && !open && a.Status != store.StatusInterrupted
-			return (finished && j.overwriteOutcome(a, req.Outcome)) || j.finish(now, req).Recorded
+			if finished && j.overwriteOutcome(a, req.Outcome) {
+				return true
+			}
+			return j.finish(now, req).Recorded
 		}),
 		claimOnlyJob: func(hooks *claimOnlyHooks) {
-			hooks.endedAs = func(r *claimOnlyRun, o store.Outcome) bool { r.Status = o.Status(); return true }
+			hooks.endedAs = func(r *claimOnlyRun, o store.Outcome) bool {
+				r.Status = o.Status()
+				return true
+			}
 		},
 	},
 	FaultFinishRepeatLost: {
@@ -50,14 +59,19 @@ var finishFaults = map[Fault]faultSpec{
 		name: "finish-last-only", breaks: "R-FINISH-2", kinds: lease,
 		doc: "a retried release is reported as not recorded once the run has been taken over",
 		job: replaceFinish(func(j *Job, now int64, req store.FinishRequest, a *rules.Attempt, _ bool) bool {
-			return a != nil && (a.Unfinished || a == j.ended(req.Slot)) && j.finish(now, req).Recorded
+			if a == nil {
+				return false
+			}
+			isLastAttempt := a.Unfinished || a == j.ended(req.Slot)
+			return isLastAttempt && j.finish(now, req).Recorded
 		}),
 	},
 	FaultFinishNotWhenOver: {
 		name: "finish-not-when-over", breaks: "R-FINISH-1", kinds: lease,
 		doc: "a finish after the lease expired is refused although the run was not taken over",
 		job: replaceFinish(func(j *Job, now int64, req store.FinishRequest, a *rules.Attempt, open bool) bool {
-			return !(open && !a.Live(now)) && j.finish(now, req).Recorded
+			expired := open && !a.Live(now)
+			return !expired && j.finish(now, req).Recorded
 		}),
 	},
 	FaultFinishForgotten: {
@@ -139,6 +153,7 @@ func (j *Job) overwriteOutcome(a *rules.Attempt, o store.Outcome) bool {
 	if a != j.ended(a.Slot) || o == store.OutcomeReleased {
 		return false
 	}
+
 	c := *a // copy, because clones share ended attempts
 	c.Status = o.Status()
 	j.past = slices.Clone(j.past)

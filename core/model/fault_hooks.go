@@ -118,7 +118,9 @@ func replaceFinish(op func(j *Job, now int64, req store.FinishRequest, a *rules.
 	return func(hooks *jobHooks) {
 		hooks.finish = func(j *Job, now int64, req store.FinishRequest) store.FinishAnswer {
 			a := j.attemptByToken(req.Slot, req.Token)
-			return store.FinishAnswer{Recorded: op(j, now, req, a, a != nil && a.Open()), Now: now}
+			open := a != nil && a.Open()
+			recorded := op(j, now, req, a, open)
+			return store.FinishAnswer{Recorded: recorded, Now: now}
 		}
 	}
 }
@@ -131,6 +133,7 @@ func (j *Job) reopen(a *rules.Attempt, status store.Status) *rules.Attempt {
 	c := *a
 	c.Unfinished = true
 	c.Status = status
+
 	j.past = without(j.past, a)
 	j.job.Runs = append(j.job.Runs, &c)
 	j.sortRuns()

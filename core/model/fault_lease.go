@@ -76,7 +76,8 @@ var leaseFaults = map[Fault]faultSpec{
 			a := j.heartbeat(now, req)
 			if a.Renewed {
 				r := j.job.Run(req.Slot)
-				r.Lease, r.LeaseEnd = rules.MS(req.Lease), now+rules.MS(req.Lease)
+				r.Lease = rules.MS(req.Lease)
+				r.LeaseEnd = now + r.Lease
 			}
 			return a
 		}),
@@ -103,7 +104,8 @@ var leaseFaults = map[Fault]faultSpec{
 		doc: "a heartbeat of a run that was closed opens it again",
 		job: replaceHeartbeat(func(j *Job, now int64, req store.HeartbeatRequest) store.HeartbeatAnswer {
 			if r := j.ended(req.Slot); r != nil && r.Token == req.Token && r.Status == store.StatusInterrupted {
-				j.reopen(r, store.StatusRunning).EndedAt = 0
+				reopened := j.reopen(r, store.StatusRunning)
+				reopened.EndedAt = 0
 			}
 			return j.heartbeat(now, req)
 		}),
@@ -158,7 +160,10 @@ var leaseFaults = map[Fault]faultSpec{
 // rewriteLease changes the lease length, in ms, of every claim and heartbeat.
 func rewriteLease(mutate func(lease int64) int64) func(*jobHooks) {
 	return func(hooks *jobHooks) {
-		rewriteClaim(func(req *store.ClaimRequest) { req.Lease = rules.Span(mutate(rules.MS(req.Lease))) })(hooks)
+		rewriteClaim(func(req *store.ClaimRequest) {
+			req.Lease = rules.Span(mutate(rules.MS(req.Lease)))
+		})(hooks)
+
 		hooks.heartbeat = func(j *Job, now int64, req store.HeartbeatRequest) store.HeartbeatAnswer {
 			req.Lease = rules.Span(mutate(rules.MS(req.Lease)))
 			return j.heartbeat(now, req)
@@ -175,8 +180,11 @@ func renew(r *rules.Attempt, now, lease int64) {
 // treatAsHeld reports a run without a live lease as held if isHeld returns true.
 func treatAsHeld(isHeld func(r *rules.Attempt, now int64) bool) func(*jobHooks) {
 	return replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-		if r := j.job.Run(req.Slot); r != nil && !r.Live(now) && j.duplicateOf(&req) == nil && isHeld(r, now) {
-			return j.completeAnswer(now, store.ClaimAnswer{Verdict: store.VerdictRunning, Attempt: r.Attempt, Holder: r.Instance}), nil
+		r := j.job.Run(req.Slot)
+		isTakeover := r != nil && !r.Live(now) && j.duplicateOf(&req) == nil
+		if isTakeover && isHeld(r, now) {
+			refusal := store.ClaimAnswer{Verdict: store.VerdictRunning, Attempt: r.Attempt, Holder: r.Instance}
+			return j.completeAnswer(now, refusal), nil
 		}
 		return j.claim(now, req)
 	})

@@ -167,11 +167,13 @@ const (
 // faults merges the groups into one table, indexed by Fault.
 var faults = func() (all [faultCount]faultSpec) {
 	all[NoFault] = faultSpec{name: "none", doc: "nothing: the rules as they are", kinds: both}
-	for _, group := range []map[Fault]faultSpec{
+
+	groups := []map[Fault]faultSpec{
 		claimFaults, attemptFaults, leaseFaults, finishFaults, recallFaults, claimOnlyFaults, nameFaults, controlFaults,
-	} {
-		for f, what := range group {
-			all[f] = what
+	}
+	for _, group := range groups {
+		for f, spec := range group {
+			all[f] = spec
 		}
 	}
 	return all

@@ -37,7 +37,9 @@ var recallFaults = map[Fault]faultSpec{
 	FaultTrimNewest: {
 		name: "trim-newest", breaks: "R-HISTORY-2", kinds: lease,
 		doc: "history drops the newest slots and keeps the oldest",
-		job: replaceTrim(func(j *Job) { j.trimTo(j.job.HistorySize, func(a *rules.Attempt) int64 { return -a.Slot }) }),
+		job: replaceTrim(func(j *Job) {
+			j.trimTo(j.job.HistorySize, func(a *rules.Attempt) int64 { return -a.Slot })
+		}),
 	},
 	FaultTrimFirstEnded: {
 		name: "trim-first-ended", breaks: "R-HISTORY-2", kinds: lease,
@@ -47,7 +49,10 @@ var recallFaults = map[Fault]faultSpec{
 	FaultTrimOneMore: {
 		name: "trim-one-more", breaks: "R-HISTORY-2", kinds: lease,
 		doc: "history keeps one run less than HistorySize, but at least one",
-		job: replaceTrim(func(j *Job) { j.trimTo(max(1, j.job.HistorySize-1), func(a *rules.Attempt) int64 { return a.Slot }) }),
+		job: replaceTrim(func(j *Job) {
+			size := max(1, j.job.HistorySize-1)
+			j.trimTo(size, func(a *rules.Attempt) int64 { return a.Slot })
+		}),
 	},
 	FaultHistorySizeFirst: {
 		name: "history-size-first", breaks: "R-HISTORY-2", kinds: lease,
@@ -62,7 +67,10 @@ var recallFaults = map[Fault]faultSpec{
 	FaultHistoryOldestFirst: {
 		name: "history-oldest-first", breaks: "R-HISTORY-1", kinds: both,
 		doc: "history starts with the oldest attempt",
-		job: rewriteHistory(func(all []store.Attempt) []store.Attempt { slices.Reverse(all); return all }),
+		job: rewriteHistory(func(all []store.Attempt) []store.Attempt {
+			slices.Reverse(all)
+			return all
+		}),
 	},
 	FaultHistoryRunningHidden: {
 		name: "history-running-hidden", breaks: "R-HISTORY-1", kinds: both,
@@ -122,7 +130,10 @@ var recallFaults = map[Fault]faultSpec{
 	FaultRecallNumberCounts: {
 		name: "recall-number-counts", breaks: "R-RECALL-1", kinds: lease,
 		doc: "Unfinished reports the attempt number as Counted",
-		job: rewriteUnfinished(func(u *store.UnfinishedRun, a *rules.Attempt) bool { u.Counted = a.Attempt; return true }),
+		job: rewriteUnfinished(func(u *store.UnfinishedRun, a *rules.Attempt) bool {
+			u.Counted = a.Attempt
+			return true
+		}),
 	},
 	FaultRecallWholeLease: {
 		name: "recall-whole-lease", breaks: "R-RECALL-1", kinds: lease,
@@ -137,7 +148,10 @@ var recallFaults = map[Fault]faultSpec{
 	FaultRecallNewestOwn: {
 		name: "recall-newest-own", breaks: "R-RECALL-1", kinds: lease,
 		doc: "Unfinished reports the run's own slot as Newest",
-		job: rewriteUnfinished(func(u *store.UnfinishedRun, a *rules.Attempt) bool { u.Newest = a.Slot; return true }),
+		job: rewriteUnfinished(func(u *store.UnfinishedRun, a *rules.Attempt) bool {
+			u.Newest = a.Slot
+			return true
+		}),
 	},
 	FaultRecallNamedOnly: {
 		name: "recall-named-only", breaks: "R-RECALL-2", kinds: lease,

@@ -101,6 +101,7 @@ func readThenWrite(s *Store, key jobKey, now int64, req store.ClaimRequest) (sto
 	if err := s.hooks.checkID(s, key, req.ID); err != nil {
 		return store.ClaimAnswer{}, err
 	}
+
 	j := s.job(key).clone()
 	s.yieldLock()
 	return s.decide(j, key, now, req)
@@ -115,6 +116,7 @@ func checkOverlapSeparately(s *Store, key jobKey, now int64, req store.ClaimRequ
 	if a, err := before.Claim(now, req); err != nil || a.Verdict != store.VerdictWon {
 		return s.claim(key, now, req)
 	}
+
 	s.yieldLock()
 	j := s.job(key).(*Job)
 	defer override(&j.fault, FaultOverlapNever)()
@@ -124,16 +126,28 @@ func checkOverlapSeparately(s *Store, key jobKey, now int64, req store.ClaimRequ
 // overlapAnyJob applies rule 6 across all jobs of the namespace.
 func overlapAnyJob(s *Store, key jobKey, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	before := s.job(key).clone()
-	if a, err := before.Claim(now, req); err == nil && a.Verdict == store.VerdictWon && !holdsID(s.job(key), req.ID) {
-		for other, state := range s.jobs {
-			j, ok := state.(*Job)
-			if !ok || other == key || other.namespace != key.namespace {
-				continue
-			}
-			for _, r := range j.job.Runs {
-				if r.Live(now) && (req.Overlap == store.OverlapSkip || r.Overlap == store.OverlapSkip) {
-					return store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: r.Slot, Holder: r.Instance, Left: r.Left(now), Now: now}, nil
-				}
+	a, err := before.Claim(now, req)
+	isNewGrant := err == nil && a.Verdict == store.VerdictWon && !holdsID(s.job(key), req.ID)
+	if !isNewGrant {
+		return s.claim(key, now, req)
+	}
+
+	for other, state := range s.jobs {
+		j, ok := state.(*Job)
+		if !ok || other == key || other.namespace != key.namespace {
+			continue
+		}
+
+		for _, r := range j.job.Runs {
+			eitherSkips := req.Overlap == store.OverlapSkip || r.Overlap == store.OverlapSkip
+			if r.Live(now) && eitherSkips {
+				return store.ClaimAnswer{
+					Verdict: store.VerdictOverlap,
+					Slot:    r.Slot,
+					Holder:  r.Instance,
+					Left:    r.Left(now),
+					Now:     now,
+				}, nil
 			}
 		}
 	}
@@ -147,21 +161,27 @@ func trimAll(s *Store, key jobKey) {
 	if !ok {
 		return
 	}
+
 	for {
+		// Count the ended runs, and find the job whose oldest run ended first.
 		var first *Job
 		var firstKey jobKey
 		n := 0
 		for key, state := range s.jobs {
 			j := state.(*Job)
 			ended := j.endedRuns()
+			if len(ended) == 0 {
+				continue
+			}
 			n += len(ended)
-			if len(ended) > 0 && (first == nil || ended[0].EndedAt < first.endedRuns()[0].EndedAt) {
+			if first == nil || ended[0].EndedAt < first.endedRuns()[0].EndedAt {
 				first, firstKey = j, key
 			}
 		}
 		if n <= written.job.HistorySize {
 			return
 		}
+
 		first.drop(first.endedRuns()[0].Slot)
 		first.job.Ended--
 		if len(first.past) == 0 && len(first.job.Runs) == 0 {

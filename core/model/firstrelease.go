@@ -25,16 +25,22 @@ func (s *Store) hideNewerFields(of jobData) (restore func()) {
 	if !ok || !s.firstRelease {
 		return func() {}
 	}
+
 	gaps := j.job.Gaps
 	pause := j.job.Pause
 	token := j.job.LastToken
 	j.job.Gaps = nil
 	j.job.Pause = store.Pause{}
+
 	return func() {
 		j.job.Gaps = gaps
 		j.job.Pause = pause
+
+		// The first release does not pass ByHand on to a new attempt.
 		for _, a := range j.job.Runs {
-			a.ByHand = a.ByHand && a.Token <= token // the first release does not pass ByHand on to a new attempt
+			if a.Token > token {
+				a.ByHand = false
+			}
 		}
 	}
 }

@@ -24,9 +24,11 @@ type scopedID struct {
 
 func (x *idIndex) add(id store.ClaimID, key jobKey, jobs map[jobKey]jobData) {
 	x.jobByID[scopedID{namespace: key.namespace, id: id}] = key.job
+
 	if len(x.jobByID) > x.sweepAt {
-		maps.DeleteFunc(x.jobByID, func(own scopedID, job string) bool {
-			return !holdsID(jobs[jobKey{namespace: own.namespace, job: job}], own.id)
+		maps.DeleteFunc(x.jobByID, func(entry scopedID, name string) bool {
+			job := jobs[jobKey{namespace: entry.namespace, job: name}]
+			return !holdsID(job, entry.id)
 		})
 		x.sweepAt = max(1024, 2*len(x.jobByID))
 	}
@@ -35,11 +37,16 @@ func (x *idIndex) add(id store.ClaimID, key jobKey, jobs map[jobKey]jobData) {
 // checkIDAcrossJobs refuses an ID that another job of the namespace holds (R-CLAIM-3). Reuse within
 // one job is checked by that job.
 func checkIDAcrossJobs(s *Store, key jobKey, id store.ClaimID) error {
-	used, found := s.ids.jobByID[scopedID{namespace: key.namespace, id: id}]
-	if !found || used == key.job || !holdsID(s.jobs[jobKey{namespace: key.namespace, job: used}], id) {
+	owner, found := s.ids.jobByID[scopedID{namespace: key.namespace, id: id}]
+	if !found || owner == key.job {
 		return nil
 	}
-	return rules.UsedID(id, fmt.Sprintf("for job %q", used))
+
+	job := s.jobs[jobKey{namespace: key.namespace, job: owner}]
+	if !holdsID(job, id) {
+		return nil // the entry is outdated
+	}
+	return rules.UsedID(id, fmt.Sprintf("for job %q", owner))
 }
 
 func holdsID(j jobData, id store.ClaimID) bool { return j != nil && j.holds(id) }

@@ -34,12 +34,14 @@ func NewJob(f Fault) *Job {
 func (j *Job) Clone() *Job {
 	c := *j
 	c.past = slices.Clip(j.past)
+
 	attempts := make([]rules.Attempt, len(j.job.Runs))
 	c.job.Runs = make([]*rules.Attempt, len(j.job.Runs))
 	for i, a := range j.job.Runs {
 		attempts[i] = *a
 		c.job.Runs[i] = &attempts[i]
 	}
+
 	c.job.Changes = rules.Changes{}
 	return &c
 }
@@ -71,7 +73,8 @@ func (j *Job) ClaimSeen(now int64, req store.ClaimRequest, token store.Token) (s
 	a, err := j.Claim(now, req)
 	if j.job.LastToken != last && token > a.Token {
 		a.Token = token
-		j.job.Run(req.Slot).Token, j.job.LastToken = token, token
+		j.job.Run(req.Slot).Token = token
+		j.job.LastToken = token
 	}
 	return a, err
 }
@@ -121,7 +124,9 @@ func (j *Job) applyChanges() {
 // addPast inserts a into j.past in sorted order. It never shifts elements in place, because a clone
 // may share the array.
 func (j *Job) addPast(a *rules.Attempt) {
-	if _, i := j.pastRange(a.Slot); i == len(j.past) { // the attempts of a run end in order, so a goes after the others of its slot
+	// The attempts of a run end in order, so a goes after the others of its slot.
+	_, i := j.pastRange(a.Slot)
+	if i == len(j.past) {
 		j.past = append(j.past, a)
 	} else {
 		j.past = slices.Insert(slices.Clip(j.past), i, a)
@@ -162,8 +167,11 @@ func (j *Job) pastRange(slot int64) (from, to int) {
 	if n := len(j.past); n == 0 || j.past[n-1].Slot < slot {
 		return n, n
 	}
+
 	from, _ = slices.BinarySearchFunc(j.past, slot, func(a *rules.Attempt, slot int64) int { return cmp.Compare(a.Slot, slot) })
-	for to = from; to < len(j.past) && j.past[to].Slot == slot; to++ {
+	to = from
+	for to < len(j.past) && j.past[to].Slot == slot {
+		to++
 	}
 	return from, to
 }
@@ -181,6 +189,7 @@ func (j *Job) attemptByToken(slot int64, token store.Token) *rules.Attempt {
 	if a := j.job.Run(slot); a != nil && a.Token == token {
 		return a
 	}
+
 	from, to := j.pastRange(slot)
 	for i := to - 1; i >= from; i-- {
 		if j.past[i].Token == token {

@@ -16,6 +16,7 @@ func (s *Store) Prune(ctx context.Context, req store.PruneRequest) (a store.Prun
 		if err := rules.CheckPruneTime(now, req.Before); err != nil {
 			return err
 		}
+
 		a.Kept = make([]store.KeepReason, len(req.Jobs))
 		for i, j := range req.Jobs {
 			a.Kept[i] = s.prune(now, req.Before, j)
@@ -30,12 +31,14 @@ func (s *Store) Prune(ctx context.Context, req store.PruneRequest) (a store.Prun
 func (s *Store) prune(now, before int64, j store.PruneJob) store.KeepReason {
 	key := s.hooks.key(s.namespace, j.Job)
 	recordKey := controlKey{namespace: s.namespace, key: j.Record.Key}
+
 	if reason := s.job(key).(*Job).job.Keep(now, before); reason != 0 {
 		return reason
 	}
 	if stored, exists := s.control[recordKey]; exists && stored != j.Record {
 		return store.KeepRecordChanged
 	}
+
 	delete(s.jobs, key)
 	delete(s.control, recordKey)
 	return 0

@@ -18,6 +18,7 @@ func (j *Job) appendUnfinished(runs []store.UnfinishedRun, name string, now int6
 	hooks := j.begin(now)
 	j.job.CutLeases(now)
 	j.applyChanges()
+
 	for _, a := range j.job.Runs {
 		u := j.job.Recall(a, now)
 		u.Job = name
@@ -33,8 +34,10 @@ func (j *Job) State(now int64) store.JobState {
 	hooks := j.begin(now)
 	j.job.CutLeases(now)
 	j.applyChanges()
+
 	slot := j.job.Latest(now)
-	state := j.job.State(cmp.Or(j.job.Run(slot), j.ended(slot)), now)
+	last := cmp.Or(j.job.Run(slot), j.ended(slot))
+	state := j.job.State(last, now)
 	hooks.state(j, &state)
 	return state
 }
@@ -52,6 +55,7 @@ func historyPage(hooks *jobHooks, now int64, req store.HistoryRequest, attempts 
 	if err != nil {
 		return store.HistoryAnswer{}, err
 	}
+
 	page := store.HistoryAnswer{Now: now}
 	for a := range hooks.listHistory(attempts) {
 		if !hooks.precedes(after, a) {
@@ -68,14 +72,20 @@ func historyPage(hooks *jobHooks, now int64, req store.HistoryRequest, attempts 
 
 // attempts yields all stored attempts, newest first.
 func (j *Job) attempts(yield func(store.Attempt) bool) {
-	u, p := len(j.job.Runs)-1, len(j.past)-1
-	for u >= 0 || p >= 0 {
+	// Merge the two sorted lists, starting at their ends.
+	run := len(j.job.Runs) - 1
+	past := len(j.past) - 1
+	for run >= 0 || past >= 0 {
 		var a *rules.Attempt
-		if p < 0 || (u >= 0 && j.job.Runs[u].Slot >= j.past[p].Slot) {
-			a, u = j.job.Runs[u], u-1
+		runIsNewer := run >= 0 && past >= 0 && j.job.Runs[run].Slot >= j.past[past].Slot
+		if past < 0 || runIsNewer {
+			a = j.job.Runs[run]
+			run--
 		} else {
-			a, p = j.past[p], p-1
+			a = j.past[past]
+			past--
 		}
+
 		if !yield(a.Entry) {
 			return
 		}

@@ -71,7 +71,13 @@ func New(o Options) *Store {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	s := &shared{opt: o, hooks: &storeHooksByFault[o.Fault], jobs: map[jobKey]jobData{}, ids: idIndex{jobByID: map[scopedID]string{}}}
+
+	s := &shared{
+		opt:   o,
+		hooks: &storeHooksByFault[o.Fault],
+		jobs:  map[jobKey]jobData{},
+		ids:   idIndex{jobByID: map[scopedID]string{}},
+	}
 	return &Store{shared: s, namespace: o.Namespace}
 }
 
@@ -88,12 +94,20 @@ func (s *Store) Namespace(name string) *Store {
 // Describe returns the capabilities of the store.
 func (s *Store) Describe(ctx context.Context) (store.Description, error) {
 	d := store.Description{
-		Kind: store.KindLease, Memory: store.Memory{Forever: true}, Clock: store.ClockStore,
-		Fenced: true, History: true, Product: "the model, in memory", Format: 1,
+		Kind:     store.KindLease,
+		Memory:   store.Memory{Forever: true},
+		Clock:    store.ClockStore,
+		Fenced:   true,
+		History:  true,
+		Product:  "the model, in memory",
+		Format:   1,
 		Warnings: []string{"the store loses all data when this process exits; use it for tests and simulations only"},
 	}
+
 	if c := s.opt.ClaimOnly; c != nil {
-		d.Kind, d.Memory, d.Fenced = store.KindClaimOnly, c.memory(), !c.NoFence
+		d.Kind = store.KindClaimOnly
+		d.Memory = c.memory()
+		d.Fenced = !c.NoFence
 		if c.NoClock {
 			d.Clock = store.ClockNone
 		}
@@ -107,8 +121,10 @@ func (s *Store) atomically(ctx context.Context, refusal error, answerNow *int64,
 	if err := cmp.Or(checkContext(ctx), s.hooks.refuse(refusal)); err != nil {
 		return err
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	now := s.opt.Now().UnixMilli()
 	err := op(now)
 	if err == nil {
@@ -125,6 +141,7 @@ func (s *Store) Claim(ctx context.Context, req store.ClaimRequest) (a store.Clai
 			req.Schedule = ""
 			req.ByHand = false
 		}
+
 		a, err = s.hooks.claim(s, s.hooks.key(s.namespace, req.Job), now, req)
 		return err
 	})
@@ -144,14 +161,16 @@ func (s *Store) claim(key jobKey, now int64, req store.ClaimRequest) (store.Clai
 func (s *Store) decide(j jobData, key jobKey, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	defer s.hideNewerFields(j)()
 	a, err := j.Claim(now, req)
-	if err == nil && j.used() {
-		s.jobs[key] = j
-		if a.Verdict == store.VerdictWon && s.opt.ClaimOnly == nil {
-			s.ids.add(req.ID, key, s.jobs)
-		}
-		s.hooks.afterWrite(s, key)
+	if err != nil || !j.used() {
+		return a, err
 	}
-	return a, err
+
+	s.jobs[key] = j
+	if a.Verdict == store.VerdictWon && s.opt.ClaimOnly == nil {
+		s.ids.add(req.ID, key, s.jobs)
+	}
+	s.hooks.afterWrite(s, key)
+	return a, nil
 }
 
 // job returns the job's state, or a new empty state if the job is unknown.
@@ -169,7 +188,8 @@ func (s *Store) job(key jobKey) jobData {
 func (s *Store) Heartbeat(ctx context.Context, req store.HeartbeatRequest) (a store.HeartbeatAnswer, err error) {
 	err = s.atomically(ctx, cmp.Or(s.requireLeaseStore(), req.Validate()), &a.Now, func(now int64) error {
 		req.Slot = s.hooks.slot(req.Slot)
-		a = s.job(s.hooks.key(s.namespace, req.Job)).(*Job).Heartbeat(now, req)
+		key := s.hooks.key(s.namespace, req.Job)
+		a = s.job(key).(*Job).Heartbeat(now, req)
 		return nil
 	})
 	return a, err
@@ -181,10 +201,12 @@ func (s *Store) Finish(ctx context.Context, req store.FinishRequest) (a store.Fi
 		if req.Outcome == store.OutcomeReleased && s.opt.ClaimOnly != nil {
 			return fmt.Errorf("outcome released: %w: a claim-only store has no takeovers; finish it as interrupted", store.ErrUnsupported)
 		}
+
 		req.Slot = s.hooks.slot(req.Slot)
 		key := s.hooks.key(s.namespace, req.Job)
 		j := s.job(key)
 		defer s.hideNewerFields(j)()
+
 		a = j.Finish(now, req)
 		s.hooks.afterWrite(s, key)
 		return nil
@@ -203,9 +225,11 @@ func (s *Store) Unfinished(ctx context.Context, req store.UnfinishedRequest) (a 
 				restore()
 			}
 		}
+
 		if s.firstRelease {
 			for i := range a.Runs {
-				a.Runs[i].End, a.Runs[i].ByHand = 0, false
+				a.Runs[i].End = 0
+				a.Runs[i].ByHand = false
 			}
 		}
 		return nil
@@ -227,6 +251,7 @@ func (s *Store) selectJobs(names []string) []jobKey {
 			}
 		}
 	}
+
 	slices.SortFunc(keys, compareKeys)
 	return slices.Compact(keys)
 }
@@ -234,7 +259,8 @@ func (s *Store) selectJobs(names []string) []jobKey {
 // History returns a page of a job's attempts; see [Job.History].
 func (s *Store) History(ctx context.Context, req store.HistoryRequest) (a store.HistoryAnswer, err error) {
 	err = s.atomically(ctx, req.Validate(), &a.Now, func(now int64) error {
-		a, err = s.job(s.hooks.key(s.namespace, req.Job)).History(now, req)
+		key := s.hooks.key(s.namespace, req.Job)
+		a, err = s.job(key).History(now, req)
 		if s.firstRelease {
 			for i := range a.Attempts {
 				a.Attempts[i].ByHand = false
@@ -250,9 +276,11 @@ func (s *Store) Jobs(ctx context.Context, req store.JobsRequest) (a store.JobsAn
 	err = s.atomically(ctx, cmp.Or(s.requireNewerRelease(), req.Validate()), &a.Now, func(now int64) error {
 		paged := len(req.Jobs) == 0
 		if !paged && req.OpenSlot != 0 {
-			a.Filtered, a.Open = true, s.openJobs(req.Jobs, req.OpenSlot, now)
+			a.Filtered = true
+			a.Open = s.openJobs(req.Jobs, req.OpenSlot, now)
 			return nil
 		}
+
 		for _, key := range s.selectJobs(req.Jobs) {
 			if paged && key.job <= req.Page { // the cursor is the name of the previous page's last job
 				continue
@@ -261,6 +289,7 @@ func (s *Store) Jobs(ctx context.Context, req store.JobsRequest) (a store.JobsAn
 			if state == (store.JobState{}) {
 				continue // unknown job, or all its runs were forgotten
 			}
+
 			if paged && len(a.Jobs) == req.Limit {
 				a.Next = a.Jobs[req.Limit-1].Job
 				break
@@ -275,8 +304,11 @@ func (s *Store) Jobs(ctx context.Context, req store.JobsRequest) (a store.JobsAn
 
 // openJobs returns the distinct names of the jobs whose newest granted slot is not slot.
 func (s *Store) openJobs(names []string, slot, now int64) (open []string) {
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		if state := s.job(s.hooks.key(s.namespace, name)).State(now); !state.Granted || state.Newest != slot {
+	sorted := slices.Sorted(slices.Values(names))
+	for _, name := range slices.Compact(sorted) {
+		key := s.hooks.key(s.namespace, name)
+		state := s.job(key).State(now)
+		if !state.Granted || state.Newest != slot {
 			open = append(open, name)
 		}
 	}
@@ -285,7 +317,8 @@ func (s *Store) openJobs(names []string, slot, now int64) (open []string) {
 
 // Pause pauses or resumes a job; see [Job.Pause].
 func (s *Store) Pause(ctx context.Context, req store.PauseRequest) (a store.PauseAnswer, err error) {
-	err = s.atomically(ctx, cmp.Or(s.requireNewerRelease(), s.requireLeaseStore(), req.Validate()), &a.Now, func(now int64) error {
+	refusal := cmp.Or(s.requireNewerRelease(), s.requireLeaseStore(), req.Validate())
+	err = s.atomically(ctx, refusal, &a.Now, func(now int64) error {
 		key := s.hooks.key(s.namespace, req.Job)
 		j := s.job(key).(*Job)
 		a = j.Pause(now, req)
