@@ -53,16 +53,18 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	if err := b.connect(ctx, set); err != nil {
 		return err
 	}
+
 	version := b.expectedVersion()
-	var h *streamPair
+	var streams *streamPair
 	warning, err := checkServer(version)
 	if err == nil {
-		h, err = b.setUp(ctx)
+		streams, err = b.setUp(ctx)
 	}
 	if err == nil {
-		version = b.streamVersion(h.claims)
+		version = b.streamVersion(streams.claims)
 		warning, err = checkServer(version)
 	}
+
 	if errors.Is(err, errCreateDisabled) {
 		planned := &streamPair{claims: set.claimsConfig(era(time.Now().UnixMicro())), history: set.historyConfig()}
 		d := b.describe(ctx, version, planned)
@@ -75,13 +77,16 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 		b.link.close()
 		return err
 	}
-	b.streamCache.current.Store(h)
-	b.description = b.describe(ctx, version, h)
+
+	b.streamCache.current.Store(streams)
+	b.description = b.describe(ctx, version, streams)
 	if warning != "" {
 		b.description.Warnings = append(b.description.Warnings, warning)
 	}
+
 	b.trimmer = newTrimmer(b.log, func(ctx context.Context, job string, size int) error {
-		return b.api.purge(ctx, set.layout.history, jetstream.StreamPurgeRequest{Subject: set.layout.jobFilter(job), Keep: uint64(size)})
+		keepNewest := jetstream.StreamPurgeRequest{Subject: set.layout.jobFilter(job), Keep: uint64(size)}
+		return b.api.purge(ctx, set.layout.history, keepNewest)
 	})
 	return nil
 }

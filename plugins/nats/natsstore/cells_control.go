@@ -37,6 +37,7 @@ func (c *cells) checkControlPermission(ctx context.Context, key string) error {
 	p := &c.control
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if p.granted {
 		return nil
 	}
@@ -45,20 +46,24 @@ func (c *cells) checkControlPermission(ctx context.Context, key string) error {
 		p.granted = err == nil
 		return err
 	}
+
 	subject := c.root + controlPrefix + ">"
 	if p.deniedAt.IsZero() || time.Since(p.deniedAt) >= controlProbeInterval {
 		if err := ctx.Err(); err != nil {
 			return notApplied("check the permission to publish to %q: %w", subject, err)
 		}
+
 		_, err := c.probePublish(ctx, c.stream, c.root+key)
 		if !errors.Is(err, nats.ErrPermissionViolation) {
 			p.granted = err == nil
 			return err
 		}
+
 		if p.deniedAt.IsZero() {
 			p.log.Warn("the NATS user may not write control records; grant the permission to publish to the subject", "subject", subject)
 		}
 		p.deniedAt = time.Now()
 	}
-	return fmt.Errorf("%w: nats: the user may not write control records; grant the permission to publish to %q", store.ErrUnsupported, subject)
+	return fmt.Errorf("%w: nats: the user may not write control records; grant the permission to publish to %q",
+		store.ErrUnsupported, subject)
 }

@@ -32,19 +32,27 @@ func (c *cells) Get(ctx context.Context, keys []string) ([]records.Cell, error) 
 			return found, err
 		}
 	}
-	return c.getWith(ctx, keys, func(subject string) request { return c.lookupRequest(lookup{stream: c.stream, subject: subject}) }, parseAPIReply)
+
+	apiRequest := func(subject string) request { return c.lookupRequest(lookup{stream: c.stream, subject: subject}) }
+	return c.getWith(ctx, keys, apiRequest, parseAPIReply)
 }
 
 // maxInFlightReads limits the requests of one read that are in flight together. A server silently
 // drops all queued API requests when 10,000 are waiting, counted over all clients.
 const maxInFlightReads = 500
 
-func (c *cells) getWith(ctx context.Context, keys []string, newRequest func(subject string) request, parse func(reply) (records.Cell, error)) (all []records.Cell, err error) {
+func (c *cells) getWith(
+	ctx context.Context,
+	keys []string,
+	newRequest func(subject string) request,
+	parse func(reply) (records.Cell, error),
+) (all []records.Cell, err error) {
 	for batch := range slices.Chunk(keys, maxInFlightReads) {
 		requests := make([]request, len(batch))
 		for i, key := range batch {
 			requests[i] = newRequest(c.root + key)
 		}
+
 		found, err := retryRead(ctx, c, func(ctx context.Context) (found []records.Cell, err error) {
 			for i, r := range c.link.exchange(ctx, requests) {
 				cell, err := parse(r)
@@ -73,7 +81,10 @@ func parseAPIReply(r reply) (cell records.Cell, err error) {
 	if hasCode(err, jetstream.JSErrCodeMessageNotFound) {
 		return cell, nil
 	}
-	cell.Data, cell.Rev, cell.Time = a.Message.Data, a.Message.Seq, a.Message.Time.UnixMilli()
+
+	cell.Data = a.Message.Data
+	cell.Rev = a.Message.Seq
+	cell.Time = a.Message.Time.UnixMilli()
 	return cell, err
 }
 
@@ -97,12 +108,16 @@ func (c *cells) parseDirectReply(r reply) (cell records.Cell, err error) {
 	if r.header.Get(jetstream.StreamHeader) != c.stream {
 		return cell, errMirror
 	}
+
 	seq, err := strconv.ParseUint(r.header.Get(jetstream.SequenceHeader), 10, 64)
 	at, timeErr := time.Parse(time.RFC3339Nano, r.header.Get(jetstream.TimeStampHeaer))
 	if err = errors.Join(err, timeErr); err != nil {
 		return cell, notApplied("direct get returned an invalid sequence or timestamp header: %w", err)
 	}
-	cell.Data, cell.Rev, cell.Time = r.data, seq, at.UnixMilli()
+
+	cell.Data = r.data
+	cell.Rev = seq
+	cell.Time = at.UnixMilli()
 	return cell, nil
 }
 
@@ -113,9 +128,12 @@ func (c *cells) probeDirectReads(ctx context.Context) error {
 	if _, err := c.Now(ctx); err != nil || !c.direct.Load() {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, c.callTimeout)
 	defer cancel()
-	if _, err := c.parseDirectReply(c.link.roundTrip(ctx, c.directRequest(c.root+probeKey))); err != nil { // no permission, or a leaf node is in between
+
+	response := c.link.roundTrip(ctx, c.directRequest(c.root+probeKey))
+	if _, err := c.parseDirectReply(response); err != nil { // no permission, or a leaf node is in between
 		c.apiOnly.Store(true)
 		c.direct.Store(false)
 	}

@@ -21,6 +21,7 @@ func (c *cells) MaxRecordSize() int {
 		// that response exceeds max_payload.
 		limit = (limit - envelopeOverhead) / 4 * 3
 	}
+
 	if size := c.maxMsgSize.Load(); size > 0 {
 		limit = min(limit, int64(size))
 	}

@@ -31,7 +31,14 @@ const (
 // connect returns a new link after its first connection attempt has ended.
 func connect(ctx context.Context, log *slog.Logger, s *settings) (l *link, err error) {
 	life, stop := context.WithCancel(context.Background())
-	l = &link{log: log, inbox: s.inboxPrefix + "." + strings.TrimPrefix(nats.NewInbox(), nats.InboxPrefix) + ".", life: life, stop: stop, waiting: map[uint64]pendingRequest{}}
+	l = &link{
+		log:     log,
+		inbox:   s.inboxPrefix + "." + strings.TrimPrefix(nats.NewInbox(), nats.InboxPrefix) + ".",
+		life:    life,
+		stop:    stop,
+		waiting: map[uint64]pendingRequest{},
+	}
+
 	first := make(chan error, 1)
 	l.maintainer.Go(func() { l.maintainConnection(life, s, first) })
 	select {
@@ -54,7 +61,9 @@ func connect(ctx context.Context, log *slog.Logger, s *settings) (l *link, err e
 // to the inbox, because the server does not announce when that permission returns.
 func (l *link) maintainConnection(life context.Context, s *settings, first chan<- error) {
 	awaitClose, err := l.dial(life, s)
-	for first <- err; err == nil; {
+	first <- err
+
+	for err == nil {
 		err = awaitClose()
 		for attempts := 0; err != nil && life.Err() == nil; attempts++ {
 			l.updateDownReason(err)
@@ -77,21 +86,26 @@ func (l *link) dial(life context.Context, s *settings) (wait func() error, err e
 	if err != nil {
 		return nil, err
 	}
+
 	use, end := context.WithCancelCause(life)
 	conn, err := nats.Connect(t.servers, l.options(s, &t, end)...)
 	if err != nil {
 		end(nil)
 		return nil, connectError(err, t.secure, t.tlsFirst)
 	}
+
 	wait = func() error {
 		<-use.Done()
 		l.setConnectionState(conn, context.Cause(use))
 		conn.Close()
 		return context.Cause(use)
 	}
-	answers, err := conn.Subscribe(l.inbox+"*", l.onReply)
+
+	replies, err := conn.Subscribe(l.inbox+"*", l.onReply)
 	if err == nil { // never drop replies; the flush waits for a possible permission error
-		err = errors.Join(answers.SetPendingLimits(-1, -1), conn.FlushTimeout(connectTimeout))
+		limitErr := replies.SetPendingLimits(-1, -1)
+		flushErr := conn.FlushTimeout(connectTimeout)
+		err = errors.Join(limitErr, flushErr)
 	}
 	if err != nil {
 		end(fmt.Errorf("subscribe to the reply inbox: %w", err))
@@ -101,6 +115,7 @@ func (l *link) dial(life context.Context, s *settings) (wait func() error, err e
 	if use.Err() != nil {
 		return nil, asRead(wait())
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.conn = conn
@@ -134,8 +149,11 @@ func (l *link) options(s *settings, t *target, end func(why error)) []nats.Optio
 		nats.Timeout(connectTimeout / time.Duration(t.count)),
 		nats.MaxReconnects(-1),
 		nats.CustomReconnectDelay(func(attempts int) time.Duration {
-			if now, err := s.target(); err == nil && (now.servers != t.servers || !now.roots.Equal(t.roots)) {
-				end(errors.New("the contents of url or caFile have changed"))
+			if latest, err := s.target(); err == nil {
+				changed := latest.servers != t.servers || !latest.roots.Equal(t.roots)
+				if changed {
+					end(errors.New("the contents of url or caFile have changed"))
+				}
 			}
 			return reconnectWait(attempts)
 		}),
@@ -171,13 +189,19 @@ func (l *link) onError(err error, end func(why error)) {
 		l.log.Warn("NATS reports an error", "error", err)
 		return
 	}
-	switch subject := m[2]; strings.ToLower(m[1]) {
+
+	action := strings.ToLower(m[1])
+	subject := m[2]
+	switch action {
 	case "publish to":
-		l.failDenied(subject, notApplied("the user may not publish to %q: %w; grant the permission (docs/stores/nats.md lists the required subjects)", subject, err))
+		l.failDenied(subject, notApplied("the user may not publish to %q: %w; "+
+			"grant the permission (docs/stores/nats.md lists the required subjects)", subject, err))
 	case "publish with reply of":
-		l.failDenied(subject, notApplied("the user may not use %q as a reply subject: %w; grant the permission, or set inboxPrefix to a permitted prefix", subject, err))
+		l.failDenied(subject, notApplied("the user may not use %q as a reply subject: %w; "+
+			"grant the permission, or set inboxPrefix to a permitted prefix", subject, err))
 	default:
-		end(notApplied("the user may not subscribe to the reply inbox %q: %w; grant the permission, or set inboxPrefix to a permitted prefix", subject, err))
+		end(notApplied("the user may not subscribe to the reply inbox %q: %w; "+
+			"grant the permission, or set inboxPrefix to a permitted prefix", subject, err))
 	}
 }
 
@@ -204,10 +228,13 @@ func connectRemedy(err error, secure bool) string {
 	case errors.Is(err, nats.ErrAuthorization), errors.Is(err, nats.ErrAuthExpired), errors.Is(err, nats.ErrAuthRevoked):
 		return ": the server rejected the credentials; check user and password, token, credsFile or nkeySeedFile"
 	// The library returns the server's response to CONNECT only as text.
-	case strings.Contains(err.Error(), "maximum connections exceeded"), strings.Contains(err.Error(), "maximum account active connections exceeded"):
+	case strings.Contains(err.Error(), "maximum connections exceeded"),
+		strings.Contains(err.Error(), "maximum account active connections exceeded"):
 		return ": the connection limit is reached; raise it, because each instance needs one"
 	case backend.ConnectionClosed(err):
-		return ": the server closed the connection immediately; it may still be starting behind a proxy. Otherwise check its log: the connection limit may be reached, it may require the TLS handshake first (tlsFirst), or it may not accept the client's certificate (certFile)"
+		return ": the server closed the connection immediately; it may still be starting behind a proxy. " +
+			"Otherwise check its log: the connection limit may be reached, " +
+			"it may require the TLS handshake first (tlsFirst), or it may not accept the client's certificate (certFile)"
 	case errors.Is(err, nats.ErrSecureConnRequired):
 		return ": the server requires TLS; set tls, or use tls:// in url"
 	case errors.Is(err, nats.ErrSecureConnWanted):

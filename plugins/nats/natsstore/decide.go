@@ -26,8 +26,11 @@ func decideFinish(s *storedRecord, q *store.FinishRequest) (write *record, recor
 	case s.Status != store.StatusRunning:
 		return nil, s.Status == q.Outcome.Status()
 	}
+
 	r := *s.record
-	r.Status, r.Error = q.Outcome.Status(), store.CutError(q.Error)
-	r.Token, r.StartedAt = s.tok, s.startedAt()
+	r.Status = q.Outcome.Status()
+	r.Error = store.CutError(q.Error)
+	r.Token = s.tok
+	r.StartedAt = s.startedAt()
 	return &r, true
 }

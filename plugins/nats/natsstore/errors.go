@@ -93,8 +93,11 @@ var refusals = map[jetstream.ErrorCode]struct {
 	kind   refusalKind
 	remedy string
 }{
-	jetstream.JSErrCodeJetStreamNotEnabled:             {refusalNotStored, "JetStream is off; start the server with -js or a jetstream block in its configuration"},
-	jetstream.JSErrCodeJetStreamNotEnabledForAccount:   {refusalNotStored, "this account has no JetStream; enable it for the account (jetstream: enabled, or limits in its JWT), or use another user"},
+	jetstream.JSErrCodeJetStreamNotEnabled: {refusalNotStored,
+		"JetStream is off; start the server with -js or a jetstream block in its configuration"},
+	jetstream.JSErrCodeJetStreamNotEnabledForAccount: {refusalNotStored,
+		"this account has no JetStream; " +
+			"enable it for the account (jetstream: enabled, or limits in its JWT), or use another user"},
 	jetstream.JSErrCodeStreamMessageExceedsMaximum:     {refusalNotStored, ""},
 	jetstream.JSErrCodeStreamNotFound:                  {refusalAmbiguous, "the stream is gone; it is created again unless create=false"},
 	jetstream.JSErrCodeStreamWrongLastSequence:         {refusalConflict, ""},
@@ -102,9 +105,12 @@ var refusals = map[jetstream.ErrorCode]struct {
 
 	codeClusterUnavailable: {refusalNotStored, "the cluster currently has no leader; retry later"},
 	codeNoPeers:            {refusalAmbiguous, tooFewServers},
-	codeStoreFailed:        {refusalAmbiguous, "the stream could not store the message; either the stream has a limit by count or size, or the disk failed"},
-	codeStreamOffline:      {refusalAmbiguous, "the servers that hold the stream are not running; start them"},
-	codeStreamMismatch:     {refusalNotStored, "another stream took the subject; the plugin's stream is gone, and cannot be created again until the other stream is removed"},
+	codeStoreFailed: {refusalAmbiguous,
+		"the stream could not store the message; either the stream has a limit by count or size, or the disk failed"},
+	codeStreamOffline: {refusalAmbiguous, "the servers that hold the stream are not running; start them"},
+	codeStreamMismatch: {refusalNotStored,
+		"another stream took the subject; " +
+			"the plugin's stream is gone, and cannot be created again until the other stream is removed"},
 
 	10002: {refusalNotStored, accountFull},
 	10023: {refusalNotStored, "the servers have no JetStream storage left; free disk space or raise max_file_store"},
@@ -125,7 +131,8 @@ var refusals = map[jetstream.ErrorCode]struct {
 func classifyRefusal(e *jetstream.APIError) refusalKind {
 	// The server uses one code for all storage failures. It checks limits before it writes, but
 	// after a disk failure part of the message may be stored.
-	if e.ErrorCode == codeStoreFailed && (strings.HasPrefix(e.Description, "maximum ") || e.Description == "message too large") {
+	limitReached := strings.HasPrefix(e.Description, "maximum ") || e.Description == "message too large"
+	if e.ErrorCode == codeStoreFailed && limitReached {
 		return refusalNotStored
 	}
 	return cmp.Or(refusals[e.ErrorCode].kind, refusalAmbiguous)
@@ -156,11 +163,15 @@ func setUpOrReadError(doing string, err error) error {
 		return err
 	case errors.As(err, &e) && e.ErrorCode == codeCreateFailed && strings.Contains(e.Description, "error creating store"):
 		// The server reports the cause only in its log.
-		return &classifiedError{class: store.ErrUnavailable, err: fmt.Errorf("%s: %w: the server's disk may be full; see its log", doing, e)}
+		return &classifiedError{
+			class: store.ErrUnavailable,
+			err:   fmt.Errorf("%s: %w: the server's disk may be full; see its log", doing, e),
+		}
 	case errors.As(err, &e):
 		return notApplied("%s: %w%s", doing, e, remedySuffix(e))
 	case errors.Is(err, context.DeadlineExceeded):
-		return notApplied("%s: %w: a cluster that lost a server responds again once it has elected a leader, which requires a majority of its servers", doing, stripClass(err))
+		return notApplied("%s: %w: a cluster that lost a server responds again once it has elected a leader, "+
+			"which requires a majority of its servers", doing, stripClass(err))
 	}
 	// An interrupted set-up is harmless, because the next start completes it.
 	return notApplied("%s: %w", doing, stripClass(err))

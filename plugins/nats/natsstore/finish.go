@@ -18,20 +18,24 @@ func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.Fini
 func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
-	h, err := b.currentStreams(ctx)
+
+	streams, err := b.currentStreams(ctx)
 	if err != nil {
 		return slices.Repeat([]store.Result[store.FinishAnswer]{{Err: err}}, len(qs))
 	}
+
 	results := make([]store.Result[store.FinishAnswer], len(qs))
 	all := make([]int, len(qs))
 	for i := range all {
 		all[i] = i
 	}
+
 	pollUntilResolved(ctx, all, func(left []int) (again []int) {
 		finds := make([]lookup, len(left))
 		for n, i := range left {
-			finds[n] = lookup{stream: h.claims.Name, subject: b.settings.layout.slotSubject(h.era, qs[i].Job, qs[i].Slot)}
+			finds[n] = lookup{stream: streams.claims.Name, subject: b.settings.layout.slotSubject(streams.era, qs[i].Job, qs[i].Slot)}
 		}
+
 		var requests []request
 		var sent []int
 		// If a run outlasted the memory window, only the history stream has its record. Then f.seq
@@ -39,19 +43,24 @@ func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []s
 		for n, f := range b.lastMessagesWithHistory(ctx, finds) {
 			i := left[n]
 			write, recorded := decideFinish(f.storedRecord, &qs[i])
-			results[i].Answer.Recorded, results[i].Err = recorded, f.err
+			results[i].Answer.Recorded = recorded
+			results[i].Err = f.err
 			if write != nil {
-				requests = append(requests, conditionalPublish(finds[n].subject, f.seq, h.claims.Name, write.encode()))
+				requests = append(requests, conditionalPublish(finds[n].subject, f.seq, streams.claims.Name, write.encode()))
 				sent = append(sent, i)
 			}
 		}
+
 		for n, p := range b.publish(ctx, requests) {
-			i, err := sent[n], p.failure()
+			i := sent[n]
+			err := p.failure()
 			if p.conflicted() {
 				again = append(again, i)
-				err = notApplied("finish of slot %d of job %.60q: concurrent writes to the slot kept conflicting; retry later", qs[i].Slot, qs[i].Job)
+				err = notApplied("finish of slot %d of job %.60q: concurrent writes to the slot kept conflicting; retry later",
+					qs[i].Slot, qs[i].Job)
 			}
-			results[i].Answer.Recorded, results[i].Err = err == nil, err
+			results[i].Answer.Recorded = err == nil
+			results[i].Err = err
 		}
 		return again
 	})

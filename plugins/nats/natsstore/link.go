@@ -69,21 +69,30 @@ type pendingRequest struct {
 // exchange sends the requests in order and waits until all have a reply or ctx is done. It returns
 // one reply per request, in the same order.
 func (l *link) exchange(ctx context.Context, requests []request) []reply {
-	x := &exchange{ctx: ctx, requests: requests, replies: make([]reply, len(requests)), remaining: len(requests), done: make(chan struct{})}
+	x := &exchange{
+		ctx:       ctx,
+		requests:  requests,
+		replies:   make([]reply, len(requests)),
+		remaining: len(requests),
+		done:      make(chan struct{}),
+	}
 	if len(requests) == 0 {
 		return x.replies
 	}
+
 	l.mu.Lock()
 	l.unsent = append(l.unsent, x)
 	if len(l.unsent) == 1 {
 		go l.sendAll()
 	}
 	l.mu.Unlock()
+
 	select {
 	case <-x.done:
 	case <-ctx.Done():
 		l.abandonExchange(x, context.Cause(ctx))
 	}
+
 	last := len(requests) - 1
 	l.monitorService(requests[last], x.replies[last])
 	return x.replies
@@ -107,12 +116,14 @@ func (l *link) roundTrip(ctx context.Context, r request) reply {
 func (l *link) sendAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for ; len(l.unsent) > 0; l.unsent = l.unsent[1:] {
+	for len(l.unsent) > 0 {
 		// Stop when the caller has given up. abandonExchange reports the remaining requests as not
 		// sent.
-		for x := l.unsent[0]; len(x.ids) < len(x.requests) && x.ctx.Err() == nil; {
+		x := l.unsent[0]
+		for len(x.ids) < len(x.requests) && x.ctx.Err() == nil {
 			l.sendNext(x)
 		}
+		l.unsent = l.unsent[1:]
 	}
 	l.unsent = nil
 }
@@ -127,15 +138,18 @@ func (l *link) sendNext(x *exchange) {
 	losses := l.losses
 	l.waiting[id] = pendingRequest{exchange: x, i: len(x.ids)}
 	x.ids = append(x.ids, id)
+
 	if l.down != nil {
 		l.resolve(id, reply{err: notApplied("not sent: %w (reconnecting): %w", errConnectionLost, stripClass(l.down))})
 		return
 	}
+
 	l.sendingID = id
 	l.mu.Unlock()
 	err := conn.PublishMsg(&nats.Msg{Subject: r.subject, Reply: l.replyTo(id), Header: r.header, Data: r.data})
 	l.mu.Lock()
 	l.sendingID = 0
+
 	if err == nil && l.losses != losses {
 		err = nats.ErrDisconnected
 	}
@@ -152,6 +166,7 @@ func (l *link) replyTo(id uint64) string { return l.inbox + strconv.FormatUint(i
 func (l *link) setConnectionState(conn *nats.Conn, why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if l.conn != conn {
 		return
 	}
@@ -159,6 +174,7 @@ func (l *link) setConnectionState(conn *nats.Conn, why error) {
 	if why == nil {
 		return
 	}
+
 	l.losses++
 	l.unservedSince = time.Time{}
 	for id := range l.waiting {
@@ -186,7 +202,13 @@ var errConnectionLost = errors.New("the connection is lost")
 var errNoResponse = errors.New("no response to a request")
 
 // notSentErrors are further errors that the client library returns only if it sent nothing.
-var notSentErrors = []error{nats.ErrConnectionClosed, nats.ErrConnectionDraining, nats.ErrBadSubject, nats.ErrHeadersNotSupported, nats.ErrInvalidConnection}
+var notSentErrors = []error{
+	nats.ErrConnectionClosed,
+	nats.ErrConnectionDraining,
+	nats.ErrBadSubject,
+	nats.ErrHeadersNotSupported,
+	nats.ErrInvalidConnection,
+}
 
 func publishError(err error) error {
 	switch {
@@ -207,6 +229,7 @@ func (l *link) resolve(id uint64, r reply) {
 	if !ok {
 		return
 	}
+
 	delete(l.waiting, id)
 	p.replies[p.i] = r
 	p.remaining--
@@ -220,10 +243,12 @@ func (l *link) resolve(id uint64, r reply) {
 func (l *link) abandonExchange(x *exchange, cause error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	for i, id := range x.ids {
 		subject := x.requests[i].subject
 		l.resolve(id, reply{err: unknown("%w on %q: %w", errNoResponse, subject, cause)})
 	}
+
 	for i := len(x.ids); i < len(x.requests); i++ {
 		x.replies[i].err = notApplied("not sent before the call ended: %w", cause)
 	}
@@ -231,14 +256,19 @@ func (l *link) abandonExchange(x *exchange, cause error) {
 
 // onReply handles a message on the inbox subscription.
 func (l *link) onReply(m *nats.Msg) {
-	id, err := strconv.ParseUint(m.Subject[strings.LastIndexByte(m.Subject, '.')+1:], 36, 64)
+	lastToken := m.Subject[strings.LastIndexByte(m.Subject, '.')+1:]
+	id, err := strconv.ParseUint(lastToken, 36, 64)
 	if err != nil {
 		return
 	}
+
 	r := reply{data: m.Data, header: m.Header}
 	if len(m.Data) == 0 && m.Header.Get("Status") == "503" {
-		r = reply{err: notApplied("no JetStream server responds on the subject: JetStream is off (start the server with -js), the stream is gone, or its cluster currently has no leader; a missing stream is created again unless create=false: %w", nats.ErrNoResponders)}
+		r = reply{err: notApplied("no JetStream server responds on the subject: "+
+			"JetStream is off (start the server with -js), the stream is gone, or its cluster currently has no leader; "+
+			"a missing stream is created again unless create=false: %w", nats.ErrNoResponders)}
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.resolve(id, r)
@@ -259,12 +289,15 @@ func withoutDomain(subject string) string {
 func (l *link) failDenied(subject string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	var ids []uint64
 	for id, p := range l.waiting {
-		if sent := p.requests[p.i].subject; sent == subject || withoutDomain(sent) == subject || l.replyTo(id) == subject {
+		sent := p.requests[p.i].subject
+		if sent == subject || withoutDomain(sent) == subject || l.replyTo(id) == subject {
 			ids = append(ids, id)
 		}
 	}
+
 	if len(ids) > 1 {
 		err = unknown("%w", stripClass(err))
 	}

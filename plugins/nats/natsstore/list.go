@@ -23,13 +23,16 @@ func (a *api) subjects(ctx context.Context, stream, filter string) ([]string, er
 	if a.isLocal() {
 		return a.listSubjects(ctx, stream, filter)
 	}
+
 	count, err := a.countSubjects(ctx, stream, filter)
 	if err != nil || count.Total == 0 {
 		return nil, err
 	}
+
 	// A quarter is left for the rest of the response, and for subjects added since the count.
 	conn, _ := a.link.current()
-	if a.isLocal() || int64(count.Total)*maxEntrySize(filter) <= conn.MaxPayload()/4*3 {
+	listFits := int64(count.Total)*maxEntrySize(filter) <= conn.MaxPayload()/4*3
+	if a.isLocal() || listFits {
 		return a.listSubjects(ctx, stream, filter)
 	}
 	return a.scanSubjects(ctx, stream, filter, count)
@@ -42,6 +45,7 @@ func maxEntrySize(filter string) int64 {
 		number    = 20  // an era or a slot
 		recordKey = 240 // the longest key of package record
 	)
+
 	size := len(filter) + syntax
 	switch {
 	case strings.HasSuffix(filter, ">"):
@@ -71,20 +75,27 @@ func (a *api) listSubjects(ctx context.Context, stream, filter string) ([]string
 // Deleting a subject moves the later ones to lower offsets. Each page must therefore overlap the
 // subjects that were already read, or a subject that was there all the time could be missed.
 func joinPages(read func(offset int) (page []string, total int, err error)) (all []string, _ error) {
-	for offset, overlap := 0, 0; ; {
+	var offset, overlap int
+	for {
 		page, total, err := read(offset)
 		if err != nil {
 			return nil, err
 		}
-		if offset > 0 && (len(page) == 0 || page[0] > all[len(all)-1]) {
-			offset = max(0, min(offset, total)-overlap)
-			continue
+
+		if offset > 0 {
+			overlaps := len(page) > 0 && page[0] <= all[len(all)-1]
+			if !overlaps { // subjects were deleted, so step back
+				offset = max(0, min(offset, total)-overlap)
+				continue
+			}
 		}
+
 		for _, subject := range page {
 			if len(all) == 0 || subject > all[len(all)-1] {
 				all = append(all, subject)
 			}
 		}
+
 		if len(page) == 0 || offset+len(page) >= total {
 			return all, nil
 		}
@@ -106,7 +117,11 @@ func (a *api) streamInfo(ctx context.Context, stream string, body any) (*apiResp
 	if err != nil || a.isLocal() {
 		return info, err
 	}
-	if c := info.Cluster; (c.Leader != "" && c.Leader == conn.ConnectedServerName()) || (c.Name != "" && c.Name == conn.ConnectedClusterName()) {
+
+	cluster := info.Cluster
+	sameServer := cluster.Leader != "" && cluster.Leader == conn.ConnectedServerName()
+	sameCluster := cluster.Name != "" && cluster.Name == conn.ConnectedClusterName()
+	if sameServer || sameCluster {
 		a.localGeneration.Store(generation)
 	}
 	return info, nil
@@ -136,14 +151,19 @@ func (a *api) scanSubjects(ctx context.Context, stream, filter string, before *a
 		if err := a.scanRange(ctx, stream, filter, seqRange{first: first, last: before.State.LastSeq}, seen); err != nil {
 			return nil, setUpOrReadError("list the subjects of stream "+stream, err)
 		}
+
 		after, err := a.countSubjects(ctx, stream, filter)
 		if err != nil {
 			return nil, err
 		}
-		if after.State.LastSeq == before.State.LastSeq || (pass > 1 && len(seen) >= min(before.Total, after.Total)) {
+		unchanged := after.State.LastSeq == before.State.LastSeq
+		foundEnough := pass > 1 && len(seen) >= min(before.Total, after.Total)
+		if unchanged || foundEnough {
 			return slices.Collect(maps.Keys(seen)), nil
 		}
-		first, before = before.State.LastSeq+1, after
+
+		first = before.State.LastSeq + 1
+		before = after
 	}
 }
 
@@ -159,7 +179,9 @@ func (a *api) scanRange(ctx context.Context, stream, filter string, whole seqRan
 		return err
 	}
 	defer a.scans.Release(1)
-	for ranges := []seqRange{whole}; len(ranges) > 0; {
+
+	ranges := []seqRange{whole}
+	for len(ranges) > 0 {
 		requests := make([]request, len(ranges))
 		for i, r := range ranges {
 			data, err := json.Marshal(map[string]any{"seq": r.first, "next_by_subj": filter})
@@ -168,17 +190,21 @@ func (a *api) scanRange(ctx context.Context, stream, filter string, whole seqRan
 			}
 			requests[i] = request{subject: a.prefix + "STREAM.MSG.GET." + stream, data: data}
 		}
+
 		var rest []seqRange
 		spare := maxInFlightReads - len(ranges)
 		for i, response := range a.link.exchange(ctx, requests) {
 			next, err := parseResponse(response)
 			if hasCode(err, jetstream.JSErrCodeMessageNotFound) {
 				continue
-			} else if err != nil {
+			}
+			if err != nil {
 				return err
 			}
 			seen[next.Message.Subject] = true
-			switch first, last := next.Message.Seq+1, ranges[i].last; {
+
+			first, last := next.Message.Seq+1, ranges[i].last
+			switch {
 			case first < last && spare > 0:
 				middle := first + (last-first)/2
 				rest = append(rest, seqRange{first: first, last: middle}, seqRange{first: middle + 1, last: last})

@@ -12,7 +12,9 @@ import (
 // its replicas can disagree on whether a message still fits, and then diverge.
 const (
 	claimsNeedNoLimit = "the strategy claims cannot use a size limit, because a full stream of claims can grant a slot twice"
-	limitRequired     = "the account requires a size limit on every stream (max_bytes_required); set maxBytes to a number of bytes, such as 160000000 for 1,000 jobs, with strategy set to lease; " + claimsNeedNoLimit
+	limitRequired     = "the account requires a size limit on every stream (max_bytes_required); " +
+		"set maxBytes to a number of bytes, such as 160000000 for 1,000 jobs, with strategy set to lease; " +
+		claimsNeedNoLimit
 )
 
 // accountRefusal returns the reason why the account's size limits prevent creating a stream, or ""
@@ -22,6 +24,7 @@ func accountRefusal(account jetstream.AccountInfo, want *jetstream.StreamConfig)
 	if !isTiered {
 		tier = account.Tier
 	}
+
 	limits := tier.Limits
 	if limits.MaxBytesRequired && want.MaxBytes <= 0 {
 		return limitRequired
@@ -29,12 +32,14 @@ func accountRefusal(account jetstream.AccountInfo, want *jetstream.StreamConfig)
 	if limit := limits.StoreMaxStreamBytes; limit > 0 && want.MaxBytes > limit {
 		return fmt.Sprintf("maxBytes is %d, but the account allows at most %d bytes; lower maxBytes", want.MaxBytes, limit)
 	}
+
 	room := max(limits.MaxStore-int64(tier.ReservedStore), 0)
 	if !isTiered { // such an account counts every replica
 		room /= int64(max(want.Replicas, 1))
 	}
 	if limits.MaxStore > 0 && want.MaxBytes > room {
-		return fmt.Sprintf("maxBytes is %d, but the account has room for at most %d bytes beside its other streams; lower maxBytes", want.MaxBytes, room)
+		return fmt.Sprintf("maxBytes is %d, but the account has room for at most %d bytes beside its other streams; lower maxBytes",
+			want.MaxBytes, room)
 	}
 	return ""
 }
@@ -43,7 +48,10 @@ func accountRefusal(account jetstream.AccountInfo, want *jetstream.StreamConfig)
 // checkLeaseServer rejects the servers that are known to be older.
 func checkLimitServer(version string, have *jetstream.StreamConfig) error {
 	if have.MaxBytes > 0 && version == versionUnreported {
-		return notApplied("stream %s has a size limit (maxBytes), which needs NATS 2.10.23 or newer, because older servers may drop records from a full stream. Its server runs 2.10 and does not report the patch version: connect to that server directly, or upgrade it to 2.11 or newer", have.Name)
+		return notApplied("stream %s has a size limit (maxBytes), which needs NATS 2.10.23 or newer, "+
+			"because older servers may drop records from a full stream. "+
+			"Its server runs 2.10 and does not report the patch version: "+
+			"connect to that server directly, or upgrade it to 2.11 or newer", have.Name)
 	}
 	return nil
 }
@@ -53,16 +61,21 @@ func (b *Backend) limitWarnings(ctx context.Context, have *jetstream.StreamConfi
 	if have.MaxBytes <= 0 {
 		return nil
 	}
+
 	if want := b.settings.maxBytes; want > have.MaxBytes {
-		all = append(all, fmt.Sprintf("maxBytes is %d, but stream %s is limited to %d bytes: %s", want, have.Name, have.MaxBytes, b.settings.raiseLimitAdvice(have.Name)))
+		all = append(all, fmt.Sprintf("maxBytes is %d, but stream %s is limited to %d bytes: %s",
+			want, have.Name, have.MaxBytes, b.settings.raiseLimitAdvice(have.Name)))
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, maxAttemptTimeout)
 	defer cancel()
-	switch info, err := b.api.streamInfo(ctx, have.Name, nil); {
+	info, err := b.api.streamInfo(ctx, have.Name, nil)
+	switch {
 	case err != nil:
 		all = append(all, fmt.Sprintf("cannot read how full stream %s is: %v", have.Name, stripClass(err)))
 	case info.State.Bytes >= have.MaxBytes/4*3:
-		all = append(all, fmt.Sprintf("stream %s uses %d of its %d bytes, and a full stream stops every job: %s", have.Name, info.State.Bytes, have.MaxBytes, b.settings.raiseLimitAdvice(have.Name)))
+		all = append(all, fmt.Sprintf("stream %s uses %d of its %d bytes, and a full stream stops every job: %s",
+			have.Name, info.State.Bytes, have.MaxBytes, b.settings.raiseLimitAdvice(have.Name)))
 	}
 	return all
 }
@@ -73,5 +86,6 @@ func isStreamFull(e *jetstream.APIError) bool {
 }
 
 func (s *settings) raiseLimitAdvice(stream string) string {
-	return "maxBytes does not change an existing stream, so raise the limit with " + s.streamCommand("edit "+stream+" --max-bytes=BYTES")
+	return "maxBytes does not change an existing stream, so raise the limit with " +
+		s.streamCommand("edit "+stream+" --max-bytes=BYTES")
 }

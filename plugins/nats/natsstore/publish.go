@@ -33,7 +33,11 @@ func conditionalPublish(subject string, last uint64, stream string, data []byte)
 
 // conflicted reports whether the publish was refused because of another message on its subject.
 func (p publishResult) conflicted() bool {
-	return p.refusal != nil && (classifyRefusal(p.refusal) == refusalConflict || classifyRefusal(p.refusal) == refusalInFlight)
+	if p.refusal == nil {
+		return false
+	}
+	kind := classifyRefusal(p.refusal)
+	return kind == refusalConflict || kind == refusalInFlight
 }
 
 // failure returns nil if the message was stored, and a classified error otherwise.
@@ -48,12 +52,14 @@ func (p publishResult) failure() error {
 // returns the description of the refusal. It stores nothing. The stream checks this condition last,
 // so the refusal shows that a real publish would pass all other checks.
 func (a *api) probePublish(ctx context.Context, stream, subject string) (string, error) {
-	p := parseAck(a.link.roundTrip(ctx, conditionalPublish(subject, math.MaxInt64, stream, []byte("{}"))))
+	probe := conditionalPublish(subject, math.MaxInt64, stream, []byte("{}"))
+	p := parseAck(a.link.roundTrip(ctx, probe))
 	switch {
 	case p.conflicted():
 		return p.refusal.Description, nil
 	case p.seq > 0:
-		return "", notApplied("stream %s accepted a message that expected the impossible sequence %d; the responder on %q is not JetStream %s or newer", stream, int64(math.MaxInt64), subject, oldestServer)
+		return "", notApplied("stream %s accepted a message that expected the impossible sequence %d; "+
+			"the responder on %q is not JetStream %s or newer", stream, int64(math.MaxInt64), subject, oldestServer)
 	}
 	return "", setUpOrReadError("send a test publish", p.failure())
 }
@@ -69,7 +75,8 @@ func parseAck(r reply) publishResult {
 }
 
 func decodeAck(data []byte) publishResult {
-	switch ack, err := parseResponse(reply{data: data}); {
+	ack, err := parseResponse(reply{data: data})
+	switch {
 	case ack.Error != nil:
 		return publishResult{refusal: ack.Error}
 	case err != nil:
@@ -97,6 +104,7 @@ func parsePlainAck(data []byte) (seq uint64, ok bool) {
 	if !ok {
 		return 0, false
 	}
+
 	seq, err := strconv.ParseUint(string(digits), 10, 64)
 	return seq, err == nil && seq > 0 && digits[0] != '0' // a sign is refused by ParseUint
 }
@@ -110,6 +118,7 @@ func (b *Backend) publish(ctx context.Context, requests []request) []publishResu
 			b.streamCache.invalidateIfMissing(all[i].failure())
 		}
 	}
+
 	// The stream may be missing, because the server does not report "no responders" while any client
 	// subscribes to the subject, as a monitoring tool does. A slow server is more likely, so later
 	// operations do not wait for the check.

@@ -26,6 +26,7 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	if err != nil {
 		return store.HistoryAnswer{}, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
 	jobs, err := b.locateRuns(ctx, []string{q.Job})
@@ -33,12 +34,17 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	if err != nil || len(runs) == 0 {
 		return store.HistoryAnswer{}, err
 	}
-	from := sort.Search(len(runs), func(i int) bool { return page.Precedes(&store.Attempt{Slot: runs[i].slot, Attempt: 1}) })
+
+	from := sort.Search(len(runs), func(i int) bool {
+		return page.Precedes(&store.Attempt{Slot: runs[i].slot, Attempt: 1})
+	})
 	end := min(len(runs), from+min(q.Limit, maxPage))
 	finds := []lookup{runs[0].lookup} // the newest slot's record holds the history size
 	for _, r := range runs[from:end] {
 		finds = append(finds, r.lookup)
 	}
+
+	// Result 0 provides only the history size. Each later result n belongs to runs[from+n-1].
 	var answer store.HistoryAnswer
 	size := store.MaxHistory
 	for n, f := range b.lastMessagesWithHistory(ctx, finds) {
@@ -52,6 +58,7 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 			answer.Attempts = append(answer.Attempts, f.attempt(runs[from+n-1].slot))
 		}
 	}
+
 	if len(answer.Attempts) > 0 && end < min(len(runs), size) {
 		answer.Next = strconv.FormatInt(runs[end-1].slot, 10)
 	}
@@ -63,30 +70,43 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
+
 	names := slices.Compact(slices.Sorted(slices.Values(q.Jobs)))
 	jobs, err := b.locateRuns(ctx, names)
 	if err != nil {
 		return store.JobsAnswer{}, err
 	}
+
 	var answer store.JobsAnswer
 	if len(names) == 0 {
-		names, answer.Next = backend.NamesAfter(slices.Sorted(maps.Keys(jobs)), q.Page, min(q.Limit, maxPage))
+		allNames := slices.Sorted(maps.Keys(jobs))
+		names, answer.Next = backend.NamesAfter(allNames, q.Page, min(q.Limit, maxPage))
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return jobs[name] == nil })
+
 	finds := make([]lookup, len(names))
 	for n, name := range names {
 		finds[n] = jobs[name][0].lookup
 	}
+
 	for n, f := range b.lastMessagesWithHistory(ctx, finds) {
 		if f.err != nil {
 			return store.JobsAnswer{}, f.err
 		}
-		if slot := jobs[names[n]][0].slot; f.storedRecord != nil { // nil if it was removed since it was listed
-			answer.Jobs = append(answer.Jobs, store.JobState{
-				Job: names[n], Granted: true, Newest: slot, Last: f.attempt(slot), Schedule: f.Schedule,
-				Fingerprint: f.Fingerprint, HistorySize: f.HistorySize,
-			})
+		if f.storedRecord == nil { // removed since it was listed
+			continue
 		}
+
+		slot := jobs[names[n]][0].slot
+		answer.Jobs = append(answer.Jobs, store.JobState{
+			Job:         names[n],
+			Granted:     true,
+			Newest:      slot,
+			Last:        f.attempt(slot),
+			Schedule:    f.Schedule,
+			Fingerprint: f.Fingerprint,
+			HistorySize: f.HistorySize,
+		})
 	}
 	return answer, nil
 }
@@ -113,14 +133,17 @@ func (b *Backend) locateRuns(ctx context.Context, names []string) (map[string][]
 	if _, err := b.currentStreams(ctx); err != nil {
 		return nil, err
 	}
+
 	l := &b.settings.layout
 	filters := []string{l.allErasFilter()}
-	if len(names) > 0 && (len(names) <= maxJobsListedSeparately || !b.api.isLocal()) {
+	isFew := len(names) <= maxJobsListedSeparately
+	if len(names) > 0 && (isFew || !b.api.isLocal()) {
 		filters = nil
 		for _, name := range names {
 			filters = append(filters, l.jobFilter(name))
 		}
 	}
+
 	lists := make([][]lookup, len(filters))
 	var all errgroup.Group
 	all.SetLimit(maxConcurrentLists)
@@ -139,6 +162,7 @@ func (b *Backend) locateRuns(ctx context.Context, names []string) (map[string][]
 			return nil
 		})
 	}
+
 	err := all.Wait()
 	return l.groupRunsByJob(slices.Concat(lists...)), err
 }
@@ -151,10 +175,12 @@ func (l *layout) groupRunsByJob(messages []lookup) map[string][]runLocation {
 	jobs := map[string][]runLocation{}
 	for _, m := range messages {
 		e, slot, ok := parseSubject(m.subject)
-		if name, named := l.jobOf(m.subject); ok && named {
+		name, named := l.jobOf(m.subject)
+		if ok && named {
 			jobs[name] = append(jobs[name], runLocation{lookup: m, slot: slot, era: e})
 		}
 	}
+
 	for name, runs := range jobs {
 		slices.SortFunc(runs, func(x, y runLocation) int {
 			return cmp.Or(cmp.Compare(y.slot, x.slot), cmp.Compare(y.era, x.era), cmp.Compare(x.stream, y.stream))
@@ -169,9 +195,10 @@ func (l *layout) groupRunsByJob(messages []lookup) map[string][]runLocation {
 // record long before it expires from the claims stream.
 func (b *Backend) lastMessagesWithHistory(ctx context.Context, finds []lookup) []lookupResult {
 	all := b.api.lastMessages(ctx, finds)
+
 	history := b.settings.layout.history
 	var again []lookup
-	var at []int
+	var at []int // the index in finds of each element of again
 	for n, f := range all {
 		b.streamCache.invalidateIfMissing(f.err)
 		if f.storedRecord == nil && f.err == nil && finds[n].stream != history {
@@ -179,6 +206,7 @@ func (b *Backend) lastMessagesWithHistory(ctx context.Context, finds []lookup) [
 			at = append(at, n)
 		}
 	}
+
 	for k, f := range b.api.lastMessages(ctx, again) {
 		b.streamCache.invalidateIfMissing(f.err)
 		all[at[k]] = f

@@ -73,11 +73,16 @@ func decodeRecord(b []byte) (*record, error) {
 	if err := json.Unmarshal(b, &r.rawFields); err != nil {
 		return nil, err
 	}
-	if r.Reason != "" && r.record.Reason.UnmarshalText([]byte(r.Reason)) != nil {
-		r.record.Reason = store.ReasonScheduled
-		r.hasUnknownReason = true
+
+	if r.Reason != "" {
+		if err := r.record.Reason.UnmarshalText([]byte(r.Reason)); err != nil {
+			r.record.Reason = store.ReasonScheduled
+			r.hasUnknownReason = true
+		}
 	}
-	if r.ID == "" || r.Instance == "" || r.Status == 0 || r.record.Reason == 0 {
+
+	hasClaimant := r.ID != "" && r.Instance != ""
+	if !hasClaimant || r.Status == 0 || r.record.Reason == 0 {
 		return nil, errors.New("id, instance, status or reason is missing")
 	}
 	return &r.record, nil

@@ -22,18 +22,23 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 		return err
 	}
 	defer b.link.close()
+
 	var left, commands []string
 	var errs []error
 	for _, want := range []*jetstream.StreamConfig{set.historyConfig(), set.claimsConfig(0), set.leaseConfig()} {
 		if err := b.removeStream(ctx, want); err != nil {
-			left, errs = append(left, want.Name), append(errs, err)
+			left = append(left, want.Name)
+			errs = append(errs, err)
 			commands = append(commands, set.streamCommand("rm "+want.Name))
 		}
 	}
+
 	if len(left) == 0 {
 		return nil
 	}
-	return fmt.Errorf("nats: could not remove the streams %s: %w; as a user who may publish to $JS.API.STREAM.DELETE.NAME, run %s", strings.Join(left, " and "), errors.Join(errs...), strings.Join(commands, "; "))
+	return fmt.Errorf("nats: could not remove the streams %s: %w; "+
+		"as a user who may publish to $JS.API.STREAM.DELETE.NAME, run %s",
+		strings.Join(left, " and "), errors.Join(errs...), strings.Join(commands, "; "))
 }
 
 func (b *Backend) removeStream(ctx context.Context, want *jetstream.StreamConfig) error {

@@ -24,6 +24,7 @@ const maxUnserved = 5 * time.Second
 // maxUnserved.
 func (l *link) monitorService(q request, r reply) {
 	unserved := errors.Is(r.err, errNoResponse) || errors.Is(r.err, nats.ErrNoResponders) || reportsNoLeader(r.data)
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -70,14 +71,20 @@ func (b *Backend) selectStreamServer(ctx context.Context, stream string) error {
 	conn, _ := b.link.current()
 	own := conn.ConnectedServerId()
 	hasJetStream, _ := conn.ConnectedServerJetStream()
-	forwards := !hasJetStream || (b.settings.domain != "" && b.settings.domain != conn.ConnectedDomain())
-	if conn.IsConnected() && (forwards || conn.ConnectedClusterName() != "") {
-		return nil
+	otherDomain := b.settings.domain != "" && b.settings.domain != conn.ConnectedDomain()
+	forwards := !hasJetStream || otherDomain
+	if conn.IsConnected() {
+		sharesStreams := forwards || conn.ConnectedClusterName() != ""
+		if sharesStreams {
+			return nil
+		}
 	}
+
 	t, err := b.settings.target()
 	if err != nil || t.count == 1 {
 		return asRead(err)
 	}
+
 	ids := make([]string, t.count)
 	errs := make([]error, t.count)
 	var lookups sync.WaitGroup
@@ -88,6 +95,7 @@ func (b *Backend) selectStreamServer(ctx context.Context, stream string) error {
 		lookups.Go(func() { ids[i], errs[i] = b.lookUpOnServer(ctx, one, stream) })
 	}
 	lookups.Wait()
+
 	var holders []string
 	var failure error
 	for i, err := range errs {
@@ -97,12 +105,16 @@ func (b *Backend) selectStreamServer(ctx context.Context, stream string) error {
 			failure = cmp.Or(failure, err)
 		}
 	}
+
 	switch {
 	case len(holders) == 0 && failure != nil:
-		return notApplied("stream %s is missing on a server that is in no cluster, and another server in url may still have it (%v); start that server, or name only servers of one cluster in url", stream, stripClass(failure))
+		return notApplied("stream %s is missing on a server that is in no cluster, "+
+			"and another server in url may still have it (%v); "+
+			"start that server, or name only servers of one cluster in url", stream, stripClass(failure))
 	case len(holders) == 0 && own == slices.Min(ids), slices.Contains(holders, own):
 		return nil
 	}
+
 	switchServer(conn)
 	return notApplied("look up stream %s: %w", stream, errOtherServer)
 }
@@ -117,6 +129,7 @@ func (b *Backend) lookUpOnServer(ctx context.Context, t target, stream string) (
 		return "", err
 	}
 	defer l.close()
+
 	conn, _ := l.current()
 	id = conn.ConnectedServerId()
 	_, err = newAPI(l, set.domain).call(ctx, "INFO."+stream, nil)

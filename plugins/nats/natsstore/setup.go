@@ -36,14 +36,18 @@ type streamPair struct {
 }
 
 // setUp creates missing streams, validates existing ones, and verifies the user's permissions.
-func (b *Backend) setUp(ctx context.Context) (h *streamPair, err error) {
+func (b *Backend) setUp(ctx context.Context) (streams *streamPair, err error) {
 	err = b.retrySetUp(ctx, func(ctx context.Context) error {
-		if h, err = b.ensureStreams(ctx); err == nil {
-			h.writeDenied, err = b.probePermissions(ctx, b.settings.layout.probeSubject(h.era), h.claims.Name, h.history.Name)
+		streams, err = b.ensureStreams(ctx)
+		if err != nil {
+			return err
 		}
+
+		subject := b.settings.layout.probeSubject(streams.era)
+		streams.writeDenied, err = b.probePermissions(ctx, subject, streams.claims.Name, streams.history.Name)
 		return err
 	})
-	return h, err
+	return streams, err
 }
 
 // retrySetUp calls try, and retries timeouts and transient errors for up to setUpTimeout, so that a
@@ -52,21 +56,27 @@ func (b *Backend) setUp(ctx context.Context) (h *streamPair, err error) {
 func (b *Backend) retrySetUp(ctx context.Context, try func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, setUpTimeout)
 	defer cancel()
-	for timeout := minAttemptTimeout; ; {
+
+	timeout := minAttemptTimeout
+	for {
 		attempt, end := context.WithTimeout(ctx, timeout)
 		err := try(attempt)
 		end()
+
 		timedOut := errors.Is(err, context.DeadlineExceeded)
 		transient := timedOut || isTransient(err)
 		if !transient && !errors.Is(err, nats.ErrNoResponders) {
 			return err
 		}
+
 		// A leaf node without its hub cannot be told from a server without JetStream. Report
 		// that immediately, unless the link can switch to another server.
 		conn, _ := b.link.current()
-		if (!transient && len(conn.Servers()) < 2) || wait.For(ctx, 160*time.Millisecond) != nil {
+		canRetry := transient || len(conn.Servers()) >= 2
+		if !canRetry || wait.For(ctx, 160*time.Millisecond) != nil {
 			return &classifiedError{class: store.ErrUnavailable, err: stripClass(err)}
 		}
+
 		if timedOut {
 			timeout = wait.NextBackoff(timeout, maxAttemptTimeout)
 		}
@@ -77,9 +87,10 @@ func (b *Backend) retrySetUp(ctx context.Context, try func(context.Context) erro
 // or is creating a stream.
 func isTransient(err error) bool {
 	var e *jetstream.APIError
-	return errors.Is(err, errStreamNotReady) || errors.Is(err, errConnectionLost) || errors.Is(err, errOtherServer) ||
-		hasCode(err, codeClusterUnavailable) || hasCode(err, codeStreamOffline) ||
-		(errors.As(err, &e) && e.ErrorCode == codeNoPeers && strings.Contains(e.Description, "peer offline"))
+	peerOffline := errors.As(err, &e) && e.ErrorCode == codeNoPeers && strings.Contains(e.Description, "peer offline")
+	clusterDegraded := peerOffline || hasCode(err, codeClusterUnavailable) || hasCode(err, codeStreamOffline)
+	reconnecting := errors.Is(err, errConnectionLost) || errors.Is(err, errOtherServer)
+	return clusterDegraded || reconnecting || errors.Is(err, errStreamNotReady)
 }
 
 // markNotReady converts a "no responders" error from a stream that is known to exist to
@@ -105,25 +116,33 @@ func (b *Backend) ensureStreams(ctx context.Context) (*streamPair, error) {
 		return nil, err
 	}
 	if claims == nil && history != nil { // another instance may be creating both
-		if claims, err = b.lookUpStream(ctx, s.layout.claims); err != nil {
+		claims, err = b.lookUpStream(ctx, s.layout.claims)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	switch {
 	case claims == nil && history != nil && s.create:
 		// The history stream would resume copying at its position in the old claims stream, and
 		// skip the first messages of a new one.
-		return nil, notApplied("stream %s is gone, but stream %s, which copies it, still exists; remove that too (which deletes the history), or restore the missing stream", s.layout.claims, s.layout.history)
+		return nil, notApplied("stream %s is gone, but stream %s, which copies it, still exists; "+
+			"remove that too (which deletes the history), or restore the missing stream",
+			s.layout.claims, s.layout.history)
 	case claims == nil:
-		if claims, err = b.createStream(ctx, s.claimsConfig(era(time.Now().UnixMicro()))); err != nil {
+		newEra := era(time.Now().UnixMicro())
+		claims, err = b.createStream(ctx, s.claimsConfig(newEra))
+		if err != nil {
 			return nil, err
 		}
 	}
 	if history == nil {
-		if history, err = b.createStream(ctx, s.historyConfig()); err != nil {
+		history, err = b.createStream(ctx, s.historyConfig())
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	e, _ := s.layout.parseEraFilter(claims.Subjects[0])
 	return &streamPair{claims: claims, history: history, era: e}, nil
 }
@@ -151,11 +170,12 @@ func (s *settings) acceptStream(have *jetstream.StreamConfig) error {
 	if s.create {
 		return s.validateStream(have)
 	}
-	as := *s
-	as.window = min(s.window, windowOf(have.MaxAge))
-	as.memory = have.Storage == jetstream.MemoryStorage
-	as.replicas = min(s.replicas, have.Replicas)
-	return as.validateStream(have)
+
+	relaxed := *s
+	relaxed.window = min(s.window, windowOf(have.MaxAge))
+	relaxed.memory = have.Storage == jetstream.MemoryStorage
+	relaxed.replicas = min(s.replicas, have.Replicas)
+	return relaxed.validateStream(have)
 }
 
 // validateStream compares a stream with the configuration that the settings call for.
@@ -166,6 +186,7 @@ func (s *settings) validateStream(have *jetstream.StreamConfig) error {
 	case s.layout.lease:
 		return s.checkStream(have, s.leaseConfig())
 	}
+
 	var e era // stays invalid if the stream has no era, so that the subjects do not match
 	if len(have.Subjects) == 1 {
 		e, _ = s.layout.parseEraFilter(have.Subjects[0])
@@ -182,24 +203,29 @@ func (b *Backend) createStream(ctx context.Context, want *jetstream.StreamConfig
 		}
 	}
 	if !b.settings.create {
-		return nil, notApplied("there is no stream %s, and %w; check namespace, streamPrefix and url for typos, or start the service first", want.Name, errCreateDisabled)
+		return nil, notApplied("there is no stream %s, and %w; "+
+			"check namespace, streamPrefix and url for typos, or start the service first", want.Name, errCreateDisabled)
 	}
 	if err := b.checkSubjectOverlap(ctx, want); err != nil {
 		return nil, err
 	}
+
 	info, err := b.api.call(ctx, "CREATE."+want.Name, want)
 	switch {
 	case hasCode(err, jetstream.JSErrCodeStreamNameInUse):
 		have, err := b.lookUpStream(ctx, want.Name)
 		if have == nil && err == nil {
-			err = notApplied("create stream %s: %w", want.Name, errStreamNotReady) // by another instance; in a cluster it takes a moment
+			// Another instance is creating the stream, which takes a moment in a cluster.
+			err = notApplied("create stream %s: %w", want.Name, errStreamNotReady)
 		}
 		return have, err
 	case err != nil:
 		return nil, setUpOrReadError("create stream "+want.Name, err)
 	case info.Config.Metadata[metaFormat] == "":
-		return nil, notApplied("the server does not support stream metadata, which holds the store format; it must be NATS %s or newer", oldestServer)
+		return nil, notApplied("the server does not support stream metadata, which holds the store format; "+
+			"it must be NATS %s or newer", oldestServer)
 	}
+
 	// The account's defaults may have altered the requested configuration.
 	return &info.Config, b.settings.validateStream(&info.Config)
 }
@@ -215,6 +241,7 @@ func (b *Backend) checkStreamServer(ctx context.Context, stream string) error {
 		}
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, minAttemptTimeout/2)
 	defer cancel()
 	if err := b.selectStreamServer(ctx, stream); errors.Is(err, errOtherServer) {
@@ -230,6 +257,7 @@ func (b *Backend) checkSubjectOverlap(ctx context.Context, want *jetstream.Strea
 	if len(want.Subjects) == 0 {
 		return nil
 	}
+
 	names, err := b.overlappingStreams(ctx, want)
 	if err != nil {
 		return err
@@ -257,11 +285,17 @@ func (b *Backend) overlapError(want *jetstream.StreamConfig, names []string) err
 		other = strategyClaims
 		theirs = b.settings.layout.claims
 	}
+
 	if slices.Contains(names, theirs) {
-		return notApplied("namespace %q is used with the strategy %s (stream %s), and this instance is configured for %s; they would not see each other's runs. Use the same strategy on all instances; to change it, stop them all and start them with another namespace", b.settings.namespace, other, theirs, mine)
+		return notApplied("namespace %q is used with the strategy %s (stream %s), "+
+			"and this instance is configured for %s; they would not see each other's runs. "+
+			"Use the same strategy on all instances; to change it, stop them all and start them with another namespace",
+			b.settings.namespace, other, theirs, mine)
 	}
 	if len(names) > 0 {
-		return notApplied("create stream %s: stream %s already uses the subjects %s; use the same streamPrefix on all instances, or set another subjectPrefix", want.Name, strings.Join(names, " and "), b.settings.layout.allErasFilter())
+		return notApplied("create stream %s: stream %s already uses the subjects %s; "+
+			"use the same streamPrefix on all instances, or set another subjectPrefix",
+			want.Name, strings.Join(names, " and "), b.settings.layout.allErasFilter())
 	}
 	return nil
 }
@@ -272,16 +306,22 @@ func (b *Backend) overlapError(want *jetstream.StreamConfig, names []string) err
 //
 // With create=false, a missing write permission is not a failure and is returned as writeDenied.
 func (b *Backend) probePermissions(ctx context.Context, subject string, streams ...string) (writeDenied, err error) {
-	if _, err = b.api.probePublish(ctx, streams[0], subject); err == nil {
+	_, err = b.api.probePublish(ctx, streams[0], subject)
+	if err == nil {
 		last := streams[len(streams)-1]
-		err = setUpOrReadError("try to trim stream "+last, b.api.purge(ctx, last, jetstream.StreamPurgeRequest{Subject: subject, Keep: 1}))
+		purgeErr := b.api.purge(ctx, last, jetstream.StreamPurgeRequest{Subject: subject, Keep: 1})
+		err = setUpOrReadError("try to trim stream "+last, purgeErr)
 	}
 	if !b.settings.create && errors.Is(err, nats.ErrPermissionViolation) {
-		writeDenied, err = err, nil
+		writeDenied = err
+		err = nil
 	}
+
 	for i := 0; err == nil && i < len(streams); i++ {
-		if _, err = b.api.subjects(ctx, streams[i], subject); err == nil {
-			err = b.api.lastMessages(ctx, []lookup{{streams[i], subject}})[0].err
+		_, err = b.api.subjects(ctx, streams[i], subject)
+		if err == nil {
+			results := b.api.lastMessages(ctx, []lookup{{stream: streams[i], subject: subject}})
+			err = results[0].err
 		}
 	}
 	return writeDenied, markNotReady(err)

@@ -39,12 +39,15 @@ func (b *Backend) currentStreams(ctx context.Context) (*streamPair, error) {
 // the cache. The channel is buffered.
 func (b *Backend) refreshStreams() <-chan singleflight.Result {
 	return b.streamCache.refresh.DoChan("", func() (any, error) {
-		h, err := b.setUp(b.link.life)
+		streams, err := b.setUp(b.link.life)
 		if err != nil {
 			return nil, err
 		}
-		if before := b.streamCache.current.Swap(h); h.era != before.era {
-			b.log.Warn("the NATS claims stream was lost and has been recreated: slots granted earlier are forgotten and may run a second time", "stream", h.claims.Name)
+
+		before := b.streamCache.current.Swap(streams)
+		if streams.era != before.era {
+			b.log.Warn("the NATS claims stream was lost and has been recreated: slots granted earlier are forgotten and may run a second time",
+				"stream", streams.claims.Name)
 		}
 		b.streamCache.stale.Store(false)
 		return nil, nil
@@ -53,8 +56,8 @@ func (b *Backend) refreshStreams() <-chan singleflight.Result {
 
 // invalidateIfMissing marks the cache as stale if err indicates a missing stream, so that the next
 // operation repeats the set-up.
-func (h *streamCache) invalidateIfMissing(err error) {
+func (c *streamCache) invalidateIfMissing(err error) {
 	if errors.Is(err, nats.ErrNoResponders) || hasCode(err, jetstream.JSErrCodeStreamNotFound) || hasCode(err, codeStreamMismatch) {
-		h.stale.Store(true)
+		c.stale.Store(true)
 	}
 }

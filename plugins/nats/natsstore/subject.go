@@ -33,7 +33,9 @@ func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 // are not allowed.
 func subjectToken(name string) string {
 	return escapeName(name, func(c byte) bool {
-		return isLower(c) || isUpper(c) || isDigit(c) || c == '-' || c == '_' || c == '/'
+		isAlphanumeric := isLower(c) || isUpper(c) || isDigit(c)
+		isSafePunctuation := c == '-' || c == '_' || c == '/'
+		return isAlphanumeric || isSafePunctuation
 	})
 }
 
@@ -49,6 +51,7 @@ func streamNamePart(namespace string) string {
 	if len(s) <= maxStreamNamePart {
 		return s
 	}
+
 	sum := sha256.Sum256([]byte(namespace))
 	return "=sha256-" + hex.EncodeToString(sum[:]) // escapeName never produces "=sh"
 }
@@ -76,7 +79,9 @@ func (e era) token(seq uint64) store.Token { return store.Token(int64(e) + int64
 
 func parseEra(text string) (era, bool) {
 	e, err := strconv.ParseInt(text, 10, 64)
-	return era(e), err == nil && e > 0 && e < 1<<53 && era(e).String() == text
+	inRange := e > 0 && e < 1<<53
+	isCanonical := err == nil && era(e).String() == text
+	return era(e), inRange && isCanonical
 }
 
 // StreamNames returns the names of a namespace's claims stream and history stream.
@@ -100,10 +105,10 @@ func (l *layout) eraFilter(e era) string { return l.root + e.String() + ".*.*" }
 
 // parseEraFilter is the inverse of eraFilter.
 func (l *layout) parseEraFilter(subject string) (era, bool) {
-	text, ok1 := strings.CutPrefix(subject, l.root)
-	text, ok2 := strings.CutSuffix(text, ".*.*")
-	e, ok3 := parseEra(text)
-	return e, ok1 && ok2 && ok3
+	text, hasRoot := strings.CutPrefix(subject, l.root)
+	text, hasWildcards := strings.CutSuffix(text, ".*.*")
+	e, isEra := parseEra(text)
+	return e, hasRoot && hasWildcards && isEra
 }
 
 // allErasFilter returns the filter that matches the subjects of all eras.
@@ -137,6 +142,7 @@ func parseSubject(subject string) (e era, slot int64, ok bool) {
 	if len(parts) < 3 {
 		return 0, 0, false
 	}
+
 	parts = parts[len(parts)-3:]
 	e, ok = parseEra(parts[0])
 	slot, err := strconv.ParseInt(parts[2], 10, 64)

@@ -31,6 +31,7 @@ func readTarget(cfg storekit.Config) (target, error) {
 	if err != nil {
 		return t, err
 	}
+
 	t.count = len(urls)
 	var authMethods []string // the configured authentication methods
 	servers := make([]string, 0, len(urls))
@@ -39,7 +40,8 @@ func readTarget(cfg storekit.Config) (target, error) {
 		if u.User != nil {
 			authMethods = []string{"a user in url"}
 		}
-		if (u.Scheme[0] == 'w') != (urls[0].Scheme[0] == 'w') {
+
+		if isWebSocket(u) != isWebSocket(urls[0]) {
 			return t, backend.Invalid("url has both WebSocket and other servers, which cannot be mixed")
 		}
 	}
@@ -76,14 +78,18 @@ func readTarget(cfg storekit.Config) (target, error) {
 	if len(authMethods) > 1 {
 		return t, backend.Invalid("%s are set; use only one authentication method", strings.Join(authMethods, " and "))
 	}
+
 	secure, err := backend.TLS(cfg, cfg.Bool("tlsFirst") || cfg.Bool("insecureSkipVerify"))
 	if err != nil {
 		return t, err
 	}
 	if secure != nil {
 		t.options = append(t.options, nats.Secure(secure))
-		t.secure, t.insecure, t.roots = true, secure.InsecureSkipVerify, secure.RootCAs
+		t.secure = true
+		t.insecure = secure.InsecureSkipVerify
+		t.roots = secure.RootCAs
 	}
+
 	t.tlsFirst = cfg.Bool("tlsFirst")
 	if t.tlsFirst {
 		t.options = append(t.options, nats.TLSHandshakeFirst())
@@ -91,15 +97,20 @@ func readTarget(cfg storekit.Config) (target, error) {
 	return t, nil
 }
 
+// isWebSocket reports whether u, a result of parseServers, has the scheme ws or wss.
+func isWebSocket(u *url.URL) bool { return u.Scheme[0] == 'w' }
+
 // parseServers parses the url option, a list of servers that is separated by commas. As in
 // the NATS client, every comma is a separator and every server may have its own credentials.
 // A bare host shares the scheme and the credentials of the server before it.
 func parseServers(text string) ([]*url.URL, error) {
+	normalized := strings.ToLower(strings.TrimLeft(text, ", \t\r\n"))
 	form := backend.Form{
 		Text:  "nats://[user[:password]@]host[:port][,host[:port]…], tls://, ws:// or wss://",
 		Ports: map[string]string{"nats": "4222", "tls": "4222", "ws": "80", "wss": "443"},
-		Path:  strings.HasPrefix(strings.ToLower(strings.TrimLeft(text, ", \t\r\n")), "ws"),
+		Path:  strings.HasPrefix(normalized, "ws"), // only a WebSocket URL may have a path
 	}
+
 	var servers []string
 	scheme := "nats"
 	for server := range strings.SplitSeq(text, ",") {
@@ -107,8 +118,10 @@ func parseServers(text string) ([]*url.URL, error) {
 		if !form.Path && !strings.HasSuffix(server, "://") {
 			server = strings.TrimSuffix(server, "/")
 		}
+
 		authority, _, _ := strings.Cut(server, "/")
-		switch own, _, hasScheme := strings.Cut(server, "://"); {
+		own, _, hasScheme := strings.Cut(server, "://")
+		switch {
 		case server == "":
 			continue
 		case hasScheme:
@@ -118,5 +131,6 @@ func parseServers(text string) ([]*url.URL, error) {
 		}
 		servers = append(servers, server)
 	}
+
 	return form.ParseURL(strings.Join(servers, ","))
 }

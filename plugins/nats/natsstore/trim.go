@@ -42,19 +42,26 @@ func trimSlack(size int) int { return max(10, size/10) }
 // no coordination between instances. If the trimmer is busy, the trim is dropped instead of queued,
 // so that a frequent job cannot starve the others.
 func (t *trimmer) onGrant(job string, size int) {
-	if rand.IntN(trimSlack(size)) == 0 && t.life.Err() == nil && t.busy.TryLock() {
+	isChosen := rand.IntN(trimSlack(size)) == 0
+	if !isChosen || t.life.Err() != nil {
+		return
+	}
+
+	if t.busy.TryLock() {
 		go t.run(job, size)
 	}
 }
 
 func (t *trimmer) run(job string, size int) {
 	defer t.busy.Unlock()
+
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(t.life, trimTimeout)
 	defer cancel()
 	if err := t.trim(ctx, job, size); err != nil && t.life.Err() == nil {
 		t.log.Info("the history of a job was not trimmed; a later run will retry", "job", job, "error", err)
 	}
+
 	_ = wait.For(t.life, min(trimDelayFactor*time.Since(start), trimTimeout))
 }
 

@@ -33,6 +33,7 @@ func (b *Backend) streamVersion(stream *jetstream.StreamConfig) string {
 	if version := stream.Metadata[metaServerVersion]; version != "" {
 		return version
 	}
+
 	conn, _ := b.link.current()
 	version := conn.ConnectedServerVersion()
 	if older, _ := backend.Older(version, "2.11"); older && b.api.isLocal() {

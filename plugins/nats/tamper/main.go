@@ -35,12 +35,16 @@ func open(_ context.Context, o options) (tamper.Store, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	js, err := jetstream.New(conn)
 	claims, history := natsstore.StreamNames(cmp.Or(o.StreamPrefix, "anarchon"), cmp.Or(o.Namespace, "default"))
 	return streams{conn: conn, js: js, names: []string{claims, history}}, err
 }
 
-func (s streams) Close() error { s.conn.Close(); return nil }
+func (s streams) Close() error {
+	s.conn.Close()
+	return nil
+}
 
 // forEachStream calls f for the claims stream and then for the history stream.
 func (s streams) forEachStream(ctx context.Context, f func(role string, x jetstream.Stream, c jetstream.StreamConfig) error) error {
@@ -49,7 +53,9 @@ func (s streams) forEachStream(ctx context.Context, f func(role string, x jetstr
 		if err != nil {
 			return err
 		}
-		if err := f(x.CachedInfo().Config.Metadata["anarchon.stream"], x, x.CachedInfo().Config); err != nil {
+
+		config := x.CachedInfo().Config
+		if err := f(config.Metadata["anarchon.stream"], x, config); err != nil {
 			return err
 		}
 	}
@@ -62,6 +68,7 @@ func forEachLastMessage(ctx context.Context, x jetstream.Stream, f func(m *jetst
 	if err != nil {
 		return err
 	}
+
 	var messages []*jetstream.RawStreamMsg
 	for subject := range info.State.Subjects {
 		m, err := x.GetLastMsgForSubject(ctx, subject)
@@ -70,6 +77,7 @@ func forEachLastMessage(ctx context.Context, x jetstream.Stream, f func(m *jetst
 		}
 		messages = append(messages, m)
 	}
+
 	slices.SortFunc(messages, func(a, b *jetstream.RawStreamMsg) int { return int(a.Sequence) - int(b.Sequence) })
 	for _, m := range messages {
 		if err := f(m); err != nil {
@@ -84,12 +92,14 @@ func (s streams) Dump(ctx context.Context) (lines []string, err error) {
 	if err := s.awaitCopies(ctx); err != nil {
 		return nil, err
 	}
+
 	err = s.forEachStream(ctx, func(role string, x jetstream.Stream, c jetstream.StreamConfig) error {
 		config, err := json.Marshal(c)
 		if err != nil {
 			return err
 		}
 		lines = append(lines, fmt.Sprintf("%s %s", role, config))
+
 		return forEachLastMessage(ctx, x, func(m *jetstream.RawStreamMsg) error {
 			lines = append(lines, fmt.Sprintf("%s %s %s", role, m.Subject, m.Data))
 			return nil
@@ -114,6 +124,7 @@ func (s streams) Newer(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+
 		c.Metadata["anarchon.format"] = strconv.Itoa(format + 1)
 		_, err = s.js.UpdateStream(ctx, c)
 		return err
@@ -133,6 +144,7 @@ func (s streams) Unknown(ctx context.Context) (lines []string, err error) {
 		if role != "claims" {
 			return s.js.DeleteStream(ctx, c.Name)
 		}
+
 		for n := range x.CachedInfo().State.LastSeq {
 			m, err := x.GetMsg(ctx, n+1)
 			if err != nil {
@@ -145,15 +157,20 @@ func (s streams) Unknown(ctx context.Context) (lines []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, c := range made {
 		if _, err := s.js.CreateStream(ctx, c); err != nil {
 			return nil, err
 		}
 	}
+
 	for _, m := range messages {
 		field := fmt.Sprintf(`"later":"later %s"`, m.Subject)
 		lines = append(lines, field)
-		if err := s.republish(ctx, m, append(m.Data[:len(m.Data)-1:len(m.Data)-1], ","+field+"}"...)); err != nil {
+
+		withoutBrace := slices.Clip(m.Data[:len(m.Data)-1])
+		data := append(withoutBrace, ","+field+"}"...)
+		if err := s.republish(ctx, m, data); err != nil {
 			return nil, err
 		}
 	}
@@ -168,7 +185,8 @@ func (s streams) Damage(ctx context.Context) (lines []string, err error) {
 			return nil // the server copies the damage into the history stream
 		}
 		return forEachLastMessage(ctx, x, func(m *jetstream.RawStreamMsg) error {
-			damaged := [][]byte{m.Data[:len(m.Data)/2], {}, []byte("hello"), []byte("[1]"), []byte(`{"id":7}`)}[len(lines)%5]
+			variants := [][]byte{m.Data[:len(m.Data)/2], {}, []byte("hello"), []byte("[1]"), []byte(`{"id":7}`)}
+			damaged := variants[len(lines)%len(variants)]
 			lines = append(lines, fmt.Sprintf("%s %q", m.Subject, damaged))
 			return s.republish(ctx, m, damaged)
 		})
@@ -179,12 +197,14 @@ func (s streams) Damage(ctx context.Context) (lines []string, err error) {
 // republish publishes data on the subject of m. It copies the headers of m, except those that make
 // the server reject or deduplicate a message.
 func (s streams) republish(ctx context.Context, m *jetstream.RawStreamMsg, data []byte) error {
+	omitted := []string{jetstream.ExpectedLastSubjSeqHeader, jetstream.ExpectedStreamHeader, jetstream.MsgIDHeader}
 	header := nats.Header{}
 	for name, values := range m.Header {
-		if !slices.Contains([]string{jetstream.ExpectedLastSubjSeqHeader, jetstream.ExpectedStreamHeader, jetstream.MsgIDHeader}, name) {
+		if !slices.Contains(omitted, name) {
 			header[name] = values
 		}
 	}
+
 	_, err := s.js.PublishMsg(ctx, &nats.Msg{Subject: m.Subject, Header: header, Data: data})
 	return err
 }
@@ -203,6 +223,7 @@ func (s streams) awaitCopies(ctx context.Context) error {
 		if err != nil || slices.Equal(bodies["claims"], bodies["history"]) {
 			return err
 		}
+
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("wait for the history stream to catch up with the claims stream: %w", ctx.Err())
