@@ -45,12 +45,15 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	if err != nil {
 		return err
 	}
+
 	// The host stops waiting at the deadline, so give up earlier, or it never receives the cause.
 	if deadline, ok := ctx.Deadline(); ok {
+		margin := min(time.Until(deadline)/10, time.Second)
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadlineCause(ctx, deadline.Add(-min(time.Until(deadline)/10, time.Second)), errStartTimeout)
+		ctx, cancel = context.WithDeadlineCause(ctx, deadline.Add(-margin), errStartTimeout)
 		defer cancel()
 	}
+
 	b.link, err = openLink(ctx, set, b.log)
 	return err
 }
@@ -75,6 +78,7 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	if err != nil {
 		return err
 	}
+
 	var (
 		l    = link{set: set, name: LogName(set.namespace)}
 		errs []error
@@ -82,7 +86,10 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	for i := range set.nodes {
 		s, err := l.dial(ctx, &set.nodes[i])
 		if err == nil {
-			err = s.onChannel(func(ch *amqp.Channel) error { _, err := ch.QueueDelete(l.name, false, false, false); return err })
+			err = s.onChannel(func(ch *amqp.Channel) error {
+				_, err := ch.QueueDelete(l.name, false, false, false)
+				return err
+			})
 			s.conn.Close()
 		}
 		if err == nil {
@@ -90,5 +97,7 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 		}
 		errs = append(errs, err)
 	}
-	return fmt.Errorf("rabbitmq: could not delete the queue %s: %w; remove it with rabbitmqctl delete_queue -p %s %[1]s", l.name, errors.Join(errs...), textutil.ShellWord(set.nodes[0].vhost))
+
+	return fmt.Errorf("rabbitmq: could not delete the queue %s: %w; remove it with rabbitmqctl delete_queue -p %s %[1]s",
+		l.name, errors.Join(errs...), textutil.ShellWord(set.nodes[0].vhost))
 }

@@ -44,11 +44,14 @@ func declaredAge(err error) (age time.Duration, ok bool) {
 	if m == nil || replyOf(err).Code != amqp.PreconditionFailed {
 		return 0, false
 	}
+
+	unit := ageUnits[m[2]]
+	maxAge := 100 * ageUnits["Y"]
 	n, err := strconv.ParseInt(m[1], 10, 64)
-	if err != nil || n > int64(100*ageUnits["Y"]/ageUnits[m[2]]) {
+	if err != nil || n > int64(maxAge/unit) {
 		return 0, false
 	}
-	return time.Duration(n) * ageUnits[m[2]], true
+	return time.Duration(n) * unit, true
 }
 
 // checkRetention handles an existing log whose retention differs from the configured one. It
@@ -56,10 +59,15 @@ func declaredAge(err error) (age time.Duration, ok bool) {
 func checkRetention(age time.Duration, set settings, queue string) (warning string, err error) {
 	minAge := 2*set.slotTTL + set.retentionMargin
 	if age < minAge {
-		return "", fmt.Errorf("%w: rabbitmq: the log %q was created with a retention of %v, but slotTtl %v needs %v (twice slotTtl plus a minute); lower slotTtl, choose another namespace, or stop all instances and delete the queue, which discards its claims",
+		return "", fmt.Errorf("%w: rabbitmq: the log %q was created with a retention of %v, "+
+			"but slotTtl %v needs %v (twice slotTtl plus a minute); "+
+			"lower slotTtl, choose another namespace, or stop all instances and delete the queue, which discards its claims",
 			store.ErrInvalid, queue, store.FormatDuration(age), store.FormatDuration(set.slotTTL), store.FormatDuration(minAge))
 	}
-	return fmt.Sprintf("the log %s was created with a retention of %v, not the %v that historyTtl and slotTtl specify; history is kept for the log's retention. To change it, delete the queue while all instances are stopped", queue, store.FormatDuration(age), store.FormatDuration(set.retention())), nil
+
+	return fmt.Sprintf("the log %s was created with a retention of %v, not the %v that historyTtl and slotTtl specify; "+
+		"history is kept for the log's retention. To change it, delete the queue while all instances are stopped",
+		queue, store.FormatDuration(age), store.FormatDuration(set.retention())), nil
 }
 
 // describe builds the store's description. It always warns about policies, because an AMQP client
@@ -67,11 +75,17 @@ func checkRetention(age time.Duration, set settings, queue string) (warning stri
 func describe(set settings, product, queue string, kept time.Duration, warnings []string) store.Description {
 	window := set.slotTTL
 	if !set.create { // the log's retention may be too short for slotTtl, which create=false tolerates
-		window = max(time.Millisecond, min(window, (kept-set.retentionMargin)/2))
+		supported := (kept - set.retentionMargin) / 2
+		window = max(time.Millisecond, min(window, supported))
 	}
+
 	d := store.Description{
-		Kind: store.KindClaimOnly, Memory: store.Memory{Window: window}, Clock: store.ClockNone,
-		History: true, Product: product, Format: Format,
+		Kind:     store.KindClaimOnly,
+		Memory:   store.Memory{Window: window},
+		Clock:    store.ClockNone,
+		History:  true,
+		Product:  product,
+		Format:   Format,
 		Warnings: slices.Clone(warnings),
 		Settings: []store.Setting{
 			{Name: "broker", Value: addresses(set.nodes)},
@@ -83,16 +97,20 @@ func describe(set settings, product, queue string, kept time.Duration, warnings 
 			{Name: "callTimeout", Value: store.FormatDuration(set.callTimeout)},
 		},
 	}
+
 	d.Warnings = append(d.Warnings,
-		"a policy (max-age, max-length-bytes) that matches the queue "+queue+" shortens the memory window, and the plugin cannot detect a policy until it has truncated the log; make sure that no such policy matches")
+		"a policy (max-age, max-length-bytes) that matches the queue "+queue+" shortens the memory window, "+
+			"and the plugin cannot detect a policy until it has truncated the log; make sure that no such policy matches")
 	if len(set.nodes) < 3 {
-		d.Warnings = append(d.Warnings, "RabbitMQ acknowledges writes before it syncs them to disk: a power loss on a single node can lose the most recent claims; use three nodes")
+		d.Warnings = append(d.Warnings, "RabbitMQ acknowledges writes before it syncs them to disk: "+
+			"a power loss on a single node can lose the most recent claims; use three nodes")
 	}
 	if old := versionWarning(product); old != "" {
 		d.Warnings = append(d.Warnings, old)
 	}
 	if set.nodes[0].tls != nil && set.nodes[0].tls.InsecureSkipVerify {
-		d.Warnings = append(d.Warnings, "insecureSkipVerify is set: the broker's certificate is not checked; set caFile to the CA certificate instead")
+		d.Warnings = append(d.Warnings, "insecureSkipVerify is set: the broker's certificate is not checked; "+
+			"set caFile to the CA certificate instead")
 	}
 	return d
 }

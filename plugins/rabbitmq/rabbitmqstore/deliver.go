@@ -28,34 +28,40 @@ const ackInterval = 5 * time.Second
 
 // errLogReplaced means that the message at the saved offset is not the one that was read there
 // before.
-var errLogReplaced = errors.New("the log is not the one that was read before: it was deleted, shortened or restored; reading it again from the start of the retention period")
+var errLogReplaced = errors.New("the log is not the one that was read before: it was deleted, shortened or restored; " +
+	"reading it again from the start of the retention period")
 
-// read applies deliveries to b until the session ends. It runs in its own goroutine. If resume is
+// read applies deliveries to state until the session ends. It runs in its own goroutine. If resume is
 // set, the first delivery repeats the last message of the previous session.
-func (l *link) read(s *session, b *logState, resume bool, deliveries <-chan amqp.Delivery) error {
+func (l *link) read(s *session, state *logState, resume bool, deliveries <-chan amqp.Delivery) error {
 	var last amqp.Delivery
-	unacked, unseen, tick := 0, s.newest >= 0, time.Tick(ackInterval)
+	unacked := 0
+	catchingUp := s.newest >= 0
+	tick := time.Tick(ackInterval)
+
 	for {
-		enough := prefetch / 2
+		ackThreshold := prefetch / 2
 		select {
 		case <-tick:
-			enough = 1
+			ackThreshold = 1
 		case d, ok := <-deliveries:
 			if !ok {
 				return nil
 			}
-			if err := l.readOne(s, b, resume, &d); err != nil {
+			if err := l.readOne(s, state, resume, &d); err != nil {
 				return err
 			}
+
 			last = d
-			unacked = unacked + 1
+			unacked++
 			resume = false
-			if unseen && l.last.offset >= s.newest {
-				unseen = false
+			if catchingUp && l.last.offset >= s.newest {
+				catchingUp = false
 				close(s.caughtUp)
 			}
 		}
-		if unacked >= enough {
+
+		if unacked >= ackThreshold {
 			unacked = 0
 			if err := last.Ack(true); err != nil {
 				return fmt.Errorf("acknowledge: %w", err)
@@ -64,30 +70,32 @@ func (l *link) read(s *session, b *logState, resume bool, deliveries <-chan amqp
 	}
 }
 
-// readOne applies one message to b. If resume is set, it only verifies that the message matches the
-// saved position.
-func (l *link) readOne(s *session, b *logState, resume bool, d *amqp.Delivery) error {
+// readOne applies one message to state. If resume is set, it only verifies that the message matches
+// the saved position.
+func (l *link) readOne(s *session, state *logState, resume bool, d *amqp.Delivery) error {
 	offset, ok := d.Headers["x-stream-offset"].(int64)
 	if !ok {
 		return errors.New("a delivery has no offset: the log's queue is not a stream")
 	}
+
 	at := position{known: true, offset: offset, digest: sha256.Sum256(d.Body)}
 	if resume {
 		if at != l.last {
 			l.handleReplacedLog()
 			return errLogReplaced
 		}
-	} else if err := l.apply(s, b, d.Body); err != nil {
+	} else if err := l.apply(s, state, d.Body); err != nil {
 		return err
 	}
+
 	l.last = at
 	s.progress.Store(int64(l.now()))
 	return nil
 }
 
-// apply applies one message to b. If this session sent the message, apply passes the answers to the
-// waiting call.
-func (l *link) apply(s *session, b *logState, body []byte) error {
+// apply applies one message to state. If this session sent the message, apply passes the answers to
+// the waiting call.
+func (l *link) apply(s *session, state *logState, body []byte) error {
 	r, err := decode(body)
 	if err != nil {
 		l.warnForeignMessage(body)
@@ -96,25 +104,29 @@ func (l *link) apply(s *session, b *logState, body []byte) error {
 	if r.Format > Format {
 		return newerFormat(l.name, r.Format)
 	}
-	f := s.takePending(r)
-	if f != nil && f.entries != len(r.Entries) {
+
+	pending := s.takePending(r)
+	if pending != nil && pending.entries != len(r.Entries) {
 		return errForged
 	}
+
 	l.mu.Lock()
-	answers := b.apply(l.now(), r)
-	if f != nil {
-		b.advanceHorizon(f.sent)
+	answers := state.apply(l.now(), r)
+	if pending != nil {
+		state.advanceHorizon(pending.sent)
 	}
 	l.mu.Unlock()
-	if f != nil {
-		f.done <- answers
+
+	if pending != nil {
+		pending.done <- answers
 	}
 	return nil
 }
 
 // errForged means that another program uses this session's writer ID, so the results of the
 // session's own records cannot be trusted.
-var errForged = errors.New("a record was read back with a different number of entries than was sent: another program writes to the log with this plugin's writer ID; revoke its write permission")
+var errForged = errors.New("a record was read back with a different number of entries than was sent: " +
+	"another program writes to the log with this plugin's writer ID; revoke its write permission")
 
 // takePending removes and returns the pending record that r corresponds to. It returns nil if this
 // session is not waiting for r.
@@ -122,17 +134,19 @@ func (s *session) takePending(r *record) *pendingRecord {
 	if r.Writer != s.writer {
 		return nil
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f := s.pending[r.Seq]
+	pending := s.pending[r.Seq]
 	delete(s.pending, r.Seq)
-	return f
+	return pending
 }
 
 // warnForeignMessage logs, only once, that the log contains a message that is not an anarchon
 // record.
 func (l *link) warnForeignMessage(body []byte) {
 	l.foreignOnce.Do(func() {
-		l.log.Warn("ignoring messages that another program wrote to the log; allow only anarchon to write to this queue", "queue", l.name, "message", fmt.Sprintf("%.100q", body))
+		l.log.Warn("ignoring messages that another program wrote to the log; allow only anarchon to write to this queue",
+			"queue", l.name, "message", fmt.Sprintf("%.100q", body))
 	})
 }

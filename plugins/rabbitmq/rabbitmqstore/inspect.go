@@ -29,12 +29,14 @@ func (l *link) inspectLog(s *session) error {
 	if len(newest) == 0 {
 		return nil // empty, or unresponsive, which catchUp detects
 	}
+
 	for _, d := range newest {
 		if r, err := decode(d.Body); err == nil && r.Format > Format {
 			return newerFormat(l.name, r.Format)
 		}
 		s.newest, _ = d.Headers["x-stream-offset"].(int64)
 	}
+
 	if l.last.known {
 		return nil
 	}
@@ -46,7 +48,8 @@ func (l *link) inspectLog(s *session) error {
 }
 
 func newerFormat(queue string, format int) error {
-	return fmt.Errorf("%w: rabbitmq: the log %s has records of format %d, this plugin writes format %d", store.ErrStoreFormat, queue, format, Format)
+	return fmt.Errorf("%w: rabbitmq: the log %s has records of format %d, this plugin writes format %d",
+		store.ErrStoreFormat, queue, format, Format)
 }
 
 // checkTruncation returns an error if the log was truncated within the memory window, which its own
@@ -58,9 +61,13 @@ func checkTruncation(oldest *amqp.Delivery, now time.Time, memory time.Duration,
 	if offset == 0 || err != nil {
 		return nil
 	}
+
 	if reach := now.Sub(time.UnixMilli(r.SentAt)); reach < memory {
-		return fmt.Errorf("%w: the log %s reaches back only %v, but the memory window is %v: a policy truncates it (see max-age and max-length-bytes of the policies that match the queue); slots that were granted are forgotten. Remove the policy for this queue, and start again after %v",
-			store.ErrNotApplied, queue, store.FormatDuration(reach.Round(time.Second)), store.FormatDuration(memory), store.FormatDuration((memory - reach).Round(time.Second)))
+		return fmt.Errorf("%w: the log %s reaches back only %v, but the memory window is %v: "+
+			"a policy truncates it (see max-age and max-length-bytes of the policies that match the queue); "+
+			"slots that were granted are forgotten. Remove the policy for this queue, and start again after %v",
+			store.ErrNotApplied, queue, store.FormatDuration(reach.Round(time.Second)),
+			store.FormatDuration(memory), store.FormatDuration((memory - reach).Round(time.Second)))
 	}
 	return nil
 }
@@ -77,8 +84,14 @@ func (l *link) watchTruncation(s *session) {
 // lost claims, but a new instance cannot start.
 func (l *link) warnIfTruncated(s *session) {
 	oldest, err := s.peek(l.name, "first", 1)
-	if err == nil && len(oldest) > 0 && checkTruncation(&oldest[0], time.Now(), l.set.slotTTL, l.name) != nil {
-		l.warn("the log " + l.name + " covers less than slotTtl: a policy truncates it (see max-age and max-length-bytes of the policies that match the queue). No other instance can start, and when this one ends, slots are forgotten; remove the policy for this queue")
+	if err != nil || len(oldest) == 0 {
+		return
+	}
+
+	if checkTruncation(&oldest[0], time.Now(), l.set.slotTTL, l.name) != nil {
+		l.warn("the log " + l.name + " covers less than slotTtl: " +
+			"a policy truncates it (see max-age and max-length-bytes of the policies that match the queue). " +
+			"No other instance can start, and when this one ends, slots are forgotten; remove the policy for this queue")
 	}
 }
 
@@ -89,11 +102,13 @@ func (s *session) peek(log string, from any, limit int) (found []amqp.Delivery, 
 		if err := ch.Qos(limit, 0, false); err != nil {
 			return err
 		}
+
 		const tag = "peek"
 		deliveries, err := ch.Consume(log, tag, false, false, false, false, amqp.Table{"x-stream-offset": from})
 		if err != nil {
 			return err
 		}
+
 		select {
 		case d, ok := <-deliveries:
 			if !ok {
@@ -103,6 +118,7 @@ func (s *session) peek(log string, from any, limit int) (found []amqp.Delivery, 
 		case <-time.After(emptyLogTimeout):
 			return nil
 		}
+
 		// The broker delivers the whole chunk before it confirms the cancellation.
 		if err := ch.Cancel(tag, false); err != nil {
 			return err

@@ -52,13 +52,18 @@ var errClosed = errors.New("the backend is closed")
 func openLink(ctx context.Context, set settings, log *slog.Logger) (*link, error) {
 	start := time.Now()
 	l := &link{
-		set: set, log: log, name: LogName(set.namespace), retention: set.retention(),
-		now:   func() time.Duration { return time.Since(start) },
-		state: newLogState(set.slotTTL, set.retention()), changed: make(chan struct{}),
+		set:         set,
+		log:         log,
+		name:        LogName(set.namespace),
+		retention:   set.retention(),
+		now:         func() time.Duration { return time.Since(start) },
+		state:       newLogState(set.slotTTL, set.retention()),
+		changed:     make(chan struct{}),
 		node:        rand.IntN(len(set.nodes)), // so that instances spread over a cluster
 		openTimeout: initialOpenTimeout,
 	}
 	l.writes.Store(set.create)
+
 	s, err := l.connect(ctx)
 	// Retry if the log exists but is not running yet. That happens while another instance is
 	// creating it, and just after the broker has started.
@@ -69,6 +74,7 @@ func openLink(ctx context.Context, set settings, log *slog.Logger) (*link, error
 	if err != nil {
 		return nil, startError(err)
 	}
+
 	life, stop := context.WithCancelCause(context.Background())
 	l.stop = stop
 	l.setSession(s, nil)
@@ -95,7 +101,8 @@ const (
 
 // reconnectLoop maintains s and replaces it whenever it ends, until the link is closed.
 func (l *link) reconnectLoop(life context.Context, s *session) {
-	delay, reportedFormat := minReconnectDelay, false
+	delay := minReconnectDelay
+	reportedFormat := false
 	for {
 		if s != nil {
 			began := l.now()
@@ -106,17 +113,22 @@ func (l *link) reconnectLoop(life context.Context, s *session) {
 			if life.Err() != nil {
 				return
 			}
-			l.log.Warn("the connection to RabbitMQ ended; the outcome of in-flight claims is unknown; reconnecting", "queue", l.name, "error", why)
+
+			l.log.Warn("the connection to RabbitMQ ended; the outcome of in-flight claims is unknown; reconnecting",
+				"queue", l.name, "error", why)
 			if l.now()-began > 2*maxReconnectDelay {
 				delay = minReconnectDelay
 			}
 		}
+
 		if wait.For(life, wait.Jitter(delay)) != nil {
 			return
 		}
 		delay = wait.NextBackoff(delay, maxReconnectDelay)
+
 		var err error
-		if s, err = l.connect(life); err != nil {
+		s, err = l.connect(life)
+		if err != nil {
 			l.setSession(nil, err)
 			switch {
 			case life.Err() != nil:
@@ -129,6 +141,7 @@ func (l *link) reconnectLoop(life context.Context, s *session) {
 			}
 			continue
 		}
+
 		reportedFormat = false
 		l.setSession(s, nil)
 		l.log.Info("connected to RabbitMQ again", "queue", l.name)
@@ -144,15 +157,19 @@ func (l *link) markInterval() time.Duration {
 // maintain periodically prunes the state until the session or the link ends.
 func (l *link) maintain(life context.Context, s *session) {
 	s.wg.Go(func() { l.watchTruncation(s) })
-	defer context.AfterFunc(life, func() { s.fail(errClosed) })()
+	stop := context.AfterFunc(life, func() { s.fail(errClosed) })
+	defer stop()
+
 	for wait.For(s.life, l.markInterval()) == nil {
 		l.mu.Lock()
 		idle := l.now()-l.state.horizon >= l.markInterval()
 		l.mu.Unlock()
+
 		if idle && l.writes.Load() {
 			// Ignore the error: a broken session is detected through s.life.
 			_, _ = l.roundTrip(life, nil)
 		}
+
 		l.withState((*logState).prune)
 	}
 }
@@ -165,10 +182,12 @@ func (l *link) roundTrip(ctx context.Context, entries []entry) ([]answer, error)
 	if ctx.Err() != nil {
 		return nil, notSentError(ctx)
 	}
+
 	s, err := l.awaitSession(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	if len(entries) > 0 {
 		l.writes.Store(true)
 	} else if !l.writes.Load() {
@@ -184,12 +203,14 @@ func (l *link) awaitSession(ctx context.Context) (*session, error) {
 		changed := l.changed
 		why := l.why
 		l.mu.Unlock()
+
 		switch {
 		case s != nil:
 			return s, nil
 		case errors.Is(why, store.ErrStoreFormat): // waiting does not help
 			return nil, why
 		}
+
 		select {
 		case <-changed:
 		case <-ctx.Done():

@@ -27,6 +27,7 @@ func LogName(namespace string) string {
 			fmt.Fprintf(&b, "=%02X", c)
 		}
 	}
+
 	if b.Len() <= maxEscaped {
 		return queuePrefix + "log." + b.String()
 	}

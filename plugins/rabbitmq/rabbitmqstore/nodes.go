@@ -24,12 +24,15 @@ func (l *link) connect(ctx context.Context) (*session, error) {
 	// Reread the options, because the password may have been rotated. On error, keep the old
 	// values.
 	if nodes, err := l.set.readNodes(); err == nil {
-		l.set.nodes, l.node = nodes, l.node%len(nodes)
+		l.set.nodes = nodes
+		l.node %= len(nodes)
 	}
+
 	var errs nodeErrors
 	for range l.set.nodes {
 		node := &l.set.nodes[l.node]
 		l.node = (l.node + 1) % len(l.set.nodes)
+
 		s, err := l.attach(ctx, node)
 		if err == nil {
 			l.openTimeout = l.setUpTimeout()
@@ -40,6 +43,7 @@ func (l *link) connect(ctx context.Context) (*session, error) {
 		}
 		errs = append(errs, err)
 	}
+
 	l.openTimeout = max(l.setUpTimeout(), min(4*l.openTimeout, maxOpenTimeout))
 	if len(errs) == 1 {
 		return nil, errs[0]

@@ -21,12 +21,14 @@ func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.Fini
 
 // ClaimBatch evaluates claims in order. It writes up to 500 of them in one message.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	return runBatch(ctx, b.link, qs, (*logState).cachedClaim, claimEntry, func(a answer) store.ClaimAnswer { return a.claim })
+	pick := func(a answer) store.ClaimAnswer { return a.claim }
+	return runBatch(ctx, b.link, qs, (*logState).cachedClaim, claimEntry, pick)
 }
 
 // FinishBatch ends runs in order. It writes up to 500 finishes in one message.
 func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
-	return runBatch(ctx, b.link, qs, (*logState).cachedFinish, finishEntry, func(a answer) store.FinishAnswer { return a.finish })
+	pick := func(a answer) store.FinishAnswer { return a.finish }
+	return runBatch(ctx, b.link, qs, (*logState).cachedFinish, finishEntry, pick)
 }
 
 // maxEntriesPerRecord keeps a message below the broker's size limit even if all entries have the
@@ -35,20 +37,28 @@ const maxEntriesPerRecord = 500
 
 // runBatch answers the requests that known can answer from the current state, and writes the rest
 // to the log.
-func runBatch[Q, A any](ctx context.Context, l *link, qs []Q, known func(*logState, *Q) (A, bool), entryOf func(*Q) entry, pick func(answer) A) []store.Result[A] {
+func runBatch[Q, A any](
+	ctx context.Context,
+	l *link,
+	qs []Q,
+	known func(*logState, *Q) (A, bool),
+	entryOf func(*Q) entry,
+	pick func(answer) A,
+) []store.Result[A] {
 	results := make([]store.Result[A], len(qs))
 	var entries []entry
 	var indexes []int // index in qs of each entry
-	l.withState(func(b *logState) {
+	l.withState(func(state *logState) {
 		for i := range qs {
 			var done bool
-			results[i].Answer, done = known(b, &qs[i])
+			results[i].Answer, done = known(state, &qs[i])
 			if !done {
 				entries = append(entries, entryOf(&qs[i]))
 				indexes = append(indexes, i)
 			}
 		}
 	})
+
 	for part := range slices.Chunk(indexes, maxEntriesPerRecord) {
 		answers, err := l.roundTrip(ctx, entries[:len(part)])
 		for k, i := range part {
@@ -70,11 +80,13 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	if err != nil {
 		return store.HistoryAnswer{}, err
 	}
+
 	if _, err := b.link.roundTrip(ctx, nil); err != nil {
 		return store.HistoryAnswer{}, err
 	}
+
 	var a store.HistoryAnswer
-	b.link.withState(func(b *logState) { a = b.list(q.Job, from, q.Limit) })
+	b.link.withState(func(state *logState) { a = state.list(q.Job, from, q.Limit) })
 	return a, nil
 }
 
@@ -83,7 +95,8 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 	if _, err := b.link.roundTrip(ctx, nil); err != nil {
 		return store.JobsAnswer{}, err
 	}
+
 	var a store.JobsAnswer
-	b.link.withState(func(b *logState) { a = b.states(&q) })
+	b.link.withState(func(state *logState) { a = state.states(&q) })
 	return a, nil
 }

@@ -29,27 +29,41 @@ func Info() storekit.Info {
 		Options: slices.Concat([]storekit.Option{
 			{
 				Name: "url", Type: storekit.TypeString, Secret: true, Default: "amqp://127.0.0.1:5672",
-				Help: "The broker URL: amqp://[user:password@]host[:port][/vhost], or amqps:// for TLS. Separate the nodes of a cluster with commas: host,host,host. The default is a broker on this host.",
+				Help: "The broker URL: amqp://[user:password@]host[:port][/vhost], or amqps:// for TLS. " +
+					"Separate the nodes of a cluster with commas: host,host,host. The default is a broker on this host.",
 			},
 			{Name: "vhost", Type: storekit.TypeString, Help: "The virtual host, if not in url. Empty means /."},
-			{Name: "username", Type: storekit.TypeString, Help: "The user, if not in url. Empty means guest, which brokers accept only from their own host."},
-			{Name: "password", Type: storekit.TypeString, Secret: true, Help: "The user's password, if not in url; prefer @file, which is reread for each connection."},
+			{
+				Name: "username",
+				Type: storekit.TypeString,
+				Help: "The user, if not in url. Empty means guest, which brokers accept only from their own host.",
+			},
+			{
+				Name:   "password",
+				Type:   storekit.TypeString,
+				Secret: true,
+				Help:   "The user's password, if not in url; prefer @file, which is reread for each connection.",
+			},
 		}, backend.TLSOptions("amqps"), []storekit.Option{
 			{
 				Name: "namespace", Type: storekit.TypeString, Default: "default",
-				Help: "Separates the jobs of services that share a vhost; each namespace has its own log. The default is fine if only one service uses the vhost.",
+				Help: "Separates the jobs of services that share a vhost; each namespace has its own log. " +
+					"The default is fine if only one service uses the vhost.",
 			},
 			{
 				Name: "slotTtl", Type: storekit.TypeDuration, Default: "5m", Min: ptr(1000), Max: millis(maxHistoryTTL),
-				Help: "How long a slot is remembered after it was granted. It must exceed every job's jitter plus MaxLate plus 20 s. The default covers the scheduler's defaults.",
+				Help: "How long a slot is remembered after it was granted. " +
+					"It must exceed every job's jitter plus MaxLate plus 20 s. The default covers the scheduler's defaults.",
 			},
 			{
 				Name: "historyTtl", Type: storekit.TypeDuration, Default: "24h", Min: ptr(1000), Max: millis(maxHistoryTTL),
-				Help: "How long a new log keeps history. The plugin reads that much of the log at every start, so choose a lower value before the first start of a busy namespace.",
+				Help: "How long a new log keeps history. The plugin reads that much of the log at every start, " +
+					"so choose a lower value before the first start of a busy namespace.",
 			},
 			{
 				Name: "callTimeout", Type: storekit.TypeDuration, Default: "2s", Min: ptr(10), Max: millis(time.Minute),
-				Help: "Timeout for one call, unless the caller's deadline is earlier. The default allows for a slow disk or a leader election after a crash.",
+				Help: "Timeout for one call, unless the caller's deadline is earlier. " +
+					"The default allows for a slow disk or a leader election after a crash.",
 			},
 			{
 				Name: "create", Type: storekit.TypeBool, Default: "true",
@@ -86,6 +100,7 @@ func readSettings(cfg storekit.Config) (settings, error) {
 	if err := store.CheckName("namespace", s.namespace); err != nil {
 		return s, err
 	}
+
 	var err error
 	s.nodes, err = s.readNodes()
 	return s, err

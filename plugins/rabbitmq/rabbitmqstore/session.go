@@ -58,6 +58,7 @@ func dial(ctx context.Context, set settings, t *target) (s *session, err error) 
 	if err != nil {
 		return nil, err
 	}
+
 	// The driver's handshake has no timeout, so close the socket to interrupt it.
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
 	defer stop()
@@ -66,16 +67,20 @@ func dial(ctx context.Context, set settings, t *target) (s *session, err error) 
 			raw.Close()
 		}
 	}()
+
 	socket := net.Conn(&writeTimeoutConn{Conn: raw, timeout: set.callTimeout})
 	if t.tls != nil {
 		secure := tls.Client(socket, t.tls)
-		if err := secure.HandshakeContext(ctx); backend.ConnectionClosed(err) {
+		err := secure.HandshakeContext(ctx)
+		if backend.ConnectionClosed(err) {
 			return nil, closedEarly(err)
-		} else if err != nil {
+		}
+		if err != nil {
 			return nil, err
 		}
 		socket = secure
 	}
+
 	properties := amqp.NewConnectionProperties()
 	properties.SetClientConnectionName("anarchon " + set.namespace)
 	recorder := newReadErrorConn(socket)
@@ -88,8 +93,11 @@ func dial(ctx context.Context, set settings, t *target) (s *session, err error) 
 	if err != nil {
 		return nil, handshakeError{recorder.cause(err)}
 	}
+
 	s = newSession()
-	s.conn, s.socket, s.product = conn, raw, fmt.Sprint(conn.Properties["product"], " ", conn.Properties["version"])
+	s.conn = conn
+	s.socket = raw
+	s.product = fmt.Sprint(conn.Properties["product"], " ", conn.Properties["version"])
 	s.out, err = conn.Channel()
 	return s, err
 }
@@ -153,8 +161,10 @@ func (c *readErrorConn) cause(err error) error {
 	if ended != nil && !c.received.Load() && backend.ConnectionClosed(*ended) {
 		return closedEarly(*ended)
 	}
+
 	var reply *amqp.Error
-	if ended == nil || (errors.As(err, &reply) && reply != amqp.ErrClosed) {
+	brokerReplied := errors.As(err, &reply) && reply != amqp.ErrClosed
+	if ended == nil || brokerReplied {
 		return err
 	}
 	return *ended
@@ -178,6 +188,7 @@ func (s *session) watch() {
 	inClosed := s.in.NotifyClose(make(chan *amqp.Error, 1))
 	cancelled := s.in.NotifyCancel(make(chan string, 1))
 	blocked := s.conn.NotifyBlocked(make(chan amqp.Blocking, 8))
+
 	s.wg.Go(func() {
 		for b := range blocked {
 			if b.Active {
@@ -187,6 +198,7 @@ func (s *session) watch() {
 			}
 		}
 	})
+
 	s.wg.Go(func() {
 		var reply *amqp.Error
 		select {

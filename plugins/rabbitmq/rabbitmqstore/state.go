@@ -64,11 +64,12 @@ func (j *job) find(slot int64) (int, bool) {
 }
 
 // run returns the named job and its run for slot. Either is nil if it is unknown.
-func (b *logState) run(name string, slot int64) (*job, *run) {
-	j := b.jobs[name]
+func (s *logState) run(name string, slot int64) (*job, *run) {
+	j := s.jobs[name]
 	if j == nil {
 		return nil, nil
 	}
+
 	i, ok := j.find(slot)
 	if !ok {
 		return j, nil
@@ -77,8 +78,8 @@ func (b *logState) run(name string, slot int64) (*job, *run) {
 }
 
 // claim evaluates a claim that was read at time now. The first claim for a slot wins.
-func (b *logState) claim(now time.Duration, e *entry) store.ClaimAnswer {
-	j, r := b.run(e.Job, e.Slot)
+func (s *logState) claim(now time.Duration, e *entry) store.ClaimAnswer {
+	j, r := s.run(e.Job, e.Slot)
 	if r != nil {
 		r.seen = now
 		a := takenAnswer(j, r)
@@ -89,6 +90,7 @@ func (b *logState) claim(now time.Duration, e *entry) store.ClaimAnswer {
 		}
 		return a
 	}
+
 	a := store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1}
 	if j != nil {
 		a.Fingerprint = j.fingerprint
@@ -99,18 +101,27 @@ func (b *logState) claim(now time.Duration, e *entry) store.ClaimAnswer {
 		a.Attempt = 0
 		return a
 	}
+
 	if j == nil {
 		j = &job{}
-		b.jobs[e.Job] = j
+		s.jobs[e.Job] = j
 	}
-	j.size, j.fingerprint = max(0, e.HistorySize), e.Fingerprint // values read from the log are not validated
-	if j.schedule != e.Schedule {
+	j.size = max(0, e.HistorySize) // values read from the log are not validated
+	j.fingerprint = e.Fingerprint
+	if j.schedule != e.Schedule { // keep an equal string, so that the runs share it
 		j.schedule = e.Schedule
 	}
+
+	attempt := store.Attempt{
+		Slot:     e.Slot,
+		Attempt:  1,
+		Instance: e.Instance,
+		Reason:   e.reason(),
+		Status:   store.StatusRunning,
+		ByHand:   e.ByHand,
+	}
 	i, _ := j.find(e.Slot)
-	j.runs = slices.Insert(j.runs, i, &run{id: e.ID, seen: now, schedule: j.schedule, Attempt: store.Attempt{
-		Slot: e.Slot, Attempt: 1, Instance: e.Instance, Reason: e.reason(), Status: store.StatusRunning, ByHand: e.ByHand,
-	}})
+	j.runs = slices.Insert(j.runs, i, &run{id: e.ID, seen: now, schedule: j.schedule, Attempt: attempt})
 	return a
 }
 
@@ -120,8 +131,8 @@ func takenAnswer(j *job, r *run) store.ClaimAnswer {
 }
 
 // finish evaluates a finish. The first finish with the winning claim's ID is recorded.
-func (b *logState) finish(e *entry) store.FinishAnswer {
-	_, r := b.run(e.Job, e.Slot)
+func (s *logState) finish(e *entry) store.FinishAnswer {
+	_, r := s.run(e.Job, e.Slot)
 	switch {
 	case r == nil || r.id != e.ID:
 		return store.FinishAnswer{}
@@ -135,8 +146,8 @@ func (b *logState) finish(e *entry) store.FinishAnswer {
 
 // cachedClaim answers a claim without writing to the log, if it can. That is possible for a run
 // that has ended, because such a run never changes.
-func (b *logState) cachedClaim(q *store.ClaimRequest) (store.ClaimAnswer, bool) {
-	j, r := b.run(q.Job, q.Slot)
+func (s *logState) cachedClaim(q *store.ClaimRequest) (store.ClaimAnswer, bool) {
+	j, r := s.run(q.Job, q.Slot)
 	if r == nil || r.Status == store.StatusRunning {
 		return store.ClaimAnswer{}, false
 	}
@@ -144,11 +155,12 @@ func (b *logState) cachedClaim(q *store.ClaimRequest) (store.ClaimAnswer, bool) 
 }
 
 // cachedFinish is like [logState.cachedClaim] for a finish.
-func (b *logState) cachedFinish(q *store.FinishRequest) (store.FinishAnswer, bool) {
+func (s *logState) cachedFinish(q *store.FinishRequest) (store.FinishAnswer, bool) {
 	if q.Token != 0 { // this backend never issues tokens
 		return store.FinishAnswer{}, true
 	}
-	_, r := b.run(q.Job, q.Slot)
+
+	_, r := s.run(q.Job, q.Slot)
 	if r == nil || r.Status == store.StatusRunning {
 		return store.FinishAnswer{}, false
 	}
@@ -156,54 +168,61 @@ func (b *logState) cachedFinish(q *store.FinishRequest) (store.FinishAnswer, boo
 }
 
 // list returns a page of a job's history, newest first.
-func (b *logState) list(name string, from rules.Place, limit int) (a store.HistoryAnswer) {
-	j := b.jobs[name]
+func (s *logState) list(name string, from rules.Place, limit int) (a store.HistoryAnswer) {
+	j := s.jobs[name]
 	if j == nil {
 		return a
 	}
-	for _, r := range slices.Backward(j.runs[max(0, len(j.runs)-j.size):]) {
+
+	history := j.runs[max(0, len(j.runs)-j.size):]
+	for _, r := range slices.Backward(history) {
 		if from.Precedes(&r.Attempt) && len(a.Attempts) <= limit {
 			a.Attempts = append(a.Attempts, r.Attempt)
 		}
 	}
 	backend.CutHistory(&a, limit)
-	a.Next = strings.TrimSuffix(a.Next, ".1") // use the page token format of the first release, which may receive it during a rolling upgrade
+
+	// Use the page token format of the first release, which may receive it during a rolling upgrade.
+	a.Next = strings.TrimSuffix(a.Next, ".1")
 	return a
 }
 
 // advanceHorizon records that a record that this process sent at time sent has been read back.
-func (b *logState) advanceHorizon(sent time.Duration) { b.horizon = max(b.horizon, sent) }
+func (s *logState) advanceHorizon(sent time.Duration) { s.horizon = max(s.horizon, sent) }
 
 // prune drops the runs that are outside both the memory window and the history. A run may be
 // dropped only when every unread claim is newer than it by more than the window. A run that is
 // still running is kept for the log's retention period regardless of the history size, so that its
 // finish can be recorded.
-func (b *logState) prune() {
-	for name, j := range b.jobs {
+func (s *logState) prune() {
+	for name, j := range s.jobs {
 		kept := j.runs[:0]
 		for i, r := range j.runs {
-			age := b.horizon - r.seen
+			age := s.horizon - r.seen
 			listed := r.Status == store.StatusRunning || len(j.runs)-i <= j.size
-			if age <= b.memory || (age <= b.history && listed) {
+			inHistory := age <= s.history && listed
+			if age <= s.memory || inHistory {
 				kept = append(kept, r)
 			}
 		}
+
 		clear(j.runs[len(kept):])
 		j.runs = kept
 		if len(kept) == 0 {
-			delete(b.jobs, name)
+			delete(s.jobs, name)
 		}
 	}
 }
 
 // states returns the state of the named jobs or, if none are named, of one page of all jobs.
-func (b *logState) states(q *store.JobsRequest) (a store.JobsAnswer) {
+func (s *logState) states(q *store.JobsRequest) (a store.JobsAnswer) {
 	names := slices.Compact(slices.Sorted(slices.Values(q.Jobs)))
 	if len(names) == 0 {
-		names, a.Next = backend.NamesAfter(slices.Sorted(maps.Keys(b.jobs)), q.Page, q.Limit)
+		names, a.Next = backend.NamesAfter(slices.Sorted(maps.Keys(s.jobs)), q.Page, q.Limit)
 	}
+
 	for _, name := range names {
-		if j := b.jobs[name]; j != nil {
+		if j := s.jobs[name]; j != nil {
 			a.Jobs = append(a.Jobs, j.state(name))
 		}
 	}
@@ -220,17 +239,18 @@ func (j *job) state(name string) store.JobState {
 }
 
 // apply evaluates the entries of a record in order and returns one answer per entry.
-func (b *logState) apply(now time.Duration, r *record) []answer {
-	if d := time.Duration(r.SlotTTL) * time.Millisecond; d > b.memory && d <= maxHistoryTTL {
-		b.memory = d
+func (s *logState) apply(now time.Duration, r *record) []answer {
+	if d := time.Duration(r.SlotTTL) * time.Millisecond; d > s.memory && d <= maxHistoryTTL {
+		s.memory = d
 	}
+
 	answers := make([]answer, len(r.Entries))
 	for i := range r.Entries {
 		switch e := &r.Entries[i]; e.Kind {
 		case kindClaim:
-			answers[i].claim = b.claim(now, e)
+			answers[i].claim = s.claim(now, e)
 		case kindFinish:
-			answers[i].finish = b.finish(e)
+			answers[i].finish = s.finish(e)
 		}
 	}
 	return answers

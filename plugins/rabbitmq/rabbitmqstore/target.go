@@ -25,12 +25,18 @@ func (t *target) String() string { return net.JoinHostPort(t.host, t.port) }
 // loopback reports whether the host is "localhost" or a loopback address.
 func (t *target) loopback() bool {
 	ip := net.ParseIP(t.host)
-	return t.host == "localhost" || (ip != nil && ip.IsLoopback())
+	isLoopbackIP := ip != nil && ip.IsLoopback()
+	return t.host == "localhost" || isLoopbackIP
 }
 
 // form returns the syntax of the option url. The default port depends on whether TLS is used.
 func form(secure bool) backend.Form {
-	const text, port, portTLS = "amqp://[user:password@]host[:port][,host[:port]…][/vhost]", "5672", "5671"
+	const (
+		text    = "amqp://[user:password@]host[:port][,host[:port]…][/vhost]"
+		port    = "5672"
+		portTLS = "5671"
+	)
+
 	if secure {
 		return backend.Form{Text: text, Ports: map[string]string{"amqp": portTLS, "amqps": portTLS}, Path: true}
 	}
@@ -45,6 +51,7 @@ func readTargets(cfg storekit.Config) ([]target, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	form := form(secure != nil)
 	if strings.Count(text, "://") > 1 {
 		return nil, backend.Invalid("url holds several URLs; list all nodes of a cluster in one URL: %s", form.Text)
@@ -53,8 +60,10 @@ func readTargets(cfg storekit.Config) ([]target, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var t target
-	if t.username, t.password, err = backend.Login(cfg, urls[0], "username", "password"); err != nil {
+	t.username, t.password, err = backend.Login(cfg, urls[0], "username", "password")
+	if err != nil {
 		return nil, err
 	}
 	switch {
@@ -66,9 +75,12 @@ func readTargets(cfg storekit.Config) ([]target, error) {
 	case t.password == "":
 		return nil, backend.Invalid("username is %.60q without a password; set password", t.username)
 	}
-	if t.vhost, err = readVhost(cfg.String("vhost"), urls[0]); err != nil {
+
+	t.vhost, err = readVhost(cfg.String("vhost"), urls[0])
+	if err != nil {
 		return nil, err
 	}
+
 	all := make([]target, len(urls))
 	for i, u := range urls {
 		t.host, t.port = u.Hostname(), u.Port()
@@ -88,6 +100,7 @@ func readVhost(option string, u *url.URL) (string, error) {
 	if strings.Contains(name, "/") {
 		return "", backend.Invalid("url has a second / after the host; a / in a vhost's name is written %%2F")
 	}
+
 	name = strings.TrimPrefix(u.Path, "/")
 	if name != "" && option != "" && name != option {
 		return "", backend.Invalid("vhost is %.60q, and url names another one; set the vhost in only one place", option)

@@ -36,11 +36,13 @@ func (l *link) send(ctx context.Context, s *session, entries []entry) ([]answer,
 	if why := s.blocked.Load(); why != nil {
 		return nil, withClass(store.ErrNotApplied, errBlocked(*why))
 	}
-	f := &pendingRecord{entries: len(entries), done: make(chan []answer, 1)}
-	go l.publish(s, f, entries) // in a goroutine, so that a stalled broker cannot block the caller
+
+	pending := &pendingRecord{entries: len(entries), done: make(chan []answer, 1)}
+	go l.publish(s, pending, entries) // in a goroutine, so that a stalled broker cannot block the caller
+
 	var why error
 	select {
-	case answers := <-f.done:
+	case answers := <-pending.done:
 		return answers, nil
 	case <-s.life.Done():
 		why = context.Cause(s.life)
@@ -52,23 +54,24 @@ func (l *link) send(ctx context.Context, s *session, entries []entry) ([]answer,
 			s.fail(errTimeout) // reconnect, because the broker is unresponsive
 		}
 	}
-	if f.state.CompareAndSwap(pendingQueued, pendingAbandoned) {
+
+	if pending.state.CompareAndSwap(pendingQueued, pendingAbandoned) {
 		return nil, withClass(store.ErrNotApplied, why)
 	}
 	select {
-	case answers := <-f.done: // the answer arrived just in time
+	case answers := <-pending.done: // the answer arrived just in time
 		return answers, nil
 	default:
-		go l.failIfUnanswered(s, f)
+		go l.failIfUnanswered(s, pending)
 		return nil, withClass(store.ErrUnknown, why)
 	}
 }
 
-// failIfUnanswered ends the session unless f, whose caller has stopped waiting, is read back within
+// failIfUnanswered ends the session unless a record whose caller has stopped waiting is read back within
 // callTimeout. Otherwise callers with shorter deadlines would keep the link on an unresponsive node.
-func (l *link) failIfUnanswered(s *session, f *pendingRecord) {
+func (l *link) failIfUnanswered(s *session, pending *pendingRecord) {
 	select {
-	case <-f.done:
+	case <-pending.done:
 	case <-s.life.Done():
 	case <-time.After(l.set.callTimeout):
 		if s.blocked.Load() == nil {
@@ -78,23 +81,26 @@ func (l *link) failIfUnanswered(s *session, f *pendingRecord) {
 }
 
 // publish sends a record unless its caller has abandoned it.
-func (l *link) publish(s *session, f *pendingRecord, entries []entry) {
+func (l *link) publish(s *session, pending *pendingRecord, entries []entry) {
 	s.sending.Lock()
 	defer s.sending.Unlock()
-	if !f.state.CompareAndSwap(pendingQueued, pendingSent) {
+	if !pending.state.CompareAndSwap(pendingQueued, pendingSent) {
 		return
 	}
+
 	s.seq++
 	r := record{
 		Format: Format, Writer: s.writer, Seq: s.seq,
 		SentAt: time.Now().UnixMilli(), SlotTTL: l.set.slotTTL.Milliseconds(), Entries: entries,
 	}
+
 	s.mu.Lock()
-	f.sent = l.now()
-	s.pending[r.Seq] = f
+	pending.sent = l.now()
+	s.pending[r.Seq] = pending
 	s.mu.Unlock()
-	err := s.out.Publish("", l.name, false, false, amqp.Publishing{DeliveryMode: amqp.Persistent, ContentType: "application/json", Body: r.encode()})
-	if err != nil {
+
+	message := amqp.Publishing{DeliveryMode: amqp.Persistent, ContentType: "application/json", Body: r.encode()}
+	if err := s.out.Publish("", l.name, false, false, message); err != nil {
 		s.fail(fmt.Errorf("publish: %w", err))
 	}
 }

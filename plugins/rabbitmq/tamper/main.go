@@ -50,8 +50,10 @@ func (l log) write(ctx context.Context, bodies ...string) error {
 	if err := l.ch.Confirm(false); err != nil {
 		return err
 	}
+
 	for _, body := range bodies {
-		c, err := l.ch.PublishWithDeferredConfirmWithContext(ctx, "", l.name, true, false, amqp.Publishing{Body: []byte(body), DeliveryMode: amqp.Persistent})
+		message := amqp.Publishing{Body: []byte(body), DeliveryMode: amqp.Persistent}
+		c, err := l.ch.PublishWithDeferredConfirmWithContext(ctx, "", l.name, true, false, message)
 		if err != nil {
 			return err
 		}
@@ -71,6 +73,7 @@ func (l log) Dump(ctx context.Context) (lines []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// A stream does not signal its end, and writing a mark would modify it, so stop after a second
 	// without deliveries.
 	for {
@@ -96,8 +99,10 @@ func (l log) Newer(ctx context.Context) error {
 // Unknown appends a record as a later version might write it, with unknown fields and an unknown
 // kind of entry.
 func (l log) Unknown(ctx context.Context) ([]string, error) {
-	claim := fmt.Sprintf(`{"kind":"claim","job":"later","slot":1,"id":%q,"instance":"later","reason":"scheduled","historySize":9,"extra":{"a":[1]}}`, store.NewClaimID())
-	record := fmt.Sprintf(`{"format":1,"writer":"later","seq":1,"sentAt":%d,"slotTtl":1000,"mood":"new","entries":[{"kind":"dance","job":"later","slot":1,"id":"x"},%s]}`, time.Now().UnixMilli(), claim)
+	claim := fmt.Sprintf(`{"kind":"claim","job":"later","slot":1,"id":%q,"instance":"later","reason":"scheduled","historySize":9,"extra":{"a":[1]}}`,
+		store.NewClaimID())
+	record := fmt.Sprintf(`{"format":1,"writer":"later","seq":1,"sentAt":%d,"slotTtl":1000,"mood":"new","entries":[{"kind":"dance","job":"later","slot":1,"id":"x"},%s]}`,
+		time.Now().UnixMilli(), claim)
 	return []string{record}, l.write(ctx, record)
 }
 
@@ -107,14 +112,22 @@ func (l log) Damage(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	bodies := []string{"", "hello", "[1]", "\x00\xff", `{"format":1,"writer":"w","entries":"none"}`, `{"format":"1","writer":"w"}`, `{"format":0,"writer":"w"}`}
+
+	bodies := []string{
+		"", "hello", "[1]", "\x00\xff",
+		`{"format":1,"writer":"w","entries":"none"}`,
+		`{"format":"1","writer":"w"}`,
+		`{"format":0,"writer":"w"}`,
+	}
 	for _, line := range records {
-		var r map[string]any
 		_, body, _ := strings.Cut(line, " ")
 		bodies = append(bodies, body[:len(body)/2])
+
+		var r map[string]any
 		if err := json.Unmarshal([]byte(body), &r); err != nil {
 			continue
 		}
+
 		r["entries"] = []any{map[string]any{"kind": 7}}
 		foreign, err := json.Marshal(r)
 		if err != nil {
