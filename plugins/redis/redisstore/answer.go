@@ -54,6 +54,7 @@ func (d *decoder) numbers() (all []int64) {
 	if word == "" {
 		return nil
 	}
+
 	each := decoder{words: strings.Split(word, ",")}
 	for each.more() {
 		all = append(all, each.number())
@@ -89,6 +90,7 @@ func (d *decoder) status() (store.Status, bool) {
 	if w == store.OutcomeReleased.String() {
 		return store.StatusInterrupted, true
 	}
+
 	var s store.Status
 	if err := s.UnmarshalText([]byte(w)); err != nil {
 		d.fail("%w", err)
@@ -102,10 +104,18 @@ func parseClaimAnswer(q *store.ClaimRequest, s *script, words []string) (store.C
 	verdict := d.text()
 	switch verdict {
 	case "invalid":
-		return store.ClaimAnswer{}, reusedClaimIDError(q, d.text(), d.name())
+		what := d.text()
+		whose := d.name()
+		return store.ClaimAnswer{}, reusedClaimIDError(q, what, whose)
 	case "drift":
-		return store.ClaimAnswer{}, streamSettingsError(d.text(), d.text(), d.text(), d.text(), d.text())
+		seconds := d.text()
+		ids := d.text()
+		key := d.text()
+		wantSeconds := d.text()
+		wantIDs := d.text()
+		return store.ClaimAnswer{}, streamSettingsError(seconds, ids, key, wantSeconds, wantIDs)
 	}
+
 	var a store.ClaimAnswer
 	if verdict == "paused" {
 		a.Verdict = store.VerdictOverlap
@@ -113,23 +123,32 @@ func parseClaimAnswer(q *store.ClaimRequest, s *script, words []string) (store.C
 	} else if err := a.Verdict.UnmarshalText([]byte(verdict)); err != nil {
 		return store.ClaimAnswer{}, unexpectedReply(s, words)
 	}
+
 	a.Now = d.number()
 	d.number() // skip the previous history size
 	a.Fingerprint = d.marked()
+
 	switch a.Verdict {
 	case store.VerdictWon:
-		a.Attempt, a.Token = d.count(), store.Token(d.number())
+		a.Attempt = d.count()
+		a.Token = store.Token(d.number())
 		if s.name == "lease_claim" {
 			a.Left = d.span()
 		}
 	case store.VerdictRunning:
-		a.Attempt, a.Holder, a.Left = d.count(), d.name(), d.span()
+		a.Attempt = d.count()
+		a.Holder = d.name()
+		a.Left = d.span()
 	case store.VerdictOverlap:
 		if a.Paused {
-			a.Slot, a.Holder, a.Left = q.Slot, store.Pause{By: d.name(), Why: d.marked()}.String(), d.span()
+			pause := store.Pause{By: d.name(), Why: d.marked()}
+			a.Slot = q.Slot
+			a.Holder = pause.String()
 		} else {
-			a.Slot, a.Holder, a.Left = d.number(), d.name(), d.span()
+			a.Slot = d.number()
+			a.Holder = d.name()
 		}
+		a.Left = d.span()
 	case store.VerdictFinished:
 		if len(d.words) > 0 && d.words[0] != "" {
 			a.Status, _ = d.status()
@@ -141,6 +160,7 @@ func parseClaimAnswer(q *store.ClaimRequest, s *script, words []string) (store.C
 	case store.VerdictLate, store.VerdictEarly:
 		a.By = d.span()
 	}
+
 	if d.err != nil {
 		return store.ClaimAnswer{}, unexpectedReply(s, words)
 	}
@@ -152,20 +172,31 @@ func reusedClaimIDError(q *store.ClaimRequest, what, whose string) error {
 	if what != "slot" {
 		whose = strconv.Quote(whose)
 	}
-	return &store.InvalidError{Field: "claim id", Value: q.ID.String(), Rule: fmt.Sprintf("unique, but it was already used for %s %s", what, whose)}
+	return &store.InvalidError{
+		Field: "claim id",
+		Value: q.ID.String(),
+		Rule:  fmt.Sprintf("unique, but it was already used for %s %s", what, whose),
+	}
 }
 
 // streamSettingsError reports that a stream's IDMP settings differ from those of the namespace.
 func streamSettingsError(seconds, ids, key, wantSeconds, wantIDs string) error {
-	return fmt.Errorf("%w: redis: the job's stream has IDMP-DURATION %s and IDMP-MAXSIZE %s, which differ from the options duration and maxSize. Changing them clears the stream's deduplication state. Once no late claim can arrive, select the store's database in redis-cli and run XCFGSET '%s' IDMP-DURATION %s IDMP-MAXSIZE %s", store.ErrNotApplied, seconds, ids, key, wantSeconds, wantIDs)
+	return fmt.Errorf("%w: redis: the job's stream has IDMP-DURATION %s and IDMP-MAXSIZE %s, "+
+		"which differ from the options duration and maxSize. Changing them clears the stream's deduplication state. "+
+		"Once no late claim can arrive, select the store's database in redis-cli "+
+		"and run XCFGSET '%s' IDMP-DURATION %s IDMP-MAXSIZE %s",
+		store.ErrNotApplied, seconds, ids, key, wantSeconds, wantIDs)
 }
 
 // parseBoolAnswer decodes a reply of two words: one of the two given verdicts, and the store's
 // time.
 func parseBoolAnswer(s *script, words []string, affirmative, negative string) (bool, int64, error) {
 	d := decoder{words: words}
-	verdict, now := d.text(), d.number()
-	if d.err != nil || (verdict != affirmative && verdict != negative) {
+	verdict := d.text()
+	now := d.number()
+
+	isKnown := verdict == affirmative || verdict == negative
+	if d.err != nil || !isKnown {
 		return false, 0, unexpectedReply(s, words)
 	}
 	return verdict == affirmative, now, nil

@@ -13,6 +13,7 @@ import (
 // exec returns when ctx is done, even if the client ignores deadlines.
 func (c *borrowedConn) exec(ctx context.Context, to route, b *batch, which []int, evalsha bool) []reply {
 	calls, confirm := b.calls, b.confirm
+
 	// The goroutine may outlive this call, so it works on copies.
 	copies := make([]call, len(which))
 	guards := make([]*writeGuard, len(which))
@@ -21,11 +22,13 @@ func (c *borrowedConn) exec(ctx context.Context, to route, b *batch, which []int
 		copies[n] = calls[i]
 		copies[n].args = slices.Clone(calls[i].args)
 		cmds[n] = newCommand(ctx, &copies[n], evalsha)
-		if args := cmds[n].Args(); calls[i].script != nil {
+		if calls[i].script != nil {
+			args := cmds[n].Args() // args[1] is the script's hash or text
 			guards[n] = &writeGuard{text: args[1].(string)}
 			args[1] = guards[n]
 		}
 	}
+
 	var wait *redis.IntCmd
 	if confirm != nil {
 		wait = redis.NewIntCmd(ctx, confirm.Args()...)
@@ -53,9 +56,11 @@ func (c *borrowedConn) exec(ctx context.Context, to route, b *batch, which []int
 			confirm.SetErr(ctx.Err())
 		}
 	}
+
 	for n, guard := range guards {
 		if guard != nil {
-			replies[n].err = classifyScriptError(copies[n].name(), replies[n].err, guard.seal())
+			written := guard.seal()
+			replies[n].err = classifyScriptError(copies[n].name(), replies[n].err, written)
 		}
 	}
 	return replies
@@ -69,7 +74,8 @@ type writeGuard struct {
 	used atomic.Bool
 }
 
-var errResend = errors.New("the client tried to send the command again; hooks must not repeat a command whose NoRetry method returns true")
+var errResend = errors.New("the client tried to send the command again; " +
+	"hooks must not repeat a command whose NoRetry method returns true")
 
 // MarshalBinary is called by the driver when it writes the command to a connection.
 func (g *writeGuard) MarshalBinary() ([]byte, error) {
@@ -94,7 +100,8 @@ func classifyScriptError(name string, err error, written bool) error {
 	case written:
 		return errs.Unknown(name, err) // even a dial error may come from a hook's retry
 	case errors.Is(err, redis.ErrPoolTimeout), errors.Is(err, redis.ErrPoolExhausted), err == context.DeadlineExceeded:
-		err = fmt.Errorf("the client provided no connection: %w; if the server is reachable, raise the client's PipelinePoolSize or PoolSize", err)
+		err = fmt.Errorf("the client provided no connection: %w; "+
+			"if the server is reachable, raise the client's PipelinePoolSize or PoolSize", err)
 	}
 	return errs.NotApplied(name, err)
 }

@@ -60,20 +60,24 @@ func (s *clientSet) remove(c *ownConn, keep int) bool {
 // newOwnPools returns pools that connect to s.target.
 func newOwnPools(s *settings, key string) pools {
 	clients := &clientSet{live: map[*ownConn]bool{}}
-	return newPools(s, connpool.Config[connection]{Open: func(ctx context.Context) (connection, error) {
+	open := func(ctx context.Context) (connection, error) {
 		ctx, cancel := context.WithTimeout(ctx, s.openTimeout())
 		defer cancel()
+
 		d := s.newDialer()
 		c := &ownConn{key: key, clients: clients}
 		c.single, c.cluster = newClient(s, d)
 		clients.add(c)
-		defer c.closeOnCancel(ctx)()
+
+		stop := c.closeOnCancel(ctx)
+		defer stop()
 		if err := c.connect(ctx, d); err != nil {
 			c.close()
 			return nil, err
 		}
 		return c, nil
-	}})
+	}
+	return newPools(s, connpool.Config[connection]{Open: open})
 }
 
 func (s *settings) newDialer() *dialer { return &dialer{target: &s.target, timeout: s.dialTimeout} }
@@ -82,16 +86,29 @@ func (s *settings) newDialer() *dialer { return &dialer{target: &s.target, timeo
 func newClient(s *settings, dialer *dialer) (single *redis.Client, cluster *redis.ClusterClient) {
 	t := &s.target
 	all := redis.UniversalOptions{
-		Addrs: t.addrs, MasterName: t.sentinelMaster,
-		Dialer: dialer.dial, DialTimeout: s.dialTimeout, DialerRetries: 1, // the dialer also sends AUTH and SELECT
-		Protocol: 2, DisableIdentity: true, // RESP2 avoids a check for push messages on every batch
-		MaxRetries:  -1, // a retried claim could find its own slot taken
-		ReadTimeout: s.callTimeout, WriteTimeout: s.callTimeout, ContextTimeoutEnabled: true,
-		ReadBufferSize: 8 << 10, WriteBufferSize: 16 << 10, // the default is 32 KiB each
-		PoolSize: driverPoolSize, MaxIdleConns: 1, PoolTimeout: s.callTimeout,
+		Addrs:      t.addrs,
+		MasterName: t.sentinelMaster,
+
+		Dialer:          dialer.dial, // also sends AUTH and SELECT
+		DialTimeout:     s.dialTimeout,
+		DialerRetries:   1,
+		Protocol:        2, // RESP2 avoids a check for push messages on every batch
+		DisableIdentity: true,
+
+		MaxRetries:            -1, // a retried claim could find its own slot taken
+		ReadTimeout:           s.callTimeout,
+		WriteTimeout:          s.callTimeout,
+		ContextTimeoutEnabled: true,
+		ReadBufferSize:        8 << 10, // the default of both buffers is 32 KiB
+		WriteBufferSize:       16 << 10,
+
+		PoolSize:                 driverPoolSize,
+		MaxIdleConns:             1,
+		PoolTimeout:              s.callTimeout,
 		PipelinePoolSize:         -1, // no separate pool, because almost all traffic is pipelined
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}
+
 	switch {
 	case t.cluster:
 		o := all.Cluster()
@@ -111,7 +128,8 @@ func newClient(s *settings, dialer *dialer) (single *redis.Client, cluster *redi
 // requireClusterNode rejects a server that is not a Cluster node. The address of a removed node may
 // have been reassigned to an unrelated server, which would grant every claim.
 func requireClusterNode(ctx context.Context, conn *redis.Conn) error {
-	if err := conn.Do(ctx, "cluster", "slots").Err(); err != nil { // the driver needs this command too, so the user is permitted to run it
+	// The driver needs this command too, so the user is permitted to run it.
+	if err := conn.Do(ctx, "cluster", "slots").Err(); err != nil {
 		// Wrap twice, because the driver unwraps the error once. Convert the reply, because the
 		// driver would treat a redis.Error as the reply to the pending command.
 		return &dialError{&dialError{handshakeError(err.Error())}}
@@ -146,10 +164,12 @@ func (c *ownConn) connect(ctx context.Context, d *dialer) error {
 	done := func() {}
 	if c.cluster != nil {
 		var err error
-		if done, err = d.preferFirstResponder(ctx); err != nil {
+		done, err = d.preferFirstResponder(ctx)
+		if err != nil {
 			return err
 		}
 	}
+
 	to, err := primaryOf(ctx, c.single, c.cluster, c.key)
 	done()
 	if err != nil {
@@ -174,12 +194,15 @@ func (c *ownConn) route(ctx context.Context) (route, error) {
 }
 
 func (c *ownConn) exec(ctx context.Context, to route, b *batch, which []int, evalsha bool) []reply {
-	defer c.closeOnCancel(ctx)()
+	stop := c.closeOnCancel(ctx)
+	defer stop()
+
 	cmds := make([]noRetryCmd, len(which))
 	for n, i := range which {
 		cmds[n] = newCommand(ctx, &b.calls[i], evalsha)
 	}
 	_ = execCommands(ctx, to.conn, cmds, b.confirm) // each command has its own error
+
 	replies := make([]reply, len(which))
 	for n, i := range which {
 		replies[n] = readReply(&b.calls[i], cmds[n].Cmd)
@@ -190,13 +213,20 @@ func (c *ownConn) exec(ctx context.Context, to route, b *batch, which []int, eva
 // isBroken is true for a client that could not reconnect, so that calls use the other connections.
 // The last client is kept, because it may know Sentinels or Cluster nodes that are not configured.
 func (c *ownConn) isBroken(err error) bool {
-	return c.closed.Load() || (errors.As(err, new(*dialError)) && c.clients.remove(c, 1))
+	if c.closed.Load() {
+		return true
+	}
+	if !errors.As(err, new(*dialError)) {
+		return false
+	}
+	return c.clients.remove(c, 1)
 }
 
 func (c *ownConn) close() {
 	if c.closed.Swap(true) {
 		return
 	}
+
 	c.clients.remove(c, 0)
 	if c.cluster != nil {
 		_ = c.cluster.Close() // nothing can be done about a connection that does not close

@@ -16,7 +16,8 @@ const largeDatabase = 500_000
 // keyCount returns the number of keys in a database. It uses INFO, because the documented ACL rule
 // does not allow DBSIZE.
 func (s *server) keyCount(db int) int64 {
-	keys, _, _ := strings.Cut(strings.TrimPrefix(s.info[fmt.Sprint("db", db)], "keys="), ",")
+	stats := s.info[fmt.Sprint("db", db)] // "keys=N,expires=…"
+	keys, _, _ := strings.Cut(strings.TrimPrefix(stats, "keys="), ",")
 	n, _ := strconv.ParseInt(keys, 10, 64)
 	return n
 }
@@ -27,13 +28,16 @@ func (s *server) describeSize(db int) string {
 	if s.clusterEnabled() {
 		setting = "cluster-databases"
 	}
+
 	home := "a server of its own"
 	if count, known := s.config[setting]; known && count != "1" {
 		home = "a database number of its own (the option db)"
 	} else if !known && !s.clusterEnabled() {
 		home = "a database number of its own (the option db) if the server has several, or else " + home
 	}
-	return fmt.Sprintf("database %d holds %d keys, and a listing of all jobs scans every one; if most belong to other programs, give anarchon %s, where it starts without its history and pauses",
+
+	return fmt.Sprintf("database %d holds %d keys, and a listing of all jobs scans every one; "+
+		"if most belong to other programs, give anarchon %s, where it starts without its history and pauses",
 		db, s.keyCount(db), home)
 }
 
@@ -45,15 +49,19 @@ func (b *Backend) scanForListing(ctx context.Context, prefix string, found func(
 	if !ok {
 		return errs.NotApplied("scan", b.pools.claims.scan(ctx, prefix, found))
 	}
+
 	start := time.Now()
 	stop := deadline.Add(-deadline.Sub(start) / 20)
 	scanCtx, cancel := context.WithDeadline(ctx, stop)
 	defer cancel()
+
 	err := b.pools.claims.scan(scanCtx, prefix, found)
 	if err != nil && !time.Now().Before(stop) {
 		// A database that one step covers is not the cause.
-		if srv, infoErr := b.inspectServer(ctx); infoErr == nil && srv.keyCount(b.settings.target.db) > scanCount {
-			return refuse("the scan did not end within %v: %s", stop.Sub(start).Round(100*time.Millisecond), srv.describeSize(b.settings.target.db))
+		srv, infoErr := b.inspectServer(ctx)
+		if infoErr == nil && srv.keyCount(b.settings.target.db) > scanCount {
+			allowed := stop.Sub(start).Round(100 * time.Millisecond)
+			return refuse("the scan did not end within %v: %s", allowed, srv.describeSize(b.settings.target.db))
 		}
 	}
 	return errs.NotApplied("scan", err)

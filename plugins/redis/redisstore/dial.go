@@ -50,21 +50,27 @@ func (d *dialer) dial(ctx context.Context, network, addr string) (net.Conn, erro
 	if first := d.first.Load(); first != nil && *first != addr {
 		return nil, &dialError{errAddressSkipped}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
 	conn, err := d.connect(ctx, network, addr)
 	if err != nil {
 		return nil, &dialError{err}
 	}
-	login, db := d.target.login, d.target.db
+
+	login := d.target.login
+	db := d.target.db
 	sentinel := d.target.sentinelMaster != "" && ctx.Value(dataServerKey{}) == nil
 	if sentinel {
-		login, db = d.target.sentinelLogin, 0
+		login = d.target.sentinelLogin
+		db = 0
 	}
+
 	// Interrupt the handshake when ctx is done, in case the server is unresponsive.
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
 	err = handshake(conn, login, db)
-	if !stop() && err == nil {
+	interrupted := !stop()
+	if interrupted && err == nil {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
@@ -82,42 +88,48 @@ func (d *dialer) connect(ctx context.Context, network, addr string) (net.Conn, e
 	if d.target.tls == nil {
 		return plain.DialContext(ctx, network, addr)
 	}
-	return (&tls.Dialer{NetDialer: plain, Config: d.target.tlsFor(addr)}).DialContext(ctx, network, addr)
+	secure := &tls.Dialer{NetDialer: plain, Config: d.target.tlsFor(addr)}
+	return secure.DialContext(ctx, network, addr)
 }
 
 // handshake sends AUTH and SELECT as needed, or PING if neither is needed.
 func handshake(conn net.Conn, login login, db int) error {
-	var words [][]string
+	var commands [][]string
 	user, password := login()
 	if password != "" {
-		words = append(words, []string{"AUTH", cmp.Or(user, "default"), password})
+		commands = append(commands, []string{"AUTH", cmp.Or(user, "default"), password})
 	}
 	if db != 0 {
-		words = append(words, []string{"SELECT", strconv.Itoa(db)})
+		commands = append(commands, []string{"SELECT", strconv.Itoa(db)})
 	}
-	if len(words) == 0 {
-		words = append(words, []string{"PING"})
+	if len(commands) == 0 {
+		commands = append(commands, []string{"PING"})
 	}
+
 	var out bytes.Buffer
-	for _, w := range words {
-		fmt.Fprintf(&out, "*%d\r\n", len(w))
-		for _, s := range w {
-			fmt.Fprintf(&out, "$%d\r\n%s\r\n", len(s), s)
+	for _, command := range commands {
+		fmt.Fprintf(&out, "*%d\r\n", len(command))
+		for _, word := range command {
+			fmt.Fprintf(&out, "$%d\r\n%s\r\n", len(word), word)
 		}
 	}
 	if _, err := conn.Write(out.Bytes()); err != nil {
 		return err
 	}
+
 	in := bufio.NewReader(conn)
-	for _, w := range words {
+	for _, command := range commands {
 		line, err := in.ReadString('\n')
 		switch {
 		case line != "" && line[0] != '+' && line[0] != '-':
 			return errNotRedis
 		case err != nil:
 			return err
-		case line[0] == '-' && (w[0] != "PING" || rejectsConnection(line[1:])):
-			return handshakeError(strings.TrimSpace(line[1:]))
+		case line[0] == '-':
+			// A user may lack the permission for PING and still use the connection.
+			if command[0] != "PING" || rejectsConnection(line[1:]) {
+				return handshakeError(strings.TrimSpace(line[1:]))
+			}
 		}
 	}
 	return nil
@@ -126,7 +138,8 @@ func handshake(conn net.Conn, login login, db int) error {
 // rejectsConnection reports whether an error reply means that the server will reject every command
 // on this connection.
 func rejectsConnection(reply string) bool {
-	return slices.Contains([]string{"NOAUTH", "DENIED", "ERR max number of clients"}, refusalOf(handshakeError(reply)).prefix)
+	prefix := refusalOf(handshakeError(reply)).prefix
+	return slices.Contains([]string{"NOAUTH", "DENIED", "ERR max number of clients"}, prefix)
 }
 
 // preferFirstResponder dials all configured addresses concurrently and picks the first that
@@ -134,6 +147,7 @@ func rejectsConnection(reply string) bool {
 func (d *dialer) preferFirstResponder(ctx context.Context) (done func(), err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	type answer struct {
 		addr string
 		err  error
@@ -148,6 +162,7 @@ func (d *dialer) preferFirstResponder(ctx context.Context) (done func(), err err
 			answers <- answer{addr: addr, err: err}
 		}()
 	}
+
 	for range d.target.addrs {
 		a := <-answers
 		if a.err == nil {

@@ -20,7 +20,8 @@ type refusal struct{ prefix, remedy string }
 var refusals = []refusal{
 	{"NOSCRIPT", "the server lost the script twice in one call; retry the call"},
 	{"OOM", "the server is out of memory: raise maxmemory or free memory; active runs can still be renewed and finished"},
-	{"READONLY", "this server is a replica; connect to the primary, or use Sentinel (sentinelMaster) or a Cluster (cluster), which follow a failover"},
+	{"READONLY", "this server is a replica; connect to the primary, " +
+		"or use Sentinel (sentinelMaster) or a Cluster (cluster), which follow a failover"},
 	{"NOAUTH", "the server requires a password; set the option password, and also username unless you use the default user"},
 	{"WRONGPASS", "the server does not accept the user or the password; check the options username and password"},
 	{"NOPERM", "the user lacks an ACL permission"},
@@ -33,14 +34,16 @@ var refusals = []refusal{
 	{"CROSSSLOT", "the keys of a namespace must be in one hash slot; check whether a proxy rewrites keys"},
 	{"BUSY", "another client's script is blocking the server; see SCRIPT KILL"},
 	{"MISCONF", "the server cannot write to its disk and rejects writes; check the server log"},
-	{"NOREPLICAS", "fewer replicas are connected than min-replicas-to-write requires, so the server rejects all writes, including heartbeats; restore the replicas or lower the setting"},
+	{"NOREPLICAS", "fewer replicas are connected than min-replicas-to-write requires, " +
+		"so the server rejects all writes, including heartbeats; restore the replicas or lower the setting"},
 	{"DENIED", "the server is in protected mode and accepts only local connections; set a password on the server"},
 	{"WRONGTYPE", "a key of this namespace holds data of another program; use another namespace"},
 	{"DAMAGED", "the record was changed manually or by another program; restore a backup"},
 	{"NOPROTO", "the server does not support the protocol version; check that it is Redis or Valkey"},
 	{"ERR max number of clients", "raise maxclients of the server, or lower poolSize"},
 	{"ERR unknown command", "the server, or a proxy in front of it, does not support this command"},
-	{"ERR DB index is out of range", "the server has fewer databases (databases in its settings; cluster-databases in a Cluster of Valkey 9); lower the option db"},
+	{"ERR DB index is out of range", "the server has fewer databases " +
+		"(databases in its settings; cluster-databases in a Cluster of Valkey 9); lower the option db"},
 	{"ERR SELECT is not allowed in cluster mode", "Redis Cluster has only database 0; remove the option db, and set the option cluster"},
 	{"ERR This instance has cluster support disabled", "the server is not in cluster mode; remove the option cluster"},
 	{"ERR AUTH <password> called without any password", "the server has no password; remove the option password"},
@@ -55,6 +58,7 @@ func refusalOf(err error) refusal {
 	} else if reply, ok := errors.AsType[redis.Error](err); ok {
 		text = reply.Error()
 	}
+
 	for _, r := range refusals {
 		if strings.HasPrefix(text, r.prefix) {
 			return r
@@ -81,8 +85,15 @@ var errs = backend.Errors{Backend: "redis", Sure: isNotApplied, Hint: remedy}
 // because the driver returns one only while it waits for a connection. A timeout while reading the
 // reply is a network error.
 func isNotApplied(err error) bool {
-	return refusalOf(err) != refusal{} || errors.As(err, new(*dialError)) || errors.Is(err, redis.ErrPoolTimeout) || errors.Is(err, redis.ErrPoolExhausted) || errors.Is(err, redis.ErrClosed) ||
-		err == context.DeadlineExceeded || err == context.Canceled
+	refused := refusalOf(err) != refusal{}
+	notConnected := errors.As(err, new(*dialError)) || errors.Is(err, redis.ErrClosed)
+	if refused || notConnected {
+		return true
+	}
+
+	poolBusy := errors.Is(err, redis.ErrPoolTimeout) || errors.Is(err, redis.ErrPoolExhausted)
+	stoppedWaiting := err == context.DeadlineExceeded || err == context.Canceled
+	return poolBusy || stoppedWaiting
 }
 
 func remedy(err error) string {

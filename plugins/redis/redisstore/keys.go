@@ -50,7 +50,11 @@ func (k keyspace) claimOnlyKeys(job string) [jobKeys]string {
 // characters are escaped, so that keys are unambiguous, the hash tag stays intact and patterns
 // match literally. Non-ASCII bytes are never escaped, which keeps UTF-8 readable.
 func plainInKey(c byte) bool {
-	return ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z') || ('0' <= c && c <= '9') || strings.IndexByte("-_./@+=,~", c) >= 0
+	switch {
+	case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
+		return true
+	}
+	return strings.IndexByte("-_./@+=,~", c) >= 0
 }
 
 // plainInWord reports whether an ASCII byte needs no escaping in a space-separated record.
@@ -67,6 +71,7 @@ func escape(s string, plain func(byte) bool) string {
 	if n == 0 {
 		return s
 	}
+
 	const hex = "0123456789ABCDEF"
 	b := make([]byte, 0, len(s)+2*n)
 	for i := range len(s) {

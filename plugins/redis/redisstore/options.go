@@ -42,19 +42,30 @@ func Info() storekit.Info {
 		Options: slices.Concat([]storekit.Option{
 			{
 				Name: "url", Type: storekit.TypeString, Secret: true,
-				Help: "The server URL, redis://[user[:password]@]host[:port][/database]; use rediss:// for TLS. valkey:// and valkeys:// are synonyms. Set either url or addrs.",
+				Help: "The server URL, redis://[user[:password]@]host[:port][/database]; use rediss:// for TLS. " +
+					"valkey:// and valkeys:// are synonyms. Set either url or addrs.",
 			},
 			{
 				Name: "addrs", Type: storekit.TypeStrings,
-				Help: "host:port addresses, instead of url: a single server, some Cluster nodes if cluster is set, or the Sentinels if sentinelMaster is set.",
+				Help: "host:port addresses, instead of url: a single server, some Cluster nodes if cluster is set, " +
+					"or the Sentinels if sentinelMaster is set.",
 			},
 			{Name: "username", Type: storekit.TypeString, Help: "The ACL user; empty means the server's default user."},
-			{Name: "password", Type: storekit.TypeString, Secret: true, Help: "The user's password; prefer @file, which is reread for each connection."},
+			{
+				Name:   "password",
+				Type:   storekit.TypeString,
+				Secret: true,
+				Help:   "The user's password; prefer @file, which is reread for each connection.",
+			},
 			{
 				Name: "db", Type: storekit.TypeInt, Min: ptr(0), Max: ptr(65535),
 				Help: "The database number. A Cluster has only database 0, except for Valkey 9 with cluster-databases.",
 			},
-			{Name: "sentinelMaster", Type: storekit.TypeString, Help: "The name of the primary that the Sentinels in addrs monitor. Leave it empty if you do not use Sentinel."},
+			{
+				Name: "sentinelMaster",
+				Type: storekit.TypeString,
+				Help: "The name of the primary that the Sentinels in addrs monitor. Leave it empty if you do not use Sentinel.",
+			},
 			{Name: "sentinelUsername", Type: storekit.TypeString, Help: "The user for the Sentinels, if they require one."},
 			{Name: "sentinelPassword", Type: storekit.TypeString, Secret: true, Help: "The password for the Sentinels, if they require one."},
 			{Name: "cluster", Type: storekit.TypeBool, Help: "Connect to a Redis Cluster. Each namespace is stored on a single primary."},
@@ -65,7 +76,9 @@ func Info() storekit.Info {
 			},
 			{
 				Name: "strategy", Type: storekit.TypeString, Default: strategyLease, Enum: strategies,
-				Help: "How claims are decided. lease supports takeover, overlap prevention and catch-up; the others only pick the instance that runs a slot. All instances in a namespace must use the same strategy.",
+				Help: "How claims are decided. lease supports takeover, overlap prevention and catch-up; " +
+					"the others only pick the instance that runs a slot. " +
+					"All instances in a namespace must use the same strategy.",
 			},
 			{
 				Name: "dialTimeout", Type: storekit.TypeDuration, Default: "2s", Min: ptr(1), Max: millis(time.Minute),
@@ -73,15 +86,18 @@ func Info() storekit.Info {
 			},
 			{
 				Name: "callTimeout", Type: storekit.TypeDuration, Default: "2s", Min: ptr(10), Max: millis(time.Minute),
-				Help: "Timeout for one call, unless the caller's deadline is earlier. The default allows for the stall while a server with a few gigabytes of data forks.",
+				Help: "Timeout for one call, unless the caller's deadline is earlier. " +
+					"The default allows for the stall while a server with a few gigabytes of data forks.",
 			},
 			{
 				Name: "poolSize", Type: storekit.TypeInt, Default: "4", Min: ptr(1), Max: ptr(1000),
-				Help: "Maximum number of connections for claims and recalls. Heartbeats and finishes go first, and may open as many again. More than 2 in all are opened only while calls keep queueing.",
+				Help: "Maximum number of connections for claims and recalls. Heartbeats and finishes go first, " +
+					"and may open as many again. More than 2 in all are opened only while calls keep queueing.",
 			},
 			{
 				Name: "waitReplicas", Type: storekit.TypeInt, Min: ptr(0), Max: ptr(100),
-				Help: "Number of replicas to wait for after claims; 0 disables waiting. A grant that reaches fewer replicas remains valid, and a warning is logged.",
+				Help: "Number of replicas to wait for after claims; 0 disables waiting. " +
+					"A grant that reaches fewer replicas remains valid, and a warning is logged.",
 			},
 			{
 				Name: "waitTimeout", Type: storekit.TypeDuration, Default: "500ms", Min: ptr(1), Max: millis(time.Minute),
@@ -89,7 +105,8 @@ func Info() storekit.Info {
 			},
 			{
 				Name: "maxFuture", Type: storekit.TypeDuration, Default: "1m", Min: ptr(0), Max: millis(store.MaxBound),
-				Help: "Strategy stream-id: slots further in the future than this are refused even if the claim allows them, because granting one would block all earlier slots.",
+				Help: "Strategy stream-id: slots further in the future than this are refused even if the claim allows them, " +
+					"because granting one would block all earlier slots.",
 			},
 			{
 				Name: "duration", Type: storekit.TypeDuration, Default: "5m", Min: ptr(1000), Max: millis(24 * time.Hour),
@@ -161,14 +178,18 @@ func readStoreSettings(cfg storekit.Config) (settings, error) {
 		window:       cfg.Duration("window"),
 		runs:         cfg.Int("historySize"),
 	}
+
 	if err := store.CheckName("namespace", s.namespace); err != nil {
 		return s, err
 	}
 	if s.duration%time.Second != 0 {
-		return s, backend.Invalid("duration is %v; it must be whole seconds, because the server supports no finer unit", store.FormatDuration(s.duration))
+		return s, backend.Invalid("duration is %v; it must be whole seconds, because the server supports no finer unit",
+			store.FormatDuration(s.duration))
 	}
 	if s.waitReplicas > 0 && s.waitTimeout >= s.callTimeout {
-		return s, backend.Invalid("waitTimeout is %v and callTimeout %v; waitTimeout must be less, or calls would time out while waiting for replicas", store.FormatDuration(s.waitTimeout), store.FormatDuration(s.callTimeout))
+		return s, backend.Invalid("waitTimeout is %v and callTimeout %v; "+
+			"waitTimeout must be less, or calls would time out while waiting for replicas",
+			store.FormatDuration(s.waitTimeout), store.FormatDuration(s.callTimeout))
 	}
 	return s, nil
 }
@@ -188,9 +209,15 @@ func (s *settings) memory() store.Memory {
 func (s *settings) memorySettings() []store.Setting {
 	switch s.strategy {
 	case strategyIDMP:
-		return []store.Setting{{Name: "duration", Value: store.FormatDuration(s.duration)}, {Name: "maxSize", Value: strconv.Itoa(s.maxSize)}}
+		return []store.Setting{
+			{Name: "duration", Value: store.FormatDuration(s.duration)},
+			{Name: "maxSize", Value: strconv.Itoa(s.maxSize)},
+		}
 	case strategyScript:
-		return []store.Setting{{Name: "window", Value: store.FormatDuration(s.window)}, {Name: "historySize", Value: strconv.Itoa(s.runs)}}
+		return []store.Setting{
+			{Name: "window", Value: store.FormatDuration(s.window)},
+			{Name: "historySize", Value: strconv.Itoa(s.runs)},
+		}
 	}
 	return nil
 }

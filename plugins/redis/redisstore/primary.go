@@ -14,15 +14,19 @@ import (
 // The role comes from an INFO command in the same pipeline, because Redis Cloud and Redis
 // Enterprise do not allow INFO in scripts. If the server rejects INFO, the calls still succeed.
 func (p *pool) readPrimary(ctx context.Context, calls ...call) (replies []reply, server string) {
-	replies = p.send(ctx, append([]call{readCommand("info", "replication")}, calls...), nil)
-	info, replies := replies[0], replies[1:]
+	all := p.send(ctx, append([]call{readCommand("info", "replication")}, calls...), nil)
+	info := all[0]
+	replies = all[1:]
+
 	for i := range replies {
 		// A redirected call ran on the primary of its key, not on the server that replied to INFO.
 		if refusalOf(info.err).prefix == "READONLY" && !replies[i].moved {
 			replies[i] = info
 		}
 	}
-	return replies, parseInfo(strings.Join(info.words, " "))["master_replid"]
+
+	fields := parseInfo(strings.Join(info.words, " "))
+	return replies, fields["master_replid"]
 }
 
 // SetErr is called by the driver after it has read the reply, and before it decides whether to keep

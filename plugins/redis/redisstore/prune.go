@@ -26,6 +26,7 @@ func (b *Backend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneA
 	if err := q.Validate(); err != nil {
 		return store.PruneAnswer{}, err
 	}
+
 	var answer store.PruneAnswer
 	for len(answer.Kept) < len(q.Jobs) {
 		rest := q.Jobs[len(answer.Kept):]
@@ -37,6 +38,7 @@ func (b *Backend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneA
 		if err != nil {
 			return store.PruneAnswer{}, err
 		}
+
 		answer.Kept = append(answer.Kept, some.Kept...)
 		answer.Now = some.Now
 	}
@@ -48,11 +50,13 @@ func (b *Backend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneA
 func (b *Backend) pruneFirst(ctx context.Context, before int64, jobs []store.PruneJob) (store.PruneAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
+
 	confirm := b.waiter.newCommand(ctx)
 	reply := b.pools.claims.send(ctx, []call{b.pruneCall(before, jobs)}, confirm)[0]
 	if reply.err != nil {
 		return store.PruneAnswer{}, b.pruneError(reply.err)
 	}
+
 	d := decoder{words: reply.words}
 	answer := store.PruneAnswer{Now: d.number()}
 	if err := rules.CheckPruneTime(answer.Now, before); err != nil && d.err == nil {
@@ -64,6 +68,7 @@ func (b *Backend) pruneFirst(ctx context.Context, before int64, jobs []store.Pru
 	if d.err != nil || len(answer.Kept) == 0 || len(answer.Kept) > len(jobs) {
 		return store.PruneAnswer{}, unexpectedReply(b.strategy.prune, reply.words)
 	}
+
 	if confirm != nil && slices.Contains(answer.Kept, 0) {
 		b.waiter.reportPrune(confirm)
 	}
@@ -76,11 +81,16 @@ func (b *Backend) pruneCall(before int64, jobs []store.PruneJob) call {
 	args := []any{before, prunedRunsPerCall}
 	for _, j := range jobs {
 		own := b.keys.leaseKeys(escape(j.Job, plainInKey))
-		record, version := own[0], "" // the script ignores this key
+		jobKey, historyKey := own[0], own[1]
+
+		recordKey := jobKey // without a version, the script ignores this key
+		version := ""
 		if j.Record.Key != "" {
-			record, version = b.keys.control(j.Record.Key), strconv.FormatInt(j.Record.Version, 10)
+			recordKey = b.keys.control(j.Record.Key)
+			version = strconv.FormatInt(j.Record.Version, 10)
 		}
-		keys = append(keys, own[0], own[1], record)
+
+		keys = append(keys, jobKey, historyKey, recordKey)
 		args = append(args, version, j.Record.Value)
 	}
 	return scriptCall(b.strategy.prune, keys, args...)
@@ -93,6 +103,7 @@ func (b *Backend) pruneError(err error) error {
 	if !ok || refusalOf(err).prefix != "NOPERM" {
 		return err
 	}
+
 	service := b.settings
 	service.create = true
 	return service.addACLHint(errs.NotApplied("prune", reply))

@@ -24,8 +24,10 @@ func parseAttempts(slot int64, lines string) ([]store.Attempt, error) {
 	for line := range strings.SplitSeq(lines, "\n") {
 		words := strings.Split(line, " ")
 		if len(words) < attemptWords {
-			return nil, fmt.Errorf("the record of slot %d is damaged: an attempt has %d words, want at least %d", slot, len(words), attemptWords)
+			return nil, fmt.Errorf("the record of slot %d is damaged: an attempt has %d words, want at least %d",
+				slot, len(words), attemptWords)
 		}
+
 		d := decoder{words: words}
 		a := store.Attempt{Slot: slot, Attempt: d.count(), Token: store.Token(d.number())}
 		d.execution(&a)
@@ -39,12 +41,14 @@ func parseAttempts(slot int64, lines string) ([]store.Attempt, error) {
 
 // execution decodes into a the fields of a stored attempt that start with its start time.
 func (d *decoder) execution(a *store.Attempt) {
-	a.StartedAt, a.Instance = d.number(), d.name()
+	a.StartedAt = d.number()
+	a.Instance = d.name()
 	if err := a.Reason.UnmarshalText([]byte(d.text())); err != nil {
 		d.fail("%w", err)
 	}
 	a.Status, a.HandedOver = d.status()
-	a.EndedAt, a.Error = d.number(), d.marked()
+	a.EndedAt = d.number()
+	a.Error = d.marked()
 	a.ByHand = slices.Contains(d.words, manualMarker)
 }
 
@@ -63,41 +67,55 @@ func parseJob(fields []string) (*jobRecord, error) {
 	if len(fields) != 4 {
 		return nil, errReply
 	}
+	state := fields[0]
+	runs := fields[1]
+	last := fields[2]
+	pause := fields[3]
+
 	j := &jobRecord{}
-	if fields[3] != "" {
-		d := decoder{words: strings.Split(fields[3], " ")}
+	if pause != "" {
+		d := decoder{words: strings.Split(pause, " ")}
 		j.Pause = d.pause()
 		if d.err != nil {
 			return nil, d.err
 		}
 	}
-	if fields[0] == "" {
+
+	if state == "" {
 		return j, nil
 	}
-	d := decoder{words: strings.Split(fields[0], " ")}
-	j.Granted, j.Newest, j.LastToken, j.HistorySize, j.Fingerprint = true, d.number(), store.Token(d.number()), d.count(), d.marked()
+
+	d := decoder{words: strings.Split(state, " ")}
+	j.Granted = true
+	j.Newest = d.number()
+	j.LastToken = store.Token(d.number())
+	j.HistorySize = d.count()
+	j.Fingerprint = d.marked()
 	if d.more() { // absent if only the first release has granted claims
 		j.scheduleToken = store.Token(d.number())
-		last := [4]int64{d.number(), d.number(), d.number(), d.number()}
+		lastGaps := [4]int64{d.number(), d.number(), d.number(), d.number()}
 		j.schedule = d.marked()
-		var older []int64
+		var olderGaps []int64
 		if d.more() { // absent if written by a version that stores only two gaps
-			older = d.numbers()
+			olderGaps = d.numbers()
 		}
-		if err := j.SetGaps(last, older); err != nil {
+		if err := j.SetGaps(lastGaps, olderGaps); err != nil {
 			d.fail("%w", err)
 		}
 	}
 	if d.err != nil {
 		return nil, d.err
 	}
-	var err error
-	if fields[2] != "" {
-		if j.ended, err = j.parseRun(fields[2]); err != nil {
+
+	if last != "" {
+		ended, err := j.parseRun(last)
+		if err != nil {
 			return nil, err
 		}
+		j.ended = ended
 	}
-	for text := range strings.SplitSeq(fields[1], "\n\n") {
+
+	for text := range strings.SplitSeq(runs, "\n\n") {
 		if text == "" {
 			break // every run ends with the separator, so the last element is empty
 		}
@@ -116,39 +134,46 @@ func parseJob(fields []string) (*jobRecord, error) {
 func (j *jobRecord) parseRun(text string) (*rules.Attempt, error) {
 	line, _, _ := strings.Cut(text, "\n")
 	d := decoder{words: strings.Split(line, " ")}
+
 	var a store.Attempt
 	a.Slot = d.number()
-	end, lease, _ := d.number(), d.number(), d.text()
+	end := d.number()
+	lease := d.number()
+	d.text() // skip the flag "open"
 	a.Token = store.Token(d.number())
 	overlap := store.OverlapAllow
 	if d.text() == "1" {
 		overlap = store.OverlapSkip
 	}
-	maxAttempts, counted, _ := d.count(), d.count(), d.text()
+	maxAttempts := d.count()
+	counted := d.count()
+	d.text() // skip the claim ID
 	a.Attempt = d.count()
 	d.execution(&a)
+
 	if d.err != nil {
 		return nil, d.err
 	}
 	if maxAttempts < 1 || lease < 1 {
 		return nil, errors.New("a stored run has no positive attempt limit or lease length")
 	}
-	of := j.withSchedule(a)
-	of.LeaseEnd = end
-	of.Lease = lease
-	of.Overlap = overlap
-	of.Max = maxAttempts
-	of.Counted = counted
-	return of, nil
+
+	run := j.withSchedule(a)
+	run.LeaseEnd = end
+	run.Lease = lease
+	run.Overlap = overlap
+	run.Max = maxAttempts
+	run.Counted = counted
+	return run, nil
 }
 
 // withSchedule converts a to a [rules.Attempt] and sets its schedule if that is known.
 func (j *jobRecord) withSchedule(a store.Attempt) *rules.Attempt {
-	of := &rules.Attempt{Entry: a}
+	attempt := &rules.Attempt{Entry: a}
 	if a.Token == j.scheduleToken {
-		of.Schedule = j.schedule
+		attempt.Schedule = j.schedule
 	}
-	return of
+	return attempt
 }
 
 // findLatest clamps the leases and sets j.latest if the hash contains the last attempt of the

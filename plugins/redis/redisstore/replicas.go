@@ -41,15 +41,15 @@ type noRetryIntCmd struct{ *redis.IntCmd }
 func (noRetryIntCmd) NoRetry() bool { return true }
 
 // newCommand returns the WAIT command, or nil if waitReplicas is 0.
-func (c *replicaWaiter) newCommand(ctx context.Context) *redis.IntCmd {
-	if c.replicas == 0 {
+func (w *replicaWaiter) newCommand(ctx context.Context) *redis.IntCmd {
+	if w.replicas == 0 {
 		return nil
 	}
-	return redis.NewIntCmd(ctx, "wait", c.replicas, c.timeout.Milliseconds())
+	return redis.NewIntCmd(ctx, "wait", w.replicas, w.timeout.Milliseconds())
 }
 
 // report logs a warning if the batch contains grants and WAIT failed or counted too few replicas.
-func (c *replicaWaiter) report(wait *redis.IntCmd, results []store.Result[store.ClaimAnswer]) {
+func (w *replicaWaiter) report(wait *redis.IntCmd, results []store.Result[store.ClaimAnswer]) {
 	grants := 0
 	for i := range results {
 		if results[i].Answer.Verdict == store.VerdictWon {
@@ -59,38 +59,47 @@ func (c *replicaWaiter) report(wait *redis.IntCmd, results []store.Result[store.
 	if grants == 0 {
 		return
 	}
-	if attrs, due := c.recordShortfall(wait, &c.claims); due {
-		c.log.Warn("granted claims reached fewer replicas than waitReplicas; a failover now could lose them and run their slots again", append(attrs, "grants", grants)...)
+
+	if attrs, due := w.recordShortfall(wait, &w.claims); due {
+		w.log.Warn("granted claims reached fewer replicas than waitReplicas; a failover now could lose them and run their slots again",
+			append(attrs, "grants", grants)...)
 	}
 }
 
 // reportControl is like report for a batch in which control records were written.
-func (c *replicaWaiter) reportControl(wait *redis.IntCmd) {
-	if attrs, due := c.recordShortfall(wait, &c.control); due {
-		c.log.Warn("control records reached fewer replicas than waitReplicas; a failover now could lose a pause, a trigger request or a cancellation", attrs...)
+func (w *replicaWaiter) reportControl(wait *redis.IntCmd) {
+	if attrs, due := w.recordShortfall(wait, &w.control); due {
+		w.log.Warn("control records reached fewer replicas than waitReplicas; a failover now could lose a pause, a trigger request or a cancellation",
+			attrs...)
 	}
 }
 
 // reportPrune is like report for a call that deleted jobs.
-func (c *replicaWaiter) reportPrune(wait *redis.IntCmd) {
-	if attrs, due := c.recordShortfall(wait, &c.prunes); due {
-		c.log.Warn("a prune reached fewer replicas than waitReplicas; a failover now could restore the deleted jobs", attrs...)
+func (w *replicaWaiter) reportPrune(wait *redis.IntCmd) {
+	if attrs, due := w.recordShortfall(wait, &w.prunes); due {
+		w.log.Warn("a prune reached fewer replicas than waitReplicas; a failover now could restore the deleted jobs", attrs...)
 	}
 }
 
 // recordShortfall counts the batch in s if WAIT failed or counted too few replicas. If a warning is
 // due, it returns the warning's attributes.
-func (c *replicaWaiter) recordShortfall(wait *redis.IntCmd, s *shortfalls) (attrs []any, due bool) {
+func (w *replicaWaiter) recordShortfall(wait *redis.IntCmd, s *shortfalls) (attrs []any, due bool) {
 	have, err := wait.Result()
-	if err == nil && have >= int64(c.replicas) {
+	if err == nil && have >= int64(w.replicas) {
 		return nil, false
 	}
+
 	n := s.batches.Add(1)
-	now, last := time.Now().UnixMilli(), s.reported.Load()
-	if now-last < reportInterval.Milliseconds() || !s.reported.CompareAndSwap(last, now) {
+	now := time.Now().UnixMilli()
+	last := s.reported.Load()
+	if now-last < reportInterval.Milliseconds() {
 		return nil, false
 	}
-	attrs = []any{"wanted", c.replicas, "have", have, "within", c.timeout, "batchesSoFar", n}
+	if !s.reported.CompareAndSwap(last, now) { // a concurrent call logs the warning
+		return nil, false
+	}
+
+	attrs = []any{"wanted", w.replicas, "have", have, "within", w.timeout, "batchesSoFar", n}
 	if err != nil {
 		attrs = append(attrs, "error", err)
 	}

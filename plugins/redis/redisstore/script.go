@@ -49,6 +49,7 @@ func newScript(clock, flags string, parts ...string) *script {
 		}
 	}
 	b.WriteString(end)
+
 	s := &script{name: parts[len(parts)-1], text: b.String()}
 	sum := sha1.Sum([]byte(s.text))
 	s.sha = hex.EncodeToString(sum[:])

@@ -23,19 +23,24 @@ func (d *dialer) seedWarnings(ctx context.Context, timeout time.Duration) []stri
 	if len(addrs) < 2 {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	servers := make([][]string, len(addrs))
 	var wg sync.WaitGroup
 	for i, addr := range addrs {
 		wg.Go(func() { servers[i] = d.serversBehind(ctx, addr) })
 	}
 	wg.Wait()
+
 	for i, these := range servers {
 		for j, those := range servers[:i] {
 			overlap := slices.ContainsFunc(these, func(server string) bool { return slices.Contains(those, server) })
 			if len(these) > 0 && len(those) > 0 && !overlap {
-				return []string{fmt.Sprintf("%s and %s report different primaries: unless a failover is in progress, instances may write to different servers and each run every slot; list only the Sentinels or Cluster nodes of one deployment", addrs[j], addrs[i])}
+				return []string{fmt.Sprintf("%s and %s report different primaries: unless a failover is in progress, "+
+					"instances may write to different servers and each run every slot; "+
+					"list only the Sentinels or Cluster nodes of one deployment", addrs[j], addrs[i])}
 			}
 		}
 	}
@@ -46,11 +51,18 @@ func (d *dialer) seedWarnings(ctx context.Context, timeout time.Duration) []stri
 // nodes that a Cluster node knows. It returns nil if the query fails.
 func (d *dialer) serversBehind(ctx context.Context, addr string) []string {
 	client := redis.NewClient(&redis.Options{
-		Addr: addr, Dialer: d.dial, DialerRetries: 1, MaxRetries: -1, PoolSize: 1,
-		Protocol: 2, DisableIdentity: true, ContextTimeoutEnabled: true,
+		Addr:                     addr,
+		Dialer:                   d.dial,
+		DialerRetries:            1,
+		MaxRetries:               -1,
+		PoolSize:                 1,
+		Protocol:                 2,
+		DisableIdentity:          true,
+		ContextTimeoutEnabled:    true,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	})
 	defer client.Close()
+
 	if name := d.target.sentinelMaster; name != "" {
 		primary, err := client.Do(ctx, "sentinel", "get-master-addr-by-name", name).StringSlice()
 		if err != nil || len(primary) != 2 {
@@ -58,6 +70,7 @@ func (d *dialer) serversBehind(ctx context.Context, addr string) []string {
 		}
 		return []string{net.JoinHostPort(primary[0], primary[1])}
 	}
+
 	var ids []string
 	//lint:ignore SA1019 The driver routes with CLUSTER SLOTS too, so the documented ACL user may call it.
 	for _, slots := range client.ClusterSlots(ctx).Val() {

@@ -21,6 +21,7 @@ type call struct {
 
 // scriptCall returns a call that runs s.
 func scriptCall(s *script, keys []string, args ...any) call {
+	// The layout is EVAL or EVALSHA, the script, the number of keys, the keys, and the arguments.
 	all := make([]any, 3, 3+len(keys)+len(args))
 	all[2] = len(keys)
 	for _, k := range keys {
@@ -76,6 +77,7 @@ func readReply(c *call, cmd *redis.Cmd) reply {
 	if err != nil {
 		return reply{err: err}
 	}
+
 	if c.items == 0 {
 		return appendWords(nil, v)
 	}
@@ -133,6 +135,7 @@ func (p *pool) sendBatch(ctx context.Context, calls []call, confirm *redis.IntCm
 						one.err = p.explain(errs.Call(calls[i].name(), one.err))
 					}
 				}
+
 				if !yield(one) {
 					return
 				}
@@ -151,7 +154,8 @@ func flatten(words []string, list []any) (_ []string, ok bool) {
 		case nil:
 			words = append(words, "")
 		case []any:
-			if words, ok = flatten(words, v); !ok {
+			words, ok = flatten(words, v)
+			if !ok {
 				return nil, false
 			}
 		default:
@@ -173,7 +177,8 @@ func (p *pool) sendReads(ctx context.Context, calls []call) (words [][]string, e
 		return nil, nil
 	}
 	for _, r := range p.send(ctx, calls, nil) {
-		words, err = append(words, r.words), cmp.Or(err, r.err)
+		words = append(words, r.words)
+		err = cmp.Or(err, r.err)
 	}
 	return words, err
 }
@@ -185,13 +190,15 @@ const scanCount = 4000
 // scan calls found with batches of the keys that start with prefix. It uses SCAN so that it does
 // not block the server, and may therefore report a key twice.
 func (p *pool) scan(ctx context.Context, prefix string, found func(*redis.Client, []string) error) error {
-	for cursor := uint64(0); ; {
+	var cursor uint64
+	for {
 		err := p.use(ctx, func(to route) (err error) { // one step at a time, so that heartbeats get a turn
 			var keys []string
-			if keys, cursor, err = to.conn.Scan(ctx, cursor, prefix+"*", scanCount).Result(); err == nil && len(keys) > 0 {
-				err = found(to.node, keys)
+			keys, cursor, err = to.conn.Scan(ctx, cursor, prefix+"*", scanCount).Result()
+			if err != nil || len(keys) == 0 {
+				return err
 			}
-			return err
+			return found(to.node, keys)
 		})
 		if cursor == 0 || err != nil {
 			return err

@@ -39,21 +39,29 @@ func newStrategy(s *settings, keys keyspace, clock string) *strategy {
 	lua := func(flags string, parts ...string) *script {
 		return newScript(clock, flags, append([]string{"clock", "numbers"}, parts...)...)
 	}
+
 	if s.strategy == strategyLease {
 		verb := func(flags, name, end string, parts ...string) *script {
 			s := lua(flags, slices.Concat([]string{"steps", "lease_open"}, parts, []string{name, end})...)
 			s.name = name
 			return s
 		}
-		unfinished := verb(flagsAllowOOM, "lease_unfinished", "lease_write", beginStep, "lease_state", "lease", "lease_gap", "lease_run")
+
+		unfinished := verb(flagsAllowOOM, "lease_unfinished", "lease_write",
+			beginStep, "lease_state", "lease", "lease_gap", "lease_run")
 		if !s.create {
-			unfinished = verb(flagsNoWrites, "lease_unfinished", "lease_look", beginStep, "lease_state", "lease", "lease_gap", "lease_run")
+			unfinished = verb(flagsNoWrites, "lease_unfinished", "lease_look",
+				beginStep, "lease_state", "lease", "lease_gap", "lease_run")
 		}
+
 		return &strategy{
-			kind: store.KindLease, keys: keys.leaseKeys,
-			claim:      verb(flagsNone, "lease_claim", "lease_write", "lease_owners", "attempt", beginStep, "lease_state", "lease_over", "lease", "lease_gap", "lease_run"),
-			heartbeat:  verb(flagsAllowOOM, "lease_heartbeat", "lease_write", beginStep, "lease_state", "lease"),
-			finish:     verb(flagsAllowOOM, "lease_finish", "lease_write", "attempt", beginStep, "lease_state", "lease", "lease_run"),
+			kind: store.KindLease,
+			keys: keys.leaseKeys,
+			claim: verb(flagsNone, "lease_claim", "lease_write", "lease_owners", "attempt",
+				beginStep, "lease_state", "lease_over", "lease", "lease_gap", "lease_run"),
+			heartbeat: verb(flagsAllowOOM, "lease_heartbeat", "lease_write", beginStep, "lease_state", "lease"),
+			finish: verb(flagsAllowOOM, "lease_finish", "lease_write", "attempt",
+				beginStep, "lease_state", "lease", "lease_run"),
 			pause:      lua(flagsAllowOOM, "lease_state", "lease_pause"),
 			unfinished: unfinished,
 			appendJobs: (*Backend).appendLeaseJobs,
@@ -64,8 +72,10 @@ func newStrategy(s *settings, keys keyspace, clock string) *strategy {
 			prune:      lua(flagsAllowOOM, "control", "prune"),
 		}
 	}
+
 	t := &strategy{
-		kind: store.KindClaimOnly, keys: keys.claimOnlyKeys,
+		kind:    store.KindClaimOnly,
+		keys:    keys.claimOnlyKeys,
 		finish:  lua(flagsAllowOOM, "steps", "attempt", beginStep, "taken", "taken_finish"),
 		history: lua(flagsNoWrites, "attempt", "taken", "taken_history"),
 	}
@@ -81,7 +91,8 @@ func newStrategy(s *settings, keys keyspace, clock string) *strategy {
 		t.claim = lua(flagsNone, "steps", "attempt", beginStep, "taken", "script_find", "taken_claim", "script_claim")
 		t.finish = lua(flagsAllowOOM, "steps", "attempt", beginStep, "taken", "script_find", "taken_finish")
 		t.history = lua(flagsNoWrites, "attempt", "taken", "script_find", "taken_history")
-		t.claimArgs, t.trailingArgs = []any{s.runs}, []any{rules.MS(s.window)}
+		t.claimArgs = []any{s.runs}
+		t.trailingArgs = []any{rules.MS(s.window)}
 	}
 	return t
 }
@@ -97,8 +108,11 @@ func (t *strategy) call(s *script, job string, args ...any) call {
 func (t *strategy) newBatchCall(s *script, items int) call {
 	const perItem = 16 // upper bound on the keys and arguments of one item
 	keys := jobKeys * items
+
+	// The layout is that of scriptCall. The first argument after the keys is the number of items.
 	c := call{script: s, args: make([]any, 3+keys+1, 4+perItem*items)}
-	c.args[2], c.args[3+keys] = keys, items
+	c.args[2] = keys
+	c.args[3+keys] = items
 	return c
 }
 
@@ -107,31 +121,35 @@ func (t *strategy) addItem(c *call, job string, words ...any) {
 		c.args[3+jobKeys*c.items+i] = key
 	}
 	c.items++
-	c.args = append(append(c.args, words...), t.trailingArgs...)
+	c.args = append(c.args, words...)
+	c.args = append(c.args, t.trailingArgs...)
 }
 
 func (t *strategy) addClaim(c *call, q *store.ClaimRequest) {
 	// Pass the values in their stored form, so that the script need not reformat them.
 	instanceReason := escape(q.Instance, plainInWord) + " " + q.Reason.String()
-	schedule := strconv.Itoa(q.HistorySize) + " =" + escape(q.Fingerprint, plainInWord)
-	planned := "=" + escape(q.Schedule, plainInWord)
+	sizeFingerprint := strconv.Itoa(q.HistorySize) + " =" + escape(q.Fingerprint, plainInWord)
+	schedule := "=" + escape(q.Schedule, plainInWord)
 	late := rules.MS(q.MaxLate) + rules.MS(store.LateTolerance)
-	hand := ""
+	manual := ""
 	if q.ByHand {
-		hand = " " + manualMarker
+		manual = " " + manualMarker
 	}
+
 	if t.kind == store.KindLease {
 		skipMax := "0 "
 		if q.Overlap == store.OverlapSkip {
 			skipMax = "1 "
 		}
 		t.addItem(c, q.Job, q.Slot, q.ID.String(), q.After, instanceReason, rules.MS(q.Lease), rules.MS(q.MaxEarly), late,
-			skipMax+strconv.Itoa(q.MaxAttempts), schedule, planned, hand)
+			skipMax+strconv.Itoa(q.MaxAttempts), sizeFingerprint, schedule, manual)
 		return
 	}
-	args := append([]any{q.Slot, q.ID.String(), q.After, instanceReason, rules.MS(q.MaxEarly), late, schedule}, t.claimArgs...)
+
+	args := []any{q.Slot, q.ID.String(), q.After, instanceReason, rules.MS(q.MaxEarly), late, sizeFingerprint}
+	args = append(args, t.claimArgs...)
 	if t.appendJobs != nil {
-		args = append(args, " "+planned+hand)
+		args = append(args, " "+schedule+manual)
 	}
 	t.addItem(c, q.Job, args...)
 }

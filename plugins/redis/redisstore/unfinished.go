@@ -19,21 +19,26 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	if b.strategy.unfinished == nil {
 		return store.UnfinishedAnswer{}, store.ErrUnsupported
 	}
+
 	check, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
 	if err := b.ensureNamespace(check, b.pools.polls, maxNamespaceAge); err != nil {
 		return store.UnfinishedAnswer{}, err
 	}
+
 	open := map[string]bool{}
-	now, err := b.query(ctx, b.pools.polls, scriptCall(b.scripts.open, []string{b.keys.open()}), func(d *decoder) { open[d.name()] = true })
+	readIndex := scriptCall(b.scripts.open, []string{b.keys.open()})
+	now, err := b.query(ctx, b.pools.polls, readIndex, func(d *decoder) { open[d.name()] = true })
 	if err != nil {
 		return store.UnfinishedAnswer{}, err
 	}
+
 	jobs := slices.Collect(maps.Keys(open))
 	if len(q.Jobs) > 0 {
 		jobs = slices.DeleteFunc(slices.Clone(q.Jobs), func(job string) bool { return !open[job] })
 	}
 	slices.Sort(jobs)
+
 	answer := store.UnfinishedAnswer{Now: now}
 	step := func(c *call, job *string) { b.strategy.addItem(c, *job) }
 	for part := range slices.Chunk(slices.Compact(jobs), unfinishedJobsPerPipeline) {
@@ -55,22 +60,40 @@ const unfinishedJobsPerPipeline = 4096
 // parseUnfinishedRuns decodes the reply of lua/lease_unfinished.lua.
 func parseUnfinishedRuns(job *string, s *script, words []string) (store.UnfinishedAnswer, error) {
 	d := decoder{words: words}
-	now, newest := d.number(), d.number()
+	now := d.number()
+	newest := d.number()
+
 	var runs []store.UnfinishedRun
 	for d.more() {
-		a := rules.Attempt{Entry: store.Attempt{Slot: d.number(), Attempt: d.count(), Token: store.Token(d.number())}}
+		var a rules.Attempt
+		a.Slot = d.number()
+		a.Attempt = d.count()
+		a.Token = store.Token(d.number())
 		open := d.text() == "1"
-		a.LeaseEnd, a.Counted = d.number(), d.count()
+		a.LeaseEnd = d.number()
+		a.Counted = d.count()
+
 		line := decoder{words: strings.Split(d.text(), " ")}
 		line.execution(&a.Entry)
 		if line.err != nil || open != a.Open() {
 			d.fail("malformed run record")
 		}
+
 		runs = append(runs, store.UnfinishedRun{
-			Job: *job, Slot: a.Slot, Attempt: a.Attempt, Token: a.Token, Open: open,
-			Holder: a.Instance, Left: a.Left(now), Counted: a.Counted, Newest: newest, End: a.End(), ByHand: a.ByHand,
+			Job:     *job,
+			Slot:    a.Slot,
+			Attempt: a.Attempt,
+			Token:   a.Token,
+			Open:    open,
+			Holder:  a.Instance,
+			Left:    a.Left(now),
+			Counted: a.Counted,
+			Newest:  newest,
+			End:     a.End(),
+			ByHand:  a.ByHand,
 		})
 	}
+
 	slices.SortFunc(runs, func(a, b store.UnfinishedRun) int {
 		return cmp.Compare(a.Slot, b.Slot)
 	})

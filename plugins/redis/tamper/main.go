@@ -46,8 +46,10 @@ func open(_ context.Context, o options) (tamper.Store, error) {
 // keys returns all keys of the namespace.
 func (k keyspace) keys(ctx context.Context) (_ []string, err error) {
 	node := k.UniversalClient
-	if cluster, ok := node.(*redis.ClusterClient); ok { // KEYS covers only one node, so query the owner of the namespace's hash slot
-		if node, err = cluster.MasterForKey(ctx, k.prefix); err != nil {
+	if cluster, ok := node.(*redis.ClusterClient); ok {
+		// KEYS covers only one node, so query the owner of the namespace's hash slot.
+		node, err = cluster.MasterForKey(ctx, k.prefix)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -69,6 +71,7 @@ func (k keyspace) each(ctx context.Context, f func(key string, fields map[string
 		}
 		all = append(all, lines...)
 	}
+
 	slices.Sort(all)
 	return all, err
 }
@@ -106,6 +109,7 @@ func (k keyspace) Damage(ctx context.Context) ([]string, error) {
 		case len(fields) == 0:
 			return []string{key}, k.Set(ctx, key, "hello", 0).Err()
 		}
+
 		for name := range fields {
 			fields[name] = "hello"
 			lines = append(lines, key+" "+name)

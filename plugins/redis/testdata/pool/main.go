@@ -40,8 +40,10 @@ func (s *service) connect(cfg storekit.Config) (storekit.Config, error) {
 	if err != nil {
 		return cfg, backend.Invalid("url is not a Redis URL; use redis://host:port")
 	}
+
 	s.client = redis.NewClient(options)
-	s.Backend = redisstore.FromClient(s.client)(s.env).(*redisstore.Backend)
+	newBackend := redisstore.FromClient(s.client)
+	s.Backend = newBackend(s.env).(*redisstore.Backend)
 	return storekit.ReadConfig(s.Backend.Info().Options, map[string]any{
 		"namespace": cfg.String("namespace"), "strategy": cfg.String("strategy"), "create": cfg.Bool("create"),
 	})
