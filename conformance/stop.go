@@ -23,7 +23,8 @@ var errFailFast = errors.New("-failfast stopped the run at the first failure")
 type timeoutError struct{ timeout time.Duration }
 
 func (e timeoutError) Error() string {
-	return fmt.Sprintf("the go test timeout of %v ended the run; pass a longer one, such as -timeout %v, or -timeout 0 for no limit", e.timeout, 3*e.timeout)
+	return fmt.Sprintf("the go test timeout of %v ended the run; "+
+		"pass a longer one, such as -timeout %v, or -timeout 0 for no limit", e.timeout, 3*e.timeout)
 }
 
 // launchContext returns the context of a run, which ends shortly before the test's deadline, and a
@@ -34,13 +35,16 @@ func launchContext(t *testing.T) (context.Context, context.CancelCauseFunc) {
 	t.Helper()
 	ctx, stop := context.WithCancelCause(context.Background()) // t.Context would be cancelled before the cleanups run
 	t.Cleanup(func() { stop(nil) })
+
 	end, limited := t.Deadline()
 	if !limited {
 		return ctx, stop
 	}
 	if left := time.Until(end); left < timeNeeded && !strings.Contains(testFlag("run"), "/") {
-		t.Fatalf("error: the go test timeout expires in %v, but the suite may need %v; pass -timeout %v, or -timeout 0 for no limit", left.Round(time.Second), timeNeeded, 2*timeNeeded)
+		t.Fatalf("error: the go test timeout expires in %v, but the suite may need %v; "+
+			"pass -timeout %v, or -timeout 0 for no limit", left.Round(time.Second), timeNeeded, 2*timeNeeded)
 	}
+
 	// A deadline on ctx would shorten the calls in flight, whose errors could then arrive before ctx
 	// reports its cause.
 	timeout, _ := time.ParseDuration(testFlag("timeout"))
