@@ -50,6 +50,7 @@ func (c *Container) StallDisk(ctx context.Context) error {
 	case len(command) == 0:
 		return fmt.Errorf("cannot stall the disk of the container of %s, because Spec.Disk is not set", c.spec.Image)
 	}
+
 	_, err := c.Exec(ctx, command...)
 	return err
 }
@@ -60,7 +61,11 @@ func preloadStallLibrary(ctx context.Context, req *testcontainers.ContainerReque
 	if err != nil {
 		return fmt.Errorf("loading the library that stalls the disk: %w", err)
 	}
-	req.Files = append(req.Files, testcontainers.ContainerFile{ContainerFilePath: stallLibraryPath, Reader: bytes.NewReader(library), FileMode: 0o755})
+	req.Files = append(req.Files, testcontainers.ContainerFile{
+		ContainerFilePath: stallLibraryPath,
+		Reader:            bytes.NewReader(library),
+		FileMode:          0o755,
+	})
 
 	env := map[string]string{}
 	maps.Copy(env, req.Env)
@@ -84,6 +89,7 @@ func readImageFile(ctx context.Context, image, path string) (data []byte, err er
 	if err := requireImage(ctx, image, ref); err != nil {
 		return nil, err
 	}
+
 	err = withEngine(ctx, func(e *testcontainers.DockerClient) (err error) {
 		created, err := e.ContainerCreate(ctx, client.ContainerCreateOptions{Config: &container.Config{Image: ref, Labels: ownLabels()}})
 		if err != nil {
@@ -93,11 +99,13 @@ func readImageFile(ctx context.Context, image, path string) (data []byte, err er
 			_, removeErr := e.ContainerRemove(ctx, created.ID, client.ContainerRemoveOptions{})
 			err = errors.Join(err, removeErr)
 		}()
+
 		copied, err := e.CopyFromContainer(ctx, created.ID, client.CopyFromContainerOptions{SourcePath: path})
 		if err != nil {
 			return err
 		}
 		defer copied.Content.Close()
+
 		archive := tar.NewReader(copied.Content)
 		if _, err := archive.Next(); err != nil {
 			return err

@@ -42,10 +42,12 @@ func Need(t T) {
 func NeedImage(t T, image string) {
 	t.Helper()
 	Need(t)
+
 	ref, err := reference(image)
 	if err == nil {
 		err = requireImage(context.Background(), image, ref)
 	}
+
 	switch {
 	case err == nil:
 	case os.Getenv("CI") == "true":
@@ -83,8 +85,10 @@ func Answers(ctx context.Context) error {
 	if err == nil {
 		err = pingEngine(ctx)
 	}
+
 	if err != nil {
-		return fmt.Errorf("%w: %w; run make setup in the anarchon repository, %s; to use a running server instead, pass -config", ErrNoEngine, err, engine.Remedy)
+		return fmt.Errorf("%w: %w; run make setup in the anarchon repository, %s; "+
+			"to use a running server instead, pass -config", ErrNoEngine, err, engine.Remedy)
 	}
 	return nil
 }

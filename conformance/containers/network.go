@@ -21,7 +21,8 @@ func NewNetwork(ctx context.Context) (*Network, error) {
 		return nil, err
 	}
 	sweepOnce(ctx)
-	n := &Network{"anarchon-" + rand.Text()}
+
+	n := &Network{name: "anarchon-" + rand.Text()}
 	err := withEngine(ctx, func(e *testcontainers.DockerClient) error {
 		_, err := e.NetworkCreate(ctx, n.name, client.NetworkCreateOptions{Driver: "bridge", Labels: ownLabels()})
 		return err

@@ -68,6 +68,7 @@ func (c *Container) checkLog(ctx context.Context, since string) error {
 			return err
 		}
 		defer logs.Close()
+
 		b, err := io.ReadAll(logs)
 		if err == nil && !bytes.Contains(b, []byte(c.spec.Ready)) {
 			err = fmt.Errorf("the server's log does not contain %q", c.spec.Ready)
@@ -87,9 +88,11 @@ func checkStaysOpen(ctx context.Context, addr string) error {
 		return fmt.Errorf("%w: %w", errUnreachable, err)
 	}
 	defer conn.Close()
+
 	if err := conn.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
+
 	_, err = conn.Read(make([]byte, 1))
 	if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		return nil

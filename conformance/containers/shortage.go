@@ -30,6 +30,7 @@ func (c *Container) Exhaust(ctx context.Context, s Shortage) (giveBack func(cont
 	if s.Idle > 0 {
 		return c.holdIdleConnections(ctx, s.Idle)
 	}
+
 	give := func(ctx context.Context) error {
 		_, err := c.Exec(ctx, s.Give...)
 		return err
@@ -54,8 +55,10 @@ func (c *Container) holdIdleConnections(ctx context.Context, n int) (func(contex
 		all.Wait()
 		return nil
 	}
+
 	turns := time.NewTicker(rejectedRetryInterval)
 	context.AfterFunc(life, turns.Stop)
+
 	dialed := make(chan error, n)
 	for range n {
 		all.Go(func() {
@@ -72,6 +75,7 @@ func (c *Container) holdIdleConnections(ctx context.Context, n int) (func(contex
 					case <-turns.C:
 					}
 				}
+
 				if life.Err() != nil {
 					return
 				}
@@ -80,9 +84,11 @@ func (c *Container) holdIdleConnections(ctx context.Context, n int) (func(contex
 			}
 		})
 	}
+
 	for i := range n {
 		if err := <-dialed; err != nil {
-			return nil, errors.Join(fmt.Errorf("opening idle connection %d of %d to exhaust the server: %w", i+1, n, err), leave(ctx))
+			err = fmt.Errorf("opening idle connection %d of %d to exhaust the server: %w", i+1, n, err)
+			return nil, errors.Join(err, leave(ctx))
 		}
 	}
 	return leave, nil
@@ -116,6 +122,7 @@ func (c *Container) dialIdle(ctx context.Context) (net.Conn, error) {
 // capacity late.
 func holdConnection(life context.Context, conn net.Conn) {
 	defer conn.Close()
+
 	unhook := context.AfterFunc(life, func() {
 		_ = conn.SetReadDeadline(time.Now().Add(releaseTimeout))
 		if c, ok := conn.(interface{ CloseWrite() error }); !ok || c.CloseWrite() != nil {
@@ -123,5 +130,6 @@ func holdConnection(life context.Context, conn net.Conn) {
 		}
 	})
 	defer unhook()
+
 	_, _ = io.Copy(io.Discard, conn)
 }

@@ -72,6 +72,7 @@ func Sweep(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+
 		networks, err := e.NetworkList(ctx, client.NetworkListOptions{Filters: ours})
 		for _, n := range networks.Items {
 			if err == nil && isAbandoned(n.Labels, time.Since(n.Created)) {
