@@ -65,7 +65,9 @@ func claimTaken(t taken, q *store.ClaimRequest, a store.ClaimAnswer) []taken {
 			return t.bind(a.Token)
 		}
 	case store.VerdictFinished:
-		if !again && ((t.status != 0 && (a.Status == 0 || a.Status == t.status)) || (t.status == 0 && q.After > 0)) {
+		matchesRun := t.status != 0 && (a.Status == 0 || a.Status == t.status)
+		takesOverUnknownRun := t.status == 0 && q.After > 0
+		if !again && (matchesRun || takesOverUnknownRun) {
 			return []taken{t}
 		}
 	case store.VerdictSuperseded: // allowed for a store that can only grant slots in order
@@ -96,20 +98,25 @@ func (t taken) bind(token store.Token) []taken {
 
 func finishTaken(t taken, o *Op) []taken {
 	q := o.Finish
+	matchesToken := q.Token != 0 && (!t.bound || q.Token == t.token)
+	matchesID := q.Token == 0 && t.id == q.ID
+	isCertainMatch := q.Token == 0 || t.bound // an unbound state matches any token
+	mayRecord := t.status != 0 && (matchesToken || matchesID)
+	mustRecord := mayRecord && isCertainMatch && t.status == store.StatusRunning
+
 	ended := t
 	ended.status = q.Outcome.Status()
-	may := t.status != 0 && ((q.Token != 0 && (!t.bound || q.Token == t.token)) || (q.Token == 0 && t.id == q.ID))
-	must := may && (q.Token == 0 || t.bound) && t.status == store.StatusRunning
-	if q.Token != 0 && may {
+	if q.Token != 0 && mayRecord {
 		ended.token = q.Token
 		ended.bound = true
 	}
+
 	switch {
-	case o.Class == Lost && may:
+	case o.Class == Lost && mayRecord:
 		return []taken{t, ended}
 	case o.Class == Lost:
 		return []taken{t}
-	case o.Finished.Recorded && !may, !o.Finished.Recorded && must:
+	case o.Finished.Recorded && !mayRecord, !o.Finished.Recorded && mustRecord:
 		return nil
 	case !o.Finished.Recorded:
 		return []taken{t}
@@ -134,20 +141,24 @@ func readTaken(t taken, o *Op) []taken {
 
 // byRun splits a job's calls into those about each of its runs.
 func byRun(ops []*Op) [][]*Op {
-	slots, smallest := slotsOf(ops), minHistorySize(ops)
+	slots := slotsOf(ops)
+	smallest := minHistorySize(ops)
+
 	parts := make([][]*Op, len(slots))
 	for _, o := range ops {
 		if slot, one := o.Slot(); one {
 			n, _ := slices.BinarySearch(slots, slot)
 			parts[n] = append(parts[n], o)
 		}
+
 		if o.History == nil || o.Class != Answered || o.History.Page != "" {
 			continue
 		}
 		for n, slot := range slots {
 			c := *o
 			c.run = onRun{proven: o.Page.Next == "" && len(slots) <= smallest}
-			if i := slices.IndexFunc(o.Page.Attempts, func(a store.Attempt) bool { return a.Slot == slot }); i >= 0 {
+			isOfSlot := func(a store.Attempt) bool { return a.Slot == slot }
+			if i := slices.IndexFunc(o.Page.Attempts, isOfSlot); i >= 0 {
 				c.run.attempt = &o.Page.Attempts[i]
 			}
 			parts[n] = append(parts[n], &c)

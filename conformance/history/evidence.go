@@ -21,7 +21,9 @@ func grantedTwice(ops []*Op) string {
 	for _, o := range where(ops, (*Op).won) {
 		k := o.grant()
 		if w := winners[k]; w != nil && w.Claim.ID != o.Claim.ID {
-			return fmt.Sprintf("the read and the write are not atomic: attempt %d of a run was granted to %s and to %s; read after the lock is taken, and write before it is released", k.attempt, w.Claim.Instance, o.Claim.Instance)
+			return fmt.Sprintf("the read and the write are not atomic: attempt %d of a run was granted to %s and to %s; "+
+				"read after the lock is taken, and write before it is released",
+				k.attempt, w.Claim.Instance, o.Claim.Instance)
 		}
 		winners[k] = o
 	}
@@ -32,19 +34,40 @@ func grantedTwice(ops []*Op) string {
 // answer shows its effect and no other call can have caused that effect.
 func calledNotApplied(ops []*Op) string {
 	for _, o := range ops {
+		if o.Class != NotApplied {
+			continue
+		}
+
 		switch {
-		case o.Class != NotApplied:
-		case o.Claim != nil && slices.ContainsFunc(ops, func(a *Op) bool { return a.showsGrant(o.Claim) }) &&
-			!slices.ContainsFunc(ops, func(a *Op) bool { return a.Class != NotApplied && a.Claim != nil && sameAttemptClaim(a.Claim, o.Claim) }):
-			return fmt.Sprintf("an error after the write is reported as not applied: a claim by %s returned such an error, but %[1]s holds the run: %s", o.Claim.Instance, o.Error)
-		case o.Finish != nil && slices.ContainsFunc(ops, func(a *Op) bool { return a.showsFinish(o.Finish) }) &&
-			!slices.ContainsFunc(ops, func(a *Op) bool {
-				return a.Class != NotApplied && a.Finish != nil && a.Finish.Token == o.Finish.Token
-			}):
-			return fmt.Sprintf("an error after the write is reported as not applied: a finish returned such an error, but is recorded in the history: %s", o.Error)
+		case o.Claim != nil && hasUnexplainedGrant(ops, o.Claim):
+			return fmt.Sprintf("an error after the write is reported as not applied: "+
+				"a claim by %s returned such an error, but %[1]s holds the run: %s", o.Claim.Instance, o.Error)
+		case o.Finish != nil && hasUnexplainedFinish(ops, o.Finish):
+			return fmt.Sprintf("an error after the write is reported as not applied: "+
+				"a finish returned such an error, but is recorded in the history: %s", o.Error)
 		}
 	}
 	return ""
+}
+
+// hasUnexplainedGrant reports whether an answer shows that c was granted, although every claim of
+// that instance for that attempt was reported as not applied.
+func hasUnexplainedGrant(ops []*Op, c *store.ClaimRequest) bool {
+	showsGrant := func(o *Op) bool { return o.showsGrant(c) }
+	explainsGrant := func(o *Op) bool {
+		return o.Class != NotApplied && o.Claim != nil && sameAttemptClaim(o.Claim, c)
+	}
+	return slices.ContainsFunc(ops, showsGrant) && !slices.ContainsFunc(ops, explainsGrant)
+}
+
+// hasUnexplainedFinish reports whether an answer shows that f was recorded, although every finish
+// with that token was reported as not applied.
+func hasUnexplainedFinish(ops []*Op, f *store.FinishRequest) bool {
+	showsFinish := func(o *Op) bool { return o.showsFinish(f) }
+	explainsFinish := func(o *Op) bool {
+		return o.Class != NotApplied && o.Finish != nil && o.Finish.Token == f.Token
+	}
+	return slices.ContainsFunc(ops, showsFinish) && !slices.ContainsFunc(ops, explainsFinish)
 }
 
 // sameAttemptClaim reports whether a and b are claims by the same instance for the same attempt.
@@ -58,7 +81,8 @@ func (o *Op) showsGrant(c *store.ClaimRequest) bool {
 	case o.Class != Answered:
 		return false
 	case o.Claim != nil:
-		return o.Claimed.Verdict == store.VerdictRunning && o.Claim.Slot == c.Slot && o.Claimed.Attempt == c.After+1 && o.Claimed.Holder == c.Instance
+		isSameAttempt := o.Claim.Slot == c.Slot && o.Claimed.Attempt == c.After+1
+		return o.Claimed.Verdict == store.VerdictRunning && isSameAttempt && o.Claimed.Holder == c.Instance
 	case o.History != nil:
 		return slices.ContainsFunc(o.Page.Attempts, func(a store.Attempt) bool {
 			return a.Slot == c.Slot && a.Attempt == c.After+1 && a.Instance == c.Instance
@@ -69,8 +93,13 @@ func (o *Op) showsGrant(c *store.ClaimRequest) bool {
 
 // showsFinish reports whether o's answer shows that the finish f was recorded.
 func (o *Op) showsFinish(f *store.FinishRequest) bool {
-	return o.Class == Answered && o.History != nil && f.Token > 0 && slices.ContainsFunc(o.Page.Attempts, func(a store.Attempt) bool {
-		return a.Token == f.Token && (a.Status == store.StatusSuccess || a.Status == store.StatusFailed)
+	if o.Class != Answered || o.History == nil || f.Token <= 0 {
+		return false
+	}
+
+	return slices.ContainsFunc(o.Page.Attempts, func(a store.Attempt) bool {
+		isFinished := a.Status == store.StatusSuccess || a.Status == store.StatusFailed
+		return a.Token == f.Token && isFinished
 	})
 }
 
@@ -83,10 +112,13 @@ func nowPrecedesGrant(ops []*Op) string {
 		if o.Class != Answered || o.Claim == nil || o.Claimed.Verdict != store.VerdictRunning {
 			continue
 		}
+
 		for _, w := range ops {
 			first := w.won() && w.Claimed.Left == w.Claim.Lease // a repeat has less left
 			if first && w.Claimed.Now-nowTolerance > o.Claimed.Now && o.showsGrant(w.Claim) {
-				return fmt.Sprintf("the clock is read before the lock is taken, or it is not the store's: an answer with time %s reports an attempt that was granted at %s", slotText(o.Claimed.Now), slotText(w.Claimed.Now))
+				return fmt.Sprintf("the clock is read before the lock is taken, or it is not the store's: "+
+					"an answer with time %s reports an attempt that was granted at %s",
+					slotText(o.Claimed.Now), slotText(w.Claimed.Now))
 			}
 		}
 	}

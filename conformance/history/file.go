@@ -51,6 +51,7 @@ func (h *History) Write(w io.Writer) error {
 	b := bufio.NewWriter(w)
 	enc := json.NewEncoder(b)
 	enc.SetEscapeHTML(false)
+
 	if err := enc.Encode(wireHead{Version: FileVersion, Kind: &h.Kind, About: h.About}); err != nil {
 		return fmt.Errorf("history: %w", err)
 	}
@@ -67,8 +68,10 @@ func (h *History) Write(w io.Writer) error {
 func Read(r io.Reader) (*History, error) {
 	s := bufio.NewScanner(r)
 	s.Buffer(nil, maxLine)
+
 	h := &History{}
-	n, read := 0, h.readHead
+	n := 0
+	read := h.readHead // for the first line only
 	for s.Scan() {
 		n++
 		if err := read(s.Bytes()); err != nil {
@@ -76,6 +79,7 @@ func Read(r io.Reader) (*History, error) {
 		}
 		read = h.readOp
 	}
+
 	if err := s.Err(); err != nil {
 		return nil, fmt.Errorf("history: line %d: %w", n+1, err)
 	}
@@ -86,7 +90,6 @@ func Read(r io.Reader) (*History, error) {
 }
 
 func (h *History) readHead(line []byte) error {
-	var head wireHead
 	// Check the version first, because a later version may have fields that strict decoding
 	// rejects.
 	var version struct {
@@ -98,12 +101,15 @@ func (h *History) readHead(line []byte) error {
 	if version.Version != FileVersion {
 		return fmt.Errorf("the history has version %d; this program reads version %d", version.Version, FileVersion)
 	}
+
+	var head wireHead
 	if err := decodeStrict(line, &head); err != nil {
 		return err
 	}
 	if head.Kind == nil {
 		return errors.New("kind is missing; it must be \"lease\" or \"claim-only\"")
 	}
+
 	h.Kind = *head.Kind
 	h.About = head.About
 	return nil
@@ -113,6 +119,7 @@ func (h *History) readOp(line []byte) error {
 	if len(h.Ops) == maxOps {
 		return fmt.Errorf("a history has at most %d calls", maxOps)
 	}
+
 	var w wireOp
 	if err := decodeStrict(line, &w); err != nil {
 		return err
@@ -121,6 +128,7 @@ func (h *History) readOp(line []byte) error {
 	if err != nil {
 		return err
 	}
+
 	h.Ops = append(h.Ops, o)
 	return o.check()
 }
@@ -146,6 +154,7 @@ func (o *Op) check() error {
 	if err := o.checkRequest(); err != nil && o.Class != Invalid {
 		return err
 	}
+
 	for _, e := range o.Maybe {
 		if !validTime(e.At) || !validToken(e.Token) {
 			return fmt.Errorf("the call may have taken effect at %d with token %d, which is out of bounds", e.At, e.Token)
@@ -171,16 +180,30 @@ func (o *Op) checkRequest() error {
 	return o.History.Validate()
 }
 
+// checkAnswer reports whether all values in the call's answer are within bounds.
 func (o *Op) checkAnswer() bool {
-	c := o.Claimed
-	ok := validTime(o.Now()) && validTime(o.Claimed.Slot) && validCount(c.Attempt) && validToken(c.Token) && validLeft(c.Left) && c.By >= 0
 	for _, r := range o.Listed.Runs {
-		ok = ok && validTime(r.Slot) && validCount(r.Attempt) && validToken(r.Token) && validLeft(r.Left) && validCount(r.Counted) && validTime(r.Newest)
+		hasValidState := validLeft(r.Left) && validCount(r.Counted) && validTime(r.Newest)
+		if !validAttempt(r.Slot, r.Attempt, r.Token) || !hasValidState {
+			return false
+		}
 	}
+
 	for _, a := range o.Page.Attempts {
-		ok = ok && validTime(a.Slot) && validCount(a.Attempt) && validToken(a.Token) && validTime(a.StartedAt) && validTime(a.EndedAt)
+		hasValidTimes := validTime(a.StartedAt) && validTime(a.EndedAt)
+		if !validAttempt(a.Slot, a.Attempt, a.Token) || !hasValidTimes {
+			return false
+		}
 	}
-	return ok
+
+	c := o.Claimed
+	hasValidTimes := validTime(o.Now()) && validLeft(c.Left) && c.By >= 0
+	return validAttempt(c.Slot, c.Attempt, c.Token) && hasValidTimes
+}
+
+// validAttempt reports whether the values that identify an attempt are within bounds.
+func validAttempt(slot int64, number int, token store.Token) bool {
+	return validTime(slot) && validCount(number) && validToken(token)
 }
 
 func validTime(ms int64) bool           { return ms >= store.MinSlot && ms <= 1<<53 }

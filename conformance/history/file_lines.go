@@ -161,12 +161,26 @@ func toWire(o *Op) wireOp {
 		Process: o.Process, Call: wireSpan(o.Call), Return: wireSpan(o.Return),
 		Class: o.Class.String(), Error: o.Error, Unheard: o.Unheard, InFlight: o.InFlight,
 	}
+
 	switch {
 	case o.Claim != nil:
 		q, a := o.Claim, o.Claimed
 		w.Claim = &wireClaim{
-			Job: q.Job, Slot: q.Slot, ID: q.ID.String(), After: q.After, Instance: q.Instance, Reason: q.Reason, Lease: wireSpan(q.Lease), MaxEarly: wireSpan(q.MaxEarly), MaxLate: wireSpan(q.MaxLate),
-			Overlap: q.Overlap, MaxAttempts: q.MaxAttempts, HistorySize: q.HistorySize, Fingerprint: q.Fingerprint, Schedule: q.Schedule, ByHand: q.ByHand,
+			Job:         q.Job,
+			Slot:        q.Slot,
+			ID:          q.ID.String(),
+			After:       q.After,
+			Instance:    q.Instance,
+			Reason:      q.Reason,
+			Lease:       wireSpan(q.Lease),
+			MaxEarly:    wireSpan(q.MaxEarly),
+			MaxLate:     wireSpan(q.MaxLate),
+			Overlap:     q.Overlap,
+			MaxAttempts: q.MaxAttempts,
+			HistorySize: q.HistorySize,
+			Fingerprint: q.Fingerprint,
+			Schedule:    q.Schedule,
+			ByHand:      q.ByHand,
 		}
 		w.Claimed = &wireClaimed{
 			Verdict:     a.Verdict,
@@ -214,6 +228,7 @@ func toWire(o *Op) wireOp {
 			Now:      o.Page.Now,
 		}
 	}
+
 	if o.Class != Answered {
 		w.Claimed = nil
 		w.Beaten = nil
@@ -221,6 +236,7 @@ func toWire(o *Op) wireOp {
 		w.Listed = nil
 		w.Page = nil
 	}
+
 	if o.Maybe != nil {
 		list := []wireEffect{}
 		for _, e := range o.Maybe {
@@ -236,6 +252,7 @@ func (w *wireOp) op() (*Op, error) {
 	if class < 1 {
 		return nil, fmt.Errorf("unknown class %.40q; known are %q", w.Class, classNames[1:])
 	}
+
 	o := &Op{
 		Process: w.Process, Call: time.Duration(w.Call), Return: time.Duration(w.Return),
 		Class: Class(class), Error: w.Error, Unheard: w.Unheard, InFlight: w.InFlight,
@@ -246,16 +263,25 @@ func (w *wireOp) op() (*Op, error) {
 			o.Maybe = append(o.Maybe, Effect(e))
 		}
 	}
+
 	requests := count(w.Claim != nil, w.Heartbeat != nil, w.Finish != nil, w.Unfinished != nil, w.History != nil)
 	if requests != 1 {
 		return nil, fmt.Errorf("the call has %d requests; it must have one of claim, heartbeat, finish, unfinished and history", requests)
 	}
-	fits := (w.Claim != nil && w.Claimed != nil) || (w.Heartbeat != nil && w.Beaten != nil) || (w.Finish != nil && w.Finished != nil) ||
-		(w.Unfinished != nil && w.Listed != nil) || (w.History != nil && w.Page != nil)
+
 	answers := count(w.Claimed != nil, w.Beaten != nil, w.Finished != nil, w.Listed != nil, w.Page != nil)
-	if answered := o.Class == Answered; answers > 1 || (answers == 1) != answered || fits != answered {
+	matchingAnswers := count(
+		w.Claim != nil && w.Claimed != nil,
+		w.Heartbeat != nil && w.Beaten != nil,
+		w.Finish != nil && w.Finished != nil,
+		w.Unfinished != nil && w.Listed != nil,
+		w.History != nil && w.Page != nil,
+	)
+	wantAnswers := count(o.Class == Answered)
+	if answers != wantAnswers || matchingAnswers != wantAnswers {
 		return nil, errors.New("an answered call must have the answer that matches its request, and any other call must have none")
 	}
+
 	return o, w.fill(o)
 }
 
@@ -265,9 +291,20 @@ func (w *wireOp) fill(o *Op) (err error) {
 	case w.Claim != nil:
 		q := w.Claim
 		o.Claim = &store.ClaimRequest{
-			Job: q.Job, Slot: q.Slot, After: q.After, Instance: q.Instance, Reason: q.Reason, Lease: time.Duration(q.Lease),
-			MaxEarly: time.Duration(q.MaxEarly), MaxLate: time.Duration(q.MaxLate), Overlap: q.Overlap, MaxAttempts: q.MaxAttempts,
-			HistorySize: q.HistorySize, Fingerprint: q.Fingerprint, Schedule: q.Schedule, ByHand: q.ByHand,
+			Job:         q.Job,
+			Slot:        q.Slot,
+			After:       q.After,
+			Instance:    q.Instance,
+			Reason:      q.Reason,
+			Lease:       time.Duration(q.Lease),
+			MaxEarly:    time.Duration(q.MaxEarly),
+			MaxLate:     time.Duration(q.MaxLate),
+			Overlap:     q.Overlap,
+			MaxAttempts: q.MaxAttempts,
+			HistorySize: q.HistorySize,
+			Fingerprint: q.Fingerprint,
+			Schedule:    q.Schedule,
+			ByHand:      q.ByHand,
 		}
 		o.Claim.ID, err = store.ParseClaimID(q.ID)
 		if a := w.Claimed; a != nil {

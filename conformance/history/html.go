@@ -72,9 +72,11 @@ func newDrawing(h *History) *drawing {
 		d.Height = headHeight
 		return d
 	}
+
 	d.Legend = legend(ops)
 	scale := newScale(ops)
 	d.Height = scale.foot() + rowHeight
+
 	x := 4
 	laneOf := map[int64]int{}
 	for _, slot := range slotsOf(ops) {
@@ -82,6 +84,7 @@ func newDrawing(h *History) *drawing {
 		d.Columns = append(d.Columns, drawnColumn{Name: slotText(slot), X: x + laneWidth/2, Top: headHeight, Foot: d.Height})
 		x += laneWidth
 	}
+
 	columnOf := map[string]int{}
 	for _, p := range processes(ops) {
 		columnOf[p] = x
@@ -89,6 +92,7 @@ func newDrawing(h *History) *drawing {
 		x += columnWidth
 	}
 	d.Width = x + 4
+
 	for i, o := range ops {
 		d.Calls = append(d.Calls, drawCall(i+1, o, ops[0].Call, columnOf[o.Process], scale))
 	}
@@ -100,14 +104,25 @@ func newDrawing(h *History) *drawing {
 
 func drawCall(n int, o *Op, begin time.Duration, x int, s scale) drawnCall {
 	c := drawnCall{
-		N: n, X: x + 4, Width: columnWidth - 8, Y: s.at(o.Call), Mark: o.mark(), Class: o.Class.String(),
-		Process: o.Process, What: o.Request(), Outcome: o.Answer(), Called: fmt.Sprintf("%.2f", millis(o.Call-begin)), Returned: o.returned(begin),
+		N:        n,
+		X:        x + 4,
+		Width:    columnWidth - 8,
+		Y:        s.at(o.Call),
+		Mark:     o.mark(),
+		Class:    o.Class.String(),
+		Process:  o.Process,
+		What:     o.Request(),
+		Outcome:  o.Answer(),
+		Called:   fmt.Sprintf("%.2f", millis(o.Call-begin)),
+		Returned: o.returned(begin),
 	}
+
 	c.Height = max(minCall, s.at(o.Return)-c.Y)
 	if isPending(o) { // it may have taken effect until the end
 		c.Class = "pending"
 		c.Height = max(minCall, s.foot()-c.Y)
 	}
+
 	c.TextX = c.X + c.Width/2
 	c.TextY = c.Y + 12
 	return c
@@ -115,11 +130,19 @@ func drawCall(n int, o *Op, begin time.Duration, x int, s scale) drawnCall {
 
 func drawLease(l leaseBar, x int, s scale) drawnLease {
 	from, to := s.at(s.local(l.from)), s.at(s.local(l.to))
+
 	// Alternate attempts between left and right, so that overlapping leases are visible.
 	x += laneWidth/2 - barWidth - 1 + (l.attempt+1)%2*(barWidth+2)
+
 	return drawnLease{
-		X: x, Width: barWidth, Y: from, Height: max(3, to-from), TextX: x + barWidth/2, TextY: from + 12, Attempt: l.attempt,
-		Says: fmt.Sprintf("attempt %d of %s, token %d", l.attempt, clip(l.holder), l.token),
+		X:       x,
+		Width:   barWidth,
+		Y:       from,
+		Height:  max(3, to-from),
+		TextX:   x + barWidth/2,
+		TextY:   from + 12,
+		Attempt: l.attempt,
+		Says:    fmt.Sprintf("attempt %d of %s, token %d", l.attempt, clip(l.holder), l.token),
 	}
 }
 
@@ -155,6 +178,7 @@ func (s scale) at(t time.Duration) int {
 	case i == len(s.moments):
 		return s.foot()
 	}
+
 	before, after := s.moments[i-1], s.moments[i]
 	return headHeight + (i-1)*rowHeight + rowHeight/2 + int(float64(rowHeight)*float64(t-before)/float64(after-before))
 }
@@ -197,6 +221,7 @@ func leasesOf(ops []*Op) []leaseBar {
 			}
 		}
 	}
+
 	for _, o := range ops {
 		if o.Finish != nil && o.Finished.Recorded {
 			if l := byToken[o.Finish.Token]; l != nil {
@@ -204,6 +229,7 @@ func leasesOf(ops []*Op) []leaseBar {
 			}
 		}
 	}
+
 	var bars []leaseBar
 	for _, l := range byToken {
 		if l.to > l.from {

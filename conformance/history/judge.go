@@ -51,26 +51,34 @@ const DefaultSteps = 300_000
 func Judge(h *History, steps int) Judgement {
 	j := Judgement{Verdict: Legal, Ops: len(h.Ops)}
 	if err := h.validate(); err != nil {
-		j.Verdict, j.Reason = Unknown, err.Error()
+		j.Verdict = Unknown
+		j.Reason = err.Error()
 		return j
 	}
+
 	steps = cmp.Or(steps, DefaultSteps)
 	jobs := h.byJob()
 	for _, job := range slices.Sorted(maps.Keys(jobs)) {
 		j.Jobs++
 		resolved, err := resolve(h.Kind, jobs[job])
 		if err == nil {
-			switch v, stuck := search(h.Kind, resolved, steps); v {
+			verdict, stuck := search(h.Kind, resolved, steps)
+			switch verdict {
 			case Illegal:
-				j.Verdict, j.Culprit, j.Job, j.Stuck = Illegal, h.with(resolved), job, stuck
+				j.Verdict = Illegal
+				j.Culprit = h.with(resolved)
+				j.Job = job
+				j.Stuck = stuck
 				j.Reason = fmt.Sprintf("job %q: no order of its %d calls follows the rules", job, len(resolved))
 				return j
 			case Unknown:
 				err = fmt.Errorf("its %d calls have too many possible orders to check in %d steps", len(resolved), steps)
 			}
 		}
+
 		if err != nil && j.Verdict == Legal {
-			j.Verdict, j.Reason = Unknown, fmt.Sprintf("job %q: %v", job, err)
+			j.Verdict = Unknown
+			j.Reason = fmt.Sprintf("job %q: %v", job, err)
 		}
 	}
 	return j
@@ -119,6 +127,7 @@ func search(kind store.Kind, ops []*Op, steps int) (Verdict, []*Op) {
 		b := &budget{steps}
 		return leaseRules(ops, b).search(ops, b)
 	}
+
 	verdict := Legal
 	for _, run := range byRun(ops) {
 		v, stuck := claimOnlyRules.search(run, &budget{steps})
@@ -142,9 +151,15 @@ func (b *budget) spend() bool {
 func (r rules[S]) search(ops []*Op, b *budget) (Verdict, []*Op) {
 	calls := make([]porcupine.Operation, 0, len(ops))
 	for _, o := range ops {
-		if o.Class == NotApplied || o.Class == Invalid || (o.Class == Lost && o.reads()) || (r.skip != nil && r.skip(o)) {
+		isRejected := o.Class == NotApplied || o.Class == Invalid
+		isLostRead := o.Class == Lost && o.reads()
+		if isRejected || isLostRead {
 			continue
 		}
+		if r.skip != nil && r.skip(o) {
+			continue
+		}
+
 		c := porcupine.Operation{Input: o, Call: int64(o.Call), Return: int64(o.Return)}
 		if w, known := r.when[o]; known {
 			c.Call = int64(w[0])
@@ -155,6 +170,7 @@ func (r rules[S]) search(ops []*Op, b *budget) (Verdict, []*Op) {
 		}
 		calls = append(calls, c)
 	}
+
 	// The model is nondeterministic, so porcupine's state is the set of all possible store states.
 	m := porcupine.Model{
 		Init: func() any { return []S{r.init} },
@@ -164,6 +180,7 @@ func (r rules[S]) search(ops []*Op, b *budget) (Verdict, []*Op) {
 				if !b.spend() {
 					return false, nil
 				}
+
 				o := input.(*Op)
 				next := r.step(state, o)
 				if o.InFlight {
@@ -183,6 +200,7 @@ func (r rules[S]) search(ops []*Op, b *budget) (Verdict, []*Op) {
 			return sum
 		},
 	}
+
 	result, info := porcupine.CheckOperationsVerbose(m, calls, 0)
 	switch {
 	case result == porcupine.Ok:
@@ -195,15 +213,27 @@ func (r rules[S]) search(ops []*Op, b *budget) (Verdict, []*Op) {
 
 // add inserts state into set and keeps the invariant that no member covers another.
 func (r rules[S]) add(set []S, state S) []S {
-	if slices.ContainsFunc(set, func(s S) bool { return r.covers(s, state) }) {
+	if r.coverOne(set, state) {
 		return set
 	}
-	return append(slices.DeleteFunc(set, func(s S) bool { return r.covers(state, s) }), state)
+
+	set = slices.DeleteFunc(set, func(s S) bool { return r.covers(state, s) })
+	return append(set, state)
+}
+
+// coverOne reports whether a member of set covers state.
+func (r rules[S]) coverOne(set []S, state S) bool {
+	return slices.ContainsFunc(set, func(s S) bool { return r.covers(s, state) })
 }
 
 // coverAll reports whether each state of b is covered by one of a.
 func (r rules[S]) coverAll(a, b []S) bool {
-	return !slices.ContainsFunc(b, func(t S) bool { return !slices.ContainsFunc(a, func(s S) bool { return r.covers(s, t) }) })
+	for _, state := range b {
+		if !r.coverOne(a, state) {
+			return false
+		}
+	}
+	return true
 }
 
 // stuck returns up to five of the earliest answered calls that are not in the longest legal order
@@ -217,10 +247,12 @@ func stuck(ops []*Op, info porcupine.LinearizationInfo) []*Op {
 			}
 		}
 	}
+
 	placed := map[*Op]bool{}
 	for _, c := range longest {
 		placed[c.Input.(*Op)] = true
 	}
+
 	left := where(ops, func(o *Op) bool { return o.Class == Answered && !placed[o] })
 	slices.SortStableFunc(left, byCall)
 	return left[:min(len(left), 5)]

@@ -17,18 +17,22 @@ func Ladder(h *History) string {
 	if len(ops) == 0 {
 		return "no calls\n"
 	}
+
 	columns := processes(ops)
 	begin := ops[0].Call
+
 	var b strings.Builder
 	b.WriteString(legend(ops))
 	if len(columns) > 1 {
 		b.WriteString("; · a call of another process")
 	}
+
 	fmt.Fprintf(&b, "\n%10s %10s  ", "called", "returned")
 	for _, c := range columns {
 		fmt.Fprintf(&b, "%-*s ", width(c), c)
 	}
 	b.WriteByte('\n')
+
 	for _, o := range ops {
 		fmt.Fprintf(&b, "%10.2f %10s  ", millis(o.Call-begin), o.returned(begin))
 		for _, c := range columns {
@@ -71,6 +75,7 @@ func (o *Op) mark() string {
 	case o.Finish != nil:
 		verb = "F"
 	}
+
 	switch {
 	case isPending(o):
 		return verb + "?"
@@ -82,17 +87,21 @@ func (o *Op) mark() string {
 
 // legend explains the marks that occur in ops.
 func legend(ops []*Op) string {
-	explain := func(all [][2]string) string {
+	type symbol struct{ mark, meaning string }
+	explain := func(symbols []symbol) string {
 		var entries []string
-		for _, x := range all {
-			if slices.ContainsFunc(ops, func(o *Op) bool { return strings.Contains(o.mark(), x[0]) }) {
-				entries = append(entries, x[0]+" "+x[1])
+		for _, s := range symbols {
+			hasMark := func(o *Op) bool { return strings.Contains(o.mark(), s.mark) }
+			if slices.ContainsFunc(ops, hasMark) {
+				entries = append(entries, s.mark+" "+s.meaning)
 			}
 		}
 		return strings.Join(entries, ", ")
 	}
-	text := explain([][2]string{{"C", "claim"}, {"H", "heartbeat"}, {"F", "finish"}, {"R", "recall"}})
-	if signs := explain([][2]string{{"+", "it changed the store"}, {"?", "it may have changed it"}}); signs != "" {
+
+	text := explain([]symbol{{"C", "claim"}, {"H", "heartbeat"}, {"F", "finish"}, {"R", "recall"}})
+	signs := explain([]symbol{{"+", "it changed the store"}, {"?", "it may have changed it"}})
+	if signs != "" {
 		text += "; " + signs
 	}
 	return text

@@ -44,6 +44,7 @@ func leaseRules(ops []*Op, b *budget) rules[leaseState] {
 			l.last = append(l.last, o.latest())
 		}
 	}
+
 	r := rules[leaseState]{
 		init:   leaseState{job: new(model.Job), now: math.MinInt64 / 2, over: string(make([]byte, (len(l.pending)+7)/8))},
 		step:   l.step,
@@ -63,6 +64,7 @@ func clockRises(ops []*Op) bool {
 	called := where(ops, func(o *Op) bool { return o.Class == Answered })
 	slices.SortFunc(called, byCall)
 	returned := slices.SortedFunc(slices.Values(called), func(a, b *Op) int { return cmp.Compare(a.Return, b.Return) })
+
 	latest := int64(math.MinInt64 / 2)
 	for _, c := range called {
 		for ; len(returned) > 0 && returned[0].Return < c.Call; returned = returned[1:] {
@@ -126,9 +128,16 @@ func answeredStep(before *model.Job, o *Op) (after []*model.Job) {
 	if o.Claim != nil {
 		return allowed.Claim(before, *o.Claim, o.Claimed)
 	}
+
 	j := before.Clone()
-	if (o.Heartbeat != nil && j.Heartbeat(o.Now(), *o.Heartbeat).Renewed == o.Beaten.Renewed) ||
-		(o.Finish != nil && j.Finish(o.Now(), *o.Finish).Recorded == o.Finished.Recorded) {
+	agrees := false
+	switch {
+	case o.Heartbeat != nil:
+		agrees = j.Heartbeat(o.Now(), *o.Heartbeat).Renewed == o.Beaten.Renewed
+	case o.Finish != nil:
+		agrees = j.Finish(o.Now(), *o.Finish).Recorded == o.Finished.Recorded
+	}
+	if agrees {
 		after = append(after, j)
 	}
 	return after
@@ -144,6 +153,7 @@ func readAgrees(j *model.Job, o *Op) bool {
 			return allowed.Run(want, got)
 		})
 	}
+
 	if o.History.Page != "" {
 		return true // page boundaries are up to the store
 	}
@@ -151,6 +161,7 @@ func readAgrees(j *model.Job, o *Op) bool {
 	if err != nil {
 		return false
 	}
+
 	got := o.Page.Attempts
 	if o.Page.Next != "" { // a page may be shorter than it has to be
 		want.Attempts = want.Attempts[:min(len(want.Attempts), len(got))]
@@ -179,9 +190,11 @@ func effectWindows(ops []*Op) map[*Op][2]time.Duration {
 			high = min(high, (now+1)*ms-int64(o.Call))
 		}
 	}
+
 	const slack = (clockOrder + clockSlack) * ms
 	windows := map[*Op][2]time.Duration{}
-	for _, o := range where(answered, func(o *Op) bool { return !o.reads() }) {
+	writes := where(answered, func(o *Op) bool { return !o.reads() })
+	for _, o := range writes {
 		from := max(o.Call, time.Duration(o.Now()*ms-high-slack))
 		to := min(o.Return, time.Duration((o.Now()+1)*ms-low+slack))
 		if from > to {
@@ -189,6 +202,7 @@ func effectWindows(ops []*Op) map[*Op][2]time.Duration {
 		}
 		windows[o] = [2]time.Duration{from, to}
 	}
+
 	for _, r := range where(answered, (*Op).reads) {
 		from := r.Call
 		for w, window := range windows {

@@ -27,14 +27,16 @@ func Minimise(h *History, steps int, deadline time.Time) (*History, []string) {
 		// rules.
 		return h, []string{"the history cannot be minimised because the store's clock went back"}
 	}
-	m := minimiser{h: h, illegal: func(ops []*Op) bool {
+
+	illegal := func(ops []*Op) bool {
 		if time.Now().After(deadline) {
 			return false
 		}
 		v, _ := search(h.Kind, ops, steps)
 		return v == Illegal
-	}}
-	m.ops = h.inOrder()
+	}
+
+	m := minimiser{h: h, ops: h.inOrder(), illegal: illegal}
 	m.truncate()
 	m.dropNoOps()
 	return h.with(m.ops), m.steps
@@ -60,7 +62,9 @@ func (m *minimiser) truncate() {
 	returns := mapSlice(m.ops, func(o *Op) time.Duration { return o.Return })
 	slices.Sort(returns)
 	returns = slices.Compact(returns)
-	high := sort.Search(len(returns)-1, func(i int) bool { return m.illegal(cutAt(m.ops, returns[i])) }) // the full history is known to be illegal
+
+	// The last return is not tried, because the full history is known to be illegal.
+	high := sort.Search(len(returns)-1, func(i int) bool { return m.illegal(cutAt(m.ops, returns[i])) })
 	if high < len(returns)-1 {
 		m.applyReduction(fmt.Sprintf("cut at %.2f ms", millis(returns[high])), cutAt(m.ops, returns[high]))
 	}
@@ -91,17 +95,21 @@ func (m *minimiser) dropNoOps() {
 	for _, o := range m.ops {
 		idle[o] = m.changesNothing(o)
 	}
+
 	ops := m.ops
 	for size := len(ops); size >= 1; size /= 2 {
 		for from := 0; from < len(ops); {
 			to := min(from+size, len(ops))
 			kept := slices.DeleteFunc(slices.Clone(ops[from:to]), func(o *Op) bool { return idle[o] })
-			if rest := slices.Concat(ops[:from], kept, ops[to:]); len(rest) < len(ops) && m.illegal(rest) {
-				ops, to = rest, from+len(kept)
+			rest := slices.Concat(ops[:from], kept, ops[to:])
+			if len(rest) < len(ops) && m.illegal(rest) {
+				ops = rest
+				to = from + len(kept)
 			}
 			from = to
 		}
 	}
+
 	m.applyReduction("reads and refusals without effect", ops)
 }
 
@@ -120,13 +128,16 @@ func (m *minimiser) changesNothing(o *Op) bool {
 	case o.Finish != nil:
 		return !o.Finished.Recorded
 	}
+
 	switch o.Claimed.Verdict {
 	case store.VerdictRunning, store.VerdictOverlap, store.VerdictFinished, store.VerdictLate, store.VerdictEarly:
 		return true
 	case store.VerdictSuperseded: // on a lease store, this closes the run if it exists
-		return m.h.Kind == store.KindClaimOnly || !slices.ContainsFunc(m.ops, func(p *Op) bool {
-			return p.Claim != nil && p.Claim.Slot == o.Claim.Slot && (p.won() || isPending(p))
-		})
+		mayCreateRun := func(p *Op) bool {
+			claimsSameSlot := p.Claim != nil && p.Claim.Slot == o.Claim.Slot
+			return claimsSameSlot && (p.won() || isPending(p))
+		}
+		return m.h.Kind == store.KindClaimOnly || !slices.ContainsFunc(m.ops, mayCreateRun)
 	}
 	return false
 }
@@ -135,7 +146,10 @@ func (m *minimiser) changesNothing(o *Op) bool {
 // The call then clamps that lease to its nominal length, which is a change.
 func (m *minimiser) cutsLeases(o *Op) bool {
 	return slices.ContainsFunc(m.ops, func(p *Op) bool {
-		return p != o && p.Call <= o.Return && (p.won() || (p.Heartbeat != nil && p.Beaten.Renewed)) && o.Now() < p.Now()
+		mayPrecede := p != o && p.Call <= o.Return
+		isRenewal := p.Heartbeat != nil && p.Beaten.Renewed
+		setsLease := p.won() || isRenewal
+		return mayPrecede && setsLease && o.Now() < p.Now()
 	})
 }
 
@@ -155,10 +169,14 @@ func Turn(h *History) string {
 	if len(answered) == 0 {
 		return ""
 	}
+
 	last := slices.MaxFunc(answered, func(a, b *Op) int { return cmp.Compare(a.Return, b.Return) })
 	if v, _ := search(h.Kind, cutAt(ops, last.Return-1), DefaultSteps/4); v != Legal {
 		return ""
 	}
+
 	begin := ops[0].Call
-	return fmt.Sprintf("Up to the answer that %s got at %s ms (%s, called at %.2f ms) there is an order that follows the rules; with it there is none.", last.Process, last.returned(begin), last.mark(), millis(last.Call-begin))
+	return fmt.Sprintf("Up to the answer that %s got at %s ms (%s, called at %.2f ms) "+
+		"there is an order that follows the rules; with it there is none.",
+		last.Process, last.returned(begin), last.mark(), millis(last.Call-begin))
 }

@@ -191,6 +191,7 @@ func (o *Op) about(job string) *Op {
 	if o.Unfinished == nil || len(o.Unfinished.Jobs) < 2 {
 		return o
 	}
+
 	c := *o
 	c.Unfinished = &store.UnfinishedRequest{Jobs: []string{job}}
 	c.Listed.Runs = slices.DeleteFunc(slices.Clone(o.Listed.Runs), func(r store.UnfinishedRun) bool { return r.Job != job })

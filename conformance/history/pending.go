@@ -28,7 +28,10 @@ func (o *Op) latest() int64 {
 
 // hasToken reports whether the call is a heartbeat or finish whose token satisfies such.
 func (o *Op) hasToken(such func(store.Token) bool) bool {
-	return (o.Heartbeat != nil && such(o.Heartbeat.Token)) || (o.Finish != nil && such(o.Finish.Token))
+	if o.Heartbeat != nil {
+		return such(o.Heartbeat.Token)
+	}
+	return o.Finish != nil && such(o.Finish.Token)
 }
 
 // branches returns s and all states that pending calls can have produced from s before o takes
@@ -43,10 +46,12 @@ func (l *leaseChecker) branches(s leaseState, o *Op) []leaseState {
 			if !l.budget.spend() {
 				return nil
 			}
+
 			for _, next := range l.effects(all[i], n, o) {
 				next.over = mark(next.over, n)
 				next = l.settled(next)
-				if !slices.ContainsFunc(all, func(t leaseState) bool { return t.covers(next) }) {
+				isCovered := slices.ContainsFunc(all, func(t leaseState) bool { return t.covers(next) })
+				if !isCovered {
 					all = append(all, next)
 				}
 			}
@@ -57,21 +62,25 @@ func (l *leaseChecker) branches(s leaseState, o *Op) []leaseState {
 
 // effects returns the states after the n-th pending call, if it had its effect before o.
 func (l *leaseChecker) effects(s leaseState, n int, o *Op) (after []leaseState) {
-	p, by := l.pending[n], o.Now()
+	p := l.pending[n]
+	by := o.Now()
 	try := func(job *model.Job, at int64) {
-		if (l.rising && at > by+clockOrder) || job.Equal(s.job) {
+		isTooLate := l.rising && at > by+clockOrder
+		if isTooLate || job.Equal(s.job) {
 			return // the effect is later than o, or changes nothing
 		}
 		if next, ok := l.changed(s, job, at); ok {
 			after = append(after, next)
 		}
 	}
+
 	if p.InFlight && p.Class == Answered {
 		for _, job := range answeredStep(s.job, p) {
 			try(job, p.Now())
 		}
 		return after
 	}
+
 	for i, e := range p.Maybe {
 		if e.At == 0 {
 			if slot, _ := p.Slot(); !handedOver(s.job, slot) {
@@ -79,6 +88,7 @@ func (l *leaseChecker) effects(s leaseState, n int, o *Op) (after []leaseState) 
 			}
 			e.At = max(by, s.now)
 		}
+
 		first := s.now - clockOrder
 		if l.rising && p.Heartbeat != nil {
 			if i+1 < len(p.Maybe) && p.Maybe[i+1].At <= first {
@@ -86,12 +96,15 @@ func (l *leaseChecker) effects(s leaseState, n int, o *Op) (after []leaseState) 
 			}
 			e.At = max(e.At, first)
 		}
-		if (l.rising && (e.At > by+clockOrder || e.At < first)) || l.laterTwin(s, n, o, e) {
+
+		isOutOfOrder := l.rising && (e.At > by+clockOrder || e.At < first)
+		if isOutOfOrder || l.laterTwin(s, n, o, e) {
 			continue
 		}
 		if !l.budget.spend() {
 			return nil
 		}
+
 		for _, job := range atEdge(s.job, e.At, p) {
 			if applyEffect(job, p, e) {
 				try(job, e.At)
@@ -116,8 +129,14 @@ func unfinished(j *model.Job) []store.UnfinishedRun { return j.Unfinished(math.M
 func (l *leaseChecker) laterTwin(s leaseState, n int, o *Op, e Effect) bool {
 	p := l.pending[n]
 	for i, twin := range l.pending[n+1:] {
-		if p.Heartbeat != nil && twin.Heartbeat != nil && *p.Heartbeat == *twin.Heartbeat && twin.Call <= o.Return &&
-			!marked(s.over, n+1+i) && len(twin.Maybe) > 0 && twin.Maybe[0].At <= e.At {
+		isIdentical := p.Heartbeat != nil && twin.Heartbeat != nil && *p.Heartbeat == *twin.Heartbeat
+		if !isIdentical {
+			continue
+		}
+
+		isStillPending := twin.Call <= o.Return && !marked(s.over, n+1+i)
+		isEarlyEnough := len(twin.Maybe) > 0 && twin.Maybe[0].At <= e.At
+		if isStillPending && isEarlyEnough {
 			return true
 		}
 	}
@@ -130,20 +149,25 @@ func (l *leaseChecker) settled(s leaseState) leaseState {
 	if !l.rising {
 		return s
 	}
+
 	newest, granted := s.job.Newest()
 	runs := unfinished(s.job)
 	for n, p := range l.pending {
 		if marked(s.over, n) {
 			continue
 		}
+
 		slot, _ := p.Slot()
 		run := slices.IndexFunc(runs, func(u store.UnfinishedRun) bool { return u.Slot == slot })
-		switch {
-		case run < 0 && granted && slot <= newest, // the run has ended, or can never be granted
-			run >= 0 && p.hasToken(func(t store.Token) bool {
-				return t < runs[run].Token || (t == runs[run].Token && !runs[run].Open)
-			}),
-			l.last[n] < s.now-clockOrder:
+		isStale := func(t store.Token) bool {
+			isReleased := t == runs[run].Token && !runs[run].Open
+			return t < runs[run].Token || isReleased
+		}
+
+		isRunOver := run < 0 && granted && slot <= newest // the run has ended, or can never be granted
+		hasStaleToken := run >= 0 && p.hasToken(isStale)
+		isTooOld := l.last[n] < s.now-clockOrder
+		if isRunOver || hasStaleToken || isTooOld {
 			s.over = mark(s.over, n)
 		}
 	}
@@ -164,7 +188,9 @@ func applyEffect(j *model.Job, o *Op, e Effect) bool {
 	switch {
 	case o.Claim != nil:
 		a, err := j.ClaimSeen(e.At, *o.Claim, e.Token)
-		return err == nil && (a.Verdict == store.VerdictWon) == (e.Token != 0) && a.Token == e.Token
+		won := a.Verdict == store.VerdictWon
+		mustWin := e.Token != 0
+		return err == nil && won == mustWin && a.Token == e.Token
 	case o.Heartbeat != nil:
 		return j.Heartbeat(e.At, *o.Heartbeat).Renewed
 	default:

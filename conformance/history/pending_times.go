@@ -34,16 +34,19 @@ func resolve(kind store.Kind, ops []*Op) ([]*Op, error) {
 	case unanswered*len(ops) > maxTraceWork:
 		return nil, fmt.Errorf("%d of %d calls were not answered, which is too many", unanswered, len(ops))
 	}
+
 	last, err := lastReading(ops)
 	if err != nil {
 		return nil, err
 	}
+
 	t := traces{ops: ops, attempts: last.Page.Attempts, offset: clockLead(ops) - 1}
 	resolved := slices.Clone(ops)
 	for i, o := range ops {
 		if !open(o) {
 			continue
 		}
+
 		c := *o
 		switch {
 		case o.Claim != nil:
@@ -63,13 +66,20 @@ func resolve(kind store.Kind, ops []*Op) ([]*Op, error) {
 func lastReading(ops []*Op) (*Op, error) {
 	var last *Op
 	for _, o := range ops {
-		if o.History != nil && o.Class == Answered && o.History.Page == "" && o.Page.Next == "" && (last == nil || o.Call > last.Call) {
+		if o.History == nil || o.Class != Answered {
+			continue
+		}
+
+		isComplete := o.History.Page == "" && o.Page.Next == ""
+		isLatest := last == nil || o.Call > last.Call
+		if isComplete && isLatest {
 			last = o
 		}
 	}
 	if last == nil {
 		return nil, errors.New("a call was not answered, and the job's whole history was never read, so it is unknown whether the call took effect")
 	}
+
 	for _, o := range ops {
 		if o != last && o.Class == Answered && o.Return > last.Call {
 			return nil, fmt.Errorf("a call was not answered, and the job's history was not read after all other calls: %v returned later", o)
@@ -106,6 +116,7 @@ func (t *traces) claim(o *Op) []Effect {
 			granted[a.Attempt] = true
 		}
 	}
+
 	for _, a := range t.attempts {
 		if a.Slot != o.Claim.Slot {
 			continue
@@ -113,6 +124,7 @@ func (t *traces) claim(o *Op) []Effect {
 		if a.Instance == o.Claim.Instance && a.Attempt == o.Claim.After+1 {
 			list = append(list, Effect{At: a.StartedAt, Token: a.Token})
 		}
+
 		switch {
 		case granted[a.Attempt+1]: // the next attempt ended this one
 		case a.HandedOver:
@@ -146,17 +158,21 @@ func (t *traces) heartbeat(o *Op) []Effect {
 	if i < 0 {
 		return []Effect{}
 	}
-	of, lease := t.attempts[i], ms(o.Heartbeat.Lease)
-	list := []Effect{{t.earliest(o), 0}}
+	of := t.attempts[i]
+	lease := ms(o.Heartbeat.Lease)
+
+	list := []Effect{{At: t.earliest(o)}}
 	seen := func(now, end int64) { // an attempt that has ended has no lease to observe
 		if of.EndedAt == 0 || now <= of.EndedAt+clockOrder {
 			list = append(list, Effect{At: end - lease, Token: 0})
 		}
 	}
+
 	for _, a := range t.attempts { // also covers unanswered claims
 		seen(a.StartedAt, a.StartedAt+1)
 		seen(a.EndedAt, a.EndedAt+1)
 	}
+
 	for _, p := range t.ops {
 		now := p.Now()
 		switch {
@@ -174,6 +190,7 @@ func (t *traces) heartbeat(o *Op) []Effect {
 			}
 		}
 	}
+
 	if of.EndedAt != 0 {
 		list = slices.DeleteFunc(list, func(e Effect) bool { return e.At > of.EndedAt })
 	}

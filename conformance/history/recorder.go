@@ -47,10 +47,11 @@ func (r *Recorder) Deaf(process string, s store.Store) store.Store {
 // recorded implements Store and Deaf. A call is recorded only when it returns, so the history is
 // incomplete, and must not be checked, while any call is in flight.
 func (r *Recorder) recorded(process string, s store.Store, deaf bool) store.Store {
-	return &wrap.Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+	record := func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 		o := &Op{Process: process, Unheard: deaf, Call: r.Elapsed()}
 		a, err := call(ctx)
 		o.Return = r.Elapsed()
+
 		switch q := request.(type) {
 		case store.ClaimRequest:
 			o.Claim = &q
@@ -74,9 +75,11 @@ func (r *Recorder) recorded(process string, s store.Store, deaf bool) store.Stor
 		if err != nil {
 			o.Error = err.Error()
 		}
+
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.h.Ops = append(r.h.Ops, o)
 		return a, err
-	}}
+	}
+	return &wrap.Store{To: s, By: record}
 }

@@ -28,8 +28,10 @@ func (h *History) Stats() Stats {
 	granted := map[grantKey]bool{}
 	known := map[store.Token]bool{}
 	for _, o := range where(h.Ops, (*Op).won) {
-		granted[o.grant()], known[o.Claimed.Token] = true, true
+		granted[o.grant()] = true
+		known[o.Claimed.Token] = true
 	}
+
 	released := map[grantKey]bool{}
 	claims := map[runKey][]*Op{}
 	for _, o := range h.Ops {
@@ -54,9 +56,11 @@ func (h *History) Stats() Stats {
 			}
 		}
 	}
+
 	s.Won = len(granted)
 	for g := range granted {
-		switch before := (grantKey{run: g.run, attempt: g.attempt - 1}); {
+		before := grantKey{run: g.run, attempt: g.attempt - 1}
+		switch {
 		case g.attempt < 2:
 		case released[before]:
 			s.HandOvers++
@@ -64,6 +68,7 @@ func (h *History) Stats() Stats {
 			s.Takeovers++
 		}
 	}
+
 	for _, list := range claims {
 		s.Contended += count(contended(list))
 	}
@@ -109,6 +114,7 @@ func (s Stats) Lacks(kind store.Kind) (missing []string) {
 			missing = append(missing, fmt.Sprintf("%d %s (at least %d)", got, what, minimum))
 		}
 	}
+
 	need("calls", s.Calls, 200)
 	need("runs claimed by two processes concurrently", s.Contended, 5)
 	need("lost answers", s.Lost+s.Unheard, 5)
@@ -123,6 +129,7 @@ func (s Stats) Lacks(kind store.Kind) (missing []string) {
 
 // String formats the counts on one line.
 func (s Stats) String() string {
-	return fmt.Sprintf("%d calls, %d without an answer, %d whose answer was discarded; %d contended runs, %d grants, %d takeovers, %d hand-overs, %d stale tokens refused, %d attempts finished",
+	return fmt.Sprintf("%d calls, %d without an answer, %d whose answer was discarded; "+
+		"%d contended runs, %d grants, %d takeovers, %d hand-overs, %d stale tokens refused, %d attempts finished",
 		s.Calls, s.Lost, s.Unheard, s.Contended, s.Won, s.Takeovers, s.HandOvers, s.Stale, s.Ended)
 }

@@ -21,9 +21,11 @@ func (o *Op) Request() string {
 	switch {
 	case o.Claim != nil:
 		q := o.Claim
-		return fmt.Sprintf("claim %s after %d by %s id %.8s lease %v %v", slotText(q.Slot), q.After, clip(q.Instance), q.ID, store.FormatDuration(q.Lease), q.Overlap)
+		return fmt.Sprintf("claim %s after %d by %s id %.8s lease %v %v",
+			slotText(q.Slot), q.After, clip(q.Instance), q.ID, store.FormatDuration(q.Lease), q.Overlap)
 	case o.Heartbeat != nil:
-		return fmt.Sprintf("heartbeat %s token %d lease %v", slotText(o.Heartbeat.Slot), o.Heartbeat.Token, store.FormatDuration(o.Heartbeat.Lease))
+		q := o.Heartbeat
+		return fmt.Sprintf("heartbeat %s token %d lease %v", slotText(q.Slot), q.Token, store.FormatDuration(q.Lease))
 	case o.Finish != nil:
 		return fmt.Sprintf("finish %s token %d %v", slotText(o.Finish.Slot), o.Finish.Token, o.Finish.Outcome)
 	case o.Unfinished != nil:
@@ -66,10 +68,12 @@ func (o *Op) outcome() string {
 		return yes(o.Finished.Recorded, "recorded") + nowText(o.Finished.Now)
 	case o.Unfinished != nil:
 		runs := mapSlice(o.Listed.Runs, func(r store.UnfinishedRun) string {
-			return fmt.Sprintf("%s attempt %d of %s token %d left %v", slotText(r.Slot), r.Attempt, clip(r.Holder), r.Token, store.FormatDuration(r.Left))
+			return fmt.Sprintf("%s attempt %d of %s token %d left %v",
+				slotText(r.Slot), r.Attempt, clip(r.Holder), r.Token, store.FormatDuration(r.Left))
 		})
 		return cmp.Or(strings.Join(runs, "; "), "nothing unfinished") + nowText(o.Listed.Now)
 	}
+
 	shown := mapSlice(o.Page.Attempts[:min(3, len(o.Page.Attempts))], func(a store.Attempt) string {
 		return fmt.Sprintf("%s attempt %d of %s %v", slotText(a.Slot), a.Attempt, clip(a.Instance), a.Status)
 	})
@@ -121,6 +125,7 @@ func untilText(gave bool, now int64, lease time.Duration) string {
 	if !gave || now == 0 || lease == 0 {
 		return ""
 	}
+
 	layout := "05.000"
 	if lease >= time.Minute {
 		layout = "15:04:05"
