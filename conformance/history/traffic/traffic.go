@@ -60,7 +60,10 @@ func (t *Traffic) Workers() []*Worker {
 	workers := make([]*Worker, perProcess*len(t.Stores))
 	for i := range workers {
 		workers[i] = &Worker{
-			t: t, name: fmt.Sprintf("w%d", i+1), process: i % len(t.Stores), rng: rand.New(rand.NewPCG(t.Seed, uint64(i))),
+			t:       t,
+			name:    fmt.Sprintf("w%d", i+1),
+			process: i % len(t.Stores),
+			rng:     rand.New(rand.NewPCG(t.Seed, uint64(i))),
 		}
 	}
 	return workers
@@ -78,6 +81,7 @@ func (t *Traffic) Settle(ctx context.Context) error {
 		} else if !t.History {
 			continue
 		}
+
 		if err := retryRead(ctx, s.History, store.HistoryRequest{Job: job, Limit: store.MaxHistory}); err != nil {
 			return err
 		}
@@ -126,20 +130,31 @@ func (w *Worker) tryRun(ctx context.Context) error {
 	if w.rng.IntN(6) == 0 {
 		slot = max(0, slot-1-w.rng.IntN(3)) // an older one
 	}
+
+	part := int(elapsed / (partLength * w.t.Lease))
 	req := store.ClaimRequest{
-		Job:  w.t.Job(int(elapsed/(partLength*w.t.Lease)), w.rng.IntN(concurrentJobs)),
-		Slot: w.t.Slot(slot), Reason: store.ReasonScheduled, Lease: w.t.Lease,
-		MaxEarly: 30 * 24 * time.Hour, MaxLate: 30 * 24 * time.Hour, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 1000,
+		Job:         w.t.Job(part, w.rng.IntN(concurrentJobs)),
+		Slot:        w.t.Slot(slot),
+		Reason:      store.ReasonScheduled,
+		Lease:       w.t.Lease,
+		MaxEarly:    30 * 24 * time.Hour,
+		MaxLate:     30 * 24 * time.Hour,
+		Overlap:     store.OverlapSkip,
+		MaxAttempts: 3,
+		HistorySize: 1000,
 	}
 	if w.rng.IntN(3) == 0 {
 		req.Overlap = store.OverlapAllow
 	}
+
 	w.t.mu.Lock()
 	w.t.jobs[req.Job] = true
 	w.t.mu.Unlock()
+
 	for range 4 {
 		w.claims++
-		req.ID, req.Instance = store.NewClaimID(), fmt.Sprintf("%s.%d", w.name, w.claims)
+		req.ID = store.NewClaimID()
+		req.Instance = fmt.Sprintf("%s.%d", w.name, w.claims)
 		a, err := w.claim(ctx, req)
 		if err != nil {
 			return err
@@ -150,10 +165,12 @@ func (w *Worker) tryRun(ctx context.Context) error {
 		if a.Verdict != store.VerdictRunning {
 			break
 		}
+
 		_ = wait.For(ctx, min(a.Left, w.t.Lease)) // wait for the lease to expire, as a standby does
 		req.After = a.Attempt
 		req.Reason = store.ReasonTakeover
 	}
+
 	if w.rng.IntN(4) == 0 {
 		w.read(ctx, req.Job)
 	}
@@ -169,6 +186,7 @@ func (w *Worker) hold(ctx context.Context, req store.ClaimRequest, a store.Claim
 		if w.t.Kind == store.KindClaimOnly {
 			break
 		}
+
 		pause := lease / 3
 		switch w.rng.IntN(8) {
 		case 0: // stall past the lease, then resume
@@ -176,12 +194,14 @@ func (w *Worker) hold(ctx context.Context, req store.ClaimRequest, a store.Claim
 		case 1, 2: // renew just as the lease expires
 			pause = lease
 		}
+
 		_ = wait.For(ctx, pause)
 		if _, err := callUntilAnswered(ctx, w, store.Store.Heartbeat, beat); err != nil {
 			return err
 		}
 	}
 	_ = wait.For(ctx, time.Duration(w.rng.Int64N(int64(lease/2))))
+
 	end := store.FinishRequest{Job: req.Job, Slot: req.Slot, Token: a.Token, ID: req.ID, Outcome: store.OutcomeSuccess}
 	switch roll := w.rng.IntN(8); {
 	case roll == 0: // simulate a crash
@@ -212,8 +232,12 @@ func (w *Worker) claim(ctx context.Context, req store.ClaimRequest) (store.Claim
 		other := (w.process + 1) % len(w.t.Stores)
 		var wg sync.WaitGroup
 		defer wg.Wait()
-		wg.Go(func() { w.t.Recorder.Deaf(fmt.Sprintf("p%d", other+1), w.t.Stores[other]).Claim(ctx, req) })
+		wg.Go(func() {
+			s := w.t.Recorder.Deaf(fmt.Sprintf("p%d", other+1), w.t.Stores[other])
+			s.Claim(ctx, req)
+		})
 	}
+
 	return callUntilAnswered(ctx, w, store.Store.Claim, req)
 }
 
@@ -230,18 +254,23 @@ func callUntilAnswered[Q, A any](ctx context.Context, w *Worker, call func(store
 		if deaf {
 			s = rec.Deaf(w.processName(), w.t.Stores[w.process])
 		}
+
 		bound, cancel := ctx, context.CancelFunc(func() {})
 		if w.t.CutOff > 0 && w.rng.IntN(6) == 0 {
 			bound, cancel = context.WithTimeout(ctx, time.Duration(w.rng.Int64N(int64(w.t.CutOff))))
 		}
 		a, err := call(s, bound, req)
 		cancel()
+
 		switch {
 		case history.ClassOf(err) == history.Invalid:
 			return a, err
-		case err == nil && !deaf, ctx.Err() != nil, history.ClassOf(err) == history.NotApplied && w.rng.IntN(2) == 0:
+		case err == nil && !deaf, ctx.Err() != nil:
+			return a, nil
+		case history.ClassOf(err) == history.NotApplied && w.rng.IntN(2) == 0:
 			return a, nil
 		}
+
 		_ = wait.For(ctx, time.Duration(w.rng.Int64N(int64(w.t.Lease/8))))
 		w.process = w.rng.IntN(len(w.t.Stores))
 	}
