@@ -24,7 +24,8 @@ func Claim(before *model.Job, q store.ClaimRequest, got store.ClaimAnswer) (afte
 	for _, j := range AtEdge(before, got.Now) {
 		for _, req := range nearBounds(q, got.Now) {
 			j := j.Clone()
-			if want, err := j.ClaimSeen(got.Now, req, got.Token); err == nil && claimAgrees(before, got.Now, want, got) {
+			want, err := j.ClaimSeen(got.Now, req, got.Token)
+			if err == nil && claimAgrees(before, got.Now, want, got) {
 				after = append(after, j)
 			}
 		}
@@ -34,19 +35,25 @@ func Claim(before *model.Job, q store.ClaimRequest, got store.ClaimAnswer) (afte
 
 // Run reports whether got is acceptable where the model recalls want. It ignores the job's name.
 func Run(want, got store.UnfinishedRun) bool {
-	ok := Near(rules.MS(want.Left), rules.MS(got.Left)) && (got.End == 0 || Near(want.End, got.End))
+	leftAgrees := Near(rules.MS(want.Left), rules.MS(got.Left))
+	endAgrees := got.End == 0 || Near(want.End, got.End)
+
+	// The other fields must be equal.
 	got.Job = want.Job
 	got.Left = want.Left
 	got.End = want.End
-	return ok && want == got
+	return leftAgrees && endAgrees && want == got
 }
 
 // Attempt reports whether got is acceptable where the model's history has want.
 func Attempt(want, got store.Attempt) bool {
-	ok := Near(want.StartedAt, got.StartedAt) && Near(want.EndedAt, got.EndedAt) && (want.EndedAt == 0) == (got.EndedAt == 0)
+	startAgrees := Near(want.StartedAt, got.StartedAt)
+	endAgrees := Near(want.EndedAt, got.EndedAt) && (want.EndedAt == 0) == (got.EndedAt == 0)
+
+	// The other fields must be equal.
 	got.StartedAt = want.StartedAt
 	got.EndedAt = want.EndedAt
-	return ok && want == got
+	return startAgrees && endAgrees && want == got
 }
 
 // AtEdge returns the copies of a job to which a claim is applied. If a lease ends in the same
@@ -63,6 +70,7 @@ func AtEdge(before *model.Job, now int64) []*model.Job {
 			edge.Heartbeat(now, store.HeartbeatRequest{Slot: u.Slot, Token: u.Token, Lease: rules.Span(1)})
 		}
 	}
+
 	if edge == nil {
 		return []*model.Job{exact}
 	}
@@ -81,6 +89,7 @@ func nearBounds(req store.ClaimRequest, now int64) []store.ClaimRequest {
 			reqs = append(reqs, r)
 		}
 	}
+
 	if early := req.Slot - now - rules.MS(req.MaxEarly); Near(early, 0) {
 		for _, by := range []int64{-1, 1} {
 			r := req
@@ -96,14 +105,20 @@ func claimAgrees(before *model.Job, now int64, want, got store.ClaimAnswer) bool
 	if want.Verdict != got.Verdict || want.Paused != got.Paused {
 		return false
 	}
+
 	left := Near(rules.MS(want.Left), rules.MS(got.Left))
 	switch want.Verdict {
 	case store.VerdictWon:
 		return want.Attempt == got.Attempt && want.Token == got.Token && left
 	case store.VerdictRunning:
-		return want.Attempt == got.Attempt && left && (want.Holder == got.Holder || (got.Holder == "" && got.Left == 0))
+		omitsExpiredHolder := got.Holder == "" && got.Left == 0
+		holderAgrees := want.Holder == got.Holder || omitsExpiredHolder
+		return want.Attempt == got.Attempt && left && holderAgrees
 	case store.VerdictOverlap:
-		return (want.Slot == got.Slot && want.Holder == got.Holder && left) || (!want.Paused && isLiveOverlap(before, now, got))
+		if want.Slot == got.Slot && want.Holder == got.Holder && left {
+			return true
+		}
+		return !want.Paused && isLiveOverlap(before, now, got)
 	case store.VerdictFinished:
 		return want.Status == got.Status || got.Status == 0
 	case store.VerdictSuperseded:
@@ -119,6 +134,7 @@ func claimAgrees(before *model.Job, now int64, want, got store.ClaimAnswer) bool
 // may name any such run.
 func isLiveOverlap(before *model.Job, now int64, got store.ClaimAnswer) bool {
 	return slices.ContainsFunc(before.Clone().Unfinished(now), func(u store.UnfinishedRun) bool {
-		return u.Slot == got.Slot && u.Holder == got.Holder && u.Left > 0 && Near(rules.MS(u.Left), rules.MS(got.Left))
+		isNamedRun := u.Slot == got.Slot && u.Holder == got.Holder
+		return isNamedRun && u.Left > 0 && Near(rules.MS(u.Left), rules.MS(got.Left))
 	})
 }
