@@ -30,6 +30,7 @@ func (e *explorer) burstRuns(j *job) {
 			e.finish(j, j.grants[len(j.grants)-1].End(store.OutcomeSuccess, ""))
 		}
 	}
+
 	e.readBurst(j)
 }
 
@@ -37,13 +38,16 @@ func (e *explorer) burstRuns(j *job) {
 func (e *explorer) burstTakeovers(j *job) {
 	for range burstLength {
 		q := e.newClaim(j, j.slot)
-		q.Lease, q.MaxAttempts = time.Millisecond, pick(e, 10, 11)
+		q.Lease = time.Millisecond
+		q.MaxAttempts = pick(e, 10, 11)
 		e.claim(j, q)
 		e.sleep(2 * time.Millisecond)
+
 		if len(j.grants) > 1 && e.chance(30) { // from the holder that was replaced
 			e.finish(j, j.grants[len(j.grants)-2].End(store.OutcomeSuccess, ""))
 		}
 	}
+
 	e.readBurst(j)
 }
 
@@ -55,10 +59,12 @@ func (e *explorer) burstHandovers(j *job) {
 			e.finish(j, j.grants[len(j.grants)-1].End(store.OutcomeReleased, ""))
 		}
 	}
+
 	for _, g := range j.grants {
 		e.claim(j, g.Req)
 		e.finish(j, g.End(pick(e, store.OutcomeReleased, store.OutcomeSuccess), ""))
 	}
+
 	e.readBurst(j)
 }
 
@@ -93,6 +99,7 @@ func (e *explorer) burstVersions(*job) {
 		}
 		e.putRecords(store.ControlRecord{Key: key, Value: pick(e, controlValues...), Version: version})
 	}
+
 	e.readRecords(store.GetControlRequest{Keys: []string{key}})
 	if e.supports.controlListing {
 		e.readRecords(store.GetControlRequest{Prefix: e.prefix, Limit: 1})

@@ -29,7 +29,12 @@ type takenRun struct {
 }
 
 func newClaimOnlyChecker(d store.Description) *claimOnlyChecker {
-	return &claimOnlyChecker{fenced: d.Fenced, hasClock: d.Clock != store.ClockNone, runs: map[int64]*takenRun{}, minHistorySize: store.MaxHistory}
+	return &claimOnlyChecker{
+		fenced:         d.Fenced,
+		hasClock:       d.Clock != store.ClockNone,
+		runs:           map[int64]*takenRun{},
+		minHistorySize: store.MaxHistory,
+	}
 }
 
 // slots returns the granted slots, newest first.
@@ -50,16 +55,18 @@ func (c *claimOnlyChecker) lastAttempt(int64) int { return 0 }
 
 func (c *claimOnlyChecker) claim(q store.ClaimRequest, got store.ClaimAnswer) string {
 	c.minHistorySize = min(c.minHistorySize, q.HistorySize)
+
 	run := c.runs[q.Slot]
 	newest, granted := c.newest()
+	isUntimely := got.Verdict == store.VerdictLate || got.Verdict == store.VerdictEarly
 	switch {
 	case run != nil && run.claim.ID == q.ID && run.finishes == nil:
 		if got.Verdict != store.VerdictWon || got.Attempt != 1 || got.Token != run.token {
 			return fmt.Sprintf("won again, with attempt 1 and token %d", run.token)
 		}
 		return ""
-	case got.Verdict == store.VerdictSuperseded && granted && q.Slot < newest: // the store may grant slots only in order
-		return ""
+	case got.Verdict == store.VerdictSuperseded && granted && q.Slot < newest:
+		return "" // the store may grant slots only in order
 	case run != nil:
 		if got.Verdict != store.VerdictFinished || !isZeroOr(got.Status, run.statuses()...) {
 			return fmt.Sprintf("finished, with no status or one of %v", run.statuses())
@@ -67,12 +74,12 @@ func (c *claimOnlyChecker) claim(q store.ClaimRequest, got store.ClaimAnswer) st
 		return ""
 	case got.Verdict == store.VerdictFinished && q.After > 0:
 		return ""
-	case got.Verdict == store.VerdictFinished && got.Status == 0 && c.mayBeTrimmed() && q.Slot < c.slots()[c.minHistorySize]:
+	case got.Verdict == store.VerdictFinished && got.Status == 0 && c.isBelowTrimmable(q.Slot):
 		return "" // below a trimmed run, the store cannot know which slots it granted
-	case got.Verdict == store.VerdictEarly && c.hasClock && allowed.Near(q.Slot-got.Now, rules.MS(got.By)): // the store may have a limit below MaxEarly
-		return ""
-	case !c.hasClock && (got.Verdict == store.VerdictLate || got.Verdict == store.VerdictEarly): // by a clock that no response reports
-		return ""
+	case got.Verdict == store.VerdictEarly && c.hasClock && allowed.Near(q.Slot-got.Now, rules.MS(got.By)):
+		return "" // the store may have a limit below MaxEarly
+	case isUntimely && !c.hasClock:
+		return "" // by a clock that no response reports
 	}
 	return c.claimFreeSlot(q, got)
 }
@@ -82,6 +89,7 @@ func (c *claimOnlyChecker) claimFreeSlot(q store.ClaimRequest, got store.ClaimAn
 	agrees := func(want, got store.ClaimAnswer) bool {
 		return want.Verdict == got.Verdict && want.Attempt == got.Attempt && allowed.Near(rules.MS(want.By), rules.MS(got.By))
 	}
+
 	var want store.ClaimAnswer
 	for _, now := range []int64{got.Now - allowed.Tolerance, got.Now + allowed.Tolerance, got.Now} {
 		want = store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1}
@@ -91,11 +99,13 @@ func (c *claimOnlyChecker) claimFreeSlot(q store.ClaimRequest, got store.ClaimAn
 		if !agrees(want, got) {
 			continue
 		}
+
 		if got.Verdict == store.VerdictWon {
 			if c.fenced && got.Token <= c.lastToken {
 				return fmt.Sprintf("a token above %d, because the store declares fencing", c.lastToken)
 			}
-			c.runs[q.Slot], c.lastToken = &takenRun{claim: q, token: got.Token}, got.Token
+			c.runs[q.Slot] = &takenRun{claim: q, token: got.Token}
+			c.lastToken = got.Token
 		}
 		return ""
 	}
@@ -104,7 +114,10 @@ func (c *claimOnlyChecker) claimFreeSlot(q store.ClaimRequest, got store.ClaimAn
 
 func (c *claimOnlyChecker) finish(q store.FinishRequest, got store.FinishAnswer) string {
 	run := c.runs[q.Slot]
-	switch isWinner := run != nil && q.Token == run.token && (c.fenced || q.ID == run.claim.ID); {
+	hasToken := run != nil && q.Token == run.token
+	isWinner := hasToken && (c.fenced || q.ID == run.claim.ID)
+
+	switch {
 	case got.Recorded && !isWinner:
 		return "Recorded: false, because the request is not from the winner of the slot"
 	case got.Recorded:
@@ -119,13 +132,20 @@ func (c *claimOnlyChecker) finish(q store.FinishRequest, got store.FinishAnswer)
 // remembers that the slot was granted.
 func (c *claimOnlyChecker) mayBeTrimmed() bool { return len(c.runs) > c.minHistorySize }
 
+// isBelowTrimmable reports whether slot is older than a run whose record the store may have dropped.
+func (c *claimOnlyChecker) isBelowTrimmable(slot int64) bool {
+	return c.mayBeTrimmed() && slot < c.slots()[c.minHistorySize]
+}
+
 func (c *claimOnlyChecker) history(got []store.Attempt) string {
 	var want []store.Attempt
 	for _, slot := range c.slots() {
-		if !c.mayBeTrimmed() || slices.ContainsFunc(got, func(a store.Attempt) bool { return a.Slot == slot }) {
+		isListed := slices.ContainsFunc(got, func(a store.Attempt) bool { return a.Slot == slot })
+		if isListed || !c.mayBeTrimmed() {
 			want = append(want, c.runs[slot].attempt())
 		}
 	}
+
 	agrees := func(want, got store.Attempt) bool { return c.runs[want.Slot].agrees(got) }
 	if !slices.EqualFunc(want, got, agrees) {
 		return contrast(want, got, agrees)
@@ -141,12 +161,16 @@ func (c *claimOnlyChecker) state(_ int64, got store.JobState) string {
 		}
 		return ""
 	}
+
 	run := c.runs[newest]
 	agrees := func(want, got store.JobState) bool {
-		return got.Granted && got.Newest == want.Newest && !got.Unfinished &&
-			(got.Last == store.Attempt{} || run.agrees(got.Last)) && isZeroOr(got.Schedule, want.Schedule)
+		slotAgrees := got.Granted && got.Newest == want.Newest && !got.Unfinished
+		lastAgrees := got.Last == store.Attempt{} || run.agrees(got.Last)
+		return slotAgrees && lastAgrees && isZeroOr(got.Schedule, want.Schedule)
 	}
-	if want := (store.JobState{Granted: true, Newest: newest, Last: run.attempt(), Schedule: run.claim.Schedule}); !agrees(want, got) {
+
+	want := store.JobState{Granted: true, Newest: newest, Last: run.attempt(), Schedule: run.claim.Schedule}
+	if !agrees(want, got) {
 		if got.Last == (store.Attempt{}) { // it is optional
 			want.Last = got.Last
 		}
@@ -169,9 +193,19 @@ func (r *takenRun) statuses() (statuses []store.Status) {
 // attempt returns the run's history entry after its first finish, without times.
 func (r *takenRun) attempt() store.Attempt {
 	q := r.claim
-	a := store.Attempt{Slot: q.Slot, Attempt: 1, Token: r.token, Instance: q.Instance, Reason: q.Reason, Status: store.StatusRunning, ByHand: q.ByHand}
+	a := store.Attempt{
+		Slot:     q.Slot,
+		Attempt:  1,
+		Token:    r.token,
+		Instance: q.Instance,
+		Reason:   q.Reason,
+		Status:   store.StatusRunning,
+		ByHand:   q.ByHand,
+	}
+
 	if r.finishes != nil {
-		a.Status, a.Error = r.finishes[0].Outcome.Status(), store.CutError(r.finishes[0].Error)
+		a.Status = r.finishes[0].Outcome.Status()
+		a.Error = store.CutError(r.finishes[0].Error)
 	}
 	return a
 }
@@ -182,6 +216,7 @@ func (r *takenRun) agrees(got store.Attempt) bool {
 	want.StartedAt = got.StartedAt
 	want.EndedAt = got.EndedAt
 	want.ByHand = want.ByHand && got.ByHand
+
 	for _, q := range r.finishes {
 		if got.Status == q.Outcome.Status() {
 			want.Status = got.Status

@@ -35,10 +35,13 @@ func (e *explorer) putSomeRecords() {
 		if e.chance(35) {
 			record.Version = pick(e, wrongVersions(record.Version)...)
 		}
-		if !slices.ContainsFunc(records, func(other store.ControlRecord) bool { return other.Key == key }) {
+
+		isDuplicate := slices.ContainsFunc(records, func(other store.ControlRecord) bool { return other.Key == key })
+		if !isDuplicate {
 			records = append(records, record)
 		}
 	}
+
 	e.putRecords(records...)
 }
 
@@ -47,6 +50,7 @@ func (e *explorer) putRecords(records ...store.ControlRecord) {
 	c := e.begin(q)
 	got := c.PutControl(q)
 	e.record(got.Now, describe(q), describe(got), e.prefix)
+
 	for i, record := range records {
 		stored := e.records[record.Key].Version
 		if want := record.Version == stored; got.Written[i] != want {
@@ -69,26 +73,31 @@ func (e *explorer) readSomeRecords() {
 	case !e.isolated || e.chance(80):
 		q.Prefix = e.prefix + pick(e, controlPrefixes...)
 	}
+
 	e.readRecords(q)
 }
 
 // readRecords compares the union of all pages, because a record may appear on several pages.
 func (e *explorer) readRecords(q store.GetControlRequest) {
 	want := slices.DeleteFunc(slices.Collect(maps.Values(e.records)), func(record store.ControlRecord) bool {
-		return !strings.HasPrefix(record.Key, q.Prefix) || (q.Keys != nil && !slices.Contains(q.Keys, record.Key))
+		matchesKeys := q.Keys == nil || slices.Contains(q.Keys, record.Key)
+		return !strings.HasPrefix(record.Key, q.Prefix) || !matchesKeys
 	})
 	byKey := func(a, b store.ControlRecord) int { return cmp.Compare(a.Key, b.Key) }
 	slices.SortFunc(want, byKey)
-	var records []store.ControlRecord
+
 	rule := "R-CONTROL-5"
 	if q.Keys != nil {
 		rule = "R-CONTROL-3"
 	}
+
+	var records []store.ControlRecord
 	c := e.begin(q)
 	for range maxPages {
 		got := c.GetControl(q)
 		e.record(got.Now, describe(q), describe(got), e.prefix)
 		records = append(records, got.Records...)
+
 		q.Page = got.Next
 		if q.Page == "" {
 			records = slices.DeleteFunc(records, func(record store.ControlRecord) bool { return e.isLeftover(record.Key) })
@@ -115,6 +124,7 @@ func (e *explorer) pruneSome() {
 		e.sleep(5 * time.Millisecond)
 		e.readUnfinished([]string{first.name}) // advances e.now past the last token
 	}
+
 	e.prune(e.drawPrune(jobs))
 }
 
@@ -123,6 +133,7 @@ func (e *explorer) prune(q store.PruneRequest) {
 	for _, named := range q.Jobs {
 		jobs = append(jobs, e.findJob(named.Job))
 	}
+
 	c := e.begin(q)
 	if q.Before > e.now {
 		got, err := store.Prune(e.r.Context(), c.Store(), q)
@@ -130,10 +141,12 @@ func (e *explorer) prune(q store.PruneRequest) {
 		e.wantRejected("R-PRUNE-6", jobs[0].name, err, "Before is in the store's future")
 		return
 	}
+
 	called := time.Now()
 	got := c.Prune(q)
 	took := time.Since(called).Milliseconds() + allowed.Tolerance
 	e.record(got.Now, describe(q), fmt.Sprintf("Kept: %q, Now: %d", got.Kept, got.Now), append(namesOf(jobs), e.prefix)...)
+
 	for i, j := range jobs {
 		record := q.Jobs[i].Record
 		// The store may evaluate each job at any time during the call, so a pause that ends meanwhile
@@ -146,11 +159,13 @@ func (e *explorer) prune(q store.PruneRequest) {
 		if stored, exists := e.records[record.Key]; want == 0 && exists && stored != record {
 			want = store.KeepRecordChanged
 		}
+
 		rule := pruneRule(cmp.Or(want, got.Kept[i]))
 		e.pruneRules[j.name] = rule
 		if _, exists := e.records[record.Key]; exists {
 			e.pruneRules[e.prefix] = rule
 		}
+
 		if got.Kept[i] != want {
 			e.fail(rule, j.name, fmt.Sprintf("%q for job %q", want, j.name))
 		}
@@ -167,10 +182,12 @@ func (e *explorer) prune(q store.PruneRequest) {
 func (e *explorer) drawPrune(jobs []*job) store.PruneRequest {
 	first := e.episode.jobs[0]
 	token := int64(first.leases().lastToken)
-	q := store.PruneRequest{Before: max(1, min(e.now, pick(e, e.now, e.now, e.now, token, token+1, first.slot+1)))}
+	before := pick(e, e.now, e.now, e.now, token, token+1, first.slot+1)
+	q := store.PruneRequest{Before: max(1, min(e.now, before))}
 	if e.chance(5) {
 		q.Before = e.estimateNow() + 24*time.Hour.Milliseconds()
 	}
+
 	offset := e.r.IntN(len(controlKeys))
 	for i, j := range jobs {
 		key := e.prefix + controlKeys[(offset+i)%len(controlKeys)]

@@ -19,6 +19,7 @@ func markFields[T any](want, got T, agrees func(want, got T) bool) string {
 	if !agrees(want, want) {
 		return ""
 	}
+
 	var names []string
 	trial := want
 	var visit func(path string, field, observed reflect.Value)
@@ -29,6 +30,7 @@ func markFields[T any](want, got T, agrees func(want, got T) bool) string {
 			}
 			return
 		}
+
 		field.Set(observed)
 		if !agrees(want, trial) {
 			names = append(names, path[1:])
@@ -36,6 +38,7 @@ func markFields[T any](want, got T, agrees func(want, got T) bool) string {
 		trial = want
 	}
 	visit("", reflect.ValueOf(&trial).Elem(), reflect.ValueOf(got))
+
 	if names == nil {
 		return ""
 	}

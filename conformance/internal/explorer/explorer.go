@@ -67,7 +67,13 @@ type explorer struct {
 }
 
 func (s *sequence) newExplorer(namespace string, clients ...*kit.Client) *explorer {
-	return &explorer{sequence: s, namespace: namespace, clients: clients, records: map[string]store.ControlRecord{}, pruneRules: map[string]string{}}
+	return &explorer{
+		sequence:   s,
+		namespace:  namespace,
+		clients:    clients,
+		records:    map[string]store.ControlRecord{},
+		pruneRules: map[string]string{},
+	}
 }
 
 // features lists the optional operations that a store supports.
@@ -88,6 +94,7 @@ func Run(r *kit.Run) {
 	e := open(r)
 	e.detectFeatures()
 	e.started = time.Now()
+
 	n := 0
 	v := catch(func() {
 		if e.neighbour != nil {
@@ -101,6 +108,7 @@ func Run(r *kit.Run) {
 		e.explain(v)
 		return
 	}
+
 	extent := fmt.Sprintf("%d of %d episodes, %d calls", n, maxEpisodes, countCalls(e.calls))
 	r.Figure("explored", "%s", extent)
 	if n < maxEpisodes {
@@ -114,7 +122,9 @@ func (e *explorer) hasTimeFor(n int) bool {
 	if window := e.r.Description().Memory.Window; window > 0 && elapsed > window/4 {
 		return false // the episode must end before the store may forget the first one
 	}
-	return n < minEpisodes || (n < maxEpisodes && elapsed < maxDuration)
+
+	mayStartOptional := n < maxEpisodes && elapsed < maxDuration
+	return n < minEpisodes || mayStartOptional
 }
 
 // open opens two processes. If the subject has namespaces, they get a namespace of their own, and a
@@ -129,25 +139,34 @@ func open(r *kit.Run) *explorer {
 		}
 		clients = append(clients, c)
 	}
+
 	e := s.newExplorer("A", clients[:2]...)
-	e.isolated, e.neighbour = true, s.newExplorer("B", clients[2])
+	e.isolated = true
+	e.neighbour = s.newExplorer("B", clients[2])
 	return e
 }
 
 // detectFeatures sends each optional request in a form that changes nothing.
 func (e *explorer) detectFeatures() {
-	c, ctx, name := e.clients[0], e.r.Context(), e.r.Job("probe")
+	c := e.clients[0]
+	ctx := e.r.Context()
+	name := e.r.Job("probe")
+
 	jobs, err := store.Jobs(ctx, c.Store(), store.JobsRequest{Jobs: []string{name}})
 	e.observeClock(jobs.Now)
 	e.supports = features{history: e.r.Description().History, jobs: !errors.Is(err, store.ErrUnsupported)}
+
 	if !e.r.Leases() {
 		return
 	}
 	e.observeClock(c.Unfinished(name).Now)
+
 	_, err = store.SetPause(ctx, c.Store(), store.PauseRequest{Job: name, By: "probe"})
 	e.supports.pause = !errors.Is(err, store.ErrUnsupported)
+
 	_, err = store.Prune(ctx, c.Store(), store.PruneRequest{Before: 1, Jobs: []store.PruneJob{{Job: name}}})
 	e.supports.prune = !errors.Is(err, store.ErrUnsupported)
+
 	e.supports.control = c.SupportsControl(store.GetControlRequest{Keys: []string{name}})
 	e.supports.controlListing = e.supports.control && c.SupportsControl(store.GetControlRequest{Prefix: name, Limit: 1})
 }
@@ -164,9 +183,11 @@ func (e *explorer) startEpisode(name string) {
 		brief:  pick(e, 20, 50, 80),
 		sizes:  pick(e, []int{100}, []int{100}, []int{1}, []int{2, 3}, []int{1, 2, 10, store.MaxHistory}),
 	}
+
 	if b := e.neighbour; b != nil {
 		b.episode = e.episode
-		b.episode.jobs, b.episode.steps = nil, b.drawSteps()
+		b.episode.steps = b.drawSteps()
+		b.episode.jobs = nil
 		for _, j := range e.episode.jobs {
 			twin := b.newJob(j.name)
 			twin.slot = j.slot
@@ -181,13 +202,16 @@ func (e *explorer) runEpisode(n int) {
 	if bursts := e.bursts(); n > 0 && n <= len(bursts) { // a simple bug fails episode 0, with simpler calls
 		bursts[n-1](e.episode.jobs[0])
 	}
+
 	withNeighbour := e.neighbour != nil && n%4 == 3
 	for range stepsPerEpisode {
-		pick(e, e.episode.steps...)()
+		step := pick(e, e.episode.steps...)
+		step()
 		if withNeighbour && e.chance(30) {
 			e.stepInNeighbour()
 		}
 	}
+
 	e.readEpisode()
 	if withNeighbour {
 		e.neighbour.readEpisode()
@@ -201,11 +225,18 @@ func (e *explorer) drawSteps() (steps []func()) {
 			steps = append(steps, step)
 		}
 	}
-	leases, claimWeight := e.r.Leases(), 8
+
+	claimSome := func() {
+		j := e.drawJob()
+		e.claim(j, e.drawClaim(j))
+	}
+	leases := e.r.Leases()
+	claimWeight := 8
 	if leases {
 		claimWeight = 18 // a claim has more verdicts
 	}
-	add(true, func() { j := e.drawJob(); e.claim(j, e.drawClaim(j)) }, claimWeight)
+
+	add(true, claimSome, claimWeight)
 	add(true, e.repeatClaim, 2, 4)
 	add(true, e.finishSome, 3, 6, 10)
 	add(leases, e.reuseClaimID, 1, 2)

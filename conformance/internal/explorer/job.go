@@ -44,11 +44,13 @@ func (e *explorer) newJob(name string) *job {
 	if e.chance(30) {
 		j.slot = e.estimateNow() + time.Hour.Milliseconds()
 	}
+
 	if e.r.Leases() {
 		j.rules = newLeaseChecker(e.supports.pause)
 	} else {
 		j.rules = newClaimOnlyChecker(e.r.Description())
 	}
+
 	e.jobs = append(e.jobs, j)
 	return j
 }
@@ -72,6 +74,7 @@ func (e *explorer) storedSettings(j *job) (fingerprints []string, sizes []int) {
 	if !e.r.Leases() {
 		claims = j.claims
 	}
+
 	for _, q := range claims {
 		fingerprints = append(fingerprints, q.Fingerprint)
 		sizes = append(sizes, q.HistorySize)

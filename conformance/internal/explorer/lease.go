@@ -30,8 +30,11 @@ type leaseChecker struct {
 
 func newLeaseChecker(storesByHand bool) *leaseChecker {
 	return &leaseChecker{
-		states: []*model.Job{new(model.Job)}, storesByHand: storesByHand, trimmable: map[int64]bool{},
-		granted: map[store.Token]store.ClaimRequest{}, renewals: map[store.Token][]time.Duration{},
+		states:       []*model.Job{new(model.Job)},
+		storesByHand: storesByHand,
+		trimmable:    map[int64]bool{},
+		granted:      map[store.Token]store.ClaimRequest{},
+		renewals:     map[store.Token][]time.Duration{},
 	}
 }
 
@@ -46,6 +49,7 @@ func (l *leaseChecker) advance(step func(*model.Job) []*model.Job) bool {
 			}
 		}
 	}
+
 	if next != nil {
 		l.states = next
 	}
@@ -81,17 +85,24 @@ func (l *leaseChecker) lastAttempt(slot int64) (last int) {
 func (l *leaseChecker) claim(q store.ClaimRequest, got store.ClaimAnswer) string {
 	untrimmed := q
 	untrimmed.HistorySize = store.MaxHistory
-	if newest, _ := l.newest(); l.trimmable[q.Slot] && got.Verdict == store.VerdictSuperseded && got.Slot == newest {
+
+	newest, _ := l.newest()
+	if l.trimmable[q.Slot] && got.Verdict == store.VerdictSuperseded && got.Slot == newest {
 		got = store.ClaimAnswer{Verdict: store.VerdictFinished, Now: got.Now} // the response while the record exists
 	}
-	if !l.advance(func(j *model.Job) []*model.Job { return withDistinctRuns(got.Now, allowed.Claim(j, untrimmed, got)) }) {
+
+	step := func(j *model.Job) []*model.Job { return withDistinctRuns(got.Now, allowed.Claim(j, untrimmed, got)) }
+	if !l.advance(step) {
 		want, _ := l.example().Claim(got.Now, untrimmed)
 		return describe(want) + markFields(want, got, func(_, got store.ClaimAnswer) bool {
 			return len(allowed.Claim(l.example(), untrimmed, got)) > 0
 		})
 	}
+
 	if got.Verdict == store.VerdictWon && got.Token > l.lastToken {
-		l.granted[got.Token], l.lastToken, l.historySize = q, got.Token, q.HistorySize
+		l.granted[got.Token] = q
+		l.lastToken = got.Token
+		l.historySize = q.HistorySize
 	}
 	l.historySize = min(l.historySize, q.HistorySize)
 	l.markTrimmable(got.Now)
@@ -103,10 +114,12 @@ func (l *leaseChecker) markTrimmable(now int64) {
 	var ended []int64 // newest first
 	unfinished := l.runs(now)
 	for _, a := range attemptsOf(l.states[0]) {
-		if a.Attempt == 1 && !slices.ContainsFunc(unfinished, func(u store.UnfinishedRun) bool { return u.Slot == a.Slot }) {
+		isSameRun := func(u store.UnfinishedRun) bool { return u.Slot == a.Slot }
+		if a.Attempt == 1 && !slices.ContainsFunc(unfinished, isSameRun) {
 			ended = append(ended, a.Slot)
 		}
 	}
+
 	for _, slot := range ended[min(len(ended), l.historySize):] {
 		l.trimmable[slot] = true
 	}
@@ -121,24 +134,29 @@ func withDistinctRuns(now int64, jobs []*model.Job) []*model.Job {
 }
 
 func (l *leaseChecker) heartbeat(q store.HeartbeatRequest, got store.HeartbeatAnswer) string {
-	if !l.keep(func(j *model.Job) bool { return j.Heartbeat(got.Now, q).Renewed == got.Renewed }) {
+	agrees := func(j *model.Job) bool { return j.Heartbeat(got.Now, q).Renewed == got.Renewed }
+	if !l.keep(agrees) {
 		return fmt.Sprintf("Renewed: %t", !got.Renewed)
 	}
+
 	l.renewals[q.Token] = append(l.renewals[q.Token], q.Lease)
 	return ""
 }
 
 func (l *leaseChecker) finish(q store.FinishRequest, got store.FinishAnswer) string {
 	mayBeLost := l.trimmable[q.Slot] && !got.Recorded
-	if !l.keep(func(j *model.Job) bool { return j.Finish(got.Now, q).Recorded == got.Recorded || mayBeLost }) {
+	agrees := func(j *model.Job) bool { return j.Finish(got.Now, q).Recorded == got.Recorded || mayBeLost }
+	if !l.keep(agrees) {
 		return fmt.Sprintf("Recorded: %t", !got.Recorded)
 	}
+
 	l.markTrimmable(got.Now)
 	return ""
 }
 
 func (l *leaseChecker) pause(q store.PauseRequest, got store.PauseAnswer) string {
-	if !l.keep(func(j *model.Job) bool { return pauseAgrees(got.Now, j.Pause(got.Now, q).Pause, got.Pause) }) {
+	agrees := func(j *model.Job) bool { return pauseAgrees(got.Now, j.Pause(got.Now, q).Pause, got.Pause) }
+	if !l.keep(agrees) {
 		return mismatch(l.example().Pause(got.Now, q), got, func(want, got store.PauseAnswer) bool {
 			return pauseAgrees(got.Now, want.Pause, got.Pause)
 		})
@@ -159,7 +177,13 @@ func pauseAgrees(now int64, want, got store.Pause) bool {
 
 func (l *leaseChecker) keepReason(now, before int64) store.KeepReason {
 	s := l.example().State(now)
-	j := rules.Job{Granted: s.Granted, Newest: s.Newest, LastToken: l.lastToken, Pause: s.Pause, Runs: make([]*rules.Attempt, len(l.runs(now)))}
+	j := rules.Job{
+		Granted:   s.Granted,
+		Newest:    s.Newest,
+		LastToken: l.lastToken,
+		Pause:     s.Pause,
+		Runs:      make([]*rules.Attempt, len(l.runs(now))),
+	}
 	return j.Keep(now, before)
 }
 
@@ -170,17 +194,23 @@ func (l *leaseChecker) unfinished(now int64, took time.Duration, got []store.Unf
 		if want.Open {
 			got.Left += min(max(want.Left-got.Left, -took), took)
 		}
-		got.ByHand = got.ByHand || (want.ByHand && !l.storesByHand)
+		if want.ByHand && !l.storesByHand {
+			got.ByHand = true
+		}
 		return allowed.Run(want, got)
 	}
-	if !l.keep(func(j *model.Job) bool { return slices.EqualFunc(j.Clone().Unfinished(now), got, agrees) }) {
+
+	jobAgrees := func(j *model.Job) bool { return slices.EqualFunc(j.Clone().Unfinished(now), got, agrees) }
+	if !l.keep(jobAgrees) {
 		return contrast(l.runs(now), got, agrees)
 	}
 	return ""
 }
 
 func (l *leaseChecker) attemptAgrees(want, got store.Attempt) bool {
-	got.ByHand = got.ByHand || (want.ByHand && !l.storesByHand)
+	if want.ByHand && !l.storesByHand {
+		got.ByHand = true
+	}
 	return allowed.Attempt(want, got)
 }
 
@@ -192,31 +222,51 @@ func attemptsOf(j *model.Job) []store.Attempt {
 func (l *leaseChecker) history(got []store.Attempt) string {
 	kept := func(j *model.Job) []store.Attempt {
 		return slices.DeleteFunc(attemptsOf(j), func(want store.Attempt) bool {
-			return l.trimmable[want.Slot] && !slices.ContainsFunc(got, func(a store.Attempt) bool { return a.Slot == want.Slot })
+			isSameRun := func(a store.Attempt) bool { return a.Slot == want.Slot }
+			return l.trimmable[want.Slot] && !slices.ContainsFunc(got, isSameRun)
 		})
 	}
-	if !l.keep(func(j *model.Job) bool { return slices.EqualFunc(kept(j), got, l.attemptAgrees) }) {
+
+	jobAgrees := func(j *model.Job) bool { return slices.EqualFunc(kept(j), got, l.attemptAgrees) }
+	if !l.keep(jobAgrees) {
 		return contrast(kept(l.states[0]), got, l.attemptAgrees)
 	}
 	return ""
 }
 
 func (l *leaseChecker) state(now int64, got store.JobState) string {
-	agrees := func(want, got store.JobState) bool {
-		claim := l.granted[want.Last.Token]
-		leases := append([]time.Duration{want.Lease, claim.Lease}, l.renewals[want.Last.Token]...)
-		return (want == store.JobState{}) == (got == store.JobState{}) &&
-			want.Granted == got.Granted && want.Newest == got.Newest && want.Unfinished == got.Unfinished &&
-			l.attemptAgrees(want.Last, got.Last) && pauseAgrees(now, want.Pause, got.Pause) &&
-			(got.End == 0 || allowed.Near(want.End, got.End)) &&
-			(isZeroOr(got.Lease, leases...) || allowed.Near(rules.MS(want.Lease), rules.MS(got.Lease))) &&
-			isZeroOr(got.Schedule, want.Schedule) && isZeroOr(got.Overlap, want.Overlap) &&
-			isZeroOr(got.MaxAttempts, want.MaxAttempts, claim.MaxAttempts)
+	agrees := func(want, got store.JobState) bool { return l.stateAgrees(now, want, got) }
+	jobAgrees := func(j *model.Job) bool { return agrees(j.Clone().State(now), got) }
+	if l.keep(jobAgrees) {
+		return ""
 	}
-	if !l.keep(func(j *model.Job) bool { return agrees(j.Clone().State(now), got) }) {
-		want := l.example().State(now)
-		want.Job, want.Fingerprint, want.HistorySize = got.Job, got.Fingerprint, got.HistorySize // the caller verifies them
-		return mismatch(want, got, agrees)
+
+	// Copy the fields that the caller verifies, so that they do not appear as differences.
+	want := l.example().State(now)
+	want.Job = got.Job
+	want.Fingerprint = got.Fingerprint
+	want.HistorySize = got.HistorySize
+	return mismatch(want, got, agrees)
+}
+
+// stateAgrees reports whether got is acceptable where the model has the state want.
+func (l *leaseChecker) stateAgrees(now int64, want, got store.JobState) bool {
+	existenceAgrees := (want == store.JobState{}) == (got == store.JobState{})
+	runsAgree := want.Granted == got.Granted && want.Newest == got.Newest && want.Unfinished == got.Unfinished
+	if !existenceAgrees || !runsAgree {
+		return false
 	}
-	return ""
+	if !l.attemptAgrees(want.Last, got.Last) || !pauseAgrees(now, want.Pause, got.Pause) {
+		return false
+	}
+
+	// The remaining fields are optional.
+	claim := l.granted[want.Last.Token]
+	leases := append([]time.Duration{want.Lease, claim.Lease}, l.renewals[want.Last.Token]...)
+	endAgrees := got.End == 0 || allowed.Near(want.End, got.End)
+	leaseAgrees := isZeroOr(got.Lease, leases...) || allowed.Near(rules.MS(want.Lease), rules.MS(got.Lease))
+	settingsAgree := isZeroOr(got.Schedule, want.Schedule) &&
+		isZeroOr(got.Overlap, want.Overlap) &&
+		isZeroOr(got.MaxAttempts, want.MaxAttempts, claim.MaxAttempts)
+	return endAgrees && leaseAgrees && settingsAgree
 }

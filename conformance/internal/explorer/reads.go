@@ -27,15 +27,22 @@ func (e *explorer) selectJobs(filter []string) []*job {
 
 // verifySelected fails if a recall returned a job that does not exist or that it did not request.
 func (e *explorer) verifySelected(rule string, filter []string, name string) {
-	if (filter != nil || e.isolated) && !e.isLeftover(name) && !slices.Contains(namesOf(e.selectJobs(filter)), name) {
+	mayBeOfOtherCheck := filter == nil && !e.isolated
+	if mayBeOfOtherCheck || e.isLeftover(name) {
+		return
+	}
+
+	if !slices.Contains(namesOf(e.selectJobs(filter)), name) {
 		e.fail(rule, name, fmt.Sprintf("only requested jobs that exist, which excludes %q", name))
 	}
 }
 
 func (e *explorer) readUnfinished(filter []string) {
-	c := e.begin(store.UnfinishedRequest{Jobs: filter})
+	q := store.UnfinishedRequest{Jobs: filter}
+	c := e.begin(q)
 	got := c.Unfinished(filter...)
-	e.record(got.Now, describe(store.UnfinishedRequest{Jobs: filter}), fmt.Sprintf("%d runs, Now: %d", len(got.Runs), got.Now), filter...)
+	e.record(got.Now, describe(q), fmt.Sprintf("%d runs, Now: %d", len(got.Runs), got.Now), filter...)
+
 	for _, u := range got.Runs {
 		e.verifySelected("R-RECALL-1", filter, u.Job)
 	}
@@ -53,6 +60,7 @@ func (e *explorer) readHistory(j *job, limit int) {
 	for range maxPages {
 		got := c.HistoryPage(q)
 		e.record(got.Now, describe(q), fmt.Sprintf("%d attempts, Next: %q", len(got.Attempts), got.Next), j.name)
+
 		attempts = append(attempts, got.Attempts...)
 		q.Page = got.Next
 		if q.Page == "" {
@@ -71,19 +79,25 @@ func (e *explorer) readSomeJobs() {
 	if q.Jobs != nil {
 		q.Limit = pick(e, 0, 1, q.Limit) // it does not apply to named jobs
 	}
-	if j := e.drawJob(); e.chance(35) {
+
+	j := e.drawJob()
+	if e.chance(35) {
 		q.OpenSlot = j.slot + j.slotGap*pick[int64](e, -1, 0, 0, 1)
 	}
+
 	e.readJobs(q)
 }
 
 // readJobs reads all pages of a recall of jobs.
 func (e *explorer) readJobs(q store.JobsRequest) {
-	states, previous := map[string]store.JobState{}, ""
+	states := map[string]store.JobState{}
+	previous := ""
 	c := e.begin(q)
 	for range maxPages {
 		got := c.Jobs(q)
-		e.record(got.Now, describe(q), fmt.Sprintf("%d jobs, Next: %q, Filtered: %t, Open: %q", len(got.Jobs), got.Next, got.Filtered, got.Open), q.Jobs...)
+		response := fmt.Sprintf("%d jobs, Next: %q, Filtered: %t, Open: %q", len(got.Jobs), got.Next, got.Filtered, got.Open)
+		e.record(got.Now, describe(q), response, q.Jobs...)
+
 		switch {
 		case got.Filtered:
 			e.verifyOpen(q, got)
@@ -93,13 +107,16 @@ func (e *explorer) readJobs(q store.JobsRequest) {
 		case q.Jobs != nil && got.Next != "":
 			e.fail("R-RECALL-3", "", "all named jobs in one response, without a next page")
 		}
+
 		for _, s := range got.Jobs {
 			e.verifySelected("R-RECALL-3", q.Jobs, s.Job)
 			if e.isolated && s.Job <= previous {
 				e.fail("R-RECALL-3", s.Job, fmt.Sprintf("jobs in order and without duplicates, but %q follows %q", s.Job, previous))
 			}
-			states[s.Job], previous = s, s.Job
+			states[s.Job] = s
+			previous = s.Job
 		}
+
 		q.Page = got.Next
 		if q.Page == "" {
 			for _, j := range e.selectJobs(q.Jobs) {
@@ -113,7 +130,9 @@ func (e *explorer) readJobs(q store.JobsRequest) {
 
 func (e *explorer) verifyState(j *job, got store.JobState) {
 	e.verify("R-RECALL-3", j.name, j.rules.state(e.now, got))
-	if fingerprints, sizes := e.storedSettings(j); !isZeroOr(got.Fingerprint, fingerprints...) || !isZeroOr(got.HistorySize, sizes...) {
+
+	fingerprints, sizes := e.storedSettings(j)
+	if !isZeroOr(got.Fingerprint, fingerprints...) || !isZeroOr(got.HistorySize, sizes...) {
 		e.fail("R-RECALL-3", j.name, "the fingerprint and history size of the last granted claim or of a claim after it"+butGot+describe(got))
 	}
 }
@@ -123,6 +142,7 @@ func (e *explorer) verifyOpen(q store.JobsRequest, got store.JobsAnswer) {
 	if q.Jobs == nil || q.OpenSlot == 0 {
 		e.fail("R-RECALL-3", "", "an unfiltered response, because the filter needs both job names and an open slot")
 	}
+
 	for _, name := range q.Jobs {
 		isOpen := !slices.ContainsFunc(e.selectJobs([]string{name}), func(j *job) bool {
 			newest, granted := j.rules.newest()

@@ -28,7 +28,14 @@ type action struct {
 // begin records an action, and returns the process that must send it.
 func (e *explorer) begin(request any) *kit.Client {
 	process := e.pickProcess(len(e.clients))
-	e.actions = append(e.actions, action{request: request, in: e, process: process, at: time.Now(), now: e.now, records: maps.Clone(e.records)})
+	e.actions = append(e.actions, action{
+		request: request,
+		in:      e,
+		process: process,
+		at:      time.Now(),
+		now:     e.now,
+		records: maps.Clone(e.records),
+	})
 	return e.clients[process]
 }
 
@@ -53,10 +60,20 @@ type jobToken struct {
 }
 
 func newReplay(of *sequence, n int) *replay {
-	p := &replay{explorers: map[string]*explorer{}, ids: map[store.ClaimID]store.ClaimID{{}: {}}, tokens: map[jobToken]store.Token{}}
+	p := &replay{
+		explorers: map[string]*explorer{},
+		ids:       map[store.ClaimID]store.ClaimID{{}: {}}, // the zero id stays zero
+		tokens:    map[jobToken]store.Token{},
+	}
 	p.sequence = &sequence{
-		r: of.r, isolated: of.isolated, supports: of.supports, started: time.Now(), now: of.now, nowAt: of.nowAt,
-		prefix: of.r.Job(fmt.Sprintf("r%d ", n)), pickProcess: func(int) int { return p.current.process },
+		r:           of.r,
+		isolated:    of.isolated,
+		supports:    of.supports,
+		started:     time.Now(),
+		now:         of.now,
+		nowAt:       of.nowAt,
+		prefix:      of.r.Job(fmt.Sprintf("r%d ", n)),
+		pickProcess: func(int) int { return p.current.process },
 	}
 	return p
 }
@@ -65,28 +82,35 @@ func newReplay(of *sequence, n int) *replay {
 func (p *replay) send(a action) {
 	p.current = a
 	e := p.explorer()
+
 	switch q := a.request.(type) {
 	case time.Duration:
 		e.sleep(q)
 	case store.ClaimRequest:
-		if j := p.job(q.Job); e.sendClaim(j, p.claim(q)) && a.token != 0 {
+		j := p.job(q.Job)
+		won := e.sendClaim(j, p.claim(q))
+		if won && a.token != 0 {
 			p.tokens[jobToken{job: j, token: a.token}] = p.actions[len(p.actions)-1].token
 		}
 	case reusedID:
 		claim := p.claim(store.ClaimRequest(q))
+		hasID := func(g kit.Grant) bool { return g.Req.ID == claim.ID }
 		for _, j := range e.jobs {
-			if slices.ContainsFunc(e.openGrants(j), func(g kit.Grant) bool { return g.Req.ID == claim.ID }) {
+			if slices.ContainsFunc(e.openGrants(j), hasID) {
 				e.sendReusedID(claim)
 			}
 		}
 	case store.HeartbeatRequest:
 		if j := p.job(q.Job); len(j.grants) > 0 {
-			q.Job, q.Token = j.name, p.token(j, q.Token)
+			q.Job = j.name
+			q.Token = p.token(j, q.Token)
 			e.heartbeat(j, q)
 		}
 	case store.FinishRequest:
 		if j := p.job(q.Job); len(j.grants) > 0 {
-			q.Job, q.Token, q.ID = j.name, p.token(j, q.Token), p.id(q.ID)
+			q.Job = j.name
+			q.Token = p.token(j, q.Token)
+			q.ID = p.id(q.ID)
 			e.finish(j, q)
 		}
 	case store.PauseRequest:
@@ -101,7 +125,8 @@ func (p *replay) send(a action) {
 	case store.PutControlRequest:
 		e.putRecords(convert(q.Records, p.record)...)
 	case store.GetControlRequest:
-		q.Keys, q.Prefix = convert(q.Keys, p.name), p.name(q.Prefix)
+		q.Keys = convert(q.Keys, p.name)
+		q.Prefix = p.name(q.Prefix)
 		e.readRecords(q)
 	case store.UnfinishedRequest:
 		e.readUnfinished(convert(q.Jobs, p.name))
@@ -147,6 +172,7 @@ func (p *replay) token(j *job, recorded store.Token) store.Token {
 			return max(1, token+distance)
 		}
 	}
+
 	for granted, token := range p.tokens {
 		if granted.job.name == j.name && granted.token == recorded { // in the other namespace
 			return token
@@ -159,12 +185,16 @@ func (p *replay) token(j *job, recorded store.Token) store.Token {
 // the claim is as late or early as it was.
 func (p *replay) claim(q store.ClaimRequest) store.ClaimRequest {
 	j := p.job(q.Job)
-	q.Job, q.ID = j.name, p.id(q.ID)
-	if i := slices.IndexFunc(j.claims, func(sent store.ClaimRequest) bool { return sent.ID == q.ID }); i >= 0 {
+	q.Job = j.name
+	q.ID = p.id(q.ID)
+
+	hasID := func(sent store.ClaimRequest) bool { return sent.ID == q.ID }
+	if i := slices.IndexFunc(j.claims, hasID); i >= 0 {
 		q.After = j.claims[i].After
 	} else if p.current.followsLastAttempt {
 		q.After = j.rules.lastAttempt(q.Slot)
 	}
+
 	elapsed := time.Since(p.current.at).Truncate(time.Millisecond)
 	if 0 < q.MaxLate && q.MaxLate < wideBound {
 		q.MaxLate += elapsed
@@ -195,6 +225,7 @@ func (p *replay) prune(q store.PruneRequest) store.PruneRequest {
 		}
 		q.Before = min(p.now, int64(before))
 	}
+
 	q.Jobs = convert(q.Jobs, func(named store.PruneJob) store.PruneJob {
 		named.Job = p.job(named.Job).name
 		if named.Record.Key != "" {

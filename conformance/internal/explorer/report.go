@@ -90,6 +90,7 @@ func catch(send func()) (v *violation) {
 			panic(p)
 		}
 	}()
+
 	send()
 	return nil
 }
@@ -97,7 +98,9 @@ func catch(send func()) (v *violation) {
 // report makes v the result of the check: the failing call, and then the calls that led to it.
 // original is the violation that the exploration found.
 func (v *violation) report(original *violation) {
-	last, earlier := v.calls[len(v.calls)-1], slices.Clone(v.calls[:len(v.calls)-1])
+	last := v.calls[len(v.calls)-1]
+	earlier := slices.Clone(v.calls[:len(v.calls)-1])
+
 	heading := fmt.Sprintf("shrunk from %d calls to %d", countCalls(original.calls), countCalls(v.calls))
 	if v == original {
 		heading = fmt.Sprintf("call %d failed, but no replay did, so only related calls are listed", countCalls(v.calls))
@@ -109,12 +112,14 @@ func (v *violation) report(original *violation) {
 	} else if len(earlier) > 0 {
 		heading += "; before the failing call:"
 	}
+
 	values, fields, marked := strings.Cut(v.want, differsIn)
 	want, got, _ := strings.Cut(values, butGot)
 	got = cmp.Or(got, last.response)
 	if marked {
 		got += differsIn + fields
 	}
+
 	text := fmt.Sprintf("%s\nexpected: %s\nobserved: %s\n%s\n%s", last.heading(), want, got, heading, formatCalls(earlier))
 	v.r.Violated(v.rule, strings.TrimSpace(strings.ReplaceAll(text, v.prefix, "…")))
 }
@@ -125,6 +130,7 @@ func contrast[T any](want, got []T, agrees func(want, got T) bool) string {
 	for i < min(len(want), len(got)) && agrees(want[i], got[i]) {
 		i++
 	}
+
 	item := func(all []T) string {
 		if i == len(all) {
 			return fmt.Sprintf("a list of length %d", len(all))

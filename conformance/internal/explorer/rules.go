@@ -11,7 +11,9 @@ import (
 // This file selects the promise that a wrong response contradicts.
 
 // refusalRules lists the promises that require a refusal, in the order in which a store applies them.
-var refusalRules = []string{"R-CLAIM-4", "R-CLAIM-5", "R-CLAIM-6", "R-LATE-1", "R-LATE-2", "R-OVERLAP-1", "R-CLAIM-7", "R-CLAIM-10", "R-PAUSE-1"}
+var refusalRules = []string{
+	"R-CLAIM-4", "R-CLAIM-5", "R-CLAIM-6", "R-LATE-1", "R-LATE-2", "R-OVERLAP-1", "R-CLAIM-7", "R-CLAIM-10", "R-PAUSE-1",
+}
 
 // refusalRule returns the promise that prescribes the response, or "" for a grant.
 func refusalRule(a store.ClaimAnswer) string {
@@ -21,21 +23,32 @@ func refusalRule(a store.ClaimAnswer) string {
 	case a.Verdict == store.VerdictRunning && a.Left == 0:
 		return "R-CLAIM-7"
 	}
-	return map[store.Verdict]string{
-		store.VerdictFinished: "R-CLAIM-4", store.VerdictRunning: "R-CLAIM-5", store.VerdictSuperseded: "R-CLAIM-6",
-		store.VerdictLate: "R-LATE-1", store.VerdictEarly: "R-LATE-2", store.VerdictOverlap: "R-OVERLAP-1", store.VerdictExhausted: "R-CLAIM-10",
-	}[a.Verdict]
+
+	byVerdict := map[store.Verdict]string{
+		store.VerdictFinished:   "R-CLAIM-4",
+		store.VerdictRunning:    "R-CLAIM-5",
+		store.VerdictSuperseded: "R-CLAIM-6",
+		store.VerdictLate:       "R-LATE-1",
+		store.VerdictEarly:      "R-LATE-2",
+		store.VerdictOverlap:    "R-OVERLAP-1",
+		store.VerdictExhausted:  "R-CLAIM-10",
+	}
+	return byVerdict[a.Verdict]
 }
 
 func (l *leaseChecker) claimRule(q store.ClaimRequest, got store.ClaimAnswer) string {
 	want, _ := l.example().Claim(got.Now, q)
 	required := refusalRule(want)
 	applied := refusalRule(got)
+	requiredComesFirst := applied == "" || slices.Index(refusalRules, required) <= slices.Index(refusalRules, applied)
+	isNamedLiveRun := func(u store.UnfinishedRun) bool { return u.Slot == got.Slot && u.Left > 0 }
+
 	switch {
 	case required == "" && want.Token <= l.lastToken:
 		return "R-CLAIM-2"
-	case required != "" && (applied == "" || slices.Index(refusalRules, required) <= slices.Index(refusalRules, applied)):
+	case required != "" && requiredComesFirst:
 		return required
+
 	// In the next cases, the store refused for a reason that does not hold.
 	case got.Paused && l.example().State(got.Now).Pause.Stands(got.Now):
 		return "R-PAUSE-2"
@@ -43,7 +56,7 @@ func (l *leaseChecker) claimRule(q store.ClaimRequest, got store.ClaimAnswer) st
 		return "R-PAUSE-3"
 	case got.Verdict == store.VerdictRunning && got.Left > 0:
 		return "R-LEASE-2"
-	case got.Verdict == store.VerdictOverlap && slices.ContainsFunc(l.runs(got.Now), func(u store.UnfinishedRun) bool { return u.Slot == got.Slot && u.Left > 0 }):
+	case got.Verdict == store.VerdictOverlap && slices.ContainsFunc(l.runs(got.Now), isNamedLiveRun):
 		return "R-OVERLAP-3"
 	case got.Verdict == store.VerdictOverlap:
 		return "R-OVERLAP-2"
@@ -51,6 +64,7 @@ func (l *leaseChecker) claimRule(q store.ClaimRequest, got store.ClaimAnswer) st
 		return "R-LATE-3"
 	case applied != "":
 		return applied
+
 	// In the remaining cases, a field of the grant is wrong.
 	case got.Attempt != want.Attempt:
 		return "R-CLAIM-8"
@@ -91,6 +105,7 @@ func (e *explorer) finishRule(j *job, q store.FinishRequest, recorded bool) stri
 	if !e.r.Leases() {
 		return "R-FINISH-1"
 	}
+
 	for _, a := range attemptsOf(j.leases().states[0]) {
 		switch {
 		case a.Slot != q.Slot || a.Token != q.Token:

@@ -30,12 +30,19 @@ type shrinker struct {
 func (e *explorer) explain(v *violation) {
 	e.r.Attach("calls.txt", []byte(formatCalls(v.calls)))
 	v.report(v)
+
 	s := &shrinker{original: v, best: v, deadline: time.Now().Add(maxShrinkDuration)}
 	episode := v.actions[v.episodeStart:]
-	earlierRecords := slices.DeleteFunc(slices.Clone(v.actions[:v.episodeStart]), func(a action) bool { return !isA[store.PutControlRequest](a) })
-	if (s.passes(episode) && s.passes(append(earlierRecords, episode...)) && s.passes(v.actions)) || s.best == v {
+	earlierRecords := slices.DeleteFunc(slices.Clone(v.actions[:v.episodeStart]), func(a action) bool {
+		return !isA[store.PutControlRequest](a)
+	})
+
+	// Replay ever more of the sequence. The first replay that fails becomes s.best.
+	allPass := s.passes(episode) && s.passes(append(earlierRecords, episode...)) && s.passes(v.actions)
+	if allPass || s.best == v {
 		return
 	}
+
 	s.removeReads()
 	isInOtherNamespace := func(a action) bool { return a.in.namespace != s.best.namespace && !isA[time.Duration](a) }
 	crossesNamespaces := s.needs(isInOtherNamespace) // early, because a slow store uses up the time
@@ -43,12 +50,15 @@ func (e *explorer) explain(v *violation) {
 	for s.replaceCallByWait() {
 		s.removeActions()
 	}
+
 	switch {
 	case crossesNamespaces && slices.ContainsFunc(s.best.actions, isInOtherNamespace):
 		s.best.rule = "R-NAME-2"
 	case !isA[store.PruneRequest](s.best.actions[len(s.best.actions)-1]) && s.needs(isA[store.PruneRequest]):
-		s.best.rule = cmp.Or(s.best.pruneRules[s.best.subject], "R-PRUNE-5") // the failing call only revealed what a prune had done
+		// The failing call only revealed what a prune had done.
+		s.best.rule = cmp.Or(s.best.pruneRules[s.best.subject], "R-PRUNE-5")
 	}
+
 	s.best.report(v)
 	e.r.Attach("shrunk.txt", []byte(formatCalls(s.best.calls)))
 }
@@ -87,7 +97,8 @@ func (s *shrinker) removeActions() {
 	for size := max(1, len(s.best.actions)/2); !s.exhausted(); size = (size + 1) / 2 {
 		before := len(s.best.actions)
 		for end := before - 1; end > 0; end = min(end-size, len(s.best.actions)-1) {
-			s.fails(slices.Delete(slices.Clone(s.best.actions), max(0, end-size), end))
+			rest := slices.Delete(slices.Clone(s.best.actions), max(0, end-size), end)
+			s.fails(rest) // a failure shortens s.best
 		}
 		if size == 1 && len(s.best.actions) == before {
 			return
@@ -97,7 +108,12 @@ func (s *shrinker) removeActions() {
 
 // needs reports whether the failure disappears without the selected actions.
 func (s *shrinker) needs(selected func(action) bool) bool {
-	return slices.ContainsFunc(s.best.actions, selected) && s.passes(slices.DeleteFunc(slices.Clone(s.best.actions), selected))
+	if !slices.ContainsFunc(s.best.actions, selected) {
+		return false
+	}
+
+	rest := slices.DeleteFunc(slices.Clone(s.best.actions), selected)
+	return s.passes(rest)
 }
 
 // passes reports whether several complete replays of the actions do not break the rule.
@@ -122,6 +138,7 @@ func (s *shrinker) fails(actions []action) bool {
 	if v == nil || v.rule != s.original.rule {
 		return false
 	}
+
 	s.best = v
 	v.report(s.original)
 	return true

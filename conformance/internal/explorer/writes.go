@@ -42,12 +42,23 @@ func (e *explorer) drawLease() time.Duration {
 // newClaim returns a random claim of the slot's next attempt that is neither late nor early.
 func (e *explorer) newClaim(j *job, slot int64) store.ClaimRequest {
 	q := store.ClaimRequest{
-		Job: j.name, Slot: slot, ID: store.NewClaimID(), After: j.rules.lastAttempt(slot), Instance: pick(e, instances...),
-		Reason: pick(e, store.ReasonScheduled, store.ReasonCatchUp, store.ReasonTakeover), Lease: e.drawLease(),
-		MaxEarly: pick(e, wideBound, store.MaxBound), MaxLate: pick(e, wideBound, store.MaxBound),
-		Overlap: store.OverlapSkip, MaxAttempts: pick(e, 1, 2, 2, 3, 3, 10, store.MaxAttemptsCap), HistorySize: pick(e, e.episode.sizes...),
-		Fingerprint: pick(e, fingerprints...), Schedule: pick(e, schedules...), ByHand: e.chance(e.episode.manual),
+		Job:         j.name,
+		Slot:        slot,
+		ID:          store.NewClaimID(),
+		After:       j.rules.lastAttempt(slot),
+		Instance:    pick(e, instances...),
+		Reason:      pick(e, store.ReasonScheduled, store.ReasonCatchUp, store.ReasonTakeover),
+		Lease:       e.drawLease(),
+		MaxEarly:    pick(e, wideBound, store.MaxBound),
+		MaxLate:     pick(e, wideBound, store.MaxBound),
+		Overlap:     store.OverlapSkip,
+		MaxAttempts: pick(e, 1, 2, 2, 3, 3, 10, store.MaxAttemptsCap),
+		HistorySize: pick(e, e.episode.sizes...),
+		Fingerprint: pick(e, fingerprints...),
+		Schedule:    pick(e, schedules...),
+		ByHand:      e.chance(e.episode.manual),
 	}
+
 	if e.chance(e.episode.allow) {
 		q.Overlap = store.OverlapAllow
 	}
@@ -63,8 +74,10 @@ func (e *explorer) drawClaim(j *job) store.ClaimRequest {
 			slot = pick(e, runs...).Slot
 		}
 	}
+
 	q := e.newClaim(j, slot)
 	q.After = max(0, q.After+pick(e, 0, 0, 0, 0, 0, 0, 0, 0, -1, 1))
+
 	if e.chance(20) {
 		late := time.Duration(e.estimateNow()-q.Slot)*time.Millisecond - store.LateTolerance
 		margin := pick(e, -store.MaxBound, -3*time.Second, 3*time.Second)
@@ -78,7 +91,8 @@ func (e *explorer) drawClaim(j *job) store.ClaimRequest {
 // otherwise receive many calls first.
 func (e *explorer) claim(j *job, q store.ClaimRequest) bool {
 	won := e.sendClaim(j, q)
-	if won && e.r.Leases() && q.Lease == time.Millisecond && e.chance(80) {
+	holdsBriefLease := won && e.r.Leases() && q.Lease == time.Millisecond
+	if holdsBriefLease && e.chance(80) {
 		e.sleep(2 * time.Millisecond)
 	}
 	return won
@@ -89,23 +103,29 @@ func (e *explorer) sendClaim(j *job, q store.ClaimRequest) bool {
 	if runs := e.r.Description().Memory.Runs; runs > 0 && len(j.grants) >= runs {
 		return false // the store may forget a run at the next grant
 	}
+
 	c := e.begin(q)
 	got := c.Claim(q)
 	sent := &e.actions[len(e.actions)-1]
-	sent.token, sent.followsLastAttempt = got.Token, q.After == j.rules.lastAttempt(q.Slot)
+	sent.token = got.Token
+	sent.followsLastAttempt = q.After == j.rules.lastAttempt(q.Slot)
 	e.record(got.Now, describe(q), describe(got.ClaimAnswer), j.name)
+
 	if want := j.rules.claim(q, got.ClaimAnswer); want != "" {
 		e.fail(j.rules.claimRule(q, got.ClaimAnswer), j.name, want)
 	}
 	if stored, _ := e.storedSettings(j); !isZeroOr(got.Fingerprint, stored...) {
 		e.fail("R-CLAIM-12", j.name, fmt.Sprintf("no fingerprint, or one that was stored before this claim: %q", stored))
 	}
+
 	won := got.Verdict == store.VerdictWon
-	if won && !slices.ContainsFunc(j.grants, func(g kit.Grant) bool { return g.Req.ID == q.ID && g.Token == got.Token }) {
+	isSameGrant := func(g kit.Grant) bool { return g.Req.ID == q.ID && g.Token == got.Token }
+	if won && !slices.ContainsFunc(j.grants, isSameGrant) {
 		j.grants = append(j.grants, kit.Grant{Claimed: got, Req: q})
 		j.slot = max(j.slot, q.Slot)
 		j.settings = nil
 	}
+
 	j.claims = append(j.claims, q)
 	j.settings = append(j.settings, q)
 	return won
@@ -113,7 +133,8 @@ func (e *explorer) sendClaim(j *job, q store.ClaimRequest) bool {
 
 // repeatClaim sends an earlier claim again, as a retry or a delayed duplicate does.
 func (e *explorer) repeatClaim() {
-	switch j := e.drawJob(); {
+	j := e.drawJob()
+	switch {
 	case len(j.grants) > 0 && e.chance(60):
 		e.claim(j, pickRecent(e, j.grants).Req)
 	case len(j.claims) > 0:
@@ -128,6 +149,7 @@ func (e *explorer) reuseClaimID() {
 	if len(open) == 0 {
 		return
 	}
+
 	q := pick(e, open...).Req
 	switch e.r.IntN(3) {
 	case 0:
@@ -137,6 +159,7 @@ func (e *explorer) reuseClaimID() {
 	default:
 		q.Instance = "another"
 	}
+
 	e.sendReusedID(q)
 }
 
@@ -178,6 +201,7 @@ func (e *explorer) drawGrant(j *job) kit.Grant {
 			g = pick(e, open...)
 		}
 	}
+
 	switch e.r.IntN(16) {
 	case 0:
 		g.Req.Slot += j.slotGap * pick[int64](e, -1, 1)
@@ -192,7 +216,9 @@ func (e *explorer) drawGrant(j *job) kit.Grant {
 			g.Req.ID = store.NewClaimID()
 		}
 	case 3, 4, 5: // any attempt of the same run
-		g = pick(e, slices.DeleteFunc(slices.Clone(j.grants), func(other kit.Grant) bool { return other.Req.Slot != g.Req.Slot })...)
+		isOfOtherRun := func(other kit.Grant) bool { return other.Req.Slot != g.Req.Slot }
+		attempts := slices.DeleteFunc(slices.Clone(j.grants), isOfOtherRun)
+		g = pick(e, attempts...)
 	case 6:
 		if e.r.Leases() { // the token suffices, and tools send no id
 			g.Req.ID = store.ClaimID{}
@@ -221,10 +247,12 @@ func (e *explorer) finishSome() {
 	if len(j.grants) == 0 {
 		return
 	}
+
 	outcome := pick(e, store.OutcomeSuccess, store.OutcomeFailed, store.OutcomeInterrupted)
 	if e.r.Leases() && e.chance(45) {
 		outcome = store.OutcomeReleased
 	}
+
 	q := e.drawGrant(j).End(outcome, pick(e, errorTexts...))
 	e.finish(j, q)
 	if e.chance(15) {
@@ -242,9 +270,12 @@ func (e *explorer) finish(j *job, q store.FinishRequest) {
 }
 
 func (e *explorer) pauseSome() {
-	j, now := e.drawJob(), e.estimateNow()
+	j := e.drawJob()
+	now := e.estimateNow()
 	e.pause(j, store.PauseRequest{
-		Job: j.name, By: pick(e, instances...), Why: pick(e, pauseReasons...),
+		Job:   j.name,
+		By:    pick(e, instances...),
+		Why:   pick(e, pauseReasons...),
 		Until: pick(e, 0, 0, now-1000, now+int64(e.r.IntN(60)), now+time.Hour.Milliseconds(), store.Forever),
 	})
 }
