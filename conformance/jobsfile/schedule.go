@@ -28,6 +28,7 @@ func withFileHint(err error) error {
 	if !errors.As(err, &parseErr) {
 		return err
 	}
+
 	hinted := *parseErr
 	hinted.Hint = strings.ReplaceAll(hinted.Hint, "use core.Every", "write an interval as: every 90m")
 	hinted.Hint = strings.ReplaceAll(hinted.Hint, "use core.Manual", "write: manual")

@@ -37,8 +37,11 @@ func parseTime(key string, node *yaml.Node) (time.Time, error) {
 // arguments may be secrets.
 func readCommand(node *yaml.Node) (string, error) {
 	// YAML would read the start of "!word cmd" as a tag, and silently drop it.
-	if node.Kind != yaml.ScalarNode || node.Style&yaml.TaggedStyle != 0 || strings.TrimSpace(node.Value) == "" || strings.Contains(node.Value, "\x00") {
-		return "", fmt.Errorf("line %d: command must be one non-empty string without NUL characters; if it begins with [, { or !, put it in quotes", node.Line)
+	isTagged := node.Style&yaml.TaggedStyle != 0
+	hasValidText := strings.TrimSpace(node.Value) != "" && !strings.Contains(node.Value, "\x00")
+	if node.Kind != yaml.ScalarNode || isTagged || !hasValidText {
+		return "", fmt.Errorf("line %d: command must be one non-empty string without NUL characters; "+
+			"if it begins with [, { or !, put it in quotes", node.Line)
 	}
 	return node.Value, nil
 }

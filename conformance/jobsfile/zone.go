@@ -18,14 +18,18 @@ func loadZone(load func(string) (*time.Location, error), name string) (*time.Loc
 	if name == "" || name == "Local" {
 		return nil, fmt.Errorf("zone is %q; it must be a name such as %s or UTC, the same on every machine", name, known)
 	}
+
 	loc, err := load(name)
 	if err == nil {
 		return loc, nil
 	}
-	if _, none := load(known); none != nil {
-		return nil, fmt.Errorf("zone %s can't be looked up: this machine has no time zone data; install it (the package tzdata), or import time/tzdata into the program: %w", yamlkeys.Quote(name), err)
+
+	if _, knownErr := load(known); knownErr != nil {
+		return nil, fmt.Errorf("zone %s can't be looked up: this machine has no time zone data; "+
+			"install it (the package tzdata), or import time/tzdata into the program: %w", yamlkeys.Quote(name), err)
 	}
-	return nil, fmt.Errorf("zone %s is unknown; it must be a name from the tz database, such as %s or UTC: %w", yamlkeys.Quote(name), known, err)
+	return nil, fmt.Errorf("zone %s is unknown; it must be a name from the tz database, such as %s or UTC: %w",
+		yamlkeys.Quote(name), known, err)
 }
 
 // ZoneIn returns the name of a time zone that is written into a schedule, either before
@@ -37,11 +41,18 @@ func ZoneIn(schedule string) string {
 	if len(words) < 2 {
 		return ""
 	}
-	if key, name, ok := strings.Cut(strings.Trim(words[0], `"'`), "="); ok && (strings.EqualFold(key, "CRON_TZ") || strings.EqualFold(key, "TZ")) {
+
+	key, name, isAssignment := strings.Cut(strings.Trim(words[0], `"'`), "=")
+	isZoneKey := strings.EqualFold(key, "CRON_TZ") || strings.EqualFold(key, "TZ")
+	if isAssignment && isZoneKey {
 		return strings.Trim(name, `"'`)
 	}
+
 	last := words[len(words)-1]
-	if _, err := time.LoadLocation(last); err == nil && last != "Local" && (len(words) > 5 || strings.HasPrefix(words[0], "@")) {
+	_, err := time.LoadLocation(last)
+	isZone := err == nil && last != "Local"
+	followsExpression := len(words) > 5 || strings.HasPrefix(words[0], "@")
+	if isZone && followsExpression {
 		return last
 	}
 	return ""
