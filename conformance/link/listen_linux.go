@@ -16,6 +16,7 @@ func listen() (net.Listener, error) {
 		return nil, err
 	}
 	defer syscall.Close(fd)
+
 	if err := syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}); err != nil {
 		return nil, err
 	}
@@ -26,9 +27,11 @@ func listen() (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var config net.ListenConfig
 	config.SetMultipathTCP(false) // setListening relies on the behaviour of plain TCP sockets
-	return config.Listen(context.Background(), "tcp4", fmt.Sprintf("127.0.0.1:%d", addr.(*syscall.SockaddrInet4).Port))
+	port := addr.(*syscall.SockaddrInet4).Port
+	return config.Listen(context.Background(), "tcp4", fmt.Sprintf("127.0.0.1:%d", port))
 }
 
 // setListening makes l accept or refuse connections. The socket stays bound, and SO_REUSEADDR is off
@@ -38,17 +41,22 @@ func setListening(l net.Listener, on bool) error {
 	if err != nil {
 		return err
 	}
+
 	reuse := 0
 	change := func(fd int) error { return syscall.Shutdown(fd, syscall.SHUT_RD) }
 	if on {
-		reuse, change = 1, func(fd int) error { return syscall.Listen(fd, syscall.SOMAXCONN) }
+		reuse = 1
+		change = func(fd int) error { return syscall.Listen(fd, syscall.SOMAXCONN) }
 	}
-	if err := raw.Control(func(fd uintptr) {
-		if err = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_REUSEADDR, reuse); err == nil {
+
+	controlErr := raw.Control(func(fd uintptr) {
+		err = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_REUSEADDR, reuse)
+		if err == nil {
 			err = change(int(fd))
 		}
-	}); err != nil {
-		return err
+	})
+	if controlErr != nil {
+		return controlErr
 	}
 	return err
 }

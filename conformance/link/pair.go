@@ -36,6 +36,7 @@ func (p *Proxy) pump(c *pair, from, to net.Conn, filter func(*pair, []byte) (boo
 			}
 		}
 	})
+
 	defer close(pieces)
 	buf := make([]byte, 64<<10)
 	for {
@@ -63,6 +64,7 @@ func (c *pair) deliver(held []byte) {
 	if _, err := c.server.Write(held); err != nil {
 		return
 	}
+
 	if tcp, ok := c.server.(*net.TCPConn); ok {
 		_ = tcp.CloseWrite()
 	}
