@@ -10,11 +10,14 @@ import (
 // summary writes a Markdown table with one row per certificate: the store, its guarantees and its
 // verdict.
 func summary(b *strings.Builder, certificates []Certificate) {
-	b.WriteString("| backend | variant | store | kind | remembers a slot | fences | history | checks | verdict |\n|---|---|---|---|---|---|---|---|---|\n")
+	b.WriteString("| backend | variant | store | kind | remembers a slot | fences | history | checks | verdict |\n" +
+		"|---|---|---|---|---|---|---|---|---|\n")
 	for _, c := range certificates {
+		d := c.Description
 		fmt.Fprintf(b, "| %s %s | %s | %s | %s | %s | %s | %s | %s in %.0f s | %s |\n",
-			escape(c.Subject.Plugin), escape(c.Subject.Version), escape(c.Subject.Variant), escape(c.Description.Product), c.Description.Kind,
-			c.Description.Memory, yes(c.Description.Fenced), yes(c.Description.History), c.Tally(), c.Seconds, c.Verdict.Word())
+			escape(c.Subject.Plugin), escape(c.Subject.Version), escape(c.Subject.Variant),
+			escape(d.Product), d.Kind, d.Memory, yes(d.Fenced), yes(d.History),
+			c.Tally(), c.Seconds, c.Verdict.Word())
 	}
 }
 
@@ -23,6 +26,7 @@ func summary(b *strings.Builder, certificates []Certificate) {
 func Compare(w io.Writer, certificates []Certificate) error {
 	var b strings.Builder
 	summary(&b, certificates)
+
 	b.WriteString("\nChecks that did not pass on every store to which they apply:\n\n")
 	rows := differing(certificates)
 	if len(rows) == 0 {
@@ -33,6 +37,7 @@ func Compare(w io.Writer, certificates []Certificate) error {
 			fmt.Fprintf(&b, " %s, %s |", escape(c.Subject.Plugin), escape(c.Subject.Variant))
 		}
 		b.WriteString("\n|---|" + strings.Repeat("---|", len(certificates)) + "\n")
+
 		for _, id := range rows {
 			fmt.Fprintf(&b, "| `%s` |", id)
 			for _, c := range certificates {
@@ -41,17 +46,20 @@ func Compare(w io.Writer, certificates []Certificate) error {
 			b.WriteByte('\n')
 		}
 	}
+
 	for _, c := range certificates {
 		fmt.Fprintf(&b, "\n## %s, %s\n\n%s\n", escape(c.Subject.Plugin), escape(c.Subject.Variant), escape(c.Headline()))
 		if text := c.ObservedMemory(); text != "" {
 			fmt.Fprintf(&b, "\nMemory window: %s.\n", escape(text))
 		}
+
 		if len(c.Description.Settings) > 0 {
 			b.WriteString("\n| setting | observed |\n|---|---|\n")
 			for _, s := range c.Description.Settings {
 				fmt.Fprintf(&b, "| %s | %s |\n", escape(s.Name), escape(s.Value))
 			}
 		}
+
 		if len(c.NotCovered) > 0 {
 			b.WriteString("\nNot covered:\n\n")
 			for _, n := range c.NotCovered {
@@ -59,6 +67,7 @@ func Compare(w io.Writer, certificates []Certificate) error {
 			}
 		}
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -29,10 +29,13 @@ func (r *Report) Conclusion(prefix, dir string, again func(id string) string) st
 	if r.Verdict.OK {
 		return ""
 	}
+
 	var b strings.Builder
 	if dir != "" {
-		fmt.Fprintf(&b, "report: %s (every failure with its calls; the plugin's log and a web page are next to it)\n", filepath.Join(dir, failuresFile))
+		fmt.Fprintf(&b, "report: %s (every failure with its calls; the plugin's log and a web page are next to it)\n",
+			filepath.Join(dir, failuresFile))
 	}
+
 	failures := r.distinctFailures()
 	problems := r.otherProblems()
 	if len(failures) > 1 {
@@ -45,6 +48,7 @@ func (r *Report) Conclusion(prefix, dir string, again func(id string) string) st
 		}
 		fmt.Fprintf(&b, "also did not pass: %s\n", strings.Join(ids, ", "))
 	}
+
 	for _, p := range abridge(problems, maxOtherProblems, "%d more problems are in the report") {
 		fmt.Fprintf(&b, "%s%s\n", prefix, clip(firstLine(p)))
 	}
@@ -52,6 +56,7 @@ func (r *Report) Conclusion(prefix, dir string, again func(id string) string) st
 		writeFailure(&b, prefix, failures[0])
 		fmt.Fprintf(&b, "  again:  %s\n", again(failures[0].Check.ID))
 	}
+
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
@@ -84,12 +89,14 @@ func (r *Report) distinctFailures() []kit.Result {
 		if message == "" || !slices.ContainsFunc(failures, isFirst) {
 			continue
 		}
+
 		before := len(failures)
 		failures = slices.DeleteFunc(failures, func(res kit.Result) bool {
 			return !isFirst(res) && rootMessage(cmp.Or(res.StoreError, res.Reason)) == message
 		})
 		if n := before - len(failures); n > 0 {
-			failures[slices.IndexFunc(failures, isFirst)].Reason += fmt.Sprintf("\nfurther checks that ended with the same error: %d", n)
+			i := slices.IndexFunc(failures, isFirst)
+			failures[i].Reason += fmt.Sprintf("\nfurther checks that ended with the same error: %d", n)
 		}
 	}
 	return failures
@@ -117,11 +124,14 @@ func writeFailure(b *strings.Builder, prefix string, res kit.Result) {
 	if res.Broken != "" {
 		limit = maxExampleLines
 	}
-	lines := abridge(strings.Split(strings.TrimSpace(res.Reason), "\n"), limit, "… %d more lines are in the report")
+	lines := strings.Split(strings.TrimSpace(res.Reason), "\n")
+	lines = abridge(lines, limit, "… %d more lines are in the report")
+
 	fmt.Fprintf(b, "%s%s: %v: %s\n", prefix, res.Check.ID, res.Outcome, clip(lines[0]))
 	for _, line := range lines[1:] {
 		fmt.Fprintf(b, "          %s\n", clip(line))
 	}
+
 	for _, p := range res.Rules() {
 		fmt.Fprintf(b, "  rule:   %s: %s\n", p.ID, p.Sentence)
 	}

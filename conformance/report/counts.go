@@ -26,6 +26,7 @@ func (c Certificate) Tally() string {
 			n[k.Outcome]++
 		}
 	}
+
 	optional := func(count int, label string) string {
 		if count == 0 {
 			return ""
@@ -33,8 +34,13 @@ func (c Certificate) Tally() string {
 		return fmt.Sprintf(", %d %s", count, label)
 	}
 	return fmt.Sprintf("%d passed, %d failed%s, %d not applicable%s%s%s",
-		n[kit.Pass.String()], n[kit.Fail.String()], optional(n[kit.Error.String()], "with an error"),
-		n[kit.Skip.String()], optional(notCovered, "not covered"), optional(n[kit.Disabled.String()], "not selected"), optional(notRun, "not run"))
+		n[kit.Pass.String()],
+		n[kit.Fail.String()],
+		optional(n[kit.Error.String()], "with an error"),
+		n[kit.Skip.String()],
+		optional(notCovered, "not covered"),
+		optional(n[kit.Disabled.String()], "not selected"),
+		optional(notRun, "not run"))
 }
 
 // notRun reports whether the run was stopped before the check had a result.
@@ -49,6 +55,7 @@ func (c Certificate) Headline() string {
 	line := fmt.Sprintf("%s: plugin %s %s on %s, %s, variant %s, seed %d: %s in %v",
 		c.Verdict.Word(), c.Subject.Plugin, c.Subject.Version, cmp.Or(c.Description.Product, "an unnamed store"),
 		c.Description.Kind, c.Subject.Variant, c.Seed, c.Tally(), store.FormatDuration(took))
+
 	if len(c.Verdict.NotCovered) > 0 {
 		line += "; NOT COVERED: " + strings.Join(c.Verdict.NotCovered, ", ")
 	}

@@ -26,7 +26,8 @@ const (
 )
 
 // logPreface starts the log file, because most warnings of a run are expected.
-const logPreface = "# The last warnings of the plugin processes and their hosts. The suite kills plugins and breaks\n# connections on purpose, which also causes warnings.\n"
+const logPreface = "# The last warnings of the plugin processes and their hosts. The suite kills plugins and breaks\n" +
+	"# connections on purpose, which also causes warnings.\n"
 
 // Ready creates the report directory and verifies that it is writable, so that a bad directory is
 // reported before the checks run.
@@ -49,7 +50,9 @@ func (r *Report) Write(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	for name, contents := range map[string]func() ([]byte, error){JSONFile: r.JSON, JUnitFile: r.JUnit, HTMLFile: r.HTML} {
+
+	files := map[string]func() ([]byte, error){JSONFile: r.JSON, JUnitFile: r.JUnit, HTMLFile: r.HTML}
+	for name, contents := range files {
 		b, err := contents()
 		if err == nil {
 			err = os.WriteFile(filepath.Join(dir, name), b, 0o644)
@@ -58,9 +61,11 @@ func (r *Report) Write(dir string) error {
 			return err
 		}
 	}
+
 	if err := r.writeFailures(dir); err != nil {
 		return err
 	}
+
 	for _, res := range r.Results {
 		for _, f := range res.Files {
 			if err := os.WriteFile(filepath.Join(dir, filepath.Base(f.Name)), f.Data, 0o644); err != nil {
@@ -74,7 +79,8 @@ func (r *Report) Write(dir string) error {
 // writeFailures writes the details of a failed run. After a run that did not fail, it removes the
 // details of an earlier run, which would contradict the certificate.
 func (r *Report) writeFailures(dir string) error {
-	for name, text := range map[string]string{failuresFile: r.failuresText(), logFile: logPreface + r.Log} {
+	files := map[string]string{failuresFile: r.failuresText(), logFile: logPreface + r.Log}
+	for name, text := range files {
 		path := filepath.Join(dir, name)
 		if !r.Verdict.OK {
 			if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
@@ -97,6 +103,7 @@ func (r *Report) Save(dir string) (_ string, err error) {
 		}
 		dir, err = os.MkdirTemp("", "anarchon-report-")
 	}
+
 	if err == nil {
 		err = r.Write(dir)
 	}
@@ -149,6 +156,7 @@ func (r *Report) JUnit() ([]byte, error) {
 		}
 		all.Suites = append(all.Suites, suite)
 	}
+
 	v := junitSuite{Name: "verdict", Tests: 1, Time: "0"}
 	c := junitCase{Class: "verdict", Name: "expected checks", Time: "0"}
 	if !r.Verdict.OK {
@@ -157,6 +165,7 @@ func (r *Report) JUnit() ([]byte, error) {
 	}
 	v.Cases = []junitCase{c}
 	all.Suites = append(all.Suites, v)
+
 	b, err := xml.MarshalIndent(all, "", "  ")
 	if err != nil {
 		return nil, err
@@ -167,6 +176,7 @@ func (r *Report) JUnit() ([]byte, error) {
 func (s *junitSuite) add(res kit.Result) {
 	c := junitCase{Class: res.Check.Family(), Name: res.Check.ID, Time: fmt.Sprintf("%.3f", res.Took.Seconds())}
 	fault := &junitFault{Message: firstLine(res.Reason), Text: res.Text()}
+
 	s.Tests++
 	switch res.Outcome {
 	case kit.Pass:
@@ -180,5 +190,6 @@ func (s *junitSuite) add(res kit.Result) {
 		s.Skipped++
 		c.Skipped = fault
 	}
+
 	s.Cases = append(s.Cases, c)
 }

@@ -57,6 +57,7 @@ func (r *Report) HTML() ([]byte, error) {
 			p.Figures = append(p.Figures, figure{ID: c.ID, Figure: f})
 		}
 	}
+
 	for _, res := range r.distinctFailures() {
 		c := byID[res.Check.ID]
 		c.Reason = res.Reason
@@ -71,14 +72,22 @@ func (r *Report) HTML() ([]byte, error) {
 		}
 		p.Bad = append(p.Bad, bad)
 	}
+
 	longest := time.Nanosecond
 	for _, f := range r.families() {
 		longest = max(longest, f.took)
 	}
 	for _, f := range r.families() {
 		passed := f.count(kit.Pass)
-		p.Families = append(p.Families, family{Name: f.name, Passed: passed, Others: len(f.results) - passed, Seconds: f.took.Seconds(), Width: int(100 * f.took / longest)})
+		p.Families = append(p.Families, family{
+			Name:    f.name,
+			Passed:  passed,
+			Others:  len(f.results) - passed,
+			Seconds: f.took.Seconds(),
+			Width:   int(100 * f.took / longest),
+		})
 	}
+
 	var b bytes.Buffer
 	if err := pageTemplate.Execute(&b, p); err != nil {
 		return nil, err
