@@ -25,17 +25,20 @@ func (st *Stage) Chaos(ctx context.Context, t Timing, length time.Duration, seed
 	c := &chaos{rng: rand.New(rand.NewPCG(seed, 0)), length: length}
 	c.hosts = lanes[:3+c.rng.IntN(3)]
 	s := &Scenario{
-		Jobs: c.jobs, Breaks: pick(st.server != nil, BreaksLink, BreaksNothing),
-		Host: func(_ string, h *hostprog.Config, _ Timing) { h.History = store.MaxHistory },
+		Jobs:   c.jobs,
+		Breaks: pick(st.server != nil, BreaksLink, BreaksNothing),
+		Host:   func(_ string, h *hostprog.Config, _ Timing) { h.History = store.MaxHistory },
 	}
 	var err error
 	if c.Play, err = st.open(ctx, s, t, 3*time.Second); err != nil {
 		return nil, err
 	}
+
 	longestStall := watchStalls()
 	longestResponse := c.watchStore()
 	err = c.injectFaults()
 	late, endErr := c.recoverAndDrain()
+
 	r := &ChaosResult{Backend: st.Name, Seed: seed, Length: length, Hosts: len(c.hosts)}
 	r.Record, r.Err = c.Play.end()
 	r.stall = max(longestStall(), longestResponse())
@@ -65,7 +68,9 @@ func (c *chaos) jobs(Timing) []hostprog.Job {
 	for i := range chaosJobs {
 		every := time.Duration(1+c.rng.IntN(10)) * time.Second
 		jobs = append(jobs, hostprog.Job{
-			Name: fmt.Sprintf("job %02d", i), Every: every, Count: max(int(c.length/every), 1),
+			Name:    fmt.Sprintf("job %02d", i),
+			Every:   every,
+			Count:   max(int(c.length/every), 1),
 			Takes:   100*time.Millisecond + time.Duration(c.rng.Int64N(int64(2400*time.Millisecond))),
 			Overlap: pick(i%5 == 0, "allow", "skip"),
 		})
@@ -88,6 +93,7 @@ func (c *chaos) injectFaults() error {
 	if err := c.sleep(c.rec.Zero); err != nil {
 		return err
 	}
+
 	c.store = c.rec.Zero.Add(10 * time.Second)
 	next := time.Now()
 	for end := c.rec.Zero.Add(c.length); time.Now().Before(end); {
@@ -97,12 +103,15 @@ func (c *chaos) injectFaults() error {
 				return err
 			}
 		}
+
 		if now.After(next) {
-			if err := c.injectFault(c.hosts[c.rng.IntN(len(c.hosts))]); err != nil {
+			lane := c.hosts[c.rng.IntN(len(c.hosts))]
+			if err := c.injectFault(lane); err != nil {
 				return err
 			}
 			next = now.Add(c.between(200*time.Millisecond, 1500*time.Millisecond))
 		}
+
 		if err := c.sleep(now.Add(20 * time.Millisecond)); err != nil {
 			return err
 		}
@@ -125,21 +134,25 @@ func (c *chaos) injectFault(lane string) error {
 	if h.frozen {
 		return nil
 	}
+
 	switch n := c.rng.IntN(100); {
 	case n < 20:
 		return c.kill(h)
 	case n < 45:
-		c.later(c.between(200*time.Millisecond, 2*c.rec.Timing.Lease), func() error { return c.thaw(h) })
+		length := c.between(200*time.Millisecond, 2*c.rec.Timing.Lease)
+		c.later(length, func() error { return c.thaw(h) })
 		return c.freeze(h)
 	case n < 60:
 		return c.stop(h)
 	case n < 72:
 		_ = killPlugin(lane).Do(c.Play) // it may just have died
 	case n < 87 && c.proxies[lane] != nil:
-		c.later(c.between(200*time.Millisecond, 2*c.rec.Timing.Lease), func() error { return restoreLink(lane).Do(c.Play) })
+		length := c.between(200*time.Millisecond, 2*c.rec.Timing.Lease)
+		c.later(length, func() error { return restoreLink(lane).Do(c.Play) })
 		return cut(lane).Do(c.Play)
 	case n < 92 && c.stage.server != nil && time.Now().After(c.store):
-		err := c.perform(script(storeDown(), after(c.between(0, c.rec.Timing.Lease)), storeUp()))
+		length := c.between(0, c.rec.Timing.Lease)
+		err := c.perform(script(storeDown(), after(length), storeUp()))
 		c.store = time.Now().Add(20 * time.Second)
 		return err
 	}
@@ -153,12 +166,15 @@ func (c *chaos) recoverAndDrain() (late []store.UnfinishedRun, err error) {
 	for _, u := range c.undo {
 		errs = append(errs, u.do())
 	}
-	if err := errors.Join(append(errs, c.stopAll())...); err != nil {
+	errs = append(errs, c.stopAll())
+	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
+
 	if err := start("A").Do(c.Play); err != nil {
 		return nil, err
 	}
+
 	startTime := time.Now()
 	for until := time.Now().Add(2 * c.rec.Timing.Lease); ; until = time.Now().Add(200 * time.Millisecond) {
 		if err := c.sleep(until); err != nil || c.stage.Kind != store.KindLease {

@@ -51,6 +51,11 @@ type grantKey struct {
 	attempt int
 }
 
+// grantKeyOf returns the key of the attempt that an event is about.
+func grantKeyOf(l hostprog.Line) grantKey {
+	return grantKey{job: l.Job, slot: l.Slot, attempt: l.Attempt}
+}
+
 func (k grantKey) in(r *Record) string {
 	return fmt.Sprintf("%s, slot %s, attempt %d", k.job, r.slot(k.slot), k.attempt)
 }
@@ -64,6 +69,7 @@ func (r *ChaosResult) evaluate(dir string, late []store.UnfinishedRun) {
 	for _, a := range r.Record.Acts {
 		r.Acts[a.What]++
 	}
+
 	history := r.checkSafety()
 	r.unsafe = len(r.Violations) > 0
 
@@ -77,6 +83,7 @@ func (r *ChaosResult) evaluate(dir string, late []store.UnfinishedRun) {
 	for _, u := range late {
 		r.violation("%s, slot %s is still running two leases after the last start, held by %s", u.Job, r.Record.slot(u.Slot), u.Holder)
 	}
+
 	left, err := os.ReadDir(dir)
 	if err != nil {
 		r.violation("%v", err)
@@ -85,7 +92,9 @@ func (r *ChaosResult) evaluate(dir string, late []store.UnfinishedRun) {
 		if strings.HasPrefix(e.Name(), "anarchon") {
 			r.violation("a socket was left: %s", e.Name())
 			// An instance that was too slow to stop (r.Err) was killed during its cleanup.
-			r.unsafe = r.unsafe || (r.Err == nil && !r.Record.killedWithoutPlugin())
+			if r.Err == nil && !r.Record.killedWithoutPlugin() {
+				r.unsafe = true
+			}
 		}
 	}
 }
@@ -125,11 +134,13 @@ func (r *ChaosResult) checkSafety() map[grantKey]store.Attempt {
 				r.violation("%s is in the history twice", k.in(r.Record))
 			}
 			history[k] = a
+
 			r.Attempts++
 			r.HandedOver += pick(a.HandedOver, 1, 0)
 			r.TakenOver += pick(a.Reason == store.ReasonTakeover, 1, 0)
 		}
 	}
+
 	r.oneWinner()
 	r.successIsFinal(history)
 	r.historyNamesWinners(history)
@@ -155,9 +166,12 @@ func (r *ChaosResult) oneWinner() {
 	won := map[grantKey]hostprog.Line{}
 	started := map[grantKey]string{}
 	for _, l := range r.Record.Lines {
-		switch k := (grantKey{job: l.Job, slot: l.Slot, attempt: l.Attempt}); {
+		k := grantKeyOf(l)
+		switch {
 		case l.What == "claim" && l.Answer == "won":
-			if other, twice := won[k]; twice && (other.Instance != l.Instance || other.Token != l.Token) {
+			other, twice := won[k]
+			isSameGrant := other.Instance == l.Instance && other.Token == l.Token
+			if twice && !isSameGrant {
 				r.violation("%s has two winners, %s and %s", k.in(r.Record), other.Instance, l.Instance)
 			}
 			won[k] = l
@@ -179,15 +193,17 @@ func (r *ChaosResult) successIsFinal(history map[grantKey]store.Attempt) {
 	}
 	for _, l := range r.Record.Lines {
 		if l.What == "succeeded" && !l.Unproven {
-			succeeded[grantKey{job: l.Job, slot: l.Slot, attempt: l.Attempt}] = true
+			succeeded[grantKeyOf(l)] = true
 		}
 	}
+
 	for _, l := range r.Record.Lines {
 		if l.What != "started" {
 			continue
 		}
 		for attempt := 1; attempt < l.Attempt; attempt++ {
-			if k := (grantKey{job: l.Job, slot: l.Slot, attempt: attempt}); succeeded[k] {
+			k := grantKey{job: l.Job, slot: l.Slot, attempt: attempt}
+			if succeeded[k] {
 				r.violation("%s was recorded as a success, but %s started attempt %d", k.in(r.Record), l.Instance, l.Attempt)
 			}
 		}
@@ -200,7 +216,8 @@ func (r *ChaosResult) historyNamesWinners(history map[grantKey]store.Attempt) {
 		if l.What != "claim" || l.Answer != "won" || !r.Record.recalled(l.Job) {
 			continue
 		}
-		k := grantKey{job: l.Job, slot: l.Slot, attempt: l.Attempt}
+
+		k := grantKeyOf(l)
 		if a, known := history[k]; !known {
 			r.violation("%s was won by %s but is missing from the history", k.in(r.Record), l.Instance)
 		} else if hostprog.NameOf(a.Instance) != l.Instance {
@@ -215,16 +232,19 @@ func (r *ChaosResult) tokensRise() {
 	if !r.Record.Store.Fenced {
 		return
 	}
+
 	type claimKey struct {
 		instance, job string
 		slot          int64
 	}
 	first := map[claimKey]time.Time{} // first send time of each claim that has no response yet
+
 	type grant struct {
 		hostprog.Line
 		sent time.Time
 	}
 	var grants []grant
+
 	// An instance retries a slow claim with the same id. Both responses may then arrive and report
 	// the same grant.
 	type answer struct {
@@ -233,10 +253,12 @@ func (r *ChaosResult) tokensRise() {
 		token int64
 	}
 	seenGrants := map[answer]bool{}
+
 	for _, l := range r.Record.Lines {
 		if l.What != "claim" {
 			continue
 		}
+
 		k := claimKey{instance: l.Instance, job: l.Job, slot: l.Slot}
 		if first[k].IsZero() {
 			first[k] = l.At.Add(-l.Took)
@@ -244,39 +266,29 @@ func (r *ChaosResult) tokensRise() {
 		if l.Error != "" {
 			continue
 		}
-		if a := (answer{
-			instance: l.Instance,
-			grantKey: grantKey{
-				job:     l.Job,
-				slot:    l.Slot,
-				attempt: l.Attempt,
-			},
-			token: l.Token,
-		}); l.Answer == "won" && !seenGrants[a] {
+
+		a := answer{instance: l.Instance, grantKey: grantKeyOf(l), token: l.Token}
+		if l.Answer == "won" && !seenGrants[a] {
 			seenGrants[a] = true
 			grants = append(grants, grant{Line: l, sent: first[k]})
 		}
 		delete(first, k)
 	}
+
 	newest := map[string]hostprog.Line{} // by job: the answered grant with the greatest token
 	answered := 0
-	for _, g := range slices.SortedFunc(slices.Values(grants), func(a, b grant) int { return a.sent.Compare(b.sent) }) {
+	bySendTime := slices.SortedFunc(slices.Values(grants), func(a, b grant) int { return a.sent.Compare(b.sent) })
+	for _, g := range bySendTime {
 		for answered < len(grants) && grants[answered].At.Before(g.sent) {
 			if l := grants[answered].Line; l.Token > newest[l.Job].Token {
 				newest[l.Job] = l
 			}
 			answered++
 		}
+
 		if n := newest[g.Job]; g.Token <= n.Token {
-			r.violation("%s got token %d, after %s had got %d", grantKey{
-				job:     g.Job,
-				slot:    g.Slot,
-				attempt: g.Attempt,
-			}.in(r.Record), g.Token, grantKey{
-				job:     n.Job,
-				slot:    n.Slot,
-				attempt: n.Attempt,
-			}.in(r.Record), n.Token)
+			r.violation("%s got token %d, after %s had got %d",
+				grantKeyOf(g.Line).in(r.Record), g.Token, grantKeyOf(n).in(r.Record), n.Token)
 		}
 	}
 }
@@ -285,9 +297,11 @@ func (r *ChaosResult) tokensRise() {
 // history.
 func (r *ChaosResult) outcomesStand(history map[grantKey]store.Attempt) {
 	for _, l := range r.Record.Lines {
-		k := grantKey{job: l.Job, slot: l.Slot, attempt: l.Attempt}
-		if l.What == "succeeded" && !l.Unproven && r.Record.recalled(l.Job) && history[k].Status != store.StatusSuccess {
-			r.violation("%s was reported by %s as a recorded success, but the history shows %v", k.in(r.Record), l.Instance, history[k].Status)
+		k := grantKeyOf(l)
+		isRecordedSuccess := l.What == "succeeded" && !l.Unproven
+		if isRecordedSuccess && r.Record.recalled(l.Job) && history[k].Status != store.StatusSuccess {
+			r.violation("%s was reported by %s as a recorded success, but the history shows %v",
+				k.in(r.Record), l.Instance, history[k].Status)
 		}
 	}
 }
@@ -299,13 +313,17 @@ func (r *ChaosResult) neverTwoLeases(jobs []hostprog.Job, holds []hold) {
 	for _, j := range jobs {
 		skips[j.Name] = j.Overlap == "skip"
 	}
+
 	last := map[string]hold{} // by job: the hold that ends last
 	for _, h := range byToken(holds) {
 		if !skips[h.Job] {
 			continue
 		}
+
 		if before, ok := last[h.Job]; ok && h.from.Before(before.to.Add(-clockGrain)) {
-			r.violation("%s, slot %s was granted to %s while %s held slot %s for another %v", h.Job, r.Record.slot(h.Slot), h.Instance, before.Instance, r.Record.slot(before.Slot), before.to.Sub(h.from))
+			r.violation("%s, slot %s was granted to %s while %s held slot %s for another %v",
+				h.Job, r.Record.slot(h.Slot), h.Instance,
+				before.Instance, r.Record.slot(before.Slot), before.to.Sub(h.from))
 		}
 		if h.to.After(last[h.Job].to) {
 			last[h.Job] = h
@@ -320,6 +338,7 @@ func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostp
 	for k := range history {
 		outcomes[runKey{job: k.job, slot: k.slot}] = "ran"
 	}
+
 	every := map[string]int64{}
 	for _, j := range jobs {
 		every[j.Name] = j.Every.Milliseconds()
@@ -329,11 +348,13 @@ func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostp
 			continue
 		}
 		for slot := l.Slot; slot <= max(l.Last, l.Slot); slot += every[l.Job] {
-			if k := (runKey{job: l.Job, slot: slot}); outcomes[k] == "" {
+			k := runKey{job: l.Job, slot: slot}
+			if outcomes[k] == "" {
 				outcomes[k] = l.Reason
 			}
 		}
 	}
+
 	up := r.Record.upTimes()
 	for _, j := range jobs {
 		for n := range j.Count {
@@ -342,18 +363,23 @@ func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostp
 			if due.After(end) {
 				break
 			}
+
 			r.Slots++
-			f := outcomes[runKey{job: j.Name, slot: slot}]
-			if f == "" {
+			fate := outcomes[runKey{job: j.Name, slot: slot}]
+			if fate == "" {
+				fate = "no instance was up"
+
 				// An instance reports a skipped slot by the time the next slot is due, plus the
 				// time for a store call.
-				f = "no instance was up"
+				from := due.Add(-100 * time.Millisecond)
 				until := due.Add(j.Every + 3*time.Second)
-				if i := slices.IndexFunc(up, func(u upTime) bool { return u.from.Before(due.Add(-100*time.Millisecond)) && u.to.After(until) }); i >= 0 {
-					r.violation("%s, slot %s did not run, and no instance reported skipping it, although %s was up from %s to %s", j.Name, r.Record.slot(slot), up[i].instance, r.Record.since(up[i].from), r.Record.since(up[i].to))
+				coversSlot := func(u upTime) bool { return u.from.Before(from) && u.to.After(until) }
+				if i := slices.IndexFunc(up, coversSlot); i >= 0 {
+					r.violation("%s, slot %s did not run, and no instance reported skipping it, although %s was up from %s to %s",
+						j.Name, r.Record.slot(slot), up[i].instance, r.Record.since(up[i].from), r.Record.since(up[i].to))
 				}
 			}
-			r.Fates[f]++
+			r.Fates[fate]++
 		}
 	}
 }
@@ -372,6 +398,7 @@ func (r *Record) upTimes() []upTime {
 			if a.Lane != laneOf(l.Instance) || a.At.Before(last.At) {
 				continue
 			}
+
 			if last.What != "SIGSTOP" { // frozen time does not count
 				all = append(all, upTime{instance: l.Instance, from: last.At, to: a.At})
 			}
@@ -407,10 +434,12 @@ func (r *ChaosResult) endedByItself() {
 
 // Tell writes the statistics and all violations as text.
 func (r *ChaosResult) Tell(w io.Writer) {
-	fmt.Fprintf(w, "%s: %v of chaos with seed %d, %d instances, %d jobs\n", r.Backend, store.FormatDuration(r.Length), r.Seed, r.Hosts, chaosJobs)
+	fmt.Fprintf(w, "%s: %v of chaos with seed %d, %d instances, %d jobs\n",
+		r.Backend, store.FormatDuration(r.Length), r.Seed, r.Hosts, chaosJobs)
 	fmt.Fprintf(w, "  done: %s\n", counts(r.Acts))
 	fmt.Fprintf(w, "  %d slots were due: %s\n", r.Slots, counts(r.Fates))
 	fmt.Fprintf(w, "  %d attempts, %d taken over, %d handed over\n", r.Attempts, r.TakenOver, r.HandedOver)
+
 	if r.Err != nil {
 		fmt.Fprintf(w, "  FAULT %v\n", r.Err)
 	}
@@ -423,13 +452,17 @@ func (r *ChaosResult) Tell(w io.Writer) {
 // TellJobs writes all events of the jobs that have violations.
 func (r *ChaosResult) TellJobs(w io.Writer) {
 	for job := range r.Record.History {
-		if !slices.ContainsFunc(r.Violations, func(v string) bool { return strings.HasPrefix(v, job) }) {
+		hasViolation := slices.ContainsFunc(r.Violations, func(v string) bool { return strings.HasPrefix(v, job) })
+		if !hasViolation {
 			continue
 		}
+
 		fmt.Fprintf(w, "%s:\n", job)
 		for _, l := range r.Record.Lines {
 			if l.Job == job {
-				fmt.Fprintf(w, "%10s  %-5s %-10s %7s #%d token %d %s %s %s took %v\n", r.Record.since(l.At), l.Instance, l.What, r.Record.slot(l.Slot), l.Attempt, l.Token, l.Reason, l.Answer, l.Error, l.Took.Round(time.Millisecond))
+				fmt.Fprintf(w, "%10s  %-5s %-10s %7s #%d token %d %s %s %s took %v\n",
+					r.Record.since(l.At), l.Instance, l.What, r.Record.slot(l.Slot), l.Attempt, l.Token,
+					l.Reason, l.Answer, l.Error, l.Took.Round(time.Millisecond))
 			}
 		}
 	}

@@ -15,32 +15,42 @@ const clockSkew = 20 * time.Second
 // that clock, but its events carry the true time. A is the only instance when the slot is due, so
 // that it becomes the holder.
 func clockOff(id int, name, title string, by time.Duration) *Scenario {
+	const startsLate = "the run starts late, by the holder's clock"
 	ahead := by > 0
+	leaseStart := pick(ahead, "the run does not start before the slot: the store's clock decides", startsLate)
+	claimOnlyStart := pick(ahead, "the run starts 20 s early, unless the store has a clock that prevents it", startsLate)
+
 	return &Scenario{
-		ID: id, Name: name, Title: title,
-		Lead: pick(ahead, clockSkew+5*time.Second, 3*time.Second),
-		Jobs: func(t Timing) []hostprog.Job { return once(2*t.Lease + 2*t.takeover()) },
+		ID:    id,
+		Name:  name,
+		Title: title,
+		Lead:  pick(ahead, clockSkew+5*time.Second, 3*time.Second),
+		Jobs:  func(t Timing) []hostprog.Job { return once(2*t.Lease + 2*t.takeover()) },
 		Host: func(lane string, c *hostprog.Config, _ Timing) {
 			if lane == "A" {
 				c.Ahead = by
 			}
 		},
 		Script: func(t Timing) []Step {
-			return script(startEarly(max(by, 0), "A"), awaitRun(job, 1, "runner"), start("B", "C"),
-				after(t.takeover()), kill("runner"),
+			return script(
+				startEarly(max(by, 0), "A"),
+				awaitRun(job, 1, "runner"),
+				start("B", "C"),
+				after(t.takeover()),
+				kill("runner"),
 				on(store.KindLease, awaitRun(job, 2, "backup")),
-				on(store.KindClaimOnly, after(t.takeoverWait())))
+				on(store.KindClaimOnly, after(t.takeoverWait())),
+			)
 		},
 		Lease: []Expectation{
 			{"the holder reports its clock skew", checkSkewReported},
-			{pick(ahead, "the run does not start before the slot: the store's clock decides", "the run starts late, by the holder's clock"), checkStartTime(by)},
+			{leaseStart, checkStartTime(by)},
 			{"no instance takes over while the holder renews: a lease expires by the store's clock", noneBeforeKill},
 			takenOverAfter("kill -9"),
 			neverEarly(),
 			logMatches(job),
 		},
-		ClaimOnly: ranOnce("running",
-			Expectation{Says: pick(ahead, "the run starts 20 s early, unless the store has a clock that prevents it", "the run starts late, by the holder's clock"), Check: checkStartTime(by)}),
+		ClaimOnly: ranOnce("running", Expectation{Says: claimOnlyStart, Check: checkStartTime(by)}),
 	}
 }
 
@@ -61,8 +71,10 @@ func checkStartTime(by time.Duration) func(*Record) (string, error) {
 		if len(startEvents) == 0 {
 			return "", fmt.Errorf("the run never started")
 		}
+
 		at := startEvents[0].At.Sub(r.Zero)
 		figure := fmt.Sprintf("at %+.1f s", at.Seconds())
+
 		from := -by // without a store clock, the holder's clock decides
 		if by > 0 && r.Store.Clock == store.ClockStore {
 			from = 0

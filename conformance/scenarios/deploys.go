@@ -15,22 +15,35 @@ const newLeaseFactor = 3
 // must last as long as its holder requested, whatever the other instance's setting.
 func rollingDeploy() *Scenario {
 	newLease := func(t Timing) time.Duration { return newLeaseFactor * t.Lease }
+	newTakeover := func(t Timing) time.Duration { return newLease(t) + 2*t.Heartbeat }
+
 	return &Scenario{
-		ID: 17, Name: "rolling-deploy", Title: "A rolling deploy with another lease setting",
-		Jobs: func(t Timing) []hostprog.Job { return once(2*newLease(t) + 2*t.Lease) },
+		ID:    17,
+		Name:  "rolling-deploy",
+		Title: "A rolling deploy with another lease setting",
+		Jobs:  func(t Timing) []hostprog.Job { return once(2*newLease(t) + 2*t.Lease) },
 		Host: func(lane string, c *hostprog.Config, t Timing) {
 			if lane == "B" {
 				c.Lease = newLease(t)
 			}
 		},
 		Script: func(t Timing) []Step {
-			return script(startBefore("A"), awaitRun(job, 1, "old"), start("B"), after(3*t.Heartbeat), kill("old"),
-				awaitRun(job, 2, "new"), start("A"), after(3*t.Heartbeat), kill("new"),
-				awaitRun(job, 3, "old again"))
+			return script(
+				startBefore("A"),
+				awaitRun(job, 1, "old"),
+				start("B"),
+				after(3*t.Heartbeat),
+				kill("old"),
+				awaitRun(job, 2, "new"),
+				start("A"),
+				after(3*t.Heartbeat),
+				kill("new"),
+				awaitRun(job, 3, "old again"),
+			)
 		},
 		Lease: []Expectation{
 			startedWithin(job, 2, "kill -9", Timing.takeover, "the old lease + 2 heartbeats"),
-			startedWithin(job, 3, "kill -9", func(t Timing) time.Duration { return newLease(t) + 2*t.Heartbeat }, "the new lease + 2 heartbeats"),
+			startedWithin(job, 3, "kill -9", newTakeover, "the new lease + 2 heartbeats"),
 			neverEarly(),
 			logMatches(job),
 		},
@@ -57,22 +70,29 @@ func hundredJobs() *Scenario {
 			var first, last time.Time
 			for _, s := range r.runs("") {
 				per[s.Instance]++
-				first, last = cmp.Or(first, s.At), s.At
+				first = cmp.Or(first, s.At)
+				last = s.At
 			}
+
 			// If the machine is so slow that the jitter has elapsed, the first instance to wake
 			// wins every claim.
 			if late := first.Sub(r.Zero); late > jitter/3 {
 				return "", fmt.Errorf("%w: the first run began %.2f s after the slot", errTooSlow, late.Seconds())
 			}
-			figure := fmt.Sprintf("A %d, B %d, C %d; the last began %.2f s after the slot", per["A"], per["B"], per["C"], last.Sub(r.Zero).Seconds())
+
+			figure := fmt.Sprintf("A %d, B %d, C %d; the last began %.2f s after the slot",
+				per["A"], per["B"], per["C"], last.Sub(r.Zero).Seconds())
 			if maxRuns := max(per["A"], per["B"], per["C"]); maxRuns > manyJobs*9/10 {
 				return figure, fmt.Errorf("one instance ran %d jobs", maxRuns)
 			}
 			return figure, nil
 		}},
 	}
+
 	return &Scenario{
-		ID: 18, Name: "hundred-jobs", Title: "A hundred jobs are due in one second, on three instances",
+		ID:    18,
+		Name:  "hundred-jobs",
+		Title: "A hundred jobs are due in one second, on three instances",
 		Jobs: func(Timing) []hostprog.Job {
 			var jobs []hostprog.Job
 			for i := range manyJobs {
@@ -82,9 +102,14 @@ func hundredJobs() *Scenario {
 		},
 		// The jitter spreads the runs. Use core's default lease, because a store that is slow to
 		// process 100 claims should not fail this scenario.
-		Host: func(_ string, c *hostprog.Config, _ Timing) { c.Jitter, c.Lease, c.Heartbeat = jitter, 0, 0 },
+		Host: func(_ string, c *hostprog.Config, _ Timing) {
+			c.Jitter = jitter
+			c.Lease = 0
+			c.Heartbeat = 0
+		},
 		Script: func(Timing) []Step {
-			return script(startBefore("A", "B", "C"), awaitTimes(manyJobs, "100 runs have succeeded", func(l hostprog.Line) bool { return l.What == "succeeded" }))
+			isSuccess := func(l hostprog.Line) bool { return l.What == "succeeded" }
+			return script(startBefore("A", "B", "C"), awaitTimes(manyJobs, "100 runs have succeeded", isSuccess))
 		},
 		Lease:     expect,
 		ClaimOnly: expect,

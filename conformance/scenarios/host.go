@@ -45,21 +45,36 @@ func (p *Play) start(lane string) error {
 		}
 		h.starts += before.starts
 	}
-	plugin, t := p.plugin(lane), p.rec.Timing
-	c := hostConfig{Path: plugin.Path, Options: plugin.Config, Config: hostprog.Config{
-		Name: h.name(), Jobs: p.rec.Jobs, Lease: t.Lease, Heartbeat: t.Heartbeat, Jitter: t.Jitter, Stop: t.Stop,
-	}}
+
+	plugin := p.plugin(lane)
+	t := p.rec.Timing
+	c := hostConfig{
+		Path:    plugin.Path,
+		Options: plugin.Config,
+		Config: hostprog.Config{
+			Name:      h.name(),
+			Jobs:      p.rec.Jobs,
+			Lease:     t.Lease,
+			Heartbeat: t.Heartbeat,
+			Jitter:    t.Jitter,
+			Stop:      t.Stop,
+		},
+	}
 	if p.scenario.Host != nil {
 		p.scenario.Host(lane, &c.Config, t)
 	}
+
 	cmd := p.stage.host()
 	cmd.Env = append(cmd.Environ(), "RUNTIME_DIRECTORY="+p.dir)
 	p.recordAct(lane, "start")
+	onExit := func(error) { p.recordAct(lane, "ended") }
 	var err error
-	if h.Process, err = hostprog.Start(cmd, p.recordLine, func(error) { p.recordAct(lane, "ended") }); err != nil {
+	h.Process, err = hostprog.Start(cmd, p.recordLine, onExit)
+	if err != nil {
 		return fmt.Errorf("instance %s failed to start: %w", c.Name, err)
 	}
 	p.hosts[lane] = h
+
 	if err := json.NewEncoder(h.Input).Encode(c); err != nil {
 		return errors.Join(p.kill(h), fmt.Errorf("instance %s exited immediately: %w\n%s", c.Name, err, h.Log))
 	}
@@ -101,11 +116,13 @@ func awaitExit(within time.Duration, hosts ...*host) (err error) {
 
 // kill ends an instance as kill -9 does.
 func (p *Play) kill(h *host) error {
-	return errors.Join(p.signal(syscall.SIGKILL, "kill -9", h), awaitExit(stepTimeout, h))
+	err := p.signal(syscall.SIGKILL, "kill -9", h)
+	return errors.Join(err, awaitExit(stepTimeout, h))
 }
 
 func (p *Play) killAll() error {
-	return errors.Join(p.signal(syscall.SIGKILL, "kill -9", p.alive()...), awaitExit(stepTimeout, p.alive()...))
+	err := p.signal(syscall.SIGKILL, "kill -9", p.alive()...)
+	return errors.Join(err, awaitExit(stepTimeout, p.alive()...))
 }
 
 // stop sends SIGTERM to an instance.
@@ -123,6 +140,7 @@ func (p *Play) stopAll() (err error) {
 func (p *Play) pluginOf(h *host) (pid int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	for _, l := range p.rec.Lines {
 		if l.What == "plugin" && l.Instance == h.name() {
 			pid = l.PID
@@ -135,6 +153,7 @@ func (p *Play) pluginOf(h *host) (pid int) {
 func (p *Play) freeze(h *host) error {
 	p.recordAct(h.lane, "SIGSTOP")
 	h.frozen = true
+
 	err := sigstop.Freeze(h.Pid)
 	if pid := p.pluginOf(h); pid != 0 {
 		_ = sigstop.Freeze(pid) // it may just have died
@@ -147,6 +166,7 @@ func (p *Play) thaw(h *host) error {
 	if !h.frozen || h.IsGone(0) {
 		return nil
 	}
+
 	p.recordAct(h.lane, "SIGCONT")
 	h.frozen = false
 	if pid := p.pluginOf(h); pid != 0 {
@@ -166,9 +186,11 @@ type pluginProcess struct {
 func (p *Play) orphans() error {
 	const interval = 10 * time.Millisecond
 	polls := stepTimeout / interval
+
 	p.mu.Lock()
 	plugins := p.plugins
 	p.mu.Unlock()
+
 	for _, plugin := range plugins {
 		for plugin.Alive() {
 			polls--

@@ -38,10 +38,12 @@ func hostMain() error {
 	if err != nil {
 		return fmt.Errorf("reading the instance's configuration: %w", err)
 	}
+
 	var c hostConfig
 	if err := json.Unmarshal(line, &c); err != nil {
 		return fmt.Errorf("parsing the instance's configuration: %w", err)
 	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	c.Plugin = storekit.Plugin{Path: c.Path, Config: c.Options}

@@ -21,12 +21,13 @@ import (
 // a slot, is never rerun. Perform calls done for each result, never concurrently.
 func Perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, t Timing, maxConcurrent int, done func(*Result)) {
 	var starts stagger
-	perform(ctx, stages, scenarios, maxConcurrent, func(st *Stage, s *Scenario) *Result {
+	play := func(st *Stage, s *Scenario) *Result {
 		if st.skipReason(s) == "" {
 			starts.await(ctx)
 		}
 		return st.Play(ctx, s, t)
-	}, done)
+	}
+	perform(ctx, stages, scenarios, maxConcurrent, play, done)
 }
 
 // startInterval is the minimum time between the starts of two plays. A play uses most of its CPU
@@ -46,6 +47,7 @@ func (s *stagger) await(ctx context.Context) {
 	delay := max(time.Until(s.next), 0)
 	s.next = time.Now().Add(delay + startInterval)
 	s.mu.Unlock()
+
 	wait.For(ctx, delay) // the play reports a cancellation
 }
 
@@ -53,8 +55,12 @@ func (s *stagger) await(ctx context.Context) {
 const maxRetries = 2
 
 // perform implements Perform.
-func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, maxConcurrent int, play func(*Stage, *Scenario) *Result, done func(*Result)) {
+func perform(
+	ctx context.Context, stages []*Stage, scenarios []*Scenario, maxConcurrent int,
+	play func(*Stage, *Scenario) *Result, done func(*Result),
+) {
 	mayRetry := func(r *Result) bool { return r.inconclusive() && ctx.Err() == nil }
+
 	var mu sync.Mutex
 	slots := make(chan struct{}, maxConcurrent)
 	var again []func()
@@ -62,6 +68,7 @@ func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, maxCon
 		slots <- struct{}{}
 		r := play(st, s)
 		<-slots
+
 		mu.Lock()
 		defer mu.Unlock()
 		if !mayRetry(r) {
@@ -76,6 +83,7 @@ func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, maxCon
 			done(r)
 		})
 	}
+
 	var all sync.WaitGroup
 	for _, st := range stages {
 		all.Go(func() {
@@ -84,10 +92,14 @@ func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, maxCon
 			for _, s := range scenarios {
 				if s.Breaks != BreaksStore {
 					share <- struct{}{}
-					side.Go(func() { one(st, s); <-share })
+					side.Go(func() {
+						one(st, s)
+						<-share
+					})
 				}
 			}
 			side.Wait()
+
 			for _, s := range scenarios {
 				if s.Breaks == BreaksStore {
 					one(st, s)
@@ -96,6 +108,7 @@ func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, maxCon
 		})
 	}
 	all.Wait()
+
 	for _, play := range again {
 		play()
 	}
@@ -111,6 +124,7 @@ func OpenAll(ctx context.Context, all []Options) ([]*Stage, error) {
 		wg.Go(func() { stages[i], errs[i] = Open(ctx, o) })
 	}
 	wg.Wait()
+
 	for i, err := range errs {
 		if err == nil {
 			continue

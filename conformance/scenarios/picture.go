@@ -44,15 +44,19 @@ func Picture(r *Result) string {
 	runs := p.layout()
 	height := p.y["store"] + p.tall["store"] + 74
 
-	fmt.Fprintf(&p.b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %.0f %.0f" role="img" font-family="system-ui, sans-serif" font-size="11">`, picWidth, height)
+	fmt.Fprintf(&p.b,
+		`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %.0f %.0f" role="img" font-family="system-ui, sans-serif" font-size="11">`,
+		picWidth, height)
 	title := fmt.Sprintf("%d. %s: %v backend (%s)", r.Scenario.ID, r.Scenario.Title, r.Kind, r.Backend)
 	fmt.Fprintf(&p.b, "<title>%s</title><desc>%s</desc>%s", html.EscapeString(title), html.EscapeString(p.timeline()), picStyle)
 	fmt.Fprintf(&p.b, `<rect class="ground" width="%.0f" height="%.0f"/>`, picWidth, height)
 	p.text(picLeft, 20, "head", title)
+
 	p.axis(height)
 	for _, lane := range p.lanes {
 		p.text(12, p.y[lane]+17, "name", lane)
 	}
+
 	p.spans()
 	p.leases()
 	for _, s := range runs {
@@ -60,6 +64,7 @@ func Picture(r *Result) string {
 	}
 	p.calls()
 	p.marks()
+
 	p.legend(height - 14)
 	p.b.WriteString("</svg>\n")
 	return p.b.String()
@@ -68,9 +73,12 @@ func Picture(r *Result) string {
 // frame chooses the time range: from a second before the first relevant event to the end of the
 // script.
 func (p *picture) frame() {
-	p.from, p.to = p.Zero.Add(-time.Second), p.Done.Add(500*time.Millisecond)
+	p.from = p.Zero.Add(-time.Second)
+	p.to = p.Done.Add(500 * time.Millisecond)
+
 	for _, l := range p.Lines {
-		if (l.What == "claim" || l.What == "started") && l.At.Add(-time.Second).Before(p.from) {
+		isRelevant := l.What == "claim" || l.What == "started"
+		if isRelevant && l.At.Add(-time.Second).Before(p.from) {
 			p.from = l.At.Add(-time.Second)
 		}
 	}
@@ -104,15 +112,18 @@ func (p *picture) layout() []placed {
 		lane := s.lane()
 		all = append(all, placed{run: s, row: freeRow(ends, lane, s.At, s.end)})
 	}
+
 	if holds := p.holds(); p.Store.Kind == store.KindLease && len(holds) <= 12 { // more would be unreadable
 		for _, h := range holds {
 			p.held = append(p.held, freeRow(ends, "store", h.from, h.to))
 		}
 	}
+
 	y := picTop
 	for _, lane := range p.lanes {
 		p.rows[lane] = max(len(ends[lane]), 1)
-		p.y[lane], p.tall[lane] = y, min(laneRowHeight*float64(p.rows[lane]), maxLaneHeight)
+		p.y[lane] = y
+		p.tall[lane] = min(laneRowHeight*float64(p.rows[lane]), maxLaneHeight)
 		y += p.tall[lane] + laneSpace
 	}
 	return all
@@ -134,7 +145,8 @@ func (p *picture) text(x, y float64, class, text string) {
 }
 
 func (p *picture) rect(x1, x2, y, tall float64, class, tip string) {
-	fmt.Fprintf(&p.b, `<rect x="%.1f" y="%.1f" width="%.1f" height="%.1f" rx="3" class="%s"><title>%s</title></rect>`, x1, y, max(x2-x1, 2), tall, class, html.EscapeString(tip))
+	fmt.Fprintf(&p.b, `<rect x="%.1f" y="%.1f" width="%.1f" height="%.1f" rx="3" class="%s"><title>%s</title></rect>`,
+		x1, y, max(x2-x1, 2), tall, class, html.EscapeString(tip))
 }
 
 func (p *picture) line(x1, y1, x2, y2 float64, class string) {
@@ -147,6 +159,7 @@ func (p *picture) axis(height float64) {
 	for p.to.Sub(p.from).Seconds()/step > 24 {
 		step = pick(step == 1, 2, step+3) // 1, 2, 5, 8, ...
 	}
+
 	bottom := height - 50
 	for s := math.Ceil(p.from.Sub(p.Zero).Seconds()/step) * step; ; s += step {
 		at := p.Zero.Add(time.Duration(s * float64(time.Second)))
@@ -156,6 +169,7 @@ func (p *picture) axis(height float64) {
 		p.line(p.x(at), picTop-18, p.x(at), bottom, "grid")
 		p.text(p.x(at), picTop-24, "tick", fmt.Sprintf("%+gs", s))
 	}
+
 	seen := map[int64]bool{}
 	for _, l := range p.Lines {
 		if at := time.UnixMilli(l.Slot); l.Slot != 0 && !seen[l.Slot] && p.shown(at) {
@@ -172,11 +186,13 @@ func (p *picture) spans() {
 	shades := map[string]string{"SIGSTOP": "frozen", "cut": "cut off", "down": "down"}
 	for i, a := range p.Acts {
 		end := p.to
-		top := p.y[a.Lane]
-		tall := p.tall[a.Lane]
-		if n := slices.IndexFunc(p.Acts[i:], func(b Act) bool { return b.Lane == a.Lane && b.What == until[a.What] }); n >= 0 {
+		endsSpan := func(b Act) bool { return b.Lane == a.Lane && b.What == until[a.What] }
+		if n := slices.IndexFunc(p.Acts[i:], endsSpan); n >= 0 {
 			end = p.Acts[i+n].At
 		}
+
+		top := p.y[a.Lane]
+		tall := p.tall[a.Lane]
 		if shade := shades[a.What]; shade != "" {
 			p.rect(p.x(a.At), p.x(end), top-6, tall+14, "band", shade)
 			p.text(p.x(a.At)+4, top+tall+20, "act", shade)
@@ -199,8 +215,11 @@ func (p *picture) leases() {
 			p.rect(x-2, x+2, y, each, "lease", fmt.Sprintf("%s %s: %s", h.Job, p.slot(h.Slot), lane))
 			continue
 		}
+
 		top := y + float64(p.held[i])*each
-		p.rect(x, p.x(h.to), top, each-3, "lease", fmt.Sprintf("%s %s, attempt %d: lease of %s, %s to %s", h.Job, p.slot(h.Slot), h.Attempt, lane, p.since(h.from), p.since(h.to)))
+		tip := fmt.Sprintf("%s %s, attempt %d: lease of %s, %s to %s",
+			h.Job, p.slot(h.Slot), h.Attempt, lane, p.since(h.from), p.since(h.to))
+		p.rect(x, p.x(h.to), top, each-3, "lease", tip)
 		if p.x(h.to)-x > 60 {
 			p.text(x+5, top+16, "inside", fmt.Sprintf("%s holds #%d", lane, h.Attempt))
 		}
@@ -212,6 +231,7 @@ func (p *picture) run(s placed) {
 	lane := s.lane()
 	each := p.tall[lane] / float64(p.rows[lane])
 	y := p.y[lane] + float64(s.row)*each
+
 	class := "broken"
 	switch {
 	case s.how == "succeeded":
@@ -221,7 +241,9 @@ func (p *picture) run(s placed) {
 	case s.how == "":
 		class = "open"
 	}
-	p.rect(p.x(s.At), p.x(s.end), y, max(each-4, 1), class, fmt.Sprintf("%s runs %s %s, attempt %d: %s", s.Instance, s.Job, p.slot(s.Slot), s.Attempt, s.how))
+	tip := fmt.Sprintf("%s runs %s %s, attempt %d: %s", s.Instance, s.Job, p.slot(s.Slot), s.Attempt, s.how)
+	p.rect(p.x(s.At), p.x(s.end), y, max(each-4, 1), class, tip)
+
 	label := fmt.Sprintf("%s #%d", p.slot(s.Slot), s.Attempt)
 	if s.Reason != "scheduled" {
 		label += " " + s.Reason
@@ -229,7 +251,8 @@ func (p *picture) run(s placed) {
 	if s.Job != job {
 		label = s.Job + " " + label
 	}
-	if each >= 14 && p.x(s.end)-p.x(s.At) > 6.5*float64(len(label))+8 {
+	labelFits := each >= 14 && p.x(s.end)-p.x(s.At) > 6.5*float64(len(label))+8
+	if labelFits {
 		p.text(p.x(s.At)+6, y+15, "inside", label)
 	}
 }
@@ -240,10 +263,14 @@ func (p *picture) calls() {
 		if !p.shown(l.At) || l.At.After(p.Done) {
 			continue
 		}
+
 		lane := laneOf(l.Instance)
 		x, y := p.x(l.At), p.y[lane]+p.tall[lane]+4
 		class := pick(l.Error != "", "mute", pick(l.Answer == "lost", "no", "yes"))
-		tip := html.EscapeString(fmt.Sprintf("%s: %s of %s %s: %s, at %s", l.Instance, l.What, l.Job, p.slot(l.Slot), cmp.Or(l.Answer, "no answer"), p.since(l.At)))
+		tip := fmt.Sprintf("%s: %s of %s %s: %s, at %s",
+			l.Instance, l.What, l.Job, p.slot(l.Slot), cmp.Or(l.Answer, "no answer"), p.since(l.At))
+		tip = html.EscapeString(tip)
+
 		switch l.What {
 		case "heartbeat":
 			fmt.Fprintf(&p.b, `<circle cx="%.1f" cy="%.1f" r="2" class="%s"><title>%s</title></circle>`, x, y, class, tip)
@@ -262,6 +289,7 @@ func (p *picture) marks() {
 		if !p.shown(a.At) || a.At.After(p.Done) {
 			continue
 		}
+
 		x, y := p.x(a.At), p.y[a.Lane]
 		switch a.What {
 		case "kill -9", "kill -9 plugin":
@@ -272,6 +300,7 @@ func (p *picture) marks() {
 			p.text(x+3, y+p.tall[a.Lane]+20, "act", a.What)
 		}
 	}
+
 	for _, w := range p.eventLabels() {
 		p.text(w.x-2, p.y[w.lane]-3, "said", w.text)
 	}
@@ -292,6 +321,7 @@ func (p *picture) eventLabels() []eventLabel {
 		if l.At.After(p.Done) {
 			continue
 		}
+
 		var text string
 		switch l.What {
 		case "skipped":
@@ -303,6 +333,7 @@ func (p *picture) eventLabels() []eventLabel {
 		default:
 			continue
 		}
+
 		w := eventLabel{lane: laneOf(l.Instance), x: p.x(l.At), text: text}
 		i, ok := last[w.lane]
 		switch {
@@ -326,6 +357,7 @@ func (p *picture) legend(y float64) {
 	box := func(class string) string {
 		return fmt.Sprintf(`<rect width="13" height="10" rx="2" class="%s"/>`, class)
 	}
+
 	item(box("good"), "run, success")
 	item(box("broken"), "run, cut short")
 	item(box("handed"), "handed over")

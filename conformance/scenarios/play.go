@@ -55,9 +55,16 @@ func (st *Stage) open(ctx context.Context, s *Scenario, t Timing, lead time.Dura
 	if err := os.Mkdir(filepath.Join(dir, playData), 0o700); err != nil {
 		return nil, err
 	}
+
 	p := &Play{
-		ctx: ctx, scenario: s, stage: st, dir: dir, namespace: "scene_" + store.NewClaimID().String()[:12],
-		hosts: map[string]*host{}, proxies: map[string]*link.Proxy{}, news: make(chan struct{}),
+		ctx:       ctx,
+		scenario:  s,
+		stage:     st,
+		dir:       dir,
+		namespace: "scene_" + store.NewClaimID().String()[:12],
+		hosts:     map[string]*host{},
+		proxies:   map[string]*link.Proxy{},
+		news:      make(chan struct{}),
 	}
 	if p.probe, err = storekit.Open(ctx, p.plugin("")); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
@@ -66,6 +73,7 @@ func (st *Stage) open(ctx context.Context, s *Scenario, t Timing, lead time.Dura
 	if err != nil {
 		return nil, errors.Join(err, p.close())
 	}
+
 	// Round up to a whole second, so that diagrams and logs are easy to compare.
 	zero := time.Now().Add(lead).Truncate(time.Second).Add(time.Second)
 	p.rec = Record{Store: desc, Timing: t, Zero: zero, Roles: map[string]string{}, Probes: map[string]string{}}
@@ -73,6 +81,7 @@ func (st *Stage) open(ctx context.Context, s *Scenario, t Timing, lead time.Dura
 		j.First += zero.UnixMilli()
 		p.rec.Jobs = append(p.rec.Jobs, j)
 	}
+
 	if s.Breaks == BreaksLink {
 		for _, lane := range lanes {
 			if p.proxies[lane], err = link.New(st.server.Addr()); err != nil {
@@ -100,17 +109,20 @@ func (p *Play) close() error {
 	for _, proxy := range p.proxies {
 		errs = append(errs, proxy.Close())
 	}
-	return errors.Join(append(errs, p.probe.Close(), os.RemoveAll(p.dir))...)
+	errs = append(errs, p.probe.Close(), os.RemoveAll(p.dir))
+	return errors.Join(errs...)
 }
 
 // recordLine appends an instance's event to the record and wakes waiters.
 func (p *Play) recordLine(l hostprog.Line) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	p.rec.Lines = append(p.rec.Lines, l)
 	if l.What == "plugin" {
 		p.plugins = append(p.plugins, pluginProcess{Process: sigstop.Identify(l.PID), instance: l.Instance})
 	}
+
 	close(p.news)
 	p.news = make(chan struct{})
 }
@@ -128,11 +140,13 @@ func (p *Play) await(within time.Duration, exited <-chan struct{}, match func(ho
 	deadline := time.After(within)
 	for seen := 0; ; {
 		p.mu.Lock()
-		lines, news := p.rec.Lines[seen:], p.news
+		lines := p.rec.Lines[seen:]
+		news := p.news
 		p.mu.Unlock()
 		if i := slices.IndexFunc(lines, match); i >= 0 {
 			return lines[i], nil
 		}
+
 		select {
 		case <-news:
 			seen += len(lines)
@@ -158,6 +172,7 @@ const stepTimeout = 20 * time.Second
 func (p *Play) end() (*Record, error) {
 	p.rec.Done = time.Now()
 	err := errors.Join(p.stopAll(), p.readFinalState(), p.orphans())
+
 	slices.SortStableFunc(p.rec.Lines, func(a, b hostprog.Line) int { return a.At.Compare(b.At) })
 	slices.SortStableFunc(p.rec.Acts, func(a, b Act) int { return a.At.Compare(b.At) })
 	return &p.rec, err
@@ -168,9 +183,13 @@ func (p *Play) end() (*Record, error) {
 func (p *Play) retryCall(call func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.ctx), stepTimeout)
 	defer cancel()
+
 	for {
 		err := call(ctx)
-		if err == nil || errors.Is(err, store.ErrInvalid) || wait.For(ctx, 100*time.Millisecond) != nil {
+		if err == nil || errors.Is(err, store.ErrInvalid) {
+			return err
+		}
+		if wait.For(ctx, 100*time.Millisecond) != nil {
 			return err
 		}
 	}
@@ -181,15 +200,18 @@ func (p *Play) readFinalState() (err error) {
 	p.rec.History = map[string][]store.Attempt{}
 	for _, j := range p.rec.Jobs {
 		var attempts []store.Attempt
-		if err := p.retryCall(func(ctx context.Context) (err error) {
+		err := p.retryCall(func(ctx context.Context) (err error) {
 			attempts, err = operator.History(ctx, p.probe, j.Name, math.MaxInt)
 			return err
-		}); err != nil {
+		})
+		if err != nil {
 			return err
 		}
+
 		slices.Reverse(attempts)
 		p.rec.History[j.Name] = attempts
 	}
+
 	if p.stage.Kind == store.KindLease {
 		p.rec.Open, err = p.unfinished()
 	}

@@ -54,7 +54,8 @@ const lastSlot = "last slot"
 func (r *Record) expandLastSlot(job, text string) string {
 	for _, j := range r.Jobs {
 		if j.Name == job && j.Count > 0 {
-			return strings.Replace(text, lastSlot, r.slot(j.First+int64(j.Count-1)*j.Every.Milliseconds()), 1)
+			last := j.First + int64(j.Count-1)*j.Every.Milliseconds()
+			return strings.Replace(text, lastSlot, r.slot(last), 1)
 		}
 	}
 	return text
@@ -88,7 +89,7 @@ type run struct {
 
 // same reports whether a line is about this execution.
 func (r *run) same(l hostprog.Line) bool {
-	return r.Instance == l.Instance && r.Job == l.Job && r.Slot == l.Slot && r.Attempt == l.Attempt
+	return r.Instance == l.Instance && grantKeyOf(r.Line) == grantKeyOf(l)
 }
 
 // lane returns the lane in which the handler ran.
@@ -98,9 +99,11 @@ func (r run) lane() string { return laneOf(r.Instance) }
 func (r *Record) runs(job string) []run {
 	var runs []run
 	for i, started := range r.Lines {
-		if started.What != "started" || (job != "" && started.Job != job) {
+		isSelected := job == "" || started.Job == job
+		if started.What != "started" || !isSelected {
 			continue
 		}
+
 		s := run{Line: started}
 		for _, l := range r.Lines[i:] {
 			if !s.same(l) || s.how != "" {
@@ -115,8 +118,12 @@ func (r *Record) runs(job string) []run {
 				s.handed = l.Handed
 			}
 		}
-		for _, a := range r.Acts { // without an end event, the execution ended when its instance died
-			if s.how == "" && a.Lane == s.lane() && a.At.After(s.At) && (a.What == "kill -9" || a.What == "ended") {
+
+		// Without an end event, the execution ended when its instance died.
+		for _, a := range r.Acts {
+			isLaterInLane := a.Lane == s.lane() && a.At.After(s.At)
+			isDeath := a.What == "kill -9" || a.What == "ended"
+			if s.how == "" && isLaterInLane && isDeath {
 				s.end = cmp.Or(s.end, a.At)
 				s.how = a.What
 			}
@@ -146,32 +153,36 @@ func (r *Record) holds() []hold {
 	holds := make(map[key]*hold)
 	for _, l := range r.Lines {
 		k := key{job: l.Job, slot: l.Slot, token: l.Token}
+		h := holds[k]
+		sent := l.At.Add(-l.Took)
+
 		switch {
 		case l.What == "claim" && l.Answer == "won":
-			if holds[k] == nil {
-				sent := l.At.Add(-l.Took)
+			if h == nil {
 				holds[k] = &hold{Line: l, from: l.At, to: sent.Add(l.Left)}
 			}
-		case holds[k] == nil:
+		case h == nil:
 		case l.What == "heartbeat" && l.Answer == "renewed":
-			if h, to := holds[k], l.At.Add(holds[k].Left-l.Took); to.After(h.to) && !h.released {
+			if to := sent.Add(h.Left); to.After(h.to) && !h.released {
 				h.to = to
 			}
 		case l.What == "finish" && l.Answer != "lost":
 			// A finish without a response may also have been recorded, at any time after it was
 			// sent.
-			if h, sent := holds[k], l.At.Add(-l.Took); !h.released && sent.Before(h.to) {
+			if !h.released && sent.Before(h.to) {
 				h.to = sent
 				h.released = true
 			}
 		}
 	}
+
 	// Also consult the history, because an instance that dies or freezes right after sending a
 	// finish emits no event for it. Only a finish can store an error.
 	for job, attempts := range r.History {
 		for _, a := range attempts {
 			h := holds[key{job: job, slot: a.Slot, token: int64(a.Token)}]
-			byHolder := a.HandedOver || a.Error != "" || a.Status == store.StatusSuccess || a.Status == store.StatusFailed
+			hasOutcome := a.Status == store.StatusSuccess || a.Status == store.StatusFailed
+			byHolder := a.HandedOver || a.Error != "" || hasOutcome
 			if h == nil || !byHolder {
 				continue
 			}
@@ -181,6 +192,7 @@ func (r *Record) holds() []hold {
 			}
 		}
 	}
+
 	list := make([]hold, 0, len(holds))
 	for _, h := range holds {
 		list = append(list, *h)

@@ -27,6 +27,7 @@ func Report(dir string, results []*Result) error {
 	if err := Pictures(dir, results); err != nil {
 		return err
 	}
+
 	var b bytes.Buffer
 	if err := page.Execute(&b, byScenario(results)); err != nil {
 		return err
@@ -39,6 +40,7 @@ func Pictures(dir string, results []*Result) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
+
 	for _, r := range results {
 		if r.Record == nil {
 			continue

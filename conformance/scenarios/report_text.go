@@ -12,7 +12,8 @@ import (
 )
 
 // Times is a note for reports that explains the time notation in results and timelines.
-const Times = "Slots, such as +3s, and times are told from time zero of their play, a whole second: in most plays the first slot, +0s, is due then."
+const Times = "Slots, such as +3s, and times are told from time zero of their play, a whole second: " +
+	"in most plays the first slot, +0s, is due then."
 
 // Tell writes r as text, with one line per expectation and its measurement. It appends the timeline
 // if timeline is true or the scenario failed.
@@ -23,6 +24,7 @@ func Tell(w io.Writer, r *Result, timeline bool) {
 		return
 	}
 	fmt.Fprintln(w, verdict(r))
+
 	for _, why := range r.retries[:max(0, len(r.retries)-1)] { // the last one is r.Again
 		fmt.Fprintf(w, "  %s\n", why)
 	}
@@ -32,8 +34,10 @@ func Tell(w io.Writer, r *Result, timeline bool) {
 	if r.Err != nil {
 		fmt.Fprintf(w, "  FAULT %v\n", r.Err)
 	}
+
 	for _, j := range r.Judged {
-		mark, figure := "ok   ", ""
+		mark := "ok   "
+		figure := ""
 		if j.Figure != "" {
 			figure = " (" + j.Figure + ")"
 		}
@@ -43,7 +47,9 @@ func Tell(w io.Writer, r *Result, timeline bool) {
 		}
 		fmt.Fprintf(w, "  %s %s%s\n", mark, j.Says, figure)
 	}
-	if r.Record != nil && (timeline || !r.OK()) {
+
+	wantsTimeline := timeline || !r.OK()
+	if r.Record != nil && wantsTimeline {
 		r.Record.Timeline(w)
 	}
 	fmt.Fprintln(w)
@@ -65,6 +71,7 @@ func byScenario(results []*Result) (rows [][]*Result) {
 	sorted := slices.SortedStableFunc(slices.Values(results), func(a, b *Result) int {
 		return cmp.Or(a.Scenario.ID-b.Scenario.ID, cmp.Compare(a.Kind, b.Kind), strings.Compare(a.Backend, b.Backend))
 	})
+
 	for i, r := range sorted {
 		if i == 0 || sorted[i-1].Scenario.ID != r.Scenario.ID {
 			rows = append(rows, nil)
@@ -78,19 +85,27 @@ func byScenario(results []*Result) (rows [][]*Result) {
 func Table(w io.Writer, results []*Result) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	defer t.Flush()
+
 	kinds := slices.DeleteFunc([]store.Kind{store.KindLease, store.KindClaimOnly}, func(k store.Kind) bool {
 		return !slices.ContainsFunc(results, func(r *Result) bool { return r.Kind == k })
 	})
+
 	fmt.Fprint(t, "\tscenario")
 	for _, k := range kinds {
 		fmt.Fprintf(t, "\t%v", k)
 	}
 	fmt.Fprintln(t)
+
 	for _, row := range byScenario(results) {
 		cells := map[store.Kind][]string{}
 		for _, r := range row {
-			cells[r.Kind] = append(cells[r.Kind], r.Backend+" "+pick(r.NA != "", "n/a", pick(r.OK(), "ok", "FAULT")))
+			outcome := pick(r.OK(), "ok", "FAULT")
+			if r.NA != "" {
+				outcome = "n/a"
+			}
+			cells[r.Kind] = append(cells[r.Kind], r.Backend+" "+outcome)
 		}
+
 		fmt.Fprintf(t, "%d\t%s", row[0].Scenario.ID, row[0].Scenario.Title)
 		for _, k := range kinds {
 			fmt.Fprintf(t, "\t%s", strings.Join(cells[k], ", "))

@@ -28,8 +28,11 @@ func longerThanInterval() *Scenario {
 	all := func(job string) Expectation {
 		return history(job, "+0s #1 scheduled success", "+3s #1 scheduled success", "+6s #1 scheduled success", "+9s #1 scheduled success")
 	}
+
 	return &Scenario{
-		ID: 1, Name: "longer-than-interval", Title: "A job runs longer than its interval",
+		ID:    1,
+		Name:  "longer-than-interval",
+		Title: "A job runs longer than its interval",
 		Jobs: func(Timing) []hostprog.Job {
 			return []hostprog.Job{
 				{Name: job, Every: every, Count: 4, Takes: takes, Overlap: "skip"},
@@ -55,12 +58,19 @@ func longerThanInterval() *Scenario {
 
 func runnerKilled() *Scenario {
 	return &Scenario{
-		ID: 2, Name: "runner-killed", Title: "The holder is killed",
-		Jobs: func(t Timing) []hostprog.Job { return once(t.Lease) },
+		ID:    2,
+		Name:  "runner-killed",
+		Title: "The holder is killed",
+		Jobs:  func(t Timing) []hostprog.Job { return once(t.Lease) },
 		Script: func(t Timing) []Step {
-			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(3*t.Heartbeat), kill("runner"),
+			return script(
+				startBefore("A", "B", "C"),
+				awaitRun(job, 1, "runner"),
+				after(3*t.Heartbeat),
+				kill("runner"),
 				on(store.KindLease, awaitLine("", "succeeded", job)),
-				on(store.KindClaimOnly, after(t.takeoverWait())))
+				on(store.KindClaimOnly, after(t.takeoverWait())),
+			)
 		},
 		Lease:     ranAgain(takenOverAfter("kill -9")),
 		ClaimOnly: ranOnce("running"),
@@ -68,11 +78,16 @@ func runnerKilled() *Scenario {
 }
 
 func runnerFrozen() *Scenario {
+	isRefused := func(l hostprog.Line) bool { return l.Answer == "lost" }
 	return &Scenario{
-		ID: 3, Name: "runner-frozen", Title: "The holder freezes past its lease",
-		Jobs: func(t Timing) []hostprog.Job { return once(2*t.Lease + 12*t.Heartbeat) },
+		ID:    3,
+		Name:  "runner-frozen",
+		Title: "The holder freezes past its lease",
+		Jobs:  func(t Timing) []hostprog.Job { return once(2*t.Lease + 12*t.Heartbeat) },
 		Script: func(t Timing) []Step {
-			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"),
+			return script(
+				startBefore("A", "B", "C"),
+				awaitRun(job, 1, "runner"),
 				on(store.KindLease, awaitRenewed(job, 3)),
 				on(store.KindClaimOnly, after(3*t.Heartbeat)),
 				freeze("runner"),
@@ -80,11 +95,12 @@ func runnerFrozen() *Scenario {
 				on(store.KindClaimOnly, after(t.Lease+2*t.Heartbeat)),
 				thaw("runner"),
 				on(store.KindLease, awaitLine("runner", "lost", job), staleFinish(job, 1, "finish")),
-				awaitLine("", "succeeded", job))
+				awaitLine("", "succeeded", job),
+			)
 		},
 		Lease: ranAgain(
 			takenOverAfter("SIGSTOP"),
-			emits("runner", "heartbeat", job, "on waking, the old holder's heartbeat is refused", func(l hostprog.Line) bool { return l.Answer == "lost" }),
+			emits("runner", "heartbeat", job, "on waking, the old holder's heartbeat is refused", isRefused),
 			emits("runner", "lost", job, "the old holder reports that the run is lost", nil),
 			emits("runner", "cancelled", job, "its handler's context is cancelled with the cause core.ErrLost", causeIs(core.ErrLost)),
 			staleFinishRefused("finish", "its finish is refused")),
@@ -94,13 +110,22 @@ func runnerFrozen() *Scenario {
 
 func anotherRestarts() *Scenario {
 	return &Scenario{
-		ID: 4, Name: "another-restarts", Title: "Another instance restarts",
-		Jobs: func(t Timing) []hostprog.Job { return once(t.Lease + 6*time.Second) },
+		ID:    4,
+		Name:  "another-restarts",
+		Title: "Another instance restarts",
+		Jobs:  func(t Timing) []hostprog.Job { return once(t.Lease + 6*time.Second) },
 		Script: func(t Timing) []Step {
-			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), assignOther("other", "runner"),
-				after(t.Heartbeat), stop("other"), awaitRoleExit("other"), restart("other"),
+			return script(
+				startBefore("A", "B", "C"),
+				awaitRun(job, 1, "runner"),
+				assignOther("other", "runner"),
+				after(t.Heartbeat),
+				stop("other"),
+				awaitRoleExit("other"),
+				restart("other"),
 				on(store.KindLease, awaitLine("other", "backup", job)),
-				awaitLine("runner", "succeeded", job))
+				awaitLine("runner", "succeeded", job),
+			)
 		},
 		Lease:     ranOnce("success", emits("other", "backup", job, "the restarted instance becomes a standby", nil), nothingOpen()),
 		ClaimOnly: ranOnce("success"),
@@ -109,12 +134,19 @@ func anotherRestarts() *Scenario {
 
 func runnerStops() *Scenario {
 	return &Scenario{
-		ID: 5, Name: "runner-stops", Title: "The holder stops gracefully",
-		Jobs: func(t Timing) []hostprog.Job { return once(t.Lease) },
+		ID:    5,
+		Name:  "runner-stops",
+		Title: "The holder stops gracefully",
+		Jobs:  func(t Timing) []hostprog.Job { return once(t.Lease) },
 		Script: func(t Timing) []Step {
-			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(3*t.Heartbeat), stop("runner"),
+			return script(
+				startBefore("A", "B", "C"),
+				awaitRun(job, 1, "runner"),
+				after(3*t.Heartbeat),
+				stop("runner"),
 				on(store.KindLease, awaitRun(job, 2, "backup"), countAttempts(job, "counted"), awaitLine("", "succeeded", job)),
-				on(store.KindClaimOnly, after(t.takeoverWait())))
+				on(store.KindClaimOnly, after(t.takeoverWait())),
+			)
 		},
 		Lease: []Expectation{
 			emits("runner", "cancelled", job, "its handler's context is cancelled with the cause core.ErrStopped", causeIs(core.ErrStopped)),
@@ -136,17 +168,29 @@ func runnerStops() *Scenario {
 func allRestart() *Scenario {
 	next := func(t Timing) time.Duration { return 2*t.Lease + 4*t.Heartbeat } // leaves time for a takeover before the next slot
 	return &Scenario{
-		ID: 6, Name: "all-restart", Title: "All instances restart during a run",
+		ID:    6,
+		Name:  "all-restart",
+		Title: "All instances restart during a run",
 		Jobs: func(t Timing) []hostprog.Job {
 			return []hostprog.Job{{Name: job, Every: next(t), Count: 2, Takes: t.Lease, Overlap: "skip"}}
 		},
 		Script: func(t Timing) []Step {
-			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(3*t.Heartbeat), killAll(), after(2*t.Heartbeat), start("A"),
+			return script(
+				startBefore("A", "B", "C"),
+				awaitRun(job, 1, "runner"),
+				after(3*t.Heartbeat),
+				killAll(),
+				after(2*t.Heartbeat),
+				start("A"),
 				on(store.KindLease, awaitLine("", "backup", job), start("B", "C"), awaitRun(job, 2, "backup"), after(2*t.Heartbeat)),
 				on(store.KindClaimOnly, start("B", "C"), after(t.Lease)),
-				stopAll(), requireBefore(next(t)), at(next(t)+time.Second), start("A", "B", "C"),
+				stopAll(),
+				requireBefore(next(t)),
+				at(next(t)+time.Second),
+				start("A", "B", "C"),
 				on(store.KindLease, awaitSlot("succeeded", job, lastSlot)),
-				on(store.KindClaimOnly, after(t.takeoverWait())))
+				on(store.KindClaimOnly, after(t.takeoverWait())),
+			)
 		},
 		Lease: []Expectation{
 			takenOverAfter("kill -9"),
@@ -166,8 +210,11 @@ func allDown() *Scenario {
 	const cut, cutLast = "cut short", "last attempt"
 	newest := func(t Timing) time.Duration { return 2 * t.Lease } // all leases have expired by then
 	jobs := []string{job, cut, cutLast}
+
 	scenario := &Scenario{
-		ID: 7, Name: "all-down", Title: "All instances are down when a run is due",
+		ID:    7,
+		Name:  "all-down",
+		Title: "All instances are down when a run is due",
 		Jobs: func(t Timing) []hostprog.Job {
 			return []hostprog.Job{
 				{Name: job, Every: newest(t) / 2, Count: 3, Takes: 500 * time.Millisecond, Overlap: "skip"},
@@ -176,14 +223,23 @@ func allDown() *Scenario {
 			}
 		},
 		Script: func(t Timing) []Step {
-			steps := script(startBefore("A", "B", "C"), awaitLine("", "succeeded", job), awaitLine("", "started", cut), awaitLine("", "started", cutLast),
-				killAll(), requireBefore(t.Lease), at(newest(t)+time.Second), start("A", "B", "C"))
+			steps := script(
+				startBefore("A", "B", "C"),
+				awaitLine("", "succeeded", job),
+				awaitLine("", "started", cut),
+				awaitLine("", "started", cutLast),
+				killAll(),
+				requireBefore(t.Lease),
+				at(newest(t)+time.Second),
+				start("A", "B", "C"),
+			)
 			for _, j := range jobs {
 				steps = append(steps, on(store.KindLease, awaitSlot("succeeded", j, lastSlot))...)
 			}
 			return append(steps, on(store.KindClaimOnly, after(t.takeoverWait()))...)
 		},
 	}
+
 	for _, j := range jobs {
 		ended, left := "interrupted", "running"
 		if j == job {
@@ -199,14 +255,27 @@ func allDown() *Scenario {
 func dayMissed() *Scenario {
 	const day = 24 * 60
 	return &Scenario{
-		ID: 15, Name: "day-missed", Title: "A job of every minute was down for 24 hours",
+		ID:    15,
+		Name:  "day-missed",
+		Title: "A job of every minute was down for 24 hours",
 		Jobs: func(Timing) []hostprog.Job {
 			// The last slot is five seconds before time zero, before any instance starts.
-			return []hostprog.Job{{Name: job, Every: time.Minute, First: -(day*time.Minute + 5*time.Second).Milliseconds(), Count: day + 1, Takes: time.Second, Overlap: "skip"}}
+			return []hostprog.Job{{
+				Name:    job,
+				Every:   time.Minute,
+				First:   -(day*time.Minute + 5*time.Second).Milliseconds(),
+				Count:   day + 1,
+				Takes:   time.Second,
+				Overlap: "skip",
+			}}
 		},
 		Script: func(t Timing) []Step {
-			return script(ranADayAgo(day), start("A", "B", "C"),
-				on(store.KindLease, awaitLine("", "succeeded", job)), after(t.Lease))
+			return script(
+				ranADayAgo(day),
+				start("A", "B", "C"),
+				on(store.KindLease, awaitLine("", "succeeded", job)),
+				after(t.Lease),
+			)
 		},
 		Lease: []Expectation{
 			history(job, "-86405s #1 scheduled success", "-5s #1 catch-up success"),
@@ -221,8 +290,16 @@ func ranADayAgo(day int) Step {
 	return Step{Says: "record a successful run a day ago", Kind: store.KindLease, Do: func(p *Play) error {
 		j := p.rec.Jobs[0]
 		ans, err := p.probe.Claim(p.ctx, store.ClaimRequest{
-			Job: j.Name, Slot: j.First, ID: store.NewClaimID(), Instance: "yesterday", Reason: store.ReasonScheduled,
-			Lease: time.Second, MaxLate: 48 * time.Hour, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100,
+			Job:         j.Name,
+			Slot:        j.First,
+			ID:          store.NewClaimID(),
+			Instance:    "yesterday",
+			Reason:      store.ReasonScheduled,
+			Lease:       time.Second,
+			MaxLate:     48 * time.Hour,
+			Overlap:     store.OverlapSkip,
+			MaxAttempts: 3,
+			HistorySize: 100,
 		})
 		if err != nil {
 			return err
@@ -230,27 +307,37 @@ func ranADayAgo(day int) Step {
 		if ans.Verdict != store.VerdictWon {
 			return fmt.Errorf("the claim of the day-old slot returned %v; want won", ans.Verdict)
 		}
+
 		_, err = p.probe.Finish(p.ctx, store.FinishRequest{Job: j.Name, Slot: j.First, Token: ans.Token, Outcome: store.OutcomeSuccess})
 		return err
 	}}
 }
 
 func ignoresContext() *Scenario {
+	bound := func(t Timing) time.Duration { return t.Stop + t.takeover() }
 	return &Scenario{
-		ID: 16, Name: "ignores-context", Title: "A handler ignores its context when its instance stops",
+		ID:    16,
+		Name:  "ignores-context",
+		Title: "A handler ignores its context when its instance stops",
 		Jobs: func(t Timing) []hostprog.Job {
 			jobs := once(2*t.Lease + t.Stop)
 			jobs[0].Ignores = true
 			return jobs
 		},
 		Script: func(t Timing) []Step {
-			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(2*t.Heartbeat), stop("runner"), awaitRoleExit("runner"),
+			return script(
+				startBefore("A", "B", "C"),
+				awaitRun(job, 1, "runner"),
+				after(2*t.Heartbeat),
+				stop("runner"),
+				awaitRoleExit("runner"),
 				on(store.KindLease, awaitRun(job, 2, "backup"), awaitLine("", "succeeded", job)),
-				on(store.KindClaimOnly, after(t.takeoverWait())))
+				on(store.KindClaimOnly, after(t.takeoverWait())),
+			)
 		},
 		Lease: ranAgain(
 			emits("runner", "stuck", job, "after the stop timeout the event Stuck names the run", nil),
-			startedWithin(job, 2, "SIGTERM", func(t Timing) time.Duration { return t.Stop + t.takeover() }, "stop timeout + lease + 2 heartbeats")),
+			startedWithin(job, 2, "SIGTERM", bound, "stop timeout + lease + 2 heartbeats")),
 		ClaimOnly: ranOnce("running", emits("runner", "stuck", job, "after the stop timeout the event Stuck names the run", nil)),
 	}
 }

@@ -55,13 +55,18 @@ func isFinal(err error) bool { return errors.As(err, new(safetyError)) || transi
 // inconclusive reports whether the play failed without a safety violation, and a slow
 // machine can explain the failure.
 func (r *Result) inconclusive() bool {
-	return !r.OK() && !r.violated() && (r.tooSlow() || explainedByMachine(r.stall, r.Err))
+	if r.OK() || r.violated() {
+		return false
+	}
+	return r.tooSlow() || explainedByMachine(r.stall, r.Err)
 }
 
 // inconclusive is [Result.inconclusive] for chaos; err is the error of [Stage.Chaos].
 func (r *ChaosResult) inconclusive(err error) bool {
 	all := errors.Join(err, r.Err)
-	return (!r.OK() || err != nil) && !r.unsafe && !isFinal(all) && explainedByMachine(r.stall, all)
+	failed := !r.OK() || err != nil
+	violated := r.unsafe || isFinal(all)
+	return failed && !violated && explainedByMachine(r.stall, all)
 }
 
 // explainedByMachine reports whether the machine stalled during a play, or the play ended

@@ -42,6 +42,7 @@ func Open(ctx context.Context, o Options) (*Stage, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	st := &Stage{Name: plugin.About().Plugin, plugin: plugin, host: o.Host}
 	if all := slices.Collect(maps.Values(plugin.Containers())); len(all) == 1 {
 		st.server = all[0]
@@ -49,6 +50,7 @@ func Open(ctx context.Context, o Options) (*Stage, error) {
 	if v := plugin.About().Variant; v != "default" {
 		st.Name += " " + v
 	}
+
 	process, err := plugin.Open(ctx, "")
 	if err != nil {
 		return nil, errors.Join(err, st.Close())
@@ -57,6 +59,7 @@ func Open(ctx context.Context, o Options) (*Stage, error) {
 	if err = errors.Join(err, process.Close(ctx)); err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
+
 	st.Kind = desc.Kind
 	return st, nil
 }
@@ -81,7 +84,6 @@ type Result struct {
 
 // Judged is an expectation with its outcome.
 type Judged struct {
-	// optional measurement
 	Says   string
 	Figure string // what was measured, if anything was
 	Err    error
@@ -119,6 +121,7 @@ func (st *Stage) Play(ctx context.Context, s *Scenario, t Timing) *Result {
 	if why := st.skipReason(s); why != "" {
 		return &Result{Scenario: s, Backend: st.Name, Kind: st.Kind, NA: why}
 	}
+
 	return playWithLead(max(s.Lead, 3*time.Second), func(lead time.Duration) *Result {
 		r := &Result{Scenario: s, Backend: st.Name, Kind: st.Kind}
 		longestStall := watchStalls()
@@ -143,6 +146,7 @@ func playWithLead(lead time.Duration, play func(lead time.Duration) *Result) *Re
 func (r *Result) retry(why string, play func() *Result) *Result {
 	fault, _, _ := strings.Cut(r.joinedErrors().Error(), "\n")
 	why += "; the previous try failed with: " + fault
+
 	next := play()
 	next.retries = slices.Concat(r.retries, []string{why}, next.retries)
 	next.Again = next.retries[len(next.retries)-1]
@@ -155,10 +159,12 @@ func (r *Result) evaluate(all []Expectation) {
 	if r.Record == nil {
 		return
 	}
+
 	for _, e := range all {
 		figure, err := e.Check(r.Record)
 		r.Judged = append(r.Judged, Judged{Says: e.Says, Figure: figure, Err: err})
 	}
+
 	if err := r.Record.checkSafety(); err != nil {
 		r.Judged = append(r.Judged, Judged{Says: "no safety rule is violated", Err: err})
 	}
@@ -173,6 +179,7 @@ func (st *Stage) play(ctx context.Context, s *Scenario, t Timing, lead time.Dura
 	if err != nil {
 		return nil, 0, err
 	}
+
 	longestResponse := p.watchStore()
 	err = p.perform(s.Script(t))
 	rec, endErr := p.end()

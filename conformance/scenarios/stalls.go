@@ -25,6 +25,7 @@ const probeInterval = 250 * time.Millisecond
 // disk does not delay this process, but it blocks every commit of a store on the same machine.
 func watchStalls() (longest func() time.Duration) {
 	scheduling := watchDelay(20*time.Millisecond, func() {})
+
 	file, err := os.CreateTemp("", "anarchon-stall")
 	if err != nil {
 		return scheduling // a disk stall then counts as a failure, which is the strict choice
@@ -34,6 +35,7 @@ func watchStalls() (longest func() time.Duration) {
 		file.WriteAt([]byte{0}, 0)
 		file.Sync()
 	})
+
 	return func() time.Duration {
 		defer os.Remove(file.Name())
 		defer file.Close()
@@ -63,7 +65,8 @@ func watchResponses(kills *storeKills, read func() error) (longest func() time.D
 	var worst time.Duration
 	var recovered int32 // the number of kills after which a call has succeeded
 	stop := watchDelay(probeInterval, func() {
-		start, restarted := time.Now(), kills.restarted.Load()
+		start := time.Now()
+		restarted := kills.restarted.Load()
 		err := read()
 		if kills.killed.Load() == recovered {
 			worst = max(worst, time.Since(start))
@@ -71,7 +74,11 @@ func watchResponses(kills *storeKills, read func() error) (longest func() time.D
 			recovered = restarted
 		}
 	})
-	return func() time.Duration { stop(); return worst }
+
+	return func() time.Duration {
+		stop()
+		return worst
+	}
 }
 
 // watchDelay alternately calls probe and sleeps for interval. The returned function stops the loop
@@ -91,5 +98,9 @@ func watchDelay(interval time.Duration, probe func()) (longest func() time.Durat
 		}
 		result <- worst
 	}()
-	return func() time.Duration { stop(); return <-result }
+
+	return func() time.Duration {
+		stop()
+		return <-result
+	}
 }

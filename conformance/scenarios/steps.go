@@ -20,9 +20,11 @@ func start(lanes ...string) Step {
 				return err
 			}
 		}
+
 		for _, lane := range lanes {
 			h := p.hosts[lane]
-			if _, err := p.await(2*stepTimeout, h.Gone, func(l hostprog.Line) bool { return l.What == "ready" && l.Instance == h.name() }); err != nil {
+			isReady := func(l hostprog.Line) bool { return l.What == "ready" && l.Instance == h.name() }
+			if _, err := p.await(2*stepTimeout, h.Gone, isReady); err != nil {
 				return fmt.Errorf("%s is not ready: %w; its log:\n%s", h.name(), err, h.Log)
 			}
 		}
@@ -58,6 +60,7 @@ func await(description string, match func(*Play, hostprog.Line) bool) Step {
 			longest = max(longest, j.Takes)
 		}
 		within := max(time.Until(p.rec.Zero), 0) + clockSkew + p.rec.Timing.takeoverWait() + longest + 2*stepTimeout
+
 		_, err := p.await(within, nil, func(l hostprog.Line) bool { return match(p, l) })
 		return err
 	}}
@@ -76,7 +79,8 @@ func awaitTimes(n int, description string, match func(hostprog.Line) bool) Step 
 // awaitRun waits until an attempt of a job starts, and assigns the role to the instance that runs
 // it.
 func awaitRun(job string, attempt int, role string) Step {
-	return await(fmt.Sprintf("wait until attempt %d of %s starts, and call its instance the %s", attempt, job, role), func(p *Play, l hostprog.Line) bool {
+	description := fmt.Sprintf("wait until attempt %d of %s starts, and call its instance the %s", attempt, job, role)
+	return await(description, func(p *Play, l hostprog.Line) bool {
 		begins := l.What == "started" && l.Job == job && l.Attempt == attempt
 		if begins {
 			p.rec.Roles[role] = l.Instance
@@ -101,8 +105,10 @@ func assignOther(role, than string) Step {
 // awaitLine waits until the instance with the role, or any instance if role is empty, emits the
 // event what for the job.
 func awaitLine(role, what, job string) Step {
-	return await(fmt.Sprintf("%s emits %q for %s", cmp.Or(role, "an instance"), what, job), func(p *Play, l hostprog.Line) bool {
-		return l.What == what && l.Job == job && (role == "" || l.Instance == p.rec.Roles[role])
+	description := fmt.Sprintf("%s emits %q for %s", cmp.Or(role, "an instance"), what, job)
+	return await(description, func(p *Play, l hostprog.Line) bool {
+		hasRole := role == "" || l.Instance == p.rec.Roles[role]
+		return l.What == what && l.Job == job && hasRole
 	})
 }
 
@@ -120,8 +126,13 @@ func awaitRenewed(job string, times int) Step {
 // finish before the store is reachable again.
 func awaitRefused(role, job string) Step {
 	return await("the store refuses the token of the "+role, func(p *Play, l hostprog.Line) bool {
-		refused := (l.What == "heartbeat" || l.What == "finish") && l.Answer == "lost"
-		return l.Job == job && l.Instance == p.rec.Roles[role] && (refused || l.What == "unrecorded")
+		if l.Job != job || l.Instance != p.rec.Roles[role] {
+			return false
+		}
+
+		sendsToken := l.What == "heartbeat" || l.What == "finish"
+		refused := sendsToken && l.Answer == "lost"
+		return refused || l.What == "unrecorded"
 	})
 }
 
@@ -129,7 +140,8 @@ func awaitRefused(role, job string) Step {
 // attempt does not count.
 func awaitRecorded(job string) Step {
 	return await("the store has recorded a success of "+job, func(_ *Play, l hostprog.Line) bool {
-		return l.Job == job && l.What == "finish" && l.Answer == "recorded" && l.Reason == store.OutcomeSuccess.String()
+		isRecordedFinish := l.What == "finish" && l.Answer == "recorded"
+		return l.Job == job && isRecordedFinish && l.Reason == store.OutcomeSuccess.String()
 	})
 }
 
@@ -200,6 +212,7 @@ func killPlugin(role string) Step {
 		if pid == 0 {
 			return fmt.Errorf("the plugin process of %s is unknown", h.name())
 		}
+
 		p.recordAct(h.lane, "kill -9 plugin")
 		return syscall.Kill(pid, syscall.SIGKILL)
 	})
@@ -240,15 +253,19 @@ func storeUp() Step {
 
 // staleFinish sends a finish with the token of an attempt that was taken over.
 func staleFinish(job string, attempt int, probe string) Step {
-	return Step{Says: fmt.Sprintf("a finish with the token of attempt %d is sent", attempt), Kind: store.KindLease, Do: func(p *Play) error {
+	description := fmt.Sprintf("a finish with the token of attempt %d is sent", attempt)
+	return Step{Says: description, Kind: store.KindLease, Do: func(p *Play) error {
 		l, err := p.await(stepTimeout, nil, func(l hostprog.Line) bool {
-			return l.What == "claim" && l.Answer == "won" && l.Job == job && l.Attempt == attempt
+			isGrant := l.What == "claim" && l.Answer == "won"
+			return isGrant && l.Job == job && l.Attempt == attempt
 		})
 		if err != nil {
 			return err
 		}
+
+		req := store.FinishRequest{Job: job, Slot: l.Slot, Token: store.Token(l.Token), Outcome: store.OutcomeSuccess}
 		return p.retryCall(func(ctx context.Context) error {
-			ans, err := p.probe.Finish(ctx, store.FinishRequest{Job: job, Slot: l.Slot, Token: store.Token(l.Token), Outcome: store.OutcomeSuccess})
+			ans, err := p.probe.Finish(ctx, req)
 			p.rec.Probes[probe] = pick(ans.Recorded, "recorded", "lost")
 			return err
 		})

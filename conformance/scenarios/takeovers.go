@@ -32,20 +32,33 @@ func (st *Stage) HandOvers(ctx context.Context, t Timing, stops, maxConcurrent i
 // standby instance present. It returns how many kept their run. maxConcurrent limits the number of
 // concurrent plays.
 func (st *Stage) Pauses(ctx context.Context, t Timing, pause time.Duration, times, maxConcurrent int) (kept int, err error) {
-	records, err := st.repeat(ctx, t, times, maxConcurrent, &Scenario{
-		Jobs: func(t Timing) []hostprog.Job { return once(pause + 6*t.Heartbeat) },
-		Script: func(t Timing) []Step {
-			return script(startBefore("A", "B"), awaitRun(job, 1, "runner"), betweenBeats(t), freeze("runner"), after(pause), thaw("runner"),
-				awaitLine("", "succeeded", job))
-		},
-		Lease: []Expectation{neverEarly(), {"the holder keeps its run, unless it was frozen for longer than intended", func(r *Record) (string, error) {
+	keepsRun := Expectation{
+		Says: "the holder keeps its run, unless it was frozen for longer than intended",
+		Check: func(r *Record) (string, error) {
 			by := r.act("SIGCONT", 1).At.Sub(r.act("SIGSTOP", 1).At) - pause
 			if len(r.History[job]) > 1 && by > 50*time.Millisecond {
 				return "", fmt.Errorf("%w: the holder was frozen %v longer than intended", errTooSlow, by)
 			}
 			return "", nil
-		}}},
+		},
+	}
+
+	records, err := st.repeat(ctx, t, times, maxConcurrent, &Scenario{
+		Jobs: func(t Timing) []hostprog.Job { return once(pause + 6*t.Heartbeat) },
+		Script: func(t Timing) []Step {
+			return script(
+				startBefore("A", "B"),
+				awaitRun(job, 1, "runner"),
+				betweenBeats(t),
+				freeze("runner"),
+				after(pause),
+				thaw("runner"),
+				awaitLine("", "succeeded", job),
+			)
+		},
+		Lease: []Expectation{neverEarly(), keepsRun},
 	})
+
 	for _, r := range records {
 		if len(r.History[job]) == 1 {
 			kept++
@@ -59,18 +72,28 @@ func betweenBeats(t Timing) Step { return after(t.Heartbeat + rand.N(2*t.Heartbe
 
 // measureRestarts returns the sorted times from ending each runner to the start of the run's next
 // attempt.
-func (st *Stage) measureRestarts(ctx context.Context, t Timing, end func(role string) Step, act string, times, maxConcurrent int) ([]time.Duration, error) {
+func (st *Stage) measureRestarts(
+	ctx context.Context, t Timing, end func(role string) Step, act string, times, maxConcurrent int,
+) ([]time.Duration, error) {
 	records, err := st.repeat(ctx, t, times, maxConcurrent, &Scenario{
 		Jobs: func(t Timing) []hostprog.Job { return once(3 * t.Lease) },
 		Script: func(t Timing) []Step {
-			return script(startBefore("A", "B"), awaitRun(job, 1, "runner"), betweenBeats(t), end("runner"), awaitRun(job, 2, "backup"))
+			return script(
+				startBefore("A", "B"),
+				awaitRun(job, 1, "runner"),
+				betweenBeats(t),
+				end("runner"),
+				awaitRun(job, 2, "backup"),
+			)
 		},
 		Lease: []Expectation{neverEarly()},
 	})
+
 	var took []time.Duration
 	for _, r := range records {
-		d, never := r.untilStart(job, 2, act)
-		took, err = append(took, d), errors.Join(err, never)
+		d, startErr := r.untilStart(job, 2, act)
+		took = append(took, d)
+		err = errors.Join(err, startErr)
 	}
 	slices.Sort(took)
 	return took, err
@@ -82,6 +105,7 @@ func (st *Stage) repeat(ctx context.Context, t Timing, times, maxConcurrent int,
 	if st.Kind != store.KindLease {
 		return nil, fmt.Errorf("%s is a claim-only backend, which does not support takeovers", st.Name)
 	}
+
 	var plays errgroup.Group
 	plays.SetLimit(maxConcurrent)
 	records := make([]*Record, times)
@@ -97,5 +121,7 @@ func (st *Stage) repeat(ctx context.Context, t Timing, times, maxConcurrent int,
 		})
 	}
 	_ = plays.Wait()
-	return slices.DeleteFunc(records, func(r *Record) bool { return r == nil }), errors.Join(faults...)
+
+	passed := slices.DeleteFunc(records, func(r *Record) bool { return r == nil })
+	return passed, errors.Join(faults...)
 }

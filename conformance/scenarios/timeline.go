@@ -21,10 +21,14 @@ func (r *Record) timeline() string {
 	}
 	for _, l := range r.Lines {
 		if text := r.lineText(l); text != "" {
-			all = append(all, Act{At: l.At, Lane: l.Instance, What: pick(len(r.History) > 1 && l.Job != "", l.Job+": ", "") + text})
+			if len(r.History) > 1 && l.Job != "" {
+				text = l.Job + ": " + text
+			}
+			all = append(all, Act{At: l.At, Lane: l.Instance, What: text})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Act) int { return a.At.Compare(b.At) })
+
 	var text strings.Builder
 	for _, a := range all {
 		if !a.At.After(r.Done) {
