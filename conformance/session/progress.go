@@ -15,12 +15,14 @@ const progressInterval = 15 * time.Second
 func (s *Session) BriefProgress(res kit.Result) string {
 	s.mu.Lock()
 	firstFailure := res.Outcome.Bad() && !s.failureShown
-	due := firstFailure || (res.Outcome == kit.Pass && len(res.Retries) > 0) || time.Since(s.lastProgress) >= progressInterval
+	passedAfterRetry := res.Outcome == kit.Pass && len(res.Retries) > 0
+	due := firstFailure || passedAfterRetry || time.Since(s.lastProgress) >= progressInterval
 	if due {
 		s.lastProgress = time.Now()
 		s.failureShown = s.failureShown || firstFailure
 	}
 	s.mu.Unlock()
+
 	if !due {
 		return ""
 	}
