@@ -22,6 +22,7 @@ func (p *Plugin) TestContract(ctx context.Context, namespace string) error {
 	if err != nil {
 		return err
 	}
+
 	config := p.configIn(namespace)
 	if p.userSupplied {
 		p.trackForCleanup(config)
@@ -30,11 +31,13 @@ func (p *Plugin) TestContract(ctx context.Context, namespace string) error {
 	if err != nil {
 		return err
 	}
+
 	for _, line := range slices.Backward(lines) { // the plugin's own code may print too
 		var report struct{ Failure json.RawMessage }
 		if json.Unmarshal([]byte(line), &report) != nil || report.Failure == nil {
 			continue
 		}
+
 		var failure *recordcontract.Failure
 		if err := json.Unmarshal(report.Failure, &failure); err != nil || failure == nil {
 			return err
@@ -50,6 +53,7 @@ func (p *Plugin) contractCommand(ctx context.Context) ([]string, error) {
 	if !p.hasNamespaces {       // every record backend has namespaces
 		return nil, kit.ErrNoContract
 	}
+
 	binary, err := filepath.Abs(p.binary) // the command runs in another directory
 	if err != nil {
 		return nil, err
@@ -58,6 +62,7 @@ func (p *Plugin) contractCommand(ctx context.Context) ([]string, error) {
 	if err := p.probeContract(ctx, command); !errors.Is(err, kit.ErrNoContract) {
 		return command, err
 	}
+
 	if words := p.variant.Tamper; len(words) > 1 && words[len(words)-1] == subcommand {
 		command, err := p.tamperCommand(ctx)
 		if err != nil {
@@ -78,12 +83,15 @@ const contractProbeTimeout = 30 * time.Second
 func (p *Plugin) probeContract(ctx context.Context, command []string) error {
 	ctx, cancel := context.WithTimeout(ctx, contractProbeTimeout)
 	defer cancel()
+
 	lines, err := p.runProgram(ctx, command, nil, recordcontract.Command, recordcontract.Probe)
 	switch {
 	case err == nil && slices.Contains(lines, recordcontract.Greeting):
 		return nil
 	case err != nil && ctx.Err() != nil:
-		return fmt.Errorf("%q did not exit in time (%w), so it is unknown whether the plugin has a contract test; either the machine is overloaded, or the plugin keeps running although ANARCHON_PLUGIN is not set", command, ctx.Err())
+		return fmt.Errorf("%q did not exit in time (%w), so it is unknown whether the plugin has a contract test; "+
+			"either the machine is overloaded, or the plugin keeps running although ANARCHON_PLUGIN is not set",
+			command, ctx.Err())
 	case err != nil && !isRejection(err):
 		return fmt.Errorf("the probe for a contract test failed, so it is unknown whether the plugin has one: %w", err)
 	}
@@ -96,7 +104,8 @@ func isRejection(err error) bool {
 	const firstShellCode = 126 // a shell uses the codes from here on for a command that did not start or was killed
 	exit, exited := errors.AsType[*exec.ExitError](err)
 	crashed := strings.Contains(err.Error(), "\ngoroutine ") // a Go program that panics exits with 2, as for a usage error
-	return exited && exit.ExitCode() > 0 && exit.ExitCode() < firstShellCode && !crashed
+	hasOwnCode := exited && exit.ExitCode() > 0 && exit.ExitCode() < firstShellCode
+	return hasOwnCode && !crashed
 }
 
 // TestContract implements [kit.ContractTester] with m.Contract.

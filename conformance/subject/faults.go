@@ -17,7 +17,8 @@ import (
 
 const (
 	noServer   = "not applicable: the plugin's options name no server, so there is no server to stop and no connection to cut"
-	notStarted = "not covered: the suite did not start the server that the plugin's options name, so it does not stop, fill or restart it; define a container in the settings to cover this"
+	notStarted = "not covered: the suite did not start the server that the plugin's options name, " +
+		"so it does not stop, fill or restart it; define a container in the settings to cover this"
 )
 
 // Lacks returns the reason why need cannot be met for this plugin, or "" if it can.
@@ -29,6 +30,7 @@ func (p *Plugin) Lacks(need kit.Needs) string {
 	if reason := p.variant.skipReason(fault.String()); reason != "" {
 		return reason
 	}
+
 	switch need {
 	case kit.NeedLink, kit.NeedPause, kit.NeedCrash, kit.NeedSpace, kit.NeedConnections:
 		return p.lacksServer(need)
@@ -80,21 +82,28 @@ func (p *Plugin) lacksServer(need kit.Needs) string {
 		}
 		return ""
 	}
+
 	if len(p.named) == 1 {
 		spec := p.named[0].Spec()
-		if (need == kit.NeedSpace && spec.Space.None()) || (need == kit.NeedConnections && spec.Connections.None()) {
+		cannotExhaustSpace := need == kit.NeedSpace && spec.Space.None()
+		cannotExhaustConnections := need == kit.NeedConnections && spec.Connections.None()
+		if cannotExhaustSpace || cannotExhaustConnections {
 			return fmt.Sprintf("not covered: the plugin's settings don't say how its server runs out of %v", need)
 		}
 		return ""
 	}
-	switch addr, none := serverAddress(p.config, p.variant.Server); {
-	case addr == "" && none == "" && len(p.specs) == 0:
+
+	addr, none := serverAddress(p.config, p.variant.Server)
+	namesNoServer := addr == "" && none == ""
+	switch {
+	case namesNoServer && len(p.specs) == 0:
 		return p.lacksWithoutServer(need)
 	case need != kit.NeedLink:
 		return notStarted
-	case addr == "" && none == "":
+	case namesNoServer:
 		return `not covered: no option of the plugin names a server as host:port; say which one does, in the settings ("server: url")`
 	}
+
 	if _, none := p.reached(); none != "" {
 		return "not covered: " + none
 	}
@@ -106,7 +115,8 @@ func (p *Plugin) lacksServer(need kit.Needs) string {
 // connect to a default address.
 func (p *Plugin) lacksWithoutServer(need kit.Needs) string {
 	_, hasPath := p.config["path"]
-	switch inFile := hasPath || slices.Contains(placeholders(p.variant.Config), tmpName); {
+	inFile := hasPath || slices.Contains(placeholders(p.variant.Config), tmpName)
+	switch {
 	case !inFile:
 		return `not covered: the plugin's options name neither a server nor a file; define a container in the settings, or list the fault under "inapplicable"`
 	case need == kit.NeedSpace:
@@ -122,11 +132,13 @@ func (p *Plugin) OpenLinked(ctx context.Context, namespace string) (kit.Process,
 	if len(p.named) == 1 {
 		addr = p.named[0].Addr()
 	}
+
 	way, err := link.New(addr)
 	if err != nil {
 		return nil, nil, err
 	}
 	p.atClose(way.Close)
+
 	c, err := p.open(ctx, p.Launch(namespace, nil).Config, map[string]string{addr: way.Addr()})
 	return c, way, err
 }
@@ -173,6 +185,7 @@ func (p *Plugin) mountSmallFS() (string, error) {
 	if err := mountMemory(dir, smallSize); err != nil {
 		return "", fmt.Errorf("mounting %s: %w", dir, err)
 	}
+
 	p.atClose(func() error { return unmount(dir) })
 	return dir, nil
 }
@@ -183,11 +196,14 @@ func (p *Plugin) OpenSmall(ctx context.Context) (kit.Process, error) {
 	if len(p.variant.Small) == 0 {
 		return p.Open(ctx, "")
 	}
+
 	dir, err := p.small()
 	if err != nil {
 		return nil, err
 	}
-	return p.open(ctx, withOptions(p.configIn(p.runNamespace), expand(p.variant.Small, map[string]string{smallName: dir, tmpName: p.data})), nil)
+
+	options := expand(p.variant.Small, map[string]string{smallName: dir, tmpName: p.data})
+	return p.open(ctx, withOptions(p.configIn(p.runNamespace), options), nil)
 }
 
 // Exhaust uses up the server's space or connections, or the free space of the small file system.
@@ -199,6 +215,7 @@ func (p *Plugin) Exhaust(ctx context.Context, what kit.Needs) (func(context.Cont
 	case len(p.variant.Small) == 0:
 		return p.named[0].Exhaust(ctx, p.named[0].Spec().Space)
 	}
+
 	dir, err := p.small()
 	if err != nil {
 		return nil, err

@@ -56,6 +56,7 @@ func hostMain() error {
 	if err := json.NewDecoder(os.Stdin).Decode(&task); err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	c, err := storekit.Open(ctx, storekit.Plugin{Path: task.Path, Config: task.Config})
@@ -63,10 +64,12 @@ func hostMain() error {
 		return err
 	}
 	defer c.Close()
+
 	a, err := c.Claim(ctx, task.Claim)
 	if err != nil {
 		return err
 	}
+
 	defer io.Copy(io.Discard, os.Stdin)
 	return gob.NewEncoder(os.Stdout).Encode(hostReply{Answer: a, PID: c.PID()})
 }
@@ -77,10 +80,12 @@ func (p *Plugin) StartHost(ctx context.Context, namespace string, req store.Clai
 	if err != nil {
 		return nil, err
 	}
+
 	h := &hostProcess{cmd: exec.CommandContext(ctx, self)}
 	if h.plugin, err = filepath.EvalSymlinks(p.binary); err != nil {
 		return nil, err
 	}
+
 	h.cmd.Env = append(os.Environ(), hostVariable+"=1")
 	h.cmd.Stderr = &h.stderr
 	if h.input, err = h.cmd.StdinPipe(); err != nil {
@@ -93,12 +98,16 @@ func (p *Plugin) StartHost(ctx context.Context, namespace string, req store.Clai
 	if err := h.cmd.Start(); err != nil {
 		return nil, err
 	}
-	err = json.NewEncoder(h.input).Encode(hostTask{Path: p.binary, Config: p.Launch(namespace, nil).Config, Claim: req})
+
+	task := hostTask{Path: p.binary, Config: p.Launch(namespace, nil).Config, Claim: req}
+	err = json.NewEncoder(h.input).Encode(task)
 	if err == nil {
 		err = gob.NewDecoder(out).Decode(&h.reply)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("starting the host process: %w", err), h.Close(), errors.New(strings.TrimSpace(h.stderr.String())))
+		closeErr := h.Close() // h.stderr is complete only after Close
+		stderr := strings.TrimSpace(h.stderr.String())
+		return nil, errors.Join(fmt.Errorf("starting the host process: %w", err), closeErr, errors.New(stderr))
 	}
 	return h, nil
 }
@@ -133,6 +142,7 @@ func (h *hostProcess) Close() error {
 	if h.cmd.ProcessState != nil {
 		return nil // killed before
 	}
+
 	_ = h.input.Close()
 	timer := time.AfterFunc(15*time.Second, func() { _ = h.cmd.Process.Kill() })
 	defer timer.Stop()

@@ -32,12 +32,15 @@ func (p *Plugin) checkIsolation(ctx context.Context) error {
 	if p.variant.createsStores() {
 		return nil
 	}
+
 	p.probing.Lock()
 	defer p.probing.Unlock()
 	if p.hasProbed {
 		return p.isolationErr
 	}
-	switch shared, err := p.dumpShowsNeighbour(ctx); {
+
+	shared, err := p.dumpShowsNeighbour(ctx)
+	switch {
 	case errors.Is(err, errIsolationTimeout): // keep this error, so that later checks do not wait again
 		p.isolationErr = errIsolationTimeout
 	case err != nil:
@@ -61,6 +64,7 @@ func (p *Plugin) dumpShowsNeighbour(ctx context.Context) (shared bool, err error
 	if len(p.variant.Fresh) == 0 && !p.hasNamespaces {
 		return true, nil
 	}
+
 	p.Prepare(ctx, kit.NeedTamper)
 	ctx, cancel := context.WithTimeoutCause(ctx, isolationTimeout, errIsolationTimeout)
 	defer cancel()
@@ -69,6 +73,7 @@ func (p *Plugin) dumpShowsNeighbour(ctx context.Context) (shared bool, err error
 			err = errIsolationTimeout
 		}
 	}()
+
 	name := "conf_" + store.NewClaimID().String()[:12]
 	idle, neighbour := name+"_idle", name+"_neighbour"
 	if err := p.claimIn(ctx, idle); err != nil { // a backend may create its store at the first claim
@@ -78,10 +83,12 @@ func (p *Plugin) dumpShowsNeighbour(ctx context.Context) (shared bool, err error
 	if err != nil {
 		return false, err
 	}
+
 	if err := p.claimIn(ctx, neighbour); err != nil {
 		return false, err
 	}
 	after, err := p.runTamper(ctx, p.freshConfig(idle), kit.Dump)
+
 	// Do not compare the text, which may contain a time. The count covers a dump that encodes names.
 	return strings.Contains(strings.Join(after, "\n"), neighbour) || len(after) > len(before), err
 }
@@ -100,8 +107,17 @@ func (p *Plugin) claimIn(ctx context.Context, name string) error {
 func claimCurrentSlot(ctx context.Context, process store.Store, job string) error {
 	const maxSkew = 30 * 24 * time.Hour // the store's clock may be shifted
 	req := store.ClaimRequest{
-		Job: job, Slot: time.Now().Unix() * 1000, ID: store.NewClaimID(), Instance: "conformance", Reason: store.ReasonScheduled,
-		Lease: kit.Long, MaxEarly: maxSkew, MaxLate: maxSkew, Overlap: store.OverlapSkip, MaxAttempts: 1, HistorySize: 1,
+		Job:         job,
+		Slot:        time.Now().Unix() * 1000,
+		ID:          store.NewClaimID(),
+		Instance:    "conformance",
+		Reason:      store.ReasonScheduled,
+		Lease:       kit.Long,
+		MaxEarly:    maxSkew,
+		MaxLate:     maxSkew,
+		Overlap:     store.OverlapSkip,
+		MaxAttempts: 1,
+		HistorySize: 1,
 	}
 	answer, err := process.Claim(ctx, req)
 

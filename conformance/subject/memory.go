@@ -69,7 +69,8 @@ func (m *Memory) About() kit.About {
 
 // Lacks returns the reason why need cannot be met, or "" if it can.
 func (m *Memory) Lacks(need kit.Needs) string {
-	if (need == kit.NeedFresh || need == kit.NeedTamper || need == kit.NeedDamage) && m.Fresh == nil {
+	needsFreshStore := need == kit.NeedFresh || need == kit.NeedTamper || need == kit.NeedDamage
+	if needsFreshStore && m.Fresh == nil {
 		return "not covered: the in-process store has no storage format"
 	}
 	if need == kit.NeedClock && m.Clock == nil {
@@ -89,6 +90,7 @@ func (m *Memory) Open(_ context.Context, namespace string) (kit.Process, error) 
 func (m *Memory) open(s store.Store) *memoryProcess {
 	l := &memoryProcess{server: m, store: s, mended: make(chan struct{})}
 	l.life, l.end = context.WithCancelCause(context.Background())
+
 	var behind store.Store = &wrap.Store{To: s, By: l.callOverLink}
 	if m.Front != nil {
 		behind = m.Front(behind)
@@ -170,6 +172,7 @@ func (m *Memory) serve(ctx context.Context, request any, call func(context.Conte
 		go m.serve(context.WithoutCancel(ctx), request, call)
 		return nil, err
 	}
+
 	if err := sleep(ctx, m.lag(), store.ErrNotApplied); err != nil {
 		return nil, err
 	}
@@ -179,6 +182,7 @@ func (m *Memory) serve(ctx context.Context, request any, call func(context.Conte
 			return nil, fmt.Errorf("%w: the server is full", store.ErrNotApplied)
 		}
 	}
+
 	a, err := call(ctx)
 	if err != nil {
 		return nil, err
@@ -220,12 +224,18 @@ func (m *Memory) Exhaust(_ context.Context, what kit.Needs) (func(context.Contex
 	if what == kit.NeedSpace {
 		lacks = &m.full
 	}
+
 	if what == kit.NeedSpace && m.Full != nil {
 		m.Full()
 	} else {
 		lacks.Store(true)
 	}
-	return func(context.Context) error { lacks.Store(false); return nil }, nil
+
+	giveBack := func(context.Context) error {
+		lacks.Store(false)
+		return nil
+	}
+	return giveBack, nil
 }
 
 // StartHost starts a simulated host and sends req. The host's plugin outlives the host if m.Orphans

@@ -58,7 +58,8 @@ func (l *memoryProcess) Close(context.Context) error { return l.Kill() }
 
 // Freeze blocks the process's calls until Thaw.
 func (l *memoryProcess) Freeze() error {
-	if f, observesFreeze := l.store.(interface{ Frozen(bool) }); l.frozen.shut() && observesFreeze {
+	changed := l.frozen.shut()
+	if f, observesFreeze := l.store.(interface{ Frozen(bool) }); changed && observesFreeze {
 		f.Frozen(true)
 	}
 	return nil
@@ -66,7 +67,8 @@ func (l *memoryProcess) Freeze() error {
 
 // Thaw resumes a frozen process.
 func (l *memoryProcess) Thaw() error {
-	if f, observesFreeze := l.store.(interface{ Frozen(bool) }); l.frozen.open() && observesFreeze {
+	changed := l.frozen.open()
+	if f, observesFreeze := l.store.(interface{ Frozen(bool) }); changed && observesFreeze {
 		f.Frozen(false)
 	}
 	return nil
@@ -111,8 +113,10 @@ func (l *memoryProcess) Strand() {
 func (l *memoryProcess) setFault(f linkFault) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	l.fault = f
 	l.lost = l.lost || f.cut
+
 	if f.cut || f == (linkFault{}) {
 		for _, deliver := range l.held {
 			l.traffic.Delivered++
@@ -136,6 +140,7 @@ func (l *memoryProcess) callUnlessFrozen(ctx context.Context, _ any, call func(c
 	if err := l.frozen.pass(ctx); err != nil {
 		return nil, err
 	}
+
 	a, err := call(ctx)
 	if late := l.frozen.pass(ctx); late != nil {
 		return nil, late
@@ -147,15 +152,19 @@ func (l *memoryProcess) callUnlessFrozen(ctx context.Context, _ any, call func(c
 func (l *memoryProcess) callOverLink(callerCtx context.Context, request any, call func(context.Context) (any, error)) (a any, err error) {
 	ctx, cancel := context.WithCancelCause(callerCtx)
 	defer cancel(nil)
-	defer context.AfterFunc(l.life, func() { cancel(errEnded) })()
+	unhook := context.AfterFunc(l.life, func() { cancel(errEnded) })
+	defer unhook()
+
 	// The server executes a delivered request even if the caller has stopped waiting.
-	delay, unanswered, err := l.send(func() { l.server.serve(context.WithoutCancel(callerCtx), request, call) })
+	serveUnanswered := func() { l.server.serve(context.WithoutCancel(callerCtx), request, call) }
+	delay, unanswered, err := l.send(serveUnanswered)
 	if unanswered != nil {
 		return nil, cmp.Or(waitClosed(ctx, unanswered), fmt.Errorf("%w: the connection ended", store.ErrUnknown))
 	}
 	if err := cmp.Or(err, sleep(ctx, delay, store.ErrUnknown)); err != nil {
 		return nil, err
 	}
+
 	if a, err = l.server.serve(ctx, request, call); err == nil {
 		err = sleep(ctx, delay, store.ErrUnknown)
 	}
@@ -171,6 +180,7 @@ func (l *memoryProcess) callOverLink(callerCtx context.Context, request any, cal
 func (l *memoryProcess) send(serveUnanswered func()) (delay time.Duration, unanswered chan struct{}, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	switch {
 	case l.life.Err() != nil:
 		err = fmt.Errorf("%w: %w", store.ErrNotApplied, errEnded)
@@ -185,17 +195,20 @@ func (l *memoryProcess) send(serveUnanswered func()) (delay time.Duration, unans
 	if l.lost {
 		return 0, nil, err
 	}
+
 	if l.fault.holds {
 		l.held = append(l.held, serveUnanswered)
 		l.traffic.Held++
 		return 0, l.mended, nil
 	}
+
 	l.traffic.Delivered++
 	l.traffic.Answers++
 	l.fault.spare--
 	if !l.fault.swallows || l.fault.spare >= 0 {
 		return l.fault.delay, nil, nil
 	}
+
 	go func() {
 		serveUnanswered()
 		l.mu.Lock()

@@ -10,7 +10,9 @@ import (
 
 const (
 	removalUnsupported kit.RemovalSkipped = "the plugin does not implement the removal of a namespace, which is optional"
-	removalUnsafe      kit.RemovalSkipped = "not covered: a broken Remove can delete every namespace of a store, so the suite calls Remove only on a store that it created; define a container or use ${tmp} in the settings, and omit -config"
+	removalUnsafe      kit.RemovalSkipped = "not covered: a broken Remove can delete every namespace of a store, " +
+		"so the suite calls Remove only on a store that it created; " +
+		"define a container or use ${tmp} in the settings, and omit -config"
 )
 
 // RemoveNamespace implements [kit.Remover]. It removes nothing unless the suite created the store.
@@ -18,6 +20,7 @@ func (p *Plugin) RemoveNamespace(ctx context.Context, namespace string) error {
 	if !p.ownsStore() {
 		return removalUnsafe
 	}
+
 	err := storekit.Remove(ctx, p.Launch(namespace, nil))
 	// Compare the text, because the error may have been printed by the plugin's process.
 	if err != nil && strings.Contains(err.Error(), "can't remove a namespace") {
@@ -38,6 +41,7 @@ func (p *Plugin) ownsStore() bool {
 	if addr, none := serverAddress(p.config, p.variant.Server); addr != "" || none != "" {
 		return false
 	}
+
 	inTempDir, hasURL := false, false
 	mapStrings(p.config, func(text string) string {
 		if strings.Contains(text, p.data) {

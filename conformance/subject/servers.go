@@ -27,6 +27,7 @@ func (p *Plugin) startContainer(ctx context.Context, name string, above []string
 	if !ok {
 		return nil, fmt.Errorf("there is no container %q", name)
 	}
+
 	env := make(map[string]string, len(spec.Env))
 	for key, value := range spec.Env {
 		ips := map[string]string{}
@@ -41,6 +42,7 @@ func (p *Plugin) startContainer(ctx context.Context, name string, above []string
 		}
 		env[key] = expand(value, ips)
 	}
+
 	if p.network == nil {
 		network, err := containers.NewNetwork(ctx)
 		if err != nil {
@@ -49,12 +51,14 @@ func (p *Plugin) startContainer(ctx context.Context, name string, above []string
 		p.network = network
 		p.atClose(network.Remove)
 	}
+
 	spec.Env = env
 	spec.Network = p.network
 	c, err := containers.Start(ctx, spec)
 	if err != nil {
 		return nil, fmt.Errorf("container %q: %w", name, err)
 	}
+
 	p.running[name] = c
 	p.atClose(c.Remove)
 	return c, nil
@@ -67,7 +71,8 @@ func (p *Plugin) Server() kit.Server { return server{p.named[0]} }
 func (p *Plugin) SetClock(ctx context.Context, ahead time.Duration) error {
 	c := p.named[0]
 	offset := ahead - engineSkew(ctx, c.Exec) // the command's offset is relative to the engine's clock
-	_, err := c.Exec(ctx, append(slices.Clone(c.Spec().Clock), fmt.Sprintf("%+d", int(offset.Seconds())))...)
+	command := append(slices.Clone(c.Spec().Clock), fmt.Sprintf("%+d", int(offset.Seconds())))
+	_, err := c.Exec(ctx, command...)
 	return err
 }
 

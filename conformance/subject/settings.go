@@ -127,6 +127,7 @@ func ReadSettings(path string) (Settings, error) {
 	if err != nil {
 		return Settings{}, err
 	}
+
 	s, err := ParseSettings(b)
 	if err != nil {
 		return Settings{}, fmt.Errorf("%s: %w", path, err)
@@ -143,6 +144,7 @@ func ParseSettings(b []byte) (Settings, error) {
 	if doc == nil {
 		return Settings{}, errors.New("the file is empty; it must name at least one variant")
 	}
+
 	var s Settings
 	if err := yamlkeys.Into(doc, &s); err != nil {
 		return s, err
@@ -155,17 +157,24 @@ func (s Settings) check() error {
 	if s.Program != "" && !filepath.IsLocal(s.Program) {
 		return fmt.Errorf("program is %q; it must be the name of a file in this directory or below", s.Program)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(s.Containers)) {
 		if err := s.checkContainer(name, s.Containers[name]); err != nil {
 			return err
 		}
 	}
+
 	if len(s.Variants) == 0 {
 		return errors.New("there is no variant; name at least one below \"variants\"")
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Variants)) {
 		v := s.Variants[name]
-		err := cmp.Or(s.checkPlaceholders(v.Config), s.checkPlaceholders(v.Fresh, freshName), s.checkPlaceholders(v.Small, smallName), v.checkFaults())
+		err := cmp.Or(
+			s.checkPlaceholders(v.Config),
+			s.checkPlaceholders(v.Fresh, freshName),
+			s.checkPlaceholders(v.Small, smallName),
+			v.checkFaults(),
+		)
 		if err != nil {
 			return fmt.Errorf("variant %q: %w", name, err)
 		}
@@ -197,7 +206,11 @@ func (v Variant) checkFaults() error {
 		}
 		return nil
 	}
-	return cmp.Or(check("faults", v.Faults, "cannot be injected"), check("inapplicable", v.Inapplicable, "cannot affect the backend"))
+
+	return cmp.Or(
+		check("faults", v.Faults, "cannot be injected"),
+		check("inapplicable", v.Inapplicable, "cannot affect the backend"),
+	)
 }
 
 // skipReason returns the reason for skipping the checks of a fault that the variant lists, or "".
@@ -220,9 +233,11 @@ func (s Settings) Pick(name string) (string, Variant, error) {
 			name = slices.Collect(maps.Keys(s.Variants))[0]
 		}
 	}
+
 	v, ok := s.Variants[name]
 	if !ok {
-		return "", Variant{}, choiceError("there is no variant %q; known are %s", name, strings.Join(slices.Sorted(maps.Keys(s.Variants)), ", "))
+		known := slices.Sorted(maps.Keys(s.Variants))
+		return "", Variant{}, choiceError("there is no variant %q; known are %s", name, strings.Join(known, ", "))
 	}
 	return name, v, nil
 }
@@ -237,15 +252,20 @@ func (s Settings) checkContainer(name string, spec containers.Spec) error {
 	if spec.Image == "" || spec.Port < 1 || spec.Port > 65535 {
 		return fmt.Errorf("container %q needs an image and a port from 1 to 65535", name)
 	}
+
 	for _, x := range []containers.Shortage{spec.Space, spec.Connections} {
-		commands := len(x.Take) > 0 && len(x.Give) > 0
-		if (!x.None() && commands == (x.Idle > 0)) || (!commands && len(x.Take)+len(x.Give) > 0) {
+		hasCommands := len(x.Take) > 0 && len(x.Give) > 0
+		lacksOneCommand := !hasCommands && len(x.Take)+len(x.Give) > 0
+		hasBothMethodsOrNeither := !x.None() && hasCommands == (x.Idle > 0)
+		if hasBothMethodsOrNeither || lacksOneCommand {
 			return fmt.Errorf("container %q: a shortage needs the commands take and give, or a number of idle connections", name)
 		}
 	}
+
 	if spec.Disk.Preload && len(spec.Disk.Stall) > 0 {
 		return fmt.Errorf("container %q: disk has both preload and stall; keep only one of them", name)
 	}
+
 	for _, value := range spec.Env {
 		for _, p := range placeholders(value) {
 			other, ok := strings.CutSuffix(p, ipSuffix)
@@ -264,7 +284,10 @@ const tmpName = "tmp"
 
 // checkPlaceholders rejects unknown placeholders in options. more lists additional valid names.
 func (s Settings) checkPlaceholders(options map[string]any, more ...string) error {
-	known := append(append(slices.Sorted(maps.Keys(s.Containers)), tmpName), more...)
+	known := slices.Sorted(maps.Keys(s.Containers))
+	known = append(known, tmpName)
+	known = append(known, more...)
+
 	for _, name := range placeholders(options) {
 		if !slices.Contains(known, name) {
 			return fmt.Errorf("unknown placeholder %q; known are %s", "${"+name+"}", strings.Join(known, ", "))

@@ -26,8 +26,10 @@ func (p *Plugin) openFirst(ctx context.Context, config map[string]any, deadline 
 		if err == nil || len(p.named) == 0 || !mayBeStarting(err) {
 			return c, err
 		}
+
 		if time.Now().After(deadline) {
-			return nil, fmt.Errorf("%w\nthe suite waited %s for the server after its container was ready", err, store.FormatDuration(startingTimeout))
+			return nil, fmt.Errorf("%w\nthe suite waited %s for the server after its container was ready",
+				err, store.FormatDuration(startingTimeout))
 		}
 		if wait.For(ctx, 200*time.Millisecond) != nil {
 			return nil, err
@@ -42,5 +44,8 @@ var startingPhrases = regexp.MustCompile(`(?i)starting up|connection (refused|re
 // mayBeStarting reports whether a server that is still starting can explain why a plugin did not
 // open its store.
 func mayBeStarting(err error) bool {
-	return errors.Is(err, store.ErrUnavailable) || (!transient.Final(err) && startingPhrases.MatchString(err.Error()))
+	if errors.Is(err, store.ErrUnavailable) {
+		return true
+	}
+	return !transient.Final(err) && startingPhrases.MatchString(err.Error())
 }

@@ -27,13 +27,16 @@ var addresses = regexp.MustCompile(`(?:://(?:[^/@\s]*@)?|tcp\(|^)((?:\[[0-9A-Fa-
 func serverAddress(config map[string]any, option string) (addr, none string) {
 	var found []string
 	for name, value := range config {
-		if text, isText := value.(string); isText && (option == "" || name == option) {
+		isSelected := option == "" || name == option
+		if text, isText := value.(string); isText && isSelected {
 			for _, m := range addresses.FindAllStringSubmatch(text, -1) {
 				found = append(found, strings.Split(m[1], ",")...)
 			}
 		}
 	}
-	switch found = slices.Compact(found); {
+	found = slices.Compact(found)
+
+	switch {
 	case len(found) == 1:
 		return found[0], ""
 	case len(found) > 1:
@@ -54,20 +57,24 @@ func (p *Plugin) probeProxy() (addr, none string) {
 	if addr == "" {
 		return "", none
 	}
+
 	way, err := link.New(addr)
 	if err != nil {
 		return "", err.Error()
 	}
 	defer way.Close()
+
 	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
 	c, err := p.open(ctx, p.Launch("", nil).Config, map[string]string{addr: way.Addr()})
 	if err != nil {
-		return "", fmt.Sprintf("the plugin cannot open its store through the suite's proxy at %s, which forwards to %s: %v", way.Addr(), addr, err)
+		return "", fmt.Sprintf("the plugin cannot open its store through the suite's proxy at %s, which forwards to %s: %v",
+			way.Addr(), addr, err)
 	}
 	if err := c.Close(ctx); err != nil {
 		return "", err.Error()
 	}
+
 	if way.Traffic().Delivered == 0 {
 		return "", fmt.Sprintf("the plugin was given the suite's proxy instead of %s, but bypasses the proxy", addr)
 	}
@@ -84,6 +91,7 @@ func (p *Plugin) recordPreexistingStore(ctx context.Context) {
 	if !p.variant.Clear || !p.variant.createsStores() {
 		return // a fresh store is only a namespace
 	}
+
 	lines, err := p.runTamper(ctx, p.config, kit.Dump)
 	p.createdStores[storeKey(p.variant, p.config)] = err == nil && len(lines) == 0
 }
@@ -101,7 +109,9 @@ func storeKey(v Variant, config map[string]any) string {
 func (p *Plugin) trackForCleanup(config map[string]any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !slices.ContainsFunc(p.opened, func(c map[string]any) bool { return reflect.DeepEqual(c, config) }) {
+
+	isTracked := slices.ContainsFunc(p.opened, func(c map[string]any) bool { return reflect.DeepEqual(c, config) })
+	if !isTracked {
 		p.opened = append(p.opened, config)
 	}
 }
@@ -182,7 +192,8 @@ func runClearSteps(steps []clearStep, remove func(context.Context, clearStep) er
 
 	for _, step := range steps {
 		if err := attempt(step); err != nil {
-			complaints = append(complaints, fmt.Sprintf("the suite's test data in namespace %q remains in the store: %v", step.config[namespaceOption], err))
+			complaints = append(complaints,
+				fmt.Sprintf("the suite's test data in namespace %q remains in the store: %v", step.config[namespaceOption], err))
 			continue
 		}
 		lastSuccess = time.Now()
