@@ -35,6 +35,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "orphan:", err)
 		os.Exit(1)
 	}
+
 	if os.Getenv(lifeline) != "" {
 		os.Setenv(lifeline, strconv.Itoa(int(r.Fd())))
 	}
