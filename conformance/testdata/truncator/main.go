@@ -14,9 +14,10 @@ import (
 )
 
 func main() {
-	record.Serve(record.Plugin{Name: "truncator", Version: "1", Open: func(context.Context, storekit.Config) (record.Store, store.Description, error) {
+	open := func(context.Context, storekit.Config) (record.Store, store.Description, error) {
 		return record.Steps(&cells{byKey: map[string]record.Cell{}}), store.Description{Product: "a map"}, nil
-	}})
+	}
+	record.Serve(record.Plugin{Name: "truncator", Version: "1", Open: open})
 }
 
 type cells struct {
@@ -44,6 +45,7 @@ func (c *cells) Set(_ context.Context, r record.Record, rev uint64) (uint64, err
 	if rev != record.AnyRev && rev != c.byKey[r.Key].Rev {
 		return 0, record.ErrChanged
 	}
+
 	c.lastRev++
 	r.Data = r.Data[:min(len(r.Data), 1<<16-1)]
 	c.byKey[r.Key] = record.Cell{Record: r, Rev: c.lastRev, Time: time.Now().UnixMilli()}
