@@ -54,8 +54,10 @@ func (s *Scheduler) prefixError(prefix string, err error) error {
 	if err == nil {
 		return nil
 	}
+
 	if desc := s.description(); errors.Is(err, store.ErrUnsupported) && desc.Kind != store.KindClaimOnly {
-		err = fmt.Errorf("the plugin for %s, or the store's schema, is too old for the operation; update it: %w", desc.Product, err)
+		err = fmt.Errorf("the plugin for %s, or the store's schema, is too old for the operation; update it: %w",
+			desc.Product, err)
 	} else {
 		err = s.explainUnsupported(err)
 	}

@@ -11,11 +11,15 @@ import (
 // operatorStore returns the scheduler's store as an operator.Operator uses it. It protects every
 // call with storecall.Await, and passes each job's new pause to the machine.
 func (s *Scheduler) operatorStore() store.Store {
-	return &wrap.Store{To: s.store, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+	intercept := func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 		answer, err := storecall.Await(ctx, func() (any, error) { return call(ctx) })
 		if req, pauses := request.(store.PauseRequest); pauses && err == nil {
-			s.enqueue(inputFunc(func(m *machine, now instant) { m.pauseAnswered(now, req.Job, answer.(store.PauseAnswer)) }))
+			s.enqueue(inputFunc(func(m *machine, now instant) {
+				m.pauseAnswered(now, req.Job, answer.(store.PauseAnswer))
+			}))
 		}
 		return answer, err
-	}}
+	}
+
+	return &wrap.Store{To: s.store, By: intercept}
 }

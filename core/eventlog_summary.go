@@ -28,8 +28,11 @@ type slotSummary struct {
 func (s slotSummary) attrs() []slog.Attr {
 	names := strings.Join(s.jobs[:min(len(s.jobs), maxNamesInSummary)], ", ")
 	return []slog.Attr{
-		slog.Int("jobs", len(s.jobs)), slog.String("including", names), slog.String("slot", slotText(s.first)),
-		attrIf(s.reason != skipMissed, slog.String("why", string(s.reason))), lastAttr(s.first, s.last),
+		slog.Int("jobs", len(s.jobs)),
+		slog.String("including", names),
+		slog.String("slot", slotText(s.first)),
+		attrIf(s.reason != skipMissed, slog.String("why", string(s.reason))),
+		lastAttr(s.first, s.last),
 	}
 }
 
@@ -56,15 +59,24 @@ func (s *summarizer) record(now time.Time, e Event) slog.Level {
 	if !ok || level != slog.LevelWarn {
 		return level
 	}
+
 	i := slices.IndexFunc(s.bursts, func(b *warningBurst) bool { return b.reason == skip.Reason })
 	if i < 0 {
 		i = len(s.bursts)
-		s.bursts = append(s.bursts, &warningBurst{reason: skip.Reason, inFull: map[string]bool{}, first: skip.Slot, last: skip.Last, start: now})
+		s.bursts = append(s.bursts, &warningBurst{
+			reason: skip.Reason,
+			inFull: map[string]bool{},
+			first:  skip.Slot,
+			last:   skip.Last,
+			start:  now,
+		})
 	}
+
 	b := s.bursts[i]
 	b.first = min(b.first, skip.Slot)
 	b.last = max(b.last, skip.Last)
 	b.end = b.start.Add(min(now.Sub(b.start)+burstGap, maxBurstLength))
+
 	if _, seen := b.inFull[skip.Job]; !seen {
 		b.inFull[skip.Job] = len(b.inFull) < maxJobsInFull
 	}
@@ -89,7 +101,8 @@ func (s *summarizer) takeEnded(now time.Time) (summaries []slotSummary) {
 	s.bursts = slices.DeleteFunc(s.bursts, func(b *warningBurst) bool {
 		ended := !now.Before(b.end)
 		if ended && len(b.inFull) > maxJobsInFull {
-			summaries = append(summaries, slotSummary{reason: b.reason, jobs: slices.Sorted(maps.Keys(b.inFull)), first: b.first, last: b.last})
+			jobs := slices.Sorted(maps.Keys(b.inFull))
+			summaries = append(summaries, slotSummary{reason: b.reason, jobs: jobs, first: b.first, last: b.last})
 		}
 		return ended
 	})
@@ -101,5 +114,6 @@ func (s *summarizer) nextEnd() (end time.Time, ok bool) {
 	if len(s.bursts) == 0 {
 		return time.Time{}, false
 	}
-	return slices.MinFunc(s.bursts, func(a, b *warningBurst) int { return a.end.Compare(b.end) }).end, true
+	next := slices.MinFunc(s.bursts, func(a, b *warningBurst) int { return a.end.Compare(b.end) })
+	return next.end, true
 }

@@ -11,13 +11,15 @@ import (
 // lets all jobs share one middleware chain, so that middleware costs no memory per job.
 type jobHandlerKey struct{}
 
-var errContextReplaced = errors.New("core: a middleware replaced the handler's context, so the job's handler was not called; pass on the context, or one derived from it")
+var errContextReplaced = errors.New("core: a middleware replaced the handler's context, " +
+	"so the job's handler was not called; pass on the context, or one derived from it")
 
 // chainMiddleware wraps callJobHandler in the middleware. It returns nil if there is no middleware.
 func chainMiddleware(middleware []func(Handler) Handler) (Handler, error) {
 	if len(middleware) == 0 {
 		return nil, nil
 	}
+
 	chain := Handler(callJobHandler)
 	for i, wrap := range slices.Backward(middleware) {
 		if wrap == nil {

@@ -27,7 +27,10 @@ import (
 // The error for an invalid cron expression is a [*cron.ParseError].
 func ParseSchedule(text string, loc *time.Location) (Schedule, error) {
 	keyword, rest := cutWord(text)
-	if key, zone, ok := strings.Cut(keyword, "="); ok && (strings.EqualFold(key, "TZ") || strings.EqualFold(key, "CRON_TZ")) {
+
+	key, zone, hasValue := strings.Cut(keyword, "=")
+	isZoneKey := strings.EqualFold(key, "TZ") || strings.EqualFold(key, "CRON_TZ")
+	if hasValue && isZoneKey {
 		// robfig/cron allows a zone before @every, where it has no effect.
 		if next, interval := cutWord(rest); strings.EqualFold(next, "@every") {
 			if _, err := loadNamedZone(strings.Trim(zone, `"'`)); err != nil {
@@ -36,13 +39,15 @@ func ParseSchedule(text string, loc *time.Location) (Schedule, error) {
 			return parseEvery(text, interval)
 		}
 	}
+
 	switch strings.ToLower(keyword) {
 	case "every", "@every":
 		return parseEvery(text, rest)
 	case "at":
 		t, err := time.Parse(time.RFC3339, rest)
 		if err != nil {
-			return nil, fmt.Errorf("schedule %s: the time must be in RFC 3339 format, with a UTC offset; write it as: at 2027-03-27T09:00:00Z", quoteStart(text))
+			return nil, fmt.Errorf("schedule %s: the time must be in RFC 3339 format, with a UTC offset; "+
+				"write it as: at 2027-03-27T09:00:00Z", quoteStart(text))
 		}
 		if year := t.UTC().Year(); year < 0 || year > 9999 { // String could not be parsed again
 			return nil, fmt.Errorf("schedule %s: the year in UTC must be 0 to 9999", quoteStart(text))
@@ -54,6 +59,7 @@ func ParseSchedule(text string, loc *time.Location) (Schedule, error) {
 		}
 		return Manual, nil
 	}
+
 	if _, err := time.ParseDuration(keyword); err == nil && rest == "" {
 		return nil, fmt.Errorf("schedule %s: an interval is written as: every %.80s", quoteStart(text), keyword)
 	}
@@ -77,27 +83,33 @@ func parseCron(text string, loc *time.Location) (Schedule, error) {
 	if exprErr == nil {
 		return s, nil
 	}
+
 	text = strings.TrimRightFunc(text, unicode.IsSpace)
 	i := strings.LastIndexAny(text, " \t")
 	if i < 0 {
 		return nil, exprErr
 	}
 	expr, name := text[:i], text[i+1:]
+
 	// The zone of loc need not be in the tz database, so it is not loaded again.
 	if name != loc.String() {
 		if !unicode.IsLetter(rune(name[0])) {
 			return nil, exprErr
 		}
+
 		named, err := loadNamedZone(name)
 		if err != nil {
 			// Without a slash before a letter, the word is more likely a misspelled field or a command.
-			if _, city, _ := strings.Cut(name, "/"); name != "Local" && (city == "" || !unicode.IsLetter(rune(city[0]))) {
+			_, city, _ := strings.Cut(name, "/")
+			hasCity := city != "" && unicode.IsLetter(rune(city[0]))
+			if name != "Local" && !hasCity {
 				return nil, exprErr
 			}
 			return nil, fmt.Errorf("schedule %s: %w", quoteStart(text), err)
 		}
 		loc = named
 	}
+
 	s, err := cron.Parse(expr, loc)
 	if err != nil {
 		return nil, err
@@ -114,6 +126,7 @@ func loadNamedZone(name string) (*time.Location, error) {
 	if name == "" || name == "Local" {
 		return nil, fmt.Errorf("the time zone %q is not the same on every machine; %s", name, remedy)
 	}
+
 	loc, err := cron.LoadLocation(name)
 	if err != nil {
 		return nil, fmt.Errorf("%w; %s, and import time/tzdata if the machine has no time zone data", err, remedy)

@@ -57,7 +57,8 @@ func limitMillis(t time.Time) int64 {
 
 func (j *Job) checkWindow() error {
 	if !j.End.IsZero() && j.End.Before(j.Start) {
-		return fmt.Errorf("Job.End is %s, before Start, %s; move one of them, or leave End zero for no limit", j.End.Format(time.RFC3339Nano), j.Start.Format(time.RFC3339Nano))
+		return fmt.Errorf("Job.End is %s, before Start, %s; move one of them, or leave End zero for no limit",
+			j.End.Format(time.RFC3339Nano), j.Start.Format(time.RFC3339Nano))
 	}
 	return nil
 }
