@@ -54,10 +54,12 @@ func (c *Controller) applyEdits(n *control.Namespace, storeNow int64) {
 // error, it waits for a backoff and a new read instead.
 func (c *Controller) write(now Time, n control.Namespace, carried int) {
 	w := &c.writes
-	if w.resends > 0 && (now.Mono < w.resendAt || !c.HasReadAfter(w.answeredAt)) {
+	mayResend := now.Mono >= w.resendAt && c.HasReadAfter(w.answeredAt)
+	if w.resends > 0 && !mayResend {
 		c.needRead(w.resendAt)
 		return
 	}
+
 	_ = n.Prune(c.storeTime(now)) // a full record still has room for the fields that instances set
 	w.inFlight = &control.Versioned[control.Namespace]{Value: n, Version: c.record.Version}
 	w.carried = carried
@@ -68,7 +70,10 @@ func (c *Controller) write(now Time, n control.Namespace, carried int) {
 func (c *Controller) WriteAnswered(now Time, written bool, err error) {
 	w := &c.writes
 	sent := *w.inFlight
-	w.inFlight, w.answeredAt, c.needsStep = nil, c.Mark(), true
+	w.inFlight = nil
+	w.answeredAt = c.Mark()
+	c.needsStep = true
+
 	switch {
 	case err != nil:
 		w.resends++
@@ -78,7 +83,7 @@ func (c *Controller) WriteAnswered(now Time, written bool, err error) {
 			c.reportProblem(now, Unwritable, err)
 		}
 	case !written:
-		w.resends = w.resends + 1
+		w.resends++
 		w.errors = 0
 		w.resendAt = now.Mono.Add(c.backoff(w.resends, maxConflictBackoff))
 	default:
