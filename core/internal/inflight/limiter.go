@@ -58,8 +58,12 @@ func (l *Limiter[T]) Dequeue() (x T, ok bool) {
 	if l.Full() || l.head == len(l.waiting) {
 		return x, false
 	}
-	x, l.waiting[l.head] = l.waiting[l.head], x // zero the element so that it can be collected
+
+	x = l.waiting[l.head]
+	var zero T
+	l.waiting[l.head] = zero // so that the element can be collected
 	l.head++
+
 	switch left := l.waiting[l.head:]; {
 	case len(left) == 0:
 		l.waiting = nil
