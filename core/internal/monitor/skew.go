@@ -38,6 +38,7 @@ func (s *Skew) Record(low, high, maxLate, maxEarly time.Duration) (report, sever
 	default:
 		s.Offset = 0
 	}
+
 	level := skewNone
 	switch {
 	case s.Offset.Abs() > maxLate:
@@ -49,13 +50,19 @@ func (s *Skew) Record(low, high, maxLate, maxEarly time.Duration) (report, sever
 		s.reported = level
 		report = true
 	}
-	blocksClaims := func(by time.Duration) bool { return by > maxLate+store.LateTolerance || -by > max(maxLate, maxEarly) }
+
+	blocksClaims := func(by time.Duration) bool {
+		tooLate := by > maxLate+store.LateTolerance
+		tooEarly := -by > max(maxLate, maxEarly)
+		return tooLate || tooEarly
+	}
 	switch {
 	case blocksClaims(s.Offset):
 		s.Err = ClockError(s.Offset)
 	case !blocksClaims(low) && !blocksClaims(high):
 		s.Err = 0
 	}
+
 	// Allow a new report only when the skew is definitely small. Otherwise a skew near the
 	// threshold, or one hidden by a slow response, would be reported repeatedly.
 	if max(low.Abs(), high.Abs()) < SkewBound/2 {
@@ -65,7 +72,10 @@ func (s *Skew) Record(low, high, maxLate, maxEarly time.Duration) (report, sever
 }
 
 // Reset discards the measured skew after the local clock has jumped.
-func (s *Skew) Reset() { s.Offset, s.Err = 0, 0 }
+func (s *Skew) Reset() {
+	s.Offset = 0
+	s.Err = 0
+}
 
 // ClockError reports a skew (store clock − local clock) so large that the store grants this
 // instance no runs. The zero value means no error.
@@ -81,5 +91,7 @@ func (e ClockError) Error() string {
 		direction = "ahead of"
 		refused = "early"
 	}
-	return fmt.Sprintf("this instance's clock is %s %s the store's, so its claims are too %s; synchronize the clocks", store.FormatDuration(by.Round(time.Second)), direction, refused)
+
+	return fmt.Sprintf("this instance's clock is %s %s the store's, so its claims are too %s; synchronize the clocks",
+		store.FormatDuration(by.Round(time.Second)), direction, refused)
 }
