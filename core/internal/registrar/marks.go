@@ -29,6 +29,7 @@ func (r *Registrar) followMarks(ctx context.Context) {
 			return
 		case <-r.pauseSignal:
 		}
+
 		call, cancel := context.WithTimeout(ctx, followTimeout)
 		ended, err := follower.Follow(call, r.host.JobCount())
 		cancel()
@@ -36,10 +37,13 @@ func (r *Registrar) followMarks(ctx context.Context) {
 		if err == nil {
 			failures = 0
 		}
+
 		if ended != (store.Pause{}) {
 			r.host.Warn("ended the namespace's pause, because an older tool has resumed the jobs: " + strconv.Quote(ended.String()))
 		}
-		if wait.For(ctx, wait.Jitter(wait.Backoff(followMinDelay, followMaxDelay, failures))) != nil {
+
+		delay := wait.Jitter(wait.Backoff(followMinDelay, followMaxDelay, failures))
+		if wait.For(ctx, delay) != nil {
 			return
 		}
 	}

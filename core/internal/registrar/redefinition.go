@@ -34,14 +34,18 @@ func (r *Registrar) announceRedefinition(ctx context.Context) {
 	if !r.mustAnnounce || ctx.Err() != nil {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
 	defer cancel()
-	_, err := storecall.Await(ctx, func() (struct{}, error) { return struct{}{}, operator.AnnounceRedefinition(ctx, r.store) })
+	_, err := storecall.Await(ctx, func() (struct{}, error) {
+		return struct{}{}, operator.AnnounceRedefinition(ctx, r.store)
+	})
 	if err == nil {
 		r.mustAnnounce = false
 		r.announceDelay = 0
 		return
 	}
+
 	r.announceDelay = min(max(2*r.announceDelay, namespaceResendDelay), registerInterval)
 	r.announceAt = r.host.NextPoll(time.Now().Add(r.announceDelay))
 }
@@ -54,12 +58,15 @@ func (r *Registrar) advanceRefresh() {
 		return
 	}
 	r.seenRedefinedAt = at
-	delay := redefineDelay - rand.N(redefineDelay/6) + time.Duration(r.host.JobCount()/registerBatch)*redefineDelayPerBatch
+
+	batches := r.host.JobCount() / registerBatch
+	delay := redefineDelay - rand.N(redefineDelay/6) + time.Duration(batches)*redefineDelayPerBatch
 	age := max(time.Since(store.Time(at)), 0)
 	sinceRefresh := time.Since(r.refreshedAt)
 	if age-sinceRefresh >= delay { // the last refresh was late enough
 		return
 	}
+
 	if due := time.Now().Add(delay - min(age, sinceRefresh)); due.Before(r.refreshAt) {
 		r.refreshAt = due
 	}
@@ -69,7 +76,11 @@ func (r *Registrar) advanceRefresh() {
 // registered its schedule since this instance's last refresh.
 func (r *Registrar) recordShutdown(ctx context.Context) {
 	r.queue = slices.Collect(maps.Keys(r.rescheduled))
-	for len(r.queue) > 0 && r.registerQueue(ctx, operator.RecordShutdown) == nil {
-		// The queue now holds the jobs whose records another writer changed first.
+
+	// After each pass, the queue holds the jobs whose records another writer changed first.
+	for len(r.queue) > 0 {
+		if err := r.registerQueue(ctx, operator.RecordShutdown); err != nil {
+			return
+		}
 	}
 }

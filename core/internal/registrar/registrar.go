@@ -71,8 +71,12 @@ type Registrar struct {
 // New returns a registrar that writes the host's definitions to s, and ends pauses through op.
 func New(host Host, s store.Store, op operator.Operator) *Registrar {
 	return &Registrar{
-		host: host, store: s, operator: op, rescheduled: make(map[string]bool),
-		workSignal: make(chan struct{}, 1), pauseSignal: make(chan struct{}, 1),
+		host:        host,
+		store:       s,
+		operator:    op,
+		workSignal:  make(chan struct{}, 1),
+		pauseSignal: make(chan struct{}, 1),
+		rescheduled: make(map[string]bool),
 	}
 }
 
