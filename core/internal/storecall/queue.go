@@ -47,6 +47,7 @@ func (q *Queue[T]) Wait() {
 		q.calls.Wait()
 		close(ended)
 	}()
+
 	select {
 	case <-ended:
 	case <-time.After(Grace):
@@ -84,7 +85,9 @@ func (g *group) start(ctx context.Context, timeout time.Duration) {
 			c.abandon()
 		}
 	})
-	go (&workers{calls: g.calls}).work()
+
+	w := &workers{calls: g.calls}
+	go w.work()
 }
 
 // release records that one call has returned, and stops the timers after the last.

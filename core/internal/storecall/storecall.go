@@ -38,6 +38,7 @@ func protect[A any](f func() (A, error), deliver func(A, error)) {
 			err = fmt.Errorf("%w: %s", ErrPanicked, usercode.PanicText(v))
 		}
 	}()
+
 	a, e := f()
 	if e != nil {
 		e = usercode.Classify(e) // calls the error's methods, so it needs the same protection as f
@@ -55,11 +56,13 @@ func Await[A any](ctx context.Context, f func() (A, error)) (A, error) {
 		ans, err = a, e
 		close(returned)
 	})
+
 	select {
 	case <-returned:
 		return ans, err
 	case <-ctx.Done():
 	}
+
 	select {
 	case <-returned:
 		return ans, err

@@ -26,6 +26,7 @@ func (w *workers) work() {
 		if i >= len(w.calls) {
 			return
 		}
+
 		if i+1 < len(w.calls) && w.spare.CompareAndSwap(false, true) {
 			go w.work()
 		}
