@@ -85,6 +85,7 @@ func (h *Heap[T, Time]) Set(item T, due Time) {
 		h.heap = append(h.heap, entry{})
 		h.where[*handle] = int32(len(h.heap) - 1)
 	}
+
 	h.sift(int(h.where[*handle]), h.newEntry(int64(due), *handle))
 }
 
@@ -114,11 +115,13 @@ func (h *Heap[T, Time]) Remove(item T) {
 	if handle < 0 {
 		return
 	}
+
 	*item.HeapHandle() = -1
 	i := int(h.where[handle])
 	var none T
 	h.items[handle] = none
 	h.free = append(h.free, handle)
+
 	last := len(h.heap) - 1
 	moved := &h.heap[last]
 	h.heap = h.heap[:last]
@@ -137,17 +140,20 @@ func (h *Heap[T, Time]) sift(i int, x entry) {
 		h.put(i, h.heap[parent])
 		i = parent
 	}
+
 	for {
 		child := 4 * (i - root + 1)
 		if child >= len(h.heap) {
 			break
 		}
+
 		least := child
 		for c := child + 1; c < min(child+4, len(h.heap)); c++ {
 			if h.heap[c].before(h.heap[least]) {
 				least = c
 			}
 		}
+
 		if !h.heap[least].before(x) {
 			break
 		}
