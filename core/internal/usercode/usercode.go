@@ -56,6 +56,7 @@ func Classify(err error) *StoreError {
 	if e, ok := err.(*StoreError); ok && e != nil {
 		return e
 	}
+
 	class := store.ErrNotApplied
 	switch {
 	case store.IsUnknown(err):
