@@ -11,6 +11,7 @@ func (j *Job) Heartbeat(now int64, q *store.HeartbeatRequest) store.HeartbeatAns
 	if a == nil || !a.Open() || a.Token != q.Token {
 		return store.HeartbeatAnswer{Now: now}
 	}
+
 	// (R-LEASE-5) A lease is never shortened. If more time remains than was requested, record the
 	// remainder as the lease length, because the next CutLeases would otherwise shorten the lease.
 	end := max(a.LeaseEnd, now+MS(q.Lease))
@@ -39,7 +40,10 @@ func (j *Job) Finish(now int64, q *store.FinishRequest, a *Attempt) store.Finish
 		same := a.Status == q.Outcome.Status() && a.HandedOver == released
 		return store.FinishAnswer{Recorded: same, Now: now}
 	}
-	a.Status, a.EndedAt, a.Error = q.Outcome.Status(), now, store.CutError(q.Error)
+
+	a.Status = q.Outcome.Status()
+	a.EndedAt = now
+	a.Error = store.CutError(q.Error)
 	if released {
 		// (R-FINISH-4) The run stays unfinished and has no lease. The attempt does not count,
 		// because shutting down an instance must not use up the run's attempts.

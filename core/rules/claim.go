@@ -33,7 +33,9 @@ func (j *Job) Claim(now int64, q *store.ClaimRequest, ended *Attempt) (store.Cla
 	answer := j.evaluateClaim(now, q, ended)
 	answer.Fingerprint = fingerprint
 	answer.Now = now
-	if j.Granted && (j.HistorySize != q.HistorySize || j.Fingerprint != q.Fingerprint) {
+
+	settingsDiffer := j.HistorySize != q.HistorySize || j.Fingerprint != q.Fingerprint
+	if j.Granted && settingsDiffer {
 		j.HistorySize = q.HistorySize
 		j.Fingerprint = q.Fingerprint
 		j.Settings = true
@@ -82,7 +84,8 @@ func (j *Job) evaluateClaim(now int64, q *store.ClaimRequest, ended *Attempt) st
 	// 6. (R-OVERLAP-1 to 3) Another run of the job has a live lease, and either run uses
 	// OverlapSkip. Check every slot, because an older run can outlast a newer one.
 	for _, a := range j.Runs {
-		if a != run && a.Live(now) && (q.Overlap == store.OverlapSkip || a.Overlap == store.OverlapSkip) {
+		eitherSkips := q.Overlap == store.OverlapSkip || a.Overlap == store.OverlapSkip
+		if a != run && a.Live(now) && eitherSkips {
 			return store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: a.Slot, Holder: a.Instance, Left: a.Left(now)}
 		}
 	}
@@ -101,8 +104,15 @@ func (j *Job) evaluateClaim(now int64, q *store.ClaimRequest, ended *Attempt) st
 
 	// (R-PAUSE-1, R-PAUSE-2) While the job is paused, refuse a claim that would otherwise be
 	// granted. Manually triggered runs and their takeovers ignore the pause.
-	if j.Pause.Stands(now) && !q.ByHand && (run == nil || !run.ByHand) {
-		return store.ClaimAnswer{Verdict: store.VerdictOverlap, Paused: true, Slot: q.Slot, Holder: j.Pause.String(), Left: j.Pause.Left(now)}
+	continuesManualRun := run != nil && run.ByHand
+	if j.Pause.Stands(now) && !q.ByHand && !continuesManualRun {
+		return store.ClaimAnswer{
+			Verdict: store.VerdictOverlap,
+			Paused:  true,
+			Slot:    q.Slot,
+			Holder:  j.Pause.String(),
+			Left:    j.Pause.Left(now),
+		}
 	}
 
 	// 8. (R-CLAIM-8, R-CLAIM-9) Granted.
@@ -113,10 +123,25 @@ func (j *Job) evaluateClaim(now int64, q *store.ClaimRequest, ended *Attempt) st
 // run if last is nil.
 func (j *Job) grant(now int64, q *store.ClaimRequest, last *Attempt) store.ClaimAnswer {
 	a := &Attempt{
-		Entry: Entry{Slot: q.Slot, Attempt: 1, Instance: q.Instance, Reason: q.Reason, Status: store.StatusRunning, StartedAt: now, ByHand: q.ByHand},
-		Claim: q.ID, Overlap: q.Overlap, Lease: MS(q.Lease), LeaseEnd: now + MS(q.Lease),
-		Max: q.MaxAttempts, Counted: 1, Unfinished: true, Schedule: q.Schedule,
+		Entry: Entry{
+			Slot:      q.Slot,
+			Attempt:   1,
+			Instance:  q.Instance,
+			Reason:    q.Reason,
+			Status:    store.StatusRunning,
+			StartedAt: now,
+			ByHand:    q.ByHand,
+		},
+		Claim:      q.ID,
+		Overlap:    q.Overlap,
+		Lease:      MS(q.Lease),
+		LeaseEnd:   now + MS(q.Lease),
+		Max:        q.MaxAttempts,
+		Counted:    1,
+		Unfinished: true,
+		Schedule:   q.Schedule,
 	}
+
 	if last != nil {
 		a.Attempt = last.Attempt + 1
 		a.Max = last.Max
@@ -126,6 +151,7 @@ func (j *Job) grant(now int64, q *store.ClaimRequest, last *Attempt) store.Claim
 		last.Unfinished = false
 		j.markUpdated(last)
 	}
+
 	for i := 0; i < len(j.Runs); {
 		if other := j.Runs[i]; other == last || other.Live(now) {
 			i++ // keep the claimed run, and runs that can still finish
@@ -133,12 +159,15 @@ func (j *Job) grant(now int64, q *store.ClaimRequest, last *Attempt) store.Claim
 			j.endRun(other, now) // rule 4 would refuse every takeover; other is a newer slot only if the clock went back
 		}
 	}
+
 	j.recordGrant(now, a.Slot)
+
 	// (R-TOKEN-1, R-TOKEN-2) Tokens always increase. Using the clock as a lower bound keeps them
 	// increasing even after the store is restored from a backup.
 	a.Token = max(j.LastToken+1, store.Token(now))
 	j.LastToken = a.Token
 	j.Changes.Job = true
+
 	j.New = append(j.New, a)
 	if last != nil {
 		j.Runs[slices.Index(j.Runs, last)] = a

@@ -71,21 +71,29 @@ func (j *Job) recordGrant(now, slot int64) {
 		j.Granted = true
 		j.Newest = slot - firstGapWidth
 	}
+
 	at := j.gapIndex(now, slot)
 	below := j.newestFor(now, slot)
 	if slot == below {
 		return // a further attempt of the same run
 	}
+
 	var gaps []Gap // build a new slice, because clones of the job share j.Gaps
 	for i, g := range j.Gaps {
 		if i == at {
 			gaps = append(gaps, Gap{From: below, To: slot})
 			g.From = slot
 		}
-		if width, ago := g.To-g.From, slot-g.To; ago < width || (ago < 4*width && width != slot-below) {
+
+		width := g.To - g.From
+		ago := slot - g.To
+		mayContainRealTime := ago < width
+		mayBeNeededAgain := ago < 4*width && width != slot-below
+		if mayContainRealTime || mayBeNeededAgain {
 			gaps = append(gaps, g)
 		}
 	}
+
 	if at == len(j.Gaps) {
 		gaps = append(gaps, Gap{From: below, To: slot})
 		j.Newest = slot
@@ -102,6 +110,7 @@ func (j *Job) KeptGaps() (last [4]int64, older []int64) {
 	for _, g := range j.Gaps[:first] {
 		older = append(older, g.From, g.To)
 	}
+
 	for i, g := range j.Gaps[first:] {
 		last[2*i], last[2*i+1] = g.From, g.To
 	}
@@ -113,6 +122,7 @@ func (j *Job) SetGaps(last [4]int64, older []int64) error {
 	if len(older)%2 != 0 {
 		return fmt.Errorf("the job's gap list has a gap without an end: %d", older)
 	}
+
 	j.Gaps = nil
 	for _, edges := range [][]int64{older, last[:]} {
 		for i := 0; i < len(edges); i += 2 {

@@ -102,7 +102,8 @@ func (a *Attempt) End() int64 {
 
 // Run returns the last attempt of an unfinished run, or nil.
 func (j *Job) Run(slot int64) *Attempt {
-	for i := len(j.Runs) - 1; i >= 0 && j.Runs[i].Slot >= slot; i-- { // search backwards, because most requests are for the newest run
+	// Search backwards, because most requests are for the newest run.
+	for i := len(j.Runs) - 1; i >= 0 && j.Runs[i].Slot >= slot; i-- {
 		if j.Runs[i].Slot == slot {
 			return j.Runs[i]
 		}
@@ -126,11 +127,17 @@ func (j *Job) State(last *Attempt, now int64) store.JobState {
 	if !j.Granted {
 		return s
 	}
-	s.Granted, s.Newest, s.Unfinished = true, j.Latest(now), len(j.Runs) > 0
+
+	s.Granted = true
+	s.Newest = j.Latest(now)
+	s.Unfinished = len(j.Runs) > 0
 	s.Fingerprint = j.Fingerprint
 	s.HistorySize = j.HistorySize
+
 	if last != nil {
-		s.Last, s.End, s.Schedule = last.Entry, last.End(), last.Schedule
+		s.Last = last.Entry
+		s.End = last.End()
+		s.Schedule = last.Schedule
 		s.Lease = Span(last.Lease)
 		s.Overlap = last.Overlap
 		s.MaxAttempts = last.Max
@@ -178,6 +185,7 @@ func (j *Job) endRun(a *Attempt, now int64) {
 	j.interrupt(a, now)
 	a.Unfinished = false
 	j.markUpdated(a)
+
 	i := slices.Index(j.Runs, a)
 	j.Runs = slices.Delete(j.Runs, i, i+1)
 	j.Ended++
@@ -208,13 +216,17 @@ func Span(ms int64) time.Duration {
 // Check returns an error if the attempt is in a state that the rules never produce. Manual edits or
 // disk corruption can cause such a state, and it would lead to wrong decisions.
 func (a *Attempt) Check() error {
+	markedAsEnded := !a.Unfinished || a.HandedOver
+	countsInRange := a.Attempt >= 1 && a.Counted >= 0 && a.Max >= 1
+
 	switch {
 	case a.Unfinished && !a.Open() && !a.HandedOver:
 		return fmt.Errorf("the run is unfinished, but its last attempt has status %v and was not handed over", a.Status)
-	case a.Open() && (!a.Unfinished || a.HandedOver):
+	case a.Open() && markedAsEnded:
 		return errors.New("the attempt has status running, but is also marked as ended or handed over")
-	case a.Attempt < 1 || a.Token < 1 || a.Counted < 0 || a.Max < 1 || a.Lease < 1:
-		return fmt.Errorf("a value is out of range: attempt %d, token %d, counted %d, max attempts %d, lease %d ms", a.Attempt, a.Token, a.Counted, a.Max, a.Lease)
+	case !countsInRange || a.Token < 1 || a.Lease < 1:
+		return fmt.Errorf("a value is out of range: attempt %d, token %d, counted %d, max attempts %d, lease %d ms",
+			a.Attempt, a.Token, a.Counted, a.Max, a.Lease)
 	}
 	return nil
 }

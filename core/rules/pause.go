@@ -15,6 +15,7 @@ func (j *Job) SetPause(now int64, q *store.PauseRequest) store.PauseAnswer {
 	case stands:
 		j.Pause = store.Pause{From: min(before.From, now), Until: now, Why: before.String() + "; ended by " + q.By}
 	}
+
 	j.Changes.Paused = j.Changes.Paused || j.Pause != before
 	return store.PauseAnswer{Pause: j.Pause, Now: now}
 }

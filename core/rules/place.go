@@ -39,17 +39,24 @@ func ParsePlace(page string) (Place, error) {
 	if page == "" {
 		return First, nil
 	}
+
 	whole := page
 	if !strings.Contains(page, ".") {
 		whole += ".1"
 	}
 	slot, attempt, _ := strings.Cut(whole, ".")
+
 	var p Place
 	var errSlot, errAttempt error
 	p.Slot, errSlot = strconv.ParseInt(slot, 10, 64)
 	p.Attempt, errAttempt = strconv.Atoi(attempt)
-	if errSlot != nil || errAttempt != nil || p.Attempt < 1 || p.String() != whole {
-		return Place{}, &store.InvalidError{Field: "page", Value: fmt.Sprintf("%.60q", page), Rule: "empty, or the value of Next from the previous page"}
+	isNumeric := errSlot == nil && errAttempt == nil
+	if !isNumeric || p.Attempt < 1 || p.String() != whole {
+		return Place{}, &store.InvalidError{
+			Field: "page",
+			Value: fmt.Sprintf("%.60q", page),
+			Rule:  "empty, or the value of Next from the previous page",
+		}
 	}
 	return p, nil
 }

@@ -12,18 +12,23 @@ func CheckPruneTime(now, before int64) error {
 	if before <= now {
 		return nil
 	}
-	return &store.InvalidError{Field: "before", Value: strconv.FormatInt(before, 10), Rule: "at most the store's time, " + strconv.FormatInt(now, 10)}
+	return &store.InvalidError{
+		Field: "before",
+		Value: strconv.FormatInt(before, 10),
+		Rule:  "at most the store's time, " + strconv.FormatInt(now, 10),
+	}
 }
 
 // Keep returns why a [store.PruneRequest] must not delete the job, or 0. The store itself must
 // compare the job's control record.
 func (j *Job) Keep(now, before int64) store.KeepReason {
+	isRecent := j.Newest >= before || int64(j.LastToken) >= before
 	switch {
 	case len(j.Runs) > 0:
 		return store.KeepUnfinished
 	case j.Pause.Stands(now):
 		return store.KeepPaused
-	case j.Granted && (j.Newest >= before || int64(j.LastToken) >= before):
+	case j.Granted && isRecent:
 		return store.KeepRecent
 	}
 	return 0
