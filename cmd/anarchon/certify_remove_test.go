@@ -95,27 +95,45 @@ func TestCertifyProtectsServiceFromRemove(t *testing.T) {
 		t.Skip("waits 10 s for a store to forget")
 	}
 	t.Parallel()
+
 	plugin, path := populatedStore(t, time.Hour)
 	var result struct {
 		Certified                    bool
 		Faults, Warnings, LeftBehind []string
 	}
+
 	code, out, errs := runCommand(t, thirdPartyArgs(t, "removes-all", path, "-json")...)
-	if err := json.Unmarshal([]byte(out), &result); err != nil || code != cli.ExitOK || !result.Certified || len(result.LeftBehind) != 1 || len(result.Warnings) != 2 || result.Warnings[1] != thirdPartyWarning {
-		t.Fatalf("exit code %d, %v\n%s%s", code, err, out, errs)
+	if err := json.Unmarshal([]byte(out), &result); err != nil || code != cli.ExitOK {
+		t.Fatalf("exit code %d, %v; want success and JSON\n%s%s", code, err, out, errs)
+	}
+	if !result.Certified {
+		t.Fatalf("Certified = false, want true\n%s%s", out, errs)
+	}
+	if len(result.LeftBehind) != 1 {
+		t.Fatalf("LeftBehind = %q, want one namespace", result.LeftBehind)
+	}
+	if len(result.Warnings) != 2 || result.Warnings[1] != thirdPartyWarning {
+		t.Fatalf("Warnings = %q, want two, ending with %q", result.Warnings, thirdPartyWarning)
 	}
 	for _, want := range []string{"thirdparty has no conformance certificate", result.LeftBehind[0] + " is left behind", "neither restarted nor filled"} {
 		if !strings.Contains(errs, want) {
 			t.Errorf("the messages lack %q:\n%s", want, errs)
 		}
 	}
+
 	if _, out, errs := runCommand(t, "runs", "-plugin", plugin, "-config", "path="+path, "n"); !strings.Contains(out, "first line") {
 		t.Errorf("the service lost its runs:\n%s%s", out, errs)
 	}
 
 	code, out, errs = runCommand(t, thirdPartyArgs(t, "removes-all", path, "-json", "-trust-remove")...)
-	if err := json.Unmarshal([]byte(out), &result); err != nil || code != cli.ExitFailed || result.Certified || !strings.Contains(strings.Join(result.Faults, ""), "Remove is unsafe") {
-		t.Errorf("-trust-remove: exit code %d, %v\n%s%s", code, err, out, errs)
+	if err := json.Unmarshal([]byte(out), &result); err != nil || code != cli.ExitFailed {
+		t.Fatalf("-trust-remove: exit code %d, %v; want failure and JSON\n%s%s", code, err, out, errs)
+	}
+	if result.Certified {
+		t.Error("-trust-remove: Certified = true, want false")
+	}
+	if want := "Remove is unsafe"; !strings.Contains(strings.Join(result.Faults, ""), want) {
+		t.Errorf("-trust-remove: Faults = %q, want %q", result.Faults, want)
 	}
 }
 
@@ -124,6 +142,7 @@ func TestCertifyWithoutRemoveDoesNotSuggestTrust(t *testing.T) {
 		t.Skip("waits 5 s for a store to forget")
 	}
 	t.Parallel()
+
 	code, out, errs := runCommand(t, thirdPartyArgs(t, "lacks-remove", filepath.Join(t.TempDir(), "jobs.db"), "-config", "create=true")...)
 	if code != cli.ExitOK || !strings.Contains(errs, "with the store's own tools") || strings.Contains(errs, "-trust-remove") {
 		t.Errorf("exit code %d: %s", code, errs)
@@ -141,10 +160,19 @@ func TestCertifyVerifiesRemove(t *testing.T) {
 		"removes-all-and-fails": "Remove is unsafe",
 		"removes-nothing":       "still has its run",
 	} {
-		code, out, errs := runCommand(t, thirdPartyArgs(t, behavior, filepath.Join(t.TempDir(), "jobs.db"), "-config", "create=true", "-remove", "default-certify-0")...)
+		path := filepath.Join(t.TempDir(), "jobs.db")
+		args := thirdPartyArgs(t, behavior, path, "-config", "create=true", "-remove", "default-certify-0")
+		code, out, errs := runCommand(t, args...)
+
 		correct := behavior == "correct"
-		if (code == cli.ExitOK) != correct || strings.Contains(errs, "left behind") == correct || !strings.Contains(out+errs, want) {
-			t.Errorf("%s: exit code %d; want %q in:\n%s%s", behavior, code, want, out, errs)
+		if succeeded := code == cli.ExitOK; succeeded != correct {
+			t.Errorf("%s: exit code %d, want success only for a correct Remove:\n%s", behavior, code, errs)
+		}
+		if leftBehind := strings.Contains(errs, "left behind"); leftBehind == correct {
+			t.Errorf("%s: left behind = %v, want %v:\n%s", behavior, leftBehind, !correct, errs)
+		}
+		if !strings.Contains(out+errs, want) {
+			t.Errorf("%s: want %q in:\n%s%s", behavior, want, out, errs)
 		}
 	}
 }

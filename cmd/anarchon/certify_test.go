@@ -27,16 +27,23 @@ func TestCertify(t *testing.T) {
 		t.Skip("waits 5 s for a store to forget")
 	}
 	t.Parallel()
+
 	plugin, err := sqlitePlugin()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	jobs := filepath.Join(t.TempDir(), "jobs.yaml")
 	if err := os.WriteFile(jobs, []byte("jobs:\n- {name: good, schedule: every 5m}\n- {name: bad, schedule: every 2s, jitter: 1s}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	code, out, errs := runCommand(t, "certify", "-plugin", plugin, "-config", "create=true", "-config", "path="+filepath.Join(t.TempDir(), "new.db"), "-jobs", jobs)
-	for _, want := range []string{"SQLite", "neither restarted nor filled", "by age    forever    5", "by count  unlimited  201 runs", "safe", "REFUSED", "jitter is 1s, half the smallest gap is 1s"} {
+
+	config := "path=" + filepath.Join(t.TempDir(), "new.db")
+	code, out, errs := runCommand(t, "certify", "-plugin", plugin, "-config", "create=true", "-config", config, "-jobs", jobs)
+	for _, want := range []string{
+		"SQLite", "neither restarted nor filled", "by age    forever    5", "by count  unlimited  201 runs",
+		"safe", "REFUSED", "jitter is 1s, half the smallest gap is 1s",
+	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the output lacks %q", want)
 		}
@@ -52,6 +59,7 @@ func TestCertify(t *testing.T) {
 	if t.Failed() {
 		t.Logf("%s", out)
 	}
+
 	if code, _, errs := runCommand(t, "certify", "-plugin", plugin, "-scaled", "1s"); code != cli.ExitUsage || !strings.Contains(errs, "at least 2s") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
@@ -69,11 +77,13 @@ func TestCertifyInService(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	c, err := containers.Start(t.Context(), containers.Spec{Image: "nats-2.15", Port: 4222, Command: []string{"-js"}, Ready: "Server is ready"})
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
 	defer c.Remove()
+
 	url := "nats://" + c.Addr()
 	conn, err := nats.Connect(url)
 	if err != nil {
@@ -84,6 +94,7 @@ func TestCertifyInService(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	streams := func() (names []string) {
 		for name := range js.StreamNames(t.Context()).Name() {
 			names = append(names, name)
@@ -91,6 +102,7 @@ func TestCertifyInService(t *testing.T) {
 		slices.Sort(names)
 		return names
 	}
+
 	service, err := storekit.Open(t.Context(), storekit.Plugin{Path: plugin, Config: map[string]any{"url": url, "namespace": "shop"}})
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -102,17 +114,29 @@ func TestCertifyInService(t *testing.T) {
 	if err := os.WriteFile(jobs, []byte("jobs:\n- {name: late, schedule: every 5m, max-late: 5m}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	args := []string{"certify", "-plugin", plugin, "-config", "url=" + url, "-config", "namespace=shop", "-jobs", jobs, "-scaled", "2s"}
 	code, out, errs := runCommand(t, args...)
 	option := regexp.MustCompile(`large enough for all jobs if every instance sets (duplicateWindow=\S+)`).FindStringSubmatch(out)
 	edit := regexp.MustCompile(`before that: .*nats stream edit (\S+) --max-age=(\w+)`).FindStringSubmatch(out)
-	if code != cli.ExitFailed || option == nil || edit == nil || !strings.Contains(errs, "namespaces that start with shop-certify-") || strings.Contains(errs, "could not verify") {
-		t.Fatalf("exit code %d\n%s%s", code, out, errs)
+	if code != cli.ExitFailed {
+		t.Fatalf("exit code %d, want %d\n%s%s", code, cli.ExitFailed, out, errs)
 	}
+	if option == nil || edit == nil {
+		t.Fatalf("want advice to set an option and to edit the stream:\n%s%s", out, errs)
+	}
+	if want := "namespaces that start with shop-certify-"; !strings.Contains(errs, want) {
+		t.Fatalf("the messages lack %q:\n%s", want, errs)
+	}
+	if strings.Contains(errs, "could not verify") {
+		t.Fatalf("a verification failed:\n%s", errs)
+	}
+
 	args = append(args, "-config", option[1])
 	if code, out, _ := runCommand(t, args...); code != cli.ExitFailed || !strings.Contains(out, "cannot start on the existing store") {
 		t.Errorf("with half of the advice applied: exit code %d\n%s", code, out)
 	}
+
 	stream, err := js.Stream(t.Context(), edit[1])
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -124,12 +148,14 @@ func TestCertifyInService(t *testing.T) {
 	if _, err := js.UpdateStream(t.Context(), config); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	// With a valid job, or with none, certify would wait for over 80 s. So doctor validates the job,
 	// and certify measures the store with a job that is invalid on every store.
 	withoutJobs := []string{"-plugin", plugin, "-config", "url=" + url, "-config", "namespace=shop", "-config", option[1]}
 	if code, out, errs := runCommand(t, slices.Concat([]string{"doctor", "-jobs", jobs}, withoutJobs)...); code != cli.ExitOK {
 		t.Errorf("doctor, with all of the advice applied: exit code %d\n%s%s", code, out, errs)
 	}
+
 	if err := os.WriteFile(jobs, []byte("jobs:\n- {name: bad, schedule: every 5m, jitter: 3m}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -139,9 +165,19 @@ func TestCertifyInService(t *testing.T) {
 		Scaled    bool
 		Namespace string
 	}
-	if err := json.Unmarshal([]byte(out), &report); err != nil || code != cli.ExitFailed || len(report.Faults) > 0 || !report.Scaled || report.Namespace != "shop" {
-		t.Errorf("with all of the advice applied: exit code %d, %v\n%s%s", code, err, out, errs)
+	if err := json.Unmarshal([]byte(out), &report); err != nil || code != cli.ExitFailed {
+		t.Fatalf("with all of the advice applied: exit code %d, %v; want failure and JSON\n%s%s", code, err, out, errs)
 	}
+	if len(report.Faults) > 0 {
+		t.Errorf("Faults = %q, want none", report.Faults)
+	}
+	if !report.Scaled {
+		t.Error("Scaled = false, want true")
+	}
+	if report.Namespace != "shop" {
+		t.Errorf("Namespace = %q, want shop", report.Namespace)
+	}
+
 	t.Run("without jobs", func(t *testing.T) {
 		tier.Nightly(t, "observes the store for 82 s")
 		code, out, errs := runCommand(t, slices.Concat([]string{"certify", "-scaled", "2s", "-json"}, withoutJobs)...)
@@ -150,6 +186,7 @@ func TestCertifyInService(t *testing.T) {
 			t.Errorf("exit code %d, %v\n%s%s", code, err, out, errs)
 		}
 	})
+
 	if got := streams(); !slices.Equal(got, want) {
 		t.Errorf("remaining namespaces are %q; want %q", got, want)
 	}
@@ -169,13 +206,17 @@ func TestCertifyRemovesOnlyOwnNamespaces(t *testing.T) {
 	plugin, path := populatedStore(t, time.Millisecond)
 	runsArgs := []string{"runs", "-plugin", plugin, "-config", "path=" + path, "n"}
 	_, before, _ := runCommand(t, runsArgs...)
+
 	args := []string{"certify", "-plugin", plugin, "-config", "path=" + path, "-remove"}
 	if code, _, errs := runCommand(t, append(args, "default")...); code != cli.ExitUsage || !strings.Contains(errs, "any other may belong to a service") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
-	if code, out, errs := runCommand(t, append(args, "default-certify-0123")...); code != cli.ExitOK || !strings.Contains(out, "removed namespace default-certify-0123") {
+
+	code, out, errs := runCommand(t, append(args, "default-certify-0123")...)
+	if code != cli.ExitOK || !strings.Contains(out, "removed namespace default-certify-0123") {
 		t.Errorf("exit code %d: %s%s", code, out, errs)
 	}
+
 	if _, after, _ := runCommand(t, runsArgs...); after != before {
 		t.Errorf("the service's runs changed from\n%s\nto\n%s", before, after)
 	}

@@ -51,6 +51,7 @@ func readCronDeployment(t *testing.T) (map[string]string, cronPod) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var configMap struct{ Data map[string]string }
 	var deployment struct {
 		Spec struct{ Template struct{ Spec cronPod } }
@@ -70,6 +71,7 @@ func mountVolume(t *testing.T, files map[string]string) string {
 	if err := errors.Join(os.Mkdir(filepath.Join(dir, "..1"), 0o755), os.Symlink("..1", filepath.Join(dir, "..data"))); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, text := range files {
 		cmdtest.WriteFile(t, filepath.Join(dir, "..1", name), text)
 		if err := os.Symlink(filepath.Join("..data", name), filepath.Join(dir, name)); err != nil {
@@ -96,11 +98,13 @@ func TestCronDeployment(t *testing.T) {
 	if !slices.Contains(args, "-watch") {
 		t.Errorf("the arguments %q lack -watch, so an edit of the ConfigMap would have no effect", args)
 	}
+
 	listen := slices.Index(args, "-listen") + 1
 	if want := net.JoinHostPort("0.0.0.0", probe.Port); args[listen] != want {
 		t.Fatalf("the arguments %q lack -listen %s, so the kubelet cannot reach the probe", args, want)
 	}
 	args[listen] = "127.0.0.1:0"
+
 	dir := mountVolume(t, files)
 	database := filepath.Join(t.TempDir(), "store.db")
 	secret := mountVolume(t, map[string]string{"store": "sqlite://" + database})
@@ -127,6 +131,7 @@ func TestCronDeployment(t *testing.T) {
 		status, _ := p.request(ready.Path)
 		return status == http.StatusOK
 	})
+
 	p.Signal(syscall.SIGTERM)
 	p.AwaitSuccess()
 	if _, err := os.Stat(database); err != nil {
@@ -149,6 +154,7 @@ func TestCronImageNamesItsUser(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, user, _ := strings.Cut(string(text), "\nUSER ")
 	user, _, _ = strings.Cut(user, "\n")
 	if !regexp.MustCompile(`:x:` + user + `:\S+ >>/etc/passwd`).Match(text) {

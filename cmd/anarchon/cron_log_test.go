@@ -22,10 +22,12 @@ func startCronWithLogPipe(t *testing.T, dir string, flags ...string) (*cronProce
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := cronCommand(t, dir, nil, flags...)
 	cmd.Path = "/bin/sh"
 	cmd.Args = append([]string{"sh", "-c", `exec "$@" 2>log`, "sh"}, cmd.Args...)
 	p := &cronProcess{Process: proc.Start(t, cmd), t: t, dir: dir}
+
 	pipe, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
@@ -44,6 +46,7 @@ func TestCronOutlivesTheReaderOfItsLog(t *testing.T) {
 			dir := cronDir(t, job)
 			p, log := startCronWithLogPipe(t, dir)
 			p.awaitLines("started", 1)
+
 			if reader == "exits" {
 				log.Close()
 			}
@@ -52,6 +55,7 @@ func TestCronOutlivesTheReaderOfItsLog(t *testing.T) {
 			if got := p.read("status"); !strings.HasPrefix(got, "141\n") {
 				t.Errorf("the exit statuses are %q, want 141 for the default action of SIGPIPE", got)
 			}
+
 			p.Signal(syscall.SIGTERM)
 			p.AwaitSuccess()
 		})

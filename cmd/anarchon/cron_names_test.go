@@ -15,7 +15,9 @@ import (
 
 func TestCronCheckMarksGeneratedNames(t *testing.T) {
 	unsetStoreEnv(t)
-	file := cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), "@every 1h sh a\n@every 1h sh b\n@every 1h alone\n# anarchon: name=own jitter=5m\n@every 1h sh c\n")
+	const text = "@every 1h sh a\n@every 1h sh b\n@every 1h alone\n# anarchon: name=own jitter=5m\n@every 1h sh c\n"
+	file := cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), text)
+
 	_, out, errs := runCommand(t, "cron", "-check", file)
 	for _, want := range []string{
 		"sh (line 1): every 1h (provisional name)\n", "sh:2 (line 2): every 1h (provisional name)\n",
@@ -39,6 +41,7 @@ func TestCronKeepsGeneratedNames(t *testing.T) {
 		cmdtest.WriteFile(t, filepath.Join(dir, "jobs"), lines)
 		return dir
 	}
+
 	stopAndCheck := func(p *cronProcess, want map[string]string) {
 		t.Helper()
 		for argument := range want {
@@ -46,6 +49,7 @@ func TestCronKeepsGeneratedNames(t *testing.T) {
 		}
 		p.Signal(syscall.SIGTERM)
 		p.AwaitSuccess()
+
 		for argument, name := range want {
 			if got := slices.Compact(strings.Fields(p.read(argument))); !slices.Equal(got, []string{name}) {
 				t.Errorf("%s ran as %q, want only %s", argument, got, name)
@@ -55,6 +59,7 @@ func TestCronKeepsGeneratedNames(t *testing.T) {
 
 	first := startCronProcess(t, write(t.TempDir(), "invoices", "purge"), nil, "-store", database)
 	first.awaitLines("invoices", 1)
+
 	write(first.dir, "archive", "invoices", "purge")
 	first.Signal(syscall.SIGHUP)
 	if added := first.awaitLog("crontab reloaded")["added"]; added != "sh:3" {

@@ -48,6 +48,7 @@ func newCronCluster(t testing.TB) *cronCluster {
 	t.Helper()
 	db := containertest.Start(t, containertest.Postgres("secret"))
 	c := &cronCluster{t: t, dir: t.TempDir(), url: "postgres://postgres:secret@" + db.Addr() + "/postgres"}
+
 	var err error
 	if c.program, err = anarchon(); err != nil {
 		t.Fatal(err)
@@ -73,6 +74,7 @@ func (c *cronCluster) start() *cronHost {
 	cmd := exec.Command(c.program, "cron", "-store", c.url, "-tz", "UTC", "-grace", "1m", "-log-format", "json", "crontab")
 	cmd.Dir = c.dir
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "DIR=" + c.dir, "ANARCHON_PLUGIN_DIR=" + filepath.Dir(c.plugin)}
+
 	h := &cronHost{proc.Start(c.t, cmd), c.t}
 	c.hosts = append(c.hosts, h)
 	h.awaitLog("scheduler running")
@@ -136,6 +138,10 @@ func liveParent(pid string) (parent string, isAlive bool) {
 	if err != nil || len(stat) == 0 {
 		return "", false
 	}
-	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
-	return fields[1], fields[0] != "Z" && fields[0] != "X"
+
+	// The state and the parent follow the command's name, which is in parentheses.
+	nameEnd := strings.LastIndexByte(string(stat), ')')
+	fields := strings.Fields(string(stat[nameEnd+1:]))
+	state := fields[0]
+	return fields[1], state != "Z" && state != "X"
 }

@@ -79,6 +79,7 @@ func TestCronOnThreeHosts(t *testing.T) {
 	for _, h := range hosts {
 		h.stop()
 	}
+
 	for _, job := range slices.Concat(crashJobs, p.jobs, []string{removed}) {
 		p.checkSlots(job)
 	}
@@ -92,6 +93,7 @@ func (p *cronProof) killMidCommand() []*cronHost {
 	pids := p.awaitHeld(crashJobs...)
 	hosts := []*cronHost{p.start(), p.start()}
 	p.awaitRuns(p.jobs)
+
 	first := p.lastRun("restartable")
 	for _, pid := range pids {
 		if _, isAlive := liveParent(pid); !isAlive {
@@ -109,6 +111,7 @@ func (p *cronProof) killMidCommand() []*cronHost {
 	if second := p.lastRun("restartable"); second.slot != first.slot || second.attempt <= first.attempt || second.token <= first.token {
 		p.t.Errorf("%+v was followed by %+v; want the same slot with a higher attempt and token", first, second)
 	}
+
 	var once store.Attempt
 	await.Until(p.t, "another host to close the killed run", func() bool {
 		once = p.history("at-most-once")[0]
@@ -117,6 +120,7 @@ func (p *cronProof) killMidCommand() []*cronHost {
 	if once.Attempt != 1 || once.Status == store.StatusSuccess {
 		p.t.Errorf("the killed run ended as %+v; want one unsuccessful attempt", once)
 	}
+
 	hosts = append(hosts, p.start())
 	p.awaitRuns(p.jobs)
 	return hosts
@@ -128,6 +132,7 @@ func (p *cronProof) restartInTurn(hosts []*cronHost) {
 	p.hold("graceful")
 	p.awaitHeld("graceful")
 	held := p.lastRun("graceful")
+
 	first := slices.IndexFunc(hosts, func(h *cronHost) bool {
 		return slices.ContainsFunc(h.log(), func(e cronLogEntry) bool {
 			return e.Msg == "run started" && e.Job == held.job && e.Slot.UnixMilli() == held.slot
@@ -136,6 +141,7 @@ func (p *cronProof) restartInTurn(hosts []*cronHost) {
 	if first < 0 {
 		inconclusive.Fatalf(p.t, "no host has logged the start of %+v yet", held)
 	}
+
 	hosts[0], hosts[first] = hosts[first], hosts[0]
 	hosts[0].Signal(syscall.SIGTERM)
 	p.awaitRuns(p.jobs[1:])
@@ -143,11 +149,13 @@ func (p *cronProof) restartInTurn(hosts []*cronHost) {
 		p.t.Fatal(err)
 	}
 	hosts[0].AwaitSuccess()
+
 	for _, a := range p.history(held.job) {
 		if a.Slot == held.slot && a.Status != store.StatusSuccess {
 			p.failUnlessStalled("a command did not finish within the grace period: %+v", a)
 		}
 	}
+
 	hosts[0] = p.start()
 	for i := 1; i < len(hosts); i++ {
 		hosts[i].stop()
@@ -166,15 +174,20 @@ func (p *cronProof) reload(hosts []*cronHost) (removed string) {
 	}
 	p.awaitRuns(p.jobs)
 
-	removed, p.jobs[len(p.jobs)-1] = p.jobs[len(p.jobs)-1], "added"
+	last := len(p.jobs) - 1
+	removed = p.jobs[last]
+	p.jobs[last] = "added"
 	slices.Reverse(p.jobs)
 	p.writeVersion("v2")
+
 	addedAt := time.Now().UnixMilli()
+	reloadSignals := []syscall.Signal{syscall.SIGHUP, syscall.SIGUSR2}
 	for i, h := range hosts {
-		h.Signal([]syscall.Signal{syscall.SIGHUP, syscall.SIGUSR2}[i%2])
+		h.Signal(reloadSignals[i%len(reloadSignals)])
 		h.awaitLog("crontab reloaded")
 	}
 	reloadedAt := time.Now().UnixMilli()
+
 	p.awaitRuns(p.jobs)
 	for _, r := range p.runs() {
 		if r.slot > reloadedAt && (r.version != "v2" || r.job == removed) {
@@ -194,6 +207,7 @@ func (p *cronProof) writeVersion(version string) {
 		fmt.Fprintf(&text, "# anarchon: name=%s lease=15s heartbeat=1s history-size=1000 %s\n", job, settings)
 		fmt.Fprintf(&text, "%s exec sh \"$DIR/job.sh\" %s\n", schedule, version)
 	}
+
 	const catchUp = "catch-up=1h no-catch-up-when-new=false"
 	yearly := p.crashSlot.Format("5 4 15 2 1 *")
 	addLine("at-most-once", yearly, catchUp)
@@ -281,6 +295,7 @@ func (p *cronProof) checkDuplicates() {
 func (p *cronProof) checkSlots(job string) {
 	history := p.history(job)
 	runs := slices.DeleteFunc(p.runs(), func(r proofRun) bool { return r.job != job })
+
 	accounted := map[int64]bool{}
 	for _, r := range runs {
 		accounted[r.slot] = true
@@ -288,6 +303,7 @@ func (p *cronProof) checkSlots(job string) {
 			p.t.Errorf("%+v ran, but the history has no such attempt", r)
 		}
 	}
+
 	for _, a := range history {
 		switch {
 		case slices.ContainsFunc(runs, func(r proofRun) bool { return r.isAttempt(a) }):
@@ -297,16 +313,22 @@ func (p *cronProof) checkSlots(job string) {
 			accounted[a.Slot] = true
 		}
 	}
+
 	var skips []cronLogEntry
 	for _, h := range p.hosts {
-		skips = append(skips, slices.DeleteFunc(h.log(), func(e cronLogEntry) bool {
-			return e.Job != job || !slices.Contains(explainedSkips, e.Why)
-		})...)
+		for _, e := range h.log() {
+			if e.Job == job && slices.Contains(explainedSkips, e.Why) {
+				skips = append(skips, e)
+			}
+		}
 	}
+
 	for slot := runs[0].slot; slot < runs[len(runs)-1].slot; slot += proofInterval.Milliseconds() {
-		if !accounted[slot] && !slices.ContainsFunc(skips, func(e cronLogEntry) bool {
-			return slot == e.Slot.UnixMilli() || (e.Slot.UnixMilli() < slot && slot <= e.To.UnixMilli())
-		}) {
+		coversSlot := func(e cronLogEntry) bool {
+			inRange := e.Slot.UnixMilli() < slot && slot <= e.To.UnixMilli()
+			return slot == e.Slot.UnixMilli() || inRange
+		}
+		if !accounted[slot] && !slices.ContainsFunc(skips, coversSlot) {
 			p.failUnlessStalled("%s: slot %v did not run, and neither the history nor a log explains why", job, time.UnixMilli(slot).UTC())
 		}
 	}
@@ -338,6 +360,7 @@ func (p *cronProof) failUnlessStalled(format string, args ...any) {
 			}
 		}
 	}
+
 	if hasStalled {
 		inconclusive.Fatalf(p.t, "after a stall: "+format, args...)
 	}

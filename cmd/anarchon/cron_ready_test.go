@@ -28,8 +28,9 @@ func TestCronBecomesReadyAfterGrant(t *testing.T) {
 
 	execSQL := func(statements string) {
 		t.Helper()
-		if out, err := db.Exec(t.Context(), "mariadb", "--socket=/run/mysqld/mysqld.sock", "-psecret", "jobs", "-e", statements); err != nil {
-			t.Fatalf("%s: %v\n%s", statements, err, out)
+		out, err := db.Exec(t.Context(), "mariadb", "--socket=/run/mysqld/mysqld.sock", "-psecret", "jobs", "-e", statements)
+		if err != nil {
+			t.Fatalf("executing %s: %v\n%s", statements, err, out)
 		}
 	}
 	startAs := func(user string) *cronProcess {

@@ -44,6 +44,7 @@ func TestCronServesMetrics(t *testing.T) {
 		writeCronJobs(t, dir, `{name: good, schedule: "@every 1s", command: "false"}`)
 		startCronProcess(t, dir, nil, "-listen", "0").awaitMetrics(lastSuccess)
 	})
+
 	t.Run("the reference lists each metric", func(t *testing.T) {
 		reference, err := os.ReadFile("../../docs/reference/metrics.md")
 		if err != nil {
@@ -55,10 +56,12 @@ func TestCronServesMetrics(t *testing.T) {
 			}
 		}
 	})
+
 	t.Run("promtool accepts the output", func(t *testing.T) {
 		if _, err := exec.LookPath("promtool"); err != nil && os.Getenv("CI") != "true" {
 			t.Skip("promtool is not in PATH; run make setup, or install Prometheus")
 		}
+
 		check := exec.Command("promtool", "check", "metrics")
 		check.Stdin = strings.NewReader(scrape)
 		if out, err := check.CombinedOutput(); err != nil {
@@ -72,12 +75,14 @@ func TestCronProbesAcceptAnyHost(t *testing.T) {
 	t.Parallel()
 	p := startCronProcess(t, cronDir(t, `{name: idle, schedule: "@daily", command: "true"}`), nil, "-listen", "0")
 	url := strings.TrimSuffix(p.awaitLog("serving the status page")["url"].(string), "/")
+
 	for _, path := range []string{"/healthz", "/readyz"} {
 		probe, err := http.NewRequest("GET", url+path, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		probe.Host = "192.0.2.7:8080"
+
 		await.Until(t, path+" to respond with 200", func() bool {
 			resp, err := http.DefaultClient.Do(probe)
 			if err != nil {
@@ -93,17 +98,20 @@ func TestCommandWithoutStoreNamesTheDefaultDatabase(t *testing.T) {
 	t.Parallel()
 	p := startCronProcess(t, cronDir(t, `{name: tick, schedule: "@every 1s", command: "echo >>ticks"}`), nil)
 	p.awaitLines("ticks", 1)
+
 	runs := func(args ...string) (string, error) {
 		cmd := exec.Command(p.Cmd.Path, append([]string{"runs"}, args...)...)
 		cmd.Env = p.Cmd.Env
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
+
 	refusal, err := runs()
 	flag := regexp.MustCompile(`(?m)^\s+-store (sqlite:.*)$`).FindStringSubmatch(refusal)
 	if err == nil || flag == nil {
 		t.Fatalf("runs without -store or %s returned %v, and does not name the database:\n%s", cli.StoreEnv, err, refusal)
 	}
+
 	if out, _ := runs("-store", flag[1]); !strings.Contains(out, "tick") {
 		t.Errorf("runs -store %s does not list the job:\n%s", flag[1], out)
 	}

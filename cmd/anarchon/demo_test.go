@@ -17,17 +17,25 @@ func TestDemo(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes 20 s: without -short only")
 	}
+
 	shown := []string{
 		"kill -9", "TAKES OVER", "takeover", "RUNS", "is standby", "skips", "after the kill; the lease is",
 	}
 	out := runDemoUntil(t, func(seen string) bool {
-		return !slices.ContainsFunc(shown, func(want string) bool { return !strings.Contains(seen, want) })
+		isMissing := func(want string) bool { return !strings.Contains(seen, want) }
+		return !slices.ContainsFunc(shown, isMissing)
 	})
-	for _, want := range append(shown, "stopping all instances gracefully", "newest first", "each by one instance only", "a standby took the run over", "No unfinished runs.") {
+
+	ending := []string{
+		"stopping all instances gracefully", "newest first", "each by one instance only",
+		"a standby took the run over", "No unfinished runs.",
+	}
+	for _, want := range slices.Concat(shown, ending) {
 		if !strings.Contains(out, want) {
 			t.Errorf("the demo's output lacks %q", want)
 		}
 	}
+
 	// Only this run is checked, because a claim that is granted during the shutdown is handed over.
 	if !regexp.MustCompile(`report +done`).MatchString(out) {
 		t.Error("the run that was taken over did not finish before the demo ended")
@@ -83,6 +91,7 @@ func runDemoUntil(t *testing.T, enough func(seen string) bool) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.Command(binary, "demo", "-for", "90s")
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -95,6 +104,7 @@ func runDemoUntil(t *testing.T, enough func(seen string) bool) string {
 	}
 	watchdog := time.AfterFunc(2*time.Minute, func() { _ = cmd.Process.Kill() })
 	defer watchdog.Stop()
+
 	var seen strings.Builder
 	buf := make([]byte, 4096)
 	for interrupted := false; ; {
@@ -110,8 +120,9 @@ func runDemoUntil(t *testing.T, enough func(seen string) bool) string {
 			break
 		}
 	}
+
 	if err := cmd.Wait(); err != nil {
-		t.Fatalf("%v\n%s%s", err, &seen, &stderr)
+		t.Fatalf("the demo failed: %v\n%s%s", err, &seen, &stderr)
 	}
 	return seen.String()
 }

@@ -44,6 +44,7 @@ func allSnippets(t *testing.T) (all []snippet) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var visit func(c *cobra.Command)
 	visit = func(c *cobra.Command) {
 		if c.Example != "" {
@@ -70,12 +71,14 @@ func TestShownCommandsParse(t *testing.T) {
 			if !ok {
 				continue
 			}
+
 			n++
 			if err := parses(words); err != nil {
-				t.Errorf("%s: %s: %v", s.where, strings.TrimSpace(line), err)
+				t.Errorf("%s: cannot parse %s: %v", s.where, strings.TrimSpace(line), err)
 			}
 		}
 	}
+
 	if n < 15 {
 		t.Errorf("%d command lines were found: are the blocks marked sh?", n)
 	}
@@ -89,17 +92,21 @@ func commandWords(line string) ([]string, bool) {
 	for len(words) > 0 && regexp.MustCompile(`^[A-Z_]+=`).MatchString(words[0]) {
 		words = words[1:]
 	}
+
+	isGoRun := len(words) > 2 && words[0] == "go" && words[1] == "run"
 	switch {
-	case len(words) > 0 && (words[0] == "anarchon" || words[0] == "bin/anarchon" || words[0] == "./bin/anarchon"):
+	case len(words) > 0 && slices.Contains([]string{"anarchon", "bin/anarchon", "./bin/anarchon"}, words[0]):
 		words = words[1:]
-	case len(words) > 2 && words[0] == "go" && words[1] == "run" && strings.HasSuffix(words[2], "/cmd/anarchon"):
+	case isGoRun && strings.HasSuffix(words[2], "/cmd/anarchon"):
 		words = words[3:]
 	default:
 		return nil, false
 	}
+
 	var out []string
 	for _, w := range words {
-		if w == "|" || w == ">" || w == "&" || w == "&&" || strings.HasPrefix(w, "#") {
+		isOperator := slices.Contains([]string{"|", ">", "&", "&&"}, w)
+		if isOperator || strings.HasPrefix(w, "#") {
 			break
 		}
 		out = append(out, strings.Trim(w, `"'`))
@@ -114,6 +121,7 @@ func parses(words []string) error {
 	if len(words) == 1 && words[0] == "--help" {
 		return nil // only flags of the root command
 	}
+
 	c, rest, err := rootCommand().Find(cli.LongFlags(words))
 	if err != nil {
 		return err
@@ -131,17 +139,21 @@ func parses(words []string) error {
 func TestShownJobsAreRead(t *testing.T) {
 	n := 0
 	for _, s := range allSnippets(t) {
-		if s.info != "yaml" || (!strings.Contains(s.text, "\njobs:\n") && !strings.HasPrefix(s.text, "jobs:\n")) {
+		hasJobs := strings.Contains(s.text, "\njobs:\n") || strings.HasPrefix(s.text, "jobs:\n")
+		if s.info != "yaml" || !hasJobs {
 			continue
 		}
+
 		n++
 		if _, err := jobsfile.Read(strings.NewReader(s.text)); err != nil {
-			t.Errorf("%s: %v\n%s", s.where, err, s.text)
+			t.Errorf("%s: invalid jobs file: %v\n%s", s.where, err, s.text)
 		}
 	}
+
 	if n == 0 {
 		t.Error("no document shows a file of jobs")
 	}
+
 	_, inHelp, _ := strings.Cut(checkcmd.JobsFileHelp, "\n\n")
 	if jobs, err := jobsfile.Read(strings.NewReader(inHelp)); err != nil || len(jobs) != 1 {
 		t.Errorf("the help: %d jobs, %v\n%s", len(jobs), err, inHelp)
@@ -155,6 +167,7 @@ func TestShownCrontabsAreValid(t *testing.T) {
 		if s.info != "crontab" {
 			continue
 		}
+
 		n++
 		file := cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), s.text)
 		var out, errs strings.Builder
@@ -162,6 +175,7 @@ func TestShownCrontabsAreValid(t *testing.T) {
 			t.Errorf("%s: exit code %d\n%s%s", s.where, code, &errs, s.text)
 		}
 	}
+
 	if n == 0 {
 		t.Error("no crontab was found: are the blocks marked crontab?")
 	}
@@ -174,14 +188,17 @@ func TestShownCommandsRun(t *testing.T) {
 	all := allSnippets(t) // before the directory changes
 	t.Setenv("ANARCHON_PLUGIN_DIR", filepath.Dir(plugin))
 	t.Chdir(filepath.Dir(path))
+
 	if err := os.WriteFile("jobs.yaml", []byte("jobs:\n- {name: n, schedule: every 5m}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	s := open(t, plugin, path)
 	if _, err := s.Claim(t.Context(), cmdtest.Due("invoices/nightly")); err != nil { // an attempt for runs -follow to print
 		t.Fatal(err)
 	}
 	s.Close()
+
 	db, err := os.ReadFile("jobs.db") // the store was closed, so the file is complete
 	if err == nil {
 		err = os.WriteFile("quickstart.db", db, 0o600)
@@ -189,6 +206,7 @@ func TestShownCommandsRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ran := 0
 	for _, s := range all {
 		if s.info != "sh" {
@@ -203,12 +221,14 @@ func TestShownCommandsRun(t *testing.T) {
 			if words[0] == "pause" && slices.Contains(words, "-all") {
 				words = append(words, "-no-wait") // TestPauseAllWaits covers the wait on a fake clock
 			}
+
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			out := lineWriter{each: func(string, int) {
 				if slices.Contains(words, "-follow") {
 					cancel() // the command runs until it is canceled
 				}
 			}}
+
 			var errs strings.Builder
 			code := cli.Run(ctx, rootCommand(), words, &out, &errs)
 			cancel()
@@ -217,6 +237,7 @@ func TestShownCommandsRun(t *testing.T) {
 			}
 		}
 	}
+
 	if ran < 8 {
 		t.Errorf("only %d command lines were run", ran)
 	}

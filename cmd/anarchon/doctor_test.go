@@ -42,6 +42,7 @@ func TestDoctor(t *testing.T) {
 	if code, out, errs := runCommand(t, append(args, "-json")...); code != cli.ExitOK || !json.Valid([]byte(out)) {
 		t.Errorf("exit code %d, %s%s", code, out, errs)
 	}
+
 	write("jobs:\n- {name: good, shedule: every 5m}\n")
 	if code, _, errs := runCommand(t, args...); code != cli.ExitUsage || !strings.Contains(errs, `did you mean "schedule"?`) {
 		t.Errorf("exit code %d, %s", code, errs)

@@ -148,6 +148,7 @@ func TestExitCodes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	named := strings.NewReplacer("PLUGIN", plugin, "DB", db, "NONE", filepath.Join(dir, "none"), "JOBS", jobs, "TEXT", text)
 	for _, c := range exitCases {
 		t.Run(c.args, func(t *testing.T) {
@@ -165,16 +166,20 @@ func TestEveryCommandHasUsageErrorCase(t *testing.T) {
 		for _, below := range c.Commands() {
 			walk(below)
 		}
+
 		if c.Hidden || !c.HasParent() || c.Parent().Name() == "completion" {
 			return
 		}
+
 		words := strings.TrimPrefix(c.CommandPath(), "anarchon ")
 		for _, e := range exitCases {
-			if e.want == cli.ExitUsage && (e.args == words || strings.HasPrefix(e.args, words+" ")) {
+			runsCommand := e.args == words || strings.HasPrefix(e.args, words+" ")
+			if e.want == cli.ExitUsage && runsCommand {
 				return
 			}
 		}
 		t.Errorf("exitCases has no usage error for: anarchon %s", words)
 	}
+
 	walk(rootCommand())
 }

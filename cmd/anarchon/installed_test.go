@@ -26,6 +26,7 @@ func TestInstalled(t *testing.T) {
 	}
 	t.Parallel()
 	v, env := publish(t)
+
 	t.Run("command", func(t *testing.T) {
 		bin := t.TempDir()
 		empty := t.TempDir()
@@ -33,6 +34,7 @@ func TestInstalled(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(cache, "go.mod"), []byte("broken {"), 0o600); err != nil { // an unrelated, broken go.mod must be ignored
 			t.Fatal(err)
 		}
+
 		env := append(env, "GOBIN="+bin, "XDG_CACHE_HOME="+cache, "ANARCHON_PLUGIN_DIR=")
 		mustRun(t, empty, env, "go", "install", version.Module+"/cmd/anarchon@"+v)
 		for _, c := range []struct{ args, want string }{
@@ -43,6 +45,7 @@ func TestInstalled(t *testing.T) {
 				t.Errorf("the output of anarchon %s does not contain %q:\n%s", c.args, c.want, out)
 			}
 		}
+
 		misspelled := exec.Command(filepath.Join(bin, "anarchon"), "plugin", "info", "postgers")
 		misspelled.Dir = empty
 		misspelled.Env = env
@@ -50,6 +53,7 @@ func TestInstalled(t *testing.T) {
 			t.Errorf("misspelled name: %v, %s", err, out)
 		}
 	})
+
 	t.Run("library", func(t *testing.T) {
 		dir := t.TempDir()
 		program, err := os.ReadFile("../../examples/quickstart/main.go")
@@ -59,6 +63,7 @@ func TestInstalled(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		mustRun(t, dir, env, "go", "mod", "init", "example.com/hello")
 		mustRun(t, dir, env, "go", "get", version.Module+"@"+v)
 		mustRun(t, dir, env, "go", "mod", "tidy")
@@ -81,6 +86,7 @@ func runsUntil(t *testing.T, cmd *exec.Cmd, dir string, env []string, want strin
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	defer time.AfterFunc(2*time.Minute, func() { _ = cmd.Process.Kill() }).Stop()
 	found := false
 	for lines := bufio.NewScanner(out); lines.Scan(); {
@@ -102,9 +108,10 @@ func mustRun(t *testing.T, dir string, env []string, name string, args ...string
 	cmd.Dir = dir
 	cmd.Env = env
 	cmd.Stderr = &errs
+
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("%s %s: %v\n%s%s", filepath.Base(name), strings.Join(args, " "), err, out, &errs)
+		t.Fatalf("running %s %s: %v\n%s%s", filepath.Base(name), strings.Join(args, " "), err, out, &errs)
 	}
 	return string(out)
 }
@@ -116,11 +123,13 @@ func publish(t *testing.T) (v string, env []string) {
 	var id [6]byte
 	_, _ = rand.Read(id[:])
 	v = "v0.0.0-" + time.Now().UTC().Format("20060102150405") + "-" + hex.EncodeToString(id[:])
+
 	proxy := t.TempDir()
 	at := filepath.Join(proxy, version.Module, "@v")
 	if err := os.MkdirAll(at, 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	mod, err := os.ReadFile("../../go.mod")
 	if err != nil {
 		t.Fatal(err)
@@ -156,6 +165,7 @@ func zipModule(file, root, prefix string) error {
 		return err
 	}
 	defer f.Close()
+
 	z := zip.NewWriter(f)
 	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -165,9 +175,16 @@ func zipModule(file, root, prefix string) error {
 		if err != nil {
 			return err
 		}
+
 		if d.IsDir() {
-			_, noModule := os.Stat(filepath.Join(path, "go.mod"))
-			if rel != "." && (strings.HasPrefix(d.Name(), ".") || noModule == nil || rel == "bin" || rel == "dist" || rel == "report") {
+			if rel == "." {
+				return nil
+			}
+			_, statErr := os.Stat(filepath.Join(path, "go.mod"))
+			isModule := statErr == nil
+			isHidden := strings.HasPrefix(d.Name(), ".")
+			isBuildOutput := rel == "bin" || rel == "dist" || rel == "report"
+			if isHidden || isModule || isBuildOutput {
 				return filepath.SkipDir
 			}
 			return nil
@@ -175,6 +192,7 @@ func zipModule(file, root, prefix string) error {
 		if !d.Type().IsRegular() {
 			return nil
 		}
+
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return err

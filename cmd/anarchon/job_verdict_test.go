@@ -17,6 +17,7 @@ func TestDoctorReadsCrontab(t *testing.T) {
 	if err := os.WriteFile(jobs, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	code, out, errs := runCommand(t, "doctor", "-plugin", plugin, "-config", "path="+path, "-jobs", jobs, "-system", "-tz", "Asia/Tokyo")
 	if code != cli.ExitFailed || strings.Contains(out+errs, "hunter2") {
 		t.Errorf("exit code %d, want %d and no arguments in the output:\n%s%s", code, cli.ExitFailed, out, errs)

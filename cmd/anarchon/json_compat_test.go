@@ -16,6 +16,7 @@ func TestDoctorKeepsReleasedJSONFields(t *testing.T) {
 	if err := os.WriteFile(jobs, []byte("jobs:\n- {name: a, schedule: every 5m}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	_, out, errs := runCommand(t, "doctor", "-json", "-plugin", plugin, "-config", "path="+path, "-jobs", jobs)
 	var report struct {
 		RoundTripNanoseconds int64
@@ -23,8 +24,9 @@ func TestDoctorKeepsReleasedJSONFields(t *testing.T) {
 		Jobs                 []map[string]any
 	}
 	if err := json.Unmarshal([]byte(out), &report); err != nil || len(report.Jobs) != 1 {
-		t.Fatalf("%v\n%s%s", err, out, errs)
+		t.Fatalf("got %v, want a JSON report with one job:\n%s%s", err, out, errs)
 	}
+
 	if ns := report.RoundTripNanoseconds; ns <= 0 || math.Abs(float64(ns)-report.RoundTripSeconds*1e9) > 1 {
 		t.Errorf("roundTripNanoseconds = %d, roundTripSeconds = %v; want the same positive duration", ns, report.RoundTripSeconds)
 	}

@@ -21,15 +21,21 @@ func TestNext(t *testing.T) {
 	if code != cli.ExitOK || out != spring {
 		t.Errorf("exit code %d, %s, got\n%s\nwant\n%s", code, errs, out, spring)
 	}
+
 	code, out, errs = runCommand(t, "next", "0 0 * * *", "-tz", "Europe/Athens", "-from", "2027-03-27", "-n1")
 	if code != cli.ExitOK || !strings.Contains(out, "Sat 2027-03-27 00:00:00 EET") {
 		t.Errorf("from a day on, in its zone: exit code %d, %s%s", code, out, errs)
 	}
+
 	code, out, _ = runCommand(t, "next", "every 90s", "-from", "2027-03-27T00:00:01Z", "-n", "2", "-json")
 	var slots []time.Time
-	if err := json.Unmarshal([]byte(out), &slots); code != cli.ExitOK || err != nil || len(slots) != 2 || slots[1].Sub(slots[0]) != 90*time.Second {
-		t.Errorf("exit code %d, %v, %s", code, err, out)
+	if err := json.Unmarshal([]byte(out), &slots); code != cli.ExitOK || err != nil {
+		t.Fatalf("exit code %d, %v; want success and JSON:\n%s", code, err, out)
 	}
+	if len(slots) != 2 || slots[1].Sub(slots[0]) != 90*time.Second {
+		t.Errorf("slots = %v, want two that are 90s apart", slots)
+	}
+
 	for _, c := range []struct{ args, want string }{
 		// Midnight is skipped or occurs twice, or the whole day is skipped.
 		{"30 23 * * *|-tz|America/Sao_Paulo|-from|2014-10-19", "2014-10-19 23:30:00"},
@@ -39,15 +45,19 @@ func TestNext(t *testing.T) {
 		{"0 12 * * *|-tz|Pacific/Apia|-from|2011-12-30", "2011-12-31 00:00:00"},
 	} {
 		code, out, errs := runCommand(t, append([]string{"next", "-n1"}, strings.Split(c.args, "|")...)...)
-		if lines := strings.Split(out, "\n"); code != cli.ExitOK || !strings.Contains(lines[max(0, len(lines)-2)], c.want) {
+		lines := strings.Split(out, "\n")
+		lastLine := lines[max(0, len(lines)-2)] // the output ends with a line break
+		if code != cli.ExitOK || !strings.Contains(lastLine, c.want) {
 			t.Errorf("%s: exit code %d, want %s, got\n%s%s", c.args, code, c.want, out, errs)
 		}
 	}
+
 	for expr, want := range map[string]bool{"0 0 1-7 * MON": true, "0 0 0 */2 * MON": true, "0 0 1-7 * *": false, "0 0 * * MON": false, "every 5m": false} {
 		if _, out, errs := runCommand(t, "next", expr); strings.Contains(out, "if either field matches") != want {
-			t.Errorf("%s: %s%s", expr, out, errs)
+			t.Errorf("%s: want the note about both day fields: %t\n%s%s", expr, want, out, errs)
 		}
 	}
+
 	for expr, want := range map[string]string{
 		"0 0 31 2 *":   "write: manual",
 		"*/90 * * * *": "every 90m",
@@ -56,6 +66,7 @@ func TestNext(t *testing.T) {
 			t.Errorf("%s: exit code %d, %s", expr, code, errs)
 		}
 	}
+
 	for expr, want := range map[string]string{
 		"CRON_TZ=Asia/Tokyo 0 0 * * *": "2027-03-27 00:00:00 JST",
 		"30 3 * * * Europe/Athens":     "2027-03-27 03:30:00 EET", // the format in which next prints a schedule
@@ -68,6 +79,7 @@ func TestNext(t *testing.T) {
 			t.Errorf("%s: exit code %d, want %s, got\n%s%s", expr, code, want, out, errs)
 		}
 	}
+
 	for _, bad := range [][]string{
 		{"next"}, {"next", "30", "2", "*"}, {"next", "61 * * * *"}, {"next", "0 2 * * *", "-tz", "Mars"}, {"next", "0 2 * * *", "-tz", "Local"},
 		{"next", "0 2 * * *", "-n0"}, {"next", "0 2 * * *", "-from", "yesterday"}, {"next", "0 2 30 2 *"},
@@ -83,6 +95,6 @@ func TestNext(t *testing.T) {
 func TestOwnZoneData(t *testing.T) {
 	imports, err := exec.Command("go", "list", "-f", "{{.Imports}}", ".").Output()
 	if err != nil || !strings.Contains(string(imports), " time/tzdata") {
-		t.Errorf("%s, %v", imports, err)
+		t.Errorf("the imports are %s, %v; want time/tzdata among them", imports, err)
 	}
 }

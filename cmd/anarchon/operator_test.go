@@ -13,9 +13,11 @@ import (
 func TestCommandsShareControlRecords(t *testing.T) {
 	plugin, path := populatedStore(t, time.Minute) // the job n
 	record := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: "every 1h"}}}
-	if _, err := open(t, plugin, path).PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.JobKey("daily"))}}); err != nil {
+	put := store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.JobKey("daily"))}}
+	if _, err := open(t, plugin, path).PutControl(t.Context(), put); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct{ line, want string }{
 		{"runs daily", "daily: the job is registered and has not run yet."},
 		{"runs dayly", "Did you mean daily?"},

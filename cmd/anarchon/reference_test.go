@@ -31,6 +31,7 @@ func TestCommandReferenceIsCurrent(t *testing.T) {
 	if !found {
 		t.Fatalf("%s lacks the line %q", path, marker)
 	}
+
 	want := commandReference(rootCommand())
 	if *update {
 		if err := os.WriteFile(path, []byte(intro+marker+want), 0o644); err != nil {
@@ -53,9 +54,11 @@ func commandReference(root *cobra.Command) string {
 		anchor := strings.ReplaceAll(c.CommandPath(), " ", "-")
 		fmt.Fprintf(&b, "| [`%s`](#%s) | %s |\n", c.CommandPath(), anchor, escapeMarkdown(c.Short))
 	}
+
 	common := commonFlags(commands)
 	b.WriteString("\n## Common flags\n\nThe section of each command lists which of these flags the command takes.\n")
 	writeFlagTable(&b, common)
+
 	for _, c := range commands {
 		fmt.Fprintf(&b, "\n## %s\n\n%s.\n\n", c.CommandPath(), escapeMarkdown(c.Short))
 		// Long is formatted for a terminal, so it is shown verbatim.
@@ -104,6 +107,7 @@ func commonFlags(commands []*cobra.Command) []flagRow {
 			}
 		}
 	}
+
 	slices.SortStableFunc(rows, func(a, b flagRow) int {
 		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(count[b], count[a]))
 	})
@@ -121,6 +125,7 @@ func writeFlags(b *strings.Builder, rows, common []flagRow) {
 			own = append(own, row)
 		}
 	}
+
 	if len(names) > 0 {
 		fmt.Fprintf(b, "\n[Common flags](#common-flags): %s.\n", strings.Join(names, ", "))
 	}
@@ -143,6 +148,7 @@ func flagRows(c *cobra.Command) (rows []flagRow) {
 		if f.Hidden {
 			return
 		}
+
 		argument, usage := pflag.UnquoteUsage(f)
 		if argument == "stringArray" {
 			argument = "string"
@@ -151,6 +157,7 @@ func flagRows(c *cobra.Command) (rows []flagRow) {
 		if f.Shorthand != "" {
 			syntax = "`-" + f.Shorthand + "`, " + syntax
 		}
+
 		value := ""
 		if !slices.Contains([]string{"", "false", "0", "0s", "[]"}, f.DefValue) {
 			value = "`" + f.DefValue + "`"

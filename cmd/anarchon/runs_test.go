@@ -19,8 +19,11 @@ func TestRuns(t *testing.T) {
 	if code != cli.ExitOK {
 		t.Errorf("exit code %d", code)
 	}
+
 	for _, want := range []string{
-		`Unfinished runs in the namespace "default" (times in UTC):`, `"host\x1b[31m"`, `n in the namespace "default", newest first (times in UTC):`, "error: first line\n           second\n", "running", "failed",
+		`Unfinished runs in the namespace "default" (times in UTC):`, `"host\x1b[31m"`,
+		`n in the namespace "default", newest first (times in UTC):`,
+		"error: first line\n           second\n", "running", "failed",
 		`none: no runs found in the namespace "default"; is the name right?`,
 	} {
 		if !strings.Contains(out, want) {
@@ -41,6 +44,7 @@ func TestRunsOnEmptyStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	args := []string{"runs", "-plugin", plugin, "-config", "path=" + filepath.Join(t.TempDir(), "new.db"), "-config", "create=true"}
 	const hint = "has no jobs; give the namespace of your jobs with -namespace"
 	for _, c := range []struct {
@@ -58,11 +62,12 @@ func TestRunsOnEmptyStore(t *testing.T) {
 func TestRunsJSON(t *testing.T) {
 	plugin, path := populatedStore(t, time.Minute)
 	code, out, _ := runCommand(t, "runs", "-json", "-n2", "-plugin", plugin, "-config", "path="+path, "n")
+
 	var kinds []string
 	for line := range strings.Lines(out) {
 		var o map[string]map[string]any
 		if err := json.Unmarshal([]byte(line), &o); err != nil || len(o) != 1 {
-			t.Fatalf("%q: %v", line, err)
+			t.Fatalf("line %q: %v; want a JSON object with one key", line, err)
 		}
 		for kind, fields := range o {
 			kinds = append(kinds, kind)
@@ -71,6 +76,7 @@ func TestRunsJSON(t *testing.T) {
 			}
 		}
 	}
+
 	if code != cli.ExitOK || strings.Join(kinds, " ") != "unfinished attempt attempt" {
 		t.Errorf("exit code %d, lines %q", code, kinds)
 	}
@@ -90,8 +96,12 @@ func TestRunsCheck(t *testing.T) {
 		{[]string{"-config", "path=" + path, "-max-pause", "24h", "-check=false"}, cli.ExitUsage, ""},
 	} {
 		code, out, errs := runCommand(t, append([]string{"runs", "-check", "-plugin", plugin}, c.args...)...)
-		if code != c.code || !strings.Contains(out, c.out) || (c.out == "" && out != "") {
-			t.Errorf("%q: exit code %d, %s%s", c.args, code, out, errs)
+		if code != c.code {
+			t.Errorf("%q: exit code %d, want %d: %s", c.args, code, c.code, errs)
+		}
+		isUnwanted := c.out == "" && out != ""
+		if isUnwanted || !strings.Contains(out, c.out) {
+			t.Errorf("%q: output %q, want %q", c.args, out, c.out)
 		}
 	}
 }
@@ -107,11 +117,13 @@ func TestRunsFollow(t *testing.T) {
 			cancel()
 		}
 	}
+
 	var errs bytes.Buffer
-	if code := cli.Run(ctx, rootCommand(), []string{"runs", "-follow", "-every", "100ms", "-plugin", plugin, "-config", "path=" + path}, &out, &errs); code != cli.ExitOK {
+	args := []string{"runs", "-follow", "-every", "100ms", "-plugin", plugin, "-config", "path=" + path}
+	if code := cli.Run(ctx, rootCommand(), args, &out, &errs); code != cli.ExitOK {
 		t.Errorf("exit code %d: %s", code, errs.String())
 	}
 	if len(out.lines) != 3 || !strings.Contains(out.lines[0], "failed after") || !strings.Contains(out.lines[2], "running") {
-		t.Errorf("runs -follow printed %q", out.lines)
+		t.Errorf("runs -follow printed %q, want three attempts, the first failed and the last running", out.lines)
 	}
 }

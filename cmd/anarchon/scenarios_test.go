@@ -15,6 +15,7 @@ func TestScenarioFlags(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		args []string
 		want string
@@ -32,6 +33,7 @@ func TestScenarioFlags(t *testing.T) {
 			t.Errorf("%q: exit code %d: %s; want 2 and %q", c.args, code, errs, c.want)
 		}
 	}
+
 	if code, _, errs := runCommand(t, "conform", "./nosuch", "-report", file); code != 2 || !strings.Contains(errs, "-report: cannot write the report") {
 		t.Errorf("conform: exit code %d: %s", code, errs)
 	}

@@ -18,12 +18,14 @@ func runAlone(t *testing.T, want string, args ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := t.TempDir()
 	program := filepath.Join(dir, filepath.Base(built))
 	// A link avoids ETXTBSY, which executing a freshly written file can cause in parallel tests.
 	if err := os.Link(built, program); err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Dir = dir
 	cmd.Env = []string{"PATH="}
@@ -37,10 +39,12 @@ func TestStandaloneFile(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the command")
 	}
+
 	t.Run("print", func(t *testing.T) {
 		runAlone(t, `CREATE SCHEMA "anarchon"`, "store", "setup", "postgres", "-role", "app")
 		runAlone(t, "CREATE TABLE IF NOT EXISTS `anarchon`", "store", "setup", "mysql", "-role", "app")
 	})
+
 	t.Run("run", func(t *testing.T) {
 		db := containertest.Start(t, containertest.Postgres("secret"))
 		url := "postgres://postgres:secret@" + db.Addr() + "/postgres"

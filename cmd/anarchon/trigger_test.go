@@ -11,7 +11,8 @@ func TestStopOnSQLite(t *testing.T) {
 	plugin, path := populatedStore(t, time.Minute) // the job n runs
 	const held = `"host\x1b[31m"`
 	runSteps(t, plugin, path, []step{
-		{`close n`, 1, "", "anarchon: n, slot T, attempt 1 is held by " + held + "; to end it: anarchon stop\nanarchon: n has no run to close, in the namespace \"default\"\n"},
+		{`close n`, 1, "", "anarchon: n, slot T, attempt 1 is held by " + held + "; to end it: anarchon stop\n" +
+			"anarchon: n has no run to close, in the namespace \"default\"\n"},
 		{`stop n -by kim`, 0, "n, slot T: stopped, in the namespace \"default\"; " + held + " will notice at its next heartbeat\n",
 			"anarchon: the run of n was ended in the store, because no instance has registered the job; its handler can overlap with the next run\n"},
 		{`stop n`, 1, "", "anarchon: n has no run to stop, in the namespace \"default\"\n"},

@@ -19,7 +19,8 @@ func TestUI(t *testing.T) {
 	for _, change := range []bool{false, true} {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		at, ended := make(chan string, 1), make(chan int, 1)
+		at := make(chan string, 1)
+		ended := make(chan int, 1)
 		out := lineWriter{each: func(line string, _ int) { at <- strings.Fields(line)[0] }}
 		var errs bytes.Buffer
 		args := []string{"ui", "-port", "0", "-by", "kim", "-plugin", plugin, "-config", "path=" + path}
@@ -27,15 +28,18 @@ func TestUI(t *testing.T) {
 			args = append(args, "-change")
 		}
 		go func() { ended <- cli.Run(ctx, rootCommand(), args, &out, &errs) }()
+
 		var page string
 		select {
 		case page = <-at:
 		case code := <-ended:
 			t.Fatalf("exit code %d: %s", code, &errs)
 		}
+
 		request := func(method, query, host string) (int, string) {
 			t.Helper()
-			r, err := http.NewRequestWithContext(ctx, method, page+query, strings.NewReader(url.Values{"why": {"x"}, "for": {"1h"}}.Encode()))
+			form := url.Values{"why": {"x"}, "for": {"1h"}}
+			r, err := http.NewRequestWithContext(ctx, method, page+query, strings.NewReader(form.Encode()))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -43,6 +47,7 @@ func TestUI(t *testing.T) {
 			if host != "" {
 				r.Host = host
 			}
+
 			client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 			resp, err := client.Do(r)
 			if err != nil {
@@ -55,16 +60,28 @@ func TestUI(t *testing.T) {
 			}
 			return resp.StatusCode, string(text)
 		}
-		if code, text := request("GET", "", ""); code != http.StatusOK || !strings.Contains(text, `href="?job=n"`) || strings.Contains(text, "Pause all") != change {
-			t.Errorf("%d\n%s", code, text)
+
+		code, text := request("GET", "", "")
+		if code != http.StatusOK || !strings.Contains(text, `href="?job=n"`) {
+			t.Errorf("status %d, want 200 and a link to the job n:\n%s", code, text)
 		}
-		if code, text := request("GET", "", "rebound.example"); code != http.StatusMisdirectedRequest || strings.Contains(text, "job=n") {
-			t.Errorf("%d\n%s", code, text)
+		if got := strings.Contains(text, "Pause all"); got != change {
+			t.Errorf("the page offers Pause all: %t, want %t:\n%s", got, change, text)
 		}
-		want := map[bool]int{false: http.StatusForbidden, true: http.StatusSeeOther}[change]
+
+		code, text = request("GET", "", "rebound.example")
+		if code != http.StatusMisdirectedRequest || strings.Contains(text, "job=n") {
+			t.Errorf("for another host: status %d, want 421 and no job:\n%s", code, text)
+		}
+
+		want := http.StatusForbidden
+		if change {
+			want = http.StatusSeeOther
+		}
 		if code, text := request("POST", "?job=n&do=pause", ""); code != want {
-			t.Errorf("%d, want %d\n%s", code, want, text)
+			t.Errorf("pause: status %d, want %d\n%s", code, want, text)
 		}
+
 		cancel()
 		if code := <-ended; code != cli.ExitOK {
 			t.Errorf("exit code %d: %s", code, &errs)
