@@ -45,7 +45,13 @@ func (b *marginBackend) Configure(_ context.Context, cfg storekit.Config) error 
 }
 
 func (b *marginBackend) Describe(context.Context) (store.Description, error) {
-	return store.Description{Kind: store.KindClaimOnly, Clock: store.ClockNone, Product: "Margin", Format: 1, Memory: store.Memory{Window: b.window - time.Second}}, nil
+	return store.Description{
+		Kind:    store.KindClaimOnly,
+		Clock:   store.ClockNone,
+		Product: "Margin",
+		Format:  1,
+		Memory:  store.Memory{Window: b.window - time.Second},
+	}, nil
 }
 
 func (*marginBackend) Claim(context.Context, store.ClaimRequest) (store.ClaimAnswer, error) {
@@ -63,6 +69,7 @@ func TestWindowOptionWithMarginIsScaledAndAdvised(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := storeflags.Plugin{
 		Plugin: storekit.Plugin{Path: self, Env: []string{envMarginBackend + "=1"}, Config: map[string]any{}},
 		Info:   storekit.Inspection{Info: new(marginBackend).Info()},
@@ -73,9 +80,11 @@ func TestWindowOptionWithMarginIsScaledAndAdvised(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer configured.Close()
+
 	if err := c.findOptions(t.Context(), configured); err != nil || !slices.Equal(c.windows, []string{"window"}) {
 		t.Fatalf("found the options %q, %v; want window", c.windows, err)
 	}
+
 	scaled, err := c.openScaled(t.Context(), p)
 	if err != nil {
 		t.Fatal(err)

@@ -38,6 +38,7 @@ func TestCertificateMustCoverExecutableAndRemove(t *testing.T) {
 	if err := os.WriteFile(plugin, []byte("program"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for wantErr, change := range map[string]func(*certificate){
 		"":                       func(*certificate) {},
 		`"report" is 0`:          func(c *certificate) { c.Report = 0 },
@@ -51,13 +52,22 @@ func TestCertificateMustCoverExecutableAndRemove(t *testing.T) {
 		c.Verdict.OK = true
 		c.Verdict.Complete = true
 		change(&c)
+
 		text, err := json.Marshal(c)
 		if err := errors.Join(err, os.WriteFile(file, text, 0o600)); err != nil {
 			t.Fatal(err)
 		}
+
 		trust, err := evaluateTrust(storekit.Inspection{Path: plugin}, file, false)
-		if valid := wantErr == ""; trust.allowsRemove() != valid || (trust.warnings("") == nil) != valid || !strings.Contains(fmt.Sprint(err), wantErr) {
-			t.Errorf("got %+v, %v; want the error %q", trust, err, wantErr)
+		if !strings.Contains(fmt.Sprint(err), wantErr) {
+			t.Errorf("err = %v, want %q", err, wantErr)
+		}
+		valid := wantErr == ""
+		if got := trust.allowsRemove(); got != valid {
+			t.Errorf("%q: allowsRemove() = %v, want %v", wantErr, got, valid)
+		}
+		if warnings := trust.warnings(""); (warnings == nil) != valid {
+			t.Errorf("%q: warnings = %q, want some exactly if the certificate is invalid", wantErr, warnings)
 		}
 	}
 }
@@ -69,14 +79,19 @@ func TestCertifySeparatesMeasuredFromDeclared(t *testing.T) {
 		Ages:   []window.Sample{{Verdict: store.VerdictFinished, Remembered: true, AtLeast: 5 * time.Second}},
 		Counts: []window.Sample{{Verdict: store.VerdictFinished, Remembered: true, Runs: 200}},
 	}}
+
 	var out strings.Builder
 	c.printMeasured(&out)
-	want := []string{"Measured: the store remembered a slot for 5s, and among 201 runs of its job.", "Only declared: the store has no limit by age or by count.",
-		"Observed: no slot was tested later than 5s after its grant"}
+	want := []string{
+		"Measured: the store remembered a slot for 5s, and among 201 runs of its job.",
+		"Only declared: the store has no limit by age or by count.",
+		"Observed: no slot was tested later than 5s after its grant",
+	}
 	lines := strings.Split(out.String(), "\n")
 	if !slices.Contains(lines, want[0]) || !slices.Contains(lines, want[1]) || strings.Contains(out.String(), "never") {
 		t.Errorf("want %q in:\n%s", want, &out)
 	}
+
 	const observed = `"observed":{"rememberedSeconds":5,"forgottenSeconds":null,"rememberedRuns":201,"forgottenRuns":null}`
 	if text, err := c.MarshalJSON(); !strings.Contains(string(text), observed) {
 		t.Errorf("want %s in %s, %v", observed, text, err)

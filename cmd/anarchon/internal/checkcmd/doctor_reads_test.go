@@ -52,20 +52,16 @@ func TestDoctorMakesTheReadsOfAnInstance(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	forbidden := errors.New("this command is not allowed from a script")
 	for _, read := range []string{"control", "recall", "jobs", "history"} {
-		if _, err := diagnose(t.Context(), failingReads{
-			Store: s,
-			read:  read,
-			err:   forbidden,
-		}, desc, nil); !errors.Is(err, forbidden) {
+		failing := failingReads{Store: s, read: read, err: forbidden}
+		if _, err := diagnose(t.Context(), failing, desc, nil); !errors.Is(err, forbidden) {
 			t.Errorf("with a failing %s read, the error is %v; want %v", read, err, forbidden)
 		}
-		if r, err := diagnose(t.Context(), failingReads{
-			Store: s,
-			read:  read,
-			err:   store.ErrUnsupported,
-		}, desc, nil); err != nil || r.NamespaceRecord != "" {
+
+		unsupported := failingReads{Store: s, read: read, err: store.ErrUnsupported}
+		if r, err := diagnose(t.Context(), unsupported, desc, nil); err != nil || r.NamespaceRecord != "" {
 			t.Errorf("with an unsupported %s read, the result is %q, %v; want neither a warning nor an error", read, r.NamespaceRecord, err)
 		}
 	}
@@ -74,6 +70,7 @@ func TestDoctorMakesTheReadsOfAnInstance(t *testing.T) {
 	if _, err := s.PutControl(t.Context(), damage); err != nil {
 		t.Fatal(err)
 	}
+
 	r, err := diagnose(t.Context(), s, desc, nil)
 	var out strings.Builder
 	r.Print(&out)
