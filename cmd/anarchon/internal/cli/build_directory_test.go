@@ -15,6 +15,7 @@ func TestPluginDirectory(t *testing.T) {
 	}
 	t.Setenv("GOCACHE", strings.TrimSpace(string(goCache)))
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+
 	for name, c := range map[string]struct{ source, wantErr string }{
 		"main package": {"package main\n\nfunc main() { print(\"built\") }\n", ""},
 		"library":      {"package m\n", "must contain a package main"},
@@ -32,6 +33,7 @@ func TestPluginDirectory(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			file, err := Plugin(t.Context(), ".")
 			if c.wantErr != "" {
 				if ExitCode(err) != ExitUsage || !strings.Contains(err.Error(), c.wantErr) {
@@ -42,6 +44,7 @@ func TestPluginDirectory(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			if out, err := exec.CommandContext(t.Context(), file).CombinedOutput(); string(out) != "built" {
 				t.Errorf("the executable printed %q, %v", out, err)
 			}

@@ -26,6 +26,7 @@ func TestBuildInWorkspace(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			file := filepath.Join(cache, "program")
 			if err := goBuild(t.Context(), &source{root: root}, file, "program"); err != nil {
 				t.Fatal(err)

@@ -15,7 +15,7 @@ func TestPluginNameTypo(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := PluginFile("postgresql"); err == nil || !strings.HasSuffix(err.Error(), `did you mean "postgres"?`) {
-		t.Errorf("error %v", err)
+		t.Errorf("err = %v, want the suggestion postgres", err)
 	}
 }
 
@@ -30,14 +30,18 @@ func TestPluginFile(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	put(filepath.Join(first, "anarchon-plugin-mine"), 0o600)
 	if err := os.Mkdir(filepath.Join(first, "mine"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	_, err := PluginFile("mine")
-	if err == nil || !strings.Contains(err.Error(), "anarchon-plugin-mine: it is not executable") || !strings.Contains(err.Error(), "mine: it is not a file") {
-		t.Errorf("error %v", err)
+	for _, want := range []string{"anarchon-plugin-mine: it is not executable", "mine: it is not a file"} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("err = %v, want %q", err, want)
+		}
 	}
+
 	for _, name := range []string{"mine", "anarchon-plugin-mine"} {
 		want := filepath.Join(second, name)
 		put(want, 0o700)
