@@ -19,9 +19,11 @@ func TestEachBlockingRunCausesOneWarningInTheFleet(t *testing.T) {
 		var text strings.Builder
 		log := slog.New(slog.NewTextHandler(&text, nil))
 		st := model.New(model.Options{})
-		ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), supervision.Key{}, supervision.Mode{}), 19*time.Minute+50*time.Second)
+		supervised := context.WithValue(t.Context(), supervision.Key{}, supervision.Mode{})
+		ctx, cancel := context.WithTimeout(supervised, 19*time.Minute+50*time.Second)
 		defer cancel()
 		time.Sleep(10 * time.Second) // the first slot is 00:01
+
 		var hosts sync.WaitGroup
 		for range 3 {
 			s, err := core.New(st, core.Options{Logger: slog.New(slog.DiscardHandler), OnEvent: warnOfBlockedSlots(log)})
@@ -40,6 +42,7 @@ func TestEachBlockingRunCausesOneWarningInTheFleet(t *testing.T) {
 			hosts.Go(func() { s.Run(ctx) })
 		}
 		hosts.Wait()
+
 		for _, want := range []string{"slot=2000-01-01T00:03:00Z run=2000-01-01T00:02:00Z", "slot=2000-01-01T00:13:00Z run=2000-01-01T00:12:00Z"} {
 			if got := text.String(); !strings.Contains(got, want) || strings.Count(got, "level=WARN") != 2 {
 				t.Errorf("want %q among two warnings:\n%s", want, got)

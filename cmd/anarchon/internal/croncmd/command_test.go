@@ -20,12 +20,14 @@ func TestMailVariablesDoNotAffectGeneratedNames(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		named, memory := decideNames(*file, nil, true)
 		if got := joinNames(named); got != "sh sh:2" {
 			t.Errorf("%q: the names are %q, want sh and sh:2", text, got)
 		}
 		memories = append(memories, memory)
 	}
+
 	if !reflect.DeepEqual(memories[0], memories[1]) {
 		t.Errorf("the store remembers %v with the variables, and %v without", memories[0], memories[1])
 	}

@@ -19,8 +19,12 @@ func TestCronHoldsRunUntilAfterKill(t *testing.T) {
 	for setting, wantKill := range map[time.Duration]time.Duration{0: defaultKillDelay, time.Second: time.Second, time.Hour: time.Hour} {
 		job := crontab.Job{Timing: core.Timing{StopTimeout: setting}}
 		converted := schedulerJob(job, nil)
-		if kill, held := killDelay(job), converted.Timing.StopTimeout; kill != wantKill || held <= kill {
-			t.Errorf("stop timeout %v: SIGKILL after %v, want %v; the run is held for %v", setting, kill, wantKill, held)
+		kill := killDelay(job)
+		if kill != wantKill {
+			t.Errorf("stop timeout %v: SIGKILL after %v, want %v", setting, kill, wantKill)
+		}
+		if held := converted.Timing.StopTimeout; held <= kill {
+			t.Errorf("stop timeout %v: the run is held for %v, want more than %v", setting, held, kill)
 		}
 	}
 }
@@ -36,6 +40,7 @@ func TestCronDefaultDatabaseIsPerFile(t *testing.T) {
 		}
 		return path
 	}
+
 	if a, b := database("crontab"), database(filepath.Join(dir, "crontab")); a != b {
 		t.Errorf("one crontab has two databases: %s and %s", a, b)
 	}
@@ -45,7 +50,14 @@ func TestCronDefaultDatabaseIsPerFile(t *testing.T) {
 }
 
 func TestCronListensOnLoopbackByDefault(t *testing.T) {
-	for flag, want := range map[string]string{"8080": "127.0.0.1:8080", ":8080": "127.0.0.1:8080", "0.0.0.0:80": "0.0.0.0:80", "[::1]:0": "[::1]:0", "65536": "", "a:b:c": ""} {
+	for flag, want := range map[string]string{
+		"8080":       "127.0.0.1:8080",
+		":8080":      "127.0.0.1:8080",
+		"0.0.0.0:80": "0.0.0.0:80",
+		"[::1]:0":    "[::1]:0",
+		"65536":      "",
+		"a:b:c":      "",
+	} {
 		if got, err := listenAddress(flag); got != want || (err != nil) != (want == "") {
 			t.Errorf("listenAddress(%q) = %q, %v; want %q", flag, got, err, want)
 		}
@@ -54,7 +66,12 @@ func TestCronListensOnLoopbackByDefault(t *testing.T) {
 
 func TestCronNamesHostZone(t *testing.T) {
 	local := time.FixedZone("Local", 9*60*60)
-	for candidate, want := range map[string]string{":Asia/Tokyo": "Asia/Tokyo", "../usr/share/zoneinfo/Asia/Tokyo": "Asia/Tokyo", "/usr/share/zoneinfo/Etc/UTC": "Local", "": "Local"} {
+	for candidate, want := range map[string]string{
+		":Asia/Tokyo":                      "Asia/Tokyo",
+		"../usr/share/zoneinfo/Asia/Tokyo": "Asia/Tokyo",
+		"/usr/share/zoneinfo/Etc/UTC":      "Local",
+		"":                                 "Local",
+	} {
 		if got := nameZone(local, candidate).String(); got != want {
 			t.Errorf("nameZone(%q) = %s, want %s", candidate, got, want)
 		}
@@ -86,6 +103,7 @@ func TestCronDetectsRenames(t *testing.T) {
 		}
 		return file.Jobs
 	}
+
 	const b, c = "@daily curl b\n", "@daily curl c\n"
 	for _, test := range []struct{ before, after, want string }{
 		{b + c, b + c + "@daily curl a", "curl would be renamed to curl:2"},
@@ -98,15 +116,17 @@ func TestCronDetectsRenames(t *testing.T) {
 		{b, b + b, ""},
 	} {
 		err := source.checkRenames(load(test.before), load(test.after))
-		if (err == nil) != (test.want == "") || (err != nil && !strings.Contains(err.Error(), test.want)) {
+		isOtherError := err != nil && !strings.Contains(err.Error(), test.want)
+		if (err == nil) != (test.want == "") || isOtherError {
 			t.Errorf("from %q to %q: got %v, want %q", test.before, test.after, err, test.want)
 		}
 	}
 }
 
 func TestCronBoundsLoggedNames(t *testing.T) {
-	if got := listNames(slices.Repeat([]string{"x"}, maxLoggedJobs+3)); strings.Count(got, "x") != maxLoggedJobs || !strings.HasSuffix(got, " and 3 more") {
-		t.Errorf("got %q", got)
+	got := listNames(slices.Repeat([]string{"x"}, maxLoggedJobs+3))
+	if strings.Count(got, "x") != maxLoggedJobs || !strings.HasSuffix(got, " and 3 more") {
+		t.Errorf("got %q, want %d names and 3 more", got, maxLoggedJobs)
 	}
 }
 

@@ -17,6 +17,7 @@ func TestClosedByFindsOnlyTheRunsThatTheGrantClosed(t *testing.T) {
 	takeover := grant
 	takeover.Slot = 10
 	takeover.Attempt = 2
+
 	for name, c := range map[string]struct {
 		history []store.Attempt
 		want    string
@@ -48,6 +49,7 @@ func TestReportKeepsOutputOutOfMailSyntax(t *testing.T) {
 	if !strings.HasPrefix(report, "\n") || strings.Contains(report, "\r") || strings.Count(report, "\n  last\n") != 3 {
 		t.Errorf("want an empty first line, no carriage return and all output: %q", report)
 	}
+
 	for _, start := range []string{"Bcc", ".", "~"} {
 		if strings.Contains(report, "\n"+start) {
 			t.Errorf("a line starts with %q: %q", start, report)

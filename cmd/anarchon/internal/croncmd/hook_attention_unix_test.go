@@ -39,6 +39,7 @@ func watchFor(t *testing.T, duration time.Duration, st store.Store, file *cronta
 	}
 	h.close()
 	d.attention = &attentionReporter{hook: h}
+
 	if d.scheduler, err = core.New(st, core.Options{Logger: slog.New(slog.DiscardHandler)}); err != nil {
 		t.Fatal(err)
 	}
@@ -48,13 +49,16 @@ func watchFor(t *testing.T, duration time.Duration, st store.Store, file *cronta
 			t.Fatal(err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), supervision.Key{}, supervision.Mode{}), duration)
+
+	supervised := context.WithValue(t.Context(), supervision.Key{}, supervision.Mode{})
+	ctx, cancel := context.WithTimeout(supervised, duration)
 	defer cancel()
 	var watching sync.WaitGroup
 	watching.Go(func() { d.watchJobs(ctx) })
 	d.scheduler.Run(ctx)
 	watching.Wait()
 	h.tasks.Wait()
+
 	for _, m := range regexp.MustCompile(`-on-attention command failed.* job=(\S+) .* cause=(\S+)`).FindAllStringSubmatch(log.String(), -1) {
 		reports = append(reports, m[2]+" "+m[1])
 	}
@@ -83,7 +87,9 @@ func TestAttentionAfterAnOutageAroundANightlySlot(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				file := loadCrontab(t, "30 2 * * * backup", c.zone)
-				time.Sleep(time.Until(file.Jobs[0].Schedule.Next(time.Now().Add(time.Hour))) - 10*time.Minute)
+				slot := file.Jobs[0].Schedule.Next(time.Now().Add(time.Hour))
+				time.Sleep(time.Until(slot) - 10*time.Minute)
+
 				var isDown atomic.Bool
 				st := &wrap.Store{To: model.New(model.Options{}), By: func(ctx context.Context, _ any, call func(context.Context) (any, error)) (any, error) {
 					if isDown.Load() {
@@ -93,8 +99,10 @@ func TestAttentionAfterAnOutageAroundANightlySlot(t *testing.T) {
 				}}
 				time.AfterFunc(9*time.Minute+30*time.Second, func() { isDown.Store(true) })
 				time.AfterFunc(9*time.Minute+30*time.Second+c.outage, func() { isDown.Store(false) })
+
+				succeed := func(context.Context, core.Run) error { return nil }
 				for _, start := range []string{"first start", "restart"} {
-					if got := watchFor(t, time.Hour, st, file, func(context.Context, core.Run) error { return nil }); !slices.Equal(got, c.want) {
+					if got := watchFor(t, time.Hour, st, file, succeed); !slices.Equal(got, c.want) {
 						t.Errorf("%s: reported %q, want %q", start, got, c.want)
 					}
 				}
@@ -127,10 +135,12 @@ func TestAttentionRetriesAFailedReportWhileItsCauseHolds(t *testing.T) {
 	h.setLine(crontab.Job{Name: "ends"})
 	lasts := overview.Finding{Job: "lasts", Cause: overview.Missed}
 	ends := overview.Finding{Job: "ends", Cause: overview.Missed}
+
 	for _, found := range []overview.Finding{ends, lasts, lasts, lasts} {
 		h.update([]overview.Finding{found}, []core.JobStatus{{Name: "lasts"}, {Name: "ends"}})
 		h.tasks.Wait()
 	}
+
 	if got, _ := os.ReadFile(filepath.Join(dir, "calls")); string(got) != "ends\nlasts\nlasts\n" {
 		t.Errorf("the command ran for %q, want ends once and lasts twice", got)
 	}
@@ -149,14 +159,26 @@ func TestAttentionReportsEachNewCauseOfItsOwnLines(t *testing.T) {
 	h.setLine(crontab.Job{Name: "removed"})
 	missed := overview.Finding{Job: "job", Cause: overview.Missed, Slot: 1000, Instance: "web-2-4711-0badcafe", Detail: "Check it."}
 	unchecked := overview.Finding{Job: "job", Unchecked: true}
+
 	for _, findings := range [][]overview.Finding{
-		{missed, {Job: "removed", Cause: overview.Missed}}, {missed}, nil, {missed}, {unchecked}, {unchecked}, {{Job: "theirs", Cause: overview.Blocked, Retry: 2}},
+		{missed, {Job: "removed", Cause: overview.Missed}},
+		{missed},
+		nil,
+		{missed},
+		{unchecked},
+		{unchecked},
+		{{Job: "theirs", Cause: overview.Blocked, Retry: 2}},
 	} {
 		h.update(findings, []core.JobStatus{{Name: "job"}, {Name: "theirs"}})
 		h.tasks.Wait()
 	}
-	const report = "job missed 0 [] [1] []\n\nJob \"job\", slot 1970-01-01T00:00:01Z: missed\nLine: /etc/jobs:7\nHost: web-2\nReported by: this-host\n\nError:\n  Check it.\n"
-	if got, _ := os.ReadFile(path); !strings.HasPrefix(string(got), report+report+"theirs blocked 2 [] [] [ops]\n") || strings.Count(string(got), "\nJob ") != 3 {
+
+	const report = "job missed 0 [] [1] []\n\n" +
+		"Job \"job\", slot 1970-01-01T00:00:01Z: missed\nLine: /etc/jobs:7\nHost: web-2\nReported by: this-host\n\n" +
+		"Error:\n  Check it.\n"
+	const wantPrefix = report + report + "theirs blocked 2 [] [] [ops]\n"
+	got, _ := os.ReadFile(path)
+	if !strings.HasPrefix(string(got), wantPrefix) || strings.Count(string(got), "\nJob ") != 3 {
 		t.Errorf("want two reports of job, and one of theirs with only MAILTO of its line:\n%s\nlog:\n%s", got, &log)
 	}
 	if n := strings.Count(log.String(), "cannot report some jobs"); n != 1 {

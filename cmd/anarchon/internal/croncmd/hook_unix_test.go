@@ -30,6 +30,7 @@ func newTestHook(t *testing.T, kind hookKind, script string, env []string, log i
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(func() { h.close() })
 	h.host = "this-host"
 	h.setLine(crontab.Job{Name: "job", Line: 7})
@@ -41,6 +42,7 @@ func runHooks(t *testing.T, script string, n int, within time.Duration) string {
 	t.Helper()
 	var log strings.Builder
 	h := newFailureReporter(newTestHook(t, onFailure, script, os.Environ(), &log), nil, nil)
+
 	for slot := range int64(n) {
 		h.notify(supervision.Notice{Kind: supervision.Failed, Job: "job", Slot: slot})
 	}
@@ -53,6 +55,7 @@ func TestHookReportsEveryFailureOfABurst(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "slots")
 	t.Setenv("SLOTS", path)
 	log := runHooks(t, `echo "$ANARCHON_SLOT" >>"$SLOTS"`, 1000, time.Hour)
+
 	text, _ := os.ReadFile(path) // a missing file has no lines
 	slots := make(map[string]int)
 	for line := range strings.Lines(string(text)) {
@@ -70,11 +73,13 @@ func TestHookDoesNotReportAStoppedRunAsDied(t *testing.T) {
 	if _, err := store.PutControl(t.Context(), st, store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.NamespaceKey)}}); err != nil {
 		t.Fatal(err)
 	}
+
 	path := filepath.Join(t.TempDir(), "slots")
 	h := newFailureReporter(newTestHook(t, onFailure, `echo "$ANARCHON_SLOT" >>"$SLOTS"`, []string{"SLOTS=" + path}, io.Discard), nil, st)
 	h.history = func(context.Context, string, int) ([]store.Attempt, error) {
 		return []store.Attempt{{Slot: 3000, Token: 9}, {Slot: 1000, Token: 1, Status: store.StatusInterrupted}}, nil
 	}
+
 	h.notify(supervision.Notice{Kind: supervision.Died, Job: "job", Slot: 1000})
 	h.notify(supervision.Notice{Kind: supervision.Died, Job: "job", Slot: 2000})
 	h.notify(supervision.Notice{Kind: supervision.Died, Job: "job", Slot: 4002, Retry: 2})
@@ -103,6 +108,7 @@ func TestReportNamesTheLineAndTheHost(t *testing.T) {
 		h := newFailureReporter(newTestHook(t, onFailure, `cat >"$OUT"`, append(os.Environ(), "OUT="+path), io.Discard), nil, model.New(model.Options{}))
 		h.history = func(context.Context, string, int) ([]store.Attempt, error) { return history, nil }
 		h.setLine(crontab.Job{Name: "job", File: "jobs/backup", Line: 3})
+
 		c.notice.Job = "job"
 		h.notify(c.notice)
 		h.finish(time.Now().Add(time.Hour))
@@ -127,6 +133,7 @@ func TestHookReportsTheFirstAndLastFailureOfARetriedSlot(t *testing.T) {
 		Slot: 1002, Attempt: 1, Token: 1, Status: store.StatusInterrupted,
 		Instance: "web-2-4711-0badcafe" + store.AskedBy + control.RetryRequester(2) + control.RerunSuffix(1000),
 	}}
+
 	for name, c := range map[string]struct {
 		retryFor time.Duration
 		notice   supervision.Notice
@@ -149,10 +156,12 @@ func TestHookReportsTheFirstAndLastFailureOfARetriedSlot(t *testing.T) {
 		h := newFailureReporter(newTestHook(t, onFailure, script, append(os.Environ(), "OUT="+path), log), nil, model.New(model.Options{}))
 		h.history = func(context.Context, string, int) ([]store.Attempt, error) { return history, nil }
 		h.setLine(crontab.Job{Name: "job", Line: 7, Timing: core.Timing{RetryFor: c.retryFor}})
+
 		c.notice.Job = "job"
 		c.notice.Attempt = 1
 		h.notify(c.notice)
 		h.finish(time.Now().Add(time.Hour))
+
 		report, _ := os.ReadFile(path) // a missing file is no report
 		if got, _, _ := strings.Cut(string(report), "\nError:"); got != c.want || strings.Contains(string(report)+log.String(), store.AskedBy) {
 			t.Errorf("%s: reported\n%s\nand logged\n%s\nwant no requester, and\n%s", name, report, log, c.want)
@@ -230,6 +239,7 @@ func TestHookBoundsItsHistoryReads(t *testing.T) {
 			}
 			return nil, errors.New("permission denied")
 		}
+
 		job := crontab.Job{Name: "job"}
 		job.Timing.Overlap = core.OverlapAllow
 		start := time.Now()

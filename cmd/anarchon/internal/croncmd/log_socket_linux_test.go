@@ -18,6 +18,7 @@ func TestSlowLogReaderOfASocketLosesNothing(t *testing.T) {
 		reader := os.NewFile(uintptr(fds[0]), "reader")
 		writer := os.NewFile(uintptr(fds[1]), "writer")
 		defer reader.Close()
+
 		written := make(chan string, 1)
 		go func() {
 			defer writer.Close()
@@ -25,12 +26,14 @@ func TestSlowLogReaderOfASocketLosesNothing(t *testing.T) {
 			written <- writeLines(w, 200)
 			w.flush(distantFuture)
 		}()
+
 		var got []byte
 		for buffer := make([]byte, maxLogWrite); err == nil; time.Sleep(time.Second) {
 			var n int
 			n, err = reader.Read(buffer)
 			got = append(got, buffer[:n]...)
 		}
+
 		if want := <-written; err != io.EOF || string(got) != want {
 			t.Errorf("the reader received %d bytes and %v, want the %d that were written", len(got), err, len(want))
 		}

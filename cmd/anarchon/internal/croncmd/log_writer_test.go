@@ -33,12 +33,23 @@ func TestSlowLogReaderLosesNothing(t *testing.T) {
 			return got.Write(p)
 		}), loggerFormats["text"])
 		want := writeLines(w, 300)
+
 		start := time.Now()
 		w.logWithoutWaiting("last")
-		if time.Since(start) > 0 || w.flush(start.Add(time.Second)) || time.Since(start) > time.Second+logStallTimeout {
-			t.Errorf("a shutdown waited %v for the full queue", time.Since(start))
+		if took := time.Since(start); took > 0 {
+			t.Errorf("logWithoutWaiting waited %v for the full queue", took)
 		}
-		if !w.flush(distantFuture) || !strings.HasPrefix(got.String(), want) || !strings.HasSuffix(got.String(), "msg=last\n") {
+		if w.flush(start.Add(time.Second)) {
+			t.Error("flush of the full queue within a second = true, want false")
+		}
+		if took := time.Since(start); took > time.Second+logStallTimeout {
+			t.Errorf("a shutdown waited %v for the full queue", took)
+		}
+
+		if !w.flush(distantFuture) {
+			t.Fatal("flush with a distant deadline = false, want true")
+		}
+		if !strings.HasPrefix(got.String(), want) || !strings.HasSuffix(got.String(), "msg=last\n") {
 			t.Errorf("the reader received %d bytes, want the %d that were written and the last line", got.Len(), len(want))
 		}
 	})
@@ -53,11 +64,13 @@ func TestStalledLogReaderLosesCountedLines(t *testing.T) {
 			<-resume
 			return got.Write(p)
 		}), loggerFormats["json"])
+
 		start := time.Now()
 		written := writeLines(w, lines)
 		if w.flush(distantFuture) || time.Since(start) != logStallTimeout {
 			t.Errorf("writing and flushing took %v, want a failed flush after %v", time.Since(start), logStallTimeout)
 		}
+
 		close(resume)
 		synctest.Wait()
 		fmt.Fprintln(w, "later")
@@ -78,6 +91,7 @@ func TestLogContinuesAfterAFailedWrite(t *testing.T) {
 		}
 		return got.Write(p)
 	}), loggerFormats["text"])
+
 	for _, line := range []string{"full", "freed"} {
 		fmt.Fprintln(w, line)
 		w.flush(distantFuture)

@@ -32,12 +32,19 @@ func shJobs(words string) []crontab.Job {
 		if name == "" {
 			generated = append(generated, len(jobs))
 		}
-		jobs = append(jobs, crontab.Job{Name: name, HasGeneratedName: name == "", Command: "sh " + argument, Schedule: cron.MustParse("0 0"+hour+" * * *", time.UTC)})
+		jobs = append(jobs, crontab.Job{
+			Name:             name,
+			HasGeneratedName: name == "",
+			Command:          "sh " + argument,
+			Schedule:         cron.MustParse("0 0"+hour+" * * *", time.UTC),
+		})
 	}
+
 	slices.SortStableFunc(generated, func(a, b int) int { return strings.Compare(jobs[a].Command, jobs[b].Command) })
 	for number := 1; len(generated) > 0; number++ {
 		if name := crontab.NumberedName("sh", number); !taken[name] {
-			jobs[generated[0]].Name, generated = name, generated[1:]
+			jobs[generated[0]].Name = name
+			generated = generated[1:]
 		}
 	}
 	return jobs
@@ -55,6 +62,7 @@ func shDirectory(words string) (dir crontab.File) {
 			lines = append(lines, line)
 		}
 	}
+
 	dir.Jobs = shJobs(strings.Join(lines, " "))
 	for i, file := range files {
 		dir.Jobs[i].File = file
@@ -176,6 +184,7 @@ func editRandomly(r *rand.Rand, file, arguments []string) []string {
 			}
 			file = slices.Delete(file, i, i+1)
 		}
+
 		if r.IntN(4) > 0 && !slices.Contains(file, word) {
 			file = slices.Insert(file, r.IntN(len(file)+1), word)
 		}
@@ -186,6 +195,7 @@ func editRandomly(r *rand.Rand, file, arguments []string) []string {
 func TestNamesAreStableDuringRandomRollouts(t *testing.T) {
 	distinct := strings.Fields("a b c d e f")
 	colliding := []string{"a", "b", "c", collidingArgument("a"), collidingArgument("b")}
+
 	for seed := range uint64(60) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		s := newFaultyStore()
@@ -194,15 +204,19 @@ func TestNamesAreStableDuringRandomRollouts(t *testing.T) {
 		if hasCollisions {
 			arguments = colliding
 		}
+
 		var hosts [3]*nameKeeper
 		var files [3][]string
 		start := func(host int, file []string) {
-			files[host], hosts[host] = file, startKeeper(t, s, shJobs(strings.Join(file, " ")))
+			hosts[host] = startKeeper(t, s, shJobs(strings.Join(file, " ")))
+			files[host] = file
 		}
+
 		history := [][]string{{"b@0", "a@0"}}
 		for host := range hosts {
 			start(host, history[0])
 		}
+
 		for range 15 {
 			old := files[0]
 			next := editRandomly(r, old, arguments)
@@ -210,6 +224,7 @@ func TestNamesAreStableDuringRandomRollouts(t *testing.T) {
 				next = history[r.IntN(len(history))]
 			}
 			history = append(history, next)
+
 			either := [][]string{old, next}
 			names := map[string]string{} // of each file, and of each line, during this rollout
 			check := func() {
@@ -225,6 +240,7 @@ func TestNamesAreStableDuringRandomRollouts(t *testing.T) {
 					if len(seen) != len(files[host]) {
 						t.Fatalf("seed %d: %v is named %s", seed, files[host], joinNames(k.running))
 					}
+
 					for what, name := range observed {
 						if before, ok := names[what]; ok && before != name {
 							t.Fatalf("seed %d, from %v to %v: %s is named both %s and %s", seed, old, next, what, before, name)
@@ -233,6 +249,7 @@ func TestNamesAreStableDuringRandomRollouts(t *testing.T) {
 					}
 				}
 			}
+
 			check()
 			for range 6 {
 				host := r.IntN(len(hosts))
@@ -244,7 +261,11 @@ func TestNamesAreStableDuringRandomRollouts(t *testing.T) {
 				hosts[r.IntN(len(hosts))].verify(t.Context())
 				check()
 			}
-			final := either[min(r.IntN(4), 1)]
+
+			final := next
+			if r.IntN(4) == 0 { // the rollout is rolled back
+				final = old
+			}
 			for _, host := range r.Perm(len(hosts)) {
 				start(host, final)
 				check()
@@ -264,10 +285,12 @@ func TestNamesAreStableWhileRandomFilesAreSkipped(t *testing.T) {
 			changed := r.IntN(len(files))
 			argument := fmt.Sprint("n", step)
 			if step > 0 && r.IntN(2) == 0 {
-				names["sh "+argument], files[changed][0] = names["sh "+files[changed][0]], argument
+				names["sh "+argument] = names["sh "+files[changed][0]]
+				files[changed][0] = argument
 			} else {
 				files[changed] = append(files[changed], argument)
 			}
+
 			for _, host := range r.Perm(len(hosts)) {
 				words := "!broken"
 				for i, lines := range files {
@@ -279,17 +302,24 @@ func TestNamesAreStableWhileRandomFilesAreSkipped(t *testing.T) {
 						words += fmt.Sprint(" f", i, "/", line)
 					}
 				}
+
 				hosts[host] = &nameKeeper{store: s, log: slog.New(slog.DiscardHandler)}
 				if err := hosts[host].load(t.Context(), shDirectory(words), acceptNames); err != nil {
 					t.Fatal(err)
 				}
+
 				for _, job := range hosts[host].running {
 					want, isKnown := names[job.Command]
-					if (isKnown && job.Name != want) || (!isKnown && slices.Contains(slices.Collect(maps.Values(names)), job.Name)) {
-						t.Fatalf("seed %d, %s: %q is named %s after the names %v", seed, words, job.Command, job.Name, names)
+					if isKnown && job.Name != want {
+						t.Fatalf("seed %d, %s: %q is named %s, want %s", seed, words, job.Command, job.Name, want)
+					}
+					taken := slices.Collect(maps.Values(names))
+					if !isKnown && slices.Contains(taken, job.Name) {
+						t.Fatalf("seed %d, %s: the new %q is named %s, want none of %v", seed, words, job.Command, job.Name, names)
 					}
 					names[job.Command] = job.Name
 				}
+
 				if k := hosts[r.IntN(len(hosts))]; k != nil && k.verify(t.Context()) {
 					t.Fatalf("seed %d, %s: the jobs of a running host were renamed", seed, words)
 				}
@@ -307,18 +337,27 @@ func TestNamesOfSimultaneousFirstStartsAgree(t *testing.T) {
 func TestNamesWaitForUnavailableStore(t *testing.T) {
 	s := newFaultyStore()
 	running := startKeeper(t, s, shJobs("b c"))
+
 	s.readErr = store.ErrUnavailable
 	started := startKeeper(t, s, shJobs("a b c d=own"))
 	started.verify(t.Context())
 	wantNames(t, "a start during the outage", started, "own")
+
 	if err := reloadKeeper(t, running, "a b c d=own"); err != nil {
 		t.Fatal(err)
 	}
 	wantNames(t, "a reload during the outage", running, "sh sh:2 own")
+
 	s.readErr = nil
 	for _, k := range []*nameKeeper{started, running} {
-		if !k.isPending || !k.verify(t.Context()) || k.isPending {
+		if !k.isPending {
+			t.Error("isPending = false after the outage, want true until verify")
+		}
+		if !k.verify(t.Context()) {
 			t.Error("the names were not read when the store returned")
+		}
+		if k.isPending {
+			t.Error("isPending = true after verify, want false")
 		}
 		wantNames(t, "after the outage", k, "sh:3 sh sh:2 own")
 	}
@@ -337,6 +376,7 @@ func TestNamesWithoutUsableControlRecords(t *testing.T) {
 		}
 		k.verify(t.Context())
 		wantNames(t, name, k, "sh:2 sh")
+
 		s.readErr = nil
 		s.writeErr = nil
 		k.verify(t.Context())
@@ -364,6 +404,7 @@ func TestNamesRecordKeepsUnknownFields(t *testing.T) {
 			t.Errorf("%s became %s, want %s", stored, got.Value, want)
 		}
 	}
+
 	for _, damaged := range []string{`[]`, `{"versions":["ab"]}`, `{"versions":["aabbcc1 ddeeff1"]}`} {
 		if m := decodeNames(damaged); m.versions != nil {
 			t.Errorf("%s decodes to %v", damaged, m)
@@ -376,27 +417,35 @@ func TestNamesOfLargeFileNeedFewCalls(t *testing.T) {
 	for i := range 1000 {
 		words += fmt.Sprint(" task", i)
 	}
+
 	s := newFaultyStore()
 	want := joinNames(startKeeper(t, s, shJobs(words)).running)
 	for i := range 10 {
-		words, want = fmt.Sprint("added", i, " ", words), fmt.Sprint("sh:", 1001+i, " ", want)
+		words = fmt.Sprint("added", i, " ", words)
+		want = fmt.Sprint("sh:", 1001+i, " ", want)
 		s.reads = 0
 		s.writes = 0
+
 		k := startKeeper(t, s, shJobs(words))
 		k.verify(t.Context())
-		if joinNames(k.running) != want || s.reads != 2 || s.writes != 1 {
-			t.Fatalf("edit %d: %d reads and %d writes, want 2 and 1; the names are %.80s, want %.80s", i, s.reads, s.writes, joinNames(k.running), want)
+		if got := joinNames(k.running); got != want {
+			t.Fatalf("edit %d: the names are %.80s, want %.80s", i, got, want)
+		}
+		if s.reads != 2 || s.writes != 1 {
+			t.Fatalf("edit %d: %d reads and %d writes, want 2 and 1", i, s.reads, s.writes)
 		}
 	}
 }
 
 func TestNameConflictIsLoggedOnceAndEnds(t *testing.T) {
-	s, now := newFaultyStore(), time.Now()
+	s := newFaultyStore()
+	now := time.Now()
 	var logs [3]bytes.Buffer
 	var daemons [3]conflictDetector
 	for i := range daemons {
 		daemons[i] = conflictDetector{store: s, log: slog.New(slog.NewTextHandler(&logs[i], nil))}
 	}
+
 	run := func(d time.Duration, wantErrors, wantEnds int, files ...string) {
 		t.Helper()
 		for end := now.Add(d); now.Before(end); now = now.Add(nameCheckInterval) {
@@ -404,21 +453,26 @@ func TestNameConflictIsLoggedOnceAndEnds(t *testing.T) {
 				daemons[i].check(t.Context(), shJobs(file), now)
 			}
 		}
+
 		for i := range logs {
 			if log := logs[i].String(); strings.Count(log, "level=ERROR") != wantErrors || strings.Count(log, "has ended") != wantEnds {
 				t.Fatalf("after %v with %q, daemon %d must have logged %d errors and %d ends:\n%s", d, files, i, wantErrors, wantEnds, log)
 			}
 		}
 	}
+
 	run(time.Hour, 0, 0, "a", "a", "a")
 	if s.writes != 1 {
 		t.Errorf("daemons that agree wrote %d times, want once", s.writes)
 	}
+
 	run(4*time.Minute, 0, 0, "a", "a", "b") // a rollout
 	run(time.Hour, 0, 0, "b", "b", "b")
+
 	run(time.Hour, 1, 0, "b", "b", "c")
 	if log := logs[0].String(); !strings.Contains(log, "jobs=sh ") || !strings.Contains(log, "-namespace NAME") || !strings.Contains(log, "name=NAME") {
 		t.Errorf("the error lacks the job or a remedy: %s", log)
 	}
+
 	run(time.Hour, 1, 1, "b", "b", "b")
 }

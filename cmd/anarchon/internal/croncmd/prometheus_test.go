@@ -9,14 +9,20 @@ import (
 
 func TestFormatPrometheus(t *testing.T) {
 	job := attribute.NewSet(attribute.String("job.name", "a\"b\\c\nd"))
-	got := formatPrometheus(metricdata.ResourceMetrics{ScopeMetrics: []metricdata.ScopeMetrics{{Metrics: []metricdata.Metrics{
-		{Name: "x.runs", Unit: "{run}", Description: "Runs.", Data: metricdata.Sum[int64]{IsMonotonic: true, DataPoints: []metricdata.DataPoint[int64]{{Attributes: job, Value: 3}}}},
-		{Name: "x.active", Description: "Two\nlines.", Data: metricdata.Sum[int64]{DataPoints: []metricdata.DataPoint[int64]{{Value: 1}}}},
-		{Name: "x.last", Unit: "s", Description: "Time.", Data: metricdata.Gauge[float64]{DataPoints: []metricdata.DataPoint[float64]{{Value: 1798362000.25}}}},
-		{Name: "x.took", Unit: "s", Description: "Took.", Data: metricdata.Histogram[float64]{DataPoints: []metricdata.HistogramDataPoint[float64]{
-			{Bounds: []float64{0.5, 1}, BucketCounts: []uint64{1, 0, 2}, Count: 3, Sum: 4.5},
-		}}},
-	}}}})
+	counter := metricdata.Sum[int64]{IsMonotonic: true, DataPoints: []metricdata.DataPoint[int64]{{Attributes: job, Value: 3}}}
+	upDownCounter := metricdata.Sum[int64]{DataPoints: []metricdata.DataPoint[int64]{{Value: 1}}}
+	gauge := metricdata.Gauge[float64]{DataPoints: []metricdata.DataPoint[float64]{{Value: 1798362000.25}}}
+	histogram := metricdata.Histogram[float64]{DataPoints: []metricdata.HistogramDataPoint[float64]{
+		{Bounds: []float64{0.5, 1}, BucketCounts: []uint64{1, 0, 2}, Count: 3, Sum: 4.5},
+	}}
+	metrics := []metricdata.Metrics{
+		{Name: "x.runs", Unit: "{run}", Description: "Runs.", Data: counter},
+		{Name: "x.active", Description: "Two\nlines.", Data: upDownCounter},
+		{Name: "x.last", Unit: "s", Description: "Time.", Data: gauge},
+		{Name: "x.took", Unit: "s", Description: "Took.", Data: histogram},
+	}
+
+	got := formatPrometheus(metricdata.ResourceMetrics{ScopeMetrics: []metricdata.ScopeMetrics{{Metrics: metrics}}})
 	const want = `# HELP x_runs_total Runs.
 # TYPE x_runs_total counter
 x_runs_total{job_name="a\"b\\c\nd"} 3

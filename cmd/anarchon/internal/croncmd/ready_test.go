@@ -51,12 +51,14 @@ func TestReadinessWaitsForTheStoreOnlyOnce(t *testing.T) {
 					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 					defer cancel()
 					d.serveReloads(ctx, nil)
+
 					response := httptest.NewRecorder()
 					d.readiness.ServeHTTP(response, nil)
 					if response.Code != want {
 						t.Errorf("%s, the status is %d, want %d; the log:\n%s", when, response.Code, want, log)
 					}
 				}
+
 				s.describeErr = test.describeErr
 				s.readErr = store.ErrUnavailable
 				start()
@@ -84,9 +86,11 @@ func TestDaemonWithRejectedJobsIsNotReady(t *testing.T) {
 		s := &undescribedStore{faultyStore: &faultyStore{Store: forgetful}}
 		d, log, start := newTestDaemon(t, s, cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), "@daily a"))
 		d.readiness = &readiness{log: d.log}
+
 		s.describeErr = store.ErrUnavailable
 		s.readErr = store.ErrUnavailable
 		start()
+
 		s.describeErr = nil
 		s.readErr = nil
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

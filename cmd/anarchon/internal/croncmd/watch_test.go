@@ -46,6 +46,7 @@ func (d watchedDaemon) expect(polls time.Duration, wantJobs, wantMessages string
 	ctx, cancel := context.WithTimeout(d.t.Context(), polls*watchInterval+time.Second)
 	defer cancel()
 	d.serveReloads(ctx, nil)
+
 	var messages []string
 	for _, match := range reloadMessage.FindAllStringSubmatch(d.output.String(), -1) {
 		messages = append(messages, match[1])
@@ -79,6 +80,7 @@ func TestWatchReportsARejectedEditUntilItIsUndone(t *testing.T) {
 					cmdtest.WriteFile(t, path, test.edit)
 					d.expect(10, "a", test.message)
 					d.expectNotApplied("1")
+
 					cmdtest.WriteFile(t, path, "@daily "+program)
 					d.expect(2, program, "reloaded")
 					d.expectNotApplied("0")
@@ -104,14 +106,17 @@ func TestWatchFollowsAFile(t *testing.T) {
 
 		write("@dayly d")
 		d.expect(10, "b c", "not reloaded")
+
 		for _, empty := range []string{"", " \n"} {
 			write(empty)
 			d.expect(10, "b c", "is empty")
 		}
+
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)
 		}
 		d.expect(10, "b c", "is empty")
+
 		write("@daily d")
 		d.expect(2, "d", "reloaded")
 
@@ -131,6 +136,7 @@ func TestWatchFollowsADirectory(t *testing.T) {
 	if err != nil {
 		t.Skip("the test needs a named user who can run commands")
 	}
+
 	synctest.Test(t, func(t *testing.T) {
 		t.Chdir(t.TempDir())
 		write := func(file, program string) { cmdtest.WriteFile(t, file, "@daily "+self.Username+" "+program) }
@@ -139,19 +145,23 @@ func TestWatchFollowsADirectory(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		write("first", "a")
 		d := startWatching(t, ".")
 
 		write(".first.swp", "ignored")
 		d.expect(10, "a", "")
+
 		write("second", "b")
 		must(os.Chmod("second", 0o666))
 		d.expect(10, "a", "reloaded")
 		d.expectNotApplied("1")
 		startWatching(t, ".").expectNotApplied("1") // a restart skips the file too
+
 		must(os.Chmod("second", 0o644))
 		d.expect(2, "a b", "reloaded")
 		d.expectNotApplied("0")
+
 		must(os.Remove("first"))
 		d.expect(2, "b", "reloaded")
 		must(os.Rename("second", "second.old"))
@@ -166,6 +176,7 @@ func TestWatchFollowsAConfigMap(t *testing.T) {
 	if err != nil {
 		t.Skip("the test needs a named user who can run commands")
 	}
+
 	for name, test := range map[string]struct{ path, prefix string }{
 		"file":      {"crontab", "@daily "},
 		"directory": {".", "@daily " + self.Username + " "},
@@ -186,6 +197,7 @@ func TestWatchFollowsAConfigMap(t *testing.T) {
 					must(os.Rename("..data_tmp", "..data"))
 					must(os.RemoveAll(previous))
 				}
+
 				publish("..1", "a")
 				must(os.Symlink("..data/crontab", "crontab"))
 				d := startWatching(t, test.path)
