@@ -40,6 +40,7 @@ func TestDialectWarningsGiveUnambiguousSpellings(t *testing.T) {
 		if !slices.Equal(got, want) || len(f.Warnings) != min(len(want), 1) {
 			t.Errorf("%s: got %q, want the spellings %q", fields, f.Warnings, want)
 		}
+
 		for i, spelling := range got {
 			other := mustParse(t, spelling+" a", false)
 			if len(other.Warnings) > 0 || sameSlots(f.Jobs[0], other.Jobs[0]) != (i == 0) {
@@ -63,9 +64,14 @@ func sameSlots(a, b Job) bool {
 
 func TestYearLimitsTheSlots(t *testing.T) {
 	j := mustParse(t, "CRON_TZ=Asia/Tokyo\n0 0 9 * * * 2027-2028 a", false).Jobs[0]
-	if got, want := j.Start.Format(time.RFC3339)+" "+j.End.Format(time.RFC3339), "2027-01-01T00:00:00+09:00 2028-12-31T23:59:59+09:00"; got != want || j.Command != "a" {
-		t.Errorf("got %s and command %q, want %s", got, j.Command, want)
+	got := j.Start.Format(time.RFC3339) + " " + j.End.Format(time.RFC3339)
+	if want := "2027-01-01T00:00:00+09:00 2028-12-31T23:59:59+09:00"; got != want {
+		t.Errorf("Start and End are %s, want %s", got, want)
 	}
+	if j.Command != "a" {
+		t.Errorf("Command = %q, want a", j.Command)
+	}
+
 	if j := mustParse(t, "0 30 9 * * * 2027 a", true).Jobs[0]; j.User != "2027" || !j.End.IsZero() {
 		t.Errorf("in a system crontab, a number after six fields must be the user; got %+v", j)
 	}
@@ -75,6 +81,7 @@ func TestUnknownHostZone(t *testing.T) {
 	local := time.Local
 	t.Cleanup(func() { time.Local = local })
 	time.Local = time.FixedZone("UTC", 0) // as package time sets it when it cannot read TZ
+
 	for _, c := range []struct {
 		tz, text string
 		zone     *time.Location
@@ -106,9 +113,11 @@ func FuzzDialectAdvice(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		fields := strings.Fields(text)
 		file, err := parseText(text+" a", false)
-		if err != nil || len(file.Jobs) != 1 || file.Jobs[0].Command != "a" || strings.ContainsAny(text, "@=#\n") {
+		isOneJob := err == nil && len(file.Jobs) == 1 && file.Jobs[0].Command == "a"
+		if !isOneJob || strings.ContainsAny(text, "@=#\n") {
 			return
 		}
+
 		if _, advice, ok := strings.Cut(sixFieldsWarning(fields)+starredDayWarning(fields), "; write "); ok {
 			other := mustParse(t, quoted.FindStringSubmatch(advice)[1]+" a", false)
 			if len(other.Warnings) > 0 || !sameSlots(file.Jobs[0], other.Jobs[0]) {

@@ -34,6 +34,7 @@ func checkDirectory(t *testing.T, jobs []string, warnings ...string) *File {
 	t.Helper()
 	f, err := Load(".", Options{Zone: time.UTC})
 	must(t, err)
+
 	var got []string
 	for _, j := range f.Jobs {
 		got = append(got, fmt.Sprint(j.Position(), " ", j.Name, " ", j.Env))
@@ -71,12 +72,14 @@ func TestDirectorySkipsUnsafeAndInvalidFiles(t *testing.T) {
 	must(t, syscall.Mkfifo("pipe", 0o600))
 	f := checkDirectory(t, []string{"good:1 a []"}, "group: the file has mode 0664", "link: cannot read", "other: the file has mode 0646",
 		"pipe: the file is not a regular file", "syntax:2: in a directory")
+
 	if err := f.CheckReplaces(f.Jobs); err != nil {
 		t.Errorf("files that were already skipped prevent a reload: %v", err)
 	}
 	if err := f.CheckReplaces([]Job{{File: "syntax"}}); err == nil || !strings.HasPrefix(err.Error(), "syntax:2: ") {
 		t.Errorf("a reload that would drop the jobs of a file returned %v", err)
 	}
+
 	must(t, os.Remove("good"))
 	if _, err := Load(".", Options{}); err == nil {
 		t.Error("a directory whose files are all skipped was accepted")
@@ -87,6 +90,7 @@ func TestDirectoryChecksOwners(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can change the owner of a file")
 	}
+
 	writeDirectory(t, map[string]string{"file": "@daily root a", "good": "@daily root b"})
 	must(t, os.Symlink("good", "link"))
 	must(t, os.Symlink("file", "target"))
@@ -101,7 +105,11 @@ func TestWarnsAboutPathsOfTheSystemCron(t *testing.T) {
 	must(t, os.Symlink("cron.d", "link"))
 	defer func(paths []string) { systemCronPaths = paths }(systemCronPaths)
 	systemCronPaths = []string{"missing", "cron.d", "crontab"}
-	for path, want := range map[string]bool{"cron.d": true, "./cron.d/": true, "link": true, "cron.d/a": true, "crontab": true, "cron.d/own": false, "own": false, "own/a": false} {
+
+	for path, want := range map[string]bool{
+		"cron.d": true, "./cron.d/": true, "link": true, "cron.d/a": true, "crontab": true,
+		"cron.d/own": false, "own": false, "own/a": false,
+	} {
 		f, err := Load(path, Options{System: true, Zone: time.UTC})
 		must(t, err)
 		if got := strings.Contains(strings.Join(f.Warnings, "\n"), "the system's cron reads"); got != want {
