@@ -24,6 +24,7 @@ func TestDemoScheduleAllowsTakeover(t *testing.T) {
 			t.Errorf("the next slot comes %v after the takeover; want at least 30s", left)
 		}
 	}
+
 	if shown := firstSlotDelay + killAfter + demoLease + 2*demoHeartbeat; minDemoLength < shown {
 		t.Errorf("a demo of %v is accepted, and a takeover takes until %v", minDemoLength, shown)
 	}

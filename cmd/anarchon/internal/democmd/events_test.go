@@ -32,7 +32,8 @@ func TestNarrate(t *testing.T) {
 		c.line.At = at
 		c.line.Slot = slot
 		got := narrate(c.line)
-		if (c.want == "" && got != "") || !strings.HasSuffix(got, c.want) {
+		isUnwanted := c.want == "" && got != ""
+		if isUnwanted || !strings.HasSuffix(got, c.want) {
 			t.Errorf("%s by %s: %q, want it to end with %q", c.line.What, c.line.Instance, got, c.want)
 		}
 	}
@@ -47,21 +48,26 @@ func TestDemoInstanceStatus(t *testing.T) {
 	}
 	now := at.Add(1200 * time.Millisecond)
 	status := func() string { return s.status(now) }
+
 	if got := status(); got != "starting" {
 		t.Errorf("status before the instance has started: %q; want starting", got)
 	}
+
 	take("ready", 0)
 	if got := status(); got != "waiting" {
 		t.Errorf("up: %q", got)
 	}
+
 	take("backup", 0)
 	if got := status(); !strings.HasPrefix(got, "waiting, standby for report") {
 		t.Errorf("backup: %q", got)
 	}
+
 	take("started", 2)
 	if got := status(); !strings.Contains(got, "(attempt 2) for 1.2s") {
 		t.Errorf("running: %q", got)
 	}
+
 	take("succeeded", 2)
 	if got := status(); got != "waiting" {
 		t.Errorf("done: %q", got)
