@@ -14,14 +14,25 @@ func TestChooseScenarios(t *testing.T) {
 		t.Fatalf("%d scenarios, %v", len(all), err)
 	}
 	for i, s := range all {
-		if s.ID != i+1 || s.Name == "" || s.Title == "" || (s.Lease == nil && s.ClaimOnly == nil) {
-			t.Errorf("scenario %d is %+v", i+1, s)
+		if s.ID != i+1 {
+			t.Errorf("ID = %d, want %d", s.ID, i+1)
+		}
+		if s.Name == "" || s.Title == "" {
+			t.Errorf("scenario %d has the name %q and the title %q, want both", i+1, s.Name, s.Title)
+		}
+		if s.Lease == nil && s.ClaimOnly == nil {
+			t.Errorf("scenario %d has neither Lease nor ClaimOnly", i+1)
 		}
 	}
+
 	some, err := chooseScenarios("3, 1")
-	if err != nil || len(some) != 2 || some[0].ID != 3 || some[1].ID != 1 {
-		t.Errorf("got %v, %v", some, err)
+	if err != nil || len(some) != 2 {
+		t.Fatalf("got %v, %v; want two scenarios", some, err)
 	}
+	if some[0].ID != 3 || some[1].ID != 1 {
+		t.Errorf("the IDs are %d and %d, want 3 and 1", some[0].ID, some[1].ID)
+	}
+
 	for _, bad := range []string{"0", "x", "1,,2", "99"} {
 		if _, err := chooseScenarios(bad); err == nil || !strings.Contains(err.Error(), "numbered 1 to") {
 			t.Errorf("%q: error %v", bad, err)
@@ -35,14 +46,22 @@ func TestScenarioStages(t *testing.T) {
 	if err != nil || len(options) < 5 {
 		t.Fatalf("-all: %d plugins, %v", len(options), err)
 	}
+
 	f = scenarioFlags{plugins: []string{"redis", "./mine"}, variants: []string{"a", "b"}, config: map[string]string{"url": "x"}}
 	if options, err = f.stages(t.Context()); err != nil || len(options) != 4 {
 		t.Fatalf("%d stages, %v", len(options), err)
 	}
 	first, last := options[0], options[3]
-	if filepath.Base(first.Path) != "redis" || first.Variant != "a" || first.Config["url"] != "x" || last.Path != "./mine" || last.Variant != "b" {
-		t.Errorf("got %+v and %+v", first, last)
+	if filepath.Base(first.Path) != "redis" || first.Variant != "a" {
+		t.Errorf("the first stage is %s, variant %s; want redis, variant a", first.Path, first.Variant)
 	}
+	if got := first.Config["url"]; got != "x" {
+		t.Errorf("the first stage's url is %v, want x", got)
+	}
+	if last.Path != "./mine" || last.Variant != "b" {
+		t.Errorf("the last stage is %s, variant %s; want ./mine, variant b", last.Path, last.Variant)
+	}
+
 	f = scenarioFlags{all: true, plugins: []string{"redis"}}
 	if _, err := f.stages(t.Context()); err == nil {
 		t.Error("-all and -plugin together are accepted")
