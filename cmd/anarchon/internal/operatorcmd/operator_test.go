@@ -21,6 +21,7 @@ func TestForgetWarnsAboutRecentRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, want := range []bool{true, false} {
 			o, _, errs := newTestOperator(t, s)
 			if err := o.forget(t.Context(), []string{"n"}); err != nil || strings.Contains(errs.String(), "n ran in the last 24 hours") != want {
@@ -37,6 +38,7 @@ func TestTriggerTimeoutNamesTheRunInProgress(t *testing.T) {
 		if _, err := s.Claim(t.Context(), cmdtest.Due("n")); err != nil {
 			t.Fatal(err)
 		}
+
 		o, _, _ := newTestOperator(t, s)
 		err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n", Expiry: 3 * time.Second})
 		if err == nil || !strings.Contains(err.Error(), "slot 2000-01-01T00:00:00Z is still in progress on host-b") {
@@ -51,6 +53,7 @@ func TestTriggerOmitsNeedlessOverlapWarnings(t *testing.T) {
 		if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n", Rerun: 1}); err == nil || errs.Len() > 0 {
 			t.Errorf("bad slot: %v, %q", err, errs)
 		}
+
 		o.warnTriggerEffects("n", &operator.Inventory{Now: time.Now().UnixMilli(), States: map[string]store.JobState{"n": {Schedule: "0 14 * * * UTC"}}})
 		if errs.Len() > 0 {
 			t.Errorf("distant slot: %q", errs)

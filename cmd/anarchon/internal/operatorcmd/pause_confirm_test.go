@@ -38,15 +38,18 @@ func TestCommandsForAllJobsNameAnotherPersonsPause(t *testing.T) {
 		}
 		o, _, errs := newTestOperator(t, s)
 		confirmAfter(t, o, func() {})
+
 		pauseAsLee(time.Hour)
 		if err := o.pauseAll(t.Context(), time.Minute, pauseWithoutWait); err != nil || strings.Contains(errs.String(), "replaced") {
 			t.Errorf("a shorter pause: %v\n%s", err, errs)
 		}
 		wantOutput(t, o.pauseAll(t.Context(), 2*time.Hour, pauseWithoutWait), errs, "it replaces "+pause, "anarchon: replaced "+pause)
+
 		errs.Reset()
 		if err := o.resumeAll(t.Context()); err != nil || strings.Contains(errs.String(), "another person") {
 			t.Errorf("the user's own pause: %v\n%s", err, errs)
 		}
+
 		pauseAsLee(0)
 		wantOutput(t, o.resumeAll(t.Context()), errs, "This ends "+pause, "anarchon: ended "+pause)
 	}
@@ -68,20 +71,24 @@ func TestOutdatedPromptIsRefused(t *testing.T) {
 					t.Error(err)
 				}
 			}
+
 			o, _, errs := newTestOperator(t, s)
-			run := map[string]func() error{
+			commands := map[string]func() error{
 				"resume -all": func() error { return o.resumeAll(t.Context()) },
 				"resume j":    func() error { return o.resume(t.Context(), []string{"j"}) },
 				"pause j":     func() error { return o.pause(t.Context(), []string{"j"}, 3*time.Second) },
-			}[command]
+			}
+			run := commands[command]
+
 			pause("first", time.Hour)
 			confirmAfter(t, o, func() { pause("second", 0) })
 			if err := run(); !errors.Is(err, operator.ErrRefused) || !strings.Contains(err.Error(), "second (indefinitely)") {
-				t.Errorf("%s: %v", command, err)
+				t.Errorf("%s: err = %v, want a refusal that names the second pause", command, err)
 			}
 			if state, _, err := operator.State(t.Context(), s, "j"); err != nil || state.Pause.Until != store.Forever {
 				t.Errorf("%s: the newer pause is now %+v, %v", command, state.Pause, err)
 			}
+
 			confirmAfter(t, o, func() { time.Sleep(time.Minute) })
 			wantOutput(t, run(), errs, "second (indefinitely).\n")
 		})

@@ -38,12 +38,13 @@ func TestPatternKeepsLongerPauses(t *testing.T) {
 	s := storeWithDefinitions(t, "t/a", "t/b", "t/c", "t/named")
 	_, longErr := colleague(s).PauseJobs(t.Context(), []string{"t/a", "t/named"}, 0)
 	_, shortErr := colleague(s).Pause(t.Context(), "t/b", time.Minute)
+
 	o, out, errs := newTestOperator(t, s)
 	err := errors.Join(longErr, shortErr, o.pause(t.Context(), []string{"t/*", "t/named"}, time.Hour))
 	wantOutput(t, err, out, "t/a: paused by lee: corrupts data (indefinitely)", "t/b: paused by kim", "t/c: paused by kim", "t/named: paused by kim")
 	wantOutput(t, err, errs, "kept the earlier pause of t/a: paused by lee", "replaced the earlier pause of t/b: ", "replaced the earlier pause of t/named: ")
 	if state, _, err := operator.State(t.Context(), s, "t/a"); err != nil || state.Pause.Until != store.Forever {
-		t.Errorf("t/a: %+v, %v", state.Pause, err)
+		t.Errorf("the pause of t/a is %+v, %v; want an indefinite one", state.Pause, err)
 	}
 }
 
@@ -51,15 +52,18 @@ func TestResumeNamesWhatItOverrides(t *testing.T) {
 	before := output.IsTerminal
 	defer func() { output.IsTerminal = before }()
 	output.IsTerminal = func(io.Reader) bool { return true }
+
 	s := storeWithDefinitions(t, "billing", "mail")
 	_, nameErr := colleague(s).Pause(t.Context(), "billing", 0)
 	_, allErr := colleague(s).PauseAll(t.Context(), 0, pauseWithoutWait)
+
 	o, out, errs := newTestOperator(t, s)
 	o.cmd.SetIn(strings.NewReader("y\n"))
 	err := errors.Join(nameErr, allErr, o.resume(t.Context(), []string{"billing"}))
 	const note = " lets billing run during the pause of all jobs: paused by lee, all jobs: corrupts data (indefinitely); to undo that"
 	wantOutput(t, err, errs, "This"+note, "anarchon: this"+note, "this ends another person's pause of billing")
 	wantOutput(t, err, out, "billing: resumed")
+
 	o.yes = true
 	wantOutput(t, o.pauseAll(t.Context(), 0, pauseWithoutWait), errs, "paused again, although they had been resumed by name: billing")
 }
@@ -69,10 +73,12 @@ func TestPauseNamesWaitingRequest(t *testing.T) {
 	if _, err := colleague(s).Submit(t.Context(), control.Request{Job: "a"}); err != nil {
 		t.Fatal(err)
 	}
+
 	o, _, errs := newTestOperator(t, s)
 	if err := o.pause(t.Context(), []string{"b"}, 0); err != nil || errs.Len() > 0 {
 		t.Errorf("another job: %v, %q", err, errs)
 	}
+
 	const note = "a manual run of a that lee requested is waiting"
 	wantOutput(t, o.pause(t.Context(), []string{"a"}, 0), errs, note)
 	errs.Reset()
@@ -85,9 +91,11 @@ func TestYesAcceptsWhatIsNotDeployed(t *testing.T) {
 		t.Errorf("pause -all without -yes: %v", err)
 	}
 	wantOutput(t, o.resumeAll(t.Context()), errs, "has no jobs")
+
 	errs.Reset()
 	o.yes = true
 	wantOutput(t, o.pauseAll(t.Context(), 0, pauseWithoutWait), errs, "has no jobs")
+
 	for _, deployed := range [][]string{nil, {"mail"}} {
 		o, _, errs := newTestOperator(t, storeWithDefinitions(t, deployed...))
 		o.yes = true
@@ -98,10 +106,15 @@ func TestYesAcceptsWhatIsNotDeployed(t *testing.T) {
 
 func TestResumeAllWithoutUsableRecord(t *testing.T) {
 	damaged := storeWithDefinitions(t, "a")
-	if _, err := store.PutControl(t.Context(), damaged, store.PutControlRequest{Records: []store.ControlRecord{{Key: control.NamespaceKey, Value: "[]"}}}); err != nil {
+	damage := store.PutControlRequest{Records: []store.ControlRecord{{Key: control.NamespaceKey, Value: "[]"}}}
+	if _, err := store.PutControl(t.Context(), damaged, damage); err != nil {
 		t.Fatal(err)
 	}
-	for warning, s := range map[string]store.Store{"is damaged": damaged, "repeat this command with that plugin": withoutControl(storeWithDefinitions(t, "a"))} {
+
+	for warning, s := range map[string]store.Store{
+		"is damaged":                           damaged,
+		"repeat this command with that plugin": withoutControl(storeWithDefinitions(t, "a")),
+	} {
 		o, out, errs := newTestOperator(t, s)
 		err := o.resumeAll(t.Context())
 		wantOutput(t, err, errs, warning)
@@ -114,6 +127,7 @@ func TestPauseAllShowsProgressAndGivesUp(t *testing.T) {
 	for i := range 1000 {
 		jobs = append(jobs, fmt.Sprint("t/", i))
 	}
+
 	for name, c := range map[string]struct {
 		hangsAfter time.Duration
 		want       string
@@ -124,17 +138,23 @@ func TestPauseAllShowsProgressAndGivesUp(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
-			o, _, errs := newTestOperator(t, &wrap.Store{To: storeWithDefinitions(t, jobs...), By: func(ctx context.Context, _ any, call func(context.Context) (any, error)) (any, error) {
+			delay := func(ctx context.Context, _ any, call func(context.Context) (any, error)) (any, error) {
 				if time.Since(start) >= c.hangsAfter {
 					<-ctx.Done()
 					return nil, ctx.Err()
 				}
 				time.Sleep(time.Second)
 				return call(ctx)
-			}})
+			}
+			o, _, errs := newTestOperator(t, &wrap.Store{To: storeWithDefinitions(t, jobs...), By: delay})
+
 			err := o.pauseAll(t.Context(), 0, pauseWithoutWait)
-			if took := time.Since(start); errors.Is(err, errUnresponsive) != (name != "slow") || took > c.hangsAfter+unresponsiveTimeout+progressInterval {
-				t.Errorf("%s: %v after %v", name, err, took)
+			if hangs := name != "slow"; errors.Is(err, errUnresponsive) != hangs {
+				t.Errorf("%s: err = %v; want errUnresponsive: %t", name, err, hangs)
+			}
+			limit := c.hangsAfter + unresponsiveTimeout + progressInterval
+			if took := time.Since(start); took > limit {
+				t.Errorf("%s: took %v, want at most %v", name, took, limit)
 			}
 			wantOutput(t, nil, errs, c.want)
 		})

@@ -25,6 +25,7 @@ func TestPauseRegisteredJobs(t *testing.T) {
 	if err := o.pause(t.Context(), []string{"mail", "mial"}, 0); cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), "did you mean mail?") {
 		t.Errorf("typo: %v", err)
 	}
+
 	const want = "invoices/a: paused by kim (indefinitely)\ninvoices/b: paused by kim (indefinitely)\n"
 	if err := o.pause(t.Context(), []string{"invoices/*", "invoices/a"}, 0); err != nil || out.String() != want {
 		t.Errorf("pattern: %v\n%s", err, out)
@@ -36,8 +37,9 @@ func TestPauseAllWaits(t *testing.T) {
 		o, _, _ := newTestOperator(t, storeWithDefinitions(t, "n"))
 		start := time.Now()
 		if err := o.pauseAll(t.Context(), 0, operator.PauseAllOptions{}); err != nil || time.Since(start) != control.PauseDelay {
-			t.Errorf("%v after %v", err, time.Since(start))
+			t.Errorf("pauseAll returned %v after %v, want nil after %v", err, time.Since(start), control.PauseDelay)
 		}
+
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := o.pauseAll(ctx, 0, operator.PauseAllOptions{}); err == nil || !strings.Contains(err.Error(), "the pause is stored") {
@@ -51,7 +53,7 @@ func TestPauseUnsupported(t *testing.T) {
 	o, _, _ := newTestOperator(t, cmdtest.FirstRelease{Store: cmdtest.NewHistory(t, store.KindLease).Store})
 	err := o.pause(t.Context(), []string{"a", "b"}, 0)
 	if err == nil || strings.Count(err.Error(), "not supported") != 1 {
-		t.Error(err)
+		t.Errorf(`err = %v, want "not supported" once`, err)
 	}
 }
 
@@ -59,13 +61,19 @@ func TestPauseUnsupported(t *testing.T) {
 func TestConfirmationPrompt(t *testing.T) {
 	before := output.IsTerminal
 	defer func() { output.IsTerminal = before }()
+
 	for _, c := range []struct {
 		terminal, yes    bool
 		answer           string
 		agreed, prompted bool
 	}{
-		{true, false, "y\n", true, true}, {true, false, " YES \n", true, true}, {true, false, "\n", false, true}, {true, false, "no\n", false, true},
-		{true, false, "", false, true}, {true, true, "", true, false}, {false, false, "", true, false},
+		{terminal: true, answer: "y\n", agreed: true, prompted: true},
+		{terminal: true, answer: " YES \n", agreed: true, prompted: true},
+		{terminal: true, answer: "\n", prompted: true},
+		{terminal: true, answer: "no\n", prompted: true},
+		{terminal: true, answer: "", prompted: true},
+		{terminal: true, yes: true, agreed: true},
+		{terminal: false, agreed: true},
 	} {
 		output.IsTerminal = func(io.Reader) bool { return c.terminal }
 		cmd := ResumeCommand()
@@ -73,11 +81,16 @@ func TestConfirmationPrompt(t *testing.T) {
 		var errs strings.Builder
 		cmd.SetErr(&errs)
 		cmd.SetIn(strings.NewReader(c.answer))
-		err := (&invocation{cmd: cmd, yes: c.yes}).confirm("Sure?")
-		if (err == nil) != c.agreed || (errs.String() == "Sure? [y/N] ") != c.prompted {
-			t.Errorf("%+v: %v, %q", c, err, &errs)
+
+		o := &invocation{cmd: cmd, yes: c.yes}
+		if err := o.confirm("Sure?"); (err == nil) != c.agreed {
+			t.Errorf("%+v: confirm returned %v; want success: %t", c, err, c.agreed)
+		}
+		if prompted := errs.String() == "Sure? [y/N] "; prompted != c.prompted {
+			t.Errorf("%+v: printed %q; want the prompt: %t", c, &errs, c.prompted)
 		}
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	never, w := io.Pipe()
@@ -92,7 +105,11 @@ func TestJobList(t *testing.T) {
 	for i := range 7 {
 		names = append(names, fmt.Sprint("j", i))
 	}
-	if got := jobList(names); got != "j0, j1, j2, j3, j4 and 2 more" || jobList(slices.Clone(names[:1])) != "j0" {
-		t.Error(got)
+
+	if got, want := jobList(names), "j0, j1, j2, j3, j4 and 2 more"; got != want {
+		t.Errorf("the list of seven jobs is %q, want %q", got, want)
+	}
+	if got := jobList(slices.Clone(names[:1])); got != "j0" {
+		t.Errorf("the list of one job is %q, want j0", got)
 	}
 }

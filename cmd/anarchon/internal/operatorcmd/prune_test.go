@@ -23,7 +23,9 @@ func TestPruneShowsThePlanAndDeletesOnlyThat(t *testing.T) {
 			}
 			time.Sleep(time.Hour)
 		}
-		patterns, age := []string{"r/*"}, 90*time.Minute
+
+		patterns := []string{"r/*"}
+		const age = 90 * time.Minute
 		o, out, errs := newTestOperator(t, s)
 		confirmAfter(t, o, func() {})
 		o.cmd.SetIn(strings.NewReader("n\n"))
@@ -33,6 +35,7 @@ func TestPruneShowsThePlanAndDeletesOnlyThat(t *testing.T) {
 		if err := o.prune(t.Context(), patterns, age); !errors.Is(err, errDeclined) || errs.String() != plan {
 			t.Errorf("declined: %v\n%s", err, errs)
 		}
+
 		confirmAfter(t, o, func() { time.Sleep(time.Hour) }) // r/young becomes old enough
 		wantOutput(t, o.prune(t.Context(), patterns, age), out, "Deleted 7 jobs: r/1", "Kept 1 job (forgotten within -older-than): r/young")
 
@@ -61,10 +64,14 @@ func TestPruneSaysWhatToUpdate(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Hour)
+
 		o, out, _ := newTestOperator(t, s)
 		err := o.prune(t.Context(), []string{"j"}, 0)
-		if !errors.Is(err, store.ErrUnsupported) || !strings.Contains(err.Error(), "update the plugin") || out.Len() > 0 {
-			t.Errorf("%v\n%s", err, out)
+		if !errors.Is(err, store.ErrUnsupported) || !strings.Contains(err.Error(), "update the plugin") {
+			t.Errorf("err = %v, want ErrUnsupported with advice to update the plugin", err)
+		}
+		if out.Len() > 0 {
+			t.Errorf("output = %q, want none", out)
 		}
 	})
 }

@@ -25,8 +25,9 @@ func retriedJob(t *testing.T) (s store.Store, stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	retried := make(chan struct{})
-	err = sched.Add(core.Job{Name: "j", Schedule: core.Every(time.Hour), Timing: core.Timing{NoCatchUpWhenNew: true, RetryFor: time.Hour}, Handler: func(ctx context.Context, run core.Run) error {
+	handler := func(ctx context.Context, run core.Run) error {
 		switch run.Retry {
 		case 1:
 			close(retried)
@@ -35,15 +36,26 @@ func retriedJob(t *testing.T) (s store.Store, stop func()) {
 			return context.Cause(ctx)
 		}
 		return errors.New("the relay is down")
-	}})
+	}
+	err = sched.Add(core.Job{
+		Name:     "j",
+		Schedule: core.Every(time.Hour),
+		Timing:   core.Timing{NoCatchUpWhenNew: true, RetryFor: time.Hour},
+		Handler:  handler,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- sched.Run(ctx) }()
-	stop = sync.OnceFunc(func() { cancel(); <-ended })
+	stop = sync.OnceFunc(func() {
+		cancel()
+		<-ended
+	})
 	t.Cleanup(stop)
+
 	<-retried
 	synctest.Wait()
 	return s, stop
@@ -69,6 +81,7 @@ func TestEndRetry(t *testing.T) {
 			time.Sleep(3 * time.Minute)
 			o, out, errs := newTestOperator(t, s)
 			wantOutput(t, o.triggerFailed(t.Context(), []string{"j"}, 0), errs, "skipped, because a retry of the slot is in progress")
+
 			if how == closing {
 				stop()
 			}
@@ -76,6 +89,7 @@ func TestEndRetry(t *testing.T) {
 			if strings.Contains(out.String(), store.AskedBy) {
 				t.Errorf("the output attributes the retry to an operator:\n%s", out)
 			}
+
 			jobs, err := overview.List(t.Context(), s, nil)
 			if err != nil || jobs[0].LastRun().Retry != 2 {
 				t.Errorf("the last run is no longer known as retry 2: %+v, %v", jobs, err)

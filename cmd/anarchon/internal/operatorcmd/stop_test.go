@@ -26,12 +26,13 @@ func TestStopAndCloseActOnKnownNames(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			o, out, errs := newTestOperator(t, s)
 			args := []string{"long", "other", "x/*"}
 			err = o.end(t.Context(), how, args)
-			if err != nil || !strings.Contains(out.String(), how.done) || !strings.Contains(errs.String(), "has no job other") || !strings.Contains(errs.String(), "matches x/*") {
-				t.Errorf("%s: %v\n%s%s", how.verb, err, out, errs)
-			}
+			wantOutput(t, err, out, how.done)
+			wantOutput(t, err, errs, "has no job other", "matches x/*")
+
 			for _, args := range [][]string{args, args[1:]} {
 				if err := o.end(t.Context(), how, args); cli.ExitCode(err) != 1 {
 					t.Errorf("%s %v without a run: %v, want exit code 1", how.verb, args, err)
@@ -50,13 +51,19 @@ func TestStopWithdrawsOnlyWaitingRequestsOfItsJobs(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if err := o.end(t.Context(), closing, []string{"other"}); err == nil || !strings.Contains(errs.String(), "remains; to withdraw it: anarchon stop") {
 			t.Errorf("close: %v, %s", err, errs)
 		}
+
 		err := o.end(t.Context(), stopping, []string{"accepted", "waiting"})
-		if err == nil || !strings.Contains(err.Error(), "accepted: an instance has already accepted") || cmdtest.Untimed(out.String()) != "waiting: withdrew the manual run that kim requested at T\n" {
-			t.Errorf("stop: %v, %s", err, out)
+		if want := "accepted: an instance has already accepted"; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("stop returned %v, want %q", err, want)
 		}
+		if got, want := cmdtest.Untimed(out.String()), "waiting: withdrew the manual run that kim requested at T\n"; got != want {
+			t.Errorf("stop printed %q, want %q", got, want)
+		}
+
 		editNamespace(t, s, func(n *control.Namespace) {
 			for _, r := range n.Requests {
 				if (r.Outcome == control.Withdrawn) != (r.Job == "waiting") {
@@ -96,11 +103,11 @@ func TestStopWarnsAboutUnreadableRequests(t *testing.T) {
 		if _, err := s.Claim(t.Context(), cmdtest.Due("long")); err != nil {
 			t.Fatal(err)
 		}
+
 		o, out, errs := newTestOperator(t, s)
 		err := o.end(t.Context(), stopping, []string{"long"})
-		if err != nil || !strings.Contains(out.String(), "stopped") || !strings.Contains(errs.String(), "a waiting request may remain") {
-			t.Errorf("stop: %v\n%s%s", err, out, errs)
-		}
+		wantOutput(t, err, out, "stopped")
+		wantOutput(t, err, errs, "a waiting request may remain")
 	})
 }
 
@@ -113,11 +120,15 @@ func TestStopOfRequestThatStartsBetweenReads(t *testing.T) {
 		}
 		s.between = func() {
 			claim := cmdtest.Due("long")
-			editNamespace(t, s.Store, func(n *control.Namespace) { n.Requests[0].Slot, n.Requests[0].Outcome = claim.Slot, control.Started })
+			editNamespace(t, s.Store, func(n *control.Namespace) {
+				n.Requests[0].Slot = claim.Slot
+				n.Requests[0].Outcome = control.Started
+			})
 			if _, err := s.Claim(t.Context(), claim); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		err := o.end(t.Context(), stopping, []string{"long"})
 		if err != nil || !strings.Contains(out.String(), "stopped") || strings.Contains(out.String(), "withdrew") {
 			t.Errorf("stop: %v\n%s%s", err, out, errs)

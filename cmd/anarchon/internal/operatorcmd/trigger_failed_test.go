@@ -30,7 +30,7 @@ type tenants struct {
 func (f *tenants) start(t *testing.T) (stop func()) {
 	sched, err := core.New(f.store, core.Options{Logger: slog.New(slog.DiscardHandler), Instance: "host-a"})
 	for i := 0; i < f.jobs && err == nil; i++ {
-		err = sched.Add(core.Job{Name: fmt.Sprintf("t/%03d", i), Schedule: core.Every(time.Hour), Timing: core.Timing{NoCatchUpWhenNew: true}, Handler: func(_ context.Context, run core.Run) error {
+		handler := func(_ context.Context, run core.Run) error {
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			f.runs = append(f.runs, run)
@@ -38,15 +38,25 @@ func (f *tenants) start(t *testing.T) (stop func()) {
 				return nil
 			}
 			return errors.New("the database is down")
-		}})
+		}
+		err = sched.Add(core.Job{
+			Name:     fmt.Sprintf("t/%03d", i),
+			Schedule: core.Every(time.Hour),
+			Timing:   core.Timing{NoCatchUpWhenNew: true},
+			Handler:  handler,
+		})
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- sched.Run(ctx) }()
-	stop = sync.OnceFunc(func() { cancel(); <-ended })
+	stop = sync.OnceFunc(func() {
+		cancel()
+		<-ended
+	})
 	t.Cleanup(stop)
 	return stop
 }
@@ -77,27 +87,34 @@ func TestTriggerFailedExceedsTheLimitOnRequests(t *testing.T) {
 		if _, err := o.control().Pause(t.Context(), "t/001", 0); err != nil {
 			t.Fatal(err)
 		}
+
 		began := time.Now()
 		err := o.triggerFailed(t.Context(), []string{"t/*"}, 0)
-		if err != nil || strings.Count(out.String(), "as a re-run") != 120 || !strings.Contains(errs.String(), "t/001, slot 2000-01-01 01:00:00: skipped, because it is paused") {
-			t.Fatalf("%v\n%s%s", err, out, errs)
+		if n := strings.Count(out.String(), "as a re-run"); err != nil || n != 120 {
+			t.Fatalf("%d re-runs, %v; want 120\n%s%s", n, err, out, errs)
 		}
+		wantOutput(t, nil, errs, "t/001, slot 2000-01-01 01:00:00: skipped, because it is paused")
 		if took := time.Since(began); took > 30*time.Second {
 			t.Errorf("took %v, so finished re-runs have blocked the rest", took)
 		}
+
 		synctest.Wait()
 		runs := f.takeRuns()
 		for _, run := range runs {
 			if run.Slot != slot || !run.Rerun {
-				t.Errorf("run = %+v", run)
+				t.Errorf("run = %+v, want a re-run of slot %d", run, slot)
 			}
 		}
 		if len(runs) != 120 {
 			t.Errorf("%d runs, want 120", len(runs))
 		}
+
 		out.Reset()
-		if err := o.triggerFailed(t.Context(), []string{"t/*", "t/001"}, 0); err != nil || strings.Count(out.String(), "\n") != 1 || !strings.HasPrefix(out.String(), "t/001") {
-			t.Errorf("with the paused job's name: %v\n%s", err, out)
+		if err := o.triggerFailed(t.Context(), []string{"t/*", "t/001"}, 0); err != nil {
+			t.Fatalf("with the paused job's name: %v", err)
+		}
+		if got := out.String(); strings.Count(got, "\n") != 1 || !strings.HasPrefix(got, "t/001") {
+			t.Errorf("with the paused job's name, the output is %q; want one line for t/001", got)
 		}
 	})
 }
@@ -107,13 +124,16 @@ func TestTriggerFailedWithoutInstancesLeavesNoRequest(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f, _, stop := failedTenants(t, 83)
 			stop()
+
 			o, _, errs := newTestOperator(t, f.store)
 			ctx, cancel := context.WithTimeout(t.Context(), interruptAfter)
 			defer cancel()
 			err := o.triggerFailed(ctx, []string{"t/*"}, 2*time.Second)
-			if err == nil || !strings.Contains(err.Error(), "82 of 82") || !strings.Contains(errs.String(), "no run was requested for t/081, t/082") {
-				t.Errorf("%v\n%s", err, errs)
+			if err == nil || !strings.Contains(err.Error(), "82 of 82") {
+				t.Errorf("err = %v, want 82 of 82 failures", err)
 			}
+			wantOutput(t, nil, errs, "no run was requested for t/081, t/082")
+
 			editNamespace(t, f.store, func(n *control.Namespace) {
 				if r := control.Find(n.Requests, func(r control.Request) bool { return r.Outcome == "" }); r != nil {
 					t.Errorf("a request remains: %+v", r)
@@ -133,10 +153,18 @@ func TestFinishedRerunsDoNotBlockTriggers(t *testing.T) {
 		}
 		editNamespace(t, s, func(n *control.Namespace) {
 			for i := range 100 {
-				n.Requests = append(n.Requests, control.Request{Job: fmt.Sprint("t/", i), ID: now - 1, Rerun: 1, Slot: running.Slot, Outcome: control.Started, ClosedAt: now})
+				n.Requests = append(n.Requests, control.Request{
+					Job:      fmt.Sprint("t/", i),
+					ID:       now - 1,
+					Rerun:    1,
+					Slot:     running.Slot,
+					Outcome:  control.Started,
+					ClosedAt: now,
+				})
 			}
 			n.Requests[0].Job = running.Job
 		})
+
 		o, _, _ := newTestOperator(t, s)
 		if _, err := o.control().Submit(t.Context(), control.Request{Job: "n"}); err != nil {
 			t.Error(err)
@@ -154,6 +182,7 @@ func TestTriggerOfWaitingSlotStartsHandlerOnce(t *testing.T) {
 		f, slot, stop := failedTenants(t, 1)
 		stop()
 		time.Sleep(time.Hour)
+
 		o, out, _ := newTestOperator(t, f.store)
 		req := operator.TriggerRequest{Job: "t/000", Rerun: slot + time.Hour.Milliseconds()}
 		result := make(chan error)
@@ -162,9 +191,11 @@ func TestTriggerOfWaitingSlotStartsHandlerOnce(t *testing.T) {
 		f.start(t)
 		err := <-result
 		time.Sleep(time.Minute)
-		if runs := f.takeRuns(); err != nil || len(runs) != 1 || runs[0].Manual || !strings.Contains(out.String(), "its own run satisfies the request") {
-			t.Errorf("%v, %s, runs %+v", err, out, runs)
+		wantOutput(t, err, out, "its own run satisfies the request")
+		if runs := f.takeRuns(); len(runs) != 1 || runs[0].Manual {
+			t.Errorf("runs = %+v, want one that is not manual", runs)
 		}
+
 		err = o.trigger(t.Context(), req)
 		synctest.Wait()
 		if runs := f.takeRuns(); err != nil || len(runs) != 1 || !runs[0].Rerun {
@@ -182,6 +213,7 @@ func TestTriggerFailedNamesTheSlotThatItReplaces(t *testing.T) {
 		if _, err := o.control().Pause(t.Context(), "t/001", 0); err != nil {
 			t.Fatal(err)
 		}
+
 		f.start(t)
 		wantOutput(t, o.triggerFailed(t.Context(), []string{"t/001"}, 0), errs, "the run of t/001 replaces slot 2000-01-01 02:00:00")
 	})
@@ -195,15 +227,18 @@ func TestTriggerFailedEndsWhenItsRequestsAreWithdrawn(t *testing.T) {
 		result := make(chan error)
 		go func() { result <- o.triggerFailed(t.Context(), []string{"t/*"}, 0) }()
 		synctest.Wait()
+
 		other, _, _ := newTestOperator(t, f.store)
 		if err := other.end(t.Context(), stopping, []string{"t/*"}); err != nil {
 			t.Error(err)
 		}
+
 		f.start(t)
 		if err := <-result; err == nil || !strings.Contains(err.Error(), "84 of 84") || strings.Contains(err.Error(), "repeat") {
 			t.Errorf("trigger: %v", err)
 		}
 		wantOutput(t, nil, errs, "was withdrawn; no run was requested for t/081, t/082, t/083, t/084")
+
 		time.Sleep(time.Minute)
 		if runs := f.takeRuns(); len(runs) > 0 {
 			t.Errorf("runs after the stop: %+v", runs)
@@ -218,6 +253,7 @@ func TestTriggerFailedExplainsWhyItRequestsNothing(t *testing.T) {
 		if _, err := o.control().Pause(t.Context(), "t/001", 0); err != nil {
 			t.Fatal(err)
 		}
+
 		wantOutput(t, o.triggerFailed(t.Context(), []string{"t/*"}, 0), errs, "every failing job was skipped")
 		wantOutput(t, o.triggerFailed(t.Context(), []string{"t/000"}, 0), errs, "t/000 has no failed slot")
 		if err := o.triggerFailed(t.Context(), []string{"typo*"}, 0); err == nil || !strings.Contains(err.Error(), "matches typo*") {

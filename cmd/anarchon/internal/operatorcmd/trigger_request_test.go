@@ -54,12 +54,21 @@ anarchon: the request is waiting for a run to end
 		outcome   control.Outcome
 	}{
 		"started": {
-			instance: func(r *control.Request) { r.Slot, r.Outcome, r.Instance = r.ID, control.Started, "web-1" },
-			want:     `{"triggered":{"job":"n","slot":"T","attempt":1,"instance":"web-1","rerun":"T"}}`, outcome: control.Started,
+			instance: func(r *control.Request) {
+				r.Slot = r.ID
+				r.Outcome = control.Started
+				r.Instance = "web-1"
+			},
+			want:    `{"triggered":{"job":"n","slot":"T","attempt":1,"instance":"web-1","rerun":"T"}}`,
+			outcome: control.Started,
 		},
 		"refused": {
-			instance: func(r *control.Request) { r.Outcome, r.WaitingFor = control.Refused, "the job is disabled" },
-			want:     "refused the request: the job is disabled", outcome: control.Refused,
+			instance: func(r *control.Request) {
+				r.Outcome = control.Refused
+				r.WaitingFor = "the job is disabled"
+			},
+			want:    "refused the request: the job is disabled",
+			outcome: control.Refused,
 		},
 		"timeout":     {want: "within 10m, so the request was withdrawn; it was still waiting for a run to end", outcome: control.Expired},
 		"interrupted": {interrupt: true, want: "withdrawn before the run started", outcome: control.Withdrawn},
@@ -70,6 +79,7 @@ anarchon: the request is waiting for a run to end
 			o, out, errs := newTestOperator(t, s)
 			o.json = true
 			o.why = "again"
+
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			go func() {
@@ -83,6 +93,7 @@ anarchon: the request is waiting for a run to end
 					cancel()
 				}
 			}()
+
 			rerun := time.Now().Add(-3 * time.Hour).UnixMilli()
 			if err := o.trigger(ctx, operator.TriggerRequest{Job: "n", Rerun: rerun}); err != nil {
 				out.WriteString(err.Error())
@@ -90,9 +101,17 @@ anarchon: the request is waiting for a run to end
 			if !strings.Contains(cmdtest.Untimed(out.String()), c.want) || cmdtest.Untimed(errs.String()) != notices {
 				t.Errorf("%s: got\n%s%s\nwant %s", name, errs, out, c.want)
 			}
+
 			editNamespace(t, s, func(n *control.Namespace) {
-				if r := n.Requests[0]; r.Outcome != c.outcome || r.Rerun != rerun || r.Who != "kim" || r.Why != "again" {
-					t.Errorf("%s: request = %+v", name, r)
+				r := n.Requests[0]
+				if r.Outcome != c.outcome {
+					t.Errorf("%s: Outcome = %q, want %q", name, r.Outcome, c.outcome)
+				}
+				if r.Rerun != rerun {
+					t.Errorf("%s: Rerun = %d, want %d", name, r.Rerun, rerun)
+				}
+				if r.Who != "kim" || r.Why != "again" {
+					t.Errorf("%s: Who and Why are %q and %q, want kim and again", name, r.Who, r.Why)
 				}
 			})
 		})
@@ -130,13 +149,15 @@ func TestStopWaitsForAcknowledgement(t *testing.T) {
 		time.AfterFunc(time.Second, func() {
 			editNamespace(t, s, func(n *control.Namespace) { n.Cancellations[0].AcknowledgedBy = "host-b" })
 		})
+
 		o, out, errs := newTestOperator(t, s)
 		const want = `a/new, slot T: stopped; host-b has cancelled the handler and keeps the job until the handler returns
 a/old, slot T: stopped; host-b will notice at its next heartbeat
 `
 		err := o.end(t.Context(), stopping, []string{"a/*"})
-		if err != nil || cmdtest.Untimed(out.String()) != want || !strings.Contains(errs.String(), "a/old was ended in the store, because no instance acknowledged") {
-			t.Errorf("%v\n%s%s", err, out, errs)
+		wantOutput(t, err, errs, "a/old was ended in the store, because no instance acknowledged")
+		if got := cmdtest.Untimed(out.String()); got != want {
+			t.Errorf("output = %q, want %q", got, want)
 		}
 	})
 }
@@ -159,6 +180,7 @@ func TestTriggerAfterStopWaitsForHandler(t *testing.T) {
 			return ctx.Err()
 		})
 		time.Sleep(time.Minute) // the instance registers the job
+
 		o, out, errs := newTestOperator(t, s)
 		o.why = "again"
 		rerun := core.Every(10_000 * time.Hour).Prev(time.Now()).UnixMilli()
@@ -172,10 +194,15 @@ n, slot T: stopped; host-a has cancelled the handler and keeps the job until the
 n, slot T: taken by host-a, as a re-run of slot T
 `
 		if err != nil || cmdtest.Untimed(out.String()) != want {
-			t.Fatalf("%v\n%s%s", err, out, errs)
+			t.Fatalf("got %v and\n%s%swant\n%s", err, out, errs, want)
 		}
-		if first, second := <-runs, <-runs; first.Attempt != 1 || first.By != "kim: again" || second.Slot != rerun {
-			t.Errorf("runs = %+v, %+v", first, second)
+
+		first := <-runs
+		if first.Attempt != 1 || first.By != "kim: again" {
+			t.Errorf(`the first run is attempt %d by %q, want 1 by "kim: again"`, first.Attempt, first.By)
+		}
+		if second := <-runs; second.Slot != rerun {
+			t.Errorf("the second run has slot %d, want %d", second.Slot, rerun)
 		}
 	})
 }
@@ -185,8 +212,10 @@ func TestTriggerWarnsThatItReplacesHeldSlot(t *testing.T) {
 	const warning = "this run replaces slot 2027-03-05 02:00:00, which is waiting for the pause to end"
 	for pausedAt, replaces := range map[int64]bool{slot: false, slot + 1: true} {
 		inv := operator.Inventory{Now: slot + time.Minute.Milliseconds()}
-		inv.Records.Jobs = map[string]control.Versioned[control.Job]{"n": {Value: control.Job{Definition: &control.Definition{Schedule: "every 1h", CatchUp: time.Hour}}}}
+		job := control.Job{Definition: &control.Definition{Schedule: "every 1h", CatchUp: time.Hour}}
+		inv.Records.Jobs = map[string]control.Versioned[control.Job]{"n": {Value: job}}
 		inv.Records.Namespace.Value.StartPause(pausedAt, store.Forever, "kim"+store.ForAll, "migration")
+
 		o, _, errs := newTestOperator(t, nil)
 		o.warnTriggerEffects("n", &inv)
 		if strings.Contains(errs.String(), warning) != replaces {

@@ -33,6 +33,7 @@ func instance(t *testing.T, s store.Store, h core.Handler) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- sched.Run(ctx) }()
@@ -46,7 +47,8 @@ func instance(t *testing.T, s store.Store, h core.Handler) {
 
 // newTestOperator returns an operator named kim who writes to out and errs.
 func newTestOperator(t *testing.T, s store.Store) (o *invocation, out, errs *strings.Builder) {
-	cmd, out, errs := &cobra.Command{}, &strings.Builder{}, &strings.Builder{}
+	out, errs = &strings.Builder{}, &strings.Builder{}
+	cmd := &cobra.Command{}
 	cmd.SetContext(t.Context())
 	cmd.SetIn(strings.NewReader(""))
 	cmd.SetOut(out)
@@ -82,29 +84,56 @@ func testTriggerAndStop(t *testing.T) {
 	if _, err := store.SetPause(t.Context(), s, store.PauseRequest{Job: "n", Until: store.Forever, By: "lee"}); err != nil {
 		t.Fatal(err)
 	}
+
 	o, out, errs := newTestOperator(t, s)
-	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n"}); err != nil || cmdtest.Untimed(out.String()) != "n, slot T: taken by host-a\n" ||
-		!strings.HasPrefix(errs.String(), "anarchon: the job is paused by lee (indefinitely) and stays paused after this run\nanarchon: the run is handed over") {
-		t.Fatalf("%v, %s%s", err, out, errs)
+	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n"}); err != nil {
+		t.Fatalf("trigger: %v\n%s%s", err, out, errs)
+	}
+	if got, want := cmdtest.Untimed(out.String()), "n, slot T: taken by host-a\n"; got != want {
+		t.Fatalf("trigger printed %q, want %q", got, want)
+	}
+	const notices = "anarchon: the job is paused by lee (indefinitely) and stays paused after this run\n" +
+		"anarchon: the run is handed over"
+	if !strings.HasPrefix(errs.String(), notices) {
+		t.Fatalf("the notices are %q, want the prefix %q", errs, notices)
 	}
 	if run := <-began; run.Attempt != 2 {
-		t.Errorf("%+v", run)
+		t.Errorf("Attempt = %d, want 2 after a handover", run.Attempt)
 	}
-	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n"}); err == nil || !strings.Contains(err.Error(), "n is already running: host-a holds slot") {
+
+	err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n"})
+	if err == nil || !strings.Contains(err.Error(), "n is already running: host-a holds slot") {
 		t.Errorf("second trigger: %v; want an already running error", err)
 	}
+
 	o, out, errs = newTestOperator(t, s)
 	o.why = "too slow"
-	if err := o.end(t.Context(), stopping, []string{"n"}); err != nil || cmdtest.Untimed(out.String()) != "n, slot T: stopped; host-a will notice at its next heartbeat\n" {
-		t.Errorf("%v, %s%s", err, out, errs)
+	if err := o.end(t.Context(), stopping, []string{"n"}); err != nil {
+		t.Fatalf("stop: %v\n%s%s", err, out, errs)
+	}
+	const stopped = "n, slot T: stopped; host-a will notice at its next heartbeat\n"
+	if got := cmdtest.Untimed(out.String()); got != stopped {
+		t.Errorf("stop printed %q, want %q", got, stopped)
 	}
 	if err := <-cause; !errors.Is(err, core.ErrLost) {
-		t.Errorf("the context is cancelled with %v", err)
+		t.Errorf("the context is cancelled with %v, want ErrLost", err)
 	}
+
 	ans, err := s.History(t.Context(), store.HistoryRequest{Job: "n", Limit: 10})
-	if err != nil || len(ans.Attempts) != 2 || ans.Attempts[0].Error != "stopped by kim: too slow" || ans.Attempts[1].Instance != "kim" || !ans.Attempts[0].ByHand {
-		t.Errorf("the history is %+v, %v", ans.Attempts, err)
+	if err != nil || len(ans.Attempts) != 2 {
+		t.Fatalf("the history is %+v, %v; want two attempts", ans.Attempts, err)
 	}
+	taken, handedOver := ans.Attempts[0], ans.Attempts[1]
+	if want := "stopped by kim: too slow"; taken.Error != want {
+		t.Errorf("attempt 2: Error = %q, want %q", taken.Error, want)
+	}
+	if !taken.ByHand {
+		t.Error("attempt 2: ByHand = false, want true")
+	}
+	if handedOver.Instance != "kim" {
+		t.Errorf("attempt 1: Instance = %q, want kim", handedOver.Instance)
+	}
+
 	if state, now, err := operator.State(t.Context(), s, "n"); err != nil || !state.Pause.Stands(now) || state.Unfinished {
 		t.Errorf("job state after the stop: %+v, %v", state, err)
 	}
@@ -124,26 +153,41 @@ func testTriggerWithoutInstances(t *testing.T) {
 	req.Fingerprint = "f"
 	won, err := s.Claim(t.Context(), req)
 	if err != nil || won.Verdict != store.VerdictWon {
-		t.Fatal(won, err)
+		t.Fatalf("Claim = %+v, %v; want a grant", won, err)
 	}
 	if _, err := s.Finish(t.Context(), store.FinishRequest{Job: "n", Slot: req.Slot, Token: won.Token, Outcome: store.OutcomeSuccess}); err != nil {
 		t.Fatal(err)
 	}
+
 	before, _, err := operator.State(t.Context(), s, "n")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	o, _, _ := newTestOperator(t, s)
 	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n", Rerun: req.Slot}); !errors.Is(err, operator.ErrCannotRerun) {
 		t.Errorf("re-run without a definition: %v", err)
 	}
-	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n"}); err == nil || !strings.Contains(err.Error(), "so it was closed; check that an instance with the job is running") {
-		t.Error(err)
+	err = o.trigger(t.Context(), operator.TriggerRequest{Job: "n"})
+	const advice = "so it was closed; check that an instance with the job is running"
+	if err == nil || !strings.Contains(err.Error(), advice) {
+		t.Errorf("trigger returned %v, want %q", err, advice)
 	}
+
 	after, _, err := operator.State(t.Context(), s, "n")
-	if err != nil || after.Unfinished || after.Last.Status != store.StatusInterrupted || after.Last.Error != "closed by kim: no instance took it" {
-		t.Errorf("%+v, %v", after, err)
+	if err != nil {
+		t.Fatal(err)
 	}
+	if after.Unfinished {
+		t.Error("Unfinished = true, want false")
+	}
+	if after.Last.Status != store.StatusInterrupted {
+		t.Errorf("Last.Status = %v, want interrupted", after.Last.Status)
+	}
+	if want := "closed by kim: no instance took it"; after.Last.Error != want {
+		t.Errorf("Last.Error = %q, want %q", after.Last.Error, want)
+	}
+
 	after.Newest = before.Newest
 	after.Last = before.Last
 	after.End = before.End
@@ -158,6 +202,7 @@ func handOverRun(t *testing.T, s store.Store, job string) (store.UnfinishedRun, 
 	if err != nil {
 		return store.UnfinishedRun{}, err
 	}
+
 	now-- // so that an immediately following trigger uses a different slot
 	ans, err := s.Claim(t.Context(), state.ByHand(job, now, 0, "kim"))
 	if err != nil {
@@ -178,8 +223,9 @@ func TestCloseKeepsHistory(t *testing.T) {
 		req.HistorySize = 200
 		won, err := s.Claim(t.Context(), req)
 		if err != nil || won.Verdict != store.VerdictWon {
-			t.Fatal(won, err)
+			t.Fatalf("Claim = %+v, %v; want a grant", won, err)
 		}
+
 		outcome := store.OutcomeSuccess
 		if i == runs-1 {
 			outcome = store.OutcomeReleased
@@ -188,6 +234,7 @@ func TestCloseKeepsHistory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	o, _, _ := newTestOperator(t, cmdtest.FirstRelease{Store: s})
 	if err := o.end(t.Context(), closing, []string{"n"}); err != nil {
 		t.Fatal(err)
@@ -207,18 +254,27 @@ func TestClose(t *testing.T) {
 	if _, err := s.Pause(t.Context(), store.PauseRequest{Job: "old", Until: store.Forever, By: "lee"}); err != nil {
 		t.Fatal(err)
 	}
+
 	o, _, _ := newTestOperator(t, s)
-	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "old"}); err == nil || !strings.Contains(err.Error(), "is waiting for a takeover and must run first; to end it: anarchon close") {
-		t.Errorf("before: %v", err)
+	err := o.trigger(t.Context(), operator.TriggerRequest{Job: "old"})
+	const refusal = "is waiting for a takeover and must run first; to end it: anarchon close"
+	if err == nil || !strings.Contains(err.Error(), refusal) {
+		t.Errorf("trigger returned %v, want %q", err, refusal)
 	}
+
 	o, _, errs := newTestOperator(t, s)
-	if err := o.end(t.Context(), stopping, []string{"old"}); err == nil || err.Error() != "old has no run to stop" || !strings.Contains(errs.String(), "to end it: anarchon close") {
-		t.Errorf("stop: %v, %s", err, errs)
+	err = o.end(t.Context(), stopping, []string{"old"})
+	if want := "old has no run to stop"; err == nil || err.Error() != want {
+		t.Errorf("stop returned %v, want %q", err, want)
 	}
+	wantOutput(t, nil, errs, "to end it: anarchon close")
+
 	o, out, _ := newTestOperator(t, s)
-	if err := o.end(t.Context(), closing, []string{"old"}); err != nil || cmdtest.Untimed(out.String()) != "old, slot T: closed\n" {
-		t.Errorf("%v, %s", err, out)
+	err = o.end(t.Context(), closing, []string{"old"})
+	if want := "old, slot T: closed\n"; err != nil || cmdtest.Untimed(out.String()) != want {
+		t.Errorf("close returned %v and printed %q, want %q", err, out, want)
 	}
+
 	if _, err := handOverRun(t, s, "old"); err != nil {
 		t.Errorf("after: %v", err)
 	}
@@ -232,12 +288,15 @@ func TestTriggerAndClose(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := o.end(t.Context(), closing, []string{"old"}); err != nil {
 		t.Fatal(err)
 	}
+
 	o.by = "lee"
-	if run, err := triggered.Await(t.Context(), o.control(), nil); err == nil || !strings.Contains(err.Error(), "closed before an instance took it") {
-		t.Errorf("%+v, %v", run, err)
+	run, err := triggered.Await(t.Context(), o.control(), nil)
+	if want := "closed before an instance took it"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("Await = %+v, %v; want the error %q", run, err, want)
 	}
 }
 
@@ -260,10 +319,10 @@ func (l *lossy) Finish(ctx context.Context, req store.FinishRequest) (store.Fini
 func TestStopRetriesLostResponse(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	if ans, err := s.Claim(t.Context(), cmdtest.Due("n")); err != nil || ans.Verdict != store.VerdictWon {
-		t.Fatal(ans, err)
+		t.Fatalf("Claim = %+v, %v; want a grant", ans, err)
 	}
-	o, out, _ := newTestOperator(t, &lossy{s, 2})
-	if err := o.end(t.Context(), stopping, []string{"n"}); err != nil || !strings.Contains(out.String(), "stopped") {
-		t.Errorf("%v, %s", err, out)
-	}
+
+	o, out, _ := newTestOperator(t, &lossy{Store: s, lose: 2})
+	err := o.end(t.Context(), stopping, []string{"n"})
+	wantOutput(t, err, out, "stopped")
 }
