@@ -21,6 +21,7 @@ func compareWithExample(t *testing.T, dir string) {
 	if err != nil || len(embedded) != 3 {
 		t.Fatalf("%d files, %v; want the program, its test and its settings", len(embedded), err)
 	}
+
 	for _, f := range embedded {
 		example := filepath.Join("../../../../examples", dir, strings.TrimSuffix(f.Name(), ".txt"))
 		want, err := os.ReadFile(example)
