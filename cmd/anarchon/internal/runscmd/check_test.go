@@ -21,6 +21,7 @@ func TestCheck(t *testing.T) {
 	h.Run("db/vacuum", "0 4 * * * UTC", "20 04:00", time.Minute, store.OutcomeSuccess)
 	h.Run("local", "0 5 * * * Local", "20 05:00", time.Minute, store.OutcomeSuccess)
 	h.PauseJob("typo", "20 06:00", store.Forever, "")
+
 	const failed = "mail: failed, slot 2027-03-20 03:00:00 UTC, last run on a: no space left\n"
 	for _, c := range []struct {
 		args      string
@@ -41,10 +42,17 @@ func TestCheck(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var out, errs bytes.Buffer
 		code := cli.ExitCode(runsOptions{loc: time.UTC}.printCheck(&out, &errs, report))
-		if code != c.code || strings.Count(out.String(), "\n") != c.lines || !strings.Contains(out.String(), c.out) || !strings.Contains(errs.String(), c.errs) {
-			t.Errorf("%q: exit code %d, output %q, errors %q", c.args, code, &out, &errs)
+		if code != c.code {
+			t.Errorf("%q: exit code %d, want %d", c.args, code, c.code)
+		}
+		if strings.Count(out.String(), "\n") != c.lines || !strings.Contains(out.String(), c.out) {
+			t.Errorf("%q: output %q, want %d lines with %q", c.args, &out, c.lines, c.out)
+		}
+		if !strings.Contains(errs.String(), c.errs) {
+			t.Errorf("%q: errors %q, want %q", c.args, &errs, c.errs)
 		}
 	}
 }
@@ -78,7 +86,8 @@ func TestCheckMaxPause(t *testing.T) {
 		"with end times": {own: pause{"2 04:00", week}, all: pause{"2 04:00", week}, maxPause: day},
 		"exempt":         {all: pause{from: "2 04:00"}, exempt: true, maxPause: day},
 		"by name": {own: pause{from: "3 03:59"}, maxPause: day,
-			want: `yearly: paused, last run on a: The pause has lasted 24h1m and has no end time (paused by kim: repair). End it with "anarchon resume JOB".` + "\n"},
+			want: `yearly: paused, last run on a: The pause has lasted 24h1m and has no end time (paused by kim: repair). ` +
+				`End it with "anarchon resume JOB".` + "\n"},
 		"all jobs":                {all: pause{from: "2 04:00"}, maxPause: day, want: `"anarchon resume -all"`},
 		"all jobs, later by name": {all: pause{from: "2 04:00"}, own: pause{from: "4 03:00"}, maxPause: day, want: "lasted 48h "},
 		"both too long":           {own: pause{from: "2 04:00"}, all: pause{from: "3 03:00"}, maxPause: day, want: `"anarchon resume JOB"`},
@@ -91,12 +100,14 @@ func TestCheckMaxPause(t *testing.T) {
 				}
 				return cmdtest.At(t, p.from) + p.length.Milliseconds()
 			}
+
 			h := cmdtest.NewHistory(t, store.KindLease)
 			h.Run("yearly", "0 3 1 3 * UTC", "1 03:00", time.Minute, store.OutcomeSuccess)
 			if c.own.from != "" {
 				h.PauseJob("yearly", c.own.from, until(c.own), "repair")
 			}
 			h.Clock.Set(store.Time(cmdtest.At(t, "4 04:00")))
+
 			if c.all.from != "" {
 				var n control.Versioned[control.Namespace]
 				n.Value.StartPause(cmdtest.At(t, c.all.from), until(c.all), "kim"+store.ForAll, "move")
@@ -107,10 +118,12 @@ func TestCheckMaxPause(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			report, err := overview.Check(t.Context(), h, overview.CheckOptions{MaxPause: c.maxPause})
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			var out bytes.Buffer
 			code := cli.ExitCode(runsOptions{loc: time.UTC}.printCheck(&out, &out, report))
 			wantCode := cli.ExitFailed

@@ -21,6 +21,7 @@ func TestShortenedErrorsKeepCause(t *testing.T) {
 		o.addNotes(table, j)
 		table.Print(out)
 	}
+
 	for name, show := range map[string]func(*bytes.Buffer){
 		"last run": func(out *bytes.Buffer) { printNotes(out, &overview.Job{JobState: store.JobState{Last: failedScript}}) },
 		"earlier failure": func(out *bytes.Buffer) {
@@ -49,6 +50,7 @@ func TestHistoryShowsNewestErrorInFull(t *testing.T) {
 	if err := (runsOptions{loc: time.UTC}).printHistory(&out, &overview.Job{}, attempts); err != nil {
 		t.Fatal(err)
 	}
+
 	for text, want := range map[string]int{
 		"    error: instance\n           stops\n":       1,
 		"               File \"report.py\", line 5\n":   20,

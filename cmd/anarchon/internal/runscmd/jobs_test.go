@@ -18,8 +18,9 @@ func TestRunsShowsControlRecords(t *testing.T) {
 	now := at.UnixMilli()
 	s := coretest.NewStore(store.KindLease, coretest.WithClock(coretest.NewClock(at)))
 	if ans, err := s.Claim(t.Context(), store.JobState{}.ByHand("invoices/a", now, 0, "web-1")); err != nil || ans.Verdict != store.VerdictWon {
-		t.Fatal(ans, err)
+		t.Fatalf("Claim = %+v, %v; want a grant", ans, err)
 	}
+
 	definition := &control.Definition{Schedule: "0 3 * * * UTC", Since: now - 24*time.Hour.Milliseconds()}
 	_, err := s.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{
 		control.Versioned[control.Job]{Value: control.Job{Definition: definition}}.Encode(control.JobKey("invoices/new")),
@@ -37,10 +38,12 @@ func TestRunsShowsControlRecords(t *testing.T) {
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	d, err := s.Describe(t.Context())
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	common := []string{
 		"The namespace is paused by lee, all jobs: migration (indefinitely).", "triggered by kim: empty report (repeats slot 2027-03-01 11:59:59)",
 		"manual run requested by kim; waiting for an earlier slot", "stop requested by lee; no instance has acknowledged it yet",
@@ -72,9 +75,15 @@ func TestLongJobNamesStayDistinguishable(t *testing.T) {
 	a := long + "a" + long
 	b := long + "b" + long
 	c := long + long + "/c"
+
 	cells := jobCells([]string{a, b, c, c}, 40)
-	if cells[a] != a || cells[b] != b || cells[c] == c || !strings.HasSuffix(cells[c], "/c") {
-		t.Errorf("%q", cells)
+	for _, name := range []string{a, b} {
+		if cells[name] != name {
+			t.Errorf("the cell is %q, want the whole name %q", cells[name], name)
+		}
+	}
+	if cells[c] == c || !strings.HasSuffix(cells[c], "/c") {
+		t.Errorf("the cell is %q, want a shortened name that ends with /c", cells[c])
 	}
 }
 
@@ -86,7 +95,12 @@ func TestDamagedNamespaceRecordIsAWarning(t *testing.T) {
 	if _, err := h.PutControl(t.Context(), store.PutControlRequest{Records: records}); err != nil {
 		testerr.Fatal(t, err)
 	}
-	for want, o := range map[string]runsOptions{"0 5 * * * UTC": {}, `"job":"new"`: {overviewOnly: true, json: true}, "mail, newest first": {jobs: []string{"mail"}}} {
+
+	for want, o := range map[string]runsOptions{
+		"0 5 * * * UTC":      {},
+		`"job":"new"`:        {overviewOnly: true, json: true},
+		"mail, newest first": {jobs: []string{"mail"}},
+	} {
 		var warning string
 		o.warn = func(text string) { warning = text }
 		wantOutput(t, h, o, want, "no space left")

@@ -27,10 +27,12 @@ func TestLongListReadsHistoriesOnlyWithOverview(t *testing.T) {
 			h.Run(fmt.Sprint("digest/", i), "30 2 * * * UTC", "4 02:30", time.Minute, store.OutcomeSuccess)
 		}
 		h.Clock.Set(store.Time(cmdtest.At(t, "5 06:00")))
+
 		d, err := h.Describe(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for overviewOnly, wantReads := range map[bool]int64{false: 0, true: maxHistories + 1} {
 			var reads atomic.Int64
 			slow := wrap.Observe(h, func(_ context.Context, _ time.Time, request, _ any, _ error) {
@@ -39,6 +41,7 @@ func TestLongListReadsHistoriesOnlyWithOverview(t *testing.T) {
 					time.Sleep(20 * time.Millisecond)
 				}
 			})
+
 			var out, progress bytes.Buffer
 			o := runsOptions{limit: 20, loc: time.UTC, overviewOnly: overviewOnly, progress: &progress}
 			if err := o.show(t.Context(), &out, slow, d); err != nil {

@@ -24,6 +24,7 @@ func wantOutput(t *testing.T, s store.Store, o runsOptions, texts ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, want := range texts {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the output lacks %q:\n%s", want, &out)
@@ -36,6 +37,7 @@ func TestRerunOfOlderSlot(t *testing.T) {
 	for _, slot := range []string{"1 03:00", "2 03:00"} {
 		h.Run("mail", "0 3 * * * UTC", slot, time.Minute, store.OutcomeFailed)
 	}
+
 	now := cmdtest.At(t, "2 09:00")
 	h.Clock.Set(store.Time(now))
 	holder := "a" + store.AskedBy + "kim" + control.RerunSuffix(cmdtest.At(t, "1 03:00"))
@@ -44,10 +46,12 @@ func TestRerunOfOlderSlot(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantOutput(t, h, runsOptions{json: true}, `{"unfinished":`, `"byHand":true`)
+
 	if _, err := h.Finish(t.Context(), store.FinishRequest{Job: "mail", Slot: now, Token: won.Token, Outcome: store.OutcomeSuccess}); err != nil {
 		t.Fatal(err)
 	}
-	wantOutput(t, h, runsOptions{}, "09:00:00  failed", "triggered by kim (repeats slot 2027-03-01 03:00:00)", "failing: slot 2027-03-02 03:00:00: no space left")
+	wantOutput(t, h, runsOptions{}, "09:00:00  failed",
+		"triggered by kim (repeats slot 2027-03-01 03:00:00)", "failing: slot 2027-03-02 03:00:00: no space left")
 	wantOutput(t, h, runsOptions{jobs: []string{"mail"}}, "repeated successfully at 2027-03-02 09:00:00")
 	wantOutput(t, h, runsOptions{jobs: []string{"mail"}, json: true}, `"repeatedBy":"2027-03-02T09:00:00Z"`)
 }

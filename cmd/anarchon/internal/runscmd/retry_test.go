@@ -18,11 +18,13 @@ func TestRetry(t *testing.T) {
 	slot := cmdtest.At(t, "1 03:00")
 	h.Clock.Set(store.Time(slot - 1000))
 	mail := []string{"mail"}
-	if _, err := operator.RegisterJobs(t.Context(), h, mail, func() map[string]control.Definition {
+	definitions := func() map[string]control.Definition {
 		return map[string]control.Definition{"mail": {Schedule: schedule, Overlap: "skip", RetryFor: time.Hour}}
-	}); err != nil {
+	}
+	if _, err := operator.RegisterJobs(t.Context(), h, mail, definitions); err != nil {
 		t.Fatal(err)
 	}
+
 	h.Run("mail", schedule, "1 03:00", time.Minute, store.OutcomeFailed)
 	h.Clock.Advance(time.Minute)
 	won, err := h.Claim(t.Context(), store.ClaimRequest{
@@ -34,7 +36,9 @@ func TestRetry(t *testing.T) {
 	}
 	wantOutput(t, h, runsOptions{}, "mail  2027-03-01 03:00:00  1        a       1m\n    retry 1\n")
 	wantOutput(t, h, runsOptions{json: true}, `"slot":"2027-03-01T03:00:00Z"`, `"holder":"a"`, `"retry":1`)
-	if _, err := h.Finish(t.Context(), store.FinishRequest{Job: "mail", Slot: slot + 1, Token: won.Token, Outcome: store.OutcomeFailed, Error: "relay down"}); err != nil {
+
+	finish := store.FinishRequest{Job: "mail", Slot: slot + 1, Token: won.Token, Outcome: store.OutcomeFailed, Error: "relay down"}
+	if _, err := h.Finish(t.Context(), finish); err != nil {
 		t.Fatal(err)
 	}
 	const due, dueJSON = "retry 2 is due at 2027-03-01 03:03:", `"retry":1,"retryAt":"2027-03-01T03:03:`

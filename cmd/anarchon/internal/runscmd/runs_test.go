@@ -25,6 +25,7 @@ func TestRunsFit(t *testing.T) {
 	early.Instance = "a-long-name-of-a-cluster." + pod
 	early.StartedAt = slot - 200
 	early.Error = ""
+
 	var out bytes.Buffer
 	o := runsOptions{loc: time.UTC}
 	err := errors.Join(
@@ -33,12 +34,16 @@ func TestRunsFit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for line := range strings.Lines(out.String()) {
 		if n := utf8.RuneCountInString(strings.TrimSuffix(line, "\n")); n > 110 {
 			t.Errorf("%d columns: %s", n, line)
 		}
 	}
-	for _, want := range []string{pod + "  scheduled  handed over  +30.8s   2h5m\n    error: instance stops\n", "…", "x2k4q-1-72120f64  scheduled", "  -200ms  "} {
+	for _, want := range []string{
+		pod + "  scheduled  handed over  +30.8s   2h5m\n    error: instance stops\n",
+		"…", "x2k4q-1-72120f64  scheduled", "  -200ms  ",
+	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the output lacks %q:\n%s", want, &out)
 		}
