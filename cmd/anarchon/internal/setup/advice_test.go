@@ -42,6 +42,7 @@ func runInShell(t *testing.T, command, ownerURL string) {
 	if !strings.Contains(command, "url=@owner-url.txt") && !strings.Contains(command, "-store URL") {
 		t.Fatalf("the command names no server: %s", command)
 	}
+
 	dir := t.TempDir()
 	self, err := os.Executable()
 	if err == nil {
@@ -53,10 +54,12 @@ func runInShell(t *testing.T, command, ownerURL string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", strings.Replace(command, "-store URL", `-store "$URL"`, 1))
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "URL="+ownerURL, "PATH="+dir)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "URL="+ownerURL, "PATH="+dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", command, err, out)
+		t.Fatalf("running %s: %v\n%s", command, err, out)
 	}
 }
 
@@ -120,7 +123,10 @@ func (s *service) claim(b storekit.Backend) (store.ClaimAnswer, error) {
 func (s *service) awaitRun(b storekit.Backend) {
 	s.t.Helper()
 	var answer store.ClaimAnswer
-	await.Success(s.t, "a claim", func() (err error) { answer, err = s.claim(b); return err })
+	await.Success(s.t, "a claim", func() (err error) {
+		answer, err = s.claim(b)
+		return err
+	})
 	if answer.Verdict != store.VerdictWon {
 		s.t.Fatalf("claim = %+v; want a run", answer)
 	}
@@ -215,17 +221,19 @@ func TestMySQLAdvice(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer admin.Close()
+
 	runSQL := func(statements ...string) {
 		t.Helper()
 		for _, statement := range statements {
 			if _, err := admin.ExecContext(t.Context(), statement); err != nil {
-				t.Fatalf("%s: %v", statement, err)
+				t.Fatalf("executing %s: %v", statement, err)
 			}
 		}
 	}
 	urlOf := func(user string) string {
 		return (&url.URL{Scheme: "mysql", User: url.UserPassword(user, "pw"), Host: c.Addr(), Path: "/my-shop"}).String()
 	}
+
 	const table, user = "`my-shop`.cron_jobs", "'billing app'"
 	await.Success(t, "the server", func() error { return admin.PingContext(t.Context()) })
 	runSQL("CREATE DATABASE `my-shop`", "CREATE USER "+user+" IDENTIFIED BY 'pw'", "GRANT SELECT ON `my-shop`.* TO "+user)
@@ -236,6 +244,7 @@ func TestMySQLAdvice(t *testing.T) {
 
 	runSQL("REVOKE ALL ON " + table + " FROM " + user)
 	grant := s.awaitAdvice(b, "GRANT ")
+
 	reader, cfg := s.newBackend()
 	if err := reader.Configure(t.Context(), cfg); err != nil {
 		testerr.Fatal(t, err)
@@ -244,6 +253,7 @@ func TestMySQLAdvice(t *testing.T) {
 	if d, err := reader.Describe(t.Context()); err != nil || !strings.Contains(strings.Join(d.Warnings, "\n"), grant) {
 		t.Errorf("the warnings are %q, %v; want %q", d.Warnings, err, grant)
 	}
+
 	runSQL(grant)
 	s.awaitRun(b)
 

@@ -48,6 +48,7 @@ func TestStoreSetupPrints(t *testing.T) {
 	if err != nil || out != want {
 		t.Errorf("output:\n%s\nwant\n%s%v", out, want, err)
 	}
+
 	out, err = storeSetup(t, "postgres", "-print")
 	if err != nil || !strings.Contains(out, `CREATE SCHEMA "anarchon"`) || !strings.Contains(out, "-- GRANT SELECT ON") {
 		t.Errorf("without options: %v\n%s", err, out)
@@ -110,7 +111,7 @@ func (d *database) exec(sql string) {
 	}
 	defer conn.Close(context.Background())
 	if _, err := conn.PgConn().Exec(d.t.Context(), sql).ReadAll(); err != nil {
-		d.t.Fatalf("%s: %v", sql, err)
+		d.t.Fatalf("executing %s: %v", sql, err)
 	}
 }
 
@@ -126,6 +127,7 @@ func (d *database) use(role, schema string) error {
 		return err
 	}
 	defer b.Close(context.Background())
+
 	now := time.Now().UnixMilli()
 	won, err := b.Claim(d.t.Context(), store.ClaimRequest{
 		Job: "j", Slot: now, ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled, Lease: time.Minute,
@@ -134,6 +136,7 @@ func (d *database) use(role, schema string) error {
 	if err != nil || won.Verdict != store.VerdictWon {
 		return fmt.Errorf("claim: %+v, %w", won, err)
 	}
+
 	beat, err1 := b.Heartbeat(d.t.Context(), store.HeartbeatRequest{Job: "j", Slot: now, Token: won.Token, Lease: time.Minute})
 	end, err2 := b.Finish(d.t.Context(), store.FinishRequest{Job: "j", Slot: now, Token: won.Token, Outcome: store.OutcomeSuccess})
 	if err := errors.Join(err1, err2); err != nil || !beat.Renewed || !end.Recorded {
@@ -150,6 +153,7 @@ func (d *database) mustNotOwn(role, schema string) {
 		testerr.Fatal(d.t, err)
 	}
 	defer conn.Close(context.Background())
+
 	for _, sql := range []string{
 		"CREATE TABLE " + schema + ".mine (id int)", "DROP TABLE " + schema + ".attempt", "TRUNCATE " + schema + ".attempt",
 		"DELETE FROM " + schema + ".job", "UPDATE " + schema + ".meta SET value = '9'", "CREATE SCHEMA mine",
@@ -169,6 +173,7 @@ func TestStoreSetup(t *testing.T) {
 	if err := os.WriteFile(password, []byte(d.url("owner")+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	ways := map[string]func(schema string) (string, error){
 		"printed": func(schema string) (string, error) {
 			script, err := storeSetup(t, "postgres", "-config", "schema="+schema, "-role", "app")
@@ -182,16 +187,21 @@ func TestStoreSetup(t *testing.T) {
 			return storeSetup(t, "postgres", "-run", "-config", "url=@"+password, "-config", "schema="+schema, "-role", "app")
 		},
 	}
+
 	for name, way := range ways {
 		t.Run(name, func(t *testing.T) {
 			d := &database{t: t, c: d.c, root: d.root}
 			schema := "by_" + name
-			if err := d.use("app", schema); err == nil || !strings.Contains(err.Error(), "anarchon store setup postgres") || !strings.Contains(err.Error(), "GRANT CREATE ON DATABASE") {
-				t.Errorf("before the setup: %v; want an error that names the command and the privilege", err)
+			err := d.use("app", schema)
+			for _, want := range []string{"anarchon store setup postgres", "GRANT CREATE ON DATABASE"} {
+				if err == nil || !strings.Contains(err.Error(), want) {
+					t.Errorf("before the setup: %v; want an error with %q", err, want)
+				}
 			}
+
 			out, err := way(schema)
 			if err != nil {
-				t.Fatalf("%v\n%s", err, out)
+				t.Fatalf("setup: %v\n%s", err, out)
 			}
 			if err := d.use("app", schema); err != nil {
 				t.Error(err)
@@ -199,13 +209,20 @@ func TestStoreSetup(t *testing.T) {
 			d.mustNotOwn("app", schema)
 		})
 	}
+
 	t.Run("advice", func(t *testing.T) { testPostgresAdvice(t, &database{t: t, c: d.c, root: d.root}) })
 	t.Run("again", func(t *testing.T) {
 		out, err := storeSetup(t, "postgres", "-run", "-config", "url=@"+password, "-config", "schema=by_run")
-		if err != nil || !strings.Contains(out, `"by_run" is set up`) || !strings.Contains(out, `GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA "by_run" TO "NAME"`) {
-			t.Errorf("%v\n%s", err, out)
+		if err != nil {
+			t.Fatalf("setup: %v\n%s", err, out)
+		}
+		for _, want := range []string{`"by_run" is set up`, `GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA "by_run" TO "NAME"`} {
+			if !strings.Contains(out, want) {
+				t.Errorf("the output lacks %q:\n%s", want, out)
+			}
 		}
 	})
+
 	t.Run("refused", func(t *testing.T) {
 		// Each case needs its own schema, because the schema is created before the unknown role is
 		// detected.
