@@ -24,15 +24,22 @@ func TestBackgroundWorkContinuesAndLeavesNothing(t *testing.T) {
 	goroutines := runtime.NumGoroutine()
 	descriptors := openDescriptors()
 	processes := len(children(os.Getpid()))
+
 	ctx, cancel := context.WithCancel(t.Context())
-	if err := f.start(ctx, Command{Script: `(until [ -e $DIR/go ]; do sleep 0.01; done; echo late) &`})(); err != nil {
+	wait := f.start(ctx, Command{Script: `(until [ -e $DIR/go ]; do sleep 0.01; done; echo late) &`})
+	if err := wait(); err != nil {
 		t.Fatal(err)
 	}
 	cancel()
 	if err := f.run(Command{Script: ": >$DIR/go"}); err != nil {
 		t.Fatal(err)
 	}
-	f.background(func() error { f.runner.Drain(t.Context()); return nil })()
+
+	waitForDrain := f.background(func() error {
+		f.runner.Drain(t.Context())
+		return nil
+	})
+	waitForDrain()
 	f.wantLogged("line=late")
 	await.Until(t, "the release of goroutines, descriptors and watchdogs", func() bool {
 		return runtime.NumGoroutine() <= goroutines && openDescriptors() <= descriptors && len(children(os.Getpid())) <= processes
@@ -56,6 +63,7 @@ func TestBackgroundWorkIsTerminated(t *testing.T) {
 					t.Fatal(err)
 				}
 				child := f.pid("child")
+
 				switch why {
 				case "shutdown":
 					ctx, cancel := context.WithCancel(t.Context())
@@ -67,6 +75,7 @@ func TestBackgroundWorkIsTerminated(t *testing.T) {
 				case "death":
 					f.runner.Close()
 				}
+
 				await.ProcessExit(t, child)
 				if why != "death" {
 					f.wantLogged("why=" + why)
@@ -88,12 +97,14 @@ func TestWatchdogIsReplaced(t *testing.T) {
 	before := children(os.Getpid())
 	wait := f.start(t.Context(), Command{Script: stubbornScript})
 	shell, child := f.pid("shell"), f.pid("child")
+
 	for _, pid := range children(os.Getpid()) {
 		if pid != shell && !slices.Contains(before, pid) {
 			syscall.Kill(pid, syscall.SIGKILL)
 		}
 	}
 	await.Until(t, "a new watchdog", func() bool { return strings.Contains(f.read("log"), "was restarted") })
+
 	f.runner.Close()
 	if err := wait(); err == nil {
 		t.Error("the command succeeded although the Runner was closed")
@@ -104,6 +115,7 @@ func TestWatchdogIsReplaced(t *testing.T) {
 func TestSessionEndsOnAKernelThatAcceptsEveryOwner(t *testing.T) {
 	isIDInUse = func(int) bool { return true }
 	defer func() { isIDInUse = acceptsOwner }()
+
 	cmd := exec.Command("true")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Run(); err != nil {

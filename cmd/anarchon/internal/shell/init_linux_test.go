@@ -16,6 +16,7 @@ func startAsInit(f fixture, script string) (process *os.Process, exitCode func()
 	if err != nil {
 		f.Skipf("cannot create a PID namespace: %v", err)
 	}
+
 	wait := f.background(cmd.Wait)
 	return cmd.Process, func() int {
 		wait()

@@ -36,6 +36,7 @@ func TestTailIsBoundedText(t *testing.T) {
 			end.Write([]byte(strings.Repeat(filler, 1000)))
 		}
 		end.Write([]byte("last\n"))
+
 		got := lastText(end.String(), maxTailBytes)
 		if len(end.data) > 2*end.size() || len(got) > maxTailBytes+len("…") {
 			t.Errorf("%q: kept %d bytes and returned %d", filler, len(end.data), len(got))

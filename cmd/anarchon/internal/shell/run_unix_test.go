@@ -27,6 +27,7 @@ func TestMain(m *testing.M) {
 	if script == "" {
 		os.Exit(m.Run())
 	}
+
 	RunAsInit()
 	r, err := New(slog.Default())
 	if err == nil {
@@ -54,6 +55,7 @@ func newFixture(t *testing.T) fixture {
 	if f.runner, err = New(slog.New(slog.NewTextHandler(log, nil))); err != nil {
 		t.Fatal(err)
 	}
+
 	f.runner.linger = time.Hour
 	t.Cleanup(func() {
 		f.runner.Close()
@@ -75,7 +77,8 @@ func (f fixture) background(run func() error) (wait func() error) {
 }
 
 func (f fixture) start(ctx context.Context, c Command) (wait func() error) {
-	c.Job, c.Env = "report", append(f.env(), c.Env...)
+	c.Job = "report"
+	c.Env = append(f.env(), c.Env...)
 	return f.background(func() error { return f.runner.Run(ctx, c) })
 }
 
@@ -132,6 +135,7 @@ func TestRunReportsFailure(t *testing.T) {
 			t.Errorf("%s: got %v, want %s", script, err, want)
 		}
 	}
+
 	if err := f.run(Command{Shell: "/missing/shell"}); err == nil || !strings.Contains(err.Error(), "/missing/shell") {
 		t.Errorf("got %v, want an error that names the shell", err)
 	}
@@ -144,8 +148,12 @@ func TestRunPassesInputAndReturnsBothStreams(t *testing.T) {
 	if !ok || err.Error() != "exit status 1; stderr: oops" {
 		t.Fatalf("got %v, want an *Error without stdout in its text", err)
 	}
-	if !strings.HasSuffix(failure.Stdout, "x\nend") || len(failure.Stdout) > maxStreamBytes+len("…") || failure.Stderr != "oops" {
-		t.Errorf("got stdout %q and stderr %q, want the ends of the streams", failure.Stdout, failure.Stderr)
+
+	if !strings.HasSuffix(failure.Stdout, "x\nend") || len(failure.Stdout) > maxStreamBytes+len("…") {
+		t.Errorf("Stdout = %q, want at most the last %d bytes of the input", failure.Stdout, maxStreamBytes)
+	}
+	if failure.Stderr != "oops" {
+		t.Errorf("Stderr = %q, want oops", failure.Stderr)
 	}
 	f.wantLogged("job=report slot=1970-01-01T00:00:01.5Z stream=stderr line=oops\n")
 }
@@ -158,7 +166,11 @@ func TestRunKeepsMessageAboveLongStack(t *testing.T) {
 	if !ok || !strings.HasSuffix(err.Error(), "row\n"+message) {
 		t.Fatalf("got %v, want an *Error that ends with the message", err)
 	}
-	if !strings.Contains(failure.Stderr, message+frame) || !strings.HasSuffix(failure.Stderr, frame+"\n\t…") || len(failure.Stderr) > maxStreamBytes+len("…") {
+
+	if limit := maxStreamBytes + len("…"); len(failure.Stderr) > limit {
+		t.Errorf("Stderr has %d bytes, want at most %d", len(failure.Stderr), limit)
+	}
+	if !strings.Contains(failure.Stderr, message+frame) || !strings.HasSuffix(failure.Stderr, frame+"\n\t…") {
 		t.Errorf("got stderr %q, want the message, the first frames and an ellipsis", failure.Stderr)
 	}
 }
@@ -168,6 +180,7 @@ func TestShellReceivesEnvironmentAsInCron(t *testing.T) {
 	if err != nil {
 		t.Skip(err)
 	}
+
 	f := newFixture(t)
 	env := []string{"SHELL=/usr/sbin/nologin", "my.var=kept"}
 	for _, shell := range []string{"", bash} {
@@ -194,6 +207,7 @@ func TestSyntaxErrorDoesNotQuoteCommand(t *testing.T) {
 			}
 		}
 	}
+
 	const others = "psql: syntax error at or near x\n/bin/sh: 1: backup: not found"
 	if got := hideSyntaxErrors(others, systemShell); got != others {
 		t.Errorf("got %q, want other messages unchanged", got)
@@ -207,6 +221,7 @@ func TestCancelLetsChildrenCleanUp(t *testing.T) {
 		sh -c 'trap "sleep 0.2; echo done >$DIR/cleaned; exit" TERM; echo $$ >$DIR/child; while :; do sleep 0.05; done' >/dev/null 2>&1 &
 		while :; do sleep 0.05; done`})
 	f.pid("child")
+
 	cause := errors.New("lease lost")
 	cancel(cause)
 	if err := wait(); !errors.Is(err, cause) || !strings.Contains(err.Error(), "exit status 0") {
@@ -224,6 +239,7 @@ func TestCancelKillsAfterDelay(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	wait := f.start(ctx, Command{KillAfter: 20 * time.Millisecond, Script: stubbornScript})
 	child := f.pid("child")
+
 	cancel()
 	if err := wait(); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "signal: killed") {
 		t.Errorf("got %v, want the cause and the signal", err)
@@ -235,6 +251,7 @@ func TestDaemonDoesNotDelayRun(t *testing.T) {
 	if _, err := exec.LookPath("setsid"); err != nil {
 		t.Skip(err)
 	}
+
 	f := newFixture(t)
 	f.runner.linger = 10 * time.Millisecond
 	err := f.run(Command{Script: `setsid sh -c 'trap "echo alive; exit" USR1; echo $$ >$DIR/daemon; while [ -d $DIR ]; do sleep 0.05; done' &
@@ -242,6 +259,7 @@ func TestDaemonDoesNotDelayRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	syscall.Kill(f.pid("daemon"), syscall.SIGUSR1)
 	await.Until(t, "the daemon's output", func() bool { return strings.Contains(f.read("log"), "line=alive") })
 }
@@ -254,6 +272,7 @@ func TestCommandsEndWithKilledScheduler(t *testing.T) {
 		t.Fatal(err)
 	}
 	shell, child := f.pid("shell"), f.pid("child")
+
 	syscall.Kill(-scheduler.Process.Pid, syscall.SIGKILL)
 	scheduler.Wait()
 	await.ProcessExit(t, child)
@@ -268,6 +287,7 @@ func TestCommandCleansUpAfterKilledScheduler(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.pid("shell")
+
 	scheduler.Process.Kill()
 	scheduler.Wait()
 	f.pid("cleaned")
@@ -286,6 +306,7 @@ func TestRunAsUser(t *testing.T) {
 	if err != nil || os.Geteuid() != 0 {
 		t.Skip("this test needs root and the account daemon")
 	}
+
 	f := newFixture(t)
 	c := Command{User: "daemon", Script: `echo $(id -u),$(id -g),$HOME,$USER,$LOGNAME`}
 	for _, home := range []string{os.Getenv("HOME"), "/custom"} {
@@ -294,6 +315,7 @@ func TestRunAsUser(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	ids := "line=" + account.Uid + "," + account.Gid + ","
 	f.wantLogged(ids+account.HomeDir+",daemon,daemon\n", ids+"/custom,daemon,daemon\n")
 }
@@ -314,6 +336,7 @@ func BenchmarkRun(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer r.Close()
+
 	for b.Loop() {
 		if err := r.Run(b.Context(), Command{Script: ":"}); err != nil {
 			b.Fatal(err)

@@ -20,6 +20,7 @@ func BenchmarkSimultaneousCommands(b *testing.B) {
 		few.measure(b, 100)
 		many.measure(b, 1000)
 	}
+
 	b.ReportMetric(0, "ns/op")
 	report := func(phase string, few, many time.Duration) {
 		b.ReportMetric(few.Seconds()*1000/float64(b.N), phase+"-100-ms")
@@ -41,6 +42,7 @@ func (p *phaseCosts) measure(b *testing.B, commands int) {
 		b.Fatal(err)
 	}
 	defer r.Close()
+
 	path := filepath.Join(b.TempDir(), "fifo")
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
 		b.Fatal(err)
@@ -49,6 +51,7 @@ func (p *phaseCosts) measure(b *testing.B, commands int) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	before := cpuTime(b)
 	var runs sync.WaitGroup
 	for range commands {
@@ -63,9 +66,11 @@ func (p *phaseCosts) measure(b *testing.B, commands int) {
 		<-output
 	}
 	started := cpuTime(b)
+	p.start += started - before
+
 	fifo.Close()
 	runs.Wait()
-	p.start, p.end = p.start+started-before, p.end+cpuTime(b)-started
+	p.end += cpuTime(b) - started
 }
 
 // lineSignal receives a value for each log line.

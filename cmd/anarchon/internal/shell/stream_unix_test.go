@@ -18,6 +18,7 @@ func TestFailureKeepsItsCauseWhileTheLogIsStalled(t *testing.T) {
 	reader, writer := io.Pipe()
 	f.runner.log = slog.New(slog.NewTextHandler(writer, nil))
 	f.runner.linger = time.Millisecond
+
 	// The command continues when the first byte of its first line has been read from the log.
 	wait := f.background(func() error {
 		return f.runner.Run(t.Context(), Command{Env: f.env(), Script: `echo first >&2
@@ -29,9 +30,11 @@ func TestFailureKeepsItsCauseWhileTheLogIsStalled(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(f.dir, "stalled"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := wait(); err == nil || !strings.HasSuffix(err.Error(), "first\nthe-cause") {
 		t.Errorf("got %v, want an error that ends with both lines", err)
 	}
+
 	log := bufio.NewScanner(reader)
 	log.Scan()
 	if !log.Scan() || !strings.HasSuffix(log.Text(), "line=the-cause") {

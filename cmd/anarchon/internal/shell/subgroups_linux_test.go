@@ -31,6 +31,7 @@ func TestCancelTerminatesSubgroup(t *testing.T) {
 	wait := f.start(ctx, Command{KillAfter: time.Hour, Script: underTimeout(t,
 		`exec >/dev/null 2>&1; trap "echo done >$DIR/cleaned; exit" TERM; echo $$ >$DIR/child; while :; do sleep 0.05; done`)})
 	f.pid("child")
+
 	cancel()
 	wait()
 	if f.read("cleaned") == "" {
@@ -44,6 +45,7 @@ func TestCancelKillsSubgroupAfterDelay(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	wait := f.start(ctx, Command{KillAfter: 20 * time.Millisecond, Script: underTimeout(t, ignoresTermScript)})
 	child := f.pid("child")
+
 	cancel()
 	wait()
 	await.ProcessExit(t, child)
@@ -56,6 +58,7 @@ func TestSubgroupEndsWithKilledScheduler(t *testing.T) {
 		t.Fatal(err)
 	}
 	child := f.pid("child")
+
 	scheduler.Process.Signal(syscall.SIGKILL)
 	scheduler.Wait()
 	await.ProcessExit(t, child)

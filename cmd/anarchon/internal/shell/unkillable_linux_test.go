@@ -31,6 +31,7 @@ func TestRunWaitsForUnkillableProcesses(t *testing.T) {
 	if err := CheckUser("daemon"); err != nil || os.Geteuid() != 0 {
 		t.Skip("this test needs root and the account daemon")
 	}
+
 	f := newFixture(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	returned := make(chan struct{})
@@ -41,20 +42,24 @@ func TestRunWaitsForUnkillableProcesses(t *testing.T) {
 		}
 		return f.runner.Run(ctx, Command{User: "daemon", Script: `sleep 600 & echo "pids $$ $! ."; wait`, Env: f.env()})
 	})
+
 	var shell, child int
 	await.Success(t, "the process ids", func() error {
 		_, ids, _ := strings.Cut(f.read("log"), "pids ")
 		_, err := fmt.Sscanf(ids, "%d %d .", &shell, &child)
 		return err
 	})
+
 	cancel()
 	await.Until(t, "the error", func() bool { return strings.Contains(f.read("log"), "cannot be killed") })
+
 	syscall.Kill(shell, syscall.SIGKILL)
 	select {
 	case <-returned:
 		t.Error("Run returned although a process remained")
 	case <-time.After(2 * maxPollInterval):
 	}
+
 	syscall.Kill(child, syscall.SIGKILL)
 	wait()
 	if n := strings.Count(f.read("log"), "level=ERROR"); n != 1 {
