@@ -44,6 +44,7 @@ func TestNamespacePrecedence(t *testing.T) {
 			if !c.lacksOption {
 				p.Info.Options = []storekit.Option{{Name: "namespace", Default: "default"}}
 			}
+
 			cmd := &cobra.Command{SilenceErrors: true, SilenceUsage: true, RunE: func(*cobra.Command, []string) (err error) {
 				p.Config = where.config.Values()
 				p, err = where.applyNamespace(p)
@@ -51,6 +52,7 @@ func TestNamespacePrecedence(t *testing.T) {
 			}}
 			where.Add(cmd)
 			cmd.SetArgs(strings.Fields(c.flags))
+
 			err := cmd.Execute()
 			if strings.Contains(log.String(), "ends in a line break") != c.wantWarning {
 				t.Errorf("the log is %q; want a warning: %v", log.String(), c.wantWarning)
