@@ -14,7 +14,9 @@ import (
 
 // ContainerCPU reads a container's CPU time from cgroup v1 or v2.
 func ContainerCPU(ctx context.Context, c *containers.Container) (time.Duration, error) {
-	used, err := c.Exec(ctx, "sh", "-c", "cat /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || sed -n 's/usage_usec //p' /sys/fs/cgroup/cpu.stat | sed 's/$/000/'")
+	const script = "cat /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || " +
+		"sed -n 's/usage_usec //p' /sys/fs/cgroup/cpu.stat | sed 's/$/000/'"
+	used, err := c.Exec(ctx, "sh", "-c", script)
 	if err != nil {
 		return 0, err
 	}
@@ -54,6 +56,7 @@ func parseStat(stat string) (time.Duration, error) {
 	if len(fields) < 13 {
 		return 0, fmt.Errorf("%q has %d fields; want 13", stat, len(fields))
 	}
+
 	user, err1 := strconv.ParseInt(fields[11], 10, 64)
 	system, err2 := strconv.ParseInt(fields[12], 10, 64)
 	return time.Duration(user+system) * Tick, errors.Join(err1, err2)
