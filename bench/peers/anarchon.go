@@ -32,6 +32,7 @@ func (a anarchon) start(ctx context.Context, in *instance) (stop func()) {
 	if in.Store == "redis" {
 		url = "redis://" + in.Addr
 	}
+
 	behind := time.Duration(in.Index) * a.skew
 	quiet := slog.New(slog.DiscardHandler)
 	p := storekit.Plugin{Name: in.Store, Config: map[string]any{"url": url}, Logger: quiet}
@@ -39,19 +40,26 @@ func (a anarchon) start(ctx context.Context, in *instance) (stop func()) {
 		p.Name = ""
 		p.InProcess = backends[in.Store]
 	}
+
 	plugin := must(storekit.Open(ctx, p))
 	if !a.inProcess {
 		*in.pids = append(*in.pids, plugin.PID())
 	}
+
 	s, err := core.New(plugin, core.Options{
-		Logger: quiet, Timing: core.Timing{Jitter: a.jitter}, Now: func() time.Time { return time.Now().Add(-behind) },
+		Logger: quiet,
+		Timing: core.Timing{Jitter: a.jitter},
+		Now:    func() time.Time { return time.Now().Add(-behind) },
 		OnEvent: func(e core.Event) {
 			if e, ok := e.(core.Skipped); ok { // printed only if a slot is lost or the measurement fails; see printStderr
-				fmt.Fprintf(os.Stderr, "instance %d, %s, slot %s: skipped, %s by %v %s\n", in.Index, e.Job, time.UnixMilli(e.Slot).UTC().Format(time.TimeOnly), e.Reason, e.By, e.Holder)
+				slot := time.UnixMilli(e.Slot).UTC().Format(time.TimeOnly)
+				fmt.Fprintf(os.Stderr, "instance %d, %s, slot %s: skipped, %s by %v %s\n",
+					in.Index, e.Job, slot, e.Reason, e.By, e.Holder)
 			}
 		},
 	})
 	check(err)
+
 	for i := range in.Jobs {
 		schedule := must(cron.Parse(in.cron(i), time.UTC))
 		err = s.Add(core.Job{Name: job(i), Schedule: schedule, Handler: func(_ context.Context, run core.Run) error {
@@ -60,12 +68,14 @@ func (a anarchon) start(ctx context.Context, in *instance) (stop func()) {
 		}})
 		check(err)
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		s.Run(ctx)
 	}()
+
 	return func() {
 		cancel()
 		<-done
@@ -75,11 +85,16 @@ func (a anarchon) start(ctx context.Context, in *instance) (stop func()) {
 
 // fillAnarchon creates anarchon's tables, and fills the histories with successful runs.
 func fillAnarchon(ctx context.Context, in instance, gap time.Duration) error {
-	plugin, err := storekit.Open(ctx, storekit.Plugin{InProcess: postgresstore.New, Config: map[string]any{"url": postgresURL(in.Addr)}, Logger: slog.New(slog.DiscardHandler)})
+	plugin, err := storekit.Open(ctx, storekit.Plugin{
+		InProcess: postgresstore.New,
+		Config:    map[string]any{"url": postgresURL(in.Addr)},
+		Logger:    slog.New(slog.DiscardHandler),
+	})
 	if err != nil {
 		return err
 	}
 	plugin.Close()
+
 	return fillHistory(ctx, in, gap, `
 INSERT INTO anarchon.job (namespace, name, newest, last_token, history, ended, oldest)
 SELECT 'default', name::bytea, max(ms), max(ms), count(*), count(*), min(ms) FROM past GROUP BY name ORDER BY name;

@@ -38,6 +38,7 @@ func startAsynq(in *instance, scheduling bool, options func(asynqRun) []asynq.Op
 		Concurrency: in.Jobs, // the other schedulers have no concurrency limit
 		LogLevel:    asynq.FatalLevel,
 	})
+
 	err := server.Start(asynq.HandlerFunc(func(_ context.Context, t *asynq.Task) error {
 		var r asynqRun
 		if err := json.Unmarshal(t.Payload(), &r); err != nil {
@@ -47,15 +48,19 @@ func startAsynq(in *instance, scheduling bool, options func(asynqRun) []asynq.Op
 		return nil
 	}))
 	check(err)
+
 	if !scheduling {
 		return server.Shutdown
 	}
-	scheduler := asynq.NewScheduler(redis, &asynq.SchedulerOpts{LogLevel: asynq.FatalLevel, PreEnqueueFunc: func(t *asynq.Task, _ []asynq.Option) {
+
+	setSlot := func(t *asynq.Task, _ []asynq.Option) {
 		var r asynqRun
 		json.Unmarshal(t.Payload(), &r) // cannot fail: the payload is created below
 		r.Slot = in.slot(r.Job, time.Now())
 		*t = *asynq.NewTask(t.Type(), payload(r), options(r)...)
-	}})
+	}
+	scheduler := asynq.NewScheduler(redis, &asynq.SchedulerOpts{LogLevel: asynq.FatalLevel, PreEnqueueFunc: setSlot})
+
 	// asynq's cron syntax has no seconds, and @every counts from the scheduler's start. The
 	// scheduler is therefore started exactly at a slot.
 	spec := "0 3 1 1 *"
@@ -65,10 +70,12 @@ func startAsynq(in *instance, scheduling bool, options func(asynqRun) []asynq.Op
 	for i := range in.Jobs {
 		must(scheduler.Register(spec, asynq.NewTask("job", payload(asynqRun{Job: i}))))
 	}
+
 	if in.Period > 0 {
 		time.Sleep(time.Until(in.slot(0, time.Now()).Add(in.Period)))
 	}
 	check(scheduler.Start())
+
 	return func() {
 		scheduler.Shutdown()
 		server.Shutdown()

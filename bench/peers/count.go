@@ -26,6 +26,7 @@ func count(starts []start, w workload, first time.Time) (c counts) {
 	shares := map[share]int{}
 	busiest := make([]int, w.slots)
 	firsts := map[run]time.Duration{}
+
 	for _, s := range starts {
 		at := time.UnixMicro(s.At)
 		slot := at.Truncate(w.period)
@@ -36,19 +37,23 @@ func count(starts []start, w workload, first time.Time) (c counts) {
 		if slot.Before(first) || r.slot >= w.slots {
 			continue
 		}
+
 		c.runs++
 		own := share{slot: r.slot, instance: s.Instance}
 		shares[own]++
 		busiest[r.slot] = max(busiest[r.slot], shares[own])
+
 		times[r]++
 		late := at.Sub(slot)
 		if earliest, ok := firsts[r]; !ok || late < earliest {
 			firsts[r] = late
 		}
 	}
+
 	for _, n := range busiest {
 		c.busiest += n
 	}
+
 	var lates []time.Duration
 	for r, n := range times {
 		lates = append(lates, firsts[r])
@@ -59,9 +64,11 @@ func count(starts []start, w workload, first time.Time) (c counts) {
 		}
 	}
 	c.lost = w.jobs*w.slots - len(times)
+
 	if len(lates) == 0 {
 		return c
 	}
+
 	slices.Sort(lates)
 	c.median = lates[len(lates)/2]
 	c.p99 = lates[len(lates)*99/100]

@@ -28,10 +28,12 @@ func (g gocronLocker) start(_ context.Context, in *instance) (stop func()) {
 		locker := must(redislock.NewRedisLocker(client, redislock.WithTries(1)))
 		options = append(options, gocron.WithDistributedLocker(locker))
 	}
+
 	s := must(gocron.NewScheduler(options...))
 	for i := range in.Jobs {
 		must(s.NewJob(gocron.CronJob(in.cron(i), true), gocron.NewTask(in.ran, i, time.Time{}), gocron.WithName(job(i))))
 	}
+
 	s.Start()
 	return func() {
 		s.Shutdown()

@@ -27,13 +27,17 @@ func fillHistory(ctx context.Context, in instance, gap time.Duration, insert str
 	var names, schedules []string
 	var latest []time.Time
 	for i := range in.Jobs {
-		names, schedules, latest = append(names, job(i)), append(schedules, in.cron(i)), append(latest, in.slot(i, time.Now()))
+		names = append(names, job(i))
+		schedules = append(schedules, in.cron(i))
+		latest = append(latest, in.slot(i, time.Now()))
 	}
+
 	return withPool(ctx, in.Addr, func(db *pgxpool.Pool) error {
 		return db.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
 			if _, err := conn.Exec(ctx, createPastRuns, names, schedules, latest, gap, historySize); err != nil {
 				return err
 			}
+
 			// Flush the counters first, or autovacuum would take the inserted rows for later changes.
 			for _, statement := range []string{insert, "DROP TABLE past", "SELECT pg_stat_force_next_flush()", "VACUUM ANALYZE", "CHECKPOINT"} {
 				if _, err := conn.Exec(ctx, statement); err != nil {
@@ -92,9 +96,11 @@ func (r result) verifyUpkeep() error {
 	if r.fill == nil {
 		return nil
 	}
+
 	u := r.store.upkeep
 	runs := int64(r.runs)
 	full := int64(r.workload.jobs * historySize)
+
 	var errs []error
 	if u.rows < full*8/10 || u.rows > full*12/10 {
 		errs = append(errs, fmt.Errorf("the history has %d runs; want about %d", u.rows, full))

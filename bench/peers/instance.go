@@ -48,24 +48,32 @@ func runChild(o childConfig, in io.Reader, out io.Writer) {
 		check(reportIdleCost(idleSubjects[o.Subject], o.Instance, out))
 		return
 	}
-	subject, answer := subjects[o.Subject], json.NewEncoder(out)
+
+	subject := subjects[o.Subject]
+	pids := []int{os.Getpid()}
+	inst := o.Instance
+	inst.pids = &pids
+
 	var mu sync.Mutex
 	starts := make([]start, 0, 4*o.Instance.Jobs)
-	inst, pids := o.Instance, []int{os.Getpid()}
-	inst.pids = &pids
 	inst.ran = func(job int, slot time.Time) {
 		s := start{Instance: inst.Index, Job: job, At: time.Now().UnixMicro()}
 		if !slot.IsZero() {
 			s.Slot = slot.UnixMicro()
 		}
+
 		mu.Lock()
 		starts = append(starts, s)
 		mu.Unlock()
+
 		time.Sleep(subject.work)
 	}
+
 	stop := subject.start(context.Background(), &inst)
 	defer stop()
 	check(awaitIdle(pids))
+
+	answer := json.NewEncoder(out)
 	check(answer.Encode(ready{pids}))
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		mu.Lock()
@@ -95,29 +103,40 @@ func awaitIdle(pids []int) error {
 		if err != nil {
 			return err
 		}
+
 		if idleSince.IsZero() || u.cpu-base > rig.Tick {
-			idleSince, base = time.Now(), u.cpu
+			idleSince = time.Now()
+			base = u.cpu
 		} else if time.Since(idleSince) >= idleWindow {
 			return nil
 		}
 	}
+
 	return fmt.Errorf("the instance was not idle for %v during its first %v; use fewer jobs, or measure on an idle machine", idleWindow, startupTimeout)
 }
 
 // reportIdleCost measures the cost of jobs that are not due and writes the result to out.
 func reportIdleCost(s subject, inst instance, out io.Writer) error {
 	pids := []int{os.Getpid()}
-	inst.pids, inst.ran = &pids, func(int, time.Time) {}
+	inst.pids = &pids
+	inst.ran = func(int, time.Time) {}
+
 	bytes, goroutines := inUse()
 	began := time.Now()
 	stop := s.start(context.Background(), &inst)
 	took := time.Since(began)
 	defer stop()
+
 	if err := awaitIdle(pids); err != nil {
 		return err
 	}
-	after, now := inUse()
-	return json.NewEncoder(out).Encode(waits{Bytes: (after - bytes) / float64(inst.Jobs), Goroutines: now - goroutines, Add: took.Seconds()})
+
+	bytesAfter, goroutinesAfter := inUse()
+	return json.NewEncoder(out).Encode(waits{
+		Bytes:      (bytesAfter - bytes) / float64(inst.Jobs),
+		Goroutines: goroutinesAfter - goroutines,
+		Add:        took.Seconds(),
+	})
 }
 
 // inUse returns the size of the live heap and the stacks in bytes, and the number of goroutines.

@@ -37,10 +37,17 @@ type result struct {
 // plus adds another round of the subject.
 func (r result) plus(s result) result {
 	return result{
-		subject: s.subject, workload: s.workload,
+		subject:  s.subject,
+		workload: s.workload,
 		counts: counts{
-			runs: r.runs + s.runs, busiest: r.busiest + s.busiest, once: r.once + s.once, more: r.more + s.more, lost: r.lost + s.lost,
-			median: r.median + s.median, p99: r.p99 + s.p99, longest: max(r.longest, s.longest),
+			runs:    r.runs + s.runs,
+			busiest: r.busiest + s.busiest,
+			once:    r.once + s.once,
+			more:    r.more + s.more,
+			lost:    r.lost + s.lost,
+			median:  r.median + s.median,
+			p99:     r.p99 + s.p99,
+			longest: max(r.longest, s.longest),
 		},
 		store:       r.store.plus(s.store),
 		instances:   r.instances.plus(s.instances),
@@ -63,6 +70,7 @@ type trial struct {
 func measure(ctx context.Context, session []int, w workload) (results []result, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	var trials []*trial
 	for turn, i := range session {
 		s := subjects[i]
@@ -77,12 +85,14 @@ func measure(ctx context.Context, session []int, w workload) (results []result, 
 		t.stop(err != nil)
 		return nil
 	})
+
 	if err := forEach(ctx, trials, (*trial).launch); err != nil {
 		return nil, err
 	}
 	if err := forEach(ctx, trials, (*trial).measure); err != nil {
 		return nil, err
 	}
+
 	for _, t := range trials {
 		results = append(results, t.result)
 	}
@@ -100,6 +110,7 @@ func forEach(ctx context.Context, trials []*trial, f func(*trial, context.Contex
 			}
 		})
 	}
+
 	wg.Wait()
 	return errors.Join(errs...)
 }
@@ -110,12 +121,15 @@ func (t *trial) launch(ctx context.Context) (err error) {
 		return err
 	}
 	t.template.Addr = t.server.Addr()
+
 	if t.fill != nil {
 		if err := t.fill(ctx, t.template, t.workload.period); err != nil {
 			return err
 		}
 	}
-	if t.group, err = launchAll(ctx, t.index, t.template); err != nil || t.due != dueTogether {
+
+	t.group, err = launchAll(ctx, t.index, t.template)
+	if err != nil || t.due != dueTogether {
 		return err
 	}
 	return t.group.awaitFirstSlot(ctx, t.template)
@@ -128,6 +142,7 @@ func (t *trial) measure(ctx context.Context) (err error) {
 	} else {
 		err = t.measureLight(ctx)
 	}
+
 	if err == nil && t.fill != nil {
 		t.store.rows, err = countHistory(ctx, t.server.Addr())
 	}
@@ -140,6 +155,7 @@ func (t *trial) measureTogether(ctx context.Context) error {
 	// Skip at least one more slot. The first may have been a catch-up, which opens only a few
 	// connections.
 	first := t.template.slot(0, time.Now().Add(sampleLead+w.period/2)).Add(time.Duration(1+w.warmSlots) * w.period)
+
 	load0, usage0, err := t.group.sampleBefore(ctx, t.server, first)
 	if err != nil {
 		return err
@@ -148,6 +164,7 @@ func (t *trial) measureTogether(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	t.store = load1.minus(load0)
 	t.instances = usage{cpu: usage1.cpu - usage0.cpu, memory: usage1.memory / privateCopies}
 	t.counts, err = t.group.count(w, first)
@@ -160,6 +177,7 @@ func (t *trial) measureTogether(ctx context.Context) error {
 func (t *trial) measureLight(ctx context.Context) (err error) {
 	w := t.workload
 	first := time.Now().Add(time.Duration(w.warmSlots) * w.period)
+
 	var loads [3]load
 	for i, at := range []time.Time{first, first, first.Add(time.Duration(w.slots) * w.period)} {
 		sleepUntil(ctx, at)
@@ -167,6 +185,7 @@ func (t *trial) measureLight(ctx context.Context) (err error) {
 			return err
 		}
 	}
+
 	t.store = loads[2].minus(loads[1])
 	t.readingCost = loads[1].cpu - loads[0].cpu
 	t.store.cpu -= t.readingCost
@@ -200,6 +219,7 @@ func launchAll(ctx context.Context, subject int, in instance) (g group, err erro
 		g = append(g, p)
 		time.Sleep(launchInterval)
 	}
+
 	for _, p := range g {
 		var r ready
 		if err := p.read(&r); err != nil {
@@ -220,10 +240,13 @@ func (g group) awaitFirstSlot(ctx context.Context, in instance) error {
 		if err != nil {
 			return err
 		}
-		if c := count(starts, workload{jobs: in.Jobs, period: in.Period, slots: 1}, next.Add(-in.Period)); c.lost < in.Jobs/2 {
+
+		oneSlot := workload{jobs: in.Jobs, period: in.Period, slots: 1}
+		if c := count(starts, oneSlot, next.Add(-in.Period)); c.lost < in.Jobs/2 {
 			return nil
 		}
 	}
+
 	return fmt.Errorf("most jobs did not run in any of the first %d slots; use fewer jobs, or measure on an idle machine", maxStartupSlots)
 }
 
@@ -237,7 +260,9 @@ func (g group) sampleBefore(ctx context.Context, s *server, slot time.Time) (l l
 		}
 		u = u.plus(one)
 	}
-	if l, err = s.load(ctx); err == nil && time.Now().After(slot) {
+
+	l, err = s.load(ctx)
+	if err == nil && time.Now().After(slot) {
 		err = fmt.Errorf("sampling took longer than %v and overlapped the next slot; measure on an idle machine", sampleLead)
 	}
 	return l, u, err
@@ -263,6 +288,7 @@ func (g group) count(w workload, first time.Time) (c counts, err error) {
 		if err != nil {
 			return c, err
 		}
+
 		all = append(all, starts...)
 		c = count(all, w, first)
 		if c.lost == 0 || time.Now().After(end) {
@@ -308,6 +334,7 @@ func measureIdle(ctx context.Context, i, jobs int) (w waits, err error) {
 		defer s.close()
 		addr = s.Addr()
 	}
+
 	p, err := launch(ctx, childConfig{Subject: i, Waiting: true, Instance: instance{Store: idleSubjects[i].store, Addr: addr, Jobs: jobs}})
 	if err != nil {
 		return w, err

@@ -30,10 +30,12 @@ func copySelf() (string, error) {
 		return "", err
 	}
 	defer self.Close()
+
 	to, err := os.CreateTemp("", "peers-")
 	if err != nil {
 		return "", err
 	}
+
 	_, err = io.Copy(to, self)
 	err = errors.Join(err, to.Chmod(0o700), to.Close())
 	if err != nil {
@@ -48,13 +50,16 @@ func launch(ctx context.Context, o childConfig) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	self, remove := "/proc/self/exe", func() {}
+
+	self := "/proc/self/exe"
+	remove := func() {}
 	if o.Instance.Index < privateCopies {
 		if self, err = copySelf(); err != nil {
 			return nil, err
 		}
 		remove = func() { os.Remove(self) }
 	}
+
 	p := &process{cmd: exec.CommandContext(ctx, self), errors: new(bytes.Buffer), remove: remove}
 	p.cmd.Env = append(os.Environ(), childConfigVariable+"="+string(text))
 	p.cmd.Stderr = p.errors
@@ -66,6 +71,7 @@ func launch(ctx context.Context, o childConfig) (*process, error) {
 		return nil, err
 	}
 	p.out = json.NewDecoder(out)
+
 	if err := p.cmd.Start(); err != nil {
 		p.remove()
 		return nil, err
@@ -114,7 +120,8 @@ func (u usage) plus(v usage) usage { return usage{cpu: u.cpu + v.cpu, memory: u.
 func readUsage(pids []int, withMemory bool) (total usage, err error) {
 	for _, pid := range pids {
 		var u usage
-		if u.cpu, err = rig.ProcessCPU(pid); err == nil && withMemory {
+		u.cpu, err = rig.ProcessCPU(pid)
+		if err == nil && withMemory {
 			u.memory, err = rig.ProcessMemory(pid)
 		}
 		if err != nil {

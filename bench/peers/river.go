@@ -30,23 +30,32 @@ func startRiver(ctx context.Context, in *instance) (stop func()) {
 	var jobs []*river.PeriodicJob
 	for i := range in.Jobs {
 		schedule := must(parser.Parse(in.cron(i)))
-		jobs = append(jobs, river.NewPeriodicJob(schedule, func() (river.JobArgs, *river.InsertOpts) { return riverJob{Job: i, Slot: in.slot(i, time.Now())}, nil }, &river.PeriodicJobOpts{ID: job(i)}))
+		newRun := func() (river.JobArgs, *river.InsertOpts) {
+			return riverJob{Job: i, Slot: in.slot(i, time.Now())}, nil
+		}
+		jobs = append(jobs, river.NewPeriodicJob(schedule, newRun, &river.PeriodicJobOpts{ID: job(i)}))
 	}
+
 	workers := river.NewWorkers()
 	river.AddWorker(workers, river.WorkFunc(func(_ context.Context, j *river.Job[riverJob]) error {
 		in.ran(j.Args.Job, j.Args.Slot)
 		return nil
 	}))
+
 	client, err := river.NewClient(riverpgxv5.New(pool), &river.Config{
 		Logger:       slog.New(slog.DiscardHandler),
 		PeriodicJobs: jobs,
-		Queues:       map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: min(in.Jobs, river.QueueNumWorkersMax)}}, // the other schedulers have no concurrency limit
-		Workers:      workers,
+		Queues: map[string]river.QueueConfig{
+			// The other schedulers have no concurrency limit.
+			river.QueueDefault: {MaxWorkers: min(in.Jobs, river.QueueNumWorkersMax)},
+		},
+		Workers: workers,
 
 		CompletedJobRetentionPeriod: historySize * in.Period, // keep as many runs as anarchon does
 	})
 	check(err)
 	check(client.Start(ctx))
+
 	return func() {
 		client.Stop(context.WithoutCancel(ctx))
 		pool.Close()

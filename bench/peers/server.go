@@ -27,6 +27,7 @@ func serve(ctx context.Context, kind string) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	s := &server{Container: c, kind: kind}
 	switch kind {
 	case "redis":
@@ -96,6 +97,7 @@ func (s *server) load(ctx context.Context) (l load, err error) {
 	if err != nil {
 		return load{}, err
 	}
+
 	l.cpu, err = rig.ContainerCPU(ctx, s.Container)
 	return l, err
 }

@@ -107,9 +107,12 @@ func (in *instance) cron(job int) string {
 	if in.Period == 0 {
 		return fmt.Sprintf("%d %d %d 1 %d *", job%60, job/60%60, job/3600%24, (month+5)%12+1)
 	}
+
 	var months []string
 	for i := range 12 {
-		if i < 2 || job>>(i-2)&1 == 1 {
+		// The bits of the job's number select among the other ten months.
+		mayBeCurrent := i < 2
+		if mayBeCurrent || job>>(i-2)&1 == 1 {
 			months = append(months, strconv.Itoa((month-1+i)%12+1))
 		}
 	}

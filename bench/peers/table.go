@@ -14,7 +14,8 @@ import (
 // others help to explain a result.
 const (
 	runsHead        = "Scheduler|Store|Instances|Duplicated|Missed|Start delay, median|Start delay, p99|Store CPU per run|Instance CPU per run|Memory"
-	runsDetailsHead = "Scheduler|Store|Instances|Jobs|Slots|Ran once|Busiest instance's share of a slot|Start delay, maximum|Commands per run|Round trips per run"
+	runsDetailsHead = "Scheduler|Store|Instances|Jobs|Slots|Ran once|Busiest instance's share of a slot|" +
+		"Start delay, maximum|Commands per run|Round trips per run"
 	lightHead       = "Scheduler|Jobs|Duplicated|Missed|Store CPU per minute|Subtracted for the measurement"
 	upkeepHead      = "Row|Runs kept|Runs added|Runs deleted|Vacuums|Analyses"
 	idleHead        = "Scheduler|Bytes per job, including connections|Bytes per additional job"
@@ -36,9 +37,14 @@ func (t *report) addRuns(r result) {
 	perRun := func(n int64) string { return fmt.Sprintf("%.2f", float64(n)/float64(runs)) }
 	cpu := func(d time.Duration) string { return formatInt(d.Microseconds()/int64(runs)) + " µs" }
 	ms := func(d time.Duration) string { return formatInt(d.Milliseconds()) + " ms" }
+
 	if u := r.store.upkeep; r.fill != nil {
-		t.upkeep = append(t.upkeep, []string{r.id(), formatInt(u.rows / int64(rounds)), formatInt(r.runs), formatInt(u.deleted), formatInt(u.vacuums), formatInt(u.analyses)})
+		t.upkeep = append(t.upkeep, []string{
+			r.id(), formatInt(u.rows / int64(rounds)), formatInt(r.runs),
+			formatInt(u.deleted), formatInt(u.vacuums), formatInt(u.analyses),
+		})
 	}
+
 	w := r.workload
 	if r.due != dueTogether {
 		minutes := rounds * time.Duration(w.slots) * w.period / time.Minute
@@ -47,13 +53,17 @@ func (t *report) addRuns(r result) {
 		})
 		return
 	}
-	name, store, instances := r.name, storeNames[r.subject.store], formatInt(r.subject.instances)
+
+	name := r.name
+	store := storeNames[r.subject.store]
+	instances := formatInt(r.subject.instances)
 	t.runs = append(t.runs, []string{
 		name, store, instances, formatInt(r.more), formatInt(r.lost), ms(r.median / rounds), ms(r.p99 / rounds),
 		cpu(r.store.cpu), cpu(r.instances.cpu), formatInt(r.instances.memory/int64(rounds)>>20) + " MB",
 	})
 	t.runsDetails = append(t.runsDetails, []string{
-		name, store, instances, formatInt(w.jobs), formatInt(w.slots), formatInt(r.once), fmt.Sprintf("%d%%", 100*r.busiest/runs), ms(r.longest), perRun(r.store.calls), perRun(r.store.trips),
+		name, store, instances, formatInt(w.jobs), formatInt(w.slots), formatInt(r.once),
+		fmt.Sprintf("%d%%", 100*r.busiest/runs), ms(r.longest), perRun(r.store.calls), perRun(r.store.trips),
 	})
 }
 
@@ -80,6 +90,7 @@ func printTable(out io.Writer, title, head string, rows [][]string) {
 	if len(rows) == 0 {
 		return
 	}
+
 	columns := strings.Split(head, "|")
 	fmt.Fprintf(out, "%s:\n\n| %s |\n|%s\n", title, strings.Join(columns, " | "), strings.Repeat("---|", len(columns)))
 	for _, r := range rows {

@@ -52,9 +52,11 @@ func planSessions(wanted func(subject) bool) (sessions [][]int) {
 		if !wanted(s) {
 			continue
 		}
+
 		n, ok := shared[workloadOf(s)]
 		if !ok || s.store != "postgres" {
-			n, sessions = len(sessions), append(sessions, nil)
+			n = len(sessions)
+			sessions = append(sessions, nil)
 			shared[workloadOf(s)] = n
 		}
 		sessions[n] = append(sessions[n], i)
