@@ -14,9 +14,10 @@ import (
 func (r *runner) retryInconclusive(ctx context.Context, results []result) {
 	for i := range results {
 		current := &results[i]
-		for n := 1; n <= r.retries && len(current.inconclusive) > 0 && current.err == nil && ctx.Err() == nil; n++ {
+		for n := 1; n <= r.retries && current.needsRetry() && ctx.Err() == nil; n++ {
 			next := r.execute(ctx, current.task)
 			r.printResult(next, fmt.Sprintf("retry %d", n))
+
 			next.retried = append(append(current.retried, current.inconclusive...), next.retried...)
 			for _, before := range current.inconclusive {
 				if next.wasSkipped(before.Test) {
@@ -27,6 +28,9 @@ func (r *runner) retryInconclusive(ctx context.Context, results []result) {
 		}
 	}
 }
+
+// needsRetry reports whether the task was inconclusive and had no failure.
+func (r *result) needsRetry() bool { return len(r.inconclusive) > 0 && r.err == nil }
 
 // wasSkipped reports whether a test was skipped for a reason other than an inconclusive result.
 func (r *result) wasSkipped(test string) bool {

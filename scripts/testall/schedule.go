@@ -28,6 +28,7 @@ func schedule(tasks []task, jobs int, run func(task)) {
 			run(t)
 		}
 	}
+
 	var images, running sync.WaitGroup
 	slots := make(chan struct{}, max(jobs, 1))
 	start := func(tasks []task) {
@@ -39,10 +40,12 @@ func schedule(tasks []task, jobs int, run func(task)) {
 			})
 		}
 	}
+
 	images.Go(func() { runSerially(stageImages) })
 	runSerially(stageCompile)
 	running.Go(func() { runSerially(stageBackground) })
 	start(in(stageLocal))
+
 	images.Wait()
 	start(in(stageServers))
 	running.Wait()

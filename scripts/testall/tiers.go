@@ -32,9 +32,12 @@ func parsePlacement(text string) (placement, error) {
 	if comment == "" {
 		return placement{}, nil
 	}
+
 	match := nightlyTier.FindStringSubmatch(comment)
 	if match == nil {
-		return placement{}, fmt.Errorf(`%q is not a tier; write "# tier: nightly", optionally followed by "except" and the checks that run before a merge`, comment)
+		return placement{}, fmt.Errorf(
+			`%q is not a tier; write "# tier: nightly", optionally followed by "except" and the checks that run before a merge`,
+			comment)
 	}
 	return placement{isNightly: true, except: strings.Fields(match[1])}, nil
 }
@@ -71,6 +74,7 @@ func imageNames(isMerge bool) (names []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -80,6 +84,7 @@ func imageNames(isMerge bool) (names []string, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
+
 		if !isMerge || !p.isNightly {
 			names = append(names, filepath.Base(filepath.Dir(file)))
 		}
@@ -95,6 +100,7 @@ func describeNightly(variants []task, results []result) string {
 			inPart++
 		}
 	}
+
 	for _, r := range results {
 		tests += r.nightlyTests
 	}
