@@ -28,13 +28,17 @@ func (h *handler) serveAction(w http.ResponseWriter, r *http.Request, visitor Vi
 		h.fail(w, r, visitor, http.StatusBadRequest, "The form cannot be parsed: "+err.Error())
 		return
 	}
+
 	do, job := query.Get("do"), query.Get("job")
 	if !h.authorize(w, r, visitor, do, job) {
 		return
 	}
-	if do == "run" && r.PostForm.Has("skip") && !h.authorize(w, r, visitor, "pause", job) { // skipping a slot is implemented as a pause
+	// Skipping a slot is implemented as a pause.
+	skipsSlot := do == "run" && r.PostForm.Has("skip")
+	if skipsSlot && !h.authorize(w, r, visitor, "pause", job) {
 		return
 	}
+
 	// The action continues if the visitor disconnects, because it may consist of several writes.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), actionTimeout(do, job))
 	defer cancel()
@@ -42,10 +46,12 @@ func (h *handler) serveAction(w http.ResponseWriter, r *http.Request, visitor Vi
 	done, err := h.perform(ctx, op, do, job, r.PostForm)
 	h.opts.Logger.Info("status page: "+do, "job", job, "visitor", visitor.Name, "why", op.Why, "error", err)
 	h.recordAction(ctx, job)
+
 	if err != nil {
 		h.serveConfirmation(w, r, visitor, query, httpStatus(err), failureMessage(err))
 		return
 	}
+
 	w.Header().Set("Location", link("job", job, "done", done)) // relative, because a proxy may have rewritten the path
 	w.WriteHeader(http.StatusSeeOther)
 }
@@ -81,19 +87,25 @@ func (h *handler) perform(ctx context.Context, op operator.Operator, do, job str
 // pause pauses a job, or all jobs if job is empty. shown is as for [handler.resume].
 func (h *handler) pause(ctx context.Context, op operator.Operator, job, lengthText, shown string) (done string, err error) {
 	length, err := time.ParseDuration(cmp.Or(lengthText, "0"))
-	if err != nil || (length < time.Second && lengthText != "" && lengthText != "0") {
-		return "", fmt.Errorf("%w: the length is %q; it must be at least 1s, such as 2h, or 0 to pause indefinitely", store.ErrInvalid, strings.TrimSpace(lengthText))
+	isIndefinite := lengthText == "" || lengthText == "0"
+	isTooShort := length < time.Second && !isIndefinite
+	if err != nil || isTooShort {
+		return "", fmt.Errorf("%w: the length is %q; it must be at least 1s, such as 2h, or 0 to pause indefinitely",
+			store.ErrInvalid, strings.TrimSpace(lengthText))
 	}
+
 	if job != "" {
-		if err = h.checkJob(ctx, job); err == nil {
-			err = pauseJob(ctx, op, job, length, shown)
+		if err := h.checkJob(ctx, job); err != nil {
+			return "pause", err
 		}
-		return "pause", err
+		return "pause", pauseJob(ctx, op, job, length, shown)
 	}
+
 	opts := operator.PauseAllOptions{NoWait: true}
 	for _, j := range h.scheduler.Jobs() {
 		opts.Jobs = append(opts.Jobs, j.Name)
 	}
+
 	result, err := op.PauseAll(ctx, length, opts)
 	if !result.Namespace {
 		return donePauseKnownJobs, err
@@ -108,11 +120,13 @@ func pauseJob(ctx context.Context, op operator.Operator, job string, length time
 		if err != nil {
 			return notApplied{err}
 		}
+
 		err = checkPause(shown, overview.PausesIn(&inv, job))
 		if err != nil && overview.OverridesPause(inv.States[job].Pause, op.Who, length, inv.Now) {
 			return err
 		}
 	}
+
 	_, err := op.Pause(ctx, job, length)
 	return err
 }
@@ -128,7 +142,8 @@ func (unknownJobError) Unwrap() error { return core.ErrUnknownJob }
 
 // checkJob returns an error unless the store or this instance knows the job.
 func (h *handler) checkJob(ctx context.Context, job string) error {
-	switch err := operator.RequireJob(ctx, h.scheduler.Store(), job); {
+	err := operator.RequireJob(ctx, h.scheduler.Store(), job)
+	switch {
 	case err == nil:
 	case !errors.Is(err, operator.ErrUnknownJob):
 		return notApplied{err}

@@ -17,9 +17,11 @@ func (h *handler) resume(ctx context.Context, op operator.Operator, job, shown s
 		}
 		return "resume", err
 	}
+
 	if err := h.checkJob(ctx, job); err != nil {
 		return "", err
 	}
+
 	inv, err := operator.ReadInventory(ctx, op.Store, job)
 	if err != nil {
 		return "", notApplied{err}
@@ -28,6 +30,7 @@ func (h *handler) resume(ctx context.Context, op operator.Operator, job, shown s
 	if err := checkPause(shown, active); err != nil {
 		return "", err
 	}
+
 	done = "resume"
 	if active.All.Stands(inv.Now) {
 		done = doneExempt
@@ -41,9 +44,12 @@ func checkPauseOfAll(ctx context.Context, s store.Store, shown string) error {
 	if shown == "" {
 		return nil
 	}
-	if records, err := operator.Read(ctx, s); err == nil && records.Namespace.Value.Pause.Whole().Stands(records.Now) {
+
+	records, err := operator.Read(ctx, s)
+	if err == nil && records.Namespace.Value.Pause.Whole().Stands(records.Now) {
 		return checkPause(shown, overview.ActivePauses(store.Pause{}, &records.Namespace.Value, "", records.Now))
 	}
+
 	inv, err := operator.ReadInventory(ctx, s)
 	if err != nil {
 		return notApplied{err}
@@ -56,6 +62,7 @@ func checkPause(shown string, active overview.Pauses) error {
 	if shown == "" || shown == active.ID() {
 		return nil
 	}
+
 	var text string
 	if active.ByName.By != "" {
 		text = " Now it is " + active.ByName.String() + "."
@@ -63,6 +70,7 @@ func checkPause(shown string, active overview.Pauses) error {
 	if active.All.By != "" {
 		text += " All jobs are " + active.All.String() + "."
 	}
+
 	if text == "" {
 		return operator.Refusal("the pause that the form showed has already ended.")
 	}

@@ -24,7 +24,9 @@ var errNotSkipped = errors.New("the next slot was not skipped")
 // run performs a "Run now" form.
 func (h *handler) run(ctx context.Context, op operator.Operator, job string, form url.Values) (done string, err error) {
 	req := operator.TriggerRequest{Job: job, MaxAge: maxFormAge}
-	if req.ID, err = formTime(form, "slot", "the time at which the page was rendered, in Unix milliseconds, so that a double click starts only one run"); err != nil {
+	req.ID, err = formTime(form, "slot",
+		"the time at which the page was rendered, in Unix milliseconds, so that a double click starts only one run")
+	if err != nil {
 		return "", err
 	}
 	if form.Has("rerun") {
@@ -32,11 +34,13 @@ func (h *handler) run(ctx context.Context, op operator.Operator, job string, for
 			return "", err
 		}
 	}
+
 	if done, err = h.trigger(ctx, op, req); err != nil {
 		return "", err
 	}
 	if err := skip(ctx, op, job, form.Get("skip")); err != nil {
-		return "", fmt.Errorf("%w: %v", errNotSkipped, err) // %v, not %w: the run was accepted, so the error must not imply that nothing changed
+		// Use %v, not %w: the run was accepted, so the error must not imply that nothing changed.
+		return "", fmt.Errorf("%w: %v", errNotSkipped, err)
 	}
 	return done, nil
 }
@@ -57,8 +61,11 @@ func (h *handler) trigger(ctx context.Context, op operator.Operator, req operato
 	if err != nil {
 		return "", notApplied{err}
 	}
-	switch registered := records.Jobs[req.Job].Value.Definition != nil; {
-	case registered && ms(records.Now-req.ID) > maxFormAge && records.Namespace.Value.Request(req.Job, req.ID) == nil:
+
+	registered := records.Jobs[req.Job].Value.Definition != nil
+	isFormOld := ms(records.Now-req.ID) > maxFormAge
+	switch {
+	case registered && isFormOld && records.Namespace.Value.Request(req.Job, req.ID) == nil:
 		return "", operator.Refusal("the form is more than " + formatSpan(maxFormAge) + " old; check the details below and submit it again")
 	case registered:
 	case h.localJob(req.Job) != nil && req.Rerun == 0:
@@ -68,13 +75,17 @@ func (h *handler) trigger(ctx context.Context, op operator.Operator, req operato
 			return "", err
 		}
 	}
+
 	triggered, err := operator.Trigger(ctx, op, req, overview.TriggerSchedule)
 	if err != nil || triggered.HandedOver {
 		return "run", err
 	}
-	switch request := &triggered.Request; control.Outcome(overview.RequestState(request, records.Now)) {
+
+	request := &triggered.Request
+	switch control.Outcome(overview.RequestState(request, records.Now)) {
 	case control.Expired, control.Withdrawn, control.Refused:
-		return "", operator.Refusal("this form was submitted before, and its request is closed (" + overview.DescribeRequest(request, records.Now) + "); submit the form below for a new request")
+		return "", operator.Refusal("this form was submitted before, and its request is closed (" +
+			overview.DescribeRequest(request, records.Now) + "); submit the form below for a new request")
 	}
 	return doneRequested, nil
 }
@@ -85,7 +96,9 @@ func withdraw(ctx context.Context, op operator.Operator, job string, form url.Va
 	if err != nil {
 		return err
 	}
-	switch request, err := op.Withdraw(ctx, job, id); {
+
+	request, err := op.Withdraw(ctx, job, id)
+	switch {
 	case errors.Is(err, operator.ErrNoRequest):
 		return operator.Refusal("the store no longer has the request")
 	case err != nil:
@@ -102,6 +115,7 @@ func skip(ctx context.Context, op operator.Operator, job, until string) error {
 	if err != nil {
 		return nil // the form did not request a skip
 	}
+
 	state, now, err := operator.State(ctx, op.Store, job)
 	if err != nil {
 		return err
@@ -109,6 +123,7 @@ func skip(ctx context.Context, op operator.Operator, job, until string) error {
 	if at <= now || state.Pause.Stands(at) {
 		return nil // the slot has passed, or a longer pause was set after the form was rendered
 	}
+
 	op.Why = "a manual run replaced the next slot"
 	_, err = op.Pause(ctx, job, ms(at-now))
 	return err

@@ -16,7 +16,7 @@ type jobJSON struct {
 }
 
 func jsonOfRow(r *row) jobJSON {
-	out := jobJSON{JobJSON: r.JSON(), State: r.State, Look: r.Why, Cause: ""}
+	out := jobJSON{JobJSON: r.JSON(), State: r.State, Look: r.Why}
 	if r.Finding != nil {
 		out.Cause = r.Finding.Cause
 	}
@@ -40,19 +40,17 @@ type storeJSON struct {
 	OldestRead *time.Time `json:"oldestRead,omitempty"` // when the least recently read job was read, if that is long ago
 }
 
-func jsonOfStore(p *page, l refreshResult) storeJSON {
+func jsonOfStore(p *page, refresh refreshResult) storeJSON {
 	s := storeJSON{
 		Product:     p.Store.Product,
 		Error:       p.Store.Error,
 		Now:         store.Time(p.Now).Format(time.RFC3339Nano),
-		SkewSeconds: l.skew.Seconds(),
+		SkewSeconds: refresh.skew.Seconds(),
 		Warnings:    []string{},
 		Stale:       p.Stale,
-		AsOf:        nil,
-		Pause:       nil,
 		Loading:     p.Store.Loading,
-		OldestRead:  nil,
 	}
+
 	if p.Store.OldestRead != 0 {
 		s.OldestRead = new(store.Time(p.Store.OldestRead))
 	}
@@ -62,6 +60,7 @@ func jsonOfStore(p *page, l refreshResult) storeJSON {
 	if p.AllPaused != nil {
 		s.Pause = overview.JSONOfPause(p.AllPaused.Pause)
 	}
+
 	s.Warnings = append(s.Warnings, p.Store.Warnings...)
 	if p.Store.Damage != "" {
 		s.Warnings = append(s.Warnings, p.Store.Damage)
@@ -71,17 +70,18 @@ func jsonOfStore(p *page, l refreshResult) storeJSON {
 
 // jsonOfList returns the JSON form of the list. The holes of a job without an entry in histories go
 // back only to its last run.
-func jsonOfList(p *page, l refreshResult, rows []*row, histories map[string][]store.Attempt) any {
+func jsonOfList(p *page, refresh refreshResult, rows []*row, histories map[string][]store.Attempt) any {
 	jobs := make([]jobJSON, len(rows))
 	for i, r := range rows {
 		own := *r // other requests share the row
-		own.Holes = r.holes(histories[r.Name()], l.desc.Kind == store.KindLease)
+		own.Holes = r.holes(histories[r.Name()], refresh.desc.Kind == store.KindLease)
 		jobs[i] = jsonOfRow(&own)
 	}
+
 	return struct {
 		Store storeJSON `json:"store"`
 		Jobs  []jobJSON `json:"jobs"`
-	}{jsonOfStore(p, l), jobs}
+	}{jsonOfStore(p, refresh), jobs}
 }
 
 // slotJSON is the outcome of one slot, or of consecutive slots that did not run.
@@ -94,7 +94,7 @@ type slotJSON struct {
 	Attempts []overview.AttemptJSON `json:"attempts"`
 }
 
-func jsonOfJob(p *page, l refreshResult, slots []overview.Slot, repeats map[int64]int64) any {
+func jsonOfJob(p *page, refresh refreshResult, slots []overview.Slot, repeats map[int64]int64) any {
 	all := make([]slotJSON, len(slots))
 	for i, s := range slots {
 		v := p.Slots[i]
@@ -107,9 +107,10 @@ func jsonOfJob(p *page, l refreshResult, slots []overview.Slot, repeats map[int6
 			Attempts: p.Job.HistoryJSON(s.Attempts, repeats),
 		}
 	}
+
 	return struct {
 		Store storeJSON  `json:"store"`
 		Job   jobJSON    `json:"job"`
 		Slots []slotJSON `json:"slots"`
-	}{jsonOfStore(p, l), jsonOfRow(p.Job), all}
+	}{jsonOfStore(p, refresh), jsonOfRow(p.Job), all}
 }

@@ -28,6 +28,7 @@ func (c *localCache) all() []core.JobStatus {
 	if c.jobs != nil {
 		return c.jobs
 	}
+
 	jobs := c.scheduler.Jobs()
 	if len(jobs) > maxJobsPerRefresh {
 		c.jobs = jobs

@@ -24,22 +24,25 @@ const (
 
 // doneMessages maps the query parameter "done" to the message that confirms an action.
 var doneMessages = map[string]string{
-	"run":               "The run has started, or will start within seconds on an instance that has the job.",
-	doneRequested:       "The run was requested. Its status is shown under \"Manual run\".",
-	doRepeat:            "The runs were requested. Those that have not started yet are listed under \"Requested runs\".",
-	doneRepeatSome:      "The runs were requested, except for jobs that were paused or got another manual run or a retry after the form was opened.",
-	doneRepeatNone:      "No run was requested, because every job was paused or got another manual run or a retry after the form was opened.",
-	"withdraw":          "The request was withdrawn.",
-	"pause":             "Paused. Runs in progress continue.",
-	donePauseNamespace:  "Paused. The pause takes effect on every instance within " + formatSpan(control.PauseDelay) + ". Runs in progress continue.",
-	donePauseKnownJobs:  "The known jobs are paused, and runs in progress continue. This store keeps no control records, so a job that it does not know yet can still run.",
-	"resume":            "Resumed. Slots that fell due during the pause are not caught up.",
-	doneExempt:          "Resumed. This overrides the pause of all jobs: this job runs, and the others stay paused. To undo that, use \"Pause all\" again, or pause this job.",
+	"run":              "The run has started, or will start within seconds on an instance that has the job.",
+	doneRequested:      "The run was requested. Its status is shown under \"Manual run\".",
+	doRepeat:           "The runs were requested. Those that have not started yet are listed under \"Requested runs\".",
+	doneRepeatSome:     "The runs were requested, except for jobs that were paused or got another manual run or a retry after the form was opened.",
+	doneRepeatNone:     "No run was requested, because every job was paused or got another manual run or a retry after the form was opened.",
+	"withdraw":         "The request was withdrawn.",
+	"pause":            "Paused. Runs in progress continue.",
+	donePauseNamespace: "Paused. The pause takes effect on every instance within " + formatSpan(control.PauseDelay) + ". Runs in progress continue.",
+	donePauseKnownJobs: "The known jobs are paused, and runs in progress continue. " +
+		"This store keeps no control records, so a job that it does not know yet can still run.",
+	"resume": "Resumed. Slots that fell due during the pause are not caught up.",
+	doneExempt: "Resumed. This overrides the pause of all jobs: this job runs, and the others stay paused. " +
+		"To undo that, use \"Pause all\" again, or pause this job.",
 	"stop":              "Stopped. The handler's context is cancelled, and the run is not taken over.",
 	doneStopAndWithdraw: "Stopped. The handler's context is cancelled, and the waiting request for a manual run was withdrawn.",
 	doneStopRunsOnly:    "The run was stopped. A waiting request for a manual run may remain, because the requests could not be read.",
 	doneStopNamed:       "Stopped what the form named. The job has another run or request, which the form did not name and which remains.",
-	doneStopDirectly:    "Stopped. The run was closed in the store without a confirmation from its runner, so the handler may continue until the runner's next heartbeat.",
+	doneStopDirectly: "Stopped. The run was closed in the store without a confirmation from its runner, " +
+		"so the handler may continue until the runner's next heartbeat.",
 }
 
 // notApplied is the error of a read that failed before an action changed anything. It matches
@@ -48,7 +51,10 @@ type notApplied struct{ cause error }
 
 func (e notApplied) Error() string { return e.cause.Error() }
 func (e notApplied) Is(target error) bool {
-	return target == store.ErrNotApplied || (target == store.ErrUnsupported && errors.Is(e.cause, target))
+	if target == store.ErrUnsupported {
+		return errors.Is(e.cause, target)
+	}
+	return target == store.ErrNotApplied
 }
 
 // httpStatus returns the HTTP status code for a failed action.

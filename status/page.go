@@ -52,6 +52,7 @@ func namespacePauseOf(n *control.Namespace, now int64) *namespacePause {
 	if !p.Stands(now) {
 		return nil
 	}
+
 	if at := p.From + control.PauseDelay.Milliseconds(); at > now {
 		p.Effective = at
 	}
@@ -85,55 +86,69 @@ type storeView struct {
 }
 
 // newPage returns a page with the fields that all pages share.
-func (h *handler) newPage(visitor Visitor, query url.Values, l refreshResult) *page {
+func (h *handler) newPage(visitor Visitor, query url.Values, refresh refreshResult) *page {
 	asJSON := maps.Clone(query)
 	asJSON.Set("format", "json")
+
 	return &page{
-		Title: h.opts.Title, Self: "?" + query.Encode(), JSON: "?" + asJSON.Encode(),
-		Now: l.clock(time.Now()), Visitor: visitor, Store: h.storeView(l),
-		Stale: l.stale(), NoData: l.stale() && l.at.IsZero(), AllPaused: namespacePauseOf(l.namespace, l.asOf()),
+		Title:     h.opts.Title,
+		Self:      "?" + query.Encode(),
+		JSON:      "?" + asJSON.Encode(),
+		Now:       refresh.clock(time.Now()),
+		Visitor:   visitor,
+		Store:     h.storeView(refresh),
+		Stale:     refresh.stale(),
+		NoData:    refresh.stale() && refresh.at.IsZero(),
+		AllPaused: namespacePauseOf(refresh.namespace, refresh.asOf()),
 	}
 }
 
-func (h *handler) storeView(l refreshResult) *storeView {
-	d := l.desc
+func (h *handler) storeView(refresh refreshResult) *storeView {
+	d := refresh.desc
 	v := &storeView{Product: d.Product, Warnings: d.Warnings}
-	if l.damaged != nil {
-		v.Damage = overview.DescribeDamage(l.damaged)
+	if refresh.damaged != nil {
+		v.Damage = overview.DescribeDamage(refresh.damaged)
 	}
 	if i := slices.IndexFunc(d.Settings, func(s store.Setting) bool { return s.Name == "namespace" }); i >= 0 {
 		v.Namespace = d.Settings[i].Value
 	}
-	if l.stale() {
+
+	if refresh.stale() {
 		switch {
-		case l.err != nil:
-			v.Error = l.err.Error()
-		case l.loading || l.outdated:
+		case refresh.err != nil:
+			v.Error = refresh.err.Error()
+		case refresh.loading || refresh.outdated:
 			v.Loading = true
 		default:
 			v.Error = "the store has not responded yet"
 		}
-		if !l.at.IsZero() {
-			v.Since = l.asOf() / 1000 * 1000
+		if !refresh.at.IsZero() {
+			v.Since = refresh.asOf() / 1000 * 1000
 		}
 		return v
 	}
-	if l.listErr != nil && !errors.Is(l.listErr, store.ErrUnsupported) {
-		v.Warnings = append(slices.Clip(v.Warnings), "new jobs may be missing, because listing all jobs failed: "+l.listErr.Error())
+
+	if refresh.listErr != nil && !errors.Is(refresh.listErr, store.ErrUnsupported) {
+		v.Warnings = append(slices.Clip(v.Warnings), "new jobs may be missing, because listing all jobs failed: "+refresh.listErr.Error())
 	}
-	if l.oldestRead != 0 && l.oldestRead < l.asOf()-staleAfter.Milliseconds() {
-		v.OldestRead = l.oldestRead / 1000 * 1000
+	if refresh.oldestRead != 0 && refresh.oldestRead < refresh.asOf()-staleAfter.Milliseconds() {
+		v.OldestRead = refresh.oldestRead / 1000 * 1000
 	}
 	if err := h.scheduler.Healthy(); err != nil {
 		v.Unwell = err.Error()
 	}
+
 	if d.WriterClock {
 		v.Clock = "each instance uses its own clock; keep the clocks synchronized"
-	} else if d.Clock == store.ClockStore && !l.at.IsZero() {
+	} else if d.Clock == store.ClockStore && !refresh.at.IsZero() {
 		v.Clock = "clocks in sync"
-		if by := l.skew.Abs(); by > time.Second {
+		if by := refresh.skew.Abs(); by > time.Second {
 			v.Skewed = true
-			v.Clock = fmt.Sprintf("the store's clock is %s %s this machine's", formatSpan(by.Round(time.Second)), map[bool]string{true: "ahead of", false: "behind"}[l.skew > 0])
+			direction := "behind"
+			if refresh.skew > 0 {
+				direction = "ahead of"
+			}
+			v.Clock = fmt.Sprintf("the store's clock is %s %s this machine's", formatSpan(by.Round(time.Second)), direction)
 		}
 	}
 	return v

@@ -25,71 +25,80 @@ type recordScan struct {
 
 // readRecords reads the namespace record, and either all job records or the next page of them. It
 // empties the cached records if the store keeps none.
-func (w *jobsCache) readRecords(ctx context.Context, all bool) error {
-	read, err := withTimeout(ctx, func(ctx context.Context) (control.Snapshot, error) { return operator.Read(ctx, w.store) })
+func (c *jobsCache) readRecords(ctx context.Context, all bool) error {
+	read, err := withTimeout(ctx, func(ctx context.Context) (control.Snapshot, error) { return operator.Read(ctx, c.store) })
 	damaged, _ := errors.AsType[*control.DamagedError](err)
+
 	var complete bool
 	if err == nil || damaged != nil {
 		if all {
-			w.scan = recordScan{}
+			c.scan = recordScan{}
 		}
-		complete, err = w.scanRecords(ctx, &read, all)
+		complete, err = c.scanRecords(ctx, &read, all)
 	}
 	if err != nil && !errors.Is(err, store.ErrUnsupported) {
-		w.scan = recordScan{} // the page token may have expired
+		c.scan = recordScan{} // the page token may have expired
 		return err
 	}
-	w.result.namespace = nil
-	w.result.damaged = damaged
+
+	c.result.namespace = nil
+	c.result.damaged = damaged
 	if err == nil && damaged == nil {
-		w.result.namespace = &read.Namespace.Value
+		c.result.namespace = &read.Namespace.Value
 	}
-	if w.scan.listed == nil {
-		w.scan.listed = map[string]bool{}
+
+	if c.scan.listed == nil {
+		c.scan.listed = map[string]bool{}
 	}
 	for job, record := range read.Jobs {
-		w.records[job], w.scan.listed[job] = record, true
+		c.records[job] = record
+		c.scan.listed[job] = true
 	}
+
 	if err != nil {
-		clear(w.records)
+		clear(c.records)
 	} else if complete { // drop the records of pruned jobs
-		maps.DeleteFunc(w.records, func(job string, _ control.Versioned[control.Job]) bool { return !w.scan.listed[job] })
-		w.scan.listed = nil
+		maps.DeleteFunc(c.records, func(job string, _ control.Versioned[control.Job]) bool { return !c.scan.listed[job] })
+		c.scan.listed = nil
 	}
 	return nil
 }
 
 // scanRecords adds the next page of job records to read, or all remaining pages. complete is true
 // if the listing has reached its end.
-func (w *jobsCache) scanRecords(ctx context.Context, read *control.Snapshot, all bool) (complete bool, err error) {
+func (c *jobsCache) scanRecords(ctx context.Context, read *control.Snapshot, all bool) (complete bool, err error) {
 	limit := maxRecordsPerRefresh
 	if all {
 		limit = store.MaxControlRecords
 	}
-	for len(w.scan.pending) == 0 {
+
+	for len(c.scan.pending) == 0 {
 		ans, err := withTimeout(ctx, func(ctx context.Context) (store.GetControlAnswer, error) {
-			return store.GetControl(ctx, w.store, store.GetControlRequest{Limit: limit, Page: w.scan.page})
+			return store.GetControl(ctx, c.store, store.GetControlRequest{Limit: limit, Page: c.scan.page})
 		})
 		if errors.Is(err, store.ErrUnsupported) {
-			w.scan = recordScan{pending: w.knownJobs()}
+			c.scan = recordScan{pending: c.knownJobs()}
 			break
 		}
+
 		if err == nil {
-			err = errors.Join(ignoreDamage(read.Add(ans)), checkNextPage(w.scan.page, ans.Next))
+			err = errors.Join(ignoreDamage(read.Add(ans)), checkNextPage(c.scan.page, ans.Next))
 		}
-		w.scan.page = ans.Next
+		c.scan.page = ans.Next
 		if err != nil || ans.Next == "" || !all {
 			return ans.Next == "", err
 		}
 	}
-	n := len(w.scan.pending)
+
+	n := len(c.scan.pending)
 	if !all {
 		n = min(n, limit)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout*time.Duration(1+n/store.MaxControlRecords))
 	defer cancel()
-	*read, err = operator.Read(ctx, w.store, w.scan.pending[:n]...)
-	w.scan.pending = w.scan.pending[n:]
+	*read, err = operator.Read(ctx, c.store, c.scan.pending[:n]...)
+	c.scan.pending = c.scan.pending[n:]
 	return false, ignoreDamage(err)
 }
 
@@ -103,11 +112,11 @@ func ignoreDamage(err error) error {
 }
 
 // knownJobs returns the names of the jobs in the store and on this instance.
-func (w *jobsCache) knownJobs() []string {
-	local := w.localJobs()
-	names := slices.Collect(maps.Keys(w.jobs))
+func (c *jobsCache) knownJobs() []string {
+	local := c.localJobs()
+	names := slices.Collect(maps.Keys(c.jobs))
 	for _, j := range local {
-		if _, stored := w.jobs[j.Name]; !stored {
+		if _, stored := c.jobs[j.Name]; !stored {
 			names = append(names, j.Name)
 		}
 	}
