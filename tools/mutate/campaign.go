@@ -24,21 +24,26 @@ func runTester(ctx context.Context, spec testerSpec, seed uint64, sample []mutan
 	if !slices.ContainsFunc(sample, spec.executes) {
 		return nil
 	}
+
 	t, err := spec.open(ctx, seed)
 	if err != nil {
 		return fmt.Errorf("%v: %w", spec, err)
 	}
 	defer t.Close()
+
 	trials, err := planTrials(ctx, t)
 	if err != nil {
 		return fmt.Errorf("%v: %w", spec, err)
 	}
+
 	for _, m := range sample {
 		if _, done := killed.Load(m.key); done || !spec.executes(m) {
 			continue
 		}
+
 		killer, err := findKiller(ctx, t, m.id, trials[m.id])
-		switch err = cmp.Or(ctx.Err(), err); {
+		err = cmp.Or(ctx.Err(), err)
+		switch {
 		case errors.Is(err, errUndecided):
 			log.Printf("%v: %v: %s", spec, err, m.key)
 		case err != nil:
@@ -62,8 +67,10 @@ func planTrials(ctx context.Context, t tester) (map[int][]trial, error) {
 			start := time.Now()
 			res, runErr := runOne(ctx, t, 0, trial{check: check, took: time.Hour})
 			took := time.Since(start)
+
 			reached, err := t.takeReached(ctx)
-			switch err = cmp.Or(runErr, err); {
+			err = cmp.Or(runErr, err)
+			switch {
 			case err != nil:
 				return nil, err
 			case res.Inconclusive:
@@ -80,6 +87,7 @@ func planTrials(ctx context.Context, t tester) (map[int][]trial, error) {
 			break
 		}
 	}
+
 	for _, list := range trials {
 		slices.SortStableFunc(list, func(a, b trial) int { return cmp.Compare(a.took, b.took) })
 	}
@@ -104,6 +112,7 @@ func findKiller(ctx context.Context, t tester, id int, trials []trial) (*kit.Res
 		if err != nil || bad == nil || !bad.Inconclusive {
 			return bad, err
 		}
+
 		i := slices.IndexFunc(rest, func(t trial) bool { return t.check.ID == bad.Check.ID })
 		if killer, err := confirm(ctx, t, id, rest[i]); killer != nil || err != nil {
 			return killer, err
@@ -124,7 +133,9 @@ func confirm(ctx context.Context, t tester, id int, tr trial) (*kit.Result, erro
 		if res.Outcome.Bad() {
 			continue
 		}
-		if res, err = runOne(ctx, t, id, tr); err != nil || !res.Outcome.Bad() {
+
+		res, err = runOne(ctx, t, id, tr)
+		if err != nil || !res.Outcome.Bad() {
 			return nil, err
 		}
 		return &res, nil
@@ -138,6 +149,7 @@ func runOne(ctx context.Context, t tester, id int, tr trial) (kit.Result, error)
 		return kit.Result{}, err
 	}
 	defer stop()
+
 	limited, cancel := context.WithTimeout(ctx, tr.timeout())
 	defer cancel()
 	return run(limited, tr.check), ctx.Err()
@@ -151,17 +163,29 @@ func runUntilFailure(ctx context.Context, t tester, id int, trials []trial) (bad
 		return nil, nil, err
 	}
 	defer stop()
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	rest = slices.Clone(trials)
 	results := make(chan kit.Result)
-	running, alone := 0, false
-	for next := 0; running > 0 || (bad == nil && next < len(trials)); {
-		width := min(maxParallelChecks, 1+(len(trials)-len(rest))/2)
-		if bad == nil && next < len(trials) && (running == 0 || (running < width && !alone && !trials[next].check.Alone)) {
+	var next, running int
+	var alone bool // the check that started last must run alone
+	hasNext := func() bool { return bad == nil && next < len(trials) }
+	hasRoom := func() bool {
+		if running == 0 {
+			return true
+		}
+		passed := len(trials) - len(rest)
+		width := min(maxParallelChecks, 1+passed/2)
+		return running < width && !alone && !trials[next].check.Alone
+	}
+
+	for running > 0 || hasNext() {
+		if hasNext() && hasRoom() {
 			tr := trials[next]
-			next = next + 1
-			running = running + 1
+			next++
+			running++
 			alone = tr.check.Alone
 			go func() {
 				limited, cancel := context.WithTimeout(ctx, tr.timeout())
@@ -170,6 +194,7 @@ func runUntilFailure(ctx context.Context, t tester, id int, trials []trial) (bad
 			}()
 			continue
 		}
+
 		res := <-results
 		running--
 		switch {

@@ -36,6 +36,7 @@ func main() {
 	if flag.NArg() > 0 || *size < 1 {
 		log.Fatal("mutate takes no arguments, and -sample must be at least 1; see -help")
 	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := run(ctx, only, *size, *seed); err != nil {
@@ -48,10 +49,12 @@ func run(ctx context.Context, only *regexp.Regexp, size int, seed uint64) error 
 	if err != nil {
 		return err
 	}
+
 	all = slices.DeleteFunc(all, func(m mutant) bool { return !only.MatchString(m.key) })
 	if len(all) == 0 {
 		return fmt.Errorf("-only %q matches no mutant; give a part of a path, such as lease_claim.lua", only)
 	}
+
 	rand.New(rand.NewPCG(seed, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	sample := all[:min(size, len(all))]
 
@@ -63,6 +66,7 @@ func run(ctx context.Context, only *regexp.Regexp, size int, seed uint64) error 
 	if err := useOverlay(tmp, files); err != nil {
 		return err
 	}
+
 	var killed sync.Map // the keys of the killed mutants
 	errs := make([]error, len(testers))
 	var wg sync.WaitGroup
@@ -73,6 +77,7 @@ func run(ctx context.Context, only *regexp.Regexp, size int, seed uint64) error 
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
+
 	kills := 0
 	for _, m := range sample {
 		if _, ok := killed.Load(m.key); ok {

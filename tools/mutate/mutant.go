@@ -48,11 +48,13 @@ func (s *source) add(scope string, from, to int, c change) int {
 	after, _, _ := strings.Cut(s.text[to:], "\n")
 	after, _, _ = strings.Cut(after, " "+s.comment)
 	before := s.text[start:from]
+
 	const context, limit = 24, 64 // bytes
 	subject := strings.Join(strings.Fields(s.text[from:to]), " ")
 	key := fmt.Sprintf("%s %s %s[[%s => %s]]%s", s.path, scope,
 		before[max(0, len(before)-context):], subject[:min(len(subject), limit)], c, after[:min(len(after), context)])
 	key = strings.Join(strings.Fields(strings.ToValidUTF8(key, "")), " ")
+
 	if s.seen == nil {
 		s.seen = map[string]int{}
 	}
@@ -60,6 +62,7 @@ func (s *source) add(scope string, from, to int, c change) int {
 	if s.seen[key] > 1 {
 		key += fmt.Sprintf(" #%d", s.seen[key])
 	}
+
 	id := s.firstID + len(s.mutants)
 	s.mutants = append(s.mutants, mutant{id: id, path: s.path, line: 1 + strings.Count(s.text[:from], "\n"), key: key})
 	return id
@@ -96,6 +99,7 @@ func (s *source) wrap(from, to int, prefix, suffix string) {
 // instrumented returns the text with all insertions.
 func (s *source) instrumented() string {
 	slices.SortFunc(s.insertions, func(a, b insertion) int { return cmp.Or(a.offset-b.offset, a.order-b.order) })
+
 	var b strings.Builder
 	done := 0
 	for _, in := range s.insertions {

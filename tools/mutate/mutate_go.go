@@ -15,6 +15,7 @@ func mutateGo(s *source) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	for _, decl := range file.Decls {
 		m := goMutator{source: s, base: file.FileStart, done: map[ast.Expr]bool{}}
 		if f, ok := decl.(*ast.FuncDecl); ok {
@@ -59,12 +60,14 @@ func (m goMutator) visit(n ast.Node, parents []ast.Node) bool {
 	case *ast.ReturnStmt:
 		if returnsUncheckedError(n, parents) {
 			from, to := m.span(n.Results[len(n.Results)-1])
-			m.wrap(from, to, fmt.Sprintf("mutantError(%d, ", m.add(m.scope, from, to, dropError)), ")")
+			id := m.add(m.scope, from, to, dropError)
+			m.wrap(from, to, fmt.Sprintf("mutantError(%d, ", id), ")")
 		}
 	case ast.Stmt:
 		if isWrite(n) && slices.Contains(statementsOf(parents[len(parents)-1]), n) {
 			from, to := m.span(n)
-			m.wrap(from, to, fmt.Sprintf("if mutantKeeps(%d) { ", m.add(m.scope, from, to, dropStmt)), " }")
+			id := m.add(m.scope, from, to, dropStmt)
+			m.wrap(from, to, fmt.Sprintf("if mutantKeeps(%d) { ", id), " }")
 		}
 	}
 	return true
@@ -83,12 +86,14 @@ func (m goMutator) condition(e ast.Expr, previous, next junction) {
 			return
 		}
 	case *ast.BinaryExpr:
-		if j := map[token.Token]junction{token.LAND: and, token.LOR: or}[e.Op]; j != 0 {
+		junctions := map[token.Token]junction{token.LAND: and, token.LOR: or}
+		if j := junctions[e.Op]; j != 0 {
 			m.condition(e.X, previous, j)
 			m.condition(e.Y, j, next)
 			return
 		}
 	}
+
 	from, to := m.span(e)
 	m.addCondition(m.scope, from, to, previous, next)
 }
@@ -149,6 +154,7 @@ func returnsUncheckedError(ret *ast.ReturnStmt, parents []ast.Node) bool {
 	if len(ret.Results) == 0 || results.NumFields() != len(ret.Results) {
 		return false
 	}
+
 	return isIdent(results.List[len(results.List)-1].Type, "error") && !isIdent(ret.Results[len(ret.Results)-1], "nil")
 }
 

@@ -33,9 +33,9 @@ func mutateLua(s *source) error {
 	for _, at := range luaToken.FindAllStringIndex(s.text, -1) {
 		n := luaNode{text: s.text[at[0]:at[1]], from: at[0], to: at[1]}
 		siblings := open[len(open)-1].inner
+		continuesLine := n.is("\n") && len(siblings) > 0 && siblings[len(siblings)-1].is("= , .. and or")
 		switch {
-		case strings.HasPrefix(n.text, s.comment),
-			n.is("\n") && len(siblings) > 0 && siblings[len(siblings)-1].is("= , .. and or"):
+		case strings.HasPrefix(n.text, s.comment), continuesLine:
 			continue
 		case n.is("( [ {"):
 			open = append(open, n)
@@ -46,9 +46,11 @@ func mutateLua(s *source) error {
 		}
 		open[len(open)-1].inner = append(open[len(open)-1].inner, n)
 	}
+
 	if len(open) > 1 {
 		return fmt.Errorf("%s: the bracket at byte %d is not closed", s.path, open[1].from)
 	}
+
 	mutateLuaStatements(s, open[0].inner)
 	mutateLuaOperands(s, open[0].inner, false)
 	return nil
@@ -58,9 +60,11 @@ func mutateLua(s *source) error {
 // mutants of their conditions.
 func mutateLuaStatements(s *source, nodes []luaNode) {
 	for i, first := range nodes {
-		if (i > 0 && !nodes[i-1].is("\n then else do")) || first.is("\n error damaged "+luaKeywords) {
+		startsStatement := i == 0 || nodes[i-1].is("\n then else do")
+		if !startsStatement || first.is("\n error damaged "+luaKeywords) {
 			continue
 		}
+
 		last := i
 		for last+1 < len(nodes) && !nodes[last+1].is("\n "+luaKeywords) {
 			last++
@@ -81,18 +85,37 @@ func mutateLuaOperands(s *source, nodes []luaNode, inCondition bool) {
 		operand := nodes
 		nodes = nil
 		if n >= 0 {
-			operand, separator, nodes = operand[:n], operand[n], operand[n+1:]
+			separator = operand[n]
+			nodes = operand[n+1:]
+			operand = operand[:n]
 		}
+
 		next := junctions[separator.text]
-		isCondition := inCondition || next == and || slices.ContainsFunc(operand, func(n luaNode) bool { return n.is(luaComparisons) })
-		isGroup := len(operand) > 0 && operand[len(operand)-1].is("(") && (len(operand) == 1 || (len(operand) == 2 && operand[0].is("not")))
-		if isCondition && !isGroup && len(operand) > 0 && !operand[0].is("true") {
+		hasComparison := slices.ContainsFunc(operand, func(n luaNode) bool { return n.is(luaComparisons) })
+		isCondition := inCondition || next == and || hasComparison
+		isGroup := isLuaGroup(operand)
+		canVary := len(operand) > 0 && !operand[0].is("true")
+		if isCondition && !isGroup && canVary {
 			s.addCondition("", operand[0].from, operand[len(operand)-1].to, previous, next)
 		}
+
 		for _, part := range operand {
 			mutateLuaOperands(s, part.inner, isCondition && isGroup)
 		}
+
 		previous = next
-		inCondition = separator.is("if elseif while") || (inCondition && next != 0)
+		continuesCondition := inCondition && next != 0
+		inCondition = separator.is("if elseif while") || continuesCondition
 	}
+}
+
+// isLuaGroup reports whether an operand is an expression in parentheses, or the negation of one.
+func isLuaGroup(operand []luaNode) bool {
+	switch len(operand) {
+	case 1:
+		return operand[0].is("(")
+	case 2:
+		return operand[0].is("not") && operand[1].is("(")
+	}
+	return false
 }

@@ -59,21 +59,28 @@ func instrument() (all []mutant, files map[string]string, err error) {
 	addSwitch := func(dir, pkg string) {
 		files[dir+"/mutant_switch.go"] = strings.Replace(switchSource, "PACKAGE", pkg, 1)
 	}
+
 	for _, t := range targets {
 		entries, err := os.ReadDir(t.dir)
 		if err != nil {
 			return nil, nil, fmt.Errorf("%w; run the command in the root of the repository", err)
 		}
+
 		for _, e := range entries {
-			matches := func(pattern string) bool { ok, _ := path.Match(pattern, e.Name()); return ok }
+			matches := func(pattern string) bool {
+				ok, _ := path.Match(pattern, e.Name())
+				return ok
+			}
 			if !slices.ContainsFunc(t.files, matches) || slices.ContainsFunc(t.except, matches) {
 				continue
 			}
+
 			p := path.Join(t.dir, e.Name())
 			text, err := os.ReadFile(p)
 			if err != nil {
 				return nil, nil, err
 			}
+
 			s := &source{path: p, text: string(text), firstID: len(all) + 1}
 			if path.Ext(p) == ".lua" {
 				err = mutateLua(s)
@@ -85,6 +92,7 @@ func instrument() (all []mutant, files map[string]string, err error) {
 			if err != nil {
 				return nil, nil, err
 			}
+
 			files[p] = s.instrumented()
 			for _, m := range s.mutants {
 				m.target = t.name
@@ -104,6 +112,7 @@ func instrument() (all []mutant, files map[string]string, err error) {
 		}
 		files[p] = strings.Replace(cmp.Or(files[p], string(text)), edit.old, edit.new, 1)
 	}
+
 	addSwitch(redisStore, "redisstore")
 	return all, files, nil
 }
@@ -115,6 +124,7 @@ func useOverlay(dir string, files map[string]string) error {
 	if err != nil {
 		return err
 	}
+
 	var overlay struct{ Replace map[string]string }
 	overlay.Replace = map[string]string{}
 	for p, text := range files {
@@ -124,6 +134,7 @@ func useOverlay(dir string, files map[string]string) error {
 		}
 		overlay.Replace[filepath.Join(root, p)] = to
 	}
+
 	text, err := json.Marshal(overlay)
 	if err != nil {
 		return err

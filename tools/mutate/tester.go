@@ -49,6 +49,7 @@ func (s testerSpec) open(ctx context.Context, seed uint64) (tester, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	t := &suiteTester{Plugin: p, switchDir: switchDir(filepath.Dir(p.Data())), seed: seed}
 	if server := p.Containers()["redis"]; server != nil {
 		t.redis = redis.NewClient(&redis.Options{Addr: server.Addr(), MaxRetries: 20}) // checks restart the server
@@ -71,6 +72,7 @@ func (d switchDir) takeReached(context.Context) ([]int, error) {
 	} else if err != nil {
 		return nil, err
 	}
+
 	var ids []int
 	for word := range strings.FieldsSeq(string(text)) {
 		id, err := strconv.Atoi(word)
@@ -102,8 +104,14 @@ func (t *suiteTester) start(ctx context.Context, id int) (func(context.Context, 
 			return nil, nil, err
 		}
 	}
-	suite := &kit.Suite{Subject: isolated{suiteTester: t, namespace: "conf_" + store.NewClaimID().String()[:12]}, Seed: t.seed}
-	open := sync.OnceValue(func() error { _, err := suite.Start(ctx); return err })
+
+	namespace := "conf_" + store.NewClaimID().String()[:12]
+	suite := &kit.Suite{Subject: isolated{suiteTester: t, namespace: namespace}, Seed: t.seed}
+	open := sync.OnceValue(func() error {
+		_, err := suite.Start(ctx)
+		return err
+	})
+
 	run := func(ctx context.Context, c kit.Check) kit.Result {
 		if err := open(); err != nil {
 			return kit.Result{Check: c, Outcome: kit.Error, Inconclusive: true, Reason: err.Error()}
