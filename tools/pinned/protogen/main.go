@@ -32,18 +32,22 @@ func main() {
 		flag.Usage()
 		os.Exit(2)
 	}
+
 	log.SetFlags(0)
 	log.SetPrefix("protogen: ")
+
 	compiler := protocompile.Compiler{
 		Resolver:       protocompile.WithStandardImports(&protocompile.SourceResolver{ImportPaths: []string{*root}}),
 		SourceInfoMode: protocompile.SourceInfoStandard, // comments go into the Go code
 	}
 	compiled := must(compiler.Compile(context.Background(), flag.Args()...))
+
 	req := &pluginpb.CodeGeneratorRequest{FileToGenerate: flag.Args(), Parameter: proto.String("module=" + *module)}
 	seen := map[string]bool{}
 	for _, f := range compiled {
 		req.ProtoFile = appendDeps(req.ProtoFile, f, seen)
 	}
+
 	run("protoc-gen-go", req, *out)
 	run("protoc-gen-go-grpc", req, *out)
 	if *python != "" {
@@ -71,6 +75,7 @@ func appendDeps(list []*descriptorpb.FileDescriptorProto, f protoreflect.FileDes
 		return list
 	}
 	seen[f.Path()] = true
+
 	for i := range f.Imports().Len() {
 		list = appendDeps(list, f.Imports().Get(i).FileDescriptor, seen)
 	}
@@ -83,11 +88,13 @@ func run(tool string, req *pluginpb.CodeGeneratorRequest, out string) {
 	cmd.Stdin = bytes.NewReader(in)
 	cmd.Stderr = os.Stderr
 	raw := must(cmd.Output())
+
 	var resp pluginpb.CodeGeneratorResponse
 	check(proto.Unmarshal(raw, &resp))
 	if resp.Error != nil {
 		log.Fatalf("%s: %s", tool, resp.GetError())
 	}
+
 	for _, f := range resp.File {
 		path := filepath.Join(out, filepath.FromSlash(f.GetName()))
 		check(os.MkdirAll(filepath.Dir(path), 0o755))
