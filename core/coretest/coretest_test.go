@@ -18,6 +18,9 @@ import (
 
 var slot = time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC)
 
+// nop is a handler that succeeds.
+func nop(context.Context, core.Run) error { return nil }
+
 func TestRunSlot(t *testing.T) {
 	broken := errors.New("broken")
 	for _, tt := range []struct {
@@ -26,13 +29,16 @@ func TestRunSlot(t *testing.T) {
 		outcome store.Outcome
 		check   func(error) bool
 	}{
-		{"success", func(context.Context, core.Run) error { return nil }, store.OutcomeSuccess, func(err error) bool { return err == nil }},
+		{"success", nop, store.OutcomeSuccess, func(err error) bool { return err == nil }},
 		{"error", func(context.Context, core.Run) error { return broken }, store.OutcomeFailed, func(err error) bool { return errors.Is(err, broken) }},
 		{"panic", func(context.Context, core.Run) error { panic(broken) }, store.OutcomeFailed, func(err error) bool {
 			var p *core.PanicError
 			return errors.As(err, &p) && errors.Is(err, broken) && len(p.Stack) > 0
 		}},
-		{"Goexit", func(context.Context, core.Run) error { runtime.Goexit(); return nil }, store.OutcomeFailed, func(err error) bool {
+		{"Goexit", func(context.Context, core.Run) error {
+			runtime.Goexit()
+			return nil
+		}, store.OutcomeFailed, func(err error) bool {
 			var p *core.PanicError
 			return errors.As(err, &p)
 		}},
@@ -54,11 +60,37 @@ func TestRunSlot(t *testing.T) {
 						return tt.handler(ctx, run)
 					},
 				}, slot)
-				if err != nil || res.Outcome != tt.outcome || !tt.check(res.Err) || res.Run != got {
-					t.Errorf("%+v, %v; the handler was given %+v", res, err, got)
+				if err != nil {
+					t.Fatalf("RunSlot: %v", err)
 				}
-				if got.Job != "job" || !got.ScheduledAt.Equal(slot) || got.Slot != slot.UnixMilli() || got.Attempt != 1 || got.Token <= 0 || got.Reason != store.ReasonScheduled {
-					t.Errorf("the handler was given %+v", got)
+
+				if res.Outcome != tt.outcome {
+					t.Errorf("Outcome = %v, want %v", res.Outcome, tt.outcome)
+				}
+				if !tt.check(res.Err) {
+					t.Errorf("Err = %v, want the result of the handler's %s", res.Err, tt.name)
+				}
+				if res.Run != got {
+					t.Errorf("Run = %+v, want the run that the handler was given, %+v", res.Run, got)
+				}
+
+				if got.Job != "job" {
+					t.Errorf("Job = %q, want job", got.Job)
+				}
+				if !got.ScheduledAt.Equal(slot) {
+					t.Errorf("ScheduledAt = %v, want %v", got.ScheduledAt, slot)
+				}
+				if got.Slot != slot.UnixMilli() {
+					t.Errorf("Slot = %d, want %d", got.Slot, slot.UnixMilli())
+				}
+				if got.Attempt != 1 {
+					t.Errorf("Attempt = %d, want 1", got.Attempt)
+				}
+				if got.Token <= 0 {
+					t.Errorf("Token = %d, want a positive token", got.Token)
+				}
+				if got.Reason != store.ReasonScheduled {
+					t.Errorf("Reason = %v, want scheduled", got.Reason)
 				}
 			})
 		})
@@ -69,11 +101,18 @@ func TestRunSlot(t *testing.T) {
 func TestRunSlotInRealTime(t *testing.T) {
 	begin := time.Now()
 	for _, at := range []time.Time{slot, slot.AddDate(50, 0, 0), time.Date(1960, 1, 1, 0, 0, 0, 0, time.UTC)} {
-		res, err := coretest.RunSlot(t.Context(), core.Job{Name: "job", Schedule: core.Every(time.Hour), Handler: func(context.Context, core.Run) error { return nil }}, at)
-		if err != nil || res.Outcome != store.OutcomeSuccess || !res.Run.ScheduledAt.Equal(at) {
-			t.Errorf("slot %v: %+v, %v", at, res, err)
+		res, err := coretest.RunSlot(t.Context(), core.Job{Name: "job", Schedule: core.Every(time.Hour), Handler: nop}, at)
+		if err != nil {
+			t.Fatalf("slot %v: %v", at, err)
+		}
+		if res.Outcome != store.OutcomeSuccess {
+			t.Errorf("slot %v: Outcome = %v, want success", at, res.Outcome)
+		}
+		if !res.Run.ScheduledAt.Equal(at) {
+			t.Errorf("ScheduledAt = %v, want %v", res.Run.ScheduledAt, at)
 		}
 	}
+
 	if took := time.Since(begin); took > 10*time.Second { // takes milliseconds on an idle machine
 		t.Errorf("three slots took %v", took)
 	}
@@ -81,38 +120,65 @@ func TestRunSlotInRealTime(t *testing.T) {
 
 func TestRunAttempt(t *testing.T) {
 	for _, attempt := range []int{1, 2, 7} {
-		res, err := coretest.RunAttempt(t.Context(), core.Job{Name: "job", Schedule: core.Every(time.Hour), Timing: core.Timing{MaxAttempts: 1}, Handler: func(context.Context, core.Run) error { return nil }}, slot, attempt)
+		job := core.Job{Name: "job", Schedule: core.Every(time.Hour), Timing: core.Timing{MaxAttempts: 1}, Handler: nop}
+		res, err := coretest.RunAttempt(t.Context(), job, slot, attempt)
+		if err != nil {
+			t.Fatalf("attempt %d: %v", attempt, err)
+		}
+
 		want := store.ReasonScheduled
 		if attempt > 1 {
 			want = store.ReasonTakeover
 		}
-		if err != nil || res.Run.Attempt != attempt || res.Run.Reason != want || res.Outcome != store.OutcomeSuccess {
-			t.Errorf("attempt %d: %+v, %v", attempt, res, err)
+		if res.Run.Attempt != attempt {
+			t.Errorf("Attempt = %d, want %d", res.Run.Attempt, attempt)
+		}
+		if res.Run.Reason != want {
+			t.Errorf("attempt %d: Reason = %v, want %v", attempt, res.Run.Reason, want)
+		}
+		if res.Outcome != store.OutcomeSuccess {
+			t.Errorf("attempt %d: Outcome = %v, want success", attempt, res.Outcome)
 		}
 	}
 }
 
 func TestRunSlotAtStartAndEnd(t *testing.T) {
-	job := core.Job{Name: "job", Schedule: core.Every(time.Hour), Start: slot.Add(time.Microsecond), End: slot.Add(time.Microsecond), Handler: func(context.Context, core.Run) error { return nil }}
+	bound := slot.Add(time.Microsecond)
+	job := core.Job{Name: "job", Schedule: core.Every(time.Hour), Start: bound, End: bound, Handler: nop}
 	if res, err := coretest.RunSlot(t.Context(), job, slot); err != nil || res.Outcome != store.OutcomeSuccess {
-		t.Errorf("%+v, %v", res, err)
+		t.Errorf("RunSlot = %+v, %v; want success", res, err)
 	}
 }
 
 func TestRunSlotOfAManualJob(t *testing.T) {
-	job := core.Job{Name: "job", Schedule: core.Manual, End: slot.Add(-time.Hour), Handler: func(context.Context, core.Run) error { return nil }}
+	job := core.Job{Name: "job", Schedule: core.Manual, End: slot.Add(-time.Hour), Handler: nop}
 	check := func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
+
 		for _, at := range []time.Time{slot, slot.AddDate(50, 0, 0), time.Date(1960, 1, 1, 0, 0, 0, 0, time.UTC)} {
 			for _, attempt := range []int{1, 3} {
 				res, err := coretest.RunAttempt(ctx, job, at, attempt)
-				if err != nil || res.Outcome != store.OutcomeSuccess || !res.Run.Manual || res.Run.Attempt != attempt || !res.Run.ScheduledAt.Equal(at) {
-					t.Errorf("attempt %d at %v: %+v, %v", attempt, at, res, err)
+				if err != nil {
+					t.Fatalf("attempt %d at %v: %v", attempt, at, err)
+				}
+
+				if res.Outcome != store.OutcomeSuccess {
+					t.Errorf("attempt %d at %v: Outcome = %v, want success", attempt, at, res.Outcome)
+				}
+				if !res.Run.Manual {
+					t.Errorf("attempt %d at %v: Manual = false, want true", attempt, at)
+				}
+				if res.Run.Attempt != attempt {
+					t.Errorf("at %v: Attempt = %d, want %d", at, res.Run.Attempt, attempt)
+				}
+				if !res.Run.ScheduledAt.Equal(at) {
+					t.Errorf("attempt %d: ScheduledAt = %v, want %v", attempt, res.Run.ScheduledAt, at)
 				}
 			}
 		}
 	}
+
 	check(t)
 	synctest.Test(t, check)
 }
@@ -121,18 +187,25 @@ func TestRunSlotIsStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
+
 		res, err := coretest.RunSlot(ctx, core.Job{Name: "job", Schedule: core.Every(time.Hour), Handler: func(ctx context.Context, _ core.Run) error {
 			<-ctx.Done()
 			return context.Cause(ctx)
 		}}, slot)
-		if err != nil || res.Outcome != store.OutcomeReleased || !errors.Is(res.Err, core.ErrStopped) {
-			t.Errorf("%+v, %v", res, err)
+		if err != nil {
+			t.Fatalf("RunSlot: %v", err)
+		}
+
+		if res.Outcome != store.OutcomeReleased {
+			t.Errorf("Outcome = %v, want released", res.Outcome)
+		}
+		if !errors.Is(res.Err, core.ErrStopped) {
+			t.Errorf("Err = %v, want ErrStopped", res.Err)
 		}
 	})
 }
 
 func TestRunSlotRejectsInvalidInput(t *testing.T) {
-	nop := func(context.Context, core.Run) error { return nil }
 	good := core.Job{Name: "job", Schedule: core.Every(time.Hour), Handler: nop}
 	for _, tt := range []struct {
 		name    string
@@ -143,12 +216,15 @@ func TestRunSlotRejectsInvalidInput(t *testing.T) {
 	}{
 		{"no handler", core.Job{Name: "job", Schedule: core.Every(time.Hour)}, slot, 1, "handler is nil"},
 		{"a broken rule", core.Job{Name: "job", Schedule: core.Every(time.Hour), Handler: nop, Timing: core.Timing{Jitter: time.Hour}}, slot, 1, "jitter"},
-		{"no slot", good, slot.Add(time.Minute), 1, "2026-03-01T10:01:00Z is not a slot of every 1h; the nearest slots are 2026-03-01T10:00:00Z and 2026-03-01T11:00:00Z"},
+		{"no slot", good, slot.Add(time.Minute), 1,
+			"2026-03-01T10:01:00Z is not a slot of every 1h; the nearest slots are 2026-03-01T10:00:00Z and 2026-03-01T11:00:00Z"},
 		{"too late", good, time.Date(2262, 4, 11, 0, 0, 0, 0, time.UTC), 1, "2262-04-11T00:00:00Z is out of range"},
 		{"far too late", good, time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC), 1, "years 1678 to 2262"},
 		{"too early", good, time.Date(1600, 1, 1, 0, 0, 0, 0, time.UTC), 1, "years 1678 to 2262"},
-		{"before Start", core.Job{Name: "job", Schedule: good.Schedule, Handler: nop, Start: slot.Add(time.Millisecond)}, slot, 1, "is before Job.Start, 2026-03-01T10:00:00.001Z"},
-		{"after End", core.Job{Name: "job", Schedule: good.Schedule, Handler: nop, End: slot.Add(-time.Hour)}, slot, 2, "is after Job.End, 2026-03-01T09:00:00Z"},
+		{"before Start", core.Job{Name: "job", Schedule: good.Schedule, Handler: nop, Start: slot.Add(time.Millisecond)}, slot, 1,
+			"is before Job.Start, 2026-03-01T10:00:00.001Z"},
+		{"after End", core.Job{Name: "job", Schedule: good.Schedule, Handler: nop, End: slot.Add(-time.Hour)}, slot, 2,
+			"is after Job.End, 2026-03-01T09:00:00Z"},
 		{"attempt 0", good, slot, 0, "attempt is 0"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -166,7 +242,11 @@ func TestRunSlotNamesAStuckHandler(t *testing.T) {
 		var calls atomic.Int32
 		_, err := coretest.RunSlot(t.Context(), core.Job{
 			Name: "job", Schedule: core.Every(time.Hour), Timeout: time.Second, Timing: core.Timing{StopTimeout: time.Second},
-			Handler: func(context.Context, core.Run) error { calls.Add(1); <-over; return nil },
+			Handler: func(context.Context, core.Run) error {
+				calls.Add(1)
+				<-over
+				return nil
+			},
 		}, slot)
 		if !errors.Is(err, core.ErrHandlerStuck) || calls.Load() != 1 {
 			t.Errorf("error is %v after %d calls", err, calls.Load())
@@ -184,29 +264,38 @@ func TestStore(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan error)
 				runs := make(chan core.Run, 100)
+
 				for range 2 {
 					s, err := core.New(st, core.Options{Logger: slog.New(slog.DiscardHandler)})
 					if err != nil {
 						t.Fatal(err)
 					}
-					err = s.Add(core.Job{Name: "job", Schedule: core.Every(time.Minute), Timing: core.Timing{CatchUp: core.Disabled}, Handler: func(_ context.Context, run core.Run) error {
-						runs <- run
-						return nil
-					}})
+					err = s.Add(core.Job{
+						Name:     "job",
+						Schedule: core.Every(time.Minute),
+						Timing:   core.Timing{CatchUp: core.Disabled},
+						Handler: func(_ context.Context, run core.Run) error {
+							runs <- run
+							return nil
+						},
+					})
 					if err != nil {
 						t.Fatal(err)
 					}
 					go func() { done <- s.Run(ctx) }()
 				}
+
 				time.Sleep(5*time.Minute + 30*time.Second)
 				st.SetDown(true)
 				time.Sleep(5 * time.Minute)
 				st.SetDown(false)
 				time.Sleep(5 * time.Minute)
+
 				cancel()
 				if err := errors.Join(<-done, <-done); err != nil {
 					t.Error(err)
 				}
+
 				// Expect one run per minute until 5:00, then the 10:00 slot, which is still within
 				// MaxLate when the store recovers at 10:30, and then one run per minute until
 				// 15:00.
@@ -234,15 +323,17 @@ func TestClock(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := s.Add(core.Job{Name: "job", Schedule: core.Every(time.Hour), Handler: func(context.Context, core.Run) error { return nil }}); err != nil {
+		if err := s.Add(core.Job{Name: "job", Schedule: core.Every(time.Hour), Handler: nop}); err != nil {
 			t.Fatal(err)
 		}
+
 		theirs.Set(time.Now().Add(30 * time.Second))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := s.Run(ctx); err != nil {
 			t.Error(err)
 		}
+
 		select {
 		case e := <-skews:
 			if e.By.Round(time.Second) != 30*time.Second {
@@ -274,10 +365,12 @@ func TestRunSlotWithAShortMaxLate(t *testing.T) {
 			}
 		}()
 	}
-	job := core.Job{Name: "job", Schedule: core.Every(time.Hour), Timing: core.Timing{MaxLate: time.Nanosecond, Jitter: core.Disabled}, Handler: func(context.Context, core.Run) error { return nil }}
+
+	timing := core.Timing{MaxLate: time.Nanosecond, Jitter: core.Disabled}
+	job := core.Job{Name: "job", Schedule: core.Every(time.Hour), Timing: timing, Handler: nop}
 	for range 3 {
 		if res, err := coretest.RunSlot(t.Context(), job, slot); err != nil || res.Outcome != store.OutcomeSuccess {
-			t.Fatalf("%+v, %v", res, err)
+			t.Fatalf("RunSlot = %+v, %v; want success", res, err)
 		}
 	}
 }
@@ -295,9 +388,10 @@ func TestRunSlotOnASlowMachine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		res, err := coretest.RunSlot(ctx, core.Job{Name: "job", Schedule: slow{core.Every(time.Hour)}, Handler: func(context.Context, core.Run) error { return nil }}, slot)
+
+		res, err := coretest.RunSlot(ctx, core.Job{Name: "job", Schedule: slow{core.Every(time.Hour)}, Handler: nop}, slot)
 		if err != nil || res.Outcome != store.OutcomeSuccess {
-			t.Errorf("%+v, %v", res, err)
+			t.Errorf("RunSlot = %+v, %v; want success", res, err)
 		}
 	})
 }

@@ -25,9 +25,11 @@ func ExampleRunSlot() {
 			return nil
 		},
 	}
+
 	slot := time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC)
 	res, err := coretest.RunSlot(context.Background(), job, slot)
 	fmt.Println(res.Outcome, res.Err, err)
+
 	res, err = coretest.RunAttempt(context.Background(), job, slot, 2)
 	fmt.Println(res.Outcome, res.Err, err)
 	// Output:
@@ -50,6 +52,7 @@ func ExampleWithClock() {
 		})
 		fmt.Println(instance, ans.Verdict, ans.Attempt, ans.Left, err)
 	}
+
 	claim("a", 0)
 	clock.Advance(20 * time.Second)
 	claim("b", 1)
