@@ -121,6 +121,7 @@ func BenchmarkZonePerJob(b *testing.B) {
 				runtime.ReadMemStats(&stats)
 				return float64(stats.HeapAlloc)
 			}
+
 			before := liveBytes()
 			var kept []*cron.Schedule
 			b.ReportAllocs()
@@ -131,6 +132,7 @@ func BenchmarkZonePerJob(b *testing.B) {
 				}
 				kept = append(kept, cron.MustParse("30 2 * * *", loc))
 			}
+
 			b.ReportMetric((liveBytes()-before)/float64(len(kept)), "live-B/op")
 			runtime.KeepAlive(kept)
 		})

@@ -26,11 +26,13 @@ func readCases(t testing.TB) []nextCase {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var cases []nextCase
 	for line := range strings.Lines(string(text)) {
 		if strings.HasPrefix(line, "#") {
 			continue
 		}
+
 		cols := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		if len(cols) != 5 {
 			t.Fatalf("%d columns in %q", len(cols), line)
@@ -39,6 +41,7 @@ func readCases(t testing.TB) []nextCase {
 		if c.from, err = time.Parse(time.RFC3339, cols[2]); err != nil {
 			t.Fatal(err)
 		}
+
 		if cols[3] == "never" || cols[3] == "reject" {
 			c.refused = cols[3]
 			cases = append(cases, c)
@@ -53,6 +56,7 @@ func readCases(t testing.TB) []nextCase {
 		}
 		cases = append(cases, c)
 	}
+
 	if len(cases) < 60 {
 		t.Fatalf("only %d cases", len(cases))
 	}
@@ -76,12 +80,14 @@ func TestCases(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			at := c.from
 			for i, want := range c.want {
 				next := s.Next(at)
 				if got := next.Format(caseTime); got != want.In(loc).Format(caseTime) || next.Location().String() != loc.String() {
 					t.Fatalf("run %d after %s is %s, want %s (%s)", i+1, at, got, want.Format(caseTime), c.note)
 				}
+
 				if i > 0 {
 					if prev := s.Prev(next.Add(-1)); !prev.Equal(at) {
 						t.Errorf("Prev just before %s is %s, want %s", next, prev, at)
@@ -104,6 +110,7 @@ func TestOracleAgreesWithCases(t *testing.T) {
 		if c.refused != "" {
 			continue
 		}
+
 		step, longest := time.Minute, 150*24*time.Hour
 		if len(strings.Fields(c.expr)) == 6 {
 			step, longest = time.Second, 24*time.Hour
@@ -112,6 +119,7 @@ func TestOracleAgreesWithCases(t *testing.T) {
 		if last.Sub(c.from) > longest {
 			continue
 		}
+
 		checked++
 		ticks := walkClock(mustLoad(t, c.zone), c.from.Add(-min(step*3000, time.Hour*6)), last.Add(step), step)
 		got := newOracle(c.expr).firings(ticks, c.from.Unix()+1, last.Unix()+1)
@@ -125,6 +133,7 @@ func TestOracleAgreesWithCases(t *testing.T) {
 			}
 		}
 	}
+
 	if checked < 40 {
 		t.Errorf("only %d cases were short enough to check", checked)
 	}

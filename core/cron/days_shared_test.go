@@ -13,9 +13,11 @@ func TestCalendarsAreShared(t *testing.T) {
 	if a.calendar != b.calendar {
 		t.Error("two schedules of the same days do not share a table")
 	}
+
 	table := *a.calendar
 	runtime.KeepAlive(b)
 	a, b = nil, nil
+
 	for end := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
 		runtime.GC()
 		if _, kept := calendars.Load(table); !kept {

@@ -17,16 +17,22 @@ func TestDays(t *testing.T) {
 		"0 0 1,L,15W * *", "0 0 L,LW,L-2 2 *", "0 0 13 * FRI", "0 0 L * FRIL", "0 0 */2 * 1", "0 0 */2 * */3", "0 0 1-7 * SAT",
 		"0 0 ? * 1#1,5L", "0 0 31 * ?", "0 0 29 2 *", "0 0 25-5 * *", "0 0 * 11-2 FRI-MON", "0 0 */10 */5 *", "0 0 28-3/2 * SAT-MON/2",
 	}
+
 	from := time.Date(1999, 1, 1, 0, 0, 0, 0, time.UTC)
 	to := time.Date(2028, 1, 1, 0, 0, 0, 0, time.UTC)
 	for _, expr := range exprs {
-		s, o := cron.MustParse(expr, time.UTC), newOracle(expr)
+		s := cron.MustParse(expr, time.UTC)
+		o := newOracle(expr)
+
 		next, prev := s.Next(from.Add(-1)), time.Time{}
 		for day := from; day.Before(to); day = day.AddDate(0, 0, 1) {
-			if want := o.allowsDay(int32(day.Unix() / (24 * 60 * 60))); want != next.Equal(day) {
+			want := o.allowsDay(int32(day.Unix() / (24 * 60 * 60)))
+			if want != next.Equal(day) {
 				t.Errorf("%q: fires next on %s, but the oracle returns %t for %s", expr, next, want, day)
 				break
-			} else if want {
+			}
+
+			if want {
 				prev, next = day, s.Next(day)
 			}
 			if got := s.Prev(day); !prev.IsZero() && !got.Equal(prev) {

@@ -19,6 +19,7 @@ func Example() {
 		fmt.Println(err)
 		return
 	}
+
 	now := time.Date(2024, 5, 17, 12, 0, 0, 0, athens) // a Friday
 	fmt.Println("latest:", s.Prev(now))
 	fmt.Println("next:  ", s.Next(now))
@@ -33,8 +34,10 @@ func ExampleParse_error() {
 	if errors.As(err, &parseErr) {
 		fmt.Println(parseErr.Column, parseErr.Hint)
 	}
+
 	_, err = cron.Parse("0 24 * * *", time.UTC)
 	fmt.Println(err)
+
 	_, err = cron.Parse("0 0 30 2 *", time.UTC)
 	fmt.Println(errors.Is(err, cron.ErrNever))
 	// Output:
@@ -51,6 +54,7 @@ func ExampleSchedule_Next() {
 		fmt.Println(err)
 		return
 	}
+
 	s := cron.MustParse("30 2 * * *", newYork)
 	at := time.Date(2024, 3, 9, 0, 0, 0, 0, newYork)
 	for range 3 {

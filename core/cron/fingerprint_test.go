@@ -14,6 +14,7 @@ func TestFingerprint(t *testing.T) {
 	if len(base) != 12 {
 		t.Errorf("fingerprint %q does not have 12 digits", base)
 	}
+
 	same := map[string]*cron.Schedule{
 		"a second load of the zone": cron.MustParse("30 2 * * *", mustLoad(t, "Europe/Athens")),
 		"another spelling":          cron.MustParse("0 30 2 ? * ?", athens),
@@ -24,6 +25,7 @@ func TestFingerprint(t *testing.T) {
 			t.Errorf("%s: %s, want %s", what, got, base)
 		}
 	}
+
 	others := map[string]*cron.Schedule{
 		"another minute":         cron.MustParse("31 2 * * *", athens),
 		"a second":               cron.MustParse("1 30 2 * * *", athens),
@@ -67,6 +69,7 @@ func TestFingerprintAcrossDatabases(t *testing.T) {
 			byName[z.name][source.name] = cron.MustParse("30 2 * * *", z.load(t)).Fingerprint()
 		}
 	}
+
 	both, differ := 0, 0
 	for name, prints := range byName {
 		if len(prints) < 2 {
@@ -78,6 +81,7 @@ func TestFingerprintAcrossDatabases(t *testing.T) {
 			t.Logf("%s has different rules in the two databases", name)
 		}
 	}
+
 	// Database versions differ in a few zones. A dependence on the form would affect every zone
 	// with daylight saving time.
 	if differ*10 > both {

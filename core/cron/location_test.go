@@ -17,6 +17,7 @@ func TestLoadLocationCachesZones(t *testing.T) {
 			t.Errorf("%s: got %p and %p, %v; want cached = %t", name, first, second, err, wantCached)
 		}
 	}
+
 	if _, err := cron.LoadLocation("Mars/Olympus"); err == nil {
 		t.Error("an unknown zone was loaded")
 	}
@@ -31,6 +32,7 @@ func TestZonesWithOneNameStayDistinct(t *testing.T) {
 		z.name = "tenant"
 		s := cron.MustParse("0 12 * * *", z.load(t))
 		kept = append(kept, s)
+
 		for year := 1940; year < 2060; year += 3 {
 			at := time.Date(year, 7, 1, 0, 0, 0, 0, time.UTC)
 			if got, want := s.Next(at).String(), unshared.Next(at).String(); got != want {

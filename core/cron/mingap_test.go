@@ -58,6 +58,7 @@ func TestMinGap(t *testing.T) {
 		if got := s.MinGap(); got != c.want {
 			t.Errorf("%q: MinGap is %s, want %s", c.expr, got, c.want)
 		}
+
 		years := int32(60)
 		if c.want > 4*365*day {
 			years = 440
@@ -89,6 +90,7 @@ func bruteGap(o *oracleExpr, years int32) time.Duration {
 			gap = d
 		}
 	}
+
 	for s := range 24 * 60 * 60 {
 		if !o.hour[s/3600] || !o.min[s/60%60] || !o.sec[s%60] {
 			continue
@@ -100,14 +102,17 @@ func bruteGap(o *oracleExpr, years int32) time.Duration {
 		}
 		prev = s
 	}
-	last, prevDay := prev, int32(-1)
+	last := prev
+
+	prevDay := int32(-1)
 	start := int32(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC).Unix() / (24 * 60 * 60))
 	shortest := int32(0)
 	for day := start; day < start+years*366; day++ {
 		if !o.allowsDay(day) {
 			continue
 		}
-		if prevDay >= 0 && (shortest == 0 || day-prevDay < shortest) {
+		isShortest := shortest == 0 || day-prevDay < shortest
+		if prevDay >= 0 && isShortest {
 			shortest = day - prevDay
 			if shortest == 1 {
 				break
@@ -115,6 +120,7 @@ func bruteGap(o *oracleExpr, years int32) time.Duration {
 		}
 		prevDay = day
 	}
+
 	between := time.Duration(shortest)*24*time.Hour - time.Duration(last-first)*time.Second
 	if inside := time.Duration(gap) * time.Second; gap != 0 && inside < between {
 		return inside

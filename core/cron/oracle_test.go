@@ -33,6 +33,7 @@ func newOracle(text string) *oracleExpr {
 	}
 	o.fields = fields
 	o.fixed = !strings.ContainsAny(strings.Join(fields[:3], " "), "*/")
+
 	for v := range 60 {
 		o.sec[v] = allows(fields[0], v, 0, 59, nil)
 		o.min[v] = allows(fields[1], v, 0, 59, nil)
@@ -61,15 +62,18 @@ func allows(list string, value, lowest, highest int, names []string) bool {
 		}
 		return n
 	}
+
 	for _, elem := range strings.Split(list, ",") {
 		if isSpecial(strings.ToUpper(elem)) {
 			continue // handled by allowsDayOfMonth
 		}
+
 		base, stepText, _ := strings.Cut(elem, "/")
 		step := 1
 		if stepText != "" {
 			step = number(stepText)
 		}
+
 		first, last := lowest, highest
 		if base != "*" && base != "?" {
 			from, to, isRange := strings.Cut(base, "-")
@@ -81,8 +85,11 @@ func allows(list string, value, lowest, highest int, names []string) bool {
 				last = highest
 			}
 		}
+
 		for v, n := first, 0; ; n++ {
-			if n%step == 0 && (v == value || (names != nil && lowest == 0 && v == value+7)) {
+			isWeekdayField := names != nil && lowest == 0
+			matches := v == value || (isWeekdayField && v == value+7) // 7 is also Sunday
+			if n%step == 0 && matches {
 				return true
 			}
 			if v == last {
@@ -100,8 +107,8 @@ func allows(list string, value, lowest, highest int, names []string) bool {
 // isSpecial reports whether an element uses L, W or #. The month name JUL also ends in L, but is
 // not special.
 func isSpecial(elem string) bool {
-	return elem[0] == 'L' || strings.HasSuffix(elem, "W") || strings.Contains(elem, "#") ||
-		(strings.HasSuffix(elem, "L") && !strings.HasSuffix(elem, "JUL"))
+	usesL := elem[0] == 'L' || (strings.HasSuffix(elem, "L") && !strings.HasSuffix(elem, "JUL"))
+	return usesL || strings.HasSuffix(elem, "W") || strings.Contains(elem, "#")
 }
 
 // allowsDay reports whether the day fields and the month field match a day, counted from
@@ -110,6 +117,7 @@ func (o *oracleExpr) allowsDay(day int32) bool {
 	if ok, known := o.dayMemo[day]; known {
 		return ok
 	}
+
 	date := time.Unix(int64(day)*24*60*60, 0).UTC()
 	ok := allows(o.fields[4], int(date.Month()), 1, 12, monthNames) && o.allowsDayOfMonth(date)
 	o.dayMemo[day] = ok
@@ -120,14 +128,17 @@ func (o *oracleExpr) allowsDayOfMonth(date time.Time) bool {
 	dom, dow := o.fields[3], o.fields[5]
 	anyDom := dom == "*" || dom == "?"
 	anyDow := dow == "*" || dow == "?"
+
 	byDom := allows(dom, date.Day(), 1, 31, nil)
 	for _, elem := range strings.Split(strings.ToUpper(dom), ",") {
 		byDom = byDom || specialDom(elem, date)
 	}
+
 	byDow := allows(dow, int(date.Weekday()), 0, 6, dayNames)
 	for _, elem := range strings.Split(strings.ToUpper(dow), ",") {
 		byDow = byDow || specialDow(elem, date)
 	}
+
 	switch {
 	case anyDom && anyDow:
 		return true
@@ -176,6 +187,7 @@ func specialDow(elem string, date time.Time) bool {
 		n, _ := strconv.Atoi(s)
 		return time.Weekday(n % 7)
 	}
+
 	if day, nth, ok := strings.Cut(elem, "#"); ok {
 		n, _ := strconv.Atoi(nth)
 		before := date.AddDate(0, 0, -7*(n-1)) // the first one of the month, if this is the n-th
@@ -218,6 +230,7 @@ func walkClock(loc *time.Location, from, to time.Time, step time.Duration) []tic
 		_, offset := t.In(loc).Zone()
 		return offset
 	}
+
 	offset, until := 0, from // offset is valid up to until; no clock changes twice within an hour
 	reached := none          // the latest civil time that fixed jobs have processed
 	for t := from; t.Before(to); t = t.Add(step) {
@@ -228,6 +241,7 @@ func walkClock(loc *time.Location, from, to time.Time, step time.Duration) []tic
 				until = hour
 			}
 		}
+
 		civil := unix + int64(offset)
 		if reached == none {
 			reached = civil
@@ -253,7 +267,10 @@ func (o *oracleExpr) firings(ticks []tick, from, to int64) []int64 {
 		if o.fixed {
 			at = t.fixed
 		}
-		if at < from || at >= to || !o.hour[t.hour] || !o.min[t.min] || !o.sec[t.sec] || !o.allowsDay(t.day) {
+
+		inRange := from <= at && at < to
+		allowsTime := o.hour[t.hour] && o.min[t.min] && o.sec[t.sec]
+		if !inRange || !allowsTime || !o.allowsDay(t.day) {
 			continue
 		}
 		if len(out) == 0 || out[len(out)-1] != at {

@@ -61,6 +61,7 @@ func TestNormalForm(t *testing.T) {
 		if got := s.String(); got != c.want+" UTC" {
 			t.Errorf("%q: String is %q, want %q", c.expr, got, c.want+" UTC")
 		}
+
 		again, err := cron.Parse(c.want, time.UTC)
 		if err != nil {
 			t.Error(err)
@@ -69,6 +70,7 @@ func TestNormalForm(t *testing.T) {
 		if again.String() != s.String() || again.Fingerprint() != s.Fingerprint() || again.MinGap() != s.MinGap() {
 			t.Errorf("%q: the normal form %q parses to another schedule", c.expr, c.want)
 		}
+
 		if len(strings.Fields(c.expr)) == 5 {
 			if with, err := cron.Parse("0 "+c.expr, time.UTC); err != nil || with.String() != s.String() {
 				t.Errorf("%q with its seconds is %v, %v", c.expr, with, err)
@@ -91,7 +93,8 @@ var refused = []string{
 	"? * * * *", "0 ? * * *", "0 0 * ? *", "0 0 ?/2 * *",
 	"0 0 * FOO *", "0 0 * MONDAY *", "0 0 * * MONDAY", "0 0 * * ONT", "MON * * * *", "0 0 * JANFEB *",
 	"0 0 L-0 * *", "0 0 L-31 * *", "0 0 L- * *", "0 0 L3 * *", "0 0 LL * *", "0 0 W * *", "0 0 0W * *", "0 0 32W * *", "0 0 1-5W * *", "0 0 L-3W * *",
-	"0 0 5L * *", "0 0 5#3 * *", "0 0 L/2 * *", "0 0 * * L", "0 0 * * 8L", "0 0 * * LW", "0 0 * * 15W", "0 0 * * 5#0", "0 0 * * 5#6", "0 0 * * 5#", "0 0 * * #3",
+	"0 0 5L * *", "0 0 5#3 * *", "0 0 L/2 * *", "0 0 * * L", "0 0 * * 8L", "0 0 * * LW", "0 0 * * 15W",
+	"0 0 * * 5#0", "0 0 * * 5#6", "0 0 * * 5#", "0 0 * * #3",
 	"0 0 * * 5#3#1", "0 0 * * 1-5L", "0 0 * * 1-5#2", "0 L * * *", "0 0 * L *",
 	"@every 5m", "@reboot", "@fortnightly", "@", "@daily 5",
 	"CRON_TZ=Mars/Olympus 30 2 * * *", "tz=Local @daily", "TZ= 30 2 * * *", "TZ=UTC", "TZ=UTC 61 * * * *", "TZ=UTC TZ=UTC @daily", "0 30 2 * * * * *",
@@ -119,11 +122,14 @@ func TestErrors(t *testing.T) {
 			t.Errorf("%q: %T is not a *ParseError", expr, err)
 		case s != nil:
 			t.Errorf("%q: Parse returned both a schedule and an error", expr)
-		case parseErr.Column < 1 || parseErr.Column > len(parseErr.Expr)+1 || parseErr.Msg == "" || parseErr.Hint == "":
-			t.Errorf("%q: incomplete error %#v", expr, parseErr)
+		case parseErr.Column < 1 || parseErr.Column > len(parseErr.Expr)+1:
+			t.Errorf("%q: Column = %d, want 1 to %d", expr, parseErr.Column, len(parseErr.Expr)+1)
+		case parseErr.Msg == "" || parseErr.Hint == "":
+			t.Errorf("%q: Msg = %q, Hint = %q; want both set", expr, parseErr.Msg, parseErr.Hint)
 		}
 		fmt.Fprintln(&got, err)
 	}
+
 	const file = "testdata/errors.golden"
 	if *update {
 		if err := os.WriteFile(file, []byte(got.String()), 0o666); err != nil {
@@ -134,6 +140,7 @@ func TestErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	gotLines := strings.Split(got.String(), "\n")
 	wantLines := strings.Split(string(want), "\n")
 	for i := range max(len(gotLines), len(wantLines)) {
@@ -145,13 +152,15 @@ func TestErrors(t *testing.T) {
 
 // Every expression that a hint suggests must parse.
 func TestSuggestedExpressionsParse(t *testing.T) {
-	quoted, advised := regexp.MustCompile(`"[^"]+"`), 0
+	quoted := regexp.MustCompile(`"[^"]+"`)
+	advised := 0
 	for _, expr := range refused {
 		_, err := cron.Parse(expr, time.UTC)
 		var parseErr *cron.ParseError
 		if !errors.As(err, &parseErr) || !strings.Contains(parseErr.Hint, `write "`) {
 			continue
 		}
+
 		for _, advice := range quoted.FindAllString(parseErr.Hint, -1) {
 			advised++
 			if _, err := cron.Parse(strings.Trim(advice, `"`), time.UTC); err != nil {
@@ -159,6 +168,7 @@ func TestSuggestedExpressionsParse(t *testing.T) {
 			}
 		}
 	}
+
 	if advised < 5 {
 		t.Errorf("only %d hints suggest an expression", advised)
 	}
@@ -170,6 +180,7 @@ func TestStepRestrictsDayField(t *testing.T) {
 	from := time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC)
 	to := time.Date(2028, 1, 1, 0, 0, 0, 0, time.UTC)
 	ticks := walkClock(time.UTC, from, to, time.Hour)
+
 	for _, expr := range []string{
 		"0 0 */2,5 * MON", "0 0 */2 * MON", "0 0 */31,1-7 */1 MON", "0 0 8-14,*/31 * tue", "0 0 1-7 * */7,SUN", "0 0 */10,31 * *", "0 0 1-7/20 * */7",
 	} {
@@ -182,6 +193,7 @@ func TestStepRestrictsDayField(t *testing.T) {
 				break
 			}
 		}
+
 		at = s.Next(at)
 		if at.Before(to) {
 			t.Errorf("%s also fires at %s", expr, at)
@@ -192,7 +204,7 @@ func TestStepRestrictsDayField(t *testing.T) {
 func TestNilLocation(t *testing.T) {
 	var parseErr *cron.ParseError
 	if _, err := cron.Parse("30 2 * * *", nil); !errors.As(err, &parseErr) || !strings.Contains(err.Error(), "location") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a ParseError about the location", err)
 	}
 }
 
@@ -208,12 +220,13 @@ func TestMustParse(t *testing.T) {
 func TestNever(t *testing.T) {
 	for _, expr := range []string{"0 0 30 2 *", "0 0 31 2,4 *", "0 0 L-30 2,4 *", "0 0 31W 9 *"} {
 		if _, err := cron.Parse(expr, time.UTC); !errors.Is(err, cron.ErrNever) {
-			t.Errorf("%q: %v", expr, err)
+			t.Errorf("Parse(%q): %v, want ErrNever", expr, err)
 		}
 	}
+
 	for _, expr := range []string{"0 0 29 2 *", "0 0 L-28 2 *", "0 0 29W 2 *", "0 0 30 2 MON", "0 0 * 2 5#5", "0 0 31 2,3 *", "0 0 L-30 1,2 *"} {
 		if _, err := cron.Parse(expr, time.UTC); err != nil {
-			t.Errorf("%q: %v", expr, err)
+			t.Errorf("Parse(%q): %v, want no error", expr, err)
 		}
 	}
 }
@@ -221,8 +234,20 @@ func TestNever(t *testing.T) {
 // The zero Schedule never fires and does not panic.
 func TestZeroSchedule(t *testing.T) {
 	var s cron.Schedule
-	if !s.Next(time.Now()).IsZero() || !s.Prev(time.Now()).IsZero() || s.MinGap() != 0 || s.String() == "" || s.Fingerprint() != "" {
-		t.Error("the zero Schedule returned a non-zero result")
+	if got := s.Next(time.Now()); !got.IsZero() {
+		t.Errorf("Next = %v, want the zero time", got)
+	}
+	if got := s.Prev(time.Now()); !got.IsZero() {
+		t.Errorf("Prev = %v, want the zero time", got)
+	}
+	if got := s.MinGap(); got != 0 {
+		t.Errorf("MinGap = %v, want 0", got)
+	}
+	if s.String() == "" {
+		t.Error("String is empty, want a description")
+	}
+	if got := s.Fingerprint(); got != "" {
+		t.Errorf("Fingerprint = %q, want none", got)
 	}
 }
 

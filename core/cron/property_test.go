@@ -32,6 +32,7 @@ func startWatchdog(format string, about ...any) (callOff func()) {
 func checkSchedule(t *testing.T, s *cron.Schedule, at time.Time) {
 	t.Helper()
 	defer startWatchdog("%s at %s", s, at)()
+
 	const far = 40 * 366 * 24 * time.Hour
 	next := s.Next(at)
 	if next.IsZero() {
@@ -40,12 +41,14 @@ func checkSchedule(t *testing.T, s *cron.Schedule, at time.Time) {
 		}
 		return
 	}
+
 	if !next.After(at) || next.Nanosecond() != 0 || next.Sub(at) > far {
 		t.Fatalf("%s: Next(%s) = %s", s, at, next)
 	}
 	if prev := s.Prev(next); !prev.Equal(next) {
 		t.Fatalf("%s: Prev(%s) = %s, although the schedule fires at exactly that time", s, next, prev)
 	}
+
 	prev := s.Prev(at)
 	if !prev.IsZero() {
 		if prev.After(at) || prev.Nanosecond() != 0 {
@@ -67,6 +70,7 @@ func checkNormal(t *testing.T, s *cron.Schedule, loc *time.Location) {
 	if !ok {
 		t.Fatalf("%s does not end with %s", s, loc)
 	}
+
 	again, err := cron.Parse(expr, loc)
 	if err != nil {
 		t.Fatalf("normal form of %s: %v", s, err)
@@ -152,7 +156,11 @@ func TestZoneRulesApplyBeyondTable(t *testing.T) {
 	s := cron.MustParse("30 2 * * SUN#2", loc)
 	for _, year := range []int{2099, 2100, 2101, 2499, 2500, 2501, 2899, 2900, 9999} {
 		got := s.Next(time.Date(year, 3, 1, 0, 0, 0, 0, loc))
-		if got.Hour() != 3 || got.Minute() != 0 || got.Weekday() != time.Sunday || got.Month() != time.March || got.Day() < 8 || got.Day() > 14 {
+		inSecondWeekOfMarch := got.Month() == time.March && 8 <= got.Day() && got.Day() <= 14
+		if got.Weekday() != time.Sunday || !inSecondWeekOfMarch {
+			t.Errorf("in %d the run is at %s, want the second Sunday of March", year, got)
+		}
+		if got.Hour() != 3 || got.Minute() != 0 {
 			t.Errorf("in %d the second Sunday's run is at %s, want 03:00", year, got)
 		}
 	}
@@ -162,6 +170,7 @@ func TestZoneRulesApplyBeyondTable(t *testing.T) {
 func TestConcurrentUse(t *testing.T) {
 	zone := mustLoad(t, "Europe/Athens")
 	s := cron.MustParse("30 2 * * *", zone)
+
 	var wg sync.WaitGroup
 	for range 8 {
 		wg.Go(func() {

@@ -29,6 +29,7 @@ func TestAgainstOracle(t *testing.T) {
 	if *full {
 		each = 5
 	}
+
 	for _, source := range zoneSources(t) {
 		t.Run(source.name, func(t *testing.T) {
 			var windows, firings int
@@ -41,6 +42,7 @@ func TestAgainstOracle(t *testing.T) {
 				if testing.Short() {
 					changes = changes[len(changes)-1:]
 				}
+
 				for _, change := range changes {
 					h := fnv.New64a()
 					fmt.Fprint(h, z.name, change.Unix())
@@ -65,6 +67,7 @@ func compareAround(t *testing.T, rng *rand.Rand, loc *time.Location, change time
 	for range each {
 		firings += compare(t, rng, loc, randomExpr(rng, change.In(loc), false), ticks, from, to)
 	}
+
 	if rng.IntN(20) == 0 {
 		ticks := walkClock(loc, change.Add(-4*time.Hour), change.Add(3*time.Hour), time.Second)
 		for range each {
@@ -84,6 +87,7 @@ func compare(t *testing.T, rng *rand.Rand, loc *time.Location, expr string, tick
 	if err != nil {
 		t.Fatalf("%q in %s: %v", expr, loc, err)
 	}
+
 	lo, hi := from.Unix(), to.Unix()
 	want := newOracle(expr).firings(ticks, lo, hi)
 	at := []int64{lo, hi - 1}
@@ -93,17 +97,31 @@ func compare(t *testing.T, rng *rand.Rand, loc *time.Location, expr string, tick
 	for _, f := range want {
 		at = append(at, f-1, f, f+1)
 	}
+
 	for _, unix := range at {
 		if unix < lo || unix >= hi {
 			continue
 		}
+
 		when := time.Unix(unix, rng.Int64N(2)*rng.Int64N(1e9))
 		i, _ := slices.BinarySearch(want, unix+1) // want[i] is the first after unix
-		if next := s.Next(when).Unix(); (i < len(want) && next != want[i]) || (i == len(want) && next < hi) {
+
+		next := s.Next(when).Unix()
+		nextAgrees := next >= hi
+		if i < len(want) {
+			nextAgrees = next == want[i]
+		}
+		if !nextAgrees {
 			t.Errorf("%q in %s: Next(%s) = %s, the oracle returns %s", expr, loc, stamp(unix, loc), stamp(next, loc), nth(want, i, loc))
 			return 0
 		}
-		if prev := s.Prev(when).Unix(); (i > 0 && prev != want[i-1]) || (i == 0 && prev >= lo) {
+
+		prev := s.Prev(when).Unix()
+		prevAgrees := prev < lo
+		if i > 0 {
+			prevAgrees = prev == want[i-1]
+		}
+		if !prevAgrees {
 			t.Errorf("%q in %s: Prev(%s) = %s, the oracle returns %s", expr, loc, stamp(unix, loc), stamp(prev, loc), nth(want, i-1, loc))
 			return 0
 		}
@@ -134,6 +152,7 @@ func randomExpr(rng *rand.Rand, near time.Time, seconds bool) string {
 		return pick("*", "*", "*", one(), one(), one()+","+one(), one()+"-"+one(), one()+"-"+one()+"/1", one()+"/"+strconv.Itoa(1+rng.IntN(count)),
 			"*/"+strconv.Itoa(1+rng.IntN(count)), fmt.Sprintf("%d-%d/%d", lowest, lowest+count-1, 1+rng.IntN(count)))
 	}
+
 	minute := pick(list(near.Minute(), 30, 0, 60), "0", "30", "15,45", "*/20", "59", "50-10", "*/7")
 	hour := pick(list(near.Hour(), 2, 0, 24), around(near.Hour(), 2, 0, 24), around(near.Hour(), 1, 0, 24), "*", "22-2", "0", "23")
 	dom := pick("*", "*", "*", "?", list(near.Day(), 1, 1, 31), "L", "L-1", "LW", around(near.Day(), 1, 1, 31)+"W", "*/2", "*/9,5")
@@ -142,6 +161,7 @@ func randomExpr(rng *rand.Rand, near time.Time, seconds bool) string {
 	if month != "*" {
 		dom = "*" // avoid dates that do not exist
 	}
+
 	fields := []string{minute, hour, dom, month, dow}
 	if seconds {
 		fields = append([]string{pick(list(near.Second(), 30, 0, 60), "0", "*/13", "30,59", "58-2")}, fields...)
@@ -162,6 +182,7 @@ func TestOracleSeesFaults(t *testing.T) {
 			right := o.firings(ticks, change.Unix()-12*3600, change.Unix()+12*3600)
 			o.fixed = !o.fixed
 			wrong := o.firings(ticks, change.Unix()-12*3600, change.Unix()+12*3600)
+
 			s := cron.MustParse(expr, loc)
 			var got []int64
 			for at := s.Next(change.Add(-12*time.Hour - time.Second)); at.Before(change.Add(12 * time.Hour)); at = s.Next(at) {

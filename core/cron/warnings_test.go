@@ -28,7 +28,9 @@ func checkWarnings(t *testing.T, s *cron.Schedule) {
 	t.Helper()
 	for i, expr := range suggestions(s) {
 		other, err := cron.Parse(expr, s.Location())
-		if i == 0 && !strings.Contains(s.Warnings()[0], "two jobs") && (err != nil || other.String() != s.String()) {
+		keepsMeaning := i == 0 && !strings.Contains(s.Warnings()[0], "two jobs")
+		isSame := err == nil && other.String() == s.String()
+		if keepsMeaning && !isSame {
 			t.Errorf("%s: the suggestion %q is %v, %v; want the same schedule", s, expr, other, err)
 		}
 		if err == nil && other.Warnings() != nil {

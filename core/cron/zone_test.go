@@ -20,6 +20,7 @@ func TestZoneTable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		z := newZone(loc)
 		check := func(unix int64) {
 			t.Helper()
@@ -29,6 +30,7 @@ func TestZoneTable(t *testing.T) {
 				t.Fatalf("%s: at %s the zone table has %+v, but time.Location has offset %d", name, time.Unix(unix, 0).UTC(), g, want)
 			}
 		}
+
 		prev := segment{end: -forever, offset: 1 << 20}
 		for _, g := range z.segments {
 			if g.start != prev.end || g.end <= g.start || g.offset == prev.offset {
@@ -44,6 +46,7 @@ func TestZoneTable(t *testing.T) {
 			}
 			prev = g
 		}
+
 		for year := 2020; year < 3400; year++ {
 			check(time.Date(year, 12, 31, 12, 0, 0, 0, time.UTC).Unix())
 			check(time.Date(year, 12, 31, 23, 59, 59, 0, loc).Unix())
@@ -72,6 +75,7 @@ func TestZonesAreForgotten(t *testing.T) {
 		runtime.KeepAlive(loc)
 		return key
 	}
+
 	key := load()
 	for deadline := time.Now().Add(10 * time.Second); ; {
 		runtime.GC()
@@ -94,6 +98,7 @@ func TestEqualZonesShareATable(t *testing.T) {
 		}
 		return MustParse("30 2 * * *", loc)
 	}
+
 	a := load("Europe/Athens")
 	b := load("Europe/Athens")
 	other := load("Europe/Helsinki")
@@ -103,6 +108,7 @@ func TestEqualZonesShareATable(t *testing.T) {
 	if a.zone == other.zone {
 		t.Error("Athens and Helsinki share a zone table; want separate tables")
 	}
+
 	// The table outlives its first schedule and is freed with the last.
 	kept := weak.Make(a.zone)
 	a, other = nil, nil
@@ -111,6 +117,7 @@ func TestEqualZonesShareATable(t *testing.T) {
 		t.Error("the table of a location in use was freed")
 	}
 	runtime.KeepAlive(b)
+
 	b = nil
 	for deadline := time.Now().Add(10 * time.Second); kept.Value() != nil; runtime.Gosched() {
 		runtime.GC()
@@ -139,6 +146,7 @@ func TestCalendar(t *testing.T) {
 			t.Fatalf("%d-%d has %d days, want %d", year, month, got, want)
 		}
 	}
+
 	for _, c := range []struct {
 		civil       int64
 		day, second int

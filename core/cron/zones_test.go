@@ -30,7 +30,7 @@ type namedZone struct {
 func (z namedZone) load(t testing.TB) *time.Location {
 	loc, err := time.LoadLocationFromTZData(z.name, z.data)
 	if err != nil {
-		t.Fatalf("%s: %v", z.name, err)
+		t.Fatalf("loading zone %s: %v", z.name, err)
 	}
 	return loc
 }
@@ -72,6 +72,7 @@ func systemZones(t testing.TB) zoneSource {
 			}
 			return nil
 		}
+
 		data, err := os.ReadFile(path)
 		if err != nil {
 			t.Logf("%s: %v", path, err)
@@ -95,6 +96,7 @@ func bundledZones(t testing.TB) zoneSource {
 		return s
 	}
 	defer archive.Close()
+
 	for _, f := range archive.File {
 		r, err := f.Open()
 		if err != nil {
@@ -116,6 +118,7 @@ func transitions(loc *time.Location) []time.Time {
 		_, o := time.Unix(unix, 0).In(loc).Zone()
 		return o
 	}
+
 	const day = 24 * 60 * 60
 	from := time.Date(1975, 1, 1, 0, 0, 0, 0, time.UTC).Unix()
 	to := time.Date(2041, 1, 1, 0, 0, 0, 0, time.UTC).Unix()
