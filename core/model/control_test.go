@@ -31,9 +31,11 @@ func TestControlWritesCompareVersions(t *testing.T) {
 			t.Fatalf("write %d = %+v, %v; want %v at time 7", i, a, err, step.want)
 		}
 	}
+
 	if _, err := s.PutControl(t.Context(), controlWrite(controlRecord("c", "1", 0), controlRecord("d", "{", 0))); !errors.Is(err, store.ErrInvalid) {
 		t.Errorf("write of a value that is not JSON: %v; want ErrInvalid", err)
 	}
+
 	read := store.GetControlRequest{Keys: []string{"b", "c", "a", "b"}}
 	want := []store.ControlRecord{controlRecord("a", "1", 1), controlRecord("b", " 2", 2)}
 	if a, err := s.GetControl(t.Context(), read); err != nil || !slices.Equal(a.Records, want) || a.Now != 7 {
@@ -51,6 +53,7 @@ func TestControlListingIsPaged(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	req := store.GetControlRequest{Prefix: "j/", Limit: 2}
 	for i, keys := range [][2]string{{"j/1", "j/2"}, {"j/3", "j/4"}} {
 		a, err := s.GetControl(t.Context(), req)

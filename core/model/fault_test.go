@@ -17,6 +17,7 @@ func TestFaultTable(t *testing.T) {
 			t.Errorf("fault %d: name %q, doc %q: want a unique name and a doc", f, what.name, what.doc)
 		}
 		names[what.name] = true
+
 		if !promise.MatchString(f.Breaks()) {
 			t.Errorf("fault %v breaks %q: want a promise's id", f, f.Breaks())
 		}
@@ -30,6 +31,7 @@ func TestFaultTable(t *testing.T) {
 			t.Errorf("fault %v: wrong kinds", f)
 		}
 	}
+
 	if _, err := ParseFault("lease-hlaf"); err == nil {
 		t.Error("ParseFault accepted an unknown name")
 	}
@@ -54,7 +56,8 @@ func TestEveryHookIsUsedByAFault(t *testing.T) {
 			is := reflect.ValueOf(pair[0])
 			was := reflect.ValueOf(pair[1])
 			for i := range is.NumField() {
-				if name := is.Type().String() + "." + is.Type().Field(i).Name; is.Field(i).Pointer() != was.Field(i).Pointer() {
+				name := is.Type().String() + "." + is.Type().Field(i).Name
+				if is.Field(i).Pointer() != was.Field(i).Pointer() {
 					replaced[name] = true
 				} else if !replaced[name] {
 					replaced[name] = false
@@ -62,6 +65,7 @@ func TestEveryHookIsUsedByAFault(t *testing.T) {
 			}
 		}
 	}
+
 	for name, ok := range replaced {
 		if !ok {
 			t.Errorf("no fault replaces %s", name)

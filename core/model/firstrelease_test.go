@@ -34,7 +34,7 @@ func TestFirstRelease(t *testing.T) {
 		t.Helper()
 		a, err := s.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"j"}})
 		if err != nil || len(a.Jobs) != 1 {
-			t.Fatal(a, err)
+			t.Fatalf("Jobs = %+v, %v; want one job", a, err)
 		}
 		return a.Jobs[0]
 	}
@@ -44,8 +44,13 @@ func TestFirstRelease(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a, err := old.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(a.Runs) != 1 || a.Runs[0].End != 0 || a.Runs[0].ByHand {
-		t.Errorf("recalled: %+v, %v", a, err)
+
+	recalled, err := old.Unfinished(t.Context(), store.UnfinishedRequest{})
+	if err != nil || len(recalled.Runs) != 1 {
+		t.Fatalf("Unfinished = %+v, %v; want one run", recalled, err)
+	}
+	if r := recalled.Runs[0]; r.End != 0 || r.ByHand {
+		t.Errorf("End = %d, ByHand = %t; want the newer fields unset", r.End, r.ByHand)
 	}
 	if _, err := old.Jobs(t.Context(), store.JobsRequest{Limit: 1}); !errors.Is(err, store.ErrUnsupported) {
 		t.Errorf("jobs: %v", err)
@@ -69,6 +74,7 @@ func TestFirstRelease(t *testing.T) {
 	if a := claim(old, nil); a.Verdict != store.VerdictSuperseded {
 		t.Errorf("first release, after the clock was ahead: %+v", a)
 	}
+
 	now = now.Add(time.Second)
 	if a := claim(s, nil); a.Verdict != store.VerdictWon {
 		t.Errorf("current release, after the clock was ahead: %+v", a)
@@ -84,6 +90,7 @@ func TestMixedReleases(t *testing.T) {
 		now := int64(100 * 3600 * second)
 		s := New(Options{Now: func() time.Time { return time.UnixMilli(now) }})
 		views := []*Store{s, s.FirstRelease()}
+
 		type attempt struct {
 			slot   int64
 			number int
@@ -91,6 +98,7 @@ func TestMixedReleases(t *testing.T) {
 		granted := map[attempt]bool{}
 		newest := int64(0)
 		last := store.Token(0)
+
 		for range 150 {
 			now += r.Int64N(40) * second
 			switch r.IntN(25) {
@@ -103,6 +111,7 @@ func TestMixedReleases(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			view := views[r.IntN(2)]
 			slot := now / gap * gap
 			after := 0
@@ -114,6 +123,7 @@ func TestMixedReleases(t *testing.T) {
 				u := open.Runs[r.IntN(n)]
 				slot, after = u.Slot, u.Attempt
 			}
+
 			a, err := view.Claim(t.Context(), store.ClaimRequest{
 				Job: "j", Slot: slot, ID: store.NewClaimID(), After: after, Instance: "i", Reason: store.ReasonScheduled, Lease: 15 * time.Second,
 				MaxLate: time.Minute, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 1 + r.IntN(3),
@@ -124,16 +134,23 @@ func TestMixedReleases(t *testing.T) {
 			if a.Verdict != store.VerdictWon {
 				continue
 			}
-			if is := (attempt{slot, a.Attempt}); granted[is] || a.Token <= last {
-				t.Fatalf("seed %d: slot %d, attempt %d, token %d after %d: granted before: %v", seed, slot, a.Attempt, a.Token, last, granted[is])
-			} else {
-				granted[is], last = true, a.Token
+
+			key := attempt{slot, a.Attempt}
+			if granted[key] {
+				t.Fatalf("seed %d: slot %d, attempt %d is granted twice", seed, slot, a.Attempt)
 			}
+			if a.Token <= last {
+				t.Fatalf("seed %d: slot %d, attempt %d: token = %d, want more than %d", seed, slot, a.Attempt, a.Token, last)
+			}
+			granted[key] = true
+			last = a.Token
+
 			grants++
 			if slot < newest {
 				older++
 			}
 			newest = max(newest, slot)
+
 			if r.IntN(3) > 0 {
 				f, err := views[r.IntN(2)].Finish(t.Context(), store.FinishRequest{Job: "j", Slot: slot, Token: a.Token, Outcome: store.Outcome(1 + r.IntN(4))})
 				if err != nil || !f.Recorded {
@@ -142,6 +159,7 @@ func TestMixedReleases(t *testing.T) {
 			}
 		}
 	}
+
 	if grants < 4000 || older < 400 {
 		t.Errorf("only %d grants, %d of them after a grant of a newer slot", grants, older)
 	}

@@ -18,12 +18,14 @@ func TestClone(t *testing.T) {
 			if !clone.Equal(s.job) || clone.Key() != key || clone.Hash() != s.job.Hash() {
 				t.Fatalf("seed %d: a clone differs", seed)
 			}
+
 			other := *s
 			other.job = clone
 			other.run(20)
 			if s.job.Key() != key {
 				t.Fatalf("seed %d: a call on the clone changed the original", seed)
 			}
+
 			again, before := s.job.Clone(), clone.Key()
 			s.step()
 			if clone.Key() != before || again.Key() != key {
@@ -41,6 +43,7 @@ func TestEqualSeesEverything(t *testing.T) {
 		j.Claim(0, req)
 		return j
 	}
+
 	same := job(func(*store.ClaimRequest) {})
 	for name, change := range map[string]func(*store.ClaimRequest){
 		"slot":         func(r *store.ClaimRequest) { r.Slot++ },
@@ -58,6 +61,7 @@ func TestEqualSeesEverything(t *testing.T) {
 			t.Errorf("a difference in %s was not detected", name)
 		}
 	}
+
 	if other := job(func(r *store.ClaimRequest) { r.Lease += time.Microsecond }); !other.Equal(same) {
 		t.Error("a fraction of a millisecond is not dropped")
 	}
@@ -68,6 +72,7 @@ func TestJobString(t *testing.T) {
 	if got := j.String(); got != "nothing granted yet" {
 		t.Errorf("an empty job: %s", got)
 	}
+
 	for n := range 3 {
 		req := request("j", time.UnixMilli(int64(n)*1000), n)
 		req.Overlap = store.OverlapAllow
@@ -75,6 +80,7 @@ func TestJobString(t *testing.T) {
 	}
 	j.Finish(2500, store.FinishRequest{Slot: 0, Token: 1, Outcome: store.OutcomeFailed})
 	j.Finish(2500, store.FinishRequest{Slot: 1000, Token: 1000, Outcome: store.OutcomeReleased})
+
 	want := "newest 2000, token 2000; 1000: attempt 1 of i1 handed over; 2000: attempt 1 of i2 until 32000; 0: attempt 1 failed"
 	if got := j.String(); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
@@ -90,6 +96,7 @@ func TestClaimSeen(t *testing.T) {
 			MaxEarly: time.Hour, MaxLate: time.Hour, Overlap: store.OverlapAllow, MaxAttempts: 3, HistorySize: 10,
 		}
 	}
+
 	var j Job
 	for i, want := range []struct{ seen, token store.Token }{{5000, 5000}, {0, 5001}, {4000, 5002}, {6000, 6000}} {
 		a, err := j.ClaimSeen(1000, claimFor(int64(i)), want.seen)

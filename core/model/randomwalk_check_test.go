@@ -21,6 +21,7 @@ func (s *randomWalk) check(before *Job, was []store.UnfinishedRun) {
 			s.fail("an unfinished run disappeared")
 		}
 	}
+
 	for i, r := range is {
 		if r.Left > maxLease {
 			s.fail("impossible remaining lease time %v", r.Left)
@@ -28,16 +29,25 @@ func (s *randomWalk) check(before *Job, was []store.UnfinishedRun) {
 		if !s.isNewest(r.Newest, newest) || r.Counted != s.counted(s.ofSlot(r.Slot)) {
 			s.fail("Unfinished does not match the grant: %+v", r)
 		}
+
 		g := s.byToken(r.Token)
-		if over := g != nil && g.recorded == store.OutcomeReleased; (over && r.End > g.ended) || (!over && r.End-s.now > rules.MS(maxLease)) || r.ByHand != (g != nil && g.byHand) {
+		latestEnd := s.now + rules.MS(maxLease)
+		if g != nil && g.recorded == store.OutcomeReleased {
+			latestEnd = g.ended
+		}
+		wantByHand := g != nil && g.byHand
+		if r.End > latestEnd || r.ByHand != wantByHand {
 			s.fail("Unfinished reports a wrong lease or ByHand: %+v", r)
 		}
+
 		for _, other := range is[:i] {
-			if r.Left > 0 && other.Left > 0 && (s.usesOverlapSkip(&r) || s.usesOverlapSkip(&other)) {
+			bothLive := r.Left > 0 && other.Left > 0
+			if bothLive && (s.usesOverlapSkip(&r) || s.usesOverlapSkip(&other)) {
 				s.fail("two leases are live although one has OverlapSkip")
 			}
 		}
 	}
+
 	s.checkHistory(before, is)
 	s.checkState(newest, is)
 	if s.job.Equal(before) != (s.job.Key() == before.Key()) {
@@ -54,6 +64,7 @@ func (s *randomWalk) checkState(newest int64, is []store.UnfinishedRun) {
 	if !state.Granted {
 		return
 	}
+
 	g := s.byToken(state.Last.Token)
 	switch {
 	case !s.isNewest(state.Newest, newest) || state.Unfinished != (len(is) > 0):
@@ -62,8 +73,10 @@ func (s *randomWalk) checkState(newest int64, is []store.UnfinishedRun) {
 		if !s.outOfOrder() {
 			s.fail("the newest run has no record")
 		}
-	case g == nil || g.req.Slot != state.Newest || g.req.Schedule != state.Schedule || g.req.Overlap != state.Overlap || state.HistorySize != s.history:
+	case g == nil || g.req.Slot != state.Newest:
 		s.fail("State reports a wrong last attempt: %+v", state)
+	case g.req.Schedule != state.Schedule || g.req.Overlap != state.Overlap || state.HistorySize != s.history:
+		s.fail("State reports other settings than the last claim: %+v", state)
 	}
 }
 
@@ -72,6 +85,7 @@ func (s *randomWalk) checkHistory(before *Job, is []store.UnfinishedRun) {
 	if !slices.Equal(all, s.read(s.job, 2)) {
 		s.fail("the paged history differs from the history read in one call")
 	}
+
 	oldest := int64(0)
 	if len(all) > 0 {
 		oldest = all[len(all)-1].Slot
@@ -80,6 +94,7 @@ func (s *randomWalk) checkHistory(before *Job, is []store.UnfinishedRun) {
 	for _, a := range all {
 		slots[a.Slot] = true
 	}
+
 	for _, a := range s.read(before, store.MaxHistory) {
 		kept := slices.ContainsFunc(all, func(b store.Attempt) bool { return a.Token == b.Token })
 		switch {
@@ -92,6 +107,7 @@ func (s *randomWalk) checkHistory(before *Job, is []store.UnfinishedRun) {
 			s.fail("history lost slot %d, and has %d runs of %d", a.Slot, len(slots), s.history)
 		}
 	}
+
 	ended := map[int64]bool{}
 	for i, a := range all {
 		if i > 0 {
@@ -99,6 +115,7 @@ func (s *randomWalk) checkHistory(before *Job, is []store.UnfinishedRun) {
 				s.fail("history is not newest first")
 			}
 		}
+
 		u := findRun(is, a.Slot)
 		if u == nil {
 			ended[a.Slot] = true
@@ -106,11 +123,11 @@ func (s *randomWalk) checkHistory(before *Job, is []store.UnfinishedRun) {
 		if running := u != nil && u.Open && u.Attempt == a.Attempt; running != (a.Status == store.StatusRunning) {
 			s.fail("history has the wrong status %v for slot %d, attempt %d", a.Status, a.Slot, a.Attempt)
 		}
-		if g := s.byToken(a.Token); g == nil || g.attempt != a.Attempt || g.req.Instance != a.Instance || g.at != a.StartedAt ||
-			(g.recorded != 0 && g.recorded.Status() != a.Status) || a.HandedOver != (g.recorded == store.OutcomeReleased) || a.ByHand != g.byHand {
+		if g := s.byToken(a.Token); g == nil || !g.matchesRecord(a) {
 			s.fail("a history record does not match its grant: %+v", a)
 		}
 	}
+
 	if len(ended) > s.history {
 		s.fail("history holds %d ended runs, not %d", len(ended), s.history)
 	}
@@ -119,6 +136,14 @@ func (s *randomWalk) checkHistory(before *Job, is []store.UnfinishedRun) {
 			s.fail("history lacks an unfinished run")
 		}
 	}
+}
+
+// matchesRecord reports whether a history record agrees with what the holder knows.
+func (g *grant) matchesRecord(a store.Attempt) bool {
+	sameStart := g.attempt == a.Attempt && g.req.Instance == a.Instance && g.at == a.StartedAt
+	sameStatus := g.recorded == 0 || g.recorded.Status() == a.Status
+	sameFlags := a.HandedOver == (g.recorded == store.OutcomeReleased) && a.ByHand == g.byHand
+	return sameStart && sameStatus && sameFlags
 }
 
 // read returns the whole history, reading it in pages of limit attempts.

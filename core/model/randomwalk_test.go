@@ -53,9 +53,8 @@ const (
 
 func newRandomWalk(seed uint64, f Fault) *randomWalk {
 	s := &randomWalk{rng: rand.New(rand.NewPCG(seed, 1)), job: NewJob(f), now: 1000 * second}
-	s.overlaps = [][]store.Overlap{
-		{store.OverlapSkip}, {store.OverlapAllow}, {store.OverlapSkip, store.OverlapAllow},
-	}[s.rng.IntN(3)]
+	policies := [][]store.Overlap{{store.OverlapSkip}, {store.OverlapAllow}, {store.OverlapSkip, store.OverlapAllow}}
+	s.overlaps = policies[s.rng.IntN(len(policies))]
 	s.history = 1 + s.rng.IntN(3)
 	return s
 }
@@ -107,9 +106,11 @@ func (s *randomWalk) step() {
 		}
 		s.now += s.by
 	}
+
 	if s.rng.IntN(40) == 0 {
 		s.pause()
 	}
+
 	before := s.job.Clone()
 	open := before.Unfinished(s.now) // this also shortens leases, as every call does
 	switch n := s.rng.IntN(10); {
@@ -124,6 +125,7 @@ func (s *randomWalk) step() {
 	case n < 10 && len(s.grants) > 0:
 		s.sendWrongToken(before, s.draw())
 	}
+
 	s.check(before, open)
 }
 
@@ -147,6 +149,7 @@ func (s *randomWalk) fresh() store.ClaimRequest {
 	if s.rng.IntN(10) == 0 {
 		after = s.rng.IntN(3)
 	}
+
 	n := len(s.sent) + 1
 	req := store.ClaimRequest{
 		Job: "j", Slot: slot, ID: store.ClaimID{byte(n), byte(n >> 8), 1}, After: after,
@@ -168,6 +171,7 @@ func (s *randomWalk) claim(before *Job, open []store.UnfinishedRun, req store.Cl
 		s.fail("a claim with its own id is invalid: %v", err)
 		return
 	}
+
 	own := slices.IndexFunc(s.grants, func(g grant) bool { return g.req.ID == req.ID })
 	mine := s.ofSlot(req.Slot)
 	held := findRun(open, req.Slot)
@@ -178,38 +182,56 @@ func (s *randomWalk) claim(before *Job, open []store.UnfinishedRun, req store.Cl
 			if !isOpen(open, &g) {
 				s.fail("a duplicate claim won although its attempt has ended")
 			}
-			if g.attempt != a.Attempt || g.token != a.Token || held == nil || held.Left != a.Left || !s.job.Equal(before) {
+			sameGrant := g.attempt == a.Attempt && g.token == a.Token
+			sameLease := held != nil && held.Left == a.Left
+			if !sameGrant || !sameLease || !s.job.Equal(before) {
 				s.fail("a duplicate claim got a different grant or changed the job")
 			}
 			return
 		}
+
 		s.checkGrant(before, open, req, a, mine)
 		s.grants = append(s.grants, grant{req: req, attempt: a.Attempt, token: a.Token, at: s.now, byHand: req.ByHand || byHand(mine)})
 		s.last = max(s.last, a.Token)
 	case store.VerdictRunning:
 		live := held != nil && held.Left > 0
-		if (!live && req.After == len(mine)) || (live && (held.Left != a.Left || held.Holder != a.Holder)) {
+		couldTakeOver := !live && req.After == len(mine)
+		wrongLease := live && (held.Left != a.Left || held.Holder != a.Holder)
+		if couldTakeOver || wrongLease {
 			s.fail("incorrect Running verdict")
 		}
 	case store.VerdictOverlap:
 		if a.Paused {
-			if s.now >= s.pausedUntil || req.ByHand || byHand(mine) || a.Slot != req.Slot || rules.MS(a.Left) != s.pausedUntil-s.now {
+			pauseApplies := s.now < s.pausedUntil && !req.ByHand && !byHand(mine)
+			describesPause := a.Slot == req.Slot && rules.MS(a.Left) == s.pausedUntil-s.now
+			if !pauseApplies || !describesPause {
 				s.fail("incorrect refusal for a pause")
 			}
 			break
 		}
+
 		other := findRun(open, a.Slot)
-		if other == nil || other.Left != a.Left || other.Left <= 0 || a.Slot == req.Slot || (req.Overlap != store.OverlapSkip && !s.usesOverlapSkip(other)) {
+		otherIsLive := other != nil && other.Left > 0 && a.Slot != req.Slot
+		otherBlocks := otherIsLive && (req.Overlap == store.OverlapSkip || s.usesOverlapSkip(other))
+		if !otherBlocks || other.Left != a.Left {
 			s.fail("incorrect Overlap verdict")
 		}
 	case store.VerdictFinished:
 		if held != nil || len(mine) == 0 {
 			s.fail("incorrect Finished verdict")
-		} else if last := mine[len(mine)-1].recorded; last != 0 && last.Status() != a.Status && (a.Status != 0 || !s.outOfOrder()) {
+			break
+		}
+
+		last := mine[len(mine)-1].recorded
+		mayBeTrimmed := a.Status == 0 && s.outOfOrder()
+		if last != 0 && last.Status() != a.Status && !mayBeTrimmed {
 			s.fail("a run that ended with %v is reported as %v", last, a.Status)
 		}
 	case store.VerdictSuperseded:
-		if newest, ok := before.Newest(); !ok || newest <= req.Slot || !s.isNewest(a.Slot, newest) || a.Slot <= req.Slot || findRun(s.job.Unfinished(s.now), req.Slot) != nil {
+		newest, ok := before.Newest()
+		hasNewerSlot := ok && newest > req.Slot
+		namesNewerSlot := hasNewerSlot && s.isNewest(a.Slot, newest) && a.Slot > req.Slot
+		if !namesNewerSlot || findRun(s.job.Unfinished(s.now), req.Slot) != nil {
 			s.fail("incorrect Superseded verdict, or the run was not closed")
 		}
 	case store.VerdictExhausted:
@@ -225,10 +247,12 @@ func (s *randomWalk) claim(before *Job, open []store.UnfinishedRun, req store.Cl
 			s.fail("incorrect Early verdict")
 		}
 	}
+
 	if own >= 0 && isOpen(open, &s.grants[own]) && a.Verdict != store.VerdictWon {
 		s.fail("the holder's retry got the verdict %v", a.Verdict)
 	}
-	if a.Verdict != store.VerdictWon && a.Verdict != store.VerdictSuperseded && a.Verdict != store.VerdictExhausted && !s.job.Equal(before) {
+	mayChangeJob := a.Verdict == store.VerdictWon || a.Verdict == store.VerdictSuperseded || a.Verdict == store.VerdictExhausted
+	if !mayChangeJob && !s.job.Equal(before) {
 		s.fail("a refused claim changed the job")
 	}
 }
@@ -244,18 +268,23 @@ func (s *randomWalk) checkGrant(before *Job, open []store.UnfinishedRun, req sto
 	if a.Left != req.Lease {
 		s.fail("a grant with a lease of %v reports %v remaining", req.Lease, a.Left)
 	}
+
 	if newest, granted := before.Newest(); granted && req.Slot < newest {
 		s.older++
 		if !s.wentBack() {
 			s.fail("granted after a newer slot")
 		}
 	}
-	if late := s.now - req.Slot; len(mine) == 0 && (late > rules.MS(req.MaxLate+store.LateTolerance) || -late > rules.MS(req.MaxEarly)) {
+
+	late := s.now - req.Slot
+	outsideWindow := late > rules.MS(req.MaxLate+store.LateTolerance) || -late > rules.MS(req.MaxEarly)
+	if len(mine) == 0 && outsideWindow {
 		s.fail("granted %d ms after its slot", late)
 	}
 	if s.now < s.pausedUntil && !req.ByHand && !byHand(mine) {
 		s.fail("granted while the job is paused")
 	}
+
 	for _, r := range open {
 		switch {
 		case r.Left <= 0:
@@ -265,6 +294,7 @@ func (s *randomWalk) checkGrant(before *Job, open []store.UnfinishedRun, req sto
 			s.fail("granted while another run is live, although one of them has OverlapSkip")
 		}
 	}
+
 	if len(mine) > 0 && s.counted(mine) >= mine[0].req.MaxAttempts {
 		s.fail("granted more attempts than the first claim allowed")
 	}
@@ -288,6 +318,7 @@ func (s *randomWalk) heartbeat(before *Job, open []store.UnfinishedRun, g *grant
 		s.fail("heartbeat: attempt open=%v, but renewed=%v", !a.Renewed, a.Renewed)
 		return
 	}
+
 	if a.Renewed && g.lost {
 		s.fail("a heartbeat was accepted after an earlier one was refused")
 	}
@@ -298,6 +329,7 @@ func (s *randomWalk) heartbeat(before *Job, open []store.UnfinishedRun, g *grant
 		}
 		return
 	}
+
 	want := max(lease, findRun(open, g.req.Slot).Left)
 	if now := findRun(s.job.Unfinished(s.now), g.req.Slot); now == nil || now.Left != want {
 		s.fail("a renewed lease does not have %v left", want)
@@ -309,8 +341,10 @@ func (s *randomWalk) finish(before *Job, open []store.UnfinishedRun, g *grant) {
 	if g.recorded != 0 && s.rng.IntN(4) > 0 {
 		o = g.recorded // retry the recorded finish
 	}
+
 	a := s.job.Finish(s.now, store.FinishRequest{Job: "j", Slot: g.req.Slot, Token: g.token, Outcome: o})
 	s.trace = append(s.trace, fmt.Sprintf("%d: finish %d token %d %v -> %v", s.now, g.req.Slot, g.token, o, a.Recorded))
+
 	switch {
 	case isOpen(open, g):
 		if !a.Recorded {
@@ -336,6 +370,7 @@ func (s *randomWalk) pause() {
 	if s.rng.IntN(3) == 0 {
 		until = 0
 	}
+
 	a := s.job.Pause(s.now, store.PauseRequest{Job: "j", Until: until, By: "ann"})
 	s.trace = append(s.trace, fmt.Sprintf("%d: pause until %d -> %+v", s.now, until, a.Pause))
 	if until > s.now {
@@ -343,6 +378,7 @@ func (s *randomWalk) pause() {
 	} else if s.pausedUntil > s.now {
 		s.pausedUntil = 0 // the pause stays ended even if the clock goes back
 	}
+
 	if a.Pause.Stands(s.now) != (s.now < s.pausedUntil) {
 		s.fail("%v until %d, not %d", a.Pause, a.Pause.Until, s.pausedUntil)
 	}
@@ -362,6 +398,7 @@ func (s *randomWalk) sendWrongToken(before *Job, g *grant) {
 			return
 		}
 	}
+
 	s.trace = append(s.trace, fmt.Sprintf("%d: heartbeat and finish %d with stray token %d", s.now, slot, token))
 	beat := s.job.Heartbeat(s.now, store.HeartbeatRequest{Job: "j", Slot: slot, Token: token, Lease: time.Minute})
 	end := s.job.Finish(s.now, store.FinishRequest{Job: "j", Slot: slot, Token: token, Outcome: store.OutcomeSuccess})
@@ -381,6 +418,7 @@ func TestRandomWalkKeepsPromises(t *testing.T) {
 			t.Fatalf("seed %d: %s\n%s\n%v", seed, s.broken, s.recentCalls(), s.job)
 		}
 	}
+
 	if won < 2000 || older < 200 {
 		t.Errorf("only %d grants, %d of them after the clock went back: the random walk has too little coverage", won, older)
 	}
@@ -389,21 +427,26 @@ func TestRandomWalkKeepsPromises(t *testing.T) {
 // The random walk must detect every fault in the rules, except those listed below.
 func TestRandomWalkFindsFaults(t *testing.T) {
 	const granted = "the walk checks grants, not whether a superseded slot could have been granted"
-	const ids, oneSize, text = "each claim has its own id", "each walk uses one history size", "the walk sends no error texts and no invalid cursors"
+	const ids = "each claim has its own id"
+	const oneSize = "each walk uses one history size"
+	const text = "the walk sends no error texts and no invalid cursors"
 	invisible := map[Fault]string{
 		FaultAheadSilences: granted, FaultAheadTwoGaps: granted,
 		FaultIDAnyInstance: ids, FaultIDAnySlot: ids, FaultHistorySizeFirst: oneSize,
 		FaultErrorLost: text, FaultErrorUncut: text, FaultErrorBytes: text, FaultHistoryPageAny: text,
 	}
+
 	for _, f := range Faults(store.KindLease) {
 		if faults[f].job == nil {
 			continue // the walk uses a Job without a Store
 		}
+
 		why, unseen := invisible[f]
 		seeds := uint64(400)
 		if unseen {
 			seeds = 10
 		}
+
 		found := false
 		for seed := range seeds {
 			s := newRandomWalk(seed, f)
@@ -416,6 +459,7 @@ func TestRandomWalkFindsFaults(t *testing.T) {
 				break
 			}
 		}
+
 		if found == unseen {
 			t.Errorf("fault %v (%s): found=%v; reason for which it is listed as undetectable: %q", f, f.Doc(), found, why)
 		}

@@ -17,6 +17,7 @@ func splitWords(line string) ([]string, error) {
 	var words []string
 	var word strings.Builder
 	quoted, escaped := false, false
+
 	for _, r := range line {
 		switch {
 		case escaped:
@@ -34,6 +35,7 @@ func splitWords(line string) ([]string, error) {
 		}
 		word.WriteRune(r)
 	}
+
 	if quoted {
 		return nil, fmt.Errorf("unterminated quote in %s", line)
 	}
@@ -61,6 +63,7 @@ func unquote(s string) (string, error) {
 	if !strings.HasPrefix(s, `"`) {
 		return s, nil
 	}
+
 	var b strings.Builder
 	for {
 		quoted, err := strconv.QuotedPrefix(s)
@@ -69,6 +72,7 @@ func unquote(s string) (string, error) {
 		}
 		part, _ := strconv.Unquote(quoted)
 		s = s[len(quoted):]
+
 		times := 1
 		if rest, ok := strings.CutPrefix(s, "*"); ok {
 			digits, _, _ := strings.Cut(rest, "+")
@@ -78,6 +82,7 @@ func unquote(s string) (string, error) {
 			s = rest[len(digits):]
 		}
 		b.WriteString(strings.Repeat(part, times))
+
 		if s == "" {
 			return b.String(), nil
 		}

@@ -57,6 +57,7 @@ func newPlayer(t *testing.T, words []string, f Fault) *player {
 			t.Fatalf("unknown word %q in a store directive", w)
 		}
 	}
+
 	p.store = New(o)
 	return p
 }
@@ -73,6 +74,7 @@ func (p *player) do(words []string) ([]string, error) {
 	if p.now, err = parseClock(plain[1]); err != nil {
 		return nil, err
 	}
+
 	s := p.store.Namespace(args.text("ns", ""))
 	switch {
 	case plain[2] == "recall":
@@ -86,6 +88,7 @@ func (p *player) do(words []string) ([]string, error) {
 	case len(plain) < 5:
 		return nil, errors.New("too few words")
 	}
+
 	instance, verb := plain[2], plain[3]
 	slot, err := parseClock(plain[4])
 	if err != nil {
@@ -128,10 +131,12 @@ func (p *player) claim(s *Store, args args, instance string, slot int64) ([]stri
 	if err := args.unused(); err != nil {
 		return nil, err
 	}
+
 	a, err := s.Claim(p.t.Context(), req)
 	if err != nil {
 		return refusal(err)
 	}
+
 	var b line
 	b.add("%v", a.Verdict)
 	b.when(a.Attempt != 0, "attempt %d", a.Attempt)
@@ -149,6 +154,7 @@ func (p *player) claim(s *Store, args args, instance string, slot int64) ([]stri
 	b.when(a.By != 0, "by %v", a.By)
 	b.when(a.Fingerprint != "", "fingerprint %s", a.Fingerprint)
 	b.now(a.Now, p.now)
+
 	if a.Verdict == store.VerdictWon {
 		p.token[tokenKey(job, slot, instance)] = a.Token
 	}
@@ -161,10 +167,12 @@ func (p *player) beat(s *Store, args args, instance string, slot int64) ([]strin
 	if err := args.unused(); err != nil {
 		return nil, err
 	}
+
 	a, err := s.Heartbeat(p.t.Context(), req)
 	if err != nil {
 		return refusal(err)
 	}
+
 	var b line
 	b.when(a.Renewed, "renewed")
 	b.when(!a.Renewed, "lost")
@@ -184,10 +192,12 @@ func (p *player) finish(s *Store, args args, instance string, slot int64, outcom
 	if err := args.unused(); err != nil {
 		return nil, err
 	}
+
 	a, err := s.Finish(p.t.Context(), req)
 	if err != nil {
 		return refusal(err)
 	}
+
 	var b line
 	b.when(a.Recorded, "recorded")
 	b.when(!a.Recorded, "lost")
@@ -203,10 +213,12 @@ func (p *player) recall(s *Store, args args) ([]string, error) {
 	if err := args.unused(); err != nil {
 		return nil, err
 	}
+
 	a, err := s.Unfinished(p.t.Context(), req)
 	if err != nil {
 		return refusal(err)
 	}
+
 	var all []string
 	for _, r := range a.Runs {
 		var b line
@@ -222,6 +234,7 @@ func (p *player) recall(s *Store, args args) ([]string, error) {
 		b.add("newest %s", clock(r.Newest))
 		all = append(all, b.lines()...)
 	}
+
 	var end line
 	end.when(len(all) == 0, "nothing")
 	end.now(a.Now, p.now)
@@ -236,11 +249,13 @@ func (p *player) history(s *Store, args args) ([]string, error) {
 	if err := args.unused(); err != nil {
 		return nil, err
 	}
+
 	a, err := s.History(p.t.Context(), req)
 	if err != nil {
 		return refusal(err)
 	}
 	p.next = a.Next
+
 	var all []string
 	for _, r := range a.Attempts {
 		var b line
@@ -257,6 +272,7 @@ func (p *player) history(s *Store, args args) ([]string, error) {
 		b.when(r.ByHand, "by hand")
 		all = append(all, b.lines()...)
 	}
+
 	var end line
 	end.when(len(all) == 0, "nothing")
 	end.when(a.Next != "", "more")
@@ -277,10 +293,12 @@ func (p *player) pause(s *Store, args args, instance string) ([]string, error) {
 	if err := args.unused(); err != nil {
 		return nil, err
 	}
+
 	a, err := s.Pause(p.t.Context(), req)
 	if err != nil {
 		return refusal(err)
 	}
+
 	var b line
 	b.pause(a.Pause)
 	b.now(a.Now, p.now)
@@ -306,11 +324,13 @@ func (p *player) jobs(s *Store, args args) ([]string, error) {
 	if err := args.unused(); err != nil {
 		return nil, err
 	}
+
 	a, err := s.Jobs(p.t.Context(), req)
 	if err != nil {
 		return refusal(err)
 	}
 	p.next = a.Next
+
 	var all []string
 	for _, s := range a.Jobs {
 		var b line
@@ -330,6 +350,7 @@ func (p *player) jobs(s *Store, args args) ([]string, error) {
 		b.pause(s.Pause)
 		all = append(all, b.lines()...)
 	}
+
 	var end line
 	end.when(len(all) == 0, "nothing")
 	end.when(a.Next != "", "more")
@@ -408,6 +429,7 @@ func parseClock(s string) (int64, error) {
 	if len(parts) != 3 {
 		return 0, fmt.Errorf("%q is not a time of day", s)
 	}
+
 	h, err1 := strconv.ParseInt(parts[0], 10, 64)
 	m, err2 := strconv.ParseInt(parts[1], 10, 64)
 	sec, err3 := time.ParseDuration(parts[2] + "s")

@@ -63,6 +63,7 @@ func TestScripts(t *testing.T) {
 			}
 		})
 	}
+
 	for _, kind := range []store.Kind{store.KindLease, store.KindClaimOnly} {
 		for _, f := range Faults(kind) {
 			needsMany := f == FaultClaimNotAtomic || f == FaultOverlapNotAtomic // see TestConcurrentClaimsHaveOneWinner
@@ -83,10 +84,11 @@ func (s *script) check(t *testing.T) {
 			t.Errorf("%s:%d: %s\n got: %s\nwant: %s", c.file, c.number, c.line, strings.Join(got[i], "\n      "), strings.Join(c.answer, "\n      "))
 		}
 	}
+
 	for _, name := range s.faults {
 		f, err := ParseFault(name)
 		if err != nil {
-			t.Errorf("%v", err)
+			t.Errorf("ParseFault(%q): %v", name, err)
 			continue
 		}
 		if !f.appliesTo(s.kind()) {
@@ -105,7 +107,7 @@ func (s *script) play(t *testing.T, f Fault) [][]string {
 	for _, c := range s.calls {
 		lines, err := p.do(c.words)
 		if err != nil {
-			t.Fatalf("%s:%d: %s: %v", c.file, c.number, c.line, err)
+			t.Fatalf("%s:%d: executing %s: %v", c.file, c.number, c.line, err)
 		}
 		answers = append(answers, lines)
 	}
@@ -125,6 +127,7 @@ func readScripts(t *testing.T, file string) []script {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var stories []script
 	var s *script
 	for i, line := range strings.Split(strings.TrimRight(string(data), "\n"), "\n") {
@@ -141,7 +144,7 @@ func readScripts(t *testing.T, file string) []script {
 		case strings.HasPrefix(line, "at "):
 			words, err := splitWords(line)
 			if err != nil {
-				t.Fatalf("%s:%d: %v", file, i+1, err)
+				t.Fatalf("%s:%d: parsing the call: %v", file, i+1, err)
 			}
 			s.calls = append(s.calls, call{line: line, words: words, file: file, number: i + 1})
 		case line == "":
@@ -179,6 +182,7 @@ func writeScripts(t *testing.T, file string, stories []script) {
 			}
 		}
 	}
+
 	if err := os.WriteFile(file, []byte(b.String()), 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -43,6 +43,7 @@ func claimAll(t *testing.T, s *Store, requests []store.ClaimRequest, apart time.
 		})
 	}
 	wg.Wait()
+
 	n := 0
 	for _, w := range won {
 		if w {
@@ -80,12 +81,14 @@ func TestConcurrentClaimsHaveOneWinner(t *testing.T) {
 				for n := range 8 {
 					requests = append(requests, request("j", time.Now().Add(test.slot(n)), n))
 				}
+
 				var apart time.Duration // 0 sends all claims concurrently
 				if test.fault != NoFault {
 					// Send the claims in slot order, within the fault's one-millisecond delay. If
 					// the newest slot happened to be decided first, the others would be superseded.
 					apart = time.Microsecond
 				}
+
 				if won := claimAll(t, s, requests, apart); (won == 1) != test.one || won == 0 {
 					t.Errorf("%d of %d won", won, len(requests))
 				}
@@ -118,12 +121,14 @@ func TestCancelledCallIsNotApplied(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	s := New(Options{})
+
 	_, claim := s.Claim(ctx, request("j", time.Now(), 1))
 	_, beat := s.Heartbeat(ctx, store.HeartbeatRequest{Job: "j", Lease: time.Second})
 	_, finish := s.Finish(ctx, store.FinishRequest{Job: "j", Outcome: store.OutcomeSuccess})
 	_, unfinished := s.Unfinished(ctx, store.UnfinishedRequest{})
 	_, history := s.History(ctx, store.HistoryRequest{Job: "j", Limit: 1})
 	_, describe := s.Describe(ctx)
+
 	for name, err := range map[string]error{
 		"claim": claim, "heartbeat": beat, "finish": finish, "unfinished": unfinished, "history": history, "describe": describe,
 	} {
@@ -131,6 +136,7 @@ func TestCancelledCallIsNotApplied(t *testing.T) {
 			t.Errorf("%s: %v; want not applied, because the context was cancelled", name, err)
 		}
 	}
+
 	if a, _ := s.Unfinished(t.Context(), store.UnfinishedRequest{}); len(a.Runs) != 0 {
 		t.Error("a cancelled claim was granted")
 	}
@@ -148,14 +154,35 @@ func TestDescribe(t *testing.T) {
 		{"lease", nil, store.KindLease, store.Memory{Forever: true}, store.ClockStore, true},
 		{"claim-only", &ClaimOnly{}, store.KindClaimOnly, store.Memory{Forever: true}, store.ClockStore, true},
 		{"bare", &ClaimOnly{NoClock: true, NoFence: true}, store.KindClaimOnly, store.Memory{Forever: true}, store.ClockNone, false},
-		{"window", &ClaimOnly{Memory: store.Memory{Window: time.Minute, Runs: 7}}, store.KindClaimOnly, store.Memory{Window: time.Minute, Runs: 7}, store.ClockStore, true},
+		{"window", &ClaimOnly{Memory: store.Memory{Window: time.Minute, Runs: 7}},
+			store.KindClaimOnly, store.Memory{Window: time.Minute, Runs: 7}, store.ClockStore, true},
 		{"for ever", &ClaimOnly{Memory: store.Memory{Forever: true, Runs: 7}}, store.KindClaimOnly, store.Memory{Forever: true}, store.ClockStore, true},
 		{"nonsense", &ClaimOnly{Memory: store.Memory{Window: -1, Runs: -1}}, store.KindClaimOnly, store.Memory{Forever: true}, store.ClockStore, true},
 	}
+
 	for _, test := range tests {
 		d, err := New(Options{ClaimOnly: test.claimOnly}).Describe(t.Context())
-		if err != nil || d.Kind != test.kind || d.Memory != test.memory || d.Clock != test.clock || d.Fenced != test.fenced || !d.History || d.Format != 1 {
-			t.Errorf("%s: %+v, %v", test.name, d, err)
+		if err != nil {
+			t.Fatalf("%s: Describe: %v", test.name, err)
+		}
+
+		if d.Kind != test.kind {
+			t.Errorf("%s: Kind = %v, want %v", test.name, d.Kind, test.kind)
+		}
+		if d.Memory != test.memory {
+			t.Errorf("%s: Memory = %+v, want %+v", test.name, d.Memory, test.memory)
+		}
+		if d.Clock != test.clock {
+			t.Errorf("%s: Clock = %v, want %v", test.name, d.Clock, test.clock)
+		}
+		if d.Fenced != test.fenced {
+			t.Errorf("%s: Fenced = %t, want %t", test.name, d.Fenced, test.fenced)
+		}
+		if !d.History {
+			t.Errorf("%s: History = false, want true", test.name)
+		}
+		if d.Format != 1 {
+			t.Errorf("%s: Format = %d, want 1", test.name, d.Format)
 		}
 	}
 }
@@ -169,11 +196,13 @@ func TestIDOfTwoNamespaces(t *testing.T) {
 			Lease: time.Minute, MaxEarly: time.Minute, MaxLate: time.Minute, Overlap: store.OverlapSkip, MaxAttempts: 1, HistorySize: 1,
 		})
 	}
+
 	for _, s := range []*Store{one, one.Namespace("two")} {
 		if a, err := claim(s, "j"); err != nil || a.Verdict != store.VerdictWon {
-			t.Fatalf("%+v, %v", a, err)
+			t.Fatalf("Claim = %+v, %v; want a grant", a, err)
 		}
 	}
+
 	if a, err := claim(one, "k"); !errors.Is(err, store.ErrInvalid) {
 		t.Errorf("the claim ID of job j was accepted for job k: %+v, %v", a, err)
 	}
@@ -186,22 +215,25 @@ func TestIDIndexIsSwept(t *testing.T) {
 	kept := request("kept", now, 0)
 	kept.Lease = time.Hour
 	if a, err := s.Claim(t.Context(), kept); a.Verdict != store.VerdictWon || err != nil {
-		t.Fatal(a, err)
+		t.Fatalf("Claim = %+v, %v; want a grant", a, err)
 	}
+
 	for n := 1; n < 5000; n++ {
 		now = now.Add(time.Second)
 		req := request("busy", now, n)
 		a, err := s.Claim(t.Context(), req)
 		if err != nil || a.Verdict != store.VerdictWon {
-			t.Fatal(n, a, err)
+			t.Fatalf("claim %d = %+v, %v; want a grant", n, a, err)
 		}
 		if _, err := s.Finish(t.Context(), store.FinishRequest{Job: "busy", Slot: req.Slot, Token: a.Token, Outcome: store.OutcomeSuccess}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if n := len(s.ids.jobByID); n > 1100 {
 		t.Errorf("%d ids are indexed, but only 1 is in use", n)
 	}
+
 	kept.Job = "other"
 	if _, err := s.Claim(t.Context(), kept); !errors.Is(err, store.ErrInvalid) {
 		t.Errorf("an id that is in use was swept: %v", err)
@@ -222,6 +254,7 @@ func TestConcurrentUse(t *testing.T) {
 					if err != nil {
 						t.Errorf("claim: %v", err)
 					}
+
 					if a.Verdict == store.VerdictWon {
 						s.Heartbeat(t.Context(), store.HeartbeatRequest{Job: req.Job, Slot: req.Slot, Token: a.Token, Lease: time.Second})
 						f, err := s.Finish(t.Context(), store.FinishRequest{Job: req.Job, Slot: req.Slot, Token: a.Token, Outcome: store.OutcomeSuccess})
@@ -229,6 +262,7 @@ func TestConcurrentUse(t *testing.T) {
 							t.Errorf("finish: %+v, %v", f, err)
 						}
 					}
+
 					s.Unfinished(t.Context(), store.UnfinishedRequest{})
 					s.History(t.Context(), store.HistoryRequest{Job: req.Job, Limit: 10})
 				}
