@@ -12,12 +12,22 @@ import (
 
 const hour = int64(time.Hour / time.Millisecond)
 
+// inOfficeHours reports whether at is between 8:00 and 18:00 on one of five days of the week.
+func inOfficeHours(at int64) bool {
+	weekday := at / (24 * hour) % 7
+	hourOfDay := at % (24 * hour) / hour
+	return weekday < 5 && 8 <= hourOfDay && hourOfDay < 18
+}
+
+func withNewID(q *store.ClaimRequest) { q.ID = store.NewClaimID() }
+
 // The store's clock runs eight hours ahead for three slots and is then corrected.
 func TestJobContinuesAfterClockWasAhead(t *testing.T) {
-	j, at := &Job{}, 100*hour
+	j := &Job{}
+	at := 100 * hour
 	claim := func(now, slot int64, want store.Verdict) store.ClaimAnswer {
 		t.Helper()
-		q := claimFor(slot, func(q *store.ClaimRequest) { q.ID = store.NewClaimID() })
+		q := claimFor(slot, withNewID)
 		a, err := j.Claim(now, q, nil)
 		if err != nil || a.Verdict != want {
 			t.Fatalf("slot %d at %d: %+v, %v; want %v", slot-at, now-at, a, err, want)
@@ -27,14 +37,17 @@ func TestJobContinuesAfterClockWasAhead(t *testing.T) {
 		}
 		return a
 	}
+
 	claim(at, at, store.VerdictWon)
 	for i := range int64(3) {
 		claim(at+8*hour+i*60_000, at+8*hour+i*60_000, store.VerdictWon)
 	}
+
 	now := at + 180_000
 	if got := j.Latest(now); got != at {
 		t.Errorf("the newest slot is %d; want the last one before the clock was ahead", got-at)
 	}
+
 	last := store.Token(0)
 	for i := range int64(5) { // the job continues, no slot is granted twice, and tokens increase
 		slot := now + i*60_000
@@ -48,6 +61,7 @@ func TestJobContinuesAfterClockWasAhead(t *testing.T) {
 			t.Errorf("superseded by %d; want %d", a.Slot-at, slot-at)
 		}
 	}
+
 	claim(at+8*hour, at+8*hour, store.VerdictSuperseded) // this slot already ran
 	claim(at+8*hour+180_000, at+8*hour+180_000, store.VerdictWon)
 }
@@ -71,10 +85,12 @@ func TestGrantsInAGap(t *testing.T) {
 	j.Gaps = []Gap{{0, slot3}}
 	j.HistorySize = 1
 	j.Ended = 1
+
 	q := claimFor(slot1, func(q *store.ClaimRequest) { q.Overlap, q.HistorySize = store.OverlapAllow, 1 })
 	if a, err := j.Claim(slot1, q, nil); err != nil || a.Verdict != store.VerdictWon {
-		t.Fatal(a, err)
+		t.Fatalf("Claim = %+v, %v; want a grant", a, err)
 	}
+
 	if ahead.Unfinished || !held1.Unfinished {
 		t.Error("want the future run without a live lease closed, and the one with a live lease kept")
 	}
@@ -113,7 +129,7 @@ func TestWhichGapsAreKept(t *testing.T) {
 func TestFirstSlotAhead(t *testing.T) {
 	j := &Job{}
 	for _, slot := range []int64{100 * hour, 77 * hour, 78 * hour} {
-		a, err := j.Claim(slot, claimFor(slot, func(q *store.ClaimRequest) { q.ID = store.NewClaimID() }), nil)
+		a, err := j.Claim(slot, claimFor(slot, withNewID), nil)
 		if err != nil || a.Verdict != store.VerdictWon {
 			t.Fatalf("slot %d: %+v, %v", slot/hour, a, err)
 		}
@@ -124,7 +140,6 @@ func TestFirstSlotAhead(t *testing.T) {
 // TestJumpingClocks sets the store's clock ahead or behind for a while and then corrects it, under
 // five schedules. No slot may be granted twice, and the job must keep running.
 func TestJumpingClocks(t *testing.T) {
-	office := func(at int64) bool { day, h := at/(24*hour)%7, at%(24*hour)/hour; return day < 5 && 8 <= h && h < 18 }
 	for name, s := range map[string]struct {
 		step int64
 		at   func(slot int64) bool
@@ -132,21 +147,23 @@ func TestJumpingClocks(t *testing.T) {
 		"every minute":             {60_000, func(int64) bool { return true }},
 		"every hour":               {hour, func(int64) bool { return true }},
 		"nightly":                  {hour, func(at int64) bool { return at%(24*hour) == 2*hour }},
-		"office hours":             {hour, office},
-		"office hours, 10 minutes": {600_000, office},
+		"office hours":             {hour, inOfficeHours},
+		"office hours, 10 minutes": {600_000, inOfficeHours},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(300) {
 				r := rand.New(rand.NewPCG(seed, 1))
 				play := &clockJumpSim{t: t, step: s.step, planned: s.at, granted: map[int64]bool{}}
 				start := 30*24*hour + r.Int64N(7*24*hour)
-				by, during := hour+r.Int64N(23*hour), 60_000+r.Int64N(3*hour)
+				by := hour + r.Int64N(23*hour)
+				during := 60_000 + r.Int64N(3*hour)
 				if s.step >= hour {
 					during = hour + r.Int64N(20*hour)
 				}
 				if r.IntN(4) == 0 {
 					by = -by
 				}
+
 				play.run(r, start-300*s.step, start, 0)
 				play.run(r, start, start+during, by)
 				play.run(r, start+during, start+during+max(by, 0)+12*hour, 0)
@@ -172,11 +189,15 @@ type clockJumpSim struct {
 func (p *clockJumpSim) run(r *rand.Rand, from, to, by int64) {
 	silent := 0
 	for slot := ((from+by)/p.step + 1) * p.step; slot <= to+by; slot += p.step {
-		if !p.planned(slot) || (by == 0 && !p.always && r.IntN(20) == 0) { // simulate a missed slot
+		if !p.planned(slot) {
 			continue
 		}
+		if by == 0 && !p.always && r.IntN(20) == 0 { // simulate a missed slot
+			continue
+		}
+
 		now := slot + r.Int64N(2000)
-		q := claimFor(slot, func(q *store.ClaimRequest) { q.ID = store.NewClaimID() })
+		q := claimFor(slot, withNewID)
 		a, err := p.job.Claim(now, q, nil)
 		p.job.Changes = Changes{}
 		switch {
@@ -193,6 +214,7 @@ func (p *clockJumpSim) run(r *rand.Rand, from, to, by int64) {
 			p.job.Finish(now, &store.FinishRequest{Slot: slot, Token: a.Token, Outcome: store.OutcomeSuccess}, p.job.Run(slot))
 		}
 	}
+
 	if by < 0 { // a clock that is behind repeats slots
 		return
 	}
@@ -204,11 +226,10 @@ func (p *clockJumpSim) run(r *rand.Rand, from, to, by int64) {
 // An hourly job skips nights and weekends. The clock is ahead for an hour at any time of the week,
 // and is corrected in one or two steps. No slot that has not run may be refused.
 func TestAheadInOfficeHours(t *testing.T) {
-	office := func(at int64) bool { day, h := at/(24*hour)%7, at%(24*hour)/hour; return day < 5 && 8 <= h && h < 18 }
 	r := rand.New(rand.NewPCG(1, 3))
 	for by := int64(1); by < 30; by++ {
 		for start := int64(30 * 24); start < 37*24; start++ {
-			play := &clockJumpSim{t: t, step: hour, planned: office, granted: map[int64]bool{}, always: true}
+			play := &clockJumpSim{t: t, step: hour, planned: inOfficeHours, granted: map[int64]bool{}, always: true}
 			play.run(r, (start-400)*hour, start*hour, 0)
 			play.run(r, start*hour, (start+1)*hour, by*hour)
 			step := int64(1)
@@ -255,19 +276,22 @@ func TestGapsContainNoGrantedSlot(t *testing.T) {
 		var j Job
 		var granted []int64
 		now := 1000 * hour
+
 		for range 60 {
 			now += r.Int64N(2 * hour)
 			if r.IntN(6) == 0 {
 				now += r.Int64N(40*hour) - 20*hour
 			}
+
 			slot := now / 60_000 * 60_000
-			if a, _ := j.Claim(now, claimFor(slot, func(q *store.ClaimRequest) { q.ID = store.NewClaimID() }), nil); a.Verdict == store.VerdictWon {
+			if a, _ := j.Claim(now, claimFor(slot, withNewID), nil); a.Verdict == store.VerdictWon {
 				j.Finish(now, &store.FinishRequest{Slot: slot, Token: a.Token, Outcome: store.OutcomeSuccess}, j.Run(slot))
 				if slices.Contains(granted, slot) {
 					t.Fatalf("seed %d: slot %d is granted twice", seed, slot)
 				}
 				granted = append(granted, slot)
 			}
+
 			for _, g := range j.Gaps {
 				if i := slices.IndexFunc(granted, func(s int64) bool { return g.From < s && s < g.To }); i >= 0 {
 					t.Fatalf("seed %d: slot %d was granted in gap %s", seed, granted[i], fmt.Sprint(g))

@@ -17,6 +17,7 @@ func TestPausedJob(t *testing.T) {
 	}
 	begunByHand := func(a *Attempt) { a.ByHand = true }
 	refused := store.ClaimAnswer{Verdict: store.VerdictOverlap, Paused: true, Slot: slot2, Holder: "paused by ann: moving house", Left: time.Minute}
+
 	for _, test := range []struct {
 		name  string
 		state *jobAt
@@ -87,8 +88,19 @@ func TestSetPause(t *testing.T) {
 			j.SetPause(1000, test.before)
 		}
 		j.Changes = Changes{}
-		if a := j.SetPause(2000, test.req); a.Pause != test.want || j.Pause != test.want || j.Paused != test.changed || a.Now != 2000 {
-			t.Errorf("%s: %+v, changed %v; want %+v, %v", test.name, a, j.Paused, test.want, test.changed)
+
+		a := j.SetPause(2000, test.req)
+		if a.Pause != test.want {
+			t.Errorf("%s: returned pause = %+v, want %+v", test.name, a.Pause, test.want)
+		}
+		if j.Pause != test.want {
+			t.Errorf("%s: stored pause = %+v, want %+v", test.name, j.Pause, test.want)
+		}
+		if j.Paused != test.changed {
+			t.Errorf("%s: changed = %t, want %t", test.name, j.Paused, test.changed)
+		}
+		if a.Now != 2000 {
+			t.Errorf("%s: Now = %d, want 2000", test.name, a.Now)
 		}
 	}
 }
@@ -103,10 +115,16 @@ func TestState(t *testing.T) {
 	if got := j.State(last, slot2); got != want {
 		t.Errorf("\n got %+v\nwant %+v", got, want)
 	}
+
 	j.Finish(slot2+5000, &store.FinishRequest{Slot: slot2, Token: 77, Outcome: store.OutcomeSuccess}, last)
-	if got := j.State(last, slot2); got.Unfinished || got.End != slot2+5000 || got.Last.Status != store.StatusSuccess {
-		t.Errorf("finished: %+v", got)
+	got := j.State(last, slot2)
+	if got.Unfinished || got.Last.Status != store.StatusSuccess {
+		t.Errorf("Unfinished = %t, Last.Status = %v; want a run that has succeeded", got.Unfinished, got.Last.Status)
 	}
+	if got.End != slot2+5000 {
+		t.Errorf("End = %d, want the time of the finish, %d", got.End, slot2+5000)
+	}
+
 	if got := (&Job{}).State(nil, slot2); got != (store.JobState{}) {
 		t.Errorf("state of an unknown job: %+v", got)
 	}
@@ -120,7 +138,11 @@ func TestAttemptEnd(t *testing.T) {
 	}{
 		"held":       {held(slot1, 500), 500},
 		"given back": {held(slot1, 500, released, func(a *Attempt) { a.EndedAt = 400 }), 400},
-		"closed":     {held(slot1, 500, func(a *Attempt) { a.Status, a.EndedAt, a.Unfinished = store.StatusInterrupted, 900, false }), 500},
+		"closed": {held(slot1, 500, func(a *Attempt) {
+			a.Status = store.StatusInterrupted
+			a.EndedAt = 900
+			a.Unfinished = false
+		}), 500},
 	} {
 		if got := test.a.End(); got != test.want {
 			t.Errorf("%s: %d; want %d", name, got, test.want)

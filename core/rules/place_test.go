@@ -14,16 +14,22 @@ func TestPlace(t *testing.T) {
 	if got := (Place{-5, 2}).String(); got != "-5.2" {
 		t.Errorf("Place.String() = %q", got)
 	}
+
 	for _, p := range []Place{{0, 1}, {-5, 2}, {1_700_000_000_000, 100}, {store.MaxSlot, 100}, {store.MinSlot, 1}} {
 		if got, err := ParsePlace(p.String()); err != nil || got != p {
 			t.Errorf("%v: got %v, %v", p, got, err)
 		}
 	}
+
 	// The first release omitted the attempt number if the slot had only one attempt.
 	if got, err := ParsePlace("-5"); err != nil || got != (Place{-5, 1}) {
 		t.Errorf("a slot alone: got %v, %v", got, err)
 	}
-	for _, bad := range []string{".", "1.", ".1", "1.0", "1.-1", "01.1", "1.1 ", "+1.1", "x.1", "x", "99999999999999999999.1", "1.1.1", "1/1", strings.Repeat("9", 1000)} {
+
+	for _, bad := range []string{
+		".", "1.", ".1", "1.0", "1.-1", "01.1", "1.1 ", "+1.1", "x.1", "x",
+		"99999999999999999999.1", "1.1.1", "1/1", strings.Repeat("9", 1000),
+	} {
 		p, err := ParsePlace(bad)
 		if !errors.Is(err, store.ErrInvalid) || len(err.Error()) > 500 {
 			t.Errorf("%.100q: got %v, %v; want a short InvalidError for the page", bad, p, err)
@@ -37,7 +43,10 @@ func FuzzParsePlace(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, page string) {
 		p, err := ParsePlace(page)
-		if err == nil && page != "" && p.String() != page && p.String() != page+".1" {
+		if err != nil || page == "" {
+			return
+		}
+		if p.String() != page && p.String() != page+".1" {
 			t.Errorf("%q was parsed as %v", page, p)
 		}
 	})

@@ -64,6 +64,13 @@ func after(n int) func(*store.ClaimRequest) { return func(q *store.ClaimRequest)
 
 func TestClaim(t *testing.T) {
 	ended := held(slot2, 0, func(a *Attempt) { a.Unfinished, a.Status = false, store.StatusFailed })
+	allowOverlap := func(q *store.ClaimRequest) { q.Overlap = store.OverlapAllow }
+	lastAllowed := func(a *Attempt) {
+		a.Attempt = 2
+		a.Counted = 1
+		a.Max = 1
+	}
+
 	tests := []struct {
 		name  string
 		state *jobAt
@@ -73,7 +80,8 @@ func TestClaim(t *testing.T) {
 	}{
 		{"first of a run", jobState(slot2, slot1), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: store.Token(slot2), Left: 20 * time.Second}},
-		{"token rises though the clock went back", &jobAt{Job{Granted: true, Newest: slot1, LastToken: 5e12, HistorySize: 100, Fingerprint: "f0"}, slot2}, nil, claimFor(slot2),
+		{"token rises though the clock went back",
+			&jobAt{Job{Granted: true, Newest: slot1, LastToken: 5e12, HistorySize: 100, Fingerprint: "f0"}, slot2}, nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: 5e12 + 1, Left: 20 * time.Second}},
 		{"1: duplicate claim", jobState(slot2+10_000, slot2, held(slot2, slot2+30_000)), nil,
 			claimFor(slot2, func(q *store.ClaimRequest) { q.ID, q.Instance = id1, "holder" }),
@@ -105,21 +113,22 @@ func TestClaim(t *testing.T) {
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 2, Token: store.Token(slot2 + 9_000_000), Left: 20 * time.Second}},
 		{"6: another slot is held", jobState(slot2, slot1, held(slot1, slot2+1)), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: slot1, Holder: "holder", Left: time.Millisecond}},
-		{"6: the holder has OverlapSkip", jobState(slot2, slot1, held(slot1, slot2+1)), nil, claimFor(slot2, func(q *store.ClaimRequest) { q.Overlap = store.OverlapAllow }),
+		{"6: the holder has OverlapSkip", jobState(slot2, slot1, held(slot1, slot2+1)), nil, claimFor(slot2, allowOverlap),
 			store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: slot1, Holder: "holder", Left: time.Millisecond}},
 		{"6: the claim has OverlapSkip", jobState(slot2, slot1, held(slot1, slot2+1, allowing)), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: slot1, Holder: "holder", Left: time.Millisecond}},
-		{"6: both allow", jobState(slot2, slot1, held(slot1, slot2+1, allowing)), nil, claimFor(slot2, func(q *store.ClaimRequest) { q.Overlap = store.OverlapAllow }),
+		{"6: both allow", jobState(slot2, slot1, held(slot1, slot2+1, allowing)), nil, claimFor(slot2, allowOverlap),
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: store.Token(slot2), Left: 20 * time.Second}},
 		{"7: a late copy of the first claim", jobState(slot2, slot2, held(slot2, slot2, released)), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictRunning, Attempt: 1, Holder: "holder"}},
 		{"7: After names an attempt that does not exist", jobState(slot2, slot1), nil, claimFor(slot2, after(1)),
 			store.ClaimAnswer{Verdict: store.VerdictRunning}},
-		{"7: exhausted", jobState(slot2+30_000, slot2, held(slot2, slot2+30_000, func(a *Attempt) { a.Attempt, a.Counted, a.Max = 2, 1, 1 })), nil, claimFor(slot2, after(2)),
+		{"7: exhausted", jobState(slot2+30_000, slot2, held(slot2, slot2+30_000, lastAllowed)), nil, claimFor(slot2, after(2)),
 			store.ClaimAnswer{Verdict: store.VerdictExhausted, Attempt: 1}},
 		{"8: handed over", jobState(slot2, slot2, held(slot2, slot2+30_000, released)), nil, claimFor(slot2, after(1)),
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 2, Token: store.Token(slot2), Left: 20 * time.Second}},
 	}
+
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			got, err := test.state.Claim(test.state.now, test.req, test.ended)
@@ -138,12 +147,17 @@ func TestGrantClosesOlderRuns(t *testing.T) {
 	last := held(slot3, slot3)
 	s := jobState(slot3, slot3, old, dead, last)
 	s.HistorySize = 1
+
 	q := claimFor(slot3, after(1))
 	q.HistorySize = 1
 	if a, err := s.Claim(s.now, q, nil); err != nil || a.Verdict != store.VerdictWon {
-		t.Fatal(a, err)
+		t.Fatalf("Claim = %+v, %v; want a grant", a, err)
 	}
-	if old.Unfinished || old.Status != store.StatusInterrupted || old.HandedOver || old.EndedAt != slot3 {
+
+	if old.EndedAt != slot3 {
+		t.Errorf("older open run: EndedAt = %d, want %d", old.EndedAt, slot3)
+	}
+	if old.Unfinished || old.Status != store.StatusInterrupted || old.HandedOver {
 		t.Errorf("older open run: %+v; want it closed as interrupted", old)
 	}
 	if dead.Unfinished || !dead.HandedOver || dead.EndedAt != 0 {
@@ -152,8 +166,13 @@ func TestGrantClosesOlderRuns(t *testing.T) {
 	if last.Unfinished || last.Status != store.StatusInterrupted {
 		t.Errorf("previous attempt: %+v; want it interrupted", last)
 	}
-	if n := s.New[0]; n.Counted != 2 || n.Attempt != 2 || n.LeaseEnd != slot3+20_000 {
-		t.Errorf("new attempt: %+v", n)
+
+	n := s.New[0]
+	if n.Counted != 2 || n.Attempt != 2 {
+		t.Errorf("new attempt: Counted = %d, Attempt = %d; want 2 and 2", n.Counted, n.Attempt)
+	}
+	if n.LeaseEnd != slot3+20_000 {
+		t.Errorf("new attempt: LeaseEnd = %d, want %d", n.LeaseEnd, slot3+20_000)
 	}
 	if s.Trim != 1 || s.Ended != 1 || len(s.Updated) != 3 {
 		t.Errorf("trim %d, ended %d, updated %d; want 1, 1, 3", s.Trim, s.Ended, len(s.Updated))
@@ -198,6 +217,7 @@ func TestHeartbeat(t *testing.T) {
 		{"handed over", held(slot1, slot1+1_000, released), beat(77, time.Minute), false, slot1 + 1_000},
 		{"cuts first", held(slot1, slot1+3_600_000), beat(77, time.Second), true, slot1 + 30_000},
 	}
+
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			a := jobState(slot1, slot1, test.run).Heartbeat(slot1, test.req)
@@ -213,7 +233,11 @@ func TestHeartbeat(t *testing.T) {
 
 func TestFinish(t *testing.T) {
 	closed := func(status store.Status, handedOver bool) *Attempt {
-		return held(slot1, slot1, func(a *Attempt) { a.Status, a.HandedOver, a.Unfinished = status, handedOver, false })
+		return held(slot1, slot1, func(a *Attempt) {
+			a.Status = status
+			a.HandedOver = handedOver
+			a.Unfinished = false
+		})
 	}
 	tests := []struct {
 		name    string
@@ -230,6 +254,7 @@ func TestFinish(t *testing.T) {
 		{"released, then interrupted", closed(store.StatusInterrupted, true), store.OutcomeInterrupted, false},
 		{"no record", nil, store.OutcomeSuccess, false},
 	}
+
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			s := jobState(slot1, slot1)
@@ -248,8 +273,21 @@ func TestFinishReleased(t *testing.T) {
 	a := held(slot1, slot1+30_000)
 	s := jobState(slot1, slot1, a)
 	s.Finish(s.now, &store.FinishRequest{Slot: slot1, Token: 77, Outcome: store.OutcomeReleased, Error: "stopping"}, a)
-	if !a.Unfinished || !a.HandedOver || a.Counted != 0 || a.Status != store.StatusInterrupted || a.Error != "stopping" || a.Live(slot1) {
-		t.Errorf("released: %+v", a)
+
+	if !a.Unfinished || !a.HandedOver {
+		t.Errorf("Unfinished = %t, HandedOver = %t; want both", a.Unfinished, a.HandedOver)
+	}
+	if a.Counted != 0 {
+		t.Errorf("Counted = %d, want 0", a.Counted)
+	}
+	if a.Status != store.StatusInterrupted {
+		t.Errorf("Status = %v, want interrupted", a.Status)
+	}
+	if a.Error != "stopping" {
+		t.Errorf("Error = %q, want stopping", a.Error)
+	}
+	if a.Live(slot1) {
+		t.Errorf("the released attempt is still live: %+v", a)
 	}
 	if len(s.Runs) != 1 || s.Ended != 0 {
 		t.Errorf("a released run ended: %+v", s)
@@ -260,9 +298,10 @@ func TestAttemptCheck(t *testing.T) {
 	good := []*Attempt{held(1, 1), held(1, 1, released), held(1, 1, released, func(a *Attempt) { a.Unfinished = false })}
 	for _, a := range good {
 		if err := a.Check(); err != nil {
-			t.Errorf("%+v: %v", a, err)
+			t.Errorf("Check of %+v: %v, want no error", a, err)
 		}
 	}
+
 	bad := map[string]func(*Attempt){
 		"running and finished":     func(a *Attempt) { a.Unfinished = false },
 		"running and handed over":  func(a *Attempt) { a.HandedOver = true },
