@@ -56,6 +56,7 @@ func TestValidatePutControl(t *testing.T) {
 	}
 	one := func(key, value string, version int64) []ControlRecord { return []ControlRecord{{key, value, version}} }
 	const share = MaxControlPut / MaxControlRecords
+
 	for _, tc := range []struct {
 		name    string
 		records []ControlRecord

@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
 	"testing"
 )
@@ -27,11 +28,8 @@ func TestPruneRequestValidate(t *testing.T) {
 		{"key", PruneRequest{1, []PruneJob{{"a", record}, {"b", record}}}},
 		{"value", PruneRequest{1, []PruneJob{{"a", ControlRecord{Key: "k"}}}}},
 	} {
-		err := tc.req.Validate()
-		var invalid *InvalidError
-		if (err == nil) != (tc.field == "") || (err != nil && (!errors.As(err, &invalid) || invalid.Field != tc.field)) {
-			t.Errorf("before %d, %d jobs: got %v, want the invalid field %q", tc.req.Before, len(tc.req.Jobs), err, tc.field)
-		}
+		name := fmt.Sprintf("before %d, %d jobs", tc.req.Before, len(tc.req.Jobs))
+		wantInvalidField(t, name, tc.req.Validate(), tc.field)
 	}
 }
 
