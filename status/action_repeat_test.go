@@ -18,7 +18,9 @@ const repeatTenants = "?do=repeat&q=tenants"
 
 // failedTenants returns a store in which "other" and n jobs of tenants have failed at slot.
 func failedTenants(t *testing.T, n int) (h history, slot time.Time) {
-	h, slot = newHistory(t), time.Now().Truncate(time.Hour)
+	h = newHistory(t)
+	slot = time.Now().Truncate(time.Hour)
+
 	jobs := []string{"other"}
 	for i := range n {
 		jobs = append(jobs, fmt.Sprintf("tenants/%02d", i))
@@ -49,6 +51,7 @@ func TestRepeatFailedRunsOfFilteredList(t *testing.T) {
 			}
 		}
 		pause("tenants/00")
+
 		page := pageOf(t, h.Store, asKim)
 		wantText(t, html.UnescapeString(get(t, page, "?q=tenants")), repeatTenants)
 		text := get(t, page, repeatTenants)
@@ -62,8 +65,11 @@ func TestRepeatFailedRunsOfFilteredList(t *testing.T) {
 			h.advance(time.Second)
 		}
 		h.editNamespace(func(n *control.Namespace) {
-			if len(n.Requests) != 1 || n.Requests[0].Job != "tenants/03" || n.Requests[0].Rerun != slot.UnixMilli() {
-				t.Errorf("requests = %+v", n.Requests)
+			if len(n.Requests) != 1 {
+				t.Fatalf("requests = %+v, want one", n.Requests)
+			}
+			if r := n.Requests[0]; r.Job != "tenants/03" || r.Rerun != slot.UnixMilli() {
+				t.Errorf("the request is for slot %d of %s, want slot %d of tenants/03", r.Rerun, r.Job, slot.UnixMilli())
 			}
 		})
 
@@ -100,20 +106,26 @@ func TestResubmittedRepeatFormRepeatsNoSlot(t *testing.T) {
 			page := pageOf(t, h.Store, asKim)
 			form := repeatForm(get(t, page, repeatTenants))
 			submit(t, page, repeatTenants, form)
+
 			h.advance(time.Second)
 			rerun := time.Now()
-			h.run(run{job: "tenants/00", slot: rerun, on: "a" + store.AskedBy + "kim" + control.RerunSuffix(slot.UnixMilli()), byHand: true, took: time.Second, outcome: store.OutcomeSuccess})
+			holder := "a" + store.AskedBy + "kim" + control.RerunSuffix(slot.UnixMilli())
+			h.run(run{job: "tenants/00", slot: rerun, on: holder, byHand: true, took: time.Second, outcome: store.OutcomeSuccess})
 			h.advance(time.Minute)
 			h.run(run{job: "tenants/00", schedule: hourly, slot: time.Now(), on: "a", took: time.Second, outcome: store.OutcomeSuccess})
 			h.advance(time.Minute + c.later)
+
 			h.editNamespace(func(n *control.Namespace) {
 				r := &n.Requests[0]
-				r.Slot, r.Outcome, r.ClosedAt = rerun.UnixMilli(), control.Started, rerun.UnixMilli()
+				r.Slot = rerun.UnixMilli()
+				r.Outcome = control.Started
+				r.ClosedAt = rerun.UnixMilli()
 				if c.dropped {
 					n.DroppedUpTo = r.ID
 					n.Requests = nil
 				}
 			})
+
 			if c.later == 0 {
 				wantText(t, submit(t, page, repeatTenants, form), c.want)
 			} else {
@@ -135,7 +147,8 @@ func TestRepeatEndsWhenItsRequestIsWithdrawn(t *testing.T) {
 		page := pageOf(t, h.Store, asKim)
 		time.AfterFunc(time.Second, func() {
 			h.editNamespace(func(n *control.Namespace) {
-				n.Requests[0].Outcome, n.Requests[0].ClosedAt = control.Withdrawn, time.Now().UnixMilli()
+				n.Requests[0].Outcome = control.Withdrawn
+				n.Requests[0].ClosedAt = time.Now().UnixMilli()
 			})
 		})
 		_, text := post(page, repeatTenants, repeatForm(get(t, page, repeatTenants)))

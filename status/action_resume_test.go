@@ -29,10 +29,12 @@ func TestOutdatedResumeFormIsRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		change("first")
 		a := newService(t, s, Options{Visitor: kim})
 		address := link("job", job, "do", "resume")
 		outdated := form(t, a.page, address)
+
 		for _, c := range []struct{ why, want string }{{"", "has already ended"}, {"second", "the pause has changed"}} {
 			change(c.why)
 			r, text := post(a.page, address, outdated)
@@ -41,9 +43,11 @@ func TestOutdatedResumeFormIsRefused(t *testing.T) {
 			}
 			wantText(t, pageText(text), c.want, c.why)
 		}
+
 		if p := jobOf(t, s).Pause; !p.Stands(time.Now().UnixMilli()) {
 			t.Errorf("job %q: the newer pause was ended: %s", job, p)
 		}
+
 		r, text := post(a.page, address, form(t, a.page, address))
 		wantRedirect(t, r, text)
 	}
@@ -58,9 +62,12 @@ func TestResumeFormNamesThePauseOfAllJobs(t *testing.T) {
 	if _, err := lee.PauseAll(t.Context(), 0, operator.PauseAllOptions{NoWait: true}); err != nil {
 		t.Fatal(err)
 	}
+
 	a := newService(t, s, Options{Visitor: kim})
 	const address = "?job=j&do=resume"
-	wantText(t, pageText(get(t, a.page, address)), "The job is paused by lee: moving", "All jobs are paused by lee, all jobs: moving. Resuming overrides", "To undo that")
+	wantText(t, pageText(get(t, a.page, address)),
+		"The job is paused by lee: moving", "All jobs are paused by lee, all jobs: moving. Resuming overrides", "To undo that")
+
 	r, text := post(a.page, address, form(t, a.page, address))
 	wantRedirect(t, r, text)
 	if !strings.Contains(r.Header.Get("Location"), doneExempt) {
@@ -74,14 +81,17 @@ func TestOutdatedPauseFormIsRefused(t *testing.T) {
 	const address = "?job=j&do=pause"
 	outdated := form(t, a.page, address)
 	outdated.Set("for", "15m")
+
 	if _, err := (operator.Operator{Store: s, Who: "lee", Why: "corrupts data"}).Pause(t.Context(), "j", 0); err != nil {
 		t.Fatal(err)
 	}
+
 	r, text := post(a.page, address, outdated)
 	if p := jobOf(t, s).Pause; r.StatusCode != http.StatusConflict || p.Until != store.Forever {
 		t.Errorf("status %d, want 409; the pause is %+v", r.StatusCode, p)
 	}
 	wantText(t, text, "Now it is paused by lee: corrupts data", `value="15m" selected`)
+
 	current := repeatForm(text)
 	current.Set("for", "15m")
 	for range 2 { // a second click overrides nothing

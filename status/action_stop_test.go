@@ -18,8 +18,10 @@ func TestOutdatedStopFormIsRefused(t *testing.T) {
 		h.run(run{job: "j", slot: time.Now(), on: "a"})
 		page := pageOf(t, h.Store, asKim)
 		outdated := form(t, page, stopJ)
+
 		h.advance(time.Minute) // the lease expires, and the next grant closes the run
 		h.run(run{job: "j", slot: time.Now(), on: "b"})
+
 		r, text := post(page, stopJ, outdated)
 		wantText(t, pageText(text), "Nothing was changed: the run that the form named has already ended")
 		if last := jobOf(t, h.Store).Last; r.StatusCode != http.StatusConflict || last.Status != store.StatusRunning {
@@ -36,6 +38,7 @@ func TestStopFormWithdrawsOnlyTheRequestThatItShowed(t *testing.T) {
 			page := pageOf(t, h.Store, asKim)
 			values := form(t, page, stopJ)
 			want := "which the form did not name and which remains"
+
 			if _, err := (operator.Operator{Store: h.Store, Who: "lee"}).Submit(t.Context(), control.Request{Job: "j"}); err != nil {
 				t.Fatal(err)
 			}
@@ -45,6 +48,7 @@ func TestStopFormWithdrawsOnlyTheRequestThatItShowed(t *testing.T) {
 				values = form(t, page, stopJ)
 				want = "withdrawn before it ran"
 			}
+
 			wantText(t, submit(t, page, stopJ, values), "Stopped", want)
 			h.editNamespace(func(n *control.Namespace) {
 				if r := n.Requests[0]; (r.Outcome == control.Withdrawn) != shown {

@@ -46,6 +46,7 @@ func newService(t *testing.T, s store.Store, o Options) *service {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	o.Logger = slog.New(slog.DiscardHandler)
 	err = sch.Add(core.Job{Name: "j", Schedule: rarely, Handler: func(ctx context.Context, r core.Run) error {
 		v.began.Add(1)
@@ -60,12 +61,18 @@ func newService(t *testing.T, s store.Store, o Options) *service {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error)
 	go func() { done <- sch.Run(ctx) }()
-	t.Cleanup(func() { cancel(); <-done })
+	t.Cleanup(func() {
+		cancel()
+		<-done
+	})
 	<-runs
-	v.Scheduler, v.page = sch, New(sch, o)
+
+	v.Scheduler = sch
+	v.page = New(sch, o)
 	return v
 }
 
@@ -91,6 +98,7 @@ func form(t *testing.T, page http.Handler, query string) url.Values {
 	if !strings.Contains(text, `method="post"`) || !strings.Contains(text, `<button id="do"`) {
 		t.Fatalf("the page has no form to submit:\n%s", pageText(text))
 	}
+
 	values := url.Values{}
 	for _, in := range regexp.MustCompile(`<input type="hidden" name="(\w+)" value="([^"]*)"`).FindAllStringSubmatch(text, -1) {
 		values.Set(in[1], html.UnescapeString(in[2]))
@@ -111,7 +119,7 @@ func post(page http.Handler, query string, values url.Values, header ...string) 
 func wantRedirect(t *testing.T, r *http.Response, text string) {
 	t.Helper()
 	if r.StatusCode != http.StatusSeeOther || !strings.HasPrefix(r.Header.Get("Location"), "?") {
-		t.Fatalf("%s, to %q\n%s", r.Status, r.Header.Get("Location"), pageText(text))
+		t.Fatalf("got %s to %q, want a relative redirect\n%s", r.Status, r.Header.Get("Location"), pageText(text))
 	}
 }
 
@@ -119,7 +127,7 @@ func jobOf(t *testing.T, s store.Store) store.JobState {
 	t.Helper()
 	ans, err := store.Jobs(t.Context(), s, store.JobsRequest{Jobs: []string{"j"}})
 	if err != nil || len(ans.Jobs) != 1 {
-		t.Fatal(ans, err)
+		t.Fatalf("Jobs = %+v, %v; want one job", ans, err)
 	}
 	return ans.Jobs[0]
 }
@@ -130,22 +138,26 @@ func TestOneClickOneRun(t *testing.T) {
 	s := newStoreWithoutRecords()
 	a := newService(t, s, Options{Visitor: kim})
 	b := newService(t, s, Options{Visitor: kim})
+
 	f := form(t, a.page, "?job=j&do=run")
 	f.Set("why", "the report was empty")
 	for _, page := range []http.Handler{a.page, a.page, b.page} {
 		r, text := post(page, "?job=j&do=run", f)
 		wantRedirect(t, r, text)
 	}
-	wantText(t, pageText(get(t, b.page, "?job=j")), a.Instance()+" holds the run scheduled for", a.Instance()+" was granted the run, triggered by kim: the report was empty")
+	wantText(t, pageText(get(t, b.page, "?job=j")),
+		a.Instance()+" holds the run scheduled for", a.Instance()+" was granted the run, triggered by kim: the report was empty")
+
 	close(a.hold)
 	await.Until(t, "it ends", func() bool { return jobOf(t, s).Last.EndedAt != 0 })
 	r, text := post(b.page, "?job=j&do=run", f)
 	wantRedirect(t, r, text)
+
 	if n := a.began.Load() + b.began.Load(); n != 1 {
 		t.Errorf("the job ran %d times", n)
 	}
 	if last := jobOf(t, s).Last; !last.ByHand || !strings.Contains(last.Instance, "kim: the report was empty") {
-		t.Errorf("%+v", last)
+		t.Errorf("ByHand = %t, Instance = %q; want a manual run with kim's reason", last.ByHand, last.Instance)
 	}
 	await.Until(t, "the page shows the manual run", func() bool { return strings.Contains(pageText(get(t, a.page, "?job=j")), "succeeded, manual") })
 }
@@ -162,6 +174,7 @@ func testRunIsHandedOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	time.Sleep(time.Minute)
+
 	page := pageOf(t, s, Options{Visitor: kim, Logger: slog.New(slog.DiscardHandler)})
 	f := form(t, page, "?job=j&do=run")
 	wantText(t, pageText(get(t, page, "?job=j&do=run")), "An instance that has the job takes the run within seconds.")
@@ -169,14 +182,17 @@ func testRunIsHandedOver(t *testing.T) {
 		r, text := post(page, "?job=j&do=run", f)
 		wantRedirect(t, r, text)
 	}
+
 	time.Sleep(15 * time.Second)
 	r, text := post(page, "?job=j&do=run", f)
 	wantRedirect(t, r, text)
 	time.Sleep(15 * time.Second)
+
 	if n := a.began.Load(); n != 2 {
 		t.Errorf("the job ran %d times in all", n)
 	}
-	wantText(t, pageText(get(t, page, "?job=j")), "succeeded, manual", "kim triggered the run and handed it over to the instances", a.Instance()+" took the run over, as attempt 2")
+	wantText(t, pageText(get(t, page, "?job=j")), "succeeded, manual",
+		"kim triggered the run and handed it over to the instances", a.Instance()+" took the run over, as attempt 2")
 }
 
 // A run triggered while no instance is running is not attributed to a runner.
@@ -186,13 +202,14 @@ func testRunWithoutInstances(t *testing.T) {
 	h := newHistory(t)
 	h.run(run{job: "j", schedule: rarely.String(), slot: time.Now().Add(-time.Hour), on: "a", took: time.Second, outcome: store.OutcomeSuccess})
 	h.clock.Set(time.Now())
+
 	page := pageOf(t, h.Store, Options{Visitor: kim, Logger: slog.New(slog.DiscardHandler)})
 	r, text := post(page, "?job=j&do=run", form(t, page, "?job=j&do=run"))
 	wantRedirect(t, r, text)
-	wantText(t, pageText(get(t, page, "?job=j")), "handed over, manual", "kim triggered the run for", "the next instance that polls the store takes the run over")
-	if text := pageText(get(t, page, "?job=j")); strings.Contains(text, "on kim") {
-		t.Error(text)
-	}
+	wantText(t, pageText(get(t, page, "?job=j")),
+		"handed over, manual", "kim triggered the run for", "the next instance that polls the store takes the run over")
+	wantNoText(t, pageText(get(t, page, "?job=j")), "on kim")
+
 	time.Sleep(2 * time.Minute)
 	h.clock.Set(time.Now())
 	wantText(t, pageText(get(t, page, "")), "1 failing", "triggered by kim This run was triggered manually, but no instance has taken it")
@@ -207,14 +224,16 @@ func TestRunRefusedWhileRunning(t *testing.T) {
 	if err := a.RunNow(t.Context(), "j", 0, core.By{Who: "lee"}); err != nil {
 		t.Fatal(err)
 	}
+
 	text := get(t, b.page, "?job=j&do=run")
 	wantText(t, pageText(text), "The job is already running on "+a.Instance(), "of its lease left")
 	if strings.Contains(text, `<button id="do"`) {
 		t.Error("the page offers the action, but must not")
 	}
+
 	r, text := post(b.page, "?job=j&do=run", url.Values{"slot": {strconv.FormatInt(time.Now().UnixMilli()+50, 10)}})
 	if r.StatusCode != http.StatusConflict {
-		t.Errorf("%s", r.Status)
+		t.Errorf("status = %s, want 409", r.Status)
 	}
 	wantText(t, pageText(text), "Nothing was changed: ", a.Instance())
 	if n := b.began.Load(); n != 0 {
@@ -230,19 +249,28 @@ func TestPause(t *testing.T) {
 	if err := a.RunNow(t.Context(), "j", 0, core.By{Who: "lee"}); err != nil {
 		t.Fatal(err)
 	}
+
 	wantText(t, pageText(get(t, a.page, "?job=j&do=pause")), "The run in progress on", "skipped and not caught up")
 	f := form(t, a.page, "?job=j&do=pause")
 	f.Set("for", "4h")
 	f.Set("why", "the relay is down")
 	r, text := post(a.page, "?job=j&do=pause", f)
 	wantRedirect(t, r, text)
+
 	p := jobOf(t, s).Pause
-	if left := time.Until(store.Time(p.Until)); p.By != "kim" || p.Why != "the relay is down" || left < 3*time.Hour || left > 4*time.Hour {
-		t.Errorf("%+v", p)
+	if p.By != "kim" {
+		t.Errorf("By = %q, want kim", p.By)
+	}
+	if want := "the relay is down"; p.Why != want {
+		t.Errorf("Why = %q, want %q", p.Why, want)
+	}
+	if left := time.Until(store.Time(p.Until)); left < 3*time.Hour || left > 4*time.Hour {
+		t.Errorf("the pause has %v left, want 3h to 4h", left)
 	}
 	if a.ended.Load() != 0 {
 		t.Error("the pause ended the run in progress")
 	}
+
 	a.hold <- struct{}{}
 	await.Until(t, "it ends", func() bool { return jobOf(t, s).Last.EndedAt != 0 })
 
@@ -252,12 +280,13 @@ func TestPause(t *testing.T) {
 	if now := jobOf(t, s).Pause; now != p {
 		t.Errorf("the run changed the pause to %+v", now)
 	}
+
 	wantText(t, pageText(get(t, a.page, "?job=j&do=pause")), "The job is already paused by kim: the relay is down. The new pause replaces that one.")
 	wantText(t, pageText(get(t, a.page, "?job=j&do=resume")), "paused by kim: the relay is down", "are not caught up")
 	r, text = post(a.page, "?job=j&do=resume", form(t, a.page, "?job=j&do=resume"))
 	wantRedirect(t, r, text)
 	if now := jobOf(t, s).Pause; now.Stands(time.Now().UnixMilli()) {
-		t.Errorf("%+v", now)
+		t.Errorf("pause after resuming = %+v, want it ended", now)
 	}
 }
 
@@ -268,6 +297,7 @@ func TestPauseAll(t *testing.T) {
 	if _, err := s.Pause(t.Context(), store.PauseRequest{Job: "other", Until: store.Forever, By: "lee"}); err != nil {
 		t.Fatal(err)
 	}
+
 	wantText(t, pageText(get(t, a.page, "?do=pause")), "No instance starts a new run of 1 job.", "1 job is paused by name and will stay paused")
 	f := form(t, a.page, "?do=pause")
 	f.Set("for", "0")
@@ -275,14 +305,22 @@ func TestPauseAll(t *testing.T) {
 	r, text := post(a.page, "?do=pause", f)
 	wantRedirect(t, r, text)
 	if p := jobOf(t, s).Pause; !p.IsForAll() || p.Until != store.Forever {
-		t.Errorf("%+v", p)
+		t.Errorf("pause = %+v, want an indefinite pause of all jobs", p)
 	}
+
 	await.Until(t, "the page offers to resume all jobs", func() bool { return strings.Contains(get(t, a.page, ""), "Resume all") })
 	r, text = post(a.page, "?do=resume", form(t, a.page, "?do=resume"))
 	wantRedirect(t, r, text)
+
 	ans, err := s.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"j", "other"}})
-	if err != nil || ans.Jobs[0].Pause.Stands(ans.Now) || !ans.Jobs[1].Pause.Stands(ans.Now) {
-		t.Errorf("%+v %v", ans, err)
+	if err != nil {
+		t.Fatalf("Jobs: %v", err)
+	}
+	if p := ans.Jobs[0].Pause; p.Stands(ans.Now) {
+		t.Errorf("pause of j = %+v, want it ended", p)
+	}
+	if p := ans.Jobs[1].Pause; !p.Stands(ans.Now) {
+		t.Errorf("pause of other = %+v, want it still active", p)
 	}
 }
 
@@ -303,10 +341,12 @@ func TestPauseAllPartialFailure(t *testing.T) {
 	if err := a.Add(core.Job{Name: "k", Schedule: rarely, Handler: func(context.Context, core.Run) error { return nil }}); err != nil {
 		t.Fatal(err)
 	}
+
 	r, text := post(a.page, "?do=pause", url.Values{"for": {"1h"}, "why": {"x"}})
-	if r.StatusCode != http.StatusServiceUnavailable || strings.Contains(text, "Nothing was changed") {
-		t.Errorf("%s\n%s", r.Status, pageText(text))
+	if r.StatusCode != http.StatusServiceUnavailable {
+		t.Errorf("status = %s, want 503\n%s", r.Status, pageText(text))
 	}
+	wantNoText(t, text, "Nothing was changed")
 	wantText(t, pageText(text), "took effect only in part: the namespace and 1 of 2 jobs were updated; repeat the request for the others", "no connection")
 }
 
@@ -316,10 +356,12 @@ func TestRunReplacesNextSlot(t *testing.T) {
 	a := newService(t, s, Options{Visitor: kim})
 	text := get(t, a.page, "?job=j&do=run")
 	wantText(t, pageText(text), "The next scheduled run is skipped only if this run is still in progress", "Skip the next scheduled run")
+
 	f := form(t, a.page, "?job=j&do=run")
 	f.Set("skip", regexp.MustCompile(`name="skip" value="(\d+)"`).FindStringSubmatch(text)[1])
 	r, text := post(a.page, "?job=j&do=run", f)
 	wantRedirect(t, r, text)
+
 	next := a.Jobs()[0].Next[0]
 	if p := jobOf(t, s).Pause; !p.Stands(next.Add(2*time.Second).UnixMilli()) || p.Stands(next.Add(2*time.Minute).UnixMilli()) {
 		t.Errorf("the pause %+v, the next slot %v", p, next)
@@ -335,6 +377,7 @@ func TestSkipKeepsLongerPause(t *testing.T) {
 	if err := a.Pause(t.Context(), "j", 0, core.By{Who: "lee", Why: "the mail relay is down"}); err != nil {
 		t.Fatal(err)
 	}
+
 	r, text := post(a.page, "?job=j&do=run", f)
 	wantRedirect(t, r, text)
 	if p := jobOf(t, s).Pause; p.By != "lee" || p.Until != store.Forever {
@@ -349,10 +392,12 @@ func TestRunStartsButSkipFails(t *testing.T) {
 	a := newService(t, unpaused{s}, Options{Visitor: kim})
 	f := form(t, a.page, "?job=j&do=run")
 	f.Set("skip", strconv.FormatInt(time.Now().Add(time.Hour).UnixMilli(), 10))
+
 	r, text := post(a.page, "?job=j&do=run", f)
-	if r.StatusCode != http.StatusServiceUnavailable || strings.Contains(text, "Nothing was changed") {
-		t.Errorf("%s\n%s", r.Status, pageText(text))
+	if r.StatusCode != http.StatusServiceUnavailable {
+		t.Errorf("status = %s, want 503\n%s", r.Status, pageText(text))
 	}
+	wantNoText(t, text, "Nothing was changed")
 	wantText(t, pageText(text), "The run was accepted, but the next slot was not skipped", "no connection")
 }
 
@@ -370,6 +415,7 @@ func TestSkipRequiresPauseRight(t *testing.T) {
 	if text := get(t, a.page, "?job=j&do=run"); strings.Contains(text, `name="skip"`) {
 		t.Errorf("a pause is offered:\n%s", pageText(text))
 	}
+
 	f := form(t, a.page, "?job=j&do=run")
 	f.Set("skip", strconv.FormatInt(time.Now().Add(time.Hour).UnixMilli(), 10))
 	if r, text := post(a.page, "?job=j&do=run", f); r.StatusCode != http.StatusForbidden || a.began.Load() != 0 {
@@ -378,6 +424,7 @@ func TestSkipRequiresPauseRight(t *testing.T) {
 	if ans, err := s.Jobs(t.Context(), store.JobsRequest{Limit: 1}); err != nil || len(ans.Jobs) != 0 {
 		t.Errorf("something was changed: %+v %v", ans, err)
 	}
+
 	f.Del("skip")
 	r, text := post(a.page, "?job=j&do=run", f)
 	wantRedirect(t, r, text)
@@ -389,14 +436,20 @@ func TestStop(t *testing.T) {
 	if err := a.RunNow(t.Context(), "j", 0, core.By{Who: "lee"}); err != nil {
 		t.Fatal(err)
 	}
+
 	wantText(t, pageText(get(t, a.page, "?job=j&do=stop")), "cancels the handler's context", "is not taken over")
 	f := form(t, a.page, "?job=j&do=stop")
 	f.Set("why", "it fills the disk")
 	r, text := post(a.page, "?job=j&do=stop", f)
 	wantRedirect(t, r, text)
+
 	await.Until(t, "the handler returns and the run ends", func() bool { return a.ended.Load() == 1 && !jobOf(t, s).Unfinished })
-	if last := jobOf(t, s).Last; last.Status != store.StatusInterrupted || last.Error != "stopped by kim: it fills the disk" {
-		t.Errorf("%+v", last)
+	last := jobOf(t, s).Last
+	if last.Status != store.StatusInterrupted {
+		t.Errorf("Status = %v, want interrupted", last.Status)
+	}
+	if want := "stopped by kim: it fills the disk"; last.Error != want {
+		t.Errorf("Error = %q, want %q", last.Error, want)
 	}
 }
 
@@ -408,6 +461,7 @@ func TestStoreWithoutJobListing(t *testing.T) {
 	if err := a.RunNow(t.Context(), "j", 0, core.By{Who: "lee"}); err != nil {
 		t.Fatal(err)
 	}
+
 	await.Until(t, "the run has ended", func() bool { return jobOf(t, s).Last.EndedAt != 0 })
 	await.Until(t, "the list shows the finished run", func() bool { return strings.Contains(pageText(get(t, a.page, "")), "j "+rarely.String()+" succeeded") })
 	wantText(t, pageText(get(t, a.page, "?job=j")), "j succeeded", "succeeded, manual")
@@ -420,6 +474,7 @@ func TestStoreWithoutJobListingRefreshes(t *testing.T) {
 	if err := a.RunNow(t.Context(), "j", 0, core.By{Who: "lee"}); err != nil {
 		t.Fatal(err)
 	}
+
 	listShows := func(state string) func() bool {
 		return func() bool { return strings.Contains(pageText(get(t, a.page, "")), "j "+rarely.String()+" "+state) }
 	}

@@ -49,6 +49,7 @@ func testRefreshIsRateLimited(t *testing.T) {
 	if n := c.jobs.Load(); n != jobs {
 		t.Fatalf("the first refresh read %d jobs, not %d", n, jobs)
 	}
+
 	first := c.queries.Load()
 	var all sync.WaitGroup
 	for range 10 {
@@ -60,6 +61,7 @@ func testRefreshIsRateLimited(t *testing.T) {
 		})
 	}
 	all.Wait()
+
 	if n := c.queries.Load() - first; n != seconds {
 		t.Errorf("the store was queried %d times in %d s", n, seconds)
 	}
@@ -78,9 +80,11 @@ func testRefreshIsRateLimitedWhileDown(t *testing.T) {
 	c := &counting{Store: largeStore(t, time.Now(), 3, 1).Store}
 	page := pageOf(t, c, Options{})
 	get(t, page, "")
+
 	c.SetDown(true)
 	time.Sleep(refreshInterval)
 	get(t, page, "")
+
 	before := c.queries.Load()
 	for range 20 {
 		wantText(t, pageText(get(t, page, "?job=j")), "Store unavailable", "the store is down")
@@ -97,6 +101,7 @@ func testNoQueriesWithoutVisitors(t *testing.T) {
 	c := &counting{Store: largeStore(t, time.Now(), 3, 1).Store}
 	page := pageOf(t, c, Options{})
 	get(t, page, "")
+
 	n := c.queries.Load()
 	time.Sleep(2*refreshInterval + refreshInterval/2)
 	if now := c.queries.Load(); now != n {
@@ -111,10 +116,12 @@ func testStoreDown(t *testing.T) {
 	h := typicalStore(t, time.Now())
 	page := pageOf(t, h.Store, Options{})
 	get(t, page, "")
+
 	h.SetDown(true)
 	time.Sleep(refreshInterval)
 	text := pageText(get(t, page, ""))
 	wantText(t, text, "Store unavailable ; showing data from", "the store is down", "invoices/nightly")
+
 	fresh := pageOf(t, h.Store, Options{})
 	wantText(t, pageText(get(t, fresh, "")), "Store unavailable", "the store is down")
 	wantText(t, pageText(get(t, fresh, "?job=j")), "Store unavailable")
@@ -128,11 +135,18 @@ func testNotModified(t *testing.T) {
 	page := pageOf(t, h.Store, Options{})
 	get(t, page, "") // histories may arrive only with the second request
 	first, _ := doRequest(page, httptest.NewRequest("GET", "/?show=paused", nil))
+
 	r := httptest.NewRequest("GET", "/?show=paused", nil)
 	r.Header.Set("If-None-Match", first.Header.Get("ETag"))
 	again, text := doRequest(page, r)
-	if again.StatusCode != http.StatusNotModified || text != "" || again.Header.Get("Store-Time") == "" {
-		t.Errorf("%s, %d bytes", again.Status, len(text))
+	if again.StatusCode != http.StatusNotModified {
+		t.Errorf("status = %s, want 304", again.Status)
+	}
+	if text != "" {
+		t.Errorf("the body has %d bytes, want none", len(text))
+	}
+	if again.Header.Get("Store-Time") == "" {
+		t.Errorf("header = %v, want a Store-Time", again.Header)
 	}
 }
 
@@ -145,6 +159,7 @@ func TestBeforeFirstResponse(t *testing.T) {
 		t.Fatal(err)
 	}
 	await.Until(t, "the job is there", func() bool { return len(a.Jobs()) == 2 })
+
 	s.SetDown(true)
 	if text := pageText(get(t, a.page, "?job=k")); !strings.Contains(text, "Store unavailable") || strings.Contains(text, " 2262-") {
 		t.Errorf("the job's next slots are wrong:\n%s", text)
@@ -159,9 +174,14 @@ func testDeepHistoryIsNotReread(t *testing.T) {
 	c := &counting{Store: h.Store}
 	page := pageOf(t, c, Options{})
 	get(t, page, fmt.Sprintf("?job=customer-00000%%2Fexport&slots=%d", 3*slotsPerPage))
+
 	time.Sleep(time.Hour)
 	h.clock.Set(time.Now())
-	h.run(run{job: "customer-00000/export", schedule: "0 * * * * UTC", slot: time.Now().Truncate(time.Hour), on: "host-a", took: time.Second, outcome: store.OutcomeSuccess})
+	h.run(run{
+		job: "customer-00000/export", schedule: "0 * * * * UTC", slot: time.Now().Truncate(time.Hour),
+		on: "host-a", took: time.Second, outcome: store.OutcomeSuccess,
+	})
+
 	before := c.attempts.Load()
 	get(t, page, "")
 	if n := c.attempts.Load() - before; n == 0 || n > 2*barsPerStrip {

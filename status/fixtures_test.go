@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -51,17 +52,20 @@ func (h history) run(r run) {
 	if r.after > 0 {
 		req.Reason = store.ReasonTakeover
 	}
+
 	ctx := context.Background()
 	won, err := h.Claim(ctx, req)
 	if err != nil || won.Verdict != store.VerdictWon {
-		h.t.Fatalf("%s %v: %v %v", r.job, r.slot, won, err)
+		h.t.Fatalf("claim of %s at %v = %v, %v; want a grant", r.job, r.slot, won, err)
 	}
+
 	for spent := time.Duration(0); spent < r.took; spent += 5 * time.Second {
 		h.clock.Set(began.Add(spent))
 		if _, err := h.Heartbeat(ctx, store.HeartbeatRequest{Job: r.job, Slot: req.Slot, Token: won.Token, Lease: req.Lease}); err != nil {
 			h.t.Fatal(err)
 		}
 	}
+
 	h.clock.Set(began.Add(r.took))
 	if r.took == 0 || r.outcome == 0 {
 		return
@@ -85,66 +89,104 @@ func (h history) renew(ctx context.Context) error {
 	return err
 }
 
+// series describes the successful runs of a job, up to its latest slot.
+type series struct {
+	every   time.Duration // between slots; 0 if only the latest slot has run
+	took    time.Duration // on average
+	earlier int           // the number of slots before the latest
+	missed  []int         // the slots that did not run, counted back from the latest
+}
+
 // typicalStore returns a store with a realistic service's jobs as of now. Most runs succeeded.
 func typicalStore(t testing.TB, now time.Time) history {
 	h := newHistory(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	hosts := []string{"shop-7d9f-x2k4q", "shop-7d9f-p8r2m", "shop-7d9f-v6t9c"}
 	host := func() string { return hosts[random.IntN(3)] }
-	ok := func(job, schedule string, every, took time.Duration, n int, skip ...int) {
-		last := now.Truncate(every)
-		if every == 0 {
+
+	succeed := func(job, schedule string, s series) {
+		last := now.Truncate(s.every)
+		if s.every == 0 {
 			last = overview.Schedule(schedule).Prev(now)
 		}
-		for i := n; i >= 0; i-- {
-			slot := last.Add(-time.Duration(i) * every)
-			missing := false
-			for _, s := range skip {
-				missing = missing || s == i
-			}
-			if missing {
+
+		for i := s.earlier; i >= 0; i-- {
+			if slices.Contains(s.missed, i) {
 				continue
 			}
-			r := run{job: job, schedule: schedule, slot: slot, on: host(), late: time.Duration(random.IntN(1900)) * time.Millisecond, outcome: store.OutcomeSuccess}
-			r.took = time.Duration(float64(took) * (0.5 + random.Float64()))
+
+			slot := last.Add(-time.Duration(i) * s.every)
+			r := run{job: job, schedule: schedule, slot: slot, on: host(), outcome: store.OutcomeSuccess}
+			r.late = time.Duration(random.IntN(1900)) * time.Millisecond
+			r.took = time.Duration(float64(s.took) * (0.5 + random.Float64()))
 			if since := now.Sub(slot); since < r.late+r.took+time.Second {
 				if since < 3*time.Second {
 					continue
 				}
-				r.took, r.outcome = since-r.late, 0 // still in progress
+				r.took = since - r.late
+				r.outcome = 0 // still in progress
 			}
 			h.run(r)
 		}
 	}
+
+	succeed("mail/send-queue", "*/5 * * * * Europe/Athens", series{every: 5 * time.Minute, took: 12 * time.Second, earlier: 40})
+	succeed("search/reindex", "0 * * * * UTC", series{every: time.Hour, took: 11 * time.Minute, earlier: 30, missed: []int{9, 10}})
+	succeed("sessions/sweep", "every 10m", series{every: 10 * time.Minute, took: 900 * time.Millisecond, earlier: 40})
+	succeed("rates/fetch", "*/15 * * * * UTC", series{every: 15 * time.Minute, took: 2 * time.Second, earlier: 40})
+	succeed("reports/quarterly", "0 6 1 1,4,7,10 * UTC", series{took: time.Minute})
+
 	day := now.Add(-3 * time.Hour).Truncate(24 * time.Hour) // the last night that has ended
-	ok("mail/send-queue", "*/5 * * * * Europe/Athens", 5*time.Minute, 12*time.Second, 40)
-	ok("search/reindex", "0 * * * * UTC", time.Hour, 11*time.Minute, 30, 9, 10)
-	ok("sessions/sweep", "every 10m", 10*time.Minute, 900*time.Millisecond, 40)
-	ok("rates/fetch", "*/15 * * * * UTC", 15*time.Minute, 2*time.Second, 40)
-	ok("reports/quarterly", "0 6 1 1,4,7,10 * UTC", 0, time.Minute, 0)
 	for i := 9; i >= 0; i-- {
-		h.run(run{job: "backup/database", schedule: "0 1 * * * UTC", slot: day.AddDate(0, 0, -i).Add(time.Hour), on: host(), late: time.Second, took: 25 * time.Minute, outcome: store.OutcomeSuccess})
+		h.run(run{
+			job: "backup/database", schedule: "0 1 * * * UTC", slot: day.AddDate(0, 0, -i).Add(time.Hour),
+			on: host(), late: time.Second, took: 25 * time.Minute, outcome: store.OutcomeSuccess,
+		})
 		if i == 0 || i == 4 {
 			continue // the whole fleet was down that night
 		}
-		h.run(run{job: "invoices/nightly", schedule: "30 2 * * * Europe/Athens", slot: day.AddDate(0, 0, -i).Add(30 * time.Minute), on: host(), late: time.Second, took: 4 * time.Minute, outcome: store.OutcomeSuccess})
+		h.run(run{
+			job: "invoices/nightly", schedule: "30 2 * * * Europe/Athens", slot: day.AddDate(0, 0, -i).Add(30 * time.Minute),
+			on: host(), late: time.Second, took: 4 * time.Minute, outcome: store.OutcomeSuccess,
+		})
 	}
+
 	// Last night the invoices' first runner died, and the second one failed.
 	night := day.Add(30 * time.Minute)
-	h.run(run{job: "invoices/nightly", schedule: "30 2 * * * Europe/Athens", slot: night, on: hosts[0], late: 800 * time.Millisecond, took: 95 * time.Second})
-	h.run(run{job: "invoices/nightly", schedule: "30 2 * * * Europe/Athens", slot: night, on: hosts[1], late: 126 * time.Second, took: 3 * time.Minute, outcome: store.OutcomeFailed, after: 1,
-		text: "render invoice 20419: template \"de\": no such customer group: wholesale\nafter 1204 of 3377 invoices"})
+	h.run(run{
+		job: "invoices/nightly", schedule: "30 2 * * * Europe/Athens", slot: night,
+		on: hosts[0], late: 800 * time.Millisecond, took: 95 * time.Second,
+	})
+	h.run(run{
+		job: "invoices/nightly", schedule: "30 2 * * * Europe/Athens", slot: night,
+		on: hosts[1], late: 126 * time.Second, took: 3 * time.Minute, outcome: store.OutcomeFailed, after: 1,
+		text: "render invoice 20419: template \"de\": no such customer group: wholesale\nafter 1204 of 3377 invoices",
+	})
+
 	// A thumbnail run is in progress.
+	current := now.Truncate(20 * time.Minute)
 	for i := 12; i >= 1; i-- {
-		h.run(run{job: "images/thumbnails", schedule: "every 20m", slot: now.Truncate(20 * time.Minute).Add(time.Duration(-i) * 20 * time.Minute), on: host(), late: time.Second, took: time.Duration(2+i%5) * time.Minute, outcome: store.OutcomeSuccess})
+		h.run(run{
+			job: "images/thumbnails", schedule: "every 20m", slot: current.Add(time.Duration(-i) * 20 * time.Minute),
+			on: host(), late: time.Second, took: time.Duration(2+i%5) * time.Minute, outcome: store.OutcomeSuccess,
+		})
 	}
-	h.run(run{job: "images/thumbnails", schedule: "every 20m", slot: now.Truncate(20 * time.Minute), on: hosts[2], late: 1500 * time.Millisecond, took: now.Sub(now.Truncate(20*time.Minute)) - 2*time.Second})
+	h.run(run{
+		job: "images/thumbnails", schedule: "every 20m", slot: current,
+		on: hosts[2], late: 1500 * time.Millisecond, took: now.Sub(current) - 2*time.Second,
+	})
+
 	h.clock.Set(now.Add(-40 * time.Minute))
-	for _, p := range []struct{ job, by, why string }{{"rates/fetch", "kim", "the bank changes its interface"}} {
-		if _, err := h.Pause(context.Background(), store.PauseRequest{Job: p.job, Until: now.Add(3 * time.Hour).UnixMilli(), By: p.by, Why: p.why}); err != nil {
-			t.Fatal(err)
-		}
+	pause := store.PauseRequest{
+		Job:   "rates/fetch",
+		Until: now.Add(3 * time.Hour).UnixMilli(),
+		By:    "kim",
+		Why:   "the bank changes its interface",
 	}
+	if _, err := h.Pause(context.Background(), pause); err != nil {
+		t.Fatal(err)
+	}
+
 	h.clock.Set(now)
 	return h
 }
@@ -158,10 +200,15 @@ func largeStore(t testing.TB, now time.Time, jobs, runs int) history {
 		if slot.After(now) {
 			slot = slot.Add(-time.Hour)
 		}
+
 		for n := runs - 1; n >= 0; n-- {
-			h.run(run{job: fmt.Sprintf("customer-%05d/export", i), schedule: schedule, slot: slot.Add(-time.Duration(n) * time.Hour), on: "host-a", took: time.Second, outcome: store.OutcomeSuccess})
+			h.run(run{
+				job: fmt.Sprintf("customer-%05d/export", i), schedule: schedule, slot: slot.Add(-time.Duration(n) * time.Hour),
+				on: "host-a", took: time.Second, outcome: store.OutcomeSuccess,
+			})
 		}
 	}
+
 	h.clock.Set(now)
 	return h
 }

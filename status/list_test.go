@@ -13,10 +13,13 @@ import (
 
 func TestListShowsCauseOfLongError(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
-		h, now := newHistory(t), time.Now()
-		h.run(run{job: "report", schedule: "0 11 * * * UTC", slot: now.Add(-time.Hour).Truncate(time.Hour), on: "a", took: time.Second, outcome: store.OutcomeFailed,
+		h := newHistory(t)
+		now := time.Now()
+		h.run(run{job: "report", schedule: "0 11 * * * UTC", slot: now.Add(-time.Hour).Truncate(time.Hour),
+			on: "a", took: time.Second, outcome: store.OutcomeFailed,
 			text: "exit status 1; stderr: DeprecationWarning\n" + strings.Repeat("  File report.py\n", 40) + "KeyError: amount"})
 		h.clock.Set(now)
+
 		page := pageOf(t, h.Store, Options{})
 		list := pageText(get(t, page, "?"))
 		if causes, frames := strings.Count(list, "KeyError: amount"), strings.Count(list, "File report.py"); causes != 2 || frames >= 40 {
@@ -55,6 +58,7 @@ func TestDamagedNamespaceRecordHidesNoJob(t *testing.T) {
 		if _, err := h.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{{Key: control.NamespaceKey, Value: "[]"}}}); err != nil {
 			t.Fatal(err)
 		}
+
 		const warning = `Warning: the control record "namespace" is damaged`
 		page := pageOf(t, h.Store, asKim)
 		wantText(t, pageText(get(t, page, "")), warning, "Connected", "2 jobs", "disk full")
@@ -72,6 +76,7 @@ func TestTwoSchedulesAreNotMissedSlots(t *testing.T) {
 		h.register(noon.Add(time.Minute), "j")
 		h.run(run{job: "j", schedule: "every 10m", slot: noon.Add(10 * time.Minute), on: "old", took: time.Second, outcome: store.OutcomeSuccess})
 		h.advance(0)
+
 		page := pageOf(t, h.Store, asKim)
 		wantText(t, pageText(get(t, page, "")), "0 failing")
 		text := pageText(get(t, page, "?job=j"))

@@ -108,11 +108,13 @@ func TestListUsesDefinitions(t *testing.T) {
 		h := failedJob(t)
 		h.register(time.Now(), "new")
 		h.register(time.Now().Add(-time.Hour), "overdue")
+
 		page := pageOf(t, h.Store, asKim)
 		byKey := pageOf(t, &keyedRecords{Store: h.Store}, asKim)
 		wantText(t, pageText(get(t, page, "")), "3 jobs", "new "+hourly+" never ran", "overdue missed 2000-01-05 12:00:00 UTC")
 		wantText(t, pageText(get(t, page, "?job=new")), "Run now", "2000-01-05 13:00:00 UTC")
 		wantText(t, pageText(get(t, byKey, "")), "1 jobs")
+
 		if err := (operator.Operator{Store: h.Store, Who: "kim"}).Forget(t.Context(), "j", "overdue"); err != nil {
 			t.Fatal(err)
 		}
@@ -120,6 +122,7 @@ func TestListUsesDefinitions(t *testing.T) {
 		wantText(t, pageText(get(t, page, "")), "0 failing", "1 jobs")
 		wantText(t, pageText(get(t, byKey, "")), "0 jobs")
 		wantText(t, pageText(get(t, page, "?job=j")), "j failed forgotten")
+
 		if _, err := (operator.Operator{Store: h.Store, Who: "kim"}).Pause(t.Context(), "j", 0); err != nil {
 			t.Fatal(err)
 		}
@@ -135,6 +138,7 @@ func TestJobRecordsAreScannedSlowly(t *testing.T) {
 		for i := range jobs {
 			h.register(time.Now(), fmt.Sprintf("customer-%05d/export", i))
 		}
+
 		for _, lists := range []bool{true, false} {
 			s := &keyedRecords{Store: h.Store, lists: lists}
 			page := pageOf(t, s, Options{})
@@ -156,6 +160,7 @@ func TestRequestShowsItsFate(t *testing.T) {
 		h := failedJob(t)
 		h.register(time.Now(), "new")
 		page := pageOf(t, h.Store, asKim)
+
 		const run = "?job=new&do=run"
 		f := form(t, page, run)
 		f.Set("why", "first try")
@@ -163,6 +168,7 @@ func TestRequestShowsItsFate(t *testing.T) {
 			wantText(t, submit(t, page, run, f), "The run was requested", "Requested by kim", "first try", "waiting for an instance that has the job")
 		}
 		wantText(t, pageText(get(t, page, run)), "kim has already requested a run")
+
 		h.editNamespace(func(n *control.Namespace) { n.Requests[0].WaitingFor = "an earlier slot" })
 		h.advance(refreshInterval)
 		wantText(t, pageText(get(t, page, "")), "Requested runs new Requested by kim", "waiting for an earlier slot")
@@ -187,6 +193,7 @@ func TestRerunButton(t *testing.T) {
 		query := html.UnescapeString(button.FindStringSubmatch(get(t, page, "?job=j"))[1])
 		wantText(t, pageText(get(t, page, query)), "The handler sees this scheduled time: 2000-01-05 12:00:00 UTC")
 		wantText(t, submit(t, page, query, form(t, page, query)), "to repeat the run of 2000-01-05 12:00:00 UTC")
+
 		wantNoText(t, get(t, pageOf(t, h.Store, Options{}), "?job=j"), "Run this slot")
 		wantNoText(t, get(t, pageOf(t, withoutRecords{h.Store}, asKim), "?job=j"), "Run this slot")
 	})
@@ -198,6 +205,7 @@ func TestRetryKeepsRequestID(t *testing.T) {
 		h := failedJob(t)
 		page := pageOf(t, h.Store, asKim)
 		f := form(t, page, "?job=j&do=run")
+
 		h.advance(refreshInterval)
 		h.SetDown(true)
 		_, text := post(page, "?job=j&do=run", f)
@@ -209,17 +217,20 @@ func TestPauseAllReturnsPromptly(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
 		h := failedJob(t)
 		page := pageOf(t, h.Store, asKim)
+
 		began := time.Now()
 		text := submit(t, page, "?do=pause", url.Values{"for": {"0"}, "why": {"migration"}})
 		if took := time.Since(began); took >= control.PauseDelay { // simulated time
 			t.Errorf("the action took %v", took)
 		}
 		wantText(t, text, "The namespace is paused by kim, all jobs", "migration", "takes effect on every instance by 2000-01-05 12:44:45 UTC")
+
 		h.register(time.Now(), "new")
 		h.advance(time.Hour)
 		text = pageText(get(t, page, ""))
 		wantText(t, text, "2 paused", "Resume all")
 		wantNoText(t, text, "takes effect", "missed")
+
 		wantNoText(t, submit(t, page, "?do=resume", nil), "The namespace is paused")
 		wantText(t, pageText(get(t, page, "?job=new")), "13:00:00 UTC skipped paused by kim")
 		wantText(t, submit(t, pageOf(t, withoutRecords{h.Store}, asKim), "?do=pause", nil), "a job that it does not know yet can still run")
@@ -232,6 +243,7 @@ func TestFailureStaysVisible(t *testing.T) {
 		page := pageOf(t, h.Store, asKim)
 		submit(t, page, "?job=j&do=pause", nil)
 		wantText(t, pageText(get(t, page, "")), "1 failing", "j paused last run failed", "disk full")
+
 		submit(t, page, "?job=j&do=resume", nil)
 		h.run(run{job: "j", schedule: hourly, slot: time.Now(), on: "a", byHand: true})
 		wantText(t, pageText(get(t, pageOf(t, h.Store, asKim), "")), "1 failing", "j running last run failed", "disk full")
@@ -243,8 +255,13 @@ func TestStopShowsCancellation(t *testing.T) {
 		h := failedJob(t)
 		h.run(run{job: "j", schedule: hourly, slot: time.Now(), on: "a"})
 		page := pageOf(t, h.Store, asKim)
+
 		result := make(chan *http.Response)
-		go func() { r, _ := post(page, "?job=j&do=stop", url.Values{"why": {"too slow"}}); result <- r }()
+		go func() {
+			r, _ := post(page, "?job=j&do=stop", url.Values{"why": {"too slow"}})
+			result <- r
+		}()
+
 		h.advance(refreshInterval)
 		wantText(t, pageText(get(t, page, "?job=j")), "stopping", "stop requested by kim: too slow; no instance has acknowledged it yet")
 		wantText(t, pageText(get(t, page, (<-result).Header.Get("Location"))), "without a confirmation from its runner", "Not running.")
@@ -257,6 +274,7 @@ func TestStaleDataIsNotCurrent(t *testing.T) {
 		page := pageOf(t, h.Store, asKim)
 		const job = "?job=images%2Fthumbnails"
 		get(t, page, job)
+
 		h.SetDown(true)
 		h.advance(time.Hour)
 		for _, query := range []string{"", job, job + "&do=run", job + "&do=stop", "?do=pause"} {
@@ -264,6 +282,7 @@ func TestStaleDataIsNotCurrent(t *testing.T) {
 			wantText(t, text, "This page is not current. It shows the state at 2000-01-05 12:44:30 UTC")
 			wantNoText(t, text, "Running now", "stopped renewing", "holds the run", "already running", "Runs in progress continue:", "13:00:00 UTC missed")
 		}
+
 		wantText(t, pageText(get(t, page, "")), "1 failing")
 		wantText(t, get(t, page, "?format=json"), `"stale": true`, `"asOf": "2000-01-05T12:44:30Z"`)
 		wantNoText(t, pageText(get(t, pageOf(t, h.Store, asKim), "")), "0 failing", "No jobs")
@@ -296,7 +315,7 @@ func TestListJSONAndSearchByStatus(t *testing.T) {
 				}
 			}
 			if err := json.Unmarshal([]byte(get(t, page, "?format=json&q="+word)), &list); err != nil || len(list.Jobs) != 1 {
-				t.Fatalf("%s: %+v, %v", word, list, err)
+				t.Fatalf("search for %s = %+v, %v; want one job", word, list, err)
 			}
 			if j := list.Jobs[0]; fmt.Sprint(j.Job, " ", len(j.Unfinished), len(j.Holes)) != want {
 				t.Errorf("%s: got %+v, want %s", word, j, want)
@@ -312,6 +331,7 @@ func TestInstanceServesRequest(t *testing.T) {
 		a := newService(t, s, Options{})
 		close(a.hold)
 		time.Sleep(time.Minute)
+
 		page := pageOf(t, s, asKim)
 		const run = "?job=j&do=run"
 		f := form(t, page, run)
@@ -320,6 +340,7 @@ func TestInstanceServesRequest(t *testing.T) {
 			submit(t, page, run, f)
 			time.Sleep(time.Minute)
 		}
+
 		if n := a.began.Load(); n != 1 {
 			t.Errorf("the job ran %d times", n)
 		}

@@ -28,22 +28,25 @@ func TestDefaultPermissions(t *testing.T) {
 			a := newService(t, s, Options{Visitor: c.visitor})
 			for _, q := range []string{"", "?job=j", "?format=json"} {
 				r, text := doRequest(a.page, httptest.NewRequest("GET", "/"+q, nil))
-				if r.StatusCode != c.status || strings.Contains(text, "&amp;do=") || strings.Contains(text, "?do=") {
-					t.Errorf("%s: %s\n%s", q, r.Status, text)
+				if r.StatusCode != c.status {
+					t.Errorf("GET %s: status = %s, want %d\n%s", q, r.Status, c.status, text)
 				}
+				wantNoText(t, text, "&amp;do=", "?do=")
 				if c.status != http.StatusOK && strings.Contains(text, rarely.String()) {
 					t.Errorf("%s reveals jobs", q)
 				}
 			}
+
 			for do := range actions {
 				values := url.Values{"slot": {"1"}, "why": {"x"}}
 				if r, _ := post(a.page, "?job=j&do="+do, values); r.StatusCode != http.StatusForbidden {
-					t.Errorf("%s: %s", do, r.Status)
+					t.Errorf("POST %s: status = %s, want 403", do, r.Status)
 				}
 				if r, _ := doRequest(a.page, httptest.NewRequest("GET", "/?job=j&do="+do, nil)); r.StatusCode != http.StatusForbidden {
-					t.Errorf("%s: %s", do, r.Status)
+					t.Errorf("GET %s: status = %s, want 403", do, r.Status)
 				}
 			}
+
 			if ans, err := s.Jobs(t.Context(), store.JobsRequest{Limit: 1}); err != nil || len(ans.Jobs) != 0 {
 				t.Errorf("something was changed: %+v %v", ans, err)
 			}
@@ -56,20 +59,25 @@ func TestCrossSiteRequest(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a := newService(t, s, Options{Visitor: kim})
 	f := form(t, a.page, "?job=j&do=run")
+
 	for name, header := range map[string][]string{
 		"another site":                 {"Sec-Fetch-Site", "cross-site"},
 		"a neighbour":                  {"Sec-Fetch-Site", "same-site"},
 		"an old browser, another site": {"Sec-Fetch-Site", "", "Origin", "https://evil.example"},
 		"an old browser, no site":      {"Sec-Fetch-Site", "", "Origin", "null"},
 	} {
-		if r, text := post(a.page, "?job=j&do=run", f, header...); r.StatusCode != http.StatusForbidden || !strings.Contains(text, "Host header") {
-			t.Errorf("%s: %s\n%s", name, r.Status, pageText(text))
+		r, text := post(a.page, "?job=j&do=run", f, header...)
+		if r.StatusCode != http.StatusForbidden {
+			t.Errorf("%s: status = %s, want 403", name, r.Status)
 		}
+		wantText(t, text, "Host header")
 	}
+
 	get(t, a.page, "?job=j&do=run&slot="+f.Get("slot"))
 	if n := a.began.Load(); n != 0 {
 		t.Errorf("the job ran %d times", n)
 	}
+
 	r, text := post(a.page, "?job=j&do=run", f, "Sec-Fetch-Site", "", "Origin", "http://shop.example")
 	wantRedirect(t, r, text)
 }
@@ -83,16 +91,19 @@ func TestUnknownJob(t *testing.T) {
 	if strings.Contains(text, "do=") {
 		t.Errorf("the page offers an action, but must not:\n%s", pageText(text))
 	}
+
 	for do := range actions {
 		if text := get(t, a.page, "?job=jj&do="+do); strings.Contains(text, `<button id="do"`) {
 			t.Errorf("%s is offered, but must not be:\n%s", do, pageText(text))
 		}
 	}
+
 	for job, want := range map[string]int{"jj": http.StatusNotFound, "j": http.StatusOK} {
 		if r, text := doRequest(a.page, httptest.NewRequest("GET", "/?format=json&job="+job, nil)); r.StatusCode != want {
-			t.Errorf("%s: %s\n%s", job, r.Status, text)
+			t.Errorf("job %s: status = %s, want %d\n%s", job, r.Status, want, text)
 		}
 	}
+
 	s.SetDown(true)
 	if text := pageText(get(t, a.page, "?job=jjj")); strings.Contains(text, "has a job with this name") || !strings.Contains(text, "Store unavailable") {
 		t.Errorf("while the store is down:\n%s", text)
@@ -103,6 +114,7 @@ func TestUnknownJob(t *testing.T) {
 func TestBadForms(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a := newService(t, s, Options{Visitor: kim})
+
 	for _, c := range []struct {
 		query  string
 		values url.Values
@@ -126,13 +138,20 @@ func TestBadForms(t *testing.T) {
 			t.Errorf("%s %v: %s, want %d and %q\n%s", c.query, c.values, r.Status, c.status, c.want, pageText(text))
 		}
 	}
-	if r, text := post(a.page, "?do=pause&job="+strings.Repeat("x", 300), url.Values{"for": {"1h"}}); r.StatusCode != http.StatusNotFound || strings.Contains(text, "Store unavailable") {
-		t.Errorf("a name that is too long: %s\n%s", r.Status, pageText(text))
+
+	r, text := post(a.page, "?do=pause&job="+strings.Repeat("x", 300), url.Values{"for": {"1h"}})
+	if r.StatusCode != http.StatusNotFound {
+		t.Errorf("a name that is too long: status = %s, want 404\n%s", r.Status, pageText(text))
 	}
+	wantNoText(t, text, "Store unavailable")
+
 	s.SetDown(true)
-	if r, text := post(a.page, "?job=j&do=pause", url.Values{"for": {"1h"}}); r.StatusCode != http.StatusServiceUnavailable || !strings.Contains(text, "the store is down") {
-		t.Errorf("%s\n%s", r.Status, pageText(text))
+	r, text = post(a.page, "?job=j&do=pause", url.Values{"for": {"1h"}})
+	if r.StatusCode != http.StatusServiceUnavailable {
+		t.Errorf("while the store is down: status = %s, want 503\n%s", r.Status, pageText(text))
 	}
+	wantText(t, text, "the store is down")
+
 	if a.began.Load() != 0 {
 		t.Error("the job ran")
 	}

@@ -40,9 +40,11 @@ func TestRerunOfOlderSlotKeepsJobMissed(t *testing.T) {
 		h.run(run{job: "j", schedule: hourly, slot: noon.Add(-2 * time.Hour), on: "a", took: time.Second, outcome: store.OutcomeSuccess})
 		h.register(noon.Add(-121*time.Minute), "j")
 		page := pageOf(t, h.Store, asKim)
+
 		h.rerun(noon.Add(-time.Hour))
 		wantText(t, pageText(get(t, page, "")), "1 failing", "j missed 2000-01-05 12:00:00 UTC")
 		wantText(t, pageText(get(t, page, "?job=j")), "11:00:00 UTC missed repeated successfully", "12:00:00 UTC missed No instance")
+
 		h.rerun(noon)
 		wantText(t, pageText(get(t, page, "")), "0 failing")
 	})

@@ -26,6 +26,7 @@ func TestJobsWithoutFurtherSlots(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		page := pageOf(t, h.Store, asKim)
 		wantText(t, pageText(get(t, page, "")), "2 failing", "export manual never ran", "Z missed", "trial "+hourly+" never ran", " none ")
 		wantText(t, pageText(get(t, page, "?job=export")), "Run now", "No run is scheduled.")
@@ -43,6 +44,7 @@ func TestEndOfAJobWithoutDefinition(t *testing.T) {
 		if err := s.Add(job); err != nil {
 			t.Fatal(err)
 		}
+
 		wantText(t, pageText(get(t, New(s, asKim), "?job=trial")), "until 2000-01-05 12:", "No run is scheduled.")
 	})
 }

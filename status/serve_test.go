@@ -29,6 +29,7 @@ func TestServe(t *testing.T) {
 	if *serveAt == "" && *picture == "" {
 		t.Skip("runs only with -serve or -picture")
 	}
+
 	h := typicalStore(t, time.Now())
 	go func() {
 		for range time.Tick(100 * time.Millisecond) {
@@ -38,6 +39,7 @@ func TestServe(t *testing.T) {
 			}
 		}
 	}()
+
 	l, err := net.Listen("tcp", cmp.Or(*serveAt, "127.0.0.1:0"))
 	if err != nil {
 		t.Fatal(err)
@@ -48,12 +50,14 @@ func TestServe(t *testing.T) {
 	}
 	go server.Serve(l)
 	defer server.Close()
+
 	shot := filepath.Join(t.TempDir(), "page.png")
 	out, err := exec.CommandContext(t.Context(), "chromium", "--headless", "--no-sandbox", "--hide-scrollbars", "--timeout=3000",
 		"--window-size=1100,1043", "--user-data-dir="+t.TempDir(), "--screenshot="+shot, "http://"+l.Addr().String()).CombinedOutput()
 	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("chromium: %v\n%s", err, out)
 	}
+
 	if err := shrink(shot, *picture); err != nil {
 		t.Fatal(err)
 	}
@@ -70,6 +74,7 @@ func shrink(from, to string) error {
 	if err != nil {
 		return err
 	}
+
 	often := map[color.Color]int{}
 	var colours color.Palette
 	area := full.Bounds()
@@ -83,6 +88,7 @@ func shrink(from, to string) error {
 		}
 	}
 	slices.SortStableFunc(colours, func(a, b color.Color) int { return cmp.Compare(often[b], often[a]) })
+
 	small := image.NewPaletted(area, colours[:min(len(colours), 256)])
 	index := map[color.Color]uint8{}
 	for _, c := range colours {
@@ -93,6 +99,7 @@ func shrink(from, to string) error {
 			small.SetColorIndex(x, y, index[full.At(x, y)])
 		}
 	}
+
 	out, err := os.Create(to)
 	if err != nil {
 		return err

@@ -52,7 +52,7 @@ func get(t testing.TB, h http.Handler, query string) string {
 	t.Helper()
 	r, text := doRequest(h, httptest.NewRequest("GET", "/jobs/"+query, nil))
 	if r.StatusCode != http.StatusOK {
-		t.Fatalf("%s: %s\n%s", query, r.Status, text)
+		t.Fatalf("GET %s: status = %s, want 200\n%s", query, r.Status, text)
 	}
 	return text
 }
@@ -87,7 +87,10 @@ func testFrontPage(t *testing.T) {
 	text := pageText(get(t, page, ""))
 	wantText(t, text, "1 failing", "1 running", "1 paused",
 		"Needs attention invoices/nightly failed", `no such customer group: wholesale`,
-		"Running now images/thumbnails on shop-7d9f-v6t9c since", "; its lease expires at 2000-01-05 12:4", "Recently finished mail/send-queue succeeded", "Next mail/send-queue", "30 2 * * * Europe/Athens", "clocks in sync", "Read only", "rates/fetch */15 * * * * UTC paused by kim: the bank changes its interface")
+		"Running now images/thumbnails on shop-7d9f-v6t9c since", "; its lease expires at 2000-01-05 12:4",
+		"Recently finished mail/send-queue succeeded", "Next mail/send-queue",
+		"30 2 * * * Europe/Athens", "clocks in sync", "Read only",
+		"rates/fetch */15 * * * * UTC paused by kim: the bank changes its interface")
 	wantText(t, get(t, page, ""), "Recent runs: 8 succeeded; 1 missed; 1 failed")
 }
 
@@ -105,10 +108,13 @@ func testJobTimeline(t *testing.T) {
 		"shop-7d9f-x2k4q had stopped renewing its lease. The store rejects any further writes from this attempt",
 		"shop-7d9f-p8r2m took the run over, as attempt 2", "Failed after 3m",
 		"missed No instance claimed it in time")
+
 	wantText(t, pageText(get(t, page, "")), "images/thumbnails every 20m running 2000-01-05 12:40:01 UTC , usually 4m")
 	text = pageText(get(t, page, "?job=images%2Fthumbnails"))
 	wantText(t, text, "Runs usually take 4m.")
-	wantText(t, text, "shop-7d9f-v6t9c holds the run scheduled for", "shop-7d9f-v6t9c last renewed its lease", "Its lease expires", "unless shop-7d9f-v6t9c renews it")
+	wantText(t, text, "shop-7d9f-v6t9c holds the run scheduled for", "shop-7d9f-v6t9c last renewed its lease",
+		"Its lease expires", "unless shop-7d9f-v6t9c renews it")
+
 	text = pageText(get(t, page, "?job=rates%2Ffetch"))
 	wantText(t, text, "paused by kim until", "the bank changes its interface")
 }
@@ -121,6 +127,7 @@ func testDeadRunnerIsNotRunning(t *testing.T) {
 	h := newHistory(t)
 	h.run(run{job: "j", schedule: "every 1h", slot: now.Add(-2 * time.Minute), on: "a", lease: time.Second})
 	h.clock.Set(now)
+
 	page := pageOf(t, h.Store, Options{})
 	text := pageText(get(t, page, ""))
 	wantText(t, text, "No jobs are running", "Needs attention j waiting", "Its runner stopped renewing the lease")
@@ -134,17 +141,17 @@ func pausedAfterCrash(t *testing.T) {
 	h := newHistory(t)
 	h.run(run{job: "j", schedule: "every 1h", slot: now.Add(-2 * time.Minute), on: "a", lease: time.Second})
 	h.clock.Set(now)
+
 	page := pageOf(t, h.Store, Options{Visitor: kim})
 	wantText(t, pageText(get(t, page, "?job=j")), "Its lease has expired: the next instance that polls the store takes the run over")
+
 	if _, err := h.Pause(t.Context(), store.PauseRequest{Job: "j", Until: store.Forever, By: "kim", Why: "x"}); err != nil {
 		t.Fatal(err)
 	}
 	page = pageOf(t, h.Store, Options{Visitor: kim})
 	text := pageText(get(t, page, "?job=j"))
 	wantText(t, text, "Its lease has expired: the run is not taken over until the pause ends")
-	if strings.Contains(text, "next instance") {
-		t.Error(text)
-	}
+	wantNoText(t, text, "next instance")
 	wantText(t, pageText(get(t, page, "?job=j&do=run")), "Resume the job, or stop that run.")
 }
 
@@ -156,10 +163,13 @@ func testScheduleChange(t *testing.T) {
 	now := time.Now()
 	h := newHistory(t)
 	for day := 3; day > 0; day-- {
-		h.run(run{job: "j", schedule: "0 10 * * * UTC", slot: now.Truncate(24*time.Hour).AddDate(0, 0, -day).Add(10 * time.Hour), on: "a", took: time.Second, outcome: store.OutcomeSuccess})
+		slot := now.Truncate(24*time.Hour).AddDate(0, 0, -day).Add(10 * time.Hour)
+		h.run(run{job: "j", schedule: "0 10 * * * UTC", slot: slot, on: "a", took: time.Second, outcome: store.OutcomeSuccess})
 	}
 	h.clock.Set(now)
-	wantText(t, pageText(get(t, pageOf(t, h.Store, Options{}), "")), "Needs attention j missed 2000-01-05 10:00:00 UTC No instance", "j 0 10 * * * UTC missed 2000-01-05 10:00:00 UTC 2000-01-06")
+	wantText(t, pageText(get(t, pageOf(t, h.Store, Options{}), "")),
+		"Needs attention j missed 2000-01-05 10:00:00 UTC No instance", "j 0 10 * * * UTC missed 2000-01-05 10:00:00 UTC 2000-01-06")
+
 	for _, schedule := range []core.Schedule{cron.MustParse("0 14 * * *", time.UTC), core.Every(time.Hour)} {
 		s, err := core.New(h.Store, core.Options{})
 		if err == nil {
@@ -168,11 +178,12 @@ func testScheduleChange(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		page := New(s, Options{})
 		wantText(t, pageText(get(t, page, "")), "0 failing", "j "+schedule.String()+" succeeded")
-		if text := pageText(get(t, page, "?job=j")); strings.Contains(text, "missed") || !strings.Contains(text, schedule.String()) {
-			t.Errorf("%v:\n%s", schedule, text)
-		}
+		text := pageText(get(t, page, "?job=j"))
+		wantText(t, text, schedule.String())
+		wantNoText(t, text, "missed")
 	}
 }
 
@@ -185,6 +196,7 @@ func withoutLeases(t *testing.T) {
 	now := time.Now()
 	h.run(run{job: "j", schedule: "every 1h", slot: now.Truncate(time.Hour), on: "a"})
 	h.clock.Set(now)
+
 	page := pageOf(t, h.Store, Options{Visitor: kim})
 	list := pageText(get(t, page, ""))
 	text := pageText(get(t, page, "?job=j"))
@@ -226,9 +238,12 @@ func testUsersTextStaysText(t *testing.T) {
 	if _, err := h.Pause(t.Context(), store.PauseRequest{Job: evil, Until: store.Forever, By: evil, Why: evil}); err != nil {
 		t.Fatal(err)
 	}
+
 	page := pageOf(t, h.Store, Options{Title: evil, Visitor: func(*http.Request) Visitor { return Visitor{Name: evil, May: All} }})
 	name := url.QueryEscape(evil)
-	for _, q := range []string{"", "?q=" + name, "?job=" + name, "?job=" + name + "&do=run", "?job=" + name + "&do=stop", "?job=" + name + "&do=resume", "?job=" + name + "&format=json", "?format=json"} {
+	job := "?job=" + name
+	queries := []string{"", "?q=" + name, job, job + "&do=run", job + "&do=stop", job + "&do=resume", job + "&format=json", "?format=json"}
+	for _, q := range queries {
 		r, text := doRequest(page, httptest.NewRequest("GET", "/"+q, nil))
 		if strings.Contains(text, "<script>") || strings.Contains(text, "<img src=x") {
 			t.Errorf("%s: markup was not escaped:\n%s", q, text)
@@ -237,6 +252,7 @@ func testUsersTextStaysText(t *testing.T) {
 			t.Errorf("%s: a browser may sniff the content type", q)
 		}
 	}
+
 	if got := pageText(get(t, page, "?job="+name)); !strings.Contains(got, evil) {
 		t.Errorf("the text is not shown verbatim:\n%s", got)
 	}
@@ -252,7 +268,7 @@ func testStrictPolicy(t *testing.T) {
 	for _, q := range allViews {
 		r, text := doRequest(page, httptest.NewRequest("GET", "/"+q, nil))
 		if found := inline.FindString(text); found != "" {
-			t.Errorf("%s: %q", q, found)
+			t.Errorf("%s: the page has %q, which the policy forbids", q, found)
 		}
 		policy := r.Header.Get("Content-Security-Policy")
 		if !strings.HasPrefix(policy, "default-src 'none'; script-src 'self'; style-src 'self';") || strings.Contains(policy, "unsafe") {
@@ -271,18 +287,23 @@ func testBelowAnyPath(t *testing.T) {
 		text := get(t, page, q)
 		for _, found := range address.FindAllStringSubmatch(text, -1) {
 			if !strings.HasPrefix(found[1], "?") && found[1] != "#main" {
-				t.Errorf("%s: %s", q, found[0])
+				t.Errorf("%s: the page has %s, want an address without a path", q, found[0])
 			}
 		}
 	}
+
 	mux := http.NewServeMux()
 	mux.Handle("/admin/jobs", page)
 	mux.Handle("/cut/", http.StripPrefix("/cut", page))
 	for _, at := range []string{"/admin/jobs", "/cut/"} {
 		r, text := doRequest(mux, httptest.NewRequest("GET", at+"?asset=page.css", nil))
-		if r.StatusCode != http.StatusOK || r.Header.Get("Content-Type") != "text/css; charset=utf-8" || !strings.Contains(text, "color-scheme") {
-			t.Errorf("%s: %s", at, r.Status)
+		if r.StatusCode != http.StatusOK {
+			t.Errorf("%s: status = %s, want 200", at, r.Status)
 		}
+		if got, want := r.Header.Get("Content-Type"), "text/css; charset=utf-8"; got != want {
+			t.Errorf("%s: Content-Type = %q, want %q", at, got, want)
+		}
+		wantText(t, text, "color-scheme")
 	}
 }
 
@@ -295,6 +316,7 @@ func testZone(t *testing.T) {
 	h.run(run{job: "j", schedule: "30 2 * * * America/New_York", slot: now.Add(-time.Minute), on: "a", took: time.Second, outcome: store.OutcomeSuccess})
 	h.clock.Set(now)
 	text := get(t, pageOf(t, h.Store, Options{}), "?job=j")
+
 	zone, err := time.LoadLocation("America/New_York")
 	if err != nil {
 		t.Fatal(err)
@@ -322,9 +344,24 @@ func testJSONMatchesPage(t *testing.T) {
 	if err := json.Unmarshal([]byte(get(t, page, "?format=json&show=look")), &list); err != nil {
 		t.Fatal(err)
 	}
-	if len(list.Jobs) != 1 || list.Jobs[0].Job != "invoices/nightly" || list.Jobs[0].State != "failed" || len(list.Jobs[0].Next) != 3 || !strings.HasPrefix(list.Jobs[0].Look, "render invoice") {
-		t.Errorf("%+v", list)
+	if len(list.Jobs) != 1 {
+		t.Fatalf("jobs = %+v, want one", list.Jobs)
 	}
+
+	job := list.Jobs[0]
+	if job.Job != "invoices/nightly" {
+		t.Errorf("job = %q, want invoices/nightly", job.Job)
+	}
+	if job.State != "failed" {
+		t.Errorf("state = %q, want failed", job.State)
+	}
+	if len(job.Next) != 3 {
+		t.Errorf("next = %v, want 3 slots", job.Next)
+	}
+	if !strings.HasPrefix(job.Look, "render invoice") {
+		t.Errorf("look = %q, want the run's error", job.Look)
+	}
+
 	var one struct {
 		Job   struct{ Job string }
 		Slots []struct {
@@ -335,8 +372,19 @@ func testJSONMatchesPage(t *testing.T) {
 	if err := json.Unmarshal([]byte(get(t, page, "?format=json&job=invoices%2Fnightly")), &one); err != nil {
 		t.Fatal(err)
 	}
-	if len(one.Slots) < 5 || one.Slots[0].Verdict != "failed" || len(one.Slots[0].Attempts) != 2 || one.Slots[0].Attempts[0].Status != "interrupted" {
-		t.Errorf("%+v", one)
+	if len(one.Slots) < 5 {
+		t.Fatalf("slots = %+v, want at least 5", one.Slots)
+	}
+
+	newest := one.Slots[0]
+	if newest.Verdict != "failed" {
+		t.Errorf("verdict = %q, want failed", newest.Verdict)
+	}
+	if len(newest.Attempts) != 2 {
+		t.Fatalf("attempts = %+v, want 2", newest.Attempts)
+	}
+	if got := newest.Attempts[0].Status; got != "interrupted" {
+		t.Errorf("status of the first attempt = %q, want interrupted", got)
 	}
 }
 
@@ -346,17 +394,20 @@ func TestFilters(t *testing.T) { atNoon(t, testFilters) }
 func testFilters(t *testing.T) {
 	page := pageOf(t, largeStore(t, time.Now(), 120, 1).Store, Options{})
 	wantText(t, pageText(get(t, page, "")), "1 to 50 of 120", "Next →")
+
 	text := pageText(get(t, page, "?order=name&page=2"))
 	wantText(t, text, "101 to 120 of 120", "customer-00119/export", "← Previous")
+
 	text = pageText(get(t, page, "?q=00042+EXPORT"))
 	wantText(t, text, "customer-00042/export")
 	if strings.Contains(text, "customer-00043/export") {
 		t.Error("the list shows a job that does not match the search")
 	}
 	wantText(t, pageText(get(t, page, "?q=nobody")), "No jobs match")
+
 	for _, q := range []string{"?show=x", "?order=x", "?asset=x", "?do=x", "?do=run", "?job=" + strings.Repeat("x", 300)} {
 		if r, _ := doRequest(page, httptest.NewRequest("GET", "/"+q, nil)); r.StatusCode != http.StatusNotFound {
-			t.Errorf("%.30s: %s", q, r.Status)
+			t.Errorf("%.30s: status = %s, want 404", q, r.Status)
 		}
 	}
 	wantText(t, pageText(get(t, page, "?page=-9999999999999999999")), "1 to 50 of 120")

@@ -16,7 +16,9 @@ func jobDueAtNoon(t *testing.T, schedule string) history {
 	h := newHistory(t)
 	since := time.Now().Add(-time.Hour).UnixMilli()
 	h.clock.Set(store.Time(since))
-	record := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: schedule, Since: since, CatchUp: 50 * time.Minute, HistorySize: 100}}}
+
+	definition := &control.Definition{Schedule: schedule, Since: since, CatchUp: 50 * time.Minute, HistorySize: 100}
+	record := control.Versioned[control.Job]{Value: control.Job{Definition: definition}}
 	if _, err := h.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.JobKey("j"))}}); err != nil {
 		t.Fatal(err)
 	}
@@ -62,9 +64,11 @@ func TestBlockedJobIsListed(t *testing.T) {
 			h.run(r)
 		}
 		h.advance(0)
+
 		page := pageOf(t, h.Store, asKim)
 		wantText(t, pageText(get(t, page, "?job=hung")), "Needs attention", "later slots are skipped")
 		wantText(t, get(t, page, "?format=json&job=slow"), `"look": ""`, `"cause": ""`)
+
 		page = pageOf(t, h.Store, asKim)
 		wantText(t, pageText(get(t, page, "")), "1 failing", "hung running", "later slots are skipped")
 		wantText(t, get(t, page, "?format=json&show=look"), `"state": "running"`, `"cause": "blocked"`)
@@ -78,8 +82,10 @@ func TestOneOffSlotIsMissedBehindPauseOfAllJobs(t *testing.T) {
 		h.editNamespace(func(n *control.Namespace) {
 			n.StartPause(noon.Add(-time.Minute).UnixMilli(), store.Forever, "kim"+store.ForAll, "migration")
 		})
+
 		page := pageOf(t, h.Store, asKim)
 		wantText(t, pageText(get(t, page, "?job=j")), "only delays a one-off job", "is waiting for the pause to end")
+
 		h.advance(10 * time.Minute)
 		wantText(t, pageText(get(t, page, "")), "1 failing", "No instance ran the job when it was due, and none has run it since.")
 		wantText(t, pageText(get(t, page, "?job=j")), "12:00:00 UTC missed")
@@ -89,9 +95,11 @@ func TestOneOffSlotIsMissedBehindPauseOfAllJobs(t *testing.T) {
 func TestSlotReplacedByManualRunIsNotMissed(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
 		h := jobDueAtNoon(t, hourly)
-		if _, err := h.Claim(t.Context(), store.JobState{Lease: time.Minute, Schedule: hourly, HistorySize: 100}.ByHand("j", time.Now().UnixMilli(), 0, "web-1")); err != nil {
+		state := store.JobState{Lease: time.Minute, Schedule: hourly, HistorySize: 100}
+		if _, err := h.Claim(t.Context(), state.ByHand("j", time.Now().UnixMilli(), 0, "web-1")); err != nil {
 			t.Fatal(err)
 		}
+
 		text := pageText(get(t, pageOf(t, h.Store, asKim), "?job=j"))
 		wantText(t, text, "12:00:00 UTC skipped", "A manual run started while the slot could still run")
 		wantNoText(t, text, "missed")
