@@ -22,6 +22,7 @@ import (
 func browser(t *testing.T) (tab context.Context, host string) {
 	t.Helper()
 	c := containertest.Start(t, containers.Spec{Image: "chromium", Port: 9222, Ready: "DevTools listening"})
+
 	routes, err := c.Exec(t.Context(), "cat", "/proc/net/route")
 	if err != nil {
 		t.Fatal(err)
@@ -32,17 +33,20 @@ func browser(t *testing.T) (tab context.Context, host string) {
 	} else {
 		l.Close()
 	}
+
 	all, cancel := remote.NewAllocator(t.Context(), "ws://"+c.Addr())
 	t.Cleanup(cancel)
 	tab, cancel = chromedp.NewContext(all)
 	t.Cleanup(cancel)
 	do(t, tab, chromedp.EmulateViewport(1280, 900))
+
 	console := chromedp.Console(tab)
 	go func() {
 		for m, err := range console {
 			// Connection errors are expected after an instance is killed. Any other error, such as
 			// a Content-Security-Policy violation, fails the test.
-			if err == nil && (m.IsException() || m.Type == chromedp.ConsoleError) && !strings.Contains(m.String(), "ERR_CONNECTION") {
+			isError := err == nil && (m.IsException() || m.Type == chromedp.ConsoleError)
+			if isError && !strings.Contains(m.String(), "ERR_CONNECTION") {
 				t.Errorf("browser console: %v", m)
 			}
 		}

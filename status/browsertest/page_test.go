@@ -29,18 +29,22 @@ func TestInABrowser(t *testing.T) {
 		click(`a[href="?job=reports%2fyearly"]`), shows("Not running."),
 		click("#do-run"), shows("Run reports/yearly now?", "An instance that has the job starts the run"),
 		write("#why", "the board asks"+kb.Enter), // by keyboard alone
-		shows("The run was requested", "started on shop-a", "running", "shop-a holds the run scheduled for", "shop-a was granted the run, triggered by kim: the board asks"),
+		shows("The run was requested", "started on shop-a", "running",
+			"shop-a holds the run scheduled for", "shop-a was granted the run, triggered by kim: the board asks"),
 	)
+
 	// From the other instance's page: the same run, then its takeover. It starts only now,
 	// because any instance may serve a request.
 	b := start(t, "shop-b", db, host)
 	do(t, tab,
-		chromedp.Navigate(b.page+"?job=reports/yearly"), shows("shop-a holds the run scheduled for", "shop-a was granted the run, triggered by kim: the board asks"),
+		chromedp.Navigate(b.page+"?job=reports/yearly"),
+		shows("shop-a holds the run scheduled for", "shop-a was granted the run, triggered by kim: the board asks"),
 		chromedp.Evaluate[chromedp.Void](`window.same = "page"`),
 		click("#do-run"), shows("The job is already running on shop-a"),
 		click(".acts .plain"), shows("shop-a holds the run scheduled for"),
 		chromedp.Evaluate[chromedp.Void](`window.same = "page"`),
 	)
+
 	if err := a.Process.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
@@ -58,6 +62,7 @@ func TestInABrowser(t *testing.T) {
 		click("#do-resume"), shows("Resume reports/yearly?"),
 		click("#do"), shows("Resumed."), chromedp.WaitVisible(chromedp.CSS("#do-pause")),
 	)
+
 	do(t, tab, chromedp.Navigate(b.page), shows("mail/send", "cat.png: unexpected end of file"))
 	if text, err := chromedp.Run(tab, chromedp.Evaluate[string](`document.querySelector("time").textContent`)); err != nil || !strings.Contains(text, "UTC") {
 		t.Errorf("the time %q does not name the browser's zone, %v", text, err)
@@ -106,6 +111,7 @@ func TestOnAPhone(t *testing.T) {
 				return chromedp.Void{}, err
 			},
 		)
+
 		do(t, tab, chromedp.Navigate(a.page+"?show=look"), shows("cannot export"))
 		for _, q := range []string{"", "?show=look", "?job=" + longName, "?job=" + longName + "&do=pause", "?job=" + longName + "&do=run"} {
 			do(t, tab, chromedp.Navigate(a.page+q), shows(longName))
@@ -114,6 +120,7 @@ func TestOnAPhone(t *testing.T) {
 				t.Errorf("%s %q is %d pixels wide on a screen of %d, %v", scheme, q, width, screenWidth, err)
 			}
 		}
+
 		do(t, tab, chromedp.Navigate(a.page), shows("mail/send"))
 		const narrowestName = `Math.min(...[...document.querySelectorAll("tbody th")].map((e) => e.offsetWidth))`
 		if width, err := chromedp.Run(tab, chromedp.Evaluate[int](narrowestName)); err != nil || width < screenWidth*3/4 {
@@ -128,6 +135,7 @@ func picture(t *testing.T, tab context.Context, name string) {
 	if *shots == "" {
 		return
 	}
+
 	png, err := chromedp.Run(tab, chromedp.FullScreenshot(100))
 	if err != nil {
 		t.Fatal(err)

@@ -43,6 +43,7 @@ var longName = "tenants" + strings.Repeat("0123456789", 12)
 func serve(name, db, host string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
+
 	plugin, err := storekit.Open(ctx, storekit.Plugin{Name: "sqlite", Config: map[string]any{"path": db}})
 	if err != nil {
 		return err
@@ -52,6 +53,7 @@ func serve(name, db, host string) error {
 	if err != nil {
 		return err
 	}
+
 	long := func(ctx context.Context, _ core.Run) error {
 		select {
 		case <-ctx.Done():
@@ -61,7 +63,8 @@ func serve(name, db, host string) error {
 	}
 	for _, j := range []core.Job{
 		{Name: "reports/yearly", Schedule: core.Every(365 * 24 * time.Hour), Handler: long},
-		{Name: "mail/send", Schedule: core.Every(3 * time.Second), Timing: core.Timing{Lease: time.Second}, Handler: func(context.Context, core.Run) error { return nil }},
+		{Name: "mail/send", Schedule: core.Every(3 * time.Second), Timing: core.Timing{Lease: time.Second},
+			Handler: func(context.Context, core.Run) error { return nil }},
 		{Name: longName, Schedule: core.Every(3 * time.Second), Timing: core.Timing{Lease: time.Second}, Handler: func(context.Context, core.Run) error {
 			return errors.New("cannot export " + longName + "\nsecond line")
 		}},
@@ -77,10 +80,12 @@ func serve(name, db, host string) error {
 			return err
 		}
 	}
+
 	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	if err != nil {
 		return err
 	}
+
 	mux := http.NewServeMux()
 	page := status.New(s, status.Options{
 		Title:   "Shop",
@@ -96,6 +101,7 @@ func serve(name, db, host string) error {
 		}
 		page.ServeHTTP(w, r)
 	})
+
 	go http.Serve(l, mux)
 	go func() {
 		awaitRegistration(ctx, plugin, "reports/yearly")
@@ -129,6 +135,7 @@ func start(t *testing.T, name, db, host string) *instance {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := i.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -141,6 +148,7 @@ func start(t *testing.T, name, db, host string) *instance {
 			t.Logf("%s said:\n%s", name, &errs)
 		}
 	})
+
 	line, err := bufio.NewReader(out).ReadString('\n')
 	if err != nil {
 		t.Fatalf("%s did not start: %v", name, err)
