@@ -25,6 +25,7 @@ func TestAttach(t *testing.T) {
 				if withHooks {
 					backend, handler = p.Store(backend), p.Handler(handler)
 				}
+
 				var successes, callsInSpan int
 				s, err := core.New(p.Attach(backend, core.Options{
 					Timing: core.Timing{CatchUp: core.Disabled},
@@ -48,6 +49,7 @@ func TestAttach(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				time.Sleep(30 * time.Minute)
 				if err := s.Add(core.Job{Name: "j", Schedule: core.Every(time.Hour), Handler: handler}); err != nil {
 					t.Fatal(err)
@@ -57,6 +59,7 @@ func TestAttach(t *testing.T) {
 				if err := s.Run(ctx); err != nil {
 					t.Fatal(err)
 				}
+
 				if spans := len(p.spans.Ended()); successes != 1 || callsInSpan != 1 || spans != 1 {
 					t.Errorf("%d Succeeded events, %d middleware calls in a span, %d spans; want 1 of each", successes, callsInSpan, spans)
 				}

@@ -42,7 +42,12 @@ func TestRemovedJobKeepsOnlyHistograms(t *testing.T) {
 		p := newProbe(t, Config{DropRemovedJobs: true})
 		run := core.Run{Job: "j"}
 		p.OnEvent(core.Added{Job: "j"})
-		go p.Handler(func(context.Context, core.Run) error { time.Sleep(time.Hour); return nil })(t.Context(), run)
+		handler := p.Handler(func(context.Context, core.Run) error {
+			time.Sleep(time.Hour)
+			return nil
+		})
+		go handler(t.Context(), run)
+
 		p.OnEvent(core.Removed{Job: "j"})
 		time.Sleep(time.Hour - time.Second)
 		p.expect(t, map[string]float64{"anarchon.runs.active{anarchon.job.name=j}": 1})
@@ -71,14 +76,16 @@ func TestRemovedJobKeepsOnlyHistograms(t *testing.T) {
 func TestGroupSharesSeriesUntilItsLastJobIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := probe{reader: sdkmetric.NewManualReader()}
+		cfg := Config{DropRemovedJobs: true, MeterProvider: sdkmetric.NewMeterProvider(sdkmetric.WithReader(p.reader))}
 		var err error
-		p.Telemetry, err = NewGrouped(Config{DropRemovedJobs: true, MeterProvider: sdkmetric.NewMeterProvider(sdkmetric.WithReader(p.reader))}, func(job string) string {
+		p.Telemetry, err = NewGrouped(cfg, func(job string) string {
 			group, _, _ := strings.Cut(job, "/")
 			return group
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, job := range []string{"g/a", "g/b"} {
 			run := core.Run{Job: job}
 			for _, e := range []core.Event{core.Added{Job: job}, core.Missed{Job: job}, core.Retrying{Run: run}, core.Succeeded{Run: run}} {
@@ -89,6 +96,7 @@ func TestGroupSharesSeriesUntilItsLastJobIsRemoved(t *testing.T) {
 		if got := p.metricsOf(t, "g/"); len(got) != 0 {
 			t.Errorf("%q have the name of a job instead of its group", got)
 		}
+
 		p.OnEvent(core.Removed{Job: "g/a"})
 		time.Sleep(retention)
 		p.expect(t, map[string]float64{
@@ -98,6 +106,7 @@ func TestGroupSharesSeriesUntilItsLastJobIsRemoved(t *testing.T) {
 			"anarchon.job.last_success{anarchon.job.name=g}":                      now,
 			"anarchon.job.last_missed{anarchon.job.name=g}":                       now,
 		})
+
 		p.OnEvent(core.Removed{Job: "g/b"})
 		time.Sleep(retention)
 		if got, want := p.metricsOf(t, "g"), []string{"anarchon.run.duration"}; !slices.Equal(got, want) {
@@ -111,6 +120,7 @@ func TestSameSeriesOverflowInEveryCollection(t *testing.T) {
 	for n := range 2100 {
 		p.OnEvent(core.Stuck{Run: core.Run{Job: fmt.Sprint("j", n)}})
 	}
+
 	first := p.read(t)
 	if first["anarchon.stuck{otel.metric.overflow=true}"] == 0 {
 		t.Fatal("the cardinality limit was not reached")
@@ -134,6 +144,7 @@ func TestDropRemovedJobsKeepsNamesAndValues(t *testing.T) {
 				}
 				return p.read(t)
 			}
+
 			if got, want := record(true), record(false); !maps.Equal(got, want) {
 				t.Errorf("NoJobNames %v: got %v, want %v", noJobNames, got, want)
 			}

@@ -49,6 +49,7 @@ func (p probe) read(t *testing.T) map[string]float64 {
 	if err := p.reader.Collect(context.Background(), &all); err != nil {
 		t.Fatal(err)
 	}
+
 	got := map[string]float64{}
 	name := func(m metricdata.Metrics, set attribute.Set) string {
 		return m.Name + "{" + set.Encoded(attribute.DefaultEncoder()) + "}"
@@ -86,6 +87,7 @@ func TestScheduler(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		n := 0
 		err = s.Add(core.Job{Name: "hourly", Schedule: core.Every(time.Hour), Handler: p.Handler(func(ctx context.Context, run core.Run) error {
 			time.Sleep(12 * time.Second)
@@ -98,6 +100,7 @@ func TestScheduler(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
 		go func() { done <- s.Run(ctx) }()
@@ -106,6 +109,7 @@ func TestScheduler(t *testing.T) {
 		if err := <-done; err != nil {
 			t.Fatal(err)
 		}
+
 		got := p.read(t)
 		for series, want := range map[string]float64{
 			"anarchon.runs{anarchon.job.name=hourly,anarchon.outcome=success}":                   2,
@@ -125,12 +129,19 @@ func TestScheduler(t *testing.T) {
 				t.Errorf("%s is %v, want %v", series, v, want)
 			}
 		}
+
 		if len(p.spans.Ended()) != 3 {
 			t.Fatalf("%d spans", len(p.spans.Ended()))
 		}
 		ok, bad := p.spans.Ended()[0], p.spans.Ended()[1]
-		if ok.Name() != "run hourly" || ok.Status().Code != codes.Ok || ok.EndTime().Sub(ok.StartTime()) != 12*time.Second {
-			t.Errorf("the first span is %s, %v, %v", ok.Name(), ok.Status(), ok.EndTime().Sub(ok.StartTime()))
+		if ok.Name() != "run hourly" {
+			t.Errorf("the first span is named %q, want run hourly", ok.Name())
+		}
+		if ok.Status().Code != codes.Ok {
+			t.Errorf("the first span has status %v, want Ok", ok.Status())
+		}
+		if took := ok.EndTime().Sub(ok.StartTime()); took != 12*time.Second {
+			t.Errorf("the first span took %v, want 12s", took)
 		}
 		if bad.Status().Code != codes.Error || bad.Status().Description != "second one fails" {
 			t.Errorf("the second span has status %v", bad.Status())
@@ -138,7 +149,6 @@ func TestScheduler(t *testing.T) {
 	})
 }
 
-// Seed reports a job's last success from the store before this instance has run the job.
 func TestRetryIsNeitherLateNorSkipped(t *testing.T) {
 	for _, cfg := range []Config{{}, {DropRemovedJobs: true}} {
 		synctest.Test(t, func(t *testing.T) {
@@ -147,6 +157,7 @@ func TestRetryIsNeitherLateNorSkipped(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			timing := core.Timing{Jitter: core.Disabled, CatchUp: core.Disabled, RetryFor: time.Hour}
 			err = s.Add(core.Job{Name: "j", Schedule: core.Every(time.Hour), Timing: timing, Handler: func(_ context.Context, run core.Run) error {
 				if run.Retry < 3 {
@@ -157,11 +168,13 @@ func TestRetryIsNeitherLateNorSkipped(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			ctx, cancel := context.WithTimeout(t.Context(), 90*time.Minute)
 			defer cancel()
 			if err := s.Run(ctx); err != nil {
 				t.Fatal(err)
 			}
+
 			got := p.read(t)
 			for series, want := range map[string]float64{
 				"anarchon.runs{anarchon.job.name=j,anarchon.outcome=failed}":                     1,
@@ -181,6 +194,7 @@ func TestRetryIsNeitherLateNorSkipped(t *testing.T) {
 					t.Errorf("%s is %v, want 0", series, n)
 				}
 			}
+
 			var spans []string
 			for _, span := range p.spans.Ended() {
 				attrs := attribute.NewSet(span.Attributes()...)
@@ -189,13 +203,15 @@ func TestRetryIsNeitherLateNorSkipped(t *testing.T) {
 				reason, _ := attrs.Value(keyReason)
 				spans = append(spans, fmt.Sprint(slot.AsString(), " ", reason.AsString(), " ", retry.AsInt64()))
 			}
-			if got, want := strings.Join(spans, ", "), fmt.Sprintf("%s scheduled 0, %[1]s retry 1, %[1]s retry 2, %[1]s retry 3", "2000-01-01T01:00:00Z"); got != want {
+			want := fmt.Sprintf("%s scheduled 0, %[1]s retry 1, %[1]s retry 2, %[1]s retry 3", "2000-01-01T01:00:00Z")
+			if got := strings.Join(spans, ", "); got != want {
 				t.Errorf("the spans are %s, want %s", got, want)
 			}
 		})
 	}
 }
 
+// Seed reports a job's last success from the store before this instance has run the job.
 func TestSeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := coretest.NewStore(store.KindLease)
@@ -205,20 +221,23 @@ func TestSeed(t *testing.T) {
 				MaxLate: time.Hour, Overlap: store.OverlapAllow, MaxAttempts: 1, HistorySize: 10,
 			})
 			if err != nil || won.Verdict != store.VerdictWon {
-				t.Fatal(won, err)
+				t.Fatalf("Claim = %+v, %v; want a grant", won, err)
 			}
 			if _, err := mem.Finish(t.Context(), store.FinishRequest{Job: "old", Slot: slot, Token: won.Token, Outcome: outcome}); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		began := time.Now()
 		claim(began.UnixMilli(), store.OutcomeSuccess)
 		time.Sleep(time.Second)
 		claim(time.Now().UnixMilli(), store.OutcomeFailed)
+
 		p := newProbe(t, Config{})
 		if err := p.Seed(t.Context(), mem, "old", "new"); err != nil {
 			t.Fatal(err)
 		}
+
 		got := p.read(t)
 		if v := got["anarchon.job.last_success{anarchon.job.name=old}"]; v != float64(began.Unix()) {
 			t.Errorf("the last success was at %v, want %v", v, began.Unix())
@@ -231,6 +250,7 @@ func TestSeed(t *testing.T) {
 				t.Errorf("%s: the counter is %v, %v", job, v, ok)
 			}
 		}
+
 		mem.SetDown(true)
 		if err := p.Seed(t.Context(), mem, "old"); err == nil {
 			t.Error("Seed returned no error although the store is down")
@@ -262,6 +282,7 @@ func TestEvents(t *testing.T) {
 	for _, e := range []storekit.Event{storekit.Ready{}, storekit.Ready{}, storekit.Down{}, storekit.EventsDropped{Count: 4}} {
 		p.OnPluginEvent(e)
 	}
+
 	got := p.read(t)
 	for series, want := range map[string]float64{
 		"anarchon.takeovers{}": 1,
@@ -291,6 +312,7 @@ func TestHandler(t *testing.T) {
 	if p.Handler(nil) != nil || p.Store(nil) != nil {
 		t.Error("Handler(nil) is not nil")
 	}
+
 	func() {
 		defer func() {
 			if v := recover(); v != "boom" {
@@ -299,6 +321,7 @@ func TestHandler(t *testing.T) {
 		}()
 		_ = p.Handler(func(context.Context, core.Run) error { panic("boom") })(t.Context(), core.Run{Job: "j"})
 	}()
+
 	ctx, cancel := context.WithCancelCause(t.Context())
 	err := p.Handler(func(ctx context.Context, _ core.Run) error {
 		cancel(core.ErrLost)
@@ -307,6 +330,7 @@ func TestHandler(t *testing.T) {
 	if !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
+
 	spans := p.spans.Ended()
 	if len(spans) != 2 || spans[0].Status().Code != codes.Error {
 		t.Fatalf("spans %v", spans)
@@ -320,6 +344,7 @@ func TestHandler(t *testing.T) {
 	if !hasCause {
 		t.Errorf("the cause is not among %v", spans[1].Events())
 	}
+
 	if v := p.read(t)["anarchon.runs.active{anarchon.job.name=j}"]; v != 0 {
 		t.Errorf("%v runs are still counted as active", v)
 	}
@@ -339,12 +364,14 @@ func TestCountersBeginAtZero(t *testing.T) {
 			t.Errorf("%s is %v, %v; want 0", series, v, ok)
 		}
 	}
+
 	outages := func(count, failing float64) {
 		t.Helper()
 		if got := p.read(t); got["anarchon.store.outages{}"] != count || got["anarchon.store.failing{}"] != failing {
 			t.Errorf("%v outages, failing %v; want %v, %v", got["anarchon.store.outages{}"], got["anarchon.store.failing{}"], count, failing)
 		}
 	}
+
 	p.OnEvent(core.StoreFailed{Job: "j"})
 	outages(0, 0)
 	p.OnEvent(core.StoreFailed{})
@@ -368,8 +395,12 @@ func TestManyJobsStayWithinCardinalityLimit(t *testing.T) {
 		p.OnEvent(core.Succeeded{Run: core.Run{Job: fmt.Sprint("j", n)}})
 		p.OnEvent(core.Skipped{Job: fmt.Sprint("j", n), Reason: core.SkipLate})
 	}
+
 	got := p.read(t)
-	for _, series := range []string{"anarchon.runs{anarchon.job.name=j999,anarchon.outcome=success}", "anarchon.skips{anarchon.job.name=j999,anarchon.reason=late}"} {
+	for _, series := range []string{
+		"anarchon.runs{anarchon.job.name=j999,anarchon.outcome=success}",
+		"anarchon.skips{anarchon.job.name=j999,anarchon.reason=late}",
+	} {
 		if got[series] != 1 {
 			t.Errorf("%s is %v, want 1: the job's name is lost", series, got[series])
 		}
@@ -388,10 +419,12 @@ func TestStoreErrors(t *testing.T) {
 	if _, err := s.Unfinished(t.Context(), store.UnfinishedRequest{}); err == nil {
 		t.Fatal("no error")
 	}
+
 	got := p.read(t)
 	if got["anarchon.store.operation.duration{anarchon.store.operation=claim,error.type=invalid}"] != 1 {
-		t.Errorf("got %v", got)
+		t.Errorf("series = %v, want one timed claim with the error type invalid", got)
 	}
+
 	down := 0.0
 	for series, v := range got {
 		if strings.HasPrefix(series, "anarchon.store.operation.duration{anarchon.store.operation=unfinished,error.type=") {
@@ -402,7 +435,7 @@ func TestStoreErrors(t *testing.T) {
 		}
 	}
 	if down != 1 {
-		t.Errorf("got %v", got)
+		t.Errorf("series = %v, want one timed failure of unfinished", got)
 	}
 }
 
@@ -417,7 +450,7 @@ func TestStoreKeepsOptionalInterfaces(t *testing.T) {
 		t.Error(err)
 	}
 	if a, err := store.Jobs(t.Context(), s, store.JobsRequest{Jobs: []string{"j"}}); err != nil || len(a.Jobs) != 1 {
-		t.Errorf("%+v, %v", a, err)
+		t.Errorf("Jobs = %+v, %v; want one job", a, err)
 	}
 }
 

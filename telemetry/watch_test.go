@@ -44,6 +44,7 @@ func TestWatch(t *testing.T) {
 				if c.group != nil {
 					p.series.group = c.group
 				}
+
 				check := func(when string, named map[string]float64, failed float64) (age time.Duration) {
 					t.Helper()
 					want := map[string]float64{}
@@ -51,6 +52,7 @@ func TestWatch(t *testing.T) {
 					for cause, n := range map[string]float64{"blocked": 0, "missed": 0, "failed": failed, "unchecked": 0} {
 						want["anarchon.attention.jobs{anarchon.cause="+cause+"}"] = n
 					}
+
 					got := p.read(t)
 					age = time.Since(time.Unix(int64(got[lastRead]), 0))
 					maps.DeleteFunc(got, func(key string, _ float64) bool { return key == lastRead || !strings.Contains(key, "attention") })
@@ -59,6 +61,7 @@ func TestWatch(t *testing.T) {
 					}
 					return age
 				}
+
 				s, err := core.New(mem, core.Options{Logger: slog.New(slog.DiscardHandler)})
 				if err != nil {
 					t.Fatal(err)
@@ -75,6 +78,7 @@ func TestWatch(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
+
 				go s.Run(t.Context())
 				go p.Watch(t.Context(), s)
 				time.Sleep(65*time.Minute + time.Second)
@@ -85,6 +89,7 @@ func TestWatch(t *testing.T) {
 				if age := check("in the outage", c.want, 103); age < 10*time.Minute {
 					t.Errorf("the last read is %v old after an outage of 10m", age)
 				}
+
 				mem.SetDown(false)
 				isFixed.Store(true)
 				time.Sleep(50 * time.Minute)
