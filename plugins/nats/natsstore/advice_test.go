@@ -18,8 +18,11 @@ import (
 func TestAdvice(t *testing.T) {
 	url := ownServer(t, &server.Options{JetStream: true, JetStreamDomain: "hub"}).ClientURL()
 	o := options(t)
-	o["url"], o["domain"], o["streamPrefix"] = url, "hub", "cron"
+	o["url"] = url
+	o["domain"] = "hub"
+	o["streamPrefix"] = "cron"
 	open(t, o)
+
 	o["duplicateWindow"] = "10m"
 	_, err := tryOpen(t, o)
 
@@ -28,6 +31,7 @@ func TestAdvice(t *testing.T) {
 	if err != nil || len(args) != 5 || args[4] != "--js-domain=hub" {
 		t.Fatalf("the arguments are %q, %v; want stream, edit, the name, the age and the domain", args, err)
 	}
+
 	age, err := time.ParseDuration(strings.TrimPrefix(args[3], "--max-age="))
 	if err != nil {
 		t.Fatal(err)

@@ -24,10 +24,12 @@ func TestFullRecordCanFinish(t *testing.T) {
 			if setting == "max_msg_size" {
 				editStream(t, admin(t, s.ClientURL()), "anarchon_full_lease", func(c *jetstream.StreamConfig) { c.MaxMsgSize = minMessageSize })
 			}
+
 			q := dueClaim("j", "a")
 			q.Overlap = store.OverlapAllow
 			q.Lease = store.MaxLease
 			q.MaxLate = store.MaxBound
+
 			var runs []store.FinishRequest
 			for ; ; q.Slot++ {
 				q.ID = store.NewClaimID()
@@ -43,16 +45,19 @@ func TestFullRecordCanFinish(t *testing.T) {
 				})
 			}
 			t.Logf("%d runs fit", len(runs))
+
 			for _, until := range []int64{q.Slot + store.MaxLease.Milliseconds(), 0} {
 				if _, err := b.(store.Pauser).Pause(t.Context(), store.PauseRequest{Job: q.Job, Until: until, By: "operator", Why: "full"}); err != nil {
 					testerr.Fatal(t, err)
 				}
 			}
+
 			for i, r := range b.(storekit.FinishBatcher).FinishBatch(t.Context(), runs) {
 				if r.Err != nil || !r.Answer.Recorded {
 					t.Fatalf("finish %d of %d = %+v; want recorded", i+1, len(runs), r)
 				}
 			}
+
 			mustClaimAny(t, b, q, store.VerdictWon)
 		})
 	}

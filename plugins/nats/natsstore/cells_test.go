@@ -18,11 +18,13 @@ func openCells(t *testing.T, o map[string]any) *cells {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b := newClaims(testEnv(t))
 	if err := b.connect(t.Context(), set); err != nil {
 		testerr.Fatal(t, err)
 	}
 	t.Cleanup(b.link.close)
+
 	c := &cells{api: b.api, callTimeout: set.callTimeout, stream: set.layout.lease, root: set.layout.root}
 	if _, err := b.setUpLease(t.Context(), c, b.link.conn.ConnectedServerVersion()); err != nil {
 		testerr.Fatal(t, err)
@@ -39,6 +41,7 @@ func TestLargeReadDoesNotOverflowQueue(t *testing.T) {
 	for i := range keys {
 		keys[i] = fmt.Sprint("run.default.a.", i)
 	}
+
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	if found, err := c.Get(ctx, keys); err != nil || len(found) != 0 {

@@ -72,6 +72,7 @@ func TestDrift(t *testing.T) {
 	} {
 		have := c.make()
 		c.change(have)
+
 		got := strings.Join(configDrift(have, c.make()), "; ")
 		if (got != "") != (c.want != "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q; want %q", name, got, c.want)
@@ -86,7 +87,10 @@ func TestDriftIsRefused(t *testing.T) {
 		"max_msgs":             func(c *jetstream.StreamConfig) { c.MaxMsgs = 100 },
 		"max_age":              func(c *jetstream.StreamConfig) { c.MaxAge, c.Duplicates = time.Minute, time.Minute },
 		"max_msgs_per_subject": func(c *jetstream.StreamConfig) { c.MaxMsgsPerSubject = 2 },
-		"allow_rollup_hdrs":    func(c *jetstream.StreamConfig) { c.DenyPurge = false; c.AllowRollup = true },
+		"allow_rollup_hdrs": func(c *jetstream.StreamConfig) {
+			c.DenyPurge = false
+			c.AllowRollup = true
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := options(t)
@@ -96,6 +100,7 @@ func TestDriftIsRefused(t *testing.T) {
 				stream = b.settings.layout.history // deny_purge can't be taken back
 			}
 			editStream(t, js, stream, change)
+
 			before := streamState(t, js, stream)
 			refusedWith(t, o, store.ErrNotApplied, stream, name, "nats stream edit")
 			if after := streamState(t, js, stream); after != before {
@@ -112,16 +117,19 @@ func TestWindowsThatDiffer(t *testing.T) {
 	o := options(t)
 	b := open(t, o)
 	before := streamState(t, js, b.settings.layout.claims)
+
 	o["duplicateWindow"] = "1m"
 	d, err := open(t, o).Describe(t.Context())
 	if err != nil || d.Memory.Window != time.Minute {
-		t.Errorf("%+v, %v", d.Memory, err)
+		t.Errorf("Memory = %+v, %v; want a window of 1m", d.Memory, err)
 	}
+
 	o["duplicateWindow"] = "10m"
 	refusedWith(t, o, store.ErrNotApplied, "max_age is 5m30s", "10m30s", "wait 5m, ")
 	if after := streamState(t, js, b.settings.layout.claims); after != before {
 		t.Errorf("the stream was\n%s\nand is\n%s", before, after)
 	}
+
 	// Following the advice in the error must fix the problem.
 	_, err = tryOpen(t, o)
 	_, flag, _ := strings.Cut(err.Error(), "nats stream edit "+b.settings.layout.claims+" --max-age=")
@@ -134,11 +142,15 @@ func TestWindowsThatDiffer(t *testing.T) {
 }
 
 func TestWindowOf(t *testing.T) {
-	for _, window := range []time.Duration{time.Second, 9 * time.Second, 10 * time.Second, 11 * time.Second, time.Minute, 299 * time.Second, 5 * time.Minute, 301 * time.Second, time.Hour} {
+	for _, window := range []time.Duration{
+		time.Second, 9 * time.Second, 10 * time.Second, 11 * time.Second, time.Minute,
+		299 * time.Second, 5 * time.Minute, 301 * time.Second, time.Hour,
+	} {
 		if got := windowOf(window + ageMargin(window)); got != window {
 			t.Errorf("a stream made for %v keeps slots for %v", window, got)
 		}
 	}
+
 	for age := time.Second; age < 10*time.Minute; age += 777 * time.Millisecond {
 		if w := windowOf(age); w > time.Millisecond && w+ageMargin(w) > age {
 			t.Errorf("a stream that keeps messages for %v reportedly supports a window of %v", age, w)

@@ -30,6 +30,7 @@ func startCluster(t *testing.T, change ...func(i int, ports [3]int, o *server.Op
 		ports[i] = port.Reserve(t)
 		routes = append(routes, fmt.Sprint("nats://127.0.0.1:", ports[i]))
 	}
+
 	// Start the servers concurrently, because none becomes ready without the others.
 	var starting sync.WaitGroup
 	all := make([]*server.Server, 3)
@@ -46,6 +47,7 @@ func startCluster(t *testing.T, change ...func(i int, ports [3]int, o *server.Op
 		starting.Go(func() { all[i], errs[i] = startServer(o) })
 	}
 	starting.Wait()
+
 	t.Cleanup(func() {
 		for _, s := range all {
 			if s != nil {
@@ -57,6 +59,7 @@ func startCluster(t *testing.T, change ...func(i int, ports [3]int, o *server.Op
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
 	}
+
 	await.Within(t, "the cluster has a leader", 30*time.Second, func() bool {
 		for _, s := range all {
 			if s.JetStreamIsLeader() && len(s.JetStreamClusterPeers()) == len(all) {
@@ -81,13 +84,15 @@ func TestCluster(t *testing.T) {
 	for _, s := range servers {
 		backends = append(backends, open(t, options(s)))
 	}
+
 	d, _ := backends[1].Describe(t.Context())
 	if w := strings.Join(d.Warnings, "\n"); !strings.Contains(w, "replicas do not make up for it") || strings.Contains(w, "on one server") {
 		t.Errorf("warnings of a cluster: %s", w)
 	}
 
 	t.Run("refused while another is stored", func(t *testing.T) {
-		b, seen := backends[0], map[refusalKind]int{}
+		b := backends[0]
+		seen := map[refusalKind]int{}
 		for i := range int64(200) {
 			subject := b.settings.layout.slotSubject(eraOf(b), "in flight", noon+i)
 			var requests []request
@@ -95,6 +100,7 @@ func TestCluster(t *testing.T) {
 				q := claimOf("in flight", noon+i)
 				requests = append(requests, conditionalPublish(subject, 0, b.settings.layout.claims, claimRecord(&q).encode()))
 			}
+
 			stored := 0
 			for _, p := range b.publish(t.Context(), requests) {
 				switch {
@@ -106,10 +112,12 @@ func TestCluster(t *testing.T) {
 					seen[classifyRefusal(p.refusal)]++
 				}
 			}
+
 			if stored != 1 {
 				t.Fatalf("%d messages were stored on one subject; want 1", stored)
 			}
 		}
+
 		if seen[refusalInFlight] == 0 || seen[refusalAmbiguous]+seen[refusalNotStored] > 0 {
 			t.Errorf("refusals by kind: %v; want some in flight, and otherwise only conflicts", seen)
 		}
@@ -121,8 +129,10 @@ func TestCluster(t *testing.T) {
 		o["namespace"], o["replicas"] = "grows", 1
 		b := open(t, o)
 		mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
+
 		o["replicas"] = 3
 		refusedWith(t, o, store.ErrNotApplied, "num_replicas is 1 and must be 3 or more")
+
 		for _, stream := range []string{b.settings.layout.claims, b.settings.layout.history} {
 			editStream(t, admin(t, servers[0].ClientURL()), stream, func(c *jetstream.StreamConfig) { c.Replicas = 3 })
 		}
@@ -135,6 +145,7 @@ func TestCluster(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 	defer nc.Close()
+
 	contest := backendtest.StartContest(t, slices.Repeat(backends, 3))
 	for range 4 {
 		contest.AwaitWins(30, "before the leader steps down")
@@ -143,6 +154,7 @@ func TestCluster(t *testing.T) {
 	contest.AwaitWins(30, "leaders changed")
 	servers[0].Shutdown() // its clients reconnect to another server
 	contest.AwaitWins(150, "a server shut down")
+
 	for slot := range contest.End() {
 		mustClaimWithin(t, backends[1], claimOf(backendtest.ContestedJob, slot), store.VerdictFinished)
 	}

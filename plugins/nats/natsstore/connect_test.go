@@ -31,6 +31,7 @@ func TestStartWithoutStoreFailsOnWrongCredentials(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, tlsFirst := range []bool{false, true} {
 		url := asTLS(ownServer(t, &server.Options{
 			Username: "me", Password: "right", TLS: true, TLSTimeout: 5, TLSHandshakeFirst: tlsFirst,
@@ -41,7 +42,10 @@ func TestStartWithoutStoreFailsOnWrongCredentials(t *testing.T) {
 			"no client certificate": {"password": "right", "caFile": cert},
 			"unknown authority":     {"password": "right", "certFile": cert, "keyFile": key},
 		} {
-			config["url"], config["user"], config["tlsFirst"] = url, "me", tlsFirst
+			config["url"] = url
+			config["user"] = "me"
+			config["tlsFirst"] = tlsFirst
+
 			c, err := storekit.Open(t.Context(), storekit.Plugin{InProcess: New, Config: config, StartWithoutStore: true, Logger: testEnv(t).Logger})
 			if err == nil {
 				c.Close()

@@ -15,10 +15,17 @@ func checkRecords(t *testing.T, b *Backend, winners map[int64]backendtest.Winner
 		tokens[w.Token] = true
 		subject := b.settings.layout.slotSubject(eraOf(b), backendtest.ContestedJob, slot)
 		f := b.api.lastMessages(t.Context(), []lookup{{b.settings.layout.claims, subject}})[0]
-		if f.err != nil || f.storedRecord == nil || f.Instance != w.Instance || f.tok != w.Token {
+		if f.err != nil || f.storedRecord == nil {
 			t.Fatalf("slot %d was won by %+v; the stored record is %+v, %v", slot, w, f.storedRecord, f.err)
 		}
+		if f.Instance != w.Instance {
+			t.Fatalf("slot %d: stored instance = %q, want the winner, %q", slot, f.Instance, w.Instance)
+		}
+		if f.tok != w.Token {
+			t.Fatalf("slot %d: stored token = %v, want the winner's, %v", slot, f.tok, w.Token)
+		}
 	}
+
 	if len(tokens) != len(winners) {
 		t.Errorf("%d different tokens for %d slots", len(tokens), len(winners))
 	}

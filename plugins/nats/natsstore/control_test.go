@@ -29,6 +29,7 @@ func TestConcurrentControlWrites(t *testing.T) {
 	for i := range store.MaxControlRecords {
 		keys = append(keys, fmt.Sprint("job/Report.", i))
 	}
+
 	answers := make(chan []bool)
 	for _, b := range []storekit.Backend{openAny(t, o), openAny(t, o)} {
 		go func() {
@@ -39,6 +40,7 @@ func TestConcurrentControlWrites(t *testing.T) {
 			answers <- a.Written
 		}()
 	}
+
 	first, second := <-answers, <-answers
 	for i := range min(len(first), len(second)) {
 		if first[i] == second[i] {
@@ -49,7 +51,8 @@ func TestConcurrentControlWrites(t *testing.T) {
 
 func TestControlPermissions(t *testing.T) {
 	user := func(name string, subjects ...string) string {
-		return fmt.Sprintf(`{user: %s, password: p, permissions: {publish: ["%s"], subscribe: "_INBOX.>"}}`, name, strings.Join(slices.Concat(subjects, leaseReadSubjects), `", "`))
+		publish := strings.Join(slices.Concat(subjects, leaseReadSubjects), `", "`)
+		return fmt.Sprintf(`{user: %s, password: p, permissions: {publish: ["%s"], subscribe: "_INBOX.>"}}`, name, publish)
 	}
 	narrow := []string{"$JS.API.STREAM.PURGE.anarchon_default_lease"}
 	for _, key := range []string{"format", probeKey, "job.>", "run.>", "claim.>"} {
@@ -60,6 +63,7 @@ func TestControlPermissions(t *testing.T) {
 	as := func(user string) map[string]any {
 		return withLease(map[string]any{"url": s.ClientURL(), "user": user, "password": "p", "create": user != "reader", "callTimeout": "30s"})
 	}
+
 	openAny(t, as("admin"))
 	largest := store.ControlRecord{Key: strings.Repeat("\x01", store.MaxControlKey), Value: `"` + strings.Repeat(`\"`, store.MaxControlValue/2-1) + `"`}
 	if _, err := store.PutControl(t.Context(), openAny(t, as("service")), store.PutControlRequest{Records: []store.ControlRecord{largest}}); err != nil {
@@ -76,11 +80,13 @@ func TestControlPermissions(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer log.Close()
+
 		b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(log, nil))})
 		if err := b.Configure(t.Context(), config(t, as(name))); err != nil {
 			testerr.Fatal(t, err)
 		}
 		defer b.Close(t.Context())
+
 		for _, q := range []store.GetControlRequest{{Keys: []string{largest.Key}}, {Limit: 9}} {
 			if a, err := store.GetControl(t.Context(), b, q); err != nil || !slices.Equal(a.Records, []store.ControlRecord{largest}) {
 				t.Errorf("%s: read %d records, %v; want the stored record", name, len(a.Records), err)
@@ -89,6 +95,7 @@ func TestControlPermissions(t *testing.T) {
 				t.Errorf("%s: write: %v; want %v and the subject", name, err, want.class)
 			}
 		}
+
 		text, err := os.ReadFile(log.Name())
 		if n := strings.Count(string(text), "anarchon.default.control.>"); err != nil || n != want.warnings {
 			t.Errorf("%s: %d warnings, %v; want %d:\n%s", name, n, err, want.warnings, text)

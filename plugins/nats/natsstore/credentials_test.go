@@ -30,6 +30,7 @@ func TestCredentials(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { open(t, o) })
 	}
+
 	for name, o := range map[string]map[string]any{
 		"no user":        {"url": byUser.ClientURL()},
 		"wrong password": {"url": byUser.ClientURL(), "user": "u", "password": "wrong"},
@@ -49,10 +50,12 @@ func TestNKey(t *testing.T) {
 	if err1 != nil || err2 != nil {
 		t.Fatal(err1, err2)
 	}
+
 	file := filepath.Join(t.TempDir(), "user.nk")
 	if err := os.WriteFile(file, seed, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	s := serverWithConfig(t, `jetstream: enabled, authorization: {users: [{nkey: `+public+`}]}`)
 	b := open(t, map[string]any{"url": s.ClientURL(), "nkeySeedFile": file})
 	mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
@@ -81,10 +84,12 @@ func TestCredsFile(t *testing.T) {
 		}
 		return s
 	}
+
 	operator, operatorID := pair(nkeys.CreateOperator)
 	_, systemID := pair(nkeys.CreateAccount)
 	account, accountID := pair(nkeys.CreateAccount)
 	user, userID := pair(nkeys.CreateUser)
+
 	claims := jwt.NewAccountClaims(accountID)
 	claims.Limits.JetStreamLimits = jwt.JetStreamLimits{DiskStorage: -1, MemoryStorage: -1, Streams: -1, Consumer: -1}
 	operatorClaims := jwt.NewOperatorClaims(operatorID)
@@ -97,6 +102,7 @@ func TestCredsFile(t *testing.T) {
 		resolver_preload: {%s: %s, %s: %s}`,
 		signed(operatorClaims, operator), systemID,
 		systemID, signed(jwt.NewAccountClaims(systemID), operator), accountID, signed(claims, operator)))
+
 	seed, err := user.Seed()
 	if err != nil {
 		t.Fatal(err)
@@ -109,6 +115,7 @@ func TestCredsFile(t *testing.T) {
 	if err := os.WriteFile(file, creds, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	b := open(t, map[string]any{"url": s.ClientURL(), "credsFile": file})
 	mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
 	refusedWith(t, map[string]any{"url": s.ClientURL()}, store.ErrNotApplied, "credsFile")
@@ -137,6 +144,7 @@ func TestPasswordIsChanged(t *testing.T) {
 		}
 		return string(seed), public
 	}
+
 	seed1, key1 := user(t)
 	seed2, key2 := user(t)
 	for name, c := range map[string]struct {
@@ -144,18 +152,38 @@ func TestPasswordIsChanged(t *testing.T) {
 		server, client [2]string
 		options        func(s backendtest.Secret, url string) map[string]any
 	}{
-		"password": {`{user: u, password: %s}`, [2]string{"one", "two"}, [2]string{"one", "two"}, func(s backendtest.Secret, url string) map[string]any {
-			return map[string]any{"url": url, "user": "u", "password": s.Option()}
-		}},
-		"token": {`{token: %s}`, [2]string{"one", "two"}, [2]string{"one", "two"}, func(s backendtest.Secret, url string) map[string]any {
-			return map[string]any{"url": url, "token": s.Option()}
-		}},
-		"url": {`{user: u, password: %s}`, [2]string{"one", "two"}, [2]string{"nats://u:one@", "nats://u:two@"}, func(s backendtest.Secret, _ string) map[string]any {
-			return map[string]any{"url": s.Option()}
-		}},
-		"nkeySeedFile": {`{users: [{nkey: %s}]}`, [2]string{key1, key2}, [2]string{seed1, seed2}, func(s backendtest.Secret, url string) map[string]any {
-			return map[string]any{"url": url, "nkeySeedFile": strings.TrimPrefix(s.Option(), "@")}
-		}},
+		"password": {
+			conf:   `{user: u, password: %s}`,
+			server: [2]string{"one", "two"},
+			client: [2]string{"one", "two"},
+			options: func(s backendtest.Secret, url string) map[string]any {
+				return map[string]any{"url": url, "user": "u", "password": s.Option()}
+			},
+		},
+		"token": {
+			conf:   `{token: %s}`,
+			server: [2]string{"one", "two"},
+			client: [2]string{"one", "two"},
+			options: func(s backendtest.Secret, url string) map[string]any {
+				return map[string]any{"url": url, "token": s.Option()}
+			},
+		},
+		"url": {
+			conf:   `{user: u, password: %s}`,
+			server: [2]string{"one", "two"},
+			client: [2]string{"nats://u:one@", "nats://u:two@"},
+			options: func(s backendtest.Secret, _ string) map[string]any {
+				return map[string]any{"url": s.Option()}
+			},
+		},
+		"nkeySeedFile": {
+			conf:   `{users: [{nkey: %s}]}`,
+			server: [2]string{key1, key2},
+			client: [2]string{seed1, seed2},
+			options: func(s backendtest.Secret, url string) map[string]any {
+				return map[string]any{"url": url, "nkeySeedFile": strings.TrimPrefix(s.Option(), "@")}
+			},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -169,6 +197,7 @@ func TestPasswordIsChanged(t *testing.T) {
 				}
 				return c.client[i]
 			}
+
 			secret := backendtest.NewSecret(t, client(0))
 			cfg, err := storekit.ReadConfig(Info().Options, c.options(secret, s.ClientURL()))
 			if err != nil {
@@ -179,6 +208,7 @@ func TestPasswordIsChanged(t *testing.T) {
 				testerr.Fatal(t, err)
 			}
 			defer b.Close(t.Context())
+
 			backendtest.NoSlotIsLost(t, b, func() {
 				before := lossesOf(b)
 				reconfigure(t, s, file, fmt.Sprintf(conf, c.server[1]))
@@ -199,6 +229,7 @@ func reconfigure(t *testing.T, s *server.Server, file, text string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, port, _ := strings.Cut(strings.TrimPrefix(s.ClientURL(), "nats://"), ":")
 	o.Host = "127.0.0.1"
 	o.NoLog = true

@@ -22,6 +22,7 @@ func TestDecideClaim(t *testing.T) {
 	taken := func(s store.Status) store.ClaimAnswer {
 		return store.ClaimAnswer{Verdict: store.VerdictFinished, Status: s, Fingerprint: "before"}
 	}
+
 	for _, c := range []struct {
 		name   string
 		status store.Status
@@ -62,9 +63,18 @@ func TestDecideFinish(t *testing.T) {
 		if (w != nil) != c.write || recorded != c.recorded {
 			t.Errorf("%s: writes %v, recorded %v; want %v, %v", c.name, w != nil, recorded, c.write, c.recorded)
 		}
-		if w != nil && (w.Token != 42 || w.StartedAt != noon || w.Status != c.outcome.Status()) {
-			t.Errorf("%s: writes %+v", c.name, w)
+		if w != nil {
+			if w.Token != 42 {
+				t.Errorf("%s: Token = %v, want 42", c.name, w.Token)
+			}
+			if w.StartedAt != noon {
+				t.Errorf("%s: StartedAt = %v, want noon", c.name, w.StartedAt)
+			}
+			if want := c.outcome.Status(); w.Status != want {
+				t.Errorf("%s: Status = %v, want %v", c.name, w.Status, want)
+			}
 		}
+
 		if c.s != nil && c.s.Status != store.StatusRunning && c.s.Token != 0 {
 			t.Errorf("%s: the record that was read changed", c.name)
 		}

@@ -18,10 +18,14 @@ func TestDenialOfOneAmongSeveral(t *testing.T) {
 	for _, subject := range []string{"a", "b"} {
 		l.onError(fmt.Errorf("%w for Publish to %q", nats.ErrPermissionViolation, subject), nil)
 	}
+
 	for i, sure := range []bool{false, false, true} {
 		err := x.replies[i].err
-		if !errors.Is(err, nats.ErrPermissionViolation) || errors.Is(err, store.ErrNotApplied) != sure || errors.Is(err, store.ErrUnknown) == sure {
-			t.Errorf("request %d: %v", i, err)
+		if !errors.Is(err, nats.ErrPermissionViolation) {
+			t.Errorf("request %d: error = %v, want a permission violation", i, err)
+		}
+		if errors.Is(err, store.ErrNotApplied) != sure || errors.Is(err, store.ErrUnknown) == sure {
+			t.Errorf("request %d: error = %v; want not applied: %v, unknown: %v", i, err, sure, !sure)
 		}
 	}
 }

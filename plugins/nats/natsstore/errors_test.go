@@ -36,9 +36,11 @@ func TestClassifyRefusal(t *testing.T) {
 		if got := classifyRefusal(e); got != c.want {
 			t.Errorf("%d %q: %d; want %d", c.code, c.text, got, c.want)
 		}
+
 		err := refusalError(e)
-		if errors.Is(err, store.ErrUnknown) != (c.want == refusalAmbiguous) || store.IsUnknown(err) != (c.want == refusalAmbiguous) {
-			t.Errorf("%d %q: %v", c.code, c.text, err)
+		wantUnknown := c.want == refusalAmbiguous
+		if errors.Is(err, store.ErrUnknown) != wantUnknown || store.IsUnknown(err) != wantUnknown {
+			t.Errorf("%d %q: error = %v; want unknown: %v", c.code, c.text, err, wantUnknown)
 		}
 	}
 }
@@ -97,11 +99,14 @@ func TestCheckServer(t *testing.T) {
 		"a later build": {warned: true},
 	} {
 		warning, err := checkServer(version)
-		if (err != nil) != want.refused || (warning != "") != want.warned {
-			t.Errorf("%q: %q, %v", version, warning, err)
+		if (err != nil) != want.refused {
+			t.Errorf("%q: error = %v; want an error: %v", version, err, want.refused)
+		}
+		if (warning != "") != want.warned {
+			t.Errorf("%q: warning = %q; want a warning: %v", version, warning, want.warned)
 		}
 		if err != nil && (!errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), oldestServer)) {
-			t.Errorf("%q: %v", version, err)
+			t.Errorf("%q: error = %v; want ErrNotApplied that names %s", version, err, oldestServer)
 		}
 	}
 }
@@ -118,11 +123,13 @@ func TestClusterWarnings(t *testing.T) {
 		claims := s.claimsConfig(7)
 		claims.Replicas = c.replicas
 		said := strings.Join(collectWarnings(s, c.version, claims, s.historyConfig()), "\n")
+
 		if got := strings.Contains(said, "2.11 or newer"); got != c.parts {
 			t.Errorf("NATS %s, %d replicas: warning about diverging replicas: %v; want %v", c.version, c.replicas, got, c.parts)
 		}
 		if !strings.Contains(said, "sync_interval: always") || strings.Contains(said, "or replicas") {
-			t.Errorf("NATS %s, %d replicas: the warnings must recommend sync_interval: always, and not replicas as an alternative:\n%s", c.version, c.replicas, said)
+			t.Errorf("NATS %s, %d replicas: the warnings must recommend sync_interval: always, and not replicas as an alternative:\n%s",
+				c.version, c.replicas, said)
 		}
 	}
 }

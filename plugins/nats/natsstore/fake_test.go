@@ -27,10 +27,16 @@ type fake struct {
 	mu      sync.Mutex
 	publish func(n int) string // response to the nth publish; "" for no response
 	get     func(n int) string // response to the nth lookup
-	counts  [2]int
-	early   []string // responses to the first stream info requests; afterwards both streams exist
-	created string   // response to a request to create a stream
+	counts  [2]int             // requests so far, indexed by fakePublish and fakeLookup
+	early   []string           // responses to the first stream info requests; afterwards both streams exist
+	created string             // response to a request to create a stream
 }
+
+// The kinds of request that a fake has a script for.
+const (
+	fakePublish = iota
+	fakeLookup
+)
 
 // newFake opens a backend that talks to a fake.
 func newFake(t *testing.T) (*fake, *Backend) {
@@ -48,12 +54,14 @@ func startFake(t *testing.T, early ...string) (*fake, map[string]any) {
 		testerr.Fatal(t, err)
 	}
 	t.Cleanup(nc.Close)
+
 	f := &fake{t: t, nc: nc, early: early}
 	o := map[string]any{"url": s.ClientURL(), "callTimeout": "10s"}
 	set, err := readSettings(config(t, o))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	infos := map[string]*jetstream.StreamConfig{set.layout.claims: set.claimsConfig(1000), set.layout.history: set.historyConfig()}
 	f.serve("$JS.API.STREAM.INFO.*", func(m *nats.Msg) string {
 		if len(f.early) > 0 {
@@ -61,6 +69,7 @@ func startFake(t *testing.T, early ...string) (*fake, map[string]any) {
 			f.early = f.early[1:]
 			return answer
 		}
+
 		b, err := json.Marshal(map[string]any{"config": infos[m.Subject[strings.LastIndexByte(m.Subject, '.')+1:]]})
 		if err != nil {
 			panic(err)
@@ -70,17 +79,18 @@ func startFake(t *testing.T, early ...string) (*fake, map[string]any) {
 	f.serve("$JS.API.STREAM.NAMES", func(*nats.Msg) string { return `{"streams":[]}` })
 	f.serve("$JS.API.STREAM.CREATE.*", func(*nats.Msg) string { return f.created })
 	f.serve("$JS.API.STREAM.PURGE.*", func(*nats.Msg) string { return `{"success":true}` })
+
 	f.serve("$JS.API.STREAM.MSG.GET.*", func(m *nats.Msg) string {
 		if strings.Contains(string(m.Data), "=probe") {
 			return noMessage(0)
 		}
-		return f.next(1)
+		return f.next(fakeLookup)
 	})
 	f.serve("anarchon.>", func(m *nats.Msg) string {
 		if strings.Contains(m.Subject, "=probe") {
 			return refusalOf(10071, "wrong last sequence: 0")
 		}
-		return f.next(0)
+		return f.next(fakePublish)
 	})
 	return f, o
 }
@@ -100,11 +110,16 @@ func (f *fake) serve(subject string, answer func(*nats.Msg) string) {
 	}
 }
 
-func (f *fake) next(which int) string {
+// next counts a request, and returns its scripted response.
+func (f *fake) next(kind int) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.counts[which]++
-	return []func(int) string{f.publish, f.get}[which](f.counts[which])
+
+	f.counts[kind]++
+	if kind == fakePublish {
+		return f.publish(f.counts[kind])
+	}
+	return f.get(f.counts[kind])
 }
 
 // script sets the next responses, and restarts the numbering of requests at 1.
@@ -129,7 +144,8 @@ func noMessage(int) string {
 
 // messageResponse returns the response to a lookup that finds r.
 func messageResponse(seq uint64, r *record) string {
-	b, err := json.Marshal(map[string]any{"message": map[string]any{"subject": "anarchon.default.1000.j.0", "seq": seq, "data": r.encode(), "time": time.UnixMilli(noon)}})
+	message := map[string]any{"subject": "anarchon.default.1000.j.0", "seq": seq, "data": r.encode(), "time": time.UnixMilli(noon)}
+	b, err := json.Marshal(map[string]any{"message": message})
 	if err != nil {
 		panic(err)
 	}
@@ -169,6 +185,7 @@ func TestRefusedClaims(t *testing.T) {
 	const full, disk = "maximum messages per subject exceeded", "write 1.blk: no space left on device"
 	won := store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: base + 7}
 	lost := store.ClaimAnswer{Verdict: store.VerdictFinished, Status: store.StatusRunning}
+
 	for _, c := range []struct {
 		name    string
 		publish string
@@ -182,10 +199,12 @@ func TestRefusedClaims(t *testing.T) {
 		{"10071, our own, whose answer was lost", refusalOf(10071, taken), always(own), won, nil, ""},
 		{"10071, expired just now", refusalOf(10071, taken), noMessage, store.ClaimAnswer{}, store.ErrNotApplied, "has just expired"},
 		{"10071, and the record can't be read", refusalOf(10071, taken), always(""), store.ClaimAnswer{}, store.ErrUnknown, "could not be read"},
-		{"10071, and the stream is gone", refusalOf(10071, taken), always(refusalOf(10059, "stream not found")), store.ClaimAnswer{}, store.ErrUnknown, "stream not found"},
+		{"10071, and the stream is gone", refusalOf(10071, taken), always(refusalOf(10059, "stream not found")),
+			store.ClaimAnswer{}, store.ErrUnknown, "stream not found"},
 		{"10164, another's at last", refusalOf(10164, constant), after(3, others), lost, nil, ""},
 		{"10164, our own at last", refusalOf(10164, constant), after(3, own), won, nil, ""},
-		{"10164, never seen", refusalOf(10164, constant), noMessage, store.ClaimAnswer{}, store.ErrUnknown, "timed out while a claim of this slot was being stored, so its winner is not known yet; retry with the same claim id"},
+		{"10164, never seen", refusalOf(10164, constant), noMessage, store.ClaimAnswer{}, store.ErrUnknown,
+			"timed out while a claim of this slot was being stored, so its winner is not known yet; retry with the same claim id"},
 		{"10158, another's at last", refusalOf(10158, inProcess), after(1, others), lost, nil, ""},
 		{"10158, our own at last", refusalOf(10158, inProcess), after(1, own), won, nil, ""},
 		{"10158, never seen", refusalOf(10158, inProcess), noMessage, store.ClaimAnswer{}, store.ErrUnknown, "10158"},
@@ -199,21 +218,29 @@ func TestRefusedClaims(t *testing.T) {
 		{"no answer", "", noMessage, store.ClaimAnswer{}, store.ErrUnknown, "no response"},
 		{"no JSON", "hello", noMessage, store.ClaimAnswer{}, store.ErrUnknown, "JSON"},
 		{"an empty answer", "{}", noMessage, store.ClaimAnswer{}, store.ErrUnknown, "another program"},
-		{"no record of ours", refusalOf(10071, taken), always(`{"message":{"seq":7,"data":"aGVsbG8="}}`), store.ClaimAnswer{}, store.ErrUnknown, "another program wrote it"},
+		{"no record of ours", refusalOf(10071, taken), always(`{"message":{"seq":7,"data":"aGVsbG8="}}`),
+			store.ClaimAnswer{}, store.ErrUnknown, "another program wrote it"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f.script(always(c.publish), c.get)
 			a, err := b.Claim(callContext(t, c.publish == "" || c.get(1) == ""), q)
-			if a != c.want || (err == nil) != (c.class == nil) || (err != nil && (!errors.Is(err, c.class) || !strings.Contains(err.Error(), c.text))) {
-				t.Errorf("%+v, %v; want %+v, %v", a, err, c.want, c.class)
+			if a != c.want {
+				t.Errorf("answer = %+v, want %+v", a, c.want)
+			}
+			if !errors.Is(err, c.class) {
+				t.Errorf("error = %v, want %v", err, c.class)
+			}
+			if err != nil && !strings.Contains(err.Error(), c.text) {
+				t.Errorf("error = %v, want it to contain %q", err, c.text)
 			}
 			if c.class == store.ErrUnknown && !store.IsUnknown(err) {
 				t.Errorf("store.IsUnknown(%v) = false, want true", err)
 			}
+
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			if f.counts[0] != 1 {
-				t.Errorf("the claim was sent %d times; want 1", f.counts[0])
+			if sent := f.counts[fakePublish]; sent != 1 {
+				t.Errorf("the claim was sent %d times; want 1", sent)
 			}
 		})
 	}
@@ -237,6 +264,7 @@ func TestRefusedBatch(t *testing.T) {
 			return after(5, messageResponse(3, claimRecord(&qs[2])))(n)
 		}
 	})
+
 	rs := b.ClaimBatch(t.Context(), qs)
 	want := []store.ClaimAnswer{
 		{Verdict: store.VerdictWon, Attempt: 1, Token: 1001}, {Verdict: store.VerdictWon, Attempt: 1, Token: 1009},
@@ -258,6 +286,7 @@ func TestRefusedFinishes(t *testing.T) {
 	failed.Token = 1007
 	req := finishOf(q, 1007, store.OutcomeSuccess)
 	ok := `{"stream":"s","seq":8}`
+
 	for _, c := range []struct {
 		name     string
 		publish  func(int) string
@@ -289,8 +318,14 @@ func TestRefusedFinishes(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			f.script(c.publish, c.get)
 			a, err := b.Finish(callContext(t, c.publish(1) == "" || c.get(1) == ""), req)
-			if a.Recorded != c.recorded || (err == nil) != (c.class == nil) || (err != nil && (!errors.Is(err, c.class) || !strings.Contains(err.Error(), c.text))) {
-				t.Errorf("%+v, %v; want %v, %v", a, err, c.recorded, c.class)
+			if a.Recorded != c.recorded {
+				t.Errorf("Recorded = %v, want %v", a.Recorded, c.recorded)
+			}
+			if !errors.Is(err, c.class) {
+				t.Errorf("error = %v, want %v", err, c.class)
+			}
+			if err != nil && !strings.Contains(err.Error(), c.text) {
+				t.Errorf("error = %v, want it to contain %q", err, c.text)
 			}
 		})
 	}
@@ -304,11 +339,13 @@ func TestLimitWhileRunning(t *testing.T) {
 	b := open(t, o)
 	q := claimOf("j", noon)
 	w := mustClaim(t, b, q, store.VerdictWon)
+
 	editStream(t, js, b.settings.layout.claims, func(c *jetstream.StreamConfig) { c.MaxMsgsPerSubject, c.DiscardNewPerSubject = 1, true })
 	mustClaim(t, b, claimOf("j", noon), store.VerdictFinished)
 	if again := mustClaim(t, b, q, store.VerdictWon); again != w {
 		t.Errorf("%+v; want %+v", again, w)
 	}
+
 	_, err := b.Finish(t.Context(), finishOf(q, w.Token, store.OutcomeSuccess))
 	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "10077") || !strings.Contains(err.Error(), "limit") {
 		t.Errorf("%v; want not applied, 10077, and the limit named", err)

@@ -48,10 +48,16 @@ var shared = backendtest.Server{Start: func(testing.TB) (string, func() error, e
 		if err != nil {
 			return "", nil, err
 		}
-		return s.ClientURL(), func() error { s.Shutdown(); s.WaitForShutdown(); return os.RemoveAll(dir) }, nil
+		stop := func() error {
+			s.Shutdown()
+			s.WaitForShutdown()
+			return os.RemoveAll(dir)
+		}
+		return s.ClientURL(), stop, nil
 	case strings.Contains(*serverFlag, "://"):
 		return *serverFlag, nil, nil
 	}
+
 	c, err := containers.Start(context.Background(), natsContainer(*serverFlag))
 	if err != nil {
 		return "", nil, err
@@ -77,10 +83,12 @@ func startServer(o *server.Options) (*server.Server, error) {
 	if o.Port == 0 {
 		o.Port = -1
 	}
+
 	s, err := server.NewServer(o)
 	if err != nil {
 		return nil, err
 	}
+
 	s.Start()
 	if !s.ReadyForConnections(10 * time.Second) {
 		s.Shutdown()
@@ -99,7 +107,10 @@ func ownServer(t testing.TB, o *server.Options) *server.Server {
 	if err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
-	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
+	t.Cleanup(func() {
+		s.Shutdown()
+		s.WaitForShutdown()
+	})
 	return s
 }
 
@@ -149,6 +160,7 @@ func admin(t testing.TB, url string) jetstream.JetStream {
 		testerr.Fatal(t, err)
 	}
 	t.Cleanup(nc.Close)
+
 	js, err := jetstream.New(nc)
 	if err != nil {
 		t.Fatal(err)
@@ -163,6 +175,7 @@ func editStream(t testing.TB, js jetstream.JetStream, stream string, change func
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	cfg := s.CachedInfo().Config
 	change(&cfg)
 	if _, err := js.UpdateStream(t.Context(), cfg); err != nil {

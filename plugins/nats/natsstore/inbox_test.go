@@ -32,6 +32,7 @@ authorization: {users: [{user: u, password: p, permissions: {publish: ">", subsc
 		}
 		return o
 	}
+
 	first := parse("_INBOX.>")
 	s := ownServer(t, first)
 	allow := func(subscribe string) {
@@ -46,12 +47,15 @@ authorization: {users: [{user: u, password: p, permissions: {publish: ">", subsc
 			t.Fatal(err)
 		}
 	}
+
 	o := map[string]any{"url": s.ClientURL(), "user": "u", "password": "p", "namespace": "n"}
 	b := open(t, o)
 	o["user"] = "other"
 	beside := open(t, o)
+
 	for round := range int64(3) {
 		mustClaim(t, b, claimOf("j", noon+10*round), store.VerdictWon)
+
 		allow("nothing")
 		var deaf store.ClaimRequest
 		await.Within(t, "the loss of the permission", 10*time.Second, func() bool {
@@ -59,8 +63,10 @@ authorization: {users: [{user: u, password: p, permissions: {publish: ">", subsc
 			_, err := b.Claim(t.Context(), deaf)
 			return err != nil && strings.Contains(err.Error(), "may not subscribe") && !store.IsUnknown(err)
 		})
+
 		// The claim that was reported as not applied must have left the slot free.
 		mustClaim(t, beside, claimOf("deaf", deaf.Slot), store.VerdictWon)
+
 		allow("_INBOX.>")
 		await.Within(t, "answers again", 30*time.Second, func() bool {
 			_, err := b.Claim(t.Context(), claimOf("j", noon+10*round+1))

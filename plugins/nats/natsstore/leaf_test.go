@@ -26,6 +26,7 @@ func startLeaf(t *testing.T) *server.Server {
 	t.Helper()
 	o := &server.Options{JetStream: true, JetStreamDomain: "hub", MaxPayload: minMessageSize, LeafNode: server.LeafNodeOpts{Host: "127.0.0.1", Port: -1}}
 	ownServer(t, o)
+
 	link := testproxy.Start(t, net.JoinHostPort("127.0.0.1", fmt.Sprint(o.LeafNode.Port)), nil)
 	leaf := ownServer(t, &server.Options{MaxPayload: minMessageSize, LeafNode: server.LeafNodeOpts{
 		Remotes: []*server.RemoteLeafOpts{{URLs: []*url.URL{{Scheme: "nats-leaf", Host: link.Addr()}}}},
@@ -33,6 +34,7 @@ func startLeaf(t *testing.T) *server.Server {
 	await.Within(t, "JetStream through the leaf node", 30*time.Second, func() bool {
 		return leaf.GlobalAccount().SubscriptionInterest("$JS.hub.API.INFO")
 	})
+
 	connections := link.Accepted()
 	t.Cleanup(func() {
 		if link.Accepted() != connections || leaf.NumLeafNodes() != 1 {
@@ -55,6 +57,7 @@ func TestManyJobsThroughLeafNode(t *testing.T) {
 			for i := range names {
 				names[i] = fmt.Sprintf("send-the-monthly-invoice-reminders-of-tenant-%04d", i)
 			}
+
 			for batch := range slices.Chunk(names, 200) {
 				var claims []store.ClaimRequest
 				for _, name := range batch {
@@ -66,6 +69,7 @@ func TestManyJobsThroughLeafNode(t *testing.T) {
 					}
 				}
 			}
+
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			for _, q := range []store.JobsRequest{{Limit: 1000}, {Jobs: names[:200], Limit: 1000}} {
@@ -80,6 +84,7 @@ func TestManyJobsThroughLeafNode(t *testing.T) {
 					}
 					q.Page = a.Next
 				}
+
 				want := q.Jobs
 				if want == nil {
 					want = names
@@ -97,10 +102,12 @@ func TestLargestRecordThroughLeafNode(t *testing.T) {
 	c := openCells(t, leafOptions(leaf, strategyLease))
 	c.apiOnly.Store(true) // as for a replicated stream
 	c.direct.Store(false)
+
 	record := records.Record{Key: "job.default." + strings.Repeat("j", 100), Data: make([]byte, c.MaxRecordSize())}
 	if _, err := c.Set(t.Context(), record, 0); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	if found, err := c.Get(ctx, []string{record.Key}); err != nil || len(found) != 1 {
@@ -119,11 +126,13 @@ func TestScanFindsRewrittenSubjects(t *testing.T) {
 	for _, key := range []string{"job.a", "job.b", "other", "job.c"} {
 		write(key)
 	}
+
 	filter := c.root + "job.>"
 	count, err := c.countSubjects(t.Context(), c.stream, filter)
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	write("job.a") // moves behind the range that was counted
 	got, err := c.scanSubjects(t.Context(), c.stream, filter, count)
 	slices.Sort(got)
@@ -152,10 +161,12 @@ func TestVersionIsThatOfTheStreamServer(t *testing.T) {
 				o["url"] = replaceInResponses(t, leaf, from, fmt.Sprintf("%-*s", len(from), to))
 				return o
 			}
+
 			oldLeaf := rewritten(`"version":"`+server.VERSION+`"`, `"version":"`+old+`"`)
 			if d, err := openAny(t, oldLeaf).Describe(t.Context()); err != nil || d.Product != "NATS "+server.VERSION {
 				t.Errorf("behind an old leaf node the product is %q, %v; want the hub's version", d.Product, err)
 			}
+
 			oldHub := rewritten(`"_nats.ver":"`+server.VERSION+`"`, `"_nats.ver":"`+old+`"`)
 			refusedAnyWith(t, oldHub, store.ErrNotApplied, old, "upgrade")
 

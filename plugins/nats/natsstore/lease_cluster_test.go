@@ -30,6 +30,7 @@ func (w *routeProxies) install(i int, ports [3]int, o *server.Options) {
 			o.Routes = append(o.Routes, server.RoutesFromStr(w.all[i][j].url())...)
 		}
 	}
+
 	o.Cluster.NoAdvertise = true        // so that clients use only the servers in their url
 	o.Cluster.Advertise = "127.0.0.1:1" // an unreachable address, so that discovered routes cannot bypass the proxies
 }
@@ -57,12 +58,14 @@ func TestLeaseInACluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: a cluster of three, and elections")
 	}
+
 	w := &routeProxies{t: t}
 	servers := startCluster(t, w.install)
 	var backends []storekit.Backend
 	for _, s := range servers {
 		backends = append(backends, openAny(t, withLease(map[string]any{"url": s.ClientURL(), "replicas": 3, "callTimeout": "1s"})))
 	}
+
 	var mu sync.Mutex
 	winners := map[string][]int{}
 	// claims makes the instances on the given servers claim the same runs, and retry until they get
@@ -88,6 +91,7 @@ func TestLeaseInACluster(t *testing.T) {
 							}
 							mu.Unlock()
 						}
+
 						if err == nil {
 							return
 						}
@@ -101,6 +105,7 @@ func TestLeaseInACluster(t *testing.T) {
 		}
 		return &all
 	}
+
 	won := func(what string, by ...int) (n int) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -111,11 +116,13 @@ func TestLeaseInACluster(t *testing.T) {
 		}
 		return n
 	}
+
 	// answered retries a call until it succeeds.
 	answered := func(what string, call func() error) {
 		t.Helper()
 		await.Within(t, what, 2*time.Minute, func() bool { return call() == nil })
 	}
+
 	leader := func() int {
 		found := -1
 		await.Within(t, "the stream has a leader", time.Minute, func() bool {
@@ -128,6 +135,7 @@ func TestLeaseInACluster(t *testing.T) {
 		})
 		return found
 	}
+
 	claims("whole", 0, 1, 2).Wait()
 
 	cut := leader()
@@ -135,18 +143,24 @@ func TestLeaseInACluster(t *testing.T) {
 	q := dueClaim("held", "a")
 	q.Lease = 10 * time.Minute
 	var held store.ClaimAnswer
-	answered("a grant", func() (err error) { held, err = backends[cut].Claim(t.Context(), q); return err })
+	answered("a grant", func() (err error) {
+		held, err = backends[cut].Claim(t.Context(), q)
+		return err
+	})
+
 	// These instances start on the server that will be cut off, and can also reach the others.
 	var roaming []storekit.Backend
 	var roamingOptions []map[string]any
 	for _, strategy := range strategies {
 		other := newProxy(t, servers[rest[0]].ClientURL())
 		other.SetUnreachable(true)
-		o := map[string]any{"url": servers[cut].ClientURL() + "," + other.url(), "strategy": strategy, "namespace": strategy, "replicas": 3, "callTimeout": "1s"}
+		url := servers[cut].ClientURL() + "," + other.url()
+		o := map[string]any{"url": url, "strategy": strategy, "namespace": strategy, "replicas": 3, "callTimeout": "1s"}
 		roaming = append(roaming, openAny(t, o))
 		roamingOptions = append(roamingOptions, o)
 		other.SetUnreachable(false)
 	}
+
 	w.setPartitioned(cut, true)
 	start := time.Now()
 	small := claims("cut", cut)
@@ -154,10 +168,12 @@ func TestLeaseInACluster(t *testing.T) {
 	// One of the two servers may take longer to learn the new leader.
 	await.Within(t, "the majority grants all runs", 2*time.Minute, func() bool { return won("cut", rest...) == 10 })
 	t.Logf("the majority recovered after %v", time.Since(start).Round(time.Millisecond))
+
 	beat := store.HeartbeatRequest{Job: "held", Slot: q.Slot, Token: held.Token, Lease: 10 * time.Minute}
 	if r, err := backends[cut].Heartbeat(t.Context(), beat); err == nil {
 		t.Errorf("a server that is disconnected from the majority renewed a lease: %+v", r)
 	}
+
 	var renewed store.HeartbeatAnswer
 	attempts := 0
 	answered("a heartbeat on the majority side", func() (err error) {
@@ -168,6 +184,7 @@ func TestLeaseInACluster(t *testing.T) {
 	if !renewed.Renewed {
 		t.Error("the majority did not renew an active lease")
 	}
+
 	for i, b := range roaming {
 		requireUsable(t, "while the first server is cut off", b, roamingOptions[i])
 		b.Close(t.Context())
@@ -175,6 +192,7 @@ func TestLeaseInACluster(t *testing.T) {
 	if n := won("cut", cut); n > 0 {
 		t.Errorf("a server that is disconnected from the majority granted %d runs", n)
 	}
+
 	w.setPartitioned(cut, false)
 	small.Wait()
 	large.Wait()

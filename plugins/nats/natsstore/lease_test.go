@@ -86,11 +86,14 @@ func TestStrategiesCannotShareNamespace(t *testing.T) {
 			o["strategy"] = first
 			b := openAny(t, o)
 			mustClaimAny(t, b, dueClaim("j", "a"), store.VerdictWon)
+
 			for _, other := range strategies {
 				second["namespace"], second["strategy"] = o["namespace"], other
 				if other != first {
-					refusedAnyWith(t, second, store.ErrNotApplied, fmt.Sprintf("%q is used with the strategy %s", o["namespace"], first), "configured for "+other, "another namespace")
+					inUse := fmt.Sprintf("%q is used with the strategy %s", o["namespace"], first)
+					refusedAnyWith(t, second, store.ErrNotApplied, inUse, "configured for "+other, "another namespace")
 				}
+
 				// A read-only tool need not know the strategy.
 				second["create"] = false
 				h, err := openAny(t, second).History(t.Context(), store.HistoryRequest{Job: "j", Limit: 9})
@@ -100,6 +103,7 @@ func TestStrategiesCannotShareNamespace(t *testing.T) {
 				delete(second, "create")
 			}
 			mustClaimAny(t, b, dueClaim("k", "a"), store.VerdictWon)
+
 			if err := New(testEnv(t)).(storekit.Remover).Remove(t.Context(), config(t, second)); err != nil {
 				testerr.Fatal(t, err)
 			}
@@ -133,6 +137,7 @@ func TestLeaseRejectsIncompatibleStreams(t *testing.T) {
 			if _, err := js.CreateStream(t.Context(), *made); err != nil {
 				testerr.Fatal(t, err)
 			}
+
 			before := streamState(t, js, made.Name)
 			class := store.ErrNotApplied
 			if strings.HasPrefix(name, "a newer") {
@@ -144,6 +149,7 @@ func TestLeaseRejectsIncompatibleStreams(t *testing.T) {
 			}
 		})
 	}
+
 	t.Run("in memory", func(t *testing.T) {
 		o := withLease(options(t))
 		o["storage"] = storageMemory
@@ -156,7 +162,9 @@ func TestLeaseRejectsIncompatibleStreams(t *testing.T) {
 func TestLongErrors(t *testing.T) {
 	o := withLease(options(t))
 	b := openAny(t, o)
-	editStream(t, admin(t, shared.URL(t)), fmt.Sprintf("anarchon_%s_lease", o["namespace"]), func(c *jetstream.StreamConfig) { c.MaxMsgSize = minMessageSize })
+	stream := fmt.Sprintf("anarchon_%s_lease", o["namespace"])
+	editStream(t, admin(t, shared.URL(t)), stream, func(c *jetstream.StreamConfig) { c.MaxMsgSize = minMessageSize })
+
 	for n := range int64(40) {
 		q := dueClaim("j", "a")
 		q.Slot += n
@@ -184,8 +192,11 @@ func TestCheckLeaseServer(t *testing.T) {
 	} {
 		for i, replicas := range []int{1, 3} {
 			err := checkLeaseServer(version, replicas)
-			if (err != nil) != want[i] || (err != nil && (!strings.Contains(err.Error(), version) || !strings.Contains(err.Error(), "upgrade"))) {
+			if (err != nil) != want[i] {
 				t.Errorf("%s with %d replicas: %v; want an error %v", version, replicas, err, want[i])
+			}
+			if err != nil && (!strings.Contains(err.Error(), version) || !strings.Contains(err.Error(), "upgrade")) {
+				t.Errorf("%s with %d replicas: %v; want the version and the advice to upgrade", version, replicas, err)
 			}
 		}
 	}
@@ -202,21 +213,24 @@ func TestLeasePermissions(t *testing.T) {
 	list := func(subjects ...string) string { return `"` + strings.Join(subjects, `", "`) + `"` }
 	s := serverWithConfig(t, fmt.Sprintf(`jetstream: enabled, authorization: {users: [
 		{user: makes, password: p}, {user: looks, password: p, permissions: {publish: [%s], subscribe: "_INBOX.>"}},
-		{user: runs, password: p, permissions: {publish: [%s], subscribe: "_INBOX.>"}}]}`, list(leaseReadSubjects...), list(append(leaseWriteSubjects, leaseReadSubjects...)...)))
+		{user: runs, password: p, permissions: {publish: [%s], subscribe: "_INBOX.>"}}]}`,
+		list(leaseReadSubjects...), list(append(leaseWriteSubjects, leaseReadSubjects...)...)))
 	as := func(user string) map[string]any {
 		return withLease(map[string]any{"url": s.ClientURL(), "user": user, "password": "p"})
 	}
 	openAny(t, as("makes"))
 	b := openAny(t, as("runs"))
+
 	for range 20 { // enough runs that some move out of the job's record
 		q := dueClaim("j", "a")
 		q.Overlap = store.OverlapAllow
 		a := mustClaimAny(t, b, q, store.VerdictWon)
 		if r, err := b.Finish(t.Context(), finishOf(q, a.Token, store.OutcomeSuccess)); err != nil || !r.Recorded {
-			t.Fatal(r, err)
+			t.Fatalf("Finish = %+v, %v; want recorded", r, err)
 		}
 		time.Sleep(time.Until(time.UnixMilli(q.Slot + 1))) // each slot is later than the one before
 	}
+
 	refusedAnyWith(t, as("looks"), store.ErrNotApplied, "may not publish", "anarchon.default.")
 	o := as("looks")
 	o["create"] = false
@@ -225,7 +239,7 @@ func TestLeasePermissions(t *testing.T) {
 		t.Errorf("%d runs, %v; want 20", len(h.Attempts), err)
 	}
 	if d, err := look.Describe(t.Context()); err != nil || !strings.Contains(strings.Join(d.Warnings, "\n"), "read-only access and cannot run jobs") {
-		t.Errorf("%q, %v", d.Warnings, err)
+		t.Errorf("Warnings = %q, %v; want one about read-only access", d.Warnings, err)
 	}
 }
 
@@ -240,21 +254,25 @@ func TestDirectReads(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		b := &Backend{log: testEnv(t).Logger}
 		if err := b.connect(t.Context(), set); err != nil {
 			testerr.Fatal(t, err)
 		}
 		t.Cleanup(b.link.close)
+
 		c := &cells{api: b.api, callTimeout: set.callTimeout, stream: set.layout.lease, root: set.layout.root}
 		if _, err := b.setUpLease(t.Context(), c, b.link.conn.ConnectedServerVersion()); err != nil {
 			testerr.Fatal(t, err)
 		}
 		return c
 	}
+
 	may, not := cellsAs("may"), cellsAs("not")
 	if !may.direct.Load() || not.direct.Load() {
 		t.Errorf("direct reads: %v with the permission, %v without; want true, false", may.direct.Load(), not.direct.Load())
 	}
+
 	rev, err := may.Set(t.Context(), records.Record{Key: "a", Data: []byte("1")}, 0)
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -262,8 +280,19 @@ func TestDirectReads(t *testing.T) {
 	same := func(c *cells) {
 		t.Helper()
 		found, err := c.Get(t.Context(), []string{"missing", "a"})
-		if err != nil || len(found) != 1 || found[0].Rev != rev || string(found[0].Data) != "1" || time.Since(time.UnixMilli(found[0].Time)).Abs() > time.Minute {
-			t.Errorf("%+v, %v", found, err)
+		if err != nil || len(found) != 1 {
+			t.Fatalf("Get = %+v, %v; want one record", found, err)
+		}
+
+		got := found[0]
+		if got.Rev != rev {
+			t.Errorf("Rev = %v, want %v", got.Rev, rev)
+		}
+		if string(got.Data) != "1" {
+			t.Errorf("Data = %q, want 1", got.Data)
+		}
+		if written := time.UnixMilli(got.Time); time.Since(written).Abs() > time.Minute {
+			t.Errorf("Time = %v, want within a minute of now", written)
 		}
 	}
 	same(may)
@@ -279,6 +308,7 @@ func TestDirectReads(t *testing.T) {
 	if _, err := js.UpdateStream(t.Context(), changed); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	same(may)
 	if _, err := may.Now(t.Context()); err != nil || may.direct.Load() {
 		t.Errorf("%v; want the change noticed", err)
@@ -295,6 +325,7 @@ func TestMirror(t *testing.T) {
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	unknown := 0
 	for n := range 300 {
 		q := dueClaim(fmt.Sprint("j", n%10), "a")
@@ -309,6 +340,7 @@ func TestMirror(t *testing.T) {
 			t.Log(err)
 		}
 	}
+
 	if unknown > 3 { // until the mirror is noticed
 		t.Errorf("%d of 300 runs had an error", unknown)
 	}
@@ -316,17 +348,20 @@ func TestMirror(t *testing.T) {
 
 // TestLeaseOutlivesItsServer checks that a lease survives a server restart.
 func TestLeaseOutlivesItsServer(t *testing.T) {
-	dir, at := t.TempDir(), port.Reserve(t)
+	dir := t.TempDir()
+	at := port.Reserve(t)
 	s := ownServer(t, &server.Options{JetStream: true, StoreDir: dir, Port: at})
 	o := withLease(map[string]any{"url": s.ClientURL()})
 	b := openAny(t, o)
 	q := dueClaim("j", "a")
 	won := mustClaimAny(t, b, q, store.VerdictWon)
+
 	s.Shutdown()
 	s.WaitForShutdown()
 	if _, err := b.Claim(t.Context(), dueClaim("k", "a")); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("without a server: %v; want not applied", err)
 	}
+
 	ownServer(t, &server.Options{JetStream: true, StoreDir: dir, Port: at})
 	await.Within(t, "the connection is back", 20*time.Second, func() bool {
 		r, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "j", Slot: q.Slot, Token: won.Token, Lease: time.Minute})
@@ -335,6 +370,7 @@ func TestLeaseOutlivesItsServer(t *testing.T) {
 		}
 		return err == nil
 	})
+
 	other := q
 	other.ID = store.NewClaimID()
 	other.Instance = "b"

@@ -65,7 +65,9 @@ func TestConnectionLimit(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 	defer only.Close()
-	if _, err := tryOpen(t, map[string]any{"url": s.ClientURL(), "namespace": freshNamespace()}); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "the connection limit ") {
+
+	_, err = tryOpen(t, map[string]any{"url": s.ClientURL(), "namespace": freshNamespace()})
+	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "the connection limit ") {
 		t.Errorf("starting on a server at its connection limit returned %v; want ErrNotApplied that names the limit", err)
 	}
 }
@@ -80,6 +82,7 @@ func TestLostAnswer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p, b, beside := throughProxy(t)
 			q := claimOf("j", noon)
+
 			p.dropResponses.Store(true)
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
@@ -88,6 +91,7 @@ func TestLostAnswer(t *testing.T) {
 				_, err := b.Claim(ctx, q)
 				result <- err
 			}()
+
 			// Wait until the server has stored the claim. The proxy drops the acknowledgement.
 			await.Within(t, "the claim is stored", 10*time.Second, func() bool { return len(history(t, beside, "j")) == 1 })
 			end(p, cancel)
@@ -98,6 +102,7 @@ func TestLostAnswer(t *testing.T) {
 			if took := time.Since(start); took > 5*time.Second { // callTimeout is 10 s
 				inconclusive.Errorf(t, "it took %v to notice", took)
 			}
+
 			p.dropResponses.Store(false)
 			awaitReconnect(t, b, p.Disconnect)
 			other := claimOf("j", noon)
@@ -119,23 +124,30 @@ func TestLostFinish(t *testing.T) {
 	q := claimOf("j", noon)
 	w := mustClaim(t, b, q, store.VerdictWon)
 	f := finishOf(q, w.Token, store.OutcomeFailed)
+
 	// Perform the steps of a finish separately, so that only the response to the write is lost.
-	write, recorded := decideFinish(b.api.lastMessages(t.Context(), []lookup{{b.settings.layout.claims, b.settings.layout.slotSubject(eraOf(b), "j", noon)}})[0].storedRecord, &f)
+	subject := b.settings.layout.slotSubject(eraOf(b), "j", noon)
+	last := b.api.lastMessages(t.Context(), []lookup{{b.settings.layout.claims, subject}})[0]
+	write, recorded := decideFinish(last.storedRecord, &f)
 	if !recorded {
 		t.Fatal("the finish is not recorded")
 	}
+
 	p.dropResponses.Store(true)
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
-	r := conditionalPublish(b.settings.layout.slotSubject(eraOf(b), "j", noon), uint64(int64(w.Token)-int64(eraOf(b))), b.settings.layout.claims, write.encode())
+	claimSeq := uint64(int64(w.Token) - int64(eraOf(b)))
+	r := conditionalPublish(subject, claimSeq, b.settings.layout.claims, write.encode())
 	if got := b.publish(ctx, []request{r})[0]; !errors.Is(got.err, store.ErrUnknown) {
 		t.Fatalf("%+v; want unknown", got)
 	}
+
 	short, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
 	if _, err := b.Finish(short, f); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("a finish that could not read: %v; want not applied", err)
 	}
+
 	p.dropResponses.Store(false)
 	awaitReconnect(t, b, p.Disconnect)
 	mustFinish(t, b, f, true)
@@ -149,6 +161,7 @@ func TestNothingIsSentLater(t *testing.T) {
 	p, b, beside := throughProxy(t)
 	p.SetUnreachable(true)
 	awaitConnected(t, b, false)
+
 	var claims []store.ClaimRequest
 	for i := range 20 {
 		q := claimOf("j", noon+int64(i))
@@ -163,6 +176,7 @@ func TestNothingIsSentLater(t *testing.T) {
 		}
 		claims = append(claims, q)
 	}
+
 	p.SetUnreachable(false)
 	awaitConnected(t, b, true)
 	mustClaim(t, b, claimOf("another", noon), store.VerdictWon) // buffered claims would be sent before this one
@@ -183,11 +197,13 @@ func TestLateDisconnectCallback(t *testing.T) {
 		for b.link.conn.Status() == nats.CONNECTED {
 			runtime.Gosched()
 		}
+
 		for i := range 10 {
 			if _, err := b.Claim(t.Context(), claimOf("j", noon+int64(i))); !errors.Is(err, store.ErrNotApplied) {
 				t.Fatalf("claim without a connection: %v; want not applied", err)
 			}
 		}
+
 		awaitConnected(t, b, false)
 		p.SetUnreachable(false)
 		awaitConnected(t, b, true)
@@ -203,6 +219,7 @@ func TestDroppedRequestsAreNotResent(t *testing.T) {
 	for i := range 500 { // more than one write
 		qs = append(qs, claimOf("j", noon+int64(i)))
 	}
+
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 	for i, r := range b.ClaimBatch(ctx, qs) {
@@ -210,7 +227,11 @@ func TestDroppedRequestsAreNotResent(t *testing.T) {
 			t.Fatalf("item %d: %+v", i, r)
 		}
 	}
-	awaitReconnect(t, b, func() { p.Disconnect(); p.dropRequests.Store(false) })
+
+	awaitReconnect(t, b, func() {
+		p.Disconnect()
+		p.dropRequests.Store(false)
+	})
 	mustClaim(t, b, claimOf("another", noon), store.VerdictWon)
 	if h := history(t, beside, "j"); len(h) != 0 {
 		t.Fatalf("%d claims were sent again", len(h))
@@ -225,12 +246,14 @@ func TestServerThatDoesNotRead(t *testing.T) {
 	t.Cleanup(func() { close(stuck) })
 	// The proxy stops reading, so the kernel's buffers fill up.
 	p.stall(stuck)
+
 	var qs []store.ClaimRequest
 	for i := range 1024 {
 		q := claimOf(strings.Repeat("\x01", store.MaxNameBytes), noon+int64(i))
 		q.Instance = strings.Repeat("\x01", store.MaxNameBytes)
 		qs = append(qs, q)
 	}
+
 	const rounds = 12 // some 25 MB
 	unsent := 0
 	for round := range rounds {
@@ -239,6 +262,7 @@ func TestServerThatDoesNotRead(t *testing.T) {
 		rs := b.ClaimBatch(ctx, qs)
 		took := time.Since(start)
 		cancel()
+
 		for i, r := range rs {
 			// Data that the proxy was reading when it stalled still gets through.
 			if (r.Err == nil && round == rounds-1) || errors.Is(r.Err, store.ErrInvalid) {
@@ -252,6 +276,7 @@ func TestServerThatDoesNotRead(t *testing.T) {
 			inconclusive.Fatalf(t, "round %d: a call with 100 ms took %v", round, took)
 		}
 	}
+
 	if unsent == 0 {
 		t.Error("every request was sent; either the server kept reading, or the kernel's buffers are larger than the test assumes")
 	}
@@ -262,17 +287,19 @@ func TestCanceledContextSendsNothing(t *testing.T) {
 	b := open(t, options(t))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
+
 	for i := range 5 {
 		q := claimOf("j", noon+int64(i))
 		if _, err := b.Claim(ctx, q); !errors.Is(err, store.ErrNotApplied) {
 			t.Errorf("claim: %v; want not applied", err)
 		}
 	}
+
 	if _, err := b.History(ctx, store.HistoryRequest{Job: "j", Limit: 1}); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("history: %v; want not applied", err)
 	}
 	if h := history(t, b, "j"); len(h) != 0 {
-		t.Errorf("%+v", h)
+		t.Errorf("history = %+v, want it empty", h)
 	}
 }
 
@@ -284,6 +311,7 @@ func TestRedialAfterUnknownServerError(t *testing.T) {
 	b.link.mu.Lock()
 	first := b.link.conn
 	b.link.mu.Unlock()
+
 	p.SendToClients(t, "-ERR 'Something New'\r\n")
 	await.Within(t, "another connection", 10*time.Second, func() bool {
 		b.link.mu.Lock()
@@ -293,6 +321,7 @@ func TestRedialAfterUnknownServerError(t *testing.T) {
 	if first.Status() != nats.CLOSED {
 		t.Fatalf("the first connection is %v; this test proves nothing", first.Status())
 	}
+
 	mustClaim(t, b, claimOf("j", noon+1), store.VerdictWon)
 	mustClaim(t, b, claimOf("j", noon), store.VerdictFinished)
 }

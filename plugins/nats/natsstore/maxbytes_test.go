@@ -46,13 +46,16 @@ func TestAccountRequiresLimit(t *testing.T) {
 			t.Fatalf("%v: %v; want the description of an empty store", o, err)
 		}
 		_, predicted, refused := strings.Cut(strings.Join(empty.Description.Warnings, "\n"), emptystore.CannotStart)
+
 		o["create"] = true
-		if _, err = tryAny(t, o); refused != (c.words != nil) || refused != (err != nil) {
+		_, err = tryAny(t, o)
+		if refused != (c.words != nil) || refused != (err != nil) {
 			t.Fatalf("%v: predicted %q, and the start returned %v", o, predicted, err)
 		}
 		backendtest.WantWords(t, predicted, c.words)
 		backendtest.WantWords(t, fmt.Sprint(err), c.words)
 	}
+
 	refusedWith(t, map[string]any{"url": url, "maxBytes": 1 << 20}, store.ErrInvalid, "set strategy to lease")
 }
 
@@ -73,7 +76,7 @@ func TestLimitNeedsKnownVersion(t *testing.T) {
 	}{{"2.10.22", 1, false}, {"2.10.23", 1, true}, {versionUnreported, 1, false}, {versionUnreported, noLimit, true}} {
 		err := errors.Join(checkLeaseServer(c.version, 1), checkLimitServer(c.version, &jetstream.StreamConfig{MaxBytes: c.maxBytes}))
 		if (err == nil) != c.ok {
-			t.Errorf("%+v: %v", c, err)
+			t.Errorf("version %q, maxBytes %d: error = %v; want accepted: %v", c.version, c.maxBytes, err, c.ok)
 		}
 	}
 }
@@ -90,6 +93,7 @@ func TestFullLeaseStream(t *testing.T) {
 		d, _ := openAny(t, o).Describe(t.Context())
 		return strings.Join(d.Warnings, "\n")
 	}
+
 	if got := warnings(map[string]any{"create": false}); strings.Contains(got, advice) || strings.Contains(got, emptystore.CannotStart) {
 		t.Errorf("an empty stream has the warnings %q", got)
 	}
@@ -107,12 +111,14 @@ func TestFullLeaseStream(t *testing.T) {
 			backendtest.WantWords(t, err.Error(), []string{"is full", advice})
 			break
 		}
+
 		won = append(won, q)
 		if err != nil || a.Verdict != store.VerdictWon || len(won) > 1000 {
 			t.Fatalf("claim %d: %+v, %v", len(won), a, err)
 		}
 		warned = warned || strings.Contains(warnings(map[string]any{"create": false}), advice)
 	}
+
 	if !warned {
 		t.Error("there was no warning before the stream was full")
 	}

@@ -44,7 +44,10 @@ var walkJobs = []string{"a", "A", "a ", "a.b", "*", "a\x00b", "a:b", "b", modelw
 func newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 	now := int64(noon)
 	w := modelwalk.NewClockless(t, p, model.Options{
-		Now:       func() time.Time { now++; return store.Time(now) },
+		Now: func() time.Time {
+			now++
+			return store.Time(now)
+		},
 		ClaimOnly: &model.ClaimOnly{Memory: store.Memory{Window: 5 * time.Minute}, NoClock: true},
 	})
 	w.Jobs = walkJobs
@@ -57,6 +60,7 @@ func newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 			}
 		}
 	}
+
 	o, namespace := options(t), freshNamespace()
 	for _, suffix := range []string{"", ":a"} { // Job "a:b" of the first must differ from job "b" of the second.
 		o["namespace"] = namespace + suffix

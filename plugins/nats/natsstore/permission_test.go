@@ -29,7 +29,11 @@ func TestPermissions(t *testing.T) {
 	user := func(name string, publish []string, subscribe string) string {
 		return fmt.Sprintf(`{user: %s, password: p, permissions: {publish: ["%s"], subscribe: ["%s"]}}`, name, strings.Join(publish, `", "`), subscribe)
 	}
-	users := []string{user("enough", requiredSubjects, "_INBOX.>"), user("deaf", requiredSubjects, "nothing"), user("own", requiredSubjects, "_INBOX_own.>")}
+	users := []string{
+		user("enough", requiredSubjects, "_INBOX.>"),
+		user("deaf", requiredSubjects, "nothing"),
+		user("own", requiredSubjects, "_INBOX_own.>"),
+	}
 	for i := range requiredSubjects {
 		users = append(users, user(fmt.Sprint("less", i), slices.Delete(slices.Clone(requiredSubjects), i, i+1), "_INBOX.>"))
 	}
@@ -46,13 +50,15 @@ func TestPermissions(t *testing.T) {
 		mustClaim(t, b, claimOf("j", noon), store.VerdictFinished)
 		mustFinish(t, b, finishOf(q, w.Token, store.OutcomeSuccess), true)
 		if h := history(t, b, "j"); len(h) != 1 {
-			t.Errorf("%+v", h)
+			t.Errorf("history = %+v, want one run", h)
 		}
+
 		// Once the streams exist, the permissions to create them are not needed.
 		for _, n := range []string{"less3", "less4", "less5"} {
 			open(t, as(s.ClientURL(), n))
 		}
 	})
+
 	for i, subject := range requiredSubjects {
 		t.Run("without "+subject, func(t *testing.T) {
 			t.Parallel()
@@ -64,6 +70,7 @@ func TestPermissions(t *testing.T) {
 			}
 		})
 	}
+
 	t.Run("inbox", func(t *testing.T) {
 		s := serverWithConfig(t, conf)
 		start := time.Now()
@@ -71,6 +78,7 @@ func TestPermissions(t *testing.T) {
 		if took := time.Since(start); took > 15*time.Second { // callTimeout is 2 s; the rest allows for a busy machine
 			inconclusive.Errorf(t, "it took %v", took)
 		}
+
 		o := as(s.ClientURL(), "own")
 		refusedWith(t, o, store.ErrNotApplied, "may not subscribe")
 		o["inboxPrefix"] = "_INBOX_own"
@@ -88,10 +96,12 @@ func TestPermissionsTakenWhileRunning(t *testing.T) {
 		_, err := b.Claim(t.Context(), claimOf("j", noon))
 		result <- err
 	}()
+
 	subject := b.settings.layout.slotSubject(eraOf(b), "j", noon)
 	awaitWaiting(t, b, subject)
 	p.SendToClients(t, fmt.Sprintf("-ERR 'Permissions Violation for Publish to %q'\r\n", "another.subject"))
 	p.SendToClients(t, fmt.Sprintf("-ERR 'Permissions Violation for Publish to %q'\r\n", subject))
+
 	select {
 	case err := <-result:
 		if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), subject) {

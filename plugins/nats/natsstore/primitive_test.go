@@ -24,6 +24,7 @@ func TestWhyNotMessageIDs(t *testing.T) {
 		}
 		return s, admin(t, s.ClientURL())
 	}
+
 	s, js := start()
 	// Limit the message count, as a single stream for both claims and history would have to.
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "ids", Subjects: []string{"ids"}, MaxMsgs: 3}); err != nil {
@@ -32,6 +33,7 @@ func TestWhyNotMessageIDs(t *testing.T) {
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "subjects", Subjects: []string{"subjects.*"}}); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	byID := func(js jetstream.JetStream, slot int, instance string) bool {
 		a, err := js.Publish(t.Context(), "ids", []byte(instance), jetstream.WithMsgID(fmt.Sprint(slot)))
 		if err != nil {
@@ -43,6 +45,7 @@ func TestWhyNotMessageIDs(t *testing.T) {
 		_, err := js.Publish(t.Context(), fmt.Sprint("subjects.", slot), []byte(instance), jetstream.WithExpectLastSequencePerSubject(0))
 		return err == nil
 	}
+
 	for slot := range 10 {
 		for _, claim := range []func(jetstream.JetStream, int, string) bool{byID, bySubject} {
 			if !claim(js, slot, "a") || claim(js, slot, "b") {
@@ -50,6 +53,7 @@ func TestWhyNotMessageIDs(t *testing.T) {
 			}
 		}
 	}
+
 	// A duplicate's response gives only the winner's sequence number, and that message may be
 	// deleted.
 	a, err := js.Publish(t.Context(), "ids", []byte("b"), jetstream.WithMsgID("0"))
@@ -65,7 +69,11 @@ func TestWhyNotMessageIDs(t *testing.T) {
 	s.Shutdown()
 	s.WaitForShutdown()
 	s, js = start()
-	defer func() { s.Shutdown(); s.WaitForShutdown() }()
+	defer func() {
+		s.Shutdown()
+		s.WaitForShutdown()
+	}()
+
 	if !byID(js, 0, "b") {
 		t.Error("by message id the slot is still taken after a restart")
 	}

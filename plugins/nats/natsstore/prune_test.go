@@ -27,27 +27,32 @@ func TestPruneLeavesNoMessage(t *testing.T) {
 		return s.CachedInfo().State
 	}
 	empty := state()
+
 	var q store.PruneRequest
 	for job, runs := range map[string]int{"buffered": 1, "flushed": 20} {
 		claim := dueClaim(job, "a")
 		for range runs {
-			claim.Slot, claim.ID = claim.Slot+1, store.NewClaimID()
+			claim.Slot++
+			claim.ID = store.NewClaimID()
 			token := mustClaimAny(t, b, claim, store.VerdictWon).Token
 			if _, err := b.Finish(t.Context(), finishOf(claim, token, store.OutcomeSuccess)); err != nil {
 				testerr.Fatal(t, err)
 			}
 			q.Before = max(q.Before, claim.Slot+1, int64(token)+1)
 		}
+
 		if _, err := store.PutControl(t.Context(), b, putOf(job)); err != nil {
 			testerr.Fatal(t, err)
 		}
 		q.Jobs = append(q.Jobs, store.PruneJob{Job: job, Record: store.ControlRecord{Key: job, Version: 1, Value: "{}"}})
 	}
 	full := state()
+
 	await.Until(t, "the server's clock to pass the runs", func() bool {
 		now, err := c.Now(t.Context())
 		return err == nil && now >= q.Before
 	})
+
 	if a, err := store.Prune(t.Context(), b, q); err != nil || slices.Max(a.Kept) != 0 {
 		t.Fatalf("%+v, %v; want all jobs pruned", a, err)
 	}
@@ -64,6 +69,7 @@ func TestPruneNamesMissingPermission(t *testing.T) {
 	if _, err := store.PutControl(t.Context(), openAny(t, o), putOf("j")); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	o["user"], o["create"] = "limited", false
 	job := store.PruneJob{Job: "j", Record: store.ControlRecord{Key: "j", Version: 1, Value: "{}"}}
 	_, err := store.Prune(t.Context(), openAny(t, o), store.PruneRequest{Before: 1, Jobs: []store.PruneJob{job}})
@@ -80,6 +86,7 @@ func TestJoinPagesMissesNoSubjectBesideDeletions(t *testing.T) {
 			list = append(list, fmt.Sprintf("%03d", i))
 		}
 		want := slices.Clone(list[deleted:])
+
 		got, err := joinPages(func(offset int) ([]string, int, error) {
 			page := list[min(offset, len(list)):min(offset+pageSize, len(list))]
 			total := len(list)

@@ -27,6 +27,7 @@ func TestCreateFalseChangesNothing(t *testing.T) {
 		}
 		return l
 	}
+
 	claims, copies := StreamNames("anarchon", o["namespace"].(string))
 	refusedWith(t, looking(), store.ErrNotApplied, "create=false", claims)
 	for _, stream := range []string{claims, copies} {
@@ -43,15 +44,24 @@ func TestCreateFalseChangesNothing(t *testing.T) {
 	if h := history(t, look, "j"); len(h) != 1 || h[0].Slot != noon {
 		t.Errorf("the history is %+v", h)
 	}
+
 	d, err := look.Describe(t.Context())
-	said := strings.Join(d.Warnings, "\n")
-	if err != nil || d.Memory.Window != 2*time.Minute || !strings.Contains(said, "can't start here") || !strings.Contains(said, "--max-age=630s") {
-		t.Errorf("window %v, %v, warnings\n%s", d.Memory.Window, err, said)
+	if err != nil {
+		t.Fatalf("Describe: %v", err)
 	}
+	if d.Memory.Window != 2*time.Minute {
+		t.Errorf("Window = %v, want that of the stream, 2m", d.Memory.Window)
+	}
+	warnings := strings.Join(d.Warnings, "\n")
+	if !strings.Contains(warnings, "can't start here") || !strings.Contains(warnings, "--max-age=630s") {
+		t.Errorf("Warnings = %q, want that a service can't start here, and the advice --max-age=630s", d.Warnings)
+	}
+
 	d, _ = open(t, looking("duplicateWindow", "2m")).Describe(t.Context())
 	if strings.Contains(strings.Join(d.Warnings, "\n"), "can't start here") {
 		t.Errorf("with the service's own options: %q", d.Warnings)
 	}
+
 	if after := streamState(t, js, claims) + streamState(t, js, copies); after != before {
 		t.Errorf("reading changed the streams from\n%s\nto\n%s", before, after)
 	}
@@ -74,6 +84,7 @@ func TestReadOnlyUser(t *testing.T) {
 	}
 	mustClaim(t, open(t, as("all")), claimOf("j", noon), store.VerdictWon)
 	refusedWith(t, as("looks"), store.ErrNotApplied, "may not publish", "anarchon.default.")
+
 	o := as("looks")
 	o["create"] = false
 	look := open(t, o)
@@ -81,7 +92,7 @@ func TestReadOnlyUser(t *testing.T) {
 		t.Errorf("the history is %+v", h)
 	}
 	if d, _ := look.Describe(t.Context()); !strings.Contains(strings.Join(d.Warnings, "\n"), `may not publish to "anarchon.default.`) {
-		t.Errorf("%q", d.Warnings)
+		t.Errorf("Warnings = %q, want one that names the denied subject", d.Warnings)
 	}
 
 	// Like certify, use a separate namespace and remove it afterwards.
@@ -89,12 +100,14 @@ func TestReadOnlyUser(t *testing.T) {
 	o["namespace"] = "default-certify"
 	b := open(t, o)
 	mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
-	editStream(t, admin(t, strings.Replace(s.ClientURL(), "//", "//all:p@", 1)), b.settings.layout.claims, func(c *jetstream.StreamConfig) { c.MaxAge = 3 * time.Minute })
+	js := admin(t, strings.Replace(s.ClientURL(), "//", "//all:p@", 1))
+	editStream(t, js, b.settings.layout.claims, func(c *jetstream.StreamConfig) { c.MaxAge = 3 * time.Minute })
 	for range 2 { // removing an empty namespace succeeds too
 		if err := newClaims(testEnv(t)).Remove(t.Context(), config(t, o)); err != nil {
 			testerr.Error(t, err)
 		}
 	}
+
 	o["create"] = false
 	refusedWith(t, o, store.ErrNotApplied, "there is no stream")
 }
@@ -108,9 +121,10 @@ func TestRemoveKeepsOtherStreams(t *testing.T) {
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: claims, Subjects: []string{claims}}); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	err := newClaims(testEnv(t)).Remove(t.Context(), config(t, o))
 	if err == nil || !strings.Contains(err.Error(), claims) || !strings.Contains(err.Error(), "another program") {
-		t.Errorf("%v", err)
+		t.Errorf("Remove = %v, want an error that attributes %s to another program", err, claims)
 	}
 	if _, err := js.Stream(t.Context(), claims); err != nil {
 		t.Errorf("another program's stream must still exist: %v", err)
@@ -131,6 +145,7 @@ func TestAccountFillsUp(t *testing.T) {
 	if w := said(); strings.Contains(w, "the account uses") {
 		t.Errorf("an empty account: %s", w)
 	}
+
 	js := admin(t, strings.Replace(s.ClientURL(), "//", "//u:p@", 1))
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "big", Subjects: []string{"big"}}); err != nil {
 		testerr.Fatal(t, err)
@@ -138,6 +153,7 @@ func TestAccountFillsUp(t *testing.T) {
 	if _, err := js.Publish(t.Context(), "big", make([]byte, 850_000)); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	if w := said(); !strings.Contains(w, "of the 1000000 bytes") {
 		t.Errorf("want a warning that the account is nearly full, got: %s", w)
 	}
@@ -148,6 +164,7 @@ func TestAccountFillsUp(t *testing.T) {
 func TestLeaseInAFullAccount(t *testing.T) {
 	s := serverWithConfig(t, `accounts: {A: {jetstream: {max_file: 20000, max_mem: 0}, users: [{user: u, password: p}]}}, jetstream: enabled`)
 	b := openAny(t, withLease(map[string]any{"url": s.ClientURL(), "user": "u", "password": "p", "callTimeout": "10s"}))
+
 	var err error
 	for n := 0; err == nil && n < 1000; n++ {
 		_, err = b.Claim(t.Context(), claimOf(fmt.Sprint("job-", n), time.Now().UnixMilli()))
@@ -155,6 +172,7 @@ func TestLeaseInAFullAccount(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), accountFull) {
 		t.Errorf("%v; want the account's limit named", err)
 	}
+
 	if u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"job-0"}}); err != nil || len(u.Runs) != 1 {
 		t.Errorf("the first run: %+v, %v", u, err)
 	}

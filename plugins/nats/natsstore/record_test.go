@@ -20,16 +20,33 @@ func TestRecordFormat(t *testing.T) {
 	q.Instance = "i\x00<1>"
 	q.HistorySize = 7
 	q.Fingerprint = "f"
+
 	got := string(claimRecord(&q).encode())
 	if want := strings.NewReplacer("<", `\u003c`, ">", `\u003e`).Replace(golden); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
+
 	r, err := decodeRecord([]byte(golden))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.ID != q.ID.String() || r.Instance != q.Instance || r.Reason != q.Reason || r.Status != store.StatusRunning || r.HistorySize != 7 || r.Fingerprint != "f" {
-		t.Errorf("%+v", r)
+	if r.ID != q.ID.String() {
+		t.Errorf("ID = %v, want %v", r.ID, q.ID)
+	}
+	if r.Instance != q.Instance {
+		t.Errorf("Instance = %q, want %q", r.Instance, q.Instance)
+	}
+	if r.Reason != q.Reason {
+		t.Errorf("Reason = %v, want %v", r.Reason, q.Reason)
+	}
+	if r.Status != store.StatusRunning {
+		t.Errorf("Status = %v, want running", r.Status)
+	}
+	if r.HistorySize != 7 {
+		t.Errorf("HistorySize = %d, want 7", r.HistorySize)
+	}
+	if r.Fingerprint != "f" {
+		t.Errorf("Fingerprint = %q, want f", r.Fingerprint)
 	}
 }
 
@@ -39,11 +56,13 @@ func TestRecordKeepsUnknownFields(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := &storedRecord{record: r, seq: 5, tok: 5, time: 1000}
 	w, recorded := decideFinish(s, &store.FinishRequest{Token: 5, Outcome: store.OutcomeFailed, Error: "new"})
 	if w == nil || !recorded {
 		t.Fatal("the finish writes nothing")
 	}
+
 	var got map[string]any
 	if err := json.Unmarshal(w.encode(), &got); err != nil {
 		t.Fatal(err)
@@ -51,7 +70,15 @@ func TestRecordKeepsUnknownFields(t *testing.T) {
 	if !strings.Contains(string(w.encode()), `"big":12345678901234567890`) {
 		t.Errorf("a big number changed: %s", w.encode())
 	}
-	want := map[string]any{"later": map[string]any{"a": []any{1.0, 2.0}}, "error": "new", "status": "failed", "token": 5.0, "startedAt": 1000.0, "instance": "i\x00<1>"}
+
+	want := map[string]any{
+		"later":     map[string]any{"a": []any{1.0, 2.0}},
+		"error":     "new",
+		"status":    "failed",
+		"token":     5.0,
+		"startedAt": 1000.0,
+		"instance":  "i\x00<1>",
+	}
 	for field, value := range want {
 		if fmt.Sprint(got[field]) != fmt.Sprint(value) {
 			t.Errorf("%s is %v; want %v", field, got[field], value)
@@ -64,8 +91,9 @@ func TestRecordKeepsUnknownFields(t *testing.T) {
 func TestRecordOfLaterReason(t *testing.T) {
 	r, err := decodeRecord([]byte(strings.Replace(golden, `"scheduled"`, `"whim"`, 1)))
 	if err != nil || r.Reason != store.ReasonScheduled {
-		t.Fatalf("%+v, %v", r, err)
+		t.Fatalf("decodeRecord = %+v, %v; want the reason scheduled", r, err)
 	}
+
 	r.Status = store.StatusSuccess
 	if got := string(r.encode()); !strings.Contains(got, `"reason":"whim"`) || !strings.Contains(got, `"status":"success"`) {
 		t.Errorf("written back as %s", got)
@@ -93,9 +121,26 @@ func FuzzDecodeRecord(f *testing.F) {
 		if err != nil {
 			return
 		}
+
 		again, err := decodeRecord(r.encode())
-		if err != nil || again.ID != r.ID || again.Instance != r.Instance || again.Status != r.Status || again.Token != r.Token || len(again.rawFields) < len(r.rawFields) {
-			t.Errorf("%s\nis written as %s, which reads %+v, %v", b, r.encode(), again, err)
+		if err != nil {
+			t.Fatalf("%s\nis written as %s, which cannot be read: %v", b, r.encode(), err)
+		}
+
+		if again.ID != r.ID {
+			t.Errorf("%s: ID after rewriting = %q, want %q", b, again.ID, r.ID)
+		}
+		if again.Instance != r.Instance {
+			t.Errorf("%s: Instance after rewriting = %q, want %q", b, again.Instance, r.Instance)
+		}
+		if again.Status != r.Status {
+			t.Errorf("%s: Status after rewriting = %v, want %v", b, again.Status, r.Status)
+		}
+		if again.Token != r.Token {
+			t.Errorf("%s: Token after rewriting = %v, want %v", b, again.Token, r.Token)
+		}
+		if len(again.rawFields) < len(r.rawFields) {
+			t.Errorf("%s: %d fields after rewriting, want at least %d", b, len(again.rawFields), len(r.rawFields))
 		}
 	})
 }
@@ -107,9 +152,11 @@ func FuzzParseStored(f *testing.F) {
 	f.Add([]byte(`{"stream":"s","seq":17}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := parseStored(b, lookup{"stream", "subject"})
-		if err == nil && s != nil && (s.record == nil || s.Status == 0) {
-			t.Errorf("%s is read as %+v", b, s)
+		found := err == nil && s != nil
+		if found && (s.record == nil || s.Status == 0) {
+			t.Errorf("%s is read as %+v; want a record with a status", b, s)
 		}
+
 		p := parseAck(reply{data: b})
 		if seq, ok := parsePlainAck(b); ok && decodeAck(b).seq != seq {
 			t.Errorf("%s is read as %d, and as %+v by the decoder", b, seq, decodeAck(b))

@@ -43,6 +43,7 @@ func TestServerRestartsWithoutData(t *testing.T) {
 				testerr.Fatal(t, err)
 			}
 			defer b.Close(context.Background())
+
 			o["create"] = false
 			reader := openAny(t, o)
 			read := func() error {
@@ -76,6 +77,7 @@ func TestServerRestartsWithoutData(t *testing.T) {
 			if n := warnings.Load(); n != 1 {
 				t.Errorf("%d warnings about the lost stream; want 1", n)
 			}
+
 			await.Success(t, "a read of the new stream", read)
 			o["create"] = true
 			requireUsable(t, "after the restart", b, o)
@@ -103,7 +105,9 @@ func testUnrelatedServers(t *testing.T, strategy string) {
 		}
 		return slices.Compact(found)
 	}
-	b, q := openAny(t, o), dueClaim("j", "a")
+
+	b := openAny(t, o)
+	q := dueClaim("j", "a")
 	mustClaimAny(t, b, q, store.VerdictWon)
 	q.ID = store.NewClaimID()
 	q.Instance = "b"
@@ -118,6 +122,7 @@ func testUnrelatedServers(t *testing.T, strategy string) {
 		}
 		return err != nil && strings.Contains(err.Error(), "in no cluster")
 	})
+
 	proxies[holder].SetUnreachable(false)
 	requireUsable(t, "after the server with the stream returned", b, o)
 	if found := holders(); !slices.Equal(found, []int{holder}) {
@@ -157,10 +162,12 @@ func TestStreamLostWhileMonitored(t *testing.T) {
 			t.Parallel()
 			s := ownServer(t, &server.Options{JetStream: true})
 			o := map[string]any{"url": s.ClientURL(), "strategy": strategy, "callTimeout": "1s"}
-			b, js := openAny(t, o), admin(t, s.ClientURL())
+			b := openAny(t, o)
+			js := admin(t, s.ClientURL())
 			if _, err := js.Conn().Subscribe("anarchon.>", func(*nats.Msg) {}); err != nil {
 				t.Fatal(err)
 			}
+
 			for name := range js.StreamNames(t.Context()).Name() {
 				if err := js.DeleteStream(t.Context(), name); err != nil {
 					testerr.Fatal(t, err)
@@ -177,10 +184,16 @@ func TestStreamLostOnSlowLink(t *testing.T) {
 	t.Parallel()
 	s := ownServer(t, &server.Options{JetStream: true})
 	slow := testproxy.Start(t, s.Addr().String(), func() (requests, responses testproxy.Filter) {
-		return func(data []byte) ([]byte, bool) { time.Sleep(50 * time.Millisecond); return data, false }, nil
+		delay := func(data []byte) ([]byte, bool) {
+			time.Sleep(50 * time.Millisecond)
+			return data, false
+		}
+		return delay, nil
 	})
 	o := map[string]any{"url": "nats://" + slow.Addr(), "callTimeout": "300ms"}
-	b, js := openAny(t, o), admin(t, s.ClientURL())
+	b := openAny(t, o)
+
+	js := admin(t, s.ClientURL())
 	for _, name := range []string{"anarchon_default_history", "anarchon_default_claims"} {
 		if err := js.DeleteStream(t.Context(), name); err != nil {
 			testerr.Fatal(t, err)

@@ -44,6 +44,7 @@ func TestBadOptions(t *testing.T) {
 	if err := os.WriteFile(junk, []byte("junk"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, c := range map[string]struct {
 		o     map[string]any
 		words []string
@@ -78,12 +79,13 @@ func TestURLIsNotRepeated(t *testing.T) {
 	for _, url := range []string{"http://u:secret@host", "nats://u:secret%zz@host", "nats://u:secret@:4222", "nats://u:secret@host/x", "secret://"} {
 		_, err := tryOpen(t, map[string]any{"url": url})
 		if err == nil || (strings.Contains(err.Error(), "secret") && url != "secret://") {
-			t.Errorf("%s: %v", url, err)
+			t.Errorf("%s: error = %v, want one without the password", url, err)
 		}
 	}
+
 	_, err := tryOpen(t, map[string]any{"url": "nats://u:secret@127.0.0.1:1"})
 	if err == nil || strings.Contains(err.Error(), "secret") {
-		t.Errorf("%v", err)
+		t.Errorf("unreachable server: error = %v, want one without the password", err)
 	}
 }
 
@@ -104,6 +106,7 @@ func TestUnreachable(t *testing.T) {
 			}
 		})
 	}
+
 	t.Run("the caller gives up", func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
@@ -115,6 +118,7 @@ func TestUnreachable(t *testing.T) {
 		} else if time.Since(start) > connectTimeout {
 			inconclusive.Errorf(t, "%v after %v", err, time.Since(start))
 		}
+
 		// End the background connection attempt, so that the leak check does not report it.
 		silent.Disconnect()
 	})
@@ -141,6 +145,7 @@ func TestAccountLimits(t *testing.T) {
 			C: {jetstream: {max_file: 4K}, users: [{user: c, password: p}]}
 		}`)
 	refusedWith(t, map[string]any{"url": s.ClientURL(), "user": "a", "password": "p"}, store.ErrNotApplied, "maximum number of streams", "two per namespace")
+
 	// A full store rejects new claims and keeps the existing ones.
 	b := open(t, map[string]any{"url": s.ClientURL(), "user": "c", "password": "p"})
 	var won []store.ClaimRequest
@@ -154,13 +159,14 @@ func TestAccountLimits(t *testing.T) {
 			break
 		}
 		if a.Verdict != store.VerdictWon {
-			t.Fatalf("%+v", a)
+			t.Fatalf("claim %d = %+v, want won", i, a)
 		}
 		won = append(won, q)
 	}
 	if len(won) == 0 || len(won) == 200 {
 		t.Fatalf("%d of 200 claims were won; want the store to fill up after some of them", len(won))
 	}
+
 	for _, q := range won {
 		mustClaim(t, b, q, store.VerdictWon) // again
 		other := claimOf("j", q.Slot)
@@ -197,7 +203,11 @@ func TestSetUpOutlivesConnection(t *testing.T) {
 	p := newProxy(t, o["url"].(string))
 	o["url"] = p.url()
 	var once sync.Once
-	f.serve("$JS.API.STREAM.INFO.*", func(*nats.Msg) string { once.Do(p.Disconnect); return "" })
+	f.serve("$JS.API.STREAM.INFO.*", func(*nats.Msg) string {
+		once.Do(p.Disconnect)
+		return ""
+	})
+
 	open(t, o)
 }
 
@@ -209,6 +219,7 @@ func streamState(t *testing.T, js jetstream.JetStream, stream string) string {
 	if err != nil {
 		return err.Error()
 	}
+
 	b, err := json.Marshal(s.CachedInfo().Config)
 	if err != nil {
 		t.Fatal(err)
@@ -226,11 +237,13 @@ func TestStreamsOfOthers(t *testing.T) {
 			if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{name + ".x"}}); err != nil {
 				testerr.Fatal(t, err)
 			}
+
 			before := streamState(t, js, name)
 			refusedWith(t, o, store.ErrNotApplied, name, "another program", "streamPrefix")
 			if after := streamState(t, js, name); after != before {
 				t.Errorf("the stream was\n%s\nand is\n%s", before, after)
 			}
+
 			if kind == "history" {
 				if got := streamState(t, js, strings.Replace(name, "history", "claims", 1)); !strings.Contains(got, "not found") {
 					t.Errorf("a claims stream was created although startup failed: %s", got)
@@ -238,20 +251,24 @@ func TestStreamsOfOthers(t *testing.T) {
 			}
 		}
 	})
+
 	t.Run("same subjects", func(t *testing.T) {
 		o := options(t)
 		name := "orders_" + o["namespace"].(string)
-		if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{"anarchon." + o["namespace"].(string) + ".>"}}); err != nil {
+		subjects := []string{"anarchon." + o["namespace"].(string) + ".>"}
+		if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: name, Subjects: subjects}); err != nil {
 			testerr.Fatal(t, err)
 		}
 		refusedWith(t, o, store.ErrNotApplied, name, "subjectPrefix")
 	})
+
 	t.Run("ours, with another streamPrefix", func(t *testing.T) {
 		o := options(t)
 		b := open(t, o)
 		o["streamPrefix"] = "other"
 		refusedWith(t, o, store.ErrNotApplied, b.settings.layout.claims, "streamPrefix")
 	})
+
 	t.Run("another namespace", func(t *testing.T) {
 		o := options(t)
 		b := open(t, o)
@@ -266,6 +283,7 @@ func TestNewerFormat(t *testing.T) {
 		o := options(t)
 		b := open(t, o)
 		mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
+
 		name := "anarchon_" + o["namespace"].(string) + "_" + kind
 		editStream(t, js, name, func(c *jetstream.StreamConfig) { c.Metadata[metaFormat] = "2" })
 		before := streamState(t, js, name)
@@ -273,16 +291,22 @@ func TestNewerFormat(t *testing.T) {
 		if after := streamState(t, js, name); after != before {
 			t.Errorf("the stream was\n%s\nand is\n%s", before, after)
 		}
+
 		editStream(t, js, name, func(c *jetstream.StreamConfig) { c.Metadata[metaFormat] = "two" })
 		refusedWith(t, o, store.ErrNotApplied, "two")
+
 		// Metadata that a later version added must be preserved.
 		editStream(t, js, name, func(c *jetstream.StreamConfig) {
-			c.Metadata[metaFormat], c.Metadata["anarchon.later"] = "1", "kept"
+			c.Metadata[metaFormat] = "1"
+			c.Metadata["anarchon.later"] = "kept"
 		})
 		open(t, o)
 		s, err := js.Stream(t.Context(), name)
-		if err != nil || s.CachedInfo().Config.Metadata["anarchon.later"] != "kept" {
-			t.Errorf("%+v, %v", s, err)
+		if err != nil {
+			t.Fatalf("stream %s: %v", name, err)
+		}
+		if got := s.CachedInfo().Config.Metadata["anarchon.later"]; got != "kept" {
+			t.Errorf("stream %s: metadata anarchon.later = %q, want kept", name, got)
 		}
 	}
 }
@@ -295,13 +319,32 @@ func TestDescribe(t *testing.T) {
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
-	if d.Kind != store.KindClaimOnly || d.Memory != (store.Memory{Window: 7 * time.Minute}) || d.Clock != store.ClockNone || !d.Fenced || !d.History || d.Format != 1 {
-		t.Errorf("%+v", d)
+
+	if d.Kind != store.KindClaimOnly {
+		t.Errorf("Kind = %v, want claim-only", d.Kind)
 	}
+	if want := (store.Memory{Window: 7 * time.Minute}); d.Memory != want {
+		t.Errorf("Memory = %+v, want %+v", d.Memory, want)
+	}
+	if d.Clock != store.ClockNone {
+		t.Errorf("Clock = %v, want none", d.Clock)
+	}
+	if !d.Fenced {
+		t.Error("Fenced = false, want true")
+	}
+	if !d.History {
+		t.Error("History = false, want true")
+	}
+	if d.Format != 1 {
+		t.Errorf("Format = %d, want 1", d.Format)
+	}
+
 	// A job whose MaxLate exceeds the window is refused with an error that names duplicateWindow.
-	if _, _, err := core.CheckTiming(core.Timing{MaxLate: 7 * time.Minute}, time.Hour, d); err == nil || !strings.Contains(err.Error(), "(duplicateWindow)") {
-		t.Errorf("%v", err)
+	_, _, err = core.CheckTiming(core.Timing{MaxLate: 7 * time.Minute}, time.Hour, d)
+	if err == nil || !strings.Contains(err.Error(), "(duplicateWindow)") {
+		t.Errorf("CheckTiming = %v, want an error that names duplicateWindow", err)
 	}
+
 	words := func(d store.Description) string { return strings.Join(d.Warnings, "\n") }
 	for _, w := range []string{"sync_interval: always", "replicas"} {
 		if !strings.Contains(words(d), w) {
@@ -311,12 +354,14 @@ func TestDescribe(t *testing.T) {
 	if strings.Contains(words(d), "memory") {
 		t.Errorf("a stream on disk:\n%s", words(d))
 	}
+
 	o = options(t)
 	o["storage"] = "memory"
 	d, _ = open(t, o).Describe(t.Context())
 	if !strings.Contains(words(d), "is stored in memory") {
 		t.Errorf("a stream in memory:\n%s", words(d))
 	}
+
 	again, _ := open(t, o).Describe(t.Context())
 	if !reflect.DeepEqual(d, again) {
 		t.Errorf("two instances describe\n%+v\n%+v", d, again)
@@ -341,6 +386,7 @@ func serverWithConfigFile(t *testing.T, file, text string) *server.Server {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	o, err := server.ProcessConfigFile(file)
 	if err != nil {
 		t.Fatal(err)

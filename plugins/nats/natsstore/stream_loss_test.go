@@ -29,6 +29,7 @@ func TestStreamsRemoved(t *testing.T) {
 		last = mustClaim(t, a, claimOf("j", noon+i), store.VerdictWon)
 		mustClaim(t, b, claimOf("j", noon+i), store.VerdictFinished)
 	}
+
 	l := &a.settings.layout
 	remove := func() {
 		t.Helper()
@@ -38,6 +39,7 @@ func TestStreamsRemoved(t *testing.T) {
 			}
 		}
 	}
+
 	// Each kind of operation reports the missing stream as not applied, and the next operation
 	// succeeds.
 	for name, verb := range map[string]func() error{
@@ -58,11 +60,13 @@ func TestStreamsRemoved(t *testing.T) {
 		if err := verb(); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "gone") {
 			t.Errorf("%s without streams: %v", name, err)
 		}
+
 		w := mustClaim(t, a, claimOf("j", noon), store.VerdictWon)
 		if w.Token <= last.Token {
 			t.Errorf("%s: token %d after %d", name, w.Token, last.Token)
 		}
 		last = w
+
 		// b still uses the old era, and must not be granted an old token.
 		_, err := b.Claim(t.Context(), claimOf("j", noon+1))
 		if !errors.Is(err, store.ErrNotApplied) {
@@ -75,6 +79,7 @@ func TestStreamsRemoved(t *testing.T) {
 		}
 		last = w
 	}
+
 	// If only the history stream is deleted, it is refilled from the claims stream.
 	if err := js.DeleteStream(t.Context(), l.history); err != nil {
 		testerr.Fatal(t, err)
@@ -83,8 +88,9 @@ func TestStreamsRemoved(t *testing.T) {
 		t.Errorf("history without its stream: %v", err)
 	}
 	if h := history(t, a, "j"); len(h) != 2 || h[0].Token != last.Token {
-		t.Errorf("%+v", h)
+		t.Errorf("history = %+v, want two runs, the newest with token %d", h, last.Token)
 	}
+
 	// The claims stream is not recreated alone, because the server would not copy its first
 	// messages.
 	if err := js.DeleteStream(t.Context(), l.claims); err != nil {
@@ -109,11 +115,13 @@ func TestMemoryIsLost(t *testing.T) {
 	o := map[string]any{"url": s.ClientURL(), "storage": "memory"}
 	b := open(t, o)
 	first := mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
+
 	awaitReconnect(t, b, func() {
 		s.Shutdown()
 		s.WaitForShutdown()
 		ownServer(t, so)
 	})
+
 	awaitClaim(t, b, claimOf("k", noon))
 	if again := mustClaim(t, b, claimOf("j", noon), store.VerdictWon); again.Token <= first.Token {
 		t.Errorf("token %d after %d", again.Token, first.Token)
@@ -129,6 +137,7 @@ func TestSubjectsTakenOver(t *testing.T) {
 	if err := js.DeleteStream(t.Context(), b.settings.layout.claims); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	nc, err := nats.Connect(fakes.ClientURL())
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -136,16 +145,18 @@ func TestSubjectsTakenOver(t *testing.T) {
 	defer nc.Close()
 	r, err := nc.Request("$JS.API.STREAM.CREATE.other", []byte(`{"name":"other","subjects":["anarchon.>"]}`), 5*time.Second)
 	if err != nil || strings.Contains(string(r.Data), `"error"`) {
-		t.Fatal(r, err)
+		t.Fatalf("creating the other stream: %v, %v", r, err)
 	}
+
 	_, err = b.Claim(t.Context(), claimOf("j", noon))
 	if err == nil || errors.Is(err, store.ErrInvalid) {
-		t.Errorf("%v", err)
+		t.Errorf("first claim: error = %v, want one other than ErrInvalid", err)
 	}
+
 	// The next claim must fail too.
 	_, err = b.Claim(t.Context(), claimOf("j", noon))
 	if !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("%v", err)
+		t.Errorf("second claim: error = %v, want ErrNotApplied", err)
 	}
 }
 
@@ -157,18 +168,22 @@ func TestUnknownFields(t *testing.T) {
 	q := claimOf("j", noon)
 	r := claimRecord(&q)
 	r.rawFields = map[string]json.RawMessage{"priority": json.RawMessage(`{"level":9007199254740993}`), "note": json.RawMessage(`"kept"`)}
-	p := b.publish(t.Context(), []request{conditionalPublish(b.settings.layout.slotSubject(eraOf(b), "j", noon), 0, b.settings.layout.claims, r.encode())})[0]
+	subject := b.settings.layout.slotSubject(eraOf(b), "j", noon)
+	p := b.publish(t.Context(), []request{conditionalPublish(subject, 0, b.settings.layout.claims, r.encode())})[0]
 	if p.err != nil || p.refusal != nil {
-		t.Fatalf("%+v", p)
+		t.Fatalf("publish = %+v, want the record stored", p)
 	}
+
 	w := mustClaim(t, b, q, store.VerdictWon)
 	mustClaim(t, b, claimOf("j", noon), store.VerdictFinished)
 	if h := history(t, b, "j"); len(h) != 1 || h[0].Token != w.Token {
-		t.Errorf("%+v", h)
+		t.Errorf("history = %+v, want one run with token %d", h, w.Token)
 	}
+
 	f := finishOf(q, w.Token, store.OutcomeFailed)
 	f.Error = "why"
 	mustFinish(t, b, f, true)
+
 	for _, stream := range []string{b.settings.layout.claims, b.settings.layout.history} {
 		var last lookupResult
 		await.Within(t, "the outcome is in "+stream, 10*time.Second, func() bool {
@@ -187,9 +202,11 @@ func TestPausedServer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a container")
 	}
+
 	c := startContainer(t, "nats-2.15")
 	o := map[string]any{"url": "nats://" + c.Addr(), "callTimeout": "2s"}
 	b := open(t, o)
+
 	if err := c.Pause(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -203,6 +220,7 @@ func TestPausedServer(t *testing.T) {
 	if took := time.Since(start); took > 10*time.Second { // nothing else ends it before core's own limit
 		inconclusive.Errorf(t, "a call of 2 s took %v", took)
 	}
+
 	if err := c.Resume(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -211,6 +229,6 @@ func TestPausedServer(t *testing.T) {
 		mustClaim(t, b, q, store.VerdictWon)
 	}
 	if h := history(t, b, "j"); len(h) != 2 {
-		t.Errorf("%+v", h)
+		t.Errorf("history = %+v, want two runs", h)
 	}
 }

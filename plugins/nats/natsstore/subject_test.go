@@ -34,6 +34,7 @@ func TestEscapedNamesAreDistinct(t *testing.T) {
 		if !tokenChars.MatchString(subjectToken(name)) {
 			t.Errorf("subjectToken(%q) = %q", name, subjectToken(name))
 		}
+
 		if was, twice := streams[l.claims]; twice {
 			t.Errorf("namespaces %q and %q have the stream %q", was, name, l.claims)
 		}
@@ -41,6 +42,7 @@ func TestEscapedNamesAreDistinct(t *testing.T) {
 		if !assetChars.MatchString(streamNamePart(name)) || len(l.history) > 255 {
 			t.Errorf("streamNamePart(%.40q) = %q, stream %q", name, streamNamePart(name), l.history)
 		}
+
 		if e, slot, ok := parseSubject(subject); !ok || slot != -5 || e != 77 {
 			t.Errorf("parseSubject(%q) = %v, %d, %v", subject, e, slot, ok)
 		}
@@ -58,11 +60,18 @@ func TestEscapedNamesAreDistinct(t *testing.T) {
 
 func TestLayout(t *testing.T) {
 	got := newLayout("anarchon", "svc.jobs", "Billing 2")
-	want := layout{claims: "anarchon_=42illing=202_claims", history: "anarchon_=42illing=202_history", lease: "anarchon_=42illing=202_lease", root: "svc.jobs.Billing=202."}
+	want := layout{
+		claims:  "anarchon_=42illing=202_claims",
+		history: "anarchon_=42illing=202_history",
+		lease:   "anarchon_=42illing=202_lease",
+		root:    "svc.jobs.Billing=202.",
+	}
 	if got != want {
 		t.Errorf("got %+v\nwant %+v", got, want)
 	}
-	if s, want := got.slotSubject(1796064537798, "invoices/nightly.v2", noon), "svc.jobs.Billing=202.1796064537798.invoices/nightly=2Ev2.1790000000000"; s != want {
+
+	s := got.slotSubject(1796064537798, "invoices/nightly.v2", noon)
+	if want := "svc.jobs.Billing=202.1796064537798.invoices/nightly=2Ev2.1790000000000"; s != want {
 		t.Errorf("slot: %q; want %q", s, want)
 	}
 }
@@ -92,15 +101,19 @@ func FuzzToken(f *testing.F) {
 }
 
 func TestParseSubject(t *testing.T) {
-	for _, s := range []string{"", "a", "a.b", "a.b.c", "a.0.j.5", "a.-1.j.5", "a.07.j.5", "a.7.j.x", "a.7.j.", "a.9007199254740993.j.5", "a.7.j.99999999999999999999"} {
+	for _, s := range []string{
+		"", "a", "a.b", "a.b.c", "a.0.j.5", "a.-1.j.5", "a.07.j.5", "a.7.j.x", "a.7.j.",
+		"a.9007199254740993.j.5", "a.7.j.99999999999999999999",
+	} {
 		if e, slot, ok := parseSubject(s); ok {
-			t.Errorf("%q: %v, %d", s, e, slot)
+			t.Errorf("parseSubject(%q) = %v, %d; want it rejected", s, e, slot)
 		}
 	}
+
 	l := newLayout("p", "s", "n")
 	for _, s := range []string{"", "s.n.7.*", "s.n.>", "s.n.x.*.*", "s.m.7.*.*", "s.n.7.7.*.*", "s.n.007.*.*"} {
 		if e, ok := l.parseEraFilter(s); ok {
-			t.Errorf("%q: %v", s, e)
+			t.Errorf("parseEraFilter(%q) = %v, want it rejected", s, e)
 		}
 	}
 }
@@ -116,8 +129,14 @@ func TestLaterEraCounts(t *testing.T) {
 	for range messages { // the server lists them in any order
 		messages = append(messages[1:], messages[0])
 		runs := l.groupRunsByJob(messages)["j"]
-		if len(runs) != 2 || runs[0].lookup != (lookup{l.claims, "a.ns.2000.j.8"}) || runs[1].subject != "a.ns.3000.j.7" {
-			t.Fatalf("%v", runs)
+		if len(runs) != 2 {
+			t.Fatalf("runs = %v, want two", runs)
+		}
+		if want := (lookup{l.claims, "a.ns.2000.j.8"}); runs[0].lookup != want {
+			t.Fatalf("lookup of the first run = %v, want %v", runs[0].lookup, want)
+		}
+		if want := "a.ns.3000.j.7"; runs[1].subject != want {
+			t.Fatalf("subject of the second run = %q, want %q", runs[1].subject, want)
 		}
 	}
 }

@@ -21,18 +21,22 @@ func TestTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	pool := x509.NewCertPool()
 	b, err := os.ReadFile(cert)
 	if err != nil || !pool.AppendCertsFromPEM(b) {
 		t.Fatal(err)
 	}
+
 	secure := &tls.Config{Certificates: []tls.Certificate{pair}}
 	mutual := &tls.Config{Certificates: []tls.Certificate{pair}, ClientCAs: pool, ClientAuth: tls.RequireAndVerifyClientCert}
 	plainURL := ownServer(t, &server.Options{JetStream: true}).ClientURL()
 	url := ownServer(t, &server.Options{JetStream: true, TLS: true, TLSConfig: secure, TLSTimeout: 5}).ClientURL()
 	mutualURL := ownServer(t, &server.Options{JetStream: true, TLS: true, TLSConfig: mutual, TLSTimeout: 5, TLSVerify: true}).ClientURL()
 	firstURL := ownServer(t, &server.Options{JetStream: true, TLS: true, TLSConfig: secure, TLSTimeout: 5, TLSHandshakeFirst: true}).ClientURL()
-	url, mutualURL, firstURL = asTLS(url), asTLS(mutualURL), asTLS(firstURL)
+	url = asTLS(url)
+	mutualURL = asTLS(mutualURL)
+	firstURL = asTLS(firstURL)
 
 	for name, o := range map[string]map[string]any{
 		"authority":      {"url": url, "caFile": cert},
@@ -45,11 +49,13 @@ func TestTLS(t *testing.T) {
 			b := open(t, o)
 			mustClaim(t, b, claimOf(name, noon), store.VerdictWon)
 			d, _ := b.Describe(t.Context())
-			if warned := strings.Contains(strings.Join(d.Warnings, " "), "insecureSkipVerify"); warned != (name == "not verified") {
-				t.Errorf("%q", d.Warnings)
+			warned := strings.Contains(strings.Join(d.Warnings, " "), "insecureSkipVerify")
+			if want := name == "not verified"; warned != want {
+				t.Errorf("Warnings = %q; want one about insecureSkipVerify: %v", d.Warnings, want)
 			}
 		})
 	}
+
 	for name, c := range map[string]struct {
 		o    map[string]any
 		want string
@@ -73,6 +79,7 @@ func TestRenewedCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	shown := make(chan string, 10) // certificates that the client presented
 	secure := &tls.Config{
 		Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAnyClientCert,
@@ -81,10 +88,12 @@ func TestRenewedCertificate(t *testing.T) {
 			return nil
 		},
 	}
+
 	url := asTLS(ownServer(t, &server.Options{JetStream: true, TLS: true, TLSConfig: secure, TLSTimeout: 5}).ClientURL())
 	clientCert, clientKey := backendtest.SelfSignedFiles(t, dir, "client")
 	b := open(t, map[string]any{"url": url, "caFile": cert, "certFile": clientCert, "keyFile": clientKey})
 	first := <-shown
+
 	backendtest.SelfSignedFiles(t, dir, "client")
 	awaitReconnect(t, b, func() {
 		if err := b.link.conn.ForceReconnect(); err != nil {

@@ -50,6 +50,7 @@ func requireUsable(t *testing.T, when string, running storekit.Backend, o map[st
 			if err != nil || o["strategy"] != strategyLease {
 				return err
 			}
+
 			if _, err := store.PutControl(t.Context(), b, putOf(q.Job)); err != nil {
 				return err
 			}
@@ -61,15 +62,18 @@ func requireUsable(t *testing.T, when string, running storekit.Backend, o map[st
 		})
 		return q
 	}
+
 	q := use("the running", running)
 	var opened storekit.Backend
 	await.Success(t, "a new backend to open "+when, func() (err error) {
-		if opened, err = openWithFiles(t, o); err != nil && !errors.Is(err, store.ErrUnavailable) {
+		opened, err = openWithFiles(t, o)
+		if err != nil && !errors.Is(err, store.ErrUnavailable) {
 			t.Fatalf("%s: the running backend works, but a new one fails: %v", when, err)
 		}
 		return err
 	})
 	defer opened.Close(context.Background())
+
 	q.ID = store.NewClaimID()
 	q.Instance = "other"
 	if a := await.Answer(t, opened.Claim, q); a.Verdict == store.VerdictWon {
@@ -95,6 +99,7 @@ func TestTemporaryConditionsAreUnavailable(t *testing.T) {
 				testerr.Fatal(t, err)
 			}
 			defer b.link.close()
+
 			_, refusal := b.lookUpStream(t.Context(), set.layout.claims)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond) // instead of setUpTimeout
 			defer cancel()
@@ -120,6 +125,7 @@ func TestStartBeforeJetStream(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer c.Close()
+
 			if err := s.EnableJetStream(&server.JetStreamConfig{StoreDir: t.TempDir()}); err != nil {
 				t.Fatal(err)
 			}
@@ -142,6 +148,7 @@ func TestServerIsReplaced(t *testing.T) {
 		}
 		return ownServer(t, &server.Options{JetStream: true, Port: at, TLS: true, TLSTimeout: 5, TLSConfig: &tls.Config{Certificates: []tls.Certificate{pair}}})
 	}
+
 	s := start("first")
 	p := newProxy(t, s.Addr().String())
 	url := backendtest.NewSecret(t, asTLS(p.url()))
@@ -171,10 +178,12 @@ func TestPermissionGrantedLater(t *testing.T) {
 		return fmt.Sprintf(`jetstream: {store_dir: %q}, authorization: {users: [{user: admin, password: p},
 			{user: u, password: p, permissions: {publish: ["%s"], subscribe: "_INBOX.>"}}]}`, dir, strings.Join(append(subjects, leaseReadSubjects...), `", "`))
 	}
+
 	s := serverWithConfigFile(t, file, conf())
 	openAny(t, withLease(map[string]any{"url": s.ClientURL(), "user": "admin", "password": "p"}))
 	o := withLease(map[string]any{"url": s.ClientURL(), "user": "u", "password": "p", "create": false})
 	b := openAny(t, o)
+
 	reconfigure(t, s, file, conf(leaseWriteSubjects...))
 	requireUsable(t, "with the permission to write", b, o)
 }
@@ -185,9 +194,12 @@ func TestPermissionsInOwnDomain(t *testing.T) {
 	subjects := `"` + strings.Join(requiredSubjects, `", "`) + `"`
 	s := serverWithConfig(t, fmt.Sprintf(`jetstream: {domain: hub}, authorization: {users: [
 		{user: plain, password: p, permissions: {publish: [%s], subscribe: "_INBOX.>"}},
-		{user: prefixed, password: p, permissions: {publish: [%s], subscribe: "_INBOX.>"}}]}`, subjects, strings.ReplaceAll(subjects, "$JS.API", "$JS.hub.API")))
+		{user: prefixed, password: p, permissions: {publish: [%s], subscribe: "_INBOX.>"}}]}`,
+		subjects, strings.ReplaceAll(subjects, "$JS.API", "$JS.hub.API")))
+
 	o := map[string]any{"url": s.ClientURL(), "domain": "hub", "user": "plain", "password": "p"}
 	mustClaim(t, open(t, o), claimOf("j", noon), store.VerdictWon)
+
 	o["user"] = "prefixed"
 	refusedWith(t, o, store.ErrNotApplied, `may not publish to "$JS.API.STREAM.INFO.`)
 }

@@ -21,11 +21,13 @@ func TestHistorySize(t *testing.T) {
 	quiet := claimOf("quiet", noon)
 	quiet.HistorySize = 1
 	mustClaim(t, b, quiet, store.VerdictWon)
+
 	// A new stream takes a moment until copying begins.
 	await.Within(t, "the server copies", 10*time.Second, func() bool {
 		slots, err := b.api.subjects(t.Context(), b.settings.layout.history, b.settings.layout.jobFilter("quiet"))
 		return err == nil && len(slots) == 1
 	})
+
 	next := int64(0) // slot of the busy job
 	run := func(n int64, size int) {
 		for end := next + n; next < end; next++ {
@@ -47,8 +49,10 @@ func TestHistorySize(t *testing.T) {
 			}
 		}
 	}
+
 	run(60, 20)
 	newest(20)
+
 	kept := func(size int) {
 		t.Helper()
 		most := size + 2*trimSlack(size) // doubled, because messages that are still being copied are not trimmed
@@ -65,14 +69,17 @@ func TestHistorySize(t *testing.T) {
 		})
 	}
 	kept(20)
+
 	run(1, 3)
 	newest(3)
 	run(39, 25)
 	newest(25)
 	kept(25)
+
 	if h := history(t, b, "quiet"); len(h) != 1 {
 		t.Errorf("the history of job quiet is %+v; want 1 attempt", h)
 	}
+
 	// Trimming the history must not make a slot claimable again.
 	for slot := range next {
 		mustClaim(t, b, claimOf("busy", noon+slot), store.VerdictFinished)
@@ -88,8 +95,10 @@ func TestPageBeyondHistorySize(t *testing.T) {
 	short := claimOf("j", noon+5000)
 	short.HistorySize = 2
 	mustClaim(t, b, short, store.VerdictWon)
-	if a, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 5, Page: strconv.FormatInt(noon+20, 10)}); err != nil || len(a.Attempts) != 0 || a.Next != "" {
-		t.Errorf("%+v, %v", a, err)
+
+	a, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 5, Page: strconv.FormatInt(noon+20, 10)})
+	if err != nil || len(a.Attempts) != 0 || a.Next != "" {
+		t.Errorf("History = %+v, %v; want an empty last page", a, err)
 	}
 }
 
@@ -105,6 +114,7 @@ func TestTrimmer(t *testing.T) {
 		trims <- trimJob{job, size}
 		return errors.New("no")
 	})
+
 	for _, job := range []trimJob{{"a", 5}, {"b", 500}, {"a", 7}} {
 		await.Within(t, fmt.Sprint(job), 10*time.Second, func() bool {
 			tr.onGrant(job.name, job.size)
@@ -116,6 +126,7 @@ func TestTrimmer(t *testing.T) {
 			}
 		})
 	}
+
 	tr.close()
 	for range 100 * trimSlack(1) {
 		tr.onGrant("c", 1) // must not block after close
@@ -130,6 +141,7 @@ func TestLongHistory(t *testing.T) {
 	o["namespace"] = o["namespace"].(string) + strings.Repeat(".", 150)
 	b := open(t, o)
 	job := strings.Repeat("*", store.MaxNameBytes)
+
 	const runs = 3000
 	for from := int64(0); from < runs; from += 500 {
 		var qs []store.ClaimRequest
@@ -140,10 +152,11 @@ func TestLongHistory(t *testing.T) {
 		}
 		for i, r := range b.ClaimBatch(t.Context(), qs) {
 			if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
-				t.Fatalf("%d: %+v", i, r)
+				t.Fatalf("claim %d = %+v, want won", i, r)
 			}
 		}
 	}
+
 	q := store.HistoryRequest{Job: job, Limit: store.MaxHistory}
 	next := noon + int64(runs)
 	for {
@@ -154,12 +167,14 @@ func TestLongHistory(t *testing.T) {
 		if len(a.Attempts) > maxPage {
 			t.Fatalf("a page of %d", len(a.Attempts))
 		}
+
 		for _, at := range a.Attempts {
 			next--
 			if at.Slot != next {
 				t.Fatalf("slot %d; want %d", at.Slot-noon, next-noon)
 			}
 		}
+
 		if a.Next == "" {
 			break
 		}

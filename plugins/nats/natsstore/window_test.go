@@ -36,6 +36,7 @@ func windowEdges(t *testing.T, window time.Duration) bool {
 		q.HistorySize = 1 // must not matter
 		return q
 	}
+
 	called := time.Now()
 	first := newClaim(0)
 	w := mustClaim(t, a, first, store.VerdictWon)
@@ -44,12 +45,14 @@ func windowEdges(t *testing.T, window time.Duration) bool {
 		w := mustClaim(t, a, q, store.VerdictWon)
 		mustFinish(t, a, finishOf(q, w.Token, store.OutcomeSuccess), true)
 	}
+
 	time.Sleep(time.Until(called.Add(window - window/4)))
 	refused := b.ClaimBatch(t.Context(), []store.ClaimRequest{newClaim(0), newClaim(1), newClaim(50)})
 	again, err := b.Claim(t.Context(), first)
 	if time.Since(called) > window {
 		return false
 	}
+
 	for i, r := range refused {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictFinished {
 			t.Errorf("before the window ends, a claim of slot %d returned %+v; want verdict finished", i, r)
@@ -58,6 +61,7 @@ func windowEdges(t *testing.T, window time.Duration) bool {
 	if err != nil || again != w {
 		t.Errorf("the winner again: %+v, %v; want %+v", again, err, w)
 	}
+
 	// The slot must expire eventually, as Describe declares. The server removes expired messages
 	// only periodically.
 	var second store.ClaimAnswer
@@ -66,6 +70,7 @@ func windowEdges(t *testing.T, window time.Duration) bool {
 		second, err = b.Claim(t.Context(), newClaim(0))
 		return err == nil && second.Verdict == store.VerdictWon
 	})
+
 	passed := time.Since(called)
 	if passed < window {
 		t.Errorf("the store forgot the slot after %v, before its memory window of %v ended", passed, window)
@@ -84,20 +89,31 @@ func TestLongRuns(t *testing.T) {
 	o := options(t)
 	o["duplicateWindow"] = "3s" // plus a margin of 1 s; the last claim below must fall within it
 	a, b := open(t, o), open(t, o)
+
 	long := claimOf("j", noon)
 	failed := claimOf("j", noon+1)
 	taken := claimOf("j", noon+2)
 	wl := mustClaim(t, a, long, store.VerdictWon)
 	wf := mustClaim(t, a, failed, store.VerdictWon)
 	wt := mustClaim(t, a, taken, store.VerdictWon)
+
 	await.Within(t, "the claims stream has forgotten", 30*time.Second, func() bool {
 		slots, err := b.api.subjects(t.Context(), b.settings.layout.claims, b.settings.layout.jobFilter("j"))
 		return err == nil && len(slots) == 0
 	})
 	h := history(t, b, "j")
-	if len(h) != 3 || h[0].Token != wt.Token || h[1].Token != wf.Token || h[2].Token != wl.Token || h[2].Status != store.StatusRunning || h[2].StartedAt == 0 {
-		t.Fatalf("%+v", h)
+	if len(h) != 3 {
+		t.Fatalf("history = %+v, want three runs", h)
 	}
+	for i, want := range []store.Token{wt.Token, wf.Token, wl.Token} {
+		if h[i].Token != want {
+			t.Fatalf("run %d: Token = %d, want %d", i, h[i].Token, want)
+		}
+	}
+	if h[2].Status != store.StatusRunning || h[2].StartedAt == 0 {
+		t.Fatalf("the long run is %+v, want it running with a start time", h[2])
+	}
+
 	// Another instance wins the expired slot, so the first instance's finish is not recorded.
 	next := claimOf("j", taken.Slot)
 	next.Instance = "b"
@@ -111,16 +127,21 @@ func TestLongRuns(t *testing.T) {
 	mustFinish(t, a, finishOf(long, wl.Token, store.OutcomeSuccess), true)
 	mustFinish(t, a, finishOf(long, wl.Token, store.OutcomeFailed), false)
 	mustFinish(t, a, finishOf(failed, wf.Token, store.OutcomeFailed), true)
+
 	h = history(t, b, "j")
 	want := []store.Status{store.StatusSuccess, store.StatusFailed, store.StatusSuccess}
 	for i, at := range h {
-		if at.Status != want[i] || at.EndedAt < at.StartedAt || at.StartedAt == 0 {
-			t.Errorf("%+v; want %v", at, want[i])
+		if at.Status != want[i] {
+			t.Errorf("run %d: Status = %v, want %v", i, at.Status, want[i])
+		}
+		if at.EndedAt < at.StartedAt || at.StartedAt == 0 {
+			t.Errorf("run %d: StartedAt = %d, EndedAt = %d; want both set, in order", i, at.StartedAt, at.EndedAt)
 		}
 	}
 	if h[0].Instance != "b" || h[0].Token != wn.Token {
 		t.Errorf("%+v; want the second runner's", h[0])
 	}
+
 	// The finish keeps the slot taken for another window.
 	mustClaim(t, b, claimOf("j", long.Slot), store.VerdictFinished)
 }
