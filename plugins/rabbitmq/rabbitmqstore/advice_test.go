@@ -23,7 +23,10 @@ func TestAdvice(t *testing.T) {
 			testerr.Fatal(t, err)
 		}
 	}
-	startError := func() error { _, _, err := configure(t, o); return err }
+	startError := func() error {
+		_, _, err := configure(t, o)
+		return err
+	}
 
 	follow(startError(), "rabbitmqctl add_vhost")
 	follow(startError(), "rabbitmqctl set_permissions")

@@ -31,6 +31,7 @@ func TestStartWithoutStoreFailsOnWrongCredentials(t *testing.T) {
 	p, ca, _ := startTLSProxy(t, host, tls.RequireAnyClientCert)
 	closing := testproxy.Start(t, host, nil)
 	closing.SetUnreachable(true)
+
 	for name, config := range map[string]map[string]any{
 		"wrong password":                {"url": "amqp://guest:wrong@" + host},
 		"wrong password, one node down": {"url": "amqp://guest:wrong@" + host + "," + closing.Addr()},

@@ -32,10 +32,12 @@ func TestOneWinnerThroughRestart(t *testing.T) {
 	if *full {
 		processes, slots = 50, 1000
 	}
+
 	c := killableBroker(t)
 	o := fresh(t, urlOf(c))
 	contest := backendtest.StartContest(t, backendtest.OpenPlugins(t, "rabbitmq", o, processes))
 	contest.AwaitWins(slots/2, "before the kill")
+
 	await.Until(t, "a kill that interrupts a claim", func() bool {
 		if err := errors.Join(c.Kill(t.Context()), c.Again(t.Context())); err != nil {
 			testerr.Fatal(t, err)
@@ -43,6 +45,7 @@ func TestOneWinnerThroughRestart(t *testing.T) {
 		contest.AwaitWins(slots/2, "after the restart")
 		return contest.Retries() > 0
 	})
+
 	winners := contest.End()
 	b := open(t, o)
 	for slot := range winners {

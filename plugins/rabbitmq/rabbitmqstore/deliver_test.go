@@ -21,6 +21,7 @@ func TestForgedRecord(t *testing.T) {
 		f := &pendingRecord{entries: 2, done: make(chan []answer, 1)}
 		s := &session{writer: "w", pending: map[uint64]*pendingRecord{7: f}}
 		r := record{Format: Format, Writer: "w", Seq: 7, Entries: entries}
+
 		if err := l.apply(s, newLogState(time.Minute, time.Hour), r.encode()); !errors.Is(err, errForged) || len(f.done) > 0 {
 			t.Errorf("%d entries: %v, %d answers", len(entries), err, len(f.done))
 		}
@@ -30,7 +31,11 @@ func TestForgedRecord(t *testing.T) {
 // acked records the delivery tags that a session acknowledged.
 type acked struct{ tags []uint64 }
 
-func (a *acked) Ack(tag uint64, _ bool) error  { a.tags = append(a.tags, tag); return nil }
+func (a *acked) Ack(tag uint64, _ bool) error {
+	a.tags = append(a.tags, tag)
+	return nil
+}
+
 func (a *acked) Nack(uint64, bool, bool) error { return errors.New("nack") }
 func (a *acked) Reject(uint64, bool) error     { return errors.New("reject") }
 
@@ -44,6 +49,7 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 		deliveries := make(chan amqp.Delivery)
 		var a acked
 		go l.read(s, newLogState(time.Minute, time.Hour), false, deliveries)
+
 		tag := uint64(0)
 		deliver := func(messages int) {
 			for range messages {
@@ -59,14 +65,18 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 				t.Fatalf("%s: acknowledged %v; want %d acknowledgements, the last for %d", when, a.tags, tags, last)
 			}
 		}
+
 		deliver(3)
 		expect("at once", 0, 0)
+
 		time.Sleep(ackInterval + time.Second)
 		synctest.Wait()
 		expect("after some seconds", 1, 3)
+
 		time.Sleep(time.Hour)
 		synctest.Wait()
 		expect("after an hour of silence", 1, 3)
+
 		deliver(prefetch / 2)
 		expect("after many at once", 2, 3+prefetch/2)
 		close(deliveries)
@@ -78,6 +88,7 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 func TestAbandonedRecordIsNeverSent(t *testing.T) {
 	l := &link{name: "q", now: func() time.Duration { return 0 }}
 	s := newSession() // has no channel, so publishing would panic
+
 	s.sending.Lock()
 	ctx, cancel := context.WithTimeoutCause(t.Context(), time.Millisecond, errTimeout)
 	defer cancel()
@@ -87,6 +98,7 @@ func TestAbandonedRecordIsNeverSent(t *testing.T) {
 		}
 	}
 	s.sending.Unlock()
+
 	f := &pendingRecord{}
 	f.state.Store(pendingAbandoned)
 	l.publish(s, f, nil)

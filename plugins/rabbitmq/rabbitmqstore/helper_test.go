@@ -68,12 +68,14 @@ func startShared() {
 	if shared.err != nil {
 		return
 	}
+
 	conn, err := amqp.Dial(urlOf(shared.c))
 	if err != nil {
 		shared.err = err
 		return
 	}
 	defer conn.Close()
+
 	ch, err := conn.Channel()
 	if err == nil {
 		_, err = ch.QueueDeclare("first", true, false, false, false, amqp.Table{"x-queue-type": "stream"})
@@ -149,6 +151,7 @@ func driver(t testing.TB, url string) *amqp.Channel {
 		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() { conn.Close() })
+
 	ch, err := conn.Channel()
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -162,6 +165,7 @@ func configure(t testing.TB, o options) (*Backend, *backendtest.Log, error) {
 	cfg := backendtest.Config(t, Info(), o)
 	l := &backendtest.Log{}
 	b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(l, nil))}).(*Backend)
+
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	return b, l, b.Configure(ctx, cfg)

@@ -20,24 +20,29 @@ func TestStates(t *testing.T) {
 	})
 	b := newLogState(time.Minute, time.Hour)
 	r := rand.New(rand.NewPCG(1, 7))
+
 	var claims []store.ClaimRequest
 	for range 300 {
 		q := claimOf(modelwalk.Pick(r, modelwalk.DefaultJobs), 1_790_000_000_000+r.Int64N(5)*1000)
 		q.HistorySize = 3
 		q.Fingerprint = "f"
-		q.Schedule, q.ByHand = modelwalk.Pick(r, []string{"", "@hourly UTC"}), r.IntN(2) == 0
+		q.Schedule = modelwalk.Pick(r, []string{"", "@hourly UTC"})
+		q.ByHand = r.IntN(2) == 0
 		claims = append(claims, q)
+
 		want, err := m.Claim(t.Context(), q)
 		sent := claimEntry(&q)
 		if got := b.claim(0, reencode(t, sent)); err != nil || got != want {
 			t.Fatalf("%+v: %+v; want %+v, %v", q, got, want, err)
 		}
+
 		if f := finishOf(modelwalk.Pick(r, claims), store.OutcomeFailed); r.IntN(2) == 0 {
 			if _, err := m.Finish(t.Context(), f); err != nil {
 				testerr.Fatal(t, err)
 			}
 			b.finish(reencode(t, finishEntry(&f)))
 		}
+
 		req := store.JobsRequest{Limit: 1 + r.IntN(4)}
 		if r.IntN(2) == 0 {
 			req.Jobs = []string{modelwalk.Pick(r, modelwalk.DefaultJobs), modelwalk.Pick(r, modelwalk.DefaultJobs), "never heard of"}
@@ -52,6 +57,7 @@ func TestStates(t *testing.T) {
 			more = got.Next != ""
 		}
 	}
+
 	if a := b.states(&store.JobsRequest{Limit: 100}); len(a.Jobs) != len(modelwalk.DefaultJobs) {
 		t.Errorf("%d jobs are known; %d were claimed", len(a.Jobs), len(modelwalk.DefaultJobs))
 	}

@@ -19,11 +19,13 @@ func TestWindow(t *testing.T) {
 		q.HistorySize = 1
 		return q
 	}
+
 	old := claimAt(1)
 	start := time.Now()
 	mustClaim(t, b, old, store.VerdictWon)
 	mustFinish(t, b, finishOf(old, store.OutcomeSuccess), true)
 	mustClaim(t, b, claimAt(2), store.VerdictWon)
+
 	var again time.Time
 	for claims := 0; ; claims++ {
 		again = time.Now()
@@ -32,6 +34,7 @@ func TestWindow(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		if a.Verdict == store.VerdictWon {
 			if age < window {
 				t.Fatalf("a slot was forgotten after %v at most; slotTtl is %v", age, window)
@@ -39,11 +42,13 @@ func TestWindow(t *testing.T) {
 			t.Logf("remembered for %d claims, forgotten after %v at most", claims, age)
 			break
 		}
+
 		if age > 10*window {
 			t.Fatalf("a slot is remembered for %v; slotTtl is %v", age, window)
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
+
 	// No other claim may win the slot now, whether or not b has forgotten the first grant.
 	for _, b := range []*Backend{b, other} {
 		a, err := b.Claim(t.Context(), claimAt(1))
@@ -64,10 +69,14 @@ func TestHistorySize(t *testing.T) {
 		q.HistorySize = 3
 		mustClaim(t, b, q, store.VerdictWon)
 	}
+
 	for _, b := range []*Backend{b, open(t, o)} {
 		a, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 10})
-		if err != nil || len(a.Attempts) != 3 || a.Attempts[0].Slot != 29 || a.Attempts[2].Slot != 27 {
-			t.Errorf("history is %+v, %v", a, err)
+		if err != nil || len(a.Attempts) != 3 {
+			t.Fatalf("history is %+v, %v; want three attempts", a, err)
+		}
+		if newest, oldest := a.Attempts[0].Slot, a.Attempts[2].Slot; newest != 29 || oldest != 27 {
+			t.Errorf("history has slots %d to %d, want 29 to 27", newest, oldest)
 		}
 		mustClaim(t, b, claimOf("j", 0), store.VerdictFinished)
 	}

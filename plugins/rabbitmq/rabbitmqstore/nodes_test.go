@@ -23,6 +23,7 @@ func TestNextNode(t *testing.T) {
 	if used.Accepted() == 0 {
 		used, other = other, used
 	}
+
 	q := claimOf("j", 1)
 	used.swallows.Store(true)
 	if _, err := b.Claim(t.Context(), q); !errors.Is(err, store.ErrUnknown) {
@@ -31,6 +32,7 @@ func TestNextNode(t *testing.T) {
 	if a := await.Answer(t, b.Claim, q); a.Verdict != store.VerdictWon || other.Accepted() == 0 {
 		t.Fatalf("the retry returned: %+v, and %d connections to the other node", a, other.Accepted())
 	}
+
 	used.Stop()
 	other.Stop()
 	var err error
@@ -53,11 +55,13 @@ func TestFirstNodes(t *testing.T) {
 	closed := port.RefusingAddr(t)
 	o := fresh(t, url)
 	both := o.with("url", url+","+closed)
+
 	for range 4 {
 		d, err := open(t, both).Describe(t.Context())
 		if err != nil || !strings.Contains(fmt.Sprint(d.Settings), closed) {
 			t.Errorf("%+v, %v; want both addresses", d.Settings, err)
 		}
 	}
+
 	mustRefuse(t, both.with("slotTtl", "13h"), store.ErrInvalid, "slotTtl 13h ")
 }

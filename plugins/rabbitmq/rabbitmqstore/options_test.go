@@ -22,6 +22,7 @@ func TestBadOptions(t *testing.T) {
 	if err := os.WriteFile(notPEM, []byte("no"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		options string
 		words   []string
@@ -55,6 +56,7 @@ func TestBadOptions(t *testing.T) {
 			_, err = readSettings(cfg)
 			class = store.ErrInvalid
 		}
+
 		if err == nil {
 			t.Errorf("%s was accepted", c.options)
 			continue
@@ -87,17 +89,22 @@ func TestTargets(t *testing.T) {
 			t.Errorf("%s is %+v, %v; want %+v", options, got, err, want)
 		}
 	}
+
 	cfg, err := storekit.ParseConfig(Info().Options, json.RawMessage(`{"url":"amqps://g,h"}`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	got, err := readTargets(cfg)
 	if err != nil || len(got) != 2 {
-		t.Fatalf("%+v, %v", got, err)
+		t.Fatalf("readTargets = %+v, %v; want two nodes", got, err)
 	}
 	for i, host := range []string{"g", "h"} {
-		if n := got[i]; n.port != "5671" || n.tls == nil || n.tls.ServerName != host {
-			t.Errorf("amqps is %+v", n)
+		node := got[i]
+		if node.port != "5671" {
+			t.Errorf("node %s: port = %s, want 5671", host, node.port)
+		}
+		if node.tls == nil || node.tls.ServerName != host {
+			t.Errorf("node %s: TLS config = %+v, want the node as ServerName", host, node.tls)
 		}
 	}
 }
@@ -106,21 +113,36 @@ func TestTargets(t *testing.T) {
 // reports the age as declared, and 4.3 in milliseconds.
 func TestRetentionMismatch(t *testing.T) {
 	refusal := func(current string) error {
-		return &amqp.Error{Code: 406, Reason: "PRECONDITION_FAILED - inequivalent arg 'x-max-age' for queue 'q' in vhost '/': received '60s' but current is '" + current + "'"}
+		reason := "PRECONDITION_FAILED - inequivalent arg 'x-max-age' for queue 'q' in vhost '/': " +
+			"received '60s' but current is '" + current + "'"
+		return &amqp.Error{Code: 406, Reason: reason}
 	}
-	for current, want := range map[string]time.Duration{"30s": 30 * time.Second, "30000": 30 * time.Second, "2D": 48 * time.Hour, "7m": 7 * time.Minute, "0s": 0} {
+
+	for current, want := range map[string]time.Duration{
+		"30s":   30 * time.Second,
+		"30000": 30 * time.Second,
+		"2D":    48 * time.Hour,
+		"7m":    7 * time.Minute,
+		"0s":    0,
+	} {
 		if got, ok := declaredAge(refusal(current)); !ok || got != want {
 			t.Errorf("%q is %v, %v", current, got, ok)
 		}
 	}
+
 	for _, err := range []error{
 		nil, refusal("none"), refusal("99999999999999999999s"), refusal("9999999Y"),
-		&amqp.Error{Code: 406, Reason: "PRECONDITION_FAILED - inequivalent arg 'x-queue-type' for queue 'q' in vhost '/': received 'stream' but current is 'classic'"},
+		&amqp.Error{
+			Code: 406,
+			Reason: "PRECONDITION_FAILED - inequivalent arg 'x-queue-type' for queue 'q' in vhost '/': " +
+				"received 'stream' but current is 'classic'",
+		},
 	} {
 		if age, ok := declaredAge(err); ok {
 			t.Errorf("%v is read as %v", err, age)
 		}
 	}
+
 	set := settings{slotTTL: 5 * time.Minute, historyTTL: time.Hour, retentionMargin: time.Minute}
 	if _, err := checkRetention(10*time.Minute, set, "q"); err == nil {
 		t.Error("a log whose retention is too short for slotTtl was accepted")
@@ -135,21 +157,39 @@ func TestRetentionMismatch(t *testing.T) {
 // A hint may suggest removing only a foreign queue. A queue that lacks replicas still holds the
 // claims.
 func TestQueueHints(t *testing.T) {
+	const (
+		otherLimit = "PRECONDITION_FAILED - inequivalent arg 'x-max-length-bytes' for queue 'q' in vhost '/': " +
+			"received none but current is the value '1000' of type 'signedint'"
+		otherType = "PRECONDITION_FAILED - inequivalent arg 'x-queue-type' for queue 'q' in vhost '/': " +
+			"received 'stream' but current is 'classic'"
+		noReplica = "PRECONDITION_FAILED - queue 'q' in vhost '/' does not have a running replica on the local node"
+	)
+
 	for reason, want := range map[string]string{
-		"PRECONDITION_FAILED - inequivalent arg 'x-max-length-bytes' for queue 'q' in vhost '/': received none but current is the value '1000' of type 'signedint'": "remove it",
-		"PRECONDITION_FAILED - inequivalent arg 'x-queue-type' for queue 'q' in vhost '/': received 'stream' but current is 'classic'":                              "not a stream",
-		"PRECONDITION_FAILED - queue 'q' in vhost '/' does not have a running replica on the local node":                                                            "add_replica",
+		otherLimit:                             "remove it",
+		otherType:                              "not a stream",
+		noReplica:                              "add_replica",
 		"PRECONDITION_FAILED - something else": "",
 	} {
 		hint := hintOf(&amqp.Error{Code: amqp.PreconditionFailed, Reason: reason}, &target{}, "q")
-		if !strings.Contains(hint, want) || (want == "" && hint != "") || (want == "add_replica" && strings.Contains(hint, "remove")) {
+		if !strings.Contains(hint, want) || (want == "" && hint != "") {
 			t.Errorf("%s: the hint is %q; want %q", reason, hint, want)
+		}
+		if want == "add_replica" && strings.Contains(hint, "remove") {
+			t.Errorf("%s: the hint is %q; want no advice to remove the queue", reason, hint)
 		}
 	}
 }
 
 func TestVersionWarning(t *testing.T) {
-	for product, want := range map[string]bool{"RabbitMQ 4.3.1": false, "RabbitMQ 4.0.5": false, "RabbitMQ 3.13.7": true, "RabbitMQ 10.0.0": false, "LavinMQ 2.1": false, "<nil> <nil>": false} {
+	for product, want := range map[string]bool{
+		"RabbitMQ 4.3.1":  false,
+		"RabbitMQ 4.0.5":  false,
+		"RabbitMQ 3.13.7": true,
+		"RabbitMQ 10.0.0": false,
+		"LavinMQ 2.1":     false,
+		"<nil> <nil>":     false,
+	} {
 		if got := versionWarning(product) != ""; got != want {
 			t.Errorf("%s causes a warning: %v; want %v", product, got, want)
 		}
@@ -160,8 +200,10 @@ func TestVersionWarning(t *testing.T) {
 func TestTruncationCheck(t *testing.T) {
 	now := time.Now()
 	oldest := func(offset int64, age time.Duration) *amqp.Delivery {
-		return &amqp.Delivery{Headers: amqp.Table{"x-stream-offset": offset}, Body: (&record{Format: 1, Writer: "w", SentAt: now.Add(-age).UnixMilli()}).encode()}
+		r := record{Format: 1, Writer: "w", SentAt: now.Add(-age).UnixMilli()}
+		return &amqp.Delivery{Headers: amqp.Table{"x-stream-offset": offset}, Body: r.encode()}
 	}
+
 	if err := checkTruncation(oldest(0, time.Second), now, time.Minute, "q"); err != nil {
 		t.Error("a new log is refused:", err)
 	}

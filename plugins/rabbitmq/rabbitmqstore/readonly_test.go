@@ -23,6 +23,7 @@ func messages(t *testing.T, ch *amqp.Channel, log string) int {
 	if err := ch.Publish("", log, false, false, amqp.Publishing{Body: []byte(end)}); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := ch.Qos(100, 0, false); err != nil {
 		t.Fatal(err)
 	}
@@ -31,6 +32,7 @@ func messages(t *testing.T, ch *amqp.Channel, log string) int {
 		t.Fatal(err)
 	}
 	defer ch.Cancel("count", false)
+
 	for n := 0; ; n++ {
 		select {
 		case d := <-in:
@@ -62,6 +64,7 @@ func TestReadOnly(t *testing.T) {
 	mustClaim(t, b, q, store.VerdictWon)
 	ch := driver(t, url)
 	before := messages(t, ch, name)
+
 	reader := open(t, readOnly.with("slotTtl", "3m"))
 	list := func() []store.Attempt {
 		t.Helper()
@@ -71,18 +74,28 @@ func TestReadOnly(t *testing.T) {
 		}
 		return a.Attempts
 	}
+
 	if h := list(); len(h) != 1 || h[0].Slot != 1 {
 		t.Errorf("the history is %+v", h)
 	}
+
 	d, err := reader.Describe(t.Context())
-	if err != nil || d.Memory.Window != 2*time.Minute || !strings.Contains(fmt.Sprint(d.Warnings), "can't start here") {
-		t.Errorf("%+v, %v", d, err)
+	if err != nil {
+		t.Fatalf("Describe: %v", err)
+	}
+	if d.Memory.Window != 2*time.Minute {
+		t.Errorf("Window = %v, want that of the log, 2m", d.Memory.Window)
+	}
+	if !strings.Contains(fmt.Sprint(d.Warnings), "can't start here") {
+		t.Errorf("Warnings = %q, want one that a service can't start here", d.Warnings)
 	}
 	if after := messages(t, ch, name); after != before+1 { // plus the marker of the previous count
 		t.Errorf("the log held %d messages, and %d after read-only use", before, after-1)
 	}
+
 	mustFinish(t, b, finishOf(q, store.OutcomeSuccess), true)
 	await.Until(t, "what others write", func() bool { return list()[0].Status == store.StatusSuccess })
+
 	// A service that runs jobs may also set create=false.
 	mustClaim(t, reader, claimOf("j", 2), store.VerdictWon)
 	mustClaim(t, b, claimOf("j", 2), store.VerdictFinished)
@@ -93,17 +106,19 @@ func TestReadOnlyUser(t *testing.T) {
 	c := broker(t)
 	o := fresh(t, urlOf(c))
 	mustClaim(t, open(t, o), claimOf("j", 1), store.VerdictWon)
+
 	user := unique("looks")
 	ctl(t, c, "add_user", user, "s3cret")
 	ctl(t, c, "set_permissions", user, "^$", "^$", `^anarchon\.`)
 	as := o.with("username", user).with("password", "s3cret")
 	mustRefuse(t, as, store.ErrNotApplied, "configure")
+
 	b := open(t, as.with("create", false))
 	if a, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 10}); err != nil || len(a.Attempts) != 1 {
 		t.Errorf("the history is %+v, %v", a, err)
 	}
 	if d, _ := b.Describe(t.Context()); !strings.Contains(fmt.Sprint(d.Warnings), "may be unable to run jobs") {
-		t.Errorf("%q", d.Warnings)
+		t.Errorf("Warnings = %q, want one that the user may be unable to run jobs", d.Warnings)
 	}
 }
 
@@ -113,21 +128,25 @@ func TestPasswordIsChanged(t *testing.T) {
 	user := unique("changes")
 	ctl(t, c, "add_user", user, "one")
 	ctl(t, c, "set_permissions", user, ".*", ".*", ".*")
+
 	secret := backendtest.NewSecret(t, "one")
 	o := fresh(t, urlOf(c)).with("username", user).with("password", secret.Option())
 	cfg, err := storekit.ReadConfig(Info().Options, o)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}).(*Backend)
 	if err := b.Configure(t.Context(), cfg); err != nil {
 		testerr.Fatal(t, err)
 	}
 	defer b.Close(t.Context())
+
 	backendtest.NoSlotIsLost(t, b, func() {
 		b.link.mu.Lock()
 		s := b.link.session
 		b.link.mu.Unlock()
+
 		ctl(t, c, "change_password", user, "two")
 		ctl(t, c, "close_all_user_connections", user, "the password was changed")
 		<-s.life.Done()

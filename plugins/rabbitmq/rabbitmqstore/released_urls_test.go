@@ -18,6 +18,7 @@ func TestReleasedURLsAreAccepted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		nodes, err := readTargets(cfg)
 		if err != nil {
 			t.Errorf("url %q: %v", c.url, err)

@@ -57,14 +57,17 @@ func TestBadStarts(t *testing.T) {
 		mustRefuse(t, o.with("url", "amqp://"+closed), store.ErrNotApplied, "nothing listens there")
 		mustRefuse(t, o.with("url", "amqps://"+c.Addr()), store.ErrNotApplied, "TLS")
 	})
+
 	t.Run("user", func(t *testing.T) {
 		mustRefuse(t, o.with("url", "amqp://guest:s3cret@"+c.Addr()), store.ErrNotApplied, "guest", "password", "loopback_users")
 		mustRefuse(t, o.with("vhost", "nowhere"), store.ErrNotApplied, `no vhost "nowhere"`, "add_vhost")
+
 		user, fullVhost := unique("u"), unique("crowded")
 		ctl(t, c, "add_vhost", fullVhost)
 		ctl(t, c, "set_permissions", "-p", fullVhost, "guest", ".*", ".*", ".*")
 		ctl(t, c, "set_vhost_limits", "-p", fullVhost, `{"max-connections": 0}`)
 		mustRefuse(t, o.with("vhost", fullVhost), store.ErrNotApplied, "connection limit (0) is reached", "set_vhost_limits")
+
 		ctl(t, c, "add_user", user, "s3cret")
 		as := o.with("username", user).with("password", "s3cret")
 		mustRefuse(t, as, store.ErrNotApplied, "set_permissions", user)
@@ -74,17 +77,21 @@ func TestBadStarts(t *testing.T) {
 		mustRefuse(t, as, store.ErrNotApplied, "write", "amq.default")
 		ctl(t, c, "set_permissions", user, ".*", ".*", "")
 		mustRefuse(t, as, store.ErrNotApplied, "read", LogName(o["namespace"].(string)))
+
 		// The permissions that the errors suggest are sufficient.
 		ctl(t, c, "set_permissions", user, `^anarchon\.`, `^(anarchon\.|amq\.default$)`, `^anarchon\.`)
 		mustClaim(t, open(t, as), claimOf("j", 1), store.VerdictWon)
 	})
+
 	t.Run("foreign queue", func(t *testing.T) {
-		o, ch := fresh(t, url), driver(t, url)
+		o := fresh(t, url)
+		ch := driver(t, url)
 		name := LogName(o["namespace"].(string))
 		if _, err := ch.QueueDeclare(name, true, false, false, false, amqp.Table{"x-queue-type": "classic"}); err != nil {
 			testerr.Fatal(t, err)
 		}
 		mustRefuse(t, o, store.ErrNotApplied, "not a stream", name, "namespace")
+
 		if _, err := ch.QueueDelete(name, false, false, false); err != nil {
 			testerr.Fatal(t, err)
 		}
@@ -93,12 +100,16 @@ func TestBadStarts(t *testing.T) {
 		}
 		mustRefuse(t, o, store.ErrNotApplied, "different arguments", name)
 	})
+
 	t.Run("policy", func(t *testing.T) {
 		// A policy deletes only whole segments, so declare this log with small ones.
-		o, ch := fresh(t, url), driver(t, url)
+		o := fresh(t, url)
+		ch := driver(t, url)
 		name := LogName(o["namespace"].(string))
-		ctl(t, c, "set_policy", "short", "^"+regexp.QuoteMeta(name)+"$", `{"max-length-bytes":100000,"stream-max-segment-size-bytes":50000}`, "--apply-to", "streams")
+		const policy = `{"max-length-bytes":100000,"stream-max-segment-size-bytes":50000}`
+		ctl(t, c, "set_policy", "short", "^"+regexp.QuoteMeta(name)+"$", policy, "--apply-to", "streams")
 		defer ctl(t, c, "clear_policy", "short")
+
 		b := open(t, o)
 		filler := strings.Repeat("x", store.MaxErrorLength)
 		for i := range 200 {
@@ -108,6 +119,7 @@ func TestBadStarts(t *testing.T) {
 			f.Error = filler
 			mustFinish(t, b, f, true)
 		}
+
 		await.Until(t, "the start to be refused", func() bool {
 			// The broker applies retention when it starts a new segment.
 			mark := (&record{Format: Format, Writer: "w", SentAt: time.Now().UnixMilli(), Entries: []entry{{Kind: "filler", Error: filler}}}).encode()
@@ -116,6 +128,7 @@ func TestBadStarts(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			b, _, err := configure(t, o)
 			if err == nil {
 				b.Close(context.Background())
@@ -128,6 +141,7 @@ func TestBadStarts(t *testing.T) {
 			wantError(t, err, store.ErrNotApplied, []string{"policy", "max-length-bytes"})
 			return true
 		})
+
 		// The running instance warns about the truncation too.
 		await.Until(t, "a warning", func() bool {
 			b.link.mu.Lock()
@@ -136,14 +150,17 @@ func TestBadStarts(t *testing.T) {
 			if s != nil {
 				b.link.warnIfTruncated(s)
 			}
+
 			b.link.mu.Lock()
 			defer b.link.mu.Unlock()
 			return slices.ContainsFunc(b.link.warnings, func(w string) bool { return strings.Contains(w, "covers less than slotTtl") })
 		})
+
 		if a, err := b.Claim(t.Context(), claimOf("j", 0)); err == nil && a.Verdict == store.VerdictWon {
 			t.Error("a slot that the log lost is granted again")
 		}
 	})
+
 	t.Run("vhost of quorum queues", func(t *testing.T) {
 		vhost := unique("q")
 		ctl(t, c, "add_vhost", vhost, "--default-queue-type", "quorum")
@@ -160,7 +177,8 @@ func TestBadStarts(t *testing.T) {
 func TestFormats(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)
-	o, ch := fresh(t, url), driver(t, url)
+	o := fresh(t, url)
+	ch := driver(t, url)
 	name := LogName(o["namespace"].(string))
 	publish := func(body string) {
 		t.Helper()
@@ -168,6 +186,7 @@ func TestFormats(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	b, l, err := configure(t, o)
 	if err != nil {
 		t.Fatal(err)
@@ -175,6 +194,7 @@ func TestFormats(t *testing.T) {
 	defer b.Close(context.Background())
 	q := claimOf("j", 1)
 	mustClaim(t, b, q, store.VerdictWon)
+
 	publish("hello")
 	publish(fmt.Sprintf(`{"format":1,"writer":"w","seq":1,"mood":"new","entries":[{"kind":"claim","job":"j","slot":2,"id":%q,"instance":"n","reason":"scheduled","historySize":9,"extra":{}}]}`, store.NewClaimID()))
 	await.Until(t, "the record of another version", func() bool {
@@ -184,11 +204,13 @@ func TestFormats(t *testing.T) {
 	if !strings.Contains(l.String(), "another program") {
 		t.Error("no warning about an unrelated message in the log")
 	}
+
 	// Publish without waiting, so that the broker stores the messages in one chunk.
 	for range 20 {
 		publish(`{"format":1,"writer":"w"}`)
 	}
 	publish(`{"format":2,"writer":"w"}`)
+
 	await.Until(t, "the plugin that runs to stop", func() bool {
 		b.link.mu.Lock()
 		defer b.link.mu.Unlock()
@@ -198,6 +220,7 @@ func TestFormats(t *testing.T) {
 		t.Errorf("a claim on a log of a newer format: %v", err)
 	}
 	mustRefuse(t, o, store.ErrStoreFormat, "format 2", "format 1")
+
 	awaitAttempts := func(n int) {
 		t.Helper()
 		for range n {
@@ -218,6 +241,7 @@ func TestFormats(t *testing.T) {
 			t.Errorf("a plugin wrote after the record of format 2: %q", body)
 		}
 	}
+
 	if _, err := driver(t, url).QueueDelete(name, false, false, false); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -234,6 +258,7 @@ func bodies(t *testing.T, ch *amqp.Channel, log, last string) (all []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for {
 		select {
 		case d := <-in:
@@ -257,11 +282,19 @@ func TestRetentionMismatchOnBroker(t *testing.T) {
 	o := fresh(t, brokerURL(t)).with("historyTtl", "1s").with("slotTtl", "2m") // kept for 5 min
 	mustClaim(t, open(t, o), claimOf("j", 1), store.VerdictWon)
 	mustRefuse(t, o.with("slotTtl", "3m"), store.ErrInvalid, "slotTtl 3m ", "5m,", "7m ")
+
 	b := open(t, o.with("historyTtl", "1h"))
 	mustClaim(t, b, claimOf("j", 1), store.VerdictFinished)
+
 	d, err := b.Describe(t.Context())
-	if err != nil || !strings.Contains(fmt.Sprint(d.Warnings), "was created with a retention of 5m,") || !slices.Contains(d.Settings, store.Setting{Name: "x-max-age", Value: "5m"}) {
-		t.Errorf("%v, %v, %v", d.Warnings, d.Settings, err)
+	if err != nil {
+		t.Fatalf("Describe: %v", err)
+	}
+	if !strings.Contains(fmt.Sprint(d.Warnings), "was created with a retention of 5m,") {
+		t.Errorf("Warnings = %q, want one about the retention of 5m", d.Warnings)
+	}
+	if !slices.Contains(d.Settings, store.Setting{Name: "x-max-age", Value: "5m"}) {
+		t.Errorf("Settings = %v, want an x-max-age of 5m", d.Settings)
 	}
 }
 
@@ -281,6 +314,7 @@ func openExact(t *testing.T, o options) *Backend {
 		t.Fatal(err)
 	}
 	set.retentionMargin = 0
+
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	l, err := openLink(ctx, set, slog.New(slog.DiscardHandler))
@@ -312,11 +346,13 @@ func TestIdleLog(t *testing.T) {
 	first := openExact(t, o)
 	mustClaim(t, first, claimOf("j", 1), store.VerdictWon)
 	first.link.close()
+
 	time.Sleep(kept + time.Second) // let the broker's clock advance without any writes
 	second := openExact(t, o)
 	if len(second.link.state.jobs) != 0 {
 		t.Error("the log was read from before its interval: the test's precondition does not hold")
 	}
+
 	q := claimOf("j", 2)
 	mustClaim(t, second, q, store.VerdictWon)
 	mustClaim(t, openExact(t, o), claimOf("j", 2), store.VerdictFinished)
@@ -328,14 +364,32 @@ func TestDescribe(t *testing.T) {
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
-	if d.Kind != store.KindClaimOnly || d.Memory != (store.Memory{Window: 7 * time.Minute}) || d.Clock != store.ClockNone || d.Fenced || !d.History || d.Format != Format {
-		t.Errorf("%+v", d)
+
+	if d.Kind != store.KindClaimOnly {
+		t.Errorf("Kind = %v, want claim-only", d.Kind)
+	}
+	if want := (store.Memory{Window: 7 * time.Minute}); d.Memory != want {
+		t.Errorf("Memory = %+v, want %+v", d.Memory, want)
+	}
+	if d.Clock != store.ClockNone {
+		t.Errorf("Clock = %v, want none", d.Clock)
+	}
+	if d.Fenced {
+		t.Error("Fenced = true, want false")
+	}
+	if !d.History {
+		t.Error("History = false, want true")
+	}
+	if d.Format != Format {
+		t.Errorf("Format = %d, want %d", d.Format, Format)
 	}
 	if !strings.HasPrefix(d.Product, "RabbitMQ 4.") {
 		t.Errorf("product %q", d.Product)
 	}
+
 	// A job that needs a longer memory window is rejected, and the error names the option to raise.
-	if _, _, err := core.CheckTiming(core.Timing{MaxLate: 7 * time.Minute}, time.Hour, d); err == nil || !strings.Contains(err.Error(), "(slotTtl)") {
-		t.Errorf("%v", err)
+	_, _, err = core.CheckTiming(core.Timing{MaxLate: 7 * time.Minute}, time.Hour, d)
+	if err == nil || !strings.Contains(err.Error(), "(slotTtl)") {
+		t.Errorf("CheckTiming = %v, want an error that names slotTtl", err)
 	}
 }

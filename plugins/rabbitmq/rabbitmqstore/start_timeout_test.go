@@ -25,6 +25,7 @@ func wantStartTimeout(t *testing.T, o options, words ...string) {
 	if strings.Contains(err.Error(), "connect to") || strings.Contains(err.Error(), "open the log") {
 		inconclusive.Fatalf(t, "the broker was too slow: %v", err)
 	}
+
 	t.Log(err)
 	wantError(t, err, store.ErrUnavailable, words)
 }
@@ -34,6 +35,7 @@ func TestLongLog(t *testing.T) {
 	url := brokerURL(t)
 	o := fresh(t, url)
 	b := open(t, o)
+
 	ch := driver(t, url)
 	for i := range 10000 {
 		mark := record{Format: Format, Writer: "another", Seq: uint64(i + 1), SentAt: time.Now().UnixMilli(), SlotTTL: 300000}
@@ -45,6 +47,7 @@ func TestLongLog(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 	mustClaim(t, b, claimOf("j", 1), store.VerdictWon)
+
 	// At 100 kB/s, reading the log takes more than 10 s.
 	slow := testproxy.Start(t, hostOf(url), func() (requests, responses testproxy.Filter) {
 		return nil, func(data []byte) ([]byte, bool) {

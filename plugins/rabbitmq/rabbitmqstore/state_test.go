@@ -34,6 +34,7 @@ func TestRunningIsKept(t *testing.T) {
 				b.finish(finishRecord(fmt.Sprint(slot), slot))
 			}
 		}
+
 		b.advanceHorizon(c.age)
 		b.prune()
 		if a := b.finish(finishRecord("0", 0)); a.Recorded != c.want {
@@ -50,26 +51,34 @@ func TestRunningIsKept(t *testing.T) {
 func TestForgets(t *testing.T) {
 	const memory = time.Minute
 	b := newLogState(memory, time.Hour)
-	at := func(d time.Duration) { b.advanceHorizon(d); b.prune() }
+	at := func(d time.Duration) {
+		b.advanceHorizon(d)
+		b.prune()
+	}
 	won := func(now time.Duration, id string, slot int64, want store.Verdict) {
 		t.Helper()
 		if a := b.claim(now, claimRecord(id, slot)); a.Verdict != want {
 			t.Errorf("at %v claim %s of slot %d returned %v; want %v", now, id, slot, a.Verdict, want)
 		}
 	}
+
 	won(0, "1", 10, store.VerdictWon)
 	b.finish(finishRecord("1", 10))
 	won(time.Second, "2", 20, store.VerdictWon) // the history keeps one run, the newest
+
 	at(memory)
 	won(memory, "3", 10, store.VerdictFinished) // restarts the memory window
 	at(2 * memory)
 	won(2*memory, "4", 10, store.VerdictFinished)
+
 	// Elapsed time alone prunes nothing, because the horizon has not advanced.
 	b.prune()
 	won(9*memory, "5", 10, store.VerdictFinished)
+
 	at(10*memory + time.Millisecond)
 	won(10*memory+time.Millisecond, "6", 10, store.VerdictWon)
 	won(10*memory+time.Millisecond, "7", 20, store.VerdictFinished)
+
 	at(time.Hour + 11*memory)
 	if len(b.jobs) != 0 {
 		t.Errorf("after the retention period %d jobs are kept", len(b.jobs))
@@ -80,11 +89,13 @@ func TestForgets(t *testing.T) {
 func TestLongestMemoryCounts(t *testing.T) {
 	b := newLogState(time.Minute, 0)
 	b.apply(0, &record{Format: 1, Writer: "w", SlotTTL: time.Hour.Milliseconds(), Entries: []entry{*claimRecord("1", 10), *claimRecord("2", 20)}})
+
 	b.advanceHorizon(30 * time.Minute)
 	b.prune()
 	if len(b.jobs["j"].runs) != 2 {
 		t.Error("a run was forgotten within the memory window that another instance declares")
 	}
+
 	b.advanceHorizon(61 * time.Minute)
 	b.prune()
 	if len(b.jobs) != 0 {
@@ -108,18 +119,21 @@ func TestUnknownAndForeignRecords(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b := newLogState(time.Minute, time.Hour)
 	answers := b.apply(0, r)
 	if answers[1].claim.Verdict != store.VerdictWon || !answers[2].finish.Recorded {
 		t.Errorf("answers are %+v", answers)
 	}
+
 	got := b.list("j", rules.First, 10).Attempts
 	if len(got) != 1 || got[0].Status != store.StatusInterrupted || got[0].Reason != store.ReasonScheduled {
-		t.Errorf("history is %+v", got)
+		t.Errorf("history is %+v; want one interrupted run with the reason scheduled", got)
 	}
+
 	for _, text := range []string{"", "hello", "{}", `{"format":0,"writer":"w"}`, `{"format":1}`, `[1]`, `{"format":1,"writer":"w","entries":7}`} {
 		if _, err := decode([]byte(text)); err != errForeign {
-			t.Errorf("%q: %v", text, err)
+			t.Errorf("decode(%q) = %v, want errForeign", text, err)
 		}
 	}
 	if r, err := decode([]byte(`{"format":2,"writer":"w","entries":7}`)); err != nil || r.Format != 2 {
@@ -132,6 +146,7 @@ func FuzzDecode(f *testing.F) {
 	negative := claimRecord("1", 2)
 	negative.HistorySize = -5
 	f.Add((&record{Format: 1, Writer: "w", Entries: []entry{*negative}}).encode())
+
 	f.Fuzz(func(t *testing.T, body []byte) {
 		r, err := decode(body)
 		if err == nil && r.Format <= Format {
@@ -159,6 +174,7 @@ func TestOneWinnerInEveryView(t *testing.T) {
 		total += grants
 	}
 	t.Logf("%d grants", total)
+
 	// Check that the test can fail: a state that treats read times as write times prunes too early.
 	for seed := range uint64(300) {
 		if _, err := manyViews(seed, true); err != nil {
@@ -183,6 +199,7 @@ func manyViews(seed uint64, trusting bool) (grants int, err error) {
 		e      *entry
 	}
 	var log []written
+
 	views := make([]view, 3)
 	start := func(now time.Duration) view {
 		v := view{state: newLogState(memory, keep)}
@@ -194,8 +211,10 @@ func manyViews(seed uint64, trusting bool) (grants int, err error) {
 	for i := range views {
 		views[i] = start(0)
 	}
+
 	last := map[int64]time.Duration{} // when each slot was last granted
 	now := time.Duration(0)
+
 	// catchUp reads some of the log, as if it arrived now; sent is when the
 	// reader's own record at the end was sent.
 	catchUp := func(i, to int, sent time.Duration) (a store.ClaimAnswer) {
@@ -211,6 +230,7 @@ func manyViews(seed uint64, trusting bool) (grants int, err error) {
 				a = v.state.claim(now, e)
 			}
 		}
+
 		if sent >= 0 {
 			v.state.advanceHorizon(sent)
 		}
@@ -219,6 +239,7 @@ func manyViews(seed uint64, trusting bool) (grants int, err error) {
 		}
 		return a
 	}
+
 	for n := range 400 {
 		now += time.Duration(r.Int64N(int64(15 * time.Second)))
 		i := r.IntN(len(views))
@@ -239,6 +260,7 @@ func manyViews(seed uint64, trusting bool) (grants int, err error) {
 			if r.IntN(6) == 0 { // and its answer is late
 				now += time.Duration(r.Int64N(int64(90 * time.Second)))
 			}
+
 			if a := catchUp(i, len(log), sent); a.Verdict == store.VerdictWon {
 				grants++
 				if before, ok := last[slot]; ok && wrote-before < memory {
@@ -264,7 +286,8 @@ func TestLogNames(t *testing.T) {
 		}
 		seen[name] = ns
 	}
+
 	if got := LogName("team-a.jobs"); got != "anarchon.log.team-a=2Ejobs" {
-		t.Error(got)
+		t.Errorf("LogName = %q, want anarchon.log.team-a=2Ejobs", got)
 	}
 }

@@ -22,6 +22,7 @@ func startTLSProxy(t *testing.T, broker string, clients tls.ClientAuthType) (p *
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{
 		ClientAuth: clients, Certificates: []tls.Certificate{pair},
 	})
@@ -39,9 +40,11 @@ func TestTLS(t *testing.T) {
 	addr := p.Addr()
 	_, port, _ := net.SplitHostPort(addr)
 	secure := o.with("url", "amqps://"+addr)
+
 	mustRefuse(t, secure, store.ErrNotApplied, "caFile")
 	mustRefuse(t, o.with("url", "amqps://localhost:"+port).with("caFile", ca), store.ErrNotApplied, "another name")
 	mustRefuse(t, o.with("url", "amqp://"+addr), store.ErrNotApplied, "set tls")
+
 	b := open(t, secure.with("caFile", ca))
 	mustClaim(t, b, claimOf("j", 1), store.VerdictWon)
 	backendtest.RereadsCA(t, ca, func() error {
@@ -52,12 +55,14 @@ func TestTLS(t *testing.T) {
 		}
 		return b.link.why
 	})
+
 	b = open(t, secure.with("insecureSkipVerify", true))
 	mustClaim(t, b, claimOf("j", 1), store.VerdictFinished)
 	d, err := b.Describe(t.Context())
 	if err != nil || len(d.Warnings) != 3 {
 		t.Errorf("warnings %q, %v", d.Warnings, err)
 	}
+
 	p, ca, key := startTLSProxy(t, hostOf(url), tls.RequireAnyClientCert)
 	secure = o.with("url", "amqps://"+p.Addr()).with("caFile", ca)
 	mustRefuse(t, secure, store.ErrNotApplied, "certificate")
@@ -77,6 +82,7 @@ func TestHandshakeErrorCause(t *testing.T) {
 	if err := c.cause(amqp.ErrClosed); err != amqp.ErrClosed {
 		t.Errorf("nothing was read, and the cause is %v", err)
 	}
+
 	_, _ = c.Read(nil)
 	for _, err := range []error{amqp.ErrClosed, net.ErrClosed} {
 		if err := c.cause(err); err != errCertificate {

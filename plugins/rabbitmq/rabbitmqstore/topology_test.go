@@ -23,14 +23,17 @@ func requireUsable(t *testing.T, when string, running store.Store, o options) {
 	if a := await.Answer(t, running.Claim, claimOf(job, 1)); a.Verdict != store.VerdictWon {
 		t.Fatalf("%s: claim by the running backend = %+v; want a grant", when, a)
 	}
+
 	var opened *Backend
 	await.Success(t, "a new backend to open "+when, func() (err error) {
-		if opened, _, err = configure(t, o); err != nil && !errors.Is(err, store.ErrUnavailable) {
+		opened, _, err = configure(t, o)
+		if err != nil && !errors.Is(err, store.ErrUnavailable) {
 			t.Fatalf("%s: the running backend works, but a new one fails: %v", when, err)
 		}
 		return err
 	})
 	defer opened.Close(context.Background())
+
 	for slot, want := range map[int64]store.Verdict{1: store.VerdictFinished, 2: store.VerdictWon} {
 		if a := await.Answer(t, opened.Claim, claimOf(job, slot)); a.Verdict != want {
 			t.Fatalf("%s: claim of slot %d by a new backend = %+v; want %v", when, slot, a, want)
@@ -43,6 +46,7 @@ func TestMaintenanceAndDataLoss(t *testing.T) {
 	c := broker(t)
 	o := fresh(t, urlOf(c)).with("callTimeout", "2s")
 	running := open(t, o)
+
 	ctl(t, c, "eval", "rabbit_maintenance:drain().")
 	waiting, err := storekit.Open(t.Context(), storekit.Plugin{InProcess: New, Config: o, StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler)})
 	ctl(t, c, "eval", "rabbit_maintenance:revive().")
@@ -50,6 +54,7 @@ func TestMaintenanceAndDataLoss(t *testing.T) {
 		t.Fatalf("StartWithoutStore during maintenance: %v", err)
 	}
 	defer waiting.Close()
+
 	requireUsable(t, "after maintenance", running, o)
 	requireUsable(t, "after a start during maintenance", waiting, o)
 
@@ -67,10 +72,12 @@ func TestShortDeadlines(t *testing.T) {
 	url := brokerURL(t)
 	p := newProxy(t, hostOf(url))
 	b := open(t, fresh(t, url).with("url", "amqp://"+p.Addr()).with("callTimeout", "2s"))
+
 	before := p.Accepted()
 	p.alive.Store(true)
 	p.swallows.Store(true)
 	defer p.swallows.Store(false)
+
 	await.Within(t, "a new connection", 2*heartbeat, func() bool { // sooner than missing heartbeats would cause one
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
@@ -86,7 +93,10 @@ func TestStartErrorClasses(t *testing.T) {
 	}{
 		{&amqp.Error{Code: amqp.ConnectionForced, Reason: "CONNECTION_FORCED - Node was put into maintenance mode"}, true},
 		{&amqp.Error{Code: amqp.InternalError, Reason: "INTERNAL_ERROR - access to vhost '/' refused for user 'u': vhost '/' is down"}, true},
-		{&amqp.Error{Code: amqp.PreconditionFailed, Reason: "PRECONDITION_FAILED - queue 'q' in vhost '/' does not have a running replica on the local node"}, true},
+		{&amqp.Error{
+			Code:   amqp.PreconditionFailed,
+			Reason: "PRECONDITION_FAILED - queue 'q' in vhost '/' does not have a running replica on the local node",
+		}, true},
 		{&amqp.Error{Code: amqp.NotFound, Reason: "NOT_FOUND - no queue 'q' in vhost '/'"}, true},
 		{amqp.ErrClosed, true},
 		{errNoProgress, true},

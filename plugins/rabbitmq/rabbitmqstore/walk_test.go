@@ -44,6 +44,7 @@ func newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 		Now:       func() time.Time { return store.Time(1_790_000_000_000) },
 		ClaimOnly: &model.ClaimOnly{NoClock: true, NoFence: true},
 	})
+
 	o := fresh(t, brokerURL(t))
 	w.AddNamespace("", open(t, o), open(t, o), open(t, o))
 	w.AdjustClaims = func(batch []store.ClaimRequest) {
