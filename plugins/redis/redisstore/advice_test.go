@@ -23,8 +23,14 @@ func TestAdvice(t *testing.T) {
 		}
 	}
 	admin := fmt.Sprintf("redis-cli -p %d ", p.port)
-	o := options{"url": p.url() + "/3", "username": "billing&app", "password": "pw", "namespace": "my shop", "strategy": strategyScript, "callTimeout": "20s"}
-	startError := func() error { _, _, err := configure(t, o); return err }
+	o := options{
+		"url": p.url() + "/3", "username": "billing&app", "password": "pw",
+		"namespace": "my shop", "strategy": strategyScript, "callTimeout": "20s",
+	}
+	startError := func() error {
+		_, _, err := configure(t, o)
+		return err
+	}
 
 	shell(admin + "ACL SETUSER 'billing&app' on '>pw'")
 	shell(admin + advice.Copy(t, startError(), "ACL SETUSER"))
@@ -36,7 +42,8 @@ func TestAdvice(t *testing.T) {
 
 	b := newBackend(backendtest.Env(t))
 	defer b.Close(t.Context())
-	shell(advice.Copy(t, storekit.Remover(b).Remove(t.Context(), backendtest.Config(t, Info(), o)), "redis-cli"))
+	removeErr := storekit.Remover(b).Remove(t.Context(), backendtest.Config(t, Info(), o))
+	shell(advice.Copy(t, removeErr, "redis-cli"))
 	if n, err := driver(t, p.url()+"/3").DBSize(t.Context()).Result(); err != nil || n != 0 {
 		t.Errorf("%d keys remain, %v; want none", n, err)
 	}

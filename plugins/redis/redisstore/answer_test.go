@@ -13,12 +13,19 @@ import (
 func TestParseAttempts(t *testing.T) {
 	got, err := parseAttempts(5, "2 90 80 i%202 takeover failed 85 =no%20luck later words\n1 70 60 i1 scheduled released 65 =")
 	want := []store.Attempt{
-		{Slot: 5, Attempt: 2, Token: 90, StartedAt: 80, Instance: "i 2", Reason: store.ReasonTakeover, Status: store.StatusFailed, EndedAt: 85, Error: "no luck"},
-		{Slot: 5, Attempt: 1, Token: 70, StartedAt: 60, Instance: "i1", Reason: store.ReasonScheduled, Status: store.StatusInterrupted, HandedOver: true, EndedAt: 65},
+		{
+			Slot: 5, Attempt: 2, Token: 90, StartedAt: 80, Instance: "i 2", Reason: store.ReasonTakeover,
+			Status: store.StatusFailed, EndedAt: 85, Error: "no luck",
+		},
+		{
+			Slot: 5, Attempt: 1, Token: 70, StartedAt: 60, Instance: "i1", Reason: store.ReasonScheduled,
+			Status: store.StatusInterrupted, HandedOver: true, EndedAt: 65,
+		},
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, %v", got, err)
+		t.Errorf("parseAttempts = %+v, %v; want %+v", got, err, want)
 	}
+
 	for _, bad := range []string{
 		"", "1 2 3", "1 70 60 i1 scheduled success 65", "x 70 60 i1 scheduled success 65 =", "1 70 60 i%1 scheduled success 65 =",
 		"1 70 60 i1 sometimes success 65 =", "1 70 60 i1 scheduled done 65 =", "1 70 60 i1 scheduled success 65 text",
@@ -39,13 +46,19 @@ func FuzzAnswers(f *testing.F) {
 	f.Add("drift\n1\n2")
 	f.Add("5\n6\n7\n8\n9\n1\na\n3\n4")
 	s := &script{name: "lease_claim"}
+
 	f.Fuzz(func(t *testing.T, text string) {
 		words := strings.Split(text, "\n")
-		if a, err := parseClaimAnswer(&store.ClaimRequest{}, s, words); (err != nil && !backend.Classed(err)) || (err == nil && a.Verdict == 0) {
-			t.Errorf("%q is parsed as %+v, %v", words, a, err)
+		a, err := parseClaimAnswer(&store.ClaimRequest{}, s, words)
+		if err != nil && !backend.Classed(err) {
+			t.Errorf("parseClaimAnswer(%q) = %v, want an error with a class", words, err)
 		}
+		if err == nil && a.Verdict == 0 {
+			t.Errorf("parseClaimAnswer(%q) = %+v, want a verdict or an error", words, a)
+		}
+
 		if _, _, err := parseBoolAnswer(s, words, "recorded", "lost"); err != nil && !errors.Is(err, store.ErrUnknown) {
-			t.Errorf("%q: %v", words, err)
+			t.Errorf("parseBoolAnswer(%q) = %v, want nil or ErrUnknown", words, err)
 		}
 		_, _ = parseUnfinishedRuns(new("j"), s, words)
 		_, _ = parseAttempts(1, text)

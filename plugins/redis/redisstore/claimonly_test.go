@@ -20,9 +20,12 @@ func TestStreamNeverForgets(t *testing.T) {
 	first.HistorySize = 1
 	claimAt := func(n int64) store.ClaimRequest {
 		q := first
-		q.Slot, q.ID, q.Instance = first.Slot-3_000_000+n*1000, store.NewClaimID(), "b"
+		q.Slot = first.Slot - 3_000_000 + n*1000
+		q.ID = store.NewClaimID()
+		q.Instance = "b"
 		return q
 	}
+
 	for n := range int64(50) {
 		q := claimAt(2 * n) // every other second
 		mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
@@ -30,6 +33,7 @@ func TestStreamNeverForgets(t *testing.T) {
 	for n := range int64(50) {
 		mustClaim(t, b, claimAt(2*n), store.VerdictFinished)
 	}
+
 	// Within the retained range, the store knows that a slot was not granted.
 	if a := mustClaim(t, b, claimAt(97), store.VerdictSuperseded); a.Slot != claimAt(98).Slot {
 		t.Errorf("superseded by slot %d; want %d", a.Slot, claimAt(98).Slot)
@@ -38,6 +42,7 @@ func TestStreamNeverForgets(t *testing.T) {
 	if h := history(t, b, "j"); len(h) != 1 || h[0].Slot != claimAt(98).Slot || h[0].Status != store.StatusSuccess {
 		t.Errorf("a history of one run is %+v", h)
 	}
+
 	keys := b.strategy.keys("j")
 	if n := c.XLen(t.Context(), keys[2]).Val(); n != 10 {
 		t.Errorf("the stream has %d entries; want 10", n)
@@ -45,6 +50,7 @@ func TestStreamNeverForgets(t *testing.T) {
 	if n := c.HLen(t.Context(), keys[1]).Val(); n != 10 {
 		t.Errorf("there are %d records; want 10", n)
 	}
+
 	// Simulate an operator who deletes the entries.
 	if err := c.XTrimMaxLen(t.Context(), keys[2], 0).Err(); err != nil {
 		testerr.Fatal(t, err)
@@ -65,10 +71,12 @@ func TestStreamRefusesTheFarFuture(t *testing.T) {
 	q.MaxEarly = store.MaxBound
 	far := q
 	far.Slot += 3_600_000
+
 	a := mustClaim(t, b, far, store.VerdictEarly)
 	if a.By < 59*time.Minute || a.By > time.Hour {
 		t.Errorf("early by %v; want about an hour", a.By)
 	}
+
 	near := q
 	near.Slot += 30_000
 	mustClaim(t, b, near, store.VerdictWon)
@@ -85,15 +93,19 @@ func TestClaimOnlyRetryFindsItsGrant(t *testing.T) {
 			q := claimNow("j")
 			q.HistorySize = 1
 			a := mustClaim(t, b, q, store.VerdictWon)
+
 			newer := q
-			newer.Slot, newer.ID = q.Slot+1000, store.NewClaimID()
+			newer.Slot += 1000
+			newer.ID = store.NewClaimID()
 			mustClaim(t, b, newer, store.VerdictWon)
 			if again := mustClaim(t, b, q, store.VerdictWon); again.Token != a.Token {
 				t.Errorf("the same claim again has token %d; the first answer had %d", again.Token, a.Token)
 			}
+
 			other := q
 			other.ID = store.NewClaimID()
 			mustClaim(t, b, other, store.VerdictFinished)
+
 			mustFinish(t, b, finishOf(q, a, store.OutcomeSuccess), true)
 			mustClaim(t, b, q, store.VerdictFinished)
 		})
@@ -109,16 +121,20 @@ func TestIDMPForgetsByCount(t *testing.T) {
 	q.HistorySize = 1
 	claimAt := func(n int64) store.ClaimRequest {
 		r := q
-		r.Slot, r.ID = q.Slot+n, store.NewClaimID()
+		r.Slot += n
+		r.ID = store.NewClaimID()
 		return r
 	}
+
 	for n := range int64(3) {
 		q := claimAt(n)
 		mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
 	}
+
 	mustClaim(t, b, claimAt(1), store.VerdictFinished)
 	mustClaim(t, b, claimAt(2), store.VerdictFinished)
 	mustClaim(t, b, claimAt(0), store.VerdictWon) // forgotten, as declared
+
 	d, err := b.Describe(t.Context())
 	if err != nil || d.Memory != (store.Memory{Window: 5 * time.Minute, Runs: 2}) {
 		t.Errorf("the declared memory window is %v, %v", d.Memory, err)
@@ -129,9 +145,11 @@ func TestIDMPForgetsByCount(t *testing.T) {
 func TestIDMPGrantsDespiteDamage(t *testing.T) {
 	requireStrategy(t, strategyIDMP)
 	o := fresh(t).with(options{"strategy": strategyIDMP, "maxSize": 2})
-	b, c := open(t, o), driver(t, o["url"].(string))
+	b := open(t, o)
+	c := driver(t, o["url"].(string))
 	q := claimNow("j")
 	q.HistorySize = 1
+
 	for n := range int64(4) {
 		mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
 		if n == 0 {
@@ -139,8 +157,10 @@ func TestIDMPGrantsDespiteDamage(t *testing.T) {
 				testerr.Fatal(t, err)
 			}
 		}
-		q.Slot, q.ID = q.Slot+1, store.NewClaimID()
+		q.Slot++
+		q.ID = store.NewClaimID()
 	}
+
 	if h := history(t, b, "j"); len(h) != 1 {
 		t.Errorf("the history has %d runs; want 1: %+v", len(h), h)
 	}
@@ -160,6 +180,7 @@ func TestWindowsEnd(t *testing.T) {
 			first := mustClaim(t, b, q, store.VerdictWon)
 			mustFinish(t, b, finishOf(q, first, store.OutcomeSuccess), true)
 			granted := first.Now
+
 			again := q
 			again.Instance = "b"
 			await.Until(t, "the window ends", func() bool {
@@ -173,6 +194,7 @@ func TestWindowsEnd(t *testing.T) {
 				}
 				return a.Verdict == store.VerdictWon
 			})
+
 			if h := history(t, b, "j"); len(h) != 1 || h[0].Instance != "b" {
 				t.Errorf("the history is %+v; want only the second grant", h)
 			}
@@ -223,15 +245,18 @@ func TestLongRunsOutlastTheMemory(t *testing.T) {
 			if got := status(); got != store.StatusRunning {
 				t.Errorf("status after twenty minutes and newer runs is %v; want running", got)
 			}
+
 			again := long
 			again.ID = store.NewClaimID()
 			again.Instance = "b"
 			again.MaxLate = time.Hour
 			mustClaim(t, b, again, store.VerdictFinished)
+
 			mustFinish(t, b, finishOf(long, granted, store.OutcomeSuccess), true)
 			if got := status(); got != store.StatusSuccess {
 				t.Errorf("status after the run ended is %v", got)
 			}
+
 			short(21, 40)
 			if got := status(); got != 0 {
 				t.Errorf("the run is still listed twenty minutes after it ended, as %v", got)
@@ -246,14 +271,19 @@ func TestLongRunsOutlastTheMemory(t *testing.T) {
 
 // The number of records left by crashed instances is bounded.
 func TestDeadRunsAreBounded(t *testing.T) {
-	for _, v := range []options{{"strategy": strategyScript, "historySize": 20}, {"strategy": strategyIDMP, "maxSize": 20}, {"strategy": strategyStreamID}} {
+	for _, v := range []options{
+		{"strategy": strategyScript, "historySize": 20},
+		{"strategy": strategyIDMP, "maxSize": 20},
+		{"strategy": strategyStreamID},
+	} {
 		requireStrategy(t, v["strategy"].(string))
 		o := fresh(t).with(v)
 		b := open(t, o)
+
 		var qs []store.ClaimRequest
 		for n := range int64(300) {
 			q := claimNow("j")
-			q.Slot = q.Slot + n
+			q.Slot += n
 			q.HistorySize = 20
 			qs = append(qs, q)
 		}
@@ -262,6 +292,7 @@ func TestDeadRunsAreBounded(t *testing.T) {
 				t.Fatalf("claim %d: %+v, %v", i, r.Answer, r.Err)
 			}
 		}
+
 		if n := driver(t, o["url"].(string)).HLen(t.Context(), b.strategy.keys("j")[1]).Val(); n != 120 {
 			t.Errorf("%v: 300 dead runs left %d records; want 120", v, n)
 		}
@@ -277,11 +308,13 @@ func TestIDMPDrift(t *testing.T) {
 	c := driver(t, o["url"].(string))
 	q := claimNow("j")
 	mustClaim(t, b, q, store.VerdictWon)
+
 	stream := b.strategy.keys("j")[2]
 	info, err := c.Do(t.Context(), "xinfo", "stream", stream).Slice()
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	got := map[string]string{}
 	for i := 0; i+1 < len(info); i += 2 {
 		got[fmt.Sprint(info[i])] = fmt.Sprint(info[i+1])
@@ -289,11 +322,13 @@ func TestIDMPDrift(t *testing.T) {
 	if got["idmp-duration"] != "420" || got["idmp-maxsize"] != "77" {
 		t.Errorf("the stream has duration %s and maxsize %s; want 420 and 77", got["idmp-duration"], got["idmp-maxsize"])
 	}
+
 	if err := c.Do(t.Context(), "xcfgset", stream, "IDMP-DURATION", 60, "IDMP-MAXSIZE", 5).Err(); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	q.ID = store.NewClaimID()
-	q.Slot = q.Slot + 1
+	q.Slot++
 	_, err = b.Claim(t.Context(), q)
 	if !errors.Is(err, store.ErrNotApplied) {
 		t.Fatalf("a claim on changed settings: %v; want ErrNotApplied", err)
@@ -317,12 +352,14 @@ func TestClaimOnlyRecordsAreBounded(t *testing.T) {
 			o := fresh(t).with(v)
 			b := open(t, o)
 			c := driver(t, o["url"].(string))
+
 			for n := range int64(200) {
 				q := claimNow("j")
-				q.Slot = q.Slot + n
+				q.Slot += n
 				q.HistorySize = 20
 				mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
 			}
+
 			if n := c.HLen(t.Context(), b.strategy.keys("j")[1]).Val(); n != 20 {
 				t.Errorf("200 slots left %d records; want 20", n)
 			}

@@ -86,6 +86,7 @@ func TestFromClientRefusesBadInput(t *testing.T) {
 	ring := redis.NewRing(&redis.RingOptions{Dialer: dial})
 	defer ring.Close()
 	good := single(redis.Options{})
+
 	for _, c := range []struct {
 		client redis.UniversalClient
 		config options
@@ -121,6 +122,7 @@ func TestFromClientUsesAndPreservesClient(t *testing.T) {
 	if err := driver(t, server.url()).Do(bg, "acl", "setuser", "app", "on", ">token", "~*", "+@all").Err(); err != nil {
 		t.Fatal(err)
 	}
+
 	client := newServiceClient(t, redis.Options{
 		Addr: "redis.invalid:6379", DB: 3, PoolSize: 1, PipelinePoolSize: -1,
 		Dialer: func(ctx context.Context, network, _ string) (net.Conn, error) {
@@ -128,6 +130,7 @@ func TestFromClientUsesAndPreservesClient(t *testing.T) {
 		},
 		CredentialsProvider: func() (string, string) { return "app", "token" },
 	})
+
 	var traced atomic.Bool
 	client.AddHook(pipelineHook(func(ctx context.Context, cmds []redis.Cmder, next redis.ProcessPipelineHook) error {
 		if strings.Contains(cmds[0].String(), "job:report") {
@@ -136,6 +139,7 @@ func TestFromClientUsesAndPreservesClient(t *testing.T) {
 		return next(ctx, cmds)
 	}))
 	before := client.ClientInfo(bg).Val()
+
 	for _, strategy := range strategies {
 		plugin, err := storekit.Open(t.Context(), storekit.Plugin{
 			InProcess: FromClient(client), Logger: discard(), CallTimeout: waitLimit,
@@ -144,11 +148,13 @@ func TestFromClientUsesAndPreservesClient(t *testing.T) {
 		if err != nil {
 			testerr.Fatal(t, err)
 		}
+
 		q := claimNow("report")
 		mustFinish(t, plugin, finishOf(q, mustClaim(t, plugin, q, store.VerdictWon), store.OutcomeSuccess), true)
 		if got := history(t, plugin, q.Job); len(got) != 1 {
 			t.Errorf("%s: history = %+v; want one attempt", strategy, got)
 		}
+
 		if err := plugin.Close(); err != nil {
 			testerr.Fatal(t, err)
 		}
@@ -156,12 +162,29 @@ func TestFromClientUsesAndPreservesClient(t *testing.T) {
 			t.Fatalf("%s: EXISTS of the namespace after Close = %d, %v; want 1", strategy, n, err)
 		}
 	}
+
 	if !traced.Load() {
 		t.Error("the hook saw no command for the job")
 	}
+
 	after := client.ClientInfo(bg).Val()
-	if after.ID != before.ID || after.DB != 3 || after.User != "app" || after.Resp != 3 || after.Name != before.Name || after.Flags != before.Flags {
-		t.Errorf("the connection changed from %+v to %+v", before, after)
+	if after.ID != before.ID {
+		t.Errorf("connection ID = %d, want it unchanged, %d", after.ID, before.ID)
+	}
+	if after.DB != 3 {
+		t.Errorf("DB = %d, want 3", after.DB)
+	}
+	if after.User != "app" {
+		t.Errorf("User = %q, want app", after.User)
+	}
+	if after.Resp != 3 {
+		t.Errorf("Resp = %d, want 3", after.Resp)
+	}
+	if after.Name != before.Name {
+		t.Errorf("Name = %q, want it unchanged, %q", after.Name, before.Name)
+	}
+	if after.Flags != before.Flags {
+		t.Errorf("Flags = %v, want them unchanged, %v", after.Flags, before.Flags)
 	}
 }
 
@@ -214,6 +237,7 @@ func TestFromClientClassifiesErrorsOfHooks(t *testing.T) {
 			client := newServiceClient(t, redis.Options{Addr: server.addr()})
 			b := openOnClient(t, client, nil)
 			runOnce(t, b, "before "+name)
+
 			client.AddHook(c.hook)
 			_, err := b.Claim(t.Context(), claimNow(name))
 			requireClass(t, err, c.class, c.want)
@@ -236,6 +260,7 @@ func TestFromClientNeverSendsUnappliedCall(t *testing.T) {
 	}))
 	_, err := b.Claim(t.Context(), claimNow("queued"))
 	requireClass(t, err, store.ErrNotApplied, "queued for later")
+
 	if err := sendLate(); err == nil {
 		t.Error("the client sent the commands after the call had returned; want an error")
 	}
@@ -260,6 +285,7 @@ func TestFromClientAbandonedCallIsUnknown(t *testing.T) {
 		<-resume
 		return next(bg, cmds)
 	}))
+
 	_, err := b.Claim(ctx, claimNow("abandoned"))
 	close(resume)
 	<-sent
@@ -271,7 +297,9 @@ func TestFromClientHeartbeatWithExhaustedPool(t *testing.T) {
 	server := startServer(t)
 	for name, pipelinePoolSize := range map[string]int{"pipeline pool": 0, "one pool": -1} {
 		t.Run(name, func(t *testing.T) {
-			client := newServiceClient(t, redis.Options{Addr: server.addr(), PoolSize: 1, PipelinePoolSize: pipelinePoolSize, PoolTimeout: 50 * time.Millisecond})
+			client := newServiceClient(t, redis.Options{
+				Addr: server.addr(), PoolSize: 1, PipelinePoolSize: pipelinePoolSize, PoolTimeout: 50 * time.Millisecond,
+			})
 			b := openOnClient(t, client, nil)
 			q := claimNow(name)
 			q.Lease = time.Hour
@@ -282,6 +310,7 @@ func TestFromClientHeartbeatWithExhaustedPool(t *testing.T) {
 			if err := held.Ping(bg).Err(); err != nil {
 				testerr.Fatal(t, err)
 			}
+
 			if pipelinePoolSize < 0 {
 				_, err := b.Heartbeat(t.Context(), heartbeat)
 				requireClass(t, err, store.ErrNotApplied, "PoolSize")
@@ -299,6 +328,7 @@ func TestFromClientOnCluster(t *testing.T) {
 	c := startCluster(t)
 	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{c.nodes[0].addr()}, ReadTimeout: waitLimit})
 	defer client.Close()
+
 	var pipelines atomic.Int64
 	client.OnNewNode(func(node *redis.Client) {
 		node.AddHook(pipelineHook(func(ctx context.Context, cmds []redis.Cmder, next redis.ProcessPipelineHook) error {
@@ -308,6 +338,7 @@ func TestFromClientOnCluster(t *testing.T) {
 			return next(ctx, cmds)
 		}))
 	})
+
 	b := openOnClient(t, client, nil)
 	mustClaim(t, b, claimNow("before"), store.VerdictWon)
 	if pipelines.Load() == 0 {
@@ -319,9 +350,10 @@ func TestFromClientOnCluster(t *testing.T) {
 	run := func(node int, args ...any) {
 		t.Helper()
 		if err := c.clients[node].Do(bg, args...).Err(); err != nil {
-			t.Fatalf("%v: %v", args, err)
+			t.Fatalf("command %v on node %d: %v", args, node, err)
 		}
 	}
+
 	run(to, "cluster", "setslot", slot, "importing", c.ids[from])
 	run(from, "cluster", "setslot", slot, "migrating", c.ids[to])
 	for _, key := range c.clients[from].ClusterGetKeysInSlot(bg, int(slot), 100).Val() {

@@ -36,10 +36,12 @@ func startCluster(t testing.TB) *testCluster {
 		if err != nil {
 			testerr.Fatal(t, err)
 		}
+
 		c.nodes = append(c.nodes, p)
 		c.clients = append(c.clients, d)
 		c.ids = append(c.ids, id)
 	}
+
 	for _, d := range c.clients[1:] {
 		if err := d.ClusterMeet(ctx, c.nodes[0].host(), fmt.Sprint(c.nodes[0].port)).Err(); err != nil {
 			testerr.Fatal(t, err)
@@ -78,20 +80,26 @@ func TestCluster(t *testing.T) {
 			qs = append(qs, claimNow(fmt.Sprint("job-", i/2))) // each twice
 		}
 		for i, r := range b.ClaimBatch(t.Context(), qs) {
-			want := []store.Verdict{store.VerdictWon, store.VerdictRunning}[i%2]
+			want := store.VerdictWon
+			if i%2 == 1 { // the second claim of a job
+				want = store.VerdictRunning
+			}
 			if r.Err != nil || r.Answer.Verdict != want {
 				t.Fatalf("claim %d: %+v, %v; want %v", i, r.Answer, r.Err, want)
 			}
 		}
+
 		u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{})
 		if err != nil || len(u.Runs) != 50 {
 			t.Errorf("recall lists %d runs, %v; want 50", len(u.Runs), err)
 		}
+
 		mustPutRecords(t, b, 0, "a", "{b}")
 		wantVersion(t, b, "{b}", 1)
 		if keys := listKeys(t, b, store.GetControlRequest{Limit: 10}); len(keys) != 2 {
 			t.Errorf("the control records are %q; want 2", keys)
 		}
+
 		_, owner := c.owner(t, b.keys.meta())
 		used[owner] = true
 		for i, client := range c.clients {
@@ -101,6 +109,7 @@ func TestCluster(t *testing.T) {
 			}
 		}
 	}
+
 	if len(used) < 2 {
 		t.Errorf("six namespaces are stored on only %d node", len(used))
 	}
@@ -114,11 +123,14 @@ func TestClusterMovesANamespace(t *testing.T) {
 	rules := documentedRules(t, strategyLease, true, "The option `cluster`")
 	var user, earlier options
 	for _, admin := range c.clients {
-		user, earlier = createUser(t, admin, "app", rules), createUser(t, admin, "earlier", rules+" -asking")
+		user = createUser(t, admin, "app", rules)
+		earlier = createUser(t, admin, "earlier", rules+" -asking")
 	}
+
 	wantAskingWarning(t, o.with(earlier), true)
 	o = o.with(user)
 	wantAskingWarning(t, o, false)
+
 	b, idle := open(t, o), open(t, o)
 	mustPutRecords(t, b, 0, "k")
 	slot, from := c.owner(t, b.keys.meta())
@@ -127,19 +139,23 @@ func TestClusterMovesANamespace(t *testing.T) {
 	w := startWork(b, 4)
 	w.progress(t) // some keys to move
 	c.move(t, slot, from, to, func() { wantVersion(t, b, "k", 1) })
+
 	// A backend that still knows the old node must not take its empty scan for a complete listing.
 	if a, err := idle.GetControl(bg, store.GetControlRequest{Limit: 10}); err == nil && len(a.Records) != 1 {
 		t.Errorf("the listing after the move is %+v; want one record, or an error", a)
 	}
+
 	w.progress(t)
 	all := w.end()
 	for i := range all {
 		all[i].check(t, b, true)
 	}
+
 	keys, err := c.clients[to].Keys(t.Context(), string(b.keys)+"*").Result()
 	if err != nil || len(keys) == 0 {
 		t.Errorf("the keys did not move: %v", err)
 	}
+
 	wantUsable(t, "the move", idle, o)
 	for _, admin := range c.clients {
 		wantNothingDenied(t, admin)
@@ -155,11 +171,13 @@ func (c *testCluster) move(t testing.TB, slot int64, from, to int, migrated func
 	do := func(node int, args ...any) {
 		t.Helper()
 		if err := c.clients[node].Do(ctx, args...).Err(); err != nil {
-			t.Fatalf("%v: %v", args, err)
+			t.Fatalf("command %v on node %d: %v", args, node, err)
 		}
 	}
+
 	do(to, "cluster", "setslot", slot, "importing", c.ids[from])
 	do(from, "cluster", "setslot", slot, "migrating", c.ids[to])
+
 	for {
 		keys, err := c.clients[from].ClusterGetKeysInSlot(ctx, int(slot), 5).Result()
 		if err != nil {
@@ -168,14 +186,17 @@ func (c *testCluster) move(t testing.TB, slot int64, from, to int, migrated func
 		if len(keys) == 0 {
 			break
 		}
+
 		args := []any{"migrate", c.nodes[to].host(), c.nodes[to].port, "", 0, 5000, "keys"}
 		for _, k := range keys {
 			args = append(args, k)
 		}
 		do(from, args...)
 	}
+
 	migrated()
-	for _, node := range []int{to, from, 3 - from - to} {
+	third := 3 - from - to // the nodes are 0, 1 and 2
+	for _, node := range []int{to, from, third} {
 		do(node, "cluster", "setslot", slot, "node", c.ids[to])
 	}
 }
@@ -184,6 +205,7 @@ func (c *testCluster) move(t testing.TB, slot int64, from, to int, migrated func
 func TestClusterLosesANode(t *testing.T) {
 	c := startCluster(t)
 	b := open(t, c.options("losing"))
+
 	_, owner := c.owner(t, b.keys.meta())
 	c.nodes[owner].kill(t)
 	var err error
@@ -191,6 +213,7 @@ func TestClusterLosesANode(t *testing.T) {
 		_, err = b.Claim(bg, claimNow("j"))
 		return err != nil && (strings.Contains(err.Error(), "nothing listens") || strings.Contains(err.Error(), "CLUSTERDOWN"))
 	})
+
 	if err := c.nodes[owner].start(); err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
@@ -209,13 +232,16 @@ func TestClusterRejectsUnrelatedServer(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 	awaitCluster(t, srv)
+
 	b := open(t, options{"addrs": srv.addr(), "cluster": true})
 	mustClaim(t, b, claimNow("j"), store.VerdictWon)
+
 	srv.kill(t)
 	srv.args = nil
 	if err := srv.start(); err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
+
 	await.Until(t, "the unrelated server is detected", func() bool {
 		a, err := b.Claim(t.Context(), claimNow("j2"))
 		if err == nil {

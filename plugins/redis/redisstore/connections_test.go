@@ -47,6 +47,7 @@ func TestTimeoutKeepsConnection(t *testing.T) {
 				client := newServiceClient(t, redis.Options{Addr: l.Addr(), ContextTimeoutEnabled: true})
 				b = openOnClient(t, client, options{"namespace": o["namespace"], "callTimeout": "5s"})
 			}
+
 			mustClaim(t, b, claimNow("keeps a connection"), store.VerdictWon)
 			timeouts := backendtest.Pool{Backend: b, Link: l}.TimeoutKeepsConnection(t)
 			if !errors.Is(timeouts, store.ErrUnknown) {
@@ -77,7 +78,11 @@ func TestFromClientRenewsWhilePoolIsExhausted(t *testing.T) {
 		Addr: newLink(t, o).Addr(), PoolSize: 3, PipelinePoolSize: -1, PoolTimeout: 100 * time.Millisecond, MaxRetries: -1,
 	})
 	b := openOnClient(t, client, options{"namespace": o["namespace"]})
-	isIdle := func() bool { s := client.PoolStats(); return s.IdleConns == s.TotalConns }
+
+	isIdle := func() bool {
+		s := client.PoolStats()
+		return s.IdleConns == s.TotalConns
+	}
 	backendtest.RenewsWhilePoolIsExhausted(t, b, func() func() { return exhaust(client) }, isIdle)
 }
 
@@ -98,6 +103,7 @@ func TestLastClientSurvivesWhenAllFailTogether(t *testing.T) {
 	last := &ownConn{clients: clients}
 	clients.add(first)
 	clients.add(last)
+
 	for range 2 { // the batch checks, and then the pool
 		if a, b := first.isBroken(&dialError{io.EOF}), last.isBroken(&dialError{io.EOF}); !a || b {
 			t.Errorf("isBroken = %t and %t; want only the first client closed", a, b)

@@ -18,6 +18,7 @@ func putRecords(b *Backend, version int64, keys ...string) error {
 	for _, key := range keys {
 		q.Records = append(q.Records, store.ControlRecord{Key: key, Value: "{}", Version: version})
 	}
+
 	a, err := b.PutControl(bg, q)
 	if slices.Contains(a.Written, false) {
 		return fmt.Errorf("written: %v", a.Written)
@@ -54,6 +55,7 @@ func listKeys(t *testing.T, b *Backend, q store.GetControlRequest) (keys []strin
 		if err != nil || len(a.Records) > q.Limit {
 			t.Fatalf("%+v: %d records, %v", q, len(a.Records), err)
 		}
+
 		for _, r := range a.Records {
 			keys = append(keys, r.Key)
 		}
@@ -83,6 +85,7 @@ func TestControlListing(t *testing.T) {
 		keys = append(keys, fmt.Sprintf("job: %04d", i))
 	}
 	mustPutRecords(t, b, 0, keys...)
+
 	for _, limit := range []int{7, store.MaxControlRecords} {
 		if got := listKeys(t, b, store.GetControlRequest{Limit: limit}); !slices.Equal(got, keys) {
 			t.Errorf("limit %d: listed %d keys, want %d", limit, len(got), len(keys))
@@ -91,6 +94,7 @@ func TestControlListing(t *testing.T) {
 	if got := listKeys(t, b, store.GetControlRequest{Limit: 500, Page: "another-server 1023"}); !slices.Equal(got, keys) {
 		t.Errorf("with the cursor of another server: listed %d keys, want all %d", len(got), len(keys))
 	}
+
 	_, err := b.GetControl(bg, store.GetControlRequest{Limit: 1, Page: "not a token"})
 	wantClass(t, err, store.ErrInvalid, "page")
 	if a, err := b.Jobs(bg, store.JobsRequest{Limit: 10}); err != nil || len(a.Jobs) > 0 || a.Next != "" {
@@ -113,7 +117,9 @@ func TestControlListing(t *testing.T) {
 
 func TestControlStoredData(t *testing.T) {
 	o := fresh(t)
-	b, c := open(t, o), driver(t, sharedURL(t))
+	b := open(t, o)
+	c := driver(t, sharedURL(t))
+
 	key := string(b.keys) + "control:a%3Ab"
 	const large = 1<<53 - 2
 	c.HSet(bg, key, "version", large, "value", "[]", "later", "kept")
@@ -144,6 +150,7 @@ func TestControlOnRestrictedServer(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	// login opens a backend whose user has the documented permissions.
 	login := func(t *testing.T, user string, create bool) (*Backend, *backendtest.Log) {
 		s := settings{strategy: strategyLease, namespace: "default", create: create}
@@ -153,6 +160,7 @@ func TestControlOnRestrictedServer(t *testing.T) {
 			command = append(command, strings.Trim(word, "'"))
 		}
 		do(t, command...)
+
 		b, l, err := configure(t, options{"addrs": p.addr(), "username": user, "password": testSecret, "create": create, "callTimeout": "20s"})
 		if err != nil {
 			t.Fatal(err)
@@ -166,6 +174,7 @@ func TestControlOnRestrictedServer(t *testing.T) {
 			t.Errorf("%d warnings, want 1: %s", n, l)
 		}
 	}
+
 	service, serviceLog := login(t, "app", true)
 	mustPutRecords(t, service, 0, "k")
 
@@ -174,16 +183,19 @@ func TestControlOnRestrictedServer(t *testing.T) {
 		wantClass(t, getError(service), store.ErrUnsupported, "+scan")
 		wantClass(t, getError(service), store.ErrUnsupported, "+scan")
 		wantOneWarning(t, serviceLog)
+
 		do(t, "acl", "setuser", "app", "+scan")
 		if err := getError(service); err != nil {
 			t.Error(err)
 		}
 	})
+
 	t.Run("read-only user", func(t *testing.T) {
 		b, _ := login(t, "reader", false)
 		wantVersion(t, b, "k", 1)
 		wantClass(t, putRecords(b, 1, "k"), store.ErrUnsupported, "+hset")
 	})
+
 	t.Run("narrow key patterns", func(t *testing.T) {
 		b, l := login(t, "narrow", true)
 		do(t, "acl", "setuser", "narrow", "+scan", "resetkeys", "~"+b.keys.meta())
@@ -192,6 +204,7 @@ func TestControlOnRestrictedServer(t *testing.T) {
 		}
 		wantOneWarning(t, l)
 	})
+
 	t.Run("too few replicas", func(t *testing.T) {
 		b, l, err := configure(t, options{"url": p.url(), "waitReplicas": 1, "waitTimeout": "10ms", "callTimeout": "20s"})
 		if err != nil {
@@ -201,18 +214,21 @@ func TestControlOnRestrictedServer(t *testing.T) {
 		mustPutRecords(t, b, 0, "unreplicated")
 		wantWords(t, l.String(), []string{"control records reached fewer replicas", "have=0"})
 	})
+
 	t.Run("full server", func(t *testing.T) {
 		do(t, "config", "set", "maxmemory", "1")
 		defer do(t, "config", "set", "maxmemory", "0")
 		mustPutRecords(t, service, 0, "full")
 		wantVersion(t, service, "full", 1)
 	})
+
 	t.Run("writes are rejected", func(t *testing.T) {
 		do(t, "config", "set", "min-replicas-to-write", "1")
 		defer do(t, "config", "set", "min-replicas-to-write", "0")
 		wantClass(t, putRecords(service, 1, "k"), store.ErrNotApplied, "NOREPLICAS")
 		wantVersion(t, service, "k", 1)
 	})
+
 	t.Run("demoted to a replica", func(t *testing.T) {
 		do(t, "replicaof", p.host(), p.port) // The server never synchronizes with itself, so it keeps its data.
 		for _, err := range []error{getError(service, "k"), getError(service), putRecords(service, 1, "k")} {

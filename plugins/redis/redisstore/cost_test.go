@@ -24,6 +24,7 @@ func TestCost(t *testing.T) {
 		o := options{"url": srv.url(), "namespace": "cost-" + strategy, "strategy": strategy, "maxSize": remembered, "historySize": remembered}
 		b := open(t, o.with(options{"callTimeout": "20s"}))
 		first := claimNow("j").Slot - 3600_000
+
 		var granted, refused, renewed, finished cost
 		for round := range int64(rounds) {
 			var claims []store.ClaimRequest
@@ -37,6 +38,7 @@ func TestCost(t *testing.T) {
 			granted.start(t, c)
 			answers := claimAll(t, b, claims, store.VerdictWon)
 			granted.stop(t, c, jobs)
+
 			if strategy == strategyLease {
 				var qs []store.HeartbeatRequest
 				for i, q := range claims {
@@ -50,6 +52,7 @@ func TestCost(t *testing.T) {
 				}
 				renewed.stop(t, c, jobs)
 			}
+
 			var qs []store.FinishRequest
 			for i, q := range claims {
 				qs = append(qs, finishOf(q, answers[i], store.OutcomeSuccess))
@@ -62,10 +65,12 @@ func TestCost(t *testing.T) {
 				}
 			}
 			finished.stop(t, c, jobs)
+
 			refused.start(t, c)
 			claimAll(t, b, claims, store.VerdictFinished)
 			refused.stop(t, c, jobs)
 		}
+
 		memory := int64(0)
 		keys := c.Scan(t.Context(), 0, string(b.keys)+"*", 1000).Iterator()
 		for keys.Next(t.Context()) {
@@ -76,10 +81,20 @@ func TestCost(t *testing.T) {
 			memory += n
 		}
 		perRun := memory / (jobs * remembered)
-		t.Logf("%-9s granted %v; refused %v; heartbeat %v; finish %v; %d B of memory per remembered run", strategy, &granted, &refused, &renewed, &finished, perRun)
-		if granted.log() > 1200 || finished.log() > 800 || renewed.log() > 500 || refused.log() > 400 || perRun > 800 {
-			t.Errorf("strategy %s costs more than docs/reference/benchmarks.md states", strategy)
+		t.Logf("%-9s granted %v; refused %v; heartbeat %v; finish %v; %d B of memory per remembered run",
+			strategy, &granted, &refused, &renewed, &finished, perRun)
+
+		wantAtMost := func(what string, got, limit int64) {
+			t.Helper()
+			if got > limit {
+				t.Errorf("%s: %s = %d B, want at most %d; see docs/reference/benchmarks.md", strategy, what, got, limit)
+			}
 		}
+		wantAtMost("log per grant", granted.log(), 1200)
+		wantAtMost("log per finish", finished.log(), 800)
+		wantAtMost("log per heartbeat", renewed.log(), 500)
+		wantAtMost("log per refused claim", refused.log(), 400)
+		wantAtMost("memory per run", perRun, 800)
 	}
 }
 
@@ -104,16 +119,16 @@ type cost struct {
 func (c *cost) start(t testing.TB, server *redis.Client) {
 	t.Helper()
 	bytes, work := serverUsage(t, server)
-	c.bytes = c.bytes - bytes
-	c.work = c.work - work
+	c.bytes -= bytes
+	c.work -= work
 }
 
 func (c *cost) stop(t testing.TB, server *redis.Client, n int) {
 	t.Helper()
 	bytes, work := serverUsage(t, server)
-	c.n = c.n + n
-	c.bytes = c.bytes + bytes
-	c.work = c.work + work
+	c.n += n
+	c.bytes += bytes
+	c.work += work
 }
 
 func (c *cost) log() int64 { return c.bytes / int64(max(c.n, 1)) }
@@ -132,6 +147,7 @@ func serverUsage(t testing.TB, server *redis.Client) (bytes int64, work time.Dur
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	info := parseInfo(text)
 	number := func(name string) float64 {
 		v, err := strconv.ParseFloat(info[name], 64)

@@ -71,6 +71,7 @@ func TestListingUsesTheCallersDeadline(t *testing.T) {
 	if err := driver(t, url).Do(bg, "debug", "populate", 20000).Err(); err != nil {
 		t.Fatal(err)
 	}
+
 	b := open(t, freshOn(t, url))
 	var onScan scanHook
 	err := b.pools.claims.use(bg, func(to route) error {
@@ -93,7 +94,10 @@ func TestListingUsesTheCallersDeadline(t *testing.T) {
 		t.Errorf("the scan had %v of the caller's hour, and returned %v", left, err)
 	}
 
-	onScan = func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
+	onScan = func(ctx context.Context) error {
+		<-ctx.Done()
+		return ctx.Err()
+	}
 	_, err = b.Jobs(hurriedContext{bg, time.Now().Add(500 * time.Millisecond)}, store.JobsRequest{Limit: 10})
 	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "database 0 holds 2000") {
 		t.Errorf("got %v, want an error with the number of keys", err)

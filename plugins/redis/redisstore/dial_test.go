@@ -41,10 +41,12 @@ func TestRefusedConnections(t *testing.T) {
 	p := startServer(t, "--requirepass", testSecret, "--busy-reply-threshold", "1")
 	c := driver(t, "redis://:"+testSecret+"@"+p.addr())
 	b := open(t, options{"addrs": p.addr(), "password": testSecret, "db": 1})
+
 	busy := make(chan error)
 	go func() { busy <- c.Do(bg, "eval", "while true do end", 0).Err() }()
 	other := driver(t, "redis://:"+testSecret+"@"+p.addr())
 	await.Until(t, "the server is busy", func() bool { return redis.HasErrorPrefix(other.Do(bg, "get", "x").Err(), "BUSY") })
+
 	// The first finish opens a new connection, because claims use a different pool.
 	_, err := b.Finish(bg, store.FinishRequest{Job: "j", Slot: noon, Token: 1, Outcome: store.OutcomeSuccess, ID: store.NewClaimID()})
 	mustNotApply(t, err, "BUSY", "SCRIPT KILL")
@@ -59,6 +61,7 @@ func TestRefusedConnections(t *testing.T) {
 	if err := c.Do(bg, "client", "kill", "type", "normal", "skipme", "yes").Err(); err != nil {
 		t.Fatal(err)
 	}
+
 	await.Until(t, "claims need a new connection", func() bool {
 		_, err = b.Claim(bg, claimNow("j"))
 		return err != nil && !strings.Contains(err.Error(), "closed the connection")
@@ -72,6 +75,7 @@ func TestStartWithUnresponsiveAddresses(t *testing.T) {
 	c := startCluster(t)
 	primary := startServer(t)
 	sentinel := startServer(t, writeContainerFile(t, fmt.Sprintf("sentinel monitor main %s %d 1\n", primary.host(), primary.port)), "--sentinel")
+
 	for name, o := range map[string]options{
 		"cluster":  {"addrs": []string{unresponsiveAddr(t), unresponsiveAddr(t), c.nodes[0].addr(), unresponsiveAddr(t)}, "cluster": true},
 		"sentinel": {"addrs": []string{unresponsiveAddr(t), unresponsiveAddr(t), sentinel.addr(), unresponsiveAddr(t)}, "sentinelMaster": "main"},

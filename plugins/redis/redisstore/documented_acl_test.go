@@ -54,25 +54,30 @@ func TestDocumentedUsers(t *testing.T) {
 					}
 				}
 			}
+
 			o := options{"addrs": p.addr(), "strategy": strategy, "db": 1, "callTimeout": "20s"}
-			service := open(t, o.with(options{"waitReplicas": 1, "waitTimeout": "1ms"}).with(
-				createUser(t, admin, "app", documentedRules(t, strategy, true, "The option `db`", "The option `waitReplicas`"))))
+			app := createUser(t, admin, "app", documentedRules(t, strategy, true, "The option `db`", "The option `waitReplicas`"))
+			service := open(t, o.with(options{"waitReplicas": 1, "waitTimeout": "1ms"}).with(app))
+
 			q := claimNow("j")
 			q.HistorySize = 1
 			for i := range 4 { // The history is trimmed, and the last run stays unfinished.
-				q.Slot, q.ID = q.Slot+1, store.NewClaimID()
+				q.Slot++
+				q.ID = store.NewClaimID()
 				a := mustClaim(t, service, q, store.VerdictWon)
 				check(lease)(service.Heartbeat(bg, store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: a.Token, Lease: time.Minute}))
 				if i < 3 {
 					mustFinish(t, service, finishOf(q, a, store.OutcomeSuccess), true)
 				}
 			}
+
 			check(lease)(service.Pause(bg, store.PauseRequest{Job: q.Job, Until: store.Forever, By: "ann", Why: "test"}))
 			check(lease)(nil, putRecords(service, 0, "k"))
-			check(lease)(service.Prune(bg, store.PruneRequest{Before: 1, Jobs: []store.PruneJob{{Job: "unknown", Record: store.ControlRecord{Key: "none", Version: 1, Value: "1"}}}}))
+			unknownJob := store.PruneJob{Job: "unknown", Record: store.ControlRecord{Key: "none", Version: 1, Value: "1"}}
+			check(lease)(service.Prune(bg, store.PruneRequest{Before: 1, Jobs: []store.PruneJob{unknownJob}}))
 
-			reader := open(t, o.with(options{"create": false}).with(
-				createUser(t, admin, "reader", documentedRules(t, strategy, false, "The option `db`"))))
+			readOnlyUser := createUser(t, admin, "reader", documentedRules(t, strategy, false, "The option `db`"))
+			reader := open(t, o.with(options{"create": false}).with(readOnlyUser))
 			for _, b := range []*Backend{service, reader} {
 				history(t, b, q.Job)
 				check(lease)(b.Unfinished(bg, store.UnfinishedRequest{}))
@@ -92,6 +97,7 @@ func TestDocumentedUsers(t *testing.T) {
 			}
 		})
 	}
+
 	wantNothingDenied(t, admin)
 }
 

@@ -59,6 +59,7 @@ func TestClassify(t *testing.T) {
 		if !errors.Is(err, c.class) {
 			t.Errorf("%v is classified as %v; want %v", c.err, err, c.class)
 		}
+
 		for _, other := range []error{store.ErrInvalid, store.ErrNotApplied, store.ErrUnknown} {
 			if other != c.class && errors.Is(err, other) {
 				t.Errorf("%v is also classified as %v", c.err, other)

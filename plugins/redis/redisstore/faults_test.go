@@ -27,6 +27,7 @@ func TestOutOfMemory(t *testing.T) {
 			testerr.Fatal(t, err)
 		}
 	}
+
 	for _, strategy := range strategies {
 		o := options{"url": srv.url(), "namespace": strategy, "strategy": strategy}
 		limit("0")
@@ -43,6 +44,7 @@ func TestOutOfMemory(t *testing.T) {
 			t.Fatalf("%s: claim while the server is out of memory: %v; want ErrNotApplied", strategy, err)
 		}
 		wantWords(t, err.Error(), []string{"OOM", "maxmemory"})
+
 		restarted := open(t, o) // a service must be able to restart
 		mustFinish(t, restarted, finishOf(q, a, store.OutcomeFailed), true)
 		if h := history(t, restarted, "j"); len(h) != 1 || h[0].Status != store.StatusFailed {
@@ -58,6 +60,7 @@ func TestOutOfMemory(t *testing.T) {
 				t.Errorf("recall while the server is out of memory: %+v, %v", u, err)
 			}
 		}
+
 		limit("0")
 		mustClaim(t, b, q3, store.VerdictWon)
 	}
@@ -75,10 +78,12 @@ func TestFlushedScriptsAreResent(t *testing.T) {
 		}
 		q := claimNow(fmt.Sprint("alone", round))
 		a := mustClaim(t, b, q, store.VerdictWon)
+
 		if err := c.ScriptFlush(t.Context()).Err(); err != nil {
 			testerr.Fatal(t, err)
 		}
 		mustFinish(t, b, finishOf(q, a, store.OutcomeSuccess), true)
+
 		if err := c.ScriptFlush(t.Context()).Err(); err != nil {
 			testerr.Fatal(t, err)
 		}
@@ -150,6 +155,7 @@ func (w *workload) hammer(name string) (all []acked) {
 			return all
 		default:
 		}
+
 		k := acked{claim: claimNow(fmt.Sprint(name, "/", n))}
 		k.claim.Lease = time.Hour // longer than the test
 		a, err := w.b.Claim(bg, k.claim)
@@ -163,6 +169,7 @@ func (w *workload) hammer(name string) (all []acked) {
 			w.answered.Add(1)
 			k.answer = a
 		}
+
 		if err == nil && n%2 == 0 {
 			f, err := w.b.Finish(bg, finishOf(k.claim, a, store.OutcomeSuccess))
 			k.ended = err == nil && f.Recorded
@@ -182,11 +189,12 @@ func (k *acked) check(t *testing.T, b *Backend, lease bool) {
 		t.Errorf("a fresh job's run was answered %+v", k.answer)
 		return
 	}
+
 	switch {
 	case k.ended:
 		mustClaim(t, b, k.claim, store.VerdictFinished)
 		if h := history(t, b, k.claim.Job); len(h) != 1 || h[0].Status != store.StatusSuccess || h[0].Token != k.answer.Token {
-			t.Errorf("a recorded finish is reported as %+v", h)
+			t.Errorf("a recorded finish is reported as %+v; want one success with token %d", h, k.answer.Token)
 		}
 	case k.begun: // the finish may or may not have been applied
 		if h := history(t, b, k.claim.Job); len(h) != 1 || h[0].Token != k.answer.Token {
@@ -200,6 +208,7 @@ func (k *acked) check(t *testing.T, b *Backend, lease bool) {
 		if h := history(t, b, k.claim.Job); len(h) != 1 {
 			t.Errorf("one claim left %d attempts", len(h))
 		}
+
 		other := k.claim
 		other.ID = store.NewClaimID()
 		other.Instance = "another"
@@ -235,6 +244,7 @@ func TestServerCrashLosesNoAcknowledgedCall(t *testing.T) {
 				srv := startServer(t, "--appendonly", "yes", "--appendfsync", "always")
 				o := options{"url": srv.url(), "strategy": strategy}
 				b := open(t, o.with(options{"callTimeout": "300ms"}))
+
 				w := startWork(b, 8)
 				for n := 0; n < 3 || w.unknown.Load() == 0; n++ {
 					if n == 30 {
@@ -245,6 +255,7 @@ func TestServerCrashLosesNoAcknowledgedCall(t *testing.T) {
 				}
 				w.progress(t)
 				all := w.end()
+
 				longTimeout := open(t, o)
 				ended := 0
 				for i := range all {
@@ -270,11 +281,15 @@ func TestMemoryOutlastsARewrite(t *testing.T) {
 			srv := startServer(t, "--appendonly", "yes", "--appendfsync", "always")
 			c := driver(t, srv.url())
 			b := open(t, options{"url": srv.url(), "strategy": strategy, "maxSize": 20, "historySize": 20})
+
 			base := claimNow("j")
 			var qs []store.ClaimRequest
 			for n := range int64(50) {
 				q := base
-				q.Slot, q.ID, q.HistorySize, q.Overlap = base.Slot+n, store.NewClaimID(), 1, store.OverlapAllow
+				q.Slot += n
+				q.ID = store.NewClaimID()
+				q.HistorySize = 1
+				q.Overlap = store.OverlapAllow
 				qs = append(qs, q)
 			}
 			for i, r := range b.ClaimBatch(t.Context(), qs) {
@@ -282,6 +297,7 @@ func TestMemoryOutlastsARewrite(t *testing.T) {
 					t.Fatalf("claim %d: %+v, %v", i, r.Answer, r.Err)
 				}
 			}
+
 			if err := c.BgRewriteAOF(t.Context()).Err(); err != nil {
 				testerr.Fatal(t, err)
 			}
@@ -290,10 +306,12 @@ func TestMemoryOutlastsARewrite(t *testing.T) {
 				p := parseInfo(info)
 				return err == nil && p["aof_rewrite_in_progress"] == "0" && p["aof_rewrite_scheduled"] == "0"
 			})
+
 			srv.kill(t)
 			if err := srv.start(); err != nil {
 				inconclusive.Fatalf(t, "the server did not start: %v", err)
 			}
+
 			again := open(t, options{"url": srv.url(), "strategy": strategy, "maxSize": 20, "historySize": 20})
 			for _, q := range qs[30:] { // the slots that every strategy in this test still remembers
 				q.ID = store.NewClaimID()

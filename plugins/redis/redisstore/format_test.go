@@ -41,9 +41,11 @@ func TestNewerFormat(t *testing.T) {
 	c := driver(t, o["url"].(string))
 	b := open(t, o)
 	mustClaim(t, b, claimNow("j"), store.VerdictWon)
+
 	if err := c.HSet(t.Context(), b.keys.meta(), "format", "2", "strategy", "other", "more", "x").Err(); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	before := dump(t, c, b.keys)
 	mustRefuse(t, o, store.ErrStoreFormat, "format 2", "knows 1 to 1", "upgrade")
 	if after := dump(t, c, b.keys); !maps.Equal(before, after) {
@@ -59,6 +61,7 @@ func TestForeignKeys(t *testing.T) {
 	if err := c.Set(t.Context(), meta, "mine", 0).Err(); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	mustRefuse(t, o, store.ErrNotApplied, "WRONGTYPE", "another namespace")
 	if v := c.Get(t.Context(), meta).Val(); v != "mine" {
 		t.Errorf("the key now holds %q", v)
@@ -77,18 +80,21 @@ func TestForeignKeyChangesNothing(t *testing.T) {
 				q := claimNow("j")
 				a := mustClaim(t, b, q, store.VerdictWon)
 				next := q
-				next.Slot, next.ID = q.Slot+1, store.NewClaimID()
+				next.Slot++
+				next.ID = store.NewClaimID()
+
 				key := b.strategy.keys("j")[i]
 				if err := c.Set(ctx, key, "mine", 0).Err(); err != nil {
 					testerr.Fatal(t, err)
 				}
+
 				verbs := 0
 				for verb, call := range map[string]func() error{
-					"finish": func() error { _, err := b.Finish(ctx, finishOf(q, a, store.OutcomeSuccess)); return err },
-					"hand":   func() error { _, err := b.Finish(ctx, finishOf(q, a, store.OutcomeReleased)); return err },
-					"claim":  func() error { _, err := b.Claim(ctx, next); return err },
-					"again":  func() error { _, err := b.Claim(ctx, q); return err },
-					"recall": func() error { _, err := b.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{"j"}}); return err },
+					"finish": func() error { return second(b.Finish(ctx, finishOf(q, a, store.OutcomeSuccess))) },
+					"hand":   func() error { return second(b.Finish(ctx, finishOf(q, a, store.OutcomeReleased))) },
+					"claim":  func() error { return second(b.Claim(ctx, next)) },
+					"again":  func() error { return second(b.Claim(ctx, q)) },
+					"recall": func() error { return second(b.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{"j"}})) },
 					"heartbeat": func() error {
 						_, err := b.Heartbeat(ctx, store.HeartbeatRequest{Job: "j", Slot: q.Slot, Token: a.Token, Lease: time.Hour})
 						return err
@@ -99,9 +105,10 @@ func TestForeignKeyChangesNothing(t *testing.T) {
 					if err == nil || errors.Is(err, store.ErrUnsupported) {
 						continue // it does not need the key
 					}
+
 					verbs++
 					if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "WRONGTYPE") {
-						t.Errorf("%s: %v", verb, err)
+						t.Errorf("%s: error = %v, want ErrNotApplied with WRONGTYPE", verb, err)
 					}
 					if after := dump(t, c, b.keys); !maps.Equal(before, after) {
 						t.Fatalf("%s returned %v, and changed the store", verb, err)
@@ -129,6 +136,7 @@ func TestUnknownIsKept(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			q := claimNow("j")
 			a := mustClaim(t, b, q, store.VerdictWon)
 			slot := fmt.Sprint(q.Slot)
@@ -142,9 +150,11 @@ func TestUnknownIsKept(t *testing.T) {
 				hashes = append(hashes, keys[1])
 				record, field = keys[1], slot
 			}
+
 			for _, key := range hashes {
 				must(c.HSet(ctx, key, "later", "kept", "run-later", "kept").Err())
 			}
+
 			// The extra words must stay at the end of the line, however the run ends.
 			line := strings.TrimRight(c.HGet(ctx, record, field).Val(), "\n")
 			end := c.HGet(ctx, record, field).Val()[len(line):]
@@ -169,13 +179,21 @@ func TestUnknownIsKept(t *testing.T) {
 					t.Errorf("recall among unknown fields: %+v", u)
 				}
 			}
+
 			last.Error = "no luck"
 			mustFinish(t, b, last, true)
+
 			newer := q
-			newer.Slot, newer.ID, newer.HistorySize = q.Slot+1, store.NewClaimID(), 2
+			newer.Slot++
+			newer.ID = store.NewClaimID()
+			newer.HistorySize = 2
 			mustClaim(t, b, newer, store.VerdictWon)
-			h := history(t, b, "j")
-			if want := map[bool]int{true: 3, false: 2}[strategy == strategyLease]; len(h) != want {
+
+			want := 2
+			if strategy == strategyLease {
+				want = 3 // with the attempt that was released
+			}
+			if h := history(t, b, "j"); len(h) != want {
 				t.Errorf("the history has %d attempts; want %d: %+v", len(h), want, h)
 			}
 
@@ -189,6 +207,7 @@ func TestUnknownIsKept(t *testing.T) {
 			if state := c.HGet(ctx, keys[0], "state").Val(); !strings.HasSuffix(state, " later=state") {
 				t.Errorf("the job's state lost the fields of a later version: %q", state)
 			}
+
 			kept := c.HGet(ctx, record, field).Val()
 			if strategy == strategyLease {
 				kept = strings.Join(c.ZRange(ctx, keys[1], 0, -1).Val(), "\n")
@@ -208,6 +227,7 @@ func TestDamagedRecords(t *testing.T) {
 		b := open(t, o)
 		q := claimNow("j")
 		a := mustClaim(t, b, q, store.VerdictWon)
+
 		keys := b.strategy.keys("j")
 		record, field := keys[0], "runs"
 		if strategy != strategyLease {
@@ -216,6 +236,7 @@ func TestDamagedRecords(t *testing.T) {
 		if err := c.HSet(t.Context(), record, field, "nonsense").Err(); err != nil {
 			testerr.Fatal(t, err)
 		}
+
 		before := dump(t, c, b.keys)
 		for verb, err := range map[string]error{
 			"claim":   second(b.Claim(t.Context(), q)),
@@ -228,10 +249,12 @@ func TestDamagedRecords(t *testing.T) {
 			}
 			wantWords(t, err.Error(), []string{record, field, "DAMAGED", "backup"})
 		}
+
 		if after := dump(t, c, b.keys); !maps.Equal(before, after) {
 			t.Errorf("%s: a damaged record was changed", strategy)
 		}
 	}
 }
 
+// second returns the error of a call that has two results.
 func second[A any](_ A, err error) error { return err }

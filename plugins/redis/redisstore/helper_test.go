@@ -73,6 +73,7 @@ func driver(t testing.TB, url string) *redis.Client {
 	if err != nil {
 		t.Fatal("the server's URL can't be parsed")
 	}
+
 	opt.Protocol = 2 // answers are lists
 	c := redis.NewClient(opt)
 	t.Cleanup(func() { c.Close() })
@@ -86,6 +87,7 @@ func configure(t testing.TB, o options, change ...func(*Backend)) (*Backend, *ba
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	l := &backendtest.Log{}
 	b := newBackend(storekit.Env{Logger: slog.New(slog.NewTextHandler(l, nil))})
 	for _, f := range change {
@@ -132,7 +134,10 @@ func (c *clock) set(now int64) {
 	c.now = now
 }
 
-func (c *clock) add(d time.Duration) { c.t.Helper(); c.set(c.now + rules.MS(d)) }
+func (c *clock) add(d time.Duration) {
+	c.t.Helper()
+	c.set(c.now + rules.MS(d))
+}
 
 // use makes a backend's scripts read the clock.
 func (c *clock) use(b *Backend) {
@@ -159,6 +164,7 @@ func requireStrategy(t testing.TB, strategy string) {
 	if strategy != strategyIDMP {
 		return
 	}
+
 	text, err := driver(t, sharedURL(t)).Info(t.Context(), "server").Result()
 	if err != nil {
 		testerr.Fatal(t, err)

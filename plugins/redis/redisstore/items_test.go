@@ -18,11 +18,13 @@ func TestErrorAmongItems(t *testing.T) {
 		o := fresh(t).with(options{"strategy": strategy, "poolSize": 1})
 		c := driver(t, o["url"].(string))
 		b := open(t, o)
+
 		const damaged = "remove unauthenticated"
 		record := b.strategy.keys(escape(damaged, plainInKey))[0]
 		if err := c.HSet(t.Context(), record, "state", "nonsense").Err(); err != nil {
 			testerr.Fatal(t, err)
 		}
+
 		for range 3 {
 			var qs []store.ClaimRequest
 			for i := range 3 * itemsPerCall {
@@ -51,18 +53,21 @@ func TestManyDeadRuns(t *testing.T) {
 	b := open(t, o, clock.use)
 	q := claimOf("j", noon)
 	mustClaim(t, b, q, store.VerdictWon)
+
 	record := b.strategy.keys("j")[0]
 	run := c.HGet(t.Context(), record, "runs").Val()
 	var runs strings.Builder
 	open := map[string]any{}
 	for i := range int64(9000) {
 		id := store.NewClaimID().String()
-		runs.WriteString(strings.NewReplacer(fmt.Sprint(noon, " "), fmt.Sprint(noon-9000+i, " "), q.ID.String(), id).Replace(run))
+		replacer := strings.NewReplacer(fmt.Sprint(noon, " "), fmt.Sprint(noon-9000+i, " "), q.ID.String(), id)
+		runs.WriteString(replacer.Replace(run))
 		open[id] = "j"
 	}
 	if err := errors.Join(c.HSet(t.Context(), record, "runs", runs.String()+run).Err(), c.HSet(t.Context(), b.keys.open(), open).Err()); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	clock.add(time.Minute)
 	q = claimOf("j", clock.now)
 	mustClaim(t, b, q, store.VerdictWon)

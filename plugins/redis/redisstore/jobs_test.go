@@ -26,19 +26,28 @@ func jobOf(t testing.TB, b *Backend, name string) store.JobState {
 // stored.
 func TestJobOfTheFirstRelease(t *testing.T) {
 	o := fresh(t)
-	b, c := open(t, o), driver(t, o["url"].(string))
+	b := open(t, o)
+	c := driver(t, o["url"].(string))
 	q := claimNow("j")
 	q.Schedule = "every 1s"
 	mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
+
 	full := jobOf(t, b, "j")
-	if full.Schedule != q.Schedule || full.Lease != q.Lease || full.End != full.Last.EndedAt {
-		t.Errorf("the job is reported as %+v", full)
+	if full.Schedule != q.Schedule {
+		t.Errorf("Schedule = %q, want %q", full.Schedule, q.Schedule)
+	}
+	if full.Lease != q.Lease {
+		t.Errorf("Lease = %v, want %v", full.Lease, q.Lease)
+	}
+	if full.End != full.Last.EndedAt {
+		t.Errorf("End = %d, want the end of the last run, %d", full.End, full.Last.EndedAt)
 	}
 
 	key := b.strategy.keys("j")[0]
 	words := strings.Split(c.HGet(t.Context(), key, "state").Val(), " ")
 	c.HSet(t.Context(), key, "state", strings.Join(words[:4], " "))
 	c.HDel(t.Context(), key, "last")
+
 	want := full
 	want.End = 0
 	want.Schedule = ""
@@ -50,7 +59,8 @@ func TestJobOfTheFirstRelease(t *testing.T) {
 	}
 
 	// The next grant adds the newer words.
-	q.Slot, q.ID = q.Slot+1000, store.NewClaimID()
+	q.Slot += 1000
+	q.ID = store.NewClaimID()
 	mustClaim(t, b, q, store.VerdictWon)
 	if got := jobOf(t, b, "j"); got.Schedule != q.Schedule || got.Newest != q.Slot {
 		t.Errorf("after a grant the job is reported as %+v", got)
@@ -61,7 +71,8 @@ func TestJobOfTheFirstRelease(t *testing.T) {
 func TestTwoGaps(t *testing.T) {
 	const hour = int64(time.Hour / time.Millisecond)
 	o := fresh(t)
-	b, c := open(t, o), driver(t, o["url"].(string))
+	b := open(t, o)
+	c := driver(t, o["url"].(string))
 	run := func(slot int64) {
 		t.Helper()
 		q := claimOf("j", slot)
@@ -70,27 +81,44 @@ func TestTwoGaps(t *testing.T) {
 			t.Errorf("the newest slot is reported as %d; want %d", got.Newest, slot)
 		}
 	}
+
 	now := time.Now().UnixMilli()
 	run(now - 10)
+
+	// Positions of words in the job's state. Each of the two gaps has a start and an end.
+	const (
+		newestWord    = 0
+		tokenWord     = 1
+		firstGapWord  = 5
+		olderGapsWord = 10
+	)
 	key := b.strategy.keys("j")[0]
 	// write puts the clock's last hour ahead and two gaps into the state.
 	write := func(then int64, gaps ...int64) (before []string) {
 		t.Helper()
 		before = strings.Split(c.HGet(t.Context(), key, "state").Val(), " ")
 		words := slices.Clone(before)
-		for i, ms := range append([]int64{then, then}, gaps...) {
-			words[[]int{0, 1, 5, 6, 7, 8}[i]] = fmt.Sprint(ms)
+		words[newestWord] = fmt.Sprint(then)
+		words[tokenWord] = fmt.Sprint(then)
+		for i, ms := range gaps {
+			words[firstGapWord+i] = fmt.Sprint(ms)
 		}
 		c.HSet(t.Context(), key, "state", strings.Join(words, " "))
 		return before
 	}
+
 	then := now + 8*hour
 	write(then, now-hour, now-10, now-10, then)
-	c.HSet(t.Context(), key, "state", strings.TrimSuffix(c.HGet(t.Context(), key, "state").Val(), " =")) // that version lacks the word for older gaps
+	// That version lacks the word for older gaps.
+	state := c.HGet(t.Context(), key, "state").Val()
+	c.HSet(t.Context(), key, "state", strings.TrimSuffix(state, " ="))
 	run(now - 5)
-	if words := write(then+hour, now-5, then, then, then+hour); words[10] != fmt.Sprintf("=%d,%d", now-hour, now-10) {
-		t.Errorf("the gaps are stored as %q", words[4:])
+
+	words := write(then+hour, now-5, then, then, then+hour)
+	if want := fmt.Sprintf("=%d,%d", now-hour, now-10); words[olderGapsWord] != want {
+		t.Errorf("the gaps are stored as %q; want the older gaps %q", words[4:], want)
 	}
+
 	run(now - 2)
 	mustClaim(t, b, claimOf("j", now-5), store.VerdictFinished)
 	mustClaim(t, b, claimOf("j", then+hour), store.VerdictFinished)
@@ -100,7 +128,9 @@ func TestTwoGaps(t *testing.T) {
 // other operations work and the error names the permission.
 func TestAllJobsNeedScan(t *testing.T) {
 	o := fresh(t)
-	c, ctx := driver(t, o["url"].(string)), t.Context()
+	c := driver(t, o["url"].(string))
+	ctx := t.Context()
+
 	user := o["namespace"].(string)
 	rules := []string{"reset", "on", ">" + testSecret, "~" + KeyPrefix(user) + "*", "+info"}
 	for _, name := range permissionsNeeded(strategyLease) {
@@ -117,12 +147,14 @@ func TestAllJobsNeedScan(t *testing.T) {
 	if p, err := b.Pause(ctx, store.PauseRequest{Job: "j", Until: store.Forever, By: "ann"}); err != nil || jobOf(t, b, "j").Pause != p.Pause {
 		t.Errorf("pause: %+v, %v", p, err)
 	}
+
 	all := store.JobsRequest{Limit: 10}
 	if a, err := b.Jobs(ctx, all); !errors.Is(err, store.ErrUnsupported) {
 		t.Errorf("all jobs without permission for SCAN: %+v, %v", a, err)
 	} else {
 		wantWords(t, err.Error(), []string{"ACL SETUSER " + user, "+scan"})
 	}
+
 	if err := c.ACLSetUser(ctx, user, "+scan").Err(); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -135,7 +167,9 @@ func TestAllJobsNeedScan(t *testing.T) {
 // of about four. The test compares the two, because the costs themselves depend on the machine.
 func TestManyJobs(t *testing.T) {
 	o := fresh(t)
-	b, c := open(t, o), driver(t, o["url"].(string))
+	b := open(t, o)
+	c := driver(t, o["url"].(string))
+
 	const jobs = 10_000
 	var names []string
 	first := claimNow("j")
@@ -143,15 +177,20 @@ func TestManyJobs(t *testing.T) {
 		var claims []store.ClaimRequest
 		for i := range 500 {
 			q := first
-			q.Job, q.ID, q.Schedule = fmt.Sprintf("reports/customer-%04d", part*500+i), store.NewClaimID(), "30 2 * * * Europe/Athens"
-			names, claims = append(names, q.Job), append(claims, q)
+			q.Job = fmt.Sprintf("reports/customer-%04d", part*500+i)
+			q.ID = store.NewClaimID()
+			q.Schedule = "30 2 * * * Europe/Athens"
+			names = append(names, q.Job)
+			claims = append(claims, q)
 		}
+
 		var ends []store.FinishRequest
 		for i, a := range claimAll(t, b, claims, store.VerdictWon) {
 			ends = append(ends, finishOf(claims[i], a, store.OutcomeSuccess))
 		}
 		b.FinishBatch(t.Context(), ends)
 	}
+
 	t.Cleanup(func() { // faster than key by key
 		for part := range slices.Chunk(names, 1000) {
 			var keys []string
@@ -162,6 +201,7 @@ func TestManyJobs(t *testing.T) {
 			c.Unlink(bg, keys...)
 		}
 	})
+
 	var all, lost, one cost
 	all.start(t, c)
 	var got []string
@@ -187,17 +227,21 @@ func TestManyJobs(t *testing.T) {
 	var losers []store.ClaimRequest
 	for _, name := range names[:named] {
 		q := first
-		q.Job, q.ID, q.Schedule = name, store.NewClaimID(), "30 2 * * * Europe/Athens"
+		q.Job = name
+		q.ID = store.NewClaimID()
+		q.Schedule = "30 2 * * * Europe/Athens"
 		losers = append(losers, q)
 	}
 	lost.start(t, c)
 	claimAll(t, b, losers, store.VerdictFinished)
 	lost.stop(t, c, named)
+
 	one.start(t, c)
 	if a, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: names[:named]}); err != nil || len(a.Jobs) != named {
 		t.Errorf("%d of %d jobs are listed, %v", len(a.Jobs), named, err)
 	}
 	one.stop(t, c, named)
+
 	t.Logf("all %d jobs %v; one that is named %v; a lost claim %v", jobs, all.work.Round(time.Millisecond), &one, &lost)
 	if all.work/jobs > lost.work/named {
 		t.Errorf("a listed job costs the server %v, more than the %v of a lost claim", all.work/jobs, lost.work/named)

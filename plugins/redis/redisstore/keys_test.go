@@ -26,6 +26,7 @@ func TestEscape(t *testing.T) {
 			t.Errorf("%q in a word is %q; want %q", c.name, got, c.word)
 		}
 	}
+
 	for _, bad := range []string{"%", "%4", "%4g", "a%zz", "%-1", "% 1", "%4a", "%a4"} {
 		if got, err := unescape(bad); err == nil {
 			t.Errorf("unescape %q = %q; want an error", bad, got)
@@ -47,6 +48,7 @@ func TestKeysAreUnambiguous(t *testing.T) {
 				t.Errorf("keys of %q: %q, %q", job, lease, taken)
 			}
 		}
+
 		for _, key := range keys {
 			if other, twice := seen[key]; twice {
 				t.Errorf("key %q is of namespaces %q and %q", key, other, ns)
@@ -74,6 +76,7 @@ func FuzzEscape(f *testing.F) {
 	for _, s := range []string{"", "a", "%", "{x}:y", "\x00\xff", "é😀", strings.Repeat("%", store.MaxNameBytes)} {
 		f.Add(s)
 	}
+
 	f.Fuzz(func(t *testing.T, s string) {
 		for _, plain := range []func(byte) bool{plainInKey, plainInWord} {
 			e := escape(s, plain)

@@ -23,6 +23,7 @@ func TestNoLeaks(t *testing.T) {
 		if err := b.Close(bg); err != nil {
 			t.Fatal(err)
 		}
+
 		if _, _, err := configure(t, o.with(options{"strategy": "script"})); err == nil {
 			t.Fatal("Configure accepted a different strategy for the namespace")
 		}
@@ -36,12 +37,14 @@ func TestNoLeaks(t *testing.T) {
 		d := decoder{words: []string{parseInfo(text)["connected_clients"]}}
 		return d.count()
 	}
+
 	use() // start the driver's permanent goroutines before counting
 	before := connections()
 	ignore := goleak.IgnoreCurrent()
 	for range 5 {
 		use()
 	}
+
 	goleak.VerifyNone(t, ignore)
 	await.Until(t, "the connections are closed", func() bool { return connections() <= before })
 }

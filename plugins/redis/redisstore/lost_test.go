@@ -43,9 +43,14 @@ func TestLostAnswersOfACluster(t *testing.T) {
 			p := newProxy(t, srv.addr())
 			c := driver(t, srv.url())
 			ctx := t.Context()
+
 			// Make the node announce the proxy's address as its own.
 			_, port := splitAddr(t, p.Addr())
-			for name, value := range map[string]string{"cluster-announce-ip": "127.0.0.1", "cluster-announce-port": port, "cluster-require-full-coverage": "no"} {
+			for name, value := range map[string]string{
+				"cluster-announce-ip":           "127.0.0.1",
+				"cluster-announce-port":         port,
+				"cluster-require-full-coverage": "no",
+			} {
 				if err := c.ConfigSet(ctx, name, value).Err(); err != nil {
 					testerr.Fatal(t, err)
 				}
@@ -54,6 +59,7 @@ func TestLostAnswersOfACluster(t *testing.T) {
 				testerr.Fatal(t, err)
 			}
 			awaitCluster(t, srv)
+
 			o := options{"addrs": p.Addr(), "cluster": true}
 			loseAnswers(t, srv, p, way.cut, o)
 
@@ -65,14 +71,17 @@ func TestLostAnswersOfACluster(t *testing.T) {
 			p.set(true, way.cut)
 			sent, cancel := contextIn(t, lostTimeout)
 			defer cancel()
+
 			one := b.strategy.newBatchCall(b.strategy.claim, 1)
 			b.strategy.addClaim(&one, &q)
-			if err := b.pools.claims.use(ctx, func(to route) error {
+			err := b.pools.claims.use(ctx, func(to route) error {
 				followRedirects(sent, to.cluster, []call{one}, []int{0}, replies)
 				return nil
-			}); err != nil {
+			})
+			if err != nil {
 				testerr.Fatal(t, err)
 			}
+
 			if err := errs.Call("claim", replies[0].err); !errors.Is(err, store.ErrUnknown) {
 				t.Errorf("a claim that was redirected and whose answer was lost: %v; want ErrUnknown", err)
 			}
@@ -94,6 +103,7 @@ func loseAnswers(t *testing.T, srv *proc, p *proxy, cut bool, o options) {
 		b = open(t, o.with(options{"callTimeout": lostTimeout.String()}))
 	}
 	ctx := t.Context()
+
 	// Load the scripts and open the connections first, so that only claims are counted.
 	warm := claimNow("warm")
 	mustFinish(t, longTimeout, finishOf(warm, mustClaim(t, longTimeout, warm, store.VerdictWon), store.OutcomeSuccess), true)
@@ -154,6 +164,7 @@ func TestUnreachableServer(t *testing.T) {
 	b := open(t, options{"url": srv.url()})
 	q := claimNow("j")
 	mustClaim(t, b, q, store.VerdictWon)
+
 	srv.kill(t)
 	// The first calls may be unknown, because open connections fail only when they are used, and a
 	// dying process may still accept one.
@@ -165,6 +176,7 @@ func TestUnreachableServer(t *testing.T) {
 		}
 		return strings.Contains(err.Error(), "nothing listens")
 	})
+
 	if !errors.Is(err, store.ErrNotApplied) {
 		t.Fatalf("a claim that can't be sent: %v; want ErrNotApplied", err)
 	}
@@ -182,6 +194,7 @@ func TestDeadlines(t *testing.T) {
 	q := claimNow("j")
 	q.Job = "warm"
 	mustClaim(t, b, q, store.VerdictWon)
+
 	q = claimNow("j")
 	srv.pause(t)
 	ctx, cancel := contextIn(t, 200*time.Millisecond)
@@ -193,11 +206,13 @@ func TestDeadlines(t *testing.T) {
 	} else if took > 5*time.Second {
 		inconclusive.Errorf(t, "a claim of a stopped server: %v after %v; want unknown after 200ms", err, took)
 	}
+
 	done, cancel2 := contextIn(t, 0)
 	defer cancel2()
 	if _, err := b.Claim(done, q); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("a claim with an expired context: %v; want ErrNotApplied", err)
 	}
+
 	srv.resume(t)
 	mustClaim(t, b, q, store.VerdictWon)
 }
@@ -208,6 +223,7 @@ func TestHeartbeatsDoNotWaitBehindClaims(t *testing.T) {
 	b := open(t, fresh(t).with(options{"poolSize": 1}))
 	q := claimNow("j")
 	a := mustClaim(t, b, q, store.VerdictWon)
+
 	release := occupy(t, b.pools.claims)
 	ctx, cancel := contextIn(t, 50*time.Millisecond)
 	defer cancel()
@@ -218,11 +234,13 @@ func TestHeartbeatsDoNotWaitBehindClaims(t *testing.T) {
 	} else {
 		wantWords(t, err.Error(), []string{"earlier calls are still using 1 connections", "overloaded server"})
 	}
+
 	h, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: a.Token, Lease: time.Minute})
 	if err != nil || !h.Renewed {
 		t.Errorf("heartbeat while a claim hangs: %+v, %v", h, err)
 	}
 	mustFinish(t, b, finishOf(q, a, store.OutcomeSuccess), true)
+
 	release()
 	mustClaim(t, b, q2, store.VerdictWon)
 }

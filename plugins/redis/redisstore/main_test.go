@@ -18,6 +18,7 @@ func TestMain(m *testing.M) {
 		storekit.Serve(New)
 		return
 	}
+
 	flag.Parse()
 	code := m.Run()
 	if err := closeServerHost(); err != nil {

@@ -17,14 +17,16 @@ func TestFailedSnapshot(t *testing.T) {
 	admin := driver(t, p.url())
 	o := options{"url": p.url(), "callTimeout": "20s"}
 	open(t, o)
+
 	// A snapshot cannot replace a directory.
 	if out, err := runInContainer("mkdir " + p.dir() + "/dump.rdb"); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("mkdir: %v\n%s", err, out)
 	}
 	mustDo(t, admin, "bgsave")
 	await.Until(t, "the snapshot to fail", func() bool {
 		return strings.Contains(admin.Info(t.Context(), "persistence").Val(), "rdb_last_bgsave_status:err")
 	})
+
 	cannotStart := func() bool {
 		warnings := open(t, o.with(options{"create": false})).description.Warnings
 		return strings.Contains(strings.Join(warnings, "\n"), emptystore.CannotStart+"rdb_last_bgsave_status")

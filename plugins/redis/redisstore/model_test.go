@@ -48,6 +48,7 @@ func TestWalkFindsFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: walks until each fault was found")
 	}
+
 	for kind, variants := range map[store.Kind][]walkVariant{store.KindLease: walkVariants[:1], store.KindClaimOnly: walkVariants[1:3]} {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()

@@ -30,8 +30,10 @@ func TestPermissionsMatchScripts(t *testing.T) {
 	for _, name := range strategies {
 		b := &Backend{clock: luaPart("clock")}
 		b.settings.create = true
-		b.settings.strategy, b.keys = name, newKeyspace("n")
+		b.settings.strategy = name
+		b.keys = newKeyspace("n")
 		b.buildScripts()
+
 		s := b.strategy
 		runs := map[string]bool{"eval": true, "evalsha": true}
 		for _, script := range []*script{b.scripts.setup, b.scripts.rights, b.scripts.open, s.claim, s.heartbeat, s.finish, s.history, s.unfinished, s.prune} {
@@ -42,6 +44,7 @@ func TestPermissionsMatchScripts(t *testing.T) {
 				runs[strings.ToLower(m[1])] = true
 			}
 		}
+
 		if got, want := permissionsNeeded(name), slices.Sorted(maps.Keys(runs)); !slices.Equal(got, want) {
 			t.Errorf("strategy %s checks the permissions\n%v, and its scripts run\n%v", name, got, want)
 		}
@@ -68,6 +71,7 @@ func TestMissingPermissions(t *testing.T) {
 				testerr.Fatal(t, err)
 			}
 		}
+
 		for _, name := range needed {
 			acl(name)
 			_, _, err := configure(t, o)
@@ -75,6 +79,7 @@ func TestMissingPermissions(t *testing.T) {
 				t.Errorf("%s without permission for %s: %v; want an error that names it", strategy, name, err)
 			}
 		}
+
 		// These permissions are sufficient for every operation.
 		acl("")
 		b := open(t, o)
@@ -89,16 +94,19 @@ func TestMissingPermissions(t *testing.T) {
 			}
 		}
 		mustFinish(t, b, finishOf(q, a, store.OutcomeSuccess), true)
+
 		q.ID = store.NewClaimID()
 		q.HistorySize = 1
 		mustClaim(t, b, q, store.VerdictFinished)
 		for range 3 { // the history is trimmed
-			q.Slot, q.ID = q.Slot+1, store.NewClaimID()
+			q.Slot++
+			q.ID = store.NewClaimID()
 			mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
 		}
 		if h := history(t, b, "j"); len(h) != 1 {
 			t.Errorf("%s: the history has %d runs; want 1", strategy, len(h))
 		}
+
 		// Keys of another namespace.
 		mustRefuse(t, o.with(options{"namespace": "elsewhere"}), store.ErrNotApplied, "NOPERM", "ACL SETUSER app '~anarchon:{elsewhere}:*' +info +eval")
 	}

@@ -23,6 +23,7 @@ func occupy(t *testing.T, p *pool) (release func()) {
 			return nil
 		})
 	}()
+
 	select {
 	case <-started:
 	case err := <-done:
@@ -42,6 +43,7 @@ func TestControlReadsChoosePoolBySize(t *testing.T) {
 	for i := range many {
 		many[i] = fmt.Sprint("key", i)
 	}
+
 	for busy, keys := range map[*pool][]string{b.pools.updates: many, b.pools.claims: many[:1]} {
 		release := occupy(t, busy)
 		if err := getError(b, keys...); err != nil {
@@ -57,6 +59,7 @@ func TestRecallsDoNotWaitBehindClaims(t *testing.T) {
 	for range b.settings.poolSize - 1 { // simulates claims that hang
 		defer occupy(t, b.pools.claims)()
 	}
+
 	ctx, cancel := contextIn(t, 50*time.Millisecond)
 	defer cancel()
 	if _, err := b.Claim(ctx, claimNow("other")); !errors.Is(err, store.ErrNotApplied) {

@@ -36,7 +36,8 @@ func (p *proxy) filters() (requests, responses testproxy.Filter) {
 	var scriptSent atomic.Bool // on this connection, since the fault began
 	requests = func(data []byte) ([]byte, bool) {
 		swallow, cut := p.state()
-		scriptSent.Store((swallow || cut) && (scriptSent.Load() || bytes.Contains(data, []byte("eval"))))
+		isFaulty := swallow || cut
+		scriptSent.Store(isFaulty && (scriptSent.Load() || bytes.Contains(data, []byte("eval"))))
 		return data, false
 	}
 	responses = func(data []byte) ([]byte, bool) {
@@ -69,11 +70,13 @@ func executions(t testing.TB, url string) int {
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	total := 0
 	for name, stats := range parseInfo(text) {
 		if name != "cmdstat_eval" && name != "cmdstat_evalsha" {
 			continue
 		}
+
 		_, rest, _ := strings.Cut(stats, "calls=")
 		calls, _, _ := strings.Cut(rest, ",")
 		n, err := strconv.Atoi(calls)

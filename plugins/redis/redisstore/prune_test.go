@@ -21,11 +21,13 @@ func retire(t *testing.T, b *Backend, job string) store.PruneJob {
 	q := claimNow(job)
 	q.Slot -= time.Minute.Milliseconds()
 	mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
+
 	for _, until := range []int64{store.Forever, 0} {
 		if _, err := b.Pause(bg, store.PauseRequest{Job: job, Until: until, By: "ann"}); err != nil {
 			testerr.Fatal(t, err)
 		}
 	}
+
 	record := store.ControlRecord{Key: "job/" + job, Value: `"forgotten"`}
 	if _, err := b.PutControl(bg, store.PutControlRequest{Records: []store.ControlRecord{record}}); err != nil {
 		testerr.Fatal(t, err)
@@ -61,6 +63,7 @@ func wantKeysOf(t *testing.T, admin *redis.Client, b *Backend, jobs ...store.Pru
 		own := b.keys.leaseKeys(escape(j.Job, plainInKey))
 		want = append(want, own[0], own[1], b.keys.control(j.Record.Key))
 	}
+
 	got := admin.Keys(bg, string(b.keys)+"*").Val()
 	slices.Sort(want)
 	slices.Sort(got)
@@ -71,11 +74,13 @@ func wantKeysOf(t *testing.T, admin *redis.Client, b *Backend, jobs ...store.Pru
 
 func TestPruneLeavesNoKey(t *testing.T) {
 	o := fresh(t)
-	b, admin := open(t, o), driver(t, o["url"].(string))
+	b := open(t, o)
+	admin := driver(t, o["url"].(string))
 	var jobs []store.PruneJob
 	for i := range itemsPerCall + 2 {
 		jobs = append(jobs, retire(t, b, fmt.Sprint("{old}: ", i)))
 	}
+
 	jobs[1].Record.Value = `"stale"`
 	jobs[2].Record.Version++
 	want := make([]store.KeepReason, len(jobs))
@@ -94,7 +99,9 @@ func TestPruneLeavesNoKey(t *testing.T) {
 
 func TestPruneCallStopsAfterLargeHistory(t *testing.T) {
 	o := fresh(t)
-	b, admin := open(t, o), driver(t, o["url"].(string))
+	b := open(t, o)
+	admin := driver(t, o["url"].(string))
+
 	jobs := []store.PruneJob{retire(t, b, "a"), retire(t, b, "b"), retire(t, b, "c")}
 	var runs []redis.Z
 	for i := range prunedRunsPerCall {
@@ -103,11 +110,13 @@ func TestPruneCallStopsAfterLargeHistory(t *testing.T) {
 	for _, j := range jobs {
 		admin.ZAdd(bg, b.keys.leaseKeys(j.Job)[1], runs...)
 	}
+
 	q := pruneRequest(t, admin, jobs...)
 	if _, err := b.pruneFirst(bg, q.Before, jobs); err != nil {
 		testerr.Fatal(t, err)
 	}
 	wantKeysOf(t, admin, b, jobs[1:]...)
+
 	wantKept(t, b, q, 0, 0, 0)
 	wantKeysOf(t, admin, b)
 }
@@ -115,13 +124,16 @@ func TestPruneCallStopsAfterLargeHistory(t *testing.T) {
 // A script call that fails has deleted nothing, and the error's class allows for earlier calls.
 func TestPruneOfDamagedJob(t *testing.T) {
 	o := fresh(t)
-	b, admin := open(t, o), driver(t, o["url"].(string))
+	b := open(t, o)
+	admin := driver(t, o["url"].(string))
+
 	var jobs []store.PruneJob
 	for i := range itemsPerCall + 2 {
 		jobs = append(jobs, retire(t, b, fmt.Sprint(i)))
 	}
 	last := jobs[itemsPerCall:]
 	admin.Set(bg, b.keys.leaseKeys(last[1].Job)[1], "not a sorted set", 0)
+
 	if _, err := b.Prune(bg, pruneRequest(t, admin, last...)); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("a failure of the first call returned %v; want ErrNotApplied", err)
 	}
@@ -138,8 +150,10 @@ func TestPrunePermissionsAndFullServer(t *testing.T) {
 	service := open(t, o)
 	job := retire(t, service, "old")
 	q := pruneRequest(t, admin, job)
+
 	// The rule of the first release.
-	const rules = "on >password ~anarchon:{default}:* +info +eval +evalsha +time +hmget +hget +exists +hset +hdel +hvals +zadd +zrangebyscore +zrevrangebyscore +zremrangebyrank"
+	const rules = "on >password ~anarchon:{default}:* +info +eval +evalsha +time +hmget +hget +exists +hset +hdel +hvals " +
+		"+zadd +zrangebyscore +zrevrangebyscore +zremrangebyrank"
 	for _, denied := range []string{"-hdel", "-zremrangebyrank", "resetkeys ~*:meta ~*:job:* ~*:history:* %R~*:control:*"} {
 		tool := open(t, o.with(options{"create": false}).with(createUser(t, admin, "tool", rules+" "+denied)))
 		_, err := tool.Prune(bg, q)
@@ -158,6 +172,7 @@ func TestPrunePermissionsAndFullServer(t *testing.T) {
 	if err := admin.ConfigSet(bg, "maxmemory", "1").Err(); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	wantKept(t, tool, q, 0)
 	wantKeysOf(t, admin, service)
 	if !strings.Contains(log.String(), "a prune reached fewer replicas") {
@@ -169,6 +184,8 @@ func TestPruneInCluster(t *testing.T) {
 	c := startCluster(t)
 	b := open(t, c.options("pruned"))
 	_, node := c.owner(t, b.keys.meta())
-	wantKept(t, b, pruneRequest(t, c.clients[node], retire(t, b, "{a}"), retire(t, b, "b"), store.PruneJob{Job: "unknown"}), 0, 0, 0)
+
+	q := pruneRequest(t, c.clients[node], retire(t, b, "{a}"), retire(t, b, "b"), store.PruneJob{Job: "unknown"})
+	wantKept(t, b, q, 0, 0, 0)
 	wantKeysOf(t, c.clients[node], b)
 }

@@ -33,6 +33,7 @@ func TestReadOnly(t *testing.T) {
 		q := claimNow("j")
 		mustClaim(t, service, q, store.VerdictWon)
 		before := dump(t, c, keys)
+
 		s := settings{strategy: strategy, namespace: strategy}
 		s.target.login = func() (string, string) { return "looker", testSecret }
 		rules := strings.Fields(strings.ReplaceAll(strings.TrimPrefix(s.aclCommand(), "ACL SETUSER looker "), "'", ""))
@@ -40,14 +41,27 @@ func TestReadOnly(t *testing.T) {
 			testerr.Fatal(t, err)
 		}
 		b := open(t, readOnly.with(options{"username": "looker", "password": testSecret}))
+
 		d, err := b.Describe(t.Context())
-		want, _ := service.Describe(t.Context())
-		if err != nil || d.Strategy != strategy || d.Kind != want.Kind || d.Memory != want.Memory {
-			t.Errorf("%s is described as %s, %v, %v: %v", strategy, d.Strategy, d.Kind, d.Memory, err)
+		if err != nil {
+			t.Fatalf("%s: Describe: %v", strategy, err)
 		}
-		if warned := strings.Contains(strings.Join(d.Warnings, "\n"), "an instance with these options can't start here: the namespace is used with strategy"); warned != (strategy != strategyLease) {
+		want, _ := service.Describe(t.Context())
+		if d.Strategy != strategy {
+			t.Errorf("Strategy = %s, want %s", d.Strategy, strategy)
+		}
+		if d.Kind != want.Kind {
+			t.Errorf("%s: Kind = %v, want %v", strategy, d.Kind, want.Kind)
+		}
+		if d.Memory != want.Memory {
+			t.Errorf("%s: Memory = %v, want %v", strategy, d.Memory, want.Memory)
+		}
+
+		const warning = "an instance with these options can't start here: the namespace is used with strategy"
+		if warned := strings.Contains(strings.Join(d.Warnings, "\n"), warning); warned != (strategy != strategyLease) {
 			t.Errorf("%s: warned that an instance with these options cannot start: %v", strategy, warned)
 		}
+
 		if h := history(t, b, "j"); len(h) != 1 || h[0].Status != store.StatusRunning {
 			t.Errorf("%s: the history is %+v", strategy, h)
 		}
@@ -56,6 +70,7 @@ func TestReadOnly(t *testing.T) {
 				t.Errorf("unfinished: %+v, %v", u, err)
 			}
 		}
+
 		q.ID = store.NewClaimID()
 		q.Slot++
 		if a, err := b.Claim(t.Context(), q); err == nil && a.Verdict == store.VerdictWon {
@@ -65,11 +80,17 @@ func TestReadOnly(t *testing.T) {
 			t.Errorf("%s: a read-only backend changed the store", strategy)
 		}
 	}
-	d, err := open(t, options{"addrs": p.addr(), "namespace": strategyScript, "create": false, "strategy": strategyScript, "window": "8m"}).Describe(t.Context())
+
+	longerWindow := options{"addrs": p.addr(), "namespace": strategyScript, "create": false, "strategy": strategyScript, "window": "8m"}
+	d, err := open(t, longerWindow).Describe(t.Context())
 	if err != nil || d.Memory.Window != 6*time.Minute {
 		t.Errorf("the described memory window is %v, %v", d.Memory, err)
 	}
-	wantWords(t, strings.Join(d.Warnings, "\n"), []string{"can't start here: the namespace remembers 6m0s and 1000", "HSET 'anarchon:{script}:meta' memory '8m0s and 1000 runs per job'"})
+	wantWords(t, strings.Join(d.Warnings, "\n"), []string{
+		"can't start here: the namespace remembers 6m0s and 1000",
+		"HSET 'anarchon:{script}:meta' memory '8m0s and 1000 runs per job'",
+	})
+
 	if err := c.HSet(t.Context(), newKeyspace(strategyScript).meta(), "format", "2").Err(); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -81,9 +102,11 @@ func TestReadOnlyDoesNotWriteClampedLeases(t *testing.T) {
 	o := fresh(t)
 	clock := newClock(t, o, noon)
 	mustClaim(t, open(t, o, clock.use), claimOf("j", noon), store.VerdictWon)
+
 	clock.add(-time.Hour)
 	b := open(t, o.with(options{"create": false}), clock.use)
 	before := dump(t, clock.client, b.keys)
+
 	u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{})
 	if err != nil || len(u.Runs) != 1 || u.Runs[0].Left != 30*time.Second {
 		t.Errorf("unfinished: %+v, %v; want a lease of 30s", u.Runs, err)

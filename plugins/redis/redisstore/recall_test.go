@@ -19,9 +19,13 @@ func TestLongHistory(t *testing.T) {
 			var qs []store.ClaimRequest
 			for n := first; n < min(first+50, runs); n++ {
 				q := base
-				q.Slot, q.ID, q.HistorySize, q.Overlap = base.Slot+int64(n), store.NewClaimID(), 10_000, store.OverlapAllow
+				q.Slot += int64(n)
+				q.ID = store.NewClaimID()
+				q.HistorySize = 10_000
+				q.Overlap = store.OverlapAllow
 				qs = append(qs, q)
 			}
+
 			var ends []store.FinishRequest
 			for i, r := range b.ClaimBatch(t.Context(), qs) {
 				if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
@@ -37,6 +41,7 @@ func TestLongHistory(t *testing.T) {
 				}
 			}
 		}
+
 		for _, limit := range []int{store.MaxHistory, 499, 100} {
 			var all []store.Attempt
 			q := store.HistoryRequest{Job: "j", Limit: limit}
@@ -51,6 +56,7 @@ func TestLongHistory(t *testing.T) {
 					break
 				}
 			}
+
 			if len(all) != runs || !slices.IsSortedFunc(all, func(a, b store.Attempt) int { return int(b.Slot - a.Slot) }) {
 				t.Errorf("%s: in pages of %d the history has %d attempts, or is out of order; want %d", strategy, limit, len(all), runs)
 			}
@@ -71,13 +77,18 @@ func TestManyUnfinished(t *testing.T) {
 			t.Fatalf("claim %d: %+v, %v", i, r.Answer, r.Err)
 		}
 	}
+
 	all, err := b.Unfinished(t.Context(), store.UnfinishedRequest{})
 	if err != nil || len(all.Runs) != jobs || all.Runs[jobs-1].Job != qs[jobs-1].Job {
 		t.Errorf("recall of all lists %d runs, %v; want %d", len(all.Runs), err, jobs)
 	}
+
 	some, err := b.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"job 0300", "none", "job 0007", "job 0300"}})
-	if err != nil || len(some.Runs) != 2 || some.Runs[0].Job != "job 0007" || some.Runs[1].Job != "job 0300" {
-		t.Errorf("recall of two jobs lists %+v, %v", some.Runs, err)
+	if err != nil || len(some.Runs) != 2 {
+		t.Fatalf("recall of two jobs lists %+v, %v; want two runs", some.Runs, err)
+	}
+	if some.Runs[0].Job != "job 0007" || some.Runs[1].Job != "job 0300" {
+		t.Errorf("recall of two jobs lists %+v; want job 0007, then job 0300", some.Runs)
 	}
 }
 

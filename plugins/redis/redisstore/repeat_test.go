@@ -27,6 +27,7 @@ func TestRepeatedClaimWaitsForReplicas(t *testing.T) {
 				t.Cleanup(func() { b.Close(bg) })
 				return b, l
 			}
+
 			first, _ := connect(0)
 			second, l := connect(1)
 			replica.pause(t)

@@ -56,6 +56,7 @@ func TestWaitReplicas(t *testing.T) {
 	if log := l.String(); strings.Contains(log, warning) {
 		t.Errorf("a refused claim is reported: %s", log)
 	}
+
 	q = claimNow("j2")
 	begin := time.Now()
 	a := mustClaim(t, b, q, store.VerdictWon)
@@ -79,6 +80,7 @@ func TestWaitReplicasWarning(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer b.Close(bg)
+
 	d, err := b.Describe(t.Context())
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -123,13 +125,17 @@ func TestSentinel(t *testing.T) {
 		t.Errorf("after the failover the claim has token %d; before it %d", a.Token, first.Token)
 	}
 	mustFinish(t, b, finishOf(q, first, store.OutcomeSuccess), true)
+
 	next := q
-	next.Slot, next.ID = q.Slot+1, store.NewClaimID()
+	next.Slot++
+	next.ID = store.NewClaimID()
 	if a := mustClaim(t, b, next, store.VerdictWon); a.Token <= first.Token {
 		t.Errorf("after the failover the token is %d; before it %d", a.Token, first.Token)
 	}
+
 	wantUsable(t, "the failover", b, o)
 	wantNothingDenied(t, s)
+
 	// Without a reachable Sentinel, calls are not applied.
 	sentinel.kill(t)
 	replica.kill(t)
@@ -147,6 +153,7 @@ func TestWarningsWithoutConfig(t *testing.T) {
 	if err := admin.Do(t.Context(), "acl", "setuser", "app", "on", ">pw", "~*", "+@all", "-config").Err(); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	warnings := func() string {
 		o := options{"url": primary.url(), "username": "app", "password": "pw", "callTimeout": "20s"}
 		return strings.Join(open(t, o).description.Warnings, "\n")

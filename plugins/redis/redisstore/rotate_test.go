@@ -29,10 +29,12 @@ func TestPasswordChangesUnderRunningJobs(t *testing.T) {
 			write := func(password string) string { return password }
 			o := options{"addrs": p.addr()}
 			if in == "url" {
-				o, write = options{}, func(password string) string { return "redis://:" + password + "@" + p.addr() }
+				o = options{}
+				write = func(password string) string { return "redis://:" + password + "@" + p.addr() }
 			}
 			file := backendtest.NewSecret(t, write("old"))
 			o[in] = file.Option()
+
 			backendtest.NoSlotIsLost(t, openPlugin(t, o), func() {
 				mustDo(t, c, "config", "set", "requirepass", "new")
 				file.Change(write("new"))
@@ -45,11 +47,14 @@ func TestPasswordChangesUnderRunningJobs(t *testing.T) {
 // The Sentinels' separate password can be rotated too.
 func TestSentinelPasswordChanges(t *testing.T) {
 	primary := startServer(t, "--requirepass", "server")
-	sentinel := startServer(t, writeContainerFile(t, fmt.Sprintf("sentinel monitor main %s %d 1\nsentinel auth-pass main server\nrequirepass old\n", primary.host(), primary.port)), "--sentinel")
+	conf := fmt.Sprintf("sentinel monitor main %s %d 1\nsentinel auth-pass main server\nrequirepass old\n", primary.host(), primary.port)
+	sentinel := startServer(t, writeContainerFile(t, conf), "--sentinel")
+
 	file := backendtest.NewSecret(t, "old")
-	b := open(t, options{"addrs": sentinel.addr(), "sentinelMaster": "main", "password": "server", "sentinelPassword": file.Option()})
+	o := options{"addrs": sentinel.addr(), "sentinelMaster": "main", "password": "server", "sentinelPassword": file.Option()}
+	b := open(t, o)
 	mustClaim(t, b, claimNow("before"), store.VerdictWon)
-	mustRefuse(t, options{"addrs": sentinel.addr(), "sentinelMaster": "main", "password": "server", "sentinelPassword": testSecret}, store.ErrNotApplied, "WRONGPASS", "sentinelPassword")
+	mustRefuse(t, o.with(options{"sentinelPassword": testSecret}), store.ErrNotApplied, "WRONGPASS", "sentinelPassword")
 
 	s := driver(t, "redis://:old@"+sentinel.addr())
 	if err := s.Do(bg, "acl", "setuser", "default", "resetpass", ">new").Err(); err != nil {
@@ -58,6 +63,7 @@ func TestSentinelPasswordChanges(t *testing.T) {
 	file.Change("new")
 	hangUp(t, s)
 	hangUp(t, driver(t, "redis://:server@"+primary.addr()))
+
 	await.Until(t, "claims go on", func() bool {
 		_, err := b.Claim(bg, claimNow("after"))
 		return err == nil

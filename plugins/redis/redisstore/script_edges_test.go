@@ -52,7 +52,10 @@ func (j *scriptJob) start(slot int64) (finish func()) {
 	j.Helper()
 	q := j.request(slot)
 	a := mustClaim(j, j.b, q, store.VerdictWon)
-	return func() { j.Helper(); mustFinish(j, j.b, finishOf(q, a, store.OutcomeSuccess), true) }
+	return func() {
+		j.Helper()
+		mustFinish(j, j.b, finishOf(q, a, store.OutcomeSuccess), true)
+	}
 }
 
 // runAt sets the clock to each slot in turn, and completes that slot.
@@ -90,6 +93,7 @@ func (j *scriptJob) wantHistory(want ...int64) {
 			break
 		}
 	}
+
 	if !slices.Equal(got, want) {
 		j.Errorf("the history has the slots %d; want %d", got, want)
 	}
@@ -102,6 +106,7 @@ func TestScriptReportsEachDamagedField(t *testing.T) {
 		j := newScriptJob(t, nil)
 		j.runAt(noon)
 		j.do("hset", j.keys[0], c.field, c.value)
+
 		before := dump(t, j.admin, j.b.keys)
 		_, err := j.b.History(bg, store.HistoryRequest{Job: "j", Limit: 1})
 		if c.field == "pause" {
@@ -128,6 +133,7 @@ func TestScriptOfClaimAndPruneReportDamage(t *testing.T) {
 		j := newScriptJob(t, nil)
 		j.runAt(noon)
 		j.do("hset", j.keys[0], c.field, c.value)
+
 		var err error
 		if c.prune {
 			_, err = j.b.Prune(bg, store.PruneRequest{Before: noon, Jobs: []store.PruneJob{{Job: "j"}}})
@@ -155,6 +161,7 @@ func TestScriptTakeoverKeepsGaps(t *testing.T) {
 		j.start(noon)
 		state := strings.Fields(j.field("state"))[:words]
 		j.do("hset", j.keys[0], "state", strings.Join(state, " "))
+
 		j.clock.add(time.Minute)
 		q := j.request(noon)
 		q.After = 1
@@ -190,11 +197,13 @@ func TestScriptStoresSettingsOfRefusedClaim(t *testing.T) {
 		q := j.request(noon + 2)
 		q.MaxAttempts = 1
 		mustClaim(t, j.b, q, store.VerdictWon)
+
 		want := []int64{noon + 2, noon + 1}
 		if verdict == store.VerdictExhausted {
 			j.clock.add(time.Minute)
 			want = want[:1]
 		}
+
 		q.ID = store.NewClaimID()
 		q.After = 1
 		q.HistorySize = 1
@@ -241,6 +250,7 @@ func TestScriptOfIDMPTrimsOnlyOldAndDamagedRecords(t *testing.T) {
 	j.runAt(noon, noon+1, noon+2)
 	j.start(noon)() // granted again, because it is beyond maxSize; this trims its first entry
 	j.wantHistory(noon+2, noon+1, noon)
+
 	j.do("hset", j.keys[1], noon+1, "nonsense")
 	j.runAt(noon + 3)
 	j.wantHistory(noon+3, noon+2, noon)
@@ -317,6 +327,7 @@ func TestScriptReportsEndOfExhaustedRun(t *testing.T) {
 	q := j.request(noon)
 	q.MaxAttempts = 1
 	mustClaim(t, j.b, q, store.VerdictWon)
+
 	j.clock.add(time.Minute)
 	q.ID = store.NewClaimID()
 	q.After = 1
@@ -347,6 +358,7 @@ func TestScriptChecksEachPermissionFirst(t *testing.T) {
 	o := options{"addrs": p.addr(), "callTimeout": "20s"}
 	service := open(t, o)
 	job := retire(t, service, "old")
+
 	const all = "on >password ~* +@all"
 	tool := open(t, o.with(createUser(t, admin, "tool", all)))
 	restrict := func(rules ...string) {
@@ -354,12 +366,14 @@ func TestScriptChecksEachPermissionFirst(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, rules := range [][]string{{"-hdel", "(+hdel ~*:job:*)"}, {"-hdel", "(+hdel ~*:control:*)"}} {
 		restrict(rules...)
 		_, err := tool.Prune(bg, pruneRequest(t, admin, job))
 		wantClass(t, err, store.ErrNotApplied, "ACL SETUSER")
 		wantKeysOf(t, admin, service, job)
 	}
+
 	restrict("-hmget")
 	wantClass(t, getError(tool, job.Record.Key), store.ErrUnsupported, "+hmget")
 }
@@ -392,6 +406,7 @@ func (j *scriptJob) wantRecords(want ...int64) {
 		}
 		got = append(got, slot)
 	}
+
 	slices.Sort(got)
 	if !slices.Equal(got, want) {
 		j.Fatalf("the slots with a record are %v; want %v", got, want)
@@ -406,10 +421,12 @@ func TestScriptKeepsOutcomeOfLongRunAndThenDeletesIt(t *testing.T) {
 	j.runAt(noon + 10*minuteMS)
 	j.clock.set(noon + 25*minuteMS)
 	finish()
+
 	j.runAt(noon+26*minuteMS, noon+35*minuteMS-1)
 	if a := mustClaim(t, j.b, j.request(noon), store.VerdictFinished); a.Status != store.StatusSuccess {
 		t.Errorf("the status of the long run is %v; want success", a.Status)
 	}
+
 	j.runAt(noon + 35*minuteMS)
 	j.wantRecords(noon+26*minuteMS, noon+35*minuteMS-1, noon+35*minuteMS)
 	if long := j.field("long"); long != "" {
@@ -424,6 +441,7 @@ func TestScriptOfIDMPDeletesRecordsOfTrimmedSlots(t *testing.T) {
 	finish := j.start(noon)
 	j.runAt(noon+1, noon+2, noon+3)
 	j.wantRecords(noon, noon+2, noon+3)
+
 	finish()
 	j.runAt(noon + 4)
 	j.wantRecords(noon+3, noon+4)

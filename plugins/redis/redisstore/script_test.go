@@ -30,6 +30,7 @@ func TestScriptsCallOnlyPortableCommands(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("the scripts are %v, %v", files, err)
 	}
+
 	// The pattern also matches a parameter named call, but not Lua's own pcall.
 	call := regexp.MustCompile(`(?:redis\.pcall|\bcall)\(([^,)]*)`)
 	for _, file := range files {

@@ -11,7 +11,8 @@ import (
 
 func TestUnrelatedSeedsWarn(t *testing.T) {
 	sentinelOf := func(primary *proc) string {
-		return startServer(t, writeContainerFile(t, fmt.Sprintf("sentinel monitor main %s %d 2\n", primary.host(), primary.port)), "--sentinel").addr()
+		conf := fmt.Sprintf("sentinel monitor main %s %d 2\n", primary.host(), primary.port)
+		return startServer(t, writeContainerFile(t, conf), "--sentinel").addr()
 	}
 	primary := startServer(t)
 	cluster := func() string {
@@ -22,7 +23,9 @@ func TestUnrelatedSeedsWarn(t *testing.T) {
 		awaitCluster(t, node)
 		return node.addr()
 	}
-	sentinel, node := sentinelOf(primary), cluster()
+
+	sentinel := sentinelOf(primary)
+	node := cluster()
 	for name, test := range map[string]struct {
 		options options
 		warns   bool

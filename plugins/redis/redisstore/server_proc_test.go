@@ -127,6 +127,7 @@ func (p *proc) start() error {
 	if _, err := runInContainer(line, append([]string{p.dir(), fmt.Sprint(p.port)}, p.args...)...); err != nil {
 		return err
 	}
+
 	c := redis.NewClient(&redis.Options{Addr: p.addr(), Protocol: 2, DialerRetries: 1})
 	defer c.Close()
 	for deadline := time.Now().Add(waitLimit); ; time.Sleep(5 * time.Millisecond) {

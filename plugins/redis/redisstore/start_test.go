@@ -34,6 +34,7 @@ func mustRefuse(t *testing.T, o options, class error, words ...string) {
 	if took := time.Since(begin); took > startBound {
 		inconclusive.Errorf(t, "%v: it took %v; want at most %v", o, took, startBound)
 	}
+
 	if !errors.Is(err, class) {
 		t.Fatalf("start: %v; want class %v", err, class)
 	}
@@ -66,7 +67,8 @@ func TestServerWithoutConnections(t *testing.T) {
 		{InProcess: FromClient(newServiceClient(t, redis.Options{Addr: p.addr()}))},
 		{InProcess: FromClient(newServiceClient(t, redis.Options{Addr: p.addr(), DB: 1}))}, // the driver sends SELECT
 	} {
-		spec.StartWithoutStore, spec.Logger = true, discard()
+		spec.StartWithoutStore = true
+		spec.Logger = discard()
 		plugin, err := storekit.Open(t.Context(), spec)
 		if err != nil {
 			testerr.Fatal(t, err)
@@ -74,6 +76,7 @@ func TestServerWithoutConnections(t *testing.T) {
 		defer plugin.Close()
 		plugins = append(plugins, plugin)
 	}
+
 	if err := only.ConfigSet(t.Context(), "maxclients", "100").Err(); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -88,6 +91,7 @@ func TestPasswords(t *testing.T) {
 	mustRefuse(t, options{"addrs": p.addr(), "password": testSecret + "x"}, store.ErrNotApplied, "WRONGPASS", "password")
 	mustRefuse(t, options{"addrs": p.addr(), "username": "nobody", "password": testSecret}, store.ErrNotApplied, "WRONGPASS", "username")
 	mustRefuse(t, options{"url": "redis://:" + testSecret + "x@" + p.addr()}, store.ErrNotApplied, "WRONGPASS")
+
 	open(t, options{"addrs": p.addr(), "password": testSecret})
 	open(t, options{"addrs": p.addr(), "username": "u", "password": testSecret})
 	open(t, options{"url": "redis://u:" + testSecret + "@" + p.addr()})
@@ -106,6 +110,7 @@ func TestUnsafeServers(t *testing.T) {
 			testerr.Fatal(t, err)
 		}
 	}
+
 	set("maxmemory-policy", "allkeys-lru")
 	mustRefuse(t, options{"url": p.url()}, store.ErrNotApplied, "allkeys-lru", "noeviction")
 	set("maxmemory-policy", "volatile-lru")
@@ -147,6 +152,7 @@ func TestInstancesAgree(t *testing.T) {
 	if match == nil {
 		t.Fatalf("%v; want the error to include the command to run", err)
 	}
+
 	if err := driver(t, o["url"].(string)).HSet(t.Context(), match[1], match[2], match[3]).Err(); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -185,9 +191,29 @@ func TestDescribe(t *testing.T) {
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
-	if d.Kind != store.KindLease || d.Strategy != strategyLease || !d.Memory.Forever || d.Clock != store.ClockStore || !d.Fenced || !d.History || d.Format != Format {
-		t.Errorf("described as %+v", d)
+
+	if d.Kind != store.KindLease {
+		t.Errorf("Kind = %v, want lease", d.Kind)
 	}
+	if d.Strategy != strategyLease {
+		t.Errorf("Strategy = %q, want %q", d.Strategy, strategyLease)
+	}
+	if !d.Memory.Forever {
+		t.Errorf("Memory = %+v, want forever", d.Memory)
+	}
+	if d.Clock != store.ClockStore {
+		t.Errorf("Clock = %v, want the store's", d.Clock)
+	}
+	if !d.Fenced {
+		t.Error("Fenced = false, want true")
+	}
+	if !d.History {
+		t.Error("History = false, want true")
+	}
+	if d.Format != Format {
+		t.Errorf("Format = %d, want %d", d.Format, Format)
+	}
+
 	if !strings.HasPrefix(d.Product, "Redis ") && !strings.HasPrefix(d.Product, "Valkey ") {
 		t.Errorf("the product is %q", d.Product)
 	}
@@ -217,6 +243,7 @@ func TestStartIsCancelled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	begin := time.Now()
 	err = newBackend(storekit.Env{Logger: discard()}).start(ctx, set)
 	if took := time.Since(begin); !errors.Is(err, store.ErrNotApplied) {
@@ -231,13 +258,24 @@ func TestDriverSettings(t *testing.T) {
 	b := open(t, fresh(t))
 	client, _ := newClient(&b.settings, b.settings.newDialer())
 	defer client.Close()
+
 	opt := client.Options()
-	if opt.MaxRetries != 0 || opt.Protocol != 2 || !opt.ContextTimeoutEnabled || opt.MaxIdleConns != 1 {
-		t.Errorf("the driver is set to %d retries, RESP%d, context timeouts %v, %d idle connections", opt.MaxRetries, opt.Protocol, opt.ContextTimeoutEnabled, opt.MaxIdleConns)
+	if opt.MaxRetries != 0 {
+		t.Errorf("MaxRetries = %d, want 0", opt.MaxRetries)
+	}
+	if opt.Protocol != 2 {
+		t.Errorf("Protocol = %d, want 2", opt.Protocol)
+	}
+	if !opt.ContextTimeoutEnabled {
+		t.Error("ContextTimeoutEnabled = false, want true")
+	}
+	if opt.MaxIdleConns != 1 {
+		t.Errorf("MaxIdleConns = %d, want 1", opt.MaxIdleConns)
 	}
 	if opt.ReadBufferSize != 8<<10 || opt.WriteBufferSize != 16<<10 {
 		t.Errorf("a connection has %d bytes to read and %d to write; want 8 and 16 KiB", opt.ReadBufferSize, opt.WriteBufferSize)
 	}
+
 	if !(noRetryCmd{}).NoRetry() || !(noRetryIntCmd{}).NoRetry() {
 		t.Error("commands may be sent twice")
 	}

@@ -68,9 +68,10 @@ func TestTarget(t *testing.T) {
 	} {
 		s, err := readOptions(t, c.o)
 		if err != nil {
-			t.Errorf("%v: %v", c.o, err)
+			t.Errorf("options %v were refused: %v", c.o, err)
 			continue
 		}
+
 		username, password := s.target.login()
 		got := fmt.Sprintf("%s %s %s %d", strings.Join(s.target.addrs, ","), username, password, s.target.db)
 		if s.target.tls != nil {
@@ -89,6 +90,7 @@ func TestBadOptions(t *testing.T) {
 	if err := os.WriteFile(empty, []byte("none"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	const secret = "hunter2secret"
 	for _, c := range []struct {
 		o     options
@@ -146,10 +148,13 @@ func TestDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := fmt.Sprint(s.namespace, " ", s.strategy, " ", s.duration, " ", s.maxSize, " ", s.window, " ", s.runs, " ", s.maxFuture, " ", s.waitReplicas, " ", s.dialTimeout+s.callTimeout)
+
+	got := fmt.Sprint(s.namespace, " ", s.strategy, " ", s.duration, " ", s.maxSize, " ", s.window, " ", s.runs, " ",
+		s.maxFuture, " ", s.waitReplicas, " ", s.dialTimeout+s.callTimeout)
 	if want := "default lease 5m0s 1000 5m0s 1000 1m0s 0 4s"; got != want {
 		t.Errorf("the defaults are %s; want %s", got, want)
 	}
+
 	for strategy, want := range map[string]store.Memory{
 		"lease": {Forever: true}, "stream-id": {Forever: true},
 		"idmp": {Window: s.duration, Runs: 1000}, "script": {Window: s.window, Runs: 1000},
@@ -181,6 +186,7 @@ func TestLoginIsCurrent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, want := range []string{"old", "new"} {
 			url.Change("redis://u:" + want + "@h")
 			password.Change(want)
@@ -188,6 +194,7 @@ func TestLoginIsCurrent(t *testing.T) {
 				t.Errorf("%s: %s, %s; want u, %s", name, user, got, want)
 			}
 		}
+
 		url.Change("http://")
 		if name == "in the url" {
 			if user, got := target.login(); user != "u" || got != "old" {

@@ -39,6 +39,7 @@ func certificates(t testing.TB, host string) (ca, cert, key string) {
 		check(os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
 		return path
 	}
+
 	signer, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	check(err)
 	root := &x509.Certificate{
@@ -64,6 +65,7 @@ func certificates(t testing.TB, host string) (ca, cert, key string) {
 	der, err = x509.CreateCertificate(rand.Reader, leaf, root, own.Public(), signer)
 	check(err)
 	cert = write("cert.pem", "CERTIFICATE", der)
+
 	der, err = x509.MarshalECPrivateKey(own)
 	check(err)
 	return ca, cert, write("key.pem", "EC PRIVATE KEY", der)
@@ -92,6 +94,7 @@ func TestCertificateOfANode(t *testing.T) {
 			t.Fatal(err)
 		}
 		addr := pong(t, &tls.Config{Certificates: []tls.Certificate{pair}})
+
 		otherCA, _, _ := certificates(t, c.certificate)
 		for _, signer := range []string{ca, otherCA} {
 			s, err := readOptions(t, options{"addrs": c.addrs, "cluster": true, "caFile": signer})
@@ -102,6 +105,7 @@ func TestCertificateOfANode(t *testing.T) {
 			if err == nil {
 				conn.Close()
 			}
+
 			word := c.word
 			if signer == otherCA && !strings.HasPrefix(word, "127") {
 				word = "unknown authority"
@@ -121,6 +125,7 @@ func TestReplacedCA(t *testing.T) {
 			t.Fatal(err)
 		}
 		addr := pong(t, &tls.Config{Certificates: []tls.Certificate{pair}})
+
 		s, err := readOptions(t, options{"addrs": host, "caFile": ca})
 		if err != nil {
 			t.Fatal(err)
@@ -152,6 +157,7 @@ func TestEmptyCAFileKeepsLastAuthority(t *testing.T) {
 		}
 		retiredCA, retired := start()
 		currentCA, current := start()
+
 		caFile := filepath.Join(t.TempDir(), "ca.pem")
 		write := func(content []byte) {
 			if err := os.WriteFile(caFile, content, 0o600); err != nil {
@@ -163,6 +169,7 @@ func TestEmptyCAFileKeepsLastAuthority(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		d := &dialer{target: &s.target, timeout: waitLimit}
 		for _, content := range [][]byte{currentCA, nil} {
 			write(content)
@@ -187,6 +194,7 @@ func pong(t testing.TB, c *tls.Config) (addr string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
+
 	go func() {
 		for {
 			conn, err := l.Accept()
@@ -195,8 +203,12 @@ func pong(t testing.TB, c *tls.Config) (addr string) {
 			}
 			go func() {
 				defer conn.Close()
-				for b := make([]byte, 100); err == nil; _, err = conn.Write([]byte("+PONG\r\n")) {
-					if _, err := conn.Read(b); err != nil {
+				buf := make([]byte, 100)
+				for {
+					if _, err := conn.Read(buf); err != nil {
+						return
+					}
+					if _, err := conn.Write([]byte("+PONG\r\n")); err != nil {
 						return
 					}
 				}
@@ -217,9 +229,11 @@ func TestTLS(t *testing.T) {
 		}
 		return writeContainerFile(t, string(text))
 	}
+
 	port := fmt.Sprint(nextServerPort())
 	// The test's own client uses the plain port.
-	p := startServer(t, "--tls-port", port, "--tls-ca-cert-file", in(ca), "--tls-cert-file", in(cert), "--tls-key-file", in(key), "--tls-auth-clients", "optional")
+	p := startServer(t, "--tls-port", port, "--tls-ca-cert-file", in(ca),
+		"--tls-cert-file", in(cert), "--tls-key-file", in(key), "--tls-auth-clients", "optional")
 	secure := net.JoinHostPort(p.host(), port)
 
 	b := open(t, options{"url": "rediss://" + secure, "caFile": ca})

@@ -28,11 +28,13 @@ func startEndpoint(t *testing.T, target *atomic.Pointer[proc], prefix string) st
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return testproxy.Serve(t, listener, func(p *testproxy.Proxy, client net.Conn) {
 		server, err := p.Dial(target.Load().addr())
 		if err != nil {
 			return
 		}
+
 		go func() {
 			defer server.Close()
 			_, _ = io.Copy(server, client)
@@ -61,6 +63,7 @@ func useStore(s store.Store) error {
 	if _, err := store.PutControl(bg, s, store.PutControlRequest{Records: []store.ControlRecord{record}}); err != nil {
 		return err
 	}
+
 	record.Version = 1
 	if a, err := store.GetControl(bg, s, store.GetControlRequest{Keys: []string{q.Job}}); err != nil || !slices.Contains(a.Records, record) {
 		return fmt.Errorf("read of a new control record: %v, %w", a.Records, err)
@@ -68,6 +71,7 @@ func useStore(s store.Store) error {
 	if a, err := store.GetControl(bg, s, store.GetControlRequest{Prefix: q.Job, Limit: 1}); err != nil || !slices.Contains(a.Records, record) {
 		return fmt.Errorf("listing of a new control record: %v, %w", a.Records, err)
 	}
+
 	a, err := s.Claim(bg, q)
 	if err != nil || a.Verdict != store.VerdictWon {
 		return fmt.Errorf("claim: %v, %w", a.Verdict, err)
@@ -110,6 +114,7 @@ func TestFailoverBehindOneAddress(t *testing.T) {
 			var target atomic.Pointer[proc]
 			target.Store(old)
 			o := options{"addrs": startEndpoint(t, &target, c.prefix), "callTimeout": "20s"}
+
 			// The second backend only claims, so no control read closes its connections.
 			running, claimer := open(t, o), open(t, o)
 			if c.fromClient {
@@ -166,6 +171,7 @@ func TestDataLoss(t *testing.T) {
 		mustDo(t, admin, "flushall")
 		b.namespaceChecked.Store(new(b.namespaceChecked.Load().Add(-maxNamespaceAge)))
 	}
+
 	t.Run("a poll restores the namespace", func(t *testing.T) {
 		lose(running)
 		if _, err := running.Unfinished(bg, store.UnfinishedRequest{}); err != nil {
@@ -173,6 +179,7 @@ func TestDataLoss(t *testing.T) {
 		}
 		open(t, o.with(options{"create": false}))
 	})
+
 	t.Run("a claim restores the namespace", func(t *testing.T) {
 		o := o.with(options{"namespace": "claim-only", "strategy": strategyScript})
 		b := open(t, o)
@@ -180,12 +187,14 @@ func TestDataLoss(t *testing.T) {
 		mustClaim(t, b, claimNow("j"), store.VerdictWon)
 		open(t, o.with(options{"create": false}))
 	})
+
 	t.Run("another strategy creates the namespace", func(t *testing.T) {
 		lose(running)
 		open(t, o.with(options{"strategy": strategyScript}))
 		mustRefuse(t, o, store.ErrNotApplied, "is used with strategy")
 		_, err := running.Claim(bg, claimNow("j"))
 		wantClass(t, err, store.ErrNotApplied, "is used with strategy")
+
 		mustDo(t, admin, "flushall")
 		mustClaim(t, running, claimNow("j"), store.VerdictWon)
 	})
@@ -218,12 +227,14 @@ func TestClusterFailover(t *testing.T) {
 	next := startServer(t, args...)
 	primary := driver(t, old.url())
 	replica := driver(t, next.url())
+
 	mustDo(t, primary, "cluster", "addslotsrange", 0, 16383)
 	mustDo(t, replica, "cluster", "meet", old.host(), old.port)
 	await.Success(t, "the replica knows the primary", func() error {
 		return replica.ClusterReplicate(bg, primary.ClusterMyID(bg).Val()).Err()
 	})
 	awaitCluster(t, old)
+
 	o := options{"addrs": []string{old.addr(), next.addr()}, "cluster": true}
 	running := open(t, o)
 	wantUsable(t, "the start", running, o)
@@ -231,6 +242,7 @@ func TestClusterFailover(t *testing.T) {
 	mustDo(t, replica, "cluster", "failover", "takeover")
 	await.Until(t, "the old primary is a replica", func() bool { return parseInfo(primary.Info(bg).Val())["role"] == "slave" })
 	wantUsable(t, "the failover", running, o)
+
 	mustDo(t, replica, "flushall")
 	wantUsable(t, "FLUSHALL", running, o)
 }

@@ -26,14 +26,19 @@ func (v walkVariant) newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 	}
 	w := modelwalk.New(t, p, modelwalk.Clock{Now: func() int64 { return clock.now }, Set: clock.set}, claimOnly)
 	w.Jobs = walkJobs
+
 	openNamespace := func(name string) *Backend { return open(t, o.with(options{"namespace": name}), clock.use) }
 	first := o["namespace"].(string)
 	for _, name := range []string{first, first + ":a"} { // One name is a prefix of the other.
 		w.AddNamespace(name, openNamespace(name))
 	}
+
 	// The model's Jobs shortens leases after the clock went back, but the backend's writes
 	// nothing. Unfinished first shortens the leases in both.
-	compareJobs := func(ns *modelwalk.Namespace) { w.CompareUnfinished(ns); w.CompareJobs(ns) }
+	compareJobs := func(ns *modelwalk.Namespace) {
+		w.CompareUnfinished(ns)
+		w.CompareJobs(ns)
+	}
 	flushScripts := func(*modelwalk.Namespace) { // as a restart of the server does
 		if err := clock.client.ScriptFlush(t.Context()).Err(); err != nil {
 			testerr.Fatal(t, err)
@@ -86,6 +91,7 @@ func allowStreamOrder(t testing.TB, w *modelwalk.Walk) {
 		if a.Verdict != store.VerdictSuperseded || a.Slot <= q.Slot {
 			return false
 		}
+
 		// The model would grant this claim. It refuses a takeover instead, and still
 		// records the claim's schedule.
 		q.After = 1
@@ -109,6 +115,7 @@ func (l lastGrants) record(counts modelwalk.Counts, ns *modelwalk.Namespace, q s
 	if a.Verdict != store.VerdictWon || a.Token <= l[key].token {
 		return
 	}
+
 	if q.Slot < l[key].slot {
 		counts[wonBelowNewer]++
 	}
@@ -121,6 +128,7 @@ func (l lastGrants) adjustJob(ns *modelwalk.Namespace, got store.JobState, want 
 	if want.Last.Token == l[namespacedJob{ns.Name, want.Job}].token {
 		return
 	}
+
 	if want.Last == (store.Attempt{}) && got.Last.Slot == want.Newest { // The attempt has left the model's history.
 		want.Last = got.Last
 		want.End = got.End
@@ -129,6 +137,7 @@ func (l lastGrants) adjustJob(ns *modelwalk.Namespace, got store.JobState, want 
 		want.Overlap = got.Overlap
 		want.MaxAttempts = got.MaxAttempts
 	}
+
 	if got.Schedule == "" {
 		want.Schedule = ""
 	}
@@ -147,6 +156,7 @@ func checkIndex(t testing.TB, w *modelwalk.Walk, clock *clock) {
 		if err != nil {
 			testerr.Fatal(t, err)
 		}
+
 		var want []string
 		for _, run := range w.CompareUnfinished(ns) {
 			want = append(want, escape(run.Job, plainInKey))
