@@ -16,16 +16,19 @@ func TestEventsAreDropped(t *testing.T) {
 			<-blocked
 			got = append(got, e)
 		}})
+
 		go q.deliver()
 		q.put(Standby{Slot: -1})
 		synctest.Wait() // the callback blocks on this event
 		for i := range int64(maxQueued + 3) {
 			q.put(Standby{Slot: i})
 		}
+
 		close(blocked)
 		if err := q.close(); err != nil {
 			t.Fatal(err)
 		}
+
 		if len(got) != maxQueued+2 {
 			t.Fatalf("%d events were delivered", len(got))
 		}
@@ -51,6 +54,7 @@ func TestEventsBeforeRun(t *testing.T) {
 	for range maxQueued + 3 {
 		q.put(Added{})
 	}
+
 	go q.deliver()
 	if err := q.close(); err != nil || got != maxQueued+3 {
 		t.Errorf("%d events were delivered, %v; want %d", got, err, maxQueued+3)

@@ -29,6 +29,7 @@ func (l *warningLog) expect(t *testing.T, want ...string) {
 	synctest.Wait()
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	got := strings.Split(l.text.String(), "\n")
 	matches := len(got) == len(want)+1
 	for i, text := range want {
@@ -47,6 +48,7 @@ func testWarnings(t *testing.T, test func(*testing.T, *eventQueue, *warningLog))
 			Logger:  slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})),
 			OnEvent: func(Event) { log.events++ },
 		})
+
 		go q.deliver()
 		defer q.close()
 		test(t, q, log)
@@ -64,12 +66,16 @@ func TestSummaryOfSkipsSpreadOverTheJitter(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		}
 		log.expect(t, "job=job000", "job=job001", "job=job002")
+
 		q.put(skipOfJob(7, SkipCapacity))
 		log.expect(t, "job=job007 slot=1970-01-01T00:00:01Z why=capacity")
+
 		time.Sleep(burstGap)
 		log.expect(t, `jobs=400 including="job000, job001, job002, job003, job004" slot=1970-01-01T00:00:01Z why="store unreachable"`)
+
 		q.put(skipOfJob(399, SkipUnreachable))
 		log.expect(t, "job=job399")
+
 		if err := q.close(); err != nil || log.events != 402 {
 			t.Errorf("OnEvent received %d events, %v; want 402", log.events, err)
 		}

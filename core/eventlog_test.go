@@ -19,12 +19,18 @@ import (
 // allEvents returns each event type at least once, both with all fields set and with optional
 // fields omitted.
 func allEvents() []Event {
-	run := Run{Job: "invoices/nightly", Slot: 1767225600000, ScheduledAt: store.Time(1767225600000), Attempt: 2, Token: 77, Reason: store.ReasonTakeover, Instance: "a"}
+	run := Run{
+		Job: "invoices/nightly", Slot: 1767225600000, ScheduledAt: store.Time(1767225600000),
+		Attempt: 2, Token: 77, Reason: store.ReasonTakeover, Instance: "a",
+	}
 	err := errors.New("no space left")
 	return []Event{
 		Added{Job: "invoices/nightly"},
 		Started{Run: run, At: store.Time(1767225601500)},
-		Started{Run: Run{Job: "a", Slot: 1767225600000, ScheduledAt: store.Time(1767225600000), Attempt: 1, Token: 78, Reason: store.ReasonCatchUp}, At: store.Time(1767229201500)},
+		Started{
+			Run: Run{Job: "a", Slot: 1767225600000, ScheduledAt: store.Time(1767225600000), Attempt: 1, Token: 78, Reason: store.ReasonCatchUp},
+			At:  store.Time(1767229201500),
+		},
 		Succeeded{Run: run, Took: 1500 * time.Millisecond},
 		Succeeded{Run: run, Took: 1500 * time.Millisecond, Unproven: true},
 		Failed{Run: run, Err: err, Took: time.Second},
@@ -83,15 +89,18 @@ func TestEventLines(t *testing.T) {
 		}
 		return a
 	}}))
+
 	for _, e := range allEvents() {
 		logEvent(log, e)
 	}
+
 	const file = "testdata/eventlog.golden"
 	if *update {
 		if err := os.WriteFile(file, got.Bytes(), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	want, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -112,10 +121,12 @@ func TestEveryEventHasALine(t *testing.T) {
 			t.Errorf("%s has no dedicated log message: %q", name, msg)
 		}
 	}
+
 	file, err := parser.ParseFile(token.NewFileSet(), "eventlog.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// Every event type has a level method, because the Event interface requires it.
 	declared := 0
 	for _, d := range file.Decls {

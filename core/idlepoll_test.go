@@ -24,6 +24,7 @@ func TestIdlePollSkipsPausedSlot(t *testing.T) {
 				t.Error(err)
 			}
 		}
+
 		time.Sleep(time.Hour) // the slot is at 04:00, and the next poll at 06:00
 		st := model.New(model.Options{})
 		s, err := New(st, Options{IdlePoll: 6 * time.Hour, Logger: slog.New(slog.DiscardHandler)})
@@ -32,6 +33,7 @@ func TestIdlePollSkipsPausedSlot(t *testing.T) {
 			t.Error("the job ran during a pause that no poll saw")
 			return nil
 		}}))
+
 		time.AfterFunc(3*time.Hour-control.PauseDelay, func() {
 			read, err := operator.Read(t.Context(), st)
 			check(err)
@@ -40,6 +42,7 @@ func TestIdlePollSkipsPausedSlot(t *testing.T) {
 			_, err = st.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.NamespaceKey)}})
 			check(err)
 		})
+
 		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Hour)
 		defer cancel()
 		check(s.Run(ctx))

@@ -12,7 +12,8 @@ import (
 
 // jittered returns a machine that draws delays, and a job with the default jitter.
 func jittered(instance string) (*machine, *job) {
-	m := newMachine(machineConfig{instance: instance, kind: store.KindLease, rand: rand.New(rand.NewPCG(1, fnv64(instance))), seed: fnv64(instance), newID: store.NewClaimID})
+	seed := fnv64(instance)
+	m := newMachine(machineConfig{instance: instance, kind: store.KindLease, rand: rand.New(rand.NewPCG(1, seed)), seed: seed, newID: store.NewClaimID})
 	return m, &job{spec: jobSpec{jobPolicy: &jobPolicy{Timing: Timing{Jitter: defaultJitter}}}}
 }
 
@@ -34,6 +35,7 @@ func TestClaimsOfASlotGoTogether(t *testing.T) {
 			}
 			moments[d] = instance
 		}
+
 		n = len(moments) - n
 		if n != len(jitterSteps)-1 {
 			t.Errorf("%s claims 1000 jobs at %d moments, want %d", instance, n, len(jitterSteps)-1)
@@ -48,7 +50,9 @@ func TestDelaysAreUniform(t *testing.T) {
 	var drawn [20]int
 	m, j := jittered("A")
 	for slot := range int64(len(drawn) * each) {
-		drawn[m.jitter(j, slot*60_000)*int64(len(drawn))/int64(defaultJitter)]++
+		delay := m.jitter(j, slot*60_000)
+		twentieth := delay * int64(len(drawn)) / int64(defaultJitter)
+		drawn[twentieth]++
 	}
 	if slices.Min(drawn[:]) < each-185 || slices.Max(drawn[:]) > each+185 {
 		t.Errorf("delays by twentieths of the jitter: %v; want about %d each", drawn, each)
@@ -64,6 +68,7 @@ func TestJobsOfASlotAreSharedOut(t *testing.T) {
 	for i := range ms {
 		ms[i], j = jittered(fmt.Sprint("instance ", i))
 	}
+
 	var all [3]int
 	for slot := range int64(slots) {
 		var won [3]int
@@ -76,6 +81,7 @@ func TestJobsOfASlotAreSharedOut(t *testing.T) {
 			}
 			won[first]++
 		}
+
 		for i, n := range won {
 			all[i] += n
 			if n < jobs/3-30 || n > jobs/3+30 {
@@ -83,6 +89,7 @@ func TestJobsOfASlotAreSharedOut(t *testing.T) {
 			}
 		}
 	}
+
 	t.Logf("jobs per instance: %v", all)
 	for _, n := range all {
 		if n < jobs*slots/3-600 || n > jobs*slots/3+600 {

@@ -19,6 +19,7 @@ func TestJobVersionCoversEverySetting(t *testing.T) {
 		if field.Name == "Name" || field.Name == "Handler" { // the key, and the field that Sync always applies
 			continue
 		}
+
 		changed := plain
 		setExampleValue(t, &changed, field)
 		if s.newJobUpdate(&changed).version == s.newJobUpdate(&plain).version {
@@ -32,6 +33,7 @@ func TestDefaultsAndDefinitionCoverEveryTimingSetting(t *testing.T) {
 		d, _ := (&jobSpec{Schedule: Manual, jobPolicy: &jobPolicy{Timing: timing}}).definition()
 		return d
 	}
+
 	for field := range reflect.TypeFor[Timing]().Fields() {
 		var changed Timing
 		setExampleValue(t, &changed, field)

@@ -38,7 +38,12 @@ func (f fingerprinted) Fingerprint() string { return f.fingerprint }
 
 func TestJobValidation(t *testing.T) {
 	good := Job{Name: "a", Schedule: Every(time.Minute), Handler: nop}
-	with := func(change func(*Job)) Job { j := good; change(&j); return j }
+	with := func(change func(*Job)) Job {
+		j := good
+		change(&j)
+		return j
+	}
+
 	for _, tt := range []struct {
 		name string
 		job  Job
@@ -99,6 +104,7 @@ func TestFingerprint(t *testing.T) {
 	if got := fingerprint(Every(5 * time.Minute)); got != "every 5m0s" {
 		t.Errorf("an interval has the fingerprint %q", got)
 	}
+
 	long := strings.Repeat("0,1,2,3,", 20)
 	hash := fnv.New64a()
 	hash.Write([]byte(long))
@@ -116,6 +122,7 @@ func TestFingerprint(t *testing.T) {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}
 	}
+
 	if a, b := fingerprint(presetSchedule{text: long + "a"}), fingerprint(presetSchedule{text: long + "b"}); a == b || len(a) > store.MaxFingerprint {
 		t.Errorf("fingerprints of two long texts: %q and %q", a, b)
 	}

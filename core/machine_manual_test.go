@@ -33,9 +33,14 @@ func TestHolderNamesRepeatedSlot(t *testing.T) {
 		{strings.Repeat("a", store.MaxNameBytes-20), "", slot, 0},
 	} {
 		holder := rerunHolderName(c.instance, By{Who: "kim", Why: c.why}, c.rerun)
-		_, got := control.CutRerunSuffix(holder)
-		if err := store.CheckName("instance", holder); err != nil || got != c.want || !strings.HasPrefix(holder, c.instance+store.AskedBy) {
-			t.Errorf("the holder %q names slot %d; want %d (%v)", holder, got, c.want, err)
+		if err := store.CheckName("instance", holder); err != nil {
+			t.Errorf("the holder %q is not a valid name: %v", holder, err)
+		}
+		if _, got := control.CutRerunSuffix(holder); got != c.want {
+			t.Errorf("the holder %q names slot %d; want %d", holder, got, c.want)
+		}
+		if want := c.instance + store.AskedBy; !strings.HasPrefix(holder, want) {
+			t.Errorf("the holder is %q; want the prefix %q", holder, want)
 		}
 	}
 }

@@ -24,6 +24,7 @@ func parseSources(t *testing.T, fset *token.FileSet, pattern string) (files []*a
 	if err != nil || len(names) == 0 {
 		t.Fatalf("no file matches %s: %v", pattern, err)
 	}
+
 	for _, name := range names {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
@@ -51,6 +52,7 @@ func TestMachineIsPure(t *testing.T) {
 				files = append(files, parseSources(t, fset, filepath.Join("..", dir, "*.go"))...)
 			}
 		}
+
 		ast.Inspect(files[i], func(n ast.Node) bool {
 			if what := impurity(n); what != "" {
 				t.Errorf("%s: the machine must not use %s; move it to the driver", fset.Position(n.Pos()), what)
@@ -68,6 +70,7 @@ func TestMachineIsSealed(t *testing.T) {
 	info := types.Info{Uses: map[*ast.Ident]types.Object{}}
 	config := types.Config{Error: func(error) {}} // imports are not resolved, because only this package's types matter
 	_, _ = config.Check("core", fset, files, &info)
+
 	inMachine := func(pos token.Pos) bool { return strings.HasPrefix(fset.Position(pos).Filename, "machine") }
 	check := func(id *ast.Ident, what string) {
 		if o := info.Uses[id]; o != nil && inMachine(o.Pos()) && !inMachine(id.Pos()) {
@@ -82,6 +85,7 @@ func TestMachineIsSealed(t *testing.T) {
 			check(field.Sel, "assignment to the field")
 		}
 	}
+
 	for _, file := range files {
 		for n := range ast.Preorder(file) {
 			switch n := n.(type) {

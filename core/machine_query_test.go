@@ -28,6 +28,7 @@ func TestManyJobsFailOnce(t *testing.T) {
 		}
 		m.add(now, newJob(job.Name), job)
 	}
+
 	for times := range maxJobsQueryFailures {
 		now.mono = now.mono.Add(time.Minute)
 		now.wall += int64(time.Minute)
@@ -35,6 +36,7 @@ func TestManyJobsFailOnce(t *testing.T) {
 		m.tick(now)
 		m.drainActions()
 		m.recallAnswered(now, store.UnfinishedAnswer{}, nil)
+
 		var asked []*jobsQuery
 		for _, a := range m.drainActions() {
 			if a.kind == doJobs {
@@ -44,14 +46,20 @@ func TestManyJobsFailOnce(t *testing.T) {
 		if len(asked) != maxJobsQueryFailures+1 {
 			t.Fatalf("the query was split into %d calls", len(asked))
 		}
+
 		for _, l := range asked {
 			m.jobsAnswered(now, l, store.JobsAnswer{}, store.ErrNotApplied)
 		}
+
 		judged := 0
 		for _, j := range m.jobs {
 			judged += len(j.runStates())
 		}
-		if want := map[bool]int{true: len(m.jobs)}[times == maxJobsQueryFailures-1]; judged != want {
+		want := 0
+		if times == maxJobsQueryFailures-1 {
+			want = len(m.jobs)
+		}
+		if judged != want {
 			t.Errorf("after failure %d %d jobs are caught up; want %d", times+1, judged, want)
 		}
 	}

@@ -25,12 +25,14 @@ func TestRunsAreRecalledAtTheirOwnPace(t *testing.T) {
 		m, now := benchMachine(t, 0)
 		m.maxSweepInterval = time.Duration(c.sweeps) * tick
 		for job, beat := range map[string]time.Duration{"quick": tick, "slow": 5 * tick} {
-			spec, _, err := Job{Name: job, Schedule: Every(time.Hour), Handler: nop, Timing: Timing{Heartbeat: beat, CatchUp: Disabled}}.validate(Timing{}, leaseStore)
+			def := Job{Name: job, Schedule: Every(time.Hour), Handler: nop, Timing: Timing{Heartbeat: beat, CatchUp: Disabled}}
+			spec, _, err := def.validate(Timing{}, leaseStore)
 			if err != nil {
 				t.Fatal(err)
 			}
 			m.add(now, newJob(job), spec)
 		}
+
 		at := func(n int) instant { return now.plus(time.Duration(n) * tick) }
 		ends := map[string]int{"quick": c.quickEnds, "slow": c.slowEnds}
 		var asked []int
@@ -43,15 +45,19 @@ func TestRunsAreRecalledAtTheirOwnPace(t *testing.T) {
 				if slices.Contains(a.names, "slow") {
 					asked = append(asked, n)
 				}
+
 				var ans store.UnfinishedAnswer
 				for _, job := range a.names {
 					if n < ends[job] {
-						ans.Runs = append(ans.Runs, store.UnfinishedRun{Job: job, Slot: now.ms() - 1000, Attempt: 1, Open: true, Holder: "B", Left: 30 * time.Second})
+						ans.Runs = append(ans.Runs, store.UnfinishedRun{
+							Job: job, Slot: now.ms() - 1000, Attempt: 1, Open: true, Holder: "B", Left: 30 * time.Second,
+						})
 					}
 				}
 				m.recallAnswered(at(n+c.takes), ans, nil)
 			}
 		}
+
 		if !slices.Equal(asked, c.want) {
 			t.Errorf("%s: the run with a heartbeat of 5 ticks was recalled at ticks %v; want %v", name, asked, c.want)
 		}
@@ -78,13 +84,16 @@ func TestRecallThatTimesOut(t *testing.T) {
 		}
 		m.add(now, newJob("a"), spec)
 		m.recall.needed = 0 // benchMachine answers a recall that was never sent
+
 		advance := func(d time.Duration) { now = now.plus(d) }
 		nextRecall := func() time.Duration {
 			advance(s) // longer than the backoff
 			m.tick(now)
 			actions := m.drainActions()
-			return actions[slices.IndexFunc(actions, func(a action) bool { return a.kind == doRecall })].timeout
+			i := slices.IndexFunc(actions, func(a action) bool { return a.kind == doRecall })
+			return actions[i].timeout
 		}
+
 		var timeouts []time.Duration
 		for !m.health.InOutage && len(timeouts) < 10 {
 			timeout := nextRecall()
@@ -97,6 +106,7 @@ func TestRecallThatTimesOut(t *testing.T) {
 			}
 			m.recallAnswered(now, store.UnfinishedAnswer{}, store.ErrUnknown)
 		}
+
 		if next := nextRecall(); !slices.Equal(timeouts, c.wantTimeouts) || next != c.wantNext {
 			t.Errorf("%s: the timeouts were %v until the outage and %v after it; want %v and %v", name, timeouts, next, c.wantTimeouts, c.wantNext)
 		}

@@ -50,6 +50,7 @@ func TestMutants(t *testing.T) {
 		t.Skip("rebuilds the package and runs it for each mutant")
 	}
 	tier.Nightly(t, "tests the tests, not the scheduler")
+
 	binary := buildMutants(t)
 	results := make([]*caught, len(mutants))
 	var wg sync.WaitGroup
@@ -61,6 +62,7 @@ func TestMutants(t *testing.T) {
 			}
 		})
 	}
+
 	for i, m := range mutants {
 		if m.index() == i && (*mutantNamed == "" || *mutantNamed == m.name) {
 			next <- i
@@ -68,20 +70,25 @@ func TestMutants(t *testing.T) {
 	}
 	close(next)
 	wg.Wait()
+
 	var table strings.Builder
 	for i, m := range mutants {
 		c := results[i]
 		if c == nil {
 			continue
 		}
-		isTest := strings.HasPrefix(m.by, "Test")
-		switch {
-		case isTest && !slices.Contains(c.tests, m.by), !isTest && !slices.Contains(c.rules, m.by):
+
+		caughtBy := c.rules
+		if strings.HasPrefix(m.by, "Test") {
+			caughtBy = c.tests
+		}
+		if !slices.Contains(caughtBy, m.by) {
 			t.Errorf("mutant %s must be caught by %q; it is caught by %v", m.name, m.by, c)
 		}
 		fmt.Fprintf(&table, "%-36s %v\n", m.name, c)
 	}
 	t.Logf("\n%s", &table)
+
 	if c := tryMutant(t, binary, len(mutants)); c.failed {
 		t.Errorf("the test binary fails even with no mutant enabled: %v", c)
 	}
@@ -114,6 +121,7 @@ func (c *caught) String() string {
 	case len(c.rules)+len(c.tests) == 0:
 		return "something without a name:\n" + c.output[max(0, len(c.output)-2000):]
 	}
+
 	all := slices.Concat(c.rules, c.tests)
 	if n := len(all); n > 4 {
 		all = append(all[:3:3], fmt.Sprintf("%d more", n-3))
@@ -147,29 +155,22 @@ func tryMutant(t *testing.T, binary string, i int) *caught {
 	if i == len(mutants) || *mutantNamed != "" {
 		run = "^(TestScripts|TestSimulation|TestSimulationCases|TestIdlePollSkipsPausedSlot)$"
 	}
+
 	cmd := exec.CommandContext(t.Context(), binary, "-test.run="+run, "-test.timeout=8m",
 		fmt.Sprintf("-sim.seeds=%d", seeds), "-sim.hours=3", fmt.Sprintf("-mutant.on=%d", i))
 	for _, pkg := range mutatedPackages {
 		cmd.Args = append(cmd.Args, fmt.Sprintf("-mutant.%s=%d", pkg, i))
 	}
-	if i < len(mutants) && slices.Contains(controlRules, mutants[i].by) {
-		cmd.Args = append(cmd.Args, "-sim.control", "-sim.seeds=1280") // 256 of these seeds have operator control
+	if i < len(mutants) {
+		cmd.Args = append(cmd.Args, mutants[i].simulationFlags()...)
 	}
-	if i < len(mutants) && mutants[i].file == "machine_screen.go" {
-		cmd.Args = append(cmd.Args, "-sim.screen=only", "-sim.seeds=768") // 256 of these seeds screen
-	} else if i < len(mutants) {
-		cmd.Args = append(cmd.Args, "-sim.screen=off") // screening avoids most denied claims, which other mutants need
-	}
-	if i < len(mutants) && slices.Contains(retryRules, mutants[i].by) {
-		cmd.Args = append(cmd.Args, "-sim.retry=only")
-	} else if i < len(mutants) {
-		cmd.Args = append(cmd.Args, "-sim.retry=off")
-	}
+
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1") // run the seeds in order, so that the same ones fail every time
 	out, err := cmd.CombinedOutput()
 	if *mutantNamed != "" && i < len(mutants) {
 		t.Logf("%s", out)
 	}
+
 	c := &caught{failed: err != nil, output: string(out)}
 	for _, found := range brokenRule.FindAllStringSubmatch(c.output, -1) {
 		if !slices.Contains(c.rules, found[1]) {
@@ -180,6 +181,25 @@ func tryMutant(t *testing.T, binary string, i int) *caught {
 		c.tests = append(c.tests, found[1])
 	}
 	return c
+}
+
+// simulationFlags returns the flags that select the simulations in which the mutant can be caught.
+func (m *mutant) simulationFlags() []string {
+	var flags []string
+	if slices.Contains(controlRules, m.by) {
+		flags = append(flags, "-sim.control", "-sim.seeds=1280") // 256 of these seeds have operator control
+	}
+
+	if m.file == "machine_screen.go" {
+		flags = append(flags, "-sim.screen=only", "-sim.seeds=768") // 256 of these seeds screen
+	} else {
+		flags = append(flags, "-sim.screen=off") // screening avoids most denied claims, which other mutants need
+	}
+
+	if slices.Contains(retryRules, m.by) {
+		return append(flags, "-sim.retry=only")
+	}
+	return append(flags, "-sim.retry=off")
 }
 
 // buildMutants builds a test binary of this package in which every mutant is a
@@ -196,6 +216,7 @@ func buildMutants(t *testing.T) string {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		absolute, err := filepath.Abs(file)
 		if err != nil {
 			t.Fatal(err)
@@ -208,6 +229,7 @@ func buildMutants(t *testing.T) string {
 	for _, pkg := range mutatedPackages {
 		addSwitch(t, dir, pkg, replaced)
 	}
+
 	overlay, err := json.Marshal(map[string]any{"Replace": replaced})
 	if err != nil {
 		t.Fatal(err)
@@ -217,6 +239,7 @@ func buildMutants(t *testing.T) string {
 	if err := os.WriteFile(config, overlay, 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	if out, err := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-overlay="+config, "-o", binary, ".").CombinedOutput(); err != nil {
 		t.Fatalf("a mutant does not compile: %v\n%s", err, out)
 	}
@@ -233,6 +256,7 @@ func addSwitch(t *testing.T, dir, pkg string, replaced map[string]string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	replaced[absolute] = filepath.Join(dir, pkg+"_mutant.go")
 	if err := os.WriteFile(replaced[absolute], []byte(source), 0o644); err != nil {
 		t.Fatal(err)
@@ -262,6 +286,7 @@ func withSwitches(source, file string) (string, error) {
 		if m.file != file {
 			continue
 		}
+
 		i := m.index()
 		before, rest, ok1 := strings.Cut(m.place, "⟦")
 		old, after, ok2 := strings.Cut(rest, "⟧")
@@ -269,6 +294,7 @@ func withSwitches(source, file string) (string, error) {
 		if n := strings.Count(source, before+old+after); !ok1 || !ok2 || n != 1 {
 			return "", fmt.Errorf("mutant %s: its place occurs %d times in %s; it must occur once, with ⟦ and ⟧ in it", m.name, n, file)
 		}
+
 		from := at + len(before)
 		e := edit{from: from, to: from + len(old), text: m.with(i, old)}
 		if k := slices.IndexFunc(edits, func(o edit) bool { return o.from == e.from && o.to == e.to }); k >= 0 {
@@ -277,6 +303,7 @@ func withSwitches(source, file string) (string, error) {
 		}
 		edits = append(edits, e)
 	}
+
 	slices.SortFunc(edits, func(a, b edit) int { return cmp.Compare(b.from, a.from) })
 	for i, e := range edits {
 		if i > 0 && e.to > edits[i-1].from {

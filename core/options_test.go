@@ -34,8 +34,18 @@ func TestOptions(t *testing.T) {
 				}
 				return
 			}
-			if err != nil || o.Logger == nil || o.Now == nil || store.CheckName("instance", o.Instance) != nil {
-				t.Errorf("got %+v, %v", o, err)
+
+			if err != nil {
+				t.Fatal(err)
+			}
+			if o.Logger == nil {
+				t.Error("Logger is nil, want a default")
+			}
+			if o.Now == nil {
+				t.Error("Now is nil, want a default")
+			}
+			if err := store.CheckName("instance", o.Instance); err != nil {
+				t.Errorf("Instance = %q, want a valid name: %v", o.Instance, err)
 			}
 		})
 	}
@@ -66,11 +76,14 @@ func TestNewChecksTheDefaults(t *testing.T) {
 			// A memory window that is too short for the defaults is reported per job, not by New.
 			d := store.Description{Kind: tt.kind, Memory: store.Memory{Window: 30 * time.Second}}
 			_, err := New(describeOnlyStore{d: d}, Options{Timing: tt.t})
+
 			var rule *RuleError
 			switch {
-			case tt.want == "" && err != nil:
-				t.Errorf("error is %v, want none", err)
-			case tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want) || !errors.As(err, &rule)):
+			case tt.want == "":
+				if err != nil {
+					t.Errorf("error is %v, want none", err)
+				}
+			case !errors.As(err, &rule) || !strings.Contains(err.Error(), tt.want):
 				t.Errorf("error is %v, want a rule about %q", err, tt.want)
 			}
 		})
@@ -134,6 +147,7 @@ func TestInstant(t *testing.T) {
 			t.Errorf("%s: %v, want %v", tt.name, got, tt.want)
 		}
 	}
+
 	for wall, want := range map[time.Duration]int64{0: 0, 999_999: 0, 1_000_000: 1, -1: -1, -1_000_000: -1, -1_000_001: -2} {
 		if got := at(wall, 0).ms(); got != want {
 			t.Errorf("%d ns are %d ms, want %d", wall, got, want)
@@ -143,14 +157,24 @@ func TestInstant(t *testing.T) {
 
 func TestPanicError(t *testing.T) {
 	err := error(&PanicError{Value: io.EOF, Stack: []byte("stack")})
-	if !errors.Is(err, io.EOF) || !strings.Contains(err.Error(), "EOF") || !strings.Contains(err.Error(), "stack") {
-		t.Errorf("%v", err)
+	if !errors.Is(err, io.EOF) {
+		t.Errorf("error %q does not match its panic value, io.EOF", err)
 	}
-	if err := error(&PanicError{Value: "text"}); errors.Unwrap(err) != nil || !strings.Contains(err.Error(), "text") {
-		t.Errorf("%v", err)
+	if !strings.Contains(err.Error(), "EOF") || !strings.Contains(err.Error(), "stack") {
+		t.Errorf("error is %q, want it to contain the value and the stack", err)
 	}
-	if err := error(&PanicError{}); !strings.Contains(err.Error(), "Goexit") {
-		t.Errorf("%v", err)
+
+	err = &PanicError{Value: "text"}
+	if got := errors.Unwrap(err); got != nil {
+		t.Errorf("a panic with a string wraps %v, want nil", got)
+	}
+	if !strings.Contains(err.Error(), "text") {
+		t.Errorf("error is %q, want it to contain the value", err)
+	}
+
+	err = &PanicError{}
+	if !strings.Contains(err.Error(), "Goexit") {
+		t.Errorf("error without a value is %q, want it to mention Goexit", err)
 	}
 }
 

@@ -48,11 +48,13 @@ func TestParseSchedule(t *testing.T) {
 			t.Errorf("%q: got %v, %v; want %s", text, s, err, want)
 		}
 	}
+
 	for text, want := range invalidScheduleTexts {
 		if s, err := core.ParseSchedule(text, officeZone); s != nil || err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, %v; want an error with %q", text, s, err, want)
 		}
 	}
+
 	if s, err := core.ParseSchedule("@daily", nil); err != nil || s.String() != "0 0 * * * UTC" {
 		t.Errorf("without a location: got %v, %v; want midnight in UTC", s, err)
 	}
@@ -67,6 +69,7 @@ func FuzzParseSchedule(f *testing.F) {
 			f.Add(text + strings.Repeat("x", 5000))
 		}
 	}
+
 	f.Fuzz(func(t *testing.T, text string) {
 		s, err := core.ParseSchedule(text, officeZone)
 		if err != nil {
@@ -75,6 +78,7 @@ func FuzzParseSchedule(f *testing.F) {
 			}
 			return
 		}
+
 		from := time.Unix(1_700_000_000, 0)
 		again, err := core.ParseSchedule(s.String(), officeZone)
 		if err != nil || again.String() != s.String() || !again.Next(from).Equal(s.Next(from)) {

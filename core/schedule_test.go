@@ -17,6 +17,7 @@ func TestEvery(t *testing.T) {
 		}
 		return v
 	}
+
 	for _, tt := range []struct {
 		every      time.Duration
 		t          string
@@ -50,6 +51,7 @@ func TestEvery(t *testing.T) {
 			}
 			continue
 		}
+
 		if got := s.Next(at(tt.t)); !got.Equal(at(tt.next)) {
 			t.Errorf("every %v: next after %s is %v, want %s", tt.every, tt.t, got, tt.next)
 		}
@@ -57,8 +59,9 @@ func TestEvery(t *testing.T) {
 			t.Errorf("every %v: prev at %s is %v, want %s", tt.every, tt.t, got, tt.prev)
 		}
 	}
+
 	if s := Every(90 * time.Second); s.String() != "every 1m30s" || s.MinGap() != 90*time.Second {
-		t.Errorf("%v, gap %v", s, s.MinGap())
+		t.Errorf("the schedule is %q with a gap of %v, want every 1m30s and 1m30s", s, s.MinGap())
 	}
 }
 
@@ -116,6 +119,7 @@ func TestSlotsOfCustomSchedules(t *testing.T) {
 			}
 		})
 	}
+
 	m := newMachine(machineConfig{})
 	j := &job{spec: jobSpec{Schedule: fractional{every(10 * time.Second)}}}
 	for at, want := range map[int64]int64{1_009_999: 1_000_000, 1_010_000: 1_010_000, 1_010_001: 1_010_000, 1_019_999: 1_010_000} {

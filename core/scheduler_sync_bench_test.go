@@ -17,6 +17,7 @@ func BenchmarkSyncUnchanged(b *testing.B) {
 		b.Fatal(err)
 	}
 	go func() { _ = s.Run(b.Context()) }()
+
 	jobs := make([]Job, manyJobs)
 	parseAll := func() {
 		for i := range jobs {
@@ -35,8 +36,10 @@ func BenchmarkSyncUnchanged(b *testing.B) {
 		s.withMachine(func(*machine, instant) {})
 		return cpuTime() - before
 	}
+
 	parseAll()
 	syncAll()
+
 	var cpu time.Duration
 	for b.Loop() {
 		b.StopTimer()

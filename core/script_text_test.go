@@ -75,7 +75,8 @@ func (s *script) eventText(e Event) string {
 		return of("failed", e.Run) + fmt.Sprintf(" took=%v", e.Took) + errText(e.Err) + flagText(e.Unproven, "unproven") +
 			flagText(!e.RetryAt.IsZero(), "retry-at="+s.slot(e.RetryAt.UnixMilli()))
 	case Interrupted:
-		return of("interrupted", e.Run) + fmt.Sprintf(" took=%v", e.Took) + flagText(e.HandedOver, "handed-over") + errText(e.Err) + flagText(e.Unproven, "unproven")
+		return of("interrupted", e.Run) + fmt.Sprintf(" took=%v", e.Took) + flagText(e.HandedOver, "handed-over") +
+			errText(e.Err) + flagText(e.Unproven, "unproven")
 	case Lost:
 		return of("lost", e.Run) + " during=" + e.During
 	case Unconfirmed:

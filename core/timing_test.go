@@ -62,7 +62,10 @@ func TestTimingRules(t *testing.T) {
 		{"heartbeat half the lease", Timing{Lease: 10 * time.Second, Heartbeat: 5 * time.Second}, minute, leaseStore, []string{"heartbeat < half"}},
 		{"heartbeat half the lease, claim-only", Timing{Lease: 10 * time.Second, Heartbeat: 5 * time.Second}, minute, claimOnly, nil},
 		{"lease 6 ms", Timing{Lease: 6 * time.Millisecond}, minute, leaseStore, nil},
-		{"lease too short for a heartbeat", Timing{Lease: 5 * time.Millisecond}, minute, leaseStore, []string{"lease >= 6 ms, where the heartbeat is a part of it"}},
+		{
+			"lease too short for a heartbeat", Timing{Lease: 5 * time.Millisecond}, minute, leaseStore,
+			[]string{"lease >= 6 ms, where the heartbeat is a part of it"},
+		},
 		{"lease negative", Timing{Lease: -1, Heartbeat: time.Second}, minute, claimOnly, []string{"1 ms <= lease"}},
 		{"lease 30 days", Timing{Lease: store.MaxLease}, minute, leaseStore, nil},
 		{"lease over 30 days", Timing{Lease: store.MaxLease + 1}, minute, leaseStore, []string{"1 ms <= lease"}},
@@ -82,11 +85,15 @@ func TestTimingRules(t *testing.T) {
 
 		{
 			"several errors",
-			Timing{Jitter: minute, MaxLate: 30 * time.Second, Lease: 31 * 24 * time.Hour, Heartbeat: 40 * 24 * time.Hour, CatchUp: -5, Overlap: 9, MaxAttempts: 1000, HistorySize: -1, StopTimeout: -1},
+			Timing{
+				Jitter: minute, MaxLate: 30 * time.Second, Lease: 31 * 24 * time.Hour, Heartbeat: 40 * 24 * time.Hour,
+				CatchUp: -5, Overlap: 9, MaxAttempts: 1000, HistorySize: -1, StopTimeout: -1,
+			},
 			500 * time.Millisecond,
 			store.Description{Kind: store.KindLease, Memory: store.Memory{Window: minute, Runs: 3}},
 			[]string{
-				"smallest gap", "0 <= jitter", "max late > jitter", "0 <= catch-up", "1 ms <= lease", "overlap is", "1 <= max attempts", "1 <= history size", "0 < stop timeout",
+				"smallest gap", "0 <= jitter", "max late > jitter", "0 <= catch-up", "1 ms <= lease",
+				"overlap is", "1 <= max attempts", "1 <= history size", "0 < stop timeout",
 				"jitter + max late + 20 s < the store's memory", "runs remembered", "heartbeat < half",
 			},
 		},
@@ -111,6 +118,7 @@ func TestMemoryOptionIsNamed(t *testing.T) {
 			t.Errorf("%v\nshould say %q", err, want)
 		}
 	}
+
 	d.Settings = nil
 	if _, _, err = CheckTiming(Timing{}, time.Second, d); err == nil || strings.Contains(err.Error(), "(") {
 		t.Errorf("of a store that shows no settings: %v", err)
@@ -123,6 +131,7 @@ func rulesOf(err error) []string {
 	if joined == nil {
 		return nil
 	}
+
 	var rules []string
 	for _, err := range joined.Unwrap() {
 		var rule *RuleError
@@ -136,9 +145,7 @@ func rulesOf(err error) []string {
 }
 
 func sameStarts(got, want []string) bool {
-	return len(got) == len(want) && !slices.ContainsFunc(want, func(w string) bool {
-		return !strings.HasPrefix(got[slices.Index(want, w)], w)
-	})
+	return slices.EqualFunc(got, want, strings.HasPrefix)
 }
 
 func TestTimingDefaults(t *testing.T) {
@@ -146,7 +153,12 @@ func TestTimingDefaults(t *testing.T) {
 		Jitter: 2 * time.Second, MaxLate: time.Minute, Lease: 30 * time.Second, Heartbeat: 5 * time.Second, CatchUp: 5 * time.Minute,
 		Overlap: OverlapSkip, MaxAttempts: 3, HistorySize: 100, StopTimeout: 30 * time.Second,
 	}
-	with := func(change func(*Timing)) Timing { t := full; change(&t); return t }
+	with := func(change func(*Timing)) Timing {
+		t := full
+		change(&t)
+		return t
+	}
+
 	for _, tt := range []struct {
 		name  string
 		given Timing
@@ -159,8 +171,15 @@ func TestTimingDefaults(t *testing.T) {
 		{"no jitter", Timing{Jitter: Disabled}, time.Hour, leaseStore, with(func(t *Timing) { t.Jitter = 0 })},
 		{"no catch-up", Timing{CatchUp: Disabled}, time.Hour, leaseStore, with(func(t *Timing) { t.CatchUp = 0 })},
 		{"claim-only has no catch-up", Timing{CatchUp: time.Hour}, time.Hour, claimOnly, with(func(t *Timing) { t.CatchUp = 0 })},
-		{"a sixth of the lease", Timing{Lease: 6 * time.Second}, time.Hour, leaseStore, with(func(t *Timing) { t.Lease, t.Heartbeat = 6*time.Second, time.Second })},
-		{"given is kept", Timing{MaxLate: time.Hour, MaxAttempts: 7, Overlap: OverlapAllow}, time.Hour, leaseStore, with(func(t *Timing) { t.MaxLate, t.MaxAttempts, t.Overlap = time.Hour, 7, OverlapAllow })},
+		{"a sixth of the lease", Timing{Lease: 6 * time.Second}, time.Hour, leaseStore, with(func(t *Timing) {
+			t.Lease = 6 * time.Second
+			t.Heartbeat = time.Second
+		})},
+		{"given is kept", Timing{MaxLate: time.Hour, MaxAttempts: 7, Overlap: OverlapAllow}, time.Hour, leaseStore, with(func(t *Timing) {
+			t.MaxLate = time.Hour
+			t.MaxAttempts = 7
+			t.Overlap = OverlapAllow
+		})},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got, _, err := CheckTiming(tt.given, tt.gap, tt.store)
@@ -196,12 +215,23 @@ func TestTimingWarnings(t *testing.T) {
 // TestDefaultsOfTheScheduler checks that a job's zero fields take the scheduler's defaults.
 func TestDefaultsOfTheScheduler(t *testing.T) {
 	defaults := Timing{Jitter: Disabled, Lease: 12 * time.Second, Overlap: OverlapAllow}
-	j, _, err := Job{Name: "a", Schedule: Every(time.Minute), Handler: nop, Timing: Timing{Lease: 60 * time.Second, Jitter: time.Second}}.validate(defaults, leaseStore)
+	job := Job{Name: "a", Schedule: Every(time.Minute), Handler: nop, Timing: Timing{Lease: 60 * time.Second, Jitter: time.Second}}
+	j, _, err := job.validate(defaults, leaseStore)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := j.Timing; got.Lease != time.Minute || got.Jitter != time.Second || got.Overlap != OverlapAllow || got.Heartbeat != 5*time.Second {
-		t.Errorf("got %+v", got)
+
+	if got := j.Timing.Lease; got != time.Minute {
+		t.Errorf("Lease = %v, want the job's 1m", got)
+	}
+	if got := j.Timing.Jitter; got != time.Second {
+		t.Errorf("Jitter = %v, want the job's 1s", got)
+	}
+	if got := j.Timing.Overlap; got != OverlapAllow {
+		t.Errorf("Overlap = %v, want the scheduler's %v", got, OverlapAllow)
+	}
+	if got := j.Timing.Heartbeat; got != 5*time.Second {
+		t.Errorf("Heartbeat = %v, want the default of 5s", got)
 	}
 }
 
