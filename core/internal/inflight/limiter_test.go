@@ -18,10 +18,12 @@ func TestLimiterDequeuesInOrder(t *testing.T) {
 			out = append(out, x)
 		}
 	}
+
 	for i := range 5 {
 		l.Enqueue(i)
 	}
 	send()
+
 	answer := func(n int) {
 		for range n {
 			l.Release()
@@ -48,6 +50,7 @@ func TestQueueThatIsNeverEmptyDoesNotGrow(t *testing.T) {
 			t.Fatalf("Dequeue returned %d, %v; want %d", x, ok, i-10)
 		}
 	}
+
 	if cap(l.waiting) > 100 {
 		t.Errorf("capacity is %d for 10 queued requests; want at most 100", cap(l.waiting))
 	}
