@@ -27,6 +27,7 @@ func TestEachOutageCauseIsReportedOnce(t *testing.T) {
 			t.Errorf("%q reported: %v", c.err, told)
 		}
 	}
+
 	told := len(h.causes)
 	for i := range 26 {
 		if h.recordCause(errors.New("cause " + string(rune('a'+i)))) {
