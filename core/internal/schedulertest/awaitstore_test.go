@@ -49,14 +49,16 @@ func TestStartsWhileStoreIsUnavailable(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				add := func(name string, maxLate time.Duration) {
 					t.Helper()
-					err := s.Add(core.Job{Name: name, Schedule: core.Every(time.Hour), Timing: core.Timing{MaxLate: maxLate}, Handler: func(_ context.Context, run core.Run) error {
+					record := func(_ context.Context, run core.Run) error {
 						mu.Lock()
 						defer mu.Unlock()
 						ran = append(ran, fmt.Sprint(run.Job, " ", run.ScheduledAt.UTC().Format("15:04"), " ", run.Reason))
 						return nil
-					}})
+					}
+					err := s.Add(core.Job{Name: name, Schedule: core.Every(time.Hour), Timing: core.Timing{MaxLate: maxLate}, Handler: record})
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -67,8 +69,9 @@ func TestStartsWhileStoreIsUnavailable(t *testing.T) {
 				if err := s.Add(core.Job{Name: "b"}); err == nil {
 					t.Error("Add accepted a job without a handler, although that check needs no store")
 				}
+
 				ctx, cancel := context.WithCancel(t.Context())
-				ended := make(chan error)
+				ended := make(chan error, 1)
 				go func() { ended <- s.Run(ctx) }()
 				time.Sleep(62 * time.Minute)
 				if err := s.Healthy(); err == nil || !strings.Contains(err.Error(), "connection refused") {
@@ -77,19 +80,33 @@ func TestStartsWhileStoreIsUnavailable(t *testing.T) {
 				if err := s.Remove("removed"); err != nil {
 					t.Error(err)
 				}
-				if j := s.Jobs(); len(j) != 2 || j[0].Name != "a" || j[0].Schedule != "every 1h" || len(j[0].Next) != 3 || j[1].Name != "slow" {
-					t.Errorf("jobs while the store is unavailable: %+v", j)
+
+				jobs := s.Jobs()
+				if len(jobs) != 2 {
+					t.Fatalf("jobs while the store is unavailable = %+v, want 2", jobs)
+				}
+				if jobs[0].Name != "a" || jobs[1].Name != "slow" {
+					t.Errorf("the jobs are %q and %q, want a and slow", jobs[0].Name, jobs[1].Name)
+				}
+				if jobs[0].Schedule != "every 1h" {
+					t.Errorf("Schedule = %q, want every 1h", jobs[0].Schedule)
+				}
+				if len(jobs[0].Next) != 3 {
+					t.Errorf("Next = %v, want 3 slots", jobs[0].Next)
 				}
 				wantError(t, s.RunNow(ctx, "a", 0, kim), core.ErrRefused, "has not connected to the store yet")
+
 				st.there.Store(true)
 				time.Sleep(time.Hour)
 				if err := s.Healthy(); err != nil {
 					t.Errorf("with the store there: %v", err)
 				}
+
 				cancel()
 				if err := <-ended; err != nil {
 					t.Error(err)
 				}
+
 				want := "a 01:00 catch-up,a 02:00 scheduled,slow 01:00 catch-up,slow 02:00 scheduled"
 				if !memory.Forever {
 					want = "a 01:00 catch-up,a 02:00 scheduled"
@@ -97,24 +114,29 @@ func TestStartsWhileStoreIsUnavailable(t *testing.T) {
 				if got := sortedText(ran); got != want {
 					t.Errorf("ran %s; want %s", got, want)
 				}
+
 				var away, bad, back int
 				for _, e := range rec.all {
 					switch e := e.(type) {
 					case core.StoreFailed:
-						switch broken := (*core.RuleError)(nil); {
+						var broken *core.RuleError
+						switch {
 						case e.During == "describe" && errors.Is(e.Err, store.ErrUnavailable):
 							away++
 						case e.During == "add" && e.Job == "slow" && errors.As(e.Err, &broken):
 							bad++
 						default:
-							t.Errorf("%+v", e)
+							t.Errorf("unexpected failure %+v", e)
 						}
 					case core.StoreBack:
 						back++
 					}
 				}
-				if away != 1 || back != 1 || (bad == 1) == memory.Forever {
-					t.Errorf("%d StoreFailed events, %d StoreBack events, %d jobs refused", away, back, bad)
+				if away != 1 || back != 1 {
+					t.Errorf("%d StoreFailed and %d StoreBack events, want 1 of each", away, back)
+				}
+				if (bad == 1) == memory.Forever {
+					t.Errorf("%d jobs refused, want 1 only if the memory window is short", bad)
 				}
 			})
 		})
@@ -129,6 +151,7 @@ func TestStopsWhileStoreIsUnavailable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		begin := time.Now()

@@ -47,19 +47,25 @@ func runTogether(t *testing.T, on store.Store) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var attempts [dueTogether]atomic.Int32
 	for i := range attempts {
-		j := hourly(func(_ context.Context, r core.Run) error { attempts[i].Add(int32(r.Attempt)); return nil })
+		j := hourly(func(_ context.Context, r core.Run) error {
+			attempts[i].Add(int32(r.Attempt))
+			return nil
+		})
 		j.Name = fmt.Sprint(i)
 		if err := s.Add(j); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour+5*time.Minute)
 	defer cancel()
 	if err := s.Run(ctx); err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range attempts {
 		if sum := attempts[i].Load(); sum != 1 {
 			t.Fatalf("the attempt numbers of job %d add up to %d; want only attempt 1", i, sum)
@@ -69,13 +75,22 @@ func runTogether(t *testing.T, on store.Store) {
 
 func TestBatches(t *testing.T) {
 	for name, alter := range map[string]func(claimResults) claimResults{
-		"answers":           nil,
-		"loses one":         func(r claimResults) claimResults { r[3].Err = errors.New("lost"); return r },
-		"too few results":   func(r claimResults) claimResults { return r[1:] },
-		"too many results":  func(r claimResults) claimResults { return append(r, r...) },
-		"responds too late": func(r claimResults) claimResults { time.Sleep(4 * time.Minute); return r },
-		"panics":            func(claimResults) claimResults { panic("no") },
-		"leaves":            func(claimResults) claimResults { runtime.Goexit(); return nil },
+		"answers": nil,
+		"loses one": func(r claimResults) claimResults {
+			r[3].Err = errors.New("lost")
+			return r
+		},
+		"too few results":  func(r claimResults) claimResults { return r[1:] },
+		"too many results": func(r claimResults) claimResults { return append(r, r...) },
+		"responds too late": func(r claimResults) claimResults {
+			time.Sleep(4 * time.Minute)
+			return r
+		},
+		"panics": func(claimResults) claimResults { panic("no") },
+		"leaves": func(claimResults) claimResults {
+			runtime.Goexit()
+			return nil
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -60,17 +60,19 @@ func TestBurstOnAMisbehavingStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	var ran [3 * each]atomic.Int32
-	var all sync.WaitGroup // the first run of each job that can run
+	var ran [3 * each]atomic.Int32 // only the first three moods let a job run
+	var all sync.WaitGroup         // the first run of each job that can run
 	all.Add(len(ran))
 	for i := range each * len(moods) {
 		err := s.Add(core.Job{
 			Name: fmt.Sprint(moods[i%len(moods)], " ", i), Schedule: core.Every(time.Second),
 			Timing: core.Timing{Jitter: core.Disabled, CatchUp: core.Disabled, Lease: 6 * time.Second, StopTimeout: time.Second},
 			Handler: func(context.Context, core.Run) error {
-				if ran[i/len(moods)*3+i%len(moods)].Add(1) == 1 {
+				round, mood := i/len(moods), i%len(moods)
+				if ran[round*3+mood].Add(1) == 1 {
 					all.Done()
 				}
 				return nil
@@ -80,9 +82,11 @@ func TestBurstOnAMisbehavingStore(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	done := make(chan error, 1)
 	go func() { done <- s.Run(ctx) }()
 	all.Wait()
+
 	stop()
 	select {
 	case err := <-done:
@@ -92,6 +96,7 @@ func TestBurstOnAMisbehavingStore(t *testing.T) {
 	case <-time.After(30 * time.Second):
 		t.Fatal("the scheduler did not stop")
 	}
+
 	close(st.over)
 	waitForNoGoroutines(t)
 }

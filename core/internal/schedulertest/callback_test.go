@@ -24,8 +24,10 @@ func TestBlockingCallback(t *testing.T) {
 			order = append(order, fmt.Sprintf("%T", e))
 			time.Sleep(45 * time.Second)
 		}}, job)
+
 		at(time.Hour + 3*time.Second) // the instance holds the run
 		other := w.start(core.Options{}, job)
+
 		at(time.Hour + 2*time.Minute)
 		if h := w.history("job"); len(h) != 1 || h[0] != "1h0m0s/1 success" {
 			t.Errorf("history is %q", h)
@@ -33,6 +35,7 @@ func TestBlockingCallback(t *testing.T) {
 		if n := len(eventsOf[core.Standby](other)); n != 1 {
 			t.Errorf("the other instance emitted %d Standby events", n)
 		}
+
 		blocked.stop()
 		if err := <-blocked.err; err != nil {
 			t.Error(err)
@@ -49,6 +52,7 @@ func TestCallbackThatNeverReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		in := w.start(core.Options{OnEvent: func(core.Event) { <-w.over }}, hourly(w.working(0)))
+
 		at(time.Hour + time.Second)
 		in.stop()
 		if err := <-in.err; err == nil || !strings.Contains(err.Error(), "OnEvent") {
@@ -74,10 +78,17 @@ func TestCallbackThatEndsBadly(t *testing.T) {
 					events++
 					end()
 				}}, hourly(w.working(0)))
+
 				at(2*time.Hour + time.Second)
 				in.stop()
-				if err := <-in.err; err != nil || events < 4 || len(w.ran()) != 2 {
-					t.Errorf("%v; %d events, %d runs", err, events, len(w.ran()))
+				if err := <-in.err; err != nil {
+					t.Errorf("Run returned %v, want nil", err)
+				}
+				if events < 4 {
+					t.Errorf("the callback received %d events, want at least 4", events)
+				}
+				if n := len(w.ran()); n != 2 {
+					t.Errorf("%d runs, want 2", n)
 				}
 			})
 		})

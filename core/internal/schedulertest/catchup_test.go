@@ -16,7 +16,8 @@ import (
 
 // daily returns a job that is due every day at the given hour.
 func (w *world) daily(hour int) core.Job {
-	return core.Job{Name: "job", Schedule: cron.MustParse(fmt.Sprintf("0 %d * * *", hour), time.UTC), Handler: w.working(0), Timing: core.Timing{CatchUp: time.Hour}}
+	schedule := cron.MustParse(fmt.Sprintf("0 %d * * *", hour), time.UTC)
+	return core.Job{Name: "job", Schedule: schedule, Handler: w.working(0), Timing: core.Timing{CatchUp: time.Hour}}
 }
 
 // runBetween runs an instance from one time after midnight to another.
@@ -36,6 +37,7 @@ func (w *world) checkRestart(when time.Duration, st store.Store, job core.Job, w
 	in := w.deploy(st, job)
 	time.Sleep(2 * time.Minute)
 	in.stop()
+
 	var got []string
 	for _, m := range eventsOf[core.Missed](in) {
 		got = append(got, fmt.Sprintf("missed %v-%v", since(store.Time(m.First)).Hours(), since(store.Time(m.Last)).Hours()))
@@ -70,6 +72,7 @@ func TestCatchUpWithControlRecords(t *testing.T) {
 		j.Timing.NoCatchUpWhenNew = true
 		return j
 	}
+
 	for name, test := range map[string]func(w *world){
 		"paused twice": func(w *world) {
 			w.runBetween(h(2.9), h(3.1), w.st, w.daily(3))
@@ -99,7 +102,8 @@ func TestCatchUpWithControlRecords(t *testing.T) {
 		},
 		"exempt from the pause of the namespace": func(w *world) {
 			p := spanOfHours(1, 2)
-			putNamespace(w, control.Namespace{Pause: control.NamespacePause{From: p.From, Until: spanOfHours(1, 3.2).Until, Exempt: map[string]int64{"job": p.Until}}})
+			pause := control.NamespacePause{From: p.From, Until: spanOfHours(1, 3.2).Until, Exempt: map[string]int64{"job": p.Until}}
+			putNamespace(w, control.Namespace{Pause: pause})
 			w.checkRestart(h(3.5), w.st, w.daily(3), "ran 3")
 		},
 		"down over the first slot of a new schedule": func(w *world) {
@@ -140,15 +144,22 @@ func TestCatchUpWithControlRecords(t *testing.T) {
 		"a tool's manual run repeats the old schedule": func(w *world) {
 			w.runBetween(h(2.9), h(3.1), w.st, w.daily(3))
 			w.runBetween(h(4), h(4.1), w.st, w.daily(7))
-			req := store.ClaimRequest{Job: "job", Slot: time.Now().UnixMilli(), ID: store.NewClaimID(), Instance: "kim", ByHand: true, Reason: store.ReasonScheduled,
-				Lease: time.Minute, MaxEarly: time.Second, MaxLate: time.Minute, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 10, Schedule: w.daily(3).Schedule.String()}
+
+			req := store.ClaimRequest{
+				Job: "job", Slot: time.Now().UnixMilli(), ID: store.NewClaimID(),
+				Instance: "kim", ByHand: true, Reason: store.ReasonScheduled,
+				Lease: time.Minute, MaxEarly: time.Second, MaxLate: time.Minute,
+				Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 10, Schedule: w.daily(3).Schedule.String(),
+			}
 			won, err := w.st.Claim(w.t.Context(), req)
 			if err == nil {
-				_, err = w.st.Finish(w.t.Context(), store.FinishRequest{Job: "job", Slot: req.Slot, ID: req.ID, Token: won.Token, Outcome: store.OutcomeReleased})
+				release := store.FinishRequest{Job: "job", Slot: req.Slot, ID: req.ID, Token: won.Token, Outcome: store.OutcomeReleased}
+				_, err = w.st.Finish(w.t.Context(), release)
 			}
 			if err != nil {
 				w.t.Fatal(err)
 			}
+
 			w.checkRestart(h(7.5), w.st, w.daily(7), "ran 7")
 		},
 		"new job": func(w *world) { w.checkRestart(h(3.5), w.st, w.daily(3), "ran 3") },
@@ -187,10 +198,12 @@ func TestRaisingCatchUpRunsAMissedSlot(t *testing.T) {
 	inControlWorld(t, func(t *testing.T, w *world) {
 		job := w.daily(2)
 		w.runBetween(time.Hour, time.Hour+time.Minute, w.st, job)
+
 		at(3*time.Hour + time.Minute)
 		in := w.deploy(w.st, job)
 		time.Sleep(time.Minute)
 		w.wantHistory("job", "")
+
 		job.Timing.CatchUp = 8 * time.Hour
 		ok(t, in.Sync("", []core.Job{job}))
 		time.Sleep(10 * time.Second)

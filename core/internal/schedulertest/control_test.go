@@ -38,9 +38,11 @@ func idleScheduler(t *testing.T) (*core.Scheduler, *model.Store) {
 		t.Fatal(err)
 	}
 	ok(t, s.Add(hourly(func(context.Context, core.Run) error { return nil })))
+
 	record := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: "every 1h"}}}
 	_, err = st.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.JobKey("other"))}})
 	ok(t, err)
+
 	_, err = st.Claim(t.Context(), store.JobState{}.ByHand("other", time.Now().UnixMilli(), 0, "b"))
 	ok(t, err)
 	return s, st
@@ -56,9 +58,11 @@ func TestControlWithShortDeadline(t *testing.T) {
 			t.Cleanup(cancel)
 			return ctx
 		}
+
 		ok(t, s.PauseAll(short(), 0, kim))
 		ok(t, s.Stop(short(), "other", kim))
 		ok(t, s.Resume(short(), "other", kim))
+
 		inv, err := operator.ReadInventory(t.Context(), st)
 		ok(t, err)
 		for job, want := range map[string]bool{"job": true, "added later": true, "other": false} {

@@ -50,6 +50,7 @@ func TestInstancesRegisterAgainAfterDataLoss(t *testing.T) {
 					at(time.Duration(i) * 5 * time.Second)
 					instances = append(instances, w.deployWith(st, core.Options{IdlePoll: c.idlePoll}, job))
 				}
+
 				wantWarnings := func(want int) {
 					t.Helper()
 					for i, in := range instances {
@@ -59,8 +60,10 @@ func TestInstancesRegisterAgainAfterDataLoss(t *testing.T) {
 						}
 					}
 				}
+
 				at(c.lostAt)
 				wantWarnings(0)
+
 				w.st = w.st.Namespace("empty")
 				st.records.Store(w.st)
 				at(c.registeredBy)
@@ -69,6 +72,7 @@ func TestInstancesRegisterAgainAfterDataLoss(t *testing.T) {
 						t.Errorf("job %s is not registered", job.Name)
 					}
 				}
+
 				at(3 * time.Hour)
 				wantWarnings(1)
 			})

@@ -20,10 +20,12 @@ func TestStoresThatMisbehave(t *testing.T) {
 				j.Timing.CatchUp = 10 * time.Minute
 				at(11 * time.Minute) // midnight's slot is too old to catch up
 				in := w.start(core.Options{}, j)
+
 				at(time.Hour - time.Second)
 				if err := in.Healthy(); err != nil {
 					t.Errorf("Healthy returned %v before any store failure; want nil", err)
 				}
+
 				in.link.set(f)
 				at(time.Hour + 90*time.Second)
 				if in.Healthy() == nil {
@@ -34,8 +36,9 @@ func TestStoresThatMisbehave(t *testing.T) {
 				}
 				s := eventsOf[core.Skipped](in)
 				if len(s) != 1 || (s[0].Reason != core.SkipUnreachable && s[0].Reason != core.SkipUnknown) {
-					t.Errorf("skipped %+v", s)
+					t.Errorf("Skipped events = %+v, want one with SkipUnreachable or SkipUnknown", s)
 				}
+
 				in.link.set(whole)
 				at(time.Hour + 4*time.Minute)
 				if err := in.Healthy(); err != nil || len(eventsOf[core.StoreBack](in)) != 1 {
@@ -68,6 +71,7 @@ func TestStopWithoutAStore(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, model.Options{})
 				in := w.start(core.Options{}, hourly(w.working(time.Hour)))
+
 				at(time.Hour + time.Minute)
 				in.link.set(f)
 				in.stop()

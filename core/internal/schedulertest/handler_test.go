@@ -30,14 +30,22 @@ func TestHandlersThatEndBadly(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, model.Options{})
 				in := w.start(core.Options{}, hourly(tt.handler))
+
 				at(time.Hour + time.Second)
 				ans, err := w.st.History(t.Context(), store.HistoryRequest{Job: "job", Limit: 10})
-				if err != nil || len(ans.Attempts) != 1 || ans.Attempts[0].Status != store.StatusFailed || !strings.Contains(ans.Attempts[0].Error, tt.want) {
-					t.Errorf("history is %+v, %v", ans.Attempts, err)
+				if err != nil || len(ans.Attempts) != 1 {
+					t.Fatalf("history is %+v, %v; want one attempt", ans.Attempts, err)
+				}
+				if got := ans.Attempts[0].Status; got != store.StatusFailed {
+					t.Errorf("Status = %v, want %v", got, store.StatusFailed)
+				}
+				if got := ans.Attempts[0].Error; !strings.Contains(got, tt.want) {
+					t.Errorf("Error = %q, want it to contain %q", got, tt.want)
 				}
 				if f := eventsOf[core.Failed](in); len(f) != 1 || !strings.Contains(f[0].Err.Error(), tt.want) {
 					t.Errorf("events %+v", f)
 				}
+
 				at(2*time.Hour + time.Second) // the scheduler is still running
 				if n := len(eventsOf[core.Failed](in)); n != 2 {
 					t.Errorf("%d failed runs after two slots", n)
@@ -56,6 +64,7 @@ func TestHandlerThatIgnoresItsContext(t *testing.T) {
 			<-w.over
 			return nil
 		}))
+
 		at(time.Hour + time.Minute)
 		in.stop()
 		err := <-in.err
@@ -65,9 +74,10 @@ func TestHandlerThatIgnoresItsContext(t *testing.T) {
 		if got := since(time.Now()); got != time.Hour+time.Minute+30*time.Second {
 			t.Errorf("it took until %v", got)
 		}
+
 		ans, err := w.st.Unfinished(t.Context(), store.UnfinishedRequest{})
 		if err != nil || len(ans.Runs) != 1 || ans.Runs[0].Left < 24*time.Second {
-			t.Errorf("unfinished are %+v, %v", ans.Runs, err)
+			t.Errorf("unfinished runs are %+v, %v; want one with at least 24s left", ans.Runs, err)
 		}
 	})
 }
@@ -82,6 +92,7 @@ func TestValuesOfTheContext(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ctx, cancel := context.WithCancel(context.WithValue(t.Context(), key{}, "value"))
 		var got any
 		var cause error
@@ -95,8 +106,15 @@ func TestValuesOfTheContext(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := s.Run(ctx); err != nil || got != "value" || !errors.Is(cause, core.ErrStopped) {
-			t.Errorf("Run returned %v; the handler's context had the value %v and the cause %v", err, got, cause)
+
+		if err := s.Run(ctx); err != nil {
+			t.Errorf("Run returned %v, want nil", err)
+		}
+		if got != "value" {
+			t.Errorf("the handler's context had the value %v, want %q", got, "value")
+		}
+		if !errors.Is(cause, core.ErrStopped) {
+			t.Errorf("the handler's context had the cause %v, want ErrStopped", cause)
 		}
 	})
 }

@@ -56,9 +56,11 @@ func TestHealthy(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- s.Run(ctx) }()
+
 		// healthy checks the result of Healthy every second for the given time.
 		healthy := func(what string, d time.Duration, want error) {
 			t.Helper()
@@ -69,25 +71,31 @@ func TestHealthy(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 		}
+
 		time.Sleep(500 * time.Millisecond) // it is midnight in the bubble; slots are on the hour
 		healthy("at first", 30*time.Minute, nil)
+
 		st.writes.Store(true)
 		healthy("store locked, no call pending", 30*time.Minute-time.Second, nil)
 		time.Sleep(time.Second)
 		healthy("store locked, claim pending", 59*time.Second, errNoWrites)
 		time.Sleep(31 * time.Second) // the claim is abandoned, and the next recall succeeds
 		healthy("store locked, claim abandoned", 28*time.Minute, nil)
+
 		st.writes.Store(false)
 		st.reads.Store(true)
 		time.Sleep(31 * time.Second)
 		healthy("no reads", 40*time.Minute, errNoReads) // includes the slot at 02:00, which runs
+
 		st.reads.Store(false)
 		time.Sleep(6 * time.Second)
 		healthy("at last", 10*time.Minute, nil)
+
 		cancel()
 		if err := <-ended; err != nil {
 			t.Error(err)
 		}
+
 		var told string
 		for _, e := range rec.all {
 			switch e := e.(type) {

@@ -34,11 +34,13 @@ func TestIdlePollCallsPerDay(t *testing.T) {
 		idleWorld(t, time.Second, func(t *testing.T, w *world, job core.Job) {
 			job.Schedule = core.Every(24 * time.Hour)
 			in := w.start(core.Options{IdlePoll: idlePoll}, job)
+
 			at(time.Hour + 10*time.Minute + 5*time.Second) // between two sweeps
 			before := in.link.total()
 			recalls := in.link.called("recall")
 			time.Sleep(24 * time.Hour)
 			calls := in.link.total() - before
+
 			t.Logf("IdlePoll %v: %d calls a day", idlePoll, calls)
 			if calls < want.min || calls > want.max {
 				t.Errorf("IdlePoll %v: %d calls a day, want %d to %d", idlePoll, calls, want.min, want.max)
@@ -57,7 +59,9 @@ func TestIdlePollReadsPauseBeforeSlot(t *testing.T) {
 		w.startIdle("a", job)
 		at(4*time.Hour - control.PauseDelay)
 		w.editNamespace(func(n *control.Namespace, now int64) {
-			n.Pause.From, n.Pause.Until, n.Pause.By = now, midnight.Add(7*time.Hour).UnixMilli(), "kim"
+			n.Pause.From = now
+			n.Pause.Until = midnight.Add(7 * time.Hour).UnixMilli()
+			n.Pause.By = "kim"
 		})
 		at(8*time.Hour + time.Minute)
 		w.wantHistory("job", "8h0m0s/1 success")
@@ -67,13 +71,16 @@ func TestIdlePollReadsPauseBeforeSlot(t *testing.T) {
 func TestIdlePollCatchesUpAfterOutage(t *testing.T) {
 	idleWorld(t, time.Second, func(t *testing.T, w *world, job core.Job) {
 		in := w.startIdle("a", job)
+
 		at(3 * time.Hour)
 		in.link.set(cut)
 		at(4*time.Hour + 20*time.Minute)
 		in.link.set(whole)
+
 		time.Sleep(time.Minute)
 		w.wantHistory("job", "4h0m0s/1 success")
 		ok(t, in.Healthy())
+
 		before := in.link.called("recall")
 		at(5 * time.Hour)
 		if n := in.link.called("recall") - before; n != 0 {
@@ -129,10 +136,12 @@ func TestIdlePollServesTriggerAtNextPoll(t *testing.T) {
 func TestIdlePollLeavesStoreAlone(t *testing.T) {
 	for _, withControl := range []bool{true, false} {
 		idleWorld(t, time.Second, func(t *testing.T, w *world, job core.Job) {
-			w.withControl, job.Schedule = withControl, core.Every(24*time.Hour)
+			w.withControl = withControl
+			job.Schedule = core.Every(24 * time.Hour)
 			a := w.startIdle("a", job)
 			at(2*time.Hour + 7*time.Second)
 			b := w.startIdle("b", job)
+
 			for poll := testIdlePoll; poll <= 30*time.Hour; poll += testIdlePoll {
 				at(poll + time.Minute)
 				before := a.link.total() + b.link.total()

@@ -26,18 +26,21 @@ func TestAddAndRemove(t *testing.T) {
 	if err := s.Remove("a"); !errors.Is(err, core.ErrUnknownJob) {
 		t.Errorf("Remove says %v", err)
 	}
+
 	if err := s.Add(job); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Add(job); !errors.Is(err, core.ErrDuplicateJob) || !strings.Contains(err.Error(), `"a"`) {
 		t.Errorf("Add says %v", err)
 	}
+
 	if err := s.Add(core.Job{Name: "b"}); err == nil {
 		t.Error("a job without a handler was added")
 	}
 	if err := s.Remove("b"); !errors.Is(err, core.ErrUnknownJob) {
 		t.Errorf("Remove of a job that Add rejected returned %v", err)
 	}
+
 	if err := s.Remove("a"); err != nil {
 		t.Error(err)
 	}
@@ -52,20 +55,25 @@ func TestJobsComeAndGo(t *testing.T) {
 		each := func(name string, d time.Duration) core.Job {
 			return core.Job{Name: name, Schedule: core.Every(d), Handler: w.working(0), Timing: core.Timing{Jitter: core.Disabled, CatchUp: core.Disabled}}
 		}
+
 		at(time.Second)
 		in := w.start(core.Options{}, each("a", time.Minute))
+
 		at(90 * time.Second)
 		if err := in.Add(each("b", time.Minute)); err != nil {
 			t.Fatal(err)
 		}
+
 		at(150 * time.Second) // a and b at 2m
 		if err := in.Remove("a"); err != nil {
 			t.Fatal(err)
 		}
+
 		at(210 * time.Second) // b at 3m
 		if err := errors.Join(in.Remove("b"), in.Add(each("b", 90*time.Second))); err != nil {
 			t.Fatal(err)
 		}
+
 		at(320 * time.Second) // b at 4m30s
 		var got []string
 		for _, r := range w.ran() {
@@ -95,11 +103,13 @@ func TestHistoryIsPaged(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		w.start(core.Options{}, core.Job{Name: "a", Schedule: core.Every(time.Minute), Handler: w.working(0)})
 		at(25*time.Minute + 30*time.Second)
+
 		p := &paged{Store: w.st, size: 10}
 		s, err := core.New(p, core.Options{Logger: discard})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, tt := range []struct{ limit, want, calls int }{{1, 1, 1}, {10, 10, 1}, {11, 11, 2}, {25, 25, 3}, {10_000, 26, 3}} {
 			p.calls = 0
 			got, err := s.History(t.Context(), "a", tt.limit)
@@ -112,6 +122,7 @@ func TestHistoryIsPaged(t *testing.T) {
 				}
 			}
 		}
+
 		for _, limit := range []int{0, -1, 10_001} {
 			if _, err := s.History(t.Context(), "a", limit); !errors.Is(err, store.ErrInvalid) {
 				t.Errorf("limit %d: %v", limit, err)
@@ -134,6 +145,7 @@ func TestStoreCallRates(t *testing.T) {
 			j.Name = fmt.Sprint("job ", i)
 			jobs = append(jobs, j)
 		}
+
 		at(time.Minute)
 		runner := w.start(core.Options{}, jobs...)
 		during := func(from, to time.Duration, in *instance, verb string) int {
@@ -142,9 +154,11 @@ func TestStoreCallRates(t *testing.T) {
 			at(to)
 			return in.link.called(verb) - before
 		}
+
 		if n := during(10*time.Minute+15*time.Second, 15*time.Minute+15*time.Second, runner, "recall"); n != 30 {
 			t.Errorf("an idle instance sent %d recalls in 5 minutes, want one every 10 s", n)
 		}
+
 		at(time.Hour + time.Second)
 		backup := w.start(core.Options{}, jobs...)
 		if n := during(time.Hour+time.Minute+4*time.Second, time.Hour+3*time.Minute+4*time.Second, backup, "recall"); n != 24 {
@@ -166,16 +180,23 @@ func TestStatusBeforeRunChangesNothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		runs := 0
-		if err := s.Add(hourly(func(context.Context, core.Run) error { runs++; return nil })); err != nil {
+		job := hourly(func(context.Context, core.Run) error {
+			runs++
+			return nil
+		})
+		if err := s.Add(job); err != nil {
 			t.Fatal(err)
 		}
+
 		for range 3 {
 			go s.Jobs()
 			if jobs := s.Jobs(); len(jobs) != 1 {
 				t.Fatalf("the jobs are %+v", jobs)
 			}
 		}
+
 		ctx, cancel := context.WithTimeout(t.Context(), 90*time.Minute)
 		defer cancel()
 		if err := s.Run(ctx); err != nil || runs != 1 {

@@ -31,12 +31,14 @@ func TestJobsWithCustomSchedules(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		job := hourly(w.working(0))
 		job.Schedule = reentrantSchedule{job.Schedule, s}
 		ok(t, s.Add(job))
 		if got := s.Jobs(); len(got) != 1 || len(got[0].Next) != 3 {
-			t.Errorf("%+v", got)
+			t.Errorf("Jobs = %+v, want one job with 3 next slots", got)
 		}
+
 		left := make(chan struct{})
 		go func() {
 			defer close(left)
@@ -49,7 +51,10 @@ func TestJobsWithCustomSchedules(t *testing.T) {
 
 type goexitSchedule struct{ core.Schedule }
 
-func (goexitSchedule) MinGap() time.Duration { runtime.Goexit(); return 0 }
+func (goexitSchedule) MinGap() time.Duration {
+	runtime.Goexit()
+	return 0
+}
 
 // TestJobs checks the status of an instance's jobs before, during and after Run.
 func TestJobs(t *testing.T) {
@@ -61,24 +66,57 @@ func TestJobs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ok(t, quiet.Add(named(job, "b")))
 		ok(t, quiet.Add(named(job, "a")))
 		ok(t, quiet.Remove("b"))
-		if got := quiet.Jobs(); len(got) != 1 || got[0].Name != "a" || got[0].Schedule != "every 1h" || len(got[0].Next) != 3 || since(got[0].Next[2]) != 3*time.Hour || got[0].Runs != nil {
-			t.Errorf("before Run: %+v", got)
+		before := quiet.Jobs()
+		if len(before) != 1 || before[0].Name != "a" {
+			t.Fatalf("before Run: Jobs = %+v, want only job a", before)
 		}
+		if got := before[0].Schedule; got != "every 1h" {
+			t.Errorf("before Run: Schedule = %q, want every 1h", got)
+		}
+		if got := before[0].Next; len(got) != 3 || since(got[2]) != 3*time.Hour {
+			t.Errorf("before Run: Next = %v, want 3 slots up to 03:00", got)
+		}
+		if got := before[0].Runs; got != nil {
+			t.Errorf("before Run: Runs = %+v, want nil", got)
+		}
+
 		a := w.start(core.Options{Instance: "a"}, job)
 		b := w.start(core.Options{Instance: "b"}, job)
 		ok(t, a.RunNow(t.Context(), "job", 0, kim))
 		time.Sleep(time.Minute)
-		now := a.Jobs()[0].Runs
-		if len(now) != 1 || now[0].Doing != core.Running || now[0].Holder != "a" || now[0].Attempt != 1 || since(now[0].Since).Round(time.Second) != 6*time.Minute || now[0].Left < 20*time.Second {
-			t.Errorf("the runner: %+v", now)
+
+		runs := a.Jobs()[0].Runs
+		if len(runs) != 1 || runs[0].Doing != core.Running {
+			t.Fatalf("the runner: Runs = %+v, want one that is running", runs)
 		}
-		now = b.Jobs()[0].Runs
-		if len(now) != 1 || now[0].Doing != core.StandingBy || now[0].Holder != "a, asked by kim: to see" || now[0].Left < 20*time.Second {
-			t.Errorf("the standby: %+v", now)
+		if got := runs[0].Holder; got != "a" {
+			t.Errorf("the runner: Holder = %q, want a", got)
 		}
+		if got := runs[0].Attempt; got != 1 {
+			t.Errorf("the runner: Attempt = %d, want 1", got)
+		}
+		if got := runs[0].Since; since(got).Round(time.Second) != 6*time.Minute {
+			t.Errorf("the runner: Since = %v, want 00:06", got)
+		}
+		if got := runs[0].Left; got < 20*time.Second {
+			t.Errorf("the runner: Left = %v, want at least 20s", got)
+		}
+
+		runs = b.Jobs()[0].Runs
+		if len(runs) != 1 || runs[0].Doing != core.StandingBy {
+			t.Fatalf("the standby: Runs = %+v, want one that it stands by for", runs)
+		}
+		if got, want := runs[0].Holder, "a, asked by kim: to see"; got != want {
+			t.Errorf("the standby: Holder = %q, want %q", got, want)
+		}
+		if got := runs[0].Left; got < 20*time.Second {
+			t.Errorf("the standby: Left = %v, want at least 20s", got)
+		}
+
 		a.stop()
 		<-a.err
 		if got := a.Jobs(); len(got) != 1 || len(got[0].Runs) != 0 {

@@ -26,22 +26,30 @@ func TestNothingIsLeftBehind(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, name := range []string{"a", "b", "c"} {
-			err := s.Add(core.Job{Name: name, Schedule: core.Every(time.Second), Timing: core.Timing{Jitter: 100 * time.Millisecond}, Handler: func(ctx context.Context, _ core.Run) error {
-				started <- struct{}{}
-				<-ctx.Done()
-				return ctx.Err()
-			}})
+			err := s.Add(core.Job{
+				Name:     name,
+				Schedule: core.Every(time.Second),
+				Timing:   core.Timing{Jitter: 100 * time.Millisecond},
+				Handler: func(ctx context.Context, _ core.Run) error {
+					started <- struct{}{}
+					<-ctx.Done()
+					return ctx.Err()
+				},
+			})
 			if err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		d := make(chan error, 1)
 		done = append(done, d)
 		go func() { d <- s.Run(ctx) }()
 	}
+
 	for range 3 {
 		<-started
 	}
+
 	stop()
 	var all error
 	for _, d := range done {
@@ -50,6 +58,7 @@ func TestNothingIsLeftBehind(t *testing.T) {
 	if all != nil {
 		t.Error(all)
 	}
+
 	waitForNoGoroutines(t)
 }
 

@@ -18,8 +18,10 @@ func TestThreeInstancesShareTheRuns(t *testing.T) {
 		at(5 * time.Second)
 		var all []*instance
 		for range 3 {
-			all = append(all, w.start(core.Options{}, core.Job{Name: "tick", Schedule: core.Every(10 * time.Second), Timing: core.Timing{CatchUp: core.Disabled}, Handler: w.working(0)}))
+			job := core.Job{Name: "tick", Schedule: core.Every(10 * time.Second), Timing: core.Timing{CatchUp: core.Disabled}, Handler: w.working(0)}
+			all = append(all, w.start(core.Options{}, job))
 		}
+
 		at(10*time.Minute + 5*time.Second)
 		ran := map[int64]int{}
 		for _, r := range w.ran() {
@@ -33,6 +35,7 @@ func TestThreeInstancesShareTheRuns(t *testing.T) {
 		if len(ran) != 60 {
 			t.Errorf("%d slots ran, want 60", len(ran))
 		}
+
 		for i, in := range all {
 			if len(eventsOf[core.Started](in)) == 0 {
 				t.Errorf("instance %d won nothing in 60 slots", i)
@@ -52,6 +55,7 @@ func TestRunIsCalledOnce(t *testing.T) {
 		if err := in.Run(t.Context()); !errors.Is(err, core.ErrRunning) {
 			t.Errorf("a second Run returned %v while the first was running", err)
 		}
+
 		in.stop()
 		if err := <-in.err; err != nil {
 			t.Errorf("Run says %v", err)
@@ -71,6 +75,7 @@ func TestStopBeforeStart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if err := s.Run(ctx); err != nil {
@@ -91,8 +96,10 @@ func TestStartPrecision(t *testing.T) {
 			j.Name = fmt.Sprint("job ", i)
 			jobs = append(jobs, j)
 		}
+
 		w.start(core.Options{}, jobs...)
 		at(time.Hour + time.Second)
+
 		runs := w.ran()
 		if len(runs) != number {
 			t.Errorf("%d runs", len(runs))

@@ -30,11 +30,13 @@ func TestMiddlewareWrapsEveryJobInOrder(t *testing.T) {
 		failing := func(name string) core.Job {
 			return named(hourly(func(context.Context, core.Run) error { return errors.New(name) }), name)
 		}
+
 		in := w.start(core.Options{Middleware: middlewareList{wrapError("outer"), wrapError("inner")}}, failing("first"))
 		at(10 * time.Minute)
 		ok(t, in.Add(named(hourly(w.working(0)), "replaced")))
 		ok(t, in.Replace(failing("replaced")))
 		ok(t, in.Sync("tenant/", []core.Job{failing("tenant/1")}))
+
 		at(time.Hour + time.Minute)
 		failed := eventsOf[core.Failed](in)
 		if len(failed) != 3 || built != 2 {
@@ -59,6 +61,7 @@ func TestFaultyMiddlewareFailsRun(t *testing.T) {
 			in := w.start(core.Options{Middleware: middlewareList{func(next core.Handler) core.Handler {
 				return func(_ context.Context, run core.Run) error { return h(next, run) }
 			}}}, hourly(w.working(0)))
+
 			at(time.Hour + time.Minute)
 			if failed := eventsOf[core.Failed](in); len(failed) != 1 || !strings.Contains(failed[0].Err.Error(), want) {
 				t.Errorf("Failed events = %+v, want one with %q", failed, want)
@@ -91,7 +94,9 @@ func TestCombineListenersSurvivesPanic(t *testing.T) {
 			t.Errorf("recovered %v after calls %q, want the listener's panic after %q", v, got, want)
 		}
 	}()
-	core.CombineListeners(listener("a"), nil, func(core.Event) { panic("a bug") }, listener("b"))(core.Added{Job: "job"})
+
+	combined := core.CombineListeners(listener("a"), nil, func(core.Event) { panic("a bug") }, listener("b"))
+	combined(core.Added{Job: "job"})
 }
 
 // TestRetryEmitsRetrying checks that each retried call is reported between the run's start and its
@@ -106,8 +111,10 @@ func TestRetryEmitsRetrying(t *testing.T) {
 			calls = append(calls, time.Now())
 			return errBusy
 		})))
+
 		at(time.Hour + time.Minute)
 		stopQuietly(in)
+
 		var types string
 		for _, e := range in.events {
 			types += fmt.Sprintf(" %T", e)
@@ -115,9 +122,16 @@ func TestRetryEmitsRetrying(t *testing.T) {
 		if want := "core.Started core.Retrying core.Retrying core.Failed"; !strings.HasSuffix(types, want) {
 			t.Fatalf("events are%s; want them to end with %s", types, want)
 		}
+
 		for i, e := range eventsOf[core.Retrying](in) {
-			if delay := calls[i+1].Sub(calls[i]); e.Run.Job != "job" || e.Call != i+1 || !errors.Is(e.Err, errBusy) || e.Delay != delay {
-				t.Errorf("event = %+v, want call %d and a delay of %v", e, i+1, delay)
+			if e.Run.Job != "job" || e.Call != i+1 {
+				t.Errorf("event %d is for call %d of %q, want call %d of job", i, e.Call, e.Run.Job, i+1)
+			}
+			if !errors.Is(e.Err, errBusy) {
+				t.Errorf("event %d: Err = %v, want %v", i, e.Err, errBusy)
+			}
+			if delay := calls[i+1].Sub(calls[i]); e.Delay != delay {
+				t.Errorf("event %d: Delay = %v, want %v", i, e.Delay, delay)
 			}
 		}
 	})

@@ -26,6 +26,7 @@ func TestMissedAfterACrash(t *testing.T) {
 					job.Timing.MaxAttempts = attempts
 					at(6 * time.Minute)
 					all := startThree(w, job)
+
 					at(time.Hour + 5*time.Minute)
 					for _, in := range all {
 						if end == "kill" {
@@ -33,6 +34,7 @@ func TestMissedAfterACrash(t *testing.T) {
 						}
 						in.stop()
 					}
+
 					at(2*time.Hour + 2*time.Minute)
 					startThree(w, job)
 					at(2*time.Hour + 30*time.Minute)
@@ -54,12 +56,14 @@ func TestCrashesEachTime(t *testing.T) {
 		job := hourly(w.working(10 * time.Minute))
 		at(6 * time.Minute)
 		all := startThree(w, job)
+
 		at(time.Hour + 10*time.Second)
 		for range 3 {
 			runner(w, all).kill()
 			all = append(all, w.start(core.Options{}, job))
 			time.Sleep(time.Minute)
 		}
+
 		at(2*time.Hour + 30*time.Minute)
 		want := "1h0m0s/1 interrupted, 1h0m0s/2 interrupted, 1h0m0s/3 interrupted, 2h0m0s/1 success"
 		if got := strings.Join(w.history("job"), ", "); got != want {
@@ -77,6 +81,7 @@ func TestDeployDuringALongRun(t *testing.T) {
 		job.Timing.CatchUp = 5 * time.Minute
 		at(6 * time.Minute)
 		all := startThree(w, job)
+
 		at(2*time.Hour + time.Minute)
 		for _, in := range all {
 			in.stop()
@@ -84,12 +89,14 @@ func TestDeployDuringALongRun(t *testing.T) {
 			w.start(core.Options{}, job)
 			time.Sleep(20 * time.Second)
 		}
+
 		at(2*time.Hour + 10*time.Minute)
 		for _, r := range w.ran() {
 			if since(r.ScheduledAt) != time.Hour {
 				t.Errorf("slot %v ran", since(r.ScheduledAt))
 			}
 		}
+
 		at(3*time.Hour + 20*time.Minute)
 		if h := w.history("job"); len(h) < 2 || h[len(h)-1] != fmt.Sprintf("1h0m0s/%d success", len(h)) {
 			t.Errorf("the run did not succeed after its hand-overs: history is %q", h)
@@ -105,10 +112,12 @@ func TestScheduleMovedByMinutes(t *testing.T) {
 		job := core.Job{Name: "job", Schedule: cron.MustParse("0 3 * * *", time.UTC), Handler: w.working(time.Second)}
 		at(time.Hour)
 		old := w.start(core.Options{}, job)
+
 		at(3*time.Hour + 4*time.Minute)
 		stopQuietly(old)
 		job.Schedule = cron.MustParse("2 3 * * *", time.UTC)
 		w.start(core.Options{}, job)
+
 		at(28 * time.Hour)
 		if got := strings.Join(w.history("job"), ", "); got != "3h0m0s/1 success, 27h2m0s/1 success" {
 			t.Errorf("history is %s", got)
@@ -122,13 +131,16 @@ func TestScheduleMovedByMinutes(t *testing.T) {
 func TestChangedScheduleWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
-		job := core.Job{Name: "job", Schedule: cron.MustParse("30 2 * * *", time.UTC), Handler: w.working(time.Minute), Timing: core.Timing{CatchUp: 8 * time.Hour}}
+		job := core.Job{Name: "job", Schedule: cron.MustParse("30 2 * * *", time.UTC), Handler: w.working(time.Minute)}
+		job.Timing.CatchUp = 8 * time.Hour
 		at(time.Hour)
 		old := w.start(core.Options{}, job)
+
 		at(10 * time.Hour)
 		stopQuietly(old)
 		job.Schedule = cron.MustParse("0 7 * * *", time.UTC)
 		in := w.start(core.Options{}, job)
+
 		at(32 * time.Hour)
 		stopQuietly(in)
 		if got := strings.Join(w.history("job"), ", "); got != "2h30m0s/1 success, 31h0m0s/1 success" {
@@ -137,11 +149,12 @@ func TestChangedScheduleWaits(t *testing.T) {
 		if n := len(eventsOf[core.ScheduleMismatch](in)); n > 0 {
 			t.Errorf("unexpected number of schedule mismatch warnings: %d", n)
 		}
+
 		at((3*24 + 20) * time.Hour)
 		in = w.start(core.Options{}, job)
 		time.Sleep(time.Minute)
 		if m := eventsOf[core.Missed](in); len(m) != 1 || since(store.Time(m[0].First)) != 55*time.Hour || since(store.Time(m[0].Last)) != 79*time.Hour {
-			t.Errorf("missed %+v", m)
+			t.Errorf("Missed events = %+v, want one from hour 55 to hour 79", m)
 		}
 	})
 }
@@ -156,15 +169,17 @@ func TestMissedBeforeAPause(t *testing.T) {
 		old := w.start(core.Options{}, job)
 		at(3*time.Hour + time.Minute)
 		stopQuietly(old)
+
 		at(58 * time.Hour)
 		if _, err := store.SetPause(t.Context(), w.st, store.PauseRequest{Job: "job", By: "kim", Until: store.Forever}); err != nil {
 			t.Fatal(err)
 		}
+
 		at(80 * time.Hour)
 		in := w.start(core.Options{}, job)
 		time.Sleep(time.Minute)
 		if m := eventsOf[core.Missed](in); len(m) != 1 || since(store.Time(m[0].First)) != 27*time.Hour || since(store.Time(m[0].Last)) != 51*time.Hour {
-			t.Errorf("missed %+v", m)
+			t.Errorf("Missed events = %+v, want one from hour 27 to hour 51", m)
 		}
 	})
 }
@@ -200,14 +215,17 @@ func afterAnOutage(t *testing.T, o core.Options, away fault, back time.Duration)
 	job.Timing.CatchUp = 5 * time.Minute
 	at(59 * time.Minute)
 	all := []*instance{w.start(o, job), w.start(o, job)}
+
 	at(time.Hour + 55*time.Minute)
 	for _, in := range all {
 		in.link.set(away)
 	}
+
 	at(2*time.Hour + back)
 	for _, in := range all {
 		in.link.set(whole)
 	}
+
 	at(2*time.Hour + 59*time.Minute)
 	return strings.Join(w.history("job"), ", ")
 }

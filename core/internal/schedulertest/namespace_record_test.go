@@ -65,7 +65,10 @@ func (w *world) pauseNamespace() {
 }
 
 func (w *world) resumeNamespace() {
-	w.editNamespace(func(n *control.Namespace, now int64) { n.Pause.Until, n.Pause.By = now, "" })
+	w.editNamespace(func(n *control.Namespace, now int64) {
+		n.Pause.Until = now
+		n.Pause.By = ""
+	})
 }
 
 func (w *world) requestCancellation(slot time.Duration) {
@@ -97,18 +100,21 @@ func TestNamespacePauseCoversNewJobs(t *testing.T) {
 	inControlWorld(t, func(t *testing.T, w *world) {
 		job := w.hourlyWithCatchUp()
 		all := startThree(w, job)
+
 		at(time.Hour - control.PauseDelay)
 		w.pauseNamespace()
 		at(time.Hour + time.Minute)
 		deployed := w.start(core.Options{}, named(job, "new"), named(job, "exempt")) // would catch up 01:00
 		at(time.Hour + 30*time.Minute)
 		w.editNamespace(func(n *control.Namespace, now int64) { n.Pause.Exempt = map[string]int64{"exempt": now} })
+
 		at(2*time.Hour + time.Minute)
 		for _, j := range []core.JobStatus{all[0].Jobs()[0], deployed.Jobs()[1]} {
 			if j.Paused != "paused by kim, all jobs: maintenance" || j.Skipped == nil || j.Skipped.Reason != core.SkipPaused {
 				t.Errorf("status is %+v; want a pause and a paused slot", j)
 			}
 		}
+
 		at(3*time.Hour - time.Millisecond) // every instance's copy still shows the pause
 		w.resumeNamespace()
 		at(3*time.Hour + time.Minute)
@@ -124,11 +130,13 @@ func TestNamespacePauseCoversNewJobs(t *testing.T) {
 func TestNamespacePauseHoldsTakeoversBack(t *testing.T) {
 	inControlWorld(t, func(t *testing.T, w *world) {
 		all := startThree(w, hourly(w.working(10*time.Minute)))
+
 		at(time.Hour + time.Minute)
 		w.pauseNamespace()
 		runner(w, all).kill()
 		at(time.Hour + 20*time.Minute)
 		w.wantHistory("job", "1h0m0s/1 running")
+
 		w.resumeNamespace()
 		at(time.Hour + 31*time.Minute)
 		w.wantHistory("job", "1h0m0s/1 interrupted, 1h0m0s/2 success")
@@ -140,17 +148,20 @@ func TestNamespacePauseHoldsTakeoversBack(t *testing.T) {
 func TestGrantMeetsNamespacePause(t *testing.T) {
 	inControlWorld(t, func(t *testing.T, w *world) {
 		a := w.start(core.Options{}, hourly(w.working(time.Second)))
+
 		at(time.Hour - time.Second)
 		a.link.set(mute)
 		at(time.Hour + 6*time.Second)
 		w.pauseNamespace()
 		time.Sleep(control.PauseDelay)
 		a.link.set(whole)
+
 		at(time.Hour + 5*time.Minute)
 		w.wantHistory("job", "1h0m0s/1 interrupted handed-over")
 		if runs := w.ran(); len(runs) > 0 {
 			t.Errorf("handlers started during the pause: %+v", runs)
 		}
+
 		w.resumeNamespace()
 		at(time.Hour + 6*time.Minute)
 		w.wantHistory("job", "1h0m0s/1 interrupted handed-over, 1h0m0s/2 success")
@@ -160,14 +171,22 @@ func TestGrantMeetsNamespacePause(t *testing.T) {
 func TestFailedControlReadIsAnOutage(t *testing.T) {
 	inControlWorld(t, func(t *testing.T, w *world) {
 		a := w.start(core.Options{}, w.hourlyWithCatchUp())
+
 		at(59 * time.Minute)
 		a.link.failControlReads.Store(true)
 		at(time.Hour + 3*time.Minute)
 		w.wantHistory("job", "")
 		failed := eventsOf[core.StoreFailed](a)
-		if len(failed) != 1 || failed[0].During != "control" || a.Healthy() == nil || len(eventsOf[core.StoreBack](a)) > 0 {
-			t.Errorf("failures are %+v and health is %v; want one lasting outage", failed, a.Healthy())
+		if len(failed) != 1 || failed[0].During != "control" {
+			t.Errorf("StoreFailed events = %+v, want one during control", failed)
 		}
+		if a.Healthy() == nil {
+			t.Error("Healthy returned nil during the outage, want an error")
+		}
+		if back := eventsOf[core.StoreBack](a); len(back) > 0 {
+			t.Errorf("StoreBack events = %+v, want none", back)
+		}
+
 		a.link.failControlReads.Store(false)
 		at(time.Hour + 4*time.Minute)
 		w.wantHistory("job", "1h0m0s/1 success")
@@ -214,6 +233,7 @@ func TestNamespaceRecordIsReadOncePerSweep(t *testing.T) {
 			jobs = append(jobs, core.Job{Name: fmt.Sprint(i), Schedule: core.Every(time.Minute), Handler: w.working(time.Second)})
 		}
 		a := w.start(core.Options{}, jobs...)
+
 		at(31*time.Minute + 35*time.Second)
 		before := a.link.called("get namespace")
 		time.Sleep(5 * time.Minute)
@@ -248,6 +268,7 @@ func TestCancellationHoldsTheJobUntilTheHandlerReturns(t *testing.T) {
 				})
 				job.Timing.StopTimeout = time.Minute
 				all := startThree(w, job)
+
 				at(time.Hour + time.Minute)
 				holder := runner(w, all)
 				w.requestCancellation(time.Hour)
@@ -256,6 +277,7 @@ func TestCancellationHoldsTheJobUntilTheHandlerReturns(t *testing.T) {
 				if c := w.namespaceRecord().Value.Cancellations[0]; c.AcknowledgedBy != holder.Instance() {
 					t.Errorf("cancellation is %+v; want it acknowledged by %s", c, holder.Instance())
 				}
+
 				at(time.Hour + 10*time.Minute)
 				runs := w.ran()
 				if len(runs) != 2 || !errors.Is(runs[0].cause, core.ErrLost) || runs[0].cause.Error() != "stopped by kim: too slow" {
@@ -264,9 +286,16 @@ func TestCancellationHoldsTheJobUntilTheHandlerReturns(t *testing.T) {
 				if overlaps := runs[1].begin.Before(runs[0].end); overlaps != (tt.cleanup > job.Timing.StopTimeout) {
 					t.Errorf("the manual run started at %v, and the stopped handler returned at %v", runs[1].begin, runs[0].end)
 				}
+
 				h, err := holder.History(t.Context(), "job", 9)
-				if err != nil || len(h) != 2 || h[1].Status != tt.want || h[1].HandedOver || len(eventsOf[core.Lost](holder)) > 0 {
-					t.Errorf("history is %+v, %v; want one attempt that ended as %v, and no Lost event", h, err, tt.want)
+				if err != nil || len(h) != 2 {
+					t.Fatalf("history is %+v, %v; want 2 attempts", h, err)
+				}
+				if h[1].Status != tt.want || h[1].HandedOver {
+					t.Errorf("the stopped attempt is %+v; want it ended as %v, without a handover", h[1], tt.want)
+				}
+				if lost := eventsOf[core.Lost](holder); len(lost) > 0 {
+					t.Errorf("Lost events = %+v, want none", lost)
 				}
 				if n := w.namespaceRecord().Value; len(n.Cancellations) > 0 || n.Requests[0].EndedAt == 0 {
 					t.Errorf("the record does not show that the runs have ended: %+v", n)
@@ -281,11 +310,13 @@ func TestTakeoverOfCancelledRunStartsNoHandler(t *testing.T) {
 		all := startThree(w, hourly(w.working(10*time.Minute)))
 		at(time.Hour + time.Minute)
 		runner(w, all).kill()
+
 		// Cancel at the last moment before the lease expires, which only a new read can reveal.
 		ans, err := w.st.Unfinished(t.Context(), store.UnfinishedRequest{})
 		ok(t, err)
 		time.Sleep(ans.Runs[0].Left - time.Millisecond)
 		w.requestCancellation(time.Hour)
+
 		at(time.Hour + 20*time.Minute)
 		w.wantHistory("job", "1h0m0s/1 interrupted, 1h0m0s/2 interrupted")
 		if runs := w.ran(); len(runs) != 1 {

@@ -25,6 +25,7 @@ func TestAtStartEndAndMissed(t *testing.T) {
 		j.Timing.CatchUp = core.Disabled
 		return j
 	}
+
 	for name, test := range map[string]func(w *world){
 		"At runs once across restarts": func(w *world) {
 			w.checkRestart(h(2.99), w.st, w.oneOff(3), "ran 3")
@@ -56,7 +57,8 @@ func TestAtStartEndAndMissed(t *testing.T) {
 		},
 		"created after today's slot": func(w *world) {
 			job := w.daily(9)
-			job.Timing.CatchUp, job.Start = 8*time.Hour, midnight.Add(h(16))
+			job.Timing.CatchUp = 8 * time.Hour
+			job.Start = midnight.Add(h(16))
 			w.checkRestart(h(16), w.st, job, "")
 			w.checkRestart(h(36), w.st, job, "ran 33")
 		},
@@ -120,10 +122,12 @@ func TestManualRunsOnlyWhenTriggered(t *testing.T) {
 		job := w.daily(0)
 		job.Schedule = core.Manual
 		in := w.deploy(w.st, job)
+
 		at(time.Hour)
 		if err := in.RunNow(t.Context(), "job", time.Now().UnixMilli(), core.By{Who: "kim"}); err != nil {
 			t.Fatal(err)
 		}
+
 		w.checkRestart(2*time.Hour, w.st, job, "")
 		if n := len(w.ran()); n != 1 {
 			t.Errorf("the job ran %d times; want 1", n)
@@ -143,11 +147,13 @@ func TestAddChecksScheduleAndWindow(t *testing.T) {
 			"between 1970 and 2262": {Schedule: core.At(time.Time{})},
 			"before Start":          {Schedule: core.Every(time.Hour), Start: midnight, End: midnight.Add(-1)},
 		} {
-			job.Name, job.Handler = "job", w.working(0)
+			job.Name = "job"
+			job.Handler = w.working(0)
 			if err := in.Add(job); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("Add returned %v; want %q", err, want)
 			}
 		}
+
 		if err := in.Add(core.Job{Name: "job", Schedule: warningSchedule{core.Manual}, Start: midnight, Handler: w.working(0)}); err != nil {
 			t.Fatal(err)
 		}

@@ -38,20 +38,27 @@ func TestOutageLogsASummary(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				for i := range jobs {
 					job := named(hourly(func(context.Context, core.Run) error { return nil }), fmt.Sprintf("job%03d", i))
 					job.Timing.CatchUp = time.Minute
 					ok(t, s.Add(job))
 				}
+
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				ok(t, s.Run(ctx))
 			}
+
 			serve(time.Hour - 30*time.Second)
 			serve(4*time.Hour + 30*time.Minute)
+
+			if missed != jobs {
+				t.Errorf("%d Missed events, want %d", missed, jobs)
+			}
 			lines := min(jobs, 4) // three jobs in full, and the summary
-			if got := log.String(); missed != jobs || strings.Count(got, "missed") != lines || !strings.Contains(got, want) {
-				t.Errorf("%d jobs: got %d events and this log, want %d lines, one with %s:\n%.1000s", jobs, missed, lines, want, got)
+			if got := log.String(); strings.Count(got, "missed") != lines || !strings.Contains(got, want) {
+				t.Errorf("%d jobs: got this log, want %d lines, one with %s:\n%.1000s", jobs, lines, want, got)
 			}
 		})
 	}
@@ -74,6 +81,7 @@ func TestStoreOutageLogsASummary(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		at(30 * time.Minute)
 		for i := range 400 {
 			job := named(hourly(func(context.Context, core.Run) error { return nil }), fmt.Sprintf("job%03d", i))
@@ -81,13 +89,18 @@ func TestStoreOutageLogsASummary(t *testing.T) {
 			job.Timing.Jitter = 30 * time.Second
 			ok(t, s.Add(job))
 		}
+
 		time.AfterFunc(29*time.Minute, func() { st.SetDown(true) })
 		time.AfterFunc(40*time.Minute, func() { st.SetDown(false) })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		ok(t, s.Run(ctx))
-		if got := log.String(); skipped != 400 || strings.Count(got, "level=WARN") != 4 || !strings.Contains(got, "jobs=400") {
-			t.Errorf("got %d events and this log, want 400 events, three warnings and a summary:\n%.2000s", skipped, got)
+
+		if skipped != 400 {
+			t.Errorf("%d Skipped events, want 400", skipped)
+		}
+		if got := log.String(); strings.Count(got, "level=WARN") != 4 || !strings.Contains(got, "jobs=400") {
+			t.Errorf("got this log, want three warnings and a summary:\n%.2000s", got)
 		}
 	})
 }

@@ -23,36 +23,49 @@ func setFault(all []*instance, f fault) {
 // TestOutageRepeatsNoHealthyRun makes the store unavailable to all instances for longer than the
 // default lease, as in a failover.
 func TestOutageRepeatsNoHealthyRun(t *testing.T) {
-	const jobs, outage = 120, 42 * time.Second
+	// The start of the outage varies the phase of heartbeats and sweeps.
+	starts := []time.Duration{3 * time.Second, 11 * time.Second, 19 * time.Second}
+
 	for calls, f := range map[string]fault{"calls refused": cut, "calls hang": hung} {
 		for runs, takes := range map[string]time.Duration{"runs end during it": 30 * time.Second, "runs outlast it": 2 * time.Minute} {
 			t.Run(calls+", "+runs, func(t *testing.T) {
-				for _, from := range []time.Duration{3 * time.Second, 11 * time.Second, 19 * time.Second}[:repetitions(3)] { // varies the phase of heartbeats and sweeps
-					inControlWorld(t, func(t *testing.T, w *world) {
-						at(59 * time.Minute)
-						specs := copiesOf(core.Job{Name: "job", Schedule: core.Every(time.Hour), Handler: w.working(takes)}, jobs)
-						var all []*instance
-						for range 5 {
-							all = append(all, w.start(core.Options{}, specs...))
-							time.Sleep(1700 * time.Millisecond)
-						}
-						at(time.Hour + from)
-						setFault(all, f)
-						time.Sleep(outage)
-						setFault(all, whole)
-						at(time.Hour + 4*time.Minute)
-						w.wantEachRanOnce(time.Hour, jobs)
-						for _, j := range specs {
-							w.wantHistory(j.Name, "1h0m0s/1 success")
-							if t.Failed() {
-								t.Fatalf("the outage began %v after the slot", from)
-							}
-						}
-					})
+				for _, from := range starts[:repetitions(len(starts))] {
+					checkFailover(t, f, takes, from)
 				}
 			})
 		}
 	}
+}
+
+// checkFailover gives five instances the fault f at the time from after the slot of 1:00, and checks
+// that each run of that slot, which lasts for takes, succeeds at its first attempt.
+func checkFailover(t *testing.T, f fault, takes, from time.Duration) {
+	const jobs = 120
+	const outage = 42 * time.Second // the default lease is 30 s
+
+	inControlWorld(t, func(t *testing.T, w *world) {
+		at(59 * time.Minute)
+		specs := copiesOf(core.Job{Name: "job", Schedule: core.Every(time.Hour), Handler: w.working(takes)}, jobs)
+		var all []*instance
+		for range 5 {
+			all = append(all, w.start(core.Options{}, specs...))
+			time.Sleep(1700 * time.Millisecond) // so that the instances sweep at different times
+		}
+
+		at(time.Hour + from)
+		setFault(all, f)
+		time.Sleep(outage)
+		setFault(all, whole)
+
+		at(time.Hour + 4*time.Minute)
+		w.wantEachRanOnce(time.Hour, jobs)
+		for _, j := range specs {
+			w.wantHistory(j.Name, "1h0m0s/1 success")
+			if t.Failed() {
+				t.Fatalf("the outage began %v after the slot", from)
+			}
+		}
+	})
 }
 
 // The new instance knows neither the runs nor when their leases expired.
@@ -62,9 +75,11 @@ func TestInstanceThatStartsDuringAnOutageSparesHealthyRuns(t *testing.T) {
 		for _, maxAttempts := range []int{1, 3} {
 			inControlWorld(t, func(t *testing.T, w *world) {
 				at(59 * time.Minute)
-				job := core.Job{Name: "job", Schedule: core.Every(10 * time.Minute), Handler: w.working(15 * time.Minute), Timing: core.Timing{MaxAttempts: maxAttempts, CatchUp: core.Disabled}}
+				job := core.Job{Name: "job", Schedule: core.Every(10 * time.Minute), Handler: w.working(15 * time.Minute)}
+				job.Timing = core.Timing{MaxAttempts: maxAttempts, CatchUp: core.Disabled}
 				specs := copiesOf(job, jobs)
 				holder := w.start(core.Options{}, specs...)
+
 				at(time.Hour + back - time.Minute)
 				holder.link.set(cut)
 				time.Sleep(30 * time.Second)
@@ -73,10 +88,12 @@ func TestInstanceThatStartsDuringAnOutageSparesHealthyRuns(t *testing.T) {
 				for _, j := range specs {
 					ok(t, newcomer.Add(j))
 				}
+
 				at(time.Hour + back)
 				newcomer.link.set(whole)
 				time.Sleep(5 * time.Second) // a call that hangs delays the holder
 				holder.link.set(whole)
+
 				at(time.Hour + 16*time.Minute)
 				for _, j := range specs {
 					w.wantHistory(j.Name, "1h0m0s/1 success")
@@ -93,16 +110,20 @@ func TestStoreThatReturnsBrieflyRepeatsNoHealthyRun(t *testing.T) {
 		holder := w.start(core.Options{}, job)
 		at(time.Hour + time.Minute)
 		other := w.start(core.Options{}, job)
+
 		at(time.Hour + 2*time.Minute)
 		setFault([]*instance{holder, other}, cut)
+
 		at(time.Hour + 3*time.Minute)
 		other.link.set(whole)
 		time.Sleep(6 * time.Second)
 		other.link.set(cut)
+
 		at(time.Hour + 4*time.Minute)
 		other.link.set(whole)
 		time.Sleep(8 * time.Second)
 		holder.link.set(whole)
+
 		at(time.Hour + 20*time.Minute)
 		w.wantHistory("job", "1h0m0s/1 success")
 	})
@@ -118,44 +139,49 @@ func TestRunNowAtCapacityDoesNotWaitForAHolder(t *testing.T) {
 		other := w.start(core.Options{MaxRuns: 1}, job, core.Job{Name: "busy", Schedule: core.Manual, Handler: job.Handler})
 		time.Sleep(5 * time.Second)
 		ok(t, other.RunNow(t.Context(), "busy", 0, kim))
+
 		holder.kill()
 		other.link.set(cut)
 		time.Sleep(time.Minute)
 		other.link.set(whole)
 		time.Sleep(time.Minute)
+
 		wantError(t, other.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "waiting for a takeover")
 	})
 }
 
 func TestRunNowAfterAnOutageWaitsForTheHolder(t *testing.T) {
-	for _, crash := range []bool{false, true} {
-		for _, onHolder := range []bool{false, !crash} {
-			inControlWorld(t, func(t *testing.T, w *world) {
-				at(59 * time.Minute)
-				job := hourly(w.working(10 * time.Minute))
-				holder := w.start(core.Options{}, job)
-				at(time.Hour + time.Minute)
-				other := w.start(core.Options{}, job)
-				at(time.Hour + 2*time.Minute)
-				setFault([]*instance{holder, other}, cut)
-				at(time.Hour + 3*time.Minute)
-				other.link.set(whole)
-				if crash {
-					holder.kill()
-					ok(t, other.RunNow(t.Context(), "job", 0, kim))
-					w.wantHistory("job", "1h0m0s/1 interrupted, 1h3m0s/1 running")
-					return
-				}
-				holder.link.setFor(cut, "heartbeat")
-				holder.link.set(whole)
-				time.AfterFunc(5*time.Second, func() { holder.link.setFor(whole) })
-				if onHolder {
-					other = holder
-				}
-				wantError(t, other.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "already running")
-				w.wantHistory("job", "1h0m0s/1 running")
-			})
-		}
+	for _, tt := range []struct {
+		crash    bool // the holder crashes at the end of the outage
+		onHolder bool // RunNow is called on the holder instead of the other instance
+	}{{}, {onHolder: true}, {crash: true}} {
+		inControlWorld(t, func(t *testing.T, w *world) {
+			at(59 * time.Minute)
+			job := hourly(w.working(10 * time.Minute))
+			holder := w.start(core.Options{}, job)
+			at(time.Hour + time.Minute)
+			other := w.start(core.Options{}, job)
+
+			at(time.Hour + 2*time.Minute)
+			setFault([]*instance{holder, other}, cut)
+			at(time.Hour + 3*time.Minute)
+			other.link.set(whole)
+			if tt.crash {
+				holder.kill()
+				ok(t, other.RunNow(t.Context(), "job", 0, kim))
+				w.wantHistory("job", "1h0m0s/1 interrupted, 1h3m0s/1 running")
+				return
+			}
+
+			holder.link.setFor(cut, "heartbeat")
+			holder.link.set(whole)
+			time.AfterFunc(5*time.Second, func() { holder.link.setFor(whole) })
+			if tt.onHolder {
+				other = holder
+			}
+			wantError(t, other.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "already running")
+			w.wantHistory("job", "1h0m0s/1 running")
+		})
 	}
 }
 
@@ -168,12 +194,14 @@ func TestOverlappedSlotClosesNoRunAfterAnOutage(t *testing.T) {
 		holder := w.start(core.Options{}, job)
 		at(time.Hour + 10*time.Second)
 		other := w.start(core.Options{}, job)
+
 		at(time.Hour + 115*time.Second)
-		setFault([]*instance{holder, other}, cut)
+		setFault([]*instance{holder, other}, cut) // 5 s before the overlapped slot
 		at(time.Hour + 173*time.Second)
 		other.link.set(whole)
 		time.Sleep(8 * time.Second)
 		holder.link.set(whole)
+
 		at(time.Hour + 235*time.Second)
 		w.wantHistory("job", "1h0m0s/1 success")
 	})
@@ -182,19 +210,22 @@ func TestOverlappedSlotClosesNoRunAfterAnOutage(t *testing.T) {
 // TestLongRunSurvivesAnOutage varies the start and the end of an outage over a whole interval each,
 // during a run that overlaps several slots.
 func TestLongRunSurvivesAnOutage(t *testing.T) {
+	check := func(interval time.Duration, f fault, from, until time.Duration) {
+		inControlWorld(t, func(t *testing.T, w *world) {
+			w.runThroughOutage(interval, f, from, until)
+			w.wantHistory("job", "1h0m0s/1 success")
+			if t.Failed() {
+				t.Logf("every %v, fault %v from %v until %v", interval, f, from, until)
+			}
+		})
+	}
+
 	for _, interval := range []time.Duration{time.Minute, 2 * time.Minute} { // a claim ends at the next slot, or at MaxLate
 		for from := interval; from < 2*interval; from += interval / 3 {
 			for n := range repetitions(int(interval / (6 * time.Second))) {
-				until := 3*interval - time.Duration(2+6*n)*time.Second
-				for _, f := range []fault{hung, cut} {
-					inControlWorld(t, func(t *testing.T, w *world) {
-						w.runThroughOutage(interval, f, from, until)
-						w.wantHistory("job", "1h0m0s/1 success")
-						if t.Failed() {
-							t.Logf("every %v, fault %v from %v until %v", interval, f, from, until)
-						}
-					})
-				}
+				until := 3*interval - time.Duration(2+6*n)*time.Second // 2 s before a slot, then earlier in steps of 6 s
+				check(interval, hung, from, until)
+				check(interval, cut, from, until)
 			}
 		}
 	}
@@ -208,6 +239,7 @@ func (w *world) runThroughOutage(interval time.Duration, f fault, from, until ti
 	holder := w.start(core.Options{}, job)
 	at(time.Hour + 10*time.Second)
 	other := w.start(core.Options{}, job)
+
 	at(time.Hour + from)
 	setFault([]*instance{holder, other}, f)
 	at(time.Hour + until)
@@ -216,6 +248,7 @@ func (w *world) runThroughOutage(interval time.Duration, f fault, from, until ti
 		time.Sleep(8 * time.Second) // as long as a call that hangs can delay the holder
 	}
 	holder.link.set(whole)
+
 	at(time.Hour + 3*interval + 50*time.Second)
 }
 
@@ -267,9 +300,14 @@ func (s interceptedStore) GetControl(ctx context.Context, q store.GetControlRequ
 // TestReadOnlyStoreRepeatsNoHealthyRun has a failover in which the standby serves reads before it is
 // promoted. The other instances execute no run, so only their takeovers show them the outage.
 func TestReadOnlyStoreRepeatsNoHealthyRun(t *testing.T) {
-	const jobs, from, outage = 20, time.Hour + 8*time.Second, 42 * time.Second
+	const (
+		jobs   = 20
+		from   = time.Hour + 8*time.Second
+		outage = 42 * time.Second // the default lease is 30 s
+	)
 	writes := []string{"claim", "heartbeat", "finish"}
-	writesAndControl := append([]string{"get namespace"}, writes...)                                // as on PostgreSQL
+	writesAndControl := append([]string{"get namespace"}, writes...) // as on PostgreSQL
+
 	for _, down := range []time.Duration{0, 10 * time.Second, 20 * time.Second, 39 * time.Second} { // no grace ends just as writes return
 		for _, tt := range []struct {
 			refused []string
@@ -281,6 +319,7 @@ func TestReadOnlyStoreRepeatsNoHealthyRun(t *testing.T) {
 				all := []*instance{w.start(core.Options{}, specs...)}
 				at(time.Hour + time.Second)
 				all = append(all, w.start(core.Options{}, specs...), w.start(core.Options{}, specs...))
+
 				at(from)
 				setFault(all, cut)
 				time.Sleep(down)
@@ -288,15 +327,18 @@ func TestReadOnlyStoreRepeatsNoHealthyRun(t *testing.T) {
 				for _, in := range all {
 					in.link.setFor(cut, tt.refused...)
 				}
+
 				want := "1h0m0s/1 running"
 				if tt.crash {
 					all[0].kill()
 					want = "1h0m0s/1 interrupted, 1h0m0s/2 running"
 				}
+
 				at(from + outage)
 				for _, in := range all {
 					in.link.setFor(whole)
 				}
+
 				time.Sleep(25 * time.Second) // a retry and the grace
 				for _, j := range specs {
 					w.wantHistory(j.Name, want)
@@ -322,6 +364,7 @@ func TestKeptResultSurvivesAnOverlappedSlot(t *testing.T) {
 				}
 				return nil
 			}}
+
 			w.deploy(st, core.Job{Name: "job", Schedule: core.Every(5 * time.Minute), Start: midnight.Add(time.Hour), Handler: w.working(320 * time.Second)})
 			at(time.Hour + 10*time.Minute + 10*time.Second)
 			w.wantEachRanOnce(time.Hour, 1)
@@ -352,20 +395,24 @@ func TestCatchUpCostsAtMostThreeOrdinarySlots(t *testing.T) {
 		specs := copiesOf(core.Job{Name: "job", Schedule: core.Every(interval), Handler: w.working(time.Second)}, jobs)
 		shared := &link{Store: w.st, over: w.over}
 		var all []*instance
+
 		startAll := func() {
 			all = nil
 			for range instances {
 				all = append(all, w.deploy(batchLink{controlLink{shared}}, specs...))
 			}
 		}
+
 		measure := func(what string, slot time.Duration, begin func()) int {
 			t.Helper()
 			shared.mu.Lock()
 			clear(shared.calls)
 			shared.mu.Unlock()
+
 			begin()
 			time.Sleep(period)
 			w.wantEachRanOnce(slot, jobs)
+
 			total := shared.total() - shared.called("finish")
 			shared.mu.Lock()
 			defer shared.mu.Unlock()

@@ -31,7 +31,8 @@ func (w *world) wantEachRanOnce(slot time.Duration, n int) {
 	executions, jobs := 0, map[string]bool{}
 	for _, r := range w.ran() {
 		if since(r.ScheduledAt) == slot {
-			executions, jobs[r.Job] = executions+1, true
+			executions++
+			jobs[r.Job] = true
 		}
 	}
 	if executions != n || len(jobs) != n {
@@ -81,11 +82,14 @@ func TestPauseAfterTheSlotKeepsJobsThatWaitForCapacity(t *testing.T) {
 				job.Handler = w.working(8 * time.Second)
 				job.Timing.CatchUp = 8 * time.Hour
 				in := w.start(core.Options{MaxRuns: 2}, copiesOf(job, 20)...)
+
 				at(time.Hour + 4*time.Second)
 				w.wantEachRanOnce(time.Hour, 2)
+
 				pause(w, in)
 				at(time.Hour + 13*time.Second)
 				w.wantEachRanOnce(time.Hour, 2)
+
 				at(time.Hour + 5*time.Minute)
 				w.wantEachRanOnce(time.Hour, 20)
 			})
@@ -100,9 +104,11 @@ func TestPauseAfterTheSlotKeepsJobsThatWaitForTheirJitter(t *testing.T) {
 			job.Timing.Jitter = time.Minute
 			job.Timing.MaxLate = 2 * time.Minute
 			in := w.start(core.Options{}, copiesOf(job, 20)...)
+
 			at(time.Hour + 2*time.Second)
 			ok(t, in.PauseAll(t.Context(), 0, kim)) // returns after control.PauseDelay
 			ok(t, in.ResumeAll(t.Context(), kim))
+
 			at(time.Hour + 5*time.Minute)
 			w.wantEachRanOnce(time.Hour, 20)
 		})
@@ -113,11 +119,13 @@ func TestResumeCatchesUpASlotFromBeforeThePause(t *testing.T) {
 	inControlWorld(t, func(t *testing.T, w *world) {
 		job := w.hourlyWithCatchUp()
 		w.runBetween(30*time.Minute, 59*time.Minute, w.st, job)
+
 		at(time.Hour + 2*time.Minute)
 		w.pauseAll(0)
 		startThree(w, job)
 		at(time.Hour + 4*time.Minute)
 		w.wantHistory("job", "")
+
 		w.resumeAll()
 		time.Sleep(30 * time.Second)
 		w.wantHistory("job", "1h0m0s/1 success")
@@ -148,16 +156,20 @@ func TestPausedSlotStaysSkippedOnAnInstanceThatMissedThePause(t *testing.T) {
 					job := w.hourlyWithCatchUp()
 					healthy := w.start(core.Options{}, job)
 					unavailable := w.start(core.Options{Now: clock}, job)
+
 					at(from)
 					unavailable.link.set(tt.fault)
+
 					at(time.Hour - 20*time.Second)
 					ok(t, healthy.Pause(t.Context(), "job", 0, kim))
 					at(time.Hour + 20*time.Second)
 					ok(t, healthy.Resume(t.Context(), "job", kim))
+
 					at(until)
 					unavailable.link.set(whole)
 					at(time.Hour + 15*time.Minute)
 					healthy.stop() // the next slot shows that the other instance has recovered
+
 					at(2*time.Hour + time.Minute)
 					w.wantHistory("job", "2h0m0s/1 success")
 					w.wantMissed(unavailable)
@@ -183,6 +195,7 @@ func TestPauseAllDelaysAOneOffJob(t *testing.T) {
 				ok(t, in.PauseAll(t.Context(), 0, kim))
 				at(tt.resumeAt)
 				w.wantHistory("job", "")
+
 				w.resumeAll()
 				time.Sleep(30 * time.Second)
 				w.wantHistory("job", tt.history)
@@ -207,9 +220,12 @@ func TestOneOffJobMovedDuringItsRunWaitsForThatRun(t *testing.T) {
 				job := w.oneOff(1)
 				job.Handler = w.working(tt.takes)
 				in := w.start(core.Options{}, job)
+
 				at(time.Hour + 30*time.Second)
-				job.Schedule, job.Handler = core.At(midnight.Add(movedTo)), w.working(0)
+				job.Schedule = core.At(midnight.Add(movedTo))
+				job.Handler = w.working(0)
 				mustChange(t, in.Replace(job))
+
 				at(time.Hour + tt.takes - time.Second)
 				w.wantHistory("job", "1h0m0s/1 running")
 				time.Sleep(30 * time.Second)
@@ -233,9 +249,11 @@ func TestOneOffJobMovedWhileWaitingForCapacityRunsOnlyAtItsNewTime(t *testing.T)
 		job := w.oneOff(1)
 		blocker := core.Job{Name: "blocker", Schedule: core.At(midnight.Add(59 * time.Minute)), Handler: w.working(20 * time.Minute)}
 		in := w.start(core.Options{MaxRuns: 1}, job, blocker)
+
 		at(time.Hour + 10*time.Minute)
 		job.Schedule = core.At(midnight.Add(5 * time.Hour))
 		mustChange(t, in.Replace(job))
+
 		at(5*time.Hour + time.Minute)
 		w.wantHistory("job", "5h0m0s/1 success")
 		w.wantMissed(in)
@@ -286,13 +304,16 @@ func TestBoundRequestWaitsForAHandedOverRun(t *testing.T) {
 				job := hourly(w.working(2 * time.Minute))
 				holder := w.start(core.Options{}, job)
 				w.start(core.Options{}, job)
+
 				at(35*time.Minute + time.Second)
 				ok(t, holder.RunNow(t.Context(), "job", time.Now().UnixMilli(), core.By{Who: "lee"}))
 				time.Sleep(10 * time.Millisecond)
 				w.submit(0)
 				w.editNamespace(func(n *control.Namespace, now int64) { n.OpenRequest("job", now).Slot = now })
+
 				time.Sleep(stopAfter)
 				stopQuietly(holder)
+
 				at(45 * time.Minute)
 				var got []string
 				for _, r := range w.ran() {
@@ -338,13 +359,16 @@ func TestPauseByNameSkipsAOneOffJobOnlyIfItCoversTheSlot(t *testing.T) {
 						time.Sleep(time.Minute)
 					}
 				}
+
 				at(50 * time.Minute)
 				perform(tt.before)
 				at(time.Hour + 20*time.Second)
 				perform(tt.after)
+
 				w.resumeAll()
 				time.Sleep(time.Minute)
 				w.wantHistory("job", "")
+
 				ok(t, in.Resume(t.Context(), "job", kim))
 				time.Sleep(30 * time.Second)
 				w.wantHistory("job", tt.history)
@@ -366,12 +390,14 @@ func TestManyPausesAfterTheSlotKeepJobsThatWaitForCapacity(t *testing.T) {
 			w.resumeAll()
 			time.Sleep(500 * time.Millisecond)
 		}
+
 		at(time.Hour - time.Minute)
 		cycle()
 		at(time.Hour + 2*time.Second)
 		for range 50 {
 			cycle()
 		}
+
 		at(time.Hour + 10*time.Minute)
 		w.wantEachRanOnce(time.Hour, len(in.Jobs()))
 	})

@@ -23,6 +23,7 @@ func TestPause(t *testing.T) {
 		job.Timing.CatchUp = 50 * time.Minute
 		a := w.start(core.Options{Instance: "a"}, job)
 		b := w.start(core.Options{Instance: "b"}, job)
+
 		at(time.Hour + time.Minute)
 		ok(t, a.Pause(t.Context(), "job", 0, kim))
 		at(2*time.Hour + time.Minute)
@@ -32,23 +33,33 @@ func TestPause(t *testing.T) {
 		}
 		for _, in := range []*instance{a, b} {
 			j := in.Jobs()[0]
-			if j.Paused != "paused by kim: to see" || !j.PausedUntil.IsZero() || j.Skipped == nil || j.Skipped.Reason != core.SkipPaused {
-				t.Errorf("%+v", j)
+			if want := "paused by kim: to see"; j.Paused != want {
+				t.Errorf("Paused = %q, want %q", j.Paused, want)
+			}
+			if !j.PausedUntil.IsZero() {
+				t.Errorf("PausedUntil = %v, want the zero time", j.PausedUntil)
+			}
+			if j.Skipped == nil || j.Skipped.Reason != core.SkipPaused {
+				t.Errorf("Skipped = %+v, want a paused slot", j.Skipped)
 			}
 		}
+
 		ok(t, a.RunNow(t.Context(), "job", 0, kim))
 		at(2*time.Hour + 2*time.Minute)
 		a.kill()
+
 		at(3*time.Hour + time.Minute)
 		b.stop()
 		<-b.err
 		b = w.start(core.Options{Instance: "b"}, job)
+
 		at(3*time.Hour + 2*time.Minute)
 		ok(t, b.Resume(t.Context(), "job", kim))
 		ok(t, b.Resume(t.Context(), "job", kim))
 		if j := b.Jobs()[0]; j.Paused != "" {
-			t.Errorf("%+v", j)
+			t.Errorf("Paused = %q after Resume, want it empty", j.Paused)
 		}
+
 		at(4*time.Hour + 30*time.Minute)
 		if got := strings.Join(w.history("job"), ", "); got != history+", 2h1m0s/1 interrupted, 2h1m0s/2 success, 4h0m0s/1 success" {
 			t.Errorf("history is %s", got)
@@ -66,18 +77,22 @@ func TestPauseInTheJitter(t *testing.T) {
 		job.Timing.Jitter = 20 * time.Minute
 		job.Timing.MaxLate = 25 * time.Minute
 		both := []*instance{w.start(core.Options{Instance: "a"}, job), w.start(core.Options{Instance: "b"}, job)}
-		for at(time.Hour); len(w.history("job")) == 0; {
+
+		at(time.Hour)
+		for len(w.history("job")) == 0 {
 			time.Sleep(time.Second)
 		}
 		runner, other := both[0], both[1]
 		if len(eventsOf[core.Started](other)) > 0 {
 			runner, other = other, runner
 		}
+
 		ok(t, other.Pause(t.Context(), "job", 0, kim))
 		at(time.Hour + 30*time.Minute)
 		if j := other.Jobs()[0]; j.Paused != "paused by kim: to see" {
 			t.Errorf("after the jitter: %+v", j)
 		}
+
 		ok(t, runner.Resume(t.Context(), "job", kim))
 		at(2*time.Hour + 30*time.Minute)
 		if j := other.Jobs()[0]; j.Paused != "" {
@@ -94,8 +109,9 @@ func TestPauseEnds(t *testing.T) {
 		a := w.start(core.Options{}, hourly(w.working(0)))
 		ok(t, a.Pause(t.Context(), "job", 2*time.Hour, kim))
 		if j := a.Jobs()[0]; since(j.PausedUntil).Round(time.Second) != 2*time.Hour+6*time.Minute {
-			t.Errorf("%+v", j)
+			t.Errorf("PausedUntil = %v, want 02:06", j.PausedUntil)
 		}
+
 		at(4*time.Hour + time.Minute)
 		if got := strings.Join(w.history("job"), ", "); got != "3h0m0s/1 success, 4h0m0s/1 success" {
 			t.Errorf("history is %s", got)
@@ -112,13 +128,18 @@ func TestPauseAll(t *testing.T) {
 		job := hourly(w.working(0))
 		a := w.start(core.Options{}, named(job, "one"), named(job, "two"))
 		b := w.start(core.Options{}, named(job, "three"))
+
 		ok(t, a.Pause(t.Context(), "one", 0, kim))
 		at(time.Hour + time.Minute) // the store knows three
 		ok(t, a.PauseAll(t.Context(), 0, core.By{Who: "lee", Why: "moving"}))
 		at(2*time.Hour + time.Minute)
-		if j := a.Jobs(); j[0].Paused != "paused by kim: to see" || j[1].Paused != "paused by lee, all jobs: moving" {
-			t.Errorf("%+v", j)
+		jobs := a.Jobs()
+		for i, want := range []string{"paused by kim: to see", "paused by lee, all jobs: moving"} {
+			if jobs[i].Paused != want {
+				t.Errorf("job %s: Paused = %q, want %q", jobs[i].Name, jobs[i].Paused, want)
+			}
 		}
+
 		ok(t, b.ResumeAll(t.Context(), kim))
 		at(3*time.Hour + time.Minute)
 		for job, want := range map[string]string{"one": "", "two": "1h0m0s/1 success, 3h0m0s/1 success", "three": "1h0m0s/1 success, 3h0m0s/1 success"} {
@@ -140,7 +161,7 @@ func TestPauseBadInput(t *testing.T) {
 		wantError(t, a.PauseAll(t.Context(), 0, core.By{Who: strings.Repeat("k", 191)}), store.ErrInvalid, "by is")
 		wantError(t, a.Stop(t.Context(), "job", core.By{Who: "kim", Why: strings.Repeat("w", 501)}), store.ErrInvalid, "why is")
 		if ans, err := w.st.Jobs(t.Context(), store.JobsRequest{Limit: 9}); err != nil || len(ans.Jobs) > 0 {
-			t.Errorf("%+v, %v", ans, err)
+			t.Errorf("the store's jobs are %+v, %v; want none", ans, err)
 		}
 	})
 }
@@ -160,16 +181,19 @@ func TestPauseAllCoversLaterJobs(t *testing.T) {
 			for _, name := range jobs {
 				ok(t, s.Add(named(job, name)))
 			}
+
 			stopped := make(chan error, 1)
 			go func() { stopped <- s.Run(t.Context()) }()
 			t.Cleanup(func() { ok(t, <-stopped) })
 			return s
 		}
+
 		a := start("timed", "exempt")
 		ok(t, a.Pause(t.Context(), "timed", time.Minute, kim))
 		ok(t, a.PauseAll(t.Context(), 0, kim))
 		ok(t, a.Resume(t.Context(), "exempt", kim))
 		start("later")
+
 		at(time.Hour + time.Minute)
 		ok(t, a.ResumeAll(t.Context(), kim))
 		at(2*time.Hour + time.Minute)

@@ -26,21 +26,27 @@ type pruneFleet struct {
 
 func withPruneFleet(t *testing.T, test func(*pruneFleet)) {
 	synctest.Test(t, func(t *testing.T) {
-		f, st := &pruneFleet{T: t}, coretest.NewStore(store.KindLease)
+		f := &pruneFleet{T: t}
+		st := coretest.NewStore(store.KindLease)
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		defer running.Wait()
 		defer cancel()
-		for _, s := range []**core.Scheduler{&f.worker, &f.janitor} {
-			var err error
-			*s, err = core.New(st, core.Options{Logger: discard, Timing: core.Timing{CatchUp: 10 * time.Minute}, OnEvent: func(e core.Event) {
-				if w, warns := e.(core.Warning); warns && !slices.Contains(storeWarnings(st), w.Text) {
-					t.Errorf("warning: %s", w.Text)
-				}
-			}})
-			f.must(err)
-			running.Go(func() { _ = (*s).Run(ctx) })
+
+		rejectWarnings := func(e core.Event) {
+			if w, warns := e.(core.Warning); warns && !slices.Contains(storeWarnings(st), w.Text) {
+				t.Errorf("warning: %s", w.Text)
+			}
 		}
+		start := func() *core.Scheduler {
+			s, err := core.New(st, core.Options{Logger: discard, Timing: core.Timing{CatchUp: 10 * time.Minute}, OnEvent: rejectWarnings})
+			f.must(err)
+			running.Go(func() { _ = s.Run(ctx) })
+			return s
+		}
+		f.worker = start()
+		f.janitor = start()
+
 		test(f)
 	})
 }
@@ -83,6 +89,7 @@ func (f *pruneFleet) wantRuns(want int) {
 	f.Helper()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	if len(f.runs) != want {
 		f.Fatalf("%d runs, want %d: %+v", len(f.runs), want, f.runs)
 	}
@@ -98,6 +105,7 @@ func TestPrunedOneOffJobDoesNotRunAgain(t *testing.T) {
 		at := core.At(time.Now().Add(10 * time.Minute))
 		f.add(at)
 		time.Sleep(10*time.Minute + 5*time.Second)
+
 		f.must(f.worker.Remove("t/j"))
 		f.must(f.janitor.Forget(f.Context(), "t/j"))
 		for minutes := 0; f.cleanUp(f.janitor, 1) == 0; minutes++ {
@@ -108,6 +116,7 @@ func TestPrunedOneOffJobDoesNotRunAgain(t *testing.T) {
 		if history, err := f.worker.History(f.Context(), "t/j", 1); err != nil || len(history) > 0 {
 			f.Errorf("history after the prune: %v, %v", history, err)
 		}
+
 		f.add(at)
 		time.Sleep(time.Hour)
 		f.wantRuns(1)
@@ -122,6 +131,7 @@ func TestPrunedJobReturnsAndCatchesUp(t *testing.T) {
 		if n := f.cleanUp(f.worker, 64); n != 1 {
 			f.Fatalf("%d deletions, want 1", n)
 		}
+
 		f.add(core.Every(time.Hour))
 		time.Sleep(time.Minute)
 		f.wantRuns(2)
@@ -139,12 +149,15 @@ func TestPruneLosesNoWorkOfAnotherInstance(t *testing.T) {
 			f.Fatalf("%d deletions, want one between any two runs", n)
 		}
 		f.wantRuns(4)
+
 		f.must(f.worker.RunNow(f.Context(), "t/j", 0, by))
 		f.cleanUp(f.janitor, 15)
 		f.wantRuns(5)
+
 		f.must(f.janitor.PauseAll(f.Context(), 0, by))
 		f.cleanUp(f.janitor, 45) // includes a slot
 		f.wantRuns(5)
+
 		f.must(f.janitor.ResumeAll(f.Context(), by))
 		f.cleanUp(f.janitor, 60)
 		f.wantRuns(6)

@@ -59,6 +59,7 @@ func TestSurvivingDefinitionReturns(t *testing.T) {
 			st := &redefinitionStore{Store: w.st}
 			st.refuseNamespace.Store(true)
 			other := w.deploy(st, w.daily(3))
+
 			at(start + 10*time.Second)
 			st.refuseNamespace.Store(false)
 			at(start + time.Minute)
@@ -93,22 +94,27 @@ func TestCanaryCostsLittle(t *testing.T) {
 	skipStatisticsIfReduced(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
-		st, jobs := &redefinitionStore{Store: w.st}, namedJobs(1000)
+		st := &redefinitionStore{Store: w.st}
+		jobs := namedJobs(1000)
 		w.deploy(st, jobs...)
 		at(time.Second)
 		jobs[0].Timing.MaxAttempts = 1
 		canary := w.deploy(w.st, jobs...)
+
 		at(time.Hour)
 		writes, reads := w.jobRecord("0").Version, st.reads.Load()
 		t.Logf("an hour with the canary: %d writes, %d reads by one instance", writes, reads)
 		if writes > 2*25 || reads > 4*26 {
-			t.Errorf("in an hour, the definition was written %d times and one instance read %d batches; want at most one pass per instance in 2.5 minutes", writes, reads)
+			t.Errorf("in an hour, the definition was written %d times and one instance read %d batches; "+
+				"want at most one pass per instance in 2.5 minutes", writes, reads)
 		}
+
 		canary.stop()
 		at(time.Hour + 3*time.Minute + 30*time.Second)
 		if d := w.jobRecord("0").Value.Definition; d.MaxAttempts != 3 || d.Since != midnight.UnixMilli() {
 			t.Errorf("the definition is %+v; want the old setting and the first Since", d)
 		}
+
 		at(time.Hour + 10*time.Minute)
 		reads = st.reads.Load()
 		at(3*time.Hour + 10*time.Minute)
@@ -123,18 +129,21 @@ func TestReplicasThatDifferInMaxRunsCostLittle(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		jobs := namedJobs(1)
 		w.deploy(w.st, jobs...)
+
 		at(time.Minute)
 		limited := w.deployWith(w.st, core.Options{MaxRuns: 1}, jobs...)
 		at(2 * time.Minute)
 		if w.jobRecord("0").Value.Definition.NoMaxRuns {
 			t.Error("NoMaxRuns is set after an instance with MaxRuns has registered the job")
 		}
+
 		at(10 * time.Hour)
 		writes := w.jobRecord("0").Version
 		t.Logf("%d writes in 10 hours", writes)
 		if writes > 2*15 {
 			t.Errorf("the definition was written %d times in 10 hours; want about one write per instance and hour", writes)
 		}
+
 		limited.stop()
 		w.editJobRecord("0", func(j *control.Job) { j.Definition.NoMaxRuns = false })
 		at(12 * time.Hour)
@@ -155,6 +164,7 @@ func TestFirstSlotAfterOldVersionRegistersLast(t *testing.T) {
 		w.runBetween(h(4.2), h(4.201), w.st, w.daily(3))
 		return in
 	}
+
 	for name, test := range map[string]func(w *world){
 		"the new version stops immediately": func(w *world) {
 			deploy(w, core.Options{}).stop()
@@ -203,6 +213,7 @@ func TestFailingAnnouncementBacksOff(t *testing.T) {
 			st := &redefinitionStore{Store: w.st}
 			st.refuseNamespace.Store(true)
 			w.deployWith(st, core.Options{IdlePoll: idlePoll}, w.daily(21))
+
 			at(5 * time.Hour)
 			if n := st.refused.Load(); n < 2 || n > maxWrites {
 				t.Errorf("IdlePoll %v: %d announcements in 5 hours; want 2 to %d", idlePoll, n, maxWrites)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -76,15 +75,21 @@ func (w *world) deployWith(st store.Store, opts core.Options, jobs ...core.Job) 
 	if err != nil {
 		w.t.Fatal(err)
 	}
+
 	for _, j := range jobs {
 		if err := s.Add(j); err != nil {
 			w.t.Fatal(err)
 		}
 	}
+
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = s.Run(ctx) })
-	in.Scheduler, in.stop = s, func() { cancel(); running.Wait() }
+	in.Scheduler = s
+	in.stop = func() {
+		cancel()
+		running.Wait()
+	}
 	w.t.Cleanup(in.stop)
 	return in
 }
@@ -133,6 +138,7 @@ func TestRegistrationWritesOnlyDifferences(t *testing.T) {
 		}
 		at(3 * time.Minute)
 		w.deploy(w.st, jobs...)
+
 		at(3 * time.Hour)
 		for i, job := range jobs {
 			r := w.jobRecord(job.Name)
@@ -151,11 +157,13 @@ func TestRegistrationRestoresForgottenJobsUnlessRemoved(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		forget := func(j *control.Job) { j.ForgottenAt = 1 }
 		in := w.deploy(&recordStore{Store: w.st, delay: time.Second}, namedJobs(2)...)
+
 		at(time.Second / 2) // the registrar's read is in flight
 		if err := in.Remove("0"); err != nil {
 			t.Fatal(err)
 		}
 		w.editJobRecord("0", forget)
+
 		at(time.Minute)
 		w.editJobRecord("1", forget)
 		at(62 * time.Minute)
@@ -181,10 +189,12 @@ func TestRegistrationRetriesAfterAConflict(t *testing.T) {
 func TestInstancesShareTheRegistration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
-		st, jobs := &recordStore{Store: w.st, delay: time.Millisecond}, namedJobs(2000)
+		st := &recordStore{Store: w.st, delay: time.Millisecond}
+		jobs := namedJobs(2000)
 		for range 5 {
 			w.deploy(st, jobs...)
 		}
+
 		at(5 * time.Second)
 		for _, j := range jobs {
 			if v := w.jobRecord(j.Name).Version; v != 1 {
@@ -204,12 +214,19 @@ func TestRegistrationOutlastsErrors(t *testing.T) {
 			st := &recordStore{Store: w.st}
 			st.fail(err)
 			in := w.deploy(st, hourly(w.working(0)))
+
 			at(70 * time.Minute)
 			st.fail(nil)
 			at(72 * time.Minute)
-			warnings := slices.DeleteFunc(eventsOf[core.Warning](in), func(e core.Warning) bool { return !strings.Contains(e.Text, "cannot register") })
-			if d := w.jobRecord("job").Value.Definition; len(warnings) != want || len(w.ran()) != 1 || d == nil {
-				t.Errorf("after %q: warnings %v, %d runs, definition %v; want %d warnings, 1 run and a definition", err, warnings, len(w.ran()), d, want)
+
+			if warnings := warningsAbout(in, "cannot register"); len(warnings) != want {
+				t.Errorf("after %q: warnings are %v, want %d", err, warnings, want)
+			}
+			if n := len(w.ran()); n != 1 {
+				t.Errorf("after %q: %d runs, want 1", err, n)
+			}
+			if w.jobRecord("job").Value.Definition == nil {
+				t.Errorf("after %q: the job has no registered definition", err)
 			}
 		})
 	}
@@ -222,7 +239,9 @@ func TestShutdownWaitsBrieflyForRegistration(t *testing.T) {
 			in := w.deploy(&recordStore{Store: w.st, delay: delay}, namedJobs(1)...)
 			synctest.Wait()
 			in.stop()
-			if got, took := w.jobRecord("0").Value.Definition != nil, since(time.Now()); got != want || took > 2*time.Second {
+
+			got := w.jobRecord("0").Value.Definition != nil
+			if took := since(time.Now()); got != want || took > 2*time.Second {
 				t.Errorf("with calls of %v: registered is %v after %v; want %v within 2s", delay, got, took, want)
 			}
 		})

@@ -20,9 +20,11 @@ func TestReplaceKeepsTheLeaseOfARunningHandler(t *testing.T) {
 		holder := w.start(core.Options{}, job)
 		at(10 * time.Second)
 		w.start(core.Options{}, job)
+
 		job.Timing.Lease = 3 * time.Second
 		job.OnUnconfirmed = core.CancelHandler
 		mustChange(t, holder.Replace(job))
+
 		at(time.Minute)
 		holder.link.set(cut)
 		at(90 * time.Second)
@@ -40,12 +42,14 @@ func TestReplaceKeepsAStandby(t *testing.T) {
 		holder := w.start(core.Options{}, job)
 		at(10 * time.Second)
 		standby := w.start(core.Options{}, job)
+
 		at(20 * time.Second)
 		job.Schedule = core.Manual
 		mustChange(t, standby.Replace(job))
 		if runs := standby.Jobs()[0].Runs; len(runs) != 1 || runs[0].Doing != core.StandingBy {
 			t.Errorf("runs after Replace are %+v, want one standby", runs)
 		}
+
 		holder.kill()
 		at(3 * time.Minute)
 		if history := w.history("job"); !slices.Contains(history, "0s/2 success") {
@@ -74,10 +78,12 @@ func TestGrantBetweenRemoveAndAdd(t *testing.T) {
 				job.Timing.Jitter = core.Disabled
 				mustChange(t, err, s.Add(job))
 				wait := runUntil(t, s, 110*time.Second)
+
 				at(time.Minute + time.Second/2)
 				mustChange(t, s.Remove("job"))
 				at(time.Minute + tt.addAfter)
 				mustChange(t, s.Add(l.job("job", "new", time.Minute)))
+
 				wait()
 				l.check(t, tt.want...)
 			})

@@ -24,6 +24,7 @@ func TestOwnRunSatisfiesRequest(t *testing.T) {
 			job := w.hourlyWithCatchUp()
 			job.Handler = w.working(length)
 			startThree(w, job)
+
 			time.Sleep(30 * time.Minute)
 			w.wantRuns(1, 0)
 			if r := w.namespaceRecord().Value.Requests[0]; !r.SatisfiedByOwnRun() || r.Instance != w.ran()[0].Instance {
@@ -40,6 +41,7 @@ func TestRequestRunsSlotThatNeverRunsByItself(t *testing.T) {
 		job := hourly(w.working(time.Second))
 		job.Timing.CatchUp = core.Disabled
 		startThree(w, job)
+
 		time.Sleep(time.Minute)
 		if run := w.wantRuns(0, 1)[0]; !run.Rerun {
 			t.Errorf("run is %#v", run.Run)
@@ -53,6 +55,7 @@ func TestStopWithdrawsWaitingRequest(t *testing.T) {
 		at(time.Hour + time.Minute)
 		w.submit(0)
 		time.Sleep(time.Minute)
+
 		ok(t, in.Stop(t.Context(), "job", kim))
 		time.Sleep(time.Minute)
 		w.wantRuns(1, 0)

@@ -25,7 +25,8 @@ func (w *world) wantRuns(scheduled, manual int) []ran {
 	all := w.ran()
 	runs := slices.DeleteFunc(slices.Clone(all), func(r ran) bool { return !r.Manual })
 	if len(runs) != manual || len(all)-len(runs) != scheduled {
-		w.t.Fatalf("%d scheduled and %d manual handlers started; want %d and %d; the record is %+v", len(all)-len(runs), len(runs), scheduled, manual, w.namespaceRecord())
+		w.t.Fatalf("%d scheduled and %d manual handlers started; want %d and %d; the record is %+v",
+			len(all)-len(runs), len(runs), scheduled, manual, w.namespaceRecord())
 	}
 	return runs
 }
@@ -38,6 +39,7 @@ func TestRequestIsAManualFirstAttempt(t *testing.T) {
 		}
 		w.pauseNamespace()
 		at(35*time.Minute + time.Second)
+
 		countWrites := func() (n int) {
 			for _, in := range all {
 				n += in.link.called("put namespace")
@@ -45,12 +47,25 @@ func TestRequestIsAManualFirstAttempt(t *testing.T) {
 			return n
 		}
 		before := countWrites()
+
 		w.submit(0)
 		time.Sleep(time.Minute)
-		run, r := w.wantRuns(0, 1)[0], w.namespaceRecord().Value.Requests[0]
-		if run.Attempt != 1 || run.By != "kim: to see" || run.Rerun || run.LogValue().Group()[4].String() != "reason=manual" {
-			t.Errorf("run is %#v", run.Run)
+
+		run := w.wantRuns(0, 1)[0]
+		if run.Attempt != 1 {
+			t.Errorf("Attempt = %d, want 1", run.Attempt)
 		}
+		if want := "kim: to see"; run.By != want {
+			t.Errorf("By = %q, want %q", run.By, want)
+		}
+		if run.Rerun {
+			t.Error("Rerun = true, want false")
+		}
+		if got := run.LogValue().Group()[4].String(); got != "reason=manual" {
+			t.Errorf("the run's fifth log attribute is %q, want reason=manual", got)
+		}
+
+		r := w.namespaceRecord().Value.Requests[0]
 		if r.Outcome != control.Started || r.Slot != run.Slot || r.Instance != run.Instance {
 			t.Errorf("request is %+v; want it started as %#v", r, run.Run)
 		}
@@ -62,11 +77,14 @@ func TestRequestIsAManualFirstAttempt(t *testing.T) {
 
 func TestRequestsForAFastJobRunOnce(t *testing.T) {
 	inControlWorld(t, func(t *testing.T, w *world) {
-		startThree(w, core.Job{Name: "job", Schedule: core.Every(5 * time.Second), Handler: w.working(time.Millisecond), Timing: core.Timing{CatchUp: core.Disabled}})
+		job := core.Job{Name: "job", Schedule: core.Every(5 * time.Second), Handler: w.working(time.Millisecond)}
+		job.Timing.CatchUp = core.Disabled
+		startThree(w, job)
 		for range 24 {
 			time.Sleep(21 * time.Second)
 			w.submit(0)
 		}
+
 		at(40*time.Minute + 4*time.Second)
 		manual := slices.DeleteFunc(w.ran(), func(r ran) bool { return !r.Manual })
 		if len(manual) != 24 {
@@ -93,6 +111,7 @@ func TestRequestKeepsTheScheduledSlot(t *testing.T) {
 				for range 2 {
 					w.start(core.Options{Now: func() time.Time { return time.Now().Add(tt.skew) }}, job)
 				}
+
 				at(time.Hour + 500*time.Millisecond)
 				w.submit(0)
 				at(time.Hour + 5*time.Minute)
@@ -160,6 +179,7 @@ func TestTakeoverKeepsRequesterAndRerunSlot(t *testing.T) {
 			w.pauseNamespace()
 			all := startThree(w, hourly(w.working(5*time.Minute)))
 			time.Sleep(time.Second)
+
 			slot := time.Now()
 			if rerun {
 				slot = midnight.Add(2 * time.Hour)
@@ -167,14 +187,26 @@ func TestTakeoverKeepsRequesterAndRerunSlot(t *testing.T) {
 			} else {
 				ok(t, all[0].RunNow(t.Context(), "job", slot.UnixMilli(), kim))
 			}
+
 			time.Sleep(time.Minute)
 			runner(w, all).kill()
 			time.Sleep(15 * time.Minute)
+
 			for i, r := range w.wantRuns(0, 2) {
-				if r.Attempt != i+1 || r.By != "kim: to see" || r.Rerun != rerun || r.Slot != slot.UnixMilli() || !r.ScheduledAt.Equal(slot) {
-					t.Errorf("attempt %d is %#v; want kim's run of %v", i+1, r.Run, slot)
+				if r.Attempt != i+1 {
+					t.Errorf("Attempt = %d, want %d", r.Attempt, i+1)
+				}
+				if want := "kim: to see"; r.By != want {
+					t.Errorf("attempt %d: By = %q, want %q", i+1, r.By, want)
+				}
+				if r.Rerun != rerun {
+					t.Errorf("attempt %d: Rerun = %t, want %t", i+1, r.Rerun, rerun)
+				}
+				if r.Slot != slot.UnixMilli() || !r.ScheduledAt.Equal(slot) {
+					t.Errorf("attempt %d: Slot = %d and ScheduledAt = %v, want both at %v", i+1, r.Slot, r.ScheduledAt, slot)
 				}
 			}
+
 			history, err := w.st.History(t.Context(), store.HistoryRequest{Job: "job", Limit: 10})
 			ok(t, err)
 			holder := history.Attempts[len(history.Attempts)-1].Instance
@@ -191,18 +223,25 @@ func TestRequestOutcomesMatchTheStore(t *testing.T) {
 	for seed := range uint64(repetitions(10)) {
 		inControlWorld(t, func(t *testing.T, w *world) {
 			rng := rand.New(rand.NewPCG(seed, 1))
-			all := startThree(w, core.Job{Name: "job", Schedule: core.Every(20 * time.Second), Timing: core.Timing{Lease: 6 * time.Second, HistorySize: 1000}, Handler: w.working(3 * time.Second)})
+			job := core.Job{Name: "job", Schedule: core.Every(20 * time.Second), Handler: w.working(3 * time.Second)}
+			job.Timing = core.Timing{Lease: 6 * time.Second, HistorySize: 1000}
+			all := startThree(w, job)
+
+			faults := []fault{whole, whole, cut, mute, hung}
 			for range 100 {
 				time.Sleep(time.Duration(1+rng.IntN(8000)) * time.Millisecond)
-				all[rng.IntN(3)].link.set([]fault{whole, whole, cut, mute, hung}[rng.IntN(5)])
+				in := all[rng.IntN(len(all))]
+				in.link.set(faults[rng.IntN(len(faults))])
 				if n := w.namespaceRecord().Value; n.OpenRequest("job", time.Now().UnixMilli()) == nil {
 					w.submit(0)
 				}
 			}
+
 			for _, in := range all {
 				in.link.set(whole)
 			}
 			time.Sleep(3 * time.Minute)
+
 			h, err := all[0].History(t.Context(), "job", 1000)
 			ok(t, err)
 			h = slices.DeleteFunc(h, func(a store.Attempt) bool { return !a.ByHand || a.Attempt > 1 })

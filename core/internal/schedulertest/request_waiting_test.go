@@ -19,6 +19,7 @@ func TestRequestForAPausedJobWaitsForCapacity(t *testing.T) {
 	inControlWorld(t, func(t *testing.T, w *world) {
 		blocker := core.Job{Name: "blocker", Schedule: core.At(midnight.Add(59 * time.Minute)), Handler: w.working(5 * time.Minute)}
 		in := w.start(core.Options{MaxRuns: 1}, w.hourlyWithCatchUp(), blocker)
+
 		at(time.Hour + 4*time.Second)
 		ok(t, in.Pause(t.Context(), "job", 0, kim))
 		w.submit(0)
@@ -26,6 +27,7 @@ func TestRequestForAPausedJobWaitsForCapacity(t *testing.T) {
 			at(time.Hour + after)
 			w.wantWaitingFor("an instance that is below its MaxRuns")
 		}
+
 		at(time.Hour + 5*time.Minute)
 		w.wantRuns(1, 1)
 	})
@@ -38,6 +40,7 @@ func TestRequestWaitsForARunThatWasHandedOver(t *testing.T) {
 		at(time.Hour + time.Minute)
 		ok(t, first.Pause(t.Context(), "job", 0, kim)) // delays the takeover
 		first.stop()
+
 		w.start(core.Options{}, job)
 		w.submit(0)
 		time.Sleep(time.Minute)

@@ -34,7 +34,8 @@ func TestInstancesFollowAnOlderResumeAll(t *testing.T) {
 	for name, start := range map[string]time.Duration{"running": 20 * time.Minute, "started later": 125 * time.Minute} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				origin, st := time.Now(), model.New(model.Options{})
+				origin := time.Now()
+				st := model.New(model.Options{})
 				var mu sync.Mutex
 				var hours []int
 				s, err := core.New(slowWrites(st), core.Options{Logger: discard})
@@ -47,9 +48,11 @@ func TestInstancesFollowAnOlderResumeAll(t *testing.T) {
 				})
 				job.Timing.CatchUp = 10 * time.Minute
 				ok(t, s.Add(job))
+
 				ok(t, s.PauseAll(t.Context(), 0, kim))
 				time.AfterFunc(90*time.Minute, func() { _, _ = st.Pause(t.Context(), store.PauseRequest{Job: "job", By: "old"}) })
 				time.Sleep(start)
+
 				ctx, cancel := context.WithDeadline(t.Context(), origin.Add(210*time.Minute))
 				defer cancel()
 				ok(t, s.Run(ctx))
@@ -68,8 +71,10 @@ func TestInstanceLogsThatItEndedAPause(t *testing.T) {
 		s, err := core.New(st, core.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		ok(t, err)
 		ok(t, s.Add(hourly(func(context.Context, core.Run) error { return nil })))
+
 		ok(t, s.PauseAll(t.Context(), 0, kim))
 		time.AfterFunc(5*time.Minute, func() { _, _ = st.Pause(t.Context(), store.PauseRequest{Job: "job", By: "old"}) })
+
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
 		ok(t, s.Run(ctx))
@@ -83,17 +88,20 @@ func TestFailedListingsOfMarksBackOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var failing atomic.Bool
 		var listings atomic.Int32
-		s, err := core.New(&wrap.Store{To: model.New(model.Options{}), By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+		failListings := func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 			if req, lists := request.(store.JobsRequest); lists && len(req.Jobs) == 0 && failing.Load() {
 				listings.Add(1)
 				return nil, store.ErrUnavailable
 			}
 			return call(ctx)
-		}}, core.Options{Logger: discard})
+		}
+		s, err := core.New(&wrap.Store{To: model.New(model.Options{}), By: failListings}, core.Options{Logger: discard})
 		ok(t, err)
 		ok(t, s.Add(hourly(func(context.Context, core.Run) error { return nil })))
+
 		ok(t, s.PauseAll(t.Context(), 0, kim))
 		failing.Store(true)
+
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		ok(t, s.Run(ctx))
@@ -105,13 +113,16 @@ func TestFailedListingsOfMarksBackOff(t *testing.T) {
 
 func TestResumeAllLogsThatItCannotCheckTheNamespace(t *testing.T) {
 	var log bytes.Buffer
-	s, err := core.New(&wrap.Store{To: model.New(model.Options{}), By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+	refuseReads := func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 		if _, reads := request.(store.GetControlRequest); reads {
 			return nil, store.ErrUnsupported
 		}
 		return call(ctx)
-	}}, core.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	}
+	st := &wrap.Store{To: model.New(model.Options{}), By: refuseReads}
+	s, err := core.New(st, core.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	ok(t, err)
+
 	ok(t, s.ResumeAll(t.Context(), kim))
 	if !strings.Contains(log.String(), "cannot check the namespace's pause") {
 		t.Errorf("the log lacks the warning:\n%s", &log)

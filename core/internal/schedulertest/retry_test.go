@@ -35,19 +35,22 @@ func TestRetry(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				calls := 0
-				err := core.Retry(test.times, time.Second, func(context.Context, core.Run) error {
+				handler := core.Retry(test.times, time.Second, func(context.Context, core.Run) error {
 					calls++
 					if calls <= test.fails {
 						return test.err
 					}
 					return nil
-				})(t.Context(), core.Run{})
+				})
+
+				err := handler(t.Context(), core.Run{})
 				if calls != test.calls || errors.Is(err, bad) != test.failed {
-					t.Errorf("%d calls, %v", calls, err)
+					t.Errorf("%d calls and the error %v; want %d calls, and failed to be %t", calls, err, test.calls, test.failed)
 				}
 			})
 		})
 	}
+
 	if core.Retry(3, 0, nil) != nil || core.Permanent(nil) != nil {
 		t.Error("Retry with a nil handler and Permanent(nil) must return nil")
 	}
@@ -66,14 +69,17 @@ func TestRetryDelays(t *testing.T) {
 		{math.MaxInt64 / 4, []time.Duration{math.MaxInt64 / 4}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			last, i := time.Now(), -1
-			_ = core.Retry(len(test.want)+1, test.pause, func(context.Context, core.Run) error {
+			last := time.Now()
+			i := -1 // index of the delay before the current call; the first call has none
+			handler := core.Retry(len(test.want)+1, test.pause, func(context.Context, core.Run) error {
 				if took := time.Since(last); i >= 0 && (took > test.want[i] || took < test.want[i]/2) {
 					t.Errorf("pause %v: number %d is %v", test.pause, i+1, took)
 				}
-				last, i = time.Now(), i+1
+				last = time.Now()
+				i++
 				return errors.New("again")
-			})(t.Context(), core.Run{})
+			})
+			_ = handler(t.Context(), core.Run{})
 		})
 	}
 }
@@ -90,17 +96,26 @@ func TestRetryInARun(t *testing.T) {
 			return errors.New("again")
 		}))
 		a := w.start(core.Options{}, job)
+
 		at(time.Hour + 10*time.Minute)
 		a.stop()
 		<-a.err
+
 		for _, run := range runs {
 			if run != runs[0] {
 				t.Errorf("%+v, then %+v", runs[0], run)
 			}
 		}
+
 		h, err := w.st.History(t.Context(), store.HistoryRequest{Job: "job", Limit: 9})
-		if err != nil || len(h.Attempts) != 1 || !h.Attempts[0].HandedOver || len(runs) < 4 {
-			t.Fatalf("%d calls, %+v, %v", len(runs), h.Attempts, err)
+		if err != nil || len(h.Attempts) != 1 {
+			t.Fatalf("history is %+v, %v; want one attempt", h.Attempts, err)
+		}
+		if !h.Attempts[0].HandedOver {
+			t.Errorf("the attempt is %+v, want it handed over", h.Attempts[0])
+		}
+		if len(runs) < 4 {
+			t.Errorf("%d calls, want at least 4", len(runs))
 		}
 		if want := fmt.Sprintf("call %d of 100 failed: again", len(runs)); h.Attempts[0].Error != want {
 			t.Errorf("its error is %q, want %q", h.Attempts[0].Error, want)

@@ -54,6 +54,7 @@ func (w *world) wantRetries(minRetries, maxRetries int) []ran {
 	if n := len(runs) - 1; n < minRetries || n > maxRetries {
 		w.t.Fatalf("%d retries; want %d to %d: %v", n, minRetries, maxRetries, w.history("job"))
 	}
+
 	slot := midnight.Add(retriedSlot)
 	for n, r := range runs {
 		want := core.Run{
@@ -98,16 +99,22 @@ func TestRetriesOutlastAnOutage(t *testing.T) {
 				change(w, &o)
 				job := w.reportJob(30 * time.Minute)
 				all := []*instance{w.start(o, job), w.start(o, job), w.start(o, job)}
+
 				at(retriedSlot + 3*time.Hour)
-				runs, failures := w.wantRetries(5, 6), failuresOf(all)
+				runs := w.wantRetries(5, 6)
+				failures := failuresOf(all)
 				if len(failures) != len(runs)-1 {
 					t.Fatalf("%d of %d runs failed; want all but the last", len(failures), len(runs))
 				}
 				for n, f := range failures {
-					if late := runs[n+1].begin.Sub(f.RetryAt); late < 0 || late > 11*time.Second || f.Err.Error() != errRelayDown.Error() { // a sweep
+					if f.Err.Error() != errRelayDown.Error() {
+						t.Errorf("failure %d: Err = %v, want %v", n, f.Err, errRelayDown)
+					}
+					if late := runs[n+1].begin.Sub(f.RetryAt); late < 0 || late > 11*time.Second { // a sweep
 						t.Errorf("after %+v, the retry started at %v", f, runs[n+1].begin)
 					}
 				}
+
 				for _, in := range all {
 					if skipped, missed := eventsOf[core.Skipped](in), eventsOf[core.Missed](in); len(skipped) > 0 || len(missed) > 0 {
 						t.Errorf("events: %v %v; want none", skipped, missed)
@@ -132,6 +139,7 @@ func TestRetriesEndBeforeTheNextSlot(t *testing.T) {
 			job.Schedule = core.Every(tt.interval)
 			job.Timing.CatchUp = core.Disabled
 			all := startThree(w, job)
+
 			at(retriedSlot + min(tt.interval, 3*time.Hour) - time.Second)
 			runs := w.wantRetries(tt.minRetries, tt.maxRetries)
 			last := len(runs) - 1
@@ -160,6 +168,7 @@ func TestEventsBetweenAFailureAndItsRetry(t *testing.T) {
 			startThree(f.world, f.job)
 		}
 	}
+
 	// pauseFor checks that the retry waits for as long as the pause lasts.
 	pauseFor := func(length time.Duration, pause func(fleet) (resume func())) func(fleet) {
 		return func(f fleet) {
@@ -169,11 +178,16 @@ func TestEventsBetweenAFailureAndItsRetry(t *testing.T) {
 			resume()
 		}
 	}
+
 	pauseJob := func(f fleet) func() {
 		ok(f.t, f.all[0].Pause(f.t.Context(), "job", 0, kim))
 		return func() { ok(f.t, f.all[0].Resume(f.t.Context(), "job", kim)) }
 	}
-	pauseNamespace := func(f fleet) func() { f.pauseNamespace(); return f.resumeNamespace }
+	pauseNamespace := func(f fleet) func() {
+		f.pauseNamespace()
+		return f.resumeNamespace
+	}
+
 	replace := func(change func(*core.Job)) func(fleet) {
 		return func(f fleet) {
 			change(&f.job)
@@ -182,6 +196,7 @@ func TestEventsBetweenAFailureAndItsRetry(t *testing.T) {
 			}
 		}
 	}
+
 	for _, tt := range []struct {
 		name    string
 		event   func(fleet)
@@ -220,16 +235,32 @@ func TestOnlySomeFailuresAreRetried(t *testing.T) {
 		retries int
 	}{
 		{"error", returning(errRelayDown), 1},
-		{"timeout", func(ctx context.Context, _ func()) error { <-ctx.Done(); return nil }, 1},
+		{"timeout", func(ctx context.Context, _ func()) error {
+			<-ctx.Done()
+			return nil
+		}, 1},
 		{"permanent", returning(fmt.Errorf("send: %w", core.Permanent(errRelayDown))), 0},
 		{"permanent and too long to store", returning(core.Permanent(errors.New(strings.Repeat("é", 5000)))), 0},
 		{"permanent, quoting a retry", returning(core.Permanent(errors.New("retry due at 2000-01-02T00:01:00Z, asked by retry 1"))), 0},
-		{"permanent after a timeout", func(ctx context.Context, _ func()) error { <-ctx.Done(); return core.Permanent(ctx.Err()) }, 0},
+		{"permanent after a timeout", func(ctx context.Context, _ func()) error {
+			<-ctx.Done()
+			return core.Permanent(ctx.Err())
+		}, 0},
 		{"quoting the mark", returning(errors.New("not retried: the relay is down")), 0},
 		{"panic", func(context.Context, func()) error { panic("a bug") }, 0},
-		{"stuck", func(context.Context, func()) error { time.Sleep(time.Hour); return errRelayDown }, 0},
-		{"stopped", func(_ context.Context, stop func()) error { stop(); return errRelayDown }, 0},
-		{"stopped after a timeout", func(ctx context.Context, stop func()) error { <-ctx.Done(); stop(); return errRelayDown }, 0},
+		{"stuck", func(context.Context, func()) error {
+			time.Sleep(time.Hour)
+			return errRelayDown
+		}, 0},
+		{"stopped", func(_ context.Context, stop func()) error {
+			stop()
+			return errRelayDown
+		}, 0},
+		{"stopped after a timeout", func(ctx context.Context, stop func()) error {
+			<-ctx.Done()
+			stop()
+			return errRelayDown
+		}, 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			inControlWorld(t, func(t *testing.T, w *world) {
@@ -244,6 +275,7 @@ func TestOnlySomeFailuresAreRetried(t *testing.T) {
 				job.Timeout = time.Minute
 				in := w.start(core.Options{}, job)
 				started <- in
+
 				at(retriedSlot + 3*time.Hour)
 				w.wantRetries(tt.retries, tt.retries)
 				for _, f := range eventsOf[core.Failed](in) {
@@ -285,9 +317,11 @@ func TestTakeoverOfARetryKeepsItsSlotAndNumber(t *testing.T) {
 					return errRelayDown
 				})
 				first := w.start(core.Options{}, job)
+
 				at(retriedSlot + 5*time.Minute)
 				end(first)
 				w.start(core.Options{}, job)
+
 				at(retriedSlot + time.Hour)
 				var got []string
 				for _, r := range w.ran() {
@@ -310,6 +344,7 @@ func TestOneOffJobIsRetriedAndThenLeftAlone(t *testing.T) {
 		in := w.start(core.Options{}, job)
 		at(retriedSlot + 70*time.Minute)
 		w.wantRetries(5, 6)
+
 		before := in.link.called("jobs")
 		at(retriedSlot + 3*time.Hour)
 		if n := in.link.called("jobs") - before; n > 0 {
@@ -337,7 +372,8 @@ func TestManyJobsAreRetriedWithFewQueries(t *testing.T) {
 	const jobCount, failingCount = 1200, 240 // more jobs than one query has
 	inControlWorld(t, func(t *testing.T, w *world) {
 		var mu sync.Mutex
-		calls, succeeded := map[string]int{}, 0
+		calls := map[string]int{}
+		succeeded := 0
 		jobs := make([]core.Job, jobCount)
 		for i := range jobs {
 			jobs[i] = w.retriedJob(func(_ context.Context, run core.Run) error {
@@ -347,6 +383,7 @@ func TestManyJobsAreRetriedWithFewQueries(t *testing.T) {
 				if calls[run.Job] != run.Retry+1 {
 					t.Errorf("call %d of the job is %#v", calls[run.Job], run)
 				}
+
 				if i < failingCount && since(time.Now()) < retriedSlot+10*time.Minute {
 					return errRelayDown
 				}
@@ -355,14 +392,22 @@ func TestManyJobsAreRetriedWithFewQueries(t *testing.T) {
 			})
 			jobs[i].Name = fmt.Sprint("tenants/", i)
 		}
+
 		in := w.start(core.Options{}, jobs...)
 		w.start(core.Options{}, jobs...)
 		at(retriedSlot + 30*time.Minute)
+
 		mu.Lock()
 		defer mu.Unlock()
-		if queries, sweeps := in.link.called("jobs"), 31*6; succeeded != jobCount || queries > sweeps || in.link.called("history") > 0 {
-			t.Errorf("%d of %d jobs succeeded, with %d jobs queries in %d sweeps, and %d history reads",
-				succeeded, jobCount, queries, sweeps, in.link.called("history"))
+		if succeeded != jobCount {
+			t.Errorf("%d jobs succeeded, want %d", succeeded, jobCount)
+		}
+		const sweeps = 31 * 6 // one every 10 s for 31 minutes
+		if queries := in.link.called("jobs"); queries > sweeps {
+			t.Errorf("%d jobs queries in %d sweeps, want at most one per sweep", queries, sweeps)
+		}
+		if n := in.link.called("history"); n > 0 {
+			t.Errorf("%d history reads, want none", n)
 		}
 	})
 }

@@ -25,6 +25,7 @@ func TestRunNow(t *testing.T) {
 			job := hourly(w.working(time.Second))
 			a := w.start(core.Options{Instance: "a"}, job)
 			b := w.start(core.Options{Instance: "b"}, job)
+
 			at(10 * time.Minute)
 			slot := time.Now().UnixMilli()
 			both := make(chan error, 2)
@@ -38,17 +39,37 @@ func TestRunNow(t *testing.T) {
 			time.Sleep(time.Second) // it has ended
 			ok(t, a.RunNow(t.Context(), "job", slot, kim))
 			ok(t, b.RunNow(t.Context(), "job", slot, kim))
-			if runs := w.ran(); len(runs) != 1 || runs[0].Instance != "a" || runs[0].Slot != slot || runs[0].Attempt != 1 || runs[0].By != "kim: to see" {
-				t.Fatalf("%+v", runs)
+
+			runs := w.ran()
+			if len(runs) != 1 {
+				t.Fatalf("runs are %+v, want one", runs)
 			}
+			run := runs[0]
+			if run.Instance != "a" {
+				t.Errorf("Instance = %q, want a", run.Instance)
+			}
+			if run.Slot != slot || run.Attempt != 1 {
+				t.Errorf("ran attempt %d of slot %d, want attempt 1 of slot %d", run.Attempt, run.Slot, slot)
+			}
+			if want := "kim: to see"; run.By != want {
+				t.Errorf("By = %q, want %q", run.By, want)
+			}
+
 			h, err := w.st.History(t.Context(), store.HistoryRequest{Job: "job", Limit: 9})
-			if err != nil || len(h.Attempts) != 1 || !h.Attempts[0].ByHand || h.Attempts[0].Instance != "a, asked by kim: to see" {
-				t.Errorf("history is %+v, %v", h.Attempts, err)
+			if err != nil || len(h.Attempts) != 1 {
+				t.Fatalf("history is %+v, %v; want one attempt", h.Attempts, err)
 			}
+			if !h.Attempts[0].ByHand {
+				t.Error("in the history, ByHand = false, want true")
+			}
+			if got, want := h.Attempts[0].Instance, "a, asked by kim: to see"; got != want {
+				t.Errorf("in the history, Instance = %q, want %q", got, want)
+			}
+
 			ok(t, b.RunNow(t.Context(), "job", 0, kim))
 			at(time.Hour + time.Minute)
 			if runs := w.ran(); len(runs) != 3 || since(runs[2].ScheduledAt) != time.Hour {
-				t.Errorf("%+v", runs)
+				t.Errorf("runs are %+v, want two manual runs and then the slot of 01:00", runs)
 			}
 		})
 	}
@@ -62,6 +83,7 @@ func TestRunNowIsRefused(t *testing.T) {
 		job := hourly(w.working(time.Minute))
 		a := w.start(core.Options{Instance: "a", MaxRuns: 1}, job, named(job, "other"))
 		b := w.start(core.Options{Instance: "b"}, job)
+
 		at(10 * time.Minute)
 		wantError(t, b.RunNow(t.Context(), "other", 0, kim), core.ErrUnknownJob, `job "other"`)
 		wantError(t, b.RunNow(t.Context(), "job", 0, core.By{}), store.ErrInvalid, "by is empty")
@@ -71,11 +93,14 @@ func TestRunNowIsRefused(t *testing.T) {
 
 		ok(t, a.RunNow(t.Context(), "job", 0, kim))
 		time.Sleep(10 * time.Second)
-		wantError(t, b.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, `the job is already running: "a, asked by kim: to see" holds slot 2000-01-01T00:10:00`, "of the lease left; wait for that run to end, or stop it")
+		wantError(t, b.RunNow(t.Context(), "job", 0, kim), core.ErrRefused,
+			`the job is already running: "a, asked by kim: to see" holds slot 2000-01-01T00:10:00`,
+			"of the lease left; wait for that run to end, or stop it")
 		wantError(t, a.RunNow(t.Context(), "other", 0, kim), core.ErrRefused, "MaxRuns is 1")
 		before := time.Now().Add(-20 * time.Second).UnixMilli()
 		time.Sleep(time.Minute)
-		wantError(t, b.RunNow(t.Context(), "job", before, kim), core.ErrRefused, "a newer slot of the job has run since the request was made; send a new request")
+		wantError(t, b.RunNow(t.Context(), "job", before, kim), core.ErrRefused,
+			"a newer slot of the job has run since the request was made; send a new request")
 
 		b.link.set(cut)
 		wantError(t, b.RunNow(t.Context(), "job", 0, kim), store.ErrNotApplied, "cut")
@@ -84,8 +109,9 @@ func TestRunNowIsRefused(t *testing.T) {
 		b.stop()
 		<-b.err
 		wantError(t, b.RunNow(t.Context(), "job", 0, kim), core.ErrStopped)
+
 		if runs := w.ran(); len(runs) != 1 {
-			t.Errorf("%+v", runs)
+			t.Errorf("runs are %+v, want only that of the accepted request", runs)
 		}
 		if s := append(eventsOf[core.Skipped](a), eventsOf[core.Skipped](b)...); len(s) > 0 {
 			t.Errorf("refused requests were reported as skipped slots: %+v", s)
@@ -105,6 +131,7 @@ func TestRunNowResponseLost(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		at(6 * time.Minute)
 		a := w.start(core.Options{Instance: "a"}, hourly(w.working(time.Second)))
+
 		at(10 * time.Minute)
 		a.link.set(mute)
 		slot := time.Now().UnixMilli()
@@ -113,11 +140,12 @@ func TestRunNowResponseLost(t *testing.T) {
 		err := a.RunNow(ctx, "job", slot, kim)
 		wantError(t, err, store.ErrUnknown, "may still start", "retry with the same slot")
 		wantError(t, a.RunNow(t.Context(), "job", slot, kim), store.ErrUnknown)
+
 		a.link.set(whole)
 		ok(t, a.RunNow(t.Context(), "job", slot, kim))
 		time.Sleep(time.Minute)
 		if runs := w.ran(); len(runs) != 1 || runs[0].Slot != slot {
-			t.Errorf("%+v", runs)
+			t.Errorf("runs are %+v, want one of slot %d", runs, slot)
 		}
 	})
 }
@@ -130,12 +158,15 @@ func TestRunNowWithWrongClocks(t *testing.T) {
 			w := newWorld(t, model.Options{})
 			at(2*time.Hour + 6*time.Minute)
 			a := w.start(core.Options{Now: func() time.Time { return time.Now().Add(by) }}, hourly(w.working(time.Second)))
+
 			at(2*time.Hour + 10*time.Minute)
-			if err := a.RunNow(t.Context(), "job", 0, kim); by.Abs() < time.Minute {
+			err := a.RunNow(t.Context(), "job", 0, kim)
+			if by.Abs() < time.Minute {
 				ok(t, err)
 			} else {
 				wantError(t, err, core.ErrRefused, "this instance's clock is 1h", "synchronize the clocks")
 			}
+
 			a.stop()
 			<-a.err
 		})
@@ -153,6 +184,7 @@ func TestRunNowBesideACrashedRun(t *testing.T) {
 		b := w.start(core.Options{Instance: "b"}, job)
 		ok(t, a.RunNow(t.Context(), "job", 0, kim))
 		ok(t, a.Stop(t.Context(), "job", kim))
+
 		at(time.Hour + time.Minute)
 		runner, other := a, b
 		if len(eventsOf[core.Started](b)) > 0 {
@@ -160,8 +192,10 @@ func TestRunNowBesideACrashedRun(t *testing.T) {
 		}
 		ok(t, other.Pause(t.Context(), "job", 0, kim))
 		runner.kill()
+
 		at(time.Hour + 5*time.Minute)
-		wantError(t, other.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "the run of slot 2000-01-01T01:00:00Z is waiting for a takeover", "stop that run first")
+		wantError(t, other.RunNow(t.Context(), "job", 0, kim), core.ErrRefused,
+			"the run of slot 2000-01-01T01:00:00Z is waiting for a takeover", "stop that run first")
 		ok(t, other.Stop(t.Context(), "job", kim))
 		time.Sleep(10 * time.Second)
 		ok(t, other.RunNow(t.Context(), "job", 0, kim))
@@ -177,8 +211,10 @@ func TestRunNowInTheJitter(t *testing.T) {
 		job := hourly(w.working(0))
 		job.Timing.Jitter = 30 * time.Second
 		a := w.start(core.Options{}, job)
+
 		at(time.Hour + time.Millisecond)
 		wantError(t, a.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "the job's scheduled slot is being claimed")
+
 		at(time.Hour + time.Minute)
 		ok(t, a.RunNow(t.Context(), "job", 0, kim))
 		at(time.Hour + 2*time.Minute)
@@ -203,14 +239,19 @@ func TestRunNowResultsMatchTheStore(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 1))
 			w := newWorld(t, model.Options{})
 			at(time.Minute + time.Second)
-			job := core.Job{Name: "job", Schedule: core.Every(20 * time.Second), Timing: core.Timing{Lease: 6 * time.Second}, Handler: w.working(3 * time.Second)}
+			job := core.Job{Name: "job", Schedule: core.Every(20 * time.Second), Handler: w.working(3 * time.Second)}
+			job.Timing.Lease = 6 * time.Second
 			all := []*instance{w.start(core.Options{MaxRuns: 1}, job), w.start(core.Options{}, job), w.start(core.Options{}, job)}
+
 			const clicks = 40
 			answers := make(chan runNowResult, clicks)
+			faults := []fault{whole, whole, whole, cut, mute}
 			var slots []int64
 			for range clicks {
 				time.Sleep(time.Duration(rng.IntN(8000)) * time.Millisecond)
-				all[rng.IntN(3)].link.set([]fault{whole, whole, whole, cut, mute}[rng.IntN(5)])
+				affected := all[rng.IntN(len(all))]
+				affected.link.set(faults[rng.IntN(len(faults))])
+
 				slot := time.Now().UnixMilli()
 				if len(slots) > 0 && rng.IntN(3) == 0 {
 					slot = slots[len(slots)-1] // repeat the previous request
@@ -223,10 +264,12 @@ func TestRunNowResultsMatchTheStore(t *testing.T) {
 					answers <- runNowResult{slot, in.RunNow(ctx, "job", slot, kim)}
 				}()
 			}
+
 			for _, in := range all {
 				in.link.set(whole)
 			}
 			time.Sleep(5 * time.Minute)
+
 			type attempt struct {
 				slot   int64
 				number int
@@ -237,14 +280,17 @@ func TestRunNowResultsMatchTheStore(t *testing.T) {
 				if begun[a] {
 					t.Errorf("seed %d: run %+v started twice", seed, a)
 				}
-				begun[a], has[r.Slot] = true, true
+				begun[a] = true
+				has[r.Slot] = true
 			}
+
 			granted := map[int64]bool{} // includes grants whose response did not arrive before a newer slot was due
 			h, err := w.st.History(t.Context(), store.HistoryRequest{Job: "job", Limit: 1000})
 			ok(t, err)
 			for _, a := range h.Attempts {
 				granted[a.Slot] = true
 			}
+
 			maybe := map[int64]bool{} // slots for which RunNow returned success or an unknown outcome
 			var heard []runNowResult
 			for range clicks {
@@ -252,6 +298,7 @@ func TestRunNowResultsMatchTheStore(t *testing.T) {
 				heard = append(heard, c)
 				maybe[c.slot] = maybe[c.slot] || c.err == nil || errors.Is(c.err, store.ErrUnknown)
 			}
+
 			for _, c := range heard {
 				if c.err == nil && !granted[c.slot] {
 					t.Errorf("seed %d: slot %d has no run, but RunNow succeeded", seed, c.slot)

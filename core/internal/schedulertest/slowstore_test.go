@@ -31,6 +31,7 @@ func (b *serialStore) turn(ctx context.Context) error {
 	b.free = b.free.Add(b.cost)
 	at := b.free
 	b.mu.Unlock()
+
 	select {
 	case <-time.After(time.Until(at)):
 		return nil
@@ -71,6 +72,7 @@ func TestFastJobsOnASlowStore(t *testing.T) {
 		var ran atomic.Int32
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error, 2)
+
 		for range cap(ended) {
 			s, err := core.New(st, core.Options{Logger: discard})
 			if err != nil {
@@ -84,10 +86,12 @@ func TestFastJobsOnASlowStore(t *testing.T) {
 			}
 			go func() { ended <- s.Run(ctx) }()
 		}
+
 		time.Sleep(slots*10*time.Second - time.Second)
 		if got := ran.Load(); got != jobs*slots {
 			t.Errorf("%d runs, want %d", got, jobs*slots)
 		}
+
 		stop()
 		ok(t, errors.Join(<-ended, <-ended))
 	})

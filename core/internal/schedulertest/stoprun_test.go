@@ -24,20 +24,36 @@ func TestStop(t *testing.T) {
 		a := w.start(core.Options{}, job)
 		b := w.start(core.Options{}, job)
 		wantError(t, a.Stop(t.Context(), "job", kim), core.ErrRefused, "the job has no unfinished run")
+
 		for i, from := range []*instance{a, b} {
 			ok(t, a.RunNow(t.Context(), "job", 0, kim))
 			time.Sleep(time.Minute)
 			stopped := time.Now()
 			ok(t, from.Stop(t.Context(), "job", kim))
 			time.Sleep(time.Minute)
+
 			r := w.ran()[i]
-			if took := r.end.Sub(stopped); !errors.Is(r.cause, core.ErrLost) || took > 6*time.Second || (from == a && took > 100*time.Millisecond) {
-				t.Errorf("%+v after %v", r, took)
+			if !errors.Is(r.cause, core.ErrLost) {
+				t.Errorf("run %d was cancelled with %v, want ErrLost", i, r.cause)
+			}
+			limit := 6 * time.Second
+			if from == a { // the holder
+				limit = 100 * time.Millisecond
+			}
+			if took := r.end.Sub(stopped); took > limit {
+				t.Errorf("run %d ended %v after Stop, want at most %v", i, took, limit)
 			}
 		}
+
 		h, err := w.st.History(t.Context(), store.HistoryRequest{Job: "job", Limit: 9})
-		if err != nil || len(h.Attempts) != 2 || h.Attempts[0].Status != store.StatusInterrupted || h.Attempts[0].Error != "stopped by kim: to see" {
-			t.Errorf("history is %+v, %v", h.Attempts, err)
+		if err != nil || len(h.Attempts) != 2 {
+			t.Fatalf("history is %+v, %v; want 2 attempts", h.Attempts, err)
+		}
+		if got := h.Attempts[0].Status; got != store.StatusInterrupted {
+			t.Errorf("Status = %v, want %v", got, store.StatusInterrupted)
+		}
+		if got, want := h.Attempts[0].Error, "stopped by kim: to see"; got != want {
+			t.Errorf("Error = %q, want %q", got, want)
 		}
 	})
 }
@@ -105,6 +121,7 @@ func TestStopErrorClasses(t *testing.T) {
 				ok(t, err)
 				return ans.Runs
 			}
+
 			if c.ended {
 				st.ended = crash()
 				_, err := store.EndRun(t.Context(), w.st, st.ended[0], "lee", "closed")
@@ -114,9 +131,11 @@ func TestStopErrorClasses(t *testing.T) {
 			if c.crashed {
 				crash()
 			}
+
 			var log strings.Builder
 			s, err := core.New(st, core.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 			ok(t, err)
+
 			err = s.Stop(t.Context(), "job", kim)
 			if !errors.Is(err, c.want) || errors.Is(err, store.ErrUnknown) {
 				t.Errorf("%s: Stop = %v; want %v and no unknown outcome", name, err, c.want)

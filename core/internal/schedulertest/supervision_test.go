@@ -21,13 +21,15 @@ import (
 func newSupervisedWorld(t *testing.T, o model.Options) (*world, func() []supervision.Kind) {
 	w := newWorld(t, o)
 	var kinds []supervision.Kind
-	w.withControl, w.mode = true, &supervision.Mode{Notify: func(n supervision.Notice) {
+	w.withControl = true
+	w.mode = &supervision.Mode{Notify: func(n supervision.Notice) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if n.Kind != supervision.Granted {
 			kinds = append(kinds, n.Kind)
 		}
 	}}
+
 	return w, func() []supervision.Kind {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -67,8 +69,9 @@ func TestSupervisedHandlerWithoutLease(t *testing.T) {
 			change: func(j *core.Job) { j.Timing.MaxAttempts = 2 }},
 		"timeout in an outage": {work: 20 * minute, back: 10 * minute, end: 5 * minute, cause: core.ErrTimeout, notices: kinds{supervision.TimedOut},
 			change: func(j *core.Job) { j.Timeout = 5 * minute }},
-		"closed":                      {work: 20 * minute, back: 10 * minute, peer: true, end: 20 * minute, notices: kinds{supervision.Died}},
-		"closed, until the next slot": {work: 70 * minute, back: 10 * minute, peer: true, end: 60 * minute, cause: core.ErrLost, notices: kinds{supervision.Died}},
+		"closed": {work: 20 * minute, back: 10 * minute, peer: true, end: 20 * minute, notices: kinds{supervision.Died}},
+		"closed, until the next slot": {work: 70 * minute, back: 10 * minute, peer: true, end: 60 * minute,
+			cause: core.ErrLost, notices: kinds{supervision.Died}},
 		"closed, then timeout": {work: 20 * minute, back: 10 * minute, peer: true, end: 12 * minute, cause: core.ErrTimeout, notices: kinds{supervision.Died},
 			change: func(j *core.Job) { j.Timeout = 12 * minute }},
 		"closed, then shutdown": {work: 20 * minute, back: 10 * minute, peer: true, end: 16 * minute, cause: core.ErrStopped, notices: kinds{supervision.Died},
@@ -91,6 +94,7 @@ func TestSupervisedHandlerWithoutLease(t *testing.T) {
 					c.change(&job)
 				}
 				holder := w.start(core.Options{Grace: minute}, job)
+
 				sleepUntil(minute)
 				var peer *instance
 				if c.peer {
@@ -98,6 +102,7 @@ func TestSupervisedHandlerWithoutLease(t *testing.T) {
 				}
 				holder.link.set(cut)
 				time.AfterFunc(c.back-minute, func() { holder.link.set(whole) })
+
 				sleepUntil(5 * minute)
 				if c.cutOff != nil {
 					c.cutOff(t, holder, peer)
@@ -106,10 +111,12 @@ func TestSupervisedHandlerWithoutLease(t *testing.T) {
 				if c.connected != nil {
 					c.connected(t, holder, peer)
 				}
+
 				sleepUntil(59 * minute)
 				if !slices.Equal(notices(), c.notices) {
 					t.Errorf("notices %v, want %v", notices(), c.notices)
 				}
+
 				sleepUntil(75 * minute)
 				run := w.ran()[0]
 				if end := since(run.end); end < c.end || end > c.end+15*second || !errors.Is(run.cause, c.cause) {
@@ -130,10 +137,12 @@ func TestSupervisedStopReachesARunThatAPeerClosed(t *testing.T) {
 		other := command(w.working(20 * time.Minute))
 		other.Name = "other"
 		holder := w.start(core.Options{}, job)
+
 		sleepUntil(time.Minute)
 		peer := w.start(core.Options{}, job, other)
 		holder.link.set(cut)
 		time.Sleep(time.Second) // a read that is in flight must not see the cancellation
+
 		unfinished, err := w.st.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"job"}})
 		ok(t, err)
 		// The operator stalls after it has stored the cancellation, so that the peer closes the run.
@@ -142,6 +151,7 @@ func TestSupervisedStopReachesARunThatAPeerClosed(t *testing.T) {
 			t.Errorf("Cancel returned %+v and %v, want a stopped run without a lease", res, err)
 		}
 		ok(t, peer.Stop(t.Context(), "other", kim)) // drops the cancellations that are no longer needed
+
 		sleepUntil(10 * time.Minute)
 		holder.link.set(whole)
 		sleepUntil(25 * time.Minute)
@@ -162,12 +172,15 @@ func TestSupervisedRunWaitsForTheHandlerThatLostItsLease(t *testing.T) {
 			return ctx.Err()
 		})
 		holder := w.start(core.Options{}, job)
+
 		sleepUntil(time.Minute)
 		peer := w.start(core.Options{}, job)
 		holder.link.set(cut)
+
 		sleepUntil(5 * time.Minute)
 		peer.stop()
 		holder.link.set(whole)
+
 		sleepUntil(61 * time.Minute)
 		if runs := w.ran(); len(runs) != 2 || !runs[1].begin.Equal(runs[0].end) {
 			t.Errorf("want a second run that starts when the first has ended: %+v", runs)
@@ -187,10 +200,12 @@ func TestSupervisedStuckHandlerKeepsItsLeaseUntilShutdown(t *testing.T) {
 		holder := w.start(core.Options{Grace: time.Minute}, job)
 		sleepUntil(time.Minute)
 		w.start(core.Options{}, job)
+
 		sleepUntil(150 * time.Minute)
 		if runs, stuck := len(w.ran()), len(eventsOf[core.Stuck](holder)); runs != 1 || stuck != 1 {
 			t.Errorf("%d runs and %d Stuck events, want one of each", runs, stuck)
 		}
+
 		holder.stop()
 		if err := <-holder.err; !errors.Is(err, core.ErrHandlerStuck) || since(time.Now()).Round(time.Second) != 151*time.Minute {
 			t.Errorf("Run returned %v at %v, want ErrHandlerStuck at the end of the grace period", err, since(time.Now()))
@@ -213,6 +228,7 @@ func TestSupervisedCrashIsNoticedOnce(t *testing.T) {
 			for range 3 {
 				w.start(core.Options{}, job)
 			}
+
 			holder.link.setFor(cut, "claim")
 			sleepUntil(65 * time.Minute) // with OverlapAllow, the crashed run is no longer the newest
 			holder.kill()
@@ -231,6 +247,7 @@ func TestSupervisedFailureOnClaimOnlyStoreIsNoticedDuringAnOutage(t *testing.T) 
 			time.Sleep(10 * time.Minute)
 			return errors.New("exit status 1")
 		}))
+
 		sleepUntil(61 * time.Minute)
 		before := len(notices())
 		holder.link.set(cut)
@@ -254,6 +271,7 @@ func TestSupervisedResultIsLoggedOnceIfTheStoreIsUnreachable(t *testing.T) {
 				time.Sleep(work)
 				return errors.New("exit status 4")
 			})))
+
 			ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), supervision.Key{}, supervision.Mode{}), 10*time.Minute)
 			defer cancel()
 			ok(t, s.Run(ctx))
@@ -276,6 +294,7 @@ func TestSupervisedShutdownDuringAnOutageEndsInTime(t *testing.T) {
 			})
 			job.Timing.StopTimeout = stopTimeout
 			holder := w.start(core.Options{Grace: grace}, job)
+
 			sleepUntil(time.Minute)
 			holder.link.set(outage)
 			start := time.Now()

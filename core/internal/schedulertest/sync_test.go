@@ -63,6 +63,7 @@ func TestSyncAppliesTheValidJobs(t *testing.T) {
 			jobs = append(jobs, l.job(name, "old", time.Minute))
 		}
 		mustChange(t, in.Sync("t/", jobs))
+
 		at(time.Second)
 		noHandler := l.job("t/nil", "new", time.Minute)
 		noHandler.Handler = nil
@@ -76,14 +77,20 @@ func TestSyncAppliesTheValidJobs(t *testing.T) {
 				t.Errorf("Sync returned %v, want an error with %s", err, want)
 			}
 		}
+
 		at(70 * time.Second)
 		l.check(t, "other old 1m0s", "t/added new 1m0s", "t/changed new 50s", "t/invalid old 1m0s", "t/nil old 1m0s", "t/same new 1m0s", "t/twice old 1m0s")
-		if added, removed := eventsOf[core.Added](in), eventsOf[core.Removed](in); len(added) != 8 || !slices.Equal(removed, []core.Removed{{Job: "t/gone"}}) {
-			t.Errorf("events are %v and %v, want 8 jobs added and t/gone removed", added, removed)
+		if added := eventsOf[core.Added](in); len(added) != 8 {
+			t.Errorf("Added events = %v, want 8", added)
 		}
+		if removed := eventsOf[core.Removed](in); !slices.Equal(removed, []core.Removed{{Job: "t/gone"}}) {
+			t.Errorf("Removed events = %v, want only t/gone", removed)
+		}
+
 		if err := in.Replace(l.job("t/gone", "new", time.Minute)); !errors.Is(err, core.ErrUnknownJob) {
 			t.Errorf("Replace of a removed job returned %v, want ErrUnknownJob", err)
 		}
+
 		in.stop()
 		<-in.err
 		if err := in.Sync("t/", nil); !errors.Is(err, core.ErrStopped) {
@@ -98,7 +105,9 @@ func TestSyncAppliesStartAndEnd(t *testing.T) {
 		in := newWorld(t, model.Options{}).start(core.Options{})
 		jobs := []core.Job{l.job("end", "v", time.Minute), l.job("start", "v", time.Minute)}
 		mustChange(t, in.Sync("", jobs))
-		jobs[0].End, jobs[1].Start = midnight.Add(90*time.Second), midnight.Add(90*time.Second)
+
+		jobs[0].End = midnight.Add(90 * time.Second)
+		jobs[1].Start = midnight.Add(90 * time.Second)
 		mustChange(t, in.Sync("", jobs))
 		at(130 * time.Second)
 		l.check(t, "end v 1m0s", "start v 2m0s")
@@ -126,9 +135,15 @@ func runUntil(t *testing.T, s *core.Scheduler, end time.Duration) (wait func()) 
 
 func TestChangesRunADueSlotOnce(t *testing.T) {
 	changes := map[string]func(*core.Scheduler, core.Job) error{
-		"unchanged":      func(s *core.Scheduler, j core.Job) error { return s.Sync("", []core.Job{j}) },
-		"new schedule":   func(s *core.Scheduler, j core.Job) error { j.Schedule = core.Every(time.Hour); return s.Replace(j) },
-		"new timing":     func(s *core.Scheduler, j core.Job) error { j.Timing.Lease = 20 * time.Second; return s.Replace(j) },
+		"unchanged": func(s *core.Scheduler, j core.Job) error { return s.Sync("", []core.Job{j}) },
+		"new schedule": func(s *core.Scheduler, j core.Job) error {
+			j.Schedule = core.Every(time.Hour)
+			return s.Replace(j)
+		},
+		"new timing": func(s *core.Scheduler, j core.Job) error {
+			j.Timing.Lease = 20 * time.Second
+			return s.Replace(j)
+		},
 		"remove and add": func(s *core.Scheduler, j core.Job) error { return errors.Join(s.Remove(j.Name), s.Add(j)) },
 	}
 	moments := map[string]struct{ jitter, after time.Duration }{
@@ -136,6 +151,7 @@ func TestChangesRunADueSlotOnce(t *testing.T) {
 		"during the claim": {core.Disabled, time.Second / 2},
 		"after the run":    {core.Disabled, 2 * time.Second},
 	}
+
 	for kind, claimOnly := range map[string]*model.ClaimOnly{"lease": nil, "claim-only": {}} {
 		for name, change := range changes {
 			for when, moment := range moments {
@@ -147,6 +163,7 @@ func TestChangesRunADueSlotOnce(t *testing.T) {
 						job.Timing.Jitter = moment.jitter
 						mustChange(t, err, s.Add(job))
 						wait := runUntil(t, s, 110*time.Second)
+
 						at(time.Minute + moment.after)
 						mustChange(t, change(s, job))
 						wait()
@@ -172,6 +189,7 @@ func TestSyncBeforeRunAndWithoutStore(t *testing.T) {
 			if jobs := s.Jobs(); len(jobs) != 2 || jobs[1].Schedule != "every 50s" {
 				t.Errorf("Jobs returned %v, want a, and b with its new schedule", jobs)
 			}
+
 			wait := runUntil(t, s, 70*time.Second)
 			at(10 * time.Second)
 			st.there.Store(true)
@@ -197,6 +215,7 @@ func TestConcurrentSyncsApplyOneWholeList(t *testing.T) {
 			})
 		}
 		wg.Wait()
+
 		if jobs := in.Jobs(); len(jobs) != 2 || jobs[0].Schedule != jobs[1].Schedule {
 			t.Errorf("Jobs returned %v, want the two jobs of one list", jobs)
 		}
@@ -209,8 +228,10 @@ func TestReplaceRegistersTheNewDefinition(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		w.withControl = true
 		in := w.start(core.Options{}, l.job("job", "v", time.Hour))
+
 		at(5 * time.Second)
 		mustChange(t, in.Replace(l.job("job", "v", 2*time.Hour)))
+
 		at(10 * time.Second)
 		ans, err := w.st.GetControl(t.Context(), store.GetControlRequest{Keys: []string{control.JobKey("job")}})
 		if err != nil || len(ans.Records) != 1 || !strings.Contains(string(ans.Records[0].Value), "every 2h") {
@@ -229,6 +250,7 @@ func TestSyncAppliesANewOffsetOfTheSameZoneName(t *testing.T) {
 			job.Schedule = schedule
 			mustChange(t, err, in.Sync("", []core.Job{job}))
 		}
+
 		at(3 * time.Hour)
 		l.check(t, "job v 1h0m0s")
 	})
@@ -267,6 +289,7 @@ func TestSyncAppliesANewFingerprintOfACustomSchedule(t *testing.T) {
 			job.Schedule = exceptHoliday{job.Schedule, midnight.Add(holiday)}
 			mustChange(t, in.Sync("", []core.Job{job}))
 		}
+
 		at(3*time.Hour + time.Minute)
 		l.check(t, "job v 1h0m0s", "job v 2h0m0s")
 	})

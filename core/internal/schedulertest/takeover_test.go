@@ -16,11 +16,16 @@ import (
 // Each of twenty released runs must restart within two heartbeats, and each of twenty runs whose
 // holder is killed within the lease plus two heartbeats.
 func TestShortHeartbeats(t *testing.T) {
-	for _, timing := range []core.Timing{{Lease: 2 * time.Second, Heartbeat: 200 * time.Millisecond}, {Lease: 10 * time.Second, Heartbeat: 100 * time.Millisecond}, {}} {
+	for _, timing := range []core.Timing{
+		{Lease: 2 * time.Second, Heartbeat: 200 * time.Millisecond},
+		{Lease: 10 * time.Second, Heartbeat: 100 * time.Millisecond},
+		{},
+	} {
 		beat, lease := timing.Heartbeat, timing.Lease
 		if beat == 0 {
 			beat, lease = theBeat, theLease
 		}
+
 		for end, bound := range map[string]time.Duration{"stop": 2 * beat, "kill": lease + 2*beat} {
 			t.Run(fmt.Sprint(beat, " ", end), func(t *testing.T) {
 				var worst time.Duration
@@ -49,13 +54,17 @@ func takeoverDelay(t *testing.T, timing core.Timing, end string, i int) time.Dur
 	job.Timing = timing
 	at(time.Hour - time.Second)
 	all := startThree(w, job)
+
 	at(time.Hour + 20*time.Second + time.Duration(i)*37*time.Millisecond)
-	from, n := time.Now(), len(w.ran())
-	if in := runner(w, all); end == "stop" {
+	from := time.Now()
+	n := len(w.ran())
+	in := runner(w, all)
+	if end == "stop" {
 		in.stop()
 	} else {
 		in.kill()
 	}
+
 	at(time.Hour + time.Minute)
 	runs := w.ran()
 	if len(runs) != n+1 {
@@ -75,6 +84,7 @@ func TestStandbyRecallsAtItsJobsHeartbeat(t *testing.T) {
 		fast.Timing.Heartbeat = 100 * time.Millisecond
 		a := w.start(core.Options{}, long, fast)
 		b := w.start(core.Options{}, long, fast)
+
 		at(time.Hour + time.Minute)
 		before := a.link.called("recall") + b.link.called("recall")
 		time.Sleep(10 * time.Minute)
@@ -100,22 +110,26 @@ func TestHandedOverFromOutside(t *testing.T) {
 				all[i] = named(job, fmt.Sprint("job", i))
 			}
 			a := w.start(core.Options{}, all...)
+
 			at(10 * time.Minute)
 			before := a.link.total()
 			at(50 * time.Minute)
 			if calls := a.link.total() - before; (calls+20)/40 != 6 { // give or take one
 				t.Errorf("%d jobs: an idle instance calls the store %d times in 40 minutes", jobs, calls)
 			}
+
 			for range 20 {
 				asked := time.Now()
 				req := store.JobState{}.ByHand("job0", asked.UnixMilli(), 0, "kim")
 				if ans, err := store.HandOver(t.Context(), w.st, req); err != nil || ans.Verdict != store.VerdictWon {
-					t.Fatal(ans, err)
+					t.Fatalf("HandOver returned %+v, %v; want a grant", ans, err)
 				}
+
 				time.Sleep(13 * time.Second)
 				runs := w.ran()
 				if last := runs[len(runs)-1]; last.Slot != req.Slot || last.begin.Sub(asked) > 10*time.Second+500*time.Millisecond {
-					t.Errorf("%d jobs: %v after the hand-over, the last run to start was %+v; want the handed-over run within 10.5 s", jobs, last.begin.Sub(asked), last)
+					t.Errorf("%d jobs: %v after the hand-over, the last run to start was %+v; want the handed-over run within 10.5 s",
+						jobs, last.begin.Sub(asked), last)
 				}
 			}
 		})

@@ -38,7 +38,10 @@ func (e *nilError) Error() string { return e.text }
 // slowError is an error whose Error method is slow.
 type slowError struct{ delay time.Duration }
 
-func (e slowError) Error() string { time.Sleep(e.delay); return "slow" }
+func (e slowError) Error() string {
+	time.Sleep(e.delay)
+	return "slow"
+}
 
 // misbehavingError is an error whose methods panic or are slow.
 type misbehavingError struct {
@@ -55,12 +58,20 @@ func (e misbehavingError) misbehave(what string) {
 	}
 }
 
-func (e misbehavingError) Error() string { e.misbehave("Error"); return "no answer" }
+func (e misbehavingError) Error() string {
+	e.misbehave("Error")
+	return "no answer"
+}
+
 func (e misbehavingError) Is(target error) bool {
 	e.misbehave("Is")
 	return target == store.ErrNotApplied
 }
-func (e misbehavingError) Unwrap() error { e.misbehave("Unwrap"); return nil }
+
+func (e misbehavingError) Unwrap() error {
+	e.misbehave("Unwrap")
+	return nil
+}
 
 // badJobStore returns an error for the job named "bad".
 type badJobStore struct {
@@ -86,8 +97,13 @@ func (s badJobStore) History(ctx context.Context, q store.HistoryRequest) (store
 // goroutine.
 func TestStoreErrorMethodsAreIsolated(t *testing.T) {
 	for name, err := range map[string]error{
-		"nil pointer": (*nilError)(nil), "Error panics": misbehavingError{"Error", 0}, "Is panics": misbehavingError{"Is", 0}, "Unwrap panics": misbehavingError{"Unwrap", 0},
-		"Error is slow": misbehavingError{"Error", 3 * time.Second}, "Is is slow": misbehavingError{"Is", time.Second}, "Unwrap is slow": misbehavingError{"Unwrap", 2 * time.Second},
+		"nil pointer":    (*nilError)(nil),
+		"Error panics":   misbehavingError{what: "Error"},
+		"Is panics":      misbehavingError{what: "Is"},
+		"Unwrap panics":  misbehavingError{what: "Unwrap"},
+		"Error is slow":  misbehavingError{what: "Error", delay: 3 * time.Second},
+		"Is is slow":     misbehavingError{what: "Is", delay: time.Second},
+		"Unwrap is slow": misbehavingError{what: "Unwrap", delay: 2 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -96,15 +112,21 @@ func TestStoreErrorMethodsAreIsolated(t *testing.T) {
 				if e != nil {
 					t.Fatal(e)
 				}
+
 				ticks := 0
 				for job, handler := range map[string]core.Handler{
-					"bad":  func(context.Context, core.Run) error { return nil },
-					"good": func(context.Context, core.Run) error { ticks++; return nil },
+					"bad": func(context.Context, core.Run) error { return nil },
+					"good": func(context.Context, core.Run) error {
+						ticks++
+						return nil
+					},
 				} {
-					if err := s.Add(core.Job{Name: job, Schedule: core.Every(time.Second), Handler: handler, Timing: core.Timing{Jitter: core.Disabled, Lease: 30 * time.Second}}); err != nil {
+					timing := core.Timing{Jitter: core.Disabled, Lease: 30 * time.Second}
+					if err := s.Add(core.Job{Name: job, Schedule: core.Every(time.Second), Handler: handler, Timing: timing}); err != nil {
 						t.Fatal(err)
 					}
 				}
+
 				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second+500*time.Millisecond)
 				defer cancel()
 				if err := s.Run(ctx); err != nil {
@@ -113,6 +135,7 @@ func TestStoreErrorMethodsAreIsolated(t *testing.T) {
 				if ticks < 10 {
 					t.Errorf("the other job, which is due every second, ran %d times in 10 s", ticks)
 				}
+
 				skips := 0
 				for _, e := range rec.all {
 					if e, ok := e.(core.Skipped); ok && e.Job == "bad" && e.Err != nil {
@@ -149,6 +172,7 @@ func TestHandlerErrorMethodsAreIsolated(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				first := true
 				err = s.Add(core.Job{Name: "bad", Schedule: core.Every(time.Minute), Handler: func(context.Context, core.Run) error {
 					if first {
@@ -160,6 +184,7 @@ func TestHandlerErrorMethodsAreIsolated(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				ticks := 0
 				err = s.Add(core.Job{Name: "good", Schedule: core.Every(time.Second), Handler: func(context.Context, core.Run) error {
 					ticks++
@@ -168,6 +193,7 @@ func TestHandlerErrorMethodsAreIsolated(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 				defer cancel()
 				if err := s.Run(ctx); err != nil {
@@ -176,6 +202,7 @@ func TestHandlerErrorMethodsAreIsolated(t *testing.T) {
 				if ticks < 88 {
 					t.Errorf("the other job, which is due every second, ran %d times in 90 s", ticks)
 				}
+
 				var failed []core.Failed
 				for _, e := range rec.all {
 					if e, ok := e.(core.Failed); ok {
@@ -222,6 +249,7 @@ func TestScheduleThatPanics(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				runs := map[string]int{}
 				var mu sync.Mutex
 				count := func(_ context.Context, run core.Run) error {
@@ -238,29 +266,30 @@ func TestScheduleThatPanics(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
+
 				// Prev is called at the start, and again after slots were skipped, as they are
 				// here.
 				go func() {
 					time.Sleep(20 * time.Second)
-					if err := s.Add(core.Job{Name: "late", Schedule: panickingSchedule{
-						Schedule: core.Every(time.Second),
-						method:   method,
-						from:     time.Now().Add(-time.Hour),
-					}, Handler: count}); err != nil {
+					schedule := panickingSchedule{Schedule: core.Every(time.Second), method: method, from: time.Now().Add(-time.Hour)}
+					if err := s.Add(core.Job{Name: "late", Schedule: schedule, Handler: count}); err != nil {
 						t.Error(err)
 					}
 				}()
+
 				ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 				defer cancel()
 				if err := s.Run(ctx); err != nil {
 					t.Error(err)
 				}
+
 				if runs["good"] < 58 {
 					t.Errorf("the other job, which is due every second, ran %d times in 60 s", runs["good"])
 				}
 				if method == "Next" && (runs["bad"] < 8 || runs["bad"] > 12) {
 					t.Errorf("the job ran %d times; its schedule breaks after 10 s", runs["bad"])
 				}
+
 				broken := map[string]int{}
 				for _, e := range rec.all {
 					if e, ok := e.(core.ScheduleBroken); ok {
@@ -299,11 +328,13 @@ func TestPanickingLoggerStopsNothing(t *testing.T) {
 		if err := s.Add(core.Job{Name: "tick", Schedule: core.Every(time.Second), Handler: func(context.Context, core.Run) error { return nil }}); err != nil {
 			t.Fatal(err)
 		}
+
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		if err := s.Run(ctx); err != nil {
 			t.Error(err)
 		}
+
 		n := 0
 		for _, e := range rec.all {
 			if _, ok := e.(core.Succeeded); ok {
@@ -322,6 +353,7 @@ func TestAddAfterTheEndIsRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		wg.Go(func() {
@@ -332,6 +364,7 @@ func TestAddAfterTheEndIsRefused(t *testing.T) {
 		time.Sleep(time.Second)
 		cancel()
 		wg.Wait()
+
 		err = s.Add(core.Job{Name: "late", Schedule: core.Every(time.Second), Handler: func(context.Context, core.Run) error { return nil }})
 		if !errors.Is(err, core.ErrStopped) {
 			t.Errorf("Add after the end: %v, want ErrStopped", err)
@@ -345,6 +378,7 @@ func TestNilsAreErrors(t *testing.T) {
 	if _, err := core.New(nilStore, core.Options{}); err == nil {
 		t.Error("New accepted an interface that holds a nil store")
 	}
+
 	s, err := core.New(coretest.NewStore(store.KindLease), core.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -407,6 +441,7 @@ func TestStoreThatDoesNotAnswerItsCaller(t *testing.T) {
 						t.Errorf("%s took %v, want %v", call, took, hangs)
 					}
 				}
+
 				began := time.Now()
 				_, err := core.New(st, core.Options{})
 				check("New", began, err, 10*time.Second)

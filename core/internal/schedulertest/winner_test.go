@@ -22,6 +22,7 @@ func wins(t *testing.T, ahead [3]time.Duration) (n [3]int) {
 				Timing: core.Timing{CatchUp: core.Disabled},
 			})
 		}
+
 		at(30_000*time.Second + 5*time.Second)
 		ran := map[int64]int{}
 		for _, r := range w.ran() {
@@ -32,6 +33,7 @@ func wins(t *testing.T, ahead [3]time.Duration) (n [3]int) {
 				t.Errorf("slot %v ran %d times", slot, n)
 			}
 		}
+
 		for i, in := range all {
 			n[i] = len(eventsOf[core.Succeeded](in))
 			if s := eventsOf[core.Skipped](in); len(s) > 0 {
@@ -46,10 +48,12 @@ func wins(t *testing.T, ahead [3]time.Duration) (n [3]int) {
 // random winners, the statistic exceeds 27.6 once in a million runs (2 degrees of freedom).
 func TestWinnerIsNearlyRandom(t *testing.T) {
 	skipStatisticsIfReduced(t)
-	n, chi := wins(t, [3]time.Duration{}), 0.0
+	n := wins(t, [3]time.Duration{})
+	chi := 0.0
 	for _, won := range n {
 		chi += float64((won-1000)*(won-1000)) / 1000
 	}
+
 	t.Logf("wins %v, chi-square %.2f", n, chi)
 	if chi > 27.6 {
 		t.Errorf("wins per instance %v are not uniform: chi-square is %.1f", n, chi)
@@ -77,6 +81,6 @@ func TestSkewedClocks(t *testing.T) {
 	// The instance that is behind always claims last. The one that is ahead has no advantage: it
 	// wins half of the 3000 slots, within six standard deviations.
 	if n[0] > 1 || n[2] < 1336 || n[2] > 1664 {
-		t.Errorf("wins %v", n)
+		t.Errorf("wins %v; want at most 1 for the first instance, and 1336 to 1664 for the last", n)
 	}
 }

@@ -74,6 +74,7 @@ func (w *world) start(o core.Options, jobs ...core.Job) *instance {
 	if w.withControl {
 		st = controlLink{in.link}
 	}
+
 	s, err := core.New(st, o)
 	if err != nil {
 		w.t.Fatal(err)
@@ -84,6 +85,7 @@ func (w *world) start(o core.Options, jobs ...core.Job) *instance {
 			w.t.Fatal(err)
 		}
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	if w.mode != nil {
 		ctx = context.WithValue(ctx, supervision.Key{}, *w.mode)
@@ -124,16 +126,16 @@ func (in *instance) kill() {
 }
 
 // working returns a handler that runs for the given time unless it is cancelled.
-func (in *world) working(d time.Duration) core.Handler {
+func (w *world) working(d time.Duration) core.Handler {
 	return func(ctx context.Context, run core.Run) error {
-		i := in.began(run)
+		i := w.began(run)
 		var err error
 		select {
 		case <-time.After(d):
 		case <-ctx.Done():
 			err = context.Cause(ctx)
 		}
-		in.ended(i, err)
+		w.ended(i, err)
 		return err
 	}
 }
@@ -148,7 +150,8 @@ func (w *world) began(run core.Run) int {
 func (w *world) ended(i int, cause error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.runs[i].end, w.runs[i].cause = time.Now(), cause
+	w.runs[i].end = time.Now()
+	w.runs[i].cause = cause
 }
 
 func (w *world) ran() []ran {
@@ -165,6 +168,7 @@ func (w *world) history(job string) []string {
 	if err != nil {
 		w.t.Fatal(err)
 	}
+
 	var lines []string
 	for i := len(ans.Attempts) - 1; i >= 0; i-- {
 		a := ans.Attempts[i]
