@@ -22,6 +22,7 @@ func TestCallsAreGroupedByTimeout(t *testing.T) {
 		unknown := 0
 		answers := map[time.Duration]int{} // by the group's timeout
 		hangs := make(chan struct{})
+
 		send := Bind(q, func(ctx context.Context, timeout time.Duration) (int, error) {
 			asked.Add(1)
 			<-ctx.Done()
@@ -36,6 +37,7 @@ func TestCallsAreGroupedByTimeout(t *testing.T) {
 				unknown++
 			}
 		})
+
 		for range each {
 			for _, timeout := range []time.Duration{time.Second, 2 * time.Second} {
 				send(timeout, timeout, timeout)
@@ -44,12 +46,14 @@ func TestCallsAreGroupedByTimeout(t *testing.T) {
 		if len(q.groups) != 2 {
 			t.Errorf("got %d groups of pending calls; want 2, one per timeout", len(q.groups))
 		}
+
 		time.Sleep(5 * time.Second) // a slow turn does not shorten the timeouts of its calls
 		begin = time.Now()
 		q.Start(t.Context())
 		if len(q.groups) != 0 {
 			t.Error("started calls are still pending, so the next loop iteration would start them again")
 		}
+
 		for _, want := range []struct {
 			after    time.Duration
 			one, two int
@@ -68,6 +72,7 @@ func TestCallsAreGroupedByTimeout(t *testing.T) {
 		if asked.Load() != 2*each || unknown != 2*each {
 			t.Errorf("%d calls, %d unknown; want %d", asked.Load(), unknown, 2*each)
 		}
+
 		close(hangs)
 		q.calls.Wait()
 		if late := len(responses); late != 0 {

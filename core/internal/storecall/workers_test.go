@@ -44,6 +44,7 @@ func TestWorkers(t *testing.T) {
 							c.ends(i, blocked)
 						}))
 					}
+
 					go w.work()
 					synctest.Wait()
 					for i := range ran {
@@ -72,6 +73,7 @@ func TestWorkersAreFew(t *testing.T) {
 			done.Done()
 		}))
 	}
+
 	go w.work()
 	done.Wait()
 	if got := most.Load(); got > calls/10 { // usually a few; more only if the operating system deschedules a worker
