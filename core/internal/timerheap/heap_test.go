@@ -25,6 +25,7 @@ func TestHeapMatchesSortedSlice(t *testing.T) {
 		for i := range items {
 			items[i] = &testItem{at: -1}
 		}
+
 		var in []*testItem // by due time
 		for step := range 2000 {
 			item := items[rnd.IntN(len(items))]
@@ -52,6 +53,7 @@ func TestHeapMatchesSortedSlice(t *testing.T) {
 					in = slices.DeleteFunc(in, func(o *testItem) bool { return o == got })
 				}
 			}
+
 			slices.SortStableFunc(in, func(a, b *testItem) int { return int(a.due - b.due) })
 			checkHeap(t, &h, in)
 		}
@@ -63,16 +65,31 @@ func checkHeap(t *testing.T, h *Heap[*testItem, int64], in []*testItem) {
 	if h.Len() != len(in) {
 		t.Fatalf("%d items, want %d", h.Len(), len(in))
 	}
-	if due, ok := h.NextDue(); ok != (len(in) > 0) || (ok && due != in[0].due) {
-		t.Fatalf("NextDue returned %d, %v", due, ok)
+	due, ok := h.NextDue()
+	if want := len(in) > 0; ok != want {
+		t.Fatalf("NextDue found an item: %t, want %t", ok, want)
 	}
+	if ok && due != in[0].due {
+		t.Fatalf("NextDue returned %d, want %d", due, in[0].due)
+	}
+
 	for i := root; i < len(h.heap); i++ {
 		x := h.heap[i]
 		item := h.items[x.handle]
-		if item == nil || item.at != x.handle || h.where[x.handle] != int32(i) || x.due != item.due {
-			t.Fatalf("heap entry %+v at index %d belongs to item %+v, whose recorded index is %d", x, i, item, h.where[x.handle])
+		if item == nil {
+			t.Fatalf("heap entry %d has the handle %d, which belongs to no item", i, x.handle)
+		}
+		if item.at != x.handle {
+			t.Fatalf("the item of heap entry %d has the handle %d, want %d", i, item.at, x.handle)
+		}
+		if got := h.where[x.handle]; got != int32(i) {
+			t.Fatalf("the recorded index of handle %d is %d, want %d", x.handle, got, i)
+		}
+		if x.due != item.due {
+			t.Fatalf("heap entry %d is due at %d, want its item's time, %d", i, x.due, item.due)
 		}
 	}
+
 	if len(h.items) != h.Len()+len(h.free) {
 		t.Fatalf("%d handles for %d items, and %d free", len(h.items), h.Len(), len(h.free))
 	}
@@ -85,6 +102,7 @@ func TestHeapDoesNotAllocate(t *testing.T) {
 		items[i].at = -1
 		h.Set(&items[i], int64(i))
 	}
+
 	due := int64(len(items))
 	allocs := testing.AllocsPerRun(1000, func() {
 		item, _ := h.PeekDue(due)
@@ -107,6 +125,7 @@ func TestSeedOrdersTiesFairly(t *testing.T) {
 	for range items {
 		jobs = append(jobs, &testItem{at: -1})
 	}
+
 	for slot := range int64(items * each) {
 		for _, j := range jobs {
 			h.Set(j, slot*int64(time.Second))
@@ -114,6 +133,7 @@ func TestSeedOrdersTiesFairly(t *testing.T) {
 		j, _ := h.PeekDue(math.MaxInt64)
 		first[j]++
 	}
+
 	for i, j := range jobs {
 		if n := first[j]; n < each-58 || n > each+58 {
 			t.Errorf("item %d was first %d times; want about %d", i, n, each)
