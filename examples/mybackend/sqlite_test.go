@@ -24,6 +24,7 @@ func openFile(t *testing.T, path string, create bool) (record.Store, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s, _, err := open(t.Context(), cfg)
 	if err == nil {
 		t.Cleanup(func() { s.(database).Close() })
@@ -54,10 +55,16 @@ func TestOnlyMissingStoreIsReportedAsMissing(t *testing.T) {
 	if err := os.WriteFile(text, []byte("not a database"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		path            string
 		create, missing bool
-	}{{filepath.Join(dir, "new"), false, true}, {withoutTable, false, true}, {text, false, false}, {filepath.Join(dir, "no", "directory"), true, false}} {
+	}{
+		{path: filepath.Join(dir, "new"), missing: true},
+		{path: withoutTable, missing: true},
+		{path: text},
+		{path: filepath.Join(dir, "no", "directory"), create: true},
+	} {
 		if _, err := openFile(t, c.path, c.create); err == nil || strings.Contains(err.Error(), "create=false") != c.missing {
 			t.Errorf("%+v: got the error %v", c, err)
 		}
@@ -80,13 +87,18 @@ func TestFailedStepWritesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for key, decideErr := range map[string]error{"rejected": nil, "b": errors.New("no decision")} {
 		err := s.Step(t.Context(), nil, nil, func([]record.Record, int64) ([]record.Record, error) {
 			return []record.Record{{Key: key, Data: []byte("1")}, {Key: "a", Data: []byte("1")}}, decideErr
 		})
+		if err == nil {
+			t.Errorf("key %s: Step succeeded, want an error", key)
+		}
+
 		var rows int
-		if countErr := db.QueryRow(`SELECT count(*) FROM anarchon`).Scan(&rows); err == nil || countErr != nil || rows > 0 {
-			t.Errorf("key %s: got %v and %d rows (%v); want an error and no rows", key, err, rows, countErr)
+		if err := db.QueryRow(`SELECT count(*) FROM anarchon`).Scan(&rows); err != nil || rows > 0 {
+			t.Errorf("key %s: got %d rows (%v), want none", key, rows, err)
 		}
 	}
 }
@@ -99,6 +111,7 @@ func TestFailedReadReturnsError(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, from := range []string{"a", "b"} {
 		if found, _, err := s.Read(t.Context(), []record.Range{{From: from, To: "z", Limit: 9}}); err == nil {
 			t.Errorf("from %s: got %q and no error", from, found)

@@ -39,6 +39,7 @@ func TestThreeReplicas(t *testing.T) {
 		t.Cleanup(func() { _ = cmd.Wait() }) // the test's context kills the process
 		replicas[cmd.Process.Pid] = cmd
 	}
+
 	await.Until(t, "three schedulers to start", func() bool {
 		return strings.Count(readOutput(t, output), "scheduler running") == 3
 	})
@@ -57,6 +58,7 @@ func TestThreeReplicas(t *testing.T) {
 		t.Fatal(err)
 	}
 	delete(replicas, killed.pid)
+
 	await.Until(t, "another replica to finish the run", func() bool {
 		return slices.ContainsFunc(readProgress(t, output), func(p progress) bool {
 			return p.slot == killed.slot && p.attempt > killed.attempt && p.state == "finished"
@@ -77,6 +79,7 @@ func TestThreeReplicas(t *testing.T) {
 func checkNoRepeats(t *testing.T, output *os.File) {
 	t.Helper()
 	t.Logf("output of the replicas:\n%s", readOutput(t, output))
+
 	seen := map[progress]bool{}
 	for _, p := range readProgress(t, output) {
 		p.pid = 0

@@ -64,6 +64,7 @@ func TestOncePerReleaseIsMissedWithDefaultCatchUp(t *testing.T) {
 		job := oncePerRelease(time.Now().Add(-time.Hour), n.handler(time.Second))
 		job.Timing = core.Timing{}
 		start(t, newScheduler(t, mem), job)
+
 		for _, wait := range []time.Duration{time.Hour, 6 * day} {
 			time.Sleep(wait)
 			if ran, found := n.slots("Jan2"), findings(t, mem); ran != "" || len(found) != 1 || found[0].Cause != overview.Missed {
@@ -78,6 +79,7 @@ func TestRunNowAtStartRunsOnEveryReplicaDuringPause(t *testing.T) {
 		mem := coretest.NewStore(store.KindLease)
 		var n recorder
 		time.Sleep(time.Hour)
+
 		for i := range 3 {
 			s := newScheduler(t, mem)
 			start(t, s, core.Job{Name: "cleanup", Schedule: core.Every(day), Handler: n.handler(time.Second)})
@@ -87,6 +89,7 @@ func TestRunNowAtStartRunsOnEveryReplicaDuringPause(t *testing.T) {
 			must(t, s.RunNow(t.Context(), "cleanup", 0, operator))
 			time.Sleep(time.Minute)
 		}
+
 		if got, want := n.slots("15:04"), "01:00 01:01 01:02"; got != want {
 			t.Errorf("ran %q, want %q", got, want)
 		}

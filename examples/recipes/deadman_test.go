@@ -30,6 +30,12 @@ func (m fakeMonitor) RoundTrip(req *http.Request) (*http.Response, error) {
 
 func TestDeadMansSwitch(t *testing.T) {
 	succeed := func(context.Context, core.Run) error { return nil }
+	fail := func(context.Context, core.Run) error { return errors.New("no space left") }
+	hang := func(ctx context.Context, _ core.Run) error {
+		<-ctx.Done()
+		return nil
+	}
+
 	for name, c := range map[string]struct {
 		handler          core.Handler
 		url, log         string
@@ -38,15 +44,16 @@ func TestDeadMansSwitch(t *testing.T) {
 		"success":      {succeed, "http://monitor.test/up", "", 1, 1},
 		"no URL":       {succeed, "", "", 0, 1},
 		"monitor down": {succeed, "http://monitor.test/down", "502 Bad Gateway", 1, 1},
-		"failure":      {func(context.Context, core.Run) error { return errors.New("no space left") }, "http://monitor.test/up", "", 0, 0},
-		"timeout":      {func(ctx context.Context, _ core.Run) error { <-ctx.Done(); return nil }, "http://monitor.test/up", "", 0, 0},
+		"failure":      {fail, "http://monitor.test/up", "", 0, 0},
+		"timeout":      {hang, "http://monitor.test/up", "", 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				monitor := make(fakeMonitor, 10)
 				var log strings.Builder
 				succeeded := 0
-				middleware := deadMansSwitch(&http.Client{Transport: monitor}, map[string]string{"backup": c.url}, slog.New(slog.NewTextHandler(&log, nil)))
+				logger := slog.New(slog.NewTextHandler(&log, nil))
+				middleware := deadMansSwitch(&http.Client{Transport: monitor}, map[string]string{"backup": c.url}, logger)
 				s, err := core.New(coretest.NewStore(store.KindLease), core.Options{
 					Logger:     slog.New(slog.DiscardHandler),
 					Middleware: []func(core.Handler) core.Handler{middleware},
@@ -59,16 +66,17 @@ func TestDeadMansSwitch(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				time.Sleep(30 * time.Minute) // virtual time starts at midnight; make that slot too old for catch-up
 				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 				defer cancel()
-				if err := errors.Join(s.Add(core.Job{Name: "backup", Schedule: core.Every(time.Hour), Timeout: time.Minute, Handler: c.handler}), s.Run(ctx)); err != nil {
-					t.Fatal(err)
-				}
+				must(t, s.Add(core.Job{Name: "backup", Schedule: core.Every(time.Hour), Timeout: time.Minute, Handler: c.handler}))
+				must(t, s.Run(ctx))
+
 				if len(monitor) != c.pings || succeeded != c.succeeded {
 					t.Errorf("%d pings and %d successful runs, want %d and %d", len(monitor), succeeded, c.pings, c.succeeded)
 				}
-				if got := log.String(); !strings.Contains(got, c.log) || c.log == "" && got != "" {
+				if got := log.String(); !strings.Contains(got, c.log) || (c.log == "" && got != "") {
 					t.Errorf("log = %q, want %q", got, c.log)
 				}
 			})

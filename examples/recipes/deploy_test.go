@@ -52,6 +52,7 @@ func TestRollingDeploy(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
+
 					ctx, cancel := context.WithCancel(t.Context())
 					ended := make(chan error, 1)
 					go func() { ended <- sched.Run(ctx) }()
@@ -62,9 +63,11 @@ func TestRollingDeploy(t *testing.T) {
 						}
 					}
 				}
+
 				time.Sleep(10 * time.Minute) // virtual time starts at midnight; make that slot too old for catch-up
 				stops := []func(){start(0), start(1), start(2)}
 				time.Sleep(51 * time.Minute)
+
 				old := map[int]bool{0: true, 1: true, 2: true}
 				on := <-runner
 				for len(old) > 0 {
@@ -73,22 +76,27 @@ func TestRollingDeploy(t *testing.T) {
 							on = i
 						}
 					}
+
 					delete(old, on)
 					stops[on]()
 					time.Sleep(20 * time.Second) // startup time of the replacement
 					stops[on] = start(on + 3)
 					time.Sleep(time.Minute)
+
 					select {
 					case on = <-runner:
 					default:
 					}
 				}
+
 				time.Sleep(25 * time.Minute)
 				for _, stop := range stops {
 					stop()
 				}
+
 				if starts < c.minStarts || starts > c.maxStarts || succeeded != c.succeeded {
-					t.Errorf("started %d times and succeeded %d times; want %d to %d starts and %d successes", starts, succeeded, c.minStarts, c.maxStarts, c.succeeded)
+					t.Errorf("started %d times and succeeded %d times; want %d to %d starts and %d successes",
+						starts, succeeded, c.minStarts, c.maxStarts, c.succeeded)
 				}
 			})
 		})
@@ -102,6 +110,7 @@ func TestServiceContextDuringGrace(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s, err := core.New(coretest.NewStore(store.KindLease), unhurried)
 			must(t, err)
+
 			service, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			must(t, s.Add(core.Job{Name: "index", Schedule: core.Every(time.Hour), Handler: func(ctx context.Context, _ core.Run) error {
@@ -112,11 +121,14 @@ func TestServiceContextDuringGrace(t *testing.T) {
 				return ctx.Err()
 			}}))
 			must(t, s.Run(service))
+
 			history, err := s.History(t.Context(), "index", 10)
 			if err != nil || len(history) != 1 || history[0].Status != want {
 				t.Errorf("uses the service's context: %v; got history %+v and error %v, want one attempt that is %v", usesService, history, err, want)
 			}
-			if unfinished, err := s.Store().Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"index"}}); err != nil || (len(unfinished.Runs) == 0) != usesService {
+
+			unfinished, err := s.Store().Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"index"}})
+			if err != nil || (len(unfinished.Runs) == 0) != usesService {
 				t.Errorf("uses the service's context: %v; got unfinished runs %+v and error %v", usesService, unfinished.Runs, err)
 			}
 		})

@@ -25,6 +25,7 @@ func TestEachSlotAfterDowntime(t *testing.T) {
 			stop := start(t, s, billing(s, first, n.handler(time.Second)))
 			time.Sleep(150 * time.Minute)
 			stop()
+
 			if got := n.slots("2"); got != want {
 				t.Fatalf("billed the days %q, want %q", got, want)
 			}
@@ -39,10 +40,12 @@ func TestEachSlotReplaysPausedSlots(t *testing.T) {
 		s := newScheduler(t, coretest.NewStore(store.KindLease))
 		start(t, s, billing(s, time.Now(), n.handler(time.Second)))
 		time.Sleep(150 * time.Minute)
+
 		must(t, s.Pause(t.Context(), "billing", 2*day, operator))
 		time.Sleep(2*day - time.Minute)
 		during := n.slots("2")
 		time.Sleep(day)
+
 		if after := n.slots("2"); during != "1" || after != "1 2 3 4" {
 			t.Errorf("billed the days %q until the pause ended and %q in all, want 1 and 1 2 3 4", during, after)
 		}
@@ -67,10 +70,12 @@ func TestEachSlotRetries(t *testing.T) {
 			})
 			job.Timing.HistorySize = historySize
 			start(t, s, job)
+
 			time.Sleep(3*day - 30*time.Minute)
 			if found := findings(t, mem); failures.Load() < 2*11 || len(found) != 1 || found[0].Cause != overview.Failed {
 				t.Errorf("got %d failures and findings %+v, want ten retries a day or more, and a failed job", failures.Load(), found)
 			}
+
 			time.Sleep(3 * time.Hour)
 			if got := n.slots("2"); got != want {
 				t.Errorf("with HistorySize %d: billed the days %q, want %q", historySize, got, want)
@@ -100,12 +105,16 @@ func TestEachSlotManualRuns(t *testing.T) {
 		s, first := newScheduler(t, coretest.NewStore(store.KindLease)), time.Now()
 		job := billing(s, first, n.handler(time.Second))
 		job.Timing.CatchUp = core.Disabled
+
 		time.Sleep(day + 30*time.Minute)
 		start(t, s, job)
+
 		must(t, s.RunNow(t.Context(), job.Name, 0, operator))
 		time.Sleep(time.Minute)
+
 		must(t, job.Handler(t.Context(), core.Run{Job: job.Name, ScheduledAt: first.UTC().Add(day), Manual: true, Rerun: true}))
 		time.Sleep(day)
+
 		if got, want := n.slots("2"), "1 2 2 1 2 3"; got != want {
 			t.Errorf("billed the days %q, want %q", got, want)
 		}

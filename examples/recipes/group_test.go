@@ -26,6 +26,7 @@ func TestHeavyScheduler(t *testing.T) {
 				start(t, s)
 				start(t, newScheduler(t, mem), core.Job{Name: "mail", Schedule: core.Every(time.Hour), Handler: light.handler(time.Second)})
 			}
+
 			time.Sleep(210 * time.Minute)
 			synctest.Wait()
 			if len(heavy.runs) != 3 || heavy.peak != replicas || len(light.runs) != 4 {

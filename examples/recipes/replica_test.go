@@ -37,6 +37,7 @@ func start(t *testing.T, s *core.Scheduler, jobs ...core.Job) (stop func()) {
 	for _, job := range jobs {
 		must(t, s.Add(job))
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() {
@@ -45,7 +46,11 @@ func start(t *testing.T, s *core.Scheduler, jobs ...core.Job) (stop func()) {
 			t.Error(err)
 		}
 	}()
-	stop = func() { cancel(); <-ended }
+
+	stop = func() {
+		cancel()
+		<-ended
+	}
 	t.Cleanup(stop)
 	return stop
 }
@@ -62,6 +67,7 @@ func findings(t *testing.T, st store.Store) []overview.Finding {
 func (n *recorder) slots(layout string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	var slots []string
 	for _, run := range n.runs {
 		slots = append(slots, run.ScheduledAt.Format(layout))

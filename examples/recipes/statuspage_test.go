@@ -20,11 +20,13 @@ func TestShowJobs(t *testing.T) {
 	if err := s.Add(sideBySide(func(_ context.Context, _ core.Run) error { return nil })); err != nil {
 		t.Fatal(err)
 	}
+
 	mux := http.NewServeMux()
 	showJobs(mux, s, func(r *http.Request) (string, bool) {
 		user, _, _ := r.BasicAuth()
 		return user, user == "kim"
 	})
+
 	for _, c := range []struct {
 		user         string
 		sees, pauses bool
@@ -34,8 +36,13 @@ func TestShowJobs(t *testing.T) {
 			r.SetBasicAuth(c.user, "")
 		}
 		mux.ServeHTTP(w, r)
-		if text := w.Body.String(); strings.Contains(text, "probe") != c.sees || strings.Contains(text, "Pause all") != c.pauses {
-			t.Errorf("%q: %d\n%s", c.user, w.Code, text)
+
+		text := w.Body.String()
+		if sees := strings.Contains(text, "probe"); sees != c.sees {
+			t.Errorf("user %q sees the job: %v, want %v; status %d\n%s", c.user, sees, c.sees, w.Code, text)
+		}
+		if pauses := strings.Contains(text, "Pause all"); pauses != c.pauses {
+			t.Errorf("user %q can pause: %v, want %v; status %d\n%s", c.user, pauses, c.pauses, w.Code, text)
 		}
 	}
 }

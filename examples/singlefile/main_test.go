@@ -16,11 +16,18 @@ import (
 // TestOneFileIsEnough checks that the binary, alone in an empty directory, connects to a real Redis
 // server and exits cleanly on SIGTERM.
 func TestOneFileIsEnough(t *testing.T) {
-	c := containertest.Start(t, containers.Spec{Image: "redis-8.6", Port: 6379, Command: []string{"redis-server", "--protected-mode", "no", "--appendonly", "yes"}, Ready: "Ready to accept connections"})
+	c := containertest.Start(t, containers.Spec{
+		Image:   "redis-8.6",
+		Port:    6379,
+		Command: []string{"redis-server", "--protected-mode", "no", "--appendonly", "yes"},
+		Ready:   "Ready to accept connections",
+	})
+
 	cmd := exec.Command(proc.Program{Package: "."}.Build(t, "service"))
 	cmd.Dir = filepath.Dir(cmd.Path)
 	cmd.Env = append(os.Environ(), "REDIS_URL=redis://"+c.Addr())
 	service := proc.Start(t, cmd)
+
 	service.Await("the scheduler to register its job", func() bool {
 		keys, err := c.Exec(t.Context(), "redis-cli", "keys", "*")
 		if err != nil {
@@ -28,6 +35,7 @@ func TestOneFileIsEnough(t *testing.T) {
 		}
 		return strings.Contains(keys, "control:job")
 	})
+
 	service.Signal(syscall.SIGTERM)
 	service.AwaitSuccess()
 }

@@ -25,6 +25,7 @@ func readDashboard(t *testing.T) []panel {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var d struct{ Panels []panel }
 	if err := json.Unmarshal(b, &d); err != nil {
 		t.Fatal(err)
@@ -47,6 +48,7 @@ func TestDashboardMatchesExportedMetrics(t *testing.T) {
 			t.Errorf("panels %q and %q have the same id, %d", other, p.Title, p.ID)
 		}
 		ids[p.ID] = p.Title
+
 		for x := p.GridPos.X; x < p.GridPos.X+p.GridPos.W; x++ {
 			for y := p.GridPos.Y; y < p.GridPos.Y+p.GridPos.H; y++ {
 				if other, taken := places[[2]int{x, y}]; taken {
@@ -55,6 +57,7 @@ func TestDashboardMatchesExportedMetrics(t *testing.T) {
 				places[[2]int{x, y}] = p.Title
 			}
 		}
+
 		if p.Type != "row" && len(p.Targets) == 0 {
 			t.Errorf("panel %q has no query", p.Title)
 		}
@@ -62,12 +65,14 @@ func TestDashboardMatchesExportedMetrics(t *testing.T) {
 			checkSelected(t, p.Title, q.Expr, scraped)
 			queries.WriteString(q.Expr + "\n")
 			for _, label := range regexp.MustCompile(`{{(\w+)}}`).FindAllStringSubmatch(q.LegendFormat, -1) {
-				if by := regexp.MustCompile(`by \(([^)]*)\)`).FindStringSubmatch(q.Expr); by == nil || !regexp.MustCompile(`\b`+label[1]+`\b`).MatchString(by[1]) {
+				by := regexp.MustCompile(`by \(([^)]*)\)`).FindStringSubmatch(q.Expr)
+				if by == nil || !regexp.MustCompile(`\b`+label[1]+`\b`).MatchString(by[1]) {
 					t.Errorf("panel %q has a legend with the label %s, which its query drops", p.Title, label[1])
 				}
 			}
 		}
 	}
+
 	metrics := regexp.MustCompile(`(?m)^# TYPE (anarchon_\w+)`).FindAllStringSubmatch(scraped, -1)
 	if len(metrics) < 15 {
 		t.Errorf("scraped %d metrics, want at least 15", len(metrics))
@@ -91,6 +96,7 @@ func TestDashboardQueriesParse(t *testing.T) {
 			rules = append(rules, rule{"panel", variables.Replace(q.Expr)})
 		}
 	}
+
 	b, err := yaml.Marshal(map[string]any{"groups": []any{map[string]any{"name": "dashboard", "rules": rules}}})
 	if err != nil {
 		t.Fatal(err)
@@ -99,6 +105,7 @@ func TestDashboardQueriesParse(t *testing.T) {
 	if err := os.WriteFile(file, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	if out, err := exec.Command(promtool, "check", "rules", file).CombinedOutput(); err != nil {
 		t.Errorf("promtool: %v\n%s", err, out)
 	}

@@ -15,16 +15,19 @@ func TestMetricsReferenceIsComplete(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	listed := map[string]string{}
 	for _, row := range regexp.MustCompile("(?m)^\\| `(anarchon_\\w+)` \\| (counter|gauge|histogram) \\|").FindAllStringSubmatch(string(page), -1) {
 		if !strings.HasPrefix(row[1], "anarchon_cron_") { // only anarchon cron serves these
 			listed[row[1]] = row[2]
 		}
 	}
+
 	scraped := regexp.MustCompile(`(?m)^# TYPE (anarchon_\w+) (\w+)$`).FindAllStringSubmatch(scrape(t), -1)
 	if len(scraped) == 0 {
 		t.Fatal("no metric was scraped")
 	}
+
 	for _, m := range scraped {
 		if name, kind := m[1], m[2]; listed[name] != kind {
 			t.Errorf("%s has no row for the %s %s", path, kind, name)

@@ -27,6 +27,7 @@ func TestReplicasFollowTheTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer pool.Close()
+
 	exec := func(sql string) {
 		t.Helper()
 		if _, err := pool.Exec(t.Context(), sql); err != nil {
@@ -40,6 +41,7 @@ func TestReplicasFollowTheTable(t *testing.T) {
 		}
 		return n
 	}
+
 	exec(schema)
 	// Count the handlers' calls, because the primary key of deliveries hides a repeat.
 	exec(`CREATE TABLE calls (message text);
@@ -47,7 +49,8 @@ func TestReplicasFollowTheTable(t *testing.T) {
 			'BEGIN INSERT INTO calls VALUES (NEW.message); RETURN NEW; END';
 		CREATE TRIGGER record_call BEFORE INSERT ON deliveries FOR EACH ROW EXECUTE FUNCTION record_call()`)
 
-	if _, err := pool.Exec(t.Context(), `INSERT INTO schedules (tenant, message, schedule, starts_at) VALUES ('d', 'infinite', 'every 1s', 'infinity')`); err == nil {
+	const insertInfinite = `INSERT INTO schedules (tenant, message, schedule, starts_at) VALUES ('d', 'infinite', 'every 1s', 'infinity')`
+	if _, err := pool.Exec(t.Context(), insertInfinite); err == nil {
 		t.Fatal("the table accepts an infinite time, which would stop the other rows")
 	}
 

@@ -45,7 +45,10 @@ func newMemoryTable(rows ...row) *memoryTable {
 func (m *memoryTable) replace(rows ...row) (sent map[int64]int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	sent, m.sent, m.rows = m.sent, map[int64]int{}, map[int64]row{}
+
+	sent = m.sent
+	m.sent = map[int64]int{}
+	m.rows = map[int64]row{}
 	for _, r := range rows {
 		m.rows[r.ID] = r
 	}
@@ -72,7 +75,9 @@ func (m *memoryTable) send(_ context.Context, _ string, sent message) error {
 	return nil
 }
 
-func newRow(id int64, schedule string) row { return row{message{ID: id}, schedule, time.Now()} }
+func newRow(id int64, schedule string) row {
+	return row{message: message{ID: id}, Schedule: schedule, StartsAt: time.Now()}
+}
 
 // yearly returns a row whose next slot is after the given whole number of minutes.
 func yearly(id int64, in time.Duration) row {
@@ -86,6 +91,7 @@ func startReplica(t *testing.T, st store.Store, tab table, interval time.Duratio
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { poll(ctx, s, tab, interval, log) })
@@ -94,7 +100,11 @@ func startReplica(t *testing.T, st store.Store, tab table, interval time.Duratio
 			t.Error(err)
 		}
 	})
-	stop = func() { cancel(); running.Wait() }
+
+	stop = func() {
+		cancel()
+		running.Wait()
+	}
 	t.Cleanup(stop)
 	return stop
 }
@@ -105,6 +115,7 @@ func storedJobs(t *testing.T, st store.Store) int {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	n := len(inv.States)
 	for job := range inv.Records.Jobs {
 		if _, counted := inv.States[job]; !counted {
@@ -121,10 +132,12 @@ func TestLaggingReplicaSendsOnlyWhatTheTableHolds(t *testing.T) {
 			yearly(unchanged, time.Minute), newRow(rescheduled, "1,2,3 0 * * *"))
 		startReplica(t, coretest.NewStore(store.KindLease), tab, 10*time.Minute, discard)
 		synctest.Wait()
+
 		rows := []row{yearly(later, 20*time.Minute), yearly(unchanged, time.Minute),
 			newRow(rescheduled, "3 0 * * *")}
 		tab.replace(rows...)
 		time.Sleep(time.Hour)
+
 		if got, want := tab.replace(), (map[int64]int{later: 1, unchanged: 1, rescheduled: 1}); !maps.Equal(got, want) {
 			t.Errorf("messages by row = %v, want %v", got, want)
 		}
@@ -166,12 +179,20 @@ func TestBadRowIsLoggedOnce(t *testing.T) {
 		rows := []row{newRow(7, "sometimes"), newRow(8, "every 1ms")}
 		tab := newMemoryTable(rows...)
 		stop := startReplica(t, coretest.NewStore(store.KindLease), tab, time.Second, slog.New(slog.NewTextHandler(&log, nil)))
+
 		time.Sleep(time.Minute)
 		tab.replace(append(rows, newRow(9, "sometimes"))...)
 		time.Sleep(time.Minute)
 		stop()
-		if got := log.String(); strings.Count(got, "\n") != 2 || !strings.Contains(got, "row 8") || !strings.Contains(got, "row 7") || !strings.Contains(got, "row 9") {
+
+		got := log.String()
+		if strings.Count(got, "\n") != 2 {
 			t.Errorf("want one line for each state of the table, got:\n%s", got)
+		}
+		for _, want := range []string{"row 7", "row 8", "row 9"} {
+			if !strings.Contains(got, want) {
+				t.Errorf("the log does not name %s:\n%s", want, got)
+			}
 		}
 	})
 }
@@ -184,15 +205,18 @@ func TestJobsThatLeftTheTableAreDeleted(t *testing.T) {
 		stop := startReplica(t, st, tab, time.Hour, discard)
 		time.Sleep(time.Hour)
 		stop()
+
 		tab.replace() // while no replica runs
 		startReplica(t, st, tab, time.Hour, discard)
 		time.Sleep(day)
+
 		stop = startReplica(t, st, newMemoryTable(rows...), time.Hour, discard) // registers the forgotten jobs again
 		time.Sleep(time.Hour)
 		stop()
 		if n := storedJobs(t, st); n != 4 {
 			t.Fatalf("the store holds %d jobs before the prune, want 4", n)
 		}
+
 		time.Sleep(2 * day)
 		if n := storedJobs(t, st); n != 1 {
 			t.Errorf("the store holds %d jobs, want only the cleanup job", n)
@@ -213,6 +237,7 @@ func TestDeletedRowFiresNoAlert(t *testing.T) {
 			if sent := tab.replace()[1]; sent == 0 {
 				t.Fatal("the row's job did not run")
 			}
+
 			time.Sleep(12 * time.Minute)
 			report, err := overview.Check(t.Context(), st, overview.CheckOptions{})
 			if err != nil || len(report.Findings) > 0 {
@@ -224,14 +249,16 @@ func TestDeletedRowFiresNoAlert(t *testing.T) {
 
 func TestStoreThatCannotPruneStillSends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		st := &wrap.Store{To: coretest.NewStore(store.KindLease), By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+		refusePrune := func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 			if _, prunes := request.(store.PruneRequest); prunes {
 				return nil, store.ErrUnsupported
 			}
 			return call(ctx)
-		}}
+		}
+		st := &wrap.Store{To: coretest.NewStore(store.KindLease), By: refusePrune}
 		tab := newMemoryTable()
 		startReplica(t, st, tab, time.Hour, discard)
+
 		for id := range int64(4) {
 			tab.replace(yearly(id, 2*time.Hour))
 			time.Sleep(day)
@@ -239,6 +266,7 @@ func TestStoreThatCannotPruneStillSends(t *testing.T) {
 				t.Errorf("day %d: messages by row = %v", id, sent)
 			}
 		}
+
 		s, err := core.New(st, core.Options{Logger: discard})
 		if err != nil {
 			t.Fatal(err)
@@ -260,6 +288,7 @@ func TestStoreAndHeapStayFlat(t *testing.T) {
 			startReplica(t, st, tab, 5*time.Minute, discard)
 		}
 		time.Sleep(time.Minute)
+
 		var id int64
 		var jobs, heap, dailyGrowth []int
 		for hour := 1; hour <= days*24; hour++ {
@@ -270,6 +299,7 @@ func TestStoreAndHeapStayFlat(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			rows := make([]row, perHour)
 			for i := range rows {
 				id++
@@ -278,18 +308,22 @@ func TestStoreAndHeapStayFlat(t *testing.T) {
 					rows[i] = yearly(id, day)
 				}
 			}
+
 			tab.replace(rows...)
 			time.Sleep(8 * time.Minute)
 			sent := tab.replace()
 			if want := perHour * 9 / 10; len(sent) != want || slices.Max(slices.Collect(maps.Values(sent))) != 1 {
 				t.Fatalf("hour %d: messages by row = %v, want one for each of %d rows", hour, sent, want)
 			}
+
 			time.Sleep(52 * time.Minute)
 			if hour%24 == 0 && hour >= warmUpDays*24 {
-				jobs, heap = append(jobs, storedJobs(t, st)), append(heap, liveHeap())
+				jobs = append(jobs, storedJobs(t, st))
+				heap = append(heap, liveHeap())
 				t.Logf("day %d, %d schedules: %d stored jobs, heap %d bytes", hour/24, id, jobs[len(jobs)-1], heap[len(heap)-1])
 			}
 		}
+
 		for i := range heap[1:] {
 			dailyGrowth = append(dailyGrowth, heap[i+1]-heap[i])
 		}

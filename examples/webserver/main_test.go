@@ -56,6 +56,7 @@ func readPod(t *testing.T) pod {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var d struct {
 		Spec struct{ Template struct{ Spec pod } }
 	}
@@ -72,6 +73,7 @@ func TestServeAndStop(t *testing.T) {
 	if startup == nil {
 		t.Fatal("deploy.yaml has no startup probe, so a rollout would accept a pod without a store")
 	}
+
 	t.Chdir(t.TempDir()) // the SQLite file is created in the working directory
 	t.Run("default store", func(t *testing.T) {
 		t.Setenv("DATABASE_URL", "")
@@ -93,9 +95,11 @@ func serveOneRequest(t *testing.T, path string, want int) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- serve(ctx, listener) }()
+
 	client := &http.Client{Timeout: 30 * time.Second} // the listener is already open, so the request waits for the server
 	res, err := client.Get("http://" + listener.Addr().String() + path)
 	if err != nil {
@@ -103,6 +107,7 @@ func serveOneRequest(t *testing.T, path string, want int) {
 	} else if err := res.Body.Close(); err != nil || res.StatusCode != want {
 		t.Errorf("%s: %s, %v; want %d", path, res.Status, err, want)
 	}
+
 	client.CloseIdleConnections()
 	stop()
 	select {
@@ -122,12 +127,14 @@ func TestReadyDuringStoreOutage(t *testing.T) {
 	if container.Readiness == nil {
 		t.Fatal("deploy.yaml has no readiness probe")
 	}
+
 	mux := newMux(func() error { return errors.New("store is down") })
 	get := func(path string) int {
 		w := httptest.NewRecorder()
 		mux.ServeHTTP(w, httptest.NewRequest("GET", path, nil))
 		return w.Code
 	}
+
 	for _, p := range []*probe{container.Readiness, container.Liveness} {
 		if p == nil {
 			continue
@@ -151,6 +158,7 @@ func TestDeployment(t *testing.T) {
 	if len(pod.Spread) != 1 || pod.Spread[0].WhenUnsatisfiable != "ScheduleAnyway" {
 		t.Errorf("topologySpreadConstraints is %+v, want one with ScheduleAnyway", pod.Spread)
 	}
+
 	c := pod.Containers[0]
 	if len(c.Mounts) == 0 || !strings.HasPrefix(c.Env[0].Value, "@"+c.Mounts[0].Path+"/") {
 		t.Errorf("%+v names no mounted file, so a pod would keep a rotated password", c.Env[0])
