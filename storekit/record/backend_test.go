@@ -26,6 +26,7 @@ func TestReadingWritesNothing(t *testing.T) {
 			if got := b.Info().Options; len(got) != 2 {
 				t.Fatalf("%s: got the options %+v, want namespace and create", name, got)
 			}
+
 			cfg, err := storekit.ParseConfig(b.Info().Options, []byte(`{"create":false}`))
 			if err == nil {
 				err = b.Configure(t.Context(), cfg)
@@ -34,8 +35,9 @@ func TestReadingWritesNothing(t *testing.T) {
 				_, err = b.Jobs(t.Context(), store.JobsRequest{Limit: 10})
 			}
 			if err != nil {
-				t.Fatalf("%s: %v", name, err)
+				t.Fatalf("%s: configure and list the jobs: %v", name, err)
 			}
+
 			if found, _, err := s.Read(t.Context(), []Range{keyRange(formatKey)}); err != nil || len(found) > 0 {
 				t.Errorf("%s: got %q, %v; want no format record", name, found, err)
 			}
@@ -54,6 +56,7 @@ func TestWriterClockIsDescribed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if d, err := b.Describe(t.Context()); err != nil || !d.WriterClock || d.Clock != store.ClockStore {
 		t.Errorf("got %+v, %v; want WriterClock, and the Clock that released hosts accept", d, err)
 	}
@@ -96,13 +99,23 @@ func TestConfigureReportsWhyItCannotOpen(t *testing.T) {
 		if err := b.Configure(t.Context(), parseConfig(t, b, `{}`)); !errors.Is(err, cause) || !errors.Is(err, store.ErrNotApplied) {
 			t.Errorf("got %v; want the cause, and ErrNotApplied", err)
 		}
+
 		long := fmt.Sprintf(`{"namespace":%q}`, strings.Repeat("n", store.MaxNameBytes+1))
 		if err := b.Configure(t.Context(), parseConfig(t, b, long)); !errors.Is(err, store.ErrInvalid) {
 			t.Errorf("with a long namespace: %v; want ErrInvalid", err)
 		}
 	}
-	if d := empty.Description; d.Kind != store.KindLease || !d.Fenced || !d.History || d.Format != Format {
-		t.Errorf("a store that does not exist is described as %+v", d)
+
+	// A store that does not exist is described all the same.
+	d := empty.Description
+	if d.Kind != store.KindLease {
+		t.Errorf("Kind = %v, want lease", d.Kind)
+	}
+	if !d.Fenced || !d.History {
+		t.Errorf("Fenced = %v and History = %v, want both", d.Fenced, d.History)
+	}
+	if d.Format != Format {
+		t.Errorf("Format = %d, want %d", d.Format, Format)
 	}
 }
 
@@ -124,7 +137,8 @@ func TestStoredFormatIsChecked(t *testing.T) {
 	onEveryKind(t, func(t *testing.T, w *world) {
 		for text, want := range map[string]string{"2": "upgrade", "0": "damaged", "one": "damaged", "99999999999999999999": "damaged"} {
 			w.overwrite(formatKey, text)
-			if err := w.b.Configure(t.Context(), parseConfig(t, w.b, `{"create":false}`)); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), want) {
+			err := w.b.Configure(t.Context(), parseConfig(t, w.b, `{"create":false}`))
+			if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), want) {
 				t.Errorf("format %s: got %v; want %q", text, err, want)
 			}
 		}
@@ -159,6 +173,7 @@ func TestSetUpEndsWithItsContext(t *testing.T) {
 		cancel()
 		return ErrAgain
 	}
+
 	b := &backend{plugin: plugin(m)}
 	if err := b.Configure(ctx, parseConfig(t, b, `{}`)); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("got %v; want ErrNotApplied", err)

@@ -45,12 +45,14 @@ func TestHeldLockDoesNotFailBatch(t *testing.T) {
 				for n := range 100 {
 					qs = append(qs, newClaim(fmt.Sprint("j", n), noon))
 				}
+
 				h.steps.Store(0)
 				began := time.Now()
 				results := b.ClaimBatch(t.Context(), qs)
 				if took := time.Since(began); took > ignoreCancel+batchLockTimeout+jobLockTimeout {
 					t.Errorf("the batch took %v", took)
 				}
+
 				for n, r := range results {
 					if ignoreCancel > 0 || n == 40 {
 						if r.Err == nil || store.IsUnknown(r.Err) || r.Answer != (store.ClaimAnswer{}) {
@@ -98,12 +100,14 @@ func TestClaimIDMovesToAnotherJob(t *testing.T) {
 	q := newClaim("z", noon)
 	mustWin(t, b, q)
 	m.now += time.Minute.Milliseconds() // the lease expires
+
 	q.Job = "a"
 	for _, r := range b.ClaimBatch(t.Context(), []store.ClaimRequest{newClaim("z", noon+1), q}) {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
 			t.Fatalf("%+v; want a grant", r)
 		}
 	}
+
 	q.Job = "third"
 	if a, err := b.Claim(t.Context(), q); !errors.Is(err, store.ErrInvalid) {
 		t.Errorf("reusing the claim id for a third job: %+v, %v; want ErrInvalid", a, err)

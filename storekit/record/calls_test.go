@@ -22,6 +22,7 @@ func (w *world) roundTrips(do func(b *backend)) string {
 		mu.Unlock()
 		return call()
 	}))
+
 	slices.Sort(methods)
 	return strings.Join(methods, " ")
 }
@@ -45,13 +46,21 @@ func TestRoundTripsOfCommonCalls(t *testing.T) {
 			{"finish", "Step commit", "Get Get Get Now Set Set Set", func(b *backend) { mustFinish(t, b, q, token) }},
 			{"claim of a run that just ended", "Step", "Get Now Unchanged", func(b *backend) { b.Claim(t.Context(), newClaim("j", q.Slot)) }},
 			{"grants of two jobs", "Step commit", "Get Get Get Now Set Set Set Set", func(b *backend) { wantGrants(t, b, "a", "b") }},
-			{"lost finish of a job without flushed runs", "Step Step", "Get Now Unchanged", func(b *backend) { b.Finish(t.Context(), store.FinishRequest{Job: "a", Slot: noon}) }},
+			{"lost finish of a job without flushed runs", "Step Step", "Get Now Unchanged", func(b *backend) {
+				b.Finish(t.Context(), store.FinishRequest{Job: "a", Slot: noon})
+			}},
 			{"lost heartbeats of two jobs", "Step", "Get Now Unchanged Unchanged", func(b *backend) {
 				b.HeartbeatBatch(t.Context(), []store.HeartbeatRequest{{Job: "a"}, {Job: "b"}})
 			}},
-			{"resumption of an unknown job", "Step", "Get Now Unchanged", func(b *backend) { b.Pause(t.Context(), store.PauseRequest{Job: "unknown", By: "ann"}) }},
+			{"resumption of an unknown job", "Step", "Get Now Unchanged", func(b *backend) {
+				b.Pause(t.Context(), store.PauseRequest{Job: "unknown", By: "ann"})
+			}},
 		} {
-			if got, want := w.roundTrips(c.do), map[storeKind]string{kindSteps: c.steps, kindConfirmer: c.cells}[kind]; got != want {
+			want := c.cells
+			if kind == kindSteps {
+				want = c.steps
+			}
+			if got := w.roundTrips(c.do); got != want {
 				t.Errorf("%s on %s: got %q, want %q", c.name, kind, got, want)
 			}
 		}
@@ -63,14 +72,18 @@ func TestTrimmingFinishAndPruneTakeOneStep(t *testing.T) {
 	w.complete(noon, 9, 5)
 	q.HistorySize = 5
 	token := mustWin(t, w.b, q).Token
-	if got := w.roundTrips(func(b *backend) { mustFinish(t, b, q, token) }); got != "Step commit" {
-		t.Errorf("finish: got %q", got)
+
+	finish := func(b *backend) { mustFinish(t, b, q, token) }
+	if got := w.roundTrips(finish); got != "Step commit" {
+		t.Errorf("finish: got %q, want one committed step", got)
 	}
+
 	w.now += hourMS
-	if got := w.roundTrips(func(b *backend) {
+	prune := func(b *backend) {
 		b.Prune(t.Context(), store.PruneRequest{Before: w.now, Jobs: []store.PruneJob{{Job: "j"}}})
-	}); got != "Step commit" {
-		t.Errorf("prune: got %q", got)
+	}
+	if got := w.roundTrips(prune); got != "Step commit" {
+		t.Errorf("prune: got %q, want one committed step", got)
 	}
 }
 
@@ -157,6 +170,7 @@ func TestRecallOfMoreJobsThanOneRead(t *testing.T) {
 		jobs = append(jobs, fmt.Sprint(n))
 	}
 	wantGrants(t, w.b, jobs...)
+
 	b := w.backend(func(at trip, call func() error) error {
 		if at.n > 2 {
 			return errors.New("the listing makes no progress")
@@ -177,6 +191,7 @@ func TestRecallsAreSortedAndPaged(t *testing.T) {
 		if got := mapSlice(u.Runs, func(r store.UnfinishedRun) string { return r.Job }); err != nil || !slices.Equal(got, names) {
 			t.Errorf("unfinished: got %q, %v", got, err)
 		}
+
 		q := store.JobsRequest{Limit: 1}
 		for _, name := range names {
 			a, err := w.b.Jobs(t.Context(), q)
@@ -211,9 +226,11 @@ func TestLargestControlRecordFitsIn64KiB(t *testing.T) {
 	b := open(t, Steps(c), "n")
 	r := store.ControlRecord{Key: "k", Value: `"` + strings.Repeat(`\"`, store.MaxControlValue/2-1) + `"`}
 	mustPutControl(t, b, r)
+
 	c.reported = 1000
 	r.Version = 1
-	if _, err := b.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{r}}); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "raise the limit") {
+	_, err := b.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{r}})
+	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "raise the limit") {
 		t.Errorf("above the limit: got %v; want ErrNotApplied and the remedy", err)
 	}
 }
@@ -249,9 +266,11 @@ func TestTornHistoryIsReadAgain(t *testing.T) {
 		w.complete(noon+1, 1, 100)
 		w.handOver(noon+2, 2, 100)
 		want := len(w.history("j"))
+
 		stale := w.records["job.n.j"]
 		c.change(w, q, token)
 		w.overwrite("job.n.j", stale) // as if each read saw the job's record before the change
+
 		var got store.HistoryAnswer
 		var err error
 		trips := w.roundTrips(func(b *backend) { got, err = b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 9}) })

@@ -32,6 +32,7 @@ func TestDamagedRunFailsOnlyItsRequest(t *testing.T) {
 		q := newClaim("j", noon+n)
 		mustFinish(t, b, q, mustWin(t, b, q).Token)
 	}
+
 	key := runKey("job.n.j", noon+5, 1)
 	c := m.cells[key]
 	if len(c.Data) == 0 {
@@ -39,6 +40,7 @@ func TestDamagedRunFailsOnlyItsRequest(t *testing.T) {
 	}
 	c.Data = []byte(`{"format":1,`)
 	m.cells[key] = c
+
 	r := b.ClaimBatch(t.Context(), []store.ClaimRequest{newClaim("j", noon+5), newClaim("j", noon+50)})
 	if r[0].Err == nil || store.IsUnknown(r[0].Err) {
 		t.Errorf("the damaged run: %+v", r[0])
@@ -46,6 +48,7 @@ func TestDamagedRunFailsOnlyItsRequest(t *testing.T) {
 	if r[1].Err != nil || r[1].Answer.Verdict != store.VerdictWon {
 		t.Errorf("the next run: %+v", r[1])
 	}
+
 	beat := store.HeartbeatRequest{Job: "j", Slot: noon + 50, Token: r[1].Answer.Token, Lease: time.Minute}
 	if a, err := b.Heartbeat(t.Context(), beat); err != nil || !a.Renewed {
 		t.Errorf("heartbeat of the next run, which reads the new record: %+v, %v", a, err)

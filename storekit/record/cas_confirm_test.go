@@ -36,6 +36,7 @@ func (c *earlyCells) Now(context.Context) (int64, error) {
 func (c *earlyCells) Set(_ context.Context, r Record, rev uint64) (uint64, error) {
 	at := time.Now().Add(c.skew).UnixMilli()
 	c.beforeCommit()
+
 	c.m.mu.Lock()
 	defer c.m.mu.Unlock()
 	if rev != AnyRev && c.m.cells[r.Key].Rev != rev {
@@ -79,6 +80,7 @@ func TestCellRefusalYieldsToPendingWrite(t *testing.T) {
 		q, next := newClaim("j", slot), newClaim("j", slot+1)
 		next.Overlap = store.OverlapSkip
 		token := mustWin(t, b, q).Token
+
 		var finish sync.WaitGroup
 		defer finish.Wait()
 		finish.Go(func() { mustFinish(t, b, q, token) })
@@ -98,12 +100,18 @@ func TestCellConfirmingWriteKeepsJob(t *testing.T) {
 		other := open(t, Steps(behind), "n")
 		q := newClaim("j", slot)
 		mustWin(t, holder, q)
+
 		for job, writes := range map[string]uint64{"a": 0, "j": 1} {
 			before := m.rev
-			if a, err := other.Heartbeat(t.Context(), store.HeartbeatRequest{Job: job, Slot: slot, Token: 1, Lease: time.Hour}); err != nil || a.Renewed || m.rev != before+writes {
-				t.Fatalf("stale heartbeat of %q = %+v, %v, with %d writes; want a refusal and %d", job, a, err, m.rev-before, writes)
+			a, err := other.Heartbeat(t.Context(), store.HeartbeatRequest{Job: job, Slot: slot, Token: 1, Lease: time.Hour})
+			if err != nil || a.Renewed {
+				t.Fatalf("stale heartbeat of %q = %+v, %v; want a refusal", job, a, err)
+			}
+			if got := m.rev - before; got != writes {
+				t.Fatalf("stale heartbeat of %q made %d writes, want %d", job, got, writes)
 			}
 		}
+
 		if u, err := holder.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(u.Runs) != 1 || u.Runs[0].Left != q.Lease {
 			t.Errorf("unfinished runs = %+v, %v; want one with its whole lease", u, err)
 		}
@@ -120,6 +128,7 @@ func TestCellRefusalsDoNotStarveHolder(t *testing.T) {
 		m, slot := newCells(0), time.Now().UnixMilli()
 		holder := open(t, Steps(newEarlyCells(m, delay(20*time.Millisecond))), "n")
 		token := mustWin(t, holder, newClaim("j", slot)).Token
+
 		var losers sync.WaitGroup
 		var stop atomic.Bool
 		for i := range 30 {
@@ -136,6 +145,7 @@ func TestCellRefusalsDoNotStarveHolder(t *testing.T) {
 				}
 			})
 		}
+
 		for range 5 {
 			time.Sleep(35 * time.Millisecond)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -144,6 +154,7 @@ func TestCellRefusalsDoNotStarveHolder(t *testing.T) {
 			}
 			cancel()
 		}
+
 		stop.Store(true)
 		losers.Wait()
 	})

@@ -30,11 +30,12 @@ func TestCellConflicts(t *testing.T) {
 				if a.Verdict != store.VerdictWon {
 					continue
 				}
+
 				won.Add(1)
 				if i%2 == 0 { // the other runs stay unfinished and do not block claims
 					r, err := retryUnknown(t, b.Finish, store.FinishRequest{Job: "j", Slot: q.Slot, Token: a.Token, Outcome: store.OutcomeSuccess})
 					if err != nil || !r.Recorded {
-						t.Error(r, err)
+						t.Errorf("Finish = %+v, %v; want it recorded", r, err)
 					}
 					recorded.Add(1)
 				}
@@ -42,10 +43,12 @@ func TestCellConflicts(t *testing.T) {
 		})
 	}
 	all.Wait()
+
 	h, err := open(t, Steps(m), "n").History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1000})
 	if err != nil || len(h.Attempts) != int(won.Load()) {
 		t.Fatalf("%d claims were granted, and the history has %d attempts, %v", won.Load(), len(h.Attempts), err)
 	}
+
 	ended := 0
 	for i, a := range h.Attempts {
 		if a.Attempt != 1 || (i > 0 && h.Attempts[i-1].Token <= a.Token) {
@@ -87,6 +90,7 @@ func TestCellWriterIsOvertaken(t *testing.T) {
 			}
 			return nil
 		}
+
 		q := newClaim("j", noon)
 		if _, err := b.Claim(t.Context(), q); store.IsUnknown(err) != unknown || (err != nil && !unknown) {
 			t.Errorf("after %d writes by other instances: %v; want unknown: %t", others, err, unknown)

@@ -37,7 +37,7 @@ func TestFinishSurvivesFailedFlush(t *testing.T) {
 		for _, f := range faults {
 			got := finish.run(base, false, at, f)
 			if got.err != nil {
-				t.Fatalf("%v %s: %v", at, f.name, got.err)
+				t.Fatalf("%v %s: the finish failed: %v", at, f.name, got.err)
 			}
 			if got.observe() != want.observe() {
 				t.Errorf("%v %s: state = %s, want %s", at, f.name, got.observe(), want.observe())

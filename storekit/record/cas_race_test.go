@@ -36,6 +36,7 @@ func TestRefusalTakesTimeOfConfirmingWrite(t *testing.T) {
 		mustWin(t, w.b, newClaim("j", noon+1))
 		w.now += 5000
 	})
+
 	if a, err := b.Claim(t.Context(), newClaim("j", noon)); err != nil || a.Verdict != store.VerdictRunning || a.Now != noon+1000 {
 		t.Errorf("got %+v, %v; want running at %d", a, err, noon+1000)
 	}
@@ -57,6 +58,7 @@ func TestEachRefusalIsConfirmedAfterAnInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, kindPlain)
 		mustWin(t, w.b, newClaim("j", noon))
+
 		for _, c := range []struct {
 			timeout time.Duration
 			writes  int
@@ -86,6 +88,7 @@ func TestEndlessConflictsEndWithContext(t *testing.T) {
 			w := newWorld(t, kindPlain)
 			w.complete(noon, 1, 100)
 			w.now += 1000
+
 			b := w.backend(func(at trip, call func() error) error {
 				if at.n > 1000 {
 					panic(name + " retries without a delay or an end")
@@ -95,6 +98,7 @@ func TestEndlessConflictsEndWithContext(t *testing.T) {
 				}
 				return call()
 			})
+
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			if _, err := call(ctx, b); !errors.Is(err, store.ErrNotApplied) || !errors.Is(err, context.DeadlineExceeded) {
@@ -132,11 +136,13 @@ func TestHistoryOfChangingCell(t *testing.T) {
 			w.overwrite(runKey("job.n.j", noon, 1), "")
 			w.overwrite("job.n.j", "")
 		})
+
 		got, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 100})
 		if want := w.history("j"); err != nil || !slices.Equal(got.Attempts, want) {
 			t.Errorf("%s: got %d attempts, %v; want the %d of the new state", kind, len(got.Attempts), err, len(want))
 		}
 	}
+
 	w := newWorld(t, kindConfirmer)
 	w.complete(noon, flushRecords, 20)
 	b := w.backend(func(at trip, call func() error) error {
@@ -145,6 +151,7 @@ func TestHistoryOfChangingCell(t *testing.T) {
 		}
 		return call()
 	})
+
 	if _, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1}); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("a job that changes during every read: got %v; want ErrNotApplied", err)
 	}
@@ -175,6 +182,7 @@ func TestCellReadSelectsRanges(t *testing.T) {
 				for n := range 10 {
 					w.overwrite(fmt.Sprintf("run.n.%c.%d", 'j'+n/5, 1+n%5), "{}")
 				}
+
 				gets := 0
 				found, _, err := w.store(func(at trip, call func() error) error {
 					err := call()
@@ -191,6 +199,7 @@ func TestCellReadSelectsRanges(t *testing.T) {
 					}
 					return err
 				}).Read(t.Context(), []Range{r})
+
 				if failure != nil && gets > 1 {
 					if !errors.Is(err, failure) {
 						t.Errorf("%v: got %v; want the error of the second read", r, err)
@@ -208,9 +217,11 @@ func TestCellStepWritesWhatIsDecided(t *testing.T) {
 	step := func(write Record, failure error) error {
 		return w.b.store.Step(t.Context(), nil, []Range{keyRange(write.Key)}, func([]Record, int64) ([]Record, error) { return []Record{write}, failure })
 	}
+
 	if err := step(Record{formatKey, []byte("2")}, errInjected); !errors.Is(err, errInjected) || string(w.cells[formatKey].Data) != "1" {
 		t.Errorf("a failed decision: got %v and the format %s", err, w.cells[formatKey].Data)
 	}
+
 	w.b = w.backend(func(at trip, call func() error) error {
 		if at.n > 10 {
 			return errors.New("the step keeps retrying")
@@ -227,10 +238,12 @@ func TestRewrittenCellKeepsHistory(t *testing.T) {
 	w := newWorld(t, kindConfirmer)
 	w.complete(noon, 3, 100)
 	before := w.observe()
+
 	var fields strings.Builder
 	if err := tamper(t.Context(), w.b.plugin, "unknown", strings.NewReader(`{"namespace":"n"}`), &fields); err != nil || w.observe() != before {
 		t.Errorf("got %v and\n%s\nwant\n%s", err, w.observe(), before)
 	}
+
 	w.overwrite("job.n.j", `"text"`)
 	if err := w.b.Remove(t.Context(), parseConfig(t, w.b, `{"namespace":"n"}`)); err != nil || len(w.cells["job.n.j"].Data) > 0 {
 		t.Errorf("removal of a damaged job: %v", err)
@@ -239,16 +252,26 @@ func TestRewrittenCellKeepsHistory(t *testing.T) {
 
 func TestPruneStartsNothingAfterErrorOrCancellation(t *testing.T) {
 	calls := 0
-	if err := runUntilError(3, 1, func(int) error { calls++; return errInjected }); calls != 1 || !errors.Is(err, errInjected) {
+	fail := func(int) error {
+		calls++
+		return errInjected
+	}
+	if err := runUntilError(3, 1, fail); calls != 1 || !errors.Is(err, errInjected) {
 		t.Errorf("got %v after %d calls; want the error after one", err, calls)
 	}
+
 	w := newWorld(t, kindConfirmer)
 	w.complete(noon, 1, 100)
 	w.now += 1000
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := w.b.Prune(ctx, store.PruneRequest{Before: w.now, Jobs: []store.PruneJob{{Job: "j"}}}); !errors.Is(err, store.ErrNotApplied) || len(w.history("j")) != 1 {
-		t.Errorf("got %v; want ErrNotApplied, and the job kept", err)
+
+	_, err := w.b.Prune(ctx, store.PruneRequest{Before: w.now, Jobs: []store.PruneJob{{Job: "j"}}})
+	if !errors.Is(err, store.ErrNotApplied) {
+		t.Errorf("Prune: %v; want ErrNotApplied", err)
+	}
+	if n := len(w.history("j")); n != 1 {
+		t.Errorf("the history has %d attempts; want its one attempt kept", n)
 	}
 }
 

@@ -60,6 +60,7 @@ func TestFullRecordRecovers(t *testing.T) {
 			}
 		}
 	}
+
 	type fixture struct {
 		b     *backend
 		cells *limitedCells
@@ -84,6 +85,7 @@ func TestFullRecordRecovers(t *testing.T) {
 					t.Fatalf("heartbeat %d = %+v; want renewed", i+1, r)
 				}
 			}
+
 			if _, err := f.b.Pause(t.Context(), store.PauseRequest{Job: "j", Until: noon + 1000, By: "operator", Why: "full"}); err != nil {
 				t.Fatal(err)
 			}
@@ -100,6 +102,7 @@ func TestFullRecordRecovers(t *testing.T) {
 			f.cells.now += time.Minute.Milliseconds()
 		},
 	}
+
 	for name, exit := range exits {
 		for _, stuck := range []bool{false, true} {
 			for _, schedule := range []int{0, store.MaxSchedule} {
@@ -110,13 +113,16 @@ func TestFullRecordRecovers(t *testing.T) {
 						c.reported = 0
 					}
 					b := open(t, Steps(c), "n")
+
 					q := newClaim("j", noon)
 					q.Schedule = strings.Repeat("*", schedule)
 					q.HistorySize = 20
 					for range 30 { // The history is full, so finishes also trim it.
 						mustFinish(t, b, q, mustWin(t, b, q).Token)
-						q.Slot, q.ID = q.Slot+1, store.NewClaimID()
+						q.Slot++
+						q.ID = store.NewClaimID()
 					}
+
 					runs, err := fillJob(t, b, q)
 					if !errors.Is(err, store.ErrNotApplied) || errors.Is(err, errNoRoom) == stuck {
 						t.Fatalf("claim after %d grants: %v", len(runs), err)
@@ -128,6 +134,7 @@ func TestFullRecordRecovers(t *testing.T) {
 						q.ID = store.NewClaimID()
 						mustFinish(t, b, q, mustWin(t, b, q).Token)
 					}
+
 					history, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1000})
 					open, openErr := b.Unfinished(t.Context(), store.UnfinishedRequest{})
 					if ended := len(history.Attempts) - len(open.Runs); err != nil || openErr != nil || ended != q.HistorySize {
@@ -153,14 +160,33 @@ func TestConfirmingWriteRespectsLimit(t *testing.T) {
 	whole := len(marshal(next))
 	next.markFlushed("run.n.j.")
 	flushed := len(marshal(next))
-	for limit, want := range map[int]struct{ flushed, stamps bool }{whole: {false, true}, flushed: {true, true}, flushed - 1: {true, false}} {
+
+	for limit, want := range map[int]struct{ flushed, stamps bool }{
+		whole:       {stamps: true},
+		flushed:     {flushed: true, stamps: true},
+		flushed - 1: {flushed: true},
+	} {
 		w := base.clone()
 		b := open(t, Steps(plainLimitedCells{w.cellMemory, &limitedCells{reported: limit}}), "n")
-		_, err := b.Claim(t.Context(), newClaim("j", noon))
-		if d := w.cell(); err != nil || len(w.cells["job.n.j"].Data) > limit || d.Outside != want.flushed || len(d.Writes) > 0 != want.stamps || w.observe() != base.observe() {
-			t.Errorf("limit %d: got %v and %s; want %+v", limit, err, w.cells["job.n.j"].Data, want)
+		if _, err := b.Claim(t.Context(), newClaim("j", noon)); err != nil {
+			t.Fatalf("limit %d: Claim: %v", limit, err)
+		}
+
+		d := w.cell()
+		if size := len(w.cells["job.n.j"].Data); size > limit {
+			t.Errorf("the cell has %d bytes, want at most %d", size, limit)
+		}
+		if d.Outside != want.flushed {
+			t.Errorf("limit %d: Outside = %v, want %v", limit, d.Outside, want.flushed)
+		}
+		if hasStamps := len(d.Writes) > 0; hasStamps != want.stamps {
+			t.Errorf("limit %d: the cell has stamps: %v, want %v", limit, hasStamps, want.stamps)
+		}
+		if w.observe() != base.observe() {
+			t.Errorf("limit %d: state = %s, want %s", limit, w.observe(), base.observe())
 		}
 	}
+
 	w := base.clone()
 	w.set = func(r Record, write func()) error {
 		if r.Key != "job.n.j" {
@@ -169,6 +195,7 @@ func TestConfirmingWriteRespectsLimit(t *testing.T) {
 		write()
 		return nil
 	}
+
 	b := open(t, Steps(plainLimitedCells{w.cellMemory, &limitedCells{reported: flushed}}), "n")
 	if _, err := b.Claim(t.Context(), newClaim("j", noon)); !errors.Is(err, errInjected) || w.observe() != base.observe() {
 		t.Errorf("with a flush that fails: got %v and %s", err, w.observe())
@@ -182,6 +209,7 @@ func TestGrowthLimits(t *testing.T) {
 	released := &rules.Attempt{Unfinished: true, Entry: rules.Entry{HandedOver: true}}
 	withText := &rules.Attempt{Unfinished: true, Entry: ended.Entry}
 	type attempts = []*rules.Attempt
+
 	for name, c := range map[string]struct {
 		changes rules.Changes
 		passes  int // under how many of the three limits
@@ -217,11 +245,14 @@ func TestCellShrinksOnePartAtATime(t *testing.T) {
 	var batch []store.FinishRequest
 	for n := range int64(3) {
 		q := newClaim("j", noon+100+n)
-		q.HistorySize, q.Schedule = size, fmt.Sprint("schedule ", n)
+		q.HistorySize = size
+		q.Schedule = fmt.Sprint("schedule ", n)
 		batch = []store.FinishRequest{{Job: "j", Slot: q.Slot, Token: mustWin(t, base.b, q).Token, Outcome: store.OutcomeSuccess}}
 	}
+
 	old := base.history("j")[size-5]
 	batch = append(batch, store.FinishRequest{Job: "j", Slot: old.Slot, Token: old.Token, Outcome: store.OutcomeSuccess})
+
 	limit := 0
 	for _, want := range []string{"trim schedules stamps", "schedules stamps", "stamps", ""} {
 		w := base.clone()
@@ -230,18 +261,28 @@ func TestCellShrinksOnePartAtATime(t *testing.T) {
 				t.Fatalf("limit %d, finish %d: %+v", limit, i+1, r)
 			}
 		}
+
 		d := w.storedCell()
 		var parts []string
-		for i, has := range []bool{len(d.Aside) > 0, len(d.First) > 0 || d.Ask.Oldest > 0 || len(d.Ask.Read) > 1, strings.Contains(string(d.Job), "schedule 0"), len(d.Writes) > 0} {
-			if has {
-				parts = append(parts, []string{"buffer", "trim", "schedules", "stamps"}[i])
-			}
+		if len(d.Aside) > 0 {
+			parts = append(parts, "buffer")
 		}
+		if len(d.First) > 0 || d.Ask.Oldest > 0 || len(d.Ask.Read) > 1 {
+			parts = append(parts, "trim")
+		}
+		if strings.Contains(string(d.Job), "schedule 0") {
+			parts = append(parts, "schedules")
+		}
+		if len(d.Writes) > 0 {
+			parts = append(parts, "stamps")
+		}
+
 		if got := strings.Join(parts, " "); got != want || !strings.Contains(string(d.Job), "schedule 2") {
 			t.Fatalf("limit %d: the cell has %q; want %q and the newest schedule: %s", limit, got, want, w.cells["job.n.j"].Data)
 		}
 		limit = len(w.cells["job.n.j"].Data) - 1
 	}
+
 	w := base.clone()
 	if r := w.limited(100).FinishBatch(t.Context(), batch); !errors.Is(r[0].Err, errNoRoom) || w.observe() != base.observe() {
 		t.Errorf("with no room: got %+v", r)
@@ -255,6 +296,7 @@ func TestPostponedTrimKeepsWhatRequestsRead(t *testing.T) {
 	if got := d.Ask.Read.keys(""); !slices.Equal(got, []string{"claim.n.1", needed}) {
 		t.Errorf("the cell keeps %q", got)
 	}
+
 	d.dropOldSchedules("job.n.j", "j")
 	if d.Job != nil {
 		t.Errorf("a job without a record became %s", d.Job)
@@ -265,12 +307,14 @@ func TestErrorTextIsShortenedToFit(t *testing.T) {
 	w := newWorld(t, kindConfirmer)
 	end := store.FinishRequest{Job: "j", Slot: noon, Outcome: store.OutcomeFailed, Error: strings.Repeat("e", 2000)}
 	end.Token = mustWin(t, w.b, newClaim("j", noon)).Token
+
 	if _, err := w.limited(100).Finish(t.Context(), end); !errors.Is(err, errNoRoom) {
 		t.Errorf("with no room: got %v", err)
 	}
 	if _, err := w.limited(2000).Finish(t.Context(), end); err != nil || len(w.history("j")[0].Error) != 1000 {
 		t.Errorf("got %v and %d characters; want half of the text", err, len(w.history("j")[0].Error))
 	}
+
 	if _, err := w.limited(1000).Claim(t.Context(), newClaim("k", noon)); err != nil {
 		t.Error(err)
 	}

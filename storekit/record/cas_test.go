@@ -43,6 +43,7 @@ func (m *cellMemory) Get(_ context.Context, keys []string) (found []Cell, err er
 	if len(keys) == 0 {
 		return nil, errors.New("Get was called without keys")
 	}
+
 	m.gets++
 	for _, k := range keys {
 		if c, ok := m.cells[k]; ok {
@@ -55,7 +56,11 @@ func (m *cellMemory) Get(_ context.Context, keys []string) (found []Cell, err er
 // Unchanged needs only a read, because cellMemory timestamps and commits a write in one step.
 func (m *cellMemory) Unchanged(ctx context.Context, key string, rev uint64) error {
 	found, err := m.Get(ctx, []string{key})
-	if append(found, Cell{})[0].Rev != rev {
+	var current uint64 // 0 if the key does not exist
+	if len(found) > 0 {
+		current = found[0].Rev
+	}
+	if current != rev {
 		return ErrChanged
 	}
 	return err
@@ -66,6 +71,7 @@ func (m *cellMemory) Set(_ context.Context, r Record, rev uint64) (now uint64, e
 	m.sets++
 	set := m.set
 	m.mu.Unlock()
+
 	write := func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -74,8 +80,10 @@ func (m *cellMemory) Set(_ context.Context, r Record, rev uint64) (now uint64, e
 			return
 		}
 		m.rev++
-		now, m.cells[r.Key] = m.rev, Cell{Record: r, Rev: m.rev, Time: m.now}
+		now = m.rev
+		m.cells[r.Key] = Cell{Record: r, Rev: m.rev, Time: m.now}
 	}
+
 	if set != nil {
 		if lost := set(r, write); lost != nil {
 			return 0, lost
@@ -104,6 +112,7 @@ func TestCellCosts(t *testing.T) {
 	leaveRaceToNightly(t)
 	m := newCells(noon)
 	b := open(t, Steps(m), "n")
+
 	maxCellSize, costlyGrants := 0, 0
 	for n := range int64(1000) {
 		q := newClaim("j", noon+n)
@@ -114,16 +123,22 @@ func TestCellCosts(t *testing.T) {
 		if m.gets != 2 || m.sets != 2 {
 			costlyGrants++ // occasionally ended runs are flushed, or the oldest keys are listed
 		}
+
 		m.gets = 0
 		m.sets = 0
 		other := q
 		other.ID = store.NewClaimID()
-		if r, err := b.Claim(t.Context(), other); err != nil || r.Verdict != store.VerdictRunning || m.gets != 2 || m.sets != 0 {
-			t.Fatalf("a refusal: %+v, %v, %d reads, %d writes; want two reads", r, err, m.gets, m.sets)
+		if r, err := b.Claim(t.Context(), other); err != nil || r.Verdict != store.VerdictRunning {
+			t.Fatalf("second claim = %+v, %v; want running", r, err)
 		}
+		if m.gets != 2 || m.sets != 0 {
+			t.Fatalf("a refusal took %d reads and %d writes; want only two reads", m.gets, m.sets)
+		}
+
 		mustFinish(t, b, q, a.Token)
 		maxCellSize = max(maxCellSize, len(m.cells["job.n.j"].Data))
 	}
+
 	if costlyGrants > 250 {
 		t.Errorf("%d of 1000 grants needed more than one read, one write, and one read of the write's time", costlyGrants)
 	}
@@ -133,6 +148,7 @@ func TestCellCosts(t *testing.T) {
 	if maxCellSize > 10_000 {
 		t.Errorf("a job's cell has up to %d bytes", maxCellSize)
 	}
+
 	if h, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1000}); err != nil || len(h.Attempts) != 300 {
 		t.Errorf("the history has %d attempts, %v; want 300", len(h.Attempts), err)
 	}
@@ -150,11 +166,26 @@ func TestCellRecallOfMany(t *testing.T) {
 	for n := range 5000 {
 		names = append(names, fmt.Sprint("job ", n))
 	}
+
 	for _, some := range [][]string{names, names[1000:]} {
 		m.gets = 0
 		u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: some})
-		if want := (5000 - len(some)) / 1000; err != nil || len(u.Runs) != 1-want || u.Now != noon || m.gets != 1-want {
-			t.Errorf("recall of %d names: %+v, %v, after %d reads", len(some), u, err, m.gets)
+		if err != nil {
+			t.Fatalf("recall of %d names: %v", len(some), err)
+		}
+
+		want := 0
+		if len(some) == len(names) { // only the whole list includes job 7
+			want = 1
+		}
+		if len(u.Runs) != want {
+			t.Errorf("recall of %d names: Runs = %+v, want %d", len(some), u.Runs, want)
+		}
+		if u.Now != noon {
+			t.Errorf("recall of %d names: Now = %d, want noon", len(some), u.Now)
+		}
+		if m.gets != want {
+			t.Errorf("recall of %d names took %d reads, want %d", len(some), m.gets, want)
 		}
 	}
 }
@@ -169,6 +200,7 @@ func TestCellRecreatedRunIsTrimmedAgain(t *testing.T) {
 		q := newClaim("j", noon+n)
 		q.HistorySize = 20
 		mustFinish(t, b, q, mustWin(t, b, q).Token)
+
 		key := runKey("job.n.j", noon+5, 1)
 		if c := m.cells[key]; len(c.Data) > 0 {
 			back = c
@@ -180,6 +212,7 @@ func TestCellRecreatedRunIsTrimmedAgain(t *testing.T) {
 			m.cells[key] = back
 		}
 	}
+
 	h, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 100})
 	if err != nil || len(h.Attempts) != 20 || h.Attempts[19].Slot != noon+80 {
 		t.Errorf("%d attempts, %v; want the last 20", len(h.Attempts), err)
@@ -194,8 +227,10 @@ func TestCellClaimIDInBatch(t *testing.T) {
 	} {
 		b := open(t, steps(noon), "n")
 		qs := []store.ClaimRequest{newClaim("a", noon), newClaim("b", noon), newClaim("c", noon), newClaim("a", noon+1)}
-		qs[1].ID, qs[3].Overlap = qs[0].ID, store.OverlapSkip
+		qs[1].ID = qs[0].ID
+		qs[3].Overlap = store.OverlapSkip
 		results := b.ClaimBatch(t.Context(), qs)
+
 		if r := results[0]; r.Err != nil || r.Answer.Verdict != store.VerdictWon {
 			t.Errorf("the first claim: %+v", r)
 		}
@@ -238,14 +273,22 @@ func TestCellLostAnswers(t *testing.T) {
 				}
 				m.set = nil
 			}
+
 			q := newClaim("j", noon)
-			lose(func() error { _, err := b.Claim(t.Context(), q); return err })
+			lose(func() error {
+				_, err := b.Claim(t.Context(), q)
+				return err
+			})
 			a := mustWin(t, b, q)
 			if a.Attempt != 1 {
 				t.Errorf("the same claim again: %+v; want attempt 1", a)
 			}
+
 			f := store.FinishRequest{Job: "j", Slot: noon, Token: a.Token, Outcome: store.OutcomeFailed}
-			lose(func() error { _, err := b.Finish(t.Context(), f); return err })
+			lose(func() error {
+				_, err := b.Finish(t.Context(), f)
+				return err
+			})
 			end := func() {
 				if r, err := b.Finish(t.Context(), f); err != nil || !r.Recorded {
 					t.Errorf("the same finish again: %+v, %v; want it recorded", r, err)
@@ -253,7 +296,9 @@ func TestCellLostAnswers(t *testing.T) {
 			}
 			end()
 			end()
-			if h, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 9}); err != nil || len(h.Attempts) != 1 || h.Attempts[0].Status != store.StatusFailed {
+
+			h, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 9})
+			if err != nil || len(h.Attempts) != 1 || h.Attempts[0].Status != store.StatusFailed {
 				t.Errorf("history %+v, %v; want one attempt, failed", h, err)
 			}
 		})
@@ -277,13 +322,17 @@ func TestCellLateWrite(t *testing.T) {
 			m := newCells(noon)
 			b := open(t, Steps(m), "n")
 			var land func()
-			m.set = func(_ Record, write func()) error { land = write; return errors.New("no answer") }
+			m.set = func(_ Record, write func()) error {
+				land = write
+				return errors.New("no answer")
+			}
 			q := newClaim("j", noon)
 			q.MaxLate = 0 // the tolerance of 10 s still applies
 			if _, err := b.Claim(t.Context(), q); !store.IsUnknown(err) {
 				t.Fatal(err)
 			}
 			m.set = nil
+
 			if test.between {
 				other := newClaim("j", noon)
 				other.Instance = "other"
@@ -291,6 +340,7 @@ func TestCellLateWrite(t *testing.T) {
 			}
 			m.now += test.by
 			land()
+
 			h, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 9})
 			if err != nil || len(h.Attempts) != test.want {
 				t.Fatalf("%+v, %v; want %d attempts", h, err, test.want)
@@ -298,8 +348,14 @@ func TestCellLateWrite(t *testing.T) {
 			if test.want == 1 && (h.Attempts[0].Instance == "other") != test.between {
 				t.Errorf("the run was granted to the wrong instance, %q", h.Attempts[0].Instance)
 			}
-			if u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || (len(u.Runs) == 1 && !test.between && u.Runs[0].Left != q.Lease) {
-				t.Errorf("%+v, %v; want the lease to count from the write", u, err)
+
+			u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			lateWriteWon := len(u.Runs) == 1 && !test.between
+			if lateWriteWon && u.Runs[0].Left != q.Lease {
+				t.Errorf("Left = %v, want %v, because the lease counts from the write", u.Runs[0].Left, q.Lease)
 			}
 		})
 	}
@@ -321,6 +377,7 @@ func TestCellFormats(t *testing.T) {
 			c := intact
 			c.Data = []byte(strings.Replace(string(intact.Data), change[0], change[1], 1))
 			m.cells["job.n.j"] = c
+
 			_, err := b.Claim(t.Context(), newClaim("j", noon+1))
 			if !errors.Is(err, store.ErrStoreFormat) || !strings.Contains(err.Error(), "job.n.j") || !strings.Contains(err.Error(), "upgrade") {
 				t.Errorf("%v; want a newer format, the record and the remedy", err)
@@ -328,6 +385,7 @@ func TestCellFormats(t *testing.T) {
 			if string(m.cells["job.n.j"].Data) != string(c.Data) {
 				t.Error("the record was overwritten")
 			}
+
 			mustWin(t, b, newClaim("sound", noon+int64(m.rev)))
 			if u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(u.Runs) == 0 || u.Runs[0].Job != "sound" {
 				t.Errorf("recall of all: %+v, %v; want the undamaged job", u, err)
@@ -357,14 +415,17 @@ func TestRequestsRoundTrip(t *testing.T) {
 				f.SetUint(1)
 			}
 		}
+
 		again := reflect.New(v.Type())
 		if err := unmarshalStrict(marshalRequests(v.Interface()), again.Interface()); err != nil || !reflect.DeepEqual(again.Interface(), q) {
 			t.Errorf("%v\ngot  %+v\nwant %+v", err, again, q)
 		}
+
 		older := reflect.New(v.Type()) // older versions decode with encoding/json
 		if err := json.Unmarshal(marshalRequests(v.Interface()), older.Interface()); err != nil || !reflect.DeepEqual(older.Interface(), q) {
 			t.Errorf("%v\nan older version reads %+v\nwant %+v", err, older, q)
 		}
+
 		if got := string(marshalRequests(reflect.Zero(v.Type()).Interface())); got != "{}" {
 			t.Errorf("the zero value is encoded as %s", got)
 		}
@@ -378,6 +439,7 @@ func TestCellReplayIsStable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var cases []struct {
 		At        ms
 		Cell, Job json.RawMessage
@@ -385,17 +447,31 @@ func TestCellReplayIsStable(t *testing.T) {
 	if err := json.Unmarshal(raw, &cases); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range cases {
 		d, err := Cell{Record: Record{"job.n.j", c.Cell}, Rev: 7, Time: int64(c.At)}.decode()
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var again cellDoc
-		if err := unmarshalStrict(c.Cell, &again); err != nil || string(marshal(again)) != string(c.Cell) || (len(d.Job) > 0 && string(d.Job) != string(c.Job)) {
-			t.Errorf("%s\nis encoded differently, %v:\n%s\n%s", c.Cell, err, marshal(again), d.Job)
+		if err := unmarshalStrict(c.Cell, &again); err != nil || string(marshal(again)) != string(c.Cell) {
+			t.Errorf("%s\nis encoded differently, %v:\n%s", c.Cell, err, marshal(again))
 		}
+
 		var got, want any
-		if (len(d.Job) > 0 && json.Unmarshal(d.Job, &got) != nil) || json.Unmarshal(c.Job, &want) != nil || !reflect.DeepEqual(got, want) {
+		if len(d.Job) > 0 {
+			if string(d.Job) != string(c.Job) {
+				t.Errorf("the job is encoded as\n%s\nwant\n%s", d.Job, c.Job)
+			}
+			if err := json.Unmarshal(d.Job, &got); err != nil {
+				t.Fatalf("decode the replayed job %s: %v", d.Job, err)
+			}
+		}
+		if err := json.Unmarshal(c.Job, &want); err != nil {
+			t.Fatalf("decode the expected job %s: %v", c.Job, err)
+		}
+		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s\nat %v:\n got %s\nwant %s", c.Cell, c.At, d.Job, c.Job)
 		}
 	}

@@ -37,6 +37,7 @@ func TestReleasedIDIsHeldAgain(t *testing.T) {
 				} else if data, buffered := w.cell().Aside[space("n").claim(q.ID)]; buffered {
 					t.Errorf("the cell buffers %s for an id that it holds", data)
 				}
+
 				w.complete(noon+1000, flushRecords, 100)
 				w.wantIDHeld("third", q.ID)
 			})
@@ -47,11 +48,9 @@ func TestReleasedIDIsHeldAgain(t *testing.T) {
 func TestFlushKeepsIDThatMovesMeanwhile(t *testing.T) {
 	w, q := newWorld(t, kindConfirmer), newClaim("j", noon)
 	mustFinish(t, w.b, q, mustWin(t, w.b, q).Token)
-	b := w.before(trip{
-		method: "Set",
-		key:    space("n").claim(q.ID),
-		n:      1,
-	}, func() { mustWin(t, w.b, claimWithID("other", noon, q.ID)) })
+	deletion := trip{method: "Set", key: space("n").claim(q.ID), n: 1}
+	b := w.before(deletion, func() { mustWin(t, w.b, claimWithID("other", noon, q.ID)) })
+
 	if err := b.store.(*casStore).flush(t.Context(), "job.n.j", w.cell().Aside); err != nil {
 		t.Error(err)
 	}
@@ -87,6 +86,7 @@ func TestIDOfUnexpectedGrantIsStored(t *testing.T) {
 		blocking.Lease = time.Second
 		skipping.Overlap = store.OverlapSkip
 		mustWin(t, w.b, blocking)
+
 		b := w.backend(func(at trip, call func() error) error {
 			if at == (trip{method: "Set", key: "job.n.j", n: 1}) {
 				w.now += 1000
@@ -95,6 +95,7 @@ func TestIDOfUnexpectedGrantIsStored(t *testing.T) {
 			}
 			return call()
 		})
+
 		r := b.ClaimBatch(t.Context(), []store.ClaimRequest{skipping, newClaim("j", noon+2)})[0]
 		if failure != nil {
 			if !errors.Is(r.Err, store.ErrUnknown) {

@@ -17,6 +17,7 @@ func TestTimeEncoding(t *testing.T) {
 			t.Errorf("%d is formatted as %s and parsed as %d, %v", at, text, back, err)
 		}
 	}
+
 	for _, bad := range []string{"", "2026-02-30T00:00:00.000Z", "2026-02-01T00:00:00Z", "2026-02-01T00:00:00+01:00"} {
 		if new(ms).UnmarshalText([]byte(bad)) == nil {
 			t.Errorf("%q was parsed; want an error", bad)
@@ -30,9 +31,10 @@ func BenchmarkCodec(b *testing.B) {
 	for n := range int64(10) {
 		q := newClaim("j", noon+n*3_600_000)
 		if a, err := p.Claim(q.Slot, &q, nil); err != nil || a.Verdict != store.VerdictWon {
-			b.Fatal(a, err)
+			b.Fatalf("Claim = %+v, %v; want a grant", a, err)
 		}
 	}
+
 	f := recordMap{p.key: p.encode()}
 	b.ReportAllocs()
 	for b.Loop() {

@@ -34,9 +34,13 @@ func readControl(t *testing.T, b *backend, q store.GetControlRequest) map[string
 	all := map[string]store.ControlRecord{}
 	for {
 		a, err := b.GetControl(t.Context(), q)
-		if err != nil || a.Now != noon || (len(q.Keys) == 0 && len(a.Records) > q.Limit) {
-			t.Fatalf("GetControl(%+v): %+v, %v", q, a, err)
+		if err != nil || a.Now != noon {
+			t.Fatalf("GetControl(%+v) = %+v, %v; want an answer at noon", q, a, err)
 		}
+		if len(q.Keys) == 0 && len(a.Records) > q.Limit {
+			t.Fatalf("a page has %d records, want at most %d", len(a.Records), q.Limit)
+		}
+
 		for _, r := range a.Records {
 			all[r.Key] = r
 		}
@@ -62,6 +66,7 @@ func TestControlKeysAndValuesArePreserved(t *testing.T) {
 		b := open(t, s, strings.Repeat("N", store.MaxNameBytes))
 		other := open(t, s, "n")
 		mustPutControl(t, other, store.ControlRecord{Key: "a", Value: "0"})
+
 		want := map[string]store.ControlRecord{}
 		for i, key := range keys {
 			r := store.ControlRecord{Key: key, Value: values[i%len(values)]}
@@ -69,9 +74,11 @@ func TestControlKeysAndValuesArePreserved(t *testing.T) {
 			r.Version++
 			want[key] = r
 		}
+
 		if got := readControl(t, b, store.GetControlRequest{Keys: append(keys, "a", "missing")}); !maps.Equal(got, want) {
 			t.Errorf("by key: got %.500q, want %.500q", fmt.Sprint(got), fmt.Sprint(want))
 		}
+
 		for _, prefix := range append(keys, "", "a.", long, "missing") {
 			matching := maps.Clone(want)
 			maps.DeleteFunc(matching, func(key string, _ store.ControlRecord) bool { return !strings.HasPrefix(key, prefix) })
@@ -79,6 +86,7 @@ func TestControlKeysAndValuesArePreserved(t *testing.T) {
 				t.Errorf("prefix %q: got %.500q, want %.500q", prefix, fmt.Sprint(got), fmt.Sprint(matching))
 			}
 		}
+
 		if _, err := b.GetControl(t.Context(), store.GetControlRequest{Limit: 1, Page: "é."}); !errors.Is(err, store.ErrInvalid) {
 			t.Errorf("with an invalid page: %v; want ErrInvalid", err)
 		}
@@ -99,6 +107,7 @@ func TestControlWritesAreIndependent(t *testing.T) {
 				t.Errorf("record %d: written is %v, want %v", i, written, want)
 			}
 		}
+
 		got := readControl(t, b, store.GetControlRequest{Keys: mapSlice(records, func(r store.ControlRecord) string { return r.Key })})
 		if len(got) != len(records)-1 || got["job/1000"].Version != 2 || got["job/500"].Version != 1 {
 			t.Errorf("%d records, with %+v and %+v", len(got), got["job/1000"], got["job/500"])
@@ -116,10 +125,15 @@ func TestControlConflictOnCells(t *testing.T) {
 		write()
 		return nil
 	}
+
 	if mustPutControl(t, b, r)[0] || readControl(t, b, store.GetControlRequest{Limit: 9})["k"].Value != "2" {
 		t.Error("the write replaced a concurrent write")
 	}
-	m.set = func(Record, func()) error { m.set = nil; return ErrChanged } // The conflicting write is never stored.
+
+	m.set = func(Record, func()) error { // The conflicting write is never stored.
+		m.set = nil
+		return ErrChanged
+	}
 	r.Version = 1
 	if !mustPutControl(t, b, r)[0] {
 		t.Error("the write was refused although the stored version matched")
@@ -147,9 +161,12 @@ func TestControlErrorClasses(t *testing.T) {
 			}
 			return c.first
 		}
+
 		steps, cells := newMemory(noon), newCells(noon)
 		backends := map[string]*backend{"steps": open(t, steps, "n"), "cells": open(t, Steps(cells), "n")}
-		steps.after, cells.set = commit, func(_ Record, write func()) error { return commit(write) }
+		steps.after = commit
+		cells.set = func(_ Record, write func()) error { return commit(write) }
+
 		for name, b := range backends {
 			calls.Store(0)
 			_, err := b.PutControl(t.Context(), store.PutControlRequest{Records: newControlRecords(maxStepJobs + 1)})
@@ -168,14 +185,25 @@ func TestDamagedAndNewerControlRecords(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		mustPutControl(t, b, store.ControlRecord{Key: "good", Value: "{}"})
-		for _, data := range []string{`{}`, `"text"`, `{"format":1,"key":"k","version":3}`, `{"format":1,"key":"good","version":3,"value":"{}"}`, `{"format":1,"key":"k","value":"{}"}`} {
+		for _, data := range []string{
+			`{}`,
+			`"text"`,
+			`{"format":1,"key":"k","version":3}`,
+			`{"format":1,"key":"good","version":3,"value":"{}"}`,
+			`{"format":1,"key":"k","value":"{}"}`,
+		} {
 			overwrite(data)
 			got := readControl(t, b, store.GetControlRequest{Keys: []string{"k", "good"}})
 			listed := readControl(t, b, store.GetControlRequest{Limit: 9})
-			if len(got) != 2 || got["k"].Value != damagedControl.Value || len(listed) != 1 || listed["good"].Version != 1 {
-				t.Errorf("%s: read %v, listed %v", data, got, listed)
+			if len(got) != 2 || got["k"].Value != damagedControl.Value {
+				t.Errorf("%s: read %v, want both records, with k marked as damaged", data, got)
 			}
+			if len(listed) != 1 || listed["good"].Version != 1 {
+				t.Errorf("%s: listed %v, want only version 1 of good", data, listed)
+			}
+
 			if !mustPutControl(t, b, store.ControlRecord{Key: "k", Value: "{}", Version: got["k"].Version})[0] {
 				t.Errorf("%s was not replaced", data)
 			}
@@ -203,10 +231,12 @@ func TestRemoveDeletesControlRecords(t *testing.T) {
 		other := open(t, s, "default2")
 		mustPutControl(t, b, newControlRecords(3)...)
 		mustPutControl(t, other, newControlRecords(3)...)
+
 		cfg, err := storekit.ParseConfig(b.Info().Options, []byte(`{}`))
 		if err == nil {
 			err = b.Remove(t.Context(), cfg)
 		}
+
 		all := store.GetControlRequest{Limit: 9}
 		if left, kept := readControl(t, b, all), readControl(t, other, all); err != nil || len(left) != 0 || len(kept) != 3 {
 			t.Errorf("%v; left %v, and kept %q in the other namespace", err, left, slices.Collect(maps.Keys(kept)))

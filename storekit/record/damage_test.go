@@ -26,6 +26,7 @@ func TestEachFieldOfJobIsChecked(t *testing.T) {
 	intact := w.records["job.n.j"]
 	with := func(field string) string { return strings.TrimSuffix(intact, "}") + "," + field + "}" } // the last duplicate wins
 	paused := `{"format":1,"job":"j","pausedUntil":` + at
+
 	for _, text := range []string{
 		with(`"lastToken":0`), with(`"historySize":0`), with(`"ended":-1`), with(`"newest":"2026-09-21T14:13:19.000Z"`),
 		with(`"gaps":[` + at + `]`), with(`"gaps":[` + strings.Repeat(at+",", 5) + at + `]`), with(`"olderGaps":[` + at + `]`),
@@ -37,6 +38,7 @@ func TestEachFieldOfJobIsChecked(t *testing.T) {
 		_, err := w.b.Claim(t.Context(), newClaim("j", noon+1))
 		wantDamaged(t, text, err, "job.n.j")
 	}
+
 	w.overwrite("job.n.j", `{"format":2,"runs":"of another type"}`)
 	if _, err := w.b.Claim(t.Context(), newClaim("j", noon+1)); !errors.Is(err, store.ErrStoreFormat) || strings.Contains(err.Error(), "backup") {
 		t.Errorf("a newer format: got %v; want ErrStoreFormat, and no advice to restore a backup", err)
@@ -60,6 +62,7 @@ func TestDamagedJobIsNotTakenForMissing(t *testing.T) {
 			_, err = w.b.Prune(t.Context(), store.PruneRequest{Before: noon, Jobs: []store.PruneJob{{Job: "j", Record: record}}})
 			wantDamaged(t, "prune of "+text, err, "job.n.j")
 		}
+
 		for range 2 {
 			_, err := w.b.Unfinished(t.Context(), store.UnfinishedRequest{})
 			wantDamaged(t, "recall", err, "job.n.j")
@@ -119,12 +122,14 @@ func TestNewerControlRecordStopsItsCall(t *testing.T) {
 		w.complete(noon-1, 1, 100)
 		w.now += hourMS
 		w.overwrite("control.n.k", `{"format":2,"version":"of another type"}`)
+
 		newer := store.ControlRecord{Key: "k", Value: "1", Version: 1}
 		_, listErr := w.b.GetControl(t.Context(), store.GetControlRequest{Limit: 9})
 		_, pruneErr := w.b.Prune(t.Context(), store.PruneRequest{Before: w.now, Jobs: []store.PruneJob{{Job: "j", Record: newer}}})
 		if !errors.Is(listErr, store.ErrStoreFormat) || !errors.Is(pruneErr, store.ErrStoreFormat) {
 			t.Errorf("listing: %v, prune: %v; want ErrStoreFormat", listErr, pruneErr)
 		}
+
 		_, err := w.b.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{{Key: "a", Value: "1"}, newer, {Key: "z", Value: "1"}}})
 		got, _ := w.b.GetControl(t.Context(), store.GetControlRequest{Keys: []string{"a", "z"}})
 		if err == nil || (len(got.Records) > 0 && !store.IsUnknown(err)) {

@@ -34,6 +34,7 @@ func (s volatileSteps) Step(ctx context.Context, lock []string, ranges []Range, 
 	if s.stalled {
 		return errStalled
 	}
+
 	keys := slices.Clone(s.keys)
 	records := maps.Clone(s.records)
 	s.crash = func() { s.keys, s.records = keys, records }
@@ -47,6 +48,7 @@ func newVolatileCells(d *disk) Store {
 		identical := slices.Equal(m.cells[r.Key].Data, r.Data)
 		m.mu.Unlock()
 		write()
+
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		if d.stalled {
@@ -77,6 +79,7 @@ func TestRepeatedCallsAreDurable(t *testing.T) {
 			return got.Pause.Stands(noon) == (until > noon), err
 		}
 	}
+
 	next := newClaim("j", noon+1)
 	next.ByHand = true // The fixture's job is paused.
 	calls := map[string]struct {
@@ -102,6 +105,7 @@ func TestRepeatedCallsAreDurable(t *testing.T) {
 		"pause":     {pause(noon + 2000), func(s store.JobState) bool { return s.Pause.Until == noon+2000 }},
 		"resume":    {pause(0), func(s store.JobState) bool { return !s.Pause.Stands(noon) }},
 	}
+
 	for kind, newStore := range map[string]func(*disk) Store{
 		"steps": func(d *disk) Store { return volatileSteps{newMemory(noon), d} },
 		"cells": newVolatileCells,
@@ -124,6 +128,7 @@ func TestRepeatedCallsAreDurable(t *testing.T) {
 				if got, err := b.Claim(ctx, newClaim("j", noon)); err != nil || got.Verdict == store.VerdictWon {
 					t.Errorf("another claim on a stalled disk = %+v, %v; want a refusal, which writes nothing", got, err)
 				}
+
 				d.stalled = false
 				if accepted, err := test.call(b, token); err != nil || !accepted {
 					t.Fatalf("call after the stall: accepted %v, error %v", accepted, err)

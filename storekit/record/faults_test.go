@@ -58,6 +58,7 @@ func newFaultCases(w *world) []faultCase {
 	for n := range readNamed {
 		many = append(many, fmt.Sprint(n))
 	}
+
 	age := func(w *world) {
 		mustFinish(w, w.b, running, token)
 		w.now += hourMS
@@ -66,6 +67,7 @@ func newFaultCases(w *world) []faultCase {
 		}
 	}
 	cfg := parseConfig(w.T, w.b, `{"namespace":"n"}`)
+
 	return []faultCase{
 		{name: "set up", prepare: func(w *world) { w.overwrite(formatKey, "") }, partial: true, call: func(ctx context.Context, b *backend) (string, error) {
 			return "", b.Configure(ctx, cfg)
@@ -80,7 +82,9 @@ func newFaultCases(w *world) []faultCase {
 		}},
 		{name: "heartbeat", call: calling((*backend).Heartbeat, store.HeartbeatRequest{Job: "j", Slot: noon, Token: token, Lease: time.Hour})},
 		{name: "finish", call: calling((*backend).Finish, finish)},
-		{name: "repeated finish", call: calling((*backend).Finish, store.FinishRequest{Job: "j", Slot: noon + 1, Token: token + 1, Outcome: store.OutcomeSuccess})},
+		{name: "repeated finish", call: calling((*backend).Finish, store.FinishRequest{
+			Job: "j", Slot: noon + 1, Token: token + 1, Outcome: store.OutcomeSuccess,
+		})},
 		{name: "pause", call: calling((*backend).Pause, store.PauseRequest{Job: "j", Until: store.Forever, By: "ann"})},
 		{name: "history", call: calling((*backend).History, store.HistoryRequest{Job: "j", Limit: 100})},
 		{name: "jobs", call: calling((*backend).Jobs, store.JobsRequest{Limit: 9})},
@@ -89,8 +93,12 @@ func newFaultCases(w *world) []faultCase {
 		{name: "get control", call: calling((*backend).GetControl, store.GetControlRequest{Keys: []string{"k"}})},
 		{name: "list control", call: calling((*backend).GetControl, store.GetControlRequest{Limit: 9})},
 		{name: "put control", call: calling((*backend).PutControl, store.PutControlRequest{Records: []store.ControlRecord{record}})},
-		{name: "prune", prepare: age, call: calling((*backend).Prune, store.PruneRequest{Before: noon + 1000, Jobs: []store.PruneJob{{Job: "j", Record: record}}})},
-		{name: "prune without a record", prepare: age, call: calling((*backend).Prune, store.PruneRequest{Before: noon + 1000, Jobs: []store.PruneJob{{Job: "idle"}}})},
+		{name: "prune", prepare: age, call: calling((*backend).Prune, store.PruneRequest{
+			Before: noon + 1000, Jobs: []store.PruneJob{{Job: "j", Record: record}},
+		})},
+		{name: "prune without a record", prepare: age, call: calling((*backend).Prune, store.PruneRequest{
+			Before: noon + 1000, Jobs: []store.PruneJob{{Job: "idle"}},
+		})},
 		{name: "remove", partial: true, call: func(ctx context.Context, b *backend) (string, error) { return "", b.Remove(ctx, cfg) }},
 	}
 }
@@ -132,24 +140,33 @@ func (c faultCase) run(base *world, contended bool, at trip, f fault) *faultRun 
 			defer mu.Unlock()
 		}
 		r.trips = append(r.trips, t)
+
+		isFirstWrite := t.method == "Set" && t.n == 1
+		isOddTrip := t.n%2 == 1
 		switch {
 		case !contended:
-		case t.method == "Set" && t.n == 1 && !isClaim(t.key) && !strings.HasPrefix(t.key, "run."):
+		case isFirstWrite && !isClaim(t.key) && !strings.HasPrefix(t.key, "run."):
 			r.rev++
 			r.cells[t.key] = Cell{Record: Record{t.key, r.cells[t.key].Data}, Rev: r.rev, Time: r.cells[t.key].Time}
-		case t.method == "Now" && t.n%2 == 1 != strings.HasPrefix(c.name, "prune"): // Prune first reads only the clock
+		case t.method == "Now" && isOddTrip != strings.HasPrefix(c.name, "prune"): // Prune first reads only the clock
 			r.now--
 			defer func() { r.now++ }()
 		}
+
 		err := f.err
 		if t != at {
 			err = call()
 		} else if f.applied {
 			_ = call()
 		}
-		r.maybeWritten = r.maybeWritten || (t.writes() && !errors.Is(err, store.ErrNotApplied) && !errors.Is(err, ErrChanged))
+
+		isRejected := errors.Is(err, store.ErrNotApplied) || errors.Is(err, ErrChanged)
+		if t.writes() && !isRejected {
+			r.maybeWritten = true
+		}
 		return err
 	})
+
 	ctx, cancel := context.WithTimeout(base.Context(), time.Minute)
 	defer cancel()
 	r.answer, r.err = c.call(ctx, b)
@@ -181,6 +198,7 @@ func (c faultCase) failEachTrip(t *testing.T, base *world, contended bool) {
 	if want.err != nil {
 		t.Fatalf("%s, contended %t: %v", c.name, contended, want.err)
 	}
+
 	before, after := base.observe(), want.observe()
 	kinds := map[string]int{}
 	for _, at := range want.trips {
@@ -189,14 +207,18 @@ func (c faultCase) failEachTrip(t *testing.T, base *world, contended bool) {
 		if kinds[at.method+kind] > 2 && (kind == "run" || kind == "claim") {
 			continue // a flush treats all of its records alike
 		}
+
 		for _, f := range faults {
 			got := c.run(base, contended, at, f)
 			fail := func(format string, args ...any) {
 				t.Fatalf("%s, contended %t, %v %s: %s", c.name, contended, at, f.name, fmt.Sprintf(format, args...))
 			}
+			mayRecover := c.recovers || (at.method == "Step" && f.applied)
+			hasSameAnswer := got.err == nil && got.answer == want.answer
+
 			switch {
 			case !slices.Contains(got.trips, at): // concurrent jobs interleaved differently
-			case got.err == nil && (c.recovers || (at.method == "Step" && f.applied)) && got.answer == want.answer && got.observe() == after:
+			case mayRecover && hasSameAnswer && got.observe() == after:
 			case got.err == nil || !strings.Contains(got.err.Error(), errInjected.Error()):
 				fail("got %s, %v; want the store's error", got.answer, got.err)
 			case c.partial:
@@ -205,6 +227,7 @@ func (c faultCase) failEachTrip(t *testing.T, base *world, contended bool) {
 			case !store.IsUnknown(got.err) && got.observe() != before:
 				fail("got %v, but the call changed the store", got.err)
 			}
+
 			if !got.maybeWritten {
 				continue
 			}

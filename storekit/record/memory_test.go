@@ -65,6 +65,7 @@ func (m *memory) Read(_ context.Context, ranges []Range) ([]Record, int64, error
 func (m *memory) Step(_ context.Context, lock []string, ranges []Range, decide Decide) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if m.before != nil {
 		if err := m.before(); err != nil {
 			return err
@@ -73,6 +74,7 @@ func (m *memory) Step(_ context.Context, lock []string, ranges []Range, decide D
 	if !slices.IsSorted(lock) || len(slices.Compact(slices.Clone(lock))) != len(lock) {
 		panic("lock keys are not sorted, so two steps could deadlock")
 	}
+
 	m.lock = lock
 	found := m.read(ranges)
 	write, err := decide(found, m.now)
@@ -82,18 +84,22 @@ func (m *memory) Step(_ context.Context, lock []string, ranges []Range, decide D
 	if len(unique(mapSlice(write, func(r Record) string { return r.Key }))) != len(write) {
 		panic("a step writes one key twice, which an upsert rejects")
 	}
+
 	m.reads = len(found)
 	m.writes = len(write)
 	m.bytes = 0
 	apply := func() {
 		for _, r := range write {
 			m.bytes += len(r.Data)
-			if (len(r.Data) > 0 && !json.Valid(r.Data)) || len(r.Key) > 250 || strings.Trim(r.Key, "abcdefghijklmnopqrstuvwxyz0123456789-_./=") != "" {
+			isInvalidData := len(r.Data) > 0 && !json.Valid(r.Data)
+			isInvalidKey := len(r.Key) > 250 || strings.Trim(r.Key, "abcdefghijklmnopqrstuvwxyz0123456789-_./=") != ""
+			if isInvalidData || isInvalidKey {
 				panic("invalid key or JSON in record: " + r.Key)
 			}
 			m.write(r)
 		}
 	}
+
 	if m.after != nil {
 		return m.after(apply)
 	}
@@ -115,6 +121,7 @@ func open(t testing.TB, s Store, namespace string) *backend {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cfg, err := storekit.ParseConfig(b.Info().Options, raw)
 	if err == nil {
 		err = b.Configure(t.Context(), cfg)

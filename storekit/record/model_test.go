@@ -13,14 +13,20 @@ import (
 // TestAgainstModel compares the backend with the model on random requests.
 func TestAgainstModel(t *testing.T) {
 	for name, newStore := range map[string]func() (*memory, Store){
-		"steps": func() (*memory, Store) { m := newMemory(noon); return m, m },
+		"steps": func() (*memory, Store) {
+			m := newMemory(noon)
+			return m, m
+		},
 		"cells without a Confirmer": func() (*memory, Store) {
 			m := newCells(noon)
 			s := Steps(plainCells{m})
 			s.(*casStore).confirmInterval = 0
 			return m.memory, s
 		},
-		"cells": func() (*memory, Store) { m := newCells(noon); return m.memory, Steps(m) },
+		"cells": func() (*memory, Store) {
+			m := newCells(noon)
+			return m.memory, Steps(m)
+		},
 		"cells, written late": func() (*memory, Store) {
 			m, r := newCells(noon), rand.New(rand.NewPCG(0, 0))
 			m.set = func(record Record, write func()) error {
@@ -54,6 +60,7 @@ func newWalk(t testing.TB, p modelwalk.Params, mem *memory, s Store) *modelwalk.
 			shortenLeases(w)
 		}
 	}
+
 	w = modelwalk.New(t, p, modelwalk.Clock{Now: func() int64 { return mem.now }, Set: setClock}, nil)
 	w.AddNamespace("n", open(t, s, "n"))
 	w.AddNamespace("n.a", open(t, s, "n.a"))
@@ -61,6 +68,7 @@ func newWalk(t testing.TB, p modelwalk.Params, mem *memory, s Store) *modelwalk.
 	w.SamePageTokens = true
 	// A refusal writes nothing, so the history size and the fingerprint are constant in a walk.
 	w.HistorySizes = []int{modelwalk.Pick(w.Rand, []int{1, 2, 3, 100})}
+
 	// Cells evaluate the jobs of a batch concurrently, so a batch has no order across jobs.
 	_, concurrent := s.(*casStore)
 	if concurrent {

@@ -41,9 +41,19 @@ func TestPruneSparesWhatIsWrittenMeanwhile(t *testing.T) {
 				t.Error(err)
 			}
 		}), job)
+		if err != nil {
+			t.Fatalf("%s: Prune: %v", kind, err)
+		}
+
 		jobs, _ := w.b.Jobs(t.Context(), store.JobsRequest{Limit: 9})
-		if got := w.slots(); err != nil || len(jobs.Jobs) != 1 || len(got) != flushRecords || slices.Min(got) != 1000 || !w.hasControl("j") {
-			t.Errorf("%s: got %v, %d jobs and the slots %d; want the new job with its runs and its control record", kind, err, len(jobs.Jobs), got)
+		if len(jobs.Jobs) != 1 {
+			t.Errorf("%s: got %d jobs, want the new job", kind, len(jobs.Jobs))
+		}
+		if got := w.slots(); len(got) != flushRecords || slices.Min(got) != 1000 {
+			t.Errorf("%s: got the slots %d, want %d slots from 1000 on", kind, got, flushRecords)
+		}
+		if !w.hasControl("j") {
+			t.Errorf("%s: the changed control record was deleted", kind)
 		}
 	}
 }
@@ -70,6 +80,7 @@ func TestFailedPruneOfLongJobKeepsControlRecord(t *testing.T) {
 		}
 		return call()
 	})
+
 	if _, err := w.prune(b, w.longJob("j"), w.longJob("k")); !errors.Is(err, store.ErrUnknown) || !w.hasControl("j") {
 		t.Errorf("got %v; want ErrUnknown, and the control record by which the caller finds the job again", err)
 	}
@@ -84,6 +95,7 @@ func TestRejectedDeletionIsNotApplied(t *testing.T) {
 		}
 		return call()
 	})
+
 	if _, err := w.prune(b, store.PruneJob{Job: "j"}); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("got %v; want ErrNotApplied", err)
 	}

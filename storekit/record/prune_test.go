@@ -55,7 +55,10 @@ type interceptedCells struct {
 }
 
 func intercepted[T any](f *pruneFixture, call func() (T, error)) (result T, _ error) {
-	err := f.roundTrip(func() (err error) { result, err = call(); return err })
+	err := f.roundTrip(func() (err error) {
+		result, err = call()
+		return err
+	})
 	return result, err
 }
 
@@ -79,18 +82,23 @@ func newPruneFixture(t *testing.T, kind string) *pruneFixture {
 	f := &pruneFixture{T: t}
 	if kind == "cells" {
 		f.cells = newCells(noon)
-		f.b, f.pruner, f.clock = open(t, Steps(f.cells), "n"), open(t, Steps(interceptedCells{f.cells, f}), "n"), &f.cells.now
+		f.b = open(t, Steps(f.cells), "n")
+		f.pruner = open(t, Steps(interceptedCells{f.cells, f}), "n")
+		f.clock = &f.cells.now
 		f.keys = func() []string {
 			keys, _ := f.cells.Keys(t.Context(), "")
 			return slices.DeleteFunc(unique(keys), func(k string) bool { return k == formatKey })
 		}
 	} else {
 		f.records = newMemory(noon)
-		f.b, f.pruner, f.clock = open(t, f.records, "n"), open(t, interceptedStore{f.records, f}, "n"), &f.records.now
+		f.b = open(t, f.records, "n")
+		f.pruner = open(t, interceptedStore{f.records, f}, "n")
+		f.clock = &f.records.now
 		f.keys = func() []string {
 			return slices.DeleteFunc(slices.Clone(f.records.keys), func(k string) bool { return k == formatKey })
 		}
 	}
+
 	f.calls = 0
 	return f
 }
@@ -157,13 +165,18 @@ func TestPruneDeletesEveryRecord(t *testing.T) {
 			f.oldJob(neighbour, 20)
 		}
 		want := f.keys()
+
 		f.pause("only paused", time.Minute)
 		f.run("no record", 1)
-		jobs := []store.PruneJob{f.oldJob("a", long), f.oldJob("medium", 40), f.oldJob("never ran", 0), {Job: "only paused"}, {Job: "no record"}, {Job: "unknown"}}
+		jobs := []store.PruneJob{
+			f.oldJob("a", long), f.oldJob("medium", 40), f.oldJob("never ran", 0),
+			{Job: "only paused"}, {Job: "no record"}, {Job: "unknown"},
+		}
 		for i := range 2 * maxPruneStepJobs {
 			jobs = append(jobs, f.oldJob(fmt.Sprint("short", i), 1))
 		}
 		f.age()
+
 		for range 2 {
 			if a, err := f.prune(jobs...); err != nil || a.Now != pruneBefore || !slices.Equal(a.Kept, make([]store.KeepReason, len(jobs))) {
 				t.Fatalf("%+v, %v; want all jobs pruned", a, err)
@@ -185,6 +198,7 @@ func TestPruneKeepsJobs(t *testing.T) {
 		jobs[4].Record.Value = "{}"
 		f.age()
 		f.run("recent", 1)
+
 		keys := f.keys()
 		want := []store.KeepReason{store.KeepUnfinished, store.KeepPaused, store.KeepRecent, store.KeepRecordChanged, store.KeepRecordChanged}
 		if a, err := f.prune(jobs...); err != nil || !slices.Equal(a.Kept, want) || !slices.Equal(f.keys(), keys) {
@@ -196,7 +210,9 @@ func TestPruneKeepsJobs(t *testing.T) {
 func TestPruneRejectsFutureTime(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, kind string, _ int) {
 		f := newPruneFixture(t, kind)
-		job, keys := f.oldJob("j", 1), f.keys()
+		job := f.oldJob("j", 1)
+		keys := f.keys()
+
 		*f.clock = pruneBefore - 1
 		if _, err := f.prune(job); !errors.Is(err, store.ErrInvalid) || !slices.Equal(f.keys(), keys) {
 			t.Errorf("%v, keys %q; want ErrInvalid and %q", err, f.keys(), keys)
@@ -212,6 +228,7 @@ func TestPruneKeepsOnlyTheDamagedJob(t *testing.T) {
 		}
 		jobs := []store.PruneJob{{Job: "bad"}, f.oldJob("good", 1)}
 		f.age()
+
 		for _, class := range []error{store.ErrUnknown, store.ErrNotApplied} {
 			if _, err := f.prune(jobs...); !errors.Is(err, class) || !strings.Contains(err.Error(), "job.n.bad") || len(f.keys()) != 1 {
 				t.Errorf("%v, keys %q; want %v for the damaged record, and only its key", err, f.keys(), class)
@@ -237,17 +254,24 @@ func TestInterruptedPruneCanBeRepeated(t *testing.T) {
 				}
 				return errors.New("the response was lost")
 			}
+
 			_, err := f.prune(job)
 			if err == nil {
 				return
 			}
+
 			keys := f.keys()
 			if len(keys) > 0 && !slices.Contains(keys, "control.n.job/j") {
 				t.Fatalf("cut %d: the control record was deleted before %q", cut, keys)
 			}
-			if exists := slices.Contains(keys, "job.n.j"); (exists && len(f.history("j")) != long) || (!exists && errors.Is(err, store.ErrNotApplied)) {
-				t.Fatalf("cut %d: %v, but the job exists: %v, with %d attempts", cut, err, exists, len(f.history("j")))
+			exists := slices.Contains(keys, "job.n.j")
+			if exists && len(f.history("j")) != long {
+				t.Fatalf("cut %d: the job remains with %d attempts, want all %d", cut, len(f.history("j")), long)
 			}
+			if !exists && errors.Is(err, store.ErrNotApplied) {
+				t.Fatalf("cut %d: got %v, but the job was deleted", cut, err)
+			}
+
 			f.intercept = nil
 			if a, err := f.prune(job); err != nil || a.Kept[0] != 0 || len(f.keys()) > 0 {
 				t.Fatalf("cut %d: the repetition returned %+v, %v, and left %q", cut, a, err, f.keys())
@@ -264,7 +288,10 @@ func TestPruneBesideOtherWriters(t *testing.T) {
 			q := newClaim("j", pruneBefore)
 			q.HistorySize = store.MaxHistory
 			mustWin(f, f.b, q)
-			return func() bool { h := f.history("j"); return len(h) > 0 && h[0].Status == store.StatusRunning }
+			return func() bool {
+				h := f.history("j")
+				return len(h) > 0 && h[0].Status == store.StatusRunning
+			}
 		},
 		"runs": func(f *pruneFixture) func() bool {
 			f.run("j", flushRecords)
@@ -288,12 +315,14 @@ func TestPruneBesideOtherWriters(t *testing.T) {
 			return func() bool { return slices.Equal(f.keys(), []string{"control.n.job/j"}) }
 		},
 	}
+
 	forBothKinds(t, func(t *testing.T, kind string, long int) {
 		for name, write := range writers {
 			for at := 1; ; at++ {
 				f := newPruneFixture(t, kind)
 				job := f.oldJob("j", long)
 				f.age()
+
 				var survived func() bool
 				f.intercept = func(n int, call func() error) error {
 					if n == at {
@@ -301,6 +330,7 @@ func TestPruneBesideOtherWriters(t *testing.T) {
 					}
 					return call()
 				}
+
 				a, err := f.prune(job)
 				if survived == nil {
 					break
@@ -308,9 +338,15 @@ func TestPruneBesideOtherWriters(t *testing.T) {
 				if err != nil || !survived() {
 					t.Fatalf("%s before round trip %d: %+v, %v; the write did not survive, keys %q", name, at, a, err, f.keys())
 				}
+
 				old := slices.DeleteFunc(f.history("j"), func(a store.Attempt) bool { return a.Slot >= pruneBefore })
-				if kept := a.Kept[0]; (kept == 0 && len(old) > 0) || (kept != 0 && kept != store.KeepRecordChanged && len(old) != long) {
-					t.Fatalf("%s before round trip %d: %v, with %d of %d old attempts", name, at, kept, len(old), long)
+				kept := a.Kept[0]
+				if kept == 0 && len(old) > 0 {
+					t.Fatalf("%s before round trip %d: the pruned job has %d old attempts, want none", name, at, len(old))
+				}
+				mustKeepHistory := kept != 0 && kept != store.KeepRecordChanged
+				if mustKeepHistory && len(old) != long {
+					t.Fatalf("%s before round trip %d: the kept job (%v) has %d old attempts, want %d", name, at, kept, len(old), long)
 				}
 			}
 		}
@@ -333,12 +369,14 @@ func TestJobReturnsAfterInterruptedPrune(t *testing.T) {
 		if _, err := f.prune(job); !store.IsUnknown(err) {
 			t.Fatalf("%v; want an unknown outcome", err)
 		}
+
 		const size, runs = 10, 100
 		for i := range int64(runs) {
 			q := newClaim("j", pruneBefore+i)
 			q.HistorySize = size
 			mustFinish(t, f.b, q, mustWin(t, f.b, q).Token)
 		}
+
 		want := size
 		if kind == "steps" { // the job's count of ended runs does not include those that were left
 			want += long - maxPruneStepAttempts
@@ -360,6 +398,7 @@ func TestPruneSplitsStepWhenJobIsLocked(t *testing.T) {
 		}
 		return call()
 	}
+
 	if _, err := f.prune(jobs...); err != nil || f.calls != 3 || len(f.keys()) > 0 {
 		t.Errorf("%v after %d steps, keys %q; want one more step for each job", err, f.calls, f.keys())
 	}
@@ -368,10 +407,16 @@ func TestPruneSplitsStepWhenJobIsLocked(t *testing.T) {
 // A claim that becomes late before its write leaves a cell without a job, and a claim id.
 func TestPruneCellWithOnlyRefusedClaim(t *testing.T) {
 	f := newPruneFixture(t, "cells")
-	f.cells.set = func(_ Record, write func()) error { f.cells.set = nil; f.age(); write(); return nil }
+	f.cells.set = func(_ Record, write func()) error {
+		f.cells.set = nil
+		f.age()
+		write()
+		return nil
+	}
 	if a, err := f.b.Claim(t.Context(), newClaim("j", noon)); err != nil || a.Verdict == store.VerdictWon || len(f.keys()) != 2 {
 		t.Fatalf("%+v, %v, keys %q; want a refusal that left two records", a, err, f.keys())
 	}
+
 	if _, err := f.prune(store.PruneJob{Job: "j"}); err != nil || len(f.keys()) > 0 {
 		t.Errorf("%v, keys %q; want no key", err, f.keys())
 	}
@@ -386,6 +431,7 @@ func TestPruneBesideStalledWriter(t *testing.T) {
 		w.completeBuffered(noon, flushRecords/2, 100)
 		job := f.oldJob("j", 0)
 		f.age()
+
 		stalled := &pruneFixture{T: t}
 		stalled.intercept = func(n int, call func() error) error {
 			if n == at {
@@ -395,6 +441,7 @@ func TestPruneBesideStalledWriter(t *testing.T) {
 			}
 			return call()
 		}
+
 		writer := open(t, Steps(f.cells), "n")
 		writer.store = Steps(interceptedCells{f.cells, stalled})
 		q := newClaim("j", pruneBefore)
@@ -402,6 +449,7 @@ func TestPruneBesideStalledWriter(t *testing.T) {
 		if stalled.calls < at {
 			return
 		}
+
 		*f.clock += 1000
 		if _, err := f.b.Prune(t.Context(), store.PruneRequest{Before: *f.clock, Jobs: []store.PruneJob{job}}); err != nil || len(f.keys()) > 0 {
 			t.Fatalf("stall at round trip %d: %v, keys %q; want no key", at, err, f.keys())
@@ -417,6 +465,7 @@ func TestCellListingBesidePrune(t *testing.T) {
 		jobs = append(jobs, f.oldJob(fmt.Sprint(i), 0))
 	}
 	f.age()
+
 	f.intercept = func(n int, call func() error) error {
 		err := call()
 		if n == 1 {
@@ -424,6 +473,7 @@ func TestCellListingBesidePrune(t *testing.T) {
 		}
 		return err
 	}
+
 	a, err := f.pruner.GetControl(t.Context(), store.GetControlRequest{Prefix: "job/", Limit: 3})
 	if want := []store.ControlRecord{jobs[0].Record, jobs[5].Record, jobs[6].Record}; err != nil || !slices.Equal(a.Records, want) || a.Next == "" {
 		t.Errorf("%+v, %v; want %+v and a next page", a, err, want)

@@ -19,6 +19,7 @@ func (s *rangeByRange) Read(ctx context.Context, ranges []Range) ([]Record, int6
 	if between == nil {
 		return s.memory.Read(ctx, ranges)
 	}
+
 	first, _, _ := s.memory.Read(ctx, ranges[:1])
 	between()
 	rest, now, err := s.memory.Read(ctx, ranges[1:])
@@ -33,6 +34,7 @@ func TestHistoryIsConsistent(t *testing.T) {
 	mustWin(t, b, crashed)
 	s.now += crashed.Lease.Milliseconds() + 1
 	s.between = func() { mustWin(t, b, newClaim("a", s.now)) }
+
 	got, err := b.History(t.Context(), store.HistoryRequest{Job: "a", Limit: 10})
 	if err != nil || len(got.Attempts) != 2 {
 		t.Errorf("history is %+v, %v; want the new run and the one that it closed", got.Attempts, err)
@@ -53,6 +55,7 @@ func TestHistoryLacksNoEarlierGrant(t *testing.T) {
 			t.Error(err)
 		}
 	}
+
 	got, err := b.History(t.Context(), store.HistoryRequest{Job: "a", Limit: 10})
 	if err != nil || len(got.Attempts) != 2 {
 		t.Errorf("history is %+v, %v; want both runs", got.Attempts, err)

@@ -18,6 +18,7 @@ func TestCostsWithHistory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: fills the longest history, one call at a time")
 	}
+
 	m := newMemory(noon)
 	b := open(t, m, "n")
 	type cost struct{ reads, writes, bytes int }
@@ -29,24 +30,30 @@ func TestCostsWithHistory(t *testing.T) {
 		a := mustWin(t, b, q)
 		costs[0] = cost{reads: m.reads, writes: m.writes, bytes: m.bytes}
 		if r, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "j", Slot: q.Slot, Token: a.Token, Lease: time.Minute}); err != nil || !r.Renewed {
-			t.Fatal(r, err)
+			t.Fatalf("Heartbeat = %+v, %v; want it renewed", r, err)
 		}
 		costs[1] = cost{reads: m.reads, writes: m.writes, bytes: m.bytes}
 		mustFinish(t, b, q, a.Token)
 		costs[2] = cost{reads: m.reads, writes: m.writes, bytes: m.bytes}
+
 		if n == 10 {
 			few = costs
 			t.Logf("grant, heartbeat, finish: %+v", costs)
 		}
 		for i, c := range costs {
-			if n > 10 && (c.reads > few[i].reads || c.writes > few[i].writes+1 || c.bytes > few[i].bytes+20) { // allow for one trimmed run and longer numbers
+			// Allow for one trimmed run and longer numbers.
+			hasGrown := c.reads > few[i].reads || c.writes > few[i].writes+1 || c.bytes > few[i].bytes+20
+			if n > 10 && hasGrown {
 				t.Fatalf("with a history of %d runs a call costs %+v; with 10 it costs %+v", n, c, few[i])
 			}
 		}
 	}
-	if h, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: store.MaxHistory}); err != nil || len(h.Attempts) != store.MaxHistory || h.Next != "" {
+
+	h, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: store.MaxHistory})
+	if err != nil || len(h.Attempts) != store.MaxHistory || h.Next != "" {
 		t.Errorf("the history has %d attempts, and more %q, %v; want %d", len(h.Attempts), h.Next, err, store.MaxHistory)
 	}
+
 	// A smaller HistorySize takes effect over several steps; no single step trims thousands of
 	// runs.
 	for n := range store.MaxHistory/maxTrimRuns + 1 {
@@ -56,6 +63,7 @@ func TestCostsWithHistory(t *testing.T) {
 			t.Fatalf("a step writes %d records", m.writes)
 		}
 	}
+
 	if h, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1000}); err != nil || len(h.Attempts) != 100 {
 		t.Errorf("the history has %d attempts, %v; want 100", len(h.Attempts), err)
 	}
@@ -89,10 +97,12 @@ func TestErrorClasses(t *testing.T) {
 				}
 				return test.after
 			}
+
 			a, err := b.Claim(t.Context(), q)
 			if !errors.Is(err, broken) || store.IsUnknown(err) != test.unknown || a != (store.ClaimAnswer{}) {
 				t.Errorf("got %+v, %v, unknown %v; want the store's error, unknown %v", a, err, store.IsUnknown(err), test.unknown)
 			}
+
 			m.before = nil
 			m.after = nil
 			if a := mustWin(t, b, q); a.Attempt != 1 {
@@ -127,6 +137,7 @@ func TestStepDiscardsDecideError(t *testing.T) {
 		q := newClaim("j", noon+n)
 		mustFinish(t, b, q, mustWin(t, b, q).Token)
 	}
+
 	q := newClaim("j", noon+3)
 	q.HistorySize = 1 // three runs must be trimmed, which a claim's first read does not cover
 	mustWin(t, b, q)
@@ -149,9 +160,11 @@ func TestRolledBackStepIsRetried(t *testing.T) {
 		write()
 		return nil
 	}
+
 	if a := mustWin(t, b, newClaim("j", noon)); a.Token != noon+3 || tries != 4 {
 		t.Errorf("after %d tries: %+v; want the time of the fourth try", tries, a)
 	}
+
 	m.after = func(func()) error { return ErrAgain }
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
@@ -167,14 +180,16 @@ func TestDamage(t *testing.T) {
 	for _, job := range []string{"bad", "good"} {
 		mustWin(t, b, newClaim(job, noon))
 	}
+
 	intact := m.records["job.n.bad"]
+	firstRun := intact[strings.Index(intact, `"runs":[`)+len(`"runs":[`) : strings.Index(intact, `}]`)+1]
 	for name, text := range map[string]string{
 		"half":            intact[:len(intact)/2],
 		"empty":           `{}`,
 		"another job's":   m.records["job.n.good"],
 		"no newest slot":  strings.Replace(intact, `"newest"`, `"was"`, 1),
 		"a word":          strings.Replace(intact, `"running"`, `"runing"`, 1),
-		"run twice":       strings.Replace(intact, `"runs":[{`, `"runs":[`+intact[strings.Index(intact, `"runs":[`)+8:strings.Index(intact, `}]`)+1]+`,{`, 1),
+		"run twice":       strings.Replace(intact, `"runs":[{`, `"runs":[`+firstRun+`,{`, 1),
 		"no array":        strings.Replace(intact, `"runs":[`, `"runs":7,"x":[`, 1),
 		"attempt zero":    strings.Replace(intact, `"attempt":1`, `"attempt":0`, 1),
 		"a newer format":  strings.Replace(intact, `"format":1`, `"format":2`, 1),
@@ -191,6 +206,7 @@ func TestDamage(t *testing.T) {
 			if r := results[1]; r.Err != nil || r.Answer.Verdict != store.VerdictRunning {
 				t.Errorf("claim of the undamaged job in the same batch: %+v", r)
 			}
+
 			if u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(u.Runs) != 1 {
 				t.Errorf("recall of all: %+v, %v; want the good job's run", u, err)
 			}
@@ -213,6 +229,7 @@ func TestRecordsAreReadable(t *testing.T) {
 	mustFinish(t, b, q, mustWin(t, b, q).Token)
 	q.Slot, q.ID = noon+1000, store.NewClaimID()
 	mustWin(t, b, q)
+
 	for key, words := range map[string][]string{
 		"format":                       {"1"},
 		"job.default.invoices/nightly": {`"job":"invoices/nightly"`, `"newest":"2026-09-21T14:13:21.000Z"`, `"status":"running"`, `"holder":"web-1 <eu>"`},
@@ -225,6 +242,7 @@ func TestRecordsAreReadable(t *testing.T) {
 			}
 		}
 	}
+
 	if len(m.keys) != 4 {
 		t.Errorf("the store holds %q", m.keys)
 	}
@@ -244,14 +262,17 @@ func TestTamper(t *testing.T) {
 		}
 		return out.String()
 	}
+
 	before := run("dump")
 	if fields := strings.Fields(run("unknown")); len(fields) != 2 || run("dump") == before {
 		t.Errorf("unknown fields: %q", fields)
 	}
+
 	mustWin(t, b, newClaim("j", noon+1))
 	if !strings.Contains(m.records["job.n.j"], `"later1":{"a":[1]}`) {
 		t.Errorf("an unknown field was lost: %s", m.records["job.n.j"])
 	}
+
 	run("newer")
 	if m.records["format"] != "2" {
 		t.Error("the format is not newer")
@@ -259,6 +280,7 @@ func TestTamper(t *testing.T) {
 	if err := b.ensureFormat(t.Context()); !errors.Is(err, store.ErrStoreFormat) {
 		t.Errorf("a newer format: %v", err)
 	}
+
 	run("clear")
 	if len(m.keys) != 1 {
 		t.Errorf("records after clear: %q; want only the format record", m.keys)
@@ -269,16 +291,27 @@ func TestTamper(t *testing.T) {
 func TestKeys(t *testing.T) {
 	seen := map[string]string{}
 	long := strings.Repeat("ä", 99)
-	for _, name := range []string{"a", "A", "a.b", "a-b", "a/b", "a=2eb", "a b", "=", "==", "\x00", long, long + "a", long + "b", strings.ToUpper(long), strings.Repeat("a", 100), strings.Repeat("a", 101)} {
-		key := strings.ToLower(spaceOf("n").job(name))
-		if other, there := seen[key]; there || len(runKey(key, store.MaxSlot, 1<<30)) > 250 || spaceOf("n").job(name) != key {
-			t.Errorf("%q: key %s, as %q", name, key, other)
+	for _, name := range []string{
+		"a", "A", "a.b", "a-b", "a/b", "a=2eb", "a b", "=", "==", "\x00",
+		long, long + "a", long + "b", strings.ToUpper(long), strings.Repeat("a", 100), strings.Repeat("a", 101),
+	} {
+		key := spaceOf("n").job(name)
+		if key != strings.ToLower(key) {
+			t.Errorf("%q has the key %s, want lower case", name, key)
+		}
+		if n := len(runKey(key, store.MaxSlot, 1<<30)); n > 250 {
+			t.Errorf("%q has a run key of %d bytes, want at most 250", name, n)
+		}
+		if other, there := seen[key]; there {
+			t.Errorf("%q and %q share the key %s", name, other, key)
 		}
 		seen[key] = name
 	}
+
 	if a, b := spaceOf("a").job("b.c"), spaceOf("a.b").job("c"); a == b {
 		t.Errorf("two namespaces share %s", a)
 	}
+
 	for _, slot := range []int64{store.MinSlot, -1, 0, 1, noon, store.MaxSlot} {
 		if k := runKey("job.n.j", slot, 7); slotOf(k, "run.n.j.") != slotKey(slot) || len(slotKey(slot)) != len(slotText) {
 			t.Errorf("slot %d: %s", slot, k)
@@ -298,6 +331,7 @@ func TestLocks(t *testing.T) {
 	if !slices.Equal(m.lock, want) {
 		t.Errorf("two claims lock %q; want %q", m.lock, want)
 	}
+
 	mustFinish(t, b, q, store.Token(noon))
 	if !slices.Equal(m.lock, []string{"job.n.b"}) {
 		t.Errorf("a finish locks %q; want its job", m.lock)
@@ -313,6 +347,7 @@ func TestPauseBeforeTheFirstGrant(t *testing.T) {
 				t.Fatalf("%s: until %d: %v", name, until, err)
 			}
 		}
+
 		if a, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"j"}}); err != nil || len(a.Jobs) != 1 || a.Jobs[0].Pause.Until != noon {
 			t.Errorf("%s: the job's state is %+v, %v", name, a.Jobs, err)
 		}
@@ -331,14 +366,20 @@ func TestOlderGaps(t *testing.T) {
 		q := newClaim("j", slot)
 		mustFinish(t, b, q, mustWin(t, b, q).Token)
 	}
+
 	const hour = int64(time.Hour / time.Millisecond)
 	for _, slot := range []int64{noon, noon + 20*hour, noon + 24*hour, noon + 25*hour, noon + 33*hour} {
 		run(slot)
 	}
+
 	var doc jobDoc
-	if err := unmarshal([]byte(m.records["job.n.j"]), &doc); err != nil || len(doc.Gaps) != 4 || len(doc.OlderGaps) != 4 {
-		t.Fatalf("%v, %s", err, m.records["job.n.j"])
+	if err := unmarshal([]byte(m.records["job.n.j"]), &doc); err != nil {
+		t.Fatal(err)
 	}
+	if len(doc.Gaps) != 4 || len(doc.OlderGaps) != 4 {
+		t.Fatalf("Gaps = %v and OlderGaps = %v, want four times in each", doc.Gaps, doc.OlderGaps)
+	}
+
 	run(noon + 26*hour) // the clock was ahead
 	run(noon + 27*hour)
 }
@@ -360,20 +401,32 @@ func TestOutcomeAvoidsHistoryRead(t *testing.T) {
 	m := newMemory(noon)
 	b := open(t, m, "n")
 	steps := 0
-	m.before = func() error { steps++; return nil }
+	m.before = func() error {
+		steps++
+		return nil
+	}
 	checkOutcome := func(slot int64, inSteps int) {
 		t.Helper()
 		steps = 0
-		if a, err := b.Claim(t.Context(), newClaim("j", slot)); err != nil || a.Verdict != store.VerdictFinished || a.Status != store.StatusSuccess || steps != inSteps {
-			t.Errorf("%+v, %v in %d steps; want a success, in %d", a, err, steps, inSteps)
+		a, err := b.Claim(t.Context(), newClaim("j", slot))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if a.Verdict != store.VerdictFinished || a.Status != store.StatusSuccess {
+			t.Errorf("Claim = %+v, want finished with success", a)
+		}
+		if steps != inSteps {
+			t.Errorf("the claim took %d steps, want %d", steps, inSteps)
 		}
 	}
+
 	for n := range int64(2) {
 		q := newClaim("j", noon+n)
 		mustFinish(t, b, q, mustWin(t, b, q).Token)
 		checkOutcome(q.Slot, 1)
 	}
 	checkOutcome(noon, 2)
+
 	known, _, _ := strings.Cut(m.records["job.n.j"], `,"outcomeOf"`)
 	for _, rest := range []string{`}`, fmt.Sprintf(`,"outcome":"failed","outcomeOf":%d}`, noon)} {
 		m.records["job.n.j"] = known + rest

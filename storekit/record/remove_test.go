@@ -22,12 +22,14 @@ func TestRemoveCells(t *testing.T) {
 			}
 		}
 	}
+
 	all, _ := m.Keys(t.Context(), "")
 	b := plugin(s).New(storekit.Env{}).(*backend)
 	cfg, err := storekit.ParseConfig(b.Info().Options, []byte(`{"namespace":"n"}`))
 	if err == nil {
 		err = b.Remove(t.Context(), cfg)
 	}
+
 	left, _ := m.Keys(t.Context(), "")
 	if err != nil || len(left) != (len(all)+1)/2 || slices.ContainsFunc(left, func(k string) bool { return strings.Contains(k, ".n.") }) {
 		t.Errorf("%v; of %d records %d are left: %q", err, len(all), len(left), left)
@@ -52,19 +54,23 @@ func TestRemove(t *testing.T) {
 			}
 		}
 	}
+
 	b := plugin(m).New(storekit.Env{}).(*backend)
 	cfg, err := storekit.ParseConfig(b.Info().Options, []byte(`{"namespace":"n"}`))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	m.after = func(func()) error { return errors.New("disk full") }
 	if err := b.Remove(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), "run.n.") || !strings.Contains(err.Error(), "disk full") {
 		t.Errorf("with a failing store: %v; want the remaining prefixes and the cause", err)
 	}
+
 	m.after = nil
 	if err := b.Remove(t.Context(), cfg); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, key := range m.keys {
 		if strings.Contains(key, ".n.") {
 			t.Fatalf("%s is left", key)

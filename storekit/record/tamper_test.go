@@ -28,6 +28,7 @@ func TestDumpListsBufferedRunsWithoutWriting(t *testing.T) {
 	w := newWorld(t, kindConfirmer)
 	w.complete(noon, 3, 100)
 	before := maps.Clone(w.cells)
+
 	var dump strings.Builder
 	if err := tamper(t.Context(), w.b.plugin, "dump", strings.NewReader(`{"namespace":"n"}`), &dump); err != nil {
 		t.Fatal(err)

@@ -18,6 +18,7 @@ func (w *world) handOver(slot int64, n, historySize int) (next store.ClaimReques
 		if after == n {
 			return q
 		}
+
 		end := store.FinishRequest{Job: "j", Slot: slot, Token: mustWin(w, w.b, q).Token, Outcome: store.OutcomeReleased}
 		if a, err := w.b.Finish(w.Context(), end); err != nil || !a.Recorded {
 			w.Fatalf("hand-over %d: %+v, %v", after+1, a, err)
@@ -33,11 +34,13 @@ func TestRepeatedFinishBesideTrim(t *testing.T) {
 		first := w.handOver(noon, 7, size)
 		mustFinish(t, w.b, first, mustWin(t, w.b, first).Token)
 		w.complete(noon+1, size-1, size)
+
 		last := newClaim("j", noon+size)
 		last.HistorySize = size
 		finishes := []store.FinishRequest{{Job: "j", Slot: last.Slot, Token: mustWin(t, w.b, last).Token, Outcome: store.OutcomeSuccess}}
 		old := w.history("j")[size/2]
 		finishes = append(finishes, store.FinishRequest{Job: "j", Slot: old.Slot, Token: old.Token, Outcome: store.OutcomeSuccess})
+
 		for i, r := range w.b.FinishBatch(t.Context(), finishes) {
 			if r.Err != nil || !r.Answer.Recorded {
 				t.Errorf("finish %d: %+v; want it recorded", i+1, r)
@@ -72,11 +75,18 @@ func TestTrimDeletesWholeOldestRuns(t *testing.T) {
 			attempts := max(1, map[int64]int{0: 2, 1: 9, 3: 3, 11: 5, 12: 4}[n])
 			w.run(noon+1+n, attempts, size)
 			runs = append(runs, slices.Repeat([]int64{1 + n}, attempts))
+
 			got := w.slots()
 			kept := len(slices.Compact(slices.Clone(got))) - 1
 			mayPostpone := w.kind != kindSteps && n < 30
-			if want := min(size, len(runs)); kept < want || (kept > want && !mayPostpone) || !slices.Equal(got, append([]int64{0, 0}, slices.Concat(runs[len(runs)-kept:]...)...)) {
-				t.Fatalf("after slot %d, the history has the slots %d", 1+n, got)
+			if want := min(size, len(runs)); kept < want || (kept > want && !mayPostpone) {
+				t.Fatalf("after slot %d, the history has %d ended runs, want %d; slots %d", 1+n, kept, want, got)
+			}
+
+			unfinished := []int64{0, 0}
+			newest := slices.Concat(runs[len(runs)-kept:]...)
+			if want := slices.Concat(unfinished, newest); !slices.Equal(got, want) {
+				t.Fatalf("after slot %d, the history has the slots %d, want %d", 1+n, got, want)
 			}
 		}
 	})
@@ -108,6 +118,7 @@ func TestTrimAfterClockWentBack(t *testing.T) {
 				t.Fatalf("after %d runs, the history has the slots %d; want %d", n+1, w.slots(), want)
 			}
 		}
+
 		q := newClaim("j", w.now+1)
 		q.HistorySize = size - 1
 		mustWin(t, w.b, q)
@@ -135,6 +146,7 @@ func TestLeaseThatExpiresBeforeWriteTrimsHistory(t *testing.T) {
 	next := newClaim("j", noon+size+1)
 	expiring.HistorySize, next.HistorySize = size, size
 	mustWin(t, w.b, expiring)
+
 	mustWin(t, w.before(trip{method: "Set", key: "job.n.j", n: 1}, func() { w.now += expiring.Lease.Milliseconds() }), next)
 	if got := w.slots(); len(got) != size+1 || got[0] != 1 {
 		t.Errorf("the history has the slots %d; want the first one trimmed", got)
@@ -149,6 +161,7 @@ func TestRequestsForFlushedRuns(t *testing.T) {
 		w.run(noon, 4, size)
 		mustWin(t, w.b, w.handOver(noon+1, 1, size))
 		w.complete(noon+2, size-3, size)
+
 		for _, a := range w.history("j") {
 			end := store.FinishRequest{Job: "j", Slot: a.Slot, Token: a.Token, Outcome: store.OutcomeReleased}
 			if !a.HandedOver {
@@ -158,6 +171,7 @@ func TestRequestsForFlushedRuns(t *testing.T) {
 				t.Errorf("repeated hand-over of %+v: %+v, %v", a, got, err)
 			}
 		}
+
 		q := newClaim("j", noon)
 		q.HistorySize = size - 1
 		if a, err := w.b.Claim(t.Context(), q); err != nil || a.Status != store.StatusSuccess || w.slots()[0] != -1 {
@@ -180,6 +194,7 @@ func TestBatchSeesItsOwnEndedRuns(t *testing.T) {
 				ends = append(ends, store.FinishRequest{Job: "j", Slot: q.Slot, Token: mustWin(t, w.b, q).Token, Outcome: store.OutcomeSuccess})
 			}
 		}
+
 		misdirected := ends[3]
 		misdirected.Slot--
 		recorded := mapSlice(w.b.FinishBatch(t.Context(), []store.FinishRequest{ends[1], ends[2], ends[3], ends[0], ends[1], ends[2], ends[3], misdirected}),
@@ -191,7 +206,10 @@ func TestBatchSeesItsOwnEndedRuns(t *testing.T) {
 		w.now += hourMS / 2 // the grant of the last slot closes four runs, and keeps two of them
 		batch := []store.ClaimRequest{claims[7], claims[2], claims[3], claims[5], newClaim("j", noon-1)}
 		verdicts := mapSlice(w.b.ClaimBatch(t.Context(), batch), func(r store.Result[store.ClaimAnswer]) store.Verdict { return r.Answer.Verdict })
-		if want := []store.Verdict{store.VerdictWon, store.VerdictSuperseded, store.VerdictSuperseded, store.VerdictFinished, store.VerdictSuperseded}; !slices.Equal(verdicts, want) {
+		want := []store.Verdict{
+			store.VerdictWon, store.VerdictSuperseded, store.VerdictSuperseded, store.VerdictFinished, store.VerdictSuperseded,
+		}
+		if !slices.Equal(verdicts, want) {
 			t.Errorf("verdicts: got %v, want %v", verdicts, want)
 		}
 	})
@@ -210,6 +228,7 @@ func TestHistoryPages(t *testing.T) {
 		mustWin(t, w.b, newClaim("j", noon-1))
 		w.complete(noon, 10, 100)
 		mustWin(t, w.b, w.handOver(noon+10, 1, 100))
+
 		q := store.HistoryRequest{Job: "j", Limit: 1}
 		for _, want := range w.history("j") {
 			a, err := w.b.History(t.Context(), q)
@@ -224,7 +243,8 @@ func TestHistoryPages(t *testing.T) {
 // Once the clock has caught up, the oldest slot is trimmed first again, although it was granted later.
 func TestTrimAfterClockCaughtUp(t *testing.T) {
 	onEveryKind(t, func(t *testing.T, w *world) {
-		for _, w.now = range []int64{noon + hourMS, noon, noon + 2*hourMS} {
+		for _, now := range []int64{noon + hourMS, noon, noon + 2*hourMS} {
+			w.now = now
 			w.run(w.now, 1, 2)
 		}
 		if got := w.slots(); !slices.Equal(got, []int64{hourMS, 2 * hourMS}) {
@@ -239,6 +259,7 @@ func TestTrimOfRunsThatAnOperatorDeleted(t *testing.T) {
 	for n := range int64(3) {
 		w.overwrite(runKey("job.n.j", noon+n, 1), "")
 	}
+
 	q := newClaim("j", noon+3)
 	q.HistorySize = 1
 	if got := w.roundTrips(func(b *backend) { mustWin(t, b, q) }); got != "Step Step commit" {
@@ -251,6 +272,7 @@ func TestTrimNeedsOnlyKeys(t *testing.T) {
 	const size = 2 * flushRecords
 	w := newWorld(t, kindConfirmer)
 	w.complete(noon, size, size)
+
 	lists := 0
 	w.b = w.backend(func(at trip, call func() error) error {
 		if at.method == "Keys" {
@@ -260,6 +282,7 @@ func TestTrimNeedsOnlyKeys(t *testing.T) {
 		}
 		return call()
 	})
+
 	w.complete(noon+size, 8, size)
 	if lists != 1 {
 		t.Errorf("the runs were listed %d times; want once", lists)
@@ -294,6 +317,7 @@ func TestStepTrimsLimitedRuns(t *testing.T) {
 	if n := len(w.slots()); n != 11 {
 		t.Errorf("after the grant, the history has %d attempts; want 11", n)
 	}
+
 	mustFinish(t, w.b, q, token)
 	if len(w.slots()) != 1 {
 		t.Errorf("after the finish, the history has the slots %d", w.slots())

@@ -41,7 +41,8 @@ func withSteps(t *testing.T, step func(ctx context.Context, n int, apply func() 
 
 func wantGrants(t *testing.T, b *backend, jobs ...string) {
 	t.Helper()
-	for i, r := range b.ClaimBatch(t.Context(), mapSlice(jobs, func(job string) store.ClaimRequest { return newClaim(job, noon) })) {
+	claims := mapSlice(jobs, func(job string) store.ClaimRequest { return newClaim(job, noon) })
+	for i, r := range b.ClaimBatch(t.Context(), claims) {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
 			t.Errorf("job %s: got %+v; want a grant", jobs[i], r)
 		}
@@ -105,7 +106,10 @@ func TestStoreMayDecideTwice(t *testing.T) {
 		if n > 1 {
 			return errInjected
 		}
-		m.after = func(func()) error { m.after = nil; return ErrAgain }
+		m.after = func(func()) error {
+			m.after = nil
+			return ErrAgain
+		}
 		_ = apply()
 		return apply()
 	}, func(t *testing.T, records *memory, b *backend) {
@@ -119,7 +123,10 @@ func TestRollbackAtDeadlineIsNotApplied(t *testing.T) {
 		m := newMemory(noon)
 		b := open(t, m, "n")
 		ctx, cancel := context.WithCancel(t.Context())
-		m.after = func(func()) error { cancel(); return rollback }
+		m.after = func(func()) error {
+			cancel()
+			return rollback
+		}
 		if _, err := b.Claim(ctx, newClaim("j", noon)); !errors.Is(err, store.ErrNotApplied) {
 			t.Errorf("got %v; want ErrNotApplied", err)
 		}
@@ -141,6 +148,7 @@ func TestStepLocksLimitedJobs(t *testing.T) {
 	for n := range maxStepJobs + 2 {
 		beats = append(beats, store.HeartbeatRequest{Job: fmt.Sprint(n)})
 	}
+
 	b.HeartbeatBatch(t.Context(), slices.Insert(beats, maxStepJobs, beats[0]))
 	if len(m.lock) != 2 {
 		t.Errorf("the last step locked %d jobs; want the 2 that the first had no room for", len(m.lock))
@@ -173,7 +181,10 @@ func TestRunParallelOverlapsCallsAndKeepsClasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
 		errs := []error{store.ErrNotApplied, errors.New(store.ErrNotApplied.Error())}
-		err := runParallel(2, 2, func(i int) error { time.Sleep(time.Second); return errs[i] })
+		err := runParallel(2, 2, func(i int) error {
+			time.Sleep(time.Second)
+			return errs[i]
+		})
 		if took := time.Since(start); took != time.Second || !errors.Is(err, errs[1]) {
 			t.Errorf("got %v after %v; want both errors after a second", err, took)
 		}

@@ -49,7 +49,10 @@ func newWorld(t *testing.T, kind storeKind) *world {
 
 func (w *world) clone() *world {
 	c := &world{T: w.T, cellMemory: newCells(w.now), kind: w.kind}
-	c.cells, c.rev, c.keys, c.records = maps.Clone(w.cells), w.rev, slices.Clone(w.keys), maps.Clone(w.records)
+	c.cells = maps.Clone(w.cells)
+	c.rev = w.rev
+	c.keys = slices.Clone(w.keys)
+	c.records = maps.Clone(w.records)
 	c.b = c.backend(nil)
 	return c
 }
@@ -62,6 +65,7 @@ func (w *world) store(intercept interceptor) Store {
 	if w.kind == kindSteps {
 		return link
 	}
+
 	var cells Cells = link
 	if w.kind == kindPlain {
 		cells = plainCells{link}
@@ -86,6 +90,7 @@ func (w *world) before(at trip, do func()) *backend {
 			w.Errorf("the round trip %v did not happen", at)
 		}
 	})
+
 	return w.backend(func(t trip, call func() error) error {
 		if t == at {
 			reached = true
@@ -163,27 +168,35 @@ func (w *world) observe() string {
 	return fmt.Sprint(jobs, control, w.history("j"))
 }
 
-// link implements Store, Cells and Confirmer on a world.
+// link is one backend's connection to a world. It implements Store, Cells and Confirmer, and passes
+// every round trip through intercept.
 type link struct {
 	w         *world
 	intercept interceptor
 	mu        sync.Mutex
-	counts    map[trip]int
+	counts    map[trip]int // the round trips so far, by method and key; n is 0 in the map's keys
 }
 
+// do numbers the round trip that call performs, and passes it to the interceptor, if there is one.
 func (l *link) do(method, key string, call func() error) error {
 	if l.intercept == nil {
 		return call()
 	}
+
+	t := trip{method: method, key: key}
 	l.mu.Lock()
-	l.counts[trip{method: method, key: key, n: 0}]++
-	t := trip{method: method, key: key, n: l.counts[trip{method: method, key: key, n: 0}]}
+	l.counts[t]++
+	t.n = l.counts[t]
 	l.mu.Unlock()
+
 	return l.intercept(t, call)
 }
 
 func (l *link) Read(ctx context.Context, ranges []Range) (found []Record, now int64, _ error) {
-	err := l.do("Read", "", func() (err error) { found, now, err = l.w.Read(ctx, ranges); return err })
+	err := l.do("Read", "", func() (err error) {
+		found, now, err = l.w.Read(ctx, ranges)
+		return err
+	})
 	return found, now, err
 }
 
@@ -191,28 +204,45 @@ func (l *link) Step(ctx context.Context, lock []string, ranges []Range, decide D
 	if len(ranges) > 0 { // put locks a prefix
 		checkKeys(lock)
 	}
-	l.w.after = func(write func()) error { return l.do("commit", "", func() error { write(); return nil }) }
+	l.w.after = func(write func()) error {
+		return l.do("commit", "", func() error {
+			write()
+			return nil
+		})
+	}
 	return l.do("Step", "", func() error { return l.w.Step(ctx, lock, ranges, decide) })
 }
 
 func (l *link) Now(ctx context.Context) (now int64, _ error) {
-	err := l.do("Now", "", func() (err error) { now, err = l.w.Now(ctx); return err })
+	err := l.do("Now", "", func() (err error) {
+		now, err = l.w.Now(ctx)
+		return err
+	})
 	return now, err
 }
 
 func (l *link) Get(ctx context.Context, keys []string) (found []Cell, _ error) {
 	checkKeys(keys)
-	err := l.do("Get", strings.Join(unique(keys), " "), func() (err error) { found, err = l.w.Get(ctx, keys); return err })
+	err := l.do("Get", strings.Join(unique(keys), " "), func() (err error) {
+		found, err = l.w.Get(ctx, keys)
+		return err
+	})
 	return found, err
 }
 
 func (l *link) Set(ctx context.Context, r Record, rev uint64) (next uint64, _ error) {
-	err := l.do("Set", r.Key, func() (err error) { next, err = l.w.Set(ctx, r, rev); return err })
+	err := l.do("Set", r.Key, func() (err error) {
+		next, err = l.w.Set(ctx, r, rev)
+		return err
+	})
 	return next, err
 }
 
 func (l *link) Keys(ctx context.Context, prefix string) (keys []string, _ error) {
-	err := l.do("Keys", prefix, func() (err error) { keys, err = l.w.Keys(ctx, prefix); return err })
+	err := l.do("Keys", prefix, func() (err error) {
+		keys, err = l.w.Keys(ctx, prefix)
+		return err
+	})
 	return keys, err
 }
 
