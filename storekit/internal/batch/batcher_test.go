@@ -25,6 +25,7 @@ func (s *sender) send(ctx context.Context, reqs []int) []store.Result[string] {
 	s.mu.Lock()
 	s.batches = append(s.batches, reqs)
 	s.mu.Unlock()
+
 	results := make([]store.Result[string], len(reqs))
 	select {
 	case <-time.After(time.Second):
@@ -56,6 +57,7 @@ func TestBatcherBatchesWhileCallsAreInFlight(t *testing.T) {
 		l := New(t.Context(), s.send)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
+
 		var wg sync.WaitGroup
 		begin := time.Now()
 		for i := range CallsPerVerb + 2*MaxCallSize {
@@ -68,15 +70,23 @@ func TestBatcherBatchesWhileCallsAreInFlight(t *testing.T) {
 			synctest.Wait()
 		}
 		wg.Wait()
+
 		sizes := make([]int, len(s.batches))
 		for i, b := range s.batches {
 			sizes[i] = len(b)
 		}
 		// The first requests are sent individually and immediately, and the rest in one batch.
 		slices.Sort(sizes)
-		if n := len(sizes); n > 5 || sizes[0] != 1 || sizes[1] != 1 || sizes[n-1] > MaxCallSize {
-			t.Errorf("batch sizes are %v; want 1, 1 and then as few batches as possible, each of at most %d", sizes, MaxCallSize)
+		if len(sizes) > 5 {
+			t.Errorf("batch sizes are %v; want at most 5 batches", sizes)
 		}
+		if sizes[0] != 1 || sizes[1] != 1 {
+			t.Errorf("batch sizes are %v; want two batches of 1", sizes)
+		}
+		if slices.Max(sizes) > MaxCallSize {
+			t.Errorf("batch sizes are %v; want at most %d each", sizes, MaxCallSize)
+		}
+
 		if took := time.Since(begin); took != 2*time.Second {
 			t.Errorf("took %v; want two rounds of a second", took)
 		}
@@ -97,11 +107,13 @@ func TestEagerBatcherAllowsThirdCall(t *testing.T) {
 			l.Eager = true
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
+
 			var wg sync.WaitGroup
 			for range 2 * CallsPerVerb {
 				wg.Go(func() { l.Submit(ctx, make([]int, size)) })
 				synctest.Wait()
 			}
+
 			s.mu.Lock()
 			if len(s.batches) != want {
 				t.Errorf("callers with %d requests each: %d concurrent calls; want %d", size, len(s.batches), want)
@@ -133,6 +145,7 @@ func TestBatcherLingers(t *testing.T) {
 				l.Linger = linger
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
+
 				var wg sync.WaitGroup
 				begin := time.Now()
 				for i := range test.requests {
@@ -145,6 +158,7 @@ func TestBatcherLingers(t *testing.T) {
 					time.Sleep(test.apart)
 				}
 				wg.Wait()
+
 				if took := time.Since(begin); len(s.batches) != test.calls || took > test.took {
 					t.Errorf("%d calls in %v; want %d in %v", len(s.batches), took, test.calls, test.took)
 				}
@@ -171,6 +185,7 @@ func TestBatcherLingersLongerForBurst(t *testing.T) {
 			l.Linger = linger
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
+
 			var wg sync.WaitGroup
 			begin := time.Now()
 			for range test.callers {
@@ -192,6 +207,7 @@ func TestBatcherDividesCallersEvenly(t *testing.T) {
 		l := New(t.Context(), s.send)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
+
 		const callers, rounds = 4 * minSplitSize, 50
 		var wg sync.WaitGroup
 		for range callers {
@@ -204,6 +220,7 @@ func TestBatcherDividesCallersEvenly(t *testing.T) {
 			})
 		}
 		wg.Wait()
+
 		// Goroutines wake at different times, so a call may carry a few more or fewer.
 		if maxCalls := 2 * rounds * CallsPerVerb; len(s.batches) > maxCalls {
 			t.Errorf("%d calls for %d rounds; want about %d, and at most %d", len(s.batches), rounds, rounds*CallsPerVerb, maxCalls)
@@ -222,6 +239,7 @@ func TestBatcherCallerTimesOut(t *testing.T) {
 		l := New(t.Context(), s.send)
 		long, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
+
 		var wg sync.WaitGroup
 		for i := range CallsPerVerb { // the batcher is busy for a second
 			wg.Go(func() {
@@ -231,6 +249,7 @@ func TestBatcherCallerTimesOut(t *testing.T) {
 			})
 			synctest.Wait()
 		}
+
 		reason := errors.New("bored")
 		short, cancelShort := context.WithTimeoutCause(t.Context(), 500*time.Millisecond, reason)
 		defer cancelShort()
@@ -273,6 +292,7 @@ func TestBatcherManyCallersTimeOut(t *testing.T) {
 		defer cancel()
 		short, cancelShort := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		defer cancelShort()
+
 		var wg sync.WaitGroup
 		stay := func(i int) {
 			wg.Go(func() {
@@ -285,6 +305,7 @@ func TestBatcherManyCallersTimeOut(t *testing.T) {
 			stay(i)
 			synctest.Wait()
 		}
+
 		const many = 1000
 		for i := range many {
 			wg.Go(func() {
@@ -296,12 +317,14 @@ func TestBatcherManyCallersTimeOut(t *testing.T) {
 				stay(1000 + i)
 			}
 		}
+
 		time.Sleep(600 * time.Millisecond)
 		l.mu.Lock()
 		if kept := len(l.queue); kept > 2*many/100 {
 			t.Errorf("%d requests are still queued after %d callers timed out and %d kept waiting", kept, many, many/100)
 		}
 		l.mu.Unlock()
+
 		wg.Wait()
 		synctest.Wait()
 		l.mu.Lock()
@@ -325,11 +348,13 @@ func TestBatcherCallContinuesForRemainingCaller(t *testing.T) {
 		defer cancel()
 		short, cancelShort := context.WithTimeout(t.Context(), 1500*time.Millisecond)
 		defer cancelShort()
+
 		var wg sync.WaitGroup
 		for i := range CallsPerVerb {
 			wg.Go(func() { l.submitOne(long, i) })
 			synctest.Wait()
 		}
+
 		wg.Go(func() { // sent after a second, in one batch with the next request
 			if left, ok := l.submitOne(short, 100).Err.(*AbandonedError); !ok || left.Class != store.ErrUnknown {
 				t.Error("want ErrUnknown")
@@ -341,6 +366,7 @@ func TestBatcherCallContinuesForRemainingCaller(t *testing.T) {
 			}
 		})
 		wg.Wait()
+
 		if len(s.batches) != CallsPerVerb+1 || s.ended != 0 {
 			t.Errorf("batches %v, %d cancelled", s.batches, s.ended)
 		}
@@ -355,9 +381,11 @@ func TestBatcherReturnsCallersOwnCause(t *testing.T) {
 		why := errors.New("no answer within 1s")
 		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, why)
 		defer cancel()
+
 		errc := make(chan error)
 		go func() { errc <- l.submitOne(ctx, 1).Err }()
 		synctest.Wait()
+
 		l.mu.Lock()
 		w := l.queue[0]
 		w.call = &batchCall{waiting: 1, cancel: func() { w.result <- wire.AllFailed[string](1, context.Canceled) }}

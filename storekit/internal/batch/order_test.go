@@ -20,6 +20,7 @@ func TestBatcherErrorClassMatchesWhatWasSent(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 0))
 			var s sender
 			l := New(t.Context(), s.send)
+
 			const callers = 600
 			classes := make([]error, callers)
 			var wg sync.WaitGroup
@@ -43,6 +44,7 @@ func TestBatcherErrorClassMatchesWhatWasSent(t *testing.T) {
 			}
 			wg.Wait()
 			synctest.Wait()
+
 			sent := make([]int, callers)
 			for _, b := range s.batches {
 				for _, i := range b {
@@ -58,10 +60,12 @@ func TestBatcherErrorClassMatchesWhatWasSent(t *testing.T) {
 					t.Errorf("seed %d: request %d was sent %d times; its caller got %v", seed, i, sent[i], class)
 				}
 			}
+
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			if len(l.queue)+l.abandoned+l.inFlight+l.senders+l.collecting != 0 {
-				t.Errorf("seed %d: batcher is not empty: %d queued, %d abandoned, %d in flight, %d senders, %d collecting", seed, len(l.queue), l.abandoned, l.inFlight, l.senders, l.collecting)
+				t.Errorf("seed %d: batcher is not empty: %d queued, %d abandoned, %d in flight, %d senders, %d collecting",
+					seed, len(l.queue), l.abandoned, l.inFlight, l.senders, l.collecting)
 			}
 		})
 	}
@@ -82,6 +86,7 @@ func TestBatcherReleasesAbandonedWaiters(t *testing.T) {
 			})
 			synctest.Wait()
 		}
+
 		for range CallsPerVerb { // the batcher is busy for a second
 			submit(time.Minute)
 		}
@@ -93,6 +98,7 @@ func TestBatcherReleasesAbandonedWaiters(t *testing.T) {
 		}
 		wg.Wait()
 		synctest.Wait()
+
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if len(l.queue) != 0 || l.abandoned != 0 {

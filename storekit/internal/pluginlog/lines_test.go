@@ -28,10 +28,12 @@ func TestLines(t *testing.T) {
 				*to = append(*to, s)
 			}
 		}
+
 		ReadLines(strings.NewReader(c.in), collect(&read))
 		if !slices.Equal(read, c.want) {
 			t.Errorf("ReadLines(%.20q): %d lines; want %d", c.in, len(read), len(c.want))
 		}
+
 		w := &LineWriter{Emit: collect(&written)}
 		for part := range slices.Chunk([]byte(c.in+"\n"), 1000) {
 			w.Write(part)

@@ -12,32 +12,40 @@ func TestMailbox(t *testing.T) {
 		var got []int
 		gate := make(chan struct{})
 		m := Mailbox[int]{
-			MaxSize:       10,
-			Deliver:       func(n int) { <-gate; got = append(got, n) },
+			MaxSize: 10,
+			Deliver: func(n int) {
+				<-gate
+				got = append(got, n)
+			},
 			ReportDropped: func(n int) { got = append(got, -n) },
 		}
+
 		for n := range 15 { // the consumer is blocked, and ten items fit
 			if took := m.Put(n, 1); took != (n < 10) {
 				t.Errorf("Put of item %d returned %v", n, took)
 			}
 		}
 		m.drop()
+
 		begin := time.Now()
 		m.Flush(begin.Add(time.Second)) // times out
 		if took := time.Since(begin); took != time.Second {
 			t.Errorf("Flush timed out after %v", took)
 		}
+
 		close(gate)
 		m.Flush(time.Now().Add(time.Minute))
 		if want := []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, -6}; !slices.Equal(got, want) {
 			t.Errorf("got %v; want %v", got, want)
 		}
+
 		got = nil
 		m.drop()
 		synctest.Wait()
 		if len(got) > 0 {
 			t.Error("a drop was reported immediately, so a flood would be reported line by line")
 		}
+
 		m.Put(7, 10) // this item alone fills the mailbox
 		m.Flush(time.Now().Add(time.Minute))
 		m.drop()

@@ -21,6 +21,7 @@ func TestLogBudget(t *testing.T) {
 		}
 		return in
 	}
+
 	if in := admitted(3*maxLinesPerSecond, 10, now); in != maxLinesPerSecond {
 		t.Errorf("%d lines in one second; want %d", in, maxLinesPerSecond)
 	}
@@ -33,6 +34,7 @@ func TestLogBudget(t *testing.T) {
 	if in := admitted(1, 10, now.Add(-time.Hour)); in != 1 {
 		t.Error("logging stopped after the clock went back")
 	}
+
 	q.Flush(time.Now().Add(time.Minute))
 	if want := 2*maxLinesPerSecond + 96; dropped != want || !strings.Contains(out.String(), "dropped plugin log lines") {
 		t.Errorf("%d lines were reported as dropped, want %d; the log: %s", dropped, want, out)
@@ -64,6 +66,7 @@ func TestPanickingLogger(t *testing.T) {
 			dropped := 0
 			q := NewQueue(slog.New(panickingHandler{odd: odd}), func(n int) { dropped += n })
 			o := NewOutput(q)
+
 			o.HandleStderr([]byte("words"), false)
 			q.LogHost(slog.LevelInfo, "words of the host")
 			q.box.drop()

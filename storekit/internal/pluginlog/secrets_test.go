@@ -16,6 +16,7 @@ func TestTruncatedSecretIsRedacted(t *testing.T) {
 			t.Errorf("secret truncated to %d characters: %q", n, got)
 		}
 	}
+
 	o, logged := newTestOutput()
 	o.add(secret)
 	for begin := range 30 {
@@ -23,6 +24,7 @@ func TestTruncatedSecretIsRedacted(t *testing.T) {
 		ReadLines(strings.NewReader(line), o.HandleStderr)
 		ReadLines(strings.NewReader(line), o.PlainHandler("stdout"))
 	}
+
 	out := logged()
 	if strings.Contains(out, secret[:minSecret+1]) || strings.Contains(o.LastOutput(), secret[:minSecret+1]) {
 		t.Error("a part of the secret was not redacted")

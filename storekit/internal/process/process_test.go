@@ -28,6 +28,7 @@ func startScript(t *testing.T, script string) (*Process, string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(p.Kill)
+
 	line, err := bufio.NewReader(r.Stdout()).ReadString('\n')
 	if err != nil {
 		t.Fatal(err)
@@ -47,6 +48,7 @@ func TestProcessExitsWhenLifelineIsClosed(t *testing.T) {
 	if line != "fd 3" || p.FirstLine() != line {
 		t.Errorf("go-plugin read %q, and FirstLine is %q; want \"fd 3\"", line, p.FirstLine())
 	}
+
 	pid := p.PID()
 	p.CloseLifeline()
 	awaitDone(t, p)
@@ -67,6 +69,7 @@ func TestKillForEndsGroupAndKeepsFirstReason(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p.KillFor("it hung")
 	p.KillFor("it was unreachable")
 	awaitDone(t, p)

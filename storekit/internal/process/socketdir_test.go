@@ -20,6 +20,7 @@ func TestSocketDirectory(t *testing.T) {
 	t.Setenv("RUNTIME_DIRECTORY", "")
 	t.Setenv("XDG_RUNTIME_DIR", "")
 	t.Setenv("TMPDIR", long)
+
 	dir, err := MakeSocketDir()
 	if err != nil {
 		t.Fatal(err)
@@ -60,6 +61,7 @@ func TestStaleSocketDirsAreRemoved(t *testing.T) {
 		}
 		return dir
 	}
+
 	stale := mkdir("anarchon-s1", "plugin.sock")
 	empty := mkdir("anarchon-s22", "")
 	unrelated := mkdir("anarchon-runs-3", "")
@@ -70,6 +72,7 @@ func TestStaleSocketDirsAreRemoved(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(file, "precious"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	live, err := MakeSocketDir()
 	if err != nil {
 		t.Fatal(err)
@@ -89,6 +92,7 @@ func TestStaleSocketDirsAreRemoved(t *testing.T) {
 			t.Errorf("%s was removed although it was just created", dir)
 		}
 	}
+
 	removeStaleSocketDirs(base, time.Now().Add(2*sweepAge))
 	for _, dir := range []string{stale, empty} {
 		if exists(dir) {
@@ -100,6 +104,7 @@ func TestStaleSocketDirsAreRemoved(t *testing.T) {
 			t.Errorf("%s was removed", dir)
 		}
 	}
+
 	live.Remove()
 	if exists(live.Path) {
 		t.Errorf("%s still exists after Remove", live.Path)

@@ -21,7 +21,8 @@ func (fake) Describe(context.Context) (store.Description, error) {
 }
 
 func (fake) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAnswer, error) {
-	switch do, arg, _ := strings.Cut(r.Job, ":"); do {
+	do, arg, _ := strings.Cut(r.Job, ":")
+	switch do {
 	case "hang":
 		<-ctx.Done()
 		return store.ClaimAnswer{}, ctx.Err()

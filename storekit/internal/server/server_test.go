@@ -19,9 +19,11 @@ func TestVerbsFailBeforeConfigureAndAfterStop(t *testing.T) {
 		}
 		return resp.Results[0].GetError().GetClass()
 	}
+
 	if got := class(); got != pb.ErrorClass_ERROR_CLASS_NOT_APPLIED {
 		t.Errorf("before Configure: %v", got)
 	}
+
 	if err := s.configure(t.Context(), &pb.ConfigureRequest{Config: []byte(`invalid`)}); !errors.Is(err, store.ErrInvalid) {
 		t.Errorf("a wrong configuration: %v", err)
 	}
@@ -31,12 +33,14 @@ func TestVerbsFailBeforeConfigureAndAfterStop(t *testing.T) {
 	if err := s.configure(t.Context(), nil); !errors.Is(err, store.ErrInvalid) {
 		t.Errorf("Configure twice: %v", err)
 	}
+
 	if got := class(); got != pb.ErrorClass_ERROR_CLASS_UNSPECIFIED {
 		t.Errorf("after Configure: %v", got)
 	}
 	if h, _ := s.Health(t.Context(), nil); !h.Ready {
 		t.Error("not ready")
 	}
+
 	for range 2 {
 		if resp, err := s.Stop(t.Context(), &pb.StopRequest{TimeoutMs: 1000}); err != nil || resp.Error != nil {
 			t.Errorf("Stop: %v, %v", resp, err)
@@ -59,6 +63,7 @@ func TestStopWaitsForCallsAndThenCancelsThem(t *testing.T) {
 		answered <- resp
 	}()
 	<-b.sizes // it is in flight
+
 	begin := time.Now()
 	resp, err := s.Stop(t.Context(), &pb.StopRequest{TimeoutMs: 400})
 	if err != nil || resp.Error != nil {

@@ -21,6 +21,7 @@ func TestBadItemsDoNotFailTheirNeighbours(t *testing.T) {
 		s := configured(t, backend)
 		req := claims(claim("one"), bad, claim("error:x"), claim("two"))
 		req.Claims = append(req.Claims, noID, nil)
+
 		resp, err := s.Claim(t.Context(), req)
 		if err != nil || len(resp.Results) != 6 {
 			t.Fatalf("%s: %d results, %v", name, len(resp.GetResults()), err)
@@ -89,6 +90,7 @@ func TestInvalidRequestsDoNotReachTheBackend(t *testing.T) {
 			return onlyResult(resp.GetResults(), err)
 		}
 	}
+
 	for _, tt := range []struct {
 		name    string
 		message any

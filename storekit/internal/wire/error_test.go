@@ -3,6 +3,7 @@ package wire
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -34,15 +35,14 @@ func TestErrorsCrossTheWire(t *testing.T) {
 		if got.Error() != c.err.Error() {
 			t.Errorf("%q became %q", c.err, got)
 		}
+
 		for _, class := range all {
-			want := false
-			for _, w := range c.want {
-				want = want || w == class
-			}
+			want := slices.Contains(c.want, class)
 			if errors.Is(got, class) != want {
 				t.Errorf("%q: errors.Is %v is %v", c.err, class, !want)
 			}
 		}
+
 		if _, ok := errors.AsType[*store.InvalidError](c.err); ok {
 			if invalid, ok := errors.AsType[*store.InvalidError](got); !ok || *invalid != (store.InvalidError{Field: "f", Value: "v", Rule: "r"}) {
 				t.Errorf("%q: InvalidError %+v", c.err, invalid)
@@ -59,9 +59,10 @@ func TestErrorsAreScrubbed(t *testing.T) {
 		ToError(&pb.Error{Class: pb.ErrorClass_ERROR_CLASS_INVALID, Field: "a", Message: "pw"}, scrub),
 	} {
 		if strings.Contains(err.Error(), "pw") {
-			t.Errorf("%q", err)
+			t.Errorf("the error %q contains the secret", err)
 		}
 	}
+
 	if err := ToError(&pb.Error{Class: pb.ErrorClass_ERROR_CLASS_NOT_APPLIED}, asIs); err.Error() == "" {
 		t.Error("the error has no text")
 	}

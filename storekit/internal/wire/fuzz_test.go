@@ -22,51 +22,89 @@ func FuzzAnswers(f *testing.F) {
 		}
 		f.Add(b)
 	}
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var c pb.ClaimAnswer
 		if proto.Unmarshal(b, &c) == nil {
 			if a, err := ToClaimAnswer(&c); err == nil {
-				if a.Verdict == 0 || a.Verdict > lastVerdict || a.Left < 0 || a.Left > store.MaxLease || a.Token < 0 || (a.Verdict == store.VerdictWon && a.Attempt < 1) {
-					t.Errorf("taken: %+v", a)
+				if a.Verdict == 0 || a.Verdict > lastVerdict {
+					t.Errorf("accepted an unknown verdict: %+v", a)
+				}
+				if a.Left < 0 || a.Left > store.MaxLease {
+					t.Errorf("accepted a lease out of range: %+v", a)
+				}
+				if a.Token < 0 {
+					t.Errorf("accepted a negative token: %+v", a)
+				}
+				if a.Verdict == store.VerdictWon && a.Attempt < 1 {
+					t.Errorf("accepted a grant without an attempt: %+v", a)
 				}
 			}
 		}
+
 		var u pb.UnfinishedAnswer
 		if proto.Unmarshal(b, &u) == nil {
 			if a, err := ToUnfinishedAnswer(&u); err == nil {
 				for _, r := range a.Runs {
-					if r.Job == "" || r.Attempt < 1 || r.Left < 0 || r.Left > store.MaxLease || r.Counted < 0 {
-						t.Errorf("taken: %+v", r)
+					if r.Job == "" {
+						t.Errorf("accepted a run without a job: %+v", r)
+					}
+					if r.Attempt < 1 || r.Counted < 0 {
+						t.Errorf("accepted a number of attempts out of range: %+v", r)
+					}
+					if r.Left < 0 || r.Left > store.MaxLease {
+						t.Errorf("accepted a lease out of range: %+v", r)
 					}
 				}
 			}
 		}
+
 		var h pb.HistoryAnswer
 		if proto.Unmarshal(b, &h) == nil {
 			if a, err := ToHistoryAnswer(&h); err == nil {
 				for _, r := range a.Attempts {
-					if r.Status == 0 || r.Status > lastStatus || r.Attempt < 1 {
-						t.Errorf("taken: %+v", r)
+					if r.Status == 0 || r.Status > lastStatus {
+						t.Errorf("accepted an unknown status: %+v", r)
+					}
+					if r.Attempt < 1 {
+						t.Errorf("accepted an attempt below 1: %+v", r)
 					}
 				}
 			}
 		}
+
 		var j pb.JobsAnswer
 		if proto.Unmarshal(b, &j) == nil {
 			if a, err := ToJobsAnswer(&j); err == nil {
 				for _, s := range a.Jobs {
-					if s.Job == "" || s.Lease < 0 || s.Lease > store.MaxLease || s.Overlap > lastOverlap || s.Last.Attempt < 0 {
-						t.Errorf("taken: %+v", s)
+					if s.Job == "" {
+						t.Errorf("accepted a job without a name: %+v", s)
+					}
+					if s.Lease < 0 || s.Lease > store.MaxLease {
+						t.Errorf("accepted a lease out of range: %+v", s)
+					}
+					if s.Overlap > lastOverlap {
+						t.Errorf("accepted an unknown overlap policy: %+v", s)
+					}
+					if s.Last.Attempt < 0 {
+						t.Errorf("accepted a negative attempt: %+v", s)
 					}
 				}
 			}
 		}
+
 		var d pb.Description
 		if proto.Unmarshal(b, &d) == nil {
-			if a, err := ToDescription(&d); err == nil && (a.Kind == 0 || a.Memory.Window < 0 || a.Memory.Runs < 0) {
-				t.Errorf("taken: %+v", a)
+			if a, err := ToDescription(&d); err == nil {
+				if a.Kind == 0 {
+					t.Errorf("accepted a description without a kind: %+v", a)
+				}
+				if a.Memory.Window < 0 || a.Memory.Runs < 0 {
+					t.Errorf("accepted a negative memory window: %+v", a)
+				}
 			}
 		}
+
 		var e pb.Error
 		if proto.Unmarshal(b, &e) == nil {
 			if err := ToError(&e, asIs); err.Error() == "" && e.Field == "" {
@@ -86,11 +124,13 @@ func FuzzRequests(f *testing.F) {
 		}
 		f.Add(b)
 	}
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		checkRoundTrip(t, b, ToClaim, CheckClaim, Claim)
 		checkRoundTrip(t, b, ToHeartbeat, CheckHeartbeat, Heartbeat)
 		checkRoundTrip(t, b, ToFinish, CheckFinish, Finish)
 		checkRoundTrip(t, b, ToPause, (*store.PauseRequest).Validate, Pause)
+
 		var rec pb.Recall
 		if proto.Unmarshal(b, &rec) == nil {
 			ToUnfinished(rec.GetUnfinished())
@@ -114,10 +154,12 @@ func checkRoundTrip[R comparable, M any, P interface {
 		}
 		return decode(p)
 	}
+
 	want, err := unmarshal(b)
 	if err != nil || check(&want) != nil {
 		return
 	}
+
 	encoded, err := proto.Marshal(encode(&want))
 	if err != nil {
 		t.Fatalf("encoding %+v: %v", want, err)

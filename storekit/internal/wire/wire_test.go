@@ -48,15 +48,19 @@ var (
 )
 
 func TestRoundTrips(t *testing.T) {
+	toUnfinished := func(p *pb.Recall) (store.UnfinishedRequest, error) { return ToUnfinished(p.GetUnfinished()), nil }
+	toHistory := func(p *pb.Recall) (store.HistoryRequest, error) { return ToHistory(p.GetHistory()), nil }
+	toJobs := func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()), nil }
+
 	roundTrip(t, claimReq, byValue(Claim), ToClaim)
 	roundTrip(t, heartbeatReq, byValue(Heartbeat), ToHeartbeat)
 	roundTrip(t, finishReq, byValue(Finish), ToFinish)
 	roundTrip(t, store.FinishRequest{Job: "j", Outcome: store.OutcomeSuccess}, byValue(Finish), ToFinish) // without an id
-	roundTrip(t, store.UnfinishedRequest{Jobs: []string{"a", "b"}}, Unfinished, func(p *pb.Recall) (store.UnfinishedRequest, error) { return ToUnfinished(p.GetUnfinished()), nil })
-	roundTrip(t, store.HistoryRequest{Job: "j", Limit: 5, Page: "p\xff\x00"}, History, func(p *pb.Recall) (store.HistoryRequest, error) { return ToHistory(p.GetHistory()), nil })
-	roundTrip(t, store.JobsRequest{Limit: 5, Page: "p\xff\x00"}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()), nil })
+	roundTrip(t, store.UnfinishedRequest{Jobs: []string{"a", "b"}}, Unfinished, toUnfinished)
+	roundTrip(t, store.HistoryRequest{Job: "j", Limit: 5, Page: "p\xff\x00"}, History, toHistory)
+	roundTrip(t, store.JobsRequest{Limit: 5, Page: "p\xff\x00"}, Jobs, toJobs)
 	roundTrip(t, store.JobsAnswer{Now: 1, Filtered: true, Open: []string{"b", "a"}}, jobsAnswer, ToJobsAnswer)
-	roundTrip(t, store.JobsRequest{Jobs: []string{"a"}, OpenSlot: 7}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()), nil })
+	roundTrip(t, store.JobsRequest{Jobs: []string{"a"}, OpenSlot: 7}, Jobs, toJobs)
 	roundTrip(t, pauseReq, byValue(Pause), ToPause)
 	roundTrip(t, jobsAns, jobsAnswer, ToJobsAnswer)
 	roundTrip(t, store.PauseAnswer{Pause: jobsAns.Jobs[0].Pause, Now: 5}, pauseAnswer, ToPauseAnswer)
@@ -72,7 +76,10 @@ func TestRoundTrips(t *testing.T) {
 	// be zero before it.
 	jobsAns := jobsAns
 	jobsAns.Filtered, jobsAns.Open = true, []string{"a"} // tested separately, because they exclude Jobs
-	for _, v := range []any{claimReq, heartbeatReq, finishReq, claimAns, unfinishedAns, unfinishedAns.Runs[0], historyAns, historyAns.Attempts[0], jobsAns, jobsAns.Jobs[0], jobsAns.Jobs[0].Pause, pauseReq, description, description.Memory} {
+	for _, v := range []any{
+		claimReq, heartbeatReq, finishReq, claimAns, unfinishedAns, unfinishedAns.Runs[0], historyAns, historyAns.Attempts[0],
+		jobsAns, jobsAns.Jobs[0], jobsAns.Jobs[0].Pause, pauseReq, description, description.Memory,
+	} {
 		r := reflect.ValueOf(v)
 		for i := range r.NumField() {
 			if r.Field(i).IsZero() {
@@ -87,15 +94,17 @@ func roundTrip[V any, P proto.Message](t *testing.T, v V, encode func(V) P, deco
 	t.Helper()
 	b, err := proto.Marshal(encode(v))
 	if err != nil {
-		t.Errorf("%T: %v", v, err)
+		t.Errorf("marshal %T: %v", v, err)
 		return
 	}
+
 	var p P
 	p = p.ProtoReflect().Type().New().Interface().(P)
 	if err := proto.Unmarshal(b, p); err != nil {
-		t.Errorf("%T: %v", v, err)
+		t.Errorf("unmarshal %T: %v", v, err)
 		return
 	}
+
 	got, err := decode(p)
 	if err != nil || !reflect.DeepEqual(got, v) {
 		t.Errorf("%T was decoded as\n%+v, %v; want\n%+v", v, got, err, v)
@@ -111,6 +120,7 @@ func TestEnumsHaveTheSameNumbers(t *testing.T) {
 	same[store.Outcome](t, pb.Outcome(0).Descriptor())
 	same[store.Status](t, pb.Status(0).Descriptor())
 	same[store.Verdict](t, pb.Verdict(0).Descriptor())
+
 	for what, ok := range map[string]bool{
 		"kind":    lastKind == store.Kind(pb.Kind(0).Descriptor().Values().Len()-1),
 		"clock":   lastClock == store.Clock(pb.Clock(0).Descriptor().Values().Len()-1),
@@ -144,6 +154,7 @@ func same[T interface {
 			t.Errorf("%s is %d, which is %s in Go", v.Name(), v.Number(), got)
 		}
 	}
+
 	if next := T(d.Values().Len()).String(); !strings.Contains(next, "(") {
 		t.Errorf("%s is missing in the proto's %s", next, d.Name())
 	}
@@ -162,7 +173,7 @@ func TestEncodingRepairsText(t *testing.T) {
 		Finish(&store.FinishRequest{Job: bad, Error: bad}),
 	} {
 		if _, err := proto.Marshal(p); err != nil {
-			t.Errorf("%T: %v", p, err)
+			t.Errorf("marshal %T: %v", p, err)
 		}
 	}
 }
@@ -196,8 +207,13 @@ func TestLeaseLeft(t *testing.T) {
 
 func checkLeaseLeft(t *testing.T, ms int64, ok bool, err error) {
 	t.Helper()
-	if (err == nil) != ok || (err != nil && !strings.Contains(err.Error(), fmt.Sprintf("lease left %d ms; it must be 0 to %d", min(ms, maxMillis), store.MaxLease.Milliseconds()))) {
-		t.Errorf("lease left %d: %v", ms, err)
+	if (err == nil) != ok {
+		t.Errorf("lease left %d: error %v; want it accepted: %v", ms, err, ok)
+	}
+
+	want := fmt.Sprintf("lease left %d ms; it must be 0 to %d", min(ms, maxMillis), store.MaxLease.Milliseconds())
+	if err != nil && !strings.Contains(err.Error(), want) {
+		t.Errorf("lease left %d: error %q; want it to contain %q", ms, err, want)
 	}
 }
 
