@@ -43,7 +43,8 @@ func TestClasses(t *testing.T) {
 		{dial, store.ErrNotApplied, "not applied: mydb: claim: dial: connect: connection refused: nothing listens there"},
 		{&net.DNSError{Name: "h", Err: "no such host"}, store.ErrNotApplied, "can't be resolved"},
 		{tls.RecordHeaderError{Msg: "no TLS", Conn: &net.TCPConn{}}, store.ErrNotApplied, "does not speak TLS"},
-		{tls.RecordHeaderError{Msg: "oversized record"}, store.ErrUnknown, "outcome unknown: mydb: claim: tls: oversized record"}, // received instead of a response
+		// This error is received instead of a response.
+		{tls.RecordHeaderError{Msg: "oversized record"}, store.ErrUnknown, "outcome unknown: mydb: claim: tls: oversized record"},
 		{&tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}, store.ErrNotApplied, "caFile"},
 		{&tls.CertificateVerificationError{Err: x509.HostnameError{Certificate: &x509.Certificate{}}}, store.ErrNotApplied, "another name"},
 		{&tls.CertificateVerificationError{Err: x509.CertificateInvalidError{Reason: x509.Expired}}, store.ErrNotApplied, "not valid"},
@@ -64,6 +65,7 @@ func TestClasses(t *testing.T) {
 			}
 		}
 	}
+
 	if errs.Call("claim", nil) != nil || errs.NotApplied("read", nil) != nil {
 		t.Error("a nil error became non-nil")
 	}
@@ -101,6 +103,7 @@ func TestNotSent(t *testing.T) {
 	defer server.Close()
 	plain := httptest.NewServer(nil)
 	defer plain.Close()
+
 	for addr, hint := range map[string]string{
 		server.Listener.Addr().String(): "caFile",
 		plain.Listener.Addr().String():  "does not speak TLS",

@@ -16,11 +16,13 @@ func TestPages(t *testing.T) {
 	for limit := 1; limit <= 6; limit++ {
 		var byName, cut []string
 		var slots []int64
+
 		for page, more := "", true; more; more = page != "" {
 			var some []string
 			some, page = backend.NamesAfter(names, page, limit)
 			byName = append(byName, some...)
 		}
+
 		for page, more := "", true; more; more = page != "" {
 			a := store.JobsAnswer{}
 			for _, name := range names {
@@ -34,6 +36,7 @@ func TestPages(t *testing.T) {
 			}
 			page = a.Next
 		}
+
 		for page, more := "", true; more; more = page != "" {
 			from, err := rules.ParsePlace(page)
 			if err != nil {
@@ -51,10 +54,18 @@ func TestPages(t *testing.T) {
 			}
 			page = a.Next
 		}
-		if !slices.Equal(byName, names) || !slices.Equal(cut, names) || fmt.Sprint(slots) != "[5 4 3 2 1]" {
-			t.Errorf("pages of %d: %v, %v, %v", limit, byName, cut, slots)
+
+		if !slices.Equal(byName, names) {
+			t.Errorf("pages of %d: NamesAfter gave %v, want %v", limit, byName, names)
+		}
+		if !slices.Equal(cut, names) {
+			t.Errorf("pages of %d: CutJobs gave %v, want %v", limit, cut, names)
+		}
+		if want := []int64{5, 4, 3, 2, 1}; !slices.Equal(slots, want) {
+			t.Errorf("pages of %d: CutHistory gave %v, want %v", limit, slots, want)
 		}
 	}
+
 	if names, next := backend.NamesAfter(names, "bb", 2); fmt.Sprint(names) != "[c d]" || next != "d" {
 		t.Errorf("page after a deleted name: %v, next %q", names, next)
 	}

@@ -25,6 +25,7 @@ func writePair(t *testing.T, cert, key string, number int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	template := &x509.Certificate{SerialNumber: big.NewInt(number), NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	if err != nil {
@@ -34,6 +35,7 @@ func writePair(t *testing.T, cert, key string, number int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for file, block := range map[string]*pem.Block{cert: {Type: "CERTIFICATE", Bytes: der}, key: {Type: "PRIVATE KEY", Bytes: keyDER}} {
 		if err := os.WriteFile(file, pem.EncodeToMemory(block), 0o600); err != nil {
 			t.Fatal(err)
@@ -50,6 +52,7 @@ func TestTLS(t *testing.T) {
 	if err := os.WriteFile(junk, []byte("none"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		options map[string]any
 		url     bool   // the URL's scheme implies TLS

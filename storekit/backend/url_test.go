@@ -33,9 +33,10 @@ func TestParseURL(t *testing.T) {
 	} {
 		urls, err := form.ParseURL(text)
 		if err != nil {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("ParseURL(%q): %v", text, err)
 			continue
 		}
+
 		got := make([]string, len(urls))
 		for i, u := range urls {
 			got[i] = u.String()
@@ -67,8 +68,12 @@ func TestBadURL(t *testing.T) {
 		"db://h/hunter2":        "nothing may follow",
 	} {
 		_, err := bare.ParseURL(text)
-		if !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), words) || strings.Contains(err.Error(), "hunter2") || strings.Contains(err.Error(), "70000") {
-			t.Errorf("%q: %v; want %q", text, err, words)
+		if !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), words) {
+			t.Errorf("ParseURL(%q): %v; want ErrInvalid with %q", text, err, words)
+			continue
+		}
+		if strings.Contains(err.Error(), "hunter2") || strings.Contains(err.Error(), "70000") {
+			t.Errorf("ParseURL(%q) reveals the password: %v", text, err)
 		}
 	}
 }
@@ -120,12 +125,14 @@ func TestLoginIsCurrent(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	write("old")
 	cfg := config(t, map[string]any{"user": "u", "password": "@" + file})
 	urls, err := form.ParseURL("h")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, want := range []string{"old", "new"} {
 		write(want)
 		if _, got, err := backend.Login(cfg, urls[0], "user", "password"); got != want || err != nil {
@@ -140,12 +147,16 @@ func FuzzParseURL(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		urls, err := form.ParseURL(text)
-		if (err == nil && len(urls) == 0) || (err != nil && !errors.Is(err, store.ErrInvalid)) {
-			t.Fatalf("%q: %v, %v", text, urls, err)
+		if err == nil && len(urls) == 0 {
+			t.Fatalf("ParseURL(%q) returned neither a URL nor an error", text)
 		}
+		if err != nil && !errors.Is(err, store.ErrInvalid) {
+			t.Fatalf("ParseURL(%q): %v; want ErrInvalid", text, err)
+		}
+
 		for _, u := range urls {
 			if u.Hostname() == "" || u.Port() == "" {
-				t.Fatalf("%q: %v", text, u)
+				t.Fatalf("ParseURL(%q) returned %v, want a host and a port", text, u)
 			}
 		}
 	})
