@@ -46,6 +46,7 @@ func TestAnswersThatBreakTheProtocol(t *testing.T) {
 	}
 	service := &scriptedServer{}
 	c := overPipe(t, service)
+
 	for _, test := range []struct {
 		name string
 		resp *pb.ClaimResponse
@@ -73,8 +74,11 @@ func TestAnswersThatBreakTheProtocol(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			service.claims = func(*pb.ClaimRequest) (*pb.ClaimResponse, error) { return test.resp, test.err }
 			a, err := c.Claim(t.Context(), claim("a"))
-			if err == nil || !errors.Is(err, store.ErrUnknown) || errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) {
-				t.Fatalf("%+v, %v; want ErrUnknown", a, err)
+			if !errors.Is(err, store.ErrUnknown) {
+				t.Fatalf("Claim = %+v, %v; want ErrUnknown", a, err)
+			}
+			if errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) {
+				t.Errorf("error %q matches two classes; want only ErrUnknown", err)
 			}
 			if a != (store.ClaimAnswer{}) {
 				t.Errorf("an answer was returned together with the error: %+v", a)
@@ -84,6 +88,7 @@ func TestAnswersThatBreakTheProtocol(t *testing.T) {
 			}
 		})
 	}
+
 	service.claims = func(*pb.ClaimRequest) (*pb.ClaimResponse, error) {
 		return nil, status.Error(codes.Unimplemented, "what?")
 	}
@@ -102,8 +107,10 @@ func TestOtherAnswersThatBreakTheProtocol(t *testing.T) {
 		return &pb.RecallResponse{Results: []*pb.RecallResult{{Result: &pb.RecallResult_History{History: &pb.HistoryAnswer{Attempts: attempts}}}}}
 	}
 	unfinished := func(r *pb.UnfinishedRun) *pb.RecallResponse {
-		return &pb.RecallResponse{Results: []*pb.RecallResult{{Result: &pb.RecallResult_Unfinished{Unfinished: &pb.UnfinishedAnswer{Runs: []*pb.UnfinishedRun{r}}}}}}
+		answer := &pb.UnfinishedAnswer{Runs: []*pb.UnfinishedRun{r}}
+		return &pb.RecallResponse{Results: []*pb.RecallResult{{Result: &pb.RecallResult_Unfinished{Unfinished: answer}}}}
 	}
+
 	c := overPipe(t, &scriptedServer{})
 	for name, call := range map[string]func(*scriptedServer) error{
 		"heartbeat without result": func(l *scriptedServer) error {
@@ -190,14 +197,17 @@ func wantErrorClasses(t *testing.T, c *Client) {
 		if store.IsUnknown(err) != (test.class == store.ErrUnknown) {
 			t.Errorf("%s: %v matches two error classes", test.job, err)
 		}
+
 		invalid, ok := errors.AsType[*store.InvalidError](err)
 		if ok != (test.class == store.ErrInvalid) || (ok && *invalid != (store.InvalidError{Field: "job", Value: "x", Rule: "y"})) {
 			t.Errorf("%s: InvalidError %+v", test.job, invalid)
 		}
 	}
+
 	if _, err := c.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "a", Lease: time.Second}); !errors.Is(err, store.ErrUnsupported) {
 		t.Errorf("a verb that the backend does not have: %v; want ErrUnsupported", err)
 	}
+
 	for _, bad := range []func(*store.ClaimRequest){
 		func(r *store.ClaimRequest) { r.Job = "" },
 		func(r *store.ClaimRequest) { r.ID = store.ClaimID{} },
@@ -220,7 +230,20 @@ func TestDescriptionCrossesTheWire(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Memory != want.Memory || got.Settings[0] != want.Settings[0] || got.Warnings[0] != want.Warnings[0] || got.Strategy != want.Strategy || got.Format != want.Format {
-		t.Errorf("%+v; want %+v", got, want)
+
+	if got.Memory != want.Memory {
+		t.Errorf("Memory = %v, want %v", got.Memory, want.Memory)
+	}
+	if got.Settings[0] != want.Settings[0] {
+		t.Errorf("Settings[0] = %v, want %v", got.Settings[0], want.Settings[0])
+	}
+	if got.Warnings[0] != want.Warnings[0] {
+		t.Errorf("Warnings[0] = %v, want %v", got.Warnings[0], want.Warnings[0])
+	}
+	if got.Strategy != want.Strategy {
+		t.Errorf("Strategy = %v, want %v", got.Strategy, want.Strategy)
+	}
+	if got.Format != want.Format {
+		t.Errorf("Format = %v, want %v", got.Format, want.Format)
 	}
 }

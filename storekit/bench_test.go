@@ -23,6 +23,7 @@ func BenchmarkHeartbeat(b *testing.B) {
 			}
 		}
 	})
+
 	c := open(b, testPlugin(b, "model", nil))
 	b.Run("alone", func(b *testing.B) {
 		for b.Loop() {
@@ -71,6 +72,7 @@ func BenchmarkClaims(b *testing.B) {
 			})
 		}
 	}
+
 	run("in process", open(b, inProcessPlugin(b, factory, nil)))
 	run("gRPC", serving(b, factory(Env{Logger: testLogger(b)})))
 }

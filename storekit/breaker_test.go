@@ -10,6 +10,7 @@ func TestRestartDelay(t *testing.T) {
 	if p := b.restartDelay(0); p != 0 {
 		t.Errorf("delay after the first exit: %v; want none", p)
 	}
+
 	for n := 1; n < 100; n++ {
 		full := b.maxDelay
 		if n < 10 { // 100 ms, 200 ms, … 25.6 s, 30 s

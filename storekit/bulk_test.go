@@ -50,6 +50,7 @@ func TestBulkReadsQueueInTheHost(t *testing.T) {
 	for i := range names {
 		names[i] = fmt.Sprint("job", i)
 	}
+
 	for kind, read := range map[string]func(context.Context, *Client, []string) error{
 		"jobs": func(ctx context.Context, c *Client, names []string) error {
 			_, err := c.Jobs(ctx, store.JobsRequest{Jobs: names})
@@ -67,6 +68,7 @@ func TestBulkReadsQueueInTheHost(t *testing.T) {
 				var reads sync.WaitGroup
 				defer reads.Wait()
 				defer close(b.proceed)
+
 				start := func(names []string, wantWaiting int32) {
 					t.Helper()
 					for range 10 {
@@ -81,6 +83,7 @@ func TestBulkReadsQueueInTheHost(t *testing.T) {
 						t.Errorf("after 10 reads of %d names, the backend has %d calls; want %d", len(names), got, wantWaiting)
 					}
 				}
+
 				start(names, batch.CallsPerVerb)
 				start(names[:batch.MaxCallSize], batch.CallsPerVerb+10) // the size of a batch of claims is not limited
 

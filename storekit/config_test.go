@@ -41,9 +41,10 @@ func TestParseConfig(t *testing.T) {
 	} {
 		cfg, err := ParseConfig(testSchema, json.RawMessage(c.raw))
 		if err != nil {
-			t.Errorf("%s: %v", c.raw, err)
+			t.Errorf("ParseConfig(%s): %v", c.raw, err)
 			continue
 		}
+
 		for name, byDefault := range defaults {
 			want, ok := c.want[name]
 			if !ok {
@@ -92,6 +93,7 @@ func TestParseConfigRefuses(t *testing.T) {
 			t.Errorf("%s was accepted", c.raw)
 			continue
 		}
+
 		for _, w := range c.want {
 			if !strings.Contains(err.Error(), w) {
 				t.Errorf("%s: the error does not contain %q:\n%v", c.raw, w, err)
@@ -101,6 +103,7 @@ func TestParseConfigRefuses(t *testing.T) {
 			t.Errorf("%s: the error shows a secret:\n%v", c.raw, err)
 		}
 	}
+
 	_, err := ParseConfig(nil, json.RawMessage(`{"a":1}`))
 	if err == nil || !strings.Contains(err.Error(), "no options") {
 		t.Errorf("a plugin without options: %v", err)
@@ -111,6 +114,7 @@ func TestCheckSchema(t *testing.T) {
 	if err := checkSchema(testSchema); err != nil {
 		t.Error(err)
 	}
+
 	for _, c := range []struct {
 		option Option
 		want   string
@@ -126,6 +130,7 @@ func TestCheckSchema(t *testing.T) {
 			t.Errorf("%+v: %v; want %q", c.option, err, c.want)
 		}
 	}
+
 	if err := checkSchema([]Option{{Name: "a", Type: TypeBool}, {Name: "a", Type: TypeBool}}); err == nil {
 		t.Error("a duplicate option was accepted")
 	}
@@ -136,9 +141,23 @@ func TestConfigGettersPanicOnAnAuthorsMistake(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if cfg.String("path") != "x" || cfg.Int("pool") != 4 || cfg.Bool("sync") || cfg.Duration("timeout") != 5*time.Second || len(cfg.Strings("hosts")) != 2 {
-		t.Errorf("%+v", cfg)
+
+	if got := cfg.String("path"); got != "x" {
+		t.Errorf("path = %q, want x", got)
 	}
+	if got := cfg.Int("pool"); got != 4 {
+		t.Errorf("pool = %d, want 4", got)
+	}
+	if cfg.Bool("sync") {
+		t.Error("sync = true, want false")
+	}
+	if got := cfg.Duration("timeout"); got != 5*time.Second {
+		t.Errorf("timeout = %v, want 5s", got)
+	}
+	if got := cfg.Strings("hosts"); len(got) != 2 {
+		t.Errorf("hosts = %q, want two", got)
+	}
+
 	for _, f := range []func(){func() { cfg.Int("path") }, func() { cfg.String("missing") }} {
 		func() {
 			defer func() {
@@ -160,6 +179,7 @@ func FuzzParseConfig(f *testing.F) {
 		if err != nil {
 			return
 		}
+
 		if cfg.String("path") == "" {
 			t.Error("a required option is empty")
 		}

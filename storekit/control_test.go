@@ -18,14 +18,20 @@ func TestControlRecordsInBothForms(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := open(t, p)
 			records := []store.ControlRecord{{Key: "job/\x00é", Value: ` {"a": "é"}`}, {Key: "job/b", Value: "1"}, {Key: "stale", Value: "2", Version: 1}}
-			if a, err := c.PutControl(t.Context(), store.PutControlRequest{Records: records}); err != nil || a.Now == 0 || !slices.Equal(a.Written, []bool{true, true, false}) {
-				t.Fatalf("PutControl: %+v, %v", a, err)
+			put, err := c.PutControl(t.Context(), store.PutControlRequest{Records: records})
+			if err != nil || put.Now == 0 {
+				t.Fatalf("PutControl = %+v, %v; want an answer with the store's time", put, err)
 			}
+			if want := []bool{true, true, false}; !slices.Equal(put.Written, want) {
+				t.Fatalf("Written = %v, want %v", put.Written, want)
+			}
+
 			records[0].Version, records[1].Version = 1, 1
 			a, err := c.GetControl(t.Context(), store.GetControlRequest{Keys: []string{records[0].Key, "stale"}})
 			if err != nil || a.Now == 0 || !slices.Equal(a.Records, records[:1]) {
 				t.Errorf("by key: %+v, %v", a, err)
 			}
+
 			for i := range 2 {
 				a, err = c.GetControl(t.Context(), store.GetControlRequest{Prefix: "job/", Limit: 1, Page: a.Next})
 				if err != nil || !slices.Equal(a.Records, records[i:i+1]) {
@@ -48,6 +54,7 @@ func (b *fullController) GetControl(_ context.Context, req store.GetControlReque
 		req.Keys = append(req.Keys, fmt.Sprint(i))
 		a.Next = "more"
 	}
+
 	value := strings.Repeat("1", store.MaxControlValue)
 	for _, key := range req.Keys {
 		a.Records = append(a.Records, store.ControlRecord{Key: key, Value: value, Version: 1})
@@ -63,6 +70,7 @@ func TestControlResponsesFitInAMessage(t *testing.T) {
 	for i := range fit + 1 {
 		keys = append(keys, fmt.Sprint(i))
 	}
+
 	if a, err := c.GetControl(t.Context(), store.GetControlRequest{Keys: keys}); err != nil || len(a.Records) != fit+1 || b.maxKeys.Load() > fit {
 		t.Errorf("by key: %d records, up to %d per call, %v; want %d in several calls", len(a.Records), b.maxKeys.Load(), err, fit+1)
 	}
@@ -108,6 +116,7 @@ func TestControlAnswersThatBreakTheProtocol(t *testing.T) {
 	}
 	byKey := store.GetControlRequest{Keys: []string{"a"}}
 	listing := store.GetControlRequest{Prefix: "a", Limit: 1}
+
 	for _, test := range []struct {
 		req    store.GetControlRequest
 		answer *pb.GetControlAnswer
@@ -126,8 +135,10 @@ func TestControlAnswersThatBreakTheProtocol(t *testing.T) {
 			t.Errorf("%v; want ErrUnknown with %q", err, test.want)
 		}
 	}
+
 	c := overPipe(t, &controlServer{})
-	if _, err := c.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{{Key: "k", Value: "{}"}}}); !errors.Is(err, store.ErrUnknown) {
+	put := store.PutControlRequest{Records: []store.ControlRecord{{Key: "k", Value: "{}"}}}
+	if _, err := c.PutControl(t.Context(), put); !errors.Is(err, store.ErrUnknown) {
 		t.Errorf("a write without outcomes: %v; want ErrUnknown", err)
 	}
 }
@@ -139,6 +150,7 @@ func TestInvalidControlRequestsAreRejectedOnBothSides(t *testing.T) {
 	if !errors.Is(getErr, store.ErrInvalid) || !errors.Is(putErr, store.ErrInvalid) {
 		t.Errorf("host: %v and %v; want ErrInvalid", getErr, putErr)
 	}
+
 	s := open(t, inProcessPlugin(t, newFake, nil)).current().server // a valid request would be unsupported
 	get, _ := s.GetControl(t.Context(), &pb.GetControlRequest{})
 	put, _ := s.PutControl(t.Context(), &pb.PutControlRequest{})

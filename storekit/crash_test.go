@@ -24,6 +24,7 @@ func TestCrashInACallIsUnknown(t *testing.T) {
 			t.Errorf("%q does not contain %q", err, want)
 		}
 	}
+
 	if a, err := c.Claim(t.Context(), claim("a")); err != nil || a.Verdict != store.VerdictWon {
 		t.Fatalf("claim after the crash: %+v, %v; want the next process to answer", a, err)
 	}
@@ -58,6 +59,7 @@ func TestStoppedProcess(t *testing.T) {
 	if err := sigstop.Freeze(pid); err != nil {
 		t.Fatal(err)
 	}
+
 	begin := time.Now()
 	_, err := c.Claim(t.Context(), claim("a"))
 	if !errors.Is(err, store.ErrUnknown) || !strings.Contains(err.Error(), "300ms") {
@@ -66,6 +68,7 @@ func TestStoppedProcess(t *testing.T) {
 	if took := time.Since(begin); took > 5*time.Second {
 		inconclusive.Errorf(t, "the call took %v; its deadline was 300ms", took)
 	}
+
 	begin = time.Now()
 	err = c.Close()
 	if took := time.Since(begin); took > 6*time.Second {
@@ -75,6 +78,7 @@ func TestStoppedProcess(t *testing.T) {
 		t.Errorf("Close: %v; want an error that reports that the plugin was killed", err)
 	}
 	await.ProcessExit(t, pid)
+
 	if _, err := c.Claim(t.Context(), claim("a")); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("claim after Close: %v; want ErrNotApplied", err)
 	}

@@ -16,6 +16,7 @@ func TestEarlySecretsMatchBundledPlugins(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	type secret struct{ name, kind string }
 	got, want := map[secret]bool{}, map[secret]bool{}
 	for _, dir := range plugins {
@@ -27,6 +28,7 @@ func TestEarlySecretsMatchBundledPlugins(t *testing.T) {
 			want[secret{row[1], row[2]}] = true
 		}
 	}
+
 	for _, o := range earlySecrets {
 		got[secret{o.Name, string(o.Type)}] = o.Secret
 	}

@@ -60,6 +60,7 @@ func actAsPostgresService(init string) {
 			time.Sleep(waitTimeout)
 		}
 	}
+
 	Embed(func(env Env) Backend { return urlBackend{newFake(env), onConfigure} })
 	c, err := Open(context.Background(), p)
 	if err != nil {
@@ -75,6 +76,7 @@ func TestExistingServiceOpensItsStore(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "url"), []byte(keywords+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, test := range map[string]struct {
 		init, url string
 		want      []string
@@ -89,7 +91,8 @@ func TestExistingServiceOpensItsStore(t *testing.T) {
 		"init blocks":           {"blocks", keywords, []string{"no handshake in time", "Plugin.InProcess"}},
 	} {
 		cmd := exec.Command(selfPath(t), test.url)
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), envActAs+"=embeds postgres, "+test.init)
+		cmd.Dir = dir
+		cmd.Env = append(os.Environ(), envActAs+"=embeds postgres, "+test.init)
 		out, err := cmd.CombinedOutput()
 		for _, want := range test.want {
 			if err != nil || !strings.Contains(string(out), want) || strings.Contains(string(out), "hunter2") {

@@ -20,11 +20,13 @@ func TestWithheldVariablesAreNamed(t *testing.T) {
 	t.Setenv("PGDATABASE", "s3cret")
 	t.Setenv("PGHOST", "passed")
 	t.Setenv("PGUSER", "replaced")
+
 	want := withheldenv.Var + "=PGDATABASE,PGPASSWORD"
 	env := pluginEnv([]string{"PGHOST", "PGUSER=app"}, "info")
 	if !slices.Contains(env, want) || strings.Contains(strings.Join(env, " "), "s3cret") {
 		t.Errorf("the plugin's environment is %q; want %s and no withheld value", env, want)
 	}
+
 	env = addServiceEnv(env)
 	if !slices.Contains(env, want) || strings.Contains(env[len(env)-1], withheldenv.Var) {
 		t.Errorf("an embedded plugin does not keep %s", want)

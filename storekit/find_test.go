@@ -77,6 +77,7 @@ func TestFindRefuses(t *testing.T) {
 	if err := os.WriteFile(plain, nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		plugin Plugin
 		want   string
@@ -106,18 +107,22 @@ func TestConfigFromFiles(t *testing.T) {
 			t.Errorf("resolveFile(%q) = %q, %v; want %q", in, got, err, want)
 		}
 	}
+
 	if _, _, err := resolveFile("@" + filepath.Join(dir, "missing")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("missing file: %v", err)
 	}
 	if _, _, err := resolveFile("@"); err == nil {
 		t.Error("\"@\" without a file name was accepted")
 	}
+
 	big := filepath.Join(dir, "big")
 	os.WriteFile(big, make([]byte, maxFileValue+1), 0o600)
 	if _, _, err := resolveFile("@" + big); err == nil || !strings.Contains(err.Error(), "longer than") {
 		t.Errorf("a file that is too long: %v", err)
 	}
-	if _, err := Open(t.Context(), Plugin{Path: script(t, filepath.Join(dir, "p"), "x"), Config: map[string]any{"password": "@" + dir + "/missing"}}); err == nil || !strings.Contains(err.Error(), `option "password"`) {
+
+	p := Plugin{Path: script(t, filepath.Join(dir, "p"), "x"), Config: map[string]any{"password": "@" + dir + "/missing"}}
+	if _, err := Open(t.Context(), p); err == nil || !strings.Contains(err.Error(), `option "password"`) {
 		t.Errorf("Open with a missing file: %v", err)
 	}
 }

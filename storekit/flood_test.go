@@ -27,14 +27,16 @@ func TestFloodOfLogLines(t *testing.T) {
 			p.Logger = slog.New(slog.NewTextHandler(out, nil))
 			p.OnEvent = log.add
 			c := open(t, p)
+
 			before := heap()
 			// 40 000 lines of 1 000 bytes, then the answer.
 			if a, err := c.Claim(t.Context(), claim("flood:40000")); err != nil || a.Verdict != store.VerdictWon {
-				t.Fatalf("%+v, %v", a, err)
+				t.Fatalf("Claim = %+v, %v; want a grant", a, err)
 			}
 			if grown := heap() - before; grown > 4*pluginlog.MaxQueuedBytes {
 				t.Errorf("the heap grew by %d bytes; at most %d bytes may be buffered for the logger", grown, pluginlog.MaxQueuedBytes)
 			}
+
 			if blocked {
 				close(out.release)
 			}
@@ -42,9 +44,10 @@ func TestFloodOfLogLines(t *testing.T) {
 			// Close waits a second for a logger, which may not be enough on a busy machine.
 			c.log.Flush(time.Now().Add(waitTimeout))
 			c.events.Flush(time.Now().Add(waitTimeout))
+
 			lines := strings.Count(out.String(), "flooding ")
 			dropped := 0
-			for _, e := range log.await(t, "end", func(e Event) bool { _, ok := e.(Closed); return ok }) {
+			for _, e := range log.await(t, "end", isClosedEvent) {
 				if d, ok := e.(LinesDropped); ok {
 					dropped += d.Lines
 				}
@@ -82,14 +85,17 @@ func TestMessageSizeLimits(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "(1000000 bytes)") || len(err.Error()) > 10_000 {
 		t.Errorf("an error of a million bytes was returned with %d bytes: %.100s", len(err.Error()), err)
 	}
+
 	_, err = c.History(t.Context(), store.HistoryRequest{Job: "huge answer", Limit: 1})
 	if !errors.Is(err, store.ErrUnknown) || !strings.Contains(err.Error(), "plugin fake: recall") || !strings.Contains(err.Error(), "larger than max") {
 		t.Errorf("oversized response: %.300v", err)
 	}
+
 	_, err = c.History(t.Context(), store.HistoryRequest{Job: "a", Limit: 1, Page: strings.Repeat("p", maxMessage)})
 	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "plugin fake: recall") || !strings.Contains(err.Error(), "larger than max") {
 		t.Errorf("oversized request: %.300v", err)
 	}
+
 	if pid := c.PID(); pid == 0 {
 		t.Error("the plugin did not survive")
 	}

@@ -74,6 +74,7 @@ func TestGrantsThatBreakTheProtocol(t *testing.T) {
 	if _, err := c.Describe(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	now := time.Now().UnixMilli()
 	claimWithAnswer := func(slot int64, a *pb.ClaimAnswer) error {
 		a.Verdict = pb.Verdict_VERDICT_WON
@@ -87,6 +88,7 @@ func TestGrantsThatBreakTheProtocol(t *testing.T) {
 		_, err := c.Claim(t.Context(), req)
 		return err
 	}
+
 	if err := claimWithAnswer(1000, &pb.ClaimAnswer{Token: now - 5, LeftMs: 0}); err != nil {
 		t.Errorf("repeated claim of a 5 ms old grant whose lease has expired: %v", err)
 	}
@@ -94,8 +96,13 @@ func TestGrantsThatBreakTheProtocol(t *testing.T) {
 		"with lease left 0":                  claimWithAnswer(2000, &pb.ClaimAnswer{Token: now}),
 		"its fencing tokens do not increase": claimWithAnswer(3000, &pb.ClaimAnswer{Token: now - 6, LeftMs: 1000}),
 	} {
-		if !store.IsUnknown(err) || !strings.Contains(err.Error(), want) || !strings.HasPrefix(err.Error(), "plugin inprocess: claim: ") || !strings.Contains(err.Error(), "breaks the protocol") {
+		if !store.IsUnknown(err) {
 			t.Errorf("%v; want unknown, with %q", err, want)
+			continue
+		}
+		wantErrorText(t, err, want, "breaks the protocol")
+		if prefix := "plugin inprocess: claim: "; !strings.HasPrefix(err.Error(), prefix) {
+			t.Errorf("error %q; want the prefix %q", err, prefix)
 		}
 	}
 }
@@ -111,6 +118,7 @@ func TestGrantsOfAClaimOnlyPlugin(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		now := time.Now().UnixMilli()
 		for i, slot := range []int64{2000, 1000, 3000} {
 			service.claims = func(*pb.ClaimRequest) (*pb.ClaimResponse, error) {

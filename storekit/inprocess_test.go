@@ -38,14 +38,26 @@ func TestInProcess(t *testing.T) {
 	var events []Event
 	var mu sync.Mutex
 	p := inProcessPlugin(t, newFake, map[string]any{"poolSize": 3})
-	p.OnEvent = func(e Event) { mu.Lock(); events = append(events, e); mu.Unlock() }
+	p.OnEvent = func(e Event) {
+		mu.Lock()
+		defer mu.Unlock()
+		events = append(events, e)
+	}
+
 	c := open(t, p)
-	if c.Info().Name != "fake" || c.Info().Version != "1.2.3" || c.PID() != os.Getpid() || c.State() != StateReady {
-		t.Errorf("%+v, pid %d, %v", c.Info(), c.PID(), c.State())
+	if info := c.Info(); info.Name != "fake" || info.Version != "1.2.3" {
+		t.Errorf("the plugin is %s %s, want fake 1.2.3", info.Name, info.Version)
+	}
+	if pid := c.PID(); pid != os.Getpid() {
+		t.Errorf("PID = %d, want that of this process, %d", pid, os.Getpid())
+	}
+	if state := c.State(); state != StateReady {
+		t.Errorf("State = %v, want ready", state)
 	}
 	if d, err := c.Describe(t.Context()); err != nil || d.Product != "fake 1" {
-		t.Errorf("%+v, %v", d, err)
+		t.Errorf("Describe = %+v, %v; want the product fake 1", d, err)
 	}
+
 	if err := c.Close(); err != nil {
 		t.Error(err)
 	}
@@ -58,6 +70,7 @@ func TestInProcess(t *testing.T) {
 	if len(events) != 3 {
 		t.Errorf("events: %+v; want Starting, Ready, Closed", events)
 	}
+
 	found, err := Inspect(t.Context(), p)
 	if err != nil || found.Name != "fake" || found.Path == "" {
 		t.Errorf("Inspect: %+v, %v", found, err)
@@ -71,11 +84,13 @@ func TestHangInProcess(t *testing.T) {
 	p.CallTimeout = 100 * time.Millisecond
 	p.CloseTimeout = time.Second
 	c := open(t, p)
+
 	for range 2 * batch.CallsPerVerb {
 		if _, err := c.Claim(t.Context(), claim("a")); !errors.Is(err, store.ErrUnknown) || !strings.Contains(err.Error(), "no answer within 100ms") {
 			t.Errorf("%v; want ErrUnknown", err)
 		}
 	}
+
 	if err := c.Close(); err == nil || !strings.Contains(err.Error(), "calls in flight did not end") {
 		t.Errorf("Close: %v; want an error about the calls in flight", err)
 	}
@@ -100,7 +115,8 @@ func TestInProcessRefuses(t *testing.T) {
 		set  func(*Plugin)
 		want string
 	}{
-		{"option", func(p *Plugin) { p.Config = map[string]any{"poolsize": 3} }, `plugin fake (in this process): configure: unknown option "poolsize"; did you mean "poolSize"?`},
+		{"option", func(p *Plugin) { p.Config = map[string]any{"poolsize": 3} },
+			`plugin fake (in this process): configure: unknown option "poolsize"; did you mean "poolSize"?`},
 		{"store", func(p *Plugin) { p.Config = map[string]any{"do": "refuse"} }, "plugin fake (in this process): configure: cannot log in"},
 		{"panic", func(p *Plugin) { p.Config = map[string]any{"do": "panic in configure"} }, "no store today"},
 		{"version", func(p *Plugin) { p.MinVersion = "2.0.0" }, "the plugin's version is 1.2.3"},

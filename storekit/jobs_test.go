@@ -23,47 +23,104 @@ func TestJobsAndPausesThroughAProcess(t *testing.T) {
 	if _, err := c.Claim(t.Context(), req); err != nil {
 		t.Fatal(err)
 	}
+
 	paused, err := store.SetPause(t.Context(), c, store.PauseRequest{Job: "b", Until: store.Forever, By: "ann", Why: "moving house"})
 	if err != nil || !paused.Pause.Stands(paused.Now) || paused.Pause.By != "ann" {
-		t.Fatalf("%+v, %v", paused, err)
+		t.Fatalf("SetPause = %+v, %v; want an active pause by ann", paused, err)
 	}
+
 	for _, jobsReq := range []store.JobsRequest{{Limit: 10}, {Jobs: []string{"b", "unknown", "a", "b"}}} {
 		a, err := store.Jobs(t.Context(), c, jobsReq)
-		if err != nil || len(a.Jobs) != 2 || a.Now == 0 || a.Next != "" {
-			t.Fatalf("%+v: %+v, %v", jobsReq, a, err)
+		if err != nil || len(a.Jobs) != 2 {
+			t.Fatalf("Jobs(%+v) = %+v, %v; want two jobs", jobsReq, a, err)
 		}
-		if s := a.Jobs[0]; s.Job != "a" || !s.Granted || s.Newest != req.Slot || !s.Unfinished || s.Last.Instance != "me" || s.End <= a.Now ||
-			s.Schedule != req.Schedule || s.Fingerprint != "f" || s.Lease != req.Lease || s.Overlap != req.Overlap || s.MaxAttempts != req.MaxAttempts || s.HistorySize != req.HistorySize {
-			t.Errorf("%+v", s)
+		if a.Now == 0 {
+			t.Errorf("Jobs(%+v): Now = 0, want the store's time", jobsReq)
 		}
-		if s := a.Jobs[1]; s.Job != "b" || s.Granted || s.Pause != paused.Pause {
-			t.Errorf("%+v", s)
+		if a.Next != "" {
+			t.Errorf("Jobs(%+v): Next = %q, want no further page", jobsReq, a.Next)
+		}
+
+		claimed := a.Jobs[0]
+		want := store.JobState{
+			Job:         "a",
+			Granted:     true,
+			Newest:      req.Slot,
+			Unfinished:  true,
+			Schedule:    req.Schedule,
+			Fingerprint: "f",
+			Lease:       req.Lease,
+			Overlap:     req.Overlap,
+			MaxAttempts: req.MaxAttempts,
+			HistorySize: req.HistorySize,
+
+			// These depend on the store's clock, and are checked below.
+			Last: claimed.Last,
+			End:  claimed.End,
+		}
+		if claimed != want {
+			t.Errorf("the claimed job is %+v, want %+v", claimed, want)
+		}
+		if claimed.Last.Instance != "me" {
+			t.Errorf("Last.Instance = %q, want me", claimed.Last.Instance)
+		}
+		if claimed.End <= a.Now {
+			t.Errorf("End = %d, want a time after %d", claimed.End, a.Now)
+		}
+
+		if s := a.Jobs[1]; s.Job != "b" || s.Granted {
+			t.Errorf("the paused job is %+v, want b without a grant", s)
+		}
+		if got := a.Jobs[1].Pause; got != paused.Pause {
+			t.Errorf("Pause = %+v, want %+v", got, paused.Pause)
 		}
 	}
+
 	first, err := c.Jobs(t.Context(), store.JobsRequest{Limit: 1})
 	if err != nil || len(first.Jobs) != 1 || first.Next == "" {
-		t.Fatalf("%+v, %v", first, err)
+		t.Fatalf("the first page: %+v, %v; want one job and a next page", first, err)
 	}
-	if a, err := c.Jobs(t.Context(), store.JobsRequest{Limit: 1, Page: first.Next}); err != nil || len(a.Jobs) != 1 || a.Jobs[0].Job != "b" || a.Next != "" {
-		t.Errorf("the second page: %+v, %v", a, err)
+	second, err := c.Jobs(t.Context(), store.JobsRequest{Limit: 1, Page: first.Next})
+	if err != nil || len(second.Jobs) != 1 {
+		t.Fatalf("the second page: %+v, %v; want one job", second, err)
+	}
+	if second.Jobs[0].Job != "b" || second.Next != "" {
+		t.Errorf("the second page: %+v, want job b and no further page", second)
 	}
 
 	req = claim("b")
 	req.Slot = time.Now().UnixMilli()
-	if a, err := c.Claim(t.Context(), req); err != nil || a.Verdict != store.VerdictOverlap || !a.Paused || a.Holder != "paused by ann: moving house" || a.Left != store.MaxLease {
-		t.Errorf("%+v, %v", a, err)
+	refused, err := c.Claim(t.Context(), req)
+	if err != nil {
+		t.Fatal(err)
 	}
+	if refused.Verdict != store.VerdictOverlap || !refused.Paused {
+		t.Errorf("claim during the pause: %+v, want an overlap with Paused", refused)
+	}
+	if want := "paused by ann: moving house"; refused.Holder != want {
+		t.Errorf("Holder = %q, want %q", refused.Holder, want)
+	}
+	if refused.Left != store.MaxLease {
+		t.Errorf("Left = %v, want %v", refused.Left, store.MaxLease)
+	}
+
 	req.ID = store.NewClaimID()
 	req.ByHand = true
 	if a, err := c.Claim(t.Context(), req); err != nil || a.Verdict != store.VerdictWon {
 		t.Errorf("manual claim: %+v, %v", a, err)
 	}
 	if a, err := c.History(t.Context(), store.HistoryRequest{Job: "b", Limit: 1}); err != nil || len(a.Attempts) != 1 || !a.Attempts[0].ByHand {
-		t.Errorf("%+v, %v", a, err)
+		t.Errorf("History = %+v, %v; want one manual attempt", a, err)
 	}
-	if a, err := c.Pause(t.Context(), store.PauseRequest{Job: "b", By: "bob"}); err != nil || a.Pause.Stands(a.Now) || a.Pause.Why != "paused by ann: moving house; ended by bob" {
-		t.Errorf("ended: %+v, %v", a, err)
+
+	ended, err := c.Pause(t.Context(), store.PauseRequest{Job: "b", By: "bob"})
+	if err != nil || ended.Pause.Stands(ended.Now) {
+		t.Errorf("Pause without Until = %+v, %v; want the pause to end", ended, err)
 	}
+	if want := "paused by ann: moving house; ended by bob"; ended.Pause.Why != want {
+		t.Errorf("Why = %q, want %q", ended.Pause.Why, want)
+	}
+
 	var invalid *store.InvalidError
 	if _, err := c.Pause(t.Context(), store.PauseRequest{Job: "b"}); !errors.As(err, &invalid) || invalid.Field != "by" {
 		t.Errorf("Pause without By: %v; want an InvalidError for the field by", err)
@@ -84,16 +141,28 @@ func TestJobsOfManyNames(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	slices.Reverse(names)
 	a, err := c.Jobs(t.Context(), store.JobsRequest{Jobs: names})
-	if err != nil || len(a.Jobs) != 3 || a.Now == 0 || !slices.IsSortedFunc(a.Jobs, func(a, b store.JobState) int { return int(a.Newest - b.Newest) }) {
-		t.Errorf("%d jobs, now %d, %v; want 3 by name", len(a.Jobs), a.Now, err)
+	if err != nil || len(a.Jobs) != 3 {
+		t.Fatalf("got %d jobs, %v; want 3", len(a.Jobs), err)
+	}
+	if a.Now == 0 {
+		t.Error("Now = 0, want the store's time")
+	}
+
+	// The jobs were claimed in the order of their names.
+	byNewest := func(a, b store.JobState) int { return int(a.Newest - b.Newest) }
+	if !slices.IsSortedFunc(a.Jobs, byNewest) {
+		t.Errorf("got the jobs %+v, want them sorted by name", a.Jobs)
 	}
 }
 
 // A plugin from the first release implements neither Jobs nor Pause.
 func TestJobsAndPausesOfOlderPlugins(t *testing.T) {
-	c := overPipe(t, &scriptedServer{recalls: &pb.RecallResponse{Results: []*pb.RecallResult{{Result: &pb.RecallResult_Error{Error: wire.Error(store.ErrUnsupported)}}}}})
+	unsupported := &pb.RecallResult{Result: &pb.RecallResult_Error{Error: wire.Error(store.ErrUnsupported)}}
+	c := overPipe(t, &scriptedServer{recalls: &pb.RecallResponse{Results: []*pb.RecallResult{unsupported}}})
+
 	if _, err := c.Jobs(t.Context(), store.JobsRequest{Limit: 1}); !errors.Is(err, store.ErrUnsupported) {
 		t.Errorf("jobs: %v", err)
 	}

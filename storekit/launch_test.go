@@ -92,6 +92,7 @@ func openHanging(t *testing.T, p Plugin, reached string, want ...string) {
 		} else if took > p.StartTimeout+waitTimeout {
 			inconclusive.Errorf(t, "took %v, and may take %v", took, p.StartTimeout)
 		}
+
 		if strings.Contains(err.Error(), reached) || p.StartTimeout > waitTimeout {
 			wantErrorText(t, err, append(want, reached, "start timeout is "+store.FormatDuration(p.StartTimeout))...)
 			return
@@ -126,9 +127,12 @@ func TestOpenIsCanceled(t *testing.T) {
 			} else {
 				time.AfterFunc(c.after, func() { cancel(reason) })
 			}
+
 			log := new(logBuffer)
 			p := testPlugin(t, c.as, map[string]any{"do": c.do})
-			p.StartTimeout, p.Logger = time.Minute, log.logger()
+			p.StartTimeout = time.Minute
+			p.Logger = log.logger()
+
 			_, err := Open(ctx, p)
 			if !errors.Is(err, context.Canceled) || !errors.Is(err, reason) {
 				t.Fatalf("Open: %v", err)
@@ -148,6 +152,7 @@ func TestConfigureRefused(t *testing.T) {
 		}
 		return testPlugin(t, "plugin", config)
 	}
+
 	err := wantOpenError(t, with("passwort", "hunter2-secret", "poolSize", 11, "timeout", 5),
 		`unknown option "passwort"; did you mean "password"?`, `option "poolSize" is 11; it must be 1 to 10`, `option "timeout" is 5; it must be a duration`)
 	if !errors.Is(err, store.ErrInvalid) {
@@ -156,10 +161,12 @@ func TestConfigureRefused(t *testing.T) {
 	if strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("the error shows a value of an unknown option: %v", err)
 	}
+
 	err = wantOpenError(t, with("do", "newer format"), "format 7", "format 3", "plugin fake")
 	if !errors.Is(err, store.ErrStoreFormat) {
 		t.Errorf("%v; want the class store format", err)
 	}
+
 	err = wantOpenError(t, with("do", "panic in configure"), "no store today")
 	if !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("%v; want ErrNotApplied", err)
@@ -167,6 +174,7 @@ func TestConfigureRefused(t *testing.T) {
 	if strings.Contains(err.Error(), store.ErrNotApplied.Error()) {
 		t.Errorf("%v; an error from Open must not contain the text of its class", err)
 	}
+
 	openHanging(t, with("do", "hang in configure"), "configure: ", "no answer in time")
 }
 

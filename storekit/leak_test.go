@@ -38,17 +38,20 @@ func TestNothingIsLeftBehind(t *testing.T) {
 			func(c *Client) { go c.Claim(context.Background(), claim("hang")) },
 		} {
 			p := testPlugin(t, "plugin", nil)
-			p.Logger, p.OnEvent = quiet, func(Event) {}
+			p.Logger = quiet
+			p.OnEvent = func(Event) {}
 			p.CloseTimeout = 2 * time.Second
 			c, err := Open(t.Context(), p)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			pids = append(pids, c.PID())
 			end(c)
 			pids = append(pids, c.PID())
 			c.Close()
 		}
+
 		for _, as := range append([]string{"exit", "noise first", "version 2"}, slow...) {
 			p := testPlugin(t, as, nil)
 			p.Logger = quiet
@@ -61,18 +64,21 @@ func TestNothingIsLeftBehind(t *testing.T) {
 				t.Errorf("%s: Open succeeded; want an error", as)
 			}
 		}
+
 		p := testPlugin(t, "plugin", map[string]any{"unknown": 1})
 		p.Logger = quiet
 		if _, err := Open(t.Context(), p); err == nil {
 			t.Error("an unknown option was accepted")
 		}
 	}
+
 	cycle("hang", "no socket") // warm up, so that one-time allocations do not count as leaks
 	fds := countFDs(t)
 	for range 9 { // ten plugins per round
 		cycle()
 	}
 	cycle("hang", "no socket")
+
 	if err := goleak.Find(before, goleak.IgnoreAnyFunction("os/signal.signal_recv")); err != nil {
 		t.Error(err)
 	}

@@ -47,10 +47,12 @@ func TestMalformedLogLines(t *testing.T) {
 	p := testPlugin(t, "odd stderr", nil)
 	p.Logger = log.logger()
 	c := open(t, p)
+
 	if _, err := c.Claim(t.Context(), claim("print:later")); err != nil {
 		t.Error(err)
 	}
 	c.Close()
+
 	for _, want := range []string{
 		`level=INFO msg="{\"@message\":1}" plugin=fake`,
 		`cut=true`,

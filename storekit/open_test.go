@@ -15,6 +15,7 @@ func TestOpenClaimAndClose(t *testing.T) {
 	if d.Kind != store.KindClaimOnly || d.Product != "fake 1" {
 		t.Errorf("description: %+v", d)
 	}
+
 	a, err := c.Claim(t.Context(), claim("a"))
 	if err != nil || a.Verdict != store.VerdictWon {
 		t.Fatalf("claim: %+v, %v", a, err)
@@ -23,6 +24,7 @@ func TestOpenClaimAndClose(t *testing.T) {
 	if err != nil || a.Verdict != store.VerdictFinished {
 		t.Fatalf("second claim: %+v, %v", a, err)
 	}
+
 	if err := c.Close(); err != nil {
 		t.Errorf("close: %v", err)
 	}

@@ -23,6 +23,12 @@ type arbitrary struct{ *rand.Rand }
 
 const paritySecret = "correct-horse-battery"
 
+// errorClasses are the errors that a caller can test for with errors.Is.
+var errorClasses = []error{
+	store.ErrUnknown, store.ErrInvalid, store.ErrNotApplied, store.ErrUnavailable,
+	store.ErrUnsupported, store.ErrStoreFormat, context.Canceled,
+}
+
 func oneOf[T any](g arbitrary, values ...T) T { return values[g.IntN(len(values))] }
 
 func generate[T any](g arbitrary) (v T) {
@@ -76,7 +82,7 @@ func (g arbitrary) failure() error {
 		return fmt.Errorf("context: %w", &store.InvalidError{Field: "job", Value: text, Rule: "y"})
 	case 3, 4:
 		class := func() error {
-			return oneOf(g, store.ErrUnknown, store.ErrInvalid, store.ErrNotApplied, store.ErrUnavailable, store.ErrUnsupported, store.ErrStoreFormat, context.Canceled)
+			return oneOf(g, errorClasses...)
 		}
 		return fmt.Errorf("%w: %w: %s", class(), class(), text)
 	}
@@ -143,8 +149,8 @@ type outcome struct {
 func observe[A any](a A, err error) outcome {
 	o := outcome{Answer: a}
 	if err != nil {
-		classes := []error{store.ErrUnknown, store.ErrInvalid, store.ErrNotApplied, store.ErrUnavailable, store.ErrUnsupported, store.ErrStoreFormat, context.Canceled}
-		o.Text, o.Classes = err.Error(), slices.DeleteFunc(classes, func(class error) bool { return !errors.Is(err, class) })
+		o.Text = err.Error()
+		o.Classes = slices.DeleteFunc(slices.Clone(errorClasses), func(class error) bool { return !errors.Is(err, class) })
 		o.Invalid, _ = errors.AsType[*store.InvalidError](err)
 	}
 	return o
@@ -192,6 +198,7 @@ func TestInProcessMatchesGRPC(t *testing.T) {
 				b.requests = nil
 				return call(c, arbitrary{rand.New(rand.NewPCG(seed, 2))})
 			}
+
 			got := run(direct, directBackend)
 			want := run(remote, remoteBackend)
 			if !reflect.DeepEqual(directBackend.requests, remoteBackend.requests) {
@@ -200,16 +207,23 @@ func TestInProcessMatchesGRPC(t *testing.T) {
 			if !reflect.DeepEqual(got, want) {
 				t.Fatalf("%s, seed %d: the caller received\n%#v in process, and\n%#v through gRPC", verb, seed, got, want)
 			}
+
 			for _, o := range got {
 				texts = append(texts, o.Text)
 			}
 		}
+
 		all := strings.Join(texts, "\n")
 		if strings.Contains(all, paritySecret) {
 			t.Errorf("%s: an error contains the secret", verb)
 		}
-		if !slices.Contains(texts, "") || !strings.Contains(all, "breaks the protocol") || !strings.Contains(all, "panicked") || !strings.Contains(all, "password ") {
-			t.Errorf("%s: the seeds must produce a success, a protocol error, a panic and a redacted error", verb)
+		if !slices.Contains(texts, "") {
+			t.Errorf("%s: no seed produced a success", verb)
+		}
+		for _, want := range []string{"breaks the protocol", "panicked", "password "} {
+			if !strings.Contains(all, want) {
+				t.Errorf("%s: no seed produced an error with %q", verb, want)
+			}
 		}
 	}
 }
@@ -245,6 +259,7 @@ func TestInProcessBackendSharesNoSlicesWithCallers(t *testing.T) {
 		jobs:   []store.JobState{{Job: "a", Granted: true}},
 	}
 	c := open(t, inProcessPlugin(t, func(Env) Backend { return b }, nil))
+
 	reqs := []store.ClaimRequest{claim("a")}
 	names := []string{"a"}
 	claims := c.Batches().Claim(t.Context(), reqs)
@@ -253,6 +268,7 @@ func TestInProcessBackendSharesNoSlicesWithCallers(t *testing.T) {
 	if err := errors.Join(claims[0].Err, unfinishedErr, jobsErr); err != nil {
 		t.Fatal(err)
 	}
+
 	if reqs[0].Job != "a" || names[0] != "a" {
 		t.Errorf("the backend modified the caller's requests: %+v, %q", reqs, names)
 	}

@@ -46,6 +46,7 @@ func TestPinnedFileIsExchanged(t *testing.T) {
 	}
 	p.SHA256 = sumOf(t, p.Path)
 	c := open(t, p)
+
 	// Replace the file with another of the same name, as an upgrade does.
 	if err := os.Remove(p.Path); err != nil {
 		t.Fatal(err)
@@ -55,6 +56,7 @@ func TestPinnedFileIsExchanged(t *testing.T) {
 	}
 	syscall.Kill(c.PID(), syscall.SIGKILL)
 	awaitFailures(t, c, 2)
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.lastErr == nil || !strings.Contains(c.lastErr.Error(), "is pinned") {
@@ -67,9 +69,11 @@ func TestMinVersion(t *testing.T) {
 	p.MinVersion = "1.3.0"
 	// The version check comes first: the plugin never receives the configuration, which it would
 	// reject.
-	if err := wantOpenError(t, p, "the plugin's version is 1.2.3, but at least 1.3.0 is required"); strings.Contains(err.Error(), "log in") {
-		t.Errorf("%v", err)
+	err := wantOpenError(t, p, "the plugin's version is 1.2.3, but at least 1.3.0 is required")
+	if strings.Contains(err.Error(), "log in") {
+		t.Errorf("the plugin was configured despite its version: %v", err)
 	}
+
 	p.MinVersion = "1.2"
 	wantOpenError(t, p, `MinVersion: "1.2" is not a semantic version`)
 	p.MinVersion = "1.2.3-rc.1"
@@ -89,11 +93,13 @@ func TestVersions(t *testing.T) {
 			}
 		}
 	}
+
 	for _, bad := range []string{"", "1", "1.2", "1.2.3.4", "a.b.c", "1.2.x", "01.2.3", "-1.2.3", "1.2.3-", "1.2.3-a..b"} {
 		if err := checkVersion(bad, "1.0.0"); err == nil || !strings.Contains(err.Error(), "cannot compare") {
 			t.Errorf("%q: %v; want an invalid version error", bad, err)
 		}
 	}
+
 	if a, b := "1.0.0+a", "1.0.0+b"; checkVersion(a, b) != nil || checkVersion(b, a) != nil {
 		t.Error("build metadata affects the comparison")
 	}
@@ -109,6 +115,7 @@ func TestMutualTLS(t *testing.T) {
 	if _, err := c.Claim(t.Context(), claim("a")); err != nil {
 		t.Errorf("claim: %v", err)
 	}
+
 	gen := c.current()
 	syscall.Kill(c.PID(), syscall.SIGKILL)
 	<-gen.proc.Done()

@@ -38,6 +38,7 @@ func TestPluginDiesWithItsHost(t *testing.T) {
 			}
 			defer host.Wait()
 			defer host.Process.Kill()
+
 			line, err := bufio.NewReader(stdout).ReadString('\n')
 			if err != nil {
 				t.Fatal(err)
@@ -47,6 +48,7 @@ func TestPluginDiesWithItsHost(t *testing.T) {
 			if err != nil || syscall.Kill(pid, 0) != nil {
 				t.Fatalf("no plugin is running: %q", line)
 			}
+
 			stdin.Close()
 			host.Wait()
 			ended := time.Now()
@@ -69,6 +71,7 @@ func TestSignalsDoNotReachThePlugin(t *testing.T) {
 	if group, err := syscall.Getpgid(pid); err != nil || group != pid {
 		t.Errorf("process group %d, %v; want its own, %d", group, err, pid)
 	}
+
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGTERM} {
 		if err := syscall.Kill(pid, sig); err != nil {
 			t.Fatal(err)
@@ -77,6 +80,7 @@ func TestSignalsDoNotReachThePlugin(t *testing.T) {
 			t.Errorf("claim after %v: %v", sig, err)
 		}
 	}
+
 	if c.PID() != pid {
 		t.Error("the plugin was restarted")
 	}
@@ -92,6 +96,7 @@ func TestGrandchildWithThePipesDoesNotKeepThePluginAlive(t *testing.T) {
 		if _, err := c.Claim(t.Context(), claim(job)); err != nil {
 			t.Fatal(err)
 		}
+
 		pid, gen := c.PID(), c.current()
 		child := childOf(t, pid)
 		defer syscall.Kill(child, syscall.SIGKILL)
@@ -101,8 +106,9 @@ func TestGrandchildWithThePipesDoesNotKeepThePluginAlive(t *testing.T) {
 		if took := time.Since(begin); took > 10*time.Second { // the grandchild lives for 60 s
 			inconclusive.Errorf(t, "%s: the death was seen after %v", job, took)
 		}
+
 		if _, err := c.Claim(t.Context(), claim("a")); err != nil && !errors.Is(err, store.ErrUnknown) {
-			t.Errorf("%s: %v", job, err)
+			t.Errorf("%s: Claim: %v; want success or ErrUnknown", job, err)
 		}
 		if !leaves {
 			await.ProcessExit(t, child)
@@ -120,6 +126,7 @@ func childOf(t *testing.T, pid int) int {
 	if len(paths) == 0 {
 		t.Skip("no /proc with children")
 	}
+
 	var children []string
 	for _, p := range paths {
 		b, _ := os.ReadFile(p)
@@ -139,6 +146,7 @@ func TestEnvironment(t *testing.T) {
 	p := testPlugin(t, "plugin", map[string]any{"password": "hunter2-of-the-plugin"})
 	p.Env = append(p.Env, "EXTRA=more", "HANDED_ON", "NOT_SET")
 	c := open(t, p)
+
 	b, err := os.ReadFile("/proc/" + strconv.Itoa(c.PID()) + "/environ")
 	if err != nil {
 		t.Skip(err)
@@ -149,6 +157,7 @@ func TestEnvironment(t *testing.T) {
 			t.Errorf("%s is missing in %q", want, env)
 		}
 	}
+
 	args, _ := os.ReadFile("/proc/" + strconv.Itoa(c.PID()) + "/cmdline")
 	for _, text := range []string{string(b), string(args)} {
 		if strings.Contains(text, "hunter2") || strings.Contains(text, "NOT_SET") {

@@ -17,6 +17,7 @@ func TestPruneInBothForms(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			a, err := c.Prune(t.Context(), store.PruneRequest{Before: put.Now, Jobs: []store.PruneJob{
 				{Job: "a\x00", Record: store.ControlRecord{Key: "a\x00", Value: "1", Version: 1}},
 				{Job: "b", Record: store.ControlRecord{Key: "b", Value: "2", Version: 1}},
@@ -25,6 +26,7 @@ func TestPruneInBothForms(t *testing.T) {
 			if err != nil || a.Now < put.Now || !slices.Equal(a.Kept, []store.KeepReason{0, store.KeepRecordChanged, 0}) {
 				t.Errorf("Prune: %+v, %v", a, err)
 			}
+
 			if left, err := c.GetControl(t.Context(), store.GetControlRequest{Limit: 9}); err != nil || len(left.Records) != 1 || left.Records[0].Key != "b" {
 				t.Errorf("remaining records: %+v, %v; want only b", left, err)
 			}

@@ -36,7 +36,7 @@ func (l *eventLog) add(e Event) {
 	l.changed = make(chan struct{})
 }
 
-// await returns the events once the last of them satisfies the condition.
+// await waits until any event satisfies the condition, and returns all events so far.
 func (l *eventLog) await(t *testing.T, what string, is func(Event) bool) []Event {
 	t.Helper()
 	late := time.After(waitTimeout)
@@ -47,6 +47,7 @@ func (l *eventLog) await(t *testing.T, what string, is func(Event) bool) []Event
 		if slices.ContainsFunc(events, is) {
 			return events
 		}
+
 		select {
 		case <-changed:
 		case <-late:
@@ -64,7 +65,15 @@ func names(events []Event) string {
 }
 
 func isReady(pid int) func(Event) bool {
-	return func(e Event) bool { r, ok := e.(Ready); return ok && r.PID != pid }
+	return func(e Event) bool {
+		r, ok := e.(Ready)
+		return ok && r.PID != pid
+	}
+}
+
+func isClosedEvent(e Event) bool {
+	_, ok := e.(Closed)
+	return ok
 }
 
 // A plugin that died is restarted even if there are no calls.
@@ -76,31 +85,55 @@ func TestRestartWithoutACall(t *testing.T) {
 	if c.State() != StateReady {
 		t.Errorf("state %v; want ready", c.State())
 	}
+
 	first := c.PID()
 	syscall.Kill(first, syscall.SIGKILL)
 	log.await(t, "second start", isReady(first))
 	if pid := c.PID(); pid == first || pid == 0 {
 		t.Errorf("pid %d after %d", pid, first)
 	}
+
 	c.Close()
-	events := log.await(t, "end", func(e Event) bool { _, ok := e.(Closed); return ok })
+	events := log.await(t, "end", isClosedEvent)
 	if got, want := names(events), "Starting Ready Down Starting Ready Closed"; got != want {
 		t.Fatalf("events %s; want %s", got, want)
 	}
+
 	down := events[2].(Down)
-	if down.PID != first || down.Failures != 1 || down.Broken || down.Pause != 0 || !strings.Contains(down.Err.Error(), "signal: killed") {
-		t.Errorf("%+v", down)
+	if down.PID != first {
+		t.Errorf("Down.PID = %d, want that of the first process, %d", down.PID, first)
 	}
-	if r := events[1].(Ready); r.PID != first || r.Version != "1.2.3" || r.Took <= 0 {
-		t.Errorf("%+v", r)
+	if down.Failures != 1 {
+		t.Errorf("Down.Failures = %d, want 1", down.Failures)
 	}
+	if down.Broken {
+		t.Error("Down.Broken = true, want false")
+	}
+	if down.Pause != 0 {
+		t.Errorf("Down.Pause = %v, want 0", down.Pause)
+	}
+	if want := "signal: killed"; !strings.Contains(down.Err.Error(), want) {
+		t.Errorf("Down.Err = %q, want it to contain %q", down.Err, want)
+	}
+
+	ready := events[1].(Ready)
+	if ready.PID != first {
+		t.Errorf("Ready.PID = %d, want %d", ready.PID, first)
+	}
+	if ready.Version != "1.2.3" {
+		t.Errorf("Ready.Version = %q, want 1.2.3", ready.Version)
+	}
+	if ready.Took <= 0 {
+		t.Errorf("Ready.Took = %v, want more than 0", ready.Took)
+	}
+
 	if s := events[3].(Starting); s.Failures != 1 {
-		t.Errorf("%+v", s)
+		t.Errorf("Starting.Failures = %d at the restart, want 1", s.Failures)
 	}
 	if e := events[5].(Closed); e.Err != nil && strings.Contains(e.Err.Error(), "did not exit and was killed") {
 		inconclusive.Errorf(t, "%v", e.Err)
 	} else if e.Err != nil || c.State() != StateClosed {
-		t.Errorf("%+v, state %v", e, c.State())
+		t.Errorf("Closed.Err = %v in state %v, want no error and closed", e.Err, c.State())
 	}
 }
 
@@ -111,6 +144,7 @@ func TestCallsWaitForARestart(t *testing.T) {
 	c.mu.Lock()
 	c.breaker.restartPolicy = restartPolicy{healthyAfter: time.Hour, minDelay: 50 * time.Millisecond, maxDelay: 50 * time.Millisecond, breakAfter: 1 << 30}
 	c.mu.Unlock()
+
 	if err := os.WriteFile(fire, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -171,6 +205,7 @@ func TestCrashLoop(t *testing.T) {
 	c.breaker.minDelay = 10 * time.Millisecond
 	c.breaker.maxDelay = 2 * time.Second
 	c.mu.Unlock()
+
 	if err := os.WriteFile(fire, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -181,7 +216,11 @@ func TestCrashLoop(t *testing.T) {
 		_, err := c.Describe(context.Background())
 		waits <- err
 	}()
-	events := log.await(t, "broken row", func(e Event) bool { d, ok := e.(Down); return ok && d.Broken })
+	events := log.await(t, "broken row", func(e Event) bool {
+		d, ok := e.(Down)
+		return ok && d.Broken
+	})
+
 	begin := time.Now()
 	_, err := c.Claim(t.Context(), claim("a"))
 	if took := time.Since(begin); took > c.spec.CallTimeout/2 {
@@ -198,6 +237,7 @@ func TestCrashLoop(t *testing.T) {
 			}
 		}
 	}
+
 	for i, e := range events {
 		if d, ok := e.(Down); ok && d.Broken != (d.Failures >= defaultPolicy.breakAfter) {
 			t.Errorf("event %d: %+v", i, d)
@@ -218,6 +258,7 @@ func TestCrashLoop(t *testing.T) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
+
 	// The plugin dies soon after the trial, so the count continues and calls fail again.
 	if err := os.WriteFile(fire, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -241,6 +282,7 @@ func TestHangIsNoticedBeforeTheDeadline(t *testing.T) {
 	c := open(t, p)
 	c.slowAfter = 50 * time.Millisecond
 	c.healthTimeout = time.Second
+
 	pid := c.PID()
 	if err := sigstop.Freeze(pid); err != nil {
 		t.Fatal(err)
@@ -249,6 +291,7 @@ func TestHangIsNoticedBeforeTheDeadline(t *testing.T) {
 	if !errors.Is(err, store.ErrUnknown) || !strings.Contains(err.Error(), "it hung, with no answer to a health check within 1s, and was killed") {
 		t.Errorf("claim: %v; want unknown, because the plugin hung", err)
 	}
+
 	events := log.await(t, "second start", isReady(pid))
 	if got, want := names(events), "Starting Ready Hung Down Starting Ready"; got != want {
 		t.Errorf("events %s; want %s", got, want)
@@ -267,6 +310,7 @@ func TestDebuggedPluginIsNotKilled(t *testing.T) {
 	if c.spec.CallTimeout != time.Hour || c.spec.StartTimeout != time.Hour {
 		t.Error("Debug did not extend the call timeout")
 	}
+
 	pid := c.PID()
 	if err := sigstop.Freeze(pid); err != nil {
 		t.Fatal(err)
@@ -276,12 +320,14 @@ func TestDebuggedPluginIsNotKilled(t *testing.T) {
 		_, err := c.Claim(context.Background(), claim("a"))
 		answered <- err
 	}()
+
 	// The health check that the call triggers may end before the test can observe it.
 	gen := c.current()
 	c.checkHealth(gen)
 	for gen.probing.Load() {
 		time.Sleep(time.Millisecond)
 	}
+
 	syscall.Kill(pid, syscall.SIGCONT)
 	if err := <-answered; err != nil || c.PID() != pid {
 		t.Errorf("%v; pid %d after %d", err, c.PID(), pid)
@@ -304,18 +350,21 @@ func TestBlockingAndPanickingCallbacks(t *testing.T) {
 	}
 	c := open(t, p)
 	t.Cleanup(func() { once.Do(func() { close(release) }) })
+
 	for range 3 {
 		before := c.PID()
 		syscall.Kill(before, syscall.SIGKILL)
 		await.Until(t, "a restart of the plugin while the callback blocks", func() bool { return c.PID() != before && c.PID() != 0 })
 	}
+
 	begin := time.Now()
 	c.Close()
 	if took := time.Since(begin); took > c.spec.CloseTimeout+flushGrace+5*time.Second {
 		inconclusive.Errorf(t, "Close took %v", took)
 	}
+
 	once.Do(func() { close(release) })
-	events := log.await(t, "end", func(e Event) bool { _, ok := e.(Closed); return ok })
+	events := log.await(t, "end", isClosedEvent)
 	if got, want := names(events), "Starting Ready"+strings.Repeat(" Down Starting Ready", 3)+" Closed"; got != want {
 		t.Errorf("events %s; want %s", got, want)
 	}
@@ -326,8 +375,15 @@ func TestEventsOfAnOpenThatFails(t *testing.T) {
 	p := testPlugin(t, "exit", nil)
 	p.OnEvent = log.add
 	_, err := Open(t.Context(), p)
-	events := log.await(t, "end", func(e Event) bool { _, ok := e.(Closed); return ok })
-	if got := names(events); err == nil || got != "Starting Closed" || events[1].(Closed).Err != err {
-		t.Errorf("%v; events %+v", err, events)
+	if err == nil {
+		t.Fatal("Open succeeded, want an error")
+	}
+
+	events := log.await(t, "end", isClosedEvent)
+	if got, want := names(events), "Starting Closed"; got != want {
+		t.Fatalf("events %s; want %s", got, want)
+	}
+	if got := events[1].(Closed).Err; got != err {
+		t.Errorf("Closed.Err = %v, want the error of Open, %v", got, err)
 	}
 }

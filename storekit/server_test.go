@@ -86,17 +86,19 @@ func TestBackendReturnsAnotherNumberOfResults(t *testing.T) {
 	b.wrong = func(r []store.Result[store.ClaimAnswer]) []store.Result[store.ClaimAnswer] { return append(r, r...) }
 	c := serving(t, b)
 	if _, err := c.Claim(t.Context(), claim("a")); !errors.Is(err, store.ErrUnknown) || !strings.Contains(err.Error(), "2 results for 1 requests") {
-		t.Errorf("%v", err)
+		t.Errorf("Claim: %v; want ErrUnknown with the number of results", err)
 	}
+
 	b.wrong = func(r []store.Result[store.ClaimAnswer]) []store.Result[store.ClaimAnswer] { panic("batch of doom") }
 	if _, err := c.Claim(t.Context(), claim("a")); !errors.Is(err, store.ErrUnknown) || !strings.Contains(err.Error(), "batch of doom") {
-		t.Errorf("%v", err)
+		t.Errorf("Claim: %v; want ErrUnknown with the panic's value", err)
 	}
 }
 
 func TestConcurrentClaimsAreBatched(t *testing.T) {
 	b := newBatching(t)
 	c := serving(t, b)
+
 	const callers = 300
 	var won atomic.Int32
 	var wg sync.WaitGroup
@@ -112,10 +114,12 @@ func TestConcurrentClaimsAreBatched(t *testing.T) {
 		})
 	}
 	wg.Wait()
+
 	close(b.sizes)
 	calls, items := 0, 0
 	for n := range b.sizes {
-		calls, items = calls+1, items+n
+		calls++
+		items += n
 	}
 	if items != callers || won.Load() != 100 {
 		t.Errorf("%d items arrived, %d won; want %d and 100", items, won.Load(), callers)
@@ -160,13 +164,17 @@ func TestBatchesOfCallers(t *testing.T) {
 			want := make([]string, n)
 			for i := range reqs {
 				name := fmt.Sprintf("<%d of %d>", i, n)
-				switch reqs[i] = claim(name); {
+				reqs[i] = claim(name)
+				switch {
 				case i == 70:
-					reqs[i].MaxAttempts, want[i] = 0, "max attempts is 0"
+					reqs[i].MaxAttempts = 0
+					want[i] = "max attempts is 0"
 				case i%2 == 0:
-					reqs[i].Job, want[i] = "error:"+name, name
+					reqs[i].Job = "error:" + name
+					want[i] = name
 				}
 			}
+
 			results := many.Claim(t.Context(), reqs)
 			if len(results) != n {
 				t.Errorf("%d results for %d requests", len(results), n)
@@ -180,6 +188,7 @@ func TestBatchesOfCallers(t *testing.T) {
 		})
 	}
 	wg.Wait()
+
 	for len(b.sizes) > 0 {
 		if n := <-b.sizes; n > batch.MaxCallSize {
 			t.Errorf("a call of %d claims; want at most %d", n, batch.MaxCallSize)
@@ -191,12 +200,16 @@ func TestBatchesOfCallers(t *testing.T) {
 func TestSplitBatchSharesDeadline(t *testing.T) {
 	b, over := newBatching(t), make(chan struct{})
 	defer close(over)
-	b.wrong = func(r []store.Result[store.ClaimAnswer]) []store.Result[store.ClaimAnswer] { <-over; return r }
+	b.wrong = func(r []store.Result[store.ClaimAnswer]) []store.Result[store.ClaimAnswer] {
+		<-over
+		return r
+	}
 	c, err := Open(t.Context(), Plugin{InProcess: func(Env) Backend { return b }, CallTimeout: 100 * time.Millisecond, Logger: testLogger(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
+
 	results := c.Batches().Claim(t.Context(), []store.ClaimRequest{claim("a"), {}, claim("b")})
 	if !errors.Is(results[1].Err, store.ErrInvalid) || !errors.Is(results[2].Err, store.ErrNotApplied) {
 		t.Errorf("the invalid request: %v; the next request: %v", results[1].Err, results[2].Err)

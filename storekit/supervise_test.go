@@ -24,9 +24,11 @@ func TestManyCallersStartOneProcess(t *testing.T) {
 	p := testPlugin(t, "plugin", nil)
 	p.Logger = log.logger()
 	c := open(t, p)
+
 	gen := c.current()
 	syscall.Kill(c.PID(), syscall.SIGKILL)
 	<-gen.proc.Done()
+
 	var wg sync.WaitGroup
 	for range 50 {
 		wg.Go(func() {
@@ -36,6 +38,7 @@ func TestManyCallersStartOneProcess(t *testing.T) {
 		})
 	}
 	wg.Wait()
+
 	c.Close() // so that the log is complete
 	if n := strings.Count(log.String(), "plugin started"); n != 2 {
 		t.Errorf("%d starts; want the first and one more\n%s", n, log)
@@ -47,6 +50,7 @@ func TestPluginThatHangsIsReplaced(t *testing.T) {
 	p.CallTimeout = 200 * time.Millisecond
 	c := open(t, p)
 	c.healthTimeout = time.Second
+
 	pid, gen := c.PID(), c.current()
 	if err := sigstop.Freeze(pid); err != nil {
 		t.Fatal(err)
@@ -54,11 +58,13 @@ func TestPluginThatHangsIsReplaced(t *testing.T) {
 	if _, err := c.Claim(t.Context(), claim("a")); !errors.Is(err, store.ErrUnknown) {
 		t.Errorf("claim: %v; want ErrUnknown", err)
 	}
+
 	select {
 	case <-gen.proc.Done():
 	case <-time.After(20 * time.Second):
 		t.Fatal("the hung plugin was not killed")
 	}
+
 	c.spec.CallTimeout = 20 * time.Second
 	if _, err := c.Claim(t.Context(), claim("a")); err != nil {
 		t.Errorf("claim on the next process: %v", err)
@@ -74,12 +80,14 @@ func TestPluginWithASlowStoreIsLeftAlone(t *testing.T) {
 	p.CallTimeout = 100 * time.Millisecond
 	c := open(t, p)
 	pid := c.PID()
+
 	for range 3 {
 		_, err := c.Claim(t.Context(), claim("hang"))
 		if !errors.Is(err, store.ErrUnknown) || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("claim: %v; want ErrUnknown", err)
 		}
 	}
+
 	c.spec.CallTimeout = waitTimeout
 	if _, err := c.Describe(t.Context()); err != nil || c.PID() != pid {
 		t.Errorf("pid %d after %d, %v", c.PID(), pid, err)
@@ -149,6 +157,7 @@ func TestClose(t *testing.T) {
 			}
 			c := open(t, p)
 			pid, dir := c.PID(), c.current().dir.Path
+
 			answered := make(chan error, 1)
 			if test.job != "" {
 				go func() {
@@ -159,6 +168,7 @@ func TestClose(t *testing.T) {
 					time.Sleep(time.Millisecond)
 				}
 			}
+
 			begin := time.Now()
 			err := c.Close()
 			// Allow twice CloseTimeout, for a busy machine.
@@ -170,10 +180,14 @@ func TestClose(t *testing.T) {
 			}
 			if test.job != "" {
 				err := <-answered
-				if slow := test.job == "slow"; (slow && err != nil) || (!slow && !store.IsUnknown(err)) {
-					t.Errorf("the call in flight: %v", err)
+				if test.job == "slow" && err != nil {
+					t.Errorf("the call in flight: %v; want success", err)
+				}
+				if test.job != "slow" && !store.IsUnknown(err) {
+					t.Errorf("the call in flight: %v; want an unknown outcome", err)
 				}
 			}
+
 			if again := c.Close(); again != err {
 				t.Errorf("second Close: %v; want the same result as the first", again)
 			}
@@ -190,6 +204,7 @@ func TestCloseWhileThePluginIsBeingStarted(t *testing.T) {
 	c := open(t, testPlugin(t, "plugin", map[string]any{"do": "exit if there is " + fire}))
 	os.WriteFile(fire, nil, 0o600)
 	syscall.Kill(c.PID(), syscall.SIGKILL)
+
 	answered := make(chan error, 1)
 	go func() {
 		for {
@@ -200,6 +215,7 @@ func TestCloseWhileThePluginIsBeingStarted(t *testing.T) {
 			}
 		}
 	}()
+
 	for { // until it has failed to start
 		c.mu.Lock()
 		failures := c.breaker.failures
@@ -209,6 +225,7 @@ func TestCloseWhileThePluginIsBeingStarted(t *testing.T) {
 		}
 		time.Sleep(time.Millisecond)
 	}
+
 	begin := time.Now()
 	if err := c.Close(); err != nil {
 		t.Errorf("Close: %v", err)

@@ -29,14 +29,22 @@ func testStartWithoutStore(t *testing.T, plugin func(config map[string]any) Plug
 	} else if !errors.Is(err, store.ErrUnavailable) || !errors.Is(err, store.ErrNotApplied) || strings.Contains(err.Error(), "store unavailable") {
 		t.Errorf("%v; want the error class, but not its text", err)
 	}
+
 	p.StartWithoutStore = true
 	c := open(t, p)
 	if _, err := c.Describe(t.Context()); !errors.Is(err, store.ErrUnavailable) || !strings.Contains(err.Error(), "no such file") {
 		t.Errorf("describe: %v; want the reason that the store is unavailable", err)
 	}
-	if c.PID() != 0 || c.Info().Name != "" || c.State() == StateReady {
-		t.Errorf("pid %d, %+v, %v", c.PID(), c.Info(), c.State())
+	if pid := c.PID(); pid != 0 {
+		t.Errorf("PID = %d without a store, want 0", pid)
 	}
+	if name := c.Info().Name; name != "" {
+		t.Errorf("Info.Name = %q without a store, want none", name)
+	}
+	if c.State() == StateReady {
+		t.Error("the plugin is ready without a store")
+	}
+
 	listener, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)
@@ -50,8 +58,9 @@ func testStartWithoutStore(t *testing.T, plugin func(config map[string]any) Plug
 		return err
 	})
 	if a, err := c.Claim(t.Context(), claim("a")); err != nil || a.Verdict != store.VerdictWon {
-		t.Errorf("%+v, %v", a, err)
+		t.Errorf("Claim = %+v, %v; want a grant", a, err)
 	}
+
 	c.mu.Lock()
 	failures := c.breaker.failures
 	c.mu.Unlock()
@@ -108,15 +117,18 @@ func TestUnavailableStoreWarningsAreThrottled(t *testing.T) {
 		log := new(logBuffer)
 		tries := 0
 		p := inProcessPlugin(t, func(env Env) Backend { return lateStore{newFake(env).(*fake), at} }, nil)
-		p.StartWithoutStore, p.Logger = true, slog.New(slog.NewTextHandler(log, nil))
+		p.StartWithoutStore = true
+		p.Logger = slog.New(slog.NewTextHandler(log, nil))
 		p.OnEvent = func(e Event) {
 			if _, down := e.(Down); down {
 				tries++
 			}
 		}
+
 		c := open(t, p)
 		time.Sleep(13 * time.Minute)
 		c.Close()
+
 		all := strings.Count(log.String(), `WARN msg="plugin is down`)
 		passwordWarnings := strings.Count(log.String(), "wrong password")
 		if all != 4 || passwordWarnings != 1 || tries < int(13*time.Minute/maxUnavailableDelay) {

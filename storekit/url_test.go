@@ -34,12 +34,14 @@ func TestURLAndNamespace(t *testing.T) {
 	if err := errors.Join(os.WriteFile("url", []byte("redis://a\n"), 0o600), os.WriteFile("empty", nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
+
 	newEcho := func(name, option, help string) Factory {
 		return func(Env) Backend {
 			return echoBackend{name: name, locator: Option{Name: option, Type: TypeString, Help: help}}
 		}
 	}
 	echo := newEcho("echo", "url", "")
+
 	for name, test := range map[string]struct {
 		plugin Plugin
 		want   string
@@ -71,6 +73,7 @@ func TestURLAndNamespace(t *testing.T) {
 			t.Errorf("%s: Open changed the caller's Config to %v", name, test.plugin.Config)
 		}
 	}
+
 	if err := Remove(t.Context(), Plugin{InProcess: echo, Namespace: "n"}); err == nil || !strings.Contains(err.Error(), "Plugin.URL is empty") {
 		t.Errorf("Remove without a URL: got %v; want a refusal", err)
 	}

@@ -34,6 +34,7 @@ func TestRunFromShell(t *testing.T) {
 			if (code == 0) != (errOut.Len() == 0) || (code == 0) == (out.Len() == 0) {
 				t.Errorf("stdout %q, stderr %q", &out, &errOut)
 			}
+
 			got := append(out.Bytes(), errOut.Bytes()...)
 			golden := filepath.Join("testdata", "byhand_"+c.name+".txt")
 			if *update {
@@ -41,6 +42,7 @@ func TestRunFromShell(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			want, err := os.ReadFile(golden)
 			if err != nil {
 				t.Fatal(err)
@@ -58,16 +60,28 @@ func TestStartedInAShell(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.Command(self, "describe")
 	cmd.Env = append(os.Environ(), envActAs+"=plugin")
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var info Info
-	if err := json.Unmarshal(out, &info); err != nil || info.Name != "fake" || len(info.Options) != 4 || info.Protocols[0] != ProtocolVersion {
-		t.Errorf("%s: %v", out, err)
+	if err := json.Unmarshal(out, &info); err != nil {
+		t.Fatalf("decode %s: %v", out, err)
 	}
+	if info.Name != "fake" {
+		t.Errorf("Name = %q, want fake", info.Name)
+	}
+	if len(info.Options) != 4 {
+		t.Errorf("got %d options, want 4", len(info.Options))
+	}
+	if info.Protocols[0] != ProtocolVersion {
+		t.Errorf("Protocols = %v, want %v first", info.Protocols, ProtocolVersion)
+	}
+
 	cmd = exec.Command(self)
 	cmd.Env = append(os.Environ(), envActAs+"=plugin")
 	err = cmd.Run()

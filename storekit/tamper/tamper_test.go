@@ -31,8 +31,12 @@ func TestRun(t *testing.T) {
 			}
 			return fakeRecords{&closed}, nil
 		})
-		if out.String() != tc.out || (err == nil) != (tc.fault == "") || (err != nil && !strings.Contains(err.Error(), tc.fault)) {
-			t.Errorf("%s of %s: %q, %v; want %q, %q", tc.what, tc.in, out.String(), err, tc.out, tc.fault)
+
+		if out.String() != tc.out {
+			t.Errorf("%s of %s: output %q; want %q", tc.what, tc.in, out.String(), tc.out)
+		}
+		if (err == nil) != (tc.fault == "") || (err != nil && !strings.Contains(err.Error(), tc.fault)) {
+			t.Errorf("%s of %s: error %v; want %q", tc.what, tc.in, err, tc.fault)
 		}
 		if opened := strings.Contains(tc.in, `"x"`); closed != opened {
 			t.Errorf("%s of %s: closed %v; want %v", tc.what, tc.in, closed, opened)
