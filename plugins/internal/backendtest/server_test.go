@@ -15,7 +15,11 @@ var (
 		if starts == 1 {
 			t.Skip("no engine")
 		}
-		return "there", func() error { ends++; return nil }, nil
+		stop := func() error {
+			ends++
+			return nil
+		}
+		return "there", stop, nil
 	}}
 )
 
@@ -34,6 +38,7 @@ func TestURL(t *testing.T) {
 			t.Errorf("%q after %d starts", url, starts)
 		}
 	}
+
 	t.Setenv(env, "given")
 	if url := server.URL(t); url != "given" {
 		t.Errorf("%q; want the URL from the environment", url)
@@ -44,12 +49,18 @@ func TestURL(t *testing.T) {
 func TestHalfStarted(t *testing.T) {
 	ended := false
 	s := Server{Start: func(testing.TB) (string, func() error, error) {
-		return "", func() error { ended = true; return nil }, errors.New("no")
+		stop := func() error {
+			ended = true
+			return nil
+		}
+		return "", stop, errors.New("no")
 	}}
+
 	t.Run("fails", func(t *testing.T) {
 		defer func() { _ = recover() }()
 		s.URL(fatal{TB: t})
 	})
+
 	if s.end == nil || s.end() != nil || !ended {
 		t.Error("the stop function was not kept")
 	}

@@ -28,7 +28,9 @@ func (f *fixture) claim(verdict store.Verdict) {
 }
 
 func (f *fixture) heartbeat(renewed bool) {
-	f.TrackHeartbeats([]store.HeartbeatRequest{{Job: "j", Token: 1, Lease: lease}}, []store.Result[store.HeartbeatAnswer]{{Answer: store.HeartbeatAnswer{Renewed: renewed}}})
+	requests := []store.HeartbeatRequest{{Job: "j", Token: 1, Lease: lease}}
+	results := []store.Result[store.HeartbeatAnswer]{{Answer: store.HeartbeatAnswer{Renewed: renewed}}}
+	f.TrackHeartbeats(requests, results)
 }
 
 // finish tracks a finish that returns sendErr if it is sent.
@@ -44,6 +46,7 @@ func TestBorrowedConnectionIsKeptOnlyWhileRunsAreHeld(t *testing.T) {
 		f := newFixture(t, func(c *Config[int]) { c.Lender = lenderOf(t, 4) })
 		f.claim(store.VerdictRunning)
 		f.wantOpen("after a refusal", 0)
+
 		for name, end := range map[string]func(){
 			"a finish":                   func() { f.finish(store.OutcomeSuccess, nil) },
 			"a lost lease":               func() { f.heartbeat(false) },
@@ -55,6 +58,7 @@ func TestBorrowedConnectionIsKeptOnlyWhileRunsAreHeld(t *testing.T) {
 				f.wantOpen("while the run is held", 1)
 				f.heartbeat(true)
 			}
+
 			end()
 			f.wantOpen("after "+name, 0)
 		}
@@ -70,6 +74,7 @@ func TestLendersLastConnectionIsNeverKept(t *testing.T) {
 				f.claim(store.VerdictWon)
 				kept += int(f.open.Load())
 			}
+
 			if kept != size-1 {
 				t.Errorf("three backends keep %d of %d connections; want %d", kept, size, size-1)
 			}
@@ -102,30 +107,36 @@ func TestKeptConnectionIsExchangedForExtraOne(t *testing.T) {
 				}
 			}
 		})
+
 		f.claim(store.VerdictWon)
 		time.Sleep(5 * reviewInterval)
 		f.wantOpen("while the pool has room", 1)
 		if tries.Load() != 0 {
 			t.Errorf("%d tries to open the extra connection while the pool has room; want 0", tries.Load())
 		}
+
 		inUse.Store(4)
 		time.Sleep(extraRetryDelay)
 		f.wantOpen("while the server refuses", 1)
 		if tries.Load() != 1 {
 			t.Errorf("%d tries to open the extra connection; want 1", tries.Load())
 		}
+
 		allowed.Store(true)
 		time.Sleep(reviewInterval)
 		f.wantOpen("beside the extra connection", 0)
+
 		inUse.Store(3)
 		time.Sleep(reviewInterval)
 		f.wantOpen("when the pool has room again", 1)
 		if extraOpen.Load() {
 			t.Error("the extra connection is kept although the pool has room")
 		}
+
 		inUse.Store(4)
 		time.Sleep(reviewInterval)
 		f.wantOpen("when the pool is exhausted again", 0)
+
 		f.room.Store(0)
 		f.wantWait(Heartbeat, 0)
 		f.heartbeat(false)
@@ -152,6 +163,7 @@ func TestClosedLenderIsReplacedOnlyWhileRunsAreHeld(t *testing.T) {
 					return open(ctx)
 				}
 			})
+
 			f.claim(store.VerdictWon)
 			closed.Store(true)
 			f.room.Store(0)
@@ -159,10 +171,12 @@ func TestClosedLenderIsReplacedOnlyWhileRunsAreHeld(t *testing.T) {
 			if err := f.Do(t.Context(), Finish, lasting(0)); !errors.Is(err, errFull) {
 				t.Errorf("size %d, on a full server: got %v; want %v", size, err, errFull)
 			}
+
 			f.room.Store(1)
 			f.wantWait(Finish, 0)
 			f.heartbeat(false)
 			f.wantOpen("without a run", 0)
+
 			f.TrackClaims(nil, func() []store.Result[store.ClaimAnswer] {
 				if err := f.Do(t.Context(), Bulk, lasting(0)); !errors.Is(err, errPoolClosed) {
 					t.Errorf("size %d, a claim without a run: got %v; want %v", size, err, errPoolClosed)
@@ -189,6 +203,7 @@ func TestUnresponsiveIdleConnectionsAreProbedTogether(t *testing.T) {
 				return open(ctx)
 			}
 		})
+
 		f.wantWait(Bulk, 2*probeTimeout)
 	})
 }
@@ -202,6 +217,7 @@ func TestExhaustedLenderIsLoggedOncePerEpisode(t *testing.T) {
 			c.Lender.Log = slog.New(slog.NewTextHandler(&log, nil))
 			c.Lender.Stats = func() (int, int) { return 0, int(inUse.Load()) }
 		})
+
 		f.room.Store(0)
 		for _, n := range []int32{3, 4, 4, 4, 0, 4, 4} {
 			inUse.Store(n)
@@ -210,6 +226,7 @@ func TestExhaustedLenderIsLoggedOncePerEpisode(t *testing.T) {
 				t.Errorf("with %d of 4 connections in use: %v", n, err)
 			}
 		}
+
 		if n := strings.Count(log.String(), "pool is exhausted"); n != 2 {
 			t.Errorf("two episodes were logged %d times:\n%s", n, &log)
 		}
