@@ -20,16 +20,32 @@ func TestBadServers(t *testing.T) {
 		{version: "11.8.2-MariaDB-log", vars: map[string]string{"innodb_flush_log_at_trx_commit": "2"}, warned: "innodb_flush_log_at_trx_commit is 2"},
 		{version: "11.8.2-MariaDB-log", vars: map[string]string{"log_bin": "ON", "sync_binlog": "0"}, warned: "sync_binlog is 0"},
 		{version: "9.6.0", vars: map[string]string{"log_bin": "ON", "binlog_format": "STATEMENT"}, refused: "binlog_format"},
-		{version: "9.6.0", vars: map[string]string{"rpl_semi_sync_source_enabled": "ON", "rpl_semi_sync_source_wait_point": "AFTER_COMMIT"}, warned: "rpl_semi_sync_source_wait_point is AFTER_COMMIT"},
+		{
+			version: "9.6.0",
+			vars:    map[string]string{"rpl_semi_sync_source_enabled": "ON", "rpl_semi_sync_source_wait_point": "AFTER_COMMIT"},
+			warned:  "rpl_semi_sync_source_wait_point is AFTER_COMMIT",
+		},
 		{version: "9.6.0", engine: "MyISAM", refused: "MyISAM"},
 	} {
 		s := &server{version: test.version, vars: test.vars, engine: test.engine}
 		err := s.check()
-		if (err != nil) != (test.refused != "") || (err != nil && !strings.Contains(err.Error(), test.refused)) {
-			t.Errorf("%+v: %v", test, err)
+		warnings := strings.Join(s.warnings(), "\n")
+
+		if test.refused != "" {
+			if err == nil || !strings.Contains(err.Error(), test.refused) {
+				t.Errorf("%+v: error = %v, want one with %q", test, err, test.refused)
+			}
+			continue
 		}
-		if w := strings.Join(s.warnings(), "\n"); (test.refused == "" && !strings.Contains(w, test.warned)) || (test.warned == "" && test.refused == "" && w != "") {
-			t.Errorf("%+v: warnings %q", test, w)
+
+		if err != nil {
+			t.Errorf("%+v: error = %v, want nil", test, err)
+		}
+		if !strings.Contains(warnings, test.warned) {
+			t.Errorf("%+v: warnings = %q, want one with %q", test, warnings, test.warned)
+		}
+		if test.warned == "" && warnings != "" {
+			t.Errorf("%+v: warnings = %q, want none", test, warnings)
 		}
 	}
 }

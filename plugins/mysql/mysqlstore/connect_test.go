@@ -22,6 +22,7 @@ func TestUnresponsiveServer(t *testing.T) {
 		t.Cleanup(func() { l.Close() })
 		return l
 	}
+
 	silent, next := listen(), listen()
 	contacted := make(chan bool)
 	go func() {
@@ -30,18 +31,21 @@ func TestUnresponsiveServer(t *testing.T) {
 			close(contacted)
 		}
 	}()
+
 	cfg, err := storekit.ReadConfig(Info().Options, map[string]any{"url": fmt.Sprintf("mysql://app@%s,%s/jobs", silent.Addr(), next.Addr())})
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := newConnector(cfg, slog.New(slog.DiscardHandler))
 	defer c.stop()
+
 	for range 100 {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		if _, err := c.Connect(ctx); err == nil {
 			t.Fatal("connected although no server is available")
 		}
 		cancel()
+
 		select {
 		case <-contacted:
 			return

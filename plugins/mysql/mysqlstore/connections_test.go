@@ -41,6 +41,7 @@ func TestOneConnectionServesAllCalls(t *testing.T) {
 	a.exec("CREATE USER " + user + " IDENTIFIED BY 'one' WITH MAX_USER_CONNECTIONS 1")
 	defer a.exec("DROP USER " + user)
 	a.exec("GRANT ALL ON " + o["table"].(string) + " TO " + user)
+
 	p, linked := newPool(t, urlForUser(t, url, user, "one"))
 	p.Backend = mustStart(t, with(o, "url", linked))
 	p.OneConnectionServesAllCalls(t, 10*time.Millisecond)
@@ -100,6 +101,7 @@ func TestFromDBRenewsWhilePoolIsExhausted(t *testing.T) {
 	db.SetMaxOpenConns(3)
 	before := sessionOf(t, db)
 	b := mustStartOn(t, db, o)
+
 	isIdle := func() bool { return db.Stats().InUse == 0 }
 	backendtest.RenewsWhilePoolIsExhausted(t, b, func() func() { return exhaust(t, db) }, isIdle)
 	checkSession(t, db, before)
@@ -112,6 +114,7 @@ func TestFromDBResumesAfterSilentFailover(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	backendtest.ResumesAfterSilentFailover(t, c.Addr, func(addr string) store.Store {
 		c.Addr = addr
 		db := serviceDB(t, c.FormatDSN())
@@ -136,6 +139,7 @@ func TestQueuedBatchIsNotSplit(t *testing.T) {
 		}
 		return n
 	}
+
 	before := commits()
 	time.AfterFunc(1500*time.Millisecond, exhaust(t, db))
 	for _, r := range b.ClaimBatch(t.Context(), []store.ClaimRequest{claimOf("a"), claimOf("b"), claimOf("c")}) {
@@ -143,6 +147,7 @@ func TestQueuedBatchIsNotSplit(t *testing.T) {
 			testerr.Fatal(t, r.Err)
 		}
 	}
+
 	if n := commits() - before; n != 1 {
 		t.Errorf("a batch of 3 claims took %d commits; want 1", n)
 	}

@@ -18,6 +18,7 @@ func TestControlRecords(t *testing.T) {
 	o := with(freshOptions(t), "namespace", strings.Repeat("N", store.MaxNameBytes))
 	url, table := o["url"].(string), o["table"].(string)
 	mustStart(t, o)
+
 	a := newAdmin(t, url)
 	startAs := func(name, privileges string) storekit.Backend {
 		user := name + table
@@ -44,6 +45,7 @@ func TestControlRecords(t *testing.T) {
 				answers <- put.Written
 			}()
 		}
+
 		first, second := <-answers, <-answers
 		for i := range min(len(first), len(second)) {
 			if first[i] == second[i] {
@@ -58,6 +60,7 @@ func TestControlRecords(t *testing.T) {
 			t.Errorf("%+v: %+v, %v; want %+v", q, got, err, records[0])
 		}
 	}
+
 	if _, err := store.PutControl(t.Context(), reader, store.PutControlRequest{Records: records[:1]}); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("a write with only SELECT: %v; want ErrNotApplied", err)
 	}

@@ -22,6 +22,7 @@ func TestRepeatedCallsSurviveKill(t *testing.T) {
 	})
 	url := serverURL(server)
 	b := mustStart(t, map[string]any{"url": url})
+
 	repeatAndKill := func(call func()) {
 		t.Helper()
 		root := newAdmin(t, url)
@@ -29,6 +30,7 @@ func TestRepeatedCallsSurviveKill(t *testing.T) {
 		call()
 		root.exec("SET GLOBAL innodb_flush_log_at_trx_commit = 1")
 		call()
+
 		if err := server.Kill(t.Context()); err != nil {
 			inconclusive.Fatalf(t, "killing the server: %v", err)
 		}
@@ -44,6 +46,7 @@ func TestRepeatedCallsSurviveKill(t *testing.T) {
 	rival := claim
 	rival.ID = store.NewClaimID()
 	rival.Instance = "b"
+
 	var token store.Token
 	repeatAndKill(func() {
 		got, err := b.Claim(t.Context(), claim)

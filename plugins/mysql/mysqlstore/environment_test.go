@@ -20,6 +20,7 @@ func TestRotatedPassword(t *testing.T) {
 	o := freshOptions(t)
 	url, table := o["url"].(string), o["table"].(string)
 	a := newAdmin(t, url)
+
 	for option, write := range map[string]func(user, password string) string{
 		"password": func(_, password string) string { return password },
 		"url":      func(user, password string) string { return urlForUser(t, url, user, password) },
@@ -29,11 +30,14 @@ func TestRotatedPassword(t *testing.T) {
 			a.exec("CREATE USER " + user + " IDENTIFIED BY 'old'")
 			defer a.exec("DROP USER " + user)
 			a.exec("GRANT ALL ON " + table + " TO " + user)
+
 			file := backendtest.NewSecret(t, write(user, "old"))
 			p := with(o, option, file.Option())
 			if option == "password" {
-				p["url"], p["username"] = urlForUser(t, url, "", ""), user
+				p["url"] = urlForUser(t, url, "", "")
+				p["username"] = user
 			}
+
 			backendtest.NoSlotIsLost(t, backendtest.OpenPlugin(t, "mysql", p), func() {
 				a.exec("ALTER USER " + user + ` IDENTIFIED BY 'it''s new\\'`)
 				file.Change(write(user, `it's new\`))
@@ -55,6 +59,7 @@ func TestRotatedUser(t *testing.T) {
 		return urlForUser(t, url, user, "secret")
 	}
 	defer a.exec("DROP USER IF EXISTS old" + table + ", new" + table)
+
 	file := backendtest.NewSecret(t, newUser("old"+table))
 	backendtest.NoSlotIsLost(t, backendtest.OpenPlugin(t, "mysql", with(o, "url", file.Option())), func() {
 		file.Change(newUser("new" + table))
@@ -70,6 +75,7 @@ func (a *admin) killConnections(user string) {
 		testerr.Fatal(a.t, err)
 	}
 	defer rows.Close()
+
 	for rows.Next() {
 		var id int64
 		if err := rows.Scan(&id); err != nil {
@@ -96,16 +102,21 @@ func TestTLS(t *testing.T) {
 				}
 				return path
 			}
+
 			o := map[string]any{"url": serverURL(c)}
 			refused(t, o, store.ErrNotApplied, "set tls")
 			refused(t, with(o, "tls", true), store.ErrNotApplied, "certificate")
 			refused(t, with(o, "caFile", write("other.pem", other)), store.ErrNotApplied, "certificate")
 			checkWorks(t, mustStart(t, with(o, "caFile", write("ca.pem", cert))))
 			checkVerifyCA(t, c, write("ca.pem", cert))
+
 			b := mustStart(t, with(o, "url", "mysql://"+c.Addr()+"/jobs?ssl-mode=REQUIRED", "username", "root", "password", testPassword))
 			about, err := b.Describe(t.Context())
-			if err != nil || !strings.Contains(fmt.Sprint(about.Settings), "TLS_") {
-				t.Errorf("%+v, %v", about, err)
+			if err != nil {
+				t.Fatalf("Describe: %v", err)
+			}
+			if !strings.Contains(fmt.Sprint(about.Settings), "TLS_") {
+				t.Errorf("Settings = %v, want a TLS_ cipher among them", about.Settings)
 			}
 		})
 	}

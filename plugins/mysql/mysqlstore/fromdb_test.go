@@ -37,6 +37,7 @@ func startOn(t *testing.T, db *sql.DB, options map[string]any) (storekit.Backend
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := b.Configure(t.Context(), cfg); err != nil {
 		return nil, err
 	}
@@ -53,6 +54,7 @@ func borrowedFixture(t *testing.T, parameters string) (*sql.DB, record.Store) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s, _, err := openBorrowed(t.Context(), db, cfg, slog.New(slog.DiscardHandler))
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -74,10 +76,12 @@ func showOn(t *testing.T, db *sql.DB, what string) ([]map[string]string, error) 
 // sessionOf returns the session variables that the backend may change.
 func sessionOf(t *testing.T, db *sql.DB) map[string]string {
 	t.Helper()
-	rows, err := showOn(t, db, "SESSION VARIABLES WHERE Variable_name RLIKE 'timeout|^sql_|^character_set|^collation|isolation|^completion|^autocommit|^max_join'")
+	const pattern = "timeout|^sql_|^character_set|^collation|isolation|^completion|^autocommit|^max_join"
+	rows, err := showOn(t, db, "SESSION VARIABLES WHERE Variable_name RLIKE '"+pattern+"'")
 	if err != nil || len(rows) < len(borrowedVariables) {
 		t.Fatalf("read %d variables: %v", len(rows), err)
 	}
+
 	session := map[string]string{}
 	for _, row := range rows {
 		session[row["Variable_name"]] = row["Value"]
@@ -104,6 +108,7 @@ func TestFromDBRestoresSession(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		checkWorks(t, b)
 		if err := b.Close(t.Context()); err != nil {
 			testerr.Fatal(t, err)
@@ -121,12 +126,14 @@ func TestFromDBCleansUpAfterCancellation(t *testing.T) {
 			return []record.Record{{Key: "k", Data: []byte("1")}}, nil
 		})
 	}
+
 	await.Success(t, "the first step", func() error { return step(t.Context(), func() {}) })
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	if err := step(ctx, cancel); err == nil {
 		t.Error("a cancelled step succeeded")
 	}
+
 	checkSession(t, db, before)
 	await.Success(t, "a step on the same row", func() error { return step(t.Context(), func() {}) })
 }
@@ -136,6 +143,7 @@ func TestFromDBDoesNotCommitServiceTransaction(t *testing.T) {
 	service := &admin{t, db}
 	service.exec("START TRANSACTION")
 	defer service.exec("ROLLBACK")
+
 	err := s.Step(t.Context(), []string{"k"}, nil, func([]record.Record, int64) ([]record.Record, error) { return nil, nil })
 	if err == nil || !strings.Contains(err.Error(), "BeginTx") {
 		t.Errorf("step: %v; want an error that names BeginTx", err)

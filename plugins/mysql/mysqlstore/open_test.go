@@ -24,7 +24,10 @@ func TestPrivileges(t *testing.T) {
 	a.exec(fmt.Sprintf("CREATE USER %s IDENTIFIED BY 'pw'", user))
 	other := table + "_other" // a grant on this table gives the user access to the database
 	a.exec("CREATE TABLE " + other + " (id int)")
-	t.Cleanup(func() { a.exec("DROP USER " + user); a.exec("DROP TABLE " + other) })
+	t.Cleanup(func() {
+		a.exec("DROP USER " + user)
+		a.exec("DROP TABLE " + other)
+	})
 	poor := with(o, "url", urlForUser(t, url, user, "pw"))
 
 	refused(t, poor, store.ErrNotApplied, "grant access to it")
@@ -34,7 +37,8 @@ func TestPrivileges(t *testing.T) {
 
 	mustStart(t, o)
 	a.exec(fmt.Sprintf("GRANT SELECT ON %s TO %s", table, user))
-	if d, err := mustStart(t, poor).Describe(t.Context()); err != nil || !strings.Contains(strings.Join(d.Warnings, "\n"), "GRANT SELECT, INSERT, UPDATE, DELETE") {
+	d, err := mustStart(t, poor).Describe(t.Context())
+	if err != nil || !strings.Contains(strings.Join(d.Warnings, "\n"), "GRANT SELECT, INSERT, UPDATE, DELETE") {
 		t.Errorf("a user that can only read: %q, %v; want a warning with the grant", d.Warnings, err)
 	}
 
@@ -54,9 +58,10 @@ func TestCharacterSet(t *testing.T) {
 	o := freshOptions(t)
 	b := mustStart(t, with(o, "url", o["url"].(string)+"?character_set_client=gbk&character_set_results=latin1"))
 	checkWorks(t, b)
+
 	q := claimOf("运' , '')")
 	if a, err := b.Claim(t.Context(), q); err != nil || a.Verdict != store.VerdictWon {
-		t.Errorf("%+v, %v", a, err)
+		t.Errorf("claim = %+v, %v; want won", a, err)
 	}
 }
 
@@ -68,6 +73,7 @@ func TestSessionDefaults(t *testing.T) {
 	qs := []store.ClaimRequest{claimOf("a"), claimOf("b")}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
+
 	var beats []store.HeartbeatRequest
 	for i, r := range b.(storekit.ClaimBatcher).ClaimBatch(ctx, qs) {
 		beats = append(beats, store.HeartbeatRequest{Job: qs[i].Job, Slot: qs[i].Slot, Token: r.Answer.Token, Lease: qs[i].Lease})
@@ -77,6 +83,7 @@ func TestSessionDefaults(t *testing.T) {
 			t.Errorf("heartbeat: %+v", r)
 		}
 	}
+
 	checkWorks(t, b)
 }
 
@@ -89,6 +96,7 @@ func TestReadOnly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	several := fmt.Sprintf("mysql://%s,%s/%s", port.RefusingAddr(t), c.Addr, c.DBName)
 	checkWorks(t, mustStart(t, with(o, "url", several, "username", c.User, "password", c.Passwd)))
 }
@@ -99,6 +107,7 @@ func TestNoCreateWritesNothing(t *testing.T) {
 	a := newAdmin(t, o["url"].(string))
 	name := o["table"].(string)
 	a.exec(tableSQL(name))
+
 	mustStart(t, with(o, "create", false))
 	if n := a.value("SELECT COUNT(*) FROM " + name); n != "0" {
 		t.Errorf("%s rows were written", n)

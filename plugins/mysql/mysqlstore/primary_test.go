@@ -26,7 +26,9 @@ func TestChoosePrimary(t *testing.T) {
 	b1 := recordOf("b", "a", 1)
 	b2 := recordOf("b", "a", 2)
 	unrelated := b2
-	unrelated.Lineage, unrelated.unpromoted = "y", []identity{testIdentity("a"), testIdentity("b")}
+	unrelated.Lineage = "y"
+	unrelated.unpromoted = []identity{testIdentity("a"), testIdentity("b")}
+
 	const on, off, unknown = replicationOn, replicationOff, replicationUnknown
 	writable := func(r replication, record primaryRecord) host { return host{replication: r, record: record} }
 	readOnly := func(r replication, record primaryRecord) host {
@@ -87,24 +89,32 @@ func TestChoosePrimary(t *testing.T) {
 				h.id = cmp.Or(h.id, testIdentity(h.addr))
 				hosts = append(hosts, &h)
 			}
+
 			knowns := []primaryRecord{none}
 			if !slices.ContainsFunc(hosts, func(h *host) bool { return h.err != nil }) {
 				knowns = append(knowns, a1, b2, unrelated, recordOf("c", "a", 9))
 			}
+
 			for _, known := range knowns {
 				h, err := choosePrimary(hosts, known)
-				switch {
-				case err != nil && (len(c.want) == 1 || !strings.Contains(err.Error(), c.want)):
-					t.Errorf("knowing %+v: got %v; want %s", known, err, c.want)
-				case err != nil:
-				case h.addr != c.want:
+				if err != nil {
+					wantsHost := len(c.want) == 1
+					if wantsHost || !strings.Contains(err.Error(), c.want) {
+						t.Errorf("knowing %+v: got %v; want %s", known, err, c.want)
+					}
+					continue
+				}
+				if h.addr != c.want {
 					t.Errorf("knowing %+v: chose %s; want %s", known, h.addr, c.want)
-				default:
-					next := nextRecord(h, hosts, known)
-					for _, other := range hosts {
-						if r := other.record; r.Lineage == next.Lineage && r.Writer != next.Writer && r.Generation >= next.Generation {
-							t.Errorf("the record %+v does not supersede %+v", next, r)
-						}
+					continue
+				}
+
+				next := nextRecord(h, hosts, known)
+				for _, other := range hosts {
+					r := other.record
+					isRival := r.Lineage == next.Lineage && r.Writer != next.Writer
+					if isRival && r.Generation >= next.Generation {
+						t.Errorf("the record %+v does not supersede %+v", next, r)
 					}
 				}
 			}
@@ -167,6 +177,7 @@ func TestFailoverDecision(t *testing.T) {
 			a := c.a
 			a.addr = "a"
 			a.id = identity{ServerID: "1"}
+
 			var known primaryRecord
 			for i, b := range c.b {
 				b.addr = "b"
@@ -179,6 +190,7 @@ func TestFailoverDecision(t *testing.T) {
 					}
 					return
 				}
+
 				hosts := []*host{&a, &b}
 				if h, err := choosePrimary(hosts, known); h != &a || err != nil {
 					t.Fatalf("check %d chose %+v, %v; want a", i, h, err)
@@ -200,6 +212,7 @@ func TestWritableReplicaWithTablePrivileges(t *testing.T) {
 	standby := state{"read_only", true}
 	writableReplica := state{"", true}
 	promoted := state{"", false}
+
 	for _, c := range []struct {
 		name    string
 		b       []state // the states of b while a is in use
@@ -219,12 +232,16 @@ func TestWritableReplicaWithTablePrivileges(t *testing.T) {
 					b.record = a.record
 				}
 			}
-			a.readOnly, b.readOnly, b.id.Host = "read_only", "", "new:3306"
+
+			a.readOnly = "read_only"
+			b.readOnly = ""
+			b.id.Host = "new:3306"
 			for _, known := range []primaryRecord{{}, a.record} {
 				if _, err := choosePrimary(hosts, known); !errors.Is(err, c.wantErr) {
 					t.Errorf("knowing %+v: got %v; want %v", known, err, c.wantErr)
 				}
 			}
+
 			b.replication = replicationOff
 			if _, err := choosePrimary(hosts, a.record); err != nil {
 				t.Errorf("after a promotion that REPLICATION CLIENT shows: %v", err)
@@ -243,10 +260,16 @@ func TestHintFollowsItsHost(t *testing.T) {
 	down := &host{addr: "a", err: io.EOF}
 	replica := &host{addr: "b", replication: replicationOn}
 	_, err := choosePrimary([]*host{down, replica}, primaryRecord{})
+
 	lines := strings.Split(explainStart(err).Error(), "\n")
-	if len(lines) != 2 || !strings.HasSuffix(lines[0], withHint(io.EOF).Error()) ||
-		!strings.HasSuffix(lines[1], "only if the primary is permanently gone, stop its replication to promote it") {
-		t.Errorf("got %q; want the network hint on the first line, and conditional promotion on the second", lines)
+	if len(lines) != 2 {
+		t.Fatalf("the error has the lines %q, want one for each host", lines)
+	}
+	if want := withHint(io.EOF).Error(); !strings.HasSuffix(lines[0], want) {
+		t.Errorf("first line = %q, want the suffix %q", lines[0], want)
+	}
+	if want := "only if the primary is permanently gone, stop its replication to promote it"; !strings.HasSuffix(lines[1], want) {
+		t.Errorf("second line = %q, want the suffix %q", lines[1], want)
 	}
 }
 
@@ -258,6 +281,7 @@ func TestSeveralWritersRemedy(t *testing.T) {
 		}
 		return h
 	}
+
 	a := newHost("a", replicationOff, "x", 2)
 	for want, b := range map[string]*host{
 		"b is a replica: set read_only = ON on b":                   newHost("b", replicationOn, "", 0),

@@ -43,6 +43,7 @@ func newProxy(t *testing.T, network, address, url, next string) *proxy {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := &proxy{first: c.Addr, next: cmp.Or(next, c.Addr)}
 	c.Net, c.Addr = network, l.Addr().String()
 	p.url = c.FormatDSN()
@@ -60,6 +61,7 @@ func (p *proxy) serve(conns *testproxy.Proxy, client net.Conn) {
 		return
 	}
 	defer server.Close()
+
 	var swallow atomic.Bool
 	over := make(chan bool)
 	go func() {
@@ -70,12 +72,14 @@ func (p *proxy) serve(conns *testproxy.Proxy, client net.Conn) {
 			}
 		}
 	}()
+
 	for b := packet(client); b != nil; b = packet(client) {
 		f := p.atCommit.Load()
 		if f == nil || !bytes.HasSuffix(b, []byte("COMMIT")) || p.failed.Swap(true) {
 			_, _ = server.Write(b)
 			continue
 		}
+
 		swallow.Store(true)
 		if f.arrives {
 			_, _ = server.Write(append(b, 1, 0, 0, 0, 1)) // and COM_QUIT
@@ -93,6 +97,7 @@ func packet(from io.Reader) []byte {
 	if _, err := io.ReadFull(from, b); err != nil {
 		return nil
 	}
+
 	b = append(b, make([]byte, int(b[0])|int(b[1])<<8|int(b[2])<<16)...)
 	if _, err := io.ReadFull(from, b[4:]); err != nil {
 		return nil
@@ -109,18 +114,28 @@ func cutAtCommit(t *testing.T, o map[string]any, next string) {
 	for i, f := range []failure{{true, ""}, {false, ""}, {true, lost}, {false, lost}} {
 		p := newProxy(t, "tcp", "127.0.0.1:0", o["url"].(string), next)
 		b := mustStart(t, with(o, "url", p.url))
+
 		p.atCommit.Store(&f)
 		q := claimOf(fmt.Sprint("cut ", i))
 		q.Lease *= 10
 		if a, err := b.Claim(t.Context(), q); err == nil || errors.Is(err, store.ErrNotApplied) {
 			t.Fatalf("%+v: %+v, %v; want it unknown", f, a, err)
 		}
+
 		rival := q
 		rival.ID = store.NewClaimID()
 		for _, ask := range []store.ClaimRequest{rival, q} {
 			a, err := b.Claim(t.Context(), ask)
-			if wins := f.arrives == (ask.ID == q.ID); err != nil || a.Attempt != 1 || wins != (a.Verdict == store.VerdictWon) {
-				t.Errorf("%+v: %+v, %v; want won: %v", f, a, err, wins)
+			if err != nil {
+				t.Errorf("%+v: claim after the failure: %v", f, err)
+				continue
+			}
+			if a.Attempt != 1 {
+				t.Errorf("%+v: Attempt = %d, want 1", f, a.Attempt)
+			}
+			wantWon := f.arrives == (ask.ID == q.ID)
+			if won := a.Verdict == store.VerdictWon; won != wantWon {
+				t.Errorf("%+v: Verdict = %v; want won: %v", f, a.Verdict, wantWon)
 			}
 		}
 	}

@@ -20,7 +20,9 @@ import (
 func TestPrune(t *testing.T) {
 	o := freshOptions(t)
 	url, table := o["url"].(string), o["table"].(string)
-	b, a := mustStart(t, o), newAdmin(t, url)
+	b := mustStart(t, o)
+	a := newAdmin(t, url)
+
 	startAs := func(name, privileges string) storekit.Backend {
 		user := name + table
 		a.exec(fmt.Sprintf("CREATE USER %s IDENTIFIED BY 'pw'", user))
@@ -50,11 +52,21 @@ func TestPrune(t *testing.T) {
 	})
 
 	_, err := store.Prune(t.Context(), startAs("w", "SELECT, INSERT, UPDATE"), q)
-	if n := countRows(); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "GRANT SELECT, INSERT, UPDATE, DELETE ON") || n != 3 {
-		t.Errorf("without DELETE: %v, %d rows; want ErrNotApplied with the privileges, and 3 rows", err, n)
+	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "GRANT SELECT, INSERT, UPDATE, DELETE ON") {
+		t.Errorf("without DELETE: %v; want ErrNotApplied with the privileges", err)
 	}
+	if n := countRows(); n != 3 {
+		t.Errorf("without DELETE: %d rows remain, want 3", n)
+	}
+
 	answer, err := store.Prune(t.Context(), startAs("s", "SELECT, INSERT, UPDATE, DELETE"), q)
-	if n := countRows(); err != nil || slices.Max(answer.Kept) != 0 || n != 0 {
-		t.Errorf("%+v, %v, %d rows; want all jobs pruned, and no row", answer, err, n)
+	if err != nil {
+		t.Fatalf("with DELETE: %v", err)
+	}
+	if slices.Max(answer.Kept) != 0 {
+		t.Errorf("Kept = %v, want all jobs pruned", answer.Kept)
+	}
+	if n := countRows(); n != 0 {
+		t.Errorf("%d rows remain, want 0", n)
 	}
 }

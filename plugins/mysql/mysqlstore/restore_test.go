@@ -26,10 +26,12 @@ func TestRestore(t *testing.T) {
 			testerr.Fatal(t, errors.Join(err, errors.New(out)))
 		}
 	}
+
 	a := newAdmin(t, serverURL(c))
 	a.exec("CREATE USER app IDENTIFIED BY 'pw'")
 	a.exec("GRANT ALL ON jobs.* TO app")
 	const login = " --host=127.0.0.1 --user=app --password=pw jobs"
+
 	log := &logBuffer{}
 	open := func(factory storekit.Factory, options map[string]any) storekit.Backend {
 		b := factory(storekit.Env{Logger: slog.New(slog.NewTextHandler(log, nil))})
@@ -43,6 +45,7 @@ func TestRestore(t *testing.T) {
 	backends := []storekit.Backend{open(New, map[string]any{"url": url}), open(FromDB(serviceDB(t, url)), nil)}
 	// With several hosts, a check of the hosts inserts the primary record.
 	several := openTable(t, map[string]any{"url": "mysql://app:pw@" + c.Addr() + "," + testproxy.Start(t, c.Addr(), nil).Addr() + "/jobs"})
+
 	checkCallsFail := func(reason string) {
 		t.Helper()
 		errs := []error{put(t, several, "1", func() {})}
@@ -50,6 +53,7 @@ func TestRestore(t *testing.T) {
 			_, err := b.Claim(t.Context(), claimOf("paused"))
 			errs = append(errs, err)
 		}
+
 		for i, err := range errs {
 			endIfStalled(t, err)
 			if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), reason) {
@@ -95,6 +99,7 @@ func TestDataLoss(t *testing.T) {
 		a.exec("DROP DATABASE " + database)
 		a.exec("CREATE DATABASE " + database)
 	}
+
 	for name, open := range map[string]func(*testing.T, map[string]any) (storekit.Backend, error){
 		"New": func(t *testing.T, o map[string]any) (storekit.Backend, error) { return start(t, with(o, "url", url)) },
 		"FromDB": func(t *testing.T, o map[string]any) (storekit.Backend, error) {
@@ -110,13 +115,16 @@ func TestDataLoss(t *testing.T) {
 			if err != nil {
 				testerr.Fatal(t, err)
 			}
+
 			loseData()
-			if _, err := reader.Claim(t.Context(), claimOf("a")); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "the table is missing") {
+			_, err = reader.Claim(t.Context(), claimOf("a"))
+			if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "the table is missing") {
 				t.Errorf("a claim with create=false: got %v; want the missing table", err)
 			}
 			if _, err := open(t, with(nil, "create", false)); err == nil {
 				t.Error("a backend with create=false opened without a table")
 			}
+
 			fresh, err := open(t, nil)
 			if err != nil {
 				testerr.Fatal(t, err)

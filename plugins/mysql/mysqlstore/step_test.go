@@ -22,6 +22,7 @@ func openTable(t testing.TB, options map[string]any) *table {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s, _, err := Plugin.Open(t.Context(), cfg)
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -34,7 +35,8 @@ func openTable(t testing.TB, options map[string]any) *table {
 // put writes a record in a step, and calls decided before the write.
 func put(t testing.TB, tab *table, data string, decided func()) error {
 	const key = "job.default.a"
-	return tab.Step(t.Context(), []string{key}, []record.Range{{From: key, To: key + "-", Limit: 1}}, func([]record.Record, int64) ([]record.Record, error) {
+	ranges := []record.Range{{From: key, To: key + "-", Limit: 1}}
+	return tab.Step(t.Context(), []string{key}, ranges, func([]record.Record, int64) ([]record.Record, error) {
 		decided()
 		return []record.Record{{Key: key, Data: []byte(data)}}, nil
 	})
@@ -63,8 +65,13 @@ func frozenStep(t *testing.T, tab *table) {
 	locked, goOn := make(chan bool), make(chan bool)
 	var frozen error
 	var all sync.WaitGroup
-	all.Go(func() { frozen = put(t, tab, `"frozen"`, func() { close(locked); <-goOn }) })
+	stall := func() {
+		close(locked)
+		<-goOn
+	}
+	all.Go(func() { frozen = put(t, tab, `"frozen"`, stall) })
 	<-locked
+
 	start := time.Now()
 	err := put(t, tab, `"next"`, func() {})
 	for errors.Is(err, record.ErrHeld) && time.Since(start) < 10*time.Second { // as package record does
@@ -76,14 +83,19 @@ func frozenStep(t *testing.T, tab *table) {
 	if took := time.Since(start); took > 10*time.Second { // 2 s, plus slack for a loaded machine
 		inconclusive.Errorf(t, "the second writer waited %v for the lock", took)
 	}
+
 	close(goOn)
 	all.Wait()
 	if frozen == nil {
 		t.Error("the stalled transaction was committed; want an error")
 	}
+
 	found, _, err := tab.Read(t.Context(), []record.Range{{From: "-", To: "~", Limit: 9}})
-	if err != nil || len(found) != 1 || string(found[0].Data) != `"next"` {
-		t.Errorf("%s, %v", found, err)
+	if err != nil || len(found) != 1 {
+		t.Fatalf("Read = %s, %v; want one record", found, err)
+	}
+	if got, want := string(found[0].Data), `"next"`; got != want {
+		t.Errorf("Data = %s, want %s", got, want)
 	}
 }
 
@@ -97,6 +109,7 @@ func TestStepThatWaits(t *testing.T) {
 	if err := put(t, tab, `1`, func() {}); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	tx, err := a.db.Begin()
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -105,6 +118,7 @@ func TestStepThatWaits(t *testing.T) {
 	if _, err := tx.Exec("UPDATE " + tab.name + " SET data = '2' WHERE k = 'job.default.a'"); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	var stepTime, free int64
 	done := make(chan error, 1)
 	go func() {
@@ -122,17 +136,22 @@ func TestStepThatWaits(t *testing.T) {
 		}
 		done <- err
 	}()
+
 	await.Success(t, "the step waits for the lock", func() error {
 		if a.value("SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT k, data FROM "+tab.name+"%'") == "0" {
 			return errors.New("the step does not wait")
 		}
 		return nil
 	})
+
 	a.exec("DO SLEEP(0.01)") // a later millisecond
 	a.exec("INSERT INTO " + tab.name + " VALUES ('job.default.0', '1'), ('run.default.0.1', '1')")
-	if err := errors.Join(tx.QueryRow("SELECT FLOOR(UNIX_TIMESTAMP(NOW(3)) * 1000)").Scan(&free), tx.Rollback(), <-done); err != nil {
+	clockErr := tx.QueryRow("SELECT FLOOR(UNIX_TIMESTAMP(NOW(3)) * 1000)").Scan(&free)
+	rollbackErr := tx.Rollback()
+	if err := errors.Join(clockErr, rollbackErr, <-done); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	if stepTime < free || stepTime > free+time.Minute.Milliseconds() {
 		t.Errorf("Step read the server time %d; want a time within a minute after the lock was released at %d", stepTime, free)
 	}
@@ -141,9 +160,12 @@ func TestStepThatWaits(t *testing.T) {
 // TestCommitIsLast checks that no statement follows COMMIT. Such a statement could fail, for
 // example on a user's query limit, and a committed write would be reported as not applied.
 func TestCommitIsLast(t *testing.T) {
-	text, _ := (&table{connections: &connections{}, name: "t"}).writeSQL(map[string]bool{"a": true, "b": true}, []record.Record{{Key: "a", Data: []byte("1")}, {Key: "c"}})
+	tab := &table{connections: &connections{}, name: "t"}
+	writes := []record.Record{{Key: "a", Data: []byte("1")}, {Key: "c"}}
+
+	text, _ := tab.writeSQL(map[string]bool{"a": true, "b": true}, writes)
 	if !strings.HasSuffix(text, "; COMMIT") {
-		t.Error(text)
+		t.Errorf("SQL = %q, want it to end with COMMIT", text)
 	}
 }
 
@@ -156,6 +178,7 @@ func TestPanic(t *testing.T) {
 			_ = put(t, tab, `1`, func() { panic("a test") })
 		}()
 	}
+
 	start := time.Now()
 	if err := put(t, tab, `2`, func() {}); err != nil {
 		t.Errorf("%v, after %v", err, time.Since(start))
@@ -172,18 +195,26 @@ func TestRefusalLeavesNothing(t *testing.T) {
 	for _, err := range []error{nil, no} {
 		got := tab.Step(t.Context(), []string{"claim.a", "job.a"}, nil, func([]record.Record, int64) ([]record.Record, error) { return nil, err })
 		if got != err {
-			t.Error(got)
+			t.Errorf("Step = %v, want %v", got, err)
 		}
 	}
+
 	if err := put(t, tab, `1`, func() {}); err != nil {
 		t.Fatal(err)
 	}
 	err := tab.Step(t.Context(), []string{"claim.a", "job.a"}, nil, func([]record.Record, int64) ([]record.Record, error) {
 		return []record.Record{{Key: "job.a", Data: []byte("1")}, {Key: "job.default.a"}}, nil
 	})
-	found, _, readErr := tab.Read(t.Context(), []record.Range{{From: "-", To: "~", Limit: 9}})
-	if err != nil || readErr != nil || len(found) != 1 || found[0].Key != "job.a" {
-		t.Errorf("%s, %v, %v", found, err, readErr)
+	if err != nil {
+		t.Errorf("Step: %v", err)
+	}
+
+	found, _, err := tab.Read(t.Context(), []record.Range{{From: "-", To: "~", Limit: 9}})
+	if err != nil || len(found) != 1 {
+		t.Fatalf("Read = %s, %v; want one record", found, err)
+	}
+	if found[0].Key != "job.a" {
+		t.Errorf("Key = %q, want job.a", found[0].Key)
 	}
 }
 
@@ -198,6 +229,7 @@ func TestHeldRow(t *testing.T) {
 			testerr.Fatal(t, r.Err)
 		}
 	}
+
 	tx, err := newAdmin(t, o["url"].(string)).db.Begin()
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -206,6 +238,7 @@ func TestHeldRow(t *testing.T) {
 	if _, err := tx.Exec("UPDATE " + o["table"].(string) + " SET data = CONCAT(data, ' ') WHERE k = 'job.default.held'"); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	results := b.ClaimBatch(t.Context(), []store.ClaimRequest{claimOf("held"), claimOf("free")})
 	if !errors.Is(results[0].Err, store.ErrNotApplied) {
 		t.Errorf("the held job: %+v", results[0])

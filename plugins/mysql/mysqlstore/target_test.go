@@ -48,16 +48,21 @@ func TestURLs(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			all, err := servers(cfg)
 			if reason, fails := strings.CutPrefix(want, "! "); fails {
-				if !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), reason) || strings.Contains(err.Error(), "s3cret") {
-					t.Errorf("%v; want an invalid url, and %q", err, reason)
+				if !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), reason) {
+					t.Fatalf("%v; want an invalid url, and %q", err, reason)
+				}
+				if strings.Contains(err.Error(), "s3cret") {
+					t.Errorf("the password is in the error: %v", err)
 				}
 				return
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			var got []string
 			for _, c := range all {
 				text := fmt.Sprintf("%s:%s %s(%s) %s", c.User, c.Passwd, c.Net, c.Addr, c.DBName)
