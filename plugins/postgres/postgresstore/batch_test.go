@@ -33,6 +33,7 @@ func TestBadItem(t *testing.T) {
 				END $$`)
 			a.exec("ALTER FUNCTION disturb SET search_path = " + quoteName(set.schema))
 			a.exec(trigger)
+
 			countAttempts := func() int { return get[int](a, "SELECT count(*) FROM attempt") }
 			backendtest.BadItemFailsAlone(t, b, countAttempts, func() { a.exec("DROP TRIGGER bad ON attempt") })
 			checkTables(a)
@@ -45,6 +46,7 @@ func TestLargeBatch(t *testing.T) {
 	b := open(t, testSettings(t))
 	now := time.Now().UnixMilli()
 	qs := claims(1024, now)
+
 	var beats []store.HeartbeatRequest
 	var ends []store.FinishRequest
 	for i, r := range b.ClaimBatch(t.Context(), qs) {
@@ -54,6 +56,7 @@ func TestLargeBatch(t *testing.T) {
 		beats = append(beats, store.HeartbeatRequest{Job: qs[i].Job, Slot: now, Token: r.Answer.Token, Lease: time.Minute})
 		ends = append(ends, store.FinishRequest{Job: qs[i].Job, Slot: now, Token: r.Answer.Token, Outcome: store.OutcomeSuccess})
 	}
+
 	for i, r := range b.HeartbeatBatch(t.Context(), beats) {
 		if r.Err != nil || !r.Answer.Renewed {
 			t.Fatalf("heartbeat %d: %+v, %v", i, r.Answer, r.Err)
@@ -62,6 +65,7 @@ func TestLargeBatch(t *testing.T) {
 	if u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(u.Runs) != len(qs) {
 		t.Errorf("%d unfinished runs, %v; want %d", len(u.Runs), err, len(qs))
 	}
+
 	for i, r := range b.FinishBatch(t.Context(), ends) {
 		if r.Err != nil || !r.Answer.Recorded {
 			t.Fatalf("finish %d: %+v, %v", i, r.Answer, r.Err)
@@ -78,11 +82,13 @@ func TestOneRoundTrip(t *testing.T) {
 			through.poolSize = 1
 			through.heartbeatPoolSize = 1
 			b := open(t, through)
+
 			slot := time.Now().UnixMilli()
 			all := func(size int) {
 				slot++
 				runOfAll(t, b, size, slot, 3, func(do func()) { do() })
 			}
+
 			for _, size := range []int{1, 30} {
 				// The pool pings connections that were idle for a second. Those pings must not be
 				// counted.
@@ -92,6 +98,7 @@ func TestOneRoundTrip(t *testing.T) {
 					before := p.trips.Load()
 					all(size)
 					got := p.trips.Load() - before
+
 					quick := time.Since(begin) < time.Second
 					if quick && got != 4 {
 						t.Errorf("batches of %d: four calls took %d round trips", size, got)
@@ -114,10 +121,14 @@ func TestClockIsReadPerItem(t *testing.T) {
 	a := newAdmin(t, set)
 	a.exec(`CREATE FUNCTION dawdle() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(0.02); RETURN NEW; END $$`)
 	a.exec("CREATE TRIGGER slow BEFORE INSERT ON attempt FOR EACH ROW EXECUTE FUNCTION dawdle()")
+
 	last := int64(0)
 	for i, r := range b.ClaimBatch(t.Context(), claims(5, time.Now().UnixMilli())) {
-		if r.Err != nil || (i > 0 && r.Answer.Now < last+20) {
-			t.Errorf("item %d was evaluated at %d, the previous item at %d; want 20 ms between them (%v)", i, r.Answer.Now, last, r.Err)
+		if r.Err != nil {
+			t.Fatalf("item %d: %v", i, r.Err)
+		}
+		if i > 0 && r.Answer.Now < last+20 {
+			t.Errorf("item %d was evaluated at %d, the previous item at %d; want 20 ms between them", i, r.Answer.Now, last)
 		}
 		last = r.Answer.Now
 	}
@@ -132,6 +143,7 @@ func TestClockAfterLock(t *testing.T) {
 	q := claimOf("j", time.Now().UnixMilli())
 	q.Lease = 300 * time.Millisecond
 	mustClaim(t, b, q, store.VerdictWon)
+
 	tx := a.hold("SELECT FROM job FOR UPDATE")
 	defer tx.Rollback(t.Context())
 	next := claimOf("j", q.Slot)
@@ -142,6 +154,7 @@ func TestClockAfterLock(t *testing.T) {
 		answer <- store.Result[store.ClaimAnswer]{Answer: a, Err: err}
 	}()
 	awaitBlocked(a, 1)
+
 	time.Sleep(q.Lease) // the lease is over when the lock is free
 	if err := tx.Commit(t.Context()); err != nil {
 		testerr.Fatal(t, err)

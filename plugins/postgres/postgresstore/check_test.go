@@ -34,8 +34,11 @@ func TestCheckServer(t *testing.T) {
 	} {
 		f := goodFacts(test.change)
 		err := f.checkServer()
-		if !errors.Is(err, test.class) || (err != nil && !strings.Contains(err.Error(), test.want)) {
-			t.Errorf("%s: %v; want %v and %q", name, err, test.class, test.want)
+		if !errors.Is(err, test.class) {
+			t.Errorf("%s: error = %v, want %v", name, err, test.class)
+		}
+		if err != nil && !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: error = %v, want one with %q", name, err, test.want)
 		}
 	}
 }
@@ -45,13 +48,20 @@ func TestWarnings(t *testing.T) {
 		change func(*facts)
 		want   []string // a substring of each warning
 	}{
-		"good":                  {func(*facts) {}, nil},
-		"fsync":                 {func(f *facts) { f.fsync = "off" }, []string{"set fsync = on"}},
-		"torn pages":            {func(f *facts) { f.fullPageWrites = "off" }, []string{"set full_page_writes = on"}},
-		"both":                  {func(f *facts) { f.fsync, f.fullPageWrites = "off", "off" }, []string{"fsync", "full_page_writes"}},
-		"asynchronous standby":  {func(f *facts) { f.standbys = 1 }, []string{"set synchronous_standby_names"}},
-		"synchronous standby":   {func(f *facts) { f.standbys, f.standbyNames = 1, "*" }, nil},
-		"only local":            {func(f *facts) { f.standbys, f.standbyNames, f.synchronousCommit = 1, "*", "local" }, []string{"set synchronous_commit = on"}},
+		"good":                 {func(*facts) {}, nil},
+		"fsync":                {func(f *facts) { f.fsync = "off" }, []string{"set fsync = on"}},
+		"torn pages":           {func(f *facts) { f.fullPageWrites = "off" }, []string{"set full_page_writes = on"}},
+		"both":                 {func(f *facts) { f.fsync, f.fullPageWrites = "off", "off" }, []string{"fsync", "full_page_writes"}},
+		"asynchronous standby": {func(f *facts) { f.standbys = 1 }, []string{"set synchronous_standby_names"}},
+		"synchronous standby":  {func(f *facts) { f.standbys, f.standbyNames = 1, "*" }, nil},
+		"only local": {
+			func(f *facts) {
+				f.standbys = 1
+				f.standbyNames = "*"
+				f.synchronousCommit = "local"
+			},
+			[]string{"set synchronous_commit = on"},
+		},
 		"asynchronous commit":   {func(f *facts) { f.synchronousCommit = "off" }, nil}, // the functions set it
 		"local without standby": {func(f *facts) { f.synchronousCommit = "local" }, nil},
 	} {
@@ -70,7 +80,12 @@ func TestWarnings(t *testing.T) {
 }
 
 func TestDescribeSettings(t *testing.T) {
-	f := goodFacts(func(f *facts) { f.synchronousCommit, f.pid, f.tls = "off", 8, true })
+	f := goodFacts(func(f *facts) {
+		f.synchronousCommit = "off"
+		f.pid = 8
+		f.tls = true
+	})
+
 	d := f.describe(settings{schema: "s"})
 	if got := setting(d, "synchronous_commit"); got != "off (on for the plugin's own transactions)" {
 		t.Errorf("synchronous_commit: %q", got)

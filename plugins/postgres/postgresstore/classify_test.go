@@ -86,6 +86,7 @@ func TestConcernsItem(t *testing.T) {
 			t.Errorf("%s: %v; want %v", code, got, want)
 		}
 	}
+
 	if concernsItem(errs.Call("call", io.EOF)) || concernsItem(errs.Call("call", &pgconn.PgError{SeverityUnlocalized: "FATAL", Code: "XX000"})) {
 		t.Error("a request that may have been applied was resent")
 	}
@@ -104,6 +105,7 @@ func TestBisectFindsBadItem(t *testing.T) {
 				return nil, errs.Call("call", &pgconn.PgError{SeverityUnlocalized: "ERROR", Code: "23514"})
 			}
 		}
+
 		var rs []store.Result[int]
 		for _, q := range qs {
 			answered[q]++
@@ -112,6 +114,7 @@ func TestBisectFindsBadItem(t *testing.T) {
 		}
 		return rs, nil
 	}
+
 	var qs []int
 	for i := range 12 {
 		qs = append(qs, i)
@@ -120,11 +123,22 @@ func TestBisectFindsBadItem(t *testing.T) {
 	if len(results) != len(qs) {
 		t.Fatalf("%d results", len(results))
 	}
+
 	for i, r := range results {
-		if bad[i] != errors.Is(r.Err, store.ErrNotApplied) || (!bad[i] && (r.Answer != 10*i || answered[i] != 1)) {
-			t.Errorf("item %d: %+v, sent %d times", i, r, answered[i])
+		if errors.Is(r.Err, store.ErrNotApplied) != bad[i] {
+			t.Errorf("item %d: error = %v; want ErrNotApplied: %v", i, r.Err, bad[i])
+		}
+		if bad[i] {
+			continue
+		}
+		if r.Answer != 10*i {
+			t.Errorf("item %d: Answer = %d, want %d", i, r.Answer, 10*i)
+		}
+		if answered[i] != 1 {
+			t.Errorf("item %d was answered %d times, want once", i, answered[i])
 		}
 	}
+
 	for i := 1; i < len(order); i++ {
 		if order[i] < order[i-1] {
 			t.Errorf("answered in the order %v", order)

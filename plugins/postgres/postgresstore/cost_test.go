@@ -20,6 +20,7 @@ func TestCost(t *testing.T) {
 	per := func(table string) int {
 		return get[int](a, fmt.Sprintf("SELECT pg_total_relation_size('%[1]s') / (SELECT count(*) FROM %[1]s)", table))
 	}
+
 	for _, size := range []int{64, 1} {
 		slot := time.Now().UnixMilli()
 		var wal [4][]int // bytes per item in each round, for claims, refused claims, heartbeats and finishes
@@ -35,11 +36,13 @@ func TestCost(t *testing.T) {
 				}
 				verb++
 			}
+
 			runOfAll(t, b, size, slot, history, step)
 			if size > 1 && round == history-1 {
 				t.Logf("an attempt takes %d bytes with its indexes while the table grows", per("attempt"))
 			}
 		}
+
 		// Use the minimum, because some rounds include the server's own writes, such as full-page
 		// images after a checkpoint and page pruning.
 		for verb, c := range []struct {
@@ -53,6 +56,7 @@ func TestCost(t *testing.T) {
 			}
 		}
 	}
+
 	a.exec("VACUUM ANALYZE attempt")
 	t.Logf("an attempt takes %d bytes with its indexes after as many were trimmed as are kept", per("attempt"))
 	if n := per("attempt"); n > 2500 {
@@ -69,39 +73,46 @@ func runOfAll(t *testing.T, b *Backend, jobs int, slot int64, history int, step 
 	var ends []store.FinishRequest
 	for i := range qs {
 		qs[i].Job = fmt.Sprintf("reports/customer-%d", i)
-		qs[i].Instance, qs[i].Fingerprint = "billing-7d4b9c6f5-x2x9q/1/3f9a", "fingerprint"
-		qs[i].HistorySize, qs[i].MaxEarly = history, store.MaxBound
+		qs[i].Instance = "billing-7d4b9c6f5-x2x9q/1/3f9a"
+		qs[i].Fingerprint = "fingerprint"
+		qs[i].HistorySize = history
+		qs[i].MaxEarly = store.MaxBound
 	}
+
 	step(func() {
 		for i, r := range b.ClaimBatch(t.Context(), qs) {
 			if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
-				t.Fatalf("%+v, %v", r.Answer, r.Err)
+				t.Fatalf("claim = %+v, %v; want won", r.Answer, r.Err)
 			}
 			beats = append(beats, store.HeartbeatRequest{Job: qs[i].Job, Slot: slot, Token: r.Answer.Token, Lease: time.Minute})
 			ends = append(ends, store.FinishRequest{Job: qs[i].Job, Slot: slot, Token: r.Answer.Token, Outcome: store.OutcomeSuccess})
 		}
 	})
+
 	for i := range qs {
-		qs[i].ID, qs[i].Instance = store.NewClaimID(), "another"
+		qs[i].ID = store.NewClaimID()
+		qs[i].Instance = "another"
 	}
 	step(func() {
 		for _, r := range b.ClaimBatch(t.Context(), qs) {
 			if r.Err != nil || r.Answer.Verdict != store.VerdictRunning {
-				t.Fatalf("%+v, %v", r.Answer, r.Err)
+				t.Fatalf("another instance's claim = %+v, %v; want running", r.Answer, r.Err)
 			}
 		}
 	})
+
 	step(func() {
 		for _, r := range b.HeartbeatBatch(t.Context(), beats) {
 			if r.Err != nil || !r.Answer.Renewed {
-				t.Fatalf("%+v, %v", r.Answer, r.Err)
+				t.Fatalf("heartbeat = %+v, %v; want renewed", r.Answer, r.Err)
 			}
 		}
 	})
+
 	step(func() {
 		for _, r := range b.FinishBatch(t.Context(), ends) {
 			if r.Err != nil || !r.Answer.Recorded {
-				t.Fatalf("%+v, %v", r.Answer, r.Err)
+				t.Fatalf("finish = %+v, %v; want recorded", r.Answer, r.Err)
 			}
 		}
 	})

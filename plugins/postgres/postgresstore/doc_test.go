@@ -21,6 +21,7 @@ func TestPageListsChecks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, s := range (&facts{}).describe(settings{}).Settings {
 		if strings.Contains(s.Name, "_") && !strings.Contains(string(b), "`"+s.Name) {
 			t.Errorf("docs/stores/postgres.md does not mention %s", s.Name)
@@ -34,12 +35,19 @@ func TestPageSQL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	set := testSettings(t)
 	a := newAdmin(t, set)
 	role, monitor := a.role(), a.role()
 	owner := open(t, set)
 	a.exec("REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA " + quoteName(set.schema) + " FROM PUBLIC")
-	names := strings.NewReplacer("SCHEMA anarchon", "SCHEMA "+quoteName(set.schema), "anarchon.", quoteName(set.schema)+".", "TO monitor;", "TO "+quoteName(monitor)+";", "TO app;", "TO "+quoteName(role)+";")
+
+	names := strings.NewReplacer(
+		"SCHEMA anarchon", "SCHEMA "+quoteName(set.schema),
+		"anarchon.", quoteName(set.schema)+".",
+		"TO monitor;", "TO "+quoteName(monitor)+";",
+		"TO app;", "TO "+quoteName(role)+";",
+	)
 	blocks := regexp.MustCompile("(?s)```sql\n(.*?)```").FindAllStringSubmatch(string(text), -1)
 	if len(blocks) != 3 {
 		t.Fatalf("the page has %d blocks of SQL; want the grants, the grant for pruning, and the grants of a monitor", len(blocks))
@@ -48,11 +56,14 @@ func TestPageSQL(t *testing.T) {
 		t.Helper()
 		a.exec(names.Replace(blocks[i][1]), pgx.QueryExecModeSimpleProtocol)
 	}
+
 	run(0)
 	service := open(t, set.as(t, role))
 	exerciseAll(t, service, owner)
+
 	run(1)
 	mustPrune(t, service, pruneOf(1, "reports/old"), 0)
+
 	run(2)
 	checkMonitor(t, set.as(t, monitor), owner)
 }

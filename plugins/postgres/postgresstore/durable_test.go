@@ -33,16 +33,19 @@ func TestBatchesWaitForTheDisk(t *testing.T) {
 				case "one refused by a second call":
 					qs = append(qs, claimOf("late", slot-time.Hour.Milliseconds()))
 				case "none plain":
+					outcome = store.OutcomeReleased
 					for i := range qs {
-						qs[i].ByHand, outcome = true, store.OutcomeReleased
+						qs[i].ByHand = true
 					}
 				}
+
 				a.exec("DELETE FROM commits")
 				var ends []store.FinishRequest // the finish of a refused claim is not recorded
 				for i, r := range b.ClaimBatch(t.Context(), qs) {
 					ends = append(ends, store.FinishRequest{Job: qs[i].Job, Slot: qs[i].Slot, Token: max(r.Answer.Token, 1), Outcome: outcome})
 				}
 				b.FinishBatch(t.Context(), ends)
+
 				if n := get[int](a, "SELECT count(*) FROM commits WHERE waits = 'on'"); n != 2*minBulkItems {
 					t.Errorf("%s: %d of %d grants and finishes were committed synchronously", kind, n, 2*minBulkItems)
 				}
@@ -57,10 +60,13 @@ func TestRefusalsDontWaitForTheDisk(t *testing.T) {
 	b := open(t, set)
 	now := time.Now().UnixMilli()
 	b.ClaimBatch(t.Context(), claims(minBulkItems, now))
+
 	sql := &b.schema.Load().sql
-	sql.plainClaims += " WHERE current_setting('synchronous_commit' || r.o_misuse) = 'off'" // referring to the empty column makes the setting be read after the function has run
+	// Referring to the empty column makes the setting be read after the function has run.
+	sql.plainClaims += " WHERE current_setting('synchronous_commit' || r.o_misuse) = 'off'"
 	sql.claim = ""
 	sql.claims = ""
+
 	for i, r := range b.ClaimBatch(t.Context(), claims(minBulkItems, now)) {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictRunning {
 			t.Errorf("claim %d: %+v, %v; want it refused, in a transaction that does not wait", i, r.Answer, r.Err)

@@ -44,7 +44,15 @@ func TestEnvironments(t *testing.T) {
 		"no statement cache":             {"default_query_exec_mode": "exec"},
 		"cached descriptions":            {"default_query_exec_mode": "cache_describe"},
 		"exec mode, escaped bytea":       {"default_query_exec_mode": "exec", "bytea_output": "escape"},
-		"exec mode, odd output":          {"default_query_exec_mode": "exec", "datestyle": "German", "intervalstyle": "iso_8601", "extra_float_digits": "-15", "client_encoding": "LATIN1", "standard_conforming_strings": "off", "array_nulls": "off"},
+		"exec mode, odd output": {
+			"default_query_exec_mode":     "exec",
+			"datestyle":                   "German",
+			"intervalstyle":               "iso_8601",
+			"extra_float_digits":          "-15",
+			"client_encoding":             "LATIN1",
+			"standard_conforming_strings": "off",
+			"array_nulls":                 "off",
+		},
 		"simple protocol, escaped bytea": {"default_query_exec_mode": "simple_protocol", "bytea_output": "escape", "datestyle": "German"},
 		"describe_exec, escaped bytea":   {"default_query_exec_mode": "describe_exec", "bytea_output": "escape"},
 		"exec mode, serializable":        {"default_query_exec_mode": "exec", "default_transaction_isolation": "serializable"},
@@ -62,6 +70,7 @@ func exerciseAll(t *testing.T, b, other *Backend) {
 	t.Helper()
 	job, text := "é😀\x00j", "bad 😀\x00"
 	now := time.Now().UnixMilli()
+
 	q := claimOf(job, now)
 	q.Instance = "\\xi\x00ñ"
 	q.Fingerprint = "f"
@@ -72,20 +81,30 @@ func exerciseAll(t *testing.T, b, other *Backend) {
 	if again := mustClaim(t, b, q, store.VerdictWon); again.Token != won.Token {
 		t.Errorf("repeated claim: %+v; want token %d", again, won.Token)
 	}
+
 	if r := mustClaim(t, other, claimOf(job, now), store.VerdictRunning); r.Holder != q.Instance || r.Fingerprint != "f" {
 		t.Errorf("running: %+v", r)
 	}
 	mustClaim(t, b, claimOf(job, now+1), store.VerdictOverlap)
 	mustClaim(t, b, claimOf("late", now-1e6), store.VerdictLate)
 	mustClaim(t, b, claimOf("early", now+1e6), store.VerdictEarly)
+
 	mustRenew(t, b, store.HeartbeatRequest{Job: job, Slot: now, Token: won.Token, Lease: time.Minute})
 	u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"x", job}})
-	if err != nil || len(u.Runs) != 1 || u.Runs[0].Job != job || u.Runs[0].Left > time.Minute || u.Runs[0].Left < 30*time.Second {
-		t.Errorf("unfinished: %+v, %v", u, err)
+	if err != nil || len(u.Runs) != 1 {
+		t.Fatalf("unfinished: %+v, %v; want one run", u, err)
 	}
+	if got := u.Runs[0].Job; got != job {
+		t.Errorf("the unfinished run's Job = %q, want %q", got, job)
+	}
+	if left := u.Runs[0].Left; left > time.Minute || left < 30*time.Second {
+		t.Errorf("the unfinished run's Left = %v, want 30s to 1m", left)
+	}
+
 	end := store.FinishRequest{Job: job, Slot: now, Token: won.Token, Outcome: store.OutcomeReleased, Error: "bye"}
 	mustFinish(t, b, end, true)
 	mustFinish(t, b, end, true)
+
 	next := claimOf(job, now)
 	next.After = 1
 	next.Reason = store.ReasonTakeover
@@ -93,12 +112,26 @@ func exerciseAll(t *testing.T, b, other *Backend) {
 	if second.Attempt != 2 || second.Token <= won.Token {
 		t.Errorf("second attempt: %+v after %+v", second, won)
 	}
+
 	mustFinish(t, b, store.FinishRequest{Job: job, Slot: now, Token: second.Token, Outcome: store.OutcomeFailed, Error: text}, true)
 	mustClaim(t, b, claimOf(job, now), store.VerdictFinished)
 	mustClaim(t, b, claimOf(job, now-1), store.VerdictSuperseded)
+
 	h := history(t, b, job)
-	if len(h) != 2 || h[0].Status != store.StatusFailed || h[0].Error != store.CutError(text) || !h[1].HandedOver || h[1].Instance != q.Instance {
-		t.Errorf("history %+v", h)
+	if len(h) != 2 {
+		t.Fatalf("history = %+v, want 2 attempts", h)
+	}
+	if h[0].Status != store.StatusFailed {
+		t.Errorf("attempt 2: Status = %v, want failed", h[0].Status)
+	}
+	if want := store.CutError(text); h[0].Error != want {
+		t.Errorf("attempt 2: Error = %q, want %q", h[0].Error, want)
+	}
+	if !h[1].HandedOver {
+		t.Error("attempt 1: HandedOver = false, want true")
+	}
+	if h[1].Instance != q.Instance {
+		t.Errorf("attempt 1: Instance = %q, want %q", h[1].Instance, q.Instance)
 	}
 }
 
@@ -135,12 +168,14 @@ func TestTimeouts(t *testing.T) {
 			a := newAdmin(t, set)
 			q := claimOf("j", time.Now().UnixMilli())
 			mustClaim(t, b, claimOf("j", q.Slot-1), store.VerdictWon)
+
 			tx := a.hold("SELECT FROM job FOR UPDATE")
 			defer tx.Rollback(context.Background())
 			q.Overlap = store.OverlapAllow
 			if _, err := b.Claim(t.Context(), q); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), setting) {
 				t.Errorf("got %v; want ErrNotApplied, and %s named", err, setting)
 			}
+
 			if err := tx.Rollback(t.Context()); err != nil {
 				testerr.Fatal(t, err)
 			}
@@ -158,6 +193,7 @@ func TestShortLivedConnections(t *testing.T) {
 	set.maxConnLifetime = 2 * time.Second
 	b := open(t, set)
 	first := serverPID(t, b)
+
 	now := time.Now().UnixMilli()
 	var wait sync.WaitGroup
 	for worker := range 3 {
@@ -170,6 +206,7 @@ func TestShortLivedConnections(t *testing.T) {
 		})
 	}
 	wait.Wait()
+
 	if get[bool](newAdmin(t, set), "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE pid = $1)", first) {
 		t.Error("the first connection is still open after maxConnLifetime")
 	}
@@ -180,6 +217,7 @@ func TestLongTransactionElsewhere(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
 	a := newAdmin(t, set)
+
 	tx, err := a.pool.Begin(t.Context())
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -188,6 +226,7 @@ func TestLongTransactionElsewhere(t *testing.T) {
 	if _, err := tx.Exec(t.Context(), "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM job"); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	slot := time.Now().UnixMilli()
 	runs := func(n int) {
 		for range n {
@@ -204,6 +243,7 @@ func TestLongTransactionElsewhere(t *testing.T) {
 		return get[int](a, `SELECT coalesce(sum(idx_tup_read), 0)::int FROM pg_stat_user_indexes
 			WHERE schemaname = current_schema() AND relname = 'attempt'`)
 	}
+
 	const n = 150
 	runs(n) // creates dead rows
 	flushStats(t, a, b)
@@ -220,12 +260,14 @@ func TestLongTransactionElsewhere(t *testing.T) {
 // flushStats ends the backends' server processes, which makes them report their statistics.
 func flushStats(t testing.TB, a *admin, b *Backend) {
 	t.Helper()
-	pids := get[[]int](a, "SELECT coalesce(array_agg(pid), '{}') FROM pg_stat_activity WHERE application_name = 'anarchon' AND strpos(query, current_schema()) > 0")
+	pids := get[[]int](a, "SELECT coalesce(array_agg(pid), '{}') FROM pg_stat_activity "+
+		"WHERE application_name = 'anarchon' AND strpos(query, current_schema()) > 0")
 	pids = append(pids, serverPID(t, b))
 	for _, c := range a.pool.AcquireAllIdle(t.Context()) {
 		pids = append(pids, int(c.Conn().PgConn().PID()))
 		c.Release()
 	}
+
 	a.pool.Reset()
 	b.pool.Reset()
 	await.Until(t, "the end of server processes", func() bool {

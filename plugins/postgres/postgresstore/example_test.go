@@ -15,6 +15,7 @@ func ExampleSetupSQL() {
 		fmt.Println(err)
 		return
 	}
+
 	for line := range strings.Lines(script) {
 		if strings.HasPrefix(line, "GRANT") {
 			fmt.Print(line)

@@ -25,7 +25,9 @@ func TestConcurrentBatches(t *testing.T) {
 		slot int64
 	}
 	var mu sync.Mutex
-	won, held := map[run]int{}, map[string]run{}
+	won := map[run]int{}
+	held := map[string]run{}
+
 	var all sync.WaitGroup
 	now := time.Now().UnixMilli()
 	for i := range 4 {
@@ -40,6 +42,7 @@ func TestConcurrentBatches(t *testing.T) {
 					q.HistorySize = 3
 					qs = append(qs, q)
 				}
+
 				var ends []store.FinishRequest
 				for n, a := range b.ClaimBatch(t.Context(), qs) {
 					if a.Err != nil {
@@ -48,16 +51,18 @@ func TestConcurrentBatches(t *testing.T) {
 					if a.Answer.Verdict != store.VerdictWon {
 						continue
 					}
-					is := run{qs[n].Job, slot}
+
+					granted := run{qs[n].Job, slot}
 					mu.Lock()
-					if other, busy := held[is.job]; busy {
-						t.Errorf("%v was granted while %v is held", is, other)
+					if other, busy := held[granted.job]; busy {
+						t.Errorf("%v was granted while %v is held", granted, other)
 					}
-					won[is]++
-					held[is.job] = is
+					won[granted]++
+					held[granted.job] = granted
 					mu.Unlock()
-					ends = append(ends, store.FinishRequest{Job: is.job, Slot: slot, Token: a.Answer.Token, Outcome: store.OutcomeSuccess})
+					ends = append(ends, store.FinishRequest{Job: granted.job, Slot: slot, Token: a.Answer.Token, Outcome: store.OutcomeSuccess})
 				}
+
 				r.Shuffle(len(ends), func(i, j int) { ends[i], ends[j] = ends[j], ends[i] })
 				mu.Lock()
 				for _, q := range ends {
@@ -73,9 +78,10 @@ func TestConcurrentBatches(t *testing.T) {
 		})
 	}
 	all.Wait()
-	for is, n := range won {
+
+	for granted, n := range won {
 		if n != 1 {
-			t.Errorf("%v was granted %d times", is, n)
+			t.Errorf("%v was granted %d times", granted, n)
 		}
 	}
 	if len(won) < jobs*rounds/10 {
@@ -100,6 +106,7 @@ func TestJobsOfABatch(t *testing.T) {
 			t.Run(name, func(t *testing.T) { test(t, settingsOn(t, server)) })
 		}
 	}
+
 	t.Run("18", func(t *testing.T) { on(t, shared.URL(t), true) })
 	t.Run("15", func(t *testing.T) {
 		tier.Nightly(t, "version 14 takes the same code path")
@@ -124,11 +131,17 @@ func testNewJobAmongKnown(t *testing.T, set settings) {
 				mustClaim(t, b, other, store.VerdictWon)
 			}
 		}
+
 		for i, r := range b.ClaimBatch(t.Context(), qs) {
 			won := r.Answer.Verdict == store.VerdictWon
-			holder := r.Answer.Holder
-			if r.Err != nil || won != (i == fresh) || (!won && holder != "holder of "+qs[i].Job) {
-				t.Errorf("claim %d is of a new job; claim %d: %+v, %v", fresh, i, r.Answer, r.Err)
+			wantHolder := "holder of " + qs[i].Job
+			switch {
+			case r.Err != nil:
+				t.Errorf("new job at %d, claim %d: %v", fresh, i, r.Err)
+			case won != (i == fresh):
+				t.Errorf("new job at %d, claim %d: Verdict = %v, want a grant only for the new job", fresh, i, r.Answer.Verdict)
+			case !won && r.Answer.Holder != wantHolder:
+				t.Errorf("new job at %d, claim %d: Holder = %q, want %q", fresh, i, r.Answer.Holder, wantHolder)
 			}
 		}
 	}
@@ -140,15 +153,32 @@ func termsDiffer(t *testing.T, set settings) {
 	b := open(t, set)
 	sql := &b.schema.Load().sql
 	sql.claim, sql.claims = "", "" // all claims must take the fast path
+
 	now := time.Now().UnixMilli()
 	qs := claims(8, now)
 	for i := range qs {
-		qs[i].Slot, qs[i].Lease, qs[i].Instance = now-int64(i%2), time.Duration(1+i%3)*time.Minute, fmt.Sprint("i", i%2)
+		qs[i].Slot = now - int64(i%2)
+		qs[i].Lease = time.Duration(1+i%3) * time.Minute
+		qs[i].Instance = fmt.Sprint("i", i%2)
 	}
+
 	for i, r := range b.ClaimBatch(t.Context(), qs) {
+		if r.Err != nil {
+			t.Fatalf("claim %d: %v", i, r.Err)
+		}
+		if r.Answer.Left != qs[i].Lease {
+			t.Errorf("claim %d: Left = %v, want %v", i, r.Answer.Left, qs[i].Lease)
+		}
+
 		h := history(t, b, qs[i].Job)
-		if r.Err != nil || r.Answer.Left != qs[i].Lease || len(h) != 1 || h[0].Slot != qs[i].Slot || h[0].Instance != qs[i].Instance {
-			t.Errorf("claim %+v: %+v, %v; history %+v", qs[i], r.Answer, r.Err, h)
+		if len(h) != 1 {
+			t.Fatalf("claim %d: history = %+v, want one attempt", i, h)
+		}
+		if h[0].Slot != qs[i].Slot {
+			t.Errorf("claim %d: stored Slot = %d, want %d", i, h[0].Slot, qs[i].Slot)
+		}
+		if h[0].Instance != qs[i].Instance {
+			t.Errorf("claim %d: stored Instance = %q, want %q", i, h[0].Instance, qs[i].Instance)
 		}
 	}
 }
@@ -164,6 +194,7 @@ func locksInOneOrder(t *testing.T, set settings) {
 	for _, q := range qs {
 		mustClaim(t, first, claimOf(q.Job, now), store.VerdictWon)
 	}
+
 	for way, fewest := range map[string]int{"together": 1, "one by one": len(qs) + 1} {
 		b := open(t, set, func(b *Backend) { b.bulkThreshold = fewest })
 		tx := a.hold("SELECT FROM job WHERE name = 'j2' FOR UPDATE")
@@ -172,14 +203,18 @@ func locksInOneOrder(t *testing.T, set settings) {
 		claiming.Go(func() {
 			for _, r := range b.ClaimBatch(t.Context(), qs) {
 				if r.Err != nil {
-					t.Errorf("%s: %v", way, r.Err)
+					t.Errorf("claiming %s: %v", way, r.Err)
 				}
 			}
 		})
 		awaitBlocked(a, 1)
-		if free := get[string](a, "SELECT string_agg(encode(name, 'escape'), ' ' ORDER BY name) FROM (SELECT name FROM job FOR UPDATE SKIP LOCKED) AS j"); free != "j0 j1" {
+
+		free := get[string](a, "SELECT string_agg(encode(name, 'escape'), ' ' ORDER BY name) "+
+			"FROM (SELECT name FROM job FOR UPDATE SKIP LOCKED) AS j")
+		if free != "j0 j1" {
 			t.Errorf("%s: while it waits for j2, these are not locked: %s; want j0 j1", way, free)
 		}
+
 		if err := tx.Rollback(t.Context()); err != nil {
 			testerr.Fatal(t, err)
 		}
@@ -195,14 +230,17 @@ func testNoScanOfAllJobs(t *testing.T, set settings) {
 	read := func() int {
 		return get[int](a, "SELECT idx_tup_fetch + seq_tup_read FROM pg_stat_user_tables WHERE relid = 'job'::regclass")
 	}
+
 	withBackend(t, set, a, func(b *Backend) { b.ClaimBatch(t.Context(), claims(minBulkItems, slot)) })
 	a.exec("ALTER TABLE job SET (autovacuum_enabled = off)")
 	a.exec("ANALYZE job")
+
 	before := read()
 	set.poolSize = 1 // one connection, which keeps its cached plans
 	withBackend(t, set, a, func(b *Backend) {
 		b.ClaimBatch(t.Context(), claims(minBulkItems, slot))
-		a.exec("INSERT INTO job (namespace, name) SELECT $1, convert_to('j' || i, 'UTF8') FROM generate_series($2::int, $3::int) AS i", b.namespace(), minBulkItems, jobs)
+		a.exec("INSERT INTO job (namespace, name) SELECT $1, convert_to('j' || i, 'UTF8') FROM generate_series($2::int, $3::int) AS i",
+			b.namespace(), minBulkItems, jobs)
 		b.ClaimBatch(t.Context(), claims(size, slot))
 	})
 	if n := read() - before; n < size || n > jobs/2 {
@@ -228,21 +266,41 @@ func TestSecondCall(t *testing.T) {
 	fails := func(err error) sender[int, string] {
 		return func(context.Context, []int) ([]result, error) { return nil, err }
 	}
+
 	unknown := result{Err: store.ErrUnknown}
 	notApplied := result{Err: store.ErrNotApplied}
+	matches := func(got, want result) bool {
+		sameClass := errors.Is(got.Err, want.Err) && errors.Is(got.Err, store.ErrUnknown) == (want == unknown)
+		return got.Answer == want.Answer && sameClass
+	}
+
 	for name, test := range map[string]struct {
 		first, second sender[int, string]
 		want          []result
 	}{
-		"both answer":      {answers("first ", 3), answers("second ", -1), []result{{Answer: "first 0"}, {Answer: "second 1"}, {Answer: "first 2"}, {Answer: "second 3"}}},
-		"the second fails": {answers("first ", 3), fails(store.ErrUnknown), []result{{Answer: "first 0"}, unknown, {Answer: "first 2"}, unknown}},
-		"the first fails":  {fails(store.ErrUnknown), answers("second ", -1), []result{unknown, notApplied, unknown, unknown}},
-		"no such function": {fails(store.ErrUnsupported), answers("second ", -1), []result{{Answer: "second 0"}, {Answer: "second 1"}, {Answer: "second 2"}, {Answer: "second 3"}}},
+		"both answer": {
+			first:  answers("first ", 3),
+			second: answers("second ", -1),
+			want:   []result{{Answer: "first 0"}, {Answer: "second 1"}, {Answer: "first 2"}, {Answer: "second 3"}},
+		},
+		"the second fails": {
+			first:  answers("first ", 3),
+			second: fails(store.ErrUnknown),
+			want:   []result{{Answer: "first 0"}, unknown, {Answer: "first 2"}, unknown},
+		},
+		"the first fails": {
+			first:  fails(store.ErrUnknown),
+			second: answers("second ", -1),
+			want:   []result{unknown, notApplied, unknown, unknown},
+		},
+		"no such function": {
+			first:  fails(store.ErrUnsupported),
+			second: answers("second ", -1),
+			want:   []result{{Answer: "second 0"}, {Answer: "second 1"}, {Answer: "second 2"}, {Answer: "second 3"}},
+		},
 	} {
 		got := sendBatch(t.Context(), 4, []int{3, 0, 2}, test.first, test.second)
-		if !slices.EqualFunc(got, test.want, func(got, want result) bool {
-			return got.Answer == want.Answer && errors.Is(got.Err, want.Err) && errors.Is(got.Err, store.ErrUnknown) == (want == unknown)
-		}) {
+		if !slices.EqualFunc(got, test.want, matches) {
 			t.Errorf("%s: got %v; want %v", name, got, test.want)
 		}
 	}

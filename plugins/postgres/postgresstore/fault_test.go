@@ -30,6 +30,7 @@ func TestTerminated(t *testing.T) {
 	a := newAdmin(t, set)
 	q := raceClaim("j", time.Now().UnixMilli())
 	mustClaim(t, b, raceClaim("j", q.Slot-1), store.VerdictWon)
+
 	tx := a.hold("SELECT FROM job FOR UPDATE")
 	defer tx.Rollback(context.Background())
 	for _, function := range []string{"pg_cancel_backend", "pg_terminate_backend"} {
@@ -42,12 +43,14 @@ func TestTerminated(t *testing.T) {
 		if !get[bool](a, "SELECT "+function+"($1)", blocked(a)[0]) {
 			t.Fatal("not sent")
 		}
+
 		err := <-answer
 		want := map[string]error{"pg_cancel_backend": store.ErrNotApplied, "pg_terminate_backend": store.ErrUnknown}[function]
 		if !errors.Is(err, want) {
 			t.Errorf("%s: got %v; want %v", function, err, want)
 		}
 	}
+
 	if err := tx.Rollback(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -64,6 +67,7 @@ func TestTerminatedAtRandom(t *testing.T) {
 	a := newAdmin(t, set)
 	b := open(t, set)
 	const workers, slots = 3, 40
+
 	ctx, stop := context.WithCancel(t.Context())
 	var killer, wait sync.WaitGroup
 	killed := 0
@@ -77,6 +81,7 @@ func TestTerminatedAtRandom(t *testing.T) {
 				t.Error(err)
 			}
 			killed += n
+
 			// Otherwise, on a busy machine, no new connection would survive until its first
 			// response.
 			pause += 20
@@ -86,6 +91,7 @@ func TestTerminatedAtRandom(t *testing.T) {
 			time.Sleep(time.Duration(rand.IntN(pause)) * time.Millisecond)
 		}
 	})
+
 	first := time.Now().UnixMilli()
 	for worker := range workers {
 		wait.Go(func() {
@@ -101,6 +107,7 @@ func TestTerminatedAtRandom(t *testing.T) {
 	wait.Wait()
 	stop()
 	killer.Wait()
+
 	if killed < workers {
 		t.Errorf("%d server processes were ended; the test proves little", killed)
 	}
@@ -124,6 +131,7 @@ func TestBrokenServer(t *testing.T) {
 	if got := setting(b.schema.Load().description, "synchronous_commit"); !strings.HasPrefix(got, "off (on") {
 		t.Errorf("synchronous_commit is %q", got)
 	}
+
 	slot := time.Now().UnixMilli()
 	signal := func(name string) func(context.Context) error {
 		return func(ctx context.Context) error {
@@ -131,6 +139,7 @@ func TestBrokenServer(t *testing.T) {
 			return nil
 		}
 	}
+
 	for _, fault := range []struct {
 		name string
 		end  func(context.Context) error
@@ -146,6 +155,7 @@ func TestBrokenServer(t *testing.T) {
 				q.ID = store.ClaimID{byte(i), byte(slot), byte(slot >> 8), 1}
 				return q
 			}
+
 			for i := range 20 {
 				won[i] = await.Answer(t, b.Claim, send(i))
 				if won[i].Verdict != store.VerdictWon {
@@ -156,6 +166,7 @@ func TestBrokenServer(t *testing.T) {
 			if r := await.Answer(t, b.Finish, end); !r.Recorded {
 				t.Fatalf("finish: %+v; want it recorded", r)
 			}
+
 			restart(t, c, fault.end)
 			if r := await.Answer(t, b.Claim, send(0)); r.Verdict != store.VerdictFinished || r.Status != store.StatusSuccess {
 				t.Errorf("a finished run: %+v", r)
@@ -167,19 +178,20 @@ func TestBrokenServer(t *testing.T) {
 			}
 		})
 	}
+
 	t.Run("commit without its standby", func(t *testing.T) { testUnreplicatedCommit(t, set) })
 	t.Run("standby", func(t *testing.T) {
 		if _, err := c.Exec(t.Context(), "sh", "-c", "touch $PGDATA/standby.signal && chown postgres $PGDATA/standby.signal"); err != nil {
 			testerr.Fatal(t, err)
 		}
 		restart(t, c, signal("INT")) // as pg_ctl stop -m fast
+
 		begin := time.Now()
-		if err := tryOpen(t, set); !errors.Is(err, store.ErrUnavailable) || !strings.Contains(err.Error(), "standby") || !strings.Contains(err.Error(), "name the primary") {
-			t.Errorf("got %v; want the standby to be refused", err)
-		}
+		expectError(t, "opening a standby", tryOpen(t, set), store.ErrUnavailable, "standby", "name the primary")
 		if took := time.Since(begin); took > 5*time.Second {
 			inconclusive.Errorf(t, "took %v", took)
 		}
+
 		// The server also becomes a standby while the plugin is connected.
 		await.Until(t, "an answer of the standby", func() bool {
 			_, err := b.Claim(t.Context(), raceClaim("late", time.Now().UnixMilli()))
@@ -204,8 +216,8 @@ func restart(t *testing.T, c *containers.Container, end func(context.Context) er
 		}
 		return err != nil
 	})
-	var err error
-	await.Until(t, "the server's start", func() bool { err = c.Again(t.Context()); return err == nil })
+
+	await.Until(t, "the server's start", func() bool { return c.Again(t.Context()) == nil })
 	if err := awaitServer(t.Context(), serverURL(c)); err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
@@ -220,6 +232,7 @@ func testUnreplicatedCommit(t *testing.T, set settings) {
 	a := newAdmin(t, set.withURL(t, func(u *url.URL) { u.RawQuery = "synchronous_commit=local" }))
 	q := claimOf("replicated", time.Now().UnixMilli())
 	mustClaim(t, b, claimOf("warm", q.Slot), store.VerdictWon)
+
 	names := func(s string) {
 		a.exec("ALTER SYSTEM SET synchronous_standby_names = '" + s + "'")
 		a.exec("SELECT pg_reload_conf()")
@@ -233,6 +246,7 @@ func testUnreplicatedCommit(t *testing.T, set settings) {
 		}()
 		return answer
 	}
+
 	names("nowhere")
 	defer names("")
 	awaitSynchronous(t, set, a)
@@ -242,6 +256,7 @@ func testUnreplicatedCommit(t *testing.T, set settings) {
 		if !get[bool](a, "SELECT "+function+"($1)", unreplicatedCommits(a)[0]) {
 			t.Fatal("not sent")
 		}
+
 		r := <-answer
 		if !errors.Is(r.Err, store.ErrUnknown) || r.Answer != (store.ClaimAnswer{}) {
 			t.Errorf("%s: got %+v, %v; want ErrUnknown", function, r.Answer, r.Err)
@@ -250,10 +265,12 @@ func testUnreplicatedCommit(t *testing.T, set settings) {
 			t.Errorf("%v does not describe the failure", r.Err)
 		}
 	}
+
 	// A refusal does not wait for the standby, but a repeated successful request does.
 	if r := mustClaim(t, b, claimOf("replicated", q.Slot), store.VerdictRunning); r.Attempt != 1 {
 		t.Errorf("another claim: %+v", r)
 	}
+
 	answer := send()
 	await.Until(t, "a commit that waits for its standby", func() bool { return len(unreplicatedCommits(a)) == 1 })
 	names("")
@@ -273,12 +290,14 @@ func unreplicatedCommits(a *admin) []int {
 // repeatedly until a commit waits, and then releases that commit.
 func awaitSynchronous(t *testing.T, set settings, a *admin) {
 	t.Helper()
-	conn, err := pgx.Connect(t.Context(), set.withURL(t, func(u *url.URL) { u.RawQuery = "synchronous_commit=on" }).url)
+	synchronous := set.withURL(t, func(u *url.URL) { u.RawQuery = "synchronous_commit=on" })
+	conn, err := pgx.Connect(t.Context(), synchronous.url)
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
 	defer conn.Close(context.Background())
 	pid := int(conn.PgConn().PID())
+
 	ctx, cancel := context.WithCancel(t.Context())
 	var seen atomic.Bool
 	var commits sync.WaitGroup
@@ -294,6 +313,7 @@ func awaitSynchronous(t *testing.T, set settings, a *admin) {
 			}
 		}
 	})
+
 	await.Until(t, "a commit that waits for its standby", func() bool { return slices.Contains(unreplicatedCommits(a), pid) })
 	seen.Store(true)
 	if !get[bool](a, "SELECT pg_cancel_backend($1)", pid) {

@@ -53,6 +53,7 @@ func checkPoolAtLimit(t *testing.T, set settings) {
 			return nil
 		}
 	})
+
 	b := openOn(t, pool, set)
 	q := claimOf("job", time.Now().UnixMilli())
 	q.Lease = 5 * time.Minute
@@ -79,19 +80,23 @@ func checkPoolAtLimit(t *testing.T, set settings) {
 			}
 		})
 	}
+
 	await.Until(t, "an attempt to open the extra connection", func() bool { return connects.Load() > limitedPoolSize })
 	await.Until(t, "the attempt to end", func() bool { return b.pool.extra.Stat().ConstructingConns() == 0 })
 	if n := b.pool.extra.Stat().TotalConns(); n != 0 {
 		t.Errorf("%d extra connections are open on a server without room; want 0", n)
 	}
+
 	beat, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Lease: q.Lease})
 	if err != nil || !beat.Renewed {
 		t.Errorf("heartbeat: %+v, %v; want it renewed", beat, err)
 	}
+
 	stop()
 	service.Wait()
 	go pool.Close()
 	await.Until(t, "the pool to close while the run is held", func() bool { return pool.Stat().TotalConns() == 0 })
+
 	var finish store.FinishAnswer
 	await.Success(t, "a finish after the pool was closed", func() (err error) { // the server may not have room yet
 		finish, err = b.Finish(t.Context(), store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Outcome: store.OutcomeSuccess})

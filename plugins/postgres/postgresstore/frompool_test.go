@@ -33,6 +33,7 @@ func servicePool(t *testing.T, url string, change func(*pgxpool.Config)) *pgxpoo
 	if change != nil {
 		change(cfg)
 	}
+
 	pool, err := pgxpool.NewWithConfig(context.Background(), cfg)
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -70,11 +71,13 @@ func TestFromPoolLeavesSessionUnchanged(t *testing.T) {
 	service := &admin{t, pool}
 	const session = `SELECT pg_backend_pid() || ' ' || (SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'advisory')
 		|| string_agg(' ' || name || '=' || setting, '' ORDER BY name) FROM pg_settings WHERE source IN ('client', 'session')`
+
 	b := openOn(t, pool, set)
 	mustClaim(t, b.Backend, claimOf("first", time.Now().UnixMilli()), store.VerdictWon)
 	if n := get[int](service, "SELECT count(*) FROM pg_settings WHERE source = 'session'"); n != 0 {
 		t.Errorf("%d session settings remain after the set-up", n)
 	}
+
 	before := get[string](service, session)
 	q := claimOf("job", time.Now().UnixMilli())
 	won := mustClaim(t, b.Backend, q, store.VerdictWon)
@@ -90,10 +93,12 @@ func TestFromPoolLeavesSessionUnchanged(t *testing.T) {
 func TestFromPoolLeavesNoTransactionAfterCancellation(t *testing.T) {
 	set := testSettings(t)
 	pool := servicePool(t, set.url, func(c *pgxpool.Config) { c.ConnConfig.RuntimeParams["application_name"] = set.schema })
-	b, a := openOn(t, pool, set), newAdmin(t, set)
+	b := openOn(t, pool, set)
+	a := newAdmin(t, set)
 	b.claims.explicit.Store(true)
 	q := claimOf("job", time.Now().UnixMilli())
 	won := mustClaim(t, b.Backend, q, store.VerdictWon)
+
 	tx := a.hold("SELECT FROM job FOR UPDATE")
 	defer tx.Rollback(context.Background())
 	const sessions = "SELECT count(*) FROM pg_stat_activity WHERE application_name = $1 AND "
@@ -105,10 +110,12 @@ func TestFromPoolLeavesNoTransactionAfterCancellation(t *testing.T) {
 		result <- err
 	}()
 	await.Until(t, "the heartbeat to wait for the lock", func() bool { return get[int](a, sessions+"wait_event_type = 'Lock'", set.schema) == 1 })
+
 	cancel()
 	if err := <-result; !errors.Is(err, store.ErrUnknown) {
 		t.Errorf("heartbeat: %v; want an unknown outcome", err)
 	}
+
 	tx.Rollback(t.Context())
 	await.Until(t, "the transaction to end", func() bool { return get[int](a, sessions+"xact_start IS NOT NULL", set.schema) == 0 })
 	if got := get[int](&admin{t, pool}, "SELECT 1"); got != 1 {
@@ -144,8 +151,10 @@ func TestFromPoolResumesAfterSilentFailover(t *testing.T) {
 	set := testSettings(t)
 	var target string
 	set.withURL(t, func(u *url.URL) { target = u.Host })
+
 	backendtest.ResumesAfterSilentFailover(t, target, func(addr string) store.Store {
-		pool := servicePool(t, set.withURL(t, func(u *url.URL) { u.Host = addr }).url, func(c *pgxpool.Config) {
+		proxied := set.withURL(t, func(u *url.URL) { u.Host = addr })
+		pool := servicePool(t, proxied.url, func(c *pgxpool.Config) {
 			c.MaxConns = backendtest.IdleConnections
 			c.MinConns = backendtest.IdleConnections
 			c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return true } // as after an idle second
@@ -169,17 +178,23 @@ func TestFromPoolLogsExhaustedPool(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 	defer plugin.Close()
+
 	held, err := pool.Acquire(t.Context())
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
 	defer held.Release()
+
 	const message = "the service's connection pool is exhausted"
-	for calls := 0; calls < 3 || (!strings.Contains(log.String(), message) && calls < 1000); calls++ {
+	for calls := range 1000 {
+		if calls >= 3 && strings.Contains(log.String(), message) {
+			break
+		}
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		plugin.Unfinished(ctx, store.UnfinishedRequest{})
 		cancel()
 	}
+
 	if n := strings.Count(log.String(), message); n != 1 {
 		t.Errorf("the pool was named %d times; want once:\n%s", n, log.String())
 	}
@@ -190,11 +205,13 @@ func TestFromPoolRemovesNamespace(t *testing.T) {
 	pool := servicePool(t, set.url, nil)
 	b := openOn(t, pool, set)
 	mustClaim(t, b.Backend, claimOf("job", time.Now().UnixMilli()), store.VerdictWon)
+
 	cfg, err := storekit.ReadConfig(b.Info().Options, map[string]any{"schema": set.schema, "callTimeout": "1m"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := FromPool(pool)(testEnv(t)).(storekit.Remover).Remove(t.Context(), cfg); err != nil {
+	remover := FromPool(pool)(testEnv(t)).(storekit.Remover)
+	if err := remover.Remove(t.Context(), cfg); err != nil {
 		testerr.Fatal(t, err)
 	}
 	if left := history(t, b.Backend, "job"); len(left) != 0 {
@@ -232,13 +249,17 @@ func TestFromPoolWithSynchronousStandbys(t *testing.T) {
 	set := settings{url: url, schema: defaultSchema}
 	pool := servicePool(t, url, func(c *pgxpool.Config) { c.ConnConfig.OnNotice = RecordNotice })
 	openOn(t, pool, set) // creates the schema while commits need no standby
+
 	a := newAdmin(t, set)
 	a.exec("ALTER SYSTEM SET synchronous_standby_names = 'absent'")
 	a.exec("SELECT pg_reload_conf()")
 	await.Until(t, "the new setting", func() bool { return get[string](a, "SHOW synchronous_standby_names") != "" })
-	if _, err := configureOn(t, servicePool(t, url, nil), nil); !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), "RecordNotice") {
+
+	_, err := configureOn(t, servicePool(t, url, nil), nil)
+	if !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), "RecordNotice") {
 		t.Errorf("without a notice handler: %v; want a refusal that names RecordNotice", err)
 	}
+
 	b := openOn(t, pool, set)
 	// A commit may not wait yet, because the server applies the setting asynchronously.
 	await.Until(t, "a cancelled wait for the standby", func() bool {
@@ -247,6 +268,7 @@ func TestFromPoolWithSynchronousStandbys(t *testing.T) {
 			_, err := b.Claim(t.Context(), claimOf(store.NewClaimID().String(), time.Now().UnixMilli()))
 			result <- err
 		}()
+
 		cancelled := 0
 		await.Until(t, "the claim to return", func() bool {
 			cancelled += get[int](a, "SELECT count(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE '%claim_v%'")

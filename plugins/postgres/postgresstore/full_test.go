@@ -22,10 +22,12 @@ func TestStartWithoutFreeConnection(t *testing.T) {
 	if _, err := pooler.Exec(t.Context(), "sh", "-ec", "echo 'max_client_conn = 5' >>/etc/pgbouncer/pgbouncer.ini; kill -HUP 1"); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	a := newAdmin(t, settings{url: serverURL(c), schema: "public"})
 	a.exec("CREATE ROLE app LOGIN PASSWORD '" + testPassword + "'")
 	a.exec("CREATE DATABASE app OWNER app")
 	app := settings{url: serverURL(c)}.as(t, "app").withURL(t, func(u *url.URL) { u.Path = "/app" }).url
+
 	for _, test := range []struct{ name, url, limit string }{
 		{"role", app, "ALTER ROLE app CONNECTION LIMIT 2"},
 		{"database", app, "ALTER ROLE app CONNECTION LIMIT -1; ALTER DATABASE app CONNECTION LIMIT 2"},
@@ -40,6 +42,7 @@ func TestStartWithoutFreeConnection(t *testing.T) {
 			})
 			release := exhaust(t, test.url)
 			defer release()
+
 			plugin, err := storekit.Open(t.Context(), storekit.Plugin{
 				InProcess: New, Config: map[string]any{"url": test.url}, StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler),
 			})
@@ -50,6 +53,7 @@ func TestStartWithoutFreeConnection(t *testing.T) {
 			if _, err := plugin.Describe(t.Context()); !errors.Is(err, store.ErrUnavailable) {
 				t.Errorf("without a free connection: %v; want ErrUnavailable", err)
 			}
+
 			release()
 			await.Until(t, "the plugin has started", func() bool {
 				_, err := plugin.Describe(t.Context())
@@ -69,10 +73,12 @@ func exhaust(t *testing.T, server string) (release func()) {
 		if conn, err := pgx.Connect(t.Context(), server+"?application_name=filler&sslmode=disable"); err != nil {
 			refusals++
 		} else {
-			conns, refusals = append(conns, conn), 0
+			conns = append(conns, conn)
+			refusals = 0
 		}
 		return refusals == 10
 	})
+
 	return func() {
 		for _, conn := range conns {
 			conn.Close(context.Background())

@@ -11,11 +11,12 @@ import (
 func TestFastPathKeepsGaps(t *testing.T) {
 	set := testSettings(t)
 	a := newAdmin(t, set)
-	var both [2]*Backend
-	for i := range both {
-		set.namespace = []string{"together", "one by one"}[i]
-		both[i] = open(t, set, func(b *Backend) { b.bulkThreshold = 1 + 99*i })
-	}
+
+	set.namespace = "together"
+	together := open(t, set, func(b *Backend) { b.bulkThreshold = 1 })
+	set.namespace = "one by one"
+	oneByOne := open(t, set, func(b *Backend) { b.bulkThreshold = 100 })
+
 	repeat := func(n int, gaps ...time.Duration) (all []time.Duration) {
 		for range n {
 			all = append(all, gaps...)
@@ -32,12 +33,13 @@ func TestFastPathKeepsGaps(t *testing.T) {
 		slot := time.Now().UnixMilli()
 		for i, gap := range gaps {
 			slot += gap.Milliseconds()
-			for _, b := range both {
+			for _, b := range []*Backend{together, oneByOne} {
 				q := claimOf(name, slot)
 				q.MaxEarly = store.MaxBound
 				won := mustClaim(t, b, q, store.VerdictWon)
 				mustFinish(t, b, store.FinishRequest{Job: name, Slot: slot, Token: won.Token, Outcome: store.OutcomeSuccess}, true)
 			}
+
 			kept := get[[]string](a, "SELECT array_agg(gaps::text ORDER BY namespace DESC) FROM job WHERE name = $1", []byte(name))
 			if len(kept) != 2 || kept[0] != kept[1] {
 				t.Fatalf("%s, slot %d: gaps differ between batched and single claims: %q", name, i, kept)

@@ -31,12 +31,15 @@ func checkGrowth(t *testing.T, steps []tableSize) {
 	set := testSettings(t)
 	p := &growthProbe{t: t, b: open(t, set), a: newAdmin(t, set), slot: time.Now().UnixMilli(), runs: 3}
 	p.warmUp()
+
 	for _, size := range steps {
 		p.grow(size)
 		p.check(fmt.Sprintf("%v, cached plans", size))
+
 		p.a.exec("VACUUM job, attempt")
 		p.warmUp()
 		p.check(fmt.Sprintf("%v, old statistics", size))
+
 		p.a.exec("ANALYZE job, attempt")
 		p.warmUp()
 	}
@@ -80,6 +83,7 @@ func (p *growthProbe) warmUp() {
 func (p *growthProbe) check(when string) {
 	// A scan of attempt exceeds these limits, and in the larger steps so does a scan of one history.
 	const maxBuffersPerJob, maxRowsPerJob = 80, 30
+
 	var report string
 	p.callAll(func(name string, jobs int, call func() error) {
 		buffers, rows := p.reads()
@@ -88,9 +92,14 @@ func (p *growthProbe) check(when string) {
 		}
 		buffersAfter, rowsAfter := p.reads()
 		buffers, rows = buffersAfter-buffers, rowsAfter-rows
+
 		report += fmt.Sprintf("; %s %d/%d", name, buffers, rows)
-		if buffers == 0 || buffers > jobs*maxBuffersPerJob || rows > jobs*maxRowsPerJob {
-			p.t.Errorf("%s: %s read %d buffers and %d rows; want 1 to %d, and at most %d", when, name, buffers, rows, jobs*maxBuffersPerJob, jobs*maxRowsPerJob)
+		maxBuffers := jobs * maxBuffersPerJob
+		if buffers == 0 || buffers > maxBuffers {
+			p.t.Errorf("%s: %s read %d buffers; want 1 to %d", when, name, buffers, maxBuffers)
+		}
+		if maxRows := jobs * maxRowsPerJob; rows > maxRows {
+			p.t.Errorf("%s: %s read %d rows; want at most %d", when, name, rows, maxRows)
 		}
 	})
 	p.t.Logf("%s (buffers/rows)%s", when, report)
@@ -104,6 +113,7 @@ func (p *growthProbe) reads() (buffers, rows int) {
 		testerr.Fatal(p.t, err)
 	}
 	p.a.exec(flush)
+
 	n := get[[]int](p.a, `SELECT ARRAY[sum(pg_stat_get_blocks_fetched(oid)), sum(pg_stat_get_tuples_returned(oid)) FILTER (WHERE relname LIKE 'attempt%')]::bigint[]
 		FROM pg_class WHERE relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = current_schema())`)
 	return n[0], n[1]
@@ -116,13 +126,18 @@ func (p *growthProbe) callAll(do func(name string, jobs int, call func() error))
 	for i := range probedJobs {
 		names = append(names, fmt.Sprint("growth/", i))
 	}
+
 	for _, n := range []int{1, probedJobs} { // the general path, and the fast path
 		p.slot++
 		qs := claims(n, p.slot)
 		ends := make([]store.FinishRequest, n)
 		for i := range qs {
-			qs[i].Job, qs[i].HistorySize, qs[i].MaxEarly, qs[i].MaxLate = names[i], p.runs, store.MaxBound, store.MaxBound
+			qs[i].Job = names[i]
+			qs[i].HistorySize = p.runs
+			qs[i].MaxEarly = store.MaxBound
+			qs[i].MaxLate = store.MaxBound
 		}
+
 		do(fmt.Sprint("claim of ", n), n, func() error {
 			for i, r := range p.b.ClaimBatch(ctx, qs) {
 				if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
@@ -132,6 +147,7 @@ func (p *growthProbe) callAll(do func(name string, jobs int, call func() error))
 			}
 			return nil
 		})
+
 		do(fmt.Sprint("finish of ", n), n, func() error {
 			for _, r := range p.b.FinishBatch(ctx, ends) {
 				if r.Err != nil || !r.Answer.Recorded {
@@ -141,6 +157,7 @@ func (p *growthProbe) callAll(do func(name string, jobs int, call func() error))
 			return nil
 		})
 	}
+
 	do("open slots", probedJobs, func() error {
 		_, err := p.b.Jobs(ctx, store.JobsRequest{Jobs: names, Limit: probedJobs, OpenSlot: p.slot})
 		return err

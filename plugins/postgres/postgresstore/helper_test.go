@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
 	"strings"
@@ -41,9 +42,16 @@ func testSettings(t testing.TB) settings {
 // ends.
 func settingsOn(t testing.TB, server string) settings {
 	set := settings{
-		url: server, schema: "t-" + strings.ToLower(rand.Text()[:12]), namespace: defaultNamespace, poolSize: 4, heartbeatPoolSize: 2,
-		connectTimeout: 10 * time.Second, callTimeout: 20 * time.Second, maxConnLifetime: time.Hour,
+		url:               server,
+		schema:            "t-" + strings.ToLower(rand.Text()[:12]),
+		namespace:         defaultNamespace,
+		poolSize:          4,
+		heartbeatPoolSize: 2,
+		connectTimeout:    10 * time.Second,
+		callTimeout:       20 * time.Second,
+		maxConnLifetime:   time.Hour,
 	}
+
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
@@ -82,6 +90,7 @@ func open(t testing.TB, set settings, change ...func(*Backend)) *Backend {
 	if err := b.open(t.Context(), set); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
@@ -145,6 +154,7 @@ func newAdmin(t testing.TB, set settings) *admin {
 	cfg.ConnConfig.RuntimeParams["search_path"] = quoteName(set.schema) + ", public"
 	cfg.ConnConfig.RuntimeParams["application_name"] = "admin"
 	cfg.MaxConns = 4
+
 	pool, err := pgxpool.NewWithConfig(context.Background(), cfg)
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -243,7 +253,22 @@ func checkTables(a *admin) {
 			SELECT count(*) FROM attempt WHERE job NOT IN (SELECT id FROM job)`,
 	} {
 		if n := get[int](a, query); n != 0 {
-			a.t.Errorf("%d %s", n, what)
+			a.t.Errorf("found %d %s, want none", n, what)
+		}
+	}
+}
+
+// expectError checks that err matches class and contains each of the phrases.
+func expectError(t testing.TB, what string, err, class error, phrases ...string) {
+	t.Helper()
+	if !errors.Is(err, class) {
+		t.Errorf("%s: error = %v, want %v", what, err, class)
+		return
+	}
+
+	for _, phrase := range phrases {
+		if !strings.Contains(err.Error(), phrase) {
+			t.Errorf("%s: error = %v, want it to contain %q", what, err, phrase)
 		}
 	}
 }

@@ -33,11 +33,13 @@ func certificateHost(t *testing.T, pair tls.Certificate, presented *atomic.Int32
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
+
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			io.CopyN(io.Discard, conn, 8) // the request for TLS
 			io.WriteString(conn, "S")
-			if tls.Server(conn, &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAnyClientCert}).Handshake() == nil {
+			cfg := &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAnyClientCert}
+			if err := tls.Server(conn, cfg).Handshake(); err == nil {
 				presented.Add(1)
 			}
 			conn.Close()
@@ -53,6 +55,7 @@ func TestSurveyPresentsTheClientCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var first, second atomic.Int32
 	surveyHosts(t.Context(), settings{
 		url:     "postgres://app@" + certificateHost(t, pair, &first) + "," + certificateHost(t, pair, &second) + "/app",
@@ -68,9 +71,11 @@ func TestDeadHostFirst(t *testing.T) {
 	set := testSettings(t)
 	dead := silentHost(t)
 	set.connectTimeout = 3 * time.Second // enough for the live one on a busy machine
-	if err := tryOpen(t, set.withURL(t, func(u *url.URL) { u.Host = dead + "," + u.Host })); err != nil {
+	deadFirst := set.withURL(t, func(u *url.URL) { u.Host = dead + "," + u.Host })
+	if err := tryOpen(t, deadFirst); err != nil {
 		t.Errorf("with a dead host before the live one: %v", err)
 	}
+
 	set.connectTimeout = 100 * time.Millisecond
 	err := tryOpen(t, set.withURL(t, func(u *url.URL) { u.Host = dead + "," + silentHost(t) }))
 	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "no host responded in time") {

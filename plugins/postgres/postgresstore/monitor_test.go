@@ -16,12 +16,14 @@ func checkMonitor(t *testing.T, set settings, owner *Backend) {
 	set.noCreate = true
 	set.monitor = true
 	b := open(t, set)
+
 	if _, err := owner.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{{Key: "job/j", Value: "{}"}}}); err != nil {
 		testerr.Fatal(t, err)
 	}
 	if got, err := b.GetControl(t.Context(), store.GetControlRequest{Keys: []string{"job/j"}}); err != nil || len(got.Records) != 1 {
 		t.Errorf("control records: %+v, %v; want 1", got, err)
 	}
+
 	if _, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil {
 		testerr.Error(t, err)
 	}
@@ -33,17 +35,25 @@ func checkMonitor(t *testing.T, set settings, owner *Backend) {
 func TestMonitorWithReadOnlyRole(t *testing.T) {
 	set := testSettings(t)
 	a := newAdmin(t, set)
-	owner, role := open(t, set), a.role()
+	owner := open(t, set)
+	role := a.role()
 	service := set.as(t, role)
 	monitor := service
 	monitor.noCreate = true
 	monitor.monitor = true
+
 	wantRefusal := func(set settings, text string) {
 		t.Helper()
-		if err := tryOpen(t, set); !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), text) || (set.monitor && strings.Contains(err.Error(), "INSERT")) {
-			t.Errorf("%v; want ErrInvalid with %q, and no INSERT for a monitor", err, text)
+		err := tryOpen(t, set)
+		if !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), text) {
+			t.Errorf("%v; want ErrInvalid with %q", err, text)
+			return
+		}
+		if set.monitor && strings.Contains(err.Error(), "INSERT") {
+			t.Errorf("%v; want no INSERT for a monitor", err)
 		}
 	}
+
 	wantRefusal(monitor, "GRANT SELECT")
 	a.exec("GRANT pg_read_all_data TO " + quoteName(role))
 	wantRefusal(service, "GRANT INSERT")

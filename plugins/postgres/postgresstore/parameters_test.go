@@ -3,10 +3,12 @@ package postgresstore
 import (
 	"errors"
 	"maps"
+	"net"
 	"net/url"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -40,14 +42,19 @@ func TestLibpqParameters(t *testing.T) {
 		if p.value == "" {
 			continue // there are no such files here
 		}
-		for _, text := range []string{"postgres://h/d?" + name + "=" + strings.ReplaceAll(url.QueryEscape(p.value), "+", "%20"), "host=h " + name + "='" + p.value + "'"} {
+
+		urlForm := "postgres://h/d?" + name + "=" + strings.ReplaceAll(url.QueryEscape(p.value), "+", "%20")
+		keywordForm := "host=h " + name + "='" + p.value + "'"
+		for _, text := range []string{urlForm, keywordForm} {
 			cfg, err := (&settings{url: text}).parse()
 			switch {
-			case !p.taken && (!errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), name+",")):
-				t.Errorf("%s: %v; want it refused by its name", text, err)
-			case p.taken && err != nil:
-				t.Errorf("%s: %v", text, err)
-			case p.taken:
+			case !p.taken:
+				if !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), name+",") {
+					t.Errorf("%s: %v; want it refused by its name", text, err)
+				}
+			case err != nil:
+				t.Errorf("%s: %v; want it accepted", text, err)
+			default:
 				for sent := range maps.Keys(cfg.ConnConfig.RuntimeParams) {
 					if !slices.Contains(settingsOfServer, sent) {
 						t.Errorf("%s: %s is sent to the server", text, sent)
@@ -70,6 +77,7 @@ func TestParameterValues(t *testing.T) {
 			t.Errorf("%s: %v; want it refused with %q", text, err, want)
 		}
 	}
+
 	for text, want := range map[string]string{
 		"": "anarchon", "application_name=a": "a", "fallback_application_name=f": "f", "application_name=a fallback_application_name=f": "a",
 	} {
@@ -78,12 +86,17 @@ func TestParameterValues(t *testing.T) {
 			t.Errorf("%q: application_name %q, %v; want %q", text, cfg.ConnConfig.RuntimeParams, err, want)
 		}
 	}
+
 	cfg, err := (&settings{url: "host=h ssl_min_protocol_version=TLSv1.3"}).parse()
 	if err != nil || cfg.ConnConfig.TLSConfig.MinVersion != 0x0304 {
 		t.Errorf("TLS from version %#x, %v; want 1.3", cfg.ConnConfig.TLSConfig.MinVersion, err)
 	}
+
 	keep, err := keepAlive(map[string]string{"keepalives": "1", "keepalives_idle": "60", "keepalives_interval": "10", "keepalives_count": "3"})
-	if err != nil || !keep.Enable || keep.Idle.Seconds() != 60 || keep.Interval.Seconds() != 10 || keep.Count != 3 {
-		t.Errorf("keep-alive %+v, %v", keep, err)
+	if err != nil {
+		t.Fatalf("keepAlive: %v", err)
+	}
+	if want := (net.KeepAliveConfig{Enable: true, Idle: time.Minute, Interval: 10 * time.Second, Count: 3}); keep != want {
+		t.Errorf("keepAlive = %+v, want %+v", keep, want)
 	}
 }

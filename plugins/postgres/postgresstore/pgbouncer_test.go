@@ -26,6 +26,7 @@ func startPooler(t *testing.T, c *containers.Container) *containers.Container {
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	containertest.Need(t, "pgbouncer")
 	pooler, err := containers.Start(t.Context(), containers.Spec{
 		Image: "pgbouncer", Port: 6432, Env: map[string]string{"SERVER_HOST": ip, "POSTGRES_PASSWORD": testPassword},
@@ -38,6 +39,7 @@ func startPooler(t *testing.T, c *containers.Container) *containers.Container {
 			testerr.Error(t, err)
 		}
 	})
+
 	if err := awaitServer(t.Context(), serverURL(pooler)); err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
@@ -69,13 +71,16 @@ func TestPgBouncer(t *testing.T) {
 			if got := setting(b.schema.Load().description, "connection"); got != "through a pooler, no TLS" {
 				t.Errorf("connection: %q", got)
 			}
+
 			exerciseAll(t, b, open(t, direct))
 			backendtest.CompareControlWithModel(t, b)
-			mustPrune(t, b, pruneOf(oldTime+1, addOldJobs(newAdmin(t, direct), 2, 1)...), 0, 0)
+			oldJobs := addOldJobs(newAdmin(t, direct), 2, 1)
+			mustPrune(t, b, pruneOf(oldTime+1, oldJobs...), 0, 0)
 			checkTables(newAdmin(t, direct))
 			oneWinner(t, newAdmin(t, direct), func() *Backend { return open(t, pooled) }, 20)
 		})
 	}
+
 	t.Run("model", func(t *testing.T) {
 		direct, pooled := through(t, "/postgres", "")
 		pooled.schema = direct.schema
@@ -83,6 +88,7 @@ func TestPgBouncer(t *testing.T) {
 			t.Error(err)
 		}
 	})
+
 	t.Run("a statement that could not be prepared", func(t *testing.T) {
 		direct, pooled := through(t, "/postgres", "")
 		pooled.poolSize = 1
@@ -90,21 +96,25 @@ func TestPgBouncer(t *testing.T) {
 		for function, explicit := range map[string]bool{"a": false, "b": true} {
 			b.claims.explicit.Store(explicit)
 			call := func() error {
-				return b.claims.query(t.Context(), "SELECT "+quoteName(direct.schema)+"."+function+"($1::int)", []any{1}, func(pgx.Rows) error { return nil })
+				query := "SELECT " + quoteName(direct.schema) + "." + function + "($1::int)"
+				return b.claims.query(t.Context(), query, []any{1}, func(pgx.Rows) error { return nil })
 			}
 			if err := call(); sqlState(err) != noFunction {
 				t.Errorf("in a transaction %t: %v; want no such function", explicit, err)
 			}
+
 			newAdmin(t, direct).exec("CREATE FUNCTION " + function + "(n int) RETURNS int LANGUAGE sql AS 'SELECT n'")
 			if err := call(); err != nil {
 				t.Errorf("in a transaction %t, after the function was created: %v", explicit, err)
 			}
 		}
 	})
+
 	t.Run("a service's pool as large as the session pool", func(t *testing.T) {
 		direct, _ := through(t, "/postgres", "")
 		checkPoolAtLimit(t, direct.withURL(t, func(u *url.URL) { u.Host = startSessionPooler(t, c).Addr() }))
 	})
+
 	t.Run("concurrent set-up", func(t *testing.T) {
 		_, pooled := through(t, "/postgres", "")
 		var wait sync.WaitGroup
@@ -127,6 +137,7 @@ func TestServersClock(t *testing.T) {
 	if off := late.By - ahead; off.Abs() > margin {
 		t.Errorf("late by %v; want about %v", late.By, ahead)
 	}
+
 	q := claimOf("j", host+rules.MS(ahead))
 	q.MaxEarly = margin
 	q.MaxLate = margin
@@ -134,10 +145,20 @@ func TestServersClock(t *testing.T) {
 	if d := time.Duration(won.Now-host)*time.Millisecond - ahead; d.Abs() > margin || int64(won.Token) < won.Now {
 		t.Errorf("won at %d with token %d; the server's clock shows about %d", won.Now, won.Token, q.Slot)
 	}
-	q.Slot, q.ID, q.MaxEarly = q.Slot+rules.MS(10*time.Minute), store.NewClaimID(), 10*time.Second
+
+	q.Slot += rules.MS(10 * time.Minute)
+	q.ID = store.NewClaimID()
+	q.MaxEarly = 10 * time.Second
 	mustClaim(t, b, q, store.VerdictEarly)
+
 	u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{})
-	if err != nil || len(u.Runs) != 1 || u.Runs[0].Left <= 0 || u.Now < won.Now {
-		t.Errorf("unfinished: %+v, %v", u, err)
+	if err != nil || len(u.Runs) != 1 {
+		t.Fatalf("unfinished: %+v, %v; want one run", u, err)
+	}
+	if left := u.Runs[0].Left; left <= 0 {
+		t.Errorf("Left = %v, want a positive duration", left)
+	}
+	if u.Now < won.Now {
+		t.Errorf("Now = %d, want at least the time of the claim, %d", u.Now, won.Now)
 	}
 }

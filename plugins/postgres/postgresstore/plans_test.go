@@ -23,6 +23,7 @@ func TestPlansWithEmptyStatistics(t *testing.T) {
 			runOfAll(t, b, size, slot+int64(from), 10, func(do func()) { do() })
 		}
 	})
+
 	a.exec("VACUUM ANALYZE job, attempt")
 	read := func() int {
 		return get[int](a, `SELECT sum(idx_tup_read)::int FROM pg_stat_user_indexes
@@ -35,7 +36,8 @@ func TestPlansWithEmptyStatistics(t *testing.T) {
 			for from := 0; from < jobs; from += size {
 				qs := claims(size, slot+jobs)
 				for i := range qs {
-					qs[i].Job, qs[i].MaxEarly = fmt.Sprintf("plans/%d", from+i), store.MaxBound
+					qs[i].Job = fmt.Sprintf("plans/%d", from+i)
+					qs[i].MaxEarly = store.MaxBound
 				}
 				for _, r := range b.ClaimBatch(t.Context(), qs) {
 					if r.Err != nil || r.Answer.Verdict != want {
@@ -45,6 +47,7 @@ func TestPlansWithEmptyStatistics(t *testing.T) {
 			}
 		}
 	})
+
 	// Full scans would read 180,000 entries for the first claims alone.
 	if n := read() - before; n > 10*jobs {
 		t.Errorf("%d claims read %d entries of the indexes of unfinished runs; want at most %d", 2*jobs, n, 10*jobs)
@@ -62,6 +65,7 @@ func withBackend(t *testing.T, set settings, a *admin, use func(*Backend)) {
 		testerr.Fatal(t, err)
 	}
 	use(b)
+
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	if err := b.Close(ctx); err != nil {

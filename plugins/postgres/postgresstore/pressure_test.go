@@ -66,6 +66,7 @@ func (f *fleet) startOn(backend storekit.Factory, config map[string]any) *core.S
 	if err != nil {
 		f.t.Fatal(err)
 	}
+
 	var running sync.WaitGroup
 	running.Go(func() { s.Run(f.t.Context()) })
 	f.t.Cleanup(func() {
@@ -82,6 +83,7 @@ func (f *fleet) add(n int, schedule core.Schedule, handler core.Handler, to ...*
 	for i := range jobs {
 		jobs[i] = core.Job{Name: fmt.Sprint("job/", i), Schedule: schedule, Handler: handler}
 	}
+
 	for _, s := range to {
 		if err := s.Sync("job/", jobs); err != nil {
 			f.t.Fatal(err)
@@ -91,9 +93,11 @@ func (f *fleet) add(n int, schedule core.Schedule, handler core.Handler, to ...*
 
 // connections returns the number of connections of all instances, and of the one that has the most.
 func (f *fleet) connections() (total, largest int) {
-	for _, n := range get[[]int](f.admin, `SELECT coalesce(array_agg(n), '{}') FROM (
-		SELECT count(*) AS n FROM pg_stat_activity WHERE starts_with(application_name, $1) GROUP BY application_name) AS instances`, f.set.schema) {
-		total, largest = total+n, max(largest, n)
+	perInstance := get[[]int](f.admin, `SELECT coalesce(array_agg(n), '{}') FROM (
+		SELECT count(*) AS n FROM pg_stat_activity WHERE starts_with(application_name, $1) GROUP BY application_name) AS instances`, f.set.schema)
+	for _, n := range perInstance {
+		total += n
+		largest = max(largest, n)
 	}
 	return total, largest
 }
@@ -134,7 +138,10 @@ func (f *fleet) fatalf(format string, args ...any) {
 func (f *fleet) wantEachRunOnce(n int) {
 	f.t.Helper()
 	await.Until(f.t, "the runs to be recorded", func() bool {
-		return f.starts.Load() > int64(n) || (f.starts.Load() == int64(n) && f.successes() == n)
+		if f.starts.Load() > int64(n) {
+			return true // a run was repeated
+		}
+		return f.starts.Load() == int64(n) && f.successes() == n
 	})
 	if got := f.starts.Load(); got != int64(n) {
 		f.fatalf("%d starts; want %d", got, n)
@@ -158,6 +165,7 @@ func TestThirtyInstancesLeaveConnectionsToTheService(t *testing.T) {
 	f := newFleet(t, testSettings(t), core.Options{})
 	f.start(instances)
 	f.add(jobs, core.At(time.Now().Add(4*time.Second)), lasting(0), f.schedulers...)
+
 	peak := 0
 	await.Until(t, "the burst to end", func() bool {
 		total, _ := f.connections()
@@ -165,6 +173,7 @@ func TestThirtyInstancesLeaveConnectionsToTheService(t *testing.T) {
 		return f.successes() >= jobs
 	})
 	f.wantEachRunOnce(jobs)
+
 	await.Until(t, "each idle instance to hold at most 2 connections", func() bool {
 		_, largest := f.connections()
 		return largest <= 2
@@ -180,11 +189,13 @@ func TestInstanceWithOneConnectionFinishesItsRuns(t *testing.T) {
 	const jobs = 7
 	f := newFleet(t, testSettings(t), shortLease)
 	open(t, f.set).Close(t.Context()) // creates the schema
+
 	role := quoteName(f.set.schema)
 	f.admin.exec("CREATE ROLE " + role + " LOGIN PASSWORD 'limited' CONNECTION LIMIT 1")
 	t.Cleanup(func() { f.admin.pool.Exec(context.Background(), "DROP OWNED BY "+role+"; DROP ROLE "+role) })
 	f.admin.exec(sqlTemplates{schema: f.set.schema}.grants(f.set.schema))
 	f.set = f.set.withURL(t, func(u *url.URL) { u.User = url.UserPassword(f.set.schema, "limited") })
+
 	f.watchForStalls()
 	f.start(1)
 	f.add(jobs, soon(), lasting(4*time.Second), f.schedulers...)
@@ -201,6 +212,7 @@ func TestInstanceWithOneConnectionFinishesItsRuns(t *testing.T) {
 		f.admin.exec("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = $1", f.set.schema)
 		return f.failures.Load() > 0
 	})
+
 	before := f.successes()
 	f.admin.exec("ALTER ROLE " + role + " CONNECTION LIMIT 1")
 	await.Until(t, "three more slots", func() bool { return f.successes() >= before+3*jobs && f.recoveries.Load() > 0 })
@@ -218,7 +230,9 @@ func TestFromPoolRenewsWhileHandlersExhaustThePool(t *testing.T) {
 	holder := f.startOn(FromPool(pool), config)
 	standby := f.startOn(FromPool(servicePool(t, f.set.url, nil)), config)
 	f.watchForStalls()
-	slot, allStarted := soon(), make(chan struct{})
+
+	slot := soon()
+	allStarted := make(chan struct{})
 	f.add(jobs, slot, func(ctx context.Context, _ core.Run) error {
 		select {
 		case <-allStarted:
@@ -227,6 +241,7 @@ func TestFromPoolRenewsWhileHandlersExhaustThePool(t *testing.T) {
 		_, err := pool.Exec(ctx, "SELECT pg_sleep(1.5)")
 		return err
 	}, holder)
+
 	await.Until(t, "the runs to start", func() bool { return f.starts.Load() >= jobs })
 	close(allStarted)
 	f.add(jobs, slot, lasting(0), standby) // takes over every run whose lease expires
@@ -238,7 +253,9 @@ func TestFromPoolLeavesEveryConnectionToHandlers(t *testing.T) {
 	t.Parallel()
 	const jobs = 3
 	f := newFleet(t, testSettings(t), core.Options{})
-	pool := servicePool(t, f.set.with(t, map[string]string{"application_name": f.set.schema}).url, func(c *pgxpool.Config) { c.MaxConns = jobs + 1 })
+	named := f.set.with(t, map[string]string{"application_name": f.set.schema})
+	pool := servicePool(t, named.url, func(c *pgxpool.Config) { c.MaxConns = jobs + 1 })
+
 	var holding sync.WaitGroup
 	holding.Add(jobs)
 	f.add(jobs, soon(), func(ctx context.Context, _ core.Run) error {
@@ -248,6 +265,7 @@ func TestFromPoolLeavesEveryConnectionToHandlers(t *testing.T) {
 			return pool.Ping(ctx) // on a second connection
 		})
 	}, f.startOn(FromPool(pool), map[string]any{"schema": f.set.schema}))
+
 	f.wantEachRunOnce(jobs)
 	await.Until(t, "the extra connection to be closed", func() bool {
 		total, _ := f.connections()
@@ -263,6 +281,7 @@ func TestFromPoolFinishesBetweenHeartbeats(t *testing.T) {
 	b := openOn(t, pool, set)
 	q := claimOf("job", time.Now().UnixMilli())
 	won := mustClaim(t, b, q, store.VerdictWon)
+
 	ctx, stop := context.WithCancel(t.Context())
 	var heartbeats atomic.Int64
 	var senders sync.WaitGroup
@@ -275,6 +294,7 @@ func TestFromPoolFinishesBetweenHeartbeats(t *testing.T) {
 			}
 		})
 	}
+
 	await.Until(t, "the heartbeats to queue", func() bool { return heartbeats.Load() > 20 })
 	mustFinish(t, b, store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Outcome: store.OutcomeSuccess}, true)
 }
@@ -305,6 +325,7 @@ func TestFreezeCausesFewNewConnections(t *testing.T) {
 	f := newFleet(t, settingsOn(t, serverURL(server)), shortLease)
 	f.start(instances)
 	f.add(jobs, core.Every(2*time.Second), lasting(time.Second), f.schedulers...)
+
 	awaitCompleteSlot := func() {
 		t.Helper()
 		after := time.Now().UnixMilli()
@@ -313,9 +334,11 @@ func TestFreezeCausesFewNewConnections(t *testing.T) {
 				HAVING count(*) = $2 AND bool_and(status = 'success'))`, after, jobs)
 		})
 	}
+
 	const sessions = "SELECT sum(sessions)::int FROM pg_stat_database"
 	awaitCompleteSlot()
 	before := get[int](f.admin, sessions)
+
 	if err := server.Pause(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -323,6 +346,7 @@ func TestFreezeCausesFewNewConnections(t *testing.T) {
 	if err := server.Resume(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	awaitCompleteSlot()
 	opened := get[int](f.admin, sessions) - before
 	t.Logf("%d new connections", opened)
@@ -341,6 +365,7 @@ func TestIdlePollLeavesNoConnection(t *testing.T) {
 		total, _ := f.connections()
 		return total == 0
 	})
+
 	if err := f.schedulers[0].RunNow(t.Context(), "job/0", 0, core.By{Who: "test"}); err != nil {
 		testerr.Fatal(t, err)
 	}

@@ -64,6 +64,7 @@ func TestUnrelatedPrimaries(t *testing.T) {
 	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "system identifier") {
 		t.Errorf("claim while only the unrelated server is up: %v; want a refusal", err)
 	}
+
 	first.SetUnreachable(false)
 	mustClaim(t, b, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
 }
@@ -87,6 +88,7 @@ func TestChoosePrimary(t *testing.T) {
 		unrelated = server("c", "1", "y", 7)
 	)
 	const several, former, foreign = "all accept writes", "is a former primary", "is not a promoted standby"
+
 	for name, test := range map[string]struct {
 		last    serverIdentity
 		hosts   survey
@@ -124,8 +126,15 @@ func TestChoosePrimary(t *testing.T) {
 		slices.Reverse(reversed.writers)
 		for _, hosts := range []survey{test.hosts, reversed} {
 			got, err := choosePrimary(test.last, hosts)
-			if got != test.want || (err == nil) != (test.refusal == "") || (err != nil && !strings.Contains(err.Error(), test.refusal)) {
-				t.Errorf("%s: got %+v, %v; want %+v, %q", name, got, err, test.want, test.refusal)
+			if got != test.want {
+				t.Errorf("%s: primary = %+v, want %+v", name, got, test.want)
+			}
+			if test.refusal == "" {
+				if err != nil {
+					t.Errorf("%s: error = %v, want nil", name, err)
+				}
+			} else if err == nil || !strings.Contains(err.Error(), test.refusal) {
+				t.Errorf("%s: error = %v, want one with %q", name, err, test.refusal)
 			}
 		}
 	}
@@ -139,6 +148,7 @@ func TestOrdinaryRoleReadsTimeline(t *testing.T) {
 	if g, err := guardHosts(t.Context(), set, log); g != nil || err != nil {
 		t.Errorf("with one host: guard %v, error %v; want neither", g, err)
 	}
+
 	set = set.withURL(t, func(u *url.URL) { u.Host += "," + testproxy.Start(t, u.Host, nil).Addr() })
 	g, err := guardHosts(t.Context(), set, log)
 	if err != nil {
@@ -162,8 +172,10 @@ func TestRestrictedCatalog(t *testing.T) {
 			testerr.Error(t, err)
 		}
 	})
+
 	set = set.withURL(t, func(u *url.URL) {
-		u.Path, u.Host = "/"+database, u.Host+","+testproxy.Start(t, u.Host, nil).Addr()
+		u.Path = "/" + database
+		u.Host += "," + testproxy.Start(t, u.Host, nil).Addr()
 	})
 	inside := newAdmin(t, set)
 	inside.exec("REVOKE SELECT ON pg_stat_replication FROM PUBLIC")

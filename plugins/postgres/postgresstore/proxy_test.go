@@ -34,8 +34,10 @@ type proxy struct {
 func newProxy(t testing.TB, set settings) (settings, *proxy) {
 	t.Helper()
 	p := &proxy{struck: make(chan struct{}, 1)}
+	filters := func() (requests, responses testproxy.Filter) { return p.request, p.answer }
+
 	through := set.withURL(t, func(u *url.URL) {
-		u.Host = testproxy.Start(t, u.Host, func() (requests, responses testproxy.Filter) { return p.request, p.answer }).Addr()
+		u.Host = testproxy.Start(t, u.Host, filters).Addr()
 		q := u.Query()
 		q.Set("sslmode", "disable") // the proxy must read the messages
 		u.RawQuery = strings.ReplaceAll(q.Encode(), "+", "%20")

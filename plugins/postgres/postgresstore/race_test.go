@@ -36,6 +36,7 @@ func oneWinner(t *testing.T, a *admin, open func() *Backend, slots int) {
 		instances = append(instances, open())
 	}
 	first := time.Now().UnixMilli()
+
 	t.Run("one by one", func(t *testing.T) {
 		wins := make([][]store.Token, slots)
 		var lock sync.Mutex
@@ -56,9 +57,11 @@ func oneWinner(t *testing.T, a *admin, open func() *Backend, slots int) {
 			})
 		}
 		wait.Wait()
+
 		for i, w := range wins {
 			// A slot may go unclaimed only if a newer one was granted first.
-			if len(w) > 1 || (len(w) == 0 && i == slots-1) {
+			newestIsUnclaimed := len(w) == 0 && i == slots-1
+			if len(w) > 1 || newestIsUnclaimed {
 				t.Errorf("slot %d was won %d times", i, len(w))
 			}
 		}
@@ -66,6 +69,7 @@ func oneWinner(t *testing.T, a *admin, open func() *Backend, slots int) {
 			t.Errorf("tokens %v do not increase with the slots", tokens)
 		}
 	})
+
 	t.Run("in batches", func(t *testing.T) {
 		wins := make([]atomic.Int32, slots)
 		var wait sync.WaitGroup
@@ -76,6 +80,7 @@ func oneWinner(t *testing.T, a *admin, open func() *Backend, slots int) {
 					for _, i := range batch {
 						qs = append(qs, raceClaim(fmt.Sprint("j", i), first))
 					}
+
 					for k, r := range b.ClaimBatch(t.Context(), qs) {
 						if r.Err != nil {
 							t.Error(r.Err)
@@ -88,12 +93,14 @@ func oneWinner(t *testing.T, a *admin, open func() *Backend, slots int) {
 			})
 		}
 		wait.Wait()
+
 		for i := range wins {
 			if n := wins[i].Load(); n != 1 {
 				t.Errorf("job %d was won %d times", i, n)
 			}
 		}
 	})
+
 	checkTables(a)
 }
 
@@ -104,6 +111,7 @@ func TestBatchesDoNotDeadlock(t *testing.T) {
 	a := newAdmin(t, set)
 	const jobs = 12
 	now := time.Now().UnixMilli()
+
 	var known sync.Map // maps a job and round to its grant
 	var wait sync.WaitGroup
 	for worker := range 4 {
@@ -116,6 +124,7 @@ func TestBatchesDoNotDeadlock(t *testing.T) {
 					// Half of the jobs are new in every fourth round.
 					qs = append(qs, raceClaim(fmt.Sprint("j", i, "-", i%2*(round/4)), now+int64(round)))
 				}
+
 				for i, r := range b.ClaimBatch(t.Context(), qs) {
 					switch {
 					case r.Err != nil:
@@ -146,6 +155,7 @@ func renewAndFinish(t *testing.T, b *Backend, known *sync.Map) {
 	})
 	rand.Shuffle(len(beats), func(i, k int) { beats[i], beats[k] = beats[k], beats[i] })
 	rand.Shuffle(len(ends), func(i, k int) { ends[i], ends[k] = ends[k], ends[i] })
+
 	for _, r := range b.HeartbeatBatch(t.Context(), beats) {
 		if r.Err != nil {
 			t.Error(r.Err)
@@ -182,12 +192,14 @@ func TestHeartbeatsDontWaitForClaims(t *testing.T) {
 	}
 	stuck := set.poolSize - 1 // one connection is reserved
 	awaitBlocked(a, stuck)
+
 	if r, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(r.Runs) != 2 {
 		t.Errorf("recall: %+v, %v; want two runs", r, err)
 	}
 	if _, err := b.GetControl(t.Context(), store.GetControlRequest{Keys: []string{"key"}}); err != nil {
 		t.Errorf("control read: %v", err)
 	}
+
 	for range 10 {
 		mustRenew(t, b, store.HeartbeatRequest{Job: "free", Slot: now, Token: won.Token, Lease: time.Minute})
 	}
@@ -195,6 +207,7 @@ func TestHeartbeatsDontWaitForClaims(t *testing.T) {
 	if n := len(blocked(a)); n != stuck {
 		t.Errorf("%d claims are still stuck; want %d", n, stuck)
 	}
+
 	if err := tx.Rollback(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -217,7 +230,8 @@ func TestHeartbeatsDontWaitForFinishes(t *testing.T) {
 	defer tx.Rollback(context.Background())
 	for range set.heartbeatPoolSize {
 		wait.Go(func() {
-			if _, err := b.Finish(t.Context(), store.FinishRequest{Job: "stuck", Slot: now, Token: stuck.Token, Outcome: store.OutcomeSuccess}); err != nil {
+			end := store.FinishRequest{Job: "stuck", Slot: now, Token: stuck.Token, Outcome: store.OutcomeSuccess}
+			if _, err := b.Finish(t.Context(), end); err != nil {
 				t.Errorf("stuck finish: %v", err)
 			}
 		})

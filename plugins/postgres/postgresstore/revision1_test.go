@@ -57,7 +57,12 @@ func createRevision1(t testing.TB, set settings) *admin {
 func openFirst(t testing.TB, set settings, change ...func(*Backend)) *Backend {
 	t.Helper()
 	b := open(t, set, change...)
-	b.schema.Store(&schema{sql: sqlTemplates{set.schema, b.now}.statements(1), outdatedReason: "create=false prevents the upgrade", revision: 1, inspectedAt: time.Now().Add(24 * time.Hour)})
+	b.schema.Store(&schema{
+		sql:            sqlTemplates{set.schema, b.now}.statements(1),
+		outdatedReason: "create=false prevents the upgrade",
+		revision:       1,
+		inspectedAt:    time.Now().Add(24 * time.Hour),
+	})
 	return b
 }
 
@@ -89,20 +94,28 @@ func TestFirstReleasePrivileges(t *testing.T) {
 	role := a.role()
 	a.exec(fmt.Sprintf(firstGrants, quoteName(set.schema), quoteName(role)), pgx.QueryExecModeSimpleProtocol)
 	defer a.exec("ALTER DEFAULT PRIVILEGES GRANT EXECUTE ON FUNCTIONS TO PUBLIC")
+
 	mine := set.as(t, role)
 	b, old := open(t, mine), openFirst(t, mine)
 	if w := behindWarning(b); !strings.Contains(w, "is not the owner") {
 		t.Errorf("the warning is %q; want it to name the role and the command", w)
 	}
 	exerciseAll(t, b, old)
+
 	jobs, err := b.Jobs(t.Context(), store.JobsRequest{Limit: 10})
-	if err != nil || len(jobs.Jobs) != 1 || jobs.Jobs[0].Last.Status != store.StatusFailed || jobs.Jobs[0].Unfinished {
-		t.Errorf("jobs: %+v, %v; want the one that ran", jobs, err)
+	if err != nil || len(jobs.Jobs) != 1 {
+		t.Fatalf("jobs: %+v, %v; want the one that ran", jobs, err)
 	}
+	if got := jobs.Jobs[0].Last.Status; got != store.StatusFailed {
+		t.Errorf("Last.Status = %v, want failed", got)
+	}
+	if jobs.Jobs[0].Unfinished {
+		t.Error("Unfinished = true, want false")
+	}
+
 	pause := store.PauseRequest{Job: "j", Until: store.Forever, By: "me"}
-	if _, err := b.Pause(t.Context(), pause); !errors.Is(err, store.ErrUnsupported) || !strings.Contains(err.Error(), "anarchon store setup postgres") {
-		t.Errorf("pause: %v; want it not supported, and the command", err)
-	}
+	_, err = b.Pause(t.Context(), pause)
+	expectError(t, "pause", err, store.ErrUnsupported, "anarchon store setup postgres")
 
 	script, err := SetupSQL(set.schema, "")
 	if err != nil {
@@ -115,12 +128,14 @@ func TestFirstReleasePrivileges(t *testing.T) {
 	if w := behindWarning(b); w != "" {
 		t.Errorf("the warning is still logged after the setup: %s", w)
 	}
+
 	now := time.Now().UnixMilli()
 	for name, b := range map[string]*Backend{"today's": b, "the first release's": old} {
 		if a := mustClaim(t, b, claimOf("j", now), store.VerdictOverlap); a.Holder != "paused by me" {
 			t.Errorf("%s instance got %+v; want the pause", name, a)
 		}
 	}
+
 	a.exec("TRUNCATE job, attempt")
 	exerciseAll(t, b, old)
 	a.exec("TRUNCATE job, attempt")
@@ -134,6 +149,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 	for range 3 {
 		set := testSettings(t)
 		a := createRevision1(t, set)
+
 		ctx, stop := context.WithCancel(t.Context())
 		var load, starts sync.WaitGroup
 		for worker := range 4 {
@@ -152,6 +168,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 				}
 			})
 		}
+
 		for range 10 {
 			starts.Go(func() {
 				if w := behindWarning(open(t, set)); w != "" {
@@ -162,8 +179,10 @@ func TestUpgradeUnderLoad(t *testing.T) {
 		starts.Wait()
 		stop()
 		load.Wait()
-		if got := get[string](a, "SELECT string_agg(key || ' ' || value, ', ' ORDER BY key) FROM meta"); got != fmt.Sprint("format 1, revision ", len(revisions)) {
-			t.Errorf("meta holds %q", got)
+
+		got := get[string](a, "SELECT string_agg(key || ' ' || value, ', ' ORDER BY key) FROM meta")
+		if want := fmt.Sprint("format 1, revision ", len(revisions)); got != want {
+			t.Errorf("meta holds %q, want %q", got, want)
 		}
 		checkTables(a)
 	}
@@ -182,11 +201,13 @@ func TestUpgradeYieldsToLongReader(t *testing.T) {
 	if _, err := dump.Exec(t.Context(), "LOCK TABLE job, attempt IN ACCESS SHARE MODE"); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	b := open(t, set)
 	if w := behindWarning(b); !strings.Contains(w, "lock") {
 		t.Errorf("the warning is %q; want it to mention the lock", w)
 	}
 	exerciseAll(t, b, b)
+
 	if err := dump.Rollback(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -201,6 +222,7 @@ func TestRestoredOverLaterFunctions(t *testing.T) {
 	set := testSettings(t)
 	running := open(t, set)
 	a := newAdmin(t, set)
+
 	a.exec("DROP TABLE meta, job, attempt; DROP FUNCTION "+strings.Join(requiredFunctions(1), ", "), pgx.QueryExecModeSimpleProtocol)
 	a.exec(firstSchema(t, sqlTemplates{set.schema, storeNow}), pgx.QueryExecModeSimpleProtocol)
 	runOfAll(t, running, 2*minBulkItems, time.Now().UnixMilli(), 3, func(do func()) { do() })
@@ -213,14 +235,15 @@ func TestRestoredOverLaterFunctions(t *testing.T) {
 // revision, and upgrade it if their role may.
 func TestRestoredBackup(t *testing.T) {
 	set := testSettings(t)
-	b := open(t, set)
+	owner := open(t, set)
 	a := newAdmin(t, set)
 	role := a.role()
 	grant := func() {
 		a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
 	}
 	grant()
-	owner, unprivileged := b, open(t, set.as(t, role))
+	unprivileged := open(t, set.as(t, role))
+
 	for _, test := range []struct {
 		name   string
 		b      *Backend
@@ -228,6 +251,7 @@ func TestRestoredBackup(t *testing.T) {
 	}{{"whose role may not", unprivileged, true}, {"whose role may", owner, false}} {
 		a.exec("TRUNCATE job, attempt")
 		exerciseAll(t, test.b, test.b)
+
 		a.exec("DROP SCHEMA "+quoteName(set.schema)+" CASCADE", pgx.QueryExecModeSimpleProtocol)
 		createRevision1(t, set)
 		grant()

@@ -17,7 +17,8 @@ func createRevision2(t testing.TB, set settings) *admin {
 	t.Helper()
 	a := createRevision1(t, set)
 	text := sqlTemplates{set.schema, storeNow}
-	a.exec("DO $setup$ BEGIN "+earlierSQL(t, text, "testdata/second/", "sql/2/", "tables", "trim", "claim", "finish", "unfinished", "pause")+" END $setup$", pgx.QueryExecModeSimpleProtocol)
+	upgrade := earlierSQL(t, text, "testdata/second/", "sql/2/", "tables", "trim", "claim", "finish", "unfinished", "pause")
+	a.exec("DO $setup$ BEGIN "+upgrade+" END $setup$", pgx.QueryExecModeSimpleProtocol)
 	a.exec("UPDATE meta SET value = '2' WHERE key = 'revision'")
 	return a
 }
@@ -30,6 +31,7 @@ func TestTwoGaps(t *testing.T) {
 	a := createRevision2(t, set)
 	role := a.role()
 	a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
+
 	b := open(t, set.as(t, role))
 	if w := behindWarning(b); !strings.Contains(w, "two gaps") || !strings.Contains(w, "is not the owner") {
 		t.Errorf("the warning is %q; want it to name the missing feature and the role", w)
@@ -52,9 +54,11 @@ func TestTwoGaps(t *testing.T) {
 			t.Errorf("the newest slot: %+v, %v; want %d", jobs.Jobs, err, want)
 		}
 	}
+
 	run(b, now-10)
 	// The clock was eight hours ahead and has been corrected.
-	a.exec("UPDATE job SET newest = $1, last_token = $1, gap_from = $2, gap_to = $3, gap2_from = $3, gap2_to = $1 WHERE name = 'j'", then, now-hour, now-10)
+	a.exec("UPDATE job SET newest = $1, last_token = $1, gap_from = $2, gap_to = $3, gap2_from = $3, gap2_to = $1 WHERE name = 'j'",
+		then, now-hour, now-10)
 	newest(b, now-10)
 	run(b, now-9)
 
@@ -68,6 +72,7 @@ func TestTwoGaps(t *testing.T) {
 		mustClaim(t, b, claimOf("j", now-8), store.VerdictSuperseded)
 		mustClaim(t, b, claimOf("j", then), store.VerdictFinished)
 	}
+
 	if got := get[string](a, "SELECT string_agg(value, ',' ORDER BY key) FROM meta"); got != fmt.Sprintf("1,%d", len(revisions)) {
 		t.Errorf("format and revision: %s", got)
 	}
@@ -88,12 +93,14 @@ func TestRevisionsWithoutBatches(t *testing.T) {
 			a.exec(fmt.Sprintf("DROP FUNCTION %s; UPDATE meta SET value = '%d' WHERE key = 'revision'", missing, revision), pgx.QueryExecModeSimpleProtocol)
 			role := a.role()
 			a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
+
 			b := open(t, set.as(t, role))
 			if w := behindWarning(b); !strings.Contains(w, "one by one") || strings.Contains(w, "gaps") {
 				t.Errorf("the warning is %q", w)
 			}
 			now := time.Now().UnixMilli()
 			runOfAll(t, b, 2*minBulkItems, now, 3, func(do func()) { do() })
+
 			owner := open(t, set)
 			if w := behindWarning(owner); w != "" {
 				t.Errorf("the owner did not upgrade the schema: %s", w)

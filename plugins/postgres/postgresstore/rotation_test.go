@@ -23,6 +23,7 @@ func TestRotatedPassword(t *testing.T) {
 	onlyWithPasswords(t, set)
 	a := newAdmin(t, set)
 	open(t, set) // creates the schema
+
 	for option, write := range map[string]func(role, password string) string{
 		"password": func(_, password string) string { return password },
 		"url": func(role, password string) string {
@@ -33,7 +34,9 @@ func TestRotatedPassword(t *testing.T) {
 			role := a.role()
 			a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
 			file := backendtest.NewSecret(t, write(role, testPassword))
-			options := map[string]any{"url": set.as(t, role).withURL(t, func(u *url.URL) { u.User = url.User(role) }).url, "schema": set.schema, "maxConnLifetime": "1s"}
+
+			withoutPassword := set.as(t, role).withURL(t, func(u *url.URL) { u.User = url.User(role) })
+			options := map[string]any{"url": withoutPassword.url, "schema": set.schema, "maxConnLifetime": "1s"}
 			options[option] = file.Option()
 			cfg, err := storekit.ReadConfig(Info().Options, options)
 			if err != nil {
@@ -56,6 +59,7 @@ func TestRotatedPassword(t *testing.T) {
 							return
 						default:
 						}
+
 						won := await.Answer(t, b.Claim, raceClaim(job, slot))
 						if won.Verdict != store.VerdictWon {
 							t.Errorf("slot %d: %+v", slot, won)
@@ -67,6 +71,7 @@ func TestRotatedPassword(t *testing.T) {
 					}
 				})
 			}
+
 			for i := range 3 {
 				password := fmt.Sprint("rotated-", i)
 				a.exec(fmt.Sprintf("ALTER ROLE %s PASSWORD '%s'", quoteName(role), password))
@@ -77,6 +82,7 @@ func TestRotatedPassword(t *testing.T) {
 					t.Errorf("after rotation %d: %v", i, err)
 				}
 			}
+
 			close(stop)
 			jobs.Wait()
 		})
@@ -90,14 +96,17 @@ func TestRotatedUser(t *testing.T) {
 	onlyWithPasswords(t, set)
 	a := newAdmin(t, set)
 	open(t, set) // creates the schema
+
 	old, next := set.schema+"-old", a.role()
 	a.exec(fmt.Sprintf("CREATE ROLE %s LOGIN PASSWORD '%s'", quoteName(old), testPassword))
 	urlOf := func(role string) string {
 		a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
 		return set.as(t, role).with(t, map[string]string{"default_query_exec_mode": "exec"}).url // as behind a pooler
 	}
+
 	file := backendtest.NewSecret(t, urlOf(old))
-	backendtest.NoSlotIsLost(t, backendtest.OpenPlugin(t, "postgres", map[string]any{"url": file.Option(), "schema": set.schema}), func() {
+	plugin := backendtest.OpenPlugin(t, "postgres", map[string]any{"url": file.Option(), "schema": set.schema})
+	backendtest.NoSlotIsLost(t, plugin, func() {
 		file.Change(urlOf(next))
 		a.exec("DROP OWNED BY " + quoteName(old) + "; DROP ROLE " + quoteName(old))
 	})

@@ -1,7 +1,6 @@
 package postgresstore
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -30,6 +29,7 @@ func TestRowSecurity(t *testing.T) {
 		return fmt.Sprintf(`CREATE POLICY p ON meta FOR SELECT USING (true); CREATE POLICY p ON job USING (namespace = '%s');
 			CREATE POLICY p ON attempt USING (job IN (SELECT id FROM job)); CREATE POLICY p ON control_record USING (namespace = '%[1]s')`, name)
 	}
+
 	for name, test := range map[string]struct{ sql, want string }{
 		"owner":                  {own, ""},
 		"BYPASSRLS":              {"ALTER ROLE $ROLE BYPASSRLS", ""},
@@ -54,6 +54,7 @@ func TestRowSecurity(t *testing.T) {
 			if _, err := open(t, set).PutControl(t.Context(), pause); err != nil {
 				testerr.Fatal(t, err)
 			}
+
 			a.exec(sqlTemplates{set.schema, storeNow}.grants(role))
 			set = set.as(t, role)
 			running := open(t, set)
@@ -67,16 +68,11 @@ func TestRowSecurity(t *testing.T) {
 			a.exec(enable + strings.ReplaceAll(test.sql, "$ROLE", quoteName(role)))
 
 			if test.want != "" {
-				want := func(err, class error) {
-					t.Helper()
-					if !errors.Is(err, class) || !strings.Contains(err.Error(), "row-level security") || !strings.Contains(err.Error(), test.want) {
-						t.Errorf("got %v; want %v and %q", err, class, test.want)
-					}
-				}
-				want(tryOpen(t, set), store.ErrInvalid)
-				want(readPause(), store.ErrNotApplied)
+				expectError(t, "opening", tryOpen(t, set), store.ErrInvalid, "row-level security", test.want)
+				expectError(t, "reading the pause", readPause(), store.ErrNotApplied, "row-level security", test.want)
 				a.exec(onAllTables("DROP POLICY IF EXISTS p ON $TABLE; DROP POLICY IF EXISTS r ON $TABLE") + permit)
 			}
+
 			fresh := open(t, set)
 			if err := readPause(); err != nil {
 				testerr.Error(t, err)
@@ -98,11 +94,11 @@ func TestPolicyIsDropped(t *testing.T) {
 	a.exec(sqlTemplates{set.schema, storeNow}.grants(role))
 	a.exec(onAllTables("ALTER TABLE $TABLE ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON $TABLE USING (true)"))
 	b := open(t, set.as(t, role))
+
 	a.exec("DROP POLICY p ON job; DROP POLICY p ON control_record")
 	b.schema.Load().inspectedAt = time.Now().Add(-reinspectInterval)
 	for _, name := range []string{"claim", "control"} {
-		if err := backendCalls(t.Context())[name](b); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), rowSecurityRemedy) {
-			t.Errorf("%s: %v; want the remedy for row-level security", name, err)
-		}
+		call := backendCalls(t.Context())[name]
+		expectError(t, name, call(b), store.ErrNotApplied, rowSecurityRemedy)
 	}
 }

@@ -44,6 +44,7 @@ func startServer(ctx context.Context, image string, env map[string]string, args 
 	for k, v := range env {
 		all[k] = v
 	}
+
 	c, err := containers.Start(ctx, containers.Spec{
 		Image: image, Env: all, Port: 5432, Command: append([]string{"postgres"}, args...),
 		Ready: "database system is ready to accept",
@@ -62,6 +63,7 @@ func privateServer(t testing.TB, image string, args ...string) *containers.Conta
 	if err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
+
 	t.Cleanup(func() {
 		if err := c.Remove(); err != nil {
 			testerr.Error(t, err)
@@ -79,6 +81,7 @@ func serverURL(c *containers.Container) string {
 func awaitServer(ctx context.Context, server string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
+
 	var last error
 	for ctx.Err() == nil {
 		conn, err := pgx.Connect(ctx, server)

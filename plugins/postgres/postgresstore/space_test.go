@@ -14,6 +14,7 @@ func TestHeartbeatsStayInTheirPage(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
 	a := newAdmin(t, set)
+
 	const jobs, rounds = 300, 30
 	now := time.Now().UnixMilli()
 	var beats []store.HeartbeatRequest
@@ -23,21 +24,28 @@ func TestHeartbeatsStayInTheirPage(t *testing.T) {
 		}
 		beats = append(beats, store.HeartbeatRequest{Job: fmt.Sprint("j", i), Slot: now, Token: r.Answer.Token, Lease: time.Minute})
 	}
+
 	size := func() int { return get[int](a, "SELECT pg_relation_size('attempt')") }
 	before := size()
 	for round := range rounds {
 		for i := range beats {
 			beats[i].Lease += time.Second
 		}
+
 		// Alternate between one large batch and several small ones, as an instance does.
-		for chunk := range slices.Chunk(beats, []int{jobs, 25}[round%2]) {
+		batchSize := jobs
+		if round%2 == 1 {
+			batchSize = 25
+		}
+		for chunk := range slices.Chunk(beats, batchSize) {
 			for _, r := range b.HeartbeatBatch(t.Context(), chunk) {
 				if r.Err != nil || !r.Answer.Renewed {
-					t.Fatalf("%+v, %v", r.Answer, r.Err)
+					t.Fatalf("heartbeat = %+v, %v; want renewed", r.Answer, r.Err)
 				}
 			}
 		}
 	}
+
 	flushStats(t, a, b)
 	updates := get[int](a, "SELECT n_tup_upd FROM pg_stat_user_tables WHERE relid = 'attempt'::regclass")
 	hot := get[int](a, "SELECT n_tup_hot_upd FROM pg_stat_user_tables WHERE relid = 'attempt'::regclass")
@@ -59,6 +67,7 @@ func TestRetention(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
 	a := newAdmin(t, set)
+
 	const jobs, history, rounds = 50, 3, 20
 	slot := time.Now().UnixMilli()
 	run := func() {
@@ -66,30 +75,37 @@ func TestRetention(t *testing.T) {
 			slot++
 			qs := claims(jobs, slot)
 			for i := range qs {
-				qs[i].Overlap, qs[i].HistorySize, qs[i].MaxEarly = store.OverlapAllow, history, store.MaxBound
+				qs[i].Overlap = store.OverlapAllow
+				qs[i].HistorySize = history
+				qs[i].MaxEarly = store.MaxBound
 			}
+
 			var ends []store.FinishRequest
 			for i, r := range b.ClaimBatch(t.Context(), qs) {
 				if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
-					t.Fatalf("%+v, %v", r.Answer, r.Err)
+					t.Fatalf("claim = %+v, %v; want won", r.Answer, r.Err)
 				}
 				ends = append(ends, store.FinishRequest{Job: qs[i].Job, Slot: slot, Token: r.Answer.Token, Outcome: store.OutcomeSuccess})
 			}
+
 			for _, r := range b.FinishBatch(t.Context(), ends) {
 				if r.Err != nil || !r.Answer.Recorded {
-					t.Fatalf("%+v, %v", r.Answer, r.Err)
+					t.Fatalf("finish = %+v, %v; want recorded", r.Answer, r.Err)
 				}
 			}
 		}
+
 		a.exec("VACUUM ANALYZE job")
 		a.exec("VACUUM ANALYZE attempt")
 	}
+
 	run()
 	run()
 	size := func() int {
 		return get[int](a, "SELECT pg_total_relation_size('attempt') + pg_total_relation_size('job')")
 	}
 	before := size()
+
 	for range 3 {
 		run()
 	}
@@ -112,11 +128,13 @@ func TestTrimIsBounded(t *testing.T) {
 	q.HistorySize = store.MaxHistory
 	won := mustClaim(t, b, q, store.VerdictWon)
 	mustFinish(t, b, store.FinishRequest{Job: "j", Slot: slot, Token: won.Token, Outcome: store.OutcomeSuccess}, true)
+
 	const more = 2500
 	a.exec(`INSERT INTO attempt SELECT job, slot - g, token - g, lease, lease_end, started_at, ended_at, attempt, max_attempts,
 		counted, unfinished, handed_over, reason, overlap, status, claim, instance, error FROM attempt, generate_series(1, $1::int) g`, more)
 	a.exec("UPDATE job SET ended = ended + $1, oldest = oldest - $1, gaps = '{}'", more)
 	checkTables(a)
+
 	for _, want := range []int{more + 1 - 1000, more + 1 - 2000, 2, 2} {
 		q := claimOf("j", slot) // refused, but still trims
 		q.HistorySize = 2
@@ -136,23 +154,28 @@ func TestNoTableIsScanned(t *testing.T) {
 	for _, table := range []string{"job", "attempt"} {
 		a.exec("ALTER TABLE " + table + " SET (autovacuum_enabled = off)")
 	}
+
 	exerciseAll(t, b, b) // plans are made for tables that are almost empty
 	for range 8 {        // and cached
 		exerciseTwoRuns(t, b)
 	}
+
 	// Add many jobs that the measured calls do not use.
 	a.exec(`INSERT INTO job (namespace, name, newest, last_token, history, ended, oldest)
 		SELECT 'default', convert_to('job ' || g, 'UTF8'), 40, 40, 100, 40, 1 FROM generate_series(1, 1000) g`)
 	a.exec(`INSERT INTO attempt SELECT j.id, s, s, 1000, 1000, 1, 2, 1, 3, 1, false, false, 'scheduled', 'skip', 'success', decode(repeat('00', 16), 'hex'), 'i', ''
 		FROM job j, generate_series(1, 40) s WHERE name LIKE 'job %'::bytea`)
 	flushStats(t, a, b)
+
 	read := func(what string) int {
-		return get[int](a, "SELECT coalesce(sum("+what+"), 0)::int FROM pg_stat_user_tables WHERE schemaname = current_schema() AND relname IN ('job', 'attempt')")
+		return get[int](a, "SELECT coalesce(sum("+what+"), 0)::int FROM pg_stat_user_tables "+
+			"WHERE schemaname = current_schema() AND relname IN ('job', 'attempt')")
 	}
 	index := func() int {
 		return get[int](a, "SELECT coalesce(sum(idx_tup_read), 0)::int FROM pg_stat_user_indexes WHERE schemaname = current_schema()")
 	}
 	scans, entries := read("seq_tup_read"), index()
+
 	const n = 20
 	for range n {
 		exerciseTwoRuns(t, b)
@@ -180,6 +203,7 @@ func exerciseTwoRuns(t *testing.T, b *Backend) {
 				t.Fatalf("%d unfinished runs, %v; want this one", len(u.Runs), err)
 			}
 		}
+
 		mustFinish(t, b, store.FinishRequest{Job: job, Slot: slot, Token: won.Token, Outcome: store.OutcomeSuccess}, true)
 		if h := history(t, b, job); len(h) != int(slot-now)+1 {
 			t.Fatalf("%d attempts", len(h))

@@ -17,6 +17,7 @@ func TestStandbys(t *testing.T) {
 	a := newAdmin(t, set)
 	ordinary := a.role()
 	a.exec("GRANT CREATE ON DATABASE postgres TO " + quoteName(ordinary))
+
 	start := func(what, command string, followers int) {
 		t.Helper()
 		shell := fmt.Sprintf("cd /tmp && setsid setpriv --reuid=postgres --regid=postgres --clear-groups sh -c '%s' >/tmp/%s.log 2>&1 &", command, what)
@@ -27,6 +28,7 @@ func TestStandbys(t *testing.T) {
 			return get[int](a, "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == followers
 		})
 	}
+
 	check := func(name string, set settings, want int) {
 		t.Helper()
 		d := open(t, set).schema.Load().description
@@ -35,6 +37,7 @@ func TestStandbys(t *testing.T) {
 			t.Errorf("%s sees %s standbys, warnings %q; want %d", name, got, d.Warnings, want)
 		}
 	}
+
 	start("backup", "mkdir log; exec pg_receivewal -D log", 1)
 	start("subscriber", "exec pg_recvlogical -d postgres --slot s --create-slot --start -f /dev/null", 2)
 	theirs := settingsOn(t, serverURL(c)).as(t, ordinary)
@@ -50,7 +53,8 @@ func TestStandbys(t *testing.T) {
 
 	// The standby's port is not published, so call the function from inside the container.
 	read := "SELECT " + quoteName(set.schema) + ".get_control_v6('default', '{k}', '', '', 1)"
-	if out, err := c.Exec(t.Context(), "psql", "-U", "postgres", "-p", "5433", "-c", read); !strings.Contains(fmt.Sprint(out, err), "the server is a standby") {
+	out, err := c.Exec(t.Context(), "psql", "-U", "postgres", "-p", "5433", "-c", read)
+	if !strings.Contains(fmt.Sprint(out, err), "the server is a standby") {
 		t.Errorf("reading control records on the standby: %s, %v; want an error", out, err)
 	}
 }

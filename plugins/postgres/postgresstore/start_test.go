@@ -30,16 +30,33 @@ func TestConfigure(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 	defer b.Close(context.Background())
+
 	d, err := b.Describe(t.Context())
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
-	if d.Kind != store.KindLease || !d.Memory.Forever || d.Clock != store.ClockStore || !d.Fenced || !d.History || d.Format != Format {
-		t.Errorf("described as %+v", d)
+	if d.Kind != store.KindLease {
+		t.Errorf("Kind = %v, want %v", d.Kind, store.KindLease)
+	}
+	if !d.Memory.Forever {
+		t.Error("Memory.Forever = false, want true")
+	}
+	if d.Clock != store.ClockStore {
+		t.Errorf("Clock = %v, want %v", d.Clock, store.ClockStore)
+	}
+	if !d.Fenced {
+		t.Error("Fenced = false, want true")
+	}
+	if !d.History {
+		t.Error("History = false, want true")
+	}
+	if d.Format != Format {
+		t.Errorf("Format = %v, want %v", d.Format, Format)
 	}
 	if !strings.HasPrefix(d.Product, "PostgreSQL 1") {
 		t.Errorf("product %q", d.Product)
 	}
+
 	u, err := url.Parse(set.url)
 	if err != nil {
 		t.Fatal(err)
@@ -72,23 +89,26 @@ func TestBadOptions(t *testing.T) {
 		options map[string]any
 		want    string
 	}{
-		"unknown option":         {map[string]any{"poolsize": 3}, `did you mean "poolSize"`},
-		"pool size 0":            {map[string]any{"poolSize": 0}, "poolSize"},
-		"heartbeat pool size 0":  {map[string]any{"heartbeatPoolSize": 0}, "heartbeatPoolSize"},
-		"no duration":            {map[string]any{"callTimeout": "soon"}, "callTimeout"},
-		"no TLS mode":            {map[string]any{"sslMode": "maybe"}, "verify-full"},
-		"no schema":              {map[string]any{"schema": "a b"}, "schema"},
-		"system schema":          {map[string]any{"schema": "pg_mine"}, "schema"},
-		"schema too long":        {map[string]any{"schema": strings.Repeat("s", 64)}, "schema"},
-		"namespace":              {map[string]any{"namespace": ""}, "namespace"},
-		"namespace too long":     {map[string]any{"namespace": strings.Repeat("n", 201)}, "namespace"},
-		"another scheme":         {map[string]any{"url": "mysql://u:" + testPassword + "@h/d"}, "a valid libpq connection string"},
-		"password not encoded":   {map[string]any{"url": "postgres://u:" + testPassword + "@h/d"}, "option password"},
-		"port":                   {map[string]any{"url": "postgres://u:tOp-s3cret@h:port/d"}, "port"},
-		"broken pairs":           {map[string]any{"url": "host=h password='" + testPassword}, "a valid libpq connection string"},
-		"service":                {map[string]any{"url": "service=none-such servicefile=/nowhere"}, "failed to read service"},
-		"root certificate":       {map[string]any{"url": "postgres://h/d", "sslMode": "verify-full", "sslRootCert": "/nowhere/ca.pem"}, "/nowhere/ca.pem"},
-		"client certificate":     {map[string]any{"url": "postgres://h/d", "sslMode": "require", "sslCert": "/nowhere/c.pem", "sslKey": "/nowhere/k.pem"}, "/nowhere/k.pem"},
+		"unknown option":        {map[string]any{"poolsize": 3}, `did you mean "poolSize"`},
+		"pool size 0":           {map[string]any{"poolSize": 0}, "poolSize"},
+		"heartbeat pool size 0": {map[string]any{"heartbeatPoolSize": 0}, "heartbeatPoolSize"},
+		"no duration":           {map[string]any{"callTimeout": "soon"}, "callTimeout"},
+		"no TLS mode":           {map[string]any{"sslMode": "maybe"}, "verify-full"},
+		"no schema":             {map[string]any{"schema": "a b"}, "schema"},
+		"system schema":         {map[string]any{"schema": "pg_mine"}, "schema"},
+		"schema too long":       {map[string]any{"schema": strings.Repeat("s", 64)}, "schema"},
+		"namespace":             {map[string]any{"namespace": ""}, "namespace"},
+		"namespace too long":    {map[string]any{"namespace": strings.Repeat("n", 201)}, "namespace"},
+		"another scheme":        {map[string]any{"url": "mysql://u:" + testPassword + "@h/d"}, "a valid libpq connection string"},
+		"password not encoded":  {map[string]any{"url": "postgres://u:" + testPassword + "@h/d"}, "option password"},
+		"port":                  {map[string]any{"url": "postgres://u:tOp-s3cret@h:port/d"}, "port"},
+		"broken pairs":          {map[string]any{"url": "host=h password='" + testPassword}, "a valid libpq connection string"},
+		"service":               {map[string]any{"url": "service=none-such servicefile=/nowhere"}, "failed to read service"},
+		"root certificate":      {map[string]any{"url": "postgres://h/d", "sslMode": "verify-full", "sslRootCert": "/nowhere/ca.pem"}, "/nowhere/ca.pem"},
+		"client certificate": {
+			map[string]any{"url": "postgres://h/d", "sslMode": "require", "sslCert": "/nowhere/c.pem", "sslKey": "/nowhere/k.pem"},
+			"/nowhere/k.pem",
+		},
 		"session attributes":     {map[string]any{"url": "postgres://h/d?target_session_attrs=fast"}, "target_session_attrs"},
 		"execution mode":         {map[string]any{"url": "postgres://h/d?default_query_exec_mode=fast"}, "default_query_exec_mode"},
 		"secret of another type": {map[string]any{"password": 12345678}, "password"},
@@ -101,8 +121,12 @@ func TestBadOptions(t *testing.T) {
 					t.Errorf("got %v; want ErrInvalid", err)
 				}
 			}
-			if err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "s3cret") || strings.Contains(err.Error(), "12345678") {
-				t.Errorf("got %v; want an error with %q and no secret", err, test.want)
+
+			if err == nil || !strings.Contains(err.Error(), test.want) {
+				t.Fatalf("got %v; want an error with %q", err, test.want)
+			}
+			if strings.Contains(err.Error(), "s3cret") || strings.Contains(err.Error(), "12345678") {
+				t.Errorf("the error contains a secret: %v", err)
 			}
 		})
 	}
@@ -113,30 +137,69 @@ func TestBadServer(t *testing.T) {
 	set := testSettings(t)
 	a := newAdmin(t, set)
 	role := a.role()
+
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // accepts connections but never responds
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer silent.Close()
 	host := func(addr string) func(*url.URL) { return func(u *url.URL) { u.Host = addr } }
+
 	for name, test := range map[string]struct {
 		change func(*url.URL)
 		class  error
 		want   string
 	}{
-		"wrong password": {func(u *url.URL) { u.User = url.UserPassword("postgres", "wrong-s3cret") }, store.ErrNotApplied, "check user and password"},
-		"no such role":   {func(u *url.URL) { u.User = url.UserPassword("nobody", "wrong-s3cret") }, store.ErrNotApplied, "check user and password"},
-		"no such host": {host("no-such..host:5432"), // invalid, so no resolver is queried
-			store.ErrNotApplied, "no such host"},
-		"closed port":   {host(port.RefusingAddr(t)), store.ErrNotApplied, "nothing listens"},
-		"silent server": {host(silent.Addr().String()), store.ErrNotApplied, "no host responded in time"},
-		"silent server, one attempt": {func(u *url.URL) { u.Host, u.RawQuery = silent.Addr().String(), "sslmode=disable" }, store.ErrNotApplied,
-			"no host responded in time"},
-		"no such database": {func(u *url.URL) { u.Path = "/no_such_db" }, store.ErrNotApplied, "create the database"},
-		"no schema, and no privilege to create it": {func(u *url.URL) { u.User = url.UserPassword(role, testPassword) }, store.ErrNotApplied,
-			"GRANT CREATE ON DATABASE postgres TO " + quoteName(role)},
-		"TLS is required but unavailable": {func(u *url.URL) { u.RawQuery = "sslmode=require" }, store.ErrNotApplied, "refused TLS"},
-		"read-only transactions":          {func(u *url.URL) { u.RawQuery = "default_transaction_read_only=on" }, store.ErrInvalid, "default_transaction_read_only"},
+		"wrong password": {
+			change: func(u *url.URL) { u.User = url.UserPassword("postgres", "wrong-s3cret") },
+			class:  store.ErrNotApplied,
+			want:   "check user and password",
+		},
+		"no such role": {
+			change: func(u *url.URL) { u.User = url.UserPassword("nobody", "wrong-s3cret") },
+			class:  store.ErrNotApplied,
+			want:   "check user and password",
+		},
+		"no such host": {
+			change: host("no-such..host:5432"), // invalid, so no resolver is queried
+			class:  store.ErrNotApplied,
+			want:   "no such host",
+		},
+		"closed port": {
+			change: host(port.RefusingAddr(t)),
+			class:  store.ErrNotApplied,
+			want:   "nothing listens",
+		},
+		"silent server": {
+			change: host(silent.Addr().String()),
+			class:  store.ErrNotApplied,
+			want:   "no host responded in time",
+		},
+		"silent server, one attempt": {
+			change: func(u *url.URL) { u.Host, u.RawQuery = silent.Addr().String(), "sslmode=disable" },
+			class:  store.ErrNotApplied,
+			want:   "no host responded in time",
+		},
+		"no such database": {
+			change: func(u *url.URL) { u.Path = "/no_such_db" },
+			class:  store.ErrNotApplied,
+			want:   "create the database",
+		},
+		"no schema, and no privilege to create it": {
+			change: func(u *url.URL) { u.User = url.UserPassword(role, testPassword) },
+			class:  store.ErrNotApplied,
+			want:   "GRANT CREATE ON DATABASE postgres TO " + quoteName(role),
+		},
+		"TLS is required but unavailable": {
+			change: func(u *url.URL) { u.RawQuery = "sslmode=require" },
+			class:  store.ErrNotApplied,
+			want:   "refused TLS",
+		},
+		"read-only transactions": {
+			change: func(u *url.URL) { u.RawQuery = "default_transaction_read_only=on" },
+			class:  store.ErrInvalid,
+			want:   "default_transaction_read_only",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name == "wrong password" || name == "no such role" {
@@ -146,16 +209,20 @@ func TestBadServer(t *testing.T) {
 			if strings.HasPrefix(name, "silent") {
 				options["connectTimeout"] = "1s" // TestConnectTimeoutIsShort checks the default
 			}
+
 			begin := time.Now()
 			err := New(testEnv(t)).Configure(t.Context(), config(t, options))
 			if took := time.Since(begin); took > 5*time.Second {
 				inconclusive.Errorf(t, "took %v", took)
 			}
+
 			if !errors.Is(err, test.class) || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("got %v; want %v and %q", err, test.class, test.want)
 			}
-			if err != nil && (strings.Contains(err.Error(), "s3cret") || strings.Contains(err.Error(), url.QueryEscape(testPassword))) {
-				t.Errorf("the error contains the password: %v", err)
+			for _, secret := range []string{"s3cret", url.QueryEscape(testPassword)} {
+				if err != nil && strings.Contains(err.Error(), secret) {
+					t.Errorf("the error contains the password: %v", err)
+				}
 			}
 		})
 	}
@@ -187,6 +254,7 @@ func TestPasswordOption(t *testing.T) {
 	password, _ := u.User.Password()
 	wrong := set.withURL(t, func(u *url.URL) { u.User = url.UserPassword(u.User.Username(), "wrong") })
 	pairs := fmt.Sprintf("host=%s port=%s user=%s dbname=%s", u.Hostname(), u.Port(), u.User.Username(), strings.TrimPrefix(u.Path, "/"))
+
 	for _, server := range []string{wrong.url, pairs + " password=wrong", pairs} {
 		b := New(testEnv(t))
 		if err := b.Configure(t.Context(), config(t, map[string]any{"url": server, "password": password, "schema": set.schema})); err != nil {
@@ -205,12 +273,18 @@ func TestEnvironmentVariables(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	password, _ := u.User.Password()
 	for name, value := range map[string]string{
-		"PGHOST": u.Hostname(), "PGPORT": u.Port(), "PGUSER": u.User.Username(), "PGPASSWORD": password, "PGDATABASE": strings.TrimPrefix(u.Path, "/"),
+		"PGHOST":     u.Hostname(),
+		"PGPORT":     u.Port(),
+		"PGUSER":     u.User.Username(),
+		"PGPASSWORD": password,
+		"PGDATABASE": strings.TrimPrefix(u.Path, "/"),
 	} {
 		t.Setenv(name, value)
 	}
+
 	set.url = ""
 	if err := tryOpen(t, set); err != nil {
 		t.Error(err)
@@ -221,6 +295,7 @@ func TestEnvironmentVariables(t *testing.T) {
 func TestNoLeak(t *testing.T) {
 	set := testSettings(t)
 	before := goleak.IgnoreCurrent()
+
 	b := newBackend(testEnv(t))
 	if err := b.open(t.Context(), set); err != nil {
 		testerr.Fatal(t, err)
@@ -229,12 +304,15 @@ func TestNoLeak(t *testing.T) {
 	if err := b.Close(t.Context()); err != nil {
 		testerr.Error(t, err)
 	}
-	if err := tryOpen(t, set.withURL(t, func(u *url.URL) { u.Path = "/no_such_db" })); err == nil {
+
+	noDatabase := set.withURL(t, func(u *url.URL) { u.Path = "/no_such_db" })
+	if err := tryOpen(t, noDatabase); err == nil {
 		t.Error("opened a database that does not exist")
 	}
 	if err := New(testEnv(t)).Close(t.Context()); err != nil {
 		t.Errorf("Close of an unconfigured backend: %v", err)
 	}
+
 	goleak.VerifyNone(t, before)
 }
 
@@ -245,6 +323,7 @@ func TestCloseIsBounded(t *testing.T) {
 	if err := b.open(t.Context(), set); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	started := make(chan struct{})
 	end := make(chan struct{})
 	go b.pool.Use(t.Context(), connpool.Bulk, func(context.Context, *connection) error {
@@ -253,11 +332,13 @@ func TestCloseIsBounded(t *testing.T) {
 		return nil
 	})
 	<-started
+
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	if err := b.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v; want the deadline", err)
 	}
+
 	close(end)
 	if err := b.Close(t.Context()); err != nil { // waits for the first Close
 		t.Error(err)

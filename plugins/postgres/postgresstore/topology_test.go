@@ -59,6 +59,7 @@ func startNode(t *testing.T) node {
 			testerr.Error(t, err)
 		}
 	})
+
 	ip, err := c.IP(t.Context())
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -87,6 +88,7 @@ func TestTopologies(t *testing.T) {
 		addresses.Store("b.invalid", testproxy.Start(t, b.Addr(), nil).Addr())
 	}
 	changeAddresses()
+
 	set := settingsOn(t, serverURL(a.Container))
 	set.lookUp = func(_ context.Context, host string) ([]string, error) {
 		address, _ := addresses.Load(host)
@@ -98,9 +100,13 @@ func TestTopologies(t *testing.T) {
 	b.run("stop; follow " + a.ip + "; start")
 	log := &logMatcher{text: "from=a.invalid:5432 to=b.invalid:5432"}
 	running := []*Backend{
-		open(t, set, func(b *Backend) { b.log, b.hostCheckInterval = slog.New(slog.NewTextHandler(log, nil)), time.Second }),
+		open(t, set, func(b *Backend) {
+			b.log = slog.New(slog.NewTextHandler(log, nil))
+			b.hostCheckInterval = time.Second
+		}),
 		open(t, on("b.invalid,a.invalid")), // the standby first, without target_session_attrs
 	}
+
 	// claim claims a slot on new connections, as a backend does after maxConnLifetime.
 	claim := func(b *Backend, job string, slot int64) (store.ClaimAnswer, error) {
 		b.pool.Reset()
@@ -108,6 +114,7 @@ func TestTopologies(t *testing.T) {
 		q.MaxLate = time.Hour
 		return b.Claim(t.Context(), q)
 	}
+
 	// shareServer checks that exactly one of the backends wins a slot.
 	shareServer := func(step string, backends ...*Backend) {
 		t.Helper()
@@ -122,6 +129,7 @@ func TestTopologies(t *testing.T) {
 			}
 		}
 	}
+
 	usable := func(step string) {
 		t.Helper()
 		shareServer(step+", running", running...)
@@ -129,14 +137,20 @@ func TestTopologies(t *testing.T) {
 		defer fresh.Close(t.Context())
 		shareServer(step, append([]*Backend{fresh}, running...)...)
 	}
+
 	runningRefuse := func(step, want string) {
 		t.Helper()
 		for i, b := range running {
-			if _, err := claim(b, step, time.Now().UnixMilli()); !errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), want) {
+			_, err := claim(b, step, time.Now().UnixMilli())
+			if errors.Is(err, store.ErrInvalid) {
+				t.Fatalf("%s: backend %d got %v; want it not to be ErrInvalid", step, i, err)
+			}
+			if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), want) {
 				t.Fatalf("%s: backend %d got %v; want ErrNotApplied and %q", step, i, err, want)
 			}
 		}
 	}
+
 	usable("start")
 
 	b.run("promote")
@@ -150,7 +164,11 @@ func TestTopologies(t *testing.T) {
 	a.run("stop; demote; start")
 	runningRefuse("only standbys", "name the primary")
 	var waiting []*storekit.Client
-	for _, endpoint := range []string{a.Addr() + "," + b.Addr() + "/postgres", b.Addr() + "/postgres", b.Addr() + "/postgres?target_session_attrs=primary"} {
+	for _, endpoint := range []string{
+		a.Addr() + "," + b.Addr() + "/postgres",
+		b.Addr() + "/postgres",
+		b.Addr() + "/postgres?target_session_attrs=primary",
+	} {
 		c, err := storekit.Open(t.Context(), storekit.Plugin{
 			InProcess: New, StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler),
 			Config: map[string]any{"url": "postgres://postgres@" + endpoint, "password": testPassword, "schema": set.schema},
@@ -161,6 +179,7 @@ func TestTopologies(t *testing.T) {
 		defer c.Close()
 		waiting = append(waiting, c)
 	}
+
 	b.run("promote")
 	usable("switchover")
 	if !log.seen.Load() {
@@ -201,11 +220,13 @@ func TestConnectionsFollowPrimary(t *testing.T) {
 		proxy = testproxy.Start(t, u.Host, nil).Addr()
 		u.Host += "," + proxy
 	}))
+
 	before := serverPID(t, b)
 	mustClaim(t, b, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
 	if got := serverPID(t, b); got != before {
 		t.Errorf("the connection to an unchanged primary was replaced by process %d", got)
 	}
+
 	other := serverIdentity{serverProcess: serverProcess{started: "later"}, host: proxy, writable: true}
 	if _, err := b.set.guard.choose(survey{writers: []serverIdentity{other}, complete: true}); err != nil {
 		t.Fatal(err)
@@ -222,7 +243,9 @@ func TestMonitorFollowsPrimary(t *testing.T) {
 	set := testSettings(t).withURL(t, func(u *url.URL) { u.Host += "," + testproxy.Start(t, u.Host, nil).Addr() })
 	earlier := serverIdentity{serverProcess: serverProcess{started: "earlier"}, writable: true}
 	g := &primaryGuard{log: slog.New(slog.DiscardHandler), set: set, current: earlier}
-	defer g.monitor(10 * time.Millisecond)()
+
+	stop := g.monitor(10 * time.Millisecond)
+	defer stop()
 	await.Until(t, "the guard has left the earlier server", func() bool { return g.primary() != earlier })
 }
 
@@ -236,6 +259,7 @@ func TestDroppedSchema(t *testing.T) {
 	grant()
 	reader := set
 	reader.noCreate = true
+
 	for _, test := range []struct {
 		set  settings
 		want string
@@ -245,10 +269,14 @@ func TestDroppedSchema(t *testing.T) {
 			if err := call(b); err != nil { // prepares the statement
 				testerr.Fatal(t, err)
 			}
+
 			a.exec("DROP SCHEMA " + quoteName(set.schema) + " CASCADE")
-			if err := call(b); !errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), test.want) {
-				t.Errorf("%s: %v; want ErrNotApplied and %q", name, err, test.want)
+			err := call(b)
+			expectError(t, name, err, store.ErrNotApplied, test.want)
+			if errors.Is(err, store.ErrInvalid) {
+				t.Errorf("%s: %v; want it not to be ErrInvalid", name, err)
 			}
+
 			if err := tryOpen(t, set); err != nil {
 				testerr.Fatal(t, err)
 			}

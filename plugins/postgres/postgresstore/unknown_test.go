@@ -26,6 +26,7 @@ func TestLostAnswer(t *testing.T) {
 			through.callTimeout = 3 * time.Second
 			b := open(t, through)
 			q := claimOf("j", time.Now().UnixMilli())
+
 			warm := func() {
 				t.Helper()
 				// Prepare the statements first, so that the fault hits the call itself.
@@ -37,6 +38,7 @@ func TestLostAnswer(t *testing.T) {
 				}
 				mustFinish(t, b, store.FinishRequest{Job: "warm", Slot: q.Slot, Token: 1, Outcome: store.OutcomeFailed}, false)
 			}
+
 			lost := func(what string, send func() error, again func() error) {
 				t.Helper()
 				for end := time.Now().Add(time.Minute); ; {
@@ -45,6 +47,7 @@ func TestLostAnswer(t *testing.T) {
 					idle := time.Since(begin)
 					p.inject(f)
 					err := send()
+
 					// The pool pings connections that were idle for a second. After a stall of the
 					// machine the fault may hit that ping, so try again.
 					if !errors.Is(err, store.ErrUnknown) && idle > time.Second/2 && time.Now().Before(end) {
@@ -56,6 +59,7 @@ func TestLostAnswer(t *testing.T) {
 					}
 					break
 				}
+
 				<-p.struck
 				p.inject(none)
 				if err := again(); err != nil {
@@ -64,7 +68,10 @@ func TestLostAnswer(t *testing.T) {
 			}
 
 			var token store.Token
-			claim := func() error { _, err := b.Claim(t.Context(), q); return err }
+			claim := func() error {
+				_, err := b.Claim(t.Context(), q)
+				return err
+			}
 			lost("claim", claim, func() error {
 				token = mustClaim(t, direct, q, store.VerdictWon).Token
 				if again := mustClaim(t, b, q, store.VerdictWon); again.Token != token || again.Attempt != 1 {
@@ -72,6 +79,7 @@ func TestLostAnswer(t *testing.T) {
 				}
 				return nil
 			})
+
 			beat := func() error {
 				a, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "j", Slot: q.Slot, Token: token, Lease: time.Minute})
 				if err == nil && !a.Renewed {
@@ -80,6 +88,7 @@ func TestLostAnswer(t *testing.T) {
 				return err
 			}
 			lost("heartbeat", beat, beat)
+
 			finish := func() error {
 				a, err := b.Finish(t.Context(), store.FinishRequest{Job: "j", Slot: q.Slot, Token: token, Outcome: store.OutcomeSuccess})
 				if err == nil && !a.Recorded {
@@ -88,6 +97,7 @@ func TestLostAnswer(t *testing.T) {
 				return err
 			}
 			lost("finish", finish, finish)
+
 			if h := history(t, direct, "j"); len(h) != 1 || h[0].Status != store.StatusSuccess {
 				t.Errorf("history %+v; want one attempt, a success", h)
 			}
@@ -104,6 +114,7 @@ func TestCancelledCall(t *testing.T) {
 	b := open(t, set)
 	a := newAdmin(t, set)
 	q := claimOf("j", time.Now().UnixMilli())
+
 	over, cancel := context.WithCancel(t.Context())
 	cancel()
 	_, err1 := b.Claim(over, q)
@@ -127,15 +138,18 @@ func TestCancelledCall(t *testing.T) {
 		answers <- err
 	}()
 	awaitBlocked(a, 1)
+
 	short, cancelShort := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancelShort()
 	if _, err := b.Claim(short, q); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("cancelled while waiting for a connection: %v; want ErrNotApplied", err)
 	}
+
 	cancel()
 	if err := <-answers; !errors.Is(err, store.ErrUnknown) {
 		t.Errorf("canceled while waiting for the lock: %v; want ErrUnknown", err)
 	}
+
 	// The statement continues until callTimeout, and does not hold up a finish. The driver then
 	// cancels it on the server, so it cannot take effect later.
 	mustFinish(t, b, store.FinishRequest{Job: "other", Slot: q.Slot, Token: 1, Outcome: store.OutcomeFailed}, false)
@@ -143,6 +157,7 @@ func TestCancelledCall(t *testing.T) {
 	if err := tx.Rollback(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	mustClaim(t, b, q, store.VerdictWon)
 	for _, h := range history(t, b, "stuck") {
 		if h.Slot == stuck.Slot {
@@ -159,6 +174,7 @@ func TestDeadline(t *testing.T) {
 	b := open(t, through)
 	q := claimOf("j", time.Now().UnixMilli())
 	mustClaim(t, b, q, store.VerdictWon)
+
 	p.inject(swallowAndHang)
 	begin := time.Now()
 	_, err := b.Claim(t.Context(), q)
@@ -170,6 +186,7 @@ func TestDeadline(t *testing.T) {
 	} else if took > through.callTimeout+10*time.Second {
 		inconclusive.Errorf(t, "took %v; want about %v", took, through.callTimeout)
 	}
+
 	p.inject(none)
 	mustClaim(t, b, q, store.VerdictWon)
 }

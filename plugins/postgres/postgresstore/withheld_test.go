@@ -33,11 +33,13 @@ func TestWithheldVariablesAreReported(t *testing.T) {
 	if warnings := open(t, set).schema.Load().description.Warnings; strings.Contains(strings.Join(warnings, "\n"), "Plugin.Env") {
 		t.Errorf("with a complete url the warnings are %q", warnings)
 	}
+
 	noDatabase := set.withURL(t, func(u *url.URL) { u.Path = "" })
 	warnings := strings.Join(open(t, noDatabase).schema.Load().description.Warnings, "\n")
 	if !strings.Contains(warnings, "sets PGDATABASE, which") || !strings.Contains(warnings, "Plugin.Env") {
 		t.Errorf("without a database the warnings are %q; want PGDATABASE and Plugin.Env", warnings)
 	}
+
 	err := tryOpen(t, set.withURL(t, func(u *url.URL) { u.User = url.User(u.User.Username()) }))
 	if err == nil || !strings.Contains(err.Error(), "sets PGPASSWORD, which") || !strings.Contains(err.Error(), "Plugin.Env") {
 		t.Errorf("without a password: %v; want PGPASSWORD and Plugin.Env", err)
