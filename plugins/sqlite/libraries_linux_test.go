@@ -20,9 +20,11 @@ func TestTwoLibraries(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds three programs")
 	}
+
 	mattn := buildService(t, "")
 	both := buildService(t, "imports_modernc")
 	forced := buildService(t, "anarchon_modernc")
+
 	for _, c := range []struct {
 		name, program, peer string
 		backend, service    string // the drivers
@@ -66,10 +68,10 @@ func TestTwoLibraries(t *testing.T) {
 				alone := startService(t, c.program, path)
 				alone("start", "{driver "+c.backend+"}")
 				alone("open "+c.service, "ok")
-				for _, step := range [][2]string{{"stop", "ok"}, {"start", "has the file open"}} {
-					alone(step[0], step[1])
+				for _, step := range []struct{ command, want string }{{"stop", "ok"}, {"start", "has the file open"}} {
+					alone(step.command, step.want)
 					if _, err := os.Stat(path + "-wal"); err != nil {
-						t.Fatalf("%s deleted the log that the service uses: %v", step[0], err)
+						t.Fatalf("%s deleted the log that the service uses: %v", step.command, err)
 					}
 				}
 			}
@@ -89,6 +91,7 @@ func TestLinksOneLibrary(t *testing.T) {
 		if err != nil {
 			t.Fatalf("go list: %v\n%s", err, out)
 		}
+
 		mattn := strings.Contains(string(out), "mattn/go-sqlite3")
 		modernc := strings.Contains(string(out), "modernc.org/sqlite")
 		if mattn != c.mattn || modernc == c.mattn {

@@ -13,6 +13,7 @@ func TestRunFromShell(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds two programs")
 	}
+
 	compiler, err := exec.Command("go", "env", "CC").Output()
 	if err != nil {
 		t.Fatalf("go env CC: %v", err)
@@ -21,6 +22,7 @@ func TestRunFromShell(t *testing.T) {
 	if _, err := exec.LookPath(program); err != nil {
 		t.Skipf("needs a C compiler: %v", err)
 	}
+
 	for _, cgo := range []string{"1", "0"} {
 		binary := proc.Program{Package: ".", Env: []string{"CGO_ENABLED=" + cgo}}.Build(t, "anarchon-plugin-sqlite")
 		if out, err := exec.Command(binary, "describe").CombinedOutput(); err != nil || !strings.Contains(string(out), `"busyTimeout"`) {

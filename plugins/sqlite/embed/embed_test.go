@@ -23,6 +23,7 @@ func TestImportEmbedsThePlugin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, path := range []string{"", self} { // the second as in "anarchon runs -plugin ./service"
 		file := filepath.Join(t.TempDir(), "jobs.db")
 		plugin, err := storekit.Open(t.Context(), storekit.Plugin{Path: path, URL: "sqlite:" + file})

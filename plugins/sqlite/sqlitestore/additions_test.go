@@ -18,6 +18,7 @@ func firstRelease(t *testing.T) settings {
 	db := raw(t, set.path)
 	mustExec(t, db, "PRAGMA journal_mode = WAL")
 	mustExec(t, db, sqlText("schema", ""))
+
 	mustExec(t, db, `INSERT INTO anarchon_job (id, namespace, name, newest, last_token, history, ended, fingerprint)
 		VALUES (1, CAST('default' AS BLOB), CAST('ended' AS BLOB), ?1, ?1, 100, 1, CAST('f' AS BLOB)),
 		       (2, CAST('default' AS BLOB), CAST('held' AS BLOB), ?1, ?1, 100, 0, CAST('f' AS BLOB))`, noon)
@@ -37,22 +38,35 @@ func firstRelease(t *testing.T) settings {
 func TestReadFirstRelease(t *testing.T) {
 	set := firstRelease(t)
 	before := contents(t, filepath.Dir(set.path))
+
 	set.noCreate = true
 	b := newBackend(testEnv(t))
 	if err := b.open(t.Context(), set); err != nil {
 		testerr.Fatal(t, err)
 	}
-	last := store.Attempt{Slot: noon, Attempt: 1, Token: noon, Instance: "a", Reason: store.ReasonScheduled, Status: store.StatusSuccess, StartedAt: noon, EndedAt: noon + 5}
+
+	last := store.Attempt{
+		Slot: noon, Attempt: 1, Token: noon, Instance: "a",
+		Reason: store.ReasonScheduled, Status: store.StatusSuccess, StartedAt: noon, EndedAt: noon + 5,
+	}
 	ended := store.JobState{
 		Job: "ended", Granted: true, Newest: noon, Last: last, End: noon + 5,
 		Lease: 30 * time.Second, Overlap: store.OverlapSkip, MaxAttempts: 3, Fingerprint: "f", HistorySize: 100,
 	}
+
 	look := func(b *Backend, ended store.JobState) {
 		t.Helper()
 		all, err := b.Jobs(t.Context(), store.JobsRequest{Limit: 10})
-		if err != nil || len(all.Jobs) != 2 || !reflect.DeepEqual(all.Jobs[0], ended) || !all.Jobs[1].Unfinished {
-			t.Fatalf("all jobs: %+v, %v\nwant %+v, and one unfinished run", all.Jobs, err, ended)
+		if err != nil || len(all.Jobs) != 2 {
+			t.Fatalf("all jobs: %+v, %v; want two", all.Jobs, err)
 		}
+		if !reflect.DeepEqual(all.Jobs[0], ended) {
+			t.Fatalf("the ended job = %+v\nwant %+v", all.Jobs[0], ended)
+		}
+		if !all.Jobs[1].Unfinished {
+			t.Fatal("the held job: Unfinished = false, want true")
+		}
+
 		named, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"ended", "held", "never heard of"}})
 		if err != nil || !reflect.DeepEqual(named.Jobs, all.Jobs) {
 			t.Errorf("by name: %+v, %v", named.Jobs, err)
@@ -61,14 +75,23 @@ func TestReadFirstRelease(t *testing.T) {
 		if err != nil || !reflect.DeepEqual(filtered.Open, []string{"never heard of"}) {
 			t.Errorf("with an open slot: %+v, %v", filtered, err)
 		}
+
 		if h := history(t, b, "ended"); !reflect.DeepEqual(h, []store.Attempt{last}) {
 			t.Errorf("history: %+v", h)
 		}
+
 		u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{})
-		if err != nil || len(u.Runs) != 1 || u.Runs[0].End != noon+30_000 || u.Runs[0].Newest != noon {
-			t.Errorf("unfinished: %+v, %v", u.Runs, err)
+		if err != nil || len(u.Runs) != 1 {
+			t.Fatalf("unfinished: %+v, %v; want one run", u.Runs, err)
+		}
+		if got, want := u.Runs[0].End, int64(noon+30_000); got != want {
+			t.Errorf("the unfinished run's End = %d, want %d", got, want)
+		}
+		if got, want := u.Runs[0].Newest, int64(noon); got != want {
+			t.Errorf("the unfinished run's Newest = %d, want %d", got, want)
 		}
 	}
+
 	look(b, ended)
 	if err := b.Close(context.Background()); err != nil {
 		testerr.Fatal(t, err)
@@ -79,15 +102,17 @@ func TestReadFirstRelease(t *testing.T) {
 
 	looking := open(t, set)
 	look(looking, ended)
+
 	until := time.Now().Add(time.Hour).UnixMilli()
 	pause := func(b *Backend, until int64) store.Pause {
 		t.Helper()
 		a, err := b.Pause(t.Context(), store.PauseRequest{Job: "ended", Until: until, By: "ann"})
 		if err != nil || a.Pause.Until != until {
-			t.Fatal(a, err)
+			t.Fatalf("pause = %+v, %v; want a pause until %d", a, err, until)
 		}
 		return a.Pause
 	}
+
 	set.noCreate = false
 	ended.Pause = pause(open(t, set), until)
 	look(looking, ended)
@@ -101,13 +126,21 @@ func TestWriteToFirstRelease(t *testing.T) {
 	set := firstRelease(t)
 	set.noCreate = true
 	b := open(t, set)
+
 	q := claimOf("ended", time.Now().UnixMilli())
 	q.Schedule = "@hourly UTC"
 	q.ByHand = true
 	mustClaim(t, b, q, store.VerdictWon)
+
 	a, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"ended"}})
-	if err != nil || len(a.Jobs) != 1 || a.Jobs[0].Schedule != q.Schedule || !a.Jobs[0].Last.ByHand {
-		t.Errorf("got %+v, %v", a, err)
+	if err != nil || len(a.Jobs) != 1 {
+		t.Fatalf("jobs: %+v, %v; want one", a, err)
+	}
+	if got := a.Jobs[0].Schedule; got != q.Schedule {
+		t.Errorf("Schedule = %q, want %q", got, q.Schedule)
+	}
+	if !a.Jobs[0].Last.ByHand {
+		t.Error("Last.ByHand = false, want true")
 	}
 }
 
@@ -118,10 +151,14 @@ func TestTwoGaps(t *testing.T) {
 	set := firstRelease(t)
 	db := raw(t, set.path)
 	mustExec(t, db, sqlText("additions", ""))
+
 	// The clock was eight hours ahead and has been corrected.
 	now := time.Now().UnixMilli()
 	then := now + 8*hour
-	mustExec(t, db, "UPDATE anarchon_job SET newest = ?1, last_token = ?1, gap1_from = ?2, gap1_to = ?3, gap2_from = ?3, gap2_to = ?1 WHERE id = 1", then, now-40*hour, now-hour)
+	const setTwoGaps = "UPDATE anarchon_job SET newest = ?1, last_token = ?1, " +
+		"gap1_from = ?2, gap1_to = ?3, gap2_from = ?3, gap2_to = ?1 WHERE id = 1"
+	mustExec(t, db, setTwoGaps, then, now-40*hour, now-hour)
+
 	set.noCreate = true
 	b := open(t, set)
 	newest := func(want int64) {
@@ -132,18 +169,20 @@ func TestTwoGaps(t *testing.T) {
 		}
 	}
 	newest(now - hour)
+
 	run := func(slot int64) {
 		t.Helper()
 		a := mustClaim(t, b, claimOf("ended", slot), store.VerdictWon)
-		if f, err := b.Finish(t.Context(), store.FinishRequest{Job: "ended", Slot: slot, Token: a.Token, Outcome: store.OutcomeSuccess}); err != nil || !f.Recorded {
-			t.Fatal(f, err)
+		end := store.FinishRequest{Job: "ended", Slot: slot, Token: a.Token, Outcome: store.OutcomeSuccess}
+		if f, err := b.Finish(t.Context(), end); err != nil || !f.Recorded {
+			t.Fatalf("finish = %+v, %v; want recorded", f, err)
 		}
 	}
 	run(now) // three gaps
 	newest(now)
 
 	// Simulate the older version granting a newer slot.
-	mustExec(t, db, "UPDATE anarchon_job SET newest = ?1, last_token = ?1, gap1_from = ?2, gap1_to = ?3, gap2_from = ?3, gap2_to = ?1 WHERE id = 1", then+hour, now, then)
+	mustExec(t, db, setTwoGaps, then+hour, now, then)
 	newest(now)
 	run(now + 1)
 	mustClaim(t, b, claimOf("ended", now), store.VerdictFinished)

@@ -38,14 +38,19 @@ func TestBadRow(t *testing.T) {
 	b := open(t, set)
 	now := time.Now().UnixMilli()
 	b.ClaimBatch(t.Context(), claims(3, now))
+
 	db := raw(t, set.path)
 	for _, damage := range []string{
 		"status = 'dreaming'", "overlap = ''", "claim = x'00'", "unfinished = 1, status = 'success'", "lease = 0",
 	} {
 		mustExec(t, db, "UPDATE anarchon_attempt SET "+damage+" WHERE job = 2")
 		for i, r := range b.ClaimBatch(t.Context(), claims(3, now+1)) {
-			if bad := i == 1; bad != errors.Is(r.Err, store.ErrNotApplied) || (bad && !strings.Contains(r.Err.Error(), "is invalid")) {
-				t.Errorf("%s: item %d: %+v, %v", damage, i, r.Answer, r.Err)
+			isDamaged := i == 1
+			switch {
+			case errors.Is(r.Err, store.ErrNotApplied) != isDamaged:
+				t.Errorf("%s: item %d: error = %v; want ErrNotApplied: %v", damage, i, r.Err, isDamaged)
+			case isDamaged && !strings.Contains(r.Err.Error(), "is invalid"):
+				t.Errorf("%s: item %d: error = %v, want it to report an invalid row", damage, i, r.Err)
 			}
 		}
 		mustExec(t, db, "UPDATE anarchon_attempt SET status = 'running', overlap = 'skip', claim = randomblob(16), unfinished = 1, lease = 30000 WHERE job = 2")
@@ -61,15 +66,17 @@ func TestCommitFails(t *testing.T) {
 		// Use reflection, because the commit hooks of the two SQLite drivers return different
 		// integer types.
 		register := reflect.ValueOf(c).MethodByName("RegisterCommitHook")
-		hook := register.Type().In(0)
-		register.Call([]reflect.Value{reflect.MakeFunc(hook, func([]reflect.Value) []reflect.Value {
-			return []reflect.Value{reflect.ValueOf(refuse.Load()).Convert(hook.Out(0))}
-		})})
+		hookType := register.Type().In(0)
+		hook := reflect.MakeFunc(hookType, func([]reflect.Value) []reflect.Value {
+			return []reflect.Value{reflect.ValueOf(refuse.Load()).Convert(hookType.Out(0))}
+		})
+		register.Call([]reflect.Value{hook})
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	qs := claims(3, time.Now().UnixMilli())
 	qs[1].ID = qs[0].ID // this request keeps its own error
 	refuse.Store(1)
@@ -82,6 +89,7 @@ func TestCommitFails(t *testing.T) {
 			t.Errorf("item %d: %+v, %v; want %v", i, r.Answer, r.Err, want)
 		}
 	}
+
 	refuse.Store(0)
 	mustClaim(t, b, qs[0], store.VerdictWon)
 	mustClaim(t, b, qs[0], store.VerdictWon)
@@ -109,6 +117,7 @@ func TestConcurrentBatches(t *testing.T) {
 		})
 	}
 	wait.Wait()
+
 	for i := range wins {
 		if n := wins[i].Load(); n != 1 {
 			t.Errorf("job %d was won %d times", i, n)

@@ -18,10 +18,12 @@ func TestNoCreate(t *testing.T) {
 			t.Errorf("got %v; want a refusal with %q", err, want)
 		}
 	}
+
 	refused("there is no such file")
 	if _, err := os.Stat(set.path); !os.IsNotExist(err) {
 		t.Errorf("the backend created the file: %v", err)
 	}
+
 	if err := os.WriteFile(set.path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -29,6 +31,7 @@ func TestNoCreate(t *testing.T) {
 	if info, err := os.Stat(set.path); err != nil || info.Size() != 0 {
 		t.Errorf("the backend wrote to the file: %v, %v", info, err)
 	}
+
 	set.noCreate = false
 	if err := tryOpen(t, set); err != nil {
 		t.Fatal(err)

@@ -53,6 +53,7 @@ func open(t testing.TB, set settings, change ...func(*Backend)) *Backend {
 	if err := b.open(t.Context(), set); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	t.Cleanup(func() {
 		if err := b.Close(context.Background()); err != nil {
 			t.Errorf("close: %v", err)
@@ -116,7 +117,10 @@ func (c *clock) set(now int64) {
 	c.now = now
 }
 
-func (c *clock) add(d time.Duration) { c.t.Helper(); c.set(c.now + d.Milliseconds()) }
+func (c *clock) add(d time.Duration) {
+	c.t.Helper()
+	c.set(c.now + d.Milliseconds())
+}
 
 func (c *clock) use(b *Backend) { b.now = "(SELECT ms FROM test_clock)" }
 

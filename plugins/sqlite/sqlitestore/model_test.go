@@ -32,6 +32,7 @@ func TestWalkFindsFaults(t *testing.T) {
 func newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 	set := fastSettings(t)
 	clock := newClock(t, set.path, noon)
+
 	openNamespace := func(name string) *Backend {
 		set.namespace = name
 		return open(t, set, clock.use)
@@ -44,6 +45,7 @@ func newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 		b.write = nil // The cleanup must not close it again.
 		ns.Instances[0] = openNamespace(ns.Name)
 	}
+
 	w := modelwalk.New(t, p, modelwalk.Clock{Now: func() int64 { return clock.now }, Set: clock.set}, nil)
 	w.AddNamespace("one", openNamespace("one"))
 	w.AddNamespace("two", openNamespace("two"))

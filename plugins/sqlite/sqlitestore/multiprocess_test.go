@@ -39,11 +39,13 @@ func TestConcurrentSetUp(t *testing.T) {
 		if round%2 == 0 {
 			set = testSettings(t)
 		}
+
 		for _, c := range spawnAll(t, 8, "open", set.path) {
 			if got := c.AwaitSuccess(); len(got) != 1 || got[0] != "open" {
 				t.Errorf("child printed %q", got)
 			}
 		}
+
 		db := raw(t, set.path)
 		if n := query[int](t, db, "SELECT count(*) FROM anarchon_meta"); n != 1 {
 			t.Errorf("%d rows in anarchon_meta; want 1", n)
@@ -69,6 +71,7 @@ func slotsRole(me part, ready func()) error {
 	if err != nil {
 		return err
 	}
+
 	ready()
 	for i := range raceSlots {
 		a, err := b.Claim(context.Background(), raceClaim("j", me.slot+int64(i), me.name))
@@ -88,11 +91,13 @@ func batchRole(me part, ready func()) error {
 	if err != nil {
 		return err
 	}
+
 	ready()
 	results := make(chan error, 2)
 	for range 2 {
 		go func() { results <- claimInBatches(b, me) }()
 	}
+
 	for range 2 {
 		if err := <-results; err != nil {
 			return err
@@ -107,6 +112,7 @@ func claimInBatches(b *Backend, me part) error {
 		for _, i := range batch {
 			qs = append(qs, raceClaim(fmt.Sprint("j", i), me.slot, me.name))
 		}
+
 		for k, r := range b.ClaimBatch(context.Background(), qs) {
 			if r.Err != nil {
 				return r.Err
@@ -133,7 +139,7 @@ func TestOneWinner(t *testing.T) {
 					var i int
 					var token int64
 					if _, err := fmt.Sscan(line, &i, &token); err != nil {
-						t.Fatalf("%q: %v", line, err)
+						t.Fatalf("parsing the child's line %q: %v", line, err)
 					}
 					wins[i]++
 					tokens[i] = token
@@ -142,6 +148,7 @@ func TestOneWinner(t *testing.T) {
 					winners++
 				}
 			}
+
 			for i, n := range wins {
 				if n != 1 {
 					t.Errorf("slot %d was won %d times", i, n)
@@ -150,6 +157,7 @@ func TestOneWinner(t *testing.T) {
 					t.Errorf("tokens %d, %d of slots %d, %d do not rise", tokens[i-1], tokens[i], i-1, i)
 				}
 			}
+
 			t.Logf("%d of 6 processes won something", winners)
 			checkFile(t, raw(t, set.path))
 		})
@@ -163,6 +171,7 @@ func loadRole(me part, ready func()) error {
 	if err != nil {
 		return err
 	}
+
 	ready()
 	ctx := context.Background()
 	for i := int64(0); ; i++ {
@@ -172,6 +181,7 @@ func loadRole(me part, ready func()) error {
 			q.HistorySize = 5
 			qs = append(qs, q)
 		}
+
 		var fs []store.FinishRequest
 		for k, r := range b.ClaimBatch(ctx, qs) {
 			if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
@@ -180,6 +190,7 @@ func loadRole(me part, ready func()) error {
 			fmt.Println(qs[k].Job, qs[k].Slot, r.Answer.Token)
 			fs = append(fs, store.FinishRequest{Job: qs[k].Job, Slot: qs[k].Slot, Token: r.Answer.Token, Outcome: store.OutcomeSuccess})
 		}
+
 		for _, r := range b.FinishBatch(ctx, fs[:rand.N(len(fs)+1)]) {
 			if r.Err != nil || !r.Answer.Recorded {
 				return fmt.Errorf("finish: %+v, %w", r.Answer, r.Err)
@@ -202,17 +213,19 @@ func TestKilled(t *testing.T) {
 			c.Expect("ready")
 			c.Stdin.Close()
 		}
+
 		read := func(c *proc.Process, n int) {
 			for range n {
 				var job string
 				var g grant
 				line := c.Line()
 				if _, err := fmt.Sscan(line, &job, &g.slot, &g.token); err != nil {
-					t.Fatalf("%q: %v", line, err)
+					t.Fatalf("parsing the child's line %q: %v", line, err)
 				}
 				acknowledged[job] = g
 			}
 		}
+
 		read(c, 100+rand.N(100))
 		c.Kill()
 		read(neighbour, 100) // the other process still makes progress
@@ -238,6 +251,7 @@ func checkFile(t testing.TB, db *sql.DB) {
 	if s := query[string](t, db, "PRAGMA integrity_check"); s != "ok" {
 		t.Errorf("integrity check: %s", s)
 	}
+
 	rows := map[string]string{
 		"jobs that miscount their ended runs": `
 			SELECT count(*) FROM anarchon_job j WHERE ended <> (
@@ -257,7 +271,7 @@ func checkFile(t testing.TB, db *sql.DB) {
 	}
 	for what, text := range rows {
 		if n := query[int](t, db, text); n != 0 {
-			t.Errorf("%d %s", n, what)
+			t.Errorf("found %d %s, want none", n, what)
 		}
 	}
 }

@@ -28,16 +28,33 @@ func TestConfigure(t *testing.T) {
 	if _, err := os.Stat(path); err != nil {
 		t.Errorf("the file is not at the configured path: %v", err)
 	}
+
 	d, err := b.Describe(t.Context())
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
-	if d.Kind != store.KindLease || !d.Memory.Forever || d.Clock != store.ClockStore || !d.Fenced || !d.History || d.Format != Format {
-		t.Errorf("described as %+v", d)
+	if d.Kind != store.KindLease {
+		t.Errorf("Kind = %v, want %v", d.Kind, store.KindLease)
+	}
+	if !d.Memory.Forever {
+		t.Error("Memory.Forever = false, want true")
+	}
+	if d.Clock != store.ClockStore {
+		t.Errorf("Clock = %v, want %v", d.Clock, store.ClockStore)
+	}
+	if !d.Fenced {
+		t.Error("Fenced = false, want true")
+	}
+	if !d.History {
+		t.Error("History = false, want true")
+	}
+	if d.Format != Format {
+		t.Errorf("Format = %v, want %v", d.Format, Format)
 	}
 	if !strings.HasPrefix(d.Product, "SQLite 3.") {
 		t.Errorf("product %q", d.Product)
 	}
+
 	for name, want := range map[string]string{
 		"journal_mode": "wal", "synchronous": "FULL", "fullfsync": "1", "locking_mode": "normal",
 		"namespace": "default", "busyTimeout": "5s", "journal_size_limit": "8388608",
@@ -65,9 +82,16 @@ func TestBadPath(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "file")
 	fifo := filepath.Join(dir, "fifo")
-	if err := errors.Join(os.WriteFile(file, nil, 0o600), syscall.Mkfifo(fifo, 0o600), os.Symlink("nowhere/x.db", filepath.Join(dir, "dangling")), os.Symlink("circle", filepath.Join(dir, "circle"))); err != nil {
+	err := errors.Join(
+		os.WriteFile(file, nil, 0o600),
+		syscall.Mkfifo(fifo, 0o600),
+		os.Symlink("nowhere/x.db", filepath.Join(dir, "dangling")),
+		os.Symlink("circle", filepath.Join(dir, "circle")),
+	)
+	if err != nil {
 		t.Fatal(err)
 	}
+
 	tests := map[string]struct{ path, want string }{
 		"directory missing":   {filepath.Join(dir, "missing", "jobs.db"), "does not exist; create it"},
 		"directory is a file": {filepath.Join(file, "jobs.db"), "not a directory"},
@@ -88,6 +112,7 @@ func TestBadPath(t *testing.T) {
 			}
 		})
 	}
+
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 4 {
 		t.Errorf("the directory now holds %v, %v", entries, err)
 	}
@@ -100,17 +125,21 @@ func TestLinks(t *testing.T) {
 	b := open(t, set)
 	now := time.Now().UnixMilli()
 	mustClaim(t, b, claimOf("j", now), store.VerdictWon)
+
 	dir := t.TempDir()
-	if err := errors.Join(os.Symlink(set.path, filepath.Join(dir, "link.db")), os.Symlink(filepath.Dir(set.path), filepath.Join(dir, "d"))); err != nil {
+	fileLink := filepath.Join(dir, "link.db")
+	dirLink := filepath.Join(dir, "d")
+	if err := errors.Join(os.Symlink(set.path, fileLink), os.Symlink(filepath.Dir(set.path), dirLink)); err != nil {
 		t.Fatal(err)
 	}
-	for _, path := range []string{filepath.Join(dir, "link.db"), filepath.Join(dir, "d", filepath.Base(set.path))} {
+	for _, path := range []string{fileLink, filepath.Join(dirLink, filepath.Base(set.path))} {
 		other := open(t, settings{path: path, namespace: set.namespace, busy: set.busy})
 		mustClaim(t, other, claimOf("j", now), store.VerdictRunning)
 		if len(other.description.Warnings) > 0 && strings.Contains(other.description.Warnings[0], "hard links") {
 			t.Errorf("warned: %q", other.description.Warnings)
 		}
 	}
+
 	second := filepath.Join(dir, "second.db")
 	if err := os.Link(set.path, second); err != nil {
 		t.Fatal(err)
@@ -119,6 +148,7 @@ func TestLinks(t *testing.T) {
 	if !slices.ContainsFunc(d.Warnings, func(w string) bool { return strings.Contains(w, "2 names") }) {
 		t.Errorf("warnings %q do not mention that the file has 2 names", d.Warnings)
 	}
+
 	// The file is open under its first name, so the second name has no -wal or -shm file.
 	err := tryOpen(t, settings{path: second, namespace: set.namespace, busy: 100 * time.Millisecond})
 	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "under another name") {
@@ -136,9 +166,13 @@ func TestDanglingLink(t *testing.T) {
 	if err := errors.Join(os.Symlink(between, links.path), os.Symlink(set.path, between)); err != nil {
 		t.Fatal(err)
 	}
+
 	var validated string
 	b := open(t, links, func(b *Backend) {
-		b.fsType = func(dir string) (filesystem, error) { validated = dir; return filesystem{"ext", fitGood}, nil }
+		b.fsType = func(dir string) (filesystem, error) {
+			validated = dir
+			return filesystem{"ext", fitGood}, nil
+		}
 	})
 
 	want, err := filepath.EvalSymlinks(filepath.Dir(set.path)) // on macOS, TMPDIR is behind a symlink
@@ -160,6 +194,7 @@ func TestFileSystems(t *testing.T) {
 	pretend := func(kind filesystem, err error) func(*Backend) {
 		return func(b *Backend) { b.fsType = func(string) (filesystem, error) { return kind, err } }
 	}
+
 	set := testSettings(t)
 	err := tryOpen(t, set, pretend(filesystem{"NFS", fitNetwork}, nil))
 	if !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), "NFS") || !strings.Contains(err.Error(), "local disk") {
@@ -168,6 +203,7 @@ func TestFileSystems(t *testing.T) {
 	if _, err := os.Stat(set.path); err == nil {
 		t.Error("a file was created on NFS")
 	}
+
 	for want, kind := range map[string]filesystem{
 		"restart of the machine empties": {"tmpfs", fitVolatile},
 		"deleted with the container":     {"overlayfs", fitLayer},
@@ -178,6 +214,7 @@ func TestFileSystems(t *testing.T) {
 			t.Errorf("%s: warnings %q", kind.name, d.Warnings)
 		}
 	}
+
 	d := open(t, testSettings(t), pretend(filesystem{}, errors.New("no such call"))).description
 	if len(d.Warnings) != 1 || !strings.Contains(d.Warnings[0], "no such call") {
 		t.Errorf("unknown: warnings %q", d.Warnings)
@@ -199,13 +236,19 @@ func TestDamagedFile(t *testing.T) {
 		}
 		return b
 	}
+	withDamagedPages := func(t *testing.T, path string) []byte {
+		b := whole(t, path)
+		copyOver(b[4096:])
+		return b
+	}
+
 	tests := map[string]struct {
 		make func(t *testing.T, path string) []byte
 		want string
 	}{
 		"text":    {func(*testing.T, string) []byte { return bytes.Repeat([]byte("this is a diary\n"), 500) }, "not a SQLite database"},
 		"encoded": {func(*testing.T, string) []byte { return bytes.Repeat([]byte{0xa5, 0x17, 0x99, 0x02}, 2048) }, "not a SQLite database"},
-		"pages":   {func(t *testing.T, path string) []byte { b := whole(t, path); copyOver(b[4096:]); return b }, "damaged"},
+		"pages":   {withDamagedPages, "damaged"},
 		"cut off": {func(t *testing.T, path string) []byte { return whole(t, path)[:5000] }, "damaged"},
 	}
 	for name, test := range tests {
@@ -215,6 +258,7 @@ func TestDamagedFile(t *testing.T) {
 			if err := os.WriteFile(set.path, content, 0o600); err != nil {
 				t.Fatal(err)
 			}
+
 			err := tryOpen(t, set)
 			if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), test.want) || !strings.Contains(err.Error(), set.path) {
 				t.Errorf("got %v; want it refused as %q", err, test.want)
@@ -252,10 +296,12 @@ func TestLockedAtStart(t *testing.T) {
 			if err := tryOpen(t, set); err != nil {
 				t.Fatal(err)
 			}
+
 			db := raw(t, set.path)
 			mustExec(t, db, "PRAGMA journal_mode = "+journal)
 			mustExec(t, db, "PRAGMA locking_mode = EXCLUSIVE")
 			mustExec(t, db, "BEGIN EXCLUSIVE")
+
 			begin := time.Now()
 			err := tryOpen(t, set)
 			if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "busyTimeout") {
@@ -266,6 +312,7 @@ func TestLockedAtStart(t *testing.T) {
 			} else if took > set.busy+10*time.Second {
 				inconclusive.Errorf(t, "took %v; want about %v", took, set.busy)
 			}
+
 			mustExec(t, db, "ROLLBACK")
 			if err := db.Close(); err != nil {
 				testerr.Fatal(t, err)

@@ -41,10 +41,12 @@ func TestMain(m *testing.M) {
 		goleak.VerifyTestMain(m)
 		return
 	}
+
 	me := part{path: os.Args[1], name: os.Args[2]}
 	if _, err := fmt.Sscan(os.Args[3], &me.slot); err != nil {
 		panic(err)
 	}
+
 	err := roles[name](me, func() {
 		fmt.Println("ready")
 		_, _ = io.ReadAll(os.Stdin) // until the parent closes it
@@ -76,6 +78,7 @@ func spawnAll(t testing.TB, n int, role, path string) []*proc.Process {
 	for i := range n {
 		all = append(all, spawn(t, role, path, fmt.Sprint("p", i)))
 	}
+
 	for _, c := range all {
 		c.Expect("ready")
 	}

@@ -21,6 +21,7 @@ func retire(t *testing.T, b *Backend, c *clock, job string) store.PruneJob {
 	if _, err := b.Pause(t.Context(), store.PauseRequest{Job: job, Until: c.now + 1, By: "ann"}); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	record := store.ControlRecord{Key: "job/" + job, Value: `"forgotten"`}
 	if _, err := b.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{record}}); err != nil {
 		testerr.Fatal(t, err)
@@ -67,6 +68,7 @@ func TestPruneDeletesAllRowsOfTheJobOnly(t *testing.T) {
 		t.Errorf("a time in the future returned %v; want ErrInvalid", err)
 	}
 	wantRows(t, c.db, 4)
+
 	for range 2 {
 		wantKept(t, b, c.now-time.Hour.Milliseconds(), jobs, store.KeepRecordChanged, 0, store.KeepRecent, 0)
 		wantRows(t, c.db, 3)
@@ -85,6 +87,7 @@ func TestPruneResumesLargeHistory(t *testing.T) {
 		INSERT INTO anarchon_attempt SELECT job, slot - i, attempt, token - i, claim, instance, reason, overlap, lease, lease_end,
 			max_attempts, counted, unfinished, status, handed_over, started_at, ended_at, error, schedule, by_hand
 		FROM anarchon_attempt, n`, 3*maxPrunedAttempts)
+
 	mustExec(t, c.db, `CREATE TRIGGER fail BEFORE DELETE ON anarchon_job BEGIN SELECT RAISE(ABORT, 'injected'); END`)
 	_, err := b.Prune(t.Context(), store.PruneRequest{Before: c.now, Jobs: jobs})
 	if !errors.Is(err, store.ErrUnknown) || errors.Is(err, store.ErrNotApplied) {
@@ -100,6 +103,7 @@ func TestPruneResumesLargeHistory(t *testing.T) {
 	if old, fresh := history(t, b, "old"), history(t, b, "new"); len(old) != 0 || len(fresh) != 1 {
 		t.Errorf("the pruned job has %d attempts and the new job %d; want 0 and 1", len(old), len(fresh))
 	}
+
 	wantKept(t, b, c.now, jobs, 0)
 	wantRows(t, c.db, 1)
 	checkFile(t, c.db)

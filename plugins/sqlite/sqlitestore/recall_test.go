@@ -25,6 +25,7 @@ func TestHistorySizes(t *testing.T) {
 		size = 500
 	}
 	runs := size + 50
+
 	claim := func(from, n, size int) {
 		t.Helper()
 		var qs []store.ClaimRequest
@@ -36,26 +37,36 @@ func TestHistorySizes(t *testing.T) {
 			q.Lease = time.Millisecond
 			qs = append(qs, q)
 		}
+
 		var fs []store.FinishRequest
 		for i, r := range b.ClaimBatch(t.Context(), qs) {
 			if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
-				t.Fatalf("%d: %+v", from+i, r)
+				t.Fatalf("claim %d = %+v, want won", from+i, r)
 			}
 			fs = append(fs, store.FinishRequest{Job: "j", Slot: qs[i].Slot, Token: r.Answer.Token, Outcome: store.OutcomeSuccess})
 		}
+
 		for _, r := range b.FinishBatch(t.Context(), fs) {
 			if r.Err != nil || !r.Answer.Recorded {
-				t.Fatalf("%+v", r)
+				t.Fatalf("finish = %+v, want recorded", r)
 			}
 		}
 	}
+
 	for i := 0; i < runs; i += 5 { // keep few runs unfinished, because each claim reads them all
 		claim(i, 5, size)
 	}
 	h := history(t, b, "j")
-	if len(h) != size || h[0].Slot != noon+int64(runs)-1 || h[len(h)-1].Slot != noon+int64(runs-size) {
-		t.Errorf("%d attempts; want the newest %d", len(h), size)
+	if len(h) != size {
+		t.Fatalf("%d attempts; want the newest %d", len(h), size)
 	}
+	if got, want := h[0].Slot, noon+int64(runs)-1; got != want {
+		t.Errorf("the newest slot = %d, want %d", got, want)
+	}
+	if got, want := h[len(h)-1].Slot, noon+int64(runs-size); got != want {
+		t.Errorf("the oldest slot = %d, want %d", got, want)
+	}
+
 	claim(runs, 1, 2)
 	if h := history(t, b, "j"); len(h) != 2 || h[0].Slot != noon+int64(runs) {
 		t.Errorf("after a claim with history size 2: %d attempts; want the newest 2", len(h))
@@ -72,23 +83,27 @@ func TestUnfinishedByName(t *testing.T) {
 	now := time.Now().UnixMilli()
 	for i, r := range b.ClaimBatch(t.Context(), claims(3000, now)) {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
-			t.Fatalf("%d: %+v", i, r)
+			t.Fatalf("claim %d = %+v, want won", i, r)
 		}
 	}
+
 	var names []string
 	for i := range 2000 {
 		names = append(names, fmt.Sprint("j", 2*i)) // half of them exist
 	}
 	rand.Shuffle(len(names), func(i, k int) { names[i], names[k] = names[k], names[i] })
+
 	u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: append(names, names[:10]...)})
 	if err != nil || len(u.Runs) != 1500 {
 		t.Errorf("%d runs, %v; want 1500", len(u.Runs), err)
 	}
-	if !slices.IsSortedFunc(u.Runs, func(a, b store.UnfinishedRun) int { return strings.Compare(a.Job, b.Job) }) {
-		t.Error("not by job")
+	byJob := func(a, b store.UnfinishedRun) int { return strings.Compare(a.Job, b.Job) }
+	if !slices.IsSortedFunc(u.Runs, byJob) {
+		t.Error("the runs are not sorted by job")
 	}
+
 	if u, err := other.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(u.Runs) != 0 || u.Now == 0 {
-		t.Errorf("another namespace: %+v, %v", u, err)
+		t.Errorf("another namespace: %+v, %v; want the store's time and no runs", u, err)
 	}
 	mustClaim(t, other, claimOf("j0", now), store.VerdictWon)
 }
@@ -98,7 +113,7 @@ func TestBadPage(t *testing.T) {
 	var invalid *store.InvalidError
 	_, err := open(t, testSettings(t)).History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1, Page: "1.1; DROP TABLE anarchon_job"})
 	if !errors.As(err, &invalid) || invalid.Field != "page" {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v; want an InvalidError for the field page", err)
 	}
 }
 
@@ -107,12 +122,16 @@ func TestRecallBesideLock(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
 	mustClaim(t, b, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
+
 	db := raw(t, set.path)
 	mustExec(t, db, "BEGIN IMMEDIATE")
 	begin := time.Now()
 	u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{})
-	if err != nil || len(u.Runs) != 1 || len(history(t, b, "j")) != 1 {
-		t.Errorf("%+v, %v", u, err)
+	if err != nil || len(u.Runs) != 1 {
+		t.Errorf("unfinished: %+v, %v; want one run", u, err)
+	}
+	if h := history(t, b, "j"); len(h) != 1 {
+		t.Errorf("history = %+v, want one attempt", h)
 	}
 	if took := time.Since(begin); took >= set.busy {
 		inconclusive.Errorf(t, "took %v", took)
@@ -136,10 +155,15 @@ func TestLongReader(t *testing.T) {
 		}
 	}
 	round()
+
 	reader := raw(t, set.path)
 	mustExec(t, reader, "BEGIN")
 	n := query[int](t, reader, "SELECT count(*) FROM anarchon_attempt")
-	wal := func() int64 { t.Helper(); return fileSize(t, set.path+"-wal") }
+
+	wal := func() int64 {
+		t.Helper()
+		return fileSize(t, set.path+"-wal")
+	}
 	for i := 0; wal() <= 2*walLimit; i++ {
 		if i == 2000 {
 			t.Fatalf("the log has %d bytes only", wal())
@@ -149,6 +173,7 @@ func TestLongReader(t *testing.T) {
 	if m := query[int](t, reader, "SELECT count(*) FROM anarchon_attempt"); m != n {
 		t.Errorf("the reader saw %d attempts, then %d; want an unchanged snapshot", n, m)
 	}
+
 	mustExec(t, reader, "COMMIT")
 	round() // its commit copies the log into the file
 	round() // the next commit restarts the log
@@ -178,8 +203,15 @@ func TestClock(t *testing.T) {
 		low := time.Now().UnixMilli()
 		a, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "j", Token: 1, Lease: time.Second})
 		high := time.Now().UnixMilli()
-		if err != nil || a.Now < low || a.Now > high || a.Now < last {
-			t.Fatalf("%+v, %v; want a now from %d to %d, not before %d", a, err, low, high, last)
+		if err != nil {
+			t.Fatalf("heartbeat: %v", err)
+		}
+
+		if a.Now < low || a.Now > high {
+			t.Fatalf("Now = %d, want %d to %d", a.Now, low, high)
+		}
+		if a.Now < last {
+			t.Fatalf("Now = %d, want at least that of the previous call, %d", a.Now, last)
 		}
 		last = a.Now
 	}
@@ -207,6 +239,7 @@ func TestParametersAreCast(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	bare := regexp.MustCompile(`(?i)(=|<|>|\bLIMIT|\bIN|\bLIKE)\s*\(?\s*\?\d`)
 	for _, f := range files {
 		text := sqlText(strings.TrimSuffix(f.Name(), ".sql"), "0")

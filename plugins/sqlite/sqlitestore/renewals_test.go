@@ -18,7 +18,8 @@ func (l logLines) Write(line []byte) (int, error) {
 }
 
 func TestWarnsWhileRenewalWaitsForLock(t *testing.T) {
-	set, logged := testSettings(t), make(logLines, 8)
+	logged := make(logLines, 8)
+	set := testSettings(t)
 	set.busy = time.Minute
 	b := open(t, set, func(b *Backend) { b.renewals.logger = slog.New(slog.NewTextHandler(logged, nil)) })
 	q := claimOf("j", time.Now().UnixMilli())
@@ -31,6 +32,7 @@ func TestWarnsWhileRenewalWaitsForLock(t *testing.T) {
 		_, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Lease: q.Lease})
 		renewed <- err
 	}()
+
 	select {
 	case line := <-logged:
 		if !strings.Contains(line, `level=WARN msg="lease renewals are waiting`) || !strings.Contains(line, "jobs.db") {
@@ -39,10 +41,12 @@ func TestWarnsWhileRenewalWaitsForLock(t *testing.T) {
 	case err := <-renewed:
 		t.Fatalf("the heartbeat returned %v without a warning", err)
 	}
+
 	mustExec(t, service, "COMMIT")
 	if err := <-renewed; err != nil {
 		t.Errorf("heartbeat after the commit: %v", err)
 	}
+
 	b.renewals.warn(set.path, time.Second)
 	if len(logged) > 0 {
 		t.Errorf("a second warning followed within %v", renewalWarnInterval)

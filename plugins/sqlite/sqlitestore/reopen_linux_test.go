@@ -44,13 +44,15 @@ func TestRunningAgreesWithNewlyOpened(t *testing.T) {
 	} {
 		for _, first := range []string{"running", "new"} {
 			t.Run(c.name+"/"+first+" first", func(t *testing.T) {
-				set, backup := fastSettings(t), fastSettings(t).path
+				set := fastSettings(t)
+				backup := fastSettings(t).path
 				if err := tryOpenQuietly(backup); err != nil {
 					testerr.Fatal(t, err)
 				}
 				var log strings.Builder
 				b := open(t, set, func(b *Backend) { b.logger = slog.New(slog.NewTextHandler(&log, nil)) })
 				mustClaim(t, b, raceClaim("earlier", startSlot, "a"), store.VerdictWon)
+
 				if err := c.change(set.path, backup); err != nil {
 					t.Fatal(err)
 				}
@@ -76,6 +78,7 @@ func TestRunningAgreesWithNewlyOpened(t *testing.T) {
 				if got := len(history(t, b, "earlier")) > 0; got != c.kept {
 					t.Errorf("the earlier claim is in the store: %t; want %t", got, c.kept)
 				}
+
 				mustClaim(t, b, raceClaim("j", startSlot, "a"), verdict)
 				if got := claimElsewhere(t, set.path, "j"); got != "won: false" {
 					t.Errorf("the new backend printed %q; want the claim lost", got)
@@ -118,6 +121,7 @@ func TestDeletedLogIsCheckpointed(t *testing.T) {
 		other.Expect("ready")
 		q := raceClaim("j", startSlot, "a")
 		mustClaim(t, b, q, store.VerdictWon)
+
 		if err := removeFiles(set.path, suffixes...); err != nil {
 			t.Fatal(err)
 		}
@@ -125,6 +129,7 @@ func TestDeletedLogIsCheckpointed(t *testing.T) {
 		if _, err := b.Claim(t.Context(), q); !errors.Is(err, store.ErrNotApplied) {
 			t.Errorf("while another process uses the deleted log, the claim returned %v; want not applied", err)
 		}
+
 		other.Kill()
 		b.busy = set.busy
 		mustClaim(t, b, raceClaim("j", startSlot, "a"), store.VerdictRunning)
@@ -147,6 +152,7 @@ func idleRole(me part, ready func()) error {
 func TestReopenIsRetried(t *testing.T) {
 	set := fastSettings(t)
 	b := open(t, set)
+
 	dir := filepath.Dir(set.path)
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
@@ -155,6 +161,7 @@ func TestReopenIsRetried(t *testing.T) {
 	if _, err := b.Claim(t.Context(), q); !errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) {
 		t.Errorf("without the directory, the claim returned %v; want not applied", err)
 	}
+
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}

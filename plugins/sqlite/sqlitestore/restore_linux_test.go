@@ -41,6 +41,7 @@ func TestRestoreWhileRunning(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	type action func(path string) error
 	remove := func(suffixes ...string) action {
 		return func(path string) error { return removeFiles(path, suffixes...) }
@@ -49,6 +50,7 @@ func TestRestoreWhileRunning(t *testing.T) {
 		return func(path string) error { return os.WriteFile(path, data, 0o600) }
 	}
 	move := func(path string) error { return errors.Join(write(backup)(path+".new"), os.Rename(path+".new", path)) }
+
 	type step struct {
 		do      action
 		refusal string // part of the error after the step; empty after the last step
@@ -89,6 +91,7 @@ func TestRestoreThroughSQL(t *testing.T) {
 	}
 	checkWaits(t, b, "") // the first call finds that the statements no longer match
 	checkWaits(t, b, errVanished.Error())
+
 	mustExec(t, db, "ATTACH ? AS backup", firstRelease(t).path)
 	mustExec(t, db, sqlText("schema", ""))
 	for _, table := range []string{"anarchon_job", "anarchon_attempt"} {
@@ -104,9 +107,13 @@ func TestColdCopyIsRestored(t *testing.T) {
 		t.Fatal(err)
 	}
 	backup, err := os.ReadFile(set.path)
-	if err := errors.Join(err, os.Chtimes(set.path, time.Time{}, time.Now().Add(-time.Hour))); err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
+	if err := os.Chtimes(set.path, time.Time{}, time.Now().Add(-time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+
 	b := open(t, set)
 	mustClaim(t, b, raceClaim("later", startSlot, "a"), store.VerdictWon)
 	if err := errors.Join(removeFiles(set.path, "-wal", "-shm"), os.WriteFile(set.path, backup, 0o600)); err != nil {
@@ -131,6 +138,7 @@ func TestHealthyFileIsNotOverwritten(t *testing.T) {
 		}
 		mustClaim(t, b, raceClaim("j", startSlot+int64(i), "a"), store.VerdictWon)
 	}
+
 	if log.Len() > 0 {
 		t.Errorf("the backend logged:\n%s", log)
 	}

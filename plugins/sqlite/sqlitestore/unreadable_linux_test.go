@@ -33,6 +33,7 @@ func TestUnreadable(t *testing.T) {
 	if err := os.Chmod(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	self, err := os.ReadFile(os.Args[0])
 	if err != nil {
 		t.Fatal(err)
@@ -41,6 +42,7 @@ func TestUnreadable(t *testing.T) {
 	if err := os.WriteFile(binary, self, 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, closed := range map[string]string{"file": "jobs.db", "directory": ""} {
 		t.Run(name, func(t *testing.T) {
 			place := filepath.Join(dir, name)
@@ -55,12 +57,14 @@ func TestUnreadable(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { os.Chmod(place, 0o755) })
+
 			cmd := exec.Command(binary, path, "x", "1")
 			cmd.Dir = dir
 			cmd.Env = append(os.Environ(), roleEnv+"=unreadable")
 			if os.Getuid() == 0 {
 				cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
 			}
+
 			out, err := cmd.CombinedOutput()
 			if err != nil || !strings.Contains(string(out), path) || !strings.Contains(string(out), "permission denied") {
 				t.Errorf("%v; it said %q; want an error that names the file and the permission", err, out)

@@ -42,17 +42,20 @@ func TestLockedFile(t *testing.T) {
 		}
 		return err
 	}
+
 	mustExec(t, db, "BEGIN IMMEDIATE")
 	t.Run("busy timeout", func(t *testing.T) {
 		if err := refused(t, b, t.Context(), set.busy); !strings.Contains(err.Error(), "busyTimeout") {
 			t.Errorf("%v names no remedy", err)
 		}
 	})
+
 	t.Run("deadline", func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
 		defer cancel()
 		refused(t, waiting, ctx, 300*time.Millisecond) // the call returns shortly before its deadline
 	})
+
 	t.Run("cancelled in the queue and at the lock", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		answers := make(chan error, 2)
@@ -62,6 +65,7 @@ func TestLockedFile(t *testing.T) {
 				answers <- err
 			}()
 		}
+
 		time.AfterFunc(20*time.Millisecond, cancel)
 		for range 2 {
 			select {
@@ -74,6 +78,7 @@ func TestLockedFile(t *testing.T) {
 			}
 		}
 	})
+
 	t.Run("unlocked in time", func(t *testing.T) {
 		answer := make(chan error, 1)
 		go func() {
@@ -88,6 +93,7 @@ func TestLockedFile(t *testing.T) {
 			t.Error(err)
 		}
 	})
+
 	mustClaim(t, b, q, store.VerdictWon)
 }
 
@@ -96,6 +102,7 @@ func TestCanceledBeforeCall(t *testing.T) {
 	b := open(t, testSettings(t))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
+
 	q := claimOf("j", time.Now().UnixMilli())
 	_, err1 := b.Claim(ctx, q)
 	_, err2 := b.Unfinished(ctx, store.UnfinishedRequest{})
@@ -157,6 +164,7 @@ func TestReplacedFile(t *testing.T) {
 	b := open(t, set)
 	q := claimOf("j", time.Now().UnixMilli())
 	mustClaim(t, b, q, store.VerdictWon)
+
 	refused := func(want string) {
 		t.Helper()
 		_, err := b.Claim(t.Context(), q)
@@ -164,19 +172,23 @@ func TestReplacedFile(t *testing.T) {
 			t.Errorf("got %v; want it refused, %q", err, want)
 		}
 	}
+
 	if err := os.Rename(set.path, set.path+".away"); err != nil {
 		t.Fatal(err)
 	}
 	refused("is gone")
+
 	// Reconnecting must not create a new file either.
 	if err := b.write.disconnect(); err != nil {
 		t.Fatal(err)
 	}
 	refused("is gone")
+
 	if err := os.WriteFile(set.path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	refused("was replaced")
+
 	if err := os.Rename(set.path+".away", set.path); err != nil {
 		t.Fatal(err)
 	}
@@ -188,6 +200,7 @@ func TestReplacedFile(t *testing.T) {
 func TestReconnect(t *testing.T) {
 	b := open(t, testSettings(t))
 	q := claimOf("j", time.Now().UnixMilli())
+
 	// A COMMIT inside the step ends the transaction without the writer's knowledge.
 	err := b.write.transact(t.Context(), func(*step) error { return b.write.conn.exec("COMMIT") })
 	if !errors.Is(err, store.ErrUnknown) {
@@ -206,18 +219,25 @@ func TestCloseWaits(t *testing.T) {
 	if err := b.open(t.Context(), testSettings(t)); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	in := make(chan bool)
 	out := make(chan bool)
 	done := make(chan error)
 	go func() {
-		done <- b.write.transact(context.Background(), func(*step) error { close(in); <-out; return nil })
+		done <- b.write.transact(context.Background(), func(*step) error {
+			close(in)
+			<-out
+			return nil
+		})
 	}()
 	<-in
+
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	if err := b.write.close(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v; want the deadline", err)
 	}
+
 	close(out)
 	if err := <-done; err != nil {
 		t.Error(err)
@@ -225,6 +245,7 @@ func TestCloseWaits(t *testing.T) {
 	if err := b.Close(context.Background()); err != nil {
 		testerr.Error(t, err)
 	}
+
 	if err := New(testEnv(t)).Close(context.Background()); err != nil {
 		t.Errorf("Close of a backend that was never configured: %v", err)
 	}
@@ -242,10 +263,12 @@ func TestRestoredBackup(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 	mustClaim(t, b, claimOf("j", now), store.VerdictWon)
+
 	backup := set.path + ".backup"
 	db := raw(t, set.path)
 	mustExec(t, db, "VACUUM INTO ?", backup)
 	after := mustClaim(t, b, claimOf("k", now), store.VerdictWon)
+
 	if err := errors.Join(db.Close(), b.Close(context.Background())); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -255,6 +278,7 @@ func TestRestoredBackup(t *testing.T) {
 	if err := os.Rename(backup, set.path); err != nil {
 		t.Fatal(err)
 	}
+
 	restored := open(t, set)
 	mustClaim(t, restored, claimOf("j", now), store.VerdictRunning)
 	if a := mustClaim(t, restored, claimOf("k", now), store.VerdictWon); a.Token <= after.Token {
