@@ -14,10 +14,12 @@ import (
 
 func TestNextRetry(t *testing.T) {
 	reader := sdk.NewManualReader()
-	g, err := New(sdk.NewMeterProvider(sdk.WithReader(reader)).Meter(""), func(job string) string { return job[:1] })
+	meter := sdk.NewMeterProvider(sdk.WithReader(reader)).Meter("")
+	g, err := New(meter, func(job string) string { return job[:1] })
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	wantGauges := func(want map[string]float64, findings ...overview.Finding) {
 		t.Helper()
 		g.Record(overview.Report{Findings: findings})
@@ -25,6 +27,7 @@ func TestNextRetry(t *testing.T) {
 		if err := reader.Collect(t.Context(), &data); err != nil {
 			t.Fatal(err)
 		}
+
 		got := map[string]float64{}
 		for _, m := range data.ScopeMetrics[0].Metrics {
 			for _, p := range m.Data.(metricdata.Gauge[float64]).DataPoints {
@@ -33,14 +36,17 @@ func TestNextRetry(t *testing.T) {
 				}
 			}
 		}
+
 		if !maps.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
 	}
+
 	retried := func(job string, number int, due int64) overview.Finding {
 		return overview.Finding{Job: job, Cause: overview.Failed, NextRetry: &overview.PendingRetry{Retry: control.Retry{Number: number, Due: due}}}
 	}
 	final := overview.Finding{Job: "b", Cause: overview.Failed}
+
 	wantGauges(map[string]float64{"anarchon.job.next_retry a": 5, "anarchon.job.next_retry_number a": 3},
 		retried("a1", 1, 9000), retried("a2", 3, 5000), retried("a3", 2, 7000), final)
 	wantGauges(nil, final)
