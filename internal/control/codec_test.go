@@ -17,6 +17,7 @@ func TestWritePreservesUnknownFields(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	v.Value.Pause.By = ""
 	want := store.ControlRecord{Key: NamespaceKey, Value: strings.Replace(newerNamespace, `"by":"kim",`, "", 1), Version: 7}
 	if got := v.Encode(NamespaceKey); got != want {
@@ -26,12 +27,14 @@ func TestWritePreservesUnknownFields(t *testing.T) {
 
 func TestDamagedRecords(t *testing.T) {
 	var s Snapshot
-	if err := s.Add(store.GetControlAnswer{Records: []store.ControlRecord{{Key: JobKey("j"), Value: `{"forgottenAt":1,"pauses":2}`, Version: 3}}}); err != nil {
+	damaged := store.ControlRecord{Key: JobKey("j"), Value: `{"forgottenAt":1,"pauses":2}`, Version: 3}
+	if err := s.Add(store.GetControlAnswer{Records: []store.ControlRecord{damaged}}); err != nil {
 		t.Fatal(err)
 	}
 	if j := s.Jobs["j"]; j.Version != 3 || j.Value.ForgottenAt != 0 {
 		t.Errorf("a damaged job record is read as %+v; want version 3 and the zero value", j)
 	}
+
 	err := s.Add(store.GetControlAnswer{Records: []store.ControlRecord{{Key: NamespaceKey, Value: `[]`, Version: 1}}})
 	if !errors.As(err, new(*DamagedError)) {
 		t.Errorf("a damaged namespace record gives %v; want a DamagedError", err)

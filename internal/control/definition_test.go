@@ -25,12 +25,15 @@ func TestRegisterSetsSince(t *testing.T) {
 		{"an earlier run of another schedule", Definition{Schedule: "a"}, Definition{Schedule: "a", Since: since}, granted("b", store.Attempt{StartedAt: 99})},
 		{"a later run of another schedule", Definition{Schedule: "a"}, Definition{Schedule: "a", Since: now}, granted("b", store.Attempt{StartedAt: 100})},
 		{"a later run without a record", Definition{Schedule: "a"}, Definition{Schedule: "a", Since: now}, granted("b", store.Attempt{})},
-		{"a later manual run of another schedule", Definition{Schedule: "a"}, Definition{Schedule: "a", Since: now}, granted("b", store.Attempt{StartedAt: 150, Attempt: 1, ByHand: true})},
-		{"a tool's hand-over", Definition{Schedule: "a"}, Definition{Schedule: "a", Since: since}, granted("b", store.Attempt{StartedAt: 150, Attempt: 1, ByHand: true, HandedOver: true})},
+		{"a later manual run of another schedule", Definition{Schedule: "a"}, Definition{Schedule: "a", Since: now},
+			granted("b", store.Attempt{StartedAt: 150, Attempt: 1, ByHand: true})},
+		{"a tool's hand-over", Definition{Schedule: "a"}, Definition{Schedule: "a", Since: since},
+			granted("b", store.Attempt{StartedAt: 150, Attempt: 1, ByHand: true, HandedOver: true})},
 	} {
 		tt.stored.Since = since
 		j := Job{Definition: &tt.stored}
 		j.Register(Definition{Schedule: tt.want.Schedule, Fingerprint: tt.want.Fingerprint}, tt.state, now)
+
 		if j.Definition.Since != tt.want.Since {
 			t.Errorf("%s: Since = %d; want %d", tt.name, j.Definition.Since, tt.want.Since)
 		}
@@ -46,6 +49,7 @@ func TestRegisterPreservesUnknownFields(t *testing.T) {
 		if v.Value.Register(Definition{Schedule: "a"}, nil, 1) {
 			t.Errorf("the unknown field of %s counts as a difference", value)
 		}
+
 		v.Value.Register(Definition{Schedule: "b"}, nil, 1)
 		if got := v.Encode("").Value; !strings.Contains(got, `"newer":1`) {
 			t.Errorf("%s became %s; want the unknown field", value, got)

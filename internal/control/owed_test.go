@@ -57,13 +57,16 @@ func exemptAt(at int64) change {
 	return func(f *SlotFacts) { f.Namespace.Pause.Exempt = map[string]int64{"j": testSlot + at} }
 }
 func pausedEarlier(forAll bool) change {
-	return func(f *SlotFacts) { f.Record.Pauses = Spans{{testSlot, testSlot + 1, forAll}} }
+	return func(f *SlotFacts) { f.Record.Pauses = Spans{{From: testSlot, Until: testSlot + 1, ForAll: forAll}} }
 }
 func ran(from, until int64) change {
 	return func(f *SlotFacts) { f.Previous = Run{Span: Span{From: testSlot + from, Until: testSlot + until}} }
 }
 func heldUntil(until int64) change {
-	return func(f *SlotFacts) { ran(-hour, until)(f); f.Previous.Open = true }
+	return func(f *SlotFacts) {
+		ran(-hour, until)(f)
+		f.Previous.Open = true
+	}
 }
 func allPausedEarlier(f *SlotFacts) {
 	f.Namespace.Pauses = Spans{{From: testSlot, Until: testSlot + 1}}
@@ -157,6 +160,7 @@ func TestEvaluate(t *testing.T) {
 		for _, apply := range c.with {
 			apply(f)
 		}
+
 		if v := f.Evaluate(testSlot, testSlot+c.age); v.Fate != c.fate || v.Obstacle != c.obstacle {
 			t.Errorf("%s: fate %d with obstacle %d, want fate %d with obstacle %d", name, v.Fate, v.Obstacle, c.fate, c.obstacle)
 		}
@@ -191,6 +195,7 @@ func forRandomFacts(check func(seed uint64, f *SlotFacts, slot, now int64)) {
 		at := func() int64 { return r.Int64N(30) * step }
 		f := settledJob()
 		f.Settings.CatchUp = time.Duration(at()/2) * time.Millisecond
+
 		for _, apply := range []change{
 			granted(at() - 20*step), registeredAt(at()), widenedAt(at()), paused(at(), at()), allPaused(at(), at()), exemptAt(at()),
 			heldUntil(at()), ran(at(), at()), hadJobSince(at()), pausedEarlier(r.IntN(2) == 0),
@@ -200,6 +205,7 @@ func forRandomFacts(check func(seed uint64, f *SlotFacts, slot, now int64)) {
 				apply(f)
 			}
 		}
+
 		slot := testSlot + at()
 		check(seed, f, slot, slot+at())
 	}
@@ -211,6 +217,7 @@ func TestThroughCoversOnlySlotsOfTheSameFate(t *testing.T) {
 		if v.Through < slot {
 			t.Fatalf("seed %d: Through is %d, before the slot %d", seed, v.Through, slot)
 		}
+
 		last := min(v.Through, now)
 		for later := slot; later < last+step; later += step {
 			if got := f.Evaluate(min(later, last), now); got.Fate != v.Fate {
@@ -227,7 +234,10 @@ func TestScheduledSinceOnlyMakesSlotsOwed(t *testing.T) {
 	forRandomFacts(func(seed uint64, f *SlotFacts, slot, now int64) {
 		instance := f.Evaluate(slot, now).Fate
 		f.ScheduledSince = 0
-		if tool := f.Evaluate(slot, now).Fate; tool != instance && (rank[tool] == 0 || rank[instance] < rank[tool]) {
+		tool := f.Evaluate(slot, now).Fate
+
+		isPromoted := rank[tool] != 0 && rank[instance] >= rank[tool]
+		if tool != instance && !isPromoted {
 			t.Fatalf("seed %d: the fate is %d without ScheduledSince, and %d with it", seed, tool, instance)
 		}
 	})
@@ -241,7 +251,10 @@ func TestLostSlotStaysLost(t *testing.T) {
 		if fate == SlotOwed || fate == SlotClaimable || fate == SlotGranted {
 			return
 		}
-		if later, explained := f.Evaluate(slot, now+step).Fate, f.Explain(slot, now).Fate; later != fate || explained != fate {
+
+		later := f.Evaluate(slot, now+step).Fate
+		explained := f.Explain(slot, now).Fate
+		if later != fate || explained != fate {
 			t.Fatalf("seed %d: the fate is %d, later %d, and Explain returns %d", seed, fate, later, explained)
 		}
 	})

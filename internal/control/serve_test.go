@@ -21,6 +21,7 @@ func TestNamespaceSubmit(t *testing.T) {
 		return all
 	}
 	open := Request{Job: "job", ID: 7, Expires: now + 1}
+
 	for _, tt := range []struct {
 		name        string
 		before      Namespace
@@ -43,8 +44,14 @@ func TestNamespaceSubmit(t *testing.T) {
 	} {
 		n := tt.before.Clone()
 		err := n.Submit(Request{Job: "job", ID: tt.id}, now)
-		if !errors.Is(err, tt.err) || len(n.Requests) != tt.requests || n.DroppedUpTo != tt.droppedUpTo {
-			t.Errorf("%s: got %v, %d requests, DroppedUpTo %d; want %v, %d, %d", tt.name, err, len(n.Requests), n.DroppedUpTo, tt.err, tt.requests, tt.droppedUpTo)
+		if !errors.Is(err, tt.err) {
+			t.Errorf("%s: Submit = %v, want %v", tt.name, err, tt.err)
+		}
+		if len(n.Requests) != tt.requests {
+			t.Errorf("%s: %d requests, want %d", tt.name, len(n.Requests), tt.requests)
+		}
+		if n.DroppedUpTo != tt.droppedUpTo {
+			t.Errorf("%s: DroppedUpTo = %d, want %d", tt.name, n.DroppedUpTo, tt.droppedUpTo)
 		}
 		if err != nil && !reflect.DeepEqual(n, tt.before) {
 			t.Errorf("%s: a refused request changed the record", tt.name)
@@ -59,7 +66,8 @@ func TestSubmitAfterTheStoreClockWasAhead(t *testing.T) {
 		"dropped afterwards":  {Requests: []Request{{Job: "b", ID: now + day, Outcome: Withdrawn, ClosedAt: now - day}}},
 	} {
 		for id := int64(now); id < now+2; id++ {
-			if err := n.Submit(Request{Job: string(rune('x' + id - now)), ID: id}, id); err != nil || n.DroppedUpTo >= now {
+			job := string(rune('x' + id - now))
+			if err := n.Submit(Request{Job: job, ID: id}, id); err != nil || n.DroppedUpTo >= now {
 				t.Errorf("%s: Submit = %v with DroppedUpTo %d at time %d", name, err, n.DroppedUpTo, id)
 			}
 		}

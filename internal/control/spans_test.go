@@ -29,6 +29,7 @@ func TestMergedPausesLeaveTheSlotOwed(t *testing.T) {
 		f := settledJob()
 		isOneOff(f)
 		f.Record.Pauses = spans
+
 		if v := f.Explain(testSlot, testSlot+hour); v.Fate == SlotPaused || len(spans) > maxSpans {
 			t.Errorf("%s: verdict %+v with %d spans; want no pause at the slot, and at most %d spans", name, v, len(spans), maxSpans)
 		}
@@ -52,6 +53,7 @@ func TestPauseByNameBeginsAtTheLastRecordedEndOfTheMark(t *testing.T) {
 	var j Job
 	j.KeepPause(mark, 20)
 	j.KeepPause(mark, 30)
+
 	if got := j.withOwnStart(mark); got != mark {
 		t.Errorf("the mark is read as %+v; want it unchanged", got)
 	}
