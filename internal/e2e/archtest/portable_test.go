@@ -25,6 +25,7 @@ func TestPortable(t *testing.T) {
 		t.Skip("-short: parses every dependency")
 	}
 	moduleImports(t) // invalidate the test cache on any source change
+
 	c := typeChecker{positions: token.NewFileSet(), files: map[string]*ast.File{}}
 	for _, platform := range []string{"windows/amd64", "darwin/arm64", "linux/arm64"} {
 		t.Run(platform, func(t *testing.T) {
@@ -45,13 +46,16 @@ type source struct {
 // listSources returns the portable packages and their dependencies, with dependencies first.
 func listSources(t *testing.T, goos, goarch string) (sources []source) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap"}, portablePackages...)...)
-	cmd.Dir, cmd.Stderr = "../../..", t.Output()
+	args := append([]string{"list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap"}, portablePackages...)
+	cmd := exec.CommandContext(t.Context(), "go", args...)
+	cmd.Dir = "../../.."
+	cmd.Stderr = t.Output()
 	cmd.Env = append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0")
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("%s: %v", cmd, err)
+		t.Fatalf("%s failed: %v", cmd, err)
 	}
+
 	for decoder := json.NewDecoder(bytes.NewReader(out)); decoder.More(); {
 		var s source
 		if err := decoder.Decode(&s); err != nil {
@@ -76,6 +80,7 @@ func (c typeChecker) check(t *testing.T, sources []source, goarch string) {
 		if s.ImportPath == "unsafe" {
 			continue
 		}
+
 		config := types.Config{
 			IgnoreFuncBodies: !within(s.ImportPath, module),
 			Sizes:            types.SizesFor("gc", goarch),
