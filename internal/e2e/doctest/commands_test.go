@@ -16,6 +16,7 @@ func TestCommandsExist(t *testing.T) {
 	docs := documents(t)
 	targets := makeTargets(t)
 	commands := 0
+
 	for _, name := range []string{"README.md", "CONTRIBUTING.md"} {
 		d, ok := docs[name]
 		if !ok {
@@ -28,11 +29,12 @@ func TestCommandsExist(t *testing.T) {
 			for line := range strings.Lines(b.text) {
 				commands++
 				if err := checkCommand(line, targets); err != nil {
-					t.Errorf("%s:%d: %s: %v", name, b.line, strings.TrimSpace(line), err)
+					t.Errorf("%s:%d: command %s: %v", name, b.line, strings.TrimSpace(line), err)
 				}
 			}
 		}
 	}
+
 	if commands == 0 {
 		t.Error("no command found: are the shell blocks marked sh?")
 	}
@@ -44,6 +46,7 @@ func TestCommandsExist(t *testing.T) {
 func TestStoreSetupHasAnEffect(t *testing.T) {
 	mention := regexp.MustCompile("(?m)`anarchon store setup[^`]*`( prints)?|^ *anarchon store setup.*")
 	effect := regexp.MustCompile(` -run .*-store | \| | prints$`)
+
 	for name := range documents(t) {
 		if name == "docs/reference/command-line.md" { // it describes the command itself
 			continue
@@ -63,15 +66,19 @@ func checkCommand(line string, targets []string) error {
 	line, _, _ = strings.Cut(strings.TrimSpace(line), "#")
 	words := strings.Fields(line)
 	for i, w := range words {
-		if words[0] == "make" && i > 0 && !strings.HasPrefix(w, "-") && !strings.Contains(w, "=") && !slices.Contains(targets, w) {
+		isMakeArgument := words[0] == "make" && i > 0
+		isOption := strings.HasPrefix(w, "-") || strings.Contains(w, "=")
+		if isMakeArgument && !isOption && !slices.Contains(targets, w) {
 			return fmt.Errorf("the Makefile has no target %q", w)
 		}
+
 		if _, value, ok := strings.Cut(w, "="); ok {
 			w = value
 		}
 		w = strings.TrimSuffix(w, "/...")
-		if w == "." || (!strings.HasPrefix(w, "./") && !strings.HasPrefix(w, ".ci/")) ||
-			strings.HasPrefix(w, "./my") || strings.HasPrefix(w, "./bin/") {
+		isPath := strings.HasPrefix(w, "./") || strings.HasPrefix(w, ".ci/")
+		isCreatedLater := strings.HasPrefix(w, "./my") || strings.HasPrefix(w, "./bin/")
+		if !isPath || isCreatedLater {
 			continue
 		}
 		if _, err := os.Stat(at(path.Clean(w))); err != nil {
@@ -87,6 +94,7 @@ func makeTargets(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var targets []string
 	for _, m := range regexp.MustCompile(`(?m)^([a-z][a-z-]*):(?:[^=]|$)`).FindAllStringSubmatch(string(text), -1) {
 		targets = append(targets, m[1])
@@ -116,6 +124,7 @@ func TestCheckCommand(t *testing.T) {
 		{"# a remark", true},
 		{"", true},
 	}
+
 	for _, tt := range tests {
 		if err := checkCommand(tt.line, targets); (err == nil) != tt.want {
 			t.Errorf("checkCommand(%q) = %v, want success: %v", tt.line, err, tt.want)

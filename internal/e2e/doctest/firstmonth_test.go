@@ -23,12 +23,19 @@ func TestFirstMonth(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: waits for real slots and polls")
 	}
+
 	bin := t.TempDir()
-	for name, folder := range map[string]string{"anarchon": "cmd/anarchon", "anarchon-plugin-sqlite": "plugins/sqlite", "quickstart": "examples/quickstart"} {
-		if err := (proc.Program{Package: at(folder), Flags: []string{"-ldflags=-w"}}).BuildAt(filepath.Join(bin, name)); err != nil {
+	for name, folder := range map[string]string{
+		"anarchon":               "cmd/anarchon",
+		"anarchon-plugin-sqlite": "plugins/sqlite",
+		"quickstart":             "examples/quickstart",
+	} {
+		program := proc.Program{Package: at(folder), Flags: []string{"-ldflags=-w"}}
+		if err := program.BuildAt(filepath.Join(bin, name)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	// The subtests mostly wait, so they run concurrently whatever -parallel allows.
 	var subtests sync.WaitGroup
 	defer subtests.Wait()
@@ -49,6 +56,7 @@ func operateJob(s *site, job string) {
 	if list := s.run("anarchon runs"); !strings.Contains(list, "\n  "+job+" ") {
 		s.t.Fatalf("the list lacks the job %s:\n%s", job, list)
 	}
+
 	s.run("anarchon pause " + job)
 	s.expectPause()
 
@@ -68,12 +76,15 @@ func operateJob(s *site, job string) {
 // stopped. Package overview tests that wait in virtual time.
 func expectShortWait(s *site, job string) {
 	c, err := storekit.Open(s.t.Context(), storekit.Plugin{
-		Path: filepath.Join(s.bin, "anarchon-plugin-sqlite"), URL: "sqlite:" + filepath.Join(s.dir, s.database), Namespace: s.namespace,
+		Path:      filepath.Join(s.bin, "anarchon-plugin-sqlite"),
+		URL:       "sqlite:" + filepath.Join(s.dir, s.database),
+		Namespace: s.namespace,
 	})
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	defer c.Close()
+
 	stored, err := c.GetControl(s.t.Context(), store.GetControlRequest{Keys: []string{control.JobKey(job)}})
 	if err != nil || len(stored.Records) != 1 || !strings.Contains(stored.Records[0].Value, `"noMaxRuns":true`) {
 		s.t.Errorf("the record of %s is %+v, %v; want a definition without MaxRuns", job, stored.Records, err)
@@ -96,6 +107,7 @@ func pauseNewStore(t *testing.T, bin, command string) {
 	s := newSite(t, bin, "docs/operations/upgrades-and-backups.md")
 	s.env = []string{"NEW=sqlite:quickstart.db", "NAMESPACE=hello", "JOB=hello"}
 	s.run(command)
+
 	s.startQuickstart()
 	s.expectPause()
 	s.stop()
@@ -125,11 +137,13 @@ func (s *site) startQuickstart() {
 func startCronGuide(t *testing.T, bin string) *site {
 	s := newSite(t, bin, "docs/guides/cron.md")
 	s.database = "jobs.db"
+
 	const nightly = "30 2 * * * "
 	crontabs := s.blocks("crontab")
 	if !strings.Contains(crontabs[0], nightly) {
 		t.Fatalf("the guide's first crontab lacks the schedule %q:\n%s", nightly, crontabs[0])
 	}
+
 	record := filepath.Join(s.dir, "runs")
 	for name, text := range map[string]string{
 		"crontab": strings.Replace(crontabs[0], nightly, "@every 2s ", 1),
@@ -140,6 +154,7 @@ func startCronGuide(t *testing.T, bin string) *site {
 			t.Fatal(err)
 		}
 	}
+
 	s.run("anarchon cron -check")
 	s.start(s.command("anarchon cron -store"))
 	s.runs = func() []string {

@@ -17,10 +17,12 @@ func TestGuideCanBeFollowed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: builds a new module")
 	}
+
 	guide, err := os.ReadFile(at("docs/backends/writing-a-backend.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	script := "set -euo pipefail\n"
 	steps := 0
 	for _, b := range parse("docs/backends/writing-a-backend.md", string(guide)).blocks {
@@ -32,6 +34,7 @@ func TestGuideCanBeFollowed(t *testing.T) {
 	if steps < 3 {
 		t.Fatalf("the guide has %d steps; are its blocks marked \"sh walk\"?", steps)
 	}
+
 	repoRoot, err := filepath.Abs(root)
 	if err != nil {
 		t.Fatal(err)
@@ -41,13 +44,15 @@ func TestGuideCanBeFollowed(t *testing.T) {
 	// A reader has no GOFLAGS. Keep only the compiler's flags, because the build cache depends on them.
 	compilerFlags := regexp.MustCompile(`-gcflags=\S+`).FindString(os.Getenv("GOFLAGS"))
 	cmd.Env = append(os.Environ(), "ANARCHON="+repoRoot, "GOWORK=off", "GOFLAGS="+compilerFlags)
+
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("the guide's steps failed: %v\n%s", err, out)
 	}
 	if !strings.Contains(string(out), "ok  \texample.org/mybackend") {
 		t.Errorf("the backend's own tests did not pass:\n%s", out)
 	}
+
 	created, err := filepath.Glob(filepath.Join(cmd.Dir, "mybackend", "*.go"))
 	if err != nil {
 		t.Fatal(err)

@@ -21,15 +21,17 @@ func TestShownCodeIsTheFile(t *testing.T) {
 			if b.file == "" {
 				continue
 			}
+
 			shown++
 			text, err := readSource(b.file)
 			if err != nil {
-				t.Errorf("%s:%d: %v", d.path, b.line, err)
+				t.Errorf("%s:%d: reading the source: %v", d.path, b.line, err)
 				continue
 			}
 			if b.text == text {
 				continue
 			}
+
 			if !*update {
 				t.Errorf("%s:%d: the code block differs from %s; run: go test ./internal/e2e/doctest -update", d.path, b.line, b.file)
 				continue
@@ -39,6 +41,7 @@ func TestShownCodeIsTheFile(t *testing.T) {
 			}
 		}
 	}
+
 	if shown == 0 {
 		t.Error("no document has a <!-- file: PATH --> marker")
 	}
@@ -52,6 +55,7 @@ func replaceBlock(path string, b block, text string) error {
 	if err != nil {
 		return err
 	}
+
 	head := fmt.Sprintf("<!-- file: %s -->\n```%s\n", b.file, b.info)
 	if strings.Count(string(old), head) != 1 {
 		return fmt.Errorf("%s must include %s exactly once for -update to find the block", path, b.file)
@@ -66,16 +70,19 @@ func readSource(ref string) (string, error) {
 	if err != nil || !hasName {
 		return string(text), err
 	}
+
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, path, text, parser.ParseComments)
 	if err != nil {
 		return "", err
 	}
+
 	for _, decl := range file.Decls {
 		doc, found := declares(decl, name)
 		if !found {
 			continue
 		}
+
 		from := decl.Pos()
 		if doc != nil {
 			from = doc.Pos()
@@ -110,6 +117,7 @@ func TestSourceOfADeclaration(t *testing.T) {
 	if want := fmt.Sprintf("// answer is shown by the test above.\nconst answer = %d\n", answer); err != nil || got != want {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
+
 	if _, err := readSource("internal/e2e/doctest/included_test.go#nothing"); err == nil {
 		t.Error("readSource succeeded for a declaration that does not exist")
 	}

@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -20,6 +21,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 			}
 		}
 	}
+
 	if links == 0 {
 		t.Error("no link found in any document")
 	}
@@ -35,6 +37,7 @@ func checkLink(docs map[string]document, from document, target string) error {
 	if u.Scheme != "" || u.Host != "" {
 		return nil
 	}
+
 	to := from.path
 	if u.Path != "" {
 		if path.IsAbs(u.Path) {
@@ -48,6 +51,7 @@ func checkLink(docs map[string]document, from document, target string) error {
 			return fmt.Errorf("no file or folder %s", to)
 		}
 	}
+
 	if u.Fragment == "" {
 		return nil
 	}
@@ -65,9 +69,10 @@ func TestFollow(t *testing.T) {
 	const text = "# One `code` & two\n\n## Same\n\n## Same\n\n<a id=\"R-CLAIM-1\"></a>\n" +
 		"[a](b.md#x) and `[no](link)`\n\n```sh\n[no](link)\n```\n\n[ref]: c.md\n"
 	d := parse("docs/a.md", text)
-	if len(d.links) != 2 || d.links[0] != (link{"b.md#x", 8}) || d.links[1] != (link{"c.md", 14}) {
-		t.Errorf("links = %v", d.links)
+	if want := []link{{"b.md#x", 8}, {"c.md", 14}}; !slices.Equal(d.links, want) {
+		t.Errorf("links = %v, want %v", d.links, want)
 	}
+
 	docs := map[string]document{"docs/a.md": d, "README.md": parse("README.md", "# Top\n")}
 	tests := []struct {
 		target string
@@ -88,9 +93,11 @@ func TestFollow(t *testing.T) {
 		{"../../elsewhere.md", "leads out"},
 		{"/go.mod", "absolute"},
 	}
+
 	for _, tt := range tests {
 		err := checkLink(docs, d, tt.target)
-		if (err == nil) != (tt.want == "") || (err != nil && !strings.Contains(err.Error(), tt.want)) {
+		hasWrongText := err != nil && !strings.Contains(err.Error(), tt.want)
+		if (err == nil) != (tt.want == "") || hasWrongText {
 			t.Errorf("checkLink(%q) = %v, want an error with %q", tt.target, err, tt.want)
 		}
 	}

@@ -37,13 +37,16 @@ func TestDocumentedPluginLogLinesExist(t *testing.T) {
 		if !plugin.IsDir() || plugin.Name() == "internal" {
 			continue
 		}
+
 		page := "docs/stores/" + plugin.Name() + ".md"
 		lines := logLines(t, at("plugins/"+plugin.Name()))
 		_, troubleshooting, _ := strings.Cut(readPage(t, page), "\n## Troubleshooting\n")
 		errorTable, logTable, _ := strings.Cut(troubleshooting, "\n### Log messages\n")
+
 		checkLogTable(t, page, logTable, lines)
 		for _, text := range messagesOf(errorTable) {
-			if slices.ContainsFunc(messagesOf(logTable), func(logged string) bool { return strings.Contains(logged, text) }) {
+			containsText := func(logged string) bool { return strings.Contains(logged, text) }
+			if slices.ContainsFunc(messagesOf(logTable), containsText) {
 				t.Errorf("%s explains %q both as an error and as a log message", page, text)
 			}
 		}
@@ -58,7 +61,8 @@ func checkLogTable(t *testing.T, page, table string, lines []string) {
 		t.Errorf("no log line for %s was found in the source", page)
 	}
 	for _, text := range messagesOf(table) {
-		if strings.Contains(text, " ") && !slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, text) }) {
+		isLogged := slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, text) })
+		if strings.Contains(text, " ") && !isLogged {
 			t.Errorf("%s explains %q, which the code that the page covers never logs", page, text)
 		}
 	}
@@ -92,6 +96,7 @@ func TestSkipReasonsAreExplained(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	reasons := 0
 	ast.Inspect(file, func(n ast.Node) bool {
 		v, ok := n.(*ast.ValueSpec)
@@ -106,6 +111,7 @@ func TestSkipReasonsAreExplained(t *testing.T) {
 		}
 		return true
 	})
+
 	if reasons == 0 {
 		t.Error("no skip reason was found in the source")
 	}
@@ -126,23 +132,17 @@ func logLines(t *testing.T, roots ...string) (found []string) {
 			case d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 				return nil
 			}
+
 			file, err := parser.ParseFile(files, path, nil, 0)
 			if err != nil {
 				return err
 			}
 			ast.Inspect(file, func(n ast.Node) bool {
-				text := logMessage(n)
-				if f, ok := n.(*ast.FuncDecl); ok && f.Name.Name == "logLine" && f.Recv == nil { // core.logLine returns the message for each event
-					ast.Inspect(f, func(n ast.Node) bool {
-						if r, ok := n.(*ast.ReturnStmt); ok && len(r.Results) == 2 {
-							if text := literalText(r.Results[0]); strings.Trim(text, "…") != "" {
-								found = append(found, text)
-							}
-						}
-						return true
-					})
+				// core.logLine returns the message for each event.
+				if f, ok := n.(*ast.FuncDecl); ok && f.Name.Name == "logLine" && f.Recv == nil {
+					found = append(found, returnedMessages(f)...)
 				}
-				if strings.Trim(text, "…") != "" {
+				if text := logMessage(n); strings.Trim(text, "…") != "" {
 					found = append(found, text)
 				}
 				return true
@@ -156,6 +156,19 @@ func logLines(t *testing.T, roots ...string) (found []string) {
 	return found
 }
 
+// returnedMessages returns the texts that f returns as the first of two results.
+func returnedMessages(f *ast.FuncDecl) (found []string) {
+	ast.Inspect(f, func(n ast.Node) bool {
+		if r, ok := n.(*ast.ReturnStmt); ok && len(r.Results) == 2 {
+			if text := literalText(r.Results[0]); strings.Trim(text, "…") != "" {
+				found = append(found, text)
+			}
+		}
+		return true
+	})
+	return found
+}
+
 // logMessage returns the message if n is a logging call, and "" otherwise.
 func logMessage(n ast.Node) string {
 	call, ok := n.(*ast.CallExpr)
@@ -166,7 +179,9 @@ func logMessage(n ast.Node) string {
 	if !ok {
 		return ""
 	}
-	at, known := map[string]int{"Debug": 0, "Info": 0, "Warn": 0, "Error": 0, "warn": 0, "LogHost": 1, "LogAttrs": 2}[f.Sel.Name]
+
+	messageIndex := map[string]int{"Debug": 0, "Info": 0, "Warn": 0, "Error": 0, "warn": 0, "LogHost": 1, "LogAttrs": 2}
+	at, known := messageIndex[f.Sel.Name]
 	if !known || at >= len(call.Args) {
 		return ""
 	}

@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -54,6 +55,7 @@ func parse(name, text string) document {
 	var open *block // the current fenced block, or nil
 	var fence, marker string
 	seen := map[string]int{}
+
 	for i, line := range strings.Split(strings.ReplaceAll(text, "\r\n", "\n"), "\n") {
 		if open != nil {
 			if closesFence(line, fence) {
@@ -64,6 +66,7 @@ func parse(name, text string) document {
 			}
 			continue
 		}
+
 		if m := fencePattern.FindStringSubmatch(line); m != nil {
 			fence = m[1]
 			open = &block{info: strings.TrimSpace(m[2]), line: i + 1, file: marker}
@@ -74,6 +77,7 @@ func parse(name, text string) document {
 			marker = m[1]
 			continue
 		}
+
 		if m := headingPattern.FindStringSubmatch(line); m != nil {
 			slug := slug(m[1])
 			if n := seen[slug]; n > 0 {
@@ -86,6 +90,7 @@ func parse(name, text string) document {
 		for _, m := range anchorPattern.FindAllStringSubmatch(line, -1) {
 			d.anchors[m[1]] = true
 		}
+
 		line = codePattern.ReplaceAllString(line, "``")
 		for _, p := range []*regexp.Regexp{linkPattern, refPattern, htmlPattern} {
 			for _, m := range p.FindAllStringSubmatch(line, -1) {
@@ -120,17 +125,21 @@ func slug(heading string) string {
 // documents returns every Markdown file of the repository, by path.
 func documents(t *testing.T) map[string]document {
 	t.Helper()
+	skippedDirs := []string{"bin", "report", "testdata", "node_modules"}
 	found := map[string]document{}
 	err := filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && p != root && (strings.HasPrefix(d.Name(), ".") || d.Name() == "bin" || d.Name() == "report" || d.Name() == "testdata" || d.Name() == "node_modules") {
+
+		isSkipped := strings.HasPrefix(d.Name(), ".") || slices.Contains(skippedDirs, d.Name())
+		if d.IsDir() && p != root && isSkipped {
 			return filepath.SkipDir
 		}
 		if d.IsDir() || filepath.Ext(p) != ".md" {
 			return nil
 		}
+
 		text, err := os.ReadFile(p)
 		if err != nil {
 			return err
@@ -146,6 +155,7 @@ func documents(t *testing.T) map[string]document {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, name := range []string{"README.md", "docs/backends/protocol.md"} {
 		if _, ok := found[name]; !ok {
 			t.Fatalf("%s is missing", name)

@@ -55,6 +55,7 @@ func (s *site) command(prefix string) string {
 			return exports + line
 		}
 	}
+
 	s.t.Fatalf("%s has no command that starts with %q", s.page, prefix)
 	return ""
 }
@@ -62,7 +63,8 @@ func (s *site) command(prefix string) string {
 // shell returns a shell whose environment selects neither a store nor a namespace.
 func (s *site) shell(script string) *exec.Cmd {
 	cmd := exec.Command("sh", "-c", script)
-	cmd.Dir, cmd.Env = s.dir, []string{"PATH=" + s.bin + ":" + os.Getenv("PATH"), "HOME=" + s.dir}
+	cmd.Dir = s.dir
+	cmd.Env = []string{"PATH=" + s.bin + ":" + os.Getenv("PATH"), "HOME=" + s.dir}
 	cmd.Env = append(cmd.Env, s.env...)
 	return cmd
 }
@@ -73,7 +75,7 @@ func (s *site) run(prefix string) string {
 	script := s.command(prefix)
 	out, err := s.shell(script).CombinedOutput()
 	if err != nil {
-		s.t.Fatalf("%s%v\n%s", script, err, out)
+		s.t.Fatalf("the script failed: %v\n%s\n%s", err, script, out)
 	}
 	return string(out)
 }
@@ -118,6 +120,7 @@ func (s *site) expectPause() {
 	before := len(s.runs())
 	first := skips(s.replicas[0])
 	second := skips(s.replicas[1])
+
 	s.await("skipped slots", func() bool {
 		if runs := s.runs(); len(runs) > before+1 {
 			s.t.Fatalf("the job keeps running during the pause: %q", runs)
@@ -135,6 +138,7 @@ func (s *site) stop() {
 	for _, r := range s.replicas {
 		r.AwaitSuccess()
 	}
+
 	runs := slices.Sorted(slices.Values(s.runs()))
 	if len(slices.Compact(slices.Clone(runs))) != len(runs) {
 		s.t.Errorf("a slot ran twice: %q", runs)

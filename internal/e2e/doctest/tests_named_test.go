@@ -16,6 +16,7 @@ func TestNamedTestsExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	checks := ""
 	for _, list := range []string{"lease.txt", "claim-only.txt"} {
 		b, err := os.ReadFile(at("conformance/verdict/" + list))
@@ -25,6 +26,7 @@ func TestNamedTestsExist(t *testing.T) {
 		checks += "\n" + string(b)
 	}
 	tests := testNames(t)
+
 	_, table, _ := strings.Cut(string(page), "## Tests for each guarantee")
 	table, _, _ = strings.Cut(table, "\n## ")
 	named := 0
@@ -33,15 +35,19 @@ func TestNamedTestsExist(t *testing.T) {
 		if !ok {
 			continue
 		}
+
 		for _, m := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(proof, -1) {
 			name := m[1]
 			named++
 			_, err := os.Stat(at("core/testdata/" + name + ".txt"))
-			if !tests[name] && !regexp.MustCompile(`(?m)^`+regexp.QuoteMeta(name)+`( |$)`).MatchString(checks) && err != nil {
+			isScript := err == nil
+			isCheck := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(name) + `( |$)`).MatchString(checks)
+			if !tests[name] && !isCheck && !isScript {
 				t.Errorf("docs/internals/core-proof.md names %q, which is not a test, a conformance check or a golden script", name)
 			}
 		}
 	}
+
 	if named == 0 {
 		t.Error("the table of proofs was not found")
 	}
@@ -55,6 +61,7 @@ func testNames(t *testing.T) map[string]bool {
 		if err != nil || !strings.HasSuffix(path, "_test.go") {
 			return err
 		}
+
 		b, err := os.ReadFile(path)
 		for _, m := range decl.FindAllSubmatch(b, -1) {
 			names[string(m[1])] = true
