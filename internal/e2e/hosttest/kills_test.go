@@ -40,10 +40,12 @@ func (h *host) open(t *testing.T) {
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	// Call Describe as a scheduler does, which makes the host check grants too.
 	if _, err := c.Describe(context.Background()); err != nil {
 		testerr.Error(t, err)
 	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.client = c
@@ -65,10 +67,12 @@ func (h *host) kill(t *testing.T) bool {
 		return false
 	}
 	syscall.Kill(pid, syscall.SIGKILL)
+
 	h.mu.Lock()
 	h.kills++
 	often := h.kills >= killRow
 	h.mu.Unlock()
+
 	if often {
 		go c.Close() // calls in flight may still use it
 		h.open(t)
@@ -93,6 +97,7 @@ func TestRandomKills(t *testing.T) {
 			if *full {
 				kills = 1000
 			}
+
 			p := backend.plugin(t)
 			p.Logger = quietLogger()
 			probe := open(t, p) // also skips where the plugin can't run
@@ -104,15 +109,18 @@ func TestRandomKills(t *testing.T) {
 func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int) {
 	r := history.NewRecorder("plugins are killed", store.KindLease)
 	defer checkHistory(t, r) // also runs if a timeout stops the test
+
 	seed := inconclusive.Seed()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, seed))
+
 	hosts := make([]*host, killHosts)
 	for i := range hosts {
 		hosts[i] = &host{plugin: p, record: r}
 		hosts[i].open(t)
 		defer func() { hosts[i].current().Close() }()
 	}
+
 	ctx, stop := context.WithCancel(t.Context())
 	var load sync.WaitGroup
 	defer load.Wait()
@@ -120,7 +128,9 @@ func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int
 	for i := range killHosts * killWorkers {
 		h := hosts[i%killHosts]
 		w := &worker{
-			name: fmt.Sprint("w", i), rng: rand.New(rand.NewPCG(seed, uint64(i))), lease: workLease,
+			name:  fmt.Sprint("w", i),
+			rng:   rand.New(rand.NewPCG(seed, uint64(i))),
+			lease: workLease,
 			store: func() store.Store { return r.Store(fmt.Sprint("host ", i%killHosts), h.current()) },
 			job:   func() string { return fmt.Sprintf("job %d, part %d", i/killHosts%killJobs, r.Elapsed()/killEpisode) },
 		}
@@ -130,6 +140,7 @@ func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int
 			}
 		})
 	}
+
 	for done := 0; done < kills; {
 		time.Sleep(time.Duration(rng.Int64N(int64(killEvery))))
 		if hosts[rng.IntN(killHosts)].kill(t) {
@@ -138,10 +149,12 @@ func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int
 	}
 	stop()
 	load.Wait()
+
 	jobs := map[string]bool{}
 	for _, o := range r.History().Ops {
 		jobs[o.Jobs()[0]] = true
 	}
+
 	// Read the store's final state, which shows what the unanswered calls did.
 	last := r.Store("probe", probe)
 	for job := range jobs {
@@ -149,9 +162,11 @@ func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int
 			testerr.Fatal(t, err)
 		}
 	}
+
 	s := r.History().Stats()
 	t.Logf("%d kills in %v, %d jobs: %v", kills, r.Elapsed().Round(time.Second), len(jobs), s)
-	if s.Calls < 10*kills || s.Lost == 0 || s.Takeovers == 0 || s.Contended == 0 {
+	sawEveryCase := s.Lost != 0 && s.Takeovers != 0 && s.Contended != 0
+	if s.Calls < 10*kills || !sawEveryCase {
 		inconclusive.Errorf(t, "too little happened for the kills to prove anything")
 	}
 }
@@ -160,7 +175,7 @@ func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int
 func checkHistory(t *testing.T, r *history.Recorder) {
 	begin := time.Now()
 	if j := history.Judge(r.History(), 0); j.Verdict != history.Legal {
-		t.Errorf("%v: %s", j.Verdict, j.Reason)
+		t.Errorf("the history is %v, want %v: %s", j.Verdict, history.Legal, j.Reason)
 		if j.Culprit != nil {
 			minimal, steps := history.Minimise(j.Culprit, 0, time.Now().Add(30*time.Second))
 			t.Logf("what is left, without %q:\n%s", steps, history.Ladder(minimal))

@@ -53,13 +53,16 @@ func (w *worker) tryRun() error {
 	if w.rng.IntN(8) == 0 {
 		req.Slot -= workSlots.Milliseconds() * int64(1+w.rng.IntN(4)) // an older slot
 	}
+
 	for {
 		w.wish++
-		req.ID, req.Instance = store.NewClaimID(), fmt.Sprintf("%s.%d", w.name, w.wish)
+		req.ID = store.NewClaimID()
+		req.Instance = fmt.Sprintf("%s.%d", w.name, w.wish)
 		a, err := w.claim(req)
 		if err != nil {
 			return err
 		}
+
 		if a.Verdict == store.VerdictWon {
 			return w.hold(req, a)
 		}
@@ -67,6 +70,7 @@ func (w *worker) tryRun() error {
 			w.sleep(20 * time.Millisecond)
 			return nil
 		}
+
 		time.Sleep(min(a.Left, w.lease)) // act as a standby
 		req.After = a.Attempt
 		req.Reason = store.ReasonTakeover
@@ -75,7 +79,9 @@ func (w *worker) tryRun() error {
 
 // claim resends a claim with the same id until it gets an answer.
 func (w *worker) claim(req store.ClaimRequest) (store.ClaimAnswer, error) {
-	return retryUntilAnswered(w, func(ctx context.Context, s store.Store) (store.ClaimAnswer, error) { return s.Claim(ctx, req) })
+	return retryUntilAnswered(w, func(ctx context.Context, s store.Store) (store.ClaimAnswer, error) {
+		return s.Claim(ctx, req)
+	})
 }
 
 // hold runs a granted attempt.
@@ -83,7 +89,9 @@ func (w *worker) hold(req store.ClaimRequest, a store.ClaimAnswer) error {
 	beat := store.HeartbeatRequest{Job: req.Job, Slot: req.Slot, Token: a.Token, Lease: req.Lease}
 	for range w.rng.IntN(8) {
 		w.sleep(w.lease / 8)
-		r, err := retryUntilAnswered(w, func(ctx context.Context, s store.Store) (store.HeartbeatAnswer, error) { return s.Heartbeat(ctx, beat) })
+		r, err := retryUntilAnswered(w, func(ctx context.Context, s store.Store) (store.HeartbeatAnswer, error) {
+			return s.Heartbeat(ctx, beat)
+		})
 		if err != nil {
 			return err
 		}
@@ -91,6 +99,7 @@ func (w *worker) hold(req store.ClaimRequest, a store.ClaimAnswer) error {
 			break // finish anyway, as an instance that was frozen would
 		}
 	}
+
 	w.sleep(w.lease / 8)
 	finish := store.FinishRequest{Job: req.Job, Slot: req.Slot, Token: a.Token, ID: req.ID, Outcome: store.OutcomeSuccess}
 	switch w.rng.IntN(6) {
@@ -102,7 +111,10 @@ func (w *worker) hold(req store.ClaimRequest, a store.ClaimAnswer) error {
 	case 2:
 		return nil // simulate a crash
 	}
-	_, err := retryUntilAnswered(w, func(ctx context.Context, s store.Store) (store.FinishAnswer, error) { return s.Finish(ctx, finish) })
+
+	_, err := retryUntilAnswered(w, func(ctx context.Context, s store.Store) (store.FinishAnswer, error) {
+		return s.Finish(ctx, finish)
+	})
 	return err
 }
 
@@ -112,13 +124,15 @@ func (w *worker) sleep(maxDelay time.Duration) {
 
 // retryUntilAnswered repeats a call until it gets an answer.
 func retryUntilAnswered[A any](w *worker, call func(context.Context, store.Store) (A, error)) (A, error) {
-	for deadline := time.Now().Add(settleFor); ; {
+	deadline := time.Now().Add(settleFor)
+	for {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		a, err := call(ctx, w.store())
 		cancel()
 		if err == nil || errors.Is(err, store.ErrInvalid) {
 			return a, err
 		}
+
 		if time.Now().After(deadline) {
 			return a, fmt.Errorf("not settled within %v: %w", settleFor, err)
 		}

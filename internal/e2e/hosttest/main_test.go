@@ -36,6 +36,7 @@ func TestMain(m *testing.M) {
 	// whenever the tests do.
 	storekit.Embed(sqlitestore.New)
 	storekit.Embed(redisstore.New)
+
 	if role := os.Getenv(envRole); role != "" {
 		os.Exit(roles[role](os.Args[1:]))
 	}
@@ -61,6 +62,7 @@ func open(t testing.TB, p storekit.Plugin) *storekit.Client {
 	if p.Logger == nil {
 		p.Logger = testLogger(t)
 	}
+
 	c, err := storekit.Open(context.Background(), p)
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -106,6 +108,7 @@ func init() {
 	roles["instance"] = func(args []string) int {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 		defer stop()
+
 		err := hostprog.Run(ctx, os.Stdout, hostprog.Config{
 			Name:   "A",
 			Plugin: sqlite(args[0]),

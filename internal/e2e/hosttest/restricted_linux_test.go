@@ -54,11 +54,13 @@ func init() {
 		if err := json.Unmarshal([]byte(args[0]), &w); err != nil {
 			return fail(err)
 		}
+
 		for _, m := range append([]mount{private}, w.Mounts...) {
 			if err := unix.Mount("none", m.At, m.Type, m.Flags, m.Data); err != nil {
 				return fail(fmt.Errorf("mount %+v: %w", m, err))
 			}
 		}
+
 		inner := exec.Command("/proc/self/exe", args[0])
 		inner.Env = append(w.Env, envRole+"=live in a world")
 		inner.Stdout = os.Stdout
@@ -66,6 +68,7 @@ func init() {
 		inner.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(w.UID), Gid: uint32(w.UID)}}
 		return fail(inner.Run())
 	}
+
 	roles["live in a world"] = func(args []string) int {
 		var w sandbox
 		if err := json.Unmarshal([]byte(args[0]), &w); err != nil {
@@ -95,6 +98,7 @@ func (w sandbox) runService() error {
 			return err
 		}
 	}
+
 	p := sqlite(filepath.Join(volume, "jobs.db"))
 	p.Path = w.Path
 	ctx := context.Background()
@@ -102,6 +106,7 @@ func (w sandbox) runService() error {
 	if err != nil {
 		return err
 	}
+
 	a, err := c.Claim(ctx, store.ClaimRequest{
 		Job: "a", Slot: time.Now().UnixMilli(), ID: store.NewClaimID(), Instance: "me", Reason: store.ReasonScheduled,
 		Lease: time.Minute, MaxEarly: time.Minute, MaxLate: time.Minute, Overlap: store.OverlapSkip, MaxAttempts: 1, HistorySize: 1,
@@ -118,6 +123,7 @@ func copyFile(from, to string) error {
 		return err
 	}
 	defer in.Close()
+
 	out, err := os.OpenFile(to, os.O_CREATE|os.O_WRONLY, 0o755)
 	if err != nil {
 		return err
@@ -135,6 +141,7 @@ func TestRestrictedSurroundings(t *testing.T) {
 	if _, err := os.Stat(volume); err != nil {
 		t.Skip(err)
 	}
+
 	long := filepath.Join(volume, strings.Repeat("d", 100))
 	for _, test := range []struct {
 		name string
@@ -143,7 +150,8 @@ func TestRestrictedSurroundings(t *testing.T) {
 	}{
 		{"no environment at all", sandbox{}, nil},
 		{"no HOME", sandbox{Env: []string{"PATH=/usr/bin:/bin"}}, nil},
-		{"read-only root, systemd's directory", sandbox{Mounts: []mount{readOnlyRoot, noTmp}, Env: []string{"RUNTIME_DIRECTORY=" + volume + ":/run/other"}}, nil},
+		{"read-only root, systemd's directory",
+			sandbox{Mounts: []mount{readOnlyRoot, noTmp}, Env: []string{"RUNTIME_DIRECTORY=" + volume + ":/run/other"}}, nil},
 		{"read-only root, the user's directory", sandbox{Mounts: []mount{readOnlyRoot, noTmp}, Env: []string{"XDG_RUNTIME_DIR=" + volume}}, nil},
 		{"read-only root, TMPDIR", sandbox{Mounts: []mount{readOnlyRoot, noTmp}, Env: []string{"TMPDIR=" + volume}}, nil},
 		{"read-only root, as in a container", sandbox{Mounts: []mount{readOnlyRoot, noTmp}}, nil},
@@ -156,7 +164,8 @@ func TestRestrictedSurroundings(t *testing.T) {
 		{"a /tmp that fills up in between", sandbox{Mounts: []mount{almostFull}}, []string{"no space left on device"}},
 		{"a directory that is not there", sandbox{Env: []string{"RUNTIME_DIRECTORY=/run/not/there", "TMPDIR=/not/there/either"}}, nil},
 		{"long TMPDIR", sandbox{Env: []string{"TMPDIR=" + long}}, nil},
-		{"long TMPDIR, and nothing else", sandbox{Mounts: []mount{noTmp, noShm}, Env: []string{"TMPDIR=" + long}}, []string{"the maximum is 103", "set TMPDIR to a writable directory"}},
+		{"long TMPDIR, and nothing else", sandbox{Mounts: []mount{noTmp, noShm}, Env: []string{"TMPDIR=" + long}},
+			[]string{"the maximum is 103", "set TMPDIR to a writable directory"}},
 		{"another user", sandbox{UID: 65534}, nil},
 		{"another user, root's directory", sandbox{UID: 65534, Env: []string{"XDG_RUNTIME_DIR=/root"}}, nil},
 		{"all at once", sandbox{UID: 65534, Mounts: []mount{readOnlyRoot, noexecTmp}}, nil},
@@ -166,9 +175,10 @@ func TestRestrictedSurroundings(t *testing.T) {
 			w := test.sandbox
 			w.Mounts = append([]mount{data}, w.Mounts...)
 			output, err := w.run(t)
+
 			switch {
 			case len(test.want) == 0 && err != nil:
-				t.Errorf("%v: %s", err, output)
+				t.Errorf("the service failed: %v: %s", err, output)
 			case len(test.want) > 0 && err == nil:
 				t.Errorf("the service succeeded; want an error with %q", test.want)
 			}
@@ -191,6 +201,7 @@ func (w sandbox) run(t *testing.T) (string, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	outer := exec.Command(self, string(text))
 	outer.Env = []string{envRole + "=make a world"}
 	outer.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNS}

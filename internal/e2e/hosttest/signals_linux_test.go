@@ -24,6 +24,7 @@ func startService(t *testing.T, file string, stdin *os.File, attr *syscall.SysPr
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.Command(self, file)
 	cmd.Env = append(os.Environ(), envRole+"=instance")
 	cmd.Stdin = stdin
@@ -96,19 +97,23 @@ func TestStopSignals(t *testing.T) {
 			t.Parallel()
 			terminal, line := openTerminal(t)
 			file := newFile(t)
+
 			// Start a new session with a controlling terminal, like a login shell.
 			s := startService(t, file, line, &syscall.SysProcAttr{Setsid: true, Setctty: true, Ctty: 0})
 			line.Close()
+
 			started := awaitEvent(s, "started")
 			pids := processTree(s.Cmd.Process.Pid)
 			if len(pids) != 2 {
 				t.Fatalf("processes %d; want the service and its plugin", pids)
 			}
+
 			test.stop(t, s, terminal)
 			l := awaitEvent(s, "interrupted")
 			if !l.Handed || l.Token != started.Token {
 				t.Errorf("the run ended as %+v; want it handed over", l)
 			}
+
 			s.AwaitSuccess()
 			await.ProcessExit(t, pids[1])
 			// Check this explicitly: on a fast machine, a plugin that died of the signal would be
@@ -119,8 +124,14 @@ func TestStopSignals(t *testing.T) {
 
 			c := open(t, sqlite(file))
 			h, err := c.History(t.Context(), store.HistoryRequest{Job: "long", Limit: 1})
-			if err != nil || len(h.Attempts) != 1 || !h.Attempts[0].HandedOver || int64(h.Attempts[0].Token) != started.Token {
-				t.Errorf("history: %+v, %v; want the attempt to be handed over", h.Attempts, err)
+			if err != nil || len(h.Attempts) != 1 {
+				t.Fatalf("History = %+v, %v; want one attempt", h.Attempts, err)
+			}
+			if !h.Attempts[0].HandedOver {
+				t.Errorf("attempt = %+v, want it handed over", h.Attempts[0])
+			}
+			if got := int64(h.Attempts[0].Token); got != started.Token {
+				t.Errorf("Token = %d, want %d", got, started.Token)
 			}
 		})
 	}

@@ -24,13 +24,16 @@ func TestStaticBuilds(t *testing.T) {
 	if err != nil || len(mains) < 2 {
 		t.Fatalf("plugins: %q, %v", mains, err)
 	}
+
 	var packages, names []string
 	for _, m := range mains {
 		name := filepath.Base(filepath.Dir(m))
 		packages = append(packages, "./plugins/"+name)
 		names = append(names, name)
 	}
-	list := exec.CommandContext(t.Context(), "go", append([]string{"list", "-deps", "-f", "{{.ImportPath}}"}, packages...)...)
+
+	args := append([]string{"list", "-deps", "-f", "{{.ImportPath}}"}, packages...)
+	list := exec.CommandContext(t.Context(), "go", args...)
 	list.Dir = "../../.."
 	list.Env = append(os.Environ(), "CGO_ENABLED=0")
 	var stderr strings.Builder
@@ -38,6 +41,7 @@ func TestStaticBuilds(t *testing.T) {
 	if out, err := list.Output(); err != nil || !strings.Contains(string(out), "plugins/redis") {
 		t.Fatalf("without cgo: %v\n%s%s", err, &stderr, out)
 	}
+
 	if *full {
 		buildStatic(t, packages, names)
 	}
@@ -47,6 +51,7 @@ func buildStatic(t *testing.T, packages, names []string) {
 	t.Helper()
 	for i, name := range names {
 		path := proc.Program{Package: packages[i], Flags: []string{"-C", "../../.."}, Env: []string{"CGO_ENABLED=0"}}.Build(t, name)
+
 		if runtime.GOOS == "linux" {
 			f, err := elf.Open(path)
 			if err != nil {
@@ -59,6 +64,7 @@ func buildStatic(t *testing.T, packages, names []string) {
 				}
 			}
 		}
+
 		out, err := exec.CommandContext(t.Context(), path, "--version").CombinedOutput()
 		if err != nil || !strings.HasPrefix(string(out), storekit.BinaryPrefix+name) {
 			t.Errorf("%s --version: %q, %v", name, out, err)

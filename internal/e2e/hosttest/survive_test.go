@@ -24,6 +24,7 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 	var mu sync.Mutex
 	var events []core.Event
 	ended := make(chan core.Event, 1)
+
 	s, err := core.New(c, core.Options{
 		Timing: core.Timing{Lease: 10 * time.Second, Heartbeat: 100 * time.Millisecond},
 		Logger: testLogger(t),
@@ -40,6 +41,7 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	err = s.Add(core.Job{
 		Name:     "long",
 		Schedule: core.Every(time.Hour),
@@ -57,6 +59,7 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	stopped := make(chan error, 1)
@@ -68,6 +71,7 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 	case <-time.After(waitTimeout):
 		inconclusive.Fatalf(t, "the job does not begin")
 	}
+
 	left := func() time.Duration { // time left on the run's lease
 		a, err := c.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"long"}})
 		if err != nil || len(a.Runs) != 1 || a.Runs[0].Token != run.Token {
@@ -85,6 +89,7 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 			return left() > before-50*time.Millisecond && c.PID() != pid
 		})
 	}
+
 	close(release)
 	select {
 	case e := <-ended:
@@ -94,20 +99,28 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 	case <-time.After(waitTimeout):
 		t.Error("the run did not end")
 	}
+
 	stop()
 	if err := <-stopped; err != nil {
 		t.Errorf("stop: %v", err)
 	}
+
 	h, err := c.History(t.Context(), store.HistoryRequest{Job: "long", Limit: 10})
-	if err != nil || len(h.Attempts) != 1 || h.Attempts[0].Status != store.StatusSuccess || h.Attempts[0].Token != run.Token {
-		t.Errorf("history: %+v, %v; want one attempt, success", h.Attempts, err)
+	switch {
+	case err != nil || len(h.Attempts) != 1:
+		t.Errorf("History = %+v, %v; want one attempt", h.Attempts, err)
+	case h.Attempts[0].Status != store.StatusSuccess:
+		t.Errorf("Status = %v, want success", h.Attempts[0].Status)
+	case h.Attempts[0].Token != run.Token:
+		t.Errorf("Token = %v, want %v", h.Attempts[0].Token, run.Token)
 	}
+
 	mu.Lock()
 	defer mu.Unlock()
 	for _, e := range events {
 		switch e.(type) {
 		case core.Unconfirmed, core.Lost, core.Interrupted, core.Failed:
-			t.Errorf("event %s", fmt.Sprintf("%T %+v", e, e))
+			t.Errorf("unexpected event %T %+v", e, e)
 		}
 	}
 }

@@ -17,6 +17,7 @@ func openTerminal(t *testing.T) (screen, line *os.File) {
 		t.Skipf("no pseudo terminals here: %v", err)
 	}
 	t.Cleanup(func() { screen.Close() })
+
 	// Avoid Fd, which switches the file to blocking mode so that reads cannot be interrupted.
 	raw, err := screen.SyscallConn()
 	if err != nil {
@@ -33,6 +34,7 @@ func openTerminal(t *testing.T) (screen, line *os.File) {
 	if err != nil || failed != nil {
 		t.Skipf("no pseudo terminals here: %v %v", err, failed)
 	}
+
 	line, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
 		t.Skipf("no pseudo terminals here: %v", err)

@@ -57,28 +57,37 @@ func TestStoreStarts(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer listener.Close()
+
 			go func() {
 				for {
 					conn, err := listener.Accept()
 					if err != nil {
 						return
 					}
-					go func() {
-						defer conn.Close()
-						for buf := make([]byte, 4096); ; {
-							if _, err := conn.Read(buf); err != nil {
-								return
-							}
-							_, _ = conn.Write([]byte(test.answer))
-						}
-					}()
+					go answerEveryRead(conn, test.answer)
 				}
 			}()
-			p := storekit.Plugin{InProcess: test.factory, Config: map[string]any{"url": fmt.Sprintf(test.url, listener.Addr())}, Logger: testLogger(t)}
+
+			url := fmt.Sprintf(test.url, listener.Addr())
+			p := storekit.Plugin{InProcess: test.factory, Config: map[string]any{"url": url}, Logger: testLogger(t)}
 			wantUnavailable(t, p)
+
 			p.StartWithoutStore = true
 			open(t, p)
 		})
+	}
+}
+
+// answerEveryRead responds to any input with answer, until the client disconnects.
+func answerEveryRead(conn net.Conn, answer string) {
+	defer conn.Close()
+
+	buf := make([]byte, 4096)
+	for {
+		if _, err := conn.Read(buf); err != nil {
+			return
+		}
+		_, _ = conn.Write([]byte(answer))
 	}
 }
 
@@ -105,17 +114,21 @@ func TestFileIsLocked(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	tx, err := db.Begin()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := storekit.Plugin{InProcess: sqlitestore.New, Config: map[string]any{"path": path, "busyTimeout": "50ms"}, Logger: testLogger(t)}
 	wantUnavailable(t, p)
+
 	p.StartWithoutStore = true
 	c := open(t, p)
 	if _, err := c.Describe(t.Context()); !errors.Is(err, store.ErrUnavailable) {
 		t.Errorf("describe: %v", err)
 	}
+
 	if err := tx.Rollback(); err != nil {
 		t.Fatal(err)
 	}
