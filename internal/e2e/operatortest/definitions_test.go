@@ -13,6 +13,7 @@ func changedScheduleIsCaughtUp(f *fixture) {
 	old := f.start("old", core.Job{Name: report, Schedule: schedule{"weekly", []int64{f.passSlot()}}})
 	await.Until(f, "a run of the old schedule", func() bool { return len(eventsOf[core.Succeeded](f)) > 0 })
 	old.stop()
+
 	f.passSlot()
 	f.start("new", core.Job{Name: report, Schedule: nightly()}).stop()
 	if got := f.list(report)[0].ScheduleText(); got != "nightly" {
@@ -35,9 +36,11 @@ func forgetHidesRemovedJobs(f *fixture) {
 		jobs = append(jobs, core.Job{Name: names[i], Schedule: nightly()})
 	}
 	jobs[0].Schedule = nightly(f.passSlot())
+
 	old := f.start("old", jobs...)
 	await.Until(f, "a run", func() bool { return len(eventsOf[core.Succeeded](f)) > 0 })
 	old.stop()
+
 	f.passSlot()
 	a := f.start("a", core.Job{Name: report, Schedule: nightly()})
 	if n := len(f.list()); n != len(jobs)+1 {

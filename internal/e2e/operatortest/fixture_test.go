@@ -51,10 +51,16 @@ func newFixture(t *testing.T, s store.Store) *fixture {
 
 // retryCall repeats a store call that may have failed because the machine stalled.
 func retryCall(ctx context.Context, _ any, call func(context.Context) (any, error)) (any, error) {
-	for deadline := time.Now().Add(await.Timeout); ; {
+	deadline := time.Now().Add(await.Timeout)
+	for {
 		answer, err := call(ctx)
 		transient := errors.Is(err, store.ErrUnknown) || errors.Is(err, store.ErrNotApplied)
-		if !transient || errors.Is(err, store.ErrInvalid) || time.Now().After(deadline) || wait.For(ctx, 200*time.Millisecond) != nil {
+		mayRepeat := transient && !errors.Is(err, store.ErrInvalid)
+		if !mayRepeat || time.Now().After(deadline) {
+			return answer, err
+		}
+
+		if wait.For(ctx, 200*time.Millisecond) != nil {
 			return answer, err
 		}
 	}
@@ -143,6 +149,7 @@ func (f *fixture) startWithClock(name string, now func() time.Time, jobs ...core
 		}
 		return call(ctx)
 	}}
+
 	await.Success(f, "the store describes itself", func() (err error) {
 		in.Scheduler, err = core.New(connection, core.Options{
 			Instance: name, Now: now, OnEvent: f.events.add,
@@ -154,6 +161,7 @@ func (f *fixture) startWithClock(name string, now func() time.Time, jobs ...core
 	for _, job := range jobs {
 		f.add(in, job)
 	}
+
 	ctx, cancel := context.WithCancel(f.ctx)
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -166,6 +174,7 @@ func (f *fixture) startWithClock(name string, now func() time.Time, jobs ...core
 		running.Wait()
 	}
 	f.Cleanup(in.stop)
+
 	for _, job := range jobs {
 		f.poll("the registration of "+job.Name, func() bool {
 			d := f.records(job.Name).Jobs[job.Name].Value.Definition
@@ -255,6 +264,7 @@ func (f *fixture) awaitStart(triggered operator.Triggered) core.Run {
 		inconclusive.Fatalf(f, "timed out waiting for the manual run: %v", err)
 	}
 	f.check(nil, err)
+
 	by := "kim: " + triggered.Request.Why
 	return f.awaitRun("the handler of the manual run", func(r core.Run) bool { return r.By == by })
 }
@@ -315,6 +325,7 @@ func (f *fixture) wantRuns(want ...string) {
 		}
 		got = append(got, fmt.Sprintf("%s #%d", label, r.Attempt))
 	}
+
 	if !slices.Equal(got, want) {
 		f.Errorf("runs = %q, want %q", got, want)
 	}
@@ -341,6 +352,7 @@ func (f *fixture) wantHoles(s schedule, after time.Duration, want ...string) {
 	f.Helper()
 	job := f.list(report)[0]
 	job.Now += after.Milliseconds()
+
 	var got []string
 	for _, hole := range job.FindHoles(s, f.history(), store.MaxHistory, true) {
 		got = append(got, hole.Why)

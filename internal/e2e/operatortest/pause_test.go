@@ -25,6 +25,7 @@ func pauseAllCoversEveryJob(f *fixture) {
 	f.check(f.op.Pause(f.ctx, "own-pause", time.Millisecond))
 	f.add(a, frequent("added"))
 	f.start("b", frequent("never-ran"), frequent("deployed"))
+
 	jobs := []string{"never-ran", "own-pause", "added", "deployed"}
 	from := f.passSlot()
 	for _, job := range jobs {
@@ -47,7 +48,8 @@ func pauseAllIsExtended(f *fixture) {
 	f.start("a", frequent(report), frequent("deployed"))
 	for _, job := range f.list(report, "deployed") {
 		f.awaitSkip(job.Job, core.SkipPaused, short.Pause.Until)
-		if until, want := job.ActivePause().Until, short.Pause.From+(2*time.Hour).Milliseconds(); until < want {
+		want := short.Pause.From + (2 * time.Hour).Milliseconds()
+		if until := job.ActivePause().Until; until < want {
 			f.Errorf("%s is paused until %d, want at least %d", job.Job, until, want)
 		}
 	}

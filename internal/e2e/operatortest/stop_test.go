@@ -19,6 +19,7 @@ func stopHoldsJobUntilHandlerEnds(f *fixture) {
 	var causes list[error]
 	mayReturn, allowReturn := context.WithCancel(f.ctx)
 	defer allowReturn()
+
 	job := frequent(report)
 	job.Handler = func(ctx context.Context, run core.Run) error {
 		if !first.TryLock() {
@@ -29,6 +30,7 @@ func stopHoldsJobUntilHandlerEnds(f *fixture) {
 		<-mayReturn.Done()
 		return err
 	}
+
 	f.start("a", job)
 	run := f.awaitRun("the first run", func(core.Run) bool { return true })
 	f.start("b", job)
@@ -40,6 +42,7 @@ func stopHoldsJobUntilHandlerEnds(f *fixture) {
 	if res, err := f.op.Cancel(f.ctx, unfinished[0]); err != nil || !res.Stopped || res.AcknowledgedBy != "a" {
 		f.Fatalf("Cancel = %+v, %v; want an acknowledgement by a", res, err)
 	}
+
 	await.Until(f, "the handler to be cancelled", func() bool { return len(causes.all()) > 0 })
 	if cause := causes.all()[0]; !errors.Is(cause, core.ErrLost) {
 		f.Errorf("the cause is %v, want a match for ErrLost", cause)
@@ -64,9 +67,19 @@ func stopHoldsJobUntilHandlerEnds(f *fixture) {
 	if lost := eventsOf[core.Lost](f); len(lost) > 0 {
 		f.Errorf("Lost events = %+v, want none", lost)
 	}
+
 	for _, a := range f.history() {
-		if a.Slot == run.Slot && (a.Attempt != 1 || a.Status != store.StatusInterrupted || !strings.HasPrefix(a.Error, store.StoppedBy+"kim")) {
-			f.Errorf("the stopped run is recorded as %+v, want one attempt that kim stopped", a)
+		if a.Slot != run.Slot {
+			continue
+		}
+		if a.Attempt != 1 {
+			f.Errorf("the stopped run has Attempt %d, want 1", a.Attempt)
+		}
+		if a.Status != store.StatusInterrupted {
+			f.Errorf("the stopped run has Status %v, want interrupted", a.Status)
+		}
+		if want := store.StoppedBy + "kim"; !strings.HasPrefix(a.Error, want) {
+			f.Errorf("the stopped run has Error %q, want the prefix %q", a.Error, want)
 		}
 	}
 }

@@ -42,6 +42,7 @@ func triggerOfFrequentJob(f *fixture) {
 	job := core.Job{Name: report, Schedule: core.Every(5 * time.Second), Timing: core.Timing{Jitter: time.Second}}
 	a := f.start("a", job, frequentSweeps)
 	b := f.start("b", job)
+
 	var want []string
 	for _, why := range []string{"first", "second", "third"} {
 		triggered := f.request(why, operator.TriggerRequest{Job: report})
@@ -74,10 +75,14 @@ func checkTriggerKeepsSlot(f *fixture, jitter, clockBehind time.Duration) {
 	// With OverlapSkip, a stall could make the manual run last until the slot and skip it.
 	job := core.Job{Name: report, Schedule: nightly(slot), Timing: core.Timing{Jitter: jitter, Overlap: core.OverlapAllow}}
 	f.startWithClock("a", func() time.Time { return time.Now().Add(-clockBehind) }, job, frequentSweeps)
+
 	f.awaitTime(slot)
 	f.trigger("now")
 	await.Until(f, "the slot to run or be skipped", func() bool { return len(f.runs.all())+len(eventsOf[core.Skipped](f)) >= 2 })
-	if runs := f.runs.all(); len(runs) != 2 || (runs[0].Slot != slot && runs[1].Slot != slot) {
+
+	runs := f.runs.all()
+	slotRan := slices.ContainsFunc(runs, func(r core.Run) bool { return r.Slot == slot })
+	if len(runs) != 2 || !slotRan {
 		f.Errorf("runs = %+v, skipped = %+v; want the scheduled run and the manual run", runs, eventsOf[core.Skipped](f))
 	}
 }
@@ -99,20 +104,42 @@ func triggerKeepsMaxAttempts(f *fixture) {
 func triggeredRunIsManual(f *fixture) {
 	f.start("a", core.Job{Name: report, Schedule: nightly()})
 	run := f.trigger("new prices")
-	if !run.Manual || run.Rerun || run.Attempt != 1 || run.Reason == store.ReasonTakeover {
-		f.Errorf("the handler received %+v, want the first attempt of a manual run", run)
+	if !run.Manual || run.Rerun {
+		f.Errorf("Manual = %v and Rerun = %v, want only Manual", run.Manual, run.Rerun)
 	}
+	if run.Attempt != 1 {
+		f.Errorf("Attempt = %d, want 1", run.Attempt)
+	}
+	if run.Reason == store.ReasonTakeover {
+		f.Errorf("Reason = %v, want any other", run.Reason)
+	}
+
 	await.Until(f, "the run to succeed", func() bool { return len(eventsOf[core.Succeeded](f)) > 0 })
 	if started := eventsOf[core.Started](f); len(started) != 1 || started[0].Run != run { // metrics count these events
 		f.Errorf("Started events = %+v, want one for %+v", started, run)
 	}
-	if !slices.ContainsFunc(f.log.all(), func(line string) bool {
-		return strings.Contains(line, "attempt=1") && strings.Contains(line, "reason=manual") && strings.Contains(line, "kim: new prices")
-	}) {
+
+	describesRun := func(line string) bool {
+		return strings.Contains(line, "attempt=1") &&
+			strings.Contains(line, "reason=manual") &&
+			strings.Contains(line, "kim: new prices")
+	}
+	if !slices.ContainsFunc(f.log.all(), describesRun) {
 		f.Error("no log line has attempt=1, reason=manual, the requester and the reason")
 	}
-	if h := f.history(); len(h) != 1 || !h[0].ByHand || h[0].Attempt != 1 || !strings.Contains(h[0].Instance, "kim: new prices") {
-		f.Errorf("history = %+v, want one manual attempt with the requester and the reason", h)
+
+	h := f.history()
+	if len(h) != 1 {
+		f.Fatalf("history = %+v, want one attempt", h)
+	}
+	if !h[0].ByHand {
+		f.Error("recorded ByHand = false, want true")
+	}
+	if h[0].Attempt != 1 {
+		f.Errorf("recorded Attempt = %d, want 1", h[0].Attempt)
+	}
+	if !strings.Contains(h[0].Instance, "kim: new prices") {
+		f.Errorf("recorded Instance = %q, want the requester and the reason in it", h[0].Instance)
 	}
 }
 
