@@ -25,6 +25,7 @@ func (v *version) build(t *testing.T, name, target string, goCommand ...string) 
 	if v.isOlder() && tier.IsMerge() {
 		t.Fatalf("the test builds %s of the older release %s before a merge; call leaveOlderToNightly first", target, v.name)
 	}
+
 	dir := v.dir(t)
 	program := filepath.Join(temp, v.name, name)
 	once, _ := v.builds.LoadOrStore(name, sync.OnceValue(func() error {
@@ -37,6 +38,7 @@ func (v *version) build(t *testing.T, name, target string, goCommand ...string) 
 		}
 		return nil
 	}))
+
 	if err := once.(func() error)(); err != nil {
 		t.Fatal(err)
 	}

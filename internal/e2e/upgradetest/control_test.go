@@ -15,9 +15,11 @@ import (
 // other error counts as an outage and stops scheduled jobs.
 func checkControlIsOptional(t *testing.T, today *storekit.Client) {
 	t.Helper()
-	_, putErr := store.PutControl(t.Context(), today, store.PutControlRequest{Records: []store.ControlRecord{{Key: control.JobKey("early"), Value: "{}"}}})
+	records := []store.ControlRecord{{Key: control.JobKey("early"), Value: "{}"}}
+	_, putErr := store.PutControl(t.Context(), today, store.PutControlRequest{Records: records})
 	_, readErr := store.GetControl(t.Context(), today, store.GetControlRequest{Keys: []string{control.NamespaceKey}})
 	_, listErr := store.GetControl(t.Context(), today, store.GetControlRequest{Limit: 10})
+
 	for call, err := range map[string]error{"writing": putErr, "reading": readErr, "listing": listErr} {
 		if err != nil && !errors.Is(err, store.ErrUnsupported) {
 			t.Errorf("%s control records with the release's privileges: %v; want success or ErrUnsupported", call, err)
@@ -34,9 +36,11 @@ func writeControl(t *testing.T, today *storekit.Client) []store.ControlRecord {
 		{Key: control.JobKey("j0-0"), Value: `{"forgottenAt": 1}`},
 		{Key: control.JobKey("never ran"), Value: `{}`},
 	}
-	if a := must(store.PutControl(t.Context(), today, store.PutControlRequest{Records: records}))(t); slices.Contains(a.Written, false) {
+	a := must(store.PutControl(t.Context(), today, store.PutControlRequest{Records: records}))(t)
+	if slices.Contains(a.Written, false) {
 		t.Fatalf("new control records were not all written: %v", a.Written)
 	}
+
 	for i := range records {
 		records[i].Version++
 	}
@@ -61,15 +65,23 @@ func (v *version) hasControl(t *testing.T) bool { return v.has(t, "core/store/co
 // holds only control records, and that it reads the records if the release has them.
 func checkReleasedControl(t *testing.T, release *version, old *storekit.Client, records []store.ControlRecord) {
 	t.Helper()
-	if a, err := old.Jobs(t.Context(), store.JobsRequest{Limit: 100}); len(a.Jobs) > 0 || (err != nil && !errors.Is(err, store.ErrUnsupported)) {
-		t.Errorf("the released plugin lists the jobs %+v, %v; want none", a.Jobs, err)
+	listed, err := old.Jobs(t.Context(), store.JobsRequest{Limit: 100})
+	if err != nil && !errors.Is(err, store.ErrUnsupported) {
+		t.Errorf("listing jobs through the released plugin: %v; want success or ErrUnsupported", err)
+	}
+	if len(listed.Jobs) > 0 {
+		t.Errorf("the released plugin lists the jobs %+v; want none", listed.Jobs)
 	}
 	if a := must(old.Unfinished(t.Context(), store.UnfinishedRequest{}))(t); len(a.Runs) > 0 {
 		t.Errorf("the released plugin lists the unfinished runs %+v; want none", a.Runs)
 	}
+
 	if release.hasControl(t) {
 		checkControl(t, old, records)
-	} else if _, err := store.GetControl(t.Context(), old, store.GetControlRequest{Keys: []string{control.NamespaceKey}}); !errors.Is(err, store.ErrUnsupported) {
+		return
+	}
+	_, err = store.GetControl(t.Context(), old, store.GetControlRequest{Keys: []string{control.NamespaceKey}})
+	if !errors.Is(err, store.ErrUnsupported) {
 		t.Errorf("reading a control record through the released plugin: %v; want ErrUnsupported", err)
 	}
 }

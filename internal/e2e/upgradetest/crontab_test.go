@@ -15,11 +15,13 @@ import (
 var (
 	commandPrefixes = []string{
 		"", "A=1 ", `A="x y" `, "A=$(b) ", "cd /srv && ", "cd /srv; ", "test -x /a && ", "[ -e /a ] || ", "command -v a >/dev/null && ", "sleep 5; ",
-		"export A=1; ", "set -e; ", "umask 077; ", "source /a; ", ". /a; ", "if true; then ", "for a in b; do ", "{ ", "(", "! ", ">/log ", "echo a | ", "ulimit -n 9; ",
+		"export A=1; ", "set -e; ", "umask 077; ", "source /a; ", ". /a; ",
+		"if true; then ", "for a in b; do ", "{ ", "(", "! ", ">/log ", "echo a | ", "ulimit -n 9; ",
 	}
 	commandWrappers = []string{
 		"", "chronic ", "env -i A=1 ", "env -u A ", "exec ", "/usr/bin/flock -n -w 5 /run/a ", "flock /run/a -c ", "ionice -c3 ", "nice -n 10 ", "/opt/nice ",
-		"nohup ", "sudo -u app ", "sudo -i ", "timeout -k 5 1h ", "nice ionice -c 3 ", "time ", "setsid ", "runuser -u app -- ", "sh -c ", "bash ", "python3 ", "docker exec a ",
+		"nohup ", "sudo -u app ", "sudo -i ", "timeout -k 5 1h ", "nice ionice -c 3 ", "time ", "setsid ",
+		"runuser -u app -- ", "sh -c ", "bash ", "python3 ", "docker exec a ",
 	}
 	commandPrograms = []string{
 		"backup", "/opt/bin/backup.sh --all", "./a-b_c+d >/dev/null 2>&1", "$HOME/bin/a", "~/bin/a", `"${HOME}/a" b`, "'/opt/a b'", "$A", "αναφορά", "a:b",
@@ -58,12 +60,15 @@ func TestCrontabNames(t *testing.T) {
 	for _, program := range commandPrograms {
 		for _, prefix := range commandPrefixes {
 			for _, wrapper := range commandWrappers {
-				if command := prefix + wrapper + program; command != "" && (prefix == "" || wrapper == "" || program == "backup") {
+				// Only one program gets every combination of a prefix and a wrapper.
+				isSampled := prefix == "" || wrapper == "" || program == "backup"
+				if command := prefix + wrapper + program; command != "" && isSampled {
 					fmt.Fprintln(&generated, "@daily", command)
 				}
 			}
 		}
 	}
+
 	forEachRelease(t, func(t *testing.T, release *version) {
 		if !release.has(t, "cmd/anarchon/cron.go") && !release.has(t, "cmd/anarchon/internal/croncmd") {
 			t.Skip("the release has no crontabs")
@@ -79,6 +84,7 @@ func compareCrontabNames(t *testing.T, release *version, crontab string, flags .
 	dir := t.TempDir()
 	writeFile(t, filepath.Join(dir, "crontab"), crontab)
 	lines := strings.Split(crontab, "\n")
+
 	names := func(v *version) facts {
 		found := facts{}
 		out := run(t, dir, v.command(t), slices.Concat([]string{"cron", "-check", "-tz", "UTC"}, flags, []string{"crontab"})...)
@@ -88,10 +94,12 @@ func compareCrontabNames(t *testing.T, release *version, crontab string, flags .
 		}
 		return found
 	}
+
 	want := names(release)
 	if len(want) < strings.Count(crontab, "@") {
 		t.Fatalf("the release printed only %d jobs", len(want))
 	}
+
 	broken := brokenFacts(want, nil, names(current), nil)
 	for _, text := range broken[:min(len(broken), 10)] {
 		t.Error(text)

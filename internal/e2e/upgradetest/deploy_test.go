@@ -18,9 +18,13 @@ type site struct {
 func forEachLeasePlugin(t *testing.T, test func(t *testing.T, release *version, plugin string)) {
 	forEachRelease(t, func(t *testing.T, release *version) {
 		for _, plugin := range release.plugins(t) {
-			if plugin == "rabbitmq" || (plugin == "nats" && !slices.Contains(describe(t, release.plugin(t, plugin)).Strategies, "lease")) {
+			if plugin == "rabbitmq" {
 				continue
 			}
+			if plugin == "nats" && !slices.Contains(describe(t, release.plugin(t, plugin)).Strategies, "lease") {
+				continue
+			}
+
 			t.Run(plugin, func(t *testing.T) {
 				t.Parallel()
 				test(t, release, plugin)
@@ -50,15 +54,18 @@ func TestDeploy(t *testing.T) {
 		for i := range f.instances {
 			f.replace(i, old)
 		}
+
 		f.during(func() { f.replace(0, today) })
 		f.during(func() { f.replace(1, today) })
 		checkControlIsOptional(t, f.instances[1].now.Load())
 		s.midway(t, f)
+
 		records := writeControl(t, f.instances[1].now.Load())
 		f.during(func() { f.replace(0, old) }) // a rollback
 		for _, i := range []int{2, 3, 0} {
 			f.during(func() { f.replace(i, today) })
 		}
+
 		f.completeHistory()
 		checkControl(t, f.instances[0].now.Load(), records)
 	})
@@ -78,6 +85,7 @@ func newSite(t *testing.T, release *version, plugin string) site {
 	default:
 		config = leaseStore(t, plugin)
 	}
+
 	return site{same(config), func(t *testing.T, f *fleet) {
 		checkJobState(t, f, release, store.PauseRequest{Job: "paused", Until: store.Forever, By: "ann", Why: "bad data"})
 	}}
@@ -91,11 +99,13 @@ func TestMixedVersions(t *testing.T) {
 		old := release.plugin(t, plugin)
 		today := current.plugin(t, plugin)
 		f := newFleet(t, 4, same(leaseStore(t, plugin)))
+
 		f.replace(0, today)
 		records := writeControl(t, f.instances[0].now.Load())
 		f.replace(1, old)
 		f.replace(2, today)
 		f.replace(3, old)
+
 		checkReleasedControl(t, release, f.instances[1].now.Load(), records)
 		f.completeHistory()
 		checkControl(t, f.instances[0].now.Load(), records)

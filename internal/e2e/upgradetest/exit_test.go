@@ -63,7 +63,8 @@ var unreachableCases = []string{
 func TestExitCodes(t *testing.T) {
 	t.Parallel()
 	checkGolden(t, "exit-codes", func(t *testing.T, v *version) facts {
-		w, found := newWorkspace(t, v), facts{}
+		w := newWorkspace(t, v)
+		found := facts{}
 		for _, line := range exitCases {
 			found[line] = strconv.Itoa(w.try(t, line).code)
 		}
@@ -82,6 +83,7 @@ func TestStoreSetupFromLoneBinary(t *testing.T) {
 	if err := os.Link(current.command(t), filepath.Join(dir, "anarchon")); err != nil {
 		t.Fatal(err)
 	}
+
 	if sql := run(t, dir, "env", "-i", "./anarchon", "store", "setup", "postgres"); !strings.Contains(sql, "CREATE SCHEMA") {
 		t.Errorf("store setup printed no CREATE SCHEMA:\n%s", sql)
 	}
@@ -96,6 +98,7 @@ func TestUnusedServer(t *testing.T) {
 			t.Parallel()
 			config := "url=" + stores[plugin](t)["url"].(string)
 			path := current.plugin(t, plugin)
+
 			for _, args := range [][]string{{"doctor", "-plugin", path}, {"runs", "job", "-plugin", path}, {"plugin", "info", path}} {
 				if r := try(t, t.TempDir(), current.command(t), append(args, "-config", config)...); r.code != 0 {
 					t.Errorf("anarchon %s: exit code %d, want 0\n%s", args[0], r.code, r.stderr)

@@ -31,6 +31,7 @@ func commandFlags(t *testing.T, v *version) facts {
 	program := v.command(t)
 	dir := t.TempDir()
 	found := facts{}
+
 	var visit func(words ...string)
 	visit = func(words ...string) {
 		help := run(t, dir, program, append(words, "--help")...)
@@ -42,6 +43,7 @@ func commandFlags(t *testing.T, v *version) facts {
 				found[command+" -"+m[1]] = flagKind(m[3])
 			}
 		}
+
 		_, usage, _ := strings.Cut(help, "Usage:\n")
 		_, commands, _ := strings.Cut(usage, "[command]\n")
 		for _, m := range subcommand.FindAllStringSubmatch(commands, -1) {
@@ -50,6 +52,7 @@ func commandFlags(t *testing.T, v *version) facts {
 			}
 		}
 	}
+
 	visit()
 	return found
 }

@@ -60,10 +60,15 @@ func same(config map[string]any) func(int) map[string]any {
 func newFleet(t *testing.T, size int, config func(int) map[string]any) *fleet {
 	base := dueSlot()
 	f := &fleet{t: t, config: config, traffic: &traffic.Traffic{
-		Recorder: history.NewRecorder("old and new plugins", store.KindLease), Kind: store.KindLease, Seed: 1, Lease: 500 * time.Millisecond, History: true,
-		Slot: func(i int) int64 { return base + int64(i)*1000 },
-		Job:  func(part, i int) string { return fmt.Sprintf("j%d-%d", part, i) },
+		Recorder: history.NewRecorder("old and new plugins", store.KindLease),
+		Kind:     store.KindLease,
+		Seed:     1,
+		Lease:    500 * time.Millisecond,
+		History:  true,
+		Slot:     func(i int) int64 { return base + int64(i)*1000 },
+		Job:      func(part, i int) string { return fmt.Sprintf("j%d-%d", part, i) },
 	}}
+
 	for range size {
 		m := &member{}
 		f.instances = append(f.instances, m)
@@ -103,6 +108,7 @@ func (f *fleet) during(do func()) {
 	}
 	defer wg.Wait()
 	defer stop()
+
 	time.Sleep(around)
 	do()
 	time.Sleep(around)
@@ -118,10 +124,12 @@ func (f *fleet) completeHistory() {
 		if err := f.traffic.Settle(f.t.Context()); err != nil {
 			testerr.Fatal(f.t, err)
 		}
+
 		lacks := f.traffic.Recorder.History().Stats().Lacks(store.KindLease)
 		if len(lacks) == 0 {
 			return
 		}
+
 		if time.Now().After(deadline) {
 			inconclusive.Errorf(f.t, "too little happened to prove anything: %s", strings.Join(lacks, ", "))
 			return
@@ -134,7 +142,7 @@ func (f *fleet) completeHistory() {
 func (f *fleet) checkHistory() {
 	h := f.traffic.Recorder.History()
 	if j := history.Judge(h, 0); j.Verdict != history.Legal {
-		f.t.Errorf("%v: %s", j.Verdict, j.Reason)
+		f.t.Errorf("the history is %v, want %v: %s", j.Verdict, history.Legal, j.Reason)
 		if j.Culprit != nil {
 			f.t.Logf("\n%s", history.Ladder(j.Culprit))
 		}
@@ -150,11 +158,13 @@ func checkJobState(t *testing.T, f *fleet, release *version, req store.PauseRequ
 	base := dueSlot()
 	today := f.instances[1].now.Load()
 	old := f.instances[2].now.Load()
+
 	claim := func(c *storekit.Client, slot int64, byHand bool) store.ClaimAnswer {
 		t.Helper()
 		return must(c.Claim(t.Context(), store.ClaimRequest{
 			Job: req.Job, Slot: slot, ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled, Lease: time.Minute,
-			MaxLate: time.Hour, MaxEarly: time.Hour, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100, Schedule: "@hourly UTC", ByHand: byHand,
+			MaxLate: time.Hour, MaxEarly: time.Hour, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100,
+			Schedule: "@hourly UTC", ByHand: byHand,
 		}))(t)
 	}
 	state := func() store.JobState {
@@ -167,15 +177,18 @@ func checkJobState(t *testing.T, f *fleet, release *version, req store.PauseRequ
 	}
 	finish := func(c *storekit.Client, slot int64, won store.ClaimAnswer) {
 		t.Helper()
-		if !must(c.Finish(t.Context(), store.FinishRequest{Job: req.Job, Slot: slot, Token: won.Token, Outcome: store.OutcomeSuccess}))(t).Recorded {
+		success := store.FinishRequest{Job: req.Job, Slot: slot, Token: won.Token, Outcome: store.OutcomeSuccess}
+		if !must(c.Finish(t.Context(), success))(t).Recorded {
 			t.Error("a run can't be finished")
 		}
 	}
+
 	pause := must(today.Pause(t.Context(), req))(t).Pause
 
 	if a := claim(today, base, false); a.Verdict != store.VerdictOverlap || !a.Paused {
 		t.Errorf("today's plugin returned %+v for a paused job", a)
 	}
+
 	won := claim(old, base, false)
 	if release.hasPauses(t) {
 		if !won.Paused {
@@ -185,18 +198,39 @@ func checkJobState(t *testing.T, f *fleet, release *version, req store.PauseRequ
 		if won.Verdict != store.VerdictWon {
 			t.Fatalf("the released plugin, which has no pauses, returned %+v for the first claim of a job", won)
 		}
-		if s := state(); s.Pause != pause || s.Schedule != "" || s.Last.Token != won.Token {
-			t.Errorf("after a grant by the released plugin: %+v", s)
+
+		s := state()
+		if s.Pause != pause {
+			t.Errorf("after a grant by the released plugin, Pause = %+v, want %+v", s.Pause, pause)
+		}
+		if s.Schedule != "" {
+			t.Errorf("after a grant by the released plugin, Schedule = %q, want none", s.Schedule)
+		}
+		if s.Last.Token != won.Token {
+			t.Errorf("after a grant by the released plugin, Last.Token = %v, want %v", s.Last.Token, won.Token)
 		}
 		finish(old, base, won)
 	}
 
 	won = claim(today, base+1000, true)
-	if !must(old.Heartbeat(t.Context(), store.HeartbeatRequest{Job: req.Job, Slot: base + 1000, Token: won.Token, Lease: time.Hour}))(t).Renewed {
+	beat := store.HeartbeatRequest{Job: req.Job, Slot: base + 1000, Token: won.Token, Lease: time.Hour}
+	if !must(old.Heartbeat(t.Context(), beat))(t).Renewed {
 		t.Errorf("the released plugin did not renew a manual run: %+v", won)
 	}
 	finish(old, base+1000, won)
-	if s := state(); s.Pause != pause || s.Schedule != "@hourly UTC" || !s.Last.ByHand || s.Last.Status != store.StatusSuccess {
-		t.Errorf("after the released plugin finished a manual run: %+v", s)
+
+	const when = "after the released plugin finished a manual run"
+	s := state()
+	if s.Pause != pause {
+		t.Errorf("%s, Pause = %+v, want %+v", when, s.Pause, pause)
+	}
+	if s.Schedule != "@hourly UTC" {
+		t.Errorf("%s, Schedule = %q, want @hourly UTC", when, s.Schedule)
+	}
+	if !s.Last.ByHand {
+		t.Errorf("%s, Last.ByHand = false, want true", when)
+	}
+	if s.Last.Status != store.StatusSuccess {
+		t.Errorf("%s, Last.Status = %v, want success", when, s.Last.Status)
 	}
 }

@@ -26,6 +26,7 @@ type facts map[string]string
 func checkGolden(t *testing.T, name string, observe func(*testing.T, *version) facts, replaceable func(key, value string) bool) {
 	t.Helper()
 	skipIfShort(t)
+
 	var recorded []facts
 	for _, release := range releases {
 		path := filepath.Join("testdata", release.name, name+".txt")
@@ -38,6 +39,7 @@ func checkGolden(t *testing.T, name string, observe func(*testing.T, *version) f
 		}
 		recorded = append(recorded, parseFacts(string(text)))
 	}
+
 	observed := observe(t, current)
 	for i, release := range releases {
 		for _, broken := range brokenFacts(recorded[i], recorded[i+1:], observed, replaceable) {
@@ -50,10 +52,14 @@ func checkGolden(t *testing.T, name string, observe func(*testing.T, *version) f
 func brokenFacts(release facts, newer []facts, observed facts, replaceable func(key, value string) bool) (broken []string) {
 	for _, key := range slices.Sorted(maps.Keys(release)) {
 		want := release[key]
-		contradicts := func(f facts) bool { value, ok := f[key]; return ok && value != want }
+		contradicts := func(f facts) bool {
+			value, ok := f[key]
+			return ok && value != want
+		}
 		if replaceable != nil && replaceable(key, want) && slices.ContainsFunc(newer, contradicts) {
 			continue
 		}
+
 		switch got, ok := observed[key]; {
 		case !ok:
 			broken = append(broken, fmt.Sprintf("%s: missing, want %s", key, want))

@@ -12,6 +12,7 @@ import (
 func mysqlConfig(t *testing.T, release *version) map[string]any {
 	c := start(t, mariadb)
 	open(t, release.plugin(t, "mysql"), map[string]any{"url": mysqlURL("root", c)})
+
 	admin := must(sql.Open("mysql", "root:upgrade@tcp("+c.Addr()+")/jobs"))(t)
 	defer admin.Close()
 	must(admin.ExecContext(t.Context(), "CREATE USER app IDENTIFIED BY 'upgrade'"))(t)

@@ -17,7 +17,9 @@ func TestOptions(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, release *version) {
 		for _, plugin := range release.plugins(t) {
 			t.Run(plugin, func(t *testing.T) {
-				for _, broken := range brokenOptions(describe(t, release.plugin(t, plugin)), describe(t, current.plugin(t, plugin))) {
+				old := describe(t, release.plugin(t, plugin))
+				today := describe(t, current.plugin(t, plugin))
+				for _, broken := range brokenOptions(old, today) {
 					t.Error(broken)
 				}
 			})
@@ -43,6 +45,7 @@ func brokenOptions(old, today storekit.Info) (broken []string) {
 	for _, o := range today.Options {
 		have[o.Name] = o
 	}
+
 	for _, was := range old.Options {
 		is, ok := have[was.Name]
 		delete(have, was.Name)
@@ -55,6 +58,7 @@ func brokenOptions(old, today storekit.Info) (broken []string) {
 		case is.Required && !was.Required:
 			report("option %s must be given", was.Name)
 		}
+
 		for _, value := range was.Enum {
 			if len(is.Enum) > 0 && !slices.Contains(is.Enum, value) {
 				report("option %s can't be %s", was.Name, value)
@@ -63,18 +67,23 @@ func brokenOptions(old, today storekit.Info) (broken []string) {
 		if len(was.Enum) == 0 && len(is.Enum) > 0 {
 			report("option %s took any value; it takes %s", was.Name, strings.Join(is.Enum, ", "))
 		}
-		if is.Min != nil && (was.Min == nil || *is.Min > *was.Min) {
+
+		raisesMin := is.Min != nil && (was.Min == nil || *is.Min > *was.Min)
+		if raisesMin {
 			report("option %s must be at least %d", was.Name, *is.Min)
 		}
-		if is.Max != nil && (was.Max == nil || *is.Max < *was.Max) {
+		lowersMax := is.Max != nil && (was.Max == nil || *is.Max < *was.Max)
+		if lowersMax {
 			report("option %s must be at most %d", was.Name, *is.Max)
 		}
 	}
+
 	for name, is := range have {
 		if is.Required {
 			report("option %s is new and must be given", name)
 		}
 	}
+
 	for _, strategy := range old.Strategies {
 		if !slices.Contains(today.Strategies, strategy) {
 			report("strategy %s is gone", strategy)
@@ -91,6 +100,7 @@ func TestBrokenOptions(t *testing.T) {
 	if broken := brokenOptions(old, old); broken != nil {
 		t.Errorf("nothing has changed, and broken is %q", broken)
 	}
+
 	for want, change := range map[string]func(a, n *storekit.Option, today *storekit.Info){
 		"option a is gone":                    func(a, _ *storekit.Option, _ *storekit.Info) { a.Name = "b" },
 		"option a is of type int":             func(a, _ *storekit.Option, _ *storekit.Info) { a.Type = storekit.TypeInt },

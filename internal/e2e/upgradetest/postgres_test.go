@@ -16,8 +16,11 @@ func postgresSite(t *testing.T, release *version) site {
 	command := current.command(t)
 	c := start(t, postgres)
 	pooler := start(t, containers.Spec{
-		Image: "pgbouncer", Port: 6432, Env: map[string]string{"SERVER_HOST": must(c.IP(t.Context()))(t), "POSTGRES_USER": "app", "POSTGRES_PASSWORD": "upgrade"},
+		Image: "pgbouncer",
+		Port:  6432,
+		Env:   map[string]string{"SERVER_HOST": must(c.IP(t.Context()))(t), "POSTGRES_USER": "app", "POSTGRES_PASSWORD": "upgrade"},
 	})
+
 	sql := func(script string) {
 		t.Helper()
 		must(c.Exec(t.Context(), "sh", "-ec", script))(t)
@@ -26,15 +29,22 @@ func postgresSite(t *testing.T, release *version) site {
 		t.Helper()
 		run(t, ".", command, "store", "setup", "postgres", "-run", "-role", "app", "-config", "url="+postgresURL("postgres", c))
 	}
+
 	sql(`psql -qU postgres -v ON_ERROR_STOP=1 -c "CREATE ROLE app LOGIN PASSWORD 'upgrade'"`)
 	setUp(oldCommand)
+
 	config := func(instance int) map[string]any {
-		return map[string]any{"url": postgresURL("app", []*containers.Container{c, pooler}[instance%2])}
+		server := c
+		if instance%2 == 1 {
+			server = pooler
+		}
+		return map[string]any{"url": postgresURL("app", server)}
 	}
 	return site{config, func(t *testing.T, f *fleet) {
 		sql("pg_dump -U postgres -n anarchon postgres >/tmp/dump")
 		setUp(command)
 		checkPause(t, f, "before the restore")
+
 		sql(`psql -qU postgres -v ON_ERROR_STOP=1 -c "DROP SCHEMA anarchon CASCADE" -f /tmp/dump >/dev/null`)
 		f.during(func() { setUp(command) })
 		checkPause(t, f, "after the upgrade")
@@ -45,6 +55,7 @@ func postgresSite(t *testing.T, release *version) site {
 func checkPause(t *testing.T, f *fleet, job string) {
 	t.Helper()
 	must(f.instances[1].now.Load().Pause(t.Context(), store.PauseRequest{Job: job, Until: store.Forever, By: "me"}))(t)
+
 	for i, s := range f.instances {
 		a := must(s.Claim(t.Context(), store.ClaimRequest{
 			Job: job, Slot: time.Now().UnixMilli(), ID: store.NewClaimID(), Instance: "x", Reason: store.ReasonScheduled, Lease: time.Minute,

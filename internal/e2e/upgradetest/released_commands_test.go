@@ -22,6 +22,7 @@ func TestReleasedCommands(t *testing.T) {
 	for _, release := range releasesWithPauses(t) {
 		pairs = append(pairs, pair{release, release}, pair{release, current})
 	}
+
 	var mu sync.Mutex
 	exitCodes := map[pair]facts{} // of the scripts that ran to their end
 	t.Run("script", func(t *testing.T) {
@@ -30,12 +31,14 @@ func TestReleasedCommands(t *testing.T) {
 				p.command.leaveOlderToNightly(t)
 				t.Parallel()
 				codes := runOperatorScript(t, p.command, p.instance)
+
 				mu.Lock()
 				defer mu.Unlock()
 				exitCodes[p] = codes
 			})
 		}
 	})
+
 	compare := func(command *version, reference facts, source string) {
 		if observed, ok := exitCodes[pair{command, current}]; ok {
 			for _, broken := range brokenFacts(reference, nil, observed, nil) {
@@ -43,6 +46,7 @@ func TestReleasedCommands(t *testing.T) {
 			}
 		}
 	}
+
 	expected := facts{}
 	for _, release := range releasesWithPauses(t) {
 		reference := exitCodes[pair{release, release}]
@@ -67,6 +71,7 @@ func runOperatorScript(t *testing.T, command, instance *version) facts {
 	sh.try("pause -all -why early -yes")
 	sh.try("resume -all")
 	pausedEarly := sh.try("pause svc/frequent -why early -yes").code == 0
+
 	deployed := time.Now().UnixMilli()
 	in := startInstance(t, instance, "svc", database)
 	in.await("started", "svc/long", 0)
@@ -74,6 +79,7 @@ func runOperatorScript(t *testing.T, command, instance *version) facts {
 	if pausedEarly {
 		in.checkPaused(0)
 	}
+
 	sh.run("resume svc/frequent -yes")
 	in.awaitRunning()
 
@@ -125,7 +131,8 @@ func TestReleasedResumeAll(t *testing.T) {
 				sh.plugin = release.plugin(t, "sqlite")
 				if r := sh.try("resume -all"); r.code != 0 {
 					if release.hasControl(t) || !strings.Contains(r.stderr, "plugin") {
-						t.Errorf("resume -all: exit code %d; only a plugin without control records may cause that, and the error must name the plugin\n%s", r.code, r.stderr)
+						t.Errorf("resume -all: exit code %d; only a plugin without control records may cause that, "+
+							"and the error must name the plugin\n%s", r.code, r.stderr)
 					}
 					newShell(t, current, database).run("resume -all")
 				}
@@ -138,8 +145,10 @@ func TestReleasedResumeAll(t *testing.T) {
 				sh := newShell(t, current, database)
 				running := startInstance(t, current, "running", database)
 				running.awaitRunning()
+
 				sh.run("pause -all -why maintenance")
 				running.checkPaused(time.Now().UnixMilli())
+
 				resume(t, database)
 				later := startInstance(t, current, "later", database) // its own jobs have no marks
 				running.awaitRunning()
@@ -212,6 +221,7 @@ func (sh *shell) try(line string) result {
 	if sh.hasNoWait && strings.HasPrefix(line, "pause -all") {
 		args = append(args, "-no-wait")
 	}
+
 	r := try(sh.t, ".", sh.command, args...)
 	sh.t.Logf("anarchon %s: exit code %d\n%s", line, r.code, r.stderr)
 	sh.exitCodes[line] = strconv.Itoa(r.code)

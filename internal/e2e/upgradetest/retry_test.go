@@ -43,6 +43,7 @@ func TestRetriesInAMixedFleet(t *testing.T) {
 	startToday := func() *proc.Process {
 		return proc.Start(t, command(current, "cron", "today.yaml"))
 	}
+
 	command(current) // built first, so that no retry is due during the build
 	oldCommand := command(release, "cron", "old.yaml")
 
@@ -53,6 +54,7 @@ func TestRetriesInAMixedFleet(t *testing.T) {
 	writeFile(t, filepath.Join(dir, "old.yaml"), fmt.Sprintf(retriedJobs, defaults, scheduled))
 	writeFile(t, filepath.Join(dir, "today.yaml"), fmt.Sprintf(retriedJobs, defaults+", retry-for: 1h", scheduled))
 	writeFile(t, filepath.Join(dir, "record"), recordRun)
+
 	runs := func(job string) (found []string) {
 		text, _ := os.ReadFile(filepath.Join(dir, "runs")) // a missing file has no runs
 		for line := range strings.Lines(string(text)) {
@@ -65,12 +67,16 @@ func TestRetriesInAMixedFleet(t *testing.T) {
 
 	old := proc.Start(t, oldCommand)
 	old.Await("both slots fail", func() bool { return strings.Count(old.Stderr(), "run failed") == 2 })
+
 	a, b := startToday(), startToday()
+	isRecovery := func(line string) bool {
+		return strings.Contains(line, "run succeeded") && strings.Contains(line, "recovers")
+	}
 	await.Within(t, "both retries", time.Minute+await.Timeout, func() bool {
-		return len(runs("crashes")) >= 2 && slices.ContainsFunc(strings.Split(a.Stderr()+b.Stderr(), "\n"), func(line string) bool {
-			return strings.Contains(line, "run succeeded") && strings.Contains(line, "recovers")
-		})
+		logLines := strings.Split(a.Stderr()+b.Stderr(), "\n")
+		return len(runs("crashes")) >= 2 && slices.ContainsFunc(logLines, isRecovery)
 	})
+
 	a.Kill()
 	b.Kill()
 	old.Await("the takeover fails", func() bool { return strings.Count(old.Stderr(), "run failed") >= 3 })
@@ -96,10 +102,12 @@ func TestRetriesInAMixedFleet(t *testing.T) {
 		}
 		t.Logf("the release's anarchon runs %s:\n%s", job, must(command(release, "runs", job).CombinedOutput())(t))
 	}
+
 	hasRun := map[string]bool{}
 	for _, tick := range runs("tick") {
 		slot, rest, _ := strings.Cut(tick, " ")
-		if hasRun[slot] || (rest != "attempt 1 retry 0" && rest != "attempt 1 retry unset") {
+		isFirstAttempt := rest == "attempt 1 retry 0" || rest == "attempt 1 retry unset"
+		if hasRun[slot] || !isFirstAttempt {
 			t.Errorf("tick ran again: %s", tick)
 		}
 		hasRun[slot] = true

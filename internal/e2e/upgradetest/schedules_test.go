@@ -13,11 +13,13 @@ func TestSchedules(t *testing.T) {
 		return strings.Split(run(t, ".", v.probe(t, "firings")), "\n")
 	}
 	got := firings(t, current)
+
 	forEachRelease(t, func(t *testing.T, release *version) {
 		want := firings(t, release)
 		if len(got) != len(want) {
 			t.Fatalf("got %d schedules, want %d", len(got), len(want))
 		}
+
 		accepted, broken := 0, 0
 		for i := range want {
 			if strings.HasSuffix(want[i], " refused") {
@@ -29,6 +31,7 @@ func TestSchedules(t *testing.T) {
 				t.Errorf("got  %s\nwant %s", got[i], want[i])
 			}
 		}
+
 		if accepted < 5000 {
 			t.Errorf("the release accepted %d expressions, which is too few to prove anything", accepted)
 		}

@@ -28,6 +28,7 @@ func TestSweep(t *testing.T) {
 		for i := range 100 {
 			many = append(many, fmt.Sprint("idle ", i))
 		}
+
 		for name, c := range map[string]*storekit.Client{"released": old, "current": today} {
 			for _, jobs := range [][]string{nil, many} {
 				var got []string
@@ -94,6 +95,7 @@ func awaitGrant(t *testing.T, c *storekit.Client, q store.ClaimRequest) store.To
 		if answer.Verdict == store.VerdictWon {
 			return answer.Token
 		}
+
 		if answer.Left == 0 || answer.Left > time.Minute {
 			t.Fatalf("claim of %q = %+v, want a grant or a lease that expires soon", q.Job, answer)
 		}

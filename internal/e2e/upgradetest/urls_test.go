@@ -67,8 +67,11 @@ func dialURL(t *testing.T, plugin, form string) error {
 	connected := errors.New("connected")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	defer cancel(nil)
-	host, port, _ := net.SplitHostPort(brokenServer(t, func() { cancel(connected) }))
+
+	addr := brokenServer(t, func() { cancel(connected) })
+	host, port, _ := net.SplitHostPort(addr)
 	url := strings.NewReplacer("HOST", host, "PORT", port).Replace(form)
+
 	c, err := storekit.Open(ctx, storekit.Plugin{Path: plugin, Logger: slog.New(slog.DiscardHandler), Config: map[string]any{"url": url}})
 	switch {
 	case err == nil:
@@ -84,6 +87,7 @@ func dialURL(t *testing.T, plugin, form string) error {
 func brokenServer(t *testing.T, onAccept func()) string {
 	l := must(net.Listen("tcp", "127.0.0.1:0"))(t)
 	t.Cleanup(func() { l.Close() })
+
 	go func() {
 		for {
 			conn, err := l.Accept()

@@ -22,16 +22,19 @@ func TestVersion(t *testing.T) {
 			t.Errorf("plugin %s reports version %s, want %s", plugin, got, moduleversion.Number)
 		}
 	}
+
 	sections := changelogRelease.FindAllStringSubmatch(readFile(t, filepath.Join(current.dir(t), "CHANGELOG.md")), -1)
 	forEachRelease(t, func(t *testing.T, release *version) {
 		i := slices.IndexFunc(sections, func(m []string) bool { return strings.HasPrefix(m[2], release.name) })
 		if i < 0 {
 			t.Fatalf("CHANGELOG.md has no numbered section that starts with: Commit `%s`", release.name)
 		}
+
 		numbers := []string{sections[i][1]}
 		for _, plugin := range release.plugins(t) {
 			numbers = append(numbers, describe(t, release.plugin(t, plugin)).Version)
 		}
+
 		for _, number := range numbers {
 			if slices.Compare(parseNumber(t, moduleversion.Number), parseNumber(t, number)) <= 0 {
 				t.Fatalf("the version is %s, want one above %s; raise Number in internal/version", moduleversion.Number, number)

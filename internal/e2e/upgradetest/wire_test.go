@@ -14,9 +14,11 @@ func TestWire(t *testing.T) {
 		host := release.command(t)
 		plugin := current.plugin(t, "sqlite")
 		store := "path=" + filepath.Join(t.TempDir(), "jobs.db")
+
 		report := run(t, ".", host, "plugin", "bench", plugin, "-config", store, "-for", "1s", "-callers", "2", "-json")
 		_, job, _ := strings.Cut(report, `"job": "`)
 		job, _, _ = strings.Cut(job, `"`)
+
 		runs := run(t, ".", host, "runs", "-plugin", plugin, "-config", store, "-config", "namespace=anarchon-bench", "-json", job)
 		if !strings.Contains(runs, `"status":"success"`) {
 			t.Errorf("the history of job %s, which the released host ran, has no successful run:\n%s", job, runs)

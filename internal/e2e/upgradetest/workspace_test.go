@@ -27,6 +27,7 @@ func newWorkspace(t *testing.T, v *version) *workspace {
 	w := &workspace{dir: t.TempDir(), command: v.command(t), placeholders: strings.NewReplacer(
 		"STORE", "-config path=jobs.db", "BROKEN", brokenServer(t, func() {}),
 	)}
+
 	writeFile(t, filepath.Join(w.dir, "good.yaml"), "jobs: [{name: a, schedule: every 1h}]")
 	writeFile(t, filepath.Join(w.dir, "bad.yaml"), "jobs: [{name: a, schedule: every 1s, jitter: 900ms}, {name: b, schedule: every 10s, lease: 1m}]")
 	writeFile(t, filepath.Join(w.dir, "crontab"), "@daily true\n")
@@ -40,9 +41,13 @@ func newWorkspace(t *testing.T, v *version) *workspace {
 			MaxLate: 24 * time.Hour, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100, Schedule: "@hourly UTC",
 		}))(t).Token
 	}
+
 	for _, slot := range []time.Time{hour.Add(-3 * time.Hour), hour} { // the gap is reported as missed slots
-		must(c.Finish(t.Context(), store.FinishRequest{Job: "done", Slot: slot.UnixMilli(), Token: claim("done", slot, time.Hour), Outcome: store.OutcomeSuccess}))(t)
+		token := claim("done", slot, time.Hour)
+		finish := store.FinishRequest{Job: "done", Slot: slot.UnixMilli(), Token: token, Outcome: store.OutcomeSuccess}
+		must(c.Finish(t.Context(), finish))(t)
 	}
+
 	claim("running", hour, time.Hour)
 	claim("abandoned", hour, 100*time.Millisecond)
 	for must(c.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"abandoned"}}))(t).Runs[0].Left > 0 {
