@@ -71,7 +71,7 @@ func TestSuiteRunsAsGoTest(t *testing.T) {
 	suite := command(t, dir, "conformance.test", "-plugin", plugin, "-config", "path=store.db", "-test.run", "TestConformance/claim/one-winner$")
 
 	if output, err := suite.CombinedOutput(); err != nil {
-		t.Errorf("%s: %v\n%s", suite, err, output)
+		t.Errorf("%s failed: %v\n%s", suite, err, output)
 	}
 }
 
@@ -106,7 +106,7 @@ func anarchon(t *testing.T, dir string, args ...string) string {
 	cmd := command(t, dir, "anarchon", args...)
 	output, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%s: %v\n%s", cmd, err, output)
+		t.Fatalf("%s failed: %v\n%s", cmd, err, output)
 	}
 	return string(output)
 }
