@@ -23,6 +23,7 @@ func serve(t *testing.T, socket string, status int) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/_ping" {
 			status = http.StatusNotFound
@@ -42,6 +43,7 @@ func isolateEnv(t *testing.T) (home, run string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
+
 	home, run = filepath.Join(dir, "home"), filepath.Join(dir, "run")
 	for name, value := range map[string]string{"HOME": home, "XDG_RUNTIME_DIR": run, "DOCKER_HOST": "", "DOCKER_CONTEXT": "", "DOCKER_CONFIG": ""} {
 		t.Setenv(name, value)
@@ -53,13 +55,16 @@ func TestDockerHostHasNoFallback(t *testing.T) {
 	home, run := isolateEnv(t)
 	serve(t, run+"/docker.sock", http.StatusOK)
 	t.Setenv("DOCKER_HOST", "unix://"+home+"/none.sock")
-	if host, err := Host(t.Context()); err == nil || !strings.Contains(err.Error(), "DOCKER_HOST=unix://"+home+"/none.sock: dial unix") {
-		t.Errorf("%q, %v", host, err)
+	wantErr := "DOCKER_HOST=unix://" + home + "/none.sock: dial unix"
+	if host, err := Host(t.Context()); err == nil || !strings.Contains(err.Error(), wantErr) {
+		t.Errorf("Host = %q, %v; want an error with %q", host, err, wantErr)
 	}
+
 	serve(t, home+"/none.sock", http.StatusOK)
 	if host, err := Host(t.Context()); err != nil || host != "unix://"+home+"/none.sock" {
-		t.Errorf("%q, %v", host, err)
+		t.Errorf("Host = %q, %v; want the socket of DOCKER_HOST", host, err)
 	}
+
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -67,8 +72,9 @@ func TestDockerHostHasNoFallback(t *testing.T) {
 	at := "tcp://" + l.Addr().String()
 	t.Setenv("DOCKER_HOST", at)
 	if host, err := Host(t.Context()); err != nil || host != at {
-		t.Errorf("%q, %v", host, err)
+		t.Errorf("Host = %q, %v; want %q", host, err, at)
 	}
+
 	l.Close()
 	if host, err := Host(t.Context()); err == nil {
 		t.Errorf("Host = %q after the listener closed, want an error", host)
@@ -91,9 +97,10 @@ func TestContext(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	serve(t, home+"/mine.sock", http.StatusOK)
 	if host, err := Host(t.Context()); err != nil || host != "unix://"+home+"/mine.sock" {
-		t.Errorf("%q, %v", host, err)
+		t.Errorf("Host = %q, %v; want mine.sock of the context", host, err)
 	}
 }
 
@@ -105,12 +112,9 @@ func TestSockets(t *testing.T) {
 		if err := ping(t.Context(), host); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("ping(%s) = %v, want os.ErrNotExist", host, err)
 		}
+
 		serve(t, run+"/"+socket, http.StatusOK)
-		found := false
-		for _, place := range candidateHosts("linux") {
-			found = found || (place == host && ping(t.Context(), place) == nil)
-		}
-		if !found {
+		if !slices.Contains(candidateHosts("linux"), host) || ping(t.Context(), host) != nil {
 			t.Errorf("%s is not a reachable candidate", host)
 		}
 	}
@@ -157,6 +161,6 @@ func TestPingRejectsUnexpectedStatus(t *testing.T) {
 	home, _ := isolateEnv(t)
 	serve(t, home+"/odd.sock", http.StatusTeapot)
 	if err := ping(t.Context(), "unix://"+home+"/odd.sock"); err == nil || !strings.Contains(err.Error(), "418") {
-		t.Errorf("error = %v", err)
+		t.Errorf("ping = %v, want an error with the status 418", err)
 	}
 }
