@@ -17,8 +17,10 @@ func TestGoneIsClosedAfterCallbacks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	fmt.Fprintln(p.Input, "no line\n"+`{"what":"ready"}`)
 	p.Input.Close()
+
 	for _, want := range []string{"ready", "ended"} {
 		if p.IsGone(20 * time.Millisecond) {
 			t.Errorf("Gone was closed before the callback for %q", want)
@@ -27,6 +29,7 @@ func TestGoneIsClosedAfterCallbacks(t *testing.T) {
 			t.Errorf("received %q, want %q", got, want)
 		}
 	}
+
 	if !p.IsGone(time.Minute) || !p.IsGone(0) {
 		t.Error("Gone was not closed")
 	}

@@ -29,13 +29,13 @@ func TestSeries(t *testing.T) {
 func TestSeriesWithoutEnd(t *testing.T) {
 	s := Series{First: 10_000, Every: 3 * time.Second}
 	if got := millis(s.Next(time.UnixMilli(10_000_000))); got != 10_003_000 {
-		t.Errorf("next is %d", got)
+		t.Errorf("next is %d, want 10003000", got)
 	}
 	if got := s.Prev(time.UnixMilli(9_999)); !got.IsZero() {
 		t.Errorf("there is a slot before the first: %v", got)
 	}
 	if got := millis(s.Prev(time.UnixMilli(10_000_000))); got != 10_000_000 {
-		t.Errorf("prev is %d", got)
+		t.Errorf("prev is %d, want 10000000", got)
 	}
 }
 
