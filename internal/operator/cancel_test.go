@@ -19,6 +19,7 @@ func TestCancel(t *testing.T) {
 			f.check(f.store.Finish(f.ctx, store.FinishRequest{Job: run.Job, Slot: run.Slot, Token: run.Token, Outcome: outcome, Error: text}))
 		}
 	}
+
 	for name, c := range map[string]struct {
 		lease                   time.Duration
 		unregistered, oldPlugin bool
@@ -38,11 +39,14 @@ func TestCancel(t *testing.T) {
 			want:     operator.CancelResult{Stopped: true, AcknowledgedBy: "web-1"}, took: 3 * time.Second,
 		},
 		"ended by itself": {instance: finish(store.OutcomeSuccess, ""), took: 3 * time.Second},
-		"released":        {instance: finish(store.OutcomeReleased, ""), want: operator.CancelResult{Stopped: true, Fallback: operator.NoLease}, took: 3 * time.Second},
-		"lease expires":   {lease: 4900 * time.Millisecond, want: operator.CancelResult{Stopped: true, Fallback: operator.NoLease}, took: 5 * time.Second},
-		"old instance":    {want: operator.CancelResult{Stopped: true, Fallback: operator.NoAcknowledgement}, took: 20 * time.Second},
-		"no definition":   {unregistered: true, want: operator.CancelResult{Stopped: true, Fallback: operator.NoDefinition}},
-		"old plugin":      {oldPlugin: true, want: operator.CancelResult{Stopped: true, Fallback: operator.NoRecords}},
+		"released": {
+			instance: finish(store.OutcomeReleased, ""),
+			want:     operator.CancelResult{Stopped: true, Fallback: operator.NoLease}, took: 3 * time.Second,
+		},
+		"lease expires": {lease: 4900 * time.Millisecond, want: operator.CancelResult{Stopped: true, Fallback: operator.NoLease}, took: 5 * time.Second},
+		"old instance":  {want: operator.CancelResult{Stopped: true, Fallback: operator.NoAcknowledgement}, took: 20 * time.Second},
+		"no definition": {unregistered: true, want: operator.CancelResult{Stopped: true, Fallback: operator.NoDefinition}},
+		"old plugin":    {oldPlugin: true, want: operator.CancelResult{Stopped: true, Fallback: operator.NoRecords}},
 	} {
 		withFixture(t, func(f *fixture) {
 			if !c.unregistered {
@@ -51,17 +55,25 @@ func TestCancel(t *testing.T) {
 			if c.oldPlugin {
 				f.op.Store = f.store.FirstRelease()
 			}
-			run, start := f.start("a", c.lease), time.Now()
+
+			run := f.start("a", c.lease)
+			start := time.Now()
 			if c.instance != nil {
 				time.AfterFunc(2900*time.Millisecond, func() { c.instance(f, run) })
 			}
+
 			got, _ := f.op.Cancel(f.ctx, run)
-			got.Run = (store.UnfinishedRun{})
+			got.Run = store.UnfinishedRun{}
 			if got != c.want || time.Since(start) != c.took {
 				f.Errorf("%s: Cancel = %+v after %v, want %+v after %v", name, got, time.Since(start), c.want, c.took)
 			}
-			if state := f.inventory().States["a"]; state.Unfinished != c.held || (c.want.Fallback != "" && state.Last.Error != "stopped by kim: moving") {
-				f.Errorf("%s: state = %+v", name, state)
+
+			state := f.inventory().States["a"]
+			if state.Unfinished != c.held {
+				f.Errorf("%s: Unfinished = %t, want %t", name, state.Unfinished, c.held)
+			}
+			if want := "stopped by kim: moving"; c.want.Fallback != "" && state.Last.Error != want {
+				f.Errorf("%s: Last.Error = %q, want %q", name, state.Last.Error, want)
 			}
 		})
 	}
@@ -72,9 +84,13 @@ func TestCancelInterruptedIsUnknown(t *testing.T) {
 		f.register("a")
 		ctx, cancel := context.WithTimeout(f.ctx, time.Second)
 		defer cancel()
+
 		_, err := f.op.Cancel(ctx, f.start("a", time.Minute))
-		if !errors.Is(err, operator.ErrUnacknowledged) || !store.IsUnknown(err) || len(f.namespace().Cancellations) != 1 {
-			f.Errorf("Cancel: %v; record = %+v", err, f.namespace())
+		if !errors.Is(err, operator.ErrUnacknowledged) || !store.IsUnknown(err) {
+			f.Errorf("Cancel = %v, want ErrUnacknowledged with an unknown outcome", err)
+		}
+		if got := f.namespace().Cancellations; len(got) != 1 {
+			f.Errorf("Cancellations = %+v, want one", got)
 		}
 	})
 }
@@ -89,10 +105,15 @@ func TestCancelManyRuns(t *testing.T) {
 			f.register(fmt.Sprint(i))
 			runs = append(runs, f.start(fmt.Sprint(i), time.Minute))
 		}
+
 		results := f.op.CancelRuns(f.ctx, runs[:60])
-		if results[0].Fallback != operator.NoAcknowledgement || results[59].Fallback != operator.NoSpace || !results[59].Stopped {
-			f.Errorf("first = %+v, last = %+v", results[0], results[59])
+		if first := results[0]; first.Fallback != operator.NoAcknowledgement {
+			f.Errorf("first result = %+v, want the fallback NoAcknowledgement", first)
 		}
+		if last := results[59]; last.Fallback != operator.NoSpace || !last.Stopped {
+			f.Errorf("last result = %+v, want a stop by the fallback NoSpace", last)
+		}
+
 		f.check(f.op.Cancel(f.ctx, runs[60]))
 		if got := f.namespace().Cancellations; len(got) != 1 || got[0].Job != "60" {
 			f.Errorf("%d cancellations remain, want only the last", len(got))

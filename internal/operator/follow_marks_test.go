@@ -88,9 +88,11 @@ func TestJobDeployedDuringThePauseDoesNotKeepIt(t *testing.T) {
 		f.register("a")
 		f.check(f.op.PauseAll(f.ctx, 0, noWait))
 		f.resumeWithoutRecords("a")
+
 		f.start("of an old instance", time.Minute)
 		later := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: "every 1h", Since: time.Now().UnixMilli()}}}
 		f.check(f.store.PutControl(f.ctx, store.PutControlRequest{Records: []store.ControlRecord{later.Encode(control.JobKey("later"))}}))
+
 		f.followMarks()
 		f.wantPaused("")
 	})
@@ -112,6 +114,7 @@ func TestFollowerProbesInsteadOfListing(t *testing.T) {
 				}
 				return nil
 			})
+
 			follower := operator.MarkFollower{Operator: f.op}
 			poll := func(times int) {
 				for range times {
@@ -119,18 +122,28 @@ func TestFollowerProbesInsteadOfListing(t *testing.T) {
 					f.check(follower.Follow(f.ctx, len(jobs)))
 				}
 			}
+
 			poll(7)
 			listings, named = 0, 0
 			poll(20)
-			if listings != 0 || named > 20*100 || (opts.NoMarks && named != 0) {
-				f.Errorf("%+v: 20 polls made %d listings and read %d jobs by name", opts, listings, named)
+			if listings != 0 {
+				f.Errorf("%+v: 20 polls made %d listings, want none", opts, listings)
+			}
+			maxNamed := 20 * 100
+			if opts.NoMarks {
+				maxNamed = 0
+			}
+			if named > maxNamed {
+				f.Errorf("%+v: 20 polls read %d jobs by name, want at most %d", opts, named, maxNamed)
 			}
 			if opts.NoMarks {
 				return
 			}
+
 			f.resumeWithoutRecords(jobs[0])
 			poll(5)
 			f.wantPaused(strings.Join(jobs[1:], " ") + " new")
+
 			f.resumeWithoutRecords(jobs...)
 			poll(2) // a probe can hold only the exempt job
 			f.wantPaused("")
@@ -149,11 +162,13 @@ func TestFailedListingLengthensTheDelay(t *testing.T) {
 			}
 			return nil
 		})
+
 		follower := operator.MarkFollower{Operator: f.op}
 		for range 360 {
 			_, _ = follower.Follow(f.ctx, 100_000)
 			time.Sleep(10 * time.Second)
 		}
+
 		if listings < 2 || listings > 4 {
 			f.Errorf("%d listings failed in an hour, want 2 to 4", listings)
 		}
@@ -164,13 +179,21 @@ func TestRefusalsQuoteUsersText(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		const text = "x\u202e\u009b2J"
 		f.register("a")
-		f.atPause(1, func(operator.Operator) { f.edit(func(n *control.Namespace) { n.Pause.ResumingBy = text }) })
+		f.atPause(1, func(operator.Operator) {
+			f.edit(func(n *control.Namespace) { n.Pause.ResumingBy = text })
+		})
 		_, pauseErr := f.op.PauseAll(f.ctx, 0, noWait)
+
 		f.check(f.op.PauseAll(f.ctx, time.Hour, noWait))
 		f.atPause(1, func(operator.Operator) {
-			f.edit(func(n *control.Namespace) { n.Pause.ResumingBy, n.Pause.By, n.Pause.Why = "", text+store.ForAll, "" })
+			f.edit(func(n *control.Namespace) {
+				n.Pause.ResumingBy = ""
+				n.Pause.By = text + store.ForAll
+				n.Pause.Why = ""
+			})
 		})
 		_, resumeErr := f.op.ResumeAll(f.ctx)
+
 		for _, err := range []error{pauseErr, resumeErr} {
 			if got := fmt.Sprint(err); strings.Contains(got, text) || !strings.Contains(got, `x\u202e\u009b2J`) {
 				f.Errorf("the error is %q; want the name quoted", got)
@@ -189,6 +212,7 @@ func TestPauseAllReportsALostRecord(t *testing.T) {
 			} else {
 				f.atPause(1, func(operator.Operator) { lose() })
 			}
+
 			_, err := f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{NoWait: !duringWait})
 			if errors.Is(err, operator.ErrRefused) || !strings.Contains(fmt.Sprint(err), "has lost") {
 				f.Errorf("during the wait %t: PauseAll = %v", duringWait, err)
@@ -212,9 +236,19 @@ func TestResumeAllThroughAnOldPlugin(t *testing.T) {
 				}
 				return nil
 			})
+
 			res, err := f.op.ResumeAll(f.ctx)
-			if (err != nil) != evident || (evident && !strings.Contains(err.Error(), "newer plugin")) || res.RecordErr == nil || f.countMarks() != 0 {
-				f.Errorf("evident %t: ResumeAll = %+v, %v; %d marks remain", evident, res, err, f.countMarks())
+			if evident && !strings.Contains(fmt.Sprint(err), "newer plugin") {
+				f.Errorf("evident: ResumeAll = %v, want an error that asks for a newer plugin", err)
+			}
+			if !evident && err != nil {
+				f.Errorf("not evident: ResumeAll = %v, want no error", err)
+			}
+			if res.RecordErr == nil {
+				f.Errorf("evident %t: RecordErr = nil, want an error", evident)
+			}
+			if n := f.countMarks(); n != 0 {
+				f.Errorf("evident %t: %d marks remain, want none", evident, n)
 			}
 		})
 	}
@@ -223,7 +257,10 @@ func TestResumeAllThroughAnOldPlugin(t *testing.T) {
 func TestPauseAllOmitsForgottenJobs(t *testing.T) {
 	for name, resume := range map[string]func(*fixture){
 		"current tool": func(f *fixture) { f.check(f.op.ResumeAll(f.ctx)) },
-		"older tool":   func(f *fixture) { f.resumeWithoutRecords("live", "local", "unfinished"); f.followMarks() },
+		"older tool": func(f *fixture) {
+			f.resumeWithoutRecords("live", "local", "unfinished")
+			f.followMarks()
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, func(f *fixture) {
@@ -233,6 +270,7 @@ func TestPauseAllOmitsForgottenJobs(t *testing.T) {
 				f.start("unfinished", time.Minute)
 				f.check(nil, f.op.Forget(f.ctx, "local", "finished", "unfinished", "unused"))
 				time.Sleep(time.Second)
+
 				res, err := f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{NoWait: true, Jobs: []string{"local"}})
 				f.check(nil, err)
 				var marked []string
@@ -243,6 +281,7 @@ func TestPauseAllOmitsForgottenJobs(t *testing.T) {
 					f.Errorf("marked jobs = %q, want %q", got, want)
 				}
 				f.wantPaused("live new")
+
 				resume(f)
 				f.wantPaused("")
 			})

@@ -17,23 +17,26 @@ func TestHandOver(t *testing.T) {
 	slot := time.Date(2026, 1, 5, 10, 0, 0, 0, time.UTC)
 	clock := coretest.NewClock(slot)
 	s := coretest.NewStore(store.KindLease, coretest.WithClock(clock))
+
 	claim := func(slot time.Time) store.ClaimAnswer {
 		t.Helper()
 		req := (&store.JobState{Schedule: "every 1m"}).ByHand("j", slot.UnixMilli(), 0, "a")
 		req.ByHand = false
 		a, err := s.Claim(t.Context(), req)
 		if err != nil || a.Verdict != store.VerdictWon {
-			t.Fatal(a, err)
+			t.Fatalf("Claim = %+v, %v; want a grant", a, err)
 		}
 		return a
 	}
+
 	end := func(slot time.Time, a store.ClaimAnswer, as store.Outcome) {
 		t.Helper()
 		f, err := s.Finish(t.Context(), store.FinishRequest{Job: "j", Slot: slot.UnixMilli(), Token: a.Token, Outcome: as})
 		if err != nil || !f.Recorded {
-			t.Fatal(f, err)
+			t.Fatalf("Finish = %+v, %v; want it recorded", f, err)
 		}
 	}
+
 	byHand := func(at time.Time, first *operator.OlderSlot) {
 		t.Helper()
 		clock.Set(at)
@@ -41,35 +44,44 @@ func TestHandOver(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		a, err := operator.HandOver(t.Context(), s, jobs.Jobs[0].ByHand("j", at.UnixMilli(), 0, "kim"), overview.TriggerSchedule)
-		var older *operator.OlderSlot
-		switch errors.As(err, &older); {
-		case first == nil && (err != nil || a.Verdict != store.VerdictWon):
-			t.Errorf("at %v: %+v, %v; want it handed over", at, a, err)
-		case first != nil && (older == nil || *older != *first):
+
+		req := jobs.Jobs[0].ByHand("j", at.UnixMilli(), 0, "kim")
+		a, err := operator.HandOver(t.Context(), s, req, overview.TriggerSchedule)
+		if first == nil {
+			if err != nil || a.Verdict != store.VerdictWon {
+				t.Errorf("at %v: %+v, %v; want it handed over", at, a, err)
+			}
+			return
+		}
+		if older, ok := errors.AsType[*operator.OlderSlot](err); !ok || *older != *first {
 			t.Errorf("at %v: %+v, %v; want slot %v to go first", at, a, err, store.Time(first.Slot))
 		}
 	}
+
 	next := slot.Add(time.Minute)
 	end(slot, claim(slot), store.OutcomeSuccess)
 
 	byHand(next.Add(time.Second), &operator.OlderSlot{next.UnixMilli(), true})
+
 	won := claim(next) // its jitter was longer
 	end(next, won, store.OutcomeReleased)
 	byHand(next.Add(2*time.Second), &operator.OlderSlot{next.UnixMilli(), false})
+
 	won, err := s.Claim(t.Context(), (&store.JobState{}).ByHand("j", next.UnixMilli(), 1, "b"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	end(next, won, store.OutcomeSuccess)
 	byHand(next.Add(3*time.Second), nil)
+
 	waiting, err := s.Unfinished(t.Context(), store.UnfinishedRequest{})
 	if err != nil || len(waiting.Runs) != 1 {
-		t.Fatal(waiting, err)
+		t.Fatalf("Unfinished = %+v, %v; want one run", waiting, err)
 	}
 	if ended, err := store.EndRun(t.Context(), s, waiting.Runs[0], "kim", "stopped"); err != nil || !ended {
-		t.Fatal(ended, err)
+		t.Fatalf("EndRun = %t, %v; want true", ended, err)
 	}
+
 	if _, err := s.Pause(t.Context(), store.PauseRequest{Job: "j", Until: store.Forever, By: "kim"}); err != nil {
 		t.Fatal(err)
 	}
@@ -91,15 +103,17 @@ func TestHandOverAfterOverlap(t *testing.T) {
 		}
 		return a
 	}
+
 	held := (&store.JobState{Schedule: "every 1m", Lease: 2 * time.Minute}).ByHand("j", slot.UnixMilli(), 0, "a")
 	a, err := s.Claim(t.Context(), held)
 	if err != nil || a.Verdict != store.VerdictWon {
-		t.Fatal(a, err)
+		t.Fatalf("Claim = %+v, %v; want a grant", a, err)
 	}
 	ask(slot.Add(70*time.Second), store.VerdictOverlap)
+
 	end := store.FinishRequest{Job: "j", Slot: held.Slot, Token: a.Token, Outcome: store.OutcomeSuccess}
 	if f, err := s.Finish(t.Context(), end); err != nil || !f.Recorded {
-		t.Fatal(f, err)
+		t.Fatalf("Finish = %+v, %v; want it recorded", f, err)
 	}
 	ask(slot.Add(75*time.Second), store.VerdictWon)
 }

@@ -63,6 +63,7 @@ func TestResumeAllOvertakesPauseAll(t *testing.T) {
 					f.Error(err)
 				}
 			})
+
 			if res, err := f.op.PauseAll(f.ctx, 0, noWait); !errors.Is(err, operator.ErrRefused) || res.Namespace {
 				f.Errorf("at %d: PauseAll = %v, namespace paused: %t; want a refusal", at, err, res.Namespace)
 			}
@@ -90,9 +91,16 @@ func TestPauseAllOvertakesResumeAll(t *testing.T) {
 					f.Error(err)
 				}
 			})
+
 			_, err := f.op.ResumeAll(f.ctx)
-			if _, paused := f.inventory().Pause("new"); !errors.Is(err, operator.ErrRefused) || !paused || f.countMarks() != len(jobs) {
-				f.Errorf("at %d: ResumeAll = %v; namespace paused: %t; %d of %d jobs are marked", at, err, paused, f.countMarks(), len(jobs))
+			if !errors.Is(err, operator.ErrRefused) {
+				f.Errorf("at %d: ResumeAll = %v, want ErrRefused", at, err)
+			}
+			if _, paused := f.inventory().Pause("new"); !paused {
+				f.Errorf("at %d: the namespace is not paused, want it paused", at)
+			}
+			if n := f.countMarks(); n != len(jobs) {
+				f.Errorf("at %d: %d jobs are marked, want %d", at, n, len(jobs))
 			}
 		})
 	}
@@ -102,14 +110,17 @@ func TestInterruptedResumeAllLeavesTheNamespacePaused(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		jobs := f.registerMany()
 		f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{}))
+
 		ctx, cancel := context.WithCancel(f.ctx)
 		defer cancel()
 		f.atPause(50, func(operator.Operator) { cancel() })
 		if _, err := f.op.ResumeAll(ctx); !store.IsUnknown(err) || !strings.Contains(err.Error(), "the namespace is still paused") {
 			f.Errorf("ResumeAll: %v", err)
 		}
+
 		f.followMarks()
 		f.wantPaused(strings.Join(jobs, " ") + " new")
+
 		f.check(f.op.ResumeAll(f.ctx))
 		f.wantPaused("")
 	})
@@ -125,10 +136,12 @@ func TestMarkingKeepsConcurrentChangesByName(t *testing.T) {
 				f.Error(err)
 			}
 		})
+
 		f.check(f.op.PauseAll(f.ctx, 0, noWait))
 		if p, paused := f.inventory().Pause("t/301"); paused {
 			f.Errorf("the exempt job is %s", p)
 		}
+
 		f.check(f.op.ResumeAll(f.ctx))
 		f.wantPaused("t/300")
 	})
@@ -136,7 +149,8 @@ func TestMarkingKeepsConcurrentChangesByName(t *testing.T) {
 
 func TestPauseAllGivesUpIfOnlyReadsSucceed(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		jobs, writes := f.registerMany(), 0
+		jobs := f.registerMany()
+		writes := 0
 		f.inject(func(request any) error {
 			if _, ok := request.(store.PauseRequest); ok {
 				writes++
@@ -149,6 +163,7 @@ func TestPauseAllGivesUpIfOnlyReadsSucceed(t *testing.T) {
 				f.Errorf("%d jobs are reported as done", done)
 			}
 		}
+
 		if _, err := f.op.PauseAll(f.ctx, 0, noWait); !store.IsUnknown(err) || writes >= len(jobs) {
 			f.Errorf("PauseAll = %v after %d writes for %d jobs", err, writes, len(jobs))
 		}
@@ -186,6 +201,7 @@ func TestFollowMarks(t *testing.T) {
 				f.register("a", "b")
 				f.check(f.op.Pause(f.ctx, "own", 0))
 				f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{}))
+
 				c.steps(f)
 				f.followMarks()
 				f.wantPaused(c.want)

@@ -59,6 +59,7 @@ func (f *fixture) wantPaused(want string) {
 			got = append(got, job)
 		}
 	}
+
 	if strings.Join(got, " ") != want {
 		f.Errorf("paused jobs = %q, want %q", got, want)
 	}
@@ -95,6 +96,7 @@ func (f *fixture) inject(fault func(request any) error) {
 	f.op.Store = &wrap.Store{To: f.store, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 		mu.Lock()
 		defer mu.Unlock()
+
 		err := fault(request)
 		if err == nil {
 			return call(ctx)
@@ -121,12 +123,19 @@ func TestUpdateReadsAgainAfterLostResponse(t *testing.T) {
 			}
 			return nil
 		})
+
 		f.check(f.op.Submit(f.ctx, control.Request{Job: "a"}))
 		f.check(f.op.PauseAll(f.ctx, time.Hour, operator.PauseAllOptions{}))
 		f.check(nil, f.op.Forget(f.ctx, "a"))
 		res, err := f.op.ResumeAll(f.ctx)
-		if n := f.namespace(); err != nil || !res.Namespace || puts != 5 || len(n.Requests) != 1 {
-			f.Errorf("%d writes, want 5; ResumeAll = %+v, %v; record = %+v", puts, res, err, n)
+		if err != nil || !res.Namespace {
+			f.Errorf("ResumeAll = %+v, %v; want the namespace resumed", res, err)
+		}
+		if puts != 5 {
+			f.Errorf("%d writes, want 5", puts)
+		}
+		if got := f.namespace().Requests; len(got) != 1 {
+			f.Errorf("Requests = %+v, want one", got)
 		}
 	})
 }
@@ -137,11 +146,14 @@ func TestUpdateStaysUnknownWhenTheStoreGoesDown(t *testing.T) {
 		f.inject(func(request any) error {
 			if down {
 				return store.ErrUnavailable
-			} else if down = isPut(request); down {
+			}
+			if isPut(request) {
+				down = true
 				return store.ErrUnknown
 			}
 			return nil
 		})
+
 		if r, err := f.op.Submit(f.ctx, control.Request{Job: "a"}); !store.IsUnknown(err) || f.namespace().Request("a", r.ID) == nil {
 			f.Errorf("Submit = %+v, %v; want an unknown outcome and the stored id", r, err)
 		}
@@ -161,10 +173,12 @@ func TestUpdateKeepsConcurrentWrite(t *testing.T) {
 			}
 			return nil
 		})
+
 		f.check(f.op.Submit(f.ctx, control.Request{Job: "a"}))
 		if n := f.namespace(); n.DroppedUpTo != 3 || len(n.Requests) != 1 {
-			f.Errorf("record = %+v", n)
+			f.Errorf("record = %+v, want DroppedUpTo 3 and one request", n)
 		}
+
 		conflicts = -1
 		if _, err := f.op.Submit(f.ctx, control.Request{Job: "b"}); !errors.Is(err, store.ErrNotApplied) {
 			f.Errorf("Submit with endless conflicts: %v, want not applied", err)
@@ -179,14 +193,20 @@ func TestWithdrawOnlyUnboundRequests(t *testing.T) {
 		if _, err := f.op.Submit(f.ctx, control.Request{Job: "a", ID: r.ID + 1}); !errors.Is(err, control.ErrRequestOpen) || store.IsUnknown(err) {
 			f.Errorf("second request: %v", err)
 		}
+
 		f.edit(func(n *control.Namespace) { n.Requests[0].Slot = r.ID })
 		if got, err := f.op.Withdraw(f.ctx, "a", r.ID); err != nil || got.Outcome != "" {
 			f.Errorf("bound request: %+v, %v", got, err)
 		}
+
 		f.edit(func(n *control.Namespace) { n.Requests[0].Slot = 0 })
-		if got, err := f.op.Withdraw(f.ctx, "a", r.ID); err != nil || got.Outcome != control.Withdrawn || f.namespace().OpenRequest("a", r.ID) != nil {
-			f.Errorf("unbound request: %+v, %v", got, err)
+		if got, err := f.op.Withdraw(f.ctx, "a", r.ID); err != nil || got.Outcome != control.Withdrawn {
+			f.Errorf("unbound request: %+v, %v; want it withdrawn", got, err)
 		}
+		if open := f.namespace().OpenRequest("a", r.ID); open != nil {
+			f.Errorf("open request = %+v, want none", open)
+		}
+
 		if _, err := f.op.Withdraw(f.ctx, "b", r.ID); !errors.Is(err, operator.ErrNoRequest) {
 			f.Errorf("missing request: %v", err)
 		}
@@ -201,6 +221,7 @@ func TestForgetHidesJobsUntilTheyRun(t *testing.T) {
 		}
 		f.register(append(jobs, "kept")...)
 		f.check(nil, f.op.Forget(f.ctx, jobs...))
+
 		time.Sleep(time.Second)
 		f.start("old/7", time.Minute)
 		if got := fmt.Sprint(f.inventory().Names()); got != "[kept old/7]" {
@@ -217,11 +238,14 @@ func TestOperatorWithDamagedNamespaceRecord(t *testing.T) {
 		f.check(f.op.Pause(f.ctx, "a", 0))
 		f.check(f.op.Resume(f.ctx, "a"))
 		f.wantPaused("")
+
 		if res, err := f.op.Cancel(f.ctx, run); err != nil || !res.Stopped {
 			f.Errorf("Cancel = %+v, %v", res, err)
 		}
-		if _, err := f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{}); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "is damaged") {
-			f.Errorf("PauseAll: %v", err)
+
+		_, err := f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{})
+		if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "is damaged") {
+			f.Errorf("PauseAll = %v, want ErrNotApplied for a damaged record", err)
 		}
 	})
 }

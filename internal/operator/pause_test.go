@@ -26,10 +26,22 @@ func TestPauseAllWaitsForInstances(t *testing.T) {
 		withFixture(t, func(f *fixture) {
 			ctx, cancel := context.WithTimeout(f.ctx, c.timeout)
 			defer cancel()
+
 			start := time.Now()
 			res, err := f.op.PauseAll(ctx, c.length, operator.PauseAllOptions{NoWait: c.noWait})
-			if took := time.Since(start); err != nil || took != c.want || res.Effective != (took == control.PauseDelay) || res.EffectiveAt != start.Add(control.PauseDelay).UnixMilli() {
-				f.Errorf("%s: PauseAll = %+v, %v after %v; want a wait of %v", name, res, err, took, c.want)
+			took := time.Since(start)
+			if err != nil {
+				f.Fatalf("%s: PauseAll: %v", name, err)
+			}
+
+			if took != c.want {
+				f.Errorf("%s: PauseAll took %v, want %v", name, took, c.want)
+			}
+			if want := took == control.PauseDelay; res.Effective != want {
+				f.Errorf("%s: Effective = %t, want %t", name, res.Effective, want)
+			}
+			if want := start.Add(control.PauseDelay).UnixMilli(); res.EffectiveAt != want {
+				f.Errorf("%s: EffectiveAt = %d, want %d", name, res.EffectiveAt, want)
 			}
 			f.wantPaused("new")
 		})
@@ -41,24 +53,48 @@ func TestPauseAllExtendsAndNeverShortens(t *testing.T) {
 	for _, records := range []bool{true, false} {
 		withFixture(t, func(f *fixture) {
 			f.inject(func(request any) error {
-				if _, get := request.(store.GetControlRequest); !records && (get || isPut(request)) {
+				_, isGet := request.(store.GetControlRequest)
+				needsRecords := isGet || isPut(request)
+				if needsRecords && !records {
 					return store.ErrUnsupported
 				}
 				return nil
 			})
+
 			f.start("a", time.Minute)
 			f.check(f.op.Pause(f.ctx, "own", time.Minute))
 			until := time.Now().Add(2 * time.Hour).UnixMilli()
 			for _, length := range []time.Duration{10 * time.Second, 2 * time.Hour, time.Minute} {
 				res, err := f.op.PauseAll(f.ctx, length, operator.PauseAllOptions{NoWait: true, Jobs: []string{"local"}})
-				if err != nil || res.Namespace != records || res.AlreadyPaused != (records && length == time.Minute) || fmt.Sprint(res.Kept) != "[own]" {
-					f.Errorf("records %t: PauseAll(%v) = %+v, %v", records, length, res, err)
+				call := fmt.Sprintf("records %t: PauseAll(%v)", records, length)
+				if err != nil {
+					f.Fatalf("%s failed: %v", call, err)
+				}
+
+				if res.Namespace != records {
+					f.Errorf("%s: Namespace = %t, want %t", call, res.Namespace, records)
+				}
+				if want := records && length == time.Minute; res.AlreadyPaused != want {
+					f.Errorf("%s: AlreadyPaused = %t, want %t", call, res.AlreadyPaused, want)
+				}
+				if fmt.Sprint(res.Kept) != "[own]" {
+					f.Errorf("%s: Kept = %v, want [own]", call, res.Kept)
 				}
 			}
+
 			s := f.inventory().States
-			if s["a"].Pause.Until != until || s["local"].Pause.Until != until || s["own"].Pause.By != "kim" || (records && f.namespace().Pause.Until != until) {
-				f.Errorf("records %t: states = %+v, namespace = %+v", records, s, f.namespace())
+			for _, job := range []string{"a", "local"} {
+				if got := s[job].Pause.Until; got != until {
+					f.Errorf("records %t: job %s is paused until %d, want %d", records, job, got, until)
+				}
 			}
+			if got := s["own"].Pause.By; got != "kim" {
+				f.Errorf("records %t: job own is paused by %q, want kim", records, got)
+			}
+			if records && f.namespace().Pause.Until != until {
+				f.Errorf("the namespace is paused until %d, want %d", f.namespace().Pause.Until, until)
+			}
+
 			f.check(f.op.ResumeAll(f.ctx))
 			f.wantPaused("own")
 		})
@@ -73,10 +109,14 @@ func TestResumeExemptsOneJob(t *testing.T) {
 			if res, err := f.op.PauseAll(f.ctx, 0, opts); err != nil || (len(res.Jobs) == 0) != noMarks {
 				f.Errorf("NoMarks %t: PauseAll = %+v, %v", noMarks, res, err)
 			}
-			if got, err := f.op.Resume(f.ctx, "a"); err != nil || got[0].Pause.By != "" || got[0].Pause.Until != time.Now().UnixMilli() {
-				f.Errorf("Resume = %+v, %v", got, err)
+
+			got, err := f.op.Resume(f.ctx, "a")
+			f.check(nil, err)
+			if p := got[0].Pause; p.By != "" || p.Until != time.Now().UnixMilli() {
+				f.Errorf("after Resume, the pause is %+v; want it ended now", p)
 			}
 			f.wantPaused("b new")
+
 			f.check(f.op.PauseAll(f.ctx, 0, opts))
 			f.wantPaused("a b new")
 		})
@@ -90,6 +130,7 @@ func TestResumeLimitsExemptions(t *testing.T) {
 		for i := range 120 {
 			jobs = append(jobs, fmt.Sprint(strings.Repeat("x", 190), i))
 		}
+
 		if _, err := f.op.ResumeJobs(f.ctx, jobs); !errors.Is(err, store.ErrInvalid) || len(f.namespace().Pause.Exempt) != 0 {
 			f.Errorf("ResumeJobs: %v", err)
 		}
@@ -101,12 +142,15 @@ func TestEndedPausesAreKept(t *testing.T) {
 		first := time.Now().UnixMilli()
 		f.check(f.op.Pause(f.ctx, "a", time.Minute))
 		time.Sleep(time.Hour)
+
 		second := time.Now().UnixMilli()
 		f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{}))
 		f.check(f.op.ResumeAll(f.ctx))
 		time.Sleep(time.Hour)
+
 		f.check(f.op.Pause(f.ctx, "a", 0))
 		f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{}))
+
 		want := control.Spans{{From: first, Until: first + 60_000}, {From: second, Until: second + 15_000, ForAll: true}}
 		if got := f.inventory().Records.Jobs["a"].Value.Pauses; fmt.Sprint(got) != fmt.Sprint(want) {
 			f.Errorf("spans of the job = %v, want %v", got, want)
@@ -127,11 +171,22 @@ func TestPartialPauseIsTyped(t *testing.T) {
 			}
 			return nil
 		})
+
 		res, err := f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{})
 		p, ok := errors.AsType[*operator.PartialError](err)
-		if !ok || !p.Namespace || p.Done != 1 || p.Total != 3 || !store.IsUnknown(err) || len(res.Jobs) != 1 {
-			f.Errorf("PauseAll = %+v, %v", res, err)
+		if !ok || !store.IsUnknown(err) {
+			f.Fatalf("PauseAll = %v, want a PartialError with an unknown outcome", err)
 		}
+		if !p.Namespace {
+			f.Error("Namespace = false, want true")
+		}
+		if p.Done != 1 || p.Total != 3 {
+			f.Errorf("%d of %d jobs are done, want 1 of 3", p.Done, p.Total)
+		}
+		if len(res.Jobs) != 1 {
+			f.Errorf("Jobs = %+v, want one", res.Jobs)
+		}
+
 		if _, err := f.op.PauseJobs(f.ctx, []string{"a", "c"}, 0); !errors.Is(err, store.ErrNotApplied) {
 			f.Errorf("pausing no job at all: %v, want not applied", err)
 		}
@@ -152,6 +207,7 @@ func TestResumeFailsIfTheNamespacePauseCannotBeChanged(t *testing.T) {
 			}
 			return nil
 		})
+
 		_, oneErr := f.op.Resume(f.ctx, "a")
 		_, allErr := f.op.ResumeAll(f.ctx)
 		if !errors.Is(oneErr, store.ErrNotApplied) || !errors.Is(allErr, store.ErrNotApplied) {
@@ -170,6 +226,7 @@ func TestResumeAllEndsMarksDespiteDamagedRecord(t *testing.T) {
 		f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{NoWait: true}))
 		damaged := store.ControlRecord{Key: control.NamespaceKey, Value: "[]", Version: f.inventory().Records.Namespace.Version}
 		f.check(store.PutControl(f.ctx, f.op.Store, store.PutControlRequest{Records: []store.ControlRecord{damaged}}))
+
 		if _, err := operator.Read(f.ctx, f.op.Store); !errors.Is(err, store.ErrNotApplied) {
 			f.Errorf("Read = %v; want ErrNotApplied", err)
 		}

@@ -16,6 +16,7 @@ func TestEvaluatePrune(t *testing.T) {
 		storedJob
 		namespace control.Namespace
 	}
+
 	for name, c := range map[string]struct {
 		change func(*facts)
 		age    int64 // now - before
@@ -46,9 +47,13 @@ func TestEvaluatePrune(t *testing.T) {
 			record: control.Job{ForgottenAt: forgottenAt, Definition: &control.Definition{MaxLate: time.Minute}},
 		}}
 		c.change(&f)
+
 		before, keep := evaluatePrune(&f.storedJob, &f.namespace, time.Hour, now)
-		if keep != c.keep || (keep == "" && now-before != c.age) {
-			t.Errorf("%s: keep = %q, age = %d; want %q, %d", name, keep, now-before, c.keep, c.age)
+		if keep != c.keep {
+			t.Errorf("%s: keep = %q, want %q", name, keep, c.keep)
+		}
+		if keep == "" && now-before != c.age {
+			t.Errorf("%s: age = %d, want %d", name, now-before, c.age)
 		}
 	}
 }
