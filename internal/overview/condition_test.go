@@ -18,6 +18,7 @@ func TestCause(t *testing.T) {
 		before store.Attempt // the run at 00:00
 	}
 	type change = func(*fixture)
+
 	on := func(clock string) int64 { return at(t, "1 "+clock) }
 	schedule := func(text string) change {
 		return func(f *fixture) { f.JobState.Schedule, f.Record.Definition.Schedule = text, text }
@@ -28,9 +29,11 @@ func TestCause(t *testing.T) {
 	pause := func(from string, until int64) change {
 		return func(f *fixture) { f.Pause = store.Pause{From: on(from), Until: until, By: "kim"} }
 	}
+
 	var (
-		minutely, local = schedule("* * * * * UTC"), schedule("0 * * * * Local")
-		oneOff          = func(f *fixture) {
+		minutely = schedule("* * * * * UTC")
+		local    = schedule("0 * * * * Local")
+		oneOff   = func(f *fixture) {
 			schedule(core.At(store.Time(on("02:00"))).String())(f)
 			f.JobState = store.JobState{}
 		}
@@ -41,18 +44,29 @@ func TestCause(t *testing.T) {
 			f.Last.EndedAt = 0
 			f.End = f.Now + 1000
 		}
-		crashed    = func(f *fixture) { running(f); f.End = on("01:01") }
-		handedOver = func(f *fixture) { f.Unfinished, f.Last.Status, f.Last.HandedOver = true, store.StatusInterrupted, true }
+		crashed = func(f *fixture) {
+			running(f)
+			f.End = on("01:01")
+		}
+		handedOver = func(f *fixture) {
+			f.Unfinished = true
+			f.Last.Status = store.StatusInterrupted
+			f.Last.HandedOver = true
+		}
 		slowBefore = func(f *fixture) { f.before.StartedAt = f.before.EndedAt - (90 * time.Minute).Milliseconds() }
 		failBefore = func(f *fixture) { f.before.Status = store.StatusFailed }
 		catchUp    = func(f *fixture) { f.Record.Definition.CatchUp = 30 * time.Minute }
-		noMaxRuns  = func(f *fixture) { catchUp(f); f.Record.Definition.NoMaxRuns = true }
+		noMaxRuns  = func(f *fixture) {
+			catchUp(f)
+			f.Record.Definition.NoMaxRuns = true
+		}
 		registered = func(f *fixture) { f.Record.Definition.Since = on("02:10") }
 		isLocal    = func(f *fixture) { f.IsLocal = true }
 		overlap    = func(f *fixture) { f.Record.Definition.Overlap = "allow" }
 		forgotten  = func(f *fixture) { f.Record.ForgottenAt = on("01:30") }
 		claimOnly  = func(f *fixture) { f.HasLeases = false }
 	)
+
 	for name, c := range map[string]struct {
 		now     string
 		changes []change
@@ -127,8 +141,10 @@ func TestCause(t *testing.T) {
 			return store.Attempt{Slot: slot, Attempt: 1, Status: store.StatusSuccess, StartedAt: slot, EndedAt: slot + 60_000}
 		}
 		f := &fixture{Evidence: Evidence{HasLeases: true}, before: success(on("00:00"))}
-		f.JobState, f.Now = store.JobState{Granted: true, Schedule: hourly, Newest: on("01:00"), Last: success(on("01:00"))}, at(t, c.now)
+		f.JobState = store.JobState{Granted: true, Schedule: hourly, Newest: on("01:00"), Last: success(on("01:00"))}
+		f.Now = at(t, c.now)
 		f.Record.Definition = &control.Definition{Schedule: hourly, Since: on("00:00") - 1, Overlap: "skip", MaxLate: time.Minute}
+
 		for _, change := range c.changes {
 			change(f)
 		}
@@ -136,6 +152,7 @@ func TestCause(t *testing.T) {
 		if f.Granted {
 			f.Attempts = []store.Attempt{f.Last, f.before}
 		}
+
 		condition := f.Classify(f.Evidence)
 		got := []string{condition.State}
 		switch found := condition.Finding; {

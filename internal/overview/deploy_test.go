@@ -30,6 +30,7 @@ func TestTwoSchedules(t *testing.T) {
 			slot := at(t, "1 "+clock)
 			attempts = append(attempts, store.Attempt{Slot: slot, Attempt: 1, Status: store.StatusSuccess, StartedAt: slot, EndedAt: slot + 1000})
 		}
+
 		j := &Job{
 			JobState: store.JobState{Job: "j", Granted: true, Schedule: halfPast, HistorySize: 100, Newest: attempts[0].Slot, Last: attempts[0]},
 			Record:   control.Job{Definition: &control.Definition{Schedule: c.registered, Since: at(t, "1 00:40"), MaxLate: time.Minute, HistorySize: 100}},
@@ -38,6 +39,7 @@ func TestTwoSchedules(t *testing.T) {
 		if hasSlot(Schedule(c.registered), j.Newest) {
 			j.Schedule = c.registered
 		}
+
 		j.Summarize(Schedule(j.ScheduleText()), attempts, 20, true)
 		var holes []string
 		for _, h := range j.Holes {

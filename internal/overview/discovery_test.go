@@ -24,13 +24,16 @@ type sharedStore struct {
 
 func newSharedStore(listing, byName time.Duration) *sharedStore {
 	s := &sharedStore{listing: listing, byName: byName}
-	s.Store = wrap.Store{To: coretest.NewStore(store.KindLease), By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+	delay := func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 		jobs, isJobs := request.(store.JobsRequest)
 		records, isRecords := request.(store.GetControlRequest)
 		if isRecords && s.recordsErr != nil {
 			return nil, s.recordsErr
 		}
-		if (isJobs && len(jobs.Jobs) == 0) || (isRecords && len(records.Keys) == 0) {
+
+		listsJobs := isJobs && len(jobs.Jobs) == 0
+		listsRecords := isRecords && len(records.Keys) == 0
+		if listsJobs || listsRecords {
 			took := min(s.listing+s.stall, 10*time.Second)
 			s.stall = 0
 			time.Sleep(took)
@@ -42,7 +45,9 @@ func newSharedStore(listing, byName time.Duration) *sharedStore {
 			time.Sleep(s.byName)
 		}
 		return call(ctx)
-	}}
+	}
+
+	s.Store = wrap.Store{To: coretest.NewStore(store.KindLease), By: delay}
 	return s
 }
 
@@ -53,9 +58,11 @@ func runHourly(t *testing.T, in store.Store, job string) *core.Scheduler {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Add(core.Job{Name: job, Schedule: core.Every(time.Hour), Handler: func(context.Context, core.Run) error { return nil }}); err != nil {
+	succeed := func(context.Context, core.Run) error { return nil }
+	if err := s.Add(core.Job{Name: job, Schedule: core.Every(time.Hour), Handler: succeed}); err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithTimeout(t.Context(), 61*time.Minute)
 	defer cancel()
 	if err := s.Run(ctx); err != nil {
@@ -79,6 +86,7 @@ func TestWatchBacksOffItsListings(t *testing.T) {
 				runHourly(t, shared, "other")
 				s := runHourly(t, shared, "own")
 				time.Sleep(2 * time.Hour)
+
 				ctx, cancel := context.WithTimeout(t.Context(), hours*time.Hour)
 				defer cancel()
 				reports, failures := 0, 0
@@ -88,6 +96,7 @@ func TestWatchBacksOffItsListings(t *testing.T) {
 						t.Fatalf("got the findings %+v, want %d missed jobs", r.Findings, c.missed)
 					}
 				}, func(error) { failures++ })
+
 				if reports < hours*55 || (failures > 0) != (c.missed == 1) {
 					t.Errorf("got %d reports and %d errors in %d hours", reports, failures, hours)
 				}
@@ -124,11 +133,13 @@ func TestDiscoveryFindsNewJobs(t *testing.T) {
 					}
 					return slices.ContainsFunc(jobs, func(j Job) bool { return j.Job == "new" })
 				}
+
 				hasNewJob()
 				hasNewJob()
 				if _, err := store.SetPause(t.Context(), shared, store.PauseRequest{Job: "new", By: "kim", Until: store.Forever}); err != nil {
 					t.Fatal(err)
 				}
+
 				time.Sleep(c.wait)
 				if c.isLocal {
 					local = []core.JobStatus{{Name: "new"}}
@@ -136,6 +147,7 @@ func TestDiscoveryFindsNewJobs(t *testing.T) {
 				if c.expire {
 					d.Expire()
 				}
+
 				if got := hasNewJob(); got != c.want {
 					t.Errorf("the new job is listed: %v, want %v", got, c.want)
 				}
@@ -162,12 +174,14 @@ func TestSlowFirstListingNeedsConfirmation(t *testing.T) {
 				shared.stall = c.stall
 				shared.recordsErr = c.recordsErr
 				d := NewDiscovery(shared, func() []core.JobStatus { return nil })
+
 				for range 5 {
 					if _, err := List(t.Context(), d, nil); err != nil {
 						t.Fatal(err)
 					}
 					time.Sleep(time.Minute)
 				}
+
 				if shared.spent != c.want {
 					t.Errorf("listings took %v, want %v", shared.spent, c.want)
 				}
@@ -184,6 +198,7 @@ func TestStallsAndOutagesDoNotDelayListings(t *testing.T) {
 	if !p.isDue(now) {
 		t.Error("one stalled listing delays the next one")
 	}
+
 	p.recordFailure(now, 10*time.Second, 0)
 	p.recordOutage()
 	if !p.isDue(now) {

@@ -12,6 +12,7 @@ func stackSamples(t *testing.T) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	samples := map[string]string{}
 	for _, section := range strings.Split(strings.TrimSuffix(string(data), "\n"), "\n=== ")[1:] {
 		name, sample, _ := strings.Cut(section, "\n")
@@ -29,6 +30,7 @@ func TestTrimStacksRemovesOnlyFrames(t *testing.T) {
 				want = append(want, line[1:])
 			}
 		}
+
 		if got, want := TrimStacks(strings.Join(input, "\n"), 0), strings.Join(want, "\n"); got != want {
 			t.Errorf("%s: got\n%s\nwant\n%s", name, got, want)
 		}

@@ -15,12 +15,14 @@ func TestShortenErrorKeepsCause(t *testing.T) {
 		"wrapped": {"export: " + strings.Repeat("größe: ", 50) + "connection refused", "export: ", ": connection refused"},
 		"Python": {
 			exit + "/app/report.py:2: DeprecationWarning: datetime.datetime.utcnow() is deprecated\n  now = datetime.utcnow()\n" +
-				"Traceback (most recent call last):\n" + strings.Repeat("  File \"/app/report.py\", line 5, in main\n    total(row)\n", 5) + "KeyError: 'amount'",
+				"Traceback (most recent call last):\n" +
+				strings.Repeat("  File \"/app/report.py\", line 5, in main\n    total(row)\n", 5) + "KeyError: 'amount'",
 			exit, "total(row) | KeyError: 'amount'",
 		},
 		"pg_dump": {
 			exit + strings.Repeat("pg_dump: warning: there are circular foreign-key constraints on this table\n", 3) +
-				"pg_dump: error: connection to server at \"db\", port 5432 failed: Connection refused\n\tIs the server running on that host and accepting TCP/IP connections?",
+				"pg_dump: error: connection to server at \"db\", port 5432 failed: Connection refused\n" +
+				"\tIs the server running on that host and accepting TCP/IP connections?",
 			exit, "Connection refused | Is the server running on that host and accepting TCP/IP connections?",
 		},
 		"panic":                 {panicked, "handler panicked: ", "nil map"},
@@ -35,8 +37,14 @@ func TestShortenErrorKeepsCause(t *testing.T) {
 		"indented cause": {"invalid order:\n  at least one item is required", "invalid order", "at least one item is required"},
 	} {
 		got := ShortenError(c.text, 200)
-		if !strings.HasPrefix(got, c.start) || !strings.HasSuffix(got, c.end) || utf8.RuneCountInString(got) > 200 || strings.ContainsAny(got, "\n\t\uFFFD") {
-			t.Errorf("%s: got %q, want one line of at most 200 characters from %q to %q", name, got, c.start, c.end)
+		if !strings.HasPrefix(got, c.start) || !strings.HasSuffix(got, c.end) {
+			t.Errorf("%s: got %q, want a text from %q to %q", name, got, c.start, c.end)
+		}
+		if n := utf8.RuneCountInString(got); n > 200 {
+			t.Errorf("%s: got %d characters, want at most 200", name, n)
+		}
+		if strings.ContainsAny(got, "\n\t\uFFFD") {
+			t.Errorf("%s: got %q, want one line without tabs or broken characters", name, got)
 		}
 	}
 }

@@ -18,6 +18,7 @@ func TestFailureAndRepeats(t *testing.T) {
 	}
 	takeover := store.Attempt{Slot: 30, Attempt: 2, Status: ok, ByHand: true, Instance: "b"}
 	manual := store.Attempt{Slot: 30, Attempt: 1, Status: ok, ByHand: true, Instance: "a" + store.AskedBy + "kim"}
+
 	for name, c := range map[string]struct {
 		attempts []store.Attempt
 		failed   int64
@@ -39,6 +40,7 @@ func TestFailureAndRepeats(t *testing.T) {
 		if j.MayHideFailure() {
 			history = c.attempts
 		}
+
 		var got int64
 		if f := j.FindFailure(history); f != nil {
 			got = f.For

@@ -56,8 +56,9 @@ func TestHoles(t *testing.T) {
 			"missed 1 04:00 to 1 05:00: 2"},
 		"each day, since today each hour": {"0 * * * * UTC", []string{"1 22:00 0s 1m", "2 22:00 0s 1m", "2 23:00 0s 1m"}, "", false, "3 00:30",
 			"missed 3 00:00 to 3 00:00: 1, not known 1 23:00 to 2 21:00: 23"},
-		"at three, since today at seven": {"0 7 * * * UTC", []string{"1 03:00 0s 1m", "2 03:00 0s 1m", "3 07:00 0s 1m"}, "", false, "3 09:00", "not known 2 07:00 to 2 07:00: 1"},
-		"by hand":                        {"0 3 * * * UTC", []string{"1 03:00 0s 1m", "2 03:00 0s 1m", "2 09:30 0s 1m hand", "3 03:00 0s 1m"}, "", false, "3 09:00", ""},
+		"at three, since today at seven": {"0 7 * * * UTC", []string{"1 03:00 0s 1m", "2 03:00 0s 1m", "3 07:00 0s 1m"}, "", false, "3 09:00",
+			"not known 2 07:00 to 2 07:00: 1"},
+		"by hand": {"0 3 * * * UTC", []string{"1 03:00 0s 1m", "2 03:00 0s 1m", "2 09:30 0s 1m hand", "3 03:00 0s 1m"}, "", false, "3 09:00", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			job := store.JobState{Granted: true}
@@ -67,6 +68,7 @@ func TestHoles(t *testing.T) {
 			if c.allow {
 				job.Overlap = store.OverlapAllow
 			}
+
 			var attempts []store.Attempt
 			for _, line := range c.ran {
 				w := strings.Fields(line)
@@ -79,16 +81,20 @@ func TestHoles(t *testing.T) {
 				if w[3] == "running" {
 					job.End = at(t, c.now) + 30_000
 				}
+
 				a.HandedOver = slices.Contains(w, "handed")
 				if a.HandedOver || slices.Contains(w, "broken") {
 					a.Status = store.StatusInterrupted
 				}
+
 				attempts = slices.Insert(attempts, 0, a)
 				job.Newest = a.Slot
 			}
+
 			var got []string
 			const layout = "2 15:04"
-			for _, h := range (&Job{JobState: job, Now: at(t, c.now)}).FindHoles(Schedule(c.schedule), attempts, 0, true) {
+			j := &Job{JobState: job, Now: at(t, c.now)}
+			for _, h := range j.FindHoles(Schedule(c.schedule), attempts, 0, true) {
 				got = append(got, fmt.Sprintf("%s %s to %s: %d", h.Why, store.Time(h.First).Format(layout), store.Time(h.Last).Format(layout), h.Slots))
 			}
 			if strings.Join(got, ", ") != c.want {
@@ -102,23 +108,31 @@ func TestHoles(t *testing.T) {
 func TestHolesIsBounded(t *testing.T) {
 	j := Job{JobState: store.JobState{Granted: true, Newest: 1}, Now: time.Now().UnixMilli()}
 	holes := j.FindHoles(Schedule("every 1s"), nil, 0, true)
-	if len(holes) != 1 || holes[0].Slots < MaxSlots/2 || holes[0].Slots > MaxSlots {
-		t.Errorf("%+v", holes)
+	if len(holes) != 1 {
+		t.Fatalf("holes = %+v, want one", holes)
+	}
+	if n := holes[0].Slots; n < MaxSlots/2 || n > MaxSlots {
+		t.Errorf("Slots = %d, want %d to %d", n, MaxSlots/2, MaxSlots)
 	}
 }
 
 // Schedule parses what core stores, and returns nil for anything else.
 func TestSchedule(t *testing.T) {
 	for text, want := range map[string]string{
-		"30 2 * * 1-5 Europe/Athens": "30 2 * * 1-5 Europe/Athens", "*/5 0 3 * * * UTC": "*/5 0 3 * * * UTC", "every 1h30m": "every 1h30m", "every 1.5s": "every 1.5s",
-		"": "", "never": "", "30 2 * * * Local": "", "the full moon": "", "every full moon": "", "every 1ms": "", "every -1s": "", "every 1.0001s": "", " ": "", "* * * * * ": "",
+		"30 2 * * 1-5 Europe/Athens": "30 2 * * 1-5 Europe/Athens",
+		"*/5 0 3 * * * UTC":          "*/5 0 3 * * * UTC",
+		"every 1h30m":                "every 1h30m",
+		"every 1.5s":                 "every 1.5s",
+
+		"": "", "never": "", "30 2 * * * Local": "", "the full moon": "", "every full moon": "",
+		"every 1ms": "", "every -1s": "", "every 1.0001s": "", " ": "", "* * * * * ": "",
 	} {
 		got := ""
 		if s := Schedule(text); s != nil {
 			got = s.String()
 		}
 		if got != want {
-			t.Errorf("%q is read as %q", text, got)
+			t.Errorf("%q is read as %q, want %q", text, got, want)
 		}
 	}
 }

@@ -31,6 +31,7 @@ func TestOneOffSlotIsMissedForAWeek(t *testing.T) {
 		if c.forgotten != 0 {
 			j.Record.ForgottenAt = slot + c.forgotten.Milliseconds()
 		}
+
 		j.Summarize(schedule, nil, 0, true)
 		got := ""
 		if j.Waiting != nil {
@@ -39,8 +40,15 @@ func TestOneOffSlotIsMissedForAWeek(t *testing.T) {
 		for _, h := range j.Holes {
 			got += h.Reason()
 		}
-		if got != c.want || (j.Missed != 0) != (c.want == HoleMissed) || j.Cancelled != (c.want == cancelled) {
-			t.Errorf("%s: slot is %q with Missed %d and Cancelled %t, want %q", name, got, j.Missed, j.Cancelled, c.want)
+
+		if got != c.want {
+			t.Errorf("%s: slot is %q, want %q", name, got, c.want)
+		}
+		if want := c.want == HoleMissed; (j.Missed != 0) != want {
+			t.Errorf("%s: Missed = %d, want it set: %t", name, j.Missed, want)
+		}
+		if want := c.want == cancelled; j.Cancelled != want {
+			t.Errorf("%s: Cancelled = %t, want %t", name, j.Cancelled, want)
 		}
 	}
 }

@@ -21,6 +21,7 @@ func TestMissedSlotsWithRecords(t *testing.T) {
 		j.Newest = on(clock)
 		j.Last = store.Attempt{Slot: j.Newest, Attempt: 1, Status: store.StatusSuccess, StartedAt: j.Newest, EndedAt: j.Newest + 1000}
 	}
+
 	for name, c := range map[string]struct {
 		change  func(*Job)
 		flagged bool
@@ -33,7 +34,9 @@ func TestMissedSlotsWithRecords(t *testing.T) {
 			j.Record.Definition.MaxLate = 21 * time.Minute
 		}, false, ""},
 		"overlap during a run that was handed over": {func(j *Job) {
-			j.Last.Attempt, j.Last.StartedAt, j.Last.EndedAt = 2, on("02:10"), on("02:20")
+			j.Last.Attempt = 2
+			j.Last.StartedAt = on("02:10")
+			j.Last.EndedAt = on("02:20")
 		}, false, "overlap 02:00"},
 		"before the registration":         {func(j *Job) { j.Schedule, j.Record.Definition.Since = "", on("02:10") }, false, "not known 02:00"},
 		"last run shows the schedule":     {func(j *Job) { j.Record.Definition.Since = on("02:10") }, true, "missed 02:00"},
@@ -60,11 +63,14 @@ func TestMissedSlotsWithRecords(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			const hourly = "0 * * * * UTC"
 			j := &Job{
-				JobState: store.JobState{Job: "j", Granted: true, Schedule: hourly, HistorySize: 100}, Now: on("02:30"), Namespace: &control.Namespace{},
-				Record: control.Job{Definition: &control.Definition{Schedule: hourly, Since: on("00:30"), Overlap: "skip", HistorySize: 100}},
+				JobState:  store.JobState{Job: "j", Granted: true, Schedule: hourly, HistorySize: 100},
+				Now:       on("02:30"),
+				Namespace: &control.Namespace{},
+				Record:    control.Job{Definition: &control.Definition{Schedule: hourly, Since: on("00:30"), Overlap: "skip", HistorySize: 100}},
 			}
 			runAt(j, "01:00")
 			c.change(j)
+
 			s := Schedule(j.ScheduleText())
 			var holes []string
 			j.Summarize(s, j.LastAttempts(), 20, true)
@@ -96,7 +102,8 @@ func TestListFallsBack(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	for job, forgottenAt := range map[string]int64{"known": 0, "new": 0, "removed": 1} {
 		record := control.Job{Definition: &control.Definition{Schedule: "every 1h"}, ForgottenAt: forgottenAt}
-		_, err := s.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{control.Versioned[control.Job]{Value: record}.Encode(control.JobKey(job))}})
+		encoded := control.Versioned[control.Job]{Value: record}.Encode(control.JobKey(job))
+		_, err := s.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{encoded}})
 		if err == nil && job != "new" {
 			_, err = s.Pause(t.Context(), store.PauseRequest{Job: job, Until: store.Forever, By: "kim" + store.ForAll})
 		}
@@ -104,8 +111,11 @@ func TestListFallsBack(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for want, s := range map[string]store.Store{
-		"known(every 1h) new(every 1h) ": s, "known(every 1h) ": limitedRecords{s, true}, "known() removed() ": limitedRecords{s, false},
+		"known(every 1h) new(every 1h) ": s,
+		"known(every 1h) ":               limitedRecords{Store: s, byKey: true},
+		"known() removed() ":             limitedRecords{Store: s},
 	} {
 		jobs, err := List(t.Context(), s, nil)
 		got := ""

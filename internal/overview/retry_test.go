@@ -46,16 +46,23 @@ func TestJobFailsUntilRetrySucceeds(t *testing.T) {
 			f.watch(8 * time.Minute)    // covers retry 1 and the delays around it
 			time.Sleep(4 * time.Minute) // retry 2 ends at a time that depends on the sweeps
 			f.watch(18 * time.Minute)
+
 			job, attempts := f.summary()
-			if slots := overview.Slots(attempts, job.Holes); len(slots) != 1 || slots[0].At%1000 != 0 || len(job.Repeats(attempts)) != 0 {
-				f.Errorf("got the slots %+v and the re-runs %v, want only the scheduled slot", slots, job.Repeats(attempts))
+			if slots := overview.Slots(attempts, job.Holes); len(slots) != 1 || slots[0].At%1000 != 0 {
+				f.Errorf("got the slots %+v, want only the scheduled slot", slots)
 			}
+			if repeats := job.Repeats(attempts); len(repeats) != 0 {
+				f.Errorf("got the re-runs %v, want none", repeats)
+			}
+
 			f.stopAll() // a retry must not pass for a run of another schedule, which would excuse the next slot
 			f.watch(40 * time.Minute)
 			f.start(1, j)
 			time.Sleep(80 * time.Minute)
+
 			job, _ = f.summary()
-			if size > 1 && (len(job.Holes) != 1 || job.Holes[0].Why != overview.HoleMissed) {
+			missedOne := len(job.Holes) == 1 && job.Holes[0].Why == overview.HoleMissed
+			if size > 1 && !missedOne {
 				f.Errorf("got the holes %+v, want the missed slot between the retried ones", job.Holes)
 			}
 		})
@@ -77,6 +84,7 @@ func TestPendingRetry(t *testing.T) {
 			f.start(1, j)
 		}
 	}
+
 	for name, c := range map[string]struct {
 		change func(*fleet)
 		wait   time.Duration
@@ -104,8 +112,10 @@ func TestPendingRetry(t *testing.T) {
 					f.Fatal("retry 4 was never pending")
 				}
 			}
+
 			c.change(f)
 			time.Sleep(c.wait)
+
 			job, _ := f.summary()
 			got := ""
 			if job.Retry != nil {

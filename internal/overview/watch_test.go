@@ -30,12 +30,15 @@ func TestWatchPacesItsChecks(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
+
 				var delays []time.Duration
 				var ended time.Time
-				slow := &wrap.Store{To: coretest.NewStore(store.KindLease), By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+				slow := &wrap.Store{To: coretest.NewStore(store.KindLease)}
+				slow.By = func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 					if _, ok := request.(store.JobsRequest); !ok {
 						return call(ctx)
 					}
+
 					if !ended.IsZero() {
 						delays = append(delays, time.Since(ended))
 					}
@@ -43,6 +46,7 @@ func TestWatchPacesItsChecks(t *testing.T) {
 						cancel()
 						return nil, ctx.Err()
 					}
+
 					defer func() { ended = time.Now() }()
 					select {
 					case <-time.After(c.takes[len(delays)]):
@@ -50,15 +54,20 @@ func TestWatchPacesItsChecks(t *testing.T) {
 					case <-ctx.Done():
 						return nil, ctx.Err()
 					}
-				}}
+				}
+
 				scheduler, err := core.New(slow, core.Options{})
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				var reports, errors int
 				Watch(ctx, scheduler, func(Report) { reports++ }, func(error) { errors++ })
-				if !slices.Equal(delays, c.delays) || reports != c.reports || errors != c.errors {
-					t.Errorf("got the delays %v, %d reports and %d errors, want %v, %d and %d", delays, reports, errors, c.delays, c.reports, c.errors)
+				if !slices.Equal(delays, c.delays) {
+					t.Errorf("delays = %v, want %v", delays, c.delays)
+				}
+				if reports != c.reports || errors != c.errors {
+					t.Errorf("got %d reports and %d errors, want %d and %d", reports, errors, c.reports, c.errors)
 				}
 			})
 		})
@@ -70,6 +79,7 @@ func TestWatchUsesTheSchedulersJobs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, c := range map[string]struct {
 		store store.Store
 		want  Finding
@@ -83,18 +93,27 @@ func TestWatchUsesTheSchedulersJobs(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if err := s.Add(core.Job{Name: "hourly", Schedule: local, Handler: func(context.Context, core.Run) error { return nil }}); err != nil {
+				succeed := func(context.Context, core.Run) error { return nil }
+				if err := s.Add(core.Job{Name: "hourly", Schedule: local, Handler: succeed}); err != nil {
 					t.Fatal(err)
 				}
+
 				ctx, cancel := context.WithTimeout(t.Context(), 90*time.Minute)
 				defer cancel()
 				if err := s.Run(ctx); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(2 * time.Hour)
+
 				report, err := checkScheduler(t.Context(), s, s.Store())
-				if f := report.Findings; err != nil || len(f) != 1 || f[0].Cause != c.want.Cause || f[0].Unchecked != c.want.Unchecked {
-					t.Errorf("got %+v, %v; want one finding like %+v", f, err, c.want)
+				if err != nil || len(report.Findings) != 1 {
+					t.Fatalf("got %+v, %v; want one finding", report.Findings, err)
+				}
+				if got := report.Findings[0].Cause; got != c.want.Cause {
+					t.Errorf("Cause = %q, want %q", got, c.want.Cause)
+				}
+				if got := report.Findings[0].Unchecked; got != c.want.Unchecked {
+					t.Errorf("Unchecked = %t, want %t", got, c.want.Unchecked)
 				}
 			})
 		})

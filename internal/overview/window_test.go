@@ -15,6 +15,7 @@ func TestFiniteSchedules(t *testing.T) {
 	on := func(clock string) int64 { return at(t, "1 "+clock) }
 	hourly := core.Every(time.Hour).String()
 	oneOff := func(clock string) string { return core.At(store.Time(on(clock))).String() }
+
 	for name, c := range map[string]struct {
 		definition control.Definition
 		next       []int64
@@ -29,13 +30,19 @@ func TestFiniteSchedules(t *testing.T) {
 		c.definition.Since = on("02:00")
 		j := Job{Now: on("02:30"), Record: control.Job{Definition: &c.definition}}
 		s := Schedule(j.ScheduleText())
+
 		j.Plan(s)
 		if !slices.Equal(j.Next, c.next) || j.NoMoreSlots != (c.next == nil) {
 			t.Errorf("%s: Next = %v, NoMoreSlots = %v; want %v", name, j.Next, j.NoMoreSlots, c.next)
 		}
+
 		j.Summarize(s, nil, 0, true)
-		if got, holes := j.Missed, j.Holes; got != c.missed || (len(holes) == 1 && holes[0].Why == HoleMissed) != (c.missed != 0) {
-			t.Errorf("%s: Missed = %d, holes = %+v; want %d", name, got, holes, c.missed)
+		if j.Missed != c.missed {
+			t.Errorf("%s: Missed = %d, want %d", name, j.Missed, c.missed)
+		}
+		missedOne := len(j.Holes) == 1 && j.Holes[0].Why == HoleMissed
+		if want := c.missed != 0; missedOne != want {
+			t.Errorf("%s: holes = %+v, want one missed hole: %t", name, j.Holes, want)
 		}
 	}
 }
