@@ -17,6 +17,7 @@ func shellRuns(t *testing.T, program, command string, env ...string) (string, er
 	if err := os.WriteFile(filepath.Join(bin, program), []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.Command("/bin/sh", "-c", command)
 	cmd.Dir = bin
 	cmd.Env = append(env, "PATH="+bin)
@@ -31,6 +32,7 @@ func TestShellReceivesTheSameRun(t *testing.T) {
 	}
 	t.Chdir(dir)
 	t.Setenv("TZ", "Asia/Tokyo")
+
 	r := Run{
 		Plugin: "./my backend", Variant: "v", Seed: 5,
 		Config: map[string]string{"mode": "a $b", "url": "redis://hunter2"},
@@ -42,7 +44,9 @@ func TestShellReceivesTheSameRun(t *testing.T) {
 		want             []string
 	}{
 		{"anarchon", r.Conform("claim/running"), []string{"dir=" + dir + " TZ=Asia/Tokyo", "<conform><./my backend><-run><^claim/running$>" + flags}},
-		{"go", r.GoTest("TestX", "claim/running", true), []string{"TZ=Asia/Tokyo", "<test><-C><" + dir + ">", "<-run><^TestX$/^claim$/^running$><-plugin><./my backend>" + flags}},
+		{"go", r.GoTest("TestX", "claim/running", true), []string{
+			"TZ=Asia/Tokyo", "<test><-C><" + dir + ">", "<-run><^TestX$/^claim$/^running$><-plugin><./my backend>" + flags,
+		}},
 		{"go", r.GoTest("TestX", "claim/running", false), []string{"TZ=Asia/Tokyo seed=5", "<test><-C><" + dir + ">", "<-run><^TestX$/^claim$/^running$>"}},
 	} {
 		out, err := shellRuns(t, tc.program, tc.command, "OPTION_URL=from the variable")
@@ -52,6 +56,7 @@ func TestShellReceivesTheSameRun(t *testing.T) {
 			}
 		}
 	}
+
 	if out, err := shellRuns(t, "anarchon", r.Conform("claim/running")); err == nil || !strings.Contains(out, "OPTION_URL") {
 		t.Errorf("without the secret, the shell printed %q; want an error that names the variable", out)
 	}
