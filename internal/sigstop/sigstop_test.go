@@ -22,6 +22,7 @@ func TestFreeze(t *testing.T) {
 			os.Stdout.Write([]byte{b})
 		}
 	}
+
 	cmd := exec.Command(os.Args[0], "-test.run=^TestFreeze$")
 	cmd.Env = append(os.Environ(), "SIGSTOP_TEST_ECHO=1")
 	in, err := cmd.StdinPipe()
@@ -32,6 +33,7 @@ func TestFreeze(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -40,6 +42,7 @@ func TestFreeze(t *testing.T) {
 		cmd.Process.Kill()
 		cmd.Wait()
 	})
+
 	answers := make(chan byte)
 	go func() {
 		defer close(answers)
@@ -56,21 +59,25 @@ func TestFreeze(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for i := range 200 {
 		send('a')
 		<-answers
+
 		if err := Freeze(pid); err != nil {
 			t.Fatal(err)
 		}
 		if hasRunningThread(pid) {
 			t.Fatalf("turn %d: a thread runs after Freeze", i)
 		}
+
 		send('b')
 		select {
 		case <-answers:
 			t.Fatalf("turn %d: a stopped process answered", i)
 		default:
 		}
+
 		if err := Thaw(pid); err != nil {
 			t.Fatal(err)
 		}
