@@ -37,7 +37,13 @@ func TestOnlyTimeoutsAreInconclusive(t *testing.T) {
 		wait func(testing.TB)
 		want string // the start of the fatal message; empty if the wait succeeds
 	}{
-		{"condition holds", func(t testing.TB) { n := 0; Until(t, "x", func() bool { n++; return n == 3 }) }, ""},
+		{"condition holds", func(t testing.TB) {
+			n := 0
+			Until(t, "x", func() bool {
+				n++
+				return n == 3
+			})
+		}, ""},
 		{"condition never holds", func(t testing.TB) { Until(t, "x", func() bool { return false }) }, "inconclusive: timed out"},
 		{"no success", func(t testing.TB) { Success(t, "x", func() error { return errors.New("no") }) }, "inconclusive: timed out"},
 		{"answer after retries", answerAfter(store.ErrUnknown, store.ErrNotApplied, nil), ""},
@@ -48,7 +54,9 @@ func TestOnlyTimeoutsAreInconclusive(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := &recorder{TB: t}
 				test.wait(r)
-				if !strings.HasPrefix(r.message, test.want) || (test.want == "" && r.message != "") {
+
+				failedUnexpectedly := test.want == "" && r.message != ""
+				if !strings.HasPrefix(r.message, test.want) || failedUnexpectedly {
 					t.Errorf("fatal message %q; want %q", r.message, test.want)
 				}
 			})
@@ -61,6 +69,7 @@ func TestProcessExitKillsAProcessThatStays(t *testing.T) {
 	if err := sleep.Start(); err != nil {
 		t.Skip(err)
 	}
+
 	synctest.Test(t, func(t *testing.T) {
 		r := &recorder{TB: t}
 		ProcessExit(r, sleep.Process.Pid)
@@ -68,6 +77,7 @@ func TestProcessExitKillsAProcessThatStays(t *testing.T) {
 			t.Fatalf("fatal message %q for a running process", r.message)
 		}
 	})
+
 	_ = sleep.Wait()
 	ProcessExit(t, sleep.Process.Pid)
 }
