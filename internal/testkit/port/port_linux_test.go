@@ -15,6 +15,7 @@ func TestReservedPortsAreNotAssigned(t *testing.T) {
 		reserved[addr] = true
 		listenOnce(t, addr) // the reservation must outlast a server
 	}
+
 	// Without the reservations, about one listener in 35 would get one of the ports.
 	for range 1000 {
 		if addr := listenOnce(t, "127.0.0.1:0"); reserved[addr] {
