@@ -17,7 +17,11 @@ type recorder struct {
 }
 
 func (r *recorder) Errorf(format string, args ...any) { r.message = fmt.Sprintf(format, args...) }
-func (r *recorder) Fatalf(format string, args ...any) { r.Errorf(format, args...); r.stopped = true }
+
+func (r *recorder) Fatalf(format string, args ...any) {
+	r.Errorf(format, args...)
+	r.stopped = true
+}
 
 func TestOnlyTimeoutsAreInconclusive(t *testing.T) {
 	for err, prefix := range map[error]string{
@@ -35,6 +39,7 @@ func TestOnlyTimeoutsAreInconclusive(t *testing.T) {
 		if r.message != want || r.stopped {
 			t.Errorf("Error reported %q, stopped = %v; want %q, false", r.message, r.stopped, want)
 		}
+
 		r = &recorder{TB: t}
 		Fatal(r, err)
 		if r.message != want || !r.stopped {
