@@ -16,6 +16,7 @@ func TestNearestWord(t *testing.T) {
 			t.Errorf("NearestWord(%q) = %q; want %q", in, got, want)
 		}
 	}
+
 	for _, c := range []struct {
 		a, b string
 		want int
