@@ -112,6 +112,7 @@ func TestNamesOverload(t *testing.T) {
 		"Deserialization failed",
 		"cannot serialize record",
 	}
+
 	for want, texts := range map[bool][]string{true: overload, false: bugs} {
 		for _, text := range texts {
 			for _, class := range []error{store.ErrNotApplied, store.ErrUnknown} {
