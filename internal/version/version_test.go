@@ -13,7 +13,10 @@ func TestFromBuildInfo(t *testing.T) {
 	}{
 		{debug.BuildInfo{Main: debug.Module{Path: Module, Version: "v1.2.3"}}, "v1.2.3"},
 		{debug.BuildInfo{Main: debug.Module{Path: Module, Version: "(devel)"}}, devel},
-		{debug.BuildInfo{Main: debug.Module{Path: "example.com/service", Version: "v9.9.9"}, Deps: []*debug.Module{{Path: Module, Version: "v1.2.3"}}}, "v1.2.3"},
+		{debug.BuildInfo{
+			Main: debug.Module{Path: "example.com/service", Version: "v9.9.9"},
+			Deps: []*debug.Module{{Path: Module, Version: "v1.2.3"}},
+		}, "v1.2.3"},
 		{debug.BuildInfo{Main: debug.Module{Path: "example.com/other", Version: "v9.9.9"}}, devel},
 	} {
 		if got := fromBuildInfo(&test.info); got != test.want {
@@ -28,6 +31,7 @@ func TestFits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, file := range []string{self, "version_test.go"} {
 		if theirs, ok := Fits(file); !ok {
 			t.Errorf("%s, of version %s, does not fit", file, theirs)
