@@ -1,6 +1,7 @@
 package wait
 
 import (
+	"maps"
 	"math"
 	"testing"
 	"time"
@@ -27,7 +28,8 @@ func TestJitterCoversUpperHalf(t *testing.T) {
 	for range 1000 {
 		seen[Jitter(4)] = true
 	}
-	if len(seen) != 3 || !seen[2] || !seen[3] || !seen[4] {
+
+	if want := map[time.Duration]bool{2: true, 3: true, 4: true}; !maps.Equal(seen, want) {
 		t.Errorf("Jitter(4) returned %v, want 2, 3 and 4", seen)
 	}
 }
