@@ -24,15 +24,18 @@ func TestObserveKeepsBatches(t *testing.T) {
 	see := func(_ context.Context, _ time.Time, q, a any, err error) {
 		seen = append(seen, fmt.Sprintf("%s %d %t", q.(store.ClaimRequest).Job, a.(store.ClaimAnswer).Token, err != nil))
 	}
+
 	s := Observe(&batching{}, see)
 	b := s.(store.Batcher).Batches()
 	if b.Of != s || b.Claim == nil || b.Finish != nil {
 		t.Fatalf("Batches() = %+v; want Of to be the observing store, Claim set and Finish nil", b)
 	}
+
 	results := b.Claim(t.Context(), []store.ClaimRequest{{Job: "a"}, {Job: "b"}})
 	if want := []string{"a 7 false", "b 0 true"}; len(results) != 2 || !slices.Equal(seen, want) {
 		t.Errorf("%d results, seen %q; want %q", len(results), seen, want)
 	}
+
 	embeds := &struct{ *batching }{&batching{}}
 	if b := Observe(embeds, see).(store.Batcher).Batches(); b.Claim != nil {
 		t.Error("inherited batches were kept, which would bypass the store's own Claim")

@@ -23,11 +23,13 @@ func TestStore(t *testing.T) {
 			seen = append(seen, fmt.Sprintf("%T", request))
 			return a, err
 		}}
+
 		ctx := t.Context()
 		d, err := s.Describe(ctx)
 		if err != nil || d.Kind != store.KindLease {
-			t.Errorf("%+v, %v", d, err)
+			t.Errorf("Describe = %+v, %v; want a lease store", d, err)
 		}
+
 		_, claim := s.Claim(ctx, store.ClaimRequest{})
 		_, beat := s.Heartbeat(ctx, store.HeartbeatRequest{})
 		_, finish := s.Finish(ctx, store.FinishRequest{})
@@ -37,16 +39,21 @@ func TestStore(t *testing.T) {
 		_, pause := s.Pause(ctx, store.PauseRequest{Job: "j", By: "ann"})
 		for i, err := range []error{claim, beat, finish, list, page} {
 			if !errors.Is(err, store.ErrInvalid) {
-				t.Errorf("call %d: %v", i, err)
+				t.Errorf("call %d: %v, want ErrInvalid", i, err)
 			}
 		}
+
 		_, has := to.(store.Pauser)
 		if errors.Is(jobs, store.ErrUnsupported) == has || errors.Is(pause, store.ErrUnsupported) == has {
-			t.Errorf("jobs: %v, pause: %v", jobs, pause)
+			t.Errorf("jobs: %v, pause: %v; want ErrUnsupported: %t", jobs, pause, !has)
 		}
-		want := []string{"<nil>", "store.ClaimRequest", "store.HeartbeatRequest", "store.FinishRequest", "store.UnfinishedRequest", "store.HistoryRequest", "store.JobsRequest", "store.PauseRequest"}
+
+		want := []string{
+			"<nil>", "store.ClaimRequest", "store.HeartbeatRequest", "store.FinishRequest",
+			"store.UnfinishedRequest", "store.HistoryRequest", "store.JobsRequest", "store.PauseRequest",
+		}
 		if !slices.Equal(seen, want) {
-			t.Errorf("the function saw %q", seen)
+			t.Errorf("the function saw %q, want %q", seen, want)
 		}
 	}
 }
