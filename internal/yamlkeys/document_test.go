@@ -23,8 +23,9 @@ func TestDocument(t *testing.T) {
 	} {
 		node, err := Document([]byte(c.text))
 		if c.fault == "" {
-			if err != nil || (node != nil) != strings.Contains(c.text, "name") {
-				t.Errorf("%q: %v, %v", c.text, node, err)
+			wantNode := strings.Contains(c.text, "name")
+			if err != nil || (node != nil) != wantNode {
+				t.Errorf("Document(%q) = %v, %v; want no error, and a node: %t", c.text, node, err, wantNode)
 			}
 		} else if err == nil || !strings.Contains(err.Error(), c.fault) {
 			t.Errorf("%q: %v; want %q", c.text, err, c.fault)

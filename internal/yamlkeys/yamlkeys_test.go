@@ -27,6 +27,7 @@ func TestEach(t *testing.T) {
 		if err := yaml.Unmarshal([]byte(c.text), &doc); err != nil {
 			t.Fatal(err)
 		}
+
 		node := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null"}
 		if len(doc.Content) > 0 {
 			node = doc.Content[0]
@@ -37,6 +38,7 @@ func TestEach(t *testing.T) {
 		if node.Kind == yaml.SequenceNode && len(node.Content) == 2 {
 			node = node.Content[1]
 		}
+
 		var got []string
 		err := Each(node, known, func(key string, value *yaml.Node) error {
 			if value.Value == "fault" {
@@ -49,6 +51,7 @@ func TestEach(t *testing.T) {
 		if err != nil {
 			text = err.Error()
 		}
+
 		if strings.Join(got, " ") != c.want || text != c.fault {
 			t.Errorf("%q: got %q and %q; want %q and %q", c.text, got, text, c.want, c.fault)
 		}
@@ -65,6 +68,7 @@ func TestInto(t *testing.T) {
 		Any    map[string]any
 		Secret string `yaml:"-"`
 	}
+
 	for _, c := range []struct{ text, fault string }{
 		{"{name: x, boxes: {a: {size: 1}, b: }, own: {size: 2}, words: [c], any: {d: [1]}}", ""},
 		{"{naem: x}", `line 1: unknown key "naem"; did you mean "name"?`},
@@ -77,14 +81,25 @@ func TestInto(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var got file
 		switch err := Into(doc, &got); {
 		case c.fault != "":
 			if err == nil || !strings.Contains(err.Error(), c.fault) {
 				t.Errorf("%q: %v; want %q", c.text, err, c.fault)
 			}
-		case err != nil || got.Name != "x" || len(got.Boxes) != 2 || got.Boxes["a"].Size != 1 || got.Own.Size != 2 || got.Words[0] != "c" || len(got.Any) != 1:
-			t.Errorf("%q: %+v, %v", c.text, got, err)
+		case err != nil:
+			t.Errorf("Into(%q): %v", c.text, err)
+		case got.Name != "x":
+			t.Errorf("Name = %q, want x", got.Name)
+		case len(got.Boxes) != 2 || got.Boxes["a"].Size != 1:
+			t.Errorf("Boxes = %+v, want two, and a of size 1", got.Boxes)
+		case got.Own.Size != 2:
+			t.Errorf("Own.Size = %d, want 2", got.Own.Size)
+		case got.Words[0] != "c":
+			t.Errorf("Words = %q, want c first", got.Words)
+		case len(got.Any) != 1:
+			t.Errorf("Any = %v, want one key", got.Any)
 		}
 	}
 }
