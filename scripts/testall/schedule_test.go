@@ -23,11 +23,14 @@ func TestSchedule(t *testing.T) {
 		{"vet", stageCompile, 0, 1},
 		{"images", stageImages, 0, 10},
 	}
+
 	var tasks []task
 	index := map[string]int{}
 	for i, c := range cases {
-		tasks, index[c.name] = append(tasks, task{name: c.name, stage: c.stage}), i
+		tasks = append(tasks, task{name: c.name, stage: c.stage})
+		index[c.name] = i
 	}
+
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		started := make([]time.Time, len(cases))
@@ -35,6 +38,7 @@ func TestSchedule(t *testing.T) {
 			started[index[t.name]] = time.Now()
 			time.Sleep(cases[index[t.name]].takes)
 		})
+
 		for i, c := range cases {
 			if got := started[i].Sub(began); got != c.starts {
 				t.Errorf("%s started after %v, want %v", c.name, got, c.starts)

@@ -29,6 +29,7 @@ func TestVariantDeclaresItsTier(t *testing.T) {
 		if err := os.WriteFile(file, []byte("variants:\n  a: "+comment+"\n    kind: lease\n  b:\n    kind: lease\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		found, err := readVariants(file)
 		switch {
 		case want == nil:
@@ -48,6 +49,7 @@ func planAll(t *testing.T, isMerge bool) (commands map[string]string, nightly []
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	commands = map[string]string{}
 	for _, task := range tasks {
 		commands[task.name] = task.commandLine()
@@ -61,6 +63,7 @@ func TestTiers(t *testing.T) {
 	if len(left) > 0 {
 		t.Errorf("make check-all leaves out %d variants", len(left))
 	}
+
 	merge, left := planAll(t, true)
 	for name, command := range all {
 		isLeft := slices.ContainsFunc(left, func(v task) bool { return v.name == name })
@@ -68,6 +71,7 @@ func TestTiers(t *testing.T) {
 			t.Errorf("%s runs as %q before a merge, and is reported as left: %v", name, merge[name], isLeft)
 		}
 	}
+
 	for _, name := range []string{
 		"sqlite/default", "postgres/default", "mysql/default", "mysql/mysql", "nats/default", "nats/lease", "rabbitmq/default",
 		"redis/default", "redis/stream-id", "redis/idmp", "redis/script", "python-backend/default",
@@ -76,12 +80,19 @@ func TestTiers(t *testing.T) {
 			t.Errorf("%s runs as %q before a merge; want the whole suite for every backend and strategy", name, merge[name])
 		}
 	}
-	if got, want := merge["postgres/skewed"], " -run '^TestConformance$/^clock$|^TestConformance$/^pause$/^clock-back$'"; !strings.HasSuffix(got, want) {
+
+	const want = " -run '^TestConformance$/^clock$|^TestConformance$/^pause$/^clock-back$'"
+	if got := merge["postgres/skewed"]; !strings.HasSuffix(got, want) {
 		t.Errorf("postgres/skewed runs as %q before a merge; want it to end with %q", got, want)
 	}
-	if merge["redis/valkey"] != "" || strings.Contains(merge["images"], "valkey-9") || !strings.Contains(all["images"], "valkey-9") {
-		t.Errorf("only make check-all must run redis/valkey and build its image; got %q before a merge and %q otherwise", merge["images"], all["images"])
+
+	if got := merge["redis/valkey"]; got != "" {
+		t.Errorf("redis/valkey runs as %q before a merge; want it only in make check-all", got)
 	}
+	if strings.Contains(merge["images"], "valkey-9") || !strings.Contains(all["images"], "valkey-9") {
+		t.Errorf("only make check-all must build valkey-9; got %q before a merge and %q otherwise", merge["images"], all["images"])
+	}
+
 	if !strings.Contains(merge["images"], "chromium") {
 		t.Errorf("%q lacks an image that only a package needs", merge["images"])
 	}
@@ -94,9 +105,12 @@ func TestClockChecksRunBeforeAMerge(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, v := range variants {
 		for _, c := range checks.All() {
-			if c.Needs&(kit.NeedSkew|kit.NeedClock) != 0 && !slices.Contains(v.except, c.ID) && !slices.Contains(v.except, c.Family()) {
+			needsSkew := c.Needs&(kit.NeedSkew|kit.NeedClock) != 0
+			runsBeforeMerge := slices.Contains(v.except, c.ID) || slices.Contains(v.except, c.Family())
+			if needsSkew && !runsBeforeMerge {
 				t.Errorf("%s needs a skewed clock; add it to the tier comment of %s", c.ID, v.name)
 			}
 		}
@@ -109,7 +123,8 @@ func TestExceptionsNameChecks(t *testing.T) {
 	_, nightly := planAll(t, true)
 	for _, v := range nightly {
 		for _, name := range v.except {
-			if !slices.ContainsFunc(checks.All(), func(c kit.Check) bool { return name == c.ID || name == c.Family() }) {
+			isNamed := func(c kit.Check) bool { return name == c.ID || name == c.Family() }
+			if !slices.ContainsFunc(checks.All(), isNamed) {
 				t.Errorf("the tier comment of %s names %q, which is neither a family nor a check", v.name, name)
 			}
 		}
@@ -130,6 +145,7 @@ func TestSummaryCountsWhatIsLeft(t *testing.T) {
 		r.addEvent(event{Action: "output", Test: "TestA", Output: output})
 		r.addEvent(event{Action: "skip", Test: "TestA"})
 	}
+
 	whole := task{placement: placement{isNightly: true}}
 	inPart := task{placement: placement{isNightly: true, except: []string{"clock"}}}
 	got := describeNightly([]task{whole, inPart, whole, whole}, []result{r, r})
