@@ -24,6 +24,7 @@ func TestPageLinksEveryPromise(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	text := page()
 	for _, p := range promise.List() {
 		anchor := strings.ToLower(p.ID)
