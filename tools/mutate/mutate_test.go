@@ -24,6 +24,7 @@ func TestLuaMutants(t *testing.T) {
 	if err := mutateLua(s); err != nil {
 		t.Fatal(err)
 	}
+
 	want := "local x = mutantCond(2, 3, a) and 'if' or 2 -- if b then\n" +
 		"if mutantCond(4, 5, b) and (mutantCond(6, 7, c) or mutantCond(-1, 8, #d > 1)) then if mutantKeeps(1) then f(x) end end\n"
 	if got := s.instrumented(); got != want {
@@ -38,6 +39,7 @@ func TestGoMutants(t *testing.T) {
 	if _, err := mutateGo(s); err != nil {
 		t.Fatal(err)
 	}
+
 	want := "package p\nfunc f() error {\n" +
 		"\tif mutantCond(1, 2, a) && mutantCond(3, -1, !b) { if mutantKeeps(4) { x.y = mutantCond(5, 6, c > 1) } }\n" +
 		"\tn = 1\n\treturn mutantError(7, g())\n}\n"
@@ -71,6 +73,7 @@ func (s *scriptedTester) start(_ context.Context, id int) (func(context.Context,
 	return func(_ context.Context, c kit.Check) kit.Result {
 		s.mu.Lock()
 		defer s.mu.Unlock()
+
 		next := s.scripts[id][0]
 		s.scripts[id] = s.scripts[id][1:]
 		if next == 'p' {
@@ -111,6 +114,7 @@ func TestEveryTesterHasMutants(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, spec := range testers {
 		if !slices.ContainsFunc(all, spec.executes) {
 			t.Errorf("%v executes no mutant", spec)
