@@ -15,26 +15,30 @@ import (
 // runNow calls RunNow for the job on the node's process. Half of the calls name a slot, and may be
 // repeated on any node.
 func (n *simNode) runNow(l *simLedger, r *rand.Rand) {
-	w := n.w
+	w := n.world
 	q := &simRequest{Request: control.Request{Job: l.job, Who: fmt.Sprint("call-", len(w.operator.requests)+1)}, direct: true, at: w.now}
 	if r.IntN(2) == 0 {
 		q.Slot = w.store.now()
 	}
+
 	w.operator.requests[q.Who] = q
 	n.callRunNow(q)
+
 	if again := oneOf(r, w.nodes...); q.Slot != 0 && r.IntN(2) == 0 {
 		w.after(shortBiased(r, 10*time.Second), func() { again.callRunNow(q) })
 	}
 }
 
 func (n *simNode) callRunNow(q *simRequest) {
-	p, w := n.proc, n.w
+	p, w := n.proc, n.world
 	if p == nil || n.paused || w.healed {
 		return
 	}
+
 	by := By{Who: q.Who, Why: "simulation"}
 	req := &triggerRequest{job: q.Job, slot: q.Slot, by: by, holder: manualHolderName(p.name, by)}
 	p.checks.triggers[req] = q
+
 	w.record(simEntry{actor: p.name, what: "calls RunNow as {text}", job: q.Job, text: q.Who})
 	p.step(func(m *machine, now instant) { m.runNow(now, req) })
 	p.expectReply(req, w.now)
@@ -42,13 +46,15 @@ func (n *simNode) callRunNow(q *simRequest) {
 
 // expectReply polls until RunNow has returned, and fails if a healthy process takes too long.
 func (p *simProcess) expectReply(req *triggerRequest, calledAt int64) {
-	limit := p.w.plan.maxLease() + time.Minute
+	limit := p.world.plan.maxLease() + time.Minute
 	p.after(limit, func() {
 		if p.checks.triggers[req] == nil {
 			return
 		}
-		if since, ok := p.healthySince(); ok && p.w.now-since >= int64(limit) {
-			p.w.fail(ruleReply, calledAt, req.job, 0, "%s, healthy since %s, has not replied to %s", p.name, simClock(since), req.by.Who)
+
+		if since, ok := p.healthySince(); ok && p.world.now-since >= int64(limit) {
+			p.world.fail(ruleReply, calledAt, req.job, 0,
+				"%s, healthy since %s, has not replied to %s", p.name, simClock(since), req.by.Who)
 		}
 		p.expectReply(req, calledAt)
 	})
@@ -56,9 +62,10 @@ func (p *simProcess) expectReply(req *triggerRequest, calledAt int64) {
 
 // checkReply verifies the result of RunNow.
 func (p *simProcess) checkReply(req *triggerRequest, err error) {
-	w, q := p.w, p.checks.triggers[req]
+	w, q := p.world, p.checks.triggers[req]
 	w.record(simEntry{actor: p.name, what: "RunNow of {text} returns {err}", job: req.job, text: req.by.Who, err: err})
 	delete(p.checks.triggers, req)
+
 	switch {
 	case q == nil:
 		w.fail(ruleReply, w.now, req.job, 0, "%s replies to %s twice", p.name, req.by.Who)
@@ -77,7 +84,7 @@ func (p *simProcess) checkReply(req *triggerRequest, err error) {
 
 // spec returns the job as an instance of the given version is given it now.
 func (l *simLedger) spec(version int) Job {
-	spec := *l.w.plan.spec(l.no, version)
+	spec := *l.world.plan.spec(l.no, version)
 	spec.Schedule = l.schedule
 	spec.Timing.CatchUp = max(spec.Timing.CatchUp, l.catchUp)
 	return spec
@@ -90,11 +97,13 @@ func reschedule(w *simWorld, r *rand.Rand) {
 	if _, oneOff := planned.(once); oneOff {
 		return
 	}
+
 	if l.schedule.String() == planned.String() {
 		l.schedule = Every(planned.MinGap() * 3 / 2)
 	} else {
 		l.schedule = planned
 	}
+
 	l.rescheduledAt = w.store.now()
 	l.replaceEverywhere()
 }
@@ -103,7 +112,9 @@ func reschedule(w *simWorld, r *rand.Rand) {
 func raiseCatchUp(w *simWorld, _ *rand.Rand) {
 	for _, l := range w.ledger {
 		slot := l.schedule.Prev(time.UnixMilli(w.store.now()))
-		if age := elapsed(w.store.now(), slot.UnixMilli()); w.plan.kind == store.KindLease && !slot.IsZero() && l.newest < slot.UnixMilli() && age > l.spec(0).Timing.CatchUp {
+		age := elapsed(w.store.now(), slot.UnixMilli())
+		hasNotRun := !slot.IsZero() && l.newest < slot.UnixMilli()
+		if w.plan.kind == store.KindLease && hasNotRun && age > l.spec(0).Timing.CatchUp {
 			l.catchUp = age + time.Hour
 			l.replaceEverywhere()
 		}
@@ -112,7 +123,7 @@ func raiseCatchUp(w *simWorld, _ *rand.Rand) {
 
 // replaceEverywhere gives every process the job's current definition, as Sync does.
 func (l *simLedger) replaceEverywhere() {
-	for _, n := range l.w.nodes {
+	for _, n := range l.world.nodes {
 		if p := n.proc; p != nil {
 			p.after(0, func() { p.jobs[l.no].replace() })
 		}
@@ -120,26 +131,36 @@ func (l *simLedger) replaceEverywhere() {
 }
 
 func (v *simJobView) replace() {
-	p, spec := v.p, v.l.spec(v.p.version)
+	p, spec := v.p, v.ledger.spec(v.p.version)
 	if v.absent {
 		return
 	}
+
 	p.auditSlots()
-	p.w.record(simEntry{actor: p.name, what: "replaces the job: {text}, catch-up {d}", job: spec.Name, text: spec.Schedule.String(), d: spec.Timing.CatchUp})
+	p.world.record(simEntry{
+		actor: p.name,
+		what:  "replaces the job: {text}, catch-up {d}",
+		job:   spec.Name,
+		text:  spec.Schedule.String(),
+		d:     spec.Timing.CatchUp,
+	})
+
 	if spec.Schedule.String() == v.spec.Schedule.String() {
-		p.w.coverage.CatchUpRaised++
+		p.world.coverage.CatchUpRaised++
 	} else {
-		p.w.coverage.Rescheduled++
+		p.world.coverage.Rescheduled++
 		ms := p.instant().ms()
-		v.formerSlot, v.l.rescheduledAt = v.prev(ms), max(ms, p.w.store.now())
+		v.formerSlot = v.prev(ms)
+		v.ledger.rescheduledAt = max(ms, p.world.store.now())
 		v.gap = spec.Schedule.MinGap()
 		v.cursor = ms
 		v.claimCursor = ms
 		v.since = ms
 	}
+
 	v.spec = spec
-	v.replacedAt = p.w.now
-	v.l.audited = simAudit{}
+	v.replacedAt = p.world.now
+	v.ledger.audited = simAudit{}
 	v.recoveries++
 	p.step(func(m *machine, now instant) { m.addOrReplace(now, newJob(spec.Name), spec, nil) })
 	p.register()

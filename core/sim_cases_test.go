@@ -39,6 +39,7 @@ func TestSimulationCases(t *testing.T) {
 			if started != c.starts {
 				t.Errorf("%d handlers started, want %d", started, c.starts)
 			}
+
 			if c.fault == model.NoFault {
 				return
 			}
@@ -75,19 +76,31 @@ func (c *simCase) run(f model.Fault) (w *simWorld, started int) {
 	if c.length == 0 {
 		c.length = 18 * time.Minute
 	}
-	p := &simPlan{length: c.length, kind: store.KindLease, nodes: c.nodes, jobs: []simJob{c.job}, fault: f, noJobsQuery: c.noJobsQuery,
-		skews: make([]time.Duration, c.nodes), maxRuns: make([]int, c.nodes)}
+
+	p := &simPlan{
+		length:      c.length,
+		kind:        store.KindLease,
+		nodes:       c.nodes,
+		jobs:        []simJob{c.job},
+		fault:       f,
+		noJobsQuery: c.noJobsQuery,
+		skews:       make([]time.Duration, c.nodes),
+		maxRuns:     make([]int, c.nodes),
+	}
 	for i := range p.skews {
 		p.skews[i] = time.Duration(-i) * time.Second // so that a claims first, then b
 	}
+
 	w = newSimWorld(p, &simCoverage{})
 	if f != model.NoFault {
 		w.tolerated = c.tolerates
 	}
+
 	for _, n := range w.nodes {
 		w.at(clock(0, 5), n.start)
 	}
 	c.setup(w)
+
 	w.run(int64(p.length))
 	started = w.coverage.Started
 	w.finish()
@@ -114,7 +127,8 @@ func clock(minutes, seconds float64) int64 {
 func (w *simWorld) scriptFates(node, verb string, fates ...simFate) {
 	before := w.net.scripted
 	w.net.scripted = func(c *simCall) (simFate, bool) {
-		if c.p.node.name == node && c.verb == verb && len(fates) > 0 && w.now > clock(9, 0) {
+		matches := c.p.node.name == node && c.verb == verb
+		if matches && len(fates) > 0 && w.now > clock(9, 0) {
 			f := fates[0]
 			fates = fates[1:]
 			return f, true
@@ -183,7 +197,8 @@ var simCases = []simCase{
 	{
 		// Node a crashes, and its lease expires while b is frozen. When b resumes it claims the
 		// next slot first, and that grant closes the old run.
-		name: "older-run-is-closed", nodes: 2, length: 28 * time.Minute, job: sameTiming(time.Minute, Timing{Lease: 10 * time.Minute, Heartbeat: 4 * time.Minute}),
+		name: "older-run-is-closed", nodes: 2, length: 28 * time.Minute,
+		job: sameTiming(time.Minute, Timing{Lease: 10 * time.Minute, Heartbeat: 4 * time.Minute}),
 		setup: func(w *simWorld) {
 			w.at(clock(10, 5), w.nodes[0].crash)
 			w.at(clock(19, 50), func() { w.nodes[1].pause(20*time.Second, false) })

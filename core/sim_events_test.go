@@ -8,10 +8,11 @@ import (
 
 // event records and verifies an event that the process emitted.
 func (p *simProcess) event(e Event) {
-	w, seen := p.w, p.w.coverage
+	w, seen := p.world, p.world.coverage
 	note := func(r Run, what string, err error) {
 		w.record(simEntry{actor: p.name, what: what, job: r.Job, slot: w.storedRun(r).Slot, n: int64(r.Attempt), err: err})
 	}
+
 	switch e := e.(type) {
 	case Started:
 		seen.Started++
@@ -58,7 +59,10 @@ func (p *simProcess) event(e Event) {
 		if e.Cancelled {
 			seen.UnconfirmedCancelled++
 		}
-		p.handlerSaid(e.Run, func(h *simHandler) { h.unconfirmed = true; h.checkUnconfirmed() })
+		p.handlerSaid(e.Run, func(h *simHandler) {
+			h.unconfirmed = true
+			h.checkUnconfirmed()
+		})
 		note(e.Run, "emits: attempt {n} unconfirmed: {err}", e.Err)
 	case Confirmed:
 		seen.ConfirmedAgain++
@@ -94,7 +98,8 @@ func (p *simProcess) event(e Event) {
 		seen.ClockJumps++
 		if e.By < 0 && w.plan.kind == store.KindLease {
 			for _, v := range p.jobs { // slots that were due before are due again
-				v.settled, v.claimCursor = min(v.settled, p.instant().ms()), min(v.claimCursor, p.instant().ms())
+				v.settled = min(v.settled, p.instant().ms())
+				v.claimCursor = min(v.claimCursor, p.instant().ms())
 			}
 		}
 		w.record(simEntry{actor: p.name, what: "emits: the wall clock jumped by {d}", d: e.By})
@@ -109,7 +114,13 @@ func (p *simProcess) event(e Event) {
 		seen.Paused++
 	case StoreFailed:
 		seen.StoreErrors++
-		w.record(simEntry{actor: p.name, what: "emits: store call failed during {text}: {err}", text: e.During, err: e.Err, verboseOnly: true})
+		w.record(simEntry{
+			actor:       p.name,
+			what:        "emits: store call failed during {text}: {err}",
+			text:        e.During,
+			err:         e.Err,
+			verboseOnly: true,
+		})
 	case StoreBack:
 		seen.StoreBacks++
 		w.record(simEntry{actor: p.name, what: "emits: the store is back after {d}", d: e.Down, verboseOnly: true})
@@ -118,7 +129,7 @@ func (p *simProcess) event(e Event) {
 
 func (p *simProcess) handlerSaid(r Run, note func(*simHandler)) {
 	for _, h := range p.handlers {
-		if h.run == p.w.storedRun(r) {
+		if h.run == p.world.storedRun(r) {
 			note(h)
 		}
 	}
@@ -126,18 +137,29 @@ func (p *simProcess) handlerSaid(r Run, note func(*simHandler)) {
 
 func (p *simProcess) unproven(is bool) {
 	if is {
-		p.w.coverage.Unproven++
+		p.world.coverage.Unproven++
 	}
 }
 
 func (p *simProcess) countSkip(e *Skipped) {
-	s := p.w.coverage
-	*map[SkipReason]*int{
-		SkipLate: &s.SkippedLate, SkipEarly: &s.SkippedEarly, SkipOverlap: &s.SkippedOverlap, SkipSuperseded: &s.SkippedSuperseded,
-		SkipExhausted: &s.SkippedExhausted, SkipCapacity: &s.SkippedCapacity, SkipUnreachable: &s.SkippedUnreachable,
-		SkipUnknown: &s.SkippedUnknown, SkipStopped: &s.SkippedStopped, SkipPaused: &s.SkippedPaused, SkipRefused: new(int), SkipRemoved: new(int),
-	}[e.Reason]++
+	s := p.world.coverage
+	counters := map[SkipReason]*int{
+		SkipLate:        &s.SkippedLate,
+		SkipEarly:       &s.SkippedEarly,
+		SkipOverlap:     &s.SkippedOverlap,
+		SkipSuperseded:  &s.SkippedSuperseded,
+		SkipExhausted:   &s.SkippedExhausted,
+		SkipCapacity:    &s.SkippedCapacity,
+		SkipUnreachable: &s.SkippedUnreachable,
+		SkipUnknown:     &s.SkippedUnknown,
+		SkipStopped:     &s.SkippedStopped,
+		SkipPaused:      &s.SkippedPaused,
+		SkipRefused:     new(int),
+		SkipRemoved:     new(int),
+	}
+	*counters[e.Reason]++
+
 	if e.Reason == SkipRefused {
-		p.w.fail(ruleValid, p.w.now, e.Job, e.Slot, "%s skips it as refused: %v", p.name, e.Err)
+		p.world.fail(ruleValid, p.world.now, e.Job, e.Slot, "%s skips it as refused: %v", p.name, e.Err)
 	}
 }

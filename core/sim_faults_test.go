@@ -11,7 +11,7 @@ import (
 // handler. Deferring matters because instances are idle most of the time, and a fault then has
 // little effect.
 type simFaults struct {
-	w                    *simWorld
+	world                *simWorld
 	atClaims, atHandlers []simDeferredFault
 	atGrantRead          *rand.Rand // source of the pending outage-after-read; nil if none is pending
 }
@@ -22,24 +22,25 @@ type simDeferredFault struct {
 }
 
 func (f *simFaults) begin() {
-	for _, rate := range f.w.plan.faults {
-		if !f.w.plan.disabledFaults[rate.kind] {
-			f.next(rate, f.w.random("fault "+rate.kind))
+	for _, rate := range f.world.plan.faults {
+		if !f.world.plan.disabledFaults[rate.kind] {
+			f.next(rate, f.world.random("fault "+rate.kind))
 		}
 	}
 }
 
 func (f *simFaults) next(rate simFaultRate, r *rand.Rand) {
-	f.w.after(time.Duration(r.ExpFloat64()*float64(rate.every)), func() {
-		if f.w.healed {
+	f.world.after(time.Duration(r.ExpFloat64()*float64(rate.every)), func() {
+		if f.world.healed {
 			return
 		}
+
 		if strike := simNodeFaults[rate.kind]; strike != nil {
 			f.injectOrDefer(strike, r)
 		} else if act := simOperatorActions[rate.kind]; act != nil {
-			act(f.w.operator, r)
+			act(f.world.operator, r)
 		} else {
-			simWorldFaults[rate.kind](f.w, r)
+			simWorldFaults[rate.kind](f.world, r)
 		}
 		f.next(rate, r)
 	})
@@ -48,7 +49,7 @@ func (f *simFaults) next(rate simFaultRate, r *rand.Rand) {
 func (f *simFaults) injectOrDefer(strike func(*simNode, *rand.Rand), r *rand.Rand) {
 	switch r.IntN(4) {
 	case 0:
-		strike(oneOf(r, f.w.nodes...), r)
+		strike(oneOf(r, f.world.nodes...), r)
 	case 1:
 		f.atClaims = append(f.atClaims, simDeferredFault{r, strike})
 	default:
@@ -72,8 +73,9 @@ func (f *simFaults) onHandlerStart(n *simNode, lasts time.Duration) {
 func (f *simFaults) injectDeferred(from *[]simDeferredFault, n *simNode, within time.Duration) {
 	a := (*from)[0]
 	*from = (*from)[1:]
-	f.w.after(time.Duration(a.rand.Int64N(int64(within)+1)), func() {
-		if !f.w.healed {
+
+	f.world.after(time.Duration(a.rand.Int64N(int64(within)+1)), func() {
+		if !f.world.healed {
 			a.inject(n, a.rand)
 		}
 	})
@@ -105,7 +107,7 @@ var simNodeFaults = map[string]func(*simNode, *rand.Rand){
 	"long-outage": longOutage,
 	"swap": func(n *simNode, r *rand.Rand) { // a job is removed from an instance and added again
 		if n.proc != nil && !n.paused {
-			n.proc.swap(r.IntN(len(n.w.plan.jobs)), shortBiased(r, time.Minute))
+			n.proc.swap(r.IntN(len(n.world.plan.jobs)), shortBiased(r, time.Minute))
 		}
 	},
 }
@@ -146,7 +148,9 @@ var simWorldFaults = map[string]func(*simWorld, *rand.Rand){
 	},
 	"outage": func(w *simWorld, r *rand.Rand) {
 		if !w.store.down() {
-			w.store.fail(oneOf(r, outageRefuses, outageSilent, outageMute, outageStalled, outageLocked), oneOf(r, shortBiased(r, 10*time.Second), shortBiased(r, 3*time.Minute), shortBiased(r, 20*time.Minute)))
+			how := oneOf(r, outageRefuses, outageSilent, outageMute, outageStalled, outageLocked)
+			length := oneOf(r, shortBiased(r, 10*time.Second), shortBiased(r, 3*time.Minute), shortBiased(r, 20*time.Minute))
+			w.store.fail(how, length)
 		}
 	},
 	"jump": func(w *simWorld, r *rand.Rand) {
@@ -156,12 +160,15 @@ var simWorldFaults = map[string]func(*simWorld, *rand.Rand){
 		if w.clocksAheadAt != 0 && w.now-w.clocksAheadAt < int64(48*time.Hour) {
 			return // a second, larger jump would make a job forget the rest of the gap left by the first
 		}
+
 		w.clocksAheadAt = w.now
-		by, during := time.Hour+shortBiased(r, 10*time.Hour), time.Minute+shortBiased(r, 40*time.Minute)
+		by := time.Hour + shortBiased(r, 10*time.Hour)
+		during := time.Minute + shortBiased(r, 40*time.Minute)
 		w.store.jump(by)
 		for _, n := range w.nodes {
 			n.stepClock(by)
 		}
+
 		w.after(during, func() { // correct the clocks that are still ahead
 			if w.store.offset > int64(by)/2 {
 				w.store.jump(-by)
@@ -181,7 +188,7 @@ func loseGrant(n *simNode, r *rand.Rand) {
 	if p := n.proc; p != nil && !n.paused {
 		if i := slices.IndexFunc(p.calls, func(c *simCall) bool { return c.verb == "claim" }); i >= 0 {
 			n.cutOff(partitionOneWay, time.Second)
-			p.swap(n.w.jobNo[p.calls[i].job], shortBiased(r, 20*time.Second))
+			p.swap(n.world.jobNo[p.calls[i].job], shortBiased(r, 20*time.Second))
 		}
 	}
 }
@@ -189,22 +196,24 @@ func loseGrant(n *simNode, r *rand.Rand) {
 // longOutage outlasts the lease of a run on the node holder. It may end just before a slot, another
 // instance may start during it, and RunNow may follow it.
 func longOutage(holder *simNode, r *rand.Rand) {
-	w := holder.w
+	w := holder.world
 	if w.store.down() || holder.proc == nil || len(holder.proc.handlers) == 0 {
 		return
 	}
+
 	v := holder.proc.view(oneOf(r, holder.proc.handlers...).run.Job)
 	d := v.spec.Timing.Lease + shortBiased(r, time.Minute)
 	if gap := elapsed(v.next(w.store.now()+d.Milliseconds()), w.store.now()); r.IntN(2) == 0 && gap < d+5*time.Minute {
 		d = max(d, gap-between(r, 0, 10*time.Second))
 	}
 	w.store.fail(oneOf(r, outageRefuses, outageRefuses, outageSilent, outageStalled), d)
+
 	if n := oneOf(r, w.nodes...); n != holder && r.IntN(2) == 0 {
 		n.crash()
 		n.startIn(between(r, 0, d))
 	}
 	if n := oneOf(r, w.nodes...); r.IntN(2) == 0 {
-		w.after(d+shortBiased(r, 5*time.Second), func() { n.runNow(v.l, r) })
+		w.after(d+shortBiased(r, 5*time.Second), func() { n.runNow(v.ledger, r) })
 	}
 }
 
@@ -216,16 +225,17 @@ func (n *simNode) restart(after time.Duration) {
 		n.startIn(after)
 		return
 	}
+
 	p.stop()
-	n.startWhenGone(p, n.w.now+int64(2*time.Minute), after)
+	n.startWhenGone(p, n.world.now+int64(2*time.Minute), after)
 }
 
 func (n *simNode) startWhenGone(p *simProcess, kill int64, after time.Duration) {
-	n.w.after(time.Second, func() {
+	n.world.after(time.Second, func() {
 		switch {
 		case n.proc != p:
 			n.startIn(after)
-		case n.w.now >= kill && !n.paused:
+		case n.world.now >= kill && !n.paused:
 			n.crash()
 			n.startIn(after)
 		default:
@@ -240,11 +250,13 @@ func (p *simProcess) swap(no int, after time.Duration) {
 	if p.stopping || v.absent {
 		return
 	}
+
 	p.auditSlots()
 	p.node.disturb()
 	v.absent = true
-	p.w.record(simEntry{actor: p.name, what: "removes the job", job: v.spec.Name})
+	p.world.record(simEntry{actor: p.name, what: "removes the job", job: v.spec.Name})
 	p.step(func(m *machine, now instant) { m.remove(now, v.spec.Name) })
+
 	p.after(after, func() { p.addAgain(no) })
 }
 
@@ -252,8 +264,9 @@ func (p *simProcess) addAgain(no int) {
 	p.node.disturb()
 	p.jobs[no] = newSimJobView(p, no)
 	v := p.jobs[no]
-	v.addedAgainAt = p.w.now
-	p.w.record(simEntry{actor: p.name, what: "adds the job again", job: v.spec.Name})
+	v.addedAgainAt = p.world.now
+
+	p.world.record(simEntry{actor: p.name, what: "adds the job again", job: v.spec.Name})
 	p.step(func(m *machine, now instant) { m.add(now, newJob(v.spec.Name), v.spec) })
 	p.register()
 	v.expectCaughtUp(v.prev(p.instant().ms()))

@@ -45,7 +45,7 @@ var (
 // simNet is the network between the processes and the store. It loses, delays and duplicates
 // messages.
 type simNet struct {
-	w     *simWorld
+	world *simWorld
 	rand  *rand.Rand
 	storm int64 // true time until which the plan's stormRates apply
 
@@ -69,7 +69,7 @@ type simRates struct {
 
 func (n *simNet) fate(c *simCall) simFate {
 	f := simFate{requestDelay: n.latency(), responseDelay: n.latency()}
-	if n.w.healed {
+	if n.world.healed {
 		return f
 	}
 	if n.scripted != nil {
@@ -77,28 +77,32 @@ func (n *simNet) fate(c *simCall) simFate {
 			return s
 		}
 	}
-	rates := &n.w.plan.rates
-	if n.storm > n.w.now {
-		rates = &n.w.plan.stormRates
+
+	rates := &n.world.plan.rates
+	if n.storm > n.world.now {
+		rates = &n.world.plan.stormRates
 	}
 	if *rates == (simRates{}) {
 		return f
 	}
+
 	r := n.rand
 	switch x := r.Float64(); {
 	case x < rates.requestLost:
 		f.requestLost = true
-		f.callerErr = []error{nil, errSimReset, errSimRefused, errSimUnclassified}[r.IntN(4)]
+		f.callerErr = oneOf(r, nil, errSimReset, errSimRefused, errSimUnclassified)
 	case x < rates.requestLost+rates.responseLost:
 		f.responseLost = true
-		f.callerErr = []error{nil, errSimReset, nil, errSimUnclassified}[r.IntN(4)]
+		f.callerErr = oneOf(r, nil, errSimReset, nil, errSimUnclassified)
 	}
+
 	if r.Float64() < rates.slow {
 		f.requestDelay += n.randomDelay(20 * time.Second)
 	}
 	if r.Float64() < rates.slow {
 		f.responseDelay += n.randomDelay(20 * time.Second)
 	}
+
 	for r.Float64() < rates.duplicated {
 		f.duplicates = append(f.duplicates, n.randomDelay(20*time.Minute))
 	}
@@ -121,7 +125,7 @@ func (f *simFate) clean() bool {
 
 // call sends a request to the store through the simulated network.
 func (p *simProcess) call(verb, job string, timeout time.Duration, apply func(*simCall) simReply, fail func(error) simReply) {
-	w := p.w
+	w := p.world
 	c := &simCall{p: p, verb: verb, job: job, sent: w.now, deadline: p.node.mono() + int64(timeout), apply: apply, onError: fail}
 	p.calls = append(p.calls, c)
 	w.coverage.Calls++
@@ -132,6 +136,7 @@ func (p *simProcess) call(verb, job string, timeout time.Duration, apply func(*s
 	if !f.clean() {
 		c.markFaulty()
 	}
+
 	for _, later := range f.duplicates {
 		w.after(f.requestDelay+later, func() { c.deliverDuplicate() })
 	}
@@ -144,13 +149,18 @@ func (p *simProcess) call(verb, job string, timeout time.Duration, apply func(*s
 	} else {
 		w.after(f.requestDelay, func() { w.store.receive(c, f) })
 	}
+
 	if f.requestLost || f.responseLost || f.requestDelay+f.responseDelay > timeout/2 {
 		c.awaitDeadline()
 	}
 }
 
 func (c *simCall) isRead() bool {
-	return c.verb == "describe" || c.verb == "recall" || c.verb == "history" || c.verb == "jobs" || c.verb == "control read" || c.verb == "open slots"
+	switch c.verb {
+	case "describe", "recall", "history", "jobs", "control read", "open slots":
+		return true
+	}
+	return false
 }
 
 // fail returns the reply that delivers err.
@@ -159,12 +169,16 @@ func (c *simCall) fail(err error) simReply {
 		if c.verb != "open slots" { // a failure of that read is not an outage
 			c.p.checks.failedMono = c.p.node.mono()
 			if c.isRead() {
-				c.p.checks.readFailedAt = c.p.w.now
+				c.p.checks.readFailedAt = c.p.world.now
 			}
 		}
-		if s := c.p.w.store; (c.verb == "recall" || c.verb == "describe") && s.down() && c.p.checks.sawOutageAt < s.blackout.from {
-			c.p.checks.sawOutageAt = c.p.w.now
+
+		s := c.p.world.store
+		revealsOutage := c.verb == "recall" || c.verb == "describe"
+		if revealsOutage && s.down() && c.p.checks.sawOutageAt < s.blackout.from {
+			c.p.checks.sawOutageAt = c.p.world.now
 		}
+
 		c.onError(err)(m, now)
 	}
 }
@@ -181,7 +195,7 @@ func (c *simCall) markFaulty() {
 
 func (c *simCall) disturbNode() {
 	if n := c.p.node; c.metOutage {
-		n.disturbedAt = max(n.disturbedAt, n.w.now)
+		n.disturbedAt = max(n.disturbedAt, n.world.now)
 	} else {
 		n.disturb()
 	}
@@ -190,17 +204,18 @@ func (c *simCall) disturbNode() {
 // awaitDeadline schedules the call's timeout. Calls whose response will arrive in time skip it,
 // which saves an event for most calls.
 func (c *simCall) awaitDeadline() {
-	c.p.w.after(time.Duration(max(0, c.deadline-c.p.node.mono())), c.expire)
+	c.p.world.after(time.Duration(max(0, c.deadline-c.p.node.mono())), c.expire)
 }
 
 // applyAndRespond applies the request to the store and sends the response.
 func (c *simCall) applyAndRespond(f simFate) {
-	w := c.p.w
+	w := c.p.world
 	c.applied = true
 	c.isDuplicate = false
 	if c.done || c.p.dead {
 		w.coverage.AppliedAfterDeadline++
 	}
+
 	reply := c.apply(c)
 	if f.responseLost {
 		w.coverage.AnswersLost++
@@ -211,6 +226,7 @@ func (c *simCall) applyAndRespond(f simFate) {
 		}
 		return
 	}
+
 	w.after(f.responseDelay, func() {
 		if c.p.node.partition == 0 {
 			c.resolve(reply)
@@ -223,10 +239,11 @@ func (c *simCall) applyAndRespond(f simFate) {
 }
 
 func (c *simCall) deliverDuplicate() {
-	w := c.p.w
+	w := c.p.world
 	if w.healed || w.store.down() || c.refused {
 		return
 	}
+
 	w.coverage.Copies++
 	w.record(simEntry{actor: "net", what: "delivers a duplicate {text} of " + c.p.name, job: c.job, text: c.verb, verboseOnly: c.job == ""})
 	c.isDuplicate = true
@@ -255,6 +272,7 @@ func (c *simCall) expire() {
 		c.awaitDeadline() // the node was suspended, so its monotonic clock has not reached the deadline
 		return
 	}
+
 	c.markFaulty()
 	c.close()
 	c.p.step(c.fail(errSimTimeout))
@@ -269,9 +287,10 @@ func (c *simCall) afterPause() simReply {
 	case reply == nil && !over:
 		c.awaitDeadline()
 		return nil
-	case reply == nil, over && c.p.w.net.rand.IntN(2) == 0:
+	case reply == nil, over && c.p.world.net.rand.IntN(2) == 0:
 		reply = c.fail(errSimTimeout)
 	}
+
 	c.close()
 	return reply
 }

@@ -62,10 +62,17 @@ func (p *simPlan) spec(no, version int) *Job {
 	for len(p.specs) < len(p.jobs) {
 		p.specs = append(p.specs, [2]*Job{})
 	}
+
 	if p.specs[no][version] == nil {
 		j := &p.jobs[no]
-		job := Job{Name: j.name, Schedule: j.schedule, Timeout: j.timeout, OnUnconfirmed: j.unconfirmed, Timing: j.timings[version],
-			Handler: func(context.Context, Run) error { return nil }}
+		job := Job{
+			Name:          j.name,
+			Schedule:      j.schedule,
+			Timeout:       j.timeout,
+			OnUnconfirmed: j.unconfirmed,
+			Timing:        j.timings[version],
+			Handler:       func(context.Context, Run) error { return nil },
+		}
 		full, _, err := job.validate(Timing{}, p.describeStore())
 		if err != nil {
 			panic(fmt.Sprintf("the plan of seed %d is wrong: %v", p.seed, err))
@@ -133,6 +140,7 @@ func (l *simWorkload) draw(w *simWorld, run *Run) simWork {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%s %d %d", run.Job, run.Slot, run.Attempt)
 	r := rand.New(rand.NewPCG(w.plan.seed, h.Sum64()))
+
 	work := simWork{takes: l.typical}
 	if takes, ok := l.shorter[run.ScheduledAt.Minute()]; ok {
 		work.takes = takes
@@ -143,12 +151,14 @@ func (l *simWorkload) draw(w *simWorld, run *Run) simWork {
 	if r.Float64() < l.takesLong {
 		work.takes *= 10
 	}
+
 	switch x := r.Float64(); {
 	case x < l.fails:
 		work.result = errSimWork
 	case x < l.fails+l.panics:
 		work.result = errSimBoom
 	}
+
 	switch x := r.Float64(); {
 	case x < l.ignoresCancel:
 		work.obeys = ignores
@@ -159,6 +169,7 @@ func (l *simWorkload) draw(w *simWorld, run *Run) simWork {
 		work.takes = 6 * time.Hour
 		work.obeys = ignores
 	}
+
 	if w.plan.retries {
 		w.varyFailure(&work, r)
 	}
@@ -203,11 +214,16 @@ func (u unevenSchedule) String() string {
 // describe summarizes the plan in a few lines. If job is not empty, other jobs are omitted.
 func (p *simPlan) describe(job string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d, %v store, %d nodes, clocks off by %v, store by %v, MaxRuns %v", p.seed, p.kind, p.nodes, p.skews, p.storeSkew, p.maxRuns)
-	fmt.Fprintf(&b, ", jobs query %v, control records %v, supervised %v, IdlePoll %v", p.hasJobsQuery(), p.hasRecords(), p.supervised, p.idlePoll)
+	fmt.Fprintf(&b,
+		"seed %d, %v store, %d nodes, clocks off by %v, store by %v, MaxRuns %v",
+		p.seed, p.kind, p.nodes, p.skews, p.storeSkew, p.maxRuns)
+	fmt.Fprintf(&b,
+		", jobs query %v, control records %v, supervised %v, IdlePoll %v",
+		p.hasJobsQuery(), p.hasRecords(), p.supervised, p.idlePoll)
 	if p.fault != model.NoFault {
 		fmt.Fprintf(&b, ", model fault %v", p.fault)
 	}
+
 	for i := range p.jobs {
 		j := &p.jobs[i]
 		if job != "" && j.name != job {
@@ -218,7 +234,9 @@ func (p *simPlan) describe(job string) string {
 			if version == 1 && t == p.spec(i, 0).Timing {
 				break
 			}
-			fmt.Fprintf(&b, "\n%s: %v, overlap %v, lease %v/%v, jitter %v, max late %v, catch-up %v, max attempts %d, retry for %v, works about %v", j.name, j.schedule, t.Overlap, t.Lease, t.Heartbeat, t.Jitter, t.MaxLate, t.CatchUp, t.MaxAttempts, t.RetryFor, j.work.typical)
+			fmt.Fprintf(&b,
+				"\n%s: %v, overlap %v, lease %v/%v, jitter %v, max late %v, catch-up %v, max attempts %d, retry for %v, works about %v",
+				j.name, j.schedule, t.Overlap, t.Lease, t.Heartbeat, t.Jitter, t.MaxLate, t.CatchUp, t.MaxAttempts, t.RetryFor, j.work.typical)
 		}
 	}
 	return b.String()

@@ -26,20 +26,24 @@ func (p *simPlan) addRetries() {
 	flaky.work.typical = oneOf(r, time.Second, 10*time.Second, 40*time.Second)
 	flaky.work.fails = 0.4
 	flaky.timeout = oneOf(r, 0, flaky.work.typical*3/2)
+
 	p.jobs = append(p.jobs, flaky)
 	p.specs = nil
 	p.retries = true
+
 	for i := range p.jobs {
 		j := &p.jobs[i]
 		if j.name != flaky.name && r.IntN(4) == 0 {
 			continue
 		}
+
 		limit := oneOf(r, 2*time.Minute, 7*time.Minute, 25*time.Minute, 6*time.Hour)
 		j.timings[0].RetryFor, j.timings[1].RetryFor = limit, limit
 		if r.IntN(3) == 0 { // a deploy turns the setting on or off, or changes it
 			j.timings[r.IntN(2)].RetryFor = oneOf(r, 0, 0, 4*time.Minute)
 		}
 	}
+
 	p.faults = append(p.faults, simFaultRate{"dependency", time.Hour})
 }
 
@@ -63,6 +67,7 @@ func (w *simWorld) varyFailure(work *simWork, r *rand.Rand) {
 	if work.result != errSimWork && w.now >= w.dependencyBackAt {
 		return
 	}
+
 	work.result = errSimWork
 	if special := []error{errSimQuoting, errSimQuoting, errSimMarked, errSimPermanent, errSimPermanent}; r.IntN(4) == 0 {
 		work.result = oneOf(r, special...)
@@ -82,16 +87,28 @@ const (
 // handler returns, or when the attempt is finished without it.
 func (h *simHandler) recordRetryDuty() {
 	a := h.grant
-	final := !h.done || h.result == errSimPermanent || h.result == errSimBoom || h.r.cancellation != nil
+	isFinalError := h.result == errSimPermanent || h.result == errSimBoom
+	isFinal := !h.done || isFinalError || h.r.cancellation != nil
+
 	switch {
-	case final && (h.p.view(h.run.Job).spec.Timing.RetryFor > 0 || a.run.retry > 0):
+	case isFinal && !h.storesNoMark():
 		a.retryDuty = retryForbidden
-	case final: // an instance without the setting stores no mark
-		a.retryDuty = retryOptional
-	case h.result == errSimMarked:
+	case isFinal, h.imitatesMark():
 		a.retryDuty = retryOptional
 	}
 }
+
+// storesNoMark reports whether the handler's instance lacks RetryFor, and so does not mark a failure as final.
+//
+// Contrived: a retry follows only during a deploy that changes RetryFor.
+func (h *simHandler) storesNoMark() bool {
+	return h.p.view(h.run.Job).spec.Timing.RetryFor <= 0 && h.grant.run.retry == 0
+}
+
+// imitatesMark reports whether the handler's own error starts with the mark of a final failure.
+//
+// Contrived: the handler must copy the scheduler's text.
+func (h *simHandler) imitatesMark() bool { return h.result == errSimMarked }
 
 // retryNumberOf returns the retry's number in the holder's name of a claim, or 0.
 func retryNumberOf(req *store.ClaimRequest) (n int) {
@@ -127,10 +144,12 @@ func (v *simJobView) retryWindow(r *simRun) simRetryWindow {
 
 // checkRetryClaim verifies the claim of a retry's first attempt when the process sends it.
 func (v *simJobView) checkRetryClaim(req *store.ClaimRequest) {
-	p, l, n := v.p, v.l, retryNumberOf(req)
+	p, l := v.p, v.ledger
+	n := retryNumberOf(req)
 	if _, resent := l.retryWindows[req.ID]; resent {
 		return
 	}
+
 	failed := l.runs[req.Slot-1]
 	switch {
 	case failed == nil || failed.retry != n-1:
@@ -143,11 +162,19 @@ func (v *simJobView) checkRetryClaim(req *store.ClaimRequest) {
 	case failed.last().retryDuty == retryForbidden:
 		l.fail(ruleRetryFinal, failed.slot, "%s claims retry %d after the error %q", p.name, n, failed.last().text)
 	}
+
 	window := v.retryWindow(failed)
-	if v.replacedAt > failed.last().closedAt { // the claim may have waited since before a change of the schedule
+	if v.wasReplacedAfter(failed) {
 		window = simRetryWindow{earliest: failed.endedAt, limit: req.Slot - int64(n) + v.spec.Timing.RetryFor.Milliseconds()}
 	}
 	l.retryWindows[req.ID] = window
+}
+
+// wasReplacedAfter reports whether Replace has changed the job since the run failed.
+//
+// Unobservable: whether the retry's claim has waited since before a change of the schedule.
+func (v *simJobView) wasReplacedAfter(failed *simRun) bool {
+	return v.replacedAt > failed.last().closedAt
 }
 
 // checkRetryGrant verifies the time of a retry's first grant.
@@ -156,8 +183,10 @@ func (l *simLedger) checkRetryGrant(r *simRun, req *store.ClaimRequest, now int6
 	failed := l.runs[r.slot-1]
 	switch {
 	case failed == nil: // checkRetryClaim has failed
-	case now < window.earliest && !l.w.store.wentBackSince(failed.last().closedAt):
-		l.fail(ruleRetryEarly, failed.slot, "retry %d is granted %v after the failure, at least %v too early", r.retry, elapsed(now, failed.endedAt), elapsed(window.earliest, now))
+	case now < window.earliest && !l.world.store.wentBackSince(failed.last().closedAt):
+		l.fail(ruleRetryEarly, failed.slot,
+			"retry %d is granted %v after the failure, at least %v too early",
+			r.retry, elapsed(now, failed.endedAt), elapsed(window.earliest, now))
 	case elapsed(now, window.limit) > store.LateTolerance:
 		l.fail(ruleRetryLimit, failed.slot, "retry %d is granted %v after its limit", r.retry, elapsed(now, window.limit))
 	}
@@ -165,28 +194,38 @@ func (l *simLedger) checkRetryGrant(r *simRun, req *store.ClaimRequest, now int6
 
 // checkRetryStart verifies the start of a handler that receives got, if its run is a retry.
 func (p *simProcess) checkRetryStart(a *attempt, got Run) {
-	l, seen := p.w.store.ledgerOf(got.Job), p.w.coverage
+	l, seen := p.world.store.ledgerOf(got.Job), p.world.coverage
 	r := l.runs[a.slot]
-	if r == nil || (r.retry == 0 && got.Retry == 0) {
+	if r == nil {
 		return
 	}
-	if slot := r.slot - int64(r.retry); got.Retry != r.retry || got.Slot != slot || got.ScheduledAt.UnixMilli() != slot || got.Manual || got.Rerun || got.Reason == store.ReasonCatchUp {
+	if r.retry == 0 && got.Retry == 0 {
+		return
+	}
+
+	slot := r.slot - int64(r.retry)
+	hasScheduledSlot := got.Slot == slot && got.ScheduledAt.UnixMilli() == slot
+	isOtherKind := got.Manual || got.Rerun || got.Reason == store.ReasonCatchUp
+	if got.Retry != r.retry || !hasScheduledSlot || isOtherKind {
 		p.fail(ruleRetrySeen, a, "starts attempt %d of retry %d with %+v", got.Attempt, r.retry, got)
 		return
 	}
+
 	if got.Attempt > 1 { // a takeover has no limit
 		seen.RetryTakeovers++
 		return
 	}
+
 	if late := elapsed(p.instant().ms(), l.retryWindows[a.id].limit); late > store.LateTolerance {
 		p.fail(ruleRetryLimit, a, "starts retry %d, %v after its limit", r.retry, late)
 	}
+
 	seen.Retries++
 	failed := l.runs[r.slot-1].last()
 	for counter, is := range map[*int]bool{
 		&seen.FifthRetries:       r.retry == 5,
 		&seen.RetriesOfDead:      failed.proc.dead,
-		&seen.RetriesAfterPause:  p.w.operator.pauseEndAt[l.no] > failed.closedAt,
+		&seen.RetriesAfterPause:  p.world.operator.pauseEndAt[l.no] > failed.closedAt,
 		&seen.RetriesOfOneOffs:   p.jobs[l.no].isOneOff(),
 		&seen.RetriesAfterDeploy: failed.proc.jobs[l.no].spec.Timing.RetryFor == 0,
 	} {
@@ -201,20 +240,30 @@ func (p *simProcess) checkRetryAt(e *Failed) {
 	if e.RetryAt.IsZero() {
 		return
 	}
-	p.w.coverage.RetriesAnnounced++
+
+	p.world.coverage.RetriesAnnounced++
 	v, at := p.view(e.Run.Job), e.RetryAt.UnixMilli()
-	r := v.l.runs[p.w.storedRun(e.Run).Slot]
+	r := v.ledger.runs[p.world.storedRun(e.Run).Slot]
 	window := v.retryWindow(r)
-	if r.request != nil || r.last().retryDuty == retryForbidden || at >= window.limit || (at < window.earliest && !p.w.store.wentBackSince(r.last().closedAt)) {
-		v.l.fail(ruleRetryAt, r.slot, "%s announces a retry at %s after the error %q; the limit is %s", p.name, simSlot(at), r.last().text, simSlot(window.limit))
+
+	isForbidden := r.request != nil || r.last().retryDuty == retryForbidden
+	isEarly := at < window.earliest && !p.world.store.wentBackSince(r.last().closedAt)
+	if isForbidden || isEarly || at >= window.limit {
+		v.ledger.fail(ruleRetryAt, r.slot,
+			"%s announces a retry at %s after the error %q; the limit is %s",
+			p.name, simSlot(at), r.last().text, simSlot(window.limit))
 	}
 }
 
 // checkNamesNoRetry verifies that an event does not name the slot under which the store keeps a retry.
 func (p *simProcess) checkNamesNoRetry(e Event, job string, slots ...int64) {
-	l := p.w.store.ledgerOf(job)
+	l := p.world.store.ledgerOf(job)
 	for _, slot := range slots {
-		if before, r := l.runs[slot-1], l.runs[slot]; before != nil && before.request == nil && (r == nil || r.request == nil) { // scheduled slots are further apart
+		// Scheduled slots are further apart, so only a retry or a manual run can follow one by a millisecond.
+		before, r := l.runs[slot-1], l.runs[slot]
+		followsScheduled := before != nil && before.request == nil
+		isManual := r != nil && r.request != nil
+		if followsScheduled && !isManual {
 			l.fail(ruleRetryEvents, slot, "%s emits %T%+[2]v", p.name, e)
 		}
 	}
@@ -222,12 +271,13 @@ func (p *simProcess) checkNamesNoRetry(e Event, job string, slots ...int64) {
 
 // readLastAttempts executes a doLastAttempts action.
 func (p *simProcess) readLastAttempts(q *jobsQuery, timeout time.Duration) {
-	w, names := p.w, q.names()
+	w, names := p.world, q.names()
 	for _, name := range names {
 		if p.view(name).spec.Timing.RetryFor == 0 || !w.plan.hasJobsQuery() {
 			w.fail(ruleRetryUnset, w.now, name, 0, "%s reads the job's last attempt", p.name)
 		}
 	}
+
 	p.call("jobs", "", timeout, func(*simCall) simReply {
 		ans, err := w.store.model.Jobs(simContext, store.JobsRequest{Jobs: names})
 		if err != nil {
@@ -244,14 +294,16 @@ func (p *simProcess) readLastAttempts(q *jobsQuery, timeout time.Duration) {
 
 // expectRetry polls after r has failed, until another run is granted or the limit has passed.
 func (l *simLedger) expectRetry(r *simRun) {
-	w := l.w
-	if !w.plan.retries || !w.plan.hasJobsQuery() || w.plan.kind != store.KindLease || r.request != nil {
+	w := l.world
+	canRetry := w.plan.retries && w.plan.hasJobsQuery() && w.plan.kind == store.KindLease
+	if !canRetry || r.request != nil {
 		return
 	}
 	if r.last().retryDuty != retryRequired {
 		w.coverage.FinalFailures++
 		return
 	}
+
 	w.after(5*time.Second, func() {
 		if l.newest != r.slot {
 			if next := l.runs[l.newest]; next.request != nil {
@@ -259,11 +311,13 @@ func (l *simLedger) expectRetry(r *simRun) {
 			}
 			return
 		}
+
 		// The store reports a run that was granted while its clock was ahead as the newest one, and an
 		// instance that has seen that clock beyond the limit does not check again.
 		if !l.hasSteadyClock(r.slot) || elapsed(w.store.now(), r.slot) > max(l.spec(0).Timing.RetryFor, l.spec(1).Timing.RetryFor) {
 			return
 		}
+
 		for _, n := range w.nodes {
 			if n.proc != nil {
 				n.proc.jobs[l.no].checkRetryIsNotOverdue(r)
@@ -278,14 +332,18 @@ const simRetryNotice = 30*time.Second + maxSweepInterval + 3*time.Second
 
 // checkRetryIsNotOverdue fails if the process should have claimed the retry of r by now.
 func (v *simJobView) checkRetryIsNotOverdue(r *simRun) {
-	p, l, w := v.p, v.l, v.p.w
-	if slot := r.slot - int64(r.retry); v.spec.Timing.RetryFor == 0 || p.maxRuns > 0 || len(l.open) > 0 || !v.isReliable() || v.prev(slot) != slot {
+	p, l := v.p, v.ledger
+	w := p.world
+	canClaim := v.spec.Timing.RetryFor != 0 && len(l.open) == 0 && v.isReliable()
+	if !canClaim || p.mayWaitForCapacity() || v.hasDroppedSlotOf(r) {
 		return
 	}
+
 	window := v.retryWindow(r)
-	if window.earliest <= r.endedAt || elapsed(window.limit, w.store.now()) < 5*time.Second {
-		return // the failure may have been too late for a retry, or the limit has passed
+	if window.mayBeClosed(r, w.store.now()) {
+		return
 	}
+
 	since, _ := p.healthySince()
 	since = max(since, w.store.dueAt(window.latest), v.replacedAt, l.lastEnd, w.operator.pauseNoticedUntil(l.no))
 	if r.last().proc.node == p.node { // the other instances get the first chance
@@ -294,4 +352,19 @@ func (v *simJobView) checkRetryIsNotOverdue(r *simRun) {
 	if idle := time.Duration(w.now - since); idle > simRetryNotice {
 		l.fail(ruleRetryStarts, r.slot, "%s could have claimed retry %d for %v", p.name, r.retry+1, idle)
 	}
+}
+
+// hasDroppedSlotOf reports whether the process's schedule no longer has the scheduled slot of r.
+//
+// Limit: "Which slots run", reason 4.
+func (v *simJobView) hasDroppedSlotOf(r *simRun) bool {
+	slot := r.slot - int64(r.retry)
+	return v.prev(slot) != slot
+}
+
+// mayBeClosed reports whether the run may have failed too late for a retry, or less than 5 s are left.
+//
+// Limit: guarantee 6, a retry is limited by RetryFor.
+func (w simRetryWindow) mayBeClosed(failed *simRun, now int64) bool {
+	return w.earliest <= failed.endedAt || elapsed(w.limit, now) < 5*time.Second
 }

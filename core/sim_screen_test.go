@@ -21,7 +21,7 @@ func seedHasLargeBatches(seed uint64) bool { return seed/8%6 == 4 }
 
 // startScreening makes a new process screen its slots, if the plan requires that.
 func (p *simProcess) startScreening() {
-	switch plan := p.w.plan; {
+	switch plan := p.world.plan; {
 	case plan.largeBatches:
 		p.m.screen.MinBatch = 1
 		for i := range 64 { // as after the first slot of a large batch
@@ -37,18 +37,19 @@ func (p *simProcess) scheduleLosses() {
 	if p.dead {
 		return
 	}
+
 	if p.rand.IntN(4) > 0 {
 		for range 1024 {
 			p.m.screen.Record(false, len(p.jobs))
 		}
 	}
-	p.w.after(time.Hour, p.scheduleLosses)
+	p.world.after(time.Hour, p.scheduleLosses)
 }
 
 // readOpenSlots executes a doOpenSlots action. Besides the faults of the network, the store ignores
 // the filter of every second read and fails a few reads, which leaves the process healthy.
 func (p *simProcess) readOpenSlots(q *openQuery, timeout time.Duration) {
-	w, req := p.w, q.request()
+	w, req := p.world, q.request()
 	p.checkReadIsPunctual(q, timeout)
 	if !p.m.screen.IsCrowded() {
 		w.coverage.ScreenedUncrowded++
@@ -56,6 +57,7 @@ func (p *simProcess) readOpenSlots(q *openQuery, timeout time.Duration) {
 	if p.rand.IntN(2) == 0 {
 		req.OpenSlot = 0
 	}
+
 	fail := func(err error) simReply {
 		return func(m *machine, now instant) { p.openSlotsAnswered(m, now, q, store.JobsAnswer{}, nil, err) }
 	}
@@ -67,6 +69,7 @@ func (p *simProcess) readOpenSlots(q *openQuery, timeout time.Duration) {
 		if err != nil {
 			w.fail(ruleValid, w.now, "", 0, "read of open slots: %v", err)
 		}
+
 		var granted []string
 		for _, name := range req.Jobs {
 			l := w.store.ledgerOf(name)
@@ -77,6 +80,7 @@ func (p *simProcess) readOpenSlots(q *openQuery, timeout time.Duration) {
 		}
 		return func(m *machine, now instant) { p.openSlotsAnswered(m, now, q, ans, granted, nil) }
 	}, fail)
+
 	if p.rand.IntN(100) == 0 {
 		w.after(50*time.Microsecond, func() { p.interruptRead(req.Jobs[0]) })
 	}
@@ -87,11 +91,16 @@ func (p *simProcess) readOpenSlots(q *openQuery, timeout time.Duration) {
 func (p *simProcess) checkReadIsPunctual(q *openQuery, timeout time.Duration) {
 	since, healthy := p.healthySince()
 	by := elapsed(p.instant().ms(), q.slot)
+	wasHealthyAtSlot := healthy && since < p.world.now-int64(by+time.Second)
+
 	for _, j := range q.jobs {
 		v := p.view(j.spec.Name)
 		t := &v.spec.Timing
-		if healthy && since < p.w.now-int64(by+time.Second) && v.since < q.slot && (by > t.Jitter || by+timeout > min(t.Jitter+lateClaimMargin, t.MaxLate)) {
-			p.w.fail(ruleScreenedInTime, since, v.spec.Name, q.slot, "%s reads %v after the slot with a timeout of %v; Jitter is %v", p.name, by, timeout, t.Jitter)
+		hadJobAtSlot := v.since < q.slot
+		isLate := by > t.Jitter || by+timeout > min(t.Jitter+lateClaimMargin, t.MaxLate)
+		if wasHealthyAtSlot && hadJobAtSlot && isLate {
+			p.world.fail(ruleScreenedInTime, since, v.spec.Name, q.slot,
+				"%s reads %v after the slot with a timeout of %v; Jitter is %v", p.name, by, timeout, t.Jitter)
 		}
 	}
 }
@@ -99,10 +108,11 @@ func (p *simProcess) checkReadIsPunctual(q *openQuery, timeout time.Duration) {
 // interruptRead replaces a job or injects one of the plan's faults while a read is in flight, because
 // random faults rarely meet so short a period.
 func (p *simProcess) interruptRead(job string) {
-	w, v := p.w, p.view(job)
-	if p.dead || p.stopping || p.node.paused || v.absent || w.healed {
+	w, v := p.world, p.view(job)
+	if !p.isActive() || v.absent || w.healed {
 		return
 	}
+
 	kind := oneOf(p.rand, "replace", "replace", "stop", "swap", "step", "freeze", "suspend")
 	if slices.ContainsFunc(w.plan.faults, func(f simFaultRate) bool { return f.kind == kind }) {
 		injectNodeFault(kind, p.node, p.rand)
@@ -121,14 +131,14 @@ func (p *simProcess) interruptRead(job string) {
 // going. The outage starts before the sweep that follows the read is due, outlasts the run's lease, and
 // ends during the jitter of a later slot or shortly before that slot.
 func (f *simFaults) onGrantRead(v *simJobView, slot int64) {
-	w := f.w
+	w := f.world
 	r := f.atGrantRead
 	t := v.spec.Timing
 	if r == nil {
 		return
 	}
 
-	run := v.l.runs[slot]
+	run := v.ledger.runs[slot]
 	w.after(shortBiased(r, t.Heartbeat), func() {
 		now := w.store.now()
 		untilSlot := elapsed(v.next(now+t.Lease.Milliseconds()), now)
@@ -155,7 +165,7 @@ func init() {
 // rightly shows as granted. Such a response counts as the verdict Running, so the rules on takeover,
 // handover and outages are those of an instance that has claimed the slot.
 func (p *simProcess) openSlotsAnswered(m *machine, now instant, q *openQuery, ans store.JobsAnswer, granted []string, err error) {
-	c := p.w.coverage
+	c := p.world.coverage
 	switch {
 	case err == errSimTimeout:
 		c.ScreenTimeouts++
@@ -166,26 +176,37 @@ func (p *simProcess) openSlotsAnswered(m *machine, now instant, q *openQuery, an
 	default:
 		c.ScreenUnfiltered++
 	}
+
 	m.observeClocks(now) // a clock that went back ends the wait
 	for _, j := range q.jobs {
-		v, result := p.view(j.spec.Name), "open"
+		v := p.view(j.spec.Name)
+		result := "open"
+		hasMovedOn := j.slot != q.slot || j.handle >= 0
 		switch {
-		case j.slot != q.slot || j.handle >= 0 || j.removed() || p.stopping:
+		case hasMovedOn || j.removed() || p.stopping:
 			c.ScreenStale++
 			result = "no longer awaited"
 		case slices.Contains(granted, j.spec.Name):
 			c.ScreenedOut++
 			result = "granted"
 			v.settled = max(v.settled, q.slot)
-			v.l.markReported(p, q.slot)
-			p.w.faults.onGrantRead(v, q.slot)
-			v.expectStandby(v.l.runs[q.slot])
+			v.ledger.markReported(p, q.slot)
+			p.world.faults.onGrantRead(v, q.slot)
+			v.expectStandby(v.ledger.runs[q.slot])
 		case v.next(q.slot) <= now.ms():
 			c.ScreenOutlastedSlot++
-		case err == nil && !v.l.granted:
+		case err == nil && !v.ledger.granted:
 			c.ScreenedFirstSlots++
 		}
-		p.w.record(simEntry{actor: p.name, what: "has screened the slot: {text} {err}", job: j.spec.Name, slot: q.slot, text: result, err: err})
+
+		p.world.record(simEntry{
+			actor: p.name,
+			what:  "has screened the slot: {text} {err}",
+			job:   j.spec.Name,
+			slot:  q.slot,
+			text:  result,
+			err:   err,
+		})
 	}
 	m.openSlotsAnswered(now, q, ans, err)
 }
@@ -193,13 +214,14 @@ func (p *simProcess) openSlotsAnswered(m *machine, now instant, q *openQuery, an
 // expectStandby verifies that a healthy process watches a run one Heartbeat after a read has shown it
 // as granted, unless the run has ended.
 func (v *simJobView) expectStandby(r *simRun) {
-	p, readAt := v.p, v.p.w.now
-	p.w.after(v.spec.Timing.Heartbeat+250*time.Millisecond, func() {
-		if p.dead || p.stopping || r == nil || r.ended || v.absent || p.jobs[v.l.no] != v {
+	p, readAt := v.p, v.p.world.now
+	p.world.after(v.spec.Timing.Heartbeat+250*time.Millisecond, func() {
+		if v.isRetired() || r == nil || r.ended {
 			return
 		}
-		if since, ok := p.healthySince(); ok && since < readAt && p.m.jobs[v.l.job].stateOf(r.slot) == nil {
-			p.w.fail(ruleScreenedStandby, readAt, v.l.job, r.slot, "%s, healthy since %s, does not watch the run", p.name, simClock(since))
+		if since, ok := p.healthySince(); ok && since < readAt && p.m.jobs[v.ledger.job].stateOf(r.slot) == nil {
+			p.world.fail(ruleScreenedStandby, readAt, v.ledger.job, r.slot,
+				"%s, healthy since %s, does not watch the run", p.name, simClock(since))
 		}
 	})
 }

@@ -19,12 +19,14 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 		p.kind = store.KindClaimOnly
 		p.claimOnly = oneOf(r, model.ClaimOnly{}, model.ClaimOnly{NoFence: true}, model.ClaimOnly{Memory: store.Memory{Window: 4 * time.Minute}})
 	}
+
 	p.screens = seedScreens(seed) && p.kind == store.KindLease
 	p.largeBatches = p.screens && seedHasLargeBatches(seed)
 	if seed/8%10 == 2 { // an older plugin, or one without the optional calls
 		p.noRecords = true
 		p.noJobsQuery = !p.screens
 	}
+
 	p.supervised = seed%7 == 3
 	if seed%11 == 5 {
 		p.idlePoll = time.Duration(1+seed%3) * time.Minute
@@ -33,10 +35,12 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 		p.maxInFlight = 2 // low enough that claims have to queue
 	}
 	p.grace = oneOf(r, 0, 0, 5*time.Second)
+
 	for range p.nodes {
 		p.skews = append(p.skews, between(r, -50*time.Millisecond, 50*time.Millisecond))
 		p.maxRuns = append(p.maxRuns, 0)
 	}
+
 	if seed%8 == 7 {
 		p.addHardJobs(r)
 	} else {
@@ -45,8 +49,14 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 	if seed%16 == 4 { // a job with the default timing whose runs outlast its interval, to meet the outages
 		p.jobs = append(p.jobs, simJob{name: "long", schedule: Every(time.Minute), work: simWorkload{typical: 4 * time.Minute}})
 	}
+
 	p.addFaults(r, seed%8)
-	p.faults = append(p.faults, simFaultRate{"run-now", 20 * time.Minute}, simFaultRate{"reschedule", 2 * time.Hour}, simFaultRate{"raise-catch-up", time.Hour})
+	p.faults = append(p.faults,
+		simFaultRate{"run-now", 20 * time.Minute},
+		simFaultRate{"reschedule", 2 * time.Hour},
+		simFaultRate{"raise-catch-up", time.Hour},
+	)
+
 	if seedHasControl(seed) && p.kind == store.KindLease {
 		p.addOperator()
 	}
@@ -65,7 +75,12 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 func (p *simPlan) addOneOffJob(r *rand.Rand) {
 	j := p.job(r, "once")
 	j.schedule = At(time.Unix(0, simEpoch).Add(between(r, -10*time.Minute, 90*time.Minute)))
-	t := Timing{Overlap: j.timings[0].Overlap, MaxLate: j.timings[0].MaxLate, CatchUp: oneOf(r, 0, 3*time.Minute, time.Hour, Disabled), NoCatchUpWhenNew: r.IntN(4) == 0}
+	t := Timing{
+		Overlap:          j.timings[0].Overlap,
+		MaxLate:          j.timings[0].MaxLate,
+		CatchUp:          oneOf(r, 0, 3*time.Minute, time.Hour, Disabled),
+		NoCatchUpWhenNew: r.IntN(4) == 0,
+	}
 	j.timings = [2]Timing{t, t}
 	p.jobs = append(p.jobs, j)
 }
@@ -82,11 +97,17 @@ func (p *simPlan) addOperator() {
 	for i := range p.faults {
 		p.faults[i].every /= 2
 	}
+
 	if p.seed%8 != 0 {
 		p.faults = append(p.faults, simFaultRate{"binding", 30 * time.Minute})
 	}
-	p.faults = append(p.faults, simFaultRate{"request", 4 * time.Minute}, simFaultRate{"cancel", 4 * time.Minute}, simFaultRate{"pause", 30 * time.Minute},
-		simFaultRate{"pause-job", 30 * time.Minute}, simFaultRate{"pause-at-slot", 15 * time.Minute})
+	p.faults = append(p.faults,
+		simFaultRate{"request", 4 * time.Minute},
+		simFaultRate{"cancel", 4 * time.Minute},
+		simFaultRate{"pause", 30 * time.Minute},
+		simFaultRate{"pause-job", 30 * time.Minute},
+		simFaultRate{"pause-at-slot", 15 * time.Minute},
+	)
 }
 
 func oneOf[T any](r *rand.Rand, of ...T) T { return of[r.IntN(len(of))] }
@@ -120,8 +141,20 @@ func (p *simPlan) addHardJobs(r *rand.Rand) {
 		j.schedule = Every(gap)
 		j.timeout = 0
 		j.work.typical = oneOf(r, gap/2, gap, 2*gap, 3*gap)
-		j.timings[0] = Timing{Overlap: OverlapAllow, HistorySize: 1 + r.IntN(3), MaxAttempts: 1 + r.IntN(3), Lease: oneOf(r, 12*time.Second, 30*time.Second), Heartbeat: 5 * time.Second}
-		j.timings[1] = Timing{Overlap: oneOf(r, OverlapSkip, OverlapAllow), HistorySize: j.timings[0].HistorySize, MaxAttempts: 1 + r.IntN(3), Lease: oneOf(r, 12*time.Second, time.Minute), Heartbeat: 5 * time.Second}
+		j.timings[0] = Timing{
+			Overlap:     OverlapAllow,
+			HistorySize: 1 + r.IntN(3),
+			MaxAttempts: 1 + r.IntN(3),
+			Lease:       oneOf(r, 12*time.Second, 30*time.Second),
+			Heartbeat:   5 * time.Second,
+		}
+		j.timings[1] = Timing{
+			Overlap:     oneOf(r, OverlapSkip, OverlapAllow),
+			HistorySize: j.timings[0].HistorySize,
+			MaxAttempts: 1 + r.IntN(3),
+			Lease:       oneOf(r, 12*time.Second, time.Minute),
+			Heartbeat:   5 * time.Second,
+		}
 		p.jobs = append(p.jobs, j)
 	}
 }
@@ -138,6 +171,7 @@ func (p *simPlan) callsPerDay() int {
 		lease = min(lease, t.Lease)
 		beat = min(beat, t.Heartbeat)
 	}
+
 	calls := slots
 	if p.kind == store.KindLease {
 		calls += day/float64(lease) + min(1, busy)*day/float64(beat)
@@ -146,10 +180,15 @@ func (p *simPlan) callsPerDay() int {
 }
 
 func (p *simPlan) job(r *rand.Rand, name string) simJob {
-	s := oneOf[Schedule](r, Every(5*time.Second), Every(15*time.Second), Every(30*time.Second), Every(time.Minute), Every(61_500*time.Millisecond), Every(2*time.Minute),
-		Every(5*time.Minute), Every(5*time.Minute), Every(10*time.Minute), Every(30*time.Minute), Every(time.Hour), unevenSchedule{0, 420, 1800, 1815, 3000})
+	s := oneOf[Schedule](r,
+		Every(5*time.Second), Every(15*time.Second), Every(30*time.Second),
+		Every(time.Minute), Every(61_500*time.Millisecond), Every(2*time.Minute),
+		Every(5*time.Minute), Every(5*time.Minute), Every(10*time.Minute), Every(30*time.Minute), Every(time.Hour),
+		unevenSchedule{0, 420, 1800, 1815, 3000},
+	)
 	gap := s.MinGap()
 	j := simJob{name: name, schedule: s}
+
 	t := Timing{Overlap: oneOf(r, OverlapSkip, OverlapSkip, OverlapSkip, OverlapAllow)}
 	t.Lease = oneOf(r, 0, 0, 6*time.Second, 12_500*time.Millisecond, 2*time.Minute)
 	if t.Lease == 2*time.Minute {
@@ -164,6 +203,7 @@ func (p *simPlan) job(r *rand.Rand, name string) simJob {
 	if p.kind == store.KindClaimOnly {
 		t.MaxLate = oneOf(r, 0, 30*time.Second)
 	}
+
 	j.timings = [2]Timing{t, t}
 	if r.IntN(3) == 0 { // a deploy changes the lease, and sometimes the overlap
 		j.timings[1].Lease = oneOf(r, 6*time.Second, 20*time.Second, 45*time.Second)
@@ -173,6 +213,7 @@ func (p *simPlan) job(r *rand.Rand, name string) simJob {
 			j.timings[1].Overlap = oneOf(r, OverlapSkip, OverlapAllow)
 		}
 	}
+
 	j.unconfirmed = oneOf(r, ContinueHandler, CancelHandler)
 	j.work = simWorkload{
 		typical:        oneOf(r, 50*time.Millisecond, time.Second, gap/10, gap/4, gap, 2*gap+gap/3),
@@ -197,8 +238,8 @@ type simFaultRate struct {
 }
 
 // addFaults adds the faults of one of the eight profiles described at planForSeed.
-func (p *simPlan) addFaults(r *rand.Rand, sort uint64) {
-	all, hard := sort >= 5, sort == 7
+func (p *simPlan) addFaults(r *rand.Rand, profile uint64) {
+	all, hard := profile >= 5, profile == 7
 	add := func(is bool, faults ...simFaultRate) {
 		for _, f := range faults {
 			if is || all {
@@ -210,33 +251,48 @@ func (p *simPlan) addFaults(r *rand.Rand, sort uint64) {
 			}
 		}
 	}
-	add(sort == 1, simFaultRate{"crash", 25 * time.Minute}, simFaultRate{"stop", 30 * time.Minute}, simFaultRate{"deploy", 5 * time.Hour}, simFaultRate{"power", 4 * time.Hour})
-	add(sort == 2, simFaultRate{"step", 20 * time.Minute}, simFaultRate{"freeze", 10 * time.Minute}, simFaultRate{"suspend", 50 * time.Minute})
-	add(sort == 3, simFaultRate{"storm", time.Hour}, simFaultRate{"cut", 30 * time.Minute}, simFaultRate{"swap", time.Hour})
+
+	add(profile == 1,
+		simFaultRate{"crash", 25 * time.Minute},
+		simFaultRate{"stop", 30 * time.Minute},
+		simFaultRate{"deploy", 5 * time.Hour},
+		simFaultRate{"power", 4 * time.Hour},
+	)
+	add(profile == 2, simFaultRate{"step", 20 * time.Minute}, simFaultRate{"freeze", 10 * time.Minute}, simFaultRate{"suspend", 50 * time.Minute})
+	add(profile == 3, simFaultRate{"storm", time.Hour}, simFaultRate{"cut", 30 * time.Minute}, simFaultRate{"swap", time.Hour})
 	jumps := simFaultRate{"jump", 3 * time.Hour}
-	add(sort == 4, simFaultRate{"outage", time.Hour})
+	add(profile == 4, simFaultRate{"outage", time.Hour})
 	if p.kind == store.KindLease { // a clock jump would invalidate a claim-only store's memory window
-		add(sort == 4, jumps)
+		add(profile == 4, jumps)
 	}
-	if sort == 2 || all {
+
+	if profile == 2 || all {
 		for i := range p.skews {
 			p.skews[i] = oneOf(r, 0, between(r, -2*time.Second, 2*time.Second), between(r, -90*time.Second, 90*time.Second))
 		}
 		p.storeSkew = oneOf(r, 0, between(r, -3*time.Second, 3*time.Second))
 	}
-	if sort == 3 || all {
-		p.rates = simRates{requestLost: oneOf(r, 0, 0.002, 0.01), responseLost: oneOf(r, 0, 0.002, 0.01), slow: oneOf(r, 0, 0.005), duplicated: oneOf(r, 0, 0.005, 0.02)}
+
+	if profile == 3 || all {
+		p.rates = simRates{
+			requestLost:  oneOf(r, 0, 0.002, 0.01),
+			responseLost: oneOf(r, 0, 0.002, 0.01),
+			slow:         oneOf(r, 0, 0.005),
+			duplicated:   oneOf(r, 0, 0.005, 0.02),
+		}
 		p.stormRates = simRates{requestLost: 0.15, responseLost: 0.15, slow: 0.2, duplicated: 0.2}
 	}
+
 	if all && r.IntN(2) == 0 {
 		p.maxRuns[r.IntN(p.nodes)] = 1 + r.IntN(2)
 	}
+
 	if p.kind == store.KindLease {
-		add(sort == 2, simFaultRate{"ahead", 8 * time.Hour})
-		add(sort == 1 || sort == 4, simFaultRate{"long-outage", time.Hour})
-		add(sort == 3, simFaultRate{"lost-grant", 30 * time.Minute})
+		add(profile == 2, simFaultRate{"ahead", 8 * time.Hour})
+		add(profile == 1 || profile == 4, simFaultRate{"long-outage", time.Hour})
+		add(profile == 3, simFaultRate{"lost-grant", 30 * time.Minute})
 	}
-	if p.screens && (sort == 1 || sort == 4) {
+	if p.screens && (profile == 1 || profile == 4) {
 		p.faults = append(p.faults, simFaultRate{kind: "outage-after-read", every: 20 * time.Minute})
 	}
 }

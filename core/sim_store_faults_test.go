@@ -52,17 +52,20 @@ func TestSimulationStoreFaults(t *testing.T) {
 		t.Skip("simulates days for each fault")
 	}
 	tier.Nightly(t, "tests the simulation, not the scheduler")
+
 	var faults []model.Fault
 	for _, f := range model.Faults(store.KindLease) {
 		if undetectableFaults[f] == "" {
 			faults = append(faults, f)
 		}
 	}
+
 	caught := make([]string, len(faults))
 	forEachSeed(len(faults), func(i uint64) bool {
 		caught[i] = detectFault(faults[i])
 		return true
 	})
+
 	var table strings.Builder
 	for i, f := range faults {
 		if caught[i] == "" {
@@ -87,6 +90,7 @@ func detectFault(f model.Fault) string {
 		} else if k >= hard {
 			seed = k - hard
 		}
+
 		plan := planForSeed(seed, 6*time.Hour)
 		if plan.kind != store.KindLease {
 			continue

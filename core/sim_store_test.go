@@ -11,7 +11,7 @@ import (
 
 // simStore wraps the reference store with a clock that can jump and with outages.
 type simStore struct {
-	w           *simWorld
+	world       *simWorld
 	model       *model.Store
 	offset      int64 // its clock − true time
 	setBackAt   int64 // true time when its clock last went back
@@ -42,7 +42,7 @@ func (o simOutage) String() string {
 }
 
 func newSimStore(w *simWorld) *simStore {
-	s := &simStore{w: w, offset: int64(w.plan.storeSkew)}
+	s := &simStore{world: w, offset: int64(w.plan.storeSkew)}
 	opt := model.Options{Fault: w.plan.fault, Now: func() time.Time { return time.Unix(0, simEpoch+w.now+s.offset) }}
 	if w.plan.kind == store.KindClaimOnly {
 		c := w.plan.claimOnly
@@ -56,23 +56,25 @@ func newSimStore(w *simWorld) *simStore {
 func (w *simWorld) trueTime() int64 { return (simEpoch + w.now) / int64(time.Millisecond) }
 
 // now returns the store's clock in Unix milliseconds.
-func (s *simStore) now() int64 { return (simEpoch + s.w.now + s.offset) / int64(time.Millisecond) }
+func (s *simStore) now() int64 { return (simEpoch + s.world.now + s.offset) / int64(time.Millisecond) }
 
 func (s *simStore) down() bool { return s.outage != 0 }
 
 func (s *simStore) fail(how simOutage, d time.Duration) {
-	s.w.record(simEntry{actor: "store", what: "is unavailable for {d}: it {text}", d: d, text: how.String()})
+	s.world.record(simEntry{actor: "store", what: "is unavailable for {d}: it {text}", d: d, text: how.String()})
 	s.outage = how
-	s.until = s.w.now + int64(d)
+	s.until = s.world.now + int64(d)
+
 	s.blackout.from = 0
 	s.blackout.until = 0
-	if how != outageLocked && s.w.now-s.disturbedAt > int64(s.w.plan.maxLease()+time.Minute) {
-		s.blackout.from = s.w.now
+	if how != outageLocked && s.world.now-s.disturbedAt > int64(s.world.plan.maxLease()+time.Minute) {
+		s.blackout.from = s.world.now
 		s.blackout.until = s.until
 	}
-	s.disturbedAt = s.w.now
-	s.w.after(d, func() {
-		if s.outage != 0 && s.w.now >= s.until {
+	s.disturbedAt = s.world.now
+
+	s.world.after(d, func() {
+		if s.outage != 0 && s.world.now >= s.until {
 			s.restore()
 		}
 	})
@@ -80,8 +82,9 @@ func (s *simStore) fail(how simOutage, d time.Duration) {
 
 func (s *simStore) restore() {
 	s.outage = 0
-	s.disturbedAt = s.w.now
-	s.w.record(simEntry{actor: "store", what: "is back"})
+	s.disturbedAt = s.world.now
+	s.world.record(simEntry{actor: "store", what: "is back"})
+
 	held := s.held
 	s.held = nil
 	for _, apply := range held {
@@ -92,17 +95,18 @@ func (s *simStore) restore() {
 // jump moves the store's clock. A forward jump expires leases early, so their holders are exempt
 // from the lease invariants until they next renew.
 func (s *simStore) jump(by time.Duration) {
-	s.w.record(simEntry{actor: "store", what: "has its clock moved by {d}", d: by})
+	s.world.record(simEntry{actor: "store", what: "has its clock moved by {d}", d: by})
 	s.offset += int64(by)
-	s.disturbedAt = s.w.now
-	s.jumpedAt = s.w.now
-	s.w.coverage.StoreJumps++
-	s.w.operator.updatePauseEnds()
+	s.disturbedAt = s.world.now
+	s.jumpedAt = s.world.now
+	s.world.coverage.StoreJumps++
+	s.world.operator.updatePauseEnds()
+
 	if by < 0 {
-		s.setBackAt = s.w.now
+		s.setBackAt = s.world.now
 	}
 	if by > 0 {
-		for _, l := range s.w.ledger {
+		for _, l := range s.world.ledger {
 			l.markClockJump()
 		}
 	}
@@ -123,7 +127,7 @@ func (s *simStore) receive(c *simCall, f simFate) {
 	switch s.outage {
 	case outageRefuses:
 		c.refused = true
-		s.w.after(f.responseDelay, func() { c.resolve(c.fail(errSimRefused)) })
+		s.world.after(f.responseDelay, func() { c.resolve(c.fail(errSimRefused)) })
 		return
 	case outageSilent:
 		c.markFaulty()
@@ -141,7 +145,7 @@ func (s *simStore) receive(c *simCall, f simFate) {
 	case outageLocked:
 		if !c.isRead() {
 			c.refused = true
-			s.w.after(f.responseDelay, func() { c.resolve(c.fail(errSimLocked)) })
+			s.world.after(f.responseDelay, func() { c.resolve(c.fail(errSimLocked)) })
 			return
 		}
 	}
@@ -155,6 +159,7 @@ func (s *simStore) claim(p *simProcess, c *simCall, req store.ClaimRequest) (sto
 	forbidden := l.forbiddenByTools(p, &req)
 	ans, err := s.model.Claim(simContext, req)
 	l.checkClaimResponse(p, c, &req, &ans, err)
+
 	if r := l.runs[req.Slot]; r != nil && forbidden != "" {
 		r.forbidden = forbidden
 	}
@@ -176,9 +181,10 @@ func (s *simStore) finish(c *simCall, req store.FinishRequest) (store.FinishAnsw
 func (s *simStore) unfinished(names []string) (store.UnfinishedAnswer, error) {
 	ans, err := s.model.Unfinished(simContext, store.UnfinishedRequest{Jobs: names})
 	if err != nil {
-		s.w.fail(ruleValid, s.w.now, "", 0, "recall: %v", err)
+		s.world.fail(ruleValid, s.world.now, "", 0, "recall: %v", err)
 	}
-	for _, l := range s.w.ledger {
+
+	for _, l := range s.world.ledger {
 		if names == nil || slices.Contains(names, l.job) {
 			l.checkRecallResponse(ans.Runs)
 		}
@@ -189,7 +195,7 @@ func (s *simStore) unfinished(names []string) (store.UnfinishedAnswer, error) {
 func (s *simStore) history(job string, limit int) (store.HistoryAnswer, error) {
 	ans, err := s.model.History(simContext, store.HistoryRequest{Job: job, Limit: limit})
 	if err != nil {
-		s.w.fail(ruleValid, s.w.now, job, 0, "history: %v", err)
+		s.world.fail(ruleValid, s.world.now, job, 0, "history: %v", err)
 	}
 	s.ledgerOf(job).checkHistoryResponse(ans.Attempts, limit)
 	return ans, err
@@ -199,12 +205,13 @@ func (s *simStore) history(job string, limit int) (store.HistoryAnswer, error) {
 func (s *simStore) jobs(names ...string) jobsResult {
 	r, err := readJobs(simContext, s.model, store.JobsRequest{Jobs: names})
 	if err != nil {
-		s.w.fail(ruleValid, s.w.now, "", 0, "jobs query: %v", err)
+		s.world.fail(ruleValid, s.world.now, "", 0, "jobs query: %v", err)
 	}
+
 	for _, name := range names {
 		s.ledgerOf(name).clampLeases(s.now())
 	}
 	return r
 }
 
-func (s *simStore) ledgerOf(job string) *simLedger { return s.w.ledger[s.w.jobNo[job]] }
+func (s *simStore) ledgerOf(job string) *simLedger { return s.world.ledger[s.world.jobNo[job]] }

@@ -43,13 +43,14 @@ func TestSimulation(t *testing.T) {
 	length := time.Duration(*simHours * float64(time.Hour))
 	if *simSeed >= 0 || *simReplayLine != "" {
 		r := simReplay{seed: uint64(*simSeed), length: length}
-		err := error(nil)
+		var err error
 		if *simReplayLine != "" {
 			r, err = parseReplay(*simReplayLine)
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		w := simulate(r.plan())
 		if w.violation == nil {
 			t.Logf("no invariant was violated\n%v", w.coverage)
@@ -58,31 +59,37 @@ func TestSimulation(t *testing.T) {
 		if *simLong {
 			t.Fatal(w.report())
 		}
+
 		r, story := r.shrink()
 		t.Fatalf("shrunk to -sim.replay=%q\n%s", r, story)
 	}
+
 	seeds := *simSeeds
 	if raceDetector { // a simulation has one goroutine, so a few seeds show that seeds share no state
 		seeds = min(seeds, 4)
 	} else if testing.Short() {
 		seeds = min(seeds, 16)
 	}
+
 	began := time.Now()
 	var total simCoverage
 	var mu sync.Mutex
 	forEachSeed(seeds, func(seed uint64) bool {
 		seed += *simFirst
-		if (*simOnlyControl && !seedHasControl(seed)) || (*simScreen == "only" && !seedScreens(seed)) || (*simRetry == "only" && !seedRetries(seed)) {
+		if isSeedFilteredOut(seed) {
 			return true
 		}
+
 		r := simReplay{seed: seed, length: length}
 		w := simulate(r.plan())
+
 		mu.Lock()
 		defer mu.Unlock()
 		total.add(w.coverage)
 		if w.violation == nil {
 			return true
 		}
+
 		if *mutantOn >= 0 {
 			t.Errorf("seed %d breaks %q", seed, w.violation.rule)
 			return w.violation.rule != mutantRule()
@@ -94,10 +101,20 @@ func TestSimulation(t *testing.T) {
 	if t.Failed() {
 		return
 	}
+
 	t.Logf("%d seeds of %v in %v\n%v", seeds, length, time.Since(began).Round(time.Millisecond), &total)
-	if missing := total.missing(); len(missing) > 0 && seeds >= 200 && !*simOnlyControl && *simScreen == "" && *simRetry == "" {
+	isUnfiltered := !*simOnlyControl && *simScreen == "" && *simRetry == ""
+	if missing := total.missing(); len(missing) > 0 && seeds >= 200 && isUnfiltered {
 		t.Errorf("no seed covered these situations: %v", missing)
 	}
+}
+
+// isSeedFilteredOut reports whether -sim.control, -sim.screen or -sim.retry excludes the seed.
+func isSeedFilteredOut(seed uint64) bool {
+	lacksControl := *simOnlyControl && !seedHasControl(seed)
+	lacksScreening := *simScreen == "only" && !seedScreens(seed)
+	lacksRetries := *simRetry == "only" && !seedRetries(seed)
+	return lacksControl || lacksScreening || lacksRetries
 }
 
 // TestSimulationIsDeterministic runs each seed twice and compares the traces. Failures must be
@@ -106,10 +123,12 @@ func TestSimulationIsDeterministic(t *testing.T) {
 	if raceDetector {
 		t.Skip("a simulation has one goroutine, so the race detector only slows it")
 	}
+
 	seeds := *simSeeds
 	if testing.Short() {
 		seeds = min(seeds, 16)
 	}
+
 	forEachSeed(seeds, func(seed uint64) bool {
 		r := simReplay{seed: seed, length: time.Hour}
 		first, second := simulate(r.plan()), simulate(r.plan())
@@ -124,6 +143,7 @@ func TestSimulationIsDeterministic(t *testing.T) {
 // forEachSeed calls do for the seeds 0 to n-1, on all CPUs, until a call returns false.
 func forEachSeed(n int, do func(seed uint64) bool) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // a simulation allocates a lot but has a small live heap
+
 	var next atomic.Int64
 	var stop atomic.Bool
 	var wg sync.WaitGroup

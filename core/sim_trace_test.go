@@ -37,7 +37,9 @@ func (w *simWorld) record(e simEntry) {
 	t.ring[t.n%uint64(len(t.ring))] = e
 	t.n++
 	h := t.hash
-	for _, x := range [...]uint64{uint64(e.at), uint64(e.slot), uint64(e.n), uint64(e.d), uint64(e.id[0])<<8 | uint64(e.id[15]), hashText(e.actor), hashText(e.what)} {
+	id := uint64(e.id[0])<<8 | uint64(e.id[15])
+	fields := [...]uint64{uint64(e.at), uint64(e.slot), uint64(e.n), uint64(e.d), id, hashText(e.actor), hashText(e.what)}
+	for _, x := range fields {
 		h = (h ^ x) * 0x9E3779B97F4A7C15
 		h ^= h >> 29
 	}
@@ -63,6 +65,7 @@ func (w *simWorld) report() string {
 	if *simLong {
 		from -= int64(time.Hour)
 	}
+
 	var told []*simEntry
 	seen := map[simEntry]int{}
 	t := &w.trace
@@ -73,6 +76,7 @@ func (w *simWorld) report() string {
 			seen[e.kind()]++
 		}
 	}
+
 	var lines []string
 	shown := map[simEntry]int{}
 	for _, e := range told {
@@ -86,6 +90,7 @@ func (w *simWorld) report() string {
 			lines = append(lines, fmt.Sprintf("%v (the last of %d times)", e, n))
 		}
 	}
+
 	most := 80
 	if *simLong {
 		most = 100_000
@@ -109,7 +114,9 @@ func (v *simViolation) concerns(e *simEntry, now, from int64) bool {
 	case e.slot == v.slot || v.slot == 0:
 		return true
 	}
-	return e.at >= now-int64(10*time.Second) || (e.actor == "store" && e.at >= now-int64(2*time.Minute))
+
+	isRecentDecision := e.actor == "store" && e.at >= now-int64(2*time.Minute)
+	return isRecentDecision || e.at >= now-int64(10*time.Second)
 }
 
 // kind returns the fields that an entry shares with its repetitions.
@@ -121,6 +128,7 @@ func (e *simEntry) kind() simEntry {
 func (e *simEntry) String() string {
 	what := strings.NewReplacer("{d}", e.d.Round(time.Millisecond).String(), "{n}", fmt.Sprint(e.n),
 		"{id}", e.id.String()[:6], "{text}", e.text, "{err}", fmt.Sprint(e.err)).Replace(e.what)
+
 	line := fmt.Sprintf("%s %-6s ", simClock(e.at), e.actor)
 	if e.job != "" {
 		line += e.job + " "
@@ -138,5 +146,5 @@ func simClock(at int64) string {
 }
 
 func simSlot(slot int64) string {
-	return strings.TrimSuffix(simClock(slot*int64(time.Millisecond)-simEpoch), ".000")
+	return strings.TrimSuffix(simClock(trueTimeOf(slot)), ".000")
 }

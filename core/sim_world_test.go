@@ -45,6 +45,9 @@ type simWorld struct {
 // simEpoch is the start of the simulation, 2026-01-01, in Unix nanoseconds.
 const simEpoch = 1_767_225_600 * int64(time.Second)
 
+// trueTimeOf returns the true time at which a correct clock reaches slot.
+func trueTimeOf(slot int64) int64 { return slot*int64(time.Millisecond) - simEpoch }
+
 type simEvent struct {
 	at  int64
 	seq uint64
@@ -53,8 +56,10 @@ type simEvent struct {
 
 func newSimWorld(plan *simPlan, seen *simCoverage) *simWorld {
 	w := &simWorld{plan: plan, coverage: seen, jobNo: map[string]int{}}
-	w.store, w.probeRand = newSimStore(w), w.random("probe")
-	w.net = &simNet{w: w, rand: w.random("net")}
+	w.store = newSimStore(w)
+	w.probeRand = w.random("probe")
+	w.net = &simNet{world: w, rand: w.random("net")}
+
 	for i := range plan.jobs {
 		j := &plan.jobs[i]
 		w.jobNo[j.name] = i
@@ -63,8 +68,9 @@ func newSimWorld(plan *simPlan, seen *simCoverage) *simWorld {
 	for i := range plan.nodes {
 		w.nodes = append(w.nodes, newSimNode(w, i))
 	}
+
 	w.operator = newSimOperator(w)
-	w.faults = &simFaults{w: w}
+	w.faults = &simFaults{world: w}
 	return w
 }
 
@@ -87,6 +93,7 @@ func (w *simWorld) at(t int64, do func()) {
 		if !q[i].before(&q[parent]) {
 			break
 		}
+
 		q[i], q[parent] = q[parent], q[i]
 		i = parent
 	}
@@ -152,6 +159,7 @@ func (w *simWorld) start() {
 	for _, n := range w.nodes {
 		w.at(stagger.Int64N(int64(20*time.Second)), n.start)
 	}
+
 	if w.plan.retries && w.plan.kind == store.KindLease && w.plan.hasJobsQuery() {
 		w.coverage.SeedsWithRetries++
 	}
@@ -165,8 +173,10 @@ func (w *simWorld) finish() {
 	if w.violation != nil {
 		return
 	}
+
 	w.heal()
 	w.run(w.now + int64(30*time.Second))
+
 	for _, n := range w.nodes {
 		if n.proc != nil {
 			n.proc.stop()
@@ -178,15 +188,18 @@ func (w *simWorld) finish() {
 			n.crash() // a handler that never returns has kept the process alive
 		}
 	}
+
 	w.checkHistories()
 	if w.violation != nil || w.plan.kind != store.KindLease {
 		return
 	}
+
 	last := w.nodes[0]
 	last.start()
 	w.run(w.now + int64(w.plan.maxLease()+w.plan.maxHeartbeat()*2+time.Minute))
 	w.checkOnlyHeldBy(last.proc)
 	w.operator.checkRecovery()
+
 	last.proc.stop()
 	w.run(w.now + int64(time.Minute))
 	w.checkNothingUnfinished()
