@@ -120,7 +120,7 @@ func (h *simHandler) assumedLease() time.Duration {
 // exemptFromLeaseChecks reports whether clock faults since the last renewal prevent the holder from
 // knowing its lease: the store's clock jumped forward, or both of the node's clocks missed time.
 //
-// Limit: steady clocks.
+// Limit: steady clocks, and "Requirements on the store", leases may expire early.
 func (h *simHandler) exemptFromLeaseChecks() bool {
 	return h.grant.storeClockJumped || h.p.node.clocksMissedTime(h.renewedAt)
 }
@@ -248,7 +248,7 @@ func (p *simProcess) checkUnrecorded(e *Unrecorded) {
 
 // mayDropResult reports whether the process is stopping, or a newer slot has closed the run of r.
 //
-// Limit: a handover needs a reachable store, and by guarantee 7 the result of a closed run changes nothing.
+// Not promised: that a result outlives its instance, or is recorded after its run was closed.
 func (p *simProcess) mayDropResult(r *attempt) bool {
 	return p.stopping || r.job.newestGranted > r.slot
 }
