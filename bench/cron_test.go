@@ -15,6 +15,7 @@ func TestCronNext(t *testing.T) {
 	for _, zone := range []string{"UTC", "America/New_York"} {
 		location, err := time.LoadLocation(zone)
 		check(t, err)
+
 		for _, expr := range []string{"*/5 * * * *", "30 2 * * *", "0 9 * * 1-5", "0 0 1 * *", "0 0 29 2 *"} {
 			ours, err := cron.Parse(expr, location)
 			check(t, err)
@@ -22,8 +23,10 @@ func TestCronNext(t *testing.T) {
 			check(t, err)
 			fork, err := netresearch.ParseStandard("CRON_TZ=" + zone + " " + expr)
 			check(t, err)
+
 			took := alternate(15, timeNext(ours.Next), timeNext(original.Next), timeNext(fork.Next))
-			atLeast(t, expr+" "+zone+": time of the faster peer / ours", min(ratio(took[1], took[0]), ratio(took[2], took[0])), 1)
+			speedup := min(ratio(took[1], took[0]), ratio(took[2], took[0]))
+			atLeast(t, expr+" "+zone+": time of the faster peer / ours", speedup, 1)
 		}
 	}
 }

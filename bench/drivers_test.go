@@ -38,8 +38,10 @@ func barePostgres(t *testing.T, s server) write {
 	pool, err := pgxpool.New(t.Context(), fmt.Sprint(s.url, "?pool_max_conns=", driverConnections))
 	check(t, err)
 	t.Cleanup(pool.Close)
+
 	_, err = pool.Exec(t.Context(), createBareTable)
 	check(t, err)
+
 	return func(ctx context.Context, key string) error {
 		_, err := pool.Exec(ctx, "INSERT INTO bare VALUES ($1, $2)", key, payload)
 		return err
@@ -60,10 +62,12 @@ func bareSQL(t *testing.T, driver, source string, connections int) write {
 	t.Cleanup(func() { db.Close() })
 	db.SetMaxOpenConns(connections)
 	db.SetMaxIdleConns(connections)
+
 	_, err = db.Exec(createBareTable)
 	check(t, err)
 	insert, err := db.Prepare("INSERT INTO bare VALUES (?, ?)")
 	check(t, err)
+
 	return func(ctx context.Context, key string) error {
 		_, err := insert.ExecContext(ctx, key, payload)
 		return err
@@ -74,10 +78,12 @@ func bareNATS(t *testing.T, s server) write {
 	conn, err := nats.Connect(s.url)
 	check(t, err)
 	t.Cleanup(conn.Close)
+
 	js, err := jetstream.New(conn)
 	check(t, err)
 	bucket, err := js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "bare"})
 	check(t, err)
+
 	return func(ctx context.Context, key string) error {
 		_, err := bucket.Create(ctx, key, payload)
 		return err
@@ -88,13 +94,16 @@ func bareRabbitMQ(t *testing.T, s server) write {
 	conn, err := amqp.Dial(s.url)
 	check(t, err)
 	t.Cleanup(func() { conn.Close() })
+
 	channel, err := conn.Channel()
 	check(t, err)
 	_, err = channel.QueueDeclare("bare", true, false, false, false, amqp.Table{"x-queue-type": "stream"})
 	check(t, err)
 	check(t, channel.Confirm(false))
+
 	return func(_ context.Context, key string) error {
-		confirm, err := channel.PublishWithDeferredConfirm("", "bare", true, false, amqp.Publishing{DeliveryMode: amqp.Persistent, MessageId: key, Body: payload})
+		message := amqp.Publishing{DeliveryMode: amqp.Persistent, MessageId: key, Body: payload}
+		confirm, err := channel.PublishWithDeferredConfirm("", "bare", true, false, message)
 		if err == nil && !confirm.Wait() {
 			return errors.New("the broker did not confirm the message")
 		}

@@ -31,13 +31,17 @@ func launch(t *testing.T, watchDir string, cfgs ...hostConfig) fleet {
 	var f fleet
 	for i, cfg := range cfgs {
 		cfg.Name = fmt.Sprintf("instance %d", i+1)
-		cfg.Timing.Overlap, cfg.HeldTiming.Overlap = core.OverlapSkip, core.OverlapSkip // set the default explicitly, because the zero value cannot be encoded
+		// Set the default explicitly, because the zero value cannot be encoded.
+		cfg.Timing.Overlap = core.OverlapSkip
+		cfg.HeldTiming.Overlap = core.OverlapSkip
+
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), envHost+"=1")
 		if watchDir != "" {
 			cmd.Env = append(cmd.Env, envWatch+"="+watchDir)
 			cfg.Plugin.Env = append(cfg.Plugin.Env, envWatch+"="+watchDir)
 		}
+
 		m := &member{Process: proc.Start(t, cmd)}
 		check(t, json.NewEncoder(m.Stdin).Encode(cfg))
 		f = append(f, m)
@@ -95,6 +99,7 @@ func (f fleet) waitFor(t *testing.T, what string, within time.Duration, holds fu
 		if holds() {
 			return
 		}
+
 		select {
 		case <-ctx.Done():
 			for i, m := range f {
@@ -117,6 +122,7 @@ type usage struct {
 func (f fleet) readUsage(t *testing.T, s server) usage {
 	t.Helper()
 	f.refreshReports(t)
+
 	u := usage{counts: map[string]int{}}
 	for _, m := range f {
 		for _, pid := range []int{m.Cmd.Process.Pid, m.last.PluginPID} {
@@ -128,6 +134,7 @@ func (f fleet) readUsage(t *testing.T, s server) usage {
 			u.counts[counter] += n
 		}
 	}
+
 	if s.container != nil {
 		var err error
 		u.server, err = rig.ContainerCPU(t.Context(), s.container)

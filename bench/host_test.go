@@ -50,11 +50,14 @@ func hostMain(in io.Reader, out io.Writer) error {
 	if err := input.Decode(&cfg); err != nil {
 		return fmt.Errorf("configuration of an instance: %w", err)
 	}
-	client, err := storekit.Open(context.Background(), storekit.Plugin{Name: cfg.Plugin.Name, Config: cfg.Plugin.Config, Env: cfg.Plugin.Env, Logger: quiet})
+
+	plugin := storekit.Plugin{Name: cfg.Plugin.Name, Config: cfg.Plugin.Config, Env: cfg.Plugin.Env, Logger: quiet}
+	client, err := storekit.Open(context.Background(), plugin)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
+
 	st := newCountingStore(client)
 	s, err := core.New(st, core.Options{Instance: cfg.Name, Logger: quiet, OnEvent: st.onEvent})
 	if err != nil {
@@ -63,6 +66,7 @@ func hostMain(in io.Reader, out io.Writer) error {
 	if err := cfg.add(s, st); err != nil {
 		return err
 	}
+
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	ended := make(chan error, 1)
@@ -74,6 +78,7 @@ func hostMain(in io.Reader, out io.Writer) error {
 			return err
 		}
 	}
+
 	stop()
 	return <-ended
 }
@@ -82,19 +87,21 @@ func burstJob(i int) string { return fmt.Sprintf("burst/%06d", i) }
 
 func (cfg *hostConfig) add(s *core.Scheduler, st *countingStore) error {
 	for i := range cfg.Jobs {
-		err := s.Add(core.Job{Name: burstJob(i), Schedule: cfg.Slots, Timing: cfg.Timing, Handler: func(ctx context.Context, run core.Run) error {
+		handler := func(ctx context.Context, run core.Run) error {
 			st.recordStart(run, cfg.Slots.Count > 0)
 			if cfg.Takes > 0 {
 				time.Sleep(cfg.Takes)
 			}
 			return nil
-		}})
+		}
+		err := s.Add(core.Job{Name: burstJob(i), Schedule: cfg.Slots, Timing: cfg.Timing, Handler: handler})
 		if err != nil {
 			return err
 		}
 	}
+
 	for i := range cfg.Held {
-		err := s.Add(core.Job{Name: fmt.Sprintf("held/%06d", i), Schedule: cfg.HeldSlots, Timing: cfg.HeldTiming, Handler: func(ctx context.Context, run core.Run) error {
+		handler := func(ctx context.Context, run core.Run) error {
 			st.add("held run", 1)
 			st.recordStart(run, false)
 			<-ctx.Done()
@@ -102,7 +109,9 @@ func (cfg *hostConfig) add(s *core.Scheduler, st *countingStore) error {
 				st.add("held run cancelled", 1)
 			}
 			return nil
-		}})
+		}
+		name := fmt.Sprintf("held/%06d", i)
+		err := s.Add(core.Job{Name: name, Schedule: cfg.HeldSlots, Timing: cfg.HeldTiming, Handler: handler})
 		if err != nil {
 			return err
 		}

@@ -20,43 +20,59 @@ func TestWatchingCostsACallPerHeartbeat(t *testing.T) {
 		beats = 10
 		runs  = 5
 	)
+
 	s := newServer(t, "redis")
 	holder, client := s.openPlugin(t), s.connectRedis(t)
 	countScripts := func() (n int) {
-		_, err := fmt.Sscanf(client.InfoMap(t.Context(), "commandstats").Item("Commandstats", "cmdstat_evalsha"), "calls=%d", &n)
+		stats := client.InfoMap(t.Context(), "commandstats").Item("Commandstats", "cmdstat_evalsha")
+		_, err := fmt.Sscanf(stats, "calls=%d", &n)
 		check(t, err)
 		return n
 	}
+
 	slot := time.Now().Add(-time.Second).UnixMilli()
-	cfg := hostConfig{Plugin: s.plugin, Jobs: runs, Slots: hostprog.Series{First: slot, Every: 24 * time.Hour, Count: 1}, Timing: core.Timing{Heartbeat: beat, CatchUp: core.Disabled}}
+	cfg := hostConfig{
+		Plugin: s.plugin,
+		Jobs:   runs,
+		Slots:  hostprog.Series{First: slot, Every: 24 * time.Hour, Count: 1},
+		Timing: core.Timing{Heartbeat: beat, CatchUp: core.Disabled},
+	}
 	for i := range runs {
 		a, err := holder.Claim(context.Background(), store.ClaimRequest{
 			Job: burstJob(i), Slot: slot, ID: store.NewClaimID(), Instance: "another", Reason: store.ReasonScheduled,
 			Lease: time.Hour, MaxEarly: time.Second, MaxLate: time.Hour, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 10,
 		})
 		if err != nil || a.Verdict != store.VerdictWon {
-			t.Fatalf("%v, %v", a.Verdict, err)
+			t.Fatalf("Claim = %v, %v; want %v", a.Verdict, err, store.VerdictWon)
 		}
 	}
+
 	f := launch(t, "", cfg)
 	recalls := func() int { return f.sum("unfinished") }
 	f.waitFor(t, "the second Unfinished call", time.Minute, func() bool { return recalls() >= 2 })
+
 	begin := time.Now() // before the baseline report, because reading the server's counters takes time
 	before := f.readUsage(t, s)
 	scriptsBefore := countScripts()
+
 	first := recalls()
 	f.waitFor(t, "ten more Unfinished calls", time.Minute, func() bool { return recalls() >= first+beats })
-	scripts, done, took := countScripts()-scriptsBefore, f.usageSince(t, s, before), time.Since(begin)
+	scripts := countScripts() - scriptsBefore
+	done := f.usageSince(t, s, before)
+	took := time.Since(begin)
+
 	// Calls are at least one heartbeat interval apart, so n calls span at least n-1 intervals.
 	if n := done.counts["unfinished"]; took < time.Duration(n-1)*beat {
 		t.Errorf("%d calls in %v; want at most one every %v", n, took, beat)
 	}
+
 	// Control records and the state of jobs are also read by an instance that watches nothing.
 	for _, verb := range []string{"claim", "heartbeat", "finish", "history"} {
 		if n := done.counts[verb]; n > 0 {
 			t.Errorf("%d calls of %s; want none from a standby instance", n, verb)
 		}
 	}
+
 	// Each call runs one script to list the runs and one per job with a run. The server's count may
 	// include one more call than the host's.
 	n := done.counts["unfinished"]
@@ -64,6 +80,7 @@ func TestWatchingCostsACallPerHeartbeat(t *testing.T) {
 	if scripts < n || scripts > (n+1)*(1+runs)+other {
 		t.Errorf("%d calls were %d scripts on the server; want up to %d", n, scripts, n*(1+runs))
 	}
+
 	t.Logf("%d calls in %v: %d scripts", n, took.Round(time.Millisecond), scripts)
 	f.end()
 }
@@ -75,18 +92,26 @@ func TestIdle(t *testing.T) {
 		idle     = 10 * time.Second
 		lease    = 10 * time.Second // a third of the default, so that the measurement includes one sweep
 	)
+
 	s := newServer(t, "sqlite")
 	far := time.Now().Add(1000 * 24 * time.Hour).UnixMilli()
-	f := launch(t, "", hostConfig{Plugin: s.plugin, Jobs: idleJobs, Slots: hostprog.Series{First: far, Every: time.Hour, Count: 1}, Timing: core.Timing{Lease: lease}})
+	f := launch(t, "", hostConfig{
+		Plugin: s.plugin,
+		Jobs:   idleJobs,
+		Slots:  hostprog.Series{First: far, Every: time.Hour, Count: 1},
+		Timing: core.Timing{Lease: lease},
+	})
 	f.waitFor(t, "the first sweep and the registration of the jobs", 2*time.Minute, func() bool {
 		return f.sum("unfinished") > 0 &&
 			f.sum("control write") >= idleJobs
 	})
 	time.Sleep(2 * time.Second) // let the garbage collector clean up after adding the jobs
+
 	before := f.readUsage(t, s)
 	time.Sleep(idle)
 	w := f.usageSince(t, s, before)
 	f.end()
+
 	if w.counts["unfinished"] != 1 {
 		t.Errorf("%d Unfinished calls during one lease, want 1 sweep", w.counts["unfinished"])
 	}

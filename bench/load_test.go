@@ -29,22 +29,29 @@ func runBoundary(t *testing.T, backend string, jobs int, gap time.Duration) {
 	lead := 8*time.Second + time.Duration(jobs)*100*time.Microsecond // to start the processes and add the jobs
 	first := time.Now().Add(lead)
 	cfg := hostConfig{
-		Plugin: s.plugin,
-		Jobs:   jobs, Slots: hostprog.Series{First: first.UnixMilli(), Every: gap, Count: 2}, Takes: time.Second,
-		Held: held, HeldSlots: hostprog.Series{First: first.Add(-5 * time.Second).UnixMilli(), Every: time.Hour, Count: 1}, HeldTiming: heldTiming,
+		Plugin:     s.plugin,
+		Jobs:       jobs,
+		Slots:      hostprog.Series{First: first.UnixMilli(), Every: gap, Count: 2},
+		Takes:      time.Second,
+		Held:       held,
+		HeldSlots:  hostprog.Series{First: first.Add(-5 * time.Second).UnixMilli(), Every: time.Hour, Count: 1},
+		HeldTiming: heldTiming,
 	}
 	f := launch(t, "", cfg, cfg, cfg)
 	f.waitFor(t, "all long runs to start", lead, func() bool { return f.sum("held run") == held })
+
 	for n, slot := range []time.Time{first, first.Add(gap)} {
 		if time.Until(slot) < time.Second {
 			t.Fatalf("the instances were not ready for slot %d; use an idle machine", n+1)
 		}
+
 		time.Sleep(time.Until(slot.Add(-time.Second)))
 		before := f.readUsage(t, s)
 		time.Sleep(time.Until(slot.Add(2 * time.Second))) // the default jitter
 		f.waitFor(t, "all jobs to finish, with no calls in flight", 90*time.Second, func() bool {
 			return f.sum("recorded") >= (n+1)*jobs && f.sum("in flight") == 0
 		})
+
 		used := f.usageSince(t, s, before)
 		starts := f.starts(t, slot)
 		if len(starts) != jobs {
@@ -52,6 +59,7 @@ func runBoundary(t *testing.T, backend string, jobs int, gap time.Duration) {
 		}
 		t.Logf("slot %d: start delay: median %d ms, p99 %d ms; %s", n+1, starts[jobs/2], starts[jobs*99/100], used.perRun())
 	}
+
 	for counter, want := range map[string]int{
 		"core.Lost": 0, "core.Unconfirmed": 0, "core.Skipped": 0, "core.EventsDropped": 0, "core.Succeeded": 2 * jobs,
 		"takeover": 0, "held run cancelled": 0, "held run": held,
@@ -94,8 +102,14 @@ func warmSlotUsage(t *testing.T, backend string, instances int) usage {
 	const gap = 8 * time.Second // the shortest gap with the default jitter of 2 s
 	s := newServer(t, backend)
 	first := time.Now().Add(2*time.Second + time.Duration(instances)*300*time.Millisecond)
-	cfg := hostConfig{Plugin: s.plugin, Jobs: sharedJobs, Slots: hostprog.Series{First: first.UnixMilli(), Every: gap, Count: rig.WarmSlots + 1}, Takes: time.Second}
+	cfg := hostConfig{
+		Plugin: s.plugin,
+		Jobs:   sharedJobs,
+		Slots:  hostprog.Series{First: first.UnixMilli(), Every: gap, Count: rig.WarmSlots + 1},
+		Takes:  time.Second,
+	}
 	f := launch(t, "", slices.Repeat([]hostConfig{cfg}, instances)...)
+
 	awaitSlots := func(slots int) {
 		time.Sleep(time.Until(first.Add(time.Duration(slots)*gap - time.Second)))
 		f.refreshReports(t)
@@ -103,10 +117,12 @@ func warmSlotUsage(t *testing.T, backend string, instances int) usage {
 			t.Fatalf("%d runs were recorded after %d slots, want %d; use an idle machine", n, slots, slots*sharedJobs)
 		}
 	}
+
 	awaitSlots(rig.WarmSlots)
 	before := f.readUsage(t, s)
 	awaitSlots(rig.WarmSlots + 1)
 	used := f.usageSince(t, s, before)
+
 	t.Log(used.perRun())
 	f.end()
 	return used

@@ -41,9 +41,11 @@ func TestMain(m *testing.M) {
 	if dir := os.Getenv(envWatch); dir != "" {
 		go watch(dir, role)
 	}
+
 	for _, factory := range backends {
 		storekit.Embed(factory)
 	}
+
 	if role == "host" {
 		if err := hostMain(os.Stdin, os.Stdout); err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -89,7 +91,8 @@ func alternate(rounds int, measurements ...func() float64) [][]float64 {
 	values := make([][]float64, len(measurements))
 	for round := range 1 + rounds {
 		for i, measure := range measurements {
-			if value := measure(); round > 0 {
+			value := measure()
+			if round > 0 {
 				values[i] = append(values[i], value)
 			}
 		}

@@ -43,11 +43,17 @@ func TestSoak(t *testing.T) {
 
 func runSoak(t *testing.T, s server, size storeSize) {
 	dir := t.TempDir()
-	cfg := hostConfig{Plugin: s.plugin, Jobs: soakJobs, Slots: hostprog.Series{First: time.Now().Add(2 * time.Second).UnixMilli(), Every: time.Second}, Timing: core.Timing{HistorySize: soakHistory}}
+	cfg := hostConfig{
+		Plugin: s.plugin,
+		Jobs:   soakJobs,
+		Slots:  hostprog.Series{First: time.Now().Add(2 * time.Second).UnixMilli(), Every: time.Second},
+		Timing: core.Timing{HistorySize: soakHistory},
+	}
 	f := launch(t, dir, slices.Repeat([]hostConfig{cfg}, soakInstances)...)
 	f.waitFor(t, "the first run to finish", 30*time.Second, func() bool {
 		return f.sum("recorded") > 0
 	})
+
 	begin, before := time.Now(), f.sum("recorded")
 	sizes := map[string][]float64{}
 	for time.Since(begin) < *soak {
@@ -56,10 +62,12 @@ func runSoak(t *testing.T, s server, size storeSize) {
 			sizes[what] = append(sizes[what], float64(n))
 		}
 	}
+
 	f.refreshReports(t)
 	atLeast(t, "runs per second", float64(f.sum("recorded")-before)/time.Since(begin).Seconds(), 0.9*soakJobs)
 	atMost(t, "lost runs", float64(f.sum("core.Lost")), 0)
 	f.end()
+
 	for what, v := range sizes {
 		more := 0.0
 		if strings.HasSuffix(what, "-wal") {
@@ -67,6 +75,7 @@ func runSoak(t *testing.T, s server, size storeSize) {
 		}
 		checkNoGrowth(t, "store: "+what, v, 0.05, more)
 	}
+
 	files, err := filepath.Glob(filepath.Join(dir, "*.jsonl"))
 	if err != nil || len(files) != 2*soakInstances {
 		t.Fatalf("found resource samples of %d processes, %v", len(files), err)
@@ -87,6 +96,7 @@ func checkNoGrowth(t *testing.T, what string, v []float64, share, more float64) 
 		t.Errorf("%s: %d values are too few to detect growth; increase -soak", what, len(v))
 		return
 	}
+
 	third := len(v) / 3
 	t.Logf("%s: middle third %.0f, last third %.0f", what, median(v[third:2*third]), median(v[2*third:]))
 	if grew(v, share, more) {
@@ -107,10 +117,11 @@ func readVitals(t *testing.T, file string) (heap, goroutines, fds []float64) {
 	f, err := os.Open(file)
 	check(t, err)
 	defer f.Close()
+
 	for lines := bufio.NewScanner(f); lines.Scan(); {
 		var v vitals
 		if err := json.Unmarshal(lines.Bytes(), &v); err != nil {
-			t.Fatalf("%s: %v", file, err)
+			t.Fatalf("decoding %s: %v", file, err)
 		}
 		heap = append(heap, float64(v.Heap))
 		goroutines = append(goroutines, float64(v.Goroutines))
@@ -127,6 +138,7 @@ func TestGrew(t *testing.T) {
 		}
 		return v
 	}
+
 	for _, c := range []struct {
 		name string
 		v    []float64
@@ -160,6 +172,7 @@ func watch(dir, role string) {
 	if err != nil {
 		panic(err)
 	}
+
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	for range time.Tick(sampleEvery) {
 		metrics.Read(live)
@@ -177,6 +190,7 @@ func postgresSize(t *testing.T, s server) storeSize {
 		// With autovacuum alone, the size takes several minutes to settle.
 		_, err := conn.Exec(t.Context(), "VACUUM anarchon.job, anarchon.attempt")
 		check(t, err)
+
 		var size, attempts int64
 		check(t, conn.QueryRow(t.Context(), "SELECT pg_database_size(current_database()), count(*) FROM anarchon.attempt").Scan(&size, &attempts))
 		return map[string]int64{"bytes": size, "attempts": attempts}

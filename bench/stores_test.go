@@ -41,6 +41,7 @@ func TestStores(t *testing.T) {
 			if hasStrategy {
 				s.plugin.Config["strategy"] = strategy
 			}
+
 			calls := []call{writeNext(tt.driver(t, s)), claimNext(s.openPlugin(t), "plugin")}
 			// In the same namespace, each RabbitMQ client would also read the claims of the other.
 			s.plugin.Config = maps.Clone(s.plugin.Config)
@@ -103,9 +104,11 @@ func rate(t *testing.T, goroutines int, span time.Duration, do call) float64 {
 	// The scheduler's calls have a deadline, so its cost belongs in the measurement.
 	ctx, cancel := context.WithTimeout(t.Context(), span+10*time.Second)
 	defer cancel()
+
 	var completed atomic.Int64
 	var all sync.WaitGroup
-	errs, start := make([]error, goroutines), time.Now()
+	errs := make([]error, goroutines)
+	start := time.Now()
 	for i := range goroutines {
 		all.Go(func() {
 			for job := i; errs[i] == nil && time.Since(start) < span; job += goroutines {
@@ -115,6 +118,7 @@ func rate(t *testing.T, goroutines int, span time.Duration, do call) float64 {
 		})
 	}
 	all.Wait()
+
 	check(t, cmp.Or(errs...))
 	return float64(completed.Load()) / time.Since(start).Seconds()
 }

@@ -70,11 +70,13 @@ func TestTools(t *testing.T) {
 	client, db := s.openPlugin(t), s.connectPostgres(t)
 	_, err := db.Exec(t.Context(), strings.Replace(seedJobsSQL, "$JOBS", fmt.Sprint(liveJobs), 1))
 	check(t, err)
+
 	listing := median(alternate(3, func() float64 { return timeListing(t, client) })[0])
 	t.Logf("one listing: %.2f s", listing)
 	compare := func(what string, took time.Duration, limit float64) {
 		atMost(t, fmt.Sprintf("%s (%.2f s) / one listing", what, took.Seconds()), took.Seconds()/listing, limit)
 	}
+
 	compare("anarchon runs", measureRuns(t, s), 10)
 	first, later := measureStatusPage(t, client, db)
 	compare("status page, first list", first, 10)
@@ -101,7 +103,9 @@ func measureRuns(t *testing.T, s server) time.Duration {
 	var progress strings.Builder
 	cmd.Stderr = &progress
 	out, err := cmd.Output()
-	if n := strings.Count(string(out), " success ") + strings.Count(string(out), " never ran "); err != nil || n != liveJobs {
+
+	n := strings.Count(string(out), " success ") + strings.Count(string(out), " never ran ")
+	if err != nil || n != liveJobs {
 		t.Fatalf("runs listed %d jobs, want %d: %v\n%s", n, liveJobs, err, &progress)
 	}
 	return time.Since(start)
@@ -113,15 +117,15 @@ func measureStatusPage(t *testing.T, s store.Store, db *pgx.Conn) (first, later 
 	check(t, err)
 	var name, text string
 	rows, _ := db.Query(t.Context(), "SELECT name, schedule FROM plan") // ForEachRow returns the error
-	if _, err := pgx.ForEachRow(rows, []any{&name, &text}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&name, &text}, func() error {
 		schedule, err := core.ParseSchedule(text, time.UTC)
 		if err != nil {
 			return err
 		}
 		return scheduler.Add(core.Job{Name: name, Schedule: schedule, Handler: func(context.Context, core.Run) error { return nil }})
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
+	check(t, err)
+
 	page := status.New(scheduler, status.Options{})
 	size := 0
 	view := func(query string) string {
@@ -130,20 +134,25 @@ func measureStatusPage(t *testing.T, s store.Store, db *pgx.Conn) (first, later 
 		if w.Code != http.StatusOK {
 			t.Fatalf("%s: status %d\n%s", query, w.Code, w.Body)
 		}
-		later, size = max(later, time.Since(start)), max(size, w.Body.Len())
+		later = max(later, time.Since(start))
+		size = max(size, w.Body.Len())
 		return w.Body.String()
 	}
+
 	heap, start := heapMegabytes(), time.Now()
 	for !strings.Contains(view(""), fmt.Sprintf("<b>%d</b> jobs", liveJobs)) {
 		if time.Since(start) > 2*time.Minute {
 			t.Fatalf("the page does not list all jobs:\n%s", view(""))
 		}
 	}
-	first, later = time.Since(start), 0
+	first = time.Since(start)
+	later = 0
+
 	for _, query := range []string{"", "?q=digest", "?order=last&page=900", "?job=digest/0", "?show=look", "", "", "", "", ""} {
 		time.Sleep(2 * time.Second)
 		view(query)
 	}
+
 	atMost(t, "status page, MB of heap", heapMegabytes()-heap, 200)
 	atMost(t, "status page, kB of HTML", float64(size)/1000, 1000)
 	runtime.KeepAlive(page)
@@ -155,9 +164,11 @@ func measureMarkFollowing(t *testing.T, s store.Store, db *pgx.Conn) time.Durati
 	op := operator.Operator{Store: s, Who: "kim", Why: "maintenance"}
 	res, err := op.PauseAll(t.Context(), 0, operator.PauseAllOptions{NoWait: true, NoMarks: true})
 	check(t, err)
-	if _, err := db.Exec(t.Context(), "UPDATE anarchon.job SET paused_from = $1, paused_until = $2, paused_by = $3", res.Pause.From, res.Pause.Until, []byte(res.Pause.By)); err != nil {
-		t.Fatal(err)
-	}
+
+	const markJobs = "UPDATE anarchon.job SET paused_from = $1, paused_until = $2, paused_by = $3"
+	_, err = db.Exec(t.Context(), markJobs, res.Pause.From, res.Pause.Until, []byte(res.Pause.By))
+	check(t, err)
+
 	runtime.GC()
 	follower := operator.MarkFollower{Operator: op}
 	start := time.Now()
@@ -182,6 +193,7 @@ func TestCronMemory(t *testing.T) {
 	}
 	crontab := filepath.Join(t.TempDir(), "crontab")
 	check(t, os.WriteFile(crontab, lines, 0o600))
+
 	cmd := exec.Command(command, "cron", "-store", newServer(t, "postgres").url, "-tz", "UTC", crontab)
 	proc.Start(t, cmd)
 	time.Sleep(15 * time.Second) // includes the registration of the jobs and a poll of the store
@@ -192,11 +204,13 @@ func TestCronMemory(t *testing.T) {
 func treeMemory(t *testing.T, root int) int64 {
 	total, err := rig.ProcessMemory(root)
 	check(t, err)
+
 	entries, err := os.ReadDir("/proc")
 	check(t, err)
 	for _, entry := range entries {
 		text, _ := os.ReadFile("/proc/" + entry.Name() + "/status") // not every entry is a live process
-		if pid, err := strconv.Atoi(entry.Name()); err == nil && bytes.Contains(text, fmt.Appendf(nil, "\nPPid:\t%d\n", root)) {
+		isChild := bytes.Contains(text, fmt.Appendf(nil, "\nPPid:\t%d\n", root))
+		if pid, err := strconv.Atoi(entry.Name()); err == nil && isChild {
 			total += treeMemory(t, pid)
 		}
 	}
