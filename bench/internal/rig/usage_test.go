@@ -29,6 +29,7 @@ func TestParsePSS(t *testing.T) {
 			t.Errorf("parsePSS(%q) = %d, want an error", bad, got)
 		}
 	}
+
 	if n, err := ProcessMemory(os.Getpid()); err != nil || n < 1<<20 {
 		t.Errorf("ProcessMemory of this process = %+v, %v; want at least 1 MiB of memory", n, err)
 	}
@@ -36,7 +37,7 @@ func TestParsePSS(t *testing.T) {
 
 func TestParseCPU(t *testing.T) {
 	if got, err := parseCPU("123456789\n"); err != nil || got != 123456789 {
-		t.Errorf("%v, %v", got, err)
+		t.Errorf("parseCPU = %d, %v; want 123456789", got, err)
 	}
 	for _, bad := range []string{"", "none", "1 2"} {
 		if got, err := parseCPU(bad); err == nil {
