@@ -12,6 +12,7 @@ func TestCount(t *testing.T) {
 	}
 	const ms = time.Millisecond
 	w := workload{jobs: 3, period: 4 * time.Second, slots: 2}
+
 	for _, c := range []struct {
 		name   string
 		starts []start

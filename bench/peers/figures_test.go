@@ -25,16 +25,21 @@ func TestParseCommands(t *testing.T) {
 func TestTables(t *testing.T) {
 	var out strings.Builder
 	r := result{
-		subject:   subject{name: "some", store: "postgres", instances: 30},
-		workload:  workload{jobs: 1000, slots: 4},
-		counts:    counts{runs: 10, busiest: 4, once: 7, more: 1, lost: 2, median: 3 * time.Millisecond, p99: 40 * time.Millisecond, longest: 1500 * time.Millisecond},
+		subject:  subject{name: "some", store: "postgres", instances: 30},
+		workload: workload{jobs: 1000, slots: 4},
+		counts: counts{
+			runs: 10, busiest: 4, once: 7, more: 1, lost: 2,
+			median: 3 * time.Millisecond, p99: 40 * time.Millisecond, longest: 1500 * time.Millisecond,
+		},
 		store:     load{calls: 25, trips: 5, cpu: time.Millisecond},
 		instances: usage{cpu: 20 * time.Millisecond, memory: 64 << 20},
 	}
+
 	var tables report
 	tables.addRuns(r)
 	tables.addIdle("some", waits{Bytes: 1036.4, Goroutines: 2, Add: 0.126}, waits{Bytes: 600})
 	tables.print(&out, 3, 10_000)
+
 	const want = `Peers (jobs due together every 4s; rounds: 3):
 
 | Scheduler | Store | Instances | Duplicated | Missed | Start delay, median | Start delay, p99 | Store CPU per run | Instance CPU per run | Memory |
@@ -76,6 +81,7 @@ func TestSelectRows(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var ids []string
 		for _, s := range slices.Concat(subjects, idleSubjects) {
 			if wanted(s) {
@@ -86,6 +92,7 @@ func TestSelectRows(t *testing.T) {
 			t.Errorf("%+v selects %q", c, got)
 		}
 	}
+
 	for run, want := range map[string]string{"(": "not a regular expression", "River/redis": "River/postgres/30"} {
 		if _, err := selectRows(run, "", ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("-run %q: error %v; want one that contains %q", run, err, want)
@@ -99,6 +106,7 @@ func TestWait(t *testing.T) {
 		if s.store != "" {
 			continue
 		}
+
 		var out bytes.Buffer
 		if err := reportIdleCost(s, instance{Jobs: 2000}, &out); err != nil {
 			t.Fatal(err)
@@ -107,6 +115,7 @@ func TestWait(t *testing.T) {
 		if err := json.Unmarshal(out.Bytes(), &w); err != nil {
 			t.Fatal(err)
 		}
+
 		if w.Bytes < 50 || w.Bytes > 100_000 {
 			t.Errorf("%s: %v bytes per job; want something between 50 and 100 000", s.name, w.Bytes)
 		}
@@ -122,6 +131,7 @@ func TestRowOfRounds(t *testing.T) {
 			store:  load{calls: int64(100 * n), trips: int64(10 * n), cpu: d}, instances: usage{cpu: 2 * d, memory: int64(10*n) << 20},
 		}
 	}
+
 	var tables report
 	tables.addRuns(result{}.plus(round(1)).plus(round(3)))
 	got := fmt.Sprint(tables.runs, tables.runsDetails)

@@ -10,16 +10,19 @@ import (
 )
 
 func TestPlanSessions(t *testing.T) {
-	var got []string
-	for _, session := range planSessions(func(s subject) bool {
+	wanted := func(s subject) bool {
 		return s.name == "River" || strings.HasPrefix(s.name, "asynq") || s.name == "anarchon"
-	}) {
+	}
+
+	var got []string
+	for _, session := range planSessions(wanted) {
 		var turns []string
 		for turn, i := range session {
 			turns = append(turns, fmt.Sprint(subjects[i].id(), "+", turnOffset(turn, len(session))))
 		}
 		got = append(got, strings.Join(turns, "; "))
 	}
+
 	const want = `anarchon/redis/3+0s
 asynq, one scheduler/redis/3+0s
 asynq, three schedulers/redis/3+0s
@@ -47,12 +50,14 @@ func TestSlotAgreesWithCron(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			slot := c.in.slot(job, now)
 			if next := schedule.Next(now); !next.Equal(slot.Add(c.in.Period)) {
 				t.Errorf("%q at %v: the latest slot is %v, but the next is %v", c.in.cron(job), now, slot, next)
 			}
 			slots[slot.Unix()] = true
 		}
+
 		if len(slots) != c.distinct {
 			t.Errorf("%+v has %d different slots; want %d", c.in, len(slots), c.distinct)
 		}
@@ -88,6 +93,7 @@ func TestLightRows(t *testing.T) {
 		workload: workload{jobs: 50, period: time.Minute, slots: 3}, counts: counts{runs: 149, lost: 1},
 		store: load{cpu: 900 * time.Millisecond, upkeep: upkeep{rows: 5000, deleted: 140, analyses: 1}}, readingCost: 30 * time.Millisecond,
 	}
+
 	var tables report
 	tables.addRuns(round.plus(round))
 	got := fmt.Sprint(tables.runs, tables.light, tables.upkeep)
