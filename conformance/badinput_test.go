@@ -18,6 +18,7 @@ func pluginWithSettings(t *testing.T, settings string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := t.TempDir()
 	binary := filepath.Join(dir, "anarchon-plugin-islands")
 	if err := os.Symlink(plugin, binary); err != nil {
@@ -59,6 +60,7 @@ func TestSetupErrorsNameTheirCause(t *testing.T) {
 			for name, value := range tc.env {
 				t.Setenv(name, value)
 			}
+
 			out, exit := execPlain(t, "-plugin", pluginWithSettings(t, tc.settings), "-test.run", "TestConformance")
 			if exit != 1 {
 				t.Errorf("exit status %d; want 1", exit)

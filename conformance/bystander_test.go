@@ -23,6 +23,7 @@ func TestSuiteLeavesBystander(t *testing.T) {
 	kitTest(t)
 	tier.Nightly(t, "it repeats the suite for each template")
 	skipUnderShort(t)
+
 	const tampering = "{tamper: [./plugin, tamper], damage: true, clear: true}"
 	for _, tc := range []struct{ template, image, variant string }{
 		{"mybackend", "", tampering},
@@ -36,6 +37,7 @@ func TestSuiteLeavesBystander(t *testing.T) {
 			if tc.template == "mongodb" {
 				containers.NeedImage(t, containers.StallImage)
 			}
+
 			owner, err := subject.Load(t.Context(), subject.Options{Path: "../examples/" + tc.template})
 			if err != nil {
 				t.Fatal(err)
@@ -43,7 +45,8 @@ func TestSuiteLeavesBystander(t *testing.T) {
 			t.Cleanup(func() { _ = owner.Close() })
 			verify := startBystander(t, owner)
 
-			dir, launch := t.TempDir(), owner.Launch("", nil)
+			dir := t.TempDir()
+			launch := owner.Launch("", nil)
 			o := Options{Plugin: filepath.Join(dir, "plugin"), Config: map[string]string{}, Report: t.TempDir()}
 			for option, value := range launch.Config {
 				if option != "namespace" {
@@ -56,6 +59,7 @@ func TestSuiteLeavesBystander(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(dir, subject.SettingsFile), []byte("variants: {default: "+tc.variant+"}"), 0o644); err != nil {
 				t.Fatal(err)
 			}
+
 			t.Run("suite", func(t *testing.T) { Run(t, o) })
 			verify()
 			if tc.variant == tampering {
@@ -72,8 +76,10 @@ func wantTamperingSkipped(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, id := range []string{"format/newer", "format/unknown-kept", "format/damaged"} {
-		if !slices.ContainsFunc(c.Checks, func(k report.Checked) bool { return k.ID == id && k.Outcome == kit.Skip.String() }) {
+		isSkipped := func(k report.Checked) bool { return k.ID == id && k.Outcome == kit.Skip.String() }
+		if !slices.ContainsFunc(c.Checks, isSkipped) {
 			t.Errorf("the report does not list %s as skipped; want it not covered on a shared store", id)
 		}
 	}
@@ -90,12 +96,14 @@ func startBystander(t *testing.T, p *subject.Plugin) (verify func()) {
 			t.Fatalf("the bystander: %v", err)
 		}
 	}
+
 	// run claims a slot in a new process, finishes the run if it is granted, and reads the history.
 	run := func(slot time.Time, wantGrant bool) []store.Attempt {
 		t.Helper()
 		s, err := p.Open(ctx, "default")
 		must(err)
 		defer s.Close(ctx)
+
 		req := store.ClaimRequest{
 			Job: "report", Slot: slot.UnixMilli(), ID: store.NewClaimID(), Instance: "bystander", Reason: store.ReasonScheduled,
 			Lease: kit.Long, MaxEarly: time.Hour, MaxLate: time.Hour, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 10,
@@ -105,10 +113,12 @@ func startBystander(t *testing.T, p *subject.Plugin) (verify func()) {
 		if (answer.Verdict == store.VerdictWon) != wantGrant {
 			t.Fatalf("the bystander's claim of %v has the verdict %v; want a grant: %t", slot, answer.Verdict, wantGrant)
 		}
+
 		if wantGrant {
 			_, err := s.Finish(ctx, store.FinishRequest{Job: req.Job, Slot: req.Slot, ID: req.ID, Token: answer.Token, Outcome: store.OutcomeSuccess})
 			must(err)
 		}
+
 		d, err := s.Describe(ctx)
 		must(err)
 		if !d.History {
@@ -118,6 +128,7 @@ func startBystander(t *testing.T, p *subject.Plugin) (verify func()) {
 		must(err)
 		return history.Attempts
 	}
+
 	before := run(first, true)
 	return func() {
 		if after := run(first, false); !reflect.DeepEqual(after, before) {

@@ -25,7 +25,8 @@ func TestStallAfterCancelledCallIsNoLeak(t *testing.T) {
 	c, _ := checks.Get("errors/cancelled")
 	for stall, wantPass := range map[time.Duration]bool{10 * time.Second: true, 35 * time.Second: true, 10 * time.Minute: false} {
 		res := runCheck(t, 1, c, func() kit.Subject {
-			s := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{Lag: func() time.Duration { return time.Millisecond }}).(*subject.Memory)
+			setting := mutants.Setting{Lag: func() time.Duration { return time.Millisecond }}
+			s := mutants.Model(store.KindLease, model.NoFault, setting).(*subject.Memory)
 			stallEnd := sync.OnceValue(func() time.Time { return time.Now().Add(stall) })
 			s.Front = func(behind store.Store) store.Store {
 				return &wrap.Store{To: behind, By: func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
@@ -39,8 +40,16 @@ func TestStallAfterCancelledCallIsNoLeak(t *testing.T) {
 			}
 			return s
 		})
-		if passed := res.Outcome == kit.Pass; passed != wantPass || (!passed && !res.Inconclusive) || res.Took < min(stall, 30*time.Second) {
-			t.Errorf("a stall of %v: want a pass: %t, and no conclusive failure; got after %v\n%s", stall, wantPass, res.Took, res.Text())
+
+		passed := res.Outcome == kit.Pass
+		if passed != wantPass {
+			t.Errorf("a stall of %v: passed = %t, want %t\n%s", stall, passed, wantPass, res.Text())
+		}
+		if !passed && !res.Inconclusive {
+			t.Errorf("a stall of %v: want no conclusive failure, got\n%s", stall, res.Text())
+		}
+		if want := min(stall, 30*time.Second); res.Took < want {
+			t.Errorf("a stall of %v: Took = %v, want at least %v", stall, res.Took, want)
 		}
 	}
 }

@@ -35,7 +35,9 @@ func execUnderRunner(t *testing.T, args ...string) (out string, exit int, record
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	out, exit = execWithEnv(t, []string{inconclusive.FileVariable + "=" + file}, args...)
+
 	lines, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -65,16 +67,19 @@ func execWithEnv(t *testing.T, env []string, args ...string) (string, int) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cmd := exec.CommandContext(t.Context(), self, args...)
 	cmd.Env = append(cmd.Environ(), env...)
 	var out bytes.Buffer
 	cmd.Stdout = &out
 	cmd.Stderr = &out
+
 	err = cmd.Run()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		t.Fatal(err)
 	}
+
 	if m := temporaryReport.FindStringSubmatch(out.String()); m != nil {
 		t.Cleanup(func() { os.RemoveAll(m[1]) })
 	}
@@ -98,6 +103,7 @@ func TestErrorsUseDeclaredPluginName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := t.TempDir()
 	other := filepath.Join(dir, "anarchon-plugin-other")
 	if err := os.Symlink(filepath.Join(filepath.Dir(plugin), subject.SettingsFile), filepath.Join(dir, subject.SettingsFile)); err != nil {
@@ -106,6 +112,7 @@ func TestErrorsUseDeclaredPluginName(t *testing.T) {
 	if err := os.Symlink(plugin, other); err != nil {
 		t.Fatal(err)
 	}
+
 	out, _ := execSuite(t, "-plugin", other, "-variant", "panic", "-test.run", "TestConformance/claim/running$")
 	wantOutput(t, out, "plugin islands: claim: ")
 	if strings.Contains(out, "plugin other: ") {
@@ -120,6 +127,7 @@ func TestCommandLine(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	report := filepath.Join(t.TempDir(), "report")
 	for _, tc := range []struct {
 		name      string
@@ -130,12 +138,18 @@ func TestCommandLine(t *testing.T) {
 		{
 			"a single passing check gives a partial verdict",
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "TestConformance/describe/complete$", "-seed", "5", "-report", report}, 0,
-			[]string{"1/", "pass     describe/complete", "PARTIAL: plugin islands 0.0.1 on the model, in memory, lease, variant good, seed 5: 1 passed, 0 failed, 0 not applicable, ", "no verdict"},
+			[]string{
+				"1/", "pass     describe/complete",
+				"PARTIAL: plugin islands 0.0.1 on the model, in memory, lease, variant good, seed 5: " +
+					"1 passed, 0 failed, 0 not applicable, ",
+				"no verdict",
+			},
 		}, {
 			"processes without a common store are caught",
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "TestConformance/claim/one-winner$", "-seed", "5"}, 1,
 			[]string{
-				"fail     claim/one-winner", "rule:   R-CLAIM-1: Of all claims", "concurrent claims were granted; want exactly one", "likely cause: reading and writing in two steps",
+				"fail     claim/one-winner", "rule:   R-CLAIM-1: Of all claims",
+				"concurrent claims were granted; want exactly one", "likely cause: reading and writing in two steps",
 				" -run '^TestConformance$/^claim$/^one-winner$' -plugin " + plugin + " -seed 5 -variant good",
 				"FAIL: plugin islands", "claim/one-winner: fail",
 				"conformance: FAILED " + filepath.Base(plugin) + "/good: claim/one-winner: fail: ",
@@ -143,7 +157,11 @@ func TestCommandLine(t *testing.T) {
 		}, {
 			"a hanging plugin is reported as an error, and later checks do not wait for it",
 			[]string{"-plugin", plugin, "-variant", "hang", "-test.run", "TestConformance/claim/", "-test.parallel", "1", "-test.v"}, 1,
-			[]string{"error    claim/running", "got no response in 10", "was not sent: the plugin no longer responds to claim calls: one timed out after 10", "FAIL: plugin islands", "/hang: claim/", "likely cause: a slow or overloaded machine"},
+			[]string{
+				"error    claim/running", "got no response in 10",
+				"was not sent: the plugin no longer responds to claim calls: one timed out after 10",
+				"FAIL: plugin islands", "/hang: claim/", "likely cause: a slow or overloaded machine",
+			},
 		}, {
 			"a plugin that panics fails",
 			[]string{"-plugin", plugin, "-variant", "panic", "-test.run", "TestConformance/claim/running$"}, 1,
@@ -217,11 +235,13 @@ func TestCommandLine(t *testing.T) {
 				run = execPlain
 			}
 			t.Parallel()
+
 			out, exit := run(t, tc.args...)
 			if exit != tc.exit {
 				t.Errorf("exit status %d; want %d", exit, tc.exit)
 			}
 			wantOutput(t, out, tc.wantTexts...)
+
 			if !slices.Contains(tc.args, "-report") {
 				return
 			}

@@ -56,6 +56,7 @@ func TestConnectionCheckDistinguishesPoolFromLeak(t *testing.T) {
 					return &growingPool{Store: all.Namespace(namespace), size: tc.size}
 				}}
 			})
+
 			leaks := res.Outcome == kit.Fail && strings.Contains(res.Reason, "leaks connections")
 			if leaks != tc.leaks || (!leaks && res.Outcome != kit.Pass) {
 				t.Errorf("want leak reported = %v, got\n%s", tc.leaks, res.Text())

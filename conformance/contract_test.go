@@ -17,6 +17,7 @@ func TestContractFailureComesFirst(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	out, exit := execSuite(t, "-plugin", plugin, "-test.run", "TestConformance/(contract|describe)/(record|complete)")
 	if exit == 0 {
 		t.Errorf("the suite passed a plugin that truncates values:\n%s", out)
@@ -36,6 +37,7 @@ func TestContractIsNotApplicableToOtherPlugins(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	out, exit := execSuite(t, "-plugin", plugin, "-variant", "honest", "-test.v", "-test.run", "TestConformance/contract")
 	if exit != 0 {
 		t.Errorf("exit status %d\n%s", exit, out)

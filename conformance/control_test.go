@@ -23,6 +23,7 @@ func TestControlRecordsAreOptional(t *testing.T) {
 		}
 		return do(ctx)
 	}
+
 	for _, tc := range []struct {
 		name    string
 		front   func(store.Store) store.Store
@@ -42,14 +43,19 @@ func TestControlRecordsAreOptional(t *testing.T) {
 			if c.Family() != "control" && c.ID != "link/closed" && c.ID != "remove/namespace" {
 				continue
 			}
+
 			res := runCheck(t, 1, c, func() kit.Subject {
 				s := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*subject.Memory)
 				s.Front = tc.front
 				return s
 			})
+
 			v := verdict.Judge([]verdict.Expected{{ID: c.ID, Needs: c.Needs}}, []kit.Result{res})
-			if !v.OK || len(v.NotCovered) > 0 || (res.Outcome == kit.Skip) != tc.skipped(c) {
-				t.Errorf("%s: want skipped=%v and no problem, got %v\n%s", tc.name, tc.skipped(c), v, res.Text())
+			if !v.OK || len(v.NotCovered) > 0 {
+				t.Errorf("%s: verdict = %v, want a pass with full coverage\n%s", tc.name, v, res.Text())
+			}
+			if skipped := res.Outcome == kit.Skip; skipped != tc.skipped(c) {
+				t.Errorf("%s: skipped = %t, want %t\n%s", tc.name, skipped, tc.skipped(c), res.Text())
 			}
 		}
 	}

@@ -27,6 +27,7 @@ func render(t *testing.T, results ...kit.Result) (terminal, page string) {
 	for _, res := range results {
 		expected = append(expected, verdict.Expected{ID: res.Check.ID})
 	}
+
 	r := &report.Report{Results: results, Verdict: verdict.Judge(expected, results)}
 	b, err := r.HTML()
 	if err != nil {
@@ -63,6 +64,7 @@ func TestExplorerShowsFewCallsAndTheBrokenRule(t *testing.T) {
 		"manual-ignores-overlap", "manual-never-late", "catch-up-ignores-pause", "manual-heartbeat-lost",
 		"prune-ignores-manual-run", "later-pages-without-errors", "limit-applies-to-names", "after-ignored-when-released", "prune-leaves-record",
 	}
+
 	for _, m := range mutants.List() {
 		if !strings.HasSuffix(m.Name, "-omits-namespace") && !slices.Contains(others, m.Name) {
 			continue
@@ -70,12 +72,14 @@ func TestExplorerShowsFewCallsAndTheBrokenRule(t *testing.T) {
 		if m.Name == "jobs-page-omits-namespace" {
 			continue // its example includes a page for each job of an earlier replay
 		}
+
 		t.Run(fmt.Sprintf("%v/%s", m.Kind, m.Name), func(t *testing.T) {
 			t.Parallel()
 			res := runCheck(t, 1, c, func() kit.Subject { return m.Open(mutants.Setting{}) })
 			if !shortExample.MatchString(res.Reason) {
 				t.Fatalf("want a short example, got\n%s", res.Text())
 			}
+
 			terminal, page := render(t, res)
 			for _, text := range []string{res.Text(), terminal, page} {
 				if !slices.Equal(citedRule.FindAllString(text, -1), []string{m.Breaks}) || strings.Contains(text, c.Causes) {
@@ -97,6 +101,7 @@ func TestFirstEpisodeFindsOmittedNamespaces(t *testing.T) {
 		if !strings.HasSuffix(m.Name, "-omits-namespace") {
 			continue
 		}
+
 		res := runCheck(t, 2, c, func() kit.Subject { return m.Open(mutants.Setting{}) })
 		if res.Outcome != kit.Fail || laterJob.Match(res.Files[0].Data) {
 			t.Errorf("%v/%s: want a failure in the first episode, got\n%s", m.Kind, m.Name, res.Text())
@@ -112,7 +117,8 @@ func TestExplorerNamesTheWrongField(t *testing.T) {
 		for field, change := range map[string]func(any) any{
 			"Last.Instance": func(response any) any {
 				if a, ok := response.(store.JobsAnswer); ok && len(a.Jobs) > 0 {
-					a.Jobs[0].Last.Instance, a.Jobs[0].Schedule = "wrong", "" // the schedule is optional
+					a.Jobs[0].Last.Instance = "wrong"
+					a.Jobs[0].Schedule = "" // the schedule is optional
 				}
 				return response
 			},
@@ -133,6 +139,7 @@ func TestExplorerNamesTheWrongField(t *testing.T) {
 			if field == "Attempt" && kind != store.KindLease {
 				continue // the response would be malformed
 			}
+
 			res := runCheck(t, 1, c, func() kit.Subject {
 				s := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*subject.Memory)
 				s.Front = func(behind store.Store) store.Store {
@@ -154,10 +161,14 @@ func TestTroubleWhileShrinkingKeepsTheViolation(t *testing.T) {
 	all := mutants.List()
 	m := all[slices.IndexFunc(all, func(m mutants.Mutant) bool { return m.Name == "manual-ignores-overlap" })]
 	replayedJob := regexp.MustCompile(` r\d+ `)
+
 	for name, trouble := range map[string]func() error{
 		"error":   func() error { return store.ErrUnknown },
 		"timeout": func() error { return context.DeadlineExceeded },
-		"slow":    func() error { time.Sleep(25 * time.Second); return nil },
+		"slow": func() error {
+			time.Sleep(25 * time.Second)
+			return nil
+		},
 	} {
 		res := runCheck(t, 1, c, func() kit.Subject {
 			return intercepted(m.Open(mutants.Setting{}), func(request any) error {
@@ -167,8 +178,21 @@ func TestTroubleWhileShrinkingKeepsTheViolation(t *testing.T) {
 				return nil
 			})
 		})
-		if res.Outcome != kit.Fail || res.Inconclusive || res.Broken != m.Breaks || res.StoreError != "" || res.Took > 40*time.Second || !strings.Contains(res.Reason, "no replay did") {
-			t.Errorf("%s: want the original violation within 40s; got after %v\n%s", name, res.Took, res.Text())
+
+		if res.Outcome != kit.Fail || res.Inconclusive {
+			t.Errorf("%s: want a final failure, got\n%s", name, res.Text())
+		}
+		if res.Broken != m.Breaks {
+			t.Errorf("%s: Broken = %q, want %q", name, res.Broken, m.Breaks)
+		}
+		if res.StoreError != "" {
+			t.Errorf("%s: StoreError = %q, want none", name, res.StoreError)
+		}
+		if res.Took > 40*time.Second {
+			t.Errorf("%s: Took = %v, want at most 40s", name, res.Took)
+		}
+		if want := "no replay did"; !strings.Contains(res.Reason, want) {
+			t.Errorf("%s: Reason = %q, want it to contain %q", name, res.Reason, want)
 		}
 	}
 }
@@ -191,17 +215,28 @@ func TestStoreErrorIsShownOnceWithoutAGuess(t *testing.T) {
 			}))
 		}
 		results[0].Calls = nil // they quote the error
-		terminal, page := render(t, append(results, kit.Result{Check: kit.Check{ID: "other/bug"}, Outcome: kit.Fail, Reason: "two winners"})...)
+
+		otherBug := kit.Result{Check: kit.Check{ID: "other/bug"}, Outcome: kit.Fail, Reason: "two winners"}
+		terminal, page := render(t, append(results, otherBug)...)
 		if results[0].Inconclusive { // the violation comes first
 			terminal, _ = render(t, results...)
 		} else {
 			wantOutput(t, terminal, "also did not pass: other/bug, and 3 more\n")
 		}
+
 		wantOutput(t, page, "two winners")
 		for _, text := range []string{terminal, page} {
 			wantOutput(t, text, "the same error: 3")
-			if strings.Count(text, message) != 1 || strings.Contains(text, "cause") || strings.Contains(text, "late/bound") || citedRule.MatchString(text) {
-				t.Errorf("%v: want the error once, without a cause, a rule or the other checks:\n%s", class, text)
+			if n := strings.Count(text, message); n != 1 {
+				t.Errorf("%v: the error is shown %d times, want once:\n%s", class, n, text)
+			}
+			for _, unwanted := range []string{"cause", "late/bound"} {
+				if strings.Contains(text, unwanted) {
+					t.Errorf("%v: want no mention of %q, got\n%s", class, unwanted, text)
+				}
+			}
+			if citedRule.MatchString(text) {
+				t.Errorf("%v: want no rule cited, got\n%s", class, text)
 			}
 		}
 	}
@@ -232,8 +267,18 @@ func TestPersistentErrorIsNotBlamedOnTheMachine(t *testing.T) {
 			})
 		})
 		terminal, _ := render(t, res)
-		if res.Outcome != kit.Fail || res.Inconclusive != test.inconclusive || strings.Contains(terminal, "overloaded machine") != test.inconclusive || (strings.Contains(terminal, c.Causes) && !test.inconclusive) {
-			t.Errorf("%+v: got\n%s", test, terminal)
+
+		if res.Outcome != kit.Fail {
+			t.Errorf("%+v: Outcome = %v, want %v\n%s", test, res.Outcome, kit.Fail, terminal)
+		}
+		if res.Inconclusive != test.inconclusive {
+			t.Errorf("%+v: Inconclusive = %t, want %t\n%s", test, res.Inconclusive, test.inconclusive, terminal)
+		}
+		if got := strings.Contains(terminal, "overloaded machine"); got != test.inconclusive {
+			t.Errorf("%+v: blames the machine = %t, want %t\n%s", test, got, test.inconclusive, terminal)
+		}
+		if strings.Contains(terminal, c.Causes) && !test.inconclusive {
+			t.Errorf("%+v: want none of the usual causes, got\n%s", test, terminal)
 		}
 	}
 }
@@ -242,11 +287,18 @@ func TestVerdictSaysWhenTheExplorationWasShort(t *testing.T) {
 	kitTest(t)
 	c, _ := checks.Get("explore/rules")
 	for lag, short := range map[time.Duration]bool{0: false, 100 * time.Millisecond: true} {
-		terminal, page := render(t, runCheck(t, 1, c, func() kit.Subject {
-			return mutants.Model(store.KindLease, model.NoFault, mutants.Setting{Lag: func() time.Duration { return lag }})
-		}))
-		if !strings.HasPrefix(terminal, "PASS") || strings.Contains(terminal, "SHORT EXPLORATION") != short || strings.Contains(page, "short (6 of 24 episodes") != short {
-			t.Errorf("latency %v: want a pass, short: %t; got\n%s\n%s", lag, short, terminal, page)
+		setting := mutants.Setting{Lag: func() time.Duration { return lag }}
+		res := runCheck(t, 1, c, func() kit.Subject { return mutants.Model(store.KindLease, model.NoFault, setting) })
+		terminal, page := render(t, res)
+
+		if !strings.HasPrefix(terminal, "PASS") {
+			t.Errorf("latency %v: want a pass, got\n%s", lag, terminal)
+		}
+		if got := strings.Contains(terminal, "SHORT EXPLORATION"); got != short {
+			t.Errorf("latency %v: marked as short on the terminal = %t, want %t\n%s", lag, got, short, terminal)
+		}
+		if got := strings.Contains(page, "short (6 of 24 episodes"); got != short {
+			t.Errorf("latency %v: marked as short on the page = %t, want %t\n%s", lag, got, short, page)
 		}
 	}
 }

@@ -31,6 +31,7 @@ func (s stalling) Claim(ctx context.Context, req store.ClaimRequest) (store.Clai
 		<-ctx.Done()
 		return store.ClaimAnswer{}, ctx.Err()
 	}
+
 	a, err := s.Store.Claim(ctx, req)
 	if err == nil && s.grantAll {
 		a = store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: req.After + 1, Token: 1, Left: req.Lease, Now: a.Now}
@@ -48,6 +49,7 @@ func runWithStall(t *testing.T, c kit.Check, s stalling) (res kit.Result) {
 			t.Fatal(err)
 		}
 		defer suite.Close()
+
 		res = suite.Run(t.Context(), c)
 	})
 	return res
@@ -69,6 +71,7 @@ func TestTimeoutDoesNotHideADoubleGrant(t *testing.T) {
 				if res.Outcome != kit.Fail || res.Inconclusive || res.Disturbed {
 					t.Errorf("with a double grant: inconclusive %v, disturbed %v; want a final failure\n%s", res.Inconclusive, res.Disturbed, res.Text())
 				}
+
 				res = runWithStall(t, c, stalling{stallAt: stallAt})
 				if res.Outcome != kit.Error || !res.Inconclusive {
 					t.Errorf("without a double grant: inconclusive %v; want an inconclusive error\n%s", res.Inconclusive, res.Text())
@@ -96,6 +99,7 @@ func TestSlowRestartIsInconclusive(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer suite.Close()
+
 			c, _ := checks.Get(id)
 			if res := suite.Run(t.Context(), c); !res.Inconclusive {
 				t.Errorf("%s: want an inconclusive result, got\n%s", id, res.Text())
@@ -115,10 +119,12 @@ func TestVerdictWithAnyOtherProblemIsFinal(t *testing.T) {
 		}
 		return &report.Report{Results: results, Verdict: verdict.Judge(expected, results)}
 	}
+
 	r := reportOf(timedOut)
 	if !onlyInconclusive(r) {
 		t.Error("a report with only a timeout is treated as a final failure; want inconclusive")
 	}
+
 	r.Verdict.Add("the plugin flooded its log")
 	if onlyInconclusive(r) {
 		t.Error("a report with a timeout and a problem outside any check is inconclusive; want a final failure")
@@ -136,6 +142,7 @@ func TestRunnerReceivesOnlyInconclusiveResults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, tc := range []struct {
 		variant, check string
 		exit           int
@@ -149,9 +156,11 @@ func TestRunnerReceivesOnlyInconclusiveResults(t *testing.T) {
 			if tc.variant == "hang" {
 				skipUnderShort(t)
 			}
+
 			t.Setenv(inconclusive.SeedVariable, "4711")
 			out, exit, recorded := execUnderRunner(t, "-plugin", plugin, "-variant", tc.variant, "-test.run", "TestConformance/"+tc.check+"$")
 			wantOutput(t, out, "seed 4711:")
+
 			var records []string
 			for _, record := range recorded {
 				records = append(records, record.Test)

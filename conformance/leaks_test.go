@@ -15,10 +15,12 @@ func TestLeakReportFindsOpenProxy(t *testing.T) {
 	// Other tests in this package start plugins concurrently, so match only the proxy's goroutines.
 	defer func(all []string) { suitePackages = all }(suitePackages)
 	suitePackages = []string{"anarchon/conformance/link."}
+
 	p, err := link.New("127.0.0.1:1")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	report := ""
 	for end := time.Now().Add(10 * time.Second); !strings.Contains(report, "accept") && time.Now().Before(end); {
 		report = leakReport(0) // the proxy's goroutine may not have started yet
@@ -26,6 +28,7 @@ func TestLeakReportFindsOpenProxy(t *testing.T) {
 	if !strings.Contains(report, "1 goroutines") || !strings.Contains(report, "accept") {
 		t.Errorf("leak report for an open proxy = %q, want one goroutine in accept", report)
 	}
+
 	if err := p.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -50,6 +53,7 @@ func leftGoroutines(within time.Duration) []string {
 				}
 			}
 		}
+
 		if len(left) == 0 || time.Now().After(end) {
 			return left
 		}

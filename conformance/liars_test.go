@@ -20,11 +20,13 @@ func buildOnce(name string) func() (string, error) {
 		if dir, err = os.MkdirTemp("", name); err != nil {
 			return "", err
 		}
+
 		source := filepath.Join("testdata", name)
 		binary, err := subject.Build(context.Background(), source, dir)
 		if err != nil {
 			return "", err
 		}
+
 		settings, err := os.ReadFile(filepath.Join(source, subject.SettingsFile))
 		if err != nil {
 			return "", err
@@ -47,10 +49,12 @@ func TestFaultyPluginsAreCaught(t *testing.T) {
 		t.Skip("builds and starts dozens of plugins")
 	}
 	t.Parallel()
+
 	plugin, err := faultyPlugin()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, tc := range []struct {
 		variant, check string
 		exit           int
@@ -80,6 +84,7 @@ func TestFaultyPluginsAreCaught(t *testing.T) {
 			if len(out) > 1<<20 {
 				t.Fatalf("the output has %d bytes; want at most 1 MiB", len(out))
 			}
+
 			if exit != 0 {
 				tc.wantTexts = append(tc.wantTexts, "conformance: FAILED "+filepath.Base(plugin)+"/"+tc.variant+": ")
 			}
@@ -95,25 +100,30 @@ func TestOrphan(t *testing.T) {
 		t.Skip("builds and starts plugins")
 	}
 	t.Parallel()
+
 	plugin, err := orphan()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for check, exit := range map[string]int{"claim/running": 0, "kill/holder": 0, "kill/host": 1} {
 		t.Run(check, func(t *testing.T) {
 			run := execSuite
 			if exit != 0 { // a plugin that ends too late is reported as inconclusive
 				run = execPlain
 			}
+
 			out, got := run(t, "-plugin", plugin, "-test.run", "TestConformance/"+check+"$")
 			if got != exit {
 				t.Errorf("exit status %d; want %d\n%s", got, exit, out)
 			}
 			if exit != 0 {
-				wantOutput(t, out, "the host was killed, and its plugin still runs 5 s later", "conformance: FAILED "+filepath.Base(plugin)+"/default: kill/host: fail: ")
+				wantOutput(t, out, "the host was killed, and its plugin still runs 5 s later",
+					"conformance: FAILED "+filepath.Base(plugin)+"/default: kill/host: fail: ")
 			}
 		})
 	}
+
 	// The plugin processes were stopped or killed, but may take a while to exit on a busy machine.
 	left := processesOf(t, plugin)
 	for end := time.Now().Add(10 * time.Second); len(left) > 0 && time.Now().Before(end); left = processesOf(t, plugin) {
@@ -131,6 +141,7 @@ func processesOf(t *testing.T, binary string) (pids []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, link := range links {
 		if target, err := os.Readlink(link); err == nil && target == binary {
 			pids = append(pids, filepath.Base(filepath.Dir(link)))

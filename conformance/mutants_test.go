@@ -39,6 +39,7 @@ func runCheck(t *testing.T, seed uint64, c kit.Check, open func() kit.Subject) (
 		if _, err := suite.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
+
 		res = suite.Run(t.Context(), c)
 		if err := suite.Close(); err != nil {
 			t.Error(err)
@@ -85,6 +86,7 @@ func TestMutantsAreCaught(t *testing.T) {
 			if _, ok := promise.Get(m.Breaks); !ok {
 				t.Errorf("the mutant cites the unknown promise %q", m.Breaks)
 			}
+
 			for seed := range seedCount(3) {
 				res := runCheck(t, seed, c, func() kit.Subject { return m.Open(mutants.Setting{ClaimOnly: bounded}) })
 				if res.Outcome != kit.Fail {
@@ -113,11 +115,13 @@ func TestUncoveredFaults(t *testing.T) {
 				listed[m.Name] = true
 			}
 		}
+
 		for _, f := range model.Faults(kind) {
 			_, uncovered := mutants.Uncovered(kind)[f]
 			if uncovered == listed[f.String()] {
 				t.Errorf("%v store, fault %v: listed %v, uncovered %v; want exactly one to be true", kind, f, listed[f.String()], uncovered)
 			}
+
 			if !uncovered || testing.Short() {
 				continue
 			}
@@ -135,7 +139,8 @@ func TestUncoveredFaults(t *testing.T) {
 func TestEveryCheckHasAMutant(t *testing.T) {
 	kitTest(t)
 	for _, c := range checks.All() {
-		if !slices.ContainsFunc(mutants.List(), func(m mutants.Mutant) bool { return m.Check == c.ID }) {
+		isAssigned := func(m mutants.Mutant) bool { return m.Check == c.ID }
+		if !slices.ContainsFunc(mutants.List(), isAssigned) {
 			t.Errorf("%s: no mutant is assigned to this check", c.ID)
 		}
 	}
@@ -174,11 +179,13 @@ func TestCorrectStoresPass(t *testing.T) {
 	if testing.Short() {
 		correctStores = correctStores[:2]
 	}
+
 	for _, correctStore := range correctStores {
 		expected, err := verdict.For(correctStore.kind)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for i, lag := range slices.Sorted(maps.Keys(lags)) {
 			if testing.Short() && lag != "stalls" {
 				continue
@@ -195,6 +202,7 @@ func TestCorrectStoresPass(t *testing.T) {
 						res := runCheck(t, seed, c, func() kit.Subject {
 							return mutants.Model(correctStore.kind, model.NoFault, setting)
 						})
+
 						if res.Disturbed { // the random latency prevented the check from setting up its preconditions
 							inconclusive.Fatalf(t, "seed %d: %s", seed, res.Text())
 						}
@@ -203,6 +211,7 @@ func TestCorrectStoresPass(t *testing.T) {
 						}
 						results = append(results, res)
 					}
+
 					if v := verdict.Judge(expected, results); !v.OK || !v.Complete || v.Passed != v.Expected {
 						t.Errorf("seed %d: verdict %v", seed, v)
 					}
@@ -230,6 +239,7 @@ func TestWithoutNamespaces(t *testing.T) {
 		res := runCheck(t, 1, c, func() kit.Subject {
 			return oneNamespace{mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*subject.Memory)}
 		})
+
 		want := kit.Pass
 		switch {
 		case slices.Contains(c.Promises, "R-NAME-2"):
@@ -269,7 +279,9 @@ func TestWithoutHistory(t *testing.T) {
 			s.Front = func(behind store.Store) store.Store { return noHistory{behind} }
 			return s
 		})
-		if res.Outcome != kit.Pass && (res.Outcome != kit.Skip || c.Needs == 0) {
+
+		skippedForNeed := res.Outcome == kit.Skip && c.Needs != 0
+		if res.Outcome != kit.Pass && !skippedForNeed {
 			t.Error(res.Text())
 		}
 	}

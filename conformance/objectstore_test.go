@@ -40,10 +40,20 @@ func TestContractCheckDistinguishesThrottlingFromABug(t *testing.T) {
 				},
 			}
 		})
+
 		named := strings.Contains(res.Text(), "throttling")
 		blamed := strings.Contains(res.Text(), "breaks the contract")
-		if res.Outcome == kit.Pass || res.Inconclusive != throttled || named != throttled || blamed == throttled {
-			t.Errorf("%s: want throttling to be reported: %v\n%s", text, throttled, res.Text())
+		if res.Outcome == kit.Pass {
+			t.Errorf("%s: the check passed, want a failure or an error", text)
+		}
+		if res.Inconclusive != throttled {
+			t.Errorf("%s: Inconclusive = %t, want %t\n%s", text, res.Inconclusive, throttled, res.Text())
+		}
+		if named != throttled {
+			t.Errorf("%s: names throttling = %t, want %t\n%s", text, named, throttled, res.Text())
+		}
+		if blamed == throttled {
+			t.Errorf("%s: blames the backend = %t, want %t\n%s", text, blamed, !throttled, res.Text())
 		}
 	}
 }

@@ -15,27 +15,39 @@ func TestFailedRunIsShortAndEndsWithTheFirstFailure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, exit := execPlain(t, "-plugin", plugin, "-variant", "good", "-seed", "5", "-test.run", "TestConformance/^(claim|kill)$/^(running|one-winner|superseded|follows|holder)")
+
+	out, exit := execPlain(t, "-plugin", plugin, "-variant", "good", "-seed", "5",
+		"-test.run", "TestConformance/^(claim|kill)$/^(running|one-winner|superseded|follows|holder)")
 	var lines []string
 	for line := range strings.Lines(out) {
 		if !strings.HasSuffix(line, " s\n") { // the number of progress lines depends on the machine's speed
 			lines = append(lines, line)
 		}
 	}
+
 	if exit != 1 || len(lines) > 25 || len(lines) < 3 {
 		t.Fatalf("exit status %d and %d lines; want 1 and at most 25:\n%s", exit, len(lines), out)
 	}
-	for text, want := range map[string]int{"conformance: FAILED ": 1, "FAIL: plugin islands": 1, "also did not pass: ": 1, "--- FAIL: TestConformance/": maxFailedSubtests, "level=WARN": 0} {
+	for text, want := range map[string]int{
+		"conformance: FAILED ":       1,
+		"FAIL: plugin islands":       1,
+		"also did not pass: ":        1,
+		"--- FAIL: TestConformance/": maxFailedSubtests,
+		"level=WARN":                 0,
+	} {
 		if got := strings.Count(out, text); got != want {
 			t.Errorf("%q occurs %d times; want %d:\n%s", text, got, want, out)
 		}
 	}
+
 	_, first, _ := strings.Cut(out, "conformance: FAILED "+filepath.Base(plugin)+"/good: ")
 	first, _, _ = strings.Cut(first, ":")
 	end := lines[len(lines)-3:] // go test adds the line FAIL
-	if !strings.Contains(end[0], "likely cause: ") || !strings.Contains(end[1], "-run '^TestConformance$/^"+strings.Replace(first, "/", "$/^", 1)+"$'") {
+	runFlag := "-run '^TestConformance$/^" + strings.Replace(first, "/", "$/^", 1) + "$'"
+	if !strings.Contains(end[0], "likely cause: ") || !strings.Contains(end[1], runFlag) {
 		t.Errorf("the output does not end with the cause and the command for %s:\n%s", first, out)
 	}
+
 	dir := temporaryReport.FindStringSubmatch(out)
 	if dir == nil {
 		t.Fatalf("the output names no report:\n%s", out)

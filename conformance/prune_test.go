@@ -27,6 +27,7 @@ func TestPruneIsOptional(t *testing.T) {
 		store.Store
 		store.Pruner
 	}
+
 	for _, tc := range []struct {
 		name    string
 		front   func(store.Store) store.Store
@@ -50,11 +51,13 @@ func TestPruneIsOptional(t *testing.T) {
 			if c.Family() != "prune" {
 				continue
 			}
+
 			res := runCheck(t, 1, c, func() kit.Subject {
 				s := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*subject.Memory)
 				s.Front = tc.front
 				return s
 			})
+
 			v := verdict.Judge([]verdict.Expected{{ID: c.ID, Needs: c.Needs}}, []kit.Result{res})
 			if !v.OK || (res.Outcome == kit.Skip) != tc.skipped(c) {
 				t.Errorf("%s: want skipped=%v and no problem, got %v\n%s", tc.name, tc.skipped(c), v, res.Text())

@@ -29,11 +29,13 @@ func TestCorrectStoresPassRandomizedChecks(t *testing.T) {
 	t.Parallel()
 	claimOnly := []model.ClaimOnly{bounded, {NoClock: true}, {NoFence: true, NoClock: true}}
 	names := []string{"none", "network", "slow", "stalls"}
+
 	for _, id := range []string{"linear/shared", "linear/cut-off", "explore/rules", "explore/names"} {
 		c, ok := checks.Get(id)
 		if !ok {
 			t.Fatalf("no check %s", id)
 		}
+
 		for seed := range seedCount(*seriesSeeds) {
 			for _, kind := range []store.Kind{store.KindLease, store.KindClaimOnly} {
 				t.Run(fmt.Sprintf("%s/%v/seed %d", id, kind, seed), func(t *testing.T) {
@@ -75,6 +77,7 @@ func TestBackendWithoutClockMayRefuseLateClaims(t *testing.T) {
 			}
 			return s
 		})
+
 		if res.Outcome != kit.Pass || !refused.Load() {
 			t.Errorf("want a pass after a refusal; a claim was refused: %t\n%s", refused.Load(), res.Text())
 		}
@@ -99,6 +102,7 @@ func (f fieldValues) add(path string, v reflect.Value) {
 		}
 		value = fmt.Sprint(v.Len())
 	}
+
 	if f[path] == nil {
 		f[path] = map[string]bool{}
 	}
@@ -110,7 +114,9 @@ func (f fieldValues) add(path string, v reflect.Value) {
 func TestExplorerVariesEveryField(t *testing.T) {
 	kitTest(t)
 	t.Parallel()
-	sent, requests := fieldValues{}, map[string]bool{}
+
+	sent := fieldValues{}
+	requests := map[string]bool{}
 	c, _ := checks.Get("explore/rules")
 	res := runCheck(t, 1, c, func() kit.Subject {
 		s := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*subject.Memory)
@@ -128,6 +134,7 @@ func TestExplorerVariesEveryField(t *testing.T) {
 	if res.Outcome != kit.Pass {
 		t.Fatal(res.Text())
 	}
+
 	methods := reflect.TypeFor[*model.Store]()
 	for i := range methods.NumMethod() {
 		if method := methods.Method(i).Type; method.NumIn() == 3 { // the receiver, a context and a request
@@ -136,11 +143,13 @@ func TestExplorerVariesEveryField(t *testing.T) {
 			}
 		}
 	}
+
 	for path, values := range sent {
 		if len(values) < 2 {
 			t.Errorf("the explorer never varies %s; draw the field in package explorer, and verify its effect", path)
 		}
 	}
+
 	for path, value := range map[string]string{"ClaimRequest.After": "10", "PutControlRequest.Records[].Version": "100"} {
 		if !sent[path][value] {
 			t.Errorf("%s never reaches %s", path, value)

@@ -19,11 +19,13 @@ func execShell(t *testing.T, dir, line string) string {
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", `exec >"$0" 2>&1; `+line, file)
 	cmd.Dir = dir
 	_ = cmd.Run() // the callers check the output
+
 	b, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	out := string(b)
+
 	if m := temporaryReport.FindStringSubmatch(out); m != nil {
 		t.Cleanup(func() { os.RemoveAll(m[1]) })
 	}
@@ -41,6 +43,7 @@ func TestPrintedCommandRepeatsTheFailure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	out, _ := execSuite(t, "-plugin", plugin, "-variant", "good", "-config", "mood=panic", "-seed", "5", "-test.run", "TestConformance/claim/running$")
 	_, command, _ := strings.Cut(out, "again:  ")
 	command, _, _ = strings.Cut(command, "\n")
@@ -55,6 +58,7 @@ func TestReadmeCommandShowsTheVerdict(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	readme, err := os.ReadFile("../README.md")
 	if err != nil {
 		t.Fatal(err)
@@ -63,6 +67,7 @@ func TestReadmeCommandShowsTheVerdict(t *testing.T) {
 	if command == nil {
 		t.Fatal("the README has no command that tests ./mybackend")
 	}
+
 	out := execShell(t, "..", string(command[1])+plugin+string(command[2])+" -variant good -run 'TestConformance/^(describe|format)$/^(complete|newer)'")
 	wantOutput(t, out, "PARTIAL: plugin islands", "NOT COVERED: format/newer", "not covered: format/newer")
 }

@@ -22,12 +22,14 @@ func slowSubject(perCall time.Duration) kit.Subject {
 	slow := &wrap.Store{To: model.New(model.Options{}), By: func(ctx context.Context, _ any, do func(context.Context) (any, error)) (any, error) {
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
+
 		select {
 		case turn <- struct{}{}:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
 		defer func() { <-turn }()
+
 		time.Sleep(perCall)
 		return do(ctx)
 	}}

@@ -12,8 +12,10 @@ func TestFailFastStopsParallelChecks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// Both checks are parallel subtests, and both fail because the processes share no store.
-	out, exit := execPlain(t, "-plugin", plugin, "-variant", "good", "-test.run", "TestConformance/^memory$/^(newest|unfinished)$", "-test.failfast", "-test.parallel", "1", "-test.v")
+	out, exit := execPlain(t, "-plugin", plugin, "-variant", "good",
+		"-test.run", "TestConformance/^memory$/^(newest|unfinished)$", "-test.failfast", "-test.parallel", "1", "-test.v")
 	if exit != 1 || strings.Count(out, "--- FAIL: TestConformance/") != 1 {
 		t.Errorf("exit status %d; want 1, and exactly one failed check:\n%s", exit, out)
 	}
@@ -27,6 +29,7 @@ func TestTimeoutOfGoTestIsNamed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	out, exit := execPlain(t, "-plugin", plugin, "-variant", "hang", "-test.run", "TestConformance/^claim$", "-test.timeout", "12s")
 	if exit == 0 || strings.Contains(out, "likely cause") {
 		t.Errorf("exit status %d; want a failure that blames no check:\n%s", exit, out)

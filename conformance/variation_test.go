@@ -49,7 +49,8 @@ type staleFingerprint struct {
 
 func (s staleFingerprint) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	answer, err := s.Store.Claim(ctx, req)
-	if first, loaded := s.first.LoadOrStore([2]string{s.namespace, req.Job}, req.Fingerprint); loaded && err == nil {
+	first, loaded := s.first.LoadOrStore([2]string{s.namespace, req.Job}, req.Fingerprint)
+	if loaded && err == nil {
 		answer.Fingerprint = first.(string)
 	}
 	return answer, err
@@ -73,7 +74,9 @@ func TestOnlyClaimOnlyMayReturnEarlierFingerprint(t *testing.T) {
 				}
 				return m
 			})
-			if res.Outcome != want || (want == kit.Fail && !strings.Contains(res.Reason, "fingerprint")) {
+
+			wrongReason := want == kit.Fail && !strings.Contains(res.Reason, "fingerprint")
+			if res.Outcome != want || wrongReason {
 				t.Errorf("%v store: want %v, got: %s", kind, want, res.Text())
 			}
 		}
@@ -107,15 +110,18 @@ func TestPauseMayEndDuringPrune(t *testing.T) {
 			if _, ok := request.(store.PruneRequest); !ok {
 				return do(ctx)
 			}
+
 			time.Sleep(max(0, -shift))
 			response, err := do(ctx)
 			time.Sleep(max(0, shift))
+
 			answer := response.(store.PruneAnswer)
 			if err == nil {
 				answer.Now += shift.Milliseconds()
 			}
 			return answer, err
 		}
+
 		for seed := range uint64(4) {
 			res := runCheck(t, seed, c, func() kit.Subject {
 				m := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*subject.Memory)
