@@ -20,9 +20,17 @@ func TestChecksAreWellFormed(t *testing.T) {
 			t.Errorf("%s: the id must be unique and have the form family/name in lower case", c.ID)
 		}
 		seen[c.ID] = true
-		if c.Says == "" || c.Causes == "" || c.Do == nil || len(c.Promises) == 0 {
-			t.Errorf("%s: a check must set Says, Causes, Promises and Do", c.ID)
+
+		if c.Says == "" || c.Causes == "" {
+			t.Errorf("%s: Says = %q, Causes = %q; want both set", c.ID, c.Says, c.Causes)
 		}
+		if c.Do == nil {
+			t.Errorf("%s: Do is nil, want a function", c.ID)
+		}
+		if len(c.Promises) == 0 {
+			t.Errorf("%s: Promises is empty, want at least one", c.ID)
+		}
+
 		binds := false
 		for _, id := range c.Promises {
 			p, ok := promise.Get(id)
@@ -36,10 +44,12 @@ func TestChecksAreWellFormed(t *testing.T) {
 		if !binds {
 			t.Errorf("%s: none of its promises %q applies to all backends that it tests", c.ID, c.Promises)
 		}
+
 		if got, ok := Get(c.ID); !ok || got.Says != c.Says {
 			t.Errorf("Get(%q) did not return that check", c.ID)
 		}
 	}
+
 	if _, ok := Get("no/such-check"); ok {
 		t.Error("Get found a check for an unknown id")
 	}
@@ -64,6 +74,7 @@ func TestEveryPromiseIsCited(t *testing.T) {
 			cited[id] = true
 		}
 	}
+
 	for _, p := range promise.List() {
 		if !cited[p.ID] {
 			t.Errorf("%s: no check cites this promise", p.ID)

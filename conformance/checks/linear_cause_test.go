@@ -17,6 +17,7 @@ func TestSecondGrantIsBlamedOnExpiryOnlyAfterTheLease(t *testing.T) {
 			Claimed: store.ClaimAnswer{Verdict: store.VerdictWon},
 		}
 	}
+
 	for second, want := range map[time.Duration]bool{latency / 2: false, lease / 2: false, lease: true} {
 		h := &history.History{Ops: []*history.Op{grant(second), grant(0)}}
 		if got := regrantedAfterLease(h, "j"); got != want {
