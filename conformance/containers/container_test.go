@@ -28,6 +28,7 @@ func startIn(t *testing.T, n *Network) *Container {
 		t.Skip("-short: the test needs a server in a container")
 	}
 	NeedImage(t, "redis-8.6")
+
 	c, err := Start(t.Context(), Spec{
 		Network: n,
 		Image:   "redis-8.6",
@@ -53,12 +54,14 @@ func sendCommand(c *Container, command string, timeout time.Duration) (string, e
 		return "", err
 	}
 	defer conn.Close()
+
 	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return "", err
 	}
 	if _, err := fmt.Fprintf(conn, "%s\r\n", command); err != nil {
 		return "", err
 	}
+
 	line, err := bufio.NewReader(conn).ReadString('\n')
 	return strings.TrimSpace(line), err
 }
@@ -68,6 +71,7 @@ func TestServerKeepsItsAddressAndData(t *testing.T) {
 	if got, err := sendCommand(c, "SET k v", 5*time.Second); err != nil || got != "+OK" {
 		t.Fatalf("SET returned %q, %v; want +OK", got, err)
 	}
+
 	addr := c.Addr()
 	if err := c.Kill(t.Context()); err != nil {
 		testerr.Fatal(t, err)
@@ -75,6 +79,7 @@ func TestServerKeepsItsAddressAndData(t *testing.T) {
 	if got, err := sendCommand(c, "PING", time.Second); err == nil {
 		t.Errorf("a killed server responded with %q", got)
 	}
+
 	if err := c.Again(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -99,11 +104,13 @@ func TestOwnNetwork(t *testing.T) {
 			testerr.Error(t, err)
 		}
 	})
+
 	c := startIn(t, n)
 	before, err := c.IP(t.Context())
 	if err != nil || before == "" {
 		t.Fatalf("IP() = %q, %v", before, err)
 	}
+
 	if err := c.Kill(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -111,6 +118,7 @@ func TestOwnNetwork(t *testing.T) {
 	if err := c.Again(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
+
 	if after, err := c.IP(t.Context()); err != nil || after != before {
 		t.Errorf("IP address before the restart %s, after it %s, error %v; want no change", before, after, err)
 	}
@@ -121,7 +129,9 @@ func TestExec(t *testing.T) {
 	if got, err := c.Exec(t.Context(), "echo", "as it is"); err != nil || got != "as it is\n" {
 		t.Errorf("Exec(echo) = %q, %v; want the echoed text", got, err)
 	}
-	if got, err := c.Exec(t.Context(), "sh", "-c", "echo out; echo err >&2; exit 3"); err == nil || !strings.Contains(err.Error(), "exit code 3: out\nerr") {
+
+	got, err := c.Exec(t.Context(), "sh", "-c", "echo out; echo err >&2; exit 3")
+	if err == nil || !strings.Contains(err.Error(), "exit code 3: out\nerr") {
 		t.Errorf("Exec = %q, %v; want an error with the exit code and the output", got, err)
 	}
 }
@@ -134,6 +144,7 @@ func TestPausedServerDoesNotAnswer(t *testing.T) {
 	if got, err := sendCommand(c, "PING", 300*time.Millisecond); err == nil {
 		t.Errorf("a paused server responded with %q", got)
 	}
+
 	if err := c.Resume(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -146,12 +157,14 @@ func TestPausedServerDoesNotAnswer(t *testing.T) {
 // process and keep those of live processes.
 func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 	c := start(t)
+
 	// Keep the owner alive until its container exists, or a concurrent test run could sweep the
 	// container during its creation.
 	owner := exec.CommandContext(t.Context(), "sleep", "600")
 	if err := owner.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	e, err := testcontainers.NewDockerClientWithOpts(t.Context())
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -161,6 +174,7 @@ func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	labels := ownLabels()
 	labels[ownerLabel] = strconv.Itoa(owner.Process.Pid)
 	orphan, err := testcontainers.GenericContainer(t.Context(), testcontainers.GenericContainerRequest{
@@ -171,6 +185,7 @@ func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 	}
 	_ = owner.Process.Kill()
 	_ = owner.Wait()
+
 	var runs sync.WaitGroup
 	for range 4 {
 		runs.Go(func() {
@@ -180,6 +195,7 @@ func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 		})
 	}
 	runs.Wait()
+
 	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) { // a concurrent test run may still be removing it
 		_, err := e.ContainerInspect(t.Context(), orphan.GetContainerID(), client.ContainerInspectOptions{})
 		if errdefs.IsNotFound(err) {
@@ -189,6 +205,7 @@ func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 			t.Fatalf("Sweep did not remove the container of an exited process: %v", err)
 		}
 	}
+
 	if got, err := sendCommand(c, "PING", 5*time.Second); err != nil || got != "+PONG" {
 		t.Errorf("PING to the container of a live process returned %q, %v; want +PONG", got, err)
 	}
@@ -202,6 +219,7 @@ func TestIsAbandoned(t *testing.T) {
 		t.Fatal(err)
 	}
 	deadPID := strconv.Itoa(dead.Process.Pid)
+
 	for _, tt := range []struct {
 		what         string
 		owner, scope string
@@ -226,7 +244,8 @@ func TestNoEngine(t *testing.T) {
 		for ci, want := range map[string]string{"": "--- SKIP: TestNoEngine", "true": "--- FAIL: TestNoEngine"} {
 			again := exec.Command(os.Args[0], "-test.run=^TestNoEngine$", "-test.v")
 			again.Env = append(os.Environ(), "NO_ENGINE=1", "CI="+ci, "DOCKER_HOST=unix:///nowhere.sock")
-			if out, _ := again.CombinedOutput(); !strings.Contains(string(out), want) || !strings.Contains(string(out), "start Docker") {
+			out, _ := again.CombinedOutput()
+			if !strings.Contains(string(out), want) || !strings.Contains(string(out), "start Docker") {
 				t.Errorf("CI=%s: %s\nwant %s and a remedy", ci, out, want)
 			}
 		}
@@ -239,6 +258,7 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 	if _, err := Start(t.Context(), Spec{}); err == nil {
 		t.Error("a container without an image was started")
 	}
+
 	Need(t)
 	_, err := Start(t.Context(), Spec{Image: "no-such-server-1.0", Port: 1})
 	// The exact text shows that the name was not pulled, which would add the registry's error.

@@ -17,6 +17,7 @@ func TestStalledDiskLosesWrites(t *testing.T) {
 	}
 	NeedImage(t, "redis-8.6")
 	NeedImage(t, "disk-stall")
+
 	c, err := Start(t.Context(), Spec{
 		Image:   "redis-8.6",
 		Command: []string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no", "--appendonly", "yes", "--appendfsync", "always"},
@@ -32,6 +33,7 @@ func TestStalledDiskLosesWrites(t *testing.T) {
 			testerr.Error(t, err)
 		}
 	})
+
 	wantResponse := func(command, want string) {
 		t.Helper()
 		got, err := sendCommand(c, command, time.Minute)
@@ -50,6 +52,7 @@ func TestStalledDiskLosesWrites(t *testing.T) {
 	if got, err := sendCommand(c, "INCR n", 500*time.Millisecond); err == nil {
 		t.Fatalf("INCR on a stalled disk returned %q; want no response", got)
 	}
+
 	if err := c.Kill(t.Context()); err != nil {
 		inconclusive.Fatalf(t, "killing the server: %v", err)
 	}
