@@ -35,12 +35,16 @@ func sampleHistory() *history.History {
 	beat := func(token store.Token) *store.HeartbeatRequest {
 		return &store.HeartbeatRequest{Job: "reports/nightly", Slot: begin, Token: token, Lease: 20 * time.Millisecond}
 	}
+
 	return &history.History{About: "a store whose leases are half as long as asked for <&>", Kind: store.KindLease, Ops: []*history.Op{
 		{Process: "p1", Call: at(62), Return: at(64.25), Claim: claim(0, "host-1", 1), Class: history.Answered, Claimed: won(1, begin+63, begin+63)},
 		{Process: "p10", Call: at(65), Return: at(66), Claim: claim(0, "host-3", 2), Class: history.Answered,
-			Claimed: store.ClaimAnswer{Verdict: store.VerdictRunning, Attempt: 1, Holder: "host-1", Left: 18 * time.Millisecond, Now: begin + 65}, Unheard: true},
-		{Process: "p1", Call: at(71), Return: at(72.5), Heartbeat: beat(begin + 63), Class: history.Answered, Beaten: store.HeartbeatAnswer{Renewed: true, Now: begin + 71}},
-		{Process: "p10", Call: at(73), Return: at(90), Heartbeat: beat(begin + 63), Class: history.Lost, Error: "the connection was cut", Maybe: []history.Effect{}},
+			Claimed: store.ClaimAnswer{Verdict: store.VerdictRunning, Attempt: 1, Holder: "host-1", Left: 18 * time.Millisecond, Now: begin + 65},
+			Unheard: true},
+		{Process: "p1", Call: at(71), Return: at(72.5), Heartbeat: beat(begin + 63), Class: history.Answered,
+			Beaten: store.HeartbeatAnswer{Renewed: true, Now: begin + 71}},
+		{Process: "p10", Call: at(73), Return: at(90), Heartbeat: beat(begin + 63), Class: history.Lost,
+			Error: "the connection was cut", Maybe: []history.Effect{}},
 		{Process: "p2", Call: at(83), Return: at(84.5), Claim: claim(1, "host-2", 3), Class: history.Answered, Claimed: won(2, begin+83, begin+83)},
 		{Process: "p1", Call: at(84), Return: at(86), InFlight: true, Class: history.Answered, Finished: store.FinishAnswer{Now: begin + 85},
 			Finish: &store.FinishRequest{Job: "reports/nightly", Slot: begin, Token: begin + 63, Outcome: store.OutcomeSuccess, ID: store.ClaimID{1}}},
@@ -55,6 +59,7 @@ func golden(t *testing.T, name string, got []byte) {
 			t.Fatal(err)
 		}
 	}
+
 	want, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -72,6 +77,7 @@ func TestHTML(t *testing.T) {
 		t.Fatal(err)
 	}
 	golden(t, "page.html", page.Bytes())
+
 	// The page has no external resources and no scripts.
 	if found := regexp.MustCompile(`(?i)https?:|<script|<link|<img|url\(|@import`).FindString(page.String()); found != "" {
 		t.Errorf("the page contains %q; want no scripts or external resources", found)
@@ -90,9 +96,12 @@ func TestLegend(t *testing.T) {
 // Turn names the first answer that makes the history illegal.
 func TestTurn(t *testing.T) {
 	h := sampleHistory()
-	if got, want := history.Turn(h), "Up to the answer that p2 got at 22.50 ms (C+, called at 21.00 ms) there is an order that follows the rules; with it there is none."; got != want {
+	const want = "Up to the answer that p2 got at 22.50 ms (C+, called at 21.00 ms) " +
+		"there is an order that follows the rules; with it there is none."
+	if got := history.Turn(h); got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
+
 	// With a further call appended, the last answer is no longer the one that reveals the bug.
 	c := *h.Ops[1]
 	c.Call = h.Ops[4].Return + time.Millisecond
@@ -101,6 +110,7 @@ func TestTurn(t *testing.T) {
 	if got := history.Turn(h); got != "" {
 		t.Errorf("Turn = %q; want an empty string", got)
 	}
+
 	if got := history.Turn(&history.History{Kind: store.KindLease}); got != "" {
 		t.Errorf("Turn of an empty history = %q; want an empty string", got)
 	}
@@ -123,6 +133,7 @@ func TestFileFormat(t *testing.T) {
 		t.Fatal(err)
 	}
 	golden(t, "story.jsonl", file.Bytes())
+
 	_, j, err := history.JudgeFile(&file)
 	if err != nil || j.Verdict != history.Illegal || len(j.Stuck) == 0 {
 		t.Errorf("verdict %v, error %v, stuck %v; want illegal", j.Verdict, err, j.Stuck)
@@ -136,17 +147,23 @@ func TestUnknown(t *testing.T) {
 		h.Ops[3].Maybe = nil
 		return h
 	}
+
 	noNow := sampleHistory()
 	noNow.Ops[0].Claimed.Now = 0
+
 	tooMany := &history.History{Kind: store.KindLease}
 	for i := range 60 {
 		o := *sampleHistory().Ops[0]
 		c := *o.Claim
-		c.ID, c.Instance, c.Overlap, c.Slot = store.ClaimID{byte(i), 1}, fmt.Sprint("i", i), store.OverlapAllow, c.Slot+int64(i)
+		c.ID = store.ClaimID{byte(i), 1}
+		c.Instance = fmt.Sprint("i", i)
+		c.Overlap = store.OverlapAllow
+		c.Slot += int64(i)
 		o.Claim = &c
 		o.Claimed.Token = o.Claimed.Token + store.Token((i*37)%60)
 		tooMany.Ops = append(tooMany.Ops, &o)
 	}
+
 	for name, tc := range map[string]struct {
 		h     *history.History
 		steps int

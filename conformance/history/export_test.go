@@ -13,6 +13,7 @@ func Reductions(h *History, cuts int) map[string][]*History {
 		if err != nil {
 			continue
 		}
+
 		end := ops[len(ops)-1].Return
 		for n := 1; n <= cuts; n++ {
 			m := minimiser{h: h, ops: cutAt(ops, end*time.Duration(n)/time.Duration(cuts)), illegal: func([]*Op) bool { return true }}

@@ -17,12 +17,15 @@ import (
 func TestWriteReadRoundTrip(t *testing.T) {
 	all := model.New(model.Options{})
 	h := record(t, 5, store.KindLease, 2*time.Second, func() store.Store { return newFlaky(all, 5, false) })
-	one := *h.Ops[slices.IndexFunc(h.Ops, func(o *history.Op) bool { return o.Class == history.Lost })]
+
+	firstLost := slices.IndexFunc(h.Ops, func(o *history.Op) bool { return o.Class == history.Lost })
+	one := *h.Ops[firstLost]
 	one.InFlight = true
 	one.Maybe = []history.Effect{{At: 0}, {At: 1_893_456_000_123, Token: 7}}
 	other := one
 	other.Maybe = []history.Effect{} // empty must stay distinct from nil
 	h.Ops = append(h.Ops, &one, &other)
+
 	var file bytes.Buffer
 	if err := h.Write(&file); err != nil {
 		t.Fatal(err)
@@ -31,9 +34,11 @@ func TestWriteReadRoundTrip(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if got.Kind != h.Kind || got.About != h.About || len(got.Ops) != len(h.Ops) {
 		t.Fatalf("read kind %v, about %q, %d calls; want %v, %q, %d", got.Kind, got.About, len(got.Ops), h.Kind, h.About, len(h.Ops))
 	}
+
 	seen := map[history.Class]bool{}
 	for i, o := range h.Ops {
 		seen[o.Class] = true
@@ -44,6 +49,7 @@ func TestWriteReadRoundTrip(t *testing.T) {
 	if len(seen) < 3 {
 		t.Errorf("the history covers only the classes %v", seen)
 	}
+
 	var again bytes.Buffer
 	if err := got.Write(&again); err != nil || !bytes.Equal(again.Bytes(), file.Bytes()) {
 		t.Errorf("the output differs after a round trip, error %v", err)
@@ -100,12 +106,18 @@ func FuzzRead(f *testing.F) {
 	h := &history.History{Kind: store.KindLease}
 	rec := history.NewRecorder("", store.KindLease)
 	s := rec.Store("p1", all)
-	req := store.ClaimRequest{Job: "j", Slot: time.Now().UnixMilli(), ID: store.ClaimID{1}, Instance: "a", Reason: store.ReasonScheduled, Lease: time.Second, MaxEarly: time.Minute, MaxLate: time.Minute, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 10}
+
+	req := store.ClaimRequest{
+		Job: "j", Slot: time.Now().UnixMilli(), ID: store.ClaimID{1}, Instance: "a", Reason: store.ReasonScheduled,
+		Lease: time.Second, MaxEarly: time.Minute, MaxLate: time.Minute,
+		Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 10,
+	}
 	a, _ := s.Claim(f.Context(), req)
 	s.Heartbeat(f.Context(), store.HeartbeatRequest{Job: "j", Slot: req.Slot, Token: a.Token, Lease: time.Second})
 	s.Unfinished(f.Context(), store.UnfinishedRequest{Jobs: []string{"j", "k"}})
 	s.Finish(f.Context(), store.FinishRequest{Job: "j", Slot: req.Slot, Token: a.Token, Outcome: store.OutcomeReleased, ID: req.ID})
 	s.History(f.Context(), store.HistoryRequest{Job: "j", Limit: 5})
+
 	h = rec.History()
 	if err := h.Write(&file); err != nil {
 		f.Fatal(err)
@@ -113,12 +125,15 @@ func FuzzRead(f *testing.F) {
 	f.Add(file.Bytes())
 	f.Add([]byte(strings.Replace(file.String(), `"lease","about"`, `"claim-only","about"`, 1)))
 	f.Add([]byte(line(claim + `,"class":"lost","maybe":[{"at":0},{"at":1893456000000,"token":3}]`)))
-	f.Add([]byte(line(claim + `,"class":"answered","inFlight":true,"claimed":{"verdict":"won","attempt":1,"token":1893456000000,"left":"1s","now":1893456000000}`)))
+	f.Add([]byte(line(claim +
+		`,"class":"answered","inFlight":true,"claimed":{"verdict":"won","attempt":1,"token":1893456000000,"left":"1s","now":1893456000000}`)))
+
 	f.Fuzz(func(t *testing.T, data []byte) {
 		h, err := history.Read(bytes.NewReader(data))
 		if err != nil {
 			return
 		}
+
 		var first, second, page bytes.Buffer
 		if err := h.Write(&first); err != nil {
 			t.Fatalf("Write failed on a history that Read accepted: %v", err)
@@ -130,6 +145,7 @@ func FuzzRead(f *testing.F) {
 		if err := again.Write(&second); err != nil || first.String() != second.String() {
 			t.Errorf("the output differs after a round trip, error %v", err)
 		}
+
 		if j := history.Judge(h, 2000); j.Verdict == history.Illegal {
 			minimal, _ := history.Minimise(j.Culprit, 2000, time.Now().Add(time.Second))
 			h = minimal

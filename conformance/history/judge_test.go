@@ -34,6 +34,7 @@ func record(t *testing.T, seed uint64, kind store.Kind, length time.Duration, op
 		for range 4 {
 			tr.Stores = append(tr.Stores, open())
 		}
+
 		work, cancel := context.WithTimeout(t.Context(), length)
 		defer cancel()
 		var wg sync.WaitGroup
@@ -45,6 +46,7 @@ func record(t *testing.T, seed uint64, kind store.Kind, length time.Duration, op
 			})
 		}
 		wg.Wait()
+
 		if err := tr.Settle(t.Context()); err != nil {
 			t.Error(err)
 		}
@@ -99,6 +101,7 @@ func callUnreliably[R, A any](ctx context.Context, f *flaky, req R, call func(co
 		}()
 		return none, errLost
 	}
+
 	a, err := call(ctx, req)
 	f.lag()
 	switch roll := f.draw(40); {
@@ -160,6 +163,7 @@ func requireLegal(t *testing.T, seed uint64, kind store.Kind, o model.Options) {
 			}
 			return
 		}
+
 		lacks := h.Stats().Lacks(kind)
 		switch {
 		case len(lacks) == 0 || seed%5 == 4: // calls that take as long as leases get little done
@@ -196,6 +200,7 @@ func TestFaultsAreIllegal(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				o := model.Options{Fault: f}
 				if kind == store.KindClaimOnly {
 					o.ClaimOnly = &model.ClaimOnly{}
@@ -204,6 +209,7 @@ func TestFaultsAreIllegal(t *testing.T) {
 			})
 		}
 	}
+
 	t.Run("applied requests reported as not applied", func(t *testing.T) {
 		t.Parallel()
 		requireIllegal(t, store.KindLease, func(seed uint64) store.Store { return newFlaky(model.New(model.Options{}), seed, true) })
@@ -238,14 +244,21 @@ func checkMinimises(t *testing.T, h *history.History, j history.Judgement) bool 
 	t.Helper()
 	minimal, steps := history.Minimise(j.Culprit, 50_000, time.Now().Add(20*time.Second))
 	t.Logf("%s; %d of %d calls are left: %q\n%s", j.Reason, len(minimal.Ops), len(h.Ops), steps, history.Ladder(minimal))
+
 	var file bytes.Buffer
 	if err := minimal.Write(&file); err != nil {
 		t.Fatal(err)
 	}
 	read, again, err := history.JudgeFile(&file)
-	if err != nil || again.Verdict != history.Illegal || len(read.Ops) != len(minimal.Ops) {
-		t.Errorf("the minimised history is %v, error %v", again.Verdict, err)
+	switch {
+	case err != nil:
+		t.Errorf("reading the minimised history: %v", err)
+	case again.Verdict != history.Illegal:
+		t.Errorf("the minimised history is %v, want illegal", again.Verdict)
+	case len(read.Ops) != len(minimal.Ops):
+		t.Errorf("read %d calls of the minimised history, want %d", len(read.Ops), len(minimal.Ops))
 	}
+
 	return len(minimal.Ops) <= len(j.Culprit.Ops)/2
 }
 
@@ -254,9 +267,11 @@ func TestReductionsAreSound(t *testing.T) {
 	t.Parallel()
 	for seed := range seedCount(6) {
 		all := model.New(model.Options{})
-		h := record(t, seed, store.KindLease, 2*time.Second, func() store.Store { return newFlaky(all, seed, false) })
+		ofLease := record(t, seed, store.KindLease, 2*time.Second, func() store.Store { return newFlaky(all, seed, false) })
 		taken := model.New(model.Options{ClaimOnly: &model.ClaimOnly{}})
-		for _, h := range []*history.History{h, record(t, seed, store.KindClaimOnly, 2*time.Second, func() store.Store { return newFlaky(taken, seed, false) })} {
+		ofClaimOnly := record(t, seed, store.KindClaimOnly, 2*time.Second, func() store.Store { return newFlaky(taken, seed, false) })
+
+		for _, h := range []*history.History{ofLease, ofClaimOnly} {
 			for step, list := range history.Reductions(h, 12) {
 				smaller := 0
 				for _, reduced := range list {
