@@ -28,6 +28,7 @@ func TestReadResolvesAliases(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := []core.Timing{
 		{MaxAttempts: 1, Lease: 20 * time.Second, Jitter: 3 * time.Second},
 		{MaxAttempts: 1, Lease: 10 * time.Second, Heartbeat: 3 * time.Second},
@@ -37,9 +38,17 @@ func TestReadResolvesAliases(t *testing.T) {
 	if len(jobs) != len(want) {
 		t.Fatalf("got %d jobs, want %d", len(jobs), len(want))
 	}
+
+	wantNames := []string{"a", "b", "c", "d"}
 	for i, j := range jobs {
-		if j.Name != "abcd"[i:i+1] || j.Schedule.String() != "30 2 * * * America/New_York" || j.Timing != want[i] {
-			t.Errorf("job %d is %+v; want 02:30 in New York with %+v", i, j, want[i])
+		if j.Name != wantNames[i] {
+			t.Errorf("job %d: Name = %q, want %q", i, j.Name, wantNames[i])
+		}
+		if j.Schedule.String() != "30 2 * * * America/New_York" {
+			t.Errorf("job %d: Schedule = %v, want 02:30 in New York", i, j.Schedule)
+		}
+		if j.Timing != want[i] {
+			t.Errorf("job %d: Timing = %+v, want %+v", i, j.Timing, want[i])
 		}
 	}
 }
@@ -49,6 +58,7 @@ func TestReadRejectsInvalidAliases(t *testing.T) {
 	for i := range 70 {
 		nested += fmt.Sprintf("a%d: &a%[1]d [*a%d, *a%[2]d]\n", i+1, i)
 	}
+
 	for _, c := range []struct{ text, want string }{
 		{"jobs: &a [*a]", "inside its own anchor"},
 		{"jobs:\n- &a {<<: *a}", "line 2: the alias \"*a\" is inside"},
@@ -75,6 +85,7 @@ func TestErrorsTruncateLongValues(t *testing.T) {
 			entries = append(entries, "name: a, schedule: 0 0 * * *, "+key+": "+long)
 		}
 	}
+
 	for _, entry := range entries {
 		if _, err := Read(strings.NewReader("jobs: [{" + entry + "}]")); err == nil || len(err.Error()) > 600 {
 			t.Errorf("%.60s: got %.700v; want a short error", entry, err)
@@ -89,6 +100,7 @@ func TestReadAccepts100000Jobs(t *testing.T) {
 	for i := range count {
 		fmt.Fprintf(&file, "  - name: tenant/%06d\n    schedule: every 5m\n", i)
 	}
+
 	if jobs, err := Read(strings.NewReader(file.String())); err != nil || len(jobs) != count {
 		t.Errorf("a file of %d bytes: got %d jobs, %v", file.Len(), len(jobs), err)
 	}

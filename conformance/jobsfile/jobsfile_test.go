@@ -41,16 +41,30 @@ func TestRead(t *testing.T) {
 	if len(jobs) != 2 {
 		t.Fatalf("Read returned an unexpected number of jobs: %d", len(jobs))
 	}
+
 	night, tick := jobs[0], jobs[1]
-	if night.Name != "invoices/nightly" || night.Line != 3 || night.Schedule.MinGap() != 24*time.Hour ||
-		night.Timing != (core.Timing{Jitter: core.Disabled, CatchUp: time.Hour, Lease: 12 * time.Second, Heartbeat: 3 * time.Second, RetryFor: 6 * time.Hour}) {
-		t.Errorf("first job parsed incorrectly: %+v", night)
+	if night.Name != "invoices/nightly" || night.Line != 3 {
+		t.Errorf("the first job is %q on line %d, want invoices/nightly on line 3", night.Name, night.Line)
 	}
-	if tick.Schedule != core.Every(10*time.Second) || tick.Timing != (core.Timing{
+	if gap := night.Schedule.MinGap(); gap != 24*time.Hour {
+		t.Errorf("first job: MinGap = %v, want 24h", gap)
+	}
+	want := core.Timing{
+		Jitter: core.Disabled, CatchUp: time.Hour, Lease: 12 * time.Second, Heartbeat: 3 * time.Second, RetryFor: 6 * time.Hour,
+	}
+	if night.Timing != want {
+		t.Errorf("first job: Timing = %+v, want %+v", night.Timing, want)
+	}
+
+	if tick.Schedule != core.Every(10*time.Second) {
+		t.Errorf("second job: Schedule = %v, want every 10s", tick.Schedule)
+	}
+	want = core.Timing{
 		MaxLate: 20 * time.Second, Lease: 12 * time.Second, Heartbeat: 2 * time.Second,
 		Overlap: core.OverlapAllow, MaxAttempts: 1, HistorySize: 7, StopTimeout: 3 * time.Second, NoCatchUpWhenNew: true, RetryFor: core.Disabled,
-	}) {
-		t.Errorf("second job parsed incorrectly: %+v", tick)
+	}
+	if tick.Timing != want {
+		t.Errorf("second job: Timing = %+v, want %+v", tick.Timing, want)
 	}
 }
 
@@ -65,13 +79,19 @@ jobs:
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	judged := Judge(jobs, store.Description{Kind: store.KindLease, Memory: store.Memory{Forever: true}})
 	for i, want := range []string{"0 9 * * 2 Asia/Tokyo", "every 1h30m", "at 2027-03-27T09:00:00Z", "manual"} {
 		j := judged[i]
-		if warned := strings.Contains(strings.Join(j.Warnings, ""), "Quartz"); j.Job.Schedule.String() != want || !j.OK() || warned != (i == 0) {
+		warned := strings.Contains(strings.Join(j.Warnings, ""), "Quartz")
+		if wantWarning := i == 0; warned != wantWarning {
+			t.Errorf("job %d: Warnings = %q, want one about Quartz: %t", i, j.Warnings, wantWarning)
+		}
+		if j.Job.Schedule.String() != want || !j.OK() {
 			t.Errorf("got %+v; want a valid job with the schedule %s", j, want)
 		}
 	}
+
 	if start := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC); !jobs[1].Start.Equal(start) || !jobs[1].End.Equal(start.AddDate(0, 1, 0)) {
 		t.Errorf("got start %s and end %s; want January 2027", jobs[1].Start, jobs[1].End)
 	}
@@ -121,6 +141,7 @@ func TestReadRejectsInvalidFiles(t *testing.T) {
 			t.Errorf("%.80q: got %v; want %q", c.text, err, c.want)
 		}
 	}
+
 	// The error reports every invalid job, not only the first.
 	_, err := Read(strings.NewReader("jobs:\n- name: a\n- name: b\n"))
 	if err == nil || !strings.Contains(err.Error(), `job "a"`) || !strings.Contains(err.Error(), `job "b"`) {
@@ -131,12 +152,15 @@ func TestReadRejectsInvalidFiles(t *testing.T) {
 // TestReadToleratesInputVariants checks that variations introduced by keyboards and editors do not
 // change a file's meaning.
 func TestReadToleratesInputVariants(t *testing.T) {
-	jobs, err := Read(strings.NewReader("\ufeffdefaults:\r\n  lease:\r\n  overlap: ALLOW\r\njobs:\r\n- name: a\r\n  schedule: Every\u00a05m\r\n  zone:\r\n  overlap:\r\n" +
+	jobs, err := Read(strings.NewReader("\ufeffdefaults:\r\n  lease:\r\n  overlap: ALLOW\r\n" +
+		"jobs:\r\n- name: a\r\n  schedule: Every\u00a05m\r\n  zone:\r\n  overlap:\r\n" +
 		"  jitter: Disabled\r\n  heartbeat: ３s\r\n- name: b\r\n  schedule: every 1h 30m\r\n  overlap: ｓｋｉｐ\r\n"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a := jobs[0]; a.Schedule != core.Every(5*time.Minute) || a.Timing != (core.Timing{Overlap: core.OverlapAllow, Jitter: core.Disabled, Heartbeat: 3 * time.Second}) {
+
+	wantTiming := core.Timing{Overlap: core.OverlapAllow, Jitter: core.Disabled, Heartbeat: 3 * time.Second}
+	if a := jobs[0]; a.Schedule != core.Every(5*time.Minute) || a.Timing != wantTiming {
 		t.Errorf("job a parsed incorrectly: %+v", a)
 	}
 	if b := jobs[1]; b.Schedule != core.Every(90*time.Minute) || b.Timing.Overlap != core.OverlapSkip {
@@ -163,11 +187,13 @@ jobs:
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	d := store.Description{Kind: store.KindClaimOnly, Memory: store.Memory{Window: 5 * time.Minute, Runs: 50}}
 	got := Judge(jobs, d)
 	if !got[0].OK() || got[0].Need != 52*time.Second {
 		t.Errorf("unexpected result for the job with safe timing: %+v", got[0])
 	}
+
 	for i, want := range map[int]string{
 		1: "runs remembered × smallest gap > jitter + max late + 20 s: 50 runs × 1s = 50s, but more than 51.25s is needed",
 		2: "jitter + max late + 20 s < the store's memory: 2s + 5m + 20s = 5m22s, the store remembers 5m",
@@ -176,6 +202,7 @@ jobs:
 			t.Errorf("%s: %v; want %q", got[i].Job.Name, got[i].Faults, want)
 		}
 	}
+
 	for _, j := range got {
 		_, _, err := core.CheckTiming(j.Job.Timing, j.Gap, d)
 		for _, f := range j.Faults {
@@ -194,6 +221,7 @@ func FuzzRead(f *testing.F) {
 	f.Add(withAliases)
 	f.Add("jobs:\n- name: a\n  schedule: every 5s\n  <<: *x")
 	f.Add("a: &a [*a]\njobs: *a")
+
 	f.Fuzz(func(t *testing.T, text string) {
 		jobs, err := Read(strings.NewReader(text))
 		if err == nil && len(jobs) == 0 {
