@@ -30,11 +30,15 @@ func unresponsiveSubject(responds func(n int) bool) *fake {
 // if a call timed out, or "spared" if the call was not sent.
 func outcomes(t *testing.T, f *fake, c kit.Check, times int) string {
 	t.Helper()
+	const notSent = "was not sent: the plugin no longer responds to claim calls: " +
+		"one timed out after 20s, and a later one after 20s"
+
 	suite := &kit.Suite{Subject: f}
 	if _, err := suite.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	defer suite.Close()
+
 	var words []string
 	for i := range times {
 		c.ID = fmt.Sprintf("test/%d", i) // gives each execution its own jobs
@@ -44,7 +48,7 @@ func outcomes(t *testing.T, f *fake, c kit.Check, times int) string {
 			words = append(words, "pass")
 		case res.Outcome == kit.Error && strings.Contains(res.Reason, "got no response in 20s"):
 			words = append(words, "waited")
-		case res.Outcome == kit.Error && strings.Contains(res.Reason, "was not sent: the plugin no longer responds to claim calls: one timed out after 20s, and a later one after 20s"):
+		case res.Outcome == kit.Error && strings.Contains(res.Reason, notSent):
 			words = append(words, "spared")
 		default:
 			t.Errorf("unexpected outcome %v, reason %q", res.Outcome, res.Reason)
@@ -75,9 +79,11 @@ func TestHungVerbDoesNotAffectOtherVerbs(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer suite.Close()
+
 		for range 3 {
 			suite.Run(t.Context(), winOnce)
 		}
+
 		c := winOnce
 		c.Do = func(r *kit.Run) { r.Open(1)[0].History(r.Job("j")) }
 		want(t, suite.Run(t.Context(), c), kit.Pass, "")
@@ -92,6 +98,7 @@ func TestIsolatedTimeoutsDoNotMarkVerbAsHung(t *testing.T) {
 			t.Errorf("got %s; want %s", got, want)
 		}
 	})
+
 	synctest.Test(t, func(t *testing.T) {
 		c := winOnce
 		c.Do = func(r *kit.Run) {
@@ -119,11 +126,13 @@ func TestTimeoutReportsProgress(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 			return good.Claim(ctx, req)
 		}}
+
 		c := winOnce
 		c.Do = func(r *kit.Run) {
 			p := r.Open(1)[0]
 			r.Parallel(1000, func(i int) { p.Win(r.Ask(r.Job(fmt.Sprint(i)), 0, "a")) })
 		}
+
 		res := runCheck(t, f, c)
 		want(t, res, kit.Error, "got no response in 20s")
 		want(t, res, kit.Error, " of 1000 claim calls had returned a response by then, one every 100ms, the slowest after ")

@@ -36,13 +36,15 @@ func TestMostSevereFindingIsTheResult(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
+				findings := []finding{tc.first, tc.second}
 				c := winOnce
 				c.Do = func(r *kit.Run) {
 					r.Parallel(2, func(i int) {
 						r.Sleep(time.Duration(i) * time.Second)
-						[]finding{tc.first, tc.second}[i](r)
+						findings[i](r)
 					})
 				}
+
 				res := runCheck(t, &fake{}, c)
 				want(t, res, tc.outcome, tc.reason)
 				if res.Inconclusive != tc.inconclusive || (res.Disturbed && !res.Inconclusive) {

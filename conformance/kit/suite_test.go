@@ -75,6 +75,7 @@ func runCheck(t *testing.T, f *fake, c kit.Check) kit.Result {
 	if _, err := suite.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	res := suite.Run(t.Context(), c)
 	if err := suite.Close(); err != nil {
 		t.Error(err)
@@ -108,8 +109,10 @@ func TestFailureListsRecentCalls(t *testing.T) {
 		g := c[0].Win(r.Ask(r.Job("j"), 0, "a"))
 		c[1].Win(g.Next("b"))
 	}
+
 	res := runCheck(t, &fake{}, c)
 	want(t, res, kit.Fail, "want [won], got running")
+
 	text := res.Text()
 	for _, part := range []string{
 		"rule:   R-CLAIM-1: Of all claims", "check:  a claim of a free run", "usual causes: the moon",
@@ -129,6 +132,7 @@ func TestFailureThatShowsItsCalls(t *testing.T) {
 		r.ShowsCalls()
 		r.Fatalf("a table of calls")
 	}
+
 	res := runCheck(t, &fake{}, c)
 	want(t, res, kit.Fail, "a table of calls")
 	if len(res.Calls) > 0 || strings.Contains(res.Text(), "calls:") {
@@ -155,7 +159,9 @@ func TestUnimplementedVerbIsNamedAsCause(t *testing.T) {
 		p := r.Open(1)[0]
 		g := p.Win(r.Ask(r.Job("j"), 0, "a"))
 		for verb, err := range map[string]error{
-			"heartbeat": second(p.TryHeartbeat(g.Beat(kit.Long))), "released": second(p.TryFinish(g.End(store.OutcomeReleased, ""))), "unfinished": second(p.TryUnfinished()),
+			"heartbeat":  second(p.TryHeartbeat(g.Beat(kit.Long))),
+			"released":   second(p.TryFinish(g.End(store.OutcomeReleased, ""))),
+			"unfinished": second(p.TryUnfinished()),
 		} {
 			if !errors.Is(err, store.ErrUnsupported) {
 				r.Inconclusive("%s: want the error %q, got %v", verb, store.ErrUnsupported, err)
@@ -163,6 +169,7 @@ func TestUnimplementedVerbIsNamedAsCause(t *testing.T) {
 		}
 		r.Fatalf("on purpose")
 	}
+
 	res = runCheck(t, claimOnly, c)
 	want(t, res, kit.Fail, "on purpose")
 	if text := res.Text(); !strings.Contains(text, "usual causes: the moon") {
@@ -184,6 +191,7 @@ func TestHangingCallIsAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		defer close(release)
+
 		start := time.Now()
 		res := runCheck(t, &fake{claim: hang(release)}, winOnce)
 		want(t, res, kit.Error, "the call has not returned")
@@ -214,6 +222,7 @@ func TestHangingOpenIsAnError(t *testing.T) {
 			}
 			return nil
 		}}
+
 		c := winOnce
 		c.Do = func(r *kit.Run) { r.Open(3) }
 		want(t, runCheck(t, f, c), kit.Error, "opening 3 processes")
@@ -224,7 +233,12 @@ func TestHangingCloseReturnsAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		defer close(release)
-		suite := &kit.Suite{Subject: &fake{close: func() error { <-release; return nil }}}
+		hangingClose := func() error {
+			<-release
+			return nil
+		}
+
+		suite := &kit.Suite{Subject: &fake{close: hangingClose}}
 		if _, err := suite.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -245,6 +259,7 @@ func TestPanicOfTheCheckIsAnError(t *testing.T) {
 	c := winOnce
 	c.Do = func(*kit.Run) { panic("check's own") }
 	want(t, runCheck(t, &fake{}, c), kit.Error, "the check panicked: check's own")
+
 	c.Do = func(r *kit.Run) {
 		r.Parallel(3, func(i int) {
 			if i == 1 {
@@ -278,6 +293,7 @@ func TestCheckThatNeverEndsIsAnError(t *testing.T) {
 			}
 		}
 		want(t, runCheck(t, &fake{}, c), kit.Error, "longer than its limit of 2m0s")
+
 		release := make(chan struct{})
 		defer close(release)
 		c.Do = func(*kit.Run) { <-release }
@@ -301,6 +317,7 @@ func TestPreparingTakesNoneOfTheChecksTime(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer suite.Close()
+
 		startTime := time.Now()
 		c := winOnce
 		c.Limit = time.Minute
@@ -309,11 +326,13 @@ func TestPreparingTakesNoneOfTheChecksTime(t *testing.T) {
 		if took := time.Since(startTime); took > 0 {
 			t.Errorf("preparing a skipped check took %v; want 0", took)
 		}
+
 		c.Needs = kit.NeedHistory
 		want(t, suite.Run(t.Context(), c), kit.Pass, "")
 		if took := time.Since(startTime); took != 3*time.Minute {
 			t.Errorf("elapsed time %v; want 3m for one Prepare", took)
 		}
+
 		c.Needs = 0
 		want(t, suite.Run(t.Context(), c), kit.Pass, "")
 		if took := time.Since(startTime); took != 6*time.Minute {
@@ -330,6 +349,7 @@ func TestOnlyAViolationCountsAfterTheLimit(t *testing.T) {
 			r.Fatalf("too late")
 		}
 		want(t, runCheck(t, &fake{}, c), kit.Fail, "too late")
+
 		// A pass does not count, because a call that was cut off looks like a refusal.
 		c.Do = func(r *kit.Run) { <-r.Context().Done() }
 		want(t, runCheck(t, &fake{}, c), kit.Error, "longer than its limit")
@@ -374,6 +394,7 @@ func TestErrorsOfTheSubject(t *testing.T) {
 			return store.ClaimAnswer{}, err
 		}}
 	}
+
 	synctest.Test(t, func(t *testing.T) {
 		want(t, runCheck(t, always(store.ErrInvalid), winOnce), kit.Fail, "want a response, got an error")
 		want(t, runCheck(t, always(store.ErrUnknown), winOnce), kit.Fail, "want a response, got an error")
@@ -393,6 +414,7 @@ func TestNotAppliedIsRetried(t *testing.T) {
 			}
 			return good.Claim(ctx, req)
 		}}, winOnce)
+
 		want(t, res, kit.Pass, "")
 		if n != 4 {
 			t.Errorf("the claim was sent %d times; want 4", n)
@@ -415,16 +437,22 @@ func TestProcessesOfAFailedCheckAreNotLentAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	bad := winOnce
-	bad.Do = func(r *kit.Run) { r.Open(2); r.Fatalf("bad") }
+	bad.Do = func(r *kit.Run) {
+		r.Open(2)
+		r.Fatalf("bad")
+	}
+
 	suite.Run(t.Context(), winOnce)
 	if n := f.count.Load(); n != 1 {
 		t.Errorf("%d processes were opened after a passing check; want 1", n)
 	}
+
 	suite.Run(t.Context(), bad)
 	suite.Run(t.Context(), winOnce)
 	if n := f.count.Load(); n != 3 {
 		t.Errorf("%d processes were opened; want 3: one at the start, one more for the failing check, and a new one after it", n)
 	}
+
 	if err := suite.Close(); err != nil {
 		t.Error(err)
 	}
@@ -439,9 +467,20 @@ func TestStartErrors(t *testing.T) {
 
 func TestAttachedFilesAreNamed(t *testing.T) {
 	c := winOnce
-	c.Do = func(r *kit.Run) { r.Attach("story.txt", []byte("once")); r.Fatalf("seen") }
+	c.Do = func(r *kit.Run) {
+		r.Attach("story.txt", []byte("once"))
+		r.Fatalf("seen")
+	}
 	res := runCheck(t, &fake{}, c)
-	if len(res.Files) != 1 || res.Files[0].Name != "test.win.story.txt" || string(res.Files[0].Data) != "once" || !strings.Contains(res.Text(), "test.win.story.txt") {
-		t.Errorf("want the attachment test.win.story.txt in the result and its text, got files %v\n%s", res.Files, res.Text())
+
+	const name = "test.win.story.txt"
+	if len(res.Files) != 1 {
+		t.Fatalf("got %d files, want 1", len(res.Files))
+	}
+	if file := res.Files[0]; file.Name != name || string(file.Data) != "once" {
+		t.Errorf("the file is %s with %q, want %s with %q", file.Name, file.Data, name, "once")
+	}
+	if !strings.Contains(res.Text(), name) {
+		t.Errorf("the text lacks %q:\n%s", name, res.Text())
 	}
 }
