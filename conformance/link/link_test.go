@@ -39,12 +39,14 @@ func newServer(t *testing.T) *server {
 	}
 	s := &server{l: l}
 	t.Cleanup(func() { l.Close() })
+
 	go func() {
 		for {
 			c, err := l.Accept()
 			if err != nil {
 				return
 			}
+
 			go func() {
 				defer c.Close()
 				s.count(1)
@@ -133,6 +135,7 @@ func TestForwardsWithAndWithoutDelay(t *testing.T) {
 	c, r := dial(t, p)
 	sendLine(t, c, "a")
 	wantLine(t, r, "re a")
+
 	p.Delay(30 * time.Millisecond)
 	start := time.Now()
 	sendLine(t, c, "b")
@@ -140,12 +143,14 @@ func TestForwardsWithAndWithoutDelay(t *testing.T) {
 	if took := time.Since(start); took < 60*time.Millisecond {
 		t.Errorf("the round trip took %v; want 60 ms or more", took)
 	}
+
 	if got, want := p.Traffic(), (kit.Traffic{Delivered: 4, Answers: 2}); got != want {
 		t.Errorf("traffic %+v, want %+v", got, want)
 	}
 	if n := p.Connections(); n != 1 {
 		t.Errorf("the proxy has %d connections; want 1", n)
 	}
+
 	c.Close()
 	await(t, "the proxy has no connections", func() bool { return p.Connections() == 0 })
 }
@@ -154,16 +159,19 @@ func TestForwardsWithAndWithoutDelay(t *testing.T) {
 func TestSwallowAfter(t *testing.T) {
 	p, s := newProxy(t)
 	c, r := dial(t, p)
+
 	p.SwallowAfter(2)
 	for _, line := range []string{"begin", "insert"} {
 		sendLine(t, c, line)
 		wantLine(t, r, "re "+line)
 	}
+
 	sendLine(t, c, "commit")
 	await(t, "swallowed", func() bool { return p.Traffic().Swallowed == 10 })
 	if got := p.Traffic().Answers; got != 3 || !s.received("commit")() {
 		t.Errorf("%d responses; want 3, and the server must have received the commit", got)
 	}
+
 	p.Mend()
 	wantClosed(t, r)
 }
@@ -173,12 +181,14 @@ func TestSwallow(t *testing.T) {
 	c, r := dial(t, p)
 	sendLine(t, c, "a")
 	wantLine(t, r, "re a")
+
 	p.Swallow()
 	sendLine(t, c, "b")
 	await(t, "swallowed", func() bool { return p.Traffic().Swallowed == 5 })
 	if !s.received("b")() {
 		t.Error("the server did not receive the request whose response was dropped")
 	}
+
 	p.Mend() // part of the stream was dropped
 	wantClosed(t, r)
 	c, r = dial(t, p)
@@ -192,6 +202,7 @@ func TestHold(t *testing.T) {
 	c, r := dial(t, p)
 	sendLine(t, c, "a")
 	wantLine(t, r, "re a")
+
 	p.Hold()
 	sendLine(t, c, "b")
 	await(t, "held", func() bool { return p.Traffic().Held == 2 })
@@ -200,6 +211,7 @@ func TestHold(t *testing.T) {
 	if s.received("b")() {
 		t.Fatal("the server received a held request")
 	}
+
 	p.Mend()
 	await(t, "the server receives the held request", s.received("b"))
 	await(t, "the proxy has no connections", func() bool { return p.Connections() == 0 })
@@ -210,11 +222,13 @@ func TestCut(t *testing.T) {
 	c, r := dial(t, p)
 	sendLine(t, c, "a")
 	wantLine(t, r, "re a")
+
 	p.Cut()
 	wantClosed(t, r)
 	c, r = dial(t, p)
 	wantClosed(t, r)
 	c.Close()
+
 	p.Mend()
 	c, r = dial(t, p)
 	sendLine(t, c, "b")
@@ -227,6 +241,7 @@ func TestStrand(t *testing.T) {
 	c, r := dial(t, p)
 	sendLine(t, c, "a")
 	wantLine(t, r, "re a")
+
 	p.Strand()
 	wantClosed(t, r)
 	c, r = dial(t, p)
@@ -235,6 +250,7 @@ func TestStrand(t *testing.T) {
 	if n, serverConns := p.Connections(), s.connections(); n != 1 || serverConns != 2 {
 		t.Errorf("the client has %d connections, and the server %d; want 1 and 2", n, serverConns)
 	}
+
 	p.Mend()
 	await(t, "the server has one connection", func() bool { return s.connections() == 1 })
 	sendLine(t, c, "c")
@@ -248,20 +264,24 @@ func TestStall(t *testing.T) {
 	c, r := dial(t, p)
 	sendLine(t, c, "one")
 	wantLine(t, r, "re one")
+
 	p.Stall()
 	p.Stall() // Stall is idempotent
 	sendLine(t, c, "two")
 	left, _ := dial(t, p)
 	sendLine(t, left, "left")
 	left.Close()
+
 	_ = c.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
 	if got, err := r.ReadString('\n'); err == nil || s.received("two")() || s.received("left")() {
 		t.Errorf("traffic passed the stalled proxy; read %q", got)
 	}
+
 	_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
 	p.Mend()
 	wantLine(t, r, "re two")
 	await(t, "the server receives the line from the disconnected client", s.received("left"))
+
 	p.Stall()
 	if err := p.Close(); err != nil {
 		t.Error(err)
@@ -274,6 +294,7 @@ func TestServerGone(t *testing.T) {
 	s.l.Close()
 	_, r := dial(t, p)
 	wantClosed(t, r)
+
 	if err := p.Close(); err != nil {
 		t.Error(err)
 	}

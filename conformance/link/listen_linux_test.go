@@ -14,6 +14,7 @@ func TestRefusalKeepsPort(t *testing.T) {
 		c, r := dial(t, p)
 		sendLine(t, c, "a")
 		wantLine(t, r, "re a")
+
 		p.Refuse()
 		wantClosed(t, r)
 		if _, err := net.Dial("tcp", p.Addr()); !errors.Is(err, syscall.ECONNREFUSED) {
@@ -22,6 +23,7 @@ func TestRefusalKeepsPort(t *testing.T) {
 		if _, err := net.Listen("tcp", p.Addr()); !errors.Is(err, syscall.EADDRINUSE) {
 			t.Fatalf("listening on the proxy's port: got %v, want address in use", err)
 		}
+
 		p.Mend()
 	}
 	p.Refuse()
