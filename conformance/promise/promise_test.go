@@ -49,11 +49,13 @@ func withSentences(text string) string {
 func differences(text string, list []promise.Promise) []string {
 	var diffs []string
 	diff := func(format string, args ...any) { diffs = append(diffs, fmt.Sprintf(format, args...)) }
+
 	for _, id := range anyIDPattern.FindAllString(text, -1) {
 		if !slices.ContainsFunc(list, func(p promise.Promise) bool { return p.ID == id }) {
 			diff("%s is not in the code", id)
 		}
 	}
+
 	for _, p := range list {
 		stated := 0
 		for chapter := range strings.SplitSeq(text, "\n## ") {
@@ -73,6 +75,7 @@ func differences(text string, list []promise.Promise) []string {
 				}
 			}
 		}
+
 		if stated != 1 {
 			diff("%s is stated %d times; want once", p.ID, stated)
 		}
@@ -85,6 +88,7 @@ func TestDocumentHoldsEveryPromise(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	text := string(data)
 	if *update {
 		text = withSentences(text)
@@ -92,6 +96,7 @@ func TestDocumentHoldsEveryPromise(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, d := range differences(text, promise.List()) {
 		t.Errorf("%s: %s", document, d)
 	}
@@ -112,6 +117,7 @@ func TestDifferences(t *testing.T) {
 		{"different backend kind", one + strings.Replace(two, "Lease backends", "Claim-only backends", 1), "another kind of backend"},
 		{"unknown id", one + two + "R-A-3", "R-A-3 is not in the code"},
 	}
+
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			got := strings.Join(differences(tt.text, list), "; ")
@@ -130,11 +136,13 @@ func TestListIsWellFormed(t *testing.T) {
 			t.Errorf("id %q does not have the form R-FAMILY-n", p.ID)
 			continue
 		}
+
 		family := strings.TrimSuffix(p.ID, m[1])
 		next[family]++
 		if want := fmt.Sprint(next[family]); m[1] != want {
 			t.Errorf("%s is out of sequence; want number %s in its family", p.ID, want)
 		}
+
 		if !strings.HasSuffix(p.Sentence, ".") || strings.Contains(p.Sentence, ". ") || strings.ContainsAny(p.Sentence, "\n`*_") {
 			t.Errorf("%s: %q must be one sentence of plain text that ends with a full stop", p.ID, p.Sentence)
 		}
