@@ -21,6 +21,7 @@ func TestCertificateRoundTrip(t *testing.T) {
 	if err := r.Write(dir); err != nil {
 		t.Fatal(err)
 	}
+
 	got, err := ReadCertificate(filepath.Join(dir, JSONFile))
 	if err != nil {
 		t.Fatal(err)
@@ -45,6 +46,7 @@ func TestInvalidCertificatesAreRejected(t *testing.T) {
 			t.Errorf("%.20q: got %v; want %q", text, err, want)
 		}
 	}
+
 	if _, err := ReadCertificate(filepath.Join(t.TempDir(), "none")); !os.IsNotExist(err) {
 		t.Errorf("reading a missing file returned %v; want a not-exist error", err)
 	}
@@ -54,10 +56,12 @@ func TestInvalidCertificatesAreRejected(t *testing.T) {
 func TestSuiteHash(t *testing.T) {
 	r := sample().Results
 	first := suiteOf(r).Suite
+
 	r[0], r[1] = r[1], r[0]
 	if got := suiteOf(r).Suite; got != first {
 		t.Error("the hash depends on the order of the checks")
 	}
+
 	r[0].Check.Says += "!"
 	if got := suiteOf(r).Suite; got == first {
 		t.Error("the hash does not depend on the description of a check")
@@ -72,8 +76,10 @@ func TestHTML(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, want := range []string{
-		"FAIL", "claim/bad", "two &#34;won&#34;", "&lt;at once&gt;", "Of all claims of one attempt", "&lt;many&gt;", "-run 'claim/bad$' -seed 9223372036854775809",
+		"FAIL", "claim/bad", "two &#34;won&#34;", "&lt;at once&gt;", "Of all claims of one attempt", "&lt;many&gt;",
+		"-run 'claim/bad$' -seed 9223372036854775809",
 		"srcdoc=\"&lt;p&gt;picture&lt;/p&gt;\"", "the plugin declares no history", "Toy 3", "power",
 	} {
 		if !bytes.Contains(got, []byte(strings.ReplaceAll(want, "'", "&#39;"))) && !bytes.Contains(got, []byte(want)) {
@@ -91,6 +97,7 @@ func TestCompare(t *testing.T) {
 	other := sample().Certificate()
 	other.Subject.Plugin = "pipe|plugin"
 	other.Checks = other.Checks[:2]
+
 	var b bytes.Buffer
 	if err := Compare(&b, []Certificate{sample().Certificate(), other}); err != nil {
 		t.Fatal(err)
@@ -102,12 +109,14 @@ func TestEveryFormatShowsWhatWasOnlyDeclared(t *testing.T) {
 	r := sample()
 	r.Results[0].Remembered = 3 * time.Second
 	r.Verdict.Inapplicable = []verdict.Declaration{{Checks: []string{"clock/*"}, Reason: "it reads no clock"}}
+
 	page, errPage := r.HTML()
 	stored, errStored := r.JSON()
 	var compared bytes.Buffer
 	if err := errors.Join(errPage, errStored, Compare(&compared, []Certificate{r.Certificate()})); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, tc := range []struct{ text, memory string }{
 		{r.Table(), "observed for 3s"}, {string(page), "observed for 3s"}, {compared.String(), "observed for 3s"},
 		{string(stored), `"memoryObservedSeconds": 3`},

@@ -30,6 +30,7 @@ func TestConclusionIsShort(t *testing.T) {
 	r.Results[1].Reason = strings.Repeat(strings.Repeat("x", 10_000)+"\n", 100)
 	r.Results = slices.Repeat(r.Results, 100)
 	r.Verdict.Problems = slices.Repeat(r.Verdict.Problems, 100)
+
 	got := r.Conclusion("", "dir", again)
 	if lines := strings.Count(got, "\n") + 1; lines > 20 || len(got) > 6000 {
 		t.Errorf("the conclusion has %d lines and %d bytes; want at most 20 and 6000", lines, len(got))
@@ -51,16 +52,19 @@ func TestSaveKeepsDetailsOnlyForAFailedRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	files := map[string]string{failuresFile: "p1 claim -> won", logFile: "a warning"}
 	for name, want := range files {
 		if got, err := os.ReadFile(filepath.Join(dir, name)); err != nil || !strings.Contains(string(got), want) {
 			t.Errorf("%s holds %q, error %v; want %q", name, got, err, want)
 		}
 	}
+
 	r.Verdict = verdict.Verdict{OK: true}
 	if got, err := r.Save(""); got != "" || err != nil {
 		t.Errorf("Save after a pass returned %q, %v; want no report", got, err)
 	}
+
 	if _, err := r.Save(dir); err != nil {
 		t.Fatal(err)
 	}

@@ -24,16 +24,30 @@ func sample() *Report {
 	}
 	results := []kit.Result{
 		{Check: check("claim/good"), Outcome: kit.Pass, Took: 1500 * time.Millisecond, Figures: []kit.Figure{{Name: "claims", Value: "50"}}},
-		{Check: check("claim/bad"), Outcome: kit.Fail, Reason: "two \"won\"\x00 <at once>\nsecond line", Calls: []string{"[0.00 .. 1.00 ms] p1 claim -> won"}, Took: time.Second, Files: []kit.File{{Name: "claim.bad.story.txt", Data: []byte("a story")}}},
+		{
+			Check:   check("claim/bad"),
+			Outcome: kit.Fail,
+			Reason:  "two \"won\"\x00 <at once>\nsecond line",
+			Calls:   []string{"[0.00 .. 1.00 ms] p1 claim -> won"},
+			Took:    time.Second,
+			Files:   []kit.File{{Name: "claim.bad.story.txt", Data: []byte("a story")}},
+		},
 		{Check: check("lease/broken"), Outcome: kit.Error, Reason: "the call has not returned", Took: 20 * time.Second},
 		{Check: check("lease/skipped"), Outcome: kit.Skip, Lacks: kit.NeedHistory, Reason: "the plugin declares no history"},
 		{Check: check("lease/off"), Outcome: kit.Disabled, Reason: "not selected"},
 	}
-	expected := []verdict.Expected{{ID: "claim/good"}, {ID: "claim/bad"}, {ID: "lease/broken"}, {ID: "lease/skipped", Needs: kit.NeedHistory}, {ID: "lease/off"}, {ID: "lease/gone"}}
+	expected := []verdict.Expected{
+		{ID: "claim/good"}, {ID: "claim/bad"},
+		{ID: "lease/broken"}, {ID: "lease/skipped", Needs: kit.NeedHistory}, {ID: "lease/off"}, {ID: "lease/gone"},
+	}
+
 	return &Report{
-		Subject:     kit.About{Plugin: "toy", Version: "1.2.3", Variant: "default", Hash: "sha256:00"},
-		Description: store.Description{Kind: store.KindLease, Memory: store.Memory{Forever: true}, Clock: store.ClockStore, Fenced: true, Product: "Toy 3", Format: 1, Settings: []store.Setting{{Name: "sync", Value: "on"}}},
-		Seed:        1<<63 + 1, Started: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC), Took: 25 * time.Second,
+		Subject: kit.About{Plugin: "toy", Version: "1.2.3", Variant: "default", Hash: "sha256:00"},
+		Description: store.Description{
+			Kind: store.KindLease, Memory: store.Memory{Forever: true}, Clock: store.ClockStore, Fenced: true,
+			Product: "Toy 3", Format: 1, Settings: []store.Setting{{Name: "sync", Value: "on"}},
+		},
+		Seed: 1<<63 + 1, Started: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC), Took: 25 * time.Second,
 		Results: results, Verdict: verdict.Judge(expected, results),
 	}
 }
@@ -46,6 +60,7 @@ func golden(t *testing.T, name string, got []byte) {
 			t.Fatal(err)
 		}
 	}
+
 	want, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -62,6 +77,7 @@ func TestFiles(t *testing.T) {
 	if err := sample().Write(dir); err != nil {
 		t.Fatal(err)
 	}
+
 	j, err := os.ReadFile(filepath.Join(dir, JSONFile))
 	if err != nil {
 		t.Fatal(err)
@@ -70,6 +86,7 @@ func TestFiles(t *testing.T) {
 	if !json.Valid(j) {
 		t.Error("the JSON file is not valid JSON")
 	}
+
 	x, err := os.ReadFile(filepath.Join(dir, JUnitFile))
 	if err != nil {
 		t.Fatal(err)
