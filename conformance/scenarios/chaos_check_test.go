@@ -16,6 +16,13 @@ var zero = time.UnixMilli(1_800_000_000_000)
 // ms returns the time n milliseconds after time zero.
 func ms(n int64) time.Time { return zero.Add(time.Duration(n) * time.Millisecond) }
 
+// Indexes into the Lines of calmRecord.
+const (
+	secondClaimLine = 6  // A wins the second slot
+	takeoverLine    = 8  // B takes over the second slot
+	skipLine        = 12 // B skips the third slot
+)
+
 // calmRecord returns a valid record in which A runs one slot and is killed during the next, which B
 // takes over.
 func calmRecord() *Record {
@@ -32,10 +39,15 @@ func calmRecord() *Record {
 		l.Left = 4 * time.Second
 		l.Took = time.Millisecond
 	}
-	finish := func(l *hostprog.Line) { l.Answer, l.Reason, l.Took = "recorded", "success", time.Millisecond }
+	finish := func(l *hostprog.Line) {
+		l.Answer = "recorded"
+		l.Reason = "success"
+		l.Took = time.Millisecond
+	}
 	up := func(at int64, instance string) hostprog.Line {
 		return hostprog.Line{At: ms(at), Instance: instance, What: "ready"}
 	}
+
 	return &Record{
 		Store:  store.Description{Kind: store.KindLease, Fenced: true, Clock: store.ClockStore},
 		Timing: Short, Zero: zero,
@@ -59,9 +71,16 @@ func calmRecord() *Record {
 			{ms(60_000), "B", "SIGTERM"}, {ms(60_000), "B", "ended"},
 		},
 		History: map[string][]store.Attempt{"j": {
-			{Slot: ms(0).UnixMilli(), Attempt: 1, Token: 10, Instance: "A-1", Reason: store.ReasonScheduled, Status: store.StatusSuccess, StartedAt: ms(99).UnixMilli(), EndedAt: ms(1099).UnixMilli()},
-			{Slot: ms(10_000).UnixMilli(), Attempt: 1, Token: 20, Instance: "A-1", Reason: store.ReasonScheduled, Status: store.StatusInterrupted, StartedAt: ms(10_099).UnixMilli(), EndedAt: ms(14_199).UnixMilli()},
-			{Slot: ms(10_000).UnixMilli(), Attempt: 2, Token: 30, Instance: "B-1", Reason: store.ReasonTakeover, Status: store.StatusSuccess, StartedAt: ms(14_199).UnixMilli(), EndedAt: ms(15_199).UnixMilli()},
+			{
+				Slot: ms(0).UnixMilli(), Attempt: 1, Token: 10, Instance: "A-1", Reason: store.ReasonScheduled,
+				Status: store.StatusSuccess, StartedAt: ms(99).UnixMilli(), EndedAt: ms(1099).UnixMilli(),
+			}, {
+				Slot: ms(10_000).UnixMilli(), Attempt: 1, Token: 20, Instance: "A-1", Reason: store.ReasonScheduled,
+				Status: store.StatusInterrupted, StartedAt: ms(10_099).UnixMilli(), EndedAt: ms(14_199).UnixMilli(),
+			}, {
+				Slot: ms(10_000).UnixMilli(), Attempt: 2, Token: 30, Instance: "B-1", Reason: store.ReasonTakeover,
+				Status: store.StatusSuccess, StartedAt: ms(14_199).UnixMilli(), EndedAt: ms(15_199).UnixMilli(),
+			},
 		}},
 	}
 }
@@ -81,6 +100,7 @@ func TestChaosDetectsViolations(t *testing.T) {
 		t.Fatalf("no line %q at %d", what, at)
 		return nil
 	}
+
 	for _, c := range []struct {
 		name   string
 		mutate func(*Record)
@@ -94,10 +114,12 @@ func TestChaosDetectsViolations(t *testing.T) {
 			l.At = ms(200)
 			l.Instance = "B"
 			l.Token = 11
-			r.Lines = append(r.Lines[:4], append([]hostprog.Line{l}, r.Lines[4:]...)...)
+			r.Lines = slices.Insert(r.Lines, 4, l)
 		}},
 		{name: "history names another winner", want: "the history shows B-1", mutate: func(r *Record) { r.History["j"][0].Instance = "B-1" }},
-		{name: "a duplicate attempt in the history", want: "in the history twice", mutate: func(r *Record) { r.History["j"] = append(r.History["j"], r.History["j"][0]) }},
+		{name: "a duplicate attempt in the history", want: "in the history twice", mutate: func(r *Record) {
+			r.History["j"] = append(r.History["j"], r.History["j"][0])
+		}},
 		{name: "a grant missing from the history", want: "is missing from the history", mutate: func(r *Record) { r.History["j"] = r.History["j"][:2] }},
 		{name: "a token that does not increase", want: "got token 10", mutate: func(r *Record) {
 			line(r, 10_100, "claim").Token = 10
@@ -111,7 +133,9 @@ func TestChaosDetectsViolations(t *testing.T) {
 		{name: "another instance's token", want: "got token 20", mutate: func(r *Record) {
 			line(r, 14_200, "claim").Token = 20
 		}},
-		{name: "a success that the history does not record", want: "history shows failed", mutate: func(r *Record) { r.History["j"][0].Status = store.StatusFailed }},
+		{name: "a success that the history does not record", want: "history shows failed", mutate: func(r *Record) {
+			r.History["j"][0].Status = store.StatusFailed
+		}},
 		{name: "a takeover before the lease expires", want: "before the lease of attempt 1 was over", mutate: func(r *Record) {
 			l := line(r, 14_200, "claim")
 			l.At = ms(13_000)
@@ -123,12 +147,15 @@ func TestChaosDetectsViolations(t *testing.T) {
 		}},
 		{name: "a grant after a finish that the killed holder did not log", mutate: func(r *Record) {
 			a := &r.History["j"][1]
-			a.Error, a.EndedAt = "a newer slot is due", ms(10_400).UnixMilli()
+			a.Error = "a newer slot is due"
+			a.EndedAt = ms(10_400).UnixMilli()
 			line(r, 14_200, "claim").At = ms(13_000)
 		}},
 		{name: "a delayed response", mutate: func(r *Record) {
 			l := line(r, 10_100, "claim")
-			l.At, l.Took, l.Left = ms(14_500), 4500*time.Millisecond, 4*time.Second // the claim was sent at +10s
+			l.At = ms(14_500)
+			l.Took = 4500 * time.Millisecond // the claim was sent at +10s
+			l.Left = 4 * time.Second
 			sortLines(r)
 		}},
 		{name: "a retried claim that returns after a later grant", mutate: func(r *Record) {
@@ -138,7 +165,9 @@ func TestChaosDetectsViolations(t *testing.T) {
 			lost.Attempt = 0
 			lost.Error = "outcome unknown"
 			l := line(r, 10_100, "claim")
-			l.At, l.Took, l.Left = ms(14_300), 200*time.Millisecond, 0 // returned before B's claim
+			l.At = ms(14_300)
+			l.Took = 200 * time.Millisecond // sent before B's claim
+			l.Left = 0
 			r.Lines = append(r.Lines, lost)
 			sortLines(r)
 		}},
@@ -146,31 +175,46 @@ func TestChaosDetectsViolations(t *testing.T) {
 			r.History["j"][2].Status = store.StatusInterrupted
 			line(r, 15_201, "succeeded").Unproven = true
 		}},
-		{name: "a slot that is neither run nor reported as skipped", want: "slot +20s did not run, and no instance reported skipping it", timing: true, mutate: func(r *Record) { r.Lines = r.Lines[:len(r.Lines)-1] }},
+		{
+			name:   "a slot that is neither run nor reported as skipped",
+			want:   "slot +20s did not run, and no instance reported skipping it",
+			timing: true,
+			mutate: func(r *Record) { r.Lines = r.Lines[:len(r.Lines)-1] },
+		},
 		{name: "a slot during which no instance was running", mutate: func(r *Record) {
 			r.Lines = r.Lines[:len(r.Lines)-1]
 			r.Acts = append(r.Acts[:4], Act{At: ms(21_000), Lane: "B", What: "kill -9"}, Act{At: ms(21_000), Lane: "B", What: "ended"})
 		}},
-		{name: "a run that never ends", want: "still running two leases", timing: true, mutate: func(*Record) {}, late: []store.UnfinishedRun{{Job: "j", Slot: ms(0).UnixMilli(), Holder: "A-1"}}},
+		{
+			name:   "a run that never ends",
+			want:   "still running two leases",
+			timing: true,
+			mutate: func(*Record) {},
+			late:   []store.UnfinishedRun{{Job: "j", Slot: ms(0).UnixMilli(), Holder: "A-1"}},
+		},
 		{name: "an instance that exits unexpectedly", want: "B exited unexpectedly", mutate: func(r *Record) { r.Acts[4].What = "start-ish" }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := &ChaosResult{Record: calmRecord(), Length: 21 * time.Second}
 			c.mutate(r.Record)
 			r.Record.Jobs = []hostprog.Job{{Name: "j", Every: 10 * time.Second, First: zero.UnixMilli(), Count: 10, Overlap: "skip"}}
+
 			r.evaluate(t.TempDir(), c.late)
 			got := strings.Join(r.Violations, "\n")
-			if (c.want == "" && got != "") || !strings.Contains(got, c.want) {
+			unexpected := c.want == "" && got != ""
+			if unexpected || !strings.Contains(got, c.want) {
 				t.Errorf("violations %q; want one with %q", got, c.want)
 			}
 			if r.inconclusive(nil) {
 				t.Error("the result is inconclusive, although the machine did not stall")
 			}
+
 			r.stall = time.Minute
 			if got := r.inconclusive(nil); got != c.timing {
 				t.Errorf("after a stall, inconclusive = %v; want %v", got, c.timing)
 			}
-			if c.want != "" && !c.timing && r.inconclusive(context.DeadlineExceeded) {
+			violatesSafety := c.want != "" && !c.timing
+			if violatesSafety && r.inconclusive(context.DeadlineExceeded) {
 				t.Error("a timeout made a safety violation inconclusive")
 			}
 		})

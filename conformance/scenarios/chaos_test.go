@@ -22,19 +22,23 @@ func TestChaos(t *testing.T) {
 		t.Skip("starts many processes and waits for real leases")
 	}
 	t.Parallel()
+
 	seed := *chaosSeed
 	if seed == 0 {
 		seed = inconclusive.Seed()
 	}
+
 	for _, name := range []string{"sqlite", "redis"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if name != "sqlite" {
 				containertest.Need(t, images[name])
 			}
+
 			st, err := Open(t.Context(), Options{Path: "../../plugins/" + name, Host: instance})
 			mustStart(t, err)
 			defer st.Close()
+
 			// A seed may draw too few faults. Further seeds are played only after a pass.
 			for n := range uint64(4) {
 				if playChaos(t, st, *chaosFor, seed+n) {
@@ -52,12 +56,14 @@ func playChaos(t *testing.T, st *Stage, length time.Duration, seed uint64) bool 
 	if r == nil {
 		mustStart(t, err)
 	}
+
 	var b strings.Builder
 	r.Tell(&b)
 	t.Logf("reproduce with -seed %d\n%s", seed, b.String())
 	if r.OK() && err == nil {
 		return r.Fates["ran"] > 0 && r.Acts["kill -9"] > 0
 	}
+
 	r.TellJobs(t.Output())
 	fault := "the chaos run violated a rule; see the log above"
 	if err != nil {

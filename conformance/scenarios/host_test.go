@@ -17,6 +17,7 @@ func TestOrphans(t *testing.T) {
 		if err := p.orphans(); err != nil {
 			t.Errorf("orphans() = %v; want nil", err)
 		}
+
 		p.recordLine(hostprog.Line{What: "plugin", Instance: "B", PID: os.Getpid()})
 		if err := p.orphans(); err == nil || !strings.Contains(err.Error(), "the plugin of B") {
 			t.Errorf("orphans() = %v; want an error that names the plugin of B", err)

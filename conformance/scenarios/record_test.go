@@ -16,13 +16,27 @@ func TestRecordRows(t *testing.T) {
 	if got := r.rows("j"); !slices.Equal(got, want) {
 		t.Errorf("unexpected history rows %q", got)
 	}
+
 	runs := r.runs("j")
-	if len(runs) != 3 || runs[1].how != "kill -9" || !runs[1].end.Equal(ms(10_500)) || runs[2].how != "succeeded" {
-		t.Errorf("unexpected runs %+v", runs)
+	if len(runs) != 3 {
+		t.Fatalf("runs = %+v, want 3", runs)
 	}
+	if run := runs[1]; run.how != "kill -9" || !run.end.Equal(ms(10_500)) {
+		t.Errorf("the second run is %+v, want it ended by kill -9 at +10.5s", run)
+	}
+	if runs[2].how != "succeeded" {
+		t.Errorf("the third run ended with %q, want succeeded", runs[2].how)
+	}
+
 	holds := r.holds()
-	if len(holds) != 3 || !holds[0].released || !holds[0].to.Equal(ms(1099)) || holds[1].released || !holds[1].to.Equal(ms(14_099)) {
-		t.Errorf("unexpected lease holds %+v", holds)
+	if len(holds) != 3 {
+		t.Fatalf("holds = %+v, want 3", holds)
+	}
+	if hold := holds[0]; !hold.released || !hold.to.Equal(ms(1099)) {
+		t.Errorf("the first hold is %+v, want it released at +1.099s", hold)
+	}
+	if hold := holds[1]; hold.released || !hold.to.Equal(ms(14_099)) {
+		t.Errorf("the second hold is %+v, want it to expire at +14.099s", hold)
 	}
 }
 
@@ -38,23 +52,25 @@ func TestExpectationsCanFail(t *testing.T) {
 		{"history", history("j", calmRecord().rows("j")...), func(r *Record) { r.History["j"][2].Status = store.StatusRunning }},
 		{"log matches", logMatches("j"), func(r *Record) { r.History["j"][0].Instance = "B-1" }},
 		{"within its bound", takeover, func(r *Record) { r.Acts[2].At = ms(10_500).Add(-Short.takeover() - Short.Margin) }},
-		{"never early", neverEarly(), func(r *Record) { r.Lines[8].At = ms(13_000) }},
+		{"never early", neverEarly(), func(r *Record) { r.Lines[takeoverLine].At = ms(13_000) }},
 		{"one at a time", oneAtATime("j"), func(r *Record) { r.Acts[2].At, r.Acts[3].At = ms(14_900), ms(14_900) }},
-		{"skips", skips("j", "+20s", "late"), func(r *Record) { r.Lines[12].Reason = "overlap" }},
+		{"skips", skips("j", "+20s", "late"), func(r *Record) { r.Lines[skipLine].Reason = "overlap" }},
 		{"emits", emits("", "succeeded", "j", "it ends well", nil), func(r *Record) { r.Lines = r.Lines[:5] }},
-		{"never emits", neverEmits("lost", "j", "nobody loses"), func(r *Record) { r.Lines[12].What = "lost" }},
+		{"never emits", neverEmits("lost", "j", "nobody loses"), func(r *Record) { r.Lines[skipLine].What = "lost" }},
 		{"starts", starts("j", 3), func(r *Record) { r.Lines = r.Lines[:5] }},
 		{"nothing open", nothingOpen(), func(r *Record) { r.Open = []store.UnfinishedRun{{Job: "j"}} }},
 	} {
 		if _, err := c.e.Check(calmRecord()); err != nil {
-			t.Errorf("%s: %v", c.name, err)
+			t.Errorf("%s: the expectation fails on a matching record: %v", c.name, err)
 		}
+
 		r := calmRecord()
 		c.mutate(r)
 		if _, err := c.e.Check(r); err == nil {
 			t.Errorf("%s: the expectation passes on a record that violates it", c.name)
 		}
 	}
+
 	if n, _, _ := calmRecord().overlapping("j"); n != 1 {
 		t.Errorf("overlapping reports %d concurrent handlers", n)
 	}
@@ -75,11 +91,17 @@ func TestUnevenSpreadFailsUnlessMachineWasSlow(t *testing.T) {
 		}
 		return r
 	}
+
 	for _, c := range []struct {
 		late        time.Duration
 		maxRuns     int
 		ok, tooSlow bool
-	}{{0, 90, true, false}, {0, 91, false, false}, {time.Second, 91, false, true}, {time.Second, 50, false, true}} {
+	}{
+		{maxRuns: 90, ok: true},
+		{maxRuns: 91},
+		{late: time.Second, maxRuns: 91, tooSlow: true},
+		{late: time.Second, maxRuns: 50, tooSlow: true},
+	} {
 		res := &Result{Record: record(c.late, c.maxRuns)}
 		res.evaluate([]Expectation{spread})
 		if err := res.Judged[0].Err; (err == nil) != c.ok || res.tooSlow() != c.tooSlow {
@@ -92,8 +114,12 @@ func TestPictureAndTimeline(t *testing.T) {
 	r := calmRecord()
 	r.Done = ms(20_500)
 	res := &Result{Scenario: &Scenario{ID: 2, Title: "A <title> & more"}, Backend: "sqlite", Kind: store.KindLease, Record: r}
+
 	svg := Picture(res)
-	for _, want := range []string{"A &lt;title&gt; &amp; more", ">A holds #1<", "kill -9", "A runs j +0s, attempt 1: succeeded", "skips +20s", "prefers-color-scheme:dark"} {
+	for _, want := range []string{
+		"A &lt;title&gt; &amp; more", ">A holds #1<", "kill -9", "A runs j +0s, attempt 1: succeeded",
+		"skips +20s", "prefers-color-scheme:dark",
+	} {
 		if !strings.Contains(svg, want) {
 			t.Errorf("the picture lacks %q", want)
 		}
@@ -101,9 +127,14 @@ func TestPictureAndTimeline(t *testing.T) {
 	if strings.Contains(svg, "NaN") || strings.Contains(svg, "Inf") {
 		t.Error("the picture contains a non-finite number")
 	}
+
 	var b strings.Builder
 	r.Timeline(&b)
-	for _, want := range []string{"  +10.5s  A      KILLED with kill -9\n", "  +14.2s  B      claims +10s: won, attempt 2 (scheduled)\n", "  +20.0s  B      skips +20s: late\n"} {
+	for _, want := range []string{
+		"  +10.5s  A      KILLED with kill -9\n",
+		"  +14.2s  B      claims +10s: won, attempt 2 (scheduled)\n",
+		"  +20.0s  B      skips +20s: late\n",
+	} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("the timeline lacks %q:\n%s", want, b.String())
 		}

@@ -23,18 +23,21 @@ func TestExpectationsNameTheirJob(t *testing.T) {
 		if len(jobs) == 1 || len(jobs) == manyJobs {
 			continue // a single job, or so many that the expectations cover all of them
 		}
+
 		several++
 		for _, kind := range []store.Kind{store.KindLease, store.KindClaimOnly} {
 			for _, e := range s.Expects(kind) {
 				if e.Says == nothingOpen().Says {
 					continue // not specific to a job
 				}
-				if !slices.ContainsFunc(jobs, func(j hostprog.Job) bool { return strings.HasPrefix(e.Says, j.Name+": ") }) {
+				isNamed := func(j hostprog.Job) bool { return strings.HasPrefix(e.Says, j.Name+": ") }
+				if !slices.ContainsFunc(jobs, isNamed) {
 					t.Errorf("scenario %d has %d jobs, and %q names none of them", s.ID, len(jobs), e.Says)
 				}
 			}
 		}
 	}
+
 	if several == 0 {
 		t.Error("no scenario has several jobs")
 	}
@@ -46,9 +49,13 @@ func TestPageExplainsTimeZero(t *testing.T) {
 	if err := Report(dir, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	b, err := os.ReadFile(filepath.Join(dir, "index.html"))
-	if err != nil || !strings.Contains(string(b), "from time zero") {
-		t.Errorf("%v\n%s", err, b)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := "from time zero"; !strings.Contains(string(b), want) {
+		t.Errorf("the page lacks %q:\n%s", want, b)
 	}
 }
 
@@ -57,15 +64,19 @@ func TestPageExplainsTimeZero(t *testing.T) {
 func TestPageBeginsWithVerdicts(t *testing.T) {
 	dir := t.TempDir()
 	err := Report(dir, []*Result{
-		{Scenario: Scenarios()[0], Backend: "good"}, {Scenario: Scenarios()[0], Backend: "bad", Err: os.ErrInvalid}, {Scenario: Scenarios()[0], Backend: "other", NA: "it has no leases"},
+		{Scenario: Scenarios()[0], Backend: "good"},
+		{Scenario: Scenarios()[0], Backend: "bad", Err: os.ErrInvalid},
+		{Scenario: Scenarios()[0], Backend: "other", NA: "it has no leases"},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b, err := os.ReadFile(filepath.Join(dir, "index.html"))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	overview, _, _ := strings.Cut(string(b), "<h2")
 	for _, want := range []string{"good ok", `bad <span class="bad">FAULT</span>`, "other n/a"} {
 		if !strings.Contains(overview, want) {
@@ -83,6 +94,7 @@ func TestDisturbedPlaysAreRepeated(t *testing.T) {
 		err   error
 		stall time.Duration
 	}
+
 	for _, tc := range []struct {
 		name  string
 		plays []played
@@ -97,19 +109,33 @@ func TestDisturbedPlaysAreRepeated(t *testing.T) {
 		{"always busy", []played{{failed, time.Second}, {slow, 0}, {failed, 2 * time.Second}}, "the machine was busy", false},
 	} {
 		n, reported := 0, 0
-		perform(t.Context(), []*Stage{{}}, Scenarios()[:1], 1, func(_ *Stage, s *Scenario) *Result {
+		play := func(_ *Stage, s *Scenario) *Result {
 			p := tc.plays[n]
 			n++
 			return &Result{Scenario: s, Err: p.err, stall: p.stall}
-		}, func(r *Result) {
+		}
+
+		checkResult := func(r *Result) {
 			reported++
 			var b strings.Builder
 			Tell(&b, r, false)
 			lines := slices.DeleteFunc(strings.Split(b.String(), "\n"), func(l string) bool { return !strings.Contains(l, "retried in isolation: ") })
-			if r.OK() != tc.ok || len(lines) != len(tc.plays)-1 || len(r.retries) != len(lines) || !strings.Contains(r.Again, tc.again) {
-				t.Errorf("%s: OK %v, output:\n%s", tc.name, r.OK(), b.String())
+
+			if r.OK() != tc.ok {
+				t.Errorf("%s: OK = %t, want %t\n%s", tc.name, r.OK(), tc.ok, b.String())
 			}
-		})
+			if want := len(tc.plays) - 1; len(lines) != want {
+				t.Errorf("%s: the output lists %d retries, want %d\n%s", tc.name, len(lines), want, b.String())
+			}
+			if len(r.retries) != len(lines) {
+				t.Errorf("%s: the result has %d retries, want the %d of the output", tc.name, len(r.retries), len(lines))
+			}
+			if !strings.Contains(r.Again, tc.again) {
+				t.Errorf("%s: Again = %q, want it to contain %q", tc.name, r.Again, tc.again)
+			}
+		}
+
+		perform(t.Context(), []*Stage{{}}, Scenarios()[:1], 1, play, checkResult)
 		if n != len(tc.plays) || reported != 1 {
 			t.Errorf("%s: played %d times, reported %d times", tc.name, n, reported)
 		}

@@ -35,6 +35,7 @@ func TestOnlyTimingFailuresAreRetried(t *testing.T) {
 			r.History["j"][0].Status = status
 		}
 	}
+
 	for _, tc := range []struct {
 		name   string
 		change func(*Record)
@@ -42,10 +43,13 @@ func TestOnlyTimingFailuresAreRetried(t *testing.T) {
 		plays  int
 	}{
 		{"a double grant", injectDoubleGrant, nil, 1},
-		{"a double grant without a history", func(r *Record) { injectDoubleGrant(r); r.History = nil }, nil, 1},
+		{"a double grant without a history", func(r *Record) {
+			injectDoubleGrant(r)
+			r.History = nil
+		}, nil, 1},
 		{"a start after a recorded success", func(r *Record) { r.History["j"][1].Status = store.StatusSuccess }, nil, 1},
-		{"a token that does not increase", func(r *Record) { r.Lines[6].Token = 10 }, nil, 1},
-		{"a takeover during the lease", func(r *Record) { r.Lines[8].At = ms(13_000) }, nil, 1},
+		{"a token that does not increase", func(r *Record) { r.Lines[secondClaimLine].Token = 10 }, nil, 1},
+		{"a takeover during the lease", func(r *Record) { r.Lines[takeoverLine].At = ms(13_000) }, nil, 1},
 		{"a stale finish that was recorded", func(r *Record) { r.Probes = map[string]string{"p": "recorded"} }, []Expectation{staleFinishRefused("p", "")}, 1},
 		{"an overlap of two successes", overlap(store.StatusSuccess), []Expectation{oneAtATime("j")}, 1},
 
@@ -56,15 +60,24 @@ func TestOnlyTimingFailuresAreRetried(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			plays := 0
-			var last *Result
-			perform(t.Context(), []*Stage{{}}, Scenarios()[:1], 1, func(*Stage, *Scenario) *Result {
+			play := func(*Stage, *Scenario) *Result {
 				return playWithLead(time.Second, func(time.Duration) *Result {
 					plays++
 					return stalledPlay(tc.change, tc.expect...)
 				})
-			}, func(r *Result) { last = r })
-			if plays != tc.plays || len(last.retries) != plays-1 || last.inconclusive() != (tc.plays > 1) {
-				t.Errorf("%d plays, %d retries listed, inconclusive %v; want %d plays\n%v", plays, len(last.retries), last.inconclusive(), tc.plays, last.joinedErrors())
+			}
+
+			var last *Result
+			perform(t.Context(), []*Stage{{}}, Scenarios()[:1], 1, play, func(r *Result) { last = r })
+
+			if plays != tc.plays {
+				t.Errorf("played %d times, want %d\n%v", plays, tc.plays, last.joinedErrors())
+			}
+			if len(last.retries) != plays-1 {
+				t.Errorf("%d retries are listed, want %d", len(last.retries), plays-1)
+			}
+			if got, want := last.inconclusive(), tc.plays > 1; got != want {
+				t.Errorf("inconclusive = %t, want %t\n%v", got, want, last.joinedErrors())
 			}
 		})
 	}
@@ -76,6 +89,7 @@ func TestDoubleGrantFailsAScenarioThatMeetsItsExpectations(t *testing.T) {
 	if !r.OK() {
 		t.Fatalf("a correct record fails: %v", r.joinedErrors())
 	}
+
 	injectDoubleGrant(r.Record)
 	r.evaluate(nil)
 	if !r.violated() {
@@ -85,7 +99,7 @@ func TestDoubleGrantFailsAScenarioThatMeetsItsExpectations(t *testing.T) {
 
 func TestEverySafetyRuleAppliesToAScenarioThatMeetsItsExpectations(t *testing.T) {
 	r := &Result{Record: calmRecord()}
-	r.Record.Lines[6].Token = 10 // the token does not increase
+	r.Record.Lines[secondClaimLine].Token = 10 // the token does not increase
 	r.evaluate(nil)
 	if !r.violated() {
 		t.Errorf("got %v; want a safety violation", r.joinedErrors())
@@ -97,6 +111,7 @@ func TestLeftoverSocketIsRetriedOnlyAfterAKillDuringAPluginStart(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "anarchon1"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, pluginReady := range []bool{true, false} {
 		r := &ChaosResult{Record: calmRecord(), stall: time.Second}
 		r.Record.Jobs = []hostprog.Job{{Name: "j", Every: 10 * time.Second}}
@@ -104,6 +119,7 @@ func TestLeftoverSocketIsRetriedOnlyAfterAKillDuringAPluginStart(t *testing.T) {
 			r.Record.Lines = append(r.Record.Lines, hostprog.Line{At: ms(-2050), Instance: "A", What: "plugin", PID: 1})
 			sortLines(r.Record)
 		}
+
 		r.evaluate(dir, nil)
 		if r.OK() || r.inconclusive(nil) == pluginReady {
 			t.Errorf("plugin ready %v: inconclusive %v, violations %q", pluginReady, r.inconclusive(nil), r.Violations)

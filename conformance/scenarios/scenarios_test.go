@@ -36,12 +36,14 @@ func TestScenarios(t *testing.T) {
 		t.Skip("starts many processes and waits for real leases")
 	}
 	t.Parallel()
+
 	var all []Options
 	for _, b := range backends {
 		if plugin, variant, _ := strings.Cut(b, "/"); plugin == "sqlite" || hasServer(t, plugin) {
 			all = append(all, Options{Path: "../../plugins/" + plugin, Variant: variant, Host: instance})
 		}
 	}
+
 	stages, err := OpenAll(t.Context(), all)
 	mustStart(t, err)
 	defer func() {
@@ -49,6 +51,7 @@ func TestScenarios(t *testing.T) {
 			t.Error(err)
 		}
 	}()
+
 	Perform(t.Context(), stages, Scenarios(), Short, maxConcurrentPlays, func(r *Result) {
 		t.Run(r.Backend+"/"+r.Scenario.Name, func(t *testing.T) { reportResult(t, r) })
 	})
@@ -72,6 +75,7 @@ func reportResult(t *testing.T, r *Result) {
 	for _, why := range r.retries {
 		inconclusive.LogRetry(t, why)
 	}
+
 	var faults []string
 	if r.Err != nil {
 		faults = append(faults, r.Err.Error())
@@ -84,6 +88,7 @@ func reportResult(t *testing.T, r *Result) {
 			t.Logf("%s: %s", j.Says, j.Figure)
 		}
 	}
+
 	if r.OK() {
 		return
 	}
@@ -92,6 +97,7 @@ func reportResult(t *testing.T, r *Result) {
 	} else {
 		t.Error(text)
 	}
+
 	if r.Record != nil {
 		var b strings.Builder
 		r.Record.Timeline(&b)

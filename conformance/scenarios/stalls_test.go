@@ -21,6 +21,7 @@ func TestWatchDelayReportsSlowestProbe(t *testing.T) {
 		{"one stall", []time.Duration{0, 9 * time.Second, time.Second}, time.Minute, 9 * time.Second},
 		{"stopped during the stall", []time.Duration{0, 9 * time.Second}, 2 * time.Second, 9 * time.Second},
 	}
+
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -31,6 +32,7 @@ func TestWatchDelayReportsSlowestProbe(t *testing.T) {
 						probes = probes[1:]
 					}
 				})
+
 				time.Sleep(tt.stopAfter)
 				if got := longest(); got != tt.want {
 					t.Errorf("the longest delay is %v; want %v", got, tt.want)
@@ -54,6 +56,7 @@ func TestWatchResponsesIgnoresScriptedOutages(t *testing.T) {
 		{restart: true, takes: 7 * time.Second, err: errDown},
 		{takes: 6 * time.Second}, // the plugin reconnects
 	}
+
 	tests := []struct {
 		name  string
 		calls []call
@@ -64,6 +67,7 @@ func TestWatchResponsesIgnoresScriptedOutages(t *testing.T) {
 		{"scripted outage", outage, time.Millisecond},
 		{"slow response after an outage", append(outage, call{takes: 2 * time.Second}), 2 * time.Second},
 	}
+
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -73,6 +77,7 @@ func TestWatchResponsesIgnoresScriptedOutages(t *testing.T) {
 					if len(calls) == 0 {
 						return nil
 					}
+
 					c := calls[0]
 					calls = calls[1:]
 					if c.kill {
@@ -84,6 +89,7 @@ func TestWatchResponsesIgnoresScriptedOutages(t *testing.T) {
 					time.Sleep(c.takes)
 					return c.err
 				})
+
 				time.Sleep(time.Minute)
 				if got := longest(); got != tt.want {
 					t.Errorf("the longest response time is %v; want %v", got, tt.want)
@@ -104,12 +110,14 @@ func TestPerformSharesConcurrencyAmongStages(t *testing.T) {
 			running[st.Name] += n
 			peak[st.Name] = max(peak[st.Name], running[st.Name])
 		}
-		perform(t.Context(), stages, Scenarios(), 6, func(st *Stage, s *Scenario) *Result {
+		play := func(st *Stage, s *Scenario) *Result {
 			count(st, 1)
 			time.Sleep(time.Second)
 			count(st, -1)
 			return &Result{Scenario: s}
-		}, func(*Result) {})
+		}
+
+		perform(t.Context(), stages, Scenarios(), 6, play, func(*Result) {})
 		if want := map[string]int{"a": 2, "b": 2, "c": 2}; !maps.Equal(peak, want) {
 			t.Errorf("the peak numbers of concurrent plays are %v; want %v", peak, want)
 		}
