@@ -31,9 +31,16 @@ func TestSelectionIsPartial(t *testing.T) {
 	if res := s.Run(t.Context(), c); res.Outcome != kit.Pass || s.Done() != 1 {
 		t.Errorf("%v; Done() = %d; want a pass and 1", res.Text(), s.Done())
 	}
+
 	r, err := s.Close()
-	if err != nil || r.Verdict.Word() != "PARTIAL" || r.Verdict.Passed != 1 || len(r.Results) != len(s.Checks()) {
-		t.Errorf("Close: error %v, summary %s, %d results; want a partial verdict", err, r.Line(), len(r.Results))
+	if err != nil {
+		t.Fatalf("Close: %v", err)
+	}
+	if r.Verdict.Word() != "PARTIAL" || r.Verdict.Passed != 1 {
+		t.Errorf("summary = %s, want a partial verdict with one pass", r.Line())
+	}
+	if len(r.Results) != len(s.Checks()) {
+		t.Errorf("got %d results, want one for each of the %d checks", len(r.Results), len(s.Checks()))
 	}
 }
 
@@ -80,14 +87,19 @@ func TestBasicChecksAreNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
+
 	if !s.Checks()[0].Basic || s.Checks()[len(s.Checks())-1].Basic {
 		t.Error("the basic checks are not listed first")
 	}
+
 	for _, id := range []string{"finish/recorded", "claim/finished"} {
 		c, _ := checks.Get(id)
 		res := s.Run(t.Context(), c)
-		if named := strings.Contains(res.Text(), "the basic check finish/recorded"); res.Outcome != kit.Fail || named == c.Basic {
-			t.Errorf("%v", res.Text())
+		if res.Outcome != kit.Fail {
+			t.Errorf("%s: want a failure, got\n%s", id, res.Text())
+		}
+		if named := strings.Contains(res.Text(), "the basic check finish/recorded"); named == c.Basic {
+			t.Errorf("%s: names the basic check = %t, want %t\n%s", id, named, !c.Basic, res.Text())
 		}
 	}
 }
@@ -115,11 +127,25 @@ func TestDisturbedChecksAreRepeated(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer s.Close()
+
 		c, _ := checks.Get("claim/follows")
 		res := s.Run(t.Context(), c)
 		line := s.Progress(res)
-		if res.Outcome != want || strings.Contains(line, "retried alone: opening") != (n > 0) || strings.Contains(line, "\n") || s.Done() != 1 || len(res.Retries) != min(n, 2) {
-			t.Errorf("disturbed %d times: %v, progress line %q", n, res.Outcome, line)
+
+		if res.Outcome != want {
+			t.Errorf("disturbed %d times: Outcome = %v, want %v", n, res.Outcome, want)
+		}
+		if strings.Contains(line, "retried alone: opening") != (n > 0) {
+			t.Errorf("disturbed %d times: Progress = %q, want a retry reported: %t", n, line, n > 0)
+		}
+		if strings.Contains(line, "\n") {
+			t.Errorf("disturbed %d times: Progress = %q, want a single line", n, line)
+		}
+		if s.Done() != 1 {
+			t.Errorf("disturbed %d times: Done = %d, want 1", n, s.Done())
+		}
+		if len(res.Retries) != min(n, 2) {
+			t.Errorf("disturbed %d times: got %d retries, want %d", n, len(res.Retries), min(n, 2))
 		}
 	}
 }
@@ -155,6 +181,7 @@ func TestOpenFailuresThatAreNotRetried(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer s.Close()
+
 		c, _ := checks.Get("claim/follows")
 		if res := s.Run(t.Context(), c); res.Outcome != kit.Error || res.Inconclusive != tc.inconclusive {
 			t.Errorf("%v: outcome %v, inconclusive %v; want an error, inconclusive %v", tc.err, res.Outcome, res.Inconclusive, tc.inconclusive)
