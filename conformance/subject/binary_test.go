@@ -16,6 +16,7 @@ func TestBuildLinksWhatChanged(t *testing.T) {
 	write(t, dir, "go.mod", "module m\n")
 	write(t, dir, "watch", "#!/bin/sh\ncase \"$1 $2\" in */link\\ -o) echo >>"+dir+"/links;; esac\nexec \"$@\"\n")
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -toolexec="+filepath.Join(dir, "watch"))
+
 	for _, word := range []string{"one", "one", "two"} {
 		write(t, dir, "main.go", "package main\nfunc main() { print(`"+word+"`) }\n")
 		binary, err := Build(t.Context(), dir, t.TempDir())
@@ -26,9 +27,11 @@ func TestBuildLinksWhatChanged(t *testing.T) {
 			t.Fatalf("the program printed %q, error %v; want %q", output, err, word)
 		}
 	}
+
 	if links, err := os.ReadFile(filepath.Join(dir, "links")); strings.Count(string(links), "\n") != 2 {
 		t.Errorf("two versions of the program were linked %d times, error %v", len(links), err)
 	}
+
 	write(t, dir, "main.go", "package lib\n")
 	if _, err := Build(t.Context(), dir, t.TempDir()); err == nil {
 		t.Error("Build returned the cached binary for a package that no longer builds a program")
@@ -43,10 +46,12 @@ func TestBuildMakesWhatGoBuildDoes(t *testing.T) {
 	into := t.TempDir()
 	write(t, dir, "go.mod", "module same\n")
 	write(t, dir, "main.go", "package main\nfunc main() {}\n")
+
 	theirs := filepath.Join(into, "theirs")
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-C", dir, "-o", theirs).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("go build: %v: %s", err, out)
 	}
+
 	want, _ := os.ReadFile(theirs)
 	for range 2 { // first linked, then cached
 		ours, err := Build(t.Context(), dir, t.TempDir())

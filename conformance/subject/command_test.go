@@ -25,6 +25,7 @@ func TestCommandLeavesAProcess(t *testing.T) {
 				ctx, cancel = context.WithTimeout(t.Context(), 100*time.Millisecond)
 			}
 			defer cancel()
+
 			start := time.Now()
 			lines, err := runWithOptions(exec.CommandContext(ctx, "sh", "-c", tc.script), map[string]any{"path": "x"})
 			if took := time.Since(start); took > waitDelay+20*time.Second {
@@ -35,6 +36,7 @@ func TestCommandLeavesAProcess(t *testing.T) {
 			}
 		})
 	}
+
 	lines, err := runWithOptions(exec.CommandContext(t.Context(), "sh", "-c", "cat; echo; echo b"), map[string]any{"path": "x"})
 	if want := []string{`{"path":"x"}`, "b"}; err != nil || !slices.Equal(lines, want) {
 		t.Errorf("%q, %v; want %q", lines, err, want)

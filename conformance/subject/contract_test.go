@@ -26,6 +26,7 @@ func TestContractProbeFailureIsAnError(t *testing.T) {
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip("the test needs a shell")
 	}
+
 	for _, tc := range []struct {
 		command    []string
 		noContract bool

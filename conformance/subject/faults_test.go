@@ -22,10 +22,14 @@ func TestTamperBuildDoesNotBlockPlugins(t *testing.T) {
 
 	built := make(chan struct{})
 	recorded := make(chan struct{})
-	go func() { defer close(built); p.Prepare(t.Context(), kit.NeedTamper) }()
+	go func() {
+		defer close(built)
+		p.Prepare(t.Context(), kit.NeedTamper)
+	}()
 	for !isFile(filepath.Join(dir, "began")) {
 		time.Sleep(time.Millisecond)
 	}
+
 	go func() {
 		defer close(recorded)
 		p.trackForCleanup(map[string]any{})
@@ -36,6 +40,7 @@ func TestTamperBuildDoesNotBlockPlugins(t *testing.T) {
 	case <-time.After(10 * time.Second):
 		t.Error("building the tamper program blocks opening a plugin")
 	}
+
 	write(t, dir, "go-on", "")
 	<-built
 	if len(p.tamper) != 1 {

@@ -49,6 +49,7 @@ func TestLacksSkew(t *testing.T) {
 	if got := file.Lacks(kit.NeedSkew); !strings.HasPrefix(got, "not applicable") {
 		t.Errorf("a store in a file: %q; want not applicable", got)
 	}
+
 	server := &Plugin{config: map[string]any{"url": "redis://db.example:6379"}}
 	if got := server.Lacks(kit.NeedSkew); got != "" {
 		t.Errorf("a store with a server: %q; want no reason, because the suite measures the skew", got)
@@ -70,6 +71,7 @@ func TestInapplicableFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := &Plugin{variant: s.Variants["v"]}
 	for _, need := range []kit.Needs{kit.NeedSkew, kit.NeedClock} {
 		if got := p.Lacks(need); got != kit.DeclaredInapplicable+"no clock" {
@@ -79,6 +81,7 @@ func TestInapplicableFaults(t *testing.T) {
 	if got := p.LacksDisk(); got != kit.DeclaredInapplicable+"no disk" {
 		t.Errorf("disk: %q; want the declared reason", got)
 	}
+
 	for variant, want := range map[string]string{
 		"{inapplicable: {kill: why}}":                    `inapplicable: unknown key "kill"`,
 		`{inapplicable: {clock: ""}}`:                    "must be the reason",

@@ -30,6 +30,7 @@ func TestFind(t *testing.T) {
 	if err := os.MkdirAll(below, 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	t.Chdir(below)
 	for _, path := range []string{"plugins/p", "./plugins/p", "../../plugins/p", dir, dir + "/"} {
 		if got, err := Find(path); err != nil || got != dir {
@@ -49,6 +50,7 @@ func TestFind(t *testing.T) {
 	if strings.Contains(err.Error(), filepath.Join(filepath.Dir(root), "plugins/q")) {
 		t.Errorf("Find searched above the module root:\n%v", err)
 	}
+
 	if _, err := Find(""); err == nil {
 		t.Error("Find succeeded for an empty path")
 	}
@@ -61,6 +63,7 @@ func TestOut(t *testing.T) {
 	root := t.TempDir()
 	write(t, root, "go.mod", "module m\n")
 	t.Chdir(root)
+
 	got, err := Out("report")
 	want := filepath.Join(root, "report")
 	for _, typed := range goCommandDir() {
@@ -69,6 +72,7 @@ func TestOut(t *testing.T) {
 	if err != nil || got != want {
 		t.Errorf("%s, %v; want %s", got, err, want)
 	}
+
 	if got, err := Out("/abs"); err != nil || got != "/abs" {
 		t.Errorf("Out(/abs) = %s, %v; want /abs", got, err)
 	}
@@ -110,10 +114,12 @@ func TestLoadRejectsNonPlugin(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir, "go.mod", "module m\n\ngo 1.26\n")
 	write(t, dir, "x.go", "package main\n\nfunc main() { println(\"i am no plugin\") }\n")
+
 	_, err := Load(t.Context(), Options{Path: dir})
 	if err == nil || !strings.Contains(err.Error(), "no plugin") {
 		t.Errorf("Load returned %v; want an error with the program's output", err)
 	}
+
 	left, _ := filepath.Glob(filepath.Join(tmp, "conformance*"))
 	if len(left) != 0 {
 		t.Errorf("Load left temporary files behind: %q", left)
@@ -128,6 +134,7 @@ func TestLoadRunsTheProgram(t *testing.T) {
 	if err := os.Chmod(filepath.Join(dir, "run.sh"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := Load(t.Context(), Options{Path: dir}); err == nil || !strings.Contains(err.Error(), "i am a script") {
 		t.Errorf("Load returned %v; want an error with the script's output", err)
 	}

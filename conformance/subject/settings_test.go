@@ -27,6 +27,7 @@ variants:
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	name, v, err := s.Pick("")
 	if err != nil || name != "default" || v.Kind != store.KindLease {
 		t.Errorf("Pick of the default variant = %s, %+v, %v", name, v, err)
@@ -35,9 +36,15 @@ variants:
 	if got := expand(v.Config, map[string]string{tmpName: "/t"}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v; want %v", got, want)
 	}
-	if name, v, err = s.Pick("bare"); err != nil || name != "bare" || v.Kind != 0 || len(v.Config) != 0 {
-		t.Errorf("Pick(bare) = %s, %+v, %v; want an empty variant", name, v, err)
+
+	name, v, err = s.Pick("bare")
+	if err != nil || name != "bare" {
+		t.Fatalf("Pick(bare) = %q, %v; want bare", name, err)
 	}
+	if v.Kind != 0 || len(v.Config) != 0 {
+		t.Errorf("Pick(bare) = %+v, want an empty variant", v)
+	}
+
 	if _, _, err := s.Pick("other"); err == nil || !strings.Contains(err.Error(), `"other"; known are bare, default`) {
 		t.Errorf("Pick(other) returned %v; want an error that lists the known variants", err)
 	}
@@ -89,10 +96,12 @@ containers:
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := containers.Spec{Image: "redis-8.6", Port: 6379, Entrypoint: []string{"sh"}, Command: []string{"a", "b"}, Ready: "yes indeed"}
 	if got := s.Containers["cache"]; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
+
 	got := expand(s.Variants["default"].Config, map[string]string{"cache": "127.0.0.1:1", tmpName: "/t"})
 	if want := map[string]any{"url": "redis://127.0.0.1:1/0", "hosts": []any{"127.0.0.1:1", "/t"}}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
@@ -113,21 +122,35 @@ func TestServersThatNeedEachOther(t *testing.T) {
 func TestReadSettings(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, SettingsFile)
-	s, err := ReadSettings(file)
-	if name, v, err2 := s.Pick(""); err != nil || err2 != nil || name != "default" || v.Config != nil {
-		t.Errorf("without a file: %s, %+v, %v, %v", name, v, err, err2)
+	readVariant := func(wantName string) Variant {
+		t.Helper()
+		s, err := ReadSettings(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		name, v, err := s.Pick("")
+		if err != nil || name != wantName {
+			t.Fatalf("Pick = %q, %v; want %q", name, err, wantName)
+		}
+		return v
 	}
+
+	if v := readVariant("default"); v.Config != nil {
+		t.Errorf("without a file: Config = %v, want nil", v.Config)
+	}
+
 	if err := os.WriteFile(file, []byte("variants: {only: {config: {a: 1}}}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s, err = ReadSettings(file)
-	if name, v, err2 := s.Pick(""); err != nil || err2 != nil || name != "only" || v.Config["a"] != 1 {
-		t.Errorf("with one variant: %s, %+v, %v, %v", name, v, err, err2)
+	if v := readVariant("only"); v.Config["a"] != 1 {
+		t.Errorf("with one variant: Config = %v, want a: 1", v.Config)
 	}
+
 	if err := os.WriteFile(file, []byte("nonsense"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err = ReadSettings(file); err == nil || !strings.Contains(err.Error(), file) {
+	if _, err := ReadSettings(file); err == nil || !strings.Contains(err.Error(), file) {
 		t.Errorf("the error must name the file: %v", err)
 	}
 }
@@ -136,6 +159,7 @@ func FuzzParseSettings(f *testing.F) {
 	f.Add([]byte("variants:\n  default:\n    kind: lease\n    config:\n      path: ${tmp}/store.db\n"))
 	f.Add([]byte("variants: {a: {config: {p: ['${x}', 3, {b: c}]}}}"))
 	f.Add([]byte("a: &a [*a]"))
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := ParseSettings(b)
 		if err != nil {

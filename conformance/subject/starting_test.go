@@ -36,10 +36,12 @@ func (scriptedBackend) Configure(_ context.Context, cfg storekit.Config) error {
 	if err != nil {
 		return err
 	}
+
 	line, rest, _ := strings.Cut(string(script), "\n")
 	if err := os.WriteFile(cfg.String("script"), []byte(rest), 0o600); err != nil {
 		return err
 	}
+
 	if text, ok := strings.CutPrefix(line, "unavailable: "); ok {
 		return fmt.Errorf("%w: %s", store.ErrUnavailable, text)
 	}
@@ -62,6 +64,7 @@ func TestFirstConnectionWaitsForStartingServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// Every script ends with "ok", so one retry too many turns an error into a success.
 	for name, tc := range map[string]struct {
 		script    string
@@ -83,8 +86,11 @@ func TestFirstConnectionWaitsForStartingServer(t *testing.T) {
 			if !tc.ownServer {
 				p.named = []*containers.Container{new(containers.Container)}
 			}
+
 			err := p.identify(t.Context(), defaultVariant)
-			if (err == nil) != (tc.want == "") || (err != nil && !strings.Contains(err.Error(), tc.want)) {
+			wrongOutcome := (err == nil) != (tc.want == "")
+			wrongError := err != nil && !strings.Contains(err.Error(), tc.want)
+			if wrongOutcome || wrongError {
 				t.Errorf("identify returned %v; want %q", err, tc.want)
 			}
 		})

@@ -27,6 +27,7 @@ func TestServerAddress(t *testing.T) {
 			t.Errorf("%s: got %q, %q; want %q", tc.text, got, none, tc.want)
 		}
 	}
+
 	several := map[string]any{"url": "nats://a:1,b:2", "metrics": "c:3"}
 	if got, none := serverAddress(several, ""); got != "" || !strings.Contains(none, "several") {
 		t.Errorf("with several servers: address %q, reason %q", got, none)
@@ -34,6 +35,7 @@ func TestServerAddress(t *testing.T) {
 	if got, _ := serverAddress(several, "metrics"); got != "c:3" {
 		t.Errorf("with a named option: address %q", got)
 	}
+
 	if got, none := serverAddress(map[string]any{"url": "redis://localhost/0"}, "url"); got != "" || !strings.Contains(none, "port") {
 		t.Errorf("without a port: address %q, reason %q", got, none)
 	}
