@@ -19,6 +19,7 @@ func TestJudge(t *testing.T) {
 	b := Expected{ID: "f/b", Needs: kit.NeedHistory}
 	passA := result("f/a", kit.Pass, 0)
 	passB := result("f/b", kit.Pass, kit.NeedHistory)
+
 	for _, tc := range []struct {
 		name     string
 		results  []kit.Result
@@ -35,15 +36,23 @@ func TestJudge(t *testing.T) {
 		{"an unlisted check", []kit.Result{passA, passB, result("f/c", kit.Pass, 0)}, "FAIL", 2, []string{"f/c: ran, but is not on the list"}},
 		{"reported twice", []kit.Result{passA, passA, passB}, "FAIL", 2, []string{"f/a: reported twice"}},
 		{"a skip that the list allows", []kit.Result{passA, result("f/b", kit.Skip, kit.NeedHistory)}, "PASS", 1, nil},
-		{"a skip for another need", []kit.Result{passA, result("f/b", kit.Skip, kit.NeedKill)}, "FAIL", 1, []string{"f/b: skipped for a reason that is not allowed: because"}},
+		{"a skip for another need", []kit.Result{passA, result("f/b", kit.Skip, kit.NeedKill)}, "FAIL", 1,
+			[]string{"f/b: skipped for a reason that is not allowed: because"}},
 		{"a skip that the list does not allow", []kit.Result{result("f/a", kit.Skip, kit.NeedHistory), passB}, "FAIL", 1, []string{"f/a: skipped"}},
 		{"a selection", []kit.Result{passA, result("f/b", kit.Disabled, 0)}, "PARTIAL", 1, nil},
 		{"a selection that fails", []kit.Result{result("f/a", kit.Fail, 0), result("f/b", kit.Disabled, 0)}, "FAIL", 0, []string{"f/a: fail"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			v := Judge([]Expected{a, b}, tc.results)
-			if v.Word() != tc.word || v.Passed != tc.passed || v.Expected != 2 || len(v.Problems) != len(tc.problems) {
-				t.Fatalf("%s, %d passed, problems %q; want %s, %d, %q", v.Word(), v.Passed, v.Problems, tc.word, tc.passed, tc.problems)
+			if v.Word() != tc.word {
+				t.Errorf("Word = %s, want %s", v.Word(), tc.word)
+			}
+			if v.Passed != tc.passed || v.Expected != 2 {
+				t.Errorf("%d of %d passed, want %d of 2", v.Passed, v.Expected, tc.passed)
+			}
+
+			if len(v.Problems) != len(tc.problems) {
+				t.Fatalf("Problems = %q, want %q", v.Problems, tc.problems)
 			}
 			for i, p := range tc.problems {
 				if !strings.HasPrefix(v.Problems[i], p) {
@@ -62,6 +71,7 @@ func TestLists(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var want, got []string
 		for line := range strings.Lines(string(text)) {
 			line = strings.TrimSpace(line)
@@ -69,6 +79,7 @@ func TestLists(t *testing.T) {
 				want = append(want, line)
 			}
 		}
+
 		expected, err := For(kind)
 		if err != nil {
 			t.Fatal(err)
@@ -80,6 +91,7 @@ func TestLists(t *testing.T) {
 			}
 			got = append(got, line)
 		}
+
 		for _, line := range got {
 			if !slices.Contains(want, line) {
 				t.Errorf("%v.txt lacks the line %q", kind, line)
@@ -91,6 +103,7 @@ func TestLists(t *testing.T) {
 			}
 		}
 	}
+
 	if _, err := For(0); err == nil {
 		t.Error("For accepted an unknown kind")
 	}
