@@ -43,13 +43,19 @@ func TestConfiguredStoreIsObservedAsLongAsJobsNeed(t *testing.T) {
 				short := claimOnly(store.Memory{Window: c.hasScaled}, store.Memory{Window: scaled})
 				var progress []string
 				p := Probe{Store: configured, Prefix: "p", Claimant: "c", Progress: func(text string) { progress = append(progress, text) }}
+
 				begin := time.Now()
 				r, err := Certify(t.Context(), p, configured.describe(t), &Short{Probe{Store: short, Prefix: "p", Claimant: "c"}, short.declares},
 					readJobs(t, "- {name: a, schedule: every 5m, max-late: "+c.maxLate+"}"))
 				if took := time.Since(begin); err != nil || took != c.took {
 					t.Errorf("Certify returned %v after %v; want a result after %v", err, took, c.took)
 				}
-				if append(r.Lies, "")[0] != c.firstViolation || strings.Contains(fmt.Sprint(r.Lies), "namespaces") {
+
+				firstViolation := ""
+				if len(r.Lies) > 0 {
+					firstViolation = r.Lies[0]
+				}
+				if firstViolation != c.firstViolation || strings.Contains(fmt.Sprint(r.Lies), "namespaces") {
 					t.Errorf("found %q; want %q first, and nothing about namespaces", r.Lies, c.firstViolation)
 				}
 				if c.took > time.Minute && !slices.Contains(progress, "  30s left") {
@@ -79,10 +85,18 @@ func TestStoreIsObservedForDefaultTimingWithoutJobs(t *testing.T) {
 			if scaled := (store.Memory{Window: 6 * s}); c.declared > 0 {
 				short = &Short{Probe{Store: claimOnly(scaled, scaled), Prefix: "p", Claimant: "c"}, scaled}
 			}
+
 			begin := time.Now()
 			r, err := Certify(t.Context(), Probe{Store: configured, Prefix: "p", Claimant: "c"}, configured.describe(t), short, nil)
-			if took := time.Since(begin); err != nil || took != c.took || r.OK() != c.ok || len(r.Jobs) > 0 {
-				t.Errorf("%s: found %q, %v and %d jobs after %v; want OK=%t and no jobs after %v", name, r.Lies, err, len(r.Jobs), took, c.ok, c.took)
+			if took := time.Since(begin); err != nil || took != c.took {
+				t.Fatalf("%s: Certify returned %v after %v; want a result after %v", name, err, took, c.took)
+			}
+
+			if r.OK() != c.ok {
+				t.Errorf("%s: OK = %t, want %t; found %q", name, r.OK(), c.ok, r.Lies)
+			}
+			if len(r.Jobs) > 0 {
+				t.Errorf("%s: got %d jobs, want none", name, len(r.Jobs))
 			}
 		})
 	}
@@ -101,10 +115,16 @@ func TestOnlyClaimOnlyStoreWithoutWindowIsObservedAsLongAsJobsNeed(t *testing.T)
 		"expiry of 2m, full": {claimOnly(store.Memory{Window: 2 * time.Minute}, forever), true, 322 * time.Second, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
+			p := Probe{Store: c.store, Prefix: "p", Claimant: "c", Full: c.full}
+			jobs := readJobs(t, "- {name: a, schedule: every 5m, max-late: 5m}")
+
 			begin := time.Now()
-			r, err := Certify(t.Context(), Probe{Store: c.store, Prefix: "p", Claimant: "c", Full: c.full}, c.store.describe(t), nil, readJobs(t, "- {name: a, schedule: every 5m, max-late: 5m}"))
-			if took := time.Since(begin); err != nil || took != c.took || r.OK() != c.ok {
-				t.Errorf("%s: found %q, %v after %v; want OK=%t after %v", name, r.Lies, err, took, c.ok, c.took)
+			r, err := Certify(t.Context(), p, c.store.describe(t), nil, jobs)
+			if took := time.Since(begin); err != nil || took != c.took {
+				t.Fatalf("%s: Certify returned %v after %v; want a result after %v", name, err, took, c.took)
+			}
+			if r.OK() != c.ok {
+				t.Errorf("%s: OK = %t, want %t; found %q", name, r.OK(), c.ok, r.Lies)
 			}
 		})
 	}
@@ -129,8 +149,15 @@ func TestSlowFillDoesNotDelaySamples(t *testing.T) {
 			s := claimOnly(store.Memory{Window: has}, store.Memory{Window: 6 * time.Second})
 			p := Probe{Store: slowStore{s}, Prefix: "p", Claimant: "c", Load: slices.Repeat([]int{100}, 50)}
 			r, err := Certify(t.Context(), p, s.describe(t), nil, nil)
-			if got := AgeBounds(r.Ages).Remembered; err != nil || got != want || r.OK() != (has == s.declares.Window) {
-				t.Errorf("with an expiry of %v: remembered up to %vs, found %q, %v; want %vs", has, got, r.Lies, err, want)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			if got := AgeBounds(r.Ages).Remembered; got != want {
+				t.Errorf("with an expiry of %v: remembered up to %vs, want %vs", has, got, want)
+			}
+			if wantOK := has == s.declares.Window; r.OK() != wantOK {
+				t.Errorf("with an expiry of %v: OK = %t, want %t; found %q", has, r.OK(), wantOK, r.Lies)
 			}
 		})
 	}

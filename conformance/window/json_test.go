@@ -14,10 +14,12 @@ func TestSampleKeepsReleasedJSONFields(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var got map[string]any
 	if err := json.Unmarshal(text, &got); err != nil {
 		t.Fatal(err)
 	}
+
 	for field, want := range map[string]float64{
 		"age": 2e9, "atLeast": 1.5e9, "atMost": 3e9, "ageSeconds": 2, "atLeastSeconds": 1.5, "atMostSeconds": 3,
 	} {

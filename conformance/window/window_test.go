@@ -74,6 +74,7 @@ func (s *expiringJobs) Finish(ctx context.Context, r store.FinishRequest) (store
 func TestCertify(t *testing.T) {
 	window := func(d time.Duration) store.Memory { return store.Memory{Window: d} }
 	count := func(n int) store.Memory { return store.Memory{Runs: n} }
+
 	for name, c := range map[string]struct {
 		store     misdeclaringStore
 		violation string // expected violation; "" if the store remembers as declared
@@ -86,12 +87,24 @@ func TestCertify(t *testing.T) {
 		"a count":              {claimOnly(count(50), count(50)), ""},
 		"both":                 {claimOnly(store.Memory{Window: time.Minute, Runs: 50}, store.Memory{Window: time.Minute, Runs: 50}), ""},
 
-		"shorter than declared":         {claimOnly(window(50*time.Second), window(time.Minute)), "granted again after at most 54s, but the declared memory window is 1m"},
-		"fewer than declared":           {claimOnly(count(25), count(50)), "granted again after 25 newer runs"},
-		"one too few":                   {claimOnly(count(49), count(50)), "granted again after 49 newer runs"},
-		"expiry set at the first grant": {misdeclaringStore{&expiringJobs{jobs: map[string]expiringJob{}}, window(time.Minute)}, "a slot of a job that kept running was granted again after at most 45s"},
-		"expiry of three windows":       {misdeclaringStore{&expiringJobs{jobs: map[string]expiringJob{}}, window(20 * time.Second)}, "a slot of a job that kept running was granted again after at most 15s"},
-		"late claims granted":           {misdeclaringStore{model.New(model.Options{ClaimOnly: &model.ClaimOnly{}, Fault: model.FaultLateNever}), store.Memory{Forever: true}}, "did not refuse a claim that was 15s late"},
+		"shorter than declared": {
+			claimOnly(window(50*time.Second), window(time.Minute)),
+			"granted again after at most 54s, but the declared memory window is 1m",
+		},
+		"fewer than declared": {claimOnly(count(25), count(50)), "granted again after 25 newer runs"},
+		"one too few":         {claimOnly(count(49), count(50)), "granted again after 49 newer runs"},
+		"expiry set at the first grant": {
+			misdeclaringStore{&expiringJobs{jobs: map[string]expiringJob{}}, window(time.Minute)},
+			"a slot of a job that kept running was granted again after at most 45s",
+		},
+		"expiry of three windows": {
+			misdeclaringStore{&expiringJobs{jobs: map[string]expiringJob{}}, window(20 * time.Second)},
+			"a slot of a job that kept running was granted again after at most 15s",
+		},
+		"late claims granted": {
+			misdeclaringStore{model.New(model.Options{ClaimOnly: &model.ClaimOnly{}, Fault: model.FaultLateNever}), store.Memory{Forever: true}},
+			"did not refuse a claim that was 15s late",
+		},
 		"an undeclared run limit":       {claimOnly(store.Memory{Window: time.Minute, Runs: 100}, window(time.Minute)), "granted again after 100 newer runs"},
 		"an undeclared window":          {claimOnly(store.Memory{Window: 2 * time.Second, Runs: 50}, count(50)), "granted again after at most 2.5s"},
 		"falsely declared as unlimited": {claimOnly(count(150), store.Memory{Forever: true}), "granted again after 200 newer runs"},
@@ -123,6 +136,7 @@ func TestBounds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		if b := AgeBounds(r.Ages); b.Remembered != 98 || b.Forgot != 110 {
 			t.Errorf("unexpected AgeBounds %+v", b)
 		}
@@ -140,16 +154,28 @@ func TestJobsAreValidatedAgainstDeclaredWindow(t *testing.T) {
 		real := store.Memory{Window: 5 * time.Minute, Runs: 50}
 		short := claimOnly(small, small)
 		s := claimOnly(real, real)
-		jobs, err := jobsfile.Read(strings.NewReader("jobs:\n- {name: fits, schedule: every 5m, max-late: 1m}\n- {name: late, schedule: every 5m, max-late: 5m}\n"))
+		jobs := readJobs(t, "- {name: fits, schedule: every 5m, max-late: 1m}\n- {name: late, schedule: every 5m, max-late: 5m}\n")
+		scaled := &Short{Probe{Store: short, Prefix: "p", Claimant: "c"}, small}
+
+		r, err := Certify(t.Context(), Probe{Store: s, Prefix: "p", Claimant: "c"}, s.describe(t), scaled, jobs)
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, err := Certify(t.Context(), Probe{Store: s, Prefix: "p", Claimant: "c"}, s.describe(t), &Short{Probe{Store: short, Prefix: "p", Claimant: "c"}, small}, jobs)
-		if err != nil {
-			t.Fatal(err)
+
+		if !r.Scaled() {
+			t.Error("Scaled = false, want true")
 		}
-		if !r.Scaled() || len(r.Lies) > 0 || !r.Jobs[0].OK() || r.Jobs[1].OK() || r.OK() {
-			t.Errorf("%+v", r)
+		if len(r.Lies) > 0 {
+			t.Errorf("found %q, want no violation", r.Lies)
+		}
+		if !r.Jobs[0].OK() {
+			t.Errorf("the job that fits has the faults %v, want none", r.Jobs[0].Faults)
+		}
+		if r.Jobs[1].OK() {
+			t.Error("the late job was accepted, want it rejected")
+		}
+		if r.OK() {
+			t.Error("OK = true, want false because of the late job")
 		}
 	})
 }
@@ -159,7 +185,9 @@ func TestSweepOfNeighboursIsFound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		small := store.Memory{Window: 6 * time.Second}
 		s := claimOnly(small, store.Memory{Window: 5 * time.Minute})
-		r, err := Certify(t.Context(), Probe{Store: s, Prefix: "p", Claimant: "c"}, s.describe(t), &Short{Probe{Store: s, Prefix: "short", Claimant: "c"}, small}, nil)
+		scaled := &Short{Probe{Store: s, Prefix: "short", Claimant: "c"}, small}
+
+		r, err := Certify(t.Context(), Probe{Store: s, Prefix: "p", Claimant: "c"}, s.describe(t), scaled, nil)
 		if err != nil || len(r.Lies) != 1 || !strings.Contains(r.Lies[0], "claims of all namespaces") {
 			t.Errorf("found %q, %v; want the loss of the neighbour's claim", r.Lies, err)
 		}
@@ -200,19 +228,24 @@ func TestCertifyUsesFreshClients(t *testing.T) {
 		})
 		return violations
 	}
+
 	if violations := certify(forgets(), nil); violations != "" {
 		t.Errorf("with the original client, got violations: %s", violations)
 	}
+
 	s := forgets()
 	again := func(context.Context) (Fresh, error) { return cachingClient{s, new(sync.Map)}, nil }
 	if violations := certify(s, again); !strings.Contains(violations, "granted again") {
 		t.Errorf("with a fresh client, got violations %q", violations)
 	}
+
 	none := func(context.Context) (Fresh, error) { return nil, errors.New("the log is cut") }
 	if violations := certify(claimOnly(window, window), none); violations != "no new instance can start: the log is cut" {
 		t.Errorf("when a new client cannot open the store, got violations %q", violations)
 	}
-	if violations := certify(misdeclaringStore{&fullStore{Store: forgets()}, window}, nil); !strings.Contains(violations, "the store rejected further claims after ") {
+
+	full := misdeclaringStore{&fullStore{Store: forgets()}, window}
+	if violations := certify(full, nil); !strings.Contains(violations, "the store rejected further claims after ") {
 		t.Errorf("with a full store, got violations %q", violations)
 	}
 }
@@ -233,6 +266,7 @@ func TestLoad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	d := store.Description{Kind: store.KindClaimOnly, Memory: store.Memory{Window: 5 * time.Minute}}
 	if got := fillerLoad(jobsfile.Judge(jobs, d), d.Memory.Window); !slices.Equal(got, []int{121, 1, 601}) {
 		t.Errorf("fillerLoad = %v; want [121 1 601]", got)
@@ -249,6 +283,7 @@ func TestUndeclared(t *testing.T) {
 	if _, err := Certify(t.Context(), Probe{Store: s, Prefix: "p", Claimant: "c"}, s.describe(t), nil, nil); err == nil {
 		t.Error("Certify accepted a store without a declared memory window")
 	}
+
 	p := Probe{Store: s, Prefix: "p", Claimant: "c"}
 	slot := time.Now().UnixMilli()
 	if _, err := p.run(t.Context(), "j", slot); err != nil {
@@ -278,6 +313,7 @@ func TestRunsEndWithoutTokens(t *testing.T) {
 	if _, err := p.ByCount(t.Context(), []int{0}); err != nil {
 		t.Fatal(err)
 	}
+
 	h, err := p.Store.History(t.Context(), store.HistoryRequest{Job: p.jobName("count", 0), Limit: 1})
 	if err != nil || len(h.Attempts) != 1 || h.Attempts[0].Status != store.StatusSuccess {
 		t.Errorf("the history has %+v, error %v; want a run that ended", h.Attempts, err)
