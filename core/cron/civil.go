@@ -29,14 +29,19 @@ const (
 
 // dateOf returns the year, month (1 to 12) and day of the month of a day.
 func dateOf(day int) (year, month, dom int) {
+	const daysPer4Years = 1461
+
+	// Count in quarter days. A century then has daysPerEra of them, and a year daysPer4Years.
 	quarters := 4*uint32(day+dayShift) + 3
 	century := quarters / daysPerEra
 	quarters = quarters%daysPerEra | 3
-	dayOfYear := quarters % 1461 / 4
+	dayOfYear := quarters % daysPer4Years / 4
+
+	// From March on, the lengths of the months repeat after 5 months, which have 153 days.
 	monthsSinceMarch := (5*dayOfYear + 2) / 153
 
 	dom = int(dayOfYear-(153*monthsSinceMarch+2)/5) + 1
-	year = int(100*century+quarters/1461) - yearShift
+	year = int(100*century+quarters/daysPer4Years) - yearShift
 	if monthsSinceMarch < 10 {
 		return year, int(monthsSinceMarch) + 3, dom
 	}
@@ -45,15 +50,15 @@ func dateOf(day int) (year, month, dom int) {
 
 // monthStart returns the day on which a month starts.
 func monthStart(year, month int) int {
-	m := uint32(month + 9)
+	monthsSinceMarch := uint32(month + 9)
 	if month <= 2 {
 		year--
 	} else {
-		m -= 12
+		monthsSinceMarch -= 12
 	}
 
 	y := uint32(year + yearShift)
-	return int(y*365+y/4-y/100+y/400+(153*m+2)/5) - dayShift
+	return int(y*365+y/4-y/100+y/400+(153*monthsSinceMarch+2)/5) - dayShift
 }
 
 // weekdayOf returns the weekday of a day, with 0 for Sunday.

@@ -10,7 +10,7 @@ import (
 // A dayTable holds the days of the month on which a schedule fires, as bits 1 to 31. The days that
 // the two day fields select, even with L, W and #, depend only on the month's length (28 to 31
 // days) and on its first weekday, so 28 masks cover every month.
-type dayTable [4][7]uint32
+type dayTable [4][7]uint32 // indexed by the length minus 28, and by the weekday of the 1st
 
 // A calendar holds the parts of a schedule that many schedules have in common, so that they can
 // share one copy.
@@ -29,18 +29,18 @@ var calendars sync.Map // calendar -> weak.Pointer[calendar]
 // intern returns the shared calendar that equals c, creating it if necessary.
 func (c calendar) intern() *calendar {
 	for {
-		if found, there := calendars.Load(c); there {
-			if in := found.(weak.Pointer[calendar]).Value(); in != nil {
-				return in
+		if found, ok := calendars.Load(c); ok {
+			if shared := found.(weak.Pointer[calendar]).Value(); shared != nil {
+				return shared
 			}
 			calendars.CompareAndDelete(c, found) // the calendar was just garbage collected
 		}
 
-		own := new(c)
-		p := weak.Make(own)
-		if _, there := calendars.LoadOrStore(c, p); !there {
-			runtime.AddCleanup(own, func(p weak.Pointer[calendar]) { calendars.CompareAndDelete(c, p) }, p)
-			return own
+		created := new(c)
+		p := weak.Make(created)
+		if _, ok := calendars.LoadOrStore(c, p); !ok {
+			runtime.AddCleanup(created, func(p weak.Pointer[calendar]) { calendars.CompareAndDelete(c, p) }, p)
+			return created
 		}
 	}
 }
@@ -66,25 +66,25 @@ type dayRule struct {
 // needs to match only one of them.
 func (r *dayRule) table() (t dayTable) {
 	for length := 28; length <= 31; length++ {
-		for w := range 7 {
+		for firstWeekday := range 7 {
 			var days uint32
 			if !r.anyDom {
-				days |= r.byDate(length, w)
+				days |= r.byDate(length, firstWeekday)
 			}
 			if !r.anyDow {
-				days |= r.byWeekday(length, w)
+				days |= r.byWeekday(length, firstWeekday)
 			}
 			if r.anyDom && r.anyDow {
 				days = validDays(length)
 			}
-			t[length-28][w] = days & validDays(length)
+			t[length-28][firstWeekday] = days & validDays(length)
 		}
 	}
 	return t
 }
 
-// byDate returns the days that the day-of-month field selects. w is the weekday of the 1st.
-func (r *dayRule) byDate(length, w int) uint32 {
+// byDate returns the days that the day-of-month field selects.
+func (r *dayRule) byDate(length, firstWeekday int) uint32 {
 	days := r.dom
 	if r.last|r.near != 0 {
 		for n := range 32 {
@@ -92,20 +92,20 @@ func (r *dayRule) byDate(length, w int) uint32 {
 				days |= 1 << (length - n)
 			}
 			if r.near>>n&1 != 0 && n <= length {
-				days |= 1 << nearestWorkday(n, length, w)
+				days |= 1 << nearestWorkday(n, length, firstWeekday)
 			}
 		}
 	}
 
 	if r.lastWorkday {
-		days |= 1 << nearestWorkday(length, length, w)
+		days |= 1 << nearestWorkday(length, length, firstWeekday)
 	}
 	return days
 }
 
 // nearestWorkday returns the Monday to Friday that is nearest to day within the same month.
-func nearestWorkday(day, length, w int) int {
-	switch (w + day - 1) % 7 {
+func nearestWorkday(day, length, firstWeekday int) int {
+	switch (firstWeekday + day - 1) % 7 {
 	case 6: // Saturday
 		if day == 1 {
 			return 3
@@ -120,21 +120,24 @@ func nearestWorkday(day, length, w int) int {
 	return day
 }
 
-// byWeekday returns the days that the day-of-week field selects. w is the weekday of the 1st.
-func (r *dayRule) byWeekday(length, w int) uint32 {
+// byWeekday returns the days that the day-of-week field selects.
+func (r *dayRule) byWeekday(length, firstWeekday int) uint32 {
+	// Multiplying by weekly repeats the first week's days in all five weeks. Day 1 is bit 1.
 	const weekly = 1 | 1<<7 | 1<<14 | 1<<21 | 1<<28
-	days := uint32(uint64(rotate(r.dow, w)) * weekly << 1)
+	days := uint32(uint64(rotate(r.dow, firstWeekday)) * weekly << 1)
 	for k, set := range r.nthDow {
-		days |= uint32(uint64(rotate(set, w)) << (1 + 7*k))
+		days |= uint32(uint64(rotate(set, firstWeekday)) << (1 + 7*k))
 	}
 
 	// The last seven days begin on the weekday that would follow the month.
-	days |= rotate(r.lastDow, (w+length)%7) << (length - 6)
+	days |= rotate(r.lastDow, (firstWeekday+length)%7) << (length - 6)
 	return days
 }
 
-// rotate converts a set of weekdays to a set of offsets into a week that starts on weekday w.
-func rotate(set uint32, w int) uint32 { return (set>>w | set<<(7-w)) & 0x7f }
+// rotate converts a set of weekdays to a set of offsets into a week that starts on firstWeekday.
+func rotate(set uint32, firstWeekday int) uint32 {
+	return (set>>firstWeekday | set<<(7-firstWeekday)) & 0x7f
+}
 
 // fires reports whether the table selects a day in at least one of the months.
 func (t *dayTable) fires(months uint16) bool {
@@ -143,8 +146,8 @@ func (t *dayTable) fires(months uint16) bool {
 			continue
 		}
 		for _, year := range [2]int{2000, 2001} { // a leap year and a common year
-			for w := range 7 {
-				if t[daysInMonth(year, month)-28][w] != 0 {
+			for firstWeekday := range 7 {
+				if t[daysInMonth(year, month)-28][firstWeekday] != 0 {
 					return true
 				}
 			}

@@ -60,8 +60,8 @@ func (s *Schedule) computeFingerprint() uint64 {
 		}
 	}
 
-	for _, g := range s.zone.changes(fingerprintFrom, fingerprintUntil) {
-		put(uint64(max(g.start, fingerprintFrom)), uint64(g.offset))
+	for _, seg := range s.zone.changes(fingerprintFrom, fingerprintUntil) {
+		put(uint64(max(seg.start, fingerprintFrom)), uint64(seg.offset))
 	}
 
 	return binary.BigEndian.Uint64(h.Sum(nil))>>16<<16 | 1

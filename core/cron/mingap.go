@@ -1,6 +1,7 @@
 package cron
 
 import (
+	"math"
 	"math/bits"
 	"time"
 )
@@ -19,7 +20,7 @@ func (s *Schedule) MinGap() time.Duration {
 // the same day, or are the last firing of one day and the first firing of the next matching day. In
 // each case, the shortest gap comes from the two closest values of the corresponding field.
 func (s *Schedule) nominalGap() time.Duration {
-	const none = int(^uint(0) >> 1)
+	const none = math.MaxInt
 	gap := none
 	spanSeconds := span(s.seconds)
 	spanMinutes := span(s.minutes)*60 + spanSeconds
@@ -53,6 +54,7 @@ func minDistance(set uint64) int {
 		return 1
 	}
 
+	// rest is set without its lowest member, so the lowest members of the two are neighbours.
 	gap := 0
 	for rest := set & (set - 1); rest != 0; rest, set = rest&(rest-1), rest {
 		if d := bits.TrailingZeros64(rest) - bits.TrailingZeros64(set); gap == 0 || d < gap {
@@ -85,11 +87,11 @@ func (s *Schedule) minDayDistance() int {
 	start := monthStart(2001, 1)
 	for year := 2001; gap > 1 && year <= lastYear; year++ {
 		leap := daysInMonth(year, 2) - 28
-		w := weekdayOf(start)
-		k := &kinds[leap][w]
+		firstWeekday := weekdayOf(start)
+		k := &kinds[leap][firstWeekday]
 		if !k.known {
 			var inside int
-			k.first, k.last, inside = s.daysInYear(leap, w)
+			k.first, k.last, inside = s.daysInYear(leap, firstWeekday)
 			k.known = true
 			gap = min(gap, inside)
 		}
@@ -106,18 +108,18 @@ func (s *Schedule) minDayDistance() int {
 	return gap
 }
 
-// daysInYear analyses a year of 365+leap days that starts on weekday w. It returns the first and
+// daysInYear analyses a year of 365+leap days that starts on firstWeekday. It returns the first and
 // last matching day (0-based, negative if no day matches) and the smallest distance between two
 // matching days.
-func (s *Schedule) daysInYear(leap, w int) (first, last, gap int) {
+func (s *Schedule) daysInYear(leap, firstWeekday int) (first, last, gap int) {
 	first = -1
 	last = -1
 	gap = daysPerEra
 
 	start := 0
 	for month := 1; month <= 12 && gap > 1; month++ {
-		length := daysInMonth(2000+1-leap, month)
-		days := uint64(s.days[length-28][(w+start)%7])
+		length := daysInMonth(2001-leap, month) // 2000 is a leap year, and 2001 is not
+		days := uint64(s.days[length-28][(firstWeekday+start)%7])
 		if days != 0 && s.months>>month&1 != 0 {
 			if n := minDistance(days); n > 0 {
 				gap = min(gap, n)

@@ -5,6 +5,11 @@ import (
 	"time"
 )
 
+// The searches in this file use civil seconds, which are wall-clock readings (see civil.go), and
+// segments, which are periods with a constant UTC offset (see zone.go). The package documentation
+// defines fixed and interval jobs. Each field is a bit set, so TrailingZeros finds its first value
+// and Len its last.
+
 const (
 	// searchSpan limits every search. The rarest possible firing is 29 February on a given weekday,
 	// as in "0 0 * 2 MON#5", which recurs after 12, 28 or 40 years.
@@ -53,50 +58,50 @@ func (s *Schedule) Prev(at time.Time) time.Time {
 // an instant >= unix, then the next matching civil second, and maps that back to an instant. For an
 // interval job, the search is in real time, one zone segment at a time.
 func (s *Schedule) next(unix int64) (int64, bool) {
-	g := s.zone.at(unix)
+	seg := s.zone.at(unix)
 	if s.fixed {
-		from := max(unix+g.offset, g.from)
-		if unix == g.start {
-			from = g.from // every civil second in the preceding gap maps to this instant
+		from := max(unix+seg.offset, seg.from)
+		if unix == seg.start {
+			from = seg.from // every civil second in the preceding gap maps to this instant
 		}
 		civil, ok := s.nextCivil(from, from+searchSpan)
 		if !ok {
 			return 0, false
 		}
-		return s.zone.instant(civil, g), true
+		return s.zone.instant(civil, seg), true
 	}
 
-	for limit := unix + searchSpan; ; g = s.zone.at(unix) {
-		if civil, ok := s.nextCivil(unix+g.offset, min(g.end-1, limit)+g.offset); ok {
-			return civil - g.offset, true
+	for limit := unix + searchSpan; ; seg = s.zone.at(unix) {
+		if civil, ok := s.nextCivil(unix+seg.offset, min(seg.end-1, limit)+seg.offset); ok {
+			return civil - seg.offset, true
 		}
-		if g.end > limit {
+		if seg.end > limit {
 			return 0, false
 		}
-		unix = g.end
+		unix = seg.end
 	}
 }
 
 // prev returns the last firing at or before unix. It mirrors next.
 func (s *Schedule) prev(unix int64) (int64, bool) {
-	g := s.zone.at(unix)
+	seg := s.zone.at(unix)
 	if s.fixed {
-		from := max(unix+g.offset, g.from-1)
+		from := max(unix+seg.offset, seg.from-1)
 		civil, ok := s.prevCivil(from, from-searchSpan)
 		if !ok {
 			return 0, false
 		}
-		return s.zone.instant(civil, g), true
+		return s.zone.instant(civil, seg), true
 	}
 
-	for limit := unix - searchSpan; ; g = s.zone.at(unix) {
-		if civil, ok := s.prevCivil(unix+g.offset, max(g.start, limit)+g.offset); ok {
-			return civil - g.offset, true
+	for limit := unix - searchSpan; ; seg = s.zone.at(unix) {
+		if civil, ok := s.prevCivil(unix+seg.offset, max(seg.start, limit)+seg.offset); ok {
+			return civil - seg.offset, true
 		}
-		if g.start <= limit {
+		if seg.start <= limit {
 			return 0, false
 		}
-		unix = g.start - 1
+		unix = seg.start - 1
 	}
 }
 
@@ -113,8 +118,8 @@ func (s *Schedule) nextCivil(from, limit int64) (int64, bool) {
 	}
 
 	year, month, dom := dateOf(day)
-	first := day - dom + 1
-	if s.daysOf(year, month, first)>>dom&1 != 0 {
+	firstOfMonth := day - dom + 1
+	if s.daysOf(year, month, firstOfMonth)>>dom&1 != 0 {
 		if t, ok := s.timeFrom(second); ok {
 			civil := int64(day)*secondsPerDay + int64(t)
 			return civil, civil <= limit
@@ -122,11 +127,11 @@ func (s *Schedule) nextCivil(from, limit int64) (int64, bool) {
 	}
 
 	lastDay, _ := splitDay(limit)
-	for later := dom + 1; ; later = 1 {
-		// later may be past the end of the month, which is harmless because the mask has no bits
+	for fromDom := dom + 1; ; fromDom = 1 {
+		// fromDom may be past the end of the month, which is harmless because the mask has no bits
 		// there.
-		if rest := s.daysOf(year, month, first) >> later; rest != 0 {
-			day = first + later - 1 + bits.TrailingZeros32(rest)
+		if rest := s.daysOf(year, month, firstOfMonth) >> fromDom; rest != 0 {
+			day = firstOfMonth + fromDom - 1 + bits.TrailingZeros32(rest)
 			civil := int64(day)*secondsPerDay + int64(s.firstTime())
 			return civil, civil <= limit
 		}
@@ -136,8 +141,8 @@ func (s *Schedule) nextCivil(from, limit int64) (int64, bool) {
 		} else {
 			year, month = year+1, bits.TrailingZeros16(s.months)
 		}
-		first = monthStart(year, month)
-		if first > lastDay {
+		firstOfMonth = monthStart(year, month)
+		if firstOfMonth > lastDay {
 			return 0, false
 		}
 	}
@@ -147,8 +152,8 @@ func (s *Schedule) nextCivil(from, limit int64) (int64, bool) {
 func (s *Schedule) prevCivil(from, limit int64) (int64, bool) {
 	day, second := splitDay(from)
 	year, month, dom := dateOf(day)
-	first := day - dom + 1
-	if s.daysOf(year, month, first)>>dom&1 != 0 {
+	firstOfMonth := day - dom + 1
+	if s.daysOf(year, month, firstOfMonth)>>dom&1 != 0 {
 		if t, ok := s.timeUpTo(second); ok {
 			civil := int64(day)*secondsPerDay + int64(t)
 			return civil, civil >= limit
@@ -156,13 +161,13 @@ func (s *Schedule) prevCivil(from, limit int64) (int64, bool) {
 	}
 
 	firstDay, _ := splitDay(limit)
-	for earlier := uint32(1)<<dom - 1; ; earlier = ^uint32(0) {
-		if rest := s.daysOf(year, month, first) & earlier; rest != 0 {
-			day = first + bits.Len32(rest) - 2
+	for earlierDays := uint32(1)<<dom - 1; ; earlierDays = ^uint32(0) {
+		if rest := s.daysOf(year, month, firstOfMonth) & earlierDays; rest != 0 {
+			day = firstOfMonth + bits.Len32(rest) - 2
 			civil := int64(day)*secondsPerDay + int64(s.lastTime())
 			return civil, civil >= limit
 		}
-		if first <= firstDay {
+		if firstOfMonth <= firstDay {
 			return 0, false
 		}
 
@@ -171,7 +176,7 @@ func (s *Schedule) prevCivil(from, limit int64) (int64, bool) {
 		} else {
 			year, month = year-1, bits.Len16(s.months)-1
 		}
-		first = monthStart(year, month)
+		firstOfMonth = monthStart(year, month)
 	}
 }
 

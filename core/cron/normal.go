@@ -31,7 +31,7 @@ func normalForm(fields *fieldItems, expr string) string {
 	out := buf[:0]
 	for f, items := range fields {
 		if f == fieldSecond && len(items) == 1 && items[0] == (item{kind: kindRange}) {
-			continue
+			continue // a seconds field of 0 is omitted
 		}
 
 		if len(out) > 0 {

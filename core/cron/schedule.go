@@ -14,8 +14,8 @@ type Schedule struct {
 	hours     uint32 // bits 0 to 23
 	months    uint16 // bits 1 to 12
 	daily     bool   // every day matches, so searches can skip the date calculation
-	fixed     bool
-	*calendar // nil in the zero Schedule
+	fixed     bool   // the job has fixed times; see "Clock changes" in the package documentation
+	*calendar        // nil in the zero Schedule
 
 	expr string // in normal form
 

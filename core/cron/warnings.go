@@ -23,6 +23,7 @@ func (s *Schedule) Warnings() []string {
 
 // ambiguityWarning returns the warning for the five or six fields of a valid expression, or "".
 func (p *parser) ambiguityWarning(tokens []token) string {
+	// The seconds are optional, so the day fields are counted from the end.
 	text := func(t token) string { return p.expr[t.from:t.to] }
 	dom := text(tokens[len(tokens)-3])
 	dow := text(tokens[len(tokens)-1])

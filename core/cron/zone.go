@@ -25,7 +25,7 @@ type segment struct {
 
 // instant maps a civil second in the segment's window to real time. A skipped civil second maps to
 // the first instant after the gap.
-func (g segment) instant(civil int64) int64 { return max(civil-g.offset, g.start) }
+func (seg segment) instant(civil int64) int64 { return max(civil-seg.offset, seg.start) }
 
 // A zone is the table of a location's segments, in which adjacent segments with the same offset are
 // merged. It is built once per location and shared, because querying a time.Location is several
@@ -78,8 +78,8 @@ var (
 func internZone(z *zone) *zone {
 	var h maphash.Hash
 	h.SetSeed(tableSeed)
-	for _, g := range z.segments {
-		maphash.WriteComparable(&h, g)
+	for _, seg := range z.segments {
+		maphash.WriteComparable(&h, seg)
 	}
 	key := h.Sum64()
 
@@ -100,7 +100,7 @@ func newZone(loc *time.Location) *zone {
 	z := &zone{horizon: forever}
 	for at := -forever; at < repeatUntil; {
 		offset, end := probe(loc, at)
-		g := segment{start: at, end: end, offset: offset, from: -forever}
+		seg := segment{start: at, end: end, offset: offset, from: -forever}
 		at = end
 
 		if n := len(z.segments); n > 0 {
@@ -109,9 +109,9 @@ func newZone(loc *time.Location) *zone {
 				prev.end = end
 				continue
 			}
-			g.from = max(prev.from, prev.end+prev.offset)
+			seg.from = max(prev.from, prev.end+prev.offset)
 		}
-		z.segments = append(z.segments, g)
+		z.segments = append(z.segments, seg)
 	}
 
 	z.segments = append([]segment(nil), z.segments...) // drop the spare capacity, because the table is long-lived
@@ -119,8 +119,8 @@ func newZone(loc *time.Location) *zone {
 		z.horizon = repeatUntil
 	}
 
-	for i, g := range z.segments[:len(z.segments)-1] {
-		for int64(len(z.index))<<indexShift < g.end {
+	for i, seg := range z.segments[:len(z.segments)-1] {
+		for int64(len(z.index))<<indexShift < seg.end {
 			z.index = append(z.index, uint32(i))
 		}
 	}
@@ -131,31 +131,31 @@ func newZone(loc *time.Location) *zone {
 // guaranteed to hold.
 func probe(loc *time.Location, at int64) (offset, end int64) {
 	t := time.Unix(max(at, minUnix), 0).In(loc)
-	_, o := t.Zone()
-	_, e := t.ZoneBounds()
-	if e.IsZero() {
-		return int64(o), forever
+	_, zoneOffset := t.Zone()
+	_, zoneEnd := t.ZoneBounds()
+	if zoneEnd.IsZero() {
+		return int64(zoneOffset), forever
 	}
 
-	end = e.Unix()
+	end = zoneEnd.Unix()
 	if end <= at {
 		// Where a zone follows its yearly rule, ZoneBounds assumes that every year has 365 days. On
 		// 31 December of a leap year it therefore returns an end that is not after t
 		// (golang/go#81583). The real end of that year is one day later.
 		end += secondsPerDay
 	}
-	return int64(o), max(end, at+1) // always advance, so that newZone terminates
+	return int64(zoneOffset), max(end, at+1) // always advance, so that newZone terminates
 }
 
 // at returns the segment that contains unix.
 func (z *zone) at(unix int64) segment {
 	if unix >= z.horizon {
 		shift := (unix - repeatFrom) / cycleSeconds * cycleSeconds
-		g := z.at(unix - shift)
-		g.start += shift
-		g.end += shift
-		g.from += shift
-		return g
+		seg := z.at(unix - shift)
+		seg.start += shift
+		seg.end += shift
+		seg.from += shift
+		return seg
 	}
 
 	i := len(z.segments) - 1
@@ -174,17 +174,17 @@ func (z *zone) at(unix int64) segment {
 // instant maps a civil second to the real time at which a fixed job runs. The search starts at the
 // segment near.
 func (z *zone) instant(civil int64, near segment) int64 {
-	g := near
-	if civil < g.from || civil >= g.end+g.offset {
-		g = z.at(civil - g.offset)
+	seg := near
+	if civil < seg.from || civil >= seg.end+seg.offset {
+		seg = z.at(civil - seg.offset)
 	}
-	for civil < g.from {
-		g = z.at(g.start - 1)
+	for civil < seg.from {
+		seg = z.at(seg.start - 1)
 	}
-	for civil >= g.end+g.offset {
-		g = z.at(g.end)
+	for civil >= seg.end+seg.offset {
+		seg = z.at(seg.end)
 	}
-	return g.instant(civil)
+	return seg.instant(civil)
 }
 
 // changes returns the segments that overlap [from, until).
