@@ -31,42 +31,44 @@ func Claims(n int, slot int64) []store.ClaimRequest {
 // BatchIsEvaluatedInOrder checks that an item of a batch sees the effect of earlier items, that an
 // invalid item does not affect the others, and that an empty batch returns no results.
 func BatchIsEvaluatedInOrder(t *testing.T, b Batcher) {
-	q, foreign := newClaim(), newClaim()
-	foreign.ID = q.ID
+	q := newClaim()
+	reusesID := newClaim() // another job
+	reusesID.ID = q.ID
 	rival := q
 	rival.ID = store.NewClaimID()
 	rival.Instance = "b"
 
-	r := b.ClaimBatch(t.Context(), []store.ClaimRequest{q, q, foreign, rival, newClaim()})
+	results := b.ClaimBatch(t.Context(), []store.ClaimRequest{0: q, 1: q, 2: reusesID, 3: rival, 4: newClaim()})
 	verdicts := map[int]store.Verdict{0: store.VerdictWon, 1: store.VerdictWon, 3: store.VerdictRunning, 4: store.VerdictWon}
 	for i, want := range verdicts {
-		if r[i].Err != nil || r[i].Answer.Verdict != want {
-			t.Errorf("item %d: %+v; want %v", i, r[i], want)
+		if results[i].Err != nil || results[i].Answer.Verdict != want {
+			t.Errorf("item %d: %+v; want %v", i, results[i], want)
 		}
 	}
-	if r[1].Answer.Token != r[0].Answer.Token {
-		t.Errorf("the repeated claim has token %d; want %d", r[1].Answer.Token, r[0].Answer.Token)
+	if results[1].Answer.Token != results[0].Answer.Token {
+		t.Errorf("the repeated claim has token %d; want %d", results[1].Answer.Token, results[0].Answer.Token)
 	}
-	if !modelwalk.SameError(r[2].Err, &store.InvalidError{Field: "claim id", Value: q.ID.String()}) {
-		t.Errorf("item 2: %+v; want an invalid claim id", r[2])
+	if !modelwalk.SameError(results[2].Err, &store.InvalidError{Field: "claim id", Value: q.ID.String()}) {
+		t.Errorf("item 2: %+v; want an invalid claim id", results[2])
 	}
 
-	end := finishOf(q, r[0].Answer, store.OutcomeFailed)
-	again, late := end, end
-	end.Error = "x"
-	again.Error = "y"
-	late.Outcome = store.OutcomeSuccess
+	// A repeated finish counts as recorded but changes nothing. One with another outcome is refused.
+	failure := finishOf(q, results[0].Answer, store.OutcomeFailed)
+	repeated, conflicting := failure, failure
+	failure.Error = "x"
+	repeated.Error = "y"
+	conflicting.Outcome = store.OutcomeSuccess
 
-	f := b.FinishBatch(t.Context(), []store.FinishRequest{end, again, late})
-	if !f[0].Answer.Recorded || !f[1].Answer.Recorded || f[2].Answer.Recorded {
-		t.Errorf("finishes %+v; want only the first two recorded", f)
+	finishes := b.FinishBatch(t.Context(), []store.FinishRequest{failure, repeated, conflicting})
+	if !finishes[0].Answer.Recorded || !finishes[1].Answer.Recorded || finishes[2].Answer.Recorded {
+		t.Errorf("finishes %+v; want only the first two recorded", finishes)
 	}
 	if h := History(t, b, q.Job); len(h) != 1 || h[0].Error != "x" {
 		t.Errorf("history %+v; want the first finish's error", h)
 	}
 
-	if r := b.ClaimBatch(t.Context(), nil); len(r) != 0 {
-		t.Errorf("an empty batch returned %+v", r)
+	if results := b.ClaimBatch(t.Context(), nil); len(results) != 0 {
+		t.Errorf("an empty batch returned %+v", results)
 	}
 }
 

@@ -22,8 +22,9 @@ func ResumesAfterSilentFailover(t *testing.T, target string, open func(addr stri
 	t.Helper()
 	var failedOver atomic.Bool
 	proxy := testproxy.Start(t, target, func() (requests, responses testproxy.Filter) {
+		// The proxy drops the requests of the connections that were opened before the failover.
 		isNew := failedOver.Load()
-		return func(data []byte) ([]byte, bool) {
+		return func(data []byte) (forward []byte, disconnect bool) {
 			if failedOver.Load() && !isNew {
 				return nil, false
 			}

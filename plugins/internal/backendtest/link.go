@@ -32,7 +32,7 @@ func NewLink(t *testing.T, target string) *Link {
 
 	l := &Link{}
 	l.Proxy = testproxy.Serve(t, listener, func(p *testproxy.Proxy, client net.Conn) {
-		n := int64(p.Accepted())
+		connNumber := int64(p.Accepted())
 		open := l.open.Add(1)
 		defer l.open.Add(-1)
 		if refusal := l.refusal.Load(); refusal != nil && open > 1 {
@@ -52,7 +52,7 @@ func NewLink(t *testing.T, target string) *Link {
 			for size, err := server.Read(buf); err == nil; size, err = server.Read(buf) {
 				time.Sleep(time.Duration(l.delay.Load()))
 				l.frozen.RLock()
-				if n > l.dead.Load() {
+				if connNumber > l.dead.Load() {
 					_, _ = client.Write(buf[:size])
 				}
 				l.frozen.RUnlock()

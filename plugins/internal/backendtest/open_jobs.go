@@ -26,11 +26,11 @@ func OpenJobs(t *testing.T, b, neighbour store.Store) {
 		switch i % 11 {
 		case 0: // never ran in this namespace
 			MustClaim(t, neighbour, ClaimOf(name, slot), store.VerdictWon)
-		case 1:
+		case 1: // has an older slot
 			MustClaim(t, b, ClaimOf(name, slot-1), store.VerdictWon)
-		case 2:
+		case 2: // has a newer slot
 			MustClaim(t, b, ClaimOf(name, slot+1), store.VerdictWon)
-		default:
+		default: // has the slot, and is therefore not open
 			MustClaim(t, b, ClaimOf(name, slot), store.VerdictWon)
 			granted = append(granted, name)
 		}
