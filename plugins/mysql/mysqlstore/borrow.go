@@ -13,6 +13,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
+// This file prepares a connection that is borrowed from the service's pool. Each call reads the
+// session's variables, sets those that the backend relies on, and restores them afterwards.
+
 // borrowedVariables are the settings of [sessionSQL], as session variables. No server has all of
 // them. The character set of the connection follows from its collation.
 var borrowedVariables = map[string]string{
@@ -52,7 +55,7 @@ func newSessionProfile(has map[string]string) sessionProfile {
 	want := maps.Clone(borrowedVariables)
 	switch { // as in host.startSession
 	case isEnabled(has["wsrep_on"]):
-		want["wsrep_sync_wait"] = "7"
+		want["wsrep_sync_wait"] = "7" // Galera: catch up before reads and writes
 	case has["group_replication_group_name"] != "":
 		want["group_replication_consistency"] = "BEFORE"
 	}
@@ -124,7 +127,7 @@ func (t *borrowedTable) loadProfile(ctx context.Context, conn *sql.Conn) (*sessi
 		switch {
 		case err == nil:
 			has[name] = value.String
-		case !hasNumber(err, 1193): // unknown variable
+		case !hasNumber(err, codeUnknownVariable):
 			return nil, err
 		}
 	}
@@ -161,7 +164,7 @@ func (t *borrowedTable) prepareSession(ctx context.Context, conn *sql.Conn) (res
 	}
 
 	found, err := t.readSession(ctx, conn, profile)
-	if hasNumber(err, 1193) { // the pool now leads to a server that lacks a variable
+	if hasNumber(err, codeUnknownVariable) { // the pool now leads to a server that lacks a variable
 		t.profile.Store(nil)
 	}
 	if err != nil {
@@ -179,10 +182,12 @@ func (t *borrowedTable) prepareSession(ctx context.Context, conn *sql.Conn) (res
 	}
 
 	// This statement fails inside a transaction, which START TRANSACTION would silently commit.
-	if _, err := conn.ExecContext(ctx, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"); hasNumber(err, 1568) {
+	_, err = conn.ExecContext(ctx, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
+	if hasNumber(err, codeInTransaction) {
 		return "", unusableSession("a connection was returned to the pool inside a transaction: " +
 			"start the service's transactions with BeginTx, not with Exec")
-	} else if err != nil {
+	}
+	if err != nil {
 		return "", err
 	}
 

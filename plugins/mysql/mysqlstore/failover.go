@@ -11,6 +11,9 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
+// If the url names several hosts, the connector sends all connections to one of them, the primary.
+// A host check connects to every host, applies choosePrimary, and stores a primaryRecord.
+
 // selection is the result of the last successful host check. It is zero before the first.
 type selection struct {
 	addr   string
@@ -48,7 +51,8 @@ func (c *connector) connectSelected(ctx context.Context, all []*mysql.Config) (d
 		return nil, errors.New("no host of the url is selected")
 	}
 
-	h := c.dial(ctx, all[i], true)
+	const withRole = true
+	h := c.dial(ctx, all[i], withRole)
 	err := h.writeError()
 	roleChanged := h.writer() != selected.record.Writer || h.record.Generation > selected.record.Generation
 	if err == nil && roleChanged {
@@ -96,7 +100,8 @@ func (c *connector) checkHosts(ctx context.Context) error {
 		c.check = check
 		c.background.Go(func() {
 			defer close(check.done)
-			for range 5 {
+			const maxTries = 5 // other instances may be recording the same failover
+			for range maxTries {
 				check.err = c.selectPrimary(c.life)
 				if !errors.Is(check.err, errRecordChanged) {
 					break
@@ -128,10 +133,11 @@ func (c *connector) selectPrimary(ctx context.Context) error {
 		return nil
 	}
 
+	const withRole = true
 	hosts := make([]*host, len(all))
 	var dials sync.WaitGroup
-	for i, s := range all {
-		dials.Go(func() { hosts[i] = c.dial(ctx, s, true) })
+	for i, hostConfig := range all {
+		dials.Go(func() { hosts[i] = c.dial(ctx, hostConfig, withRole) })
 	}
 	dials.Wait()
 	for _, h := range hosts {

@@ -105,8 +105,8 @@ func (h *host) startSession(ctx context.Context) error {
 
 	// After a failover, the next node must have applied everything that the previous node wrote.
 	switch {
-	case h.readOnly != "":
-	case h.vars["wsrep_on"] == "ON":
+	case h.readOnly != "": // the backend does not use this server
+	case h.vars["wsrep_on"] == "ON": // Galera; 7 makes both reads and writes wait
 		_, err = h.conn.ExecContext(ctx, "SET wsrep_sync_wait = 7", nil)
 	case h.vars["group_replication_group_name"] != "":
 		_, err = h.conn.ExecContext(ctx, "SET group_replication_consistency = 'BEFORE'", nil)
@@ -163,7 +163,7 @@ func (h *host) readReplication(ctx context.Context) error {
 	}
 
 	channels, err := h.query(ctx, "SHOW REPLICA STATUS")
-	if hasNumber(err, 1227, 1064) { // no privilege, or MySQL before 8.0.22
+	if hasNumber(err, codeNeedsGlobalPrivilege, codeSyntax) { // MySQL before 8.0.22 lacks the statement
 		h.replication = replicationUnknown
 		return nil
 	}

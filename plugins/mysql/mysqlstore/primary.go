@@ -6,6 +6,10 @@ import (
 	"slices"
 )
 
+// This file decides which host of a url is the primary. It uses the state of each host, and the
+// primaryRecord in each host's table, which names the server that instances last wrote to: the
+// recorded writer.
+
 var (
 	errNotPrimary     = errors.New("the server accepts writes but is not known to be the primary")
 	errSeveralWriters = errors.New("several hosts of the url accept writes and are not one cluster")

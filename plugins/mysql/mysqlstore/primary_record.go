@@ -170,7 +170,7 @@ func (h *host) writeRecord(ctx context.Context, table string, r primaryRecord) e
 	}
 
 	result, err := h.conn.ExecContext(ctx, query, args)
-	if hasNumber(err, 1020, 1062, 1213, 3101) {
+	if hasNumber(err, codeRowChanged, codeDuplicateKey, codeDeadlock, codeGroupConflict) {
 		return errRecordChanged
 	} else if err != nil {
 		return err

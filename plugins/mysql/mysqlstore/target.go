@@ -42,33 +42,9 @@ func servers(cfg storekit.Config) ([]*mysql.Config, error) {
 		return nil, backend.Invalid("url has strict after ?, which the Go driver no longer supports; remove it")
 	}
 
-	secure := false
-	var all []*mysql.Config
-	if !scheme.MatchString(text) && driverForm.MatchString(text) {
-		c, err := mysql.ParseDSN(strings.TrimSuffix(text+"?"+parameters, "?"))
-		if err != nil {
-			return nil, backend.Invalid("url cannot be parsed; it must be %s, or a DSN of the Go driver, "+
-				"user:password@tcp(host:3306)/database?name=value, with values URL-encoded", form.Text)
-		}
-		all = append(all, c)
-	} else {
-		urls, err := form.ParseURL(tcpHost.ReplaceAllString(text, "$1$2/"))
-		if err != nil {
-			return nil, err
-		}
-
-		for _, u := range urls {
-			c, err := mysql.ParseDSN("tcp(" + u.Host + ")/?" + parameters)
-			if err != nil {
-				return nil, backend.Invalid("the part of url after ? cannot be parsed; " +
-					"it may contain parameters of the Go driver, such as tls=true, or ssl-mode")
-			}
-			c.DBName = strings.Trim(u.Path, "/")
-			c.User = u.User.Username()
-			c.Passwd, _ = u.User.Password()
-			secure = secure || u.Scheme == "mysqls"
-			all = append(all, c)
-		}
+	all, secure, err := parseHosts(text, parameters)
+	if err != nil {
+		return nil, err
 	}
 
 	for _, c := range all {
@@ -83,7 +59,7 @@ func servers(cfg storekit.Config) ([]*mysql.Config, error) {
 			}
 		}
 
-		t, err := backend.TLS(cfg, secure)
+		tlsConfig, err := backend.TLS(cfg, secure)
 		if err != nil {
 			return nil, err
 		}
@@ -93,17 +69,50 @@ func servers(cfg storekit.Config) ([]*mysql.Config, error) {
 			return nil, err
 		}
 
-		if t != nil {
-			c.TLS = t
+		if tlsConfig != nil {
+			c.TLS = tlsConfig
 			c.AllowFallbackToPlaintext = false
 			// Without caFile the name is still checked, because anyone can get a certificate
 			// from one of the system's authorities.
-			if verifyCA && t.RootCAs != nil && !t.InsecureSkipVerify {
-				verifyChainOnly(t)
+			if verifyCA && tlsConfig.RootCAs != nil && !tlsConfig.InsecureSkipVerify {
+				verifyChainOnly(tlsConfig)
 			}
 		}
 	}
 	return all, nil
+}
+
+// parseHosts parses a DSN of the driver or a URL, as split by cutParameters. It returns one
+// configuration for each host, and whether the URL's scheme requires TLS.
+func parseHosts(text, parameters string) (all []*mysql.Config, secure bool, err error) {
+	isDSN := !scheme.MatchString(text) && driverForm.MatchString(text)
+	if isDSN {
+		c, err := mysql.ParseDSN(strings.TrimSuffix(text+"?"+parameters, "?"))
+		if err != nil {
+			return nil, false, backend.Invalid("url cannot be parsed; it must be %s, or a DSN of the Go driver, "+
+				"user:password@tcp(host:3306)/database?name=value, with values URL-encoded", form.Text)
+		}
+		return []*mysql.Config{c}, false, nil
+	}
+
+	urls, err := form.ParseURL(tcpHost.ReplaceAllString(text, "$1$2/"))
+	if err != nil {
+		return nil, false, err
+	}
+
+	for _, u := range urls {
+		c, err := mysql.ParseDSN("tcp(" + u.Host + ")/?" + parameters)
+		if err != nil {
+			return nil, false, backend.Invalid("the part of url after ? cannot be parsed; " +
+				"it may contain parameters of the Go driver, such as tls=true, or ssl-mode")
+		}
+		c.DBName = strings.Trim(u.Path, "/")
+		c.User = u.User.Username()
+		c.Passwd, _ = u.User.Password()
+		secure = secure || u.Scheme == "mysqls"
+		all = append(all, c)
+	}
+	return all, secure, nil
 }
 
 // verifyChainOnly makes t accept a certificate for any host name, if t.RootCAs signed it.
