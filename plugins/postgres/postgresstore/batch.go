@@ -13,6 +13,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// A batch takes up to two calls. The fast path is a SQL function for the common, "plain" items,
+// such as the first claim of a slot, and may skip any item. The general path handles the rest.
+
 // minBulkItems is the batch size from which the bulk functions are faster than the single ones.
 const minBulkItems = 3
 
@@ -34,13 +37,13 @@ func selectPlain[Q any](b *Backend, qs []Q, job func(*Q) string, plain func(*Q) 
 		return nil
 	}
 
-	which := slices.DeleteFunc(allIndexes(len(qs)), func(i int) bool { return !plain(&qs[i]) })
-	if !b.useBulk(len(which)) || !distinct(qs, job) {
+	indexes := slices.DeleteFunc(allIndexes(len(qs)), func(i int) bool { return !plain(&qs[i]) })
+	if !b.useBulk(len(indexes)) || !distinct(qs, job) {
 		return nil
 	}
 
-	slices.SortFunc(which, func(i, j int) int { return strings.Compare(job(&qs[i]), job(&qs[j])) })
-	return which
+	slices.SortFunc(indexes, func(i, j int) int { return strings.Compare(job(&qs[i]), job(&qs[j])) })
+	return indexes
 }
 
 // distinct reports whether all requests have different keys.
@@ -53,11 +56,11 @@ func distinct[Q any, K comparable](qs []Q, key func(*Q) K) bool {
 }
 
 func allIndexes(n int) []int {
-	which := make([]int, n)
-	for i := range which {
-		which[i] = i
+	indexes := make([]int, n)
+	for i := range indexes {
+		indexes[i] = i
 	}
-	return which
+	return indexes
 }
 
 // sendBatch sends the plain items of a batch of n on the fast path, and then all remaining items on
@@ -66,12 +69,12 @@ func allIndexes(n int) []int {
 func sendBatch[A any](ctx context.Context, n int, plain []int, sendPlain, sendGeneral sender[int, A]) []store.Result[A] {
 	results := slices.Repeat([]store.Result[A]{{Err: errUnhandled}}, n)
 	var failed error
-	for k, r := range sendOrBisect(ctx, plain, sendPlain) {
+	for pos, r := range sendOrBisect(ctx, plain, sendPlain) {
 		// The function is unsupported after a backup without it was restored.
 		if r.Err == errUnhandled || errors.Is(r.Err, store.ErrUnsupported) {
 			continue
 		}
-		results[plain[k]] = r
+		results[plain[pos]] = r
 		if r.Err != nil && !concernsItem(r.Err) {
 			failed = r.Err
 		}
@@ -83,8 +86,8 @@ func sendBatch[A any](ctx context.Context, n int, plain []int, sendPlain, sendGe
 			return nil, fmt.Errorf("%w: postgres: not sent, because the first call of the batch failed (%v)", store.ErrNotApplied, failed)
 		}
 	}
-	for k, r := range sendOrBisect(ctx, rest, sendGeneral) {
-		results[rest[k]] = r
+	for pos, r := range sendOrBisect(ctx, rest, sendGeneral) {
+		results[rest[pos]] = r
 	}
 	return results
 }

@@ -154,13 +154,13 @@ func splitHosts(cfg *pgconn.Config) []*pgconn.Config {
 
 		// Use the TLS configurations of the copy, because pgx finds the client certificate by their pointers.
 		host := cfg.Copy()
-		own := slices.DeleteFunc(allAddresses(host), func(f *pgconn.FallbackConfig) bool {
+		variants := slices.DeleteFunc(allAddresses(host), func(f *pgconn.FallbackConfig) bool {
 			return f.Host != address.Host || f.Port != address.Port
 		})
 		host.Host = address.Host
 		host.Port = address.Port
-		host.TLSConfig = own[0].TLSConfig
-		host.Fallbacks = own[1:]
+		host.TLSConfig = variants[0].TLSConfig
+		host.Fallbacks = variants[1:]
 		host.ValidateConnect = nil
 		hosts = append(hosts, host)
 	}

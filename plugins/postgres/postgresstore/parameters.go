@@ -93,25 +93,33 @@ func applyParameters(cfg *pgx.ConnConfig) error {
 
 // keepAlive parses libpq's keepalive parameters. Omitted parameters keep the system's defaults.
 func keepAlive(given map[string]string) (net.KeepAliveConfig, error) {
-	var n [4]int // in the order of keepAlives; -1 selects the default
-	for i, name := range keepAlives {
-		value, ok := given[name]
+	const systemDefault = -1
+
+	values := map[string]int{}
+	for _, name := range keepAlives {
+		values[name] = systemDefault
+		text, ok := given[name]
 		if !ok {
-			n[i] = -1
 			continue
 		}
 
-		var err error
-		if n[i], err = strconv.Atoi(value); err != nil || n[i] < 0 {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < 0 {
 			return net.KeepAliveConfig{}, fmt.Errorf("with a non-negative integer for %s", name)
 		}
-		if n[i] == 0 && i > 0 {
-			n[i] = -1
+
+		// keepalives=0 turns keepalives off. For the other parameters, 0 selects the default.
+		if n > 0 || name == "keepalives" {
+			values[name] = n
 		}
 	}
 
-	seconds := func(n int) time.Duration { return time.Duration(n) * time.Second }
-	return net.KeepAliveConfig{Enable: n[0] != 0, Idle: seconds(n[1]), Interval: seconds(n[2]), Count: n[3]}, nil
+	return net.KeepAliveConfig{
+		Enable:   values["keepalives"] != 0,
+		Idle:     time.Duration(values["keepalives_idle"]) * time.Second,
+		Interval: time.Duration(values["keepalives_interval"]) * time.Second,
+		Count:    values["keepalives_count"],
+	}, nil
 }
 
 func limitTLS(cfg *pgx.ConnConfig) error {

@@ -60,7 +60,7 @@ func choosePrimary(last serverIdentity, s survey) (serverIdentity, error) {
 // promoted standby of last.
 func checkSuccessor(last, next serverIdentity) error {
 	switch {
-	case last == serverIdentity{}:
+	case last == serverIdentity{}: // at the start, any server is acceptable
 	case next.system != last.system && next.host != last.host:
 		return fmt.Errorf("%s is not a promoted standby of %s: its system identifier is %q, not %q",
 			next.host, last.host, next.system, last.system)
@@ -85,9 +85,13 @@ type primaryGuard struct {
 // One host name with several addresses is therefore not guarded.
 func guardHosts(ctx context.Context, set settings, log *slog.Logger) (*primaryGuard, error) {
 	cfg, err := set.parse()
-	if err != nil || !hasSeveralHosts(cfg.ConnConfig) {
+	if err != nil {
 		return nil, errs.NotApplied("start", err)
 	}
+	if !hasSeveralHosts(cfg.ConnConfig) {
+		return nil, nil
+	}
+
 	current, err := findPrimary(ctx, set)
 	return &primaryGuard{log: log, set: set, current: current}, err
 }

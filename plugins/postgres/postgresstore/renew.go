@@ -41,32 +41,32 @@ type finishBatch struct {
 	qs []store.FinishRequest
 }
 
-// plain returns the indexes of the finishes that the SQL function finish_v5 can handle. It excludes
-// released runs.
+// plain returns the indexes of the finishes for the fast path, the SQL function finish_v5; see
+// sendBatch. It excludes released runs.
 func (f finishBatch) plain() []int {
 	jobOf := func(q *store.FinishRequest) string { return q.Job }
 	isPlain := func(q *store.FinishRequest) bool { return q.Outcome != store.OutcomeReleased }
 	return selectPlain(f.b, f.qs, jobOf, isPlain)
 }
 
-func (f finishBatch) sendPlain(ctx context.Context, which []int) ([]store.Result[store.FinishAnswer], error) {
-	a := f.arrays(which)
+func (f finishBatch) sendPlain(ctx context.Context, indexes []int) ([]store.Result[store.FinishAnswer], error) {
+	a := f.arrays(indexes)
 	call := func(s *schema) (string, []any) {
 		return s.sql.plainFinishes, []any{f.b.namespace(), a.jobs, a.slots, a.tokens, a.statuses, a.texts}
 	}
-	return querySome(ctx, f.b, f.b.finishes, len(which), call, finishScanner())
+	return querySome(ctx, f.b, f.b.finishes, len(indexes), call, finishScanner())
 }
 
-func (f finishBatch) sendGeneral(ctx context.Context, which []int) ([]store.Result[store.FinishAnswer], error) {
-	a := f.arrays(which)
+func (f finishBatch) sendGeneral(ctx context.Context, indexes []int) ([]store.Result[store.FinishAnswer], error) {
+	a := f.arrays(indexes)
 	call := func(s *schema) (string, []any) {
 		args := []any{f.b.namespace(), a.jobs, a.slots, a.tokens, a.statuses, a.released, a.texts}
-		if f.b.useBulk(len(which)) {
+		if f.b.useBulk(len(indexes)) {
 			return s.sql.finishes, args
 		}
 		return s.sql.finish, args
 	}
-	return queryAll(ctx, f.b, f.b.finishes, len(which), call, finishScanner())
+	return queryAll(ctx, f.b, f.b.finishes, len(indexes), call, finishScanner())
 }
 
 // finishArrays holds finishes with one array per SQL parameter.
@@ -77,23 +77,23 @@ type finishArrays struct {
 	released      []bool
 }
 
-func (f finishBatch) arrays(which []int) finishArrays {
-	n := len(which)
+func (f finishBatch) arrays(indexes []int) finishArrays {
+	n := len(indexes)
 	a := finishArrays{
-		jobs:     byteaArray(which, func(i *int) string { return f.qs[*i].Job }),
-		texts:    byteaArray(which, func(i *int) string { return store.CutError(f.qs[*i].Error) }),
+		jobs:     byteaArray(indexes, func(i *int) string { return f.qs[*i].Job }),
+		texts:    byteaArray(indexes, func(i *int) string { return store.CutError(f.qs[*i].Error) }),
 		slots:    make([]int64, n),
 		tokens:   make([]int64, n),
 		statuses: make([]string, n),
 		released: make([]bool, n),
 	}
 
-	for k, i := range which {
+	for pos, i := range indexes {
 		q := &f.qs[i]
-		a.slots[k] = q.Slot
-		a.tokens[k] = int64(q.Token)
-		a.statuses[k] = q.Outcome.Status().String()
-		a.released[k] = q.Outcome == store.OutcomeReleased
+		a.slots[pos] = q.Slot
+		a.tokens[pos] = int64(q.Token)
+		a.statuses[pos] = q.Outcome.Status().String()
+		a.released[pos] = q.Outcome == store.OutcomeReleased
 	}
 	return a
 }

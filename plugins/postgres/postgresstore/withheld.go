@@ -9,6 +9,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/withheldenv"
 )
 
+// A plugin process receives only those of the service's environment variables that are passed to
+// it. The others are "withheld". This file reports the ones that would have changed the connection.
+
 // libpqVariables maps the variables that decide where and how securely the plugin connects to
 // the connection parameters that override them.
 var libpqVariables = map[string]string{

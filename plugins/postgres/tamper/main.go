@@ -1,5 +1,6 @@
-// Command tamper modifies the store of plugin postgres directly, for the conformance suite. See
-// tamper in package conformance/subject.
+// Command tamper modifies the store of plugin postgres directly, so that the conformance suite can
+// check how the plugin treats data that it did not write. [tamper.Main] parses the command line and
+// calls one of the methods below. See tamper in package conformance/subject.
 package main
 
 import (
@@ -15,8 +16,10 @@ import (
 
 func main() { tamper.Main(open) }
 
+// options are the plugin's options that locate its data.
 type options struct{ URL, Schema, Namespace string }
 
+// schema implements [tamper.Store] for the PostgreSQL schema that holds the plugin's tables.
 type schema struct {
 	conn      *pgx.Conn
 	name      string
@@ -37,73 +40,82 @@ func open(ctx context.Context, o options) (tamper.Store, error) {
 
 func (s schema) Close() error { return s.conn.Close(context.Background()) }
 
+// Drop removes the schema, with the data of all namespaces.
 func (s schema) Drop(ctx context.Context) error {
 	_, err := s.conn.Exec(ctx, "DROP SCHEMA IF EXISTS "+pgx.Identifier{s.name}.Sanitize()+" CASCADE")
 	return err
 }
 
+// Clear deletes the rows of the namespace, and keeps the tables.
 func (s schema) Clear(ctx context.Context) error {
 	tables, err := s.tables(ctx)
 	if err != nil || len(tables) == 0 {
 		return err
 	}
 
-	ours := " (SELECT id FROM " + s.table("job") + " WHERE namespace = $1)"
-	statements := "DELETE FROM " + s.table("attempt") + " WHERE job IN" + ours +
-		"; DELETE FROM " + s.table("job") + " WHERE id IN" + ours
+	jobIDs := " (SELECT id FROM " + s.qualify("job") + " WHERE namespace = $1)"
+	statements := "DELETE FROM " + s.qualify("attempt") + " WHERE job IN" + jobIDs +
+		"; DELETE FROM " + s.qualify("job") + " WHERE id IN" + jobIDs
 	if slices.Contains(tables, "control_record") { // a schema of an earlier release lacks the table
-		statements += "; DELETE FROM " + s.table("control_record") + " WHERE namespace = $1"
+		statements += "; DELETE FROM " + s.qualify("control_record") + " WHERE namespace = $1"
 	}
 
 	_, err = s.conn.Exec(ctx, statements, []byte(s.namespace))
 	return err
 }
 
+// Newer raises the stored format number, as if a later version had written the store.
 func (s schema) Newer(ctx context.Context) error {
-	_, err := s.conn.Exec(ctx, "UPDATE "+s.table("meta")+" SET value = (value::int + 1)::text WHERE key = 'format'")
+	_, err := s.conn.Exec(ctx, "UPDATE "+s.qualify("meta")+" SET value = (value::int + 1)::text WHERE key = 'format'")
 	return err
 }
 
-// Unknown adds a column with a distinct value in each row, so that the suite can check that none is
-// lost.
+// Unknown adds a column that the plugin does not know to every table, as a later version might.
+// It returns the column's random values, so that the suite can check that the plugin keeps them.
 func (s schema) Unknown(ctx context.Context) ([]string, error) {
-	if _, err := s.each(ctx, "ALTER TABLE %s ADD COLUMN later uuid"); err != nil {
+	if _, err := s.queryEachTable(ctx, "ALTER TABLE %s ADD COLUMN later uuid"); err != nil {
 		return nil, err
 	}
-	return s.each(ctx, "UPDATE %s SET later = gen_random_uuid() RETURNING later::text")
+	return s.queryEachTable(ctx, "UPDATE %s SET later = gen_random_uuid() RETURNING later::text")
 }
 
 // Dump returns one line for the schema, if it exists, and one for each row of each table.
 func (s schema) Dump(ctx context.Context) ([]string, error) {
-	lines, err := s.column(ctx, "SELECT 'schema ' || nspname FROM pg_namespace WHERE nspname = $1", s.name)
+	lines, err := s.queryColumn(ctx, "SELECT 'schema ' || nspname FROM pg_namespace WHERE nspname = $1", s.name)
 	if err != nil {
 		return nil, err
 	}
-	rows, err := s.each(ctx, "SELECT c.relname || ' ' || t::text FROM %s t JOIN pg_class c ON c.oid = t.tableoid ORDER BY 1")
+	rows, err := s.queryEachTable(ctx, "SELECT c.relname || ' ' || t::text FROM %s t JOIN pg_class c ON c.oid = t.tableoid ORDER BY 1")
 	return append(lines, rows...), err
 }
 
-// each runs statement for each table, with the table's name in place of %s, and returns all rows.
-func (s schema) each(ctx context.Context, statement string) (lines []string, err error) {
+// queryEachTable runs statement for each table, with the table's name in place of %s, and returns all rows.
+func (s schema) queryEachTable(ctx context.Context, statement string) (lines []string, err error) {
 	tables, err := s.tables(ctx)
+	if err != nil {
+		return nil, err
+	}
+
 	for _, table := range tables {
-		rows, err := s.column(ctx, fmt.Sprintf(statement, s.table(table)))
+		rows, err := s.queryColumn(ctx, fmt.Sprintf(statement, s.qualify(table)))
 		if err != nil {
 			return nil, err
 		}
 		lines = append(lines, rows...)
 	}
-	return lines, err
+	return lines, nil
 }
 
-func (s schema) table(name string) string { return pgx.Identifier{s.name, name}.Sanitize() }
+// qualify returns the quoted name of a table, including the schema.
+func (s schema) qualify(table string) string { return pgx.Identifier{s.name, table}.Sanitize() }
 
+// tables returns the names of the schema's tables, or none if the schema does not exist.
 func (s schema) tables(ctx context.Context) ([]string, error) {
-	return s.column(ctx, "SELECT tablename::text FROM pg_tables WHERE schemaname = $1 ORDER BY 1", s.name)
+	return s.queryColumn(ctx, "SELECT tablename::text FROM pg_tables WHERE schemaname = $1 ORDER BY 1", s.name)
 }
 
-// column returns the only column of a query.
-func (s schema) column(ctx context.Context, query string, args ...any) ([]string, error) {
+// queryColumn returns the only column of a query.
+func (s schema) queryColumn(ctx context.Context, query string, args ...any) ([]string, error) {
 	rows, _ := s.conn.Query(ctx, query, args...) // CollectRows returns the error
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
