@@ -16,6 +16,9 @@ import (
 // SQLite checkpoints every 1000 pages (4 MiB).
 const walLimit = 8 << 20
 
+// synchronousFull is how PRAGMA synchronous reports the setting FULL.
+const synchronousFull = "2"
+
 // noBusyTimeout turns off SQLite's busy handler; see retryWhileBusy. It has both spellings, because
 // each driver ignores the parameters that it does not know.
 const noBusyTimeout = "&_busy_timeout=0&_pragma=busy_timeout(0)"
@@ -89,7 +92,7 @@ func makeDurable(conn *connection) error {
 
 	// With NORMAL, a power loss could undo the last commits, and their slots would be granted
 	// again.
-	return expectPragma(conn, "synchronous", "2")
+	return expectPragma(conn, "synchronous", synchronousFull)
 }
 
 func expectPragma(conn *connection, name, want string) error {
@@ -194,7 +197,7 @@ func describe(conn *connection, l *location, set settings) (store.Description, e
 		if err != nil {
 			return store.Description{}, err
 		}
-		if name == "synchronous" && value == "2" {
+		if name == "synchronous" && value == synchronousFull {
 			value = "FULL"
 		}
 		d.Settings = append(d.Settings, store.Setting{Name: name, Value: value})

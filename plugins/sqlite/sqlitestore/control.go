@@ -51,13 +51,13 @@ func (b *Backend) PutControl(ctx context.Context, q store.PutControlRequest) (st
 	}
 
 	answer := store.PutControlAnswer{Written: make([]bool, len(q.Records))}
-	err := b.transact(ctx, func(p *step) (err error) {
+	err := b.transact(ctx, func(s *step) (err error) {
 		for i, r := range q.Records {
-			if answer.Written[i], err = p.putControl(r); err != nil {
+			if answer.Written[i], err = s.putControl(r); err != nil {
 				return wrap("write the control record", err)
 			}
 		}
-		return wrap("read the clock", p.sql["now"].QueryRow().Scan(&answer.Now))
+		return wrap("read the clock", s.sql["now"].QueryRow().Scan(&answer.Now))
 	})
 	if err != nil {
 		return store.PutControlAnswer{}, err
@@ -66,11 +66,11 @@ func (b *Backend) PutControl(ctx context.Context, q store.PutControlRequest) (st
 }
 
 // putControl writes r if the stored version equals r.Version.
-func (p *step) putControl(r store.ControlRecord) (written bool, err error) {
+func (s *step) putControl(r store.ControlRecord) (written bool, err error) {
 	statement := "update_control"
 	if r.Version == 0 {
 		statement = "insert_control"
 	}
-	n, err := p.countChanges(statement, p.namespace, []byte(r.Key), []byte(r.Value), r.Version)
+	n, err := s.countChanges(statement, s.namespace, []byte(r.Key), []byte(r.Value), r.Version)
 	return n == 1, err
 }

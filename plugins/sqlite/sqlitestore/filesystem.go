@@ -14,6 +14,7 @@ type filesystem struct {
 	fit  fitness
 }
 
+// fitness is how suitable a file system is for the database.
 type fitness uint8
 
 const (

@@ -26,7 +26,7 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 	}
 
 	var answer store.JobsAnswer
-	var tooLong []string
+	var tooLong []string // jobs with a lease that began in the future, because the clock went back
 	var ahead []aheadJob
 	var r stateRow
 	columns := r.columns(&answer.Now)
@@ -94,8 +94,8 @@ func (b *Backend) openJobs(ctx context.Context, names []string, slot int64) (sto
 // stateRow is a row of jobs.sql.
 type stateRow struct {
 	name  text
-	begun sql.NullInt64
-	id    number
+	begun sql.NullInt64 // the latest start of a lease; NULL if the job has no unfinished run
+	id    number        // 0 if the job has never been granted a run
 	job   rules.Job
 	last  rules.Attempt
 }
@@ -154,9 +154,9 @@ func (b *Backend) readAhead(ctx context.Context, jobs []aheadJob, answer *store.
 // encodeNames returns the distinct names as a JSON array. The names are hex-encoded, because JSON
 // strings cannot hold arbitrary bytes.
 func encodeNames(names []string) string {
-	once := slices.Compact(slices.Sorted(slices.Values(names)))
-	for i, name := range once {
-		once[i] = `"` + hex.EncodeToString([]byte(name)) + `"`
+	distinct := slices.Compact(slices.Sorted(slices.Values(names)))
+	for i, name := range distinct {
+		distinct[i] = `"` + hex.EncodeToString([]byte(name)) + `"`
 	}
-	return "[" + strings.Join(once, ",") + "]"
+	return "[" + strings.Join(distinct, ",") + "]"
 }

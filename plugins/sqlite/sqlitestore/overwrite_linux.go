@@ -17,15 +17,28 @@ type checkpointState struct {
 }
 
 func (g *ofdGuard) readCheckpointState() (checkpointState, error) {
-	var shm [132]byte
+	const (
+		saltOffset       = 32
+		backfilledOffset = 96
+		attemptedOffset  = 128
+	)
+
+	var shm [attemptedOffset + 4]byte
 	_, err := g.shm.ReadAt(shm[:], 0)
-	return checkpointState{salt: [8]byte(shm[32:]), backfilled: [4]byte(shm[96:]), attempted: [4]byte(shm[128:])}, err
+	return checkpointState{
+		salt:       [8]byte(shm[saltOffset:]),
+		backfilled: [4]byte(shm[backfilledOffset:]),
+		attempted:  [4]byte(shm[attemptedOffset:]),
+	}, err
 }
 
-// overwritten relies on the fact that in WAL mode only a checkpoint writes to the database. It
-// misses a copy if a checkpoint has also run since the previous call. A new modification time alone
-// counts only if the log was deleted too, because start scripts often touch the file. Deleting the
-// -wal and -shm files and then touching the database therefore looks like an overwrite.
+// overwritten reports whether another database was copied over the file. In WAL mode only a
+// checkpoint writes to the database, so a change since the previous call without a checkpoint is a
+// copy. The check misses a copy if a checkpoint has run too.
+//
+// A new modification time alone counts only if the log was deleted too, because start scripts often
+// touch the file. Deleting the -wal and -shm files and then touching the database therefore looks
+// like an overwrite.
 func (g *ofdGuard) overwritten() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -44,7 +57,9 @@ func (g *ofdGuard) overwritten() bool {
 	}
 	if changed && !g.last.modified.IsZero() {
 		// Read the state again, because a checkpoint may have started in the meantime.
-		if c, err := g.readCheckpointState(); err == nil && c == g.last.checkpoint && c.backfilled == c.attempted {
+		latest, err := g.readCheckpointState()
+		noCheckpoint := latest == g.last.checkpoint && latest.backfilled == latest.attempted
+		if err == nil && noCheckpoint {
 			return true
 		}
 	}

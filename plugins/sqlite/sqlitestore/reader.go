@@ -52,8 +52,8 @@ func (r *reader) statements() (statements, error) {
 		return r.recalls, nil
 	}
 
-	has, err := countAdditions(r.db)
-	isPrepared := has == r.additionCount && r.recalls != nil
+	applied, err := countAdditions(r.db)
+	isPrepared := applied == r.additionCount && r.recalls != nil
 	if err != nil || isPrepared {
 		return r.recalls, err
 	}
@@ -63,11 +63,11 @@ func (r *reader) statements() (statements, error) {
 		if strings.HasPrefix(name, "names_") {
 			text = strings.Replace(sqlText("jobs", r.now), "$NAMES", text, 1)
 		}
-		return adaptQuery(has, name, text)
+		return adaptQuery(applied, name, text)
 	})
 	if err == nil {
 		r.recalls = all // the old statements may be in use; reader.close releases them
-		r.additionCount = has
+		r.additionCount = applied
 	}
 	return all, err
 }

@@ -22,6 +22,7 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 		wanted[name] = true
 	}
 
+	// Each row is scanned into a job with a single run, so that package rules can evaluate it.
 	var name text
 	a := &rules.Attempt{}
 	j := &rules.Job{Granted: true, Runs: []*rules.Attempt{a}}
@@ -76,13 +77,13 @@ func (b *Backend) clampLeases(ctx context.Context, jobs []string) error {
 		return nil
 	}
 
-	return b.transact(ctx, func(p *step) error {
+	return b.transact(ctx, func(s *step) error {
 		for _, name := range jobs {
-			if err := p.load(name, nil); err != nil {
+			if err := s.load(name, nil); err != nil {
 				return err
 			}
-			p.CutLeases(p.now)
-			if err := p.save(); err != nil {
+			s.CutLeases(s.now)
+			if err := s.save(); err != nil {
 				return err
 			}
 		}

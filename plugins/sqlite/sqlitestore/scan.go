@@ -20,7 +20,8 @@ func jobColumns(j *rules.Job) []any {
 	return append(columns, gapColumns(j)...)
 }
 
-// gapColumns returns destinations for gap1_from, gap1_to, gap2_from, gap2_to and older_gaps.
+// gapColumns returns destinations for gap1_from, gap1_to, gap2_from, gap2_to and older_gaps, which
+// together hold [rules.Job.Gaps].
 func gapColumns(j *rules.Job) []any {
 	g := &gaps{job: j}
 	return []any{(*number)(&g.last[0]), (*number)(&g.last[1]), (*number)(&g.last[2]), (*number)(&g.last[3]), g}
@@ -53,8 +54,8 @@ type (
 	number  int64
 	count   int
 	flag    bool
-	text    string // scans TEXT and BLOB
-	word    struct{ encoding.TextUnmarshaler }
+	text    string                             // scans TEXT and BLOB
+	word    struct{ encoding.TextUnmarshaler } // scans an enumeration value that is stored by name
 	claimID store.ClaimID
 
 	// gaps scans older_gaps, and combines it with the four preceding gap columns.

@@ -55,10 +55,10 @@ func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseA
 // others.
 func batch[Q, A any](ctx context.Context, b *Backend, qs []Q, apply func(*step, *Q) (A, error)) []store.Result[A] {
 	results := make([]store.Result[A], len(qs))
-	err := b.transact(ctx, func(p *step) error {
+	err := b.transact(ctx, func(s *step) error {
 		for i := range qs {
 			var err error
-			results[i].Answer, err = apply(p, &qs[i])
+			results[i].Answer, err = apply(s, &qs[i])
 			if errors.Is(err, errHalfWritten) {
 				return err
 			}

@@ -98,7 +98,8 @@ func (w *writer) ensureReady() error {
 		return nil
 	}
 
-	err := prepareFile(w.conn, !w.started)
+	mayCreate := !w.started // see errVanished
+	err := prepareFile(w.conn, mayCreate)
 	if err == nil && w.guard == nil {
 		w.guard, err = newGuard(w.location.path)
 	}

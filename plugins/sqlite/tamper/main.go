@@ -24,6 +24,7 @@ func main() {
 	})
 }
 
+// file implements [tamper.Store] for the plugin's database file.
 type file struct {
 	*sql.DB
 	path, namespace string
@@ -39,16 +40,17 @@ func (f file) Drop(context.Context) error {
 	return nil
 }
 
+// Clear deletes the rows of the namespace, and keeps the tables.
 func (f file) Clear(ctx context.Context) error {
 	tables, err := f.tables(ctx)
 	if err != nil || len(tables) == 0 {
 		return err
 	}
 
-	const ours = " IN (SELECT id FROM anarchon_job WHERE namespace = ?)"
+	const inNamespace = " IN (SELECT id FROM anarchon_job WHERE namespace = ?)"
 	statements := []string{
-		"DELETE FROM anarchon_attempt WHERE job" + ours,
-		"DELETE FROM anarchon_job WHERE id" + ours,
+		"DELETE FROM anarchon_attempt WHERE job" + inNamespace,
+		"DELETE FROM anarchon_job WHERE id" + inNamespace,
 		"DELETE FROM anarchon_pause WHERE namespace = ?",
 	}
 	if slices.Contains(tables, "anarchon_control") { // a file of an earlier release lacks the table
@@ -63,6 +65,7 @@ func (f file) Clear(ctx context.Context) error {
 	return nil
 }
 
+// Newer raises the stored format number, as if a later version had written the store.
 func (f file) Newer(ctx context.Context) error {
 	_, err := f.ExecContext(ctx, "UPDATE anarchon_meta SET value = value + 1 WHERE key = 'format'")
 	return err
@@ -71,9 +74,9 @@ func (f file) Newer(ctx context.Context) error {
 // Damage writes an invalid value into every attempt row. It leaves the column unfinished unchanged,
 // so that the plugin still reads the row.
 func (f file) Damage(ctx context.Context) (lines []string, err error) {
-	const of = " FROM anarchon_attempt WHERE job IN (SELECT id FROM anarchon_job WHERE namespace = ?)"
+	const fromAttempts = " FROM anarchon_attempt WHERE job IN (SELECT id FROM anarchon_job WHERE namespace = ?)"
 	var n int
-	if err := f.QueryRowContext(ctx, "SELECT count(*)"+of, []byte(f.namespace)).Scan(&n); err != nil {
+	if err := f.QueryRowContext(ctx, "SELECT count(*)"+fromAttempts, []byte(f.namespace)).Scan(&n); err != nil {
 		return nil, err
 	}
 
@@ -88,7 +91,7 @@ func (f file) Damage(ctx context.Context) (lines []string, err error) {
 	}
 	for i := range n {
 		damage := damages[i%len(damages)]
-		row := "SELECT job, slot, abs(attempt)" + of + " ORDER BY job, slot, abs(attempt) LIMIT 1 OFFSET ?"
+		row := "SELECT job, slot, abs(attempt)" + fromAttempts + " ORDER BY job, slot, abs(attempt) LIMIT 1 OFFSET ?"
 		update := "UPDATE anarchon_attempt SET " + damage + " WHERE (job, slot, abs(attempt)) IN (" + row + ")"
 		_, err := f.ExecContext(ctx, update, []byte(f.namespace), i)
 		if err != nil {
