@@ -118,10 +118,11 @@ func (g *Gauges) Record(report overview.Report) {
 
 		next.byCause[f.Cause]++
 		next.byJob[jobKey{label: label, cause: f.Cause}]++
-		r := f.NextRetry
+
+		retry := f.NextRetry
 		earliest := next.retries[label]
-		if r != nil && (earliest == nil || r.Due < earliest.Due) {
-			next.retries[label] = r
+		if retry != nil && (earliest == nil || retry.Due < earliest.Due) {
+			next.retries[label] = retry
 		}
 	}
 
