@@ -18,7 +18,12 @@ func (n *Namespace) AddCancellation(c Cancellation) bool {
 
 	next := n.Clone()
 	next.Cancellations = append(next.Cancellations, c)
-	if next.Prune(c.At) != nil || encodedSize(next)+ackSize*len(next.Cancellations) > store.MaxControlValue {
+	if err := next.Prune(c.At); err != nil {
+		return false
+	}
+
+	sizeWithAcks := encodedSize(next) + ackSize*len(next.Cancellations)
+	if sizeWithAcks > store.MaxControlValue {
 		return false
 	}
 

@@ -15,13 +15,17 @@ const (
 
 // HasRoomForBatch reports whether one more request of a batch may be submitted.
 func (n *Namespace) HasRoomForBatch(now int64) bool {
-	needed := slices.DeleteFunc(slices.Clone(n.Requests), func(r Request) bool { return !r.OpenAt(now) && !r.isUnfinishedRerun(now) })
+	canBeDropped := func(r Request) bool { return !r.OpenAt(now) && !r.isUnfinishedRerun(now) }
+	needed := slices.DeleteFunc(slices.Clone(n.Requests), canBeDropped)
 	return len(needed) < maxBatchRequests && encodedSize(needed) < maxBatchSize
 }
 
-// isUnfinishedRerun reports whether a takeover may still need the request, to run the right slot.
+// isUnfinishedRerun reports whether r has started a re-run that may not have ended. An instance that
+// takes that run over needs the request to know which slot the run repeats.
 func (r *Request) isUnfinishedRerun(now int64) bool {
-	return r.Outcome == Started && r.EndedAt == 0 && r.Rerun != 0 && now-r.ClosedAt < takeoverRetention.Milliseconds()
+	mayBeRunning := r.Outcome == Started && r.EndedAt == 0
+	isRetained := now-r.ClosedAt < takeoverRetention.Milliseconds()
+	return r.Rerun != 0 && mayBeRunning && isRetained
 }
 
 // UnfinishedReruns returns the started re-runs that are not known to have ended. They cannot be

@@ -90,7 +90,9 @@ func marshal[T any](fields T, unknown unknownFields) ([]byte, error) {
 		return rest, err
 	}
 
-	return append(append(known[:len(known)-1], ','), rest[1:]...), nil
+	// Join {"a":1} and {"b":2} to {"a":1,"b":2}.
+	known[len(known)-1] = ','
+	return append(known, rest[1:]...), nil
 }
 
 // The methods below preserve unknown fields. Each converts to a type without methods, because

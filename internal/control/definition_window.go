@@ -15,7 +15,7 @@ type Slots interface {
 // Next returns the first slot of s in the window that is after the given time, or the zero time.
 func (w Window) Next(s Slots, after time.Time) time.Time {
 	if w.Start != 0 && after.UnixMilli() < w.Start {
-		after = time.UnixMilli(w.Start).Add(-1)
+		after = time.UnixMilli(w.Start).Add(-time.Nanosecond)
 	}
 	return w.filter(s.Next(after))
 }
@@ -24,11 +24,12 @@ func (w Window) Next(s Slots, after time.Time) time.Time {
 // time.
 func (w Window) Prev(s Slots, at time.Time) time.Time {
 	if w.End != 0 && at.UnixMilli() > w.End {
-		at = time.UnixMilli(w.End + 1).Add(-1)
+		at = time.UnixMilli(w.End + 1).Add(-time.Nanosecond)
 	}
 	return w.filter(s.Prev(at))
 }
 
+// filter returns slot if it lies in the window, and otherwise the zero time.
 func (w Window) filter(slot time.Time) time.Time {
 	ms := slot.UnixMilli()
 	beforeStart := w.Start != 0 && ms < w.Start
@@ -53,6 +54,8 @@ func (d *Definition) LastWidened(w Window, now int64) int64 {
 	if d == nil {
 		return 0
 	}
+
+	// The window is widened only if the part that it gains lies at least partly in the past.
 	startsEarlier := w.Start < d.Start && w.Start < now
 	endsLater := d.End != 0 && d.End < now && (w.End == 0 || w.End > d.End)
 	if startsEarlier || endsLater {

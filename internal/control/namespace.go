@@ -68,7 +68,8 @@ func (n *Namespace) PausedAt(job string, slot int64) bool {
 	return Span{From: p.From, Until: p.Until}.Contains(slot) || n.Pauses.Contain(slot)
 }
 
-// Request asks the instances for a manual run. A job has at most one open request.
+// Request asks the instances for a manual run. A job has at most one open request. An instance binds
+// the request by setting Slot, and then claims that slot; Won, Running and Finished are the claim's verdicts.
 //
 //	          bind              Won, Running, Finished
 //	waiting --------> bound ------------------------------> started

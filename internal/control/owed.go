@@ -188,26 +188,26 @@ func (f *SlotFacts) wasGrantedWithSchedule() bool {
 
 // ageLimit returns how long after its time a slot stays owed.
 func (f *SlotFacts) ageLimit(slot, now int64) time.Duration {
-	d := f.Settings
+	settings := f.Settings
 	if f.ScheduledSince != 0 && f.ScheduledSince < slot {
-		return max(d.CatchUp, d.MaxLate)
+		return max(settings.CatchUp, settings.MaxLate)
 	}
 
-	oneOff := d.IsOneOff()
+	oneOff := settings.IsOneOff()
 	registered := f.registeredSince() < slot
 	isNewJob := !registered && !HasRun(f.State)
-	isNewSchedule := !registered && d.AwaitsFirstRun(f.State)
+	isNewSchedule := !registered && settings.AwaitsFirstRun(f.State)
 
-	limit := d.CatchUp
+	limit := settings.CatchUp
 	switch {
-	case isNewJob && d.NoCatchUpWhenNew:
+	case isNewJob && settings.NoCatchUpWhenNew:
 		limit = 0
 	case isNewSchedule && !oneOff, slot <= f.widenedAt(now):
-		limit = min(limit, d.MaxLate)
+		limit = min(limit, settings.MaxLate)
 	}
 
 	if oneOff {
-		return max(limit, d.MaxLate)
+		return max(limit, settings.MaxLate)
 	}
 	return limit
 }
@@ -233,10 +233,10 @@ func (f *SlotFacts) delayed(fate Fate, slot, now int64) Verdict {
 // was a pause of all jobs.
 func (f *SlotFacts) pauses(yield func(p store.Pause, forAll bool) bool) {
 	// Both functions skip empty pauses, and report whether to continue.
-	one := func(p store.Pause, forAll bool) bool { return p.Until <= p.From || yield(p, forAll) }
-	earlier := func(spans Spans, forAll bool) bool {
+	yieldPause := func(p store.Pause, forAll bool) bool { return p.Until <= p.From || yield(p, forAll) }
+	yieldSpans := func(spans Spans, forAll bool) bool {
 		for _, s := range spans {
-			if !one(store.Pause{From: s.From, Until: s.Until}, forAll || s.ForAll) {
+			if !yieldPause(store.Pause{From: s.From, Until: s.Until}, forAll || s.ForAll) {
 				return false
 			}
 		}
@@ -244,14 +244,14 @@ func (f *SlotFacts) pauses(yield func(p store.Pause, forAll bool) bool) {
 	}
 
 	n := f.Namespace
-	if f.State != nil && !one(f.Record.withOwnStart(f.State.Pause), WasForAll(f.State.Pause)) {
+	if f.State != nil && !yieldPause(f.Record.withOwnStart(f.State.Pause), WasForAll(f.State.Pause)) {
 		return
 	}
-	if n != nil && !(one(n.Pause.For(f.Job), true) && earlier(n.Pauses, true)) {
+	if n != nil && !(yieldPause(n.Pause.For(f.Job), true) && yieldSpans(n.Pauses, true)) {
 		return
 	}
 	if f.Record != nil {
-		earlier(f.Record.Pauses, false)
+		yieldSpans(f.Record.Pauses, false)
 	}
 }
 

@@ -21,12 +21,12 @@ func (n *Namespace) FollowMarks(states map[string]store.JobState, records map[st
 	}
 
 	resumed := map[string]int64{}
-	var last store.Pause
+	var lastEnded store.Pause
 	for job, state := range states {
 		if mark := state.Pause; p.ResumedWithoutRecord(job, mark) {
 			resumed[job] = mark.Until
-			if mark.Until > last.Until {
-				last = mark
+			if mark.Until > lastEnded.Until {
+				lastEnded = mark
 			}
 		}
 	}
@@ -36,8 +36,8 @@ func (n *Namespace) FollowMarks(states map[string]store.JobState, records map[st
 
 	maps.Copy(resumed, p.Exempt)
 	if !p.holdsOtherJobs(resumed, states, records, now) {
-		_, by, _ := strings.Cut(last.Why, endedBy)
-		n.EndPause(min(last.Until, now), by)
+		_, by, _ := strings.Cut(lastEnded.Why, endedBy)
+		n.EndPause(min(lastEnded.Until, now), by)
 	} else if encodedSize(resumed) <= maxExemptSize {
 		p.Exempt = resumed
 	}

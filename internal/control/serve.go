@@ -111,9 +111,11 @@ func (n *Namespace) Prune(now int64) error {
 	return nil
 }
 
-// droppedUpToAt returns DroppedUpTo, unless that id was issued while the store's clock was ahead
-// and would refuse every request until the clock reaches it again. It then returns a time in the
-// recent past. During the last maxIDLead before the clock reaches that id, requests are refused.
+// droppedUpToAt returns the highest id that Submit refuses as too old, which is normally DroppedUpTo.
+//
+// An id is a time, so DroppedUpTo can lie in the future after the store's clock was set back, and
+// would then refuse every request. The result is a time in the recent past instead, except during the
+// last maxIDLead before the clock reaches DroppedUpTo again.
 func (n *Namespace) droppedUpToAt(now int64) int64 {
 	if lead := maxIDLead.Milliseconds(); n.DroppedUpTo > now+lead {
 		return now - lead
