@@ -43,10 +43,11 @@ func main() {
 
 	for range 20_000 {
 		var fields []string
-		for _, of := range elements[rng.IntN(2):] {
-			list := pick(of)
+		firstField := rng.IntN(2) // with or without the seconds
+		for _, choices := range elements[firstField:] {
+			list := pick(choices)
 			for rng.IntN(5) == 0 {
-				list += "," + pick(of)
+				list += "," + pick(choices)
 			}
 			fields = append(fields, list)
 		}
