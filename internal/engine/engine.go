@@ -68,16 +68,16 @@ func candidateHosts(goos string) []string {
 		return append(all, "npipe:////./pipe/docker_engine", "npipe:////./pipe/podman-machine-default")
 	}
 
-	run := os.Getenv("XDG_RUNTIME_DIR")
-	if run == "" {
-		run = "/run/user/" + strconv.Itoa(os.Getuid())
+	runtimeDir := os.Getenv("XDG_RUNTIME_DIR")
+	if runtimeDir == "" {
+		runtimeDir = "/run/user/" + strconv.Itoa(os.Getuid())
 	}
 	sockets := []string{
 		"/var/run/docker.sock",
-		run + "/docker.sock",
+		runtimeDir + "/docker.sock",
 		home + "/.docker/run/docker.sock",
 		home + "/.docker/desktop/docker.sock",
-		run + "/podman/podman.sock",
+		runtimeDir + "/podman/podman.sock",
 		"/run/podman/podman.sock",
 		home + "/.local/share/containers/podman/machine/podman.sock",
 	}
@@ -131,40 +131,46 @@ func ping(ctx context.Context, host string) error {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
 
-	at, err := url.Parse(host)
+	address, err := url.Parse(host)
 	if err != nil {
 		return err
 	}
 
-	var d net.Dialer
-	switch at.Scheme {
+	switch address.Scheme {
 	case "unix":
-		socket := strings.TrimPrefix(host, "unix://")
-		client := http.Client{Transport: &http.Transport{
-			DisableKeepAlives: true,
-			DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return d.DialContext(ctx, "unix", socket) },
-		}}
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://engine/_ping", nil)
-		if err != nil {
-			return err
-		}
-
-		resp, err := client.Do(req)
-		if err != nil {
-			return errors.Unwrap(err) // drop the placeholder URL from the message
-		}
-		resp.Body.Close()
-		if resp.StatusCode != http.StatusOK {
-			return fmt.Errorf("ping returned status %s", resp.Status)
-		}
+		return pingSocket(ctx, strings.TrimPrefix(host, "unix://"))
 	case "tcp", "http", "https":
-		conn, err := d.DialContext(ctx, "tcp", at.Host)
+		var d net.Dialer
+		conn, err := d.DialContext(ctx, "tcp", address.Host)
 		if err != nil {
 			return err
 		}
 		conn.Close()
 	case "npipe":
-		return pingPipe(filepath.FromSlash(at.Path))
+		return pingPipe(filepath.FromSlash(address.Path))
+	}
+	return nil
+}
+
+// pingSocket checks that an engine responds to an HTTP request on a Unix socket.
+func pingSocket(ctx context.Context, socket string) error {
+	var d net.Dialer
+	client := http.Client{Transport: &http.Transport{
+		DisableKeepAlives: true,
+		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return d.DialContext(ctx, "unix", socket) },
+	}}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://engine/_ping", nil)
+	if err != nil {
+		return err
+	}
+
+	resp, err := client.Do(req)
+	if err != nil {
+		return errors.Unwrap(err) // drop the placeholder URL from the message
+	}
+	resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("ping returned status %s", resp.Status)
 	}
 	return nil
 }
