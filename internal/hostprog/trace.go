@@ -10,11 +10,11 @@ import (
 
 // traced returns a store that writes a Line for each claim, heartbeat and finish.
 func traced(s store.Store, w *writer) store.Store {
-	return wrap.Observe(s, func(_ context.Context, sent time.Time, request, a any, err error) {
+	return wrap.Observe(s, func(_ context.Context, sent time.Time, request, response any, err error) {
 		var l Line
 		switch q := request.(type) {
 		case store.ClaimRequest:
-			ans := a.(store.ClaimAnswer)
+			ans := response.(store.ClaimAnswer)
 			l = Line{
 				What:    "claim",
 				Job:     q.Job,
@@ -27,10 +27,10 @@ func traced(s store.Store, w *writer) store.Store {
 				Answer:  ans.Verdict.String(),
 			}
 		case store.HeartbeatRequest:
-			answer := pick(a.(store.HeartbeatAnswer).Renewed, "renewed", "lost")
+			answer := pick(response.(store.HeartbeatAnswer).Renewed, "renewed", "lost")
 			l = Line{What: "heartbeat", Job: q.Job, Slot: q.Slot, Token: int64(q.Token), Answer: answer}
 		case store.FinishRequest:
-			answer := pick(a.(store.FinishAnswer).Recorded, "recorded", "lost")
+			answer := pick(response.(store.FinishAnswer).Recorded, "recorded", "lost")
 			l = Line{What: "finish", Job: q.Job, Slot: q.Slot, Token: int64(q.Token), Reason: q.Outcome.String(), Answer: answer}
 		default:
 			return
@@ -49,9 +49,9 @@ func traced(s store.Store, w *writer) store.Store {
 	})
 }
 
-func pick(yes bool, a, b string) string {
-	if yes {
-		return a
+func pick(condition bool, ifTrue, ifFalse string) string {
+	if condition {
+		return ifTrue
 	}
-	return b
+	return ifFalse
 }

@@ -18,27 +18,42 @@ func (l Line) Words(slot string) string {
 	case "stopped":
 		return "has stopped"
 	case "started":
-		reason := pick(l.Reason == "scheduled" || l.Reason == "", "", " ("+l.Reason+")")
-		return fmt.Sprintf("RUNS %s, attempt %d%s", slot, l.Attempt, reason)
+		text := fmt.Sprintf("RUNS %s, attempt %d", slot, l.Attempt)
+		if l.Reason != "scheduled" && l.Reason != "" {
+			text += " (" + l.Reason + ")"
+		}
+		return text
 	case "succeeded":
 		return "done " + slot
 	case "failed":
 		return "FAILED " + slot + ": " + l.Error
 	case "interrupted":
-		return pick(l.Handed, "hands "+slot+" over", slot+" is interrupted")
+		if l.Handed {
+			return "hands " + slot + " over"
+		}
+		return slot + " is interrupted"
 	case "lost":
 		return "LOST " + slot + " to another instance: its handler is cancelled"
 	case "unconfirmed", "confirmed", "unrecorded", "stuck":
 		return slot + " is " + l.What
 	case "skipped":
-		holder := pick(l.Reason == "overlap" && l.Holder != "", ", "+NameOf(l.Holder)+" still runs", "")
-		return "skips " + slot + ": " + l.Reason + holder
+		text := "skips " + slot + ": " + l.Reason
+		if l.Reason == "overlap" && l.Holder != "" {
+			text += ", " + NameOf(l.Holder) + " still runs"
+		}
+		return text
 	case "backup":
 		return fmt.Sprintf("is standby of %s for %s, lease left %s", NameOf(l.Holder), slot, left)
 	case "asked":
-		return fmt.Sprintf("operator request: %s of %s%s", l.Reason, l.Job, pick(l.Error == "", "", ", which failed: "+l.Error))
+		text := fmt.Sprintf("operator request: %s of %s", l.Reason, l.Job)
+		if l.Error != "" {
+			text += ", which failed: " + l.Error
+		}
+		return text
 	case "plugin":
-		return pick(l.PID == 0, "its plugin is down", "")
+		if l.PID == 0 {
+			return "its plugin is down"
+		}
 	case "storeerror":
 		return "store error: " + l.Error
 	case "storeback":
