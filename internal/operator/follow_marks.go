@@ -21,9 +21,13 @@ const (
 	markingQuietTime = time.Minute
 )
 
-// MarkFollower applies [control.Namespace.FollowMarks] to the namespace record on behalf of an
-// instance. It lists all jobs only until marking is complete, and after a tool without control
-// records has ended a mark. To notice the latter, it reads a few of the marks in turn.
+// MarkFollower lets an instance notice that a tool without control records has resumed jobs during a
+// pause of all jobs. Such a tool ends only the marks, which are the pauses that [Operator.PauseAll]
+// gives to the individual jobs, and leaves the namespace record paused. MarkFollower updates that
+// record with [control.Namespace.FollowMarks].
+//
+// Listing all jobs is expensive, so it does that only until marking is complete, and after a mark
+// was ended. To notice the latter, it probes: each check reads a few of the marks, in turn.
 type MarkFollower struct {
 	Operator Operator
 
@@ -64,8 +68,9 @@ func (f *MarkFollower) Follow(ctx context.Context, ownJobs int) (ended store.Pau
 	}
 
 	ended, err = f.list(ctx, p)
-	f.listFailures++
-	if err == nil {
+	if err != nil {
+		f.listFailures++
+	} else {
 		f.listFailures = 0
 	}
 

@@ -18,8 +18,9 @@ const markBatch = 200
 // them, before the store counts as unavailable.
 const maxFailedBatches = 2
 
-// marker sets and ends the marks of a pause of all jobs; see [store.ForAll]. That can take minutes,
-// so it reads the jobs and the namespace pause again for each batch.
+// marker sets and ends the marks of a pause of all jobs. A mark is a pause of one job that repeats the
+// namespace pause for instances that do not read control records; see [store.ForAll]. Changing all
+// marks can take minutes, so marker reads the jobs and the namespace pause again for each batch.
 type marker struct {
 	Operator
 	hasRecord bool                   // the store keeps a usable namespace record
@@ -136,7 +137,8 @@ func (m *marker) applyBatch(ctx context.Context, jobs []string, req store.PauseR
 	}
 
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(job string) bool { return !needed(job, states[job].Pause, now) })
-	if err := m.keepPauses(ctx, jobs, states, now, false); err != nil {
+	const byName = false // req sets or ends a mark
+	if err := m.keepPauses(ctx, jobs, states, now, byName); err != nil {
 		return nil, err
 	}
 	return m.setPauses(ctx, jobs, req)

@@ -41,9 +41,10 @@ func (o Operator) PauseJobs(ctx context.Context, jobs []string, length time.Dura
 	return o.PauseMatches(ctx, jobs, jobs, length)
 }
 
-// PauseMatches is like [Operator.PauseJobs] for jobs that a pattern has selected. Unless a job is
-// among named, it keeps a pause by name that lasts longer, or that lasts as long and was set by
-// another person. The result also lists these jobs.
+// PauseMatches is like [Operator.PauseJobs] for jobs that a pattern has selected. named lists those of
+// the jobs that the operator also gave by their exact name, whose pauses are always replaced. Any other
+// job keeps a pause by name that lasts longer, or that lasts as long and was set by another person.
+// The result also lists the jobs that kept their pauses.
 func (o Operator) PauseMatches(ctx context.Context, jobs, named []string, length time.Duration) ([]JobPause, error) {
 	if err := errors.Join(checkNames(jobs), o.ValidatePause(length)); err != nil || len(jobs) == 0 {
 		return nil, err
@@ -62,7 +63,8 @@ func (o Operator) PauseMatches(ctx context.Context, jobs, named []string, length
 		p := states[job].Pause
 		_, isNamed := slices.BinarySearch(named, job)
 
-		// A mark is always replaced, because ResumeAll may end it at any time.
+		// A mark, which is the pause that PauseAll gave the job, is always replaced, because ResumeAll
+		// may end it at any time.
 		pausedByName := p.Stands(now) && !p.IsForAll()
 		takesPrecedence := p.Until > req.Until || (p.Until == req.Until && p.By != o.Who)
 		keep := !isNamed && pausedByName && takesPrecedence
@@ -72,7 +74,8 @@ func (o Operator) PauseMatches(ctx context.Context, jobs, named []string, length
 		return keep
 	})
 
-	if err := o.keepPauses(ctx, jobs, states, now, true); err != nil {
+	const byName = true
+	if err := o.keepPauses(ctx, jobs, states, now, byName); err != nil {
 		return nil, err
 	}
 	updated, err := o.setPauses(ctx, jobs, req)
@@ -95,33 +98,34 @@ func (o Operator) ResumeJobs(ctx context.Context, jobs []string) ([]JobPause, er
 	}
 
 	jobs = distinct(jobs)
-	var exempted control.NamespacePause // zero unless the namespace is paused
+	var namespacePause control.NamespacePause // zero unless the namespace is paused
 	_, err := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
-		exempted = control.NamespacePause{}
+		namespacePause = control.NamespacePause{}
 		if !n.Pause.Whole().Stands(now) {
 			return nil
 		}
 		err := n.Pause.ExemptJobs(jobs, now)
-		exempted = n.Pause
+		namespacePause = n.Pause
 		return err
 	})
-	if err := resumeError(err, exempted.By != ""); err != nil {
+	namespacePaused := namespacePause.By != ""
+	if err := resumeError(err, namespacePaused); err != nil {
 		return nil, err
 	}
 
-	inNamespace := err == nil && exempted.By != ""
+	wereExempted := err == nil && namespacePaused
 	req := store.PauseRequest{By: o.Who, Why: o.Why}
-	if inNamespace {
+	if wereExempted {
 		req.By += store.ForAll // see control.EndedWithRecord
 	}
 
 	updated, err := o.setPauses(ctx, jobs, req)
 	for i, u := range updated {
-		if inNamespace && u.Pause.Until <= exempted.From { // only the namespace pause applied to the job
-			updated[i].Pause = exempted.For(u.Job)
+		if wereExempted && u.Pause.Until <= namespacePause.From { // only the namespace pause applied to the job
+			updated[i].Pause = namespacePause.For(u.Job)
 		}
 	}
-	return updated, (&PartialError{Namespace: inNamespace, Done: len(updated), Total: len(jobs), Err: err}).orNil()
+	return updated, (&PartialError{Namespace: wereExempted, Done: len(updated), Total: len(jobs), Err: err}).orNil()
 }
 
 // resumeError returns the error with which resuming must stop after an update of the namespace

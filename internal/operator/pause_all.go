@@ -118,7 +118,7 @@ func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts Pause
 	}
 
 	mark := m.markRequest()
-	if !res.Namespace {
+	if !res.Namespace { // the store keeps no control records, so the marks are the only pause
 		if listErr != nil {
 			return AllResult{}, listErr
 		}

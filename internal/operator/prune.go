@@ -94,6 +94,7 @@ func (p *pruner) prunePage(ctx context.Context, jobs []storedJob, now int64) err
 		return err
 	}
 
+	// A request has one value of Before, which depends on the job's settings, so group the jobs by it.
 	byBefore := map[int64][]store.PruneJob{}
 	for i := range jobs {
 		j := &jobs[i]
@@ -115,6 +116,7 @@ func (p *pruner) prunePage(ctx context.Context, jobs []storedJob, now int64) err
 	return nil
 }
 
+// report counts a job as pruned if keep is empty, and passes the outcome to OnJob.
 func (p *pruner) report(job string, keep KeepReason) error {
 	if keep == "" {
 		p.pruned++
@@ -143,6 +145,7 @@ func pruneRequests(before int64, jobs []store.PruneJob) (requests []store.PruneR
 	return requests
 }
 
+// deleteJobs sends req, in parts if it fails as a whole, and reports each job whose outcome is known.
 func (p *pruner) deleteJobs(ctx context.Context, req store.PruneRequest) error {
 	outcomes := make(map[string]store.KeepReason, len(req.Jobs))
 	requests := splitter[store.PruneJob]{
@@ -159,12 +162,16 @@ func (p *pruner) deleteJobs(ctx context.Context, req store.PruneRequest) error {
 
 	var commandKeys []string
 	for _, j := range req.Jobs {
-		if kept, known := outcomes[j.Job]; known {
-			if kept == 0 {
-				commandKeys = append(commandKeys, CommandRecordPrefix+j.Job)
-			}
-			err = cmp.Or(err, p.report(j.Job, keepReasonOf(kept)))
+		reason, known := outcomes[j.Job]
+		if !known {
+			continue
 		}
+
+		wasDeleted := reason == 0
+		if wasDeleted {
+			commandKeys = append(commandKeys, CommandRecordPrefix+j.Job)
+		}
+		err = cmp.Or(err, p.report(j.Job, keepReasonOf(reason)))
 	}
 	return cmp.Or(err, p.deleteCommandRecords(ctx, req.Before, commandKeys))
 }

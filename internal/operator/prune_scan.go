@@ -48,12 +48,13 @@ type visitFunc func(jobs []storedJob, now int64) error
 // twice, because a store may repeat a record in a listing. If the store cannot list control records,
 // the scan lacks the jobs that have only a record.
 func scanJobs(ctx context.Context, s store.Store, sel Selection, visit visitFunc) error {
-	listed := true
-	req := store.GetControlRequest{Prefix: control.JobKey(sel.Prefix), Limit: store.MaxControlRecords}
-	err := forEachPage(ctx, &req.Page, func() (string, error) {
-		ans, err := store.GetControl(ctx, s, req)
+	// First visit the jobs that have a control record.
+	recordsListed := true
+	recordsReq := store.GetControlRequest{Prefix: control.JobKey(sel.Prefix), Limit: store.MaxControlRecords}
+	err := forEachPage(ctx, &recordsReq.Page, func() (string, error) {
+		ans, err := store.GetControl(ctx, s, recordsReq)
 		if err != nil {
-			listed = !errors.Is(err, store.ErrUnsupported)
+			recordsListed = !errors.Is(err, store.ErrUnsupported)
 			return "", ignoreUnsupported(err)
 		}
 		return ans.Next, visitRecords(ctx, s, sel, ans.Records, visit)
@@ -62,15 +63,16 @@ func scanJobs(ctx context.Context, s store.Store, sel Selection, visit visitFunc
 		return err
 	}
 
-	states := store.JobsRequest{Limit: store.MaxControlRecords}
-	return forEachPage(ctx, &states.Page, func() (string, error) {
-		ans, err := store.Jobs(ctx, s, states)
-		if err != nil && listed {
+	// Then list the states, to find the jobs that were not visited yet.
+	statesReq := store.JobsRequest{Limit: store.MaxControlRecords}
+	return forEachPage(ctx, &statesReq.Page, func() (string, error) {
+		ans, err := store.Jobs(ctx, s, statesReq)
+		if err != nil && recordsListed {
 			return "", unrecordedError{err}
 		} else if err != nil {
 			return "", err
 		}
-		return ans.Next, visitStates(ctx, s, sel, ans.Jobs, listed, visit)
+		return ans.Next, visitStates(ctx, s, sel, ans.Jobs, recordsListed, visit)
 	})
 }
 
@@ -145,9 +147,9 @@ func visitRecords(ctx context.Context, s store.Store, sel Selection, records []s
 	return visit(jobs, now)
 }
 
-// visitStates visits the selected jobs of a page of states. If listed is true, the jobs that have a
-// record were visited already.
-func visitStates(ctx context.Context, s store.Store, sel Selection, states []store.JobState, listed bool, visit visitFunc) error {
+// visitStates visits the selected jobs of a page of states. If recordsListed is true, the jobs that
+// have a record were visited already.
+func visitStates(ctx context.Context, s store.Store, sel Selection, states []store.JobState, recordsListed bool, visit visitFunc) error {
 	states = slices.DeleteFunc(states, func(state store.JobState) bool { return !sel.contains(state.Job) })
 	if len(states) == 0 {
 		return nil
@@ -169,7 +171,7 @@ func visitStates(ctx context.Context, s store.Store, sel Selection, states []sto
 
 	var jobs []storedJob
 	for i, state := range states {
-		if stored, exists := byKey[keys[i]]; !exists || !listed {
+		if stored, exists := byKey[keys[i]]; !exists || !recordsListed {
 			jobs = append(jobs, newStoredJob(state.Job, state, stored))
 		}
 	}

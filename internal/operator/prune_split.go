@@ -31,15 +31,25 @@ func (s splitter[Job]) sendAll(ctx context.Context, jobs []Job) error {
 		}
 
 		err := s.send(jobs)
-		switch {
-		case err == nil, errors.Is(err, store.ErrInvalid), ctx.Err() != nil, s.probe() != nil:
+		if err == nil {
+			return nil
+		}
+		if errors.Is(err, store.ErrInvalid) || ctx.Err() != nil {
 			return err
-		case len(jobs) > 1:
-			if err := s.sendAll(ctx, jobs[:len(jobs)/2]); err != nil {
+		}
+		if probeErr := s.probe(); probeErr != nil { // the jobs are not the cause
+			return err
+		}
+
+		if len(jobs) > 1 {
+			half := len(jobs) / 2
+			if err := s.sendAll(ctx, jobs[:half]); err != nil {
 				return err
 			}
-			return s.sendAll(ctx, jobs[len(jobs)/2:])
-		case !store.IsUnknown(err) || tries == maxSingleTries:
+			return s.sendAll(ctx, jobs[half:])
+		}
+
+		if !store.IsUnknown(err) || tries == maxSingleTries {
 			return s.skip(jobs[0], err)
 		}
 	}

@@ -57,12 +57,14 @@ func RecordShutdown(ctx context.Context, s store.Store, jobs []string, define fu
 	return writeDefinitions(ctx, s, jobs, define, (*control.Job).RecordShutdown)
 }
 
+// writeDefinitions calls apply for each job's record, and writes in one request the records for which
+// apply reports a change.
 func writeDefinitions(ctx context.Context, s store.Store, jobs []string, define func() map[string]control.Definition,
 	apply func(*control.Job, control.Definition, *store.JobState, int64) bool,
-) (r Registration, err error) {
+) (result Registration, err error) {
 	stored, states, err := readForRegistration(ctx, s, jobs)
 	if err != nil {
-		return r, err
+		return result, err
 	}
 
 	var (
@@ -77,7 +79,7 @@ func writeDefinitions(ctx context.Context, s store.Store, jobs []string, define 
 			continue
 		}
 		if d.AwaitsFirstRun(states[job]) {
-			r.Rescheduled = append(r.Rescheduled, job)
+			result.Rescheduled = append(result.Rescheduled, job)
 		}
 
 		record := stored.Jobs[job]
@@ -89,32 +91,32 @@ func writeDefinitions(ctx context.Context, s store.Store, jobs []string, define 
 		write := record.Encode(control.JobKey(job))
 		size += len(write.Value)
 		if size > store.MaxControlPut {
-			r.Again = append(r.Again, job)
+			result.Again = append(result.Again, job)
 			continue
 		}
 
-		r.Redefined = r.Redefined || (old != nil && old.Differs(*record.Value.Definition))
+		result.Redefined = result.Redefined || (old != nil && old.Differs(*record.Value.Definition))
 		req.Records = append(req.Records, write)
 		changed = append(changed, job)
 	}
 	if len(changed) == 0 {
-		return r, nil
+		return result, nil
 	}
 
 	ans, err := store.PutControl(ctx, s, req)
 	if err != nil {
-		return r, err
+		return result, err
 	}
 	if len(ans.Written) != len(changed) {
-		return r, fmt.Errorf("the store returned %d results for %d control records", len(ans.Written), len(changed))
+		return result, fmt.Errorf("the store returned %d results for %d control records", len(ans.Written), len(changed))
 	}
 
 	for i, job := range changed {
 		if !ans.Written[i] {
-			r.Again = append(r.Again, job)
+			result.Again = append(result.Again, job)
 		}
 	}
-	return r, nil
+	return result, nil
 }
 
 // readForRegistration returns the records of the jobs, and the states of the jobs that have a

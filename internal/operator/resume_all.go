@@ -10,10 +10,10 @@ import (
 	"github.com/anarchon-go/anarchon/internal/control"
 )
 
-// ResumeAll ends the marks that [Operator.PauseAll] has set, and then the namespace pause, so that
-// the namespace is still shown as paused if the call is interrupted. Jobs that were paused
-// individually stay paused. If all jobs are paused again meanwhile, that pause remains and the
-// error is a [Refusal].
+// ResumeAll ends the marks, which are the pauses that [Operator.PauseAll] gave to the individual jobs.
+// It ends the namespace pause last, so that the namespace is still shown as paused if the call is
+// interrupted. Jobs that were paused by name stay paused. If all jobs are paused again meanwhile, that
+// pause remains and the error is a [Refusal].
 //
 // Without control records, ResumeAll ends the marks and sets RecordErr. It then fails only if the
 // jobs show that the namespace is paused, because a mark alone looks the same in every version.
@@ -22,6 +22,7 @@ func (o Operator) ResumeAll(ctx context.Context) (AllResult, error) {
 		return AllResult{}, err
 	}
 
+	// Record that resuming has started, so that a concurrent PauseAll stops marking jobs.
 	m := marker{Operator: o}
 	paused := false
 	_, recordErr := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {

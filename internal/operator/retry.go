@@ -8,7 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/control"
 )
 
-// RunName is how tools show a run. It differs from the stored slot and holder only for a retry.
+// RunName is how tools show a run. It differs from the stored slot and holder only for a retry: retry n
+// is stored n milliseconds after its scheduled slot, and its holder has a suffix; see [control.RetryNumber].
 type RunName struct {
 	Slot   int64  // for a retry, the scheduled slot
 	Retry  int    // the number of the retry, or 0
@@ -44,7 +45,8 @@ func IsRetried(state *store.JobState, slot int64) bool {
 // keeps the suffix by which tools find the scheduled slot.
 func (o Operator) holderForEnding(run store.UnfinishedRun) string {
 	name := NameRun(run.Slot, run.Holder)
-	if holder := o.Who + strings.TrimPrefix(run.Holder, name.Holder); len(holder) <= store.MaxNameBytes {
+	retrySuffix := strings.TrimPrefix(run.Holder, name.Holder)
+	if holder := o.Who + retrySuffix; len(holder) <= store.MaxNameBytes {
 		return holder
 	}
 	return o.Who

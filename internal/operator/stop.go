@@ -47,10 +47,11 @@ const ErrAccepted = Refusal("an instance has already accepted the request for a 
 // request has meanwhile led to one of the runs that the caller is about to stop.
 func (o Operator) WithdrawWaiting(ctx context.Context, r control.Request, stopping []store.UnfinishedRun) (withdrawn bool, err error) {
 	r, err = o.Withdraw(ctx, r.Job, r.ID)
+	closedWithoutRun := r.Outcome != "" && r.Outcome != control.Started && r.Outcome != control.Unknown
 	switch {
 	case err != nil:
 		return false, err
-	case r.Outcome != "" && r.Outcome != control.Started && r.Outcome != control.Unknown:
+	case closedWithoutRun:
 		return true, nil
 	case findRun(stopping, r.Job, cmp.Or(r.Slot, r.Rerun)) != nil: // Slot is 0 if the slot's own run satisfied the request
 		return false, nil

@@ -79,6 +79,7 @@ func (o Operator) trySubmit(ctx context.Context, r control.Request, batch *batch
 			}
 		}
 
+		// An error without a class would count as an unknown outcome, but n.Submit writes nothing.
 		if err := n.Submit(r, now); store.IsUnknown(err) {
 			return notApplied{err}
 		} else if err != nil {
@@ -105,7 +106,8 @@ func (o Operator) Withdraw(ctx context.Context, job string, id int64) (control.R
 		}
 
 		// Close an expired request too, so that an instance that read it earlier cannot bind it.
-		if r.Outcome == "" && r.Slot == 0 {
+		isUnbound := r.Slot == 0
+		if r.Outcome == "" && isUnbound {
 			r.Outcome = control.Withdrawn
 			r.ClosedAt = now
 			if now >= r.Expires {

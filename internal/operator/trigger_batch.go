@@ -101,6 +101,7 @@ func (b Batch) Run(ctx context.Context, queue []TriggerRequest) {
 	var open []batchEntry
 	giveUpAt := time.Now().Add(timeout) // when the queue is abandoned; zero after an error that ends the batch
 	for len(queue)+len(open) > 0 && ctx.Err() == nil {
+		// Try to submit the next request.
 		submitted := false
 		if len(queue) > 0 {
 			req := queue[0]
@@ -240,7 +241,9 @@ func checkBatched(ctx context.Context, s store.Store, req TriggerRequest, state 
 		return SkippedRequested
 	case IsRetried(state, req.Rerun):
 		return SkippedRetried
-	case state.Last.StartedAt <= viewedAt || n.DroppedUpTo < viewedAt:
+	case state.Last.StartedAt <= viewedAt: // the job has not run since
+		return nil
+	case n.DroppedUpTo < viewedAt: // the record still has every request that was made since
 		return nil
 	}
 

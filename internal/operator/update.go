@@ -32,7 +32,9 @@ type editFunc func(stored store.ControlRecord, now int64) (store.ControlRecord, 
 // number of records that are known to be up to date, and the store's time at the last call.
 func update(ctx context.Context, s store.Store, keys []string, edit editFunc) (done int, now int64, err error) {
 	pending := keys
-	var unknown []error // of the writes that may have taken effect
+	var unknownErrs []error // of the writes that may have taken effect
+
+	// Each try reads the pending records again. A success returns, and a failure leaves the loop with err set.
 	for try := 1; ; try++ {
 		var writes []store.ControlRecord
 		writes, now, err = prepareWrites(ctx, s, pending, edit)
@@ -61,14 +63,14 @@ func update(ctx context.Context, s store.Store, keys []string, edit editFunc) (d
 		}
 
 		if store.IsUnknown(err) {
-			unknown = append(unknown, err)
+			unknownErrs = append(unknownErrs, err)
 		} else if err != nil {
 			break
 		} else {
 			err = errContended
 		}
 
-		if try == maxWrites || len(unknown) == maxUnknownWrites {
+		if try == maxWrites || len(unknownErrs) == maxUnknownWrites {
 			break
 		}
 		backoff := rand.N(time.Duration(try) * 20 * time.Millisecond)
@@ -77,9 +79,9 @@ func update(ctx context.Context, s store.Store, keys []string, edit editFunc) (d
 		}
 	}
 
-	if len(unknown) > 0 && !store.IsUnknown(err) {
+	if len(unknownErrs) > 0 && !store.IsUnknown(err) {
 		// Use %v for err, because its class does not apply to the earlier write.
-		err = fmt.Errorf("%w; the next attempt failed: %v", unknown[0], err)
+		err = fmt.Errorf("%w; the next attempt failed: %v", unknownErrs[0], err)
 	}
 	return len(keys) - len(pending), now, err
 }
