@@ -20,9 +20,10 @@ func (j *Job) OtherDefinition() *control.Definition {
 	return j.Record.Definition
 }
 
-// otherScheduleUntil returns the time before which only instances with [Job.OtherDefinition] may have
-// been running since the last run. That doubt ends when a slot of that definition has not run either.
-// The result is 0 if the job has no other definition.
+// otherScheduleUntil returns the time up to which a slot that did not run may not have been due,
+// because only instances with [Job.OtherDefinition] may have been left since the last run. If the next
+// slot of that definition did not run either, no such instance was running, and that slot is the
+// result. Until that is known, the result is [store.Forever]. It is 0 if the job has no other definition.
 func (j *Job) otherScheduleUntil() int64 {
 	d := j.OtherDefinition()
 	if d == nil {
@@ -52,6 +53,7 @@ func (p *pastSlots) mayHaveHadOtherSchedule(slot int64) bool {
 		return false
 	}
 
+	// A neighbouring run at a time that the schedule lacks shows that an instance had another schedule.
 	// p.scheduledRuns[i-1] and p.scheduledRuns[i] are the runs before and after the slot.
 	i, _ := slices.BinarySearch(p.scheduledRuns, slot)
 	neighbours := p.scheduledRuns[max(i-1, 0):min(i+1, len(p.scheduledRuns))]

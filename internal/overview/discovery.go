@@ -47,11 +47,11 @@ func NewDiscovery(s store.Store, localJobs func() []core.JobStatus) *Discovery {
 	d.records.known = map[string]bool{}
 
 	d.Store = wrap.Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
-		if q, ok := request.(store.JobsRequest); ok && len(q.Jobs) == 0 {
-			return d.listJobs(ctx, q)
+		if req, ok := request.(store.JobsRequest); ok && len(req.Jobs) == 0 {
+			return d.listJobs(ctx, req)
 		}
-		if q, ok := request.(store.GetControlRequest); ok && len(q.Keys) == 0 && q.Prefix == "" {
-			return d.listRecords(ctx, q)
+		if req, ok := request.(store.GetControlRequest); ok && len(req.Keys) == 0 && req.Prefix == "" {
+			return d.listRecords(ctx, req)
 		}
 		return call(ctx)
 	}}
@@ -65,9 +65,11 @@ func (d *Discovery) Expire() { d.pace.endBackoff() }
 // missing for longer than usual. hasListed reports whether any listing has succeeded.
 func (d *Discovery) Err() (hasListed bool, err error) { return d.pace.hasListed, d.err }
 
-func (d *Discovery) listJobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
+// listJobs returns one page of all jobs. The first page decides whether the store lists the jobs, or
+// whether the known jobs are read by name.
+func (d *Discovery) listJobs(ctx context.Context, req store.JobsRequest) (store.JobsAnswer, error) {
 	start := time.Now()
-	if q.Page == "" {
+	if req.Page == "" {
 		d.jobs.spent = 0
 		d.jobs.found = map[string]bool{}
 		d.jobs.pending = nil
@@ -76,10 +78,10 @@ func (d *Discovery) listJobs(ctx context.Context, q store.JobsRequest) (store.Jo
 		}
 	}
 	if len(d.jobs.pending) > 0 {
-		return d.readKnownJobs(ctx, q.Limit)
+		return d.readKnownJobs(ctx, req.Limit)
 	}
 
-	ans, err := store.Jobs(ctx, d.To, q)
+	ans, err := store.Jobs(ctx, d.To, req)
 	d.err = err
 	if err != nil {
 		d.pace.recordFailure(time.Now(), time.Since(start), rand.Float64())
@@ -123,8 +125,8 @@ func (d *Discovery) readKnownJobs(ctx context.Context, limit int) (store.JobsAns
 
 // listRecords lets the store list the records only after it has listed the jobs, because a job whose
 // record is known but whose state was not read would appear to have missed its slots.
-func (d *Discovery) listRecords(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
-	if q.Page == "" {
+func (d *Discovery) listRecords(ctx context.Context, req store.GetControlRequest) (store.GetControlAnswer, error) {
+	if req.Page == "" {
 		d.records.spent = 0
 		d.records.found = map[string]bool{}
 		d.records.pending = nil
@@ -137,7 +139,7 @@ func (d *Discovery) listRecords(ctx context.Context, q store.GetControlRequest) 
 	}
 
 	if len(d.records.pending) > 0 {
-		keys, next := d.records.takePending(q.Limit)
+		keys, next := d.records.takePending(req.Limit)
 		ans, err := store.GetControl(ctx, d.To, store.GetControlRequest{Keys: keys})
 		addJobsOf(d.records.known, ans.Records)
 		ans.Next = next
@@ -145,7 +147,7 @@ func (d *Discovery) listRecords(ctx context.Context, q store.GetControlRequest) 
 	}
 
 	start := time.Now()
-	ans, err := store.GetControl(ctx, d.To, q)
+	ans, err := store.GetControl(ctx, d.To, req)
 	d.records.spent += time.Since(start)
 	addJobsOf(d.records.found, ans.Records)
 	if err == nil && ans.Next == "" {

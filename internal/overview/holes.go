@@ -56,31 +56,33 @@ const MaxSlots = 2000
 // attempts reaches. For a job whose whole history is known, or that has not run with its registered
 // schedule, it goes back to the registration. s is the parsed [Job.ScheduleText]. attempts must be
 // sorted newest first, and limit is how many were requested, or 0 if the history was not read.
-func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, lease bool) (holes []Hole) {
-	p := j.pastSlots(s, attempts, lease)
-	if p == nil {
+func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, hasLeases bool) (holes []Hole) {
+	past := j.pastSlots(s, attempts, hasLeases)
+	if past == nil {
 		return nil
 	}
 
+	// Decide how far back to search: only the slots after from are examined.
 	ran, from := grantedSlots(s, &j.JobState, attempts)
 	d := j.Definition()
 	switch n := len(attempts); {
-	case d == nil:
+	case d == nil: // only the runs show since when the job has had the schedule
 		known, _ := slices.BinarySearch(ran, from)
-		p.facts.ScheduledSince = min(j.Newest, scheduleConfirmedFrom(s, ran[known:]))
+		past.facts.ScheduledSince = min(j.Newest, scheduleConfirmedFrom(s, ran[known:]))
 	case !j.Granted, j.Schedule != "" && j.Schedule != d.Schedule: // no run with the registered schedule
 		from = max(from, j.DueAfter())
-	case lease && n > 0 && n < min(limit, j.HistorySize, d.HistorySize): // the whole history is known
+	case hasLeases && n > 0 && n < min(limit, j.HistorySize, d.HistorySize): // the whole history is known
 		from = min(from, j.DueAfter())
 	}
 
+	// Walk back from the newest past slot, and merge neighbours that have the same reason.
 	repeats := j.Repeats(attempts)
 	extendsHole := false // the slot examined just before this one is part of the last entry in holes
-	slot, exists := p.newest, true
+	slot, exists := past.newest, true
 	for n := 0; n < MaxSlots && exists && slot > from; n++ {
 		var h Hole
 		if _, found := slices.BinarySearch(ran, slot); !found {
-			h = p.holeAt(slot)
+			h = past.holeAt(slot)
 			h.RepeatedBy = repeats[slot]
 		}
 
@@ -94,7 +96,7 @@ func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, le
 		}
 
 		extendsHole = h.Slots > 0
-		slot, exists = p.before(slot)
+		slot, exists = past.before(slot)
 	}
 	return holes
 }
@@ -163,8 +165,8 @@ func (p *pastSlots) wasClosedByNextRun(a store.Attempt) bool {
 	})
 }
 
-// grantedSlots returns the slots that ran, oldest first. The history ends at the slot from, or that
-// slot is the newest that belongs to another schedule.
+// grantedSlots returns the slots that ran, oldest first. from is how far back the history can be
+// compared with s: the newest slot that belongs to another schedule, or else the history's oldest slot.
 func grantedSlots(s core.Schedule, job *store.JobState, attempts []store.Attempt) (ran []int64, from int64) {
 	ran = []int64{job.Newest}
 	from = job.Newest

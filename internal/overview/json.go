@@ -187,6 +187,7 @@ func (j *Job) AttemptJSON(a store.Attempt) AttemptJSON {
 	out.TriggeredBy = requester
 	out.Rerun = timeOrNull(rerun)
 
+	// A retry is stored one millisecond after the run whose failure it follows.
 	if r := j.Retry; r != nil && a.Slot == r.StoredSlot()-1 && a.Status == store.StatusFailed {
 		out.RetryAt = timeOrNull(r.At())
 		out.RetryUntil = timeOrNull(r.Deadline)

@@ -26,7 +26,8 @@ func Match(pattern string, names []string) []string {
 	return matched
 }
 
-// matchParts reports whether name consists of at least two parts, with any text between them.
+// matchParts reports whether name consists of the parts in order, with any text between them. There
+// must be at least two parts.
 func matchParts(parts []string, name string) bool {
 	rest, ok := strings.CutPrefix(name, parts[0])
 	for _, part := range parts[1 : len(parts)-1] {

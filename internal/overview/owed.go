@@ -61,14 +61,14 @@ type pastSlots struct {
 
 // pastSlots returns nil if the job has no past slot, or if nothing shows that an instance ever had
 // the schedule s. attempts is the job's history, if it has been read.
-func (j *Job) pastSlots(s core.Schedule, attempts []store.Attempt, lease bool) *pastSlots {
+func (j *Job) pastSlots(s core.Schedule, attempts []store.Attempt, hasLeases bool) *pastSlots {
 	wasScheduled := j.Granted || j.Definition() != nil
 	if s == nil || !wasScheduled {
 		return nil
 	}
 
 	p := &pastSlots{job: j, facts: j.facts(), schedule: Within(s, j.Window()), otherUntil: j.otherScheduleUntil()}
-	if lease {
+	if hasLeases {
 		p.attempts = append(j.LastAttempts(), attempts...)
 	}
 	for _, a := range p.attempts {
@@ -108,14 +108,15 @@ func (p *pastSlots) evaluate(slot int64) control.Verdict {
 	j := p.job
 	f := p.facts
 	switch last := p.previous(slot); {
-	case last.Attempt == 0:
+	case last.Attempt == 0: // no earlier run is known
 		f.Previous = control.Run{}
-	case last.Slot == j.Newest:
+	case last.Slot == j.Newest: // the end of the lease is known only for the newest run
 		f.Previous = control.RunOf(last, j.End)
 	default:
 		f.Previous = control.RunOf(last, 0)
 	}
 
+	// This slot was not granted, so SlotGranted means that a newer one was.
 	v := f.Evaluate(slot, j.Now)
 	tooLateToClaim := slot < p.newest && j.Now-slot >= j.ClaimWindow()
 	if v.Fate == control.SlotGranted || tooLateToClaim {
@@ -162,58 +163,58 @@ func (w *WaitingSlot) Reason() string {
 }
 
 // CheckDue sets j.Waiting, j.Missed, j.Cancelled and j.Retry. It does not need the history. s is the
-// parsed [Job.ScheduleText], and lease is whether the store has leases.
-func (j *Job) CheckDue(s core.Schedule, lease bool) {
+// parsed [Job.ScheduleText], and hasLeases is whether the store has leases.
+func (j *Job) CheckDue(s core.Schedule, hasLeases bool) {
 	j.Retry = j.FindRetry(s)
 	j.Waiting = nil
 	j.Missed = 0
 	j.Cancelled = false
 
-	p := j.pastSlots(s, nil, lease)
-	if p == nil || p.newest == j.LastRun().Slot {
+	past := j.pastSlots(s, nil, hasLeases)
+	if past == nil || past.newest == j.LastRun().Slot {
 		return
 	}
 
-	decidedBefore := j.Now - j.ClaimWindow() + 1
-	v := p.evaluate(p.newest)
-	j.Cancelled = v.Fate == control.SlotUnscheduled && p.newest > j.Newest && p.isCancelled(p.newest)
+	decidedBefore := j.Now - j.ClaimWindow() + 1 // the slots before this time can no longer run
+	v := past.evaluate(past.newest)
+	j.Cancelled = v.Fate == control.SlotUnscheduled && past.newest > j.Newest && past.isCancelled(past.newest)
 	if mayRun(v) {
-		late := j.Now-p.newest > p.facts.Settings.MaxLate.Milliseconds()
-		j.Waiting = &WaitingSlot{Slot: p.newest, Obstacle: v.Obstacle, Overdue: late && v.Obstacle == control.NoObstacle}
-		decidedBefore = min(decidedBefore, p.newest)
+		late := j.Now-past.newest > past.facts.Settings.MaxLate.Milliseconds()
+		j.Waiting = &WaitingSlot{Slot: past.newest, Obstacle: v.Obstacle, Overdue: late && v.Obstacle == control.NoObstacle}
+		decidedBefore = min(decidedBefore, past.newest)
 	}
 
-	slot, exists := p.before(decidedBefore)
-	if exists && slot > j.Newest && p.evaluate(slot).Fate == control.SlotMissed {
+	slot, exists := past.before(decidedBefore)
+	if exists && slot > j.Newest && past.evaluate(slot).Fate == control.SlotMissed {
 		j.Missed = slot
 	}
 }
 
 // CheckHistory sets j.Failure. It also sets j.Missed if only re-runs of older slots have followed the
 // missed slot, so it must be called after [Job.CheckDue]. attempts is the job's history, newest first.
-func (j *Job) CheckHistory(s core.Schedule, attempts []store.Attempt, lease bool) {
+func (j *Job) CheckHistory(s core.Schedule, attempts []store.Attempt, hasLeases bool) {
 	j.Failure = j.FindFailure(attempts)
 	if j.Missed != 0 || len(attempts) == 0 || !j.Last.ByHand {
 		return
 	}
 
-	p := j.pastSlots(s, attempts, lease)
+	past := j.pastSlots(s, attempts, hasLeases)
 	results := j.results(attempts)
-	if p == nil || len(results) == 0 {
+	if past == nil || len(results) == 0 {
 		return
 	}
 
 	lastRunEnded := results[0].Slot == j.Newest
-	followedOnlyByReruns := p.newest <= j.Newest && p.newest > ofNewestSlot(results).For
+	followedOnlyByReruns := past.newest <= j.Newest && past.newest > ofNewestSlot(results).For
 	if !lastRunEnded || !followedOnlyByReruns {
 		return
 	}
 
-	isGranted := slices.ContainsFunc(attempts, func(a store.Attempt) bool { return a.Slot == p.newest })
-	historyCoversSlot := attempts[len(attempts)-1].Slot < p.newest
-	hole := p.holeAt(p.newest)
+	isGranted := slices.ContainsFunc(attempts, func(a store.Attempt) bool { return a.Slot == past.newest })
+	historyCoversSlot := attempts[len(attempts)-1].Slot < past.newest
+	hole := past.holeAt(past.newest)
 	isMissed := hole.Why == HoleMissed && hole.ReplacedBy == 0
 	if historyCoversSlot && !isGranted && isMissed {
-		j.Missed = p.newest
+		j.Missed = past.newest
 	}
 }

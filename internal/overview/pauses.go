@@ -14,11 +14,13 @@ import (
 
 // Pauses holds the active pauses of a job or of the namespace. A confirmation compares the value
 // that it showed with the current one, so that it affects no pause that the user has not seen.
+//
+// A job's own pause is either a mark, which a pause of all jobs gives to each job, or a pause by name.
 type Pauses struct {
 	ByName store.Pause // zero if no pause by name is active
 	All    store.Pause // the namespace's pause or else the job's mark; zero if neither is active
 
-	repeatedAt int64
+	repeatedAt int64 // see [control.NamespacePause.RepeatedAt]
 }
 
 // ActivePauses returns the pauses of a job, or of the namespace if job is empty. own is the job's
