@@ -5,8 +5,9 @@ import (
 	"fmt"
 )
 
-// cancelAtEachPoll cancels read at the first poll of its context, then at the second, and so on
-// until a call ends uncancelled. That reaches steps that are too short to hit with a timer.
+// cancelAtEachPoll checks that a cancelled read either fails or returns all of want. It cancels the
+// context when read first polls it by calling Done or Err, then at the second poll, and so on until a
+// call ends uncancelled. That reaches steps that are too short to hit with a timer.
 func (t *tester) cancelAtEachPoll(c call, want []string, read func(context.Context) (keys []string, err error)) {
 	const maxPolls = 24
 	cancelled := true

@@ -13,7 +13,7 @@ import (
 // replace it.
 func (t cellsTester) testOneWinner() {
 	for round := range 10 {
-		name := fmt.Sprint("k", round/2)
+		name := fmt.Sprint("k", round/2) // an even round creates the record, and the next round replaces it
 		rev := t.cell(t.key(name)).Rev
 		errs := make([]error, workers)
 		record := func(i int) Record { return t.record(name, round*workers+i) }
@@ -61,10 +61,12 @@ func (t cellsTester) testCancellation() {
 		}
 
 		// Create the record, so that a write that is still in flight cannot succeed after the cleanup.
-		_, conflict := t.trySet(r, 0)
-		if !errors.Is(conflict, ErrChanged) {
-			t.must(setCall(r, 0), conflict)
-		} else if errors.Is(err, ErrChanged) || errors.Is(err, store.ErrNotApplied) {
+		_, createErr := t.trySet(r, 0)
+		wasWritten := errors.Is(createErr, ErrChanged)
+		deniedWrite := errors.Is(err, ErrChanged) || errors.Is(err, store.ErrNotApplied)
+		if !wasWritten {
+			t.must(setCall(r, 0), createErr)
+		} else if deniedWrite {
 			t.fail(c, "nil or an error of another class, because the record was written", describeError(err))
 		}
 	}
@@ -102,6 +104,8 @@ func (t cellsTester) isUnchanged(key string, rev uint64) bool {
 
 func (t cellsTester) testUnchanged() {
 	key := t.key("a")
+
+	// verify checks that Unchanged accepts the key's current revision, and rejects the wrong ones.
 	verify := func(wrong ...uint64) {
 		cell := t.cell(key)
 		if !eventually(func() bool { return t.isUnchanged(key, cell.Rev) }) {

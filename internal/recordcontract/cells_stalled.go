@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// A Set that reads and compares before it writes hides a server that ignores the condition of the
-// write, unless the record changes in between. The tests in this file stall a Set to change it then.
+// Some backends implement Set as a read, a comparison and then a conditional write. If the server
+// ignores the write's condition, the comparison hides that bug unless the record changes between the
+// read and the write. The tests in this file stall a Set in order to change the record at that moment.
 
 // stallPoints is the number of points in the round trip of a Set at which a test stalls it.
 const stallPoints = 10

@@ -11,7 +11,8 @@ import (
 )
 
 // testCancellation cancels small steps at several points of their write, and then steps of the
-// maximum size, which a store might split into several transactions.
+// maximum size, which a store might split into several transactions. Each step writes a new
+// generation: records that all hold the step's number n, so that a partial write can be counted.
 func (t storeTester) testCancellation() {
 	const steps = 5
 	start := time.Now()
@@ -22,8 +23,9 @@ func (t storeTester) testCancellation() {
 		t.wantAllOrNone(n, minGeneration, cancelAfter(stepTime*time.Duration(n-1)/steps))
 	}
 
-	// Counting the uses of the context does not depend on scheduling. The delay covers a store that
-	// derives its own context, and so uses the caller's context only once.
+	// Measure a large step, and cancel further ones at a percentage of its uses of the context, and of
+	// its duration. The uses do not depend on scheduling. The duration covers a store that derives its
+	// own context, and so uses the caller's context only once.
 	n := steps + 1
 	meter := &writeMeter{Store: t.store}
 	metered := storeTester{tester: t.tester, store: meter}

@@ -79,8 +79,8 @@ const unlockRule = "a cancelled step releases its locks"
 
 func writeNothing([]Record, int64) ([]Record, error) { return nil, nil }
 
-// testUnlock cancels a step at each use of its context, because a timer rarely hits the moment
-// between a commit and an unlock. The client waiter then takes the lock.
+// testUnlock cancels a step at each use of its context, which is a call of Done or Err, because a timer
+// rarely hits the moment between a commit and an unlock. The client waiter then takes the lock.
 //
 // A store that derives its own context hides those uses, so the test can cancel its steps only at
 // the start and in decide.

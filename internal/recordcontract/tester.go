@@ -56,7 +56,8 @@ func runRules[T any](ctx context.Context, prefix string, rules []rule[T], bind f
 			if f == nil {
 				break
 			}
-			if !r.clocked || f.Err != "" || try == clockTries {
+			mayBeClockAdjustment := r.clocked && f.Err == ""
+			if !mayBeClockAdjustment || try == clockTries {
 				return f
 			}
 		}
@@ -285,7 +286,8 @@ func (t *tester) invoke(c call, do func(context.Context) error) error {
 
 	select {
 	case err := <-returned:
-		if err == nil || ctx.Err() == nil {
+		timedOut := err != nil && ctx.Err() != nil
+		if !timedOut {
 			return err
 		}
 	case p := <-panicked:
