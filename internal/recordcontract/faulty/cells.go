@@ -13,7 +13,8 @@ import (
 	contract "github.com/anarchon-go/anarchon/internal/recordcontract"
 )
 
-// Cells is a compare-and-set store that timestamps a write before it commits the write.
+// Cells is a compare-and-set store that timestamps a write before it commits the write. It is correct
+// except where a method checks for its [Fault].
 type Cells struct {
 	table
 	writing chan struct{} // holds a value while a write is pending

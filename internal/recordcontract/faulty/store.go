@@ -276,11 +276,9 @@ func (s *Store) commit(ctx context.Context, write []contract.Record) error {
 		return s.apply(write)
 	case s.fault == "commits a part when cancelled":
 		s.apply(write[:1])
+		return ctx.Err()
 	case s.fault == "every error is not applied":
 		s.apply(write)
-	}
-	if s.fault == "commits a part when cancelled" {
-		return ctx.Err()
 	}
 	return fmt.Errorf("%w: %w", store.ErrNotApplied, ctx.Err())
 }
@@ -305,7 +303,7 @@ func (s *Store) apply(write []contract.Record) error {
 		switch exists := s.data[r.Key] != nil; {
 		case s.fault == "cannot delete a missing record" && !exists && len(r.Data) == 0:
 			return errors.New("no such record")
-		case s.fault == "never overwrites" && exists && len(r.Data) > 0:
+		case s.fault == "never overwrites" && exists && len(r.Data) > 0: // drop the write
 		default:
 			s.put(r)
 		}
