@@ -103,11 +103,15 @@ var relevantVariable = regexp.MustCompile(`^(ANARCHON_IMAGE_\w+|CGO_ENABLED|DOCK
 func environment() (words []string) {
 	for _, entry := range slices.Sorted(slices.Values(os.Environ())) {
 		name, value, _ := strings.Cut(entry, "=")
-		switch {
-		case !relevantVariable.MatchString(name):
-		case name == "DOCKER_HOST" && strings.Contains(value, "@"), name == "GOFLAGS" && strings.Contains(value, "-X"):
+		if !relevantVariable.MatchString(name) {
+			continue
+		}
+
+		hasLogin := name == "DOCKER_HOST" && strings.Contains(value, "@")
+		setsLinkerValue := name == "GOFLAGS" && strings.Contains(value, "-X")
+		if hasLogin || setsLinkerValue { // either may be a secret
 			words = append(words, name+"="+required(name))
-		default:
+		} else {
 			words = append(words, name+"="+textutil.ShellWord(value))
 		}
 	}
