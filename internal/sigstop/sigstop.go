@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"time"
 )
@@ -17,6 +16,14 @@ import (
 // stopTimeout bounds how long a process may take to stop. A thread that is blocked on disk I/O
 // stops only when the I/O completes.
 const stopTimeout = 10 * time.Second
+
+// The states of a thread that does not run; see proc_pid_stat(5).
+const (
+	stateStopped = 'T'
+	stateTraced  = 't'
+	stateZombie  = 'Z'
+	stateDead    = 'X'
+)
 
 // Freeze sends SIGSTOP to a process and waits until all its threads have stopped. Waiting is
 // necessary because the signal is asynchronous, so the process could still respond to a request.
@@ -46,9 +53,11 @@ func hasRunningThread(pid int) bool {
 		if err != nil {
 			continue // the thread has exited
 		}
-		if !strings.ContainsRune("TtZX", parseState(stat)) {
-			return true
+		switch parseState(stat) {
+		case stateStopped, stateTraced, stateZombie, stateDead:
+			continue
 		}
+		return true
 	}
 	return false
 }
@@ -57,7 +66,7 @@ func hasRunningThread(pid int) bool {
 func parseState(stat []byte) rune {
 	fields := statFields(stat)
 	if len(fields) == 0 {
-		return 'X'
+		return stateDead
 	}
 	return rune(fields[0][0])
 }
@@ -69,5 +78,5 @@ func Alive(pid int) bool {
 	}
 
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	return err != nil || parseState(stat) != 'Z' // without /proc, rely on the result of Kill
+	return err != nil || parseState(stat) != stateZombie // without /proc, rely on the result of Kill
 }
