@@ -53,69 +53,70 @@ func (w *Walk) takeControlStep() {
 
 func (w *Walk) putControl(ns *Namespace, backend store.Controller) {
 	r := w.controlRand
-	var q store.PutControlRequest
+	var req store.PutControlRequest
 	shuffled := r.Perm(len(controlKeys))
 	count := 1 + r.IntN(5)
 	for _, i := range shuffled[:count] {
 		current := ns.versions[controlKeys[i]]
+		// Half of the writes name the current version, and the others one that a careless store would confuse with it.
 		version := Pick(r, []int64{current, current, current, current, 0, max(0, current-1), current + 1, current + 1<<32})
-		q.Records = append(q.Records, store.ControlRecord{Key: controlKeys[i], Value: Pick(r, controlValues), Version: version})
+		req.Records = append(req.Records, store.ControlRecord{Key: controlKeys[i], Value: Pick(r, controlValues), Version: version})
 	}
 
-	got, gotErr := backend.PutControl(w.t.Context(), q)
+	got, gotErr := backend.PutControl(w.t.Context(), req)
 	if errors.Is(gotErr, store.ErrUnsupported) {
 		return
 	}
 	w.check(ns, func(_ *reference, m *model.Store) error {
-		want, err := m.PutControl(w.t.Context(), q)
-		return difference(q, got, gotErr, want, err)
+		want, err := m.PutControl(w.t.Context(), req)
+		return difference(req, got, gotErr, want, err)
 	})
 
 	for i, written := range got.Written {
 		w.Counts[fmt.Sprint("control written ", written)]++
 		if written {
-			ns.versions[q.Records[i].Key]++
+			ns.versions[req.Records[i].Key]++
 		}
 	}
 }
 
 func (w *Walk) readControl(ns *Namespace, backend store.Controller) {
-	var q store.GetControlRequest
+	var req store.GetControlRequest
 	for range 1 + w.controlRand.IntN(8) { // A key may occur twice.
-		q.Keys = append(q.Keys, Pick(w.controlRand, controlKeys))
+		req.Keys = append(req.Keys, Pick(w.controlRand, controlKeys))
 	}
 
-	got, gotErr := backend.GetControl(w.t.Context(), q)
-	w.compareControl(ns, "control read", q, got, gotErr)
+	got, gotErr := backend.GetControl(w.t.Context(), req)
+	w.compareControl(ns, "control read", req, got, gotErr)
 }
 
 // listControl compares the union of all pages, because a backend may choose the order of the
 // records and the boundaries of the pages.
 func (w *Walk) listControl(ns *Namespace, backend store.Controller) {
-	q := store.GetControlRequest{Prefix: Pick(w.controlRand, controlPrefixes), Limit: Pick(w.controlRand, []int{1, 2, 5, 100})}
-	all, err := w.collectControlPages(backend, q)
-	q.Limit = store.MaxControlRecords
-	w.compareControl(ns, "control listed", q, all, err)
+	req := store.GetControlRequest{Prefix: Pick(w.controlRand, controlPrefixes), Limit: Pick(w.controlRand, []int{1, 2, 5, 100})}
+	all, err := w.collectControlPages(backend, req)
+	req.Limit = store.MaxControlRecords
+	w.compareControl(ns, "control listed", req, all, err)
 }
 
 // collectControlPages returns the distinct records of all pages, and the time of the last page.
-func (w *Walk) collectControlPages(backend store.Controller, q store.GetControlRequest) (store.GetControlAnswer, error) {
+func (w *Walk) collectControlPages(backend store.Controller, req store.GetControlRequest) (store.GetControlAnswer, error) {
 	const maxPages = 10_000
 	records := map[store.ControlRecord]bool{}
 	for range maxPages {
-		page, err := backend.GetControl(w.t.Context(), q)
+		page, err := backend.GetControl(w.t.Context(), req)
 		if err != nil {
 			return store.GetControlAnswer{}, err
 		}
-		if len(page.Records) > q.Limit {
-			return store.GetControlAnswer{}, fmt.Errorf("a page has %d records, but the limit is %d", len(page.Records), q.Limit)
+		if len(page.Records) > req.Limit {
+			return store.GetControlAnswer{}, fmt.Errorf("a page has %d records, but the limit is %d", len(page.Records), req.Limit)
 		}
 
 		for _, record := range page.Records {
 			records[record] = true
 		}
-		q.Page = page.Next
-		if q.Page == "" {
+		req.Page = page.Next
+		if req.Page == "" {
 			return store.GetControlAnswer{Records: slices.Collect(maps.Keys(records)), Now: page.Now}, nil
 		}
 	}
@@ -123,7 +124,7 @@ func (w *Walk) collectControlPages(backend store.Controller, q store.GetControlR
 }
 
 // compareControl compares records in any order, and counts them as the given kind.
-func (w *Walk) compareControl(ns *Namespace, kind string, q store.GetControlRequest, got store.GetControlAnswer, gotErr error) {
+func (w *Walk) compareControl(ns *Namespace, kind string, req store.GetControlRequest, got store.GetControlAnswer, gotErr error) {
 	if errors.Is(gotErr, store.ErrUnsupported) {
 		return
 	}
@@ -134,8 +135,8 @@ func (w *Walk) compareControl(ns *Namespace, kind string, q store.GetControlRequ
 	}
 
 	w.check(ns, func(_ *reference, m *model.Store) error {
-		want, err := m.GetControl(w.t.Context(), q)
-		return difference(q, sorted(got), gotErr, sorted(want), err)
+		want, err := m.GetControl(w.t.Context(), req)
+		return difference(req, sorted(got), gotErr, sorted(want), err)
 	})
 	w.Counts[kind] += len(got.Records)
 }

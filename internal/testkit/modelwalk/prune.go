@@ -34,11 +34,11 @@ func (w *Walk) finishAll(ns *Namespace) {
 }
 
 func (w *Walk) prune(ns *Namespace) {
-	q, states := w.pruneRequest(ns)
-	got, gotErr := store.Prune(w.t.Context(), Pick(w.Rand, ns.Instances), q)
+	req, states := w.pruneRequest(ns)
+	got, gotErr := store.Prune(w.t.Context(), Pick(w.Rand, ns.Instances), req)
 	w.check(ns, func(_ *reference, m *model.Store) error {
-		want, err := m.Prune(w.t.Context(), q)
-		return difference(q, got, gotErr, want, err)
+		want, err := m.Prune(w.t.Context(), req)
+		return difference(req, got, gotErr, want, err)
 	})
 	if gotErr != nil || w.difference() != nil {
 		w.Counts["invalid prune"]++
@@ -47,11 +47,11 @@ func (w *Walk) prune(ns *Namespace) {
 
 	for i, reason := range got.Kept {
 		w.Counts["prune: "+reason.String()]++
-		if reason != 0 {
+		if reason != 0 { // the job was kept
 			continue
 		}
 
-		delete(ns.versions, q.Jobs[i].Record.Key)
+		delete(ns.versions, req.Jobs[i].Record.Key)
 		if states[i].Granted {
 			w.Counts["pruned a job that ran"]++
 		}
@@ -60,21 +60,23 @@ func (w *Walk) prune(ns *Namespace) {
 
 // pruneRequest returns a random request, and the state of each of its jobs.
 // Before is often at a boundary: the store's time, or the first job's newest slot or token.
-func (w *Walk) pruneRequest(ns *Namespace) (q store.PruneRequest, states []store.JobState) {
-	m := w.references[0].store.Namespace(ns.Name)
-	keys := w.Rand.Perm(len(controlKeys))
-	jobs := w.Rand.Perm(len(w.Jobs))
+func (w *Walk) pruneRequest(ns *Namespace) (req store.PruneRequest, states []store.JobState) {
+	m := w.references[0].store.Namespace(ns.Name) // the correct model
+	keyOrder := w.Rand.Perm(len(controlKeys))
+	jobOrder := w.Rand.Perm(len(w.Jobs))
 	count := 1 + w.Rand.IntN(min(4, len(w.Jobs)))
-	for n, i := range jobs[:count] {
-		q.Jobs = append(q.Jobs, store.PruneJob{Job: w.Jobs[i], Record: w.pruneRecord(m, controlKeys[keys[n]])})
-		states = append(states, w.recallJob(ns, m, w.Jobs[i]))
+	for i := range count {
+		job := w.Jobs[jobOrder[i]]
+		key := controlKeys[keyOrder[i]]
+		req.Jobs = append(req.Jobs, store.PruneJob{Job: job, Record: w.pruneRecord(m, key)})
+		states = append(states, w.recallJob(ns, m, job))
 	}
 
 	now := w.clock.Now()
 	slot := states[0].Newest
 	token := int64(states[0].Last.Token)
-	q.Before = max(1, Pick(w.Rand, []int64{now, now, now, now + 1, now - w.Rand.Int64N(600_000), slot, slot + 1, token, token + 1}))
-	return q, states
+	req.Before = max(1, Pick(w.Rand, []int64{now, now, now, now + 1, now - w.Rand.Int64N(600_000), slot, slot + 1, token, token + 1}))
+	return req, states
 }
 
 // recallJob returns the correct model's state of a job, or the zero value. A recall shortens the

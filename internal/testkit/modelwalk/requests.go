@@ -25,6 +25,7 @@ var (
 
 const slotGap = 20_000 // milliseconds
 
+// job returns a random job, and mostly the first, so that requests often refer to the same job.
 func (w *Walk) job() string {
 	if w.Rand.IntN(3) > 0 {
 		return w.Jobs[0]
@@ -109,33 +110,35 @@ func (g *timedGenerator) knownRun(ns *Namespace) (store.UnfinishedRun, bool) {
 
 func (g *timedGenerator) claim(ns *Namespace) store.ClaimRequest {
 	r := g.Rand
-	q := g.newClaim(g.slot())
-	q.Overlap = store.Overlap(1 + r.IntN(2))
-	q.Lease = Pick(r, leases)
-	q.MaxAttempts = 1 + r.IntN(3)
-	q.HistorySize = Pick(r, g.HistorySizes)
-	q.Fingerprint = Pick(r, []string{"", "f\x00", "g"})
+	req := g.newClaim(g.slot())
+	req.Overlap = store.Overlap(1 + r.IntN(2))
+	req.Lease = Pick(r, leases)
+	req.MaxAttempts = 1 + r.IntN(3)
+	req.HistorySize = Pick(r, g.HistorySizes)
+	req.Fingerprint = Pick(r, []string{"", "f\x00", "g"})
 
+	// Reuse an earlier id, or sometimes keep the new id for reuse.
 	if r.IntN(2) == 0 {
-		q.ID = Pick(r, g.ids)
+		req.ID = Pick(r, g.ids)
 	} else if r.IntN(4) == 0 {
-		g.ids[r.IntN(len(g.ids))] = q.ID
+		g.ids[r.IntN(len(g.ids))] = req.ID
 	}
 
+	// Sometimes accept slots that are further from the store's time.
 	if r.IntN(3) == 0 {
-		q.MaxLate = 10 * time.Minute
-		q.MaxEarly = 10 * time.Minute
+		req.MaxLate = 10 * time.Minute
+		req.MaxEarly = 10 * time.Minute
 		if r.IntN(10) == 0 {
-			q.MaxEarly = 60 * 24 * time.Hour
+			req.MaxEarly = 60 * 24 * time.Hour
 		}
 	}
 
 	if run, ok := g.knownRun(ns); ok && r.IntN(2) == 0 { // Attempt a takeover, as an instance would.
-		q.Job = run.Job
-		q.Slot = run.Slot
-		q.After = run.Attempt - r.IntN(2)
+		req.Job = run.Job
+		req.Slot = run.Slot
+		req.After = run.Attempt - r.IntN(2)
 	}
-	return q
+	return req
 }
 
 // attempt returns the target of a heartbeat or a finish, which is usually a known run.
@@ -147,18 +150,18 @@ func (g *timedGenerator) attempt(ns *Namespace) (job string, slot int64, token s
 }
 
 func (g *timedGenerator) heartbeat(ns *Namespace) store.HeartbeatRequest {
-	q := store.HeartbeatRequest{Lease: Pick(g.Rand, leases)}
-	q.Job, q.Slot, q.Token = g.attempt(ns)
-	return q
+	req := store.HeartbeatRequest{Lease: Pick(g.Rand, leases)}
+	req.Job, req.Slot, req.Token = g.attempt(ns)
+	return req
 }
 
 func (g *timedGenerator) finish(ns *Namespace) store.FinishRequest {
-	q := store.FinishRequest{Outcome: store.Outcome(1 + g.Rand.IntN(4)), Error: Pick(g.Rand, errorTexts)}
-	q.Job, q.Slot, q.Token = g.attempt(ns)
-	if g.claimOnly && q.Outcome == store.OutcomeReleased {
-		q.Outcome = store.OutcomeInterrupted
+	req := store.FinishRequest{Outcome: store.Outcome(1 + g.Rand.IntN(4)), Error: Pick(g.Rand, errorTexts)}
+	req.Job, req.Slot, req.Token = g.attempt(ns)
+	if g.claimOnly && req.Outcome == store.OutcomeReleased {
+		req.Outcome = store.OutcomeInterrupted
 	}
-	return q
+	return req
 }
 
 // clocklessGenerator produces requests for a fixed set of slots. It keeps the history
@@ -174,26 +177,26 @@ func (g clocklessGenerator) slot() int64 {
 }
 
 func (g clocklessGenerator) claim(ns *Namespace) store.ClaimRequest {
-	q := g.newClaim(g.slot())
-	q.HistorySize = g.HistorySizes[slices.Index(g.Jobs, q.Job)%len(g.HistorySizes)]
-	q.Fingerprint = "f\x00" + string([]rune(q.Job)[:1])
+	req := g.newClaim(g.slot())
+	req.HistorySize = g.HistorySizes[slices.Index(g.Jobs, req.Job)%len(g.HistorySizes)]
+	req.Fingerprint = "f\x00" + string([]rune(req.Job)[:1])
 	if len(ns.grants) == 0 {
-		return q
+		return req
 	}
 
 	earlier := Pick(g.Rand, ns.grants).ClaimRequest
 	switch g.Rand.IntN(12) {
 	case 0, 1, 2: // The winner repeats its claim.
-		q = earlier
+		req = earlier
 	case 3: // Another instance uses the same id.
-		q = earlier
-		q.Instance += "'"
+		req = earlier
+		req.Instance += "'"
 	case 4: // The id is used for another slot.
-		q.ID = earlier.ID
+		req.ID = earlier.ID
 	case 5: // A takeover, which a claim-only store refuses.
-		q.After = 1
+		req.After = 1
 	}
-	return q
+	return req
 }
 
 func (g clocklessGenerator) heartbeat(*Namespace) store.HeartbeatRequest {
@@ -201,7 +204,7 @@ func (g clocklessGenerator) heartbeat(*Namespace) store.HeartbeatRequest {
 }
 
 func (g clocklessGenerator) finish(ns *Namespace) store.FinishRequest {
-	q := store.FinishRequest{
+	req := store.FinishRequest{
 		Job:     g.job(),
 		Slot:    g.slot(),
 		ID:      store.NewClaimID(),
@@ -209,25 +212,26 @@ func (g clocklessGenerator) finish(ns *Namespace) store.FinishRequest {
 		Error:   Pick(g.Rand, errorTexts),
 	}
 	if len(ns.grants) == 0 || g.Rand.IntN(10) == 0 {
-		return q
+		return req
 	}
 
 	target := pickRecent(g.Walk, ns.grants, Pick(g.Rand, []int{6, len(ns.grants)}))
 	other := Pick(g.Rand, ns.grants)
-	q.Job = target.Job
-	q.Slot = target.Slot
-	q.ID = target.ID
-	q.Token = target.token
+	req.Job = target.Job
+	req.Slot = target.Slot
+	req.ID = target.ID
+	req.Token = target.token
 
+	// Most finishes match the target, but some have one wrong field.
 	switch g.Rand.IntN(16) {
-	case 0:
-		q.Token = other.token
-	case 1:
-		q.Token = 1
-	case 2, 3:
-		q.ID = other.ID
-	case 4:
-		q.Slot /= 2
+	case 0: // The token of another grant.
+		req.Token = other.token
+	case 1: // An invented token.
+		req.Token = 1
+	case 2, 3: // The id of another grant.
+		req.ID = other.ID
+	case 4: // Another slot.
+		req.Slot /= 2
 	}
-	return q
+	return req
 }

@@ -103,7 +103,8 @@ func DetectFaults(t *testing.T, s Suite, kind store.Kind, undetectable map[model
 	for seed := uint64(0); seed < uint64(s.Seeds) && len(remaining) > 0; seed++ {
 		s.run(t, Params{Seed: seed, faults: remaining}, func(w *Walk) {
 			remaining = nil
-			for _, r := range w.agreeing()[1:] {
+			undetected := w.agreeing()[1:] // the first is the correct model
+			for _, r := range undetected {
 				remaining = append(remaining, r.fault)
 			}
 		})

@@ -52,7 +52,8 @@ func (m tokenMap) translateClaim(ns *Namespace, got store.ClaimAnswer, want *sto
 // and the token of the model's attempt with the backend's.
 func (m tokenMap) translateAttempt(ns *Namespace, got store.Attempt, want *store.Attempt) error {
 	ended := got.EndedAt != 0
-	contradictsStatus := ended == (got.Status == store.StatusRunning)
+	running := got.Status == store.StatusRunning
+	contradictsStatus := (running && ended) || (!running && !ended)
 	endsBeforeStart := ended && got.EndedAt < got.StartedAt
 	if got.StartedAt == 0 || contradictsStatus || endsBeforeStart {
 		return fmt.Errorf("attempt has inconsistent times: %+v", got)

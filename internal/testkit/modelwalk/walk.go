@@ -210,13 +210,14 @@ func (w *Walk) takeStep() {
 		ns = Pick(w.Rand, w.Namespaces)
 	}
 
-	moveClock := func(direction, limit int64) func(*Namespace) {
-		return func(*Namespace) { w.clock.Set(w.clock.Now() + direction*w.Rand.Int64N(limit)) }
+	const forward, back = 1, -1
+	moveClock := func(direction, maxMillis int64) func(*Namespace) {
+		return func(*Namespace) { w.clock.Set(w.clock.Now() + direction*w.Rand.Int64N(maxMillis)) }
 	}
 	steps := append([]Step{
-		{w.Mix.ClockForward, moveClock(1, 12_000)},
-		{w.Mix.ClockJump, moveClock(1, 600_000)},
-		{w.Mix.ClockBack, moveClock(-1, Pick(w.Rand, []int64{60_000, 600_000, 600_000}))},
+		{w.Mix.ClockForward, moveClock(forward, 12_000)},
+		{w.Mix.ClockJump, moveClock(forward, 600_000)},
+		{w.Mix.ClockBack, moveClock(back, Pick(w.Rand, []int64{60_000, 600_000, 600_000}))},
 		{w.Mix.Claim, w.claim},
 		{w.Mix.Heartbeat, w.heartbeat},
 		{w.Mix.Finish, w.finish},
@@ -226,6 +227,7 @@ func (w *Walk) takeStep() {
 		{w.Mix.History, w.history},
 	}, w.Mix.Extra...)
 
+	// Choose a step with a probability that is proportional to its weight.
 	total := 0
 	for _, step := range steps {
 		total += step.Weight

@@ -42,27 +42,27 @@ func (w *Walk) claim(ns *Namespace) {
 	}
 
 	results := backend.ClaimBatch(w.t.Context(), requests)
-	for i, q := range requests {
+	for i, req := range requests {
 		got := results[i]
-		w.check(ns, func(r *reference, m *model.Store) error {
-			if w.AcceptClaim != nil && w.AcceptClaim(m, q, got.Answer) {
+		w.check(ns, func(ref *reference, m *model.Store) error {
+			if w.AcceptClaim != nil && w.AcceptClaim(m, req, got.Answer) {
 				return nil
 			}
 
-			want, err := m.Claim(w.t.Context(), q)
+			want, err := m.Claim(w.t.Context(), req)
 			if w.ServerTokensAndTimes {
-				if err := r.tokens.translateClaim(ns, got.Answer, &want); err != nil {
-					return fmt.Errorf("claim %+v: %w", q, err)
+				if err := ref.tokens.translateClaim(ns, got.Answer, &want); err != nil {
+					return fmt.Errorf("claim %+v: %w", req, err)
 				}
 			}
-			return inBatch(i, len(requests), difference(q, got.Answer, got.Err, want, err))
+			return inBatch(i, len(requests), difference(req, got.Answer, got.Err, want, err))
 		})
-		w.recordClaim(ns, q, got)
+		w.recordClaim(ns, req, got)
 	}
 
 	if w.AfterClaim != nil {
-		for i, q := range requests {
-			w.AfterClaim(ns, q, results[i].Answer)
+		for i, req := range requests {
+			w.AfterClaim(ns, req, results[i].Answer)
 		}
 	}
 }
@@ -76,27 +76,27 @@ func AsFirstRelease(requests []store.ClaimRequest) {
 }
 
 // recordClaim counts an answer and keeps a grant, so that later requests can refer to it.
-func (w *Walk) recordClaim(ns *Namespace, q store.ClaimRequest, got store.Result[store.ClaimAnswer]) {
-	a := got.Answer
+func (w *Walk) recordClaim(ns *Namespace, req store.ClaimRequest, got store.Result[store.ClaimAnswer]) {
+	answer := got.Answer
 	isSameGrant := func(g grant) bool {
-		sameRun := g.Job == q.Job && g.Slot == q.Slot
-		return sameRun && g.ID == q.ID && g.token == a.Token
+		sameRun := g.Job == req.Job && g.Slot == req.Slot
+		return sameRun && g.ID == req.ID && g.token == answer.Token
 	}
 
-	kind := a.Verdict.String()
+	kind := answer.Verdict.String()
 	switch {
 	case got.Err != nil:
 		kind = "invalid claim"
-	case a.Verdict == store.VerdictFinished:
-		w.Counts["finished "+a.Status.String()]++
-	case a.Verdict == store.VerdictWon && slices.ContainsFunc(ns.grants, isSameGrant):
+	case answer.Verdict == store.VerdictFinished:
+		w.Counts["finished "+answer.Status.String()]++
+	case answer.Verdict == store.VerdictWon && slices.ContainsFunc(ns.grants, isSameGrant):
 		kind = "won again"
-	case a.Verdict == store.VerdictWon:
-		ns.grants = append(ns.grants, grant{ClaimRequest: q, token: a.Token})
+	case answer.Verdict == store.VerdictWon:
+		ns.grants = append(ns.grants, grant{ClaimRequest: req, token: answer.Token})
 	}
 
 	w.Counts[kind]++
-	if a.Paused {
+	if answer.Paused {
 		w.Counts["paused"]++
 	}
 }
@@ -126,8 +126,8 @@ func sendHeartbeats(ctx context.Context, backend Backend, requests []store.Heart
 		return batcher.HeartbeatBatch(ctx, requests)
 	}
 
-	for _, q := range requests {
-		answer, err := backend.Heartbeat(ctx, q)
+	for _, req := range requests {
+		answer, err := backend.Heartbeat(ctx, req)
 		results = append(results, store.Result[store.HeartbeatAnswer]{Answer: answer, Err: err})
 	}
 	return results
@@ -140,15 +140,15 @@ func (w *Walk) finish(ns *Namespace) {
 // CompareFinishes sends finishes to the backend and the models, and compares the answers.
 func (w *Walk) CompareFinishes(ns *Namespace, requests ...store.FinishRequest) {
 	results := w.writer(ns).FinishBatch(w.t.Context(), requests)
-	for i, q := range requests {
+	for i, req := range requests {
 		got := results[i]
-		w.check(ns, func(r *reference, m *model.Store) error {
-			translated := q
+		w.check(ns, func(ref *reference, m *model.Store) error {
+			translated := req
 			if w.ServerTokensAndTimes {
-				translated.Token = r.tokens.toModel[scopedToken{namespace: ns, token: q.Token}]
+				translated.Token = ref.tokens.toModel[scopedToken{namespace: ns, token: req.Token}]
 			}
 			want, err := m.Finish(w.t.Context(), translated)
-			return inBatch(i, len(requests), difference(q, got.Answer, got.Err, want, err))
+			return inBatch(i, len(requests), difference(req, got.Answer, got.Err, want, err))
 		})
 		if got.Err == nil {
 			w.Counts[fmt.Sprint("recorded ", got.Answer.Recorded)]++
@@ -158,17 +158,17 @@ func (w *Walk) CompareFinishes(ns *Namespace, requests ...store.FinishRequest) {
 
 func (w *Walk) pause(ns *Namespace) {
 	now := w.clock.Now()
-	q := store.PauseRequest{
+	req := store.PauseRequest{
 		Job:   w.job(),
 		By:    Pick(w.Rand, instanceNames),
 		Why:   Pick(w.Rand, []string{"", "bad data\x00é", "<a % b>", "="}),
 		Until: Pick(w.Rand, []int64{0, 0, now - 1, now, now + w.Rand.Int64N(60_000), now + w.Rand.Int64N(60_000), store.Forever}),
 	}
 
-	got, gotErr := Pick(w.Rand, ns.Instances).(store.Pauser).Pause(w.t.Context(), q)
+	got, gotErr := Pick(w.Rand, ns.Instances).(store.Pauser).Pause(w.t.Context(), req)
 	w.check(ns, func(_ *reference, m *model.Store) error {
-		want, err := m.Pause(w.t.Context(), q)
-		return difference(q, got, gotErr, want, err)
+		want, err := m.Pause(w.t.Context(), req)
+		return difference(req, got, gotErr, want, err)
 	})
 }
 
