@@ -12,11 +12,12 @@ func NearestWord(s string, known []string) string {
 		return ""
 	}
 
+	maxDistance := max(2, utf8.RuneCountInString(s)/3)
 	best := ""
-	least := max(2, utf8.RuneCountInString(s)/3) + 1
-	for _, k := range known {
-		if d := distance(strings.ToLower(s), strings.ToLower(k)); d < least {
-			best, least = k, d
+	bestDistance := maxDistance + 1
+	for _, word := range known {
+		if d := distance(strings.ToLower(s), strings.ToLower(word)); d < bestDistance {
+			best, bestDistance = word, d
 		}
 	}
 	return best
