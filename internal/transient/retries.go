@@ -4,7 +4,8 @@ import "context"
 
 type noRetriesKey struct{}
 
-// WithoutRetries returns a context for session.Open. The session then runs no check twice.
+// WithoutRetries returns a context for the conformance suite's session.Open. The session then runs no
+// check twice, even after a transient error.
 func WithoutRetries(ctx context.Context) context.Context {
 	return context.WithValue(ctx, noRetriesKey{}, true)
 }
