@@ -34,7 +34,7 @@ func (o *observed) Batches() store.Batches {
 		return store.Batches{}
 	}
 	b := batcher.Batches()
-	if b.Of != o.To {
+	if b.Of != o.To { // o.To only embeds a Batcher, whose batches would bypass o.To
 		return store.Batches{}
 	}
 
@@ -51,11 +51,11 @@ func observeBatch[Q, A any](observe Observer, many func(context.Context, []Q) []
 	if many == nil {
 		return nil
 	}
-	return func(ctx context.Context, qs []Q) []store.Result[A] {
+	return func(ctx context.Context, requests []Q) []store.Result[A] {
 		sent := time.Now()
-		results := many(ctx, qs)
-		for i := range min(len(qs), len(results)) {
-			observe(ctx, sent, qs[i], results[i].Answer, results[i].Err)
+		results := many(ctx, requests)
+		for i := range min(len(requests), len(results)) {
+			observe(ctx, sent, requests[i], results[i].Answer, results[i].Err)
 		}
 		return results
 	}
