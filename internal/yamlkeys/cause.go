@@ -11,31 +11,31 @@ import (
 // explainSyntaxError adds a likely cause to a parser error, because the parser's messages do not
 // name common copy-and-paste damage: a wrong encoding, Markdown fences, tabs and non-ASCII spaces.
 // If it finds no such cause, it returns err unchanged.
-func explainSyntaxError(b []byte, err error) error {
-	if bytes.HasPrefix(b, []byte{0xff, 0xfe}) || bytes.HasPrefix(b, []byte{0xfe, 0xff}) {
+func explainSyntaxError(file []byte, err error) error {
+	if bytes.HasPrefix(file, []byte{0xff, 0xfe}) || bytes.HasPrefix(file, []byte{0xfe, 0xff}) {
 		return err // UTF-16, which the parser supports
 	}
 
-	n := 0
-	for line := range bytes.Lines(b) {
-		n++
+	lineNumber := 0
+	for line := range bytes.Lines(file) {
+		lineNumber++
 		text := strings.TrimRightFunc(string(line), unicode.IsSpace)
 		content := strings.TrimLeftFunc(text, unicode.IsSpace)
 		indent := text[:len(text)-len(content)]
 
 		switch {
 		case !utf8.Valid(line):
-			return fmt.Errorf("line %d: %s is not UTF-8; save the file as UTF-8 (%w)", n, describeInvalidByte(line), err)
+			return fmt.Errorf("line %d: %s is not UTF-8; save the file as UTF-8 (%w)", lineNumber, describeInvalidByte(line), err)
 		case strings.HasPrefix(content, "```"):
-			return fmt.Errorf("line %d: ``` is a Markdown code fence, not YAML; remove the opening and closing fences (%w)", n, err)
+			return fmt.Errorf("line %d: ``` is a Markdown code fence, not YAML; remove the opening and closing fences (%w)", lineNumber, err)
 		case strings.HasPrefix(content, "#"): // ignore comments
 		case strings.Contains(indent, "\t"):
-			return fmt.Errorf("line %d: indented with a tab; YAML allows only spaces (%w)", n, err)
+			return fmt.Errorf("line %d: indented with a tab; YAML allows only spaces (%w)", lineNumber, err)
 		default:
 			if i := strings.IndexFunc(text, isOddSpace); i >= 0 {
 				r, _ := utf8.DecodeRuneInString(text[i:])
 				column := utf8.RuneCountInString(text[:i]) + 1
-				return fmt.Errorf("line %d: the space in column %d is %U; replace it with an ASCII space (%w)", n, column, r, err)
+				return fmt.Errorf("line %d: the space in column %d is %U; replace it with an ASCII space (%w)", lineNumber, column, r, err)
 			}
 		}
 	}

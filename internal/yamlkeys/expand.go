@@ -71,7 +71,8 @@ func (e *expander) grow(size, line int) error {
 
 // applyMergeKey replaces the merge key of a mapping whose children are already expanded.
 func applyMergeKey(mapping *yaml.Node) error {
-	at := -1
+	// Content alternates between keys and values.
+	at := -1 // the index of the merge key
 	for i := 0; i < len(mapping.Content); i += 2 {
 		if key := mapping.Content[i]; key.Tag == "!!merge" {
 			if at >= 0 {
