@@ -53,12 +53,12 @@ func RunAttempt(ctx context.Context, job core.Job, slot time.Time, attempt int) 
 	}
 
 	slot = store.Time(slot.UnixMilli())
-	c := &slotClock{first: slot.Add(-time.Millisecond)}
+	clock := &slotClock{first: slot.Add(-time.Millisecond)}
 	if isManual(job) {
-		c.first = slot
-		c.start()
+		clock.first = slot
+		clock.start()
 	}
-	st := model.New(model.Options{Now: c.now})
+	st := model.New(model.Options{Now: clock.now})
 
 	running, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -73,13 +73,13 @@ func RunAttempt(ctx context.Context, job core.Job, slot time.Time, attempt int) 
 			}
 		}
 	}
-	s, err := core.New(st, core.Options{Now: c.now, Logger: slog.New(slog.DiscardHandler), OnEvent: onEvent})
+	scheduler, err := core.New(st, core.Options{Now: clock.now, Logger: slog.New(slog.DiscardHandler), OnEvent: onEvent})
 	if err != nil {
 		return Result{}, err
 	}
 
-	schedule := singleSlot{Schedule: job.Schedule, clock: c, slot: slot, past: attempt > 1}
-	if err := addSingleSlotJob(s, job, schedule); err != nil {
+	schedule := singleSlot{Schedule: job.Schedule, clock: clock, slot: slot, past: attempt > 1}
+	if err := addSingleSlotJob(scheduler, job, schedule); err != nil {
 		return Result{}, err
 	}
 	if err := simulateAttempts(ctx, st, job, slot, attempt-1); err != nil {
@@ -88,13 +88,13 @@ func RunAttempt(ctx context.Context, job core.Job, slot time.Time, attempt int) 
 
 	if isManual(job) && attempt == 1 {
 		go func() { // RunNow returns no later than Run
-			if err := s.RunNow(context.WithoutCancel(ctx), job.Name, slot.UnixMilli(), core.By{Who: "coretest"}); err != nil {
+			if err := scheduler.RunNow(context.WithoutCancel(ctx), job.Name, slot.UnixMilli(), core.By{Who: "coretest"}); err != nil {
 				stop(fmt.Errorf("coretest: triggering the job at %s: %w", formatSlot(slot), err))
 			}
 		}()
 	}
 
-	err = s.Run(running) // returns when the run has ended, was cancelled, or is stuck
+	err = scheduler.Run(running) // returns when the run has ended, was cancelled, or is stuck
 	select {
 	case e := <-ended:
 		return resultOf(e, err)
@@ -200,19 +200,19 @@ type singleSlot struct {
 	past  bool // an earlier attempt was granted, so the run starts as a takeover
 }
 
-func (o singleSlot) Next(after time.Time) time.Time {
-	o.clock.start()
-	if o.past || !after.Before(o.slot) {
+func (s singleSlot) Next(after time.Time) time.Time {
+	s.clock.start()
+	if s.past || !after.Before(s.slot) {
 		return time.Time{}
 	}
-	return o.slot
+	return s.slot
 }
 
-func (o singleSlot) Prev(at time.Time) time.Time {
-	if at.Before(o.slot) {
+func (s singleSlot) Prev(at time.Time) time.Time {
+	if at.Before(s.slot) {
 		return time.Time{}
 	}
-	return o.slot
+	return s.slot
 }
 
 // simulateAttempts claims and releases the run the given number of times, as another instance.

@@ -51,12 +51,13 @@ func (s *Store) SetDown(down bool) { s.down.Store(down) }
 
 var errDown = fmt.Errorf("%w: %w", store.ErrNotApplied, errors.New("coretest: the store is down"))
 
-func unlessDown[Q, A any](s *Store, verb func(context.Context, Q) (A, error), ctx context.Context, req Q) (A, error) {
+// unlessDown calls operation, or fails without calling it during a simulated outage.
+func unlessDown[Q, A any](s *Store, operation func(context.Context, Q) (A, error), ctx context.Context, req Q) (A, error) {
 	if s.down.Load() {
-		var none A
-		return none, errDown
+		var zero A
+		return zero, errDown
 	}
-	return verb(ctx, req)
+	return operation(ctx, req)
 }
 
 // Describe implements [store.Store]. It succeeds even while the store is down.
