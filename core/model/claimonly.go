@@ -67,12 +67,13 @@ type claimOnlyRun struct {
 	schedule string
 }
 
-// claimOnlyHooks are the steps of a claimOnlyJob that a fault can replace.
+// claimOnlyHooks are the steps of a claimOnlyJob that a [Fault] can replace to inject its bug.
+// referenceClaimOnlyHooks holds the correct steps.
 type claimOnlyHooks struct {
 	memory   func(declared store.Memory) store.Memory
 	runs     func(memory, historySize int) int // number of runs to remember; 0 means all
 	winner   func(r *claimOnlyRun, id store.ClaimID, instance string) bool
-	finish   func(t *claimOnlyJob, r *claimOnlyRun, req *store.FinishRequest) bool // reports whether req may finish r
+	finish   func(j *claimOnlyJob, r *claimOnlyRun, req *store.FinishRequest) bool // reports whether req may finish r
 	record   func(r *claimOnlyRun, o store.Outcome, now int64, text string)
 	cutError func(text string) string
 	endedAs  func(r *claimOnlyRun, o store.Outcome) bool
@@ -85,8 +86,8 @@ var referenceClaimOnlyHooks = claimOnlyHooks{
 	winner: func(r *claimOnlyRun, id store.ClaimID, instance string) bool {
 		return r.id == id && r.Instance == instance
 	},
-	finish: func(t *claimOnlyJob, r *claimOnlyRun, req *store.FinishRequest) bool {
-		if t.NoFence {
+	finish: func(j *claimOnlyJob, r *claimOnlyRun, req *store.FinishRequest) bool {
+		if j.NoFence {
 			return req.Token == 0 && r.id == req.ID
 		}
 		return r.Token == req.Token
@@ -112,16 +113,16 @@ func newClaimOnlyJob(c ClaimOnly, f Fault) *claimOnlyJob {
 	}
 }
 
-func (t *claimOnlyJob) used() bool { return t.granted }
+func (j *claimOnlyJob) used() bool { return j.granted }
 
 // holds always returns false, because a claim-only store does not refuse reused claim IDs.
-func (t *claimOnlyJob) holds(store.ClaimID) bool { return false }
+func (j *claimOnlyJob) holds(store.ClaimID) bool { return false }
 
-func (t *claimOnlyJob) clone() jobData {
-	c := *t
+func (j *claimOnlyJob) clone() jobData {
+	c := *j
 	c.runs = nil
 	c.bySlot = map[int64]*claimOnlyRun{}
-	for _, r := range t.runs {
+	for _, r := range j.runs {
 		copied := *r
 		c.runs = append(c.runs, &copied)
 		c.bySlot[r.Slot] = &copied
@@ -130,92 +131,93 @@ func (t *claimOnlyJob) clone() jobData {
 }
 
 // Claim grants the slot to the first claim for it.
-func (t *claimOnlyJob) Claim(now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	t.forget(now)
+func (j *claimOnlyJob) Claim(now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+	j.forget(now)
 
-	req = t.commonHooks.rewriteClaim(req)
-	r := t.bySlot[req.Slot]
-	a := t.evaluateClaim(r, now, &req)
-	a.Fingerprint = t.fingerprint
-	a.Now = t.reportedTime(now)
+	req = j.commonHooks.rewriteClaim(req)
+	r := j.bySlot[req.Slot]
+	a := j.evaluateClaim(r, now, &req)
+	a.Fingerprint = j.fingerprint
+	a.Now = j.reportedTime(now)
 
-	if t.granted {
-		t.fingerprint = req.Fingerprint
-		t.historySize = req.HistorySize
+	if j.granted {
+		j.fingerprint = req.Fingerprint
+		j.historySize = req.HistorySize
 	}
 	return a, nil
 }
 
-func (t *claimOnlyJob) evaluateClaim(r *claimOnlyRun, now int64, req *store.ClaimRequest) store.ClaimAnswer {
+// evaluateClaim grants or refuses a claim. r is the remembered run of the slot, or nil.
+func (j *claimOnlyJob) evaluateClaim(r *claimOnlyRun, now int64, req *store.ClaimRequest) store.ClaimAnswer {
 	switch {
-	case r != nil && t.hooks.winner(r, req.ID, req.Instance) && r.Status == store.StatusRunning:
+	case r != nil && j.hooks.winner(r, req.ID, req.Instance) && r.Status == store.StatusRunning:
 		return store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: r.Token}
 	case r != nil:
 		return store.ClaimAnswer{Verdict: store.VerdictFinished, Status: r.Status}
 	case req.After > 0:
 		// The claim names an earlier attempt, so the slot was granted and has been forgotten.
 		return store.ClaimAnswer{Verdict: store.VerdictFinished}
-	case !t.NoClock:
+	case !j.NoClock:
 		if a, refused := rules.Lateness(now, req); refused {
 			return a
 		}
 	}
 
-	t.granted = true
-	t.lastToken = max(t.lastToken+1, store.Token(now))
+	j.granted = true
+	j.lastToken = max(j.lastToken+1, store.Token(now))
 	r = &claimOnlyRun{
 		id: req.ID,
 		at: now,
 		Attempt: store.Attempt{
 			Slot:      req.Slot,
 			Attempt:   1,
-			Token:     t.lastToken,
+			Token:     j.lastToken,
 			Instance:  req.Instance,
 			Reason:    req.Reason,
 			Status:    store.StatusRunning,
-			StartedAt: t.reportedTime(now),
+			StartedAt: j.reportedTime(now),
 			ByHand:    req.ByHand,
 		},
 		schedule: req.Schedule,
 	}
-	if t.NoFence {
+	if j.NoFence {
 		r.Token = 0
 	}
 
-	t.runs = append(t.runs, r)
-	t.bySlot[r.Slot] = r
-	t.forget(now)
+	j.runs = append(j.runs, r)
+	j.bySlot[r.Slot] = r
+	j.forget(now)
 	return store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: r.Token}
 }
 
 // Finish records the outcome if the request has the winner's token or, with NoFence, the winner's
 // claim ID.
-func (t *claimOnlyJob) Finish(now int64, req store.FinishRequest) store.FinishAnswer {
-	t.forget(now)
+func (j *claimOnlyJob) Finish(now int64, req store.FinishRequest) store.FinishAnswer {
+	j.forget(now)
 
-	a := store.FinishAnswer{Now: t.reportedTime(now)}
-	r := t.bySlot[req.Slot]
+	a := store.FinishAnswer{Now: j.reportedTime(now)}
+	r := j.bySlot[req.Slot]
 	switch {
-	case r == nil || !t.hooks.finish(t, r, &req):
+	case r == nil || !j.hooks.finish(j, r, &req):
 		// The slot is unknown, or the request is not the winner's, so nothing is recorded.
 	case r.Status == store.StatusRunning:
-		t.hooks.record(r, req.Outcome, t.reportedTime(now), t.hooks.cutError(req.Error))
+		j.hooks.record(r, req.Outcome, j.reportedTime(now), j.hooks.cutError(req.Error))
 		a.Recorded = true
 	default:
-		a.Recorded = t.hooks.endedAs(r, req.Outcome)
+		a.Recorded = j.hooks.endedAs(r, req.Outcome)
 	}
 	return a
 }
 
 // History returns a page of the runs that are remembered.
-func (t *claimOnlyJob) History(now int64, req store.HistoryRequest) (store.HistoryAnswer, error) {
-	t.forget(now)
+func (j *claimOnlyJob) History(now int64, req store.HistoryRequest) (store.HistoryAnswer, error) {
+	j.forget(now)
 
-	runs := slices.DeleteFunc(slices.Clone(t.runs), func(r *claimOnlyRun) bool { return !t.hooks.listed(r) })
+	runs := slices.DeleteFunc(slices.Clone(j.runs), func(r *claimOnlyRun) bool { return !j.hooks.listed(r) })
 	slices.SortFunc(runs, func(a, b *claimOnlyRun) int { return cmp.Compare(b.Slot, a.Slot) })
-	runs = runs[:min(len(runs), t.historySize)]
+	runs = runs[:min(len(runs), j.historySize)]
 
-	return historyPage(t.commonHooks, t.reportedTime(now), req, func(yield func(store.Attempt) bool) {
+	return historyPage(j.commonHooks, j.reportedTime(now), req, func(yield func(store.Attempt) bool) {
 		for _, r := range runs {
 			if !yield(r.Attempt) {
 				return
@@ -225,33 +227,33 @@ func (t *claimOnlyJob) History(now int64, req store.HistoryRequest) (store.Histo
 }
 
 // State returns the job's state, based on the newest remembered slot. The lease fields are zero.
-func (t *claimOnlyJob) State(now int64) store.JobState {
-	t.forget(now)
-	if len(t.runs) == 0 {
+func (j *claimOnlyJob) State(now int64) store.JobState {
+	j.forget(now)
+	if len(j.runs) == 0 {
 		return store.JobState{}
 	}
 
-	last := slices.MaxFunc(t.runs, func(a, b *claimOnlyRun) int { return cmp.Compare(a.Slot, b.Slot) })
+	last := slices.MaxFunc(j.runs, func(a, b *claimOnlyRun) int { return cmp.Compare(a.Slot, b.Slot) })
 	return store.JobState{
 		Granted: true, Newest: last.Slot, Last: last.Attempt, Schedule: last.schedule,
-		Fingerprint: t.fingerprint, HistorySize: t.historySize,
+		Fingerprint: j.fingerprint, HistorySize: j.historySize,
 	}
 }
 
 // forget drops the runs that are outside the memory window.
-func (t *claimOnlyJob) forget(now int64) {
-	window := rules.MS(t.memory.Window)
-	maxRuns := t.hooks.runs(t.memory.Runs, t.historySize)
+func (j *claimOnlyJob) forget(now int64) {
+	window := rules.MS(j.memory.Window)
+	maxRuns := j.hooks.runs(j.memory.Runs, j.historySize)
 
-	for len(t.runs) > 0 {
-		oldest := t.runs[0]
+	for len(j.runs) > 0 {
+		oldest := j.runs[0]
 		tooOld := window > 0 && now-oldest.at >= window
-		tooMany := maxRuns > 0 && len(t.runs) > maxRuns
+		tooMany := maxRuns > 0 && len(j.runs) > maxRuns
 		if !tooOld && !tooMany {
 			return
 		}
 
-		delete(t.bySlot, oldest.Slot)
-		t.runs = t.runs[1:]
+		delete(j.bySlot, oldest.Slot)
+		j.runs = j.runs[1:]
 	}
 }

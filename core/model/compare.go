@@ -88,25 +88,25 @@ func (j *Job) AppendKey(b []byte) []byte {
 	return b
 }
 
-func appendAttempt(b []byte, of *rules.Attempt) []byte {
-	t := observe(of)
-	b = appendText(b, t.schedule)
-	b = append(b, byte(t.overlap))
-	b = binary.AppendVarint(b, t.lease)
-	b = binary.AppendVarint(b, t.end)
-	b = binary.AppendVarint(b, int64(t.max))
+func appendAttempt(b []byte, attempt *rules.Attempt) []byte {
+	observed := observe(attempt)
+	b = appendText(b, observed.schedule)
+	b = append(b, byte(observed.overlap))
+	b = binary.AppendVarint(b, observed.lease)
+	b = binary.AppendVarint(b, observed.end)
+	b = binary.AppendVarint(b, int64(observed.max))
 
-	a := &t.entry
-	b = appendBool(b, a.ByHand)
-	b = binary.AppendVarint(b, a.Slot)
-	b = binary.AppendVarint(b, int64(a.Attempt))
-	b = binary.AppendVarint(b, int64(a.Token))
-	b = appendText(b, a.Instance)
-	b = append(b, byte(a.Reason), byte(a.Status))
-	b = appendBool(b, a.HandedOver)
-	b = binary.AppendVarint(b, a.StartedAt)
-	b = binary.AppendVarint(b, a.EndedAt)
-	return appendText(b, a.Error)
+	entry := &observed.entry
+	b = appendBool(b, entry.ByHand)
+	b = binary.AppendVarint(b, entry.Slot)
+	b = binary.AppendVarint(b, int64(entry.Attempt))
+	b = binary.AppendVarint(b, int64(entry.Token))
+	b = appendText(b, entry.Instance)
+	b = append(b, byte(entry.Reason), byte(entry.Status))
+	b = appendBool(b, entry.HandedOver)
+	b = binary.AppendVarint(b, entry.StartedAt)
+	b = binary.AppendVarint(b, entry.EndedAt)
+	return appendText(b, entry.Error)
 }
 
 func appendBool(b []byte, v bool) []byte {

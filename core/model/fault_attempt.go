@@ -8,7 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// This file has the faults in attempts (rules 7 and 8) and tokens.
+// This file has the faults in attempts (claim rules 7 and 8 of package rules) and tokens. Each fault
+// injects its bug around the correct operation, such as j.claim, with the helpers of fault_hooks.go.
 
 var attemptFaults = map[Fault]faultSpec{
 	FaultAfterIgnored: {
@@ -76,6 +77,7 @@ var attemptFaults = map[Fault]faultSpec{
 				}
 			})(hooks)
 
+			// The previous attempt now looks open, but its finish must still be refused.
 			replaceFinish(func(j *Job, now int64, req store.FinishRequest, a *rules.Attempt, open bool) bool {
 				if open && !a.Unfinished {
 					return false
@@ -88,6 +90,7 @@ var attemptFaults = map[Fault]faultSpec{
 		name: "older-stay-open", breaks: "R-CLAIM-9", kinds: lease,
 		doc: "a grant leaves older runs unfinished although they can no longer be taken over",
 		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+			// Hide the older runs from the rules, which would close them, and put them back afterwards.
 			all := j.job.Runs
 			dead := func(r *rules.Attempt) bool { return r.Slot < req.Slot && !r.Live(now) }
 			j.job.Runs = slices.DeleteFunc(slices.Clone(all), dead)

@@ -9,7 +9,8 @@ import (
 )
 
 // This file has the faults in claim rules 1 to 6: duplicates (rule 1), ended, held and superseded
-// runs (rules 2 to 4), lateness (rule 5) and overlap (rule 6).
+// runs (rules 2 to 4), lateness (rule 5) and overlap (rule 6). Each fault injects its bug around the
+// correct operation, j.claim, with the helpers of fault_hooks.go.
 
 var claimFaults = map[Fault]faultSpec{
 	FaultClaimNotAtomic: {
@@ -22,7 +23,7 @@ var claimFaults = map[Fault]faultSpec{
 		doc: "a retry of the winning claim is refused because the run is held",
 		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			if j.duplicateOf(&req) != nil {
-				req.ID[7] ^= 0xff
+				req.ID[7] ^= 0xff // any other ID, so that the rules do not recognize the retry
 			}
 			return j.claim(now, req)
 		}),
@@ -92,7 +93,7 @@ var claimFaults = map[Fault]faultSpec{
 			}
 
 			id := req.ID
-			req.ID[7] ^= 0xff
+			req.ID[7] ^= 0xff // any other ID, so that the rules do not notice the reuse
 			a, err := j.claim(now, req)
 			if a.Verdict == store.VerdictWon {
 				j.job.Run(req.Slot).Claim = id
@@ -277,6 +278,7 @@ var claimFaults = map[Fault]faultSpec{
 // run is the claimed run (nil for a first attempt), and skip is whether the claim uses OverlapSkip.
 func overrideOverlap(blocks func(j *Job, other, run *rules.Attempt, skip bool) bool) func(*jobHooks) {
 	return replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		// During the claim only the blocking runs have OverlapSkip, so the real rule 6 follows blocks.
 		run := j.job.Run(req.Slot)
 		requested := req.Overlap
 		for _, r := range j.job.Runs {

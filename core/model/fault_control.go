@@ -6,7 +6,10 @@ import (
 )
 
 // This file has the faults in the recovery from a clock that was ahead, in pauses and manual runs,
-// and in the reported state of jobs.
+// and in the reported state of jobs. fault_hooks.go has the helpers that install them.
+//
+// The recovery relies on a job's gaps, the ranges between granted slots in which no slot was
+// granted; see package rules.
 
 var controlFaults = map[Fault]faultSpec{
 	FaultAheadSilences: {

@@ -8,6 +8,10 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// This file has the faults in finishes and releases. In the functions passed to replaceFinish, a is
+// the attempt that the request's token names, or nil, and the result is whether the finish is
+// reported as recorded. j.finish is the correct operation.
+
 var finishFaults = map[Fault]faultSpec{
 	FaultFinishStale: {
 		name: "finish-stale", breaks: "R-FINISH-3", kinds: lease,

@@ -5,7 +5,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// This file has the faults in leases, heartbeats and token checks.
+// This file has the faults in leases, heartbeats and token checks. Each fault injects its bug around
+// the correct operation, such as j.heartbeat, with the helpers of fault_hooks.go.
 
 var leaseFaults = map[Fault]faultSpec{
 	FaultLeaseHalf: {
@@ -147,12 +148,12 @@ var leaseFaults = map[Fault]faultSpec{
 		name: "token-any-slot", breaks: "R-TOKEN-3", kinds: lease,
 		doc: "a token works for every slot of its job",
 		job: rewriteTarget(func(j *Job, slot *int64, token *store.Token) {
-			j.attempts(func(a store.Attempt) bool {
+			for a := range j.attempts {
 				if a.Token == *token {
 					*slot = a.Slot
+					break
 				}
-				return a.Token != *token
-			})
+			}
 		}),
 	},
 }

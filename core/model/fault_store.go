@@ -109,11 +109,12 @@ func readThenWrite(s *Store, key jobKey, now int64, req store.ClaimRequest) (sto
 
 // checkOverlapSeparately evaluates rule 6 in a separate step before the rest of the claim.
 func checkOverlapSeparately(s *Store, key jobKey, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	before, known := s.job(key).clone().(*Job)
-	if !known {
+	trial, isLeaseJob := s.job(key).clone().(*Job)
+	if !isLeaseJob {
 		return s.claim(key, now, req)
 	}
-	if a, err := before.Claim(now, req); err != nil || a.Verdict != store.VerdictWon {
+	// Try the claim on a copy. If it would win, decide it again later without the overlap rule.
+	if a, err := trial.Claim(now, req); err != nil || a.Verdict != store.VerdictWon {
 		return s.claim(key, now, req)
 	}
 
@@ -125,8 +126,8 @@ func checkOverlapSeparately(s *Store, key jobKey, now int64, req store.ClaimRequ
 
 // overlapAnyJob applies rule 6 across all jobs of the namespace.
 func overlapAnyJob(s *Store, key jobKey, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	before := s.job(key).clone()
-	a, err := before.Claim(now, req)
+	trial := s.job(key).clone()
+	a, err := trial.Claim(now, req)
 	isNewGrant := err == nil && a.Verdict == store.VerdictWon && !holdsID(s.job(key), req.ID)
 	if !isNewGrant {
 		return s.claim(key, now, req)

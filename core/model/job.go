@@ -15,6 +15,9 @@ import (
 // clock as now (Unix milliseconds), and require requests that have passed Validate. They are
 // deterministic and have no other side effects. A Job is not safe for concurrent use. Copy it only
 // with [Job.Clone].
+//
+// An operation goes through a hook, where a [Fault] can inject its bug. Without a fault, the hook
+// of Claim is the method claim, and so on.
 type Job struct {
 	fault Fault // the injected fault, or NoFault
 	job   rules.Job
