@@ -54,6 +54,7 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 		return err
 	}
 
+	// Check the version before creating anything, and again once the streams' own server is known.
 	version := b.expectedVersion()
 	var streams *streamPair
 	warning, err := checkServer(version)
@@ -65,6 +66,7 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 		warning, err = checkServer(version)
 	}
 
+	// With create=false and no streams, the error describes the store that a service would create.
 	if errors.Is(err, errCreateDisabled) {
 		planned := &streamPair{claims: set.claimsConfig(era(time.Now().UnixMicro())), history: set.historyConfig()}
 		d := b.describe(ctx, version, planned)
@@ -104,7 +106,7 @@ func (b *Backend) Describe(context.Context) (store.Description, error) { return 
 
 // Close closes the connection.
 func (b *Backend) Close(context.Context) error {
-	if b.trimmer == nil {
+	if b.trimmer == nil { // Configure has not succeeded
 		return nil
 	}
 	b.trimmer.close()

@@ -28,7 +28,9 @@ func (c *cells) Get(ctx context.Context, keys []string) ([]records.Cell, error) 
 		case errors.Is(err, errMirror), errors.Is(err, nats.ErrPermissionViolation): // the permission may cover only some keys
 			c.apiOnly.Store(true)
 			c.direct.Store(false)
-		case !errors.Is(err, nats.ErrNoResponders): // no responders: the stream has just changed, so fall back to the API
+		case errors.Is(err, nats.ErrNoResponders):
+			// The stream has just changed, so fall back to the API.
+		default:
 			return found, err
 		}
 	}
@@ -41,6 +43,7 @@ func (c *cells) Get(ctx context.Context, keys []string) ([]records.Cell, error) 
 // drops all queued API requests when 10,000 are waiting, counted over all clients.
 const maxInFlightReads = 500
 
+// getWith reads the records that exist, with one request per key.
 func (c *cells) getWith(
 	ctx context.Context,
 	keys []string,

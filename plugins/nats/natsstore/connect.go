@@ -81,24 +81,25 @@ func (l *link) maintainConnection(life context.Context, s *settings, first chan<
 // dial opens a connection, subscribes to the inbox, and makes the connection the link's current
 // one. The returned function blocks until the connection is unusable, closes it, and returns the
 // cause. Errors include a remedy.
-func (l *link) dial(life context.Context, s *settings) (wait func() error, err error) {
+func (l *link) dial(life context.Context, s *settings) (awaitClose func() error, err error) {
 	t, err := s.target()
 	if err != nil {
 		return nil, err
 	}
 
-	use, end := context.WithCancelCause(life)
+	// The connection's handlers cancel this context, with the cause, when it becomes unusable.
+	usable, end := context.WithCancelCause(life)
 	conn, err := nats.Connect(t.servers, l.options(s, &t, end)...)
 	if err != nil {
 		end(nil)
 		return nil, connectError(err, t.secure, t.tlsFirst)
 	}
 
-	wait = func() error {
-		<-use.Done()
-		l.setConnectionState(conn, context.Cause(use))
+	awaitClose = func() error {
+		<-usable.Done()
+		l.setConnectionState(conn, context.Cause(usable))
 		conn.Close()
-		return context.Cause(use)
+		return context.Cause(usable)
 	}
 
 	replies, err := conn.Subscribe(l.inbox+"*", l.onReply)
@@ -112,15 +113,15 @@ func (l *link) dial(life context.Context, s *settings) (wait func() error, err e
 	} else if err := conn.LastError(); errors.Is(err, nats.ErrPermissionViolation) {
 		l.onError(err, end) // the library calls the error handler asynchronously, which is too late
 	}
-	if use.Err() != nil {
-		return nil, asRead(wait())
+	if usable.Err() != nil {
+		return nil, asRead(awaitClose())
 	}
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.conn = conn
 	l.down = nil
-	return wait, nil
+	return awaitClose, nil
 }
 
 // reconnectWait returns the delay after the given number of attempts. The delay has jitter, because

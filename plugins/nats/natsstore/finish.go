@@ -30,39 +30,58 @@ func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []s
 		all[i] = i
 	}
 
-	pollUntilResolved(ctx, all, func(left []int) (again []int) {
-		finds := make([]lookup, len(left))
-		for n, i := range left {
-			finds[n] = lookup{stream: streams.claims.Name, subject: b.settings.layout.slotSubject(streams.era, qs[i].Job, qs[i].Slot)}
-		}
-
-		var requests []request
-		var sent []int
-		// If a run outlasted the memory window, only the history stream has its record. Then f.seq
-		// is 0, so the publish expects an empty subject.
-		for n, f := range b.lastMessagesWithHistory(ctx, finds) {
-			i := left[n]
-			write, recorded := decideFinish(f.storedRecord, &qs[i])
-			results[i].Answer.Recorded = recorded
-			results[i].Err = f.err
-			if write != nil {
-				requests = append(requests, conditionalPublish(finds[n].subject, f.seq, streams.claims.Name, write.encode()))
-				sent = append(sent, i)
-			}
-		}
-
-		for n, p := range b.publish(ctx, requests) {
-			i := sent[n]
-			err := p.failure()
-			if p.conflicted() {
-				again = append(again, i)
-				err = notApplied("finish of slot %d of job %.60q: concurrent writes to the slot kept conflicting; retry later",
-					qs[i].Slot, qs[i].Job)
-			}
-			results[i].Answer.Recorded = err == nil
-			results[i].Err = err
-		}
-		return again
+	pollUntilResolved(ctx, all, func(pending []int) []int {
+		return b.tryFinishes(ctx, streams, qs, pending, results)
 	})
 	return results
+}
+
+// tryFinishes makes one attempt at the pending finishes and sets their results. It returns the
+// finishes that conflicted with another write, which should be tried again. pending and conflicted
+// hold indexes into qs and results.
+func (b *Backend) tryFinishes(
+	ctx context.Context,
+	streams *streamPair,
+	qs []store.FinishRequest,
+	pending []int,
+	results []store.Result[store.FinishAnswer],
+) (conflicted []int) {
+	lookups := make([]lookup, 0, len(pending))
+	for _, item := range pending {
+		subject := b.settings.layout.slotSubject(streams.era, qs[item].Job, qs[item].Slot)
+		lookups = append(lookups, lookup{stream: streams.claims.Name, subject: subject})
+	}
+
+	// Decide each finish from the stored record of its run.
+	var publishes []request
+	var publishedItems []int // the index in qs of each publish
+	for i, stored := range b.lastMessagesWithHistory(ctx, lookups) {
+		item := pending[i]
+		updated, recorded := decideFinish(stored.storedRecord, &qs[item])
+		results[item].Answer.Recorded = recorded
+		results[item].Err = stored.err
+		if updated == nil {
+			continue
+		}
+
+		// The claims stream drops records after the memory window, so the record of a longer run
+		// comes from the history stream. Then stored.seq is 0, which expects an empty subject.
+		publish := conditionalPublish(lookups[i].subject, stored.seq, streams.claims.Name, updated.encode())
+		publishes = append(publishes, publish)
+		publishedItems = append(publishedItems, item)
+	}
+
+	for i, ack := range b.publish(ctx, publishes) {
+		item := publishedItems[i]
+		err := ack.failure()
+		if ack.conflicted() {
+			// The caller sees this error only if no later attempt replaces it.
+			conflicted = append(conflicted, item)
+			err = notApplied("finish of slot %d of job %.60q: concurrent writes to the slot kept conflicting; retry later",
+				qs[item].Slot, qs[item].Job)
+		}
+		results[item].Answer.Recorded = err == nil
+		results[item].Err = err
+	}
+	return conflicted
 }

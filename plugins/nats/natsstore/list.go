@@ -32,7 +32,7 @@ func (a *api) subjects(ctx context.Context, stream, filter string) ([]string, er
 	// A quarter is left for the rest of the response, and for subjects added since the count.
 	conn, _ := a.link.current()
 	listFits := int64(count.Total)*maxEntrySize(filter) <= conn.MaxPayload()/4*3
-	if a.isLocal() || listFits {
+	if a.isLocal() || listFits { // the count may have revealed that the stream is local
 		return a.listSubjects(ctx, stream, filter)
 	}
 	return a.scanSubjects(ctx, stream, filter, count)
@@ -107,7 +107,8 @@ func joinPages(read func(offset int) (page []string, total int, err error)) (all
 // countSubjects returns the state of a stream and the number of matching subjects, without
 // the subjects.
 func (a *api) countSubjects(ctx context.Context, stream, filter string) (*apiResponse, error) {
-	return a.subjectsFrom(ctx, stream, filter, math.MaxInt32)
+	const beyondLastSubject = math.MaxInt32
+	return a.subjectsFrom(ctx, stream, filter, beyondLastSubject)
 }
 
 // streamInfo requests the state of a stream, and records whether the stream is local.

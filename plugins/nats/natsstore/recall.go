@@ -39,23 +39,31 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 		return page.Precedes(&store.Attempt{Slot: runs[i].slot, Attempt: 1})
 	})
 	end := min(len(runs), from+min(q.Limit, maxPage))
-	finds := []lookup{runs[0].lookup} // the newest slot's record holds the history size
+	lookups := []lookup{runs[0].lookup} // the newest slot's record holds the history size
 	for _, r := range runs[from:end] {
-		finds = append(finds, r.lookup)
+		lookups = append(lookups, r.lookup)
 	}
 
-	// Result 0 provides only the history size. Each later result n belongs to runs[from+n-1].
-	var answer store.HistoryAnswer
+	results := b.lastMessagesWithHistory(ctx, lookups)
+	newest, onPage := results[0], results[1:]
+	if newest.err != nil {
+		return store.HistoryAnswer{}, newest.err
+	}
+
 	size := store.MaxHistory
-	for n, f := range b.lastMessagesWithHistory(ctx, finds) {
+	if newest.storedRecord != nil && newest.HistorySize > 0 {
+		size = newest.HistorySize
+	}
+
+	var answer store.HistoryAnswer
+	for i, found := range onPage {
+		runIndex := from + i
 		switch {
-		case f.err != nil:
-			return store.HistoryAnswer{}, f.err
-		case f.storedRecord == nil: // trimmed since it was listed
-		case n == 0 && f.HistorySize > 0:
-			size = f.HistorySize
-		case n > 0 && from+n <= size:
-			answer.Attempts = append(answer.Attempts, f.attempt(runs[from+n-1].slot))
+		case found.err != nil:
+			return store.HistoryAnswer{}, found.err
+		case found.storedRecord == nil: // trimmed since it was listed
+		case runIndex < size:
+			answer.Attempts = append(answer.Attempts, found.attempt(runs[runIndex].slot))
 		}
 	}
 
@@ -84,16 +92,16 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return jobs[name] == nil })
 
-	finds := make([]lookup, len(names))
+	lookups := make([]lookup, len(names))
 	for n, name := range names {
-		finds[n] = jobs[name][0].lookup
+		lookups[n] = jobs[name][0].lookup
 	}
 
-	for n, f := range b.lastMessagesWithHistory(ctx, finds) {
-		if f.err != nil {
-			return store.JobsAnswer{}, f.err
+	for n, found := range b.lastMessagesWithHistory(ctx, lookups) {
+		if found.err != nil {
+			return store.JobsAnswer{}, found.err
 		}
-		if f.storedRecord == nil { // removed since it was listed
+		if found.storedRecord == nil { // removed since it was listed
 			continue
 		}
 
@@ -102,10 +110,10 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 			Job:         names[n],
 			Granted:     true,
 			Newest:      slot,
-			Last:        f.attempt(slot),
-			Schedule:    f.Schedule,
-			Fingerprint: f.Fingerprint,
-			HistorySize: f.HistorySize,
+			Last:        found.attempt(slot),
+			Schedule:    found.Schedule,
+			Fingerprint: found.Fingerprint,
+			HistorySize: found.HistorySize,
 		})
 	}
 	return answer, nil
@@ -193,23 +201,23 @@ func (l *layout) groupRunsByJob(messages []lookup) map[string][]runLocation {
 // lastMessagesWithHistory performs the lookups, and falls back to the history stream for messages
 // that the claims stream no longer has. This order misses nothing, because the server copies a
 // record long before it expires from the claims stream.
-func (b *Backend) lastMessagesWithHistory(ctx context.Context, finds []lookup) []lookupResult {
-	all := b.api.lastMessages(ctx, finds)
+func (b *Backend) lastMessagesWithHistory(ctx context.Context, lookups []lookup) []lookupResult {
+	all := b.api.lastMessages(ctx, lookups)
 
 	history := b.settings.layout.history
 	var again []lookup
-	var at []int // the index in finds of each element of again
-	for n, f := range all {
-		b.streamCache.invalidateIfMissing(f.err)
-		if f.storedRecord == nil && f.err == nil && finds[n].stream != history {
-			again = append(again, lookup{stream: history, subject: finds[n].subject})
+	var at []int // the index in lookups of each element of again
+	for n, found := range all {
+		b.streamCache.invalidateIfMissing(found.err)
+		if found.storedRecord == nil && found.err == nil && lookups[n].stream != history {
+			again = append(again, lookup{stream: history, subject: lookups[n].subject})
 			at = append(at, n)
 		}
 	}
 
-	for k, f := range b.api.lastMessages(ctx, again) {
-		b.streamCache.invalidateIfMissing(f.err)
-		all[at[k]] = f
+	for k, found := range b.api.lastMessages(ctx, again) {
+		b.streamCache.invalidateIfMissing(found.err)
+		all[at[k]] = found
 	}
 	return all
 }

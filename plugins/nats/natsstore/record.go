@@ -45,6 +45,7 @@ func claimRecord(q *store.ClaimRequest) *record {
 func (r *record) encode() []byte {
 	b, err := json.Marshal(r)
 	if err == nil && len(r.rawFields) > 0 {
+		// Overlay the known fields on those of the decoded message.
 		fields := maps.Clone(r.rawFields)
 		if err = json.Unmarshal(b, &fields); err == nil {
 			if r.hasUnknownReason {

@@ -28,7 +28,7 @@ func (l *link) monitorService(q request, r reply) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case l.down != nil:
+	case l.down != nil: // the link is reconnecting already
 	case !unserved:
 		// Stream info proves nothing, because a server without a leader provides it too.
 		if r.err == nil && !strings.Contains(q.subject, ".STREAM.INFO.") {
@@ -69,7 +69,7 @@ var errOtherServer = errors.New("the stream belongs on another server in url; re
 // If that is another server, selectStreamServer switches servers and returns errOtherServer.
 func (b *Backend) selectStreamServer(ctx context.Context, stream string) error {
 	conn, _ := b.link.current()
-	own := conn.ConnectedServerId()
+	connectedID := conn.ConnectedServerId()
 	hasJetStream, _ := conn.ConnectedServerJetStream()
 	otherDomain := b.settings.domain != "" && b.settings.domain != conn.ConnectedDomain()
 	forwards := !hasJetStream || otherDomain
@@ -111,7 +111,9 @@ func (b *Backend) selectStreamServer(ctx context.Context, stream string) error {
 		return notApplied("stream %s is missing on a server that is in no cluster, "+
 			"and another server in url may still have it (%v); "+
 			"start that server, or name only servers of one cluster in url", stream, stripClass(failure))
-	case len(holders) == 0 && own == slices.Min(ids), slices.Contains(holders, own):
+	case slices.Contains(holders, connectedID):
+		return nil
+	case len(holders) == 0 && connectedID == slices.Min(ids):
 		return nil
 	}
 

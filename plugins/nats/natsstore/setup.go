@@ -277,20 +277,20 @@ func (b *Backend) overlappingStreams(ctx context.Context, want *jetstream.Stream
 // overlapError explains why the named streams prevent creating want. It returns nil if names is
 // empty.
 func (b *Backend) overlapError(want *jetstream.StreamConfig, names []string) error {
-	mine := strategyClaims
-	other := strategyLease
-	theirs := b.settings.layout.lease
-	if want.Name == theirs {
-		mine = strategyLease
-		other = strategyClaims
-		theirs = b.settings.layout.claims
+	ownStrategy := strategyClaims
+	otherStrategy := strategyLease
+	otherStream := b.settings.layout.lease
+	if want.Name == otherStream {
+		ownStrategy = strategyLease
+		otherStrategy = strategyClaims
+		otherStream = b.settings.layout.claims
 	}
 
-	if slices.Contains(names, theirs) {
+	if slices.Contains(names, otherStream) {
 		return notApplied("namespace %q is used with the strategy %s (stream %s), "+
 			"and this instance is configured for %s; they would not see each other's runs. "+
 			"Use the same strategy on all instances; to change it, stop them all and start them with another namespace",
-			b.settings.namespace, other, theirs, mine)
+			b.settings.namespace, otherStrategy, otherStream, ownStrategy)
 	}
 	if len(names) > 0 {
 		return notApplied("create stream %s: stream %s already uses the subjects %s; "+

@@ -144,7 +144,8 @@ func parseSubject(subject string) (e era, slot int64, ok bool) {
 	}
 
 	parts = parts[len(parts)-3:]
-	e, ok = parseEra(parts[0])
-	slot, err := strconv.ParseInt(parts[2], 10, 64)
+	eraText, slotText := parts[0], parts[2] // the job is between them
+	e, ok = parseEra(eraText)
+	slot, err := strconv.ParseInt(slotText, 10, 64)
 	return e, slot, ok && err == nil
 }

@@ -47,15 +47,15 @@ func (s streams) Close() error {
 }
 
 // forEachStream calls f for the claims stream and then for the history stream.
-func (s streams) forEachStream(ctx context.Context, f func(role string, x jetstream.Stream, c jetstream.StreamConfig) error) error {
+func (s streams) forEachStream(ctx context.Context, f func(role string, stream jetstream.Stream, c jetstream.StreamConfig) error) error {
 	for _, name := range s.names {
-		x, err := s.js.Stream(ctx, name)
+		stream, err := s.js.Stream(ctx, name)
 		if err != nil {
 			return err
 		}
 
-		config := x.CachedInfo().Config
-		if err := f(config.Metadata["anarchon.stream"], x, config); err != nil {
+		config := stream.CachedInfo().Config
+		if err := f(config.Metadata["anarchon.stream"], stream, config); err != nil {
 			return err
 		}
 	}
@@ -63,15 +63,15 @@ func (s streams) forEachStream(ctx context.Context, f func(role string, x jetstr
 }
 
 // forEachLastMessage calls f for the last message on each subject of a stream, oldest first.
-func forEachLastMessage(ctx context.Context, x jetstream.Stream, f func(m *jetstream.RawStreamMsg) error) error {
-	info, err := x.Info(ctx, jetstream.WithSubjectFilter(">"))
+func forEachLastMessage(ctx context.Context, stream jetstream.Stream, f func(m *jetstream.RawStreamMsg) error) error {
+	info, err := stream.Info(ctx, jetstream.WithSubjectFilter(">"))
 	if err != nil {
 		return err
 	}
 
 	var messages []*jetstream.RawStreamMsg
 	for subject := range info.State.Subjects {
-		m, err := x.GetLastMsgForSubject(ctx, subject)
+		m, err := stream.GetLastMsgForSubject(ctx, subject)
 		if err != nil {
 			return err
 		}
@@ -93,14 +93,14 @@ func (s streams) Dump(ctx context.Context) (lines []string, err error) {
 		return nil, err
 	}
 
-	err = s.forEachStream(ctx, func(role string, x jetstream.Stream, c jetstream.StreamConfig) error {
+	err = s.forEachStream(ctx, func(role string, stream jetstream.Stream, c jetstream.StreamConfig) error {
 		config, err := json.Marshal(c)
 		if err != nil {
 			return err
 		}
 		lines = append(lines, fmt.Sprintf("%s %s", role, config))
 
-		return forEachLastMessage(ctx, x, func(m *jetstream.RawStreamMsg) error {
+		return forEachLastMessage(ctx, stream, func(m *jetstream.RawStreamMsg) error {
 			lines = append(lines, fmt.Sprintf("%s %s %s", role, m.Subject, m.Data))
 			return nil
 		})
@@ -135,18 +135,18 @@ func (s streams) Newer(ctx context.Context) error {
 // version might write them. The messages keep their sequence numbers, because fencing tokens are
 // derived from them.
 func (s streams) Unknown(ctx context.Context) (lines []string, err error) {
-	var made []jetstream.StreamConfig
+	var configs []jetstream.StreamConfig
 	var messages []*jetstream.RawStreamMsg
-	err = s.forEachStream(ctx, func(role string, x jetstream.Stream, c jetstream.StreamConfig) error {
+	err = s.forEachStream(ctx, func(role string, stream jetstream.Stream, c jetstream.StreamConfig) error {
 		c.Metadata["later"] = "later " + role
 		lines = append(lines, `"later":"later `+role+`"`)
-		made = append(made, c)
+		configs = append(configs, c)
 		if role != "claims" {
 			return s.js.DeleteStream(ctx, c.Name)
 		}
 
-		for n := range x.CachedInfo().State.LastSeq {
-			m, err := x.GetMsg(ctx, n+1)
+		for n := range stream.CachedInfo().State.LastSeq {
+			m, err := stream.GetMsg(ctx, n+1)
 			if err != nil {
 				return err
 			}
@@ -158,7 +158,7 @@ func (s streams) Unknown(ctx context.Context) (lines []string, err error) {
 		return nil, err
 	}
 
-	for _, c := range made {
+	for _, c := range configs {
 		if _, err := s.js.CreateStream(ctx, c); err != nil {
 			return nil, err
 		}
@@ -180,11 +180,11 @@ func (s streams) Unknown(ctx context.Context) (lines []string, err error) {
 // Damage overwrites the record of each slot with invalid data, such as a truncated record, an empty
 // message or JSON of another type.
 func (s streams) Damage(ctx context.Context) (lines []string, err error) {
-	err = s.forEachStream(ctx, func(role string, x jetstream.Stream, _ jetstream.StreamConfig) error {
+	err = s.forEachStream(ctx, func(role string, stream jetstream.Stream, _ jetstream.StreamConfig) error {
 		if role != "claims" {
 			return nil // the server copies the damage into the history stream
 		}
-		return forEachLastMessage(ctx, x, func(m *jetstream.RawStreamMsg) error {
+		return forEachLastMessage(ctx, stream, func(m *jetstream.RawStreamMsg) error {
 			variants := [][]byte{m.Data[:len(m.Data)/2], {}, []byte("hello"), []byte("[1]"), []byte(`{"id":7}`)}
 			damaged := variants[len(lines)%len(variants)]
 			lines = append(lines, fmt.Sprintf("%s %q", m.Subject, damaged))
@@ -214,8 +214,8 @@ func (s streams) republish(ctx context.Context, m *jetstream.RawStreamMsg, data 
 func (s streams) awaitCopies(ctx context.Context) error {
 	for {
 		bodies := map[string][]string{}
-		err := s.forEachStream(ctx, func(role string, x jetstream.Stream, _ jetstream.StreamConfig) error {
-			return forEachLastMessage(ctx, x, func(m *jetstream.RawStreamMsg) error {
+		err := s.forEachStream(ctx, func(role string, stream jetstream.Stream, _ jetstream.StreamConfig) error {
+			return forEachLastMessage(ctx, stream, func(m *jetstream.RawStreamMsg) error {
 				bodies[role] = append(bodies[role], m.Subject+" "+string(m.Data))
 				return nil
 			})
