@@ -87,7 +87,7 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 		s, err := l.dial(ctx, &set.nodes[i])
 		if err == nil {
 			err = s.onChannel(func(ch *amqp.Channel) error {
-				_, err := ch.QueueDelete(l.name, false, false, false)
+				_, err := ch.QueueDelete(l.name, false /* ifUnused */, false /* ifEmpty */, false /* noWait */)
 				return err
 			})
 			s.conn.Close()

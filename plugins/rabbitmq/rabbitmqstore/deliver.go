@@ -63,7 +63,7 @@ func (l *link) read(s *session, state *logState, resume bool, deliveries <-chan 
 
 		if unacked >= ackThreshold {
 			unacked = 0
-			if err := last.Ack(true); err != nil {
+			if err := last.Ack(true /* and all earlier deliveries */); err != nil {
 				return fmt.Errorf("acknowledge: %w", err)
 			}
 		}

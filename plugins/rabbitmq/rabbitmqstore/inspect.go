@@ -18,8 +18,9 @@ const emptyLogTimeout = 2 * time.Second
 // maxPeeked is the maximum number of messages that one peek returns.
 const maxPeeked = 1000
 
-// inspectLog sets s.newest. It rejects a log that has a newer format, before anything is written to
-// it, and a log that was truncated within the memory window.
+// inspectLog stores the offset of the log's last message in s.newest. It rejects a log that has a
+// newer format, before anything is written to it, and a log that was truncated within the memory
+// window.
 func (l *link) inspectLog(s *session) error {
 	// The offset "last" is the start of the last chunk, which may hold several messages.
 	newest, err := s.peek(l.name, "last", maxPeeked)
@@ -37,7 +38,7 @@ func (l *link) inspectLog(s *session) error {
 		s.newest, _ = d.Headers["x-stream-offset"].(int64)
 	}
 
-	if l.last.known {
+	if l.last.known { // a resumed session has read the older records already
 		return nil
 	}
 	oldest, err := s.peek(l.name, "first", 1)
@@ -104,7 +105,13 @@ func (s *session) peek(log string, from any, limit int) (found []amqp.Delivery, 
 		}
 
 		const tag = "peek"
-		deliveries, err := ch.Consume(log, tag, false, false, false, false, amqp.Table{"x-stream-offset": from})
+		const (
+			autoAck   = false
+			exclusive = false
+			noLocal   = false
+			noWait    = false
+		)
+		deliveries, err := ch.Consume(log, tag, autoAck, exclusive, noLocal, noWait, amqp.Table{"x-stream-offset": from})
 		if err != nil {
 			return err
 		}
@@ -120,7 +127,7 @@ func (s *session) peek(log string, from any, limit int) (found []amqp.Delivery, 
 		}
 
 		// The broker delivers the whole chunk before it confirms the cancellation.
-		if err := ch.Cancel(tag, false); err != nil {
+		if err := ch.Cancel(tag, noWait); err != nil {
 			return err
 		}
 		for d := range deliveries {

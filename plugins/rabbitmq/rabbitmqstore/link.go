@@ -148,8 +148,8 @@ func (l *link) reconnectLoop(life context.Context, s *session) {
 	}
 }
 
-// markInterval is how often an idle link writes a mark, which advances the horizon so that old runs
-// can be pruned.
+// markInterval is how often an idle link writes a mark, which is a record without entries. Reading
+// the mark back advances [logState.horizon], so that old runs can be pruned.
 func (l *link) markInterval() time.Duration {
 	return min(max(l.set.slotTTL/2, 250*time.Millisecond), 5*time.Minute)
 }

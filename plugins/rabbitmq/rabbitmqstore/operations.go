@@ -73,8 +73,8 @@ func runBatch[Q, A any](
 	return results
 }
 
-// History returns a page of a job's runs. It first writes a mark and reads it back, so that the
-// result includes all earlier writes of other instances.
+// History returns a page of a job's runs. It first writes a mark (a record without entries) and
+// reads it back, so that the result includes all earlier writes of other instances.
 func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
 	from, err := rules.ParsePlace(q.Page)
 	if err != nil {

@@ -83,7 +83,8 @@ func (s *logState) claim(now time.Duration, e *entry) store.ClaimAnswer {
 	if r != nil {
 		r.seen = now
 		a := takenAnswer(j, r)
-		if r.id == e.ID && r.Instance == e.Instance && r.Status == store.StatusRunning {
+		isResentWinner := r.id == e.ID && r.Instance == e.Instance
+		if isResentWinner && r.Status == store.StatusRunning {
 			a.Verdict = store.VerdictWon
 			a.Attempt = 1
 			a.Status = 0

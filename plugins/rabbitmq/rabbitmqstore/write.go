@@ -100,7 +100,8 @@ func (l *link) publish(s *session, pending *pendingRecord, entries []entry) {
 	s.mu.Unlock()
 
 	message := amqp.Publishing{DeliveryMode: amqp.Persistent, ContentType: "application/json", Body: r.encode()}
-	if err := s.out.Publish("", l.name, false, false, message); err != nil {
+	const defaultExchange = "" // routes a message to the queue that its key names
+	if err := s.out.Publish(defaultExchange, l.name, false /* mandatory */, false /* immediate */, message); err != nil {
 		s.fail(fmt.Errorf("publish: %w", err))
 	}
 }

@@ -41,7 +41,8 @@ func open(_ context.Context, o options) (tamper.Store, error) {
 func (l log) Close() error { return l.conn.Close() }
 
 func (l log) Clear(context.Context) error {
-	_, err := l.ch.QueueDelete(l.name, false, false, false) // succeeds even if the queue does not exist
+	// Deleting succeeds even if the queue does not exist.
+	_, err := l.ch.QueueDelete(l.name, false /* ifUnused */, false /* ifEmpty */, false /* noWait */)
 	return err
 }
 
@@ -53,7 +54,8 @@ func (l log) write(ctx context.Context, bodies ...string) error {
 
 	for _, body := range bodies {
 		message := amqp.Publishing{Body: []byte(body), DeliveryMode: amqp.Persistent}
-		c, err := l.ch.PublishWithDeferredConfirmWithContext(ctx, "", l.name, true, false, message)
+		const mandatory, immediate = true, false
+		c, err := l.ch.PublishWithDeferredConfirmWithContext(ctx, "", l.name, mandatory, immediate, message)
 		if err != nil {
 			return err
 		}
@@ -69,7 +71,15 @@ func (l log) Dump(ctx context.Context) (lines []string, err error) {
 	if err := l.ch.Qos(100, 0, false); err != nil {
 		return nil, err
 	}
-	in, err := l.ch.ConsumeWithContext(ctx, l.name, "", false, false, false, false, amqp.Table{"x-stream-offset": "first"})
+
+	const (
+		autoAck   = false
+		exclusive = false
+		noLocal   = false
+		noWait    = false
+	)
+	fromStart := amqp.Table{"x-stream-offset": "first"}
+	in, err := l.ch.ConsumeWithContext(ctx, l.name, "", autoAck, exclusive, noLocal, noWait, fromStart)
 	if err != nil {
 		return nil, err
 	}
