@@ -10,11 +10,12 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// exec returns when ctx is done, even if the client ignores deadlines.
+// exec sends the calls of b whose indexes are in which on a connection of the service's client, and
+// returns one reply per index. It returns when ctx is done, even if the client ignores deadlines.
 func (c *borrowedConn) exec(ctx context.Context, to route, b *batch, which []int, evalsha bool) []reply {
 	calls, confirm := b.calls, b.confirm
 
-	// The goroutine may outlive this call, so it works on copies.
+	// The goroutine that sends the commands may outlive this call, so it works on copies.
 	copies := make([]call, len(which))
 	guards := make([]*writeGuard, len(which))
 	cmds := make([]noRetryCmd, len(which))

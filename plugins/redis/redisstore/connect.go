@@ -219,7 +219,7 @@ func (c *ownConn) isBroken(err error) bool {
 	if !errors.As(err, new(*dialError)) {
 		return false
 	}
-	return c.clients.remove(c, 1)
+	return c.clients.remove(c, 1 /* keep */)
 }
 
 func (c *ownConn) close() {
@@ -227,7 +227,7 @@ func (c *ownConn) close() {
 		return
 	}
 
-	c.clients.remove(c, 0)
+	c.clients.remove(c, 0 /* keep */)
 	if c.cluster != nil {
 		_ = c.cluster.Close() // nothing can be done about a connection that does not close
 	} else {

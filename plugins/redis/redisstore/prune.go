@@ -17,6 +17,9 @@ import (
 // A job's history is always deleted in one call.
 const prunedRunsPerCall = 1000
 
+// jobDeleted is the element of PruneAnswer.Kept for a job that was not kept.
+const jobDeleted store.KeepReason = 0
+
 // Prune deletes jobs, each in one atomic step. Only strategy lease supports it. It sends one short
 // script call at a time, so that other calls get a turn, and callTimeout applies to each of them.
 func (b *Backend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneAnswer, error) {
@@ -31,7 +34,7 @@ func (b *Backend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneA
 	for len(answer.Kept) < len(q.Jobs) {
 		rest := q.Jobs[len(answer.Kept):]
 		some, err := b.pruneFirst(ctx, q.Before, rest[:min(len(rest), itemsPerCall)])
-		if err != nil && slices.Contains(answer.Kept, 0) {
+		if err != nil && slices.Contains(answer.Kept, jobDeleted) {
 			// Use %v, not %w: some jobs were deleted, so the error must not match ErrNotApplied.
 			err = fmt.Errorf("%w: redis: the prune was interrupted; repeat it: %v", store.ErrUnknown, err)
 		}
@@ -69,7 +72,7 @@ func (b *Backend) pruneFirst(ctx context.Context, before int64, jobs []store.Pru
 		return store.PruneAnswer{}, unexpectedReply(b.strategy.prune, reply.words)
 	}
 
-	if confirm != nil && slices.Contains(answer.Kept, 0) {
+	if confirm != nil && slices.Contains(answer.Kept, jobDeleted) {
 		b.waiter.reportPrune(confirm)
 	}
 	return answer, nil

@@ -121,22 +121,22 @@ func (p *pool) sendBatch(ctx context.Context, calls []call, confirm *redis.IntCm
 	replies := p.send(ctx, calls, confirm)
 	return func(yield func(reply) bool) {
 		var words []string
-		for i, r := range replies {
-			for n := range calls[i].items {
-				one := r
-				if r.err == nil {
-					if text, ok := r.items[n].(string); ok && strings.HasPrefix(text, "-") {
-						one = reply{err: replyError(text[1:])}
+		for i, callReply := range replies {
+			for item := range calls[i].items {
+				itemReply := callReply
+				if callReply.err == nil {
+					if text, ok := callReply.items[item].(string); ok && strings.HasPrefix(text, "-") {
+						itemReply = reply{err: replyError(text[1:])}
 					} else {
-						one = appendWords(words[:0], r.items[n])
-						words = one.words
+						itemReply = appendWords(words[:0], callReply.items[item])
+						words = itemReply.words
 					}
-					if one.err != nil {
-						one.err = p.explain(errs.Call(calls[i].name(), one.err))
+					if itemReply.err != nil {
+						itemReply.err = p.explain(errs.Call(calls[i].name(), itemReply.err))
 					}
 				}
 
-				if !yield(one) {
+				if !yield(itemReply) {
 					return
 				}
 			}

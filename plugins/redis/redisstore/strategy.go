@@ -33,47 +33,59 @@ type strategy struct {
 	claimArgs, trailingArgs []any
 }
 
-// newStrategy assembles the scripts of the configured strategy. clock is the source of the part
-// "clock".
+// newStrategy assembles the scripts of the configured strategy. A script is a list of parts, which
+// name files in lua/; see newScript. clock is the source of the part "clock".
 func newStrategy(s *settings, keys keyspace, clock string) *strategy {
 	lua := func(flags string, parts ...string) *script {
 		return newScript(clock, flags, append([]string{"clock", "numbers"}, parts...)...)
 	}
 
 	if s.strategy == strategyLease {
-		verb := func(flags, name, end string, parts ...string) *script {
-			s := lua(flags, slices.Concat([]string{"steps", "lease_open"}, parts, []string{name, end})...)
-			s.name = name
-			return s
-		}
+		return newLeaseStrategy(s, keys, lua)
+	}
+	return newClaimOnlyStrategy(s, keys, lua)
+}
 
-		unfinished := verb(flagsAllowOOM, "lease_unfinished", "lease_write",
-			beginStep, "lease_state", "lease", "lease_gap", "lease_run")
-		if !s.create {
-			unfinished = verb(flagsNoWrites, "lease_unfinished", "lease_look",
-				beginStep, "lease_state", "lease", "lease_gap", "lease_run")
-		}
+// scriptBuilder assembles a script from the parts that all scripts share, followed by parts.
+type scriptBuilder func(flags string, parts ...string) *script
 
-		return &strategy{
-			kind: store.KindLease,
-			keys: keys.leaseKeys,
-			claim: verb(flagsNone, "lease_claim", "lease_write", "lease_owners", "attempt",
-				beginStep, "lease_state", "lease_over", "lease", "lease_gap", "lease_run"),
-			heartbeat: verb(flagsAllowOOM, "lease_heartbeat", "lease_write", beginStep, "lease_state", "lease"),
-			finish: verb(flagsAllowOOM, "lease_finish", "lease_write", "attempt",
-				beginStep, "lease_state", "lease", "lease_run"),
-			pause:      lua(flagsAllowOOM, "lease_state", "lease_pause"),
-			unfinished: unfinished,
-			appendJobs: (*Backend).appendLeaseJobs,
-			history:    lua(flagsNoWrites, "lease_state", "lease", "lease_run", "lease_history"),
-
-			getControl: lua(flagsNoWrites, "control", "control_get"),
-			putControl: lua(flagsAllowOOM, "control", "control_put"),
-			prune:      lua(flagsAllowOOM, "control", "prune"),
-		}
+func newLeaseStrategy(s *settings, keys keyspace, lua scriptBuilder) *strategy {
+	// A batched script consists of its helpers, the operation that names it, and an epilogue.
+	batched := func(flags, operation, epilogue string, helpers ...string) *script {
+		parts := slices.Concat([]string{"steps", "lease_open"}, helpers, []string{operation, epilogue})
+		assembled := lua(flags, parts...)
+		assembled.name = operation
+		return assembled
 	}
 
-	t := &strategy{
+	unfinished := batched(flagsAllowOOM, "lease_unfinished", "lease_write",
+		beginStep, "lease_state", "lease", "lease_gap", "lease_run")
+	if !s.create {
+		unfinished = batched(flagsNoWrites, "lease_unfinished", "lease_look",
+			beginStep, "lease_state", "lease", "lease_gap", "lease_run")
+	}
+
+	return &strategy{
+		kind: store.KindLease,
+		keys: keys.leaseKeys,
+		claim: batched(flagsNone, "lease_claim", "lease_write", "lease_owners", "attempt",
+			beginStep, "lease_state", "lease_over", "lease", "lease_gap", "lease_run"),
+		heartbeat: batched(flagsAllowOOM, "lease_heartbeat", "lease_write", beginStep, "lease_state", "lease"),
+		finish: batched(flagsAllowOOM, "lease_finish", "lease_write", "attempt",
+			beginStep, "lease_state", "lease", "lease_run"),
+		pause:      lua(flagsAllowOOM, "lease_state", "lease_pause"),
+		unfinished: unfinished,
+		appendJobs: (*Backend).appendLeaseJobs,
+		history:    lua(flagsNoWrites, "lease_state", "lease", "lease_run", "lease_history"),
+
+		getControl: lua(flagsNoWrites, "control", "control_get"),
+		putControl: lua(flagsAllowOOM, "control", "control_put"),
+		prune:      lua(flagsAllowOOM, "control", "prune"),
+	}
+}
+
+func newClaimOnlyStrategy(s *settings, keys keyspace, lua scriptBuilder) *strategy {
+	st := &strategy{
 		kind:    store.KindClaimOnly,
 		keys:    keys.claimOnlyKeys,
 		finish:  lua(flagsAllowOOM, "steps", "attempt", beginStep, "taken", "taken_finish"),
@@ -81,51 +93,58 @@ func newStrategy(s *settings, keys keyspace, clock string) *strategy {
 	}
 	switch s.strategy {
 	case strategyStreamID:
-		t.claim = lua(flagsNone, "steps", "attempt", beginStep, "taken", "taken_claim", "stream_claim")
-		t.claimArgs = []any{rules.MS(s.maxFuture)}
-		t.appendJobs = (*Backend).appendStreamJobs
+		st.claim = lua(flagsNone, "steps", "attempt", beginStep, "taken", "taken_claim", "stream_claim")
+		st.claimArgs = []any{rules.MS(s.maxFuture)}
+		st.appendJobs = (*Backend).appendStreamJobs
 	case strategyIDMP:
-		t.claim = lua(flagsNone, "steps", "attempt", beginStep, "taken", "taken_claim", "idmp_claim")
-		t.claimArgs = []any{int64(s.duration / time.Second), s.maxSize}
+		st.claim = lua(flagsNone, "steps", "attempt", beginStep, "taken", "taken_claim", "idmp_claim")
+		st.claimArgs = []any{int64(s.duration / time.Second), s.maxSize}
 	case strategyScript:
-		t.claim = lua(flagsNone, "steps", "attempt", beginStep, "taken", "script_find", "taken_claim", "script_claim")
-		t.finish = lua(flagsAllowOOM, "steps", "attempt", beginStep, "taken", "script_find", "taken_finish")
-		t.history = lua(flagsNoWrites, "attempt", "taken", "script_find", "taken_history")
-		t.claimArgs = []any{s.runs}
-		t.trailingArgs = []any{rules.MS(s.window)}
+		st.claim = lua(flagsNone, "steps", "attempt", beginStep, "taken", "script_find", "taken_claim", "script_claim")
+		st.finish = lua(flagsAllowOOM, "steps", "attempt", beginStep, "taken", "script_find", "taken_finish")
+		st.history = lua(flagsNoWrites, "attempt", "taken", "script_find", "taken_history")
+		st.claimArgs = []any{s.runs}
+		st.trailingArgs = []any{rules.MS(s.window)}
 	}
-	return t
+	return st
 }
 
 // call returns a call of s for a single job.
-func (t *strategy) call(s *script, job string, args ...any) call {
-	keys := t.keys(escape(job, plainInKey))
-	return scriptCall(s, keys[:], append(args, t.trailingArgs...)...)
+func (st *strategy) call(s *script, job string, args ...any) call {
+	keys := st.keys(escape(job, plainInKey))
+	return scriptCall(s, keys[:], append(args, st.trailingArgs...)...)
 }
+
+// Indexes into the args of a script call, which start with EVAL or EVALSHA and the script.
+const (
+	keyCountArg = 2
+	firstKeyArg = 3
+)
 
 // newBatchCall returns a call of s with room for the given number of items; see lua/steps.lua. The
 // caller must call addItem that many times.
-func (t *strategy) newBatchCall(s *script, items int) call {
+func (st *strategy) newBatchCall(s *script, items int) call {
 	const perItem = 16 // upper bound on the keys and arguments of one item
 	keys := jobKeys * items
 
 	// The layout is that of scriptCall. The first argument after the keys is the number of items.
-	c := call{script: s, args: make([]any, 3+keys+1, 4+perItem*items)}
-	c.args[2] = keys
-	c.args[3+keys] = items
+	itemCountArg := firstKeyArg + keys
+	c := call{script: s, args: make([]any, itemCountArg+1, firstKeyArg+1+perItem*items)}
+	c.args[keyCountArg] = keys
+	c.args[itemCountArg] = items
 	return c
 }
 
-func (t *strategy) addItem(c *call, job string, words ...any) {
-	for i, key := range t.keys(escape(job, plainInKey)) {
-		c.args[3+jobKeys*c.items+i] = key
+func (st *strategy) addItem(c *call, job string, words ...any) {
+	for i, key := range st.keys(escape(job, plainInKey)) {
+		c.args[firstKeyArg+jobKeys*c.items+i] = key
 	}
 	c.items++
 	c.args = append(c.args, words...)
-	c.args = append(c.args, t.trailingArgs...)
+	c.args = append(c.args, st.trailingArgs...)
 }
 
-func (t *strategy) addClaim(c *call, q *store.ClaimRequest) {
+func (st *strategy) addClaim(c *call, q *store.ClaimRequest) {
 	// Pass the values in their stored form, so that the script need not reformat them.
 	instanceReason := escape(q.Instance, plainInWord) + " " + q.Reason.String()
 	sizeFingerprint := strconv.Itoa(q.HistorySize) + " =" + escape(q.Fingerprint, plainInWord)
@@ -136,28 +155,28 @@ func (t *strategy) addClaim(c *call, q *store.ClaimRequest) {
 		manual = " " + manualMarker
 	}
 
-	if t.kind == store.KindLease {
+	if st.kind == store.KindLease {
 		skipMax := "0 "
 		if q.Overlap == store.OverlapSkip {
 			skipMax = "1 "
 		}
-		t.addItem(c, q.Job, q.Slot, q.ID.String(), q.After, instanceReason, rules.MS(q.Lease), rules.MS(q.MaxEarly), late,
+		st.addItem(c, q.Job, q.Slot, q.ID.String(), q.After, instanceReason, rules.MS(q.Lease), rules.MS(q.MaxEarly), late,
 			skipMax+strconv.Itoa(q.MaxAttempts), sizeFingerprint, schedule, manual)
 		return
 	}
 
 	args := []any{q.Slot, q.ID.String(), q.After, instanceReason, rules.MS(q.MaxEarly), late, sizeFingerprint}
-	args = append(args, t.claimArgs...)
-	if t.appendJobs != nil {
+	args = append(args, st.claimArgs...)
+	if st.appendJobs != nil {
 		args = append(args, " "+schedule+manual)
 	}
-	t.addItem(c, q.Job, args...)
+	st.addItem(c, q.Job, args...)
 }
 
-func (t *strategy) addHeartbeat(c *call, q *store.HeartbeatRequest) {
-	t.addItem(c, q.Job, q.Slot, int64(q.Token), rules.MS(q.Lease))
+func (st *strategy) addHeartbeat(c *call, q *store.HeartbeatRequest) {
+	st.addItem(c, q.Job, q.Slot, int64(q.Token), rules.MS(q.Lease))
 }
 
-func (t *strategy) addFinish(c *call, q *store.FinishRequest) {
-	t.addItem(c, q.Job, q.Slot, int64(q.Token), q.Outcome.String(), escape(store.CutError(q.Error), plainInWord))
+func (st *strategy) addFinish(c *call, q *store.FinishRequest) {
+	st.addItem(c, q.Job, q.Slot, int64(q.Token), q.Outcome.String(), escape(store.CutError(q.Error), plainInWord))
 }
