@@ -39,9 +39,9 @@ func (b *breaker) recordFailure(ran time.Duration) time.Duration {
 		b.failures = 0
 	}
 
-	p := b.restartDelay(b.failures)
+	delay := b.restartDelay(b.failures)
 	b.failures++
-	return p
+	return delay
 }
 
 // broken reports whether calls are refused while the plugin is down.

@@ -163,7 +163,7 @@ func (c *Client) close() (err error) {
 	c.mu.Unlock()
 
 	deadline := time.Now().Add(c.spec.CloseTimeout)
-	forCalls := c.spec.CloseTimeout * 2 / 5
+	forCalls := c.spec.CloseTimeout * 2 / 5 // the rest is for closing the store and exiting
 	if !wait.EndsWithin(forCalls, c.calls.Wait) {
 		err = fmt.Errorf("%s within %v", transient.CallsNotEnded, forCalls)
 	}

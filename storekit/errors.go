@@ -43,8 +43,9 @@ func (c *Client) annotate(verb string, err error) error {
 var errPluginGone = errors.New(transient.PluginGone)
 
 // classifyTransportError returns the error for a call that failed with err instead of receiving a
-// response. It kills the plugin if it is running but unreachable.
-func (c *Client) classifyTransportError(ctx context.Context, g *generation, verb string, changes, sent bool, err error) error {
+// response. It kills the plugin if it is running but unreachable. mutates means that the call has
+// side effects, and sent that the plugin may have received it.
+func (c *Client) classifyTransportError(ctx context.Context, g *generation, verb string, mutates, sent bool, err error) error {
 	class := store.ErrUnknown
 	if !sent {
 		class = store.ErrNotApplied
@@ -61,7 +62,7 @@ func (c *Client) classifyTransportError(ctx context.Context, g *generation, verb
 	case (code == codes.Unavailable || code == codes.Canceled) && g.waitEnded():
 		// Canceled although ctx is still live means that the host closed the connection after it
 		// noticed the plugin's exit.
-		if !sent || !changes {
+		if !sent || !mutates {
 			return c.callError(verb, class, errPluginGone)
 		}
 		return c.callError(verb, class, errors.New(g.proc.DescribeExit()))

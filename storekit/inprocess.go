@@ -78,7 +78,8 @@ func writeInProcess[R, A any](
 }
 
 // recallInProcess makes one query to an in-process backend and returns a checked copy of the
-// answer. The backend may keep or modify the slices in req.
+// answer. The backend may keep or modify the slices in req. invalid is the validation error of req,
+// which fails the call unless it is nil.
 func recallInProcess[Q, A any](
 	ctx context.Context, c *Client, invalid error, req Q,
 	query func(*server.Server, context.Context, Q) (A, error), check func(A) (A, error),

@@ -19,7 +19,7 @@ var ignoredSignals = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP
 // closes it when the host ends, even by SIGKILL.
 func watchLifeline(s *server.Server, logger *slog.Logger) bool {
 	fd, err := strconv.Atoi(os.Getenv(process.EnvLifeline))
-	if err != nil || fd < 3 {
+	if err != nil || fd < 3 { // 0 to 2 are the standard streams
 		logger.Warn("the host passed no lifeline pipe: this plugin will not notice if the host dies", "variable", process.EnvLifeline)
 		return false
 	}

@@ -31,13 +31,15 @@ func (c *Client) Unfinished(ctx context.Context, req store.UnfinishedRequest) (a
 // chunkNames splits names into lists of at most maxBytes bytes. An empty list yields one empty
 // chunk.
 func chunkNames(names []string, maxBytes int) (out [][]string) {
+	const overhead = 8 // bytes allowed for the tag and length of a name in a message
+
 	from, size := 0, 0
-	for i, n := range names {
-		size += len(n) + 8
+	for i, name := range names {
+		size += len(name) + overhead
 		if size > maxBytes {
 			out = append(out, names[from:i])
 			from = i
-			size = len(n) + 8
+			size = len(name) + overhead
 		}
 	}
 	return append(out, names[from:])
@@ -154,6 +156,7 @@ var (
 )
 
 // call sends one query and returns its checked answer. It takes ownership of the slices in req.
+// invalid is the validation error of req, which fails the call unless it is nil.
 func (q recallQuery[Q, A, P]) call(ctx context.Context, c *Client, invalid error, req Q) (A, error) {
 	if c.spec.InProcess != nil {
 		return recallInProcess(ctx, c, invalid, req, q.serve, q.check)

@@ -69,7 +69,7 @@ func splitHosts(text string) []string {
 	if n := strings.IndexAny(text[begin:], "/?#"); n >= 0 {
 		end = begin + n
 	}
-	begin += strings.LastIndexByte(text[begin:end], '@') + 1
+	begin += strings.LastIndexByte(text[begin:end], '@') + 1 // skip the user and password, if any
 
 	hosts := strings.Split(strings.TrimRight(text[begin:end], ", "), ",")
 	for i, host := range hosts {
@@ -78,6 +78,7 @@ func splitHosts(text string) []string {
 	return hosts
 }
 
+// parse parses the URL of one server and adds the default port. where names the URL in errors.
 func (f Form) parse(where, text string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil {

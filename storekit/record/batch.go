@@ -16,8 +16,7 @@ import (
 
 // operation describes how to evaluate one kind of request Q, whose response is A.
 type operation[Q, A any] struct {
-	// stored in cells
-	name     string
+	name     string // identifies the operation in stored cells
 	job      func(q *Q) string
 	trims    bool                     // the request often trims the history, so read the oldest runs with the job
 	slot     func(q *Q) int64         // the slot whose ended run the request may need, which a cell must include; may be nil
@@ -31,58 +30,60 @@ type operation[Q, A any] struct {
 }
 
 // keys returns the sorted keys of the jobs and claim ids that the requests depend on.
-func (v operation[Q, A]) keys(in space, qs []Q) (keys []string) {
+func (op operation[Q, A]) keys(namespace space, qs []Q) (keys []string) {
 	for i := range qs {
-		keys = append(keys, in.job(v.job(&qs[i])))
-		if v.id != nil {
-			keys = append(keys, in.claim(v.id(&qs[i])))
+		keys = append(keys, namespace.job(op.job(&qs[i])))
+		if op.id != nil {
+			keys = append(keys, namespace.claim(op.id(&qs[i])))
 		}
 	}
 	return unique(keys)
 }
 
 // evaluateAll evaluates the requests in order and stores the outcomes in results.
-func (v operation[Q, A]) evaluateAll(s *step, qs []Q, results []store.Result[A]) {
+func (op operation[Q, A]) evaluateAll(s *step, qs []Q, results []store.Result[A]) {
 	for i := range qs {
 		results[i] = store.Result[A]{}
-		p := s.job(v.job(&qs[i]))
-		if p.err != nil {
-			results[i].Err = p.err
+		job := s.job(op.job(&qs[i]))
+		if job.err != nil {
+			results[i].Err = job.err
 			continue
 		}
 
-		results[i].Answer, results[i].Err = v.evaluate(s, p, &qs[i])
-		p.accepted = p.accepted || v.accepts(results[i].Answer)
+		results[i].Answer, results[i].Err = op.evaluate(s, job, &qs[i])
+		job.accepted = job.accepted || op.accepts(results[i].Answer)
 	}
 }
 
 // evaluateBatch evaluates requests by compare-and-set or in transactions, depending on the store.
 // An invalid request or a damaged job does not fail the requests of other jobs.
-func evaluateBatch[Q, A any](ctx context.Context, b *backend, qs []Q, v operation[Q, A]) []store.Result[A] {
+func evaluateBatch[Q, A any](ctx context.Context, b *backend, qs []Q, op operation[Q, A]) []store.Result[A] {
 	if c, ok := b.store.(*casStore); ok {
-		return compareAndSet(ctx, c, b.space, qs, v)
+		return compareAndSet(ctx, c, b.space, qs, op)
 	}
-	return evaluateInSteps(ctx, b, qs, v)
+	return evaluateInSteps(ctx, b, qs, op)
 }
 
 // forEachJob groups the requests by job and calls do for each group, with at most limit calls
 // running concurrently. The results are in the order of qs.
-func forEachJob[Q, A any](qs []Q, limit int, job func(*Q) string, do func(own []Q) []store.Result[A]) []store.Result[A] {
-	jobs := map[string][]int{}
-	for i := range qs {
-		name := job(&qs[i])
-		jobs[name] = append(jobs[name], i)
+func forEachJob[Q, A any](qs []Q, limit int, job func(*Q) string, do func(group []Q) []store.Result[A]) []store.Result[A] {
+	positionsByJob := map[string][]int{} // positions in qs
+	for position := range qs {
+		name := job(&qs[position])
+		positionsByJob[name] = append(positionsByJob[name], position)
 	}
-	indexes := slices.Collect(maps.Values(jobs))
+	groups := slices.Collect(maps.Values(positionsByJob))
 
 	results := make([]store.Result[A], len(qs))
-	_ = runParallel(len(indexes), limit, func(j int) error {
-		var own []Q
-		for _, n := range indexes[j] {
-			own = append(own, qs[n])
+	_ = runParallel(len(groups), limit, func(groupIndex int) error {
+		positions := groups[groupIndex]
+		var group []Q
+		for _, position := range positions {
+			group = append(group, qs[position])
 		}
-		for i, r := range do(own) {
-			results[indexes[j][i]] = r
+
+		for i, result := range do(group) {
+			results[positions[i]] = result
 		}
 		return nil
 	})

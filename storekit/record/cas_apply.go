@@ -13,6 +13,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
+// This file evaluates requests on a job's cell, the one record that holds the job and its latest
+// requests. The comment on casStore describes the steps and their invariants.
+
 const (
 	maxParallelJobs   = 256 // jobs of a batch that are evaluated concurrently; they mostly wait for the store
 	maxParallelWrites = 32  // concurrent writes for one job
@@ -32,68 +35,69 @@ type jobRequests struct {
 }
 
 // compareAndSet evaluates a batch with one compare-and-set per job, for several jobs concurrently.
-func compareAndSet[Q, A any](ctx context.Context, c *casStore, in space, qs []Q, v operation[Q, A]) (results []store.Result[A]) {
+func compareAndSet[Q, A any](ctx context.Context, c *casStore, namespace space, qs []Q, op operation[Q, A]) (results []store.Result[A]) {
 	var window flushWindow
-	if v.name == finishOp.name {
+	if op.name == finishOp.name {
 		window = newFlushWindow(ctx)
 	}
 
-	var do func(own []Q, known *snapshot) []store.Result[A]
-	do = func(own []Q, known *snapshot) []store.Result[A] {
-		answers := make([]store.Result[A], len(own))
-		job := v.job(&own[0])
-		a := jobRequests{
-			space:       in,
-			key:         in.job(job),
+	// applyGroup applies the requests of one job, and splits or shortens them if the cell has no room.
+	var applyGroup func(group []Q, prefetched *snapshot) []store.Result[A]
+	applyGroup = func(group []Q, prefetched *snapshot) []store.Result[A] {
+		answers := make([]store.Result[A], len(group))
+		job := op.job(&group[0])
+		reqs := jobRequests{
+			space:       namespace,
+			key:         namespace.job(job),
 			job:         job,
-			keys:        v.keys(in, own),
-			prefetched:  known,
+			keys:        op.keys(namespace, group),
+			prefetched:  prefetched,
 			flushWindow: window,
 		}
-		a.encodeRequests = func() *pendingRequests { return &pendingRequests{Verb: v.name, Requests: marshalRequests(own)} }
-		a.evaluate = func(s *step) { v.evaluateAll(s, own, answers) }
-		if v.slot != nil {
-			for i := range own {
-				prefix := slotPrefix(a.key, v.slot(&own[i]))
-				a.runs = append(a.runs, lastInPrefix(prefix, 1))
+		reqs.encodeRequests = func() *pendingRequests { return &pendingRequests{Verb: op.name, Requests: marshalRequests(group)} }
+		reqs.evaluate = func(s *step) { op.evaluateAll(s, group, answers) }
+		if op.slot != nil {
+			for i := range group {
+				prefix := slotPrefix(reqs.key, op.slot(&group[i]))
+				reqs.runs = append(reqs.runs, lastInPrefix(prefix, 1))
 			}
 		}
 
-		err := c.apply(ctx, a)
+		err := c.apply(ctx, reqs)
 		if errors.Is(err, errNoRoom) { // Nothing was written, and a smaller write may fit.
-			if half := len(own) / 2; half > 0 {
-				return append(do(own[:half], nil), do(own[half:], nil)...)
+			if half := len(group) / 2; half > 0 {
+				return append(applyGroup(group[:half], nil), applyGroup(group[half:], nil)...)
 			}
-			shorter := own[0]
-			if v.shorten != nil && v.shorten(&shorter) {
-				return do([]Q{shorter}, nil)
+			shorter := group[0]
+			if op.shorten != nil && op.shorten(&shorter) {
+				return applyGroup([]Q{shorter}, nil)
 			}
 		}
 		return withStepError(answers, err)
 	}
 
-	if len(qs) == 1 || v.sharesID(qs) { // in sequence, because the second request with an id must see the first one's write
+	if len(qs) == 1 || op.sharesID(qs) { // in sequence, because the second request with an id must see the first one's write
 		for i := range qs {
-			results = append(results, do(qs[i:i+1], nil)...)
+			results = append(results, applyGroup(qs[i:i+1], nil)...)
 		}
 		return results
 	}
 
 	// One read is cheaper than one per job. If it fails, each job reads for itself.
-	known, _ := c.readSnapshot(ctx, v.keys(in, qs))
-	return forEachJob(qs, maxParallelJobs, v.job, func(own []Q) []store.Result[A] { return do(own, known) })
+	prefetched, _ := c.readSnapshot(ctx, op.keys(namespace, qs))
+	return forEachJob(qs, maxParallelJobs, op.job, func(group []Q) []store.Result[A] { return applyGroup(group, prefetched) })
 }
 
 // sharesID reports whether the requests use one claim id for two different jobs.
-func (v operation[Q, A]) sharesID(qs []Q) bool {
-	if v.id == nil {
+func (op operation[Q, A]) sharesID(qs []Q) bool {
+	if op.id == nil {
 		return false
 	}
 
 	jobs := map[store.ClaimID]string{}
 	for i := range qs {
-		id := v.id(&qs[i])
-		job := v.job(&qs[i])
+		id := op.id(&qs[i])
+		job := op.job(&qs[i])
 		if other, there := jobs[id]; there && other != job {
 			return true
 		}
@@ -103,20 +107,20 @@ func (v operation[Q, A]) sharesID(qs []Q) bool {
 }
 
 // retryConflicts calls tryApply until there is no conflict with another writer or ctx is done.
-func (c *casStore) retryConflicts(ctx context.Context, a jobRequests) error {
-	err := c.tryApply(ctx, a)
+func (c *casStore) retryConflicts(ctx context.Context, reqs jobRequests) error {
+	err := c.tryApply(ctx, reqs)
 	if !errors.Is(err, ErrChanged) {
 		return err
 	}
 
-	a.prefetched = nil
-	a.flushWindow = flushWindow{} // Claims and heartbeats wait for the same lock.
+	reqs.prefetched = nil
+	reqs.flushWindow = flushWindow{} // Claims and heartbeats wait for the same lock.
 
-	hash := crc32.ChecksumIEEE([]byte(a.key))
-	turn := c.retryLocks[hash%uint32(len(c.retryLocks))]
+	hash := crc32.ChecksumIEEE([]byte(reqs.key))
+	lock := c.retryLocks[hash%uint32(len(c.retryLocks))]
 	select {
-	case turn <- struct{}{}:
-		defer func() { <-turn }()
+	case lock <- struct{}{}:
+		defer func() { <-lock }()
 	case <-ctx.Done():
 	}
 
@@ -124,7 +128,7 @@ func (c *casStore) retryConflicts(ctx context.Context, a jobRequests) error {
 		if ctx.Err() != nil {
 			return notApplied(fmt.Errorf("every try conflicted with another writer of the job: %w", ctx.Err()))
 		}
-		err = c.tryApply(ctx, a)
+		err = c.tryApply(ctx, reqs)
 		if errors.Is(err, ErrChanged) {
 			time.Sleep(rand.N(delay))
 		}
@@ -132,48 +136,50 @@ func (c *casStore) retryConflicts(ctx context.Context, a jobRequests) error {
 	return err
 }
 
-// tryApply reads the job and evaluates the requests. If they change the job or need a barrier write,
-// it writes them and evaluates them again at the time of the write. A barrier write always
-// differs from the previous cell, because either Writes gains the stamp of that cell or that cell has
-// no requests. The error is ErrChanged on a conflict.
-func (c *casStore) tryApply(ctx context.Context, a jobRequests) error {
-	l, err := c.readAndEvaluate(ctx, a)
+// tryApply reads the job and evaluates the requests. If they change the job, it writes them and
+// evaluates them again at the time of the write. The error is ErrChanged on a conflict.
+//
+// A repeated request is written too; see [jobState.needsBarrier]. Such a barrier write always differs
+// from the previous cell, because either Writes gains the stamp of that cell or that cell has no
+// requests.
+func (c *casStore) tryApply(ctx context.Context, reqs jobRequests) error {
+	eval, err := c.readAndEvaluate(ctx, reqs)
 	if err != nil {
 		return notApplied(err)
 	}
 
-	p := l.job(a.job)
-	if !p.modified() && !p.needsBarrier() {
-		return c.confirmRefusal(ctx, a, l)
+	job := eval.job(reqs.job)
+	if !job.modified() && !job.needsBarrier() {
+		return c.confirmRefusal(ctx, reqs, eval)
 	}
 
 	limit := c.sizeLimit()
-	if err := checkGrowth(p, limit); err != nil {
+	if err := checkGrowth(job, limit); err != nil {
 		return err
 	}
 
-	next := l.cell.successor(l.head)
-	next.Ask = a.encodeRequests()
-	c.flushEarly(ctx, a.key, next, a.flushWindow)
+	next := eval.cell.successor(eval.head)
+	next.Ask = reqs.encodeRequests()
+	c.flushEarly(ctx, reqs.key, next, reqs.flushWindow)
 
-	data, err := c.encodeWithin(ctx, a, l, next, limit)
+	data, err := c.encodeWithin(ctx, reqs, eval, next, limit)
 	if err != nil {
 		return err
 	}
-	rev, err := c.Set(ctx, Record{Key: a.key, Data: data}, l.head.Rev)
+	rev, err := c.Set(ctx, Record{Key: reqs.key, Data: data}, eval.head.Rev)
 	if err != nil {
 		return err
 	}
 
-	// The cell is written, so every error from here on is ErrUnknown. %v hides the cause's own
-	// class.
-	ids := l.grantedIDs()
-	var at int64
+	// Store the granted claim ids and, concurrently, read the time of the write. The cell is written,
+	// so every error from here on is ErrUnknown. %v hides the cause's own class.
+	ids := eval.grantedIDs()
+	var writtenAt int64
 	err = runParallel(1+len(ids), maxParallelWrites, func(i int) (err error) {
 		if i < len(ids) {
 			_, err = c.Set(ctx, ids[i], AnyRev)
 		} else {
-			at, err = c.writeTime(ctx, a.key, rev)
+			writtenAt, err = c.writeTime(ctx, reqs.key, rev)
 		}
 		return err
 	})
@@ -181,9 +187,9 @@ func (c *casStore) tryApply(ctx context.Context, a jobRequests) error {
 		return fmt.Errorf("%w: write succeeded, but reading its timestamp failed: %v", store.ErrUnknown, err)
 	}
 
-	s := next.replayStep(a.key, at)
-	a.evaluate(s)
-	for _, r := range s.grantedIDs() { // a blocking lease may have expired before the write, which grants more claims
+	replay := next.replayStep(reqs.key, writtenAt)
+	reqs.evaluate(replay)
+	for _, r := range replay.grantedIDs() { // a blocking lease may have expired before the write, which grants more claims
 		isStored := slices.ContainsFunc(ids, func(id Record) bool { return id.Key == r.Key })
 		if isStored {
 			continue
@@ -198,80 +204,80 @@ func (c *casStore) tryApply(ctx context.Context, a jobRequests) error {
 // evaluation is a job's cell and the result of evaluating requests at the time of the read.
 type evaluation struct {
 	*step
-	head Cell
-	cell *cellDoc
+	head Cell     // the job's cell as it was read
+	cell *cellDoc // head, decoded
 }
 
 // readAndEvaluate reads the job and evaluates the requests, again and again until the evaluation
 // needs no further records. It writes nothing.
-func (c *casStore) readAndEvaluate(ctx context.Context, a jobRequests) (l *evaluation, err error) {
-	if a.prefetched == nil {
-		a.prefetched, err = c.readSnapshot(ctx, a.keys)
+func (c *casStore) readAndEvaluate(ctx context.Context, reqs jobRequests) (eval *evaluation, err error) {
+	if reqs.prefetched == nil {
+		reqs.prefetched, err = c.readSnapshot(ctx, reqs.keys)
 		if err != nil {
 			return nil, err
 		}
 	}
 
-	l = &evaluation{head: a.prefetched.cells[a.key]}
-	l.head.Key = a.key // set even if the record does not exist
-	l.cell, err = l.head.decode()
+	eval = &evaluation{head: reqs.prefetched.cells[reqs.key]}
+	eval.head.Key = reqs.key // set even if the record does not exist
+	eval.cell, err = eval.head.decode()
 	if err != nil {
 		return nil, err
 	}
 
-	now, err := c.clockAfter(ctx, l.head, a.prefetched.now)
+	now, err := c.clockAfter(ctx, eval.head, reqs.prefetched.now)
 	if err != nil {
 		return nil, err
 	}
-	if a.checkpoint.passedBy(l.head) {
-		now = min(now, max(a.checkpoint.at, l.head.Time)) // No pending write is earlier than this.
+	if reqs.checkpoint.passedBy(eval.head) {
+		now = min(now, max(reqs.checkpoint.at, eval.head.Time)) // No pending write is earlier than this.
 	}
 
-	others, err := c.idsOfOtherJobs(ctx, a)
+	others, err := c.idsOfOtherJobs(ctx, reqs)
 	if err != nil {
 		return nil, err
 	}
 
 	var ranges []Range
-	if !l.cell.Outside {
-		ranges = append(ranges, prefixRange(runPrefix(a.key), allRuns)) // the cell holds the whole history
+	if !eval.cell.Outside {
+		ranges = append(ranges, prefixRange(runPrefix(reqs.key), allRuns)) // the cell holds the whole history
 	}
-	for more := a.runs; l.step == nil || len(more) > 0; more = l.missing {
+	for more := reqs.runs; eval.step == nil || len(more) > 0; more = eval.missing {
 		for _, r := range more {
-			if err := c.fetch(ctx, a, l.cell, r, others); err != nil {
+			if err := c.fetch(ctx, reqs, eval.cell, r, others); err != nil {
 				return nil, err
 			}
 		}
 		ranges = append(ranges, more...)
 
-		l.step = newStep(a.space, now, ranges, l.cell.records(a.key, others))
-		a.evaluate(l.step)
+		eval.step = newStep(reqs.space, now, ranges, eval.cell.records(reqs.key, others))
+		reqs.evaluate(eval.step)
 
-		p := l.job(a.job)
-		historyMayOverflow := len(p.New) > 0 && p.Ended+len(p.Runs)-len(p.New) > p.HistorySize
-		if l.oldestLimit(a.key) == 0 && historyMayOverflow {
+		job := eval.job(reqs.job)
+		historyMayOverflow := len(job.New) > 0 && job.Ended+len(job.Runs)-len(job.New) > job.HistorySize
+		if eval.oldestLimit(reqs.key) == 0 && historyMayOverflow {
 			// A lease may expire before the write. Its run then enters the history, which must be
 			// trimmed.
-			l.missing = append(l.missing, prefixRange(runPrefix(a.key), 2*len(p.Runs)+trimFirst))
+			eval.missing = append(eval.missing, prefixRange(runPrefix(reqs.key), 2*len(job.Runs)+trimFirst))
 			continue
 		}
-		for _, p := range l.changedJobs() {
-			l.trim(p) // may add ranges to l.missing
+		for _, job := range eval.changedJobs() {
+			eval.trim(job) // may add ranges to eval.missing
 		}
 	}
-	return l, nil
+	return eval, nil
 }
 
 // idsOfOtherJobs returns the prefetched records of those claim ids that another job still holds.
-func (c *casStore) idsOfOtherJobs(ctx context.Context, a jobRequests) (recordMap, error) {
+func (c *casStore) idsOfOtherJobs(ctx context.Context, reqs jobRequests) (recordMap, error) {
 	ids := recordMap{}
-	for _, key := range a.keys {
-		id := a.prefetched.cells[key]
-		if key == a.key || len(id.Data) == 0 {
+	for _, key := range reqs.keys {
+		id := reqs.prefetched.cells[key]
+		if key == reqs.key || len(id.Data) == 0 {
 			continue
 		}
 
-		held, err := c.heldByOtherJob(ctx, a, id)
+		held, err := c.heldByOtherJob(ctx, reqs, id)
 		if err != nil {
 			return nil, err
 		}

@@ -30,7 +30,8 @@ const (
 // the stamps. A writer that needs an older stamp reports an unknown outcome.
 const maxStampAge = 30_000
 
-// cellDoc is the envelope that is stored under a job's key in [Cells].
+// cellDoc is the envelope that is stored under a job's key in [Cells]. It holds the job as it was
+// before the last write, and that write's requests, which every reader replays; see casStore.
 type cellDoc struct {
 	Format int            `json:"cell"`
 	Job    jsontext.Value `json:"job,omitzero"` // the job's record before Ask is applied
@@ -145,12 +146,12 @@ func (d *cellDoc) replay(key string, at int64) error {
 	return nil
 }
 
-func (v operation[Q, A]) replay(s *step, requests []byte) error {
+func (op operation[Q, A]) replay(s *step, requests []byte) error {
 	var qs []Q
 	if err := unmarshalStrict(requests, &qs); err != nil {
 		return fmt.Errorf("%w: requests %.100s: %w; upgrade this instance", store.ErrStoreFormat, requests, err)
 	}
-	v.evaluateAll(s, qs, make([]store.Result[A], len(qs)))
+	op.evaluateAll(s, qs, make([]store.Result[A], len(qs)))
 	return nil
 }
 
@@ -167,20 +168,20 @@ func (d *cellDoc) bufferedKeys(prefix string) []string { return d.records("", ni
 
 // records returns the job's record and the buffered records, laid over others.
 func (d *cellDoc) records(key string, others recordMap) recordMap {
-	f := recordMap{}
-	maps.Copy(f, others)
+	merged := recordMap{}
+	maps.Copy(merged, others)
 	for k, data := range d.Aside {
 		if !bytes.Equal(data, null) {
-			f[k] = data
+			merged[k] = data
 		} else if !isClaim(k) { // a claim id may belong to another job by now
-			delete(f, k)
+			delete(merged, k)
 		}
 	}
 
 	if len(d.Job) > 0 {
-		f[key] = d.Job
+		merged[key] = d.Job
 	}
-	return f
+	return merged
 }
 
 // oldestKeys returns the keys of up to n of the oldest flushed runs, and whether First has that
@@ -227,4 +228,5 @@ func (d *cellDoc) setOldestKeys(prefix string, keys []string) {
 	}
 }
 
+// null marks a record in cellDoc.Aside that is to be deleted.
 var null = []byte("null")

@@ -51,21 +51,21 @@ type checkpoint struct {
 func (p *checkpoint) passedBy(head Cell) bool { return p != nil && head.Rev != p.rev }
 
 // apply evaluates the requests, and stores them or confirms that they are refused.
-func (c *casStore) apply(ctx context.Context, a jobRequests) error {
+func (c *casStore) apply(ctx context.Context, reqs jobRequests) error {
 	for {
-		err := c.retryConflicts(ctx, a)
+		err := c.retryConflicts(ctx, reqs)
 		refusal, ok := errors.AsType[*unconfirmedError](err)
 		if !ok {
 			return err
 		}
 
-		if a.checkpoint != nil { // The write that won the conflict is not visible yet.
+		if reqs.checkpoint != nil { // The write that won the conflict is not visible yet.
 			if err := wait.For(ctx, minConfirmInterval); err != nil {
 				return notApplied(err)
 			}
 		}
 
-		rev, err := c.replaceRevision(ctx, a.key, refusal.at)
+		rev, err := c.replaceRevision(ctx, reqs.key, refusal.at)
 		switch {
 		case err == nil && rev == refusal.rev:
 			return nil
@@ -75,20 +75,20 @@ func (c *casStore) apply(ctx context.Context, a jobRequests) error {
 			return notApplied(fmt.Errorf("confirming a refusal: %w", err))
 		}
 
-		a.prefetched = nil
-		a.checkpoint = &checkpoint{at: refusal.at, rev: rev}
+		reqs.prefetched = nil
+		reqs.checkpoint = &checkpoint{at: refusal.at, rev: rev}
 	}
 }
 
-// confirmRefusal returns nil if the refusals of the evaluation l are valid.
-func (c *casStore) confirmRefusal(ctx context.Context, a jobRequests, l *evaluation) error {
-	if _, ok := c.Cells.(Confirmer); ok || len(l.head.Data) == 0 {
-		return notApplied(c.confirmUnchanged(ctx, l.head))
+// confirmRefusal returns nil if the refusals of eval are valid.
+func (c *casStore) confirmRefusal(ctx context.Context, reqs jobRequests, eval *evaluation) error {
+	if _, ok := c.Cells.(Confirmer); ok || len(eval.head.Data) == 0 {
+		return notApplied(c.confirmUnchanged(ctx, eval.head))
 	}
-	if a.checkpoint.passedBy(l.head) {
+	if reqs.checkpoint.passedBy(eval.head) {
 		return nil
 	}
-	return &unconfirmedError{at: l.now, rev: l.head.Rev}
+	return &unconfirmedError{at: eval.now, rev: eval.head.Rev}
 }
 
 // replaceRevision reads a job's cell, replaces it with a confirming write, and returns the revision
@@ -101,19 +101,19 @@ func (c *casStore) replaceRevision(ctx context.Context, key string, now int64) (
 	if len(head.Data) == 0 { // The job was removed.
 		return AnyRev, ErrChanged
 	}
-	d, err := head.decode()
+	doc, err := head.decode()
 	if err != nil {
 		return 0, err
 	}
 
-	if !d.replayed {
+	if !doc.replayed { // A cell without requests counts as a confirming write.
 		age := time.Duration(max(0, now-head.Time)) * time.Millisecond // another writer's clock may be ahead
 		if err := wait.For(ctx, c.confirmInterval-age); err != nil {
 			return 0, err
 		}
 	}
 
-	next := d.successor(head)
+	next := doc.successor(head)
 	data := marshal(next)
 	limit := c.sizeLimit()
 	if len(data) > limit { // The replay has made the cell larger.

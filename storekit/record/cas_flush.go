@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// A job's cell buffers its ended attempts and pending deletions in cellDoc.Aside, because only one
+// record can be written atomically. A flush applies them to their own keys; see casStore.
+
 const (
 	// maxParallelFlushes limits the jobs that flushEarly flushes concurrently, because claims and
 	// heartbeats queue behind their writes in the store.
@@ -41,7 +44,7 @@ func newFlushWindow(ctx context.Context) flushWindow {
 //
 // If the flush misses its window or fails, the records stay in the buffer, which overrides whatever was
 // written. A full buffer is left to encodeWithin, which waits for no other flush and reports errors.
-func (c *casStore) flushEarly(ctx context.Context, job string, next *cellDoc, window flushWindow) {
+func (c *casStore) flushEarly(ctx context.Context, jobKey string, next *cellDoc, window flushWindow) {
 	wait := time.Until(window.startBy)
 	if wait <= 0 || len(next.Aside) == 0 || next.needsFlush() {
 		return
@@ -58,22 +61,22 @@ func (c *casStore) flushEarly(ctx context.Context, job string, next *cellDoc, wi
 
 	ctx, cancel := context.WithDeadline(ctx, window.endBy)
 	defer cancel()
-	if err := c.flush(ctx, job, next.Aside); err == nil {
-		next.markFlushed(runPrefix(job))
+	if err := c.flush(ctx, jobKey, next.Aside); err == nil {
+		next.markFlushed(runPrefix(jobKey))
 	}
 }
 
 // flush writes the records that a job's cell buffers to their own keys. Other writers may flush the
 // same records concurrently.
-func (c *casStore) flush(ctx context.Context, job string, aside recordMap) error {
+func (c *casStore) flush(ctx context.Context, jobKey string, aside recordMap) error {
 	keys := aside.keys("")
 	return runParallel(len(keys), maxParallelWrites, func(i int) error {
-		return c.flushRecord(ctx, job, Record{Key: keys[i], Data: aside[keys[i]]})
+		return c.flushRecord(ctx, jobKey, Record{Key: keys[i], Data: aside[keys[i]]})
 	})
 }
 
 // flushRecord writes or deletes one buffered record.
-func (c *casStore) flushRecord(ctx context.Context, job string, r Record) error {
+func (c *casStore) flushRecord(ctx context.Context, jobKey string, r Record) error {
 	if bytes.Equal(r.Data, null) {
 		r.Data = nil
 	}
@@ -84,7 +87,7 @@ func (c *casStore) flushRecord(ctx context.Context, job string, r Record) error 
 		if err != nil {
 			return err
 		}
-		if owner, _ := claimedFor(id.Record); spaceIn(job).job(owner) != job {
+		if owner, _ := claimedFor(id.Record); spaceIn(jobKey).job(owner) != jobKey {
 			return nil // The id's record is deleted or belongs to another job by now.
 		}
 		rev = id.Rev

@@ -35,26 +35,26 @@ func (p *pruning) pruneCells(ctx context.Context, c *casStore, jobs []*pruneTarg
 }
 
 // pruneCell deletes a job's cell, then its flushed attempts, and finally its control record.
-func (p *pruning) pruneCell(ctx context.Context, c *casStore, j *pruneTarget) error {
+func (p *pruning) pruneCell(ctx context.Context, c *casStore, target *pruneTarget) error {
 	var prunable bool
 	err := retryChanged(ctx, func() (err error) {
-		prunable, err = p.tryDeleteCell(ctx, c, j)
+		prunable, err = p.tryDeleteCell(ctx, c, target)
 		return err
 	})
 	if err != nil || !prunable {
 		return err
 	}
 
-	if err := p.deleteAttempts(ctx, c, j); err != nil || j.controlKey == "" {
+	if err := p.deleteAttempts(ctx, c, target); err != nil || target.controlKey == "" {
 		return err
 	}
 
 	return retryChanged(ctx, func() error {
-		control, err := c.getCell(ctx, j.controlKey)
+		control, err := c.getCell(ctx, target.controlKey)
 		if err != nil {
 			return notApplied(err)
 		}
-		if same, _ := p.isRequestedRecord(j, control.Data); !same {
+		if same, _ := p.isRequestedRecord(target, control.Data); !same {
 			return nil
 		}
 		return p.deleteCell(ctx, c, control)
@@ -67,15 +67,15 @@ func (p *pruning) pruneCell(ctx context.Context, c *casStore, j *pruneTarget) er
 // harmless, because the write holds all the state that decides claims.
 //
 // A decision to keep the job needs no confirmation, because it starts no run.
-func (p *pruning) tryDeleteCell(ctx context.Context, c *casStore, j *pruneTarget) (prunable bool, _ error) {
-	s, err := c.readSnapshot(ctx, j.keys())
+func (p *pruning) tryDeleteCell(ctx context.Context, c *casStore, target *pruneTarget) (prunable bool, _ error) {
+	s, err := c.readSnapshot(ctx, target.keys())
 	if err != nil {
 		return false, notApplied(err)
 	}
 
-	head := s.cells[j.key]
-	d, err := head.decode()
-	j.unreadable = err
+	head := s.cells[target.key]
+	doc, err := head.decode()
+	target.unreadable = err
 	if err != nil {
 		return false, nil
 	}
@@ -84,8 +84,8 @@ func (p *pruning) tryDeleteCell(ctx context.Context, c *casStore, j *pruneTarget
 	if err != nil {
 		return false, notApplied(err)
 	}
-	state := loadJob(d.records(j.key, nil), j.key, j.Job)
-	if !p.evaluate(j, state, s.cells[j.controlKey].Data, now) {
+	state := loadJob(doc.records(target.key, nil), target.key, target.Job)
+	if !p.evaluate(target, state, s.cells[target.controlKey].Data, now) {
 		return false, nil
 	}
 	if len(head.Data) == 0 {
@@ -94,18 +94,18 @@ func (p *pruning) tryDeleteCell(ctx context.Context, c *casStore, j *pruneTarget
 
 	// The claim ids go first, because only the cell names them. The job holds none of them, so
 	// their deletion applies no part of the request, whatever its outcome: use %v.
-	if err := c.flush(ctx, j.key, releasedIDs(head, d)); err != nil {
-		return false, fmt.Errorf("%w: deleting the claim ids of job %q: %v", store.ErrNotApplied, j.Job, err)
+	if err := c.flush(ctx, target.key, releasedIDs(head, doc)); err != nil {
+		return false, fmt.Errorf("%w: deleting the claim ids of job %q: %v", store.ErrNotApplied, target.Job, err)
 	}
 	return true, p.deleteCell(ctx, c, head)
 }
 
 // releasedIDs returns deletions for the claim ids that a job without unfinished runs may have left.
-// d is the decoded form of head. The ids of pending claims are included, because a writer stores an
+// doc is the decoded form of head. The ids of pending claims are included, because a writer stores an
 // id before it knows whether its claim was refused at the time of the write.
-func releasedIDs(head Cell, d *cellDoc) recordMap {
+func releasedIDs(head Cell, doc *cellDoc) recordMap {
 	ids := recordMap{}
-	for key, data := range d.Aside {
+	for key, data := range doc.Aside {
 		if isClaim(key) && bytes.Equal(data, null) {
 			ids[key] = null
 		}
@@ -137,8 +137,8 @@ func pendingClaims(head Cell) []store.ClaimRequest {
 // deleteAttempts deletes the old attempts that are stored under their own keys. It lists them even
 // if cellDoc.Outside was false, because a writer flushes before it writes the cell and can fail in
 // between.
-func (p *pruning) deleteAttempts(ctx context.Context, c *casStore, j *pruneTarget) error {
-	all, err := c.Keys(ctx, runPrefix(j.key))
+func (p *pruning) deleteAttempts(ctx context.Context, c *casStore, target *pruneTarget) error {
+	all, err := c.Keys(ctx, runPrefix(target.key))
 	if err != nil {
 		return notApplied(err)
 	}

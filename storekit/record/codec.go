@@ -146,9 +146,9 @@ func docOf(a *rules.Attempt, others unknownFields) attemptDoc {
 
 // attempt decodes the record of an ended attempt. Such a record is never rewritten, so its unknown
 // fields are not kept.
-func (f recordMap) attempt(key string) (a *rules.Attempt, err error) {
+func (byKey recordMap) attempt(key string) (a *rules.Attempt, err error) {
 	var doc attemptDoc
-	if err := unmarshal(f[key], &doc); err != nil {
+	if err := unmarshal(byKey[key], &doc); err != nil {
 		return nil, damagedError(key, err)
 	}
 

@@ -49,7 +49,7 @@ func (b *backend) GetControl(ctx context.Context, q store.GetControlRequest) (an
 func (b *backend) listControl(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
 	root := b.space.prefix("control")
 	prefix := escapePrefix(q.Prefix)
-	page := Range{From: root + prefix, To: root + prefix + "~", Limit: q.Limit}
+	page := Range{From: root + prefix, To: root + prefix + "~", Limit: q.Limit} // "~" sorts after every character of a key
 	if q.Page != "" {
 		if !strings.HasPrefix(q.Page, prefix) || !isEscaped(q.Page) {
 			return store.GetControlAnswer{}, &store.InvalidError{
@@ -58,7 +58,7 @@ func (b *backend) listControl(ctx context.Context, q store.GetControlRequest) (s
 				Rule:  "empty, or Next from the previous page",
 			}
 		}
-		page.From = keyRange(root + q.Page).To
+		page.From = keyAfter(root + q.Page)
 	}
 
 	found, now, err := b.read(ctx, page)
@@ -133,7 +133,7 @@ func (b *backend) putControlSteps(ctx context.Context, records []store.ControlRe
 		lock := unique(keys)
 
 		var formatErr error
-		err := b.runStep(ctx, 0, lock, mapSlice(lock, keyRange), func(s *step) {
+		err := b.runStep(ctx, noLockTimeout, lock, mapSlice(lock, keyRange), func(s *step) {
 			now = s.now
 			for i, r := range batch {
 				var stored controlDoc

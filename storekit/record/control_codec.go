@@ -42,9 +42,9 @@ func decodeControl(key string, data []byte) (d controlDoc, err error) {
 	}
 
 	switch {
-	case err == nil && d.Format != Format, d.Format > Format:
+	case err == nil && d.Format != Format, d.Format > Format: // a newer format also explains a decoding error
 		err = checkFormat(d.Format)
-	case err != nil:
+	case err != nil: // keep the decoding error
 	case d.Value == "" || len(d.Value) > store.MaxControlValue:
 		err = fmt.Errorf("the value has %d bytes, but must have 1 to %d", len(d.Value), store.MaxControlValue)
 	case d.Version < 1:

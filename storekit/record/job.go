@@ -13,22 +13,25 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// maxGapBounds is the maximum length of jobDoc.Gaps: two gaps, each with a start and an end.
+const maxGapBounds = 4
+
 // recordMap holds the data of records by key.
 type recordMap map[string]jsontext.Value
 
 func index(records []Record) recordMap {
-	f := make(recordMap, len(records))
+	byKey := make(recordMap, len(records))
 	for _, r := range records {
 		if len(r.Data) > 0 {
-			f[r.Key] = r.Data
+			byKey[r.Key] = r.Data
 		}
 	}
-	return f
+	return byKey
 }
 
 // keys returns the sorted keys that begin with prefix.
-func (f recordMap) keys(prefix string) (keys []string) {
-	for k := range f {
+func (byKey recordMap) keys(prefix string) (keys []string) {
+	for k := range byKey {
 		if strings.HasPrefix(k, prefix) {
 			keys = append(keys, k)
 		}
@@ -38,9 +41,9 @@ func (f recordMap) keys(prefix string) (keys []string) {
 }
 
 // groupByJob returns the record and the attempts of each job, by the job's key.
-func (f recordMap) groupByJob() map[string]recordMap {
+func (byKey recordMap) groupByJob() map[string]recordMap {
 	jobs := map[string]recordMap{}
-	for key, data := range f {
+	for key, data := range byKey {
 		job := jobOf(key)
 		if jobs[job] == nil {
 			jobs[job] = recordMap{}
@@ -64,20 +67,20 @@ type jobState struct {
 }
 
 // loadJob decodes the job stored under key. If name is empty, it is taken from the record.
-func loadJob(f recordMap, key, name string) *jobState {
-	p := &jobState{name: name, key: key, unknown: map[*rules.Attempt]unknownFields{}, read: f}
-	if raw, ok := f[key]; ok {
-		if err := p.decode(raw); err != nil {
+func loadJob(byKey recordMap, key, name string) *jobState {
+	job := &jobState{name: name, key: key, unknown: map[*rules.Attempt]unknownFields{}, read: byKey}
+	if raw, ok := byKey[key]; ok {
+		if err := job.decode(raw); err != nil {
 			return &jobState{name: name, key: key, err: damagedError(key, err)}
 		}
 	}
-	return p
+	return job
 }
 
 // modified reports whether the step's decisions changed the job.
-func (p *jobState) modified() bool {
-	attemptsChanged := len(p.New) > 0 || len(p.Updated) > 0
-	return p.Changes.Job || p.Paused || attemptsChanged
+func (job *jobState) modified() bool {
+	attemptsChanged := len(job.New) > 0 || len(job.Updated) > 0
+	return job.Changes.Job || job.Paused || attemptsChanged
 }
 
 // needsBarrier reports whether the step accepted a request without changing the job, which
@@ -88,7 +91,7 @@ func (p *jobState) modified() bool {
 //
 // A refusal needs no barrier. If the write behind a refusal is lost, no caller has seen that the
 // write succeeded, and the refusal has started no run.
-func (p *jobState) needsBarrier() bool { return p.accepted && !p.modified() }
+func (job *jobState) needsBarrier() bool { return job.accepted && !job.modified() }
 
 func damagedError(key string, err error) error {
 	if errors.Is(err, store.ErrStoreFormat) {
@@ -97,7 +100,7 @@ func damagedError(key string, err error) error {
 	return fmt.Errorf("%w: record %s is damaged: %w; restore it from a backup", store.ErrNotApplied, key, err)
 }
 
-func (p *jobState) decode(raw []byte) error {
+func (job *jobState) decode(raw []byte) error {
 	var doc jobDoc
 	if err := unmarshal(raw, &doc); err != nil && doc.Format <= Format {
 		return err
@@ -106,13 +109,13 @@ func (p *jobState) decode(raw []byte) error {
 		return err
 	}
 
-	p.name = cmp.Or(p.name, doc.Job)
-	p.outcome = doc.Outcome
-	p.repeats = doc.Repeats
-	p.others = doc.Others
+	job.name = cmp.Or(job.name, doc.Job)
+	job.outcome = doc.Outcome
+	job.repeats = doc.Repeats
+	job.others = doc.Others
 
 	switch {
-	case doc.Job == "" || doc.Job != p.name || !strings.HasSuffix(p.key, "."+escape(doc.Job)):
+	case doc.Job == "" || doc.Job != job.name || !strings.HasSuffix(job.key, "."+escape(doc.Job)):
 		return fmt.Errorf("the record names job %q, which does not match its key", doc.Job)
 	case doc.wasOnlyPaused():
 		doc.Newest = new(ms)
@@ -120,20 +123,20 @@ func (p *jobState) decode(raw []byte) error {
 		return errors.New("one of the fields newest, lastToken, historySize, ended and gaps is missing or invalid")
 	}
 
-	p.Granted = doc.LastToken > 0
-	p.Newest = int64(*doc.Newest)
-	p.LastToken = doc.LastToken
-	p.Pause = store.Pause{From: int64(doc.PausedFrom), Until: int64(doc.PausedUntil), By: doc.PausedBy, Why: doc.PausedWhy}
+	job.Granted = doc.LastToken > 0
+	job.Newest = int64(*doc.Newest)
+	job.LastToken = doc.LastToken
+	job.Pause = store.Pause{From: int64(doc.PausedFrom), Until: int64(doc.PausedUntil), By: doc.PausedBy, Why: doc.PausedWhy}
 
-	var last [4]int64
+	var last [maxGapBounds]int64
 	copy(last[:], converted[int64](doc.Gaps))
-	if err := p.SetGaps(last, converted[int64](doc.OlderGaps)); err != nil {
+	if err := job.SetGaps(last, converted[int64](doc.OlderGaps)); err != nil {
 		return err
 	}
 
-	p.Ended = doc.Ended
-	p.HistorySize = doc.HistorySize
-	p.Fingerprint = doc.Fingerprint
+	job.Ended = doc.Ended
+	job.HistorySize = doc.HistorySize
+	job.Fingerprint = doc.Fingerprint
 
 	for _, run := range doc.Runs {
 		a, err := run.attempt()
@@ -141,13 +144,13 @@ func (p *jobState) decode(raw []byte) error {
 			return err
 		}
 
-		n := len(p.Runs)
-		isOutOfOrder := n > 0 && p.Runs[n-1].Slot >= a.Slot
-		if isOutOfOrder || a.Slot > p.Newest {
+		n := len(job.Runs)
+		isOutOfOrder := n > 0 && job.Runs[n-1].Slot >= a.Slot
+		if isOutOfOrder || a.Slot > job.Newest {
 			return errors.New("the job's runs are not sorted by slot")
 		}
-		p.Runs = append(p.Runs, a)
-		p.unknown[a] = run.Others
+		job.Runs = append(job.Runs, a)
+		job.unknown[a] = run.Others
 	}
 	return nil
 }
@@ -162,61 +165,61 @@ func (doc *jobDoc) wasOnlyPaused() bool {
 func (doc *jobDoc) isValidAfterGrant() bool {
 	hasGrant := doc.Newest != nil && doc.LastToken >= 1
 	validHistory := doc.HistorySize >= 1 && doc.Ended >= 0
-	validGaps := len(doc.Gaps) <= 4 && len(doc.Gaps)%2 == 0
+	validGaps := len(doc.Gaps) <= maxGapBounds && len(doc.Gaps)%2 == 0
 	return hasGrant && validHistory && validGaps
 }
 
-func (p *jobState) encode() []byte {
+func (job *jobState) encode() []byte {
 	doc := jobDoc{
 		Format:      Format,
-		Job:         p.name,
-		LastToken:   p.LastToken,
-		Runs:        make([]attemptDoc, len(p.Runs)),
-		Others:      p.others,
-		Ended:       p.Ended,
-		HistorySize: p.HistorySize,
-		Fingerprint: p.Fingerprint,
-		Repeats:     p.repeats,
-		PausedFrom:  ms(p.Pause.From),
-		PausedUntil: ms(p.Pause.Until),
-		PausedBy:    p.Pause.By,
-		PausedWhy:   p.Pause.Why,
+		Job:         job.name,
+		LastToken:   job.LastToken,
+		Runs:        make([]attemptDoc, len(job.Runs)),
+		Others:      job.others,
+		Ended:       job.Ended,
+		HistorySize: job.HistorySize,
+		Fingerprint: job.Fingerprint,
+		Repeats:     job.repeats,
+		PausedFrom:  ms(job.Pause.From),
+		PausedUntil: ms(job.Pause.Until),
+		PausedBy:    job.Pause.By,
+		PausedWhy:   job.Pause.Why,
 	}
 
-	if p.Granted {
-		doc.Newest = new(ms(p.Newest))
+	if job.Granted {
+		doc.Newest = new(ms(job.Newest))
 	}
-	if p.outcome.Token == p.LastToken {
-		doc.Outcome = p.outcome
+	if job.outcome.Token == job.LastToken {
+		doc.Outcome = job.outcome
 	}
 
-	last, older := p.KeptGaps()
-	doc.Gaps = converted[ms](last[:min(4, 2*len(p.Gaps))])
+	last, older := job.KeptGaps()
+	doc.Gaps = converted[ms](last[:min(maxGapBounds, 2*len(job.Gaps))])
 	doc.OlderGaps = converted[ms](older)
 
-	for i, a := range p.Runs {
-		doc.Runs[i] = docOf(a, p.unknown[a])
+	for i, a := range job.Runs {
+		doc.Runs[i] = docOf(a, job.unknown[a])
 	}
 	return marshal(&doc)
 }
 
 // slotAttempts returns the ended attempts of a slot that were read, oldest first. It includes
 // attempts that this step ended and excludes those that this step trims.
-func (s *step) slotAttempts(p *jobState, slot int64) (past []*rules.Attempt, err error) {
-	dropped := s.trim(p)
-	for _, k := range p.read.keys(slotPrefix(p.key, slot)) {
+func (s *step) slotAttempts(job *jobState, slot int64) (past []*rules.Attempt, err error) {
+	dropped := s.trim(job)
+	for _, k := range job.read.keys(slotPrefix(job.key, slot)) {
 		if slices.Contains(dropped, k) {
 			continue
 		}
-		a, err := p.read.attempt(k)
+		a, err := job.read.attempt(k)
 		if err != nil {
 			return nil, err
 		}
 		past = append(past, a)
 	}
 
-	for _, a := range p.endedAttempts() {
-		if a.Slot == slot && !slices.Contains(dropped, runKey(p.key, slot, a.Attempt)) {
+	for _, a := range job.endedAttempts() {
+		if a.Slot == slot && !slices.Contains(dropped, runKey(job.key, slot, a.Attempt)) {
 			past = append(past, a)
 		}
 	}
@@ -224,12 +227,12 @@ func (s *step) slotAttempts(p *jobState, slot int64) (past []*rules.Attempt, err
 }
 
 // endedAttempts returns the attempts that this step ended, in the order of their tokens.
-func (p *jobState) endedAttempts() (over []*rules.Attempt) {
-	for _, a := range slices.Concat(p.Updated, p.New) {
+func (job *jobState) endedAttempts() (ended []*rules.Attempt) {
+	for _, a := range slices.Concat(job.Updated, job.New) {
 		if !a.Unfinished {
-			over = append(over, a)
+			ended = append(ended, a)
 		}
 	}
-	slices.SortStableFunc(over, func(a, b *rules.Attempt) int { return cmp.Compare(a.Token, b.Token) })
-	return over
+	slices.SortStableFunc(ended, func(a, b *rules.Attempt) int { return cmp.Compare(a.Token, b.Token) })
+	return ended
 }

@@ -48,7 +48,8 @@ func slotPrefix(jobKey string, slot int64) string { return runPrefix(jobKey) + s
 // jobOf returns the job key for a run key or run prefix. It returns any other key unchanged.
 func jobOf(key string) string {
 	if parts := strings.SplitN(key, ".", 4); len(parts) == 4 && parts[0] == "run" {
-		return "job." + parts[1] + "." + parts[2]
+		namespace, name := parts[1], parts[2]
+		return "job." + namespace + "." + name
 	}
 	return key
 }
@@ -98,7 +99,7 @@ func isEscaped(s string) bool {
 
 // prefixRange selects the first limit keys that begin with prefix, which must end in a dot.
 func prefixRange(prefix string, limit int) Range {
-	return Range{From: prefix, To: prefix[:len(prefix)-1] + "/", Limit: limit}
+	return Range{From: prefix, To: prefix[:len(prefix)-1] + "/", Limit: limit} // "/" is the character after "."
 }
 
 // lastInPrefix selects the last limit keys that begin with prefix.
@@ -108,8 +109,11 @@ func lastInPrefix(prefix string, limit int) Range {
 	return r
 }
 
-// keyRange selects exactly one key. It relies on "-" being the lowest character in keys.
-func keyRange(key string) Range { return Range{From: key, To: key + "-", Limit: 1} }
+// keyRange selects exactly one key.
+func keyRange(key string) Range { return Range{From: key, To: keyAfter(key), Limit: 1} }
+
+// keyAfter returns the lowest possible key above key. It relies on "-" being the lowest character in keys.
+func keyAfter(key string) string { return key + "-" }
 
 // ms is a time on the store's clock in Unix milliseconds. It is stored as RFC 3339 text.
 type ms int64

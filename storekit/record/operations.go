@@ -46,18 +46,18 @@ var claimOp = operation[store.ClaimRequest, store.ClaimAnswer]{
 	job:  func(q *store.ClaimRequest) string { return q.Job },
 	slot: func(q *store.ClaimRequest) int64 { return q.Slot },
 	id:   func(q *store.ClaimRequest) store.ClaimID { return q.ID },
-	evaluate: func(s *step, p *jobState, q *store.ClaimRequest) (store.ClaimAnswer, error) {
-		if err := s.checkID(q.ID, p); err != nil {
+	evaluate: func(s *step, job *jobState, q *store.ClaimRequest) (store.ClaimAnswer, error) {
+		if err := s.checkID(q.ID, job); err != nil {
 			return store.ClaimAnswer{}, err
 		}
-		ended, err := s.lastEndedAttempt(p, q.Slot)
+		ended, err := s.lastEndedAttempt(job, q.Slot)
 		if err != nil {
 			return store.ClaimAnswer{}, err
 		}
 
-		answer, err := p.Claim(s.now, q, ended)
+		answer, err := job.Claim(s.now, q, ended)
 		if answer.Verdict == store.VerdictWon {
-			s.won[q.ID] = p.name
+			s.won[q.ID] = job.name
 		}
 		return answer, err
 	},
@@ -67,55 +67,55 @@ var claimOp = operation[store.ClaimRequest, store.ClaimAnswer]{
 // lastEndedAttempt returns the last attempt of the slot's ended run, or nil if the history has
 // none. Usually the outcome in the job's record is enough; the result then has only Status, which
 // is all that a claim uses.
-func (s *step) lastEndedAttempt(p *jobState, slot int64) (*rules.Attempt, error) {
+func (s *step) lastEndedAttempt(job *jobState, slot int64) (*rules.Attempt, error) {
 	switch {
-	case !p.Granted || slot > p.Newest || p.Run(slot) != nil:
+	case !job.Granted || slot > job.Newest || job.Run(slot) != nil:
 		return nil, nil
-	case slot == p.Newest && p.outcome.Token == p.LastToken: // this run is trimmed last, whether by slot or by token
-		return &rules.Attempt{Entry: rules.Entry{Status: p.outcome.Status}}, nil
+	case slot == job.Newest && job.outcome.Token == job.LastToken: // this run is trimmed last, whether by slot or by token
+		return &rules.Attempt{Entry: rules.Entry{Status: job.outcome.Status}}, nil
 	}
 
-	lastOfSlot := lastInPrefix(slotPrefix(p.key, slot), 1)
+	lastOfSlot := lastInPrefix(slotPrefix(job.key, slot), 1)
 	if !s.require(lastOfSlot) {
-		return nil, nil
+		return nil, nil // the step will be repeated with that range
 	}
 
 	// Decode only the last attempt: a cell may have placeholders for the earlier ones.
-	dropped := s.trim(p)
-	for _, a := range slices.Backward(p.endedAttempts()) {
-		if a.Slot == slot && !slices.Contains(dropped, runKey(p.key, slot, a.Attempt)) {
+	dropped := s.trim(job)
+	for _, a := range slices.Backward(job.endedAttempts()) {
+		if a.Slot == slot && !slices.Contains(dropped, runKey(job.key, slot, a.Attempt)) {
 			return a, nil
 		}
 	}
 
-	keys := p.read.keys(slotPrefix(p.key, slot))
+	keys := job.read.keys(slotPrefix(job.key, slot))
 	if len(keys) == 0 || slices.Contains(dropped, keys[len(keys)-1]) {
 		return nil, nil
 	}
-	return p.read.attempt(keys[len(keys)-1])
+	return job.read.attempt(keys[len(keys)-1])
 }
 
 // checkID refuses a claim id that is held for another job.
-func (s *step) checkID(id store.ClaimID, p *jobState) (err error) {
-	job := s.won[id]
-	if key := s.space.claim(id); job == "" && s.read[key] != nil {
-		job, err = claimedFor(Record{Key: key, Data: s.read[key]})
+func (s *step) checkID(id store.ClaimID, job *jobState) (err error) {
+	holder := s.won[id]
+	if key := s.space.claim(id); holder == "" && s.read[key] != nil {
+		holder, err = claimedFor(Record{Key: key, Data: s.read[key]})
 	}
-	if job == "" || job == p.name {
+	if holder == "" || holder == job.name {
 		return err
 	}
 
-	if other := s.states[s.space.job(job)]; other != nil && !other.Holds(id) {
+	if other := s.states[s.space.job(holder)]; other != nil && !other.Holds(id) {
 		return nil // the other job released the id in this step
 	}
-	return rules.UsedID(id, "for job "+strconv.Quote(job))
+	return rules.UsedID(id, "for job "+strconv.Quote(holder))
 }
 
 var heartbeatOp = operation[store.HeartbeatRequest, store.HeartbeatAnswer]{
 	name: "heartbeat",
 	job:  func(q *store.HeartbeatRequest) string { return q.Job },
-	evaluate: func(s *step, p *jobState, q *store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
-		return p.Heartbeat(s.now, q), nil
+	evaluate: func(s *step, job *jobState, q *store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
+		return job.Heartbeat(s.now, q), nil
 	},
 	accepts: func(a store.HeartbeatAnswer) bool { return a.Renewed },
 }
@@ -126,26 +126,26 @@ var finishOp = operation[store.FinishRequest, store.FinishAnswer]{
 	name:  "finish",
 	job:   func(q *store.FinishRequest) string { return q.Job },
 	trims: true,
-	evaluate: func(s *step, p *jobState, q *store.FinishRequest) (store.FinishAnswer, error) {
-		if a := p.Run(q.Slot); a != nil && a.Token == q.Token {
-			return p.Finish(s.now, q, a), nil
+	evaluate: func(s *step, job *jobState, q *store.FinishRequest) (store.FinishAnswer, error) {
+		if a := job.Run(q.Slot); a != nil && a.Token == q.Token {
+			return job.Finish(s.now, q, a), nil
 		}
 
-		allOfSlot := prefixRange(slotPrefix(p.key, q.Slot), store.MaxHistory)
-		if !p.Granted || !s.require(allOfSlot) {
-			return p.Finish(s.now, q, nil), nil
+		allOfSlot := prefixRange(slotPrefix(job.key, q.Slot), store.MaxHistory)
+		if !job.Granted || !s.require(allOfSlot) {
+			return job.Finish(s.now, q, nil), nil
 		}
 
-		past, err := s.slotAttempts(p, q.Slot)
+		past, err := s.slotAttempts(job, q.Slot)
 		if err != nil {
 			return store.FinishAnswer{}, err
 		}
 		for _, a := range past {
 			if a.Token == q.Token {
-				return p.Finish(s.now, q, a), nil
+				return job.Finish(s.now, q, a), nil
 			}
 		}
-		return p.Finish(s.now, q, nil), nil
+		return job.Finish(s.now, q, nil), nil
 	},
 	accepts: func(a store.FinishAnswer) bool { return a.Recorded },
 	shorten: func(q *store.FinishRequest) bool {
@@ -164,8 +164,8 @@ func (b *backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseA
 var pauseOp = operation[store.PauseRequest, store.PauseAnswer]{
 	name: "pause",
 	job:  func(q *store.PauseRequest) string { return q.Job },
-	evaluate: func(s *step, p *jobState, q *store.PauseRequest) (store.PauseAnswer, error) {
-		return p.SetPause(s.now, q), nil
+	evaluate: func(s *step, job *jobState, q *store.PauseRequest) (store.PauseAnswer, error) {
+		return job.SetPause(s.now, q), nil
 	},
 	// A job that was never paused may have no record, and resuming it depends on no write.
 	accepts: func(a store.PauseAnswer) bool { return a.Pause.Until != 0 },

@@ -35,9 +35,10 @@ func (b *backend) removePrefix(ctx context.Context, prefix string) error {
 		}
 
 		for i := range left {
-			left[i].Data = nil
+			left[i].Data = nil // writing empty data deletes the record
 		}
-		if err := b.put(ctx, prefix+"remove", left...); err != nil {
+		lock := prefix + "remove"
+		if err := b.put(ctx, lock, left...); err != nil {
 			return err
 		}
 	}

@@ -35,11 +35,11 @@ type router interface {
 type evaluator[Q, A any] = func(context.Context, []Q) []store.Result[A]
 
 // startLockTimer returns the context for Store.Step, and a timer that calls expired after timeout,
-// or never if timeout is 0. The time in a router's queue does not count, because splitting a batch
+// unless that is noLockTimeout. The time in a router's queue does not count, because splitting a batch
 // that waits for a connection would only lengthen the queue.
 func (b *backend) startLockTimer(ctx context.Context, timeout time.Duration, expired func()) (context.Context, *time.Timer) {
-	timer := time.AfterFunc(math.MaxInt64, expired)
-	if timeout == 0 {
+	timer := time.AfterFunc(math.MaxInt64, expired) // does not fire unless it is reset
+	if timeout == noLockTimeout {
 		return ctx, timer
 	}
 
@@ -60,10 +60,10 @@ func (b *backend) asPoll(ctx context.Context) context.Context {
 
 // routeBatch calls evaluateBatch through route, a method of [router], if the store implements it.
 func routeBatch[Q, A any](
-	ctx context.Context, b *backend, qs []Q, v operation[Q, A],
+	ctx context.Context, b *backend, qs []Q, op operation[Q, A],
 	route func(router, context.Context, []Q, evaluator[Q, A]) []store.Result[A],
 ) []store.Result[A] {
-	evaluate := func(ctx context.Context, qs []Q) []store.Result[A] { return evaluateBatch(ctx, b, qs, v) }
+	evaluate := func(ctx context.Context, qs []Q) []store.Result[A] { return evaluateBatch(ctx, b, qs, op) }
 	if r, ok := b.store.(router); ok {
 		return route(r, ctx, qs, evaluate)
 	}

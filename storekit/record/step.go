@@ -64,8 +64,8 @@ func (s *step) job(job string) *jobState {
 // changedJobs returns the jobs that the step modified, sorted by key. A refusal modifies nothing.
 func (s *step) changedJobs() (jobs []*jobState) {
 	for _, key := range slices.Sorted(maps.Keys(s.states)) {
-		if p := s.states[key]; p.modified() {
-			jobs = append(jobs, p)
+		if job := s.states[key]; job.modified() {
+			jobs = append(jobs, job)
 		}
 	}
 	return jobs
@@ -73,43 +73,43 @@ func (s *step) changedJobs() (jobs []*jobState) {
 
 // writes returns the records that store the step's decisions. The records of jobs come last.
 func (s *step) writes() (write []Record) {
-	var heads []Record
-	others := make(recordMap, 3*len(s.states))
-	for _, p := range s.changedJobs() {
-		for _, a := range p.endedAttempts() {
-			doc := docOf(a, p.unknown[a])
+	var jobRecords []Record
+	others := make(recordMap, 3*len(s.states)) // attempts and claim ids; nil deletes the record
+	for _, job := range s.changedJobs() {
+		for _, a := range job.endedAttempts() {
+			doc := docOf(a, job.unknown[a])
 			doc.Format = Format
-			doc.Job = p.name
-			others[runKey(p.key, a.Slot, a.Attempt)] = marshal(&doc)
+			doc.Job = job.name
+			others[runKey(job.key, a.Slot, a.Attempt)] = marshal(&doc)
 			others[s.space.claim(a.Claim)] = nil
-			if a.Slot == p.Newest && !s.replaying { // not in a replay, whose result must be equal in all versions
-				p.outcome = outcome{Token: a.Token, Status: a.Status}
+			if a.Slot == job.Newest && !s.replaying { // not in a replay, whose result must be equal in all versions
+				job.outcome = outcome{Token: a.Token, Status: a.Status}
 			}
 		}
 
-		for _, k := range s.trim(p) {
+		for _, k := range s.trim(job) {
 			others[k] = nil
 		}
-		heads = append(heads, Record{Key: p.key, Data: p.encode()})
+		jobRecords = append(jobRecords, Record{Key: job.key, Data: job.encode()})
 	}
 
 	for _, id := range s.grantedIDs() { // overrides the deletion of an id that another job released in this step
 		others[id.Key] = id.Data
 	}
 
-	write = make([]Record, 0, len(others)+len(heads))
+	write = make([]Record, 0, len(others)+len(jobRecords))
 	for _, k := range others.keys("") {
 		write = append(write, Record{Key: k, Data: others[k]})
 	}
-	return append(write, heads...)
+	return append(write, jobRecords...)
 }
 
 // barriers returns the records of the jobs that need a barrier write; see [jobState.needsBarrier].
 func (s *step) barriers() (write []Record) {
 	for _, key := range slices.Sorted(maps.Keys(s.states)) {
-		if p := s.states[key]; p.needsBarrier() {
-			p.repeats++
-			write = append(write, Record{Key: key, Data: p.encode()})
+		if job := s.states[key]; job.needsBarrier() {
+			job.repeats++
+			write = append(write, Record{Key: key, Data: job.encode()})
 		}
 	}
 	return write
@@ -118,10 +118,10 @@ func (s *step) barriers() (write []Record) {
 // grantedIDs returns the records of the claim ids that the step granted. Claims for other jobs read
 // them to detect a reused id, and sweeps to find the unfinished runs; see sweep.go.
 func (s *step) grantedIDs() (ids []Record) {
-	for _, p := range s.states {
-		for _, a := range p.New {
+	for _, job := range s.states {
+		for _, a := range job.New {
 			if a.Unfinished {
-				data := marshal(&claimDoc{Format: Format, Job: p.name})
+				data := marshal(&claimDoc{Format: Format, Job: job.name})
 				ids = append(ids, Record{Key: s.space.claim(a.Claim), Data: data})
 			}
 		}

@@ -87,10 +87,10 @@ func jobsHolding(ids recordMap, among []string) ([]string, error) {
 func (b *backend) readUnfinished(ctx context.Context, names []string) (store.UnfinishedAnswer, error) {
 	var runs []store.UnfinishedRun
 	listFirst := len(names) > readNamed
-	now, err := b.visitJobs(ctx, names, listFirst, func(p *jobState, now int64) {
-		for _, a := range p.Runs {
-			run := p.Recall(a, now)
-			run.Job = p.name
+	now, err := b.visitJobs(ctx, names, listFirst, func(job *jobState, now int64) {
+		for _, a := range job.Runs {
+			run := job.Recall(a, now)
+			run.Job = job.name
 			runs = append(runs, run)
 		}
 	})

@@ -40,7 +40,7 @@ func tamperMain(p Plugin, args []string) int {
 	err := os.Chdir(os.Getenv(workDir))
 	switch {
 	case err != nil:
-	case len(args) == 2:
+	case len(args) == 2: // "contract COMMAND"
 		err = contractCommand(context.Background(), p, args[1], os.Stdin, os.Stdout)
 	default:
 		err = tamper(context.Background(), p, args[0], os.Stdin, os.Stdout)
@@ -71,10 +71,11 @@ func openDirectly(ctx context.Context, p Plugin, options io.Reader) (*backend, e
 	return b, err
 }
 
-// tamper applies an operation. Only newer and drop modify more than the options' namespace. A dump
+// tamper applies one of the operations dump, newer, unknown, damage, clear and drop, which package
+// storekit/tamper describes. Only newer and drop modify more than the options' namespace. A dump
 // lists all namespaces, which shows the suite that they share the format record. It writes nothing,
 // because the suite also dumps a store whose jobs may be running.
-func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out io.Writer) error {
+func tamper(ctx context.Context, p Plugin, op string, options io.Reader, out io.Writer) error {
 	b, err := openDirectly(ctx, p, options)
 	if err != nil {
 		return err
@@ -82,9 +83,9 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 	defer b.Close(ctx)
 
 	cells, hasCells := b.store.(*casStore)
-	if hasCells && what != "dump" { // rewriting each job flushes the records that its cell buffers
+	if hasCells && op != "dump" { // rewriting each job flushes the records that its cell buffers
 		prefix := b.space.prefix("job") // a rewrite could undo a concurrent write in another namespace
-		if what == "drop" {
+		if op == "drop" {
 			prefix = "job."
 		}
 		jobs, _, err := b.store.Read(ctx, []Range{prefixRange(prefix, math.MaxInt)})
@@ -94,8 +95,9 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 		}
 	}
 
-	all, _, err := b.store.Read(ctx, []Range{{From: "-", To: "~", Limit: 1_000_000}})
-	if err == nil && hasCells && what == "dump" {
+	everyKey := Range{From: "-", To: "~", Limit: 1_000_000}
+	all, _, err := b.store.Read(ctx, []Range{everyKey})
+	if err == nil && hasCells && op == "dump" {
 		all, err = withBuffered(ctx, cells, all, b.space.prefix("job"))
 	}
 	if err != nil {
@@ -103,7 +105,7 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 	}
 	slices.SortFunc(all, func(x, y Record) int { return strings.Compare(x.Key, y.Key) })
 
-	n := 0
+	edits := 0
 	for _, r := range all {
 		kind, _, _ := strings.Cut(r.Key, ".")
 		inNamespace := strings.HasPrefix(r.Key, b.space.prefix(kind))
@@ -111,26 +113,26 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 
 		text := string(r.Data)
 		switch {
-		case what == "dump":
+		case op == "dump":
 			fmt.Fprintln(out, r.Key, text)
 			continue
-		case what == "newer" && r.Key == formatKey:
+		case op == "newer" && r.Key == formatKey:
 			text = strconv.Itoa(Format + 1)
-		case what == "unknown" && ofJob: // add an unknown field to every JSON object
+		case op == "unknown" && ofJob: // add an unknown field to every JSON object
 			parts := strings.Split(text, `{"`)
 			for i := 1; i < len(parts); i++ {
-				n++
-				field := fmt.Sprintf(`"later%d":{"a":[1]}`, n)
+				edits++
+				field := fmt.Sprintf(`"later%d":{"a":[1]}`, edits)
 				fmt.Fprintln(out, field)
 				parts[i] = "{" + field + `,"` + parts[i]
 			}
 			text = strings.Join(parts, "")
-		case what == "damage" && ofJob:
-			damage := damages[n%len(damages)]
+		case op == "damage" && ofJob:
+			damage := damages[edits%len(damages)]
 			text = damage(text)
-			n++
+			edits++
 			fmt.Fprintln(out, r.Key, text)
-		case what == "drop", what == "clear" && inNamespace:
+		case op == "drop", op == "clear" && inNamespace:
 			text = ""
 		default:
 			continue
@@ -163,7 +165,7 @@ func withBuffered(ctx context.Context, c *casStore, records []Record, prefix str
 // damages are ways to corrupt a record. The list is short because the suite's damage check stores
 // only a few records. The results are valid JSON, because some stores accept nothing else.
 var damages = []func(text string) string{
-	func(text string) string { return string(marshal(text[:len(text)/2])) },
-	func(string) string { return "{}" },
-	func(text string) string { return strings.Replace(text, `Z"`, `soon"`, 1) },
+	func(text string) string { return string(marshal(text[:len(text)/2])) },     // a string instead of an object
+	func(string) string { return "{}" },                                         // no fields
+	func(text string) string { return strings.Replace(text, `Z"`, `soon"`, 1) }, // an invalid time
 }

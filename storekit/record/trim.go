@@ -25,16 +25,16 @@ type pastRun struct {
 // pastRuns returns the runs that were read or that this step ended, in the order in which they are
 // trimmed. The result can include earlier attempts of unfinished runs; trim counts those as read
 // but keeps them.
-func (s *step) pastRuns(p *jobState) (runs []pastRun) {
-	prefix := runPrefix(p.key)
+func (s *step) pastRuns(job *jobState) (runs []pastRun) {
+	prefix := runPrefix(job.key)
 	tokens := map[string]store.Token{}
-	for _, a := range p.endedAttempts() {
-		tokens[runKey(p.key, a.Slot, a.Attempt)] = a.Token
+	for _, a := range job.endedAttempts() {
+		tokens[runKey(job.key, a.Slot, a.Attempt)] = a.Token
 	}
 
-	keys := p.read.keys(prefix)
+	keys := job.read.keys(prefix)
 	for k := range tokens {
-		if _, read := p.read[k]; !read {
+		if _, read := job.read[k]; !read {
 			keys = append(keys, k)
 		}
 	}
@@ -47,11 +47,11 @@ func (s *step) pastRuns(p *jobState) (runs []pastRun) {
 
 		r := &runs[len(runs)-1]
 		r.keys = append(r.keys, k)
-		data, read := p.read[k]
+		data, read := job.read[k]
 		if read {
 			r.read++
 		}
-		if p.ByToken {
+		if job.ByToken {
 			r.token = cmp.Or(tokens[k], tokenIn(data))
 		}
 	}
@@ -84,53 +84,54 @@ func (s *step) oldestLimit(key string) (limit int) {
 	return limit
 }
 
-// trim returns the keys of the runs to delete from the history. These are the runs with the oldest
-// slots or, if p.ByToken is set, with the lowest tokens, which requires reading all runs. If too
-// few records were read, trim adds a range to s.missing and returns nil.
-func (s *step) trim(p *jobState) (drop []string) {
-	if rest := p.Trim - maxTrimRuns; rest > 0 {
-		p.Trim = maxTrimRuns
-		p.Ended += rest
+// trim returns the keys of the job.Trim runs to delete from the history. These are the runs with the
+// oldest slots or, if job.ByToken is set, with the lowest tokens, which requires reading all runs. If
+// too few records were read, trim adds a range to s.missing and returns nil.
+func (s *step) trim(job *jobState) (drop []string) {
+	if rest := job.Trim - maxTrimRuns; rest > 0 {
+		job.Trim = maxTrimRuns
+		job.Ended += rest
 	}
-	if p.Trim == 0 {
+	if job.Trim == 0 {
 		return nil
 	}
 
-	limit := s.oldestLimit(p.key)
-	more := 2*(limit+p.Trim) + trimFirst
-	if p.ByToken {
-		more = allRuns
+	limit := s.oldestLimit(job.key)
+	nextLimit := 2*(limit+job.Trim) + trimFirst
+	if job.ByToken {
+		nextLimit = allRuns
 	}
 
-	if !p.ByToken || s.replaying || limit == allRuns {
-		readAll := len(p.read.keys(runPrefix(p.key))) < limit
-		runs, read := 0, 0
-		for _, r := range s.pastRuns(p) {
-			if runs == p.Trim {
+	canOrderRuns := !job.ByToken || s.replaying || limit == allRuns
+	if canOrderRuns {
+		readAll := len(job.read.keys(runPrefix(job.key))) < limit
+		droppedRuns, recordsSeen := 0, 0
+		for _, r := range s.pastRuns(job) {
+			if droppedRuns == job.Trim {
 				return drop
 			}
-			read += r.read
-			if !readAll && read >= limit {
+			recordsSeen += r.read
+			if !readAll && recordsSeen >= limit {
 				break // this run may have unread attempts, and unread runs may precede the next one
 			}
 
-			isUnfinished := slices.ContainsFunc(p.Runs, func(a *rules.Attempt) bool { return slotKey(a.Slot) == r.slot })
+			isUnfinished := slices.ContainsFunc(job.Runs, func(a *rules.Attempt) bool { return slotKey(a.Slot) == r.slot })
 			if !isUnfinished {
-				runs++
+				droppedRuns++
 				drop = append(drop, r.keys...)
 			}
 		}
 
-		if readAll || runs == p.Trim {
+		if readAll || droppedRuns == job.Trim {
 			return drop
 		}
 		if s.replaying {
-			p.Ended += p.Trim - runs // a later step trims the rest
-			p.Trim = runs
+			job.Ended += job.Trim - droppedRuns // a later step trims the rest
+			job.Trim = droppedRuns
 			return drop
 		}
 	}
 
-	s.missing = append(s.missing, prefixRange(runPrefix(p.key), more))
+	s.missing = append(s.missing, prefixRange(runPrefix(job.key), nextLimit))
 	return nil
 }

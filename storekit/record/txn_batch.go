@@ -22,13 +22,13 @@ const (
 )
 
 // evaluateInSteps evaluates requests in transactions of up to maxStepJobs jobs each.
-func evaluateInSteps[Q, A any](ctx context.Context, b *backend, qs []Q, v operation[Q, A]) []store.Result[A] {
+func evaluateInSteps[Q, A any](ctx context.Context, b *backend, qs []Q, op operation[Q, A]) []store.Result[A] {
 	results := make([]store.Result[A], 0, len(qs))
 	for len(qs) > 0 {
 		n := 0 // the requests of this step
 		jobs := map[string]bool{}
 		for ; n < len(qs); n++ {
-			job := v.job(&qs[n])
+			job := op.job(&qs[n])
 			if len(jobs) >= maxStepJobs && !jobs[job] {
 				break
 			}
@@ -36,10 +36,10 @@ func evaluateInSteps[Q, A any](ctx context.Context, b *backend, qs []Q, v operat
 		}
 
 		if len(jobs) == 1 {
-			some, _ := evaluateInStep(ctx, b, qs[:n], v, 0)
+			some, _ := evaluateInStep(ctx, b, qs[:n], op, noLockTimeout)
 			results = append(results, some...)
 		} else {
-			results = append(results, evaluateOrSplit(ctx, b, qs[:n], v)...)
+			results = append(results, evaluateOrSplit(ctx, b, qs[:n], op)...)
 		}
 		qs = qs[n:]
 	}
@@ -48,9 +48,9 @@ func evaluateInSteps[Q, A any](ctx context.Context, b *backend, qs []Q, v operat
 
 // evaluateOrSplit evaluates the requests of several jobs in one step, or in one step per job if a
 // lock is not available in time.
-func evaluateOrSplit[Q, A any](ctx context.Context, b *backend, qs []Q, v operation[Q, A]) []store.Result[A] {
+func evaluateOrSplit[Q, A any](ctx context.Context, b *backend, qs []Q, op operation[Q, A]) []store.Result[A] {
 	began := time.Now()
-	results, err := evaluateInStep(ctx, b, qs, v, batchLockTimeout)
+	results, err := evaluateInStep(ctx, b, qs, op, batchLockTimeout)
 	if !errors.Is(err, ErrHeld) {
 		return results
 	}
@@ -62,8 +62,8 @@ func evaluateOrSplit[Q, A any](ctx context.Context, b *backend, qs []Q, v operat
 		return results
 	}
 
-	return forEachJob(qs, maxParallelSteps, v.job, func(own []Q) []store.Result[A] {
-		answers, _ := evaluateInStep(ctx, b, own, v, jobLockTimeout)
+	return forEachJob(qs, maxParallelSteps, op.job, func(group []Q) []store.Result[A] {
+		answers, _ := evaluateInStep(ctx, b, group, op, jobLockTimeout)
 		return answers
 	})
 }
@@ -71,18 +71,18 @@ func evaluateOrSplit[Q, A any](ctx context.Context, b *backend, qs []Q, v operat
 // evaluateInStep evaluates the requests in one step. It returns the step's error, which is also set
 // on the results.
 func evaluateInStep[Q, A any](
-	ctx context.Context, b *backend, qs []Q, v operation[Q, A], lockTimeout time.Duration,
+	ctx context.Context, b *backend, qs []Q, op operation[Q, A], lockTimeout time.Duration,
 ) ([]store.Result[A], error) {
 	results := make([]store.Result[A], len(qs))
-	lock := v.keys(b.space, qs)
+	lock := op.keys(b.space, qs)
 	reads := make([]Range, 0, len(lock))
 	for _, key := range lock {
 		reads = append(reads, keyRange(key))
-		if v.trims {
+		if op.trims {
 			reads = append(reads, prefixRange(runPrefix(key), trimFirst))
 		}
 	}
 
-	err := b.runStep(ctx, lockTimeout, lock, reads, func(s *step) { v.evaluateAll(s, qs, results) })
+	err := b.runStep(ctx, lockTimeout, lock, reads, func(s *step) { op.evaluateAll(s, qs, results) })
 	return withStepError(results, err), err
 }

@@ -27,8 +27,8 @@ func (p *pruning) pruneInSteps(ctx context.Context, jobs []*pruneTarget) error {
 			return err
 		}
 
-		for _, j := range left {
-			if err := p.pruneAlone(ctx, j); err != nil {
+		for _, target := range left {
+			if err := p.pruneAlone(ctx, target); err != nil {
 				return err
 			}
 		}
@@ -42,22 +42,22 @@ func (p *pruning) pruneShortHistories(ctx context.Context, jobs []*pruneTarget) 
 	limit := maxPruneStepAttempts / len(jobs)
 	var lock []string
 	var histories []Range
-	for _, j := range jobs {
-		lock = append(lock, j.keys()...)
-		histories = append(histories, prefixRange(runPrefix(j.key), limit))
+	for _, target := range jobs {
+		lock = append(lock, target.keys()...)
+		histories = append(histories, prefixRange(runPrefix(target.key), limit))
 	}
 
 	err := p.deleteInStep(ctx, batchLockTimeout, lock, histories, func(s *step) (drop []string) {
 		left = nil
-		for _, j := range jobs {
-			if !p.evaluate(j, s.job(j.Job), s.read[j.controlKey], s.now) {
+		for _, target := range jobs {
+			if !p.evaluate(target, s.job(target.Job), s.read[target.controlKey], s.now) {
 				continue
 			}
-			if traces, next := p.traces(s, j, limit); next == "" {
-				drop = append(drop, j.key)
+			if traces, next := p.traces(s, target, limit); next == "" {
+				drop = append(drop, target.key)
 				drop = append(drop, traces...)
 			} else {
-				left = append(left, j)
+				left = append(left, target)
 			}
 		}
 		return drop
@@ -68,19 +68,19 @@ func (p *pruning) pruneShortHistories(ctx context.Context, jobs []*pruneTarget) 
 // pruneAlone prunes one job. The first step decides, and deletes the job's record. Further steps
 // follow only if the history is too long for one. If they are interrupted and the job returns before
 // the prune is repeated, its history stays longer than HistorySize by the runs that were left.
-func (p *pruning) pruneAlone(ctx context.Context, j *pruneTarget) error {
-	page := prefixRange(runPrefix(j.key), maxPruneStepAttempts)
+func (p *pruning) pruneAlone(ctx context.Context, target *pruneTarget) error {
+	page := prefixRange(runPrefix(target.key), maxPruneStepAttempts)
 	for first := true; page.From != ""; first = false {
 		var next string
-		err := p.deleteInStep(ctx, 0, j.keys(), []Range{page}, func(s *step) (drop []string) {
+		err := p.deleteInStep(ctx, noLockTimeout, target.keys(), []Range{page}, func(s *step) (drop []string) {
 			next = ""
-			if first && !p.evaluate(j, s.job(j.Job), s.read[j.controlKey], s.now) {
+			if first && !p.evaluate(target, s.job(target.Job), s.read[target.controlKey], s.now) {
 				return nil
 			}
 
-			drop, next = p.traces(s, j, page.Limit)
+			drop, next = p.traces(s, target, page.Limit)
 			if first {
-				drop = append(drop, j.key)
+				drop = append(drop, target.key)
 			}
 			return drop
 		})
@@ -97,15 +97,15 @@ func (p *pruning) pruneAlone(ctx context.Context, j *pruneTarget) error {
 // with the last attempts, so that the caller finds an interrupted prune again.
 //
 // No claim id is left to delete, because the step that ends an attempt deletes its id.
-func (p *pruning) traces(s *step, j *pruneTarget, limit int) (drop []string, next string) {
-	attempts := s.jobs[j.key].keys(runPrefix(j.key))
+func (p *pruning) traces(s *step, target *pruneTarget, limit int) (drop []string, next string) {
+	attempts := s.jobs[target.key].keys(runPrefix(target.key))
 	if len(attempts) >= limit {
-		next = keyRange(attempts[len(attempts)-1]).To
+		next = keyAfter(attempts[len(attempts)-1])
 	}
 
 	drop = slices.DeleteFunc(attempts, func(k string) bool { return !p.isOldAttempt(s.read[k]) })
-	if same, _ := p.isRequestedRecord(j, s.read[j.controlKey]); same && next == "" {
-		drop = append(drop, j.controlKey)
+	if same, _ := p.isRequestedRecord(target, s.read[target.controlKey]); same && next == "" {
+		drop = append(drop, target.controlKey)
 	}
 	return drop, next
 }

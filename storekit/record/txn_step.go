@@ -10,6 +10,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
+// noLockTimeout makes a step wait for its locks until its context is done.
+const noLockTimeout time.Duration = 0
+
 // runStep calls Store.Step, and repeats it if the evaluation needs more records or the store rolled
 // back. An error leaves the outcome unknown only if there were records to write. If lockTimeout is
 // positive and acquiring the locks takes longer, the error is ErrHeld.
@@ -43,7 +46,7 @@ func (b *backend) runStep(ctx context.Context, lockTimeout time.Duration, lock [
 		}
 		stop(nil)
 
-		mayWaitLonger := errors.Is(err, ErrHeld) && (lockTimeout == 0 || time.Since(began) < lockTimeout)
+		mayWaitLonger := errors.Is(err, ErrHeld) && (lockTimeout == noLockTimeout || time.Since(began) < lockTimeout)
 		again := errors.Is(err, ErrAgain) || mayWaitLonger
 		switch {
 		case s != nil && len(s.missing) > 0: // do not rely on the store to return errReadMore

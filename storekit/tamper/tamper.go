@@ -96,9 +96,9 @@ func run[Options any](command string, in io.Reader, out io.Writer, open func(con
 }
 
 func runCommand(ctx context.Context, s Store, command string) ([]string, error) {
-	d, damages := s.(Damager)
-	c, clears := s.(Clearer)
-	whole, drops := s.(Dropper)
+	damager, canDamage := s.(Damager)
+	clearer, canClear := s.(Clearer)
+	dropper, canDrop := s.(Dropper)
 
 	switch {
 	case command == "dump":
@@ -107,12 +107,12 @@ func runCommand(ctx context.Context, s Store, command string) ([]string, error) 
 		return s.Unknown(ctx)
 	case command == "newer":
 		return nil, s.Newer(ctx)
-	case command == "damage" && damages:
-		return d.Damage(ctx)
-	case command == "clear" && clears:
-		return nil, c.Clear(ctx)
-	case command == "drop" && drops:
-		return nil, whole.Drop(ctx)
+	case command == "damage" && canDamage:
+		return damager.Damage(ctx)
+	case command == "clear" && canClear:
+		return nil, clearer.Clear(ctx)
+	case command == "drop" && canDrop:
+		return nil, dropper.Drop(ctx)
 	}
 	return nil, fmt.Errorf("unsupported command %q; use dump, unknown or newer, or damage, clear or drop if the store supports them", command)
 }

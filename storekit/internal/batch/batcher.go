@@ -222,13 +222,13 @@ func (b *Batcher[R, A]) sendLoop() {
 // yieldToCallers yields the processor until the queue stops growing. A single yield lets only a few
 // dozen callers run.
 func (b *Batcher[R, A]) yieldToCallers() {
-	before, now := 0, 1
-	for before < now && now < MaxCallSize {
+	queuedBefore, queued := 0, 1
+	for queuedBefore < queued && queued < MaxCallSize {
 		runtime.Gosched()
 
-		before = now
+		queuedBefore = queued
 		b.mu.Lock()
-		now = b.queued
+		queued = b.queued
 		b.mu.Unlock()
 	}
 }
@@ -254,7 +254,7 @@ func (b *Batcher[R, A]) nextBatchSize() int {
 	if b.Linger > 0 {
 		return min(b.queued, MaxCallSize)
 	}
-	part := (b.queued + b.inFlight + b.maxCalls() - 1) / b.maxCalls()
+	part := (b.queued + b.inFlight + b.maxCalls() - 1) / b.maxCalls() // rounded up
 	return min(b.queued, max(part, minSplitSize), MaxCallSize)
 }
 

@@ -35,21 +35,28 @@ func (w *LineWriter) Write(p []byte) (int, error) {
 		p = rest
 
 		if !w.dropped {
-			room := MaxLine - len(w.buf)
-			w.buf = append(w.buf, part[:min(len(part), room)]...)
-			if full := len(w.buf) == MaxLine; full || ended {
-				if line := bytes.TrimRight(w.buf, "\r"); len(line) > 0 {
-					cut := (full && !ended) || len(part) > room
-					w.Emit(line, cut)
-				}
-				w.buf = w.buf[:0]
-				w.dropped = full
-			}
+			w.addPart(part, ended)
 		}
-
 		if ended {
 			w.dropped = false
 		}
 	}
 	return n, nil
+}
+
+// addPart appends part to the current line, and emits the line if it has ended or reached MaxLine.
+func (w *LineWriter) addPart(part []byte, ended bool) {
+	room := MaxLine - len(w.buf)
+	w.buf = append(w.buf, part[:min(len(part), room)]...)
+	full := len(w.buf) == MaxLine
+	if !full && !ended {
+		return
+	}
+
+	if line := bytes.TrimRight(w.buf, "\r"); len(line) > 0 {
+		cut := (full && !ended) || len(part) > room
+		w.Emit(line, cut)
+	}
+	w.buf = w.buf[:0]
+	w.dropped = full
 }

@@ -36,6 +36,9 @@ type Output struct {
 const (
 	keptLines  = 20  // capacity of Output.last and Output.crash
 	keptLength = 400 // bytes kept per line
+
+	shownLines      = 5 // lines of Output.last that LastOutput returns
+	shownCrashLines = 6 // lines of Output.crash that LastOutput returns
 )
 
 // NewOutput returns an Output that logs to queue.
@@ -55,11 +58,11 @@ func (o *Output) HandleStderr(line []byte, cut bool) {
 		return
 	}
 
-	level, message, attrs, ok := o.parse(line, cut)
+	level, message, attrs, isJSON := o.parse(line, cut)
 	if cut {
 		attrs = append(attrs, slog.Bool("cut", true))
 	}
-	if crash := o.recordLine(message, attrs, !ok); crash {
+	if crash := o.recordLine(message, attrs, !isJSON); crash {
 		level = slog.LevelError
 	}
 
@@ -176,9 +179,9 @@ func (o *Output) LastOutput() string {
 
 	lines := o.crash
 	if len(lines) == 0 {
-		lines = o.last[max(0, len(o.last)-5):]
+		lines = o.last[max(0, len(o.last)-shownLines):]
 	} else {
-		lines = lines[:min(len(lines), 6)]
+		lines = lines[:min(len(lines), shownCrashLines)]
 	}
 	return strings.Join(lines, "\n\t")
 }

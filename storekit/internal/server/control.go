@@ -11,7 +11,7 @@ import (
 
 func (s *Server) GetControl(ctx context.Context, req *pb.GetControlRequest) (*pb.GetControlResponse, error) {
 	r, invalid := wire.ToGetControl(req)
-	limit := &r.Limit
+	limit := &r.Limit    // encodePage lowers the limit and repeats the query if the response is too large
 	if len(r.Keys) > 0 { // the response for the keys that a host sends in one request always fits in one message
 		limit = nil
 	}

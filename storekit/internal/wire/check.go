@@ -7,6 +7,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// The checks of answers use a reader (reader.go). Each call such as r.time validates one field and
+// records the first violation, which checked then returns.
+
 // CheckClaim truncates the durations of r and validates r. The error is a [store.InvalidError].
 func CheckClaim(r *store.ClaimRequest) error {
 	r.Lease = wholeMillis(r.Lease)
@@ -40,8 +43,8 @@ func (r *reader) claimAnswer(a store.ClaimAnswer) (store.ClaimAnswer, error) {
 	a.Holder = Text(a.Holder)
 	a.Fingerprint = Text(a.Fingerprint)
 
-	enum(r, "verdict", a.Verdict, 1, lastVerdict)
-	enum(r, "status", a.Status, 0, lastStatus)
+	enum(r, "verdict", a.Verdict, mustBeSet, lastVerdict)
+	enum(r, "status", a.Status, mayBeUnset, lastStatus)
 	r.token(a.Token)
 	a.Left = r.lease("lease left", a.Left)
 	r.time("now", a.Now)
@@ -117,8 +120,8 @@ func (r *reader) attempt(t store.Attempt) store.Attempt {
 	r.time("slot", t.Slot)
 	t.Attempt = r.count("attempt", t.Attempt, 1)
 	r.token(t.Token)
-	enum(r, "reason", t.Reason, 0, lastReason)
-	enum(r, "status", t.Status, 1, lastStatus)
+	enum(r, "reason", t.Reason, mayBeUnset, lastReason)
+	enum(r, "status", t.Status, mustBeSet, lastStatus)
 	r.time("start", t.StartedAt)
 	r.time("end", t.EndedAt)
 	return t
@@ -159,7 +162,7 @@ func (r *reader) job(s store.JobState, hasLast, hasPause bool) store.JobState {
 	r.time("newest slot", s.Newest)
 	r.time("end of the lease", s.End)
 	s.Lease = r.lease("lease", s.Lease)
-	enum(r, "overlap", s.Overlap, 0, lastOverlap)
+	enum(r, "overlap", s.Overlap, mayBeUnset, lastOverlap)
 	s.MaxAttempts = r.count("max attempts", s.MaxAttempts, 0)
 	s.HistorySize = r.count("history size", s.HistorySize, 0)
 	s.Pause = r.pause(s.Pause)

@@ -31,14 +31,14 @@ func ToDescription(p *pb.Description) (store.Description, error) {
 	r := new(reader)
 	m := p.GetMemory()
 	d := store.Description{
-		Kind:     enum(r, "kind", p.GetKind(), 1, lastKind),
+		Kind:     enum(r, "kind", p.GetKind(), mustBeSet, lastKind),
 		Strategy: p.GetStrategy(),
 		Memory: store.Memory{
 			Forever: m.GetForever(),
 			Window:  duration(r.atLeast("memory window", m.GetWindowMs(), 0)),
 			Runs:    int(min(r.atLeast("memory runs", m.GetRuns(), 0), math.MaxInt32)),
 		},
-		Clock:    enum(r, "clock", p.GetClock(), 1, lastClock),
+		Clock:    enum(r, "clock", p.GetClock(), mustBeSet, lastClock),
 		Fenced:   p.GetFenced(),
 		History:  p.GetHistory(),
 		Product:  p.GetProduct(),

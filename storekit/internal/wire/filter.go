@@ -8,8 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// FilterOpen applies req.OpenSlot to an answer that ignored it. It returns any other answer
-// unchanged.
+// FilterOpen applies req.OpenSlot to an answer that ignored it: the result names only the open jobs,
+// whose newest granted slot is not req.OpenSlot. It returns any other answer unchanged.
 func FilterOpen(req store.JobsRequest, a store.JobsAnswer) store.JobsAnswer {
 	wantsFilter := req.OpenSlot != 0 && len(req.Jobs) > 0
 	ignoredFilter := !a.Filtered && len(a.Open) == 0 // the host rejects Open without Filtered

@@ -7,6 +7,13 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// The lowest valid value of an enum field, in which 0 means unset.
+const (
+	mayBeUnset = 0
+	mustBeSet  = 1
+)
+
+// The highest value of each enum that this host knows.
 const (
 	lastKind    = store.KindClaimOnly
 	lastClock   = store.ClockNone
@@ -54,7 +61,8 @@ func (r *reader) time(what string, ms int64) int64 {
 	return ms
 }
 
-// enum checks an enum value of an answer. first is 0 if the value may be unset, and 1 otherwise.
+// enum checks that p, an enum value of an answer, lies from first to last. first is mayBeUnset or
+// mustBeSet.
 func enum[T ~uint8, P ~uint8 | ~int32](r *reader, what string, p, first P, last T) T {
 	if p < first || p > P(last) {
 		r.fail(fmt.Errorf("%s %d, which this host does not know", what, p))

@@ -51,7 +51,7 @@ func ToClaim(p *pb.Claim) (store.ClaimRequest, error) {
 		ByHand:      p.GetByHand(),
 	}
 	copy(r.ID[:], p.GetId())
-	return r, checkID(p.GetId(), false)
+	return r, checkID(p.GetId())
 }
 
 // Heartbeat encodes a heartbeat.
@@ -93,12 +93,16 @@ func ToFinish(p *pb.Finish) (store.FinishRequest, error) {
 		Outcome: requestEnum[store.Outcome](p.GetOutcome()),
 		Error:   p.GetError(),
 	}
+	if len(p.GetId()) == 0 { // the id is optional in a finish
+		return r, nil
+	}
+
 	copy(r.ID[:], p.GetId())
-	return r, checkID(p.GetId(), true)
+	return r, checkID(p.GetId())
 }
 
-func checkID(id []byte, optional bool) error {
-	if len(id) == len(store.ClaimID{}) || (len(id) == 0 && optional) {
+func checkID(id []byte) error {
+	if len(id) == len(store.ClaimID{}) {
 		return nil
 	}
 	return &store.InvalidError{Field: "claim id", Value: fmt.Sprintf("%d bytes", len(id)), Rule: "16 random bytes"}
@@ -246,5 +250,5 @@ func requestEnum[T ~uint8, P ~int32](p P) T {
 
 // answerEnum decodes an enum value of an answer. It rejects only a value that T cannot hold.
 func answerEnum[T ~uint8, P ~int32](r *reader, what string, p P) T {
-	return enum(r, what, p, 0, T(math.MaxUint8))
+	return enum(r, what, p, mayBeUnset, T(math.MaxUint8))
 }
