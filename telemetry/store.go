@@ -45,18 +45,18 @@ func newStoreObserver(t *Telemetry) *storeObserver {
 }
 
 // trackLease records a granted lease. The caller must not hold o.mu.
-func (o *storeObserver) trackLease(a attemptKey, l lease) {
+func (o *storeObserver) trackLease(key attemptKey, l lease) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 
-	o.leases[a] = l
+	o.leases[key] = l
 	if len(o.leases) < o.sweepAt {
 		return
 	}
 
-	for a, l := range o.leases {
+	for key, l := range o.leases {
 		if time.Since(l.sent) > 2*l.length {
-			delete(o.leases, a)
+			delete(o.leases, key)
 		}
 	}
 	o.sweepAt = max(minSweepSize, 2*len(o.leases))
@@ -85,17 +85,17 @@ func (o *storeObserver) recordDuration(ctx context.Context, operation string, se
 	o.t.m.operation.Record(ctx, time.Since(sent).Seconds(), metric.WithAttributeSet(attribute.NewSet(attrs...)))
 }
 
-func (o *storeObserver) onResponse(ctx context.Context, sent time.Time, request, a any, err error) {
+func (o *storeObserver) onResponse(ctx context.Context, sent time.Time, request, response any, err error) {
 	switch q := request.(type) {
 	case store.ClaimRequest:
 		o.recordDuration(ctx, "claim", sent, err)
 		if err == nil {
-			o.recordClaim(ctx, q, a.(store.ClaimAnswer), sent)
+			o.recordClaim(ctx, q, response.(store.ClaimAnswer), sent)
 		}
 	case store.HeartbeatRequest:
 		o.recordDuration(ctx, "heartbeat", sent, err)
 		if err == nil {
-			o.recordHeartbeat(ctx, q, a.(store.HeartbeatAnswer), sent)
+			o.recordHeartbeat(ctx, q, response.(store.HeartbeatAnswer), sent)
 		}
 	case store.FinishRequest:
 		o.recordDuration(ctx, "finish", sent, err)
