@@ -10,6 +10,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
+// A pause of the namespace is also stored as a pause of each job, which is called a mark. A tool
+// without control records sees and ends only the marks; see [operator.MarkFollower].
+
 const (
 	followTimeout = 2 * time.Minute // for one listing of all jobs
 
@@ -30,11 +33,12 @@ func (r *Registrar) followMarks(ctx context.Context) {
 		case <-r.pauseSignal:
 		}
 
-		call, cancel := context.WithTimeout(ctx, followTimeout)
-		ended, err := follower.Follow(call, r.host.JobCount())
+		callCtx, cancel := context.WithTimeout(ctx, followTimeout)
+		ended, err := follower.Follow(callCtx, r.host.JobCount())
 		cancel()
-		failures++
-		if err == nil {
+		if err != nil {
+			failures++
+		} else {
 			failures = 0
 		}
 

@@ -53,15 +53,15 @@ func (r *Registrar) announceRedefinition(ctx context.Context) {
 // advanceRefresh moves the next refresh forward if there is a new announcement. That includes this
 // instance's own, because instances of earlier releases replace definitions without announcing it.
 func (r *Registrar) advanceRefresh() {
-	at := r.redefinedAt.Load()
-	if at == r.seenRedefinedAt {
+	redefinedAt := r.redefinedAt.Load()
+	if redefinedAt == r.seenRedefinedAt {
 		return
 	}
-	r.seenRedefinedAt = at
+	r.seenRedefinedAt = redefinedAt
 
 	batches := r.host.JobCount() / registerBatch
 	delay := redefineDelay - rand.N(redefineDelay/6) + time.Duration(batches)*redefineDelayPerBatch
-	age := max(time.Since(store.Time(at)), 0)
+	age := max(time.Since(store.Time(redefinedAt)), 0)
 	sinceRefresh := time.Since(r.refreshedAt)
 	if age-sinceRefresh >= delay { // the last refresh was late enough
 		return
