@@ -31,7 +31,7 @@ var (
 // runtime.Goexit. If f never returns, deliver is not called.
 func protect[A any](f func() (A, error), deliver func(A, error)) {
 	var ans A
-	err := errGoexit
+	err := errGoexit // remains if f neither returns nor panics
 	defer func() { deliver(ans, err) }()
 	defer func() {
 		if v := recover(); v != nil {
@@ -67,7 +67,7 @@ func Await[A any](ctx context.Context, f func() (A, error)) (A, error) {
 	case <-returned:
 		return ans, err
 	case <-time.After(Grace):
-		var none A
-		return none, fmt.Errorf("%w: %w", ctx.Err(), errHangs)
+		var zero A
+		return zero, fmt.Errorf("%w: %w", ctx.Err(), errHangs)
 	}
 }
