@@ -118,8 +118,8 @@ func (h *Heap[T, Time]) Remove(item T) {
 
 	*item.HeapHandle() = -1
 	i := int(h.where[handle])
-	var none T
-	h.items[handle] = none
+	var zero T
+	h.items[handle] = zero
 	h.free = append(h.free, handle)
 
 	last := len(h.heap) - 1
