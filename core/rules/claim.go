@@ -152,6 +152,7 @@ func (j *Job) grant(now int64, q *store.ClaimRequest, last *Attempt) store.Claim
 		j.markUpdated(last)
 	}
 
+	// End the other runs that have no live lease. endRun removes them from j.Runs.
 	for i := 0; i < len(j.Runs); {
 		if other := j.Runs[i]; other == last || other.Live(now) {
 			i++ // keep the claimed run, and runs that can still finish
@@ -201,7 +202,7 @@ func (a *Attempt) runningAnswer(now int64) store.ClaimAnswer {
 func (j *Job) checkID(q *store.ClaimRequest) error {
 	for _, a := range j.Runs {
 		switch {
-		case a.Claim != q.ID:
+		case a.Claim != q.ID: // unrelated
 		case a.Slot != q.Slot:
 			return UsedID(q.ID, "for another slot of the job")
 		case a.Instance != q.Instance:

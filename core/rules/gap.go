@@ -6,10 +6,10 @@ import (
 )
 
 // If a store's clock runs ahead and is then corrected, the slots granted in the meantime lie in the
-// future, and rule 4 would refuse every slot before them. To keep the job running, a Job records
-// gaps: ranges below its newest slot in which nothing was granted. After the clock goes back, slots
-// inside a gap can be granted. None of them was granted before, so no slot is granted twice,
-// whatever the clock does.
+// future, and rule 4 of claim.go would refuse every slot before them as superseded. To keep the job
+// running, a Job records gaps: ranges below its newest slot in which nothing was granted. After the
+// clock goes back, slots inside a gap can be granted. None of them was granted before, so no slot is
+// granted twice, whatever the clock does.
 
 // Gap is the open interval between two consecutive granted slots, or before the first granted slot.
 // The zero value means no gap.
@@ -72,30 +72,30 @@ func (j *Job) recordGrant(now, slot int64) {
 		j.Newest = slot - firstGapWidth
 	}
 
-	at := j.gapIndex(now, slot)
-	below := j.newestFor(now, slot)
-	if slot == below {
+	splitIndex := j.gapIndex(now, slot)
+	previousSlot := j.newestFor(now, slot)
+	if slot == previousSlot {
 		return // a further attempt of the same run
 	}
 
 	var gaps []Gap // build a new slice, because clones of the job share j.Gaps
 	for i, g := range j.Gaps {
-		if i == at {
-			gaps = append(gaps, Gap{From: below, To: slot})
+		if i == splitIndex { // slot splits this gap in two
+			gaps = append(gaps, Gap{From: previousSlot, To: slot})
 			g.From = slot
 		}
 
 		width := g.To - g.From
 		ago := slot - g.To
 		mayContainRealTime := ago < width
-		mayBeNeededAgain := ago < 4*width && width != slot-below
+		mayBeNeededAgain := ago < 4*width && width != slot-previousSlot
 		if mayContainRealTime || mayBeNeededAgain {
 			gaps = append(gaps, g)
 		}
 	}
 
-	if at == len(j.Gaps) {
-		gaps = append(gaps, Gap{From: below, To: slot})
+	if splitIndex == len(j.Gaps) {
+		gaps = append(gaps, Gap{From: previousSlot, To: slot})
 		j.Newest = slot
 	}
 	j.Gaps = gaps[:min(len(gaps), maxGaps)]

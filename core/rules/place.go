@@ -40,18 +40,18 @@ func ParsePlace(page string) (Place, error) {
 		return First, nil
 	}
 
-	whole := page
+	canonical := page
 	if !strings.Contains(page, ".") {
-		whole += ".1"
+		canonical += ".1"
 	}
-	slot, attempt, _ := strings.Cut(whole, ".")
+	slot, attempt, _ := strings.Cut(canonical, ".")
 
 	var p Place
 	var errSlot, errAttempt error
 	p.Slot, errSlot = strconv.ParseInt(slot, 10, 64)
 	p.Attempt, errAttempt = strconv.Atoi(attempt)
 	isNumeric := errSlot == nil && errAttempt == nil
-	if !isNumeric || p.Attempt < 1 || p.String() != whole {
+	if !isNumeric || p.Attempt < 1 || p.String() != canonical {
 		return Place{}, &store.InvalidError{
 			Field: "page",
 			Value: fmt.Sprintf("%.60q", page),
