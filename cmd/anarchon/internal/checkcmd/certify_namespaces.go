@@ -36,6 +36,8 @@ func newTempNamespaces(p storeflags.Plugin, trust pluginTrust) *tempNamespaces {
 		opened:    map[string]bool{},
 		trust:     trust,
 	}
+
+	// Leave the service's namespace out if it would make a name with a suffix invalid.
 	if prefixed := n.service + "-" + n.prefix; n.supported && store.CheckName("namespace", prefixed+"-short") == nil {
 		n.prefix = prefixed
 	}
@@ -65,7 +67,7 @@ func (n *tempNamespaces) open(ctx context.Context, p storeflags.Plugin, suffix s
 	name := n.prefix + suffix
 	p = p.With("namespace", name)
 	n.created[name] = p.Plugin // recorded first, because a failed open may create part of the namespace
-	o, err := p.Open(ctx)
+	opened, err := p.Open(ctx)
 	if err != nil {
 		if storeflags.IsMissingStore(err) && !n.opened[name] {
 			delete(n.created, name) // with create=false, the plugin created nothing
@@ -75,7 +77,7 @@ func (n *tempNamespaces) open(ctx context.Context, p storeflags.Plugin, suffix s
 
 	n.connected = true
 	n.opened[name] = true
-	return o, nil
+	return opened, nil
 }
 
 // addPermissionHint extends a permission error with the namespaces that certify needs. The user may

@@ -16,35 +16,35 @@ import (
 )
 
 // findOptions finds the plugin options that set the memory window.
-func (c *certification) findOptions(ctx context.Context, o *storeflags.Store) (err error) {
+func (c *certification) findOptions(ctx context.Context, configured *storeflags.Store) (err error) {
 	windowOf := func(m store.Memory) time.Duration { return m.Window }
-	c.windows, err = optionsThatSet(ctx, c.temp, o, storekit.TypeDuration, time.ParseDuration, windowOf)
+	c.windows, err = optionsThatSet(ctx, c.temp, configured, storekit.TypeDuration, time.ParseDuration, windowOf)
 	if err != nil {
 		return err
 	}
 	if len(c.windows) == 0 {
-		c.findWindowWithMargin(ctx, o)
+		c.findWindowWithMargin(ctx, configured)
 	}
 
 	runsOf := func(m store.Memory) int { return m.Runs }
-	c.counts, err = optionsThatSet(ctx, c.temp, o, storekit.TypeInt, strconv.Atoi, runsOf)
+	c.counts, err = optionsThatSet(ctx, c.temp, configured, storekit.TypeInt, strconv.Atoi, runsOf)
 	return err
 }
 
 // findWindowWithMargin finds the window option of a plugin that declares less than the option's
 // value, for example because its server expires keys up to a second early. It doubles each option
 // that exceeds the declared window by at most that window, until the declared window changes.
-func (c *certification) findWindowWithMargin(ctx context.Context, o *storeflags.Store) {
-	declared := o.Description.Memory.Window
-	for i, option := range o.Plugin.Info.Options {
-		value, err := time.ParseDuration(o.Plugin.Value(option.Name))
+func (c *certification) findWindowWithMargin(ctx context.Context, configured *storeflags.Store) {
+	declared := configured.Description.Memory.Window
+	for i, option := range configured.Plugin.Info.Options {
+		value, err := time.ParseDuration(configured.Plugin.Value(option.Name))
 		isDuration := option.Type == storekit.TypeDuration && err == nil
 		isJustAbove := declared < value && value <= 2*declared
 		if !isDuration || !isJustAbove {
 			continue
 		}
 
-		other, err := c.temp.open(ctx, o.Plugin.With(option.Name, (2*value).String()), fmt.Sprintf("-margin%d", i))
+		other, err := c.temp.open(ctx, configured.Plugin.With(option.Name, (2*value).String()), fmt.Sprintf("-margin%d", i))
 		if err != nil {
 			continue // an unrelated option may not allow that value
 		}
@@ -61,15 +61,15 @@ func (c *certification) findWindowWithMargin(ctx context.Context, o *storeflags.
 // are the options of the given type whose value equals the limit. If there are several, it halves
 // each in turn and keeps those that change the limit.
 func optionsThatSet[T int | time.Duration](
-	ctx context.Context, own *tempNamespaces, o *storeflags.Store,
+	ctx context.Context, temp *tempNamespaces, configured *storeflags.Store,
 	kind storekit.OptionType, parse func(string) (T, error), bound func(store.Memory) T,
 ) ([]string, error) {
-	value := bound(o.Description.Memory)
+	value := bound(configured.Description.Memory)
 	var candidates, confirmed []string
-	for _, option := range o.Plugin.Info.Options {
-		configured, err := parse(o.Plugin.Value(option.Name))
+	for _, option := range configured.Plugin.Info.Options {
+		optionValue, err := parse(configured.Plugin.Value(option.Name))
 		hasKind := option.Type == kind && err == nil
-		if hasKind && configured != 0 && configured == value {
+		if hasKind && optionValue != 0 && optionValue == value {
 			candidates = append(candidates, option.Name)
 		}
 	}
@@ -78,7 +78,7 @@ func optionsThatSet[T int | time.Duration](
 	}
 
 	for i, option := range candidates {
-		other, err := own.open(ctx, o.Plugin.With(option, fmt.Sprint(value/2)), fmt.Sprintf("-%s%d", kind, i))
+		other, err := temp.open(ctx, configured.Plugin.With(option, fmt.Sprint(value/2)), fmt.Sprintf("-%s%d", kind, i))
 		if err != nil {
 			return nil, fmt.Errorf("with another value of the option %q: %w", option, err)
 		}
@@ -103,16 +103,16 @@ func (c *certification) openScaled(ctx context.Context, p storeflags.Plugin) (*s
 	for _, option := range c.windows {
 		p = p.With(option, value.String())
 	}
-	brief, err := c.temp.open(ctx, p, "-short")
+	scaled, err := c.temp.open(ctx, p, "-short")
 	options := strings.Join(c.windows, ", ")
 	if err != nil {
 		return nil, fmt.Errorf("with a memory window of %v (%s): %w%s, or choose another with -scaled", c.scaled, options, err, instead)
 	}
 
-	if m := brief.Description.Memory; m.Window != c.scaled {
-		return nil, errors.Join(fmt.Errorf("the plugin was configured for %v (%s) and declares %v%s", value, options, m, instead), brief.Close())
+	if m := scaled.Description.Memory; m.Window != c.scaled {
+		return nil, errors.Join(fmt.Errorf("the plugin was configured for %v (%s) and declares %v%s", value, options, m, instead), scaled.Close())
 	}
-	return brief, nil
+	return scaled, nil
 }
 
 // advise returns the option values with which all jobs could run, and any steps needed before
@@ -152,11 +152,11 @@ func (c *certification) advise(ctx context.Context, p storeflags.Plugin) []strin
 
 	lines := []string{fmt.Sprintf("the memory window is large enough for all jobs if every instance sets %s", strings.Join(flags, " and "))}
 	if c.inService != nil {
-		there, err := p.With("create", "false").Describe(ctx)
+		existing, err := p.With("create", "false").Describe(ctx)
 		if err != nil {
-			there.Warnings = []string{emptystore.CannotStart + err.Error()}
+			existing.Warnings = []string{emptystore.CannotStart + err.Error()}
 		}
-		for _, w := range startupErrors(there.Warnings) {
+		for _, w := range startupErrors(existing.Warnings) {
 			lines = append(lines, "before that: "+w)
 		}
 	}

@@ -74,25 +74,29 @@ func (n *tempNamespaces) checkRemove(ctx context.Context, p storeflags.Plugin, o
 // that only the first has forgotten its slot. The second name extends the first, which exposes a
 // Remove that matches by prefix.
 func (n *tempNamespaces) verifyRemove(ctx context.Context, p storeflags.Plugin) error {
-	const removed, kept = "-r", "-r2"
+	const removed, kept = "-r", "-r2" // the suffixes of the two namespaces
 	begin := time.Now()
 	var memory store.Memory
 
 	// claim uses a new plugin process each time, because a process may cache its grants.
 	claim := func(suffix string) (won bool, err error) {
-		o, err := n.open(ctx, p, suffix)
+		opened, err := n.open(ctx, p, suffix)
 		if err != nil {
 			return false, err
 		}
-		defer o.Close()
-		memory = o.Description.Memory
-		return claimSlot(ctx, o, n.prefix, begin.UnixMilli())
+		defer opened.Close()
+		memory = opened.Description.Memory
+		return claimSlot(ctx, opened, n.prefix, begin.UnixMilli())
 	}
 
 	for _, step := range []struct {
 		suffix  string
 		wantWon bool
-	}{{removed, true}, {kept, true}, {kept, false}} {
+	}{
+		{suffix: removed, wantWon: true},
+		{suffix: kept, wantWon: true},
+		{suffix: kept, wantWon: false}, // without a Remove, the slot is remembered
+	} {
 		won, err := claim(step.suffix)
 		if err != nil {
 			return err

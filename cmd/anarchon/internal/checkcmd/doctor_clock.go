@@ -37,9 +37,9 @@ func detectClockRollback(ctx context.Context, s store.Store, d store.Description
 
 	const slack = int64(time.Minute / time.Millisecond) // the same allowance as in package rules
 	var (
-		mu    sync.Mutex
-		found = clockRollback{writerClock: d.WriterClock}
-		last  int64
+		mu          sync.Mutex
+		found       = clockRollback{writerClock: d.WriterClock}
+		latestStart int64
 	)
 	err = cli.ForEach(len(states), func(i int) error {
 		if !states[i].Granted {
@@ -53,8 +53,8 @@ func detectClockRollback(ctx context.Context, s store.Store, d store.Description
 		mu.Lock()
 		defer mu.Unlock()
 		found.Jobs++
-		if at := attempts[0].StartedAt; at > last {
-			last = at
+		if at := attempts[0].StartedAt; at > latestStart {
+			latestStart = at
 			found.Such = states[i].Job
 		}
 		return nil
@@ -63,8 +63,8 @@ func detectClockRollback(ctx context.Context, s store.Store, d store.Description
 		return nil, err
 	}
 
-	found.Ahead = float64(last-now) / 1000
-	found.Until = store.Time(last)
+	found.Ahead = float64(latestStart-now) / 1000
+	found.Until = store.Time(latestStart)
 	return &found, nil
 }
 

@@ -128,13 +128,13 @@ func (v jobVerdict) label(good string) string {
 // plugin options that can fix a violated rule; those that the message does not already mention are
 // printed too.
 func (v jobVerdict) printFindings(out io.Writer, help func(*core.RuleError) []string) {
-	for i, f := range v.Faults {
-		fmt.Fprintf(out, "%s: %s\n", output.Sanitize(v.Name), f)
+	for i, fault := range v.Faults {
+		fmt.Fprintf(out, "%s: %s\n", output.Sanitize(v.Name), fault)
 		if help == nil || i >= len(v.rules) {
 			continue
 		}
 
-		_, mentioned, _ := strings.Cut(f, "the plugin's options") // core lists the options if the plugin declares them
+		_, mentioned, _ := strings.Cut(fault, "the plugin's options") // core lists the options if the plugin declares them
 		known := func(option string) bool { return strings.Contains(mentioned, option) }
 		if options := slices.DeleteFunc(slices.Clone(help(v.rules[i])), known); len(options) > 0 {
 			fmt.Fprintf(out, "  plugin option to change: %s\n", strings.Join(options, ", "))
