@@ -115,16 +115,17 @@ func findSource(ctx context.Context) (*source, error) {
 	}
 
 	from := &source{root: root}
-	key := version.Installed()
-	switch {
-	case root != "":
+	var key string // names the source's directory in the cache
+	if root != "" {
 		h := fnv.New64a()
 		h.Write([]byte(root))
 		key = fmt.Sprintf("checkout-%x", h.Sum64())
-	case key == "":
-		return nil, nil
-	default:
-		from.version = key
+	} else {
+		from.version = version.Installed()
+		if from.version == "" {
+			return nil, nil
+		}
+		key = from.version
 	}
 
 	cache, err := os.UserCacheDir()
@@ -132,15 +133,18 @@ func findSource(ctx context.Context) (*source, error) {
 		return nil, fmt.Errorf("cannot find a cache directory to build in: %w", err)
 	}
 	from.cache = filepath.Join(cache, "anarchon", key, runtime.GOOS+"-"+runtime.GOARCH)
-	if err := os.MkdirAll(from.cache, 0o700); err != nil || from.version == "" {
+	if err := os.MkdirAll(from.cache, 0o700); err != nil {
 		return from, err
+	}
+	if from.version == "" {
+		return from, nil // a checkout needs no download
 	}
 
 	// This go.mod keeps the go command from reading one in a parent directory, which may be broken.
 	if err := os.WriteFile(filepath.Join(from.cache, "go.mod"), []byte("module anarchon.invalid/cache\n"), 0o600); err != nil {
 		return nil, err
 	}
-	from.root, err = moduleDir(ctx, from.cache, version.Module+"@"+key)
+	from.root, err = moduleDir(ctx, from.cache, version.Module+"@"+from.version)
 	return from, err
 }
 
@@ -156,7 +160,7 @@ func moduleDir(ctx context.Context, dir, module string) (string, error) {
 	out, err := cmd.Output()
 
 	var found struct{ Dir, Error string }
-	if bad := json.Unmarshal(out, &found); bad == nil && found.Error != "" {
+	if parseErr := json.Unmarshal(out, &found); parseErr == nil && found.Error != "" {
 		return "", fmt.Errorf("downloading the source of %s: %s", module, found.Error)
 	}
 	if err != nil {

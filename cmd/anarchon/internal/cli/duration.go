@@ -23,7 +23,8 @@ func (d *DaysDuration) Set(text string) error {
 		return errDaysDuration
 	}
 
-	hours, daysErr := time.ParseDuration(days + "h") // one hour for each day
+	// ParseDuration has no unit for days, so parse them as hours and multiply by 24 below.
+	hours, daysErr := time.ParseDuration(days + "h")
 	length, err := time.ParseDuration(rest)
 	isWellFormed := daysErr == nil && err == nil && strings.Trim(days, "0123456789.") == ""
 	overflows := hours > (math.MaxInt64-max(length, 0))/24

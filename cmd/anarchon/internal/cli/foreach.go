@@ -9,10 +9,10 @@ import (
 // ForEach calls fn for 0 to n-1 with limited concurrency, because sequential store calls are too
 // slow for thousands of jobs. After an error it starts no more calls and returns the first error.
 func ForEach(n int, fn func(i int) error) error {
-	all, failed := errgroup.WithContext(context.Background()) // calls in flight are not canceled
-	all.SetLimit(16)
-	for i := 0; i < n && failed.Err() == nil; i++ {
-		all.Go(func() error { return fn(i) })
+	group, groupCtx := errgroup.WithContext(context.Background()) // calls in flight are not canceled
+	group.SetLimit(16)
+	for i := 0; i < n && groupCtx.Err() == nil; i++ {
+		group.Go(func() error { return fn(i) })
 	}
-	return all.Wait()
+	return group.Wait()
 }
