@@ -5,9 +5,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
 )
+
+// unsafeInPath matches the characters that a shell might interpret.
+var unsafeInPath = regexp.MustCompile(`[^\w./-]`)
 
 // defaultDatabase returns the SQLite file for a crontab that is run without a store. The name
 // depends on the crontab's absolute path, so that the jobs of two crontabs cannot collide. Symbolic
@@ -23,7 +27,7 @@ func defaultDatabase(crontabPath string) (string, error) {
 	}
 
 	sum := sha256.Sum256([]byte(abs))
-	name := storeflags.UnsafeInPath.ReplaceAllString(filepath.Base(abs), "_")
+	name := unsafeInPath.ReplaceAllString(filepath.Base(abs), "_")
 	return filepath.Join(dir, fmt.Sprintf("%.40s-%x.db", name, sum[:6])), nil
 }
 

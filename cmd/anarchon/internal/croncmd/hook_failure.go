@@ -40,45 +40,46 @@ func newFailureReporter(h *hook, scheduler *core.Scheduler, st store.Store) *fai
 }
 
 // notify handles a notice of the scheduler without blocking.
-func (h *failureReporter) notify(n supervision.Notice) {
+func (r *failureReporter) notify(n supervision.Notice) {
 	if n.Retry > 0 && !n.RetryAt.IsZero() {
 		return // neither the first nor the last failure
 	}
 
-	job := h.line(n.Job)
-	h.tasks.Go(func() {
+	job := r.line(n.Job)
+	r.tasks.Go(func() {
 		switch n.Kind {
 		case supervision.Granted:
-			h.reportClosedBy(job, store.Token(n.Token))
+			// This host has won a slot, and that claim may have closed the run of a crashed host.
+			r.reportClosedBy(job, store.Token(n.Token))
 		case supervision.Died:
-			if f := failureOf(n); !h.wasStopped(f) {
-				f.host = h.findHost(job, n.Slot)
-				h.report(job, f)
+			if f := failureOf(n); !r.wasStopped(f) {
+				f.host = r.findHost(job, n.Slot)
+				r.report(job, f)
 			}
 		default:
 			f := failureOf(n)
-			f.host = h.host
-			h.report(job, f)
+			f.host = r.host
+			r.report(job, f)
 		}
 	})
 }
 
 // reportClosedBy reports the runs that were closed by the grant that has the given token.
-func (h *failureReporter) reportClosedBy(job crontab.Job, token store.Token) {
-	for _, f := range closedBy(job.Name, token, h.readHistory(job)) {
-		if h.wasStopped(f) {
+func (r *failureReporter) reportClosedBy(job crontab.Job, token store.Token) {
+	for _, f := range closedBy(job.Name, token, r.readHistory(job)) {
+		if r.wasStopped(f) {
 			continue
 		}
-		h.log.Error("run died: a newer run closed it",
+		r.log.Error("run died: a newer run closed it",
 			"job", f.job, "slot", formatSlot(f.slot), retryAttr(f.retry), "attempt", f.attempt, "err", f.reason)
-		h.tasks.Go(func() { h.report(job, f) })
+		r.tasks.Go(func() { r.report(job, f) })
 	}
 }
 
 // findHost returns the host of the run's last attempt, or "" if the history does not show it. A failed
 // read is not repeated, because that would delay the report.
-func (h *failureReporter) findHost(job crontab.Job, slot int64) string {
-	history, _ := h.readHistoryOnce(job)
+func (r *failureReporter) findHost(job crontab.Job, slot int64) string {
+	history, _ := r.readHistoryOnce(job)
 	for _, a := range history {
 		if a.Slot == slot {
 			return hostOf(a.Instance)
@@ -89,48 +90,48 @@ func (h *failureReporter) findHost(job crontab.Job, slot int64) string {
 
 // wasStopped reports whether a stop request names the run that this host has closed. It returns false
 // if the requests cannot be read, because a needless report is better than a lost one.
-func (h *failureReporter) wasStopped(f failure) bool {
-	h.reads <- struct{}{}
-	defer func() { <-h.reads }()
+func (r *failureReporter) wasStopped(f failure) bool {
+	r.reads <- struct{}{}
+	defer func() { <-r.reads }()
 
-	ctx, cancel := context.WithTimeout(h.ctx, ReadTimeout)
+	ctx, cancel := context.WithTimeout(r.ctx, ReadTimeout)
 	defer cancel()
-	records, err := operator.Read(ctx, h.store)
+	records, err := operator.Read(ctx, r.store)
 	return err == nil && records.Namespace.Value.Cancellation(f.job, f.storedSlot()) != nil
 }
 
 // readHistory returns the job's newest attempts, or nil if maxHistoryTries reads have failed.
-func (h *failureReporter) readHistory(job crontab.Job) []store.Attempt {
+func (r *failureReporter) readHistory(job crontab.Job) []store.Attempt {
 	isLastTry := false
 	for try := 1; ; try++ {
-		history, err := h.readHistoryOnce(job)
+		history, err := r.readHistoryOnce(job)
 		if err == nil {
 			return history
 		}
 		if isLastTry || errors.Is(err, store.ErrInvalid) {
-			h.log.Warn("cannot read the history: -on-failure may miss a crashed run of the job", "job", job.Name, "err", err)
+			r.log.Warn("cannot read the history: -on-failure may miss a crashed run of the job", "job", job.Name, "err", err)
 			return nil
 		}
 
 		select {
 		case <-time.After(historyRetryDelay << (try - 1)):
 			isLastTry = try+1 == maxHistoryTries
-		case <-h.stopping:
+		case <-r.stopping:
 			isLastTry = true
 		}
 	}
 }
 
-func (h *failureReporter) readHistoryOnce(job crontab.Job) ([]store.Attempt, error) {
+func (r *failureReporter) readHistoryOnce(job crontab.Job) ([]store.Attempt, error) {
 	limit := recentAttempts
 	if job.Timing.Overlap == core.OverlapAllow {
 		limit = recentOverlappingAttempts
 	}
 
-	h.reads <- struct{}{}
-	defer func() { <-h.reads }()
+	r.reads <- struct{}{}
+	defer func() { <-r.reads }()
 
-	ctx, cancel := context.WithTimeout(h.ctx, ReadTimeout)
+	ctx, cancel := context.WithTimeout(r.ctx, ReadTimeout)
 	defer cancel()
-	return h.history(ctx, job.Name, limit)
+	return r.history(ctx, job.Name, limit)
 }

@@ -11,6 +11,11 @@ import (
 )
 
 // This file decides which generated name each line gets. It does no I/O.
+//
+// A line that sets no name is named after its program, and numbered if there are several: php, php:2.
+// A job's history and pause belong to its name, so a line must keep its number when the file is edited.
+// The store therefore remembers recent versions of each program's lines, with their numbers, and a
+// new file is matched against them. It holds only digests, because a command may contain secrets.
 
 const (
 	// digestLength is the number of base64 characters in a digest. One in 4,096 wrong guesses at a
@@ -138,7 +143,8 @@ func decideNames(file crontab.File, remembered map[string]nameMemory, isLoading 
 		lines := g.findVersion(memory)
 		if lines == nil || isLoading {
 			last, reserved := g.splitLast(memory)
-			if lines == nil || !keepsNumbers(lines, last) || len(withoutNumbersOf(reserved, lines)) < len(reserved) {
+			takesReserved := len(withoutNumbersOf(reserved, lines)) < len(reserved)
+			if lines == nil || !keepsNumbers(lines, last) || takesReserved {
 				lines = g.deriveVersion(memory)
 			}
 			memory = memory.with(slices.Concat(lines, withoutNumbersOf(reserved, lines)))
@@ -224,12 +230,14 @@ func (m nameMemory) with(lines []namedLine) nameMemory {
 // lineKey returns a text that is equal for two lines that count as the same line.
 type lineKey func(lines []namedLine, i int) string
 
+// byContext also compares the command of the preceding line, to tell identical lines apart.
 func byContext(l []namedLine, i int) string {
 	if i == 0 {
 		return byAllDigests(l, i)
 	}
 	return byAllDigests(l, i) + l[i-1].command
 }
+
 func byAllDigests(l []namedLine, i int) string          { return l[i].command + l[i].schedule + l[i].variables }
 func byCommandAndSchedule(l []namedLine, i int) string  { return l[i].command + l[i].schedule }
 func byCommandAndVariables(l []namedLine, i int) string { return l[i].command + l[i].variables }
@@ -277,6 +285,7 @@ func (g *nameGroup) deriveVersion(m nameMemory) []namedLine {
 		return g.lines
 	}
 
+	// Rule 1.
 	n := numbering{lines: slices.Clone(g.lines), taken: map[int]bool{}}
 	for i, line := range g.lines {
 		if g.pinned[i] {
@@ -286,6 +295,7 @@ func (g *nameGroup) deriveVersion(m nameMemory) []namedLine {
 		}
 	}
 
+	// Rule 2, from the most exact match to the least.
 	last, reserved := g.splitLast(m)
 	for _, version := range m.versions {
 		read, _ := g.split(version)
@@ -293,10 +303,11 @@ func (g *nameGroup) deriveVersion(m nameMemory) []namedLine {
 		n.inherit(reserved, byAllDigests)
 	}
 
-	// A command that received a name of its own has not been edited into another.
+	// Rule 3. A command that received a name of its own has not been edited into another.
 	editable := slices.DeleteFunc(last, func(old namedLine) bool { return g.named[old.command+old.schedule] })
 	n.inherit(editable, bySchedule, byOrder)
 
+	// Rule 4.
 	unused := m.highest + 1
 	for i := range n.lines {
 		for ; n.lines[i].number == 0; unused++ {

@@ -46,7 +46,8 @@ func acceptNames([]crontab.Job) error { return nil }
 // keeps the previous file. While the store is unavailable, a job with a generated name is left out
 // unless that name is already running, because the store may remember another name for the job.
 func (k *nameKeeper) load(ctx context.Context, file crontab.File, check nameCheck) error {
-	result := k.decide(ctx, file, true, check)
+	const isLoading = true
+	result := k.decide(ctx, file, isLoading, check)
 	if result.refusal != nil {
 		return result.refusal
 	}
@@ -136,6 +137,7 @@ func (k *nameKeeper) decide(ctx context.Context, file crontab.File, isLoading bo
 			return nameDecision{jobs: file.Jobs, refusal: check(file.Jobs), isUnreadable: true}
 		}
 
+		// Any other error is an outage, during which the records of an earlier read decide.
 		named, next := decideNames(file, k.remembered, isLoading)
 		result := nameDecision{jobs: named, refusal: check(named), outage: err}
 		if result.refusal != nil || result.outage != nil {
@@ -149,7 +151,7 @@ func (k *nameKeeper) decide(ctx context.Context, file crontab.File, isLoading bo
 		case err != nil:
 			k.warnNotStored(err)
 		case round < maxNameWrites:
-			continue
+			continue // another host wrote first, so decide again with its records
 		}
 		return result
 	}

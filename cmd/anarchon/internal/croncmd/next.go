@@ -195,7 +195,8 @@ func usesBothDayFields(s core.Schedule) bool {
 		return false
 	}
 
-	fields := strings.Fields(s.String()) // the last is the time zone
+	// Count from the end, because the seconds are optional: ... day-of-month month day-of-week zone.
+	fields := strings.Fields(s.String())
 	n := len(fields)
 	if n <= 5 {
 		return false

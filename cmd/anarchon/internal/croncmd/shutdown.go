@@ -13,11 +13,11 @@ const exitMargin = time.Second
 // the scheduler has stopped. grace is done at graceEnd. The wait is bounded even if a process cannot
 // be killed.
 func (d *cronDaemon) finishShutdown(grace context.Context, graceEnd time.Time) {
-	longest := defaultKillDelay
+	maxKillDelay := defaultKillDelay
 	for _, job := range d.jobs {
-		longest = max(longest, killDelay(job))
+		maxKillDelay = max(maxKillDelay, killDelay(job))
 	}
-	deadline := graceEnd.Add(longest + killMargin)
+	deadline := graceEnd.Add(maxKillDelay + killMargin)
 
 	var waits sync.WaitGroup
 	drain := func() { d.runner.Drain(grace) }

@@ -95,6 +95,8 @@ func differsInZone(s core.Schedule, stored *control.Definition) bool {
 	if !ok {
 		return false
 	}
+
+	// The last word of a schedule's text is its zone.
 	expression := func(text string) string { return text[:strings.LastIndexByte(text, ' ')+1] }
 	return expression(ours.String()) == expression(stored.Schedule) && ours.Fingerprint() != stored.Fingerprint
 }
