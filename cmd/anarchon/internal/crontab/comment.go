@@ -31,6 +31,7 @@ var (
 	commentKeys = append([]string{"name", "attempts", "start", "end"}, jobsettings.Keys...)
 )
 
+// parseComment adds a comment such as "# anarchon: name=backup timeout=1h" to the settings of the next job.
 func (p *parser) parseComment(line string) {
 	m := settingsLine.FindStringSubmatch(line)
 	if m == nil {

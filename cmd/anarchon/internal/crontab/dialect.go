@@ -13,7 +13,8 @@ import (
 )
 
 // This file warns about valid lines that another cron reads differently. Each warning gives a
-// spelling that has only one meaning.
+// spelling that has only one meaning. The other crons are cronie (Red Hat's cron), those of Debian
+// and the BSDs, and supercronic (a cron for containers).
 
 // cronOption matches the options that cronie (-n) and the BSDs (-n, -q, -s) accept before a command.
 var cronOption = regexp.MustCompile(`^(-[nqs]{1,3})[ \t]`)
@@ -55,35 +56,47 @@ func sixFieldsWarning(fields []string) string {
 }
 
 var (
-	// nonCronieDay matches the elements of a day field that cronie rejects. The W of WED has no digit before it.
+	// nonCronieDay matches the elements of a day field that cronie rejects: ?, #, L, and W as in 15W.
+	// It requires a digit before W, so that it does not match WED.
 	nonCronieDay = regexp.MustCompile(`(?i)[?#l]|\dw`)
 	weeksOfMonth = []string{"1-7", "8-14", "15-21", "22-28", "29-31"}
 )
 
-// starredDayWarning returns a warning if cronie requires a day to match both day fields, because one
-// starts with *, whereas one match suffices here, because neither is a plain *.
+// starredDayWarning returns a warning if cronie combines the day of the month (dom) and the day of
+// the week (dow) differently.
+//
+// If both fields are restricted, a day needs to match either of them; otherwise it must match both.
+// Here only a plain * is unrestricted, but in cronie so is any field that starts with *. Thus
+// "0 0 */2 * MON" runs on odd days and on Mondays here, but only on odd Mondays in cronie.
 func starredDayWarning(fields []string) string {
 	if len(fields) != 5 {
 		return ""
 	}
-
+	minute, hour := fields[0], fields[1]
+	month := fields[3]
 	dom, dow := fields[2], fields[4]
+
 	hasPlainStar := dom == "*" || dow == "*"
 	startsWithStar := dom[0] == '*' || dow[0] == '*'
 	if hasPlainStar || !startsWithStar || nonCronieDay.MatchString(dom+" "+dow) {
 		return ""
 	}
 
+	// withDays returns the quoted schedule with other day fields.
 	withDays := func(dom, dow string) string {
-		return fmt.Sprintf("%q", strings.Join([]string{fields[0], fields[1], dom, fields[3], dow}, " "))
+		return fmt.Sprintf("%q", strings.Join([]string{minute, hour, dom, month, dow}, " "))
 	}
-	everyDom := selectSameDays(dom+" * *", "* * *")
-	everyDow := selectSameDays("* * "+dow, "* * *")
-	week := slices.IndexFunc(weeksOfMonth, func(days string) bool { return selectSameDays(dom+" * *", days+" * *") })
 
 	// either and both are the unambiguous spellings of the two meanings.
 	either := withDays(strings.ReplaceAll(dom, "*", "1-31"), strings.ReplaceAll(dow, "*", "0-6"))
 	both := withDays(dom, "*") + " and test the weekday in the command"
+
+	// There are simpler spellings if a field selects every day, as */1 does, or if the fields select
+	// one weekday in one week of the month, which is written as in MON#1.
+	everyDom := selectSameDays(dom+" * *", "* * *")
+	everyDow := selectSameDays("* * "+dow, "* * *")
+	week := slices.IndexFunc(weeksOfMonth, func(days string) bool { return selectSameDays(dom+" * *", days+" * *") })
+	isOneWeekday := !strings.ContainsAny(dow, ",-/")
 	switch {
 	case everyDom && everyDow:
 		return ""
@@ -91,7 +104,7 @@ func starredDayWarning(fields []string) string {
 		either, both = withDays("*", "*"), withDays("*", dow)
 	case everyDow:
 		either, both = withDays("*", "*"), withDays(dom, "*")
-	case week >= 0 && !strings.ContainsAny(dow, ",-/"):
+	case week >= 0 && isOneWeekday:
 		both = withDays("*", fmt.Sprintf("%s#%d", dow, week+1))
 	}
 
@@ -109,9 +122,10 @@ func selectSameDays(a, b string) bool {
 }
 
 var (
-	// meansUTC matches the values of TZ that the C library also reads as UTC.
+	// meansUTC matches the values of TZ that the C library also reads as UTC, such as GMT and UTC0.
 	meansUTC = regexp.MustCompile(`^:?((?i:UTC|GMT)?|/etc/localtime|([A-Za-z]{3,}|<[\w+-]+>)[+-]?0+(:00){0,2})$`)
 	// wholeHourTZ matches a POSIX rule without daylight saving time for which a zone Etc/GMT±N exists.
+	// Its groups are the hours east of UTC, as in JST-9, and the hours west, as in EST5.
 	wholeHourTZ = regexp.MustCompile(`^(?:[A-Za-z]{3,}|<[\w+-]+>)(?:-0?([1-9]|1[0-4])|\+?0?([1-9]|1[0-2]))(?::00){0,2}$`)
 )
 
@@ -132,20 +146,27 @@ func dependsOnZone(s core.Schedule, tz string) bool {
 		return false
 	}
 
-	sameInBoth := "* * * * * UTC" // every minute
+	// No offset affects a schedule that repeats every minute, and an offset of whole hours does not
+	// affect one that repeats every hour. The end of the schedule's text shows both cases.
+	sameInBoth := "* * * * * UTC"
 	if wholeHourTZ.MatchString(tz) {
-		sameInBoth = " * * * * UTC" // every hour
+		sameInBoth = " * * * * UTC"
 	}
 	return !strings.HasSuffix(s.String(), sameInBoth)
 }
 
 func unknownTZWarning(tz string) string {
 	example := "Europe/Athens"
-	if m := wholeHourTZ.FindStringSubmatch(tz); m != nil && m[1] != "" {
-		example = "Etc/GMT-" + m[1] // these names have the same inverted sign as POSIX rules
-	} else if m != nil {
-		example = "Etc/GMT+" + m[2]
+	if m := wholeHourTZ.FindStringSubmatch(tz); m != nil {
+		// These names have the same inverted sign as POSIX rules.
+		hoursEast, hoursWest := m[1], m[2]
+		if hoursEast != "" {
+			example = "Etc/GMT-" + hoursEast
+		} else {
+			example = "Etc/GMT+" + hoursWest
+		}
 	}
+
 	return fmt.Sprintf("the host's TZ, %.60q, is not a name from the tz database, so schedules run in UTC; "+
 		"write CRON_TZ=UTC above this line to keep that, or name the zone, as in CRON_TZ=%s", tz, example)
 }

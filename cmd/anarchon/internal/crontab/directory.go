@@ -68,7 +68,7 @@ func loadDirectory(dir string, o Options) (*File, error) {
 
 	o.System = true
 	f := new(File)
-	all := new(parser)
+	merged := new(parser)
 	for _, entry := range entries {
 		path := filepath.Join(dir, entry.Name())
 		if isIgnored(path) {
@@ -77,14 +77,14 @@ func loadDirectory(dir string, o Options) (*File, error) {
 		if !crontabName.MatchString(entry.Name()) {
 			f.Warnings = append(f.Warnings, fmt.Sprintf("%s: the file %q is ignored, as in Debian's cron; "+
 				"to run its jobs, give it a name of only ASCII letters, digits, _ and -", dir, entry.Name()))
-		} else if err := all.addFile(path, o); err != nil {
+		} else if err := merged.addFile(path, o); err != nil {
 			f.Skip(path, err)
 		}
 	}
 
-	all.assignNames()
-	f.Jobs = all.jobs
-	f.Warnings = append(f.Warnings, formatFindings(dir, all.warnings)...)
+	merged.assignNames()
+	f.Jobs = merged.jobs
+	f.Warnings = append(f.Warnings, formatFindings(dir, merged.warnings)...)
 	if len(f.Jobs) == 0 {
 		if err := f.SkipReasons(); err != nil {
 			return nil, &InvalidError{Errors: strings.Split(err.Error(), "\n")}
@@ -115,24 +115,24 @@ func (p *parser) addFile(path string, o Options) error {
 		return err
 	}
 
-	one := &parser{options: o, file: path} // a file with a user column needs no isUser
-	one.parseLines(text)
+	fileParser := &parser{options: o, file: path} // a file with a user column needs no isUser
+	fileParser.parseLines(text)
 
-	jobs := append(p.jobs, one.jobs...)
+	jobs := append(p.jobs, fileParser.jobs...)
 	named := map[string]*Job{}
 	for i := range jobs {
 		if j := &jobs[i]; named[j.Name] != nil {
-			one.failf(j.Line, "the job at %s is also named %q; give each job in the directory its own name", named[j.Name].Position(), j.Name)
+			fileParser.failf(j.Line, "the job at %s is also named %q; give each job in the directory its own name", named[j.Name].Position(), j.Name)
 		} else if j.Name != "" {
 			named[j.Name] = j
 		}
 	}
-	if len(one.errors) > 0 {
-		return &InvalidError{Errors: formatFindings(path, one.errors)}
+	if len(fileParser.errors) > 0 {
+		return &InvalidError{Errors: formatFindings(path, fileParser.errors)}
 	}
 
 	p.jobs = jobs
-	p.warnings = append(p.warnings, one.warnings...)
+	p.warnings = append(p.warnings, fileParser.warnings...)
 	return nil
 }
 

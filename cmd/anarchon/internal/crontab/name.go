@@ -66,8 +66,9 @@ func NumberedName(program string, number int) string {
 
 // SplitName is the inverse of [NumberedName]. It returns any other name whole, with the number 1.
 func SplitName(name string) (program string, number int) {
+	const maxNumberBits = 19
 	program, digits, _ := strings.Cut(name, ":")
-	if n, err := strconv.ParseUint(digits, 10, 19); err == nil && n > 1 && NumberedName(program, int(n)) == name {
+	if n, err := strconv.ParseUint(digits, 10, maxNumberBits); err == nil && n > 1 && NumberedName(program, int(n)) == name {
 		return program, int(n)
 	}
 	return name, 1

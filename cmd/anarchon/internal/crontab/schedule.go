@@ -32,7 +32,11 @@ var (
 )
 
 // cutSchedule parses the schedule at the start of a job's line, and returns its fields, of which a
-// macro has none, and the rest of the line. The schedule does not include the seventh field, the year.
+// macro has none, and the rest of the line.
+//
+// A schedule has five fields, six with the seconds first, or seven with the year last. Nothing marks
+// where the command starts, so the form of the words after the fifth decides. The year is returned
+// in fields, but is not part of s.
 func cutSchedule(line string, zone *time.Location, system bool) (s core.Schedule, fields []string, rest string, err error) {
 	if line[0] == '@' {
 		s, rest, err = cutMacro(line, zone)

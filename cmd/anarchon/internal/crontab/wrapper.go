@@ -47,9 +47,10 @@ func wrappedProgram(program, arguments string) string {
 		return ""
 	}
 
-	inner := arguments[m[2]:m[3]]
+	start, end := m[2], m[3] // of the submatch
+	inner := arguments[start:end]
 	if name := path.Base(inner); programFile.MatchString(name) {
-		return cmp.Or(wrappedProgram(inner, arguments[m[3]:]), name)
+		return cmp.Or(wrappedProgram(inner, arguments[end:]), name) // inner may be a wrapper too
 	}
 	return ""
 }
