@@ -125,7 +125,7 @@ func (d *demo) run(ctx context.Context) error {
 	}
 	defer s.Close()
 
-	stage := &supervisor{
+	instances := &supervisor{
 		view: view{out: os.Stdout, live: !d.plain && canRedraw()},
 		args: []string{
 			"demo", "instance", "--json", "--lifeline", "--plugin", path, "--config", "path=" + db,
@@ -134,13 +134,13 @@ func (d *demo) run(ctx context.Context) error {
 	}
 	var names []string
 	for _, j := range demoJobsAt(time.Now()) {
-		stage.args = append(stage.args, "--job", j.String())
+		instances.args = append(instances.args, "--job", j.String())
 		names = append(names, j.Name)
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, d.length)
 	defer cancel()
-	if err := stage.run(ctx); err != nil {
+	if err := instances.run(ctx); err != nil {
 		return err
 	}
 
@@ -151,11 +151,12 @@ func (d *demo) run(ctx context.Context) error {
 		}
 	}
 
-	if err := runscmd.Show(ctx, os.Stdout, s.Client, s.Description, names, 12); err != nil {
+	const attemptsShown = 12 // of each job
+	if err := runscmd.Show(ctx, os.Stdout, s.Client, s.Description, names, attemptsShown); err != nil {
 		return err
 	}
 	fmt.Println()
-	return stage.verdict(os.Stdout)
+	return instances.verdict(os.Stdout)
 }
 
 // closeAbandonedRuns ends the unfinished runs of the jobs, because no instance is left to take them

@@ -17,11 +17,11 @@ import (
 // and users can start their own to try out failures.
 func instanceCommand() *cobra.Command {
 	var (
-		c        hostprog.Config
+		config   hostprog.Config
 		where    storeflags.Flags
 		jobs     []string
 		lifeline bool
-		lines    bool
+		asJSON   bool
 	)
 	cmd := &cobra.Command{
 		Use:   "instance",
@@ -37,10 +37,10 @@ the scheduler and the plugin are logged to standard error; use 2>FILE to separat
 				if err != nil {
 					return cli.Usage(err)
 				}
-				c.Jobs = append(c.Jobs, j)
+				config.Jobs = append(config.Jobs, j)
 			}
-			if len(c.Jobs) == 0 {
-				c.Jobs = demoJobs
+			if len(config.Jobs) == 0 {
+				config.Jobs = demoJobs
 			}
 
 			ctx := cmd.Context()
@@ -52,29 +52,29 @@ the scheduler and the plugin are logged to standard error; use 2>FILE to separat
 				ctx = hostprog.UntilEOF(ctx, os.Stdin)
 			}
 
-			c.Plugin = p.Plugin
-			c.Log = os.Stderr
+			config.Plugin = p.Plugin
+			config.Log = os.Stderr
 			out := io.Writer(os.Stdout)
-			if !lines {
-				fmt.Fprintf(os.Stderr, "instance %s is process %d: try kill -9, -STOP, -CONT or -TERM on it\n", c.Name, os.Getpid())
+			if !asJSON {
+				fmt.Fprintf(os.Stderr, "instance %s is process %d: try kill -9, -STOP, -CONT or -TERM on it\n", config.Name, os.Getpid())
 				out = narrator{os.Stdout}
 			}
-			return hostprog.Run(ctx, out, c)
+			return hostprog.Run(ctx, out, config)
 		},
 	}
 
 	f := cmd.Flags()
-	f.StringVar(&c.Name, "name", "A", "the instance's name")
+	f.StringVar(&config.Name, "name", "A", "the instance's name")
 	where.URL.IgnoreEnv = true
 	where.Add(cmd)
 	f.StringArrayVar(&jobs, "job", nil,
 		"a job, NAME,every=10s,takes=1s[,overlap=allow][,ignores=true][,first=2026-01-02T15:04:05Z]; "+
 			"repeatable; default: the demo's")
-	f.DurationVar(&c.Lease, "lease", 6*time.Second, "lease of a run")
-	f.DurationVar(&c.Heartbeat, "heartbeat", time.Second, "time between lease renewals")
-	f.DurationVar(&c.Grace, "grace", 0, "how long running jobs may continue at shutdown before they are cancelled")
-	f.DurationVar(&c.Stop, "stop-timeout", 10*time.Second, "how long to wait for a cancelled job to return")
-	f.BoolVar(&lines, "json", false, "print JSON lines")
+	f.DurationVar(&config.Lease, "lease", 6*time.Second, "lease of a run")
+	f.DurationVar(&config.Heartbeat, "heartbeat", time.Second, "time between lease renewals")
+	f.DurationVar(&config.Grace, "grace", 0, "how long running jobs may continue at shutdown before they are cancelled")
+	f.DurationVar(&config.Stop, "stop-timeout", 10*time.Second, "how long to wait for a cancelled job to return")
+	f.BoolVar(&asJSON, "json", false, "print JSON lines")
 	f.BoolVar(&lifeline, "lifeline", false, "stop when standard input ends")
 	return cmd
 }
@@ -82,13 +82,13 @@ the scheduler and the plugin are logged to standard error; use 2>FILE to separat
 // narrator is a writer that converts an instance's JSON lines to sentences.
 type narrator struct{ out io.Writer }
 
-func (s narrator) Write(b []byte) (int, error) {
+func (n narrator) Write(b []byte) (int, error) {
 	l, err := hostprog.ParseLine(b)
 	if err != nil {
 		return 0, err
 	}
 	if text := narrate(l); text != "" {
-		fmt.Fprintln(s.out, text)
+		fmt.Fprintln(n.out, text)
 	}
 	return len(b), nil
 }

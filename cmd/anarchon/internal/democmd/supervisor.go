@@ -21,13 +21,13 @@ type supervisor struct {
 	instances map[string]*demoInstance
 
 	events  chan func() // output and exit events of the instances, executed by run
-	running int
+	running int         // number of instance processes
 
 	runners          map[string]string // the instance that ran each attempt
 	victim           hostprog.Line     // the "started" event of the run whose runner is killed
-	killed, takeover time.Time
-	stopped          time.Time // when the instances were asked to stop; zero until then
-	kill, restart    <-chan time.Time
+	killed, takeover time.Time         // when the victim was killed, and its run taken over; zero until then
+	stopped          time.Time         // when the instances were asked to stop; zero until then
+	kill, restart    <-chan time.Time  // the timers for the victim's instance; nil unless started
 	faults           []string
 }
 
@@ -41,7 +41,7 @@ func (s *supervisor) run(ctx context.Context) error {
 		s.spawn(name)
 	}
 
-	var tooLate <-chan time.Time
+	var stopTimeout <-chan time.Time
 	end := ctx.Done()
 	frames := time.Tick(100 * time.Millisecond)
 	for s.running > 0 {
@@ -62,14 +62,14 @@ func (s *supervisor) run(ctx context.Context) error {
 		case <-end:
 			s.announce("stopping all instances gracefully; running jobs finish first")
 			s.stopped = time.Now()
-			tooLate = time.After(stopWithin)
+			stopTimeout = time.After(stopWithin)
 			end = nil
 			s.kill = nil
 			s.restart = nil
 			for _, inst := range s.instances {
 				_ = inst.Input.Close()
 			}
-		case <-tooLate:
+		case <-stopTimeout:
 			s.fault("%d instances did not stop within %v", s.running, stopWithin)
 			for _, inst := range s.instances {
 				_ = inst.Kill()
