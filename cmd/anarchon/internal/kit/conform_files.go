@@ -54,8 +54,8 @@ func verifyCertificate(out io.Writer, path string) error {
 
 	histories := 0
 	faults := []error{}
-	for _, k := range c.Checks {
-		for _, name := range k.Files {
+	for _, check := range c.Checks {
+		for _, name := range check.Files {
 			if !strings.HasSuffix(name, ".jsonl") { // not a history
 				continue
 			}
@@ -64,13 +64,13 @@ func verifyCertificate(out io.Writer, path string) error {
 			err := verifyHistory(out, filepath.Join(filepath.Dir(path), filepath.Base(name)))
 			switch {
 			case errors.Is(err, errIllegal):
-				if k.Outcome == "pass" {
-					faults = append(faults, fmt.Errorf("%s: %s passed, but its history breaks the rules", path, k.ID))
+				if check.Outcome == "pass" {
+					faults = append(faults, fmt.Errorf("%s: %s passed, but its history breaks the rules", path, check.ID))
 				}
 			case err != nil:
 				faults = append(faults, err)
-			case k.Outcome == "fail":
-				fmt.Fprintf(out, "  %s failed although its history follows the rules; the reason was: %s\n", k.ID, k.Reason)
+			case check.Outcome == "fail":
+				fmt.Fprintf(out, "  %s failed although its history follows the rules; the reason was: %s\n", check.ID, check.Reason)
 			}
 		}
 	}
@@ -93,20 +93,20 @@ func verifyHistory(out io.Writer, path string) error {
 	}
 	defer f.Close()
 
-	_, j, err := history.JudgeFile(f)
+	_, judgement, err := history.JudgeFile(f)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 
-	fmt.Fprintf(out, "  %s: %v, %d calls of %d jobs\n", path, j.Verdict, j.Ops, j.Jobs)
-	switch j.Verdict {
+	fmt.Fprintf(out, "  %s: %v, %d calls of %d jobs\n", path, judgement.Verdict, judgement.Ops, judgement.Jobs)
+	switch judgement.Verdict {
 	case history.Legal:
 		return nil
 	case history.Illegal:
-		fmt.Fprintf(out, "%s\n%s", j.Reason, history.Ladder(j.Culprit))
+		fmt.Fprintf(out, "%s\n%s", judgement.Reason, history.Ladder(judgement.Culprit))
 		return fmt.Errorf("%s: %w", path, errIllegal)
 	}
-	return fmt.Errorf("%s: cannot determine whether the history follows the rules: %s", path, j.Reason)
+	return fmt.Errorf("%s: cannot determine whether the history follows the rules: %s", path, judgement.Reason)
 }
 
 func conformCompareCommand() *cobra.Command {

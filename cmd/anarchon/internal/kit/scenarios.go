@@ -149,7 +149,8 @@ func (f *scenarioFlags) runScenarios(
 	var results []*scenarios.Result
 	scenarios.Perform(ctx, stages, chosen, t, f.parallel, func(r *scenarios.Result) {
 		results = append(results, r)
-		scenarios.Tell(out, r, len(chosen) == 1)
+		isOnlyScenario := len(chosen) == 1
+		scenarios.Tell(out, r, isOnlyScenario)
 	})
 	scenarios.Table(out, results)
 
@@ -175,10 +176,10 @@ func (f *scenarioFlags) runTakeovers(ctx context.Context, out io.Writer, stages 
 		if err != nil {
 			return err
 		}
-		over := func(d time.Duration) string { return fmt.Sprintf("lease %+.2f s", (d - t.Lease).Seconds()) }
+		relativeToLease := func(d time.Duration) string { return fmt.Sprintf("lease %+.2f s", (d - t.Lease).Seconds()) }
 		fmt.Fprintf(out, "%s: %d runners killed with kill -9, lease %v, heartbeat %v; from the kill to the standby's start: %s\n",
-			st.Name, len(took), t.Lease, t.Heartbeat, formatSpread(took, over))
-		killed := took[len(took)-1]
+			st.Name, len(took), t.Lease, t.Heartbeat, formatSpread(took, relativeToLease))
+		slowestTakeover := took[len(took)-1]
 
 		if took, err = st.HandOvers(ctx, t, f.takeovers, f.parallel); err != nil {
 			return err
@@ -186,23 +187,23 @@ func (f *scenarioFlags) runTakeovers(ctx context.Context, out io.Writer, stages 
 		seconds := func(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }
 		fmt.Fprintf(out, "%s: %d runners stopped with SIGTERM, heartbeat %v; from the signal to the standby's start: %s\n",
 			st.Name, len(took), t.Heartbeat, formatSpread(took, seconds))
-		stopped := took[len(took)-1]
+		slowestHandOver := took[len(took)-1]
 
 		for _, t := range []scenarios.Timing{scenarios.Brisk, scenarios.Real} {
-			pause := t.Lease - t.Heartbeat
-			kept, err := st.Pauses(ctx, t, pause, f.takeovers, f.parallel)
+			stall := t.Lease - t.Heartbeat
+			kept, err := st.Pauses(ctx, t, stall, f.takeovers, f.parallel)
 			if err != nil {
 				return err
 			}
 			fmt.Fprintf(out, "%s: %d of %d healthy runners kept their run when they were frozen for %v, lease %v, heartbeat %v\n",
-				st.Name, kept, f.takeovers, pause, t.Lease, t.Heartbeat)
+				st.Name, kept, f.takeovers, stall, t.Lease, t.Heartbeat)
 		}
 
 		switch {
-		case killed > t.Lease+time.Second:
-			return fmt.Errorf("%s: the slowest takeover took %v; the limit is the lease plus 1 s", st.Name, killed)
-		case stopped > 2*t.Heartbeat:
-			return fmt.Errorf("%s: the slowest hand-over took %v; the limit is two heartbeats", st.Name, stopped)
+		case slowestTakeover > t.Lease+time.Second:
+			return fmt.Errorf("%s: the slowest takeover took %v; the limit is the lease plus 1 s", st.Name, slowestTakeover)
+		case slowestHandOver > 2*t.Heartbeat:
+			return fmt.Errorf("%s: the slowest hand-over took %v; the limit is two heartbeats", st.Name, slowestHandOver)
 		}
 	}
 	return nil
