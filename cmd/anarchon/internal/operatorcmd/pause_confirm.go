@@ -17,73 +17,80 @@ import (
 // these pauses have not changed while a prompt was waiting.
 
 // confirmPause prompts before jobs are paused. Only the jobs among named can lose a longer pause.
-func (o *invocation) confirmPause(ctx context.Context, inv *operator.Inventory, jobs, named []string, length time.Duration) error {
-	overridden := func(inv *operator.Inventory) []string {
-		return slices.DeleteFunc(slices.Clone(jobs), func(job string) bool {
-			own := inv.States[job].Pause
-			remains := own.IsForAll() && inv.Records.Namespace.Value.Pause.For(job).Stands(inv.Now) // only its mark is replaced
-			return !slices.Contains(named, job) || remains || !overview.OverridesPause(own, o.by, length, inv.Now)
-		})
+func (call *invocation) confirmPause(ctx context.Context, inventory *operator.Inventory, jobs, named []string, length time.Duration) error {
+	// overridden returns the jobs that would lose their current pause.
+	overridden := func(inventory *operator.Inventory) []string {
+		var losing []string
+		for _, job := range jobs {
+			// The pause of the namespace still covers a job whose mark (see pause_all.go) is replaced.
+			own := inventory.States[job].Pause
+			remains := own.IsForAll() && inventory.Records.Namespace.Value.Pause.For(job).Stands(inventory.Now)
+			if slices.Contains(named, job) && !remains && overview.OverridesPause(own, call.by, length, inventory.Now) {
+				losing = append(losing, job)
+			}
+		}
+		return losing
 	}
 
 	replaced := pauseGroups{}
-	for _, job := range overridden(inv) {
-		replaced.add(output.PauseText(inv.States[job].Pause, o.loc), job)
+	for _, job := range overridden(inventory) {
+		replaced.add(output.PauseText(inventory.States[job].Pause, call.loc), job)
 	}
 	var notes strings.Builder
 	for pause, jobs := range replaced.all() {
 		fmt.Fprintf(&notes, "This replaces the pause of %s: %s.\n", jobs, pause)
 	}
 
-	err := o.confirm(fmt.Sprintf("%sPause %s %s?", &notes, jobList(jobs), pauseLengthText(length)))
-	if err != nil || !o.prompts() || inv.States == nil {
+	err := call.confirm(fmt.Sprintf("%sPause %s %s?", &notes, jobList(jobs), pauseLengthText(length)))
+	if err != nil || !call.prompts() || inventory.States == nil {
 		return err
 	}
 
-	current, err := operator.ReadInventory(ctx, o.store, jobs...)
+	// The pauses may have changed while the prompt was waiting.
+	current, err := operator.ReadInventory(ctx, call.store, jobs...)
 	if err != nil {
 		return err
 	}
-	return o.checkShownPauses(inv, &current, overridden(&current)...)
+	return call.checkShownPauses(inventory, &current, overridden(&current)...)
 }
 
 // confirmAll prompts before all jobs are paused or resumed, and names another person's pause of all
 // jobs after intro. It returns the inventory as it is after the prompt.
-func (o *invocation) confirmAll(ctx context.Context, inv operator.Inventory, intro, question string) (operator.Inventory, error) {
-	if p, ok := o.othersPauseOfAll(&inv); ok {
-		question = fmt.Sprintf("%s: %s.\n%s", intro, output.PauseText(p, o.loc), question)
+func (call *invocation) confirmAll(ctx context.Context, inventory operator.Inventory, intro, question string) (operator.Inventory, error) {
+	if p, ok := call.othersPauseOfAll(&inventory); ok {
+		question = fmt.Sprintf("%s: %s.\n%s", intro, output.PauseText(p, call.loc), question)
 	}
-	if err := o.confirm(question); err != nil || !o.prompts() {
-		return inv, err
+	if err := call.confirm(question); err != nil || !call.prompts() {
+		return inventory, err
 	}
-	inv, _, err := o.readNamespace(ctx)
-	return inv, err
+	inventory, _, err := call.readNamespace(ctx)
+	return inventory, err
 }
 
 // othersPauseOfAll returns the active pause of all jobs, if another person has set it.
-func (o *invocation) othersPauseOfAll(inv *operator.Inventory) (p store.Pause, ok bool) {
-	p = overview.PausesIn(inv, "").All
-	return p, p.By != "" && p.By != o.by+store.ForAll
+func (call *invocation) othersPauseOfAll(inventory *operator.Inventory) (p store.Pause, ok bool) {
+	p = overview.PausesIn(inventory, "").All
+	return p, p.By != "" && p.By != call.by+store.ForAll
 }
 
 // warnReplacedPauseOfAll names another person's pause of all jobs in before, if res has replaced it.
-func (o *invocation) warnReplacedPauseOfAll(before *operator.Inventory, res operator.AllResult) {
-	earlier, ok := o.othersPauseOfAll(before)
+func (call *invocation) warnReplacedPauseOfAll(before *operator.Inventory, res operator.AllResult) {
+	earlier, ok := call.othersPauseOfAll(before)
 	if !ok {
 		return
 	}
 
-	replaces := func(p store.Pause) bool { return p.By == o.by+store.ForAll && p.Until >= earlier.Until }
+	replaces := func(p store.Pause) bool { return p.By == call.by+store.ForAll && p.Until >= earlier.Until }
 	replacesForJob := func(u operator.JobPause) bool { return replaces(u.Pause) }
 	if replaces(res.Pause) || slices.ContainsFunc(res.Jobs, replacesForJob) {
-		o.warn("replaced another person's pause of all jobs: %s", output.PauseText(earlier, o.loc))
+		call.warn("replaced another person's pause of all jobs: %s", output.PauseText(earlier, call.loc))
 	}
 }
 
 // checkShownPauses returns a refusal if the user has confirmed a prompt, and one of the jobs is now
 // paused otherwise than the prompt showed. The empty name stands for all jobs.
-func (o *invocation) checkShownPauses(shown, current *operator.Inventory, jobs ...string) error {
-	if !o.prompts() {
+func (call *invocation) checkShownPauses(shown, current *operator.Inventory, jobs ...string) error {
+	if !call.prompts() {
 		return nil
 	}
 
@@ -95,10 +102,10 @@ func (o *invocation) checkShownPauses(shown, current *operator.Inventory, jobs .
 
 		var text string
 		if active.ByName.By != "" {
-			text = fmt.Sprintf("; %s is now %s", output.Sanitize(job), output.PauseText(active.ByName, o.loc))
+			text = fmt.Sprintf("; %s is now %s", output.Sanitize(job), output.PauseText(active.ByName, call.loc))
 		}
 		if active.All.By != "" {
-			text += "; all jobs are now " + output.PauseText(active.All, o.loc)
+			text += "; all jobs are now " + output.PauseText(active.All, call.loc)
 		}
 		return operator.Refusal("nothing was changed, because the pause has changed since the prompt was shown" + text +
 			"; to override that pause, repeat the command")

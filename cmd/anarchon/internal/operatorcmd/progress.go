@@ -21,13 +21,13 @@ var errUnresponsive = fmt.Errorf("gave up, because the store has not responded f
 
 // withProgress calls do, which must not print, and reports its progress on standard error. It
 // cancels the context of do when no store call has succeeded for unresponsiveTimeout.
-func (o *invocation) withProgress(ctx context.Context, do func(context.Context, operator.Operator) error) error {
+func (call *invocation) withProgress(ctx context.Context, do func(context.Context, operator.Operator) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
 	var responded atomic.Bool
 	var progress atomic.Pointer[string]
-	op := o.control()
+	op := call.control()
 	op.Store = wrap.Observe(op.Store, func(_ context.Context, _ time.Time, _, _ any, err error) {
 		if err == nil {
 			responded.Store(true)
@@ -56,9 +56,9 @@ func (o *invocation) withProgress(ctx context.Context, do func(context.Context, 
 		switch {
 		case responded.Swap(false):
 			silence = 0
-			o.warn("%s", *progress.Load())
+			call.warn("%s", *progress.Load())
 		case silence < unresponsiveTimeout:
-			o.warn("waiting for the store, which has not responded for %s", silence)
+			call.warn("waiting for the store, which has not responded for %s", silence)
 		default:
 			cancel(errUnresponsive)
 		}

@@ -22,7 +22,7 @@ import (
 
 // PruneCommand returns the command prune.
 func PruneCommand() *cobra.Command {
-	var o invocation
+	var call invocation
 	var olderThan cli.DaysDuration
 	cmd := &cobra.Command{
 		Use:   "prune -older-than DURATION JOB …",
@@ -38,7 +38,7 @@ kept while it has an unfinished run, a pause or an open trigger request.
 With -json each job is a line: {"pruned":{"job":…}} or {"kept":{"job":…,"reason":…}}.`,
 		Example: `  anarchon prune -store sqlite:jobs.db -older-than 30d 'tenants/*'`,
 		Args: func(cmd *cobra.Command, args []string) error {
-			if err := o.requireJobs(cmd, args); err != nil {
+			if err := call.requireJobs(cmd, args); err != nil {
 				return err
 			}
 			if !cmd.Flags().Changed("older-than") || olderThan < 0 {
@@ -48,39 +48,41 @@ With -json each job is a line: {"pruned":{"job":…}} or {"kept":{"job":…,"rea
 		},
 	}
 
-	o.command(cmd, func(ctx context.Context, args []string) error { return o.prune(ctx, args, time.Duration(olderThan)) })
+	call.command(cmd, func(ctx context.Context, args []string) error { return call.prune(ctx, args, time.Duration(olderThan)) })
 	cmd.Flags().Var(&olderThan, "older-than", "minimum time since a job was forgotten, such as 30d or 12h; required")
 	return cmd
 }
 
-func (o *invocation) prune(ctx context.Context, patterns []string, olderThan time.Duration) error {
+// prune makes two passes over the jobs: a preview for the user to confirm, and the deletion.
+func (call *invocation) prune(ctx context.Context, patterns []string, olderThan time.Duration) error {
 	opts := operator.PruneOptions{Jobs: selectionOf(patterns), OlderThan: olderThan, Preview: true}
-	plan, res, err := o.runPrune(ctx, opts, 0, false)
+	plan, res, err := call.runPrune(ctx, opts, pruneOutput{})
 	switch {
 	case err != nil:
 		return fmt.Errorf("nothing was deleted: %w", err)
 	case len(plan) == 0: // not an error, because that is the state after a complete prune
-		o.warn("no job in %s matches %s", o.namespace.Phrase(), jobList(patterns))
+		call.warn("no job in %s matches %s", call.namespace.Phrase(), jobList(patterns))
 	case res.Pruned > 0:
-		plan.print(o.cmd.ErrOrStderr(), "Will delete", "Will keep")
-		question := fmt.Sprintf("Permanently delete %s from %s?", jobCount(res.Pruned), o.namespace.Phrase())
-		if err := o.confirm(question); err != nil {
+		plan.print(call.cmd.ErrOrStderr(), "Will delete", "Will keep")
+		question := fmt.Sprintf("Permanently delete %s from %s?", jobCount(res.Pruned), call.namespace.Phrase())
+		if err := call.confirm(question); err != nil {
 			return err
 		}
 		opts.Preview = false
 	}
 
+	// Even with nothing to delete, -json needs the second pass to print a line for each kept job.
 	opts.AsOf = res.AsOf
 	outcome := plan
-	if !opts.Preview || o.json {
-		outcome, _, err = o.runPrune(ctx, opts, res.Pruned, o.json)
+	if !opts.Preview || call.json {
+		outcome, _, err = call.runPrune(ctx, opts, pruneOutput{planned: res.Pruned, printsJSON: call.json})
 	}
 
-	if !o.json {
-		if err == nil && outcome[""].count == 0 {
-			fmt.Fprintln(o.cmd.OutOrStdout(), "Nothing was deleted.")
+	if !call.json {
+		if err == nil && outcome[notKept].count == 0 {
+			fmt.Fprintln(call.cmd.OutOrStdout(), "Nothing was deleted.")
 		}
-		outcome.print(o.cmd.OutOrStdout(), "Deleted", "Kept")
+		outcome.print(call.cmd.OutOrStdout(), "Deleted", "Kept")
 	}
 
 	if errors.Is(err, store.ErrUnsupported) {
@@ -89,26 +91,32 @@ func (o *invocation) prune(ctx context.Context, patterns []string, olderThan tim
 	return err
 }
 
-// runPrune makes one pass over the jobs. planned is the number of jobs that the preview would delete.
-// If printsJSON is true, it prints a line for each job.
-func (o *invocation) runPrune(
-	ctx context.Context, opts operator.PruneOptions, planned int, printsJSON bool,
+// pruneOutput selects what a pass prints while it runs.
+type pruneOutput struct {
+	planned    int  // the number of jobs that the preview would delete, for the progress
+	printsJSON bool // print a line for each job
+}
+
+// runPrune makes one pass over the jobs.
+func (call *invocation) runPrune(
+	ctx context.Context, opts operator.PruneOptions, out pruneOutput,
 ) (summary pruneSummary, res operator.PruneResult, err error) {
 	summary = pruneSummary{}
-	err = o.withProgress(ctx, func(ctx context.Context, op operator.Operator) (err error) {
+	err = call.withProgress(ctx, func(ctx context.Context, op operator.Operator) (err error) {
 		opts.OnJob = func(job string, keep operator.KeepReason) error {
 			summary.add(job, keep)
 			if !opts.Preview {
-				done := summary[""].count
-				op.OnProgress(done, max(done, planned))
+				done := summary[notKept].count
+				op.OnProgress(done, max(done, out.planned))
 			}
 
 			switch {
-			case !printsJSON:
-			case keep != "":
-				return output.PrintLine(o.cmd.OutOrStdout(), "kept", map[string]string{"job": job, "reason": string(keep)})
+			case !out.printsJSON:
+				return nil
+			case keep != notKept:
+				return output.PrintLine(call.cmd.OutOrStdout(), "kept", map[string]string{"job": job, "reason": string(keep)})
 			case !opts.Preview:
-				return output.PrintLine(o.cmd.OutOrStdout(), "pruned", map[string]string{"job": job})
+				return output.PrintLine(call.cmd.OutOrStdout(), "pruned", map[string]string{"job": job})
 			}
 			return nil
 		}
@@ -157,7 +165,10 @@ var keepTexts = map[operator.KeepReason]string{
 	operator.KeepChanged:           "changed during the prune",
 }
 
-// pruneSummary groups jobs by the reason to keep them. The deleted jobs have the empty reason.
+// notKept is the KeepReason of a job that is deleted.
+const notKept operator.KeepReason = ""
+
+// pruneSummary groups jobs by the reason to keep them.
 type pruneSummary map[operator.KeepReason]jobSample
 
 // jobSample holds the number of a group's jobs and the first few names.
@@ -184,7 +195,7 @@ func (s pruneSummary) print(w io.Writer, deleteVerb, keepVerb string) {
 			names += fmt.Sprintf(" and %d more", more)
 		}
 
-		if keep == "" {
+		if keep == notKept {
 			fmt.Fprintf(w, "%s %s: %s\n", deleteVerb, jobCount(group.count), names)
 		} else {
 			fmt.Fprintf(w, "%s %s (%s): %s\n", keepVerb, jobCount(group.count), keepTexts[keep], names)
