@@ -120,19 +120,19 @@ func benchPlugin(ctx context.Context, p storeflags.Plugin, length time.Duration,
 }
 
 func (p *benchPart) measure(ctx context.Context, s *storeflags.Store, length time.Duration) error {
-	jobs := "bench/" + store.NewClaimID().String() + "/"
+	jobPrefix := "bench/" + store.NewClaimID().String() + "/"
 	times := make([]map[string][]time.Duration, p.Callers)
-	all, ctx := errgroup.WithContext(ctx)
+	callers, ctx := errgroup.WithContext(ctx)
 	begin := time.Now()
 	for i := range times {
-		all.Go(func() (err error) {
-			times[i], err = benchCaller(ctx, s, jobs+strconv.Itoa(i), begin.Add(length))
+		callers.Go(func() (err error) {
+			times[i], err = benchCaller(ctx, s, jobPrefix+strconv.Itoa(i), begin.Add(length))
 			return err
 		})
 	}
-	err := all.Wait()
+	err := callers.Wait()
 
-	p.Job = jobs + "0"
+	p.Job = jobPrefix + "0"
 	p.Took = milliseconds(time.Since(begin))
 	for _, verb := range []string{"claim", "heartbeat", "finish"} {
 		var ofVerb []time.Duration
@@ -172,7 +172,7 @@ func benchCaller(ctx context.Context, s *storeflags.Store, job string, end time.
 		req.ID = store.NewClaimID()
 		req.Slot++
 		sent := time.Now()
-		answered := func(verb string) {
+		recordLatency := func(verb string) {
 			if n > 0 {
 				times[verb] = append(times[verb], time.Since(sent))
 			}
@@ -186,35 +186,35 @@ func benchCaller(ctx context.Context, s *storeflags.Store, job string, end time.
 		if won.Verdict != store.VerdictWon {
 			return nil, fmt.Errorf("the store rejected an uncontended claim: %v", won.Verdict)
 		}
-		answered("claim")
+		recordLatency("claim")
 
 		if s.Description.Kind == store.KindLease {
 			heartbeat := store.HeartbeatRequest{Job: job, Slot: req.Slot, Token: won.Token, Lease: req.Lease}
 			if _, err := s.Heartbeat(ctx, heartbeat); err != nil {
 				return nil, err
 			}
-			answered("heartbeat")
+			recordLatency("heartbeat")
 		}
 
 		finish := store.FinishRequest{Job: job, Slot: req.Slot, Token: won.Token, ID: req.ID, Outcome: store.OutcomeSuccess}
 		if _, err := s.Finish(ctx, finish); err != nil {
 			return nil, err
 		}
-		answered("finish")
+		recordLatency("finish")
 	}
 	return times, nil
 }
 
 func summary(verb string, times []time.Duration, took time.Duration) benchVerb {
 	slices.Sort(times)
-	at := func(q float64) milliseconds { return milliseconds(times[int(q*float64(len(times)-1))]) }
+	quantile := func(q float64) milliseconds { return milliseconds(times[int(q*float64(len(times)-1))]) }
 	return benchVerb{
 		Verb:      verb,
 		Calls:     len(times),
 		PerSecond: float64(len(times)) / took.Seconds(),
-		Median:    at(0.5),
-		P99:       at(0.99),
-		Worst:     at(1),
+		Median:    quantile(0.5),
+		P99:       quantile(0.99),
+		Worst:     quantile(1),
 	}
 }
 

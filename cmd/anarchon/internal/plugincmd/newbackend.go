@@ -158,6 +158,7 @@ func moduleFiles(template backendTemplate, name, checkout string) (map[string]st
 		files[file] = string(text)
 	}
 
+	// Replace the module line, and make the example's relative path to anarchon absolute.
 	_, rest, _ := strings.Cut(files["go.mod"], "\n")
 	files["go.mod"] = module + strings.Replace(rest, "anarchon => ../..", fmt.Sprintf("anarchon => %q", dir), 1) + dependency
 	return files, nil
