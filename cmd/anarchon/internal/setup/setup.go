@@ -33,7 +33,7 @@ type provisioner struct {
 	doneFormat string // success message, with %q for that name
 	// sql returns the setup script, including grants if role is set. grants returns only the GRANT
 	// statements.
-	sql, grants func(place, role string) (string, error)
+	sql, grants func(name, role string) (string, error)
 	run         func(ctx context.Context, cfg storekit.Config, role string) error
 }
 
@@ -58,10 +58,10 @@ var provisioners = map[string]provisioner{
 
 func storeSetupCommand() *cobra.Command {
 	var (
-		config    cli.Config
-		url       cli.Store
-		role      string
-		run, echo bool
+		config        cli.Config
+		url           cli.Store
+		role          string
+		run, printSQL bool
 	)
 	cmd := &cobra.Command{
 		Use:   "setup [PLUGIN]",
@@ -79,7 +79,7 @@ The other plugins create what they need when they first start.`,
   anarchon store setup mysql -role billing@10.0.0.% | mysql -u root -p billing`,
 		Args: url.PluginArgument,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if run && echo {
+			if run && printSQL {
 				return cli.Usagef("-print and -run exclude each other")
 			}
 
@@ -87,30 +87,30 @@ The other plugins create what they need when they first start.`,
 			if err != nil {
 				return err
 			}
-			s, known := provisioners[plugin]
+			backend, known := provisioners[plugin]
 			if !known {
 				return nothingToSetUp(plugin)
 			}
 
 			values := config.Values()
-			for _, o := range s.info().Options {
+			for _, o := range backend.info().Options {
 				if o.Required && !run && values[o.Name] == nil {
 					values[o.Name] = "-" // the script does not depend on the server
 				}
 			}
-			cfg, err := storekit.ReadConfig(s.info().Options, values)
+			cfg, err := storekit.ReadConfig(backend.info().Options, values)
 			if err != nil {
 				return cli.Usage(err)
 			}
 
-			place := cfg.String(s.nameOption)
+			name := cfg.String(backend.nameOption)
 			if !run {
-				script, err := s.sql(place, role)
+				script, err := backend.sql(name, role)
 				fmt.Fprint(cmd.OutOrStdout(), script)
 				return err
 			}
 
-			if err := s.run(cmd.Context(), cfg, role); err != nil {
+			if err := backend.run(cmd.Context(), cfg, role); err != nil {
 				return err
 			}
 
@@ -119,18 +119,18 @@ The other plugins create what they need when they first start.`,
 				heading = "A role other than the owner needs these privileges (-role NAME grants them):"
 				role = "NAME"
 			}
-			grants, err := s.grants(place, role)
+			grants, err := backend.grants(name, role)
 			if err != nil {
 				return err
 			}
 			indented := strings.ReplaceAll(strings.TrimSpace(grants), "\n", "\n  ")
-			fmt.Fprintf(cmd.OutOrStdout(), s.doneFormat+"\n%s\n  %s\n", place, heading, indented)
+			fmt.Fprintf(cmd.OutOrStdout(), backend.doneFormat+"\n%s\n  %s\n", name, heading, indented)
 			return nil
 		},
 	}
 
 	f := cmd.Flags()
-	f.BoolVar(&echo, "print", false, "print the SQL (the default); only the -config options schema and table are used")
+	f.BoolVar(&printSQL, "print", false, "print the SQL (the default); only the -config options schema and table are used")
 	f.BoolVar(&run, "run", false, "execute the SQL")
 	f.StringVar(&role, "role", "", "an existing role or user to grant access to")
 	url.Add(cmd)
