@@ -74,7 +74,7 @@ func (g *group) isEmpty() bool {
 
 // findProcesses updates the members of the sessions, and adds the sessions of their descendants.
 func (g *group) findProcesses() {
-	for i := 0; i < len(g.sessions); i++ {
+	for i := 0; i < len(g.sessions); i++ { // also visits the sessions that the loop appends
 		g.sessions[i].refresh()
 		for _, id := range g.sessions[i].childSessions() {
 			hasID := func(s *session) bool { return s.id == id }
@@ -104,6 +104,7 @@ func (g *group) terminate(killAfter time.Duration) bool {
 		return true
 	}
 
+	// Repeat SIGKILL until all processes have exited, or one turns out to be unkillable.
 	g.findProcesses()
 	var unkillable []int
 	g.poll(context.Background(), func() bool {

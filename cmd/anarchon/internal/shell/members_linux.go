@@ -28,7 +28,7 @@ var lastScan struct {
 // a kernel that has no faster way.
 func sessionExists(id int) bool {
 	switch {
-	case syscall.Kill(-id, 0) != syscall.ESRCH:
+	case syscall.Kill(-id, 0) != syscall.ESRCH: // The session's first process group exists.
 		return true
 	case !isIDInUse(id):
 		return false

@@ -40,7 +40,7 @@ func (s *session) hasEnded() bool {
 
 	// One scan can miss a child whose parent exits during the scan.
 	for range 2 {
-		if !s.refresh() {
+		if onlyZombies := s.refresh(); !onlyZombies {
 			return false
 		}
 	}
