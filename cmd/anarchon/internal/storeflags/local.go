@@ -12,12 +12,8 @@ import (
 // maxListedDatabases bounds the default databases that an error lists.
 const maxListedDatabases = 10
 
-var (
-	// UnsafeInPath matches the characters that a shell might interpret.
-	UnsafeInPath = regexp.MustCompile(`[^\w./-]`)
-	// defaultDatabaseName matches the file names that anarchon cron gives its default databases.
-	defaultDatabaseName = regexp.MustCompile(`-[0-9a-f]{12}\.db$`)
-)
+// defaultDatabaseName matches the file names that anarchon cron gives its default databases.
+var defaultDatabaseName = regexp.MustCompile(`-[0-9a-f]{12}\.db$`)
 
 // StateDir returns the directory in which anarchon cron keeps a database when no store is given.
 func StateDir() (string, error) {
@@ -36,8 +32,8 @@ func storeFlag(path string) string { return "-store sqlite:" + textutil.ShellWor
 
 // DatabaseFlags returns the flags that point a command at an SQLite file and at the namespace that
 // the user has requested, quoted for a shell.
-func (s *Flags) DatabaseFlags(path string) string {
-	if name := s.RequestedNamespace(); name != "" {
+func (f *Flags) DatabaseFlags(path string) string {
+	if name := f.RequestedNamespace(); name != "" {
 		return storeFlag(path) + " -namespace " + textutil.ShellWord(name)
 	}
 	return storeFlag(path)
