@@ -17,8 +17,12 @@ func PageTitle(product string, option func(name string) string) string {
 	title := product
 	if path := option("path"); path != "" {
 		title += " at " + path
-	} else if u, err := url.Parse(option("url")); err == nil && u.Host != "" && !strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") {
-		title += " at " + u.Host + u.Path // a later @ would mean that a password was parsed as the host
+	} else if u, err := url.Parse(option("url")); err == nil && u.Host != "" {
+		// A later @ would mean that a password was parsed as the host.
+		afterHost := u.Path + u.RawQuery + u.Fragment
+		if !strings.Contains(afterHost, "@") {
+			title += " at " + u.Host + u.Path
+		}
 	}
 
 	if namespace := option("namespace"); namespace != "" {
