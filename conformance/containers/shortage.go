@@ -48,20 +48,20 @@ func (c *Container) Exhaust(ctx context.Context, s Shortage) (giveBack func(cont
 // clients release. Rejected connections are retried one at a time, because a flood of them would
 // overload a server that forks a process per connection.
 func (c *Container) holdIdleConnections(ctx context.Context, n int) (func(context.Context) error, error) {
-	life, end := context.WithCancel(context.WithoutCancel(ctx))
-	var all sync.WaitGroup
-	leave := func(context.Context) error {
-		end()
-		all.Wait()
+	life, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var holders sync.WaitGroup
+	release := func(context.Context) error {
+		cancel()
+		holders.Wait()
 		return nil
 	}
 
-	turns := time.NewTicker(rejectedRetryInterval)
-	context.AfterFunc(life, turns.Stop)
+	retryTicker := time.NewTicker(rejectedRetryInterval) // shared, so that each tick wakes one goroutine
+	context.AfterFunc(life, retryTicker.Stop)
 
 	dialed := make(chan error, n)
 	for range n {
-		all.Go(func() {
+		holders.Go(func() {
 			startTime := time.Now()
 			conn, err := c.dialIdle(life)
 			dialed <- err
@@ -69,10 +69,12 @@ func (c *Container) holdIdleConnections(ctx context.Context, n int) (func(contex
 				if err == nil {
 					holdConnection(life, conn)
 				}
-				if err != nil || time.Since(startTime) < rejectedWithin {
+
+				wasRejected := err != nil || time.Since(startTime) < rejectedWithin
+				if wasRejected {
 					select {
 					case <-life.Done():
-					case <-turns.C:
+					case <-retryTicker.C:
 					}
 				}
 
@@ -88,10 +90,10 @@ func (c *Container) holdIdleConnections(ctx context.Context, n int) (func(contex
 	for i := range n {
 		if err := <-dialed; err != nil {
 			err = fmt.Errorf("opening idle connection %d of %d to exhaust the server: %w", i+1, n, err)
-			return nil, errors.Join(err, leave(ctx))
+			return nil, errors.Join(err, release(ctx))
 		}
 	}
-	return leave, nil
+	return release, nil
 }
 
 const (

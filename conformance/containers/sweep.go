@@ -64,22 +64,32 @@ func Sweep(ctx context.Context) error {
 	ours := client.Filters{}.Add("label", label+"=true")
 	return withEngine(ctx, func(e *testcontainers.DockerClient) error {
 		found, err := e.ContainerList(ctx, client.ContainerListOptions{All: true, Filters: ours})
-		for _, c := range found.Items {
-			if err == nil && isAbandoned(c.Labels, time.Since(time.Unix(c.Created, 0))) {
-				err = ignoreAlreadyRemoved(e.ContainerRemove(ctx, c.ID, client.ContainerRemoveOptions{Force: true, RemoveVolumes: true}))
-			}
-		}
 		if err != nil {
 			return err
 		}
-
-		networks, err := e.NetworkList(ctx, client.NetworkListOptions{Filters: ours})
-		for _, n := range networks.Items {
-			if err == nil && isAbandoned(n.Labels, time.Since(n.Created)) {
-				err = ignoreAlreadyRemoved(e.NetworkRemove(ctx, n.ID, client.NetworkRemoveOptions{}))
+		for _, c := range found.Items {
+			if !isAbandoned(c.Labels, time.Since(time.Unix(c.Created, 0))) {
+				continue
+			}
+			options := client.ContainerRemoveOptions{Force: true, RemoveVolumes: true}
+			if err := ignoreAlreadyRemoved(e.ContainerRemove(ctx, c.ID, options)); err != nil {
+				return err
 			}
 		}
-		return err
+
+		networks, err := e.NetworkList(ctx, client.NetworkListOptions{Filters: ours})
+		if err != nil {
+			return err
+		}
+		for _, n := range networks.Items {
+			if !isAbandoned(n.Labels, time.Since(n.Created)) {
+				continue
+			}
+			if err := ignoreAlreadyRemoved(e.NetworkRemove(ctx, n.ID, client.NetworkRemoveOptions{})); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 
