@@ -32,6 +32,8 @@ type onRun struct {
 	proven  bool           // the answer is complete, so a missing entry means that the run does not exist
 }
 
+// takenStep returns the states that the run can have after the call o, or nil if the rules do not
+// allow o's answer in the state t. claimTaken, finishTaken and readTaken do so for one kind of call.
 func takenStep(t taken, o *Op) []taken {
 	switch {
 	case o.Claim != nil && o.Class == Lost:
@@ -54,32 +56,36 @@ func grantTo(q *store.ClaimRequest) taken {
 }
 
 func claimTaken(t taken, q *store.ClaimRequest, a store.ClaimAnswer) []taken {
-	again := t.status == store.StatusRunning && t.id == q.ID
+	isHolder := t.status == store.StatusRunning && t.id == q.ID
 	switch a.Verdict {
 	case store.VerdictWon:
 		if t.status == 0 {
 			t = grantTo(q)
-			again = true
+			isHolder = true
 		}
-		if again && a.Attempt == 1 {
+		if isHolder && a.Attempt == 1 {
 			return t.bind(a.Token)
 		}
 	case store.VerdictFinished:
 		matchesRun := t.status != 0 && (a.Status == 0 || a.Status == t.status)
 		takesOverUnknownRun := t.status == 0 && q.After > 0
-		if !again && (matchesRun || takesOverUnknownRun) {
+		if !isHolder && (matchesRun || takesOverUnknownRun) {
 			return []taken{t}
 		}
 	case store.VerdictSuperseded: // allowed for a store that can only grant slots in order
-		if !again {
+		if !isHolder {
 			return []taken{t}
 		}
 	case store.VerdictLate:
-		if by := a.Now - q.Slot; t.status == 0 && near(by, ms(a.By)) && by+tolerance > ms(q.MaxLate+store.LateTolerance) {
+		lateBy := a.Now - q.Slot
+		exceedsBound := lateBy+tolerance > ms(q.MaxLate+store.LateTolerance)
+		if t.status == 0 && near(lateBy, ms(a.By)) && exceedsBound {
 			return []taken{t}
 		}
 	case store.VerdictEarly:
-		if by := q.Slot - a.Now; t.status == 0 && near(by, ms(a.By)) && by+tolerance > ms(q.MaxEarly) {
+		earlyBy := q.Slot - a.Now
+		exceedsBound := earlyBy+tolerance > ms(q.MaxEarly)
+		if t.status == 0 && near(earlyBy, ms(a.By)) && exceedsBound {
 			return []taken{t}
 		}
 	}
@@ -123,7 +129,7 @@ func finishTaken(t taken, o *Op) []taken {
 	case t.status == store.StatusRunning:
 		return []taken{ended}
 	}
-	return []taken{t, ended}
+	return []taken{t, ended} // a second finish may or may not change the status
 }
 
 func readTaken(t taken, o *Op) []taken {
@@ -142,26 +148,27 @@ func readTaken(t taken, o *Op) []taken {
 // byRun splits a job's calls into those about each of its runs.
 func byRun(ops []*Op) [][]*Op {
 	slots := slotsOf(ops)
-	smallest := minHistorySize(ops)
+	historySize := minHistorySize(ops)
 
 	parts := make([][]*Op, len(slots))
 	for _, o := range ops {
-		if slot, one := o.Slot(); one {
-			n, _ := slices.BinarySearch(slots, slot)
-			parts[n] = append(parts[n], o)
+		if slot, hasSlot := o.Slot(); hasSlot {
+			part, _ := slices.BinarySearch(slots, slot)
+			parts[part] = append(parts[part], o)
 		}
 
+		// The first page of a history read concerns every run, so each part gets a copy.
 		if o.History == nil || o.Class != Answered || o.History.Page != "" {
 			continue
 		}
-		for n, slot := range slots {
-			c := *o
-			c.run = onRun{proven: o.Page.Next == "" && len(slots) <= smallest}
+		for part, slot := range slots {
+			read := *o
+			read.run = onRun{proven: o.Page.Next == "" && len(slots) <= historySize}
 			isOfSlot := func(a store.Attempt) bool { return a.Slot == slot }
 			if i := slices.IndexFunc(o.Page.Attempts, isOfSlot); i >= 0 {
-				c.run.attempt = &o.Page.Attempts[i]
+				read.run.attempt = &o.Page.Attempts[i]
 			}
-			parts[n] = append(parts[n], &c)
+			parts[part] = append(parts[part], &read)
 		}
 	}
 	return parts

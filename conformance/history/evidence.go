@@ -20,10 +20,10 @@ func grantedTwice(ops []*Op) string {
 	winners := map[grantKey]*Op{}
 	for _, o := range where(ops, (*Op).won) {
 		k := o.grant()
-		if w := winners[k]; w != nil && w.Claim.ID != o.Claim.ID {
+		if winner := winners[k]; winner != nil && winner.Claim.ID != o.Claim.ID {
 			return fmt.Sprintf("the read and the write are not atomic: attempt %d of a run was granted to %s and to %s; "+
 				"read after the lock is taken, and write before it is released",
-				k.attempt, w.Claim.Instance, o.Claim.Instance)
+				k.attempt, winner.Claim.Instance, o.Claim.Instance)
 		}
 		winners[k] = o
 	}
@@ -113,12 +113,12 @@ func nowPrecedesGrant(ops []*Op) string {
 			continue
 		}
 
-		for _, w := range ops {
-			first := w.won() && w.Claimed.Left == w.Claim.Lease // a repeat has less left
-			if first && w.Claimed.Now-nowTolerance > o.Claimed.Now && o.showsGrant(w.Claim) {
+		for _, winner := range ops {
+			isFirstGrant := winner.won() && winner.Claimed.Left == winner.Claim.Lease // a repeat has less left
+			if isFirstGrant && winner.Claimed.Now-nowTolerance > o.Claimed.Now && o.showsGrant(winner.Claim) {
 				return fmt.Sprintf("the clock is read before the lock is taken, or it is not the store's: "+
 					"an answer with time %s reports an attempt that was granted at %s",
-					slotText(o.Claimed.Now), slotText(w.Claimed.Now))
+					slotText(o.Claimed.Now), slotText(winner.Claimed.Now))
 			}
 		}
 	}

@@ -180,7 +180,8 @@ func (s scale) at(t time.Duration) int {
 	}
 
 	before, after := s.moments[i-1], s.moments[i]
-	return headHeight + (i-1)*rowHeight + rowHeight/2 + int(float64(rowHeight)*float64(t-before)/float64(after-before))
+	fraction := int(float64(rowHeight) * float64(t-before) / float64(after-before))
+	return headHeight + (i-1)*rowHeight + rowHeight/2 + fraction
 }
 
 // local converts a store time to an approximate offset in the history.

@@ -57,28 +57,34 @@ func Judge(h *History, steps int) Judgement {
 	}
 
 	steps = cmp.Or(steps, DefaultSteps)
+	markUnknown := func(job, reason string) {
+		if j.Verdict == Legal { // keep the first reason
+			j.Verdict = Unknown
+			j.Reason = fmt.Sprintf("job %q: %s", job, reason)
+		}
+	}
+
+	// An unknown verdict does not end the loop, because a later job may be illegal.
 	jobs := h.byJob()
 	for _, job := range slices.Sorted(maps.Keys(jobs)) {
 		j.Jobs++
 		resolved, err := resolve(h.Kind, jobs[job])
-		if err == nil {
-			verdict, stuck := search(h.Kind, resolved, steps)
-			switch verdict {
-			case Illegal:
-				j.Verdict = Illegal
-				j.Culprit = h.with(resolved)
-				j.Job = job
-				j.Stuck = stuck
-				j.Reason = fmt.Sprintf("job %q: no order of its %d calls follows the rules", job, len(resolved))
-				return j
-			case Unknown:
-				err = fmt.Errorf("its %d calls have too many possible orders to check in %d steps", len(resolved), steps)
-			}
+		if err != nil {
+			markUnknown(job, err.Error())
+			continue
 		}
 
-		if err != nil && j.Verdict == Legal {
-			j.Verdict = Unknown
-			j.Reason = fmt.Sprintf("job %q: %v", job, err)
+		verdict, stuck := search(h.Kind, resolved, steps)
+		switch verdict {
+		case Illegal:
+			j.Verdict = Illegal
+			j.Culprit = h.with(resolved)
+			j.Job = job
+			j.Stuck = stuck
+			j.Reason = fmt.Sprintf("job %q: no order of its %d calls follows the rules", job, len(resolved))
+			return j
+		case Unknown:
+			markUnknown(job, fmt.Sprintf("its %d calls have too many possible orders to check in %d steps", len(resolved), steps))
 		}
 	}
 	return j
@@ -109,13 +115,16 @@ func (h *History) validate() error {
 // rules is the state machine against which a group of related calls is checked.
 type rules[S any] struct {
 	init S
-	step func(state S, o *Op) []S
+	step func(state S, o *Op) []S // returns the possible states after o; none if o's answer is illegal
 	skip func(o *Op) bool         // selects calls that step accounts for, outside the search; may be nil
-	when map[*Op][2]time.Duration // narrower interval in which a call took effect, if known
+	when map[*Op]interval         // narrower interval in which a call took effect, if known
 	// covers reports whether every continuation that is legal from b is also legal from a.
 	covers func(a, b S) bool
 	hash   func(state S) uint64 // must be equal for states that cover each other
 }
+
+// interval is a span of time, as offsets from the start of the history.
+type interval struct{ from, to time.Duration }
 
 // forever is the return time of pending calls: later than any real return, but far from overflow.
 const forever = int64(1) << 60
@@ -134,7 +143,7 @@ func search(kind store.Kind, ops []*Op, steps int) (Verdict, []*Op) {
 		if v == Illegal {
 			return Illegal, stuck
 		}
-		verdict = max(verdict, v)
+		verdict = max(verdict, v) // Unknown overrides Legal
 	}
 	return verdict, nil
 }
@@ -162,8 +171,8 @@ func (r rules[S]) search(ops []*Op, b *budget) (Verdict, []*Op) {
 
 		c := porcupine.Operation{Input: o, Call: int64(o.Call), Return: int64(o.Return)}
 		if w, known := r.when[o]; known {
-			c.Call = int64(w[0])
-			c.Return = int64(w[1])
+			c.Call = int64(w.from)
+			c.Return = int64(w.to)
 		}
 		if isPending(o) {
 			c.Return = forever

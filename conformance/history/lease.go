@@ -45,8 +45,9 @@ func leaseRules(ops []*Op, b *budget) rules[leaseState] {
 		}
 	}
 
+	emptySet := string(make([]byte, (len(l.pending)+7)/8)) // one bit per pending call
 	r := rules[leaseState]{
-		init:   leaseState{job: new(model.Job), now: math.MinInt64 / 2, over: string(make([]byte, (len(l.pending)+7)/8))},
+		init:   leaseState{job: new(model.Job), now: math.MinInt64 / 2, over: emptySet},
 		step:   l.step,
 		skip:   isPending,
 		covers: leaseState.covers,
@@ -180,37 +181,39 @@ func near(a, b int64) bool { return allowed.Near(a, b) }
 // A write may commit long after it read the clock, if it stalls while holding the lock. No other
 // write can intervene then, but a read can. A read that starts while a write is in flight is
 // therefore treated as starting no later than the end of that write's interval.
-func effectWindows(ops []*Op) map[*Op][2]time.Duration {
-	low, high := int64(math.MinInt64/2), int64(math.MaxInt64/2) // the store's clock minus ours, in nanoseconds
+func effectWindows(ops []*Op) map[*Op]interval {
+	// The store read its clock between each Call and Return. That bounds the store's clock minus
+	// the history's, in nanoseconds.
+	minOffset, maxOffset := int64(math.MinInt64/2), int64(math.MaxInt64/2)
 	const ms = int64(time.Millisecond)
 	answered := where(ops, func(o *Op) bool { return o.Class == Answered && !o.InFlight })
 	for _, o := range answered {
 		if now := o.Now(); now != 0 {
-			low = max(low, now*ms-int64(o.Return))
-			high = min(high, (now+1)*ms-int64(o.Call))
+			minOffset = max(minOffset, now*ms-int64(o.Return))
+			maxOffset = min(maxOffset, (now+1)*ms-int64(o.Call))
 		}
 	}
 
 	const slack = (clockOrder + clockSlack) * ms
-	windows := map[*Op][2]time.Duration{}
+	windows := map[*Op]interval{}
 	writes := where(answered, func(o *Op) bool { return !o.reads() })
 	for _, o := range writes {
-		from := max(o.Call, time.Duration(o.Now()*ms-high-slack))
-		to := min(o.Return, time.Duration((o.Now()+1)*ms-low+slack))
+		from := max(o.Call, time.Duration(o.Now()*ms-maxOffset-slack))
+		to := min(o.Return, time.Duration((o.Now()+1)*ms-minOffset+slack))
 		if from > to {
 			return nil // the clocks drifted too much to narrow the intervals
 		}
-		windows[o] = [2]time.Duration{from, to}
+		windows[o] = interval{from: from, to: to}
 	}
 
 	for _, r := range where(answered, (*Op).reads) {
 		from := r.Call
 		for w, window := range windows {
 			if !w.reads() && w.Call <= r.Call && w.Return >= r.Call {
-				from = min(from, window[1])
+				from = min(from, window.to)
 			}
 		}
-		windows[r] = [2]time.Duration{from, r.Return}
+		windows[r] = interval{from: from, to: r.Return}
 	}
 	return windows
 }

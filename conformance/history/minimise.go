@@ -39,19 +39,19 @@ func Minimise(h *History, steps int, deadline time.Time) (*History, []string) {
 	m := minimiser{h: h, ops: h.inOrder(), illegal: illegal}
 	m.truncate()
 	m.dropNoOps()
-	return h.with(m.ops), m.steps
+	return h.with(m.ops), m.reductions
 }
 
 type minimiser struct {
-	h       *History
-	ops     []*Op
-	illegal func([]*Op) bool
-	steps   []string
+	h          *History
+	ops        []*Op // the calls that remain
+	illegal    func([]*Op) bool
+	reductions []string // descriptions of what was removed
 }
 
 func (m *minimiser) applyReduction(what string, ops []*Op) {
 	if n := len(m.ops) - len(ops); n > 0 {
-		m.steps = append(m.steps, fmt.Sprintf("%s: %d of %d calls left out", what, n, len(m.ops)))
+		m.reductions = append(m.reductions, fmt.Sprintf("%s: %d of %d calls left out", what, n, len(m.ops)))
 		m.ops = ops
 	}
 }
@@ -64,9 +64,9 @@ func (m *minimiser) truncate() {
 	returns = slices.Compact(returns)
 
 	// The last return is not tried, because the full history is known to be illegal.
-	high := sort.Search(len(returns)-1, func(i int) bool { return m.illegal(cutAt(m.ops, returns[i])) })
-	if high < len(returns)-1 {
-		m.applyReduction(fmt.Sprintf("cut at %.2f ms", millis(returns[high])), cutAt(m.ops, returns[high]))
+	firstIllegal := sort.Search(len(returns)-1, func(i int) bool { return m.illegal(cutAt(m.ops, returns[i])) })
+	if firstIllegal < len(returns)-1 {
+		m.applyReduction(fmt.Sprintf("cut at %.2f ms", millis(returns[firstIllegal])), cutAt(m.ops, returns[firstIllegal]))
 	}
 }
 
@@ -91,16 +91,16 @@ func cutAt(ops []*Op, end time.Duration) []*Op {
 
 // dropNoOps removes calls that changed nothing, in chunks of decreasing size.
 func (m *minimiser) dropNoOps() {
-	idle := map[*Op]bool{} // computed once: removing calls cannot give a no-op an effect
+	isNoOp := map[*Op]bool{} // computed once: removing calls cannot give a no-op an effect
 	for _, o := range m.ops {
-		idle[o] = m.changesNothing(o)
+		isNoOp[o] = m.changesNothing(o)
 	}
 
 	ops := m.ops
 	for size := len(ops); size >= 1; size /= 2 {
 		for from := 0; from < len(ops); {
 			to := min(from+size, len(ops))
-			kept := slices.DeleteFunc(slices.Clone(ops[from:to]), func(o *Op) bool { return idle[o] })
+			kept := slices.DeleteFunc(slices.Clone(ops[from:to]), func(o *Op) bool { return isNoOp[o] })
 			rest := slices.Concat(ops[:from], kept, ops[to:])
 			if len(rest) < len(ops) && m.illegal(rest) {
 				ops = rest
@@ -133,9 +133,9 @@ func (m *minimiser) changesNothing(o *Op) bool {
 	case store.VerdictRunning, store.VerdictOverlap, store.VerdictFinished, store.VerdictLate, store.VerdictEarly:
 		return true
 	case store.VerdictSuperseded: // on a lease store, this closes the run if it exists
-		mayCreateRun := func(p *Op) bool {
-			claimsSameSlot := p.Claim != nil && p.Claim.Slot == o.Claim.Slot
-			return claimsSameSlot && (p.won() || isPending(p))
+		mayCreateRun := func(other *Op) bool {
+			claimsSameSlot := other.Claim != nil && other.Claim.Slot == o.Claim.Slot
+			return claimsSameSlot && (other.won() || isPending(other))
 		}
 		return m.h.Kind == store.KindClaimOnly || !slices.ContainsFunc(m.ops, mayCreateRun)
 	}
@@ -145,11 +145,11 @@ func (m *minimiser) changesNothing(o *Op) bool {
 // cutsLeases reports whether an answered call may follow a grant or renewal that has a later Now.
 // The call then clamps that lease to its nominal length, which is a change.
 func (m *minimiser) cutsLeases(o *Op) bool {
-	return slices.ContainsFunc(m.ops, func(p *Op) bool {
-		mayPrecede := p != o && p.Call <= o.Return
-		isRenewal := p.Heartbeat != nil && p.Beaten.Renewed
-		setsLease := p.won() || isRenewal
-		return mayPrecede && setsLease && o.Now() < p.Now()
+	return slices.ContainsFunc(m.ops, func(other *Op) bool {
+		mayPrecede := other != o && other.Call <= o.Return
+		isRenewal := other.Heartbeat != nil && other.Beaten.Renewed
+		setsLease := other.won() || isRenewal
+		return mayPrecede && setsLease && o.Now() < other.Now()
 	})
 }
 

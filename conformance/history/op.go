@@ -201,7 +201,7 @@ func (o *Op) about(job string) *Op {
 func slotsOf(ops []*Op) []int64 {
 	var slots []int64
 	for _, o := range ops {
-		if slot, one := o.Slot(); one {
+		if slot, hasSlot := o.Slot(); hasSlot {
 			slots = append(slots, slot)
 		}
 	}
@@ -209,9 +209,9 @@ func slotsOf(ops []*Op) []int64 {
 	return slices.Compact(slots)
 }
 
-// where returns the calls for which such is true, in their original order.
-func where(ops []*Op, such func(*Op) bool) []*Op {
-	return slices.DeleteFunc(slices.Clone(ops), func(o *Op) bool { return !such(o) })
+// where returns the calls for which matches is true, in their original order.
+func where(ops []*Op, matches func(*Op) bool) []*Op {
+	return slices.DeleteFunc(slices.Clone(ops), func(o *Op) bool { return !matches(o) })
 }
 
 func isClaim(o *Op) bool { return o.Claim != nil }
@@ -238,9 +238,9 @@ func clockLead(ops []*Op) int64 {
 }
 
 // mapSlice returns the results of applying f to each element, or nil if all is empty.
-func mapSlice[A, B any](all []A, f func(A) B) (made []B) {
+func mapSlice[A, B any](all []A, f func(A) B) (results []B) {
 	for _, a := range all {
-		made = append(made, f(a))
+		results = append(results, f(a))
 	}
-	return made
+	return results
 }

@@ -9,6 +9,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// A call is pending if the history does not show whether it took effect. This file computes the
+// states that a job's pending calls can have produced before an answered call; see leaseChecker.
+// A pending call is identified by its index n in leaseChecker.pending, and bit n of
+// leaseState.over is set once the call has taken effect or no longer can.
+
 func isPending(o *Op) bool { return o.Class == Lost || o.InFlight }
 
 // latest returns the last store time at which a pending call can have taken effect.
@@ -17,55 +22,55 @@ func (o *Op) latest() int64 {
 	if o.Class == Answered {
 		last = o.Now()
 	}
-	for _, e := range o.Maybe {
-		if e.At == 0 || o.Heartbeat != nil {
+	for _, effect := range o.Maybe {
+		if effect.At == 0 || o.Heartbeat != nil {
 			return math.MaxInt64
 		}
-		last = max(last, e.At)
+		last = max(last, effect.At)
 	}
 	return last
 }
 
-// hasToken reports whether the call is a heartbeat or finish whose token satisfies such.
-func (o *Op) hasToken(such func(store.Token) bool) bool {
+// hasToken reports whether the call is a heartbeat or finish whose token satisfies matches.
+func (o *Op) hasToken(matches func(store.Token) bool) bool {
 	if o.Heartbeat != nil {
-		return such(o.Heartbeat.Token)
+		return matches(o.Heartbeat.Token)
 	}
-	return o.Finish != nil && such(o.Finish.Token)
+	return o.Finish != nil && matches(o.Finish.Token)
 }
 
 // branches returns s and all states that pending calls can have produced from s before o takes
 // effect.
 func (l *leaseChecker) branches(s leaseState, o *Op) []leaseState {
-	all := []leaseState{l.settled(s)}
-	for i := 0; i < len(all); i++ {
-		for n, p := range l.pending {
-			if marked(all[i].over, n) || p.Call > o.Return {
+	states := []leaseState{l.settled(s)}
+	for i := 0; i < len(states); i++ { // states grows, so that pending calls can follow each other
+		for n, pending := range l.pending {
+			if marked(states[i].over, n) || pending.Call > o.Return {
 				continue
 			}
 			if !l.budget.spend() {
 				return nil
 			}
 
-			for _, next := range l.effects(all[i], n, o) {
+			for _, next := range l.effects(states[i], n, o) {
 				next.over = mark(next.over, n)
 				next = l.settled(next)
-				isCovered := slices.ContainsFunc(all, func(t leaseState) bool { return t.covers(next) })
+				isCovered := slices.ContainsFunc(states, func(t leaseState) bool { return t.covers(next) })
 				if !isCovered {
-					all = append(all, next)
+					states = append(states, next)
 				}
 			}
 		}
 	}
-	return all
+	return states
 }
 
 // effects returns the states after the n-th pending call, if it had its effect before o.
 func (l *leaseChecker) effects(s leaseState, n int, o *Op) (after []leaseState) {
-	p := l.pending[n]
-	by := o.Now()
+	pending := l.pending[n]
+	answeredAt := o.Now()
 	try := func(job *model.Job, at int64) {
-		isTooLate := l.rising && at > by+clockOrder
+		isTooLate := l.rising && at > answeredAt+clockOrder
 		if isTooLate || job.Equal(s.job) {
 			return // the effect is later than o, or changes nothing
 		}
@@ -74,40 +79,41 @@ func (l *leaseChecker) effects(s leaseState, n int, o *Op) (after []leaseState) 
 		}
 	}
 
-	if p.InFlight && p.Class == Answered {
-		for _, job := range answeredStep(s.job, p) {
-			try(job, p.Now())
+	if pending.InFlight && pending.Class == Answered {
+		for _, job := range answeredStep(s.job, pending) {
+			try(job, pending.Now())
 		}
 		return after
 	}
 
-	for i, e := range p.Maybe {
-		if e.At == 0 {
-			if slot, _ := p.Slot(); !handedOver(s.job, slot) {
+	for i, effect := range pending.Maybe {
+		if effect.At == 0 { // any time after the run was handed over
+			if slot, _ := pending.Slot(); !handedOver(s.job, slot) {
 				continue
 			}
-			e.At = max(by, s.now)
+			effect.At = max(answeredAt, s.now)
 		}
 
-		first := s.now - clockOrder
-		if l.rising && p.Heartbeat != nil {
-			if i+1 < len(p.Maybe) && p.Maybe[i+1].At <= first {
+		// A heartbeat's candidate time is only a lower bound, so move it to the earliest possible time.
+		earliest := s.now - clockOrder
+		if l.rising && pending.Heartbeat != nil {
+			if i+1 < len(pending.Maybe) && pending.Maybe[i+1].At <= earliest {
 				continue // the next candidate is clamped to the same time
 			}
-			e.At = max(e.At, first)
+			effect.At = max(effect.At, earliest)
 		}
 
-		isOutOfOrder := l.rising && (e.At > by+clockOrder || e.At < first)
-		if isOutOfOrder || l.laterTwin(s, n, o, e) {
+		isOutOfOrder := l.rising && (effect.At > answeredAt+clockOrder || effect.At < earliest)
+		if isOutOfOrder || l.laterTwin(s, n, o, effect) {
 			continue
 		}
 		if !l.budget.spend() {
 			return nil
 		}
 
-		for _, job := range atEdge(s.job, e.At, p) {
-			if applyEffect(job, p, e) {
-				try(job, e.At)
+		for _, job := range atEdge(s.job, effect.At, pending) {
+			if applyEffect(job, pending, effect) {
+				try(job, effect.At)
 			}
 		}
 	}
@@ -123,19 +129,19 @@ func handedOver(j *model.Job, slot int64) bool {
 // model clamps no lease.
 func unfinished(j *model.Job) []store.UnfinishedRun { return j.Unfinished(math.MaxInt64 / 2) }
 
-// laterTwin reports whether an identical, later heartbeat can also have had the effect e. The
-// search then attributes e to the later heartbeat only. No behaviour is lost, because the n-th
+// laterTwin reports whether an identical, later heartbeat can also have had the effect. The
+// search then attributes the effect to the later heartbeat only. No behaviour is lost, because the n-th
 // pending call can do anything that its twin could do afterwards.
-func (l *leaseChecker) laterTwin(s leaseState, n int, o *Op, e Effect) bool {
-	p := l.pending[n]
+func (l *leaseChecker) laterTwin(s leaseState, n int, o *Op, effect Effect) bool {
+	pending := l.pending[n]
 	for i, twin := range l.pending[n+1:] {
-		isIdentical := p.Heartbeat != nil && twin.Heartbeat != nil && *p.Heartbeat == *twin.Heartbeat
+		isIdentical := pending.Heartbeat != nil && twin.Heartbeat != nil && *pending.Heartbeat == *twin.Heartbeat
 		if !isIdentical {
 			continue
 		}
 
 		isStillPending := twin.Call <= o.Return && !marked(s.over, n+1+i)
-		isEarlyEnough := len(twin.Maybe) > 0 && twin.Maybe[0].At <= e.At
+		isEarlyEnough := len(twin.Maybe) > 0 && twin.Maybe[0].At <= effect.At
 		if isStillPending && isEarlyEnough {
 			return true
 		}
@@ -152,12 +158,12 @@ func (l *leaseChecker) settled(s leaseState) leaseState {
 
 	newest, granted := s.job.Newest()
 	runs := unfinished(s.job)
-	for n, p := range l.pending {
+	for n, pending := range l.pending {
 		if marked(s.over, n) {
 			continue
 		}
 
-		slot, _ := p.Slot()
+		slot, _ := pending.Slot()
 		run := slices.IndexFunc(runs, func(u store.UnfinishedRun) bool { return u.Slot == slot })
 		isStale := func(t store.Token) bool {
 			isReleased := t == runs[run].Token && !runs[run].Open
@@ -165,7 +171,7 @@ func (l *leaseChecker) settled(s leaseState) leaseState {
 		}
 
 		isRunOver := run < 0 && granted && slot <= newest // the run has ended, or can never be granted
-		hasStaleToken := run >= 0 && p.hasToken(isStale)
+		hasStaleToken := run >= 0 && pending.hasToken(isStale)
 		isTooOld := l.last[n] < s.now-clockOrder
 		if isRunOver || hasStaleToken || isTooOld {
 			s.over = mark(s.over, n)
@@ -182,19 +188,19 @@ func mark(set string, n int) string {
 	return string(b)
 }
 
-// applyEffect applies the call to j at e.At and reports whether the result is consistent with e. A
-// claim must be granted with e.Token, or refused if e.Token is 0.
-func applyEffect(j *model.Job, o *Op, e Effect) bool {
+// applyEffect applies the call to j at effect.At and reports whether the result is consistent. A
+// claim must be granted with effect.Token, or refused if effect.Token is 0.
+func applyEffect(j *model.Job, o *Op, effect Effect) bool {
 	switch {
 	case o.Claim != nil:
-		a, err := j.ClaimSeen(e.At, *o.Claim, e.Token)
+		a, err := j.ClaimSeen(effect.At, *o.Claim, effect.Token)
 		won := a.Verdict == store.VerdictWon
-		mustWin := e.Token != 0
-		return err == nil && won == mustWin && a.Token == e.Token
+		mustWin := effect.Token != 0
+		return err == nil && won == mustWin && a.Token == effect.Token
 	case o.Heartbeat != nil:
-		return j.Heartbeat(e.At, *o.Heartbeat).Renewed
+		return j.Heartbeat(effect.At, *o.Heartbeat).Renewed
 	default:
-		return j.Finish(e.At, *o.Finish).Recorded
+		return j.Finish(effect.At, *o.Finish).Recorded
 	}
 }
 

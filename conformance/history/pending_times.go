@@ -26,8 +26,8 @@ const maxTraceWork = 4_000_000
 // The search decides whether a call took effect. resolve only has to include the true time among
 // the candidates or, for a heartbeat, a time that is indistinguishable from it.
 func resolve(kind store.Kind, ops []*Op) ([]*Op, error) {
-	open := func(o *Op) bool { return o.Class == Lost && !o.reads() && o.Maybe == nil }
-	unanswered := len(where(ops, open))
+	isUnresolved := func(o *Op) bool { return o.Class == Lost && !o.reads() && o.Maybe == nil }
+	unanswered := len(where(ops, isUnresolved))
 	switch {
 	case kind != store.KindLease || unanswered == 0:
 		return ops, nil
@@ -43,7 +43,7 @@ func resolve(kind store.Kind, ops []*Op) ([]*Op, error) {
 	t := traces{ops: ops, attempts: last.Page.Attempts, offset: clockLead(ops) - 1}
 	resolved := slices.Clone(ops)
 	for i, o := range ops {
-		if !open(o) {
+		if !isUnresolved(o) {
 			continue
 		}
 
@@ -109,7 +109,7 @@ func (t *traces) earliest(o *Op) int64 { return t.offset + ms(o.Call) - clockSla
 // start time. A refusal that closed the run is visible as the end time of the last attempt. If that
 // attempt was handed over, the refusal leaves no timestamp and can have happened at any time.
 func (t *traces) claim(o *Op) []Effect {
-	list := []Effect{}
+	effects := []Effect{}
 	granted := map[int]bool{}
 	for _, a := range t.attempts {
 		if a.Slot == o.Claim.Slot {
@@ -122,30 +122,30 @@ func (t *traces) claim(o *Op) []Effect {
 			continue
 		}
 		if a.Instance == o.Claim.Instance && a.Attempt == o.Claim.After+1 {
-			list = append(list, Effect{At: a.StartedAt, Token: a.Token})
+			effects = append(effects, Effect{At: a.StartedAt, Token: a.Token})
 		}
 
 		switch {
 		case granted[a.Attempt+1]: // the next attempt ended this one
 		case a.HandedOver:
-			list = append(list, Effect{})
+			effects = append(effects, Effect{})
 		case a.Status == store.StatusInterrupted:
-			list = append(list, Effect{At: a.EndedAt, Token: 0})
+			effects = append(effects, Effect{At: a.EndedAt, Token: 0})
 		}
 	}
-	return t.possible(o, list)
+	return t.possible(o, effects)
 }
 
 // finish returns the possible effects of an unanswered finish: the end time of the attempt with its
 // token.
 func (t *traces) finish(o *Op) []Effect {
-	list := []Effect{}
+	effects := []Effect{}
 	for _, a := range t.attempts {
 		if a.Token == o.Finish.Token && a.EndedAt != 0 {
-			list = append(list, Effect{At: a.EndedAt, Token: 0})
+			effects = append(effects, Effect{At: a.EndedAt, Token: 0})
 		}
 	}
-	return t.possible(o, list)
+	return t.possible(o, effects)
 }
 
 // heartbeat returns the possible effects of an unanswered heartbeat, which is visible only through
@@ -158,49 +158,51 @@ func (t *traces) heartbeat(o *Op) []Effect {
 	if i < 0 {
 		return []Effect{}
 	}
-	of := t.attempts[i]
+	attempt := t.attempts[i]
 	lease := ms(o.Heartbeat.Lease)
 
-	list := []Effect{{At: t.earliest(o)}}
-	seen := func(now, end int64) { // an attempt that has ended has no lease to observe
-		if of.EndedAt == 0 || now <= of.EndedAt+clockOrder {
-			list = append(list, Effect{At: end - lease, Token: 0})
+	effects := []Effect{{At: t.earliest(o)}}
+
+	// addRenewal adds the renewal that explains why, at now, the lease lasted until end.
+	addRenewal := func(now, end int64) { // an attempt that has ended has no lease to observe
+		if attempt.EndedAt == 0 || now <= attempt.EndedAt+clockOrder {
+			effects = append(effects, Effect{At: end - lease, Token: 0})
 		}
 	}
 
 	for _, a := range t.attempts { // also covers unanswered claims
-		seen(a.StartedAt, a.StartedAt+1)
-		seen(a.EndedAt, a.EndedAt+1)
+		addRenewal(a.StartedAt, a.StartedAt+1)
+		addRenewal(a.EndedAt, a.EndedAt+1)
 	}
 
-	for _, p := range t.ops {
-		now := p.Now()
+	for _, other := range t.ops {
+		now := other.Now()
 		switch {
 		case now == 0:
-		case p.Claim != nil:
-			seen(now, now+1)
-			if p.Claim.Slot == of.Slot || p.Claimed.Slot == of.Slot {
-				seen(now, now+ms(p.Claimed.Left))
+		case other.Claim != nil:
+			addRenewal(now, now+1)
+			if other.Claim.Slot == attempt.Slot || other.Claimed.Slot == attempt.Slot {
+				addRenewal(now, now+ms(other.Claimed.Left))
 			}
-		case p.Unfinished != nil:
-			for _, u := range p.Listed.Runs {
-				if u.Token == of.Token {
-					seen(now, now+ms(u.Left))
+		case other.Unfinished != nil:
+			for _, u := range other.Listed.Runs {
+				if u.Token == attempt.Token {
+					addRenewal(now, now+ms(u.Left))
 				}
 			}
 		}
 	}
 
-	if of.EndedAt != 0 {
-		list = slices.DeleteFunc(list, func(e Effect) bool { return e.At > of.EndedAt })
+	if attempt.EndedAt != 0 {
+		effects = slices.DeleteFunc(effects, func(e Effect) bool { return e.At > attempt.EndedAt })
 	}
-	return t.possible(o, list)
+	return t.possible(o, effects)
 }
 
 // possible sorts the effects, and drops duplicates and those that precede the call.
-func (t *traces) possible(o *Op, list []Effect) []Effect {
+func (t *traces) possible(o *Op, effects []Effect) []Effect {
 	first := t.earliest(o)
-	list = slices.DeleteFunc(list, func(e Effect) bool { return e.At != 0 && e.At < first })
-	slices.SortFunc(list, func(a, b Effect) int { return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Token, b.Token)) })
-	return slices.Compact(list)
+	effects = slices.DeleteFunc(effects, func(e Effect) bool { return e.At != 0 && e.At < first })
+	slices.SortFunc(effects, func(a, b Effect) int { return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Token, b.Token)) })
+	return slices.Compact(effects)
 }

@@ -63,9 +63,10 @@ func (o *Op) outcome() string {
 	case o.Claim != nil:
 		return claimedText(o.Claimed) + nowText(o.Claimed.Now) + untilText(o.won(), o.Claimed.Now, o.Claimed.Left)
 	case o.Heartbeat != nil:
-		return yes(o.Beaten.Renewed, "renewed") + nowText(o.Beaten.Now) + untilText(o.Beaten.Renewed, o.Beaten.Now, o.Heartbeat.Lease)
+		return unlessLost(o.Beaten.Renewed, "renewed") + nowText(o.Beaten.Now) +
+			untilText(o.Beaten.Renewed, o.Beaten.Now, o.Heartbeat.Lease)
 	case o.Finish != nil:
-		return yes(o.Finished.Recorded, "recorded") + nowText(o.Finished.Now)
+		return unlessLost(o.Finished.Recorded, "recorded") + nowText(o.Finished.Now)
 	case o.Unfinished != nil:
 		runs := mapSlice(o.Listed.Runs, func(r store.UnfinishedRun) string {
 			return fmt.Sprintf("%s attempt %d of %s token %d left %v",
@@ -106,7 +107,8 @@ func claimedText(a store.ClaimAnswer) string {
 	return s
 }
 
-func yes(ok bool, word string) string {
+// unlessLost returns word if the store accepted a heartbeat or finish, and otherwise "lost".
+func unlessLost(ok bool, word string) string {
 	if ok {
 		return word
 	}
