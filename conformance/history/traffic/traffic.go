@@ -25,11 +25,11 @@ type Traffic struct {
 	// Stores has one client of the store per process. The history names them p1, p2, and so on.
 	Stores []store.Store
 	Seed   uint64
-	Lease  time.Duration // lease of every claim; all delays are proportional to it
-	Slot   func(i int) int64
+	Lease  time.Duration     // lease of every claim; all delays are proportional to it
+	Slot   func(i int) int64 // returns the i-th slot of every job
 	// Job returns the name of the i-th job in a phase of the workload. Each phase uses new jobs, so
 	// that no job has too many calls to check.
-	Job     func(part, i int) string
+	Job     func(phase, i int) string
 	History bool // the store supports History calls
 	// CutOff, if positive, gives some calls a random timeout of up to this duration.
 	CutOff time.Duration
@@ -39,28 +39,36 @@ type Traffic struct {
 }
 
 const (
-	concurrentJobs = 2
-	partLength     = 12 // leases
-	slotEvery      = 3  // leases
-	perProcess     = 2  // workers
+	concurrentJobs    = 2
+	leasesPerPhase    = 12 // duration of a phase, as a multiple of Traffic.Lease
+	leasesPerSlot     = 3  // time until the workers move to the next slot, in the same unit
+	workersPerProcess = 2
 )
 
 // Worker simulates one instance.
 type Worker struct {
-	t       *Traffic
+	traffic *Traffic
 	name    string
-	process int
+	process int // index in Traffic.Stores; a retry may change it
 	rng     *rand.Rand
-	claims  int
+	claims  int // number of claims so far, which gives each claim its own instance name
+}
+
+// oneIn returns true with a probability of 1/n.
+func (w *Worker) oneIn(n int) bool { return w.rng.IntN(n) == 0 }
+
+// upTo returns a random duration below limit.
+func (w *Worker) upTo(limit time.Duration) time.Duration {
+	return time.Duration(w.rng.Int64N(int64(limit)))
 }
 
 // Workers creates the workers, two per element of t.Stores.
 func (t *Traffic) Workers() []*Worker {
 	t.jobs = map[string]bool{}
-	workers := make([]*Worker, perProcess*len(t.Stores))
+	workers := make([]*Worker, workersPerProcess*len(t.Stores))
 	for i := range workers {
 		workers[i] = &Worker{
-			t:       t,
+			traffic: t,
 			name:    fmt.Sprintf("w%d", i+1),
 			process: i % len(t.Stores),
 			rng:     rand.New(rand.NewPCG(t.Seed, uint64(i))),
@@ -73,17 +81,18 @@ func (t *Traffic) Workers() []*Worker {
 // Call it after all workers have returned, while the store is available.
 func (t *Traffic) Settle(ctx context.Context) error {
 	s := t.Recorder.Store("p1", t.Stores[0])
+	hasLeases := t.Kind == store.KindLease
 	for job := range t.jobs {
-		if t.Kind == store.KindLease {
+		if hasLeases {
 			if err := retryRead(ctx, s.Unfinished, store.UnfinishedRequest{Jobs: []string{job}}); err != nil {
 				return err
 			}
-		} else if !t.History {
-			continue
 		}
 
-		if err := retryRead(ctx, s.History, store.HistoryRequest{Job: job, Limit: store.MaxHistory}); err != nil {
-			return err
+		if hasLeases || t.History {
+			if err := retryRead(ctx, s.History, store.HistoryRequest{Job: job, Limit: store.MaxHistory}); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -115,63 +124,70 @@ func (w *Worker) Run(ctx, work context.Context) error {
 // untilTick waits for the next shared tick, so that workers collide. One time in three it adds a
 // random delay.
 func (w *Worker) untilTick(work context.Context) {
-	tick := w.t.Lease / 4
-	rest := tick - w.t.Recorder.Elapsed()%tick
-	if w.rng.IntN(3) == 0 {
-		rest += time.Duration(w.rng.Int64N(int64(tick)))
+	tick := w.traffic.Lease / 4
+	rest := tick - w.traffic.Recorder.Elapsed()%tick
+	if w.oneIn(3) {
+		rest += w.upTo(tick)
 	}
 	_ = wait.For(work, rest)
 }
 
-// tryRun picks a run and competes for it, retrying as a standby while another worker holds it.
-func (w *Worker) tryRun(ctx context.Context) error {
-	elapsed := w.t.Recorder.Elapsed()
-	slot := int(elapsed / (slotEvery * w.t.Lease))
-	if w.rng.IntN(6) == 0 {
-		slot = max(0, slot-1-w.rng.IntN(3)) // an older one
+// drawClaim returns a claim, without an id and an instance, of a job of the current phase. The slot
+// follows from the elapsed time, so that the workers compete for the same runs.
+func (w *Worker) drawClaim() store.ClaimRequest {
+	elapsed := w.traffic.Recorder.Elapsed()
+	slot := int(elapsed / (leasesPerSlot * w.traffic.Lease))
+	if w.oneIn(6) {
+		slot = max(0, slot-1-w.rng.IntN(3)) // one of the three previous slots
 	}
 
-	part := int(elapsed / (partLength * w.t.Lease))
+	phase := int(elapsed / (leasesPerPhase * w.traffic.Lease))
 	req := store.ClaimRequest{
-		Job:         w.t.Job(part, w.rng.IntN(concurrentJobs)),
-		Slot:        w.t.Slot(slot),
+		Job:         w.traffic.Job(phase, w.rng.IntN(concurrentJobs)),
+		Slot:        w.traffic.Slot(slot),
 		Reason:      store.ReasonScheduled,
-		Lease:       w.t.Lease,
+		Lease:       w.traffic.Lease,
 		MaxEarly:    30 * 24 * time.Hour,
 		MaxLate:     30 * 24 * time.Hour,
 		Overlap:     store.OverlapSkip,
 		MaxAttempts: 3,
 		HistorySize: 1000,
 	}
-	if w.rng.IntN(3) == 0 {
+	if w.oneIn(3) {
 		req.Overlap = store.OverlapAllow
 	}
+	return req
+}
 
-	w.t.mu.Lock()
-	w.t.jobs[req.Job] = true
-	w.t.mu.Unlock()
+// tryRun picks a run and competes for it, retrying as a standby while another worker holds it.
+func (w *Worker) tryRun(ctx context.Context) error {
+	req := w.drawClaim()
+
+	w.traffic.mu.Lock()
+	w.traffic.jobs[req.Job] = true
+	w.traffic.mu.Unlock()
 
 	for range 4 {
 		w.claims++
 		req.ID = store.NewClaimID()
 		req.Instance = fmt.Sprintf("%s.%d", w.name, w.claims)
-		a, err := w.claim(ctx, req)
+		answer, err := w.claim(ctx, req)
 		if err != nil {
 			return err
 		}
-		if a.Verdict == store.VerdictWon {
-			return w.hold(ctx, req, a)
+		if answer.Verdict == store.VerdictWon {
+			return w.hold(ctx, req, answer)
 		}
-		if a.Verdict != store.VerdictRunning {
+		if answer.Verdict != store.VerdictRunning {
 			break
 		}
 
-		_ = wait.For(ctx, min(a.Left, w.t.Lease)) // wait for the lease to expire, as a standby does
-		req.After = a.Attempt
+		_ = wait.For(ctx, min(answer.Left, w.traffic.Lease)) // wait for the lease to expire, as a standby does
+		req.After = answer.Attempt
 		req.Reason = store.ReasonTakeover
 	}
 
-	if w.rng.IntN(4) == 0 {
+	if w.oneIn(4) {
 		w.read(ctx, req.Job)
 	}
 	return nil
@@ -179,48 +195,50 @@ func (w *Worker) tryRun(ctx context.Context) error {
 
 // hold simulates a runner: it sends a few heartbeats, and then finishes, releases or abandons the
 // run.
-func (w *Worker) hold(ctx context.Context, req store.ClaimRequest, a store.ClaimAnswer) error {
-	lease := w.t.Lease
-	beat := store.HeartbeatRequest{Job: req.Job, Slot: req.Slot, Token: a.Token, Lease: lease}
-	for range w.rng.IntN(4) {
-		if w.t.Kind == store.KindClaimOnly {
-			break
-		}
+func (w *Worker) hold(ctx context.Context, req store.ClaimRequest, answer store.ClaimAnswer) error {
+	lease := w.traffic.Lease
+	beat := store.HeartbeatRequest{Job: req.Job, Slot: req.Slot, Token: answer.Token, Lease: lease}
+	heartbeats := w.rng.IntN(4)
+	if w.traffic.Kind == store.KindClaimOnly {
+		heartbeats = 0
+	}
 
-		pause := lease / 3
+	for range heartbeats {
+		delay := lease / 3
 		switch w.rng.IntN(8) {
 		case 0: // stall past the lease, then resume
-			pause = lease + lease/2
+			delay = lease + lease/2
 		case 1, 2: // renew just as the lease expires
-			pause = lease
+			delay = lease
 		}
 
-		_ = wait.For(ctx, pause)
+		_ = wait.For(ctx, delay)
 		if _, err := callUntilAnswered(ctx, w, store.Store.Heartbeat, beat); err != nil {
 			return err
 		}
 	}
-	_ = wait.For(ctx, time.Duration(w.rng.Int64N(int64(lease/2))))
+	_ = wait.For(ctx, w.upTo(lease/2))
 
-	end := store.FinishRequest{Job: req.Job, Slot: req.Slot, Token: a.Token, ID: req.ID, Outcome: store.OutcomeSuccess}
+	finish := store.FinishRequest{Job: req.Job, Slot: req.Slot, Token: answer.Token, ID: req.ID, Outcome: store.OutcomeSuccess}
 	switch roll := w.rng.IntN(8); {
 	case roll == 0: // simulate a crash
 		return nil
-	case roll == 1:
-		end.Outcome = store.OutcomeFailed
-		end.Error = "it went wrong"
-	case roll < 5 && w.t.Kind == store.KindLease:
-		end.Outcome = store.OutcomeReleased
+	case roll == 1: // the handler fails
+		finish.Outcome = store.OutcomeFailed
+		finish.Error = "it went wrong"
+	case roll < 5 && w.traffic.Kind == store.KindLease: // hand the run over
+		finish.Outcome = store.OutcomeReleased
 	}
-	_, err := callUntilAnswered(ctx, w, store.Store.Finish, end)
+	_, err := callUntilAnswered(ctx, w, store.Store.Finish, finish)
 	return err
 }
 
+// read adds a recall or a history read of the job to the recording, if the store supports one.
 func (w *Worker) read(ctx context.Context, job string) {
-	s := w.t.Recorder.Store(w.processName(), w.t.Stores[w.process])
-	if w.t.Kind == store.KindLease && w.rng.IntN(2) == 0 {
+	s := w.traffic.Recorder.Store(w.processName(), w.traffic.Stores[w.process])
+	if w.traffic.Kind == store.KindLease && w.oneIn(2) {
 		s.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{job}}) // a failed read has no effect, so ignore the error
-	} else if w.t.History {
+	} else if w.traffic.History {
 		s.History(ctx, store.HistoryRequest{Job: job, Limit: 1 + w.rng.IntN(50)})
 	}
 }
@@ -228,12 +246,12 @@ func (w *Worker) read(ctx context.Context, job string) {
 // claim sends a claim and retries it with the same id. Some claims are also delivered a second
 // time, through another process.
 func (w *Worker) claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	if w.rng.IntN(16) == 0 {
-		other := (w.process + 1) % len(w.t.Stores)
+	if w.oneIn(16) {
+		other := (w.process + 1) % len(w.traffic.Stores)
 		var wg sync.WaitGroup
 		defer wg.Wait()
 		wg.Go(func() {
-			s := w.t.Recorder.Deaf(fmt.Sprintf("p%d", other+1), w.t.Stores[other])
+			s := w.traffic.Recorder.Deaf(fmt.Sprintf("p%d", other+1), w.traffic.Stores[other])
 			s.Claim(ctx, req)
 		})
 	}
@@ -245,33 +263,34 @@ func (w *Worker) processName() string { return fmt.Sprintf("p%d", w.process+1) }
 
 // callUntilAnswered retries a call until the worker accepts an answer. It randomly discards answers
 // and times calls out, and a retry may use another process. It abandons half of the calls that fail
-// as not applied, because a retry would hide a store that applied the call anyway.
+// as not applied, because a retry would hide a store that applied the call anyway. It returns an
+// error only if the store rejects the request as invalid.
 func callUntilAnswered[Q, A any](ctx context.Context, w *Worker, call func(store.Store, context.Context, Q) (A, error), req Q) (A, error) {
 	for {
-		rec := w.t.Recorder
-		s := rec.Store(w.processName(), w.t.Stores[w.process])
-		deaf := w.rng.IntN(16) == 0
-		if deaf {
-			s = rec.Deaf(w.processName(), w.t.Stores[w.process])
+		rec := w.traffic.Recorder
+		s := rec.Store(w.processName(), w.traffic.Stores[w.process])
+		discardsAnswer := w.oneIn(16)
+		if discardsAnswer {
+			s = rec.Deaf(w.processName(), w.traffic.Stores[w.process])
 		}
 
-		bound, cancel := ctx, context.CancelFunc(func() {})
-		if w.t.CutOff > 0 && w.rng.IntN(6) == 0 {
-			bound, cancel = context.WithTimeout(ctx, time.Duration(w.rng.Int64N(int64(w.t.CutOff))))
+		callCtx, cancel := ctx, context.CancelFunc(func() {})
+		if w.traffic.CutOff > 0 && w.oneIn(6) {
+			callCtx, cancel = context.WithTimeout(ctx, w.upTo(w.traffic.CutOff))
 		}
-		a, err := call(s, bound, req)
+		answer, err := call(s, callCtx, req)
 		cancel()
 
 		switch {
 		case history.ClassOf(err) == history.Invalid:
-			return a, err
-		case err == nil && !deaf, ctx.Err() != nil:
-			return a, nil
-		case history.ClassOf(err) == history.NotApplied && w.rng.IntN(2) == 0:
-			return a, nil
+			return answer, err
+		case err == nil && !discardsAnswer, ctx.Err() != nil:
+			return answer, nil
+		case history.ClassOf(err) == history.NotApplied && w.oneIn(2): // abandon the call
+			return answer, nil
 		}
 
-		_ = wait.For(ctx, time.Duration(w.rng.Int64N(int64(w.t.Lease/8))))
-		w.process = w.rng.IntN(len(w.t.Stores))
+		_ = wait.For(ctx, w.upTo(w.traffic.Lease/8))
+		w.process = w.rng.IntN(len(w.traffic.Stores))
 	}
 }
