@@ -61,6 +61,9 @@ func Attempt(want, got store.Attempt) bool {
 // live or as expired.
 func AtEdge(before *model.Job, now int64) []*model.Job {
 	exact := before.Clone()
+
+	// A lease ends at now if it had 1 ms left a millisecond earlier. In edge, each such lease is
+	// renewed for 1 ms, so that it is still live.
 	var edge *model.Job
 	for _, u := range before.Clone().Unfinished(now - 1) {
 		if u.Open && rules.MS(u.Left) == 1 {
@@ -106,16 +109,16 @@ func claimAgrees(before *model.Job, now int64, want, got store.ClaimAnswer) bool
 		return false
 	}
 
-	left := Near(rules.MS(want.Left), rules.MS(got.Left))
+	leftAgrees := Near(rules.MS(want.Left), rules.MS(got.Left))
 	switch want.Verdict {
 	case store.VerdictWon:
-		return want.Attempt == got.Attempt && want.Token == got.Token && left
+		return want.Attempt == got.Attempt && want.Token == got.Token && leftAgrees
 	case store.VerdictRunning:
 		omitsExpiredHolder := got.Holder == "" && got.Left == 0
 		holderAgrees := want.Holder == got.Holder || omitsExpiredHolder
-		return want.Attempt == got.Attempt && left && holderAgrees
+		return want.Attempt == got.Attempt && leftAgrees && holderAgrees
 	case store.VerdictOverlap:
-		if want.Slot == got.Slot && want.Holder == got.Holder && left {
+		if want.Slot == got.Slot && want.Holder == got.Holder && leftAgrees {
 			return true
 		}
 		return !want.Paused && isLiveOverlap(before, now, got)
