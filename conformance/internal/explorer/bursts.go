@@ -10,7 +10,8 @@ import (
 // burstLength takes a count past 10, where its order as text first differs from its order as a number.
 const burstLength = 13
 
-// bursts returns the supported bursts. Each starts an episode, on a new job.
+// bursts returns the supported bursts. A burst repeats one operation until a count has several
+// digits. Each starts an episode, on a new job.
 func (e *explorer) bursts() []func(*job) {
 	bursts := []func(*job){e.burstRuns}
 	if e.r.Leases() {

@@ -12,7 +12,8 @@ import (
 
 // claimOnlyChecker verifies one job of a claim-only store, within the store's memory window. It
 // does not use the model, which makes one choice where the protocol leaves several: the order of
-// slots, the trimming of history, and the effect of a second finish.
+// slots, the trimming of history, and the effect of a second finish. As in every checker, a method
+// that verifies a response returns "" if the response is allowed, and otherwise what was expected.
 type claimOnlyChecker struct {
 	fenced, hasClock bool
 	runs             map[int64]*takenRun // by slot
@@ -60,7 +61,7 @@ func (c *claimOnlyChecker) claim(q store.ClaimRequest, got store.ClaimAnswer) st
 	newest, granted := c.newest()
 	isUntimely := got.Verdict == store.VerdictLate || got.Verdict == store.VerdictEarly
 	switch {
-	case run != nil && run.claim.ID == q.ID && run.finishes == nil:
+	case run != nil && run.claim.ID == q.ID && run.finishes == nil: // the winner repeats its claim
 		if got.Verdict != store.VerdictWon || got.Attempt != 1 || got.Token != run.token {
 			return fmt.Sprintf("won again, with attempt 1 and token %d", run.token)
 		}
@@ -73,7 +74,7 @@ func (c *claimOnlyChecker) claim(q store.ClaimRequest, got store.ClaimAnswer) st
 		}
 		return ""
 	case got.Verdict == store.VerdictFinished && q.After > 0:
-		return ""
+		return "" // the store may refuse a takeover of a run that it does not know
 	case got.Verdict == store.VerdictFinished && got.Status == 0 && c.isBelowTrimmable(q.Slot):
 		return "" // below a trimmed run, the store cannot know which slots it granted
 	case got.Verdict == store.VerdictEarly && c.hasClock && allowed.Near(q.Slot-got.Now, rules.MS(got.By)):
@@ -90,6 +91,8 @@ func (c *claimOnlyChecker) claimFreeSlot(q store.ClaimRequest, got store.ClaimAn
 		return want.Verdict == got.Verdict && want.Attempt == got.Attempt && allowed.Near(rules.MS(want.By), rules.MS(got.By))
 	}
 
+	// The store may have read its clock a moment before or after Now. Now itself comes last, so
+	// that a failure shows the response that is expected at Now.
 	var want store.ClaimAnswer
 	for _, now := range []int64{got.Now - allowed.Tolerance, got.Now + allowed.Tolerance, got.Now} {
 		want = store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1}

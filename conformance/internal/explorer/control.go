@@ -12,7 +12,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The keys and prefixes follow sequence.prefix. Some of them are patterns in some store.
+// The keys and prefixes are appended to sequence.prefix. They include characters that some store
+// treats as wildcards or separators.
 var (
 	controlKeys     = []string{"a", "A", "a/b", "a.b", "a*", "a_", "é"}
 	controlPrefixes = []string{"", "", "a", "a/", "a*", "a_", "%", "é"}
@@ -160,6 +161,7 @@ func (e *explorer) prune(q store.PruneRequest) {
 			want = store.KeepRecordChanged
 		}
 
+		// Record the rule, because a wrong prune may show only in a later response.
 		rule := pruneRule(cmp.Or(want, got.Kept[i]))
 		e.pruneRules[j.name] = rule
 		if _, exists := e.records[record.Key]; exists {
@@ -169,7 +171,7 @@ func (e *explorer) prune(q store.PruneRequest) {
 		if got.Kept[i] != want {
 			e.fail(rule, j.name, fmt.Sprintf("%q for job %q", want, j.name))
 		}
-		if want == 0 {
+		if want == 0 { // no reason to keep the job, so the store has deleted it
 			j.rules = newLeaseChecker(e.supports.pause)
 			j.settings = nil
 			delete(e.records, record.Key)
@@ -193,11 +195,11 @@ func (e *explorer) drawPrune(jobs []*job) store.PruneRequest {
 		key := e.prefix + controlKeys[(offset+i)%len(controlKeys)]
 		record := cmp.Or(e.records[key], store.ControlRecord{Key: key, Value: "{}", Version: 1})
 		switch change := e.r.IntN(5); {
-		case change == 0 || !e.supports.control:
+		case change == 0 || !e.supports.control: // no record
 			record = store.ControlRecord{}
-		case change == 1:
+		case change == 1: // another version
 			record.Version = max(1, pick(e, wrongVersions(record.Version)...))
-		case change == 2:
+		case change == 2: // the same version with another value
 			record.Value += " "
 		}
 		q.Jobs = append(q.Jobs, store.PruneJob{Job: j.name, Record: record})

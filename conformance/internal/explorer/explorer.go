@@ -184,15 +184,15 @@ func (e *explorer) startEpisode(name string) {
 		sizes:  pick(e, []int{100}, []int{100}, []int{1}, []int{2, 3}, []int{1, 2, 10, store.MaxHistory}),
 	}
 
-	if b := e.neighbour; b != nil {
-		b.episode = e.episode
-		b.episode.steps = b.drawSteps()
-		b.episode.jobs = nil
+	if neighbour := e.neighbour; neighbour != nil {
+		neighbour.episode = e.episode
+		neighbour.episode.steps = neighbour.drawSteps()
+		neighbour.episode.jobs = nil
 		for _, j := range e.episode.jobs {
-			twin := b.newJob(j.name)
+			twin := neighbour.newJob(j.name)
 			twin.slot = j.slot
 			twin.slotGap = j.slotGap
-			b.episode.jobs = append(b.episode.jobs, twin)
+			neighbour.episode.jobs = append(neighbour.episode.jobs, twin)
 		}
 	}
 }
@@ -220,6 +220,7 @@ func (e *explorer) runEpisode(n int) {
 
 // drawSteps returns the supported steps with random weights.
 func (e *explorer) drawSteps() (steps []func()) {
+	// add draws one of the weights, and adds that many copies of step.
 	add := func(supported bool, step func(), weights ...int) {
 		for n := pick(e, weights...); supported && n > 0; n-- {
 			steps = append(steps, step)

@@ -11,7 +11,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// leaseChecker verifies one job of a lease store against the model, at the Now of each response.
+// leaseChecker verifies one job of a lease store against the model, at the Now of each response. As
+// in every checker, a method that verifies a response returns "" if the response is allowed, and
+// otherwise what was expected.
 type leaseChecker struct {
 	// states holds every state that the job can have. There are several if a lease ended in the same
 	// millisecond as a claim. Their history is never trimmed.
@@ -86,9 +88,10 @@ func (l *leaseChecker) claim(q store.ClaimRequest, got store.ClaimAnswer) string
 	untrimmed := q
 	untrimmed.HistorySize = store.MaxHistory
 
+	// A store that has trimmed the run responds "superseded" where the untrimmed model responds "finished".
 	newest, _ := l.newest()
 	if l.trimmable[q.Slot] && got.Verdict == store.VerdictSuperseded && got.Slot == newest {
-		got = store.ClaimAnswer{Verdict: store.VerdictFinished, Now: got.Now} // the response while the record exists
+		got = store.ClaimAnswer{Verdict: store.VerdictFinished, Now: got.Now}
 	}
 
 	step := func(j *model.Job) []*model.Job { return withDistinctRuns(got.Now, allowed.Claim(j, untrimmed, got)) }
@@ -191,7 +194,7 @@ func (l *leaseChecker) keepReason(now, before int64) store.KeepReason {
 // store may read its clock again for each job.
 func (l *leaseChecker) unfinished(now int64, took time.Duration, got []store.UnfinishedRun) string {
 	agrees := func(want, got store.UnfinishedRun) bool {
-		if want.Open {
+		if want.Open { // forgive a difference of up to took
 			got.Left += min(max(want.Left-got.Left, -took), took)
 		}
 		if want.ByHand && !l.storesByHand {

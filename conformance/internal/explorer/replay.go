@@ -59,41 +59,41 @@ type jobToken struct {
 	token store.Token
 }
 
-func newReplay(of *sequence, n int) *replay {
-	p := &replay{
+func newReplay(original *sequence, n int) *replay {
+	r := &replay{
 		explorers: map[string]*explorer{},
 		ids:       map[store.ClaimID]store.ClaimID{{}: {}}, // the zero id stays zero
 		tokens:    map[jobToken]store.Token{},
 	}
-	p.sequence = &sequence{
-		r:           of.r,
-		isolated:    of.isolated,
-		supports:    of.supports,
+	r.sequence = &sequence{
+		r:           original.r,
+		isolated:    original.isolated,
+		supports:    original.supports,
 		started:     time.Now(),
-		now:         of.now,
-		nowAt:       of.nowAt,
-		prefix:      of.r.Job(fmt.Sprintf("r%d ", n)),
-		pickProcess: func(int) int { return p.current.process },
+		now:         original.now,
+		nowAt:       original.nowAt,
+		prefix:      original.r.Job(fmt.Sprintf("r%d ", n)),
+		pickProcess: func(int) int { return r.current.process },
 	}
-	return p
+	return r
 }
 
 // send adapts and sends an action. It omits an action that depends on a grant that was removed.
-func (p *replay) send(a action) {
-	p.current = a
-	e := p.explorer()
+func (r *replay) send(a action) {
+	r.current = a
+	e := r.explorer()
 
 	switch q := a.request.(type) {
 	case time.Duration:
 		e.sleep(q)
 	case store.ClaimRequest:
-		j := p.job(q.Job)
-		won := e.sendClaim(j, p.claim(q))
+		j := r.job(q.Job)
+		won := e.sendClaim(j, r.claim(q))
 		if won && a.token != 0 {
-			p.tokens[jobToken{job: j, token: a.token}] = p.actions[len(p.actions)-1].token
+			r.tokens[jobToken{job: j, token: a.token}] = r.actions[len(r.actions)-1].token
 		}
 	case reusedID:
-		claim := p.claim(store.ClaimRequest(q))
+		claim := r.claim(store.ClaimRequest(q))
 		hasID := func(g kit.Grant) bool { return g.Req.ID == claim.ID }
 		for _, j := range e.jobs {
 			if slices.ContainsFunc(e.openGrants(j), hasID) {
@@ -101,79 +101,80 @@ func (p *replay) send(a action) {
 			}
 		}
 	case store.HeartbeatRequest:
-		if j := p.job(q.Job); len(j.grants) > 0 {
+		if j := r.job(q.Job); len(j.grants) > 0 {
 			q.Job = j.name
-			q.Token = p.token(j, q.Token)
+			q.Token = r.token(j, q.Token)
 			e.heartbeat(j, q)
 		}
 	case store.FinishRequest:
-		if j := p.job(q.Job); len(j.grants) > 0 {
+		if j := r.job(q.Job); len(j.grants) > 0 {
 			q.Job = j.name
-			q.Token = p.token(j, q.Token)
-			q.ID = p.id(q.ID)
+			q.Token = r.token(j, q.Token)
+			q.ID = r.id(q.ID)
 			e.finish(j, q)
 		}
 	case store.PauseRequest:
-		j := p.job(q.Job)
+		j := r.job(q.Job)
 		q.Job = j.name
 		if q.Until != 0 && q.Until != store.Forever {
 			q.Until += time.Since(a.at).Milliseconds()
 		}
 		e.pause(j, q)
 	case store.PruneRequest:
-		e.prune(p.prune(q))
+		e.prune(r.prune(q))
 	case store.PutControlRequest:
-		e.putRecords(convert(q.Records, p.record)...)
+		e.putRecords(convert(q.Records, r.record)...)
 	case store.GetControlRequest:
-		q.Keys = convert(q.Keys, p.name)
-		q.Prefix = p.name(q.Prefix)
+		q.Keys = convert(q.Keys, r.name)
+		q.Prefix = r.name(q.Prefix)
 		e.readRecords(q)
 	case store.UnfinishedRequest:
-		e.readUnfinished(convert(q.Jobs, p.name))
+		e.readUnfinished(convert(q.Jobs, r.name))
 	case store.HistoryRequest:
-		e.readHistory(p.job(q.Job), q.Limit)
+		e.readHistory(r.job(q.Job), q.Limit)
 	case store.JobsRequest:
-		q.Jobs = convert(q.Jobs, p.name)
+		q.Jobs = convert(q.Jobs, r.name)
 		e.readJobs(q)
 	}
 }
 
 // explorer returns the explorer for the namespace of the current action.
-func (p *replay) explorer() *explorer {
-	in := p.current.in
-	if p.explorers[in.namespace] == nil {
-		p.explorers[in.namespace] = p.newExplorer(in.namespace, in.clients...)
+func (r *replay) explorer() *explorer {
+	in := r.current.in
+	if r.explorers[in.namespace] == nil {
+		r.explorers[in.namespace] = r.newExplorer(in.namespace, in.clients...)
 	}
-	return p.explorers[in.namespace]
+	return r.explorers[in.namespace]
 }
 
-func (p *replay) name(recorded string) string {
-	return strings.Replace(recorded, p.current.in.prefix, p.prefix, 1)
+func (r *replay) name(recorded string) string {
+	return strings.Replace(recorded, r.current.in.prefix, r.prefix, 1)
 }
 
-func (p *replay) job(recorded string) *job {
-	if j := p.explorer().findJob(p.name(recorded)); j != nil {
+func (r *replay) job(recorded string) *job {
+	if j := r.explorer().findJob(r.name(recorded)); j != nil {
 		return j
 	}
-	return p.explorer().newJob(p.name(recorded))
+	return r.explorer().newJob(r.name(recorded))
 }
 
-func (p *replay) id(recorded store.ClaimID) store.ClaimID {
-	if _, ok := p.ids[recorded]; !ok {
-		p.ids[recorded] = store.NewClaimID()
+func (r *replay) id(recorded store.ClaimID) store.ClaimID {
+	if _, ok := r.ids[recorded]; !ok {
+		r.ids[recorded] = store.NewClaimID()
 	}
-	return p.ids[recorded]
+	return r.ids[recorded]
 }
 
-// token keeps the distance of a deliberately wrong token from the granted one.
-func (p *replay) token(j *job, recorded store.Token) store.Token {
+// token returns the replay's token for a recorded one. A token that drawGrant made wrong on purpose
+// keeps its distance from the granted token.
+func (r *replay) token(j *job, recorded store.Token) store.Token {
 	for _, distance := range []store.Token{0, 1, -1, 1 << 32} {
-		if token, ok := p.tokens[jobToken{job: j, token: recorded - distance}]; ok {
+		if token, ok := r.tokens[jobToken{job: j, token: recorded - distance}]; ok {
 			return max(1, token+distance)
 		}
 	}
 
-	for granted, token := range p.tokens {
+	for granted, token := range r.tokens {
 		if granted.job.name == j.name && granted.token == recorded { // in the other namespace
 			return token
 		}
@@ -183,19 +184,19 @@ func (p *replay) token(j *job, recorded store.Token) store.Token {
 
 // claim adapts After to the attempts that remain, and moves narrow bounds with the clock, so that
 // the claim is as late or early as it was.
-func (p *replay) claim(q store.ClaimRequest) store.ClaimRequest {
-	j := p.job(q.Job)
+func (r *replay) claim(q store.ClaimRequest) store.ClaimRequest {
+	j := r.job(q.Job)
 	q.Job = j.name
-	q.ID = p.id(q.ID)
+	q.ID = r.id(q.ID)
 
 	hasID := func(sent store.ClaimRequest) bool { return sent.ID == q.ID }
 	if i := slices.IndexFunc(j.claims, hasID); i >= 0 {
 		q.After = j.claims[i].After
-	} else if p.current.followsLastAttempt {
+	} else if r.current.followsLastAttempt {
 		q.After = j.rules.lastAttempt(q.Slot)
 	}
 
-	elapsed := time.Since(p.current.at).Truncate(time.Millisecond)
+	elapsed := time.Since(r.current.at).Truncate(time.Millisecond)
 	if 0 < q.MaxLate && q.MaxLate < wideBound {
 		q.MaxLate += elapsed
 	}
@@ -205,31 +206,34 @@ func (p *replay) claim(q store.ClaimRequest) store.ClaimRequest {
 	return q
 }
 
-// record gives the stored version to a record that had the stored version.
-func (p *replay) record(record store.ControlRecord) store.ControlRecord {
-	wasStored := record.Version == p.current.records[record.Key].Version
-	record.Key = p.name(record.Key)
+// record renames a control record. If the recorded request had the correct version, the result has
+// the version that is correct in the replay.
+func (r *replay) record(record store.ControlRecord) store.ControlRecord {
+	wasStored := record.Version == r.current.records[record.Key].Version
+	record.Key = r.name(record.Key)
 	if wasStored {
-		record.Version = p.explorer().records[record.Key].Version
+		record.Version = r.explorer().records[record.Key].Version
 	}
 	return record
 }
 
-func (p *replay) prune(q store.PruneRequest) store.PruneRequest {
-	if q.Before == p.current.now {
-		q.Before = p.now
-	} else if q.Before < p.current.now {
+// prune adapts a prune request. Before was usually drawn from the store's time or from a token, so
+// it becomes the corresponding value of the replay. A Before in the future stays unchanged.
+func (r *replay) prune(q store.PruneRequest) store.PruneRequest {
+	if q.Before == r.current.now {
+		q.Before = r.now
+	} else if q.Before < r.current.now {
 		before := store.Token(q.Before)
 		for _, named := range q.Jobs {
-			before = max(before, p.token(p.job(named.Job), store.Token(q.Before)))
+			before = max(before, r.token(r.job(named.Job), store.Token(q.Before)))
 		}
-		q.Before = min(p.now, int64(before))
+		q.Before = min(r.now, int64(before))
 	}
 
 	q.Jobs = convert(q.Jobs, func(named store.PruneJob) store.PruneJob {
-		named.Job = p.job(named.Job).name
+		named.Job = r.job(named.Job).name
 		if named.Record.Key != "" {
-			named.Record = p.record(named.Record)
+			named.Record = r.record(named.Record)
 			named.Record.Version = max(1, named.Record.Version)
 		}
 		return named

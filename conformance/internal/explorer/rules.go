@@ -8,7 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// This file selects the promise that a wrong response contradicts.
+// This file selects the promise that a wrong response contradicts. Package promise has the text
+// for each id.
 
 // refusalRules lists the promises that require a refusal, in the order in which a store applies them.
 var refusalRules = []string{
@@ -44,7 +45,7 @@ func (l *leaseChecker) claimRule(q store.ClaimRequest, got store.ClaimAnswer) st
 	isNamedLiveRun := func(u store.UnfinishedRun) bool { return u.Slot == got.Slot && u.Left > 0 }
 
 	switch {
-	case required == "" && want.Token <= l.lastToken:
+	case required == "" && want.Token <= l.lastToken: // a repeated claim must get its earlier grant
 		return "R-CLAIM-2"
 	case required != "" && requiredComesFirst:
 		return required
@@ -83,7 +84,7 @@ func (c *claimOnlyChecker) claimRule(q store.ClaimRequest, got store.ClaimAnswer
 		return "R-CLAIM-4"
 	case run != nil && run.claim.ID == q.ID:
 		return "R-CLAIM-2"
-	case run != nil:
+	case run != nil: // another claim won the slot
 	case refused && c.hasClock:
 		return refusalRule(refusal)
 	case got.By > 0:
@@ -123,7 +124,7 @@ func (e *explorer) finishRule(j *job, q store.FinishRequest, recorded bool) stri
 // pruneRule returns the promise that prescribes a result of a prune.
 func pruneRule(kept store.KeepReason) string {
 	switch kept {
-	case 0:
+	case 0: // the job is pruned
 		return "R-PRUNE-3"
 	case store.KeepRecordChanged:
 		return "R-PRUNE-2"

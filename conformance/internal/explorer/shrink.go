@@ -51,6 +51,7 @@ func (e *explorer) explain(v *violation) {
 		s.removeActions()
 	}
 
+	// The actions that the failure needs may show that another rule is the cause.
 	switch {
 	case crossesNamespaces && slices.ContainsFunc(s.best.actions, isInOtherNamespace):
 		s.best.rule = "R-NAME-2"

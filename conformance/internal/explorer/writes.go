@@ -12,6 +12,10 @@ import (
 	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
+// This file draws and sends claims, heartbeats, finishes and pauses. Every request takes the same
+// steps: begin saves it for replays and selects a process, record logs the response, and the job's
+// checker (job.rules) verifies it. A value that is repeated in a call of pick is drawn more often.
+
 // The texts include the longest values, and characters that some store must escape.
 var (
 	instances    = []string{"a", "b", "c", "10", `host "é" 100% a:b|c`, strings.Repeat("i", store.MaxNameBytes)}
@@ -76,13 +80,16 @@ func (e *explorer) drawClaim(j *job) store.ClaimRequest {
 	}
 
 	q := e.newClaim(j, slot)
-	q.After = max(0, q.After+pick(e, 0, 0, 0, 0, 0, 0, 0, 0, -1, 1))
+	afterError := pick(e, 0, 0, 0, 0, 0, 0, 0, 0, -1, 1)
+	q.After = max(0, q.After+afterError)
 
+	// Put the bounds at a margin from the claim's actual lateness, which is negative for a future
+	// slot. A negative margin makes the claim late or early.
 	if e.chance(20) {
-		late := time.Duration(e.estimateNow()-q.Slot)*time.Millisecond - store.LateTolerance
+		lateness := time.Duration(e.estimateNow()-q.Slot) * time.Millisecond
 		margin := pick(e, -store.MaxBound, -3*time.Second, 3*time.Second)
-		q.MaxLate = max(0, late+margin)
-		q.MaxEarly = max(0, -late-store.LateTolerance+margin)
+		q.MaxLate = max(0, lateness-store.LateTolerance+margin)
+		q.MaxEarly = max(0, -lateness+margin)
 	}
 	return q
 }
@@ -104,9 +111,9 @@ func (e *explorer) sendClaim(j *job, q store.ClaimRequest) bool {
 		return false // the store may forget a run at the next grant
 	}
 
-	c := e.begin(q)
-	got := c.Claim(q)
-	sent := &e.actions[len(e.actions)-1]
+	client := e.begin(q)
+	got := client.Claim(q)
+	sent := &e.actions[len(e.actions)-1] // the action that begin saved
 	sent.token = got.Token
 	sent.followsLastAttempt = q.After == j.rules.lastAttempt(q.Slot)
 	e.record(got.Now, describe(q), describe(got.ClaimAnswer), j.name)
@@ -123,7 +130,7 @@ func (e *explorer) sendClaim(j *job, q store.ClaimRequest) bool {
 	if won && !slices.ContainsFunc(j.grants, isSameGrant) {
 		j.grants = append(j.grants, kit.Grant{Claimed: got, Req: q})
 		j.slot = max(j.slot, q.Slot)
-		j.settings = nil
+		j.settings = nil // a grant replaces the stored fingerprint and history size
 	}
 
 	j.claims = append(j.claims, q)
@@ -167,8 +174,8 @@ func (e *explorer) reuseClaimID() {
 type reusedID store.ClaimRequest
 
 func (e *explorer) sendReusedID(q store.ClaimRequest) {
-	c := e.begin(reusedID(q))
-	got, err := c.TryClaim(q)
+	client := e.begin(reusedID(q))
+	got, err := client.TryClaim(q)
 	e.record(got.Now, describe(q), describeResult(got.ClaimAnswer, err), q.Job)
 	e.wantRejected("R-CLAIM-3", q.Job, err, "an open attempt with another job, slot or instance has this claim id")
 }
@@ -202,14 +209,14 @@ func (e *explorer) drawGrant(j *job) kit.Grant {
 		}
 	}
 
-	switch e.r.IntN(16) {
-	case 0:
+	switch e.r.IntN(16) { // the other values leave the grant as it is
+	case 0: // an adjacent slot
 		g.Req.Slot += j.slotGap * pick[int64](e, -1, 1)
-	case 1:
+	case 1: // the token and claim id of any grant of the job
 		other := pick(e, j.grants...)
 		g.Token = other.Token
 		g.Req.ID = other.Req.ID
-	case 2:
+	case 2: // a slightly wrong token, or an unknown claim id
 		if e.r.Description().Fenced {
 			g.Token = pick(e, g.Token+1, max(1, g.Token-1), g.Token+1<<32)
 		} else {
@@ -219,7 +226,7 @@ func (e *explorer) drawGrant(j *job) kit.Grant {
 		isOfOtherRun := func(other kit.Grant) bool { return other.Req.Slot != g.Req.Slot }
 		attempts := slices.DeleteFunc(slices.Clone(j.grants), isOfOtherRun)
 		g = pick(e, attempts...)
-	case 6:
+	case 6: // no claim id
 		if e.r.Leases() { // the token suffices, and tools send no id
 			g.Req.ID = store.ClaimID{}
 		}
@@ -236,8 +243,8 @@ func (e *explorer) heartbeatSome() {
 }
 
 func (e *explorer) heartbeat(j *job, q store.HeartbeatRequest) {
-	c := e.begin(q)
-	got := c.Heartbeat(q)
+	client := e.begin(q)
+	got := client.Heartbeat(q)
 	e.record(got.Now, describe(q), fmt.Sprintf("Renewed: %t, Now: %d", got.Renewed, got.Now), j.name)
 	e.verify(heartbeatRule(got.Renewed), j.name, j.leases().heartbeat(q, got.HeartbeatAnswer))
 }
@@ -255,14 +262,14 @@ func (e *explorer) finishSome() {
 
 	q := e.drawGrant(j).End(outcome, pick(e, errorTexts...))
 	e.finish(j, q)
-	if e.chance(15) {
+	if e.chance(15) { // a duplicate, as after a lost response
 		e.finish(j, q)
 	}
 }
 
 func (e *explorer) finish(j *job, q store.FinishRequest) {
-	c := e.begin(q)
-	got := c.Finish(q)
+	client := e.begin(q)
+	got := client.Finish(q)
 	e.record(got.Now, describe(q), fmt.Sprintf("Recorded: %t, Now: %d", got.Recorded, got.Now), j.name)
 	if want := j.rules.finish(q, got.FinishAnswer); want != "" {
 		e.fail(e.finishRule(j, q, got.Recorded), j.name, want)
@@ -271,18 +278,22 @@ func (e *explorer) finish(j *job, q store.FinishRequest) {
 
 func (e *explorer) pauseSome() {
 	j := e.drawJob()
+
+	const resume = 0 // an Until of zero ends the pause
 	now := e.estimateNow()
+	past := now - time.Second.Milliseconds()
+	inAnHour := now + time.Hour.Milliseconds()
 	e.pause(j, store.PauseRequest{
 		Job:   j.name,
 		By:    pick(e, instances...),
 		Why:   pick(e, pauseReasons...),
-		Until: pick(e, 0, 0, now-1000, now+int64(e.r.IntN(60)), now+time.Hour.Milliseconds(), store.Forever),
+		Until: pick(e, resume, resume, past, now+int64(e.r.IntN(60)), inAnHour, store.Forever),
 	})
 }
 
 func (e *explorer) pause(j *job, q store.PauseRequest) {
-	c := e.begin(q)
-	got := c.Pause(q)
+	client := e.begin(q)
+	got := client.Pause(q)
 	e.record(got.Now, describe(q), describe(got), j.name)
 	e.verify("R-PAUSE-3", j.name, j.leases().pause(q, got))
 }
