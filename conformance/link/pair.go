@@ -24,27 +24,27 @@ type chunk struct {
 
 // pump copies data in one direction. filter decides whether and when each chunk is forwarded.
 func (p *Proxy) pump(c *pair, from, to net.Conn, filter func(*pair, []byte) (bool, time.Duration)) {
-	pieces := make(chan chunk, 256)
+	chunks := make(chan chunk, 256)
 	p.wg.Go(func() {
 		defer p.onSideClosed(c, from) // propagate the close only after all earlier data
 		defer p.waitWhileStalled()
-		for x := range pieces {
-			time.Sleep(time.Until(x.due))
+		for next := range chunks {
+			time.Sleep(time.Until(next.due))
 			p.waitWhileStalled()
-			if _, err := to.Write(x.b); err != nil {
+			if _, err := to.Write(next.b); err != nil {
 				p.onSideClosed(c, to)
 			}
 		}
 	})
 
-	defer close(pieces)
+	defer close(chunks)
 	buf := make([]byte, 64<<10)
 	for {
 		n, err := from.Read(buf)
 		if n > 0 {
 			b := append([]byte(nil), buf[:n]...)
 			if pass, delay := filter(c, b); pass {
-				pieces <- chunk{b: b, due: time.Now().Add(delay)}
+				chunks <- chunk{b: b, due: time.Now().Add(delay)}
 			}
 		}
 		if err != nil {
