@@ -75,9 +75,9 @@ func Compare(w io.Writer, certificates []Certificate) error {
 // differing returns the ids of the checks that did not pass in at least one certificate.
 func differing(certificates []Certificate) (ids []string) {
 	for _, c := range certificates {
-		for _, k := range c.Checks {
-			if k.Outcome != "pass" && !slices.Contains(ids, k.ID) {
-				ids = append(ids, k.ID)
+		for _, check := range c.Checks {
+			if check.Outcome != "pass" && !slices.Contains(ids, check.ID) {
+				ids = append(ids, check.ID)
 			}
 		}
 	}
@@ -85,9 +85,9 @@ func differing(certificates []Certificate) (ids []string) {
 }
 
 func outcomeOf(c Certificate, id string) string {
-	for _, k := range c.Checks {
-		if k.ID == id {
-			return k.Outcome
+	for _, check := range c.Checks {
+		if check.ID == id {
+			return check.Outcome
 		}
 	}
 	return "n/a" // the check applies to the other kind of backend

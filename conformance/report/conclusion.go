@@ -82,6 +82,8 @@ func (r *Report) failures() []kit.Result {
 // distinctFailures is like failures, but reports each error of the store once, with the number of
 // further checks that the error ended.
 func (r *Report) distinctFailures() []kit.Result {
+	// Loop over a second copy, because failures shrinks. A result that is no longer in failures
+	// was merged into an earlier one.
 	failures := r.failures()
 	for _, first := range r.failures() {
 		isFirst := func(res kit.Result) bool { return res.Check.ID == first.Check.ID }

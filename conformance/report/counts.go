@@ -14,16 +14,16 @@ import (
 // Tally counts the checks by result, as in "105 passed, 0 failed, 17 not applicable". It mentions
 // errors and checks that were not covered, not selected or not run only if there are any.
 func (c Certificate) Tally() string {
-	n := map[string]int{}
+	byOutcome := map[string]int{}
 	notCovered := 0
 	notRun := 0
-	for _, k := range c.Checks {
-		if k.Outcome == kit.Skip.String() && strings.HasPrefix(k.Reason, "not covered") {
+	for _, check := range c.Checks {
+		if check.Outcome == kit.Skip.String() && strings.HasPrefix(check.Reason, "not covered") {
 			notCovered++
-		} else if k.notRun() {
+		} else if check.notRun() {
 			notRun++
 		} else {
-			n[k.Outcome]++
+			byOutcome[check.Outcome]++
 		}
 	}
 
@@ -34,12 +34,12 @@ func (c Certificate) Tally() string {
 		return fmt.Sprintf(", %d %s", count, label)
 	}
 	return fmt.Sprintf("%d passed, %d failed%s, %d not applicable%s%s%s",
-		n[kit.Pass.String()],
-		n[kit.Fail.String()],
-		optional(n[kit.Error.String()], "with an error"),
-		n[kit.Skip.String()],
+		byOutcome[kit.Pass.String()],
+		byOutcome[kit.Fail.String()],
+		optional(byOutcome[kit.Error.String()], "with an error"),
+		byOutcome[kit.Skip.String()],
 		optional(notCovered, "not covered"),
-		optional(n[kit.Disabled.String()], "not selected"),
+		optional(byOutcome[kit.Disabled.String()], "not selected"),
 		optional(notRun, "not run"))
 }
 

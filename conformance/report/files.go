@@ -32,17 +32,23 @@ const logPreface = "# The last warnings of the plugin processes and their hosts.
 // Ready creates the report directory and verifies that it is writable, so that a bad directory is
 // reported before the checks run.
 func Ready(dir string) error {
-	err := os.MkdirAll(dir, 0o755)
-	if err == nil {
-		var f *os.File
-		if f, err = os.CreateTemp(dir, ".writable-*"); err == nil {
-			err = errors.Join(f.Close(), os.Remove(f.Name()))
-		}
-	}
-	if err != nil {
+	if err := makeWritableDir(dir); err != nil {
 		return fmt.Errorf("cannot write the report to %s: %w; choose a writable or new directory", dir, err)
 	}
 	return nil
+}
+
+// makeWritableDir creates dir, and tests it by creating and removing a file.
+func makeWritableDir(dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+
+	f, err := os.CreateTemp(dir, ".writable-*")
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
 
 // Write writes the report files and the checks' attachments to dir, which it creates if necessary.
@@ -54,10 +60,10 @@ func (r *Report) Write(dir string) error {
 	files := map[string]func() ([]byte, error){JSONFile: r.JSON, JUnitFile: r.JUnit, HTMLFile: r.HTML}
 	for name, contents := range files {
 		b, err := contents()
-		if err == nil {
-			err = os.WriteFile(filepath.Join(dir, name), b, 0o644)
-		}
 		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(dir, name), b, 0o644); err != nil {
 			return err
 		}
 	}

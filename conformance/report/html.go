@@ -73,7 +73,7 @@ func (r *Report) HTML() ([]byte, error) {
 		p.Bad = append(p.Bad, bad)
 	}
 
-	longest := time.Nanosecond
+	longest := time.Nanosecond // not zero, because it is a divisor
 	for _, f := range r.families() {
 		longest = max(longest, f.took)
 	}
