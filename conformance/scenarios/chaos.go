@@ -23,7 +23,7 @@ const chaosJobs = 50
 // use the stage during the call. A non-nil error means that the play could not be completed.
 func (st *Stage) Chaos(ctx context.Context, t Timing, length time.Duration, seed uint64) (*ChaosResult, error) {
 	c := &chaos{rng: rand.New(rand.NewPCG(seed, 0)), length: length}
-	c.hosts = lanes[:3+c.rng.IntN(3)]
+	c.hosts = lanes[:3+c.rng.IntN(3)] // three to five instances
 	s := &Scenario{
 		Jobs:   c.jobs,
 		Breaks: pick(st.server != nil, BreaksLink, BreaksNothing),
@@ -46,13 +46,14 @@ func (st *Stage) Chaos(ctx context.Context, t Timing, length time.Duration, seed
 	return r, errors.Join(err, endErr, c.Play.close())
 }
 
+// chaos is a play whose faults are drawn at random.
 type chaos struct {
 	*Play
-	rng    *rand.Rand
-	length time.Duration
-	hosts  []string
-	undo   []pendingRepair
-	store  time.Time // earliest time at which the store may be killed again
+	rng           *rand.Rand
+	length        time.Duration
+	hosts         []string        // the lanes that take part
+	undo          []pendingRepair // sorted by time
+	nextStoreKill time.Time       // earliest time at which the store may be killed again
 }
 
 // pendingRepair is the scheduled end of an injected fault.
@@ -94,8 +95,8 @@ func (c *chaos) injectFaults() error {
 		return err
 	}
 
-	c.store = c.rec.Zero.Add(10 * time.Second)
-	next := time.Now()
+	c.nextStoreKill = c.rec.Zero.Add(10 * time.Second)
+	nextFault := time.Now()
 	for end := c.rec.Zero.Add(c.length); time.Now().Before(end); {
 		now := time.Now()
 		for ; len(c.undo) > 0 && now.After(c.undo[0].at); c.undo = c.undo[1:] {
@@ -104,12 +105,12 @@ func (c *chaos) injectFaults() error {
 			}
 		}
 
-		if now.After(next) {
+		if now.After(nextFault) {
 			lane := c.hosts[c.rng.IntN(len(c.hosts))]
 			if err := c.injectFault(lane); err != nil {
 				return err
 			}
-			next = now.Add(c.between(200*time.Millisecond, 1500*time.Millisecond))
+			nextFault = now.Add(c.between(200*time.Millisecond, 1500*time.Millisecond))
 		}
 
 		if err := c.sleep(now.Add(20 * time.Millisecond)); err != nil {
@@ -135,6 +136,7 @@ func (c *chaos) injectFault(lane string) error {
 		return nil
 	}
 
+	// The thresholds are cumulative percentages. The remainder injects no fault.
 	switch n := c.rng.IntN(100); {
 	case n < 20:
 		return c.kill(h)
@@ -150,10 +152,10 @@ func (c *chaos) injectFault(lane string) error {
 		length := c.between(200*time.Millisecond, 2*c.rec.Timing.Lease)
 		c.later(length, func() error { return restoreLink(lane).Do(c.Play) })
 		return cut(lane).Do(c.Play)
-	case n < 92 && c.stage.server != nil && time.Now().After(c.store):
+	case n < 92 && c.stage.server != nil && time.Now().After(c.nextStoreKill):
 		length := c.between(0, c.rec.Timing.Lease)
 		err := c.perform(script(storeDown(), after(length), storeUp()))
-		c.store = time.Now().Add(20 * time.Second)
+		c.nextStoreKill = time.Now().Add(20 * time.Second)
 		return err
 	}
 	return nil
@@ -176,15 +178,22 @@ func (c *chaos) recoverAndDrain() (late []store.UnfinishedRun, err error) {
 	}
 
 	startTime := time.Now()
-	for until := time.Now().Add(2 * c.rec.Timing.Lease); ; until = time.Now().Add(200 * time.Millisecond) {
-		if err := c.sleep(until); err != nil || c.stage.Kind != store.KindLease {
-			return nil, err
-		}
+	if err := c.sleep(startTime.Add(2 * c.rec.Timing.Lease)); err != nil {
+		return nil, err
+	}
+	if c.stage.Kind != store.KindLease {
+		return nil, nil // a claim-only store cannot list unfinished runs
+	}
+
+	for {
 		if late, err = c.unfinished(); err != nil {
 			return nil, err
 		}
 		if len(late) == 0 || time.Since(startTime) > 2*c.rec.Timing.Lease+c.rec.Timing.Margin {
 			return late, nil
+		}
+		if err := c.sleep(time.Now().Add(200 * time.Millisecond)); err != nil {
+			return nil, err
 		}
 	}
 }

@@ -56,6 +56,7 @@ func grantKeyOf(l hostprog.Line) grantKey {
 	return grantKey{job: l.Job, slot: l.Slot, attempt: l.Attempt}
 }
 
+// in formats k for a message, with the slot as an offset from the time zero of r.
 func (k grantKey) in(r *Record) string {
 	return fmt.Sprintf("%s, slot %s, attempt %d", k.job, r.slot(k.slot), k.attempt)
 }
@@ -237,7 +238,7 @@ func (r *ChaosResult) tokensRise() {
 		instance, job string
 		slot          int64
 	}
-	first := map[claimKey]time.Time{} // first send time of each claim that has no response yet
+	firstSent := map[claimKey]time.Time{} // first send time of each claim that has no response yet
 
 	type grant struct {
 		hostprog.Line
@@ -260,8 +261,8 @@ func (r *ChaosResult) tokensRise() {
 		}
 
 		k := claimKey{instance: l.Instance, job: l.Job, slot: l.Slot}
-		if first[k].IsZero() {
-			first[k] = l.At.Add(-l.Took)
+		if firstSent[k].IsZero() {
+			firstSent[k] = l.At.Add(-l.Took)
 		}
 		if l.Error != "" {
 			continue
@@ -270,11 +271,13 @@ func (r *ChaosResult) tokensRise() {
 		a := answer{instance: l.Instance, grantKey: grantKeyOf(l), token: l.Token}
 		if l.Answer == "won" && !seenGrants[a] {
 			seenGrants[a] = true
-			grants = append(grants, grant{Line: l, sent: first[k]})
+			grants = append(grants, grant{Line: l, sent: firstSent[k]})
 		}
-		delete(first, k)
+		delete(firstSent, k)
 	}
 
+	// Visit the grants in the order of sending. grants itself is in the order of the responses, so
+	// grants[:answered] had returned before g was sent.
 	newest := map[string]hostprog.Line{} // by job: the answered grant with the greatest token
 	answered := 0
 	bySendTime := slices.SortedFunc(slices.Values(grants), func(a, b grant) int { return a.sent.Compare(b.sent) })
@@ -347,7 +350,7 @@ func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostp
 		if l.What != "skipped" {
 			continue
 		}
-		for slot := l.Slot; slot <= max(l.Last, l.Slot); slot += every[l.Job] {
+		for slot := l.Slot; slot <= max(l.Last, l.Slot); slot += every[l.Job] { // one event may cover several slots
 			k := runKey{job: l.Job, slot: slot}
 			if outcomes[k] == "" {
 				outcomes[k] = l.Reason

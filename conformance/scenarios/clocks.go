@@ -14,9 +14,9 @@ const clockSkew = 20 * time.Second
 // clockOff gives instance A a skewed clock through core's clock option. A's timers and slots follow
 // that clock, but its events carry the true time. A is the only instance when the slot is due, so
 // that it becomes the holder.
-func clockOff(id int, name, title string, by time.Duration) *Scenario {
+func clockOff(id int, name, title string, offset time.Duration) *Scenario {
 	const startsLate = "the run starts late, by the holder's clock"
-	ahead := by > 0
+	ahead := offset > 0
 	leaseStart := pick(ahead, "the run does not start before the slot: the store's clock decides", startsLate)
 	claimOnlyStart := pick(ahead, "the run starts 20 s early, unless the store has a clock that prevents it", startsLate)
 
@@ -28,12 +28,12 @@ func clockOff(id int, name, title string, by time.Duration) *Scenario {
 		Jobs:  func(t Timing) []hostprog.Job { return once(2*t.Lease + 2*t.takeover()) },
 		Host: func(lane string, c *hostprog.Config, _ Timing) {
 			if lane == "A" {
-				c.Ahead = by
+				c.Ahead = offset
 			}
 		},
 		Script: func(t Timing) []Step {
 			return script(
-				startEarly(max(by, 0), "A"),
+				startEarly(max(offset, 0), "A"),
 				awaitRun(job, 1, "runner"),
 				start("B", "C"),
 				after(t.takeover()),
@@ -44,13 +44,13 @@ func clockOff(id int, name, title string, by time.Duration) *Scenario {
 		},
 		Lease: []Expectation{
 			{"the holder reports its clock skew", checkSkewReported},
-			{leaseStart, checkStartTime(by)},
+			{leaseStart, checkStartTime(offset)},
 			{"no instance takes over while the holder renews: a lease expires by the store's clock", noneBeforeKill},
 			takenOverAfter("kill -9"),
 			neverEarly(),
 			logMatches(job),
 		},
-		ClaimOnly: ranOnce("running", Expectation{Says: claimOnlyStart, Check: checkStartTime(by)}),
+		ClaimOnly: ranOnce("running", Expectation{Says: claimOnlyStart, Check: checkStartTime(offset)}),
 	}
 }
 
@@ -65,7 +65,7 @@ func checkSkewReported(r *Record) (string, error) {
 
 // checkStartTime returns a check that the run starts at the expected true time, given the holder's
 // clock offset.
-func checkStartTime(by time.Duration) func(*Record) (string, error) {
+func checkStartTime(offset time.Duration) func(*Record) (string, error) {
 	return func(r *Record) (string, error) {
 		startEvents := r.events("started", job)
 		if len(startEvents) == 0 {
@@ -75,12 +75,12 @@ func checkStartTime(by time.Duration) func(*Record) (string, error) {
 		at := startEvents[0].At.Sub(r.Zero)
 		figure := fmt.Sprintf("at %+.1f s", at.Seconds())
 
-		from := -by // without a store clock, the holder's clock decides
-		if by > 0 && r.Store.Clock == store.ClockStore {
-			from = 0
+		earliest := -offset // without a store clock, the holder's clock decides
+		if offset > 0 && r.Store.Clock == store.ClockStore {
+			earliest = 0
 		}
-		if at < from-clockGrain || at > from+r.Timing.Jitter+r.Timing.Margin {
-			return figure, fmt.Errorf("the run started at %+.2f s; want at or shortly after %+.0f s", at.Seconds(), from.Seconds())
+		if at < earliest-clockGrain || at > earliest+r.Timing.Jitter+r.Timing.Margin {
+			return figure, fmt.Errorf("the run started at %+.2f s; want at or shortly after %+.0f s", at.Seconds(), earliest.Seconds())
 		}
 		return figure, nil
 	}

@@ -66,23 +66,23 @@ func hundredJobs() *Scenario {
 			return fmt.Sprintf("%d runs", len(r.runs(""))), nil
 		}},
 		{"the runs are spread over the instances: none has more than 90%", func(r *Record) (string, error) {
-			per := map[string]int{}
-			var first, last time.Time
+			runsBy := map[string]int{}
+			var firstStart, lastStart time.Time
 			for _, s := range r.runs("") {
-				per[s.Instance]++
-				first = cmp.Or(first, s.At)
-				last = s.At
+				runsBy[s.Instance]++
+				firstStart = cmp.Or(firstStart, s.At)
+				lastStart = s.At
 			}
 
 			// If the machine is so slow that the jitter has elapsed, the first instance to wake
 			// wins every claim.
-			if late := first.Sub(r.Zero); late > jitter/3 {
+			if late := firstStart.Sub(r.Zero); late > jitter/3 {
 				return "", fmt.Errorf("%w: the first run began %.2f s after the slot", errTooSlow, late.Seconds())
 			}
 
 			figure := fmt.Sprintf("A %d, B %d, C %d; the last began %.2f s after the slot",
-				per["A"], per["B"], per["C"], last.Sub(r.Zero).Seconds())
-			if maxRuns := max(per["A"], per["B"], per["C"]); maxRuns > manyJobs*9/10 {
+				runsBy["A"], runsBy["B"], runsBy["C"], lastStart.Sub(r.Zero).Seconds())
+			if maxRuns := max(runsBy["A"], runsBy["B"], runsBy["C"]); maxRuns > manyJobs*9/10 {
 				return figure, fmt.Errorf("one instance ran %d jobs", maxRuns)
 			}
 			return figure, nil

@@ -9,6 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
+// cutOff returns a scenario that stalls the holder's link to the store for longer than its lease.
+// If cancels is true, the job's handler is cancelled as soon as the lease is unconfirmed.
 func cutOff(id int, name, title string, cancels bool) *Scenario {
 	s := &Scenario{
 		ID:     id,

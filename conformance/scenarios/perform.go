@@ -61,13 +61,13 @@ func perform(
 ) {
 	mayRetry := func(r *Result) bool { return r.inconclusive() && ctx.Err() == nil }
 
-	var mu sync.Mutex
-	slots := make(chan struct{}, maxConcurrent)
-	var again []func()
-	one := func(st *Stage, s *Scenario) {
-		slots <- struct{}{}
+	var mu sync.Mutex // guards reruns, and serializes the calls of done
+	var reruns []func()
+	semaphore := make(chan struct{}, maxConcurrent)
+	playOrDefer := func(st *Stage, s *Scenario) {
+		semaphore <- struct{}{}
 		r := play(st, s)
-		<-slots
+		<-semaphore
 
 		mu.Lock()
 		defer mu.Unlock()
@@ -75,7 +75,7 @@ func perform(
 			done(r)
 			return
 		}
-		again = append(again, func() {
+		reruns = append(reruns, func() {
 			for n := 0; n < maxRetries && mayRetry(r); n++ {
 				why := fmt.Sprintf("retried in isolation: the machine was busy, and stalled for %d ms", r.stall.Milliseconds())
 				r = r.retry(why, func() *Result { return play(st, s) })
@@ -84,33 +84,34 @@ func perform(
 		})
 	}
 
-	var all sync.WaitGroup
+	var allStages sync.WaitGroup
 	for _, st := range stages {
-		all.Go(func() {
-			var side sync.WaitGroup
-			share := make(chan struct{}, (maxConcurrent+len(stages)-1)/len(stages))
+		allStages.Go(func() {
+			var stagePlays sync.WaitGroup
+			perStage := (maxConcurrent + len(stages) - 1) / len(stages) // rounded up
+			stageSemaphore := make(chan struct{}, perStage)
 			for _, s := range scenarios {
 				if s.Breaks != BreaksStore {
-					share <- struct{}{}
-					side.Go(func() {
-						one(st, s)
-						<-share
+					stageSemaphore <- struct{}{}
+					stagePlays.Go(func() {
+						playOrDefer(st, s)
+						<-stageSemaphore
 					})
 				}
 			}
-			side.Wait()
+			stagePlays.Wait()
 
 			for _, s := range scenarios {
 				if s.Breaks == BreaksStore {
-					one(st, s)
+					playOrDefer(st, s)
 				}
 			}
 		})
 	}
-	all.Wait()
+	allStages.Wait()
 
-	for _, play := range again {
-		play()
+	for _, rerun := range reruns {
+		rerun()
 	}
 }
 

@@ -31,9 +31,9 @@ type picture struct {
 	from, to time.Time
 	lanes    []string
 	y        map[string]float64 // top of each lane
-	tall     map[string]float64
-	rows     map[string]int
-	held     []int // the row of each lease in the store's lane, if leases are drawn
+	tall     map[string]float64 // height of each lane
+	rows     map[string]int     // number of rows in each lane
+	held     []int              // the row of each lease in the store's lane, if leases are drawn
 }
 
 // Picture draws a result as an SVG diagram that supports light and dark colour schemes.
@@ -206,20 +206,20 @@ func (p *picture) spans() {
 // instance won each slot.
 func (p *picture) leases() {
 	y := p.y["store"]
-	each := p.tall["store"] / float64(p.rows["store"])
+	rowHeight := p.tall["store"] / float64(p.rows["store"])
 	for i, h := range p.holds() {
 		lane := laneOf(h.Instance)
 		x := p.x(h.from)
 		p.line(x, p.y[lane]+p.tall[lane]/2, x, y, "grant")
 		if p.held == nil {
-			p.rect(x-2, x+2, y, each, "lease", fmt.Sprintf("%s %s: %s", h.Job, p.slot(h.Slot), lane))
+			p.rect(x-2, x+2, y, rowHeight, "lease", fmt.Sprintf("%s %s: %s", h.Job, p.slot(h.Slot), lane))
 			continue
 		}
 
-		top := y + float64(p.held[i])*each
+		top := y + float64(p.held[i])*rowHeight
 		tip := fmt.Sprintf("%s %s, attempt %d: lease of %s, %s to %s",
 			h.Job, p.slot(h.Slot), h.Attempt, lane, p.since(h.from), p.since(h.to))
-		p.rect(x, p.x(h.to), top, each-3, "lease", tip)
+		p.rect(x, p.x(h.to), top, rowHeight-3, "lease", tip)
 		if p.x(h.to)-x > 60 {
 			p.text(x+5, top+16, "inside", fmt.Sprintf("%s holds #%d", lane, h.Attempt))
 		}
@@ -229,8 +229,8 @@ func (p *picture) leases() {
 // run draws a handler's run in its lane.
 func (p *picture) run(s placed) {
 	lane := s.lane()
-	each := p.tall[lane] / float64(p.rows[lane])
-	y := p.y[lane] + float64(s.row)*each
+	rowHeight := p.tall[lane] / float64(p.rows[lane])
+	y := p.y[lane] + float64(s.row)*rowHeight
 
 	class := "broken"
 	switch {
@@ -242,7 +242,7 @@ func (p *picture) run(s placed) {
 		class = "open"
 	}
 	tip := fmt.Sprintf("%s runs %s %s, attempt %d: %s", s.Instance, s.Job, p.slot(s.Slot), s.Attempt, s.how)
-	p.rect(p.x(s.At), p.x(s.end), y, max(each-4, 1), class, tip)
+	p.rect(p.x(s.At), p.x(s.end), y, max(rowHeight-4, 1), class, tip)
 
 	label := fmt.Sprintf("%s #%d", p.slot(s.Slot), s.Attempt)
 	if s.Reason != "scheduled" {
@@ -251,7 +251,7 @@ func (p *picture) run(s placed) {
 	if s.Job != job {
 		label = s.Job + " " + label
 	}
-	labelFits := each >= 14 && p.x(s.end)-p.x(s.At) > 6.5*float64(len(label))+8
+	labelFits := rowHeight >= 14 && p.x(s.end)-p.x(s.At) > 6.5*float64(len(label))+8
 	if labelFits {
 		p.text(p.x(s.At)+6, y+15, "inside", label)
 	}
@@ -301,8 +301,8 @@ func (p *picture) marks() {
 		}
 	}
 
-	for _, w := range p.eventLabels() {
-		p.text(w.x-2, p.y[w.lane]-3, "said", w.text)
+	for _, label := range p.eventLabels() {
+		p.text(label.x-2, p.y[label.lane]-3, "said", label.text)
 	}
 }
 
@@ -334,12 +334,14 @@ func (p *picture) eventLabels() []eventLabel {
 			continue
 		}
 
-		w := eventLabel{lane: laneOf(l.Instance), x: p.x(l.At), text: text}
-		i, ok := last[w.lane]
+		label := eventLabel{lane: laneOf(l.Instance), x: p.x(l.At), text: text}
+		const charWidth = 6 // pixels
+		i, ok := last[label.lane]
+		isClear := !ok || label.x > all[i].x+charWidth*float64(len(all[i].text))
 		switch {
-		case !ok || w.x > all[i].x+6*float64(len(all[i].text)):
-			last[w.lane] = len(all)
-			all = append(all, w)
+		case isClear:
+			last[label.lane] = len(all)
+			all = append(all, label)
 		case !strings.HasSuffix(all[i].text, text):
 			all[i].text += ", " + text
 		}

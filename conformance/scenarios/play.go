@@ -26,9 +26,9 @@ type Play struct {
 	ctx       context.Context
 	scenario  *Scenario
 	stage     *Stage
-	probe     *storekit.Client
-	dir       string // directory of the instances' sockets
-	namespace string // the namespace
+	probe     *storekit.Client // the script's own connection to the store
+	dir       string           // directory of the instances' sockets
+	namespace string           // used by this play only
 
 	hosts   map[string]*host       // the latest process of each lane
 	proxies map[string]*link.Proxy // by lane

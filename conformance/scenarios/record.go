@@ -21,9 +21,9 @@ type Record struct {
 	Done   time.Time // end of the script; later events belong to the cleanup
 	Jobs   []hostprog.Job
 
-	Lines   []hostprog.Line // events of all instances, sorted by time
-	Acts    []Act           // actions of the script, sorted by time
-	Roles   map[string]string
+	Lines   []hostprog.Line            // events of all instances, sorted by time
+	Acts    []Act                      // actions of the script, sorted by time
+	Roles   map[string]string          // instance names, by the role that the script assigned, such as "runner"
 	History map[string][]store.Attempt // by job name, sorted by slot and attempt
 	Open    []store.UnfinishedRun      // unfinished runs at the end of the play
 	Probes  map[string]string          // results of the script's direct store queries, by name
@@ -84,7 +84,7 @@ type run struct {
 	hostprog.Line           // the "started" event
 	end           time.Time // when the handler returned or its instance died; zero if unknown
 	how           string    // the event or action that ended it, such as "succeeded" or "kill -9"
-	handed        bool
+	handed        bool      // the run was handed over
 }
 
 // same reports whether a line is about this execution.
@@ -104,31 +104,31 @@ func (r *Record) runs(job string) []run {
 			continue
 		}
 
-		s := run{Line: started}
+		execution := run{Line: started}
 		for _, l := range r.Lines[i:] {
-			if !s.same(l) || s.how != "" {
+			if !execution.same(l) || execution.how != "" {
 				continue
 			}
 			switch l.What {
 			case "returned":
-				s.end = l.At
+				execution.end = l.At
 			case "succeeded", "failed", "interrupted", "lost", "unrecorded", "stuck":
-				s.end = cmp.Or(s.end, l.At)
-				s.how = l.What
-				s.handed = l.Handed
+				execution.end = cmp.Or(execution.end, l.At)
+				execution.how = l.What
+				execution.handed = l.Handed
 			}
 		}
 
 		// Without an end event, the execution ended when its instance died.
 		for _, a := range r.Acts {
-			isLaterInLane := a.Lane == s.lane() && a.At.After(s.At)
+			isLaterInLane := a.Lane == execution.lane() && a.At.After(execution.At)
 			isDeath := a.What == "kill -9" || a.What == "ended"
-			if s.how == "" && isLaterInLane && isDeath {
-				s.end = cmp.Or(s.end, a.At)
-				s.how = a.What
+			if execution.how == "" && isLaterInLane && isDeath {
+				execution.end = cmp.Or(execution.end, a.At)
+				execution.how = a.What
 			}
 		}
-		runs = append(runs, s)
+		runs = append(runs, execution)
 	}
 	return runs
 }

@@ -17,6 +17,8 @@ func once(takes time.Duration) []hostprog.Job {
 	return []hostprog.Job{{Name: job, Every: time.Hour, Count: 1, Takes: takes, Overlap: "skip"}}
 }
 
+// The beginnings of expected history rows: slot, attempt and reason. A scenario appends the status;
+// see [Record.rows].
 const (
 	first    = "+0s #1 scheduled "
 	takenBy  = "+0s #2 takeover "
@@ -25,7 +27,7 @@ const (
 
 func longerThanInterval() *Scenario {
 	const takes, every = 7 * time.Second, 3 * time.Second
-	all := func(job string) Expectation {
+	allSlotsRan := func(job string) Expectation {
 		return history(job, "+0s #1 scheduled success", "+3s #1 scheduled success", "+6s #1 scheduled success", "+9s #1 scheduled success")
 	}
 
@@ -51,8 +53,8 @@ func longerThanInterval() *Scenario {
 				logMatches(job)),
 			forJob("copies",
 				runsConcurrently("copies", 2),
-				all("copies"))...),
-		ClaimOnly: forJob(job, runsConcurrently(job, 2), all(job), logMatches(job), neverEmits("skipped", job, "no slot is skipped")),
+				allSlotsRan("copies"))...),
+		ClaimOnly: forJob(job, runsConcurrently(job, 2), allSlotsRan(job), logMatches(job), neverEmits("skipped", job, "no slot is skipped")),
 	}
 }
 
@@ -208,7 +210,7 @@ func allRestart() *Scenario {
 // kill, one job has finished its run, one is mid-run, and one is in its last allowed attempt.
 func allDown() *Scenario {
 	const cut, cutLast = "cut short", "last attempt"
-	newest := func(t Timing) time.Duration { return 2 * t.Lease } // all leases have expired by then
+	lastSlotAt := func(t Timing) time.Duration { return 2 * t.Lease } // all leases have expired by then
 	jobs := []string{job, cut, cutLast}
 
 	scenario := &Scenario{
@@ -217,9 +219,9 @@ func allDown() *Scenario {
 		Title: "All instances are down when a run is due",
 		Jobs: func(t Timing) []hostprog.Job {
 			return []hostprog.Job{
-				{Name: job, Every: newest(t) / 2, Count: 3, Takes: 500 * time.Millisecond, Overlap: "skip"},
-				{Name: cut, Every: newest(t), Count: 2, Takes: t.Lease, Overlap: "skip"},
-				{Name: cutLast, Every: newest(t), Count: 2, Takes: t.Lease, Overlap: "skip", Attempts: 1},
+				{Name: job, Every: lastSlotAt(t) / 2, Count: 3, Takes: 500 * time.Millisecond, Overlap: "skip"},
+				{Name: cut, Every: lastSlotAt(t), Count: 2, Takes: t.Lease, Overlap: "skip"},
+				{Name: cutLast, Every: lastSlotAt(t), Count: 2, Takes: t.Lease, Overlap: "skip", Attempts: 1},
 			}
 		},
 		Script: func(t Timing) []Step {
@@ -230,7 +232,7 @@ func allDown() *Scenario {
 				awaitLine("", "started", cutLast),
 				killAll(),
 				requireBefore(t.Lease),
-				at(newest(t)+time.Second),
+				at(lastSlotAt(t)+time.Second),
 				start("A", "B", "C"),
 			)
 			for _, j := range jobs {
@@ -241,12 +243,12 @@ func allDown() *Scenario {
 	}
 
 	for _, j := range jobs {
-		ended, left := "interrupted", "running"
+		leaseStatus, claimOnlyStatus := "interrupted", "running"
 		if j == job {
-			ended, left = "success", "success"
+			leaseStatus, claimOnlyStatus = "success", "success"
 		}
-		scenario.Lease = append(scenario.Lease, forJob(j, history(j, first+ended, caughtUp+"success"), logMatches(j))...)
-		scenario.ClaimOnly = append(scenario.ClaimOnly, forJob(j, history(j, first+left), logMatches(j))...)
+		scenario.Lease = append(scenario.Lease, forJob(j, history(j, first+leaseStatus, caughtUp+"success"), logMatches(j))...)
+		scenario.ClaimOnly = append(scenario.ClaimOnly, forJob(j, history(j, first+claimOnlyStatus), logMatches(j))...)
 	}
 	scenario.Lease = append(scenario.Lease, nothingOpen())
 	return scenario

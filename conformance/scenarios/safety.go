@@ -19,6 +19,7 @@ func safetyErrorf(format string, args ...any) error {
 }
 
 // checkSafety verifies the rules that hold in every play, however slow the machine is.
+// ChaosResult implements these rules, so the record is wrapped in one.
 func (r *Record) checkSafety() error {
 	c := &ChaosResult{Record: r}
 	c.checkSafety()

@@ -12,6 +12,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
+// This file holds the steps of scripts. A script cannot know which instance will win a slot, so it
+// gives that instance a role, such as "runner", by which later steps refer to it; see awaitRun.
+
 // start starts instances concurrently and waits until they are ready.
 func start(lanes ...string) Step {
 	return Step{Says: "start " + strings.Join(lanes, ", "), Do: func(p *Play) error {
@@ -292,6 +295,7 @@ func on(k store.Kind, steps ...Step) []Step {
 	return steps
 }
 
+// script flattens its parts, each of which is a Step or a []Step.
 func script(parts ...any) []Step {
 	var steps []Step
 	for _, p := range parts {

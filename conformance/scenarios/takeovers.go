@@ -35,9 +35,9 @@ func (st *Stage) Pauses(ctx context.Context, t Timing, pause time.Duration, time
 	keepsRun := Expectation{
 		Says: "the holder keeps its run, unless it was frozen for longer than intended",
 		Check: func(r *Record) (string, error) {
-			by := r.act("SIGCONT", 1).At.Sub(r.act("SIGSTOP", 1).At) - pause
-			if len(r.History[job]) > 1 && by > 50*time.Millisecond {
-				return "", fmt.Errorf("%w: the holder was frozen %v longer than intended", errTooSlow, by)
+			excess := r.act("SIGCONT", 1).At.Sub(r.act("SIGSTOP", 1).At) - pause
+			if len(r.History[job]) > 1 && excess > 50*time.Millisecond {
+				return "", fmt.Errorf("%w: the holder was frozen %v longer than intended", errTooSlow, excess)
 			}
 			return "", nil
 		},
@@ -60,7 +60,7 @@ func (st *Stage) Pauses(ctx context.Context, t Timing, pause time.Duration, time
 	})
 
 	for _, r := range records {
-		if len(r.History[job]) == 1 {
+		if len(r.History[job]) == 1 { // no second attempt
 			kept++
 		}
 	}
