@@ -32,15 +32,20 @@ func (p *Plugin) TestContract(ctx context.Context, namespace string) error {
 		return err
 	}
 
-	for _, line := range slices.Backward(lines) { // the plugin's own code may print too
+	// The report is the last line with the key Failure, whose value is null after a pass. The
+	// plugin's own code may print other lines.
+	for _, line := range slices.Backward(lines) {
 		var report struct{ Failure json.RawMessage }
 		if json.Unmarshal([]byte(line), &report) != nil || report.Failure == nil {
 			continue
 		}
 
 		var failure *recordcontract.Failure
-		if err := json.Unmarshal(report.Failure, &failure); err != nil || failure == nil {
+		if err := json.Unmarshal(report.Failure, &failure); err != nil {
 			return err
+		}
+		if failure == nil {
+			return nil
 		}
 		return failure
 	}

@@ -83,7 +83,7 @@ func (p *Plugin) lacksServer(need kit.Needs) string {
 		return ""
 	}
 
-	if len(p.named) == 1 {
+	if len(p.named) == 1 { // the options refer to exactly one of the suite's containers
 		spec := p.named[0].Spec()
 		cannotExhaustSpace := need == kit.NeedSpace && spec.Space.None()
 		cannotExhaustConnections := need == kit.NeedConnections && spec.Connections.None()
@@ -93,8 +93,9 @@ func (p *Plugin) lacksServer(need kit.Needs) string {
 		return ""
 	}
 
-	addr, none := serverAddress(p.config, p.variant.Server)
-	namesNoServer := addr == "" && none == ""
+	// Any other server is never stopped or filled, but a proxy can still disturb its connections.
+	addr, whyNot := serverAddress(p.config, p.variant.Server)
+	namesNoServer := addr == "" && whyNot == ""
 	switch {
 	case namesNoServer && len(p.specs) == 0:
 		return p.lacksWithoutServer(need)
@@ -104,8 +105,8 @@ func (p *Plugin) lacksServer(need kit.Needs) string {
 		return `not covered: no option of the plugin names a server as host:port; say which one does, in the settings ("server: url")`
 	}
 
-	if _, none := p.reached(); none != "" {
-		return "not covered: " + none
+	if _, whyNot := p.reached(); whyNot != "" {
+		return "not covered: " + whyNot
 	}
 	return ""
 }
@@ -133,14 +134,14 @@ func (p *Plugin) OpenLinked(ctx context.Context, namespace string) (kit.Process,
 		addr = p.named[0].Addr()
 	}
 
-	way, err := link.New(addr)
+	proxy, err := link.New(addr)
 	if err != nil {
 		return nil, nil, err
 	}
-	p.atClose(way.Close)
+	p.atClose(proxy.Close)
 
-	c, err := p.open(ctx, p.Launch(namespace, nil).Config, map[string]string{addr: way.Addr()})
-	return c, way, err
+	c, err := p.open(ctx, p.Launch(namespace, nil).Config, map[string]string{addr: proxy.Addr()})
+	return c, proxy, err
 }
 
 // Kill sends SIGKILL to the plugin's process. The caller must make no further calls, because the

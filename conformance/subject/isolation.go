@@ -12,6 +12,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// Some checks run the plugin's tamper program, which modifies stored data directly; see
+// [SettingsFile]. This file verifies first that the program cannot reach data other than the check's.
+
 // createsStores reports whether the "fresh" options select a new store for each name. Options that
 // are constant, or that vary only the namespace, select a store that may hold other jobs.
 func (v Variant) createsStores() bool {
@@ -90,7 +93,9 @@ func (p *Plugin) dumpShowsNeighbour(ctx context.Context) (shared bool, err error
 	after, err := p.runTamper(ctx, p.freshConfig(idle), kit.Dump)
 
 	// Do not compare the text, which may contain a time. The count covers a dump that encodes names.
-	return strings.Contains(strings.Join(after, "\n"), neighbour) || len(after) > len(before), err
+	namesNeighbour := strings.Contains(strings.Join(after, "\n"), neighbour)
+	hasGrown := len(after) > len(before)
+	return namesNeighbour || hasGrown, err
 }
 
 // claimIn stores a run of a new job in the named fresh store.

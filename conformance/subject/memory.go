@@ -88,21 +88,21 @@ func (m *Memory) Open(_ context.Context, namespace string) (kit.Process, error) 
 }
 
 func (m *Memory) open(s store.Store) *memoryProcess {
-	l := &memoryProcess{server: m, store: s, mended: make(chan struct{})}
-	l.life, l.end = context.WithCancelCause(context.Background())
+	p := &memoryProcess{server: m, store: s, mended: make(chan struct{})}
+	p.life, p.end = context.WithCancelCause(context.Background())
 
-	var behind store.Store = &wrap.Store{To: s, By: l.callOverLink}
+	var behind store.Store = &wrap.Store{To: s, By: p.callOverLink}
 	if m.Front != nil {
 		behind = m.Front(behind)
 	}
-	l.Store = wrap.Store{To: behind, By: l.callUnlessFrozen}
-	return l
+	p.Store = wrap.Store{To: behind, By: p.callUnlessFrozen}
+	return p
 }
 
 // OpenLinked is like Open, and also returns the process's link for fault injection.
 func (m *Memory) OpenLinked(_ context.Context, namespace string) (kit.Process, kit.Link, error) {
-	l := m.open(m.Process(namespace))
-	return l, l, nil
+	p := m.open(m.Process(namespace))
+	return p, p, nil
 }
 
 // OpenFresh starts a simulated process on the named store of m.Fresh.
@@ -241,12 +241,12 @@ func (m *Memory) Exhaust(_ context.Context, what kit.Needs) (func(context.Contex
 // StartHost starts a simulated host and sends req. The host's plugin outlives the host if m.Orphans
 // is set.
 func (m *Memory) StartHost(ctx context.Context, namespace string, req store.ClaimRequest) (kit.Host, error) {
-	l := m.open(m.Process(namespace))
-	a, err := l.Claim(ctx, req)
+	p := m.open(m.Process(namespace))
+	a, err := p.Claim(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	return &memoryHost{memoryProcess: l, claimed: a, orphans: m.Orphans}, nil
+	return &memoryHost{memoryProcess: p, claimed: a, orphans: m.Orphans}, nil
 }
 
 type memoryHost struct {

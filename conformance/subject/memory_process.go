@@ -1,7 +1,6 @@
 package subject
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,30 +44,30 @@ type linkFault struct {
 var errEnded = errors.New("the process has ended")
 
 // Kill cancels all calls in flight and rejects later ones.
-func (l *memoryProcess) Kill() error {
-	l.end(errEnded)
-	if e, ok := l.store.(interface{ End() }); ok {
+func (p *memoryProcess) Kill() error {
+	p.end(errEnded)
+	if e, ok := p.store.(interface{ End() }); ok {
 		e.End()
 	}
 	return nil
 }
 
 // Close is the same as Kill, because callers close a process only when no call is in flight.
-func (l *memoryProcess) Close(context.Context) error { return l.Kill() }
+func (p *memoryProcess) Close(context.Context) error { return p.Kill() }
 
 // Freeze blocks the process's calls until Thaw.
-func (l *memoryProcess) Freeze() error {
-	changed := l.frozen.shut()
-	if f, observesFreeze := l.store.(interface{ Frozen(bool) }); changed && observesFreeze {
+func (p *memoryProcess) Freeze() error {
+	changed := p.frozen.shut()
+	if f, observesFreeze := p.store.(interface{ Frozen(bool) }); changed && observesFreeze {
 		f.Frozen(true)
 	}
 	return nil
 }
 
 // Thaw resumes a frozen process.
-func (l *memoryProcess) Thaw() error {
-	changed := l.frozen.open()
-	if f, observesFreeze := l.store.(interface{ Frozen(bool) }); changed && observesFreeze {
+func (p *memoryProcess) Thaw() error {
+	changed := p.frozen.open()
+	if f, observesFreeze := p.store.(interface{ Frozen(bool) }); changed && observesFreeze {
 		f.Frozen(false)
 	}
 	return nil
@@ -76,99 +75,107 @@ func (l *memoryProcess) Thaw() error {
 
 // Connections returns the store's connection count if the store reports one. Otherwise a live
 // process has one connection.
-func (l *memoryProcess) Connections() int {
-	if c, ok := l.store.(interface{ Connections() int }); ok {
+func (p *memoryProcess) Connections() int {
+	if c, ok := p.store.(interface{ Connections() int }); ok {
 		return c.Connections()
 	}
-	if l.life.Err() != nil {
+	if p.life.Err() != nil {
 		return 0
 	}
 	return 1
 }
 
-func (l *memoryProcess) Swallow() { l.SwallowAfter(0) }
-func (l *memoryProcess) SwallowAfter(answers int) {
-	l.setFault(linkFault{swallows: true, spare: answers})
+func (p *memoryProcess) Swallow() { p.SwallowAfter(0) }
+func (p *memoryProcess) SwallowAfter(answers int) {
+	p.setFault(linkFault{swallows: true, spare: answers})
 }
-func (l *memoryProcess) Hold()                 { l.setFault(linkFault{holds: true}) }
-func (l *memoryProcess) Delay(d time.Duration) { l.setFault(linkFault{delay: d}) }
-func (l *memoryProcess) Cut()                  { l.setFault(linkFault{cut: true}) }
-func (l *memoryProcess) Mend()                 { l.setFault(linkFault{}) }
+func (p *memoryProcess) Hold()                 { p.setFault(linkFault{holds: true}) }
+func (p *memoryProcess) Delay(d time.Duration) { p.setFault(linkFault{delay: d}) }
+func (p *memoryProcess) Cut()                  { p.setFault(linkFault{cut: true}) }
+func (p *memoryProcess) Mend()                 { p.setFault(linkFault{}) }
 
 // Refuse is like Cut, but calls fail with ECONNREFUSED.
-func (l *memoryProcess) Refuse() { l.setFault(linkFault{cut: true, refuses: true}) }
+func (p *memoryProcess) Refuse() { p.setFault(linkFault{cut: true, refuses: true}) }
 
 // Stall is the same as Hold, because the simulated link has no connections that Mend could close.
-func (l *memoryProcess) Stall() { l.Hold() }
+func (p *memoryProcess) Stall() { p.Hold() }
 
 // Strand makes the next call reconnect. It leaves no half-open connection, because the simulated
 // server does not count connections.
-func (l *memoryProcess) Strand() {
-	l.Cut()
-	l.Mend()
+func (p *memoryProcess) Strand() {
+	p.Cut()
+	p.Mend()
 }
 
 // setFault replaces the current fault. Cutting or healing the link delivers held requests and fails
 // the calls whose responses will never arrive.
-func (l *memoryProcess) setFault(f linkFault) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (p *memoryProcess) setFault(f linkFault) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 
-	l.fault = f
-	l.lost = l.lost || f.cut
+	p.fault = f
+	p.lost = p.lost || f.cut
 
 	if f.cut || f == (linkFault{}) {
-		for _, deliver := range l.held {
-			l.traffic.Delivered++
+		for _, deliver := range p.held {
+			p.traffic.Delivered++
 			go deliver()
 		}
-		close(l.mended)
-		l.held = nil
-		l.mended = make(chan struct{})
+		close(p.mended)
+		p.held = nil
+		p.mended = make(chan struct{})
 	}
 }
 
-func (l *memoryProcess) Traffic() kit.Traffic {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.traffic
+func (p *memoryProcess) Traffic() kit.Traffic {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.traffic
 }
 
 // callUnlessFrozen runs a client-side call, and blocks before and after it while the process is
 // frozen.
-func (l *memoryProcess) callUnlessFrozen(ctx context.Context, _ any, call func(context.Context) (any, error)) (any, error) {
-	if err := l.frozen.pass(ctx); err != nil {
+func (p *memoryProcess) callUnlessFrozen(ctx context.Context, _ any, call func(context.Context) (any, error)) (any, error) {
+	if err := p.frozen.pass(ctx); err != nil {
 		return nil, err
 	}
 
 	a, err := call(ctx)
-	if late := l.frozen.pass(ctx); late != nil {
-		return nil, late
+	if frozenErr := p.frozen.pass(ctx); frozenErr != nil {
+		return nil, frozenErr
 	}
 	return a, err
 }
 
 // callOverLink sends a call through the simulated link to the simulated server.
-func (l *memoryProcess) callOverLink(callerCtx context.Context, request any, call func(context.Context) (any, error)) (a any, err error) {
+func (p *memoryProcess) callOverLink(callerCtx context.Context, request any, call func(context.Context) (any, error)) (a any, err error) {
 	ctx, cancel := context.WithCancelCause(callerCtx)
 	defer cancel(nil)
-	unhook := context.AfterFunc(l.life, func() { cancel(errEnded) })
+	unhook := context.AfterFunc(p.life, func() { cancel(errEnded) })
 	defer unhook()
 
 	// The server executes a delivered request even if the caller has stopped waiting.
-	serveUnanswered := func() { l.server.serve(context.WithoutCancel(callerCtx), request, call) }
-	delay, unanswered, err := l.send(serveUnanswered)
-	if unanswered != nil {
-		return nil, cmp.Or(waitClosed(ctx, unanswered), fmt.Errorf("%w: the connection ended", store.ErrUnknown))
-	}
-	if err := cmp.Or(err, sleep(ctx, delay, store.ErrUnknown)); err != nil {
+	serveUnanswered := func() { p.server.serve(context.WithoutCancel(callerCtx), request, call) }
+	delay, unanswered, err := p.send(serveUnanswered)
+	if err != nil {
 		return nil, err
 	}
-
-	if a, err = l.server.serve(ctx, request, call); err == nil {
-		err = sleep(ctx, delay, store.ErrUnknown)
+	if unanswered != nil {
+		if err := waitClosed(ctx, unanswered); err != nil {
+			return nil, err
+		}
+		return nil, fmt.Errorf("%w: the connection ended", store.ErrUnknown)
 	}
+
+	// The link delays both the request and the response.
+	if err := sleep(ctx, delay, store.ErrUnknown); err != nil {
+		return nil, err
+	}
+	a, err = p.server.serve(ctx, request, call)
 	if err != nil {
+		return nil, err
+	}
+	if err := sleep(ctx, delay, store.ErrUnknown); err != nil {
 		return nil, err
 	}
 	return a, nil
@@ -177,45 +184,45 @@ func (l *memoryProcess) callOverLink(callerCtx context.Context, request any, cal
 // send applies the current fault to a call. It returns an error if the call is refused, or a delay
 // if the call goes through. If the request is held or its response dropped, send arranges for
 // serveUnanswered to run, and returns a channel that the caller must wait on.
-func (l *memoryProcess) send(serveUnanswered func()) (delay time.Duration, unanswered chan struct{}, err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (p *memoryProcess) send(serveUnanswered func()) (delay time.Duration, unanswered chan struct{}, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 
 	switch {
-	case l.life.Err() != nil:
+	case p.life.Err() != nil:
 		err = fmt.Errorf("%w: %w", store.ErrNotApplied, errEnded)
-	case l.fault.refuses:
+	case p.fault.refuses:
 		err = fmt.Errorf("%w: %w", store.ErrNotApplied, syscall.ECONNREFUSED)
-	case l.fault.cut:
+	case p.fault.cut:
 		err = fmt.Errorf("%w: connection reset before the request was sent", store.ErrNotApplied)
-	case l.lost:
-		err = l.server.accept()
+	case p.lost:
+		err = p.server.accept()
 	}
-	l.lost = err != nil
-	if l.lost {
+	p.lost = err != nil
+	if p.lost {
 		return 0, nil, err
 	}
 
-	if l.fault.holds {
-		l.held = append(l.held, serveUnanswered)
-		l.traffic.Held++
-		return 0, l.mended, nil
+	if p.fault.holds {
+		p.held = append(p.held, serveUnanswered)
+		p.traffic.Held++
+		return 0, p.mended, nil
 	}
 
-	l.traffic.Delivered++
-	l.traffic.Answers++
-	l.fault.spare--
-	if !l.fault.swallows || l.fault.spare >= 0 {
-		return l.fault.delay, nil, nil
+	p.traffic.Delivered++
+	p.traffic.Answers++
+	p.fault.spare--
+	if !p.fault.swallows || p.fault.spare >= 0 {
+		return p.fault.delay, nil, nil
 	}
 
 	go func() {
 		serveUnanswered()
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.traffic.Swallowed++
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.traffic.Swallowed++
 	}()
-	return 0, l.mended, nil
+	return 0, p.mended, nil
 }
 
 // gate blocks calls while it is shut. Its methods shut and open report whether they changed the

@@ -8,6 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
+// The errors with which RemoveNamespace makes its check skip.
 const (
 	removalUnsupported kit.RemovalSkipped = "the plugin does not implement the removal of a namespace, which is optional"
 	removalUnsafe      kit.RemovalSkipped = "not covered: a broken Remove can delete every namespace of a store, " +
@@ -35,13 +36,25 @@ func (p *Plugin) ownsStore() bool {
 	if p.userSupplied {
 		return false
 	}
-	if len(p.named) > 0 {
+
+	usesSuiteContainer := len(p.named) > 0
+	if usesSuiteContainer {
 		return true
 	}
-	if addr, none := serverAddress(p.config, p.variant.Server); addr != "" || none != "" {
+
+	// An address that is unusable, such as one of several, still shows that there is a server.
+	addr, whyUnusable := serverAddress(p.config, p.variant.Server)
+	if addr != "" || whyUnusable != "" {
 		return false
 	}
 
+	return p.storesInTempDir()
+}
+
+// storesInTempDir reports whether an option contains the directory that ${tmp} expands to, and no
+// other option is a URL, which could name a server without a port.
+func (p *Plugin) storesInTempDir() bool {
+	// mapStrings only visits the strings here, and changes none.
 	inTempDir, hasURL := false, false
 	mapStrings(p.config, func(text string) string {
 		if strings.Contains(text, p.data) {

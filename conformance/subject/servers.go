@@ -14,14 +14,14 @@ import (
 )
 
 // startContainer starts the named container in the run's private network, after any containers that
-// its environment refers to. above lists the containers that are waiting for this one, to detect
-// cycles.
-func (p *Plugin) startContainer(ctx context.Context, name string, above []string) (*containers.Container, error) {
+// its environment refers to. dependents lists the containers that are waiting for this one, to
+// detect cycles.
+func (p *Plugin) startContainer(ctx context.Context, name string, dependents []string) (*containers.Container, error) {
 	if c := p.running[name]; c != nil {
 		return c, nil
 	}
-	if slices.Contains(above, name) {
-		return nil, fmt.Errorf("containers %q have a circular dependency", append(above, name))
+	if slices.Contains(dependents, name) {
+		return nil, fmt.Errorf("containers %q have a circular dependency", append(dependents, name))
 	}
 	spec, ok := p.specs[name]
 	if !ok {
@@ -32,7 +32,7 @@ func (p *Plugin) startContainer(ctx context.Context, name string, above []string
 	for key, value := range spec.Env {
 		ips := map[string]string{}
 		for _, ip := range placeholders(value) {
-			other, err := p.startContainer(ctx, strings.TrimSuffix(ip, ipSuffix), append(above, name))
+			other, err := p.startContainer(ctx, strings.TrimSuffix(ip, ipSuffix), append(dependents, name))
 			if err != nil {
 				return nil, err
 			}
@@ -92,6 +92,7 @@ func engineSkew(ctx context.Context, exec func(context.Context, ...string) (stri
 		return 0
 	}
 
+	// The engine read its clock between before and after, so only a time outside them proves a skew.
 	nearestLocal := min(max(engine, before), after)
 	return time.Duration(engine-nearestLocal) * time.Second
 }

@@ -253,10 +253,10 @@ func (s Settings) checkContainer(name string, spec containers.Spec) error {
 		return fmt.Errorf("container %q needs an image and a port from 1 to 65535", name)
 	}
 
-	for _, x := range []containers.Shortage{spec.Space, spec.Connections} {
-		hasCommands := len(x.Take) > 0 && len(x.Give) > 0
-		lacksOneCommand := !hasCommands && len(x.Take)+len(x.Give) > 0
-		hasBothMethodsOrNeither := !x.None() && hasCommands == (x.Idle > 0)
+	for _, shortage := range []containers.Shortage{spec.Space, spec.Connections} {
+		hasCommands := len(shortage.Take) > 0 && len(shortage.Give) > 0
+		lacksOneCommand := !hasCommands && len(shortage.Take)+len(shortage.Give) > 0
+		hasBothMethodsOrNeither := !shortage.None() && hasCommands == (shortage.Idle > 0)
 		if hasBothMethodsOrNeither || lacksOneCommand {
 			return fmt.Errorf("container %q: a shortage needs the commands take and give, or a number of idle connections", name)
 		}
@@ -268,8 +268,9 @@ func (s Settings) checkContainer(name string, spec containers.Spec) error {
 
 	for _, value := range spec.Env {
 		for _, p := range placeholders(value) {
-			other, ok := strings.CutSuffix(p, ipSuffix)
-			if _, there := s.Containers[other]; !ok || !there || other == name {
+			other, hasSuffix := strings.CutSuffix(p, ipSuffix)
+			_, isDefined := s.Containers[other]
+			if !hasSuffix || !isDefined || other == name {
 				return fmt.Errorf("container %q: unknown placeholder in %q; write ${NAME.ip} for another container's address", name, value)
 			}
 		}

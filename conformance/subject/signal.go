@@ -21,9 +21,9 @@ func (p process) Signal(sig os.Signal) (running func() bool, err error) {
 
 // Signal implements [kit.Signaler]. The simulated process ignores the signal, unless its store has
 // a method ExitsOn(os.Signal) that returns true.
-func (l *memoryProcess) Signal(sig os.Signal) (running func() bool, err error) {
-	if s, ok := l.store.(interface{ ExitsOn(os.Signal) bool }); ok && s.ExitsOn(sig) {
-		err = l.Kill()
+func (p *memoryProcess) Signal(sig os.Signal) (running func() bool, err error) {
+	if s, ok := p.store.(interface{ ExitsOn(os.Signal) bool }); ok && s.ExitsOn(sig) {
+		err = p.Kill()
 	}
-	return func() bool { return l.life.Err() == nil }, err
+	return func() bool { return p.life.Err() == nil }, err
 }

@@ -22,9 +22,9 @@ import (
 var addresses = regexp.MustCompile(`(?:://(?:[^/@\s]*@)?|tcp\(|^)((?:\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):[0-9]{1,5}(?:,(?:\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):[0-9]{1,5})*)(?:[/?)]|$)`)
 
 // serverAddress returns the single server address in the named option, or in any string option if
-// option is empty. If there is no usable address, none gives the reason. Both results are empty if
+// option is empty. If there is no usable address, whyNot gives the reason. Both results are empty if
 // option is empty and no option contains an address.
-func serverAddress(config map[string]any, option string) (addr, none string) {
+func serverAddress(config map[string]any, option string) (addr, whyNot string) {
 	var found []string
 	for name, value := range config {
 		isSelected := option == "" || name == option
@@ -52,30 +52,30 @@ const probeTimeout = 30 * time.Second
 
 // probeProxy verifies that the plugin's traffic goes through a proxy when it is given the proxy's
 // address. It returns the server's address, or the reason why a proxy cannot be used.
-func (p *Plugin) probeProxy() (addr, none string) {
-	addr, none = serverAddress(p.config, p.variant.Server)
+func (p *Plugin) probeProxy() (addr, whyNot string) {
+	addr, whyNot = serverAddress(p.config, p.variant.Server)
 	if addr == "" {
-		return "", none
+		return "", whyNot
 	}
 
-	way, err := link.New(addr)
+	proxy, err := link.New(addr)
 	if err != nil {
 		return "", err.Error()
 	}
-	defer way.Close()
+	defer proxy.Close()
 
 	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
-	c, err := p.open(ctx, p.Launch("", nil).Config, map[string]string{addr: way.Addr()})
+	c, err := p.open(ctx, p.Launch("", nil).Config, map[string]string{addr: proxy.Addr()})
 	if err != nil {
 		return "", fmt.Sprintf("the plugin cannot open its store through the suite's proxy at %s, which forwards to %s: %v",
-			way.Addr(), addr, err)
+			proxy.Addr(), addr, err)
 	}
 	if err := c.Close(ctx); err != nil {
 		return "", err.Error()
 	}
 
-	if way.Traffic().Delivered == 0 {
+	if proxy.Traffic().Delivered == 0 {
 		return "", fmt.Sprintf("the plugin was given the suite's proxy instead of %s, but bypasses the proxy", addr)
 	}
 	return addr, ""
