@@ -146,7 +146,7 @@ func runnerStops() *Scenario {
 				awaitRun(job, 1, "runner"),
 				after(3*t.Heartbeat),
 				stop("runner"),
-				on(store.KindLease, awaitRun(job, 2, "backup"), countAttempts(job, "counted"), awaitLine("", "succeeded", job)),
+				on(store.KindLease, awaitRun(job, 2, "backup"), countAttempts("counted"), awaitLine("", "succeeded", job)),
 				on(store.KindClaimOnly, after(t.takeoverWait())),
 			)
 		},
@@ -273,7 +273,7 @@ func dayMissed() *Scenario {
 		},
 		Script: func(t Timing) []Step {
 			return script(
-				ranADayAgo(day),
+				ranADayAgo(),
 				start("A", "B", "C"),
 				on(store.KindLease, awaitLine("", "succeeded", job)),
 				after(t.Lease),
@@ -288,7 +288,7 @@ func dayMissed() *Scenario {
 }
 
 // ranADayAgo records a successful run for the first slot, so that all later slots count as missed.
-func ranADayAgo(day int) Step {
+func ranADayAgo() Step {
 	return Step{Says: "record a successful run a day ago", Kind: store.KindLease, Do: func(p *Play) error {
 		j := p.rec.Jobs[0]
 		ans, err := p.probe.Claim(p.ctx, store.ClaimRequest{

@@ -82,7 +82,7 @@ func awaitTimes(n int, description string, match func(hostprog.Line) bool) Step 
 // awaitRun waits until an attempt of a job starts, and assigns the role to the instance that runs
 // it.
 func awaitRun(job string, attempt int, role string) Step {
-	description := fmt.Sprintf("wait until attempt %d of %s starts, and call its instance the %s", attempt, job, role)
+	description := fmt.Sprintf("attempt %d of %s starts, and call its instance the %s", attempt, job, role)
 	return await(description, func(p *Play, l hostprog.Line) bool {
 		begins := l.What == "started" && l.Job == job && l.Attempt == attempt
 		if begins {
@@ -275,9 +275,9 @@ func staleFinish(job string, attempt int, probe string) Step {
 	}}
 }
 
-// countAttempts stores, under the name probe, the attempt number of the job's unfinished run and
+// countAttempts stores, under the name probe, the attempt number of the only unfinished run and
 // how many attempts count towards MaxAttempts.
-func countAttempts(job, probe string) Step {
+func countAttempts(probe string) Step {
 	return Step{Says: "query the store for the number of counted attempts", Kind: store.KindLease, Do: func(p *Play) error {
 		runs, err := p.unfinished()
 		for _, r := range runs {
