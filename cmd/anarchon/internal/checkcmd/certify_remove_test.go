@@ -82,14 +82,18 @@ func TestCertifySeparatesMeasuredFromDeclared(t *testing.T) {
 
 	var out strings.Builder
 	c.printMeasured(&out)
-	want := []string{
+	lines := strings.Split(out.String(), "\n")
+	for _, want := range []string{
 		"Measured: the store remembered a slot for 5s, and among 201 runs of its job.",
 		"Only declared: the store has no limit by age or by count.",
-		"Observed: no slot was tested later than 5s after its grant",
+		"Observed: no slot was tested later than 5s after its grant, so a fault that appears later was not detected.",
+	} {
+		if !slices.Contains(lines, want) {
+			t.Errorf("the report lacks the line %q:\n%s", want, &out)
+		}
 	}
-	lines := strings.Split(out.String(), "\n")
-	if !slices.Contains(lines, want[0]) || !slices.Contains(lines, want[1]) || strings.Contains(out.String(), "never") {
-		t.Errorf("want %q in:\n%s", want, &out)
+	if strings.Contains(out.String(), "never") {
+		t.Errorf("the report says \"never\", which no measurement can show:\n%s", &out)
 	}
 
 	const observed = `"observed":{"rememberedSeconds":5,"forgottenSeconds":null,"rememberedRuns":201,"forgottenRuns":null}`
