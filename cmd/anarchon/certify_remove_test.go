@@ -102,6 +102,7 @@ func TestCertifyProtectsServiceFromRemove(t *testing.T) {
 		Faults, Warnings, LeftBehind []string
 	}
 
+	// By default, certify leaves its namespace behind, and the service keeps its runs.
 	code, out, errs := runCommand(t, thirdPartyArgs(t, "removes-all", path, "-json")...)
 	if err := json.Unmarshal([]byte(out), &result); err != nil || code != cli.ExitOK {
 		t.Fatalf("exit code %d, %v; want success and JSON\n%s%s", code, err, out, errs)
@@ -121,10 +122,12 @@ func TestCertifyProtectsServiceFromRemove(t *testing.T) {
 		}
 	}
 
+	// "first line" is in the error of a run of populatedStore.
 	if _, out, errs := runCommand(t, "runs", "-plugin", plugin, "-config", "path="+path, "n"); !strings.Contains(out, "first line") {
 		t.Errorf("the service lost its runs:\n%s%s", out, errs)
 	}
 
+	// With -trust-remove, certify calls Remove and finds the fault.
 	code, out, errs = runCommand(t, thirdPartyArgs(t, "removes-all", path, "-json", "-trust-remove")...)
 	if err := json.Unmarshal([]byte(out), &result); err != nil || code != cli.ExitFailed {
 		t.Fatalf("-trust-remove: exit code %d, %v; want failure and JSON\n%s%s", code, err, out, errs)
@@ -144,9 +147,9 @@ func TestCertifyWithoutRemoveDoesNotSuggestTrust(t *testing.T) {
 	t.Parallel()
 
 	code, out, errs := runCommand(t, thirdPartyArgs(t, "lacks-remove", filepath.Join(t.TempDir(), "jobs.db"), "-config", "create=true")...)
-	if code != cli.ExitOK || !strings.Contains(errs, "with the store's own tools") || strings.Contains(errs, "-trust-remove") {
-		t.Errorf("exit code %d: %s", code, errs)
-	}
+	wantExitCode(t, code, cli.ExitOK, errs)
+	wantText(t, errs, "with the store's own tools")
+	wantNoText(t, errs, "-trust-remove")
 	if !strings.Contains(out, "warning: "+thirdPartyWarning) {
 		t.Errorf("the report lacks the store's warning:\n%s", out)
 	}
@@ -181,7 +184,7 @@ func TestCertifyWithoutConnectionLeavesNothing(t *testing.T) {
 	for _, flags := range [][]string{nil, {"-trust-remove"}} {
 		code, _, errs := runCommand(t, thirdPartyArgs(t, "unreachable", filepath.Join(t.TempDir(), "jobs.db"), flags...)...)
 		if code != cli.ExitNoResult || strings.Contains(errs, "left behind") {
-			t.Errorf("%q: exit code %d: %s", flags, code, errs)
+			t.Errorf("%q: exit code %d, want %d and nothing left behind: %s", flags, code, cli.ExitNoResult, errs)
 		}
 	}
 }

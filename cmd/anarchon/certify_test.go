@@ -48,9 +48,8 @@ func TestCertify(t *testing.T) {
 			t.Errorf("the output lacks %q", want)
 		}
 	}
-	if code != cli.ExitFailed || !strings.Contains(errs, "not certified: 1 of 2 jobs") {
-		t.Errorf("exit code %d: %s", code, errs)
-	}
+	wantExitCode(t, code, cli.ExitFailed, errs)
+	wantText(t, errs, "not certified: 1 of 2 jobs")
 	for _, unwanted := range []string{"certificate", "left behind", "could not verify"} {
 		if strings.Contains(errs, unwanted) {
 			t.Errorf("the messages for a bundled plugin contain %q: %s", unwanted, errs)
@@ -60,9 +59,10 @@ func TestCertify(t *testing.T) {
 		t.Logf("%s", out)
 	}
 
-	if code, _, errs := runCommand(t, "certify", "-plugin", plugin, "-scaled", "1s"); code != cli.ExitUsage || !strings.Contains(errs, "at least 2s") {
-		t.Errorf("exit code %d: %s", code, errs)
-	}
+	// A window that is too short to measure is refused.
+	code, _, errs = runCommand(t, "certify", "-plugin", plugin, "-scaled", "1s")
+	wantExitCode(t, code, cli.ExitUsage, errs)
+	wantText(t, errs, "at least 2s")
 }
 
 // On a NATS store that a service uses, certify validates jobs against the existing configuration,
@@ -103,18 +103,20 @@ func TestCertifyInService(t *testing.T) {
 		return names
 	}
 
+	// A service creates its streams with the default memory window.
 	service, err := storekit.Open(t.Context(), storekit.Plugin{Path: plugin, Config: map[string]any{"url": url, "namespace": "shop"}})
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
 	service.Close()
-	want := streams()
+	serviceStreams := streams()
 
 	jobs := filepath.Join(t.TempDir(), "jobs.yaml")
 	if err := os.WriteFile(jobs, []byte("jobs:\n- {name: late, schedule: every 5m, max-late: 5m}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 
+	// The job needs a longer window, so certify advises two steps: an option and an edit of a stream.
 	args := []string{"certify", "-plugin", plugin, "-config", "url=" + url, "-config", "namespace=shop", "-jobs", jobs, "-scaled", "2s"}
 	code, out, errs := runCommand(t, args...)
 	option := regexp.MustCompile(`large enough for all jobs if every instance sets (duplicateWindow=\S+)`).FindStringSubmatch(out)
@@ -132,17 +134,22 @@ func TestCertifyInService(t *testing.T) {
 		t.Fatalf("a verification failed:\n%s", errs)
 	}
 
-	args = append(args, "-config", option[1])
+	advisedOption := option[1]
+	streamName, maxAge := edit[1], edit[2]
+
+	// The option alone is not enough.
+	args = append(args, "-config", advisedOption)
 	if code, out, _ := runCommand(t, args...); code != cli.ExitFailed || !strings.Contains(out, "cannot start on the existing store") {
 		t.Errorf("with half of the advice applied: exit code %d\n%s", code, out)
 	}
 
-	stream, err := js.Stream(t.Context(), edit[1])
+	// Edit the stream too.
+	stream, err := js.Stream(t.Context(), streamName)
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
 	config := stream.CachedInfo().Config
-	if config.MaxAge, err = time.ParseDuration(edit[2]); err != nil {
+	if config.MaxAge, err = time.ParseDuration(maxAge); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := js.UpdateStream(t.Context(), config); err != nil {
@@ -151,7 +158,7 @@ func TestCertifyInService(t *testing.T) {
 
 	// With a valid job, or with none, certify would wait for over 80 s. So doctor validates the job,
 	// and certify measures the store with a job that is invalid on every store.
-	withoutJobs := []string{"-plugin", plugin, "-config", "url=" + url, "-config", "namespace=shop", "-config", option[1]}
+	withoutJobs := []string{"-plugin", plugin, "-config", "url=" + url, "-config", "namespace=shop", "-config", advisedOption}
 	if code, out, errs := runCommand(t, slices.Concat([]string{"doctor", "-jobs", jobs}, withoutJobs)...); code != cli.ExitOK {
 		t.Errorf("doctor, with all of the advice applied: exit code %d\n%s%s", code, out, errs)
 	}
@@ -182,22 +189,24 @@ func TestCertifyInService(t *testing.T) {
 		tier.Nightly(t, "observes the store for 82 s")
 		code, out, errs := runCommand(t, slices.Concat([]string{"certify", "-scaled", "2s", "-json"}, withoutJobs)...)
 		var report struct{ Certified bool }
-		if err := json.Unmarshal([]byte(out), &report); err != nil || code != cli.ExitOK || !report.Certified {
-			t.Errorf("exit code %d, %v\n%s%s", code, err, out, errs)
+		wantExitCode(t, code, cli.ExitOK, errs)
+		if err := json.Unmarshal([]byte(out), &report); err != nil || !report.Certified {
+			t.Errorf("Certified = %v, %v; want true\n%s", report.Certified, err, out)
 		}
 	})
 
-	if got := streams(); !slices.Equal(got, want) {
-		t.Errorf("remaining namespaces are %q; want %q", got, want)
+	if got := streams(); !slices.Equal(got, serviceStreams) {
+		t.Errorf("remaining namespaces are %q; want %q", got, serviceStreams)
 	}
 
+	// An interrupted measurement cleans up too.
 	ctx, stop := context.WithTimeout(t.Context(), 3*time.Second)
 	defer stop()
 	if code, _, errs := runCommandContext(ctx, t, append(args, "-full")...); code != cli.ExitNoResult {
 		t.Errorf("stopped: exit code %d: %s", code, errs)
 	}
-	if got := streams(); !slices.Equal(got, want) {
-		t.Errorf("after it was stopped, remaining namespaces are %q; want %q", got, want)
+	if got := streams(); !slices.Equal(got, serviceStreams) {
+		t.Errorf("after it was stopped, remaining namespaces are %q; want %q", got, serviceStreams)
 	}
 }
 
@@ -208,14 +217,13 @@ func TestCertifyRemovesOnlyOwnNamespaces(t *testing.T) {
 	_, before, _ := runCommand(t, runsArgs...)
 
 	args := []string{"certify", "-plugin", plugin, "-config", "path=" + path, "-remove"}
-	if code, _, errs := runCommand(t, append(args, "default")...); code != cli.ExitUsage || !strings.Contains(errs, "any other may belong to a service") {
-		t.Errorf("exit code %d: %s", code, errs)
-	}
+	code, _, errs := runCommand(t, append(args, "default")...)
+	wantExitCode(t, code, cli.ExitUsage, errs)
+	wantText(t, errs, "any other may belong to a service")
 
 	code, out, errs := runCommand(t, append(args, "default-certify-0123")...)
-	if code != cli.ExitOK || !strings.Contains(out, "removed namespace default-certify-0123") {
-		t.Errorf("exit code %d: %s%s", code, out, errs)
-	}
+	wantExitCode(t, code, cli.ExitOK, errs)
+	wantText(t, out, "removed namespace default-certify-0123")
 
 	if _, after, _ := runCommand(t, runsArgs...); after != before {
 		t.Errorf("the service's runs changed from\n%s\nto\n%s", before, after)

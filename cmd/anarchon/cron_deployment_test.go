@@ -105,6 +105,7 @@ func TestCronDeployment(t *testing.T) {
 	}
 	args[listen] = "127.0.0.1:0"
 
+	// Replace the mount points in the last argument, the crontab, and in the first variable, the store.
 	dir := mountVolume(t, files)
 	database := filepath.Join(t.TempDir(), "store.db")
 	secret := mountVolume(t, map[string]string{"store": "sqlite://" + database})

@@ -60,6 +60,7 @@ func TestCronKeepsGeneratedNames(t *testing.T) {
 	first := startCronProcess(t, write(t.TempDir(), "invoices", "purge"), nil, "-store", database)
 	first.awaitLines("invoices", 1)
 
+	// A line that a reload adds gets a new number, although it comes first.
 	write(first.dir, "archive", "invoices", "purge")
 	first.Signal(syscall.SIGHUP)
 	if added := first.awaitLog("crontab reloaded")["added"]; added != "sh:3" {
@@ -67,6 +68,7 @@ func TestCronKeepsGeneratedNames(t *testing.T) {
 	}
 	stopAndCheck(first, map[string]string{"invoices": "sh", "purge": "sh:2", "archive": "sh:3"})
 
+	// Another host reads the names from the store. The edited line keeps the name of purge.
 	second := startCronProcess(t, write(t.TempDir(), "archive", "invoices", "edited", "added"), nil, "-store", database)
 	stopAndCheck(second, map[string]string{"invoices": "sh", "edited": "sh:2", "archive": "sh:3", "added": "sh:4"})
 }

@@ -144,7 +144,7 @@ func (p *cronProof) restartInTurn(hosts []*cronHost) {
 
 	hosts[0], hosts[first] = hosts[first], hosts[0]
 	hosts[0].Signal(syscall.SIGTERM)
-	p.awaitRuns(p.jobs[1:])
+	p.awaitRuns(p.jobs[1:]) // all but graceful, which is still held
 	if err := os.Remove(p.path("graceful.held")); err != nil {
 		p.t.Fatal(err)
 	}
@@ -209,7 +209,7 @@ func (p *cronProof) writeVersion(version string) {
 	}
 
 	const catchUp = "catch-up=1h no-catch-up-when-new=false"
-	yearly := p.crashSlot.Format("5 4 15 2 1 *")
+	yearly := p.crashSlot.Format("5 4 15 2 1 *") // a time layout: second, minute, hour, day and month
 	addLine("at-most-once", yearly, catchUp)
 	addLine("restartable", yearly, catchUp+" max-attempts=3")
 	for _, job := range p.jobs {
@@ -304,13 +304,16 @@ func (p *cronProof) checkSlots(job string) {
 		}
 	}
 
+	killedPID := "-" + strconv.Itoa(p.killed.Cmd.Process.Pid) + "-" // as in an instance's name
 	for _, a := range history {
+		hasRun := slices.ContainsFunc(runs, func(r proofRun) bool { return r.isAttempt(a) })
 		switch {
-		case slices.ContainsFunc(runs, func(r proofRun) bool { return r.isAttempt(a) }):
+		case hasRun:
+			continue
 		case a.Status == store.StatusSuccess:
 			p.t.Errorf("%s: the history has a success for which no command ran: %+v", job, a)
-		case strings.Contains(a.Instance, "-"+strconv.Itoa(p.killed.Cmd.Process.Pid)+"-"):
-			accounted[a.Slot] = true
+		case strings.Contains(a.Instance, killedPID):
+			accounted[a.Slot] = true // the host was killed between its claim and the command
 		}
 	}
 

@@ -16,7 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )
 
-// awaitMetrics returns the first scrape in which every pattern matches a whole line.
+// awaitMetrics waits for each pattern in turn to match a whole line of a scrape, and returns the last scrape.
 func (p *cronProcess) awaitMetrics(patterns ...string) (scrape string) {
 	p.t.Helper()
 	for _, pattern := range patterns {
@@ -51,8 +51,9 @@ func TestCronServesMetrics(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range regexp.MustCompile(`(?m)^# TYPE (\w+) (\w+)$`).FindAllStringSubmatch(scrape, -1) {
-			if !strings.Contains(string(reference), "| `"+m[1]+"` | "+m[2]+" |") {
-				t.Errorf("the reference has no row for the %s %s", m[2], m[1])
+			name, kind := m[1], m[2]
+			if !strings.Contains(string(reference), "| `"+name+"` | "+kind+" |") {
+				t.Errorf("the reference has no row for the %s %s", kind, name)
 			}
 		}
 	})

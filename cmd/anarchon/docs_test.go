@@ -21,6 +21,7 @@ import (
 )
 
 // snippet is a fenced block of a document, or the examples in a command's help.
+// info is the block's language, such as sh.
 type snippet struct{ where, info, text string }
 
 // allSnippets collects the fenced blocks of all documents and every command's Example.

@@ -21,6 +21,7 @@ func TestDoctor(t *testing.T) {
 	}
 	args := []string{"doctor", "-plugin", plugin, "-config", "path=" + path, "-jobs", jobs}
 
+	// One job breaks two timing rules.
 	write("jobs:\n- {name: good, schedule: every 5m}\n- {name: bad, schedule: every 1s, jitter: 900ms, heartbeat: 20s}\n")
 	code, out, errs := runCommand(t, args...)
 	for _, want := range []string{
@@ -31,20 +32,21 @@ func TestDoctor(t *testing.T) {
 			t.Errorf("the output lacks %q", want)
 		}
 	}
-	if code != cli.ExitFailed || !strings.Contains(errs, "1 of 2 jobs can't run on this store: bad") {
-		t.Errorf("exit code %d: %s", code, errs)
-	}
+	wantExitCode(t, code, cli.ExitFailed, errs)
+	wantText(t, errs, "1 of 2 jobs can't run on this store: bad")
 	if t.Failed() {
 		t.Logf("%s", out)
 	}
 
+	// A valid file passes.
 	write("jobs:\n- {name: good, schedule: every 5m}\n")
 	if code, out, errs := runCommand(t, append(args, "-json")...); code != cli.ExitOK || !json.Valid([]byte(out)) {
-		t.Errorf("exit code %d, %s%s", code, out, errs)
+		t.Errorf("exit code %d, want success and JSON:\n%s%s", code, out, errs)
 	}
 
+	// A misspelled key is a usage error.
 	write("jobs:\n- {name: good, shedule: every 5m}\n")
-	if code, _, errs := runCommand(t, args...); code != cli.ExitUsage || !strings.Contains(errs, `did you mean "schedule"?`) {
-		t.Errorf("exit code %d, %s", code, errs)
-	}
+	code, _, errs = runCommand(t, args...)
+	wantExitCode(t, code, cli.ExitUsage, errs)
+	wantText(t, errs, `did you mean "schedule"?`)
 }

@@ -24,9 +24,13 @@ func TestNewBackend(t *testing.T) {
 		return code, b.String()
 	}
 
-	if code, out := command("mysql", "-anarchon", root); code != 0 || !strings.Contains(out, "go test") || strings.Contains(out, "go get") {
-		t.Fatalf("exit code %d: %s", code, out)
+	// The default template, with a checkout, needs no download.
+	code, out := command("mysql", "-anarchon", root)
+	if code != cli.ExitOK {
+		t.Fatalf("exit code %d, want success: %s", code, out)
 	}
+	wantText(t, out, "go test")
+	wantNoText(t, out, "go get")
 	for file, want := range map[string]string{
 		"main.go":             `Name: "mysql"`,
 		"go.mod":              "module example.org/mysql\n",
@@ -46,13 +50,15 @@ func TestNewBackend(t *testing.T) {
 		t.Errorf("go.mod does not name the checkout:\n%s", text)
 	}
 
-	if code, out := command("etcd"); code != 0 || !strings.Contains(out, "go get") {
-		t.Errorf("without a checkout, exit code %d: %s", code, out)
-	}
+	// Without a checkout, the user must fetch a release.
+	code, out = command("etcd")
+	wantExitCode(t, code, cli.ExitOK, out)
+	wantText(t, out, "go get")
 
-	if code, out := command("-cells", "docs", "-anarchon", root); code != 0 || !strings.Contains(out, "MongoDB") {
-		t.Errorf("with -cells, exit code %d: %s", code, out)
-	}
+	// The template for compare-and-set stores.
+	code, out = command("-cells", "docs", "-anarchon", root)
+	wantExitCode(t, code, cli.ExitOK, out)
+	wantText(t, out, "MongoDB")
 	for file, want := range map[string]string{
 		"main.go":          `Name: "docs"`,
 		"go.mod":           "mongo-driver",
@@ -67,8 +73,9 @@ func TestNewBackend(t *testing.T) {
 		t.Errorf("with -cells, %v: want the setting disk commented out, because its image is not public\n%s", err, text)
 	}
 
-	if code, out := command("-claim-only", "cache", "-anarchon", root); code != 0 || !strings.Contains(out, "Redis") {
-		t.Fatalf("with -claim-only, exit code %d: %s", code, out)
+	// The claim-only template, which is also compiled.
+	if code, out := command("-claim-only", "cache", "-anarchon", root); code != cli.ExitOK || !strings.Contains(out, "Redis") {
+		t.Fatalf("with -claim-only, exit code %d; want success and Redis: %s", code, out)
 	}
 	if out := mustRun(t, "cache", nil, "go", "run", ".", "describe"); !strings.Contains(out, `"cache"`) {
 		t.Errorf("the claim-only backend does not have its name: %s", out)
@@ -77,17 +84,17 @@ func TestNewBackend(t *testing.T) {
 	for _, test := range []struct {
 		args []string
 		code int
-		say  string
+		want string
 	}{
-		{[]string{"mysql"}, 1, "already exists"},
-		{[]string{"My SQL"}, 2, "lower case"},
-		{[]string{"../x"}, 2, "lower case"},
-		{[]string{"other", "-cells", "-claim-only"}, 2, "give one"},
-		{[]string{}, 2, "name"},
-		{[]string{"other", "-anarchon", "mysql"}, 2, "checkout"},
+		{[]string{"mysql"}, cli.ExitFailed, "already exists"},
+		{[]string{"My SQL"}, cli.ExitUsage, "lower case"},
+		{[]string{"../x"}, cli.ExitUsage, "lower case"},
+		{[]string{"other", "-cells", "-claim-only"}, cli.ExitUsage, "give one"},
+		{[]string{}, cli.ExitUsage, "name"},
+		{[]string{"other", "-anarchon", "mysql"}, cli.ExitUsage, "checkout"},
 	} {
-		if code, out := command(test.args...); code != test.code || !strings.Contains(out, test.say) {
-			t.Errorf("%q: exit code %d, want %d with %q: %s", test.args, code, test.code, test.say, out)
+		if code, out := command(test.args...); code != test.code || !strings.Contains(out, test.want) {
+			t.Errorf("%q: exit code %d, want %d with %q: %s", test.args, code, test.code, test.want, out)
 		}
 	}
 	if _, err := os.Stat("other"); err == nil {

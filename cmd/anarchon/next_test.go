@@ -11,6 +11,7 @@ import (
 )
 
 func TestNext(t *testing.T) {
+	// A clock change is shown between its slots.
 	const spring = `30 3 * * * Europe/Athens; smallest gap 24h; after Sat 2027-03-27 02:00:00 EET
   slot                          in UTC                since previous
   Sat 2027-03-27 03:30:00 EET   2027-03-27 01:30:00Z
@@ -22,11 +23,12 @@ func TestNext(t *testing.T) {
 		t.Errorf("exit code %d, %s, got\n%s\nwant\n%s", code, errs, out, spring)
 	}
 
+	// A day in -from starts at midnight in the schedule's zone.
 	code, out, errs = runCommand(t, "next", "0 0 * * *", "-tz", "Europe/Athens", "-from", "2027-03-27", "-n1")
-	if code != cli.ExitOK || !strings.Contains(out, "Sat 2027-03-27 00:00:00 EET") {
-		t.Errorf("from a day on, in its zone: exit code %d, %s%s", code, out, errs)
-	}
+	wantExitCode(t, code, cli.ExitOK, errs)
+	wantText(t, out, "Sat 2027-03-27 00:00:00 EET")
 
+	// With -json, the output is a list of times.
 	code, out, _ = runCommand(t, "next", "every 90s", "-from", "2027-03-27T00:00:01Z", "-n", "2", "-json")
 	var slots []time.Time
 	if err := json.Unmarshal([]byte(out), &slots); code != cli.ExitOK || err != nil {
@@ -52,21 +54,24 @@ func TestNext(t *testing.T) {
 		}
 	}
 
+	// A schedule that restricts both day fields gets a note.
 	for expr, want := range map[string]bool{"0 0 1-7 * MON": true, "0 0 0 */2 * MON": true, "0 0 1-7 * *": false, "0 0 * * MON": false, "every 5m": false} {
 		if _, out, errs := runCommand(t, "next", expr); strings.Contains(out, "if either field matches") != want {
 			t.Errorf("%s: want the note about both day fields: %t\n%s%s", expr, want, out, errs)
 		}
 	}
 
+	// The error for an impossible expression suggests another form.
 	for expr, want := range map[string]string{
 		"0 0 31 2 *":   "write: manual",
 		"*/90 * * * *": "every 90m",
 	} {
 		if code, _, errs := runCommand(t, "next", expr); code != cli.ExitUsage || !strings.Contains(errs, want) {
-			t.Errorf("%s: exit code %d, %s", expr, code, errs)
+			t.Errorf("%s: exit code %d, want a usage error with %q: %s", expr, code, want, errs)
 		}
 	}
 
+	// The other forms of a schedule are accepted.
 	for expr, want := range map[string]string{
 		"CRON_TZ=Asia/Tokyo 0 0 * * *": "2027-03-27 00:00:00 JST",
 		"30 3 * * * Europe/Athens":     "2027-03-27 03:30:00 EET", // the format in which next prints a schedule
@@ -86,7 +91,7 @@ func TestNext(t *testing.T) {
 		{"next", "TZ=Asia/Tokyo 0 2 * * *", "-tz", "UTC"},
 	} {
 		if code, _, errs := runCommand(t, bad...); code != cli.ExitUsage || errs == "" {
-			t.Errorf("%q: exit code %d, %q", bad, code, errs)
+			t.Errorf("%q: exit code %d, %q; want a usage error with a message", bad, code, errs)
 		}
 	}
 }

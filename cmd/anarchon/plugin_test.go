@@ -20,7 +20,7 @@ func TestPluginNotFound(t *testing.T) {
 	} {
 		code, _, errs := runCommand(t, strings.Fields(args)...)
 		if code != cli.ExitUsage {
-			t.Errorf("%s: exit code %d", args, code)
+			t.Errorf("%s: exit code %d, want %d", args, code, cli.ExitUsage)
 		}
 		for _, want := range []string{
 			`plugin "sqlite" is not found`, filepath.Join(empty, "anarchon-plugin-sqlite") + ": there is no such file",

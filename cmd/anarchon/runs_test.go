@@ -15,10 +15,8 @@ import (
 
 func TestRuns(t *testing.T) {
 	plugin, path := populatedStore(t, time.Minute)
-	code, out, _ := runCommand(t, "runs", "-plugin", plugin, "-config", "path="+path, "-tz", "UTC", "n", "none")
-	if code != cli.ExitOK {
-		t.Errorf("exit code %d", code)
-	}
+	code, out, errs := runCommand(t, "runs", "-plugin", plugin, "-config", "path="+path, "-tz", "UTC", "n", "none")
+	wantExitCode(t, code, cli.ExitOK, errs)
 
 	for _, want := range []string{
 		`Unfinished runs in the namespace "default" (times in UTC):`, `"host\x1b[31m"`,
@@ -53,7 +51,7 @@ func TestRunsOnEmptyStore(t *testing.T) {
 	}{{nil, true}, {[]string{"n"}, false}, {[]string{"-json"}, false}} {
 		code, out, errs := runCommand(t, append(slices.Clone(args), c.more...)...)
 		if code != cli.ExitOK || strings.Contains(out, hint) != c.want {
-			t.Errorf("%q: exit code %d, %s%s", c.more, code, out, errs)
+			t.Errorf("%q: exit code %d; want success, and the hint: %t\n%s%s", c.more, code, c.want, out, errs)
 		}
 	}
 }
@@ -61,7 +59,8 @@ func TestRunsOnEmptyStore(t *testing.T) {
 // Each line is a JSON object, and paging continues until the limit is reached.
 func TestRunsJSON(t *testing.T) {
 	plugin, path := populatedStore(t, time.Minute)
-	code, out, _ := runCommand(t, "runs", "-json", "-n2", "-plugin", plugin, "-config", "path="+path, "n")
+	code, out, errs := runCommand(t, "runs", "-json", "-n2", "-plugin", plugin, "-config", "path="+path, "n")
+	wantExitCode(t, code, cli.ExitOK, errs)
 
 	var kinds []string
 	for line := range strings.Lines(out) {
@@ -77,8 +76,8 @@ func TestRunsJSON(t *testing.T) {
 		}
 	}
 
-	if code != cli.ExitOK || strings.Join(kinds, " ") != "unfinished attempt attempt" {
-		t.Errorf("exit code %d, lines %q", code, kinds)
+	if want := []string{"unfinished", "attempt", "attempt"}; !slices.Equal(kinds, want) {
+		t.Errorf("the keys of the lines are %q, want %q", kinds, want)
 	}
 }
 

@@ -19,27 +19,27 @@ func TestUI(t *testing.T) {
 	for _, change := range []bool{false, true} {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		at := make(chan string, 1)
-		ended := make(chan int, 1)
-		out := lineWriter{each: func(line string, _ int) { at <- strings.Fields(line)[0] }}
+		urls := make(chan string, 1)
+		exitCodes := make(chan int, 1)
+		out := lineWriter{each: func(line string, _ int) { urls <- strings.Fields(line)[0] }}
 		var errs bytes.Buffer
 		args := []string{"ui", "-port", "0", "-by", "kim", "-plugin", plugin, "-config", "path=" + path}
 		if change {
 			args = append(args, "-change")
 		}
-		go func() { ended <- cli.Run(ctx, rootCommand(), args, &out, &errs) }()
+		go func() { exitCodes <- cli.Run(ctx, rootCommand(), args, &out, &errs) }()
 
-		var page string
+		var pageURL string
 		select {
-		case page = <-at:
-		case code := <-ended:
+		case pageURL = <-urls:
+		case code := <-exitCodes:
 			t.Fatalf("exit code %d: %s", code, &errs)
 		}
 
 		request := func(method, query, host string) (int, string) {
 			t.Helper()
 			form := url.Values{"why": {"x"}, "for": {"1h"}}
-			r, err := http.NewRequestWithContext(ctx, method, page+query, strings.NewReader(form.Encode()))
+			r, err := http.NewRequestWithContext(ctx, method, pageURL+query, strings.NewReader(form.Encode()))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -83,7 +83,7 @@ func TestUI(t *testing.T) {
 		}
 
 		cancel()
-		if code := <-ended; code != cli.ExitOK {
+		if code := <-exitCodes; code != cli.ExitOK {
 			t.Errorf("exit code %d: %s", code, &errs)
 		}
 	}
