@@ -31,6 +31,7 @@ func TestPluginFile(t *testing.T) {
 		}
 	}
 
+	// The first directory has both names, but no executable.
 	put(filepath.Join(first, "anarchon-plugin-mine"), 0o600)
 	if err := os.Mkdir(filepath.Join(first, "mine"), 0o700); err != nil {
 		t.Fatal(err)
@@ -42,6 +43,7 @@ func TestPluginFile(t *testing.T) {
 		}
 	}
 
+	// In the second directory, the bare name is used until the name with the prefix exists.
 	for _, name := range []string{"mine", "anarchon-plugin-mine"} {
 		want := filepath.Join(second, name)
 		put(want, 0o700)
