@@ -14,6 +14,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/supervision"
 )
 
+// Three hosts run a job every minute for about 20 minutes. The runs of 00:02 and 00:12 block three
+// slots each, and only the first of the three is logged.
 func TestEachBlockingRunCausesOneWarningInTheFleet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var text strings.Builder

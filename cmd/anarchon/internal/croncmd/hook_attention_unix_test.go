@@ -74,7 +74,8 @@ func loadCrontab(t *testing.T, text string, zone *time.Location) *crontab.File {
 }
 
 func TestAttentionAfterAnOutageAroundANightlySlot(t *testing.T) {
-	missed := slices.Repeat([]string{"missed backup"}, 4) // the last retry is due after the daemon has stopped
+	// One report and three of its four retries; the last is due after the daemon has stopped.
+	missed := slices.Repeat([]string{"missed backup"}, 4)
 	for name, c := range map[string]struct {
 		zone   *time.Location
 		outage time.Duration // starts 30 s before the slot
@@ -120,6 +121,8 @@ func TestAttentionForAHungCommand(t *testing.T) {
 			}
 			return io.EOF
 		})
+
+		// One report and its four retries. The job that only fails is left to -on-failure.
 		if want := slices.Repeat([]string{"blocked hangs"}, 5); !slices.Equal(got, want) {
 			t.Errorf("reported %q, want %q", got, want)
 		}
@@ -161,11 +164,11 @@ func TestAttentionReportsEachNewCauseOfItsOwnLines(t *testing.T) {
 	unchecked := overview.Finding{Job: "job", Unchecked: true}
 
 	for _, findings := range [][]overview.Finding{
-		{missed, {Job: "removed", Cause: overview.Missed}},
-		{missed},
-		nil,
-		{missed},
-		{unchecked},
+		{missed, {Job: "removed", Cause: overview.Missed}}, // only job is still scheduled
+		{missed},    // not new
+		nil,         // the cause ends
+		{missed},    // new again
+		{unchecked}, // only logged
 		{unchecked},
 		{{Job: "theirs", Cause: overview.Blocked, Retry: 2}},
 	} {

@@ -128,6 +128,8 @@ func TestHookReportsTheFirstAndLastFailureOfARetriedSlot(t *testing.T) {
 		there  = line + "Host: web-2\nReported by: this-host\n"
 		none   = "Next retry: none\n"
 	)
+
+	// The scheduled slot is 1000, so its second retry is stored as slot 1002.
 	due := time.Unix(60, 0)
 	history := []store.Attempt{{Slot: 3000, Token: 9}, {
 		Slot: 1002, Attempt: 1, Token: 1, Status: store.StatusInterrupted,
@@ -172,6 +174,7 @@ func TestHookReportsTheFirstAndLastFailureOfARetriedSlot(t *testing.T) {
 	}
 }
 
+// Retries end halfway to the next slot or, if there is none, after RetryFor.
 func TestHookReceivesRetryTimes(t *testing.T) {
 	slot := time.Date(2027, 3, 1, 3, 0, 0, 0, time.UTC)
 	due := slot.Add(time.Minute)
@@ -244,8 +247,13 @@ func TestHookBoundsItsHistoryReads(t *testing.T) {
 		job.Timing.Overlap = core.OverlapAllow
 		start := time.Now()
 		h.readHistory(job)
-		if took := time.Since(start); took != 511*time.Second || strings.Count(log.String(), "permission denied") != 1 {
-			t.Errorf("gave up after %v, want 8m31s and one warning:\n%s", took, log.String())
+
+		// Ten reads have nine delays: 1 + 2 + … + 256 s.
+		if took, want := time.Since(start), 511*time.Second; took != want {
+			t.Errorf("gave up after %v, want %v", took, want)
+		}
+		if n := strings.Count(log.String(), "permission denied"); n != 1 {
+			t.Errorf("%d warnings, want 1:\n%s", n, log.String())
 		}
 	})
 }

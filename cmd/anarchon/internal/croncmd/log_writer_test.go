@@ -75,10 +75,15 @@ func TestStalledLogReaderLosesCountedLines(t *testing.T) {
 		synctest.Wait()
 		fmt.Fprintln(w, "later")
 		w.flush(distantFuture)
+
+		// The log has the lines that were queued, a JSON notice that counts the others, and the later line.
 		kept, rest, _ := strings.Cut(got.String(), `{"time"`)
-		wantEnd := fmt.Sprintf("\"lines\":%d}\nlater\n", lines-strings.Count(kept, "\n"))
-		if len(kept) < maxLogQueue || !strings.HasPrefix(written, kept) || !strings.HasSuffix(rest, wantEnd) {
-			t.Errorf("the log has %d bytes and then %q; want the first lines, and a notice that ends with %q", len(kept), rest, wantEnd)
+		if len(kept) < maxLogQueue || !strings.HasPrefix(written, kept) {
+			t.Errorf("%d bytes precede the notice, want at least the first %d that were written", len(kept), maxLogQueue)
+		}
+		dropped := lines - strings.Count(kept, "\n")
+		if wantEnd := fmt.Sprintf("\"lines\":%d}\nlater\n", dropped); !strings.HasSuffix(rest, wantEnd) {
+			t.Errorf("the log continues with %q, want the suffix %q", rest, wantEnd)
 		}
 	})
 }

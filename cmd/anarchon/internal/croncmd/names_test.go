@@ -82,6 +82,8 @@ func collidingArgument(argument string) string {
 	}
 }
 
+// files lists successive versions of a crontab, separated by "|", in the notation of shDirectory.
+// want lists the names of the last version's lines.
 func TestNamesFollowEdits(t *testing.T) {
 	for name, c := range map[string]struct{ files, want string }{
 		"first start":                    {"c b", "sh:2 sh"},
@@ -178,20 +180,23 @@ func editRandomly(r *rand.Rand, file, arguments []string) []string {
 	file = slices.Clone(file)
 	for range 1 + r.IntN(3) {
 		word := fmt.Sprint(arguments[r.IntN(len(arguments))], "@", r.IntN(3))
-		if i := r.IntN(len(file)); r.IntN(3) > 0 && len(file) > 1 {
-			if r.IntN(4) == 0 {
+		i := r.IntN(len(file))
+		if removes := r.IntN(3) > 0; removes && len(file) > 1 {
+			if moves := r.IntN(4) == 0; moves {
 				word = file[i]
 			}
 			file = slices.Delete(file, i, i+1)
 		}
 
-		if r.IntN(4) > 0 && !slices.Contains(file, word) {
+		if inserts := r.IntN(4) > 0; inserts && !slices.Contains(file, word) {
 			file = slices.Insert(file, r.IntN(len(file)+1), word)
 		}
 	}
 	return file
 }
 
+// During a rollout, three hosts restart in any order with the old or the next file. No line may have
+// two names, and no two lines of a file the same name.
 func TestNamesAreStableDuringRandomRollouts(t *testing.T) {
 	distinct := strings.Fields("a b c d e f")
 	colliding := []string{"a", "b", "c", collidingArgument("a"), collidingArgument("b")}
@@ -220,7 +225,7 @@ func TestNamesAreStableDuringRandomRollouts(t *testing.T) {
 		for range 15 {
 			old := files[0]
 			next := editRandomly(r, old, arguments)
-			if r.IntN(4) == 0 {
+			if r.IntN(4) == 0 { // an earlier version is deployed again
 				next = history[r.IntN(len(history))]
 			}
 			history = append(history, next)
@@ -274,6 +279,8 @@ func TestNamesAreStableDuringRandomRollouts(t *testing.T) {
 	}
 }
 
+// Each step edits or adds a line in one file. Each host then starts with some of the other files
+// skipped. A known line must keep its name, and a new line must get an unused one.
 func TestNamesAreStableWhileRandomFilesAreSkipped(t *testing.T) {
 	for seed := range uint64(60) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -446,33 +453,47 @@ func TestNameConflictIsLoggedOnceAndEnds(t *testing.T) {
 		daemons[i] = conflictDetector{store: s, log: slog.New(slog.NewTextHandler(&logs[i], nil))}
 	}
 
-	run := func(d time.Duration, wantErrors, wantEnds int, files ...string) {
-		t.Helper()
+	// run checks for the duration d, with one file for each daemon.
+	run := func(d time.Duration, files ...string) {
 		for end := now.Add(d); now.Before(end); now = now.Add(nameCheckInterval) {
 			for i, file := range files {
 				daemons[i].check(t.Context(), shJobs(file), now)
 			}
 		}
-
+	}
+	type logged struct{ conflicts, ends int }
+	wantLogged := func(want logged) {
+		t.Helper()
 		for i := range logs {
-			if log := logs[i].String(); strings.Count(log, "level=ERROR") != wantErrors || strings.Count(log, "has ended") != wantEnds {
-				t.Fatalf("after %v with %q, daemon %d must have logged %d errors and %d ends:\n%s", d, files, i, wantErrors, wantEnds, log)
+			log := logs[i].String()
+			got := logged{conflicts: strings.Count(log, "level=ERROR"), ends: strings.Count(log, "has ended")}
+			if got != want {
+				t.Fatalf("daemon %d has logged %+v, want %+v:\n%s", i, got, want, log)
 			}
 		}
 	}
 
-	run(time.Hour, 0, 0, "a", "a", "a")
+	run(time.Hour, "a", "a", "a")
+	wantLogged(logged{})
 	if s.writes != 1 {
 		t.Errorf("daemons that agree wrote %d times, want once", s.writes)
 	}
 
-	run(4*time.Minute, 0, 0, "a", "a", "b") // a rollout
-	run(time.Hour, 0, 0, "b", "b", "b")
+	// A rollout that ends before conflictAfter is not a conflict.
+	run(4*time.Minute, "a", "a", "b")
+	wantLogged(logged{})
+	run(time.Hour, "b", "b", "b")
+	wantLogged(logged{})
 
-	run(time.Hour, 1, 0, "b", "b", "c")
-	if log := logs[0].String(); !strings.Contains(log, "jobs=sh ") || !strings.Contains(log, "-namespace NAME") || !strings.Contains(log, "name=NAME") {
-		t.Errorf("the error lacks the job or a remedy: %s", log)
+	// A lasting disagreement is logged once, and so is its end.
+	run(time.Hour, "b", "b", "c")
+	wantLogged(logged{conflicts: 1})
+	for _, want := range []string{"jobs=sh ", "-namespace NAME", "name=NAME"} {
+		if log := logs[0].String(); !strings.Contains(log, want) {
+			t.Errorf("the error lacks %q: %s", want, log)
+		}
 	}
 
-	run(time.Hour, 1, 1, "b", "b", "b")
+	run(time.Hour, "b", "b", "b")
+	wantLogged(logged{conflicts: 1, ends: 1})
 }

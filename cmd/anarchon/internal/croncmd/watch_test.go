@@ -39,7 +39,8 @@ func startWatching(t *testing.T, path string) watchedDaemon {
 var reloadMessage = regexp.MustCompile(`msg="crontab (reloaded|not reloaded|is empty)`)
 
 // expect serves reloads for the given number of polls. It then checks the jobs, and the messages about
-// reloads that were logged meanwhile.
+// reloads that were logged meanwhile. A change is applied at the second poll that sees it, and ten polls
+// show that nothing more happens.
 func (d watchedDaemon) expect(polls time.Duration, wantJobs, wantMessages string) {
 	d.t.Helper()
 	d.output.Reset()
@@ -98,12 +99,14 @@ func TestWatchFollowsAFile(t *testing.T) {
 		d := startWatching(t, path)
 		d.expect(10, "a", "")
 
+		// A file that is still being written is not loaded.
 		for _, unfinished := range []string{"@daily b", "@daily b\n@daily c"} {
 			write(unfinished)
 			d.expect(1, "a", "")
 		}
 		d.expect(1, "b c", "reloaded")
 
+		// An invalid, empty or missing file leaves the jobs as they are.
 		write("@dayly d")
 		d.expect(10, "b c", "not reloaded")
 
@@ -152,6 +155,7 @@ func TestWatchFollowsADirectory(t *testing.T) {
 		write(".first.swp", "ignored")
 		d.expect(10, "a", "")
 
+		// A file that others can write is skipped until its mode is repaired.
 		write("second", "b")
 		must(os.Chmod("second", 0o666))
 		d.expect(10, "a", "reloaded")
