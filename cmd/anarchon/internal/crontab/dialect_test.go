@@ -31,7 +31,7 @@ var quoted = regexp.MustCompile(`"([^"]+)"`)
 
 func TestDialectWarningsGiveUnambiguousSpellings(t *testing.T) {
 	for fields, want := range dialects {
-		f := mustParse(t, fields+" a", false)
+		f := mustParse(t, fields+" a", userCrontab)
 		_, advice, _ := strings.Cut(strings.Join(f.Warnings, "\n"), "; write ")
 		var got []string
 		for _, m := range quoted.FindAllStringSubmatch(advice, -1) {
@@ -42,9 +42,13 @@ func TestDialectWarningsGiveUnambiguousSpellings(t *testing.T) {
 		}
 
 		for i, spelling := range got {
-			other := mustParse(t, spelling+" a", false)
-			if len(other.Warnings) > 0 || sameSlots(f.Jobs[0], other.Jobs[0]) != (i == 0) {
-				t.Errorf("%s: spelling %d, %s, has the wrong slots or the warnings %q", fields, i, spelling, other.Warnings)
+			other := mustParse(t, spelling+" a", userCrontab)
+			if len(other.Warnings) > 0 {
+				t.Errorf("%s: the spelling %s has the warnings %q, want none", fields, spelling, other.Warnings)
+			}
+			keepsMeaning := i == 0
+			if same := sameSlots(f.Jobs[0], other.Jobs[0]); same != keepsMeaning {
+				t.Errorf("%s: the spelling %s has the same slots: %t, want %t", fields, spelling, same, keepsMeaning)
 			}
 		}
 	}
@@ -63,7 +67,7 @@ func sameSlots(a, b Job) bool {
 }
 
 func TestYearLimitsTheSlots(t *testing.T) {
-	j := mustParse(t, "CRON_TZ=Asia/Tokyo\n0 0 9 * * * 2027-2028 a", false).Jobs[0]
+	j := mustParse(t, "CRON_TZ=Asia/Tokyo\n0 0 9 * * * 2027-2028 a", userCrontab).Jobs[0]
 	got := j.Start.Format(time.RFC3339) + " " + j.End.Format(time.RFC3339)
 	if want := "2027-01-01T00:00:00+09:00 2028-12-31T23:59:59+09:00"; got != want {
 		t.Errorf("Start and End are %s, want %s", got, want)
@@ -72,7 +76,7 @@ func TestYearLimitsTheSlots(t *testing.T) {
 		t.Errorf("Command = %q, want a", j.Command)
 	}
 
-	if j := mustParse(t, "0 30 9 * * * 2027 a", true).Jobs[0]; j.User != "2027" || !j.End.IsZero() {
+	if j := mustParse(t, "0 30 9 * * * 2027 a", systemCrontab).Jobs[0]; j.User != "2027" || !j.End.IsZero() {
 		t.Errorf("in a system crontab, a number after six fields must be the user; got %+v", j)
 	}
 }
@@ -112,14 +116,14 @@ func FuzzDialectAdvice(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		fields := strings.Fields(text)
-		file, err := parseText(text+" a", false)
+		file, err := parseText(text+" a", userCrontab)
 		isOneJob := err == nil && len(file.Jobs) == 1 && file.Jobs[0].Command == "a"
 		if !isOneJob || strings.ContainsAny(text, "@=#\n") {
 			return
 		}
 
 		if _, advice, ok := strings.Cut(sixFieldsWarning(fields)+starredDayWarning(fields), "; write "); ok {
-			other := mustParse(t, quoted.FindStringSubmatch(advice)[1]+" a", false)
+			other := mustParse(t, quoted.FindStringSubmatch(advice)[1]+" a", userCrontab)
 			if len(other.Warnings) > 0 || !sameSlots(file.Jobs[0], other.Jobs[0]) {
 				t.Errorf("%q: the advice %s has other slots or the warnings %q", text, advice, other.Warnings)
 			}

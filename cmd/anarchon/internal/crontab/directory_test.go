@@ -30,6 +30,7 @@ func writeDirectory(t *testing.T, files map[string]string) {
 }
 
 // checkDirectory loads the working directory, and compares its jobs and the start of each warning.
+// A job is written as "FILE:LINE NAME [VARIABLES]".
 func checkDirectory(t *testing.T, jobs []string, warnings ...string) *File {
 	t.Helper()
 	f, err := Load(".", Options{Zone: time.UTC})

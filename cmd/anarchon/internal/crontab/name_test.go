@@ -6,6 +6,8 @@ import (
 	"testing"
 )
 
+// programNames maps commands to the names of their jobs. hunter2 stands for a secret, which must never
+// become a name, and "job" is the name if the program is uncertain.
 var programNames = map[string]string{
 	"nice -n 10 /opt/report.sh hunter2":        "report.sh",
 	"/usr/bin/flock -n -w 5 /run/hunter2 a":    "a",
@@ -63,7 +65,7 @@ func TestNamesSurviveReorderingAndScheduleEdits(t *testing.T) {
 		"@hourly wget a\n@daily curl c\n@yearly curl a\n@every 1s curl b",
 	} {
 		got := map[string]string{}
-		for _, j := range mustParse(t, text, false).Jobs {
+		for _, j := range mustParse(t, text, userCrontab).Jobs {
 			got[j.Command] = j.Name
 		}
 		if !maps.Equal(got, want) {
@@ -74,9 +76,12 @@ func TestNamesSurviveReorderingAndScheduleEdits(t *testing.T) {
 
 func TestEqualCommandsKeepTheirNamesWhenReordered(t *testing.T) {
 	lines := []string{"@daily a", "@hourly a"}
-	before := mustParse(t, strings.Join(lines, "\n"), false).Jobs
-	after := mustParse(t, lines[1]+"\n"+lines[0], false).Jobs
-	if before[0].Name == before[1].Name || before[0].Name != after[1].Name || before[1].Name != after[0].Name {
-		t.Errorf("before: %+v\nafter: %+v", before, after)
+	before := mustParse(t, strings.Join(lines, "\n"), userCrontab).Jobs
+	after := mustParse(t, lines[1]+"\n"+lines[0], userCrontab).Jobs
+	if before[0].Name == before[1].Name {
+		t.Errorf("both lines are named %q, want different names", before[0].Name)
+	}
+	if before[0].Name != after[1].Name || before[1].Name != after[0].Name {
+		t.Errorf("the names did not move with their lines:\nbefore: %+v\nafter: %+v", before, after)
 	}
 }
