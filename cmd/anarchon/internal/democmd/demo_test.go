@@ -58,9 +58,14 @@ func TestDemoShowsOnlyTheStandbysOfTheVictim(t *testing.T) {
 // get only events.
 func TestView(t *testing.T) {
 	t.Setenv("NO_COLOR", "")
+	const (
+		eraseBelow  = "\r\x1b[J"
+		statusLines = "A\nB\n\x1b[A\x1b[A" // ends with the cursor two lines up
+		greenEvent  = "\x1b[32mA RUNS\x1b[m\n"
+	)
 	for live, want := range map[bool]string{
 		false: "A RUNS\n",
-		true:  "\r\x1b[JA\nB\n\x1b[A\x1b[A" + "\r\x1b[J\x1b[32mA RUNS\x1b[m\nA\nB\n\x1b[A\x1b[A",
+		true:  eraseBelow + statusLines + eraseBelow + greenEvent + statusLines,
 	} {
 		var out strings.Builder
 		v := view{out: &out, live: live}

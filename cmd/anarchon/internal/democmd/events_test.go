@@ -40,36 +40,36 @@ func TestNarrate(t *testing.T) {
 }
 
 func TestDemoInstanceStatus(t *testing.T) {
-	var s demoInstance
+	var instance demoInstance
 	at := time.Now()
 	slot := at.UnixMilli()
-	take := func(what string, attempt int) {
-		s.record(hostprog.Line{At: at, What: what, Instance: "A", Job: "report", Slot: slot, Attempt: attempt, Holder: "B-1"})
+	record := func(what string, attempt int) {
+		instance.record(hostprog.Line{At: at, What: what, Instance: "A", Job: "report", Slot: slot, Attempt: attempt, Holder: "B-1"})
 	}
 	now := at.Add(1200 * time.Millisecond)
-	status := func() string { return s.status(now) }
+	status := func() string { return instance.status(now) }
 
 	if got := status(); got != "starting" {
 		t.Errorf("status before the instance has started: %q; want starting", got)
 	}
 
-	take("ready", 0)
+	record("ready", 0)
 	if got := status(); got != "waiting" {
-		t.Errorf("up: %q", got)
+		t.Errorf("status when ready = %q, want waiting", got)
 	}
 
-	take("backup", 0)
+	record("backup", 0)
 	if got := status(); !strings.HasPrefix(got, "waiting, standby for report") {
-		t.Errorf("backup: %q", got)
+		t.Errorf("status = %q, want a standby for report", got)
 	}
 
-	take("started", 2)
+	record("started", 2)
 	if got := status(); !strings.Contains(got, "(attempt 2) for 1.2s") {
-		t.Errorf("running: %q", got)
+		t.Errorf("status during the run = %q, want attempt 2 for 1.2s", got)
 	}
 
-	take("succeeded", 2)
+	record("succeeded", 2)
 	if got := status(); got != "waiting" {
-		t.Errorf("done: %q", got)
+		t.Errorf("status after the run = %q, want waiting", got)
 	}
 }
