@@ -11,7 +11,7 @@ import (
 func TestChooseScenarios(t *testing.T) {
 	all, err := chooseScenarios("")
 	if err != nil || len(all) < 18 {
-		t.Fatalf("%d scenarios, %v", len(all), err)
+		t.Fatalf("%d scenarios, %v; want at least 18", len(all), err)
 	}
 	for i, s := range all {
 		if s.ID != i+1 {
@@ -35,7 +35,7 @@ func TestChooseScenarios(t *testing.T) {
 
 	for _, bad := range []string{"0", "x", "1,,2", "99"} {
 		if _, err := chooseScenarios(bad); err == nil || !strings.Contains(err.Error(), "numbered 1 to") {
-			t.Errorf("%q: error %v", bad, err)
+			t.Errorf("%q: err = %v, want the range of valid numbers", bad, err)
 		}
 	}
 }
@@ -44,12 +44,12 @@ func TestScenarioStages(t *testing.T) {
 	f := scenarioFlags{all: true}
 	options, err := f.stages(t.Context())
 	if err != nil || len(options) < 5 {
-		t.Fatalf("-all: %d plugins, %v", len(options), err)
+		t.Fatalf("-all: %d plugins, %v; want at least 5", len(options), err)
 	}
 
 	f = scenarioFlags{plugins: []string{"redis", "./mine"}, variants: []string{"a", "b"}, config: map[string]string{"url": "x"}}
 	if options, err = f.stages(t.Context()); err != nil || len(options) != 4 {
-		t.Fatalf("%d stages, %v", len(options), err)
+		t.Fatalf("%d stages, %v; want two plugins in two variants each", len(options), err)
 	}
 	first, last := options[0], options[3]
 	if filepath.Base(first.Path) != "redis" || first.Variant != "a" {
