@@ -22,6 +22,7 @@ func TestForgetWarnsAboutRecentRun(t *testing.T) {
 			t.Fatal(err)
 		}
 
+		// The run is recent at first, but not 25 hours later.
 		for _, want := range []bool{true, false} {
 			o, _, errs := newTestOperator(t, s)
 			if err := o.forget(t.Context(), []string{"n"}); err != nil || strings.Contains(errs.String(), "n ran in the last 24 hours") != want {
@@ -42,7 +43,7 @@ func TestTriggerTimeoutNamesTheRunInProgress(t *testing.T) {
 		o, _, _ := newTestOperator(t, s)
 		err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n", Expiry: 3 * time.Second})
 		if err == nil || !strings.Contains(err.Error(), "slot 2000-01-01T00:00:00Z is still in progress on host-b") {
-			t.Errorf("trigger: %v", err)
+			t.Errorf("err = %v, want it to name the run on host-b", err)
 		}
 	})
 }
@@ -51,12 +52,12 @@ func TestTriggerOmitsNeedlessOverlapWarnings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, _, errs := newTestOperator(t, storeWithDefinitions(t, "n"))
 		if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n", Rerun: 1}); err == nil || errs.Len() > 0 {
-			t.Errorf("bad slot: %v, %q", err, errs)
+			t.Errorf("bad slot: %v, %q; want an error and no warning", err, errs)
 		}
 
 		o.warnTriggerEffects("n", &operator.Inventory{Now: time.Now().UnixMilli(), States: map[string]store.JobState{"n": {Schedule: "0 14 * * * UTC"}}})
 		if errs.Len() > 0 {
-			t.Errorf("distant slot: %q", errs)
+			t.Errorf("distant slot: %q, want no warning", errs)
 		}
 	})
 }

@@ -21,6 +21,7 @@ func (f lateYes) Read(p []byte) (int, error) {
 	return copy(p, "y\n"), io.EOF
 }
 
+// confirmAfter makes the command's prompts call meanwhile, and then confirms them.
 func confirmAfter(t *testing.T, o *invocation, meanwhile func()) {
 	before := output.IsTerminal
 	t.Cleanup(func() { output.IsTerminal = before })
@@ -39,12 +40,14 @@ func TestCommandsForAllJobsNameAnotherPersonsPause(t *testing.T) {
 		o, _, errs := newTestOperator(t, s)
 		confirmAfter(t, o, func() {})
 
+		// Only a longer pause replaces that of a colleague.
 		pauseAsLee(time.Hour)
 		if err := o.pauseAll(t.Context(), time.Minute, pauseWithoutWait); err != nil || strings.Contains(errs.String(), "replaced") {
 			t.Errorf("a shorter pause: %v\n%s", err, errs)
 		}
 		wantOutput(t, o.pauseAll(t.Context(), 2*time.Hour, pauseWithoutWait), errs, "it replaces "+pause, "anarchon: replaced "+pause)
 
+		// Resuming names the pause only if it is a colleague's.
 		errs.Reset()
 		if err := o.resumeAll(t.Context()); err != nil || strings.Contains(errs.String(), "another person") {
 			t.Errorf("the user's own pause: %v\n%s", err, errs)
@@ -80,6 +83,7 @@ func TestOutdatedPromptIsRefused(t *testing.T) {
 			}
 			run := commands[command]
 
+			// A colleague replaces the pause while the prompt waits.
 			pause("first", time.Hour)
 			confirmAfter(t, o, func() { pause("second", 0) })
 			if err := run(); !errors.Is(err, operator.ErrRefused) || !strings.Contains(err.Error(), "second (indefinitely)") {
@@ -89,6 +93,7 @@ func TestOutdatedPromptIsRefused(t *testing.T) {
 				t.Errorf("%s: the newer pause is now %+v, %v", command, state.Pause, err)
 			}
 
+			// Repeated, the command shows the new pause and succeeds, even after a slow confirmation.
 			confirmAfter(t, o, func() { time.Sleep(time.Minute) })
 			wantOutput(t, run(), errs, "second (indefinitely).\n")
 		})

@@ -122,6 +122,8 @@ func TestResumeAllWithoutUsableRecord(t *testing.T) {
 	}
 }
 
+// Each store call takes a second until the store hangs. The report at 27 s is the last before
+// unresponsiveTimeout.
 func TestPauseAllShowsProgressAndGivesUp(t *testing.T) {
 	var jobs []string
 	for i := range 1000 {

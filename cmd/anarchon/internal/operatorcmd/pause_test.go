@@ -23,12 +23,12 @@ func TestPauseRegisteredJobs(t *testing.T) {
 	o, out, _ := newTestOperator(t, storeWithDefinitions(t, "invoices/a", "invoices/b", "mail"))
 	o.allowUnknownFlag(o.cmd)
 	if err := o.pause(t.Context(), []string{"mail", "mial"}, 0); cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), "did you mean mail?") {
-		t.Errorf("typo: %v", err)
+		t.Errorf("typo: err = %v, want a usage error that suggests mail", err)
 	}
 
 	const want = "invoices/a: paused by kim (indefinitely)\ninvoices/b: paused by kim (indefinitely)\n"
 	if err := o.pause(t.Context(), []string{"invoices/*", "invoices/a"}, 0); err != nil || out.String() != want {
-		t.Errorf("pattern: %v\n%s", err, out)
+		t.Errorf("pattern: got %q, %v; want %q", out, err, want)
 	}
 }
 

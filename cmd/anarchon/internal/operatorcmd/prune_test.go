@@ -25,27 +25,30 @@ func TestPruneShowsThePlanAndDeletesOnlyThat(t *testing.T) {
 		}
 
 		patterns := []string{"r/*"}
-		const age = 90 * time.Minute
+		const age = 90 * time.Minute // the old jobs were forgotten two hours ago, and r/young one
 		o, out, errs := newTestOperator(t, s)
+
+		// The user sees the plan on a terminal, and declines.
 		confirmAfter(t, o, func() {})
 		o.cmd.SetIn(strings.NewReader("n\n"))
 		const plan = "Will delete 7 jobs: r/1, r/2, r/3, r/4, r/5 and 2 more\n" +
 			"Will keep 1 job (forgotten within -older-than): r/young\nWill keep 1 job (not forgotten): r/live\n" +
 			"Permanently delete 7 jobs from the namespace? [y/N] "
 		if err := o.prune(t.Context(), patterns, age); !errors.Is(err, errDeclined) || errs.String() != plan {
-			t.Errorf("declined: %v\n%s", err, errs)
+			t.Errorf("got %q, %v; want %q and errDeclined", errs, err, plan)
 		}
 
 		confirmAfter(t, o, func() { time.Sleep(time.Hour) }) // r/young becomes old enough
 		wantOutput(t, o.prune(t.Context(), patterns, age), out, "Deleted 7 jobs: r/1", "Kept 1 job (forgotten within -older-than): r/young")
 
+		// The next prune deletes r/young, and the one after it nothing.
 		o.json = true
 		o.yes = true
 		const kept = `{"kept":{"job":"r/live","reason":"not-forgotten"}}` + "\n"
 		for _, want := range []string{kept + `{"pruned":{"job":"r/young"}}` + "\n", kept} {
 			out.Reset()
 			if err := o.prune(t.Context(), patterns, age); err != nil || out.String() != want {
-				t.Errorf("JSON: %v\n%s", err, out)
+				t.Errorf("with -json: got %q, %v; want %q", out, err, want)
 			}
 		}
 		wantOutput(t, o.prune(t.Context(), []string{"r/1"}, age), errs, "no job in the namespace matches r/1")
@@ -82,7 +85,11 @@ func TestSelectionOfPatterns(t *testing.T) {
 			t.Errorf("prefix of %q = %q, want %q", patterns, got, want)
 		}
 	}
-	if sel := selectionOf([]string{"a", "b*x"}); !sel.Match("a") || !sel.Match("b/x") || sel.Match("ab") {
-		t.Error("a name must match only itself, and a pattern its jobs")
+
+	selection := selectionOf([]string{"a", "b*x"})
+	for job, want := range map[string]bool{"a": true, "b/x": true, "ab": false} {
+		if got := selection.Match(job); got != want {
+			t.Errorf("Match(%q) = %v, want %v", job, got, want)
+		}
 	}
 }

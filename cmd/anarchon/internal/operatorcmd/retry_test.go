@@ -78,7 +78,7 @@ func TestEndRetry(t *testing.T) {
 	for _, how := range []endAction{stopping, closing} {
 		synctest.Test(t, func(t *testing.T) {
 			s, stop := retriedJob(t)
-			time.Sleep(3 * time.Minute)
+			time.Sleep(3 * time.Minute) // the second retry starts
 			o, out, errs := newTestOperator(t, s)
 			wantOutput(t, o.triggerFailed(t.Context(), []string{"j"}, 0), errs, "skipped, because a retry of the slot is in progress")
 

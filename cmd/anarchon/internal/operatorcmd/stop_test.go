@@ -67,14 +67,15 @@ func TestStopWithdrawsOnlyWaitingRequestsOfItsJobs(t *testing.T) {
 		editNamespace(t, s, func(n *control.Namespace) {
 			for _, r := range n.Requests {
 				if (r.Outcome == control.Withdrawn) != (r.Job == "waiting") {
-					t.Errorf("request = %+v", r)
+					t.Errorf("request = %+v, want only that of the job waiting to be withdrawn", r)
 				}
 			}
 		})
 	})
 }
 
-// stopStore runs a hook between the two reads of stop, and can fail the first of them.
+// stopStore runs a hook between the two reads of stop, that of the requests and that of the runs.
+// It can also fail the first read.
 type stopStore struct {
 	*model.Store
 	failRequests bool
@@ -130,8 +131,9 @@ func TestStopOfRequestThatStartsBetweenReads(t *testing.T) {
 		}
 
 		err := o.end(t.Context(), stopping, []string{"long"})
-		if err != nil || !strings.Contains(out.String(), "stopped") || strings.Contains(out.String(), "withdrew") {
-			t.Errorf("stop: %v\n%s%s", err, out, errs)
+		wantOutput(t, err, out, "stopped")
+		if strings.Contains(out.String(), "withdrew") {
+			t.Errorf("the request has started, but is reported as withdrawn:\n%s%s", out, errs)
 		}
 	})
 }

@@ -27,13 +27,13 @@ type tenants struct {
 	runs  []core.Run
 }
 
-func (f *tenants) start(t *testing.T) (stop func()) {
-	sched, err := core.New(f.store, core.Options{Logger: slog.New(slog.DiscardHandler), Instance: "host-a"})
-	for i := 0; i < f.jobs && err == nil; i++ {
+func (service *tenants) start(t *testing.T) (stop func()) {
+	sched, err := core.New(service.store, core.Options{Logger: slog.New(slog.DiscardHandler), Instance: "host-a"})
+	for i := 0; i < service.jobs && err == nil; i++ {
 		handler := func(_ context.Context, run core.Run) error {
-			f.mu.Lock()
-			defer f.mu.Unlock()
-			f.runs = append(f.runs, run)
+			service.mu.Lock()
+			defer service.mu.Unlock()
+			service.runs = append(service.runs, run)
 			if run.Manual || i == 0 {
 				return nil
 			}
@@ -62,28 +62,30 @@ func (f *tenants) start(t *testing.T) (stop func()) {
 }
 
 // takeRuns returns the runs since the last call.
-func (f *tenants) takeRuns() (runs []core.Run) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	runs, f.runs = f.runs, nil
+func (service *tenants) takeRuns() (runs []core.Run) {
+	service.mu.Lock()
+	defer service.mu.Unlock()
+	runs, service.runs = service.runs, nil
 	return runs
 }
 
 // failedTenants returns a running service whose jobs have failed at slot.
-func failedTenants(t *testing.T, jobs int) (f *tenants, slot int64, stop func()) {
+func failedTenants(t *testing.T, jobs int) (service *tenants, slot int64, stop func()) {
 	slot = time.Now().Add(time.Hour).UnixMilli()
 	time.Sleep(59 * time.Minute)
-	f = &tenants{store: model.New(model.Options{}), jobs: jobs}
-	stop = f.start(t)
+	service = &tenants{store: model.New(model.Options{}), jobs: jobs}
+	stop = service.start(t)
 	time.Sleep(3 * time.Minute)
-	f.takeRuns()
-	return f, slot, stop
+	service.takeRuns()
+	return service, slot, stop
 }
 
+// The command requests at most 80 runs at a time. Of the 122 jobs, t/000 has succeeded and t/001 is
+// paused, which leaves 120.
 func TestTriggerFailedExceedsTheLimitOnRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, slot, _ := failedTenants(t, 122)
-		o, out, errs := newTestOperator(t, f.store)
+		service, slot, _ := failedTenants(t, 122)
+		o, out, errs := newTestOperator(t, service.store)
 		if _, err := o.control().Pause(t.Context(), "t/001", 0); err != nil {
 			t.Fatal(err)
 		}
@@ -99,7 +101,7 @@ func TestTriggerFailedExceedsTheLimitOnRequests(t *testing.T) {
 		}
 
 		synctest.Wait()
-		runs := f.takeRuns()
+		runs := service.takeRuns()
 		for _, run := range runs {
 			if run.Slot != slot || !run.Rerun {
 				t.Errorf("run = %+v, want a re-run of slot %d", run, slot)
@@ -122,10 +124,10 @@ func TestTriggerFailedExceedsTheLimitOnRequests(t *testing.T) {
 func TestTriggerFailedWithoutInstancesLeavesNoRequest(t *testing.T) {
 	for _, interruptAfter := range []time.Duration{time.Second, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
-			f, _, stop := failedTenants(t, 83)
+			service, _, stop := failedTenants(t, 83) // 82 fail, two more than are requested at a time
 			stop()
 
-			o, _, errs := newTestOperator(t, f.store)
+			o, _, errs := newTestOperator(t, service.store)
 			ctx, cancel := context.WithTimeout(t.Context(), interruptAfter)
 			defer cancel()
 			err := o.triggerFailed(ctx, []string{"t/*"}, 2*time.Second)
@@ -134,7 +136,7 @@ func TestTriggerFailedWithoutInstancesLeavesNoRequest(t *testing.T) {
 			}
 			wantOutput(t, nil, errs, "no run was requested for t/081, t/082")
 
-			editNamespace(t, f.store, func(n *control.Namespace) {
+			editNamespace(t, service.store, func(n *control.Namespace) {
 				if r := control.Find(n.Requests, func(r control.Request) bool { return r.Outcome == "" }); r != nil {
 					t.Errorf("a request remains: %+v", r)
 				}
@@ -151,6 +153,8 @@ func TestFinishedRerunsDoNotBlockTriggers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
+		// The record has 100 started re-runs, of which only the first is unfinished.
 		editNamespace(t, s, func(n *control.Namespace) {
 			for i := range 100 {
 				n.Requests = append(n.Requests, control.Request{
@@ -179,68 +183,69 @@ func TestFinishedRerunsDoNotBlockTriggers(t *testing.T) {
 
 func TestTriggerOfWaitingSlotStartsHandlerOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, slot, stop := failedTenants(t, 1)
+		service, slot, stop := failedTenants(t, 1)
 		stop()
 		time.Sleep(time.Hour)
 
-		o, out, _ := newTestOperator(t, f.store)
+		// The next slot has passed without an instance, and is requested before one starts.
+		o, out, _ := newTestOperator(t, service.store)
 		req := operator.TriggerRequest{Job: "t/000", Rerun: slot + time.Hour.Milliseconds()}
 		result := make(chan error)
 		go func() { result <- o.trigger(t.Context(), req) }()
 		time.Sleep(time.Second)
-		f.start(t)
+		service.start(t)
 		err := <-result
 		time.Sleep(time.Minute)
 		wantOutput(t, err, out, "its own run satisfies the request")
-		if runs := f.takeRuns(); len(runs) != 1 || runs[0].Manual {
+		if runs := service.takeRuns(); len(runs) != 1 || runs[0].Manual {
 			t.Errorf("runs = %+v, want one that is not manual", runs)
 		}
 
 		err = o.trigger(t.Context(), req)
 		synctest.Wait()
-		if runs := f.takeRuns(); err != nil || len(runs) != 1 || !runs[0].Rerun {
-			t.Errorf("after the slot has run: %v, runs %+v", err, runs)
+		if runs := service.takeRuns(); err != nil || len(runs) != 1 || !runs[0].Rerun {
+			t.Errorf("after the slot has run: %v, runs %+v; want one re-run", err, runs)
 		}
 	})
 }
 
 func TestTriggerFailedNamesTheSlotThatItReplaces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, _, stop := failedTenants(t, 2)
+		service, _, stop := failedTenants(t, 2)
 		stop()
 		time.Sleep(time.Hour)
-		o, _, errs := newTestOperator(t, f.store)
+		o, _, errs := newTestOperator(t, service.store)
 		if _, err := o.control().Pause(t.Context(), "t/001", 0); err != nil {
 			t.Fatal(err)
 		}
 
-		f.start(t)
+		service.start(t)
 		wantOutput(t, o.triggerFailed(t.Context(), []string{"t/001"}, 0), errs, "the run of t/001 replaces slot 2000-01-01 02:00:00")
 	})
 }
 
 func TestTriggerFailedEndsWhenItsRequestsAreWithdrawn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, _, stop := failedTenants(t, 85)
+		service, _, stop := failedTenants(t, 85) // 84 fail, four more than are requested at a time
 		stop()
-		o, _, errs := newTestOperator(t, f.store)
+		o, _, errs := newTestOperator(t, service.store)
 		result := make(chan error)
 		go func() { result <- o.triggerFailed(t.Context(), []string{"t/*"}, 0) }()
 		synctest.Wait()
 
-		other, _, _ := newTestOperator(t, f.store)
+		other, _, _ := newTestOperator(t, service.store)
 		if err := other.end(t.Context(), stopping, []string{"t/*"}); err != nil {
 			t.Error(err)
 		}
 
-		f.start(t)
+		service.start(t)
 		if err := <-result; err == nil || !strings.Contains(err.Error(), "84 of 84") || strings.Contains(err.Error(), "repeat") {
-			t.Errorf("trigger: %v", err)
+			t.Errorf("err = %v, want 84 of 84 failures without advice to repeat the command", err)
 		}
 		wantOutput(t, nil, errs, "was withdrawn; no run was requested for t/081, t/082, t/083, t/084")
 
 		time.Sleep(time.Minute)
-		if runs := f.takeRuns(); len(runs) > 0 {
+		if runs := service.takeRuns(); len(runs) > 0 {
 			t.Errorf("runs after the stop: %+v", runs)
 		}
 	})
@@ -248,8 +253,8 @@ func TestTriggerFailedEndsWhenItsRequestsAreWithdrawn(t *testing.T) {
 
 func TestTriggerFailedExplainsWhyItRequestsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, _, _ := failedTenants(t, 2)
-		o, _, errs := newTestOperator(t, f.store)
+		service, _, _ := failedTenants(t, 2)
+		o, _, errs := newTestOperator(t, service.store)
 		if _, err := o.control().Pause(t.Context(), "t/001", 0); err != nil {
 			t.Fatal(err)
 		}

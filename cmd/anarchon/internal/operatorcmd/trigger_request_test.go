@@ -72,7 +72,8 @@ anarchon: the request is waiting for a run to end
 		},
 		"timeout":     {want: "within 10m, so the request was withdrawn; it was still waiting for a run to end", outcome: control.Expired},
 		"interrupted": {interrupt: true, want: "withdrawn before the run started", outcome: control.Withdrawn},
-		"bound":       {instance: func(r *control.Request) { r.Slot = r.ID }, interrupt: true, want: "the run may still start"},
+		// An instance has given the request a slot, so it can no longer be withdrawn.
+		"bound": {instance: func(r *control.Request) { r.Slot = r.ID }, interrupt: true, want: "the run may still start"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := storeWithDefinitions(t, "n")
@@ -82,6 +83,8 @@ anarchon: the request is waiting for a run to end
 
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
+
+			// This goroutine acts as the instance that handles the request.
 			go func() {
 				time.Sleep(1100 * time.Millisecond)
 				editNamespace(t, s, func(n *control.Namespace) { n.Requests[0].WaitingFor = "a run to end" })
@@ -98,8 +101,11 @@ anarchon: the request is waiting for a run to end
 			if err := o.trigger(ctx, operator.TriggerRequest{Job: "n", Rerun: rerun}); err != nil {
 				out.WriteString(err.Error())
 			}
-			if !strings.Contains(cmdtest.Untimed(out.String()), c.want) || cmdtest.Untimed(errs.String()) != notices {
-				t.Errorf("%s: got\n%s%s\nwant %s", name, errs, out, c.want)
+			if !strings.Contains(cmdtest.Untimed(out.String()), c.want) {
+				t.Errorf("%s: the result is %q, want %q in it", name, out, c.want)
+			}
+			if got := cmdtest.Untimed(errs.String()); got != notices {
+				t.Errorf("%s: the notices are %q, want %q", name, got, notices)
 			}
 
 			editNamespace(t, s, func(n *control.Namespace) {
@@ -146,6 +152,8 @@ func TestStopWaitsForAcknowledgement(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
+		// Only the stop of a/new is acknowledged.
 		time.AfterFunc(time.Second, func() {
 			editNamespace(t, s, func(n *control.Namespace) { n.Cancellations[0].AcknowledgedBy = "host-b" })
 		})
@@ -207,6 +215,7 @@ n, slot T: taken by host-a, as a re-run of slot T
 	})
 }
 
+// A pause holds back a slot that was due before it began, but skips a slot that falls inside it.
 func TestTriggerWarnsThatItReplacesHeldSlot(t *testing.T) {
 	slot := cmdtest.At(t, "5 02:00")
 	const warning = "this run replaces slot 2027-03-05 02:00:00, which is waiting for the pause to end"
@@ -219,7 +228,7 @@ func TestTriggerWarnsThatItReplacesHeldSlot(t *testing.T) {
 		o, _, errs := newTestOperator(t, nil)
 		o.warnTriggerEffects("n", &inv)
 		if strings.Contains(errs.String(), warning) != replaces {
-			t.Errorf("paused %d ms after the slot: got %q", pausedAt-slot, errs)
+			t.Errorf("paused %d ms after the slot: got %q; want the warning: %t", pausedAt-slot, errs, replaces)
 		}
 	}
 }

@@ -56,7 +56,8 @@ func newTestOperator(t *testing.T, s store.Store) (o *invocation, out, errs *str
 	return &invocation{cmd: cmd, store: s, loc: time.UTC, by: "kim"}, out, errs
 }
 
-// withoutControl is a store that keeps no control records, so that runs are handed over.
+// withoutControl is a store that keeps no control records. trigger then cannot store a request, so it
+// claims the run itself, as attempt 1, and hands it over to an instance.
 func withoutControl(s store.Store) store.Store {
 	return &wrap.Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 		switch request.(type) {
@@ -134,8 +135,15 @@ func testTriggerAndStop(t *testing.T) {
 		t.Errorf("attempt 1: Instance = %q, want kim", handedOver.Instance)
 	}
 
-	if state, now, err := operator.State(t.Context(), s, "n"); err != nil || !state.Pause.Stands(now) || state.Unfinished {
-		t.Errorf("job state after the stop: %+v, %v", state, err)
+	state, now, err := operator.State(t.Context(), s, "n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !state.Pause.Stands(now) {
+		t.Errorf("Pause = %+v, want it to remain active", state.Pause)
+	}
+	if state.Unfinished {
+		t.Error("Unfinished = true after the stop, want false")
 	}
 }
 
@@ -145,6 +153,8 @@ func TestTriggerWithoutInstances(t *testing.T) { synctest.Test(t, testTriggerWit
 func testTriggerWithoutInstances(t *testing.T) {
 	time.Sleep(40 * time.Second) // past the jitter of the slot at the start of the fake clock
 	s := coretest.NewStore(store.KindLease)
+
+	// An earlier run stores unusual settings, which trigger must keep.
 	req := cmdtest.Due("n")
 	req.Slot -= 1000
 	req.Lease = 50 * time.Millisecond
@@ -166,7 +176,7 @@ func testTriggerWithoutInstances(t *testing.T) {
 
 	o, _, _ := newTestOperator(t, s)
 	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n", Rerun: req.Slot}); !errors.Is(err, operator.ErrCannotRerun) {
-		t.Errorf("re-run without a definition: %v", err)
+		t.Errorf("re-run without a definition: err = %v, want ErrCannotRerun", err)
 	}
 	err = o.trigger(t.Context(), operator.TriggerRequest{Job: "n"})
 	const advice = "so it was closed; check that an instance with the job is running"
@@ -188,6 +198,7 @@ func testTriggerWithoutInstances(t *testing.T) {
 		t.Errorf("Last.Error = %q, want %q", after.Last.Error, want)
 	}
 
+	// Only the fields that describe the last run may differ.
 	after.Newest = before.Newest
 	after.Last = before.Last
 	after.End = before.End
@@ -276,7 +287,7 @@ func TestClose(t *testing.T) {
 	}
 
 	if _, err := handOverRun(t, s, "old"); err != nil {
-		t.Errorf("after: %v", err)
+		t.Errorf("a manual run after close: %v", err)
 	}
 }
 
