@@ -65,10 +65,11 @@ func TestCheckJSON(t *testing.T) {
 	code := cli.ExitCode(runsOptions{json: true}.printCheck(&out, &out, report))
 	const want = `{"jobs":3,"attention":[{"job":"a","cause":"failed","slot":"2027-03-01T03:00:00Z","instance":"host","detail":"x"}],"unchecked":[{"job":"b","detail":"y"}],"unmatched":[]}` + "\n"
 	if code != cli.ExitFailed || out.String() != want {
-		t.Errorf("exit code %d, output %s", code, &out)
+		t.Errorf("exit code %d, output %s; want %d and %s", code, &out, cli.ExitFailed, want)
 	}
 }
 
+// The check runs on day 4 at 04:00. own is the job's pause by name, and all the pause of all jobs.
 func TestCheckMaxPause(t *testing.T) {
 	type pause struct {
 		from   string

@@ -51,6 +51,7 @@ func TestHistoryShowsNewestErrorInFull(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	// The handover's error and the newer failure are shown in full, and the older failure is shortened.
 	for text, want := range map[string]int{
 		"    error: instance\n           stops\n":       1,
 		"               File \"report.py\", line 5\n":   20,

@@ -76,6 +76,7 @@ func TestLongJobNamesStayDistinguishable(t *testing.T) {
 	b := long + "b" + long
 	c := long + long + "/c"
 
+	// Shortened in the middle, a and b would be equal.
 	cells := jobCells([]string{a, b, c, c}, 40)
 	for _, name := range []string{a, b} {
 		if cells[name] != name {

@@ -16,6 +16,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
+// There is one recurring job more than maxHistories, and a one-off job. The state of nightly shows that
+// day 5 did not run, but only its history shows the same of day 3.
 func TestLongListReadsHistoriesOnlyWithOverview(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := cmdtest.NewHistory(t, store.KindLease)
@@ -47,8 +49,11 @@ func TestLongListReadsHistoriesOnlyWithOverview(t *testing.T) {
 			if err := o.show(t.Context(), &out, slow, d); err != nil {
 				t.Fatal(err)
 			}
-			if reads.Load() != wantReads || strings.Contains(progress.String(), " of 5002 jobs are read") != overviewOnly {
-				t.Errorf("-overview=%t: read %d histories, want %d; progress: %q", overviewOnly, reads.Load(), wantReads, &progress)
+			if got := reads.Load(); got != wantReads {
+				t.Errorf("-overview=%t: read %d histories, want %d", overviewOnly, got, wantReads)
+			}
+			if strings.Contains(progress.String(), " of 5002 jobs are read") != overviewOnly {
+				t.Errorf("-overview=%t: the progress is %q, want a count only with -overview", overviewOnly, &progress)
 			}
 			for text, want := range map[string]bool{"not run: 2027-03-05": true, "not run: 2027-03-03": overviewOnly, "use -overview": !overviewOnly} {
 				if strings.Contains(out.String(), text) != want {

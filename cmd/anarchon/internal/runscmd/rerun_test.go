@@ -38,6 +38,7 @@ func TestRerunOfOlderSlot(t *testing.T) {
 		h.Run("mail", "0 3 * * * UTC", slot, time.Minute, store.OutcomeFailed)
 	}
 
+	// kim repeats the slot of day 1. The holder's name records the requester and the repeated slot.
 	now := cmdtest.At(t, "2 09:00")
 	h.Clock.Set(store.Time(now))
 	holder := "a" + store.AskedBy + "kim" + control.RerunSuffix(cmdtest.At(t, "1 03:00"))
@@ -47,6 +48,7 @@ func TestRerunOfOlderSlot(t *testing.T) {
 	}
 	wantOutput(t, h, runsOptions{json: true}, `{"unfinished":`, `"byHand":true`)
 
+	// The re-run succeeds, but the job is still failing because of day 2.
 	if _, err := h.Finish(t.Context(), store.FinishRequest{Job: "mail", Slot: now, Token: won.Token, Outcome: store.OutcomeSuccess}); err != nil {
 		t.Fatal(err)
 	}

@@ -25,6 +25,7 @@ func TestRetry(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	// The slot fails, and retry 1 starts. It is stored one millisecond later, but shown under the slot.
 	h.Run("mail", schedule, "1 03:00", time.Minute, store.OutcomeFailed)
 	h.Clock.Advance(time.Minute)
 	won, err := h.Claim(t.Context(), store.ClaimRequest{
@@ -37,6 +38,7 @@ func TestRetry(t *testing.T) {
 	wantOutput(t, h, runsOptions{}, "mail  2027-03-01 03:00:00  1        a       1m\n    retry 1\n")
 	wantOutput(t, h, runsOptions{json: true}, `"slot":"2027-03-01T03:00:00Z"`, `"holder":"a"`, `"retry":1`)
 
+	// Retry 1 fails too. Every view shows when retry 2 is due, and when the retries end.
 	finish := store.FinishRequest{Job: "mail", Slot: slot + 1, Token: won.Token, Outcome: store.OutcomeFailed, Error: "relay down"}
 	if _, err := h.Finish(t.Context(), finish); err != nil {
 		t.Fatal(err)
