@@ -169,6 +169,7 @@ func testPostgresAdvice(t *testing.T, d *database) {
 			d.exec(statements)
 		}
 
+		// The setup command creates the schema before the first start, and again under a running service.
 		command, _, _ := strings.Cut(advice.Copy(t, s.startError(), "anarchon store"), " or ")
 		runInShell(t, command, d.url("owner"))
 		b := s.start()
@@ -177,6 +178,7 @@ func testPostgresAdvice(t *testing.T, d *database) {
 		runInShell(t, s.awaitAdvice(b, "anarchon store"), d.url("owner"))
 		s.awaitRun(b)
 
+		// Each fault prevents a start, and the advised SQL, which begins with start, repairs it.
 		for _, fault := range []struct{ sql, start string }{
 			{"REVOKE ALL ON " + schema + ".job, " + schema + ".attempt FROM " + role, "GRANT "},
 			{"ALTER TABLE " + schema + ".meta DROP CONSTRAINT meta_pkey", "ALTER TABLE"},
@@ -189,6 +191,7 @@ func testPostgresAdvice(t *testing.T, d *database) {
 		}
 		b.Close(t.Context())
 
+		// The role may not delete jobs, so Remove gives the statements for an administrator.
 		remover, cfg := s.newBackend()
 		err := remover.(storekit.Remover).Remove(t.Context(), cfg)
 		remover.Close(t.Context())
@@ -198,6 +201,7 @@ func testPostgresAdvice(t *testing.T, d *database) {
 		d.exec(err.Error()[strings.Index(err.Error(), "DELETE FROM"):])
 		d.exec("DO $$BEGIN ASSERT NOT EXISTS (SELECT FROM " + schema + ".job); END$$")
 
+		// The role lacks a privilege on the database.
 		d.exec("DROP SCHEMA " + schema + " CASCADE")
 		runSQL(s.startError(), "GRANT CREATE")
 		s.start().Close(t.Context())
@@ -239,9 +243,11 @@ func TestMySQLAdvice(t *testing.T) {
 	runSQL("CREATE DATABASE `my-shop`", "CREATE USER "+user+" IDENTIFIED BY 'pw'", "GRANT SELECT ON `my-shop`.* TO "+user)
 	s := newService(t, mysqlstore.New, map[string]any{"url": urlOf("billing app"), "table": "cron_jobs"})
 
+	// The table does not exist yet.
 	runInShell(t, advice.Copy(t, s.startError(), "anarchon store"), urlOf("root"))
 	b := s.start()
 
+	// A running service loses its privileges. Its error and the store's warning give the same GRANT.
 	runSQL("REVOKE ALL ON " + table + " FROM " + user)
 	grant := s.awaitAdvice(b, "GRANT ")
 
@@ -257,6 +263,7 @@ func TestMySQLAdvice(t *testing.T) {
 	runSQL(grant)
 	s.awaitRun(b)
 
+	// The table is dropped under a running service.
 	runSQL("DROP TABLE " + table)
 	command := s.awaitAdvice(b, "anarchon store")
 	log, err := os.ReadFile(s.log.Name())
@@ -269,6 +276,7 @@ func TestMySQLAdvice(t *testing.T) {
 	runInShell(t, command, urlOf("root"))
 	s.awaitRun(b)
 
+	// The table has an engine without transactions.
 	runSQL("ALTER TABLE " + table + " ENGINE = MyISAM")
 	runSQL(advice.Copy(t, s.startError(), "ALTER TABLE"))
 	s.start()

@@ -50,8 +50,13 @@ func TestStoreSetupPrints(t *testing.T) {
 	}
 
 	out, err = storeSetup(t, "postgres", "-print")
-	if err != nil || !strings.Contains(out, `CREATE SCHEMA "anarchon"`) || !strings.Contains(out, "-- GRANT SELECT ON") {
-		t.Errorf("without options: %v\n%s", err, out)
+	if err != nil {
+		t.Fatalf("without options: %v", err)
+	}
+	for _, want := range []string{`CREATE SCHEMA "anarchon"`, "-- GRANT SELECT ON"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("without options, the script lacks %q:\n%s", want, out)
+		}
 	}
 }
 
@@ -84,7 +89,7 @@ func TestStoreSetupBadInput(t *testing.T) {
 type database struct {
 	t    *testing.T
 	c    *containers.Container
-	root string
+	root string // the URL of the superuser
 }
 
 func newDatabase(t *testing.T) *database {
@@ -154,11 +159,12 @@ func (d *database) mustNotOwn(role, schema string) {
 	}
 	defer conn.Close(context.Background())
 
+	const insufficientPrivilege = "42501" // an SQLSTATE
 	for _, sql := range []string{
 		"CREATE TABLE " + schema + ".mine (id int)", "DROP TABLE " + schema + ".attempt", "TRUNCATE " + schema + ".attempt",
 		"DELETE FROM " + schema + ".job", "UPDATE " + schema + ".meta SET value = '9'", "CREATE SCHEMA mine",
 	} {
-		if _, err := conn.Exec(d.t.Context(), sql); err == nil || !strings.Contains(err.Error(), "42501") {
+		if _, err := conn.Exec(d.t.Context(), sql); err == nil || !strings.Contains(err.Error(), insufficientPrivilege) {
 			d.t.Errorf("role %s may %s: %v", role, sql, err)
 		}
 	}
@@ -169,8 +175,8 @@ func (d *database) mustNotOwn(role, schema string) {
 func TestStoreSetup(t *testing.T) {
 	t.Parallel()
 	d := newDatabase(t)
-	password := filepath.Join(t.TempDir(), "url")
-	if err := os.WriteFile(password, []byte(d.url("owner")+"\n"), 0o600); err != nil {
+	ownerURLFile := filepath.Join(t.TempDir(), "url")
+	if err := os.WriteFile(ownerURLFile, []byte(d.url("owner")+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 
@@ -184,7 +190,7 @@ func TestStoreSetup(t *testing.T) {
 				fmt.Sprintf("PGPASSWORD='%s' psql -v ON_ERROR_STOP=1 -h 127.0.0.1 -U owner postgres <<'EOF'\n%s\nEOF", testSecret, script))
 		},
 		"run": func(schema string) (string, error) {
-			return storeSetup(t, "postgres", "-run", "-config", "url=@"+password, "-config", "schema="+schema, "-role", "app")
+			return storeSetup(t, "postgres", "-run", "-config", "url=@"+ownerURLFile, "-config", "schema="+schema, "-role", "app")
 		},
 	}
 
@@ -212,7 +218,7 @@ func TestStoreSetup(t *testing.T) {
 
 	t.Run("advice", func(t *testing.T) { testPostgresAdvice(t, &database{t: t, c: d.c, root: d.root}) })
 	t.Run("again", func(t *testing.T) {
-		out, err := storeSetup(t, "postgres", "-run", "-config", "url=@"+password, "-config", "schema=by_run")
+		out, err := storeSetup(t, "postgres", "-run", "-config", "url=@"+ownerURLFile, "-config", "schema=by_run")
 		if err != nil {
 			t.Fatalf("setup: %v\n%s", err, out)
 		}
@@ -237,7 +243,7 @@ func TestStoreSetup(t *testing.T) {
 				t.Errorf("%s: %v; want an error with %q and no secret", name, err, c.want)
 			}
 			if took := time.Since(begin); took > 5*time.Second {
-				t.Errorf("%s: took %v", name, took)
+				t.Errorf("%s: took %v, want at most 5s", name, took)
 			}
 		}
 	})
