@@ -73,7 +73,7 @@ func TestBackgroundWorkIsTerminated(t *testing.T) {
 						t.Error("Drain returned before the work had ended")
 					}
 				case "death":
-					f.runner.Close()
+					f.runner.Close() // for the watchdog, the same as the death of this process
 				}
 
 				await.ProcessExit(t, child)
@@ -98,6 +98,7 @@ func TestWatchdogIsReplaced(t *testing.T) {
 	wait := f.start(t.Context(), Command{Script: stubbornScript})
 	shell, child := f.pid("shell"), f.pid("child")
 
+	// The watchdog is the new child process that is not the shell.
 	for _, pid := range children(os.Getpid()) {
 		if pid != shell && !slices.Contains(before, pid) {
 			syscall.Kill(pid, syscall.SIGKILL)

@@ -36,7 +36,7 @@ func TestInitReapsOrphansAndKeepsExitStatus(t *testing.T) {
 func TestInitForwardsSignals(t *testing.T) {
 	f := newFixture(t)
 	process, exitCode := startAsInit(f, stubbornScript)
-	f.pid("shell")
+	f.pid("shell") // waits until the script runs
 	process.Signal(syscall.SIGTERM)
 	if got, want := exitCode(), 128+int(syscall.SIGTERM); got != want {
 		t.Errorf("exit code %d, want %d", got, want)

@@ -38,8 +38,11 @@ func TestTailIsBoundedText(t *testing.T) {
 		end.Write([]byte("last\n"))
 
 		got := lastText(end.String(), maxTailBytes)
-		if len(end.data) > 2*end.size() || len(got) > maxTailBytes+len("…") {
-			t.Errorf("%q: kept %d bytes and returned %d", filler, len(end.data), len(got))
+		if limit := 2 * end.size(); len(end.data) > limit {
+			t.Errorf("%q: kept %d bytes, want at most %d", filler, len(end.data), limit)
+		}
+		if limit := maxTailBytes + len("…"); len(got) > limit {
+			t.Errorf("%q: returned %d bytes, want at most %d", filler, len(got), limit)
 		}
 		if !utf8.ValidString(got) || !strings.HasPrefix(got, "…") || !strings.HasSuffix(got, "last") {
 			t.Errorf("%q: got %q, want valid text from an ellipsis to the last line", filler, got)

@@ -232,6 +232,7 @@ func TestCancelLetsChildrenCleanUp(t *testing.T) {
 	}
 }
 
+// stubbornScript and its child ignore SIGTERM. It writes their ids to the files "shell" and "child".
 const stubbornScript = `trap '' TERM INT; sleep 600 & echo $! >$DIR/child; echo $$ >$DIR/shell; wait`
 
 func TestCancelKillsAfterDelay(t *testing.T) {
@@ -290,7 +291,7 @@ func TestCommandCleansUpAfterKilledScheduler(t *testing.T) {
 
 	scheduler.Process.Kill()
 	scheduler.Wait()
-	f.pid("cleaned")
+	f.pid("cleaned") // fails unless the trap completes
 }
 
 func TestCommandDoesNotStartWithoutWatchdog(t *testing.T) {

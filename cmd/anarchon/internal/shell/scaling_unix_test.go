@@ -58,7 +58,7 @@ func (p *phaseCosts) measure(b *testing.B, commands int) {
 		runs.Go(func() {
 			if err := r.Run(b.Context(), Command{Script: `exec <"$FIFO"; echo; read -r line; :`, Env: []string{"FIFO=" + path}}); err != nil {
 				b.Error(err)
-				output.Write(nil)
+				output.Write(nil) // in place of the command's line, so that the wait below ends
 			}
 		})
 	}

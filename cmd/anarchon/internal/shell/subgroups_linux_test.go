@@ -30,7 +30,7 @@ func TestCancelTerminatesSubgroup(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	wait := f.start(ctx, Command{KillAfter: time.Hour, Script: underTimeout(t,
 		`exec >/dev/null 2>&1; trap "echo done >$DIR/cleaned; exit" TERM; echo $$ >$DIR/child; while :; do sleep 0.05; done`)})
-	f.pid("child")
+	f.pid("child") // waits until the trap is set
 
 	cancel()
 	wait()

@@ -53,6 +53,7 @@ func TestRunWaitsForUnkillableProcesses(t *testing.T) {
 	cancel()
 	await.Until(t, "the error", func() bool { return strings.Contains(f.read("log"), "cannot be killed") })
 
+	// Unlike Run's goroutine, this one may kill the processes. Run must wait for both.
 	syscall.Kill(shell, syscall.SIGKILL)
 	select {
 	case <-returned:
