@@ -31,9 +31,15 @@ func TestStoreGiven(t *testing.T) {
 
 func TestCommandEnvOmitsCredentials(t *testing.T) {
 	where := Flags{env: []string{"PGPASSWORD", "TOKEN=b", "PATH"}}
-	environ := []string{"ANARCHON_STORE=a", "PGPASSWORD=a", "TOKEN=a", "ANARCHON_PLUGIN=a", "PATH=/bin", "ANARCHON_PLUGIN_DIR=/a", "TOKENS=a"}
+	withheld := []string{"ANARCHON_STORE=a", "PGPASSWORD=a", "TOKEN=a", "ANARCHON_PLUGIN=a"}
+	kept := []string{"PATH=/bin", "ANARCHON_PLUGIN_DIR=/a", "TOKENS=a"}
+	environ := slices.Concat(withheld, kept)
 	original := slices.Clone(environ)
-	if got, want := where.CommandEnv(environ), original[4:]; !slices.Equal(got, want) || !slices.Equal(environ, original) {
-		t.Errorf("got %q, want %q; the argument is now %q", got, want, environ)
+
+	if got := where.CommandEnv(environ); !slices.Equal(got, kept) {
+		t.Errorf("CommandEnv = %q, want %q", got, kept)
+	}
+	if !slices.Equal(environ, original) {
+		t.Errorf("the argument is now %q, want it unchanged", environ)
 	}
 }
