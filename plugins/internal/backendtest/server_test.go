@@ -35,7 +35,7 @@ func TestURL(t *testing.T) {
 	t.Run("skips", func(t *testing.T) { server.URL(t) })
 	for range 2 {
 		if url := server.URL(t); url != "there" || starts != 2 {
-			t.Errorf("%q after %d starts", url, starts)
+			t.Errorf("URL = %q after %d starts; want \"there\" after 2, of which the first was skipped", url, starts)
 		}
 	}
 
@@ -66,6 +66,7 @@ func TestHalfStarted(t *testing.T) {
 	}
 }
 
+// fatal turns Fatalf into a panic, so that a test can expect it without failing.
 type fatal struct{ testing.TB }
 
 func (fatal) Helper()               {}

@@ -8,6 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// A pool with a Lender keeps one of the service's connections while it holds a run. After the service
+// has closed its pool, a failed run is not recorded, and must no longer count as held.
 func TestDroppedFailureReleasesKeptConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, func(c *Config[int]) { c.Lender = lenderOf(t, 4) })

@@ -20,6 +20,8 @@ func lenderOf(t *testing.T, size int) *Lender[int] {
 
 const lease = 30 * time.Second
 
+// claim tracks a claim of the job "j" that gets the given verdict. After a grant, the pool holds a
+// run.
 func (f *fixture) claim(verdict store.Verdict) {
 	f.TrackClaims([]store.ClaimRequest{{Job: "j", Lease: lease}}, func() []store.Result[store.ClaimAnswer] {
 		f.wait(Bulk)
@@ -82,6 +84,7 @@ func TestLendersLastConnectionIsNeverKept(t *testing.T) {
 	}
 }
 
+// wantOpen counts only the connections of the service's pool, and not the extra one.
 func TestKeptConnectionIsExchangedForExtraOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const extra = -1
@@ -137,6 +140,7 @@ func TestKeptConnectionIsExchangedForExtraOne(t *testing.T) {
 		time.Sleep(reviewInterval)
 		f.wantOpen("when the pool is exhausted again", 0)
 
+		// The extra connection serves heartbeats, and is closed when the run is lost.
 		f.room.Store(0)
 		f.wantWait(Heartbeat, 0)
 		f.heartbeat(false)
@@ -219,6 +223,7 @@ func TestExhaustedLenderIsLoggedOncePerEpisode(t *testing.T) {
 		})
 
 		f.room.Store(0)
+		// Each series of 4 connections in use is one episode of exhaustion.
 		for _, n := range []int32{3, 4, 4, 4, 0, 4, 4} {
 			inUse.Store(n)
 			err := f.Do(t.Context(), Bulk, lasting(0))
