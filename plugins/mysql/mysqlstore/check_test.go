@@ -11,8 +11,8 @@ func TestBadServers(t *testing.T) {
 		version string
 		vars    map[string]string
 		engine  string
-		refused string
-		warned  string
+		refused string // a part of the error; empty if the server is accepted
+		warned  string // a part of a warning; empty if there must be none
 	}{
 		{version: "8.0.36", vars: map[string]string{"innodb_flush_log_at_trx_commit": "1"}},
 		{version: "5.7.44-log", refused: "8.0"},

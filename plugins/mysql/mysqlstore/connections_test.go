@@ -29,8 +29,9 @@ func TestPoolGrowsShrinksAndCloses(t *testing.T) {
 	t.Parallel()
 	o := freshOptions(t)
 	p, linked := newPool(t, o["url"].(string))
-	p.Backend = mustStart(t, with(o, "url", linked, "poolSize", 4))
-	p.GrowsShrinksAndCloses(t, 50*time.Millisecond, 4, 4)
+	const poolSize = 4
+	p.Backend = mustStart(t, with(o, "url", linked, "poolSize", poolSize))
+	p.GrowsShrinksAndCloses(t, 50*time.Millisecond, poolSize, poolSize)
 }
 
 func TestOneConnectionServesAllCalls(t *testing.T) {
@@ -121,7 +122,8 @@ func TestFromDBResumesAfterSilentFailover(t *testing.T) {
 		db.SetMaxOpenConns(backendtest.IdleConnections)
 		db.SetMaxIdleConns(backendtest.IdleConnections)
 		b := mustStartOn(t, db, o)
-		exhaust(t, db)()
+		release := exhaust(t, db) // opens all connections, which are then idle
+		release()
 		return b
 	})
 }
@@ -141,7 +143,8 @@ func TestQueuedBatchIsNotSplit(t *testing.T) {
 	}
 
 	before := commits()
-	time.AfterFunc(1500*time.Millisecond, exhaust(t, db))
+	release := exhaust(t, db)
+	time.AfterFunc(1500*time.Millisecond, release)
 	for _, r := range b.ClaimBatch(t.Context(), []store.ClaimRequest{claimOf("a"), claimOf("b"), claimOf("c")}) {
 		if r.Err != nil {
 			testerr.Fatal(t, r.Err)

@@ -30,6 +30,7 @@ func TestControlRecords(t *testing.T) {
 	service := startAs("s", "SELECT, INSERT, UPDATE, DELETE")
 	reader := startAs("r", "SELECT")
 
+	// The largest request, whose first record has the longest key and a value that needs escaping.
 	records := []store.ControlRecord{{Key: strings.Repeat("É", store.MaxControlKey/2), Value: " {\"a\": \"it's \\\\ ? 🙂; \"} "}}
 	for i := 1; i < store.MaxControlRecords; i++ {
 		records = append(records, store.ControlRecord{Key: fmt.Sprint("job/", i), Value: "{}"})

@@ -21,7 +21,7 @@ func TestRotatedPassword(t *testing.T) {
 	url, table := o["url"].(string), o["table"].(string)
 	a := newAdmin(t, url)
 
-	for option, write := range map[string]func(user, password string) string{
+	for option, fileContent := range map[string]func(user, password string) string{
 		"password": func(_, password string) string { return password },
 		"url":      func(user, password string) string { return urlForUser(t, url, user, password) },
 	} {
@@ -31,16 +31,16 @@ func TestRotatedPassword(t *testing.T) {
 			defer a.exec("DROP USER " + user)
 			a.exec("GRANT ALL ON " + table + " TO " + user)
 
-			file := backendtest.NewSecret(t, write(user, "old"))
-			p := with(o, option, file.Option())
+			file := backendtest.NewSecret(t, fileContent(user, "old"))
+			options := with(o, option, file.Option())
 			if option == "password" {
-				p["url"] = urlForUser(t, url, "", "")
-				p["username"] = user
+				options["url"] = urlForUser(t, url, "", "")
+				options["username"] = user
 			}
 
-			backendtest.NoSlotIsLost(t, backendtest.OpenPlugin(t, "mysql", p), func() {
+			backendtest.NoSlotIsLost(t, backendtest.OpenPlugin(t, "mysql", options), func() {
 				a.exec("ALTER USER " + user + ` IDENTIFIED BY 'it''s new\\'`)
-				file.Change(write(user, `it's new\`))
+				file.Change(fileContent(user, `it's new\`))
 				a.killConnections(user)
 			})
 		})

@@ -96,6 +96,7 @@ func checkSession(t *testing.T, db *sql.DB, want map[string]string) {
 	}
 }
 
+// unusualParameters give a service's sessions settings that differ from those that the backend needs.
 const unusualParameters = "?charset=latin1&columnsWithAlias=true&parseTime=true&clientFoundRows=true" +
 	"&sql_mode='ANSI,NO_BACKSLASH_ESCAPES'&completion_type=1&sql_safe_updates=1&sql_select_limit=500&wait_timeout=777"
 
@@ -203,6 +204,8 @@ func TestFromDBRefusals(t *testing.T) {
 func TestBorrowedServerLosesVariable(t *testing.T) {
 	_, s := borrowedFixture(t, "")
 	s.(*borrowedTable).profile.Store(&sessionProfile{read: []string{"removed_variable"}})
+
+	// The first read may fail, and discards the outdated list of variables.
 	if _, _, err := s.Read(t.Context(), nil); err != nil {
 		t.Log(err)
 	}

@@ -28,20 +28,23 @@ func TestPrivileges(t *testing.T) {
 		a.exec("DROP USER " + user)
 		a.exec("DROP TABLE " + other)
 	})
-	poor := with(o, "url", urlForUser(t, url, user, "pw"))
+	unprivileged := with(o, "url", urlForUser(t, url, user, "pw"))
 
-	refused(t, poor, store.ErrNotApplied, "grant access to it")
+	// Without the table, the start fails: first for lack of any access, and then of CREATE.
+	refused(t, unprivileged, store.ErrNotApplied, "grant access to it")
 	a.exec(fmt.Sprintf("GRANT SELECT ON %s TO %s", other, user))
-	refused(t, poor, store.ErrNotApplied, "anarchon store setup mysql")
-	refused(t, with(poor, "create", false), store.ErrInvalid, "there is no table")
+	refused(t, unprivileged, store.ErrNotApplied, "anarchon store setup mysql")
+	refused(t, with(unprivileged, "create", false), store.ErrInvalid, "there is no table")
 
+	// With the table, a user that can only read starts with a warning.
 	mustStart(t, o)
 	a.exec(fmt.Sprintf("GRANT SELECT ON %s TO %s", table, user))
-	d, err := mustStart(t, poor).Describe(t.Context())
+	d, err := mustStart(t, unprivileged).Describe(t.Context())
 	if err != nil || !strings.Contains(strings.Join(d.Warnings, "\n"), "GRANT SELECT, INSERT, UPDATE, DELETE") {
 		t.Errorf("a user that can only read: %q, %v; want a warning with the grant", d.Warnings, err)
 	}
 
+	// The setup script grants all that a service needs.
 	script, err := SetupSQL(table, user)
 	if err != nil {
 		t.Fatal(err)
@@ -49,7 +52,7 @@ func TestPrivileges(t *testing.T) {
 	for statement := range strings.SplitSeq(strings.TrimSpace(script), ";\n") {
 		a.exec(statement)
 	}
-	checkWorks(t, mustStart(t, with(poor, "create", false)))
+	checkWorks(t, mustStart(t, with(unprivileged, "create", false)))
 }
 
 // TestCharacterSet checks that a charset parameter in the url cannot break the escaping of quotes.
@@ -87,8 +90,8 @@ func TestSessionDefaults(t *testing.T) {
 	checkWorks(t, b)
 }
 
-// TestReadOnly checks that a read-only server is rejected or skipped for another host of the url,
-// even if it becomes read-only later.
+// TestReadOnly checks that the backend skips a host of the url that refuses connections, and uses
+// the next. TestPrimaryAndReplica covers a host that responds but is read-only.
 func TestReadOnly(t *testing.T) {
 	o := freshOptions(t)
 	url := o["url"].(string)

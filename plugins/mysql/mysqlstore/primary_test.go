@@ -16,7 +16,7 @@ import (
 // TestChoosePrimary gives a new process the state of hosts a, b and c. If all hosts respond, a
 // running process must choose the same host, whatever it knows.
 func TestChoosePrimary(t *testing.T) {
-	// The records name a or b, and list the other host as a standby.
+	// Record a1 names a as the writer in generation 1, and lists b as a standby; b1 and b2 are alike.
 	recordOf := func(writer, standby string, generation int) primaryRecord {
 		h := host{id: testIdentity(writer)}
 		return primaryRecord{Lineage: "x", Generation: generation, Writer: h.writer(), UUID: h.id.UUID, Standbys: []identity{testIdentity(standby)}}
@@ -29,12 +29,14 @@ func TestChoosePrimary(t *testing.T) {
 	unrelated.Lineage = "y"
 	unrelated.unpromoted = []identity{testIdentity("a"), testIdentity("b")}
 
+	// A host has a state of replication and the record in its table. Its position gives its name. With
+	// only "table privileges", MySQL does not show that state.
 	const on, off, unknown = replicationOn, replicationOff, replicationUnknown
 	writable := func(r replication, record primaryRecord) host { return host{replication: r, record: record} }
 	readOnly := func(r replication, record primaryRecord) host {
 		return host{replication: r, record: record, readOnly: "read_only"}
 	}
-	as := func(name string, h host) host { // the server name, under another host name
+	renamed := func(name string, h host) host { // the server name, under another host name
 		h.id = testIdentity(name)
 		h.id.Host = "new:3306"
 		return h
@@ -54,7 +56,7 @@ func TestChoosePrimary(t *testing.T) {
 		{"failover undone", []host{writable(off, a1), readOnly(off, b2)}, "a"},
 		{"primary gets a channel from its replica", []host{writable(on, a1), readOnly(on, a1)}, "a"},
 		{"promoted replica resumes replication", []host{readOnly(off, a1), writable(on, b2)}, "b"},
-		{"renamed primary resumes replication", []host{readOnly(off, a1), as("b", writable(on, b2))}, "b"},
+		{"renamed primary resumes replication", []host{readOnly(off, a1), renamed("b", writable(on, b2))}, "b"},
 		{"circular pair, first start", []host{readOnly(on, none), writable(on, none)}, "b"},
 		{"circular pair, switchover", []host{readOnly(on, a1), writable(on, a1)}, "b"},
 		{"writable replica, source briefly read-only", []host{readOnly(off, a1), writable(on, a1)}, "it is a replica"},
@@ -69,7 +71,7 @@ func TestChoosePrimary(t *testing.T) {
 		{"two writers, recorded writer became a replica", []host{writable(on, a1), writable(off, a1)}, "several hosts"},
 		{"two writers, promoted replica resumes replication", []host{writable(off, a1), writable(on, b2)}, "b"},
 		{"two writers, circular pair", []host{writable(on, a1), writable(on, a1)}, "a"},
-		{"two writers, clone", []host{as("b", writable(off, b2)), writable(off, b2)}, "b"},
+		{"two writers, clone", []host{renamed("b", writable(off, b2)), writable(off, b2)}, "b"},
 
 		{"replica down", []host{writable(unknown, a1), down}, "a"},
 		{"replica down, first start", []host{writable(off, none), down}, "a"},
@@ -77,7 +79,7 @@ func TestChoosePrimary(t *testing.T) {
 		{"replica down, primary has a channel", []host{writable(on, a1), down}, "a"},
 		{"primary down, writable replica", []host{down, writable(on, a1)}, "it is a replica"},
 		{"primary down, promoted", []host{down, writable(unknown, a1)}, "b"},
-		{"primary down, promoted and renamed", []host{down, as("b", writable(unknown, a1))}, "b"},
+		{"primary down, promoted and renamed", []host{down, renamed("b", writable(unknown, a1))}, "b"},
 		{"primary down, never a standby", []host{down, readOnly(unknown, a1), writable(unknown, a1)}, "it may be a replica"},
 		{"primary down, former primary writable", []host{writable(off, a1), down, readOnly(on, b2)}, "missed a failover"},
 		{"former primary down, replication resumed", []host{down, writable(on, b2)}, "b"},
@@ -128,7 +130,9 @@ func testIdentity(name string) identity {
 
 // TestStartWaitsDuringSwitchover checks errors after which StartWithoutStore must wait.
 func TestStartWaitsDuringSwitchover(t *testing.T) {
-	for _, number := range []uint16{1053, 1290, 2003, 3032, 9001} {
+	for _, number := range []uint16{
+		codeShuttingDown, codePreventedByOption, codeRouterCannotConnect, codeOfflineMode, codeProxySQLCannotConnect,
+	} {
 		if err := explainStart(&mysql.MySQLError{Number: number}); !errors.Is(err, store.ErrUnavailable) {
 			t.Errorf("got %v; want %v", err, store.ErrUnavailable)
 		}
@@ -167,8 +171,8 @@ func TestFailoverDecision(t *testing.T) {
 		{"applier stopped earlier", stopped, []host{standby, stopped, stopped}, io.EOF, errNotPrimary},
 		{"read-only again", stopped, []host{standby, stopped, standby, stopped}, io.EOF, nil},
 		{"replication reset", stopped, []host{standby, stopped, reset}, io.EOF, nil},
-		{"primary has too many connections", stopped, []host{standby, stopped}, &mysql.MySQLError{Number: 1040}, errNotPrimary},
-		{"primary shuts down", stopped, []host{standby, stopped}, &mysql.MySQLError{Number: 1053}, nil},
+		{"primary has too many connections", stopped, []host{standby, stopped}, &mysql.MySQLError{Number: codeTooManyConnections}, errNotPrimary},
+		{"primary shuts down", stopped, []host{standby, stopped}, &mysql.MySQLError{Number: codeShuttingDown}, nil},
 		{"circular pair", replicates, []host{standby, replicates}, io.EOF, nil},
 		{"circular pair, both were writable", replicates, []host{standby, replicates, replicates}, io.EOF, errNotPrimary},
 		{"replica of a plain primary", stopped, []host{standby, replicates}, io.EOF, errNotPrimary},
@@ -209,9 +213,9 @@ func TestWritableReplicaWithTablePrivileges(t *testing.T) {
 		readOnly   string
 		replicates bool
 	}
-	standby := state{"read_only", true}
-	writableReplica := state{"", true}
-	promoted := state{"", false}
+	standby := state{readOnly: "read_only", replicates: true}
+	writableReplica := state{replicates: true}
+	promoted := state{}
 
 	for _, c := range []struct {
 		name    string

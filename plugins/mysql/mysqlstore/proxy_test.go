@@ -62,17 +62,18 @@ func (p *proxy) serve(conns *testproxy.Proxy, client net.Conn) {
 	}
 	defer server.Close()
 
-	var swallow atomic.Bool
-	over := make(chan bool)
+	var dropResponses atomic.Bool
+	serverClosed := make(chan bool)
 	go func() {
-		defer close(over)
+		defer close(serverClosed)
 		for b := packet(server); b != nil; b = packet(server) {
-			if !swallow.Load() {
+			if !dropResponses.Load() {
 				_, _ = client.Write(b)
 			}
 		}
 	}()
 
+	// Forward all requests except the first COMMIT after a failure was set.
 	for b := packet(client); b != nil; b = packet(client) {
 		f := p.atCommit.Load()
 		if f == nil || !bytes.HasSuffix(b, []byte("COMMIT")) || p.failed.Swap(true) {
@@ -80,10 +81,11 @@ func (p *proxy) serve(conns *testproxy.Proxy, client net.Conn) {
 			continue
 		}
 
-		swallow.Store(true)
+		dropResponses.Store(true)
 		if f.arrives {
-			_, _ = server.Write(append(b, 1, 0, 0, 0, 1)) // and COM_QUIT
-			<-over
+			const quitPacket = "\x01\x00\x00\x00\x01" // makes the server disconnect after the commit
+			_, _ = server.Write(append(b, quitPacket...))
+			<-serverClosed
 		}
 		_, _ = io.WriteString(client, f.answer)
 		return
@@ -98,6 +100,7 @@ func packet(from io.Reader) []byte {
 		return nil
 	}
 
+	// The header starts with the payload's length, in three little-endian bytes.
 	b = append(b, make([]byte, int(b[0])|int(b[1])<<8|int(b[2])<<16)...)
 	if _, err := io.ReadFull(from, b[4:]); err != nil {
 		return nil
@@ -110,8 +113,13 @@ func TestCutAtCommit(t *testing.T) { cutAtCommit(t, freshOptions(t), "") }
 // cutAtCommit checks that a claim has an unknown outcome if the response to its commit is lost. If
 // the commit reached the server, the claimant holds the run; otherwise the run is free.
 func cutAtCommit(t *testing.T, o map[string]any, next string) {
-	const lost = "\x0d\x00\x00\x01\xff\xdd\x07#HY000lost" // error 2013
-	for i, f := range []failure{{true, ""}, {false, ""}, {true, lost}, {false, lost}} {
+	const lost = "\x0d\x00\x00\x01\xff\xdd\x07#HY000lost" // an error packet with 2013, "lost connection"
+	for i, f := range []failure{
+		{arrives: true},
+		{arrives: false},
+		{arrives: true, answer: lost},
+		{arrives: false, answer: lost},
+	} {
 		p := newProxy(t, "tcp", "127.0.0.1:0", o["url"].(string), next)
 		b := mustStart(t, with(o, "url", p.url))
 
@@ -122,10 +130,11 @@ func cutAtCommit(t *testing.T, o map[string]any, next string) {
 			t.Fatalf("%+v: %+v, %v; want it unknown", f, a, err)
 		}
 
+		// A rival claims first, and wins only if the commit did not arrive. Otherwise the original wins.
 		rival := q
 		rival.ID = store.NewClaimID()
-		for _, ask := range []store.ClaimRequest{rival, q} {
-			a, err := b.Claim(t.Context(), ask)
+		for _, claim := range []store.ClaimRequest{rival, q} {
+			a, err := b.Claim(t.Context(), claim)
 			if err != nil {
 				t.Errorf("%+v: claim after the failure: %v", f, err)
 				continue
@@ -133,7 +142,7 @@ func cutAtCommit(t *testing.T, o map[string]any, next string) {
 			if a.Attempt != 1 {
 				t.Errorf("%+v: Attempt = %d, want 1", f, a.Attempt)
 			}
-			wantWon := f.arrives == (ask.ID == q.ID)
+			wantWon := f.arrives == (claim.ID == q.ID)
 			if won := a.Verdict == store.VerdictWon; won != wantWon {
 				t.Errorf("%+v: Verdict = %v; want won: %v", f, a.Verdict, wantWon)
 			}

@@ -55,7 +55,7 @@ func TestPrune(t *testing.T) {
 	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "GRANT SELECT, INSERT, UPDATE, DELETE ON") {
 		t.Errorf("without DELETE: %v; want ErrNotApplied with the privileges", err)
 	}
-	if n := countRows(); n != 3 {
+	if n := countRows(); n != 3 { // the job, its attempt and its control record
 		t.Errorf("without DELETE: %d rows remain, want 3", n)
 	}
 

@@ -63,6 +63,7 @@ func TestRestore(t *testing.T) {
 		recheckHosts(t, several)
 	}
 
+	// Dump a store with a paused job, and then lose the database.
 	await.Answer(t, backends[0].(store.Pauser).Pause, store.PauseRequest{Job: "paused", Until: store.Forever, By: "operator"})
 	shell("mariadb-dump --single-transaction" + login + " >/tmp/dump")
 	a.exec("DROP DATABASE jobs")
@@ -71,6 +72,8 @@ func TestRestore(t *testing.T) {
 	time.Sleep(2 * restoreDelay) // no backend may create the table meanwhile
 	checkCallsFail("the table is missing")
 
+	// Restore the dump in two parts. The first creates the table, and stops before it is locked and
+	// filled.
 	shell("sed '/^LOCK TABLES/,$d' /tmp/dump | mariadb" + login)
 	checkCallsFail("in the middle of a restore")
 	shell("sed '/^DROP TABLE/d; /^CREATE TABLE/,/ENGINE=/d' /tmp/dump | mariadb" + login) // the rest of the dump

@@ -16,6 +16,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
 
+// allKeys selects the first records of the whole table: "-" and "~" bound the characters of keys.
+var allKeys = []record.Range{{From: "-", To: "~", Limit: 9}}
+
 func openTable(t testing.TB, options map[string]any) *table {
 	t.Helper()
 	cfg, err := storekit.ReadConfig(Info().Options, options)
@@ -35,7 +38,7 @@ func openTable(t testing.TB, options map[string]any) *table {
 // put writes a record in a step, and calls decided before the write.
 func put(t testing.TB, tab *table, data string, decided func()) error {
 	const key = "job.default.a"
-	ranges := []record.Range{{From: key, To: key + "-", Limit: 1}}
+	ranges := []record.Range{{From: key, To: key + "-", Limit: 1}} // only this key
 	return tab.Step(t.Context(), []string{key}, ranges, func([]record.Record, int64) ([]record.Record, error) {
 		decided()
 		return []record.Record{{Key: key, Data: []byte(data)}}, nil
@@ -61,15 +64,16 @@ func TestFrozenStep(t *testing.T) {
 	})
 }
 
+// frozenStep stalls one step before its write, and checks that only a second step's write is stored.
 func frozenStep(t *testing.T, tab *table) {
-	locked, goOn := make(chan bool), make(chan bool)
-	var frozen error
+	locked, resume := make(chan bool), make(chan bool)
+	var stalledErr error
 	var all sync.WaitGroup
 	stall := func() {
 		close(locked)
-		<-goOn
+		<-resume
 	}
-	all.Go(func() { frozen = put(t, tab, `"frozen"`, stall) })
+	all.Go(func() { stalledErr = put(t, tab, `"frozen"`, stall) })
 	<-locked
 
 	start := time.Now()
@@ -84,13 +88,13 @@ func frozenStep(t *testing.T, tab *table) {
 		inconclusive.Errorf(t, "the second writer waited %v for the lock", took)
 	}
 
-	close(goOn)
+	close(resume)
 	all.Wait()
-	if frozen == nil {
+	if stalledErr == nil {
 		t.Error("the stalled transaction was committed; want an error")
 	}
 
-	found, _, err := tab.Read(t.Context(), []record.Range{{From: "-", To: "~", Limit: 9}})
+	found, _, err := tab.Read(t.Context(), allKeys)
 	if err != nil || len(found) != 1 {
 		t.Fatalf("Read = %s, %v; want one record", found, err)
 	}
@@ -110,6 +114,7 @@ func TestStepThatWaits(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 
+	// Another transaction locks job a.
 	tx, err := a.db.Begin()
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -119,7 +124,7 @@ func TestStepThatWaits(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 
-	var stepTime, free int64
+	var stepTime, releasedAt int64
 	done := make(chan error, 1)
 	go func() {
 		err := record.ErrHeld
@@ -144,16 +149,17 @@ func TestStepThatWaits(t *testing.T) {
 		return nil
 	})
 
+	// Create job 0 and a run of it while the step waits, and then release the lock.
 	a.exec("DO SLEEP(0.01)") // a later millisecond
 	a.exec("INSERT INTO " + tab.name + " VALUES ('job.default.0', '1'), ('run.default.0.1', '1')")
-	clockErr := tx.QueryRow("SELECT FLOOR(UNIX_TIMESTAMP(NOW(3)) * 1000)").Scan(&free)
+	clockErr := tx.QueryRow("SELECT FLOOR(UNIX_TIMESTAMP(NOW(3)) * 1000)").Scan(&releasedAt)
 	rollbackErr := tx.Rollback()
 	if err := errors.Join(clockErr, rollbackErr, <-done); err != nil {
 		testerr.Fatal(t, err)
 	}
 
-	if stepTime < free || stepTime > free+time.Minute.Milliseconds() {
-		t.Errorf("Step read the server time %d; want a time within a minute after the lock was released at %d", stepTime, free)
+	if stepTime < releasedAt || stepTime > releasedAt+time.Minute.Milliseconds() {
+		t.Errorf("Step read the server time %d; want a time within a minute after the lock was released at %d", stepTime, releasedAt)
 	}
 }
 
@@ -191,14 +197,15 @@ func TestPanic(t *testing.T) {
 // locked.
 func TestRefusalLeavesNothing(t *testing.T) {
 	tab := openTable(t, freshOptions(t))
-	no := errors.New("no")
-	for _, err := range []error{nil, no} {
+	errRefused := errors.New("no")
+	for _, err := range []error{nil, errRefused} {
 		got := tab.Step(t.Context(), []string{"claim.a", "job.a"}, nil, func([]record.Record, int64) ([]record.Record, error) { return nil, err })
 		if got != err {
 			t.Errorf("Step = %v, want %v", got, err)
 		}
 	}
 
+	// A step that writes one locked key and deletes another record leaves only what it wrote.
 	if err := put(t, tab, `1`, func() {}); err != nil {
 		t.Fatal(err)
 	}
@@ -209,7 +216,7 @@ func TestRefusalLeavesNothing(t *testing.T) {
 		t.Errorf("Step: %v", err)
 	}
 
-	found, _, err := tab.Read(t.Context(), []record.Range{{From: "-", To: "~", Limit: 9}})
+	found, _, err := tab.Read(t.Context(), allKeys)
 	if err != nil || len(found) != 1 {
 		t.Fatalf("Read = %s, %v; want one record", found, err)
 	}

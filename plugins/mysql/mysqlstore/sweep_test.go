@@ -12,8 +12,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestSweepCost checks that a read-only user's sweep examines neither idle jobs nor the runs of another
-// namespace. It needs a private server, because it reads the server's counters.
+// TestSweepCost checks that a sweep, which is a call of Unfinished, examines neither idle jobs nor the
+// runs of another namespace, even for a read-only user. It needs a private server, because it reads
+// the server's counters.
 func TestSweepCost(t *testing.T) {
 	for _, image := range []string{"mariadb-11.8", "mysql-9.6"} {
 		t.Run(image, func(t *testing.T) {
@@ -27,7 +28,7 @@ func TestSweepCost(t *testing.T) {
 
 			b := mustStart(t, options)
 			finishes := startRuns(t, b, 1000)
-			finishes[0].Outcome = store.OutcomeReleased
+			finishes[0].Outcome = store.OutcomeReleased // the only run that stays unfinished
 			var names []string
 			for i, result := range b.(storekit.FinishBatcher).FinishBatch(t.Context(), finishes) {
 				endIfStalled(t, result.Err)

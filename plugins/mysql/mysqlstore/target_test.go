@@ -13,6 +13,7 @@ import (
 // TestURLs checks that common URL forms are parsed correctly, and that errors for invalid URLs
 // never contain a possible password.
 func TestURLs(t *testing.T) {
+	// A value summarizes the parsed hosts or, after "! ", is a part of the expected error.
 	for url, want := range map[string]string{
 		"mysql://app:pw@db/jobs":                         "app:pw tcp(db:3306) jobs",
 		"mysql://app:p%40w%2F%3F%23@db:3307/jobs":        "app:p@w/?# tcp(db:3307) jobs",
