@@ -84,7 +84,8 @@ func TestOneRoundTrip(t *testing.T) {
 			b := open(t, through)
 
 			slot := time.Now().UnixMilli()
-			all := func(size int) {
+			// Send four batches: granted claims, refused claims, heartbeats and finishes.
+			sendBatches := func(size int) {
 				slot++
 				runOfAll(t, b, size, slot, 3, func(do func()) { do() })
 			}
@@ -94,9 +95,9 @@ func TestOneRoundTrip(t *testing.T) {
 				// counted.
 				await.Until(t, "two runs within a second", func() bool {
 					begin := time.Now()
-					all(size) // connects and prepares
+					sendBatches(size) // connects and prepares
 					before := p.trips.Load()
-					all(size)
+					sendBatches(size)
 					got := p.trips.Load() - before
 
 					quick := time.Since(begin) < time.Second

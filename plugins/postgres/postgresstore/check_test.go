@@ -82,7 +82,7 @@ func TestWarnings(t *testing.T) {
 func TestDescribeSettings(t *testing.T) {
 	f := goodFacts(func(f *facts) {
 		f.synchronousCommit = "off"
-		f.pid = 8
+		f.pid = 8 // differs from f.backend, as behind a pooler
 		f.tls = true
 	})
 

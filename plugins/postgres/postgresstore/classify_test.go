@@ -78,8 +78,20 @@ func TestClassify(t *testing.T) {
 
 func TestConcernsItem(t *testing.T) {
 	for code, want := range map[string]bool{
-		"22003": true, "23514": true, "54000": true, "P0001": true, "XX001": true,
-		"57014": false, "40001": false, "40P01": false, "53100": false, "25006": false, "42501": false, "42883": false, "55P03": false,
+		"22003": true, // number out of range
+		"23514": true, // check constraint
+		"54000": true, // limit exceeded
+		"P0001": true, // raised by a trigger
+		"XX001": true, // damaged data
+
+		"57014":     false, // cancelled
+		"40001":     false, // serialization failure
+		"40P01":     false, // deadlock
+		"55P03":     false, // lock timeout
+		diskFull:    false,
+		readOnly:    false,
+		noPrivilege: false,
+		noFunction:  false,
 	} {
 		err := errs.Call("call", &pgconn.PgError{SeverityUnlocalized: "ERROR", Code: code})
 		if got := concernsItem(err); got != want {
@@ -145,6 +157,6 @@ func TestBisectFindsBadItem(t *testing.T) {
 		}
 	}
 	if calls > 20 {
-		t.Errorf("%d calls", calls)
+		t.Errorf("%d calls; want at most 20", calls)
 	}
 }

@@ -17,7 +17,7 @@ func TestCost(t *testing.T) {
 	b := open(t, set)
 	a := newAdmin(t, set)
 	const history = 10
-	per := func(table string) int {
+	bytesPerRow := func(table string) int {
 		return get[int](a, fmt.Sprintf("SELECT pg_total_relation_size('%[1]s') / (SELECT count(*) FROM %[1]s)", table))
 	}
 
@@ -26,30 +26,30 @@ func TestCost(t *testing.T) {
 		var wal [4][]int // bytes per item in each round, for claims, refused claims, heartbeats and finishes
 		for round := range 2 * history {
 			slot++
-			verb := 0
+			operation := 0
 			step := func(do func()) {
 				before := get[string](a, "SELECT pg_current_wal_insert_lsn()::text")
 				do()
 				n := get[int](a, "SELECT pg_wal_lsn_diff(pg_current_wal_insert_lsn(), $1)::int", before)
 				if round >= history { // histories are full
-					wal[verb] = append(wal[verb], n/size)
+					wal[operation] = append(wal[operation], n/size)
 				}
-				verb++
+				operation++
 			}
 
 			runOfAll(t, b, size, slot, history, step)
 			if size > 1 && round == history-1 {
-				t.Logf("an attempt takes %d bytes with its indexes while the table grows", per("attempt"))
+				t.Logf("an attempt takes %d bytes with its indexes while the table grows", bytesPerRow("attempt"))
 			}
 		}
 
 		// Use the minimum, because some rounds include the server's own writes, such as full-page
 		// images after a checkpoint and page pruning.
-		for verb, c := range []struct {
+		for operation, c := range []struct {
 			name string
 			most int
 		}{{"claim", 1300}, {"refused claim", 200}, {"heartbeat", 800}, {"finish", 900}} {
-			minimum, typical := minAndMedian(wal[verb])
+			minimum, typical := minAndMedian(wal[operation])
 			t.Logf("batch of %d: a %s writes %d bytes of log (median %d)", size, c.name, minimum, typical)
 			if size > 1 && minimum > c.most {
 				t.Errorf("a %s in a batch of %d writes %d bytes of log; want at most %d", c.name, size, minimum, c.most)
@@ -58,14 +58,14 @@ func TestCost(t *testing.T) {
 	}
 
 	a.exec("VACUUM ANALYZE attempt")
-	t.Logf("an attempt takes %d bytes with its indexes after as many were trimmed as are kept", per("attempt"))
-	if n := per("attempt"); n > 2500 {
+	t.Logf("an attempt takes %d bytes with its indexes after as many were trimmed as are kept", bytesPerRow("attempt"))
+	if n := bytesPerRow("attempt"); n > 2500 {
 		t.Errorf("an attempt takes %d bytes with its indexes; want at most 2500", n)
 	}
 }
 
 // runOfAll sends four batches for the given number of jobs: granted claims, refused claims,
-// heartbeats and finishes.
+// heartbeats and finishes. It passes each of them to step, which must call do and may measure it.
 func runOfAll(t *testing.T, b *Backend, jobs int, slot int64, history int, step func(do func())) {
 	t.Helper()
 	qs := claims(jobs, slot)

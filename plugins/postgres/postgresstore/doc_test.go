@@ -57,13 +57,14 @@ func TestPageSQL(t *testing.T) {
 		a.exec(names.Replace(blocks[i][1]), pgx.QueryExecModeSimpleProtocol)
 	}
 
-	run(0)
+	const serviceGrants, pruneGrants, monitorGrants = 0, 1, 2
+	run(serviceGrants)
 	service := open(t, set.as(t, role))
 	exerciseAll(t, service, owner)
 
-	run(1)
+	run(pruneGrants)
 	mustPrune(t, service, pruneOf(1, "reports/old"), 0)
 
-	run(2)
+	run(monitorGrants)
 	checkMonitor(t, set.as(t, monitor), owner)
 }

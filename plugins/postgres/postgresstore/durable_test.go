@@ -16,11 +16,14 @@ func TestBatchesWaitForTheDisk(t *testing.T) {
 			set := testSettings(t)
 			b := open(t, set.withURL(t, func(u *url.URL) { u.RawQuery = "synchronous_commit=" + session }))
 			a := newAdmin(t, set)
+
+			// A deferred trigger records the setting at the commit, once for each attempt that was written.
 			a.exec("CREATE TABLE commits (waits text)")
 			a.exec(`CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 				BEGIN INSERT INTO commits VALUES (current_setting('synchronous_commit')); RETURN NULL; END $$`)
 			a.exec("CREATE CONSTRAINT TRIGGER note AFTER INSERT OR UPDATE ON attempt DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION note()")
 
+			// Plain items take the fast path, and the others a second call; see sendBatch.
 			now := time.Now().UnixMilli()
 			for round, kind := range []string{"all plain", "one refused beside them", "one refused by a second call", "none plain"} {
 				slot := now + int64(round)
@@ -61,6 +64,7 @@ func TestRefusalsDontWaitForTheDisk(t *testing.T) {
 	now := time.Now().UnixMilli()
 	b.ClaimBatch(t.Context(), claims(minBulkItems, now))
 
+	// Let the fast path return rows only if the commit is asynchronous, and disable the general path.
 	sql := &b.schema.Load().sql
 	// Referring to the empty column makes the setting be read after the function has run.
 	sql.plainClaims += " WHERE current_setting('synchronous_commit' || r.o_misuse) = 'off'"

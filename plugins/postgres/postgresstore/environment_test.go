@@ -101,6 +101,7 @@ func exerciseAll(t *testing.T, b, other *Backend) {
 		t.Errorf("the unfinished run's Left = %v, want 30s to 1m", left)
 	}
 
+	// Release the run, which is idempotent, and let the other instance take it over.
 	end := store.FinishRequest{Job: job, Slot: now, Token: won.Token, Outcome: store.OutcomeReleased, Error: "bye"}
 	mustFinish(t, b, end, true)
 	mustFinish(t, b, end, true)

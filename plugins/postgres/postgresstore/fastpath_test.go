@@ -189,14 +189,14 @@ func locksInOneOrder(t *testing.T, set settings) {
 	a := newAdmin(t, set)
 	now := time.Now().UnixMilli()
 	qs := claims(5, now)
-	slices.Reverse(qs)
+	slices.Reverse(qs) // j4 is created first, and gets the lowest id
 	first := open(t, set)
 	for _, q := range qs {
 		mustClaim(t, first, claimOf(q.Job, now), store.VerdictWon)
 	}
 
-	for way, fewest := range map[string]int{"together": 1, "one by one": len(qs) + 1} {
-		b := open(t, set, func(b *Backend) { b.bulkThreshold = fewest })
+	for way, bulkThreshold := range map[string]int{"together": 1, "one by one": len(qs) + 1} {
+		b := open(t, set, func(b *Backend) { b.bulkThreshold = bulkThreshold })
 		tx := a.hold("SELECT FROM job WHERE name = 'j2' FOR UPDATE")
 		defer tx.Rollback(t.Context())
 		var claiming sync.WaitGroup
@@ -252,11 +252,14 @@ func testNoScanOfAllJobs(t *testing.T, set settings) {
 // the second is not sent.
 func TestSecondCall(t *testing.T) {
 	type result = store.Result[string]
-	answers := func(text string, left int) sender[int, string] {
+	const noItem = -1
+
+	// The function answers returns a sender that answers every item except the one with the index skipped.
+	answers := func(text string, skipped int) sender[int, string] {
 		return func(_ context.Context, which []int) (results []result, _ error) {
 			for _, i := range which {
 				results = append(results, result{Answer: fmt.Sprint(text, i)})
-				if i == left {
+				if i == skipped {
 					results[len(results)-1] = result{Err: errUnhandled}
 				}
 			}
@@ -280,7 +283,7 @@ func TestSecondCall(t *testing.T) {
 	}{
 		"both answer": {
 			first:  answers("first ", 3),
-			second: answers("second ", -1),
+			second: answers("second ", noItem),
 			want:   []result{{Answer: "first 0"}, {Answer: "second 1"}, {Answer: "first 2"}, {Answer: "second 3"}},
 		},
 		"the second fails": {
@@ -290,16 +293,17 @@ func TestSecondCall(t *testing.T) {
 		},
 		"the first fails": {
 			first:  fails(store.ErrUnknown),
-			second: answers("second ", -1),
+			second: answers("second ", noItem),
 			want:   []result{unknown, notApplied, unknown, unknown},
 		},
 		"no such function": {
 			first:  fails(store.ErrUnsupported),
-			second: answers("second ", -1),
+			second: answers("second ", noItem),
 			want:   []result{{Answer: "second 0"}, {Answer: "second 1"}, {Answer: "second 2"}, {Answer: "second 3"}},
 		},
 	} {
-		got := sendBatch(t.Context(), 4, []int{3, 0, 2}, test.first, test.second)
+		plain := []int{3, 0, 2} // item 1 is only for the second call
+		got := sendBatch(t.Context(), 4, plain, test.first, test.second)
 		if !slices.EqualFunc(got, test.want, matches) {
 			t.Errorf("%s: got %v; want %v", name, got, test.want)
 		}

@@ -41,7 +41,7 @@ func TestTerminated(t *testing.T) {
 		}()
 		awaitBlocked(a, 1)
 		if !get[bool](a, "SELECT "+function+"($1)", blocked(a)[0]) {
-			t.Fatal("not sent")
+			t.Fatalf("%s did not signal the server process", function)
 		}
 
 		err := <-answer
@@ -82,8 +82,8 @@ func TestTerminatedAtRandom(t *testing.T) {
 			}
 			killed += n
 
-			// Otherwise, on a busy machine, no new connection would survive until its first
-			// response.
+			// Wait longer while no claim is answered. Otherwise, on a busy machine, no new connection
+			// would survive until its first response.
 			pause += 20
 			if answered.Swap(false) {
 				pause = 20
@@ -150,14 +150,15 @@ func TestBrokenServer(t *testing.T) {
 		t.Run(fault.name, func(t *testing.T) {
 			slot += 1000
 			won := map[int]store.ClaimAnswer{}
-			send := func(i int) store.ClaimRequest {
+			claimOfJob := func(i int) store.ClaimRequest {
 				q := raceClaim(fmt.Sprint("j", i), slot)
+				// The ID is the same before and after the restart, so that the claim is a repetition.
 				q.ID = store.ClaimID{byte(i), byte(slot), byte(slot >> 8), 1}
 				return q
 			}
 
 			for i := range 20 {
-				won[i] = await.Answer(t, b.Claim, send(i))
+				won[i] = await.Answer(t, b.Claim, claimOfJob(i))
 				if won[i].Verdict != store.VerdictWon {
 					t.Fatalf("job %d: %+v; want a grant", i, won[i])
 				}
@@ -168,11 +169,11 @@ func TestBrokenServer(t *testing.T) {
 			}
 
 			restart(t, c, fault.end)
-			if r := await.Answer(t, b.Claim, send(0)); r.Verdict != store.VerdictFinished || r.Status != store.StatusSuccess {
+			if r := await.Answer(t, b.Claim, claimOfJob(0)); r.Verdict != store.VerdictFinished || r.Status != store.StatusSuccess {
 				t.Errorf("a finished run: %+v", r)
 			}
 			for i := 1; i < 20; i++ {
-				if r := await.Answer(t, b.Claim, send(i)); r.Verdict != store.VerdictWon || r.Token != won[i].Token {
+				if r := await.Answer(t, b.Claim, claimOfJob(i)); r.Verdict != store.VerdictWon || r.Token != won[i].Token {
 					t.Errorf("job %d: %+v after the restart; it was won with token %d", i, r, won[i].Token)
 				}
 			}
@@ -233,7 +234,7 @@ func testUnreplicatedCommit(t *testing.T, set settings) {
 	q := claimOf("replicated", time.Now().UnixMilli())
 	mustClaim(t, b, claimOf("warm", q.Slot), store.VerdictWon)
 
-	names := func(s string) {
+	setStandbyNames := func(s string) {
 		a.exec("ALTER SYSTEM SET synchronous_standby_names = '" + s + "'")
 		a.exec("SELECT pg_reload_conf()")
 		await.Until(t, "the new setting", func() bool { return get[string](a, "SHOW synchronous_standby_names") == s })
@@ -247,14 +248,14 @@ func testUnreplicatedCommit(t *testing.T, set settings) {
 		return answer
 	}
 
-	names("nowhere")
-	defer names("")
+	setStandbyNames("nowhere")
+	defer setStandbyNames("")
 	awaitSynchronous(t, set, a)
 	for _, function := range []string{"pg_cancel_backend", "pg_terminate_backend"} {
 		answer := send()
 		await.Until(t, "a commit that waits for its standby", func() bool { return len(unreplicatedCommits(a)) == 1 })
 		if !get[bool](a, "SELECT "+function+"($1)", unreplicatedCommits(a)[0]) {
-			t.Fatal("not sent")
+			t.Fatalf("%s did not signal the server process", function)
 		}
 
 		r := <-answer
@@ -273,7 +274,7 @@ func testUnreplicatedCommit(t *testing.T, set settings) {
 
 	answer := send()
 	await.Until(t, "a commit that waits for its standby", func() bool { return len(unreplicatedCommits(a)) == 1 })
-	names("")
+	setStandbyNames("")
 	if r := <-answer; r.Err != nil || r.Answer.Verdict != store.VerdictWon || r.Answer.Attempt != 1 {
 		t.Errorf("got %+v, %v; want attempt 1, won", r.Answer, r.Err)
 	}
@@ -317,7 +318,7 @@ func awaitSynchronous(t *testing.T, set settings, a *admin) {
 	await.Until(t, "a commit that waits for its standby", func() bool { return slices.Contains(unreplicatedCommits(a), pid) })
 	seen.Store(true)
 	if !get[bool](a, "SELECT pg_cancel_backend($1)", pid) {
-		t.Fatal("not sent")
+		t.Fatal("pg_cancel_backend did not signal the server process")
 	}
 	commits.Wait()
 }

@@ -58,11 +58,15 @@ func checkPoolAtLimit(t *testing.T, set settings) {
 	q := claimOf("job", time.Now().UnixMilli())
 	q.Lease = 5 * time.Minute
 	won := mustClaim(t, b, q, store.VerdictWon)
+
+	// While it holds a run, the backend keeps one connection and exchanges it periodically; see
+	// connpool.Lender.
 	acquired := pool.Stat().AcquireCount()
 	await.Until(t, "the kept connection to be exchanged twice", func() bool {
 		return pool.Stat().AcquireCount() >= acquired+2 || connects.Load() > pool.Stat().TotalConns()
 	})
 
+	// The service exhausts its pool, so the backend tries to open an extra connection.
 	ctx, stop := context.WithCancel(t.Context())
 	var service sync.WaitGroup
 	defer service.Wait()
@@ -92,6 +96,7 @@ func checkPoolAtLimit(t *testing.T, set settings) {
 		t.Errorf("heartbeat: %+v, %v; want it renewed", beat, err)
 	}
 
+	// The service closes its pool, which makes room for the extra connection.
 	stop()
 	service.Wait()
 	go pool.Close()

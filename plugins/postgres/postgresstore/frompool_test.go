@@ -186,6 +186,8 @@ func TestFromPoolLogsExhaustedPool(t *testing.T) {
 	defer held.Release()
 
 	const message = "the service's connection pool is exhausted"
+
+	// Make at least three calls time out, so that a repeated message would show.
 	for calls := range 1000 {
 		if calls >= 3 && strings.Contains(log.String(), message) {
 			break

@@ -184,6 +184,7 @@ func (a *admin) hold(query string) pgx.Tx {
 	return tx
 }
 
+// get runs a query as the admin, and returns its single value.
 func get[T any](a *admin, query string, args ...any) T {
 	a.t.Helper()
 	var v T

@@ -37,7 +37,7 @@ func certificateHost(t *testing.T, pair tls.Certificate, presented *atomic.Int32
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			io.CopyN(io.Discard, conn, 8) // the request for TLS
-			io.WriteString(conn, "S")
+			io.WriteString(conn, "S")     // accepts it
 			cfg := &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAnyClientCert}
 			if err := tls.Server(conn, cfg).Handshake(); err == nil {
 				presented.Add(1)

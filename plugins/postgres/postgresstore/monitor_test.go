@@ -10,7 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
-// checkMonitor checks that a monitor reads what the owner has written.
+// checkMonitor checks that a monitor, which is a program that only reads, sees what the owner has written.
 func checkMonitor(t *testing.T, set settings, owner *Backend) {
 	t.Helper()
 	set.noCreate = true
@@ -54,6 +54,7 @@ func TestMonitorWithReadOnlyRole(t *testing.T) {
 		}
 	}
 
+	// Privileges to read are enough for a monitor, but not for a service.
 	wantRefusal(monitor, "GRANT SELECT")
 	a.exec("GRANT pg_read_all_data TO " + quoteName(role))
 	wantRefusal(service, "GRANT INSERT")
@@ -62,6 +63,7 @@ func TestMonitorWithReadOnlyRole(t *testing.T) {
 	a.exec("ALTER ROLE " + quoteName(role) + " SET default_transaction_read_only = on")
 	checkMonitor(t, monitor, owner)
 
+	// Under row-level security, a monitor needs a policy that shows every row.
 	a.exec("ALTER TABLE control_record ENABLE ROW LEVEL SECURITY")
 	wantRefusal(monitor, "CREATE POLICY")
 	a.exec("CREATE POLICY shows ON control_record FOR SELECT TO " + quoteName(role) + " USING (true)")

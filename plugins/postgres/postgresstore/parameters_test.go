@@ -1,6 +1,7 @@
 package postgresstore
 
 import (
+	"crypto/tls"
 	"errors"
 	"maps"
 	"net"
@@ -16,8 +17,8 @@ import (
 // libpqParameters lists all parameters of libpq 18, each with a typical value and whether the
 // plugin accepts it.
 var libpqParameters = map[string]struct {
-	value string
-	taken bool
+	value    string
+	accepted bool
 }{
 	"host": {"h", true}, "hostaddr": {"10.0.0.1", false}, "port": {"5432", true}, "dbname": {"d", true}, "user": {"u", true},
 	"password": {"p", true}, "passfile": {"/nowhere", true}, "require_auth": {"scram-sha-256", true}, "channel_binding": {"prefer", true},
@@ -48,7 +49,7 @@ func TestLibpqParameters(t *testing.T) {
 		for _, text := range []string{urlForm, keywordForm} {
 			cfg, err := (&settings{url: text}).parse()
 			switch {
-			case !p.taken:
+			case !p.accepted:
 				if !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), name+",") {
 					t.Errorf("%s: %v; want it refused by its name", text, err)
 				}
@@ -88,7 +89,7 @@ func TestParameterValues(t *testing.T) {
 	}
 
 	cfg, err := (&settings{url: "host=h ssl_min_protocol_version=TLSv1.3"}).parse()
-	if err != nil || cfg.ConnConfig.TLSConfig.MinVersion != 0x0304 {
+	if err != nil || cfg.ConnConfig.TLSConfig.MinVersion != tls.VersionTLS13 {
 		t.Errorf("TLS from version %#x, %v; want 1.3", cfg.ConnConfig.TLSConfig.MinVersion, err)
 	}
 

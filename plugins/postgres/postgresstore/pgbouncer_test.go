@@ -131,7 +131,7 @@ func TestPgBouncer(t *testing.T) {
 func TestServersClock(t *testing.T) {
 	b := open(t, settingsOn(t, serverURL(privateServer(t, "postgres-18-clock"))))
 	host := time.Now().UnixMilli()
-	ahead := time.Hour
+	ahead := time.Hour // the offset of that image's clock
 	late := mustClaim(t, b, claimOf("j", host), store.VerdictLate)
 	const margin = time.Minute
 	if off := late.By - ahead; off.Abs() > margin {

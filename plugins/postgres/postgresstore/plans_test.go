@@ -18,6 +18,8 @@ func TestPlansWithEmptyStatistics(t *testing.T) {
 	set := testSettings(t)
 	a := newAdmin(t, set)
 	slot := time.Now().UnixMilli()
+
+	// Fill the tables with ended runs only, so that the statistics show no unfinished run.
 	withBackend(t, set, a, func(b *Backend) {
 		for from := 0; from < jobs; from += size {
 			runOfAll(t, b, size, slot+int64(from), 10, func(do func()) { do() })
@@ -31,6 +33,7 @@ func TestPlansWithEmptyStatistics(t *testing.T) {
 	}
 	before := read()
 
+	// Claim new jobs twice: the first pass starts their runs, and the second finds them running.
 	withBackend(t, set, a, func(b *Backend) {
 		for _, want := range []store.Verdict{store.VerdictWon, store.VerdictRunning} {
 			for from := 0; from < jobs; from += size {

@@ -304,7 +304,8 @@ func TestServiceCanCloseItsPoolWhileRunsAreHeld(t *testing.T) {
 	for _, size := range []int32{1, 4} { // the only connection of a pool is not kept
 		t.Run(fmt.Sprint("MaxConns=", size), func(t *testing.T) {
 			t.Parallel()
-			backendtest.ClosedPool(t, true, func(t *testing.T) func() backendtest.Service {
+			const recordsSuccess = true // through the backend's extra connection
+			backendtest.ClosedPool(t, recordsSuccess, func(t *testing.T) func() backendtest.Service {
 				set := testSettings(t)
 				return func() backendtest.Service {
 					pool := servicePool(t, set.url, func(c *pgxpool.Config) { c.MaxConns = size })

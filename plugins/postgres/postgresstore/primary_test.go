@@ -74,6 +74,8 @@ func TestChoosePrimary(t *testing.T) {
 	server := func(host, start, system string, timeline uint64) serverIdentity {
 		return serverIdentity{serverProcess: serverProcess{started: host + start, system: system}, host: host, writable: true, timeline: timeline}
 	}
+
+	// A survey lists the servers that accept writes, after all hosts or only some have responded.
 	all := func(writers ...serverIdentity) survey { return survey{writers: writers, complete: true} }
 	some := func(writers ...serverIdentity) survey { return survey{writers: writers} }
 	var (

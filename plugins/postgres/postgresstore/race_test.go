@@ -30,6 +30,8 @@ func TestOneWinner(t *testing.T) {
 	oneWinner(t, newAdmin(t, set), func() *Backend { return open(t, set) }, 60)
 }
 
+// oneWinner lets six instances from open race for the slots of one job, and then for one slot of as
+// many jobs.
 func oneWinner(t *testing.T, a *admin, open func() *Backend, slots int) {
 	var instances []*Backend
 	for range 6 {

@@ -76,6 +76,7 @@ const firstGrants = `
 	GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA %[1]s TO %[2]s;
 	ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC;`
 
+// behindWarning returns the backend's warning that the schema needs an upgrade, or "".
 func behindWarning(b *Backend) string {
 	w := b.schema.Load().description.Warnings
 	i := slices.IndexFunc(w, func(w string) bool { return strings.Contains(w, "anarchon store setup postgres") })
@@ -95,8 +96,8 @@ func TestFirstReleasePrivileges(t *testing.T) {
 	a.exec(fmt.Sprintf(firstGrants, quoteName(set.schema), quoteName(role)), pgx.QueryExecModeSimpleProtocol)
 	defer a.exec("ALTER DEFAULT PRIVILEGES GRANT EXECUTE ON FUNCTIONS TO PUBLIC")
 
-	mine := set.as(t, role)
-	b, old := open(t, mine), openFirst(t, mine)
+	asRole := set.as(t, role)
+	b, old := open(t, asRole), openFirst(t, asRole)
 	if w := behindWarning(b); !strings.Contains(w, "is not the owner") {
 		t.Errorf("the warning is %q; want it to name the role and the command", w)
 	}
@@ -117,6 +118,7 @@ func TestFirstReleasePrivileges(t *testing.T) {
 	_, err = b.Pause(t.Context(), pause)
 	expectError(t, "pause", err, store.ErrUnsupported, "anarchon store setup postgres")
 
+	// The owner upgrades the schema while both instances run.
 	script, err := SetupSQL(set.schema, "")
 	if err != nil {
 		t.Fatal(err)

@@ -11,7 +11,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// createRevision2 creates a schema of revision 2, which has two gaps per job, and returns its owner.
+// createRevision2 creates a schema of revision 2, and returns its owner. That revision stores only
+// two gaps per job, which are ranges in which no slot was granted; see rules.Job.Gaps.
 // testdata/second has the functions that were replaced since.
 func createRevision2(t testing.TB, set settings) *admin {
 	t.Helper()
@@ -41,13 +42,13 @@ func TestTwoGaps(t *testing.T) {
 	}
 
 	now := time.Now().UnixMilli()
-	then := now + 8*hour
+	futureSlot := now + 8*hour
 	run := func(b *Backend, slot int64) {
 		t.Helper()
 		won := mustClaim(t, b, claimOf("j", slot), store.VerdictWon)
 		mustFinish(t, b, store.FinishRequest{Job: "j", Slot: slot, Token: won.Token, Outcome: store.OutcomeSuccess}, true)
 	}
-	newest := func(b *Backend, want int64) {
+	expectNewest := func(b *Backend, want int64) {
 		t.Helper()
 		jobs, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"j"}})
 		if err != nil || len(jobs.Jobs) != 1 || jobs.Jobs[0].Newest != want {
@@ -58,19 +59,20 @@ func TestTwoGaps(t *testing.T) {
 	run(b, now-10)
 	// The clock was eight hours ahead and has been corrected.
 	a.exec("UPDATE job SET newest = $1, last_token = $1, gap_from = $2, gap_to = $3, gap2_from = $3, gap2_to = $1 WHERE name = 'j'",
-		then, now-hour, now-10)
-	newest(b, now-10)
+		futureSlot, now-hour, now-10)
+	expectNewest(b, now-10)
 	run(b, now-9)
 
+	// After the upgrade, both instances still grant the slots in the gap before the future slot.
 	owner := open(t, set)
 	if w := behindWarning(owner); w != "" {
 		t.Errorf("the owner did not upgrade the schema: %s", w)
 	}
 	for i, b := range []*Backend{owner, b, owner} {
 		run(b, now+int64(i))
-		newest(owner, now+int64(i))
+		expectNewest(owner, now+int64(i))
 		mustClaim(t, b, claimOf("j", now-8), store.VerdictSuperseded)
-		mustClaim(t, b, claimOf("j", then), store.VerdictFinished)
+		mustClaim(t, b, claimOf("j", futureSlot), store.VerdictFinished)
 	}
 
 	if got := get[string](a, "SELECT string_agg(value, ',' ORDER BY key) FROM meta"); got != fmt.Sprintf("1,%d", len(revisions)) {

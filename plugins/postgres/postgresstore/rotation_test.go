@@ -24,7 +24,7 @@ func TestRotatedPassword(t *testing.T) {
 	a := newAdmin(t, set)
 	open(t, set) // creates the schema
 
-	for option, write := range map[string]func(role, password string) string{
+	for option, fileContent := range map[string]func(role, password string) string{
 		"password": func(_, password string) string { return password },
 		"url": func(role, password string) string {
 			return set.withURL(t, func(u *url.URL) { u.User = url.UserPassword(role, password) }).url
@@ -33,7 +33,7 @@ func TestRotatedPassword(t *testing.T) {
 		t.Run(option, func(t *testing.T) {
 			role := a.role()
 			a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
-			file := backendtest.NewSecret(t, write(role, testPassword))
+			file := backendtest.NewSecret(t, fileContent(role, testPassword))
 
 			withoutPassword := set.as(t, role).withURL(t, func(u *url.URL) { u.User = url.User(role) })
 			options := map[string]any{"url": withoutPassword.url, "schema": set.schema, "maxConnLifetime": "1s"}
@@ -75,7 +75,7 @@ func TestRotatedPassword(t *testing.T) {
 			for i := range 3 {
 				password := fmt.Sprint("rotated-", i)
 				a.exec(fmt.Sprintf("ALTER ROLE %s PASSWORD '%s'", quoteName(role), password))
-				file.Change(write(role, password))
+				file.Change(fileContent(role, password))
 				b.pool.Reset()
 				await.Success(t, "a new connection", func() error { return b.pool.exec(t.Context(), "SELECT") })
 				if _, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil {

@@ -30,6 +30,8 @@ func TestRowSecurity(t *testing.T) {
 			CREATE POLICY p ON attempt USING (job IN (SELECT id FROM job)); CREATE POLICY p ON control_record USING (namespace = '%[1]s')`, name)
 	}
 
+	// Each case runs its SQL after row-level security was enabled. An empty want means that it is
+	// harmless.
 	for name, test := range map[string]struct{ sql, want string }{
 		"owner":                  {own, ""},
 		"BYPASSRLS":              {"ALTER ROLE $ROLE BYPASSRLS", ""},
@@ -77,6 +79,7 @@ func TestRowSecurity(t *testing.T) {
 			if err := readPause(); err != nil {
 				testerr.Error(t, err)
 			}
+			// The probes were rolled back, so the only row is the control record of the pause.
 			if n := get[int](a, "SELECT (SELECT count(*) FROM job) + (SELECT count(*) FROM attempt) + (SELECT count(*) - 1 FROM control_record)"); n != 0 {
 				t.Errorf("the check left %d rows", n)
 			}

@@ -135,7 +135,8 @@ func TestTrimIsBounded(t *testing.T) {
 	a.exec("UPDATE job SET ended = ended + $1, oldest = oldest - $1, gaps = '{}'", more)
 	checkTables(a)
 
-	for _, want := range []int{more + 1 - 1000, more + 1 - 2000, 2, 2} {
+	const maxTrimmed = 1000 // runs per call
+	for _, want := range []int{more + 1 - maxTrimmed, more + 1 - 2*maxTrimmed, 2, 2} {
 		q := claimOf("j", slot) // refused, but still trims
 		q.HistorySize = 2
 		mustClaim(t, b, q, store.VerdictFinished)
@@ -185,7 +186,7 @@ func TestNoTableIsScanned(t *testing.T) {
 		t.Errorf("%d rows were read by sequential scans", got)
 	}
 	if got := (index() - entries) / n; got > 400 {
-		t.Errorf("%d index entries were read per day of a job; want few", got)
+		t.Errorf("%d index entries were read for two runs of a job; want at most 400", got)
 	}
 }
 

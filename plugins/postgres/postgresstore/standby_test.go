@@ -18,6 +18,8 @@ func TestStandbys(t *testing.T) {
 	ordinary := a.role()
 	a.exec("GRANT CREATE ON DATABASE postgres TO " + quoteName(ordinary))
 
+	// The function start runs a replication client in the background, and waits until the server streams
+	// to the given number of clients.
 	start := func(what, command string, followers int) {
 		t.Helper()
 		shell := fmt.Sprintf("cd /tmp && setsid setpriv --reuid=postgres --regid=postgres --clear-groups sh -c '%s' >/tmp/%s.log 2>&1 &", command, what)
@@ -40,16 +42,16 @@ func TestStandbys(t *testing.T) {
 
 	start("backup", "mkdir log; exec pg_receivewal -D log", 1)
 	start("subscriber", "exec pg_recvlogical -d postgres --slot s --create-slot --start -f /dev/null", 2)
-	theirs := settingsOn(t, serverURL(c)).as(t, ordinary)
+	asService := settingsOn(t, serverURL(c)).as(t, ordinary)
 	check("a superuser", set, 0)
-	check("the service's role", theirs, 0)
+	check("the service's role", asService, 0)
 
 	start("standby", "pg_basebackup -D standby -R && exec postgres -D standby -p 5433", 3)
 	await.Until(t, "the standby's first report", func() bool {
 		return get[int](a, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'walreceiver' AND replay_lsn IS NOT NULL") == 1
 	})
 	check("a superuser", set, 1)
-	check("the service's role", theirs, 1)
+	check("the service's role", asService, 1)
 
 	// The standby's port is not published, so call the function from inside the container.
 	read := "SELECT " + quoteName(set.schema) + ".get_control_v6('default', '{k}', '', '', 1)"

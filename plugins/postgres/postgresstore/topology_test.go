@@ -153,6 +153,7 @@ func TestTopologies(t *testing.T) {
 
 	usable("start")
 
+	// In a drill, the standby b is promoted while a remains the primary.
 	b.run("promote")
 	if err := tryOpen(t, set); !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), "all accept writes") {
 		t.Errorf("opening during a drill: %v; want a refusal", err)
@@ -161,6 +162,7 @@ func TestTopologies(t *testing.T) {
 	b.run("stop; follow " + a.ip + "; start")
 	usable("after a drill")
 
+	// In a switchover, no server accepts writes until b is promoted.
 	a.run("stop; demote; start")
 	runningRefuse("only standbys", "name the primary")
 	var waiting []*storekit.Client
@@ -190,6 +192,7 @@ func TestTopologies(t *testing.T) {
 		c.Close()
 	}
 
+	// The former primary a accepts writes again, but is used only once b follows it.
 	a.run(`stop; rm "$PGDATA/standby.signal"; start`)
 	shareServer("former primary returns", running...)
 	b.run("stop")
@@ -197,6 +200,7 @@ func TestTopologies(t *testing.T) {
 	b.run("follow " + a.ip + "; start")
 	usable("failover was undone")
 
+	// pg_upgrade gives a new system identifier to the primary.
 	b.run("stop")
 	a.run("stop; upgrade; start")
 	changeAddresses()
@@ -204,6 +208,7 @@ func TestTopologies(t *testing.T) {
 	b.run("follow " + a.ip + "; start")
 	usable("pg_upgrade")
 
+	// The primary loses its data, and only a start creates the schema again.
 	a.run("stop; create; start")
 	runningRefuse("empty server", "no longer exists")
 	if err := tryOpen(t, set); err != nil {

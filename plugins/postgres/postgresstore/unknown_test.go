@@ -39,7 +39,8 @@ func TestLostAnswer(t *testing.T) {
 				mustFinish(t, b, store.FinishRequest{Job: "warm", Slot: q.Slot, Token: 1, Outcome: store.OutcomeFailed}, false)
 			}
 
-			lost := func(what string, send func() error, again func() error) {
+			// Call send with the fault, expect an unknown outcome, and then call again without the fault.
+			loseAndRepeat := func(what string, send func() error, again func() error) {
 				t.Helper()
 				for end := time.Now().Add(time.Minute); ; {
 					begin := time.Now()
@@ -72,7 +73,7 @@ func TestLostAnswer(t *testing.T) {
 				_, err := b.Claim(t.Context(), q)
 				return err
 			}
-			lost("claim", claim, func() error {
+			loseAndRepeat("claim", claim, func() error {
 				token = mustClaim(t, direct, q, store.VerdictWon).Token
 				if again := mustClaim(t, b, q, store.VerdictWon); again.Token != token || again.Attempt != 1 {
 					t.Errorf("got %+v; want token %d", again, token)
@@ -87,7 +88,7 @@ func TestLostAnswer(t *testing.T) {
 				}
 				return err
 			}
-			lost("heartbeat", beat, beat)
+			loseAndRepeat("heartbeat", beat, beat)
 
 			finish := func() error {
 				a, err := b.Finish(t.Context(), store.FinishRequest{Job: "j", Slot: q.Slot, Token: token, Outcome: store.OutcomeSuccess})
@@ -96,7 +97,7 @@ func TestLostAnswer(t *testing.T) {
 				}
 				return err
 			}
-			lost("finish", finish, finish)
+			loseAndRepeat("finish", finish, finish)
 
 			if h := history(t, direct, "j"); len(h) != 1 || h[0].Status != store.StatusSuccess {
 				t.Errorf("history %+v; want one attempt, a success", h)
@@ -115,17 +116,18 @@ func TestCancelledCall(t *testing.T) {
 	a := newAdmin(t, set)
 	q := claimOf("j", time.Now().UnixMilli())
 
-	over, cancel := context.WithCancel(t.Context())
+	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, err1 := b.Claim(over, q)
-	_, err2 := b.Unfinished(over, store.UnfinishedRequest{})
-	_, err3 := b.History(over, store.HistoryRequest{Job: "j", Limit: 1})
+	_, err1 := b.Claim(cancelled, q)
+	_, err2 := b.Unfinished(cancelled, store.UnfinishedRequest{})
+	_, err3 := b.History(cancelled, store.HistoryRequest{Job: "j", Limit: 1})
 	for _, err := range []error{err1, err2, err3} {
 		if !errors.Is(err, store.ErrNotApplied) || !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v; want ErrNotApplied, cancelled", err)
 		}
 	}
 
+	// A claim that waits for a lock occupies the only connection for claims.
 	mustClaim(t, b, claimOf("stuck", q.Slot), store.VerdictWon)
 	tx := a.hold("SELECT FROM job FOR UPDATE")
 	defer tx.Rollback(context.Background())

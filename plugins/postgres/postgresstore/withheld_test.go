@@ -8,6 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/withheldenv"
 )
 
+// The host passes the names of the variables that the service has and the plugin does not receive.
+// Only those that the url and the options leave open are reported.
 func TestWithheldVariables(t *testing.T) {
 	t.Setenv(withheldenv.Var, "PGDATA,PGDATABASE,PGHOST,PGPASSWORD,PGPORT,PGSSLMODE,PGUSER")
 	for _, test := range []struct {
