@@ -14,56 +14,65 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 )
 
-// TestTwoLibraries runs services that open the store's file themselves, in every kind of build.
-// The second instance always uses the other driver, so the drivers also share one store.
+// TestTwoLibraries runs services that have the backend in their process and also open the store's
+// file themselves, in every kind of build. Two SQLite libraries in one process release each other's
+// file locks, so the backend must protect its locks, and refuse to write while the other library has
+// the file open. The peer is a second process with the other driver, so the drivers also share one
+// store. testdata/libraries is the service, and lists its commands.
 func TestTwoLibraries(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds three programs")
 	}
 
-	mattn := buildService(t, "")
-	both := buildService(t, "imports_modernc")
-	forced := buildService(t, "anarchon_modernc")
+	defaultBuild := buildService(t, "")
+	importBuild := buildService(t, "imports_modernc")
+	tagBuild := buildService(t, "anarchon_modernc")
 
+	const mattnDriver, moderncDriver = "sqlite3", "sqlite"
 	for _, c := range []struct {
-		name, program, peer string
-		backend, service    string // the drivers
+		name          string
+		program, peer string // the executables of the two processes
+		backend       string // the driver that the backend in program must choose
+		service       string // the driver with which program opens the file itself
 	}{
-		{"cgo", mattn, forced, "sqlite3", "sqlite3"},
-		{"imports and uses modernc", both, mattn, "sqlite", "sqlite"},
-		{"imports modernc and uses mattn", both, mattn, "sqlite", "sqlite3"},
-		{"build tag and uses mattn", forced, mattn, "sqlite", "sqlite3"},
+		{name: "cgo", program: defaultBuild, peer: tagBuild, backend: mattnDriver, service: mattnDriver},
+		{name: "imports and uses modernc", program: importBuild, peer: defaultBuild, backend: moderncDriver, service: moderncDriver},
+		{name: "imports modernc and uses mattn", program: importBuild, peer: defaultBuild, backend: moderncDriver, service: mattnDriver},
+		{name: "build tag and uses mattn", program: tagBuild, peer: defaultBuild, backend: moderncDriver, service: mattnDriver},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "jobs.db")
 			slot := fmt.Sprint(time.Now().UnixMilli())
-			a := startService(t, c.program, path)
-			b := startService(t, c.peer, path)
-			a("start", "{driver "+c.backend+"}")
-			a("claim before "+slot, "won=true")
+			service := startService(t, c.program, path)
+			peer := startService(t, c.peer, path)
+			service("start", "{driver "+c.backend+"}")
+			service("claim before "+slot, "won=true")
 
-			// Without a guard, another library deletes the write-ahead log here.
-			a("open "+c.service, "ok")
-			a("close", "ok")
-			b("start", "{synchronous FULL}")
-			b("claim before "+slot, "won=false")
-			a("claim after "+slot, "won=true")
-			b("claim after "+slot, "won=false")
+			// The service opens and closes the file. If that deleted the write-ahead log, the two
+			// processes would no longer see each other's claims.
+			service("open "+c.service, "ok")
+			service("close", "ok")
+			peer("start", "{synchronous FULL}")
+			peer("claim before "+slot, "won=false")
+			service("claim after "+slot, "won=true")
+			peer("claim after "+slot, "won=false")
 
-			a("open "+c.service, "ok")
+			// While the service has the file open, the backend writes only if both use the same library.
+			service("open "+c.service, "ok")
 			if c.service != c.backend {
-				a("claim during "+slot, "open the file only with the database/sql driver")
-				a("close", "ok")
+				service("claim during "+slot, "open the file only with the database/sql driver")
+				service("close", "ok")
 			}
-			a("claim during "+slot, "won=true")
-			b("claim during "+slot, "won=false")
+			service("claim during "+slot, "won=true")
+			peer("claim during "+slot, "won=false")
 
 			if c.service != c.backend {
+				// A backend does not start while the other library has the file open.
 				late := startService(t, c.program, path)
 				late("open "+c.service, "ok")
 				late("start", "another SQLite library in this process has the file open")
 
-				// No other process holds locks on this file, so only the guard protects the log.
+				// Neither a stop nor a refused start may delete the log, even if no other process locks it.
 				path := filepath.Join(t.TempDir(), "alone.db")
 				alone := startService(t, c.program, path)
 				alone("start", "{driver "+c.backend+"}")
@@ -84,7 +93,11 @@ func TestLinksOneLibrary(t *testing.T) {
 	for _, c := range []struct {
 		cgo, tags string
 		mattn     bool
-	}{{"1", "", true}, {"0", "", false}, {"1", "anarchon_modernc", false}} {
+	}{
+		{cgo: "1", mattn: true},
+		{cgo: "0", mattn: false},
+		{cgo: "1", tags: "anarchon_modernc", mattn: false},
+	} {
 		list := exec.Command("go", "list", "-deps", "-test", "-tags="+c.tags, "./...")
 		list.Env = append(list.Environ(), "CGO_ENABLED="+c.cgo)
 		out, err := list.CombinedOutput()

@@ -54,7 +54,7 @@ func TestReadFirstRelease(t *testing.T) {
 		Lease: 30 * time.Second, Overlap: store.OverlapSkip, MaxAttempts: 3, Fingerprint: "f", HistorySize: 100,
 	}
 
-	look := func(b *Backend, ended store.JobState) {
+	checkReads := func(b *Backend, ended store.JobState) {
 		t.Helper()
 		all, err := b.Jobs(t.Context(), store.JobsRequest{Limit: 10})
 		if err != nil || len(all.Jobs) != 2 {
@@ -92,7 +92,7 @@ func TestReadFirstRelease(t *testing.T) {
 		}
 	}
 
-	look(b, ended)
+	checkReads(b, ended)
 	if err := b.Close(context.Background()); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -100,8 +100,8 @@ func TestReadFirstRelease(t *testing.T) {
 		t.Errorf("files changed: %v, now %v", sizes(before), sizes(after))
 	}
 
-	looking := open(t, set)
-	look(looking, ended)
+	reading := open(t, set)
+	checkReads(reading, ended)
 
 	until := time.Now().Add(time.Hour).UnixMilli()
 	pause := func(b *Backend, until int64) store.Pause {
@@ -113,11 +113,12 @@ func TestReadFirstRelease(t *testing.T) {
 		return a.Pause
 	}
 
+	// Another instance migrates the file and pauses the job. Then the reading backend writes too.
 	set.noCreate = false
 	ended.Pause = pause(open(t, set), until)
-	look(looking, ended)
-	ended.Pause = pause(looking, until+1)
-	look(looking, ended)
+	checkReads(reading, ended)
+	ended.Pause = pause(reading, until+1)
+	checkReads(reading, ended)
 }
 
 // TestWriteToFirstRelease checks that a backend with create=false migrates the tables on its first
@@ -145,7 +146,8 @@ func TestWriteToFirstRelease(t *testing.T) {
 }
 
 // TestTwoGaps checks that a file from a version that stores only two gaps can be read, is migrated
-// by the first write, and loses no gap when that version writes to it afterwards.
+// by the first write, and loses no gap when that version writes to it afterwards. A gap is a range
+// in which no slot was granted; see rules.Job.Gaps.
 func TestTwoGaps(t *testing.T) {
 	const hour = int64(time.Hour / time.Millisecond)
 	set := firstRelease(t)
@@ -154,21 +156,21 @@ func TestTwoGaps(t *testing.T) {
 
 	// The clock was eight hours ahead and has been corrected.
 	now := time.Now().UnixMilli()
-	then := now + 8*hour
+	futureSlot := now + 8*hour
 	const setTwoGaps = "UPDATE anarchon_job SET newest = ?1, last_token = ?1, " +
 		"gap1_from = ?2, gap1_to = ?3, gap2_from = ?3, gap2_to = ?1 WHERE id = 1"
-	mustExec(t, db, setTwoGaps, then, now-40*hour, now-hour)
+	mustExec(t, db, setTwoGaps, futureSlot, now-40*hour, now-hour)
 
 	set.noCreate = true
 	b := open(t, set)
-	newest := func(want int64) {
+	expectNewest := func(want int64) {
 		t.Helper()
 		a, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"ended"}})
 		if err != nil || len(a.Jobs) != 1 || a.Jobs[0].Newest != want {
 			t.Fatalf("the newest slot: %+v, %v; want %d", a.Jobs, err, want)
 		}
 	}
-	newest(now - hour)
+	expectNewest(now - hour)
 
 	run := func(slot int64) {
 		t.Helper()
@@ -179,12 +181,12 @@ func TestTwoGaps(t *testing.T) {
 		}
 	}
 	run(now) // three gaps
-	newest(now)
+	expectNewest(now)
 
 	// Simulate the older version granting a newer slot.
-	mustExec(t, db, setTwoGaps, then+hour, now, then)
-	newest(now)
+	mustExec(t, db, setTwoGaps, futureSlot+hour, now, futureSlot)
+	expectNewest(now)
 	run(now + 1)
 	mustClaim(t, b, claimOf("ended", now), store.VerdictFinished)
-	mustClaim(t, b, claimOf("ended", then), store.VerdictFinished)
+	mustClaim(t, b, claimOf("ended", futureSlot), store.VerdictFinished)
 }

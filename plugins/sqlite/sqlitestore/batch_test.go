@@ -45,7 +45,7 @@ func TestBadRow(t *testing.T) {
 	} {
 		mustExec(t, db, "UPDATE anarchon_attempt SET "+damage+" WHERE job = 2")
 		for i, r := range b.ClaimBatch(t.Context(), claims(3, now+1)) {
-			isDamaged := i == 1
+			isDamaged := i == 1 // the second job has the row id 2
 			switch {
 			case errors.Is(r.Err, store.ErrNotApplied) != isDamaged:
 				t.Errorf("%s: item %d: error = %v; want ErrNotApplied: %v", damage, i, r.Err, isDamaged)
@@ -61,7 +61,7 @@ func TestBadRow(t *testing.T) {
 // error of its own, and that the claims can be retried with the same ids.
 func TestCommitFails(t *testing.T) {
 	b := open(t, testSettings(t))
-	var refuse atomic.Int32
+	var refuse atomic.Int32 // the commit hook's result; SQLite rolls back unless it is 0
 	err := b.write.conn.Raw(func(c any) error {
 		// Use reflection, because the commit hooks of the two SQLite drivers return different
 		// integer types.

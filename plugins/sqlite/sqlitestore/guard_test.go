@@ -8,9 +8,15 @@ import (
 
 func TestWarnsWhereTwoLibrariesAreUnguarded(t *testing.T) {
 	for _, c := range []struct {
-		goos, used string
-		want       int
-	}{{"darwin", driver.Modernc, 1}, {"darwin", driver.Mattn, 0}, {"linux", driver.Modernc, 0}, {"windows", driver.Modernc, 0}} {
+		goos string
+		used string // the backend's driver, in a build that links mattn
+		want int    // the number of warnings
+	}{
+		{goos: "darwin", used: driver.Modernc, want: 1},
+		{goos: "darwin", used: driver.Mattn, want: 0},
+		{goos: "linux", used: driver.Modernc, want: 0},
+		{goos: "windows", used: driver.Modernc, want: 0},
+	} {
 		if got := unguardedWarnings(c.goos, driver.Mattn, c.used); len(got) != c.want {
 			t.Errorf("%s with driver %s: warnings %q; want %d", c.goos, c.used, got, c.want)
 		}

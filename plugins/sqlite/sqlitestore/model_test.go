@@ -50,6 +50,7 @@ func newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 	w.AddNamespace("one", openNamespace("one"))
 	w.AddNamespace("two", openNamespace("two"))
 	w.SamePageTokens = true
+	// Besides requests, the walk restarts instances and moves the clock by up to 8 hours either way.
 	w.Mix.Extra = []modelwalk.Step{
 		{Weight: 1, Do: reopen},
 		{Weight: 1, Do: func(*modelwalk.Namespace) { clock.add(time.Duration(w.Rand.IntN(17)-8) * time.Hour) }},

@@ -15,15 +15,17 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
+// The functions named …Role run in child processes, which spawn starts; see process_test.go.
+
 // openAs opens the file in a child.
 func openAs(path string) (*Backend, error) {
 	b := newBackend(storekit.Env{Logger: slog.New(slog.DiscardHandler)})
 	return b, b.open(context.Background(), settings{path: path, namespace: defaultNamespace, busy: time.Minute})
 }
 
-func openRole(me part, ready func()) error {
+func openRole(child part, ready func()) error {
 	ready()
-	b, err := openAs(me.path)
+	b, err := openAs(child.path)
 	if err != nil {
 		return err
 	}
@@ -56,6 +58,7 @@ func TestConcurrentSetUp(t *testing.T) {
 
 const raceSlots = 100
 
+// raceClaim returns a claim of the named instance that can lose only to another claim.
 func raceClaim(job string, slot int64, name string) store.ClaimRequest {
 	q := claimOf(job, slot)
 	q.Instance = name
@@ -66,15 +69,15 @@ func raceClaim(job string, slot int64, name string) store.ClaimRequest {
 }
 
 // slotsRole claims the slots of one job in order.
-func slotsRole(me part, ready func()) error {
-	b, err := openAs(me.path)
+func slotsRole(child part, ready func()) error {
+	b, err := openAs(child.path)
 	if err != nil {
 		return err
 	}
 
 	ready()
 	for i := range raceSlots {
-		a, err := b.Claim(context.Background(), raceClaim("j", me.slot+int64(i), me.name))
+		a, err := b.Claim(context.Background(), raceClaim("j", child.slot+int64(i), child.name))
 		if err != nil {
 			return err
 		}
@@ -86,8 +89,8 @@ func slotsRole(me part, ready func()) error {
 }
 
 // batchRole claims one slot each of many jobs, in small batches with two in flight.
-func batchRole(me part, ready func()) error {
-	b, err := openAs(me.path)
+func batchRole(child part, ready func()) error {
+	b, err := openAs(child.path)
 	if err != nil {
 		return err
 	}
@@ -95,7 +98,7 @@ func batchRole(me part, ready func()) error {
 	ready()
 	results := make(chan error, 2)
 	for range 2 {
-		go func() { results <- claimInBatches(b, me) }()
+		go func() { results <- claimInBatches(b, child) }()
 	}
 
 	for range 2 {
@@ -106,11 +109,11 @@ func batchRole(me part, ready func()) error {
 	return b.Close(context.Background())
 }
 
-func claimInBatches(b *Backend, me part) error {
+func claimInBatches(b *Backend, child part) error {
 	for batch := range slices.Chunk(rand.Perm(raceSlots), 7) {
 		var qs []store.ClaimRequest
 		for _, i := range batch {
-			qs = append(qs, raceClaim(fmt.Sprint("j", i), me.slot, me.name))
+			qs = append(qs, raceClaim(fmt.Sprint("j", i), child.slot, child.name))
 		}
 
 		for k, r := range b.ClaimBatch(context.Background(), qs) {
@@ -166,8 +169,8 @@ func TestOneWinner(t *testing.T) {
 
 // loadRole claims and finishes runs until it is killed, and prints each grant after the backend has
 // returned it.
-func loadRole(me part, ready func()) error {
-	b, err := openAs(me.path)
+func loadRole(child part, ready func()) error {
+	b, err := openAs(child.path)
 	if err != nil {
 		return err
 	}
@@ -177,7 +180,7 @@ func loadRole(me part, ready func()) error {
 	for i := int64(0); ; i++ {
 		var qs []store.ClaimRequest
 		for k := range 1 + rand.N(8) {
-			q := raceClaim(fmt.Sprint(me.name, "-", k), me.slot+i, me.name)
+			q := raceClaim(fmt.Sprint(child.name, "-", k), child.slot+i, child.name)
 			q.HistorySize = 5
 			qs = append(qs, q)
 		}

@@ -114,7 +114,7 @@ func TestBadPath(t *testing.T) {
 	}
 
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 4 {
-		t.Errorf("the directory now holds %v, %v", entries, err)
+		t.Errorf("the directory now holds %v, %v; want only the 4 entries that the test created", entries, err)
 	}
 }
 
@@ -226,7 +226,7 @@ func TestFileSystems(t *testing.T) {
 
 // TestDamagedFile checks the errors for a corrupt database and for files that are not databases.
 func TestDamagedFile(t *testing.T) {
-	whole := func(t *testing.T, path string) []byte {
+	validFile := func(t *testing.T, path string) []byte {
 		if err := tryOpen(t, settings{path: path, namespace: "n", busy: time.Second}); err != nil {
 			t.Fatal(err)
 		}
@@ -237,8 +237,9 @@ func TestDamagedFile(t *testing.T) {
 		return b
 	}
 	withDamagedPages := func(t *testing.T, path string) []byte {
-		b := whole(t, path)
-		copyOver(b[4096:])
+		b := validFile(t, path)
+		const pageSize = 4096
+		fillWithGarbage(b[pageSize:]) // the first page, with the header, stays valid
 		return b
 	}
 
@@ -249,7 +250,7 @@ func TestDamagedFile(t *testing.T) {
 		"text":    {func(*testing.T, string) []byte { return bytes.Repeat([]byte("this is a diary\n"), 500) }, "not a SQLite database"},
 		"encoded": {func(*testing.T, string) []byte { return bytes.Repeat([]byte{0xa5, 0x17, 0x99, 0x02}, 2048) }, "not a SQLite database"},
 		"pages":   {withDamagedPages, "damaged"},
-		"cut off": {func(t *testing.T, path string) []byte { return whole(t, path)[:5000] }, "damaged"},
+		"cut off": {func(t *testing.T, path string) []byte { return validFile(t, path)[:5000] }, "damaged"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -270,7 +271,7 @@ func TestDamagedFile(t *testing.T) {
 	}
 }
 
-func copyOver(b []byte) {
+func fillWithGarbage(b []byte) {
 	for i := range b {
 		b[i] = byte(i*7 + 3)
 	}

@@ -12,6 +12,9 @@ import (
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
+// pruned is the KeepReason of a job that was deleted, or that the store did not know.
+const pruned store.KeepReason = 0
+
 // retire gives a job an ended run, an expired pause and a control record, and advances the clock.
 func retire(t *testing.T, b *Backend, c *clock, job string) store.PruneJob {
 	t.Helper()
@@ -56,6 +59,8 @@ func TestPruneDeletesAllRowsOfTheJobOnly(t *testing.T) {
 	set := fastSettings(t)
 	c := newClock(t, set.path, noon)
 	b := open(t, set, c.use)
+
+	// Four jobs have one row in each table. Only "old" in b's namespace may be deleted.
 	set.namespace = "other"
 	retire(t, open(t, set, c.use), c, "old")
 	changed := retire(t, b, c, "changed")
@@ -70,7 +75,7 @@ func TestPruneDeletesAllRowsOfTheJobOnly(t *testing.T) {
 	wantRows(t, c.db, 4)
 
 	for range 2 {
-		wantKept(t, b, c.now-time.Hour.Milliseconds(), jobs, store.KeepRecordChanged, 0, store.KeepRecent, 0)
+		wantKept(t, b, c.now-time.Hour.Milliseconds(), jobs, store.KeepRecordChanged, pruned, store.KeepRecent, pruned)
 		wantRows(t, c.db, 3)
 	}
 	checkFile(t, c.db)
@@ -88,6 +93,8 @@ func TestPruneResumesLargeHistory(t *testing.T) {
 			max_attempts, counted, unfinished, status, handed_over, started_at, ended_at, error, schedule, by_hand
 		FROM anarchon_attempt, n`, 3*maxPrunedAttempts)
 
+	// Three transactions delete maxPrunedAttempts each. The fourth, with the last attempt and the job,
+	// fails.
 	mustExec(t, c.db, `CREATE TRIGGER fail BEFORE DELETE ON anarchon_job BEGIN SELECT RAISE(ABORT, 'injected'); END`)
 	_, err := b.Prune(t.Context(), store.PruneRequest{Before: c.now, Jobs: jobs})
 	if !errors.Is(err, store.ErrUnknown) || errors.Is(err, store.ErrNotApplied) {
@@ -104,7 +111,7 @@ func TestPruneResumesLargeHistory(t *testing.T) {
 		t.Errorf("the pruned job has %d attempts and the new job %d; want 0 and 1", len(old), len(fresh))
 	}
 
-	wantKept(t, b, c.now, jobs, 0)
+	wantKept(t, b, c.now, jobs, pruned)
 	wantRows(t, c.db, 1)
 	checkFile(t, c.db)
 }

@@ -89,7 +89,7 @@ func TestUnfinishedByName(t *testing.T) {
 
 	var names []string
 	for i := range 2000 {
-		names = append(names, fmt.Sprint("j", 2*i)) // half of them exist
+		names = append(names, fmt.Sprint("j", 2*i)) // the 1500 below j3000 exist
 	}
 	rand.Shuffle(len(names), func(i, k int) { names[i], names[k] = names[k], names[i] })
 

@@ -68,6 +68,7 @@ func TestRunningAgreesWithNewlyOpened(t *testing.T) {
 					open(t, set)
 				}
 
+				// The backend that claims first wins.
 				verdict := store.VerdictWon
 				if first == "new" {
 					if got := claimElsewhere(t, set.path, "j"); got != "won: true" {
@@ -139,8 +140,8 @@ func TestDeletedLogIsCheckpointed(t *testing.T) {
 func init() { roles["idle"] = idleRole }
 
 // idleRole keeps the store open.
-func idleRole(me part, ready func()) error {
-	b, err := openAs(me.path)
+func idleRole(child part, ready func()) error {
+	b, err := openAs(child.path)
 	if err != nil {
 		return err
 	}

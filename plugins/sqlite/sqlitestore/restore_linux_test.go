@@ -19,7 +19,8 @@ func openUsed(t *testing.T) (*Backend, *strings.Builder) {
 	return b, log
 }
 
-// checkRestored checks that the backend works on the contents of [firstRelease], and has warned once.
+// checkRestored checks that the backend has warned once, and works on the backup that [firstRelease]
+// creates, which has one run of the job "ended".
 func checkRestored(t *testing.T, b *Backend, log *strings.Builder) {
 	t.Helper()
 	mustClaim(t, b, raceClaim("j", startSlot, "a"), store.VerdictWon)

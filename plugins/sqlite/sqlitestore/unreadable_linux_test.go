@@ -13,10 +13,10 @@ import (
 func init() { roles["unreadable"] = unreadableRole }
 
 // unreadableRole opens a file that it may not read, and prints the error.
-func unreadableRole(me part, _ func()) error {
-	err := tryOpenQuietly(me.path)
+func unreadableRole(child part, _ func()) error {
+	err := tryOpenQuietly(child.path)
 	if err == nil {
-		return fmt.Errorf("%s was opened", me.path)
+		return fmt.Errorf("%s was opened", child.path)
 	}
 	fmt.Println(strings.ReplaceAll(err.Error(), "\n", " "))
 	return nil
@@ -43,26 +43,27 @@ func TestUnreadable(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for name, closed := range map[string]string{"file": "jobs.db", "directory": ""} {
+	for name, unreadable := range map[string]string{"file": "jobs.db", "directory": ""} {
 		t.Run(name, func(t *testing.T) {
-			place := filepath.Join(dir, name)
-			if err := os.Mkdir(place, 0o755); err != nil {
+			storeDir := filepath.Join(dir, name)
+			if err := os.Mkdir(storeDir, 0o755); err != nil {
 				t.Fatal(err)
 			}
-			path := filepath.Join(place, "jobs.db")
+			path := filepath.Join(storeDir, "jobs.db")
 			if err := tryOpen(t, settings{path: path, namespace: "n", busy: defaultBusy}); err != nil {
 				t.Fatal(err)
 			}
-			if err := os.Chmod(filepath.Join(place, closed), 0); err != nil {
+			if err := os.Chmod(filepath.Join(storeDir, unreadable), 0); err != nil {
 				t.Fatal(err)
 			}
-			t.Cleanup(func() { os.Chmod(place, 0o755) })
+			t.Cleanup(func() { os.Chmod(storeDir, 0o755) })
 
-			cmd := exec.Command(binary, path, "x", "1")
+			cmd := exec.Command(binary, path, "x", "1") // TestMain needs a name and a slot, which this role ignores
 			cmd.Dir = dir
 			cmd.Env = append(os.Environ(), roleEnv+"=unreadable")
 			if os.Getuid() == 0 {
-				cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
+				const nobody = 65534
+				cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
 			}
 
 			out, err := cmd.CombinedOutput()

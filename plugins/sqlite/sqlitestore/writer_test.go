@@ -113,7 +113,7 @@ func TestCanceledBeforeCall(t *testing.T) {
 		}
 	}
 	if n := len(history(t, b, "j")); n != 0 {
-		t.Errorf("%d attempts", n)
+		t.Errorf("%d attempts; want none", n)
 	}
 }
 
@@ -132,7 +132,7 @@ func TestCanceledBeforeCommit(t *testing.T) {
 		t.Errorf("got %v; want ErrNotApplied", err)
 	}
 	if n := len(history(t, b, "j")); n != 0 {
-		t.Errorf("%d attempts", n)
+		t.Errorf("%d attempts; want none", n)
 	}
 }
 
@@ -220,17 +220,17 @@ func TestCloseWaits(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 
-	in := make(chan bool)
-	out := make(chan bool)
+	started := make(chan bool)
+	resume := make(chan bool)
 	done := make(chan error)
 	go func() {
 		done <- b.write.transact(context.Background(), func(*step) error {
-			close(in)
-			<-out
+			close(started)
+			<-resume
 			return nil
 		})
 	}()
-	<-in
+	<-started
 
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
@@ -238,7 +238,7 @@ func TestCloseWaits(t *testing.T) {
 		t.Errorf("got %v; want the deadline", err)
 	}
 
-	close(out)
+	close(resume)
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
@@ -282,6 +282,6 @@ func TestRestoredBackup(t *testing.T) {
 	restored := open(t, set)
 	mustClaim(t, restored, claimOf("j", now), store.VerdictRunning)
 	if a := mustClaim(t, restored, claimOf("k", now), store.VerdictWon); a.Token <= after.Token {
-		t.Errorf("token %d after %d", a.Token, after.Token)
+		t.Errorf("Token = %d, want one above that of the lost grant, %d", a.Token, after.Token)
 	}
 }
