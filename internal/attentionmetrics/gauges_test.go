@@ -15,7 +15,8 @@ import (
 func TestNextRetry(t *testing.T) {
 	reader := sdk.NewManualReader()
 	meter := sdk.NewMeterProvider(sdk.WithReader(reader)).Meter("")
-	g, err := New(meter, func(job string) string { return job[:1] })
+	groupByInitial := func(job string) string { return job[:1] }
+	g, err := New(meter, groupByInitial)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,12 +43,15 @@ func TestNextRetry(t *testing.T) {
 		}
 	}
 
-	retried := func(job string, number int, due int64) overview.Finding {
-		return overview.Finding{Job: job, Cause: overview.Failed, NextRetry: &overview.PendingRetry{Retry: control.Retry{Number: number, Due: due}}}
+	retried := func(job string, number int, dueMillis int64) overview.Finding {
+		return overview.Finding{Job: job, Cause: overview.Failed, NextRetry: &overview.PendingRetry{Retry: control.Retry{Number: number, Due: dueMillis}}}
 	}
-	final := overview.Finding{Job: "b", Cause: overview.Failed}
+	notRetried := overview.Finding{Job: "b", Cause: overview.Failed}
 
+	// The group "a" reports its earliest retry, which is number 3 of a2 and is due at 5 s.
 	wantGauges(map[string]float64{"anarchon.job.next_retry a": 5, "anarchon.job.next_retry_number a": 3},
-		retried("a1", 1, 9000), retried("a2", 3, 5000), retried("a3", 2, 7000), final)
-	wantGauges(nil, final)
+		retried("a1", 1, 9000), retried("a2", 3, 5000), retried("a3", 2, 7000), notRetried)
+
+	// The series disappear when no retry is pending.
+	wantGauges(nil, notRetried)
 }
