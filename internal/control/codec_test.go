@@ -8,6 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// newerNamespace is a record of a later version, with the unknown fields a, b, c and d.
 const newerNamespace = `{"pause":{"from":1,"until":2,"by":"kim","a":1},` +
 	`"requests":[{"job":"j","id":3,"who":"kim","expires":4,"b":[2]}],` +
 	`"cancellations":[{"job":"j","slot":5,"who":"kim","at":6,"c":{"x":9007199254740993}}],"d":"4"}`

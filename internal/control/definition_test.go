@@ -7,6 +7,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// The stored definition has been in effect from the time since. An instance registers the schedule of
+// want at the time now, which either keeps Since or restarts it.
 func TestRegisterSetsSince(t *testing.T) {
 	const since, now = 100, 200
 	granted := func(schedule string, last store.Attempt) *store.JobState {

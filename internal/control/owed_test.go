@@ -174,9 +174,9 @@ func TestRunOf(t *testing.T) {
 		want     Run
 	}{
 		"finished":            {store.Attempt{Attempt: 1, StartedAt: 2, EndedAt: 5, Status: store.StatusSuccess}, 9, Run{Span: Span{From: 2, Until: 5}}},
-		"held":                {store.Attempt{Attempt: 1, StartedAt: 2}, 9, Run{Span{From: 2, Until: 9}, true}},
-		"held, lease unknown": {store.Attempt{Attempt: 1, StartedAt: 2}, 0, Run{Span{From: 2, Until: store.Forever}, true}},
-		"taken over":          {store.Attempt{Slot: 1, Attempt: 2, StartedAt: 4}, 9, Run{Span{From: 1, Until: 9}, true}},
+		"held":                {store.Attempt{Attempt: 1, StartedAt: 2}, 9, Run{Span: Span{From: 2, Until: 9}, Open: true}},
+		"held, lease unknown": {store.Attempt{Attempt: 1, StartedAt: 2}, 0, Run{Span: Span{From: 2, Until: store.Forever}, Open: true}},
+		"taken over":          {store.Attempt{Slot: 1, Attempt: 2, StartedAt: 4}, 9, Run{Span: Span{From: 1, Until: 9}, Open: true}},
 		"crashed":             {store.Attempt{Attempt: 1, StartedAt: 2, EndedAt: 9, Status: store.StatusInterrupted}, 5, Run{Span: Span{From: 2, Until: 5}}},
 	} {
 		if got := RunOf(c.last, c.leaseEnd); got != c.want {

@@ -25,9 +25,9 @@ func TestNamespaceSubmit(t *testing.T) {
 	for _, tt := range []struct {
 		name        string
 		before      Namespace
-		id          int64
+		id          int64 // of the submitted request
 		err         error
-		requests    int
+		requests    int // in the record afterwards
 		droppedUpTo int64
 	}{
 		{"first", Namespace{}, now, nil, 1, 0},
@@ -65,10 +65,13 @@ func TestSubmitAfterTheStoreClockWasAhead(t *testing.T) {
 		"dropped while ahead": {DroppedUpTo: now + day},
 		"dropped afterwards":  {Requests: []Request{{Job: "b", ID: now + day, Outcome: Withdrawn, ClosedAt: now - day}}},
 	} {
-		for id := int64(now); id < now+2; id++ {
-			job := string(rune('x' + id - now))
-			if err := n.Submit(Request{Job: job, ID: id}, id); err != nil || n.DroppedUpTo >= now {
-				t.Errorf("%s: Submit = %v with DroppedUpTo %d at time %d", name, err, n.DroppedUpTo, id)
+		for i, job := range []string{"x", "y"} {
+			id := now + int64(i)
+			if err := n.Submit(Request{Job: job, ID: id}, id); err != nil {
+				t.Errorf("%s: Submit at time %d = %v, want no error", name, id, err)
+			}
+			if n.DroppedUpTo >= now {
+				t.Errorf("%s: DroppedUpTo = %d at time %d, want it in the past", name, n.DroppedUpTo, id)
 			}
 		}
 	}

@@ -16,6 +16,9 @@ func cycles(s Spans, n int, from, period int64) Spans {
 	return s
 }
 
+// Beyond maxSpans, a record merges neighbouring pauses, which turns the gap between them into a pause.
+// That must not skip the slot of a one-off job. In each case the slot lies in a gap, or in a mark (the
+// job's share of a pause of all jobs), which only delays it.
 func TestMergedPausesLeaveTheSlotOwed(t *testing.T) {
 	justBefore := func(s Spans) Spans { return cycles(s, 1, -second-1, 0) }
 	mark := Spans{{From: testSlot - minute, Until: testSlot + second, ForAll: true}}
@@ -30,8 +33,11 @@ func TestMergedPausesLeaveTheSlotOwed(t *testing.T) {
 		isOneOff(f)
 		f.Record.Pauses = spans
 
-		if v := f.Explain(testSlot, testSlot+hour); v.Fate == SlotPaused || len(spans) > maxSpans {
-			t.Errorf("%s: verdict %+v with %d spans; want no pause at the slot, and at most %d spans", name, v, len(spans), maxSpans)
+		if v := f.Explain(testSlot, testSlot+hour); v.Fate == SlotPaused {
+			t.Errorf("%s: verdict = %+v, want no pause at the slot", name, v)
+		}
+		if len(spans) > maxSpans {
+			t.Errorf("%s: %d spans, want at most %d", name, len(spans), maxSpans)
 		}
 	}
 }
