@@ -72,8 +72,9 @@ func operateJob(s *site, job string) {
 	expectShortWait(s, job)
 }
 
-// expectShortWait checks that the job would be reported within minutes now that its replicas have
-// stopped. Package overview tests that wait in virtual time.
+// expectShortWait checks that the job is registered without MaxRuns. Tools then know that the job is
+// not waiting for capacity, and report it within minutes now that its replicas have stopped. Package
+// overview tests that wait in virtual time.
 func expectShortWait(s *site, job string) {
 	c, err := storekit.Open(s.t.Context(), storekit.Plugin{
 		Path:      filepath.Join(s.bin, "anarchon-plugin-sqlite"),

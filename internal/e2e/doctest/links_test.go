@@ -69,7 +69,7 @@ func TestFollow(t *testing.T) {
 	const text = "# One `code` & two\n\n## Same\n\n## Same\n\n<a id=\"R-CLAIM-1\"></a>\n" +
 		"[a](b.md#x) and `[no](link)`\n\n```sh\n[no](link)\n```\n\n[ref]: c.md\n"
 	d := parse("docs/a.md", text)
-	if want := []link{{"b.md#x", 8}, {"c.md", 14}}; !slices.Equal(d.links, want) {
+	if want := []link{{target: "b.md#x", line: 8}, {target: "c.md", line: 14}}; !slices.Equal(d.links, want) {
 		t.Errorf("links = %v, want %v", d.links, want)
 	}
 

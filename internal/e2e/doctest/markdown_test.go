@@ -54,7 +54,7 @@ func parse(name, text string) document {
 	d := document{path: name, anchors: map[string]bool{}}
 	var open *block // the current fenced block, or nil
 	var fence, marker string
-	seen := map[string]int{}
+	seen := map[string]int{} // the number of headings so far with each slug
 
 	for i, line := range strings.Split(strings.ReplaceAll(text, "\r\n", "\n"), "\n") {
 		if open != nil {
@@ -91,7 +91,7 @@ func parse(name, text string) document {
 			d.anchors[m[1]] = true
 		}
 
-		line = codePattern.ReplaceAllString(line, "``")
+		line = codePattern.ReplaceAllString(line, "``") // a link in a code span is only text
 		for _, p := range []*regexp.Regexp{linkPattern, refPattern, htmlPattern} {
 			for _, m := range p.FindAllStringSubmatch(line, -1) {
 				d.links = append(d.links, link{m[1], i + 1})

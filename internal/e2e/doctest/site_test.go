@@ -117,15 +117,15 @@ func (s *site) awaitRun(what string) {
 func (s *site) expectPause() {
 	s.t.Helper()
 	skips := func(r *proc.Process) int { return strings.Count(r.Stderr(), "why=paused") }
-	before := len(s.runs())
-	first := skips(s.replicas[0])
-	second := skips(s.replicas[1])
+	runsBefore := len(s.runs())
+	skipsOfFirst := skips(s.replicas[0])
+	skipsOfSecond := skips(s.replicas[1])
 
 	s.await("skipped slots", func() bool {
-		if runs := s.runs(); len(runs) > before+1 {
+		if runs := s.runs(); len(runs) > runsBefore+1 {
 			s.t.Fatalf("the job keeps running during the pause: %q", runs)
 		}
-		return skips(s.replicas[0]) > first && skips(s.replicas[1]) > second
+		return skips(s.replicas[0]) > skipsOfFirst && skips(s.replicas[1]) > skipsOfSecond
 	})
 }
 
