@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	killHosts   = 3 // services, each with a plugin of its own
-	killWorkers = 8 // per host
-	killJobs    = 6
-	killEpisode = 2 * time.Second        // switch to new job names this often, because short histories are fast to verify
-	killEvery   = 250 * time.Millisecond // at most
-	killRow     = 3                      // reopen a host after this many kills, before its restart delays grow long
+	killHosts      = 3 // services, each with a plugin of its own
+	killWorkers    = 8 // per host
+	killJobs       = 6
+	killEpisode    = 2 * time.Second        // switch to new job names this often, because short histories are fast to verify
+	killEvery      = 250 * time.Millisecond // at most
+	killsPerClient = 3                      // reopen a host after this many kills, before its restart delays grow long
 )
 
 // host is one service's client of its plugin.
@@ -70,10 +70,10 @@ func (h *host) kill(t *testing.T) bool {
 
 	h.mu.Lock()
 	h.kills++
-	often := h.kills >= killRow
+	needsReopening := h.kills >= killsPerClient
 	h.mu.Unlock()
 
-	if often {
+	if needsReopening {
 		go c.Close() // calls in flight may still use it
 		h.open(t)
 	}
@@ -107,8 +107,8 @@ func TestRandomKills(t *testing.T) {
 }
 
 func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int) {
-	r := history.NewRecorder("plugins are killed", store.KindLease)
-	defer checkHistory(t, r) // also runs if a timeout stops the test
+	recorder := history.NewRecorder("plugins are killed", store.KindLease)
+	defer checkHistory(t, recorder) // also runs if a timeout stops the test
 
 	seed := inconclusive.Seed()
 	t.Logf("seed %d", seed)
@@ -116,7 +116,7 @@ func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int
 
 	hosts := make([]*host, killHosts)
 	for i := range hosts {
-		hosts[i] = &host{plugin: p, record: r}
+		hosts[i] = &host{plugin: p, record: recorder}
 		hosts[i].open(t)
 		defer func() { hosts[i].current().Close() }()
 	}
@@ -126,13 +126,15 @@ func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int
 	defer load.Wait()
 	defer stop()
 	for i := range killHosts * killWorkers {
-		h := hosts[i%killHosts]
+		hostIndex := i % killHosts
+		jobIndex := (i / killHosts) % killJobs // so that every host competes for every job
+		h := hosts[hostIndex]
 		w := &worker{
 			name:  fmt.Sprint("w", i),
 			rng:   rand.New(rand.NewPCG(seed, uint64(i))),
 			lease: workLease,
-			store: func() store.Store { return r.Store(fmt.Sprint("host ", i%killHosts), h.current()) },
-			job:   func() string { return fmt.Sprintf("job %d, part %d", i/killHosts%killJobs, r.Elapsed()/killEpisode) },
+			store: func() store.Store { return recorder.Store(fmt.Sprint("host ", hostIndex), h.current()) },
+			job:   func() string { return fmt.Sprintf("job %d, part %d", jobIndex, recorder.Elapsed()/killEpisode) },
 		}
 		load.Go(func() {
 			if err := w.run(ctx); err != nil {
@@ -151,22 +153,22 @@ func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int
 	load.Wait()
 
 	jobs := map[string]bool{}
-	for _, o := range r.History().Ops {
+	for _, o := range recorder.History().Ops {
 		jobs[o.Jobs()[0]] = true
 	}
 
 	// Read the store's final state, which shows what the unanswered calls did.
-	last := r.Store("probe", probe)
+	last := recorder.Store("probe", probe)
 	for job := range jobs {
 		if _, err := last.History(t.Context(), store.HistoryRequest{Job: job, Limit: store.MaxHistory}); err != nil {
 			testerr.Fatal(t, err)
 		}
 	}
 
-	s := r.History().Stats()
-	t.Logf("%d kills in %v, %d jobs: %v", kills, r.Elapsed().Round(time.Second), len(jobs), s)
-	sawEveryCase := s.Lost != 0 && s.Takeovers != 0 && s.Contended != 0
-	if s.Calls < 10*kills || !sawEveryCase {
+	stats := recorder.History().Stats()
+	t.Logf("%d kills in %v, %d jobs: %v", kills, recorder.Elapsed().Round(time.Second), len(jobs), stats)
+	sawEveryCase := stats.Lost != 0 && stats.Takeovers != 0 && stats.Contended != 0
+	if stats.Calls < 10*kills || !sawEveryCase {
 		inconclusive.Errorf(t, "too little happened for the kills to prove anything")
 	}
 }

@@ -14,12 +14,12 @@ import (
 // every case that a store must handle: crashing during a run, handing a run over, taking one over,
 // and resending unanswered requests.
 type worker struct {
-	name  string
-	rng   *rand.Rand
-	store func() store.Store // returns the current client
-	job   func() string
-	lease time.Duration
-	wish  int
+	name   string
+	rng    *rand.Rand
+	store  func() store.Store // returns the current client
+	job    func() string
+	lease  time.Duration
+	claims int // the number of claims so far, which gives each an instance name of its own
 }
 
 const (
@@ -55,9 +55,9 @@ func (w *worker) tryRun() error {
 	}
 
 	for {
-		w.wish++
+		w.claims++
 		req.ID = store.NewClaimID()
-		req.Instance = fmt.Sprintf("%s.%d", w.name, w.wish)
+		req.Instance = fmt.Sprintf("%s.%d", w.name, w.claims)
 		a, err := w.claim(req)
 		if err != nil {
 			return err

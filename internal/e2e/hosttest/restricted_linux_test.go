@@ -43,38 +43,38 @@ var (
 	noTmp        = mount{At: "/tmp", Type: "tmpfs", Flags: unix.MS_RDONLY, Data: ""}
 	noShm        = mount{At: "/dev/shm", Type: "tmpfs", Flags: unix.MS_RDONLY, Data: ""}
 	noexecTmp    = mount{At: "/tmp", Type: "tmpfs", Flags: unix.MS_NOEXEC, Data: "mode=1777"}
-	fullTmp      = mount{At: "/tmp", Type: "tmpfs", Flags: 0, Data: "mode=1777,nr_inodes=1"} // use the service's own directory
-	almostFull   = mount{At: "/tmp", Type: "tmpfs", Flags: 0, Data: "mode=1777,nr_inodes=2"}
+	fullTmp      = mount{At: "/tmp", Type: "tmpfs", Flags: 0, Data: "mode=1777,nr_inodes=1"} // /tmp itself takes the only inode
+	almostFull   = mount{At: "/tmp", Type: "tmpfs", Flags: 0, Data: "mode=1777,nr_inodes=2"} // room for a directory, but not its socket
 )
 
 func init() {
 	// The outer process sets up the sandbox, and the inner process runs in it.
 	roles["make a world"] = func(args []string) int {
-		var w sandbox
-		if err := json.Unmarshal([]byte(args[0]), &w); err != nil {
+		var box sandbox
+		if err := json.Unmarshal([]byte(args[0]), &box); err != nil {
 			return fail(err)
 		}
 
-		for _, m := range append([]mount{private}, w.Mounts...) {
+		for _, m := range append([]mount{private}, box.Mounts...) {
 			if err := unix.Mount("none", m.At, m.Type, m.Flags, m.Data); err != nil {
 				return fail(fmt.Errorf("mount %+v: %w", m, err))
 			}
 		}
 
 		inner := exec.Command("/proc/self/exe", args[0])
-		inner.Env = append(w.Env, envRole+"=live in a world")
+		inner.Env = append(box.Env, envRole+"=live in a world")
 		inner.Stdout = os.Stdout
 		inner.Stderr = os.Stderr
-		inner.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(w.UID), Gid: uint32(w.UID)}}
+		inner.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(box.UID), Gid: uint32(box.UID)}}
 		return fail(inner.Run())
 	}
 
 	roles["live in a world"] = func(args []string) int {
-		var w sandbox
-		if err := json.Unmarshal([]byte(args[0]), &w); err != nil {
+		var box sandbox
+		if err := json.Unmarshal([]byte(args[0]), &box); err != nil {
 			return fail(err)
 		}
-		return fail(w.runService())
+		return fail(box.runService())
 	}
 }
 
@@ -87,9 +87,9 @@ func fail(err error) int {
 }
 
 // runService opens the plugin, runs a job and closes the plugin, as a service does.
-func (w sandbox) runService() error {
-	if w.Path != "" { // copy this program to the plugin's path
-		if err := copyFile("/proc/self/exe", w.Path); err != nil {
+func (box sandbox) runService() error {
+	if box.Path != "" { // copy this program to the plugin's path
+		if err := copyFile("/proc/self/exe", box.Path); err != nil {
 			return err
 		}
 	}
@@ -100,7 +100,7 @@ func (w sandbox) runService() error {
 	}
 
 	p := sqlite(filepath.Join(volume, "jobs.db"))
-	p.Path = w.Path
+	p.Path = box.Path
 	ctx := context.Background()
 	c, err := storekit.Open(ctx, p)
 	if err != nil {
@@ -172,9 +172,9 @@ func TestRestrictedSurroundings(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			w := test.sandbox
-			w.Mounts = append([]mount{data}, w.Mounts...)
-			output, err := w.run(t)
+			box := test.sandbox
+			box.Mounts = append([]mount{data}, box.Mounts...)
+			output, err := box.run(t)
 
 			switch {
 			case len(test.want) == 0 && err != nil:
@@ -191,9 +191,9 @@ func TestRestrictedSurroundings(t *testing.T) {
 	}
 }
 
-func (w sandbox) run(t *testing.T) (string, error) {
+func (box sandbox) run(t *testing.T) (string, error) {
 	t.Helper()
-	text, err := json.Marshal(w)
+	text, err := json.Marshal(box)
 	if err != nil {
 		t.Fatal(err)
 	}

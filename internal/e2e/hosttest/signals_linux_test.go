@@ -63,24 +63,25 @@ func processTree(pid int) []int {
 func TestStopSignals(t *testing.T) {
 	for _, test := range []struct {
 		name string
-		stop func(t *testing.T, s *proc.Process, terminal *os.File)
+		stop func(t *testing.T, service *proc.Process, terminal *os.File)
 	}{
 		{"Ctrl-C in a terminal", func(t *testing.T, _ *proc.Process, terminal *os.File) {
-			if _, err := terminal.Write([]byte{3}); err != nil { // the terminal converts Ctrl-C to SIGINT
+			const ctrlC = 0x03 // which the terminal converts to SIGINT
+			if _, err := terminal.Write([]byte{ctrlC}); err != nil {
 				t.Fatal(err)
 			}
 		}},
 		{"the terminal is closed", func(t *testing.T, _ *proc.Process, terminal *os.File) {
 			terminal.Close() // SIGHUP
 		}},
-		{"SIGTERM to every process, as systemd does by default", func(t *testing.T, s *proc.Process, _ *os.File) {
+		{"SIGTERM to every process, as systemd does by default", func(t *testing.T, service *proc.Process, _ *os.File) {
 			// Signal the plugin first, or it might already have exited.
-			for _, pid := range slices.Backward(processTree(s.Cmd.Process.Pid)) {
+			for _, pid := range slices.Backward(processTree(service.Cmd.Process.Pid)) {
 				syscall.Kill(pid, syscall.SIGTERM)
 			}
 		}},
-		{"all three to every process, twice", func(t *testing.T, s *proc.Process, _ *os.File) {
-			pids := processTree(s.Cmd.Process.Pid)
+		{"all three to every process, twice", func(t *testing.T, service *proc.Process, _ *os.File) {
+			pids := processTree(service.Cmd.Process.Pid)
 			for range 2 {
 				for _, sig := range []syscall.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM} {
 					for _, pid := range slices.Backward(pids) {
@@ -89,36 +90,38 @@ func TestStopSignals(t *testing.T) {
 				}
 			}
 		}},
-		{"SIGTERM to the group", func(t *testing.T, s *proc.Process, _ *os.File) {
-			syscall.Kill(-s.Cmd.Process.Pid, syscall.SIGTERM)
+		{"SIGTERM to the group", func(t *testing.T, service *proc.Process, _ *os.File) {
+			syscall.Kill(-service.Cmd.Process.Pid, syscall.SIGTERM)
 		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			terminal, line := openTerminal(t)
+			terminal, tty := openTerminal(t)
 			file := newFile(t)
 
 			// Start a new session with a controlling terminal, like a login shell.
-			s := startService(t, file, line, &syscall.SysProcAttr{Setsid: true, Setctty: true, Ctty: 0})
-			line.Close()
+			service := startService(t, file, tty, &syscall.SysProcAttr{Setsid: true, Setctty: true, Ctty: 0})
+			tty.Close()
 
-			started := awaitEvent(s, "started")
-			pids := processTree(s.Cmd.Process.Pid)
+			started := awaitEvent(service, "started")
+			pids := processTree(service.Cmd.Process.Pid)
 			if len(pids) != 2 {
 				t.Fatalf("processes %d; want the service and its plugin", pids)
 			}
 
-			test.stop(t, s, terminal)
-			l := awaitEvent(s, "interrupted")
-			if !l.Handed || l.Token != started.Token {
-				t.Errorf("the run ended as %+v; want it handed over", l)
+			test.stop(t, service, terminal)
+			interrupted := awaitEvent(service, "interrupted")
+			if !interrupted.Handed || interrupted.Token != started.Token {
+				t.Errorf("the run ended as %+v; want it handed over", interrupted)
 			}
 
-			s.AwaitSuccess()
-			await.ProcessExit(t, pids[1])
+			service.AwaitSuccess()
+			pluginPID := pids[1]
+			await.ProcessExit(t, pluginPID)
+
 			// Check this explicitly: on a fast machine, a plugin that died of the signal would be
 			// restarted in time for the handover.
-			if strings.Contains(s.Stderr(), "plugin is down") {
+			if strings.Contains(service.Stderr(), "plugin is down") {
 				t.Error("the signal reached the plugin")
 			}
 

@@ -18,14 +18,14 @@ import (
 // process before the lease expires.
 func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 	const deaths = 4
-	c := open(t, sqlite(newFile(t)))
+	client := open(t, sqlite(newFile(t)))
 	running := make(chan core.Run, 1)
 	release := make(chan struct{})
 	var mu sync.Mutex
 	var events []core.Event
 	ended := make(chan core.Event, 1)
 
-	s, err := core.New(c, core.Options{
+	scheduler, err := core.New(client, core.Options{
 		Timing: core.Timing{Lease: 10 * time.Second, Heartbeat: 100 * time.Millisecond},
 		Logger: testLogger(t),
 		OnEvent: func(e core.Event) {
@@ -42,7 +42,7 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	err = s.Add(core.Job{
+	err = scheduler.Add(core.Job{
 		Name:     "long",
 		Schedule: core.Every(time.Hour),
 		Timing:   core.Timing{CatchUp: 2 * time.Hour}, // so that the run starts immediately
@@ -63,7 +63,7 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	stopped := make(chan error, 1)
-	go func() { stopped <- s.Run(ctx) }()
+	go func() { stopped <- scheduler.Run(ctx) }()
 
 	var run core.Run
 	select {
@@ -72,21 +72,21 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 		inconclusive.Fatalf(t, "the job does not begin")
 	}
 
-	left := func() time.Duration { // time left on the run's lease
-		a, err := c.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"long"}})
+	leaseLeft := func() time.Duration { // time left on the run's lease
+		a, err := client.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"long"}})
 		if err != nil || len(a.Runs) != 1 || a.Runs[0].Token != run.Token {
 			t.Fatalf("unfinished: %+v, %v", a, err)
 		}
 		return a.Runs[0].Left
 	}
 	for death := range deaths {
-		pid := c.PID()
-		before := left()
+		pid := client.PID()
+		before := leaseLeft()
 		syscall.Kill(pid, syscall.SIGKILL)
 		await.ProcessExit(t, pid)
-		// The new process has renewed the lease if more of it is left than before.
+		// Without a renewal the time left only falls, so wait until it is about as long as before the kill.
 		await.Until(t, fmt.Sprint("a renewal of the lease after death ", death), func() bool {
-			return left() > before-50*time.Millisecond && c.PID() != pid
+			return leaseLeft() > before-50*time.Millisecond && client.PID() != pid
 		})
 	}
 
@@ -94,7 +94,7 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 	select {
 	case e := <-ended:
 		if done, ok := e.(core.Succeeded); !ok || done.Run.Token != run.Token {
-			t.Errorf("the run ended as %T %+v", e, e)
+			t.Errorf("the run ended as %T %+v, want Succeeded with the token %v", e, e, run.Token)
 		}
 	case <-time.After(waitTimeout):
 		t.Error("the run did not end")
@@ -105,7 +105,7 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 		t.Errorf("stop: %v", err)
 	}
 
-	h, err := c.History(t.Context(), store.HistoryRequest{Job: "long", Limit: 10})
+	h, err := client.History(t.Context(), store.HistoryRequest{Job: "long", Limit: 10})
 	switch {
 	case err != nil || len(h.Attempts) != 1:
 		t.Errorf("History = %+v, %v; want one attempt", h.Attempts, err)

@@ -126,7 +126,7 @@ func TestFileIsLocked(t *testing.T) {
 	p.StartWithoutStore = true
 	c := open(t, p)
 	if _, err := c.Describe(t.Context()); !errors.Is(err, store.ErrUnavailable) {
-		t.Errorf("describe: %v", err)
+		t.Errorf("Describe during the lock = %v, want store.ErrUnavailable", err)
 	}
 
 	if err := tx.Rollback(); err != nil {
