@@ -9,6 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )
 
+// changedScheduleIsCaughtUp deploys a new schedule, whose first slot passes while no instance runs. The
+// next instance must catch that slot up.
 func changedScheduleIsCaughtUp(f *fixture) {
 	old := f.start("old", core.Job{Name: report, Schedule: schedule{"weekly", []int64{f.passSlot()}}})
 	await.Until(f, "a run of the old schedule", func() bool { return len(eventsOf[core.Succeeded](f)) > 0 })
@@ -24,8 +26,8 @@ func changedScheduleIsCaughtUp(f *fixture) {
 	slot := f.passSlot()
 	f.awaitTime(slot + 1000)
 	f.start("a", core.Job{Name: report, Schedule: nightly(slot), Timing: core.Timing{MaxLate: time.Second}})
-	f.trigger("check")
-	f.wantRuns("catch-up #1", "catch-up #1", "kim: check #1")
+	f.trigger("check")                                        // a manual run starts only after any catch-up
+	f.wantRuns("catch-up #1", "catch-up #1", "kim: check #1") // the old schedule, the new one, the manual run
 }
 
 func forgetHidesRemovedJobs(f *fixture) {
@@ -57,6 +59,8 @@ func forgetHidesRemovedJobs(f *fixture) {
 	f.poll("the job to be listed again", func() bool { return len(f.list()) == 2 })
 }
 
+// longJitterIsNotMissed checks that tools use the registered MaxLate: a slot without a run is not yet
+// missed after 30 minutes, but is after 3 hours.
 func longJitterIsNotMissed(f *fixture) {
 	f.start("a", core.Job{Name: report, Schedule: nightly(), Timing: core.Timing{Jitter: time.Hour, MaxLate: 2 * time.Hour}})
 	s := nightly(f.passSlot())
@@ -64,6 +68,8 @@ func longJitterIsNotMissed(f *fixture) {
 	f.wantHoles(s, 3*time.Hour, overview.HoleMissed)
 }
 
+// overlapInHandOverIsNotMissed lets a slot pass during the first attempt of a run. Tools must attribute
+// the slot to that overlap, although the run's last attempt started later.
 func overlapInHandOverIsNotMissed(f *fixture) {
 	first := f.passSlot()
 	a := f.start("a", core.Job{Name: report, Schedule: nightly(first), Handler: untilCancelled})

@@ -31,7 +31,7 @@ func pauseAllCoversEveryJob(f *fixture) {
 	for _, job := range jobs {
 		f.awaitSkip(job, core.SkipPaused, from)
 	}
-	f.wantRuns()
+	f.wantRuns() // none
 
 	f.check(f.op.ResumeAll(f.ctx))
 	for _, job := range jobs {
@@ -53,7 +53,7 @@ func pauseAllIsExtended(f *fixture) {
 			f.Errorf("%s is paused until %d, want at least %d", job.Job, until, want)
 		}
 	}
-	f.wantRuns()
+	f.wantRuns() // none
 }
 
 func earlierJobPauseIsKept(f *fixture) {
@@ -80,7 +80,7 @@ func checkEarlierPause(f *fixture, pause, resume func()) {
 	resume()
 
 	f.start("a", core.Job{Name: report, Schedule: nightly(slot)})
-	f.trigger("check")
+	f.trigger("check") // a catch-up of the slot would precede this manual run
 	f.wantRuns("kim: check #1")
 	f.wantHoles(nightly(slot), time.Hour, overview.Paused)
 }

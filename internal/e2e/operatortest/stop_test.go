@@ -48,6 +48,7 @@ func stopHoldsJobUntilHandlerEnds(f *fixture) {
 		f.Errorf("the cause is %v, want a match for ErrLost", cause)
 	}
 
+	// The handler is cancelled, but has not returned, so the job must stay held.
 	triggered := f.request("after the stop", operator.TriggerRequest{Job: report})
 	f.awaitSkip(report, core.SkipOverlap, f.passSlot())
 	f.poll("an instance to see the request", func() bool {
@@ -59,6 +60,7 @@ func stopHoldsJobUntilHandlerEnds(f *fixture) {
 		f.Fatalf("runs = %+v, want only the stopped run while its handler is running", runs)
 	}
 
+	// Once the handler returns, the manual run starts, and the stopped run counts as interrupted.
 	allowReturn()
 	f.awaitStart(triggered)
 	await.Until(f, "the stopped run to be reported", func() bool {

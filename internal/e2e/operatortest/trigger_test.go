@@ -13,6 +13,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )
 
+// failedTriggerKeepsCatchUp checks that a request that expires while no instance runs does not displace
+// the slot that is waiting to be caught up.
 func failedTriggerKeepsCatchUp(f *fixture) {
 	f.start("old", core.Job{Name: report, Schedule: nightly()}).stop()
 	slot := f.passSlot()
@@ -87,6 +89,8 @@ func checkTriggerKeepsSlot(f *fixture, jitter, clockBehind time.Duration) {
 	}
 }
 
+// triggerKeepsMaxAttempts checks that MaxAttempts applies to a manual run: after its instance is killed,
+// the first run gets no attempt #2.
 func triggerKeepsMaxAttempts(f *fixture) {
 	job := core.Job{Name: report, Schedule: nightly(), Handler: untilCancelled, Timing: core.Timing{
 		MaxAttempts: 1, Lease: 20 * time.Second, Heartbeat: 2 * time.Second, StopTimeout: time.Second,
