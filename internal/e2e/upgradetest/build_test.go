@@ -78,7 +78,8 @@ func (v *version) probe(t *testing.T, name string) string {
 func needCgo(t *testing.T) {
 	t.Helper()
 	env := strings.Fields(run(t, ".", "go", "env", "CGO_ENABLED", "CC"))
-	if _, err := exec.LookPath(env[1]); err != nil || env[0] != "1" {
+	cgoEnabled, compiler := env[0], env[1]
+	if _, err := exec.LookPath(compiler); err != nil || cgoEnabled != "1" {
 		skipOrFail(t, errors.New("the SQLite plugin of this release needs cgo: install a C compiler, and do not set CGO_ENABLED=0"))
 	}
 }
@@ -136,6 +137,8 @@ func readFile(t *testing.T, path string) string {
 	return string(must(os.ReadFile(path))(t))
 }
 
+// must(call())(t) returns the call's answer, or ends the test after an error. It takes t separately,
+// because a call with two results must be the only argument.
 func must[A any](answer A, err error) func(t *testing.T) A {
 	return func(t *testing.T) A {
 		t.Helper()

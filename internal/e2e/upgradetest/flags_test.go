@@ -38,9 +38,11 @@ func commandFlags(t *testing.T, v *version) facts {
 		command := strings.Join(append([]string{"anarchon"}, words...), " ")
 		found[command] = "command"
 		for _, m := range flagLine.FindAllStringSubmatch(help, -1) {
-			found[command+" --"+m[2]] = flagKind(m[3])
-			if m[1] != "" {
-				found[command+" -"+m[1]] = flagKind(m[3])
+			short, long := m[1], m[2]
+			placeholder := m[3]
+			found[command+" --"+long] = flagKind(placeholder)
+			if short != "" {
+				found[command+" -"+short] = flagKind(placeholder)
 			}
 		}
 

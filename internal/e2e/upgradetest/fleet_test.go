@@ -29,7 +29,7 @@ type fleet struct {
 // member is the store as one instance sees it, whatever plugin it has by now.
 type member struct {
 	store.Store
-	now atomic.Pointer[storekit.Client]
+	now atomic.Pointer[storekit.Client] // the client of the instance's current plugin
 }
 
 func (m *member) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
@@ -158,6 +158,7 @@ func checkJobState(t *testing.T, f *fleet, release *version, req store.PauseRequ
 	base := dueSlot()
 	today := f.instances[1].now.Load()
 	old := f.instances[2].now.Load()
+	const scheduled, manual = false, true // the values of byHand
 
 	claim := func(c *storekit.Client, slot int64, byHand bool) store.ClaimAnswer {
 		t.Helper()
@@ -171,7 +172,7 @@ func checkJobState(t *testing.T, f *fleet, release *version, req store.PauseRequ
 		t.Helper()
 		a := must(today.Jobs(t.Context(), store.JobsRequest{Jobs: []string{req.Job}}))(t)
 		if len(a.Jobs) != 1 {
-			t.Fatalf("the store knows %+v", a.Jobs)
+			t.Fatalf("Jobs = %+v, want one job", a.Jobs)
 		}
 		return a.Jobs[0]
 	}
@@ -185,11 +186,12 @@ func checkJobState(t *testing.T, f *fleet, release *version, req store.PauseRequ
 
 	pause := must(today.Pause(t.Context(), req))(t).Pause
 
-	if a := claim(today, base, false); a.Verdict != store.VerdictOverlap || !a.Paused {
-		t.Errorf("today's plugin returned %+v for a paused job", a)
+	if a := claim(today, base, scheduled); a.Verdict != store.VerdictOverlap || !a.Paused {
+		t.Errorf("today's plugin returned %+v for a paused job, want VerdictOverlap with Paused", a)
 	}
 
-	won := claim(old, base, false)
+	// A release with pauses refuses the slot too. An earlier release grants it, but must keep the pause.
+	won := claim(old, base, scheduled)
 	if release.hasPauses(t) {
 		if !won.Paused {
 			t.Errorf("the released plugin returned %+v for a paused job", won)
@@ -212,7 +214,8 @@ func checkJobState(t *testing.T, f *fleet, release *version, req store.PauseRequ
 		finish(old, base, won)
 	}
 
-	won = claim(today, base+1000, true)
+	// Today's plugin grants a manual run despite the pause, and the released plugin renews and finishes it.
+	won = claim(today, base+1000, manual)
 	beat := store.HeartbeatRequest{Job: req.Job, Slot: base + 1000, Token: won.Token, Lease: time.Hour}
 	if !must(old.Heartbeat(t.Context(), beat))(t).Renewed {
 		t.Errorf("the released plugin did not renew a manual run: %+v", won)

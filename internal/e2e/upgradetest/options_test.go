@@ -41,45 +41,45 @@ func describe(t *testing.T, plugin string) (info storekit.Info) {
 // brokenOptions describes each change that can invalidate a configuration of the old plugin.
 func brokenOptions(old, today storekit.Info) (broken []string) {
 	report := func(format string, args ...any) { broken = append(broken, fmt.Sprintf(format, args...)) }
-	have := map[string]storekit.Option{}
+	unmatched := map[string]storekit.Option{}
 	for _, o := range today.Options {
-		have[o.Name] = o
+		unmatched[o.Name] = o
 	}
 
-	for _, was := range old.Options {
-		is, ok := have[was.Name]
-		delete(have, was.Name)
+	for _, oldOption := range old.Options {
+		newOption, ok := unmatched[oldOption.Name]
+		delete(unmatched, oldOption.Name)
 		switch {
 		case !ok:
-			report("option %s is gone", was.Name)
+			report("option %s is gone", oldOption.Name)
 			continue
-		case is.Type != was.Type:
-			report("option %s is of type %s; it was %s", was.Name, is.Type, was.Type)
-		case is.Required && !was.Required:
-			report("option %s must be given", was.Name)
+		case newOption.Type != oldOption.Type:
+			report("option %s is of type %s; it was %s", oldOption.Name, newOption.Type, oldOption.Type)
+		case newOption.Required && !oldOption.Required:
+			report("option %s must be given", oldOption.Name)
 		}
 
-		for _, value := range was.Enum {
-			if len(is.Enum) > 0 && !slices.Contains(is.Enum, value) {
-				report("option %s can't be %s", was.Name, value)
+		for _, value := range oldOption.Enum {
+			if len(newOption.Enum) > 0 && !slices.Contains(newOption.Enum, value) {
+				report("option %s can't be %s", oldOption.Name, value)
 			}
 		}
-		if len(was.Enum) == 0 && len(is.Enum) > 0 {
-			report("option %s took any value; it takes %s", was.Name, strings.Join(is.Enum, ", "))
+		if len(oldOption.Enum) == 0 && len(newOption.Enum) > 0 {
+			report("option %s took any value; it takes %s", oldOption.Name, strings.Join(newOption.Enum, ", "))
 		}
 
-		raisesMin := is.Min != nil && (was.Min == nil || *is.Min > *was.Min)
+		raisesMin := newOption.Min != nil && (oldOption.Min == nil || *newOption.Min > *oldOption.Min)
 		if raisesMin {
-			report("option %s must be at least %d", was.Name, *is.Min)
+			report("option %s must be at least %d", oldOption.Name, *newOption.Min)
 		}
-		lowersMax := is.Max != nil && (was.Max == nil || *is.Max < *was.Max)
+		lowersMax := newOption.Max != nil && (oldOption.Max == nil || *newOption.Max < *oldOption.Max)
 		if lowersMax {
-			report("option %s must be at most %d", was.Name, *is.Max)
+			report("option %s must be at most %d", oldOption.Name, *newOption.Max)
 		}
 	}
 
-	for name, is := range have {
-		if is.Required {
+	for name, newOption := range unmatched {
+		if newOption.Required {
 			report("option %s is new and must be given", name)
 		}
 	}

@@ -49,7 +49,7 @@ func TestRetriesInAMixedFleet(t *testing.T) {
 
 	slot := time.Now().UTC().Truncate(time.Second)
 	scheduled := slot.Format(time.RFC3339)
-	stored := slot.Add(time.Millisecond).Format(time.RFC3339Nano)
+	stored := slot.Add(time.Millisecond).Format(time.RFC3339Nano) // the store keeps retry 1 under this slot
 	const defaults = "lease: 6s, max-attempts: 2, no-catch-up-when-new: false"
 	writeFile(t, filepath.Join(dir, "old.yaml"), fmt.Sprintf(retriedJobs, defaults, scheduled))
 	writeFile(t, filepath.Join(dir, "today.yaml"), fmt.Sprintf(retriedJobs, defaults+", retry-for: 1h", scheduled))
@@ -68,25 +68,26 @@ func TestRetriesInAMixedFleet(t *testing.T) {
 	old := proc.Start(t, oldCommand)
 	old.Await("both slots fail", func() bool { return strings.Count(old.Stderr(), "run failed") == 2 })
 
-	a, b := startToday(), startToday()
+	todayA, todayB := startToday(), startToday()
 	isRecovery := func(line string) bool {
 		return strings.Contains(line, "run succeeded") && strings.Contains(line, "recovers")
 	}
 	await.Within(t, "both retries", time.Minute+await.Timeout, func() bool {
-		logLines := strings.Split(a.Stderr()+b.Stderr(), "\n")
+		logLines := strings.Split(todayA.Stderr()+todayB.Stderr(), "\n")
 		return len(runs("crashes")) >= 2 && slices.ContainsFunc(logLines, isRecovery)
 	})
 
-	a.Kill()
-	b.Kill()
+	// The retry of "crashes" is still sleeping. Kill its daemon, so that the release takes it over.
+	todayA.Kill()
+	todayB.Kill()
 	old.Await("the takeover fails", func() bool { return strings.Count(old.Stderr(), "run failed") >= 3 })
 
 	// A new daemon reads each job's last attempt at its start, and must find nothing to run.
-	c := startToday()
-	c.Await("a start", func() bool { return strings.Contains(c.Stderr(), "scheduler running") })
+	restarted := startToday()
+	restarted.Await("a start", func() bool { return strings.Contains(restarted.Stderr(), "scheduler running") })
 	ticks := len(runs("tick"))
-	c.Await("five more slots", func() bool { return len(runs("tick")) >= ticks+5 })
-	for _, p := range []*proc.Process{old, c} {
+	restarted.Await("five more slots", func() bool { return len(runs("tick")) >= ticks+5 })
+	for _, p := range []*proc.Process{old, restarted} {
 		p.Signal(os.Interrupt)
 		p.AwaitSuccess()
 	}

@@ -44,8 +44,8 @@ func TestSweep(t *testing.T) {
 	})
 }
 
-// leaveUnfinishedRuns leaves one unfinished run of each kind, and returns their jobs. The plugin first
-// starts the runs, and second continues some of them.
+// leaveUnfinishedRuns leaves one unfinished run of each kind, and returns their jobs. The runs are
+// started through first, and some of them are taken over or finished through second.
 func leaveUnfinishedRuns(t *testing.T, prefix string, first, second *storekit.Client) (jobs []string) {
 	const shortLease = 500 * time.Millisecond
 	newJob := func(kind string, lease time.Duration) store.ClaimRequest {
@@ -56,48 +56,48 @@ func leaveUnfinishedRuns(t *testing.T, prefix string, first, second *storekit.Cl
 			MaxLate: time.Hour, MaxEarly: time.Hour, Overlap: store.OverlapAllow, MaxAttempts: 3, HistorySize: 100,
 		}
 	}
-	finish := func(c *storekit.Client, q store.ClaimRequest, token store.Token, outcome store.Outcome) {
-		end := store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: token, Outcome: outcome}
+	finish := func(c *storekit.Client, claim store.ClaimRequest, token store.Token, outcome store.Outcome) {
+		end := store.FinishRequest{Job: claim.Job, Slot: claim.Slot, Token: token, Outcome: outcome}
 		if !must(c.Finish(t.Context(), end))(t).Recorded {
-			t.Fatalf("the finish of %q was not recorded", q.Job)
+			t.Fatalf("the finish of %q was not recorded", claim.Job)
 		}
 	}
 
 	awaitGrant(t, first, newJob("running", time.Hour))
 	awaitGrant(t, first, newJob("expired", shortLease)) // expires before the next job's lease
 
-	q := newJob("taken over after a crash", shortLease)
-	awaitGrant(t, first, q)
-	q.After = 1
-	awaitGrant(t, second, q)
+	claim := newJob("taken over after a crash", shortLease)
+	awaitGrant(t, first, claim)
+	claim.After = 1
+	awaitGrant(t, second, claim)
 
-	q = newJob("released", time.Hour)
-	finish(second, q, awaitGrant(t, first, q), store.OutcomeReleased)
+	claim = newJob("released", time.Hour)
+	finish(second, claim, awaitGrant(t, first, claim), store.OutcomeReleased)
 
-	q = newJob("taken over after a release", time.Hour)
-	finish(first, q, awaitGrant(t, first, q), store.OutcomeReleased)
-	q.After = 1
-	awaitGrant(t, second, q)
+	claim = newJob("taken over after a release", time.Hour)
+	finish(first, claim, awaitGrant(t, first, claim), store.OutcomeReleased)
+	claim.After = 1
+	awaitGrant(t, second, claim)
 
-	q = newJob("outlasting a newer run", time.Hour)
-	awaitGrant(t, first, q)
-	q.Slot += 1000
-	finish(second, q, awaitGrant(t, second, q), store.OutcomeSuccess)
+	claim = newJob("outlasting a newer run", time.Hour)
+	awaitGrant(t, first, claim)
+	claim.Slot += 1000
+	finish(second, claim, awaitGrant(t, second, claim), store.OutcomeSuccess)
 	return jobs
 }
 
 // awaitGrant claims a run with a new id, waiting for the lease of its holder to expire.
-func awaitGrant(t *testing.T, c *storekit.Client, q store.ClaimRequest) store.Token {
+func awaitGrant(t *testing.T, c *storekit.Client, claim store.ClaimRequest) store.Token {
 	t.Helper()
 	for {
-		q.ID = store.NewClaimID()
-		answer := must(c.Claim(t.Context(), q))(t)
+		claim.ID = store.NewClaimID()
+		answer := must(c.Claim(t.Context(), claim))(t)
 		if answer.Verdict == store.VerdictWon {
 			return answer.Token
 		}
 
 		if answer.Left == 0 || answer.Left > time.Minute {
-			t.Fatalf("claim of %q = %+v, want a grant or a lease that expires soon", q.Job, answer)
+			t.Fatalf("claim of %q = %+v, want a grant or a lease that expires soon", claim.Job, answer)
 		}
 		time.Sleep(answer.Left)
 	}

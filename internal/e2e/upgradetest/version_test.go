@@ -11,6 +11,7 @@ import (
 	moduleversion "github.com/anarchon-go/anarchon/internal/version"
 )
 
+// changelogRelease matches the heading of a release, and captures its number and its commit.
 var changelogRelease = regexp.MustCompile("(?m)^## (\\S+)\n\nCommit `([0-9a-f]+)`")
 
 // TestVersion checks that every plugin reports the module's version, and that this version is above
