@@ -30,7 +30,8 @@ func TestPluginRefusesClientWithoutCertificate(t *testing.T) {
 	dir := t.TempDir()
 	open(t, pluginInRole("recording plugin", dir))
 
-	address := strings.Split(readFile(t, dir, "handshake"), "|")[3]
+	const addressField = 3 // of go-plugin's handshake line
+	address := strings.Split(readFile(t, dir, "handshake"), "|")[addressField]
 	if !strings.HasPrefix(address, "127.0.0.1:") {
 		t.Fatalf("the plugin listens on %s, want a loopback port", address)
 	}
