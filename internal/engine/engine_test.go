@@ -53,6 +53,8 @@ func isolateEnv(t *testing.T) (home, run string) {
 
 func TestDockerHostHasNoFallback(t *testing.T) {
 	home, run := isolateEnv(t)
+
+	// The socket of DOCKER_HOST is missing, and the engine on a default socket must not replace it.
 	serve(t, run+"/docker.sock", http.StatusOK)
 	t.Setenv("DOCKER_HOST", "unix://"+home+"/none.sock")
 	wantErr := "DOCKER_HOST=unix://" + home + "/none.sock: dial unix"
@@ -60,11 +62,13 @@ func TestDockerHostHasNoFallback(t *testing.T) {
 		t.Errorf("Host = %q, %v; want an error with %q", host, err, wantErr)
 	}
 
+	// The socket appears.
 	serve(t, home+"/none.sock", http.StatusOK)
 	if host, err := Host(t.Context()); err != nil || host != "unix://"+home+"/none.sock" {
 		t.Errorf("Host = %q, %v; want the socket of DOCKER_HOST", host, err)
 	}
 
+	// The same holds for a TCP address.
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
