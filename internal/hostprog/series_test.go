@@ -6,8 +6,9 @@ import (
 )
 
 func TestSeries(t *testing.T) {
-	s := Series{First: 10_000, Every: 3 * time.Second, Count: 3} // 10, 13, 16
-	for _, c := range []struct{ at, next, prev int64 }{          // 0: none
+	// The slots are at 10, 13 and 16 s. A next or prev of 0 means that there is no such slot.
+	s := Series{First: 10_000, Every: 3 * time.Second, Count: 3}
+	for _, c := range []struct{ at, next, prev int64 }{
 		{0, 10_000, 0},
 		{9_999, 10_000, 0},
 		{10_000, 13_000, 10_000},
