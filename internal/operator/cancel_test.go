@@ -23,7 +23,7 @@ func TestCancel(t *testing.T) {
 	for name, c := range map[string]struct {
 		lease                   time.Duration
 		unregistered, oldPlugin bool
-		instance                func(*fixture, store.UnfinishedRun) // acts after 2.9 s
+		instance                func(*fixture, store.UnfinishedRun) // acts after 2.9 s, which the poll at 3 s notices
 		want                    operator.CancelResult
 		took                    time.Duration
 		held                    bool // the run is still unfinished afterwards

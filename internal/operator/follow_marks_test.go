@@ -12,6 +12,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
+// A mark is the pause that PauseAll gives to each job. An older tool resumes a job by ending only its
+// mark, and instances follow that by updating the namespace pause; see [operator.MarkFollower].
+
 var noMarks = operator.PauseAllOptions{NoWait: true, NoMarks: true}
 
 // followMarks checks the marks as an instance does that has just started.
@@ -24,7 +27,7 @@ func (f *fixture) followMarks() {
 func TestPauseOutlastsAmbiguousMarks(t *testing.T) {
 	for name, c := range map[string]struct {
 		steps func(f *fixture)
-		want  string
+		want  string // the jobs that stay paused; "new" stands for a job that is added later
 	}{
 		"a pause by name has expired": {func(f *fixture) {
 			f.check(f.op.PauseAll(f.ctx, 0, noWait))
@@ -123,13 +126,14 @@ func TestFollowerProbesInsteadOfListing(t *testing.T) {
 				}
 			}
 
-			poll(7)
+			poll(7) // more than the minute after which marking counts as complete
 			listings, named = 0, 0
 			poll(20)
 			if listings != 0 {
 				f.Errorf("%+v: 20 polls made %d listings, want none", opts, listings)
 			}
-			maxNamed := 20 * 100
+			const probeSize = 100
+			maxNamed := 20 * probeSize
 			if opts.NoMarks {
 				maxNamed = 0
 			}
@@ -141,7 +145,7 @@ func TestFollowerProbesInsteadOfListing(t *testing.T) {
 			}
 
 			f.resumeWithoutRecords(jobs[0])
-			poll(5)
+			poll(5) // enough probes for all 450 jobs
 			f.wantPaused(strings.Join(jobs[1:], " ") + " new")
 
 			f.resumeWithoutRecords(jobs...)
@@ -215,13 +219,15 @@ func TestPauseAllReportsALostRecord(t *testing.T) {
 
 			_, err := f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{NoWait: !duringWait})
 			if errors.Is(err, operator.ErrRefused) || !strings.Contains(fmt.Sprint(err), "has lost") {
-				f.Errorf("during the wait %t: PauseAll = %v", duringWait, err)
+				f.Errorf("during the wait %t: PauseAll = %v, want an error about the lost pause, and no refusal", duringWait, err)
 			}
 			f.wantPaused("a")
 		})
 	}
 }
 
+// A plugin without control records cannot end the namespace pause. ResumeAll must report that if the
+// pause is evident from the jobs, which it is once a newer tool has resumed one of them.
 func TestResumeAllThroughAnOldPlugin(t *testing.T) {
 	for _, evident := range []bool{false, true} {
 		withFixture(t, func(f *fixture) {

@@ -37,7 +37,8 @@ func TestHandOver(t *testing.T) {
 		}
 	}
 
-	byHand := func(at time.Time, first *operator.OlderSlot) {
+	// wantHandOver triggers a manual run. first is the slot that must go first, or nil if none must.
+	wantHandOver := func(at time.Time, first *operator.OlderSlot) {
 		t.Helper()
 		clock.Set(at)
 		jobs, err := store.Jobs(t.Context(), s, store.JobsRequest{Jobs: []string{"j"}})
@@ -61,19 +62,23 @@ func TestHandOver(t *testing.T) {
 	next := slot.Add(time.Minute)
 	end(slot, claim(slot), store.OutcomeSuccess)
 
-	byHand(next.Add(time.Second), &operator.OlderSlot{next.UnixMilli(), true})
+	// The next slot is due, and the instances may still be waiting out their jitter.
+	wantHandOver(next.Add(time.Second), &operator.OlderSlot{Slot: next.UnixMilli(), Planned: true})
 
-	won := claim(next) // its jitter was longer
+	// That slot has started and was released, so it awaits a takeover.
+	won := claim(next)
 	end(next, won, store.OutcomeReleased)
-	byHand(next.Add(2*time.Second), &operator.OlderSlot{next.UnixMilli(), false})
+	wantHandOver(next.Add(2*time.Second), &operator.OlderSlot{Slot: next.UnixMilli(), Planned: false})
 
+	// Another instance has taken the slot over and finished it.
 	won, err := s.Claim(t.Context(), (&store.JobState{}).ByHand("j", next.UnixMilli(), 1, "b"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	end(next, won, store.OutcomeSuccess)
-	byHand(next.Add(3*time.Second), nil)
+	wantHandOver(next.Add(3*time.Second), nil)
 
+	// End the manual run, so that it does not block the last case.
 	waiting, err := s.Unfinished(t.Context(), store.UnfinishedRequest{})
 	if err != nil || len(waiting.Runs) != 1 {
 		t.Fatalf("Unfinished = %+v, %v; want one run", waiting, err)
@@ -82,10 +87,11 @@ func TestHandOver(t *testing.T) {
 		t.Fatalf("EndRun = %t, %v; want true", ended, err)
 	}
 
+	// A slot that is due during a pause is skipped, so it need not go first.
 	if _, err := s.Pause(t.Context(), store.PauseRequest{Job: "j", Until: store.Forever, By: "kim"}); err != nil {
 		t.Fatal(err)
 	}
-	byHand(next.Add(time.Minute+time.Second), nil) // the planned slot is skipped
+	wantHandOver(next.Add(time.Minute+time.Second), nil)
 }
 
 // A scheduled slot that was skipped for an overlap is no longer due. The overlapping run blocks a
@@ -94,7 +100,7 @@ func TestHandOverAfterOverlap(t *testing.T) {
 	slot := time.Date(2026, 1, 5, 10, 0, 0, 0, time.UTC)
 	clock := coretest.NewClock(slot)
 	s := coretest.NewStore(store.KindLease, coretest.WithClock(clock))
-	ask := func(at time.Time, want store.Verdict) store.ClaimAnswer {
+	wantHandOver := func(at time.Time, want store.Verdict) store.ClaimAnswer {
 		t.Helper()
 		clock.Set(at)
 		a, err := operator.HandOver(t.Context(), s, (&store.JobState{}).ByHand("j", at.UnixMilli(), 0, "kim"), overview.TriggerSchedule)
@@ -109,11 +115,11 @@ func TestHandOverAfterOverlap(t *testing.T) {
 	if err != nil || a.Verdict != store.VerdictWon {
 		t.Fatalf("Claim = %+v, %v; want a grant", a, err)
 	}
-	ask(slot.Add(70*time.Second), store.VerdictOverlap)
+	wantHandOver(slot.Add(70*time.Second), store.VerdictOverlap)
 
 	end := store.FinishRequest{Job: "j", Slot: held.Slot, Token: a.Token, Outcome: store.OutcomeSuccess}
 	if f, err := s.Finish(t.Context(), end); err != nil || !f.Recorded {
 		t.Fatalf("Finish = %+v, %v; want it recorded", f, err)
 	}
-	ask(slot.Add(75*time.Second), store.VerdictWon)
+	wantHandOver(slot.Add(75*time.Second), store.VerdictWon)
 }

@@ -36,6 +36,7 @@ func (f *fixture) atPause(n int, do func(lee operator.Operator)) {
 	})
 }
 
+// countMarks returns the number of active marks, which are the pauses that PauseAll gives to each job.
 func (f *fixture) countMarks() (n int) {
 	inv := f.inventory()
 	for _, state := range inv.States {
@@ -55,7 +56,7 @@ func (f *fixture) resumeWithoutRecords(jobs ...string) {
 }
 
 func TestResumeAllOvertakesPauseAll(t *testing.T) {
-	for _, at := range []int{1, 250, 450} {
+	for _, at := range []int{1, 250, 450} { // in the first, the second and the last batch
 		withFixture(t, func(f *fixture) {
 			f.registerMany()
 			f.atPause(at, func(lee operator.Operator) {
@@ -82,7 +83,7 @@ func TestPauseAllNoticesResumeDuringItsWait(t *testing.T) {
 }
 
 func TestPauseAllOvertakesResumeAll(t *testing.T) {
-	for _, at := range []int{1, 250, 450} {
+	for _, at := range []int{1, 250, 450} { // in the first, the second and the last batch
 		withFixture(t, func(f *fixture) {
 			jobs := f.registerMany()
 			f.check(f.op.PauseAll(f.ctx, 0, noWait))
@@ -115,7 +116,7 @@ func TestInterruptedResumeAllLeavesTheNamespacePaused(t *testing.T) {
 		defer cancel()
 		f.atPause(50, func(operator.Operator) { cancel() })
 		if _, err := f.op.ResumeAll(ctx); !store.IsUnknown(err) || !strings.Contains(err.Error(), "the namespace is still paused") {
-			f.Errorf("ResumeAll: %v", err)
+			f.Errorf("ResumeAll = %v, want an unknown outcome with the namespace still paused", err)
 		}
 
 		f.followMarks()
@@ -164,16 +165,21 @@ func TestPauseAllGivesUpIfOnlyReadsSucceed(t *testing.T) {
 			}
 		}
 
-		if _, err := f.op.PauseAll(f.ctx, 0, noWait); !store.IsUnknown(err) || writes >= len(jobs) {
-			f.Errorf("PauseAll = %v after %d writes for %d jobs", err, writes, len(jobs))
+		if _, err := f.op.PauseAll(f.ctx, 0, noWait); !store.IsUnknown(err) {
+			f.Errorf("PauseAll = %v, want an unknown outcome", err)
+		}
+		if writes >= len(jobs) {
+			f.Errorf("%d writes for %d jobs, want fewer", writes, len(jobs))
 		}
 	})
 }
 
+// The jobs a and b are marked, and the job "own" is paused by name. "Old" steps are those of a tool
+// without control records.
 func TestFollowMarks(t *testing.T) {
 	for name, c := range map[string]struct {
 		steps func(f *fixture)
-		want  string
+		want  string // the jobs that stay paused; "new" stands for a job that is added later
 	}{
 		"nothing happened": {func(*fixture) {}, "a b own new"},
 		"old resume -all":  {func(f *fixture) { f.resumeWithoutRecords("a", "b") }, "own"},

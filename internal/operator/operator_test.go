@@ -32,6 +32,7 @@ func withFixture(t *testing.T, test func(f *fixture)) {
 	})
 }
 
+// check ends the test if err is not nil. Its first parameter takes a result that is not needed.
 func (f *fixture) check(_ any, err error) {
 	f.Helper()
 	if err != nil {
@@ -132,7 +133,7 @@ func TestUpdateReadsAgainAfterLostResponse(t *testing.T) {
 			f.Errorf("ResumeAll = %+v, %v; want the namespace resumed", res, err)
 		}
 		if puts != 5 {
-			f.Errorf("%d writes, want 5", puts)
+			f.Errorf("%d writes, want 5: two for ResumeAll, and one for each other call", puts)
 		}
 		if got := f.namespace().Requests; len(got) != 1 {
 			f.Errorf("Requests = %+v, want one", got)
@@ -179,7 +180,7 @@ func TestUpdateKeepsConcurrentWrite(t *testing.T) {
 			f.Errorf("record = %+v, want DroppedUpTo 3 and one request", n)
 		}
 
-		conflicts = -1
+		conflicts = -1 // never counts down to 0
 		if _, err := f.op.Submit(f.ctx, control.Request{Job: "b"}); !errors.Is(err, store.ErrNotApplied) {
 			f.Errorf("Submit with endless conflicts: %v, want not applied", err)
 		}
@@ -191,12 +192,12 @@ func TestWithdrawOnlyUnboundRequests(t *testing.T) {
 		r, err := f.op.Submit(f.ctx, control.Request{Job: "a"})
 		f.check(nil, err)
 		if _, err := f.op.Submit(f.ctx, control.Request{Job: "a", ID: r.ID + 1}); !errors.Is(err, control.ErrRequestOpen) || store.IsUnknown(err) {
-			f.Errorf("second request: %v", err)
+			f.Errorf("second request: %v, want ErrRequestOpen with a known outcome", err)
 		}
 
-		f.edit(func(n *control.Namespace) { n.Requests[0].Slot = r.ID })
+		f.edit(func(n *control.Namespace) { n.Requests[0].Slot = r.ID }) // as an instance binds a request
 		if got, err := f.op.Withdraw(f.ctx, "a", r.ID); err != nil || got.Outcome != "" {
-			f.Errorf("bound request: %+v, %v", got, err)
+			f.Errorf("bound request: %+v, %v; want it still open", got, err)
 		}
 
 		f.edit(func(n *control.Namespace) { n.Requests[0].Slot = 0 })
@@ -208,7 +209,7 @@ func TestWithdrawOnlyUnboundRequests(t *testing.T) {
 		}
 
 		if _, err := f.op.Withdraw(f.ctx, "b", r.ID); !errors.Is(err, operator.ErrNoRequest) {
-			f.Errorf("missing request: %v", err)
+			f.Errorf("missing request: %v, want ErrNoRequest", err)
 		}
 	})
 }
@@ -225,7 +226,7 @@ func TestForgetHidesJobsUntilTheyRun(t *testing.T) {
 		time.Sleep(time.Second)
 		f.start("old/7", time.Minute)
 		if got := fmt.Sprint(f.inventory().Names()); got != "[kept old/7]" {
-			f.Errorf("visible jobs = %s", got)
+			f.Errorf("visible jobs = %s, want [kept old/7]", got)
 		}
 	})
 }
@@ -240,7 +241,7 @@ func TestOperatorWithDamagedNamespaceRecord(t *testing.T) {
 		f.wantPaused("")
 
 		if res, err := f.op.Cancel(f.ctx, run); err != nil || !res.Stopped {
-			f.Errorf("Cancel = %+v, %v", res, err)
+			f.Errorf("Cancel = %+v, %v; want the run stopped", res, err)
 		}
 
 		_, err := f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{})

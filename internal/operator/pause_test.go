@@ -48,14 +48,15 @@ func TestPauseAllWaitsForInstances(t *testing.T) {
 	}
 }
 
-// The marks are what older instances obey, so they must follow the namespace pause.
+// Older instances obey only the marks, which are the pauses that PauseAll gives to each job, so the
+// marks must follow the namespace pause.
 func TestPauseAllExtendsAndNeverShortens(t *testing.T) {
-	for _, records := range []bool{true, false} {
+	for _, hasRecords := range []bool{true, false} {
 		withFixture(t, func(f *fixture) {
 			f.inject(func(request any) error {
 				_, isGet := request.(store.GetControlRequest)
 				needsRecords := isGet || isPut(request)
-				if needsRecords && !records {
+				if needsRecords && !hasRecords {
 					return store.ErrUnsupported
 				}
 				return nil
@@ -66,15 +67,15 @@ func TestPauseAllExtendsAndNeverShortens(t *testing.T) {
 			until := time.Now().Add(2 * time.Hour).UnixMilli()
 			for _, length := range []time.Duration{10 * time.Second, 2 * time.Hour, time.Minute} {
 				res, err := f.op.PauseAll(f.ctx, length, operator.PauseAllOptions{NoWait: true, Jobs: []string{"local"}})
-				call := fmt.Sprintf("records %t: PauseAll(%v)", records, length)
+				call := fmt.Sprintf("records %t: PauseAll(%v)", hasRecords, length)
 				if err != nil {
 					f.Fatalf("%s failed: %v", call, err)
 				}
 
-				if res.Namespace != records {
-					f.Errorf("%s: Namespace = %t, want %t", call, res.Namespace, records)
+				if res.Namespace != hasRecords {
+					f.Errorf("%s: Namespace = %t, want %t", call, res.Namespace, hasRecords)
 				}
-				if want := records && length == time.Minute; res.AlreadyPaused != want {
+				if want := hasRecords && length == time.Minute; res.AlreadyPaused != want {
 					f.Errorf("%s: AlreadyPaused = %t, want %t", call, res.AlreadyPaused, want)
 				}
 				if fmt.Sprint(res.Kept) != "[own]" {
@@ -82,16 +83,16 @@ func TestPauseAllExtendsAndNeverShortens(t *testing.T) {
 				}
 			}
 
-			s := f.inventory().States
+			states := f.inventory().States
 			for _, job := range []string{"a", "local"} {
-				if got := s[job].Pause.Until; got != until {
-					f.Errorf("records %t: job %s is paused until %d, want %d", records, job, got, until)
+				if got := states[job].Pause.Until; got != until {
+					f.Errorf("records %t: job %s is paused until %d, want %d", hasRecords, job, got, until)
 				}
 			}
-			if got := s["own"].Pause.By; got != "kim" {
-				f.Errorf("records %t: job own is paused by %q, want kim", records, got)
+			if got := states["own"].Pause.By; got != "kim" {
+				f.Errorf("records %t: job own is paused by %q, want kim", hasRecords, got)
 			}
-			if records && f.namespace().Pause.Until != until {
+			if hasRecords && f.namespace().Pause.Until != until {
 				f.Errorf("the namespace is paused until %d, want %d", f.namespace().Pause.Until, until)
 			}
 
@@ -107,7 +108,7 @@ func TestResumeExemptsOneJob(t *testing.T) {
 			f.register("a", "b")
 			opts := operator.PauseAllOptions{NoMarks: noMarks}
 			if res, err := f.op.PauseAll(f.ctx, 0, opts); err != nil || (len(res.Jobs) == 0) != noMarks {
-				f.Errorf("NoMarks %t: PauseAll = %+v, %v", noMarks, res, err)
+				f.Errorf("NoMarks %t: PauseAll = %+v, %v; want marked jobs exactly without NoMarks", noMarks, res, err)
 			}
 
 			got, err := f.op.Resume(f.ctx, "a")
@@ -131,8 +132,11 @@ func TestResumeLimitsExemptions(t *testing.T) {
 			jobs = append(jobs, fmt.Sprint(strings.Repeat("x", 190), i))
 		}
 
-		if _, err := f.op.ResumeJobs(f.ctx, jobs); !errors.Is(err, store.ErrInvalid) || len(f.namespace().Pause.Exempt) != 0 {
-			f.Errorf("ResumeJobs: %v", err)
+		if _, err := f.op.ResumeJobs(f.ctx, jobs); !errors.Is(err, store.ErrInvalid) {
+			f.Errorf("ResumeJobs = %v, want ErrInvalid", err)
+		}
+		if n := len(f.namespace().Pause.Exempt); n != 0 {
+			f.Errorf("%d jobs are exempt, want none", n)
 		}
 	})
 }
@@ -151,6 +155,7 @@ func TestEndedPausesAreKept(t *testing.T) {
 		f.check(f.op.Pause(f.ctx, "a", 0))
 		f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{}))
 
+		// The second pause lasted for the 15 s that PauseAll waits for the instances.
 		want := control.Spans{{From: first, Until: first + 60_000}, {From: second, Until: second + 15_000, ForAll: true}}
 		if got := f.inventory().Records.Jobs["a"].Value.Pauses; fmt.Sprint(got) != fmt.Sprint(want) {
 			f.Errorf("spans of the job = %v, want %v", got, want)

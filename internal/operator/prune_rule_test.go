@@ -9,6 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/control"
 )
 
+// Unless a case changes it, the job was forgotten ten hours ago, and the minimum age is one hour. A job
+// without a definition is assumed to have a CatchUp of a week, or 168 hours.
 func TestEvaluatePrune(t *testing.T) {
 	const hour, now = int64(3600_000), int64(1000 * 3600_000)
 	const forgottenAt, tolerance = now - 10*hour, 20_000
@@ -63,6 +65,8 @@ func TestPruneRequestsStayWithinTheSizeLimit(t *testing.T) {
 	for i := range jobs {
 		jobs[i].Record.Value = strings.Repeat("1", store.MaxControlValue)
 	}
+
+	// 51 values of the maximum size fit in store.MaxControlPut.
 	if got := pruneRequests(1, jobs); len(got) != 2 || len(got[0].Jobs) != 51 || len(got[1].Jobs) != 9 {
 		t.Errorf("got %d requests, want one of 51 jobs and one of 9", len(got))
 	}

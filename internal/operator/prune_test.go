@@ -49,14 +49,14 @@ func TestInterruptedPruneIsCompletedByRepeating(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.forgetLongAgo(1400)
 		for _, c := range []struct {
-			failAt  int
+			failAt  int // the first request that fails; each has 256 jobs
 			cause   error
 			text    string
 			unknown bool
 		}{
-			{1, fmt.Errorf("%w: grant DELETE", store.ErrNotApplied), "grant DELETE", false},
-			{1, store.ErrUnknown, "jobs deleted: 0; jobs whose outcome is unknown: 256", true},
-			{2, store.ErrNotApplied, "(jobs deleted: 256)", true},
+			{failAt: 1, cause: fmt.Errorf("%w: grant DELETE", store.ErrNotApplied), text: "grant DELETE"},
+			{failAt: 1, cause: store.ErrUnknown, text: "jobs deleted: 0; jobs whose outcome is unknown: 256", unknown: true},
+			{failAt: 2, cause: store.ErrNotApplied, text: "(jobs deleted: 256)", unknown: true},
 		} {
 			calls := 0
 			op := f.interceptedOperator(func(request any) error {
@@ -113,6 +113,7 @@ func TestPruneSplitsRequestsThatTimeOut(t *testing.T) {
 	})
 }
 
+// The job old/0 cannot be read, which also fails every listing, and the job old/1 cannot be deleted.
 func TestDamagedJobsDoNotBlockThePruneOfOthers(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.forgetLongAgo(300)
@@ -215,6 +216,7 @@ func TestForgetAndPruneJobWithoutRecord(t *testing.T) {
 			})
 			f.check(f.op.Pause(f.ctx, "j", time.Minute))
 
+			// The job is forgotten once. It is then kept for a week, because its CatchUp is not known.
 			for day, want := range []int{1, 0, 0, 0, 0, 0, 0, 0} {
 				forgotten, forgetErr := op.ForgetRemoved(f.ctx, operator.Selection{})
 				res, pruneErr := op.Prune(f.ctx, operator.PruneOptions{})
