@@ -68,9 +68,9 @@ func TestCause(t *testing.T) {
 	)
 
 	for name, c := range map[string]struct {
-		now     string
+		now     string // the day of the month, and the time
 		changes []change
-		want    string // state, cause and slot
+		want    string // the state and, if there is a finding, its cause and slot or "unchecked"
 	}{
 		"well":                                {"1 01:30", nil, "success"},
 		"missed less than five minutes ago":   {"1 02:04", nil, "missed"},

@@ -13,9 +13,11 @@ import (
 func TestTwoSchedules(t *testing.T) {
 	const onTheHour, halfPast, nightly = "0 * * * * UTC", "30 * * * * UTC", "0 6 * * * UTC"
 	for name, c := range map[string]struct {
-		registered, ran, now string // ran is newest first
-		holes                string
-		flagged              bool
+		registered string // the schedule
+		ran        string // the slots that ran, newest first
+		now        string
+		holes      string // the slots that did not run, with the reason
+		flagged    bool   // Job.Missed is set
 	}{
 		"both run":                       {onTheHour, "03:00 02:30 02:00 01:30 01:00", "03:10", "", false},
 		"the canary was away":            {onTheHour, "04:00 03:30 02:30 01:30 01:00", "04:10", "not known 02:00-03:00", false},

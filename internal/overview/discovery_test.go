@@ -76,8 +76,8 @@ func TestWatchBacksOffItsListings(t *testing.T) {
 		listing time.Duration
 		missed  int
 	}{
-		"slow listings":    {1400 * time.Millisecond, 2},
-		"failing listings": {time.Minute, 1},
+		"slow listings":    {listing: 1400 * time.Millisecond, missed: 2},
+		"failing listings": {listing: time.Minute, missed: 1}, // the job "other" is never discovered
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -97,9 +97,15 @@ func TestWatchBacksOffItsListings(t *testing.T) {
 					}
 				}, func(error) { failures++ })
 
-				if reports < hours*55 || (failures > 0) != (c.missed == 1) {
-					t.Errorf("got %d reports and %d errors in %d hours", reports, failures, hours)
+				if want := hours * 55; reports < want {
+					t.Errorf("got %d reports in %d hours, want at least %d, or nearly one a minute", reports, hours, want)
 				}
+				listingsFail := c.missed == 1
+				if (failures > 0) != listingsFail {
+					t.Errorf("got %d errors, want errors: %t", failures, listingsFail)
+				}
+
+				// Allow two rounds an hour, and five at the start. A round lists jobs and records, or times out.
 				if limit := (2*hours + 5) * min(2*c.listing, 10*time.Second); shared.spent > limit {
 					t.Errorf("listings took %v in %d hours, want at most %v", shared.spent, hours, limit)
 				}
@@ -134,6 +140,7 @@ func TestDiscoveryFindsNewJobs(t *testing.T) {
 					return slices.ContainsFunc(jobs, func(j Job) bool { return j.Job == "new" })
 				}
 
+				// Let the Discovery measure the store, and then create the job by pausing it.
 				hasNewJob()
 				hasNewJob()
 				if _, err := store.SetPause(t.Context(), shared, store.PauseRequest{Job: "new", By: "kim", Until: store.Forever}); err != nil {
@@ -156,6 +163,8 @@ func TestDiscoveryFindsNewJobs(t *testing.T) {
 	}
 }
 
+// One slow listing may be a stall, so every read keeps listing the jobs and any records. A second slow
+// listing shows a large database, and is the last.
 func TestSlowFirstListingNeedsConfirmation(t *testing.T) {
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// stackSamples returns the samples of testdata/stacks.txt by name.
+// stackSamples returns the samples of testdata/stacks.txt by name. Each line of a sample starts with
+// "+" if TrimStacks must keep it, or with "-" if TrimStacks must remove it.
 func stackSamples(t *testing.T) map[string]string {
 	data, err := os.ReadFile("testdata/stacks.txt")
 	if err != nil {

@@ -20,9 +20,9 @@ func TestFailureAndRepeats(t *testing.T) {
 	manual := store.Attempt{Slot: 30, Attempt: 1, Status: ok, ByHand: true, Instance: "a" + store.AskedBy + "kim"}
 
 	for name, c := range map[string]struct {
-		attempts []store.Attempt
-		failed   int64
-		repeats  map[int64]int64
+		attempts []store.Attempt // newest first
+		failed   int64           // the slot because of which the job is failing, or 0
+		repeats  map[int64]int64 // from a slot to the slot of its successful re-run
 	}{
 		"older slot repeated":        {[]store.Attempt{rerun(30, 10, ok), run(20, failed), run(10, failed)}, 20, map[int64]int64{10: 30}},
 		"older slot after takeover":  {[]store.Attempt{takeover, rerun(30, 10, store.StatusInterrupted), run(20, failed)}, 20, map[int64]int64{10: 30}},
@@ -45,8 +45,11 @@ func TestFailureAndRepeats(t *testing.T) {
 		if f := j.FindFailure(history); f != nil {
 			got = f.For
 		}
-		if repeats := j.Repeats(c.attempts); got != c.failed || !maps.Equal(repeats, c.repeats) {
-			t.Errorf("%s: failed slot %d and repeats %v; want %d and %v", name, got, repeats, c.failed, c.repeats)
+		if got != c.failed {
+			t.Errorf("%s: failed slot = %d, want %d", name, got, c.failed)
+		}
+		if repeats := j.Repeats(c.attempts); !maps.Equal(repeats, c.repeats) {
+			t.Errorf("%s: Repeats = %v, want %v", name, repeats, c.repeats)
 		}
 	}
 }

@@ -21,15 +21,15 @@ func at(t *testing.T, s string) int64 {
 }
 
 func TestHoles(t *testing.T) {
-	// Attempts are listed oldest first: the slot, the start and end relative to the slot, and the
-	// outcome.
+	// An element of ran is an attempt: the day and time of its slot, its start and its end (or "running")
+	// relative to the slot, and optionally "hand" (manual), "handed" (handed over) or "broken" (crashed).
 	for name, c := range map[string]struct {
 		schedule string
-		ran      []string
-		pause    string // from > until
-		allow    bool
+		ran      []string // oldest first
+		pause    string   // from > until
+		allow    bool     // runs may overlap
 		now      string
-		want     string
+		want     string // the holes, newest first, as "REASON FIRST to LAST: SLOTS"
 	}{
 		"nothing": {"0 3 * * * UTC", []string{"1 03:00 0s 1m", "2 03:00 0s 1m"}, "", false, "2 10:00", ""},
 		"two nights, and nobody came back": {"0 3 * * * UTC", []string{"1 03:00 0s 1m"}, "", false, "3 10:00",
@@ -71,19 +71,22 @@ func TestHoles(t *testing.T) {
 
 			var attempts []store.Attempt
 			for _, line := range c.ran {
-				w := strings.Fields(line)
-				a := store.Attempt{Slot: at(t, w[0]+" "+w[1]), Attempt: 1, Status: store.StatusSuccess, ByHand: slices.Contains(w, "hand")}
-				began, _ := time.ParseDuration(w[2])
+				words := strings.Fields(line)
+				slot := words[0] + " " + words[1]
+				start, end := words[2], words[3]
+
+				a := store.Attempt{Slot: at(t, slot), Attempt: 1, Status: store.StatusSuccess, ByHand: slices.Contains(words, "hand")}
+				began, _ := time.ParseDuration(start)
 				a.StartedAt = a.Slot + began.Milliseconds()
-				if took, err := time.ParseDuration(w[3]); err == nil {
+				if took, err := time.ParseDuration(end); err == nil {
 					a.EndedAt = a.Slot + took.Milliseconds()
 				}
-				if w[3] == "running" {
+				if end == "running" {
 					job.End = at(t, c.now) + 30_000
 				}
 
-				a.HandedOver = slices.Contains(w, "handed")
-				if a.HandedOver || slices.Contains(w, "broken") {
+				a.HandedOver = slices.Contains(words, "handed")
+				if a.HandedOver || slices.Contains(words, "broken") {
 					a.Status = store.StatusInterrupted
 				}
 

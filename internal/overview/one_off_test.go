@@ -19,7 +19,7 @@ func TestOneOffSlotIsMissedForAWeek(t *testing.T) {
 	}{
 		"within CatchUp":              {-hour, 0, hour / 2, "waiting"},
 		"a week after CatchUp":        {-hour, 0, hour + week, HoleMissed},
-		"later":                       {-hour, 0, hour + week + 1e6, cancelled},
+		"later":                       {-hour, 0, hour + week + time.Millisecond, cancelled},
 		"registered long after":       {2 * week, 0, 3 * week, HoleMissed},
 		"forgotten before, just due":  {-hour, -time.Minute, time.Second, cancelled},
 		"forgotten before":            {-hour, -time.Minute, 2 * hour, cancelled},

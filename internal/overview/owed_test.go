@@ -47,7 +47,7 @@ func TestWaitingSlot(t *testing.T) {
 	for name, c := range map[string]struct {
 		now    string
 		change func(*Job)
-		want   string
+		want   string // Job.Waiting as "waiting", Job.Missed as "flagged", and then Job.Holes by their reasons
 	}{
 		"granted":                     {"01:30", func(*Job) {}, ""},
 		"as old as MaxLate":           {"02:01", func(*Job) {}, "waiting 02:00"},

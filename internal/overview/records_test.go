@@ -24,8 +24,8 @@ func TestMissedSlotsWithRecords(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		change  func(*Job)
-		flagged bool
-		holes   string
+		flagged bool   // Job.Missed is set
+		holes   string // the reason and the first slot of each hole
 	}{
 		"missed": {func(*Job) {}, true, "missed 02:00"},
 		"long jitter": {func(j *Job) {
@@ -98,6 +98,8 @@ func (s limitedRecords) GetControl(ctx context.Context, req store.GetControlRequ
 	return s.Store.GetControl(ctx, req)
 }
 
+// All three jobs have a record, but "new" has no state, so only a listing of records finds it. Only its
+// record shows that "removed" was forgotten.
 func TestListFallsBack(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	for job, forgottenAt := range map[string]int64{"known": 0, "new": 0, "removed": 1} {

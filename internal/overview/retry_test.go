@@ -69,7 +69,10 @@ func TestJobFailsUntilRetrySucceeds(t *testing.T) {
 	}
 }
 
+// Each case changes something while retry 4 of a job that always fails is pending. The slot is at 00:01,
+// so retries end at 00:26. Their due times have jitter, so want omits the last digits of those.
 func TestPendingRetry(t *testing.T) {
+	const neverSucceeds = -1
 	pause := func(d time.Duration) func(*fleet) {
 		return func(f *fleet) {
 			_, err := operator.Operator{Store: f.store, Who: "kim"}.Pause(f.Context(), "j", d)
@@ -78,7 +81,7 @@ func TestPendingRetry(t *testing.T) {
 	}
 	redeploy := func(change func(*fleet, *core.Job)) func(*fleet) {
 		return func(f *fleet) {
-			j := f.retriedJob(0, -1)
+			j := f.retriedJob(0, neverSucceeds)
 			change(f, &j)
 			f.stopAll()
 			f.start(1, j)
@@ -104,7 +107,7 @@ func TestPendingRetry(t *testing.T) {
 		}, time.Minute, ""},
 	} {
 		wantAlarms(t, name, "", func(f *fleet) {
-			f.start(1, f.retriedJob(0, -1))
+			f.start(1, f.retriedJob(0, neverSucceeds))
 			time.Sleep(40 * time.Second)
 			for job, _ := f.summary(); job.Retry == nil || job.Retry.Number < 4; job, _ = f.summary() {
 				time.Sleep(5 * time.Second)

@@ -13,6 +13,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
+// The delay after a check is a minute. After two slow checks in a row it is watchIdleFactor times their
+// duration, so 6 s lead to 5 minutes. Of consecutive errors, only the first is reported.
 func TestWatchPacesItsChecks(t *testing.T) {
 	const hangs = 1000 * time.Hour
 	const s, m = time.Second, time.Minute
