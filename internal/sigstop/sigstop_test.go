@@ -12,7 +12,7 @@ import (
 // TestFreeze checks that an echo process does not respond after Freeze returns, and responds again
 // after Thaw.
 func TestFreeze(t *testing.T) {
-	if os.Getenv("SIGSTOP_TEST_ECHO") != "" {
+	if os.Getenv("SIGSTOP_TEST_ECHO") != "" { // this is the echo process, which the test starts below
 		in := bufio.NewReader(os.Stdin)
 		for {
 			b, err := in.ReadByte()
