@@ -7,14 +7,14 @@ import (
 
 func TestWriteItem(t *testing.T) {
 	const most = width - len(indent)
-	full := strings.Repeat("é", most-2)
+	almostFull := strings.Repeat("é", most-2)
 	for text, want := range map[string]string{
-		"":                     "  head\n",
-		"one  two\nthree":      "  head\n      one two three\n",
-		full + " a":            "  head\n      " + full + " a\n",
-		full + " ab c":         "  head\n      " + full + "\n      ab c\n",
-		full + "longer a":      "  head\n      " + full + "longer\n      a\n",
-		"a " + full + "longer": "  head\n      a\n      " + full + "longer\n",
+		"":                           "  head\n",
+		"one  two\nthree":            "  head\n      one two three\n",
+		almostFull + " a":            "  head\n      " + almostFull + " a\n",
+		almostFull + " ab c":         "  head\n      " + almostFull + "\n      ab c\n",
+		almostFull + "longer a":      "  head\n      " + almostFull + "longer\n      a\n",
+		"a " + almostFull + "longer": "  head\n      a\n      " + almostFull + "longer\n",
 	} {
 		var out strings.Builder
 		WriteItem(&out, "head", text)
