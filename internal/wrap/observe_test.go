@@ -21,11 +21,11 @@ func (b *batching) Batches() store.Batches {
 
 func TestObserveKeepsBatches(t *testing.T) {
 	var seen []string
-	see := func(_ context.Context, _ time.Time, q, a any, err error) {
-		seen = append(seen, fmt.Sprintf("%s %d %t", q.(store.ClaimRequest).Job, a.(store.ClaimAnswer).Token, err != nil))
+	observe := func(_ context.Context, _ time.Time, request, answer any, err error) {
+		seen = append(seen, fmt.Sprintf("%s %d %t", request.(store.ClaimRequest).Job, answer.(store.ClaimAnswer).Token, err != nil))
 	}
 
-	s := Observe(&batching{}, see)
+	s := Observe(&batching{}, observe)
 	b := s.(store.Batcher).Batches()
 	if b.Of != s || b.Claim == nil || b.Finish != nil {
 		t.Fatalf("Batches() = %+v; want Of to be the observing store, Claim set and Finish nil", b)
@@ -37,7 +37,7 @@ func TestObserveKeepsBatches(t *testing.T) {
 	}
 
 	embeds := &struct{ *batching }{&batching{}}
-	if b := Observe(embeds, see).(store.Batcher).Batches(); b.Claim != nil {
+	if b := Observe(embeds, observe).(store.Batcher).Batches(); b.Claim != nil {
 		t.Error("inherited batches were kept, which would bypass the store's own Claim")
 	}
 }

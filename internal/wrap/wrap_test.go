@@ -14,7 +14,7 @@ import (
 // Every verb passes its request through the interceptor and returns its answer and error, including
 // the optional verbs that the wrapped store lacks.
 func TestStore(t *testing.T) {
-	type bare struct{ store.Store }
+	type bare struct{ store.Store } // hides the optional verbs
 	all := model.New(model.Options{}).Namespace("")
 	for _, to := range []store.Store{all, bare{all}} {
 		var seen []string
@@ -30,22 +30,25 @@ func TestStore(t *testing.T) {
 			t.Errorf("Describe = %+v, %v; want a lease store", d, err)
 		}
 
-		_, claim := s.Claim(ctx, store.ClaimRequest{})
-		_, beat := s.Heartbeat(ctx, store.HeartbeatRequest{})
-		_, finish := s.Finish(ctx, store.FinishRequest{})
-		_, list := s.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{""}})
-		_, page := s.History(ctx, store.HistoryRequest{})
-		_, jobs := s.Jobs(ctx, store.JobsRequest{Limit: 1})
-		_, pause := s.Pause(ctx, store.PauseRequest{Job: "j", By: "ann"})
-		for i, err := range []error{claim, beat, finish, list, page} {
+		_, claimErr := s.Claim(ctx, store.ClaimRequest{})
+		_, heartbeatErr := s.Heartbeat(ctx, store.HeartbeatRequest{})
+		_, finishErr := s.Finish(ctx, store.FinishRequest{})
+		_, unfinishedErr := s.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{""}})
+		_, historyErr := s.History(ctx, store.HistoryRequest{})
+		_, jobsErr := s.Jobs(ctx, store.JobsRequest{Limit: 1})
+		_, pauseErr := s.Pause(ctx, store.PauseRequest{Job: "j", By: "ann"})
+		for i, err := range []error{claimErr, heartbeatErr, finishErr, unfinishedErr, historyErr} {
 			if !errors.Is(err, store.ErrInvalid) {
 				t.Errorf("call %d: %v, want ErrInvalid", i, err)
 			}
 		}
 
-		_, has := to.(store.Pauser)
-		if errors.Is(jobs, store.ErrUnsupported) == has || errors.Is(pause, store.ErrUnsupported) == has {
-			t.Errorf("jobs: %v, pause: %v; want ErrUnsupported: %t", jobs, pause, !has)
+		_, hasOptionalVerbs := to.(store.Pauser)
+		wantUnsupported := !hasOptionalVerbs
+		for verb, err := range map[string]error{"Jobs": jobsErr, "Pause": pauseErr} {
+			if errors.Is(err, store.ErrUnsupported) != wantUnsupported {
+				t.Errorf("%s = %v, want ErrUnsupported: %t", verb, err, wantUnsupported)
+			}
 		}
 
 		want := []string{
