@@ -33,10 +33,10 @@ func TestEach(t *testing.T) {
 			node = doc.Content[0]
 		}
 		if c.text == "a: ~" {
-			node = node.Content[1]
+			node = node.Content[1] // the null value of a
 		}
 		if node.Kind == yaml.SequenceNode && len(node.Content) == 2 {
-			node = node.Content[1]
+			node = node.Content[1] // the alias
 		}
 
 		var got []string
