@@ -42,6 +42,12 @@ func TestVariantDeclaresItsTier(t *testing.T) {
 	}
 }
 
+// The values of the argument isMerge.
+const (
+	beforeMerge = true  // make check, which leaves out the nightly variants
+	everyTier   = false // make check-all
+)
+
 // planAll returns the command line of each task of the target "all", and the nightly variants.
 func planAll(t *testing.T, isMerge bool) (commands map[string]string, nightly []task) {
 	t.Helper()
@@ -59,15 +65,17 @@ func planAll(t *testing.T, isMerge bool) (commands map[string]string, nightly []
 
 func TestTiers(t *testing.T) {
 	t.Chdir("../..")
-	all, left := planAll(t, false)
+	all, left := planAll(t, everyTier)
 	if len(left) > 0 {
 		t.Errorf("make check-all leaves out %d variants", len(left))
 	}
 
-	merge, left := planAll(t, true)
+	// A task is reported as left to make check-all exactly if it does not run in full before a merge.
+	merge, left := planAll(t, beforeMerge)
 	for name, command := range all {
 		isLeft := slices.ContainsFunc(left, func(v task) bool { return v.name == name })
-		if name != "images" && isLeft == (merge[name] == command) {
+		isReduced := merge[name] != command
+		if name != "images" && isLeft != isReduced {
 			t.Errorf("%s runs as %q before a merge, and is reported as left: %v", name, merge[name], isLeft)
 		}
 	}
@@ -120,7 +128,7 @@ func TestClockChecksRunBeforeAMerge(t *testing.T) {
 // A misspelled exception selects nothing, so the check would silently run only nightly.
 func TestExceptionsNameChecks(t *testing.T) {
 	t.Chdir("../..")
-	_, nightly := planAll(t, true)
+	_, nightly := planAll(t, beforeMerge)
 	for _, v := range nightly {
 		for _, name := range v.except {
 			isNamed := func(c kit.Check) bool { return name == c.ID || name == c.Family() }
@@ -133,7 +141,7 @@ func TestExceptionsNameChecks(t *testing.T) {
 
 func TestNightlyVariantAloneIsRefusedBeforeAMerge(t *testing.T) {
 	t.Chdir("../..")
-	_, _, err := plan([]string{"images", "redis/valkey"}, true)
+	_, _, err := plan([]string{"images", "redis/valkey"}, beforeMerge)
 	if want := "redis/valkey is nightly, so make check does not run it; use make check-all"; err == nil || err.Error() != want {
 		t.Errorf("error = %v; want %q", err, want)
 	}
