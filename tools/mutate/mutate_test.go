@@ -12,6 +12,10 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/kit"
 )
 
+// Instrumented code contains all mutants, each with a number. mutantCond(m, n, x) is x, except that
+// mutant m forces it to true and mutant n to false; -1 stands for no mutant. mutantKeeps(n) guards a
+// statement that mutant n omits, and mutantError(n, err) wraps an error that mutant n drops.
+
 func keysOf(s *source) (keys []string) {
 	for _, m := range s.mutants {
 		keys = append(keys, m.key)
@@ -86,8 +90,9 @@ func (s *scriptedTester) start(_ context.Context, id int) (func(context.Context,
 func TestInconclusiveResultKillsOnlyIfItRepeats(t *testing.T) {
 	trials := []trial{{kit.Check{ID: "a"}, time.Hour}, {kit.Check{ID: "b"}, time.Hour}}
 	for _, c := range []struct {
-		original, mutant, killer string
-		err                      error
+		original, mutant string // the scripts of the original code and of the mutant
+		killer           string // the check that must kill the mutant; empty if none does
+		err              error
 	}{
 		{mutant: "pp"},
 		{mutant: "f", killer: "a"},
@@ -96,7 +101,9 @@ func TestInconclusiveResultKillsOnlyIfItRepeats(t *testing.T) {
 		{original: "ip", mutant: "ii", killer: "a"},
 		{original: "iii", mutant: "i", err: errUndecided},
 	} {
-		res, err := findKiller(t.Context(), &scriptedTester{scripts: map[int]string{0: c.original, 1: c.mutant}}, 1, trials)
+		const originalID, mutantID = 0, 1
+		scripted := &scriptedTester{scripts: map[int]string{originalID: c.original, mutantID: c.mutant}}
+		res, err := findKiller(t.Context(), scripted, mutantID, trials)
 		killer := ""
 		if res != nil {
 			killer = res.Check.ID
