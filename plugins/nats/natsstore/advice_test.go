@@ -23,6 +23,7 @@ func TestAdvice(t *testing.T) {
 	o["streamPrefix"] = "cron"
 	open(t, o)
 
+	// A longer window than the stream's is refused, with the command that edits the stream.
 	o["duplicateWindow"] = "10m"
 	_, err := tryOpen(t, o)
 
@@ -32,10 +33,11 @@ func TestAdvice(t *testing.T) {
 		t.Fatalf("the arguments are %q, %v; want stream, edit, the name, the age and the domain", args, err)
 	}
 
-	age, err := time.ParseDuration(strings.TrimPrefix(args[3], "--max-age="))
+	stream, ageFlag := args[2], args[3]
+	age, err := time.ParseDuration(strings.TrimPrefix(ageFlag, "--max-age="))
 	if err != nil {
 		t.Fatal(err)
 	}
-	editStream(t, admin(t, url), args[2], func(c *jetstream.StreamConfig) { c.MaxAge = age })
+	editStream(t, admin(t, url), stream, func(c *jetstream.StreamConfig) { c.MaxAge = age })
 	mustClaim(t, open(t, o), dueClaim("j", "a"), store.VerdictWon)
 }

@@ -46,6 +46,7 @@ func TestFullRecordCanFinish(t *testing.T) {
 			}
 			t.Logf("%d runs fit", len(runs))
 
+			// Pause the job, and resume it.
 			for _, until := range []int64{q.Slot + store.MaxLease.Milliseconds(), 0} {
 				if _, err := b.(store.Pauser).Pause(t.Context(), store.PauseRequest{Job: q.Job, Until: until, By: "operator", Why: "full"}); err != nil {
 					testerr.Fatal(t, err)
@@ -58,6 +59,7 @@ func TestFullRecordCanFinish(t *testing.T) {
 				}
 			}
 
+			// The finishes have made room for the claim that was refused.
 			mustClaimAny(t, b, q, store.VerdictWon)
 		})
 	}

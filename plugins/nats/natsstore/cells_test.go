@@ -45,6 +45,6 @@ func TestLargeReadDoesNotOverflowQueue(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	if found, err := c.Get(ctx, keys); err != nil || len(found) != 0 {
-		t.Errorf("%d records, %v", len(found), err)
+		t.Errorf("Get = %d records, %v; want no records and no error", len(found), err)
 	}
 }

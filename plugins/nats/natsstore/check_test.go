@@ -124,6 +124,7 @@ func TestWindowsThatDiffer(t *testing.T) {
 		t.Errorf("Memory = %+v, %v; want a window of 1m", d.Memory, err)
 	}
 
+	// A stream's max_age is its window, here the default of 5m, plus a margin of 30s.
 	o["duplicateWindow"] = "10m"
 	refusedWith(t, o, store.ErrNotApplied, "max_age is 5m30s", "10m30s", "wait 5m, ")
 	if after := streamState(t, js, b.settings.layout.claims); after != before {

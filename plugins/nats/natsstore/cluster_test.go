@@ -146,6 +146,7 @@ func TestCluster(t *testing.T) {
 	}
 	defer nc.Close()
 
+	// All backends claim the same slots, through four leader changes and a shutdown.
 	contest := backendtest.StartContest(t, slices.Repeat(backends, 3))
 	for range 4 {
 		contest.AwaitWins(30, "before the leader steps down")
@@ -159,7 +160,7 @@ func TestCluster(t *testing.T) {
 		mustClaimWithin(t, backends[1], claimOf(backendtest.ContestedJob, slot), store.VerdictFinished)
 	}
 	if h := history(t, backends[2], backendtest.ContestedJob); len(h) != 100 {
-		t.Errorf("the history has %d runs", len(h))
+		t.Errorf("the history has %d runs, want the history size, 100", len(h))
 	}
 }
 

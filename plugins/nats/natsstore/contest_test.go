@@ -11,18 +11,18 @@ import (
 func checkRecords(t *testing.T, b *Backend, winners map[int64]backendtest.Winner) {
 	t.Helper()
 	tokens := map[store.Token]bool{}
-	for slot, w := range winners {
-		tokens[w.Token] = true
+	for slot, winner := range winners {
+		tokens[winner.Token] = true
 		subject := b.settings.layout.slotSubject(eraOf(b), backendtest.ContestedJob, slot)
-		f := b.api.lastMessages(t.Context(), []lookup{{b.settings.layout.claims, subject}})[0]
-		if f.err != nil || f.storedRecord == nil {
-			t.Fatalf("slot %d was won by %+v; the stored record is %+v, %v", slot, w, f.storedRecord, f.err)
+		stored := b.api.lastMessages(t.Context(), []lookup{{b.settings.layout.claims, subject}})[0]
+		if stored.err != nil || stored.storedRecord == nil {
+			t.Fatalf("slot %d was won by %+v; the stored record is %+v, %v", slot, winner, stored.storedRecord, stored.err)
 		}
-		if f.Instance != w.Instance {
-			t.Fatalf("slot %d: stored instance = %q, want the winner, %q", slot, f.Instance, w.Instance)
+		if stored.Instance != winner.Instance {
+			t.Fatalf("slot %d: stored instance = %q, want the winner, %q", slot, stored.Instance, winner.Instance)
 		}
-		if f.tok != w.Token {
-			t.Fatalf("slot %d: stored token = %v, want the winner's, %v", slot, f.tok, w.Token)
+		if stored.tok != winner.Token {
+			t.Fatalf("slot %d: stored token = %v, want the winner's, %v", slot, stored.tok, winner.Token)
 		}
 	}
 

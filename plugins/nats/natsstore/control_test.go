@@ -49,6 +49,9 @@ func TestConcurrentControlWrites(t *testing.T) {
 	}
 }
 
+// TestControlPermissions checks that three users can read control records, or write them, as their
+// permissions allow: "service" has the documented permissions, "reader" may only read, and "narrow"
+// may write every kind of record except control records.
 func TestControlPermissions(t *testing.T) {
 	user := func(name string, subjects ...string) string {
 		publish := strings.Join(slices.Concat(subjects, leaseReadSubjects), `", "`)
@@ -64,7 +67,7 @@ func TestControlPermissions(t *testing.T) {
 		return withLease(map[string]any{"url": s.ClientURL(), "user": user, "password": "p", "create": user != "reader", "callTimeout": "30s"})
 	}
 
-	openAny(t, as("admin"))
+	openAny(t, as("admin")) // creates the stream
 	largest := store.ControlRecord{Key: strings.Repeat("\x01", store.MaxControlKey), Value: `"` + strings.Repeat(`\"`, store.MaxControlValue/2-1) + `"`}
 	if _, err := store.PutControl(t.Context(), openAny(t, as("service")), store.PutControlRequest{Records: []store.ControlRecord{largest}}); err != nil {
 		t.Fatalf("with the documented permissions: %v", err)

@@ -148,8 +148,8 @@ func TestPasswordIsChanged(t *testing.T) {
 	seed1, key1 := user(t)
 	seed2, key2 := user(t)
 	for name, c := range map[string]struct {
-		conf           string // %s is the server's half of the secret
-		server, client [2]string
+		conf           string    // %s is the server's half of the secret
+		server, client [2]string // each side's half, before and after the rotation
 		options        func(s backendtest.Secret, url string) map[string]any
 	}{
 		"password": {

@@ -19,13 +19,13 @@ func TestDenialOfOneAmongSeveral(t *testing.T) {
 		l.onError(fmt.Errorf("%w for Publish to %q", nats.ErrPermissionViolation, subject), nil)
 	}
 
-	for i, sure := range []bool{false, false, true} {
+	for i, wantNotApplied := range []bool{false, false, true} {
 		err := x.replies[i].err
 		if !errors.Is(err, nats.ErrPermissionViolation) {
 			t.Errorf("request %d: error = %v, want a permission violation", i, err)
 		}
-		if errors.Is(err, store.ErrNotApplied) != sure || errors.Is(err, store.ErrUnknown) == sure {
-			t.Errorf("request %d: error = %v; want not applied: %v, unknown: %v", i, err, sure, !sure)
+		if errors.Is(err, store.ErrNotApplied) != wantNotApplied || errors.Is(err, store.ErrUnknown) == wantNotApplied {
+			t.Errorf("request %d: error = %v; want not applied: %v, unknown: %v", i, err, wantNotApplied, !wantNotApplied)
 		}
 	}
 }

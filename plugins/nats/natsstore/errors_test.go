@@ -54,7 +54,7 @@ func TestPublishErrors(t *testing.T) {
 		nats.ErrTimeout:              true,
 	} {
 		if got := publishError(err); store.IsUnknown(got) != sent {
-			t.Errorf("%v becomes %v", err, got)
+			t.Errorf("publishError(%v) = %v; want an unknown outcome: %v", err, got, sent)
 		}
 	}
 }
@@ -72,10 +72,10 @@ func TestFullDiskIsUnavailableAtSetUp(t *testing.T) {
 func TestClassesAreNotMixed(t *testing.T) {
 	inner := unknown("no answer")
 	if err := asRead(inner); !errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrUnknown) {
-		t.Errorf("a read: %v", err)
+		t.Errorf("asRead = %v, want only ErrNotApplied", err)
 	}
 	if err := asUnknown("doing", notApplied("not sent")); !store.IsUnknown(err) || errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("unknown: %v", err)
+		t.Errorf("asUnknown = %v, want only ErrUnknown", err)
 	}
 	if asRead(nil) != nil {
 		t.Error("asRead(nil) returned an error")
@@ -116,16 +116,16 @@ func TestCheckServer(t *testing.T) {
 func TestClusterWarnings(t *testing.T) {
 	s := testSettings(t)
 	for _, c := range []struct {
-		version  string
-		replicas int
-		parts    bool // the replicas may diverge
+		version    string
+		replicas   int
+		mayDiverge bool
 	}{{"2.10.27", 3, true}, {"2.10.27", 1, false}, {"2.11.0", 3, false}, {"2.15.1", 3, false}} {
 		claims := s.claimsConfig(7)
 		claims.Replicas = c.replicas
 		said := strings.Join(collectWarnings(s, c.version, claims, s.historyConfig()), "\n")
 
-		if got := strings.Contains(said, "2.11 or newer"); got != c.parts {
-			t.Errorf("NATS %s, %d replicas: warning about diverging replicas: %v; want %v", c.version, c.replicas, got, c.parts)
+		if got := strings.Contains(said, "2.11 or newer"); got != c.mayDiverge {
+			t.Errorf("NATS %s, %d replicas: warning about diverging replicas: %v; want %v", c.version, c.replicas, got, c.mayDiverge)
 		}
 		if !strings.Contains(said, "sync_interval: always") || strings.Contains(said, "or replicas") {
 			t.Errorf("NATS %s, %d replicas: the warnings must recommend sync_interval: always, and not replicas as an alternative:\n%s",

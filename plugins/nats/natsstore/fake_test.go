@@ -173,6 +173,10 @@ func callContext(t *testing.T, silent bool) context.Context {
 	return ctx
 }
 
+// TestRefusedClaims checks the answer to a claim for each response to its publish, combined with what
+// a lookup of the slot then finds: the claim's own record, another's, or none. JetStream's code 10071
+// means that the subject has a message, 10164 and 10158 that one is being stored, and 10077 that
+// storing failed.
 func TestRefusedClaims(t *testing.T) {
 	f, b := newFake(t)
 	q := claimOf("j", noon)
@@ -266,6 +270,7 @@ func TestRefusedBatch(t *testing.T) {
 	})
 
 	rs := b.ClaimBatch(t.Context(), qs)
+	// A token is the fake's era, 1000, plus the sequence number of the claim's message.
 	want := []store.ClaimAnswer{
 		{Verdict: store.VerdictWon, Attempt: 1, Token: 1001}, {Verdict: store.VerdictWon, Attempt: 1, Token: 1009},
 		{Verdict: store.VerdictWon, Attempt: 1, Token: 1003}, {Verdict: store.VerdictFinished},
@@ -283,8 +288,9 @@ func TestRefusedFinishes(t *testing.T) {
 	running := claimRecord(&q)
 	failed := *running
 	failed.Status = store.StatusFailed
-	failed.Token = 1007
-	req := finishOf(q, 1007, store.OutcomeSuccess)
+	const token = 1007 // the fake's era, 1000, plus the sequence number of the claim
+	failed.Token = token
+	req := finishOf(q, token, store.OutcomeSuccess)
 	ok := `{"stream":"s","seq":8}`
 
 	for _, c := range []struct {

@@ -51,21 +51,21 @@ authorization: {users: [{user: u, password: p, permissions: {publish: ">", subsc
 	o := map[string]any{"url": s.ClientURL(), "user": "u", "password": "p", "namespace": "n"}
 	b := open(t, o)
 	o["user"] = "other"
-	beside := open(t, o)
+	unaffected := open(t, o)
 
 	for round := range int64(3) {
 		mustClaim(t, b, claimOf("j", noon+10*round), store.VerdictWon)
 
 		allow("nothing")
-		var deaf store.ClaimRequest
+		var unsent store.ClaimRequest
 		await.Within(t, "the loss of the permission", 10*time.Second, func() bool {
-			deaf = claimOf("deaf", noon+time.Now().UnixNano()%1_000_000)
-			_, err := b.Claim(t.Context(), deaf)
+			unsent = claimOf("deaf", noon+time.Now().UnixNano()%1_000_000)
+			_, err := b.Claim(t.Context(), unsent)
 			return err != nil && strings.Contains(err.Error(), "may not subscribe") && !store.IsUnknown(err)
 		})
 
 		// The claim that was reported as not applied must have left the slot free.
-		mustClaim(t, beside, claimOf("deaf", deaf.Slot), store.VerdictWon)
+		mustClaim(t, unaffected, claimOf("deaf", unsent.Slot), store.VerdictWon)
 
 		allow("_INBOX.>")
 		await.Within(t, "answers again", 30*time.Second, func() bool {

@@ -48,6 +48,8 @@ func leafOptions(s *server.Server, strategy string) map[string]any {
 	return map[string]any{"url": s.ClientURL(), "domain": "hub", "strategy": strategy, "callTimeout": "30s"}
 }
 
+// TestManyJobsThroughLeafNode lists jobs whose subjects together exceed max_payload. A response of
+// that size would make the leaf node close its link.
 func TestManyJobsThroughLeafNode(t *testing.T) {
 	for _, strategy := range strategies {
 		t.Run(strategy, func(t *testing.T) {

@@ -22,12 +22,12 @@ type routeProxies struct {
 }
 
 // install makes server i reach the other servers only through proxies.
-func (w *routeProxies) install(i int, ports [3]int, o *server.Options) {
+func (routes *routeProxies) install(i int, ports [3]int, o *server.Options) {
 	o.Routes = nil
 	for j, port := range ports {
 		if i != j {
-			w.all[i][j] = newProxy(w.t, fmt.Sprint("nats://127.0.0.1:", port))
-			o.Routes = append(o.Routes, server.RoutesFromStr(w.all[i][j].url())...)
+			routes.all[i][j] = newProxy(routes.t, fmt.Sprint("nats://127.0.0.1:", port))
+			o.Routes = append(o.Routes, server.RoutesFromStr(routes.all[i][j].url())...)
 		}
 	}
 
@@ -37,9 +37,9 @@ func (w *routeProxies) install(i int, ports [3]int, o *server.Options) {
 
 // setPartitioned silently drops all traffic to and from server k. If silent is false, it restores
 // the traffic and makes the routes reconnect.
-func (w *routeProxies) setPartitioned(k int, silent bool) {
-	for i := range w.all {
-		for j, p := range w.all[i] {
+func (routes *routeProxies) setPartitioned(k int, silent bool) {
+	for i := range routes.all {
+		for j, p := range routes.all[i] {
 			if p != nil && (i == k || j == k) {
 				p.dropResponses.Store(silent)
 				p.dropRequests.Store(silent)
@@ -59,8 +59,8 @@ func TestLeaseInACluster(t *testing.T) {
 		t.Skip("long: a cluster of three, and elections")
 	}
 
-	w := &routeProxies{t: t}
-	servers := startCluster(t, w.install)
+	routes := &routeProxies{t: t}
+	servers := startCluster(t, routes.install)
 	var backends []storekit.Backend
 	for _, s := range servers {
 		backends = append(backends, openAny(t, withLease(map[string]any{"url": s.ClientURL(), "replicas": 3, "callTimeout": "1s"})))
@@ -136,15 +136,17 @@ func TestLeaseInACluster(t *testing.T) {
 		return found
 	}
 
+	// All three servers are connected.
 	claims("whole", 0, 1, 2).Wait()
 
-	cut := leader()
-	rest := []int{(cut + 1) % 3, (cut + 2) % 3}
+	// Take a lease through the leader, before it is cut off.
+	isolated := leader()
+	majority := []int{(isolated + 1) % 3, (isolated + 2) % 3}
 	q := dueClaim("held", "a")
 	q.Lease = 10 * time.Minute
 	var held store.ClaimAnswer
 	answered("a grant", func() (err error) {
-		held, err = backends[cut].Claim(t.Context(), q)
+		held, err = backends[isolated].Claim(t.Context(), q)
 		return err
 	})
 
@@ -152,25 +154,26 @@ func TestLeaseInACluster(t *testing.T) {
 	var roaming []storekit.Backend
 	var roamingOptions []map[string]any
 	for _, strategy := range strategies {
-		other := newProxy(t, servers[rest[0]].ClientURL())
+		other := newProxy(t, servers[majority[0]].ClientURL())
 		other.SetUnreachable(true)
-		url := servers[cut].ClientURL() + "," + other.url()
+		url := servers[isolated].ClientURL() + "," + other.url()
 		o := map[string]any{"url": url, "strategy": strategy, "namespace": strategy, "replicas": 3, "callTimeout": "1s"}
 		roaming = append(roaming, openAny(t, o))
 		roamingOptions = append(roamingOptions, o)
 		other.SetUnreachable(false)
 	}
 
-	w.setPartitioned(cut, true)
+	// During the partition, only the majority grants runs and renews leases.
+	routes.setPartitioned(isolated, true)
 	start := time.Now()
-	small := claims("cut", cut)
-	large := claims("cut", rest...)
+	minorityClaims := claims("cut", isolated)
+	majorityClaims := claims("cut", majority...)
 	// One of the two servers may take longer to learn the new leader.
-	await.Within(t, "the majority grants all runs", 2*time.Minute, func() bool { return won("cut", rest...) == 10 })
+	await.Within(t, "the majority grants all runs", 2*time.Minute, func() bool { return won("cut", majority...) == 10 })
 	t.Logf("the majority recovered after %v", time.Since(start).Round(time.Millisecond))
 
 	beat := store.HeartbeatRequest{Job: "held", Slot: q.Slot, Token: held.Token, Lease: 10 * time.Minute}
-	if r, err := backends[cut].Heartbeat(t.Context(), beat); err == nil {
+	if r, err := backends[isolated].Heartbeat(t.Context(), beat); err == nil {
 		t.Errorf("a server that is disconnected from the majority renewed a lease: %+v", r)
 	}
 
@@ -178,7 +181,7 @@ func TestLeaseInACluster(t *testing.T) {
 	attempts := 0
 	answered("a heartbeat on the majority side", func() (err error) {
 		attempts++
-		renewed, err = backends[rest[attempts%2]].Heartbeat(t.Context(), beat)
+		renewed, err = backends[majority[attempts%2]].Heartbeat(t.Context(), beat)
 		return err
 	})
 	if !renewed.Renewed {
@@ -189,27 +192,28 @@ func TestLeaseInACluster(t *testing.T) {
 		requireUsable(t, "while the first server is cut off", b, roamingOptions[i])
 		b.Close(t.Context())
 	}
-	if n := won("cut", cut); n > 0 {
+	if n := won("cut", isolated); n > 0 {
 		t.Errorf("a server that is disconnected from the majority granted %d runs", n)
 	}
 
-	w.setPartitioned(cut, false)
-	small.Wait()
-	large.Wait()
+	routes.setPartitioned(isolated, false)
+	minorityClaims.Wait()
+	majorityClaims.Wait()
 
-	gone := leader()
-	servers[gone].Shutdown()
+	// After the partition has ended, the current leader shuts down.
+	stopped := leader()
+	servers[stopped].Shutdown()
 	start = time.Now()
-	claims("gone", (gone+1)%3, (gone+2)%3).Wait()
+	claims("gone", (stopped+1)%3, (stopped+2)%3).Wait()
 	t.Logf("the remaining two servers recovered after %v", time.Since(start).Round(time.Millisecond))
 
-	if len(winners) != 30 {
+	if len(winners) != 30 { // ten jobs in each of the three phases
 		t.Errorf("%d of 30 runs were granted", len(winners))
 	}
 	for job, instances := range winners {
 		var h store.HistoryAnswer
 		answered("the history", func() (err error) {
-			h, err = backends[(gone+1)%3].History(t.Context(), store.HistoryRequest{Job: job, Limit: 9})
+			h, err = backends[(stopped+1)%3].History(t.Context(), store.HistoryRequest{Job: job, Limit: 9})
 			return err
 		})
 		if len(instances) != 1 || len(h.Attempts) != 1 || h.Attempts[0].Instance != fmt.Sprint(instances[0]) {

@@ -268,16 +268,16 @@ func TestDirectReads(t *testing.T) {
 		return c
 	}
 
-	may, not := cellsAs("may"), cellsAs("not")
-	if !may.direct.Load() || not.direct.Load() {
-		t.Errorf("direct reads: %v with the permission, %v without; want true, false", may.direct.Load(), not.direct.Load())
+	permitted, denied := cellsAs("may"), cellsAs("not")
+	if !permitted.direct.Load() || denied.direct.Load() {
+		t.Errorf("direct reads: %v with the permission, %v without; want true, false", permitted.direct.Load(), denied.direct.Load())
 	}
 
-	rev, err := may.Set(t.Context(), records.Record{Key: "a", Data: []byte("1")}, 0)
+	rev, err := permitted.Set(t.Context(), records.Record{Key: "a", Data: []byte("1")}, 0)
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
-	same := func(c *cells) {
+	wantRecord := func(c *cells) {
 		t.Helper()
 		found, err := c.Get(t.Context(), []string{"missing", "a"})
 		if err != nil || len(found) != 1 {
@@ -295,11 +295,11 @@ func TestDirectReads(t *testing.T) {
 			t.Errorf("Time = %v, want within a minute of now", written)
 		}
 	}
-	same(may)
-	same(not)
+	wantRecord(permitted)
+	wantRecord(denied)
 
 	js := admin(t, strings.Replace(s.ClientURL(), "://", "://may:p@", 1))
-	stream, err := js.Stream(t.Context(), may.stream)
+	stream, err := js.Stream(t.Context(), permitted.stream)
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -309,11 +309,11 @@ func TestDirectReads(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 
-	same(may)
-	if _, err := may.Now(t.Context()); err != nil || may.direct.Load() {
+	wantRecord(permitted)
+	if _, err := permitted.Now(t.Context()); err != nil || permitted.direct.Load() {
 		t.Errorf("%v; want the change noticed", err)
 	}
-	same(may)
+	wantRecord(permitted)
 }
 
 // TestMirror checks that runs keep succeeding when a lagging mirror serves direct reads.

@@ -23,13 +23,13 @@ import (
 func throughProxy(t *testing.T, change ...func(map[string]any)) (*proxy, *Backend, *Backend) {
 	t.Helper()
 	o := options(t)
-	beside := open(t, o)
+	direct := open(t, o)
 	p := newProxy(t, o["url"].(string))
 	o["url"] = p.url()
 	for _, f := range change {
 		f(o)
 	}
-	return p, open(t, o), beside
+	return p, open(t, o), direct
 }
 
 func awaitConnected(t *testing.T, b *Backend, connected bool) {
@@ -80,7 +80,7 @@ func TestLostAnswer(t *testing.T) {
 		"the connection breaks": func(p *proxy, _ context.CancelFunc) { p.Disconnect() },
 	} {
 		t.Run(name, func(t *testing.T) {
-			p, b, beside := throughProxy(t)
+			p, b, direct := throughProxy(t)
 			q := claimOf("j", noon)
 
 			p.dropResponses.Store(true)
@@ -93,7 +93,7 @@ func TestLostAnswer(t *testing.T) {
 			}()
 
 			// Wait until the server has stored the claim. The proxy drops the acknowledgement.
-			await.Within(t, "the claim is stored", 10*time.Second, func() bool { return len(history(t, beside, "j")) == 1 })
+			await.Within(t, "the claim is stored", 10*time.Second, func() bool { return len(history(t, direct, "j")) == 1 })
 			end(p, cancel)
 			start := time.Now()
 			if err := <-result; !store.IsUnknown(err) || !errors.Is(err, store.ErrUnknown) {
@@ -106,8 +106,8 @@ func TestLostAnswer(t *testing.T) {
 			p.dropResponses.Store(false)
 			awaitReconnect(t, b, p.Disconnect)
 			other := claimOf("j", noon)
-			mustClaim(t, beside, other, store.VerdictFinished)
-			first := mustClaim(t, beside, q, store.VerdictWon)
+			mustClaim(t, direct, other, store.VerdictFinished)
+			first := mustClaim(t, direct, q, store.VerdictWon)
 			again := mustClaim(t, b, q, store.VerdictWon)
 			if again != first || again.Token != history(t, b, "j")[0].Token {
 				t.Errorf("the same claim returned %+v, then %+v; want equal answers with the stored token", first, again)
@@ -120,7 +120,7 @@ func TestLostAnswer(t *testing.T) {
 // TestLostFinish checks that a finish whose response is lost is unknown, and that a retry reports
 // it as recorded.
 func TestLostFinish(t *testing.T) {
-	p, b, beside := throughProxy(t, func(o map[string]any) { o["callTimeout"] = "10s" })
+	p, b, direct := throughProxy(t, func(o map[string]any) { o["callTimeout"] = "10s" })
 	q := claimOf("j", noon)
 	w := mustClaim(t, b, q, store.VerdictWon)
 	f := finishOf(q, w.Token, store.OutcomeFailed)
@@ -152,13 +152,13 @@ func TestLostFinish(t *testing.T) {
 	awaitReconnect(t, b, p.Disconnect)
 	mustFinish(t, b, f, true)
 	f.Outcome = store.OutcomeSuccess
-	mustFinish(t, beside, f, false)
+	mustFinish(t, direct, f, false)
 }
 
 // TestNothingIsSentLater checks that a claim without a connection fails immediately as not applied,
 // and is not sent after the reconnection.
 func TestNothingIsSentLater(t *testing.T) {
-	p, b, beside := throughProxy(t)
+	p, b, direct := throughProxy(t)
 	p.SetUnreachable(true)
 	awaitConnected(t, b, false)
 
@@ -180,11 +180,11 @@ func TestNothingIsSentLater(t *testing.T) {
 	p.SetUnreachable(false)
 	awaitConnected(t, b, true)
 	mustClaim(t, b, claimOf("another", noon), store.VerdictWon) // buffered claims would be sent before this one
-	if h := history(t, beside, "j"); len(h) != 0 {
+	if h := history(t, direct, "j"); len(h) != 0 {
 		t.Fatalf("claims were sent later: %+v", h)
 	}
 	for _, q := range claims {
-		mustClaim(t, beside, q, store.VerdictWon)
+		mustClaim(t, direct, q, store.VerdictWon)
 	}
 }
 
@@ -213,7 +213,7 @@ func TestLateDisconnectCallback(t *testing.T) {
 // TestDroppedRequestsAreNotResent checks that abandoned requests that the network dropped are not
 // sent again on the next connection.
 func TestDroppedRequestsAreNotResent(t *testing.T) {
-	p, b, beside := throughProxy(t)
+	p, b, direct := throughProxy(t)
 	p.dropRequests.Store(true)
 	var qs []store.ClaimRequest
 	for i := range 500 { // more than one write
@@ -224,7 +224,7 @@ func TestDroppedRequestsAreNotResent(t *testing.T) {
 	defer cancel()
 	for i, r := range b.ClaimBatch(ctx, qs) {
 		if r.Err == nil || errors.Is(r.Err, store.ErrInvalid) {
-			t.Fatalf("item %d: %+v", i, r)
+			t.Fatalf("item %d = %+v, want an error other than ErrInvalid", i, r)
 		}
 	}
 
@@ -233,7 +233,7 @@ func TestDroppedRequestsAreNotResent(t *testing.T) {
 		p.dropRequests.Store(false)
 	})
 	mustClaim(t, b, claimOf("another", noon), store.VerdictWon)
-	if h := history(t, beside, "j"); len(h) != 0 {
+	if h := history(t, direct, "j"); len(h) != 0 {
 		t.Fatalf("%d claims were sent again", len(h))
 	}
 }

@@ -35,6 +35,7 @@ func TestAccountRequiresLimit(t *testing.T) {
 		{map[string]any{"strategy": "lease"}, []string{"set maxBytes"}},
 		{map[string]any{"strategy": "lease", "maxBytes": 5 << 20}, []string{"lower maxBytes"}},
 		{map[string]any{"strategy": "lease", "maxBytes": 4 << 20}, nil},
+		// The stream of the previous case has left 2 of the 6 MiB.
 		{map[string]any{"strategy": "lease", "maxBytes": 3 << 20, "namespace": "second"}, []string{"maxBytes"}},
 		{map[string]any{"strategy": "lease", "maxBytes": 2 << 20, "namespace": "second"}, nil},
 	} {
@@ -99,6 +100,7 @@ func TestFullLeaseStream(t *testing.T) {
 	}
 	backendtest.WantWords(t, warnings(withLease(map[string]any{"maxBytes": 2 << 20})), []string{"limited to 1048576 bytes", advice})
 
+	// Lower the limit, and claim until the stream is full.
 	editStream(t, js, stream, func(c *jetstream.StreamConfig) { c.MaxBytes = 16 << 10 })
 	var won []store.ClaimRequest
 	var q store.ClaimRequest
@@ -124,6 +126,7 @@ func TestFullLeaseStream(t *testing.T) {
 	}
 	backendtest.WantWords(t, warnings(map[string]any{"create": false}), []string{"of its 16384 bytes", advice})
 
+	// With a higher limit, the refused claim wins, and the earlier runs are still held.
 	editStream(t, js, stream, func(c *jetstream.StreamConfig) { c.MaxBytes = 1 << 20 })
 	mustClaim(t, b, q, store.VerdictWon)
 	for _, q := range won {

@@ -34,7 +34,7 @@ func TestPermissions(t *testing.T) {
 		user("deaf", requiredSubjects, "nothing"),
 		user("own", requiredSubjects, "_INBOX_own.>"),
 	}
-	for i := range requiredSubjects {
+	for i := range requiredSubjects { // the user lessN lacks requiredSubjects[N]
 		users = append(users, user(fmt.Sprint("less", i), slices.Delete(slices.Clone(requiredSubjects), i, i+1), "_INBOX.>"))
 	}
 	conf := "jetstream: enabled\nauthorization: {users: [\n" + strings.Join(users, "\n") + "\n]}"

@@ -90,7 +90,7 @@ func TestJoinPagesMissesNoSubjectBesideDeletions(t *testing.T) {
 		got, err := joinPages(func(offset int) ([]string, int, error) {
 			page := list[min(offset, len(list)):min(offset+pageSize, len(list))]
 			total := len(list)
-			list = want
+			list = want // the deletions happen after the first page
 			return page, total, nil
 		})
 		if err != nil || len(got) < len(want) || !slices.Equal(got[len(got)-len(want):], want) {

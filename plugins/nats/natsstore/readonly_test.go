@@ -17,7 +17,7 @@ import (
 func TestCreateFalseChangesNothing(t *testing.T) {
 	js := admin(t, shared.URL(t))
 	o := options(t)
-	looking := func(change ...any) map[string]any {
+	readOnlyOptions := func(change ...any) map[string]any {
 		l := map[string]any{"create": false}
 		for k, v := range o {
 			l[k] = v
@@ -29,23 +29,24 @@ func TestCreateFalseChangesNothing(t *testing.T) {
 	}
 
 	claims, copies := StreamNames("anarchon", o["namespace"].(string))
-	refusedWith(t, looking(), store.ErrNotApplied, "create=false", claims)
+	refusedWith(t, readOnlyOptions(), store.ErrNotApplied, "create=false", claims)
 	for _, stream := range []string{claims, copies} {
 		if state := streamState(t, js, stream); !strings.Contains(state, "not found") {
 			t.Fatalf("create=false created stream %s: %s", stream, state)
 		}
 	}
 
+	// A reader with a longer window than the service's can read, and gets a warning.
 	o["duplicateWindow"] = "2m"
 	b := open(t, o)
 	mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
 	before := streamState(t, js, claims) + streamState(t, js, copies)
-	look := open(t, looking("duplicateWindow", "10m"))
-	if h := history(t, look, "j"); len(h) != 1 || h[0].Slot != noon {
-		t.Errorf("the history is %+v", h)
+	reader := open(t, readOnlyOptions("duplicateWindow", "10m"))
+	if h := history(t, reader, "j"); len(h) != 1 || h[0].Slot != noon {
+		t.Errorf("history = %+v, want the one run at noon", h)
 	}
 
-	d, err := look.Describe(t.Context())
+	d, err := reader.Describe(t.Context())
 	if err != nil {
 		t.Fatalf("Describe: %v", err)
 	}
@@ -57,7 +58,7 @@ func TestCreateFalseChangesNothing(t *testing.T) {
 		t.Errorf("Warnings = %q, want that a service can't start here, and the advice --max-age=630s", d.Warnings)
 	}
 
-	d, _ = open(t, looking("duplicateWindow", "2m")).Describe(t.Context())
+	d, _ = open(t, readOnlyOptions("duplicateWindow", "2m")).Describe(t.Context())
 	if strings.Contains(strings.Join(d.Warnings, "\n"), "can't start here") {
 		t.Errorf("with the service's own options: %q", d.Warnings)
 	}
@@ -87,11 +88,11 @@ func TestReadOnlyUser(t *testing.T) {
 
 	o := as("looks")
 	o["create"] = false
-	look := open(t, o)
-	if h := history(t, look, "j"); len(h) != 1 {
-		t.Errorf("the history is %+v", h)
+	reader := open(t, o)
+	if h := history(t, reader, "j"); len(h) != 1 {
+		t.Errorf("history = %+v, want one run", h)
 	}
-	if d, _ := look.Describe(t.Context()); !strings.Contains(strings.Join(d.Warnings, "\n"), `may not publish to "anarchon.default.`) {
+	if d, _ := reader.Describe(t.Context()); !strings.Contains(strings.Join(d.Warnings, "\n"), `may not publish to "anarchon.default.`) {
 		t.Errorf("Warnings = %q, want one that names the denied subject", d.Warnings)
 	}
 
@@ -135,14 +136,14 @@ func TestRemoveKeepsOtherStreams(t *testing.T) {
 func TestAccountFillsUp(t *testing.T) {
 	s := serverWithConfig(t, `accounts: {A: {jetstream: {max_file: 1000000, max_mem: 0}, users: [{user: u, password: p}]}}, jetstream: enabled`)
 	o := map[string]any{"url": s.ClientURL(), "user": "u", "password": "p"}
-	said := func() string {
+	warnings := func() string {
 		d, err := open(t, o).Describe(t.Context())
 		if err != nil {
 			testerr.Fatal(t, err)
 		}
 		return strings.Join(d.Warnings, "\n")
 	}
-	if w := said(); strings.Contains(w, "the account uses") {
+	if w := warnings(); strings.Contains(w, "the account uses") {
 		t.Errorf("an empty account: %s", w)
 	}
 
@@ -154,7 +155,7 @@ func TestAccountFillsUp(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 
-	if w := said(); !strings.Contains(w, "of the 1000000 bytes") {
+	if w := warnings(); !strings.Contains(w, "of the 1000000 bytes") {
 		t.Errorf("want a warning that the account is nearly full, got: %s", w)
 	}
 }

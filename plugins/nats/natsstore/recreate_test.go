@@ -113,6 +113,7 @@ func testUnrelatedServers(t *testing.T, strategy string) {
 	q.Instance = "b"
 	holder := holders()[0]
 
+	// While the server with the stream is unreachable, no second stream is created.
 	proxies[holder].SetUnreachable(true)
 	proxies[holder].Disconnect()
 	await.Until(t, "the refusal to create the stream", func() bool {
@@ -129,6 +130,7 @@ func testUnrelatedServers(t *testing.T, strategy string) {
 		t.Fatalf("servers %v have a stream; want only server %d", found, holder)
 	}
 
+	// If both servers respond and neither has the stream, it is created on only one.
 	js := admin(t, servers[holder].ClientURL())
 	for name := range js.StreamNames(t.Context()).Name() {
 		if err := js.DeleteStream(t.Context(), name); err != nil {

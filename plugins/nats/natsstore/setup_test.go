@@ -114,7 +114,7 @@ func TestUnreachable(t *testing.T) {
 		start := time.Now()
 		err := b.Configure(ctx, config(t, map[string]any{"url": silent.url()}))
 		if !errors.Is(err, store.ErrNotApplied) {
-			t.Errorf("%v after %v", err, time.Since(start))
+			t.Errorf("Configure = %v after %v, want ErrNotApplied", err, time.Since(start))
 		} else if time.Since(start) > connectTimeout {
 			inconclusive.Errorf(t, "%v after %v", err, time.Since(start))
 		}

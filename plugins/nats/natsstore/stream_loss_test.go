@@ -42,7 +42,7 @@ func TestStreamsRemoved(t *testing.T) {
 
 	// Each kind of operation reports the missing stream as not applied, and the next operation
 	// succeeds.
-	for name, verb := range map[string]func() error{
+	for name, operation := range map[string]func() error{
 		"claim": func() error {
 			_, err := a.Claim(t.Context(), claimOf("j", noon))
 			return err
@@ -57,13 +57,13 @@ func TestStreamsRemoved(t *testing.T) {
 		},
 	} {
 		remove()
-		if err := verb(); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "gone") {
-			t.Errorf("%s without streams: %v", name, err)
+		if err := operation(); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "gone") {
+			t.Errorf("%s without streams = %v, want ErrNotApplied because the stream is gone", name, err)
 		}
 
 		w := mustClaim(t, a, claimOf("j", noon), store.VerdictWon)
 		if w.Token <= last.Token {
-			t.Errorf("%s: token %d after %d", name, w.Token, last.Token)
+			t.Errorf("%s: token = %d, want more than %d", name, w.Token, last.Token)
 		}
 		last = w
 
@@ -85,7 +85,7 @@ func TestStreamsRemoved(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 	if _, err := a.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1}); !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("history without its stream: %v", err)
+		t.Errorf("History without its stream = %v, want ErrNotApplied", err)
 	}
 	if h := history(t, a, "j"); len(h) != 2 || h[0].Token != last.Token {
 		t.Errorf("history = %+v, want two runs, the newest with token %d", h, last.Token)
@@ -99,7 +99,7 @@ func TestStreamsRemoved(t *testing.T) {
 	for range 2 {
 		_, err := a.Claim(t.Context(), claimOf("j", noon))
 		if !errors.Is(err, store.ErrNotApplied) {
-			t.Errorf("claim without its stream: %v", err)
+			t.Errorf("Claim without its stream = %v, want ErrNotApplied", err)
 		}
 	}
 	refusedWith(t, o, store.ErrNotApplied, l.claims, l.history, "remove that too")
@@ -124,21 +124,21 @@ func TestMemoryIsLost(t *testing.T) {
 
 	awaitClaim(t, b, claimOf("k", noon))
 	if again := mustClaim(t, b, claimOf("j", noon), store.VerdictWon); again.Token <= first.Token {
-		t.Errorf("token %d after %d", again.Token, first.Token)
+		t.Errorf("token = %d, want more than %d", again.Token, first.Token)
 	}
 }
 
 // TestSubjectsTakenOver checks that an acknowledgement from another stream that has taken over the
 // subjects does not count as a grant.
 func TestSubjectsTakenOver(t *testing.T) {
-	fakes := ownServer(t, &server.Options{JetStream: true})
-	js := admin(t, fakes.ClientURL())
-	b := open(t, map[string]any{"url": fakes.ClientURL()})
+	srv := ownServer(t, &server.Options{JetStream: true})
+	js := admin(t, srv.ClientURL())
+	b := open(t, map[string]any{"url": srv.ClientURL()})
 	if err := js.DeleteStream(t.Context(), b.settings.layout.claims); err != nil {
 		testerr.Fatal(t, err)
 	}
 
-	nc, err := nats.Connect(fakes.ClientURL())
+	nc, err := nats.Connect(srv.ClientURL())
 	if err != nil {
 		testerr.Fatal(t, err)
 	}

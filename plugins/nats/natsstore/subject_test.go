@@ -122,6 +122,7 @@ func TestParseSubject(t *testing.T) {
 // messages of its predecessor.
 func TestLaterEraCounts(t *testing.T) {
 	l := newLayout("p", "a", "ns")
+	// A subject ends in era, job and slot. Slot 7 is in four eras, and slot 8 in both streams.
 	messages := []lookup{
 		{l.history, "a.ns.1000.j.7"}, {l.history, "a.ns.3000.j.7"}, {l.history, "a.ns.2000.j.7"}, {l.history, "a.ns.2500.j.7"},
 		{l.history, "a.ns.2000.j.8"}, {l.claims, "a.ns.2000.j.8"}, {l.history, "other"},

@@ -29,7 +29,7 @@ func TestHistorySize(t *testing.T) {
 	})
 
 	next := int64(0) // slot of the busy job
-	run := func(n int64, size int) {
+	completeRuns := func(n int64, size int) {
 		for end := next + n; next < end; next++ {
 			q := claimOf("busy", noon+next)
 			q.HistorySize = size
@@ -37,7 +37,7 @@ func TestHistorySize(t *testing.T) {
 			mustFinish(t, b, finishOf(q, w.Token, store.OutcomeSuccess), true)
 		}
 	}
-	newest := func(n int) {
+	wantNewestRuns := func(n int) {
 		t.Helper()
 		h := history(t, b, "busy")
 		if len(h) != n {
@@ -50,31 +50,32 @@ func TestHistorySize(t *testing.T) {
 		}
 	}
 
-	run(60, 20)
-	newest(20)
+	completeRuns(60, 20)
+	wantNewestRuns(20)
 
-	kept := func(size int) {
+	awaitTrimmedTo := func(size int) {
 		t.Helper()
-		most := size + 2*trimSlack(size) // doubled, because messages that are still being copied are not trimmed
+		maxStored := size + 2*trimSlack(size) // doubled, because messages that are still being copied are not trimmed
 		// The trimmer waits up to trimTimeout after a slow trim. On a busy machine the last
 		// messages of a burst are copied after the trim, so further runs are needed to trigger
 		// another.
-		await.Within(t, fmt.Sprintf("at most %d runs are stored", most), 3*trimTimeout, func() bool {
+		await.Within(t, fmt.Sprintf("at most %d runs are stored", maxStored), 3*trimTimeout, func() bool {
 			slots, err := b.api.subjects(t.Context(), b.settings.layout.history, b.settings.layout.jobFilter("busy"))
-			if err == nil && len(slots) >= 20 && len(slots) <= most {
+			if err == nil && len(slots) >= 20 && len(slots) <= maxStored {
 				return true
 			}
-			run(1, size)
+			completeRuns(1, size)
 			return false
 		})
 	}
-	kept(20)
+	awaitTrimmedTo(20)
 
-	run(1, 3)
-	newest(3)
-	run(39, 25)
-	newest(25)
-	kept(25)
+	// One claim with a smaller size shortens the history, and a larger size lets it grow again.
+	completeRuns(1, 3)
+	wantNewestRuns(3)
+	completeRuns(39, 25)
+	wantNewestRuns(25)
+	awaitTrimmedTo(25)
 
 	if h := history(t, b, "quiet"); len(h) != 1 {
 		t.Errorf("the history of job quiet is %+v; want 1 attempt", h)

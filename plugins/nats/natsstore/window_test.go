@@ -76,7 +76,7 @@ func windowEdges(t *testing.T, window time.Duration) bool {
 		t.Errorf("the store forgot the slot after %v, before its memory window of %v ended", passed, window)
 	}
 	if second.Token <= w.Token {
-		t.Errorf("token %d after %d", second.Token, w.Token)
+		t.Errorf("token = %d, want more than %d", second.Token, w.Token)
 	}
 	t.Logf("forgotten after %v", passed.Round(time.Millisecond))
 	return true
@@ -93,9 +93,9 @@ func TestLongRuns(t *testing.T) {
 	long := claimOf("j", noon)
 	failed := claimOf("j", noon+1)
 	taken := claimOf("j", noon+2)
-	wl := mustClaim(t, a, long, store.VerdictWon)
-	wf := mustClaim(t, a, failed, store.VerdictWon)
-	wt := mustClaim(t, a, taken, store.VerdictWon)
+	longGrant := mustClaim(t, a, long, store.VerdictWon)
+	failedGrant := mustClaim(t, a, failed, store.VerdictWon)
+	takenGrant := mustClaim(t, a, taken, store.VerdictWon)
 
 	await.Within(t, "the claims stream has forgotten", 30*time.Second, func() bool {
 		slots, err := b.api.subjects(t.Context(), b.settings.layout.claims, b.settings.layout.jobFilter("j"))
@@ -105,7 +105,7 @@ func TestLongRuns(t *testing.T) {
 	if len(h) != 3 {
 		t.Fatalf("history = %+v, want three runs", h)
 	}
-	for i, want := range []store.Token{wt.Token, wf.Token, wl.Token} {
+	for i, want := range []store.Token{takenGrant.Token, failedGrant.Token, longGrant.Token} {
 		if h[i].Token != want {
 			t.Fatalf("run %d: Token = %d, want %d", i, h[i].Token, want)
 		}
@@ -117,16 +117,17 @@ func TestLongRuns(t *testing.T) {
 	// Another instance wins the expired slot, so the first instance's finish is not recorded.
 	next := claimOf("j", taken.Slot)
 	next.Instance = "b"
-	wn := mustClaim(t, b, next, store.VerdictWon)
-	mustFinish(t, a, finishOf(taken, wt.Token, store.OutcomeSuccess), false)
-	mustFinish(t, b, finishOf(next, wn.Token, store.OutcomeSuccess), true)
-	mustFinish(t, a, finishOf(taken, wt.Token, store.OutcomeSuccess), false)
+	nextGrant := mustClaim(t, b, next, store.VerdictWon)
+	mustFinish(t, a, finishOf(taken, takenGrant.Token, store.OutcomeSuccess), false)
+	mustFinish(t, b, finishOf(next, nextGrant.Token, store.OutcomeSuccess), true)
+	mustFinish(t, a, finishOf(taken, takenGrant.Token, store.OutcomeSuccess), false)
 
-	mustFinish(t, b, finishOf(long, wl.Token+1, store.OutcomeSuccess), false)
-	mustFinish(t, b, finishOf(long, wl.Token, store.OutcomeSuccess), true)
-	mustFinish(t, a, finishOf(long, wl.Token, store.OutcomeSuccess), true)
-	mustFinish(t, a, finishOf(long, wl.Token, store.OutcomeFailed), false)
-	mustFinish(t, a, finishOf(failed, wf.Token, store.OutcomeFailed), true)
+	// The other runs need the right token, and only their first outcome is recorded.
+	mustFinish(t, b, finishOf(long, longGrant.Token+1, store.OutcomeSuccess), false)
+	mustFinish(t, b, finishOf(long, longGrant.Token, store.OutcomeSuccess), true)
+	mustFinish(t, a, finishOf(long, longGrant.Token, store.OutcomeSuccess), true)
+	mustFinish(t, a, finishOf(long, longGrant.Token, store.OutcomeFailed), false)
+	mustFinish(t, a, finishOf(failed, failedGrant.Token, store.OutcomeFailed), true)
 
 	h = history(t, b, "j")
 	want := []store.Status{store.StatusSuccess, store.StatusFailed, store.StatusSuccess}
@@ -138,7 +139,7 @@ func TestLongRuns(t *testing.T) {
 			t.Errorf("run %d: StartedAt = %d, EndedAt = %d; want both set, in order", i, at.StartedAt, at.EndedAt)
 		}
 	}
-	if h[0].Instance != "b" || h[0].Token != wn.Token {
+	if h[0].Instance != "b" || h[0].Token != nextGrant.Token {
 		t.Errorf("%+v; want the second runner's", h[0])
 	}
 
