@@ -28,12 +28,14 @@ func TestAdvice(t *testing.T) {
 		return err
 	}
 
+	// The vhost is missing, and then the user's permissions in it.
 	follow(startError(), "rabbitmqctl add_vhost")
 	follow(startError(), "rabbitmqctl set_permissions")
 	b := open(t, o)
 	mustClaim(t, b, claimOf("j", 1), store.VerdictWon)
 	b.Close(t.Context())
 
+	// Without permissions, Remove advises how to delete the queue.
 	ctl(t, c, "set_permissions", "-p", vhost, user, "", "", "")
 	follow(new(Backend).Remove(t.Context(), backendtest.Config(t, Info(), o)), "rabbitmqctl delete_queue")
 	follow(startError(), "rabbitmqctl set_permissions")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,17 +14,29 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// A record with this session's writer ID but other entries answers no call. It ends the session and
-// does not crash the process.
+// A session recognizes its own records in the log by writer ID and sequence number. If such a record
+// has another number of entries than was sent, it answers no call. It ends the session and does not
+// crash the process.
 func TestForgedRecord(t *testing.T) {
-	for _, entries := range [][]entry{nil, {*claimRecord("1", 1)}, {*claimRecord("1", 1), *claimRecord("2", 2), *claimRecord("3", 3)}} {
-		l := &link{name: "q", log: slog.New(slog.DiscardHandler), now: func() time.Duration { return 0 }}
-		f := &pendingRecord{entries: 2, done: make(chan []answer, 1)}
-		s := &session{writer: "w", pending: map[uint64]*pendingRecord{7: f}}
-		r := record{Format: Format, Writer: "w", Seq: 7, Entries: entries}
+	const sentEntries = 2
+	forgeries := [][]entry{
+		nil,
+		{*claimRecord("1", 1)},
+		{*claimRecord("1", 1), *claimRecord("2", 2), *claimRecord("3", 3)},
+	}
 
-		if err := l.apply(s, newLogState(time.Minute, time.Hour), r.encode()); !errors.Is(err, errForged) || len(f.done) > 0 {
-			t.Errorf("%d entries: %v, %d answers", len(entries), err, len(f.done))
+	for _, entries := range forgeries {
+		l := &link{name: "q", log: slog.New(slog.DiscardHandler), now: func() time.Duration { return 0 }}
+		forged := record{Format: Format, Writer: "w", Seq: 7, Entries: entries}
+		pending := &pendingRecord{entries: sentEntries, done: make(chan []answer, 1)}
+		s := &session{writer: forged.Writer, pending: map[uint64]*pendingRecord{forged.Seq: pending}}
+
+		err := l.apply(s, newLogState(time.Minute, time.Hour), forged.encode())
+		if !errors.Is(err, errForged) {
+			t.Errorf("%d entries: apply = %v, want errForged", len(entries), err)
+		}
+		if len(pending.done) > 0 {
+			t.Errorf("%d entries: the waiting call received an answer, want none", len(entries))
 		}
 	}
 }
@@ -48,7 +61,7 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 		s := newSession()
 		deliveries := make(chan amqp.Delivery)
 		var a acked
-		go l.read(s, newLogState(time.Minute, time.Hour), false, deliveries)
+		go l.read(s, newLogState(time.Minute, time.Hour), false /* resume */, deliveries)
 
 		tag := uint64(0)
 		deliver := func(messages int) {
@@ -59,26 +72,31 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 			}
 			synctest.Wait()
 		}
-		expect := func(when string, tags int, last uint64) {
+		// Deliveries are tagged from 1. An acknowledgement covers its tag and all earlier ones.
+		wantAckedTags := func(when string, want []uint64) {
 			t.Helper()
-			if len(a.tags) != tags || (tags > 0 && a.tags[tags-1] != last) {
-				t.Fatalf("%s: acknowledged %v; want %d acknowledgements, the last for %d", when, a.tags, tags, last)
+			if !slices.Equal(a.tags, want) {
+				t.Fatalf("%s: acknowledged tags = %v, want %v", when, a.tags, want)
 			}
 		}
 
-		deliver(3)
-		expect("at once", 0, 0)
+		// A few deliveries are acknowledged together after ackInterval, and only once.
+		const few = 3
+		deliver(few)
+		wantAckedTags("immediately", nil)
 
 		time.Sleep(ackInterval + time.Second)
 		synctest.Wait()
-		expect("after some seconds", 1, 3)
+		wantAckedTags("after ackInterval", []uint64{few})
 
 		time.Sleep(time.Hour)
 		synctest.Wait()
-		expect("after an hour of silence", 1, 3)
+		wantAckedTags("after an idle hour", []uint64{few})
 
-		deliver(prefetch / 2)
-		expect("after many at once", 2, 3+prefetch/2)
+		// A burst that uses half of the prefetch limit is acknowledged without waiting.
+		const burst = prefetch / 2
+		deliver(burst)
+		wantAckedTags("after a burst", []uint64{few, few + burst})
 		close(deliveries)
 	})
 }
@@ -89,20 +107,23 @@ func TestAbandonedRecordIsNeverSent(t *testing.T) {
 	l := &link{name: "q", now: func() time.Duration { return 0 }}
 	s := newSession() // has no channel, so publishing would panic
 
+	// Block publishing. The first call times out, which ends the session. The second call has no
+	// deadline, and fails with the session's error.
 	s.sending.Lock()
 	ctx, cancel := context.WithTimeoutCause(t.Context(), time.Millisecond, errTimeout)
 	defer cancel()
-	for _, ctx := range []context.Context{ctx, t.Context()} { // the first call ends the session
+	for _, ctx := range []context.Context{ctx, t.Context()} {
 		if _, err := l.send(ctx, s, nil); !errors.Is(err, store.ErrNotApplied) || !errors.Is(err, errTimeout) {
-			t.Errorf("%v; want not applied, in time", err)
+			t.Errorf("send = %v, want ErrNotApplied with the cause errTimeout", err)
 		}
 	}
 	s.sending.Unlock()
 
-	f := &pendingRecord{}
-	f.state.Store(pendingAbandoned)
-	l.publish(s, f, nil)
+	// Once publishing is possible again, an abandoned record is skipped.
+	abandoned := &pendingRecord{}
+	abandoned.state.Store(pendingAbandoned)
+	l.publish(s, abandoned, nil)
 	if len(s.pending) > 0 {
-		t.Errorf("%d records are still pending", len(s.pending))
+		t.Errorf("%d records are still pending, want none", len(s.pending))
 	}
 }

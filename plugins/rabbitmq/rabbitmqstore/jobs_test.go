@@ -14,11 +14,11 @@ import (
 
 // The job states derived from the log match the model's, both by name and in pages.
 func TestStates(t *testing.T) {
-	m := model.New(model.Options{
+	reference := model.New(model.Options{
 		Now:       func() time.Time { return store.Time(1_790_000_000_000) },
 		ClaimOnly: &model.ClaimOnly{NoClock: true, NoFence: true},
 	})
-	b := newLogState(time.Minute, time.Hour)
+	state := newLogState(time.Minute, time.Hour)
 	r := rand.New(rand.NewPCG(1, 7))
 
 	var claims []store.ClaimRequest
@@ -30,17 +30,17 @@ func TestStates(t *testing.T) {
 		q.ByHand = r.IntN(2) == 0
 		claims = append(claims, q)
 
-		want, err := m.Claim(t.Context(), q)
+		want, err := reference.Claim(t.Context(), q)
 		sent := claimEntry(&q)
-		if got := b.claim(0, reencode(t, sent)); err != nil || got != want {
+		if got := state.claim(0, reencode(t, sent)); err != nil || got != want {
 			t.Fatalf("%+v: %+v; want %+v, %v", q, got, want, err)
 		}
 
 		if f := finishOf(modelwalk.Pick(r, claims), store.OutcomeFailed); r.IntN(2) == 0 {
-			if _, err := m.Finish(t.Context(), f); err != nil {
+			if _, err := reference.Finish(t.Context(), f); err != nil {
 				testerr.Fatal(t, err)
 			}
-			b.finish(reencode(t, finishEntry(&f)))
+			state.finish(reencode(t, finishEntry(&f)))
 		}
 
 		req := store.JobsRequest{Limit: 1 + r.IntN(4)}
@@ -48,8 +48,8 @@ func TestStates(t *testing.T) {
 			req.Jobs = []string{modelwalk.Pick(r, modelwalk.DefaultJobs), modelwalk.Pick(r, modelwalk.DefaultJobs), "never heard of"}
 		}
 		for more := true; more; {
-			got := b.states(&req)
-			want, err := m.Jobs(t.Context(), req)
+			got := state.states(&req)
+			want, err := reference.Jobs(t.Context(), req)
 			if err != nil || !reflect.DeepEqual(got, want) {
 				t.Fatalf("%+v\n got %+v\nwant %+v, %v", req, got, want, err)
 			}
@@ -58,7 +58,7 @@ func TestStates(t *testing.T) {
 		}
 	}
 
-	if a := b.states(&store.JobsRequest{Limit: 100}); len(a.Jobs) != len(modelwalk.DefaultJobs) {
+	if a := state.states(&store.JobsRequest{Limit: 100}); len(a.Jobs) != len(modelwalk.DefaultJobs) {
 		t.Errorf("%d jobs are known; %d were claimed", len(a.Jobs), len(modelwalk.DefaultJobs))
 	}
 }

@@ -27,10 +27,13 @@ func TestNextNode(t *testing.T) {
 	q := claimOf("j", 1)
 	used.swallows.Store(true)
 	if _, err := b.Claim(t.Context(), q); !errors.Is(err, store.ErrUnknown) {
-		t.Fatalf("a claim through an unresponsive node: %v", err)
+		t.Fatalf("a claim through an unresponsive node = %v, want ErrUnknown", err)
 	}
-	if a := await.Answer(t, b.Claim, q); a.Verdict != store.VerdictWon || other.Accepted() == 0 {
-		t.Fatalf("the retry returned: %+v, and %d connections to the other node", a, other.Accepted())
+	if a := await.Answer(t, b.Claim, q); a.Verdict != store.VerdictWon {
+		t.Fatalf("the retry = %+v, want won", a)
+	}
+	if other.Accepted() == 0 {
+		t.Fatal("the other node has no connection; want the retry to use it")
 	}
 
 	used.Stop()
@@ -63,5 +66,6 @@ func TestFirstNodes(t *testing.T) {
 		}
 	}
 
+	// The log keeps records for the default of 24h, which is less than twice this slotTtl.
 	mustRefuse(t, both.with("slotTtl", "13h"), store.ErrInvalid, "slotTtl 13h ")
 }

@@ -126,7 +126,7 @@ func TestRetentionMismatch(t *testing.T) {
 		"0s":    0,
 	} {
 		if got, ok := declaredAge(refusal(current)); !ok || got != want {
-			t.Errorf("%q is %v, %v", current, got, ok)
+			t.Errorf("declaredAge of %q = %v, %v; want %v", current, got, ok, want)
 		}
 	}
 
@@ -143,6 +143,7 @@ func TestRetentionMismatch(t *testing.T) {
 		}
 	}
 
+	// These settings need a retention of 11m: twice slotTtl plus the margin.
 	set := settings{slotTTL: 5 * time.Minute, historyTTL: time.Hour, retentionMargin: time.Minute}
 	if _, err := checkRetention(10*time.Minute, set, "q"); err == nil {
 		t.Error("a log whose retention is too short for slotTtl was accepted")

@@ -27,7 +27,8 @@ func newProxy(t *testing.T, broker string) *proxy {
 
 func (p *proxy) filterResponse(data []byte) ([]byte, bool) {
 	p.received.Add(int64(len(data)))
-	if p.swallows.Load() && !(p.alive.Load() && string(data) == heartbeatFrame) {
+	isSparedHeartbeat := p.alive.Load() && string(data) == heartbeatFrame
+	if p.swallows.Load() && !isSparedHeartbeat {
 		p.lost.Add(1)
 		return nil, false
 	}

@@ -76,7 +76,7 @@ func TestReadOnly(t *testing.T) {
 	}
 
 	if h := list(); len(h) != 1 || h[0].Slot != 1 {
-		t.Errorf("the history is %+v", h)
+		t.Errorf("history = %+v, want one run of slot 1", h)
 	}
 
 	d, err := reader.Describe(t.Context())
@@ -115,7 +115,7 @@ func TestReadOnlyUser(t *testing.T) {
 
 	b := open(t, as.with("create", false))
 	if a, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 10}); err != nil || len(a.Attempts) != 1 {
-		t.Errorf("the history is %+v, %v", a, err)
+		t.Errorf("History = %+v, %v; want one run", a, err)
 	}
 	if d, _ := b.Describe(t.Context()); !strings.Contains(fmt.Sprint(d.Warnings), "may be unable to run jobs") {
 		t.Errorf("Warnings = %q, want one that the user may be unable to run jobs", d.Warnings)

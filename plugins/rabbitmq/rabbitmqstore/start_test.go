@@ -68,6 +68,7 @@ func TestBadStarts(t *testing.T) {
 		ctl(t, c, "set_vhost_limits", "-p", fullVhost, `{"max-connections": 0}`)
 		mustRefuse(t, o.with("vhost", fullVhost), store.ErrNotApplied, "connection limit (0) is reached", "set_vhost_limits")
 
+		// The three patterns of set_permissions allow configuring, writing and reading.
 		ctl(t, c, "add_user", user, "s3cret")
 		as := o.with("username", user).with("password", "s3cret")
 		mustRefuse(t, as, store.ErrNotApplied, "set_permissions", user)
@@ -195,6 +196,7 @@ func TestFormats(t *testing.T) {
 	q := claimOf("j", 1)
 	mustClaim(t, b, q, store.VerdictWon)
 
+	// A foreign message causes only a warning, and a record with unknown fields is applied.
 	publish("hello")
 	publish(fmt.Sprintf(`{"format":1,"writer":"w","seq":1,"mood":"new","entries":[{"kind":"claim","job":"j","slot":2,"id":%q,"instance":"n","reason":"scheduled","historySize":9,"extra":{}}]}`, store.NewClaimID()))
 	await.Until(t, "the record of another version", func() bool {
@@ -221,6 +223,7 @@ func TestFormats(t *testing.T) {
 	}
 	mustRefuse(t, o, store.ErrStoreFormat, "format 2", "format 1")
 
+	// The running plugin keeps reconnecting, but writes nothing to the newer log.
 	awaitAttempts := func(n int) {
 		t.Helper()
 		for range n {

@@ -30,6 +30,7 @@ func wantStartTimeout(t *testing.T, o options, words ...string) {
 	wantError(t, err, store.ErrUnavailable, words)
 }
 
+// A log that cannot be read within StartTimeout causes an error that says it is too long.
 func TestLongLog(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)

@@ -27,21 +27,21 @@ func TestRunningIsKept(t *testing.T) {
 		age  time.Duration
 		want bool
 	}{{2 * memory, true}, {keep, true}, {keep + time.Second, false}} {
-		b := newLogState(memory, keep)
+		state := newLogState(memory, keep)
 		for slot := range int64(5) {
-			b.claim(0, claimRecord(fmt.Sprint(slot), slot))
+			state.claim(0, claimRecord(fmt.Sprint(slot), slot))
 			if slot > 0 {
-				b.finish(finishRecord(fmt.Sprint(slot), slot))
+				state.finish(finishRecord(fmt.Sprint(slot), slot))
 			}
 		}
 
-		b.advanceHorizon(c.age)
-		b.prune()
-		if a := b.finish(finishRecord("0", 0)); a.Recorded != c.want {
+		state.advanceHorizon(c.age)
+		state.prune()
+		if a := state.finish(finishRecord("0", 0)); a.Recorded != c.want {
 			t.Errorf("after %v the finish is recorded: %v; want %v", c.age, a.Recorded, c.want)
 		}
-		if c.age == 2*memory && len(b.jobs["j"].runs) != 2 {
-			t.Errorf("%d runs are kept; want the running one and the newest", len(b.jobs["j"].runs))
+		if c.age == 2*memory && len(state.jobs["j"].runs) != 2 {
+			t.Errorf("%d runs are kept; want the running one and the newest", len(state.jobs["j"].runs))
 		}
 	}
 }
@@ -50,65 +50,65 @@ func TestRunningIsKept(t *testing.T) {
 // longer if it is in the history.
 func TestForgets(t *testing.T) {
 	const memory = time.Minute
-	b := newLogState(memory, time.Hour)
-	at := func(d time.Duration) {
-		b.advanceHorizon(d)
-		b.prune()
+	state := newLogState(memory, time.Hour)
+	pruneAt := func(d time.Duration) {
+		state.advanceHorizon(d)
+		state.prune()
 	}
-	won := func(now time.Duration, id string, slot int64, want store.Verdict) {
+	wantVerdict := func(now time.Duration, id string, slot int64, want store.Verdict) {
 		t.Helper()
-		if a := b.claim(now, claimRecord(id, slot)); a.Verdict != want {
+		if a := state.claim(now, claimRecord(id, slot)); a.Verdict != want {
 			t.Errorf("at %v claim %s of slot %d returned %v; want %v", now, id, slot, a.Verdict, want)
 		}
 	}
 
-	won(0, "1", 10, store.VerdictWon)
-	b.finish(finishRecord("1", 10))
-	won(time.Second, "2", 20, store.VerdictWon) // the history keeps one run, the newest
+	wantVerdict(0, "1", 10, store.VerdictWon)
+	state.finish(finishRecord("1", 10))
+	wantVerdict(time.Second, "2", 20, store.VerdictWon) // the history keeps one run, the newest
 
-	at(memory)
-	won(memory, "3", 10, store.VerdictFinished) // restarts the memory window
-	at(2 * memory)
-	won(2*memory, "4", 10, store.VerdictFinished)
+	pruneAt(memory)
+	wantVerdict(memory, "3", 10, store.VerdictFinished) // restarts the memory window
+	pruneAt(2 * memory)
+	wantVerdict(2*memory, "4", 10, store.VerdictFinished)
 
 	// Elapsed time alone prunes nothing, because the horizon has not advanced.
-	b.prune()
-	won(9*memory, "5", 10, store.VerdictFinished)
+	state.prune()
+	wantVerdict(9*memory, "5", 10, store.VerdictFinished)
 
-	at(10*memory + time.Millisecond)
-	won(10*memory+time.Millisecond, "6", 10, store.VerdictWon)
-	won(10*memory+time.Millisecond, "7", 20, store.VerdictFinished)
+	pruneAt(10*memory + time.Millisecond)
+	wantVerdict(10*memory+time.Millisecond, "6", 10, store.VerdictWon)
+	wantVerdict(10*memory+time.Millisecond, "7", 20, store.VerdictFinished)
 
-	at(time.Hour + 11*memory)
-	if len(b.jobs) != 0 {
-		t.Errorf("after the retention period %d jobs are kept", len(b.jobs))
+	pruneAt(time.Hour + 11*memory)
+	if len(state.jobs) != 0 {
+		t.Errorf("after the retention period %d jobs are kept", len(state.jobs))
 	}
 }
 
 // Every reader uses the longest memory window that any instance has declared.
 func TestLongestMemoryCounts(t *testing.T) {
-	b := newLogState(time.Minute, 0)
-	b.apply(0, &record{Format: 1, Writer: "w", SlotTTL: time.Hour.Milliseconds(), Entries: []entry{*claimRecord("1", 10), *claimRecord("2", 20)}})
+	state := newLogState(time.Minute, 0)
+	state.apply(0, &record{Format: 1, Writer: "w", SlotTTL: time.Hour.Milliseconds(), Entries: []entry{*claimRecord("1", 10), *claimRecord("2", 20)}})
 
-	b.advanceHorizon(30 * time.Minute)
-	b.prune()
-	if len(b.jobs["j"].runs) != 2 {
+	state.advanceHorizon(30 * time.Minute)
+	state.prune()
+	if len(state.jobs["j"].runs) != 2 {
 		t.Error("a run was forgotten within the memory window that another instance declares")
 	}
 
-	b.advanceHorizon(61 * time.Minute)
-	b.prune()
-	if len(b.jobs) != 0 {
+	state.advanceHorizon(61 * time.Minute)
+	state.prune()
+	if len(state.jobs) != 0 {
 		t.Error("a run is remembered beyond the longest memory window")
 	}
 }
 
 func TestTakeoverOfUnknownRun(t *testing.T) {
-	b := newLogState(time.Minute, time.Hour)
+	state := newLogState(time.Minute, time.Hour)
 	e := claimRecord("1", 10)
 	e.After = 1
-	if a := b.claim(0, e); a.Verdict != store.VerdictFinished || len(b.jobs) != 0 {
-		t.Errorf("a takeover of an unknown attempt: %+v, %d jobs", a, len(b.jobs))
+	if a := state.claim(0, e); a.Verdict != store.VerdictFinished || len(state.jobs) != 0 {
+		t.Errorf("a takeover of an unknown attempt = %+v, with %d jobs stored; want finished, and none", a, len(state.jobs))
 	}
 }
 
@@ -120,13 +120,13 @@ func TestUnknownAndForeignRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	b := newLogState(time.Minute, time.Hour)
-	answers := b.apply(0, r)
+	state := newLogState(time.Minute, time.Hour)
+	answers := state.apply(0, r)
 	if answers[1].claim.Verdict != store.VerdictWon || !answers[2].finish.Recorded {
-		t.Errorf("answers are %+v", answers)
+		t.Errorf("answers = %+v, want the claim won and the finish recorded", answers)
 	}
 
-	got := b.list("j", rules.First, 10).Attempts
+	got := state.list("j", rules.First, 10).Attempts
 	if len(got) != 1 || got[0].Status != store.StatusInterrupted || got[0].Reason != store.ReasonScheduled {
 		t.Errorf("history is %+v; want one interrupted run with the reason scheduled", got)
 	}
@@ -150,13 +150,13 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		r, err := decode(body)
 		if err == nil && r.Format <= Format {
-			b := newLogState(time.Minute, time.Hour)
-			b.apply(0, r)
-			for name := range b.jobs {
-				b.list(name, rules.First, 10)
+			state := newLogState(time.Minute, time.Hour)
+			state.apply(0, r)
+			for name := range state.jobs {
+				state.list(name, rules.First, 10)
 			}
-			b.advanceHorizon(time.Hour)
-			b.prune()
+			state.advanceHorizon(time.Hour)
+			state.prune()
 		}
 	})
 }
@@ -167,7 +167,7 @@ func FuzzDecode(f *testing.F) {
 func TestOneWinnerInEveryView(t *testing.T) {
 	total := 0
 	for seed := range uint64(300) {
-		grants, err := manyViews(seed, false)
+		grants, err := manyViews(seed, false /* trustsArrival */)
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
@@ -177,7 +177,7 @@ func TestOneWinnerInEveryView(t *testing.T) {
 
 	// Check that the test can fail: a state that treats read times as write times prunes too early.
 	for seed := range uint64(300) {
-		if _, err := manyViews(seed, true); err != nil {
+		if _, err := manyViews(seed, true /* trustsArrival */); err != nil {
 			return
 		}
 	}
@@ -190,7 +190,9 @@ type view struct {
 	next  int // index of the next record to read
 }
 
-func manyViews(seed uint64, trusting bool) (grants int, err error) {
+// manyViews runs one random simulation, and returns an error if a slot is granted twice within the
+// memory window. trustsArrival injects the bug of pruning by the time at which records arrive.
+func manyViews(seed uint64, trustsArrival bool) (grants int, err error) {
 	const memory, keep = 60 * time.Second, 180 * time.Second
 	r := rand.New(rand.NewPCG(seed, 5))
 	type written struct {
@@ -215,12 +217,13 @@ func manyViews(seed uint64, trusting bool) (grants int, err error) {
 	last := map[int64]time.Duration{} // when each slot was last granted
 	now := time.Duration(0)
 
-	// catchUp reads some of the log, as if it arrived now; sent is when the
-	// reader's own record at the end was sent.
+	// catchUp makes a reader apply the log up to the index to, as if the records arrived now. sent
+	// is when the reader sent its own record at the end, or noOwnRecord.
+	const noOwnRecord = -1
 	catchUp := func(i, to int, sent time.Duration) (a store.ClaimAnswer) {
 		v := &views[i]
 		for ; v.next < to; v.next++ {
-			if trusting {
+			if trustsArrival {
 				v.state.advanceHorizon(now)
 				v.state.prune()
 			}
@@ -231,7 +234,7 @@ func manyViews(seed uint64, trusting bool) (grants int, err error) {
 			}
 		}
 
-		if sent >= 0 {
+		if sent != noOwnRecord {
 			v.state.advanceHorizon(sent)
 		}
 		if r.IntN(2) == 0 {
@@ -244,14 +247,14 @@ func manyViews(seed uint64, trusting bool) (grants int, err error) {
 		now += time.Duration(r.Int64N(int64(15 * time.Second)))
 		i := r.IntN(len(views))
 		switch r.IntN(10) {
-		case 0:
+		case 0: // the reader restarts
 			views[i] = start(now)
 			catchUp(i, len(log), now)
-		case 1, 2, 3: // it reads what has arrived so far
+		case 1, 2, 3: // the reader applies what has arrived so far
 			if left := len(log) - views[i].next; left > 0 {
-				catchUp(i, views[i].next+r.IntN(left+1), -1)
+				catchUp(i, views[i].next+r.IntN(left+1), noOwnRecord)
 			}
-		default:
+		default: // the reader claims a slot
 			sent := now
 			now += time.Duration(r.Int64N(int64(2 * time.Second)))
 			slot := int64(r.IntN(3))

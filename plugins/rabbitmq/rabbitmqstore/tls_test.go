@@ -60,9 +60,10 @@ func TestTLS(t *testing.T) {
 	mustClaim(t, b, claimOf("j", 1), store.VerdictFinished)
 	d, err := b.Describe(t.Context())
 	if err != nil || len(d.Warnings) != 3 {
-		t.Errorf("warnings %q, %v", d.Warnings, err)
+		t.Errorf("Warnings = %q, %v; want three: policies, the single node and insecureSkipVerify", d.Warnings, err)
 	}
 
+	// The broker may require a client certificate.
 	p, ca, key := startTLSProxy(t, hostOf(url), tls.RequireAnyClientCert)
 	secure = o.with("url", "amqps://"+p.Addr()).with("caFile", ca)
 	mustRefuse(t, secure, store.ErrNotApplied, "certificate")
@@ -86,7 +87,7 @@ func TestHandshakeErrorCause(t *testing.T) {
 	_, _ = c.Read(nil)
 	for _, err := range []error{amqp.ErrClosed, net.ErrClosed} {
 		if err := c.cause(err); err != errCertificate {
-			t.Errorf("the cause is %v", err)
+			t.Errorf("cause = %v, want the read error", err)
 		}
 	}
 	if err := c.cause(amqp.ErrCredentials); err != amqp.ErrCredentials {
