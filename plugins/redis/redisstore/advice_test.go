@@ -32,14 +32,17 @@ func TestAdvice(t *testing.T) {
 		return err
 	}
 
+	// The user lacks permissions.
 	shell(admin + "ACL SETUSER 'billing&app' on '>pw'")
 	shell(admin + advice.Copy(t, startError(), "ACL SETUSER"))
 	mustClaim(t, open(t, o), claimNow("a"), store.VerdictWon)
 
+	// The namespace has another memory window.
 	shell(admin + "-n 3 HSET '" + newKeyspace("my shop").meta() + "' memory other")
 	shell(advice.Copy(t, startError(), "redis-cli"))
 	mustClaim(t, open(t, o), claimNow("b"), store.VerdictWon)
 
+	// The user may not remove the namespace.
 	b := newBackend(backendtest.Env(t))
 	defer b.Close(t.Context())
 	removeErr := storekit.Remover(b).Remove(t.Context(), backendtest.Config(t, Info(), o))

@@ -44,18 +44,18 @@ func TestStreamNeverForgets(t *testing.T) {
 	}
 
 	keys := b.strategy.keys("j")
-	if n := c.XLen(t.Context(), keys[2]).Val(); n != 10 {
+	if n := c.XLen(t.Context(), keys[orderKeyIndex]).Val(); n != 10 {
 		t.Errorf("the stream has %d entries; want 10", n)
 	}
-	if n := c.HLen(t.Context(), keys[1]).Val(); n != 10 {
+	if n := c.HLen(t.Context(), keys[runsKeyIndex]).Val(); n != 10 {
 		t.Errorf("there are %d records; want 10", n)
 	}
 
 	// Simulate an operator who deletes the entries.
-	if err := c.XTrimMaxLen(t.Context(), keys[2], 0).Err(); err != nil {
+	if err := c.XTrimMaxLen(t.Context(), keys[orderKeyIndex], 0).Err(); err != nil {
 		testerr.Fatal(t, err)
 	}
-	if err := c.Del(t.Context(), keys[1]).Err(); err != nil {
+	if err := c.Del(t.Context(), keys[runsKeyIndex]).Err(); err != nil {
 		testerr.Fatal(t, err)
 	}
 	for _, n := range []int64{0, 97, 98} {
@@ -153,7 +153,7 @@ func TestIDMPGrantsDespiteDamage(t *testing.T) {
 	for n := range int64(4) {
 		mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
 		if n == 0 {
-			if err := c.HSet(t.Context(), b.strategy.keys("j")[1], q.Slot, "nonsense").Err(); err != nil {
+			if err := c.HSet(t.Context(), b.strategy.keys("j")[runsKeyIndex], q.Slot, "nonsense").Err(); err != nil {
 				testerr.Fatal(t, err)
 			}
 		}
@@ -293,8 +293,8 @@ func TestDeadRunsAreBounded(t *testing.T) {
 			}
 		}
 
-		if n := driver(t, o["url"].(string)).HLen(t.Context(), b.strategy.keys("j")[1]).Val(); n != 120 {
-			t.Errorf("%v: 300 dead runs left %d records; want 120", v, n)
+		if n := driver(t, o["url"].(string)).HLen(t.Context(), b.strategy.keys("j")[runsKeyIndex]).Val(); n != 120 {
+			t.Errorf("%v: 300 dead runs left %d records; want 120: the newest 20, and 100 older unfinished runs", v, n)
 		}
 	}
 }
@@ -309,7 +309,7 @@ func TestIDMPDrift(t *testing.T) {
 	q := claimNow("j")
 	mustClaim(t, b, q, store.VerdictWon)
 
-	stream := b.strategy.keys("j")[2]
+	stream := b.strategy.keys("j")[orderKeyIndex]
 	info, err := c.Do(t.Context(), "xinfo", "stream", stream).Slice()
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -360,7 +360,7 @@ func TestClaimOnlyRecordsAreBounded(t *testing.T) {
 				mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
 			}
 
-			if n := c.HLen(t.Context(), b.strategy.keys("j")[1]).Val(); n != 20 {
+			if n := c.HLen(t.Context(), b.strategy.keys("j")[runsKeyIndex]).Val(); n != 20 {
 				t.Errorf("200 slots left %d records; want 20", n)
 			}
 			if h := history(t, b, "j"); len(h) != 20 {

@@ -196,12 +196,12 @@ func TestFromClientLostReplyIsUnknown(t *testing.T) {
 	mustClaim(t, b, claimNow("load the script"), store.VerdictWon)
 
 	before := executions(t, server.url())
-	proxy.set(false, true)
+	proxy.setFault(closeConnection)
 	_, err := b.Claim(t.Context(), claimNow("disconnected"))
 	requireClass(t, err, store.ErrUnknown, "EOF")
 	awaitExecutions(t, server.url(), before, 1)
 
-	proxy.set(true, false)
+	proxy.setFault(dropReplies)
 	ctx, cancel := contextIn(t, 200*time.Millisecond)
 	defer cancel()
 	start := time.Now()
@@ -305,13 +305,14 @@ func TestFromClientHeartbeatWithExhaustedPool(t *testing.T) {
 			q.Lease = time.Hour
 			heartbeat := store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: mustClaim(t, b, q, store.VerdictWon).Token, Lease: q.Lease}
 
+			// The service takes the only connection of the main pool.
 			held := client.Conn()
 			defer held.Close()
 			if err := held.Ping(bg).Err(); err != nil {
 				testerr.Fatal(t, err)
 			}
 
-			if pipelinePoolSize < 0 {
+			if pipelinePoolSize < 0 { // no pipeline pool can serve the heartbeat instead
 				_, err := b.Heartbeat(t.Context(), heartbeat)
 				requireClass(t, err, store.ErrNotApplied, "PoolSize")
 				held.Close()

@@ -201,7 +201,7 @@ func (c *testCluster) move(t testing.TB, slot int64, from, to int, migrated func
 	}
 }
 
-// The client discovers a new node, and reports an error for a node that is down.
+// Claims fail while the namespace's node is down, and succeed again after its restart.
 func TestClusterLosesANode(t *testing.T) {
 	c := startCluster(t)
 	b := open(t, c.options("losing"))

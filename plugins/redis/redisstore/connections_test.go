@@ -92,7 +92,8 @@ func TestFromClientResumesAfterSilentFailover(t *testing.T) {
 	backendtest.ResumesAfterSilentFailover(t, driver(t, o["url"].(string)).Options().Addr, func(addr string) store.Store {
 		client := newServiceClient(t, redis.Options{Addr: addr, PoolSize: backendtest.IdleConnections, PoolTimeout: 100 * time.Millisecond})
 		b := openOnClient(t, client, options{"namespace": o["namespace"]})
-		exhaust(client)()
+		release := exhaust(client) // fills the pool with open connections
+		release()
 		return b
 	})
 }

@@ -101,6 +101,7 @@ func TestControlListing(t *testing.T) {
 		t.Errorf("the listing of jobs is %+v, %v; want it empty", a, err)
 	}
 
+	// Removing the namespace deletes its control records too.
 	cfg, err := storekit.ReadConfig(Info().Options, o)
 	if err != nil {
 		t.Fatal(err)
@@ -120,6 +121,7 @@ func TestControlStoredData(t *testing.T) {
 	b := open(t, o)
 	c := driver(t, sharedURL(t))
 
+	// A write keeps unknown fields, and a large version stays exact.
 	key := string(b.keys) + "control:a%3Ab"
 	const large = 1<<53 - 2
 	c.HSet(bg, key, "version", large, "value", "[]", "later", "kept")
@@ -128,6 +130,7 @@ func TestControlStoredData(t *testing.T) {
 		t.Errorf("the hash is %s, want %s", got, want)
 	}
 
+	// An invalid version, or a key of the wrong type, is read as the value "damaged".
 	c.HSet(bg, b.keys.control("damaged"), "version", "hello", "value", "{}")
 	c.Set(bg, b.keys.control("string"), "hello", 0)
 	for _, key := range []string{"damaged", "string"} { // A failed read would stop all scheduled runs.

@@ -82,6 +82,7 @@ func TestListingUsesTheCallersDeadline(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	// The scan gets most of the caller's time, regardless of callTimeout.
 	var left time.Duration
 	onScan = func(ctx context.Context) error {
 		deadline, _ := ctx.Deadline()
@@ -94,6 +95,7 @@ func TestListingUsesTheCallersDeadline(t *testing.T) {
 		t.Errorf("the scan had %v of the caller's hour, and returned %v", left, err)
 	}
 
+	// A scan that runs out of time reports the number of keys, which is just above 20000.
 	onScan = func(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()

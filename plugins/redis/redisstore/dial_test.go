@@ -55,6 +55,7 @@ func TestRefusedConnections(t *testing.T) {
 	}
 	<-busy
 
+	// A changed password is reported when the backend reconnects.
 	if err := c.ConfigSet(bg, "requirepass", testSecret+"2").Err(); err != nil {
 		t.Fatal(err)
 	}

@@ -45,7 +45,8 @@ func TestDocumentedUsers(t *testing.T) {
 	for _, strategy := range strategies {
 		t.Run(strategy, func(t *testing.T) {
 			lease := strategy == strategyLease
-			// check returns a function that takes the results of a call.
+			// check returns a function that takes the results of a call. The call must succeed or,
+			// if supported is false, may return ErrUnsupported.
 			check := func(supported bool) func(any, error) {
 				return func(_ any, err error) {
 					t.Helper()
@@ -76,6 +77,7 @@ func TestDocumentedUsers(t *testing.T) {
 			unknownJob := store.PruneJob{Job: "unknown", Record: store.ControlRecord{Key: "none", Version: 1, Value: "1"}}
 			check(lease)(service.Prune(bg, store.PruneRequest{Before: 1, Jobs: []store.PruneJob{unknownJob}}))
 
+			// The service and the read-only user can both read everything.
 			readOnlyUser := createUser(t, admin, "reader", documentedRules(t, strategy, false, "The option `db`"))
 			reader := open(t, o.with(options{"create": false}).with(readOnlyUser))
 			for _, b := range []*Backend{service, reader} {
@@ -86,6 +88,7 @@ func TestDocumentedUsers(t *testing.T) {
 				check(lease)(nil, getError(b))
 			}
 
+			// The user for anarchon certify can remove namespaces.
 			o = o.with(createUser(t, admin, "certify", documentedRules(t, strategy, true, "The option `db`", "`anarchon certify`")))
 			for _, namespace := range []string{"default-temporary", "default"} {
 				cfg, err := storekit.ReadConfig(Info().Options, o.with(options{"namespace": namespace}))

@@ -156,9 +156,9 @@ func (w *workload) hammer(name string) (all []acked) {
 		default:
 		}
 
-		k := acked{claim: claimNow(fmt.Sprint(name, "/", n))}
-		k.claim.Lease = time.Hour // longer than the test
-		a, err := w.b.Claim(bg, k.claim)
+		run := acked{claim: claimNow(fmt.Sprint(name, "/", n))}
+		run.claim.Lease = time.Hour // longer than the test
+		a, err := w.b.Claim(bg, run.claim)
 		switch {
 		case errors.Is(err, store.ErrNotApplied):
 			time.Sleep(time.Millisecond) // the driver dials again
@@ -167,49 +167,49 @@ func (w *workload) hammer(name string) (all []acked) {
 			w.unknown.Add(1)
 		default:
 			w.answered.Add(1)
-			k.answer = a
+			run.answer = a
 		}
 
 		if err == nil && n%2 == 0 {
-			f, err := w.b.Finish(bg, finishOf(k.claim, a, store.OutcomeSuccess))
-			k.ended = err == nil && f.Recorded
-			k.begun = !errors.Is(err, store.ErrNotApplied)
-			if k.begun && err != nil {
+			f, err := w.b.Finish(bg, finishOf(run.claim, a, store.OutcomeSuccess))
+			run.ended = err == nil && f.Recorded
+			run.begun = !errors.Is(err, store.ErrNotApplied)
+			if run.begun && err != nil {
 				w.unknown.Add(1)
 			}
 		}
-		all = append(all, k)
+		all = append(all, run)
 	}
 }
 
 // check verifies that the store agrees with the answers that the worker received.
-func (k *acked) check(t *testing.T, b *Backend, lease bool) {
+func (run *acked) check(t *testing.T, b *Backend, lease bool) {
 	t.Helper()
-	if k.answer.Verdict != 0 && k.answer.Verdict != store.VerdictWon {
-		t.Errorf("a fresh job's run was answered %+v", k.answer)
+	if run.answer.Verdict != 0 && run.answer.Verdict != store.VerdictWon {
+		t.Errorf("a fresh job's run was answered %+v", run.answer)
 		return
 	}
 
 	switch {
-	case k.ended:
-		mustClaim(t, b, k.claim, store.VerdictFinished)
-		if h := history(t, b, k.claim.Job); len(h) != 1 || h[0].Status != store.StatusSuccess || h[0].Token != k.answer.Token {
-			t.Errorf("a recorded finish is reported as %+v; want one success with token %d", h, k.answer.Token)
+	case run.ended:
+		mustClaim(t, b, run.claim, store.VerdictFinished)
+		if h := history(t, b, run.claim.Job); len(h) != 1 || h[0].Status != store.StatusSuccess || h[0].Token != run.answer.Token {
+			t.Errorf("a recorded finish is reported as %+v; want one success with token %d", h, run.answer.Token)
 		}
-	case k.begun: // the finish may or may not have been applied
-		if h := history(t, b, k.claim.Job); len(h) != 1 || h[0].Token != k.answer.Token {
+	case run.begun: // the finish may or may not have been applied
+		if h := history(t, b, run.claim.Job); len(h) != 1 || h[0].Token != run.answer.Token {
 			t.Errorf("a granted claim is reported as %+v", h)
 		}
 	default:
-		a := mustClaim(t, b, k.claim, store.VerdictWon)
-		if a.Attempt != 1 || (k.answer.Token != 0 && a.Token != k.answer.Token) {
-			t.Errorf("a claim returned %+v, and its retry %+v", k.answer, a)
+		a := mustClaim(t, b, run.claim, store.VerdictWon)
+		if a.Attempt != 1 || (run.answer.Token != 0 && a.Token != run.answer.Token) {
+			t.Errorf("a claim returned %+v, and its retry %+v", run.answer, a)
 		}
-		if h := history(t, b, k.claim.Job); len(h) != 1 {
+		if h := history(t, b, run.claim.Job); len(h) != 1 {
 			t.Errorf("one claim left %d attempts", len(h))
 		}
 
-		other := k.claim
+		other := run.claim
 		other.ID = store.NewClaimID()
 		other.Instance = "another"
 		other.After = 1

@@ -90,11 +90,11 @@ func TestForeignKeyChangesNothing(t *testing.T) {
 
 				verbs := 0
 				for verb, call := range map[string]func() error{
-					"finish": func() error { return second(b.Finish(ctx, finishOf(q, a, store.OutcomeSuccess))) },
-					"hand":   func() error { return second(b.Finish(ctx, finishOf(q, a, store.OutcomeReleased))) },
-					"claim":  func() error { return second(b.Claim(ctx, next)) },
-					"again":  func() error { return second(b.Claim(ctx, q)) },
-					"recall": func() error { return second(b.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{"j"}})) },
+					"finish":  func() error { return second(b.Finish(ctx, finishOf(q, a, store.OutcomeSuccess))) },
+					"release": func() error { return second(b.Finish(ctx, finishOf(q, a, store.OutcomeReleased))) },
+					"claim":   func() error { return second(b.Claim(ctx, next)) },
+					"again":   func() error { return second(b.Claim(ctx, q)) },
+					"recall":  func() error { return second(b.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{"j"}})) },
 					"heartbeat": func() error {
 						_, err := b.Heartbeat(ctx, store.HeartbeatRequest{Job: "j", Slot: q.Slot, Token: a.Token, Lease: time.Hour})
 						return err
@@ -141,14 +141,15 @@ func TestUnknownIsKept(t *testing.T) {
 			a := mustClaim(t, b, q, store.VerdictWon)
 			slot := fmt.Sprint(q.Slot)
 
+			// Add fields to each hash, and words to the run's record, as a later version might.
 			keys := b.strategy.keys("j")
-			hashes := []string{b.keys.meta(), keys[0]}
-			record, field := keys[0], "runs"
+			hashes := []string{b.keys.meta(), keys[jobKeyIndex]}
+			record, field := keys[jobKeyIndex], "runs"
 			if strategy == strategyLease {
-				hashes = append(hashes, keys[2])
+				hashes = append(hashes, b.keys.open())
 			} else {
-				hashes = append(hashes, keys[1])
-				record, field = keys[1], slot
+				hashes = append(hashes, keys[runsKeyIndex])
+				record, field = keys[runsKeyIndex], slot
 			}
 
 			for _, key := range hashes {
@@ -159,8 +160,9 @@ func TestUnknownIsKept(t *testing.T) {
 			line := strings.TrimRight(c.HGet(ctx, record, field).Val(), "\n")
 			end := c.HGet(ctx, record, field).Val()[len(line):]
 			must(c.HSet(ctx, record, field, line+" later=words kept"+end).Err())
-			must(c.HSet(ctx, keys[0], "state", c.HGet(ctx, keys[0], "state").Val()+" later=state").Err())
+			must(c.HSet(ctx, keys[jobKeyIndex], "state", c.HGet(ctx, keys[jobKeyIndex], "state").Val()+" later=state").Err())
 
+			// Run the operations that rewrite those hashes and records.
 			open(t, o)
 			mustClaim(t, b, q, store.VerdictWon)
 			last := finishOf(q, a, store.OutcomeFailed)
@@ -204,13 +206,13 @@ func TestUnknownIsKept(t *testing.T) {
 					}
 				}
 			}
-			if state := c.HGet(ctx, keys[0], "state").Val(); !strings.HasSuffix(state, " later=state") {
+			if state := c.HGet(ctx, keys[jobKeyIndex], "state").Val(); !strings.HasSuffix(state, " later=state") {
 				t.Errorf("the job's state lost the fields of a later version: %q", state)
 			}
 
 			kept := c.HGet(ctx, record, field).Val()
 			if strategy == strategyLease {
-				kept = strings.Join(c.ZRange(ctx, keys[1], 0, -1).Val(), "\n")
+				kept = strings.Join(c.ZRange(ctx, keys[historyKeyIndex], 0, -1).Val(), "\n")
 			}
 			if !strings.Contains(kept, " later=words kept") {
 				t.Errorf("the record lost the fields of a later version: %q", kept)
@@ -229,9 +231,9 @@ func TestDamagedRecords(t *testing.T) {
 		a := mustClaim(t, b, q, store.VerdictWon)
 
 		keys := b.strategy.keys("j")
-		record, field := keys[0], "runs"
+		record, field := keys[jobKeyIndex], "runs"
 		if strategy != strategyLease {
-			record, field = keys[1], fmt.Sprint(q.Slot)
+			record, field = keys[runsKeyIndex], fmt.Sprint(q.Slot)
 		}
 		if err := c.HSet(t.Context(), record, field, "nonsense").Err(); err != nil {
 			testerr.Fatal(t, err)

@@ -20,7 +20,7 @@ func TestErrorAmongItems(t *testing.T) {
 		b := open(t, o)
 
 		const damaged = "remove unauthenticated"
-		record := b.strategy.keys(escape(damaged, plainInKey))[0]
+		record := b.strategy.keys(escape(damaged, plainInKey))[jobKeyIndex]
 		if err := c.HSet(t.Context(), record, "state", "nonsense").Err(); err != nil {
 			testerr.Fatal(t, err)
 		}
@@ -34,7 +34,7 @@ func TestErrorAmongItems(t *testing.T) {
 			for i, r := range b.ClaimBatch(t.Context(), qs) {
 				if i == 1 {
 					if !errors.Is(r.Err, store.ErrNotApplied) || !strings.Contains(r.Err.Error(), "DAMAGED") {
-						t.Errorf("%s: the damaged record: %+v", strategy, r)
+						t.Errorf("%s: claim of the damaged job = %+v, want ErrNotApplied with DAMAGED", strategy, r)
 					}
 				} else if r.Err != nil {
 					t.Fatalf("%s: item %d, beside a damaged record: %v", strategy, i, r.Err)
@@ -54,7 +54,8 @@ func TestManyDeadRuns(t *testing.T) {
 	q := claimOf("j", noon)
 	mustClaim(t, b, q, store.VerdictWon)
 
-	record := b.strategy.keys("j")[0]
+	// Store 9000 copies of that run directly, each with an earlier slot and its own claim ID.
+	record := b.strategy.keys("j")[jobKeyIndex]
 	run := c.HGet(t.Context(), record, "runs").Val()
 	var runs strings.Builder
 	open := map[string]any{}

@@ -43,7 +43,8 @@ func TestJobOfTheFirstRelease(t *testing.T) {
 		t.Errorf("End = %d, want the end of the last run, %d", full.End, full.Last.EndedAt)
 	}
 
-	key := b.strategy.keys("j")[0]
+	// The first release stored only four words of the state, and no field "last".
+	key := b.strategy.keys("j")[jobKeyIndex]
 	words := strings.Split(c.HGet(t.Context(), key, "state").Val(), " ")
 	c.HSet(t.Context(), key, "state", strings.Join(words[:4], " "))
 	c.HDel(t.Context(), key, "last")
@@ -67,7 +68,9 @@ func TestJobOfTheFirstRelease(t *testing.T) {
 	}
 }
 
-// No gap is lost when a version that stores only two gaps writes the same job as this version.
+// A job stores gaps, the ranges between its granted slots, so that slots can be granted there after
+// the store's clock was ahead. No gap is lost when a version that stores only two gaps writes the
+// same job as this version.
 func TestTwoGaps(t *testing.T) {
 	const hour = int64(time.Hour / time.Millisecond)
 	o := fresh(t)
@@ -92,14 +95,15 @@ func TestTwoGaps(t *testing.T) {
 		firstGapWord  = 5
 		olderGapsWord = 10
 	)
-	key := b.strategy.keys("j")[0]
-	// write puts the clock's last hour ahead and two gaps into the state.
-	write := func(then int64, gaps ...int64) (before []string) {
+	key := b.strategy.keys("j")[jobKeyIndex]
+	// write imitates that version's grant of a slot while the clock was ahead. gaps holds the start
+	// and end of both gaps. It returns the words of the previous state.
+	write := func(ahead int64, gaps ...int64) (before []string) {
 		t.Helper()
 		before = strings.Split(c.HGet(t.Context(), key, "state").Val(), " ")
 		words := slices.Clone(before)
-		words[newestWord] = fmt.Sprint(then)
-		words[tokenWord] = fmt.Sprint(then)
+		words[newestWord] = fmt.Sprint(ahead)
+		words[tokenWord] = fmt.Sprint(ahead)
 		for i, ms := range gaps {
 			words[firstGapWord+i] = fmt.Sprint(ms)
 		}
@@ -107,21 +111,21 @@ func TestTwoGaps(t *testing.T) {
 		return before
 	}
 
-	then := now + 8*hour
-	write(then, now-hour, now-10, now-10, then)
+	ahead := now + 8*hour
+	write(ahead, now-hour, now-10, now-10, ahead)
 	// That version lacks the word for older gaps.
 	state := c.HGet(t.Context(), key, "state").Val()
 	c.HSet(t.Context(), key, "state", strings.TrimSuffix(state, " ="))
 	run(now - 5)
 
-	words := write(then+hour, now-5, then, then, then+hour)
+	words := write(ahead+hour, now-5, ahead, ahead, ahead+hour)
 	if want := fmt.Sprintf("=%d,%d", now-hour, now-10); words[olderGapsWord] != want {
 		t.Errorf("the gaps are stored as %q; want the older gaps %q", words[4:], want)
 	}
 
 	run(now - 2)
 	mustClaim(t, b, claimOf("j", now-5), store.VerdictFinished)
-	mustClaim(t, b, claimOf("j", then+hour), store.VerdictFinished)
+	mustClaim(t, b, claimOf("j", ahead+hour), store.VerdictFinished)
 }
 
 // Listing all jobs needs permission for SCAN, which the first release did not require. Without it,
@@ -196,14 +200,14 @@ func TestManyJobs(t *testing.T) {
 			var keys []string
 			for _, name := range part {
 				k := b.strategy.keys(name)
-				keys = append(keys, k[0], k[1])
+				keys = append(keys, k[jobKeyIndex], k[historyKeyIndex])
 			}
 			c.Unlink(bg, keys...)
 		}
 	})
 
-	var all, lost, one cost
-	all.start(t, c)
+	var listing, lost, byName cost
+	listing.start(t, c)
 	var got []string
 	for q := (store.JobsRequest{Limit: 1000}); ; {
 		a, err := b.Jobs(t.Context(), q)
@@ -218,7 +222,7 @@ func TestManyJobs(t *testing.T) {
 			break
 		}
 	}
-	all.stop(t, c, jobs)
+	listing.stop(t, c, jobs)
 	if !slices.Equal(got, names) {
 		t.Errorf("%d jobs are listed, or out of order; want %d", len(got), jobs)
 	}
@@ -236,14 +240,14 @@ func TestManyJobs(t *testing.T) {
 	claimAll(t, b, losers, store.VerdictFinished)
 	lost.stop(t, c, named)
 
-	one.start(t, c)
+	byName.start(t, c)
 	if a, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: names[:named]}); err != nil || len(a.Jobs) != named {
 		t.Errorf("%d of %d jobs are listed, %v", len(a.Jobs), named, err)
 	}
-	one.stop(t, c, named)
+	byName.stop(t, c, named)
 
-	t.Logf("all %d jobs %v; one that is named %v; a lost claim %v", jobs, all.work.Round(time.Millisecond), &one, &lost)
-	if all.work/jobs > lost.work/named {
-		t.Errorf("a listed job costs the server %v, more than the %v of a lost claim", all.work/jobs, lost.work/named)
+	t.Logf("all %d jobs %v; one that is named %v; a lost claim %v", jobs, listing.work.Round(time.Millisecond), &byName, &lost)
+	if listing.work/jobs > lost.work/named {
+		t.Errorf("a listed job costs the server %v, more than the %v of a lost claim", listing.work/jobs, lost.work/named)
 	}
 }

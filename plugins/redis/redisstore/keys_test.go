@@ -42,10 +42,13 @@ func TestKeysAreUnambiguous(t *testing.T) {
 		keys := []string{k.meta(), k.open()}
 		for _, job := range []string{"b", "b:c", ":b", "meta", "}", "{b}"} {
 			lease := k.leaseKeys(escape(job, plainInKey))
-			taken := k.claimOnlyKeys(escape(job, plainInKey))
-			keys = append(keys, lease[0], lease[1], taken[1], taken[2])
-			if lease[2] != k.open() || taken[0] != lease[0] {
-				t.Errorf("keys of %q: %q, %q", job, lease, taken)
+			claimOnly := k.claimOnlyKeys(escape(job, plainInKey))
+			keys = append(keys, lease[jobKeyIndex], lease[historyKeyIndex], claimOnly[runsKeyIndex], claimOnly[orderKeyIndex])
+			if last := lease[len(lease)-1]; last != k.open() {
+				t.Errorf("the last lease key of %q = %q, want the namespace's index, %q", job, last, k.open())
+			}
+			if got, want := claimOnly[jobKeyIndex], lease[jobKeyIndex]; got != want {
+				t.Errorf("the claim-only key of job %q = %q, want that of strategy lease, %q", job, got, want)
 			}
 		}
 

@@ -15,9 +15,9 @@ import (
 
 // The ways in which a reply can be lost.
 var lostWays = []struct {
-	name string
-	cut  bool
-}{{"swallowed", false}, {"cut", true}}
+	name  string
+	fault proxyFault
+}{{"swallowed", dropReplies}, {"cut", closeConnection}}
 
 // A claim whose reply is lost is executed once and reported as unknown. A retry with the same ID
 // wins the same attempt and token.
@@ -28,7 +28,7 @@ func TestLostAnswers(t *testing.T) {
 				t.Parallel()
 				srv := startServer(t)
 				p := newProxy(t, srv.addr())
-				loseAnswers(t, srv, p, way.cut, options{"addrs": p.Addr(), "strategy": strategy})
+				loseAnswers(t, srv, p, way.fault, options{"addrs": p.Addr(), "strategy": strategy})
 			})
 		}
 	}
@@ -61,21 +61,22 @@ func TestLostAnswersOfACluster(t *testing.T) {
 			awaitCluster(t, srv)
 
 			o := options{"addrs": p.Addr(), "cluster": true}
-			loseAnswers(t, srv, p, way.cut, o)
+			loseAnswers(t, srv, p, way.fault, o)
 
-			// Also lose the reply to a redirected call.
+			// Also lose the reply to a redirected call. A single node never redirects, so call
+			// followRedirects directly.
 			b := open(t, o.with(options{"callTimeout": "20s"}))
 			q := claimNow("moved")
 			replies := make([]reply, 1)
 			before := executions(t, srv.url())
-			p.set(true, way.cut)
-			sent, cancel := contextIn(t, lostTimeout)
+			p.setFault(way.fault)
+			callCtx, cancel := contextIn(t, lostTimeout)
 			defer cancel()
 
-			one := b.strategy.newBatchCall(b.strategy.claim, 1)
-			b.strategy.addClaim(&one, &q)
+			claimCall := b.strategy.newBatchCall(b.strategy.claim, 1)
+			b.strategy.addClaim(&claimCall, &q)
 			err := b.pools.claims.use(ctx, func(to route) error {
-				followRedirects(sent, to.cluster, []call{one}, []int{0}, replies)
+				followRedirects(callCtx, to.cluster, []call{claimCall}, []int{0}, replies)
 				return nil
 			})
 			if err != nil {
@@ -86,7 +87,7 @@ func TestLostAnswersOfACluster(t *testing.T) {
 				t.Errorf("a claim that was redirected and whose answer was lost: %v; want ErrUnknown", err)
 			}
 			awaitExecutions(t, srv.url(), before, 1)
-			p.set(false, false)
+			p.setFault(noFault)
 			mustClaim(t, b, q, store.VerdictWon)
 		})
 	}
@@ -96,51 +97,56 @@ func TestLostAnswersOfACluster(t *testing.T) {
 // this time.
 const lostTimeout = 600 * time.Millisecond
 
-func loseAnswers(t *testing.T, srv *proc, p *proxy, cut bool, o options) {
-	longTimeout := open(t, o.with(options{"callTimeout": "20s"}))
-	b := longTimeout // the backend whose replies are lost
-	if !cut {
-		b = open(t, o.with(options{"callTimeout": lostTimeout.String()}))
+// loseAnswers checks a claim, a batch of claims and a finish whose replies the proxy loses. The server
+// must execute each once, the caller must get ErrUnknown, and a retry must return the real outcome.
+func loseAnswers(t *testing.T, srv *proc, p *proxy, fault proxyFault, o options) {
+	retrier := open(t, o.with(options{"callTimeout": "20s"}))
+	lossy := retrier          // the backend whose replies are lost
+	if fault == dropReplies { // only a timeout ends such a call
+		lossy = open(t, o.with(options{"callTimeout": lostTimeout.String()}))
 	}
 	ctx := t.Context()
 
 	// Load the scripts and open the connections first, so that only claims are counted.
 	warm := claimNow("warm")
-	mustFinish(t, longTimeout, finishOf(warm, mustClaim(t, longTimeout, warm, store.VerdictWon), store.OutcomeSuccess), true)
+	mustFinish(t, retrier, finishOf(warm, mustClaim(t, retrier, warm, store.VerdictWon), store.OutcomeSuccess), true)
 	await.Until(t, "the connections are up", func() bool {
-		_, claim := b.Claim(ctx, warm)
-		_, finish := b.Finish(ctx, finishOf(warm, store.ClaimAnswer{Token: 1}, store.OutcomeSuccess))
-		return claim == nil && finish == nil
+		_, claimErr := lossy.Claim(ctx, warm)
+		_, finishErr := lossy.Finish(ctx, finishOf(warm, store.ClaimAnswer{Token: 1}, store.OutcomeSuccess))
+		return claimErr == nil && finishErr == nil
 	})
 
+	// Retries of a single claim win the attempt that was granted.
 	q := claimNow("alone")
 	before := executions(t, srv.url())
-	p.set(true, cut)
-	if a, err := b.Claim(ctx, q); !errors.Is(err, store.ErrUnknown) || errors.Is(err, store.ErrNotApplied) {
+	p.setFault(fault)
+	if a, err := lossy.Claim(ctx, q); !errors.Is(err, store.ErrUnknown) || errors.Is(err, store.ErrNotApplied) {
 		t.Fatalf("a claim whose answer was lost: %+v, %v; want ErrUnknown", a, err)
 	}
 	awaitExecutions(t, srv.url(), before, 1)
-	p.set(false, false)
-	a := mustClaim(t, longTimeout, q, store.VerdictWon)
-	if again := mustClaim(t, longTimeout, q, store.VerdictWon); a.Attempt != 1 || a.Token != again.Token {
+
+	p.setFault(noFault)
+	a := mustClaim(t, retrier, q, store.VerdictWon)
+	if again := mustClaim(t, retrier, q, store.VerdictWon); a.Attempt != 1 || a.Token != again.Token {
 		t.Errorf("retries: %+v, then %+v; want the same attempt 1 and token", a, again)
 	}
 
-	// The same holds for each item of a batch.
+	// The same holds for each item of a batch, which is large enough to need two script calls.
 	var qs []store.ClaimRequest
 	for i := range itemsPerCall + 1 {
 		qs = append(qs, claimNow(fmt.Sprint("j", i)))
 	}
 	before = executions(t, srv.url())
-	p.set(true, cut)
-	for i, r := range b.ClaimBatch(ctx, qs) {
+	p.setFault(fault)
+	for i, r := range lossy.ClaimBatch(ctx, qs) {
 		if !errors.Is(r.Err, store.ErrUnknown) {
 			t.Errorf("item %d of a batch whose answer was lost: %+v, %v; want ErrUnknown", i, r.Answer, r.Err)
 		}
 	}
 	awaitExecutions(t, srv.url(), before, 2)
-	p.set(false, false)
-	for i, r := range longTimeout.ClaimBatch(ctx, qs) {
+
+	p.setFault(noFault)
+	for i, r := range retrier.ClaimBatch(ctx, qs) {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictWon || r.Answer.Attempt != 1 {
 			t.Errorf("item %d retried: %+v, %v; want won, attempt 1", i, r.Answer, r.Err)
 		}
@@ -149,13 +155,14 @@ func loseAnswers(t *testing.T, srv *proc, p *proxy, cut bool, o options) {
 	// A finish whose reply was lost is recorded, and a retry reports it as recorded.
 	f := finishOf(q, a, store.OutcomeSuccess)
 	before = executions(t, srv.url())
-	p.set(true, cut)
-	if _, err := b.Finish(ctx, f); !errors.Is(err, store.ErrUnknown) {
+	p.setFault(fault)
+	if _, err := lossy.Finish(ctx, f); !errors.Is(err, store.ErrUnknown) {
 		t.Errorf("a finish whose answer was lost: %v; want ErrUnknown", err)
 	}
 	awaitExecutions(t, srv.url(), before, 1)
-	p.set(false, false)
-	mustFinish(t, longTimeout, f, true)
+
+	p.setFault(noFault)
+	mustFinish(t, retrier, f, true)
 }
 
 // A call to an unreachable server returns ErrNotApplied.
@@ -172,7 +179,7 @@ func TestUnreachableServer(t *testing.T) {
 	await.Until(t, "nothing listens", func() bool {
 		_, err = b.Claim(t.Context(), q)
 		if !errors.Is(err, store.ErrUnknown) && !errors.Is(err, store.ErrNotApplied) {
-			t.Fatalf("claim while the server is down: %v", err)
+			t.Fatalf("claim while the server is down = %v, want ErrUnknown or ErrNotApplied", err)
 		}
 		return strings.Contains(err.Error(), "nothing listens")
 	})
@@ -191,11 +198,9 @@ func TestUnreachableServer(t *testing.T) {
 func TestDeadlines(t *testing.T) {
 	srv := startServer(t)
 	b := open(t, options{"url": srv.url(), "callTimeout": "10s"})
-	q := claimNow("j")
-	q.Job = "warm"
-	mustClaim(t, b, q, store.VerdictWon)
+	mustClaim(t, b, claimNow("warm"), store.VerdictWon)
 
-	q = claimNow("j")
+	q := claimNow("j")
 	srv.pause(t)
 	ctx, cancel := contextIn(t, 200*time.Millisecond)
 	defer cancel()
@@ -237,7 +242,7 @@ func TestHeartbeatsDoNotWaitBehindClaims(t *testing.T) {
 
 	h, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: a.Token, Lease: time.Minute})
 	if err != nil || !h.Renewed {
-		t.Errorf("heartbeat while a claim hangs: %+v, %v", h, err)
+		t.Errorf("heartbeat while a claim hangs = %+v, %v; want renewed", h, err)
 	}
 	mustFinish(t, b, finishOf(q, a, store.OutcomeSuccess), true)
 

@@ -20,10 +20,18 @@ import (
 type proxy struct {
 	*testproxy.Proxy
 
-	mu      sync.Mutex
-	swallow bool // drop the responses
-	cut     bool // close the connection in place of a response
+	mu    sync.Mutex
+	fault proxyFault
 }
+
+// proxyFault is what a proxy does with the replies to scripts.
+type proxyFault int
+
+const (
+	noFault         proxyFault = iota
+	dropReplies                // the connection stays open
+	closeConnection            // in place of a reply
+)
 
 func newProxy(t testing.TB, server string) *proxy {
 	t.Helper()
@@ -35,8 +43,7 @@ func newProxy(t testing.TB, server string) *proxy {
 func (p *proxy) filters() (requests, responses testproxy.Filter) {
 	var scriptSent atomic.Bool // on this connection, since the fault began
 	requests = func(data []byte) ([]byte, bool) {
-		swallow, cut := p.state()
-		isFaulty := swallow || cut
+		isFaulty := p.currentFault() != noFault
 		scriptSent.Store(isFaulty && (scriptSent.Load() || bytes.Contains(data, []byte("eval"))))
 		return data, false
 	}
@@ -44,23 +51,22 @@ func (p *proxy) filters() (requests, responses testproxy.Filter) {
 		if !scriptSent.Load() {
 			return data, false
 		}
-		_, cut := p.state()
-		return nil, cut
+		disconnect := p.currentFault() == closeConnection
+		return nil, disconnect
 	}
 	return requests, responses
 }
 
-func (p *proxy) state() (swallow, cut bool) {
+func (p *proxy) currentFault() proxyFault {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.swallow, p.cut
+	return p.fault
 }
 
-func (p *proxy) set(swallow, cut bool) {
+func (p *proxy) setFault(fault proxyFault) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.swallow = swallow
-	p.cut = cut
+	p.fault = fault
 }
 
 // executions returns the number of scripts that the server has completed or rejected.

@@ -61,7 +61,7 @@ func wantKeysOf(t *testing.T, admin *redis.Client, b *Backend, jobs ...store.Pru
 	want := []string{b.keys.meta()}
 	for _, j := range jobs {
 		own := b.keys.leaseKeys(escape(j.Job, plainInKey))
-		want = append(want, own[0], own[1], b.keys.control(j.Record.Key))
+		want = append(want, own[jobKeyIndex], own[historyKeyIndex], b.keys.control(j.Record.Key))
 	}
 
 	got := admin.Keys(bg, string(b.keys)+"*").Val()
@@ -81,6 +81,7 @@ func TestPruneLeavesNoKey(t *testing.T) {
 		jobs = append(jobs, retire(t, b, fmt.Sprint("{old}: ", i)))
 	}
 
+	// Two jobs must be kept, because their control records differ from those in the request.
 	jobs[1].Record.Value = `"stale"`
 	jobs[2].Record.Version++
 	want := make([]store.KeepReason, len(jobs))
@@ -108,7 +109,7 @@ func TestPruneCallStopsAfterLargeHistory(t *testing.T) {
 		runs = append(runs, redis.Z{Score: float64(i), Member: i})
 	}
 	for _, j := range jobs {
-		admin.ZAdd(bg, b.keys.leaseKeys(j.Job)[1], runs...)
+		admin.ZAdd(bg, b.keys.leaseKeys(j.Job)[historyKeyIndex], runs...)
 	}
 
 	q := pruneRequest(t, admin, jobs...)
@@ -117,7 +118,7 @@ func TestPruneCallStopsAfterLargeHistory(t *testing.T) {
 	}
 	wantKeysOf(t, admin, b, jobs[1:]...)
 
-	wantKept(t, b, q, 0, 0, 0)
+	wantKept(t, b, q, jobDeleted, jobDeleted, jobDeleted)
 	wantKeysOf(t, admin, b)
 }
 
@@ -132,7 +133,7 @@ func TestPruneOfDamagedJob(t *testing.T) {
 		jobs = append(jobs, retire(t, b, fmt.Sprint(i)))
 	}
 	last := jobs[itemsPerCall:]
-	admin.Set(bg, b.keys.leaseKeys(last[1].Job)[1], "not a sorted set", 0)
+	admin.Set(bg, b.keys.leaseKeys(last[1].Job)[historyKeyIndex], "not a sorted set", 0)
 
 	if _, err := b.Prune(bg, pruneRequest(t, admin, last...)); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("a failure of the first call returned %v; want ErrNotApplied", err)
@@ -164,6 +165,7 @@ func TestPrunePermissionsAndFullServer(t *testing.T) {
 		wantKeysOf(t, admin, service, job)
 	}
 
+	// With the permissions, a prune succeeds even on a server that is out of memory and lacks a replica.
 	tool, log, err := configure(t, o.with(options{"waitReplicas": 1, "waitTimeout": "1ms"}).with(createUser(t, admin, "tool", rules+" +wait")))
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -173,7 +175,7 @@ func TestPrunePermissionsAndFullServer(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 
-	wantKept(t, tool, q, 0)
+	wantKept(t, tool, q, jobDeleted)
 	wantKeysOf(t, admin, service)
 	if !strings.Contains(log.String(), "a prune reached fewer replicas") {
 		t.Errorf("the log is %q; want a warning about the missing replica", log)
@@ -186,6 +188,6 @@ func TestPruneInCluster(t *testing.T) {
 	_, node := c.owner(t, b.keys.meta())
 
 	q := pruneRequest(t, c.clients[node], retire(t, b, "{a}"), retire(t, b, "b"), store.PruneJob{Job: "unknown"})
-	wantKept(t, b, q, 0, 0, 0)
+	wantKept(t, b, q, jobDeleted, jobDeleted, jobDeleted)
 	wantKeysOf(t, c.clients[node], b)
 }

@@ -34,6 +34,7 @@ func TestReadOnly(t *testing.T) {
 		mustClaim(t, service, q, store.VerdictWon)
 		before := dump(t, c, keys)
 
+		// Log in with the read-only permissions that the backend advises, and the default strategy, lease.
 		s := settings{strategy: strategy, namespace: strategy}
 		s.target.login = func() (string, string) { return "looker", testSecret }
 		rules := strings.Fields(strings.ReplaceAll(strings.TrimPrefix(s.aclCommand(), "ACL SETUSER looker "), "'", ""))
@@ -63,7 +64,7 @@ func TestReadOnly(t *testing.T) {
 		}
 
 		if h := history(t, b, "j"); len(h) != 1 || h[0].Status != store.StatusRunning {
-			t.Errorf("%s: the history is %+v", strategy, h)
+			t.Errorf("%s: history = %+v, want one running attempt", strategy, h)
 		}
 		if strategy == strategyLease {
 			if u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(u.Runs) != 1 {
@@ -81,16 +82,18 @@ func TestReadOnly(t *testing.T) {
 		}
 	}
 
+	// The stored window overrides the option, with a warning.
 	longerWindow := options{"addrs": p.addr(), "namespace": strategyScript, "create": false, "strategy": strategyScript, "window": "8m"}
 	d, err := open(t, longerWindow).Describe(t.Context())
 	if err != nil || d.Memory.Window != 6*time.Minute {
-		t.Errorf("the described memory window is %v, %v", d.Memory, err)
+		t.Errorf("Memory = %v, %v; want the stored window, 6m", d.Memory, err)
 	}
 	wantWords(t, strings.Join(d.Warnings, "\n"), []string{
 		"can't start here: the namespace remembers 6m0s and 1000",
 		"HSET 'anarchon:{script}:meta' memory '8m0s and 1000 runs per job'",
 	})
 
+	// A newer format is refused even for reading.
 	if err := c.HSet(t.Context(), newKeyspace(strategyScript).meta(), "format", "2").Err(); err != nil {
 		testerr.Fatal(t, err)
 	}

@@ -21,23 +21,23 @@ func hangUp(t testing.TB, c *redis.Client) {
 
 // Rotating the password while jobs run loses no slot, because each new connection rereads it.
 func TestPasswordChangesUnderRunningJobs(t *testing.T) {
-	for _, in := range []string{"password", "url"} {
-		t.Run(in, func(t *testing.T) {
+	for _, option := range []string{"password", "url"} {
+		t.Run(option, func(t *testing.T) {
 			t.Parallel()
 			p := startServer(t, "--requirepass", "old")
 			c := driver(t, "redis://:old@"+p.addr())
-			write := func(password string) string { return password }
+			optionValue := func(password string) string { return password }
 			o := options{"addrs": p.addr()}
-			if in == "url" {
+			if option == "url" {
 				o = options{}
-				write = func(password string) string { return "redis://:" + password + "@" + p.addr() }
+				optionValue = func(password string) string { return "redis://:" + password + "@" + p.addr() }
 			}
-			file := backendtest.NewSecret(t, write("old"))
-			o[in] = file.Option()
+			file := backendtest.NewSecret(t, optionValue("old"))
+			o[option] = file.Option()
 
 			backendtest.NoSlotIsLost(t, openPlugin(t, o), func() {
 				mustDo(t, c, "config", "set", "requirepass", "new")
-				file.Change(write("new"))
+				file.Change(optionValue("new"))
 				hangUp(t, c)
 			})
 		})

@@ -74,7 +74,9 @@ func (j *scriptJob) do(args ...any) {
 	}
 }
 
-func (j *scriptJob) field(name string) string { return j.admin.HGet(bg, j.keys[0], name).Val() }
+func (j *scriptJob) field(name string) string {
+	return j.admin.HGet(bg, j.keys[jobKeyIndex], name).Val()
+}
 
 // wantHistory reads the history in pages of one attempt.
 func (j *scriptJob) wantHistory(want ...int64) {
@@ -105,7 +107,7 @@ func TestScriptReportsEachDamagedField(t *testing.T) {
 	} {
 		j := newScriptJob(t, nil)
 		j.runAt(noon)
-		j.do("hset", j.keys[0], c.field, c.value)
+		j.do("hset", j.keys[jobKeyIndex], c.field, c.value)
 
 		before := dump(t, j.admin, j.b.keys)
 		_, err := j.b.History(bg, store.HistoryRequest{Job: "j", Limit: 1})
@@ -132,7 +134,7 @@ func TestScriptOfClaimAndPruneReportDamage(t *testing.T) {
 	} {
 		j := newScriptJob(t, nil)
 		j.runAt(noon)
-		j.do("hset", j.keys[0], c.field, c.value)
+		j.do("hset", j.keys[jobKeyIndex], c.field, c.value)
 
 		var err error
 		if c.prune {
@@ -160,14 +162,15 @@ func TestScriptTakeoverKeepsGaps(t *testing.T) {
 		j := newScriptJob(t, nil)
 		j.start(noon)
 		state := strings.Fields(j.field("state"))[:words]
-		j.do("hset", j.keys[0], "state", strings.Join(state, " "))
+		j.do("hset", j.keys[jobKeyIndex], "state", strings.Join(state, " "))
 
 		j.clock.add(time.Minute)
 		q := j.request(noon)
 		q.After = 1
 		mustClaim(t, j.b, q, store.VerdictWon)
-		if got := strings.Fields(j.field("state")); words > 4 && !slices.Equal(got[5:], state[5:]) {
-			t.Errorf("the gaps %q became %q", state[5:], got[5:])
+		const firstGapWord = 5
+		if got := strings.Fields(j.field("state")); words > 4 && !slices.Equal(got[firstGapWord:], state[firstGapWord:]) {
+			t.Errorf("gaps = %q, want them unchanged, %q", got[firstGapWord:], state[firstGapWord:])
 		}
 	}
 }
@@ -227,7 +230,7 @@ func TestScriptOfIDMPDetectsEachChangedSetting(t *testing.T) {
 	for _, setting := range []string{"IDMP-DURATION", "IDMP-MAXSIZE"} {
 		j := newScriptJob(t, options{"strategy": strategyIDMP})
 		j.runAt(noon)
-		j.do("xcfgset", j.keys[2], setting, 7)
+		j.do("xcfgset", j.keys[orderKeyIndex], setting, 7)
 		_, err := j.b.Claim(bg, j.request(noon))
 		wantClass(t, err, store.ErrNotApplied, setting+" 7")
 	}
@@ -237,9 +240,9 @@ func TestScriptRemembersSlotWithoutItsRecord(t *testing.T) {
 	for _, strategy := range []string{strategyStreamID, strategyIDMP} { // a server without IDMP skips the rest
 		j := newScriptJob(t, options{"strategy": strategy})
 		j.runAt(noon)
-		j.do("del", j.keys[1])
+		j.do("del", j.keys[runsKeyIndex])
 		mustClaim(t, j.b, j.request(noon), store.VerdictFinished)
-		j.do("xtrim", j.keys[2], "maxlen", 0)
+		j.do("xtrim", j.keys[orderKeyIndex], "maxlen", 0)
 		mustClaim(t, j.b, j.request(noon), store.VerdictFinished)
 	}
 }
@@ -251,7 +254,7 @@ func TestScriptOfIDMPTrimsOnlyOldAndDamagedRecords(t *testing.T) {
 	j.start(noon)() // granted again, because it is beyond maxSize; this trims its first entry
 	j.wantHistory(noon+2, noon+1, noon)
 
-	j.do("hset", j.keys[1], noon+1, "nonsense")
+	j.do("hset", j.keys[runsKeyIndex], noon+1, "nonsense")
 	j.runAt(noon + 3)
 	j.wantHistory(noon+3, noon+2, noon)
 }
@@ -332,7 +335,8 @@ func TestScriptReportsEndOfExhaustedRun(t *testing.T) {
 	q.ID = store.NewClaimID()
 	q.After = 1
 	mustClaim(t, j.b, q, store.VerdictExhausted)
-	if words := strings.Fields(j.field("last")); words[3] != "0" {
+	const openFlagWord = 3
+	if words := strings.Fields(j.field("last")); words[openFlagWord] != "0" {
 		t.Errorf("the ended run is stored as open: %q", words)
 	}
 }
@@ -342,11 +346,11 @@ func TestScriptReportsEndOfExhaustedRun(t *testing.T) {
 func TestScriptPrunesWithoutControlRecord(t *testing.T) {
 	j := newScriptJob(t, nil)
 	j.runAt(noon)
-	j.do("hset", j.keys[0], "version", 2, "value", "later")
+	j.do("hset", j.keys[jobKeyIndex], "version", 2, "value", "later")
 	j.clock.add(time.Hour)
-	wantKept(t, j.b, store.PruneRequest{Before: j.clock.now, Jobs: []store.PruneJob{{Job: "j"}}}, 0)
+	wantKept(t, j.b, store.PruneRequest{Before: j.clock.now, Jobs: []store.PruneJob{{Job: "j"}}}, jobDeleted)
 	if j.field("state") != "" || j.field("value") != "later" {
-		t.Errorf("the job's hash is %v", j.admin.HGetAll(bg, j.keys[0]).Val())
+		t.Errorf("the job's hash is %v", j.admin.HGetAll(bg, j.keys[jobKeyIndex]).Val())
 	}
 }
 
@@ -390,8 +394,8 @@ func TestScriptTreatsRenamedCommandAsDenied(t *testing.T) {
 func TestScriptOfIDMPLeavesOnlyClaimsInStream(t *testing.T) {
 	j := newScriptJob(t, options{"strategy": strategyIDMP})
 	j.runAt(noon)
-	if j.admin.XLen(bg, j.keys[2]).Val() != 1 {
-		t.Errorf("the stream holds %v", j.admin.XRange(bg, j.keys[2], "-", "+").Val())
+	if j.admin.XLen(bg, j.keys[orderKeyIndex]).Val() != 1 {
+		t.Errorf("the stream holds %v", j.admin.XRange(bg, j.keys[orderKeyIndex], "-", "+").Val())
 	}
 }
 
@@ -399,7 +403,7 @@ func TestScriptOfIDMPLeavesOnlyClaimsInStream(t *testing.T) {
 func (j *scriptJob) wantRecords(want ...int64) {
 	j.Helper()
 	var got []int64
-	for _, field := range j.admin.HKeys(bg, j.keys[1]).Val() {
+	for _, field := range j.admin.HKeys(bg, j.keys[runsKeyIndex]).Val() {
 		slot, err := strconv.ParseInt(field, 10, 64)
 		if err != nil {
 			j.Fatal(err)
@@ -446,7 +450,7 @@ func TestScriptOfIDMPDeletesRecordsOfTrimmedSlots(t *testing.T) {
 	j.runAt(noon + 4)
 	j.wantRecords(noon+3, noon+4)
 
-	j.do("hset", j.keys[1], noon+3, "nonsense")
+	j.do("hset", j.keys[runsKeyIndex], noon+3, "nonsense")
 	j.runAt(noon + 5)
 	j.wantRecords(noon+4, noon+5)
 }

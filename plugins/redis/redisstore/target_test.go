@@ -149,10 +149,24 @@ func TestDefaults(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	got := fmt.Sprint(s.namespace, " ", s.strategy, " ", s.duration, " ", s.maxSize, " ", s.window, " ", s.runs, " ",
-		s.maxFuture, " ", s.waitReplicas, " ", s.dialTimeout+s.callTimeout)
-	if want := "default lease 5m0s 1000 5m0s 1000 1m0s 0 4s"; got != want {
-		t.Errorf("the defaults are %s; want %s", got, want)
+	for _, option := range []struct {
+		name string
+		got  any
+		want string
+	}{
+		{"namespace", s.namespace, "default"},
+		{"strategy", s.strategy, "lease"},
+		{"duration", s.duration, "5m0s"},
+		{"maxSize", s.maxSize, "1000"},
+		{"window", s.window, "5m0s"},
+		{"historySize", s.runs, "1000"},
+		{"maxFuture", s.maxFuture, "1m0s"},
+		{"waitReplicas", s.waitReplicas, "0"},
+		{"dialTimeout plus callTimeout", s.dialTimeout + s.callTimeout, "4s"},
+	} {
+		if fmt.Sprint(option.got) != option.want {
+			t.Errorf("the default of %s = %v, want %s", option.name, option.got, option.want)
+		}
 	}
 
 	for strategy, want := range map[string]store.Memory{

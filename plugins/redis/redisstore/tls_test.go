@@ -106,6 +106,7 @@ func TestCertificateOfANode(t *testing.T) {
 				conn.Close()
 			}
 
+			// The standard verification reports a wrong address before it checks the authority.
 			word := c.word
 			if signer == otherCA && !strings.HasPrefix(word, "127") {
 				word = "unknown authority"

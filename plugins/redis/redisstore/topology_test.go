@@ -124,7 +124,7 @@ func TestFailoverBehindOneAddress(t *testing.T) {
 			wantUsable(t, "the start", running, o)
 			mustClaim(t, claimer, claimNow("before"), store.VerdictWon)
 
-			// The server never synchronizes with itself, so it keeps its stale data.
+			// Demote the server to a replica of itself. It never synchronizes, so it keeps its stale data.
 			mustDo(t, driver(t, old.url()), "replicaof", old.host(), old.port)
 			wantClass(t, getError(running, "k"), store.ErrNotApplied, "is a replica")
 			wantClass(t, getError(running), store.ErrNotApplied, "is a replica")
@@ -135,6 +135,7 @@ func TestFailoverBehindOneAddress(t *testing.T) {
 			}
 			defer waiting.Close()
 
+			// The address now leads to the new primary.
 			target.Store(next)
 			if c.readOnly == "yes" {
 				_, err := claimer.Claim(bg, claimNow("during"))
