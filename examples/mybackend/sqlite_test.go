@@ -66,7 +66,7 @@ func TestOnlyMissingStoreIsReportedAsMissing(t *testing.T) {
 		{path: filepath.Join(dir, "no", "directory"), create: true},
 	} {
 		if _, err := openFile(t, c.path, c.create); err == nil || strings.Contains(err.Error(), "create=false") != c.missing {
-			t.Errorf("%+v: got the error %v", c, err)
+			t.Errorf("%+v: got %v, want an error that mentions create=false only if the store is missing", c, err)
 		}
 	}
 }

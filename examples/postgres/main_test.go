@@ -82,7 +82,7 @@ func checkNoRepeats(t *testing.T, output *os.File) {
 
 	seen := map[progress]bool{}
 	for _, p := range readProgress(t, output) {
-		p.pid = 0
+		p.pid = 0 // a repeat counts in any process
 		if seen[p] {
 			t.Errorf("attempt %d of slot %s %s twice, want once", p.attempt, p.slot, p.state)
 		}

@@ -11,10 +11,13 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
+// Virtual time starts at midnight on January 1. These tests list the slots that ran in this layout.
+const monthAndDay = "Jan2"
+
 func TestLongCatchUpRunsAtFirstDeployAndAfterDowntime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := coretest.NewStore(store.KindLease)
-		var n recorder
+		var rec recorder
 		for _, step := range []struct {
 			name string
 			down time.Duration
@@ -25,8 +28,8 @@ func TestLongCatchUpRunsAtFirstDeployAndAfterDowntime(t *testing.T) {
 			{"downtime", 3 * day, "Jan1 Jan4"},
 		} {
 			time.Sleep(step.down)
-			serve(t, mem, 3, time.Minute, dailyCleanup(n.handler(time.Second)))
-			if got := n.slots("Jan2"); got != step.want {
+			serve(t, mem, 3, time.Minute, dailyCleanup(rec.handler(time.Second)))
+			if got := rec.slots(monthAndDay); got != step.want {
 				t.Fatalf("after the %s: ran %q, want %q", step.name, got, step.want)
 			}
 		}
@@ -36,7 +39,7 @@ func TestLongCatchUpRunsAtFirstDeployAndAfterDowntime(t *testing.T) {
 func TestOncePerRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := coretest.NewStore(store.KindLease)
-		var n recorder
+		var rec recorder
 		v1, v2 := time.Now(), time.Now().Add(2*day)
 		for _, step := range []struct {
 			name    string
@@ -49,8 +52,8 @@ func TestOncePerRelease(t *testing.T) {
 			{"rollback", v1, "Jan1 Jan3"},
 		} {
 			time.Sleep(day)
-			serve(t, mem, 3, 10*time.Minute, oncePerRelease(step.builtAt, n.handler(time.Second)))
-			if got, found := n.slots("Jan2"), findings(t, mem); got != step.want || len(found) != 0 {
+			serve(t, mem, 3, 10*time.Minute, oncePerRelease(step.builtAt, rec.handler(time.Second)))
+			if got, found := rec.slots(monthAndDay), findings(t, mem); got != step.want || len(found) != 0 {
 				t.Fatalf("after the %s: ran %q with findings %+v, want %q and none", step.name, got, found, step.want)
 			}
 		}
@@ -60,14 +63,14 @@ func TestOncePerRelease(t *testing.T) {
 func TestOncePerReleaseIsMissedWithDefaultCatchUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := coretest.NewStore(store.KindLease)
-		var n recorder
-		job := oncePerRelease(time.Now().Add(-time.Hour), n.handler(time.Second))
+		var rec recorder
+		job := oncePerRelease(time.Now().Add(-time.Hour), rec.handler(time.Second))
 		job.Timing = core.Timing{}
 		start(t, newScheduler(t, mem), job)
 
 		for _, wait := range []time.Duration{time.Hour, 6 * day} {
 			time.Sleep(wait)
-			if ran, found := n.slots("Jan2"), findings(t, mem); ran != "" || len(found) != 1 || found[0].Cause != overview.Missed {
+			if ran, found := rec.slots(monthAndDay), findings(t, mem); ran != "" || len(found) != 1 || found[0].Cause != overview.Missed {
 				t.Errorf("after %v: ran %q with findings %+v, want no run and a missed job", wait, ran, found)
 			}
 		}
@@ -77,12 +80,12 @@ func TestOncePerReleaseIsMissedWithDefaultCatchUp(t *testing.T) {
 func TestRunNowAtStartRunsOnEveryReplicaDuringPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := coretest.NewStore(store.KindLease)
-		var n recorder
+		var rec recorder
 		time.Sleep(time.Hour)
 
 		for i := range 3 {
 			s := newScheduler(t, mem)
-			start(t, s, core.Job{Name: "cleanup", Schedule: core.Every(day), Handler: n.handler(time.Second)})
+			start(t, s, core.Job{Name: "cleanup", Schedule: core.Every(day), Handler: rec.handler(time.Second)})
 			if i == 0 {
 				must(t, s.Pause(t.Context(), "cleanup", 0, operator))
 			}
@@ -90,7 +93,7 @@ func TestRunNowAtStartRunsOnEveryReplicaDuringPause(t *testing.T) {
 			time.Sleep(time.Minute)
 		}
 
-		if got, want := n.slots("15:04"), "01:00 01:01 01:02"; got != want {
+		if got, want := rec.slots("15:04"), "01:00 01:01 01:02"; got != want {
 			t.Errorf("ran %q, want %q", got, want)
 		}
 	})

@@ -41,11 +41,11 @@ func TestDeadMansSwitch(t *testing.T) {
 		url, log         string
 		pings, succeeded int
 	}{
-		"success":      {succeed, "http://monitor.test/up", "", 1, 1},
-		"no URL":       {succeed, "", "", 0, 1},
-		"monitor down": {succeed, "http://monitor.test/down", "502 Bad Gateway", 1, 1},
-		"failure":      {fail, "http://monitor.test/up", "", 0, 0},
-		"timeout":      {hang, "http://monitor.test/up", "", 0, 0},
+		"success":      {handler: succeed, url: "http://monitor.test/up", pings: 1, succeeded: 1},
+		"no URL":       {handler: succeed, pings: 0, succeeded: 1},
+		"monitor down": {handler: succeed, url: "http://monitor.test/down", log: "502 Bad Gateway", pings: 1, succeeded: 1},
+		"failure":      {handler: fail, url: "http://monitor.test/up", pings: 0, succeeded: 0},
+		"timeout":      {handler: hang, url: "http://monitor.test/up", pings: 0, succeeded: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -66,25 +66,25 @@ func TestRollingDeploy(t *testing.T) {
 
 				time.Sleep(10 * time.Minute) // virtual time starts at midnight; make that slot too old for catch-up
 				stops := []func(){start(0), start(1), start(2)}
-				time.Sleep(51 * time.Minute)
+				time.Sleep(51 * time.Minute) // 01:01, one minute into the run
 
 				old := map[int]bool{0: true, 1: true, 2: true}
-				on := <-runner
+				target := <-runner
 				for len(old) > 0 {
 					for i := range old { // if the run is already on a new instance, restart any old instance
-						if !old[on] {
-							on = i
+						if !old[target] {
+							target = i
 						}
 					}
 
-					delete(old, on)
-					stops[on]()
-					time.Sleep(20 * time.Second) // startup time of the replacement
-					stops[on] = start(on + 3)
+					delete(old, target)
+					stops[target]()
+					time.Sleep(20 * time.Second)      // startup time of the replacement
+					stops[target] = start(target + 3) // the new instances are 3 to 5
 					time.Sleep(time.Minute)
 
 					select {
-					case on = <-runner:
+					case target = <-runner:
 					default:
 					}
 				}

@@ -14,19 +14,23 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// Virtual time starts on January 1, which is the first day to bill in these tests.
+// Virtual time starts at midnight on January 1, which is the first day to bill in these tests. They
+// list the billed slots in the layout dayOfMonth, so "1 2" means January 1 and then January 2.
+const dayOfMonth = "2"
 
 func TestEachSlotAfterDowntime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem, first := coretest.NewStore(store.KindLease), time.Now()
-		var n recorder
+		var billed recorder
+
+		// The service runs for 150 minutes on January 1, and again on January 4.
 		for _, want := range []string{"1", "1 2 3 4"} {
 			s := newScheduler(t, mem)
-			stop := start(t, s, billing(s, first, n.handler(time.Second)))
+			stop := start(t, s, billing(s, first, billed.handler(time.Second)))
 			time.Sleep(150 * time.Minute)
 			stop()
 
-			if got := n.slots("2"); got != want {
+			if got := billed.slots(dayOfMonth); got != want {
 				t.Fatalf("billed the days %q, want %q", got, want)
 			}
 			time.Sleep(3 * day)
@@ -36,17 +40,18 @@ func TestEachSlotAfterDowntime(t *testing.T) {
 
 func TestEachSlotReplaysPausedSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var n recorder
+		var billed recorder
 		s := newScheduler(t, coretest.NewStore(store.KindLease))
-		start(t, s, billing(s, time.Now(), n.handler(time.Second)))
+		start(t, s, billing(s, time.Now(), billed.handler(time.Second)))
 		time.Sleep(150 * time.Minute)
 
+		// The pause covers the slots of January 2 and 3, so the run of January 4 bills them.
 		must(t, s.Pause(t.Context(), "billing", 2*day, operator))
 		time.Sleep(2*day - time.Minute)
-		during := n.slots("2")
+		during := billed.slots(dayOfMonth)
 		time.Sleep(day)
 
-		if after := n.slots("2"); during != "1" || after != "1 2 3 4" {
+		if after := billed.slots(dayOfMonth); during != "1" || after != "1 2 3 4" {
 			t.Errorf("billed the days %q until the pause ended and %q in all, want 1 and 1 2 3 4", during, after)
 		}
 	})
@@ -58,7 +63,7 @@ func TestEachSlotRetries(t *testing.T) {
 	for historySize, want := range map[int]string{1000: "1 2 3 4", 5: "1 1 2 3 4"} {
 		synctest.Test(t, func(t *testing.T) {
 			mem := coretest.NewStore(store.KindLease)
-			var n recorder
+			var billed recorder
 			var failures atomic.Int32
 			s, first := newScheduler(t, mem), time.Now()
 			job := billing(s, first, func(ctx context.Context, run core.Run) error {
@@ -66,18 +71,22 @@ func TestEachSlotRetries(t *testing.T) {
 					failures.Add(1)
 					return errors.New("the bank is unreachable")
 				}
-				return n.handler(time.Second)(ctx, run)
+				return billed.handler(time.Second)(ctx, run)
 			})
 			job.Timing.HistorySize = historySize
 			start(t, s, job)
 
 			time.Sleep(3*day - 30*time.Minute)
-			if found := findings(t, mem); failures.Load() < 2*11 || len(found) != 1 || found[0].Cause != overview.Failed {
-				t.Errorf("got %d failures and findings %+v, want ten retries a day or more, and a failed job", failures.Load(), found)
+			const minFailures = 2 * (1 + 10) // a run and ten retries on each of two days
+			if got := failures.Load(); got < minFailures {
+				t.Errorf("got %d failures, want at least %d", got, minFailures)
+			}
+			if found := findings(t, mem); len(found) != 1 || found[0].Cause != overview.Failed {
+				t.Errorf("got findings %+v, want a failed job", found)
 			}
 
 			time.Sleep(3 * time.Hour)
-			if got := n.slots("2"); got != want {
+			if got := billed.slots(dayOfMonth); got != want {
 				t.Errorf("with HistorySize %d: billed the days %q, want %q", historySize, got, want)
 			}
 		})
@@ -87,11 +96,14 @@ func TestEachSlotRetries(t *testing.T) {
 // TestEachSlotRerunOfManualRun checks that repeating a manual run bills the day, and not the run's time.
 func TestEachSlotRerunOfManualRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var n recorder
+		var billed recorder
 		s, first := newScheduler(t, coretest.NewStore(store.KindLease)), time.Now()
-		job := billing(s, first, n.handler(time.Second))
-		must(t, job.Handler(t.Context(), core.Run{Job: job.Name, ScheduledAt: first.UTC().Add(13 * time.Hour), Manual: true, Rerun: true}))
-		if got, want := n.slots("2T15"), "1T00"; got != want {
+		job := billing(s, first, billed.handler(time.Second))
+
+		rerun := core.Run{Job: job.Name, ScheduledAt: first.UTC().Add(13 * time.Hour), Manual: true, Rerun: true}
+		must(t, job.Handler(t.Context(), rerun))
+
+		if got, want := billed.slots("Jan 2 15:04"), "Jan 1 00:00"; got != want {
 			t.Errorf("billed the slots %q, want %q", got, want)
 		}
 	})
@@ -101,21 +113,26 @@ func TestEachSlotRerunOfManualRun(t *testing.T) {
 // its own slot, and that neither success makes a later run skip a slot.
 func TestEachSlotManualRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var n recorder
+		var billed recorder
 		s, first := newScheduler(t, coretest.NewStore(store.KindLease)), time.Now()
-		job := billing(s, first, n.handler(time.Second))
+		job := billing(s, first, billed.handler(time.Second))
 		job.Timing.CatchUp = core.Disabled
 
-		time.Sleep(day + 30*time.Minute)
+		time.Sleep(day + 30*time.Minute) // 00:30 on January 2
 		start(t, s, job)
 
+		// A trigger bills January 1 and 2.
 		must(t, s.RunNow(t.Context(), job.Name, 0, operator))
 		time.Sleep(time.Minute)
 
-		must(t, job.Handler(t.Context(), core.Run{Job: job.Name, ScheduledAt: first.UTC().Add(day), Manual: true, Rerun: true}))
+		// A rerun of January 2 bills only that day.
+		rerun := core.Run{Job: job.Name, ScheduledAt: first.UTC().Add(day), Manual: true, Rerun: true}
+		must(t, job.Handler(t.Context(), rerun))
+
+		// The scheduled run of January 3 ignores both successes, and bills January 1 to 3.
 		time.Sleep(day)
 
-		if got, want := n.slots("2"), "1 2 2 1 2 3"; got != want {
+		if got, want := billed.slots(dayOfMonth), "1 2 2 1 2 3"; got != want {
 			t.Errorf("billed the days %q, want %q", got, want)
 		}
 	})

@@ -64,12 +64,12 @@ func findings(t *testing.T, st store.Store) []overview.Finding {
 }
 
 // slots returns the scheduled times of the recorded runs, formatted with layout and joined by spaces.
-func (n *recorder) slots(layout string) string {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+func (rec *recorder) slots(layout string) string {
+	rec.mu.Lock()
+	defer rec.mu.Unlock()
 
 	var slots []string
-	for _, run := range n.runs {
+	for _, run := range rec.runs {
 		slots = append(slots, run.ScheduledAt.Format(layout))
 	}
 	return strings.Join(slots, " ")

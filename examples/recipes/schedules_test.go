@@ -29,6 +29,7 @@ func TestThreeInstances(t *testing.T) {
 	})
 }
 
+// A job with a single slot runs once, unless the slot is too old for the default catch-up.
 func TestOnce(t *testing.T) {
 	for offset, want := range map[time.Duration]int32{time.Hour: 1, -time.Minute: 1, -time.Hour: 0} {
 		synctest.Test(t, func(t *testing.T) {

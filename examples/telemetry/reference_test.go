@@ -17,9 +17,11 @@ func TestMetricsReferenceIsComplete(t *testing.T) {
 	}
 
 	listed := map[string]string{}
-	for _, row := range regexp.MustCompile("(?m)^\\| `(anarchon_\\w+)` \\| (counter|gauge|histogram) \\|").FindAllStringSubmatch(string(page), -1) {
-		if !strings.HasPrefix(row[1], "anarchon_cron_") { // only anarchon cron serves these
-			listed[row[1]] = row[2]
+	metricRow := regexp.MustCompile("(?m)^\\| `(anarchon_\\w+)` \\| (counter|gauge|histogram) \\|")
+	for _, row := range metricRow.FindAllStringSubmatch(string(page), -1) {
+		name, kind := row[1], row[2]
+		if !strings.HasPrefix(name, "anarchon_cron_") { // only anarchon cron serves these
+			listed[name] = kind
 		}
 	}
 

@@ -214,7 +214,7 @@ func TestJobsThatLeftTheTableAreDeleted(t *testing.T) {
 		time.Sleep(time.Hour)
 		stop()
 		if n := storedJobs(t, st); n != 4 {
-			t.Fatalf("the store holds %d jobs before the prune, want 4", n)
+			t.Fatalf("the store holds %d jobs before the prune, want the 3 rows and the cleanup job", n)
 		}
 
 		time.Sleep(2 * day)
