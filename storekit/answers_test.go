@@ -24,20 +24,20 @@ type scriptedServer struct {
 	describe *pb.DescribeResponse
 }
 
-func (l *scriptedServer) Claim(_ context.Context, r *pb.ClaimRequest) (*pb.ClaimResponse, error) {
-	return l.claims(r)
+func (srv *scriptedServer) Claim(_ context.Context, r *pb.ClaimRequest) (*pb.ClaimResponse, error) {
+	return srv.claims(r)
 }
-func (l *scriptedServer) Heartbeat(context.Context, *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
-	return l.beats, nil
+func (srv *scriptedServer) Heartbeat(context.Context, *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
+	return srv.beats, nil
 }
-func (l *scriptedServer) Finish(context.Context, *pb.FinishRequest) (*pb.FinishResponse, error) {
-	return l.finishes, nil
+func (srv *scriptedServer) Finish(context.Context, *pb.FinishRequest) (*pb.FinishResponse, error) {
+	return srv.finishes, nil
 }
-func (l *scriptedServer) Recall(context.Context, *pb.RecallRequest) (*pb.RecallResponse, error) {
-	return l.recalls, nil
+func (srv *scriptedServer) Recall(context.Context, *pb.RecallRequest) (*pb.RecallResponse, error) {
+	return srv.recalls, nil
 }
-func (l *scriptedServer) Describe(context.Context, *pb.DescribeRequest) (*pb.DescribeResponse, error) {
-	return l.describe, nil
+func (srv *scriptedServer) Describe(context.Context, *pb.DescribeRequest) (*pb.DescribeResponse, error) {
+	return srv.describe, nil
 }
 
 func TestAnswersThatBreakTheProtocol(t *testing.T) {
@@ -113,60 +113,60 @@ func TestOtherAnswersThatBreakTheProtocol(t *testing.T) {
 
 	c := overPipe(t, &scriptedServer{})
 	for name, call := range map[string]func(*scriptedServer) error{
-		"heartbeat without result": func(l *scriptedServer) error {
-			l.beats = &pb.HeartbeatResponse{}
+		"heartbeat without result": func(srv *scriptedServer) error {
+			srv.beats = &pb.HeartbeatResponse{}
 			_, err := c.Heartbeat(ctx, store.HeartbeatRequest{Job: "a", Lease: time.Second})
 			return err
 		},
-		"finish with two results": func(l *scriptedServer) error {
-			l.finishes = &pb.FinishResponse{Results: make([]*pb.FinishResult, 2)}
+		"finish with two results": func(srv *scriptedServer) error {
+			srv.finishes = &pb.FinishResponse{Results: make([]*pb.FinishResult, 2)}
 			_, err := c.Finish(ctx, store.FinishRequest{Job: "a", Outcome: store.OutcomeSuccess})
 			return err
 		},
-		"finish at no time": func(l *scriptedServer) error {
-			l.finishes = &pb.FinishResponse{Results: []*pb.FinishResult{{Result: &pb.FinishResult_Answer{Answer: &pb.FinishAnswer{NowMs: -1 << 60}}}}}
+		"finish at no time": func(srv *scriptedServer) error {
+			srv.finishes = &pb.FinishResponse{Results: []*pb.FinishResult{{Result: &pb.FinishResult_Answer{Answer: &pb.FinishAnswer{NowMs: -1 << 60}}}}}
 			_, err := c.Finish(ctx, store.FinishRequest{Job: "a", Outcome: store.OutcomeSuccess})
 			return err
 		},
-		"unfinished for history": func(l *scriptedServer) error {
-			l.recalls = unfinished(&pb.UnfinishedRun{Job: "a", Attempt: 1})
+		"unfinished for history": func(srv *scriptedServer) error {
+			srv.recalls = unfinished(&pb.UnfinishedRun{Job: "a", Attempt: 1})
 			_, err := c.History(ctx, store.HistoryRequest{Job: "a", Limit: 1})
 			return err
 		},
-		"more history than asked for": func(l *scriptedServer) error {
-			l.recalls = history(2)
+		"more history than asked for": func(srv *scriptedServer) error {
+			srv.recalls = history(2)
 			_, err := c.History(ctx, store.HistoryRequest{Job: "a", Limit: 1})
 			return err
 		},
-		"history for unfinished": func(l *scriptedServer) error {
-			l.recalls = history(1)
+		"history for unfinished": func(srv *scriptedServer) error {
+			srv.recalls = history(1)
 			_, err := c.Unfinished(ctx, store.UnfinishedRequest{})
 			return err
 		},
-		"unfinished run without name": func(l *scriptedServer) error {
-			l.recalls = unfinished(&pb.UnfinishedRun{Attempt: 1})
+		"unfinished run without name": func(srv *scriptedServer) error {
+			srv.recalls = unfinished(&pb.UnfinishedRun{Attempt: 1})
 			_, err := c.Unfinished(ctx, store.UnfinishedRequest{})
 			return err
 		},
-		"no recall": func(l *scriptedServer) error {
-			l.recalls = &pb.RecallResponse{}
+		"no recall": func(srv *scriptedServer) error {
+			srv.recalls = &pb.RecallResponse{}
 			_, err := c.Unfinished(ctx, store.UnfinishedRequest{})
 			return err
 		},
-		"empty description": func(l *scriptedServer) error {
-			l.describe = &pb.DescribeResponse{}
+		"empty description": func(srv *scriptedServer) error {
+			srv.describe = &pb.DescribeResponse{}
 			_, err := c.Describe(ctx)
 			return err
 		},
-		"description without kind": func(l *scriptedServer) error {
-			l.describe = &pb.DescribeResponse{Result: &pb.DescribeResponse_Description{Description: &pb.Description{}}}
+		"description without kind": func(srv *scriptedServer) error {
+			srv.describe = &pb.DescribeResponse{Result: &pb.DescribeResponse_Description{Description: &pb.Description{}}}
 			_, err := c.Describe(ctx)
 			return err
 		},
 	} {
-		l := &scriptedServer{}
-		c = overPipe(t, l)
-		if err := call(l); err == nil || !store.IsUnknown(err) || !strings.Contains(err.Error(), "breaks the protocol") {
+		srv := &scriptedServer{}
+		c = overPipe(t, srv)
+		if err := call(srv); err == nil || !store.IsUnknown(err) || !strings.Contains(err.Error(), "breaks the protocol") {
 			t.Errorf("%s: %v; want a protocol violation error", name, err)
 		}
 	}
@@ -176,6 +176,8 @@ func TestErrorClassesCrossTheWire(t *testing.T) {
 	wantErrorClasses(t, serving(t, newFake(Env{Logger: testLogger(t)})))
 }
 
+// wantErrorClasses checks the errors of a client of the fake backend, whose Claim fails in the way
+// that the job's name selects; see main_test.go.
 func wantErrorClasses(t *testing.T, c *Client) {
 	t.Helper()
 	for _, test := range []struct {

@@ -7,8 +7,8 @@ import (
 
 func TestRestartDelay(t *testing.T) {
 	b := breaker{restartPolicy: defaultPolicy}
-	if p := b.restartDelay(0); p != 0 {
-		t.Errorf("delay after the first exit: %v; want none", p)
+	if delay := b.restartDelay(0); delay != 0 {
+		t.Errorf("delay after the first exit: %v; want none", delay)
 	}
 
 	for n := 1; n < 100; n++ {
@@ -17,8 +17,8 @@ func TestRestartDelay(t *testing.T) {
 			full = b.minDelay << (n - 1)
 		}
 		for range 20 {
-			if p := b.restartDelay(n); p < full/2 || p > full {
-				t.Errorf("after %d failures: %v; want %v to %v", n, p, full/2, full)
+			if delay := b.restartDelay(n); delay < full/2 || delay > full {
+				t.Errorf("after %d failures: %v; want %v to %v", n, delay, full/2, full)
 			}
 		}
 	}

@@ -63,7 +63,7 @@ func (b *fullController) GetControl(_ context.Context, req store.GetControlReque
 }
 
 func TestControlResponsesFitInAMessage(t *testing.T) {
-	const fit = maxMessage / (store.MaxControlValue + store.MaxControlKey + 32)
+	const fit = maxMessage / (store.MaxControlValue + store.MaxControlKey + 32) // records in a message, with 32 bytes of overhead each
 	b := &fullController{modelBackend: newModel(Env{}).(modelBackend)}
 	c := open(t, inProcessPlugin(t, func(Env) Backend { return b }, nil))
 	keys := []string{"0"} // a duplicate

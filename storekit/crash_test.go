@@ -15,6 +15,7 @@ import (
 
 func TestCrashInACallIsUnknown(t *testing.T) {
 	c := open(t, testPlugin(t, "plugin", nil))
+	// The job's name makes the fake plugin print a message and exit with status 3.
 	_, err := c.Claim(t.Context(), claim("exit:had enough"))
 	if !errors.Is(err, store.ErrUnknown) || errors.Is(err, store.ErrNotApplied) {
 		t.Fatalf("claim during the crash: %v; want ErrUnknown", err)
@@ -45,7 +46,7 @@ func TestKilledBeforeACallIsStartedAgain(t *testing.T) {
 			t.Fatalf("describe: %v", err)
 		}
 		if after := c.PID(); after == before || after == 0 {
-			t.Fatalf("pid %d after %d", after, before)
+			t.Fatalf("PID = %d, want a new process in place of %d", after, before)
 		}
 	}
 }

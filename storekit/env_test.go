@@ -27,6 +27,7 @@ func TestWithheldVariablesAreNamed(t *testing.T) {
 		t.Errorf("the plugin's environment is %q; want %s and no withheld value", env, want)
 	}
 
+	// The last entry lists the variables that an embedded plugin unsets.
 	env = addServiceEnv(env)
 	if !slices.Contains(env, want) || strings.Contains(env[len(env)-1], withheldenv.Var) {
 		t.Errorf("an embedded plugin does not keep %s", want)

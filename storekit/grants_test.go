@@ -10,6 +10,8 @@ import (
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 )
 
+// A later slot or attempt must have a greater token. In the names of the cases, "less" and "the same"
+// compare the new grant's token with the earlier one.
 func TestGrantsThatContradictEachOther(t *testing.T) {
 	type won struct {
 		slot    int64

@@ -29,6 +29,7 @@ func TestJobsAndPausesThroughAProcess(t *testing.T) {
 		t.Fatalf("SetPause = %+v, %v; want an active pause by ann", paused, err)
 	}
 
+	// A listing and a request by name both return the claimed job a and the paused job b.
 	for _, jobsReq := range []store.JobsRequest{{Limit: 10}, {Jobs: []string{"b", "unknown", "a", "b"}}} {
 		a, err := store.Jobs(t.Context(), c, jobsReq)
 		if err != nil || len(a.Jobs) != 2 {
@@ -76,6 +77,7 @@ func TestJobsAndPausesThroughAProcess(t *testing.T) {
 		}
 	}
 
+	// With a limit of 1, each job is on its own page.
 	first, err := c.Jobs(t.Context(), store.JobsRequest{Limit: 1})
 	if err != nil || len(first.Jobs) != 1 || first.Next == "" {
 		t.Fatalf("the first page: %+v, %v; want one job and a next page", first, err)
@@ -88,6 +90,7 @@ func TestJobsAndPausesThroughAProcess(t *testing.T) {
 		t.Errorf("the second page: %+v, want job b and no further page", second)
 	}
 
+	// The pause refuses a scheduled claim.
 	req = claim("b")
 	req.Slot = time.Now().UnixMilli()
 	refused, err := c.Claim(t.Context(), req)
@@ -104,6 +107,7 @@ func TestJobsAndPausesThroughAProcess(t *testing.T) {
 		t.Errorf("Left = %v, want %v", refused.Left, store.MaxLease)
 	}
 
+	// A manual claim ignores the pause.
 	req.ID = store.NewClaimID()
 	req.ByHand = true
 	if a, err := c.Claim(t.Context(), req); err != nil || a.Verdict != store.VerdictWon {
@@ -113,6 +117,7 @@ func TestJobsAndPausesThroughAProcess(t *testing.T) {
 		t.Errorf("History = %+v, %v; want one manual attempt", a, err)
 	}
 
+	// A request without Until ends the pause.
 	ended, err := c.Pause(t.Context(), store.PauseRequest{Job: "b", By: "bob"})
 	if err != nil || ended.Pause.Stands(ended.Now) {
 		t.Errorf("Pause without Until = %+v, %v; want the pause to end", ended, err)

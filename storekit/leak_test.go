@@ -24,6 +24,7 @@ func TestNothingIsLeftBehind(t *testing.T) {
 	quiet := new(logBuffer).logger()
 	var pids []int
 	cycle := func(slow ...string) {
+		// Plugins that start, and are closed while idle, dead, restarted or busy.
 		for _, end := range []func(*Client){
 			func(*Client) {},
 			func(c *Client) { syscall.Kill(c.PID(), syscall.SIGKILL) },
@@ -52,6 +53,7 @@ func TestNothingIsLeftBehind(t *testing.T) {
 			c.Close()
 		}
 
+		// Plugins that fail to start; actAs defines these roles.
 		for _, as := range append([]string{"exit", "noise first", "version 2"}, slow...) {
 			p := testPlugin(t, as, nil)
 			p.Logger = quiet

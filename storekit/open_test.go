@@ -13,16 +13,16 @@ func TestOpenClaimAndClose(t *testing.T) {
 		t.Fatal(err)
 	}
 	if d.Kind != store.KindClaimOnly || d.Product != "fake 1" {
-		t.Errorf("description: %+v", d)
+		t.Errorf("description: %+v, want the claim-only product fake 1", d)
 	}
 
 	a, err := c.Claim(t.Context(), claim("a"))
 	if err != nil || a.Verdict != store.VerdictWon {
-		t.Fatalf("claim: %+v, %v", a, err)
+		t.Fatalf("claim: %+v, %v; want a grant", a, err)
 	}
 	a, err = c.Claim(t.Context(), claim("a"))
 	if err != nil || a.Verdict != store.VerdictFinished {
-		t.Fatalf("second claim: %+v, %v", a, err)
+		t.Fatalf("second claim: %+v, %v; want finished", a, err)
 	}
 
 	if err := c.Close(); err != nil {

@@ -76,11 +76,11 @@ func (g arbitrary) failure() error {
 	switch g.IntN(24) {
 	case 0:
 		panic("backend: " + text)
-	case 1:
+	case 1: // no class
 		return errors.New(text)
-	case 2:
+	case 2: // an invalid field
 		return fmt.Errorf("context: %w", &store.InvalidError{Field: "job", Value: text, Rule: "y"})
-	case 3, 4:
+	case 3, 4: // two classes, which may contradict each other
 		class := func() error {
 			return oneOf(g, errorClasses...)
 		}
@@ -113,7 +113,7 @@ func (b *arbitraryBackend) ClaimBatch(_ context.Context, reqs []store.ClaimReque
 		results[i].Answer, results[i].Err = respond[store.ClaimAnswer](b, r)
 	}
 	if b.IntN(16) == 0 {
-		return results[1:]
+		return results[1:] // one result too few
 	}
 	return results
 }

@@ -23,8 +23,17 @@ func TestPruneInBothForms(t *testing.T) {
 				{Job: "b", Record: store.ControlRecord{Key: "b", Value: "2", Version: 1}},
 				{Job: "no record"},
 			}})
-			if err != nil || a.Now < put.Now || !slices.Equal(a.Kept, []store.KeepReason{0, store.KeepRecordChanged, 0}) {
-				t.Errorf("Prune: %+v, %v", a, err)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if a.Now < put.Now {
+				t.Errorf("Now = %d, want at least %d", a.Now, put.Now)
+			}
+
+			// Job b is kept, because the request names another value than the stored one.
+			const pruned store.KeepReason = 0
+			if want := []store.KeepReason{pruned, store.KeepRecordChanged, pruned}; !slices.Equal(a.Kept, want) {
+				t.Errorf("Kept = %v, want %v", a.Kept, want)
 			}
 
 			if left, err := c.GetControl(t.Context(), store.GetControlRequest{Limit: 9}); err != nil || len(left.Records) != 1 || left.Records[0].Key != "b" {

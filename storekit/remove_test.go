@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// removingBackend removes namespaces whose names begin with "own".
+// removingBackend removes the namespace "own", and fails for any other. The test binary serves it in
+// the role "forgetful"; see actAs.
 type removingBackend struct{ *fake }
 
 func (f removingBackend) Info() Info {

@@ -64,6 +64,7 @@ func names(events []Event) string {
 	return strings.Join(out, " ")
 }
 
+// isReady matches the Ready event of any process other than pid.
 func isReady(pid int) func(Event) bool {
 	return func(e Event) bool {
 		r, ok := e.(Ready)

@@ -156,7 +156,7 @@ func TestHistoryThatDoesNotFitIsCutShorter(t *testing.T) {
 // callers.
 func TestBatchesOfCallers(t *testing.T) {
 	b := newBatching(t)
-	many := serving(t, b).Batches()
+	batches := serving(t, b).Batches()
 	var wg sync.WaitGroup
 	for _, n := range []int{0, 1, 2, 64, 100, batch.MaxCallSize, 3*batch.MaxCallSize + 1} {
 		wg.Go(func() {
@@ -175,7 +175,7 @@ func TestBatchesOfCallers(t *testing.T) {
 				}
 			}
 
-			results := many.Claim(t.Context(), reqs)
+			results := batches.Claim(t.Context(), reqs)
 			if len(results) != n {
 				t.Errorf("%d results for %d requests", len(results), n)
 				return
@@ -198,10 +198,10 @@ func TestBatchesOfCallers(t *testing.T) {
 
 // The parts of a split batch share one deadline. Parts that remain after it are not sent.
 func TestSplitBatchSharesDeadline(t *testing.T) {
-	b, over := newBatching(t), make(chan struct{})
-	defer close(over)
+	b, release := newBatching(t), make(chan struct{})
+	defer close(release)
 	b.wrong = func(r []store.Result[store.ClaimAnswer]) []store.Result[store.ClaimAnswer] {
-		<-over
+		<-release
 		return r
 	}
 	c, err := Open(t.Context(), Plugin{InProcess: func(Env) Backend { return b }, CallTimeout: 100 * time.Millisecond, Logger: testLogger(t)})

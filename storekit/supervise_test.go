@@ -171,7 +171,7 @@ func TestClose(t *testing.T) {
 
 			begin := time.Now()
 			err := c.Close()
-			// Allow twice CloseTimeout, for a busy machine.
+			// Allow five more seconds, for a busy machine.
 			if took := time.Since(begin); took > p.CloseTimeout+5*time.Second {
 				inconclusive.Errorf(t, "Close took %v; its bound is %v", took, p.CloseTimeout)
 			}

@@ -131,8 +131,14 @@ func TestUnavailableStoreWarningsAreThrottled(t *testing.T) {
 
 		all := strings.Count(log.String(), `WARN msg="plugin is down`)
 		passwordWarnings := strings.Count(log.String(), "wrong password")
-		if all != 4 || passwordWarnings != 1 || tries < int(13*time.Minute/maxUnavailableDelay) {
-			t.Errorf("%d warnings, %d about the password, %d events; want 4, 1, and one event per attempt", all, passwordWarnings, tries)
+		if all != 4 { // at the start, after 5 and 10 minutes, and when the password is first rejected
+			t.Errorf("%d warnings, want 4", all)
+		}
+		if passwordWarnings != 1 {
+			t.Errorf("%d warnings about the password, want 1", passwordWarnings)
+		}
+		if minTries := int(13 * time.Minute / maxUnavailableDelay); tries < minTries {
+			t.Errorf("%d Down events, want one per attempt, at least %d", tries, minTries)
 		}
 	})
 }

@@ -31,8 +31,12 @@ func TestRunFromShell(t *testing.T) {
 			if code != c.code {
 				t.Errorf("exit code %d; want %d", code, c.code)
 			}
-			if (code == 0) != (errOut.Len() == 0) || (code == 0) == (out.Len() == 0) {
-				t.Errorf("stdout %q, stderr %q", &out, &errOut)
+			used, unused := &out, &errOut
+			if code != 0 {
+				used, unused = unused, used
+			}
+			if used.Len() == 0 || unused.Len() > 0 {
+				t.Errorf("stdout %q, stderr %q; want only stdout on success, and only stderr on failure", &out, &errOut)
 			}
 
 			got := append(out.Bytes(), errOut.Bytes()...)

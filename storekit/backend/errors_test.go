@@ -132,7 +132,7 @@ func TestOlder(t *testing.T) {
 		{"a later build", "1", false, false},
 	} {
 		if older, known := backend.Older(c.version, c.than); older != c.older || known != c.known {
-			t.Errorf("%q is older than %s: %v, known %v", c.version, c.than, older, known)
+			t.Errorf("Older(%q, %q) = %v, %v; want %v, %v", c.version, c.than, older, known, c.older, c.known)
 		}
 	}
 }

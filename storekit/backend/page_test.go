@@ -17,12 +17,14 @@ func TestPages(t *testing.T) {
 		var byName, cut []string
 		var slots []int64
 
+		// Page through the names with NamesAfter.
 		for page, more := "", true; more; more = page != "" {
 			var some []string
 			some, page = backend.NamesAfter(names, page, limit)
 			byName = append(byName, some...)
 		}
 
+		// Page through the jobs as a backend does: read limit+1, and call CutJobs.
 		for page, more := "", true; more; more = page != "" {
 			a := store.JobsAnswer{}
 			for _, name := range names {
@@ -37,6 +39,7 @@ func TestPages(t *testing.T) {
 			page = a.Next
 		}
 
+		// Page through the history in the same way, newest first.
 		for page, more := "", true; more; more = page != "" {
 			from, err := rules.ParsePlace(page)
 			if err != nil {

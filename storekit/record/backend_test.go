@@ -148,9 +148,13 @@ func TestStoredFormatIsChecked(t *testing.T) {
 // A newer version sets the store up at each moment in turn. Its format must stay.
 func TestFormatOfConcurrentSetUpStays(t *testing.T) {
 	onEveryKind(t, func(t *testing.T, w *world) {
-		moments := []trip{{"Get", formatKey, 2}, {"Get", formatKey, 3}, {"Set", formatKey, 1}}
+		moments := []trip{
+			{method: "Get", key: formatKey, n: 2},
+			{method: "Get", key: formatKey, n: 3},
+			{method: "Set", key: formatKey, n: 1},
+		}
 		if w.kind == kindSteps {
-			moments = []trip{{"Step", "", 1}}
+			moments = []trip{{method: "Step", n: 1}}
 		}
 		for _, at := range moments {
 			w.overwrite(formatKey, "")

@@ -23,14 +23,14 @@ type lockedStore struct {
 	steps        atomic.Int32
 }
 
-func (h *lockedStore) Step(ctx context.Context, lock []string, read []Range, decide Decide) error {
-	h.steps.Add(1)
-	if slices.Contains(lock, h.key) {
-		time.Sleep(h.ignoreCancel)
+func (locked *lockedStore) Step(ctx context.Context, lock []string, read []Range, decide Decide) error {
+	locked.steps.Add(1)
+	if slices.Contains(lock, locked.key) {
+		time.Sleep(locked.ignoreCancel)
 		<-ctx.Done()
 		return fmt.Errorf("waiting for a lock: %w", ctx.Err())
 	}
-	return h.memory.Step(ctx, lock, read, decide)
+	return locked.memory.Step(ctx, lock, read, decide)
 }
 
 // A lock that is never released delays the other jobs of a batch by a second or two, but does not
@@ -39,14 +39,14 @@ func TestHeldLockDoesNotFailBatch(t *testing.T) {
 	for _, ignoreCancel := range []time.Duration{0, time.Minute} {
 		t.Run(fmt.Sprint("ignores cancellation for ", ignoreCancel), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := &lockedStore{memory: newMemory(noon), key: "job.n.j40", ignoreCancel: ignoreCancel}
-				b := open(t, h, "n")
+				locked := &lockedStore{memory: newMemory(noon), key: "job.n.j40", ignoreCancel: ignoreCancel}
+				b := open(t, locked, "n")
 				var qs []store.ClaimRequest
 				for n := range 100 {
 					qs = append(qs, newClaim(fmt.Sprint("j", n), noon))
 				}
 
-				h.steps.Store(0)
+				locked.steps.Store(0)
 				began := time.Now()
 				results := b.ClaimBatch(t.Context(), qs)
 				if took := time.Since(began); took > ignoreCancel+batchLockTimeout+jobLockTimeout {
@@ -62,7 +62,7 @@ func TestHeldLockDoesNotFailBatch(t *testing.T) {
 						t.Errorf("job %d: %+v; want a grant", n, r)
 					}
 				}
-				if n := h.steps.Load(); ignoreCancel > 0 && n != 1 {
+				if n := locked.steps.Load(); ignoreCancel > 0 && n != 1 {
 					t.Errorf("a store that ignores cancellation received %d steps; want one", n)
 				}
 			})

@@ -27,6 +27,8 @@ func (w *world) roundTrips(do func(b *backend)) string {
 	return strings.Join(methods, " ")
 }
 
+// Each case lists the methods that a call uses, in alphabetical order, on a transactional store
+// (steps) and on Cells. The cases build on each other. world_test.go describes the fixture.
 func TestRoundTripsOfCommonCalls(t *testing.T) {
 	for _, kind := range []storeKind{kindSteps, kindConfirmer} {
 		w, q := newWorld(t, kind), newClaim("j", noon+100)

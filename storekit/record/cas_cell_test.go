@@ -18,6 +18,8 @@ func TestFlushKeepsOldestKeys(t *testing.T) {
 		d.Aside["run."+k] = jsontext.Value("{}")
 	}
 	d.markFlushed("run.")
+
+	// Run f was deleted. Run z is omitted, because unlisted runs may lie between m and z.
 	if want := []string{"a", "b", "c", "d", "e", "g", "h", "i", "j", "k", "l", "m"}; !slices.Equal(d.First, want) {
 		t.Errorf("%q; want %q", d.First, want)
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// These tests let another writer act between two round trips of a call on Cells.
+// These tests let another writer act between two round trips of a call on Cells. world_test.go
+// describes the fixture, and cas_confirm.go the confirming write that makes a refusal valid.
 
 // confirmingRead is the read that precedes the confirming write of job j.
 var confirmingRead = trip{method: "Get", key: "job.n.j", n: 1}
@@ -63,7 +64,11 @@ func TestEachRefusalIsConfirmedAfterAnInterval(t *testing.T) {
 			timeout time.Duration
 			writes  int
 			err     error
-		}{{time.Hour, 1, nil}, {time.Hour, 1, nil}, {minConfirmInterval / 2, 0, store.ErrNotApplied}} {
+		}{
+			{timeout: time.Hour, writes: 1},
+			{timeout: time.Hour, writes: 1},
+			{timeout: minConfirmInterval / 2, writes: 0, err: store.ErrNotApplied},
+		} {
 			ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
 			w.gets = 0
 			w.sets = 0
@@ -179,7 +184,7 @@ func TestCellReadSelectsRanges(t *testing.T) {
 		for _, deleted := range []string{"run.n.j.1", "run.n.j.5"} {
 			for _, failure := range []error{nil, errInjected} {
 				w := newWorld(t, kindConfirmer)
-				for n := range 10 {
+				for n := range 10 { // run.n.j.1 to run.n.j.5, and the same for job k
 					w.overwrite(fmt.Sprintf("run.n.%c.%d", 'j'+n/5, 1+n%5), "{}")
 				}
 

@@ -65,7 +65,7 @@ func TestFullRecordRecovers(t *testing.T) {
 		b     *backend
 		cells *limitedCells
 		runs  []store.FinishRequest
-		stuck bool
+		stuck bool // the record grew without the size check, until the store rejected it
 	}
 	exits := map[string]func(*testing.T, fixture){
 		"finish": func(t *testing.T, f fixture) { finishAll(t, f.b, f.runs) },
@@ -187,6 +187,7 @@ func TestConfirmingWriteRespectsLimit(t *testing.T) {
 		}
 	}
 
+	// If the flush fails, the claim fails and changes nothing.
 	w := base.clone()
 	w.set = func(r Record, write func()) error {
 		if r.Key != "job.n.j" {

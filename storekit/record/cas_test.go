@@ -66,7 +66,7 @@ func (m *cellMemory) Unchanged(ctx context.Context, key string, rev uint64) erro
 	return err
 }
 
-func (m *cellMemory) Set(_ context.Context, r Record, rev uint64) (now uint64, err error) {
+func (m *cellMemory) Set(_ context.Context, r Record, rev uint64) (newRev uint64, err error) {
 	m.mu.Lock()
 	m.sets++
 	set := m.set
@@ -80,7 +80,7 @@ func (m *cellMemory) Set(_ context.Context, r Record, rev uint64) (now uint64, e
 			return
 		}
 		m.rev++
-		now = m.rev
+		newRev = m.rev
 		m.cells[r.Key] = Cell{Record: r, Rev: m.rev, Time: m.now}
 	}
 
@@ -88,10 +88,10 @@ func (m *cellMemory) Set(_ context.Context, r Record, rev uint64) (now uint64, e
 		if lost := set(r, write); lost != nil {
 			return 0, lost
 		}
-		return now, err
+		return newRev, err
 	}
 	write()
-	return now, err
+	return newRev, err
 }
 
 func (m *cellMemory) Keys(_ context.Context, prefix string) (keys []string, err error) {
@@ -195,7 +195,7 @@ func TestCellRecallOfMany(t *testing.T) {
 func TestCellRecreatedRunIsTrimmedAgain(t *testing.T) {
 	m := newCells(noon)
 	b := open(t, Steps(m), "n")
-	var back Cell
+	var flushedRun Cell
 	for n := range int64(100) {
 		q := newClaim("j", noon+n)
 		q.HistorySize = 20
@@ -203,13 +203,13 @@ func TestCellRecreatedRunIsTrimmedAgain(t *testing.T) {
 
 		key := runKey("job.n.j", noon+5, 1)
 		if c := m.cells[key]; len(c.Data) > 0 {
-			back = c
+			flushedRun = c
 		}
 		if n == 70 {
-			if len(back.Data) == 0 || len(m.cells[key].Data) > 0 {
+			if len(flushedRun.Data) == 0 || len(m.cells[key].Data) > 0 {
 				t.Fatalf("the run was never flushed, or was not trimmed")
 			}
-			m.cells[key] = back
+			m.cells[key] = flushedRun
 		}
 	}
 

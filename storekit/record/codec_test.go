@@ -50,7 +50,7 @@ func TestBothLibrariesReadTheSame(t *testing.T) {
 		var ours, theirs store.ClaimRequest
 		written, err := json.Marshal(q)
 		err = errors.Join(err, unmarshalStrict(written, &ours), json.Unmarshal(marshalRequests(q), &theirs))
-		q.Job = string([]rune(text))
+		q.Job = string([]rune(text)) // encoding replaces invalid UTF-8
 		if err != nil || ours != q || theirs != q {
 			t.Errorf("%q: this package decodes %+v, encoding/json %+v, %v", text, ours, theirs, err)
 		}

@@ -101,6 +101,8 @@ func TestControlWritesAreIndependent(t *testing.T) {
 		b := open(t, s, "n")
 		records := newControlRecords(store.MaxControlRecords)
 		mustPutControl(t, b, records[0], records[500], records[1000])
+
+		// Three writes have the wrong version: records 0 and 500 exist, and record 1 does not.
 		records[1].Version, records[1000].Version = 1, 1
 		for i, written := range mustPutControl(t, b, records...) {
 			if want := i != 0 && i != 1 && i != 500; written != want {
@@ -109,8 +111,13 @@ func TestControlWritesAreIndependent(t *testing.T) {
 		}
 
 		got := readControl(t, b, store.GetControlRequest{Keys: mapSlice(records, func(r store.ControlRecord) string { return r.Key })})
-		if len(got) != len(records)-1 || got["job/1000"].Version != 2 || got["job/500"].Version != 1 {
-			t.Errorf("%d records, with %+v and %+v", len(got), got["job/1000"], got["job/500"])
+		if want := len(records) - 1; len(got) != want {
+			t.Errorf("%d records are stored, want %d", len(got), want)
+		}
+		for key, want := range map[string]int64{"job/1000": 2, "job/500": 1} {
+			if version := got[key].Version; version != want {
+				t.Errorf("%s has version %d, want %d", key, version, want)
+			}
 		}
 	})
 }
@@ -186,6 +193,7 @@ func TestDamagedAndNewerControlRecords(t *testing.T) {
 			}
 		}
 
+		// A damaged record hides no other record, and can be replaced.
 		mustPutControl(t, b, store.ControlRecord{Key: "good", Value: "{}"})
 		for _, data := range []string{
 			`{}`,
@@ -209,6 +217,7 @@ func TestDamagedAndNewerControlRecords(t *testing.T) {
 			}
 		}
 
+		// An unknown field survives a write.
 		overwrite(`{"format":1,"key":"k","version":3,"later":[1],"value":"{}"}`)
 		mustPutControl(t, b, store.ControlRecord{Key: "k", Value: "[]", Version: 3})
 		found, _, err := b.read(t.Context(), keyRange("control.n.k"))
@@ -216,6 +225,7 @@ func TestDamagedAndNewerControlRecords(t *testing.T) {
 			t.Errorf("stored %s, %v; want %s", got, err, want)
 		}
 
+		// A record of a newer format is neither read nor written.
 		overwrite(`{"format":2}`)
 		_, getErr := b.GetControl(t.Context(), store.GetControlRequest{Keys: []string{"k"}})
 		_, putErr := b.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{{Key: "k", Value: "{}", Version: 1}}})

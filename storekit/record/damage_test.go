@@ -22,16 +22,25 @@ func wantDamaged(t *testing.T, what string, err error, key string) {
 func TestEachFieldOfJobIsChecked(t *testing.T) {
 	w := newWorld(t, kindSteps)
 	mustWin(t, w.b, newClaim("j", noon))
-	const at = `"2026-09-21T14:13:20.000Z"`
+	const at = `"2026-09-21T14:13:20.000Z"` // the slot of that claim
 	intact := w.records["job.n.j"]
 	with := func(field string) string { return strings.TrimSuffix(intact, "}") + "," + field + "}" } // the last duplicate wins
 	paused := `{"format":1,"job":"j","pausedUntil":` + at
 
 	for _, text := range []string{
-		with(`"lastToken":0`), with(`"historySize":0`), with(`"ended":-1`), with(`"newest":"2026-09-21T14:13:19.000Z"`),
-		with(`"gaps":[` + at + `]`), with(`"gaps":[` + strings.Repeat(at+",", 5) + at + `]`), with(`"olderGaps":[` + at + `]`),
+		with(`"lastToken":0`),
+		with(`"historySize":0`),
+		with(`"ended":-1`),
+		with(`"newest":"2026-09-21T14:13:19.000Z"`),             // before the slot of the run
+		with(`"gaps":[` + at + `]`),                             // a gap without an end
+		with(`"gaps":[` + strings.Repeat(at+",", 5) + at + `]`), // three gaps
+		with(`"olderGaps":[` + at + `]`),
 		strings.Replace(intact, `"claim":"`, `"claim":"x`, 1),
-		`{"format":1,"job":"j"}`, paused + `,"newest":` + at + `}`, paused + `,"lastToken":1}`,
+		`{"format":1,"job":"j"}`, // neither granted nor paused
+
+		// A job that was only paused, with one field of a granted job.
+		paused + `,"newest":` + at + `}`,
+		paused + `,"lastToken":1}`,
 		paused + `,` + strings.Replace(regexp.MustCompile(`"runs":\[.*?\]`).FindString(intact), "2026", "1969", 1) + `}`,
 	} {
 		w.overwrite("job.n.j", text)

@@ -113,9 +113,9 @@ type fault struct {
 var (
 	errInjected = errors.New("injected fault")
 	faults      = []fault{
-		{"request lost", errInjected, false},
-		{"response lost", errInjected, true},
-		{"rejected", fmt.Errorf("%w: %w", store.ErrNotApplied, errInjected), false},
+		{name: "request lost", err: errInjected},
+		{name: "response lost", err: errInjected, applied: true},
+		{name: "rejected", err: fmt.Errorf("%w: %w", store.ErrNotApplied, errInjected)},
 	}
 )
 
@@ -194,7 +194,7 @@ func TestEveryRoundTripMayFail(t *testing.T) {
 }
 
 func (c faultCase) failEachTrip(t *testing.T, base *world, contended bool) {
-	want := c.run(base, contended, trip{}, fault{})
+	want := c.run(base, contended, trip{}, fault{}) // without a fault
 	if want.err != nil {
 		t.Fatalf("%s, contended %t: %v", c.name, contended, want.err)
 	}
@@ -218,10 +218,10 @@ func (c faultCase) failEachTrip(t *testing.T, base *world, contended bool) {
 
 			switch {
 			case !slices.Contains(got.trips, at): // concurrent jobs interleaved differently
-			case mayRecover && hasSameAnswer && got.observe() == after:
+			case mayRecover && hasSameAnswer && got.observe() == after: // the call recovered
 			case got.err == nil || !strings.Contains(got.err.Error(), errInjected.Error()):
 				fail("got %s, %v; want the store's error", got.answer, got.err)
-			case c.partial:
+			case c.partial: // the class of the error cannot be checked
 			case store.IsUnknown(got.err) && !got.maybeWritten:
 				fail("got %v; want ErrNotApplied, because nothing was written", got.err)
 			case !store.IsUnknown(got.err) && got.observe() != before:

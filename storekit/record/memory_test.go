@@ -33,10 +33,10 @@ func (m *memory) read(ranges []Range) (found []Record) {
 	for _, r := range ranges {
 		from, _ := slices.BinarySearch(m.keys, r.From)
 		to, _ := slices.BinarySearch(m.keys, r.To)
-		if n := to - from - r.Limit; n > 0 && r.Last {
-			from += n
-		} else if n > 0 {
-			to -= n
+		if excess := to - from - r.Limit; excess > 0 && r.Last {
+			from += excess
+		} else if excess > 0 {
+			to -= excess
 		}
 		for _, k := range m.keys[from:to] {
 			found = append(found, Record{k, []byte(m.records[k])})
@@ -132,7 +132,7 @@ func open(t testing.TB, s Store, namespace string) *backend {
 	return b
 }
 
-const noon = 1_790_000_000_000 // an arbitrary noon, in Unix milliseconds
+const noon = 1_790_000_000_000 // an arbitrary start time in Unix milliseconds: 2026-09-21 14:13:20 UTC
 
 func newClaim(job string, slot int64) store.ClaimRequest {
 	return store.ClaimRequest{

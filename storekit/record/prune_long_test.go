@@ -32,7 +32,10 @@ func (w *world) hasControl(key string) bool {
 
 // The job runs again, and its control record changes, after the prune has deleted the job's record.
 func TestPruneSparesWhatIsWrittenMeanwhile(t *testing.T) {
-	for kind, at := range map[storeKind]trip{kindSteps: {"Step", "", 3}, kindConfirmer: {"Keys", "run.n.j.", 1}} {
+	for kind, at := range map[storeKind]trip{
+		kindSteps:     {method: "Step", n: 3},
+		kindConfirmer: {method: "Keys", key: "run.n.j.", n: 1},
+	} {
 		w := newWorld(t, kind)
 		job := w.longJob("j")
 		_, err := w.prune(w.before(at, func() {

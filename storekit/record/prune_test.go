@@ -229,6 +229,7 @@ func TestPruneKeepsOnlyTheDamagedJob(t *testing.T) {
 		jobs := []store.PruneJob{{Job: "bad"}, f.oldJob("good", 1)}
 		f.age()
 
+		// The first prune deletes the good job before it fails. The second deletes nothing.
 		for _, class := range []error{store.ErrUnknown, store.ErrNotApplied} {
 			if _, err := f.prune(jobs...); !errors.Is(err, class) || !strings.Contains(err.Error(), "job.n.bad") || len(f.keys()) != 1 {
 				t.Errorf("%v, keys %q; want %v for the damaged record, and only its key", err, f.keys(), class)

@@ -100,6 +100,7 @@ func TestJobsReadsFlushedAttemptsConcurrently(t *testing.T) {
 			t.Fatal(err)
 		}
 
+		// Jobs reads the cells twice, lists and reads the attempts, and confirms that the cells are unchanged.
 		if got := w.measureJobs(names).roundTrips; got != 5 {
 			t.Errorf("round trips = %d, want 5", got)
 		}

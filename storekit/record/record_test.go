@@ -22,7 +22,7 @@ func TestCostsWithHistory(t *testing.T) {
 	m := newMemory(noon)
 	b := open(t, m, "n")
 	type cost struct{ reads, writes, bytes int }
-	var few [3]cost
+	var baseline [3]cost
 	for n := range store.MaxHistory + 10 {
 		var costs [3]cost
 		q := newClaim("j", noon+int64(n))
@@ -37,14 +37,14 @@ func TestCostsWithHistory(t *testing.T) {
 		costs[2] = cost{reads: m.reads, writes: m.writes, bytes: m.bytes}
 
 		if n == 10 {
-			few = costs
+			baseline = costs
 			t.Logf("grant, heartbeat, finish: %+v", costs)
 		}
 		for i, c := range costs {
 			// Allow for one trimmed run and longer numbers.
-			hasGrown := c.reads > few[i].reads || c.writes > few[i].writes+1 || c.bytes > few[i].bytes+20
+			hasGrown := c.reads > baseline[i].reads || c.writes > baseline[i].writes+1 || c.bytes > baseline[i].bytes+20
 			if n > 10 && hasGrown {
-				t.Fatalf("with a history of %d runs a call costs %+v; with 10 it costs %+v", n, c, few[i])
+				t.Fatalf("with a history of %d runs a call costs %+v; with 10 it costs %+v", n, c, baseline[i])
 			}
 		}
 	}
@@ -425,8 +425,9 @@ func TestOutcomeAvoidsHistoryRead(t *testing.T) {
 		mustFinish(t, b, q, mustWin(t, b, q).Token)
 		checkOutcome(q.Slot, 1)
 	}
-	checkOutcome(noon, 2)
+	checkOutcome(noon, 2) // an older slot needs a second step, which reads the history
 
+	// So does the newest slot if its outcome is missing or stale.
 	known, _, _ := strings.Cut(m.records["job.n.j"], `,"outcomeOf"`)
 	for _, rest := range []string{`}`, fmt.Sprintf(`,"outcome":"failed","outcomeOf":%d}`, noon)} {
 		m.records["job.n.j"] = known + rest

@@ -31,8 +31,14 @@ func TestRemoveCells(t *testing.T) {
 	}
 
 	left, _ := m.Keys(t.Context(), "")
-	if err != nil || len(left) != (len(all)+1)/2 || slices.ContainsFunc(left, func(k string) bool { return strings.Contains(k, ".n.") }) {
-		t.Errorf("%v; of %d records %d are left: %q", err, len(all), len(left), left)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := (len(all) + 1) / 2; len(left) != want { // the format, and one of two equal namespaces
+		t.Errorf("%d of %d records are left, want %d: %q", len(left), len(all), want, left)
+	}
+	if slices.ContainsFunc(left, func(k string) bool { return strings.Contains(k, ".n.") }) {
+		t.Errorf("the keys are %q, want none of namespace n", left)
 	}
 }
 
@@ -76,7 +82,10 @@ func TestRemove(t *testing.T) {
 			t.Fatalf("%s is left", key)
 		}
 	}
-	if want := 1 + 3*(1+3+1-1); len(m.keys) != want { // the format; a job, its runs that ended, and a claim id
+
+	// The format record remains, and in each other namespace a job, two ended runs and a claim id.
+	const otherNamespaces, recordsEach = 3, 4
+	if want := 1 + otherNamespaces*recordsEach; len(m.keys) != want {
 		t.Errorf("%d records are left; want %d: %q", len(m.keys), want, m.keys)
 	}
 }

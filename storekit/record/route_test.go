@@ -45,7 +45,7 @@ func (s *queueingStore) Step(ctx context.Context, lock []string, read []Range, d
 	if connected, ok := ctx.Value(connectedKey{}).(func()); ok {
 		s.queue.Do(func() { time.Sleep(2 * time.Second) })
 		connected()
-	} else if len(lock) > 2 {
+	} else if len(lock) > 2 { // one claim locks two keys: its job and its id
 		panic("the step of a batch does not ask when it is connected")
 	}
 	return s.lockedStore.Step(ctx, lock, read, decide)

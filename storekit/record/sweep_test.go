@@ -117,6 +117,8 @@ func (f *sweepFixture) wantCost(requests, maxBytes int) {
 func TestSweepReadsOnlyJobsWithUnfinishedRuns(t *testing.T) {
 	f := newSweepFixture(t, 1000)
 	job := f.names[0]
+
+	// While the jobs are idle, a sweep reads only the claim ids, and none of neighbouring namespaces.
 	for _, namespace := range []string{"m", "n-", "n.a", "n/", "n0"} {
 		mustWin(t, open(t, f.snapshotStore, namespace), newClaim(job, noon))
 	}
@@ -125,15 +127,18 @@ func TestSweepReadsOnlyJobsWithUnfinishedRuns(t *testing.T) {
 		f.wantCost(1, 0)
 	}
 
+	// A run adds one read, of its job.
 	mustWin(t, f.b, newClaim(job, noon))
 	for _, names := range [][]string{nil, f.names, f.names[:minIndexedJobs]} {
 		f.sweep(names, job)
 		f.wantCost(2, 1000)
 	}
 
+	// That read is skipped if the sweep does not name the job.
 	f.sweep(f.names[1:])
 	f.wantCost(1, 100)
 
+	// A request for a single job reads the job, and no ids.
 	f.sweep([]string{job}, job)
 	f.wantCost(1, 1000)
 }

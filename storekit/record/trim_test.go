@@ -72,12 +72,13 @@ func TestTrimDeletesWholeOldestRuns(t *testing.T) {
 		mustWin(t, w.b, w.handOver(noon, 1, size))
 		var runs [][]int64
 		for n := range int64(32) {
-			attempts := max(1, map[int64]int{0: 2, 1: 9, 3: 3, 11: 5, 12: 4}[n])
+			attemptsByRun := map[int64]int{0: 2, 1: 9, 3: 3, 11: 5, 12: 4} // every other run has one
+			attempts := max(1, attemptsByRun[n])
 			w.run(noon+1+n, attempts, size)
 			runs = append(runs, slices.Repeat([]int64{1 + n}, attempts))
 
 			got := w.slots()
-			kept := len(slices.Compact(slices.Clone(got))) - 1
+			kept := len(slices.Compact(slices.Clone(got))) - 1 // without the unfinished run
 			mayPostpone := w.kind != kindSteps && n < 30
 			if want := min(size, len(runs)); kept < want || (kept > want && !mayPostpone) {
 				t.Fatalf("after slot %d, the history has %d ended runs, want %d; slots %d", 1+n, kept, want, got)
@@ -197,8 +198,14 @@ func TestBatchSeesItsOwnEndedRuns(t *testing.T) {
 
 		misdirected := ends[3]
 		misdirected.Slot--
-		recorded := mapSlice(w.b.FinishBatch(t.Context(), []store.FinishRequest{ends[1], ends[2], ends[3], ends[0], ends[1], ends[2], ends[3], misdirected}),
-			func(r store.Result[store.FinishAnswer]) bool { return r.Answer.Recorded })
+		finishes := []store.FinishRequest{
+			ends[1], ends[2], ends[3], // recorded; the history keeps the last two runs
+			ends[0], ends[1], // refused, because their runs were trimmed
+			ends[2], ends[3], // repeated, and recorded again
+			misdirected, // refused, because the token belongs to another slot
+		}
+		isRecorded := func(r store.Result[store.FinishAnswer]) bool { return r.Answer.Recorded }
+		recorded := mapSlice(w.b.FinishBatch(t.Context(), finishes), isRecorded)
 		if want := []bool{true, true, true, false, false, true, true, false}; !slices.Equal(recorded, want) {
 			t.Errorf("recorded: got %v, want %v", recorded, want)
 		}
@@ -315,7 +322,7 @@ func TestStepTrimsLimitedRuns(t *testing.T) {
 	q.HistorySize = 1
 	token := mustWin(t, w.b, q).Token
 	if n := len(w.slots()); n != 11 {
-		t.Errorf("after the grant, the history has %d attempts; want 11", n)
+		t.Errorf("after the grant, the history has %d attempts; want the new one and 10 that are not trimmed yet", n)
 	}
 
 	mustFinish(t, w.b, q, token)

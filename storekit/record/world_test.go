@@ -16,6 +16,11 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
+// This file holds the fixture of most tests in this package. A world is an in-memory store, whose
+// clock starts at the constant noon and moves only when a test sets it. Each backend reaches the world
+// through a link, on which a test can intercept any round trip. The helpers use the namespace "n" and
+// the job "j", whose record has the key "job.n.j".
+
 // storeKind is one of the interfaces through which the package uses a store.
 type storeKind string
 

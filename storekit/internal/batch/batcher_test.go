@@ -44,9 +44,9 @@ func (s *sender) send(ctx context.Context, reqs []int) []store.Result[string] {
 }
 
 func (b *Batcher[R, A]) submitOne(ctx context.Context, req R) store.Result[A] {
-	results, left := b.Submit(ctx, []R{req})
-	if left != nil {
-		return store.Result[A]{Err: left}
+	results, abandoned := b.Submit(ctx, []R{req})
+	if abandoned != nil {
+		return store.Result[A]{Err: abandoned}
 	}
 	return results[0]
 }
@@ -54,7 +54,7 @@ func (b *Batcher[R, A]) submitOne(ctx context.Context, req R) store.Result[A] {
 func TestBatcherBatchesWhileCallsAreInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s sender
-		l := New(t.Context(), s.send)
+		batcher := New(t.Context(), s.send)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 
@@ -62,7 +62,7 @@ func TestBatcherBatchesWhileCallsAreInFlight(t *testing.T) {
 		begin := time.Now()
 		for i := range CallsPerVerb + 2*MaxCallSize {
 			wg.Go(func() {
-				r := l.submitOne(ctx, i)
+				r := batcher.submitOne(ctx, i)
 				if r.Err != nil || r.Answer != fmt.Sprint("answer ", i) {
 					t.Errorf("request %d: %+v", i, r)
 				}
@@ -75,6 +75,7 @@ func TestBatcherBatchesWhileCallsAreInFlight(t *testing.T) {
 		for i, b := range s.batches {
 			sizes[i] = len(b)
 		}
+
 		// The first requests are sent individually and immediately, and the rest in one batch.
 		slices.Sort(sizes)
 		if len(sizes) > 5 {
@@ -103,14 +104,14 @@ func TestEagerBatcherAllowsThirdCall(t *testing.T) {
 	for size, want := range map[int]int{1: CallsPerVerb + 1, MaxCallSize / 4: CallsPerVerb + 1, MaxCallSize / 2: CallsPerVerb, MaxCallSize: CallsPerVerb} {
 		synctest.Test(t, func(t *testing.T) {
 			var s sender
-			l := New(t.Context(), s.send)
-			l.Eager = true
+			batcher := New(t.Context(), s.send)
+			batcher.Eager = true
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 
 			var wg sync.WaitGroup
 			for range 2 * CallsPerVerb {
-				wg.Go(func() { l.Submit(ctx, make([]int, size)) })
+				wg.Go(func() { batcher.Submit(ctx, make([]int, size)) })
 				synctest.Wait()
 			}
 
@@ -141,8 +142,8 @@ func TestBatcherLingers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var s sender
-				l := New(t.Context(), s.send)
-				l.Linger = linger
+				batcher := New(t.Context(), s.send)
+				batcher.Linger = linger
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 
@@ -150,7 +151,7 @@ func TestBatcherLingers(t *testing.T) {
 				begin := time.Now()
 				for i := range test.requests {
 					wg.Go(func() {
-						if r := l.submitOne(ctx, i); r.Err != nil {
+						if r := batcher.submitOne(ctx, i); r.Err != nil {
 							t.Error(r.Err)
 						}
 					})
@@ -181,15 +182,15 @@ func TestBatcherLingersLongerForBurst(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var s sender
-			l := New(t.Context(), s.send)
-			l.Linger = linger
+			batcher := New(t.Context(), s.send)
+			batcher.Linger = linger
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 
 			var wg sync.WaitGroup
 			begin := time.Now()
 			for range test.callers {
-				wg.Go(func() { l.Submit(ctx, make([]int, test.each)) })
+				wg.Go(func() { batcher.Submit(ctx, make([]int, test.each)) })
 			}
 			wg.Wait()
 			if waited := time.Since(begin) - time.Second; len(s.batches) != 1 || waited != test.waits {
@@ -204,7 +205,7 @@ func TestBatcherLingersLongerForBurst(t *testing.T) {
 func TestBatcherDividesCallersEvenly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s sender
-		l := New(t.Context(), s.send)
+		batcher := New(t.Context(), s.send)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 
@@ -213,7 +214,7 @@ func TestBatcherDividesCallersEvenly(t *testing.T) {
 		for range callers {
 			wg.Go(func() {
 				for i := range rounds {
-					if r := l.submitOne(ctx, i); r.Err != nil {
+					if r := batcher.submitOne(ctx, i); r.Err != nil {
 						t.Error(r.Err)
 					}
 				}
@@ -236,14 +237,14 @@ func TestBatcherDividesCallersEvenly(t *testing.T) {
 func TestBatcherCallerTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s sender
-		l := New(t.Context(), s.send)
+		batcher := New(t.Context(), s.send)
 		long, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 
 		var wg sync.WaitGroup
 		for i := range CallsPerVerb { // the batcher is busy for a second
 			wg.Go(func() {
-				if r := l.submitOne(long, i); r.Err != nil {
+				if r := batcher.submitOne(long, i); r.Err != nil {
 					t.Errorf("request %d: %v", i, r.Err)
 				}
 			})
@@ -254,14 +255,15 @@ func TestBatcherCallerTimesOut(t *testing.T) {
 		short, cancelShort := context.WithTimeoutCause(t.Context(), 500*time.Millisecond, reason)
 		defer cancelShort()
 		// A caller that gives up while queued gets ErrNotApplied.
-		r := l.submitOne(short, 100)
-		if left, ok := r.Err.(*AbandonedError); !ok || left.Class != store.ErrNotApplied || left.Cause != reason {
+		const abandonedRequest = 100
+		r := batcher.submitOne(short, abandonedRequest)
+		if abandoned, ok := r.Err.(*AbandonedError); !ok || abandoned.Class != store.ErrNotApplied || abandoned.Cause != reason {
 			t.Errorf("timed out while queued: %v; want ErrNotApplied", r.Err)
 		}
 		wg.Wait()
 		for _, b := range s.batches {
 			for _, req := range b {
-				if req == 100 {
+				if req == abandonedRequest {
 					t.Error("a request was sent although its caller got ErrNotApplied")
 				}
 			}
@@ -271,8 +273,8 @@ func TestBatcherCallerTimesOut(t *testing.T) {
 		// waiting.
 		short, cancelShort = context.WithTimeoutCause(t.Context(), 500*time.Millisecond, reason)
 		defer cancelShort()
-		r = l.submitOne(short, 101)
-		if left, ok := r.Err.(*AbandonedError); !ok || left.Class != store.ErrUnknown {
+		r = batcher.submitOne(short, 101)
+		if abandoned, ok := r.Err.(*AbandonedError); !ok || abandoned.Class != store.ErrUnknown {
 			t.Errorf("timed out in flight: %v; want ErrUnknown", r.Err)
 		}
 		synctest.Wait()
@@ -287,7 +289,7 @@ func TestBatcherCallerTimesOut(t *testing.T) {
 func TestBatcherManyCallersTimeOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s sender
-		l := New(t.Context(), s.send)
+		batcher := New(t.Context(), s.send)
 		long, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		short, cancelShort := context.WithTimeout(t.Context(), 500*time.Millisecond)
@@ -296,7 +298,7 @@ func TestBatcherManyCallersTimeOut(t *testing.T) {
 		var wg sync.WaitGroup
 		stay := func(i int) {
 			wg.Go(func() {
-				if r := l.submitOne(long, i); r.Err != nil {
+				if r := batcher.submitOne(long, i); r.Err != nil {
 					t.Errorf("request %d, whose caller is still waiting: %v", i, r.Err)
 				}
 			})
@@ -307,9 +309,10 @@ func TestBatcherManyCallersTimeOut(t *testing.T) {
 		}
 
 		const many = 1000
+		const abandonedRequest = -1
 		for i := range many {
 			wg.Go(func() {
-				if left, ok := l.submitOne(short, -1).Err.(*AbandonedError); !ok || left.Class != store.ErrNotApplied {
+				if abandoned, ok := batcher.submitOne(short, abandonedRequest).Err.(*AbandonedError); !ok || abandoned.Class != store.ErrNotApplied {
 					t.Error("want ErrNotApplied")
 				}
 			})
@@ -319,21 +322,21 @@ func TestBatcherManyCallersTimeOut(t *testing.T) {
 		}
 
 		time.Sleep(600 * time.Millisecond)
-		l.mu.Lock()
-		if kept := len(l.queue); kept > 2*many/100 {
+		batcher.mu.Lock()
+		if kept := len(batcher.queue); kept > 2*many/100 {
 			t.Errorf("%d requests are still queued after %d callers timed out and %d kept waiting", kept, many, many/100)
 		}
-		l.mu.Unlock()
+		batcher.mu.Unlock()
 
 		wg.Wait()
 		synctest.Wait()
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if len(l.queue) != 0 || l.abandoned != 0 || l.inFlight != 0 {
-			t.Errorf("%d in the queue, %d abandoned, %d in flight", len(l.queue), l.abandoned, l.inFlight)
+		batcher.mu.Lock()
+		defer batcher.mu.Unlock()
+		if len(batcher.queue) != 0 || batcher.abandoned != 0 || batcher.inFlight != 0 {
+			t.Errorf("%d in the queue, %d abandoned, %d in flight", len(batcher.queue), batcher.abandoned, batcher.inFlight)
 		}
 		for _, b := range s.batches {
-			if slices.Contains(b, -1) {
+			if slices.Contains(b, abandonedRequest) {
 				t.Error("a request was sent although its caller got ErrNotApplied")
 			}
 		}
@@ -343,7 +346,7 @@ func TestBatcherManyCallersTimeOut(t *testing.T) {
 func TestBatcherCallContinuesForRemainingCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s sender
-		l := New(t.Context(), s.send)
+		batcher := New(t.Context(), s.send)
 		long, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		short, cancelShort := context.WithTimeout(t.Context(), 1500*time.Millisecond)
@@ -351,17 +354,17 @@ func TestBatcherCallContinuesForRemainingCaller(t *testing.T) {
 
 		var wg sync.WaitGroup
 		for i := range CallsPerVerb {
-			wg.Go(func() { l.submitOne(long, i) })
+			wg.Go(func() { batcher.submitOne(long, i) })
 			synctest.Wait()
 		}
 
 		wg.Go(func() { // sent after a second, in one batch with the next request
-			if left, ok := l.submitOne(short, 100).Err.(*AbandonedError); !ok || left.Class != store.ErrUnknown {
+			if abandoned, ok := batcher.submitOne(short, 100).Err.(*AbandonedError); !ok || abandoned.Class != store.ErrUnknown {
 				t.Error("want ErrUnknown")
 			}
 		})
 		wg.Go(func() {
-			if r := l.submitOne(long, 101); r.Err != nil {
+			if r := batcher.submitOne(long, 101); r.Err != nil {
 				t.Errorf("the remaining caller: %v", r.Err)
 			}
 		})
@@ -376,20 +379,20 @@ func TestBatcherCallContinuesForRemainingCaller(t *testing.T) {
 // A caller that gives up gets its own context's cause, however quickly the canceled call returns.
 func TestBatcherReturnsCallersOwnCause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := New(t.Context(), new(sender).send)
-		l.senders = CallsPerVerb // the test makes the call
+		batcher := New(t.Context(), new(sender).send)
+		batcher.senders = CallsPerVerb // the test makes the call
 		why := errors.New("no answer within 1s")
 		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, why)
 		defer cancel()
 
 		errc := make(chan error)
-		go func() { errc <- l.submitOne(ctx, 1).Err }()
+		go func() { errc <- batcher.submitOne(ctx, 1).Err }()
 		synctest.Wait()
 
-		l.mu.Lock()
-		w := l.queue[0]
+		batcher.mu.Lock()
+		w := batcher.queue[0]
 		w.call = &batchCall{waiting: 1, cancel: func() { w.result <- wire.AllFailed[string](1, context.Canceled) }}
-		l.mu.Unlock()
+		batcher.mu.Unlock()
 		if got, want := (<-errc).Error(), "outcome unknown: no answer within 1s"; got != want {
 			t.Errorf("%s; want %s", got, want)
 		}

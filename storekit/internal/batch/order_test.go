@@ -19,7 +19,7 @@ func TestBatcherErrorClassMatchesWhatWasSent(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 0))
 			var s sender
-			l := New(t.Context(), s.send)
+			batcher := New(t.Context(), s.send)
 
 			const callers = 600
 			classes := make([]error, callers)
@@ -33,7 +33,7 @@ func TestBatcherErrorClassMatchesWhatWasSent(t *testing.T) {
 					time.Sleep(begin)
 					ctx, cancel := context.WithTimeout(t.Context(), timeout)
 					defer cancel()
-					switch r := l.submitOne(ctx, i).Err.(type) {
+					switch r := batcher.submitOne(ctx, i).Err.(type) {
 					case nil:
 					case *AbandonedError:
 						classes[i] = r.Class
@@ -61,11 +61,11 @@ func TestBatcherErrorClassMatchesWhatWasSent(t *testing.T) {
 				}
 			}
 
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			if len(l.queue)+l.abandoned+l.inFlight+l.senders+l.collecting != 0 {
+			batcher.mu.Lock()
+			defer batcher.mu.Unlock()
+			if len(batcher.queue)+batcher.abandoned+batcher.inFlight+batcher.senders+batcher.collecting != 0 {
 				t.Errorf("seed %d: batcher is not empty: %d queued, %d abandoned, %d in flight, %d senders, %d collecting",
-					seed, len(l.queue), l.abandoned, l.inFlight, l.senders, l.collecting)
+					seed, len(batcher.queue), batcher.abandoned, batcher.inFlight, batcher.senders, batcher.collecting)
 			}
 		})
 	}
@@ -76,13 +76,13 @@ func TestBatcherErrorClassMatchesWhatWasSent(t *testing.T) {
 func TestBatcherReleasesAbandonedWaiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s sender
-		l := New(t.Context(), s.send)
+		batcher := New(t.Context(), s.send)
 		var wg sync.WaitGroup
 		submit := func(timeout time.Duration) {
 			wg.Go(func() {
 				ctx, cancel := context.WithTimeout(t.Context(), timeout)
 				defer cancel()
-				l.submitOne(ctx, 0)
+				batcher.submitOne(ctx, 0)
 			})
 			synctest.Wait()
 		}
@@ -99,10 +99,10 @@ func TestBatcherReleasesAbandonedWaiters(t *testing.T) {
 		wg.Wait()
 		synctest.Wait()
 
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if len(l.queue) != 0 || l.abandoned != 0 {
-			t.Errorf("%d requests are still queued, %d of them abandoned", len(l.queue), l.abandoned)
+		batcher.mu.Lock()
+		defer batcher.mu.Unlock()
+		if len(batcher.queue) != 0 || batcher.abandoned != 0 {
+			t.Errorf("%d requests are still queued, %d of them abandoned", len(batcher.queue), batcher.abandoned)
 		}
 	})
 }

@@ -10,7 +10,7 @@ func TestLines(t *testing.T) {
 	long := strings.Repeat("a", MaxLine)
 	for _, c := range []struct {
 		in   string
-		want []string
+		want []string // a truncated line ends in "+"
 	}{
 		{"", nil},
 		{"a\nb\r\n\nc", []string{"a", "b", "c"}},

@@ -9,7 +9,7 @@ import (
 
 func TestMailbox(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var got []int
+		var got []int // the delivered items, and -n for a report of n dropped items
 		gate := make(chan struct{})
 		m := Mailbox[int]{
 			MaxSize: 10,
@@ -25,7 +25,7 @@ func TestMailbox(t *testing.T) {
 				t.Errorf("Put of item %d returned %v", n, took)
 			}
 		}
-		m.drop()
+		m.drop() // the sixth dropped item
 
 		begin := time.Now()
 		m.Flush(begin.Add(time.Second)) // times out
@@ -39,6 +39,7 @@ func TestMailbox(t *testing.T) {
 			t.Errorf("got %v; want %v", got, want)
 		}
 
+		// A drop is reported only before the next item, or by Flush.
 		got = nil
 		m.drop()
 		synctest.Wait()

@@ -36,15 +36,19 @@ func TestLogBudget(t *testing.T) {
 	}
 
 	q.Flush(time.Now().Add(time.Minute))
-	if want := 2*maxLinesPerSecond + 96; dropped != want || !strings.Contains(out.String(), "dropped plugin log lines") {
-		t.Errorf("%d lines were reported as dropped, want %d; the log: %s", dropped, want, out)
+	const overLineLimit, overByteLimit = 2 * maxLinesPerSecond, 100 - 4
+	if want := overLineLimit + overByteLimit; dropped != want {
+		t.Errorf("%d lines were reported as dropped, want %d", dropped, want)
+	}
+	if !strings.Contains(out.String(), "dropped plugin log lines") {
+		t.Errorf("the log has no warning about dropped lines: %s", out)
 	}
 }
 
 // panickingHandler is a slog.Handler that panics whenever it is used for a line.
 type panickingHandler struct {
 	slog.Handler
-	odd string
+	odd string // the method that panics first
 }
 
 func (h panickingHandler) Enabled(context.Context, slog.Level) bool {

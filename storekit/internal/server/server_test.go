@@ -21,21 +21,21 @@ func TestVerbsFailBeforeConfigureAndAfterStop(t *testing.T) {
 	}
 
 	if got := class(); got != pb.ErrorClass_ERROR_CLASS_NOT_APPLIED {
-		t.Errorf("before Configure: %v", got)
+		t.Errorf("before Configure: %v, want NOT_APPLIED", got)
 	}
 
 	if err := s.configure(t.Context(), &pb.ConfigureRequest{Config: []byte(`invalid`)}); !errors.Is(err, store.ErrInvalid) {
-		t.Errorf("a wrong configuration: %v", err)
+		t.Errorf("a wrong configuration: %v, want ErrInvalid", err)
 	}
 	if err := s.configure(t.Context(), &pb.ConfigureRequest{Config: []byte(`{}`)}); err != nil {
 		t.Errorf("a valid configuration after an invalid one: %v", err)
 	}
 	if err := s.configure(t.Context(), nil); !errors.Is(err, store.ErrInvalid) {
-		t.Errorf("Configure twice: %v", err)
+		t.Errorf("Configure twice: %v, want ErrInvalid", err)
 	}
 
 	if got := class(); got != pb.ErrorClass_ERROR_CLASS_UNSPECIFIED {
-		t.Errorf("after Configure: %v", got)
+		t.Errorf("after Configure: %v, want no error", got)
 	}
 	if h, _ := s.Health(t.Context(), nil); !h.Ready {
 		t.Error("not ready")
@@ -47,7 +47,7 @@ func TestVerbsFailBeforeConfigureAndAfterStop(t *testing.T) {
 		}
 	}
 	if got := class(); got != pb.ErrorClass_ERROR_CLASS_NOT_APPLIED {
-		t.Errorf("after Stop: %v", got)
+		t.Errorf("after Stop: %v, want NOT_APPLIED", got)
 	}
 	if h, _ := s.Health(t.Context(), nil); h.Ready {
 		t.Error("ready after Stop")

@@ -134,7 +134,12 @@ func onlyResult[R result](results []R, err error) (result, error) {
 func TestTooManyItems(t *testing.T) {
 	s := configured(t, fake{})
 	resp, err := s.Claim(t.Context(), &pb.ClaimRequest{Claims: make([]*pb.Claim, wire.MaxBatch+1)})
-	if err != nil || len(resp.Results) != wire.MaxBatch+1 || resp.Results[7].GetError().GetField() != "batch" {
-		t.Errorf("%d results, %v", len(resp.GetResults()), err)
+	if err != nil || len(resp.Results) != wire.MaxBatch+1 {
+		t.Fatalf("%d results, %v; want one for each item", len(resp.GetResults()), err)
+	}
+	for i, r := range resp.Results {
+		if field := r.GetError().GetField(); field != "batch" {
+			t.Fatalf("result %d rejects the field %q, want batch", i, field)
+		}
 	}
 }

@@ -155,6 +155,7 @@ func same[T interface {
 		}
 	}
 
+	// String puts the number of an unknown value in parentheses.
 	if next := T(d.Values().Len()).String(); !strings.Contains(next, "(") {
 		t.Errorf("%s is missing in the proto's %s", next, d.Name())
 	}
