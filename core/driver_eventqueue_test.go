@@ -29,16 +29,17 @@ func TestEventsAreDropped(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		if len(got) != maxQueued+2 {
-			t.Fatalf("%d events were delivered", len(got))
+		// The callback receives the event on which it blocked, a full queue, and EventsDropped.
+		if want := 1 + maxQueued + 1; len(got) != want {
+			t.Fatalf("%d events were delivered, want %d", len(got), want)
 		}
 		for i, e := range got[:maxQueued+1] {
 			if b, ok := e.(Standby); !ok || b.Slot != int64(i-1) {
-				t.Fatalf("event %d is %+v", i, e)
+				t.Fatalf("event %d is %+v, want a Standby with the slot %d", i, e, i-1)
 			}
 		}
 		if d, ok := got[maxQueued+1].(EventsDropped); !ok || d.Count != 3 {
-			t.Errorf("the last event is %+v", got[maxQueued+1])
+			t.Errorf("the last event is %+v, want EventsDropped with a count of 3", got[maxQueued+1])
 		}
 	})
 }

@@ -61,21 +61,26 @@ func skipOfJob(n int, reason SkipReason) Skipped {
 
 func TestSummaryOfSkipsSpreadOverTheJitter(t *testing.T) {
 	testWarnings(t, func(t *testing.T, q *eventQueue, log *warningLog) {
+		// Only the first three jobs of a burst get a warning of their own.
 		for n := range 400 {
 			q.put(skipOfJob(n, SkipUnreachable))
 			time.Sleep(100 * time.Millisecond)
 		}
 		log.expect(t, "job=job000", "job=job001", "job=job002")
 
+		// Another reason starts a separate burst.
 		q.put(skipOfJob(7, SkipCapacity))
 		log.expect(t, "job=job007 slot=1970-01-01T00:00:01Z why=capacity")
 
+		// The summary follows when the burst has ended.
 		time.Sleep(burstGap)
 		log.expect(t, `jobs=400 including="job000, job001, job002, job003, job004" slot=1970-01-01T00:00:01Z why="store unreachable"`)
 
+		// A later skip starts a new burst.
 		q.put(skipOfJob(399, SkipUnreachable))
 		log.expect(t, "job=job399")
 
+		// The callback receives every event regardless.
 		if err := q.close(); err != nil || log.events != 402 {
 			t.Errorf("OnEvent received %d events, %v; want 402", log.events, err)
 		}

@@ -63,37 +63,37 @@ func TestDelaysAreUniform(t *testing.T) {
 // that share a slot, both per slot and in total. Six standard deviations are 28 and 600 jobs.
 func TestJobsOfASlotAreSharedOut(t *testing.T) {
 	const jobs, slots = 100, 300
-	var ms [3]*machine
+	var machines [3]*machine
 	var j *job
-	for i := range ms {
-		ms[i], j = jittered(fmt.Sprint("instance ", i))
+	for i := range machines {
+		machines[i], j = jittered(fmt.Sprint("instance ", i))
 	}
 
-	var all [3]int
+	var total [3]int
 	for slot := range int64(slots) {
 		var won [3]int
 		for range jobs {
-			first, least := 0, int64(never)
-			for i, m := range ms {
-				if d := m.jitter(j, slot*60_000); d < least {
-					first, least = i, d
+			winner, minDelay := 0, int64(never)
+			for i, m := range machines {
+				if d := m.jitter(j, slot*60_000); d < minDelay {
+					winner, minDelay = i, d
 				}
 			}
-			won[first]++
+			won[winner]++
 		}
 
 		for i, n := range won {
-			all[i] += n
+			total[i] += n
 			if n < jobs/3-30 || n > jobs/3+30 {
 				t.Errorf("slot %d: jobs are unevenly spread over the instances: %v", slot, won)
 			}
 		}
 	}
 
-	t.Logf("jobs per instance: %v", all)
-	for _, n := range all {
+	t.Logf("jobs per instance: %v", total)
+	for _, n := range total {
 		if n < jobs*slots/3-600 || n > jobs*slots/3+600 {
-			t.Errorf("unexpected distribution of jobs over the instances: %v", all)
+			t.Errorf("unexpected distribution of jobs over the instances: %v", total)
 		}
 	}
 }

@@ -75,7 +75,7 @@ func TestJobValidation(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			_, _, err := tt.job.validate(Timing{}, leaseStore)
 			if (err == nil) != (tt.want == nil) {
-				t.Fatalf("error is %v", err)
+				t.Fatalf("error is %v, want the problems %q", err, tt.want)
 			}
 			for _, w := range tt.want {
 				if !strings.Contains(err.Error(), w) {
@@ -101,8 +101,8 @@ func TestJobErrorsAreTyped(t *testing.T) {
 func TestFingerprint(t *testing.T) {
 	// The fingerprint must not change, because a rolling upgrade compares it with those of versions
 	// that format durations differently.
-	if got := fingerprint(Every(5 * time.Minute)); got != "every 5m0s" {
-		t.Errorf("an interval has the fingerprint %q", got)
+	if got, want := fingerprint(Every(5*time.Minute)), "every 5m0s"; got != want {
+		t.Errorf("an interval has the fingerprint %q, want %q", got, want)
 	}
 
 	long := strings.Repeat("0,1,2,3,", 20)
@@ -123,8 +123,13 @@ func TestFingerprint(t *testing.T) {
 		}
 	}
 
-	if a, b := fingerprint(presetSchedule{text: long + "a"}), fingerprint(presetSchedule{text: long + "b"}); a == b || len(a) > store.MaxFingerprint {
-		t.Errorf("fingerprints of two long texts: %q and %q", a, b)
+	a := fingerprint(presetSchedule{text: long + "a"})
+	b := fingerprint(presetSchedule{text: long + "b"})
+	if a == b {
+		t.Errorf("two long texts both have the fingerprint %q, want different ones", a)
+	}
+	if len(a) > store.MaxFingerprint {
+		t.Errorf("the fingerprint %q has %d bytes, want at most %d", a, len(a), store.MaxFingerprint)
 	}
 }
 
@@ -137,7 +142,7 @@ func TestCut(t *testing.T) {
 		{"", 3, ""}, {"abc", 3, "abc"}, {"abcd", 3, "abc"}, {"aé", 2, "a"}, {"aé", 3, "aé"}, {"🌙", 3, ""}, {"🌙x", 4, "🌙"}, {"abc", 0, ""},
 	} {
 		if got := truncate(tt.text, tt.n); got != tt.want {
-			t.Errorf("cut(%q, %d) is %q, want %q", tt.text, tt.n, got, tt.want)
+			t.Errorf("truncate(%q, %d) is %q, want %q", tt.text, tt.n, got, tt.want)
 		}
 	}
 }

@@ -28,9 +28,9 @@ func TestHolderNamesRepeatedSlot(t *testing.T) {
 		rerun, want   int64
 	}{
 		{"a", "empty report", slot, slot},
-		{"a", strings.Repeat("é", store.MaxNameBytes), slot, slot},
-		{"a", "see" + control.RerunSuffix(slot), 0, 0},
-		{strings.Repeat("a", store.MaxNameBytes-20), "", slot, 0},
+		{"a", strings.Repeat("é", store.MaxNameBytes), slot, slot}, // the reason is truncated, and the slot is kept
+		{"a", "see" + control.RerunSuffix(slot), 0, 0},             // a reason cannot pass for a re-run
+		{strings.Repeat("a", store.MaxNameBytes-20), "", slot, 0},  // no room for the slot
 	} {
 		holder := rerunHolderName(c.instance, By{Who: "kim", Why: c.why}, c.rerun)
 		if err := store.CheckName("instance", holder); err != nil {

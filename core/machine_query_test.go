@@ -11,8 +11,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/control"
 )
 
-// A query for many jobs is split into several calls. If an outage fails them all, that counts as
-// one failure, so no job is evaluated without a response yet.
+// After maxJobsQueryFailures failed jobs queries, catch-up proceeds without the stored state. A query for
+// many jobs is split into several calls. If an outage fails them all, that must count as one failure.
 func TestManyJobsFailOnce(t *testing.T) {
 	m := newMachine(machineConfig{
 		instance: "a", kind: store.KindLease, supportsJobsQuery: true,
@@ -29,7 +29,7 @@ func TestManyJobsFailOnce(t *testing.T) {
 		m.add(now, newJob(job.Name), job)
 	}
 
-	for times := range maxJobsQueryFailures {
+	for round := range maxJobsQueryFailures {
 		now.mono = now.mono.Add(time.Minute)
 		now.wall += int64(time.Minute)
 		m.recall.sweepNow(now)
@@ -37,35 +37,35 @@ func TestManyJobsFailOnce(t *testing.T) {
 		m.drainActions()
 		m.recallAnswered(now, store.UnfinishedAnswer{}, nil)
 
-		var asked []*jobsQuery
+		var queries []*jobsQuery
 		for _, a := range m.drainActions() {
 			if a.kind == doJobs {
-				asked = append(asked, a.query)
+				queries = append(queries, a.query)
 			}
 		}
-		if len(asked) != maxJobsQueryFailures+1 {
-			t.Fatalf("the query was split into %d calls", len(asked))
+		if want := maxJobsQueryFailures + 1; len(queries) != want {
+			t.Fatalf("the query was split into %d calls, want %d", len(queries), want)
 		}
 
-		for _, l := range asked {
-			m.jobsAnswered(now, l, store.JobsAnswer{}, store.ErrNotApplied)
+		for _, query := range queries {
+			m.jobsAnswered(now, query, store.JobsAnswer{}, store.ErrNotApplied)
 		}
 
-		judged := 0
+		claims := 0
 		for _, j := range m.jobs {
-			judged += len(j.runStates())
+			claims += len(j.runStates())
 		}
 		want := 0
-		if times == maxJobsQueryFailures-1 {
+		if round == maxJobsQueryFailures-1 {
 			want = len(m.jobs)
 		}
-		if judged != want {
-			t.Errorf("after failure %d %d jobs are caught up; want %d", times+1, judged, want)
+		if claims != want {
+			t.Errorf("after failure %d %d jobs are caught up; want %d", round+1, claims, want)
 		}
 	}
 }
 
 // jobsAnswered handles the response to a doJobs action from a store without control records.
-func (m *machine) jobsAnswered(now instant, l *jobsQuery, ans store.JobsAnswer, err error) {
-	m.jobsAndRecordsAnswered(now, l, ans, control.Snapshot{}, err)
+func (m *machine) jobsAnswered(now instant, query *jobsQuery, ans store.JobsAnswer, err error) {
+	m.jobsAndRecordsAnswered(now, query, ans, control.Snapshot{}, err)
 }

@@ -12,15 +12,16 @@ import (
 // heartbeat. The recall must not be late when the other run ends or the store is slow. A sweep
 // counts as a recall.
 func TestRunsAreRecalledAtTheirOwnPace(t *testing.T) {
-	const ever, tick = 100, 100 * time.Millisecond
+	const tick = 100 * time.Millisecond
+	const afterTest = 100 // a tick that the test does not reach
 	for name, c := range map[string]struct {
-		takes, sweeps       int // response latency and sweep interval, in ticks
-		quickEnds, slowEnds int
-		want                []int
+		takes, sweeps       int   // response latency and sweep interval, in ticks
+		quickEnds, slowEnds int   // the ticks at which the runs with heartbeats of 1 and 5 ticks end
+		want                []int // the ticks at which the slow run is recalled
 	}{
-		"the other one ends":  {0, 30, 6, ever, []int{0, 4, 9, 14}},
-		"the store is slow":   {3, 30, ever, ever, []int{0, 3, 6, 9, 12}},
-		"a sweep sees it end": {0, 10, ever, 9, []int{0, 4, 8, 10}},
+		"the other one ends":  {sweeps: 30, quickEnds: 6, slowEnds: afterTest, want: []int{0, 4, 9, 14}},
+		"the store is slow":   {takes: 3, sweeps: 30, quickEnds: afterTest, slowEnds: afterTest, want: []int{0, 3, 6, 9, 12}},
+		"a sweep sees it end": {sweeps: 10, quickEnds: afterTest, slowEnds: 9, want: []int{0, 4, 8, 10}},
 	} {
 		m, now := benchMachine(t, 0)
 		m.maxSweepInterval = time.Duration(c.sweeps) * tick
@@ -35,7 +36,7 @@ func TestRunsAreRecalledAtTheirOwnPace(t *testing.T) {
 
 		at := func(n int) instant { return now.plus(time.Duration(n) * tick) }
 		ends := map[string]int{"quick": c.quickEnds, "slow": c.slowEnds}
-		var asked []int
+		var recalledAt []int
 		for n := 0; n < 15; n += max(1, c.takes) {
 			m.tick(at(n))
 			for _, a := range m.drainActions() {
@@ -43,7 +44,7 @@ func TestRunsAreRecalledAtTheirOwnPace(t *testing.T) {
 					continue
 				}
 				if slices.Contains(a.names, "slow") {
-					asked = append(asked, n)
+					recalledAt = append(recalledAt, n)
 				}
 
 				var ans store.UnfinishedAnswer
@@ -58,8 +59,8 @@ func TestRunsAreRecalledAtTheirOwnPace(t *testing.T) {
 			}
 		}
 
-		if !slices.Equal(asked, c.want) {
-			t.Errorf("%s: the run with a heartbeat of 5 ticks was recalled at ticks %v; want %v", name, asked, c.want)
+		if !slices.Equal(recalledAt, c.want) {
+			t.Errorf("%s: the run with a heartbeat of 5 ticks was recalled at ticks %v; want %v", name, recalledAt, c.want)
 		}
 	}
 }
@@ -73,9 +74,9 @@ func TestRecallThatTimesOut(t *testing.T) {
 		wantTimeouts                     []time.Duration // of the recalls up to the first StoreFailed
 		wantNext                         time.Duration
 	}{
-		"the store is busy":         {true, false, []time.Duration{s, 2 * s, 4 * s}, 8 * s},
-		"the store is unresponsive": {false, false, []time.Duration{s}, s},
-		"the recall is refused":     {true, true, []time.Duration{s}, s},
+		"the store is busy":         {othersAnswered: true, wantTimeouts: []time.Duration{s, 2 * s, 4 * s}, wantNext: 8 * s},
+		"the store is unresponsive": {wantTimeouts: []time.Duration{s}, wantNext: s},
+		"the recall is refused":     {othersAnswered: true, failsImmediately: true, wantTimeouts: []time.Duration{s}, wantNext: s},
 	} {
 		m, now := benchMachine(t, 0)
 		spec, _, err := Job{Name: "a", Schedule: Every(time.Hour), Handler: nop, Timing: Timing{Heartbeat: s, CatchUp: Disabled}}.validate(Timing{}, leaseStore)

@@ -28,8 +28,9 @@ func TestRivalStart(t *testing.T) {
 	}
 }
 
-// A run that only a read has shown has probably ended long ago, so the verdict Superseded is no sign
-// that it died.
+// A refused takeover reports that the run has died, if the run was known to be unfinished. A run without
+// a holder was only seen as granted and has probably ended long ago, so the verdict Superseded is no
+// sign that it died.
 func TestOnlyUnfinishedRunIsReportedAsDied(t *testing.T) {
 	for _, tt := range []struct {
 		holder  string

@@ -146,13 +146,14 @@ func mutantRule() string {
 // tryMutant runs the test that must catch a mutant, with the mutant enabled. For a mutant selected
 // with -mutant, and for the unmutated baseline, it runs all scripts, all cases and the simulation.
 func tryMutant(t *testing.T, binary string, i int) *caught {
+	isBaseline := i == len(mutants)       // no mutant has this index
 	seeds, run := 256, "^TestSimulation$" // stops at the first seed that violates the rule
-	if i == len(mutants) {
+	if isBaseline {
 		seeds = 16
 	} else if by := mutants[i].by; strings.HasPrefix(by, "Test") {
 		seeds, run = 16, regexp.QuoteMeta(by)+"$"
 	}
-	if i == len(mutants) || *mutantNamed != "" {
+	if isBaseline || *mutantNamed != "" {
 		run = "^(TestScripts|TestSimulation|TestSimulationCases|TestIdlePollSkipsPausedSlot)$"
 	}
 
@@ -161,13 +162,13 @@ func tryMutant(t *testing.T, binary string, i int) *caught {
 	for _, pkg := range mutatedPackages {
 		cmd.Args = append(cmd.Args, fmt.Sprintf("-mutant.%s=%d", pkg, i))
 	}
-	if i < len(mutants) {
+	if !isBaseline {
 		cmd.Args = append(cmd.Args, mutants[i].simulationFlags()...)
 	}
 
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1") // run the seeds in order, so that the same ones fail every time
 	out, err := cmd.CombinedOutput()
-	if *mutantNamed != "" && i < len(mutants) {
+	if *mutantNamed != "" && !isBaseline {
 		t.Logf("%s", out)
 	}
 

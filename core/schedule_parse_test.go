@@ -8,6 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 )
 
+// validScheduleTexts maps a text to the String of its schedule, when it is parsed in officeZone.
 var validScheduleTexts = map[string]string{
 	"30 2 * * *":                       "30 2 * * * Office",
 	"30 2 * * * Office":                "30 2 * * * Office",
@@ -23,6 +24,7 @@ var validScheduleTexts = map[string]string{
 	"Manual":                           "manual",
 }
 
+// invalidScheduleTexts maps a text to a part of its error.
 var invalidScheduleTexts = map[string]string{
 	"":                              "the expression is empty",
 	"5m":                            "written as: every 5m",

@@ -29,7 +29,7 @@ func TestEvery(t *testing.T) {
 		{time.Minute, "2026-01-01T10:00:00.000000001Z", "2026-01-01T10:01:00Z", "2026-01-01T10:00:00Z"},
 		// Slots are aligned to the Unix epoch, whereas time.Truncate aligns to the year 1.
 		{7 * time.Minute, "1970-01-01T00:00:01Z", "1970-01-01T00:07:00Z", "1970-01-01T00:00:00Z"},
-		{168 * time.Hour, "2026-01-01T00:00:00Z", "2026-01-01T00:00:00Z", ""}, // a Thursday, like the epoch
+		{168 * time.Hour, "2026-01-01T00:00:00Z", "2026-01-08T00:00:00Z", "2026-01-01T00:00:00Z"}, // a Thursday, like the epoch
 		{11 * time.Second, "2026-01-01T00:00:00Z", "2026-01-01T00:00:03Z", "2025-12-31T23:59:52Z"},
 		{1500 * time.Millisecond, "1970-01-01T00:00:02Z", "1970-01-01T00:00:03Z", "1970-01-01T00:00:01.5Z"},
 		// Before 1970.
@@ -41,17 +41,6 @@ func TestEvery(t *testing.T) {
 		{24 * time.Hour, "2026-01-01T01:00:00+02:00", "2026-01-01T00:00:00Z", "2025-12-31T00:00:00Z"},
 	} {
 		s := Every(tt.every)
-		if tt.prev == "" { // for a slot, Next returns the following slot and Prev returns the slot itself
-			slot := at(tt.t)
-			if got := s.Next(slot); !got.Equal(slot.Add(tt.every)) {
-				t.Errorf("every %v: next after the slot %v is %v", tt.every, slot, got)
-			}
-			if got := s.Prev(slot); !got.Equal(slot) {
-				t.Errorf("every %v: prev at the slot %v is %v", tt.every, slot, got)
-			}
-			continue
-		}
-
 		if got := s.Next(at(tt.t)); !got.Equal(at(tt.next)) {
 			t.Errorf("every %v: next after %s is %v, want %s", tt.every, tt.t, got, tt.next)
 		}
@@ -75,7 +64,7 @@ func TestLate(t *testing.T) {
 		{never, -1, longest}, {-1, never, -longest}, {math.MinInt64, math.MaxInt64, -longest}, {math.MaxInt64, math.MinInt64, longest}, {never, never, 0},
 	} {
 		if got := elapsed(tt.now, tt.slot); got != tt.want {
-			t.Errorf("late(%d, %d) is %v, want %v", tt.now, tt.slot, got, tt.want)
+			t.Errorf("elapsed(%d, %d) is %v, want %v", tt.now, tt.slot, got, tt.want)
 		}
 	}
 }
@@ -120,6 +109,7 @@ func TestSlotsOfCustomSchedules(t *testing.T) {
 		})
 	}
 
+	// prevSlot truncates fractions too.
 	m := newMachine(machineConfig{})
 	j := &job{spec: jobSpec{Schedule: fractional{every(10 * time.Second)}}}
 	for at, want := range map[int64]int64{1_009_999: 1_000_000, 1_010_000: 1_010_000, 1_010_001: 1_010_000, 1_019_999: 1_010_000} {

@@ -33,7 +33,7 @@ func BenchmarkSyncUnchanged(b *testing.B) {
 		if err := s.Sync("tenant/", jobs); err != nil {
 			b.Fatal(err)
 		}
-		s.withMachine(func(*machine, instant) {})
+		s.withMachine(func(*machine, instant) {}) // waits until the machine has applied the Sync
 		return cpuTime() - before
 	}
 

@@ -9,6 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// This file formats the output lines of a script; see TestScripts.
+
 // say appends a line to the script's output, prefixed with the wall clock time.
 func (s *script) say(format string, args ...any) {
 	s.out = append(s.out, "> "+s.clock()+" "+fmt.Sprintf(format, args...))
@@ -26,6 +28,7 @@ func (s *script) withDate(t time.Time, layout string) string {
 	return t.Format(layout)
 }
 
+// quoted returns key followed by the first line of text in quotes, or "" if text is empty.
 func quoted(key, text string) string {
 	if text == "" {
 		return ""
@@ -63,30 +66,30 @@ func flagText(set bool, name string) string {
 func retryText(r Run) string { return flagText(r.Retry > 0, fmt.Sprint("retry=", r.Retry)) }
 
 func (s *script) eventText(e Event) string {
-	of := func(what string, r Run) string {
+	runText := func(what string, r Run) string {
 		return fmt.Sprintf("%s %s %s attempt=%d", what, r.Job, s.slot(r.Slot), r.Attempt) + retryText(r)
 	}
 	switch e := e.(type) {
 	case Started:
-		return of("started", e.Run)
+		return runText("started", e.Run)
 	case Succeeded:
-		return of("succeeded", e.Run) + fmt.Sprintf(" took=%v", e.Took) + flagText(e.Unproven, "unproven")
+		return runText("succeeded", e.Run) + fmt.Sprintf(" took=%v", e.Took) + flagText(e.Unproven, "unproven")
 	case Failed:
-		return of("failed", e.Run) + fmt.Sprintf(" took=%v", e.Took) + errText(e.Err) + flagText(e.Unproven, "unproven") +
+		return runText("failed", e.Run) + fmt.Sprintf(" took=%v", e.Took) + errText(e.Err) + flagText(e.Unproven, "unproven") +
 			flagText(!e.RetryAt.IsZero(), "retry-at="+s.slot(e.RetryAt.UnixMilli()))
 	case Interrupted:
-		return of("interrupted", e.Run) + fmt.Sprintf(" took=%v", e.Took) + flagText(e.HandedOver, "handed-over") +
+		return runText("interrupted", e.Run) + fmt.Sprintf(" took=%v", e.Took) + flagText(e.HandedOver, "handed-over") +
 			errText(e.Err) + flagText(e.Unproven, "unproven")
 	case Lost:
-		return of("lost", e.Run) + " during=" + e.During
+		return runText("lost", e.Run) + " during=" + e.During
 	case Unconfirmed:
-		return of("unconfirmed", e.Run) + flagText(e.Cancelled, "cancelled") + errText(e.Err)
+		return runText("unconfirmed", e.Run) + flagText(e.Cancelled, "cancelled") + errText(e.Err)
 	case Confirmed:
-		return of("confirmed", e.Run)
+		return runText("confirmed", e.Run)
 	case Unrecorded:
-		return of("unrecorded", e.Run) + fmt.Sprintf(" outcome=%v", e.Outcome) + errText(e.Err)
+		return runText("unrecorded", e.Run) + fmt.Sprintf(" outcome=%v", e.Outcome) + errText(e.Err)
 	case Stuck:
-		return of("stuck", e.Run) + " cause=" + causeText(e.Cause)
+		return runText("stuck", e.Run) + " cause=" + causeText(e.Cause)
 	case Standby:
 		return fmt.Sprintf("backup %s %s holder=%s left=%v", e.Job, s.slot(e.Slot), e.Holder, e.Left)
 	case Skipped:

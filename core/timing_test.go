@@ -15,6 +15,7 @@ var (
 	claimOnly  = store.Description{Kind: store.KindClaimOnly, Memory: store.Memory{Forever: true}}
 )
 
+// window describes a claim-only store that remembers a run for the time d, or for a number of runs.
 func window(d time.Duration, runs int) store.Description {
 	return store.Description{Kind: store.KindClaimOnly, Memory: store.Memory{Window: d, Runs: runs}}
 }
@@ -45,6 +46,7 @@ func TestTimingRules(t *testing.T) {
 		{"max late a year", Timing{MaxLate: store.MaxBound}, minute, leaseStore, nil},
 		{"max late over a year", Timing{MaxLate: store.MaxBound + 1}, minute, leaseStore, []string{"max late <="}},
 
+		// The memory must exceed Jitter + MaxLate + 20 s. By default that is 82 s, or 80.25 s with a gap of 1 s.
 		{"memory just over the sum", Timing{}, minute, window(82*time.Second+1, 0), nil},
 		{"memory is the sum", Timing{}, minute, window(82*time.Second, 0), []string{"jitter + max late + 20 s < the store's memory"}},
 		{"memory of 63 s", Timing{}, minute, window(63*time.Second, 0), []string{"jitter + max late + 20 s < the store's memory"}},
