@@ -34,8 +34,11 @@ func TestLimiterDequeuesInOrder(t *testing.T) {
 	l.Enqueue(5)
 	answer(2)
 	answer(2)
-	if got := fmt.Sprint(out); got != "[0 1 2 3 4 5]" || len(l.waiting) != 0 {
-		t.Errorf("sent %v; %d are still queued", got, len(l.waiting))
+	if got, want := fmt.Sprint(out), "[0 1 2 3 4 5]"; got != want {
+		t.Errorf("sent %v, want %v", got, want)
+	}
+	if n := len(l.waiting); n != 0 {
+		t.Errorf("%d requests are still queued, want 0", n)
 	}
 }
 
