@@ -15,7 +15,7 @@ func TestEachOutageCauseIsReportedOnce(t *testing.T) {
 	var h Health
 	for _, c := range []struct {
 		err  string
-		told bool
+		want bool // the error is reported
 	}{
 		{"read tcp 127.0.0.1:40001->127.0.0.1:5432: EOF after 20 ms", true},
 		{"read tcp 127.0.0.1:40717->127.0.0.1:5432: EOF after 7 ms", false},
@@ -23,19 +23,20 @@ func TestEachOutageCauseIsReportedOnce(t *testing.T) {
 		{"read tcp 127.0.0.1:40001->127.0.0.1:5432: EOF after 20 ms", false},
 		{"password authentication failed", false},
 	} {
-		if told := h.recordCause(fmt.Errorf("%w: %s", store.ErrNotApplied, c.err)); told != c.told {
-			t.Errorf("%q reported: %v", c.err, told)
+		if got := h.recordCause(fmt.Errorf("%w: %s", store.ErrNotApplied, c.err)); got != c.want {
+			t.Errorf("%q reported: %t, want %t", c.err, got, c.want)
 		}
 	}
 
-	told := len(h.causes)
+	// The number of reports is bounded. These causes differ by a letter, because digits are ignored.
+	reported := len(h.causes)
 	for i := range 26 {
 		if h.recordCause(errors.New("cause " + string(rune('a'+i)))) {
-			told++
+			reported++
 		}
 	}
-	if told != maxCauses {
-		t.Errorf("%d causes were reported for one outage", told)
+	if reported != maxCauses {
+		t.Errorf("%d causes were reported for one outage, want %d", reported, maxCauses)
 	}
 }
 
@@ -56,9 +57,16 @@ func TestFailingFinishKeepsStoreUnhealthy(t *testing.T) {
 		var h Health
 		for i, c := range calls {
 			h.ResendingWrites = c.resending
-			now, last := monotonic.Time(i+1), i == len(calls)-1
-			if r := h.Record(now, c.verb, now, c.err, true); r.Ended != last || (h.Err() == nil) != last {
-				t.Errorf("%s: call %d (%s): Ended = %v, Err = %v", name, i, c.verb, r.Ended, h.Err())
+			const polling = true
+			now := monotonic.Time(i + 1)
+			report := h.Record(now, c.verb, now, c.err, polling)
+
+			isLast := i == len(calls)-1
+			if report.Ended != isLast {
+				t.Errorf("%s: call %d (%s): Ended = %t, want %t", name, i, c.verb, report.Ended, isLast)
+			}
+			if healthy := h.Err() == nil; healthy != isLast {
+				t.Errorf("%s: call %d (%s): Err = %v, want nil only after the last call", name, i, c.verb, h.Err())
 			}
 		}
 	}
