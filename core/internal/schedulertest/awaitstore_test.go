@@ -21,7 +21,7 @@ import (
 // late is a store whose Describe fails until the store becomes available.
 type late struct {
 	store.Store
-	there  atomic.Bool
+	there  atomic.Bool // the store is available
 	memory store.Memory
 }
 
@@ -64,12 +64,13 @@ func TestStartsWhileStoreIsUnavailable(t *testing.T) {
 					}
 				}
 				add("a", 0)
-				add("slow", 90*time.Second)
+				add("slow", 90*time.Second) // too long a MaxLate for the short memory window
 				add("removed", 0)
 				if err := s.Add(core.Job{Name: "b"}); err == nil {
 					t.Error("Add accepted a job without a handler, although that check needs no store")
 				}
 
+				// The store is unavailable until after the slot of 01:00.
 				ctx, cancel := context.WithCancel(t.Context())
 				ended := make(chan error, 1)
 				go func() { ended <- s.Run(ctx) }()
@@ -96,6 +97,7 @@ func TestStartsWhileStoreIsUnavailable(t *testing.T) {
 				}
 				wantError(t, s.RunNow(ctx, "a", 0, kim), core.ErrRefused, "has not connected to the store yet")
 
+				// The store is available from 01:02 on.
 				st.there.Store(true)
 				time.Sleep(time.Hour)
 				if err := s.Healthy(); err != nil {
@@ -115,28 +117,28 @@ func TestStartsWhileStoreIsUnavailable(t *testing.T) {
 					t.Errorf("ran %s; want %s", got, want)
 				}
 
-				var away, bad, back int
+				var outages, refusedJobs, recoveries int
 				for _, e := range rec.all {
 					switch e := e.(type) {
 					case core.StoreFailed:
 						var broken *core.RuleError
 						switch {
 						case e.During == "describe" && errors.Is(e.Err, store.ErrUnavailable):
-							away++
+							outages++
 						case e.During == "add" && e.Job == "slow" && errors.As(e.Err, &broken):
-							bad++
+							refusedJobs++
 						default:
 							t.Errorf("unexpected failure %+v", e)
 						}
 					case core.StoreBack:
-						back++
+						recoveries++
 					}
 				}
-				if away != 1 || back != 1 {
-					t.Errorf("%d StoreFailed and %d StoreBack events, want 1 of each", away, back)
+				if outages != 1 || recoveries != 1 {
+					t.Errorf("%d StoreFailed and %d StoreBack events, want 1 of each", outages, recoveries)
 				}
-				if (bad == 1) == memory.Forever {
-					t.Errorf("%d jobs refused, want 1 only if the memory window is short", bad)
+				if (refusedJobs == 1) == memory.Forever {
+					t.Errorf("%d jobs refused, want 1 only if the memory window is short", refusedJobs)
 				}
 			})
 		})

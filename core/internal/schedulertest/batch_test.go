@@ -96,8 +96,12 @@ func TestBatches(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := &batcher{Store: model.New(model.Options{}), alter: alter}
 				runTogether(t, b)
-				if n := b.batches.Load(); n < 2 || (n == 2) != (alter == nil) {
-					t.Errorf("%d batches; want 2, plus any for retries", n)
+				n := b.batches.Load()
+				if alter == nil && n != 2 {
+					t.Errorf("%d batches; want 2", n)
+				}
+				if alter != nil && n <= 2 {
+					t.Errorf("%d batches; want more than 2, because failed claims are resent", n)
 				}
 			})
 		})

@@ -18,19 +18,22 @@ import (
 // perJobStore is a store whose behaviour for a claim is selected by the job's name.
 type perJobStore struct {
 	store.Store
-	mu   sync.Mutex // serializes the claims that must block each other
-	over chan struct{}
+	mu   sync.Mutex    // serializes the claims that must block each other
+	over chan struct{} // closed at the end of the test, to release the claims that are stuck
 }
 
-var moods = []string{"well", "locked", "slow", "refused", "panics", "leaves", "hangs", "sticks"}
+// claimBehaviours are the first words of the jobs' names. Only the first grantingBehaviours let a job run.
+var claimBehaviours = []string{"well", "locked", "slow", "refused", "panics", "leaves", "hangs", "sticks"}
 
-func (m *perJobStore) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	var mood string
-	fmt.Sscan(req.Job, &mood)
-	switch mood {
+const grantingBehaviours = 3
+
+func (s *perJobStore) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
+	var behaviour string
+	fmt.Sscan(req.Job, &behaviour)
+	switch behaviour {
 	case "locked":
-		m.mu.Lock()
-		defer m.mu.Unlock()
+		s.mu.Lock()
+		defer s.mu.Unlock()
 		time.Sleep(100 * time.Microsecond)
 	case "slow":
 		time.Sleep(100 * time.Millisecond)
@@ -44,10 +47,10 @@ func (m *perJobStore) Claim(ctx context.Context, req store.ClaimRequest) (store.
 		<-ctx.Done()
 		return store.ClaimAnswer{}, ctx.Err()
 	case "sticks":
-		<-m.over
+		<-s.over
 		return store.ClaimAnswer{}, errors.New("much too late")
 	}
-	return m.Store.Claim(ctx, req)
+	return s.Store.Claim(ctx, req)
 }
 
 // TestBurstOnAMisbehavingStore makes many jobs due together, in real time. The jobs whose claims
@@ -63,16 +66,17 @@ func TestBurstOnAMisbehavingStore(t *testing.T) {
 
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	var ran [3 * each]atomic.Int32 // only the first three moods let a job run
-	var all sync.WaitGroup         // the first run of each job that can run
+	var ran [grantingBehaviours * each]atomic.Int32
+	var all sync.WaitGroup // the first run of each job that can run
 	all.Add(len(ran))
-	for i := range each * len(moods) {
+	for i := range each * len(claimBehaviours) {
+		round := i / len(claimBehaviours)
+		behaviour := i % len(claimBehaviours)
 		err := s.Add(core.Job{
-			Name: fmt.Sprint(moods[i%len(moods)], " ", i), Schedule: core.Every(time.Second),
+			Name: fmt.Sprint(claimBehaviours[behaviour], " ", i), Schedule: core.Every(time.Second),
 			Timing: core.Timing{Jitter: core.Disabled, CatchUp: core.Disabled, Lease: 6 * time.Second, StopTimeout: time.Second},
 			Handler: func(context.Context, core.Run) error {
-				round, mood := i/len(moods), i%len(moods)
-				if ran[round*3+mood].Add(1) == 1 {
+				if ran[round*grantingBehaviours+behaviour].Add(1) == 1 {
 					all.Done()
 				}
 				return nil

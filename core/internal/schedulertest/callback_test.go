@@ -29,11 +29,9 @@ func TestBlockingCallback(t *testing.T) {
 		other := w.start(core.Options{}, job)
 
 		at(time.Hour + 2*time.Minute)
-		if h := w.history("job"); len(h) != 1 || h[0] != "1h0m0s/1 success" {
-			t.Errorf("history is %q", h)
-		}
+		w.wantHistory("job", "1h0m0s/1 success")
 		if n := len(eventsOf[core.Standby](other)); n != 1 {
-			t.Errorf("the other instance emitted %d Standby events", n)
+			t.Errorf("the other instance emitted %d Standby events, want 1", n)
 		}
 
 		blocked.stop()
@@ -42,7 +40,7 @@ func TestBlockingCallback(t *testing.T) {
 		}
 		// The store's warnings come first, followed by the other events in order.
 		if got := strings.Join(order[len(order)-2:], " "); got != "core.Started core.Succeeded" {
-			t.Errorf("events %q", order)
+			t.Errorf("events are %q, want them to end with Started and Succeeded", order)
 		}
 	})
 }
@@ -56,10 +54,10 @@ func TestCallbackThatNeverReturns(t *testing.T) {
 		at(time.Hour + time.Second)
 		in.stop()
 		if err := <-in.err; err == nil || !strings.Contains(err.Error(), "OnEvent") {
-			t.Errorf("Run says %v", err)
+			t.Errorf("Run returned %v, want an error about OnEvent", err)
 		}
 		if took := since(time.Now()) - time.Hour; took > time.Minute {
-			t.Errorf("after %v", took)
+			t.Errorf("Run returned after %v, want at most 1m", took)
 		}
 	})
 }

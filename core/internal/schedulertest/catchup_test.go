@@ -56,6 +56,8 @@ func spanOfHours(from, until float64) control.Span {
 	return control.Span{From: midnight.Add(hoursAfterMidnight(from)).UnixMilli(), Until: midnight.Add(hoursAfterMidnight(until)).UnixMilli()}
 }
 
+// Times are in hours after the first midnight, so a job that is due daily at 03:00 has the slots 3, 27,
+// 51 and so on. Its CatchUp is one hour.
 func TestCatchUpWithControlRecords(t *testing.T) {
 	h := hoursAfterMidnight
 	setPause := func(w *world, when float64, req store.PauseRequest) {

@@ -70,8 +70,11 @@ func TestControlWithShortDeadline(t *testing.T) {
 				t.Errorf("%s: paused = %t, want %t", job, paused, want)
 			}
 		}
-		if !inv.States["job"].Pause.IsForAll() || inv.States["other"].Last.Error != "stopped by kim: to see" {
-			t.Errorf("states = %+v", inv.States)
+		if pause := inv.States["job"].Pause; !pause.IsForAll() {
+			t.Errorf("the pause of job is %+v, want that of PauseAll", pause)
+		}
+		if got, want := inv.States["other"].Last.Error, "stopped by kim: to see"; got != want {
+			t.Errorf("the last error of other is %q, want %q", got, want)
 		}
 	})
 }

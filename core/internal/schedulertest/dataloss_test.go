@@ -64,6 +64,7 @@ func TestInstancesRegisterAgainAfterDataLoss(t *testing.T) {
 				at(c.lostAt)
 				wantWarnings(0)
 
+				// The store loses its control records.
 				w.st = w.st.Namespace("empty")
 				st.records.Store(w.st)
 				at(c.registeredBy)

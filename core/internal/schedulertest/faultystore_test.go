@@ -26,37 +26,43 @@ func TestStoresThatMisbehave(t *testing.T) {
 					t.Errorf("Healthy returned %v before any store failure; want nil", err)
 				}
 
+				// The store fails until after the slot's MaxLate.
 				in.link.set(f)
 				at(time.Hour + 90*time.Second)
 				if in.Healthy() == nil {
 					t.Error("Healthy returned nil while the store was failing")
 				}
 				if n := len(eventsOf[core.StoreFailed](in)); n != 1 {
-					t.Errorf("%d StoreFailed events", n)
+					t.Errorf("%d StoreFailed events, want 1", n)
 				}
 				s := eventsOf[core.Skipped](in)
 				if len(s) != 1 || (s[0].Reason != core.SkipUnreachable && s[0].Reason != core.SkipUnknown) {
 					t.Errorf("Skipped events = %+v, want one with SkipUnreachable or SkipUnknown", s)
 				}
 
+				// The store recovers, and the slot runs late.
 				in.link.set(whole)
 				at(time.Hour + 4*time.Minute)
-				if err := in.Healthy(); err != nil || len(eventsOf[core.StoreBack](in)) != 1 {
-					t.Errorf("Healthy returned %v after the store recovered, with events %+v; want nil and one StoreBack", err, eventsOf[core.StoreBack](in))
+				if err := in.Healthy(); err != nil {
+					t.Errorf("Healthy returned %v after the store recovered; want nil", err)
+				}
+				if back := eventsOf[core.StoreBack](in); len(back) != 1 {
+					t.Errorf("StoreBack events = %+v, want one", back)
 				}
 				// A mute store did grant the claim, so that lease had to expire first.
 				if runs := w.ran(); len(runs) != 1 || runs[0].Slot != midnight.Add(time.Hour).UnixMilli() {
-					t.Errorf("ran %+v", runs)
+					t.Errorf("ran %+v, want only the slot of 01:00", runs)
 				}
 
+				// The instance stops while the store fails again.
 				in.link.set(f)
 				at(time.Hour + 5*time.Minute)
 				in.stop()
 				if err := <-in.err; err != nil {
-					t.Errorf("Run says %v", err)
+					t.Errorf("Run returned %v, want nil", err)
 				}
 				if took := since(time.Now()) - time.Hour - 5*time.Minute; took > 15*time.Second {
-					t.Errorf("the stop took %v", took)
+					t.Errorf("the stop took %v, want at most 15s", took)
 				}
 			})
 		})
@@ -76,13 +82,13 @@ func TestStopWithoutAStore(t *testing.T) {
 				in.link.set(f)
 				in.stop()
 				if err := <-in.err; err != nil {
-					t.Errorf("Run says %v", err)
+					t.Errorf("Run returned %v, want nil", err)
 				}
 				if took := since(time.Now()) - time.Hour - time.Minute; took < 30*time.Second || took > 45*time.Second {
 					t.Errorf("the stop took %v, want about the stop timeout", took)
 				}
 				if n := len(eventsOf[core.Unrecorded](in)); n != 1 {
-					t.Errorf("%d Unrecorded events", n)
+					t.Errorf("%d Unrecorded events, want 1", n)
 				}
 			})
 		})

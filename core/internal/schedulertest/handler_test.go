@@ -43,12 +43,12 @@ func TestHandlersThatEndBadly(t *testing.T) {
 					t.Errorf("Error = %q, want it to contain %q", got, tt.want)
 				}
 				if f := eventsOf[core.Failed](in); len(f) != 1 || !strings.Contains(f[0].Err.Error(), tt.want) {
-					t.Errorf("events %+v", f)
+					t.Errorf("Failed events = %+v, want one with %q", f, tt.want)
 				}
 
 				at(2*time.Hour + time.Second) // the scheduler is still running
 				if n := len(eventsOf[core.Failed](in)); n != 2 {
-					t.Errorf("%d failed runs after two slots", n)
+					t.Errorf("%d failed runs after two slots, want 2", n)
 				}
 			})
 		})
@@ -69,10 +69,10 @@ func TestHandlerThatIgnoresItsContext(t *testing.T) {
 		in.stop()
 		err := <-in.err
 		if !errors.Is(err, core.ErrHandlerStuck) || !strings.Contains(err.Error(), `job "job", slot 2000-01-01T01:00:00Z, attempt 1`) {
-			t.Errorf("Run says %v", err)
+			t.Errorf("Run returned %v, want ErrHandlerStuck with the job, slot and attempt", err)
 		}
 		if got := since(time.Now()); got != time.Hour+time.Minute+30*time.Second {
-			t.Errorf("it took until %v", got)
+			t.Errorf("Run returned at %v, want the default StopTimeout of 30s after the stop", got)
 		}
 
 		ans, err := w.st.Unfinished(t.Context(), store.UnfinishedRequest{})

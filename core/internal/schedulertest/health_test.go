@@ -23,7 +23,7 @@ var (
 // lockedStore is a store that refuses reads or writes.
 type lockedStore struct {
 	store.Store
-	reads, writes atomic.Bool
+	reads, writes atomic.Bool // set while such calls are refused
 }
 
 func (l *lockedStore) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {

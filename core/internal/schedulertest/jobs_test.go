@@ -24,14 +24,14 @@ func TestAddAndRemove(t *testing.T) {
 	}
 	job := core.Job{Name: "a", Schedule: core.Every(time.Minute), Handler: func(context.Context, core.Run) error { return nil }}
 	if err := s.Remove("a"); !errors.Is(err, core.ErrUnknownJob) {
-		t.Errorf("Remove says %v", err)
+		t.Errorf("Remove returned %v, want ErrUnknownJob", err)
 	}
 
 	if err := s.Add(job); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Add(job); !errors.Is(err, core.ErrDuplicateJob) || !strings.Contains(err.Error(), `"a"`) {
-		t.Errorf("Add says %v", err)
+		t.Errorf("the second Add returned %v, want ErrDuplicateJob with the job's name", err)
 	}
 
 	if err := s.Add(core.Job{Name: "b"}); err == nil {
@@ -102,7 +102,7 @@ func TestHistoryIsPaged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		w.start(core.Options{}, core.Job{Name: "a", Schedule: core.Every(time.Minute), Handler: w.working(0)})
-		at(25*time.Minute + 30*time.Second)
+		at(25*time.Minute + 30*time.Second) // 26 slots have run, including that of midnight
 
 		p := &paged{Store: w.st, size: 10}
 		s, err := core.New(p, core.Options{Logger: discard})
@@ -125,7 +125,7 @@ func TestHistoryIsPaged(t *testing.T) {
 
 		for _, limit := range []int{0, -1, 10_001} {
 			if _, err := s.History(t.Context(), "a", limit); !errors.Is(err, store.ErrInvalid) {
-				t.Errorf("limit %d: %v", limit, err)
+				t.Errorf("limit %d: got %v, want ErrInvalid", limit, err)
 			}
 		}
 		if got, err := s.History(t.Context(), "nobody", 10); err != nil || len(got) != 0 {
@@ -148,26 +148,26 @@ func TestStoreCallRates(t *testing.T) {
 
 		at(time.Minute)
 		runner := w.start(core.Options{}, jobs...)
-		during := func(from, to time.Duration, in *instance, verb string) int {
+		countCalls := func(from, to time.Duration, in *instance, verb string) int {
 			at(from)
 			before := in.link.called(verb)
 			at(to)
 			return in.link.called(verb) - before
 		}
 
-		if n := during(10*time.Minute+15*time.Second, 15*time.Minute+15*time.Second, runner, "recall"); n != 30 {
+		if n := countCalls(10*time.Minute+15*time.Second, 15*time.Minute+15*time.Second, runner, "recall"); n != 30 {
 			t.Errorf("an idle instance sent %d recalls in 5 minutes, want one every 10 s", n)
 		}
 
 		at(time.Hour + time.Second)
-		backup := w.start(core.Options{}, jobs...)
-		if n := during(time.Hour+time.Minute+4*time.Second, time.Hour+3*time.Minute+4*time.Second, backup, "recall"); n != 24 {
+		standby := w.start(core.Options{}, jobs...)
+		if n := countCalls(time.Hour+time.Minute+4*time.Second, time.Hour+3*time.Minute+4*time.Second, standby, "recall"); n != 24 {
 			t.Errorf("the standby of 20 runs sent %d recalls in 2 minutes, want one per heartbeat of 5 s", n)
 		}
-		if n := during(time.Hour+4*time.Minute+2*time.Second, time.Hour+6*time.Minute+2*time.Second, runner, "heartbeat"); n != 20*24 {
+		if n := countCalls(time.Hour+4*time.Minute+2*time.Second, time.Hour+6*time.Minute+2*time.Second, runner, "heartbeat"); n != 20*24 {
 			t.Errorf("20 runs were renewed %d times in 2 minutes; want each renewed once per heartbeat of 5 s", n)
 		}
-		if n := backup.link.called("heartbeat") + backup.link.called("claim"); n != 0 {
+		if n := standby.link.called("heartbeat") + standby.link.called("claim"); n != 0 {
 			t.Errorf("the standby sent %d heartbeats or claims; want none", n)
 		}
 	})

@@ -39,6 +39,7 @@ func TestJobsWithCustomSchedules(t *testing.T) {
 			t.Errorf("Jobs = %+v, want one job with 3 next slots", got)
 		}
 
+		// An Add whose goroutine exits must not leave the scheduler locked.
 		left := make(chan struct{})
 		go func() {
 			defer close(left)
@@ -120,7 +121,7 @@ func TestJobs(t *testing.T) {
 		a.stop()
 		<-a.err
 		if got := a.Jobs(); len(got) != 1 || len(got[0].Runs) != 0 {
-			t.Errorf("after Run: %+v", got)
+			t.Errorf("after Run: Jobs = %+v, want one job without runs", got)
 		}
 	})
 }

@@ -29,7 +29,7 @@ func TestThreeInstancesShareTheRuns(t *testing.T) {
 		}
 		for slot := 10 * time.Second; slot <= 10*time.Minute; slot += 10 * time.Second {
 			if n := ran[midnight.Add(slot).UnixMilli()]; n != 1 {
-				t.Errorf("slot %v ran %d times", slot, n)
+				t.Errorf("slot %v ran %d times, want once", slot, n)
 			}
 		}
 		if len(ran) != 60 {
@@ -58,7 +58,7 @@ func TestRunIsCalledOnce(t *testing.T) {
 
 		in.stop()
 		if err := <-in.err; err != nil {
-			t.Errorf("Run says %v", err)
+			t.Errorf("Run returned %v, want nil", err)
 		}
 		if err := in.Run(t.Context()); !errors.Is(err, core.ErrRunning) {
 			t.Errorf("a second Run returned %v after the first had ended", err)
@@ -79,7 +79,7 @@ func TestStopBeforeStart(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if err := s.Run(ctx); err != nil {
-			t.Errorf("Run says %v", err)
+			t.Errorf("Run returned %v, want nil", err)
 		}
 	})
 }
@@ -102,7 +102,7 @@ func TestStartPrecision(t *testing.T) {
 
 		runs := w.ran()
 		if len(runs) != number {
-			t.Errorf("%d runs", len(runs))
+			t.Errorf("%d runs, want %d", len(runs), number)
 		}
 		for _, r := range runs {
 			if late := r.begin.Sub(r.ScheduledAt); late != time.Millisecond { // the latency of the claim

@@ -39,8 +39,8 @@ func TestMissedAfterACrash(t *testing.T) {
 					startThree(w, job)
 					at(2*time.Hour + 30*time.Minute)
 					got := strings.Replace(strings.Join(w.history("job"), ", "), " handed-over", "", 1)
-					if got != "1h0m0s/1 interrupted, 2h0m0s/1 success" {
-						t.Errorf("history is %s", got)
+					if want := "1h0m0s/1 interrupted, 2h0m0s/1 success"; got != want {
+						t.Errorf("history is %q, want %q", got, want)
 					}
 				})
 			})
@@ -66,9 +66,7 @@ func TestCrashesEachTime(t *testing.T) {
 
 		at(2*time.Hour + 30*time.Minute)
 		want := "1h0m0s/1 interrupted, 1h0m0s/2 interrupted, 1h0m0s/3 interrupted, 2h0m0s/1 success"
-		if got := strings.Join(w.history("job"), ", "); got != want {
-			t.Errorf("history is %s", got)
-		}
+		w.wantHistory("job", want)
 	})
 }
 
@@ -93,7 +91,7 @@ func TestDeployDuringALongRun(t *testing.T) {
 		at(2*time.Hour + 10*time.Minute)
 		for _, r := range w.ran() {
 			if since(r.ScheduledAt) != time.Hour {
-				t.Errorf("slot %v ran", since(r.ScheduledAt))
+				t.Errorf("slot %v ran, want only that of 1:00", since(r.ScheduledAt))
 			}
 		}
 
@@ -119,9 +117,7 @@ func TestScheduleMovedByMinutes(t *testing.T) {
 		w.start(core.Options{}, job)
 
 		at(28 * time.Hour)
-		if got := strings.Join(w.history("job"), ", "); got != "3h0m0s/1 success, 27h2m0s/1 success" {
-			t.Errorf("history is %s", got)
-		}
+		w.wantHistory("job", "3h0m0s/1 success, 27h2m0s/1 success")
 	})
 }
 
@@ -143,9 +139,7 @@ func TestChangedScheduleWaits(t *testing.T) {
 
 		at(32 * time.Hour)
 		stopQuietly(in)
-		if got := strings.Join(w.history("job"), ", "); got != "2h30m0s/1 success, 31h0m0s/1 success" {
-			t.Errorf("history is %s", got)
-		}
+		w.wantHistory("job", "2h30m0s/1 success, 31h0m0s/1 success")
 		if n := len(eventsOf[core.ScheduleMismatch](in)); n > 0 {
 			t.Errorf("unexpected number of schedule mismatch warnings: %d", n)
 		}
@@ -197,7 +191,7 @@ func TestMissedInAnOutage(t *testing.T) {
 							got := afterAnOutage(t, core.Options{MaxRuns: maxRuns}, away, back+time.Duration(i)*2*time.Second)
 							// The old run is interrupted if the other instance reaches the store before its result does.
 							if got != "1h0m0s/1 success, 2h0m0s/1 success" && got != "1h0m0s/1 interrupted, 2h0m0s/1 success" {
-								t.Errorf("history is %s", got)
+								t.Errorf("history is %q, want one attempt of 1:00 and a success of 2:00", got)
 							}
 						})
 					}

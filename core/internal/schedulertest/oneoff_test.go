@@ -19,6 +19,8 @@ func (w *world) oneOff(hour float64) core.Job {
 	return j
 }
 
+// checkRestart starts an instance at the given time, and checks which slots it runs and reports as missed
+// within two minutes. Times and slots are in hours after the first midnight, and CatchUp is one hour.
 func TestAtStartEndAndMissed(t *testing.T) {
 	h := hoursAfterMidnight
 	noCatchUp := func(j core.Job) core.Job {
@@ -159,7 +161,7 @@ func TestAddChecksScheduleAndWindow(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		if got := eventsOf[core.Warning](in); !slices.Contains(got, core.Warning{Job: "job", Text: "the schedule is ambiguous"}) {
-			t.Errorf("warnings: %+v", got)
+			t.Errorf("warnings are %+v; want the schedule's warning", got)
 		}
 	})
 }

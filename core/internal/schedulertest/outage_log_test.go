@@ -90,8 +90,8 @@ func TestStoreOutageLogsASummary(t *testing.T) {
 			ok(t, s.Add(job))
 		}
 
-		time.AfterFunc(29*time.Minute, func() { st.SetDown(true) })
-		time.AfterFunc(40*time.Minute, func() { st.SetDown(false) })
+		time.AfterFunc(29*time.Minute, func() { st.SetDown(true) })  // at 00:59
+		time.AfterFunc(40*time.Minute, func() { st.SetDown(false) }) // at 01:10
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		ok(t, s.Run(ctx))

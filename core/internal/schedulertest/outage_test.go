@@ -12,7 +12,8 @@ import (
 )
 
 // These tests check that an outage repeats no healthy run, and that recovery does not overload the
-// store.
+// store. All leases expire in a long outage, so an instance gives the holder of a run a grace in which
+// to renew its lease. The grace starts with the response to a probe, a takeover that is never granted.
 
 func setFault(all []*instance, f fault) {
 	for _, in := range all {
@@ -114,11 +115,13 @@ func TestStoreThatReturnsBrieflyRepeatsNoHealthyRun(t *testing.T) {
 		at(time.Hour + 2*time.Minute)
 		setFault([]*instance{holder, other}, cut)
 
+		// The store returns briefly, and only for the other instance.
 		at(time.Hour + 3*time.Minute)
 		other.link.set(whole)
 		time.Sleep(6 * time.Second)
 		other.link.set(cut)
 
+		// The store returns permanently, and the holder reconnects within its second grace.
 		at(time.Hour + 4*time.Minute)
 		other.link.set(whole)
 		time.Sleep(8 * time.Second)
@@ -173,6 +176,7 @@ func TestRunNowAfterAnOutageWaitsForTheHolder(t *testing.T) {
 				return
 			}
 
+			// The holder is healthy, but needs another 5 s to renew its lease.
 			holder.link.setFor(cut, "heartbeat")
 			holder.link.set(whole)
 			time.AfterFunc(5*time.Second, func() { holder.link.setFor(whole) })

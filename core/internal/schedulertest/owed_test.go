@@ -13,8 +13,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
-// These tests check that an obstacle delays an owed slot and does not drop it, and that a slot that
-// is not owed does not run. The slot is at 01:00.
+// A past slot is owed if it must still run. These tests check that an obstacle delays an owed slot and
+// does not drop it, and that a slot that is not owed does not run. The slot is at 01:00.
 
 // copiesOf returns n copies of a job with different names.
 func copiesOf(job core.Job, n int) []core.Job {
@@ -140,11 +140,12 @@ func TestPausedSlotStaysSkippedOnAnInstanceThatMissedThePause(t *testing.T) {
 		stalls bool
 		fault  fault
 	}{
-		"stalled":       {true, whole},
-		"calls refused": {false, cut},
-		"calls hang":    {false, hung},
+		"stalled":       {stalls: true, fault: whole},
+		"calls refused": {fault: cut},
+		"calls hang":    {fault: hung},
 	} {
 		for _, until := range []time.Duration{time.Hour + 30*time.Second, time.Hour + 2*time.Minute} {
+			// A clock that blocks stalls the instance.
 			clock := func() time.Time {
 				if tt.stalls && since(time.Now()) >= from {
 					at(until)

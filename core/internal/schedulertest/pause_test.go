@@ -24,13 +24,12 @@ func TestPause(t *testing.T) {
 		a := w.start(core.Options{Instance: "a"}, job)
 		b := w.start(core.Options{Instance: "b"}, job)
 
+		// The run of 01:00 continues, and the slot of 02:00 is skipped.
 		at(time.Hour + time.Minute)
 		ok(t, a.Pause(t.Context(), "job", 0, kim))
 		at(2*time.Hour + time.Minute)
 		const history = "0s/1 success, 1h0m0s/1 success"
-		if got := strings.Join(w.history("job"), ", "); got != history {
-			t.Errorf("history is %s", got)
-		}
+		w.wantHistory("job", history)
 		for _, in := range []*instance{a, b} {
 			j := in.Jobs()[0]
 			if want := "paused by kim: to see"; j.Paused != want {
@@ -44,10 +43,12 @@ func TestPause(t *testing.T) {
 			}
 		}
 
+		// A manual run starts, and b takes it over.
 		ok(t, a.RunNow(t.Context(), "job", 0, kim))
 		at(2*time.Hour + 2*time.Minute)
 		a.kill()
 
+		// Neither a restart nor Resume catches up the slot of 03:00.
 		at(3*time.Hour + time.Minute)
 		b.stop()
 		<-b.err
@@ -55,15 +56,13 @@ func TestPause(t *testing.T) {
 
 		at(3*time.Hour + 2*time.Minute)
 		ok(t, b.Resume(t.Context(), "job", kim))
-		ok(t, b.Resume(t.Context(), "job", kim))
+		ok(t, b.Resume(t.Context(), "job", kim)) // repeating it is no error
 		if j := b.Jobs()[0]; j.Paused != "" {
 			t.Errorf("Paused = %q after Resume, want it empty", j.Paused)
 		}
 
 		at(4*time.Hour + 30*time.Minute)
-		if got := strings.Join(w.history("job"), ", "); got != history+", 2h1m0s/1 interrupted, 2h1m0s/2 success, 4h0m0s/1 success" {
-			t.Errorf("history is %s", got)
-		}
+		w.wantHistory("job", history+", 2h1m0s/1 interrupted, 2h1m0s/2 success, 4h0m0s/1 success")
 	})
 }
 
@@ -90,13 +89,13 @@ func TestPauseInTheJitter(t *testing.T) {
 		ok(t, other.Pause(t.Context(), "job", 0, kim))
 		at(time.Hour + 30*time.Minute)
 		if j := other.Jobs()[0]; j.Paused != "paused by kim: to see" {
-			t.Errorf("after the jitter: %+v", j)
+			t.Errorf("after the jitter: Paused = %q, want kim's pause", j.Paused)
 		}
 
 		ok(t, runner.Resume(t.Context(), "job", kim))
 		at(2*time.Hour + 30*time.Minute)
 		if j := other.Jobs()[0]; j.Paused != "" {
-			t.Errorf("after the next slot: %+v", j)
+			t.Errorf("after the next slot: Paused = %q, want it empty", j.Paused)
 		}
 	})
 }
@@ -113,9 +112,7 @@ func TestPauseEnds(t *testing.T) {
 		}
 
 		at(4*time.Hour + time.Minute)
-		if got := strings.Join(w.history("job"), ", "); got != "3h0m0s/1 success, 4h0m0s/1 success" {
-			t.Errorf("history is %s", got)
-		}
+		w.wantHistory("job", "3h0m0s/1 success, 4h0m0s/1 success")
 	})
 }
 
@@ -130,7 +127,7 @@ func TestPauseAll(t *testing.T) {
 		b := w.start(core.Options{}, named(job, "three"))
 
 		ok(t, a.Pause(t.Context(), "one", 0, kim))
-		at(time.Hour + time.Minute) // the store knows three
+		at(time.Hour + time.Minute) // the job "three" has run, so PauseAll finds it in the store
 		ok(t, a.PauseAll(t.Context(), 0, core.By{Who: "lee", Why: "moving"}))
 		at(2*time.Hour + time.Minute)
 		jobs := a.Jobs()
@@ -143,9 +140,7 @@ func TestPauseAll(t *testing.T) {
 		ok(t, b.ResumeAll(t.Context(), kim))
 		at(3*time.Hour + time.Minute)
 		for job, want := range map[string]string{"one": "", "two": "1h0m0s/1 success, 3h0m0s/1 success", "three": "1h0m0s/1 success, 3h0m0s/1 success"} {
-			if got := strings.Join(w.history(job), ", "); got != want {
-				t.Errorf("history of %s is %s", job, got)
-			}
+			w.wantHistory(job, want)
 		}
 	})
 }
@@ -198,8 +193,12 @@ func TestPauseAllCoversLaterJobs(t *testing.T) {
 		ok(t, a.ResumeAll(t.Context(), kim))
 		at(2*time.Hour + time.Minute)
 		for job, want := range map[string]bool{"timed": false, "later": false, "exempt": true} {
-			if got := w.history(job); slices.Contains(got, "1h0m0s/1 success") != want || !slices.Contains(got, "2h0m0s/1 success") {
-				t.Errorf("history of %s is %q", job, got)
+			history := w.history(job)
+			if got := slices.Contains(history, "1h0m0s/1 success"); got != want {
+				t.Errorf("%s ran during the pause: %t, want %t; history is %q", job, got, want, history)
+			}
+			if !slices.Contains(history, "2h0m0s/1 success") {
+				t.Errorf("history of %s is %q, want a success of 02:00", job, history)
 			}
 		}
 	})

@@ -84,7 +84,7 @@ func (f *pruneFleet) cleanUp(s *core.Scheduler, minutes int) (deletions int) {
 	return deletions
 }
 
-// wantRuns also checks that slots and tokens increase.
+// wantRuns checks the number of runs so far, and that their slots and tokens increase.
 func (f *pruneFleet) wantRuns(want int) {
 	f.Helper()
 	f.mu.Lock()
@@ -95,7 +95,7 @@ func (f *pruneFleet) wantRuns(want int) {
 	}
 	for i := 1; i < want; i++ {
 		if a, b := f.runs[i-1], f.runs[i]; !b.ScheduledAt.After(a.ScheduledAt) || b.Token <= a.Token {
-			f.Errorf("run %+v follows %+v", b, a)
+			f.Errorf("run %+v follows %+v; want a later slot and a higher token", b, a)
 		}
 	}
 }
@@ -134,7 +134,7 @@ func TestPrunedJobReturnsAndCatchesUp(t *testing.T) {
 
 		f.add(core.Every(time.Hour))
 		time.Sleep(time.Minute)
-		f.wantRuns(2)
+		f.wantRuns(2) // the slot of 00:00, and the catch-up of 01:00
 	})
 }
 
@@ -148,12 +148,14 @@ func TestPruneLosesNoWorkOfAnotherInstance(t *testing.T) {
 		if n := f.cleanUp(f.janitor, 3*60); n < 3 {
 			f.Fatalf("%d deletions, want one between any two runs", n)
 		}
-		f.wantRuns(4)
+		f.wantRuns(4) // the slots from 00:00 to 03:00
 
+		// The pruned job can still be run manually.
 		f.must(f.worker.RunNow(f.Context(), "t/j", 0, by))
 		f.cleanUp(f.janitor, 15)
 		f.wantRuns(5)
 
+		// A pause applies to the job, and so does the end of the pause.
 		f.must(f.janitor.PauseAll(f.Context(), 0, by))
 		f.cleanUp(f.janitor, 45) // includes a slot
 		f.wantRuns(5)
@@ -170,7 +172,12 @@ func TestForgetRemovedSparesNewJobsAndOtherPrefixes(t *testing.T) {
 		for i, c := range []struct {
 			prefix string
 			want   int
-		}{{"t/", 0}, {"u/", 0}, {"t/", 1}, {"t/", 0}} {
+		}{
+			{"t/", 0}, // the job was added less than five minutes ago
+			{"u/", 0}, // another prefix
+			{"t/", 1},
+			{"t/", 0}, // already forgotten
+		} {
 			time.Sleep(4 * time.Minute)
 			if n, err := f.janitor.ForgetRemoved(f.Context(), c.prefix); n != c.want || err != nil {
 				f.Errorf("call %d forgot %d jobs, want %d: %v", i, n, c.want, err)

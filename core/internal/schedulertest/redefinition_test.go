@@ -14,6 +14,10 @@ import (
 	"github.com/anarchon-go/anarchon/internal/control"
 )
 
+// During a deploy, two versions register different definitions of a job. An instance that replaces a
+// definition announces that in the namespace record, and about three minutes later the instances that
+// are still running register their jobs again.
+
 // redefinitionStore counts the reads of job records, and can refuse writes of the namespace record.
 type redefinitionStore struct {
 	*model.Store
@@ -104,7 +108,8 @@ func TestCanaryCostsLittle(t *testing.T) {
 		at(time.Hour)
 		writes, reads := w.jobRecord("0").Version, st.reads.Load()
 		t.Logf("an hour with the canary: %d writes, %d reads by one instance", writes, reads)
-		if writes > 2*25 || reads > 4*26 {
+		const instances, batches, maxPasses = 2, 4, 25
+		if writes > instances*maxPasses || reads > batches*(maxPasses+1) {
 			t.Errorf("in an hour, the definition was written %d times and one instance read %d batches; "+
 				"want at most one pass per instance in 2.5 minutes", writes, reads)
 		}
@@ -118,7 +123,7 @@ func TestCanaryCostsLittle(t *testing.T) {
 		at(time.Hour + 10*time.Minute)
 		reads = st.reads.Load()
 		at(3*time.Hour + 10*time.Minute)
-		if n := st.reads.Load() - reads; n > 3*4 {
+		if n := st.reads.Load() - reads; n > 3*batches {
 			t.Errorf("the remaining instance read %d batches in 2 hours; want only the hourly passes", n)
 		}
 	})

@@ -118,6 +118,7 @@ func (w *world) editJobRecord(job string, edit func(*control.Job)) {
 	w.putRecord(r.Encode(control.JobKey(job)))
 }
 
+// namedJobs returns n jobs that are named "0", "1" and so on, and are due only every 1,000 hours.
 func namedJobs(n int) (jobs []core.Job) {
 	for i := range n {
 		jobs = append(jobs, core.Job{Name: fmt.Sprint(i), Schedule: core.Every(1000 * time.Hour), Timing: core.Timing{CatchUp: core.Disabled},

@@ -8,7 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/control"
 )
 
-// requestFirstSlot requests the slot of 01:00, which has not run.
+// requestFirstSlot requests a manual run of the slot of 01:00, unless the slot gets its own run, which
+// is an ordinary one.
 func (w *world) requestFirstSlot() {
 	w.t.Helper()
 	w.editNamespace(func(n *control.Namespace, now int64) {
@@ -28,7 +29,7 @@ func TestOwnRunSatisfiesRequest(t *testing.T) {
 			time.Sleep(30 * time.Minute)
 			w.wantRuns(1, 0)
 			if r := w.namespaceRecord().Value.Requests[0]; !r.SatisfiedByOwnRun() || r.Instance != w.ran()[0].Instance {
-				t.Errorf("with a run of %v, the request is %+v", length, r)
+				t.Errorf("with a run of %v, the request is %+v; want it satisfied by that run", length, r)
 			}
 		})
 	}
@@ -44,7 +45,7 @@ func TestRequestRunsSlotThatNeverRunsByItself(t *testing.T) {
 
 		time.Sleep(time.Minute)
 		if run := w.wantRuns(0, 1)[0]; !run.Rerun {
-			t.Errorf("run is %#v", run.Run)
+			t.Errorf("run is %#v; want a re-run", run.Run)
 		}
 	})
 }
@@ -60,7 +61,7 @@ func TestStopWithdrawsWaitingRequest(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.wantRuns(1, 0)
 		if r := w.namespaceRecord().Value.Requests[0]; r.Outcome != control.Withdrawn {
-			t.Errorf("request is %+v", r)
+			t.Errorf("request is %+v; want it withdrawn", r)
 		}
 	})
 }

@@ -70,7 +70,7 @@ func TestRequestIsAManualFirstAttempt(t *testing.T) {
 			t.Errorf("request is %+v; want it started as %#v", r, run.Run)
 		}
 		if writes := countWrites() - before; writes > 2*len(all) {
-			t.Errorf("%d instances sent %d writes for one request", len(all), writes)
+			t.Errorf("%d instances sent %d writes for one request; want at most 2 each", len(all), writes)
 		}
 	})
 }
@@ -154,7 +154,7 @@ func TestRequestExpiresWhileTheJobRuns(t *testing.T) {
 		at(time.Hour + 30*time.Minute)
 		w.wantRuns(1, 0)
 		if r := w.namespaceRecord().Value.Requests[0]; r.Outcome != control.Expired || r.WaitingFor != "the job's current run to end" {
-			t.Errorf("request is %+v", r)
+			t.Errorf("request is %+v; want it to have expired while it waited for the current run", r)
 		}
 	})
 }
@@ -242,17 +242,17 @@ func TestRequestOutcomesMatchTheStore(t *testing.T) {
 			}
 			time.Sleep(3 * time.Minute)
 
-			h, err := all[0].History(t.Context(), "job", 1000)
+			manualRuns, err := all[0].History(t.Context(), "job", 1000)
 			ok(t, err)
-			h = slices.DeleteFunc(h, func(a store.Attempt) bool { return !a.ByHand || a.Attempt > 1 })
+			manualRuns = slices.DeleteFunc(manualRuns, func(a store.Attempt) bool { return !a.ByHand || a.Attempt > 1 })
 			requests := w.namespaceRecord().Value.Requests
 			for _, r := range requests {
-				if r.Outcome != control.Started || !slices.ContainsFunc(h, func(a store.Attempt) bool { return a.Slot == r.Slot }) {
+				if r.Outcome != control.Started || !slices.ContainsFunc(manualRuns, func(a store.Attempt) bool { return a.Slot == r.Slot }) {
 					t.Errorf("seed %d: request %+v has no run", seed, r)
 				}
 			}
-			if len(h) != len(requests) {
-				t.Errorf("seed %d: %d requests led to %d runs", seed, len(requests), len(h))
+			if len(manualRuns) != len(requests) {
+				t.Errorf("seed %d: %d requests led to %d runs", seed, len(requests), len(manualRuns))
 			}
 		})
 	}

@@ -29,7 +29,7 @@ func TestRequestForAPausedJobWaitsForCapacity(t *testing.T) {
 		}
 
 		at(time.Hour + 5*time.Minute)
-		w.wantRuns(1, 1)
+		w.wantRuns(1, 1) // the blocker's scheduled run, and the requested run
 	})
 }
 

@@ -28,8 +28,14 @@ func slowWrites(s store.Store) store.Store {
 	}}
 }
 
-// A tool without control records resumes all jobs by ending their marks. The slots after that run,
-// whether the instance was running at the time or starts later.
+// resumeAsOlderTool ends the mark of "job", which is the pause that PauseAll gives each job. Like a
+// tool without control records, it leaves the namespace record unchanged.
+func resumeAsOlderTool(t *testing.T, st *model.Store) {
+	_, _ = st.Pause(t.Context(), store.PauseRequest{Job: "job", By: "old"}) // without Until, the request resumes
+}
+
+// A tool without control records resumes all jobs at 01:30. The slots after that run, whether the
+// instance was running at the time or starts later.
 func TestInstancesFollowAnOlderResumeAll(t *testing.T) {
 	for name, start := range map[string]time.Duration{"running": 20 * time.Minute, "started later": 125 * time.Minute} {
 		t.Run(name, func(t *testing.T) {
@@ -50,7 +56,7 @@ func TestInstancesFollowAnOlderResumeAll(t *testing.T) {
 				ok(t, s.Add(job))
 
 				ok(t, s.PauseAll(t.Context(), 0, kim))
-				time.AfterFunc(90*time.Minute, func() { _, _ = st.Pause(t.Context(), store.PauseRequest{Job: "job", By: "old"}) })
+				time.AfterFunc(90*time.Minute, func() { resumeAsOlderTool(t, st) })
 				time.Sleep(start)
 
 				ctx, cancel := context.WithDeadline(t.Context(), origin.Add(210*time.Minute))
@@ -73,7 +79,7 @@ func TestInstanceLogsThatItEndedAPause(t *testing.T) {
 		ok(t, s.Add(hourly(func(context.Context, core.Run) error { return nil })))
 
 		ok(t, s.PauseAll(t.Context(), 0, kim))
-		time.AfterFunc(5*time.Minute, func() { _, _ = st.Pause(t.Context(), store.PauseRequest{Job: "job", By: "old"}) })
+		time.AfterFunc(5*time.Minute, func() { resumeAsOlderTool(t, st) })
 
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()

@@ -73,7 +73,7 @@ func TestRetryDelays(t *testing.T) {
 			i := -1 // index of the delay before the current call; the first call has none
 			handler := core.Retry(len(test.want)+1, test.pause, func(context.Context, core.Run) error {
 				if took := time.Since(last); i >= 0 && (took > test.want[i] || took < test.want[i]/2) {
-					t.Errorf("pause %v: number %d is %v", test.pause, i+1, took)
+					t.Errorf("pause %v: delay %d is %v, want %v to %v", test.pause, i+1, took, test.want[i]/2, test.want[i])
 				}
 				last = time.Now()
 				i++
@@ -103,7 +103,7 @@ func TestRetryInARun(t *testing.T) {
 
 		for _, run := range runs {
 			if run != runs[0] {
-				t.Errorf("%+v, then %+v", runs[0], run)
+				t.Errorf("a later call received %+v, want the run of the first call, %+v", run, runs[0])
 			}
 		}
 

@@ -155,7 +155,8 @@ func TestRetryRunsOnABusyInstance(t *testing.T) {
 
 		// Sweeps, which find the retry, fall on whole seconds too.
 		at(retriedSlot + 3*time.Minute)
-		w.wantRetries(1, 1)
+		const minRetries, maxRetries = 1, 1
+		w.wantRetries(minRetries, maxRetries)
 	})
 }
 

@@ -101,6 +101,7 @@ func TestRetriesOutlastAnOutage(t *testing.T) {
 				all := []*instance{w.start(o, job), w.start(o, job), w.start(o, job)}
 
 				at(retriedSlot + 3*time.Hour)
+				// The delays double from 1 min and are shortened by up to half, so 5 or 6 cover the outage.
 				runs := w.wantRetries(5, 6)
 				failures := failuresOf(all)
 				if len(failures) != len(runs)-1 {
@@ -130,9 +131,9 @@ func TestRetriesEndBeforeTheNextSlot(t *testing.T) {
 		interval, lastRun      time.Duration
 		minRetries, maxRetries int
 	}{
-		{24 * time.Hour, 119 * time.Minute, 7, 9},
-		{time.Hour, 29 * time.Minute, 5, 6},
-		{2 * time.Minute, 0, 0, 0},
+		{24 * time.Hour, 119 * time.Minute, 7, 9}, // until a minute before RetryFor ends
+		{time.Hour, 29 * time.Minute, 5, 6},       // until a minute before half of the interval
+		{2 * time.Minute, 0, 0, 0},                // no time for a retry
 	} {
 		inControlWorld(t, func(t *testing.T, w *world) {
 			job := w.reportJob(24 * time.Hour)
@@ -143,8 +144,10 @@ func TestRetriesEndBeforeTheNextSlot(t *testing.T) {
 			at(retriedSlot + min(tt.interval, 3*time.Hour) - time.Second)
 			runs := w.wantRetries(tt.minRetries, tt.maxRetries)
 			last := len(runs) - 1
-			if late := since(runs[last].begin) - retriedSlot - tt.lastRun; late < -tt.lastRun/10 || late > 41*time.Second { // the spread; a poll and a sweep
-				t.Errorf("every %v: the last run started at %v", tt.interval, runs[last].begin)
+			maxEarly := tt.lastRun / 10      // the random spread of the last retry
+			const maxLate = 41 * time.Second // a poll and a sweep
+			if late := since(runs[last].begin) - retriedSlot - tt.lastRun; late < -maxEarly || late > maxLate {
+				t.Errorf("every %v: the last run started at %v, want about %v after the slot", tt.interval, runs[last].begin, tt.lastRun)
 			}
 			for n, f := range failuresOf(all) {
 				if f.RetryAt.IsZero() != (n == last) {
@@ -360,7 +363,7 @@ func TestRetryForHasNoEffectOnAClaimOnlyStore(t *testing.T) {
 		at(retriedSlot + 3*time.Hour)
 		w.wantRetries(0, 0)
 		if warnings := fmt.Sprint(eventsOf[core.Warning](in)); !strings.Contains(warnings, "no effect on a claim-only store") {
-			t.Errorf("the warnings are %s", warnings)
+			t.Errorf("the warnings are %s; want one that RetryFor has no effect", warnings)
 		}
 		if f := eventsOf[core.Failed](in)[0]; !f.RetryAt.IsZero() {
 			t.Errorf("RetryAt is %v; want zero", f.RetryAt)

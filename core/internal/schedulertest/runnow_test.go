@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -84,6 +83,7 @@ func TestRunNowIsRefused(t *testing.T) {
 		a := w.start(core.Options{Instance: "a", MaxRuns: 1}, job, named(job, "other"))
 		b := w.start(core.Options{Instance: "b"}, job)
 
+		// Invalid requests.
 		at(10 * time.Minute)
 		wantError(t, b.RunNow(t.Context(), "other", 0, kim), core.ErrUnknownJob, `job "other"`)
 		wantError(t, b.RunNow(t.Context(), "job", 0, core.By{}), store.ErrInvalid, "by is empty")
@@ -91,6 +91,7 @@ func TestRunNowIsRefused(t *testing.T) {
 		wantError(t, b.RunNow(t.Context(), "job", time.Now().Add(-time.Hour).UnixMilli(), kim), core.ErrRefused, "the request is 1h old", "send a new request")
 		wantError(t, b.RunNow(t.Context(), "job", time.Now().Add(time.Hour).UnixMilli(), kim), core.ErrRefused, "ahead of the store's clock")
 
+		// Requests that conflict with an accepted one.
 		ok(t, a.RunNow(t.Context(), "job", 0, kim))
 		time.Sleep(10 * time.Second)
 		wantError(t, b.RunNow(t.Context(), "job", 0, kim), core.ErrRefused,
@@ -102,6 +103,7 @@ func TestRunNowIsRefused(t *testing.T) {
 		wantError(t, b.RunNow(t.Context(), "job", before, kim), core.ErrRefused,
 			"a newer slot of the job has run since the request was made; send a new request")
 
+		// Requests without a store, and after the shutdown.
 		b.link.set(cut)
 		wantError(t, b.RunNow(t.Context(), "job", 0, kim), store.ErrNotApplied, "cut")
 		b.link.set(whole)
@@ -218,9 +220,7 @@ func TestRunNowInTheJitter(t *testing.T) {
 		at(time.Hour + time.Minute)
 		ok(t, a.RunNow(t.Context(), "job", 0, kim))
 		at(time.Hour + 2*time.Minute)
-		if got := strings.Join(w.history("job"), ", "); got != "1h0m0s/1 success, 1h1m0s/1 success" {
-			t.Errorf("history is %s", got)
-		}
+		w.wantHistory("job", "1h0m0s/1 success, 1h1m0s/1 success")
 	})
 }
 
@@ -243,11 +243,11 @@ func TestRunNowResultsMatchTheStore(t *testing.T) {
 			job.Timing.Lease = 6 * time.Second
 			all := []*instance{w.start(core.Options{MaxRuns: 1}, job), w.start(core.Options{}, job), w.start(core.Options{}, job)}
 
-			const clicks = 40
-			answers := make(chan runNowResult, clicks)
+			const requests = 40
+			answers := make(chan runNowResult, requests)
 			faults := []fault{whole, whole, whole, cut, mute}
 			var slots []int64
-			for range clicks {
+			for range requests {
 				time.Sleep(time.Duration(rng.IntN(8000)) * time.Millisecond)
 				affected := all[rng.IntN(len(all))]
 				affected.link.set(faults[rng.IntN(len(faults))])
@@ -274,14 +274,14 @@ func TestRunNowResultsMatchTheStore(t *testing.T) {
 				slot   int64
 				number int
 			}
-			begun, has := map[attempt]bool{}, map[int64]bool{}
+			started, hasRun := map[attempt]bool{}, map[int64]bool{}
 			for _, r := range w.ran() {
 				a := attempt{r.Slot, r.Attempt}
-				if begun[a] {
+				if started[a] {
 					t.Errorf("seed %d: run %+v started twice", seed, a)
 				}
-				begun[a] = true
-				has[r.Slot] = true
+				started[a] = true
+				hasRun[r.Slot] = true
 			}
 
 			granted := map[int64]bool{} // includes grants whose response did not arrive before a newer slot was due
@@ -291,20 +291,20 @@ func TestRunNowResultsMatchTheStore(t *testing.T) {
 				granted[a.Slot] = true
 			}
 
-			maybe := map[int64]bool{} // slots for which RunNow returned success or an unknown outcome
-			var heard []runNowResult
-			for range clicks {
-				c := <-answers
-				heard = append(heard, c)
-				maybe[c.slot] = maybe[c.slot] || c.err == nil || errors.Is(c.err, store.ErrUnknown)
+			mayRun := map[int64]bool{} // slots for which RunNow returned success or an unknown outcome
+			var results []runNowResult
+			for range requests {
+				result := <-answers
+				results = append(results, result)
+				mayRun[result.slot] = mayRun[result.slot] || result.err == nil || errors.Is(result.err, store.ErrUnknown)
 			}
 
-			for _, c := range heard {
-				if c.err == nil && !granted[c.slot] {
-					t.Errorf("seed %d: slot %d has no run, but RunNow succeeded", seed, c.slot)
+			for _, result := range results {
+				if result.err == nil && !granted[result.slot] {
+					t.Errorf("seed %d: slot %d has no run, but RunNow succeeded", seed, result.slot)
 				}
-				if !maybe[c.slot] && has[c.slot] {
-					t.Errorf("seed %d: slot %d has a run, but every RunNow returned %v", seed, c.slot, c.err)
+				if !mayRun[result.slot] && hasRun[result.slot] {
+					t.Errorf("seed %d: slot %d has a run, but every RunNow returned %v", seed, result.slot, result.err)
 				}
 			}
 		})

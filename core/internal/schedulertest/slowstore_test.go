@@ -19,18 +19,19 @@ import (
 type serialStore struct {
 	store.Store
 	mu   sync.Mutex
-	free time.Time
-	cost time.Duration
+	free time.Time     // when the last queued call will have been processed
+	cost time.Duration // of one call
 }
 
-func (b *serialStore) turn(ctx context.Context) error {
-	b.mu.Lock()
-	if now := time.Now(); b.free.Before(now) {
-		b.free = now
+// turn queues a call, and waits until the call has been processed or ctx is done.
+func (s *serialStore) turn(ctx context.Context) error {
+	s.mu.Lock()
+	if now := time.Now(); s.free.Before(now) {
+		s.free = now
 	}
-	b.free = b.free.Add(b.cost)
-	at := b.free
-	b.mu.Unlock()
+	s.free = s.free.Add(s.cost)
+	at := s.free
+	s.mu.Unlock()
 
 	select {
 	case <-time.After(time.Until(at)):
@@ -40,25 +41,25 @@ func (b *serialStore) turn(ctx context.Context) error {
 	}
 }
 
-func (b *serialStore) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
-	return callSerially(ctx, b, b.Store.Claim, q)
+func (s *serialStore) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
+	return callSerially(ctx, s, s.Store.Claim, q)
 }
 
-func (b *serialStore) Heartbeat(ctx context.Context, q store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
-	return callSerially(ctx, b, b.Store.Heartbeat, q)
+func (s *serialStore) Heartbeat(ctx context.Context, q store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
+	return callSerially(ctx, s, s.Store.Heartbeat, q)
 }
 
-func (b *serialStore) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
-	return callSerially(ctx, b, b.Store.Finish, q)
+func (s *serialStore) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
+	return callSerially(ctx, s, s.Store.Finish, q)
 }
 
 // callSerially processes a call even if its caller has timed out, as real servers do.
-func callSerially[Q, A any](ctx context.Context, b *serialStore, verb func(context.Context, Q) (A, error), q Q) (A, error) {
-	late := b.turn(ctx)
-	ans, err := verb(context.WithoutCancel(ctx), q)
-	if late != nil {
-		var none A
-		return none, late
+func callSerially[Q, A any](ctx context.Context, s *serialStore, call func(context.Context, Q) (A, error), q Q) (A, error) {
+	timeoutErr := s.turn(ctx)
+	ans, err := call(context.WithoutCancel(ctx), q)
+	if timeoutErr != nil {
+		var zero A
+		return zero, timeoutErr
 	}
 	return ans, err
 }

@@ -17,6 +17,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/supervision"
 )
 
+// These tests cover the mode in which anarchon cron runs commands; see package supervision. In that mode,
+// a handler without a lease is cancelled only when another copy could start.
+
 // newSupervisedWorld returns a world, and a function that lists the kinds of its notices but Granted.
 func newSupervisedWorld(t *testing.T, o model.Options) (*world, func() []supervision.Kind) {
 	w := newWorld(t, o)
@@ -119,8 +122,11 @@ func TestSupervisedHandlerWithoutLease(t *testing.T) {
 
 				sleepUntil(75 * minute)
 				run := w.ran()[0]
-				if end := since(run.end); end < c.end || end > c.end+15*second || !errors.Is(run.cause, c.cause) {
-					t.Errorf("the handler ended at %v with %v, want %v and %v", end, run.cause, c.end, c.cause)
+				if end := since(run.end); end < c.end || end > c.end+15*second {
+					t.Errorf("the handler ended at %v, want within 15s after %v", end, c.end)
+				}
+				if !errors.Is(run.cause, c.cause) {
+					t.Errorf("the handler's context had the cause %v, want %v", run.cause, c.cause)
 				}
 				if first := w.history("job")[0]; c.cause == nil && !c.peer && first != "0s/1 success" {
 					t.Errorf("the history has %q, want a success", first)

@@ -80,7 +80,7 @@ func TestSyncAppliesTheValidJobs(t *testing.T) {
 
 		at(70 * time.Second)
 		l.check(t, "other old 1m0s", "t/added new 1m0s", "t/changed new 50s", "t/invalid old 1m0s", "t/nil old 1m0s", "t/same new 1m0s", "t/twice old 1m0s")
-		if added := eventsOf[core.Added](in); len(added) != 8 {
+		if added := eventsOf[core.Added](in); len(added) != 8 { // other, the first list's six jobs, and t/added
 			t.Errorf("Added events = %v, want 8", added)
 		}
 		if removed := eventsOf[core.Removed](in); !slices.Equal(removed, []core.Removed{{Job: "t/gone"}}) {

@@ -41,8 +41,9 @@ func TestShortHeartbeats(t *testing.T) {
 	}
 }
 
-// takeoverDelay returns the time from the end of a run's holder to the start of the next attempt.
-func takeoverDelay(t *testing.T, timing core.Timing, end string, i int) time.Duration {
+// takeoverDelay returns the time from the end of a run's holder to the start of the next attempt. end is
+// "stop" or "kill". Each repetition ends the holder at a different time between two heartbeats.
+func takeoverDelay(t *testing.T, timing core.Timing, end string, repetition int) time.Duration {
 	w := newWorld(t, model.Options{})
 	job := hourly(func(ctx context.Context, run core.Run) error {
 		w.began(run)
@@ -55,9 +56,9 @@ func takeoverDelay(t *testing.T, timing core.Timing, end string, i int) time.Dur
 	at(time.Hour - time.Second)
 	all := startThree(w, job)
 
-	at(time.Hour + 20*time.Second + time.Duration(i)*37*time.Millisecond)
+	at(time.Hour + 20*time.Second + time.Duration(repetition)*37*time.Millisecond)
 	from := time.Now()
-	n := len(w.ran())
+	runsBefore := len(w.ran())
 	in := runner(w, all)
 	if end == "stop" {
 		in.stop()
@@ -67,10 +68,10 @@ func takeoverDelay(t *testing.T, timing core.Timing, end string, i int) time.Dur
 
 	at(time.Hour + time.Minute)
 	runs := w.ran()
-	if len(runs) != n+1 {
-		t.Fatalf("%d runs, want %d", len(runs), n+1)
+	if len(runs) != runsBefore+1 {
+		t.Fatalf("%d runs, want %d", len(runs), runsBefore+1)
 	}
-	return runs[n].begin.Sub(from)
+	return runs[runsBefore].begin.Sub(from)
 }
 
 // TestStandbyRecallsAtItsJobsHeartbeat checks that another job's short heartbeat does not make a
@@ -90,7 +91,7 @@ func TestStandbyRecallsAtItsJobsHeartbeat(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		// Both instances sweep every 10 s, and the standby recalls every 5 s.
 		if asked := a.link.called("recall") + b.link.called("recall") - before; asked < 120 || asked > 260 {
-			t.Errorf("two instances sent %d recalls in 10 min", asked)
+			t.Errorf("two instances sent %d recalls in 10 min, want 120 to 260", asked)
 		}
 	})
 }
@@ -114,8 +115,10 @@ func TestHandedOverFromOutside(t *testing.T) {
 			at(10 * time.Minute)
 			before := a.link.total()
 			at(50 * time.Minute)
-			if calls := a.link.total() - before; (calls+20)/40 != 6 { // give or take one
-				t.Errorf("%d jobs: an idle instance calls the store %d times in 40 minutes", jobs, calls)
+			const minutes = 40
+			calls := a.link.total() - before
+			if perMinute := (calls + minutes/2) / minutes; perMinute != 6 { // rounded
+				t.Errorf("%d jobs: an idle instance made %d calls in %d minutes, want 6 per minute", jobs, calls, minutes)
 			}
 
 			for range 20 {

@@ -45,8 +45,8 @@ func (e slowError) Error() string {
 
 // misbehavingError is an error whose methods panic or are slow.
 type misbehavingError struct {
-	what  string
-	delay time.Duration
+	what  string        // the method that misbehaves
+	delay time.Duration // how long that method takes; 0 makes it panic
 }
 
 func (e misbehavingError) misbehave(what string) {
@@ -430,15 +430,15 @@ func TestStoreThatDoesNotAnswerItsCaller(t *testing.T) {
 				over := make(chan struct{})
 				defer close(over)
 				st := misbehavingStore{coretest.NewStore(store.KindLease), func() error { return tt.instead(over) }}
-				check := func(call string, began time.Time, err error, hangs time.Duration) {
+				check := func(call string, began time.Time, err error, wantDuration time.Duration) {
 					if err == nil || !strings.Contains(err.Error(), tt.want) || errors.Is(err, context.DeadlineExceeded) != tt.hangs {
 						t.Errorf("%s says %v, want %q", call, err, tt.want)
 					}
 					if !tt.hangs {
-						hangs = 0
+						wantDuration = 0
 					}
-					if took := time.Since(began); took != hangs {
-						t.Errorf("%s took %v, want %v", call, took, hangs)
+					if took := time.Since(began); took != wantDuration {
+						t.Errorf("%s took %v, want %v", call, took, wantDuration)
 					}
 				}
 
@@ -454,7 +454,7 @@ func TestStoreThatDoesNotAnswerItsCaller(t *testing.T) {
 				defer cancel()
 				began = time.Now()
 				_, err = s.History(ctx, "job", 10)
-				check("History", began, err, 4*time.Second)
+				check("History", began, err, 4*time.Second) // the timeout, and a second of grace
 			})
 		})
 	}

@@ -30,7 +30,7 @@ func wins(t *testing.T, ahead [3]time.Duration) (n [3]int) {
 		}
 		for slot := 10 * time.Second; slot <= 30_000*time.Second; slot += 10 * time.Second {
 			if n := ran[midnight.Add(slot).UnixMilli()]; n != 1 {
-				t.Errorf("slot %v ran %d times", slot, n)
+				t.Errorf("slot %v ran %d times, want once", slot, n)
 			}
 		}
 

@@ -37,7 +37,7 @@ type world struct {
 // ran records one execution of a handler.
 type ran struct {
 	core.Run
-	begin, end time.Time // end is zero while the handler runs, and stays zero if its process was killed
+	begin, end time.Time // end is zero while the handler runs
 	cause      error     // the cause of its context's cancellation
 }
 
@@ -118,8 +118,8 @@ func eventsOf[T core.Event](in *instance) []T {
 	return of
 }
 
-// kill ends the instance like kill -9: its calls no longer reach the store, and its handlers never
-// return.
+// kill makes the instance look killed to the others: its calls no longer reach the store. Its
+// goroutines continue until the end of the test.
 func (in *instance) kill() {
 	in.link.set(cut)
 	in.link.dead.Store(true)
@@ -140,6 +140,7 @@ func (w *world) working(d time.Duration) core.Handler {
 	}
 }
 
+// began records the start of a handler, and returns the index to pass to ended.
 func (w *world) began(run core.Run) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -184,6 +185,7 @@ func (w *world) history(job string) []string {
 // midnight is when time begins in a bubble.
 var midnight = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
+// since returns the time from midnight to t.
 func since(t time.Time) time.Duration { return t.Sub(midnight) }
 
 // at sleeps until the given time after midnight.
@@ -193,7 +195,7 @@ func at(d time.Duration) { time.Sleep(time.Until(midnight.Add(d))) }
 func wantError(t *testing.T, err, class error, says ...string) {
 	t.Helper()
 	if !errors.Is(err, class) {
-		t.Errorf("%v is no %v", err, class)
+		t.Errorf("error is %v, want one that matches %v", err, class)
 		return
 	}
 	for _, text := range says {
