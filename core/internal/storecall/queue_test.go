@@ -23,7 +23,7 @@ func TestCallsAreGroupedByTimeout(t *testing.T) {
 		answers := map[time.Duration]int{} // by the group's timeout
 		hangs := make(chan struct{})
 
-		send := Bind(q, func(ctx context.Context, timeout time.Duration) (int, error) {
+		hangingCall := func(ctx context.Context, timeout time.Duration) (int, error) {
 			asked.Add(1)
 			<-ctx.Done()
 			if got := time.Since(begin); got != timeout {
@@ -31,16 +31,18 @@ func TestCallsAreGroupedByTimeout(t *testing.T) {
 			}
 			<-hangs
 			return 0, nil
-		}, func(_ struct{}, timeout time.Duration, _ int, err error) {
+		}
+		countResult := func(_ struct{}, timeout time.Duration, _ int, err error) {
 			answers[timeout]++
 			if store.IsUnknown(err) {
 				unknown++
 			}
-		})
+		}
+		send := Bind(q, hangingCall, countResult)
 
 		for range each {
 			for _, timeout := range []time.Duration{time.Second, 2 * time.Second} {
-				send(timeout, timeout, timeout)
+				send(timeout, timeout, timeout) // also as the subject and the request, so that both functions see it
 			}
 		}
 		if len(q.groups) != 2 {
@@ -54,9 +56,10 @@ func TestCallsAreGroupedByTimeout(t *testing.T) {
 			t.Error("started calls are still pending, so the next loop iteration would start them again")
 		}
 
+		// A call that hangs is abandoned one second (Grace) after its timeout.
 		for _, want := range []struct {
 			after    time.Duration
-			one, two int
+			one, two int // results of the calls with a timeout of one and of two seconds
 		}{
 			{1500 * time.Millisecond, 0, 0}, {2500 * time.Millisecond, each, 0}, {3500 * time.Millisecond, each, each},
 		} {
