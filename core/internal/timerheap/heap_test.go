@@ -9,7 +9,7 @@ import (
 )
 
 type testItem struct {
-	at  int32
+	at  int32 // the item's handle; -1 if it is in no heap
 	due int64
 }
 
@@ -26,51 +26,51 @@ func TestHeapMatchesSortedSlice(t *testing.T) {
 			items[i] = &testItem{at: -1}
 		}
 
-		var in []*testItem // by due time
+		var sorted []*testItem // by due time
 		for step := range 2000 {
 			item := items[rnd.IntN(len(items))]
 			switch rnd.IntN(5) {
-			case 0, 1, 2: // the range is small: equal due times are common
+			case 0, 1, 2: // insert or move; the range is small, so that equal due times are common
 				item.due = rnd.Int64N(100)
 				h.Set(item, item.due)
-				if !slices.Contains(in, item) {
-					in = append(in, item)
+				if !slices.Contains(sorted, item) {
+					sorted = append(sorted, item)
 				}
-			case 3:
+			case 3: // remove
 				h.Remove(item)
-				in = slices.DeleteFunc(in, func(o *testItem) bool { return o == item })
-			case 4:
+				sorted = slices.DeleteFunc(sorted, func(o *testItem) bool { return o == item })
+			case 4: // pop
 				now := rnd.Int64N(100)
 				got, ok := h.PeekDue(now)
-				if want := len(in) > 0 && in[0].due <= now; ok != want {
+				if want := len(sorted) > 0 && sorted[0].due <= now; ok != want {
 					t.Fatalf("seed %d, step %d: PeekDue(%d) returned %v, want %v", seed, step, now, ok, want)
 				}
 				if ok {
 					h.Remove(got)
-					if got.due != in[0].due || got.at != -1 {
-						t.Fatalf("seed %d, step %d: took an item due %d with handle %d, want due %d", seed, step, got.due, got.at, in[0].due)
+					if got.due != sorted[0].due || got.at != -1 {
+						t.Fatalf("seed %d, step %d: took an item due %d with handle %d, want due %d", seed, step, got.due, got.at, sorted[0].due)
 					}
-					in = slices.DeleteFunc(in, func(o *testItem) bool { return o == got })
+					sorted = slices.DeleteFunc(sorted, func(o *testItem) bool { return o == got })
 				}
 			}
 
-			slices.SortStableFunc(in, func(a, b *testItem) int { return int(a.due - b.due) })
-			checkHeap(t, &h, in)
+			slices.SortStableFunc(sorted, func(a, b *testItem) int { return int(a.due - b.due) })
+			checkHeap(t, &h, sorted)
 		}
 	}
 }
 
-func checkHeap(t *testing.T, h *Heap[*testItem, int64], in []*testItem) {
+func checkHeap(t *testing.T, h *Heap[*testItem, int64], sorted []*testItem) {
 	t.Helper()
-	if h.Len() != len(in) {
-		t.Fatalf("%d items, want %d", h.Len(), len(in))
+	if h.Len() != len(sorted) {
+		t.Fatalf("%d items, want %d", h.Len(), len(sorted))
 	}
 	due, ok := h.NextDue()
-	if want := len(in) > 0; ok != want {
+	if want := len(sorted) > 0; ok != want {
 		t.Fatalf("NextDue found an item: %t, want %t", ok, want)
 	}
-	if ok && due != in[0].due {
-		t.Fatalf("NextDue returned %d, want %d", due, in[0].due)
+	if ok && due != sorted[0].due {
+		t.Fatalf("NextDue returned %d, want %d", due, sorted[0].due)
 	}
 
 	for i := root; i < len(h.heap); i++ {
