@@ -18,7 +18,7 @@ type countingStore struct {
 	*storekit.Client
 	mu     sync.Mutex
 	counts map[string]int
-	starts map[int64][]int32
+	starts map[int64][]int32 // start delays in milliseconds, by slot
 }
 
 func newCountingStore(c *storekit.Client) *countingStore {

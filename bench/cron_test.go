@@ -25,7 +25,9 @@ func TestCronNext(t *testing.T) {
 			check(t, err)
 
 			took := alternate(15, timeNext(ours.Next), timeNext(original.Next), timeNext(fork.Next))
-			speedup := min(ratio(took[1], took[0]), ratio(took[2], took[0]))
+			oursTook := took[0]
+			originalTook, forkTook := took[1], took[2]
+			speedup := min(ratio(originalTook, oursTook), ratio(forkTook, oursTook))
 			atLeast(t, expr+" "+zone+": time of the faster peer / ours", speedup, 1)
 		}
 	}

@@ -95,15 +95,22 @@ func bareRabbitMQ(t *testing.T, s server) write {
 	check(t, err)
 	t.Cleanup(func() { conn.Close() })
 
+	const (
+		durable    = true
+		autoDelete = false
+		exclusive  = false
+		noWait     = false
+	)
 	channel, err := conn.Channel()
 	check(t, err)
-	_, err = channel.QueueDeclare("bare", true, false, false, false, amqp.Table{"x-queue-type": "stream"})
+	_, err = channel.QueueDeclare("bare", durable, autoDelete, exclusive, noWait, amqp.Table{"x-queue-type": "stream"})
 	check(t, err)
-	check(t, channel.Confirm(false))
+	check(t, channel.Confirm(noWait))
 
 	return func(_ context.Context, key string) error {
+		const mandatory, immediate = true, false
 		message := amqp.Publishing{DeliveryMode: amqp.Persistent, MessageId: key, Body: payload}
-		confirm, err := channel.PublishWithDeferredConfirm("", "bare", true, false, message)
+		confirm, err := channel.PublishWithDeferredConfirm("", "bare", mandatory, immediate, message)
 		if err == nil && !confirm.Wait() {
 			return errors.New("the broker did not confirm the message")
 		}

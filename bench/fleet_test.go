@@ -52,6 +52,7 @@ func launch(t *testing.T, watchDir string, cfgs ...hostConfig) fleet {
 // refreshReports fetches a new report from every instance.
 func (f fleet) refreshReports(t *testing.T) { f.requestReports(t, 0) }
 
+// requestReports is like refreshReports, and the reports include the start delays of slot.
 func (f fleet) requestReports(t *testing.T, slot int64) {
 	for _, m := range f {
 		check(t, json.NewEncoder(m.Stdin).Encode(slot))

@@ -58,23 +58,23 @@ func hostMain(in io.Reader, out io.Writer) error {
 	}
 	defer client.Close()
 
-	st := newCountingStore(client)
-	s, err := core.New(st, core.Options{Instance: cfg.Name, Logger: quiet, OnEvent: st.onEvent})
+	counting := newCountingStore(client)
+	scheduler, err := core.New(counting, core.Options{Instance: cfg.Name, Logger: quiet, OnEvent: counting.onEvent})
 	if err != nil {
 		return err
 	}
-	if err := cfg.add(s, st); err != nil {
+	if err := cfg.add(scheduler, counting); err != nil {
 		return err
 	}
 
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
+	go func() { ended <- scheduler.Run(ctx) }()
 
 	enc := json.NewEncoder(out)
 	for slot := int64(0); input.Decode(&slot) == nil; {
-		if err := enc.Encode(st.report(slot)); err != nil {
+		if err := enc.Encode(counting.report(slot)); err != nil {
 			return err
 		}
 	}
@@ -85,16 +85,16 @@ func hostMain(in io.Reader, out io.Writer) error {
 
 func burstJob(i int) string { return fmt.Sprintf("burst/%06d", i) }
 
-func (cfg *hostConfig) add(s *core.Scheduler, st *countingStore) error {
+func (cfg *hostConfig) add(scheduler *core.Scheduler, counting *countingStore) error {
 	for i := range cfg.Jobs {
 		handler := func(ctx context.Context, run core.Run) error {
-			st.recordStart(run, cfg.Slots.Count > 0)
+			counting.recordStart(run, cfg.Slots.Count > 0)
 			if cfg.Takes > 0 {
 				time.Sleep(cfg.Takes)
 			}
 			return nil
 		}
-		err := s.Add(core.Job{Name: burstJob(i), Schedule: cfg.Slots, Timing: cfg.Timing, Handler: handler})
+		err := scheduler.Add(core.Job{Name: burstJob(i), Schedule: cfg.Slots, Timing: cfg.Timing, Handler: handler})
 		if err != nil {
 			return err
 		}
@@ -102,16 +102,16 @@ func (cfg *hostConfig) add(s *core.Scheduler, st *countingStore) error {
 
 	for i := range cfg.Held {
 		handler := func(ctx context.Context, run core.Run) error {
-			st.add("held run", 1)
-			st.recordStart(run, false)
+			counting.add("held run", 1)
+			counting.recordStart(run, false)
 			<-ctx.Done()
 			if !errors.Is(context.Cause(ctx), core.ErrStopped) {
-				st.add("held run cancelled", 1)
+				counting.add("held run cancelled", 1)
 			}
 			return nil
 		}
 		name := fmt.Sprintf("held/%06d", i)
-		err := s.Add(core.Job{Name: name, Schedule: cfg.HeldSlots, Timing: cfg.HeldTiming, Handler: handler})
+		err := scheduler.Add(core.Job{Name: name, Schedule: cfg.HeldSlots, Timing: cfg.HeldTiming, Handler: handler})
 		if err != nil {
 			return err
 		}

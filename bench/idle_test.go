@@ -30,6 +30,7 @@ func TestWatchingCostsACallPerHeartbeat(t *testing.T) {
 		return n
 	}
 
+	// Another client holds a run of each job, so the instance starts as a standby for all of them.
 	slot := time.Now().Add(-time.Second).UnixMilli()
 	cfg := hostConfig{
 		Plugin: s.plugin,
@@ -58,27 +59,28 @@ func TestWatchingCostsACallPerHeartbeat(t *testing.T) {
 	first := recalls()
 	f.waitFor(t, "ten more Unfinished calls", time.Minute, func() bool { return recalls() >= first+beats })
 	scripts := countScripts() - scriptsBefore
-	done := f.usageSince(t, s, before)
+	used := f.usageSince(t, s, before)
 	took := time.Since(begin)
 
 	// Calls are at least one heartbeat interval apart, so n calls span at least n-1 intervals.
-	if n := done.counts["unfinished"]; took < time.Duration(n-1)*beat {
+	if n := used.counts["unfinished"]; took < time.Duration(n-1)*beat {
 		t.Errorf("%d calls in %v; want at most one every %v", n, took, beat)
 	}
 
 	// Control records and the state of jobs are also read by an instance that watches nothing.
 	for _, verb := range []string{"claim", "heartbeat", "finish", "history"} {
-		if n := done.counts[verb]; n > 0 {
+		if n := used.counts[verb]; n > 0 {
 			t.Errorf("%d calls of %s; want none from a standby instance", n, verb)
 		}
 	}
 
 	// Each call runs one script to list the runs and one per job with a run. The server's count may
 	// include one more call than the host's.
-	n := done.counts["unfinished"]
-	other := done.counts["control read"] + done.counts["control write"] + done.counts["job read"]
-	if scripts < n || scripts > (n+1)*(1+runs)+other {
-		t.Errorf("%d calls were %d scripts on the server; want up to %d", n, scripts, n*(1+runs))
+	n := used.counts["unfinished"]
+	other := used.counts["control read"] + used.counts["control write"] + used.counts["job read"]
+	maxScripts := (n+1)*(1+runs) + other
+	if scripts < n || scripts > maxScripts {
+		t.Errorf("%d calls were %d scripts on the server; want %d to %d", n, scripts, n, maxScripts)
 	}
 
 	t.Logf("%d calls in %v: %d scripts", n, took.Round(time.Millisecond), scripts)
@@ -109,11 +111,11 @@ func TestIdle(t *testing.T) {
 
 	before := f.readUsage(t, s)
 	time.Sleep(idle)
-	w := f.usageSince(t, s, before)
+	used := f.usageSince(t, s, before)
 	f.end()
 
-	if w.counts["unfinished"] != 1 {
-		t.Errorf("%d Unfinished calls during one lease, want 1 sweep", w.counts["unfinished"])
+	if used.counts["unfinished"] != 1 {
+		t.Errorf("%d Unfinished calls during one lease, want 1 sweep", used.counts["unfinished"])
 	}
-	atMost(t, "percent of one core, with the plugin", 100*float64(w.instances)/float64(idle), 1)
+	atMost(t, "percent of one core, with the plugin", 100*float64(used.instances)/float64(idle), 1)
 }

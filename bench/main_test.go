@@ -32,6 +32,7 @@ var backends = map[string]func(storekit.Env) storekit.Backend{
 
 var quiet = slog.New(slog.DiscardHandler)
 
+// TestMain runs this binary as a plugin, as an instance or as the tests, depending on its environment.
 func TestMain(m *testing.M) {
 	role := "plugin"
 	if os.Getenv(envHost) != "" {
@@ -42,6 +43,7 @@ func TestMain(m *testing.M) {
 		go watch(dir, role)
 	}
 
+	// In a plugin process, Embed serves the backend and does not return.
 	for _, factory := range backends {
 		storekit.Embed(factory)
 	}

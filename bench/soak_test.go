@@ -69,16 +69,16 @@ func runSoak(t *testing.T, s server, size storeSize) {
 	f.end()
 
 	for what, v := range sizes {
-		more := 0.0
+		slack := 0.0
 		if strings.HasSuffix(what, "-wal") {
-			more = 16 << 20 // SQLite's log keeps the size of the longest stretch without a checkpoint
+			slack = 16 << 20 // SQLite's log keeps the size of the longest stretch without a checkpoint
 		}
-		checkNoGrowth(t, "store: "+what, v, 0.05, more)
+		checkNoGrowth(t, "store: "+what, v, 0.05, slack)
 	}
 
 	files, err := filepath.Glob(filepath.Join(dir, "*.jsonl"))
 	if err != nil || len(files) != 2*soakInstances {
-		t.Fatalf("found resource samples of %d processes, %v", len(files), err)
+		t.Fatalf("found resource samples of %d processes, %v; want a host and a plugin per instance", len(files), err)
 	}
 	for _, file := range files {
 		heap, goroutines, fds := readVitals(t, file)
@@ -90,7 +90,7 @@ func runSoak(t *testing.T, s server, size storeSize) {
 }
 
 // checkNoGrowth logs a series and fails the test if it grew.
-func checkNoGrowth(t *testing.T, what string, v []float64, share, more float64) {
+func checkNoGrowth(t *testing.T, what string, v []float64, tolerance, slack float64) {
 	t.Helper()
 	if len(v) < 9 {
 		t.Errorf("%s: %d values are too few to detect growth; increase -soak", what, len(v))
@@ -99,17 +99,17 @@ func checkNoGrowth(t *testing.T, what string, v []float64, share, more float64) 
 
 	third := len(v) / 3
 	t.Logf("%s: middle third %.0f, last third %.0f", what, median(v[third:2*third]), median(v[2*third:]))
-	if grew(v, share, more) {
+	if grew(v, tolerance, slack) {
 		t.Errorf("%s grew", what)
 	}
 }
 
 // grew reports whether the median of the last third of v exceeds that of the middle third by more
-// than the fraction share plus the constant more. The first third is ignored, because caches and
-// histories are still filling.
-func grew(v []float64, share, more float64) bool {
+// than the fraction tolerance plus the constant slack. The first third is ignored, because caches
+// and histories are still filling.
+func grew(v []float64, tolerance, slack float64) bool {
 	third := len(v) / 3
-	return median(v[2*third:]) > median(v[third:2*third])*(1+share)+more
+	return median(v[2*third:]) > median(v[third:2*third])*(1+tolerance)+slack
 }
 
 func readVitals(t *testing.T, file string) (heap, goroutines, fds []float64) {
@@ -148,7 +148,7 @@ func TestGrew(t *testing.T) {
 		{"rises to the end", series(func(i float64) float64 { return 100 + i }), true},
 		{"rises at the beginning", series(func(i float64) float64 { return 100 + min(i, 29) }), false},
 		{"swings", series(func(i float64) float64 { return 100 + 50*math.Sin(i) }), false},
-		{"one peak", series(func(i float64) float64 { return 100 + 1000*float64(int(i)/89) }), false},
+		{"one peak", append(slices.Repeat([]float64{100}, 89), 1100), false},
 		{"falls", series(func(i float64) float64 { return 100 - i }), false},
 	} {
 		if got := grew(c.v, 0.1, 2); got != c.grew {

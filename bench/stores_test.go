@@ -53,6 +53,7 @@ func TestStores(t *testing.T) {
 			atLeast(t, "throughput, plugin / driver", ratio(plugin, driver), tt.minRatio)
 			atLeast(t, "throughput, in-process / driver", ratio(inProcess, driver), tt.minRatio)
 
+			// With one caller, a call's duration is the inverse of the rate.
 			driver, plugin, inProcess = compareRates(t, 1, 100*time.Millisecond, calls)
 			t.Logf("single call: driver %.2f ms, plugin %.2f ms, in-process %.2f ms", 1000/median(driver), 1000/median(plugin), 1000/median(inProcess))
 			atMost(t, "single call, plugin / in-process", ratio(inProcess, plugin), 3)

@@ -112,6 +112,7 @@ func measureRuns(t *testing.T, s server) time.Duration {
 }
 
 // measureStatusPage views the page of a scheduler that has all the jobs, as often as a browser does.
+// It returns the time until the page lists all jobs, and the duration of the slowest view after that.
 func measureStatusPage(t *testing.T, s store.Store, db *pgx.Conn) (first, later time.Duration) {
 	scheduler, err := core.New(s, core.Options{})
 	check(t, err)
@@ -160,6 +161,7 @@ func measureStatusPage(t *testing.T, s store.Store, db *pgx.Conn) (first, later 
 }
 
 // measureMarkFollowing measures the listing with which an instance starts to follow the marks of a pause.
+// A mark is the pause of a single job that PauseAll writes; here one SQL statement writes them all.
 func measureMarkFollowing(t *testing.T, s store.Store, db *pgx.Conn) time.Duration {
 	op := operator.Operator{Store: s, Who: "kim", Why: "maintenance"}
 	res, err := op.PauseAll(t.Context(), 0, operator.PauseAllOptions{NoWait: true, NoMarks: true})
