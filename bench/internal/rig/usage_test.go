@@ -7,7 +7,7 @@ import (
 )
 
 func TestParseStat(t *testing.T) {
-	// A name may hold spaces and parentheses.
+	// A name may hold spaces and parentheses. The user and system times are 150 and 50 ticks of 10 ms.
 	got, err := parseStat("42 (a (b) c) S 1 42 42 0 -1 4194560 9 8 7 6 150 50 30 20 20 0 12 0 777 99999 256 18446744073709551615\n")
 	if want := 2 * time.Second; err != nil || got != want {
 		t.Errorf("%v, %v; want %v", got, err, want)
