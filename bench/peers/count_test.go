@@ -10,6 +10,13 @@ func TestCount(t *testing.T) {
 	at := func(instance, job int, after time.Duration) start {
 		return start{Instance: instance, Job: job, At: first.Add(after).UnixMicro()}
 	}
+	forSlot := func(job int, after, slot time.Duration) start {
+		s := at(0, job, after)
+		s.Slot = first.Add(slot).UnixMicro()
+		return s
+	}
+
+	// Six runs are due: three jobs, at 0 ms and at 4,000 ms.
 	const ms = time.Millisecond
 	w := workload{jobs: 3, period: 4 * time.Second, slots: 2}
 
@@ -31,10 +38,10 @@ func TestCount(t *testing.T) {
 		{"outside of the measured slots", []start{at(0, 0, -1*ms), at(0, 0, 8*time.Second), at(0, 1, 7999*ms)},
 			counts{runs: 1, busiest: 1, once: 1, lost: 5, median: 3999 * ms, p99: 3999 * ms, longest: 3999 * ms}},
 		{"explicit slots: late, early, and outside the measured range", []start{
-			{0, 0, first.Add(4500 * ms).UnixMicro(), first.UnixMicro()},
-			{0, 1, first.Add(-1 * ms).UnixMicro(), first.UnixMicro()},
-			{0, 2, first.Add(1 * ms).UnixMicro(), first.Add(-4000 * ms).UnixMicro()},
-			{0, 2, first.Add(1 * ms).UnixMicro(), first.Add(8000 * ms).UnixMicro()},
+			forSlot(0, 4500*ms, 0),
+			forSlot(1, -1*ms, 0),
+			forSlot(2, 1*ms, -4000*ms),
+			forSlot(2, 1*ms, 8000*ms),
 		}, counts{runs: 2, busiest: 2, once: 2, lost: 4, median: 4500 * ms, p99: 4500 * ms, longest: 4500 * ms}},
 	} {
 		if got := count(c.starts, w, first); got != c.want {
@@ -51,6 +58,6 @@ func TestQuantiles(t *testing.T) {
 	}
 	got := count(starts, workload{jobs: 1000, period: 4 * time.Second, slots: 1}, first)
 	if got.median != 500*time.Millisecond || got.p99 != 990*time.Millisecond || got.longest != 999*time.Millisecond {
-		t.Errorf("median %v, p99 %v, longest %v", got.median, got.p99, got.longest)
+		t.Errorf("median %v, p99 %v, longest %v; want 500ms, 990ms, 999ms", got.median, got.p99, got.longest)
 	}
 }

@@ -122,6 +122,8 @@ func TestWait(t *testing.T) {
 	}
 }
 
+// A row adds up the counts of its rounds, and averages their quantiles and memory. TestTables shows
+// the columns.
 func TestRowOfRounds(t *testing.T) {
 	round := func(n int) result {
 		d := time.Duration(n) * time.Millisecond

@@ -23,6 +23,7 @@ func TestPlanSessions(t *testing.T) {
 		got = append(got, strings.Join(turns, "; "))
 	}
 
+	// Each line is a session, and lists its subjects with the offsets of their turns.
 	const want = `anarchon/redis/3+0s
 asynq, one scheduler/redis/3+0s
 asynq, three schedulers/redis/3+0s
@@ -64,6 +65,8 @@ func TestSlotAgreesWithCron(t *testing.T) {
 	}
 }
 
+// A measurement is valid only if the history is full (1,000 rows for these ten jobs), and about as
+// many runs were deleted as were added.
 func TestVerifyUpkeep(t *testing.T) {
 	for _, c := range []struct {
 		due    pattern
@@ -82,7 +85,7 @@ func TestVerifyUpkeep(t *testing.T) {
 	} {
 		r := result{subject: subject{due: c.due, fill: fillRiver}, workload: workload{jobs: 10}, counts: counts{runs: c.runs}, store: load{upkeep: c.upkeep}}
 		if err := r.verifyUpkeep(); !strings.Contains(fmt.Sprint(err), c.want) {
-			t.Errorf("%+v: got the error %v", c, err)
+			t.Errorf("%+v: error = %v, want %q", c, err, c.want)
 		}
 	}
 }
