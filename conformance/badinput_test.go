@@ -39,17 +39,25 @@ func TestSetupErrorsNameTheirCause(t *testing.T) {
 		engine         bool // needs a container engine
 		wantText       string
 	}{
-		{"misspelled key", "variants: {default: {konfig: {}}}", nil, false, `unknown key "konfig"`},
-		{"misspelled fault", "variants: {default: {faults: {lnik: no server}}}", nil, false, `unknown key "lnik"`},
-		{"invalid YAML", "variants: {default", nil, false, "yaml"},
-		{"misspelled placeholder", "variants: {default: {config: {namespace: \"${tpm}\"}}}", nil, false, `unknown placeholder "${tpm}"`},
+		{name: "misspelled key", settings: "variants: {default: {konfig: {}}}", wantText: `unknown key "konfig"`},
+		{name: "misspelled fault", settings: "variants: {default: {faults: {lnik: no server}}}", wantText: `unknown key "lnik"`},
+		{name: "invalid YAML", settings: "variants: {default", wantText: "yaml"},
 		{
-			"no Docker engine", "containers: {db: {image: no/such/image:1, port: 1}}\nvariants: {default: {config: {namespace: \"${db}\"}}}",
-			map[string]string{"DOCKER_HOST": "tcp://127.0.0.1:1"}, false, "no container engine answers",
+			name:     "misspelled placeholder",
+			settings: "variants: {default: {config: {namespace: \"${tpm}\"}}}",
+			wantText: `unknown placeholder "${tpm}"`,
 		},
 		{
-			"unavailable image", "containers: {db: {image: \"localhost:1/no/such/image:1\", port: 1}}\nvariants: {default: {config: {namespace: \"${db}\"}}}",
-			nil, true, "localhost:1/no/such/image:1",
+			name:     "no Docker engine",
+			settings: "containers: {db: {image: no/such/image:1, port: 1}}\nvariants: {default: {config: {namespace: \"${db}\"}}}",
+			env:      map[string]string{"DOCKER_HOST": "tcp://127.0.0.1:1"},
+			wantText: "no container engine answers",
+		},
+		{
+			name:     "unavailable image",
+			settings: "containers: {db: {image: \"localhost:1/no/such/image:1\", port: 1}}\nvariants: {default: {config: {namespace: \"${db}\"}}}",
+			engine:   true,
+			wantText: "localhost:1/no/such/image:1",
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -45,6 +45,7 @@ func TestSuiteLeavesBystander(t *testing.T) {
 			t.Cleanup(func() { _ = owner.Close() })
 			verify := startBystander(t, owner)
 
+			// Point the suite at the bystander's store, as a user would with -config.
 			dir := t.TempDir()
 			launch := owner.Launch("", nil)
 			o := Options{Plugin: filepath.Join(dir, "plugin"), Config: map[string]string{}, Report: t.TempDir()}
@@ -129,11 +130,12 @@ func startBystander(t *testing.T, p *subject.Plugin) (verify func()) {
 		return history.Attempts
 	}
 
-	before := run(first, true)
+	const granted, refused = true, false
+	before := run(first, granted)
 	return func() {
-		if after := run(first, false); !reflect.DeepEqual(after, before) {
+		if after := run(first, refused); !reflect.DeepEqual(after, before) {
 			t.Errorf("the bystander's history is %+v; want %+v", after, before)
 		}
-		run(first.Add(time.Second), true)
+		run(first.Add(time.Second), granted)
 	}
 }

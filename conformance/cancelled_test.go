@@ -19,7 +19,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
-// A store that blocks all calls for a while, starting with a cancelled call, has no leak.
+// The check errors/cancelled looks for resources that cancelled calls leak. A store that merely
+// blocks all calls for a while, starting with a cancelled call, must pass it. If the stall outlasts
+// the check's wait, the result must be inconclusive.
 func TestStallAfterCancelledCallIsNoLeak(t *testing.T) {
 	kitTest(t)
 	c, _ := checks.Get("errors/cancelled")
@@ -30,7 +32,9 @@ func TestStallAfterCancelledCallIsNoLeak(t *testing.T) {
 			stallEnd := sync.OnceValue(func() time.Time { return time.Now().Add(stall) })
 			s.Front = func(behind store.Store) store.Store {
 				return &wrap.Store{To: behind, By: func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
-					if text := fmt.Sprint(request); strings.Contains(text, c.ID) && !firstJobs.MatchString(text) {
+					text := fmt.Sprint(request)
+					isCancelling := strings.Contains(text, c.ID) && !firstJobs.MatchString(text)
+					if isCancelling {
 						if err := wait.For(ctx, time.Until(stallEnd())); err != nil {
 							return nil, err
 						}

@@ -94,7 +94,7 @@ func TestFastClockIsNamed(t *testing.T) {
 	open := func() kit.Subject {
 		time.Sleep(time.Millisecond) // virtual time starts at a whole second, which suggests a coarse clock
 		start := time.Now()
-		fast := func() time.Time { return time.Now().Add(time.Since(start) / 12) }
+		fast := func() time.Time { return time.Now().Add(time.Since(start) / 12) } // gains 5 s per minute
 		all := model.New(model.Options{Now: fast})
 		return &subject.Memory{Name: "model", Process: func(namespace string) store.Store { return all.Namespace(namespace) }}
 	}

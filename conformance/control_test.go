@@ -31,7 +31,7 @@ func TestControlRecordsAreOptional(t *testing.T) {
 	}{
 		{
 			"no control records",
-			func(s store.Store) store.Store { return struct{ store.Store }{s} },
+			func(s store.Store) store.Store { return struct{ store.Store }{s} }, // hides all optional methods
 			func(c kit.Check) bool { return c.Family() == "control" && c.ID != "control/unsupported" },
 		}, {
 			"no listing",

@@ -96,6 +96,8 @@ func TestFirstEpisodeFindsOmittedNamespaces(t *testing.T) {
 	kitTest(t)
 	t.Parallel()
 	c, _ := checks.Get("explore/rules")
+
+	// Only the jobs of later episodes are numbered. The first attached file lists all calls.
 	laterJob := regexp.MustCompile(`explore/rules \S+ \d`)
 	for _, m := range mutants.List() {
 		if !strings.HasSuffix(m.Name, "-omits-namespace") {
@@ -197,6 +199,7 @@ func TestTroubleWhileShrinkingKeepsTheViolation(t *testing.T) {
 	}
 }
 
+// Four checks end with the same error of the store. The report shows the first, and counts the other three.
 func TestStoreErrorIsShownOnceWithoutAGuess(t *testing.T) {
 	kitTest(t)
 	t.Parallel()
@@ -252,9 +255,9 @@ func TestPersistentErrorIsNotBlamedOnTheMachine(t *testing.T) {
 		failures     int
 		inconclusive bool
 	}{
-		{"no such column: locked_until", 100, false},
-		{"no such column: locked_until", 2, true},
-		{"database is locked (SQLITE_BUSY)", 100, true},
+		{message: "no such column: locked_until", failures: 100},
+		{message: "no such column: locked_until", failures: 2, inconclusive: true},
+		{message: "database is locked (SQLITE_BUSY)", failures: 100, inconclusive: true},
 	} {
 		res := runCheck(t, 1, c, func() kit.Subject {
 			left := test.failures

@@ -192,7 +192,8 @@ func TestCorrectStoresPass(t *testing.T) {
 			}
 			t.Run(correctStore.name+"/"+lag, func(t *testing.T) {
 				t.Parallel()
-				for seed := uint64(5 * i); seed < uint64(5*i)+seedCount(5); seed++ {
+				firstSeed := uint64(5 * i) // each latency profile has its own seeds
+				for seed := firstSeed; seed < firstSeed+seedCount(5); seed++ {
 					var results []kit.Result
 					for _, c := range checks.For(correctStore.kind) {
 						setting := mutants.Setting{Lag: lags[lag], ClaimOnly: correctStore.ClaimOnly}
@@ -213,7 +214,7 @@ func TestCorrectStoresPass(t *testing.T) {
 					}
 
 					if v := verdict.Judge(expected, results); !v.OK || !v.Complete || v.Passed != v.Expected {
-						t.Errorf("seed %d: verdict %v", seed, v)
+						t.Errorf("seed %d: verdict %v, want a pass of every check", seed, v)
 					}
 				}
 			})

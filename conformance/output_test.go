@@ -40,6 +40,7 @@ func TestFailedRunIsShortAndEndsWithTheFirstFailure(t *testing.T) {
 		}
 	}
 
+	// The last lines give the cause of the first failure, and the command that repeats it.
 	_, first, _ := strings.Cut(out, "conformance: FAILED "+filepath.Base(plugin)+"/good: ")
 	first, _, _ = strings.Cut(first, ":")
 	end := lines[len(lines)-3:] // go test adds the line FAIL
@@ -48,6 +49,7 @@ func TestFailedRunIsShortAndEndsWithTheFirstFailure(t *testing.T) {
 		t.Errorf("the output does not end with the cause and the command for %s:\n%s", first, out)
 	}
 
+	// The report has the details that the output omits.
 	dir := temporaryReport.FindStringSubmatch(out)
 	if dir == nil {
 		t.Fatalf("the output names no report:\n%s", out)

@@ -35,7 +35,7 @@ func TestPruneIsOptional(t *testing.T) {
 	}{
 		{
 			"no optional verb",
-			func(s store.Store) store.Store { return struct{ store.Store }{s} },
+			func(s store.Store) store.Store { return struct{ store.Store }{s} }, // hides all optional methods
 			func(c kit.Check) bool { return c.ID != "prune/unsupported" },
 		}, {
 			"every optional verb but Prune",

@@ -150,6 +150,7 @@ func TestExplorerVariesEveryField(t *testing.T) {
 		}
 	}
 
+	// Counts must reach several digits, where their order as text differs from their order as numbers.
 	for path, value := range map[string]string{"ClaimRequest.After": "10", "PutControlRequest.Records[].Version": "100"} {
 		if !sent[path][value] {
 			t.Errorf("%s never reaches %s", path, value)

@@ -68,6 +68,7 @@ func TestReadmeCommandShowsTheVerdict(t *testing.T) {
 		t.Fatal("the README has no command that tests ./mybackend")
 	}
 
-	out := execShell(t, "..", string(command[1])+plugin+string(command[2])+" -variant good -run 'TestConformance/^(describe|format)$/^(complete|newer)'")
+	beforePlugin, afterPlugin := string(command[1]), string(command[2])
+	out := execShell(t, "..", beforePlugin+plugin+afterPlugin+" -variant good -run 'TestConformance/^(describe|format)$/^(complete|newer)'")
 	wantOutput(t, out, "PARTIAL: plugin islands", "NOT COVERED: format/newer", "not covered: format/newer")
 }

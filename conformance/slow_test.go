@@ -90,6 +90,7 @@ func TestAgeCheckRecordsTheObservedMemoryWindow(t *testing.T) {
 	}
 }
 
+// The suite extends the limit of a check whose calls still get responses, up to four times its length.
 func TestLimitOfAnEndlessCheckIsNotExtendedForever(t *testing.T) {
 	kitTest(t)
 	res := runOnSlowStore(t, kit.Check{ID: "test/endless", Limit: time.Minute, Do: func(r *kit.Run) {
@@ -102,6 +103,7 @@ func TestLimitOfAnEndlessCheckIsNotExtendedForever(t *testing.T) {
 	}
 }
 
+// The store needs 20 s for 200 queued calls, so some of them exceed the timeout of 10 s.
 func TestTimeoutInAQueueIsWorthARetry(t *testing.T) {
 	kitTest(t)
 	res := runOnSlowStore(t, kit.Check{ID: "test/burst", Do: func(r *kit.Run) {
