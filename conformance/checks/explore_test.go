@@ -5,6 +5,7 @@ import (
 	"testing"
 )
 
+// always is a source of random numbers that returns its own value, or the greatest allowed one.
 type always int
 
 func (a always) IntN(n int) int { return min(int(a), n-1) }
