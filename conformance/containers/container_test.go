@@ -114,7 +114,7 @@ func TestOwnNetwork(t *testing.T) {
 	if err := c.Kill(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
-	start(t)
+	start(t) // in a shared network, this container could take the address
 	if err := c.Again(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -233,25 +233,26 @@ func TestIsAbandoned(t *testing.T) {
 		{"without a PID namespace label", deadPID, "", time.Hour, false},
 	} {
 		if got := isAbandoned(map[string]string{ownerLabel: tt.owner, scopeLabel: tt.scope}, tt.age); got != tt.want {
-			t.Errorf("container %s: isAbandoned = %t", tt.what, got)
+			t.Errorf("container %s: isAbandoned = %t, want %t", tt.what, got, tt.want)
 		}
 	}
 }
 
 // TestNoEngine checks that without an engine a test is skipped with instructions, or fails on CI.
 func TestNoEngine(t *testing.T) {
-	if os.Getenv("NO_ENGINE") == "" {
-		for ci, want := range map[string]string{"": "--- SKIP: TestNoEngine", "true": "--- FAIL: TestNoEngine"} {
-			again := exec.Command(os.Args[0], "-test.run=^TestNoEngine$", "-test.v")
-			again.Env = append(os.Environ(), "NO_ENGINE=1", "CI="+ci, "DOCKER_HOST=unix:///nowhere.sock")
-			out, _ := again.CombinedOutput()
-			if !strings.Contains(string(out), want) || !strings.Contains(string(out), "start Docker") {
-				t.Errorf("CI=%s: %s\nwant %s and a remedy", ci, out, want)
-			}
-		}
+	if os.Getenv("NO_ENGINE") != "" { // this is the child process that the loop below starts
+		start(t)
 		return
 	}
-	start(t)
+
+	for ci, want := range map[string]string{"": "--- SKIP: TestNoEngine", "true": "--- FAIL: TestNoEngine"} {
+		child := exec.Command(os.Args[0], "-test.run=^TestNoEngine$", "-test.v")
+		child.Env = append(os.Environ(), "NO_ENGINE=1", "CI="+ci, "DOCKER_HOST=unix:///nowhere.sock")
+		out, _ := child.CombinedOutput()
+		if !strings.Contains(string(out), want) || !strings.Contains(string(out), "start Docker") {
+			t.Errorf("CI=%s: %s\nwant %s and a remedy", ci, out, want)
+		}
+	}
 }
 
 func TestErrorsSayWhatToDo(t *testing.T) {

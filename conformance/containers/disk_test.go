@@ -59,5 +59,5 @@ func TestStalledDiskLosesWrites(t *testing.T) {
 	if err := c.Again(t.Context()); err != nil {
 		inconclusive.Fatalf(t, "restarting the server: %v", err)
 	}
-	wantResponse("INCR n", ":2")
+	wantResponse("INCR n", ":2") // not 3, because the stalled INCR was lost
 }
