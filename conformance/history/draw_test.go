@@ -18,6 +18,13 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
+// Indexes into the Ops of sampleHistory.
+const (
+	refusedClaimOp  = 1
+	lostHeartbeatOp = 3
+	takeoverOp      = 4
+)
+
 // sampleHistory returns a history in which a lease lasts half as long as requested, so the run is
 // taken over while its holder renews it. The history also has a lost response and a call in flight.
 func sampleHistory() *history.History {
@@ -103,10 +110,10 @@ func TestTurn(t *testing.T) {
 	}
 
 	// With a further call appended, the last answer is no longer the one that reveals the bug.
-	c := *h.Ops[1]
-	c.Call = h.Ops[4].Return + time.Millisecond
-	c.Return = h.Ops[4].Return + 2*time.Millisecond
-	h.Ops = append(h.Ops, &c)
+	later := *h.Ops[refusedClaimOp]
+	later.Call = h.Ops[takeoverOp].Return + time.Millisecond
+	later.Return = h.Ops[takeoverOp].Return + 2*time.Millisecond
+	h.Ops = append(h.Ops, &later)
 	if got := history.Turn(h); got != "" {
 		t.Errorf("Turn = %q; want an empty string", got)
 	}
@@ -144,13 +151,14 @@ func TestFileFormat(t *testing.T) {
 func TestUnknown(t *testing.T) {
 	lost := func() *history.History {
 		h := sampleHistory()
-		h.Ops[3].Maybe = nil
+		h.Ops[lostHeartbeatOp].Maybe = nil
 		return h
 	}
 
 	noNow := sampleHistory()
 	noNow.Ops[0].Claimed.Now = 0
 
+	// Sixty concurrent grants of different slots, with shuffled tokens.
 	tooMany := &history.History{Kind: store.KindLease}
 	for i := range 60 {
 		o := *sampleHistory().Ops[0]

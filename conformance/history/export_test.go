@@ -5,11 +5,12 @@ import (
 )
 
 // Reductions applies the steps of [Minimise] to each job's history as far as possible, without
-// checking that the result is illegal.
+// checking that the result is illegal. It truncates each history at cuts evenly spaced times, and
+// returns the results by the name of the last step.
 func Reductions(h *History, cuts int) map[string][]*History {
 	all := map[string][]*History{}
-	for _, of := range h.byJob() {
-		ops, err := resolve(h.Kind, of)
+	for _, jobOps := range h.byJob() {
+		ops, err := resolve(h.Kind, jobOps)
 		if err != nil {
 			continue
 		}

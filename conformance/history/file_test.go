@@ -16,8 +16,9 @@ import (
 // Every call survives a round trip through Write and Read.
 func TestWriteReadRoundTrip(t *testing.T) {
 	all := model.New(model.Options{})
-	h := record(t, 5, store.KindLease, 2*time.Second, func() store.Store { return newFlaky(all, 5, false) })
+	h := record(t, 5, store.KindLease, 2*time.Second, func() store.Store { return newFlaky(all, 5) })
 
+	// Add the fields that only the checker sets.
 	firstLost := slices.IndexFunc(h.Ops, func(o *history.Op) bool { return o.Class == history.Lost })
 	one := *h.Ops[firstLost]
 	one.InFlight = true
@@ -47,7 +48,7 @@ func TestWriteReadRoundTrip(t *testing.T) {
 		}
 	}
 	if len(seen) < 3 {
-		t.Errorf("the history covers only the classes %v", seen)
+		t.Errorf("the history covers only the classes %v; want answered, lost and not applied", seen)
 	}
 
 	var again bytes.Buffer

@@ -66,9 +66,12 @@ type flaky struct {
 	slow       bool // calls take as long as leases, so that they all overlap
 }
 
-func newFlaky(s store.Store, seed uint64, misreports bool) store.Store {
-	return &flaky{Store: s, rng: rand.New(rand.NewPCG(seed, 7)), misreports: misreports, slow: seed%5 == 4}
+func newFlaky(s store.Store, seed uint64) *flaky {
+	return &flaky{Store: s, rng: rand.New(rand.NewPCG(seed, 7)), slow: isSlowSeed(seed)}
 }
+
+// isSlowSeed selects every fifth seed for a slow store.
+func isSlowSeed(seed uint64) bool { return seed%5 == 4 }
 
 var errLost = fmt.Errorf("%w: the answer was lost", store.ErrUnknown)
 
@@ -90,9 +93,9 @@ func callUnreliably[R, A any](ctx context.Context, f *flaky, req R, call func(co
 	f.lag()
 	var none A
 	switch f.draw(50) {
-	case 0:
+	case 0: // the request is lost
 		return none, errLost
-	case 1:
+	case 1: // the request is not sent, and the caller knows that
 		return none, fmt.Errorf("%w: it was not sent", store.ErrNotApplied)
 	case 2: // the request arrives long after its caller timed out
 		go func() {
@@ -105,7 +108,7 @@ func callUnreliably[R, A any](ctx context.Context, f *flaky, req R, call func(co
 	a, err := call(ctx, req)
 	f.lag()
 	switch roll := f.draw(40); {
-	case roll < 2:
+	case roll < 2: // the request was applied, but its response is lost
 		return none, errLost
 	case roll == 2 && f.misreports:
 		return none, fmt.Errorf("%w: a lie", store.ErrNotApplied)
@@ -153,20 +156,20 @@ func requireLegal(t *testing.T, seed uint64, kind store.Kind, o model.Options) {
 	// Use a fraction of the real budget, to show that an unlucky schedule stays far below it.
 	const steps = history.DefaultSteps / 3
 	for length := 4 * time.Second; ; length *= 2 {
-		all := model.New(o)
-		h := record(t, seed, kind, length, func() store.Store { return newFlaky(all, seed, false) })
+		shared := model.New(o)
+		h := record(t, seed, kind, length, func() store.Store { return newFlaky(shared, seed) })
 		if j := history.Judge(h, steps); j.Verdict != history.Legal {
 			t.Errorf("a correct %v store got the verdict %v: %s\n%v", kind, j.Verdict, j.Reason, h.Stats())
 			if j.Culprit != nil {
-				minimal, left := history.Minimise(j.Culprit, 0, time.Now().Add(20*time.Second))
-				t.Logf("%q\n%s", left, history.Ladder(minimal))
+				minimal, reductions := history.Minimise(j.Culprit, 0, time.Now().Add(20*time.Second))
+				t.Logf("%q\n%s", reductions, history.Ladder(minimal))
 			}
 			return
 		}
 
 		lacks := h.Stats().Lacks(kind)
 		switch {
-		case len(lacks) == 0 || seed%5 == 4: // calls that take as long as leases get little done
+		case len(lacks) == 0 || isSlowSeed(seed): // calls that take as long as leases get little done
 			return
 		case length > time.Minute:
 			t.Errorf("%v: the history has too few events: %q", kind, lacks)
@@ -205,14 +208,18 @@ func TestFaultsAreIllegal(t *testing.T) {
 				if kind == store.KindClaimOnly {
 					o.ClaimOnly = &model.ClaimOnly{}
 				}
-				requireIllegal(t, kind, func(seed uint64) store.Store { return newFlaky(model.New(o), seed, false) })
+				requireIllegal(t, kind, func(seed uint64) store.Store { return newFlaky(model.New(o), seed) })
 			})
 		}
 	}
 
 	t.Run("applied requests reported as not applied", func(t *testing.T) {
 		t.Parallel()
-		requireIllegal(t, store.KindLease, func(seed uint64) store.Store { return newFlaky(model.New(model.Options{}), seed, true) })
+		requireIllegal(t, store.KindLease, func(seed uint64) store.Store {
+			s := newFlaky(model.New(model.Options{}), seed)
+			s.misreports = true
+			return s
+		})
 	})
 }
 
@@ -220,7 +227,7 @@ func TestFaultsAreIllegal(t *testing.T) {
 // minimised.
 func requireIllegal(t *testing.T, kind store.Kind, open func(seed uint64) store.Store) {
 	t.Helper()
-	unknown := errors.New("all histories were legal")
+	lastReason := errors.New("all histories were legal")
 	for seed := range uint64(10) {
 		s := open(seed)
 		h := record(t, seed, kind, 3*time.Second, func() store.Store { return s })
@@ -229,12 +236,12 @@ func requireIllegal(t *testing.T, kind store.Kind, open func(seed uint64) store.
 			if checkMinimises(t, h, j) {
 				return
 			}
-			unknown = errors.New("the minimised history was illegal, but more than half of its calls remained")
+			lastReason = errors.New("the minimised history was illegal, but more than half of its calls remained")
 		case history.Unknown:
-			unknown = errors.New(j.Reason)
+			lastReason = errors.New(j.Reason)
 		}
 	}
-	t.Errorf("none of ten histories was illegal and could be minimised: %v", unknown)
+	t.Errorf("none of ten histories was illegal and could be minimised: %v", lastReason)
 }
 
 // checkMinimises minimises a history and verifies that the result is illegal on its own, also after
@@ -266,10 +273,10 @@ func checkMinimises(t *testing.T, h *history.History, j history.Judgement) bool 
 func TestReductionsAreSound(t *testing.T) {
 	t.Parallel()
 	for seed := range seedCount(6) {
-		all := model.New(model.Options{})
-		ofLease := record(t, seed, store.KindLease, 2*time.Second, func() store.Store { return newFlaky(all, seed, false) })
-		taken := model.New(model.Options{ClaimOnly: &model.ClaimOnly{}})
-		ofClaimOnly := record(t, seed, store.KindClaimOnly, 2*time.Second, func() store.Store { return newFlaky(taken, seed, false) })
+		shared := model.New(model.Options{})
+		ofLease := record(t, seed, store.KindLease, 2*time.Second, func() store.Store { return newFlaky(shared, seed) })
+		claimOnlyStore := model.New(model.Options{ClaimOnly: &model.ClaimOnly{}})
+		ofClaimOnly := record(t, seed, store.KindClaimOnly, 2*time.Second, func() store.Store { return newFlaky(claimOnlyStore, seed) })
 
 		for _, h := range []*history.History{ofLease, ofClaimOnly} {
 			for step, list := range history.Reductions(h, 12) {
