@@ -54,6 +54,7 @@ func TestReadResolvesAliases(t *testing.T) {
 }
 
 func TestReadRejectsInvalidAliases(t *testing.T) {
+	// Each level refers to the previous one twice, so the expanded size doubles 70 times.
 	nested := "a0: &a0 []\n"
 	for i := range 70 {
 		nested += fmt.Sprintf("a%d: &a%[1]d [*a%d, *a%[2]d]\n", i+1, i)
@@ -78,7 +79,7 @@ func TestReadRejectsInvalidAliases(t *testing.T) {
 func TestErrorsTruncateLongValues(t *testing.T) {
 	long := strings.Repeat("x", 10_000)
 	entries := []string{"name: " + long, "name: *" + long, "? " + long, "name: a, schedule: every " + long, "name: a, schedule: at " + long}
-	for _, key := range jobKeys[1:] {
+	for _, key := range jobKeys[1:] { // all but name
 		if key == "schedule" {
 			entries = append(entries, "name: a, schedule: "+long)
 		} else if key != "command" { // a long command is valid

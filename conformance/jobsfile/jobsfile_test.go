@@ -39,7 +39,7 @@ func TestRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(jobs) != 2 {
-		t.Fatalf("Read returned an unexpected number of jobs: %d", len(jobs))
+		t.Fatalf("Read returned %d jobs, want 2", len(jobs))
 	}
 
 	night, tick := jobs[0], jobs[1]
@@ -161,10 +161,10 @@ func TestReadToleratesInputVariants(t *testing.T) {
 
 	wantTiming := core.Timing{Overlap: core.OverlapAllow, Jitter: core.Disabled, Heartbeat: 3 * time.Second}
 	if a := jobs[0]; a.Schedule != core.Every(5*time.Minute) || a.Timing != wantTiming {
-		t.Errorf("job a parsed incorrectly: %+v", a)
+		t.Errorf("job a = %+v, want every 5m with the timing %+v", a, wantTiming)
 	}
 	if b := jobs[1]; b.Schedule != core.Every(90*time.Minute) || b.Timing.Overlap != core.OverlapSkip {
-		t.Errorf("job b parsed incorrectly: %+v", b)
+		t.Errorf("job b = %+v, want every 90m with overlap skip", b)
 	}
 }
 
@@ -191,7 +191,7 @@ jobs:
 	d := store.Description{Kind: store.KindClaimOnly, Memory: store.Memory{Window: 5 * time.Minute, Runs: 50}}
 	got := Judge(jobs, d)
 	if !got[0].OK() || got[0].Need != 52*time.Second {
-		t.Errorf("unexpected result for the job with safe timing: %+v", got[0])
+		t.Errorf("the safe job = %+v, want it valid with a need of 52s (2s of jitter + 30s of max-late + 20s)", got[0])
 	}
 
 	for i, want := range map[int]string{
