@@ -12,7 +12,7 @@ type expiredContext struct {
 	deadline time.Time
 }
 
-func (l expiredContext) Deadline() (time.Time, bool) { return l.deadline, true }
+func (c expiredContext) Deadline() (time.Time, bool) { return c.deadline, true }
 
 func TestIsDone(t *testing.T) {
 	cancelled, cancel := context.WithCancel(t.Context())

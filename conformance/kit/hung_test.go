@@ -92,6 +92,7 @@ func TestHungVerbDoesNotAffectOtherVerbs(t *testing.T) {
 
 // A single timeout, or several concurrent ones, does not mark a verb as hung.
 func TestIsolatedTimeoutsDoNotMarkVerbAsHung(t *testing.T) {
+	// Every second claim times out.
 	synctest.Test(t, func(t *testing.T) {
 		got := outcomes(t, unresponsiveSubject(func(n int) bool { return n%2 == 1 }), winOnce, 5)
 		if want := "waited pass waited pass waited"; got != want {
@@ -99,6 +100,7 @@ func TestIsolatedTimeoutsDoNotMarkVerbAsHung(t *testing.T) {
 		}
 	})
 
+	// The four concurrent claims of the first check time out.
 	synctest.Test(t, func(t *testing.T) {
 		c := winOnce
 		c.Do = func(r *kit.Run) {
@@ -115,14 +117,15 @@ func TestIsolatedTimeoutsDoNotMarkVerbAsHung(t *testing.T) {
 // A check that runs out of time reports how many calls succeeded, and how fast.
 func TestTimeoutReportsProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		one := make(chan struct{}, 1)
+		// The store serves one claim at a time, so 1,000 claims would take 100 s.
+		turn := make(chan struct{}, 1)
 		f := &fake{claim: func(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			select {
-			case one <- struct{}{}:
+			case turn <- struct{}{}:
 			case <-ctx.Done():
 				return store.ClaimAnswer{}, ctx.Err()
 			}
-			defer func() { <-one }()
+			defer func() { <-turn }()
 			time.Sleep(100 * time.Millisecond)
 			return good.Claim(ctx, req)
 		}}

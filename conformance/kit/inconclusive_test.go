@@ -58,7 +58,7 @@ func TestMostSevereFindingIsTheResult(t *testing.T) {
 func TestOnlyTransientErrorsAreInconclusive(t *testing.T) {
 	for err, inconclusive := range map[error]bool{
 		store.ErrUnavailable: true, context.DeadlineExceeded: true,
-		store.ErrInvalid: false, store.ErrUnknown: false, nil: false,
+		store.ErrInvalid: false, store.ErrUnknown: false, nil: false, // nil stands for a panic
 		fmt.Errorf("%w: the cluster has no leader", store.ErrUnknown): true,
 		fmt.Errorf("%w: stream is offline", store.ErrUnknown):         true,
 		fmt.Errorf("%w: no such column", store.ErrUnknown):            false,

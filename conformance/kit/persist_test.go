@@ -11,6 +11,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// A refusal is inconclusive if it ends soon, or if its text names an overload or an outage. Any
+// other refusal is a final failure.
 func TestDeterministicRefusalIsAFailure(t *testing.T) {
 	for _, tc := range []struct {
 		message      string

@@ -21,8 +21,8 @@ type fake struct {
 	claim func(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error)
 	close func() error
 	once  sync.Once
-	all   *model.Store
-	count atomic.Int32
+	all   *model.Store // shared by all processes
+	count atomic.Int32 // number of calls of Open
 }
 
 func (f *fake) About() kit.About { return kit.About{Plugin: "fake"} }
@@ -97,7 +97,7 @@ func TestPass(t *testing.T) {
 		t.Errorf("figures = %v; want only attempt 1", res.Figures)
 	}
 	if res.Seed != 7 || len(res.Calls) != 0 {
-		t.Errorf("unexpected seed %d or calls %v in a passing result", res.Seed, res.Calls)
+		t.Errorf("seed %d, calls %v; want the suite's seed 7, and no calls after a pass", res.Seed, res.Calls)
 	}
 }
 
@@ -153,6 +153,7 @@ func TestUnimplementedVerbIsNamedAsCause(t *testing.T) {
 		t.Errorf("the failure must name the unimplemented verb instead of the usual causes:\n%s", text)
 	}
 
+	// A claim-only store rejects the lease verbs, which must not become the cause of another failure.
 	claimOnly := &fake{}
 	claimOnly.once.Do(func() { claimOnly.all = model.New(model.Options{ClaimOnly: &model.ClaimOnly{}}) })
 	c.Do = func(r *kit.Run) {
@@ -286,6 +287,7 @@ func TestFatalInParallelEndsTheCheck(t *testing.T) {
 
 func TestCheckThatNeverEndsIsAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		// A check that sleeps through the kit is stopped at its limit.
 		c := winOnce
 		c.Do = func(r *kit.Run) {
 			for {
@@ -294,6 +296,7 @@ func TestCheckThatNeverEndsIsAnError(t *testing.T) {
 		}
 		want(t, runCheck(t, &fake{}, c), kit.Error, "longer than its limit of 2m0s")
 
+		// A check that ignores its context is abandoned.
 		release := make(chan struct{})
 		defer close(release)
 		c.Do = func(*kit.Run) { <-release }
