@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/link"
 )
 
-// server counts the lines that it receives and responds to each.
+// server records the lines that it receives, and responds to each with "re " and the line.
 type server struct {
 	l    net.Listener
 	mu   sync.Mutex
@@ -144,7 +144,7 @@ func TestForwardsWithAndWithoutDelay(t *testing.T) {
 		t.Errorf("the round trip took %v; want 60 ms or more", took)
 	}
 
-	if got, want := p.Traffic(), (kit.Traffic{Delivered: 4, Answers: 2}); got != want {
+	if got, want := p.Traffic(), (kit.Traffic{Delivered: int64(len("a\nb\n")), Answers: 2}); got != want {
 		t.Errorf("traffic %+v, want %+v", got, want)
 	}
 	if n := p.Connections(); n != 1 {
@@ -167,9 +167,12 @@ func TestSwallowAfter(t *testing.T) {
 	}
 
 	sendLine(t, c, "commit")
-	await(t, "swallowed", func() bool { return p.Traffic().Swallowed == 10 })
-	if got := p.Traffic().Answers; got != 3 || !s.received("commit")() {
-		t.Errorf("%d responses; want 3, and the server must have received the commit", got)
+	await(t, "swallowed", func() bool { return p.Traffic().Swallowed == int64(len("re commit\n")) })
+	if got := p.Traffic().Answers; got != 3 {
+		t.Errorf("%d responses; want 3", got)
+	}
+	if !s.received("commit")() {
+		t.Error("the server did not receive the commit")
 	}
 
 	p.Mend()
@@ -184,7 +187,7 @@ func TestSwallow(t *testing.T) {
 
 	p.Swallow()
 	sendLine(t, c, "b")
-	await(t, "swallowed", func() bool { return p.Traffic().Swallowed == 5 })
+	await(t, "swallowed", func() bool { return p.Traffic().Swallowed == int64(len("re b\n")) })
 	if !s.received("b")() {
 		t.Error("the server did not receive the request whose response was dropped")
 	}
@@ -205,7 +208,7 @@ func TestHold(t *testing.T) {
 
 	p.Hold()
 	sendLine(t, c, "b")
-	await(t, "held", func() bool { return p.Traffic().Held == 2 })
+	await(t, "held", func() bool { return p.Traffic().Held == int64(len("b\n")) })
 	c.Close()
 	time.Sleep(10 * time.Millisecond) // time for a wrongly forwarded request to arrive
 	if s.received("b")() {
@@ -273,8 +276,11 @@ func TestStall(t *testing.T) {
 	left.Close()
 
 	_ = c.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
-	if got, err := r.ReadString('\n'); err == nil || s.received("two")() || s.received("left")() {
-		t.Errorf("traffic passed the stalled proxy; read %q", got)
+	if got, err := r.ReadString('\n'); err == nil {
+		t.Errorf("read %q through the stalled proxy, want nothing", got)
+	}
+	if s.received("two")() || s.received("left")() {
+		t.Error("the server received a line through the stalled proxy")
 	}
 
 	_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
@@ -282,6 +288,7 @@ func TestStall(t *testing.T) {
 	wantLine(t, r, "re two")
 	await(t, "the server receives the line from the disconnected client", s.received("left"))
 
+	// Close does not wait for the end of a stall.
 	p.Stall()
 	if err := p.Close(); err != nil {
 		t.Error(err)

@@ -26,5 +26,5 @@ func TestRefusalKeepsPort(t *testing.T) {
 
 		p.Mend()
 	}
-	p.Refuse()
+	p.Refuse() // so that the cleanup closes a proxy that refuses dials
 }
