@@ -37,11 +37,12 @@ var chapters = map[string][]promise.Applies{
 func withSentences(text string) string {
 	return statementPattern.ReplaceAllStringFunc(text, func(statement string) string {
 		m := statementPattern.FindStringSubmatch(statement)
-		p, ok := promise.Get(m[2])
+		id, trailingSpace := m[2], m[4]
+		p, ok := promise.Get(id)
 		if !ok {
 			return statement
 		}
-		return fmt.Sprintf(`<a id="%s"></a>**%s:** %s%s`, strings.ToLower(p.ID), p.ID, p.Sentence, m[4])
+		return fmt.Sprintf(`<a id="%s"></a>**%s:** %s%s`, strings.ToLower(p.ID), p.ID, p.Sentence, trailingSpace)
 	})
 }
 
@@ -61,15 +62,18 @@ func differences(text string, list []promise.Promise) []string {
 		for chapter := range strings.SplitSeq(text, "\n## ") {
 			title, _, _ := strings.Cut(chapter, "\n")
 			for _, m := range statementPattern.FindAllStringSubmatch(chapter, -1) {
-				if m[2] != p.ID {
+				anchor, id := m[1], m[2]
+				sentence := m[3]
+				if id != p.ID {
 					continue
 				}
+
 				stated++
 				switch {
-				case m[1] != strings.ToLower(p.ID):
-					diff("%s has the anchor %s; run this test with -update", p.ID, m[1])
-				case m[3] != p.Sentence:
-					diff("%s reads %q in the document and %q in the code; run this test with -update", p.ID, m[3], p.Sentence)
+				case anchor != strings.ToLower(p.ID):
+					diff("%s has the anchor %s; run this test with -update", p.ID, anchor)
+				case sentence != p.Sentence:
+					diff("%s reads %q in the document and %q in the code; run this test with -update", p.ID, sentence, p.Sentence)
 				case !slices.Contains(chapters[title], p.Applies):
 					diff("%s is in the chapter %q, which is for another kind of backend", p.ID, title)
 				}
