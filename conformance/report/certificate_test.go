@@ -29,8 +29,8 @@ func TestCertificateRoundTrip(t *testing.T) {
 	if want := r.Certificate(); !reflect.DeepEqual(got, want) {
 		t.Errorf("read %+v\nwant %+v", got, want)
 	}
-	if n := len(got.NotCovered); n != len(neverCovered)+2 { // one skipped and one disabled check
-		t.Errorf("NotCovered has an unexpected length of %d: %q", n, got.NotCovered)
+	if want := len(neverCovered) + 2; len(got.NotCovered) != want { // one skipped and one disabled check
+		t.Errorf("NotCovered = %q, want %d entries", got.NotCovered, want)
 	}
 }
 
@@ -71,7 +71,7 @@ func TestSuiteHash(t *testing.T) {
 // The page shows failures, escaped and with their diagrams, and loads no external resources.
 func TestHTML(t *testing.T) {
 	r := sample()
-	r.Results[1].Files = append(r.Results[1].Files, kit.File{Name: "claim.bad.html", Data: []byte("<p>picture</p>")})
+	r.Results[failedResult].Files = append(r.Results[failedResult].Files, kit.File{Name: "claim.bad.html", Data: []byte("<p>picture</p>")})
 	got, err := r.HTML()
 	if err != nil {
 		t.Fatal(err)

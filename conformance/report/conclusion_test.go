@@ -19,7 +19,7 @@ func TestConclusion(t *testing.T) {
 
 func TestConclusionPrefersAViolationToAnEarlierTimeout(t *testing.T) {
 	r := sample()
-	r.Results[1].Inconclusive = true
+	r.Results[failedResult].Inconclusive = true
 	if got := r.Conclusion("", "", again); !strings.HasSuffix(got, "repeat lease/broken") {
 		t.Errorf("the conclusion does not end with the conclusive result:\n%s", got)
 	}
@@ -27,7 +27,7 @@ func TestConclusionPrefersAViolationToAnEarlierTimeout(t *testing.T) {
 
 func TestConclusionIsShort(t *testing.T) {
 	r := sample()
-	r.Results[1].Reason = strings.Repeat(strings.Repeat("x", 10_000)+"\n", 100)
+	r.Results[failedResult].Reason = strings.Repeat(strings.Repeat("x", 10_000)+"\n", 100)
 	r.Results = slices.Repeat(r.Results, 100)
 	r.Verdict.Problems = slices.Repeat(r.Verdict.Problems, 100)
 

@@ -17,6 +17,9 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
+// failedResult is the index of claim/bad, the first failure, in the Results of sample.
+const failedResult = 1
+
 // sample returns a report with every outcome, and with texts that XML and JSON must escape.
 func sample() *Report {
 	check := func(id string) kit.Check {
