@@ -18,13 +18,25 @@ func ms(n int64) time.Time { return zero.Add(time.Duration(n) * time.Millisecond
 
 // Indexes into the Lines of calmRecord.
 const (
-	secondClaimLine = 6  // A wins the second slot
-	takeoverLine    = 8  // B takes over the second slot
-	skipLine        = 12 // B skips the third slot
+	firstFinishLine  = 4  // A finishes the first slot
+	firstSuccessLine = 5  // A reports that success
+	secondClaimLine  = 6  // A wins the second slot
+	takeoverLine     = 8  // B takes over the second slot
+	skipLine         = 12 // B skips the third slot
 )
 
-// calmRecord returns a valid record in which A runs one slot and is killed during the next, which B
-// takes over.
+// Indexes into the Acts of calmRecord.
+const (
+	killOfA = 2
+	exitOfA = 3
+	stopOfB = 4
+)
+
+// calmRecord returns a valid record of the job "j", with leases of 4 s:
+//
+//	slot +0s   A succeeds, with token 10
+//	slot +10s  A wins token 20 and is killed at +10.5s; B takes over at +14.2s, with token 30
+//	slot +20s  B skips the slot
 func calmRecord() *Record {
 	line := func(at int64, instance, what string, slot int64, attempt int, token int64, more ...func(*hostprog.Line)) hostprog.Line {
 		l := hostprog.Line{At: ms(at), Instance: instance, What: what, Job: "j", Slot: ms(slot).UnixMilli(), Attempt: attempt, Token: token}
@@ -114,7 +126,7 @@ func TestChaosDetectsViolations(t *testing.T) {
 			l.At = ms(200)
 			l.Instance = "B"
 			l.Token = 11
-			r.Lines = slices.Insert(r.Lines, 4, l)
+			r.Lines = slices.Insert(r.Lines, firstFinishLine, l)
 		}},
 		{name: "history names another winner", want: "the history shows B-1", mutate: func(r *Record) { r.History["j"][0].Instance = "B-1" }},
 		{name: "a duplicate attempt in the history", want: "in the history twice", mutate: func(r *Record) {
@@ -179,11 +191,11 @@ func TestChaosDetectsViolations(t *testing.T) {
 			name:   "a slot that is neither run nor reported as skipped",
 			want:   "slot +20s did not run, and no instance reported skipping it",
 			timing: true,
-			mutate: func(r *Record) { r.Lines = r.Lines[:len(r.Lines)-1] },
+			mutate: func(r *Record) { r.Lines = r.Lines[:skipLine] },
 		},
 		{name: "a slot during which no instance was running", mutate: func(r *Record) {
-			r.Lines = r.Lines[:len(r.Lines)-1]
-			r.Acts = append(r.Acts[:4], Act{At: ms(21_000), Lane: "B", What: "kill -9"}, Act{At: ms(21_000), Lane: "B", What: "ended"})
+			r.Lines = r.Lines[:skipLine]
+			r.Acts = append(r.Acts[:stopOfB], Act{At: ms(21_000), Lane: "B", What: "kill -9"}, Act{At: ms(21_000), Lane: "B", What: "ended"})
 		}},
 		{
 			name:   "a run that never ends",
@@ -192,7 +204,7 @@ func TestChaosDetectsViolations(t *testing.T) {
 			mutate: func(*Record) {},
 			late:   []store.UnfinishedRun{{Job: "j", Slot: ms(0).UnixMilli(), Holder: "A-1"}},
 		},
-		{name: "an instance that exits unexpectedly", want: "B exited unexpectedly", mutate: func(r *Record) { r.Acts[4].What = "start-ish" }},
+		{name: "an instance that exits unexpectedly", want: "B exited unexpectedly", mutate: func(r *Record) { r.Acts[stopOfB].What = "start-ish" }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := &ChaosResult{Record: calmRecord(), Length: 21 * time.Second}

@@ -14,7 +14,7 @@ func TestRecordRows(t *testing.T) {
 	r := calmRecord()
 	want := []string{"+0s #1 scheduled success", "+10s #1 scheduled interrupted", "+10s #2 takeover success"}
 	if got := r.rows("j"); !slices.Equal(got, want) {
-		t.Errorf("unexpected history rows %q", got)
+		t.Errorf("history rows = %q, want %q", got, want)
 	}
 
 	runs := r.runs("j")
@@ -28,6 +28,7 @@ func TestRecordRows(t *testing.T) {
 		t.Errorf("the third run ended with %q, want succeeded", runs[2].how)
 	}
 
+	// Holds are measured from when a call was sent, which is 1 ms before its event.
 	holds := r.holds()
 	if len(holds) != 3 {
 		t.Fatalf("holds = %+v, want 3", holds)
@@ -51,13 +52,13 @@ func TestExpectationsCanFail(t *testing.T) {
 	}{
 		{"history", history("j", calmRecord().rows("j")...), func(r *Record) { r.History["j"][2].Status = store.StatusRunning }},
 		{"log matches", logMatches("j"), func(r *Record) { r.History["j"][0].Instance = "B-1" }},
-		{"within its bound", takeover, func(r *Record) { r.Acts[2].At = ms(10_500).Add(-Short.takeover() - Short.Margin) }},
+		{"within its bound", takeover, func(r *Record) { r.Acts[killOfA].At = ms(10_500).Add(-Short.takeover() - Short.Margin) }},
 		{"never early", neverEarly(), func(r *Record) { r.Lines[takeoverLine].At = ms(13_000) }},
-		{"one at a time", oneAtATime("j"), func(r *Record) { r.Acts[2].At, r.Acts[3].At = ms(14_900), ms(14_900) }},
+		{"one at a time", oneAtATime("j"), func(r *Record) { r.Acts[killOfA].At, r.Acts[exitOfA].At = ms(14_900), ms(14_900) }},
 		{"skips", skips("j", "+20s", "late"), func(r *Record) { r.Lines[skipLine].Reason = "overlap" }},
-		{"emits", emits("", "succeeded", "j", "it ends well", nil), func(r *Record) { r.Lines = r.Lines[:5] }},
+		{"emits", emits("", "succeeded", "j", "it ends well", nil), func(r *Record) { r.Lines = r.Lines[:firstSuccessLine] }},
 		{"never emits", neverEmits("lost", "j", "nobody loses"), func(r *Record) { r.Lines[skipLine].What = "lost" }},
-		{"starts", starts("j", 3), func(r *Record) { r.Lines = r.Lines[:5] }},
+		{"starts", starts("j", 3), func(r *Record) { r.Lines = r.Lines[:firstSuccessLine] }},
 		{"nothing open", nothingOpen(), func(r *Record) { r.Open = []store.UnfinishedRun{{Job: "j"}} }},
 	} {
 		if _, err := c.e.Check(calmRecord()); err != nil {
@@ -72,12 +73,12 @@ func TestExpectationsCanFail(t *testing.T) {
 	}
 
 	if n, _, _ := calmRecord().overlapping("j"); n != 1 {
-		t.Errorf("overlapping reports %d concurrent handlers", n)
+		t.Errorf("overlapping reports %d concurrent handlers, want 1", n)
 	}
 }
 
-// TestUnevenSpreadFailsUnlessMachineWasSlow checks that 100 runs on one instance fail the scenario,
-// unless the machine was so late that the play is inconclusive.
+// TestUnevenSpreadFailsUnlessMachineWasSlow checks that more than 90 of 100 runs on one instance fail
+// the scenario, unless the machine was so late that the play is inconclusive.
 func TestUnevenSpreadFailsUnlessMachineWasSlow(t *testing.T) {
 	spread := hundredJobs().Lease[1]
 	record := func(late time.Duration, maxRuns int) *Record {
@@ -105,7 +106,8 @@ func TestUnevenSpreadFailsUnlessMachineWasSlow(t *testing.T) {
 		res := &Result{Record: record(c.late, c.maxRuns)}
 		res.evaluate([]Expectation{spread})
 		if err := res.Judged[0].Err; (err == nil) != c.ok || res.tooSlow() != c.tooSlow {
-			t.Errorf("%d runs on one instance, started %v after the slot: unexpected result %v", c.maxRuns, c.late, err)
+			t.Errorf("%d runs on one instance, started %v after the slot: error %v; want a pass: %t, too slow: %t",
+				c.maxRuns, c.late, err, c.ok, c.tooSlow)
 		}
 	}
 }

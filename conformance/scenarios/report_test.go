@@ -137,7 +137,7 @@ func TestDisturbedPlaysAreRepeated(t *testing.T) {
 
 		perform(t.Context(), []*Stage{{}}, Scenarios()[:1], 1, play, checkResult)
 		if n != len(tc.plays) || reported != 1 {
-			t.Errorf("%s: played %d times, reported %d times", tc.name, n, reported)
+			t.Errorf("%s: played %d times, reported %d times; want %d and 1", tc.name, n, reported, len(tc.plays))
 		}
 	}
 }

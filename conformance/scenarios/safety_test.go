@@ -12,6 +12,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
+// These tests modify calmRecord, in which A completes the slot +0s with token 10, and then holds the
+// slot +10s with a lease until +14.1s. A is killed, and B takes over after that lease.
+
 // injectDoubleGrant lets B win the first slot of a calmRecord, which A has already won.
 func injectDoubleGrant(r *Record) {
 	r.Lines = append(r.Lines, hostprog.Line{At: ms(200), Instance: "B", What: "claim", Answer: "won", Job: "j", Slot: ms(0).UnixMilli(), Attempt: 1, Token: 11})
@@ -30,7 +33,7 @@ func TestOnlyTimingFailuresAreRetried(t *testing.T) {
 	const maxPlays = (1 + maxRetries) * (1 + maxRetries) // retries with a longer lead, times retries in isolation
 	overlap := func(status store.Status) func(*Record) {
 		return func(r *Record) { // A's first handler is still running when B starts
-			r.Lines = r.Lines[:4:4]
+			r.Lines = r.Lines[:firstFinishLine]
 			r.Lines = append(r.Lines, hostprog.Line{At: ms(5000), Instance: "B", What: "started", Job: "j", Slot: ms(10_000).UnixMilli(), Attempt: 2})
 			r.History["j"][0].Status = status
 		}
@@ -42,6 +45,7 @@ func TestOnlyTimingFailuresAreRetried(t *testing.T) {
 		expect []Expectation
 		plays  int
 	}{
+		// A safety violation is final, although the play stalled.
 		{"a double grant", injectDoubleGrant, nil, 1},
 		{"a double grant without a history", func(r *Record) {
 			injectDoubleGrant(r)
@@ -53,6 +57,7 @@ func TestOnlyTimingFailuresAreRetried(t *testing.T) {
 		{"a stale finish that was recorded", func(r *Record) { r.Probes = map[string]string{"p": "recorded"} }, []Expectation{staleFinishRefused("p", "")}, 1},
 		{"an overlap of two successes", overlap(store.StatusSuccess), []Expectation{oneAtATime("j")}, 1},
 
+		// The stall can explain these failures.
 		{"an overlap after a lost lease", overlap(store.StatusInterrupted), []Expectation{oneAtATime("j")}, maxPlays},
 		{"a stale finish that was never sent", func(*Record) {}, []Expectation{staleFinishRefused("p", "")}, maxPlays},
 		{"a missed expectation", func(*Record) {}, []Expectation{starts("j", 1)}, maxPlays},
@@ -121,8 +126,11 @@ func TestLeftoverSocketIsRetriedOnlyAfterAKillDuringAPluginStart(t *testing.T) {
 		}
 
 		r.evaluate(dir, nil)
-		if r.OK() || r.inconclusive(nil) == pluginReady {
-			t.Errorf("plugin ready %v: inconclusive %v, violations %q", pluginReady, r.inconclusive(nil), r.Violations)
+		if r.OK() {
+			t.Errorf("plugin ready %v: no violation, want one for the leftover socket", pluginReady)
+		}
+		if got, want := r.inconclusive(nil), !pluginReady; got != want {
+			t.Errorf("plugin ready %v: inconclusive = %v, want %v; violations %q", pluginReady, got, want, r.Violations)
 		}
 	}
 }
