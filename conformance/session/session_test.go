@@ -16,6 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
+// open opens a session on a correct lease store. kind is the kind that the settings require, or 0 for any.
 func open(t *testing.T, kind store.Kind) *session.Session {
 	t.Helper()
 	s, err := session.Open(t.Context(), &kit.Suite{Subject: mutants.Model(store.KindLease, model.NoFault, mutants.Setting{})}, kind)
@@ -120,7 +121,8 @@ func (s *flakyOpen) Open(ctx context.Context, namespace string) (kit.Process, er
 
 // A disturbed check is retried at most twice, and its progress line reports the retry.
 func TestDisturbedChecksAreRepeated(t *testing.T) {
-	for n, want := range []kit.Outcome{kit.Pass, kit.Pass, kit.Pass, kit.Error} {
+	wantByDisturbances := []kit.Outcome{0: kit.Pass, 1: kit.Pass, 2: kit.Pass, 3: kit.Error}
+	for n, want := range wantByDisturbances {
 		good := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{})
 		s, err := session.Open(t.Context(), &kit.Suite{Subject: &flakyOpen{Subject: good, opened: 0, n: n}}, 0)
 		if err != nil {
