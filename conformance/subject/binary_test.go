@@ -14,6 +14,8 @@ func TestBuildLinksWhatChanged(t *testing.T) {
 	ownCache(t)
 	dir := t.TempDir()
 	write(t, dir, "go.mod", "module m\n")
+
+	// The script wraps every tool of the go command, and adds a line to the file "links" for each link.
 	write(t, dir, "watch", "#!/bin/sh\ncase \"$1 $2\" in */link\\ -o) echo >>"+dir+"/links;; esac\nexec \"$@\"\n")
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -toolexec="+filepath.Join(dir, "watch"))
 
@@ -29,7 +31,7 @@ func TestBuildLinksWhatChanged(t *testing.T) {
 	}
 
 	if links, err := os.ReadFile(filepath.Join(dir, "links")); strings.Count(string(links), "\n") != 2 {
-		t.Errorf("two versions of the program were linked %d times, error %v", len(links), err)
+		t.Errorf("two versions of the program were linked %d times, error %v; want 2", len(links), err)
 	}
 
 	write(t, dir, "main.go", "package lib\n")

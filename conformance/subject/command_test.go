@@ -11,25 +11,21 @@ import (
 // runWithOptions must not hang on a leftover child process that keeps the command's output open.
 func TestCommandLeavesAProcess(t *testing.T) {
 	for name, tc := range map[string]struct {
-		script      string
-		longTimeout bool // allow the command as much time as it needs
+		script  string
+		timeout time.Duration
 	}{
-		"command exits":     {"cat; sleep 60 &", true},
-		"command times out": {"sleep 60; echo", false},
+		"command exits":     {"cat; sleep 60 &", time.Minute},
+		"command times out": {"sleep 60; echo", 100 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			if !tc.longTimeout {
-				cancel()
-				ctx, cancel = context.WithTimeout(t.Context(), 100*time.Millisecond)
-			}
+			ctx, cancel := context.WithTimeout(t.Context(), tc.timeout)
 			defer cancel()
 
 			start := time.Now()
 			lines, err := runWithOptions(exec.CommandContext(ctx, "sh", "-c", tc.script), map[string]any{"path": "x"})
 			if took := time.Since(start); took > waitDelay+20*time.Second {
-				t.Errorf("runWithOptions returned after %v", took)
+				t.Errorf("runWithOptions returned after %v, want about %v", took, waitDelay)
 			}
 			if err == nil {
 				t.Errorf("runWithOptions returned %q and no error; want an error", lines)
@@ -37,6 +33,7 @@ func TestCommandLeavesAProcess(t *testing.T) {
 		})
 	}
 
+	// A command that leaves no process receives the options, and its output is returned.
 	lines, err := runWithOptions(exec.CommandContext(t.Context(), "sh", "-c", "cat; echo; echo b"), map[string]any{"path": "x"})
 	if want := []string{`{"path":"x"}`, "b"}; err != nil || !slices.Equal(lines, want) {
 		t.Errorf("%q, %v; want %q", lines, err, want)

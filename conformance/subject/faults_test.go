@@ -15,6 +15,8 @@ import (
 func TestTamperBuildDoesNotBlockPlugins(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
+
+	// A fake go command creates the file "began", and completes its build once "go-on" exists.
 	write(t, dir, "bin/go", "#!/bin/sh\n[ $1 = build ] || exit 1\n: >"+dir+"/began\nuntil [ -e "+dir+"/go-on ]; do sleep 0.01; done\n: >$3\nchmod +x $3\n")
 	write(t, dir, "tamper/main.go", "package main\n")
 	t.Setenv("PATH", filepath.Join(dir, "bin")+string(os.PathListSeparator)+os.Getenv("PATH"))
@@ -44,6 +46,6 @@ func TestTamperBuildDoesNotBlockPlugins(t *testing.T) {
 	write(t, dir, "go-on", "")
 	<-built
 	if len(p.tamper) != 1 {
-		t.Errorf("unexpected tamper program after the build: %q", p.tamper)
+		t.Errorf("tamper command after the build = %q, want only the built program", p.tamper)
 	}
 }

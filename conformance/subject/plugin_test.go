@@ -66,8 +66,8 @@ func TestOut(t *testing.T) {
 
 	got, err := Out("report")
 	want := filepath.Join(root, "report")
-	for _, typed := range goCommandDir() {
-		want = filepath.Join(typed, "report")
+	if dirs := goCommandDir(); len(dirs) > 0 { // the directory in which go test was started takes precedence
+		want = filepath.Join(dirs[0], "report")
 	}
 	if err != nil || got != want {
 		t.Errorf("%s, %v; want %s", got, err, want)

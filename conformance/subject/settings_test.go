@@ -30,7 +30,7 @@ variants:
 
 	name, v, err := s.Pick("")
 	if err != nil || name != "default" || v.Kind != store.KindLease {
-		t.Errorf("Pick of the default variant = %s, %+v, %v", name, v, err)
+		t.Errorf("Pick of the default variant = %s, %+v, %v; want default, of kind lease", name, v, err)
 	}
 	want := map[string]any{"path": "/t/a//t", "size": 3, "fast": true, "hosts": []any{"/tx", "b"}}
 	if got := expand(v.Config, map[string]string{tmpName: "/t"}); !reflect.DeepEqual(got, want) {

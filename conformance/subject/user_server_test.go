@@ -23,24 +23,26 @@ func TestServerAddress(t *testing.T) {
 		{"file:jobs.db?cache=shared", ""},
 		{"conf_12:30 o'clock", ""},
 	} {
-		if got, none := serverAddress(map[string]any{"url": tc.text, "n": 3}, ""); got != tc.want || none != "" {
-			t.Errorf("%s: got %q, %q; want %q", tc.text, got, none, tc.want)
+		if got, whyNot := serverAddress(map[string]any{"url": tc.text, "n": 3}, ""); got != tc.want || whyNot != "" {
+			t.Errorf("%s: got %q, %q; want %q", tc.text, got, whyNot, tc.want)
 		}
 	}
 
 	several := map[string]any{"url": "nats://a:1,b:2", "metrics": "c:3"}
-	if got, none := serverAddress(several, ""); got != "" || !strings.Contains(none, "several") {
-		t.Errorf("with several servers: address %q, reason %q", got, none)
+	if got, whyNot := serverAddress(several, ""); got != "" || !strings.Contains(whyNot, "several") {
+		t.Errorf("with several servers: address %q, reason %q; want only a reason with \"several\"", got, whyNot)
 	}
 	if got, _ := serverAddress(several, "metrics"); got != "c:3" {
-		t.Errorf("with a named option: address %q", got)
+		t.Errorf("with a named option: address %q, want c:3", got)
 	}
 
-	if got, none := serverAddress(map[string]any{"url": "redis://localhost/0"}, "url"); got != "" || !strings.Contains(none, "port") {
-		t.Errorf("without a port: address %q, reason %q", got, none)
+	if got, whyNot := serverAddress(map[string]any{"url": "redis://localhost/0"}, "url"); got != "" || !strings.Contains(whyNot, "port") {
+		t.Errorf("without a port: address %q, reason %q; want only a reason with \"port\"", got, whyNot)
 	}
 }
 
+// The cleanup is abandoned after four minutes without a success: two calls that hang until
+// clearStepTimeout, or eight that fail after 30 s.
 func TestCleanupContinuesWhileStoreResponds(t *testing.T) {
 	const steps = 120
 	for name, tc := range map[string]struct {
