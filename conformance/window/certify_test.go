@@ -14,6 +14,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// These tests run in virtual time, so the durations of Certify are exact:
+//
+//	82 s   what a job with a max-late of 1m needs: 2 s of jitter + max-late + 20 s
+//	322 s  the same for a max-late of 5m
+//	90 s   maxNeedTestAge, which limits that wait unless Probe.Full is set
+//	49 s   98% of a declared window of 50 s
+//	24 s   only the measurement of the scaled window, which runs a job for four windows of 6 s
+
 func readJobs(t *testing.T, entries string) []jobsfile.Job {
 	t.Helper()
 	jobs, err := jobsfile.Read(strings.NewReader("jobs:\n" + entries))
@@ -143,6 +151,8 @@ func (s slowStore) Finish(ctx context.Context, r store.FinishRequest) (store.Fin
 	return s.Store.Finish(ctx, r)
 }
 
+// The fill takes longer than the declared window of 6 s. The last remembered sample must still be
+// the one at 98% of that window, or at 75% if the store forgets after 5 s.
 func TestSlowFillDoesNotDelaySamples(t *testing.T) {
 	for has, want := range map[time.Duration]float64{6 * time.Second: 5.88, 5 * time.Second: 4.5} {
 		synctest.Test(t, func(t *testing.T) {

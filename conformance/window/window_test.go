@@ -23,16 +23,17 @@ type misdeclaringStore struct {
 	declares store.Memory
 }
 
-func (b misdeclaringStore) describe(t *testing.T) store.Description {
+func (s misdeclaringStore) describe(t *testing.T) store.Description {
 	t.Helper()
-	d, err := b.Describe(t.Context())
+	d, err := s.Describe(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.Memory = b.declares
+	d.Memory = s.declares
 	return d
 }
 
+// claimOnly returns a claim-only store with a real and a declared memory window.
 func claimOnly(has, declares store.Memory) misdeclaringStore {
 	return misdeclaringStore{model.New(model.Options{ClaimOnly: &model.ClaimOnly{Memory: has}}), declares}
 }
@@ -87,6 +88,7 @@ func TestCertify(t *testing.T) {
 		"a count":              {claimOnly(count(50), count(50)), ""},
 		"both":                 {claimOnly(store.Memory{Window: time.Minute, Runs: 50}, store.Memory{Window: time.Minute, Runs: 50}), ""},
 
+		// A violation names the first sample that was forgotten; see sampleAges, sampleCounts and whileRunning.
 		"shorter than declared": {
 			claimOnly(window(50*time.Second), window(time.Minute)),
 			"granted again after at most 54s, but the declared memory window is 1m",
@@ -119,8 +121,11 @@ func TestCertify(t *testing.T) {
 				if got := strings.Join(r.Lies, "\n"); (c.violation == "") != (got == "") || !strings.Contains(got, c.violation) {
 					t.Errorf("found %q; want %q", got, c.violation)
 				}
-				if r.OK() != (c.violation == "") || r.Scaled() {
-					t.Errorf("OK %v, scaled %v", r.OK(), r.Scaled())
+				if want := c.violation == ""; r.OK() != want {
+					t.Errorf("OK = %t, want %t", r.OK(), want)
+				}
+				if r.Scaled() {
+					t.Error("Scaled = true, want false without a shorter window")
 				}
 			})
 		})
@@ -137,11 +142,13 @@ func TestBounds(t *testing.T) {
 			t.Fatal(err)
 		}
 
+		// The nearest samples are at 98% and 110% of the window, and after 39 and 44 newer runs. A
+		// count includes the sampled run.
 		if b := AgeBounds(r.Ages); b.Remembered != 98 || b.Forgot != 110 {
-			t.Errorf("unexpected AgeBounds %+v", b)
+			t.Errorf("AgeBounds = %+v, want 98 and 110", b)
 		}
 		if b := CountBounds(r.Counts); b.Remembered != 40 || b.Forgot != 45 {
-			t.Errorf("unexpected CountBounds %+v", b)
+			t.Errorf("CountBounds = %+v, want 40 and 45", b)
 		}
 	})
 }
@@ -200,13 +207,13 @@ type cachingClient struct {
 	own *sync.Map
 }
 
-func (f cachingClient) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAnswer, error) {
-	if _, known := f.own.Load([2]any{r.Job, r.Slot}); known {
+func (c cachingClient) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAnswer, error) {
+	if _, known := c.own.Load([2]any{r.Job, r.Slot}); known {
 		return store.ClaimAnswer{Verdict: store.VerdictFinished}, nil
 	}
-	ans, err := f.Store.Claim(ctx, r)
+	ans, err := c.Store.Claim(ctx, r)
 	if err == nil {
-		f.own.Store([2]any{r.Job, r.Slot}, true)
+		c.own.Store([2]any{r.Job, r.Slot}, true)
 	}
 	return ans, err
 }
@@ -230,34 +237,34 @@ func TestCertifyUsesFreshClients(t *testing.T) {
 	}
 
 	if violations := certify(forgets(), nil); violations != "" {
-		t.Errorf("with the original client, got violations: %s", violations)
+		t.Errorf("with the original client, got violations %q; want its cache to hide them", violations)
 	}
 
 	s := forgets()
-	again := func(context.Context) (Fresh, error) { return cachingClient{s, new(sync.Map)}, nil }
-	if violations := certify(s, again); !strings.Contains(violations, "granted again") {
-		t.Errorf("with a fresh client, got violations %q", violations)
+	openNew := func(context.Context) (Fresh, error) { return cachingClient{s, new(sync.Map)}, nil }
+	if violations := certify(s, openNew); !strings.Contains(violations, "granted again") {
+		t.Errorf("with a fresh client, got violations %q; want a slot that was granted again", violations)
 	}
 
-	none := func(context.Context) (Fresh, error) { return nil, errors.New("the log is cut") }
-	if violations := certify(claimOnly(window, window), none); violations != "no new instance can start: the log is cut" {
-		t.Errorf("when a new client cannot open the store, got violations %q", violations)
+	failToOpen := func(context.Context) (Fresh, error) { return nil, errors.New("the log is cut") }
+	if violations := certify(claimOnly(window, window), failToOpen); violations != "no new instance can start: the log is cut" {
+		t.Errorf("when a new client cannot open the store, got violations %q; want only that error", violations)
 	}
 
 	full := misdeclaringStore{&fullStore{Store: forgets()}, window}
 	if violations := certify(full, nil); !strings.Contains(violations, "the store rejected further claims after ") {
-		t.Errorf("with a full store, got violations %q", violations)
+		t.Errorf("with a full store, got violations %q; want rejected claims", violations)
 	}
 }
 
 // fullStore rejects the claims of filler jobs.
 type fullStore struct{ store.Store }
 
-func (b *fullStore) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAnswer, error) {
+func (s *fullStore) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAnswer, error) {
 	if strings.Contains(r.Job, "filler") {
 		return store.ClaimAnswer{}, fmt.Errorf("%w: no space", store.ErrNotApplied)
 	}
-	return b.Store.Claim(ctx, r)
+	return s.Store.Claim(ctx, r)
 }
 
 // TestLoad checks that the store is filled with the runs that the jobs produce in twice its window.
