@@ -16,19 +16,19 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 		"the released attempt is recorded as interrupted and handed over",
 	Causes: "a release leaves the lease to expire; a release ends the run; the record is deleted",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
-		p[0].Record(g, store.OutcomeReleased, "stopping")
+		procs := r.Open(2)
+		g := procs[0].Win(r.Ask(r.Job("j"), 0, "a"))
+		procs[0].Record(g, store.OutcomeReleased, "stopping")
 
-		if a := wantAttempt(r, p[1], g, store.StatusInterrupted, true); a.Error != "stopping" {
+		if a := wantAttempt(r, procs[1], g, store.StatusInterrupted, wasHandedOver); a.Error != "stopping" {
 			r.Fatalf("error text of a released attempt: got %q, want \"stopping\"", a.Error)
 		}
-		wantRecalled(r, p[1], "after a handover", g, false, 0, r.Slot(0))
-		p[0].BeatLost(g.Beat(kit.Long), "after it was released")
+		wantRecalled(r, procs[1], "after a handover", g, recalled{open: false, counted: 0, newest: r.Slot(0)})
+		procs[0].BeatLost(g.Beat(kit.Long), "after it was released")
 
-		next := complete(p[1], g.Next("b"))
-		wantAttempt(r, p[0], g, store.StatusInterrupted, true)
-		wantAttempt(r, p[0], next, store.StatusSuccess, false)
+		next := complete(procs[1], g.Next("b"))
+		wantAttempt(r, procs[0], g, store.StatusInterrupted, wasHandedOver)
+		wantAttempt(r, procs[0], next, store.StatusSuccess, notHandedOver)
 	},
 }, {
 	ID:       "attempt/numbers",
@@ -38,29 +38,30 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 	Causes: "only counted attempts increment the number; attempt numbers are sorted as text, so that 9 follows 10; " +
 		"the earlier attempt is overwritten or stays running",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
 		req := with(r.Ask(job, 0, "a"), maxAttempts(100))
 
+		// Each of the first 12 attempts is released if its index is listed, and expires otherwise.
 		var grants []kit.Grant
 		released := map[int]bool{1: true, 3: true, 4: true, 7: true, 8: true, 9: true, 10: true, 11: true}
 		for n := range 12 {
 			req.Lease = r.Lease() / 4
-			g := p[n%2].Win(req)
+			g := procs[n%2].Win(req)
 			grants = append(grants, g)
 			if released[n] {
-				p[n%2].Record(g, store.OutcomeReleased, "")
+				procs[n%2].Record(g, store.OutcomeReleased, "")
 			} else {
 				r.SleepUntil(g.OverBy())
 			}
 			req = g.Next(fmt.Sprintf("i%d", n))
 		}
 
-		last := p[0].Win(req)
-		p[1].Record(last, store.OutcomeSuccess, "")
+		last := procs[0].Win(req)
+		procs[1].Record(last, store.OutcomeSuccess, "")
 
 		for n, g := range grants {
-			a := wantAttempt(r, p[n%2], g, store.StatusInterrupted, released[n])
+			a := wantAttempt(r, procs[n%2], g, store.StatusInterrupted, released[n])
 			next := last
 			if n+1 < len(grants) {
 				next = grants[n+1]
@@ -70,7 +71,7 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 			}
 		}
 
-		if h := p[1].History(job); len(h) != len(grants)+1 {
+		if h := procs[1].History(job); len(h) != len(grants)+1 {
 			r.Fatalf("history of the run: got %d attempts, want %d", len(h), len(grants)+1)
 		}
 	},
@@ -82,17 +83,17 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 		"and a further claim returns finished",
 	Causes: "the maximum is off by one; exhausted does not close the run; a live attempt is reported as exhausted",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		r.Parallel(3, func(i int) {
 			maximum := i + 1
 			job := r.Job(fmt.Sprintf("max%d", maximum))
-			g := crash(r, p[0], with(r.Ask(job, 0, "a"), maxAttempts(maximum)), maximum)
-			wantExhausted(r, p[1], g, maximum)
+			g := crash(r, procs[0], with(r.Ask(job, 0, "a"), maxAttempts(maximum)), maximum)
+			wantExhausted(r, procs[1], g, maximum)
 
-			wantAttempt(r, p[0], g, store.StatusInterrupted, false)
-			wantSlots(r, p[0], job, "after the run was exhausted")
-			wantFinished(r, p[0], g.Next("c"), store.StatusInterrupted)
-			p[0].BeatLost(g.Beat(kit.Long), "after its run was exhausted")
+			wantAttempt(r, procs[0], g, store.StatusInterrupted, notHandedOver)
+			wantSlots(r, procs[0], job, "after the run was exhausted")
+			wantFinished(r, procs[0], g.Next("c"), store.StatusInterrupted)
+			procs[0].BeatLost(g.Beat(kit.Long), "after its run was exhausted")
 		})
 	},
 }, {
@@ -102,20 +103,21 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 		"its first crash exhausts it; a crash before a handover still counts afterwards",
 	Causes: "handovers count as attempts; a handover resets the count",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		req := with(r.Ask(r.Job("j"), 0, "a"), maxAttempts(1))
 		for n := range 5 {
-			g := handOver(p[n%2], req)
+			g := handOver(procs[n%2], req)
 			req = g.Next(fmt.Sprintf("i%d", n))
 		}
 
-		g := crash(r, p[0], req, 1)
-		wantExhausted(r, p[1], g, 1)
+		g := crash(r, procs[0], req, 1)
+		wantExhausted(r, procs[1], g, 1)
 
-		g = crash(r, p[0], with(r.Ask(r.Job("crashed-before"), 0, "a"), maxAttempts(2)), 1)
-		g = handOver(p[1], g.Next("b"))
-		g = crash(r, p[1], g.Next("c"), 1)
-		wantExhausted(r, p[0], g, 2)
+		// Two crashes exhaust a run with MaxAttempts 2, even with a handover between them.
+		g = crash(r, procs[0], with(r.Ask(r.Job("crashed-before"), 0, "a"), maxAttempts(2)), 1)
+		g = handOver(procs[1], g.Next("b"))
+		g = crash(r, procs[1], g.Next("c"), 1)
+		wantExhausted(r, procs[0], g, 2)
 	},
 }, {
 	ID:       "attempt/first-maximum",
@@ -123,12 +125,12 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 	Says:     "the first claim of a run sets its MaxAttempts: a later claim can neither raise nor lower it",
 	Causes:   "the MaxAttempts of the current claim is used",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		g := crash(r, p[0], with(r.Ask(r.Job("widened"), 0, "a"), maxAttempts(1)), 1)
-		p[1].Refused(with(g.Next("b"), maxAttempts(100)), store.VerdictExhausted)
+		procs := r.Open(2)
+		g := crash(r, procs[0], with(r.Ask(r.Job("widened"), 0, "a"), maxAttempts(1)), 1)
+		procs[1].Refused(with(g.Next("b"), maxAttempts(100)), store.VerdictExhausted)
 
-		g = crash(r, p[0], with(r.Ask(r.Job("narrowed"), 0, "a"), maxAttempts(3)), 1)
-		complete(p[1], with(g.Next("b"), maxAttempts(1)))
+		g = crash(r, procs[0], with(r.Ask(r.Job("narrowed"), 0, "a"), maxAttempts(3)), 1)
+		complete(procs[1], with(g.Next("b"), maxAttempts(1)))
 	},
 }})
 

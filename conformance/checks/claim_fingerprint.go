@@ -14,18 +14,18 @@ var fingerprintChecks = []kit.Check{{
 		"a response carries the fingerprint of the previous grant (on a claim-only backend, of any earlier grant), or none",
 	Causes: "the fingerprint is read after the claim has overwritten it; only the first fingerprint is stored",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		var allowed []string
 		for slot, fingerprint := range []string{"first", "second", "third"} {
 			req := r.Ask(r.Job("j"), slot, "a")
 			req.Fingerprint = fingerprint
-			got := complete(p[slot%2], req).Fingerprint
+			got := complete(procs[slot%2], req).Fingerprint
 			if got != "" && !slices.Contains(allowed, got) {
 				r.Fatalf("response to a claim with the fingerprint %q: want no fingerprint or one of %q, got %q",
 					fingerprint, allowed, got)
 			}
 
-			if r.Leases() {
+			if r.Leases() { // only the previous grant's fingerprint is allowed
 				allowed = nil
 			}
 			allowed = append(allowed, fingerprint)

@@ -10,8 +10,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// randomSchedules are the jobs of clock/ahead whose slots have random intervals. Which gaps a store
-// must keep depends on those intervals, so the model decides which slots must be granted.
+// randomSchedules are the jobs of clock/ahead whose slots have random intervals.
+//
+// A gap is the time between two granted slots. After a clock that was ahead is corrected, the current
+// slots lie in a gap, and the store must still grant them (R-CLOCK-1). Which gaps a store must keep
+// depends on the intervals, so the model decides which slots must be granted.
 type randomSchedules []*randomSchedule
 
 type randomSchedule struct {
@@ -22,7 +25,7 @@ type randomSchedule struct {
 	model       model.Job
 }
 
-func drawSchedules(r *kit.Run) (all randomSchedules) {
+func drawSchedules(r *kit.Run) (schedules randomSchedules) {
 	// There is one schedule for each combination of these numbers of intervals.
 	pastCounts := []int{0, 1, 4, 24}
 	aheadCounts := []int{0, 1, 3, 6}
@@ -38,21 +41,21 @@ func drawSchedules(r *kit.Run) (all randomSchedules) {
 			return drawn
 		}
 
-		all = append(all, &randomSchedule{
+		schedules = append(schedules, &randomSchedule{
 			name:        r.Job(fmt.Sprint("random ", i)),
 			historySize: pick(r, 1, 2, 100),
 			past:        draw(pastCounts[i%4]),
 			ahead:       draw(aheadCounts[i/4]),
 		})
 	}
-	return all
+	return schedules
 }
 
 // runPast runs each job's slots up to the store's current time.
-func (all randomSchedules) runPast(r *kit.Run, c *kit.Client) {
+func (schedules randomSchedules) runPast(r *kit.Run, c *kit.Client) {
 	now := storeNow(r, c)
-	r.Parallel(len(all), func(i int) {
-		s := all[i]
+	r.Parallel(len(schedules), func(i int) {
+		s := schedules[i]
 		slot := now
 		for _, d := range s.past {
 			slot -= d.Milliseconds()
@@ -66,10 +69,10 @@ func (all randomSchedules) runPast(r *kit.Run, c *kit.Client) {
 }
 
 // runAhead runs each job's slots from the store's current time on.
-func (all randomSchedules) runAhead(r *kit.Run, c *kit.Client) {
+func (schedules randomSchedules) runAhead(r *kit.Run, c *kit.Client) {
 	now := storeNow(r, c)
-	r.Parallel(len(all), func(i int) {
-		s := all[i]
+	r.Parallel(len(schedules), func(i int) {
+		s := schedules[i]
 		slot := now
 		s.run(r, c, slot)
 		for _, d := range s.ahead {
@@ -80,10 +83,10 @@ func (all randomSchedules) runAhead(r *kit.Run, c *kit.Client) {
 }
 
 // runCorrected runs current slots, and then claims the slots that were granted last again.
-func (all randomSchedules) runCorrected(r *kit.Run, c *kit.Client) {
+func (schedules randomSchedules) runCorrected(r *kit.Run, c *kit.Client) {
 	now := storeNow(r, c)
-	r.Parallel(len(all), func(i int) {
-		s := all[i]
+	r.Parallel(len(schedules), func(i int) {
+		s := schedules[i]
 		for _, later := range []time.Duration{0, time.Minute, 2 * time.Minute} {
 			if !s.run(r, c, now+later.Milliseconds()) {
 				break
@@ -105,11 +108,11 @@ func (s *randomSchedule) run(r *kit.Run, c *kit.Client, slot int64) bool {
 	want, _ := s.model.Claim(got.Now, req) // only a reused claim id is an error
 
 	won := got.Verdict == store.VerdictWon
-	due := want.Verdict == store.VerdictWon
+	modelGrants := want.Verdict == store.VerdictWon
 	switch {
 	case won && slices.Contains(s.granted, slot):
 		r.Fatalf("slot %d of job %+q was granted twice; its slots in the order of their grants: %d", slot, s.name, s.granted)
-	case due && !won:
+	case modelGrants && !won:
 		r.Fatalf("slot %d of job %+q lies in a gap that the store must keep: want won, got %v; "+
 			"its slots in the order of their grants: %d",
 			slot, s.name, got.Verdict, s.granted)
@@ -120,12 +123,12 @@ func (s *randomSchedule) run(r *kit.Run, c *kit.Client, slot int64) bool {
 		c.Record(got, store.OutcomeSuccess, "")
 	}
 
-	if due {
+	if modelGrants {
 		finish := got.End(store.OutcomeSuccess, "")
 		finish.Token = want.Token
 		s.model.Finish(got.Now, finish)
 	}
-	return due
+	return modelGrants
 }
 
 // wantLastRunKept fails if the run that was granted last was trimmed in favour of future slots.

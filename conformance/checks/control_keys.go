@@ -71,7 +71,8 @@ var controlKeyChecks = only(promise.Lease, []kit.Check{{
 			stored = append(stored, mustWrite(r, c, chunk...)...)
 		}
 
-		for i := len(batch) - 1; i >= 0; i -= len(batch) / writesPerCall { // the other records keep version 0
+		// Give writesPerCall evenly spaced records the stored version. The others keep version 0, and conflict.
+		for i := len(batch) - 1; i >= 0; i -= len(batch) / writesPerCall {
 			batch[i].Version = 1
 			stored[i].Version = 2
 		}

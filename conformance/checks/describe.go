@@ -19,33 +19,33 @@ var describeChecks = []kit.Check{{
 	Causes: "a field is left at its zero value",
 	Basic:  true,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		d := p[0].Describe()
-		lease := d.Kind == store.KindLease
-		wrong := func(cond bool, what string) {
+		procs := r.Open(2)
+		d := procs[0].Describe()
+		isLease := d.Kind == store.KindLease
+		failIf := func(cond bool, what string) {
 			if cond {
 				r.Fatalf("%s; got %+v", what, d)
 			}
 		}
 
-		wrong(d.Kind != store.KindLease && d.Kind != store.KindClaimOnly, "Kind must be lease or claim-only")
-		wrong(d.Memory.IsZero(), "Memory must declare how long the store remembers a slot")
-		wrong(d.Memory.Window < 0 || d.Memory.Runs < 0, "Memory.Window and Memory.Runs must not be negative")
-		wrong(d.Memory.Forever && (d.Memory.Window != 0 || d.Memory.Runs != 0), "Memory.Forever must not be combined with Window or Runs")
-		wrong(d.Clock != store.ClockStore && d.Clock != store.ClockNone, "Clock must be ClockStore or ClockNone")
-		wrong(d.Product == "", "Product must name the store")
-		wrong(d.Format < 1, "Format must be at least 1")
+		failIf(d.Kind != store.KindLease && d.Kind != store.KindClaimOnly, "Kind must be lease or claim-only")
+		failIf(d.Memory.IsZero(), "Memory must declare how long the store remembers a slot")
+		failIf(d.Memory.Window < 0 || d.Memory.Runs < 0, "Memory.Window and Memory.Runs must not be negative")
+		failIf(d.Memory.Forever && (d.Memory.Window != 0 || d.Memory.Runs != 0), "Memory.Forever must not be combined with Window or Runs")
+		failIf(d.Clock != store.ClockStore && d.Clock != store.ClockNone, "Clock must be ClockStore or ClockNone")
+		failIf(d.Product == "", "Product must name the store")
+		failIf(d.Format < 1, "Format must be at least 1")
 
-		wrong(lease && !d.Fenced, "a lease backend must declare Fenced")
-		wrong(lease && !d.History, "a lease backend must declare History")
-		wrong(lease && d.Clock != store.ClockStore, "a lease backend must declare ClockStore")
-		wrong(lease && !d.Memory.Forever, "a lease backend must declare Memory.Forever")
+		failIf(isLease && !d.Fenced, "a lease backend must declare Fenced")
+		failIf(isLease && !d.History, "a lease backend must declare History")
+		failIf(isLease && d.Clock != store.ClockStore, "a lease backend must declare ClockStore")
+		failIf(isLease && !d.Memory.Forever, "a lease backend must declare Memory.Forever")
 
 		for _, w := range d.Warnings {
-			wrong(w == "", "Warnings must not contain an empty string")
+			failIf(w == "", "Warnings must not contain an empty string")
 		}
 
-		for _, c := range p {
+		for _, c := range procs {
 			if again := c.Describe(); !reflect.DeepEqual(d, again) {
 				r.Fatalf("the description must not change\n  want %+v\n  got  %+v", d, again)
 			}
@@ -126,8 +126,8 @@ var describeChecks = []kit.Check{{
 		"the response for a rare verdict omits Now; one call uses the plugin's clock and another the store's",
 	Basic: true,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		clock := r.Description().Clock == store.ClockStore
+		procs := r.Open(2)
+		hasClock := r.Description().Clock == store.ClockStore
 
 		var last int64
 		responses := 0
@@ -135,24 +135,25 @@ var describeChecks = []kit.Check{{
 		checkNow := func(what string, now int64) {
 			responses++
 			wholeSeconds = wholeSeconds && now%1000 == 0
-			if clock && wholeSeconds && responses == 10 {
+			if hasClock && wholeSeconds && responses == 10 {
 				r.Blame("the store's clock is read in whole seconds; milliseconds are needed")
 			}
 
 			switch {
-			case !clock && now != 0:
+			case !hasClock && now != 0:
 				r.Fatalf("the plugin declares no clock; Now in the response to %s: want 0, got %d", what, now)
-			case clock && now <= 0:
+			case hasClock && now <= 0:
 				r.Fatalf("Now in the response to %s: want the store's current time, got none", what)
-			case clock && now < last-2: // the clock may be read separately from the decision
+			case hasClock && now < last-2: // the clock may be read separately from the decision
 				r.Fatalf("the store's time must not decrease; Now in the response to %s: got %d, want at least %d",
 					what, now, last)
 			}
 			last = max(last, now)
 		}
 
+		// round provokes each kind of response on a new job. i selects the process that holds the run.
 		round := func(i int, job string) {
-			c, other := p[i%2], p[(i+1)%2]
+			c, other := procs[i%2], procs[(i+1)%2]
 			g := c.Win(r.Ask(job, 1, "a"))
 			checkNow("a claim that won", g.Now)
 			checkNow("the same claim again", c.Claim(g.Req).Now)
@@ -166,7 +167,7 @@ var describeChecks = []kit.Check{{
 				early := r.Ask(job+" early", 0, "b")
 				late.MaxLate = 0
 				early.MaxEarly = 0
-				early.Slot = g.Now + 3_600_000
+				early.Slot = g.Now + time.Hour.Milliseconds()
 				checkNow("a claim that was late", c.Refused(late, store.VerdictLate).Now)
 				checkNow("a claim that was early", c.Refused(early, store.VerdictEarly).Now)
 
@@ -199,13 +200,13 @@ var describeChecks = []kit.Check{{
 
 		r.Sleep(r.Lease() / 2)
 		again := time.Now()
-		g := p[1].Win(r.Ask(r.Job("pace"), 0, "a"))
+		g := procs[1].Win(r.Ask(r.Job("pace"), 0, "a"))
 		checkNow("a claim", g.Now)
 
 		low := again.Sub(returned) - kit.Slack
 		high := g.Returned.Sub(called) + kit.Slack
 		advanced := msSpan(last - first)
-		if clock && (advanced < low || advanced > high) {
+		if hasClock && (advanced < low || advanced > high) {
 			r.Fatalf("the store's time must advance like the local clock: "+
 				"want between %v and %v from one response to the next, got %d ms",
 				kit.Wait(low), kit.Wait(high), last-first)

@@ -21,14 +21,14 @@ var errorChecks = []kit.Check{{
 	Causes: "a bound is not validated, or only the store rejects the value; " +
 		"the error has the wrong class; a month in milliseconds overflows 32 bits",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
 		good := r.Ask(job, 0, "a")
 
 		jobField := func(c *store.ClaimRequest) *string { return &c.Job }
-		wantEachInvalid(r, "a claim", good, badClaims(), jobField, p[0].TryClaim)
+		wantEachInvalid(r, "a claim", good, badClaims(), jobField, procs[0].TryClaim)
 		if r.Description().History {
-			wantUntouched(r, p[1], job, nil, "an invalid claim")
+			wantUntouched(r, procs[1], job, nil, "an invalid claim")
 		}
 
 		// Reuse the claim id, to show that the invalid claims stored nothing.
@@ -39,11 +39,11 @@ var errorChecks = []kit.Check{{
 		good.HistorySize = store.MaxHistory
 		good.Fingerprint = strings.Repeat("x", store.MaxFingerprint)
 
-		g := p[1].Win(good)
+		g := procs[1].Win(good)
 		if r.Leases() {
-			wantRunning(r, p[0], g.Next("b"), g)
+			wantRunning(r, procs[0], g.Next("b"), g)
 		}
-		p[0].Record(g, store.OutcomeSuccess, "")
+		procs[0].Record(g, store.OutcomeSuccess, "")
 	},
 }, {
 	ID:       "errors/finish-bounds",
@@ -51,8 +51,8 @@ var errorChecks = []kit.Check{{
 	Says:     "a finish with one field outside its bounds is invalid, names the field, and leaves the attempt open",
 	Causes:   "an unknown outcome is recorded as interrupted",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
+		procs := r.Open(2)
+		g := procs[0].Win(r.Ask(r.Job("j"), 0, "a"))
 		good := g.End(store.OutcomeSuccess, "")
 
 		badFields := []invalidField[store.FinishRequest]{
@@ -62,10 +62,10 @@ var errorChecks = []kit.Check{{
 			{"outcome", func(f *store.FinishRequest) { f.Outcome = 5 }},
 		}
 		jobField := func(f *store.FinishRequest) *string { return &f.Job }
-		wantEachInvalid(r, "a finish", good, badFields, jobField, p[0].TryFinish)
+		wantEachInvalid(r, "a finish", good, badFields, jobField, procs[0].TryFinish)
 
-		p[1].Refused(rivalClaim(r, g, "b"), takenVerdict(r))
-		p[1].Record(g, store.OutcomeSuccess, "")
+		procs[1].Refused(rivalClaim(r, g, "b"), takenVerdict(r))
+		procs[1].Record(g, store.OutcomeSuccess, "")
 	},
 }, {
 	ID:       "errors/heartbeat-bounds",
@@ -74,8 +74,8 @@ var errorChecks = []kit.Check{{
 	Causes:   "a lease of 0 ends the lease; a month in milliseconds overflows 32 bits",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
+		procs := r.Open(2)
+		g := procs[0].Win(r.Ask(r.Job("j"), 0, "a"))
 		good := g.Beat(store.MaxLease)
 
 		badFields := []invalidField[store.HeartbeatRequest]{
@@ -85,11 +85,11 @@ var errorChecks = []kit.Check{{
 			{"lease", func(h *store.HeartbeatRequest) { h.Lease = store.MaxLease + time.Millisecond }},
 		}
 		jobField := func(h *store.HeartbeatRequest) *string { return &h.Job }
-		wantEachInvalid(r, "a heartbeat", good, badFields, jobField, p[0].TryHeartbeat)
-		wantRunning(r, p[1], g.Next("b"), g)
+		wantEachInvalid(r, "a heartbeat", good, badFields, jobField, procs[0].TryHeartbeat)
+		wantRunning(r, procs[1], g.Next("b"), g)
 
-		g = p[0].Renew(g, store.MaxLease)
-		wantRunning(r, p[1], g.Next("b"), g)
+		g = procs[0].Renew(g, store.MaxLease)
+		wantRunning(r, procs[1], g.Next("b"), g)
 	},
 }, {
 	ID:       "errors/recall-bounds",
@@ -120,31 +120,31 @@ var errorChecks = []kit.Check{{
 	Causes:   "a missing record is reported as an error; the write creates the record",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		for _, known := range []bool{false, true} {
 			job := r.Job("unknown")
 			var before []store.Attempt
 			if known {
 				job = r.Job("known")
-				p[0].Win(r.Ask(job, 5, "a"))
-				before = p[0].History(job)
+				procs[0].Win(r.Ask(job, 5, "a"))
+				before = procs[0].History(job)
 			}
 
 			ghost := kit.Grant{Req: r.Ask(job, 6, "ghost")}
 			for _, token := range []store.Token{0, 1, 1 << 40} {
 				ghost.Token = token
-				p[0].BeatLost(ghost.Beat(kit.Long), "of a run that was never granted")
-				for _, o := range allOutcomes {
-					p[1].FinishLost(ghost.End(o, "ghost"), "of a run that was never granted")
+				procs[0].BeatLost(ghost.Beat(kit.Long), "of a run that was never granted")
+				for _, outcome := range allOutcomes {
+					procs[1].FinishLost(ghost.End(outcome, "ghost"), "of a run that was never granted")
 				}
 			}
-			wantUntouched(r, p[1], job, before, "a call for a run that was never granted")
+			wantUntouched(r, procs[1], job, before, "a call for a run that was never granted")
 
 			want := store.VerdictWon
 			if known {
 				want = store.VerdictOverlap
 			}
-			p[1].Refused(ghost.Req, want)
+			procs[1].Refused(ghost.Req, want)
 		}
 	},
 }, {
@@ -156,17 +156,17 @@ var errorChecks = []kit.Check{{
 	Causes: "an error after the write is reported as not applied; " +
 		"a cancelled call is reported as invalid; the interrupted step keeps its lock",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		t := sentClaims{when: "that was cancelled by its caller"}
+		procs := r.Open(2)
+		claims := sentClaims{when: "that was cancelled by its caller"}
 		for n := range 30 {
 			req := r.Ask(r.Job(fmt.Sprintf("j%d", n)), 0, "a")
 			ctx, cancel := r.Within(time.Duration(r.IntN(5000)) * time.Microsecond)
-			a, err := p[0].TryClaimContext(ctx, req)
+			a, err := procs[0].TryClaimContext(ctx, req)
 			cancel()
-			t.all = append(t.all, sentClaim{req: req, answer: a, err: err})
+			claims.all = append(claims.all, sentClaim{req: req, answer: a, err: err})
 		}
 
-		t.verify(r, p[1])
+		claims.verify(r, procs[1])
 	},
 }, {
 	ID:       "errors/cancelled",
@@ -177,7 +177,7 @@ var errorChecks = []kit.Check{{
 		"transaction or connection, for example because the cleanup uses the cancelled context",
 	Alone: true, // a leaked lock can block the whole store
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		ctx, cancel := context.WithCancel(r.Context())
 		cancel()
 
@@ -185,7 +185,7 @@ var errorChecks = []kit.Check{{
 		for n := range 5 {
 			req := r.Ask(r.Job(fmt.Sprintf("j%d", n)), 0, "a")
 			start := time.Now()
-			_, err := p[0].TryClaimContext(ctx, req)
+			_, err := procs[0].TryClaimContext(ctx, req)
 			if took := time.Since(start); took > 2*time.Second {
 				r.Overdue("a claim with a cancelled context must return within 2s, but took %v", kit.Wait(took))
 			}
@@ -193,12 +193,12 @@ var errorChecks = []kit.Check{{
 				r.Fatalf("a claim with a cancelled context must not fail as invalid; got %v", err)
 			}
 
-			g := p[0].Win(req)
+			g := procs[0].Win(req)
 			latencies = append(latencies, g.Returned.Sub(g.Called))
-			p[1].Refused(kit.Grant{Req: req}.Next("b"), takenVerdict(r))
+			procs[1].Refused(kit.Grant{Req: req}.Next("b"), takenVerdict(r))
 		}
 
-		wantNoLeaks(r, p[0], p[1], latencies)
+		wantNoLeaks(r, procs[0], procs[1], latencies)
 	},
 }}
 

@@ -8,6 +8,12 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// Values of the parameter handedOver of wantAttempt and wantEntry.
+const (
+	wasHandedOver = true
+	notHandedOver = false
+)
+
 // findAttempt returns the attempt of g from the history that c reads.
 func findAttempt(c *kit.Client, g kit.Grant) (store.Attempt, bool) {
 	for _, a := range c.History(g.Req.Job) {
@@ -55,7 +61,7 @@ func wantNewest(r *kit.Run, c *kit.Client, g kit.Grant, status store.Status) sto
 	if len(h) == 0 {
 		r.Fatalf("slot %d was granted, but the history read through %s is empty", g.Req.Slot, c.Name())
 	}
-	wantEntry(r, h[0], g, status, false)
+	wantEntry(r, h[0], g, status, notHandedOver)
 	return h[0]
 }
 
@@ -115,12 +121,12 @@ func wantListed(r *kit.Run, got kit.Listed, g kit.Grant) {
 // wantHolder is like wantListed, but ignores the remaining lease, which an injected fault may have
 // changed.
 func wantHolder(r *kit.Run, got kit.Listed, g kit.Grant) {
-	u := got.Runs
-	isOnlyRun := len(u) == 1 && u[0].Job == g.Req.Job
-	isHeld := isOnlyRun && u[0].Open
-	if !isHeld || u[0].Holder != g.Req.Instance || u[0].Token != g.Token {
+	runs := got.Runs
+	isOnlyRun := len(runs) == 1 && runs[0].Job == g.Req.Job
+	isHeld := isOnlyRun && runs[0].Open
+	if !isHeld || runs[0].Holder != g.Req.Instance || runs[0].Token != g.Token {
 		r.Fatalf("recall must list one run, of job %+q, held by %+q with token %d; got %+v",
-			g.Req.Job, g.Req.Instance, g.Token, u)
+			g.Req.Job, g.Req.Instance, g.Token, runs)
 	}
 }
 
@@ -156,18 +162,25 @@ func wantRemainingLease(r *kit.Run, g kit.Grant, left time.Duration, at kit.Span
 // clock twice in one call.
 func near(a, b int64) bool { return a-b <= 2 && b-a <= 2 }
 
+// recalled holds the expected fields of a [store.UnfinishedRun] that do not follow from its grant.
+type recalled struct {
+	open    bool  // the last attempt was not handed over
+	counted int   // attempts that count towards MaxAttempts
+	newest  int64 // the job's newest granted slot
+}
+
 // wantRecalled fails unless the run of g is the job's only unfinished run and has the given fields.
 // The caller verifies the remaining lease.
-func wantRecalled(r *kit.Run, c *kit.Client, when string, g kit.Grant, open bool, counted int, newest int64) kit.Listed {
+func wantRecalled(r *kit.Run, c *kit.Client, when string, g kit.Grant, fields recalled) kit.Listed {
 	want := store.UnfinishedRun{
 		Job:     g.Req.Job,
 		Slot:    g.Req.Slot,
 		Attempt: g.Attempt,
-		Open:    open,
+		Open:    fields.open,
 		Holder:  g.Req.Instance,
 		Token:   g.Token,
-		Counted: counted,
-		Newest:  newest,
+		Counted: fields.counted,
+		Newest:  fields.newest,
 	}
 
 	u := c.Unfinished(g.Req.Job)

@@ -29,10 +29,10 @@ var exploreChecks = []kit.Check{{
 	Causes:   "names are joined, escaped, case-folded, normalised, trimmed or truncated when a key is built",
 	Limit:    4 * time.Minute,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		for set := range 60 {
 			names := drawNames(r, r.Job(fmt.Sprintf("%d|", set)))
-			wantSeparateJobs(r, p, claimEach(r, p, names))
+			wantSeparateJobs(r, procs, claimEach(r, procs, names))
 		}
 	},
 }}
@@ -40,8 +40,8 @@ var exploreChecks = []kit.Check{{
 // randomSource is implemented by kit.Run and by test fakes.
 type randomSource interface{ IntN(n int) int }
 
-// pick returns a random element of of.
-func pick[T any](r randomSource, of ...T) T { return of[r.IntN(len(of))] }
+// pick returns one of the choices at random.
+func pick[T any](r randomSource, choices ...T) T { return choices[r.IntN(len(choices))] }
 
 // nameFragments are strings that some stores interpret, escape or normalise.
 var nameFragments = []string{
@@ -66,21 +66,29 @@ func drawNames(r randomSource, prefix string) (names []string) {
 		}
 	}
 
+	const (
+		duplicateFragment = iota
+		deleteFragment
+		replaceFragment
+		changeCase
+		reverseFragments
+		changeCount
+	)
 	for n := range 4 {
 		other := slices.Clone(pieces)
 		i := r.IntN(len(pieces))
-		change := r.IntN(5)
+		change := r.IntN(changeCount)
 		switch {
-		case n == 0: // unchanged
-		case change == 0:
-			other = slices.Insert(other, i, other[i]) // duplicate a fragment
-		case change == 1:
+		case n == 0: // the first name is unchanged
+		case change == duplicateFragment:
+			other = slices.Insert(other, i, other[i])
+		case change == deleteFragment:
 			other = slices.Delete(other, i, i+1)
-		case change == 2:
+		case change == replaceFragment:
 			other[i] = pick(r, nameFragments...)
-		case change == 3:
+		case change == changeCase:
 			other[i] = pick(r, strings.ToUpper(other[i]), strings.ToLower(other[i]))
-		case change == 4:
+		case change == reverseFragments:
 			slices.Reverse(other)
 		}
 

@@ -16,7 +16,7 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 		"across finishes, handovers, takeovers and slots, with the history trimmed to one run",
 	Causes: "the counter is stored with the run or the history and is deleted with it; tokens are random",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
 		var last kit.Grant
 		win := func(c *kit.Client, req store.ClaimRequest) kit.Grant {
@@ -26,19 +26,21 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 			return g
 		}
 
+		// Handovers, finishes and new slots.
 		for slot := range 8 {
-			p[0].Record(win(p[1], r.Ask(job, slot, "a")), store.OutcomeReleased, "")
-			p[1].Record(win(p[0], last.Next("b")), store.OutcomeSuccess, "")
+			procs[0].Record(win(procs[1], r.Ask(job, slot, "a")), store.OutcomeReleased, "")
+			procs[1].Record(win(procs[0], last.Next("b")), store.OutcomeSuccess, "")
 		}
 
-		p[0].Record(win(p[1], r.Ask(job, 8, "a")), store.OutcomeReleased, "")
+		// Takeovers after expired leases.
+		procs[0].Record(win(procs[1], r.Ask(job, 8, "a")), store.OutcomeReleased, "")
 		for range 3 {
-			g := win(p[0], with(last.Next("c"), leaseOf(r.Lease()/4)))
+			g := win(procs[0], with(last.Next("c"), leaseOf(r.Lease()/4)))
 			r.SleepUntil(g.OverBy())
 		}
 
 		// The newer slot closes the run whose lease expired.
-		win(p[0], r.Ask(job, 9, "d"))
+		win(procs[0], r.Ask(job, 9, "d"))
 	},
 }, {
 	ID:       "fence/above-clock",
@@ -65,12 +67,12 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 	Causes: "tokens are compared with <= or as text prefixes; " +
 		"0 matches any token; the token is looked up without the job and slot",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
-		g := p[0].Win(with(r.Ask(job, 1, "a"), allow))
-		other := p[0].Win(r.Ask(r.Job("other"), 1, "a"))
-		neighbour := p[1].Win(with(r.Ask(job, 2, "a"), allow))
-		before := p[1].History(job)
+		g := procs[0].Win(with(r.Ask(job, 1, "a"), allow))
+		other := procs[0].Win(r.Ask(r.Job("other"), 1, "a"))
+		neighbour := procs[1].Win(with(r.Ask(job, 2, "a"), allow))
+		before := procs[1].History(job)
 
 		for _, t := range []store.Token{other.Token, neighbour.Token, g.Token - 1, g.Token + 1, 0, 1, g.Token / 10, g.Token * 10, math.MaxInt64} {
 			if t == g.Token {
@@ -80,16 +82,16 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 			beat := g.Beat(kit.Long * 2)
 			end := g.End(store.OutcomeSuccess, "")
 			beat.Token, end.Token = t, t
-			p[1].BeatLost(beat, "whose token was never granted for the run")
-			p[0].FinishLost(end, "whose token was never granted for the run")
+			procs[1].BeatLost(beat, "whose token was never granted for the run")
+			procs[0].FinishLost(end, "whose token was never granted for the run")
 			end.Outcome = store.OutcomeReleased
-			p[0].FinishLost(end, "whose token was never granted for the run")
+			procs[0].FinishLost(end, "whose token was never granted for the run")
 		}
 
-		wantUntouched(r, p[0], job, before, "a call with a wrong token")
-		wantRunning(r, p[1], g.Next("b"), g)
-		p[1].Renew(g, kit.Long)
-		p[1].Record(g, store.OutcomeSuccess, "")
+		wantUntouched(r, procs[0], job, before, "a call with a wrong token")
+		wantRunning(r, procs[1], g.Next("b"), g)
+		procs[1].Renew(g, kit.Long)
+		procs[1].Record(g, store.OutcomeSuccess, "")
 	},
 }, {
 	ID:       "fence/taken-over",
@@ -99,24 +101,24 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 	Causes: "the final write is not fenced; the token of any earlier holder is accepted; " +
 		"a renewal stores something that still identifies the previous holder",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
 		req := with(r.Ask(job, 0, "a"), leaseOf(r.Lease()))
-		a := p[0].Renew(p[0].Win(req), req.Lease)
-		b := takeOver(r, p[1], a, "b")
+		a := procs[0].Renew(procs[0].Win(req), req.Lease)
+		b := takeOver(r, procs[1], a, "b")
 
-		before := p[1].History(job)
-		p[0].BeatLost(a.Beat(2*kit.Long), "after b took the run over")
-		for _, o := range []store.Outcome{store.OutcomeSuccess, store.OutcomeFailed, store.OutcomeReleased} {
-			p[0].FinishLost(a.End(o, "too late"), "after b took the run over")
+		before := procs[1].History(job)
+		procs[0].BeatLost(a.Beat(2*kit.Long), "after b took the run over")
+		for _, outcome := range []store.Outcome{store.OutcomeSuccess, store.OutcomeFailed, store.OutcomeReleased} {
+			procs[0].FinishLost(a.End(outcome, "too late"), "after b took the run over")
 		}
-		wantUntouched(r, p[1], job, before, "a call from the previous holder")
-		wantRunning(r, p[0], a.Next("c"), b)
+		wantUntouched(r, procs[1], job, before, "a call from the previous holder")
+		wantRunning(r, procs[0], a.Next("c"), b)
 
-		p[1].Renew(b, kit.Long)
-		p[1].Record(b, store.OutcomeSuccess, "")
-		p[0].FinishLost(a.End(store.OutcomeFailed, "too late"), "after b finished the run")
-		wantAttempt(r, p[0], b, store.StatusSuccess, false)
+		procs[1].Renew(b, kit.Long)
+		procs[1].Record(b, store.OutcomeSuccess, "")
+		procs[0].FinishLost(a.End(store.OutcomeFailed, "too late"), "after b finished the run")
+		wantAttempt(r, procs[0], b, store.StatusSuccess, notHandedOver)
 	},
 }, {
 	ID:       "fence/dead-token",
@@ -125,33 +127,33 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 		"a heartbeat does not reopen the attempt, and a finish does not replace its outcome",
 	Causes: "a heartbeat checks the token but not whether the attempt is open; the last outcome wins",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		for _, o := range allOutcomes {
-			job := r.Job(o.String())
-			g := p[0].Win(r.Ask(job, 0, "a"))
-			p[0].Record(g, o, "first outcome")
-			before := p[1].History(job)
+		procs := r.Open(2)
+		for _, outcome := range allOutcomes {
+			job := r.Job(outcome.String())
+			g := procs[0].Win(r.Ask(job, 0, "a"))
+			procs[0].Record(g, outcome, "first outcome")
+			before := procs[1].History(job)
 
-			dead := func(when string) {
-				p[1].BeatLost(g.Beat(kit.Long), when)
+			wantStaleToken := func(when string) {
+				procs[1].BeatLost(g.Beat(kit.Long), when)
 				for _, other := range allOutcomes {
-					if other != o {
-						p[1].FinishLost(g.End(other, "second outcome"), when)
+					if other != outcome {
+						procs[1].FinishLost(g.End(other, "second outcome"), when)
 					}
 				}
 			}
 
-			dead("after it was finished as " + o.String())
-			wantUntouched(r, p[0], job, before, "a call with a stale token")
+			wantStaleToken("after it was finished as " + outcome.String())
+			wantUntouched(r, procs[0], job, before, "a call with a stale token")
 
-			if o == store.OutcomeReleased {
-				next := p[0].Win(g.Next("b"))
-				dead("after it was handed over and granted again")
-				p[0].Record(next, store.OutcomeSuccess, "")
-				dead("after it was handed over and the run ended")
+			if outcome == store.OutcomeReleased {
+				next := procs[0].Win(g.Next("b"))
+				wantStaleToken("after it was handed over and granted again")
+				procs[0].Record(next, store.OutcomeSuccess, "")
+				wantStaleToken("after it was handed over and the run ended")
 				continue
 			}
-			p[1].Refused(g.Next("b"), store.VerdictFinished)
+			procs[1].Refused(g.Next("b"), store.VerdictFinished)
 		}
 	},
 }, {
@@ -160,16 +162,16 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 	Says:     "heartbeats from a previous holder do not extend the new holder's lease, which expires on time",
 	Causes:   "a heartbeat renews the run regardless of its holder",
 	Do: func(r *kit.Run) {
-		p := r.Open(3)
-		a := p[0].Win(with(r.Ask(r.Job("j"), 0, "a"), leaseOf(r.Lease())))
+		procs := r.Open(3)
+		a := procs[0].Win(with(r.Ask(r.Job("j"), 0, "a"), leaseOf(r.Lease())))
 		r.SleepUntil(a.OverBy())
 
-		b := p[1].Win(a.Next("b"))
-		p[0].BeatLost(a.Beat(kit.Long), "after b took the run over")
+		b := procs[1].Win(a.Next("b"))
+		procs[0].BeatLost(a.Beat(kit.Long), "after b took the run over")
 		r.SleepUntil(b.OverBy())
 
-		p[2].Win(b.Next("c"))
-		p[0].BeatLost(a.Beat(kit.Long), "after c took the run over")
-		p[1].BeatLost(b.Beat(kit.Long), "after c took the run over")
+		procs[2].Win(b.Next("c"))
+		procs[0].BeatLost(a.Beat(kit.Long), "after c took the run over")
+		procs[1].BeatLost(b.Beat(kit.Long), "after c took the run over")
 	},
 }})

@@ -19,17 +19,17 @@ var finishChecks = []kit.Check{{
 	Needs:  kit.NeedHistory,
 	Basic:  true,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		for _, o := range endings {
-			job := r.Job(o.String())
-			g := p[0].Win(r.Ask(job, 0, "a"))
+		procs := r.Open(2)
+		for _, outcome := range endings {
+			job := r.Job(outcome.String())
+			g := procs[0].Win(r.Ask(job, 0, "a"))
 			r.Sleep(time.Duration(100+r.IntN(100)) * time.Millisecond)
-			text := "why it ended as " + o.String() + ": \"ünïcödé\"\n\tsecond line"
-			end := p[0].Record(g, o, text)
+			text := "why it ended as " + outcome.String() + ": \"ünïcödé\"\n\tsecond line"
+			end := procs[0].Record(g, outcome, text)
 
-			a := wantAttempt(r, p[1], g, o.Status(), false)
+			a := wantAttempt(r, procs[1], g, outcome.Status(), notHandedOver)
 			if a.Error != text {
-				r.Fatalf("error text of an attempt that ended as %v: got %q, want %q", o, a.Error, text)
+				r.Fatalf("error text of an attempt that ended as %v: got %q, want %q", outcome, a.Error, text)
 			}
 			hasStoreTimes := near(a.StartedAt, g.Now) && near(a.EndedAt, end.Now)
 			if r.Description().Clock == store.ClockStore && !hasStoreTimes {
@@ -46,34 +46,34 @@ var finishChecks = []kit.Check{{
 	Causes:  "the retry after a lost response is refused; the last finish overwrites the first",
 	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		for _, o := range allOutcomes {
-			job := r.Job(o.String())
-			g := p[0].Win(r.Ask(job, 0, "a"))
-			p[0].Record(g, o, "first")
-			before := p[1].History(job)
+		procs := r.Open(2)
+		for _, outcome := range allOutcomes {
+			job := r.Job(outcome.String())
+			g := procs[0].Win(r.Ask(job, 0, "a"))
+			procs[0].Record(g, outcome, "first")
+			before := procs[1].History(job)
 
-			again := func(when string) {
+			finishAgain := func(when string) {
 				r.Sleep(kit.Slack / 2)
-				p[1].Record(g, o, "second")
-				wantUntouched(r, p[0], job, before, "a repeated finish "+when)
+				procs[1].Record(g, outcome, "second")
+				wantUntouched(r, procs[0], job, before, "a repeated finish "+when)
 
 				for _, other := range allOutcomes {
-					if other != o {
-						p[0].FinishLost(g.End(other, "third"), when)
+					if other != outcome {
+						procs[0].FinishLost(g.End(other, "third"), when)
 					}
 				}
-				wantUntouched(r, p[1], job, before, "a finish with another outcome "+when)
+				wantUntouched(r, procs[1], job, before, "a finish with another outcome "+when)
 			}
 
-			again("after " + o.String())
-			if o == store.OutcomeReleased {
-				next := p[1].Win(g.Next("b"))
-				before = p[1].History(job)
-				again("after the next attempt was granted")
-				p[0].Record(next, store.OutcomeSuccess, "")
-				before = p[1].History(job)
-				again("after the next attempt succeeded")
+			finishAgain("after " + outcome.String())
+			if outcome == store.OutcomeReleased {
+				next := procs[1].Win(g.Next("b"))
+				before = procs[1].History(job)
+				finishAgain("after the next attempt was granted")
+				procs[0].Record(next, store.OutcomeSuccess, "")
+				before = procs[1].History(job)
+				finishAgain("after the next attempt succeeded")
 			}
 		}
 	},
@@ -83,10 +83,10 @@ var finishChecks = []kit.Check{{
 	Says:     "a failed run has ended: every claim returns finished with status failed, even though attempts remain",
 	Causes:   "failed runs are retried like crashed runs",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
-		p[0].Record(g, store.OutcomeFailed, "no luck")
-		for c, req := range competingClaims(p, g) {
+		procs := r.Open(2)
+		g := procs[0].Win(r.Ask(r.Job("j"), 0, "a"))
+		procs[0].Record(g, store.OutcomeFailed, "no luck")
+		for c, req := range competingClaims(procs, g) {
 			wantFinished(r, c, with(req, maxAttempts(100)), store.StatusFailed)
 		}
 	},
@@ -99,13 +99,13 @@ var finishChecks = []kit.Check{{
 		"truncation splits a character; a column or a message rejects NUL or invalid UTF-8",
 	Needs: kit.NeedHistory,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
 		for slot, text := range errorTexts() {
-			g := p[0].Win(r.Ask(job, slot, "a"))
-			p[0].Record(g, store.OutcomeFailed, text)
+			g := procs[0].Win(r.Ask(job, slot, "a"))
+			procs[0].Record(g, store.OutcomeFailed, text)
 
-			got := wantNewest(r, p[1], g, store.StatusFailed).Error
+			got := wantNewest(r, procs[1], g, store.StatusFailed).Error
 			if want := store.CutError(text); got != want {
 				r.Fatalf("an error text of %d bytes and %d characters, %.40q…, "+
 					"reads back as %d bytes and %d characters, %.40q…; want %d bytes and %d characters",

@@ -54,7 +54,7 @@ var formatChecks = []kit.Check{{
 			r.Inconclusive("the dump of a store with two runs has only %d lines; want at least 2", len(before))
 		}
 
-		mine := r.Description().Format
+		pluginFormat := r.Description().Format
 		for range 2 {
 			_, err := r.TryOpenFresh("store")
 			switch {
@@ -62,8 +62,8 @@ var formatChecks = []kit.Check{{
 				r.Fatalf("opening a store with a newer format: want an error, got none")
 			case !errors.Is(err, store.ErrStoreFormat):
 				r.Unexpected(err, "opening a store with a newer format: want the error %q, got: %v", store.ErrStoreFormat, err)
-			case !strings.Contains(err.Error(), fmt.Sprint(mine)) || !strings.Contains(err.Error(), fmt.Sprint(mine+1)):
-				r.Fatalf("the error must name the store's format %d and the plugin's format %d; got: %v", mine+1, mine, err)
+			case !strings.Contains(err.Error(), fmt.Sprint(pluginFormat)) || !strings.Contains(err.Error(), fmt.Sprint(pluginFormat+1)):
+				r.Fatalf("the error must name the store's format %d and the plugin's format %d; got: %v", pluginFormat+1, pluginFormat, err)
 			}
 		}
 
@@ -91,7 +91,7 @@ var formatChecks = []kit.Check{{
 			r.Inconclusive("the tamper program did not add any unknown field to the store")
 		}
 
-		kept := func(when string) {
+		wantFieldsKept := func(when string) {
 			dump := strings.Join(r.Tamper("store", kit.Dump), "\n")
 			for _, f := range fields {
 				if !strings.Contains(dump, f) {
@@ -99,7 +99,7 @@ var formatChecks = []kit.Check{{
 				}
 			}
 		}
-		kept("before any call")
+		wantFieldsKept("before any call")
 
 		c = r.OpenFresh("store")
 		wantSameGrant(r, held, c.Claim(held.Req))
@@ -126,7 +126,7 @@ var formatChecks = []kit.Check{{
 		}
 
 		r.Close(c)
-		kept("after every kind of call")
+		wantFieldsKept("after every kind of call")
 		r.Figure("unknown fields kept", "%d", len(fields))
 	},
 }, {
@@ -139,7 +139,7 @@ var formatChecks = []kit.Check{{
 	Needs:  kit.NeedFresh | kit.NeedTamper | kit.NeedDamage,
 	Do: func(r *kit.Run) {
 		c := r.OpenFresh("store")
-		s := newOutage(r, c, "on damaged records")
+		outage := newOutage(r, c, "on damaged records")
 		r.Close(c)
 
 		changed := r.Tamper("store", kit.Damage)
@@ -159,21 +159,21 @@ var formatChecks = []kit.Check{{
 		}
 
 		for range 2 {
-			s.checkExistingRuns(r, c)
-			s.claim(r, c)
+			outage.checkExistingRuns(r, c)
+			outage.claim(r, c)
 		}
 
-		for _, g := range []kit.Grant{s.ended, s.held, s.ending} {
+		for _, g := range []kit.Grant{outage.ended, outage.held, outage.ending} {
 			if r.Leases() {
 				recall := withoutDeadline(r, c.Store().Unfinished)
 				req := store.UnfinishedRequest{Jobs: []string{g.Req.Job}}
-				_, _ = callWithLimits(r, faultyStoreLimits, "a recall of unfinished runs "+s.when, recall, req)
+				_, _ = callWithLimits(r, faultyStoreLimits, "a recall of unfinished runs "+outage.when, recall, req)
 			}
 			if r.Description().History {
 				readHistory := withoutDeadline(r, c.Store().History)
 				req := store.HistoryRequest{Job: g.Req.Job, Limit: 10}
-				_, err := callWithLimits(r, faultyStoreLimits, "a history "+s.when, readHistory, req)
-				if err != nil && g.Req.Job == s.ended.Req.Job {
+				_, err := callWithLimits(r, faultyStoreLimits, "a history "+outage.when, readHistory, req)
+				if err != nil && g.Req.Job == outage.ended.Req.Job {
 					r.Figure("error from reading the history", "%v", err)
 				}
 			}

@@ -21,33 +21,33 @@ var freezeChecks = []kit.Check{{
 	Needs:   kit.NeedFreeze,
 	Do: func(r *kit.Run) {
 		c := r.OpenOwn("frozen")
-		p := r.Open(2)
+		procs := r.Open(2)
 		req := with(r.Ask(r.Job("j"), 0, "a"), leaseOf(3*r.Lease()))
-		a := c.Win(req)
+		grant := c.Win(req)
 		thaw := r.Freeze(c)
 
 		const what = "a heartbeat through a suspended plugin"
-		_, err := callWithLimits(r, frozenPluginLimits, what, c.TryHeartbeatContext, a.Beat(req.Lease))
+		_, err := callWithLimits(r, frozenPluginLimits, what, c.TryHeartbeatContext, grant.Beat(req.Lease))
 		if err == nil {
 			r.Fatalf("a heartbeat through a suspended plugin: want an error, got a response")
 		}
 
 		// The heartbeat may have been in flight and renewed the lease, so the lease may count from
 		// the end of that call.
-		late := a
+		late := grant
 		late.Span.Returned = time.Now()
-		next := pollForTakeover(r, p, late)
+		next := pollForTakeover(r, procs, late)
 
 		thaw()
-		if retryUntilResponse(r, c, 1, c.TryHeartbeatContext, a.Beat(kit.Long)).Renewed {
+		if retryUntilResponse(r, c, 1, c.TryHeartbeatContext, grant.Beat(kit.Long)).Renewed {
 			r.Fatalf("a heartbeat from a plugin that was suspended until its run was taken over: want lost, got renewed")
 		}
-		c.FinishLost(a.End(store.OutcomeSuccess, "too late"), "after it was suspended and the run was taken over")
+		c.FinishLost(grant.End(store.OutcomeSuccess, "too late"), "after it was suspended and the run was taken over")
 
-		p[0].Record(next, store.OutcomeSuccess, "")
-		wantAttempt(r, p[1], next, store.StatusSuccess, false)
+		procs[0].Record(next, store.OutcomeSuccess, "")
+		wantAttempt(r, procs[1], next, store.StatusSuccess, notHandedOver)
 		r.Figure("taken over after the plugin was stopped", "%v for a lease of %v",
-			kit.Wait(next.Returned.Sub(a.Called)), req.Lease)
+			kit.Wait(next.Returned.Sub(grant.Called)), req.Lease)
 	},
 }, {
 	ID:       "freeze/mid-claim",
@@ -66,27 +66,27 @@ var freezeChecks = []kit.Check{{
 		for range 2 {
 			c := r.OpenOwn("frozen")
 			const when = "through a plugin that was suspended"
-			all := make([]sentClaim, 8)
-			pause := time.Duration(r.IntN(3000)) * time.Microsecond
+			claims := make([]sentClaim, 8)
+			delay := time.Duration(r.IntN(3000)) * time.Microsecond
 
 			var thaw func()
 			concurrently(r, func() {
-				r.Sleep(pause)
+				r.Sleep(delay)
 				thaw = r.Freeze(c)
 			}, func() {
-				r.Parallel(len(all), func(i int) { all[i] = tryFresh(r, c, frozenPluginLimits, when) })
+				r.Parallel(len(claims), func(i int) { claims[i] = tryFresh(r, c, frozenPluginLimits, when) })
 			})
 
 			startTime := time.Now()
-			for _, x := range all {
-				x.resend(r, other, when)
+			for _, sent := range claims {
+				sent.resend(r, other, when)
 			}
 			waited = max(waited, time.Since(startTime))
 
 			thaw()
 			r.Sleep(deliveryDelay)
-			for _, x := range all {
-				g := x.resend(r, other, when)
+			for _, sent := range claims {
+				g := sent.resend(r, other, when)
 				wantOnlyAttempt(r, other, g)
 				other.Record(g, store.OutcomeSuccess, "")
 			}

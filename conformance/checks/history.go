@@ -20,7 +20,7 @@ var historyChecks = []kit.Check{{
 		"it has one entry per run instead of per attempt; numbers are sorted as text",
 	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
 		reasons := []store.Reason{store.ReasonScheduled, store.ReasonCatchUp, store.ReasonTakeover}
 
@@ -30,24 +30,24 @@ var historyChecks = []kit.Check{{
 		for slot := range 12 { // enough for text and number order to differ
 			req := overlappingClaim(r, job, slot)
 			req.Reason = reasons[slot%3]
-			g := p[slot%2].Win(req)
-			p[0].Record(g, store.OutcomeReleased, "stopping")
+			g := procs[slot%2].Win(req)
+			procs[0].Record(g, store.OutcomeReleased, "stopping")
 			firsts = append(firsts, g)
-			lasts = append(lasts, p[1].Win(g.Next(fmt.Sprintf("backup%d", slot))))
+			lasts = append(lasts, procs[1].Win(g.Next(fmt.Sprintf("backup%d", slot))))
 		}
 
 		ended := map[int]store.Outcome{}
 		for _, i := range []int{7, 2, 11, 0, 5, 9} {
 			ended[i] = endings[i%3]
-			p[i%2].Record(lasts[i], ended[i], "of "+lasts[i].Req.Instance)
+			procs[i%2].Record(lasts[i], ended[i], "of "+lasts[i].Req.Instance)
 		}
 
-		got := p[1].History(job)
+		got := procs[1].History(job)
 		if len(got) != 24 {
 			r.Fatalf("history of 12 runs with 2 attempts each: want 24 attempts, got %d", len(got))
 		}
 
-		reads := func(got store.Attempt, g kit.Grant, status store.Status, handed bool, text string) {
+		wantDetails := func(got store.Attempt, g kit.Grant, status store.Status, handed bool, text string) {
 			wantEntry(r, got, g, status, handed)
 
 			hasEnd := got.EndedAt != 0
@@ -62,14 +62,14 @@ var historyChecks = []kit.Check{{
 		}
 		for i := range 12 {
 			status, text := store.StatusRunning, ""
-			if o, over := ended[i]; over {
+			if o, hasEnded := ended[i]; hasEnded {
 				status = o.Status()
 				text = "of " + lasts[i].Req.Instance
 			}
 
 			newest := 2 * (11 - i) // index of the run's second attempt; the history is newest first
-			reads(got[newest+1], firsts[i], store.StatusInterrupted, true, "stopping")
-			reads(got[newest], lasts[i], status, false, text)
+			wantDetails(got[newest+1], firsts[i], store.StatusInterrupted, wasHandedOver, "stopping")
+			wantDetails(got[newest], lasts[i], status, notHandedOver, text)
 		}
 	},
 }, {
@@ -82,37 +82,37 @@ var historyChecks = []kit.Check{{
 		"later pages come from a snapshot taken for the first; the last page still sets Next",
 	Needs: kit.NeedHistory,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
 
 		// Runs with one attempt and, on lease backends, with up to four.
 		for slot := range 15 {
-			g := p[0].Win(r.Ask(job, slot, "a"))
+			g := procs[0].Win(r.Ask(job, slot, "a"))
 			if r.Leases() {
 				for range slot % 4 {
-					p[0].Record(g, store.OutcomeReleased, "")
-					g = p[0].Win(g.Next("b"))
+					procs[0].Record(g, store.OutcomeReleased, "")
+					g = procs[0].Win(g.Next("b"))
 				}
 			}
-			p[0].Record(g, store.OutcomeSuccess, "")
+			procs[0].Record(g, store.OutcomeSuccess, "")
 		}
 
-		whole := p[0].History(job)
-		if len(whole) < 15 {
-			r.Fatalf("history of 15 runs: want at least 15 attempts, got %d", len(whole))
+		singlePage := procs[0].History(job)
+		if len(singlePage) < 15 {
+			r.Fatalf("history of 15 runs: want at least 15 attempts, got %d", len(singlePage))
 		}
 
-		for _, limit := range []int{1, 2, 3, 7, len(whole), len(whole) - 1, store.MaxHistory} {
-			slices.Reverse(p) // alternate the process that reads the first page
-			if got := readAllPages(r, p, job, limit, len(whole)); !slices.Equal(got, whole) {
+		for _, limit := range []int{1, 2, 3, 7, len(singlePage), len(singlePage) - 1, store.MaxHistory} {
+			slices.Reverse(procs) // alternate the process that reads the first page
+			if got := readAllPages(r, procs, job, limit, len(singlePage)); !slices.Equal(got, singlePage) {
 				r.Fatalf("paging must not change the history: pages of %d returned %d attempts, a single page %d\n"+
 					"  paged       %+v\n  single page %+v",
-					limit, len(got), len(whole), got, whole)
+					limit, len(got), len(singlePage), got, singlePage)
 			}
 		}
 
-		checkPagingWhileRunsStart(r, p)
-		checkPagingWhileRunsEnd(r, p)
+		checkPagingWhileRunsStart(r, procs)
+		checkPagingWhileRunsEnd(r, procs)
 	},
 }, {
 	ID:       "history/trimmed",
@@ -123,13 +123,13 @@ var historyChecks = []kit.Check{{
 		"attempts are counted instead of runs; nothing is trimmed",
 	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
 
-		kept := func(when string, want ...int64) {
+		wantKept := func(when string, want ...int64) {
 			var got []int64
 			attempts := map[int64]int{}
-			for _, a := range p[1].History(job) {
+			for _, a := range procs[1].History(job) {
 				got = append(got, a.Slot)
 				attempts[a.Slot]++
 			}
@@ -145,40 +145,40 @@ var historyChecks = []kit.Check{{
 			}
 		}
 
-		run := func(slot, size int) (end func()) {
-			g := handOver(p[0], with(overlappingClaim(r, job, slot), keeping(size)))
-			g = p[0].Win(g.Next("b"))
-			return func() { p[1].Record(g, store.OutcomeSuccess, "") }
+		// start begins a run with two attempts, and returns the grant of the second.
+		start := func(slot int, historySize claimOption) kit.Grant {
+			g := handOver(procs[0], with(overlappingClaim(r, job, slot), historySize))
+			return procs[0].Win(g.Next("b"))
 		}
+		finish := func(g kit.Grant) { procs[1].Record(g, store.OutcomeSuccess, "") }
 
-		s := r.Slot
 		for slot := range 6 {
-			run(slot, 5)()
+			finish(start(slot, keeping(5)))
 		}
-		kept("with a size of 5, after 6 runs,", s(5), s(4), s(3), s(2), s(1))
+		wantKept("with a size of 5, after 6 runs,", r.Slot(5), r.Slot(4), r.Slot(3), r.Slot(2), r.Slot(1))
 
 		// The older slot ends last, but still counts as older for trimming.
-		older := run(6, 3)
-		newer := run(7, 3)
-		newer()
+		older := start(6, keeping(3))
+		newer := start(7, keeping(3))
+		finish(newer)
 		r.Sleep(kit.Slack) // the end times must differ
-		older()
-		kept("with a size of 3, after 8 runs that ended out of slot order,", s(7), s(6), s(5))
+		finish(older)
+		wantKept("with a size of 3, after 8 runs that ended out of slot order,", r.Slot(7), r.Slot(6), r.Slot(5))
 
-		run(8, 2)()
-		kept("after one more run with a size of 2,", s(8), s(7))
-		run(9, 4)()
-		kept("after one more run with a size of 4,", s(9), s(8), s(7))
-		run(10, 1)()
-		kept("with a size of 1,", s(10))
+		finish(start(8, keeping(2)))
+		wantKept("after one more run with a size of 2,", r.Slot(8), r.Slot(7))
+		finish(start(9, keeping(4)))
+		wantKept("after one more run with a size of 4,", r.Slot(9), r.Slot(8), r.Slot(7))
+		finish(start(10, keeping(1)))
+		wantKept("with a size of 1,", r.Slot(10))
 
 		const size = 120 // more than the default of 100
 		job = r.Job("many")
 		for slot := range size + 5 {
-			complete(p[0], with(overlappingClaim(r, job, slot), keeping(size)))
+			complete(procs[0], with(overlappingClaim(r, job, slot), keeping(size)))
 		}
-		all := readAllPages(r, p[1:], job, store.MaxHistory, size) // a page may be shorter than its limit
-		if len(all) != size || all[size-1].Slot != s(5) {
+		all := readAllPages(r, procs[1:], job, store.MaxHistory, size) // a page may be shorter than its limit
+		if len(all) != size || all[size-1].Slot != r.Slot(5) {
 			r.Fatalf("history with a size of %d after %d runs: "+
 				"want exactly the newest runs up to that size, got %d attempts",
 				size, size+5, len(all))
@@ -191,20 +191,20 @@ var historyChecks = []kit.Check{{
 	Causes:   "history is read from a replica or a cache; the write is acknowledged before it is done",
 	Needs:    kit.NeedHistory,
 	Do: func(r *kit.Run) {
-		p := r.Open(4)
+		procs := r.Open(4)
 		job := r.Job("j")
 		for slot := range 20 {
-			w, reader := p[slot%4], p[(slot+1)%4]
-			g := w.Win(r.Ask(job, slot, "a"))
+			writer, reader := procs[slot%4], procs[(slot+1)%4]
+			g := writer.Win(r.Ask(job, slot, "a"))
 			wantNewest(r, reader, g, store.StatusRunning)
 			if r.Leases() {
-				wantSlots(r, reader, job, "after a claim through "+w.Name(), g)
+				wantSlots(r, reader, job, "after a claim through "+writer.Name(), g)
 			}
 
-			w.Record(g, store.OutcomeSuccess, "")
+			writer.Record(g, store.OutcomeSuccess, "")
 			wantNewest(r, reader, g, store.StatusSuccess)
 			if r.Leases() {
-				wantSlots(r, reader, job, "after a finish through "+w.Name())
+				wantSlots(r, reader, job, "after a finish through "+writer.Name())
 			}
 		}
 	},
@@ -256,18 +256,18 @@ var historyChecks = []kit.Check{{
 
 // checkPagingWhileRunsEnd verifies that each page shows the outcome of a run that ended after the
 // first page was read.
-func checkPagingWhileRunsEnd(r *kit.Run, p []*kit.Client) {
+func checkPagingWhileRunsEnd(r *kit.Run, procs []*kit.Client) {
 	job := r.Job("ended meanwhile")
 	var grants []kit.Grant
 	for slot := range 4 {
-		grants = append(grants, p[slot%2].Win(with(r.Ask(job, slot, "a"), allow)))
+		grants = append(grants, procs[slot%2].Win(with(r.Ask(job, slot, "a"), allow)))
 	}
 
 	var got []store.Attempt
 	req := store.HistoryRequest{Job: job, Limit: 1}
 	for i := len(grants) - 1; i >= 0; i-- {
-		p[0].Record(grants[i], store.OutcomeSuccess, "")
-		a := p[1].HistoryPage(req)
+		procs[0].Record(grants[i], store.OutcomeSuccess, "")
+		a := procs[1].HistoryPage(req)
 		got = append(got, a.Attempts...)
 
 		last := len(got) - 1
@@ -284,15 +284,15 @@ func checkPagingWhileRunsEnd(r *kit.Run, p []*kit.Client) {
 
 // checkPagingWhileRunsStart verifies paging while newer runs are added and, on a lease store, older
 // runs are trimmed.
-func checkPagingWhileRunsStart(r *kit.Run, p []*kit.Client) {
+func checkPagingWhileRunsStart(r *kit.Run, procs []*kit.Client) {
 	job := r.Job("meanwhile")
 	for slot := range 6 {
-		complete(p[0], r.Ask(job, slot, "a"))
+		complete(procs[0], r.Ask(job, slot, "a"))
 	}
 
 	req := store.HistoryRequest{Job: job, Limit: 2}
 	for i, want := range [][]int64{{r.Slot(5), r.Slot(4)}, {r.Slot(3), r.Slot(2)}} {
-		a := p[i%2].HistoryPage(req)
+		a := procs[i%2].HistoryPage(req)
 		hasWantedSlots := len(a.Attempts) == 2 && a.Attempts[0].Slot == want[0] && a.Attempts[1].Slot == want[1]
 		if !hasWantedSlots || a.Next == "" {
 			r.Fatalf("new runs must not shift later pages: %d runs were added to six after the first page was read; "+
@@ -300,25 +300,25 @@ func checkPagingWhileRunsStart(r *kit.Run, p []*kit.Client) {
 				i, i+1, want, a.Attempts, a.Next)
 		}
 
-		complete(p[0], r.Ask(job, 6+i, "a"))
+		complete(procs[0], r.Ask(job, 6+i, "a"))
 		req.Page = a.Next
 	}
 
 	if !r.Leases() { // a claim-only store chooses how much history it keeps
 		return
 	}
-	complete(p[0], with(r.Ask(job, 8, "a"), keeping(1)))
-	if a := p[1].HistoryPage(req); len(a.Attempts) != 0 || a.Next != "" {
+	complete(procs[0], with(r.Ask(job, 8, "a"), keeping(1)))
+	if a := procs[1].HistoryPage(req); len(a.Attempts) != 0 || a.Next != "" {
 		r.Fatalf("a page whose runs were all trimmed: want an empty last page, got %+v, next page %q", a.Attempts, a.Next)
 	}
 }
 
 // readAllPages reads a history of at most maxAttempts attempts. It rotates through the processes,
 // because a page token must be valid in any process.
-func readAllPages(r *kit.Run, p []*kit.Client, job string, limit, maxAttempts int) (all []store.Attempt) {
+func readAllPages(r *kit.Run, procs []*kit.Client, job string, limit, maxAttempts int) (all []store.Attempt) {
 	req := store.HistoryRequest{Job: job, Limit: limit}
 	for page := 1; ; page++ {
-		a := p[page%len(p)].HistoryPage(req)
+		a := procs[page%len(procs)].HistoryPage(req)
 		all = append(all, a.Attempts...)
 		req.Page = a.Next
 		if a.Next == "" {

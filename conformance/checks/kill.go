@@ -19,19 +19,19 @@ var killChecks = []kit.Check{{
 	Applies: promise.Lease,
 	Needs:   kit.NeedKill,
 	Do: func(r *kit.Run) {
-		p := r.Open(3)
+		procs := r.Open(3)
 		job := r.Job("j")
 		req := with(r.Ask(job, 0, "a"), leaseOf(5*r.Lease()))
-		g := p[0].Win(req)
-		r.Kill(p[0])
+		g := procs[0].Win(req)
+		r.Kill(procs[0])
 
-		if u := p[1].Unfinished(job); u.Returned.Before(g.HoldsUntil()) {
+		if u := procs[1].Unfinished(job); u.Returned.Before(g.HoldsUntil()) {
 			wantListed(r, u, g)
 		}
 
-		next := pollForTakeover(r, p[1:], g)
-		wantAttempt(r, p[1], g, store.StatusInterrupted, false)
-		p[2].Record(next, store.OutcomeSuccess, "")
+		next := pollForTakeover(r, procs[1:], g)
+		wantAttempt(r, procs[1], g, store.StatusInterrupted, notHandedOver)
+		procs[2].Record(next, store.OutcomeSuccess, "")
 		r.Figure("taken over after kill", "%v for a lease of %v", kit.Wait(next.Returned.Sub(g.Called)), req.Lease)
 	},
 }, {
@@ -48,20 +48,20 @@ var killChecks = []kit.Check{{
 		applied := 0
 		for slot := range 10 {
 			victim := r.Open(1)[0]
-			x := sentClaim{req: r.Ask(job, slot, "a")}
-			pause := time.Duration(r.IntN(3000)) * time.Microsecond
+			sent := sentClaim{req: r.Ask(job, slot, "a")}
+			delay := time.Duration(r.IntN(3000)) * time.Microsecond
 
-			claim := func() { x.answer, x.err = victim.TryClaim(x.req) }
+			claim := func() { sent.answer, sent.err = victim.TryClaim(sent.req) }
 			kill := func() {
-				r.Sleep(pause)
+				r.Sleep(delay)
 				r.Kill(victim)
 			}
 			concurrently(r, claim, kill)
-			if x.err == nil {
+			if sent.err == nil {
 				applied++
 			}
 
-			g := x.resend(r, survivor, "through a plugin that was killed")
+			g := sent.resend(r, survivor, "through a plugin that was killed")
 			survivor.Refused(rivalClaim(r, g, "b"), takenVerdict(r))
 			survivor.Record(g, store.OutcomeSuccess, fmt.Sprintf("round %d", slot))
 		}
@@ -80,7 +80,7 @@ var killChecks = []kit.Check{{
 
 		// Kill the process right after the call. The acknowledged write must already be in the
 		// store.
-		last := func(call func(victim *kit.Client)) {
+		callThenKill := func(call func(victim *kit.Client)) {
 			victim := r.Open(1)[0]
 			call(victim)
 			r.Kill(victim)
@@ -89,14 +89,14 @@ var killChecks = []kit.Check{{
 		for n := range 3 {
 			job := r.Job(fmt.Sprintf("j%d", n))
 			var g kit.Grant
-			last(func(victim *kit.Client) { g = victim.Win(r.Ask(job, 0, "a")) })
+			callThenKill(func(victim *kit.Client) { g = victim.Win(r.Ask(job, 0, "a")) })
 			if a := survivor.Claim(rivalClaim(r, g, "b")); a.Verdict == store.VerdictWon {
 				r.Fatalf("a grant must survive killing the plugin that acknowledged it; " +
 					"another claim of the run: want a refusal, got won")
 			}
 
 			if r.Leases() {
-				last(func(victim *kit.Client) { g = victim.Renew(g, 3*kit.Long) })
+				callThenKill(func(victim *kit.Client) { g = victim.Renew(g, 3*kit.Long) })
 				if a := survivor.Refused(rivalClaim(r, g, "b"), store.VerdictRunning); a.Left < 2*kit.Long {
 					r.Fatalf("a renewal must survive killing the plugin that acknowledged it: "+
 						"want about %v remaining, got %v",
@@ -104,7 +104,7 @@ var killChecks = []kit.Check{{
 				}
 			}
 
-			last(func(victim *kit.Client) { victim.Record(g, store.OutcomeSuccess, "") })
+			callThenKill(func(victim *kit.Client) { victim.Record(g, store.OutcomeSuccess, "") })
 			const unrecorded = "a finish must survive killing the plugin that acknowledged it; "
 			if r.Leases() {
 				if a := survivor.Claim(rivalClaim(r, g, "b")); a.Verdict != store.VerdictFinished {
@@ -115,7 +115,7 @@ var killChecks = []kit.Check{{
 				if at, _ := findAttempt(survivor, g); at.Status == store.StatusRunning {
 					r.Fatalf(unrecorded + "status in the history: want success, got running")
 				}
-				wantAttempt(r, survivor, g, store.StatusSuccess, false)
+				wantAttempt(r, survivor, g, store.StatusSuccess, notHandedOver)
 			}
 		}
 	},
@@ -128,13 +128,13 @@ var killChecks = []kit.Check{{
 	Applies: promise.Lease,
 	Needs:   kit.NeedHost,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		req := with(r.Ask(r.Job("j"), 0, "a"), leaseOf(5*r.Lease()))
 		h, g := r.StartHost(req)
 		killHost(r, h)
 
-		next := pollForTakeover(r, p, g)
-		p[0].Record(next, store.OutcomeSuccess, "")
+		next := pollForTakeover(r, procs, g)
+		procs[0].Record(next, store.OutcomeSuccess, "")
 		r.Figure("taken over after the host was killed", "%v for a lease of %v",
 			kit.Wait(next.Returned.Sub(g.Returned)), req.Lease)
 	},
@@ -146,14 +146,14 @@ var killChecks = []kit.Check{{
 	Applies:  promise.ClaimOnly,
 	Needs:    kit.NeedHost,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		h, g := r.StartHost(r.Ask(r.Job("j"), 0, "a"))
 		killHost(r, h)
 
-		for _, c := range p {
+		for _, c := range procs {
 			c.Refused(rivalClaim(r, g, "b"), takenVerdict(r))
 		}
-		p[1].Record(g, store.OutcomeSuccess, "")
+		procs[1].Record(g, store.OutcomeSuccess, "")
 	},
 }}
 

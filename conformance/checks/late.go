@@ -86,17 +86,18 @@ var lateChecks = []kit.Check{{
 	Causes:  "lateness is checked before the run is looked up",
 	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		now := storeNow(r, p[0])
-		for name, slot := range map[string]int64{"past": now - 7_200_000, "future": now + 7_200_000} {
-			g := p[0].Win(with(r.Ask(r.Job(name), 0, "a"), at(slot)))
-			p[1].Refused(with(g.Next("b"), punctual), store.VerdictRunning)
+		procs := r.Open(2)
+		now := storeNow(r, procs[0])
+		twoHours := 2 * time.Hour.Milliseconds()
+		for name, slot := range map[string]int64{"past": now - twoHours, "future": now + twoHours} {
+			g := procs[0].Win(with(r.Ask(r.Job(name), 0, "a"), at(slot)))
+			procs[1].Refused(with(g.Next("b"), punctual), store.VerdictRunning)
 
-			p[0].Record(g, store.OutcomeReleased, "")
-			g = p[1].Win(with(g.Next("b"), punctual, leaseOf(r.Lease()/2)))
+			procs[0].Record(g, store.OutcomeReleased, "")
+			g = procs[1].Win(with(g.Next("b"), punctual, leaseOf(r.Lease()/2)))
 			r.SleepUntil(g.OverBy())
-			g = complete(p[0], with(g.Next("b"), punctual))
-			p[1].Refused(with(g.Next("b"), punctual), store.VerdictFinished)
+			g = complete(procs[0], with(g.Next("b"), punctual))
+			procs[1].Refused(with(g.Next("b"), punctual), store.VerdictFinished)
 		}
 	},
 }, {
@@ -106,17 +107,18 @@ var lateChecks = []kit.Check{{
 	Causes:   "the job's state is written before the verdict is decided",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		now := storeNow(r, p[0])
+		procs := r.Open(2)
+		now := storeNow(r, procs[0])
 		job := r.Job("j")
 
-		p[0].Refused(with(r.Ask(job, 0, "a"), at(now-3_600_000), punctual), store.VerdictLate)
-		p[0].Refused(with(r.Ask(job, 0, "a"), at(now+3_600_000), punctual), store.VerdictEarly)
-		wantUntouched(r, p[1], job, nil, "a claim that was late or early")
-		wantSlots(r, p[1], job, "after claims that were late and early")
+		hour := time.Hour.Milliseconds()
+		procs[0].Refused(with(r.Ask(job, 0, "a"), at(now-hour), punctual), store.VerdictLate)
+		procs[0].Refused(with(r.Ask(job, 0, "a"), at(now+hour), punctual), store.VerdictEarly)
+		wantUntouched(r, procs[1], job, nil, "a claim that was late or early")
+		wantSlots(r, procs[1], job, "after claims that were late and early")
 
 		// If the early slot had become the newest granted slot, this claim would be superseded.
-		p[1].Win(r.Ask(job, 0, "a"))
+		procs[1].Win(r.Ask(job, 0, "a"))
 	},
 }}
 
@@ -158,18 +160,18 @@ func wantBoundEnforced(
 	beyond func(now int64) time.Duration, bound time.Duration,
 ) {
 	a := c.Refused(req, store.VerdictWon, refused)
-	over := beyond(a.Now)
-	if (over > 0) != (a.Verdict == refused) {
+	excess := beyond(a.Now)
+	if (excess > 0) != (a.Verdict == refused) {
 		r.Fatalf("a slot must be refused if and only if it exceeds the bound: "+
 			"at the store's time in the response it is %v beyond the bound of %v (negative means within); got %v",
-			over, bound, a.Verdict)
+			excess, bound, a.Verdict)
 	}
 
 	if a.Verdict != refused {
 		return
 	}
-	if a.By != bound+over {
-		r.Fatalf("the claim is %v: got By %v, want %v according to the store's time in the response", refused, a.By, bound+over)
+	if a.By != bound+excess {
+		r.Fatalf("the claim is %v: got By %v, want %v according to the store's time in the response", refused, a.By, bound+excess)
 	}
 
 	again := req

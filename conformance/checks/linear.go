@@ -39,6 +39,8 @@ var linearChecks = []kit.Check{{
 	Do:    func(r *kit.Run) { linearCheck(r, 3*time.Millisecond) },
 }}
 
+// A check consists of rounds, each of which records and verifies one history. A round consists of
+// turns: periods of traffic on new jobs, which are added until the history covers enough cases.
 const (
 	// linearTurn is the minimum duration of a turn, after which coverage is evaluated.
 	linearTurn = 2500 * time.Millisecond
@@ -61,7 +63,8 @@ const (
 // happens in every round, the outcome is an error.
 const linearRounds = 3
 
-// linearCheck runs the workload until it has covered enough cases, and verifies the history.
+// linearCheck runs the workload until it has covered enough cases, and verifies the history. Unless
+// cutOff is 0, some calls are cancelled after at most that time.
 func linearCheck(r *kit.Run, cutOff time.Duration) {
 	kind := r.Description().Kind
 	var stores []store.Store
@@ -99,7 +102,7 @@ func runWorkload(r *kit.Run, stores []store.Store, cutOff time.Duration, round i
 	kind := r.Description().Kind
 	rec := history.NewRecorder(fmt.Sprintf("%v store, %s", kind, r.Description().Product), kind)
 	lease := r.Lease() / 4
-	lacks := []string{"anything"}
+	lacks := []string{"anything"} // the cases that are not covered yet; a placeholder until the first turn ends
 
 	settled := rec.History() // the turns that were completed
 	aborted := true
@@ -238,16 +241,16 @@ func reportJudgement(r *kit.Run, h *history.History, j history.Judgement) {
 func regrantedAfterLease(h *history.History, job string) (regranted bool) {
 	first := map[int64]*history.Op{} // by slot
 	byCallTime := func(a, b *history.Op) int { return cmp.Compare(a.Call, b.Call) }
-	for _, o := range slices.SortedFunc(slices.Values(h.Ops), byCallTime) {
-		if !isWonClaim(o) || o.Claim.Job != job {
+	for _, op := range slices.SortedFunc(slices.Values(h.Ops), byCallTime) {
+		if !isWonClaim(op) || op.Claim.Job != job {
 			continue
 		}
 
-		switch w := first[o.Claim.Slot]; {
-		case w == nil:
-			first[o.Claim.Slot] = o
-		case w.Claim.ID == o.Claim.ID: // a copy of the first claim
-		case o.Call < w.Return || o.Return < w.Call+w.Claim.Lease-kit.Slack:
+		switch earlier := first[op.Claim.Slot]; {
+		case earlier == nil:
+			first[op.Claim.Slot] = op
+		case earlier.Claim.ID == op.Claim.ID: // a copy of the first claim
+		case op.Call < earlier.Return || op.Return < earlier.Call+earlier.Claim.Lease-kit.Slack:
 			return false
 		default:
 			regranted = true

@@ -191,7 +191,8 @@ func preparePruneCall(r *kit.Run, other *kit.Client) writeCall {
 // next delay.
 var closeDelays = []time.Duration{20 * time.Millisecond, 100 * time.Millisecond, 500 * time.Millisecond, 2 * time.Second}
 
-// sweepWrite sweeps a verb until one of its calls has both taken effect and lost its response.
+// sweepWrite repeats a [closeSweep] of the verb until one of its calls has both taken effect and
+// lost its response.
 func sweepWrite(r *kit.Run, verb writeVerb, other *kit.Client) (total closeTally) {
 	sweeps := make([]closeSweep, verb.processes)
 	r.Parallel(len(sweeps), func(i int) {

@@ -54,8 +54,9 @@ const (
 	refusalTime = 100 * time.Millisecond
 )
 
-// forEachPoint calls try with the points after first, first+step, first+2*step and more responses,
-// until try reports that the call ended before the point.
+// forEachPoint calls try for each round trip, once with reconnects accepted and once with reconnects
+// refused, until try reports that the call ended before the point. It visits only the round trips
+// first, first+step and so on, counted from 0, so that several processes can share a sweep.
 func (s *closeSweep) forEachPoint(first, step int, try func(closePoint) (reached bool)) {
 	limit := 1
 	if _, countsResponses := s.link.(kit.LaterLink); countsResponses {

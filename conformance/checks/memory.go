@@ -23,62 +23,63 @@ var memoryChecks = []kit.Check{{
 		"a log or stream is limited by bytes, or by a count that is not declared",
 	Limit: 3 * time.Minute, // up to three thousand sequential calls
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		n := 30
-		if m := r.Description().Memory; !m.Forever && m.Runs > 0 {
-			n = min(1000, m.Runs)
+		procs := r.Open(2)
+		slotCount := 30
+		if memory := r.Description().Memory; !memory.Forever && memory.Runs > 0 {
+			slotCount = min(1000, memory.Runs)
 		}
 		newClaim := func(slot int) store.ClaimRequest {
 			return with(r.Ask(r.Job("j"), slot, fmt.Sprintf("i%d", slot)), keeping(1))
 		}
 
 		startTime := time.Now()
-		for slot := range n {
-			g := p[slot%2].Win(newClaim(slot))
-			p[slot%2].Record(g, store.OutcomeFailed, strings.Repeat("x", store.MaxErrorLength))
+		for slot := range slotCount {
+			g := procs[slot%2].Win(newClaim(slot))
+			procs[slot%2].Record(g, store.OutcomeFailed, strings.Repeat("x", store.MaxErrorLength))
 		}
 
-		if m := r.Description().Memory; !r.Leases() && m.Runs == 0 {
+		// A claim-only store that declares no number of runs must remember these slots however many follow.
+		if memory := r.Description().Memory; !r.Leases() && memory.Runs == 0 {
 			timeLimit := time.Minute
-			if m.Window > 0 {
-				timeLimit = min(timeLimit, m.Window/4)
+			if memory.Window > 0 {
+				timeLimit = min(timeLimit, memory.Window/4)
 			}
 
 			// Claim sequentially, because some stores reject an older slot.
 			more := 0
 			for more < 1100 && time.Since(startTime) < timeLimit {
-				p[more%2].Win(newClaim(n + more))
+				procs[more%2].Win(newClaim(slotCount + more))
 				more++
 			}
 
-			for slot := range n {
+			for slot := range slotCount {
 				req := newClaim(slot)
-				a := p[slot%2].Claim(req)
-				if a.Verdict == store.VerdictWon && m.Window > 0 && time.Since(startTime) > m.Window*9/10 {
+				a := procs[slot%2].Claim(req)
+				if a.Verdict == store.VerdictWon && memory.Window > 0 && time.Since(startTime) > memory.Window*9/10 {
 					r.Inconclusive("the machine was too slow: "+
 						"most of the declared window of %v had passed before the runs could be claimed again",
-						m.Window)
+						memory.Window)
 				}
-				p[slot%2].Want(req, a, store.VerdictFinished)
+				procs[slot%2].Want(req, a, store.VerdictFinished)
 			}
 
-			r.Figure("slots of one job that are remembered", "%d; more were not tested", more+n)
+			r.Figure("slots of one job that are remembered", "%d; more were not tested", more+slotCount)
 			return
 		}
 
-		for slot := range n {
+		for slot := range slotCount {
 			req := newClaim(slot)
-			a := p[slot%2].Claim(req)
+			a := procs[slot%2].Claim(req)
 			endIfWindowPassed(r, a, startTime)
-			p[slot%2].Want(req, a, store.VerdictFinished, store.VerdictSuperseded)
-			if slot == n-1 && a.Verdict != store.VerdictFinished {
+			procs[slot%2].Want(req, a, store.VerdictFinished, store.VerdictSuperseded)
+			if slot == slotCount-1 && a.Verdict != store.VerdictFinished {
 				r.Fatalf("claim of the newest run: got %v, want finished", a.Verdict)
 			}
 			if !r.Leases() && a.Verdict == store.VerdictSuperseded {
 				r.Fatalf("claim of an older run on a claim-only store: got superseded, want finished")
 			}
 		}
-		r.Figure("slots of one job that are remembered", "%d; more were not tested", n)
+		r.Figure("slots of one job that are remembered", "%d; more were not tested", slotCount)
 	},
 }, {
 	ID:       "memory/newest",
@@ -88,17 +89,17 @@ var memoryChecks = []kit.Check{{
 	Causes:  "the run that ended first is trimmed first, which deletes the only record that the newest slot ran",
 	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		newClaim := func(slot int) store.ClaimRequest {
 			return with(r.Ask(r.Job("j"), slot, "a"), keeping(1), allow)
 		}
 
-		older := p[0].Win(newClaim(0))
-		complete(p[1], newClaim(1))
+		older := procs[0].Win(newClaim(0))
+		complete(procs[1], newClaim(1))
 		r.Sleep(kit.Slack)
-		p[0].Record(older, store.OutcomeSuccess, "")
+		procs[0].Record(older, store.OutcomeSuccess, "")
 
-		for _, c := range p {
+		for _, c := range procs {
 			c.Refused(newClaim(1), store.VerdictFinished)
 			c.Refused(newClaim(0), store.VerdictFinished, store.VerdictSuperseded)
 		}
@@ -111,7 +112,7 @@ var memoryChecks = []kit.Check{{
 	Causes: "keys expire; a sweeper deletes by slot time; trimming or compaction counts the runs of all jobs; " +
 		"the memory window is counted from the slot instead of from the grant",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		wait := r.Age()
 		if m := r.Description().Memory; !m.Forever && m.Window > 0 {
 			wait = min(wait, m.Window*9/10)
@@ -119,20 +120,20 @@ var memoryChecks = []kit.Check{{
 
 		var requests []store.ClaimRequest
 		var first, last time.Time
-		for i, end := range []bool{true, true, false} {
+		for i, run := range []struct{ weeksLate, leftRunning bool }{{}, {weeksLate: true}, {leftRunning: true}} {
 			req := r.Ask(r.Job(fmt.Sprintf("j%d", i)), 0, "a")
-			if i == 1 {
+			if run.weeksLate {
 				req.Slot -= oldSlotAge
 			}
 
-			g := p[i%2].Win(req)
+			g := procs[i%2].Win(req)
 			if i == 0 {
 				first = g.Called
 			}
 			last = g.Returned
 
-			if end || r.Leases() {
-				p[i%2].Record(g, store.OutcomeSuccess, "")
+			if !run.leftRunning || r.Leases() { // a lease store would report an unfinished run as running
+				procs[i%2].Record(g, store.OutcomeSuccess, "")
 			}
 			req.ID = store.NewClaimID()
 			req.Instance = "b"
@@ -141,7 +142,7 @@ var memoryChecks = []kit.Check{{
 
 		r.SleepUntil(last.Add(wait))
 		for i, req := range requests {
-			wantRemembered(r, p[i%2], req, first)
+			wantRemembered(r, procs[i%2], req, first)
 		}
 
 		r.Remembered(wait)
@@ -156,26 +157,26 @@ var memoryChecks = []kit.Check{{
 	Causes:  "trimming counts unfinished runs, or deletes by the age of the slot",
 	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
 		newClaim := func(slot int) store.ClaimRequest {
 			return with(overlappingClaim(r, job, slot), keeping(1), at(r.Slot(slot)-oldSlotAge))
 		}
 
-		held := p[0].Win(newClaim(0))
+		held := procs[0].Win(newClaim(0))
 		for slot := range 20 {
-			complete(p[slot%2], newClaim(slot+1))
+			complete(procs[slot%2], newClaim(slot+1))
 		}
 
 		// This is the job's newest run, so no later grant closes it.
-		left := crash(r, p[1], newClaim(30), 1)
-		wantSlots(r, p[1], job, "after twenty newer runs", held, left)
+		expired := crash(r, procs[1], newClaim(30), 1)
+		wantSlots(r, procs[1], job, "after twenty newer runs", held, expired)
 
-		p[0].Renew(held, kit.Long)
-		p[1].Refused(held.Next("b"), store.VerdictRunning)
-		p[0].Record(held, store.OutcomeSuccess, "")
-		wantSlots(r, p[0], job, "after the held run finished", left)
-		p[0].Win(left.Next("b"))
+		procs[0].Renew(held, kit.Long)
+		procs[1].Refused(held.Next("b"), store.VerdictRunning)
+		procs[0].Record(held, store.OutcomeSuccess, "")
+		wantSlots(r, procs[0], job, "after the held run finished", expired)
+		procs[0].Win(expired.Next("b"))
 	},
 }, {
 	ID:       "memory/other-job",
@@ -186,9 +187,9 @@ var memoryChecks = []kit.Check{{
 		"trimming does not filter by job",
 	Do: func(r *kit.Run) {
 		const busy, runs = 40, 30 // jobs, and runs per job; the total exceeds any likely global limit
-		p := r.Open(4)
+		procs := r.Open(4)
 		quiet := r.Job("quiet")
-		g := complete(p[0], r.Ask(quiet, 0, "a"))
+		g := complete(procs[0], r.Ask(quiet, 0, "a"))
 
 		timeLimit := 3 * time.Minute
 		if m := r.Description().Memory; !m.Forever && m.Window > 0 {
@@ -196,7 +197,7 @@ var memoryChecks = []kit.Check{{
 		}
 
 		done := 0
-		size := len(p)
+		size := len(procs)
 		for done < busy*runs && time.Since(g.Called) < timeLimit {
 			size = min(size, busy, busy*runs-done) // at most one run of each job, so that none overlap
 			waveStart := time.Now()
@@ -204,7 +205,7 @@ var memoryChecks = []kit.Check{{
 				i, slot := (done+n)%busy, (done+n)/busy
 				job := r.Job(fmt.Sprintf("busy%d", i))
 				historySize := 1 + 3*(i%4)
-				complete(p[i%len(p)], with(r.Ask(job, slot, "b"), keeping(historySize)))
+				complete(procs[i%len(procs)], with(r.Ask(job, slot, "b"), keeping(historySize)))
 			})
 			done += size
 
@@ -217,9 +218,9 @@ var memoryChecks = []kit.Check{{
 				done, busy*runs, kit.Wait(timeLimit))
 		}
 
-		wantRemembered(r, p[1], rivalClaim(r, g, "b"), g.Called)
-		wantFinished(r, p[1], g.Next("b"), store.StatusSuccess)
-		wantAttempt(r, p[1], g, store.StatusSuccess, false)
+		wantRemembered(r, procs[1], rivalClaim(r, g, "b"), g.Called)
+		wantFinished(r, procs[1], g.Next("b"), store.StatusSuccess)
+		wantAttempt(r, procs[1], g, store.StatusSuccess, notHandedOver)
 		r.Figure("other jobs' runs", "%d; more were not tested", done)
 	},
 }}

@@ -46,17 +46,17 @@ var nameChecks = []kit.Check{{
 	Says:     "instance names with special characters are returned unchanged, as the holder and in the history",
 	Causes:   "a name contains the separator of a composite value; a column is too short",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
 		for slot, name := range nastyNames() {
-			g := p[0].Win(r.Ask(job, slot, name))
+			g := procs[0].Win(r.Ask(job, slot, name))
 			if r.Leases() {
-				wantRunning(r, p[1], g.Next("asker"), g)
-				wantListed(r, p[1].Unfinished(job), g)
-				wantSameGrant(r, g, p[1].Claim(g.Req))
+				wantRunning(r, procs[1], g.Next("asker"), g)
+				wantListed(r, procs[1].Unfinished(job), g)
+				wantSameGrant(r, g, procs[1].Claim(g.Req))
 			}
-			wantAttempt(r, p[1], g, store.StatusRunning, false)
-			p[0].Record(g, store.OutcomeSuccess, "")
+			wantAttempt(r, procs[1], g, store.StatusRunning, notHandedOver)
+			procs[0].Record(g, store.OutcomeSuccess, "")
 		}
 	},
 }, {
@@ -67,23 +67,23 @@ var nameChecks = []kit.Check{{
 	Causes: "a table, stream or script without the namespace; namespaces matched by prefix",
 	Do: func(r *kit.Run) {
 		job := "the same job"
-		var all []*kit.Client
+		var clients []*kit.Client
 		for _, name := range []string{"a", "a2", "b"} {
 			c, err := r.OpenNamespace(r.Namespace(name))
 			if err != nil {
 				r.Fatalf("%v", err)
 			}
-			all = append(all, c)
+			clients = append(clients, c)
 		}
 
 		var grants []kit.Grant
-		for _, c := range all {
+		for _, c := range clients {
 			g := c.Win(r.Ask(job, 0, "holder of "+c.Name()))
 			c.Refused(rivalClaim(r, g, "another"), takenVerdict(r))
 			grants = append(grants, g)
 		}
 
-		for i, c := range all {
+		for i, c := range clients {
 			if r.Leases() {
 				wantListed(r, c.Unfinished(), grants[i])
 			}
@@ -92,8 +92,8 @@ var nameChecks = []kit.Check{{
 		}
 
 		// A newer slot in one namespace must not supersede slots in another.
-		all[0].Win(r.Ask(job, 9, "holder"))
-		all[1].Win(r.Ask(job, 1, "holder"))
+		clients[0].Win(r.Ask(job, 9, "holder"))
+		clients[1].Win(r.Ask(job, 1, "holder"))
 	},
 }, {
 	ID:       "names/namespace-job",
@@ -129,22 +129,22 @@ var nameChecks = []kit.Check{{
 	Says:     "slots one millisecond apart are different runs, and are returned with millisecond precision",
 	Causes:   "slots are stored in whole seconds, as numbers or as text; slots are stored as floating-point numbers",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
 		base := r.Slot(0) + 123
 		var want []int64
 		for i := range int64(25) {
 			req := with(r.Ask(job, 0, "a"), at(base+i))
-			g := p[i%2].Win(req)
-			p[i%2].Refused(rivalClaim(r, g, "b"), takenVerdict(r))
-			p[1].Record(g, store.OutcomeSuccess, "")
+			g := procs[i%2].Win(req)
+			procs[i%2].Refused(rivalClaim(r, g, "b"), takenVerdict(r))
+			procs[1].Record(g, store.OutcomeSuccess, "")
 			want = append([]int64{req.Slot}, want...)
 		}
 
 		if !r.Description().History {
 			return
 		}
-		h := p[0].History(job)
+		h := procs[0].History(job)
 		if len(h) != len(want) {
 			r.Fatalf("history of slots one millisecond apart: want %d attempts, got %d", len(want), len(h))
 		}
@@ -184,13 +184,13 @@ var nameChecks = []kit.Check{{
 				if a.Verdict == store.VerdictWon {
 					g := kit.Grant{Claimed: a, Req: req}
 					c.Refused(rivalClaim(r, g, "b"), store.VerdictFinished)
-					wantAttempt(r, c, g, store.StatusRunning, false)
+					wantAttempt(r, c, g, store.StatusRunning, notHandedOver)
 					continue
 				}
 			}
 
 			a := c.Refused(req, store.VerdictLate, store.VerdictEarly)
-			if a.Now == 0 {
+			if a.Now == 0 { // the backend declares no clock
 				continue
 			}
 
@@ -253,11 +253,11 @@ func openIsolated(r *kit.Run) (c *kit.Client, name func(string) string) {
 }
 
 // claimEach claims a run of each job and fails unless every claim is granted.
-func claimEach(r *kit.Run, p []*kit.Client, names []string) []kit.Grant {
+func claimEach(r *kit.Run, procs []*kit.Client, names []string) []kit.Grant {
 	grants := make([]kit.Grant, len(names))
 	for i, name := range names {
 		req := r.Ask(name, 0, fmt.Sprintf("i%d", i))
-		a := p[i%len(p)].Claim(req)
+		a := procs[i%len(procs)].Claim(req)
 		if a.Verdict != store.VerdictWon {
 			r.Fatalf("first claim of job %+q (%d bytes): want won, got %v with holder %q; "+
 				"the name collides with an earlier one, such as %+q",
@@ -269,9 +269,9 @@ func claimEach(r *kit.Run, p []*kit.Client, names []string) []kit.Grant {
 }
 
 // wantSeparateJobs finishes each run and fails unless it is the only run of its job.
-func wantSeparateJobs(r *kit.Run, p []*kit.Client, grants []kit.Grant) {
+func wantSeparateJobs(r *kit.Run, procs []*kit.Client, grants []kit.Grant) {
 	for i, g := range grants {
-		c := p[(i+1)%len(p)]
+		c := procs[(i+1)%len(procs)]
 		if r.Leases() {
 			wantListed(r, c.Unfinished(g.Req.Job), g)
 			g = c.Renew(g, kit.Long)

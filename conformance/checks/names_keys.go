@@ -139,6 +139,6 @@ func wantHistory(r *kit.Run, c *kit.Client, limit int, want []kit.Grant) {
 			req.Job, len(req.Job), limit, len(want), len(got), got)
 	}
 	for i, g := range want {
-		wantEntry(r, got[i], g, store.StatusSuccess, false)
+		wantEntry(r, got[i], g, store.StatusSuccess, notHandedOver)
 	}
 }

@@ -35,22 +35,22 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 		"the next claim with overlap skip returns overlap, with the older slot, its holder and its remaining lease",
 	Causes: "the overlap check reads only the most recent slots, or reads the history, which is trimmed",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
-		older := p[0].Win(overlappingClaim(r, job, 0))
+		older := procs[0].Win(overlappingClaim(r, job, 0))
 
 		slot := 1
 		for _, newer := range []int{1, 20} {
 			for ; slot <= newer; slot++ {
-				complete(p[1], with(overlappingClaim(r, job, slot), keeping(1)))
+				complete(procs[1], with(overlappingClaim(r, job, slot), keeping(1)))
 			}
-			for _, c := range p {
+			for _, c := range procs {
 				wantOverlap(r, c, r.Ask(job, slot, "asker"), older)
 			}
 		}
 
-		p[0].Record(older, store.OutcomeSuccess, "")
-		p[0].Win(r.Ask(job, slot, "asker"))
+		procs[0].Record(older, store.OutcomeSuccess, "")
+		procs[0].Win(r.Ask(job, slot, "asker"))
 	},
 }, {
 	ID:       "overlap/either-says-skip",
@@ -58,7 +58,7 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 	Says:     "a live lease blocks another slot if either the claimant or the holder has overlap skip",
 	Causes:   "the holder's overlap policy is not stored with the grant; only the claimant's policy is checked",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		for _, o := range []struct{ holder, claimant store.Overlap }{
 			{store.OverlapSkip, store.OverlapSkip},
 			{store.OverlapSkip, store.OverlapAllow},
@@ -66,14 +66,14 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 		} {
 			req := r.Ask(r.Job(fmt.Sprintf("%v-%v", o.holder, o.claimant)), 0, "holder")
 			req.Overlap = o.holder
-			g := p[0].Win(req)
+			g := procs[0].Win(req)
 
 			req = r.Ask(req.Job, 1, "asker")
 			req.Overlap = o.claimant
-			wantOverlap(r, p[1], req, g)
+			wantOverlap(r, procs[1], req, g)
 
-			p[0].Record(g, store.OutcomeSuccess, "")
-			p[1].Win(req)
+			procs[0].Record(g, store.OutcomeSuccess, "")
+			procs[1].Win(req)
 		}
 	},
 }, {
@@ -82,14 +82,14 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 	Says:     "a run whose lease expired, a run that was handed over and a run that has ended do not block another slot",
 	Causes:   "the overlap check tests whether a run is unfinished instead of whether its lease is live",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		g := crash(r, p[0], r.Ask(r.Job("ran-out"), 0, "holder"), 1)
-		p[1].Win(r.Ask(g.Req.Job, 1, "asker"))
+		procs := r.Open(2)
+		g := crash(r, procs[0], r.Ask(r.Job("ran-out"), 0, "holder"), 1)
+		procs[1].Win(r.Ask(g.Req.Job, 1, "asker"))
 
-		for _, o := range allOutcomes {
-			job := r.Job(o.String())
-			p[0].Record(p[0].Win(r.Ask(job, 0, "holder")), o, "")
-			p[1].Win(r.Ask(job, 1, "asker"))
+		for _, outcome := range allOutcomes {
+			job := r.Job(outcome.String())
+			procs[0].Record(procs[0].Win(r.Ask(job, 0, "holder")), outcome, "")
+			procs[1].Win(r.Ask(job, 1, "asker"))
 		}
 	},
 }, {
@@ -98,11 +98,11 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 	Says:     "a live lease of another job does not block a claim, even if the job names share a prefix",
 	Causes:   "the overlap check matches job names by prefix or pattern, or does not filter by job",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		name := r.Job("j")
-		p[0].Win(r.Ask(name, 0, "holder"))
+		procs[0].Win(r.Ask(name, 0, "holder"))
 		for _, other := range []string{name + "2", name + ":", name + "*", name[:len(name)-1], "%" + name[1:]} {
-			p[1].Win(r.Ask(other, 1, "asker"))
+			procs[1].Win(r.Ask(other, 1, "asker"))
 		}
 	},
 }, {
@@ -111,21 +111,21 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 	Says:     "with overlap allow, five slots of a job run concurrently, and each is renewed and finished independently",
 	Causes:   "one lease is kept per job instead of per run",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
 		var grants []kit.Grant
 		for slot := range 5 {
-			grants = append(grants, p[slot%2].Win(overlappingClaim(r, job, slot)))
+			grants = append(grants, procs[slot%2].Win(overlappingClaim(r, job, slot)))
 		}
-		wantSlots(r, p[0], job, "with overlap allow", grants...)
+		wantSlots(r, procs[0], job, "with overlap allow", grants...)
 
 		for i, g := range grants {
-			grants[i] = p[i%2].Renew(g, kit.Long)
+			grants[i] = procs[i%2].Renew(g, kit.Long)
 		}
 		for _, i := range []int{4, 0, 2, 1, 3} {
-			p[i%2].Record(grants[i], store.OutcomeSuccess, "")
+			procs[i%2].Record(grants[i], store.OutcomeSuccess, "")
 		}
-		wantSlots(r, p[1], job, "after all finished")
+		wantSlots(r, procs[1], job, "after all finished")
 	},
 }, {
 	ID:       "overlap/takeover",
@@ -134,15 +134,15 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 		"a run that was handed over is not granted to a claim with overlap skip while an older slot is held",
 	Causes: "overlap is checked only for first attempts",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
-		older := p[0].Win(overlappingClaim(r, job, 0))
-		released := handOver(p[1], overlappingClaim(r, job, 1))
+		older := procs[0].Win(overlappingClaim(r, job, 0))
+		released := handOver(procs[1], overlappingClaim(r, job, 1))
 		next := with(released.Next("backup"), skip)
-		wantOverlap(r, p[0], next, older)
+		wantOverlap(r, procs[0], next, older)
 
-		p[0].Record(older, store.OutcomeSuccess, "")
-		p[0].Win(next)
+		procs[0].Record(older, store.OutcomeSuccess, "")
+		procs[0].Win(next)
 	},
 }})
 

@@ -19,49 +19,50 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 	Causes: "the pause is checked only for first attempts; the pause is kept in one process; a refused claim leaves a record",
 	Needs:  kit.NeedPauses,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
-		crashed := crash(r, p[0], r.Ask(job, 0, "a"), 1)
-		given := handOver(p[0], r.Ask(r.Job("given"), 0, "a"))
-		before := p[0].History(job)
+		crashed := crash(r, procs[0], r.Ask(job, 0, "a"), 1)
+		released := handOver(procs[0], r.Ask(r.Job("given"), 0, "a"))
+		before := procs[0].History(job)
 
-		for _, g := range []kit.Grant{crashed, given} {
-			a := p[1].Pause(pauseRequest(g.Req.Job, store.Forever))
+		for _, g := range []kit.Grant{crashed, released} {
+			a := procs[1].Pause(pauseRequest(g.Req.Job, store.Forever))
 			want := store.Pause{From: a.Now, Until: store.Forever, By: "ann", Why: "moving house"}
 			if a.Pause != want {
 				r.Fatalf("pausing a job indefinitely: want %+v, got %+v", want, a.Pause)
 			}
 		}
 
-		takeovers := []store.ClaimRequest{crashed.Next("b"), given.Next("b")}
-		for _, c := range p {
+		takeovers := []store.ClaimRequest{crashed.Next("b"), released.Next("b")}
+		for _, c := range procs {
 			wantPaused(r, c, takeovers[0])
 			wantPaused(r, c, takeovers[1])
 			wantPaused(r, c, r.Ask(job, 1, "b"))
 		}
-		wantUntouched(r, p[0], job, before, "claims that a pause refused")
-		p[0].Win(r.Ask(r.Job("other"), 0, "b"))
+		wantUntouched(r, procs[0], job, before, "claims that a pause refused")
+		procs[0].Win(r.Ask(r.Job("other"), 0, "b"))
 
 		for _, req := range takeovers {
-			if a := p[0].Pause(store.PauseRequest{Job: req.Job, By: "bob"}); a.Pause.Stands(a.Now) {
+			if a := procs[0].Pause(store.PauseRequest{Job: req.Job, By: "bob"}); a.Pause.Stands(a.Now) {
 				r.Fatalf("after a request to end the pause: want no active pause, got %+v", a.Pause)
 			}
-			g := p[1].Win(req)
-			p[0].Record(g, store.OutcomeSuccess, "")
+			g := procs[1].Win(req)
+			procs[0].Record(g, store.OutcomeSuccess, "")
 		}
 
+		// A pause with an end expires by itself.
 		timed := r.Ask(job, 2, "b")
-		until := p[0].Unfinished(job).Now + r.Lease().Milliseconds()
-		a := p[0].Pause(pauseRequest(job, until))
+		until := procs[0].Unfinished(job).Now + r.Lease().Milliseconds()
+		a := procs[0].Pause(pauseRequest(job, until))
 		end := time.Now().Add(msSpan(a.Pause.Until-a.Now) + kit.Slack)
 
 		// On a slow machine, the pause may already have expired.
-		got := p[1].Claim(timed)
+		got := procs[1].Claim(timed)
 		wonAfterExpiry := got.Verdict == store.VerdictWon && got.Now >= a.Pause.Until
 		if !wonAfterExpiry {
-			p[1].Want(timed, got, store.VerdictOverlap)
+			procs[1].Want(timed, got, store.VerdictOverlap)
 			r.SleepUntil(end)
-			p[1].Win(timed)
+			procs[1].Win(timed)
 		}
 	},
 }, {
@@ -72,29 +73,29 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 	Causes: "the claim's ByHand flag is not stored with the run; the grant ends the pause",
 	Needs:  kit.NeedPauses,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
-		p[0].Pause(pauseRequest(job, store.Forever))
+		procs[0].Pause(pauseRequest(job, store.Forever))
 
 		req := r.Ask(job, 0, "bob")
 		req.ByHand = true
-		g := crash(r, p[0], req, 1)
-		if u := p[1].Unfinished(job).Runs; len(u) != 1 || !u[0].ByHand {
+		g := crash(r, procs[0], req, 1)
+		if u := procs[1].Unfinished(job).Runs; len(u) != 1 || !u[0].ByHand {
 			r.Fatalf("recall of a manual run: want one run with ByHand set, got %+v", u)
 		}
-		wantPaused(r, p[1], r.Ask(job, 1, "a"))
+		wantPaused(r, procs[1], r.Ask(job, 1, "a"))
 
 		next := g.Next("a")
 		next.Lease = kit.Long
 		next.ByHand = false
-		complete(p[1], next)
-		for _, a := range p[0].History(job) {
+		complete(procs[1], next)
+		for _, a := range procs[0].History(job) {
 			if !a.ByHand {
 				r.Fatalf("history of a manual run: want ByHand set on attempt %d, got %+v", a.Attempt, a)
 			}
 		}
 
-		wantPaused(r, p[0], r.Ask(job, 1, "a"))
+		wantPaused(r, procs[0], r.Ask(job, 1, "a"))
 	},
 }, {
 	ID:       "pause/runners",
@@ -105,31 +106,31 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 	Causes: "heartbeats or finishes check the pause; the pause is stored with the job's last run, or in the plugin",
 	Needs:  kit.NeedPauses,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
-		g := p[0].Win(r.Ask(job, 0, "a"))
+		g := procs[0].Win(r.Ask(job, 0, "a"))
 
-		passing := r.OpenOwn("passing")
-		first := passing.Pause(pauseRequest(job, store.Forever))
-		r.Close(passing)
+		shortLived := r.OpenOwn("passing")
+		first := shortLived.Pause(pauseRequest(job, store.Forever))
+		r.Close(shortLived)
 
-		wantSameGrant(r, g, p[0].Claim(g.Req))
-		g = p[0].Renew(g, 2*kit.Long)
-		p[1].Refused(g.Next("b"), store.VerdictRunning)
+		wantSameGrant(r, g, procs[0].Claim(g.Req))
+		g = procs[0].Renew(g, 2*kit.Long)
+		procs[1].Refused(g.Next("b"), store.VerdictRunning)
 
 		r.Sleep(kit.Slack)
-		again := p[1].Pause(pauseRequest(job, store.Forever-1))
+		again := procs[1].Pause(pauseRequest(job, store.Forever-1))
 		if again.Pause.From != first.Pause.From || again.Pause.Until != store.Forever-1 {
 			r.Fatalf("changing a pause must keep its start: want From %d and Until %d, got %+v",
 				first.Pause.From, store.Forever-1, again.Pause)
 		}
 
-		p[0].Record(g, store.OutcomeSuccess, "")
-		wantPaused(r, p[1], r.Ask(job, 1, "b"))
+		procs[0].Record(g, store.OutcomeSuccess, "")
+		wantPaused(r, procs[1], r.Ask(job, 1, "b"))
 
 		unknown := r.Job("unknown")
-		p[0].Pause(pauseRequest(unknown, store.Forever))
-		wantPaused(r, p[1], r.Ask(unknown, 0, "a"))
+		procs[0].Pause(pauseRequest(unknown, store.Forever))
+		wantPaused(r, procs[1], r.Ask(unknown, 0, "a"))
 	},
 }})
 

@@ -54,8 +54,8 @@ var pauseStateChecks = only(promise.Lease, []kit.Check{{
 	Alone: true,
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
-		s := r.Server()
-		restart := once(func() { controlServer(r, "starting the store again", s.Again) })
+		server := r.Server()
+		restart := once(func() { controlServer(r, "starting the store again", server.Again) })
 		defer restart()
 
 		ran := r.Job("ran")
@@ -67,7 +67,7 @@ var pauseStateChecks = only(promise.Lease, []kit.Check{{
 		}
 		c.Pause(store.PauseRequest{Job: resumed, By: "bob"})
 
-		controlServer(r, "killing the store", s.Crash)
+		controlServer(r, "killing the store", server.Crash)
 		restart()
 		awaitRecovery(r, c)
 
@@ -86,15 +86,15 @@ var pauseStateChecks = only(promise.Lease, []kit.Check{{
 	Limit:    3 * time.Minute,
 	Alone:    true,
 	Do: func(r *kit.Run) {
-		p := r.Open(1)
-		s := r.Server()
+		procs := r.Open(1)
+		server := r.Server()
 		job := r.Job("j")
-		p[0].Pause(pauseRequest(job, store.Forever))
-		p[0].Pause(store.PauseRequest{Job: job, By: "bob"})
+		procs[0].Pause(pauseRequest(job, store.Forever))
+		procs[0].Pause(store.PauseRequest{Job: job, By: "bob"})
 
-		defer setClock(r, p, s, r.Skew())
-		setClock(r, p, s, r.Skew()-time.Hour)
-		complete(p[0], r.Ask(job, 0, "a"))
+		defer setClock(r, procs, server, r.Skew())
+		setClock(r, procs, server, r.Skew()-time.Hour)
+		complete(procs[0], r.Ask(job, 0, "a"))
 	},
 }})
 

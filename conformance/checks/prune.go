@@ -56,10 +56,12 @@ var pruneChecks = only(promise.Lease, []kit.Check{{
 		end := storeNow(r, c)
 		slack := kit.Slack.Milliseconds()
 		hasStoreTime := again.Now >= start-slack && again.Now <= end+slack
-		if slices.Max(again.Kept) != pruned || !hasStoreTime {
+		allPruned := slices.Max(again.Kept) == pruned // every reason to keep a job is greater
+		if !allPruned || !hasStoreTime {
 			r.Fatalf("repeated prune: want all jobs pruned, and the store's time between %d and %d, got %+v", start, end, again)
 		}
 
+		// The claim id of a pruned run is free for another job.
 		reused := freshClaim(r)
 		reused.ID = last.Req.ID
 		complete(c, reused)
@@ -73,25 +75,25 @@ var pruneChecks = only(promise.Lease, []kit.Check{{
 	Causes: "a process caches the id, state or revision of a job; tokens start again; " +
 		"the clean-up deletes attempts whose tokens are not below Before",
 	Do: func(r *kit.Run) {
-		p := openPrune(r, 2)
+		procs := openPrune(r, 2)
 		job := r.Job("j")
-		old := complete(p[0], r.Ask(job, 1, "a"))
-		req := withRecords(r, p[0], pruneOf(pruneTime(r, p[0], old), job))
-		wantPrune(r, p[1], req)
+		old := complete(procs[0], r.Ask(job, 1, "a"))
+		req := withRecords(r, procs[0], pruneOf(pruneTime(r, procs[0], old), job))
+		wantPrune(r, procs[1], req)
 
-		p[0].Refused(with(r.Ask(job, 1, "a"), punctual), store.VerdictLate)
-		wantNoTrace(r, p[0], req.Jobs[0])
+		procs[0].Refused(with(r.Ask(job, 1, "a"), punctual), store.VerdictLate)
+		wantNoTrace(r, procs[0], req.Jobs[0])
 
 		// Only a store that has forgotten the job grants an older slot.
-		g := complete(p[0], r.Ask(job, 0, "a"))
+		g := complete(procs[0], r.Ask(job, 0, "a"))
 		wantGreaterToken(r, old, g)
 
 		returned := req.Jobs[0]
 		if returned.Record.Key != "" {
-			returned.Record = mustWrite(r, p[0], store.ControlRecord{Key: returned.Record.Key, Value: `"returned"`})[0]
+			returned.Record = mustWrite(r, procs[0], store.ControlRecord{Key: returned.Record.Key, Value: `"returned"`})[0]
 		}
-		wantPrune(r, p[1], req, store.KeepRecent)
-		wantIntact(r, p[1], g, returned)
+		wantPrune(r, procs[1], req, store.KeepRecent)
+		wantIntact(r, procs[1], g, returned)
 	},
 }, {
 	ID:       "prune/neighbours",

@@ -100,24 +100,27 @@ var pruneKeptChecks = only(promise.Lease, []kit.Check{{
 	Do: func(r *kit.Run) {
 		c := openPrune(r, 1)[0]
 		c.RequireControl(readOf(r.Job("probe")))
+
+		// Each job is named for the way in which its record in the request differs from the stored one.
+		const version, value, missing, omitted, neverRan = 0, 1, 2, 3, 4 // indexes of the jobs
 		names := []string{r.Job("version"), r.Job("value"), r.Job("missing"), r.Job("omitted"), r.Job("never ran")}
-		grants := make([]kit.Grant, 4)
+		grants := make([]kit.Grant, len(names)-1) // of all jobs but neverRan
 		r.Parallel(len(grants), func(i int) { grants[i] = complete(c, r.Ask(names[i], 0, "a")) })
 		req := withRecords(r, c, pruneOf(pruneTime(r, c, grants...), names...))
 
-		stored := append([]store.PruneJob(nil), req.Jobs...)
-		stored[0].Record = mustWrite(r, c, stored[0].Record)[0]
-		req.Jobs[1].Record.Value += " "
-		req.Jobs[2].Record.Key += " missing"
-		req.Jobs[3].Record = store.ControlRecord{}
-		req.Jobs[4].Record.Value = `"deleted earlier"`
+		stored := slices.Clone(req.Jobs)
+		stored[version].Record = mustWrite(r, c, stored[version].Record)[0]
+		req.Jobs[value].Record.Value += " "
+		req.Jobs[missing].Record.Key += " missing"
+		req.Jobs[omitted].Record = store.ControlRecord{}
+		req.Jobs[neverRan].Record.Value = `"deleted earlier"`
 
 		wantPrune(r, c, req, store.KeepRecordChanged, store.KeepRecordChanged, pruned, pruned, store.KeepRecordChanged)
-		wantIntact(r, c, grants[0], stored[0])
-		wantIntact(r, c, grants[1], stored[1])
-		wantNoTrace(r, c, req.Jobs[2])
-		wantNoTrace(r, c, req.Jobs[3])
-		for _, j := range stored[2:] {
+		wantIntact(r, c, grants[version], stored[version])
+		wantIntact(r, c, grants[value], stored[value])
+		wantNoTrace(r, c, req.Jobs[missing])
+		wantNoTrace(r, c, req.Jobs[omitted])
+		for _, j := range stored[missing:] {
 			wantRecordKept(r, c, j)
 		}
 	},
@@ -135,7 +138,7 @@ var pruneKeptChecks = only(promise.Lease, []kit.Check{{
 				wantGreaterToken(r, old, g)
 				wantHolder(r, c.Unfinished(g.Req.Job), g)
 				c.Record(g, store.OutcomeSuccess, "")
-				wantAttempt(r, c, g, store.StatusSuccess, false)
+				wantAttempt(r, c, g, store.StatusSuccess, notHandedOver)
 			}
 		})
 	},
@@ -179,25 +182,25 @@ func racePrune(r *kit.Run, reason store.KeepReason, write func(c *kit.Client, ol
 		time.Millisecond, 2 * time.Millisecond, 4 * time.Millisecond, 8 * time.Millisecond,
 	}
 
-	p := openPrune(r, 2)
+	procs := openPrune(r, 2)
 	names := make([]string, len(delays))
 	grants := make([]kit.Grant, len(delays))
 	r.Parallel(len(delays), func(i int) {
 		names[i] = r.Job(fmt.Sprint(i))
-		grants[i] = complete(p[1], r.Ask(names[i], 0, "a"))
+		grants[i] = complete(procs[1], r.Ask(names[i], 0, "a"))
 	})
-	req := withRecords(r, p[1], pruneOf(pruneTime(r, p[0], grants...), names...))
+	req := withRecords(r, procs[1], pruneOf(pruneTime(r, procs[0], grants...), names...))
 
 	for i, j := range req.Jobs {
 		var verify func()
 		concurrently(r, func() {
-			got := p[0].Prune(store.PruneRequest{Before: req.Before, Jobs: []store.PruneJob{j}}).Kept[0]
+			got := procs[0].Prune(store.PruneRequest{Before: req.Before, Jobs: []store.PruneJob{j}}).Kept[0]
 			if got != pruned && got != reason {
 				r.Fatalf("prune of job %q during a write: want the result %q or %q, got %q", j.Job, pruned, reason, got)
 			}
 		}, func() {
 			r.Sleep(delays[i])
-			verify = write(p[1], grants[i], j)
+			verify = write(procs[1], grants[i], j)
 		})
 		verify()
 	}

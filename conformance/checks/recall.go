@@ -21,33 +21,33 @@ var recallChecks = []kit.Check{{
 		"handovers are counted; Newest is the run's own slot",
 	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job := r.Job("j")
-		g := p[0].Win(with(r.Ask(job, 0, "a"), allow, maxAttempts(10)))
-		u := wantRecalled(r, p[1], "while it is held", g, true, 1, r.Slot(0))
+		g := procs[0].Win(with(r.Ask(job, 0, "a"), allow, maxAttempts(10)))
+		u := wantRecalled(r, procs[1], "while it is held", g, recalled{open: true, counted: 1, newest: r.Slot(0)})
 		wantRemainingLease(r, g, u.Runs[0].Left, u.Span)
 
 		// A newer slot remains the newest granted slot after it has finished.
-		complete(p[1], with(r.Ask(job, 3, "b"), allow))
-		wantRecalled(r, p[0], "after a newer slot ran", g, true, 1, r.Slot(3))
+		complete(procs[1], with(r.Ask(job, 3, "b"), allow))
+		wantRecalled(r, procs[0], "after a newer slot ran", g, recalled{open: true, counted: 1, newest: r.Slot(3)})
 
 		// Test several attempts of one slot.
 		job = r.Job("attempts")
-		g = handOver(p[0], with(r.Ask(job, 0, "a"), maxAttempts(10)))
-		wantRecalled(r, p[1], "after a handover", g, false, 0, r.Slot(0))
-		g = p[1].Win(with(g.Next("b"), leaseOf(r.Lease()/2)))
-		wantRecalled(r, p[0], "as second attempt", g, true, 1, r.Slot(0))
+		g = handOver(procs[0], with(r.Ask(job, 0, "a"), maxAttempts(10)))
+		wantRecalled(r, procs[1], "after a handover", g, recalled{open: false, counted: 0, newest: r.Slot(0)})
+		g = procs[1].Win(with(g.Next("b"), leaseOf(r.Lease()/2)))
+		wantRecalled(r, procs[0], "as second attempt", g, recalled{open: true, counted: 1, newest: r.Slot(0)})
 
 		r.SleepUntil(g.OverBy())
-		u = wantRecalled(r, p[0], "after its lease ran out", g, true, 1, r.Slot(0))
+		u = wantRecalled(r, procs[0], "after its lease ran out", g, recalled{open: true, counted: 1, newest: r.Slot(0)})
 		if u.Runs[0].Left != 0 {
 			r.Fatalf("remaining lease of a recalled run whose lease expired: got %v, want 0", u.Runs[0].Left)
 		}
 
-		g = p[0].Win(with(g.Next("c"), leaseOf(kit.Long)))
-		wantRecalled(r, p[1], "after a takeover", g, true, 2, r.Slot(0))
-		p[0].Record(g, store.OutcomeSuccess, "")
-		wantSlots(r, p[1], job, "after the run ended")
+		g = procs[0].Win(with(g.Next("c"), leaseOf(kit.Long)))
+		wantRecalled(r, procs[1], "after a takeover", g, recalled{open: true, counted: 2, newest: r.Slot(0)})
+		procs[0].Record(g, store.OutcomeSuccess, "")
+		wantSlots(r, procs[1], job, "after the run ended")
 	},
 }, {
 	ID:       "recall/all-jobs",
@@ -56,39 +56,41 @@ var recallChecks = []kit.Check{{
 	Causes:   "an empty list of names matches no job; only the jobs that this process has seen are listed",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
+
+		// The runs of j0, j2 and j4 stay held, those of j1 and j3 are handed over, and that of j5 ends.
 		want := map[string]store.UnfinishedRun{}
 		for i := range 6 {
 			job := r.Job(fmt.Sprintf("j%d", i))
-			g := p[i%2].Win(r.Ask(job, i, "a"))
+			g := procs[i%2].Win(r.Ask(job, i, "a"))
 			if i == 5 {
-				p[0].Record(g, store.OutcomeSuccess, "")
+				procs[0].Record(g, store.OutcomeSuccess, "")
 				continue
 			}
 			if i%2 == 1 {
-				p[i%2].Record(g, store.OutcomeReleased, "")
+				procs[i%2].Record(g, store.OutcomeReleased, "")
 			}
 
-			u := p[0].Unfinished(job).Runs
+			u := procs[0].Unfinished(job).Runs
 			if len(u) != 1 {
 				r.Fatalf("recall of a job: want 1 unfinished run, got %d", len(u))
 			}
-			u[0].Left = 0
+			u[0].Left = 0 // changes between calls
 			want[job] = u[0]
 		}
 
 		ended := r.Job("j5")
-		for _, c := range p {
+		for _, c := range procs {
 			found := 0
 			for _, u := range c.Unfinished().Runs { // includes the runs of other checks
 				u.Left = 0
-				w, mine := want[u.Job]
+				byName, isOwnJob := want[u.Job]
 				switch {
 				case u.Job == ended:
 					r.Fatalf("recall without names must not list a run that ended; got %+v", u)
-				case mine && w != u:
-					r.Fatalf("recall without names must agree with recall by name\n  got  %+v\n  want %+v", u, w)
-				case mine:
+				case isOwnJob && byName != u:
+					r.Fatalf("recall without names must agree with recall by name\n  got  %+v\n  want %+v", u, byName)
+				case isOwnJob:
 					found++
 				}
 			}
@@ -122,7 +124,7 @@ var recallChecks = []kit.Check{{
 		inWaves(r, "grants", running, func(i int) { grants[i] = c.Win(r.Ask(jobs[i], 0, "a")) })
 		c.Refused(before.Next("b"), store.VerdictFinished)
 
-		all := func(how string, got kit.Listed) {
+		wantAllRunning := func(how string, got kit.Listed) {
 			var names []string
 			for _, u := range got.Runs {
 				if _, ours := slices.BinarySearch(jobs, u.Job); ours {
@@ -133,14 +135,14 @@ var recallChecks = []kit.Check{{
 				r.Fatalf("want all %d running jobs from recall %s, got %d", running, how, len(names))
 			}
 		}
-		all("without names", c.Unfinished())
+		wantAllRunning("without names", c.Unfinished())
 
 		queried := slices.Clone(jobs)
 		for i := range others {
 			queried = append(queried, jobName(fmt.Sprintf("idle %05d", i)))
 		}
 		slices.Reverse(queried) // put the running jobs last
-		all(fmt.Sprintf("by %d names", len(queried)), c.Unfinished(queried...))
+		wantAllRunning(fmt.Sprintf("by %d names", len(queried)), c.Unfinished(queried...))
 
 		inWaves(r, "finishes", running, func(i int) { c.Record(grants[i], store.OutcomeSuccess, "") })
 		if left := c.Unfinished(jobs...).Runs; len(left) > 0 {
@@ -171,11 +173,12 @@ var recallChecks = []kit.Check{{
 				return req
 			}
 
+			const unfinished, finished = true, false
 			complete(c, newClaim(0, "every 1m"))
 			g := c.Win(newClaim(1, "30 2 * * * Europe/Athens"))
-			wantJobState(r, c, g, true)
+			wantJobState(r, c, g, unfinished)
 			c.Record(g, store.OutcomeFailed, "no luck")
-			wantJobState(r, c, g, false)
+			wantJobState(r, c, g, finished)
 		}
 
 		if a := c.Jobs(store.JobsRequest{Jobs: []string{names[3], jobName("nobody's"), names[1], names[3]}}); len(a.Jobs) != 2 {
@@ -213,32 +216,32 @@ var recallChecks = []kit.Check{{
 	Applies:  promise.Lease,
 	Needs:    kit.NeedJobs,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		ends := func(g kit.Grant, when string, want int64) {
-			u := p[1].Unfinished(g.Req.Job).Runs
+		procs := r.Open(2)
+		wantLeaseEnd := func(g kit.Grant, when string, want int64) {
+			u := procs[1].Unfinished(g.Req.Job).Runs
 			if len(u) != 1 || !near(u[0].End, want) {
 				r.Fatalf("end of the lease %s: want %d; recall of unfinished runs returned %+v", when, want, u)
 			}
-			if state := p[0].Job(g.Req.Job); !near(state.End, want) {
+			if state := procs[0].Job(g.Req.Job); !near(state.End, want) {
 				r.Fatalf("end of the lease %s: want %d; recall of the job returned %d", when, want, state.End)
 			}
 		}
 
-		g := p[0].Win(r.Ask(r.Job("given"), 0, "a"))
-		ends(g, "after a grant", g.Now+g.Req.Lease.Milliseconds())
-		g = p[0].Renew(g, 2*kit.Long)
-		ends(g, "after a heartbeat", g.Now+g.Req.Lease.Milliseconds())
-		back := p[0].Record(g, store.OutcomeReleased, "")
-		ends(g, "after the run was handed over", back.Now)
+		g := procs[0].Win(r.Ask(r.Job("given"), 0, "a"))
+		wantLeaseEnd(g, "after a grant", g.Now+g.Req.Lease.Milliseconds())
+		g = procs[0].Renew(g, 2*kit.Long)
+		wantLeaseEnd(g, "after a heartbeat", g.Now+g.Req.Lease.Milliseconds())
+		release := procs[0].Record(g, store.OutcomeReleased, "")
+		wantLeaseEnd(g, "after the run was handed over", release.Now)
 
-		left := crash(r, p[0], r.Ask(r.Job("left"), 0, "a"), 1)
-		ends(left, "after the lease ran out", left.Now+left.Req.Lease.Milliseconds())
+		expired := crash(r, procs[0], r.Ask(r.Job("left"), 0, "a"), 1)
+		wantLeaseEnd(expired, "after the lease ran out", expired.Now+expired.Req.Lease.Milliseconds())
 	},
 }}
 
 // wantJobState fails unless the recalled state of the job matches its last grant g. A claim-only
 // store may omit the fields that it does not store.
-func wantJobState(r *kit.Run, c *kit.Client, g kit.Grant, runs bool) {
+func wantJobState(r *kit.Run, c *kit.Client, g kit.Grant, unfinished bool) {
 	got := c.Job(g.Req.Job)
 	last := c.HistoryPage(store.HistoryRequest{Job: g.Req.Job, Limit: 1}).Attempts
 	if !r.Leases() && got.Last == (store.Attempt{}) && len(last) == 1 {
@@ -262,9 +265,9 @@ func wantJobState(r *kit.Run, c *kit.Client, g kit.Grant, runs bool) {
 		got.Overlap == g.Req.Overlap &&
 		got.MaxAttempts == g.Req.MaxAttempts &&
 		got.HistorySize == g.Req.HistorySize
-	if got.Unfinished != runs || !hasSameSettings {
+	if got.Unfinished != unfinished || !hasSameSettings {
 		r.Fatalf("recall of the job: want Lease %v, Overlap %v, MaxAttempts %d, HistorySize %d, Unfinished %v; got %v, %v, %d, %d, %v",
-			g.Req.Lease, g.Req.Overlap, g.Req.MaxAttempts, g.Req.HistorySize, runs,
+			g.Req.Lease, g.Req.Overlap, g.Req.MaxAttempts, g.Req.HistorySize, unfinished,
 			got.Lease, got.Overlap, got.MaxAttempts, got.HistorySize, got.Unfinished)
 	}
 }

@@ -51,10 +51,13 @@ var removeChecks = []kit.Check{{
 			r.Close(c) // a new process has no cached data
 		})
 
-		others := slices.DeleteFunc(all[1:], func(n namespaceRuns) bool { return n.name == "" })
+		target, others := all[0], all[1:]
+		wasRejected := func(n namespaceRuns) bool { return n.name == "" }
+		others = slices.DeleteFunc(others, wasRejected)
+
 		r.RemoveNamespace(removed)
 		r.Parallel(len(others), func(i int) { others[i].wantKept(r, removed) })
-		all[0].wantRemoved(r)
+		target.wantRemoved(r)
 	},
 }}
 

@@ -17,17 +17,17 @@ var retryChecks = []kit.Check{{
 		"gets the same attempt and token again; the history has one attempt",
 	Causes: "the claim id is not stored with the grant, or is kept only inside one process; the repeat counts as an attempt",
 	Do: func(r *kit.Run) {
-		p := r.Open(3)
-		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
+		procs := r.Open(3)
+		g := procs[0].Win(r.Ask(r.Job("j"), 0, "a"))
 		for range 3 {
-			for _, c := range p {
+			for _, c := range procs {
 				wantSameGrant(r, g, c.Claim(g.Req))
 			}
 		}
 
-		wantOnlyAttempt(r, p[1], g)
-		wantAttempt(r, p[1], g, store.StatusRunning, false)
-		p[2].Record(g, store.OutcomeSuccess, "")
+		wantOnlyAttempt(r, procs[1], g)
+		wantAttempt(r, procs[1], g, store.StatusRunning, notHandedOver)
+		procs[2].Record(g, store.OutcomeSuccess, "")
 	},
 }, {
 	ID:       "retry/at-once",
@@ -57,13 +57,13 @@ var retryChecks = []kit.Check{{
 	Causes:   "the repeat grants or reports a full lease again",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		req := with(r.Ask(r.Job("j"), 0, "a"), leaseOf(2*r.Lease()))
-		g := p[0].Win(req)
+		g := procs[0].Win(req)
 		wantRemainingLease(r, g, g.Left, g.Span)
 
 		for time.Now().Before(g.OverBy()) {
-			again := p[0].Claim(req)
+			again := procs[0].Claim(req)
 			wantSameGrant(r, g, again)
 
 			low := g.HoldsUntil().Sub(again.Returned)
@@ -75,12 +75,12 @@ var retryChecks = []kit.Check{{
 			r.Sleep(r.Lease() / 8)
 		}
 
-		again := p[0].Claim(req)
+		again := procs[0].Claim(req)
 		wantSameGrant(r, g, again)
 		if again.Left != 0 {
 			r.Fatalf("remaining lease of a repeated claim after the lease of %v expired: got %v, want 0", req.Lease, again.Left)
 		}
-		p[1].Win(g.Next("b"))
+		procs[1].Win(g.Next("b"))
 	},
 }, {
 	ID:       "retry/after-finish",
@@ -88,12 +88,12 @@ var retryChecks = []kit.Check{{
 	Says:     "a claim that is repeated after its attempt finished returns finished, not won",
 	Causes:   "the claim id is matched without checking whether the attempt is still open",
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		for _, o := range endings {
-			g := p[0].Win(r.Ask(r.Job(o.String()), 0, "a"))
-			wantSameGrant(r, g, p[1].Claim(g.Req))
-			p[0].Record(g, o, "")
-			for _, c := range p {
+		procs := r.Open(2)
+		for _, outcome := range endings {
+			g := procs[0].Win(r.Ask(r.Job(outcome.String()), 0, "a"))
+			wantSameGrant(r, g, procs[1].Claim(g.Req))
+			procs[0].Record(g, outcome, "")
+			for _, c := range procs {
 				c.Refused(g.Req, store.VerdictFinished)
 			}
 		}
@@ -105,13 +105,13 @@ var retryChecks = []kit.Check{{
 	Causes:   "claim ids of earlier attempts are matched; the repeat takes the run back",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
-		a := p[0].Win(with(r.Ask(r.Job("j"), 0, "a"), leaseOf(r.Lease())))
-		b := takeOver(r, p[1], a, "b")
-		for _, c := range p {
+		procs := r.Open(2)
+		a := procs[0].Win(with(r.Ask(r.Job("j"), 0, "a"), leaseOf(r.Lease())))
+		b := takeOver(r, procs[1], a, "b")
+		for _, c := range procs {
 			wantRunning(r, c, a.Req, b)
 		}
-		p[1].Renew(b, kit.Long)
+		procs[1].Renew(b, kit.Long)
 	},
 }, {
 	ID:       "retry/foreign-id",
@@ -121,30 +121,30 @@ var retryChecks = []kit.Check{{
 	Causes:  "the claim id is matched without job, slot and instance; it is looked up per job only",
 	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
-		p := r.Open(2)
+		procs := r.Open(2)
 		job, other := r.Job("j"), r.Job("other")
-		g := p[0].Win(r.Ask(job, 5, "a"))
-		before := p[0].History(job)
+		g := procs[0].Win(r.Ask(job, 5, "a"))
+		before := procs[0].History(job)
 
-		foreign := func(what string, differs claimOption) {
-			for _, c := range p {
+		wantReuseInvalid := func(what string, differs claimOption) {
+			for _, c := range procs {
 				if a, err := c.TryClaim(with(g.Req, allow, differs)); !errors.Is(err, store.ErrInvalid) {
 					r.Unexpected(err, "a claim that reuses a claim id with another %s: "+
 						"want store.ErrInvalid, got %v, error %v",
 						what, a.Verdict, err)
 				}
 			}
-			wantUntouched(r, p[1], job, before, "a claim with another "+what)
+			wantUntouched(r, procs[1], job, before, "a claim with another "+what)
 		}
 
-		foreign("newer slot", at(g.Req.Slot+1))
-		foreign("older slot", at(g.Req.Slot-1))
-		foreign("instance", func(q *store.ClaimRequest) { q.Instance = "b" })
-		foreign("job", func(q *store.ClaimRequest) { q.Job = other })
+		wantReuseInvalid("newer slot", at(g.Req.Slot+1))
+		wantReuseInvalid("older slot", at(g.Req.Slot-1))
+		wantReuseInvalid("instance", func(q *store.ClaimRequest) { q.Instance = "b" })
+		wantReuseInvalid("job", func(q *store.ClaimRequest) { q.Job = other })
 
-		wantUntouched(r, p[1], other, nil, "an invalid claim")
-		wantSameGrant(r, g, p[1].Claim(g.Req))
-		p[1].Renew(g, kit.Long)
-		p[0].Record(g, store.OutcomeSuccess, "")
+		wantUntouched(r, procs[1], other, nil, "an invalid claim")
+		wantSameGrant(r, g, procs[1].Claim(g.Req))
+		procs[1].Renew(g, kit.Long)
+		procs[0].Record(g, store.OutcomeSuccess, "")
 	},
 }}

@@ -20,15 +20,15 @@ var scarceChecks = []kit.Check{{
 	Limit: 3 * time.Minute,
 	Alone: true,
 	Do: func(r *kit.Run) {
-		p := r.OpenSmall(2)
-		s := newOutage(r, p[0], "while the store was full")
+		procs := r.OpenSmall(2)
+		outage := newOutage(r, procs[0], "while the store was full")
 
-		giveBack := r.Exhaust(kit.NeedSpace)
-		s.claimUntilExhausted(r, p, func() {})
+		freeSpace := r.Exhaust(kit.NeedSpace)
+		outage.claimUntilExhausted(r, procs, func() {})
 
-		giveBack()
-		measureRecovery(r, p...)
-		s.verifyRecovered(r, p[1])
+		freeSpace()
+		measureRecovery(r, procs...)
+		outage.verifyRecovered(r, procs[1])
 	},
 }, {
 	ID:       "server/no-connections",
@@ -43,18 +43,18 @@ var scarceChecks = []kit.Check{{
 	Alone: true,
 	Do: func(r *kit.Run) {
 		c, link := r.OpenLinked()
-		s := newOutage(r, c, "while the store had no connection left")
+		outage := newOutage(r, c, "while the store had no connection left")
 
-		giveBack := r.Exhaust(kit.NeedConnections)
+		freeConnections := r.Exhaust(kit.NeedConnections)
 		// Close the connections on the side of the process only, so that the server frees no
 		// capacity. Exhaust may still be opening its last connections, so the process may get a
 		// free one. Stranding again after each served claim uses that capacity up too.
 		link.Strand()
-		s.claimUntilExhausted(r, []*kit.Client{c}, link.Strand)
-		if s.inARow == 0 {
+		outage.claimUntilExhausted(r, []*kit.Client{c}, link.Strand)
+		if outage.inARow == 0 {
 			r.Inconclusive("could not exhaust the connections: "+
 				"%s, a process reconnected %d times although the server kept its old connections open",
-				s.when, len(s.all)-s.refused)
+				outage.when, len(outage.all)-outage.refused)
 		}
 
 		opening, cancel := r.Within(5 * time.Second)
@@ -70,10 +70,10 @@ var scarceChecks = []kit.Check{{
 			r.Figure("error from opening a new process", "%v, after %v", err, kit.Wait(took))
 		}
 
-		giveBack()
+		freeConnections()
 		link.Mend()
 		measureRecovery(r, c)
-		s.verifyRecovered(r, c)
+		outage.verifyRecovered(r, c)
 	},
 }}
 
@@ -81,26 +81,29 @@ var scarceChecks = []kit.Check{{
 // the claims that were sent afterwards.
 type outage struct {
 	sentClaims
-	ended, held, ending kit.Grant
-	recorded            bool  // the finish of ending was acknowledged
-	maybeRecorded       bool  // the finish of ending may have been recorded
-	refused, inARow     int   // failed claims: in total, and since the last success
-	lastErr             error // error of the last failed claim
+	ended  kit.Grant // finished before the outage
+	held   kit.Grant // stays held throughout the outage
+	ending kit.Grant // its finish is sent during the outage
+
+	recorded        bool  // the finish of ending was acknowledged
+	maybeRecorded   bool  // the finish of ending may have been recorded
+	refused, inARow int   // failed claims: in total, and since the last success
+	lastErr         error // error of the last failed claim
 }
 
 func newOutage(r *kit.Run, c *kit.Client, when string) *outage {
-	s := &outage{sentClaims: sentClaims{when: when}}
-	s.ended = c.Win(r.Ask(r.Job("ended"), 0, "a"))
-	s.held = c.Win(r.Ask(r.Job("held"), 0, "a"))
-	s.ending = c.Win(r.Ask(r.Job("ending"), 0, "a"))
-	c.Record(s.ended, store.OutcomeSuccess, "")
-	return s
+	o := &outage{sentClaims: sentClaims{when: when}}
+	o.ended = c.Win(r.Ask(r.Job("ended"), 0, "a"))
+	o.held = c.Win(r.Ask(r.Job("held"), 0, "a"))
+	o.ending = c.Win(r.Ask(r.Job("ending"), 0, "a"))
+	c.Record(o.ended, store.OutcomeSuccess, "")
+	return o
 }
 
 // mustRecordFinish reports whether the store must accept a finish of ending. A claim-only store may
 // refuse a repeated finish.
-func (s *outage) mustRecordFinish(r *kit.Run) bool {
-	mayBeRepeat := s.recorded || s.maybeRecorded
+func (o *outage) mustRecordFinish(r *kit.Run) bool {
+	mayBeRepeat := o.recorded || o.maybeRecorded
 	return r.Leases() || !mayBeRepeat
 }
 
@@ -111,56 +114,56 @@ const minConsecutiveFailures = 4
 // claimUntilExhausted sends claims until minConsecutiveFailures have failed in a row and none has
 // succeeded for two seconds. It stops after 600 claims; verifyRecovered still checks those that
 // succeeded. served is called after each successful claim.
-func (s *outage) claimUntilExhausted(r *kit.Run, p []*kit.Client, served func()) {
+func (o *outage) claimUntilExhausted(r *kit.Run, procs []*kit.Client, served func()) {
 	const maxClaims = 600
 	const minOutage = 2 * time.Second
-	since := time.Now()
-	isExhausted := func() bool { return s.inARow >= minConsecutiveFailures && time.Since(since) >= minOutage }
+	lastSuccess := time.Now()
+	isExhausted := func() bool { return o.inARow >= minConsecutiveFailures && time.Since(lastSuccess) >= minOutage }
 
-	for len(s.all) < maxClaims && !isExhausted() {
-		c := p[len(s.all)%len(p)]
-		refused := s.claim(r, c)
+	for len(o.all) < maxClaims && !isExhausted() {
+		c := procs[len(o.all)%len(procs)]
+		refused := o.claim(r, c)
 		if refused {
-			if s.refused <= minConsecutiveFailures {
-				s.checkExistingRuns(r, c)
+			if o.refused <= minConsecutiveFailures {
+				o.checkExistingRuns(r, c)
 			}
 			r.Sleep(50 * time.Millisecond)
 			continue
 		}
 
-		if len(s.all)%100 == 0 {
-			s.checkExistingRuns(r, c)
+		if len(o.all)%100 == 0 {
+			o.checkExistingRuns(r, c)
 		}
-		since = time.Now()
+		lastSuccess = time.Now()
 		served()
 	}
 }
 
 // claim claims a run of a fresh job, and reports whether that failed.
-func (s *outage) claim(r *kit.Run, c *kit.Client) (refused bool) {
-	x := tryFresh(r, c, faultyStoreLimits, s.when)
-	s.all = append(s.all, x)
-	if x.err == nil {
-		c.Want(x.req, x.answer, store.VerdictWon)
-		s.inARow = 0
+func (o *outage) claim(r *kit.Run, c *kit.Client) (refused bool) {
+	sent := tryFresh(r, c, faultyStoreLimits, o.when)
+	o.all = append(o.all, sent)
+	if sent.err == nil {
+		c.Want(sent.req, sent.answer, store.VerdictWon)
+		o.inARow = 0
 		return false
 	}
 
-	s.refused++
-	s.inARow++
-	s.lastErr = x.err
+	o.refused++
+	o.inARow++
+	o.lastErr = sent.err
 	return true
 }
 
 // checkExistingRuns sends calls for the runs that were granted before the outage. A call may fail,
 // but a response must be correct. The calls run concurrently, because some plugins wait for a
 // connection until their deadline.
-func (s *outage) checkExistingRuns(r *kit.Run, c *kit.Client) {
+func (o *outage) checkExistingRuns(r *kit.Run, c *kit.Client) {
 	claim := func(req store.ClaimRequest, want store.Verdict) func() {
 		return func() {
-			a, err := callWithLimits(r, faultyStoreLimits, "a claim of a run that was granted "+s.when, c.TryClaimContext, req)
+			a, err := callWithLimits(r, faultyStoreLimits, "a claim of a run that was granted "+o.when, c.TryClaimContext, req)
 			if err == nil && a.Verdict != want {
-				r.Fatalf("an already granted run was claimed again %s: want %v or an error, got %v", s.when, want, a.Verdict)
+				r.Fatalf("an already granted run was claimed again %s: want %v or an error, got %v", o.when, want, a.Verdict)
 			}
 		}
 	}
@@ -169,53 +172,53 @@ func (s *outage) checkExistingRuns(r *kit.Run, c *kit.Client) {
 		if !r.Leases() {
 			return
 		}
-		a, err := callWithLimits(r, faultyStoreLimits, "a heartbeat "+s.when, c.TryHeartbeatContext, s.held.Beat(kit.Long))
+		a, err := callWithLimits(r, faultyStoreLimits, "a heartbeat "+o.when, c.TryHeartbeatContext, o.held.Beat(kit.Long))
 		if err == nil && !a.Renewed {
-			r.Fatalf("a heartbeat of the holder %s: want renewed or an error, got lost", s.when)
+			r.Fatalf("a heartbeat of the holder %s: want renewed or an error, got lost", o.when)
 		}
 	}
 
 	finish := func() {
-		end := s.ending.End(store.OutcomeFailed, "on purpose")
-		a, err := callWithLimits(r, faultyStoreLimits, "a finish "+s.when, c.TryFinishContext, end)
-		if err == nil && !a.Recorded && s.mustRecordFinish(r) {
-			r.Fatalf("a finish of the holder %s: want recorded or an error, got lost", s.when)
+		end := o.ending.End(store.OutcomeFailed, "on purpose")
+		a, err := callWithLimits(r, faultyStoreLimits, "a finish "+o.when, c.TryFinishContext, end)
+		if err == nil && !a.Recorded && o.mustRecordFinish(r) {
+			r.Fatalf("a finish of the holder %s: want recorded or an error, got lost", o.when)
 		}
-		s.recorded = s.recorded || err == nil
-		s.maybeRecorded = s.maybeRecorded || store.IsUnknown(err)
+		o.recorded = o.recorded || err == nil
+		o.maybeRecorded = o.maybeRecorded || store.IsUnknown(err)
 	}
 
 	concurrently(r, finish, renew,
-		claim(rivalClaim(r, s.ended, "b"), store.VerdictFinished),
-		claim(rivalClaim(r, s.held, "b"), takenVerdict(r)),
-		claim(s.held.Req, store.VerdictWon))
+		claim(rivalClaim(r, o.ended, "b"), store.VerdictFinished),
+		claim(rivalClaim(r, o.held, "b"), takenVerdict(r)),
+		claim(o.held.Req, store.VerdictWon))
 }
 
 // verifyRecovered verifies the state of all runs after the outage has ended.
-func (s *outage) verifyRecovered(r *kit.Run, c *kit.Client) {
-	c.Refused(rivalClaim(r, s.ended, "b"), store.VerdictFinished)
-	c.Refused(rivalClaim(r, s.held, "b"), takenVerdict(r))
-	wantSameGrant(r, s.held, c.Claim(s.held.Req))
+func (o *outage) verifyRecovered(r *kit.Run, c *kit.Client) {
+	c.Refused(rivalClaim(r, o.ended, "b"), store.VerdictFinished)
+	c.Refused(rivalClaim(r, o.held, "b"), takenVerdict(r))
+	wantSameGrant(r, o.held, c.Claim(o.held.Req))
 	if r.Leases() {
-		c.Renew(s.held, kit.Long)
+		c.Renew(o.held, kit.Long)
 	}
 
-	c.Record(s.held, store.OutcomeSuccess, "")
-	if s.mustRecordFinish(r) {
-		c.Record(s.ending, store.OutcomeFailed, "on purpose")
+	c.Record(o.held, store.OutcomeSuccess, "")
+	if o.mustRecordFinish(r) {
+		c.Record(o.ending, store.OutcomeFailed, "on purpose")
 	}
-	c.Refused(rivalClaim(r, s.ending, "b"), store.VerdictFinished)
+	c.Refused(rivalClaim(r, o.ending, "b"), store.VerdictFinished)
 
-	wantAttempt(r, c, s.ended, store.StatusSuccess, false)
-	wantAttempt(r, c, s.held, store.StatusSuccess, false)
-	if r.Leases() || s.recorded {
-		wantAttempt(r, c, s.ending, store.StatusFailed, false)
+	wantAttempt(r, c, o.ended, store.StatusSuccess, notHandedOver)
+	wantAttempt(r, c, o.held, store.StatusSuccess, notHandedOver)
+	if r.Leases() || o.recorded {
+		wantAttempt(r, c, o.ending, store.StatusFailed, notHandedOver)
 	}
 
-	s.verify(r, c)
-	if s.inARow < minConsecutiveFailures {
+	o.verify(r, c)
+	if o.inARow < minConsecutiveFailures {
 		r.Inconclusive("could not exhaust the store: %s, %d of %d claims succeeded correctly",
-			s.when, len(s.all)-s.refused, len(s.all))
+			o.when, len(o.all)-o.refused, len(o.all))
 	}
-	r.Figure("error from a claim "+s.when, "%v", s.lastErr)
+	r.Figure("error from a claim "+o.when, "%v", o.lastErr)
 }

@@ -45,10 +45,10 @@ func freshClaim(r *kit.Run) store.ClaimRequest {
 
 // competingClaims yields every kind of further claim of the run of g: through each process, from
 // another instance and from the holder, as a first attempt and as the next attempt.
-func competingClaims(p []*kit.Client, g kit.Grant) iter.Seq2[*kit.Client, store.ClaimRequest] {
+func competingClaims(procs []*kit.Client, g kit.Grant) iter.Seq2[*kit.Client, store.ClaimRequest] {
 	return func(yield func(*kit.Client, store.ClaimRequest) bool) {
 		for _, claimant := range []string{"another", g.Req.Instance} {
-			for _, c := range p {
+			for _, c := range procs {
 				if !yield(c, with(g.Next(claimant), following(0))) || !yield(c, g.Next(claimant)) {
 					return
 				}
@@ -206,8 +206,8 @@ func wantLeaseRespected(r *kit.Run, g kit.Grant, a kit.Claimed) {
 			a.Attempt, kit.Wait(early), g.Req.Lease, g.Attempt)
 	}
 
-	const reading = 2 // tolerance in ms, because a store may read its clock separately from its decision
-	if g.Now > 0 && a.Now > 0 && a.Now-g.Now < g.Req.Lease.Milliseconds()-reading {
+	const toleranceMillis = 2 // a store may read its clock separately from its decision
+	if g.Now > 0 && a.Now > 0 && a.Now-g.Now < g.Req.Lease.Milliseconds()-toleranceMillis {
 		r.Fatalf("attempt %d was granted after only %d ms on the store's clock; "+
 			"want at least the lease of %v of attempt %d",
 			a.Attempt, a.Now-g.Now, g.Req.Lease, g.Attempt)

@@ -67,21 +67,21 @@ func tryFresh(r *kit.Run, c *kit.Client, limits callLimits, when string) sentCla
 // resend sends the claim again with the same claim id. It fails unless the claim wins, with the
 // original token if the first call got a response, and the run, which must be the job's newest, has
 // exactly one attempt.
-func (x sentClaim) resend(r *kit.Run, c *kit.Client, when string) kit.Grant {
-	wantNotInvalid(r, "a claim "+when, x.err)
+func (sent sentClaim) resend(r *kit.Run, c *kit.Client, when string) kit.Grant {
+	wantNotInvalid(r, "a claim "+when, sent.err)
 
-	g := c.Win(x.req)
-	a := x.answer
+	g := c.Win(sent.req)
+	a := sent.answer
 	isSameGrant := a.Verdict == store.VerdictWon && a.Token == g.Token
-	if x.err == nil && !isSameGrant {
+	if sent.err == nil && !isSameGrant {
 		r.Fatalf("a claim %s must get the same grant when it is retried: the retry won token %d; "+
 			"the first response was %v, attempt %d, token %d",
 			when, g.Token, a.Verdict, a.Attempt, a.Token)
 	}
 
 	if r.Description().History {
-		h := c.History(x.req.Job)
-		hasSecondAttempt := len(h) > 1 && h[1].Slot == x.req.Slot
+		h := c.History(sent.req.Job)
+		hasSecondAttempt := len(h) > 1 && h[1].Slot == sent.req.Slot
 		if len(h) == 0 || hasSecondAttempt {
 			r.Fatalf("a claim %s was retried: want exactly one attempt of its run in the history, got %+v", when, h)
 		}
@@ -97,55 +97,55 @@ type sentClaims struct {
 
 // claimAround sends n claims around a fault: half of them while inject runs, and the other half
 // after it returns.
-func claimAround(r *kit.Run, p []*kit.Client, n int, when string, inject func()) sentClaims {
-	t := sentClaims{when: when, all: make([]sentClaim, n)}
-	half := func(from int) {
+func claimAround(r *kit.Run, procs []*kit.Client, n int, when string, inject func()) sentClaims {
+	claims := sentClaims{when: when, all: make([]sentClaim, n)}
+	sendHalf := func(from int) {
 		r.Parallel(n/2, func(i int) {
 			r.Sleep(time.Duration(i) * 4 * time.Millisecond)
-			t.all[from+i] = tryFresh(r, p[(from+i)%len(p)], faultyStoreLimits, when)
+			claims.all[from+i] = tryFresh(r, procs[(from+i)%len(procs)], faultyStoreLimits, when)
 		})
 	}
 
-	concurrently(r, func() { half(0) }, func() {
+	concurrently(r, func() { sendHalf(0) }, func() {
 		inject()
-		half(n / 2)
+		sendHalf(n / 2)
 	})
-	return t
+	return claims
 }
 
 // verify checks the claims after the store has recovered. Each claim must have taken effect at most
 // once, and not at all if it was reported as not applied.
-func (t sentClaims) verify(r *kit.Run, c *kit.Client) {
+func (claims sentClaims) verify(r *kit.Run, c *kit.Client) {
 	won, notApplied := 0, 0
-	for _, x := range t.all {
-		wantNotInvalid(r, "a claim "+t.when, x.err)
+	for _, sent := range claims.all {
+		wantNotInvalid(r, "a claim "+claims.when, sent.err)
 		switch {
-		case x.err == nil:
+		case sent.err == nil:
 			won++
-			c.Want(x.req, x.answer, store.VerdictWon)
-			if x.answer.Token == 0 { // with a token, resend proves that the grant was stored
-				c.Refused(rivalClaim(r, kit.Grant{Claimed: x.answer, Req: x.req}, "b"), takenVerdict(r))
+			c.Want(sent.req, sent.answer, store.VerdictWon)
+			if sent.answer.Token == 0 { // with a token, resend proves that the grant was stored
+				c.Refused(rivalClaim(r, kit.Grant{Claimed: sent.answer, Req: sent.req}, "b"), takenVerdict(r))
 			}
-		case errors.Is(x.err, store.ErrNotApplied):
+		case errors.Is(sent.err, store.ErrNotApplied):
 			notApplied++
 			// If the claim had been granted, another instance's claim would be refused.
-			b := r.Ask(x.req.Job, 0, "b")
+			b := r.Ask(sent.req.Job, 0, "b")
 			a := c.Claim(b)
 			if a.Verdict != store.VerdictWon {
 				r.Fatalf("a claim %s was reported as not applied, so another claim of the run must win; "+
 					"got %v; the error was: %v",
-					t.when, a.Verdict, x.err)
+					claims.when, a.Verdict, sent.err)
 			}
 			c.Record(kit.Grant{Claimed: a, Req: b}, store.OutcomeSuccess, "")
 			continue
 		}
 
-		g := x.resend(r, c, t.when)
+		g := sent.resend(r, c, claims.when)
 		wantOnlyAttempt(r, c, g)
 		c.Record(g, store.OutcomeSuccess, "")
 	}
 
-	r.Figure("claims "+t.when, "%d won, %d not applied, %d unknown", won, notApplied, len(t.all)-won-notApplied)
+	r.Figure("claims "+claims.when, "%d won, %d not applied, %d unknown", won, notApplied, len(claims.all)-won-notApplied)
 }
 
 // controlServer performs an operation on the server and ends the check if it fails. It ignores the
@@ -209,8 +209,8 @@ func awaitClaim(r *kit.Run, c *kit.Client) kit.Grant {
 
 // awaitRecovery waits until each process can claim, renew and finish again. It tries every verb,
 // because a plugin may use separate connections for them.
-func awaitRecovery(r *kit.Run, p ...*kit.Client) {
-	for _, c := range p {
+func awaitRecovery(r *kit.Run, procs ...*kit.Client) {
+	for _, c := range procs {
 		g := awaitClaim(r, c)
 		if r.Leases() {
 			awaitHeartbeat(r, c, 2, g)
@@ -220,9 +220,9 @@ func awaitRecovery(r *kit.Run, p ...*kit.Client) {
 }
 
 // measureRecovery calls awaitRecovery and records its duration as a figure.
-func measureRecovery(r *kit.Run, p ...*kit.Client) {
+func measureRecovery(r *kit.Run, procs ...*kit.Client) {
 	startTime := time.Now()
-	awaitRecovery(r, p...)
+	awaitRecovery(r, procs...)
 	r.Figure("working again after", "%v", kit.Wait(time.Since(startTime)))
 }
 
