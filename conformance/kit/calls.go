@@ -20,21 +20,23 @@ import (
 func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) (A, error), req Q) (A, Span, error) {
 	r := c.run
 	request := any(req)
-	verb, needed := r.verbOf(request)
+	verb, required := r.verbOf(request)
 	if why := r.suite.hung.reason(verb); why != "" {
 		r.abortTimedOut("%s through %s was not sent: %s", show(request), c.name, why)
 	}
 
-	bound, cancel := context.WithTimeoutCause(ctx, r.suite.CallLimit, errCallLimit)
+	callCtx, cancel := context.WithTimeoutCause(ctx, r.suite.CallLimit, errCallLimit)
 	defer cancel()
 	span := Span{Called: time.Now()}
 	r.trace.recordStart(verb, span.Called)
-	a, err := callBounded(bound, func() (A, error) { return do(bound, req) })
+	a, err := callBounded(callCtx, func() (A, error) { return do(callCtx, req) })
 	span.Returned = time.Now()
 	outcome := cmp.Or[any](err, a)
 	r.trace.recordReturn(verb, tracedCall{Span: span, process: c.name, request: request, outcome: outcome})
 	r.drift.record(span, outcome)
 
+	// Three deadlines can end a call: that of the whole check (r.ctx), one that the check chose for
+	// this call (ctx), and Suite.CallLimit. Reaching the second is expected, and does not end the check.
 	switch {
 	case errors.Is(err, errHang):
 		if !isDone(ctx) {
@@ -44,10 +46,10 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 	case errors.Is(err, errPanic), transient.Crashed(err) && r.hitTimeLimit(ctx, err):
 		r.end(Error, crash, fmt.Sprintf("%s through %s: %v", show(request), c.name, err))
 		runtime.Goexit()
-	case err != nil && isDone(r.ctx):
+	case err != nil && isDone(r.ctx): // the check ran out of time
 		<-r.ctx.Done() // its timer may not have fired yet
 		r.abortTimedOut("%v, in %s through %s: %v%s", context.Cause(r.ctx), show(request), c.name, err, r.trace.progress(verb))
-	case errors.Is(err, context.DeadlineExceeded) && !isDone(ctx):
+	case errors.Is(err, context.DeadlineExceeded) && !isDone(ctx): // a timeout that the check did not choose
 		r.suite.hung.recordTimeout(verb, span)
 		abort := r.abortTimedOut
 		if r.trace.responded(verb) { // the subject may only be slow, so the check is worth retrying alone
@@ -58,7 +60,7 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 		r.suite.hung.recordResponse(verb)
 	}
 
-	if needed && errors.Is(err, store.ErrUnsupported) {
+	if required && errors.Is(err, store.ErrUnsupported) {
 		r.Blame(strings.ToUpper(verb[:1]) + verb[1:] + " is not implemented yet: the plugin returned store.ErrUnsupported, " +
 			"as storekit.Unimplemented does for every method that the backend does not define")
 	}
@@ -67,6 +69,7 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 		r.Fatalf("%s returned a malformed response: %s", c.name, fault)
 	}
 
+	// Let Run.Unexpected repeat the call, to find out whether the error persists.
 	if transient.Is(err) {
 		repeat := func() error {
 			_, _, err := call(r.ctx, c, do, req)
@@ -90,7 +93,7 @@ func (r *Run) hitTimeLimit(ctx context.Context, err error) bool {
 const malformed = "the response is malformed, regardless of the rule that this check tests"
 
 // verbOf returns the name of the request's verb and reports whether the subject must implement it.
-func (r *Run) verbOf(request any) (verb string, needed bool) {
+func (r *Run) verbOf(request any) (verb string, required bool) {
 	switch q := request.(type) {
 	case store.ClaimRequest:
 		return "claim", true
@@ -172,10 +175,10 @@ func (t *trace) recordReturn(verb string, c tracedCall) {
 	t.calls = append(t.calls[dropped:], c)
 	t.n++
 	if _, failed := c.outcome.(error); !failed {
-		p := t.paces[verb]
-		p.answered++
-		p.last = c.Returned
-		p.slowest = max(p.slowest, c.Returned.Sub(c.Called))
+		stats := t.paces[verb]
+		stats.answered++
+		stats.last = c.Returned
+		stats.slowest = max(stats.slowest, c.Returned.Sub(c.Called))
 	}
 }
 
@@ -191,37 +194,37 @@ type hungVerbs struct {
 }
 
 // recordResponse records that a call of the verb returned in time.
-func (s *hungVerbs) recordResponse(verb string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.timedOut, verb)
+func (h *hungVerbs) recordResponse(verb string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.timedOut, verb)
 }
 
 // recordTimeout records that a call of the verb exceeded Suite.CallLimit.
-func (s *hungVerbs) recordTimeout(verb string, span Span) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (h *hungVerbs) recordTimeout(verb string, span Span) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
 
-	first, ok := s.timedOut[verb]
+	first, ok := h.timedOut[verb]
 	switch {
 	case !ok:
-		if s.timedOut == nil {
-			s.timedOut = map[string]Span{}
-			s.why = map[string]string{}
+		if h.timedOut == nil {
+			h.timedOut = map[string]Span{}
+			h.why = map[string]string{}
 		}
-		s.timedOut[verb] = span
-	case s.why[verb] == "" && !span.Called.Before(first.Returned):
-		s.why[verb] = fmt.Sprintf("the plugin no longer responds to %s calls: "+
+		h.timedOut[verb] = span
+	case h.why[verb] == "" && !span.Called.Before(first.Returned):
+		h.why[verb] = fmt.Sprintf("the plugin no longer responds to %s calls: "+
 			"one timed out after %v, and a later one after %v",
 			verb, first.took(), span.took())
 	}
 }
 
 // reason explains why the verb is considered hung. It returns "" if the verb is not hung.
-func (s *hungVerbs) reason(verb string) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.why[verb]
+func (h *hungVerbs) reason(verb string) string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.why[verb]
 }
 
 func (s Span) took() string { return Wait(s.Returned.Sub(s.Called)) }
@@ -384,20 +387,20 @@ func checkPage(q store.HistoryRequest, a store.HistoryAnswer) string {
 		return fmt.Sprintf("a history page must respect its limit: want at most %d attempts, got %d", q.Limit, len(a.Attempts))
 	}
 
-	for i, t := range a.Attempts {
-		hasValidStatus := t.Status >= store.StatusRunning && t.Status <= store.StatusInterrupted
-		hasEnded := t.EndedAt != 0 || t.HandedOver
+	for i, attempt := range a.Attempts {
+		hasValidStatus := attempt.Status >= store.StatusRunning && attempt.Status <= store.StatusInterrupted
+		hasEnded := attempt.EndedAt != 0 || attempt.HandedOver
 
 		switch {
-		case t.Attempt < 1 || !hasValidStatus || t.Token < 0:
-			return fmt.Sprintf("an attempt in the history requires Attempt >= 1, a valid Status and Token >= 0; got %+v", t)
-		case t.Status == store.StatusRunning && hasEnded, t.HandedOver && t.Status != store.StatusInterrupted:
+		case attempt.Attempt < 1 || !hasValidStatus || attempt.Token < 0:
+			return fmt.Sprintf("an attempt in the history requires Attempt >= 1, a valid Status and Token >= 0; got %+v", attempt)
+		case attempt.Status == store.StatusRunning && hasEnded, attempt.HandedOver && attempt.Status != store.StatusInterrupted:
 			return fmt.Sprintf("a running attempt must have no end time, "+
 				"and a handed-over attempt must have status interrupted; got %+v",
-				t)
-		case i > 0 && !newer(a.Attempts[i-1], t):
+				attempt)
+		case i > 0 && !newer(a.Attempts[i-1], attempt):
 			return fmt.Sprintf("history must be sorted newest first, by slot and attempt; got %d/%d after %d/%d",
-				t.Slot, t.Attempt, a.Attempts[i-1].Slot, a.Attempts[i-1].Attempt)
+				attempt.Slot, attempt.Attempt, a.Attempts[i-1].Slot, a.Attempts[i-1].Attempt)
 		}
 	}
 	return ""

@@ -104,6 +104,7 @@ func (d *clockDrift) record(span Span, response any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
+	// If the store's clock advanced less than the local clock, this response is a tighter bound.
 	isFirst := d.storeNow == 0
 	advance := store.Time(now).Sub(store.Time(d.storeNow))
 	if isFirst || advance < span.Called.Sub(d.called) {
@@ -112,6 +113,7 @@ func (d *clockDrift) record(span Span, response any) {
 		return
 	}
 
+	// Any advance beyond the longest time that can have passed is a gain, unless it is a jump.
 	elapsed := span.Returned.Sub(d.called)
 	if advance < maxClockRate*elapsed {
 		d.gain = max(d.gain, advance-elapsed)

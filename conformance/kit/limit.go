@@ -39,9 +39,9 @@ func (r *Run) enforceLimit(limit time.Duration, cancel context.CancelCauseFunc) 
 func (t *trace) lastResponse() (last time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, p := range t.paces {
-		if p.last.After(last) {
-			last = p.last
+	for _, stats := range t.paces {
+		if stats.last.After(last) {
+			last = stats.last
 		}
 	}
 	return last

@@ -10,10 +10,11 @@ import (
 // persisted ends the reason of a result that [Run.persists] made conclusive.
 const persisted = "\nthe call kept failing when it was repeated, and the error names no timeout or overload"
 
-// persists reports whether err is deterministic: it names no timeout or overload, and neither do the
-// errors of retry, which keeps failing for about two seconds. The text alone is not enough, because
-// every store has its own words for overload. The caller must end the check if err is not nil,
-// because a retry may have taken effect.
+// persists reports whether err is deterministic. It calls retry for about two seconds, and returns
+// true if every call fails and no error, including err, names a timeout or overload. The text of err
+// alone is not enough, because every store has its own words for overload.
+//
+// The caller must end the check if err is not nil, because a retry may have taken effect.
 func (r *Run) persists(err error, retry func() error) bool {
 	delay := 125 * time.Millisecond
 	for err != nil && !transient.NamesOverload(err) && !isDone(r.ctx) {

@@ -175,7 +175,8 @@ func (s *Suite) lacks(c Check) (uncovered Needs, reason string) {
 		need := c.Needs & (1 << i)
 		why, probed := s.lacking[need]
 		switch {
-		case need == 0 || probed:
+		case need == 0: // the check does not have this need
+		case probed: // Suite.probe has already decided
 		case isLacker:
 			why = lacker.Lacks(need)
 		default:

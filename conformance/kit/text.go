@@ -96,15 +96,15 @@ func (t *trace) last(start time.Time) (lines []string) {
 func (t *trace) progress(verb string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	switch p := t.paces[verb]; {
-	case p.made == 1:
+	switch stats := t.paces[verb]; {
+	case stats.made == 1:
 		return ""
-	case p.answered == 0:
-		return fmt.Sprintf("\nnone of %d %s calls had returned a response by then", p.made, verb)
+	case stats.answered == 0:
+		return fmt.Sprintf("\nnone of %d %s calls had returned a response by then", stats.made, verb)
 	default:
-		each := p.last.Sub(p.first) / time.Duration(p.answered)
+		interval := stats.last.Sub(stats.first) / time.Duration(stats.answered)
 		return fmt.Sprintf("\n%d of %d %s calls had returned a response by then, one every %v, the slowest after %v",
-			p.answered, p.made, verb, each.Round(10*time.Microsecond), Wait(p.slowest))
+			stats.answered, stats.made, verb, interval.Round(10*time.Microsecond), Wait(stats.slowest))
 	}
 }
 
