@@ -5,7 +5,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// catcher names the check that must catch a fault of the model.
+// catcher names the check that must catch a fault of the model. It returns false if no check does.
 func catcher(kind store.Kind, f model.Fault) (string, bool) {
 	if kind == store.KindClaimOnly {
 		if check, ok := claimOnlyCatchers[f]; ok {

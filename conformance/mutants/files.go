@@ -35,36 +35,37 @@ const (
 	damageUnclaimed              // a claim treats a corrupt record as absent
 )
 
+// file is one named store.
 type file struct {
 	*model.Store
 	format  int
-	unknown []string
-	touched int
+	unknown []string        // the fields that kit.Unknown added
+	touched int             // writes by an Open that then refused the store; see touchNewer
 	jobs    map[string]bool // jobs claimed so far; kit.Damage moves them to damaged
 	damaged map[string]bool
 	blank   store.Store // empty store that serves claims of damaged jobs under damageUnclaimed
 }
 
-func (b fileMutation) apply(r *rig) { r.Fresh.(*files).mutation = b }
+func (m fileMutation) apply(r *rig) { r.Fresh.(*files).mutation = m }
 
 // Open opens the named store and creates it on first use.
 func (f *files) Open(name string) (store.Store, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	x := f.byName[name]
-	if x == nil || f.mutation == setUpInTwoSteps {
-		x = &file{Store: model.New(f.options), format: 1, jobs: map[string]bool{}}
-		f.byName[name] = x
+	stored := f.byName[name]
+	if stored == nil || f.mutation == setUpInTwoSteps {
+		stored = &file{Store: model.New(f.options), format: 1, jobs: map[string]bool{}}
+		f.byName[name] = stored
 	}
 
-	if x.format > 1 && f.mutation != openNewer {
+	if stored.format > 1 && f.mutation != openNewer {
 		if f.mutation == touchNewer {
-			x.touched++
+			stored.touched++
 		}
-		return nil, fmt.Errorf("%w: it has format %d, this plugin knows 1", store.ErrStoreFormat, x.format)
+		return nil, fmt.Errorf("%w: it has format %d, this plugin knows 1", store.ErrStoreFormat, stored.format)
 	}
-	return &wrap.Store{To: x.Store, By: f.serve(x)}, nil
+	return &wrap.Store{To: stored.Store, By: f.serve(stored)}, nil
 }
 
 // Tamper modifies the named store directly, bypassing the protocol.
@@ -72,31 +73,31 @@ func (f *files) Tamper(name string, what kit.Tampering) ([]string, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	x := f.byName[name]
+	stored := f.byName[name]
 	switch what {
 	case kit.Newer:
-		x.format++
+		stored.format++
 		return nil, nil
 	case kit.Damage:
 		if f.mutation == damageIsNone {
-			x.Store = model.New(f.options)
+			stored.Store = model.New(f.options)
 		} else {
-			x.damaged = x.jobs
-			x.jobs = map[string]bool{}
-			x.blank = model.New(f.options)
+			stored.damaged = stored.jobs
+			stored.jobs = map[string]bool{}
+			stored.blank = model.New(f.options)
 		}
 		return []string{"all records"}, nil
 	case kit.Unknown:
-		x.unknown = []string{"a field of every run", "a field of every job"}
-		return x.unknown, nil
+		stored.unknown = []string{"a field of every run", "a field of every job"}
+		return stored.unknown, nil
 	}
 
-	dump := []string{fmt.Sprintf("format %d", x.format), fmt.Sprintf("touched %d", x.touched)}
-	return slices.Concat(dump, x.unknown), nil
+	dump := []string{fmt.Sprintf("format %d", stored.format), fmt.Sprintf("touched %d", stored.touched)}
+	return slices.Concat(dump, stored.unknown), nil
 }
 
 // serve rejects writes to jobs whose records are corrupt, and tracks which jobs have been claimed.
-func (f *files) serve(x *file) wrap.Func {
+func (f *files) serve(stored *file) wrap.Func {
 	return func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -104,21 +105,21 @@ func (f *files) serve(x *file) wrap.Func {
 		var job string
 		switch q := request.(type) {
 		case store.ClaimRequest:
-			if x.damaged[q.Job] && f.mutation == damageUnclaimed {
-				return x.blank.Claim(ctx, q)
+			if stored.damaged[q.Job] && f.mutation == damageUnclaimed {
+				return stored.blank.Claim(ctx, q)
 			}
 			job = q.Job
-			x.jobs[job] = true
+			stored.jobs[job] = true
 		case store.HeartbeatRequest:
 			job = q.Job
 		case store.FinishRequest:
 			job = q.Job
 			if f.mutation == dropUnknown {
-				x.unknown = nil
+				stored.unknown = nil
 			}
 		}
 
-		if x.damaged[job] {
+		if stored.damaged[job] {
 			return nil, fmt.Errorf("%w: the record of %q can't be read", store.ErrNotApplied, job)
 		}
 		return do(ctx)

@@ -18,7 +18,7 @@ var claimMutants = []mutantSpec{
 		kinds:       lease,
 		breaks:      "R-CLAIM-1",
 		check:       "claim/one-winner-takeover",
-		mutate:      takeoverNotAtomic(false),
+		mutate:      takeoverNotAtomic(func(store.UnfinishedRun) bool { return true }),
 	},
 	{
 		name:        "crashed-takeover-not-atomic",
@@ -26,7 +26,7 @@ var claimMutants = []mutantSpec{
 		kinds:       lease,
 		breaks:      "R-CLAIM-1",
 		check:       "claim/one-winner-takeover",
-		mutate:      takeoverNotAtomic(true),
+		mutate:      takeoverNotAtomic(func(r store.UnfinishedRun) bool { return r.Open }),
 	},
 	{
 		name: "taken-won-in-two-steps",
@@ -334,13 +334,12 @@ func current(c *heartbeat) bool {
 }
 
 // takeoverNotAtomic checks that a takeover is possible, and a millisecond later grants it to every
-// claim that passed the check. If crashed is true, only takeovers of expired leases are affected.
-func takeoverNotAtomic(crashed bool) mutation {
+// claim that passed the check. The bug is limited to the runs for which affects returns true.
+func takeoverNotAtomic(affects func(store.UnfinishedRun) bool) mutation {
 	return instead(func(c *claim) {
 		r := c.run(c.req.Job, c.req.Slot)
 		isNextAttempt := c.req.After > 0 && r.Attempt == c.req.After
-		isAffected := r.Open || !crashed
-		free := isNextAttempt && r.Left == 0 && isAffected
+		free := isNextAttempt && r.Left == 0 && affects(r)
 
 		time.Sleep(time.Millisecond)
 		c.send()

@@ -120,7 +120,7 @@ var combinationMutants = []mutantSpec{
 		mutate: after(func(c *prune) {
 			for i, reason := range c.answer.Kept {
 				if reason == store.KeepUnfinished && c.runs(c.req.Jobs[i].Job)[0].ByHand {
-					c.answer.Kept[i] = 0
+					c.answer.Kept[i] = pruned
 				}
 			}
 		}),

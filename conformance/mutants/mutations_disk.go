@@ -15,7 +15,7 @@ var diskMutants = []mutantSpec{
 		kinds:       both,
 		breaks:      "R-MEMORY-1",
 		check:       "server/stalled-disk",
-		mutate:      losesStalledWrites(1, win),
+		mutate:      losesStalledWrites(fromFirstCall, win),
 	},
 	{
 		name:        "finish-before-journal",
@@ -23,7 +23,7 @@ var diskMutants = []mutantSpec{
 		kinds:       both,
 		breaks:      "R-MEMORY-1",
 		check:       "server/stalled-disk",
-		mutate:      losesStalledWrites(1, reportRecorded),
+		mutate:      losesStalledWrites(fromFirstCall, reportRecorded),
 	},
 	{
 		name:        "repeated-claim-not-durable",
@@ -31,7 +31,7 @@ var diskMutants = []mutantSpec{
 		kinds:       both,
 		breaks:      "R-CLAIM-2",
 		check:       "server/stalled-disk",
-		mutate:      losesStalledWrites(2, win),
+		mutate:      losesStalledWrites(fromRepeat, win),
 	},
 	{
 		name:        "repeated-finish-not-durable",
@@ -39,11 +39,17 @@ var diskMutants = []mutantSpec{
 		kinds:       lease,
 		breaks:      "R-MEMORY-1",
 		check:       "server/stalled-disk",
-		mutate:      losesStalledWrites(2, reportRecorded),
+		mutate:      losesStalledWrites(fromRepeat, reportRecorded),
 	},
 }
 
 func reportRecorded(c *finish) { c.answer.Recorded = true }
+
+// Values of the parameter fromCall of losesStalledWrites.
+const (
+	fromFirstCall = 1
+	fromRepeat    = 2
+)
 
 // losesStalledWrites discards the requests of one type between a stall of the disk and the next
 // crash. Each request is acknowledged from the given call onwards, and earlier calls time out.

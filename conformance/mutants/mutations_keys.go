@@ -78,9 +78,10 @@ var keyMutants = []mutantSpec{
 		breaks:      "R-OVERLAP-3",
 		check:       "overlap/many",
 		mutate: after(func(c *recall) {
+			const bytesPerRun = 250 // apart from the holder's name
 			size := 0
 			for _, u := range c.answer.Runs {
-				size += 250 + len(u.Holder)
+				size += bytesPerRun + len(u.Holder)
 			}
 			if size > 64<<10 {
 				c.fail(store.ErrInvalid, "the job's record is damaged")

@@ -6,7 +6,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// namespaceMutants each omit the namespace in one statement.
+// namespaceMutants each omit the namespace in one statement. In their functions, c is a call that
+// has succeeded, and other is an unsent copy of it in another namespace.
 var namespaceMutants = []mutantSpec{
 	omitsNamespace("claim", "a claim is refused if another namespace has granted the slot", both, func(c, other *claim) {
 		if c.answer.Verdict == store.VerdictWon && other.granted(c.req.Job, c.req.Slot) {
@@ -42,7 +43,7 @@ var namespaceMutants = []mutantSpec{
 		}
 	}),
 	omitsNamespace("prune", "a prune deletes the job's pause in every namespace", lease, func(c, other *prune) {
-		if i := slices.Index(c.answer.Kept, 0); i >= 0 {
+		if i := slices.Index(c.answer.Kept, pruned); i >= 0 {
 			store.SetPause(c.ctx, other.good, store.PauseRequest{Job: c.req.Jobs[i].Job, By: "prune"})
 		}
 	}),

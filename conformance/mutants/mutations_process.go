@@ -244,6 +244,7 @@ var processMutants = []mutantSpec{
 		breaks:      "R-CLAIM-1",
 		check:       "kill/answered",
 		mutate: func(r *rig) {
+			// A grant is lost if its process ends within writeDelay. The next claim then wins the run again.
 			lost := map[run]bool{}
 			r.with(after(func(c *claim) {
 				if lost[runOf(c)] {
@@ -317,7 +318,7 @@ func leaksWhenCancelled[Q, A any](capacity int, resource func(*call[Q, A]) any) 
 			}
 		}))
 
-		// The check measures the latency of claims.
+		// The check cancels calls within the latency that it measured for claims, so claims must take time.
 		r.with(before(func(c *claim) { wait.For(c.ctx, 100*time.Microsecond) }))
 	}
 }

@@ -9,6 +9,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// pruned is the result for a job that a prune did not keep.
+const pruned store.KeepReason = 0
+
 // pruneMutants have bugs in the deletion of jobs.
 var pruneMutants = []mutantSpec{
 	{
@@ -275,7 +278,7 @@ func ignoreReason(reason store.KeepReason, ignore func(*prune, store.PruneJob) b
 		for i, kept := range c.answer.Kept {
 			if kept == reason && ignore(c, c.req.Jobs[i]) {
 				forcePrune(c, c.req.Jobs[i])
-				c.answer.Kept[i] = 0
+				c.answer.Kept[i] = pruned
 			}
 		}
 	})
@@ -293,7 +296,7 @@ func checkThenDelete(reason store.KeepReason) mutation {
 		c.send()
 		if c.err == nil && passed && c.answer.Kept[0] == reason {
 			forcePrune(c, j)
-			c.answer.Kept[0] = 0
+			c.answer.Kept[0] = pruned
 		}
 	})
 }

@@ -187,7 +187,7 @@ var recallMutants = []mutantSpec{
 		kinds:       both,
 		breaks:      "R-HISTORY-1",
 		check:       "history/pages",
-		mutate:      pagesOfCopy(false),
+		mutate:      pagesOfCopy(keepEnded),
 	},
 	{
 		name:        "history-pages-lose-ended",
@@ -195,11 +195,17 @@ var recallMutants = []mutantSpec{
 		kinds:       both,
 		breaks:      "R-HISTORY-1",
 		check:       "history/pages",
-		mutate:      pagesOfCopy(true),
+		mutate:      pagesOfCopy(dropEnded),
 	},
 }
 
 func first[T any](n int, all []T) []T { return all[:min(n, len(all))] }
+
+// Values of the parameter drops of pagesOfCopy.
+const (
+	keepEnded = false
+	dropEnded = true
+)
 
 // pagesOfCopy serves later pages from a snapshot taken at the first page. If drops is true, it also
 // omits attempts that have ended since the snapshot.

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// namespaces adds the removal of a namespace to the model. A removed namespace is stored under a
-// new name from then on, which is empty.
+// namespaces adds the removal of a namespace to the model. Nothing is deleted: each removal puts
+// one more apostrophe before the name that the model sees, and so selects an empty namespace.
 type namespaces struct {
 	// removes reports whether removing the namespace named also removes the namespace other. If it
 	// is nil, only the named namespace is removed.
