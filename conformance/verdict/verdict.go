@@ -162,16 +162,16 @@ func byFamily(ids []string, expected []Expected) (short []string) {
 		return f
 	}
 
-	size := map[string]int{}
+	missing := map[string]int{} // by family, the number of its expected checks that are not in ids
 	for _, e := range expected {
-		size[family(e.ID)]++
+		missing[family(e.ID)]++
 	}
 	for _, id := range ids {
-		size[family(id)]--
+		missing[family(id)]--
 	}
 
 	for _, id := range ids {
-		if size[family(id)] == 0 {
+		if missing[family(id)] == 0 {
 			id = family(id) + "/*"
 		}
 		if !slices.Contains(short, id) {
