@@ -124,7 +124,7 @@ func FuzzRead(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(file.Bytes())
-	f.Add([]byte(strings.Replace(file.String(), `"lease","about"`, `"claim-only","about"`, 1)))
+	f.Add([]byte(strings.Replace(file.String(), `"kind":"lease"`, `"kind":"claim-only"`, 1)))
 	f.Add([]byte(line(claim + `,"class":"lost","maybe":[{"at":0},{"at":1893456000000,"token":3}]`)))
 	f.Add([]byte(line(claim +
 		`,"class":"answered","inFlight":true,"claimed":{"verdict":"won","attempt":1,"token":1893456000000,"left":"1s","now":1893456000000}`)))
