@@ -50,6 +50,7 @@ func readProc[T any](pid int, file string, parse func(string) (T, error)) (value
 	return parse(string(text))
 }
 
+// parseStat returns the sum of the user and system CPU times in the text of /proc/PID/stat.
 func parseStat(stat string) (time.Duration, error) {
 	// The second field, the program's name in parentheses, may hold anything.
 	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
@@ -57,8 +58,9 @@ func parseStat(stat string) (time.Duration, error) {
 		return 0, fmt.Errorf("%q has %d fields; want 13", stat, len(fields))
 	}
 
-	user, err1 := strconv.ParseInt(fields[11], 10, 64)
-	system, err2 := strconv.ParseInt(fields[12], 10, 64)
+	const utime, stime = 11, 12 // indexes after the name; see proc_pid_stat(5)
+	user, err1 := strconv.ParseInt(fields[utime], 10, 64)
+	system, err2 := strconv.ParseInt(fields[stime], 10, 64)
 	return time.Duration(user+system) * Tick, errors.Join(err1, err2)
 }
 
