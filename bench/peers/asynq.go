@@ -19,7 +19,8 @@ type asynqRun struct {
 // scheduler, because tasks would otherwise be enqueued twice. Every instance runs a server that
 // processes the queue.
 func startAsynqOne(_ context.Context, in *instance) (stop func()) {
-	return startAsynq(in, in.Index == 0, func(asynqRun) []asynq.Option { return nil })
+	scheduling := in.Index == 0
+	return startAsynq(in, scheduling, func(asynqRun) []asynq.Option { return nil })
 }
 
 // startAsynqAll runs a scheduler on every instance, for high availability. For this setup, asynq's
@@ -27,7 +28,8 @@ func startAsynqOne(_ context.Context, in *instance) (stop func()) {
 // (hibiken/asynq#395). A constant ID would also reject the next slot, so the ID includes the slot.
 // Only PreEnqueueFunc can set such an ID (hibiken/asynq#912).
 func startAsynqAll(_ context.Context, in *instance) (stop func()) {
-	return startAsynq(in, true, func(r asynqRun) []asynq.Option {
+	const scheduling = true
+	return startAsynq(in, scheduling, func(r asynqRun) []asynq.Option {
 		return []asynq.Option{asynq.TaskID(fmt.Sprintf("%d@%d", r.Job, r.Slot.Unix())), asynq.Retention(10 * time.Second)}
 	})
 }
@@ -63,7 +65,7 @@ func startAsynq(in *instance, scheduling bool, options func(asynqRun) []asynq.Op
 
 	// asynq's cron syntax has no seconds, and @every counts from the scheduler's start. The
 	// scheduler is therefore started exactly at a slot.
-	spec := "0 3 1 1 *"
+	spec := "0 3 1 1 *" // once a year, for idle jobs
 	if in.Period > 0 {
 		spec = fmt.Sprint("@every ", in.Period)
 	}

@@ -21,11 +21,11 @@ type counts struct {
 // report the slot of a start, the start is attributed to the most recent slot.
 func count(starts []start, w workload, first time.Time) (c counts) {
 	type run struct{ job, slot int }
-	times := map[run]int{}
 	type share struct{ slot, instance int }
-	shares := map[share]int{}
-	busiest := make([]int, w.slots)
-	firsts := map[run]time.Duration{}
+	startCounts := map[run]int{}
+	firstDelays := map[run]time.Duration{}
+	shares := map[share]int{}       // starts of each instance in each slot
+	busiest := make([]int, w.slots) // by slot, the largest share
 
 	for _, s := range starts {
 		at := time.UnixMicro(s.At)
@@ -43,10 +43,10 @@ func count(starts []start, w workload, first time.Time) (c counts) {
 		shares[own]++
 		busiest[r.slot] = max(busiest[r.slot], shares[own])
 
-		times[r]++
-		late := at.Sub(slot)
-		if earliest, ok := firsts[r]; !ok || late < earliest {
-			firsts[r] = late
+		startCounts[r]++
+		delay := at.Sub(slot)
+		if earliest, ok := firstDelays[r]; !ok || delay < earliest {
+			firstDelays[r] = delay
 		}
 	}
 
@@ -54,24 +54,24 @@ func count(starts []start, w workload, first time.Time) (c counts) {
 		c.busiest += n
 	}
 
-	var lates []time.Duration
-	for r, n := range times {
-		lates = append(lates, firsts[r])
+	var delays []time.Duration
+	for r, n := range startCounts {
+		delays = append(delays, firstDelays[r])
 		if n == 1 {
 			c.once++
 		} else {
 			c.more++
 		}
 	}
-	c.lost = w.jobs*w.slots - len(times)
+	c.lost = w.jobs*w.slots - len(startCounts)
 
-	if len(lates) == 0 {
+	if len(delays) == 0 {
 		return c
 	}
 
-	slices.Sort(lates)
-	c.median = lates[len(lates)/2]
-	c.p99 = lates[len(lates)*99/100]
-	c.longest = lates[len(lates)-1]
+	slices.Sort(delays)
+	c.median = delays[len(delays)/2]
+	c.p99 = delays[len(delays)*99/100]
+	c.longest = delays[len(delays)-1]
 	return c
 }

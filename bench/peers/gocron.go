@@ -30,8 +30,9 @@ func (g gocronLocker) start(_ context.Context, in *instance) (stop func()) {
 	}
 
 	s := must(gocron.NewScheduler(options...))
+	const withSeconds = true
 	for i := range in.Jobs {
-		must(s.NewJob(gocron.CronJob(in.cron(i), true), gocron.NewTask(in.ran, i, time.Time{}), gocron.WithName(job(i))))
+		must(s.NewJob(gocron.CronJob(in.cron(i), withSeconds), gocron.NewTask(in.ran, i, time.Time{}), gocron.WithName(job(i))))
 	}
 
 	s.Start()

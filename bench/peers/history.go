@@ -89,8 +89,10 @@ func countHistory(ctx context.Context, addr string) (n int64, err error) {
 	return n, err
 }
 
-// verifyUpkeep returns an error if one round on PostgreSQL lacked work that production has. The
-// tolerance for deletions allows for one pass of River's cleaner at either end of the measurement.
+// verifyUpkeep returns an error unless a round on PostgreSQL did the upkeep that production has: the
+// history stayed full, about as many runs were deleted as added, and autovacuum ran.
+//
+// The tolerance for deletions allows for one pass of River's cleaner at either end of the measurement.
 // A light workload needs no vacuum, because it causes one only every few minutes.
 func (r result) verifyUpkeep() error {
 	if r.fill == nil {

@@ -17,8 +17,8 @@ import (
 
 // childConfig configures a child process. It is passed as JSON in an environment variable.
 type childConfig struct {
-	Subject  int // index into subjects, or into idleSubjects if Waiting is set
-	Waiting  bool
+	Subject  int  // index into subjects, or into idleSubjects if Waiting is set
+	Waiting  bool // measure the cost of jobs that are not due
 	Instance instance
 }
 
@@ -33,6 +33,8 @@ type start struct {
 // A child process writes these messages to standard output as JSON lines.
 type (
 	ready struct{ PIDs []int } // the instance's process, followed by its plugin processes
+
+	// waits is the cost of jobs that are not due.
 	waits struct {
 		Bytes      float64 // heap and stacks, per job
 		Goroutines int     // total number of additional goroutines
@@ -43,19 +45,19 @@ type (
 // runChild is the main function of a child process. It writes a ready message when the scheduler has
 // started, responds to each input line with the starts since the previous line, and stops at the
 // end of the input.
-func runChild(o childConfig, in io.Reader, out io.Writer) {
-	if o.Waiting {
-		check(reportIdleCost(idleSubjects[o.Subject], o.Instance, out))
+func runChild(config childConfig, in io.Reader, out io.Writer) {
+	if config.Waiting {
+		check(reportIdleCost(idleSubjects[config.Subject], config.Instance, out))
 		return
 	}
 
-	subject := subjects[o.Subject]
+	subject := subjects[config.Subject]
 	pids := []int{os.Getpid()}
-	inst := o.Instance
+	inst := config.Instance
 	inst.pids = &pids
 
 	var mu sync.Mutex
-	starts := make([]start, 0, 4*o.Instance.Jobs)
+	starts := make([]start, 0, 4*config.Instance.Jobs)
 	inst.ran = func(job int, slot time.Time) {
 		s := start{Instance: inst.Index, Job: job, At: time.Now().UnixMicro()}
 		if !slot.IsZero() {
@@ -96,10 +98,11 @@ const (
 // Unless the store is stalled, a scheduler has then finished the work that it does in the background
 // after it starts, such as registering its jobs in the store.
 func awaitIdle(pids []int) error {
+	const withMemory = false
 	var idleSince time.Time
 	var base time.Duration
 	for began := time.Now(); time.Since(began) < startupTimeout; time.Sleep(idleWindow / 10) {
-		u, err := readUsage(pids, false)
+		u, err := readUsage(pids, withMemory)
 		if err != nil {
 			return err
 		}

@@ -154,7 +154,8 @@ func (t *trial) measureTogether(ctx context.Context) error {
 	w := t.workload
 	// Skip at least one more slot. The first may have been a catch-up, which opens only a few
 	// connections.
-	first := t.template.slot(0, time.Now().Add(sampleLead+w.period/2)).Add(time.Duration(1+w.warmSlots) * w.period)
+	lastSlot := t.template.slot(0, time.Now().Add(sampleLead+w.period/2))
+	first := lastSlot.Add(time.Duration(1+w.warmSlots) * w.period)
 
 	load0, usage0, err := t.group.sampleBefore(ctx, t.server, first)
 	if err != nil {
@@ -178,6 +179,7 @@ func (t *trial) measureLight(ctx context.Context) (err error) {
 	w := t.workload
 	first := time.Now().Add(time.Duration(w.warmSlots) * w.period)
 
+	// The first two readings follow each other directly, so their difference is the cost of one.
 	var loads [3]load
 	for i, at := range []time.Time{first, first, first.Add(time.Duration(w.slots) * w.period)} {
 		sleepUntil(ctx, at)
@@ -186,8 +188,10 @@ func (t *trial) measureLight(ctx context.Context) (err error) {
 		}
 	}
 
-	t.store = loads[2].minus(loads[1])
-	t.readingCost = loads[1].cpu - loads[0].cpu
+	calibration := loads[0]
+	before, after := loads[1], loads[2]
+	t.store = after.minus(before)
+	t.readingCost = before.cpu - calibration.cpu
 	t.store.cpu -= t.readingCost
 	if t.due == dueSpread {
 		t.counts, err = t.group.count(w, first)
@@ -324,12 +328,12 @@ func sleepUntil(ctx context.Context, t time.Time) {
 }
 
 // measureIdle starts a child process with idle jobs and returns their cost.
-func measureIdle(ctx context.Context, i, jobs int) (w waits, err error) {
+func measureIdle(ctx context.Context, i, jobs int) (cost waits, err error) {
 	addr := ""
 	if store := idleSubjects[i].store; store != "" {
 		s, err := serve(ctx, store)
 		if err != nil {
-			return w, err
+			return cost, err
 		}
 		defer s.close()
 		addr = s.Addr()
@@ -337,8 +341,8 @@ func measureIdle(ctx context.Context, i, jobs int) (w waits, err error) {
 
 	p, err := launch(ctx, childConfig{Subject: i, Waiting: true, Instance: instance{Store: idleSubjects[i].store, Addr: addr, Jobs: jobs}})
 	if err != nil {
-		return w, err
+		return cost, err
 	}
 	defer p.stop()
-	return w, p.read(&w)
+	return cost, p.read(&cost)
 }

@@ -45,15 +45,15 @@ func copySelf() (string, error) {
 }
 
 // launch starts this program as a child process; see privateCopies.
-func launch(ctx context.Context, o childConfig) (*process, error) {
-	text, err := json.Marshal(o)
+func launch(ctx context.Context, config childConfig) (*process, error) {
+	text, err := json.Marshal(config)
 	if err != nil {
 		return nil, err
 	}
 
 	self := "/proc/self/exe"
 	remove := func() {}
-	if o.Instance.Index < privateCopies {
+	if config.Instance.Index < privateCopies {
 		if self, err = copySelf(); err != nil {
 			return nil, err
 		}

@@ -103,9 +103,11 @@ type instance struct {
 // parser cache gives no advantage. Idle jobs differ in their time of day. Jobs that are due
 // together differ only in the ten months that cannot be the current month in any time zone.
 func (in *instance) cron(job int) string {
+	// In every time zone, the current month is that of two days ago, or the next.
 	month := int(time.Now().AddDate(0, 0, -2).Month())
 	if in.Period == 0 {
-		return fmt.Sprintf("%d %d %d 1 %d *", job%60, job/60%60, job/3600%24, (month+5)%12+1)
+		inHalfAYear := (month+5)%12 + 1
+		return fmt.Sprintf("%d %d %d 1 %d *", job%60, job/60%60, job/3600%24, inHalfAYear)
 	}
 
 	var months []string

@@ -31,7 +31,7 @@ type report struct {
 
 // addRuns adds the rows for r. Slot counts are totals over all rounds, the longest delay is a
 // maximum, and the other values are means.
-func (t *report) addRuns(r result) {
+func (tables *report) addRuns(r result) {
 	runs := max(r.runs, 1)
 	rounds := time.Duration(max(r.rounds, 1))
 	perRun := func(n int64) string { return fmt.Sprintf("%.2f", float64(n)/float64(runs)) }
@@ -39,7 +39,7 @@ func (t *report) addRuns(r result) {
 	ms := func(d time.Duration) string { return formatInt(d.Milliseconds()) + " ms" }
 
 	if u := r.store.upkeep; r.fill != nil {
-		t.upkeep = append(t.upkeep, []string{
+		tables.upkeep = append(tables.upkeep, []string{
 			r.id(), formatInt(u.rows / int64(rounds)), formatInt(r.runs),
 			formatInt(u.deleted), formatInt(u.vacuums), formatInt(u.analyses),
 		})
@@ -48,7 +48,7 @@ func (t *report) addRuns(r result) {
 	w := r.workload
 	if r.due != dueTogether {
 		minutes := rounds * time.Duration(w.slots) * w.period / time.Minute
-		t.light = append(t.light, []string{
+		tables.light = append(tables.light, []string{
 			r.name, fmt.Sprintf("%d, %s", w.jobs, r.due), formatInt(r.more), formatInt(r.lost), ms(r.store.cpu / minutes), ms(r.readingCost / minutes),
 		})
 		return
@@ -57,32 +57,32 @@ func (t *report) addRuns(r result) {
 	name := r.name
 	store := storeNames[r.subject.store]
 	instances := formatInt(r.subject.instances)
-	t.runs = append(t.runs, []string{
+	tables.runs = append(tables.runs, []string{
 		name, store, instances, formatInt(r.more), formatInt(r.lost), ms(r.median / rounds), ms(r.p99 / rounds),
 		cpu(r.store.cpu), cpu(r.instances.cpu), formatInt(r.instances.memory/int64(rounds)>>20) + " MB",
 	})
-	t.runsDetails = append(t.runsDetails, []string{
+	tables.runsDetails = append(tables.runsDetails, []string{
 		name, store, instances, formatInt(w.jobs), formatInt(w.slots), formatInt(r.once),
 		fmt.Sprintf("%d%%", 100*r.busiest/runs), ms(r.longest), perRun(r.store.calls), perRun(r.store.trips),
 	})
 }
 
-// addIdle adds the rows for w. The bytes per additional job exclude fixed costs, such as
-// connections, by comparing w with a measurement of twice as many jobs.
-func (t *report) addIdle(name string, w, twice waits) {
+// addIdle adds the rows for cost. The bytes per additional job exclude fixed costs, such as
+// connections, by comparing cost with a measurement of twice as many jobs.
+func (tables *report) addIdle(name string, cost, twice waits) {
 	bytes := func(n float64) string { return formatInt(int(math.Round(n))) }
-	t.idle = append(t.idle, []string{name, bytes(w.Bytes), bytes(2*twice.Bytes - w.Bytes)})
-	t.idleDetails = append(t.idleDetails, []string{name, formatInt(w.Goroutines), fmt.Sprintf("%.2f s", w.Add)})
+	tables.idle = append(tables.idle, []string{name, bytes(cost.Bytes), bytes(2*twice.Bytes - cost.Bytes)})
+	tables.idleDetails = append(tables.idleDetails, []string{name, formatInt(cost.Goroutines), fmt.Sprintf("%.2f s", cost.Add)})
 }
 
 // print prints the tables that have rows.
-func (t *report) print(out io.Writer, rounds, idleJobs int) {
-	printTable(out, fmt.Sprintf("Peers (jobs due together every %v; rounds: %d)", period, rounds), runsHead, t.runs)
-	printTable(out, "Details", runsDetailsHead, t.runsDetails)
-	printTable(out, "Light load on PostgreSQL", lightHead, t.light)
-	printTable(out, "Histories on PostgreSQL", upkeepHead, t.upkeep)
-	printTable(out, fmt.Sprintf("Memory per job (%s idle jobs in one process)", formatInt(idleJobs)), idleHead, t.idle)
-	printTable(out, "Details", idleDetailsHead, t.idleDetails)
+func (tables *report) print(out io.Writer, rounds, idleJobs int) {
+	printTable(out, fmt.Sprintf("Peers (jobs due together every %v; rounds: %d)", period, rounds), runsHead, tables.runs)
+	printTable(out, "Details", runsDetailsHead, tables.runsDetails)
+	printTable(out, "Light load on PostgreSQL", lightHead, tables.light)
+	printTable(out, "Histories on PostgreSQL", upkeepHead, tables.upkeep)
+	printTable(out, fmt.Sprintf("Memory per job (%s idle jobs in one process)", formatInt(idleJobs)), idleHead, tables.idle)
+	printTable(out, "Details", idleDetailsHead, tables.idleDetails)
 }
 
 // printTable prints a Markdown table, unless rows is empty.

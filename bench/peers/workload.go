@@ -47,19 +47,19 @@ func workloadOf(s subject) workload {
 // subjects of a session are measured concurrently, so that a change in the machine's speed affects
 // all of them. Only subjects on PostgreSQL share a session, and only if they have the same workload.
 func planSessions(wanted func(subject) bool) (sessions [][]int) {
-	shared := map[workload]int{}
+	sessionOf := map[workload]int{}
 	for i, s := range subjects {
 		if !wanted(s) {
 			continue
 		}
 
-		n, ok := shared[workloadOf(s)]
+		session, ok := sessionOf[workloadOf(s)]
 		if !ok || s.store != "postgres" {
-			n = len(sessions)
+			session = len(sessions)
 			sessions = append(sessions, nil)
-			shared[workloadOf(s)] = n
+			sessionOf[workloadOf(s)] = session
 		}
-		sessions[n] = append(sessions[n], i)
+		sessions[session] = append(sessions[session], i)
 	}
 	return sessions
 }
