@@ -18,7 +18,7 @@ func (r *runner) retryInconclusive(ctx context.Context, results []result) {
 			next := r.execute(ctx, current.task)
 			r.printResult(next, fmt.Sprintf("retry %d", n))
 
-			next.retried = append(append(current.retried, current.inconclusive...), next.retried...)
+			next.retried = slices.Concat(current.retried, current.inconclusive, next.retried)
 			for _, before := range current.inconclusive {
 				if next.wasSkipped(before.Test) {
 					next.err = fmt.Errorf("%s was inconclusive, and skipped in the retry", before.Test)
