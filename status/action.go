@@ -84,7 +84,8 @@ func (h *handler) perform(ctx context.Context, op operator.Operator, do, job str
 	return h.resume(ctx, op, job, form.Get("pause"))
 }
 
-// pause pauses a job, or all jobs if job is empty. shown is as for [handler.resume].
+// pause pauses a job, or all jobs if job is empty. shown identifies the pauses that the form showed
+// ([overview.Pauses.ID]), and is empty if the request names none.
 func (h *handler) pause(ctx context.Context, op operator.Operator, job, lengthText, shown string) (done string, err error) {
 	length, err := time.ParseDuration(cmp.Or(lengthText, "0"))
 	isIndefinite := lengthText == "" || lengthText == "0"

@@ -12,9 +12,10 @@ import (
 // or empty if the request names no pause.
 func (h *handler) resume(ctx context.Context, op operator.Operator, job, shown string) (done string, err error) {
 	if job == "" {
-		if err = checkPauseOfAll(ctx, op.Store, shown); err == nil {
-			_, err = op.ResumeAll(ctx)
+		if err := checkPauseOfAll(ctx, op.Store, shown); err != nil {
+			return "resume", err
 		}
+		_, err = op.ResumeAll(ctx)
 		return "resume", err
 	}
 
@@ -50,6 +51,7 @@ func checkPauseOfAll(ctx context.Context, s store.Store, shown string) error {
 		return checkPause(shown, overview.ActivePauses(store.Pause{}, &records.Namespace.Value, "", records.Now))
 	}
 
+	// Without a pause of the namespace, "Pause all" can only be stored in the jobs' own pauses.
 	inv, err := operator.ReadInventory(ctx, s)
 	if err != nil {
 		return notApplied{err}
@@ -83,13 +85,13 @@ func (r *row) activePauses() overview.Pauses {
 }
 
 // describeResume names the pauses that resuming the job ends or overrides.
-func (q *confirmation) describeResume(j *row) {
-	q.Targets = []target{{"pause", j.activePauses().ID()}}
+func (form *confirmation) describeResume(j *row) {
+	form.Targets = []target{{"pause", j.activePauses().ID()}}
 	if j.Pause.Stands(j.Now) && !j.Pause.IsForAll() {
-		q.addEffect(0, "The job is %s.", j.Pause.String())
+		form.addEffect(noTime, "The job is %s.", j.Pause.String())
 	}
 	if all := j.activePauses().All; all.Stands(j.Now) {
-		q.addEffect(0, "All jobs are %s. Resuming overrides that pause for this job. The other jobs stay paused.", all.String())
-		q.addEffect(0, "To undo that, use \"Pause all\" again, or pause this job.")
+		form.addEffect(noTime, "All jobs are %s. Resuming overrides that pause for this job. The other jobs stay paused.", all.String())
+		form.addEffect(noTime, "To undo that, use \"Pause all\" again, or pause this job.")
 	}
 }

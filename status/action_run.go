@@ -54,8 +54,9 @@ func formTime(form url.Values, field, rule string) (int64, error) {
 	return at, nil
 }
 
-// trigger requests a manual run. A job without a definition runs on this instance if the instance
-// has it, and is otherwise handed over.
+// trigger starts a manual run. For a job whose definition an instance has registered in the store, it
+// stores a request. Any other job runs on this instance if the instance has it, and is otherwise
+// claimed and handed over to the instances that do.
 func (h *handler) trigger(ctx context.Context, op operator.Operator, req operator.TriggerRequest) (done string, err error) {
 	records, err := overview.Records(ctx, op.Store, req.Job)
 	if err != nil {
@@ -63,11 +64,11 @@ func (h *handler) trigger(ctx context.Context, op operator.Operator, req operato
 	}
 
 	registered := records.Jobs[req.Job].Value.Definition != nil
-	isFormOld := ms(records.Now-req.ID) > maxFormAge
+	isFormOld := ms(records.Now-req.ID) > maxFormAge // the id is the time at which the form was rendered
 	switch {
 	case registered && isFormOld && records.Namespace.Value.Request(req.Job, req.ID) == nil:
 		return "", operator.Refusal("the form is more than " + formatSpan(maxFormAge) + " old; check the details below and submit it again")
-	case registered:
+	case registered: // requested below
 	case h.localJob(req.Job) != nil && req.Rerun == 0:
 		return "run", h.scheduler.RunNow(ctx, req.Job, req.ID, core.By{Who: op.Who, Why: op.Why})
 	default:

@@ -68,14 +68,14 @@ func jsonOfStore(p *page, refresh refreshResult) storeJSON {
 	return s
 }
 
-// jsonOfList returns the JSON form of the list. The holes of a job without an entry in histories go
-// back only to its last run.
+// jsonOfList returns the JSON form of the list. It finds a job's holes, the slots that did not run, in
+// histories. For a job without an entry there, they go back only to its last run.
 func jsonOfList(p *page, refresh refreshResult, rows []*row, histories map[string][]store.Attempt) any {
 	jobs := make([]jobJSON, len(rows))
 	for i, r := range rows {
-		own := *r // other requests share the row
-		own.Holes = r.holes(histories[r.Name()], refresh.desc.Kind == store.KindLease)
-		jobs[i] = jsonOfRow(&own)
+		copied := *r // other requests share the row
+		copied.Holes = r.holes(histories[r.Name()], refresh.desc.Kind == store.KindLease)
+		jobs[i] = jsonOfRow(&copied)
 	}
 
 	return struct {

@@ -68,7 +68,7 @@ func (p *page) Changes() bool { return p.Visitor.can(^Look) }
 // choice is a link or an option of a select element.
 type choice struct {
 	Do, Value, Text, Link string
-	Here                  bool
+	Here                  bool // the option is selected
 }
 
 // storeView describes the store's health.
@@ -123,7 +123,7 @@ func (h *handler) storeView(refresh refreshResult) *storeView {
 			v.Error = "the store has not responded yet"
 		}
 		if !refresh.at.IsZero() {
-			v.Since = refresh.asOf() / 1000 * 1000
+			v.Since = truncateToSecond(refresh.asOf())
 		}
 		return v
 	}
@@ -132,7 +132,7 @@ func (h *handler) storeView(refresh refreshResult) *storeView {
 		v.Warnings = append(slices.Clip(v.Warnings), "new jobs may be missing, because listing all jobs failed: "+refresh.listErr.Error())
 	}
 	if refresh.oldestRead != 0 && refresh.oldestRead < refresh.asOf()-staleAfter.Milliseconds() {
-		v.OldestRead = refresh.oldestRead / 1000 * 1000
+		v.OldestRead = truncateToSecond(refresh.oldestRead)
 	}
 	if err := h.scheduler.Healthy(); err != nil {
 		v.Unwell = err.Error()
@@ -153,3 +153,5 @@ func (h *handler) storeView(refresh refreshResult) *storeView {
 	}
 	return v
 }
+
+func truncateToSecond(unixMilli int64) int64 { return unixMilli / 1000 * 1000 }

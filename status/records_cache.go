@@ -23,10 +23,16 @@ type recordScan struct {
 	listed  map[string]bool // the jobs whose records the listing has returned so far
 }
 
+// Values of the parameter all of readRecords.
+const (
+	allRecords  = true
+	nextRecords = false
+)
+
 // readRecords reads the namespace record, and either all job records or the next page of them. It
 // empties the cached records if the store keeps none.
 func (c *jobsCache) readRecords(ctx context.Context, all bool) error {
-	read, err := withTimeout(ctx, func(ctx context.Context) (control.Snapshot, error) { return operator.Read(ctx, c.store) })
+	snapshot, err := withTimeout(ctx, func(ctx context.Context) (control.Snapshot, error) { return operator.Read(ctx, c.store) })
 	damaged, _ := errors.AsType[*control.DamagedError](err)
 
 	var complete bool
@@ -34,28 +40,29 @@ func (c *jobsCache) readRecords(ctx context.Context, all bool) error {
 		if all {
 			c.scan = recordScan{}
 		}
-		complete, err = c.scanRecords(ctx, &read, all)
+		complete, err = c.scanRecords(ctx, &snapshot, all)
 	}
-	if err != nil && !errors.Is(err, store.ErrUnsupported) {
+	keepsNoRecords := errors.Is(err, store.ErrUnsupported)
+	if err != nil && !keepsNoRecords {
 		c.scan = recordScan{} // the page token may have expired
 		return err
 	}
 
 	c.result.namespace = nil
 	c.result.damaged = damaged
-	if err == nil && damaged == nil {
-		c.result.namespace = &read.Namespace.Value
+	if !keepsNoRecords && damaged == nil {
+		c.result.namespace = &snapshot.Namespace.Value
 	}
 
 	if c.scan.listed == nil {
 		c.scan.listed = map[string]bool{}
 	}
-	for job, record := range read.Jobs {
+	for job, record := range snapshot.Jobs {
 		c.records[job] = record
 		c.scan.listed[job] = true
 	}
 
-	if err != nil {
+	if keepsNoRecords {
 		clear(c.records)
 	} else if complete { // drop the records of pruned jobs
 		maps.DeleteFunc(c.records, func(job string, _ control.Versioned[control.Job]) bool { return !c.scan.listed[job] })
@@ -64,9 +71,9 @@ func (c *jobsCache) readRecords(ctx context.Context, all bool) error {
 	return nil
 }
 
-// scanRecords adds the next page of job records to read, or all remaining pages. complete is true
+// scanRecords adds the next page of job records to snapshot, or all remaining pages. complete is true
 // if the listing has reached its end.
-func (c *jobsCache) scanRecords(ctx context.Context, read *control.Snapshot, all bool) (complete bool, err error) {
+func (c *jobsCache) scanRecords(ctx context.Context, snapshot *control.Snapshot, all bool) (complete bool, err error) {
 	limit := maxRecordsPerRefresh
 	if all {
 		limit = store.MaxControlRecords
@@ -82,7 +89,7 @@ func (c *jobsCache) scanRecords(ctx context.Context, read *control.Snapshot, all
 		}
 
 		if err == nil {
-			err = errors.Join(ignoreDamage(read.Add(ans)), checkNextPage(c.scan.page, ans.Next))
+			err = errors.Join(ignoreDamage(snapshot.Add(ans)), checkNextPage(c.scan.page, ans.Next))
 		}
 		c.scan.page = ans.Next
 		if err != nil || ans.Next == "" || !all {
@@ -90,6 +97,7 @@ func (c *jobsCache) scanRecords(ctx context.Context, read *control.Snapshot, all
 		}
 	}
 
+	// The store cannot list records, so read those of the known jobs by key.
 	n := len(c.scan.pending)
 	if !all {
 		n = min(n, limit)
@@ -97,7 +105,7 @@ func (c *jobsCache) scanRecords(ctx context.Context, read *control.Snapshot, all
 
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout*time.Duration(1+n/store.MaxControlRecords))
 	defer cancel()
-	*read, err = operator.Read(ctx, c.store, c.scan.pending[:n]...)
+	*snapshot, err = operator.Read(ctx, c.store, c.scan.pending[:n]...)
 	c.scan.pending = c.scan.pending[n:]
 	return false, ignoreDamage(err)
 }
