@@ -18,6 +18,9 @@ const (
 	maxTries          = 3 // of a check that is inconclusive on the original code
 )
 
+// originalCode is the id that selects no mutant.
+const originalCode = 0
+
 // runTester tries the mutants of the sample that spec executes and that no other tester has killed,
 // and adds the keys of those that it kills to killed.
 func runTester(ctx context.Context, spec testerSpec, seed uint64, sample []mutant, killed *sync.Map) error {
@@ -65,7 +68,8 @@ func planTrials(ctx context.Context, t tester) (map[int][]trial, error) {
 	for _, check := range t.checks() {
 		for range maxTries {
 			start := time.Now()
-			res, runErr := runOne(ctx, t, 0, trial{check: check, took: time.Hour})
+			unmeasured := trial{check: check, took: time.Hour} // so that the trial does not time out
+			res, runErr := runOne(ctx, t, originalCode, unmeasured)
 			took := time.Since(start)
 
 			reached, err := t.takeReached(ctx)
@@ -126,7 +130,7 @@ func findKiller(ctx context.Context, t tester, id int, trials []trial) (*kit.Res
 // code has passed.
 func confirm(ctx context.Context, t tester, id int, tr trial) (*kit.Result, error) {
 	for range maxTries {
-		res, err := runOne(ctx, t, 0, tr)
+		res, err := runOne(ctx, t, originalCode, tr)
 		if err != nil {
 			return nil, err
 		}

@@ -49,6 +49,7 @@ func (s *source) add(scope string, from, to int, c change) int {
 	after, _, _ = strings.Cut(after, " "+s.comment)
 	before := s.text[start:from]
 
+	// The key has the form "path scope before[[subject => change]]after".
 	const context, limit = 24, 64 // bytes
 	subject := strings.Join(strings.Fields(s.text[from:to]), " ")
 	key := fmt.Sprintf("%s %s %s[[%s => %s]]%s", s.path, scope,
@@ -72,7 +73,8 @@ func (s *source) add(scope string, from, to int, c change) int {
 // the operators beside the operand. The later operands of a conjunction are not forced to false,
 // nor those of a disjunction to true, because the first operand's mutant has the same effect.
 func (s *source) addCondition(scope string, from, to int, previous, next junction) {
-	ifTrue, ifFalse := -1, -1
+	const noMutant = -1
+	ifTrue, ifFalse := noMutant, noMutant
 	if previous != or || next == and {
 		ifTrue = s.add(scope, from, to, forceTrue)
 	}
@@ -82,16 +84,18 @@ func (s *source) addCondition(scope string, from, to int, previous, next junctio
 	s.wrap(from, to, fmt.Sprintf("mutantCond(%d, %d, ", ifTrue, ifFalse), ")")
 }
 
-// junction is a logical operator. The zero value means that there is none.
+// junction is a logical operator.
 type junction int
 
 const (
-	and junction = iota + 1
+	noJunction junction = iota
+	and
 	or
 )
 
 // wrap surrounds text[from:to]. An enclosing piece must be wrapped before the pieces inside it.
 func (s *source) wrap(from, to int, prefix, suffix string) {
+	// At the same offset, suffixes precede prefixes, and the pieces nest in the order of their wrapping.
 	n := len(s.insertions) + 1
 	s.insertions = append(s.insertions, insertion{offset: from, order: n, text: prefix}, insertion{offset: to, order: -n, text: suffix})
 }

@@ -42,20 +42,21 @@ func (m goMutator) visit(n ast.Node, parents []ast.Node) bool {
 	case *ast.GenDecl:
 		return n.Tok != token.CONST
 	case *ast.IfStmt:
-		m.condition(n.Cond, 0, 0)
+		m.condition(n.Cond, noJunction, noJunction)
 	case *ast.ForStmt:
 		if n.Cond != nil {
-			m.condition(n.Cond, or, 0) // "or" omits the mutant that loops forever
+			m.condition(n.Cond, or, noJunction) // "or" omits the mutant that loops forever
 		}
 	case *ast.CaseClause:
 		if sw, ok := parents[len(parents)-2].(*ast.SwitchStmt); ok && sw.Tag == nil {
 			for _, e := range n.List {
-				m.condition(e, 0, 0)
+				m.condition(e, noJunction, noJunction)
 			}
 		}
 	case *ast.BinaryExpr:
-		if n.Op.Precedence() <= token.EQL.Precedence() && !m.done[n] {
-			m.condition(n, 0, 0)
+		isBoolean := n.Op.Precedence() <= token.EQL.Precedence() // a comparison, && or ||
+		if isBoolean && !m.done[n] {
+			m.condition(n, noJunction, noJunction)
 		}
 	case *ast.ReturnStmt:
 		if returnsUncheckedError(n, parents) {
@@ -73,21 +74,21 @@ func (m goMutator) visit(n ast.Node, parents []ast.Node) bool {
 	return true
 }
 
-// condition mutates each operand of e.
+// condition mutates each operand of e. previous and next are the operators beside e.
 func (m goMutator) condition(e ast.Expr, previous, next junction) {
 	m.done[e] = true
 	switch e := e.(type) {
 	case *ast.ParenExpr:
-		m.condition(e.X, 0, 0)
+		m.condition(e.X, noJunction, noJunction)
 		return
 	case *ast.UnaryExpr:
 		if inner, ok := e.X.(*ast.ParenExpr); ok && e.Op == token.NOT {
-			m.condition(inner, 0, 0)
+			m.condition(inner, noJunction, noJunction)
 			return
 		}
 	case *ast.BinaryExpr:
 		junctions := map[token.Token]junction{token.LAND: and, token.LOR: or}
-		if j := junctions[e.Op]; j != 0 {
+		if j := junctions[e.Op]; j != noJunction {
 			m.condition(e.X, previous, j)
 			m.condition(e.Y, j, next)
 			return

@@ -18,6 +18,7 @@ type luaNode struct {
 	inner    []luaNode
 }
 
+// is reports whether the node's text is one of the words, which are separated by spaces.
 func (n luaNode) is(words string) bool { return slices.Contains(strings.Split(words, " "), n.text) }
 
 const (
@@ -29,7 +30,7 @@ const (
 // line, unless the line ends inside brackets or with an operator.
 func mutateLua(s *source) error {
 	s.comment = "--"
-	open := []luaNode{{}}
+	open := []luaNode{{}} // a stack: the whole file, and then each bracket that is not closed yet
 	for _, at := range luaToken.FindAllStringIndex(s.text, -1) {
 		n := luaNode{text: s.text[at[0]:at[1]], from: at[0], to: at[1]}
 		siblings := open[len(open)-1].inner
@@ -51,8 +52,10 @@ func mutateLua(s *source) error {
 		return fmt.Errorf("%s: the bracket at byte %d is not closed", s.path, open[1].from)
 	}
 
-	mutateLuaStatements(s, open[0].inner)
-	mutateLuaOperands(s, open[0].inner, false)
+	const inCondition = false
+	file := open[0]
+	mutateLuaStatements(s, file.inner)
+	mutateLuaOperands(s, file.inner, inCondition)
 	return nil
 }
 
@@ -80,6 +83,7 @@ func mutateLuaOperands(s *source, nodes []luaNode, inCondition bool) {
 	junctions := map[string]junction{"and": and, "or": or}
 	var previous junction
 	for len(nodes) > 0 {
+		// Cut the next operand and its separator off nodes.
 		n := slices.IndexFunc(nodes, func(n luaNode) bool { return n.is("\n , = and or " + luaKeywords) })
 		var separator luaNode
 		operand := nodes
@@ -104,7 +108,7 @@ func mutateLuaOperands(s *source, nodes []luaNode, inCondition bool) {
 		}
 
 		previous = next
-		continuesCondition := inCondition && next != 0
+		continuesCondition := inCondition && next != noJunction
 		inCondition = separator.is("if elseif while") || continuesCondition
 	}
 }

@@ -40,6 +40,8 @@ var testers = []testerSpec{
 	{"plugins/nats", "lease", []string{"record"}},
 }
 
+// switchSource is added to each mutated package. It selects the active mutant at run time.
+//
 //go:embed switch.go.txt
 var switchSource string
 

@@ -57,7 +57,8 @@ func (s testerSpec) open(ctx context.Context, seed uint64) (tester, error) {
 	return t, nil
 }
 
-// switchDir is the directory of an instrumented executable; see switch.go.txt.
+// switchDir is the directory of an instrumented executable, which reads the active mutant's id from
+// the file "mutant" there, and lists the mutants that it reaches in "reached"; see switch.go.txt.
 type switchDir string
 
 func (d switchDir) activate(id int) error {
