@@ -238,20 +238,20 @@ func TestRunSlotRejectsInvalidInput(t *testing.T) {
 
 func TestRunSlotNamesAStuckHandler(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		over := make(chan struct{})
+		testEnded := make(chan struct{})
 		var calls atomic.Int32
 		_, err := coretest.RunSlot(t.Context(), core.Job{
 			Name: "job", Schedule: core.Every(time.Hour), Timeout: time.Second, Timing: core.Timing{StopTimeout: time.Second},
 			Handler: func(context.Context, core.Run) error {
 				calls.Add(1)
-				<-over
+				<-testEnded
 				return nil
 			},
 		}, slot)
 		if !errors.Is(err, core.ErrHandlerStuck) || calls.Load() != 1 {
-			t.Errorf("error is %v after %d calls", err, calls.Load())
+			t.Errorf("error is %v after %d calls, want ErrHandlerStuck after 1", err, calls.Load())
 		}
-		close(over)
+		close(testEnded)
 	})
 }
 
@@ -300,19 +300,19 @@ func TestStore(t *testing.T) {
 				// MaxLate when the store recovers at 10:30, and then one run per minute until
 				// 15:00.
 				if len(runs) != 11 {
-					t.Errorf("unexpected number of runs: %d", len(runs))
+					t.Errorf("got %d runs, want 11", len(runs))
 				}
 			})
 		})
 	}
 }
 
-// An instance and its store use different fake clocks, and the instance reports the skew.
+// The store's clock is 30 s ahead of the instance's, and the instance reports the skew.
 func TestClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		theirs := coretest.NewClock(time.Now())
+		storeClock := coretest.NewClock(time.Now())
 		skews := make(chan core.ClockSkew, 1)
-		s, err := core.New(coretest.NewStore(store.KindLease, coretest.WithClock(theirs)), core.Options{
+		s, err := core.New(coretest.NewStore(store.KindLease, coretest.WithClock(storeClock)), core.Options{
 			Logger: slog.New(slog.DiscardHandler),
 			OnEvent: func(e core.Event) {
 				if e, ok := e.(core.ClockSkew); ok {
@@ -327,7 +327,7 @@ func TestClock(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		theirs.Set(time.Now().Add(30 * time.Second))
+		storeClock.Set(time.Now().Add(30 * time.Second))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := s.Run(ctx); err != nil {
@@ -337,7 +337,7 @@ func TestClock(t *testing.T) {
 		select {
 		case e := <-skews:
 			if e.By.Round(time.Second) != 30*time.Second {
-				t.Errorf("the clocks differ by %v", e.By)
+				t.Errorf("the clocks differ by %v, want 30s", e.By)
 			}
 		default:
 			t.Error("no event reported the clock skew")
@@ -357,11 +357,11 @@ func TestNewStorePanics(t *testing.T) {
 // RunSlot ignores the job's MaxLate, because lateness does not depend on the handler.
 func TestRunSlotWithAShortMaxLate(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	var over atomic.Bool
-	defer over.Store(true)
+	var testEnded atomic.Bool
+	defer testEnded.Store(true)
 	for range 4 { // load the CPU so that timers fire late
 		go func() {
-			for !over.Load() {
+			for !testEnded.Load() {
 			}
 		}()
 	}
