@@ -37,17 +37,18 @@ func readCases(t testing.TB) []nextCase {
 		if len(cols) != 5 {
 			t.Fatalf("%d columns in %q", len(cols), line)
 		}
+		from, result := cols[2], cols[3]
 		c := nextCase{expr: cols[0], zone: cols[1], note: cols[4]}
-		if c.from, err = time.Parse(time.RFC3339, cols[2]); err != nil {
+		if c.from, err = time.Parse(time.RFC3339, from); err != nil {
 			t.Fatal(err)
 		}
 
-		if cols[3] == "never" || cols[3] == "reject" {
-			c.refused = cols[3]
+		if result == "never" || result == "reject" {
+			c.refused = result
 			cases = append(cases, c)
 			continue
 		}
-		for _, text := range strings.Split(cols[3], " | ") {
+		for _, text := range strings.Split(result, " | ") {
 			at, err := time.Parse(caseTime, text)
 			if err != nil {
 				t.Fatal(err)
@@ -102,8 +103,8 @@ func TestCases(t *testing.T) {
 	}
 }
 
-// TestOracleAgreesWithCases checks the oracle itself against the cases that are short enough for
-// brute force.
+// TestOracleAgreesWithCases checks the oracle itself (see oracle_test.go) against the cases that are
+// short enough for its brute force.
 func TestOracleAgreesWithCases(t *testing.T) {
 	checked := 0
 	for _, c := range readCases(t) {

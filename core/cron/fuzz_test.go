@@ -30,9 +30,9 @@ func FuzzParse(f *testing.F) {
 	locs := loadAll(f, fuzzZones)
 	f.Fuzz(func(t *testing.T, expr string, zone uint8, unix int64) {
 		loc := locs[int(zone)%len(locs)]
-		callOff := startWatchdog("parsing %q", expr)
+		stopWatchdog := startWatchdog("parsing %q", expr)
 		s, err := cron.Parse(expr, loc)
-		callOff()
+		stopWatchdog()
 		if err != nil {
 			var parseErr *cron.ParseError
 			if s != nil {
@@ -93,7 +93,8 @@ func FuzzNext(f *testing.F) {
 	}
 
 	f.Fuzz(func(t *testing.T, zone, expr uint8, unix int64, nsec int32) {
-		s := schedules[(int(zone)*len(exprs)+int(expr)%len(exprs))%len(schedules)]
+		index := int(zone)*len(exprs) + int(expr)%len(exprs) // schedules is ordered by zone, and then by expression
+		s := schedules[index%len(schedules)]
 		checkSchedule(t, s, time.Unix(unix, int64(nsec)))
 	})
 }

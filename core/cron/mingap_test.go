@@ -61,7 +61,7 @@ func TestMinGap(t *testing.T) {
 
 		years := int32(60)
 		if c.want > 4*365*day {
-			years = 440
+			years = 440 // the calendar repeats after 400 years
 		}
 		if got := bruteGap(newOracle(c.expr), years); got != c.want {
 			t.Errorf("%q: the oracle returns %s, want %s", c.expr, got, c.want)
@@ -82,10 +82,11 @@ func TestMinGapAgainstOracle(t *testing.T) {
 
 // bruteGap computes MinGap by enumerating all firings of a day and all days of many years.
 func bruteGap(o *oracleExpr, years int32) time.Duration {
+	// Find the first and the last firing of a day, and the shortest gap within it, in seconds.
 	first := -1
 	prev := -1
 	gap := 0
-	closer := func(d int) {
+	recordGap := func(d int) {
 		if gap == 0 || d < gap {
 			gap = d
 		}
@@ -98,12 +99,13 @@ func bruteGap(o *oracleExpr, years int32) time.Duration {
 		if first < 0 {
 			first = s
 		} else {
-			closer(s - prev)
+			recordGap(s - prev)
 		}
 		prev = s
 	}
 	last := prev
 
+	// Find the fewest days between two days on which the expression fires.
 	prevDay := int32(-1)
 	start := int32(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC).Unix() / (24 * 60 * 60))
 	shortest := int32(0)

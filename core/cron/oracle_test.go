@@ -16,11 +16,11 @@ import (
 type oracleExpr struct {
 	text      string
 	bySeconds bool
-	fixed     bool
+	fixed     bool // the time fields have no * or step; otherwise it is an interval job (see walkClock)
 	sec       [60]bool
 	min       [60]bool
 	hour      [24]bool
-	fields    []string // six
+	fields    []string // second, minute, hour, day of month, month, day of week
 	dayMemo   map[int32]bool
 }
 
@@ -86,6 +86,7 @@ func allows(list string, value, lowest, highest int, names []string) bool {
 			}
 		}
 
+		// Walk from first to last, wrapping around as in 22-2. n counts the values passed.
 		for v, n := first, 0; ; n++ {
 			isWeekdayField := names != nil && lowest == 0
 			matches := v == value || (isWeekdayField && v == value+7) // 7 is also Sunday
@@ -246,10 +247,10 @@ func walkClock(loc *time.Location, from, to time.Time, step time.Duration) []tic
 		if reached == none {
 			reached = civil
 		}
-		for ; reached < civil; reached += int64(step / time.Second) {
+		for ; reached < civil; reached += int64(step / time.Second) { // the clock skipped these times
 			add(reached, none, unix)
 		}
-		if civil < reached {
+		if civil < reached { // the clock repeats this time
 			add(civil, unix, none)
 			continue
 		}

@@ -22,7 +22,7 @@ var _ interface {
 
 // startWatchdog aborts the test with the given message unless the returned function is called in
 // time. The watched calls normally take microseconds.
-func startWatchdog(format string, about ...any) (callOff func()) {
+func startWatchdog(format string, about ...any) (stop func()) {
 	const most = 5 * time.Second
 	timer := time.AfterFunc(most, func() { panic(fmt.Sprintf("longer than %v: "+format, append([]any{most}, about...)...)) })
 	return func() { timer.Stop() }
@@ -43,7 +43,7 @@ func checkSchedule(t *testing.T, s *cron.Schedule, at time.Time) {
 	}
 
 	if !next.After(at) || next.Nanosecond() != 0 || next.Sub(at) > far {
-		t.Fatalf("%s: Next(%s) = %s", s, at, next)
+		t.Fatalf("%s: Next(%s) = %s, want a whole second within the next 40 years", s, at, next)
 	}
 	if prev := s.Prev(next); !prev.Equal(next) {
 		t.Fatalf("%s: Prev(%s) = %s, although the schedule fires at exactly that time", s, next, prev)
@@ -52,7 +52,7 @@ func checkSchedule(t *testing.T, s *cron.Schedule, at time.Time) {
 	prev := s.Prev(at)
 	if !prev.IsZero() {
 		if prev.After(at) || prev.Nanosecond() != 0 {
-			t.Fatalf("%s: Prev(%s) = %s", s, at, prev)
+			t.Fatalf("%s: Prev(%s) = %s, want a whole second that is not later", s, at, prev)
 		}
 		if again := s.Next(prev); !again.Equal(next) {
 			t.Fatalf("%s: Next(%s) = %s, but nothing fires between that and %s, and Next(%s) = %s", s, prev, again, at, at, next)

@@ -25,9 +25,9 @@ var (
 // change, or five with -cron.full. The expressions depend only on the seed, the zone and the
 // change.
 func TestAgainstOracle(t *testing.T) {
-	each := 1
+	exprCount := 1
 	if *full {
-		each = 5
+		exprCount = 5
 	}
 
 	for _, source := range zoneSources(t) {
@@ -47,7 +47,7 @@ func TestAgainstOracle(t *testing.T) {
 					h := fnv.New64a()
 					fmt.Fprint(h, z.name, change.Unix())
 					windows++
-					firings += compareAround(t, rand.New(rand.NewPCG(*seed, h.Sum64())), loc, change, each)
+					firings += compareAround(t, rand.New(rand.NewPCG(*seed, h.Sum64())), loc, change, exprCount)
 					if t.Failed() {
 						return
 					}
@@ -60,18 +60,21 @@ func TestAgainstOracle(t *testing.T) {
 
 // compareAround compares the given number of random expressions around a clock change at minute
 // resolution, and around some changes also at second resolution.
-func compareAround(t *testing.T, rng *rand.Rand, loc *time.Location, change time.Time, each int) (firings int) {
+func compareAround(t *testing.T, rng *rand.Rand, loc *time.Location, change time.Time, exprCount int) (firings int) {
 	const day = 24 * time.Hour
+	const withSeconds, withoutSeconds = true, false
+
 	ticks := walkClock(loc, change.Add(-3*day), change.Add(3*day), time.Minute)
 	from, to := change.Add(-2*day), change.Add(2*day)
-	for range each {
-		firings += compare(t, rng, loc, randomExpr(rng, change.In(loc), false), ticks, from, to)
+	for range exprCount {
+		firings += compare(t, rng, loc, randomExpr(rng, change.In(loc), withoutSeconds), ticks, from, to)
 	}
 
 	if rng.IntN(20) == 0 {
 		ticks := walkClock(loc, change.Add(-4*time.Hour), change.Add(3*time.Hour), time.Second)
-		for range each {
-			firings += compare(t, rng, loc, randomExpr(rng, change.In(loc), true), ticks, change.Add(-3*time.Hour), change.Add(3*time.Hour))
+		for range exprCount {
+			expr := randomExpr(rng, change.In(loc), withSeconds)
+			firings += compare(t, rng, loc, expr, ticks, change.Add(-3*time.Hour), change.Add(3*time.Hour))
 		}
 	}
 	return firings
@@ -103,8 +106,8 @@ func compare(t *testing.T, rng *rand.Rand, loc *time.Location, expr string, tick
 			continue
 		}
 
-		when := time.Unix(unix, rng.Int64N(2)*rng.Int64N(1e9))
-		i, _ := slices.BinarySearch(want, unix+1) // want[i] is the first after unix
+		when := time.Unix(unix, rng.Int64N(2)*rng.Int64N(1e9)) // half of the instants are whole seconds
+		i, _ := slices.BinarySearch(want, unix+1)              // want[i] is the first after unix
 
 		next := s.Next(when).Unix()
 		nextAgrees := next >= hi
@@ -143,10 +146,12 @@ func nth(want []int64, i int, loc *time.Location) string {
 // randomExpr returns an expression that is likely to fire near the given local time.
 func randomExpr(rng *rand.Rand, near time.Time, seconds bool) string {
 	pick := func(choices ...string) string { return choices[rng.IntN(len(choices))] }
+	// around returns a number within spread of value, in a field that has count values from lowest on.
 	around := func(value, spread, lowest, count int) string {
 		v := (value-lowest+rng.IntN(2*spread+1)-spread+count)%count + lowest
 		return strconv.Itoa(v)
 	}
+	// list returns a field of a random form, built from such numbers.
 	list := func(value, spread, lowest, count int) string {
 		one := func() string { return around(value, spread, lowest, count) }
 		return pick("*", "*", "*", one(), one(), one()+","+one(), one()+"-"+one(), one()+"-"+one()+"/1", one()+"/"+strconv.Itoa(1+rng.IntN(count)),

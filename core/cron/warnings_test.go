@@ -22,8 +22,8 @@ func suggestions(s *cron.Schedule) (exprs []string) {
 	return exprs
 }
 
-// checkWarnings checks that suggested expressions are unambiguous, and that the spelling for the
-// current meaning is the same schedule.
+// checkWarnings checks the expressions that the warnings of s suggest. None may cause a warning itself.
+// The first must be the same schedule as s, unless the warning suggests splitting s into two jobs.
 func checkWarnings(t *testing.T, s *cron.Schedule) {
 	t.Helper()
 	for i, expr := range suggestions(s) {

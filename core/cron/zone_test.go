@@ -25,26 +25,27 @@ func TestZoneTable(t *testing.T) {
 		check := func(unix int64) {
 			t.Helper()
 			_, want := time.Unix(unix, 0).In(loc).Zone()
-			g := z.at(unix)
-			if g.offset != int64(want) || unix < g.start || unix >= g.end {
-				t.Fatalf("%s: at %s the zone table has %+v, but time.Location has offset %d", name, time.Unix(unix, 0).UTC(), g, want)
+			seg := z.at(unix)
+			if seg.offset != int64(want) || unix < seg.start || unix >= seg.end {
+				t.Fatalf("%s: at %s the zone table has %+v, but time.Location has offset %d", name, time.Unix(unix, 0).UTC(), seg, want)
 			}
 		}
 
-		prev := segment{end: -forever, offset: 1 << 20}
-		for _, g := range z.segments {
-			if g.start != prev.end || g.end <= g.start || g.offset == prev.offset {
-				t.Fatalf("%s: %+v follows %+v", name, g, prev)
+		const noOffset = 1 << 20 // no zone has it, so it marks the start of the table
+		prev := segment{end: -forever, offset: noOffset}
+		for _, seg := range z.segments {
+			if seg.start != prev.end || seg.end <= seg.start || seg.offset == prev.offset {
+				t.Fatalf("%s: %+v follows %+v; want an adjacent, non-empty segment with another offset", name, seg, prev)
 			}
-			if prev.offset != 1<<20 && g.from != prev.end+prev.offset {
-				t.Errorf("%s: the window of %+v does not begin where that of %+v ends", name, g, prev)
+			if prev.offset != noOffset && seg.from != prev.end+prev.offset {
+				t.Errorf("%s: the window of %+v does not begin where that of %+v ends", name, seg, prev)
 			}
 			for _, d := range []int64{-86400, -1, 0, 1, 86400} {
-				if at := g.start + d; at > minUnix {
+				if at := seg.start + d; at > minUnix {
 					check(at)
 				}
 			}
-			prev = g
+			prev = seg
 		}
 
 		for year := 2020; year < 3400; year++ {
@@ -152,7 +153,7 @@ func TestCalendar(t *testing.T) {
 		day, second int
 	}{{0, 0, 0}, {86399, 0, 86399}, {86400, 1, 0}, {-1, -1, 86399}, {-86400, -1, 0}, {-86401, -2, 86399}} {
 		if day, second := splitDay(c.civil); day != c.day || second != c.second {
-			t.Errorf("splitDay(%d) = %d, %d", c.civil, day, second)
+			t.Errorf("splitDay(%d) = %d, %d; want %d, %d", c.civil, day, second, c.day, c.second)
 		}
 	}
 }
