@@ -23,8 +23,11 @@ func TestControlWritesCompareVersions(t *testing.T) {
 		req  store.PutControlRequest
 		want []bool
 	}{
+		// a and b are created; c does not exist, so it has no version 1.
 		{controlWrite(controlRecord("b", "1", 0), controlRecord("a", "1", 0), controlRecord("c", "1", 1)), []bool{true, true, false}},
+		// a exists already; b has the stored version.
 		{controlWrite(controlRecord("a", "2", 0), controlRecord("b", " 2", 1)), []bool{false, true}},
+		// The version of a is too new, and that of b too old.
 		{controlWrite(controlRecord("a", "3", 2), controlRecord("b", "3", 1)), []bool{false, false}},
 	} {
 		if a, err := s.PutControl(t.Context(), step.req); err != nil || !slices.Equal(a.Written, step.want) || a.Now != 7 {

@@ -12,11 +12,11 @@ func TestFaultTable(t *testing.T) {
 	promise := regexp.MustCompile(`^R-[A-Z]+-\d+$`)
 	names := map[string]bool{}
 	for f := NoFault + 1; f < faultCount; f++ {
-		what := faults[f]
-		if what.name == "" || what.doc == "" || names[what.name] {
-			t.Errorf("fault %d: name %q, doc %q: want a unique name and a doc", f, what.name, what.doc)
+		spec := faults[f]
+		if spec.name == "" || spec.doc == "" || names[spec.name] {
+			t.Errorf("fault %d: name %q, doc %q: want a unique name and a doc", f, spec.name, spec.doc)
 		}
-		names[what.name] = true
+		names[spec.name] = true
 
 		if !promise.MatchString(f.Breaks()) {
 			t.Errorf("fault %v breaks %q: want a promise's id", f, f.Breaks())
@@ -24,10 +24,10 @@ func TestFaultTable(t *testing.T) {
 		if got, err := ParseFault(f.String()); got != f || err != nil {
 			t.Errorf("ParseFault(%q) = %v, %v", f, got, err)
 		}
-		if what.job == nil && what.claimOnlyJob == nil && what.store == nil {
+		if spec.job == nil && spec.claimOnlyJob == nil && spec.store == nil {
 			t.Errorf("fault %v replaces no hook", f)
 		}
-		if what.kinds == 0 || (what.claimOnlyJob != nil && what.kinds&claimOnly == 0) {
+		if spec.kinds == 0 || (spec.claimOnlyJob != nil && spec.kinds&claimOnly == 0) {
 			t.Errorf("fault %v: wrong kinds", f)
 		}
 	}
@@ -53,11 +53,11 @@ func TestEveryHookIsUsedByAFault(t *testing.T) {
 		for _, pair := range [][2]any{
 			{jobHooksByFault[f], referenceJobHooks}, {claimOnlyHooksByFault[f], referenceClaimOnlyHooks}, {storeHooksByFault[f], referenceStoreHooks},
 		} {
-			is := reflect.ValueOf(pair[0])
-			was := reflect.ValueOf(pair[1])
-			for i := range is.NumField() {
-				name := is.Type().String() + "." + is.Type().Field(i).Name
-				if is.Field(i).Pointer() != was.Field(i).Pointer() {
+			faulty := reflect.ValueOf(pair[0])
+			reference := reflect.ValueOf(pair[1])
+			for i := range faulty.NumField() {
+				name := faulty.Type().String() + "." + faulty.Type().Field(i).Name
+				if faulty.Field(i).Pointer() != reference.Field(i).Pointer() {
 					replaced[name] = true
 				} else if !replaced[name] {
 					replaced[name] = false

@@ -53,10 +53,10 @@ func TestFirstRelease(t *testing.T) {
 		t.Errorf("End = %d, ByHand = %t; want the newer fields unset", r.End, r.ByHand)
 	}
 	if _, err := old.Jobs(t.Context(), store.JobsRequest{Limit: 1}); !errors.Is(err, store.ErrUnsupported) {
-		t.Errorf("jobs: %v", err)
+		t.Errorf("Jobs: %v, want ErrUnsupported", err)
 	}
 	if _, err := old.Pause(t.Context(), store.PauseRequest{Job: "j", By: "ann"}); !errors.Is(err, store.ErrUnsupported) {
-		t.Errorf("pause: %v", err)
+		t.Errorf("Pause: %v, want ErrUnsupported", err)
 	}
 
 	now = now.Add(time.Minute)
@@ -72,12 +72,12 @@ func TestFirstRelease(t *testing.T) {
 	claim(s, nil)
 	now = now.Add(time.Minute - 8*time.Hour)
 	if a := claim(old, nil); a.Verdict != store.VerdictSuperseded {
-		t.Errorf("first release, after the clock was ahead: %+v", a)
+		t.Errorf("first release, after the clock was ahead: %+v, want superseded", a)
 	}
 
 	now = now.Add(time.Second)
 	if a := claim(s, nil); a.Verdict != store.VerdictWon {
-		t.Errorf("current release, after the clock was ahead: %+v", a)
+		t.Errorf("current release, after the clock was ahead: %+v, want won", a)
 	}
 }
 
@@ -102,16 +102,17 @@ func TestMixedReleases(t *testing.T) {
 		for range 150 {
 			now += r.Int64N(40) * second
 			switch r.IntN(25) {
-			case 0:
+			case 0: // the clock jumps ahead
 				now += r.Int64N(10*3600) * second
-			case 1:
+			case 1: // the clock jumps back
 				now -= r.Int64N(10*3600) * second
-			case 2:
+			case 2: // the job is paused
 				if _, err := s.Pause(t.Context(), store.PauseRequest{Job: "j", Until: now + r.Int64N(200)*second, By: "ann"}); err != nil {
 					t.Fatal(err)
 				}
 			}
 
+			// Either release claims the current slot, or the next attempt of an unfinished run.
 			view := views[r.IntN(2)]
 			slot := now / gap * gap
 			after := 0

@@ -11,23 +11,23 @@ import (
 // immutable attempts.
 func TestClone(t *testing.T) {
 	for seed := range uint64(40) {
-		s := newRandomWalk(seed, NoFault)
-		s.run(30)
+		walk := newRandomWalk(seed, NoFault)
+		walk.run(30)
 		for range 30 {
-			key, clone := s.job.Key(), s.job.Clone()
-			if !clone.Equal(s.job) || clone.Key() != key || clone.Hash() != s.job.Hash() {
+			key, clone := walk.job.Key(), walk.job.Clone()
+			if !clone.Equal(walk.job) || clone.Key() != key || clone.Hash() != walk.job.Hash() {
 				t.Fatalf("seed %d: a clone differs", seed)
 			}
 
-			other := *s
+			other := *walk
 			other.job = clone
 			other.run(20)
-			if s.job.Key() != key {
+			if walk.job.Key() != key {
 				t.Fatalf("seed %d: a call on the clone changed the original", seed)
 			}
 
-			again, before := s.job.Clone(), clone.Key()
-			s.step()
+			again, before := walk.job.Clone(), clone.Key()
+			walk.step()
 			if clone.Key() != before || again.Key() != key {
 				t.Fatalf("seed %d: a call on the original changed the clone", seed)
 			}
@@ -87,8 +87,8 @@ func TestJobString(t *testing.T) {
 	}
 }
 
-// ClaimSeen accepts tokens that increase by more than required, but not tokens that fail to
-// increase.
+// ClaimSeen grants the token that it is given if that is high enough, and
+// otherwise the smallest token that the rules allow.
 func TestClaimSeen(t *testing.T) {
 	claimFor := func(slot int64) store.ClaimRequest {
 		return store.ClaimRequest{

@@ -93,29 +93,29 @@ func unquote(s string) (string, error) {
 	}
 }
 
-func (a args) text(name, or string) string {
+func (a args) text(name, fallback string) string {
 	s, ok := a[name]
 	if !ok {
-		return or
+		return fallback
 	}
 	delete(a, name)
 	return s
 }
 
 // number and duration leave an unparsable argument in a, so that unused reports it.
-func (a args) number(name string, or int) int {
+func (a args) number(name string, fallback int) int {
 	n, err := strconv.Atoi(a[name])
 	if err != nil {
-		return or
+		return fallback
 	}
 	delete(a, name)
 	return n
 }
 
-func (a args) duration(name string, or time.Duration) time.Duration {
+func (a args) duration(name string, fallback time.Duration) time.Duration {
 	d, err := time.ParseDuration(a[name])
 	if err != nil {
-		return or
+		return fallback
 	}
 	delete(a, name)
 	return d

@@ -76,20 +76,21 @@ func (p *player) do(words []string) ([]string, error) {
 	}
 
 	s := p.store.Namespace(args.text("ns", ""))
+	subject := plain[2] // the word after "at TIME": a kind of read, or an instance
 	switch {
-	case plain[2] == "recall":
+	case subject == "recall":
 		return p.recall(s, args)
-	case plain[2] == "history":
+	case subject == "history":
 		return p.history(s, args)
-	case plain[2] == "jobs":
+	case subject == "jobs":
 		return p.jobs(s, args)
 	case len(plain) == 4 && (plain[3] == "pauses" || plain[3] == "resumes"):
-		return p.pause(s, args, plain[2])
+		return p.pause(s, args, subject)
 	case len(plain) < 5:
 		return nil, errors.New("too few words")
 	}
 
-	instance, verb := plain[2], plain[3]
+	instance, verb := subject, plain[3]
 	slot, err := parseClock(plain[4])
 	if err != nil {
 		return nil, err
@@ -137,28 +138,28 @@ func (p *player) claim(s *Store, args args, instance string, slot int64) ([]stri
 		return refusal(err)
 	}
 
-	var b line
-	b.add("%v", a.Verdict)
-	b.when(a.Attempt != 0, "attempt %d", a.Attempt)
-	b.when(a.Token != 0, "token %s", clock(int64(a.Token)))
-	b.when(a.Paused, "paused")
-	b.when(a.Holder != "", "holder %s", a.Holder)
-	b.when(a.Slot != 0, "slot %s", clock(a.Slot))
-	b.when(a.Status != 0, "%v", a.Status)
+	var out line
+	out.add("%v", a.Verdict)
+	out.when(a.Attempt != 0, "attempt %d", a.Attempt)
+	out.when(a.Token != 0, "token %s", clock(int64(a.Token)))
+	out.when(a.Paused, "paused")
+	out.when(a.Holder != "", "holder %s", a.Holder)
+	out.when(a.Slot != 0, "slot %s", clock(a.Slot))
+	out.when(a.Status != 0, "%v", a.Status)
 	switch a.Verdict {
 	case store.VerdictWon, store.VerdictRunning, store.VerdictOverlap:
-		b.add("left %v", a.Left)
+		out.add("left %v", a.Left)
 	default:
-		b.when(a.Left != 0, "left %v", a.Left)
+		out.when(a.Left != 0, "left %v", a.Left)
 	}
-	b.when(a.By != 0, "by %v", a.By)
-	b.when(a.Fingerprint != "", "fingerprint %s", a.Fingerprint)
-	b.now(a.Now, p.now)
+	out.when(a.By != 0, "by %v", a.By)
+	out.when(a.Fingerprint != "", "fingerprint %s", a.Fingerprint)
+	out.now(a.Now, p.now)
 
 	if a.Verdict == store.VerdictWon {
 		p.token[tokenKey(job, slot, instance)] = a.Token
 	}
-	return b.lines(), nil
+	return out.lines(), nil
 }
 
 func (p *player) beat(s *Store, args args, instance string, slot int64) ([]string, error) {
@@ -173,11 +174,11 @@ func (p *player) beat(s *Store, args args, instance string, slot int64) ([]strin
 		return refusal(err)
 	}
 
-	var b line
-	b.when(a.Renewed, "renewed")
-	b.when(!a.Renewed, "lost")
-	b.now(a.Now, p.now)
-	return b.lines(), nil
+	var out line
+	out.when(a.Renewed, "renewed")
+	out.when(!a.Renewed, "lost")
+	out.now(a.Now, p.now)
+	return out.lines(), nil
 }
 
 func (p *player) finish(s *Store, args args, instance string, slot int64, outcome string) ([]string, error) {
@@ -198,11 +199,11 @@ func (p *player) finish(s *Store, args args, instance string, slot int64, outcom
 		return refusal(err)
 	}
 
-	var b line
-	b.when(a.Recorded, "recorded")
-	b.when(!a.Recorded, "lost")
-	b.now(a.Now, p.now)
-	return b.lines(), nil
+	var out line
+	out.when(a.Recorded, "recorded")
+	out.when(!a.Recorded, "lost")
+	out.now(a.Now, p.now)
+	return out.lines(), nil
 }
 
 func (p *player) recall(s *Store, args args) ([]string, error) {
@@ -221,18 +222,18 @@ func (p *player) recall(s *Store, args args) ([]string, error) {
 
 	var all []string
 	for _, r := range a.Runs {
-		var b line
-		b.add("%s %s", r.Job, clock(r.Slot))
-		b.add("attempt %d", r.Attempt)
-		b.when(!r.Open, "released")
-		b.add("holder %s", r.Holder)
-		b.add("token %s", clock(int64(r.Token)))
-		b.add("left %v", r.Left)
-		b.when(r.Left == 0, "over at %s", clock(r.End))
-		b.when(r.ByHand, "by hand")
-		b.add("counted %d", r.Counted)
-		b.add("newest %s", clock(r.Newest))
-		all = append(all, b.lines()...)
+		var out line
+		out.add("%s %s", r.Job, clock(r.Slot))
+		out.add("attempt %d", r.Attempt)
+		out.when(!r.Open, "released")
+		out.add("holder %s", r.Holder)
+		out.add("token %s", clock(int64(r.Token)))
+		out.add("left %v", r.Left)
+		out.when(r.Left == 0, "over at %s", clock(r.End))
+		out.when(r.ByHand, "by hand")
+		out.add("counted %d", r.Counted)
+		out.add("newest %s", clock(r.Newest))
+		all = append(all, out.lines()...)
 	}
 
 	var end line
@@ -258,19 +259,19 @@ func (p *player) history(s *Store, args args) ([]string, error) {
 
 	var all []string
 	for _, r := range a.Attempts {
-		var b line
-		b.add("%s", clock(r.Slot))
-		b.add("attempt %d", r.Attempt)
-		b.add("token %s", clock(int64(r.Token)))
-		b.add("%s", r.Instance)
-		b.add("%v", r.Reason)
-		b.add("%v", r.Status)
-		b.when(r.HandedOver, "handed over")
-		b.add("from %s", clock(r.StartedAt))
-		b.when(r.EndedAt != 0, "to %s", clock(r.EndedAt))
-		b.when(r.Error != "", "error %s", summary(r.Error))
-		b.when(r.ByHand, "by hand")
-		all = append(all, b.lines()...)
+		var out line
+		out.add("%s", clock(r.Slot))
+		out.add("attempt %d", r.Attempt)
+		out.add("token %s", clock(int64(r.Token)))
+		out.add("%s", r.Instance)
+		out.add("%v", r.Reason)
+		out.add("%v", r.Status)
+		out.when(r.HandedOver, "handed over")
+		out.add("from %s", clock(r.StartedAt))
+		out.when(r.EndedAt != 0, "to %s", clock(r.EndedAt))
+		out.when(r.Error != "", "error %s", summary(r.Error))
+		out.when(r.ByHand, "by hand")
+		all = append(all, out.lines()...)
 	}
 
 	var end line
@@ -299,18 +300,18 @@ func (p *player) pause(s *Store, args args, instance string) ([]string, error) {
 		return refusal(err)
 	}
 
-	var b line
-	b.pause(a.Pause)
-	b.now(a.Now, p.now)
-	return b.lines(), nil
+	var out line
+	out.pause(a.Pause)
+	out.now(a.Now, p.now)
+	return out.lines(), nil
 }
 
-func (b *line) pause(p store.Pause) {
+func (out *line) pause(p store.Pause) {
 	until := clock(p.Until)
 	if p.Until == store.Forever {
 		until = "resumed"
 	}
-	b.when(p != (store.Pause{}), "%v, from %s until %s", p, clock(p.From), until)
+	out.when(p != (store.Pause{}), "%v, from %s until %s", p, clock(p.From), until)
 }
 
 func (p *player) jobs(s *Store, args args) ([]string, error) {
@@ -333,22 +334,22 @@ func (p *player) jobs(s *Store, args args) ([]string, error) {
 
 	var all []string
 	for _, s := range a.Jobs {
-		var b line
-		b.add("%s", s.Job)
-		b.when(s.Granted, "newest %s", clock(s.Newest))
-		b.when(s.Unfinished, "unfinished")
+		var out line
+		out.add("%s", s.Job)
+		out.when(s.Granted, "newest %s", clock(s.Newest))
+		out.when(s.Unfinished, "unfinished")
 		if s.Last != (store.Attempt{}) {
-			b.add("attempt %d", s.Last.Attempt)
-			b.add("%s", s.Last.Instance)
-			b.add("%v", s.Last.Status)
-			b.add("over at %s", clock(s.End))
+			out.add("attempt %d", s.Last.Attempt)
+			out.add("%s", s.Last.Instance)
+			out.add("%v", s.Last.Status)
+			out.add("over at %s", clock(s.End))
 		}
-		b.when(s.Schedule != "", "schedule %q", s.Schedule)
-		b.when(s.Lease != 0, "lease %v, %v, max %d", s.Lease, s.Overlap, s.MaxAttempts)
-		b.when(s.Fingerprint != "", "fingerprint %s", s.Fingerprint)
-		b.when(s.HistorySize != 0, "history %d", s.HistorySize)
-		b.pause(s.Pause)
-		all = append(all, b.lines()...)
+		out.when(s.Schedule != "", "schedule %q", s.Schedule)
+		out.when(s.Lease != 0, "lease %v, %v, max %d", s.Lease, s.Overlap, s.MaxAttempts)
+		out.when(s.Fingerprint != "", "fingerprint %s", s.Fingerprint)
+		out.when(s.HistorySize != 0, "history %d", s.HistorySize)
+		out.pause(s.Pause)
+		all = append(all, out.lines()...)
 	}
 
 	var end line
@@ -385,6 +386,7 @@ func tokenKey(job string, slot int64, instance string) string {
 	return fmt.Sprintf("%q %d %s", job, slot, instance)
 }
 
+// refusal formats the store's error as a response. Only a malformed script is an error of the player.
 func refusal(err error) ([]string, error) {
 	return []string{"error: " + err.Error()}, nil
 }
@@ -392,22 +394,22 @@ func refusal(err error) ([]string, error) {
 // line collects the parts of a formatted response.
 type line []string
 
-func (b *line) add(format string, a ...any) { *b = append(*b, fmt.Sprintf(format, a...)) }
+func (out *line) add(format string, a ...any) { *out = append(*out, fmt.Sprintf(format, a...)) }
 
-func (b *line) when(ok bool, format string, a ...any) {
+func (out *line) when(ok bool, format string, a ...any) {
 	if ok {
-		b.add(format, a...)
+		out.add(format, a...)
 	}
 }
 
 // now adds the response's Now if it differs from the script's time.
-func (b *line) now(got, want int64) { b.when(got != want, "now %s", clock(got)) }
+func (out *line) now(got, want int64) { out.when(got != want, "now %s", clock(got)) }
 
-func (b *line) lines() []string {
-	if len(*b) == 0 {
+func (out *line) lines() []string {
+	if len(*out) == 0 {
 		return nil
 	}
-	return []string{strings.Join(*b, ", ")}
+	return []string{strings.Join(*out, ", ")}
 }
 
 // clock formats a time of day, with milliseconds unless they are 0.

@@ -49,17 +49,17 @@ func TestScripts(t *testing.T) {
 	}
 	seen := map[shown]bool{}
 	for _, file := range scriptFiles(t) {
-		stories := readScripts(t, file)
+		scripts := readScripts(t, file)
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
-			for i := range stories {
-				s := &stories[i]
+			for i := range scripts {
+				s := &scripts[i]
 				t.Run(s.title, func(t *testing.T) { s.check(t) })
 				for _, f := range s.faults {
 					seen[shown{f, s.kind()}] = true
 				}
 			}
 			if *update {
-				writeScripts(t, file, stories)
+				writeScripts(t, file, scripts)
 			}
 		})
 	}
@@ -128,14 +128,14 @@ func readScripts(t *testing.T, file string) []script {
 		t.Fatal(err)
 	}
 
-	var stories []script
+	var scripts []script
 	var s *script
 	for i, line := range strings.Split(strings.TrimRight(string(data), "\n"), "\n") {
 		directive, rest, _ := strings.Cut(line, ":")
 		switch {
 		case directive == "story":
-			stories = append(stories, script{title: strings.TrimSpace(rest)})
-			s = &stories[len(stories)-1]
+			scripts = append(scripts, script{title: strings.TrimSpace(rest)})
+			s = &scripts[len(scripts)-1]
 		case s == nil:
 			t.Fatalf("%s:%d: a script must begin with \"story: its title\"", file, i+1)
 		case strings.HasPrefix(line, "    "):
@@ -162,12 +162,12 @@ func readScripts(t *testing.T, file string) []script {
 			}
 		}
 	}
-	return stories
+	return scripts
 }
 
-func writeScripts(t *testing.T, file string, stories []script) {
+func writeScripts(t *testing.T, file string, scripts []script) {
 	var b strings.Builder
-	for i, s := range stories {
+	for i, s := range scripts {
 		if i > 0 {
 			b.WriteString("\n")
 		}

@@ -63,7 +63,7 @@ func TestConcurrentClaimsHaveOneWinner(t *testing.T) {
 		claimOnly *ClaimOnly
 		fault     Fault
 		slot      func(n int) time.Duration
-		one       bool
+		oneWinner bool // otherwise several claims must win
 	}{
 		{"one slot", nil, NoFault, oneSlot, true},
 		{"slots of a skip job", nil, NoFault, slots, true},
@@ -89,8 +89,8 @@ func TestConcurrentClaimsHaveOneWinner(t *testing.T) {
 					apart = time.Microsecond
 				}
 
-				if won := claimAll(t, s, requests, apart); (won == 1) != test.one || won == 0 {
-					t.Errorf("%d of %d won", won, len(requests))
+				if won := claimAll(t, s, requests, apart); (won == 1) != test.oneWinner || won == 0 {
+					t.Errorf("%d of %d claims won; want at least one, and exactly one: %t", won, len(requests), test.oneWinner)
 				}
 			})
 		})
