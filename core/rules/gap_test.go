@@ -10,6 +10,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// A [Gap] is a span in which no slot was granted. A job keeps some gaps, so that it can grant the
+// slots in them after a clock that was ahead has been corrected.
+
 const hour = int64(time.Hour / time.Millisecond)
 
 // inOfficeHours reports whether at is between 8:00 and 18:00 on one of five days of the week.
@@ -77,10 +80,11 @@ func TestSmallClockStepDoesNotOpenGaps(t *testing.T) {
 	}
 }
 
+// The clock went back from slot3 to slot1, which lies in a gap. Two runs from the future are unfinished.
 func TestGrantsInAGap(t *testing.T) {
-	ahead := held(slot3, slot1)
-	held1 := held(slot3+1, slot3+30_000, allowing)
-	j := jobState(slot1, slot3+1, ahead, held1)
+	expired := held(slot3, slot1)
+	live := held(slot3+1, slot3+30_000, allowing)
+	j := jobState(slot1, slot3+1, expired, live)
 	j.LastToken = store.Token(slot3)
 	j.Gaps = []Gap{{0, slot3}}
 	j.HistorySize = 1
@@ -91,7 +95,7 @@ func TestGrantsInAGap(t *testing.T) {
 		t.Fatalf("Claim = %+v, %v; want a grant", a, err)
 	}
 
-	if ahead.Unfinished || !held1.Unfinished {
+	if expired.Unfinished || !live.Unfinished {
 		t.Error("want the future run without a live lease closed, and the one with a live lease kept")
 	}
 	if want := []Gap{{0, slot1}, {slot1, slot3}}; j.Newest != slot3+1 || !slices.Equal(j.Gaps, want) {
@@ -153,7 +157,7 @@ func TestJumpingClocks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(300) {
 				r := rand.New(rand.NewPCG(seed, 1))
-				play := &clockJumpSim{t: t, step: s.step, planned: s.at, granted: map[int64]bool{}}
+				sim := &clockJumpSim{t: t, step: s.step, planned: s.at, granted: map[int64]bool{}}
 				start := 30*24*hour + r.Int64N(7*24*hour)
 				by := hour + r.Int64N(23*hour)
 				during := 60_000 + r.Int64N(3*hour)
@@ -164,9 +168,9 @@ func TestJumpingClocks(t *testing.T) {
 					by = -by
 				}
 
-				play.run(r, start-300*s.step, start, 0)
-				play.run(r, start, start+during, by)
-				play.run(r, start+during, start+during+max(by, 0)+12*hour, 0)
+				sim.run(r, start-300*s.step, start, 0)
+				sim.run(r, start, start+during, by)
+				sim.run(r, start+during, start+during+max(by, 0)+12*hour, 0)
 				if t.Failed() {
 					t.Fatalf("seed %d: by %v during %v", seed, Span(by), Span(during))
 				}
@@ -175,6 +179,7 @@ func TestJumpingClocks(t *testing.T) {
 	}
 }
 
+// clockJumpSim runs the slots of one job: those multiples of step for which planned returns true.
 type clockJumpSim struct {
 	t       *testing.T
 	job     Job
@@ -186,40 +191,40 @@ type clockJumpSim struct {
 
 // run claims the slots between two times while the clock is ahead by the given amount. All
 // instances use the store's clock.
-func (p *clockJumpSim) run(r *rand.Rand, from, to, by int64) {
-	silent := 0
-	for slot := ((from+by)/p.step + 1) * p.step; slot <= to+by; slot += p.step {
-		if !p.planned(slot) {
+func (sim *clockJumpSim) run(r *rand.Rand, from, to, by int64) {
+	refused := 0
+	for slot := ((from+by)/sim.step + 1) * sim.step; slot <= to+by; slot += sim.step {
+		if !sim.planned(slot) {
 			continue
 		}
-		if by == 0 && !p.always && r.IntN(20) == 0 { // simulate a missed slot
+		if by == 0 && !sim.always && r.IntN(20) == 0 { // simulate a missed slot
 			continue
 		}
 
 		now := slot + r.Int64N(2000)
 		q := claimFor(slot, withNewID)
-		a, err := p.job.Claim(now, q, nil)
-		p.job.Changes = Changes{}
+		a, err := sim.job.Claim(now, q, nil)
+		sim.job.Changes = Changes{}
 		switch {
 		case err != nil:
-			p.t.Fatal(err)
+			sim.t.Fatal(err)
 		case a.Verdict != store.VerdictWon:
-			if !p.granted[slot] {
-				silent++
+			if !sim.granted[slot] {
+				refused++
 			}
-		case p.granted[slot]:
-			p.t.Errorf("slot %d is granted twice", slot)
+		case sim.granted[slot]:
+			sim.t.Errorf("slot %d is granted twice", slot)
 		default:
-			p.granted[slot] = true
-			p.job.Finish(now, &store.FinishRequest{Slot: slot, Token: a.Token, Outcome: store.OutcomeSuccess}, p.job.Run(slot))
+			sim.granted[slot] = true
+			sim.job.Finish(now, &store.FinishRequest{Slot: slot, Token: a.Token, Outcome: store.OutcomeSuccess}, sim.job.Run(slot))
 		}
 	}
 
 	if by < 0 { // a clock that is behind repeats slots
 		return
 	}
-	if silent > 1 || (silent > 0 && p.step > MS(clockBackThreshold)) { // one slot may fall within clockBackThreshold
-		p.t.Errorf("%d slots were refused although they never ran", silent)
+	if refused > 1 || (refused > 0 && sim.step > MS(clockBackThreshold)) { // one slot may fall within clockBackThreshold
+		sim.t.Errorf("%d slots were refused although they never ran", refused)
 	}
 }
 
@@ -229,15 +234,15 @@ func TestAheadInOfficeHours(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 3))
 	for by := int64(1); by < 30; by++ {
 		for start := int64(30 * 24); start < 37*24; start++ {
-			play := &clockJumpSim{t: t, step: hour, planned: inOfficeHours, granted: map[int64]bool{}, always: true}
-			play.run(r, (start-400)*hour, start*hour, 0)
-			play.run(r, start*hour, (start+1)*hour, by*hour)
+			sim := &clockJumpSim{t: t, step: hour, planned: inOfficeHours, granted: map[int64]bool{}, always: true}
+			sim.run(r, (start-400)*hour, start*hour, 0)
+			sim.run(r, start*hour, (start+1)*hour, by*hour)
 			step := int64(1)
 			if by%2 == 0 {
-				play.run(r, (start+1)*hour, (start+2)*hour, by/2*hour)
+				sim.run(r, (start+1)*hour, (start+2)*hour, by/2*hour)
 				step = 2
 			}
-			play.run(r, (start+step)*hour, (start+60)*hour, 0)
+			sim.run(r, (start+step)*hour, (start+60)*hour, 0)
 			if t.Failed() {
 				t.Fatalf("ahead by %d h from %d:00 on, day %d", by, start%24, start/24%7)
 			}
@@ -248,10 +253,10 @@ func TestAheadInOfficeHours(t *testing.T) {
 // The clock is eight hours ahead for an hour, correct for three hours, and then ahead again.
 func TestAheadTwice(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 4))
-	play := &clockJumpSim{t: t, step: 60_000, planned: func(int64) bool { return true }, granted: map[int64]bool{}, always: true}
+	sim := &clockJumpSim{t: t, step: 60_000, planned: func(int64) bool { return true }, granted: map[int64]bool{}, always: true}
 	at := 1000 * hour
 	for _, spell := range []struct{ hours, by int64 }{{5, 0}, {1, 8}, {3, 0}, {1, 8}, {20, 0}} {
-		play.run(r, at, at+spell.hours*hour, spell.by*hour)
+		sim.run(r, at, at+spell.hours*hour, spell.by*hour)
 		at += spell.hours * hour
 	}
 }

@@ -55,10 +55,10 @@ func TestPauseDoesNotAffectRunningAttempts(t *testing.T) {
 	a := held(slot1, slot2+1)
 	j := jobState(slot2, slot1, a)
 	j.SetPause(slot2, &store.PauseRequest{Until: store.Forever, By: "ann"})
-	if !j.Heartbeat(slot2, &store.HeartbeatRequest{Slot: slot1, Token: 77, Lease: time.Minute}).Renewed {
+	if !j.Heartbeat(slot2, &store.HeartbeatRequest{Slot: slot1, Token: heldToken, Lease: time.Minute}).Renewed {
 		t.Error("the heartbeat was refused during the pause")
 	}
-	if !j.Finish(slot2, &store.FinishRequest{Slot: slot1, Token: 77, Outcome: store.OutcomeSuccess}, a).Recorded {
+	if !j.Finish(slot2, &store.FinishRequest{Slot: slot1, Token: heldToken, Outcome: store.OutcomeSuccess}, a).Recorded {
 		t.Error("the finish was not recorded during the pause")
 	}
 }
@@ -116,7 +116,7 @@ func TestState(t *testing.T) {
 		t.Errorf("\n got %+v\nwant %+v", got, want)
 	}
 
-	j.Finish(slot2+5000, &store.FinishRequest{Slot: slot2, Token: 77, Outcome: store.OutcomeSuccess}, last)
+	j.Finish(slot2+5000, &store.FinishRequest{Slot: slot2, Token: heldToken, Outcome: store.OutcomeSuccess}, last)
 	got := j.State(last, slot2)
 	if got.Unfinished || got.Last.Status != store.StatusSuccess {
 		t.Errorf("Unfinished = %t, Last.Status = %v; want a run that has succeeded", got.Unfinished, got.Last.Status)

@@ -9,16 +9,17 @@ import (
 
 func TestKeepReturnsTheFirstReason(t *testing.T) {
 	const now, before = 200, 100
+	const notKept store.KeepReason = 0
 	paused := store.Pause{From: 1, Until: now + 1, By: "ann"}
 	for name, tc := range map[string]struct {
 		job  Job
 		want store.KeepReason
 	}{
-		"unknown":        {Job{}, 0},
-		"old":            {Job{Granted: true, Newest: before - 1, LastToken: before - 1}, 0},
+		"unknown":        {Job{}, notKept},
+		"old":            {Job{Granted: true, Newest: before - 1, LastToken: before - 1}, notKept},
 		"recent slot":    {Job{Granted: true, Newest: before, LastToken: 1}, store.KeepRecent},
 		"recent token":   {Job{Granted: true, Newest: 1, LastToken: before}, store.KeepRecent},
-		"expired pause":  {Job{Pause: store.Pause{From: 1, Until: now, By: "ann"}}, 0},
+		"expired pause":  {Job{Pause: store.Pause{From: 1, Until: now, By: "ann"}}, notKept},
 		"paused, recent": {Job{Pause: paused, Granted: true, Newest: before}, store.KeepPaused},
 		"every reason":   {Job{Runs: []*Attempt{{}}, Pause: paused, Granted: true, Newest: before}, store.KeepUnfinished},
 	} {

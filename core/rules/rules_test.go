@@ -20,10 +20,13 @@ const (
 
 var id1, id2 = store.ClaimID{1}, store.ClaimID{2}
 
+// heldToken is the token of every attempt that held returns.
+const heldToken = 77
+
 // held returns an open attempt with OverlapSkip and a lease of 30 s.
 func held(slot, leaseEnd int64, change ...func(*Attempt)) *Attempt {
 	a := &Attempt{
-		Entry: Entry{Slot: slot, Attempt: 1, Token: 77, Instance: "holder", Reason: store.ReasonScheduled, Status: store.StatusRunning, StartedAt: slot},
+		Entry: Entry{Slot: slot, Attempt: 1, Token: heldToken, Instance: "holder", Reason: store.ReasonScheduled, Status: store.StatusRunning, StartedAt: slot},
 		Claim: id1, Overlap: store.OverlapSkip, Lease: 30_000, LeaseEnd: leaseEnd, Max: 3, Counted: 1, Unfinished: true,
 	}
 	for _, f := range change {
@@ -37,6 +40,7 @@ func released(a *Attempt) {
 	a.HandedOver = true
 	a.Counted = a.Counted - 1
 }
+
 func allowing(a *Attempt) { a.Overlap = store.OverlapAllow }
 
 // jobAt is a job together with a reading of the store's clock.
@@ -45,8 +49,9 @@ type jobAt struct {
 	now int64
 }
 
+// jobState returns a job at the time now, with its newest granted slot and its unfinished runs.
 func jobState(now, newest int64, runs ...*Attempt) *jobAt {
-	return &jobAt{Job{Granted: true, Newest: newest, LastToken: 77, HistorySize: 100, Fingerprint: "f0", Runs: runs}, now}
+	return &jobAt{Job{Granted: true, Newest: newest, LastToken: heldToken, HistorySize: 100, Fingerprint: "f0", Runs: runs}, now}
 }
 
 func claimFor(slot int64, change ...func(*store.ClaimRequest)) *store.ClaimRequest {
@@ -62,6 +67,7 @@ func claimFor(slot int64, change ...func(*store.ClaimRequest)) *store.ClaimReque
 
 func after(n int) func(*store.ClaimRequest) { return func(q *store.ClaimRequest) { q.After = n } }
 
+// The number in the name of a case is that of the rule in claim.go that decides it.
 func TestClaim(t *testing.T) {
 	ended := held(slot2, 0, func(a *Attempt) { a.Unfinished, a.Status = false, store.StatusFailed })
 	allowOverlap := func(q *store.ClaimRequest) { q.Overlap = store.OverlapAllow }
@@ -85,10 +91,10 @@ func TestClaim(t *testing.T) {
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: 5e12 + 1, Left: 20 * time.Second}},
 		{"1: duplicate claim", jobState(slot2+10_000, slot2, held(slot2, slot2+30_000)), nil,
 			claimFor(slot2, func(q *store.ClaimRequest) { q.ID, q.Instance = id1, "holder" }),
-			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: 77, Left: 20 * time.Second}},
+			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: heldToken, Left: 20 * time.Second}},
 		{"1: duplicate claim, lease over", jobState(slot2+40_000, slot2, held(slot2, slot2+30_000)), nil,
 			claimFor(slot2, func(q *store.ClaimRequest) { q.ID, q.Instance = id1, "holder" }),
-			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: 77}},
+			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: heldToken}},
 		{"2: ended", jobState(slot2, slot2), ended, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictFinished, Status: store.StatusFailed}},
 		{"2: ended, record gone", jobState(slot2, slot2), nil, claimFor(slot2),
@@ -145,12 +151,12 @@ func TestGrantClosesOlderRuns(t *testing.T) {
 	old := held(slot1, slot1)
 	dead := held(slot2, slot2, released)
 	last := held(slot3, slot3)
-	s := jobState(slot3, slot3, old, dead, last)
-	s.HistorySize = 1
+	job := jobState(slot3, slot3, old, dead, last)
+	job.HistorySize = 1
 
 	q := claimFor(slot3, after(1))
 	q.HistorySize = 1
-	if a, err := s.Claim(s.now, q, nil); err != nil || a.Verdict != store.VerdictWon {
+	if a, err := job.Claim(job.now, q, nil); err != nil || a.Verdict != store.VerdictWon {
 		t.Fatalf("Claim = %+v, %v; want a grant", a, err)
 	}
 
@@ -167,15 +173,15 @@ func TestGrantClosesOlderRuns(t *testing.T) {
 		t.Errorf("previous attempt: %+v; want it interrupted", last)
 	}
 
-	n := s.New[0]
+	n := job.New[0]
 	if n.Counted != 2 || n.Attempt != 2 {
 		t.Errorf("new attempt: Counted = %d, Attempt = %d; want 2 and 2", n.Counted, n.Attempt)
 	}
 	if n.LeaseEnd != slot3+20_000 {
 		t.Errorf("new attempt: LeaseEnd = %d, want %d", n.LeaseEnd, slot3+20_000)
 	}
-	if s.Trim != 1 || s.Ended != 1 || len(s.Updated) != 3 {
-		t.Errorf("trim %d, ended %d, updated %d; want 1, 1, 3", s.Trim, s.Ended, len(s.Updated))
+	if job.Trim != 1 || job.Ended != 1 || len(job.Updated) != 3 {
+		t.Errorf("trim %d, ended %d, updated %d; want 1, 1, 3", job.Trim, job.Ended, len(job.Updated))
 	}
 }
 
@@ -186,14 +192,14 @@ func TestClaimRefusesUsedIDs(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := jobState(slot2, slot1, held(slot1, slot2+3_600_000)) // a valid call would shorten this lease
-			_, err := s.Claim(s.now, test, nil)
+			job := jobState(slot2, slot1, held(slot1, slot2+3_600_000)) // a valid call would shorten this lease
+			_, err := job.Claim(job.now, test, nil)
 			var invalid *store.InvalidError
 			if !errors.As(err, &invalid) || invalid.Field != "claim id" {
 				t.Errorf("got %v; want an invalid claim id", err)
 			}
-			if !reflect.DeepEqual(s.Changes, Changes{}) {
-				t.Errorf("an invalid claim changed something: %+v", s)
+			if !reflect.DeepEqual(job.Changes, Changes{}) {
+				t.Errorf("an invalid claim changed something: %+v", job)
 			}
 		})
 	}
@@ -210,12 +216,12 @@ func TestHeartbeat(t *testing.T) {
 		renewed bool
 		end     int64
 	}{
-		{"renews", held(slot1, slot1+1_000), beat(77, time.Minute), true, slot1 + 60_000},
-		{"renews a lease that is over", held(slot1, slot1-5_000), beat(77, time.Second), true, slot1 + 1_000},
-		{"never shortens", held(slot1, slot1+20_000), beat(77, time.Second), true, slot1 + 20_000},
-		{"another token", held(slot1, slot1+1_000), beat(76, time.Minute), false, slot1 + 1_000},
-		{"handed over", held(slot1, slot1+1_000, released), beat(77, time.Minute), false, slot1 + 1_000},
-		{"cuts first", held(slot1, slot1+3_600_000), beat(77, time.Second), true, slot1 + 30_000},
+		{"renews", held(slot1, slot1+1_000), beat(heldToken, time.Minute), true, slot1 + 60_000},
+		{"renews a lease that is over", held(slot1, slot1-5_000), beat(heldToken, time.Second), true, slot1 + 1_000},
+		{"never shortens", held(slot1, slot1+20_000), beat(heldToken, time.Second), true, slot1 + 20_000},
+		{"another token", held(slot1, slot1+1_000), beat(heldToken-1, time.Minute), false, slot1 + 1_000},
+		{"handed over", held(slot1, slot1+1_000, released), beat(heldToken, time.Minute), false, slot1 + 1_000},
+		{"cuts first", held(slot1, slot1+3_600_000), beat(heldToken, time.Second), true, slot1 + 30_000},
 	}
 
 	for _, test := range tests {
@@ -232,6 +238,7 @@ func TestHeartbeat(t *testing.T) {
 }
 
 func TestFinish(t *testing.T) {
+	const wasHandedOver, notHandedOver = true, false
 	closed := func(status store.Status, handedOver bool) *Attempt {
 		return held(slot1, slot1, func(a *Attempt) {
 			a.Status = status
@@ -246,22 +253,22 @@ func TestFinish(t *testing.T) {
 		want    bool
 	}{
 		{"success", held(slot1, slot1), store.OutcomeSuccess, true},
-		{"repeated", closed(store.StatusSuccess, false), store.OutcomeSuccess, true},
-		{"repeated otherwise", closed(store.StatusSuccess, false), store.OutcomeFailed, false},
-		{"taken over", closed(store.StatusInterrupted, false), store.OutcomeSuccess, false},
-		{"taken over, released", closed(store.StatusInterrupted, false), store.OutcomeReleased, false},
-		{"released twice", closed(store.StatusInterrupted, true), store.OutcomeReleased, true},
-		{"released, then interrupted", closed(store.StatusInterrupted, true), store.OutcomeInterrupted, false},
+		{"repeated", closed(store.StatusSuccess, notHandedOver), store.OutcomeSuccess, true},
+		{"repeated otherwise", closed(store.StatusSuccess, notHandedOver), store.OutcomeFailed, false},
+		{"taken over", closed(store.StatusInterrupted, notHandedOver), store.OutcomeSuccess, false},
+		{"taken over, released", closed(store.StatusInterrupted, notHandedOver), store.OutcomeReleased, false},
+		{"released twice", closed(store.StatusInterrupted, wasHandedOver), store.OutcomeReleased, true},
+		{"released, then interrupted", closed(store.StatusInterrupted, wasHandedOver), store.OutcomeInterrupted, false},
 		{"no record", nil, store.OutcomeSuccess, false},
 	}
 
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := jobState(slot1, slot1)
+			job := jobState(slot1, slot1)
 			if test.run != nil && test.run.Unfinished {
-				s.Runs = []*Attempt{test.run}
+				job.Runs = []*Attempt{test.run}
 			}
-			a := s.Finish(s.now, &store.FinishRequest{Slot: slot1, Token: 77, Outcome: test.outcome}, test.run)
+			a := job.Finish(job.now, &store.FinishRequest{Slot: slot1, Token: heldToken, Outcome: test.outcome}, test.run)
 			if a.Recorded != test.want {
 				t.Errorf("recorded %v; want %v", a.Recorded, test.want)
 			}
@@ -271,8 +278,8 @@ func TestFinish(t *testing.T) {
 
 func TestFinishReleased(t *testing.T) {
 	a := held(slot1, slot1+30_000)
-	s := jobState(slot1, slot1, a)
-	s.Finish(s.now, &store.FinishRequest{Slot: slot1, Token: 77, Outcome: store.OutcomeReleased, Error: "stopping"}, a)
+	job := jobState(slot1, slot1, a)
+	job.Finish(job.now, &store.FinishRequest{Slot: slot1, Token: heldToken, Outcome: store.OutcomeReleased, Error: "stopping"}, a)
 
 	if !a.Unfinished || !a.HandedOver {
 		t.Errorf("Unfinished = %t, HandedOver = %t; want both", a.Unfinished, a.HandedOver)
@@ -289,8 +296,8 @@ func TestFinishReleased(t *testing.T) {
 	if a.Live(slot1) {
 		t.Errorf("the released attempt is still live: %+v", a)
 	}
-	if len(s.Runs) != 1 || s.Ended != 0 {
-		t.Errorf("a released run ended: %+v", s)
+	if len(job.Runs) != 1 || job.Ended != 0 {
+		t.Errorf("a released run ended: %+v", job)
 	}
 }
 
