@@ -60,6 +60,8 @@ func TestRepeatFailedRunsOfFilteredList(t *testing.T) {
 		h.advance(time.Second) // a colleague acts on two of the jobs
 		pause("tenants/01")
 		h.run(run{job: "tenants/02", slot: time.Now(), on: "a", byHand: true})
+
+		// The first submission requests the remaining job, and the second finds nothing left to request.
 		for _, want := range []string{"except for jobs that were paused or got another manual run", "No run was requested, because"} {
 			wantText(t, submit(t, page, repeatTenants, repeatForm(text)), want)
 			h.advance(time.Second)
@@ -76,11 +78,12 @@ func TestRepeatFailedRunsOfFilteredList(t *testing.T) {
 		viewer := pageOf(t, h.Store, Options{})
 		wantNoText(t, get(t, viewer, "?q=tenants"), "do=repeat")
 		if r, _ := post(viewer, repeatTenants, repeatForm(text)); r.StatusCode != http.StatusForbidden {
-			t.Errorf("without the permission: %s", r.Status)
+			t.Errorf("without the permission: status = %s, want 403", r.Status)
 		}
 	})
 }
 
+// The store has room for 80 of the requests, and no instance runs that would serve them.
 func TestRepeatFormIsOfferedAgainForJobsWithoutRoom(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
 		h, _ := failedTenants(t, 83)
@@ -107,6 +110,7 @@ func TestResubmittedRepeatFormRepeatsNoSlot(t *testing.T) {
 			form := repeatForm(get(t, page, repeatTenants))
 			submit(t, page, repeatTenants, form)
 
+			// An instance serves the request, and a later run becomes the job's newest.
 			h.advance(time.Second)
 			rerun := time.Now()
 			holder := "a" + store.AskedBy + "kim" + control.RerunSuffix(slot.UnixMilli())
@@ -141,6 +145,7 @@ func TestResubmittedRepeatFormRepeatsNoSlot(t *testing.T) {
 	}
 }
 
+// A request is withdrawn while the action waits for room for the last 3 of its 83 requests.
 func TestRepeatEndsWhenItsRequestIsWithdrawn(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
 		h, _ := failedTenants(t, 83)

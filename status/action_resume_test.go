@@ -12,21 +12,32 @@ import (
 )
 
 func TestOutdatedResumeFormIsRefused(t *testing.T) {
-	for _, job := range []string{"j", ""} {
+	const allJobs = ""
+	for _, job := range []string{"j", allJobs} {
 		s := coretest.NewStore(store.KindLease)
 		lee := operator.Operator{Store: s, Who: "lee"}
-		change := func(why string) { // resumes, and pauses again if why is not empty
-			var err error
-			lee.Why = why
-			if job == "" {
-				if _, err = lee.ResumeAll(t.Context()); err == nil && why != "" {
-					_, err = lee.PauseAll(t.Context(), 0, operator.PauseAllOptions{NoWait: true, Jobs: []string{"j"}})
-				}
-			} else if _, err = lee.Resume(t.Context(), job); err == nil && why != "" {
-				_, err = lee.Pause(t.Context(), job, 0)
-			}
+		must := func(_ any, err error) {
+			t.Helper()
 			if err != nil {
 				t.Fatal(err)
+			}
+		}
+
+		change := func(why string) { // resumes, and pauses again if why is not empty
+			lee.Why = why
+			if job == allJobs {
+				must(lee.ResumeAll(t.Context()))
+			} else {
+				must(lee.Resume(t.Context(), job))
+			}
+			if why == "" {
+				return
+			}
+
+			if job == allJobs {
+				must(lee.PauseAll(t.Context(), 0, operator.PauseAllOptions{NoWait: true, Jobs: []string{"j"}}))
+			} else {
+				must(lee.Pause(t.Context(), job, 0))
 			}
 		}
 
@@ -71,7 +82,7 @@ func TestResumeFormNamesThePauseOfAllJobs(t *testing.T) {
 	r, text := post(a.page, address, form(t, a.page, address))
 	wantRedirect(t, r, text)
 	if !strings.Contains(r.Header.Get("Location"), doneExempt) {
-		t.Errorf("redirected to %s", r.Header.Get("Location"))
+		t.Errorf("redirected to %s, want done=%s", r.Header.Get("Location"), doneExempt)
 	}
 }
 

@@ -24,8 +24,11 @@ func TestOutdatedStopFormIsRefused(t *testing.T) {
 
 		r, text := post(page, stopJ, outdated)
 		wantText(t, pageText(text), "Nothing was changed: the run that the form named has already ended")
-		if last := jobOf(t, h.Store).Last; r.StatusCode != http.StatusConflict || last.Status != store.StatusRunning {
-			t.Errorf("%s; the newer run is %+v", r.Status, last)
+		if r.StatusCode != http.StatusConflict {
+			t.Errorf("status = %s, want 409", r.Status)
+		}
+		if last := jobOf(t, h.Store).Last; last.Status != store.StatusRunning {
+			t.Errorf("the newer run is %+v, want it still running", last)
 		}
 	})
 }
@@ -52,7 +55,7 @@ func TestStopFormWithdrawsOnlyTheRequestThatItShowed(t *testing.T) {
 			wantText(t, submit(t, page, stopJ, values), "Stopped", want)
 			h.editNamespace(func(n *control.Namespace) {
 				if r := n.Requests[0]; (r.Outcome == control.Withdrawn) != shown {
-					t.Errorf("shown %t: request = %+v", shown, r)
+					t.Errorf("shown %t: request = %+v, want it withdrawn only if it was shown", shown, r)
 				}
 			})
 		})

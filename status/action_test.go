@@ -34,13 +34,14 @@ type service struct {
 	hold  chan struct{} // runs block until hold is closed or their context is done
 }
 
+// newService starts an instance with one job, j, that runs only when it is triggered.
 func newService(t *testing.T, s store.Store, o Options) *service {
 	t.Helper()
-	v := &service{hold: make(chan struct{})}
-	runs := make(chan struct{})
+	svc := &service{hold: make(chan struct{})}
+	jobAdded := make(chan struct{})
 	sch, err := core.New(s, core.Options{Logger: slog.New(slog.DiscardHandler), OnEvent: func(e core.Event) {
 		if _, added := e.(core.Added); added {
-			close(runs)
+			close(jobAdded)
 		}
 	}})
 	if err != nil {
@@ -49,12 +50,12 @@ func newService(t *testing.T, s store.Store, o Options) *service {
 
 	o.Logger = slog.New(slog.DiscardHandler)
 	err = sch.Add(core.Job{Name: "j", Schedule: rarely, Handler: func(ctx context.Context, r core.Run) error {
-		v.began.Add(1)
-		defer v.ended.Add(1)
+		svc.began.Add(1)
+		defer svc.ended.Add(1)
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-v.hold:
+		case <-svc.hold:
 			return nil
 		}
 	}})
@@ -69,11 +70,11 @@ func newService(t *testing.T, s store.Store, o Options) *service {
 		cancel()
 		<-done
 	})
-	<-runs
+	<-jobAdded
 
-	v.Scheduler = sch
-	v.page = New(sch, o)
-	return v
+	svc.Scheduler = sch
+	svc.page = New(sch, o)
+	return svc
 }
 
 // withoutRecords is a store that keeps no control records.
@@ -154,7 +155,7 @@ func TestOneClickOneRun(t *testing.T) {
 	wantRedirect(t, r, text)
 
 	if n := a.began.Load() + b.began.Load(); n != 1 {
-		t.Errorf("the job ran %d times", n)
+		t.Errorf("the job ran %d times, want once", n)
 	}
 	if last := jobOf(t, s).Last; !last.ByHand || !strings.Contains(last.Instance, "kim: the report was empty") {
 		t.Errorf("ByHand = %t, Instance = %q; want a manual run with kim's reason", last.ByHand, last.Instance)
@@ -189,7 +190,7 @@ func testRunIsHandedOver(t *testing.T) {
 	time.Sleep(15 * time.Second)
 
 	if n := a.began.Load(); n != 2 {
-		t.Errorf("the job ran %d times in all", n)
+		t.Errorf("the job ran %d times, want 2: once for lee and once for kim", n)
 	}
 	wantText(t, pageText(get(t, page, "?job=j")), "succeeded, manual",
 		"kim triggered the run and handed it over to the instances", a.Instance()+" took the run over, as attempt 2")
@@ -237,7 +238,7 @@ func TestRunRefusedWhileRunning(t *testing.T) {
 	}
 	wantText(t, pageText(text), "Nothing was changed: ", a.Instance())
 	if n := b.began.Load(); n != 0 {
-		t.Errorf("the job ran %d times", n)
+		t.Errorf("the job ran %d times on the second instance, want 0", n)
 	}
 }
 
@@ -364,7 +365,7 @@ func TestRunReplacesNextSlot(t *testing.T) {
 
 	next := a.Jobs()[0].Next[0]
 	if p := jobOf(t, s).Pause; !p.Stands(next.Add(2*time.Second).UnixMilli()) || p.Stands(next.Add(2*time.Minute).UnixMilli()) {
-		t.Errorf("the pause %+v, the next slot %v", p, next)
+		t.Errorf("pause = %+v, want it to end between 2s and 2m after the next slot, %v", p, next)
 	}
 }
 
@@ -381,7 +382,7 @@ func TestSkipKeepsLongerPause(t *testing.T) {
 	r, text := post(a.page, "?job=j&do=run", f)
 	wantRedirect(t, r, text)
 	if p := jobOf(t, s).Pause; p.By != "lee" || p.Until != store.Forever {
-		t.Errorf("the pause is %+v", p)
+		t.Errorf("pause = %+v, want lee's indefinite pause", p)
 	}
 }
 
@@ -419,7 +420,7 @@ func TestSkipRequiresPauseRight(t *testing.T) {
 	f := form(t, a.page, "?job=j&do=run")
 	f.Set("skip", strconv.FormatInt(time.Now().Add(time.Hour).UnixMilli(), 10))
 	if r, text := post(a.page, "?job=j&do=run", f); r.StatusCode != http.StatusForbidden || a.began.Load() != 0 {
-		t.Errorf("%s, and it ran %d times\n%s", r.Status, a.began.Load(), pageText(text))
+		t.Errorf("status = %s after %d runs, want 403 and no run\n%s", r.Status, a.began.Load(), pageText(text))
 	}
 	if ans, err := s.Jobs(t.Context(), store.JobsRequest{Limit: 1}); err != nil || len(ans.Jobs) != 0 {
 		t.Errorf("something was changed: %+v %v", ans, err)

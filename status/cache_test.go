@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -63,7 +62,7 @@ func testRefreshIsRateLimited(t *testing.T) {
 	all.Wait()
 
 	if n := c.queries.Load() - first; n != seconds {
-		t.Errorf("the store was queried %d times in %d s", n, seconds)
+		t.Errorf("the store was queried %d times in %d s, want once per second", n, seconds)
 	}
 	if n := c.jobs.Load() - jobs; n > seconds*maxJobsPerRefresh {
 		t.Errorf("the store was queried for %d jobs in %d s", n, seconds)
@@ -161,9 +160,9 @@ func TestBeforeFirstResponse(t *testing.T) {
 	await.Until(t, "the job is there", func() bool { return len(a.Jobs()) == 2 })
 
 	s.SetDown(true)
-	if text := pageText(get(t, a.page, "?job=k")); !strings.Contains(text, "Store unavailable") || strings.Contains(text, " 2262-") {
-		t.Errorf("the job's next slots are wrong:\n%s", text)
-	}
+	text := pageText(get(t, a.page, "?job=k"))
+	wantText(t, text, "Store unavailable")
+	wantNoText(t, text, " 2262-") // the year in which Unix nanoseconds overflow
 }
 
 // One request for a deep history does not make later list requests read that deep.

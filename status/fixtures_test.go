@@ -29,11 +29,11 @@ func newHistory(t testing.TB) history {
 type run struct {
 	job, schedule string
 	slot          time.Time
-	on            string
+	on            string        // the instance
 	late, took    time.Duration // if took is 0, the run stays in progress
 	outcome       store.Outcome // if 0, the runner dies after took
-	text          string
-	after         int // the attempt that it follows
+	text          string        // the error
+	after         int           // the attempt that it follows
 	lease         time.Duration
 	byHand        bool
 }
@@ -143,7 +143,7 @@ func typicalStore(t testing.TB, now time.Time) history {
 			on: host(), late: time.Second, took: 25 * time.Minute, outcome: store.OutcomeSuccess,
 		})
 		if i == 0 || i == 4 {
-			continue // the whole fleet was down that night
+			continue // last night's invoices are added below, and those of four nights earlier were missed
 		}
 		h.run(run{
 			job: "invoices/nightly", schedule: "30 2 * * * Europe/Athens", slot: day.AddDate(0, 0, -i).Add(30 * time.Minute),

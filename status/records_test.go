@@ -113,7 +113,7 @@ func TestListUsesDefinitions(t *testing.T) {
 		byKey := pageOf(t, &keyedRecords{Store: h.Store}, asKim)
 		wantText(t, pageText(get(t, page, "")), "3 jobs", "new "+hourly+" never ran", "overdue missed 2000-01-05 12:00:00 UTC")
 		wantText(t, pageText(get(t, page, "?job=new")), "Run now", "2000-01-05 13:00:00 UTC")
-		wantText(t, pageText(get(t, byKey, "")), "1 jobs")
+		wantText(t, pageText(get(t, byKey, "")), "1 jobs") // without a listing, only the job that has run is found
 
 		if err := (operator.Operator{Store: h.Store, Who: "kim"}).Forget(t.Context(), "j", "overdue"); err != nil {
 			t.Fatal(err)
@@ -123,6 +123,7 @@ func TestListUsesDefinitions(t *testing.T) {
 		wantText(t, pageText(get(t, byKey, "")), "0 jobs")
 		wantText(t, pageText(get(t, page, "?job=j")), "j failed forgotten")
 
+		// A forgotten job is listed again once it is paused.
 		if _, err := (operator.Operator{Store: h.Store, Who: "kim"}).Pause(t.Context(), "j", 0); err != nil {
 			t.Fatal(err)
 		}
@@ -148,8 +149,13 @@ func TestJobRecordsAreScannedSlowly(t *testing.T) {
 				h.advance(refreshInterval)
 				get(t, page, "")
 			}
-			if later := s.read.Load() - first; first != jobs || later == 0 || later > seconds*maxRecordsPerRefresh {
-				t.Errorf("listing %v: read %d records at first, and %d in the next %d s", lists, first, later, seconds)
+
+			if first != jobs {
+				t.Errorf("listing %v: read %d records at first, want all %d", lists, first, jobs)
+			}
+			const limit = seconds * maxRecordsPerRefresh
+			if later := s.read.Load() - first; later == 0 || later > limit {
+				t.Errorf("listing %v: read %d records in the next %d s, want 1 to %d", lists, later, seconds, limit)
 			}
 		}
 	})
@@ -176,7 +182,7 @@ func TestRequestShowsItsFate(t *testing.T) {
 		h.advance(control.DefaultExpiry)
 		wantText(t, pageText(get(t, page, "")), "2 failing", "did not start (expired without running: an earlier slot)")
 		if r, text := post(page, run, f); r.StatusCode != http.StatusConflict {
-			t.Errorf("repeating an expired request: %s\n%s", r.Status, pageText(text))
+			t.Errorf("repeating an expired request: status = %s, want 409\n%s", r.Status, pageText(text))
 		}
 
 		submit(t, page, run, form(t, page, run))
@@ -307,7 +313,15 @@ func TestIdleCacheIsReadAgain(t *testing.T) {
 func TestListJSONAndSearchByStatus(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
 		page := pageOf(t, typicalStore(t, time.Now()).Store, Options{})
-		for word, want := range map[string]string{"failed": "invoices/nightly 0 1", "running": "images/thumbnails 1 0", "paused": "rates/fetch 0 0"} {
+		type match struct {
+			job               string
+			unfinished, holes int
+		}
+		for word, want := range map[string]match{
+			"failed":  {job: "invoices/nightly", holes: 1},
+			"running": {job: "images/thumbnails", unfinished: 1},
+			"paused":  {job: "rates/fetch"},
+		} {
 			var list struct {
 				Jobs []struct {
 					Job               string
@@ -317,8 +331,11 @@ func TestListJSONAndSearchByStatus(t *testing.T) {
 			if err := json.Unmarshal([]byte(get(t, page, "?format=json&q="+word)), &list); err != nil || len(list.Jobs) != 1 {
 				t.Fatalf("search for %s = %+v, %v; want one job", word, list, err)
 			}
-			if j := list.Jobs[0]; fmt.Sprint(j.Job, " ", len(j.Unfinished), len(j.Holes)) != want {
-				t.Errorf("%s: got %+v, want %s", word, j, want)
+
+			j := list.Jobs[0]
+			got := match{job: j.Job, unfinished: len(j.Unfinished), holes: len(j.Holes)}
+			if got != want {
+				t.Errorf("%s: got %+v, want %+v", word, got, want)
 			}
 		}
 	})
@@ -342,7 +359,7 @@ func TestInstanceServesRequest(t *testing.T) {
 		}
 
 		if n := a.began.Load(); n != 1 {
-			t.Errorf("the job ran %d times", n)
+			t.Errorf("the job ran %d times, want once", n)
 		}
 		wantText(t, pageText(get(t, page, "?job=j")), "started on "+a.Instance(), "succeeded, manual", "was granted the run, triggered by kim: first try")
 	})

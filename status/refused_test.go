@@ -75,9 +75,10 @@ func TestCrossSiteRequest(t *testing.T) {
 
 	get(t, a.page, "?job=j&do=run&slot="+f.Get("slot"))
 	if n := a.began.Load(); n != 0 {
-		t.Errorf("the job ran %d times", n)
+		t.Errorf("the job ran %d times, want 0", n)
 	}
 
+	// The same form is accepted from an old browser on the page's own site.
 	r, text := post(a.page, "?job=j&do=run", f, "Sec-Fetch-Site", "", "Origin", "http://shop.example")
 	wantRedirect(t, r, text)
 }
@@ -104,10 +105,11 @@ func TestUnknownJob(t *testing.T) {
 		}
 	}
 
+	// While the store is down, the page cannot know that a job does not exist.
 	s.SetDown(true)
-	if text := pageText(get(t, a.page, "?job=jjj")); strings.Contains(text, "has a job with this name") || !strings.Contains(text, "Store unavailable") {
-		t.Errorf("while the store is down:\n%s", text)
-	}
+	text = pageText(get(t, a.page, "?job=jjj"))
+	wantText(t, text, "Store unavailable")
+	wantNoText(t, text, "has a job with this name")
 }
 
 // An invalid form is rejected with the violated rule and changes nothing.

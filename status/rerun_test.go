@@ -15,6 +15,7 @@ func (h history) rerun(slot time.Time) {
 	h.advance(2 * refreshInterval)
 }
 
+// The slot of 12:00 has failed, and the test starts at 12:44:30. Only a re-run of that slot clears the failure.
 func TestRerunOfOlderSlotKeepsJobFailing(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
 		h, noon := failedJob(t), time.Now().Truncate(time.Hour)
@@ -33,6 +34,7 @@ func TestRerunOfOlderSlotKeepsJobFailing(t *testing.T) {
 	})
 }
 
+// The job last ran at 10:00, so it has missed 11:00 and 12:00. It is failing until 12:00 is repeated.
 func TestRerunOfOlderSlotKeepsJobMissed(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
 		h := newHistory(t)

@@ -27,6 +27,7 @@ func TestJobsWithoutFurtherSlots(t *testing.T) {
 			}
 		}
 
+		// The two failing jobs are j, from failedJob, and the missed reminder, whose schedule ends with "Z".
 		page := pageOf(t, h.Store, asKim)
 		wantText(t, pageText(get(t, page, "")), "2 failing", "export manual never ran", "Z missed", "trial "+hourly+" never ran", " none ")
 		wantText(t, pageText(get(t, page, "?job=export")), "Run now", "No run is scheduled.")

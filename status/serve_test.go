@@ -75,19 +75,19 @@ func shrink(from, to string) error {
 		return err
 	}
 
-	often := map[color.Color]int{}
+	frequency := map[color.Color]int{}
 	var colours color.Palette
 	area := full.Bounds()
 	for y := range area.Dy() {
 		for x := range area.Dx() {
 			c := full.At(x, y)
-			often[c]++
-			if often[c] == 1 {
+			frequency[c]++
+			if frequency[c] == 1 {
 				colours = append(colours, c)
 			}
 		}
 	}
-	slices.SortStableFunc(colours, func(a, b color.Color) int { return cmp.Compare(often[b], often[a]) })
+	slices.SortStableFunc(colours, func(a, b color.Color) int { return cmp.Compare(frequency[b], frequency[a]) })
 
 	small := image.NewPaletted(area, colours[:min(len(colours), 256)])
 	index := map[color.Color]uint8{}

@@ -272,7 +272,7 @@ func testStrictPolicy(t *testing.T) {
 		}
 		policy := r.Header.Get("Content-Security-Policy")
 		if !strings.HasPrefix(policy, "default-src 'none'; script-src 'self'; style-src 'self';") || strings.Contains(policy, "unsafe") {
-			t.Errorf("%s: policy %q", q, policy)
+			t.Errorf("%s: policy = %q, want one that allows only the page's own files", q, policy)
 		}
 	}
 }
@@ -388,7 +388,7 @@ func testJSONMatchesPage(t *testing.T) {
 	}
 }
 
-// A list of a thousand jobs can be filtered, sorted and paged.
+// A list of several pages can be filtered, sorted and paged.
 func TestFilters(t *testing.T) { atNoon(t, testFilters) }
 
 func testFilters(t *testing.T) {

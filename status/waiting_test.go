@@ -45,7 +45,8 @@ func TestOwedSlotIsWaiting(t *testing.T) {
 	})
 }
 
-// The precedent for a long run is older than the attempts that either page displays.
+// Two jobs have been running since 10:00. Only "hung" counts as blocked, because "slow" once had a
+// long run that succeeded. That run is older than the attempts that either page displays.
 func TestBlockedJobIsListed(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
 		h := newHistory(t)
