@@ -54,7 +54,8 @@ func browser(t *testing.T) (tab context.Context, host string) {
 	return tab, host
 }
 
-// gateway returns the default route in a routing table.
+// gateway returns the default gateway in the text of /proc/net/route. Its columns are the interface,
+// the destination and the gateway, with addresses in little-endian hexadecimal.
 func gateway(routes string) string {
 	for line := range strings.Lines(routes) {
 		if f := strings.Fields(line); len(f) > 2 && f[1] == "00000000" {

@@ -42,7 +42,7 @@ func TestInABrowser(t *testing.T) {
 		chromedp.Evaluate[chromedp.Void](`window.same = "page"`),
 		click("#do-run"), shows("The job is already running on shop-a"),
 		click(".acts .plain"), shows("shop-a holds the run scheduled for"),
-		chromedp.Evaluate[chromedp.Void](`window.same = "page"`),
+		chromedp.Evaluate[chromedp.Void](`window.same = "page"`), // a reload would lose this marker
 	)
 
 	if err := a.Process.Signal(syscall.SIGKILL); err != nil {

@@ -69,10 +69,11 @@ func serve(name, db, host string) error {
 			return errors.New("cannot export " + longName + "\nsecond line")
 		}},
 		{Name: "thumbnails", Schedule: core.Every(7 * time.Second), Handler: func(_ context.Context, r core.Run) error {
-			if r.Slot/7000%4 == 0 {
+			phase := r.Slot / 7000 % 4 // every fourth slot fails, and the others differ in duration
+			if phase == 0 {
 				return errors.New("cat.png: unexpected end of file")
 			}
-			time.Sleep(time.Duration(r.Slot/7000%4) * 200 * time.Millisecond)
+			time.Sleep(time.Duration(phase) * 200 * time.Millisecond)
 			return nil
 		}},
 	} {
@@ -91,11 +92,11 @@ func serve(name, db, host string) error {
 		Title:   "Shop",
 		Visitor: func(*http.Request) status.Visitor { return status.Visitor{Name: "kim", May: status.All} },
 	})
-	var out atomic.Bool
-	mux.HandleFunc("/logout", func(http.ResponseWriter, *http.Request) { out.Store(true) })
+	var loggedOut atomic.Bool
+	mux.HandleFunc("/logout", func(http.ResponseWriter, *http.Request) { loggedOut.Store(true) })
 	mux.HandleFunc("/login", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<!doctype html><h1>Who are you?</h1>") })
 	mux.HandleFunc("/admin/jobs/", func(w http.ResponseWriter, r *http.Request) {
-		if out.Load() {
+		if loggedOut.Load() {
 			http.Redirect(w, r, "/login", http.StatusFound)
 			return
 		}
@@ -127,23 +128,23 @@ type instance struct {
 
 func start(t *testing.T, name, db, host string) *instance {
 	t.Helper()
-	i := &instance{Cmd: exec.Command(os.Args[0])}
-	i.Env = append(os.Environ(), "BROWSERTEST_INSTANCE="+name, "BROWSERTEST_DB="+db, "BROWSERTEST_HOST="+host)
+	inst := &instance{Cmd: exec.Command(os.Args[0])}
+	inst.Env = append(os.Environ(), "BROWSERTEST_INSTANCE="+name, "BROWSERTEST_DB="+db, "BROWSERTEST_HOST="+host)
 	var errs strings.Builder
-	i.Stderr = &errs
-	out, err := i.StdoutPipe()
+	inst.Stderr = &errs
+	out, err := inst.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	if err := i.Start(); err != nil {
+	if err := inst.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		i.Process.Signal(syscall.SIGTERM)
-		end := time.AfterFunc(20*time.Second, func() { i.Process.Kill() })
+		inst.Process.Signal(syscall.SIGTERM)
+		end := time.AfterFunc(20*time.Second, func() { inst.Process.Kill() })
 		defer end.Stop()
-		i.Wait()
+		inst.Wait()
 		if t.Failed() {
 			t.Logf("%s said:\n%s", name, &errs)
 		}
@@ -153,6 +154,6 @@ func start(t *testing.T, name, db, host string) *instance {
 	if err != nil {
 		t.Fatalf("%s did not start: %v", name, err)
 	}
-	i.page = strings.TrimSpace(line)
-	return i
+	inst.page = strings.TrimSpace(line)
+	return inst
 }
