@@ -50,6 +50,7 @@ func TestAttach(t *testing.T) {
 					t.Fatal(err)
 				}
 
+				// The scheduler runs from 0:30 to 1:30, which includes exactly one slot.
 				time.Sleep(30 * time.Minute)
 				if err := s.Add(core.Job{Name: "j", Schedule: core.Every(time.Hour), Handler: handler}); err != nil {
 					t.Fatal(err)

@@ -48,10 +48,12 @@ func TestRemovedJobKeepsOnlyHistograms(t *testing.T) {
 		})
 		go handler(t.Context(), run)
 
+		// The series remain while the removed job still runs.
 		p.OnEvent(core.Removed{Job: "j"})
 		time.Sleep(time.Hour - time.Second)
 		p.expect(t, map[string]float64{"anarchon.runs.active{anarchon.job.name=j}": 1})
 
+		// They remain for the retention after its last event, and no longer.
 		time.Sleep(2 * time.Second)
 		p.OnEvent(core.Succeeded{Run: run})
 		time.Sleep(retention - time.Second)
@@ -65,6 +67,7 @@ func TestRemovedJobKeepsOnlyHistograms(t *testing.T) {
 			t.Errorf("the removed job left state behind: %+v", s)
 		}
 
+		// A job that is added again keeps its series, which start at zero.
 		for _, e := range []core.Event{core.Added{Job: "j"}, core.Removed{Job: "j"}, core.Added{Job: "j"}} {
 			p.OnEvent(e)
 		}
@@ -117,7 +120,7 @@ func TestGroupSharesSeriesUntilItsLastJobIsRemoved(t *testing.T) {
 
 func TestSameSeriesOverflowInEveryCollection(t *testing.T) {
 	p := newProbe(t, Config{DropRemovedJobs: true})
-	for n := range 2100 {
+	for n := range 2100 { // more than the SDK's default cardinality limit of 2000
 		p.OnEvent(core.Stuck{Run: core.Run{Job: fmt.Sprint("j", n)}})
 	}
 

@@ -123,7 +123,7 @@ func TestScheduler(t *testing.T) {
 			"anarchon.store.operation.duration{anarchon.store.operation=finish}":                 3,
 			"anarchon.store.operation.duration{anarchon.store.operation=heartbeat}":              6, // two in each run of 12 s
 			"anarchon.lease.margin{anarchon.job.name=hourly}":                                    6,
-			"sum of anarchon.lease.margin{anarchon.job.name=hourly}":                             6 * 25,
+			"sum of anarchon.lease.margin{anarchon.job.name=hourly}":                             6 * 25, // a lease of 30 s, renewed after 5 s
 		} {
 			if v, ok := got[series]; !ok || v != want {
 				t.Errorf("%s is %v, want %v", series, v, want)
@@ -131,7 +131,7 @@ func TestScheduler(t *testing.T) {
 		}
 
 		if len(p.spans.Ended()) != 3 {
-			t.Fatalf("%d spans", len(p.spans.Ended()))
+			t.Fatalf("got %d spans, want 3", len(p.spans.Ended()))
 		}
 		ok, bad := p.spans.Ended()[0], p.spans.Ended()[1]
 		if ok.Name() != "run hourly" {
@@ -144,7 +144,7 @@ func TestScheduler(t *testing.T) {
 			t.Errorf("the first span took %v, want 12s", took)
 		}
 		if bad.Status().Code != codes.Error || bad.Status().Description != "second one fails" {
-			t.Errorf("the second span has status %v", bad.Status())
+			t.Errorf("the second span has status %v, want the handler's error", bad.Status())
 		}
 	})
 }
@@ -247,7 +247,7 @@ func TestSeed(t *testing.T) {
 		}
 		for _, job := range []string{"old", "new"} {
 			if v, ok := got["anarchon.runs{anarchon.job.name="+job+",anarchon.outcome=success}"]; !ok || v != 0 {
-				t.Errorf("%s: the counter is %v, %v", job, v, ok)
+				t.Errorf("%s: the counter is %v (present: %v), want 0", job, v, ok)
 			}
 		}
 
@@ -310,13 +310,13 @@ func TestEvents(t *testing.T) {
 func TestHandler(t *testing.T) {
 	p := newProbe(t, Config{})
 	if p.Handler(nil) != nil || p.Store(nil) != nil {
-		t.Error("Handler(nil) is not nil")
+		t.Error("Handler(nil) or Store(nil) is not nil")
 	}
 
 	func() {
 		defer func() {
 			if v := recover(); v != "boom" {
-				t.Errorf("recovered %v", v)
+				t.Errorf("recovered %v, want boom", v)
 			}
 		}()
 		_ = p.Handler(func(context.Context, core.Run) error { panic("boom") })(t.Context(), core.Run{Job: "j"})
@@ -328,12 +328,12 @@ func TestHandler(t *testing.T) {
 		return ctx.Err()
 	})(ctx, core.Run{Job: "j"})
 	if !errors.Is(err, context.Canceled) {
-		t.Error(err)
+		t.Errorf("the handler returned %v, want context.Canceled", err)
 	}
 
 	spans := p.spans.Ended()
 	if len(spans) != 2 || spans[0].Status().Code != codes.Error {
-		t.Fatalf("spans %v", spans)
+		t.Fatalf("spans = %v, want two, the first with an error", spans)
 	}
 	hasCause := false
 	for _, e := range spans[1].Events() {
@@ -365,22 +365,27 @@ func TestCountersBeginAtZero(t *testing.T) {
 		}
 	}
 
-	outages := func(count, failing float64) {
+	type outages struct{ count, failing float64 }
+	wantOutages := func(want outages) {
 		t.Helper()
-		if got := p.read(t); got["anarchon.store.outages{}"] != count || got["anarchon.store.failing{}"] != failing {
-			t.Errorf("%v outages, failing %v; want %v, %v", got["anarchon.store.outages{}"], got["anarchon.store.failing{}"], count, failing)
+		series := p.read(t)
+		got := outages{count: series["anarchon.store.outages{}"], failing: series["anarchon.store.failing{}"]}
+		if got != want {
+			t.Errorf("outages = %+v, want %+v", got, want)
 		}
 	}
 
 	p.OnEvent(core.StoreFailed{Job: "j"})
-	outages(0, 0)
+	wantOutages(outages{count: 0, failing: 0})
+
 	p.OnEvent(core.StoreFailed{})
 	p.OnEvent(core.StoreFailed{})
-	outages(1, 1)
+	wantOutages(outages{count: 1, failing: 1})
+
 	p.OnEvent(core.StoreBack{})
-	outages(1, 0)
+	wantOutages(outages{count: 1, failing: 0})
 	if v := p.read(t)["anarchon.store.refusals{anarchon.job.name=j}"]; v != 1 {
-		t.Errorf("%v refusals", v)
+		t.Errorf("got %v refusals, want 1", v)
 	}
 }
 

@@ -23,10 +23,13 @@ func TestWatch(t *testing.T) {
 		perJob   = "anarchon.job.attention{anarchon.cause=failed"
 		lastRead = "anarchon.attention.last_read{}"
 	)
+
+	// Only 100 jobs get a series of their own. The other 3 share one without a job name.
 	first100 := map[string]float64{perJob + "}": 3}
 	for n := range 100 {
 		first100[fmt.Sprintf("%s,anarchon.job.name=job%03d}", perJob, n)] = 1
 	}
+
 	for name, c := range map[string]struct {
 		cfg   Config
 		group func(string) string
@@ -45,6 +48,7 @@ func TestWatch(t *testing.T) {
 					p.series.group = c.group
 				}
 
+				// check compares the per-job series and the total of failed jobs, and returns the age of the data.
 				check := func(when string, named map[string]float64, failed float64) (age time.Duration) {
 					t.Helper()
 					want := map[string]float64{}
