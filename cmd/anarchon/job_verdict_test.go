@@ -10,10 +10,15 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 )
 
+// TestDoctorReadsCrontab checks that doctor evaluates each job of a system crontab, reports the job that
+// cannot run, and prints no argument of a command, because arguments can be secrets.
 func TestDoctorReadsCrontab(t *testing.T) {
 	plugin, path := populatedStore(t, time.Millisecond)
 	jobs := filepath.Join(t.TempDir(), "crontab")
-	text := "MAILTO=ops\n@daily root backup hunter2\n# anarchon: jitter=5s\n* * * * * * root poll\n"
+	text := "MAILTO=ops\n" + // causes a warning
+		"@daily root backup hunter2\n" + // valid; hunter2 stands for a password
+		"# anarchon: jitter=5s\n" +
+		"* * * * * * root poll\n" // invalid: due every second, so the jitter above is too long
 	if err := os.WriteFile(jobs, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -46,10 +46,12 @@ func cutSchedule(line string, zone *time.Location, system bool) (s core.Schedule
 	if fields, rest, err = cutFiveFields(line); err != nil {
 		return nil, nil, "", err
 	}
-	five, fiveErr := parseFields(fields, zone)
-	sixth, afterSixth := cutWord(rest)
-	if !fieldLike.MatchString(sixth) {
-		return five, fields, rest, fiveErr
+
+	// Normally the sixth word cannot be a field, as in "30 2 * * * backup".
+	withoutSeconds, withoutSecondsErr := parseFields(fields, zone)
+	sixthWord, afterSixth := cutWord(rest)
+	if !fieldLike.MatchString(sixthWord) {
+		return withoutSeconds, fields, rest, withoutSecondsErr
 	}
 
 	// A word such as "mon" may also be a program or a user, and a number may be a user ID.
@@ -57,22 +59,26 @@ func cutSchedule(line string, zone *time.Location, system bool) (s core.Schedule
 		mayBeUserID := system && digits.MatchString(word)
 		return fieldLike.MatchString(word) && !letters.MatchString(word) && !mayBeUserID
 	}
-	six, sixErr := parseFields(append(fields, sixth), zone)
-	if seventh, afterSeventh := cutWord(afterSixth); sixErr == nil && mustBeField(seventh) {
-		if eighth, _ := cutWord(afterSeventh); mustBeField(eighth) {
+
+	// Parse the line again with the seconds first. A further field is then the year.
+	withSeconds, withSecondsErr := parseFields(append(fields, sixthWord), zone)
+	if seventhWord, afterSeventh := cutWord(afterSixth); withSecondsErr == nil && mustBeField(seventhWord) {
+		if eighthWord, _ := cutWord(afterSeventh); mustBeField(eighthWord) {
 			return nil, nil, "", errors.New("the schedule has more than seven fields; write five, or seven with the seconds first and the year last")
 		}
-		return six, append(fields, sixth, seventh), afterSeventh, nil
+		return withSeconds, append(fields, sixthWord, seventhWord), afterSeventh, nil
 	}
 
-	if fiveErr == nil && !mustBeField(sixth) {
-		if sixErr != nil || afterSixth == "" {
-			return five, fields, rest, nil
+	// Five fields are valid, and the sixth word may be a program or a user. That reading holds if six
+	// fields are invalid or would leave no command.
+	if withoutSecondsErr == nil && !mustBeField(sixthWord) {
+		if withSecondsErr != nil || afterSixth == "" {
+			return withoutSeconds, fields, rest, nil
 		}
 		return nil, nil, "", fmt.Errorf("the line is ambiguous: %q may be the last of six fields, or the program or user after five; "+
-			"write a day as a range, such as MON-MON or 1-1, or a program with its path", sixth)
+			"write a day as a range, such as MON-MON or 1-1, or a program with its path", sixthWord)
 	}
-	return six, append(fields, sixth), afterSixth, sixErr
+	return withSeconds, append(fields, sixthWord), afterSixth, withSecondsErr
 }
 
 func cutFiveFields(line string) (fields []string, rest string, err error) {

@@ -13,6 +13,10 @@ import (
 	"github.com/anarchon-go/anarchon/internal/control"
 )
 
+// o.end implements two commands. With stopping it is "anarchon stop", which ends runs that hold a lease
+// and withdraws waiting requests for manual runs. With closing it is "anarchon close", which ends runs
+// that wait for a takeover.
+
 func TestStopAndCloseActOnKnownNames(t *testing.T) {
 	for _, how := range []endAction{stopping, closing} {
 		synctest.Test(t, func(t *testing.T) {
@@ -27,12 +31,14 @@ func TestStopAndCloseActOnKnownNames(t *testing.T) {
 				t.Fatal(err)
 			}
 
+			// Only the job "long" exists. Its run is ended, and the other arguments cause warnings.
 			o, out, errs := newTestOperator(t, s)
 			args := []string{"long", "other", "x/*"}
 			err = o.end(t.Context(), how, args)
 			wantOutput(t, err, out, how.done)
 			wantOutput(t, err, errs, "has no job other", "matches x/*")
 
+			// No run is left, so the command now fails, with or without the known name.
 			for _, args := range [][]string{args, args[1:]} {
 				if err := o.end(t.Context(), how, args); cli.ExitCode(err) != 1 {
 					t.Errorf("%s %v without a run: %v, want exit code 1", how.verb, args, err)
@@ -46,16 +52,20 @@ func TestStopWithdrawsOnlyWaitingRequestsOfItsJobs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := storeWithDefinitions(t, "accepted", "other", "waiting")
 		o, out, errs := newTestOperator(t, s)
+
+		// Each job has a request. A request with a slot is one that an instance has accepted.
 		for _, r := range []control.Request{{Job: "accepted", Slot: 1}, {Job: "other"}, {Job: "waiting"}} {
 			if _, err := o.control().Submit(t.Context(), r); err != nil {
 				t.Fatal(err)
 			}
 		}
 
+		// close withdraws nothing, and suggests stop.
 		if err := o.end(t.Context(), closing, []string{"other"}); err == nil || !strings.Contains(errs.String(), "remains; to withdraw it: anarchon stop") {
 			t.Errorf("close: %v, %s", err, errs)
 		}
 
+		// stop withdraws the waiting request, but is too late for the accepted one.
 		err := o.end(t.Context(), stopping, []string{"accepted", "waiting"})
 		if want := "accepted: an instance has already accepted"; err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("stop returned %v, want %q", err, want)
@@ -64,6 +74,7 @@ func TestStopWithdrawsOnlyWaitingRequestsOfItsJobs(t *testing.T) {
 			t.Errorf("stop printed %q, want %q", got, want)
 		}
 
+		// Inspect the stored requests, without changing them.
 		editNamespace(t, s, func(n *control.Namespace) {
 			for _, r := range n.Requests {
 				if (r.Outcome == control.Withdrawn) != (r.Job == "waiting") {
@@ -112,6 +123,8 @@ func TestStopWarnsAboutUnreadableRequests(t *testing.T) {
 	})
 }
 
+// TestStopOfRequestThatStartsBetweenReads starts the run of a request that stop has just read as
+// waiting. The command must stop that run, and must not report a withdrawal.
 func TestStopOfRequestThatStartsBetweenReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &stopStore{Store: storeWithDefinitions(t, "long").(*model.Store)}
