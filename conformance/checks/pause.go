@@ -10,6 +10,10 @@ import (
 )
 
 // pauseChecks tests paused jobs and manually triggered runs.
+//
+// r.Ask(job, i, instance) builds a claim of the job's i-th slot, and Grant.Next builds the claim of a
+// takeover; neither sends it. The checks alternate between two processes, because a pause that one
+// process sets must apply to the other.
 var pauseChecks = only(promise.Lease, []kit.Check{{
 	ID:       "pause/stops",
 	Promises: []string{"R-PAUSE-1", "R-PAUSE-3"},
@@ -21,10 +25,13 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 	Do: func(r *kit.Run) {
 		procs := r.Open(2)
 		job := r.Job("j")
+
+		// Two jobs have a run that awaits a takeover: one after a crash, and one after a handover.
 		crashed := crash(r, procs[0], r.Ask(job, 0, "a"), 1)
 		released := handOver(procs[0], r.Ask(r.Job("given"), 0, "a"))
 		before := procs[0].History(job)
 
+		// Pause both jobs.
 		for _, g := range []kit.Grant{crashed, released} {
 			a := procs[1].Pause(pauseRequest(g.Req.Job, store.Forever))
 			want := store.Pause{From: a.Now, Until: store.Forever, By: "ann", Why: "moving house"}
@@ -33,6 +40,7 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 			}
 		}
 
+		// Takeovers and new slots are refused, but a third job is unaffected.
 		takeovers := []store.ClaimRequest{crashed.Next("b"), released.Next("b")}
 		for _, c := range procs {
 			wantPaused(r, c, takeovers[0])
@@ -42,6 +50,7 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 		wantUntouched(r, procs[0], job, before, "claims that a pause refused")
 		procs[0].Win(r.Ask(r.Job("other"), 0, "b"))
 
+		// A request without Until ends the pause, and the same takeovers then win.
 		for _, req := range takeovers {
 			if a := procs[0].Pause(store.PauseRequest{Job: req.Job, By: "bob"}); a.Pause.Stands(a.Now) {
 				r.Fatalf("after a request to end the pause: want no active pause, got %+v", a.Pause)
@@ -77,6 +86,7 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 		job := r.Job("j")
 		procs[0].Pause(pauseRequest(job, store.Forever))
 
+		// A manual run is granted despite the pause, and its holder crashes.
 		req := r.Ask(job, 0, "bob")
 		req.ByHand = true
 		g := crash(r, procs[0], req, 1)
@@ -85,6 +95,7 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 		}
 		wantPaused(r, procs[1], r.Ask(job, 1, "a"))
 
+		// The takeover does not set ByHand, so it wins only if the store has kept the flag with the run.
 		next := g.Next("a")
 		next.Lease = kit.Long
 		next.ByHand = false
@@ -110,14 +121,18 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 		job := r.Job("j")
 		g := procs[0].Win(r.Ask(job, 0, "a"))
 
+		// The process that pauses the job exits.
 		shortLived := r.OpenOwn("passing")
 		first := shortLived.Pause(pauseRequest(job, store.Forever))
 		r.Close(shortLived)
 
+		// The holder can still repeat its claim and renew its lease.
 		wantSameGrant(r, g, procs[0].Claim(g.Req))
 		g = procs[0].Renew(g, 2*kit.Long)
 		procs[1].Refused(g.Next("b"), store.VerdictRunning)
 
+		// Change the end of the pause. Let the store's clock advance first, so that a new start would
+		// differ.
 		r.Sleep(kit.Slack)
 		again := procs[1].Pause(pauseRequest(job, store.Forever-1))
 		if again.Pause.From != first.Pause.From || again.Pause.Until != store.Forever-1 {
@@ -128,6 +143,7 @@ var pauseChecks = only(promise.Lease, []kit.Check{{
 		procs[0].Record(g, store.OutcomeSuccess, "")
 		wantPaused(r, procs[1], r.Ask(job, 1, "b"))
 
+		// A job can be paused before its first grant.
 		unknown := r.Job("unknown")
 		procs[0].Pause(pauseRequest(unknown, store.Forever))
 		wantPaused(r, procs[1], r.Ask(unknown, 0, "a"))

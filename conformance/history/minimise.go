@@ -10,6 +10,10 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// A history is illegal if no order of its calls explains their responses under the rules. Usually only a
+// few of its calls matter. This file shortens such a history for the reader: it removes calls, searches
+// for an order again, and keeps the removal if there is still none.
+
 // Minimise reduces an illegal history of one job ([Judgement.Culprit]), and returns descriptions of
 // what it removed. Every reduction is sound: it cannot turn a legal history into an illegal one.
 // The result therefore still proves the violation, and [Judge] finds it illegal, also after saving
@@ -76,10 +80,10 @@ func cutAt(ops []*Op, end time.Duration) []*Op {
 	var kept []*Op
 	for _, o := range ops {
 		switch {
-		case o.Call > end:
+		case o.Call > end: // not started yet: dropped
 		case o.Return <= end || o.Class != Answered:
 			kept = append(kept, o)
-		case o.reads():
+		case o.reads(): // a read in flight has no effect: dropped
 		default:
 			c := *o
 			c.InFlight = true
@@ -89,7 +93,9 @@ func cutAt(ops []*Op, end time.Duration) []*Op {
 	return kept
 }
 
-// dropNoOps removes calls that changed nothing, in chunks of decreasing size.
+// dropNoOps removes the calls that changed nothing, except those whose responses show the violation.
+// Each try costs a search, so it first tries to remove all of them, then those in each half, and so on
+// down to single calls.
 func (m *minimiser) dropNoOps() {
 	isNoOp := map[*Op]bool{} // computed once: removing calls cannot give a no-op an effect
 	for _, o := range m.ops {
@@ -104,7 +110,7 @@ func (m *minimiser) dropNoOps() {
 			rest := slices.Concat(ops[:from], kept, ops[to:])
 			if len(rest) < len(ops) && m.illegal(rest) {
 				ops = rest
-				to = from + len(kept)
+				to = from + len(kept) // the chunk has shrunk
 			}
 			from = to
 		}
@@ -119,16 +125,17 @@ func (m *minimiser) changesNothing(o *Op) bool {
 	switch {
 	case o.Class == NotApplied || o.Class == Invalid || o.reads():
 		return true
-	case o.Class != Answered:
+	case o.Class != Answered: // the outcome is unknown; Maybe lists the possible effects on a lease store
 		return len(o.Maybe) == 0 && m.h.Kind == store.KindLease
 	case m.h.Kind == store.KindLease && (m.cutsLeases(o) || !m.sameHistorySize()):
-		return false
+		return false // even a refusal may shorten a lease or change the size of the history
 	case o.Heartbeat != nil:
 		return !o.Beaten.Renewed
 	case o.Finish != nil:
 		return !o.Finished.Recorded
 	}
 
+	// The call is an answered claim.
 	switch o.Claimed.Verdict {
 	case store.VerdictRunning, store.VerdictOverlap, store.VerdictFinished, store.VerdictLate, store.VerdictEarly:
 		return true

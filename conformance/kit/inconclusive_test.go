@@ -11,6 +11,12 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// A result is inconclusive if the check did not pass, but a slow machine could be the cause. That holds
+// for a disturbed check, which could not create the situation that it tests, and for an overdue one,
+// whose subject missed a deadline.
+
+// TestMostSevereFindingIsTheResult reports two findings in one check, a second apart. A violation
+// outranks a crash, which outranks the two inconclusive findings. Among equals, the first counts.
 func TestMostSevereFindingIsTheResult(t *testing.T) {
 	type finding func(*kit.Run)
 	var (
@@ -47,6 +53,8 @@ func TestMostSevereFindingIsTheResult(t *testing.T) {
 
 				res := runCheck(t, &fake{}, c)
 				want(t, res, tc.outcome, tc.reason)
+
+				// Only an inconclusive result may be marked as disturbed.
 				if res.Inconclusive != tc.inconclusive || (res.Disturbed && !res.Inconclusive) {
 					t.Errorf("inconclusive %v, disturbed %v; want inconclusive %v", res.Inconclusive, res.Disturbed, tc.inconclusive)
 				}
@@ -55,6 +63,8 @@ func TestMostSevereFindingIsTheResult(t *testing.T) {
 	}
 }
 
+// TestOnlyTransientErrorsAreInconclusive fails a claim with each error. The check never passes, but is
+// inconclusive only if the error is transient. For ErrUnknown, the text of the error decides.
 func TestOnlyTransientErrorsAreInconclusive(t *testing.T) {
 	for err, inconclusive := range map[error]bool{
 		store.ErrUnavailable: true, context.DeadlineExceeded: true,
