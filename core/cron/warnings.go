@@ -65,10 +65,13 @@ func weekdayNumberWarning(fields []string) string {
 }
 
 // nameWeekdays replaces the weekday numbers of a day-of-week field with names, given the number of
-// Sunday. It returns false if a number is less than sunday.
+// Sunday. For example, "1-3,5#2" becomes "MON-WED,FRI#2" if sunday is 0, and "SUN-TUE,THU#2" if it is 1.
+// It returns false if a number is less than sunday.
 func nameWeekdays(field string, sunday int) (string, bool) {
 	elems := strings.Split(field, ",")
 	for i, elem := range elems {
+		// An element is a day or a range of days, and then an optional suffix (/2, #2 or L), which is
+		// kept. The appended slash marks the end of an element without a suffix.
 		end := strings.IndexAny(elem+"/", "/#Ll") // no weekday name contains an L
 		days := strings.Split(elem[:end], "-")
 		first, _, _ := strings.Cut(elem, "-")
@@ -84,10 +87,11 @@ func nameWeekdays(field string, sunday int) (string, bool) {
 			}
 
 			n -= sunday
-			if k == 1 && n == 7 && startsOnSunday {
+			endsRange := k == 1
+			if endsRange && n == 7 && startsOnSunday {
 				n = 6 // 0-7 is the whole week, but SUN-SUN is one day
 			}
-			nameAt := n % 7 * 3
+			nameAt := n % 7 * 3 // names is one string with three letters per day; 7 is Sunday again
 			days[k] = fieldSpecs[fieldDow].names[nameAt : nameAt+3]
 		}
 		elems[i] = strings.Join(days, "-") + elem[end:]

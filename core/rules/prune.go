@@ -22,6 +22,9 @@ func CheckPruneTime(now, before int64) error {
 // Keep returns why a [store.PruneRequest] must not delete the job, or 0. The store itself must
 // compare the job's control record.
 func (j *Job) Keep(now, before int64) store.KeepReason {
+	// A token is comparable with a time, because it is at least the store's time of its grant, in Unix
+	// milliseconds. If a pruned job returns, its tokens restart from the clock, so they keep increasing
+	// only if the last token is in the past.
 	isRecent := j.Newest >= before || int64(j.LastToken) >= before
 	switch {
 	case len(j.Runs) > 0:
