@@ -7,6 +7,15 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// A pause of all jobs is stored twice: in the namespace record, and as a mark on each job, for older
+// instances and tools that do not read that record. A mark is an ordinary [store.Pause], which has no
+// field for its origin, so the texts in By and Why show its state:
+//
+//	state                    By               Why
+//	active or expired        "ann, all jobs"  "reason"
+//	ended by an older tool   ""               "paused by ann, all jobs: reason; ended by bob"
+//	ended with the record    ""               "paused by ann, all jobs: reason; ended by bob, all jobs"
+
 // FollowMarks applies to the active namespace pause what tools without control records have done.
 // Such a tool resumes a job by ending its mark, which is the job's own pause with the suffix
 // [store.ForAll]. states and records must hold all jobs of the namespace.
@@ -43,24 +52,33 @@ func (n *Namespace) FollowMarks(states map[string]store.JobState, records map[st
 	}
 }
 
-// holdsOtherJobs reports whether a job is marked, or is neither resumed nor paused by name. It
-// ignores a job that was added during the pause and never paused, because such a job had no mark
-// that a tool could have ended. After a rollback, older instances add such jobs by running them. It
-// ignores a forgotten job without a mark for the same reason.
+// holdsOtherJobs reports whether p still applies to a job: one that is marked, or that should be but is
+// neither resumed nor paused by name.
+//
+// It ignores a job that was added during the pause and never paused, because such a job had no mark that
+// a tool could have ended. After a rollback, older instances add such jobs by running them. It ignores a
+// forgotten job without a mark for the same reason.
 func (p NamespacePause) holdsOtherJobs(resumed map[string]int64, states map[string]store.JobState, records map[string]Versioned[Job], now int64) bool {
 	for job, state := range states {
+		if state.Pause.Stands(now) {
+			if state.Pause.IsForAll() {
+				return true // still marked
+			}
+			continue // paused by name
+		}
+
 		_, isResumed := resumed[job]
 		record := records[job].Value
 		mayBeNew := (state.Pause == store.Pause{} || record.ForgottenAt != 0) && lastGrantedAt(&state) > p.From
-		lacksMark := !isResumed && !mayBeNew && record.NeedsMark(&state, now)
-
-		active := state.Pause.Stands(now)
-		isMarked := active && state.Pause.IsForAll()
-		if isMarked || (!active && lacksMark) {
+		if isResumed || mayBeNew {
+			continue
+		}
+		if record.NeedsMark(&state, now) { // the mark is missing or has expired
 			return true
 		}
 	}
 
+	// A job that was registered before the pause counts too, even if it has no state yet.
 	for job, record := range records {
 		_, isResumed := resumed[job]
 		j := record.Value

@@ -19,6 +19,10 @@ import (
 )
 
 // Fault names a bug. The tests of package recordcontract list all faults.
+//
+// The code compares the name at the place where the bug occurs. To read the correct store, skip every
+// branch that is taken only for a fault. A few names, marked "allowed by the contract", select unusual
+// but correct behaviour, which the contract test must accept.
 type Fault string
 
 // None selects a correct store.
@@ -87,7 +91,9 @@ func NewStore(fault Fault) *Store {
 // Open returns a second client of the store.
 func (s *Store) Open(context.Context) (contract.Store, error) { return secondClient{s}, nil }
 
-// secondClient waits for an abandoned lock, which the first client can take again.
+// secondClient is another session of the same store. It exposes the faults named "unlocks with ...",
+// which model a store that fails to unlock once the context is cancelled. The first client's session
+// then keeps the lock and can take it again, so only a second client has to wait.
 type secondClient struct{ *Store }
 
 func (c secondClient) Step(ctx context.Context, lock []string, ranges []contract.Range, decide contract.Decide) error {
@@ -134,6 +140,7 @@ func (s *Store) Read(ctx context.Context, ranges []contract.Range) ([]contract.R
 	return s.find(ranges), s.now(), nil
 }
 
+// find returns up to Limit records of each range, in key order, or in reverse order if Last is set.
 func (s *Store) find(ranges []contract.Range) (found []contract.Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -195,7 +202,8 @@ func (s *Store) takesLock(lock []string) bool {
 	return true
 }
 
-// Step implements [contract.Store].
+// Step implements [contract.Store]. Without a fault, it takes the lock, reads the clock and the ranges,
+// calls decide, and commits the records that decide returns.
 func (s *Store) Step(ctx context.Context, lock []string, ranges []contract.Range, decide contract.Decide) error {
 	if s.fault == "skips decide" && len(ranges) == 0 {
 		return nil
@@ -246,6 +254,8 @@ func (s *Store) Step(ctx context.Context, lock []string, ranges []contract.Range
 	return err
 }
 
+// commit writes the records of a step. Without a fault, it waits for the latency and then writes all
+// records, or none if ctx is done.
 func (s *Store) commit(ctx context.Context, write []contract.Record) error {
 	switch s.fault {
 	case "writes between reads":
@@ -295,6 +305,7 @@ func (s *Store) commitInChunks(ctx context.Context, write []contract.Record, del
 	return nil
 }
 
+// apply writes the records without letting a reader in between.
 func (s *Store) apply(write []contract.Record) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
