@@ -67,14 +67,15 @@ func TestLeaseInACluster(t *testing.T) {
 	}
 
 	var mu sync.Mutex
-	winners := map[string][]int{}
-	// claims makes the instances on the given servers claim the same runs, and retry until they get
-	// a verdict.
-	claims := func(what string, instances ...int) *sync.WaitGroup {
+	winners := map[string][]int{} // by job, the instances that were granted its run; instance i uses server i
+
+	// startClaims makes each of the instances claim the same ten runs in the background, and retry until
+	// it gets a verdict. The names of the jobs start with the phase of the test.
+	startClaims := func(phase string, instances ...int) *sync.WaitGroup {
 		var all sync.WaitGroup
 		slot := time.Now().UnixMilli()
 		for n := range 10 {
-			job := fmt.Sprint(what, " ", n)
+			job := fmt.Sprint(phase, " ", n)
 			for _, i := range instances {
 				q := claimOf(job, slot)
 				q.Instance = fmt.Sprint(i)
@@ -106,23 +107,25 @@ func TestLeaseInACluster(t *testing.T) {
 		return &all
 	}
 
-	won := func(what string, by ...int) (n int) {
+	// countWon returns how many runs of the phase were granted to any of the given instances.
+	countWon := func(phase string, by ...int) (n int) {
 		mu.Lock()
 		defer mu.Unlock()
 		for job, instances := range winners {
-			if strings.HasPrefix(job, what) && slices.ContainsFunc(instances, func(i int) bool { return slices.Contains(by, i) }) {
+			if strings.HasPrefix(job, phase) && slices.ContainsFunc(instances, func(i int) bool { return slices.Contains(by, i) }) {
 				n++
 			}
 		}
 		return n
 	}
 
-	// answered retries a call until it succeeds.
-	answered := func(what string, call func() error) {
+	// awaitSuccess retries a call until it succeeds.
+	awaitSuccess := func(what string, call func() error) {
 		t.Helper()
 		await.Within(t, what, 2*time.Minute, func() bool { return call() == nil })
 	}
 
+	// leader waits until the stream has a leader, and returns the index of that server.
 	leader := func() int {
 		found := -1
 		await.Within(t, "the stream has a leader", time.Minute, func() bool {
@@ -137,7 +140,7 @@ func TestLeaseInACluster(t *testing.T) {
 	}
 
 	// All three servers are connected.
-	claims("whole", 0, 1, 2).Wait()
+	startClaims("whole", 0, 1, 2).Wait()
 
 	// Take a lease through the leader, before it is cut off.
 	isolated := leader()
@@ -145,7 +148,7 @@ func TestLeaseInACluster(t *testing.T) {
 	q := dueClaim("held", "a")
 	q.Lease = 10 * time.Minute
 	var held store.ClaimAnswer
-	answered("a grant", func() (err error) {
+	awaitSuccess("a grant", func() (err error) {
 		held, err = backends[isolated].Claim(t.Context(), q)
 		return err
 	})
@@ -154,6 +157,7 @@ func TestLeaseInACluster(t *testing.T) {
 	var roaming []storekit.Backend
 	var roamingOptions []map[string]any
 	for _, strategy := range strategies {
+		// The second server is unreachable while the instance connects, which forces it onto the first.
 		other := newProxy(t, servers[majority[0]].ClientURL())
 		other.SetUnreachable(true)
 		url := servers[isolated].ClientURL() + "," + other.url()
@@ -166,10 +170,10 @@ func TestLeaseInACluster(t *testing.T) {
 	// During the partition, only the majority grants runs and renews leases.
 	routes.setPartitioned(isolated, true)
 	start := time.Now()
-	minorityClaims := claims("cut", isolated)
-	majorityClaims := claims("cut", majority...)
+	minorityClaims := startClaims("cut", isolated)
+	majorityClaims := startClaims("cut", majority...)
 	// One of the two servers may take longer to learn the new leader.
-	await.Within(t, "the majority grants all runs", 2*time.Minute, func() bool { return won("cut", majority...) == 10 })
+	await.Within(t, "the majority grants all runs", 2*time.Minute, func() bool { return countWon("cut", majority...) == 10 })
 	t.Logf("the majority recovered after %v", time.Since(start).Round(time.Millisecond))
 
 	beat := store.HeartbeatRequest{Job: "held", Slot: q.Slot, Token: held.Token, Lease: 10 * time.Minute}
@@ -179,7 +183,7 @@ func TestLeaseInACluster(t *testing.T) {
 
 	var renewed store.HeartbeatAnswer
 	attempts := 0
-	answered("a heartbeat on the majority side", func() (err error) {
+	awaitSuccess("a heartbeat on the majority side", func() (err error) {
 		attempts++
 		renewed, err = backends[majority[attempts%2]].Heartbeat(t.Context(), beat)
 		return err
@@ -188,11 +192,12 @@ func TestLeaseInACluster(t *testing.T) {
 		t.Error("the majority did not renew an active lease")
 	}
 
+	// The instances that know a second server must work again.
 	for i, b := range roaming {
 		requireUsable(t, "while the first server is cut off", b, roamingOptions[i])
 		b.Close(t.Context())
 	}
-	if n := won("cut", isolated); n > 0 {
+	if n := countWon("cut", isolated); n > 0 {
 		t.Errorf("a server that is disconnected from the majority granted %d runs", n)
 	}
 
@@ -204,15 +209,16 @@ func TestLeaseInACluster(t *testing.T) {
 	stopped := leader()
 	servers[stopped].Shutdown()
 	start = time.Now()
-	claims("gone", (stopped+1)%3, (stopped+2)%3).Wait()
+	startClaims("gone", (stopped+1)%3, (stopped+2)%3).Wait()
 	t.Logf("the remaining two servers recovered after %v", time.Since(start).Round(time.Millisecond))
 
+	// Every run has exactly one winner, and the stored history names that winner.
 	if len(winners) != 30 { // ten jobs in each of the three phases
 		t.Errorf("%d of 30 runs were granted", len(winners))
 	}
 	for job, instances := range winners {
 		var h store.HistoryAnswer
-		answered("the history", func() (err error) {
+		awaitSuccess("the history", func() (err error) {
 			h, err = backends[(stopped+1)%3].History(t.Context(), store.HistoryRequest{Job: job, Limit: 9})
 			return err
 		})

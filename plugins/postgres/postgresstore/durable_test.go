@@ -69,7 +69,7 @@ func TestRefusalsDontWaitForTheDisk(t *testing.T) {
 	// Referring to the empty column makes the setting be read after the function has run.
 	sql.plainClaims += " WHERE current_setting('synchronous_commit' || r.o_misuse) = 'off'"
 	sql.claim = ""
-	sql.claims = ""
+	sql.bulkClaims = ""
 
 	for i, r := range b.ClaimBatch(t.Context(), claims(minBulkItems, now)) {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictRunning {

@@ -152,7 +152,7 @@ func testNewJobAmongKnown(t *testing.T, set settings) {
 func termsDiffer(t *testing.T, set settings) {
 	b := open(t, set)
 	sql := &b.schema.Load().sql
-	sql.claim, sql.claims = "", "" // all claims must take the fast path
+	sql.claim, sql.bulkClaims = "", "" // all claims must take the fast path
 
 	now := time.Now().UnixMilli()
 	qs := claims(8, now)

@@ -62,7 +62,7 @@ func (f finishBatch) sendGeneral(ctx context.Context, indexes []int) ([]store.Re
 	call := func(s *schema) (string, []any) {
 		args := []any{f.b.namespace(), a.jobs, a.slots, a.tokens, a.statuses, a.released, a.texts}
 		if f.b.useBulk(len(indexes)) {
-			return s.sql.finishes, args
+			return s.sql.bulkFinishes, args
 		}
 		return s.sql.finish, args
 	}

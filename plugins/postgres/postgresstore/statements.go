@@ -46,7 +46,7 @@ type statements struct {
 
 	// Claims and finishes have three statements each, all of which take a batch.
 	claim, finish              string // the general path, for a few items
-	claims, finishes           string // the general path, faster for large batches; see useBulk
+	bulkClaims, bulkFinishes   string // the general path, faster for large batches; see useBulk
 	plainClaims, plainFinishes string // the fast path, which skips items that are not plain; see selectPlain
 
 	job, jobs, page string // the state of one job, of named jobs, and of a page of all jobs
@@ -86,11 +86,11 @@ func (t sqlTemplates) statements(revision int) statements {
 
 	all := statements{
 		claim:         selectFrom + ".claim_v2($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) WITH ORDINALITY AS r",
-		claims:        selectFrom + ".claim_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) AS r",
+		bulkClaims:    selectFrom + ".claim_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) AS r",
 		plainClaims:   selectFrom + ".claim_v5($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) AS r",
 		heartbeat:     selectFrom + ".heartbeat_v1($1, $2, $3, $4, $5) WITH ORDINALITY AS r",
 		finish:        selectFrom + ".finish_v1($1, $2, $3, $4, $5, $6, $7) WITH ORDINALITY AS r",
-		finishes:      selectFrom + ".finish_v4($1, $2, $3, $4, $5, $6, $7) AS r",
+		bulkFinishes:  selectFrom + ".finish_v4($1, $2, $3, $4, $5, $6, $7) AS r",
 		plainFinishes: selectFrom + ".finish_v5($1, $2, $3, $4, $5, $6) AS r",
 		unfinished:    "SELECT * FROM " + s + ".unfinished_v2($1, $2)",
 		history:       recall("history", ""),
@@ -113,8 +113,8 @@ func (t sqlTemplates) statements(revision int) statements {
 		all.pause = ""
 	}
 	if revision < fastPathRevision {
-		all.claims = all.claim
-		all.finishes = all.finish
+		all.bulkClaims = all.claim
+		all.bulkFinishes = all.finish
 		all.plainClaims = ""
 		all.plainFinishes = ""
 	}

@@ -9,6 +9,10 @@ import (
 	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 )
 
+// SQLite's POSIX locks belong to the process. Two SQLite libraries in one program therefore do not
+// exclude each other, and one releases the other's locks when it closes the file. Concurrent writers can
+// then grant a slot twice or corrupt the database. Only Linux has a guard against that; see guard.
+
 // newGuard cannot protect the file on this system, so it refuses a program that has imported a
 // second working driver itself. Windows needs no guard, because its locks belong to a handle.
 func newGuard(string) (guard, error) {
