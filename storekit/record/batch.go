@@ -14,6 +14,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// The comment on casStore defines a job's cell.
+
 // operation describes how to evaluate one kind of request Q, whose response is A.
 type operation[Q, A any] struct {
 	name     string // identifies the operation in stored cells

@@ -25,6 +25,8 @@ import (
 // A job without a record gets no confirming write, because a refused request must not create a job.
 // Such a refusal can miss the job's first write. It skips no run that should start: without a
 // record, a claim is refused only because it is too early or too late.
+//
+// The comment on casStore defines a job's cell and its replay.
 
 // minConfirmInterval is the minimum time between two confirming writes of a job. Each one makes
 // concurrent writers start over, so the interval leaves room for the holder's heartbeat. Refusals

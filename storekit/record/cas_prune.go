@@ -14,6 +14,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
+// The comment on casStore defines a job's cell.
+
 // Claims and heartbeats queue behind deletions in the store, so few are in flight.
 const (
 	maxParallelPrunes  = 8   // jobs that are pruned concurrently

@@ -13,6 +13,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/rules"
 )
 
+// The comment on casStore defines a job's cell.
+
 // errNoRoom means that nothing was written because of the limit of a [SizeLimiter].
 var errNoRoom = errors.New("the job's record is full")
 

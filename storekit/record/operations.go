@@ -9,6 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// The comment on casStore defines a job's cell.
+
 // ClaimBatch evaluates claims, with many jobs in one step.
 func (b *backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
 	return routeBatch(ctx, b, qs, claimOp, router.RouteClaims)

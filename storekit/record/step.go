@@ -10,6 +10,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// The comment on casStore defines a job's cell and its replay.
+
 // step is the state of one atomic evaluation: requests are applied in order to the records that
 // were read.
 type step struct {

@@ -8,6 +8,13 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// This file selects the records to delete when a job's history exceeds HistorySize. The rules only count
+// runs: they move the excess from job.Ended, the runs that stay, to job.Trim, the runs to delete.
+// Normally a finish adds one run, and the oldest run is deleted.
+//
+// The comment on casStore defines a job's cell and its replay. A step that is replaying cannot read
+// further records, so it trims only the runs that it knows.
+
 const (
 	trimFirst   = 4                      // oldest run records that a finish reads in order to trim one run
 	maxTrimRuns = 200                    // runs that one step trims; later steps trim the rest
@@ -88,6 +95,7 @@ func (s *step) oldestLimit(key string) (limit int) {
 // oldest slots or, if job.ByToken is set, with the lowest tokens, which requires reading all runs. If
 // too few records were read, trim adds a range to s.missing and returns nil.
 func (s *step) trim(job *jobState) (drop []string) {
+	// Runs that are moved back to Ended still exceed HistorySize, so a later step trims them.
 	if rest := job.Trim - maxTrimRuns; rest > 0 {
 		job.Trim = maxTrimRuns
 		job.Ended += rest
