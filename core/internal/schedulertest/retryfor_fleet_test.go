@@ -12,11 +12,12 @@ import (
 // These tests of Timing.RetryFor have many jobs, unequal hosts or a limit on concurrent runs.
 
 func TestAnotherInstanceRetriesFirst(t *testing.T) {
-	for name, tt := range map[string]struct{ retryFor, failsAfter time.Duration }{
+	for name, tt := range map[string]struct{ retryFor, failsAfter, jitter time.Duration }{
 		"immediate failure":      {retryFor: time.Hour},
 		"slow failure":           {retryFor: time.Hour, failsAfter: 45 * time.Second},
 		"time for one retry":     {retryFor: 2 * time.Minute, failsAfter: 35 * time.Second},
 		"failure near the limit": {retryFor: 10 * time.Minute, failsAfter: 8*time.Minute + 45*time.Second},
+		"others in their jitter": {retryFor: time.Hour, jitter: 10 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inControlWorld(t, func(t *testing.T, w *world) {
@@ -31,6 +32,10 @@ func TestAnotherInstanceRetriesFirst(t *testing.T) {
 					return nil
 				})
 				job.Timing.RetryFor = tt.retryFor
+				if tt.jitter > 0 {
+					job.Timing.Jitter = tt.jitter
+					job.Timing.MaxLate = tt.jitter + time.Minute
+				}
 				jobs := copiesOf(job, jobCount)
 
 				// The broken instance starts first, so each of its sweeps precedes those of the others.
