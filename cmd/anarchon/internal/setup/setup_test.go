@@ -61,6 +61,9 @@ func TestStoreSetupPrints(t *testing.T) {
 }
 
 func TestStoreSetupBadInput(t *testing.T) {
+	// Without a URL, a -run that is wrongly accepted would change the developer's own database.
+	noServer := "url=postgres:///none?host=" + url.QueryEscape(t.TempDir())
+
 	for name, c := range map[string]struct {
 		args []string
 		want string
@@ -68,13 +71,13 @@ func TestStoreSetupBadInput(t *testing.T) {
 		"no plugin":      {nil, "name one plugin, give its path, or give -store URL"},
 		"another plugin": {[]string{"redis"}, "redis has nothing to set up"},
 		"no such plugin": {[]string{"postgress"}, `does not support plugin "postgress"`},
-		"both":           {[]string{"postgres", "-run", "-print"}, "exclude each other"},
+		"both":           {[]string{"postgres", "-run", "-config", noServer, "-print"}, "exclude each other"},
 		"no pair":        {[]string{"postgres", "-config", "schema"}, "not key=value"},
 		"no such option": {[]string{"postgres", "-config", "shema=x"}, `did you mean "schema"`},
 		"no such file":   {[]string{"postgres", "-config", "url=@/no/such/file"}, "/no/such/file"},
 		"bad schema":     {[]string{"postgres", "-config", "schema=a b"}, "schema"},
 		"bad role":       {[]string{"postgres", "-role", strings.Repeat("r", 64)}, "role"},
-		"bad role, run":  {[]string{"postgres", "-run", "-role", strings.Repeat("r", 64)}, "1 to 63 bytes"},
+		"bad role, run":  {[]string{"postgres", "-run", "-config", noServer, "-role", strings.Repeat("r", 64)}, "1 to 63 bytes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			out, err := storeSetup(t, c.args...)
