@@ -14,7 +14,7 @@ body:
     id: version
     attributes:
       label: Version
-      description: The output of `anarchon --version`, or the version in your go.mod. If your instances differ, list each version.
+      description: The output of `anarchon --version`, or the version in your go.mod. If you built from a clone, give its commit. If your instances differ, list each version.
     validations:
       required: true
 
