@@ -40,6 +40,8 @@ func (f *fleet) timeBurst(finishes []store.FinishRequest) time.Duration {
 
 // A shutdown may follow any slot, so the limit holds while the histories fill and when they are full.
 func TestBurstOfResultsWaitsForNoFlush(t *testing.T) {
+	skipLargeFleetIfShort(t)
+
 	const (
 		jobs        = 600 // more than the calls in flight can hold
 		historySize = 2

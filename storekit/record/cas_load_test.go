@@ -220,7 +220,18 @@ func TestTrafficOfMinutelyJob(t *testing.T) {
 	})
 }
 
+// skipLargeFleetIfShort skips a test that times thousands of runs. The race detector runs with -short,
+// and the tests of small fleets start the same goroutines.
+func skipLargeFleetIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: times thousands of runs")
+	}
+}
+
 func TestSlowStoreMissesNoSlot(t *testing.T) {
+	skipLargeFleetIfShort(t)
+
 	// To save CPU time, one job and one concurrent flush stand for this many, on a disk that is as much slower.
 	const scale = 16
 

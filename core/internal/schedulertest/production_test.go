@@ -57,7 +57,9 @@ var productionTimings = []core.Timing{
 
 func TestProductionFleetSurvivesAnOutage(t *testing.T) {
 	random := rand.New(rand.NewPCG(*outageSeed, 0))
-	productionFleet{instances: 3, jobs: largeJobCount}.testOutages(t, random, repetitions(2))
+	if !isReduced() {
+		productionFleet{instances: 3, jobs: largeJobCount}.testOutages(t, random, 2)
+	}
 	productionFleet{instances: 3, jobs: 24}.testOutages(t, random, len(productionTimings)*repetitions(25))
 }
 

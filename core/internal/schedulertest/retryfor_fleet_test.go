@@ -123,6 +123,8 @@ func TestLoneInstanceMakesEveryRetry(t *testing.T) {
 }
 
 func TestLastRetriesFitIntoMaxRuns(t *testing.T) {
+	skipStatisticsIfReduced(t)
+
 	inControlWorld(t, func(t *testing.T, w *world) {
 		const jobCount = 100
 		jobs := copiesOf(w.retriedJob(func(context.Context, core.Run) error {
@@ -140,6 +142,8 @@ func TestLastRetriesFitIntoMaxRuns(t *testing.T) {
 }
 
 func TestRetriesYieldToAHealthyJob(t *testing.T) {
+	skipStatisticsIfReduced(t)
+
 	healthyRuns := func(retryFor time.Duration) int32 {
 		var runs atomic.Int32
 		inControlWorld(t, func(t *testing.T, w *world) {
