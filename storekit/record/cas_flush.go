@@ -19,12 +19,12 @@ import (
 //
 //   - A call that finishes 3 jobs flushes them first, in flushEarly. That delays the results by two
 //     round trips, and needs no further write of the cells.
-//   - A call that finishes 200 jobs is a burst. It only records the results. A flushQueue then calls
-//     flushCell for 32 jobs at a time, which costs each job one more read and write of its cell.
+//   - A call that finishes more than 16 jobs is a burst. It only records the results. A flushQueue then
+//     calls flushCell for 32 jobs at a time, which costs each job one more read and write of its cell.
 
 const (
-	// maxParallelFlushes limits the jobs in flushEarly, and separately those in flushCell, because claims
-	// and heartbeats queue behind their writes in the store.
+	// maxParallelFlushes limits the jobs in flushCell, because claims and heartbeats queue behind their
+	// writes in the store. isBurst keeps the jobs in flushEarly within the same number.
 	maxParallelFlushes = 32
 
 	// maxEarlyFlushTime limits flushEarly in a call with a distant deadline or none.
