@@ -136,7 +136,9 @@ func TestBrokenServer(t *testing.T) {
 	signal := func(name string) func(context.Context) error {
 		return func(ctx context.Context) error {
 			_, _ = c.Exec(ctx, "sh", "-c", "kill -"+name+" 1") // the command ends with the container, so it may fail
-			return nil
+
+			// Stop waits for the exit. Its own signal does not change a shutdown that has begun.
+			return c.Stop(ctx)
 		}
 	}
 
@@ -204,19 +206,13 @@ func TestBrokenServer(t *testing.T) {
 	})
 }
 
-// restart stops the server, starts it again and waits until it accepts connections.
+// restart stops the server, starts it again and waits until it accepts connections. end must wait
+// for the server's exit, because starting a container that is still shutting down has no effect.
 func restart(t *testing.T, c *containers.Container, end func(context.Context) error) {
 	t.Helper()
 	if err := end(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
-	await.Until(t, "the server's end", func() bool {
-		conn, err := pgx.Connect(t.Context(), serverURL(c))
-		if err == nil {
-			_ = conn.Close(t.Context())
-		}
-		return err != nil
-	})
 
 	await.Until(t, "the server's start", func() bool { return c.Again(t.Context()) == nil })
 	if err := awaitServer(t.Context(), serverURL(c)); err != nil {
