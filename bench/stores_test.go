@@ -24,7 +24,7 @@ func TestStores(t *testing.T) {
 	for _, tt := range []struct {
 		name     string // SERVER or SERVER-STRATEGY
 		driver   func(*testing.T, server) write
-		minRatio float64 // about half of the published ratio
+		minRatio float64 // below the published ratio, which varies between machines
 	}{
 		{"postgres", barePostgres, 0.5},
 		{"mariadb", bareMySQL, 0.5},
