@@ -154,7 +154,15 @@ func measureStatusPage(t *testing.T, s store.Store, db *pgx.Conn) (first, later 
 		view(query)
 	}
 
-	atMost(t, "status page, MB of heap", heapMegabytes()-heap, 200)
+	// The last view may have started a refresh, which holds a second list of the jobs until it ends.
+	// The smallest sample is therefore what the page keeps.
+	kept := heapMegabytes()
+	for range 5 {
+		time.Sleep(time.Second)
+		kept = min(kept, heapMegabytes())
+	}
+
+	atMost(t, "status page, MB of heap", kept-heap, 200)
 	atMost(t, "status page, kB of HTML", float64(size)/1000, 1000)
 	runtime.KeepAlive(page)
 	return first, later
