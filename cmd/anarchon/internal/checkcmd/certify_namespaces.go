@@ -3,6 +3,7 @@ package checkcmd
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
@@ -27,6 +28,47 @@ type tempNamespaces struct {
 // tempMarker is part of the name of every temporary namespace.
 const tempMarker = "certify-"
 
+// tempPrefixPattern matches tempNamespaces.prefix, which is also the first temporary namespace.
+var tempPrefixPattern = regexp.MustCompile(tempMarker + `[0-9a-f]{12}$`)
+
+// The suffixes of the other temporary namespaces. possibleNamespaces must cover all of them.
+const (
+	scaledSuffix  = "-short"
+	adviceSuffix  = "-advice"
+	removedSuffix = "-r"
+	keptSuffix    = removedSuffix + "2"
+)
+
+func marginSuffix(option int) string { return fmt.Sprintf("-margin%d", option) }
+
+func candidateSuffix(kind storekit.OptionType, candidate int) string {
+	return fmt.Sprintf("-%s%d", kind, candidate)
+}
+
+// possibleNamespaces returns every namespace that a certify with the given prefix can have created.
+// The names are derived from the plugin's options, because a plugin cannot list its namespaces.
+func possibleNamespaces(prefix string, options []storekit.Option) []string {
+	suffixes := []string{scaledSuffix, adviceSuffix, removedSuffix, keptSuffix}
+	candidates := map[storekit.OptionType]int{}
+	for i, option := range options {
+		if option.Type == storekit.TypeDuration {
+			suffixes = append(suffixes, marginSuffix(i))
+		}
+		if option.Type == storekit.TypeDuration || option.Type == storekit.TypeInt {
+			suffixes = append(suffixes, candidateSuffix(option.Type, candidates[option.Type]))
+			candidates[option.Type]++
+		}
+	}
+
+	names := []string{prefix}
+	for _, suffix := range suffixes {
+		if name := prefix + suffix; store.CheckName("namespace", name) == nil {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 func newTempNamespaces(p storeflags.Plugin, trust pluginTrust) *tempNamespaces {
 	n := &tempNamespaces{
 		service:   p.Value("namespace"),
@@ -38,7 +80,7 @@ func newTempNamespaces(p storeflags.Plugin, trust pluginTrust) *tempNamespaces {
 	}
 
 	// Leave the service's namespace out if it would make a name with a suffix invalid.
-	if prefixed := n.service + "-" + n.prefix; n.supported && store.CheckName("namespace", prefixed+"-short") == nil {
+	if prefixed := n.service + "-" + n.prefix; n.supported && store.CheckName("namespace", prefixed+scaledSuffix) == nil {
 		n.prefix = prefixed
 	}
 	return n
@@ -51,7 +93,13 @@ func (n *tempNamespaces) notice() string {
 	if !n.trust.allowsRemove() {
 		return fmt.Sprintf("certify writes only to namespaces that start with %s and does not remove them", n.prefix)
 	}
-	return fmt.Sprintf("certify writes only to namespaces that start with %s and removes them at the end", n.prefix)
+	return fmt.Sprintf("certify writes only to namespaces that start with %s and removes them at the end\nif it is killed, run: %s",
+		n.prefix, n.removeCommand())
+}
+
+// removeCommand returns the command that removes all the temporary namespaces.
+func (n *tempNamespaces) removeCommand() string {
+	return fmt.Sprintf("anarchon certify … -remove %s (with the same -store, -plugin and -config)", n.prefix)
 }
 
 // open opens p in a temporary namespace. Each configuration needs a different suffix, because a

@@ -44,7 +44,7 @@ func (c *certification) findWindowWithMargin(ctx context.Context, configured *st
 			continue
 		}
 
-		other, err := c.temp.open(ctx, configured.Plugin.With(option.Name, (2*value).String()), fmt.Sprintf("-margin%d", i))
+		other, err := c.temp.open(ctx, configured.Plugin.With(option.Name, (2*value).String()), marginSuffix(i))
 		if err != nil {
 			continue // an unrelated option may not allow that value
 		}
@@ -78,7 +78,7 @@ func optionsThatSet[T int | time.Duration](
 	}
 
 	for i, option := range candidates {
-		other, err := temp.open(ctx, configured.Plugin.With(option, fmt.Sprint(value/2)), fmt.Sprintf("-%s%d", kind, i))
+		other, err := temp.open(ctx, configured.Plugin.With(option, fmt.Sprint(value/2)), candidateSuffix(kind, i))
 		if err != nil {
 			return nil, fmt.Errorf("with another value of the option %q: %w", option, err)
 		}
@@ -103,7 +103,7 @@ func (c *certification) openScaled(ctx context.Context, p storeflags.Plugin) (*s
 	for _, option := range c.windows {
 		p = p.With(option, value.String())
 	}
-	scaled, err := c.temp.open(ctx, p, "-short")
+	scaled, err := c.temp.open(ctx, p, scaledSuffix)
 	options := strings.Join(c.windows, ", ")
 	if err != nil {
 		return nil, fmt.Errorf("with a memory window of %v (%s): %w%s, or choose another with -scaled", c.scaled, options, err, instead)
@@ -138,7 +138,7 @@ func (c *certification) advise(ctx context.Context, p storeflags.Plugin) []strin
 		return nil
 	}
 
-	tried, err := c.temp.open(ctx, p, "-advice")
+	tried, err := c.temp.open(ctx, p, adviceSuffix)
 	if err != nil {
 		return []string{fmt.Sprintf("the jobs need %s, but the store cannot be opened with that; reduce MaxLate instead (%v)",
 			strings.Join(flags, " and "), err)}

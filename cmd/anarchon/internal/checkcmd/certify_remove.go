@@ -74,7 +74,6 @@ func (n *tempNamespaces) checkRemove(ctx context.Context, p storeflags.Plugin, o
 // that only the first has forgotten its slot. The second name extends the first, which exposes a
 // Remove that matches by prefix.
 func (n *tempNamespaces) verifyRemove(ctx context.Context, p storeflags.Plugin) error {
-	const removed, kept = "-r", "-r2" // the suffixes of the two namespaces
 	begin := time.Now()
 	var memory store.Memory
 
@@ -93,9 +92,9 @@ func (n *tempNamespaces) verifyRemove(ctx context.Context, p storeflags.Plugin) 
 		suffix  string
 		wantWon bool
 	}{
-		{suffix: removed, wantWon: true},
-		{suffix: kept, wantWon: true},
-		{suffix: kept, wantWon: false}, // without a Remove, the slot is remembered
+		{suffix: removedSuffix, wantWon: true},
+		{suffix: keptSuffix, wantWon: true},
+		{suffix: keptSuffix, wantWon: false}, // without a Remove, the slot is remembered
 	} {
 		won, err := claim(step.suffix)
 		if err != nil {
@@ -108,11 +107,11 @@ func (n *tempNamespaces) verifyRemove(ctx context.Context, p storeflags.Plugin) 
 
 	deletedTooMuch := fmt.Errorf("%w: removing the namespace %s also deleted the runs of %s; "+
 		"check whether the namespace %q and others in this store lost their data",
-		errUnsafeRemove, n.prefix+removed, n.prefix+kept, n.service)
+		errUnsafeRemove, n.prefix+removedSuffix, n.prefix+keptSuffix, n.service)
 
 	// A Remove that returns an error may still have deleted too much, so check before reporting it.
-	removeErr := storekit.Remove(ctx, n.created[n.prefix+removed])
-	switch won, err := claim(kept); {
+	removeErr := storekit.Remove(ctx, n.created[n.prefix+removedSuffix])
+	switch won, err := claim(keptSuffix); {
 	case storeflags.IsMissingStore(err):
 		return deletedTooMuch
 	case err != nil:
@@ -125,9 +124,9 @@ func (n *tempNamespaces) verifyRemove(ctx context.Context, p storeflags.Plugin) 
 		return removeErr
 	}
 
-	won, err := claim(removed)
+	won, err := claim(removedSuffix)
 	if err == nil && !won {
-		err = fmt.Errorf("the namespace %s still has its run after Remove reported success", n.prefix+removed)
+		err = fmt.Errorf("the namespace %s still has its run after Remove reported success", n.prefix+removedSuffix)
 	}
 	return err
 }
@@ -160,11 +159,14 @@ func (n *tempNamespaces) removeAll(ctx context.Context, out io.Writer) {
 
 	for _, name := range n.remaining() {
 		if err := storekit.Remove(ctx, n.created[name]); err != nil {
-			fmt.Fprintf(out, "%s: %v\nto try again: anarchon certify … -remove %s (with the same -store, -plugin and -config)\n",
-				n.leftBehind(name), err, name)
+			fmt.Fprintf(out, "%s: %v\n", n.leftBehind(name), err)
 			continue
 		}
 		delete(n.created, name)
+	}
+
+	if len(n.created) > 0 {
+		fmt.Fprintln(out, "to try again:", n.removeCommand())
 	}
 }
 
@@ -183,7 +185,8 @@ func (n *tempNamespaces) leftBehind(name string) string {
 	return "the namespace " + name + " may be left behind"
 }
 
-// removeLeftover removes a namespace left by an earlier certify.
+// removeLeftover removes a namespace left by an earlier certify. If name is the prefix that the
+// earlier certify printed, it removes all the namespaces of that certify.
 func (n *tempNamespaces) removeLeftover(ctx context.Context, out, progress io.Writer, p storeflags.Plugin, name string) error {
 	if !strings.Contains(name, tempMarker) {
 		return cli.Usagef("-remove is %q; it must be a namespace created by certify, with %q in its name, "+
@@ -208,9 +211,19 @@ func (n *tempNamespaces) removeLeftover(ctx context.Context, out, progress io.Wr
 		}
 	}
 
-	if err := storekit.Remove(ctx, p.With("namespace", name).Plugin); err != nil {
-		return err
+	names := []string{name}
+	removed := name
+	if tempPrefixPattern.MatchString(name) {
+		names = possibleNamespaces(name, p.Info.Options)
+		removed += " and the temporary namespaces that start with it"
 	}
-	_, err := fmt.Fprintf(out, "removed namespace %s\n", name)
+
+	for _, namespace := range names {
+		if err := storekit.Remove(ctx, p.With("namespace", namespace).Plugin); err != nil {
+			return err
+		}
+	}
+
+	_, err := fmt.Fprintf(out, "removed namespace %s\n", removed)
 	return err
 }
