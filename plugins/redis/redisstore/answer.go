@@ -114,6 +114,11 @@ func parseClaimAnswer(q *store.ClaimRequest, s *script, words []string) (store.C
 		wantSeconds := d.text()
 		wantIDs := d.text()
 		return store.ClaimAnswer{}, streamSettingsError(seconds, ids, key, wantSeconds, wantIDs)
+	case "growing":
+		seconds := d.text()
+		ids := d.text()
+		wait := d.span()
+		return store.ClaimAnswer{}, streamGrowingError(seconds, ids, wait)
 	}
 
 	var a store.ClaimAnswer
@@ -179,11 +184,20 @@ func reusedClaimIDError(q *store.ClaimRequest, what, whose string) error {
 	}
 }
 
-// streamSettingsError reports that a stream's IDMP settings differ from those of the namespace.
+// streamGrowingError reports that a stream can adopt this instance's larger IDMP settings only after wait.
+func streamGrowingError(seconds, ids string, wait time.Duration) error {
+	roundedUp := (wait + time.Second - 1).Truncate(time.Second)
+	return fmt.Errorf("%w: redis: the job's stream has IDMP-DURATION %s and IDMP-MAXSIZE %s, "+
+		"and remembers less than the options duration and maxSize require. Raising them now could run a slot twice. "+
+		"The job resumes by itself in %s, when its last grant is older than duration",
+		store.ErrNotApplied, seconds, ids, store.FormatDuration(roundedUp))
+}
+
+// streamSettingsError reports that one of a stream's IDMP settings is larger than this instance's.
 func streamSettingsError(seconds, ids, key, wantSeconds, wantIDs string) error {
 	return fmt.Errorf("%w: redis: the job's stream has IDMP-DURATION %s and IDMP-MAXSIZE %s, "+
-		"which differ from the options duration and maxSize. Changing them clears the stream's deduplication state. "+
-		"Once no late claim can arrive, select the store's database in redis-cli "+
+		"and the option duration or maxSize is smaller. Raise the option, because changing the stream clears its deduplication state. "+
+		"Or, once no instance has the larger value and no late claim can arrive, select the store's database in redis-cli "+
 		"and run XCFGSET '%s' IDMP-DURATION %s IDMP-MAXSIZE %s",
 		store.ErrNotApplied, seconds, ids, key, wantSeconds, wantIDs)
 }

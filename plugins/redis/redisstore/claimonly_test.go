@@ -323,7 +323,7 @@ func TestIDMPDrift(t *testing.T) {
 		t.Errorf("the stream has duration %s and maxsize %s; want 420 and 77", got["idmp-duration"], got["idmp-maxsize"])
 	}
 
-	if err := c.Do(t.Context(), "xcfgset", stream, "IDMP-DURATION", 60, "IDMP-MAXSIZE", 5).Err(); err != nil {
+	if err := c.Do(t.Context(), "xcfgset", stream, "IDMP-DURATION", 600, "IDMP-MAXSIZE", 5).Err(); err != nil {
 		testerr.Fatal(t, err)
 	}
 
@@ -333,7 +333,7 @@ func TestIDMPDrift(t *testing.T) {
 	if !errors.Is(err, store.ErrNotApplied) {
 		t.Fatalf("a claim on changed settings: %v; want ErrNotApplied", err)
 	}
-	wantWords(t, err.Error(), []string{"IDMP-DURATION 60", "IDMP-MAXSIZE 5", "XCFGSET '" + stream + "' IDMP-DURATION 420 IDMP-MAXSIZE 77"})
+	wantWords(t, err.Error(), []string{"IDMP-DURATION 600", "IDMP-MAXSIZE 5", "XCFGSET '" + stream + "' IDMP-DURATION 420 IDMP-MAXSIZE 77"})
 	if h := history(t, b, "j"); len(h) != 1 {
 		t.Errorf("the history has %d runs; want 1", len(h))
 	}

@@ -9,17 +9,30 @@ if not run or now - run.started >= ARGV[8] * 1000 then
   if refused then return refused end
 end
 
--- Configure the stream before its first claim, because XCFGSET clears the remembered ids.
+-- XCFGSET clears the remembered ids, so it runs only while no instance needs any of them: before
+-- the job's first grant, or when its last grant is older than both the old and the new window.
 local info = redis.pcall('XINFO', 'STREAM', KEYS[3])
 if info.err then
   local first = redis.call('XADD', KEYS[3], '*', 'settings', '')
   redis.call('XCFGSET', KEYS[3], 'IDMP-DURATION', ARGV[8], 'IDMP-MAXSIZE', ARGV[9])
   redis.call('XDEL', KEYS[3], first)
 else
-  local is = {}
-  for i = 1, #info, 2 do is[info[i]] = info[i + 1] end
-  if is['idmp-duration'] ~= tonumber(ARGV[8]) or is['idmp-maxsize'] ~= tonumber(ARGV[9]) then
-    return table.concat({'drift', is['idmp-duration'], is['idmp-maxsize'], KEYS[3], ARGV[8], ARGV[9]}, ' ')
+  local stream = {}
+  for i = 1, #info, 2 do stream[info[i]] = info[i + 1] end
+  local duration = stream['idmp-duration']
+  local size = stream['idmp-maxsize']
+
+  -- Never reduce a setting, because another instance may rely on the larger value.
+  if duration > tonumber(ARGV[8]) or size > tonumber(ARGV[9]) then
+    return table.concat({'drift', duration, size, KEYS[3], ARGV[8], ARGV[9]}, ' ')
+  end
+
+  if duration < tonumber(ARGV[8]) or size < tonumber(ARGV[9]) then
+    -- A token is never below the time of its grant.
+    local last_grant = token or string.match(stream['last-generated-id'], '^%d+')
+    local wait = last_grant + ARGV[8] * 1000 - now
+    if wait > 0 then return table.concat({'growing', duration, size, format_int(wait)}, ' ') end
+    redis.call('XCFGSET', KEYS[3], 'IDMP-DURATION', ARGV[8], 'IDMP-MAXSIZE', ARGV[9])
   end
 end
 
