@@ -6,6 +6,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/jobsettings"
 )
 
 // Judgement is the result of validating one job's timing against a store.
@@ -24,6 +25,7 @@ func (j Judgement) OK() bool { return len(j.Faults) == 0 }
 
 // Judge validates each job against the store that d describes, using [core.CheckTiming]. To
 // validate against a measured memory window instead of the declared one, replace d.Memory.
+// A setting that the store ignores causes a warning, unless the job leaves it at zero.
 func Judge(jobs []Job, d store.Description) []Judgement {
 	out := make([]Judgement, 0, len(jobs))
 	for _, j := range jobs {
@@ -33,6 +35,9 @@ func Judge(jobs []Job, d store.Description) []Judgement {
 			warnings = append(warnings, s.Warnings()...)
 		}
 		warnings = append(warnings, retryWarnings(j, full.RetryFor)...)
+		if warning := jobsettings.IgnoredWarning(j.Timing, d.Kind); warning != "" {
+			warnings = append(warnings, warning)
+		}
 
 		out = append(out, Judgement{
 			Job: j, Gap: gap, Timing: full, Need: core.MemoryNeed(full), Warnings: warnings, Faults: ruleErrors(err),
