@@ -21,6 +21,8 @@ import (
 //	90 s   maxNeedTestAge, which limits that wait unless Probe.Full is set
 //	49 s   98% of a declared window of 50 s
 //	24 s   only the measurement of the scaled window, which runs a job for four windows of 6 s
+//
+// A store with a fault is measured twice.
 
 func readJobs(t *testing.T, entries string) []jobsfile.Job {
 	t.Helper()
@@ -42,8 +44,8 @@ func TestConfiguredStoreIsObservedAsLongAsJobsNeed(t *testing.T) {
 		"correct":               {"1m", declared, scaled, 82 * s, ""},
 		"a job that needs more": {"5m", declared, scaled, 90 * s, ""},
 		"a refused job":         {"2h", declared, scaled, 24 * s, ""},
-		"expiry of a minute":    {"1m", time.Minute, scaled, 82 * s, "a slot was granted again after at most 1m22s, but the declared memory window is 1h"},
-		"expiry always short":   {"1m", 2 * s, 2 * s, 24 * s, "a slot was granted again after at most 3s, but the declared memory window is 6s"},
+		"expiry of a minute":    {"1m", time.Minute, scaled, 2 * 82 * s, "a slot was granted again after at most 1m22s, but the declared memory window is 1h"},
+		"expiry always short":   {"1m", 2 * s, 2 * s, 2 * 24 * s, "a slot was granted again after at most 3s, but the declared memory window is 6s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -82,10 +84,10 @@ func TestStoreIsObservedForDefaultTimingWithoutJobs(t *testing.T) {
 		ok            bool
 	}{
 		"correct":                      {time.Hour, time.Hour, 82 * s, true},
-		"expiry of 45s":                {time.Hour, 45 * s, 82 * s, false},
-		"expiry of 45s, no window":     {0, 45 * s, 82 * s, false},
+		"expiry of 45s":                {time.Hour, 45 * s, 2 * 82 * s, false},
+		"expiry of 45s, no window":     {0, 45 * s, 2 * 82 * s, false},
 		"correct, window of 50s":       {50 * s, 50 * s, 49 * s, true},
-		"expiry of 45s, window of 50s": {50 * s, 45 * s, 49 * s, false},
+		"expiry of 45s, window of 50s": {50 * s, 45 * s, 2 * 49 * s, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			configured := claimOnly(store.Memory{Window: c.has}, store.Memory{Window: c.declared, Forever: c.declared == 0})
@@ -119,8 +121,8 @@ func TestOnlyClaimOnlyStoreWithoutWindowIsObservedAsLongAsJobsNeed(t *testing.T)
 		ok    bool
 	}{
 		"lease":              {misdeclaringStore{coretest.NewStore(store.KindLease), forever}, true, foreverTestAge, true},
-		"expiry of a minute": {claimOnly(store.Memory{Window: time.Minute}, forever), false, 90 * time.Second, false},
-		"expiry of 2m, full": {claimOnly(store.Memory{Window: 2 * time.Minute}, forever), true, 322 * time.Second, false},
+		"expiry of a minute": {claimOnly(store.Memory{Window: time.Minute}, forever), false, 2 * 90 * time.Second, false},
+		"expiry of 2m, full": {claimOnly(store.Memory{Window: 2 * time.Minute}, forever), true, 2 * 322 * time.Second, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := Probe{Store: c.store, Prefix: "p", Claimant: "c", Full: c.full}
