@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -64,6 +65,18 @@ func (b thirdParty) Remove(ctx context.Context, cfg storekit.Config) error {
 	switch b.behavior {
 	case "unreachable":
 		return store.ErrUnavailable
+	case "checks-options": // like Redis
+		if strings.HasSuffix(cfg.String("namespace"), "-short") && cfg.Bool("create") {
+			return errors.New("the namespace has another memory window")
+		}
+	case "kills-host":
+		return signalProcess(os.Getppid(), syscall.SIGKILL)
+	case "hangs-up": // as if the terminal closed during the first Remove of each namespace
+		if os.Mkdir(cfg.String("path")+"."+cfg.String("namespace"), 0o700) == nil {
+			err := errors.Join(signalProcess(os.Getppid(), syscall.SIGHUP), signalProcess(os.Getpid(), syscall.SIGHUP))
+			<-ctx.Done()
+			return err
+		}
 	case "removes-nothing":
 		return nil
 	case "removes-all", "removes-all-and-fails":
@@ -77,6 +90,14 @@ func (b thirdParty) Remove(ctx context.Context, cfg storekit.Config) error {
 		return err
 	}
 	return b.Backend.(storekit.Remover).Remove(ctx, cfg)
+}
+
+func signalProcess(pid int, s os.Signal) error {
+	p, err := os.FindProcess(pid)
+	if err != nil {
+		return err
+	}
+	return p.Signal(s)
 }
 
 // thirdPartyArgs returns the arguments that certify thirdParty on the database at path.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os/exec"
 	"slices"
 	"strings"
 	"time"
@@ -110,7 +111,7 @@ func (n *tempNamespaces) verifyRemove(ctx context.Context, p storeflags.Plugin) 
 		errUnsafeRemove, n.prefix+removedSuffix, n.prefix+keptSuffix, n.service)
 
 	// A Remove that returns an error may still have deleted too much, so check before reporting it.
-	removeErr := storekit.Remove(ctx, n.created[n.prefix+removedSuffix])
+	removeErr := removeNamespace(ctx, n.created[n.prefix+removedSuffix])
 	switch won, err := claim(keptSuffix); {
 	case storeflags.IsMissingStore(err):
 		return deletedTooMuch
@@ -149,6 +150,17 @@ func claimSlot(ctx context.Context, s store.Store, claimant string, slot int64) 
 	return answer.Verdict == store.VerdictWon, err
 }
 
+// removeNamespace calls Remove, and calls it again if a signal ended the plugin. A plugin that removes
+// a namespace is in this process's group, so it receives the terminal's SIGHUP and Ctrl-C too.
+func removeNamespace(ctx context.Context, p storekit.Plugin) error {
+	err := storekit.Remove(ctx, p)
+	var exit *exec.ExitError
+	if errors.As(err, &exit) && !exit.Exited() {
+		return storekit.Remove(ctx, p)
+	}
+	return err
+}
+
 // remaining returns the names of the temporary namespaces that have not been removed.
 func (n *tempNamespaces) remaining() []string { return slices.Sorted(maps.Keys(n.created)) }
 
@@ -158,7 +170,7 @@ func (n *tempNamespaces) removeAll(ctx context.Context, out io.Writer) {
 	defer cancel()
 
 	for _, name := range n.remaining() {
-		if err := storekit.Remove(ctx, n.created[name]); err != nil {
+		if err := removeNamespace(ctx, n.created[name]); err != nil {
 			fmt.Fprintf(out, "%s: %v\n", n.leftBehind(name), err)
 			continue
 		}
@@ -219,11 +231,26 @@ func (n *tempNamespaces) removeLeftover(ctx context.Context, out, progress io.Wr
 	}
 
 	for _, namespace := range names {
-		if err := storekit.Remove(ctx, p.With("namespace", namespace).Plugin); err != nil {
+		if err := removeWithAnyOptions(ctx, p.With("namespace", namespace)); err != nil {
 			return err
 		}
 	}
 
 	_, err := fmt.Fprintf(out, "removed namespace %s\n", removed)
 	return err
+}
+
+// removeWithAnyOptions removes a namespace that may have been created with another memory window than
+// p has. Redis refuses such a namespace, except with create=false, which adopts the stored options.
+// That is only the second attempt, because create=false fails for a namespace that does not exist.
+func removeWithAnyOptions(ctx context.Context, p storeflags.Plugin) error {
+	err := removeNamespace(ctx, p.Plugin)
+	if err == nil || !p.Has("create") {
+		return err
+	}
+
+	if retryErr := removeNamespace(ctx, p.With("create", "false").Plugin); retryErr != nil {
+		return err
+	}
+	return nil
 }
