@@ -57,7 +57,7 @@ func Serve(factory Factory) {
 	slog.SetDefault(logger)
 
 	backend := factory(Env{Logger: logger})
-	if os.Getenv(emptystore.Env) != "" {
+	if emptystore.IsInspecting() {
 		backend = &inspector{backend: backend}
 	}
 	s := newServer(backend, logger)

@@ -19,6 +19,9 @@ import (
 // that does not exist. Any value but the empty string enables it.
 const Env = "ANARCHON_PLUGIN_INSPECT"
 
+// IsInspecting reports whether this process was started with [Env].
+func IsInspecting() bool { return os.Getenv(Env) != "" }
+
 // MonitorEnv is the environment variable with which a command declares that it only shows the
 // store's contents. With create=false, a backend then does not require the privileges to write. Env
 // cannot have that meaning, because doctor sets it too and must check what a service needs.
@@ -31,9 +34,18 @@ func IsMonitor() bool { return os.Getenv(MonitorEnv) != "" }
 // options would fail to start.
 const CannotStart = "an instance with these options can't start here: "
 
+// Unsuitable is part of the error with which a backend refuses a server or a namespace that it has
+// reached and examined. For doctor and certify that refusal is a result, unlike a wrong password,
+// which has the same error class.
+const Unsuitable = "unsuitable store: "
+
 // CannotRunJobs is part of the warning that the store denies its user the writes that jobs need.
 // anarchon cron is not ready while the store has that warning. Released plugins send this text.
 const CannotRunJobs = "cannot run jobs"
+
+// MayNotRunJobs is part of the warning that the user lacks a permission that only an instance with
+// create=true needs, and that the permission to write was not tested.
+const MayNotRunJobs = "may be unable to run jobs"
 
 // NotShown is part of the warning that a monitor may not read the control records. A monitor prints
 // that warning, because its output is incomplete.

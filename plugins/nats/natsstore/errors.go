@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 )
 
 // classifiedError attaches one of the error classes of package store to an error.
@@ -21,6 +22,11 @@ func (e *classifiedError) Unwrap() []error { return []error{e.class, e.err} }
 // notApplied formats an error for a request that definitely had no effect.
 func notApplied(format string, args ...any) error {
 	return &classifiedError{class: store.ErrNotApplied, err: fmt.Errorf(format, args...)}
+}
+
+// unsuitable formats the refusal of a server or a stream on which jobs cannot run safely.
+func unsuitable(format string, args ...any) error {
+	return notApplied(emptystore.Unsuitable+format, args...)
 }
 
 // unknown formats an error for a request that was sent and may have taken effect.

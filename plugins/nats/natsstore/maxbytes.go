@@ -48,7 +48,7 @@ func accountRefusal(account jetstream.AccountInfo, want *jetstream.StreamConfig)
 // checkLeaseServer rejects the servers that are known to be older.
 func checkLimitServer(version string, have *jetstream.StreamConfig) error {
 	if have.MaxBytes > 0 && version == versionUnreported {
-		return notApplied("stream %s has a size limit (maxBytes), which needs NATS 2.10.23 or newer, "+
+		return unsuitable("stream %s has a size limit (maxBytes), which needs NATS 2.10.23 or newer, "+
 			"because older servers may drop records from a full stream. "+
 			"Its server runs 2.10 and does not report the patch version: "+
 			"connect to that server directly, or upgrade it to 2.11 or newer", have.Name)

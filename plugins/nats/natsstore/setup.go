@@ -123,10 +123,10 @@ func (b *Backend) ensureStreams(ctx context.Context) (*streamPair, error) {
 	}
 
 	switch {
-	case claims == nil && history != nil && s.create:
+	case claims == nil && history != nil:
 		// The history stream would resume copying at its position in the old claims stream, and
 		// skip the first messages of a new one.
-		return nil, notApplied("stream %s is gone, but stream %s, which copies it, still exists; "+
+		return nil, unsuitable("stream %s is gone, but stream %s, which copies it, still exists; "+
 			"remove that too (which deletes the history), or restore the missing stream",
 			s.layout.claims, s.layout.history)
 	case claims == nil:
@@ -287,10 +287,7 @@ func (b *Backend) overlapError(want *jetstream.StreamConfig, names []string) err
 	}
 
 	if slices.Contains(names, otherStream) {
-		return notApplied("namespace %q is used with the strategy %s (stream %s), "+
-			"and this instance is configured for %s; they would not see each other's runs. "+
-			"Use the same strategy on all instances; to change it, stop them all and start them with another namespace",
-			b.settings.namespace, otherStrategy, otherStream, ownStrategy)
+		return notApplied("stream %s exists: %s", otherStream, strategyConflict(b.settings.namespace, otherStrategy, ownStrategy))
 	}
 	if len(names) > 0 {
 		return notApplied("create stream %s: stream %s already uses the subjects %s; "+
