@@ -139,7 +139,7 @@ func TestCertifyInService(t *testing.T) {
 
 	// The option alone is not enough.
 	args = append(args, "-config", advisedOption)
-	if code, out, _ := runCommand(t, args...); code != cli.ExitFailed || !strings.Contains(out, "cannot start on the existing store") {
+	if code, out, _ := runCommand(t, args...); code != cli.ExitFailed || !strings.Contains(out, "FAULT: no instance with these options can start") {
 		t.Errorf("with half of the advice applied: exit code %d\n%s", code, out)
 	}
 

@@ -36,6 +36,7 @@ var exitCases = []struct {
 	{"certify -plugin PLUGIN -config path=DB -jobs NONE", cli.ExitUsage},
 	{"certify -plugin PLUGIN -config path=DB -scaled 1s", cli.ExitUsage},
 	{"certify -plugin PLUGIN -config path=NONE", cli.ExitFailed},
+	{"certify -plugin PLUGIN -config path=TEXT", cli.ExitNoResult},
 	{"certify -plugin NONE", cli.ExitUsage},
 
 	{"conform", cli.ExitUsage},

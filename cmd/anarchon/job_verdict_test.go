@@ -33,3 +33,11 @@ func TestDoctorReadsCrontab(t *testing.T) {
 		}
 	}
 }
+
+// An unset shell variable must not look like a passed check of the jobs.
+func TestEmptyJobsFlagWarns(t *testing.T) {
+	plugin, path := populatedStore(t, time.Minute)
+	code, _, errs := runCommand(t, "doctor", "-plugin", plugin, "-config", "path="+path, "-jobs", "")
+	wantExitCode(t, code, cli.ExitOK, errs)
+	wantText(t, errs, "no job is checked")
+}

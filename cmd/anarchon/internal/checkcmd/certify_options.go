@@ -119,7 +119,7 @@ func (c *certification) openScaled(ctx context.Context, p storeflags.Plugin) (*s
 // applying them. It tries the values first, so that following the advice leads to a successful
 // certification.
 func (c *certification) advise(ctx context.Context, p storeflags.Plugin) []string {
-	window, runs := requiredMemory(c.Jobs, c.effectiveMemory)
+	window, runs := requiredMemory(c.Jobs, c.effectiveMemory())
 	var flags []string
 	set := func(options []string, value string) {
 		for _, o := range options {
@@ -151,14 +151,20 @@ func (c *certification) advise(ctx context.Context, p storeflags.Plugin) []strin
 	}
 
 	lines := []string{fmt.Sprintf("the memory window is large enough for all jobs if every instance sets %s", strings.Join(flags, " and "))}
-	if c.inService != nil {
-		existing, err := p.With("create", "false").Describe(ctx)
+	if c.service.exists() {
+		existing, err := p.With("namespace", c.service.namespace()).With("create", "false").Describe(ctx)
 		if err != nil {
 			existing.Warnings = []string{emptystore.CannotStart + err.Error()}
 		}
 		for _, w := range startupErrors(existing.Warnings) {
 			lines = append(lines, "before that: "+w)
 		}
+	}
+
+	// Redis clears a stream's ids when its window changes, so a job waits until it no longer needs them.
+	if p.Value("strategy") == "idmp" {
+		lines = append(lines, fmt.Sprintf("an existing job then resumes by itself, %s after its last run started",
+			store.FormatDuration(tried.Description.Memory.Window)))
 	}
 	return lines
 }

@@ -96,7 +96,7 @@ func TestWindowOptionWithMarginIsScaledAndAdvised(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Jobs = jobsfile.Judge(jobs, configured.Description)
-	c.effectiveMemory = configured.Description.Memory
+	c.diagnosis.description.Memory = configured.Description.Memory
 
 	// The job needs a window of 5m23s (see TestRequiredMemory), and the margin adds a second.
 	if advice := c.advise(t.Context(), p); len(advice) != 1 || !strings.HasSuffix(advice[0], "window=5m24s") {

@@ -39,19 +39,23 @@ func TestCertificateMustCoverExecutableAndRemove(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for wantErr, change := range map[string]func(*certificate){
-		"":                       func(*certificate) {},
-		`"report" is 0`:          func(c *certificate) { c.Report = 0 },
-		"is for the executable":  func(c *certificate) { c.Subject.Hash = "sha256:00" },
-		"failed the conformance": func(c *certificate) { c.Verdict.OK = false },
-		"only a part":            func(c *certificate) { c.Verdict.Complete = false },
-		"no passed check":        func(c *certificate) { c.Checks[1].Outcome = "skip" },
+	for _, tc := range []struct {
+		change       func(*certificate)
+		wantErr      string
+		allowsRemove bool
+	}{
+		{change: func(*certificate) {}, allowsRemove: true},
+		{change: func(c *certificate) { c.Checks[1].Outcome = "skip" }}, // as on the author's own server
+		{change: func(c *certificate) { c.Report = 0 }, wantErr: `"report" is 0`},
+		{change: func(c *certificate) { c.Subject.Hash = "sha256:00" }, wantErr: "is for the executable"},
+		{change: func(c *certificate) { c.Verdict.OK = false }, wantErr: "failed the conformance"},
+		{change: func(c *certificate) { c.Verdict.Complete = false }, wantErr: "only a part"},
 	} {
 		c := certificate{Report: 1, Checks: []conformancereport.Checked{{ID: "claim/finished", Outcome: "pass"}, {ID: "remove/namespace", Outcome: "pass"}}}
 		c.Subject.Hash = fmt.Sprintf("sha256:%x", sha256.Sum256([]byte("program")))
 		c.Verdict.OK = true
 		c.Verdict.Complete = true
-		change(&c)
+		tc.change(&c)
 
 		text, err := json.Marshal(c)
 		if err := errors.Join(err, os.WriteFile(file, text, 0o600)); err != nil {
@@ -59,22 +63,22 @@ func TestCertificateMustCoverExecutableAndRemove(t *testing.T) {
 		}
 
 		trust, err := evaluateTrust(storekit.Inspection{Path: plugin}, file, false)
-		if !strings.Contains(fmt.Sprint(err), wantErr) {
-			t.Errorf("err = %v, want %q", err, wantErr)
+		valid := tc.wantErr == ""
+		if (err == nil) != valid || !strings.Contains(fmt.Sprint(err), tc.wantErr) {
+			t.Errorf("err = %v, want %q", err, tc.wantErr)
 		}
-		valid := wantErr == ""
-		if got := trust.allowsRemove(); got != valid {
-			t.Errorf("%q: allowsRemove() = %v, want %v", wantErr, got, valid)
+		if got := trust.allowsRemove(); got != tc.allowsRemove {
+			t.Errorf("%q: allowsRemove() = %v, want %v", tc.wantErr, got, tc.allowsRemove)
 		}
 		if warnings := trust.warnings(""); (warnings == nil) != valid {
-			t.Errorf("%q: warnings = %q, want some exactly if the certificate is invalid", wantErr, warnings)
+			t.Errorf("%q: warnings = %q, want some exactly if the certificate is invalid", tc.wantErr, warnings)
 		}
 	}
 }
 
 func TestCertifySeparatesMeasuredFromDeclared(t *testing.T) {
 	forever := store.Memory{Forever: true}
-	c := certification{temp: &tempNamespaces{}, effectiveMemory: forever, Report: window.Report{
+	c := certification{temp: &tempNamespaces{}, diagnosis: diagnosisOf(store.Description{Memory: forever}), Report: window.Report{
 		Declared: forever, Measured: forever,
 		Ages:   []window.Sample{{Verdict: store.VerdictFinished, Remembered: true, AtLeast: 5 * time.Second}},
 		Counts: []window.Sample{{Verdict: store.VerdictFinished, Remembered: true, Runs: 200}},

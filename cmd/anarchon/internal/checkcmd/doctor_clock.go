@@ -2,7 +2,6 @@ package checkcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -24,24 +23,16 @@ type clockRollback struct {
 	writerClock bool // the start times come from the clocks of the instances' machines
 }
 
-// detectClockRollback searches for runs that started in the store's future. It returns nil if there
-// are none or the store cannot list its jobs.
-func detectClockRollback(ctx context.Context, s store.Store, d store.Description) (*clockRollback, error) {
-	states, now, err := operator.Jobs(ctx, s, nil)
-	if errors.Is(err, store.ErrUnsupported) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-
+// detectClockRollback searches the jobs in states for runs that started after the store's time now.
+// It returns nil if there are none.
+func detectClockRollback(ctx context.Context, s store.Store, d store.Description, states []store.JobState, now int64) (*clockRollback, error) {
 	const slack = int64(time.Minute / time.Millisecond) // the same allowance as in package rules
 	var (
 		mu          sync.Mutex
 		found       = clockRollback{writerClock: d.WriterClock}
 		latestStart int64
 	)
-	err = cli.ForEach(len(states), func(i int) error {
+	err := cli.ForEach(len(states), func(i int) error {
 		if !states[i].Granted {
 			return nil
 		}

@@ -1,6 +1,7 @@
 package checkcmd
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 )
 
 // JobsFileHelp describes the format of the -jobs file in the help of doctor and certify.
@@ -49,6 +51,9 @@ func (f *checkFlags) add(cmd *cobra.Command) {
 
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if *path == "" {
+			if cmd.Flags().Changed("jobs") { // usually an unset shell variable
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning: -jobs is empty, so no job is checked; give the path of a jobs file or a crontab")
+			}
 			return nil
 		}
 
@@ -63,18 +68,34 @@ func (f *checkFlags) add(cmd *cobra.Command) {
 		for _, w := range file.Warnings {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s\n", output.Sanitize(w))
 		}
+		if len(file.Skipped) > 0 {
+			return fmt.Errorf("%s: anarchon cron would skip %d of the files; correct or remove the files that the warnings name",
+				*path, len(file.Skipped))
+		}
+
 		f.jobs = file.Entries()
 		return nil
 	}
 }
 
-// noResult marks err as a failure to check the store (exit code 3). A missing store is a result, so
-// that error is returned unchanged.
+// noResult marks err as a failure to check the store (exit code 3), unless err shows that the store
+// is unsuitable or missing, which is a result.
 func noResult(err error) error {
-	if storeflags.IsMissingStore(err) {
+	switch {
+	case isUnsuitable(err):
+		return errors.New(err.Error()) // a failed check, even if err matches store.ErrInvalid
+	case storeflags.IsMissingStore(err):
 		return err
 	}
 	return cli.NoResultError{Err: err}
+}
+
+// isUnsuitable reports whether err means that the plugin has examined the store and refuses it.
+func isUnsuitable(err error) bool {
+	if err == nil {
+		return false
+	}
+	return errors.Is(err, store.ErrStoreFormat) || strings.Contains(err.Error(), emptystore.Unsuitable)
 }
 
 // jobVerdict is the result of validating one job, as doctor and certify report it.
