@@ -31,6 +31,8 @@ type Output struct {
 	mu    sync.Mutex
 	last  []string // the newest lines, oldest first
 	crash []string // the first lines of a Go crash report
+
+	inTrace bool // the last plain line on stderr was part of a stack trace; see continuesTrace
 }
 
 const (
@@ -159,6 +161,13 @@ func (o *Output) recordLine(message string, attrs []slog.Attr, plain bool) bool 
 		o.crash = append(o.crash, line)
 	}
 
+	if plain {
+		if o.inTrace && continuesTrace(message) {
+			return crashed
+		}
+		o.inTrace = isStackFrame(message)
+	}
+
 	if len(o.last) == keptLines {
 		o.last = slices.Delete(o.last, 0, 1)
 	}
@@ -169,6 +178,20 @@ func (o *Output) recordLine(message string, attrs []slog.Attr, plain bool) bool 
 // startsCrashReport reports whether line is the first line of a Go crash report.
 func startsCrashReport(line string) bool {
 	return strings.HasPrefix(line, "panic:") || strings.HasPrefix(line, "fatal error:")
+}
+
+// isStackFrame reports whether line is a stack frame as Node.js, Java and .NET print it.
+func isStackFrame(line string) bool {
+	text := strings.TrimLeft(line, " \t")
+	return text != line && strings.HasPrefix(text, "at ")
+}
+
+// continuesTrace reports whether a line after a stack frame belongs to the same trace: it is another
+// frame, or part of the error's properties, which Node.js appends in braces. LastOutput omits these
+// lines, because they would displace the error, which comes before its frames.
+func continuesTrace(line string) bool {
+	isIndented := strings.HasPrefix(line, " ") || strings.HasPrefix(line, "\t")
+	return isIndented || line == "" || line == "}"
 }
 
 // LastOutput returns the plugin's last lines of output for an error message, or "" if there were
