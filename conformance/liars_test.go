@@ -69,6 +69,7 @@ func TestFaultyPluginsAreCaught(t *testing.T) {
 		{"forgets", "memory/age", 1, []string{"memory/age: fail: "}},
 		{"no-heartbeat", "describe/verbs", 1, []string{"describe/verbs: fail: ", "heartbeat fails"}},
 		{"no-history", "describe/verbs", 1, []string{"describe/verbs: fail: ", "history fails"}},
+		{"crashes", "describe/verbs", 1, []string{"describe/verbs: fail: ", "R-PROCESS-2", "last output:", "Error: read ECONNRESET"}},
 		{"renews", "lease/idle-host", 1, []string{"lease/idle-host: fail: "}},
 		{"local-time", "describe/now", 1, []string{"describe/now: fail: ", "different time zones"}},
 		{"short-batches", "batch/many-at-once", 1, []string{"item 11 in a batch of "}},

@@ -71,7 +71,7 @@ func skipUnderShort(t *testing.T) {
 
 // deadlineMutants are the mutants whose only symptom is a missed deadline or an unavailable
 // store. Every other mutant must cause a failure that is not retried.
-var deadlineMutants = []string{"connection-per-call", "gives-up-at-once", "never-connects-again", "orphan", "stopped-keeps-lock"}
+var deadlineMutants = []string{"connection-per-call", "gives-up-at-once", "hangs-on-store-error", "never-connects-again", "orphan", "stopped-keeps-lock"}
 
 func TestMutantsAreCaught(t *testing.T) {
 	kitTest(t)

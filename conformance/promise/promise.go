@@ -172,6 +172,8 @@ var list = []Promise{
 		"even if its connections stay open at the store.", All},
 
 	{"R-PROCESS-1", "A plugin ignores SIGINT, SIGTERM, SIGHUP and SIGPIPE, and keeps serving its host.", All},
+	{"R-PROCESS-2", "A configured plugin keeps running until its host shuts it down, " +
+		"even if the store returns an error or is unreachable.", All},
 
 	{"R-BATCH-1", "The items of a batch are evaluated in order, each atomically and as if it had been sent alone, " +
 		"and an invalid item does not fail the other items.", All},

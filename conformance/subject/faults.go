@@ -148,7 +148,12 @@ func (p *Plugin) OpenLinked(ctx context.Context, namespace string) (kit.Process,
 
 // Kill sends SIGKILL to the plugin's process. The caller must make no further calls, because the
 // client would restart the plugin.
-func (p process) Kill() error { return p.withPID(kill) }
+func (p process) Kill() error {
+	return p.withPID(func(pid int) error {
+		p.crashes.expectKill(pid)
+		return kill(pid)
+	})
+}
 
 func kill(pid int) error {
 	proc, err := os.FindProcess(pid)
@@ -159,7 +164,12 @@ func kill(pid int) error {
 }
 
 // Freeze stops the plugin's process as SIGSTOP does.
-func (p process) Freeze() error { return p.withPID(sigstop.Freeze) }
+func (p process) Freeze() error {
+	return p.withPID(func(pid int) error {
+		p.crashes.expectHang(pid)
+		return sigstop.Freeze(pid)
+	})
+}
 
 // Thaw resumes a frozen plugin. It is harmless if the client has replaced the process in the
 // meantime.

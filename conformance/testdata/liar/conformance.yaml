@@ -42,3 +42,6 @@ variants:
     kind: lease
     config: {path: "${tmp}/store.db", mood: creates}
     fresh: {path: "${tmp}/${fresh}.db"}
+  crashes:
+    kind: lease
+    config: {path: "${tmp}/store.db", mood: crashes}
