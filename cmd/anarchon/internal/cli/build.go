@@ -21,7 +21,7 @@ import (
 
 // Plugin returns the executable for a plugin path or name. If the plugin is not in the directories
 // that storekit searches, Plugin builds it from anarchon's source. A path may also be a directory
-// with a main package, which Plugin builds.
+// with a main package, which Plugin builds, or with a conformance.yaml that names a program.
 func Plugin(ctx context.Context, named string) (string, error) {
 	if isPath(named) {
 		return pluginAtPath(ctx, named)

@@ -3,12 +3,15 @@ package cli
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"go.yaml.in/yaml/v3"
 
 	"github.com/anarchon-go/anarchon/internal/platform"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -19,21 +22,63 @@ func isPath(named string) bool {
 	return named == "." || named == ".." || platform.HasSeparator(named)
 }
 
-// pluginAtPath returns the executable for a path, which it builds first if the path is a directory.
+// pluginAtPath returns the executable for a path. Like the conformance suite, it accepts a directory
+// whose settings name a program, and builds any other directory.
 func pluginAtPath(ctx context.Context, path string) (string, error) {
-	if entries, err := os.ReadDir(path); err == nil {
-		isGoFile := func(e os.DirEntry) bool { return filepath.Ext(e.Name()) == ".go" }
-		if !slices.ContainsFunc(entries, isGoFile) {
-			return "", Usagef("plugin %s: the directory has no Go files; give a directory with a plugin's main package, or a built plugin", path)
-		}
-		return buildDirectory(ctx, path)
+	entries, err := os.ReadDir(path)
+	if err != nil {
+		return checkExecutable(path)
 	}
 
+	isGoFile := func(e os.DirEntry) bool { return filepath.Ext(e.Name()) == ".go" }
+	program, err := readProgram(path)
+	switch {
+	case program != "":
+		return checkExecutable(program)
+	case slices.ContainsFunc(entries, isGoFile): // a Go plugin needs no settings, so they may be broken
+		return buildDirectory(ctx, path)
+	case err != nil:
+		return "", Usagef("plugin %s: %s: %w", path, settingsFile, err)
+	}
+	return "", Usagef("plugin %s: the directory has no Go files, and no %s that names a \"program\"; "+
+		"give the plugin's executable, or a directory with its main package", path, settingsFile)
+}
+
+// checkExecutable returns the plugin's file name on this system, or an error if it cannot be executed.
+func checkExecutable(path string) (string, error) {
 	path = platform.Executable(path)
 	if why := WhyNotExecutable(path); why != "" {
 		return "", Usagef("plugin %s: %s", path, why)
 	}
 	return path, nil
+}
+
+// settingsFile repeats subject.SettingsFile, whose package would link the suite into this command.
+const settingsFile = "conformance.yaml"
+
+// readProgram returns the absolute path of the program that the settings in dir name, or "" if they
+// name none.
+func readProgram(dir string) (string, error) {
+	text, err := os.ReadFile(filepath.Join(dir, settingsFile))
+	if errors.Is(err, os.ErrNotExist) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+
+	var settings struct{ Program string }
+	if err := yaml.Unmarshal(text, &settings); err != nil {
+		return "", err
+	}
+
+	switch {
+	case settings.Program == "":
+		return "", nil
+	case !filepath.IsLocal(settings.Program):
+		return "", fmt.Errorf("program is %q; it must be the name of a file in this directory or below", settings.Program)
+	}
+	return filepath.Abs(filepath.Join(dir, settings.Program))
 }
 
 // buildDirectory builds the main package in dir into the user's cache directory. Like the

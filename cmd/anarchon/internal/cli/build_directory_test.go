@@ -51,3 +51,35 @@ func TestPluginDirectory(t *testing.T) {
 		})
 	}
 }
+
+func TestPluginDirectoryWithProgram(t *testing.T) {
+	for name, c := range map[string]struct{ settings, otherFile, wantErr string }{
+		"program":         {"program: plugin.sh\nvariants: {default: {}}", "README", ""},
+		"beside Go files": {"program: plugin.sh", "conformance_test.go", ""},
+		"missing":         {"program: typo.sh", "README", "typo.sh: there is no such file"},
+		"outside":         {"program: ../plugin.sh", "README", "in this directory or below"},
+		"broken settings": {"program: [", "README", "conformance.yaml: yaml:"},
+		"no program":      {"variants: {}", "README", `names a "program"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			for file, text := range map[string]string{settingsFile: c.settings, "plugin.sh": "", c.otherFile: ""} {
+				if err := os.WriteFile(file, []byte(text), 0o700); err != nil {
+					t.Fatal(err)
+				}
+			}
+
+			file, err := Plugin(t.Context(), ".")
+			if c.wantErr != "" {
+				if ExitCode(err) != ExitUsage || !strings.Contains(err.Error(), c.wantErr) {
+					t.Errorf("got %v; want a usage error with %q", err, c.wantErr)
+				}
+				return
+			}
+
+			if want, _ := filepath.Abs("plugin.sh"); file != want {
+				t.Errorf("got %q, %v; want %q", file, err, want)
+			}
+		})
+	}
+}
