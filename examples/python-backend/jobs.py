@@ -4,6 +4,7 @@ This module does not depend on gRPC. Every operation runs in a transaction that 
 the file's write lock, and reads the host's clock while it holds that lock.
 """
 
+import os
 import random
 import sqlite3
 import time
@@ -19,6 +20,10 @@ class StoreFormatError(Exception):
     """The file has a newer format version and was left unchanged."""
 
 
+class MissingStore(Exception):
+    """The file or its tables do not exist, and the option create is false."""
+
+
 class NotApplied(Exception):
     """The request definitely had no effect."""
 
@@ -26,7 +31,11 @@ class NotApplied(Exception):
 class Jobs:
     """One namespace of a file. All calls must come from one thread."""
 
-    def __init__(self, path, namespace, keep):
+    def __init__(self, path, namespace, keep, create):
+        if not create and (not os.path.exists(path) or os.path.getsize(path) == 0):
+            raise MissingStore
+
+        self.create = create
         self.namespace, self.keep = namespace.encode(), keep
         # isolation_level=None stops the sqlite3 module from starting transactions implicitly.
         # timeout=0 disables SQLite's busy handler, whose delay grows to 100 ms and so starves
@@ -54,6 +63,8 @@ class Jobs:
             if found > FORMAT:
                 raise StoreFormatError(f"the file has format {found}, but this version supports only formats up to {FORMAT}: upgrade this instance")
             return
+        if not self.create:
+            raise MissingStore
         self.db.execute("CREATE TABLE meta (key TEXT PRIMARY KEY, value)")
         self.db.execute("INSERT INTO meta (key, value) VALUES ('format', ?)", (FORMAT,))
         # Names are stored as blobs, because some SQLite functions truncate text at a NUL.
@@ -78,7 +89,7 @@ class Jobs:
         try:
             self._retry_while_busy("BEGIN IMMEDIATE", until)
             answers = [decide(item) for item in items]
-        except StoreFormatError:
+        except (StoreFormatError, MissingStore):
             self._roll_back()
             raise
         except Exception as e:

@@ -10,7 +10,7 @@ import time
 import grpc
 
 import store_pb2 as pb
-from jobs import FORMAT, FAILED, INTERRUPTED, SUCCESS, Jobs, NotApplied, StoreFormatError, now_ms
+from jobs import FORMAT, FAILED, INTERRUPTED, SUCCESS, Jobs, MissingStore, NotApplied, StoreFormatError, now_ms
 
 NAME, VERSION = "pythonsqlite", "0.1.0"
 
@@ -18,6 +18,7 @@ OPTIONS = [
     pb.Option(name="path", type=pb.OPTION_TYPE_STRING, required=True, help="The database file, created if missing; a relative path is resolved against the working directory of the service."),
     pb.Option(name="namespace", type=pb.OPTION_TYPE_STRING, default="default", help="Separates the jobs of services that share a file; the default is fine for one service per file."),
     pb.Option(name="keep", type=pb.OPTION_TYPE_INT, default="10000", min=10, max=1_000_000, help="Number of runs to keep per job; the default covers a day of a job that runs every nine seconds."),
+    pb.Option(name="create", type=pb.OPTION_TYPE_BOOL, default="true", help="Whether to create a missing file and its tables; commands that only read set it to false."),
 ]  # fmt: skip
 
 
@@ -77,7 +78,7 @@ class Service:
 
     def _open(self, options):
         try:
-            self.jobs = Jobs(options["path"], options["namespace"], options["keep"])
+            self.jobs = Jobs(options["path"], options["namespace"], options["keep"], options["create"])
             self.description = pb.Description(
                 kind=pb.KIND_CLAIM_ONLY,
                 memory=pb.Memory(runs=options["keep"]),
@@ -90,6 +91,8 @@ class Service:
             )
         except StoreFormatError as e:
             raise ProtocolError(pb.ERROR_CLASS_STORE_FORMAT, str(e))
+        except MissingStore:  # the commands recognize a missing store by the text "create=false"
+            raise ProtocolError(pb.ERROR_CLASS_NOT_APPLIED, f"there is no store at {options['path']!r}, and create=false forbids creating it")
         except (NotApplied, sqlite3.Error) as e:
             raise ProtocolError(pb.ERROR_CLASS_NOT_APPLIED, f"opening {options['path']!r}: {e}; the file must be writable by this user, and its directory must exist")
 
@@ -206,7 +209,7 @@ def call_deadline(context):
 
 def describe_plugin():
     """Return the Info response in the form that the describe command prints."""
-    types = {pb.OPTION_TYPE_STRING: "string", pb.OPTION_TYPE_INT: "int"}
+    types = {pb.OPTION_TYPE_STRING: "string", pb.OPTION_TYPE_INT: "int", pb.OPTION_TYPE_BOOL: "bool"}
     options = [{"name": o.name, "type": types[o.type], "required": o.required, "default": o.default, "help": o.help} for o in OPTIONS]
     return {"name": NAME, "version": VERSION, "strategies": [], "options": options, "protocols": [1]}
 
@@ -234,6 +237,10 @@ def read_options(text):
                     raise ValueError
             except (TypeError, ValueError):
                 problems.append(f"option {name} is {value!r}; it must be an int from {o.min} to {o.max}")
+        elif o.type == pb.OPTION_TYPE_BOOL:
+            if not isinstance(value, bool) and value not in ("true", "false"):
+                problems.append(f"option {name} is {value!r}; it must be true or false")
+            values[name] = value in (True, "true")
         elif not isinstance(value, str):
             problems.append(f"option {name} is {value!r}; it must be a string")
         else:
