@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/user"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -121,7 +122,7 @@ func (c verdictCase) check(s *site) {
 		c.change(s)
 	}
 
-	report, messages := s.run(c.want, "certify", "-scaled", "2s", "-json")
+	report, messages := s.run(c.want, "certify", "-scaled", "4s", "-json")
 	wantText(t, report+messages, c.mention)
 	out, errs := s.run(c.want, "doctor")
 	wantText(t, out+errs, c.mention)
@@ -178,6 +179,9 @@ func TestCertifyBesideService(t *testing.T) {
 		report, _ := s.run(cli.ExitOK, "certify", "-json")
 		wantText(t, report, "which no service has used", `"wroteInto": "default-certify-`)
 		wantCheckedNamespaces(t, report, nil)
+
+		_, errs := s.run(cli.ExitFailed, "certify", "-config", "create=false")
+		wantText(t, errs, `"mistyped" does not exist`)
 	})
 
 	t.Run("the environment names an unreadable namespace", func(t *testing.T) {
@@ -198,6 +202,7 @@ func TestCertifyBesideService(t *testing.T) {
 
 		s.run(cli.ExitOK, "doctor")
 		s.run(cli.ExitFailed, "certify")
+		s.run(cli.ExitFailed, "certify", "-config", "create=false")
 		s.wantNoRun()
 	})
 
@@ -232,14 +237,13 @@ func outgrowWindow(s *site) {
 // has the observed job.
 func useDirectory(extra string) func(*site) {
 	return func(s *site) {
-		if os.Getuid() != 0 {
-			s.t.Skip("the commands in the directory run as root")
-		}
+		me, err := user.Current()
+		s.must(err)
 
 		s.must(os.Remove(s.jobsPath()))
 		s.must(os.Mkdir(s.jobsPath(), 0o700))
-		cmdtest.WriteFile(s.t, filepath.Join(s.jobsPath(), "other"), "@every 1s root true\n")
-		cmdtest.WriteFile(s.t, filepath.Join(s.jobsPath(), "tick"), tickCrontab(s.dir, "", "root")+extra)
+		cmdtest.WriteFile(s.t, filepath.Join(s.jobsPath(), "other"), "@every 1s "+me.Username+" true\n")
+		cmdtest.WriteFile(s.t, filepath.Join(s.jobsPath(), "tick"), tickCrontab(s.dir, "", me.Username)+extra)
 	}
 }
 

@@ -126,9 +126,9 @@ func (b *Backend) ensureStreams(ctx context.Context) (*streamPair, error) {
 	case claims == nil && history != nil:
 		// The history stream would resume copying at its position in the old claims stream, and
 		// skip the first messages of a new one.
-		return nil, unsuitable("stream %s is gone, but stream %s, which copies it, still exists; "+
+		return nil, unsuitable("stream %s %w, but stream %s, which copies it, still exists; "+
 			"remove that too (which deletes the history), or restore the missing stream",
-			s.layout.claims, s.layout.history)
+			s.layout.claims, errClaimsGone, s.layout.history)
 	case claims == nil:
 		newEra := era(time.Now().UnixMicro())
 		claims, err = b.createStream(ctx, s.claimsConfig(newEra))
@@ -146,6 +146,9 @@ func (b *Backend) ensureStreams(ctx context.Context) (*streamPair, error) {
 	e, _ := s.layout.parseEraFilter(claims.Subjects[0])
 	return &streamPair{claims: claims, history: history, era: e}, nil
 }
+
+// errClaimsGone reports that the history stream exists without its claims stream.
+var errClaimsGone = errors.New("is gone")
 
 // errCreateDisabled reports that a stream is missing and must not be created. The anarchon command
 // matches the text "create=false".

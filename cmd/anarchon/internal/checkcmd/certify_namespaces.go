@@ -128,6 +128,24 @@ func (n *tempNamespaces) open(ctx context.Context, p storeflags.Plugin, suffix s
 	return opened, nil
 }
 
+// createOnlyIfNeeded returns p with the value of the option create that the temporary namespaces
+// need. Where each namespace has its own keys or streams, that is true, even if the service runs with
+// create=false. Where namespaces share tables, it is false, so that the service's tables are not upgraded.
+func (n *tempNamespaces) createOnlyIfNeeded(ctx context.Context, p storeflags.Plugin) storeflags.Plugin {
+	if !n.supported || !p.Has("create") || p.Has("path") { // open handles a database file
+		return p
+	}
+
+	_, err := p.With("namespace", n.prefix).With("create", "false").Describe(ctx)
+	switch {
+	case err == nil, isUnsuitable(err):
+		return p.With("create", "false")
+	case storeflags.IsMissingStore(err):
+		return p.With("create", "true")
+	}
+	return p // open reports the error
+}
+
 // addPermissionHint extends a permission error with the namespaces that certify needs. The user may
 // have permissions only for the service's own namespace.
 func (n *tempNamespaces) addPermissionHint(err error) error {

@@ -96,6 +96,7 @@ func TestWindowOptionWithMarginIsScaledAndAdvised(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Jobs = jobsfile.Judge(jobs, configured.Description)
+	c.service = c.checkService(t.Context(), p)
 	c.diagnosis.description.Memory = configured.Description.Memory
 
 	// The job needs a window of 5m23s (see TestRequiredMemory), and the margin adds a second.

@@ -34,7 +34,7 @@ func (n *tempNamespaces) cleanUp(ctx context.Context, p storeflags.Plugin, out i
 		clear(n.created) // the store was never reached, so there is nothing to remove or to report
 		return nil
 	case !n.trust.allowsRemove():
-		n.reportKept(out, "certify does not call Remove on a plugin without a certificate, "+
+		n.reportKept(out, "certify does not call Remove on a plugin without a certificate that tests it, "+
 			"because a faulty Remove could delete a service's data; "+howToAllowRemove)
 		return nil
 	}
@@ -236,7 +236,7 @@ func (n *tempNamespaces) removeLeftover(ctx context.Context, out, progress io.Wr
 		}
 	}
 
-	_, err := fmt.Fprintf(out, "removed namespace %s\n", removed)
+	_, err := fmt.Fprintf(out, "removed namespace %s, as far as this store had them\n", removed)
 	return err
 }
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strconv"
+	"slices"
 	"strings"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
@@ -55,21 +55,26 @@ func (c *certification) checkService(ctx context.Context, plugin storeflags.Plug
 	}
 
 	selected := c.checkNamespace(ctx, plugin)
-	if mayCreate(plugin) {
-		// doctor accepts a read-only user, but certify is given the service's own.
-		selected.report.CantStart = append(selected.report.CantStart, writeDenials(selected.report.description)...)
-	}
+	selected.report.CantStart = append(selected.report.CantStart, selected.writeDenials()...)
 
 	name := os.Getenv(storeflags.NamespaceEnv)
 	namesAnother := c.RequestedNamespace() == "" && name != "" && name != selected.namespace()
-	hasFailed := isUnsuitable(selected.err) || (selected.exists() && selected.report.verdict() != nil)
-	if !namesAnother || hasFailed || errors.Is(selected.err, store.ErrUnavailable) {
+	if !namesAnother || errors.Is(selected.err, store.ErrUnavailable) {
+		return selected
+	}
+
+	hasFailed := selected.wasRefused() || (selected.exists() && selected.report.verdict() != nil)
+	if hasFailed {
+		c.warnf("the verdict is for the default namespace; if the service uses %q, as $%s says, give that with -namespace",
+			name, storeflags.NamespaceEnv)
 		return selected
 	}
 
 	fromEnv := c.checkNamespace(ctx, plugin.With("namespace", name))
 	switch {
 	case fromEnv.isConclusive(), len(fromEnv.report.CantStart) > 0:
+		return fromEnv
+	case storeflags.IsMissingStore(fromEnv.err) && !mayCreate(plugin): // the user has asked for an error
 		return fromEnv
 	case fromEnv.err == nil, storeflags.IsMissingStore(fromEnv.err):
 		c.warnf("$%s names the namespace %q, which no service has used; check it for a typo", storeflags.NamespaceEnv, name)
@@ -82,7 +87,15 @@ func (c *certification) checkService(ctx context.Context, plugin storeflags.Plug
 // checkNamespace makes doctor's checks of one namespace, and records its name for the report.
 func (c *certification) checkNamespace(ctx context.Context, plugin storeflags.Plugin) serviceCheck {
 	s := serviceCheck{plugin: plugin}
+
+	// With this variable, the plugin reports missing permissions even if the user has set create=false.
+	plugin.Env = append(slices.Clip(plugin.Env), emptystore.Env+"=1")
 	s.report, s.err = examine(ctx, plugin, c.jobs)
+	if s.report.empty && !mayCreate(plugin) {
+		s.err = fmt.Errorf("the store of the namespace %q does not exist, and create=false forbids creating it; "+
+			"check -store, -namespace and -config for a typo", s.namespace())
+	}
+
 	if s.isConclusive() {
 		c.checked = append(c.checked, s.namespace())
 	}
@@ -90,9 +103,11 @@ func (c *certification) checkNamespace(ctx context.Context, plugin storeflags.Pl
 }
 
 // writeDenials returns the store's warnings that its user lacks a permission that a service needs.
-func writeDenials(d store.Description) (denials []string) {
-	for _, w := range d.Warnings {
-		isDenial := strings.Contains(w, emptystore.CannotRunJobs) || strings.Contains(w, emptystore.MayNotRunJobs)
+// doctor accepts a read-only user, but certify is given the service's own.
+func (s serviceCheck) writeDenials() (denials []string) {
+	for _, w := range s.report.Store.Warnings {
+		cannotCreate := mayCreate(s.plugin) && strings.Contains(w, emptystore.MayNotRunJobs)
+		isDenial := cannotCreate || strings.Contains(w, emptystore.CannotRunJobs)
 		if isDenial && !strings.HasPrefix(w, emptystore.CannotStart) {
 			denials = append(denials, w)
 		}
@@ -103,8 +118,10 @@ func writeDenials(d store.Description) (denials []string) {
 // describeChecked returns the line of the report that says which of the service's data it covers.
 func (c *certification) describeChecked() string {
 	switch {
+	case len(c.checked) == 1 && c.service.report.listsNoJobs:
+		return fmt.Sprintf("Checked: the namespace %q, in which no job has run.", c.checked[0])
 	case len(c.checked) == 1:
-		return fmt.Sprintf("Checked: the service's namespace %q.", c.checked[0])
+		return fmt.Sprintf("Checked: the namespace %q.", c.checked[0])
 	case len(c.checked) == 2:
 		return fmt.Sprintf("Checked: the default namespace %q, and %q from $%s.", c.checked[0], c.checked[1], storeflags.NamespaceEnv)
 	case errors.Is(c.service.err, errCannotInspect):
@@ -114,16 +131,4 @@ func (c *certification) describeChecked() string {
 	}
 	return fmt.Sprintf("Not checked: no namespace of a service was read, because %q does not exist. "+
 		"If a service uses this server, give its namespace with -namespace.", c.service.namespace())
-}
-
-// createOnlyIfNeeded returns p with the value of the option create that the temporary namespaces
-// need. Where each namespace has its own keys or streams, that is true, even if the service runs with
-// create=false. Where namespaces share tables, it is false, so that the service's tables are not upgraded.
-func (n *tempNamespaces) createOnlyIfNeeded(ctx context.Context, p storeflags.Plugin) storeflags.Plugin {
-	if !n.supported || !p.Has("create") || p.Has("path") { // open handles a database file
-		return p
-	}
-
-	_, err := p.With("namespace", n.prefix).With("create", "false").Describe(ctx)
-	return p.With("create", strconv.FormatBool(err != nil))
 }
