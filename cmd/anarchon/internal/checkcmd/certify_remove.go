@@ -236,7 +236,7 @@ func (n *tempNamespaces) removeLeftover(ctx context.Context, out, progress io.Wr
 		}
 	}
 
-	_, err := fmt.Fprintf(out, "removed namespace %s, as far as this store had them\n", removed)
+	_, err := fmt.Fprintf(out, "removed namespace %s, if present in this store\n", removed)
 	return err
 }
 
