@@ -14,6 +14,7 @@ import (
 var proxyCodes = []string{
 	"08P01", // protocol violation: PgBouncer
 	"XX000", // internal error: Supavisor, which is Supabase's pooler, and Neon
+	"08006", // connection failure: Supavisor
 	"53000", // insufficient resources: an exceeded quota
 }
 
@@ -33,6 +34,29 @@ var poolerFull = matchAny(
 	`remaining connection slots`,
 )
 
+// serverUnreachable matches the messages of a pooler that has lost its server or cannot connect to it.
+var serverUnreachable = matchAny(
+	// PgBouncer. A cached error may also be a wrong password or database, which must not match.
+	`cached error: (connect failed|connect timeout|server DNS lookup failed)`,
+	`server conn crashed`,
+	`client_login_timeout \(server down\)`,
+
+	// Older versions of PgBouncer quote no cause. For server_login_retry after the server has rejected
+	// a login, a wrong login therefore looks like an outage.
+	`pgbouncer cannot connect to server`,
+	`server login has been failing, try again later`,
+
+	// Supavisor, which also needs the server to look up a password
+	`failed to connect to database`,
+	`connection to database (closed|not available)`,
+	`unable to establish connection to upstream database`,
+	`failed to retrieve database credentials`,
+	`auth_query secret check timed out`,
+
+	// The server's messages during a start, recovery or shutdown, which a pooler quotes
+	`the database system is `,
+)
+
 // wakeFailure matches the messages with which Neon reports that it cannot start a suspended server.
 var wakeFailure = matchAny(
 	`couldn't connect to compute node`,
@@ -49,6 +73,9 @@ func matchAny(patterns ...string) *regexp.Regexp {
 
 // isPoolerFull reports whether a pooler had no free connection for the client.
 func isPoolerFull(err error) bool { return isProxyError(err, poolerFull) }
+
+// isServerUnreachable reports whether a pooler could not reach its server.
+func isServerUnreachable(err error) bool { return isProxyError(err, serverUnreachable) }
 
 // isWakeFailure reports whether a proxy could not start a suspended server.
 func isWakeFailure(err error) bool { return isProxyError(err, wakeFailure) }

@@ -34,7 +34,12 @@ func startRefusingProxy(t *testing.T, code, message string) string {
 	return "postgres://app@" + proxy.Addr() + "/app?sslmode=disable"
 }
 
-// The messages are those of Supavisor and of Neon's proxy.
+// cachedError returns the message with which PgBouncer repeats the cause of its last failed login.
+func cachedError(cause string) string {
+	return "server login has been failing, cached error: " + cause + " (server_login_retry)"
+}
+
+// The messages are those of PgBouncer, Supavisor and Neon's proxy.
 func TestStartWithoutStoreBehindProxy(t *testing.T) {
 	for _, test := range []struct {
 		code, message string
@@ -50,6 +55,27 @@ func TestStartWithoutStoreBehindProxy(t *testing.T) {
 		{"XX000", "Failed to acquire permit to connect to the database.", true},
 		{"53000", "Your account or project has exceeded the compute time quota.", true},
 
+		{"08P01", cachedError("connect failed"), true},
+		{"08P01", cachedError("connect timeout"), true},
+		{"08P01", cachedError("server DNS lookup failed"), true},
+		{"08P01", cachedError("the database system is starting up"), true},
+		{"08P01", "server conn crashed?", true},
+		{"08P01", "client_login_timeout (server down)", true},
+		{"08P01", "pgbouncer cannot connect to server", true},
+		{"08P01", "server login has been failing, try again later (server_login_retry)", true},
+		{"57P01", "terminating connection due to administrator command", true},
+		{"08006", "Failed to connect to database: {:error, :econnrefused}", true},
+		{"XX000", "Connection to database closed. Check logs for more information", true},
+		{"XX000", "Circuit breaker open: Unable to establish connection to upstream database", true},
+		{"XX000", "Circuit breaker open: Failed to retrieve database credentials", true},
+		{"XX000", "(EAUTHQUERY) authentication query failed: connection to database not available", true},
+		{"XX000", "(EAUTHQUERY) auth_query secret check timed out", true},
+
+		{"08P01", cachedError(`database "app" does not exist`), false},
+		{"08P01", cachedError(`password authentication failed for user "app"`), false},
+		{"08P01", "SASL authentication failed", false},
+		{"XX000", "Circuit breaker open: Too many authentication errors", false},
+		{"XX000", "(EAUTHQUERY) user not found in the database", false},
 		{"XX000", "Tenant or user not found", false},
 		{"XX000", "SSL connection is required", false},
 		{"XX000", "password authentication failed for user 'app'", false},
