@@ -56,7 +56,7 @@ type Client struct {
 	changed         chan struct{} // closed, and replaced, when the state changes
 	breaker         breaker
 	lastErr         error     // why the plugin is down
-	lastOpenWarning time.Time // when the log last warned that the store could not be opened yet
+	lastOpenWarning time.Time // when the log last warned that the store could not be opened
 }
 
 var (

@@ -22,6 +22,8 @@ const (
 	// StateBroken means that the plugin has failed at least five times in a row. Running for ten
 	// seconds resets the count. The plugin is still restarted, with delays of up to 30 s, but
 	// between restarts calls fail immediately with [ErrCrashLoop] and the plugin's last output.
+	// A start that finds the store unavailable does not count: it leads to [StateBackoff], and is
+	// repeated within 5 s.
 	StateBroken
 	// StateClosed means that [Client.Close] was called or [Open] failed.
 	StateClosed

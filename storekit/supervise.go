@@ -57,7 +57,7 @@ func (c *Client) startContext(ctx context.Context) (context.Context, context.Can
 // start launches a process and makes it the current generation.
 func (c *Client) start(ctx context.Context) error {
 	c.mu.Lock()
-	failures := c.breaker.failures
+	failures := c.breaker.allFailures()
 	c.setState(StateStarting)
 	c.mu.Unlock()
 
@@ -69,9 +69,7 @@ func (c *Client) start(ctx context.Context) error {
 	}
 
 	c.mu.Lock()
-	if c.gen == nil { // the earlier failures were the store's, not the plugin's
-		c.breaker.failures = 0
-	}
+	c.breaker.storeFailures = 0
 	c.gen = g
 	c.setState(StateReady)
 	c.mu.Unlock()
@@ -87,11 +85,8 @@ func (c *Client) start(ctx context.Context) error {
 	return nil
 }
 
-// Intervals that apply until the store has been opened for the first time.
-const (
-	maxUnavailableDelay     = 5 * time.Second // maximum delay between attempts to open the store
-	unavailableWarnInterval = 5 * time.Minute // minimum time between warnings
-)
+// unavailableWarnInterval is the minimum time between warnings while the store cannot be opened.
+const unavailableWarnInterval = 5 * time.Minute
 
 // setState changes the state and wakes the calls that wait for a change. c.mu must be held.
 func (c *Client) setState(s State) {
@@ -104,6 +99,7 @@ func (c *Client) setState(s State) {
 // of on the next call, so that heartbeats of running jobs find a ready plugin. err is the result of
 // the first start.
 func (c *Client) supervise(err error) {
+	var startTook time.Duration
 	for c.closing.Err() == nil {
 		down := Down{Err: err}
 		if err == nil {
@@ -119,44 +115,40 @@ func (c *Client) supervise(err error) {
 			g.destroy()
 		}
 
-		delay := c.recordDown(down)
+		delay := c.recordDown(down, startTook)
 		if wait.ClosedWithin(delay, c.closing.Done()) {
 			return
 		}
 
+		begin := time.Now()
 		ctx, cancel := c.startContext(c.closing)
 		err = c.start(ctx)
 		cancel()
+		startTook = time.Since(begin)
 	}
 }
 
 // recordDown records that the plugin exited or failed to start, and returns the delay before the
-// next start.
-func (c *Client) recordDown(d Down) time.Duration {
+// next start. startTook is how long the last start lasted.
+func (c *Client) recordDown(d Down, startTook time.Duration) time.Duration {
 	state := StateBackoff
 	level := slog.LevelWarn
 
 	c.mu.Lock()
 	d.At = time.Now()
-	d.Pause = c.breaker.recordFailure(d.Ran)
-	d.Failures = c.breaker.failures
+	wasNeverOpened := c.gen == nil
+	if wasNeverOpened || errors.Is(d.Err, store.ErrUnavailable) {
+		d.Pause = c.breaker.recordStoreFailure(startTook)
+		level = c.throttleOpenWarning(d)
+	} else {
+		d.Pause = c.breaker.recordFailure(d.Ran)
+		d.Broken = c.breaker.broken()
+	}
+	d.Failures = c.breaker.allFailures()
 
-	switch {
-	case c.gen == nil: // the store has never been opened, so the plugin is not to blame
-		d.Pause = min(d.Pause, maxUnavailableDelay)
-		// Warn when the kind of failure changes, for example when the store comes up and rejects
-		// the password. Otherwise warn only every unavailableWarnInterval.
-		sameKind := errors.Is(d.Err, store.ErrUnavailable) == errors.Is(c.lastErr, store.ErrUnavailable)
-		warnedRecently := d.At.Sub(c.lastOpenWarning) < unavailableWarnInterval
-		if sameKind && warnedRecently {
-			level = slog.LevelDebug
-		} else {
-			c.lastOpenWarning = d.At
-		}
-	case c.breaker.broken():
+	if d.Broken {
 		state = StateBroken
 		level = slog.LevelError
-		d.Broken = true
 	}
 
 	c.lastErr = d.Err
@@ -166,6 +158,20 @@ func (c *Client) recordDown(d Down) time.Duration {
 	c.log.LogHost(level, "plugin is down; restarting", "after", d.Pause, "failures", d.Failures, "broken", d.Broken, "error", d.Err)
 	c.emit(d)
 	return d.Pause
+}
+
+// throttleOpenWarning returns the log level for a start that could not open the store. It is a warning
+// when the kind of failure changes, for example when the store comes up and rejects the password, and
+// otherwise only every unavailableWarnInterval. c.mu must be held.
+func (c *Client) throttleOpenWarning(d Down) slog.Level {
+	sameKind := errors.Is(d.Err, store.ErrUnavailable) == errors.Is(c.lastErr, store.ErrUnavailable)
+	warnedRecently := d.At.Sub(c.lastOpenWarning) < unavailableWarnInterval
+	if sameKind && warnedRecently {
+		return slog.LevelDebug
+	}
+
+	c.lastOpenWarning = d.At
+	return slog.LevelWarn
 }
 
 const (

@@ -62,7 +62,7 @@ func testStartWithoutStore(t *testing.T, plugin func(config map[string]any) Plug
 	}
 
 	c.mu.Lock()
-	failures := c.breaker.failures
+	failures := c.breaker.allFailures()
 	c.mu.Unlock()
 	if failures != 0 {
 		t.Errorf("the plugin has %d recorded failures, so its next exit would be treated as a crash loop", failures)
@@ -137,7 +137,7 @@ func TestUnavailableStoreWarningsAreThrottled(t *testing.T) {
 		if passwordWarnings != 1 {
 			t.Errorf("%d warnings about the password, want 1", passwordWarnings)
 		}
-		if minTries := int(13 * time.Minute / maxUnavailableDelay); tries < minTries {
+		if minTries := int(13 * time.Minute / maxOpenInterval); tries < minTries {
 			t.Errorf("%d Down events, want one per attempt, at least %d", tries, minTries)
 		}
 	})
