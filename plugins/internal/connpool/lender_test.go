@@ -150,6 +150,63 @@ func TestKeptConnectionIsExchangedForExtraOne(t *testing.T) {
 	})
 }
 
+func TestFailingFinishKeepsTheConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, func(c *Config[int]) { c.Lender = lenderOf(t, 4) })
+		f.claim(store.VerdictWon)
+		for range 3 {
+			time.Sleep(lease - time.Second)
+			f.wantOpen("while the finish is resent", 1)
+			f.finish(store.OutcomeSuccess, store.ErrUnknown)
+		}
+
+		time.Sleep(lease + time.Second)
+		f.wantOpen("a lease after the last finish", 0)
+	})
+}
+
+func TestExtraConnectionBypassesHangingAttempts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var hanging, tries atomic.Int32
+		f := newFixture(t, func(c *Config[int]) {
+			open := c.Open
+			c.Lender = lenderOf(t, 1)
+			c.Lender.Connecting = func() int { return int(hanging.Load()) }
+			c.Lender.OpenExtra = func(ctx context.Context) (int, error) {
+				tries.Add(1)
+				return open(ctx)
+			}
+			c.Open = func(ctx context.Context) (int, error) {
+				if hanging.Load() > 0 {
+					return 0, context.DeadlineExceeded
+				}
+				return open(ctx)
+			}
+		})
+
+		// The service may be opening the last connection that the server allows.
+		f.claim(store.VerdictWon)
+		hanging.Store(1)
+		time.Sleep(2 * reviewInterval)
+		if got := tries.Load(); got != 0 {
+			t.Errorf("%d tries to open the extra connection before borrowing has failed; want 0", got)
+		}
+
+		f.room.Store(0)
+		if err := f.Do(t.Context(), Heartbeat, lasting(0)); err == nil {
+			t.Fatal("a heartbeat succeeded during the outage")
+		}
+		time.Sleep(2 * reviewInterval)
+
+		f.room.Store(1)
+		for range 3 {
+			time.Sleep(reviewInterval)
+			f.wantOpen("after the outage", 1)
+			f.wantWait(Heartbeat, 0)
+		}
+	})
+}
+
 func TestClosedLenderIsReplacedOnlyWhileRunsAreHeld(t *testing.T) {
 	for _, size := range []int{1, 4} {
 		synctest.Test(t, func(t *testing.T) {
