@@ -170,7 +170,15 @@ type instance struct {
 
 func startInstance(t *testing.T, service Service) instance {
 	t.Helper()
-	s, err := core.New(service.open(t), core.Options{Logger: slog.New(slog.DiscardHandler), Grace: time.Minute})
+	in := startScheduler(t, service.open(t))
+	in.service = service
+	return in
+}
+
+// startScheduler returns an instance without a Service.
+func startScheduler(t *testing.T, plugin store.Store) instance {
+	t.Helper()
+	s, err := core.New(plugin, core.Options{Logger: slog.New(slog.DiscardHandler), Grace: time.Minute})
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -182,7 +190,7 @@ func startInstance(t *testing.T, service Service) instance {
 		_ = s.Run(ctx) // the tests check the results in the store
 	}()
 	t.Cleanup(func() { <-stopped })
-	return instance{Scheduler: s, service: service, stop: stop, stopped: stopped}
+	return instance{Scheduler: s, stop: stop, stopped: stopped}
 }
 
 func (in instance) usePool(ctx context.Context, _ core.Run) error { return in.service.Ping(ctx) }
@@ -204,6 +212,15 @@ func manualJob(job core.Job) core.Job {
 	return job
 }
 
+// trigger adds job as the manual job, and requests a run.
+func (in instance) trigger(t *testing.T, job core.Job) {
+	t.Helper()
+	in.add(t, manualJob(job))
+	await.Success(t, "the run is triggered", func() error {
+		return in.RunNow(t.Context(), manualJobName, 0, core.By{Who: "test"})
+	})
+}
+
 // closeDuring starts a run of job, and closes the pool. The job's handler is called after resume.
 func (in instance) closeDuring(t *testing.T, job core.Job) (resume func()) {
 	t.Helper()
@@ -220,10 +237,7 @@ func (in instance) closeDuring(t *testing.T, job core.Job) (resume func()) {
 		}
 	}
 
-	in.add(t, manualJob(job))
-	await.Success(t, "the run is triggered", func() error {
-		return in.RunNow(t.Context(), manualJobName, 0, core.By{Who: "test"})
-	})
+	in.trigger(t, job)
 	await.Until(t, "the run starts", started.Load)
 
 	in.service.closePool(t)

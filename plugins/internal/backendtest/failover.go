@@ -2,14 +2,12 @@ package backendtest
 
 import (
 	"context"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
-	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 )
 
 // IdleConnections is the number of idle connections in the pool of [ResumesAfterSilentFailover].
@@ -20,22 +18,12 @@ const IdleConnections = 20
 // a backend on a pool that has [IdleConnections] idle connections to addr.
 func ResumesAfterSilentFailover(t *testing.T, target string, open func(addr string) store.Store) {
 	t.Helper()
-	var failedOver atomic.Bool
-	proxy := testproxy.Start(t, target, func() (requests, responses testproxy.Filter) {
-		// The proxy drops the requests of the connections that were opened before the failover.
-		isNew := failedOver.Load()
-		return func(data []byte) (forward []byte, disconnect bool) {
-			if failedOver.Load() && !isNew {
-				return nil, false
-			}
-			return data, false
-		}, nil
-	})
-
+	proxy := newBlackhole(t, target)
 	b := open(proxy.Addr())
 	defer proxy.Stop() // so that the drivers close their connections promptly
 
-	failedOver.Store(true)
+	proxy.startOutage()
+	proxy.endOutage()
 	begin := time.Now()
 	await.Success(t, "a claim after the failover", func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)

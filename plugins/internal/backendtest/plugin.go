@@ -9,6 +9,12 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
+// BuildPlugin builds the plugin in plugins/name, and returns the path of the program.
+func BuildPlugin(t testing.TB, name string) string {
+	t.Helper()
+	return proc.Program{Package: "github.com/anarchon-go/anarchon/plugins/" + name}.Build(t, "anarchon-plugin-"+name)
+}
+
 // OpenPlugin builds the plugin in plugins/name and starts it with the given options. The
 // plugin logs to the test's output and stops when the test ends.
 func OpenPlugin(t testing.TB, name string, options map[string]any) *storekit.Client {
@@ -19,7 +25,7 @@ func OpenPlugin(t testing.TB, name string, options map[string]any) *storekit.Cli
 // OpenPlugins is like [OpenPlugin] for n processes.
 func OpenPlugins(t testing.TB, name string, options map[string]any, n int) (clients []*storekit.Client) {
 	t.Helper()
-	path := proc.Program{Package: "github.com/anarchon-go/anarchon/plugins/" + name}.Build(t, "anarchon-plugin-"+name)
+	path := BuildPlugin(t, name)
 	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
 
 	for range n {
