@@ -36,13 +36,20 @@ func (m *machine) awaitSweep(now instant, req *runNowCall, slot int64) {
 	recall := &m.recall
 	req.slot = slot
 	req.sweep = cmp.Or(req.sweep, recall.sweeps+1)
+	req.precedesFirstSweep = recall.firstAnswer == 0
 
 	if recall.inFlight == recallNone {
 		if recall.sweeps >= req.sweep {
 			m.reply(req, m.runsUnknownError())
 			return
 		}
-		recall.sweepBy(now.mono)
+
+		// If only recalls fail, keep their backoff, or a caller's retries would use up triesInDoubt.
+		due := now.mono
+		if recall.tries > 0 && !m.isInOutage() {
+			due = recall.sweepAt
+		}
+		recall.sweepBy(due)
 	}
 	m.deferredRunNowCalls = append(m.deferredRunNowCalls, req)
 }
@@ -72,7 +79,8 @@ func (m *machine) awaitTakeover(now instant, req *runNowCall, slot int64, older 
 	req.slot = slot
 	req.takeoverDeadline = cmp.Or(req.takeoverDeadline, now.mono.Add(older.job.spec.Timing.Lease))
 
-	if now.mono >= req.takeoverDeadline {
+	isPaused := m.control.PausesTakeover(older.controlRun(), older.byHand)
+	if isPaused || now.mono >= req.takeoverDeadline {
 		m.reply(req, takeoverPendingError(older))
 		return
 	}

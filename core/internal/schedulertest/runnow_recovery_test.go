@@ -188,3 +188,30 @@ func TestRequestAfterAStartLetsACrashedRunRestart(t *testing.T) {
 		}
 	})
 }
+
+// After three failed recalls, an instance claims without knowing the unfinished runs. A caller that
+// retries must not bring that moment forward.
+func TestRetriesOfRunNowKeepTheBackoffOfRecalls(t *testing.T) {
+	besideARun(t, "recalls fail briefly", func(t *testing.T, w *world, job core.Job, holder, _ *instance) {
+		holder.link.set(cut)
+		time.Sleep(time.Minute)
+		time.AfterFunc(5*time.Second, func() { holder.link.set(whole) })
+
+		started := w.start(core.Options{})
+		started.link.setFor(cut, "recall")
+		time.AfterFunc(50*time.Millisecond, func() { started.link.setFor(whole) })
+		ok(t, started.Add(job))
+
+		slot := time.Now().UnixMilli()
+		for errors.Is(started.RunNow(t.Context(), "job", slot, kim), store.ErrNotApplied) {
+			time.Sleep(time.Millisecond)
+		}
+
+		history := "1h0m0s/1 success"
+		if job.Timing.Overlap == core.OverlapAllow {
+			history += ", 1h1m1s/1 success"
+		}
+		time.Sleep(11 * time.Minute)
+		w.wantHistory("job", history)
+	})
+}
