@@ -90,7 +90,7 @@ func TestDocumentedUsers(t *testing.T) {
 
 			// The user for anarchon certify can remove namespaces.
 			o = o.with(createUser(t, admin, "certify", documentedRules(t, strategy, true, "The option `db`", "`anarchon certify`")))
-			for _, namespace := range []string{"default-temporary", "default"} {
+			for _, namespace := range []string{"default-certify-0123456789ab", "default"} {
 				cfg, err := storekit.ReadConfig(Info().Options, o.with(options{"namespace": namespace}))
 				if err != nil {
 					t.Fatal(err)
@@ -102,6 +102,29 @@ func TestDocumentedUsers(t *testing.T) {
 	}
 
 	wantNothingDenied(t, admin)
+
+	t.Run("another team", func(t *testing.T) {
+		o := options{"addrs": p.addr(), "namespace": "default-prod", "callTimeout": "20s"}
+		mustClaim(t, open(t, o), claimNow("j"), store.VerdictWon)
+		keys, err := admin.Keys(bg, "*default-prod*").Result()
+		if err != nil {
+			testerr.Fatal(t, err)
+		}
+		if len(keys) == 0 {
+			t.Fatal("the other team has no keys")
+		}
+
+		// The user for certify has the widest key patterns.
+		createUser(t, admin, "certify", documentedRules(t, strategyLease, true, "`anarchon certify`"))
+		outsider := driver(t, "redis://certify:password@"+p.addr())
+		for _, key := range keys {
+			for _, command := range [][]any{{"HVALS", key}, {"UNLINK", key}} {
+				if err := outsider.Do(bg, command...).Err(); !redis.HasErrorPrefix(err, "NOPERM") {
+					t.Errorf("%v: error = %v, want NOPERM", command, err)
+				}
+			}
+		}
+	})
 }
 
 // wantAskingWarning checks whether a backend with these options warns about ASKING.
