@@ -36,10 +36,13 @@ type jobRequests struct {
 
 // compareAndSet evaluates a batch with one compare-and-set per job, for several jobs concurrently.
 func compareAndSet[Q, A any](ctx context.Context, c *casStore, namespace space, qs []Q, op operation[Q, A]) (results []store.Result[A]) {
+	done := c.load.trackCall()
+	defer done()
+
 	var flushBy time.Time
 	if op.name == finishOp.name {
 		jobKeys := op.keys(namespace, qs) // a finish has no claim id
-		if c.isBurst(len(jobKeys)) {
+		if c.isBurst(len(jobKeys)) || c.load.wasSlowWithin(flushDelay) {
 			defer c.flushes.add(jobKeys)
 		} else {
 			flushBy = earlyFlushDeadline(ctx)
@@ -88,9 +91,20 @@ func compareAndSet[Q, A any](ctx context.Context, c *casStore, namespace space, 
 		return results
 	}
 
-	// One read is cheaper than one per job. If it fails, each job reads for itself.
-	prefetched, _ := c.readSnapshot(ctx, op.keys(namespace, qs))
-	return forEachJob(qs, maxParallelJobs, op.job, func(group []Q) []store.Result[A] { return applyGroup(group, prefetched) })
+	applyAll := func(qs []Q) []store.Result[A] {
+		start := time.Now()
+
+		// One read is cheaper than one per job. If it fails, each job reads for itself.
+		prefetched, err := c.readSnapshot(ctx, op.keys(namespace, qs))
+		if err == nil { // An unreachable store is not overloaded.
+			defer c.load.recordBatch(ctx, start)
+		}
+		return forEachJob(qs, maxParallelJobs, op.job, func(group []Q) []store.Result[A] { return applyGroup(group, prefetched) })
+	}
+	if op.name == claimOp.name {
+		return applyClaims(ctx, c, qs, op, applyAll)
+	}
+	return applyAll(qs)
 }
 
 // sharesID reports whether the requests use one claim id for two different jobs.

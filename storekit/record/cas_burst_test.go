@@ -160,7 +160,7 @@ func TestFlushQueueContinuesAfterFailures(t *testing.T) {
 			}
 			<-ctx.Done()
 			return ctx.Err()
-		})
+		}, &loadMonitor{})
 		q.limit = 1
 
 		q.add([]string{"panics", "stalls"})

@@ -54,6 +54,7 @@ func TestCellRefusalDefeatsPendingWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, slot := newCells(0), time.Now().UnixMilli()
 		holder := open(t, Steps(newEarlyCells(m, delay(2*time.Second))), "n")
+		defer flushesOf(holder).stop()
 		other := open(t, Steps(newEarlyCells(m, delay(0))), "n")
 		q := newClaim("j", slot)
 		token := mustWin(t, holder, q).Token
@@ -77,6 +78,7 @@ func TestCellRefusalYieldsToPendingWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, slot := newCells(0), time.Now().UnixMilli()
 		b := open(t, Steps(newEarlyCells(m, delay(2*time.Second))), "n")
+		defer flushesOf(b).stop()
 		q, next := newClaim("j", slot), newClaim("j", slot+1)
 		next.Overlap = store.OverlapSkip
 		token := mustWin(t, b, q).Token

@@ -21,6 +21,8 @@ import (
 //     round trips, and needs no further write of the cells.
 //   - A call that finishes more than 16 jobs is a burst. It only records the results. A flushQueue then
 //     calls flushCell for 32 jobs at a time, which costs each job one more read and write of its cell.
+//
+// While the store is slow, every call is treated as a burst; see cas_overload.go.
 
 const (
 	// maxParallelFlushes limits the jobs in flushCell, because claims and heartbeats queue behind their

@@ -17,6 +17,7 @@ const queuedFlushTimeout = 10 * time.Second
 // the next flush, and a lasting error is reported by the write that finds the buffer full.
 type flushQueue struct {
 	flush func(ctx context.Context, jobKey string) error
+	load  *loadMonitor
 	limit int // maxParallelFlushes, except in tests
 
 	life    context.Context // done after stop
@@ -28,8 +29,8 @@ type flushQueue struct {
 	isDraining bool
 }
 
-func newFlushQueue(flush func(ctx context.Context, jobKey string) error) *flushQueue {
-	q := &flushQueue{flush: flush, limit: maxParallelFlushes, waiting: map[string]bool{}}
+func newFlushQueue(flush func(ctx context.Context, jobKey string) error, load *loadMonitor) *flushQueue {
+	q := &flushQueue{flush: flush, load: load, limit: maxParallelFlushes, waiting: map[string]bool{}}
 	q.life, q.endLife = context.WithCancel(context.Background())
 	return q
 }
@@ -54,7 +55,11 @@ func (q *flushQueue) add(jobKeys []string) {
 // drain flushes the waiting jobs, and then those that were added meanwhile, until there are none.
 func (q *flushQueue) drain() {
 	for keys := q.takeAll(); len(keys) > 0; keys = q.takeAll() {
-		_ = runParallel(len(keys), q.limit, func(i int) error { return q.flushJob(keys[i]) })
+		deadline := time.Now().Add(maxFlushDelay)
+		_ = runParallel(len(keys), q.load.flushLimit(q.limit), func(i int) error {
+			q.load.delayFlush(q.life, deadline)
+			return q.flushJob(keys[i])
+		})
 	}
 }
 
