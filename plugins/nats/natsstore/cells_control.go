@@ -49,7 +49,7 @@ func (c *cells) checkControlPermission(ctx context.Context, key string) error {
 
 	subject := c.root + controlPrefix + ">"
 	if p.deniedAt.IsZero() || time.Since(p.deniedAt) >= controlProbeInterval {
-		if err := ctx.Err(); err != nil {
+		if err := context.Cause(ctx); err != nil {
 			return notApplied("check the permission to publish to %q: %w", subject, err)
 		}
 

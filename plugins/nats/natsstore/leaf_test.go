@@ -102,6 +102,10 @@ func TestManyJobsThroughLeafNode(t *testing.T) {
 func TestLargestRecordThroughLeafNode(t *testing.T) {
 	leaf := startLeaf(t)
 	c := openCells(t, leafOptions(leaf, strategyLease))
+	if c.standalone.Load() {
+		t.Error("a server behind a leaf node counts as standalone")
+	}
+
 	c.apiOnly.Store(true) // as for a replicated stream
 	c.direct.Store(false)
 

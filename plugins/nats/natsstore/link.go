@@ -34,6 +34,8 @@ type link struct {
 	// unservedSince is when JetStream began to leave this connection's requests unserved; zero
 	// if it served the latest one.
 	unservedSince time.Time
+
+	lastReply time.Time // when the latest reply arrived, even if its caller had given up
 }
 
 // request is a message that expects a reply.
@@ -271,7 +273,17 @@ func (l *link) onReply(m *nats.Msg) {
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if r.err == nil {
+		l.lastReply = time.Now()
+	}
 	l.resolve(id, r)
+}
+
+// silence returns the time since the latest reply.
+func (l *link) silence() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.Since(l.lastReply)
 }
 
 // withoutDomain returns subject with $JS.DOMAIN.API replaced by $JS.API, as a server of that domain

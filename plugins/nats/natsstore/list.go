@@ -177,7 +177,7 @@ type seqRange struct{ first, last uint64 }
 // only the next message, so the rest of a range is halved until enough requests are in flight.
 func (a *api) scanRange(ctx context.Context, stream, filter string, whole seqRange, seen map[string]bool) error {
 	if err := a.scans.Acquire(ctx, 1); err != nil {
-		return err
+		return context.Cause(ctx)
 	}
 	defer a.scans.Release(1)
 
