@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/anarchon-go/anarchon/internal/platform"
+	"github.com/anarchon-go/anarchon/internal/pluginfile"
 	"github.com/anarchon-go/anarchon/internal/storeurl"
 	"github.com/anarchon-go/anarchon/internal/version"
 )
@@ -29,8 +31,10 @@ func findPluginFile(p Plugin) (string, error) {
 		return path, checkExecutable(path)
 	}
 
+	isPinned := p.SHA256 != "" // the checksum already keeps any other program from starting
 	var tried []string
 	for _, dir := range searchDirs(p) {
+		isConfigured := slices.Contains(configuredDirs(p), dir)
 		for _, file := range []string{BinaryPrefix + target, target} {
 			path, err := filepath.Abs(filepath.Join(dir, platform.Executable(file)))
 			if err != nil {
@@ -38,6 +42,9 @@ func findPluginFile(p Plugin) (string, error) {
 			}
 
 			err = checkExecutable(path)
+			if err == nil && !isPinned && pluginfile.IsUnrelated(path, isConfigured) {
+				err = fmt.Errorf("%s: %w", path, pluginfile.ErrUnrelated)
+			}
 			if err == nil {
 				return path, nil
 			}
@@ -61,9 +68,13 @@ func findPluginFile(p Plugin) (string, error) {
 	return "", fmt.Errorf("not found; tried\n%s\n%s", strings.Join(tried, "\n"), remedy)
 }
 
+// configuredDirs returns the directories that the user has named for plugins.
+func configuredDirs(p Plugin) []string {
+	return slices.Concat(p.Dirs, pluginfile.SplitDirs(os.Getenv(envDirs)))
+}
+
 func searchDirs(p Plugin) []string {
-	dirs := append([]string(nil), p.Dirs...)
-	dirs = append(dirs, filepath.SplitList(os.Getenv(envDirs))...)
+	dirs := configuredDirs(p)
 	if self, err := os.Executable(); err == nil {
 		dirs = append(dirs, filepath.Dir(self))
 	}

@@ -126,3 +126,26 @@ func TestConfigFromFiles(t *testing.T) {
 		t.Errorf("Open with a missing file: %v", err)
 	}
 }
+
+func TestSearchSkipsEmptyEntryAndUnrelatedProgram(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, content := range map[string]string{"redis": "anarchon.store.v1", "mysql": "a client"} {
+		if err := os.WriteFile(name, []byte(content), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for _, c := range []struct {
+		dirs, name string
+		want       bool
+	}{
+		{".", "redis", true},
+		{string(filepath.ListSeparator) + "missing", "redis", false},
+		{".", "mysql", false},
+	} {
+		t.Setenv(envDirs, c.dirs)
+		if got := (Plugin{}).isInstalled(c.name); got != c.want {
+			t.Errorf("%s is found in %q: %t, want %t", c.name, c.dirs, got, c.want)
+		}
+	}
+}

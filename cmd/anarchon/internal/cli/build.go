@@ -76,8 +76,8 @@ func Program(ctx context.Context, name, folder string) (string, error) {
 	}
 	if from == nil {
 		return "", fmt.Errorf("this command needs the program %s, which comes with anarchon; searched\n%s\n"+
-			"install the same version of it next to anarchon, or run inside a checkout of anarchon to build it automatically",
-			name, strings.Join(tried, "\n"))
+			"install the same version of it next to anarchon, or run inside a checkout of anarchon to build it automatically%s",
+			name, strings.Join(tried, "\n"), describeIgnoredCheckout())
 	}
 	return build(ctx, from, name, folder)
 }

@@ -2,16 +2,14 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
-	"golang.org/x/mod/modfile"
-
 	"github.com/anarchon-go/anarchon/internal/platform"
+	"github.com/anarchon-go/anarchon/internal/pluginfile"
 	"github.com/anarchon-go/anarchon/internal/textutil"
-	"github.com/anarchon-go/anarchon/internal/version"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -36,8 +34,8 @@ func PluginFile(named string, known ...string) (string, error) {
 
 	return "", Usagef("plugin %q is not found; searched\n%s\n"+
 		"give -plugin PATH (plugin and conform take PATH as their argument), put %s%s beside anarchon, "+
-		"set $ANARCHON_PLUGIN_DIR to the directory where it is, or run inside a checkout of anarchon, where the plugin is built from its source",
-		named, strings.Join(tried, "\n"), storekit.BinaryPrefix, named)
+		"set $ANARCHON_PLUGIN_DIR to the directory where it is, or run inside a checkout of anarchon, where the plugin is built from its source%s",
+		named, strings.Join(tried, "\n"), storekit.BinaryPrefix, named, describeIgnoredCheckout())
 }
 
 // isInstalled reports whether PluginFile finds the named plugin.
@@ -46,9 +44,14 @@ func isInstalled(named string) bool {
 	return file != ""
 }
 
+// configuredDirs returns the directories that the user has named for plugins.
+func configuredDirs() []string {
+	return pluginfile.SplitDirs(os.Getenv("ANARCHON_PLUGIN_DIR"))
+}
+
 // searchDirs returns the directories that may contain plugins and companion programs.
 func searchDirs() []string {
-	dirs := filepath.SplitList(os.Getenv("ANARCHON_PLUGIN_DIR"))
+	dirs := configuredDirs()
 	if self, err := os.Executable(); err == nil {
 		dirs = append(dirs, filepath.Dir(self))
 	}
@@ -60,6 +63,7 @@ func searchDirs() []string {
 // exist.
 func findExecutable(names ...string) (file string, tried []string) {
 	for _, d := range searchDirs() {
+		isConfigured := slices.Contains(configuredDirs(), d)
 		for i, name := range names {
 			file, err := filepath.Abs(filepath.Join(d, platform.Executable(name)))
 			if err != nil {
@@ -68,6 +72,9 @@ func findExecutable(names ...string) (file string, tried []string) {
 			}
 
 			why := WhyNotExecutable(file)
+			if why == "" && pluginfile.IsUnrelated(file, isConfigured) {
+				why = pluginfile.ErrUnrelated.Error()
+			}
 			if why == "" {
 				return file, nil
 			}
@@ -99,29 +106,4 @@ func WhyNotExecutable(file string) string {
 func Exists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
-}
-
-// ModuleRoot returns the root of anarchon's own module at or above the working
-// directory, or "" if it is elsewhere.
-func ModuleRoot() (string, error) {
-	dir, err := os.Getwd()
-	if err != nil {
-		return "", fmt.Errorf("cannot determine the working directory: %w", err)
-	}
-
-	for {
-		b, err := os.ReadFile(filepath.Join(dir, "go.mod"))
-		if err == nil && modfile.ModulePath(b) == version.Module {
-			return dir, nil
-		}
-		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return "", err
-		}
-
-		parent := filepath.Dir(dir)
-		if parent == dir {
-			return "", nil
-		}
-		dir = parent
-	}
 }

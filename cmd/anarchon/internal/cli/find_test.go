@@ -52,3 +52,26 @@ func TestPluginFile(t *testing.T) {
 		}
 	}
 }
+
+func TestSearchSkipsEmptyEntryAndUnrelatedProgram(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, content := range map[string]string{"redis": "anarchon.store.v1", "mysql": "a client"} {
+		if err := os.WriteFile(name, []byte(content), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for _, c := range []struct {
+		dirs, name string
+		want       bool
+	}{
+		{".", "redis", true},
+		{string(filepath.ListSeparator) + "missing", "redis", false},
+		{".", "mysql", false},
+	} {
+		t.Setenv("ANARCHON_PLUGIN_DIR", c.dirs)
+		if got := isInstalled(c.name); got != c.want {
+			t.Errorf("%s is found in %q: %t, want %t", c.name, c.dirs, got, c.want)
+		}
+	}
+}
