@@ -68,6 +68,10 @@ func setUser(cmd *exec.Cmd, name string) error {
 	}
 
 	cmd.SysProcAttr.Credential = credential
+	if credential != nil {
+		withholdDescriptors(cmd)
+	}
+
 	cmd.Env = append(cmd.Env, "HOME="+home, "LOGNAME="+account.Username, "USER="+account.Username)
 	cmd.Dir = "/" // System accounts often have no home directory.
 	if info, err := os.Stat(home); err == nil && info.IsDir() {
