@@ -1,0 +1,38 @@
+//go:build unix
+
+package crontab
+
+import (
+	"os"
+	"testing"
+	"time"
+)
+
+func TestRootIsWarnedOfWritableFile(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root gets the warning")
+	}
+
+	writeDirectory(t, map[string]string{"crontab": "@daily true\n"})
+	for _, c := range []struct {
+		mode            os.FileMode
+		owner, warnings int
+	}{
+		{0o644, 0, 0},
+		{0o664, 0, 1},
+		{0o646, 0, 1},
+		{0o600, 54321, 1},
+	} {
+		must(t, os.Chmod("crontab", c.mode))
+		must(t, os.Chown("crontab", c.owner, -1))
+
+		f, err := Load("crontab", Options{Zone: time.UTC})
+		must(t, err)
+		if len(f.Warnings) != c.warnings {
+			t.Errorf("mode %v, owner %d: warnings = %q, want %d", c.mode, c.owner, f.Warnings, c.warnings)
+		}
+		if len(f.Jobs) != 1 {
+			t.Errorf("mode %v, owner %d: got %d jobs, want 1", c.mode, c.owner, len(f.Jobs))
+		}
+	}
+}
