@@ -25,7 +25,7 @@ func (h *handler) serveAction(w http.ResponseWriter, r *http.Request, visitor Vi
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 	if err := r.ParseForm(); err != nil {
-		h.fail(w, r, visitor, http.StatusBadRequest, "The form cannot be parsed: "+err.Error())
+		h.reject(w, r, visitor, http.StatusBadRequest, "The form cannot be parsed: "+err.Error())
 		return
 	}
 
@@ -160,11 +160,26 @@ func (h *handler) authorize(w http.ResponseWriter, r *http.Request, visitor Visi
 	a, known := actions[do]
 	switch {
 	case !known, job == "" && !a.all:
-		h.fail(w, r, visitor, http.StatusNotFound, "Unknown action.")
+		h.reject(w, r, visitor, http.StatusNotFound, "Unknown action.")
 	case !visitor.can(a.right):
-		h.fail(w, r, visitor, http.StatusForbidden, "You do not have permission for this action. The service sets permissions in status.Options.Visitor.")
+		h.reject(w, r, visitor, http.StatusForbidden, "You do not have permission for this action. The service sets permissions in status.Options.Visitor.")
 	default:
 		return true
 	}
 	return false
+}
+
+// reject writes the error response to a request that is denied or invalid, and logs the request if it
+// attempted a change. The logged values are truncated, because anonymous visitors can choose them.
+func (h *handler) reject(w http.ResponseWriter, r *http.Request, visitor Visitor, status int, why string) {
+	query := r.URL.Query()
+	if r.Method == http.MethodPost && query.Has("do") {
+		h.opts.Logger.Info("status page: denied a change",
+			"action", overview.Clip(query.Get("do"), store.MaxNameBytes),
+			"job", overview.Clip(query.Get("job"), store.MaxNameBytes),
+			"visitor", visitor.Name,
+			"status", status)
+	}
+
+	h.fail(w, r, visitor, status, why)
 }
