@@ -28,6 +28,7 @@ func TestOpenPage(t *testing.T) {
 		{name: "selected heading", test: testSelectedHeading},
 		{name: "reordered list", test: testReorderedList},
 		{name: "older run", test: testOlderRun},
+		{name: "scrolling text", test: testScrollingText},
 		{name: "opened warning", test: testOpenedWarning},
 		{name: "focused button", test: testFocusedButton},
 		{name: "form", test: testForm},

@@ -106,6 +106,29 @@ func testOlderRun(t *testing.T, f *fixture) {
 	expect(f, `document.querySelectorAll(".slots [open]").length`, 1)
 }
 
+// The keyboard can reach a long text that an update has added, and the next update keeps the focus.
+func testScrollingText(t *testing.T, f *fixture) {
+	f.addRun("mail", "")
+	f.open("?job=mail")
+	f.addRun("mail", strings.Repeat("a line\n", 100))
+	f.do(until(`document.querySelector("[open] pre") !== null`))
+
+	// Chromium can focus a scrolling element that has no tabindex, but not every browser can.
+	const unreachable = `[...document.querySelectorAll("main *")]
+		.filter((element) => getComputedStyle(element).overflowY === "auto" && element.tabIndex < 0)
+		.map((element) => element.tagName).join(" ")`
+	expect(f, unreachable, "")
+
+	f.do(write(".slots [open] summary", kb.Tab))
+	expect(f, "document.activeElement.tagName", "PRE")
+
+	f.addRun("mail", "")
+	f.pause("mail", "the relay is down")
+	f.do(shows("the relay is down"), until(`document.querySelectorAll(".slots details").length === 3`))
+	expect(f, "document.activeElement.tagName", "PRE")
+	expect(f, unreachable, "")
+}
+
 func testOpenedWarning(t *testing.T, f *fixture) {
 	f.open("")
 	f.do(click("#store summary"), shows("the disk is nearly full"))
