@@ -43,7 +43,8 @@ func LoopbackOnly(page http.Handler) http.Handler {
 
 		isLoopback := host == "localhost" || net.ParseIP(host).IsLoopback()
 		if !isLoopback {
-			text := fmt.Sprintf("This page is served only to this machine, not for the host %q. Open it at http://127.0.0.1", host)
+			text := fmt.Sprintf("This page is served only to this machine, not for the host %q. "+
+				"Open it at http://127.0.0.1, or have your proxy send the header Host: localhost", host)
 			http.Error(w, text, http.StatusMisdirectedRequest)
 			return
 		}
@@ -51,9 +52,29 @@ func LoopbackOnly(page http.Handler) http.Handler {
 	})
 }
 
+// These timeouts close abandoned connections, which would use up the descriptors that jobs need.
+const (
+	headerTimeout = 10 * time.Second
+	readTimeout   = time.Minute
+
+	// idleTimeout exceeds the minute for which many proxies keep a connection, so that the server does
+	// not close a connection just as a proxy reuses it.
+	idleTimeout = 65 * time.Second
+
+	// writeTimeout includes the handler, which can take a minute for an action on all jobs.
+	writeTimeout = 5 * time.Minute
+)
+
 // Serve serves until ctx is done.
 func Serve(ctx context.Context, l net.Listener, h http.Handler) error {
-	server := &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second}
+	server := &http.Server{
+		Handler:           h,
+		ReadHeaderTimeout: headerTimeout,
+		ReadTimeout:       readTimeout,
+		WriteTimeout:      writeTimeout,
+		IdleTimeout:       idleTimeout,
+	}
+
 	stop := context.AfterFunc(ctx, func() {
 		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 		defer cancel()
