@@ -15,7 +15,7 @@ import (
 )
 
 // TestPrivileges checks that a user without the CREATE privilege gets an error with instructions,
-// and that the privileges granted by Setup are enough for a service.
+// and that the privileges granted by Setup are enough for a service and cover no other table.
 func TestPrivileges(t *testing.T) {
 	o := freshOptions(t)
 	url, table := o["url"].(string), o["table"].(string)
@@ -53,6 +53,17 @@ func TestPrivileges(t *testing.T) {
 		a.exec(statement)
 	}
 	checkWorks(t, mustStart(t, with(unprivileged, "create", false)))
+
+	// The server denies the user another team's table in the same database.
+	otherTeam := freshOptions(t)
+	mustStart(t, otherTeam)
+	outsider := newAdmin(t, unprivileged["url"].(string))
+	for _, format := range []string{"SELECT * FROM %s", "INSERT INTO %s VALUES ()", "UPDATE %s SET data = ''", "DELETE FROM %s"} {
+		query := fmt.Sprintf(format, otherTeam["table"])
+		if _, err := outsider.db.ExecContext(t.Context(), query); err == nil || !strings.Contains(err.Error(), "command denied") {
+			t.Errorf("%s: error = %v, want the command denied", query, err)
+		}
+	}
 }
 
 // TestCharacterSet checks that a charset parameter in the url cannot break the escaping of quotes.

@@ -11,6 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
 // requiredSubjects are the publish permissions that docs/stores/nats.md lists, for the default namespace
@@ -83,6 +84,33 @@ func TestPermissions(t *testing.T) {
 		refusedWith(t, o, store.ErrNotApplied, "may not subscribe")
 		o["inboxPrefix"] = "_INBOX_own"
 		open(t, o)
+	})
+
+	t.Run("another account", func(t *testing.T) {
+		certifySubjects := []string{"anarchon.>", "$JS.API.STREAM.>"}
+		s := serverWithConfig(t, fmt.Sprintf(
+			"jetstream: enabled\naccounts: {A: {jetstream: enabled, users: [%s]}, B: {jetstream: enabled, users: [%s]}}",
+			user("team", requiredSubjects, "_INBOX.>"), user("outsider", certifySubjects, "_INBOX.>")))
+		outsider := admin(t, "nats://outsider:p@"+s.Addr().String())
+		replies, err := outsider.Conn().SubscribeSync("_INBOX.>")
+		if err != nil {
+			t.Fatal(err)
+		}
+		flush := func() {
+			if err := outsider.Conn().Flush(); err != nil {
+				testerr.Fatal(t, err)
+			}
+		}
+
+		flush()
+		mustClaim(t, open(t, as(s.ClientURL(), "team")), claimOf("j", noon), store.VerdictWon)
+		flush()
+		if n, _, err := replies.Pending(); n != 0 || err != nil {
+			t.Errorf("replies that the outsider received = %d, %v; want none", n, err)
+		}
+
+		// The same namespace has separate streams in each account.
+		mustClaim(t, open(t, as(s.ClientURL(), "outsider")), claimOf("j", noon), store.VerdictWon)
 	})
 }
 

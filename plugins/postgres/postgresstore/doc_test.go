@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
@@ -29,7 +30,8 @@ func TestPageListsChecks(t *testing.T) {
 	}
 }
 
-// TestPageSQL runs the SQL in docs/stores/postgres.md: the grants suffice for a role.
+// TestPageSQL runs the SQL in docs/stores/postgres.md: the grants suffice for a role, and give it no
+// access to another schema.
 func TestPageSQL(t *testing.T) {
 	text, err := os.ReadFile(page)
 	if err != nil {
@@ -67,4 +69,31 @@ func TestPageSQL(t *testing.T) {
 
 	run(monitorGrants)
 	checkMonitor(t, set.as(t, monitor), owner)
+
+	otherTeam := testSettings(t)
+	open(t, otherTeam)
+	for _, outsider := range []string{role, monitor} {
+		checkNoAccess(t, otherTeam.as(t, outsider))
+	}
+}
+
+// checkNoAccess checks that the server denies the role in set the tables of the schema in set.
+func checkNoAccess(t *testing.T, set settings) {
+	t.Helper()
+	conn, err := pgx.Connect(t.Context(), set.url)
+	if err != nil {
+		testerr.Fatal(t, err)
+	}
+	defer conn.Close(t.Context())
+
+	// Without access to the schema, the role cannot call its functions either.
+	const want = "permission denied for schema"
+	for _, table := range []string{"job", "attempt", "control_record"} {
+		for _, verb := range []string{"SELECT", "DELETE"} {
+			query := verb + " FROM " + quoteName(set.schema) + "." + table
+			if _, err := conn.Exec(t.Context(), query); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: error = %v, want %s", query, err, want)
+			}
+		}
+	}
 }

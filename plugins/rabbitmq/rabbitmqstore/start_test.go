@@ -62,11 +62,11 @@ func TestBadStarts(t *testing.T) {
 		mustRefuse(t, o.with("url", "amqp://guest:s3cret@"+c.Addr()), store.ErrNotApplied, "guest", "password", "loopback_users")
 		mustRefuse(t, o.with("vhost", "nowhere"), store.ErrNotApplied, `no vhost "nowhere"`, "add_vhost")
 
-		user, fullVhost := unique("u"), unique("crowded")
-		ctl(t, c, "add_vhost", fullVhost)
-		ctl(t, c, "set_permissions", "-p", fullVhost, "guest", ".*", ".*", ".*")
-		ctl(t, c, "set_vhost_limits", "-p", fullVhost, `{"max-connections": 0}`)
-		mustRefuse(t, o.with("vhost", fullVhost), store.ErrNotApplied, "connection limit (0) is reached", "set_vhost_limits")
+		user, otherVhost := unique("u"), unique("crowded")
+		ctl(t, c, "add_vhost", otherVhost)
+		ctl(t, c, "set_permissions", "-p", otherVhost, "guest", ".*", ".*", ".*")
+		ctl(t, c, "set_vhost_limits", "-p", otherVhost, `{"max-connections": 0}`)
+		mustRefuse(t, o.with("vhost", otherVhost), store.ErrNotApplied, "connection limit (0) is reached", "set_vhost_limits")
 
 		// The three patterns of set_permissions allow configuring, writing and reading.
 		ctl(t, c, "add_user", user, "s3cret")
@@ -82,6 +82,11 @@ func TestBadStarts(t *testing.T) {
 		// The permissions that the errors suggest are sufficient.
 		ctl(t, c, "set_permissions", user, `^anarchon\.`, `^(anarchon\.|amq\.default$)`, `^anarchon\.`)
 		mustClaim(t, open(t, as), claimOf("j", 1), store.VerdictWon)
+
+		// The user cannot connect to another team's vhost, and its claim is not in the log there.
+		ctl(t, c, "clear_vhost_limits", "-p", otherVhost)
+		mustClaim(t, open(t, o.with("vhost", otherVhost)), claimOf("j", 1), store.VerdictWon)
+		mustRefuse(t, as.with("vhost", otherVhost).with("create", false), store.ErrNotApplied, "set_permissions", otherVhost)
 	})
 
 	t.Run("foreign queue", func(t *testing.T) {
