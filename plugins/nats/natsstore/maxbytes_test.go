@@ -95,7 +95,7 @@ func TestFullLeaseStream(t *testing.T) {
 		return strings.Join(d.Warnings, "\n")
 	}
 
-	if got := warnings(map[string]any{"create": false}); strings.Contains(got, advice) || strings.Contains(got, emptystore.CannotStart) {
+	if got := warnings(withLease(map[string]any{"create": false})); strings.Contains(got, advice) || strings.Contains(got, emptystore.CannotStart) {
 		t.Errorf("an empty stream has the warnings %q", got)
 	}
 	backendtest.WantWords(t, warnings(withLease(map[string]any{"maxBytes": 2 << 20})), []string{"limited to 1048576 bytes", advice})
