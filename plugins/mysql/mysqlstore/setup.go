@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 
+	"github.com/anarchon-go/anarchon/internal/storeurl"
 	"github.com/anarchon-go/anarchon/internal/textutil"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -74,5 +75,5 @@ func Setup(ctx context.Context, cfg storekit.Config, user string) error {
 	pool := sql.OpenDB(c)
 	defer pool.Close()
 	_, err = pool.ExecContext(ctx, script)
-	return explain("setup", err)
+	return storeurl.HideInError(explain("setup", err), cfg.String("url"))
 }

@@ -1,0 +1,34 @@
+package storeurl
+
+import "testing"
+
+func TestOrdinaryURLsHaveNoSplitPassword(t *testing.T) {
+	for _, text := range []string{
+		"postgres://app:a%2Fb@db:5432/jobs",
+		"postgres://app:a?b#c@db/jobs",
+		"postgres://db:5432/jobs?user=app@example.com",
+		"postgres://app@db/jobs@2",
+		"redis://app:p@ss@db:6379/0",
+		"nats://app:pass@a:4222,app:pass@b:4222",
+		"nats://token@a:4222,token@b:4222",
+		"ws://app:pass@a/nats, ws://app:pass@b/nats",
+		"app:a/b@tcp(db:3306)/jobs",
+	} {
+		if got := SplitPasswords(text); len(got) > 0 {
+			t.Errorf("SplitPasswords(%q) = %q, want none", text, got)
+		}
+	}
+}
+
+func TestHidePieces(t *testing.T) {
+	for _, test := range []struct{ password, message, want string }{
+		{"/ab/cd/e", "database=ab/cd/e@db", "database=[secret]@db"},
+		{"/0123456789abcdefgh", `no database "0123456789abcd"`, `no database "[secret]"`},
+		{`/a%41"bc`, `vhost "aA\"bc@db"`, `vhost "[secret]@db"`},
+		{"/a/connoisseur", "cannot connect to a host", "cannot connect to a host"},
+	} {
+		if got := HidePieces(test.message, test.password); got != test.want {
+			t.Errorf("HidePieces(%q, %q) = %q, want %q", test.message, test.password, got, test.want)
+		}
+	}
+}
