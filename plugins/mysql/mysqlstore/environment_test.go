@@ -107,10 +107,20 @@ func TestTLS(t *testing.T) {
 			refused(t, o, store.ErrNotApplied, "set tls")
 			refused(t, with(o, "tls", true), store.ErrNotApplied, "certificate")
 			refused(t, with(o, "caFile", write("other.pem", other)), store.ErrNotApplied, "certificate")
-			checkWorks(t, mustStart(t, with(o, "caFile", write("ca.pem", cert))))
+
+			trusting := with(o, "caFile", write("ca.pem", cert))
+			verified := mustStart(t, trusting)
+			checkWorks(t, verified)
+			backendtest.DescribesSecurity(t, verified, "TLS", "yes")
+
+			// The advice for Java's parameter leads to a form that verifies the server.
+			refused(t, with(trusting, "url", serverURL(c)+"?useSSL=true"), store.ErrNotApplied, "replace it with tls=true")
+			refused(t, with(o, "url", serverURL(c)+"?tls=true"), store.ErrNotApplied, "certificate")
+
 			checkVerifyCA(t, c, write("ca.pem", cert))
 
 			b := mustStart(t, with(o, "url", "mysql://"+c.Addr()+"/jobs?ssl-mode=REQUIRED", "username", "root", "password", testPassword))
+			backendtest.DescribesSecurity(t, b, "TLS", "no")
 			about, err := b.Describe(t.Context())
 			if err != nil {
 				t.Fatalf("Describe: %v", err)

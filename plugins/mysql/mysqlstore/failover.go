@@ -67,6 +67,7 @@ func (c *connector) connectSelected(ctx context.Context, all []*mysql.Config) (d
 	}
 
 	c.logServerChange(h)
+	c.recordSecurity(h)
 	return &primaryConn{driverConn: h.conn, connector: c, addr: h.addr, writer: h.writer()}, nil
 }
 

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/anarchon-go/anarchon/plugins/internal/connsecurity"
 )
 
 // identity distinguishes servers. The UUID is not enough, because MariaDB has none and servers
@@ -42,6 +44,7 @@ type host struct {
 	conn driverConn // nil if the connection failed
 	err  error      // if not nil, the fields below are incomplete
 
+	security connsecurity.Level
 	id       identity
 	vars     map[string]string // by lower-case name
 	readOnly string            // the variable that makes the server read-only, or ""

@@ -53,8 +53,15 @@ func TestTLS(t *testing.T) {
 			if want := name == "not verified"; warned != want {
 				t.Errorf("Warnings = %q; want one about insecureSkipVerify: %v", d.Warnings, want)
 			}
+
+			verified := "yes"
+			if name == "not verified" {
+				verified = "no"
+			}
+			backendtest.DescribesSecurity(t, b, "TLS", verified)
 		})
 	}
+	backendtest.DescribesSecurity(t, open(t, map[string]any{"url": plainURL}), "no TLS", "no")
 
 	for name, c := range map[string]struct {
 		o    map[string]any

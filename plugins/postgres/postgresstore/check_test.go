@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/connsecurity"
 )
 
 // goodFacts returns the facts of a correctly configured server.
@@ -83,7 +84,7 @@ func TestDescribeSettings(t *testing.T) {
 	f := goodFacts(func(f *facts) {
 		f.synchronousCommit = "off"
 		f.pid = 8 // differs from f.backend, as behind a pooler
-		f.tls = true
+		f.security = connsecurity.Verified
 	})
 
 	d := f.describe(settings{schema: "s"})

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/anarchon-go/anarchon/internal/storeurl"
 	"github.com/anarchon-go/anarchon/internal/withheldenv"
 )
 
@@ -100,5 +101,5 @@ func (s settings) withheldWarnings() []string {
 }
 
 func describeWithheld(names []string) string {
-	return "the service's environment sets " + strings.Join(names, ", ") + ", which the plugin does not receive"
+	return "the service's environment sets " + strings.Join(names, ", ") + ", " + storeurl.IgnoresVariables
 }

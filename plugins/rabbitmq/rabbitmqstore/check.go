@@ -11,6 +11,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/connsecurity"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
@@ -79,6 +80,7 @@ func describe(set settings, product, queue string, kept time.Duration, warnings 
 		window = max(time.Millisecond, min(window, supported))
 	}
 
+	security := connsecurity.Of(set.nodes[0].tls) // alike for all nodes, and dial never falls back to plain text
 	d := store.Description{
 		Kind:     store.KindClaimOnly,
 		Memory:   store.Memory{Window: window},
@@ -91,6 +93,8 @@ func describe(set settings, product, queue string, kept time.Duration, warnings 
 			{Name: "broker", Value: addresses(set.nodes)},
 			{Name: "vhost", Value: set.nodes[0].vhost},
 			{Name: "namespace", Value: set.namespace},
+			security.Encryption(),
+			security.Verification(),
 			{Name: "queue", Value: queue},
 			{Name: "slotTtl", Value: store.FormatDuration(set.slotTTL)},
 			{Name: "x-max-age", Value: store.FormatDuration(kept)},

@@ -47,6 +47,8 @@ func TestTLS(t *testing.T) {
 
 	b := open(t, secure.with("caFile", ca))
 	mustClaim(t, b, claimOf("j", 1), store.VerdictWon)
+	backendtest.DescribesSecurity(t, b, "TLS", "yes")
+	backendtest.DescribesSecurity(t, open(t, o), "no TLS", "no")
 	backendtest.RereadsCA(t, ca, func() error {
 		b.link.mu.Lock()
 		defer b.link.mu.Unlock()
@@ -58,6 +60,7 @@ func TestTLS(t *testing.T) {
 
 	b = open(t, secure.with("insecureSkipVerify", true))
 	mustClaim(t, b, claimOf("j", 1), store.VerdictFinished)
+	backendtest.DescribesSecurity(t, b, "TLS", "no")
 	d, err := b.Describe(t.Context())
 	if err != nil || len(d.Warnings) != 3 {
 		t.Errorf("Warnings = %q, %v; want three: policies, the single node and insecureSkipVerify", d.Warnings, err)

@@ -241,7 +241,11 @@ func TestTLS(t *testing.T) {
 	q := claimNow("j")
 	mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
 	open(t, options{"addrs": secure, "tls": true, "caFile": ca, "certFile": cert, "keyFile": key})
-	d, err := open(t, options{"url": "rediss://" + secure, "insecureSkipVerify": true}).Describe(t.Context())
+
+	unverified := open(t, options{"url": "rediss://" + secure, "insecureSkipVerify": true})
+	backendtest.DescribesSecurity(t, b, "TLS", "yes")
+	backendtest.DescribesSecurity(t, unverified, "TLS", "no")
+	d, err := unverified.Describe(t.Context())
 	if err != nil || !strings.Contains(strings.Join(d.Warnings, "\n"), "insecureSkipVerify") {
 		t.Errorf("no warning about insecureSkipVerify: %q, %v", d.Warnings, err)
 	}
