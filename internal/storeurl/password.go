@@ -24,9 +24,12 @@ var (
 	query = regexp.MustCompile(`\?[a-z]{3}[\w.-]*=.*`)
 	// longestPassword captures the text between the user and the last @.
 	longestPassword = regexp.MustCompile(`^[^:/]*:(.*)@`)
-	// earlyEnd matches a password in which a driver finds the end of a host. A comma does not count
-	// if user:password follows, because that is a valid list of NATS servers.
-	earlyEnd = regexp.MustCompile(`/|@.*[?#]|@.*,[^:]*$`)
+	// earlyEnd matches a password in which a driver finds the end of a host.
+	earlyEnd = regexp.MustCompile(`/|@.*[?#]`)
+	// hostInPassword matches user:password@ if NATS, which splits at every comma, finds a host in the
+	// password. It does not match a list in which each server has a token or user:password, and so it
+	// misses a secret that has the form of such a list.
+	hostInPassword = regexp.MustCompile(`^[^:@]*:(?:\d*,|.*@).*,[^:]*$`)
 
 	percentEscape = regexp.MustCompile(`%[[:xdigit:]]{2}`)
 )
@@ -38,8 +41,13 @@ func SplitPasswords(text string) []string {
 	for i, rest := range urlStart.Split(text, -1) {
 		hasScheme := i > 0
 		m := longestPassword.FindStringSubmatch(query.ReplaceAllString(rest, ""))
-		if hasScheme && m != nil && earlyEnd.MatchString(m[1]) {
-			passwords = append(passwords, m[1])
+		if !hasScheme || m == nil {
+			continue
+		}
+
+		login, password := m[0], m[1]
+		if earlyEnd.MatchString(password) || hostInPassword.MatchString(login) {
+			passwords = append(passwords, password)
 		}
 	}
 	return passwords

@@ -1,6 +1,9 @@
 package storeurl
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 func TestOrdinaryURLsHaveNoSplitPassword(t *testing.T) {
 	for _, text := range []string{
@@ -9,13 +12,21 @@ func TestOrdinaryURLsHaveNoSplitPassword(t *testing.T) {
 		"postgres://db:5432/jobs?user=app@example.com",
 		"postgres://app@db/jobs@2",
 		"redis://app:p@ss@db:6379/0",
-		"nats://app:pass@a:4222,app:pass@b:4222",
-		"nats://token@a:4222,token@b:4222",
+		"nats://app:pass@a:4222,app:pass@b:4222,app:pass@c:4222",
+		"nats://token@a:4222,token@b:4222,token@c:4222",
 		"ws://app:pass@a/nats, ws://app:pass@b/nats",
 		"app:a/b@tcp(db:3306)/jobs",
 	} {
 		if got := SplitPasswords(text); len(got) > 0 {
 			t.Errorf("SplitPasswords(%q) = %q, want none", text, got)
+		}
+	}
+}
+
+func TestCommasSplitPasswords(t *testing.T) {
+	for _, password := range []string{"73,host,rest", "start@host,rest"} {
+		if got := SplitPasswords("nats://app:" + password + "@db"); !slices.Equal(got, []string{password}) {
+			t.Errorf("SplitPasswords = %q, want %q", got, password)
 		}
 	}
 }
