@@ -10,16 +10,21 @@ permissions:
 
 jobs:
   quick:
+    strategy:
+      fail-fast: false
+      matrix:
+        go: [oldstable, stable] # the two newest Go releases
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: ${{ matrix.go }}
           check-latest: true
       - run: make test
 
+  # Uses the oldest Go release that go.mod allows.
   full:
     runs-on: ubuntu-24.04
     timeout-minutes: 90

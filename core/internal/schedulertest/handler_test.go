@@ -23,7 +23,7 @@ func TestHandlersThatEndBadly(t *testing.T) {
 		{"error", func(context.Context, core.Run) error { return errors.New("no space left") }, "no space left"},
 		{"panic", func(context.Context, core.Run) error { panic("index out of range") }, "handler panicked: index out of range\ngoroutine"},
 		{"panic with an error", func(context.Context, core.Run) error { panic(errors.New("broken")) }, "handler panicked: broken"},
-		{"panic with nil", func(context.Context, core.Run) error { panic(nil) }, "handler panicked: panic called with nil"},
+		{"panic with nil", func(context.Context, core.Run) error { panic(nil) }, "handler panicked: " + new(runtime.PanicNilError).Error()},
 		{"Goexit", func(context.Context, core.Run) error { runtime.Goexit(); return nil }, "handler called runtime.Goexit"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
