@@ -84,8 +84,9 @@ var (
 // isSecret reports whether the value of an option must not be printed.
 func (r Run) isSecret(name string) bool {
 	value := r.Config[name]
-	if strings.HasPrefix(value, "@") && !strings.HasPrefix(value, "@@") { // the name of a file that holds the value
-		return false
+	if file, ok := strings.CutPrefix(value, "@"); ok && !strings.HasPrefix(file, "@") {
+		_, err := os.Stat(file)
+		return err != nil // without such a file, the value may be a password that begins with "@"
 	}
 
 	public := slices.ContainsFunc(r.Schema, func(o storekit.Option) bool { return o.Name == name && !o.Secret })

@@ -63,6 +63,11 @@ func TestShellReceivesTheSameRun(t *testing.T) {
 }
 
 func TestSecretsAreHidden(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "hunter2")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+
 	schema := []storekit.Option{{Name: "declared", Secret: true}, {Name: "dsn"}, {Name: "apiKey"}}
 	for _, tc := range []struct {
 		name, value string
@@ -70,7 +75,8 @@ func TestSecretsAreHidden(t *testing.T) {
 	}{
 		{"declared", "hunter2", false},
 		{"declared", "@@hunter2", false},
-		{"declared", "@/run/hunter2", true},
+		{"declared", "@hunter2", false},
+		{"declared", "@" + file, true},
 		{"unknown", "hunter2", false},
 		{"apiKey", "hunter2", false},
 		{"dsn", "db://me:hunter2@host", false},
