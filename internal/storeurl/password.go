@@ -21,7 +21,7 @@ var (
 	urlStart = regexp.MustCompile(`(?:^|[,\n])\s*[A-Za-z][A-Za-z0-9+.-]*://`)
 	// query matches a URL's parameters, in which an @ is common, as in ?user=app@example.com. A
 	// password that itself contains text like "?name=" is therefore not recognized.
-	query = regexp.MustCompile(`\?[a-z]{3}[\w.-]*=.*`)
+	query = regexp.MustCompile(`\?(?:\w+=[^&@]*&)*[a-z]{3}[\w.-]*=.*`)
 	// longestPassword captures the text between the user and the last @.
 	longestPassword = regexp.MustCompile(`^[^:/]*:(.*)@`)
 	// earlyEnd matches a password in which a driver finds the end of a host.

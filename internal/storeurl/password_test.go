@@ -10,6 +10,7 @@ func TestOrdinaryURLsHaveNoSplitPassword(t *testing.T) {
 		"postgres://app:a%2Fb@db:5432/jobs",
 		"postgres://app:a?b#c@db/jobs",
 		"postgres://db:5432/jobs?user=app@example.com",
+		"postgres://app:pass@db:5432/jobs?TimeZone=UTC&application_name=app@host",
 		"postgres://app@db/jobs@2",
 		"redis://app:p@ss@db:6379/0",
 		"nats://app:pass@a:4222,app:pass@b:4222,app:pass@c:4222",
