@@ -19,7 +19,7 @@ import (
 var simSearchSeeds = flag.Int("sim.search", 0, "number of seeds that TestSimulationSearch simulates, starting at -sim.first")
 
 // knownFailureRate is the measured share of fresh seeds that violate one of the tolerableRules, at the
-// default -sim.hours. docs/internals/core-proof.md gives the same figure.
+// default -sim.hours. It was measured on version 0.9, with -sim.first=10600000.
 const knownFailureRate = 8.0 / 2000
 
 // ruleNoPanic stands for a panic of the machine or of the simulation in the results of a search.

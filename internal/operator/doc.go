@@ -28,6 +28,8 @@
 //     first run. The tools assume the default timing and no Start or End, so they can report a slot
 //     as missed that was not.
 //
+// trigger and stop also act directly on a job that no instance has registered.
+//
 // A triggered run that is handed over counts as the job's newest slot, so it can displace a slot
 // that is delayed by jitter or has not been caught up yet. Let such slots start before you trigger.
 // If a job with MaxAttempts: 1 has never run, use RunNow, because a run that is handed over could

@@ -105,7 +105,7 @@ func operateAllJobs(s *site) {
 // pauseNewStore runs a pause of the page on moving against a store that does not exist yet, and checks
 // that the README's program then runs nothing on that store.
 func pauseNewStore(t *testing.T, bin, command string) {
-	s := newSite(t, bin, "docs/operations/upgrades-and-backups.md")
+	s := newSite(t, bin, "docs/operations/move-to-another-store.md")
 	s.env = []string{"NEW=sqlite:quickstart.db", "NAMESPACE=hello", "JOB=hello"}
 	s.run(command)
 

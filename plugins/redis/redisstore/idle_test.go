@@ -24,7 +24,7 @@ type dailyUsage struct {
 	awake    time.Duration
 }
 
-// TestIdlePollSavings measures the table in docs/operations/hosted-platforms.md.
+// TestIdlePollSavings measures the table "With IdlePoll" in docs/reference/benchmarks.md.
 func TestIdlePollSavings(t *testing.T) {
 	tier.Nightly(t, "it measures six days of polls")
 
