@@ -3,6 +3,7 @@ package natsstore
 import (
 	"cmp"
 	"context"
+	"crypto/fips140"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -89,7 +90,7 @@ func (l *link) dial(life context.Context, s *settings) (awaitClose func() error,
 
 	// The connection's handlers cancel this context, with the cause, when it becomes unusable.
 	usable, end := context.WithCancelCause(life)
-	conn, err := nats.Connect(t.servers, l.options(s, &t, end)...)
+	conn, err := t.connect(l.options(s, &t, end))
 	if err != nil {
 		end(nil)
 		return nil, connectError(err, t.secure, t.tlsFirst)
@@ -122,6 +123,19 @@ func (l *link) dial(life context.Context, s *settings) (awaitClose func() error,
 	l.conn = conn
 	l.down = nil
 	return awaitClose, nil
+}
+
+// connect opens a connection to one of the servers.
+func (t *target) connect(options []nats.Option) (conn *nats.Conn, err error) {
+	if !t.isWebSocket {
+		return nats.Connect(t.servers, options...)
+	}
+
+	// The WebSocket handshake has a SHA-1 checksum, which protects nothing but panics with
+	// GODEBUG=fips140=only. The client's goroutines inherit the exemption, which they need to
+	// reconnect. TLS still negotiates only approved algorithms, as with fips140=on.
+	fips140.WithoutEnforcement(func() { conn, err = nats.Connect(t.servers, options...) })
+	return conn, err
 }
 
 // reconnectWait returns the delay after the given number of attempts. The delay has jitter, because

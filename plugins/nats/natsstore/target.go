@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/nats-io/nats.go"
@@ -21,6 +22,8 @@ type target struct {
 	secure   bool           // an option other than the url's scheme enables TLS
 	insecure bool           // certificates are not verified
 	tlsFirst bool           // the TLS handshake precedes the greeting of the server
+
+	isWebSocket bool // the servers have the scheme ws or wss
 }
 
 // readTarget reads the connection options. It is called for each new connection, because the
@@ -46,6 +49,7 @@ func readTarget(cfg storekit.Config) (target, error) {
 		}
 	}
 	t.servers = strings.Join(servers, ",")
+	t.isWebSocket = slices.ContainsFunc(urls, isWebSocket)
 
 	user := cfg.Current("user")
 	password := cfg.Current("password")

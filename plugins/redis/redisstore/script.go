@@ -1,6 +1,7 @@
 package redisstore
 
 import (
+	"crypto/fips140"
 	"crypto/sha1"
 	"embed"
 	"encoding/hex"
@@ -50,10 +51,16 @@ func newScript(clock, flags string, parts ...string) *script {
 	}
 	b.WriteString(end)
 
-	s := &script{name: parts[len(parts)-1], text: b.String()}
-	sum := sha1.Sum([]byte(s.text))
-	s.sha = hex.EncodeToString(sum[:])
-	return s
+	text := b.String()
+	return &script{name: parts[len(parts)-1], text: text, sha: scriptSHA(text)}
+}
+
+// scriptSHA returns the name by which EVALSHA calls a script. The hash protects nothing, so it is
+// exempt from GODEBUG=fips140=only, under which SHA-1 panics.
+func scriptSHA(text string) string {
+	var sum [sha1.Size]byte
+	fips140.WithoutEnforcement(func() { sum = sha1.Sum([]byte(text)) })
+	return hex.EncodeToString(sum[:])
 }
 
 func luaPart(name string) string {
