@@ -62,6 +62,8 @@ build_image() {
   tar -c -C "$PWD/dist" "$1.tar.gz" -C "$PWD/examples/cron" Dockerfile crontab |
     docker build -q --build-arg "BASE=$IMAGE_BASE" -t "$image" -
   docker run --rm --network none "$image" --version
+  docker run --rm --network none --entrypoint test "$image" -s /usr/share/doc/anarchon/LICENSE-THIRD-PARTY.txt ||
+    fail "$image lacks the licenses of the linked modules"
   docker save "$image" | gzip -n >"dist/${1/anarchon/anarchon-cron-image}.docker.gz"
 }
 
@@ -72,6 +74,7 @@ stamp=$(git log -1 --format=%ct)
 
 plugins=(plugins/*/main.go)
 plugins=("${plugins[@]%/main.go}")
+programs=(./cmd/anarchon ./cmd/anarchon/anarchon-kit "${plugins[@]/#/./}")
 rm -rf dist
 mkdir -p dist
 for target in "$@"; do
@@ -80,12 +83,13 @@ for target in "$@"; do
   mkdir -p "$dir"
   echo "release: $name"
   CGO_ENABLED=0 GOOS=${target%/*} GOARCH=${target#*/} go build -buildvcs=true -trimpath -ldflags "-s -w -buildid=" \
-    -o "$dir/" ./cmd/anarchon ./cmd/anarchon/anarchon-kit "${plugins[@]/#/./}"
+    -o "$dir/" "${programs[@]}"
   for plugin in "${plugins[@]##*/}"; do
     for file in "$dir/$plugin"{,.exe}; do
       [ ! -e "$file" ] || mv "$file" "$dir/anarchon-plugin-${file##*/}"
     done
   done
+  go run ./tools/notices "$target" "${programs[@]}" >"$dir/LICENSE-THIRD-PARTY.txt"
   cp -r LICENSE README.md CHANGELOG.md docs "$dir/" # error messages refer to pages in docs
   go run ./tools/matrix "$dir/docs/internals/conformance-matrix.md"
   git ls-files -z examples/cron | xargs -0 cp --parents -t "$dir"
