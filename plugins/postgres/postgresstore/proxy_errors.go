@@ -57,6 +57,9 @@ var serverUnreachable = matchAny(
 	`the database system is `,
 )
 
+// loginRejected matches a pooler's messages for a wrong user or password.
+var loginRejected = matchAny(`(SASL|password) authentication failed`)
+
 // wakeFailure matches the messages with which Neon reports that it cannot start a suspended server.
 var wakeFailure = matchAny(
 	`couldn't connect to compute node`,
@@ -75,7 +78,9 @@ func matchAny(patterns ...string) *regexp.Regexp {
 func isPoolerFull(err error) bool { return isProxyError(err, poolerFull) }
 
 // isServerUnreachable reports whether a pooler could not reach its server.
-func isServerUnreachable(err error) bool { return isProxyError(err, serverUnreachable) }
+func isServerUnreachable(err error) bool {
+	return isProxyError(err, serverUnreachable) && !isProxyError(err, loginRejected)
+}
 
 // isWakeFailure reports whether a proxy could not start a suspended server.
 func isWakeFailure(err error) bool { return isProxyError(err, wakeFailure) }

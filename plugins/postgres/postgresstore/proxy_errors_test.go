@@ -73,6 +73,7 @@ func TestStartWithoutStoreBehindProxy(t *testing.T) {
 
 		{"08P01", cachedError(`database "app" does not exist`), false},
 		{"08P01", cachedError(`password authentication failed for user "app"`), false},
+		{"08006", "Failed to connect to database: password authentication failed", false},
 		{"08P01", "SASL authentication failed", false},
 		{"XX000", "Circuit breaker open: Too many authentication errors", false},
 		{"XX000", "(EAUTHQUERY) user not found in the database", false},
