@@ -24,7 +24,7 @@ func checkPermissions(entry, file fs.FileInfo) error {
 	case !isTrusted(entry):
 		return fmt.Errorf("the symbolic link is owned by user ID %d; %s; change the owner with chown -h", owner(entry), rule)
 	case file.Mode()&0o022 != 0:
-		return fmt.Errorf("the file has mode %04o; only its owner may be able to write to it; change the mode with chmod go-w",
+		return fmt.Errorf("the file has mode %04o; it must be writable only by its owner; change the mode with chmod go-w",
 			uint32(file.Mode().Perm()))
 	}
 	return nil
