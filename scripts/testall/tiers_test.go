@@ -80,10 +80,7 @@ func TestTiers(t *testing.T) {
 		}
 	}
 
-	for _, name := range []string{
-		"sqlite/default", "postgres/default", "mysql/default", "mysql/mysql", "nats/default", "nats/lease", "rabbitmq/default",
-		"redis/default", "redis/stream-id", "redis/idmp", "redis/script", "python-backend/default",
-	} {
+	for _, name := range append(certifiedVariants(t), "python-backend/default") {
 		if !strings.HasSuffix(merge[name], " -run '^TestConformance$'") {
 			t.Errorf("%s runs as %q before a merge; want the whole suite for every backend and strategy", name, merge[name])
 		}
