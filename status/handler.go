@@ -14,6 +14,11 @@ import (
 //
 // # The way of one request
 //
+// [handler.ServeHTTP] routes by the method and the query string, and ignores the path. Anyone may load
+// "?asset=", and everything else needs the permission [Look]. A POST performs an action, and must pass
+// the cross-origin check and [handler.authorize]. A GET shows a confirmation for "?do=", a job for
+// "?job=", and otherwise the list.
+//
 // Suppose that kim opens the list of eight jobs at 12:44:30, and that nobody else has it open.
 //
 //  1. [handler.serveList] asks [rowsCache] for the rows. The cache has none, so it starts a refresh in
