@@ -25,7 +25,11 @@ jobs:
       - run: make test
 
   # Uses the oldest Go release that go.mod allows.
-  full:
+  parts:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [lint, race, packages, backends, servers, conformance, releases]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
@@ -37,4 +41,15 @@ jobs:
           go-version: 1.26.x
           check-latest: true
       # The script installs packages, so it runs as root.
-      - run: sudo env "PATH=$PATH" bash .ci/run
+      - run: sudo env "PATH=$PATH" bash .ci/run check ${{ matrix.part }}
+
+  # Passes only if every part did. It always runs, because GitHub counts a skipped job as passed.
+  full:
+    needs: parts
+    if: always()
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - run: test "$RESULT" = success
+        env:
+          RESULT: ${{ needs.parts.result }}

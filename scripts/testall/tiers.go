@@ -44,6 +44,7 @@ func parsePlacement(text string) (placement, error) {
 
 // splitForMerge returns the tasks that run before a merge, and the variants that make check-all must
 // still run. A variant with exceptions is in both lists, and is reduced to those checks in the first.
+// The upgrade tests get a shorter time limit.
 func splitForMerge(tasks []task) (merge, nightly []task) {
 	for _, t := range tasks {
 		if t.isNightly {
@@ -53,6 +54,11 @@ func splitForMerge(tasks []task) (merge, nightly []task) {
 			}
 			t.command = slices.Clone(t.command)
 			t.command[slices.Index(t.command, "-run")+1] = checkPattern(t.except)
+		}
+
+		if i := slices.Index(t.command, allReleasesTimeout); i >= 0 && t.name == upgrades {
+			t.command = slices.Clone(t.command)
+			t.command[i] = newestReleaseTimeout
 		}
 		merge = append(merge, t)
 	}

@@ -51,7 +51,7 @@ const (
 // planAll returns the command line of each task of the target "all", and the nightly variants.
 func planAll(t *testing.T, isMerge bool) (commands map[string]string, nightly []task) {
 	t.Helper()
-	tasks, nightly, err := plan([]string{"all"}, isMerge)
+	tasks, nightly, err := plan([]string{"all"}, wholeTier, isMerge)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestTiers(t *testing.T) {
 	merge, left := planAll(t, beforeMerge)
 	for name, command := range all {
 		isLeft := slices.ContainsFunc(left, func(v task) bool { return v.name == name })
-		isReduced := merge[name] != command
+		isReduced := merge[name] != strings.Replace(command, allReleasesTimeout, newestReleaseTimeout, 1)
 		if name != "images" && isLeft != isReduced {
 			t.Errorf("%s runs as %q before a merge, and is reported as left: %v", name, merge[name], isLeft)
 		}
@@ -138,7 +138,7 @@ func TestExceptionsNameChecks(t *testing.T) {
 
 func TestNightlyVariantAloneIsRefusedBeforeAMerge(t *testing.T) {
 	t.Chdir("../..")
-	_, _, err := plan([]string{"images", "redis/valkey"}, beforeMerge)
+	_, _, err := plan([]string{"images", "redis/valkey"}, wholeTier, beforeMerge)
 	if want := "redis/valkey is nightly, so make check does not run it; use make check-all"; err == nil || err.Error() != want {
 		t.Errorf("error = %v; want %q", err, want)
 	}

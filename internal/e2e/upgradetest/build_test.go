@@ -23,7 +23,7 @@ var compiling sync.Mutex
 func (v *version) build(t *testing.T, name, target string, goCommand ...string) string {
 	t.Helper()
 	if v.isOlder() && tier.IsMerge() {
-		t.Fatalf("the test builds %s of the older release %s before a merge; call leaveOlderToNightly first", target, v.name)
+		t.Fatalf("the test builds %s of the older release %s before a merge; call skipUnlessSelected first", target, v.name)
 	}
 
 	dir := v.dir(t)

@@ -28,7 +28,9 @@ func TestReleasedCommands(t *testing.T) {
 	t.Run("script", func(t *testing.T) {
 		for _, p := range pairs {
 			t.Run(p.command.name+" command, "+p.instance.name+" instance", func(t *testing.T) {
-				p.command.leaveOlderToNightly(t)
+				if p.command.isOlder() { // every shard needs the newest release's exit codes
+					p.command.skipUnlessSelected(t)
+				}
 				t.Parallel()
 				codes := runOperatorScript(t, p.command, p.instance)
 
@@ -139,7 +141,7 @@ func TestReleasedResumeAll(t *testing.T) {
 			},
 		} {
 			t.Run(release.name+"/"+name, func(t *testing.T) {
-				release.leaveOlderToNightly(t)
+				release.skipUnlessSelected(t)
 				t.Parallel()
 				database := filepath.Join(t.TempDir(), "jobs.db")
 				sh := newShell(t, current, database)

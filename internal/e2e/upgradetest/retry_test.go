@@ -34,6 +34,8 @@ func TestRetriesInAMixedFleet(t *testing.T) {
 	tier.Nightly(t, "waits up to a minute for a retry")
 	t.Parallel()
 	release := releases[slices.IndexFunc(releases, func(v *version) bool { return v.name == "a1eee2a" })] // 0.7.0
+	release.skipUnlessSelected(t)
+
 	dir := t.TempDir()
 	command := func(v *version, args ...string) *exec.Cmd {
 		cmd := exec.Command(v.commandWithoutKit(t), append(args, "-plugin", v.plugin(t, "sqlite"), "-config", "path="+filepath.Join(dir, "jobs.db"))...)
