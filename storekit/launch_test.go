@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
 	"github.com/anarchon-go/anarchon/storekit/internal/pluginlog"
 )
 
@@ -128,10 +129,10 @@ func TestOpenIsCanceled(t *testing.T) {
 				time.AfterFunc(c.after, func() { cancel(reason) })
 			}
 
-			log := new(logBuffer)
+			log := new(testlog.Buffer)
 			p := testPlugin(t, c.as, map[string]any{"do": c.do})
 			p.StartTimeout = time.Minute
-			p.Logger = log.logger()
+			p.Logger = log.Logger()
 
 			_, err := Open(ctx, p)
 			if !errors.Is(err, context.Canceled) || !errors.Is(err, reason) {

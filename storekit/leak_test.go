@@ -13,6 +13,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
+	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
 )
 
 // TestNothingIsLeftBehind opens and closes plugins a hundred times, in every way, and checks for
@@ -21,7 +22,7 @@ func TestNothingIsLeftBehind(t *testing.T) {
 	base := proc.RuntimeDir(t)
 	before := goleak.IgnoreCurrent()
 
-	quiet := new(logBuffer).logger()
+	quiet := new(testlog.Buffer).Logger()
 	var pids []int
 	cycle := func(slow ...string) {
 		// Plugins that start, and are closed while idle, dead, restarted or busy.

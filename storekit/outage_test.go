@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
@@ -38,10 +39,10 @@ func (b outageStore) Configure(ctx context.Context, cfg Config) error {
 
 // killDuringOutage opens a plugin, kills it as the outage begins, and returns as the outage ends.
 // It needs virtual time.
-func killDuringOutage(t *testing.T, o outage) (*Client, *logBuffer) {
+func killDuringOutage(t *testing.T, o outage) (*Client, *testlog.Buffer) {
 	t.Helper()
 	isDown := new(atomic.Bool)
-	log := new(logBuffer)
+	log := new(testlog.Buffer)
 	p := inProcessPlugin(t, func(env Env) Backend {
 		return outageStore{fake: newFake(env).(*fake), outage: o, isDown: isDown}
 	}, nil)

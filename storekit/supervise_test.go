@@ -17,12 +17,13 @@ import (
 	"github.com/anarchon-go/anarchon/internal/sigstop"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
 )
 
 func TestManyCallersStartOneProcess(t *testing.T) {
-	log := new(logBuffer)
+	log := new(testlog.Buffer)
 	p := testPlugin(t, "plugin", nil)
-	p.Logger = log.logger()
+	p.Logger = log.Logger()
 	c := open(t, p)
 
 	gen := c.current()
@@ -149,8 +150,8 @@ func TestClose(t *testing.T) {
 	} {
 		t.Run(test.do+" "+test.job, func(t *testing.T) {
 			p := testPlugin(t, "plugin", map[string]any{"do": test.do})
-			log := new(logBuffer)
-			p.Logger = log.logger()
+			log := new(testlog.Buffer)
+			p.Logger = log.Logger()
 			p.CloseTimeout = 20 * time.Second
 			if test.want != "" {
 				p.CloseTimeout = 1500 * time.Millisecond

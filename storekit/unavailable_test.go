@@ -14,6 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
+	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
 )
 
 // With StartWithoutStore, Open succeeds while the store is down, and the plugin becomes ready when
@@ -114,7 +115,7 @@ func (b lateStore) Configure(context.Context, Config) error {
 func TestUnavailableStoreWarningsAreThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		at := time.Now().Add(12 * time.Minute)
-		log := new(logBuffer)
+		log := new(testlog.Buffer)
 		tries := 0
 		p := inProcessPlugin(t, func(env Env) Backend { return lateStore{newFake(env).(*fake), at} }, nil)
 		p.StartWithoutStore = true

@@ -10,14 +10,13 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
 	"github.com/anarchon-go/anarchon/plugins/redis/redisstore"
 	"github.com/anarchon-go/anarchon/plugins/sqlite/sqlitestore"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -76,30 +75,13 @@ func quietLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 // testLogger shows a test's log if the test fails.
 func testLogger(t testing.TB) *slog.Logger {
-	var b syncBuffer
+	var b testlog.Buffer
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("log:\n%s", &b)
 		}
 	})
 	return slog.New(slog.NewTextHandler(&b, nil))
-}
-
-type syncBuffer struct {
-	mu sync.Mutex
-	b  strings.Builder
-}
-
-func (b *syncBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.Write(p)
-}
-
-func (b *syncBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.b.String()
 }
 
 // instance is the role of a service with one long job and a SQLite plugin. It stops gracefully on

@@ -13,10 +13,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/internal/storeurl"
+	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
 	"github.com/anarchon-go/anarchon/plugins/mysql/mysqlstore"
 	"github.com/anarchon-go/anarchon/plugins/nats/natsstore"
 	"github.com/anarchon-go/anarchon/plugins/postgres/postgresstore"
@@ -107,7 +107,7 @@ func failToOpen(t *testing.T, backend storekit.Factory, options, addr, secret st
 		config[name] = strings.NewReplacer("HOST", addr, "SECRET", secret).Replace(value)
 	}
 
-	var log syncBuffer
+	var log testlog.Buffer
 	logger := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	client, err := storekit.Open(t.Context(), storekit.Plugin{InProcess: backend, Config: config, Logger: logger})
 	if err == nil {
@@ -115,23 +115,6 @@ func failToOpen(t *testing.T, backend storekit.Factory, options, addr, secret st
 		t.Fatalf("Open with %v succeeded without a store", config)
 	}
 	return fmt.Sprintln(err, &log)
-}
-
-type syncBuffer struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (b *syncBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-func (b *syncBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.String()
 }
 
 func TestRandomPasswordsStayHidden(t *testing.T) {

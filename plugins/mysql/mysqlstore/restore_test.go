@@ -11,6 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -32,7 +33,7 @@ func TestRestore(t *testing.T) {
 	a.exec("GRANT ALL ON jobs.* TO app")
 	const login = " --host=127.0.0.1 --user=app --password=pw jobs"
 
-	log := &logBuffer{}
+	log := &testlog.Buffer{}
 	open := func(factory storekit.Factory, options map[string]any) storekit.Backend {
 		b := factory(storekit.Env{Logger: slog.New(slog.NewTextHandler(log, nil))})
 		if err := b.Configure(t.Context(), backendtest.Config(t, b.Info(), options)); err != nil {
@@ -84,7 +85,7 @@ func TestRestore(t *testing.T) {
 		}
 		checkWorks(t, b)
 	}
-	if n := log.count("the MySQL table is missing"); n != len(backends) {
+	if n := log.Count("the MySQL table is missing"); n != len(backends) {
 		t.Errorf("%d backends logged the missing table %d times; want once each", len(backends), n)
 	}
 }

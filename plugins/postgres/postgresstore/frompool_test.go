@@ -17,6 +17,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -170,7 +171,7 @@ func TestFromPoolLogsExhaustedPool(t *testing.T) {
 	t.Parallel()
 	set := testSettings(t)
 	pool := servicePool(t, set.url, nil)
-	var log backendtest.Log
+	var log testlog.Buffer
 	plugin, err := storekit.Open(t.Context(), storekit.Plugin{
 		InProcess: FromPool(pool), Config: map[string]any{"schema": set.schema}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	})

@@ -20,6 +20,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -160,10 +161,10 @@ func driver(t testing.TB, url string) *amqp.Channel {
 }
 
 // configure configures a backend as the SDK does.
-func configure(t testing.TB, o options) (*Backend, *backendtest.Log, error) {
+func configure(t testing.TB, o options) (*Backend, *testlog.Buffer, error) {
 	t.Helper()
 	cfg := backendtest.Config(t, Info(), o)
-	l := &backendtest.Log{}
+	l := &testlog.Buffer{}
 	b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(l, nil))}).(*Backend)
 
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)

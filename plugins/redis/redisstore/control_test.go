@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
+	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -155,7 +155,7 @@ func TestControlOnRestrictedServer(t *testing.T) {
 	}
 
 	// login opens a backend whose user has the documented permissions.
-	login := func(t *testing.T, user string, create bool) (*Backend, *backendtest.Log) {
+	login := func(t *testing.T, user string, create bool) (*Backend, *testlog.Buffer) {
 		s := settings{strategy: strategyLease, namespace: "default", create: create}
 		s.target.login = func() (string, string) { return user, testSecret }
 		var command []any
@@ -171,7 +171,7 @@ func TestControlOnRestrictedServer(t *testing.T) {
 		t.Cleanup(func() { b.Close(bg) })
 		return b, l
 	}
-	wantOneWarning := func(t *testing.T, l *backendtest.Log) {
+	wantOneWarning := func(t *testing.T, l *testlog.Buffer) {
 		t.Helper()
 		if n := strings.Count(l.String(), "lacks a permission for control records"); n != 1 {
 			t.Errorf("%d warnings, want 1: %s", n, l)

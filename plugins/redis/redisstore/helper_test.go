@@ -15,6 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
@@ -81,14 +82,14 @@ func driver(t testing.TB, url string) *redis.Client {
 }
 
 // configure configures a backend as the SDK does, after applying the functions in change.
-func configure(t testing.TB, o options, change ...func(*Backend)) (*Backend, *backendtest.Log, error) {
+func configure(t testing.TB, o options, change ...func(*Backend)) (*Backend, *testlog.Buffer, error) {
 	t.Helper()
 	cfg, err := storekit.ReadConfig(Info().Options, o)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	l := &backendtest.Log{}
+	l := &testlog.Buffer{}
 	b := newBackend(storekit.Env{Logger: slog.New(slog.NewTextHandler(l, nil))})
 	for _, f := range change {
 		f(b)

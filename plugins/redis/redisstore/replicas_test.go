@@ -10,7 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
+	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
 )
 
 // replicaOf starts a replica of primary and waits until it is connected.
@@ -31,7 +31,7 @@ func TestWaitReplicas(t *testing.T) {
 	primary := startServer(t, "--repl-diskless-sync-delay", "0")
 	replica := replicaOf(t, primary)
 	const warning = "reached fewer replicas"
-	with := func(wait string) (*Backend, *backendtest.Log) {
+	with := func(wait string) (*Backend, *testlog.Buffer) {
 		t.Helper()
 		b, l, err := configure(t, options{"url": primary.url(), "waitReplicas": 1, "waitTimeout": wait, "callTimeout": "1m"})
 		if err != nil {
