@@ -72,13 +72,13 @@ func TestCertifyInService(t *testing.T) {
 		t.Skip("starts a server and waits for it to forget: without -short only")
 	}
 	t.Parallel()
-	containertest.Need(t, "nats-2.15")
+	containertest.Need(t, containertest.NATS().Image)
 	plugin, err := built("anarchon-plugin-nats", "../../plugins/nats")()
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	c, err := containers.Start(t.Context(), containers.Spec{Image: "nats-2.15", Port: 4222, Command: []string{"-js"}, Ready: "Server is ready"})
+	c, err := containers.Start(t.Context(), containertest.NATS("-js"))
 	if err != nil {
 		testerr.Fatal(t, err)
 	}

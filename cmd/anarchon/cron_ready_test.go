@@ -7,20 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 )
 
 var cronMySQLPlugin = built("anarchon-plugin-mysql", "../../plugins/mysql")
 
 func TestCronBecomesReadyAfterGrant(t *testing.T) {
-	db := containertest.Start(t, containers.Spec{
-		Image:   "mariadb-11.8",
-		Command: []string{"mariadbd"},
-		Env:     map[string]string{"MARIADB_ROOT_PASSWORD": "secret", "MARIADB_DATABASE": "jobs"},
-		Port:    3306,
-		Ready:   "port: 3306 ",
-	})
+	db := containertest.Start(t, containertest.MariaDB("secret"))
 	plugin, err := cronMySQLPlugin()
 	if err != nil {
 		t.Fatal(err)

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
@@ -18,12 +17,7 @@ import (
 // TestOneFileIsEnough checks that the binary, alone in an empty directory, connects to a real Redis
 // server and exits cleanly on SIGTERM.
 func TestOneFileIsEnough(t *testing.T) {
-	c := containertest.Start(t, containers.Spec{
-		Image:   "redis-8.6",
-		Port:    6379,
-		Command: []string{"redis-server", "--protected-mode", "no", "--appendonly", "yes"},
-		Ready:   "Ready to accept connections",
-	})
+	c := containertest.Start(t, containertest.Redis("--appendonly", "yes"))
 
 	cmd := exec.Command(proc.Program{Package: "."}.Build(t, "service"))
 	cmd.Dir = filepath.Dir(cmd.Path)

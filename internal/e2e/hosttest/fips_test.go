@@ -38,12 +38,7 @@ func TestFIPSOnlyAllowsWebSockets(t *testing.T) {
 
 func TestFIPSOnlyRefusesNativePasswords(t *testing.T) {
 	tier.Nightly(t, "builds a plugin")
-	server := containertest.Start(t, containers.Spec{
-		Image: "mariadb-11.8",
-		Env:   map[string]string{"MARIADB_ROOT_PASSWORD": "swordfish", "MARIADB_DATABASE": "jobs"},
-		Port:  3306,
-		Ready: "port: 3306 ",
-	})
+	server := containertest.Start(t, containertest.MariaDB("swordfish"))
 
 	url := fmt.Sprintf("mysql://root:swordfish@%s/jobs", server.Addr())
 	checkRefusedOnlyUnderFIPS(t, fipsOnlyPlugin(t, "mysql", url))

@@ -4,7 +4,6 @@ import (
 	"os"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -27,11 +26,6 @@ func redis(t *testing.T) storekit.Plugin {
 // startRedis starts a server in a container that is removed with the test.
 func startRedis(t *testing.T) (url string) {
 	t.Helper()
-	c := containertest.Start(t, containers.Spec{
-		Image:   "redis-8.6",
-		Command: []string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no", "--save", "", "--appendonly", "no"},
-		Port:    6379,
-		Ready:   "Ready to accept connections",
-	})
+	c := containertest.Start(t, containertest.Redis("--save", "", "--appendonly", "no"))
 	return "redis://" + c.Addr()
 }

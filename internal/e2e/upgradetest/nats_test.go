@@ -3,7 +3,7 @@ package upgradetest
 import (
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 )
 
 // natsServerConfig defines a user with the permissions that the documentation of 139b418 requires
@@ -25,9 +25,8 @@ authorization: {users: [{user: app, password: upgrade, permissions: {
 
 // natsConfig starts a server and returns the configuration of its restricted user.
 func natsConfig(t *testing.T) map[string]any {
-	c := start(t, containers.Spec{
-		Image: natsImage, Port: 4222, Ready: "Server is ready",
-		Command: []string{"-c", "/nats.conf"}, Files: map[string]string{"/nats.conf": natsServerConfig},
-	})
+	spec := containertest.NATS("-c", "/nats.conf")
+	spec.Files = map[string]string{"/nats.conf": natsServerConfig}
+	c := start(t, spec)
 	return map[string]any{"url": "nats://" + c.Addr(), "user": "app", "password": "upgrade", "strategy": "lease"}
 }

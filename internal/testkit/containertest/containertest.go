@@ -53,3 +53,35 @@ func Postgres(password string, args ...string) containers.Spec {
 		Ready: "[1] LOG:  database system is ready to accept connections",
 	}
 }
+
+// Redis describes a Redis server without a password, with the given arguments.
+func Redis(args ...string) containers.Spec {
+	return containers.Spec{
+		Image:   "redis-8.6",
+		Port:    6379,
+		Command: append([]string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no"}, args...),
+		Ready:   "Ready to accept connections",
+	}
+}
+
+// MariaDB describes a MariaDB server with the database jobs, the given password for the user root and
+// the given arguments.
+func MariaDB(password string, args ...string) containers.Spec {
+	return containers.Spec{
+		Image:   "mariadb-11.8",
+		Port:    3306,
+		Env:     map[string]string{"MARIADB_ROOT_PASSWORD": password, "MARIADB_DATABASE": "jobs"},
+		Command: append([]string{"mariadbd"}, args...),
+		Ready:   "port: 3306 ",
+	}
+}
+
+// NATS describes a NATS server with the given arguments. JetStream is off unless they enable it.
+func NATS(args ...string) containers.Spec {
+	return containers.Spec{Image: "nats-2.15", Port: 4222, Command: args, Ready: "Server is ready"}
+}
+
+// RabbitMQ describes a RabbitMQ server whose user and password are guest.
+func RabbitMQ() containers.Spec {
+	return containers.Spec{Image: "rabbitmq-4.3", Port: 5672, Ready: "completed with"}
+}

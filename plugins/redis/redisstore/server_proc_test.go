@@ -34,14 +34,9 @@ var serverHost struct {
 
 func openServerHost(t testing.TB) {
 	t.Helper()
-	containertest.Need(t, "redis-8.6")
+	containertest.Need(t, containertest.Redis().Image)
 	serverHost.once.Do(func() {
-		serverHost.c, serverHost.err = containers.Start(bg, containers.Spec{
-			Image:   "redis-8.6",
-			Command: []string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no", "--save", "", "--appendonly", "no"},
-			Port:    6379,
-			Ready:   "Ready to accept connections",
-		})
+		serverHost.c, serverHost.err = containers.Start(bg, containertest.Redis("--save", "", "--appendonly", "no"))
 		if serverHost.err == nil {
 			serverHost.ip, serverHost.err = serverHost.c.IP(bg)
 		}

@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
-	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/advice"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
@@ -216,10 +215,9 @@ func testPostgresAdvice(t *testing.T, d *database) {
 // TestMySQLAdvice follows each piece of advice as it appears in a log.
 func TestMySQLAdvice(t *testing.T) {
 	t.Parallel()
-	c := containertest.Start(t, containers.Spec{
-		Image: "mariadb-11.8", Command: []string{"mariadbd"}, Port: 3306, Ready: "port: 3306 ",
-		Env: map[string]string{"MARIADB_ROOT_PASSWORD": "pw"},
-	})
+	spec := containertest.MariaDB("pw")
+	delete(spec.Env, "MARIADB_DATABASE")
+	c := containertest.Start(t, spec)
 	admin, err := sql.Open("mysql", "root:pw@tcp("+c.Addr()+")/") // without a default database
 	if err != nil {
 		t.Fatal(err)
