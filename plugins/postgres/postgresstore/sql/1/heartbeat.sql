@@ -5,15 +5,17 @@ CREATE FUNCTION $SCHEMA.heartbeat_v1(
 LANGUAGE plpgsql AS $anarchon$
 DECLARE
     ids      bigint[] := $SCHEMA.begin_v1(p_namespace, p_job, false);
-    promised boolean := false;
+    promised boolean := false; -- a response depends on a write, so the commit must be durable
     now_ms   bigint;
     r        record;
-    v_lease  bigint;
-    v_end    bigint;
+    v_lease  bigint; -- the new length of the lease
+    v_end    bigint; -- the new end of the lease
 BEGIN
     FOR i IN 1 .. cardinality(p_job) LOOP
         now_ms := $NOW;
-        o_renewed := false; o_now := now_ms;
+        o_renewed := false;
+        o_now := now_ms;
+
         FOR r IN
             SELECT a.slot, a.attempt, a.token, a.lease, a.lease_end
             FROM $SCHEMA.attempt AS a
@@ -23,6 +25,7 @@ BEGIN
             -- If more than the lease's length remains, the clock went back; clamp the lease.
             v_lease := r.lease;
             v_end := least(r.lease_end, now_ms + r.lease);
+
             IF r.slot = p_slot[i] AND r.token = p_token[i] THEN
                 -- Renew even an expired lease, because the run was not taken over. A heartbeat
                 -- never shortens a lease, so if more time remains than was requested, store that as
@@ -32,6 +35,7 @@ BEGIN
                 v_end := greatest(v_end, now_ms + p_lease[i]);
                 v_lease := greatest(p_lease[i], v_end - now_ms);
             END IF;
+
             IF v_end <> r.lease_end OR v_lease <> r.lease THEN
                 UPDATE $SCHEMA.attempt AS a SET lease = v_lease, lease_end = v_end
                 WHERE a.job = ids[i] AND a.slot = r.slot AND a.attempt = r.attempt;

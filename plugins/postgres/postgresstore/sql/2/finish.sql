@@ -6,15 +6,23 @@ CREATE OR REPLACE FUNCTION $SCHEMA.finish_v1(
 LANGUAGE plpgsql AS $anarchon$
 DECLARE
     ids      bigint[] := $SCHEMA.begin_v1(p_namespace, p_job, false);
-    promised boolean := false;
+    promised boolean := false; -- a response depends on a write, so the commit must be durable
     now_ms   bigint;
     r        record;
-    v_ended  integer; v_oldest bigint; v_history integer; v_token bigint;
-    others   bigint[]; -- slots of the other unfinished runs
+
+    -- Values of the job's row.
+    v_ended   integer; -- the number of ended runs that are kept
+    v_oldest  bigint;  -- no ended run that is kept has an older slot
+    v_history integer; -- HistorySize, from the last claim
+    v_token   bigint;  -- the last fencing token
+
+    others bigint[]; -- the slots of the other unfinished runs, oldest first
 BEGIN
     FOR i IN 1 .. cardinality(p_job) LOOP
         now_ms := $NOW;
-        o_recorded := false; o_now := now_ms;
+        o_recorded := false;
+        o_now := now_ms;
+
         others := '{}';
         FOR r IN
             SELECT a.slot, a.attempt, a.lease, a.lease_end, a.status
@@ -29,6 +37,7 @@ BEGIN
                 WHERE a.job = ids[i] AND a.slot = r.slot AND a.attempt = r.attempt;
                 promised := true;
             END IF;
+
             IF r.slot <> p_slot[i] THEN
                 others := others || r.slot;
             END IF;
@@ -49,21 +58,27 @@ BEGIN
             SET status = p_status[i], ended_at = now_ms, error = p_error[i], handed_over = p_released[i],
                 unfinished = p_released[i], counted = a.counted - CASE WHEN p_released[i] THEN 1 ELSE 0 END
             WHERE a.job = ids[i] AND a.slot = p_slot[i] AND a.attempt = r.attempt;
+
+            -- Unless the run was released, it has ended and counts toward the history size.
             IF NOT p_released[i] THEN
-                SELECT j.ended + 1, least(j.oldest, p_slot[i]), j.history, j.last_token INTO v_ended, v_oldest, v_history, v_token
+                SELECT j.ended + 1, least(j.oldest, p_slot[i]), j.history, j.last_token
+                INTO v_ended, v_oldest, v_history, v_token
                 FROM $SCHEMA.job AS j
                 WHERE j.id = ids[i];
+
                 IF v_ended > v_history AND v_token > now_ms + 60000 THEN -- the clock went back by over a minute, see claim_v2
                     v_ended := $SCHEMA.trim_by_token_v2(ids[i], v_history, others, v_ended);
                 ELSIF v_ended > v_history THEN
                     SELECT t.p_ended, t.p_oldest INTO v_ended, v_oldest
                     FROM $SCHEMA.trim_v1(ids[i], v_history, others, v_ended, v_oldest) AS t;
                 END IF;
+
                 UPDATE $SCHEMA.job AS j
                 SET ended = v_ended, oldest = v_oldest, unfinished_from = others[1]
                 WHERE j.id = ids[i];
             END IF;
         END IF;
+
         promised := promised OR o_recorded;
         RETURN NEXT;
     END LOOP;

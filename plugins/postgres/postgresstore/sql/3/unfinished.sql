@@ -14,19 +14,31 @@ DECLARE
     now_ms   bigint;
     r        record;
     too_long bytea[] := '{}'; -- jobs with a lease of which more than its length remains
-    ids      bigint[];
+    ids      bigint[]; -- the ids of those jobs
 BEGIN
     FOR r IN
-        SELECT j.name, j.newest, j.last_token, coalesce(j.gaps, ARRAY[j.gap_from, j.gap_to, j.gap2_from, j.gap2_to]) AS gaps,
+        SELECT j.name, j.newest, j.last_token,
+               coalesce(j.gaps, ARRAY[j.gap_from, j.gap_to, j.gap2_from, j.gap2_to]) AS gaps,
                a.slot, a.attempt, a.status, a.instance, a.token, a.lease, a.lease_end, a.ended_at, a.counted, a.by_hand
         FROM $SCHEMA.attempt AS a
         CROSS JOIN LATERAL (SELECT * FROM $SCHEMA.job WHERE id = a.job OFFSET 0) AS j
-        WHERE a.unfinished AND a.job > 0 AND j.namespace = p_namespace AND (p_job IS NULL OR j.name IN (SELECT unnest(p_job)))
+        WHERE a.unfinished AND a.job > 0 AND j.namespace = p_namespace
+          AND (p_job IS NULL OR j.name IN (SELECT unnest(p_job)))
     LOOP
         -- Read the clock after the rows, or a lease granted in between would seem too long.
         now_ms := coalesce(now_ms, $NOW);
-        o_job := r.name; o_slot := r.slot; o_attempt := r.attempt; o_open := r.status = 'running';
-        o_holder := r.instance; o_token := r.token; o_counted := r.counted; o_newest := r.newest; o_now := now_ms; o_by_hand := r.by_hand;
+
+        o_job := r.name;
+        o_slot := r.slot;
+        o_attempt := r.attempt;
+        o_open := r.status = 'running';
+        o_holder := r.instance;
+        o_token := r.token;
+        o_counted := r.counted;
+        o_newest := r.newest;
+        o_now := now_ms;
+        o_by_hand := r.by_hand;
+
         IF r.last_token > now_ms + 60000 THEN -- the clock was over a minute ahead; ignore the slots granted during that time
             o_newest := coalesce((
                 SELECT r.gaps[g]
@@ -35,8 +47,10 @@ BEGIN
                 ORDER BY g
                 LIMIT 1), r.newest);
         END IF;
+
         o_left := CASE WHEN o_open THEN greatest(0, least(r.lease_end - now_ms, r.lease)) ELSE 0 END;
         o_end := CASE WHEN o_open THEN least(r.lease_end, now_ms + r.lease) ELSE least(r.lease_end, r.ended_at) END;
+
         IF o_open AND r.lease_end - now_ms > r.lease THEN
             too_long := too_long || r.name;
         END IF;
@@ -48,11 +62,23 @@ BEGIN
         ids := $SCHEMA.begin_v1(p_namespace, too_long, false);
         now_ms := $NOW;
         UPDATE $SCHEMA.attempt AS a SET lease_end = now_ms + a.lease
-        WHERE a.job = ANY (ids) AND a.unfinished AND a.job > 0 AND a.status = 'running' AND a.lease_end > now_ms + a.lease;
+        WHERE a.job = ANY (ids) AND a.unfinished AND a.job > 0
+          AND a.status = 'running' AND a.lease_end > now_ms + a.lease;
     END IF;
 
-    o_job := NULL; o_slot := 0; o_attempt := 0; o_open := false; o_holder := ''; o_token := 0;
-    o_left := 0; o_counted := 0; o_newest := 0; o_now := now_ms; o_end := 0; o_by_hand := false;
+    -- The last row has only the store's time.
+    o_job := NULL;
+    o_slot := 0;
+    o_attempt := 0;
+    o_open := false;
+    o_holder := '';
+    o_token := 0;
+    o_left := 0;
+    o_counted := 0;
+    o_newest := 0;
+    o_now := now_ms;
+    o_end := 0;
+    o_by_hand := false;
     RETURN NEXT;
 END
 $anarchon$;
