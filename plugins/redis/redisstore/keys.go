@@ -36,7 +36,8 @@ func (k keyspace) open() string { return string(k) + "open" }
 func (k keyspace) control(key string) string { return string(k) + "control:" + escape(key, plainInKey) }
 
 // leaseKeys returns the keys of a job in the order that lua/lease_state.lua expects. job must be
-// escaped.
+// escaped. lua/lease_claim.lua finds the job's name in the first key by the length of the third, so
+// "job:" must be as long as "open".
 func (k keyspace) leaseKeys(job string) [jobKeys]string {
 	return [jobKeys]string{string(k) + "job:" + job, string(k) + "history:" + job, k.open()}
 }

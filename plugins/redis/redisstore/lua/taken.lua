@@ -1,29 +1,48 @@
 -- Reads and writes the granted slots of one job, for all claim-only strategies.
 --
---   KEYS[1]  hash of the job:
---            state  last token, history size, =fingerprint
---            trimmed  stream-id: the highest slot whose record was dropped
---            long   slots of runs whose records are kept although they were trimmed from KEYS[3]
---   KEYS[2]  hash of its runs: slot -> claim id, and the line of its attempt
---   KEYS[3]  the slots in grant order: a list or a stream, depending on the strategy
+-- The job's hash has these fields:
 --
+--   state    last_token history_size =fingerprint
+--   trimmed  only with strategy stream-id: the highest slot that was trimmed from order_key
+--   long     the slots whose records are kept although they were trimmed from order_key
+--
+-- The record of a run is its claim ID, followed by the line of its only attempt; see attempt.lua.
 -- Unknown hash fields and unknown trailing words are preserved.
+--
+-- Defines: job_key, runs_key, order_key, window_ms, damaged, find_run, store_run
 
-local window -- how long a run is remembered after its end, if the strategy has one
+local job_key = KEYS[1] -- the job's hash
+local runs_key = KEYS[2] -- hash from slot to the record of its run
+local order_key = KEYS[3] -- the slots in grant order: a list or a stream, depending on the strategy
 
-local function damaged(key, field) error({err = 'DAMAGED key ' .. key .. ', field ' .. field}) end
+local window_ms -- how long a run is remembered after its end; nil unless script_find.lua sets it
 
-local function find(slot)
-  local value = redis.call('HGET', KEYS[2], slot)
-  if not value then return end
-  local run = {}
-  run.id, run.token, run.rest, run.started, run.instance, run.status, run.ended =
-    string.match(value, '^(%x+) 1 (%d+) ((%d+) (%S+) %S+ (%S+) (%d+) .*)$')
-  if not run.id then damaged(KEYS[2], slot) end
-  run.started, run.ended = tonumber(run.started), tonumber(run.ended)
-  return run
+local function damaged(key, field)
+  error({err = 'DAMAGED key ' .. key .. ', field ' .. field})
 end
 
-local function store(slot, run)
-  redis.call('HSET', KEYS[2], slot, run.id .. ' 1 ' .. run.token .. ' ' .. run.rest)
+-- find_run returns the run of a slot, or nil if the slot has no record. run.rest is the record from
+-- "started" on.
+local function find_run(slot)
+  local record = redis.call('HGET', runs_key, slot)
+  if not record then return end
+
+  -- (claim_id) attempt (token) ((started) (instance) reason (status) (ended) further words)
+  local claim_id, token, rest, started, instance, status, ended =
+    string.match(record, '^(%x+) 1 (%d+) ((%d+) (%S+) %S+ (%S+) (%d+) .*)$')
+  if not claim_id then damaged(runs_key, slot) end
+
+  return {
+    claim_id = claim_id,
+    token = token,
+    rest = rest,
+    started_ms = tonumber(started),
+    instance = instance,
+    status = status,
+    ended_ms = tonumber(ended),
+  }
+end
+
+local function store_run(slot, run)
+  redis.call('HSET', runs_key, slot, run.claim_id .. ' 1 ' .. run.token .. ' ' .. run.rest)
 end
