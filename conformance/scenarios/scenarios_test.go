@@ -2,9 +2,12 @@ package scenarios
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/anarchon-go/anarchon/internal/testkit/bundled"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/transient"
@@ -15,6 +18,13 @@ var backends = []string{"sqlite", "redis", "postgres", "mysql", "nats", "nats/le
 
 // images maps a plugin to the image of the server that its scenarios use.
 var images = map[string]string{"redis": "redis-8.6", "postgres": "postgres-18", "mysql": "mariadb-11.8", "nats": "nats-2.15", "rabbitmq": "rabbitmq-4.3"}
+
+func TestEveryBundledStoreIsListed(t *testing.T) {
+	bundled.WantAll(t, "../..", "backends", backends)
+
+	serverless := []string{"sqlite"}
+	bundled.WantAll(t, "../..", "images", slices.AppendSeq(serverless, maps.Keys(images)))
+}
 
 // hasServer reports whether the server of a plugin can be started. If not, a subtest is
 // skipped with the reason.

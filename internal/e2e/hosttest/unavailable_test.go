@@ -4,12 +4,14 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/bundled"
 	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/plugins/mysql/mysqlstore"
 	"github.com/anarchon-go/anarchon/plugins/nats/natsstore"
@@ -24,7 +26,7 @@ import (
 // StartWithoutStore works.
 func TestStoreIsDown(t *testing.T) {
 	down := port.RefusingAddr(t)
-	for name, test := range map[string]struct {
+	tests := map[string]struct {
 		factory storekit.Factory
 		url     string
 	}{
@@ -33,7 +35,12 @@ func TestStoreIsDown(t *testing.T) {
 		"mysql":    {mysqlstore.Plugin.New, "mysql://me@" + down + "/jobs"},
 		"nats":     {natsstore.New, "nats://" + down},
 		"rabbitmq": {rabbitmqstore.New, "amqp://" + down},
-	} {
+	}
+
+	serverless := []string{"sqlite"} // see TestFileIsLocked
+	bundled.WantAll(t, "../../..", "tests or serverless", slices.AppendSeq(serverless, maps.Keys(tests)))
+
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			wantUnavailable(t, storekit.Plugin{InProcess: test.factory, Config: map[string]any{"url": test.url}, Logger: testLogger(t)})

@@ -4,6 +4,7 @@ package setup
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -146,5 +147,7 @@ func nothingToSetUp(plugin string) error {
 	if slices.Contains(selfProvisioning, plugin) {
 		return cli.Usagef("plugin %s has nothing to set up: it creates what it needs when it first starts", plugin)
 	}
-	return cli.Usagef("store setup does not support plugin %q; it supports mysql and postgres", plugin)
+
+	supported := slices.Sorted(maps.Keys(provisioners))
+	return cli.Usagef("store setup does not support plugin %q; it supports %s", plugin, strings.Join(supported, " and "))
 }

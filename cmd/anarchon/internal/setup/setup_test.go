@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +20,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/bundled"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/postgres/postgresstore"
@@ -250,4 +253,9 @@ func TestStoreSetup(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestEveryBundledStoreIsListed(t *testing.T) {
+	withSetup := slices.Collect(maps.Keys(provisioners))
+	bundled.WantAll(t, "../../../..", "provisioners or selfProvisioning", slices.Concat(withSetup, selfProvisioning))
 }
