@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
 // These tests check that an outage repeats no healthy run, and that recovery does not overload the
@@ -256,49 +256,23 @@ func (w *world) runThroughOutage(interval time.Duration, f fault, from, until ti
 	at(time.Hour + 3*interval + 50*time.Second)
 }
 
-// interceptedStore calls before ahead of every call, and fails the call if before returns an error.
-type interceptedStore struct {
-	*model.Store
-	before func(ctx context.Context, isWrite bool) error
-}
+// interceptedStore calls before ahead of every call to s except Describe, Pause and Prune, and fails
+// the call if before returns an error.
+func interceptedStore(s store.Store, before func(ctx context.Context, isWrite bool) error) store.Store {
+	return &wrap.Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+		isWrite := false
+		switch request.(type) {
+		case nil, store.PauseRequest, store.PruneRequest:
+			return call(ctx)
+		case store.ClaimRequest, store.HeartbeatRequest, store.FinishRequest, store.PutControlRequest:
+			isWrite = true
+		}
 
-func intercept[Q, A any](ctx context.Context, s interceptedStore, isWrite bool, verb func(context.Context, Q) (A, error), q Q) (ans A, err error) {
-	if err := s.before(ctx, isWrite); err != nil {
-		return ans, err
-	}
-	return verb(ctx, q)
-}
-
-func (s interceptedStore) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
-	return intercept(ctx, s, true, s.Store.Claim, q)
-}
-
-func (s interceptedStore) Heartbeat(ctx context.Context, q store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
-	return intercept(ctx, s, true, s.Store.Heartbeat, q)
-}
-
-func (s interceptedStore) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
-	return intercept(ctx, s, true, s.Store.Finish, q)
-}
-
-func (s interceptedStore) PutControl(ctx context.Context, q store.PutControlRequest) (store.PutControlAnswer, error) {
-	return intercept(ctx, s, true, s.Store.PutControl, q)
-}
-
-func (s interceptedStore) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
-	return intercept(ctx, s, false, s.Store.Unfinished, q)
-}
-
-func (s interceptedStore) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
-	return intercept(ctx, s, false, s.Store.Jobs, q)
-}
-
-func (s interceptedStore) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
-	return intercept(ctx, s, false, s.Store.History, q)
-}
-
-func (s interceptedStore) GetControl(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
-	return intercept(ctx, s, false, s.Store.GetControl, q)
+		if err := before(ctx, isWrite); err != nil {
+			return nil, err
+		}
+		return call(ctx)
+	}}
 }
 
 // TestReadOnlyStoreRepeatsNoHealthyRun has a failover in which the standby serves reads before it is
@@ -362,12 +336,12 @@ func TestKeptResultSurvivesAnOverlappedSlot(t *testing.T) {
 	for range 10 { // the retry delays are random
 		inControlWorld(t, func(t *testing.T, w *world) {
 			at(59 * time.Minute)
-			st := interceptedStore{w.st, func(_ context.Context, isWrite bool) error {
+			st := interceptedStore(w.st, func(_ context.Context, isWrite bool) error {
 				if now := since(time.Now()); isWrite && from <= now && now < from+2*time.Minute {
 					return errNoWrites
 				}
 				return nil
-			}}
+			})
 
 			w.deploy(st, core.Job{Name: "job", Schedule: core.Every(5 * time.Minute), Start: midnight.Add(time.Hour), Handler: w.working(320 * time.Second)})
 			at(time.Hour + 10*time.Minute + 10*time.Second)

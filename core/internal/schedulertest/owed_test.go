@@ -263,14 +263,14 @@ func TestOneOffJobMovedWhileWaitingForCapacityRunsOnlyAtItsNewTime(t *testing.T)
 
 // withLatency returns the world's store with a delay before every call.
 func (w *world) withLatency(latency time.Duration) store.Store {
-	return interceptedStore{w.st, func(ctx context.Context, _ bool) error {
+	return interceptedStore(w.st, func(ctx context.Context, _ bool) error {
 		select {
 		case <-time.After(latency):
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-	}}
+	})
 }
 
 func TestShortLeaseDoesNotStopOtherJobsOnASlowStore(t *testing.T) {
