@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core"
@@ -49,7 +48,7 @@ prefix. "@every 1h30m", "at 2027-03-27T09:00:00Z" and "manual" are also accepted
 			}
 			s, err := jobsfile.Schedule(args[0], loc)
 			if err != nil {
-				return cli.Usage(crontab.RewordForJobsFile(err))
+				return cli.Usage(err)
 			}
 
 			if expr, ok := s.(*cron.Schedule); ok {

@@ -14,10 +14,6 @@ var (
 		"leave the year out:", "put the seconds first to make seven fields, or leave the year out:",
 		"give it as the location argument", "set CRON_TZ above the line",
 	)
-	jobsFileAdvice = strings.NewReplacer(
-		"use core.Every", `write it as "@every 90m"`,
-		"use core.Manual", `write "manual"`,
-	)
 	settingsAdvice = strings.NewReplacer(
 		"max late", "max-late",
 		"max attempts", "max-attempts",
@@ -28,14 +24,6 @@ var (
 		"Job.End is", "end is", "before Start", "before start", "leave End zero", "omit end",
 	)
 )
-
-// RewordForJobsFile returns an error about a schedule with advice in the syntax of a jobs file.
-func RewordForJobsFile(err error) error {
-	if text := jobsFileAdvice.Replace(err.Error()); text != err.Error() {
-		return errors.New(text)
-	}
-	return err
-}
 
 // SettingsProblems returns the problems in an error of core.Scheduler.Add, one for each broken
 // rule, with the keys of a settings comment instead of the names in package core.
