@@ -25,7 +25,7 @@ func TestDurableNATS(t *testing.T) {
 	s.plugin.Config["strategy"] = "lease"
 	fillHistories(t, s, jobs)
 
-	runMinutelyJobs(t, s, jobs, 0)
+	runMinutelyJobs(t, s, jobs)
 }
 
 // TestSlowDiskNATS is like TestDurableNATS, with 300 jobs and syncs that strace delays by 15 ms. With the
@@ -42,7 +42,7 @@ func TestSlowDiskNATS(t *testing.T) {
 		t.Fatalf("build the NATS server: %v\n%s", err, output)
 	}
 
-	for name, jitter := range map[string]time.Duration{"default jitter": 0, "long jitter": 29 * time.Second} {
+	for name, run := range map[string]func(*testing.T, server, int){"steady": runMinutelyJobs, "overload": runThroughOverload} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			addr := port.RefusingAddr(t)
@@ -58,7 +58,7 @@ func TestSlowDiskNATS(t *testing.T) {
 			// With -D, the server is the child process, so it ends with the test.
 			startLocalNATS(t, addr, dir, "always", "strace", "-D", "-f", "--seccomp-bpf", "-o", os.DevNull,
 				"-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_exit=15000", program)
-			runMinutelyJobs(t, s, jobs, jitter)
+			run(t, s, jobs)
 		})
 	}
 }
@@ -76,37 +76,66 @@ func startLocalNATS(t *testing.T, addr, dir, syncInterval string, command ...str
 	return p
 }
 
-// runMinutelyJobs checks that three instances run and record every slot. A jitter of 0 is the default.
-func runMinutelyJobs(t *testing.T, s server, jobs int, jitter time.Duration) {
-	const (
-		slots = 12               // a job's buffer can fill in six runs
-		lead  = 10 * time.Second // to start the processes and add the jobs
-	)
+// minutelySlots is the length of a test. A job's buffer can fill in six runs.
+const minutelySlots = 12
 
-	first := time.Now().Add(lead)
+// launchLead is the time that instances get to start and to add their jobs.
+const launchLead = 10 * time.Second
+
+// launchMinutelyJobs starts three instances.
+func launchMinutelyJobs(t *testing.T, plugin pluginConfig, jobs int, first time.Time, slots int) fleet {
 	cfg := hostConfig{
-		Plugin: s.plugin,
+		Plugin: plugin,
 		Jobs:   jobs,
 		Slots:  hostprog.Series{First: first.UnixMilli(), Every: time.Minute, Count: slots},
 		Takes:  time.Second,
-		Timing: core.Timing{HistorySize: shortHistory, Jitter: jitter},
+		Timing: core.Timing{HistorySize: shortHistory},
 	}
-	f := launch(t, "", cfg, cfg, cfg)
+	return launch(t, "", cfg, cfg, cfg)
+}
 
-	for n := range slots {
+// watchSlots logs each slot when it has ended. All jobs must start, except in the first excused slots.
+func watchSlots(t *testing.T, f fleet, first time.Time, jobs, excused int) {
+	for n := range minutelySlots {
 		slot := first.Add(time.Duration(n) * time.Minute)
 		time.Sleep(time.Until(slot.Add(time.Minute)))
 
-		starts := f.starts(t, slot)
-		if len(starts) != jobs {
+		switch starts := f.starts(t, slot); {
+		case len(starts) == jobs:
+			t.Logf("slot %d: start delay: median %d ms, p99 %d ms", n+1, starts[jobs/2], starts[jobs*99/100])
+		case n < excused:
+			t.Logf("slot %d: %d handlers started", n+1, len(starts))
+		default:
 			t.Errorf("slot %d: %d handlers started, want %d", n+1, len(starts), jobs)
-			continue
 		}
-		t.Logf("slot %d: start delay: median %d ms, p99 %d ms", n+1, starts[jobs/2], starts[jobs*99/100])
 	}
+}
+
+// runThroughOverload checks that the jobs recover after their first two slots, in which three more
+// instances triple the number of jobs. They share the namespace, because each stream has its own queue.
+func runThroughOverload(t *testing.T, s server, jobs int) {
+	const overloaded, recovering = 2, 3 // slots
+	first := time.Now().Add(launchLead)
+	extra := launchMinutelyJobs(t, s.plugin, 3*jobs, first, overloaded)
+	time.AfterFunc(overloaded*time.Minute, func() {
+		for _, m := range extra {
+			m.Stdin.Close() // stops the instance
+		}
+	})
+
+	f := launchMinutelyJobs(t, s.plugin, jobs, first, minutelySlots)
+	watchSlots(t, f, first, jobs, overloaded+recovering)
+	f.end()
+}
+
+// runMinutelyJobs checks that three instances run and record every slot.
+func runMinutelyJobs(t *testing.T, s server, jobs int) {
+	first := time.Now().Add(launchLead)
+	f := launchMinutelyJobs(t, s.plugin, jobs, first, minutelySlots)
+	watchSlots(t, f, first, jobs, 0)
 
 	t.Logf("reported store failures: %d", f.sum("core.StoreFailed"))
-	atLeast(t, "recorded runs", float64(f.sum("recorded")), float64(slots*jobs))
+	atLeast(t, "recorded runs", float64(f.sum("recorded")), float64(minutelySlots*jobs))
 	atMost(t, "lost runs", float64(f.sum("core.Lost")), 0)
 	atMost(t, "takeovers", float64(f.sum("takeover")), 0)
 	f.end()

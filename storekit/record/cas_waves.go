@@ -13,7 +13,7 @@ import (
 // This file paces the claims on an overloaded store; see cas_overload.go.
 
 var errOverloaded = errors.New("the claim is postponed, because the store has responded too slowly to earlier claims; " +
-	"if this recurs, spread the jobs with a longer Jitter, or use a faster disk")
+	"if this recurs, schedule fewer jobs at the same time, or use a faster disk")
 
 // grantMemory is how long recentGrants keeps an id. It is twice the default lease.
 const grantMemory = time.Minute

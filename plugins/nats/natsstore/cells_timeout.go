@@ -17,7 +17,7 @@ const maxQueuedTimeouts = 5
 // With sync_interval: always, such a server syncs one write at a time, and reads wait for the syncs too.
 // It executes a request even after the caller has given up, so repeating the request only lengthens the
 // queue. The timeout therefore counts from the server's latest reply to any request. A silent connection
-// or a stalled disk still fails after callTimeout.
+// still fails after callTimeout.
 //
 // In a cluster or behind a leaf node, other replies prove nothing, because an election or a broken route
 // drops some requests and leaves the connection open.
