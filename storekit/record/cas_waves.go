@@ -20,6 +20,7 @@ const grantMemory = time.Minute
 
 // recentGrants holds the ids of claims that a slow store may have granted. If such a claim arrives again,
 // its caller has missed the response, and postponing it would let its lease expire before the run starts.
+// A claim that arrives alone is not recorded, because an overloaded store receives batches.
 type recentGrants struct {
 	mu  sync.Mutex
 	ids map[store.ClaimID]time.Time
@@ -40,8 +41,7 @@ func (g *recentGrants) add(ids []store.ClaimID) {
 func (g *recentGrants) contains(id store.ClaimID) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	_, ok := g.ids[id]
-	return ok
+	return time.Since(g.ids[id]) <= grantMemory
 }
 
 // applyClaims passes a batch of claims to apply, in waves if the store is overloaded.
