@@ -130,5 +130,5 @@ func (c *certification) describeChecked() string {
 		return fmt.Sprintf("Not checked: no namespace of a service was read, because %q cannot be opened.", c.service.namespace())
 	}
 	return fmt.Sprintf("Not checked: no namespace of a service was read, because %q does not exist. "+
-		"If a service uses this server, give its namespace with -namespace.", c.service.namespace())
+		"If the service is deployed, check -store and -namespace.", c.service.namespace())
 }
