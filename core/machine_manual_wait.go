@@ -44,10 +44,12 @@ func (m *machine) awaitSweep(now instant, req *runNowCall, slot int64) {
 			return
 		}
 
-		// If only recalls fail, keep their backoff, or a caller's retries would use up triesInDoubt.
+		// A caller's retries must not use up triesInDoubt.
 		due := now.mono
-		if recall.tries > 0 && !m.isInOutage() {
-			due = recall.sweepAt
+		if m.isInOutage() {
+			recall.triesInDoubt = triesAfterOutage + 1 // this sweep is extra, even if the outage ends before it is sent
+		} else if recall.tries > 0 {
+			due = recall.sweepAt // only recalls fail, so keep their backoff
 		}
 		recall.sweepBy(due)
 	}

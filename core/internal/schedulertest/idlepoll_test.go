@@ -27,8 +27,7 @@ func (w *world) startIdle(name string, job core.Job) *instance {
 	return w.start(core.Options{Instance: name, IdlePoll: testIdlePoll}, job)
 }
 
-// TestIdlePollCallsPerDay counts the calls of an instance with one daily job. The docs quote the
-// counts.
+// TestIdlePollCallsPerDay counts the calls of an instance with one daily job.
 func TestIdlePollCallsPerDay(t *testing.T) {
 	for idlePoll, want := range map[time.Duration]struct{ min, max int }{0: {17_280, 17_350}, time.Hour: {48, 120}, testIdlePoll: {8, 80}} {
 		idleWorld(t, time.Second, func(t *testing.T, w *world, job core.Job) {
