@@ -68,9 +68,8 @@ func (f *checkFlags) add(cmd *cobra.Command) {
 		for _, w := range file.Warnings {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s\n", output.Sanitize(w))
 		}
-		if len(file.Skipped) > 0 {
-			return fmt.Errorf("%s: anarchon cron would skip %d of the files; correct or remove the files that the warnings name",
-				*path, len(file.Skipped))
+		if err := file.CheckNoneSkipped(); err != nil {
+			return fmt.Errorf("%s: %w", *path, err)
 		}
 
 		f.jobs = file.Entries()

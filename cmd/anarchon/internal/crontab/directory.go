@@ -45,6 +45,15 @@ func (f *File) SkipReasons() error {
 	return errors.Join(errs...)
 }
 
+// CheckNoneSkipped returns an error if f skips a file. The error refers to f.Warnings, which the
+// caller must print.
+func (f *File) CheckNoneSkipped() error {
+	if len(f.Skipped) == 0 {
+		return nil
+	}
+	return fmt.Errorf("anarchon cron would skip %d of the files; correct or remove the files that the warnings name", len(f.Skipped))
+}
+
 // CheckReplaces returns an error if f skips a file that has jobs in previous, because a reload would
 // stop those jobs. A file that was already skipped does not prevent a reload of the others.
 func (f *File) CheckReplaces(previous []Job) error {
