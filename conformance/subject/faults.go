@@ -59,7 +59,8 @@ func (p *Plugin) Lacks(need kit.Needs) string {
 		switch {
 		case p.variant.Damage:
 		case len(p.variant.Tamper) > 0:
-			return `not covered: the plugin's settings don't declare that the "tamper" program corrupts stored data when its argument is damage; implement that and set "damage: true"`
+			return `not covered: the plugin's settings don't declare that the "tamper" program corrupts stored data ` +
+				`when its argument is damage; implement that and set "damage: true"`
 		default:
 			return `not covered: the plugin's settings name no program that corrupts stored data ("tamper", with "damage: true")`
 		}

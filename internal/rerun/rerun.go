@@ -98,7 +98,8 @@ func required(variable string) string { return `"${` + variable + `:?}"` }
 
 // relevantVariable matches the environment variables that change how the plugin is built or run, or
 // which server it gets.
-var relevantVariable = regexp.MustCompile(`^(ANARCHON_IMAGE_\w+|CGO_ENABLED|DOCKER_HOST|GODEBUG|GOFLAGS|GOGC|GOMAXPROCS|GOMEMLIMIT|TESTCONTAINERS_HOST_OVERRIDE|TMPDIR|TZ)$`)
+var relevantVariable = regexp.MustCompile(`^(ANARCHON_IMAGE_\w+|CGO_ENABLED|DOCKER_HOST|GODEBUG|GOFLAGS|` +
+	`GOGC|GOMAXPROCS|GOMEMLIMIT|TESTCONTAINERS_HOST_OVERRIDE|TMPDIR|TZ)$`)
 
 // environment returns assignments for the relevant variables that are set.
 func environment() (words []string) {
