@@ -1,7 +1,8 @@
 -- Evaluates claims in the given order and returns one row per claim. The numbers in the
 -- comments refer to the rules in docs/backends/protocol.md.
 --
--- Each array has one element per claim. Times and durations are in milliseconds.
+-- Each array has one element per claim, but claim_v1 passes null for p_schedule and
+-- p_by_hand. Times and durations are in milliseconds.
 --
 -- o_misuse is set if the claim id is in use for another job, slot or instance. o_holder is
 -- then that job or instance, and o_slot that slot. Such a claim is invalid and writes
