@@ -58,7 +58,7 @@ backend for etcd is safe only while the clocks of all hosts are synchronized.
 With -claim-only, the backend only decides which instance runs a slot. It is the shortest
 template. It uses Redis, and its test needs a container engine.`,
 		Example: `  anarchon new-backend mysql -anarchon ../anarchon
-  anarchon new-backend -cells etcd`,
+  anarchon new-backend -cells etcd -anarchon ../anarchon`,
 		Args: cli.One("give the new backend's name, such as mysql"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			template := storeTemplate
