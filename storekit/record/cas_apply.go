@@ -92,12 +92,12 @@ func compareAndSet[Q, A any](ctx context.Context, c *casStore, namespace space, 
 	}
 
 	applyAll := func(qs []Q) []store.Result[A] {
-		start := time.Now()
-
 		// One read is cheaper than one per job. If it fails, each job reads for itself.
 		prefetched, err := c.readSnapshot(ctx, op.keys(namespace, qs))
-		if err == nil { // An unreachable store is not overloaded.
-			defer c.load.recordBatch(ctx, start)
+
+		// An unreachable store is not overloaded, so the batch is timed from the first response.
+		if err == nil {
+			defer c.load.recordBatch(ctx, time.Now())
 		}
 		return forEachJob(qs, maxParallelJobs, op.job, func(group []Q) []store.Result[A] { return applyGroup(group, prefetched) })
 	}

@@ -18,8 +18,9 @@ type traffic struct{ requests, writes, bytes int }
 // diskCells is a server in virtual time that syncs one write at a time, and counts its traffic.
 type diskCells struct {
 	*cellMemory
-	syncTime  time.Duration
-	roundTrip time.Duration
+	syncTime    time.Duration
+	roundTrip   time.Duration
+	reachableAt time.Time // earlier requests wait until then
 
 	// guarded by cellMemory.mu
 	busyUntil time.Time
@@ -28,7 +29,7 @@ type diskCells struct {
 
 // receive waits for the network, counts requests, and advances the store's clock.
 func (d *diskCells) receive(requests int) {
-	time.Sleep(d.roundTrip)
+	time.Sleep(max(0, time.Until(d.reachableAt)) + d.roundTrip)
 
 	d.mu.Lock()
 	defer d.mu.Unlock()

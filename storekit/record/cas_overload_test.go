@@ -97,6 +97,23 @@ func TestNoClaimIsPostponedAfterOverload(t *testing.T) {
 	}
 }
 
+// A read that is repeated during an election returns late, although the store is fast again by then.
+func TestShortOutageIsNoOverload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, 80, shortHistory)
+		f.disk.reachableAt = time.Now().Add(fleetCallTimeout - 2*time.Second)
+
+		for _, r := range f.claimOnce(f.claimsOfAllJobs()) {
+			if r.Err != nil {
+				t.Fatal(r.Err)
+			}
+		}
+		if flushesOf(f.instances[0]).load.isOverloaded() {
+			t.Error("the store counts as overloaded, although only the first read was late")
+		}
+	})
+}
+
 func TestOverloadedStoreCompletesFlushes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, maxParallelFlushes, shortHistory)
