@@ -30,6 +30,9 @@ const MonitorEnv = "ANARCHON_PLUGIN_MONITOR"
 // IsMonitor reports whether this process was started with [MonitorEnv].
 func IsMonitor() bool { return os.Getenv(MonitorEnv) != "" }
 
+// IsChecking reports whether this process was started to check what a service needs, as by doctor.
+func IsChecking() bool { return IsInspecting() && !IsMonitor() }
+
 // CannotStart is the prefix of a warning that gives the reason why a service with the same
 // options would fail to start.
 const CannotStart = "an instance with these options can't start here: "

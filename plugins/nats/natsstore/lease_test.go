@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
@@ -96,9 +97,19 @@ func TestStrategiesCannotShareNamespace(t *testing.T) {
 
 				// A read-only tool need not know the strategy.
 				second["create"] = false
-				h, err := openAny(t, second).History(t.Context(), store.HistoryRequest{Job: "j", Limit: 9})
+				tool := openAny(t, second)
+				h, err := tool.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 9})
 				if err != nil || len(h.Attempts) != 1 {
 					t.Errorf("read-only history with strategy %s: %+v, %v; want one run", other, h, err)
+				}
+
+				// The status page would show such a warning for a healthy service.
+				d, err := tool.Describe(t.Context())
+				if err != nil {
+					t.Fatal(err)
+				}
+				if warnings := strings.Join(d.Warnings, "\n"); strings.Contains(warnings, emptystore.CannotStart) {
+					t.Errorf("a tool with strategy %s is warned that no instance can start:\n%s", other, warnings)
 				}
 				delete(second, "create")
 			}
