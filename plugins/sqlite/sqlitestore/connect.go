@@ -48,6 +48,12 @@ func (c *connection) exec(text string, args ...any) error {
 	return err
 }
 
+// probeWrite returns an error if the file is not writable, and writes nothing. SQLite silently opens
+// such a file read-only, and even BEGIN IMMEDIATE then succeeds.
+func (c *connection) probeWrite() error {
+	return c.exec("UPDATE anarchon_meta SET value = value WHERE key = ''") // matches no row
+}
+
 func (c *connection) close() error { return errors.Join(c.Close(), c.db.Close()) }
 
 // prepareFile verifies that the file is writable, switches it to WAL mode and creates missing
@@ -61,9 +67,7 @@ func prepareFile(conn *connection, create bool) error {
 	}
 
 	if format != noFormat {
-		// SQLite silently opens an unwritable file read-only, and even BEGIN IMMEDIATE then
-		// succeeds. This UPDATE detects that. It matches no row, so it writes nothing.
-		if err := conn.exec("UPDATE anarchon_meta SET value = value WHERE key = ''"); err != nil {
+		if err := conn.probeWrite(); err != nil {
 			return wrap("write", err)
 		}
 	} else if !create {
