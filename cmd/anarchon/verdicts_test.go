@@ -206,6 +206,30 @@ func TestCertifyBesideService(t *testing.T) {
 		s.wantNoRun()
 	})
 
+	t.Run("the environment names a namespace that the user can only read", func(t *testing.T) {
+		s := servers.newSite(t, "redis", "readable")
+		s.createNamespace()
+		s.byEnv = true
+		s.useRedisUser("+@all", "-hset", "~*", "(+@all ~*default*)")
+
+		out, errs := s.run(cli.ExitFailed, "certify")
+		wantText(t, out+errs, "cannot run jobs")
+		s.wantNoRun()
+	})
+
+	t.Run("-remove does not create a mistyped schema", func(t *testing.T) {
+		s := servers.newSite(t, "postgres", "shop")
+		s.set("schema=mistyped")
+		s.set("create=false")
+
+		if out, err := s.command("certify", "-remove", "shop-certify-0123456789ab").CombinedOutput(); err == nil {
+			t.Errorf("certify -remove succeeded, want an error:\n%s", out)
+		}
+		if schemas := s.sql("SELECT nspname FROM pg_namespace"); strings.Contains(schemas, "mistyped") {
+			t.Errorf("the schema was created despite create=false:\n%s", schemas)
+		}
+	})
+
 	t.Run("an older schema is not upgraded", func(t *testing.T) {
 		s := servers.newSite(t, "postgres", "shop")
 		s.set("schema=older")

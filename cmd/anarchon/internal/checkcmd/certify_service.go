@@ -71,6 +71,10 @@ func (c *certification) checkService(ctx context.Context, plugin storeflags.Plug
 	}
 
 	fromEnv := c.checkNamespace(ctx, plugin.With("namespace", name))
+	if fromEnv.exists() {
+		fromEnv.report.CantStart = append(fromEnv.report.CantStart, fromEnv.writeDenials()...)
+	}
+
 	switch {
 	case fromEnv.isConclusive(), len(fromEnv.report.CantStart) > 0:
 		return fromEnv
