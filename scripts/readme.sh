@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs the commands under "Try it" in README.md as a new user would: in an unprivileged Debian 13
 # container, as an ordinary user without a C compiler, in a shallow clone whose path has a space.
-# The clone has the last commit, without uncommitted changes.
+# The clone has the last commit, without uncommitted changes. Then root runs the first command in
+# that user's clone, as it would in a container with a mounted checkout.
 #
 # The container has no network. It uses this machine's Go, which must therefore be for Linux, and
 # downloads the modules from this machine's module cache.
@@ -32,9 +33,15 @@ if [ -z "$commands" ]; then
   exit 1
 fi
 
-tar -C "$temporary" -c . | "$engine" run --rm -i --init --network none \
+container=$("$engine" run --rm -d --init --network none \
   -v "$(go env GOROOT):/usr/local/go:ro" -e PATH=/usr/local/go/bin:/usr/bin:/bin \
   -v "$(go env GOMODCACHE)/cache/download:/modules:ro" -e GOPROXY=file:///modules \
-  "${ANARCHON_IMAGE_DEBIAN_13:-anarchon/debian-13:local}" \
-  bash -exc "tar -x; cd 'my projects/anarchon'; $commands"
+  "${ANARCHON_IMAGE_DEBIAN_13:-anarchon/debian-13:local}" sleep 2h)
+trap 'rm -rf "$temporary"; "$engine" rm -f "$container" >/dev/null' EXIT
+
+tar -C "$temporary" -c . | "$engine" exec -i "$container" bash -exc "tar -x; cd 'my projects/anarchon'; $commands"
+
+# Root uses the user's caches of Go, to save a second compilation.
+"$engine" exec -u root -e GOCACHE=/home/reader/.cache/go-build -e GOPATH=/home/reader/go "$container" \
+  bash -exc "cd 'my projects/anarchon'; ${commands%%$'\n'*}"
 echo "readme: passed"

@@ -202,7 +202,8 @@ func build(ctx context.Context, from *source, name, folder string) (string, erro
 
 // goBuild builds the program in folder. The go command skips the work if file is up to date.
 func goBuild(ctx context.Context, from *source, file, folder string) error {
-	args := slices.Concat([]string{"build"}, buildFlags[folder], []string{"-o", file, "./" + folder})
+	// Stamping the commit would fail in another user's clone, because git refuses to read it.
+	args := slices.Concat([]string{"build", "-buildvcs=false"}, buildFlags[folder], []string{"-o", file, "./" + folder})
 	// With GOTMPDIR on the same file system, the executable is moved into place atomically.
 	return runGo(ctx, filepath.Base(file), from.root, []string{"GOTMPDIR=" + filepath.Dir(file)}, args...)
 }
