@@ -79,11 +79,21 @@ func linkedComponents(target string, programs []string) ([]*component, error) {
 func newComponent(p listedPackage) *component {
 	dirs := map[string]bool{".": true}
 	if p.Standard {
-		return &component{name: "Go (" + runtime.Version() + ")", source: "https://go.dev/dl/", root: p.Root, dirs: dirs}
+		return &component{name: "Go (" + runtime.Version() + ")", source: "https://go.dev/dl/", root: goLicenseDir(p.Root), dirs: dirs}
 	}
 
 	name := p.Module.Path + "@" + p.Module.Version
 	return &component{name: name, source: "go mod download -json " + name, root: p.Module.Dir, dirs: dirs}
+}
+
+// goLicenseDir returns the directory that has Go's license. Homebrew installs Go in libexec, and
+// moves the license to the directory above.
+func goLicenseDir(goroot string) string {
+	_, err := os.Stat(filepath.Join(goroot, "LICENSE"))
+	if err != nil && filepath.Base(goroot) == "libexec" {
+		return filepath.Dir(goroot)
+	}
+	return goroot
 }
 
 func (c *component) addPackage(absoluteDir string) error {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -76,5 +77,21 @@ func TestModuleWithoutLicenseIsRefused(t *testing.T) {
 func TestDependenciesHaveLicenses(t *testing.T) {
 	if _, err := notices("linux/amd64", "../../cmd/...", "../../plugins/..."); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestLicenseOfHomebrewsGoIsFound(t *testing.T) {
+	prefix := t.TempDir()
+	if err := os.WriteFile(filepath.Join(prefix, "LICENSE"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	goroot := filepath.Join(prefix, "libexec")
+	files, err := newComponent(listedPackage{Root: goroot, Standard: true}).legalFiles()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(files) != 1 {
+		t.Errorf("legalFiles = %q, want only LICENSE", files)
 	}
 }
