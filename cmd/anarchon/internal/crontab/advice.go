@@ -6,7 +6,7 @@ import (
 )
 
 // The errors of package core give advice to Go programmers. These replacers translate the advice for
-// the author of a crontab or a jobs file.
+// the author of a crontab.
 var (
 	crontabAdvice = strings.NewReplacer(
 		"use core.Every", "use @every, as in: @every 90m",
