@@ -43,7 +43,7 @@ const (
 	locked = "another connection held the lock until the timeout; " +
 		"check for a stuck transaction, a backup or an sqlite3 shell on the file, or raise busyTimeout"
 	unwritable = "the file or its file system is read-only for this user; " +
-		"instances must be able to write the file and to create files in its directory"
+		"instances must be able to write the file and its -wal and -shm files, and to create files in its directory"
 )
 
 // isBusy reports whether err is SQLITE_BUSY: another connection holds the lock, and a retry may
