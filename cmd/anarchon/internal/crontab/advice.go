@@ -21,7 +21,6 @@ var (
 		"stop timeout", "stop-timeout",
 		"use core.Disabled to turn catch-up off", "shorten catch-up, or set it to disabled",
 		"a handler may need to return", "the command may need to exit after SIGTERM",
-		"Job.End is", "end is", "before Start", "before start", "leave End zero", "omit end",
 	)
 )
 
