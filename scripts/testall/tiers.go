@@ -42,6 +42,15 @@ func parsePlacement(text string) (placement, error) {
 	return placement{isNightly: true, except: strings.Fields(match[1])}, nil
 }
 
+// mergeTimeouts holds the time limits of the upgrade tests before a merge, by task. They must expire
+// before that of CI, because only go test prints the stacks of a hung test. The fleets start last.
+var mergeTimeouts = map[string]string{
+	upgrades:               "-timeout=40m",
+	upgrades + " (fleets)": "-timeout=15m",
+}
+
+func isTimeoutFlag(arg string) bool { return strings.HasPrefix(arg, "-timeout=") }
+
 // splitForMerge returns the tasks that run before a merge, and the variants that make check-all must
 // still run. A variant with exceptions is in both lists, and is reduced to those checks in the first.
 // The upgrade tests get a shorter time limit.
@@ -56,9 +65,9 @@ func splitForMerge(tasks []task) (merge, nightly []task) {
 			t.command[slices.Index(t.command, "-run")+1] = checkPattern(t.except)
 		}
 
-		if i := slices.Index(t.command, allReleasesTimeout); i >= 0 && t.name == upgrades {
+		if timeout, ok := mergeTimeouts[t.name]; ok {
 			t.command = slices.Clone(t.command)
-			t.command[i] = newestReleaseTimeout
+			t.command[slices.IndexFunc(t.command, isTimeoutFlag)] = timeout
 		}
 		merge = append(merge, t)
 	}

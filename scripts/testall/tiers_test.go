@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -74,9 +75,18 @@ func TestTiers(t *testing.T) {
 	merge, left := planAll(t, beforeMerge)
 	for name, command := range all {
 		isLeft := slices.ContainsFunc(left, func(v task) bool { return v.name == name })
-		isReduced := merge[name] != strings.Replace(command, allReleasesTimeout, newestReleaseTimeout, 1)
+		if timeout, ok := mergeTimeouts[name]; ok {
+			command = regexp.MustCompile(`-timeout=\w+`).ReplaceAllString(command, timeout)
+		}
+		isReduced := merge[name] != command
 		if name != "images" && isLeft != isReduced {
 			t.Errorf("%s runs as %q before a merge, and is reported as left: %v", name, merge[name], isLeft)
+		}
+	}
+
+	for name, timeout := range mergeTimeouts {
+		if !strings.Contains(merge[name], timeout) {
+			t.Errorf("%s runs as %q before a merge, want %s", name, merge[name], timeout)
 		}
 	}
 
