@@ -10,11 +10,27 @@ import (
 // warnOfBlockedSlots returns an event listener that logs a warning for the first slot that each run
 // blocks. Only the run's own host warns, because a skip does not identify the run of another host.
 func warnOfBlockedSlots(log *slog.Logger) func(core.Event) {
-	unreported := map[string]core.Run{} // the newest run of each job on this host, until it has blocked a slot
+	unreported := map[string]core.Run{} // the newest run of each job on this host, until it ends or blocks a slot
+	ended := func(run core.Run) {
+		if unreported[run.Job].Token == run.Token {
+			delete(unreported, run.Job)
+		}
+	}
+
 	return func(e core.Event) {
 		switch e := e.(type) {
 		case core.Started:
 			unreported[e.Run.Job] = e.Run
+		case core.Succeeded:
+			ended(e.Run)
+		case core.Failed:
+			ended(e.Run)
+		case core.Interrupted:
+			ended(e.Run)
+		case core.Lost:
+			ended(e.Run)
+		case core.Unrecorded:
+			ended(e.Run)
 		case core.Removed:
 			delete(unreported, e.Job)
 		case core.Skipped:

@@ -52,3 +52,32 @@ func TestEachBlockingRunCausesOneWarningInTheFleet(t *testing.T) {
 		}
 	})
 }
+
+// A claim whose response was lost also blocks the job in this host's name, although no command runs.
+func TestEndedRunCausesNoWarning(t *testing.T) {
+	run := core.Run{Job: "job", Slot: 1000, Token: 2, Instance: "host"}
+	older := core.Run{Job: "job", Slot: 1000, Token: 1, Instance: "host"}
+
+	for _, c := range []struct {
+		name string
+		end  core.Event
+		want bool
+	}{
+		{"succeeded", core.Succeeded{Run: run}, false},
+		{"failed", core.Failed{Run: run}, false},
+		{"interrupted", core.Interrupted{Run: run}, false},
+		{"lost", core.Lost{Run: run}, false},
+		{"unrecorded", core.Unrecorded{Run: run}, false},
+		{"only an older attempt was lost", core.Lost{Run: older}, true},
+	} {
+		var text strings.Builder
+		notify := warnOfBlockedSlots(slog.New(slog.NewTextHandler(&text, nil)))
+		notify(core.Started{Run: run})
+		notify(c.end)
+		notify(core.Skipped{Job: "job", Slot: 3000, Reason: core.SkipOverlap, Holder: "host"})
+
+		if warned := text.Len() > 0; warned != c.want {
+			t.Errorf("%s: warned = %v, want %v\n%s", c.name, warned, c.want, &text)
+		}
+	}
+}
