@@ -10,12 +10,13 @@ import (
 )
 
 // TestCost measures the size of a lease stream per stored run, once the histories are full. The figure
-// is in docs/reference/benchmarks.md, and the advice on maxBytes allows twice the limit of this test.
+// is in docs/reference/benchmarks.md, and the advice on the stream's size allows twice this test's upper limit.
 func TestCost(t *testing.T) {
 	const (
-		jobs     = 3
+		jobs     = 2
 		history  = 100
-		runs     = 120
+		runs     = 150 // so many that an untrimmed history exceeds maxBytes
+		minBytes = 400
 		maxBytes = 800
 	)
 	o := withLease(options(t))
@@ -44,7 +45,7 @@ func TestCost(t *testing.T) {
 
 	perRun := stream.CachedInfo().State.Bytes / (jobs * history)
 	t.Logf("a stored run takes %d bytes", perRun)
-	if perRun > maxBytes {
-		t.Errorf("a stored run takes %d bytes, want at most %d", perRun, maxBytes)
+	if perRun < minBytes || perRun > maxBytes {
+		t.Errorf("a stored run takes %d bytes, want %d to %d", perRun, minBytes, maxBytes)
 	}
 }
