@@ -13,11 +13,11 @@ import (
 // is in docs/reference/benchmarks.md, and the advice on the stream's size allows twice this test's upper limit.
 func TestCost(t *testing.T) {
 	const (
-		jobs     = 2
-		history  = 100
-		runs     = 150 // so many that an untrimmed history exceeds maxBytes
-		minBytes = 400
-		maxBytes = 800
+		jobs      = 2
+		history   = 100
+		runs      = 150 // so many that an untrimmed history exceeds maxPerRun
+		minPerRun = 400
+		maxPerRun = 800
 	)
 	o := withLease(options(t))
 	b := openAny(t, o)
@@ -45,7 +45,7 @@ func TestCost(t *testing.T) {
 
 	perRun := stream.CachedInfo().State.Bytes / (jobs * history)
 	t.Logf("a stored run takes %d bytes", perRun)
-	if perRun < minBytes || perRun > maxBytes {
-		t.Errorf("a stored run takes %d bytes, want %d to %d", perRun, minBytes, maxBytes)
+	if perRun < minPerRun || perRun > maxPerRun {
+		t.Errorf("a stored run takes %d bytes, want %d to %d", perRun, minPerRun, maxPerRun)
 	}
 }
