@@ -15,9 +15,14 @@ import (
 // Two measures prevent that from repeating:
 //
 //   - After a slow call, optional flushes wait until the calls are fast again.
-//   - After a batch has run out of time, claims are evaluated in small waves, and a call returns its grants
+//   - While the store is overloaded, claims are evaluated in small waves, and a call returns its grants
 //     while the caller still waits for them. The remaining claims fail without costing the store anything,
 //     and the scheduler resends them. Fewer flushes run concurrently, too.
+//
+// A batch that runs out of time is an overrun. One overrun does not prove an overload, because a stall of
+// the store also ends the batches in flight, and waves would then only delay the next slots. The store counts
+// as overloaded once a batch that began after the first overrun has overrun too. Two stalls within
+// overloadPeriod, or stalled writes that outlast two successive batches, are still taken for an overload.
 //
 // Heartbeats and finishes are never held back, because leases and the shutdown depend on them.
 
@@ -26,8 +31,9 @@ const (
 	// default timeout, and more than the round trips to a distant store take.
 	slowCall = 2500 * time.Millisecond
 
-	// overloadPeriod is how long the store counts as overloaded after a batch has run out of time. Postponed
-	// claims do not extend it, because on a distant store the waves themselves can be their cause.
+	// overloadPeriod is how long the store counts as overloaded after its latest overrun, and how long a
+	// first overrun waits for a second. Postponed claims do not extend it, because on a distant store the
+	// waves themselves can be their cause.
 	overloadPeriod = 10 * time.Minute
 
 	maxOverloadedFlushes = 4 // replaces maxParallelFlushes
@@ -39,10 +45,11 @@ const (
 
 // loadMonitor records slow calls. It is safe for concurrent use.
 type loadMonitor struct {
-	mu          sync.Mutex
-	slowCalls   int       // calls in flight that are slow already
-	lastSlow    time.Time // when the latest slow call ended
-	lastOverrun time.Time // when a batch last ran out of time
+	mu           sync.Mutex
+	slowCalls    int       // calls in flight that are slow already
+	lastSlow     time.Time // when the latest slow call ended
+	firstOverrun time.Time // when the overrun ended that a later batch must confirm
+	lastOverrun  time.Time // when the latest overrun ended that confirmed or extended an overload
 }
 
 // trackCall times a call, which ends when done is called.
@@ -79,10 +86,19 @@ func (m *loadMonitor) recordBatch(ctx context.Context, start time.Time) {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.lastOverrun = time.Now()
+
+	isOverloaded := time.Since(m.lastOverrun) < overloadPeriod
+	isSuspected := time.Since(m.firstOverrun) < overloadPeriod
+	isConfirmed := isSuspected && !start.Before(m.firstOverrun)
+	switch {
+	case isOverloaded || isConfirmed:
+		m.lastOverrun = time.Now()
+	case !isSuspected:
+		m.firstOverrun = time.Now()
+	}
 }
 
-// isOverloaded reports whether a batch has recently run out of time.
+// isOverloaded reports whether successive batches have recently run out of time.
 func (m *loadMonitor) isOverloaded() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

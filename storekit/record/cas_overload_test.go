@@ -23,12 +23,14 @@ func (f *fleet) claimOnce(claims []store.ClaimRequest) []store.Result[store.Clai
 	return f.instances[0].ClaimBatch(ctx, claims)
 }
 
-// newOverloadedFleet returns a fleet whose claims need 16 s, and have timed out in an earlier slot.
+// newOverloadedFleet returns a fleet whose claims need 16 s, and have timed out in two earlier slots.
 func newOverloadedFleet(t *testing.T) *fleet {
 	f := newFleet(t, 80, shortHistory)
 	f.disk.syncTime = 100 * time.Millisecond
-	f.claimOnce(f.claimsOfAllJobs())
-	time.Sleep(5 * time.Minute)
+	for range 2 {
+		f.claimOnce(f.claimsOfAllJobs())
+		time.Sleep(5 * time.Minute)
+	}
 	return f
 }
 
@@ -101,17 +103,97 @@ func TestNoClaimIsPostponedAfterOverload(t *testing.T) {
 func TestShortOutageIsNoOverload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, 80, shortHistory)
-		f.disk.reachableAt = time.Now().Add(fleetCallTimeout - 2*time.Second)
 
-		for _, r := range f.claimOnce(f.claimsOfAllJobs()) {
-			if r.Err != nil {
-				t.Fatal(r.Err)
+		for range 2 { // one overrun would be no overload anyway
+			f.disk.reachableAt = time.Now().Add(fleetCallTimeout - 2*time.Second)
+			for _, r := range f.claimOnce(f.claimsOfAllJobs()) {
+				if r.Err != nil {
+					t.Fatal(r.Err)
+				}
 			}
+			time.Sleep(2 * time.Minute)
 		}
+
 		if flushesOf(f.instances[0]).load.isOverloaded() {
-			t.Error("the store counts as overloaded, although only the first read was late")
+			t.Error("the store counts as overloaded, although only the first read of each batch was late")
 		}
 	})
+}
+
+// claimUntilAnswered claims a slot of all jobs, and resends the claims that fail, as the scheduler does.
+// It returns how long that took.
+func (f *fleet) claimUntilAnswered() time.Duration {
+	start := time.Now()
+	for claims := f.claimsOfAllJobs(); len(claims) > 0; {
+		if time.Since(start) > time.Minute {
+			f.Fatalf("%d claims have no verdict after a minute", len(claims))
+		}
+
+		var failed []store.ClaimRequest
+		for i, r := range f.claimOnce(claims) {
+			if r.Err != nil {
+				failed = append(failed, claims[i])
+			}
+		}
+		claims = failed
+	}
+	return time.Since(start)
+}
+
+func TestOneStallDoesNotDelayNextSlot(t *testing.T) {
+	skipLargeFleetIfShort(t)
+
+	nextSlotAfter := func(stall time.Duration) (took time.Duration) {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFleet(t, 2000, shortHistory)
+			f.disk.roundTrip = 100 * time.Millisecond
+			f.disk.busyUntil = time.Now().Add(stall)
+			f.claimUntilAnswered()
+
+			time.Sleep(2 * time.Minute)
+			took = f.claimUntilAnswered()
+		})
+		return took
+	}
+
+	want := nextSlotAfter(0)
+	if got := nextSlotAfter(12 * time.Second); got > want+want/10 {
+		t.Errorf("the claims of the slot after a stall took %v, want %v as without a stall", got, want)
+	}
+}
+
+func TestOverloadNeedsSuccessiveOverruns(t *testing.T) {
+	const soon = overloadPeriod - time.Minute
+	for name, test := range map[string]struct {
+		starts []time.Duration // of batches that time out
+		want   bool
+	}{
+		"one":        {starts: []time.Duration{0}},
+		"concurrent": {starts: []time.Duration{0, time.Second}},
+		"far apart":  {starts: []time.Duration{0, overloadPeriod + time.Minute}},
+		"successive": {starts: []time.Duration{0, fleetCallTimeout}, want: true},
+		"staggered":  {starts: []time.Duration{0, fleetCallTimeout / 2, fleetCallTimeout}, want: true},
+		"extended":   {starts: []time.Duration{0, soon, 2 * soon}, want: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var m loadMonitor
+				origin := time.Now()
+				for _, offset := range test.starts {
+					start := origin.Add(offset)
+					ctx, cancel := context.WithDeadline(t.Context(), start.Add(fleetCallTimeout))
+					<-ctx.Done()
+					m.recordBatch(ctx, start)
+					cancel()
+				}
+
+				time.Sleep(soon)
+				if got := m.isOverloaded(); got != test.want {
+					t.Errorf("isOverloaded() = %t, want %t", got, test.want)
+				}
+			})
+		})
+	}
 }
 
 func TestOverloadedStoreCompletesFlushes(t *testing.T) {
