@@ -7,8 +7,10 @@ import (
 	"os"
 	"time"
 
+	"github.com/anarchon-go/anarchon/bench/internal/rig"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/cron"
+	"github.com/anarchon-go/anarchon/plugins/mysql/mysqlstore"
 	"github.com/anarchon-go/anarchon/plugins/postgres/postgresstore"
 	"github.com/anarchon-go/anarchon/plugins/redis/redisstore"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -23,22 +25,23 @@ type anarchon struct {
 }
 
 // backends lists the embedded plugins.
-var backends = map[string]storekit.Factory{"redis": redisstore.New, "postgres": postgresstore.New}
+var backends = map[string]storekit.Factory{"redis": redisstore.New, "postgres": postgresstore.New, "mysql": mysqlstore.New}
 
 // start starts an anarchon instance. With jitter disabled, all instances claim exactly at the slot,
 // as the other schedulers do. The default jitter spreads the runs across the instances.
 func (a anarchon) start(ctx context.Context, in *instance) (stop func()) {
-	url := postgresURL(in.Addr)
-	if in.Store == "redis" {
-		url = "redis://" + in.Addr
+	url := rig.URL(in.Store, in.Addr)
+	backend := in.Store
+	if in.Store == "mariadb" {
+		backend = "mysql"
 	}
 
 	behind := time.Duration(in.Index) * a.skew
 	quiet := slog.New(slog.DiscardHandler)
-	p := storekit.Plugin{Name: in.Store, Config: map[string]any{"url": url}, Logger: quiet}
+	p := storekit.Plugin{Name: backend, Config: map[string]any{"url": url}, Logger: quiet}
 	if a.inProcess {
 		p.Name = ""
-		p.InProcess = backends[in.Store]
+		p.InProcess = backends[backend]
 	}
 
 	plugin := must(storekit.Open(ctx, p))

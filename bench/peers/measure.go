@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"time"
 )
@@ -31,6 +32,7 @@ type result struct {
 	store       load          // during the measured slots
 	instances   usage         // total CPU time during the measured slots, and mean memory per instance
 	readingCost time.Duration // CPU time that measureLight subtracted from store
+	recoveries  []recovery    // one per round of a slowdown
 	rounds      int           // number of rounds; the other fields are sums, except longest
 }
 
@@ -52,6 +54,7 @@ func (r result) plus(s result) result {
 		store:       r.store.plus(s.store),
 		instances:   r.instances.plus(s.instances),
 		readingCost: r.readingCost + s.readingCost,
+		recoveries:  slices.Concat(r.recoveries, s.recoveries),
 		rounds:      r.rounds + s.rounds,
 	}
 }
@@ -129,7 +132,7 @@ func (t *trial) launch(ctx context.Context) (err error) {
 	}
 
 	t.group, err = launchAll(ctx, t.index, t.template)
-	if err != nil || t.due != dueTogether {
+	if err != nil || t.due.isLight() {
 		return err
 	}
 	return t.group.awaitFirstSlot(ctx, t.template)
@@ -137,9 +140,12 @@ func (t *trial) launch(ctx context.Context) (err error) {
 
 // measure waits for the warm-up, and stores the measurements of the following slots in t.result.
 func (t *trial) measure(ctx context.Context) (err error) {
-	if t.due == dueTogether {
+	switch t.due {
+	case dueTogether:
 		err = t.measureTogether(ctx)
-	} else {
+	case dueInSlowdown:
+		err = t.measureSlowdown(ctx)
+	default:
 		err = t.measureLight(ctx)
 	}
 
@@ -149,13 +155,19 @@ func (t *trial) measure(ctx context.Context) (err error) {
 	return err
 }
 
-// measureTogether measures from shortly before one slot until shortly before a later slot.
-func (t *trial) measureTogether(ctx context.Context) error {
+// slotAfterWarmUp returns the first slot to measure, if the warm-up starts now.
+func (t *trial) slotAfterWarmUp() time.Time {
 	w := t.workload
 	// Skip at least one more slot. The first may have been a catch-up, which opens only a few
 	// connections.
 	lastSlot := t.template.slot(0, time.Now().Add(sampleLead+w.period/2))
-	first := lastSlot.Add(time.Duration(1+w.warmSlots) * w.period)
+	return lastSlot.Add(time.Duration(1+w.warmSlots) * w.period)
+}
+
+// measureTogether measures from shortly before one slot until shortly before a later slot.
+func (t *trial) measureTogether(ctx context.Context) error {
+	w := t.workload
+	first := t.slotAfterWarmUp()
 
 	load0, usage0, err := t.group.sampleBefore(ctx, t.server, first)
 	if err != nil {

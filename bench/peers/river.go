@@ -12,11 +12,9 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
-// riverJob is a run of a job.
-type riverJob struct {
-	Job  int
-	Slot time.Time
-}
+// riverJob is a run of a job. Its slot is River's ScheduledAt, which is also right if a slow store has
+// made the leader insert the run late.
+type riverJob struct{ Job int }
 
 func (riverJob) Kind() string { return "job" }
 
@@ -31,14 +29,14 @@ func startRiver(ctx context.Context, in *instance) (stop func()) {
 	for i := range in.Jobs {
 		schedule := must(parser.Parse(in.cron(i)))
 		newRun := func() (river.JobArgs, *river.InsertOpts) {
-			return riverJob{Job: i, Slot: in.slot(i, time.Now())}, nil
+			return riverJob{Job: i}, nil
 		}
 		jobs = append(jobs, river.NewPeriodicJob(schedule, newRun, &river.PeriodicJobOpts{ID: job(i)}))
 	}
 
 	workers := river.NewWorkers()
 	river.AddWorker(workers, river.WorkFunc(func(_ context.Context, j *river.Job[riverJob]) error {
-		in.ran(j.Args.Job, j.Args.Slot)
+		in.ran(j.Args.Job, j.ScheduledAt)
 		return nil
 	}))
 
@@ -77,6 +75,6 @@ func fillRiver(ctx context.Context, in instance, gap time.Duration) error {
 	return fillHistory(ctx, in, gap, `
 INSERT INTO river_job (kind, state, attempt, max_attempts, created_at, scheduled_at, attempted_at, finalized_at, attempted_by, args, metadata)
 SELECT 'job', 'completed', 1, 25, at, at, at, at, '{an-earlier-instance}',
-    jsonb_build_object('Job', job, 'Slot', at), jsonb_build_object('periodic', true, 'river:periodic_job_id', name)
+    jsonb_build_object('Job', job), jsonb_build_object('periodic', true, 'river:periodic_job_id', name)
 FROM past ORDER BY at, job`)
 }

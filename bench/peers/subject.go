@@ -15,7 +15,7 @@ import (
 // subject is a scheduler in a specific configuration.
 type subject struct {
 	name      string        // in the tables
-	store     string        // "redis", "postgres", or "" for none
+	store     string        // a key of storeNames, or "" for none
 	instances int           // number of processes; 0 in idleSubjects
 	work      time.Duration // duration of a handler
 	due       pattern
@@ -72,6 +72,11 @@ var subjects = []subject{
 	{"River", "postgres", fewInstances, longWork, dueSpread, startRiver, fillRiver},
 	{"anarchon", "postgres", fewInstances, longWork, dueNever, anarchon{}.start, fillAnarchon},
 	{"River", "postgres", fewInstances, longWork, dueNever, startRiver, fillRiver},
+
+	{"anarchon", "postgres", manyInstances, shortWork, dueInSlowdown, anarchon{}.start, nil},
+	{"River", "postgres", manyInstances, shortWork, dueInSlowdown, startRiver, nil},
+	{"anarchon", "redis", manyInstances, shortWork, dueInSlowdown, anarchon{}.start, nil},
+	{"anarchon", "mariadb", manyInstances, shortWork, dueInSlowdown, anarchon{}.start, nil},
 }
 
 // idleSubjects are measured for the cost of idle jobs.
@@ -88,7 +93,7 @@ var idleSubjects = []subject{
 // instance holds the parameters of one instance of a subject.
 type instance struct {
 	Index  int           // from 0
-	Store  string        // redis or postgres
+	Store  string        // a key of storeNames
 	Addr   string        // of the store
 	Jobs   int           // number of jobs
 	Period time.Duration // between slots; 0: the jobs are due once a year

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// The tables with runsHead, lightHead and idleHead are those of docs/reference/benchmarks.md. The
-// others help to explain a result.
+// The tables with runsHead, lightHead, slowdownHead and idleHead are those of
+// docs/reference/benchmarks.md. The others help to explain a result.
 const (
 	runsHead        = "Scheduler|Store|Instances|Duplicated|Missed|Start delay, median|Start delay, p99|Store CPU per run|Instance CPU per run|Memory"
 	runsDetailsHead = "Scheduler|Store|Instances|Jobs|Slots|Ran once|Busiest instance's share of a slot|" +
@@ -20,13 +20,16 @@ const (
 	upkeepHead      = "Row|Runs kept|Runs added|Runs deleted|Vacuums|Analyses"
 	idleHead        = "Scheduler|Bytes per job, including connections|Bytes per additional job"
 	idleDetailsHead = "Scheduler|Goroutines|Time to add all, without background work"
+
+	slowdownHead        = "Scheduler|Store|Cores|Cores in the slowdown|Started before|Complete again after|Started in the last slots|Duplicated"
+	slowdownDetailsHead = "Row|Start delay afterwards, p99|Percent started of each slot: before|During|Afterwards"
 )
 
-var storeNames = map[string]string{"redis": "Redis", "postgres": "PostgreSQL"}
+var storeNames = map[string]string{"redis": "Redis", "postgres": "PostgreSQL", "mariadb": "MariaDB"}
 
 // report holds the rows of the tables.
 type report struct {
-	runs, runsDetails, light, upkeep, idle, idleDetails [][]string
+	runs, runsDetails, light, upkeep, slowdown, slowdownDetails, idle, idleDetails [][]string
 }
 
 // addRuns adds the rows for r. Slot counts are totals over all rounds, the longest delay is a
@@ -46,7 +49,7 @@ func (tables *report) addRuns(r result) {
 	}
 
 	w := r.workload
-	if r.due != dueTogether {
+	if r.due.isLight() {
 		minutes := rounds * time.Duration(w.slots) * w.period / time.Minute
 		tables.light = append(tables.light, []string{
 			r.name, fmt.Sprintf("%d, %s", w.jobs, r.due), formatInt(r.more), formatInt(r.lost), ms(r.store.cpu / minutes), ms(r.readingCost / minutes),
@@ -67,6 +70,43 @@ func (tables *report) addRuns(r result) {
 	})
 }
 
+// addSlowdown adds the rows of each round of r, because a mean would hide a round that never recovered.
+func (tables *report) addSlowdown(r result) {
+	w := r.workload
+	// Shares are rounded down, so that 100% means every run.
+	share := func(slots []int) string {
+		total := 0
+		for _, started := range slots {
+			total += started
+		}
+		permille := 1000 * total / (len(slots) * w.jobs)
+		return fmt.Sprintf("%v%%", float64(permille)/10)
+	}
+	shares := func(slots []int) string {
+		var percents []string
+		for _, started := range slots {
+			percents = append(percents, formatInt(100*started/w.jobs))
+		}
+		return strings.Join(percents, " ")
+	}
+
+	for _, round := range r.recoveries {
+		complete := "never"
+		if delay, ok := round.completeAfter(w.jobs); ok {
+			complete = fmt.Sprintf("%.0f s", delay.Seconds())
+		}
+
+		last := round.after[len(round.after)-lastSlots:]
+		tables.slowdown = append(tables.slowdown, []string{
+			r.name, storeNames[r.subject.store], fmt.Sprint(w.cores), fmt.Sprint(w.slowCores),
+			share(round.before), complete, share(last), formatInt(round.duplicated),
+		})
+		tables.slowdownDetails = append(tables.slowdownDetails, []string{
+			r.id(), formatInt(round.p99.Milliseconds()) + " ms", shares(round.before), shares(round.during), shares(round.after),
+		})
+	}
+}
+
 // addIdle adds the rows for cost. The bytes per additional job exclude fixed costs, such as
 // connections, by comparing cost with a measurement of twice as many jobs.
 func (tables *report) addIdle(name string, cost, twice waits) {
@@ -81,6 +121,8 @@ func (tables *report) print(out io.Writer, rounds, idleJobs int) {
 	printTable(out, "Details", runsDetailsHead, tables.runsDetails)
 	printTable(out, "Light load on PostgreSQL", lightHead, tables.light)
 	printTable(out, "Histories on PostgreSQL", upkeepHead, tables.upkeep)
+	printTable(out, fmt.Sprintf("Recovery of %d instances from a slowdown of %v", manyInstances, slowdownLength), slowdownHead, tables.slowdown)
+	printTable(out, "Details", slowdownDetailsHead, tables.slowdownDetails)
 	printTable(out, fmt.Sprintf("Memory per job (%s idle jobs in one process)", formatInt(idleJobs)), idleHead, tables.idle)
 	printTable(out, "Details", idleDetailsHead, tables.idleDetails)
 }

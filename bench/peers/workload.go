@@ -10,10 +10,14 @@ import (
 type pattern string
 
 const (
-	dueTogether pattern = ""
-	dueSpread   pattern = "spread" // evenly over the period
-	dueNever    pattern = "none due"
+	dueTogether   pattern = ""
+	dueSpread     pattern = "spread" // evenly over the period
+	dueNever      pattern = "none due"
+	dueInSlowdown pattern = "slowdown" // together, on a server that is slow for a while; see measureSlowdown
 )
+
+// isLight reports whether the jobs are not due together.
+func (p pattern) isLight() bool { return p == dueSpread || p == dueNever }
 
 // period is the time between the slots of jobs that are due together. Every scheduler must support
 // it, so it is a whole number of seconds that divides a minute.
@@ -25,6 +29,8 @@ type workload struct {
 	period    time.Duration
 	slots     int // that are measured
 	warmSlots int // that run before the measured ones, once the scheduler has started
+
+	cores, slowCores float64 // the server's CPU quota outside and during a slowdown; only for dueInSlowdown
 }
 
 // workloadOf returns the default workload of s. A measurement on PostgreSQL lasts whole minutes,
@@ -32,9 +38,12 @@ type workload struct {
 func workloadOf(s subject) workload {
 	const perMinute = int(time.Minute / period)
 	switch {
+	case s.due == dueInSlowdown:
+		slots := firstSlotAfter + perMinute
+		return workload{jobs: 1000, period: period, slots: slots, warmSlots: rig.WarmSlots, cores: 0.35, slowCores: 0.05}
 	case s.store != "postgres":
 		return workload{jobs: 1000, period: period, slots: 4}
-	case s.due != dueTogether:
+	case s.due.isLight():
 		return workload{jobs: 50, period: time.Minute, slots: 3, warmSlots: 1}
 	case s.instances == manyInstances:
 		return workload{jobs: 1000, period: period, slots: 2 * perMinute, warmSlots: rig.WarmSlots}
@@ -46,6 +55,7 @@ func workloadOf(s subject) workload {
 // planSessions divides the wanted subjects into sessions, and returns their indexes in subjects. The
 // subjects of a session are measured concurrently, so that a change in the machine's speed affects
 // all of them. Only subjects on PostgreSQL share a session, and only if they have the same workload.
+// A slowdown is measured alone, because a fleet that does not recover would take the other's CPU time.
 func planSessions(wanted func(subject) bool) (sessions [][]int) {
 	sessionOf := map[workload]int{}
 	for i, s := range subjects {
@@ -54,7 +64,8 @@ func planSessions(wanted func(subject) bool) (sessions [][]int) {
 		}
 
 		session, ok := sessionOf[workloadOf(s)]
-		if !ok || s.store != "postgres" {
+		runsAlone := s.store != "postgres" || s.due == dueInSlowdown
+		if !ok || runsAlone {
 			session = len(sessions)
 			sessions = append(sessions, nil)
 			sessionOf[workloadOf(s)] = session

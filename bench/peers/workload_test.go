@@ -29,7 +29,11 @@ asynq, one scheduler/redis/3+0s
 asynq, three schedulers/redis/3+0s
 anarchon/postgres/3+0s; River/postgres/3+2s
 River/postgres/30+0s
-anarchon/postgres/3/spread+0s; River/postgres/3/spread+1s; anarchon/postgres/3/none due+2s; River/postgres/3/none due+3s`
+anarchon/postgres/3/spread+0s; River/postgres/3/spread+1s; anarchon/postgres/3/none due+2s; River/postgres/3/none due+3s
+anarchon/postgres/30/slowdown+0s
+River/postgres/30/slowdown+0s
+anarchon/redis/30/slowdown+0s
+anarchon/mariadb/30/slowdown+0s`
 	if got := strings.Join(got, "\n"); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
