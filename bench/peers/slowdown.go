@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"runtime"
 	"time"
+
+	"github.com/anarchon-go/anarchon/bench/internal/rig"
 )
 
 // The timeline of a slowdown. Times are relative to the first measured slot, whose index is 0.
@@ -35,6 +37,11 @@ func (t *trial) measureSlowdown(ctx context.Context) error {
 		return fmt.Errorf("-slots is %d; a slowdown needs at least %d", w.slots, minSlots)
 	}
 
+	quota, err := rig.QuotaOf(ctx, t.server.Container)
+	if err != nil {
+		return err
+	}
+
 	first := t.slotAfterWarmUp()
 	for _, step := range []struct {
 		at    time.Duration
@@ -45,7 +52,7 @@ func (t *trial) measureSlowdown(ctx context.Context) error {
 		{slowdownEnd, w.cores},
 	} {
 		sleepUntil(ctx, first.Add(step.at))
-		if err := t.server.LimitCPU(ctx, step.cores); err != nil {
+		if err := quota.Set(ctx, step.cores); err != nil {
 			return err
 		}
 	}
@@ -59,7 +66,7 @@ func (t *trial) measureSlowdown(ctx context.Context) error {
 	t.recoveries = []recovery{countRecovery(starts, w, first)}
 
 	// The instances would take long to stop on a saturated server.
-	return t.server.LimitCPU(ctx, float64(runtime.NumCPU()))
+	return quota.Set(ctx, float64(runtime.NumCPU()))
 }
 
 // countRecovery summarizes the starts of w.slots slots, beginning with first.

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
 	"github.com/testcontainers/testcontainers-go"
 
@@ -33,24 +32,6 @@ func (c *Container) Pause(ctx context.Context) error {
 func (c *Container) Resume(ctx context.Context) error {
 	return withEngine(ctx, func(e *testcontainers.DockerClient) error {
 		_, err := e.ContainerUnpause(ctx, c.c.GetContainerID(), client.ContainerUnpauseOptions{})
-		return err
-	})
-}
-
-// LimitCPU limits the server to a number of cores, which must be at least 0.02. A server that has used
-// its share of a 50 ms period stalls for the rest of that period.
-func (c *Container) LimitCPU(ctx context.Context, cores float64) error {
-	const (
-		period   = 50_000 // µs
-		minCores = 0.02   // the kernel's smallest quota is 1 ms
-	)
-	if cores < minCores {
-		return fmt.Errorf("the CPU limit is %v cores; it must be at least %v", cores, minCores)
-	}
-
-	limit := container.Resources{CPUPeriod: period, CPUQuota: int64(cores * period)}
-	return withEngine(ctx, func(e *testcontainers.DockerClient) error {
-		_, err := e.ContainerUpdate(ctx, c.c.GetContainerID(), client.ContainerUpdateOptions{Resources: &limit})
 		return err
 	})
 }
