@@ -1,0 +1,97 @@
+package connpool
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+)
+
+// A new connection costs a server as much as dozens of calls. If every instance replaced a connection
+// that is merely slow, or added one, connecting alone could keep the server overloaded. The pool
+// recognizes an overload by its connects, checks and polls, because they wait for neither locks nor commits.
+// Only a response counts, so a silent server does not appear overloaded.
+
+const (
+	// slowResponse is the duration from which a check or a poll shows an overload.
+	slowResponse = 500 * time.Millisecond
+	// slowOpen is the same for Open, which takes several round trips.
+	slowOpen = 2 * time.Second
+	// overloadPeriod is how long the server counts as overloaded after a slow response. If the server
+	// fails in that time, its connections are still replaced before a default lease expires.
+	overloadPeriod = 20 * time.Second
+
+	// For reconnectPeriod after a slow response, an Open that times out is followed by a random delay. The
+	// period is long because a pool without connections gets no further response.
+	reconnectPeriod = 5 * time.Minute
+)
+
+// recordResponse records a check or a poll that began at start and has succeeded.
+func (p *Pool[C]) recordResponse(start time.Time) {
+	if time.Since(start) >= slowResponse {
+		p.update(func(now time.Time) { p.slowAt = now })
+	}
+}
+
+// recordOpen records the result of an Open of one of the backend's own connections.
+func (p *Pool[C]) recordOpen(now time.Time, took time.Duration, err error) {
+	if err == nil {
+		p.openTime = took
+		p.reconnectAt = time.Time{}
+	}
+
+	switch {
+	case took < slowOpen:
+	case err == nil:
+		p.slowAt = now
+	case now.Sub(p.slowAt) < reconnectPeriod:
+		p.reconnectAt = now.Add(rand.N(overloadPeriod))
+	}
+}
+
+// growthAllowedAt returns the time before which an overload forbids a new connection. Leases depend on
+// heartbeats and finishes, so those calls can still get a first connection, and a heartbeat can still get
+// past stuck calls.
+func (p *Pool[C]) growthAllowedAt() time.Time {
+	overloadEnd := p.slowAt.Add(overloadPeriod)
+	switch {
+	case p.size() == 0 && (p.isReady(Heartbeat) || p.isReady(Finish)):
+		return time.Time{}
+	case p.isReady(Heartbeat) && p.inUse[Heartbeat] == 0:
+		return earliest(overloadEnd, p.waiters[Heartbeat][0].arrived.Add(growthWait))
+	case p.size() == 0 || p.reconnectAt.After(overloadEnd):
+		return p.reconnectAt
+	}
+	return overloadEnd
+}
+
+// withTimeout returns a context that is cancelled after timeout. If the server is overloaded at that time,
+// the timeout is extended once, by the rest of overloadPeriod.
+func (p *Pool[C]) withTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	timer := time.AfterFunc(timeout, func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		time.AfterFunc(time.Until(p.slowAt.Add(overloadPeriod)), cancel)
+	})
+
+	return ctx, func() {
+		timer.Stop()
+		cancel()
+	}
+}
+
+// check reports whether the idle connection c may serve a call.
+func (p *Pool[C]) check(ctx context.Context, c *conn[C]) bool {
+	if p.cfg.CheckTimeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = p.withTimeout(ctx, p.cfg.CheckTimeout)
+		defer cancel()
+	}
+
+	start := time.Now()
+	if !p.cfg.Check(ctx, c.value, start.Sub(c.idleSince)) {
+		return false
+	}
+	p.recordResponse(start)
+	return true
+}

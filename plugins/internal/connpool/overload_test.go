@@ -1,0 +1,102 @@
+package connpool
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// poll runs a poll that takes d.
+func (f *fixture) poll(d time.Duration) {
+	f.t.Helper()
+	if err := f.Do(f.t.Context(), Poll, lasting(d)); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func TestOverloadDelaysGrowthExceptForHeartbeats(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, nil)
+		f.poll(slowResponse)
+		f.start(10, Bulk, time.Hour)
+		time.Sleep(overloadPeriod / 2)
+		f.wantOpen("during the overload", 1)
+
+		f.wantWait(Heartbeat, growthWait)
+		time.Sleep(overloadPeriod / 2)
+		f.wantOpen("after the overload", 3)
+	})
+}
+
+func TestOverloadExtendsTimeoutOfCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, func(c *Config[int]) { c.Timeout = overloadPeriod / 2 })
+		f.poll(slowResponse)
+		f.start(1, Bulk, time.Hour)
+
+		time.Sleep(overloadPeriod - time.Second)
+		f.wantOpen("during the overload", 1)
+		time.Sleep(time.Second)
+		f.wantOpen("after the overload", 0)
+	})
+}
+
+func TestOverloadExtendsTimeoutOfCheck(t *testing.T) {
+	const checkTimeout, checkTakes = 2 * time.Second, 5 * time.Second
+	for lastPoll, want := range map[time.Duration]time.Duration{0: checkTimeout, slowResponse: checkTakes} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t, func(c *Config[int]) {
+				c.CheckTimeout = checkTimeout
+				c.Check = func(ctx context.Context, conn int, _ time.Duration) bool {
+					return lasting(checkTakes)(ctx, conn) == nil
+				}
+			})
+
+			f.poll(lastPoll)
+			if got := f.wait(Bulk); got != want {
+				t.Errorf("after a poll of %v, a call waited %v for the check; want %v", lastPoll, got, want)
+			}
+		})
+	}
+}
+
+func TestOverloadDelaysReconnectsExceptForHolders(t *testing.T) {
+	const connectTimeout, attempts = 4 * time.Second, 10
+	for name, c := range map[string]struct {
+		lastPoll    time.Duration
+		priority    Priority
+		wantDelayed bool
+	}{
+		"outage":    {priority: Poll},
+		"overload":  {lastPoll: slowResponse, priority: Poll, wantDelayed: true},
+		"heartbeat": {lastPoll: slowResponse, priority: Heartbeat},
+		"finish":    {lastPoll: slowResponse, priority: Finish},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var hangs atomic.Bool
+			f := newFixture(t, func(cfg *Config[int]) {
+				open := cfg.Open
+				cfg.Open = func(ctx context.Context) (int, error) {
+					if !hangs.Load() {
+						return open(ctx)
+					}
+					time.Sleep(connectTimeout)
+					return 0, context.DeadlineExceeded
+				}
+			})
+			f.poll(c.lastPoll)
+			hangs.Store(true)
+			f.Reset()
+
+			begin := time.Now()
+			for range attempts {
+				f.Do(t.Context(), c.priority, lasting(0))
+			}
+			if delayed := time.Since(begin) > attempts*connectTimeout; delayed != c.wantDelayed {
+				t.Errorf("%s: the attempts to connect were delayed: %v; want %v", name, delayed, c.wantDelayed)
+			}
+		})
+	}
+}
