@@ -50,7 +50,11 @@ func (p *simProcess) scheduleLosses() {
 // the filter of every second read and fails a few reads, which leaves the process healthy.
 func (p *simProcess) readOpenSlots(q *openQuery, timeout time.Duration) {
 	w, req := p.world, q.request()
-	p.checkReadIsPunctual(q, timeout)
+	if q.endsBackoff {
+		w.coverage.ScreenedAfterBackoff++
+	} else {
+		p.checkReadIsPunctual(q, timeout)
+	}
 	if !p.m.screen.IsCrowded() {
 		w.coverage.ScreenedUncrowded++
 	}
@@ -182,6 +186,11 @@ func (p *simProcess) openSlotsAnswered(m *machine, now instant, q *openQuery, an
 		v := p.view(j.spec.Name)
 		result := "open"
 		hasMovedOn := j.slot != q.slot || j.handle >= 0
+		if q.endsBackoff {
+			queued, isClaim := j.stateOf(q.slot).(*claim)
+			hasMovedOn = !isClaim || !queued.canBeScreened()
+		}
+
 		switch {
 		case hasMovedOn || j.removed() || p.stopping:
 			c.ScreenStale++

@@ -39,7 +39,7 @@ func (l *Limiter[T]) Acquire() { l.inFlight++ }
 // Release records that a request is no longer in flight.
 func (l *Limiter[T]) Release() { l.inFlight-- }
 
-// Adapt adjusts the limit after a response. Do not call it for a failed request, which
+// Adapt adjusts the limit after a response. A request that has failed is not always slow: it
 // may mean that part of the store is unavailable rather than overloaded.
 func (l *Limiter[T]) Adapt(slow bool) {
 	if slow {
@@ -48,6 +48,18 @@ func (l *Limiter[T]) Adapt(slow bool) {
 		l.withheld = max(l.withheld-1, 0)
 	}
 }
+
+// LowerTo reduces the current limit to n if it is higher. Fast responses raise it again.
+func (l *Limiter[T]) LowerTo(n int) { l.withheld = max(l.withheld, l.limit-n) }
+
+// LowerToMinimum reduces the current limit as far as slow responses can.
+func (l *Limiter[T]) LowerToMinimum() { l.LowerTo(minLimit) }
+
+// AtMinimum reports whether slow responses can reduce the limit no further.
+func (l *Limiter[T]) AtMinimum() bool { return l.limit-l.withheld <= minLimit }
+
+// Queued returns the queue. The slice is valid until the next call of Enqueue or Dequeue.
+func (l *Limiter[T]) Queued() []T { return l.waiting[l.head:] }
 
 // Enqueue adds a request to the end of the queue.
 func (l *Limiter[T]) Enqueue(x T) { l.waiting = append(l.waiting, x) }
