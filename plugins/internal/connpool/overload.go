@@ -20,7 +20,7 @@ const (
 	// fails in that time, its connections are still replaced before a default lease expires.
 	overloadPeriod = 20 * time.Second
 
-	// For reconnectPeriod after a slow response, an Open that times out is followed by a random delay. The
+	// For reconnectPeriod after a slow response, an Open that fails slowly is followed by a random delay. The
 	// period is long because a pool without connections gets no further response.
 	reconnectPeriod = 5 * time.Minute
 )
@@ -49,12 +49,13 @@ func (p *Pool[C]) recordOpen(now time.Time, took time.Duration, err error) {
 }
 
 // growthAllowedAt returns the time before which an overload forbids a new connection. Leases depend on
-// heartbeats and finishes, so those calls can still get a first connection, and a heartbeat can still get
-// past stuck calls.
+// heartbeats and finishes, so those calls can still get baseSize connections, and a heartbeat can still get
+// past stuck calls. A service's pool usually has connections that are open already.
 func (p *Pool[C]) growthAllowedAt() time.Time {
 	overloadEnd := p.slowAt.Add(overloadPeriod)
+	holdsRuns := p.isReady(Heartbeat) || p.isReady(Finish)
 	switch {
-	case p.size() == 0 && (p.isReady(Heartbeat) || p.isReady(Finish)):
+	case p.size() < baseSize && (holdsRuns || p.cfg.Lender != nil):
 		return time.Time{}
 	case p.isReady(Heartbeat) && p.inUse[Heartbeat] == 0:
 		return earliest(overloadEnd, p.waiters[Heartbeat][0].arrived.Add(growthWait))
@@ -65,8 +66,13 @@ func (p *Pool[C]) growthAllowedAt() time.Time {
 }
 
 // withTimeout returns a context that is cancelled after timeout. If the server is overloaded at that time,
-// the timeout is extended once, by the rest of overloadPeriod.
-func (p *Pool[C]) withTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+// the timeout is extended once, by the rest of overloadPeriod. That of a heartbeat is not, because the server
+// may have failed since, and the lease may be short.
+func (p *Pool[C]) withTimeout(ctx context.Context, priority Priority, timeout time.Duration) (context.Context, context.CancelFunc) {
+	if priority == Heartbeat {
+		return context.WithTimeout(ctx, timeout)
+	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	timer := time.AfterFunc(timeout, func() {
 		p.mu.Lock()
@@ -81,10 +87,10 @@ func (p *Pool[C]) withTimeout(ctx context.Context, timeout time.Duration) (conte
 }
 
 // check reports whether the idle connection c may serve a call.
-func (p *Pool[C]) check(ctx context.Context, c *conn[C]) bool {
+func (p *Pool[C]) check(ctx context.Context, priority Priority, c *conn[C]) bool {
 	if p.cfg.CheckTimeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = p.withTimeout(ctx, p.cfg.CheckTimeout)
+		ctx, cancel = p.withTimeout(ctx, priority, p.cfg.CheckTimeout)
 		defer cancel()
 	}
 

@@ -16,7 +16,7 @@ func (f *fixture) poll(d time.Duration) {
 	}
 }
 
-func TestOverloadDelaysGrowthExceptForHeartbeats(t *testing.T) {
+func TestOverloadDelaysGrowthExceptForHolders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, nil)
 		f.poll(slowResponse)
@@ -24,9 +24,14 @@ func TestOverloadDelaysGrowthExceptForHeartbeats(t *testing.T) {
 		time.Sleep(overloadPeriod / 2)
 		f.wantOpen("during the overload", 1)
 
+		f.wantWait(Finish, baseWait)
 		f.wantWait(Heartbeat, growthWait)
+		f.start(1, Poll, time.Hour)
+		time.Sleep(2 * growthWait)
+		f.wantOpen("after a finish and a heartbeat", 3)
+
 		time.Sleep(overloadPeriod / 2)
-		f.wantOpen("after the overload", 3)
+		f.wantOpen("after the overload", 4)
 	})
 }
 
@@ -58,6 +63,7 @@ func TestOverloadExtendsTimeoutOfCheck(t *testing.T) {
 			if got := f.wait(Bulk); got != want {
 				t.Errorf("after a poll of %v, a call waited %v for the check; want %v", lastPoll, got, want)
 			}
+			f.wantWait(Heartbeat, checkTimeout)
 		})
 	}
 }
