@@ -1,9 +1,11 @@
 package core
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/internal/monotonic"
 	"github.com/anarchon-go/anarchon/core/internal/screen"
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -13,55 +15,63 @@ import (
 // therefore claims a share at a time, and leaves a slow store to the instances that are winning. The share
 // is the limit of the claim limiter, so it also covers catch-ups, retries, takeovers and probes.
 //
-// A claim that is granted, or denied quickly, raises the limit by one. A claim that is denied slowly, or
-// that times out, lowers the limit by one, and at the minimum starts a backoff. For example, with 30
-// instances, 1,000 due jobs and a store that needs 400 ms for a call:
+// Each wasted claim lowers the limit by one, and other prompt responses raise it by one. A wasted claim at
+// the minimum throttles the instance: its claims stay queued for a random time, and are then screened. For
+// example, with 30 instances, 1,000 due jobs and a store that needs 400 ms for a call:
 //
 //	0.0 s  A and B read which slots are open.
 //	0.4 s  The reads were slow, so each instance sends only 32 claims, and queues the others.
-//	0.8 s  A has won. It sends 64 claims, then 128, and so on. B has lost, and backs off for up to 6 s.
+//	0.8 s  A has won. It sends 64 claims, then 128, and so on. B has lost, and is throttled for up to 6 s.
 //	3.1 s  B reads the slots of its queued claims. All are granted by now, so B drops the claims.
 //
-// The backoff grows with the fleet and with the store's latency, so only a few instances return within
+// The wait grows with the fleet and with the store's latency, so only a few instances return within
 // the time of one call. Heartbeats and finishes never wait.
 
-// firstShare is the highest limit with which an instance of a large fleet starts a burst of claims.
-const firstShare = 128
+// throttleState is zero unless the instance is throttled.
+type throttleState struct {
+	readAt   monotonic.Time // when the queued claims are screened; the constant never while that read is in flight
+	deadline monotonic.Time // the first response after this time ends the throttling, so that no claim starves
+}
 
-// inLargeFleet reports whether this instance must expect many others to send the same calls.
-func (m *machine) inLargeFleet() bool { return m.canScreen() && m.screen.MayBeCrowded(len(m.jobs)) }
+// initialClaimLimit is the highest limit with which an instance of a large fleet starts a burst of claims.
+const initialClaimLimit = 128
 
-func (m *machine) isBackingOff() bool { return m.backoffEnd != 0 }
+// mayBeInLargeFleet reports whether this instance must expect many others to send the same calls.
+func (m *machine) mayBeInLargeFleet() bool {
+	return m.canScreen() && m.screen.MayBeCrowded(len(m.jobs))
+}
+
+func (m *machine) isThrottled() bool { return m.throttle.readAt != 0 }
 
 // mustQueue reports whether c must wait in its limiter. A large fleet does not multiply manual claims, or
 // claims that only collect a grant whose response was lost, so they do not wait for a share.
 func (m *machine) mustQueue(c *claim) bool {
 	collectsGrant := c.origin == originResend || c.maybeGranted && c.listed.attempt > c.after
-	if c.manual != nil || collectsGrant {
-		return c.limiter.Full() && !m.inLargeFleet()
+	isUrgent := c.manual != nil || collectsGrant
+	if isUrgent && m.mayBeInLargeFleet() {
+		return c.limiter.InFlight() >= cmp.Or(m.maxInFlight, maxInflightClaims)
 	}
-	return c.limiter.Full() || m.isBackingOff()
+	return c.limiter.Full() || m.isThrottled()
 }
 
-// limitNewBurst applies firstShare if c, which is about to be sent, is the first claim of a burst. A short
+// limitNewBurst applies initialClaimLimit if c, which is about to be sent, is the first claim of a burst. A short
 // jitter leaves no time for the additional round trips.
 func (m *machine) limitNewBurst(c *claim) {
 	startsBurst := c.limiter.InFlight() == 0 && c.state != claimQueued
-	if startsBurst && m.inLargeFleet() && c.job.spec.Timing.Jitter >= screen.MinJitter {
-		c.limiter.LowerTo(firstShare)
+	if startsBurst && m.mayBeInLargeFleet() && c.job.spec.Timing.Jitter >= screen.MinJitter {
+		c.limiter.LowerTo(initialClaimLimit)
 	}
 }
 
 // adaptToClaim adjusts the limits to the response to c.
 func (m *machine) adaptToClaim(now instant, c *claim, verdict store.Verdict, err error) {
 	took := now.since(c.sent)
-	won := err == nil && verdict == store.VerdictWon
-	addedToOverload := !won && m.inLargeFleet() && m.health.latency.IsSlow(took)
+	wasted := m.mayBeInLargeFleet() && m.wasWasted(now, c, verdict, err)
 
 	switch {
-	case addedToOverload && c.limiter.AtMinimum():
-		m.startBackoff(now, took)
-	case addedToOverload:
+	case wasted && c.limiter.AtMinimum():
+		m.startThrottling(now, took)
+	case wasted:
 		const slow = true
 		c.limiter.Adapt(slow)
 	case err == nil: // latency reflects the load of the whole store, so adjust both limiters
@@ -71,43 +81,61 @@ func (m *machine) adaptToClaim(now instant, c *claim, verdict store.Verdict, err
 	}
 }
 
-// adaptToRead adjusts the limits to the duration of the read q. The first slow read starts no backoff,
+// wasWasted reports whether c has added to an overload without starting a run. Errors, probes and the
+// claims of paused or overlapped jobs count only if no call is quick, because otherwise a few blocked jobs
+// or a slow disk would throttle all instances together.
+func (m *machine) wasWasted(now instant, c *claim, verdict store.Verdict, err error) bool {
+	won := err == nil && verdict == store.VerdictWon
+	if won || !m.health.latency.IsSlow(now.since(c.sent)) {
+		return false
+	}
+
+	grantedElsewhere := err == nil && (verdict == store.VerdictRunning || verdict == store.VerdictFinished)
+	lostContest := grantedElsewhere && !m.needsProbe(&c.runBase)
+	return lostContest || m.noCallIsQuick(now)
+}
+
+// noCallIsQuick reports whether every call since before the last sweep was due has been slow or has failed.
+func (m *machine) noCallIsQuick(now instant) bool {
+	return now.mono.Sub(m.health.quickAt) > m.sweepInterval()+time.Second
+}
+
+// adaptToRead adjusts the limits after the read q has left slots open. The first slow read does not throttle,
 // because only claims can show whether the store is slow at more than reading.
 func (m *machine) adaptToRead(now instant, q *openQuery) {
 	took := now.since(q.sent)
-	if !m.health.latency.IsSlow(took) {
-		m.recall.notBefore = 0
-		return
-	}
-	if q.endsBackoff || !m.inLargeFleet() {
+	if !m.mayBeInLargeFleet() || !m.health.latency.IsSlow(took) {
 		return
 	}
 
 	if q.sentAtMinimum && m.claims.AtMinimum() {
-		m.startBackoff(now, took)
+		m.startThrottling(now, took)
 	}
 	m.claims.LowerToMinimum()
 }
 
-// startBackoff holds back the claims for a random time. took is the duration of the slow call. It counts
-// as at most a second, so that a fleet of six is back within three seconds of a timeout.
-func (m *machine) startBackoff(now instant, took time.Duration) {
-	if m.isBackingOff() {
+// maxThrottle is the longest wait of a throttled instance. With it, about seven of 100 instances return
+// per second.
+const maxThrottle = 15 * time.Second
+
+// startThrottling holds back the claims. took is the duration of the slow call.
+func (m *machine) startThrottling(now instant, took time.Duration) {
+	if m.isThrottled() {
 		return
 	}
 
-	limit := time.Duration(m.screen.FleetSize()) * min(took, time.Second) / 2
-	limit = min(limit, m.recall.leases.min/2, m.recall.maxLates.min/4)
-	m.backoffEnd = now.mono.Add(m.randDuration(limit))
 	m.claims.LowerToMinimum()
 	m.failingClaims.LowerToMinimum()
+	m.throttle.deadline = now.mono.Add(min(maxThrottle, m.recall.leases.min/2, m.recall.maxLates.min/4))
+	m.scheduleThrottledRead(now, took)
+}
 
-	// Takeovers wait as standbys, so that polls remove those whose runs are renewed or end.
-	for _, c := range m.queuedClaims() {
-		if c.origin == originTakeover && !c.maybeGranted && !c.ended {
-			m.resumeWatching(now, c)
-		}
-	}
+// scheduleThrottledRead draws the wait. took counts as at most a second, so that a fleet of six is back
+// within three seconds of a timeout.
+func (m *machine) scheduleThrottledRead(now instant, took time.Duration) {
+	limit := time.Duration(m.screen.FleetSize()) * min(took, time.Second) / 2
+	limit = min(limit, m.throttle.deadline.Sub(now.mono))
+	m.throttle.readAt = now.mono.Add(m.randDuration(limit))
 }
 
 // queuedClaims returns the claims that wait in a limiter. A claim that was queued again can appear twice.
@@ -116,26 +144,33 @@ func (m *machine) queuedClaims() []*claim {
 	return slices.DeleteFunc(entries, func(c *claim) bool { return c.ended || c.state != claimQueued })
 }
 
-// screenQueuedClaims reads whether the slot of the first queued claims is still open. It ends the backoff
+// screenQueuedClaims reads whether the slot of the first queued claims is still open. It ends the throttling
 // if there is nothing to read.
 func (m *machine) screenQueuedClaims(now instant) {
-	q := &openQuery{sent: now, endsBackoff: true}
+	q := &openQuery{sent: now, timeout: m.sharedCallTimeout(), forQueuedClaims: true}
+	deadline := int64(never)
 	for _, c := range m.queuedClaims() {
 		fits := len(q.jobs) == 0 || c.slot == q.slot && len(q.jobs) < maxNamesPerRequest
 		if fits && c.canBeScreened() {
 			q.slot = c.slot
+			deadline = min(deadline, c.deadline)
 			q.jobs = append(q.jobs, c.job)
 		}
 	}
 	if len(q.jobs) == 0 {
-		m.endBackoff(now)
+		m.endThrottling(now)
 		return
+	}
+
+	// If only this read hangs, it must leave time for the claims.
+	if !m.noCallIsQuick(now) {
+		q.timeout = min(q.timeout, max(elapsed(deadline, now.ms())/2, lateClaimMargin))
 	}
 
 	slices.SortFunc(q.jobs, compareNames)
 	q.jobs = slices.Compact(q.jobs)
-	m.backoffEnd = never
-	m.emit(action{kind: doOpenSlots, open: q, timeout: m.sharedCallTimeout()})
+	m.throttle.readAt = never
+	m.emit(action{kind: doOpenSlots, open: q, timeout: q.timeout})
 }
 
 // canBeScreened reports whether c is queued, and is unnecessary if a read shows its slot as granted.
@@ -159,33 +194,30 @@ func (m *machine) dropGrantedClaims(now instant, q *openQuery, isOpen func(job s
 
 	took := now.since(q.sent)
 	switch {
+	case now.mono >= m.throttle.deadline:
+		m.endThrottling(now)
 	case dropped == len(q.jobs):
 		m.screenQueuedClaims(now)
 	case dropped > 0 && m.health.latency.IsSlow(took): // other instances are claiming the rest
-		m.backoffEnd = 0
-		m.startBackoff(now, took)
+		m.scheduleThrottledRead(now, took)
 	default:
-		m.endBackoff(now)
+		m.endThrottling(now)
 	}
 }
 
-func (m *machine) endBackoff(now instant) {
-	m.backoffEnd = 0
+func (m *machine) endThrottling(now instant) {
+	m.throttle = throttleState{}
 	m.dispatchQueuedClaims(now)
 }
 
-const (
-	// After a recall that took longer than slowRecall, an instance of a large fleet spends at most one
-	// part in recallSpacing of its time on recalls.
-	slowRecall    = 500 * time.Millisecond
-	recallSpacing = 8
-)
-
-// spaceRecalls delays the recall that follows a slow one, unless a quick read ends the delay. The delay
-// must not let a renewed lease appear expired, or the copy of the namespace record become stale.
-func (m *machine) spaceRecalls() {
-	s := &m.recall
-	if s.took > slowRecall && m.canScreen() && m.screen.IsCrowded() {
-		s.notBefore = s.sent.mono.Add(min(recallSpacing*s.took, s.leases.min/2, m.sweepInterval()))
+// dropEndedTakeovers ends the queued takeovers of runs that a sweep no longer lists. resolveListedClaim has
+// turned the others into standbys, except for runs of this instance.
+func (m *machine) dropEndedTakeovers() {
+	for _, c := range m.queuedClaims() {
+		wasListedBefore := c.origin == originTakeover && c.listed.attempt != 0
+		mayBeOwn := c.maybeGranted || m.isOwnHolder(c.holder)
+		if wasListedBefore && !mayBeOwn && !c.ended {
+			m.endRun(c)
+		}
 	}
 }

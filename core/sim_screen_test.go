@@ -50,8 +50,8 @@ func (p *simProcess) scheduleLosses() {
 // the filter of every second read and fails a few reads, which leaves the process healthy.
 func (p *simProcess) readOpenSlots(q *openQuery, timeout time.Duration) {
 	w, req := p.world, q.request()
-	if q.endsBackoff {
-		w.coverage.ScreenedAfterBackoff++
+	if q.forQueuedClaims {
+		w.coverage.ScreenedWhileThrottled++
 	} else {
 		p.checkReadIsPunctual(q, timeout)
 	}
@@ -186,7 +186,7 @@ func (p *simProcess) openSlotsAnswered(m *machine, now instant, q *openQuery, an
 		v := p.view(j.spec.Name)
 		result := "open"
 		hasMovedOn := j.slot != q.slot || j.handle >= 0
-		if q.endsBackoff {
+		if q.forQueuedClaims {
 			queued, isClaim := j.stateOf(q.slot).(*claim)
 			hasMovedOn = !isClaim || !queued.canBeScreened()
 		}

@@ -39,8 +39,8 @@ func (l *Limiter[T]) Acquire() { l.inFlight++ }
 // Release records that a request is no longer in flight.
 func (l *Limiter[T]) Release() { l.inFlight-- }
 
-// Adapt adjusts the limit after a response. A request that has failed is not always slow: it
-// may mean that part of the store is unavailable rather than overloaded.
+// Adapt adjusts the limit after a response. Call it for a failed request only with other
+// evidence of an overload, because part of the store may be unavailable instead.
 func (l *Limiter[T]) Adapt(slow bool) {
 	if slow {
 		l.withheld = min(l.withheld+1, max(l.limit-minLimit, 0))
