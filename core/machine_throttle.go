@@ -82,7 +82,7 @@ func (m *machine) adaptToClaim(now instant, c *claim, verdict store.Verdict, err
 }
 
 // wasWasted reports whether c has added to an overload without starting a run. Errors, probes and the
-// claims of paused or overlapped jobs count only if no call is quick, because otherwise a few blocked jobs
+// claims of paused or overlapped jobs count only if reads are slow too, because otherwise a few blocked jobs
 // or a slow disk would throttle all instances together.
 func (m *machine) wasWasted(now instant, c *claim, verdict store.Verdict, err error) bool {
 	won := err == nil && verdict == store.VerdictWon
@@ -92,12 +92,18 @@ func (m *machine) wasWasted(now instant, c *claim, verdict store.Verdict, err er
 
 	grantedElsewhere := err == nil && (verdict == store.VerdictRunning || verdict == store.VerdictFinished)
 	lostContest := grantedElsewhere && !m.needsProbe(&c.runBase)
-	return lostContest || m.noCallIsQuick(now)
+	readsAreSlow := now.mono < m.health.slowReadsUntil
+	return lostContest || readsAreSlow
 }
 
-// noCallIsQuick reports whether every call since before the last sweep was due has been slow or has failed.
-func (m *machine) noCallIsQuick(now instant) bool {
-	return now.mono.Sub(m.health.quickAt) > m.sweepInterval()+time.Second
+// recordReadTime records the duration of a recall or of a read of open slots, which may have failed. A slow
+// read counts until the next sweep must have ended.
+func (m *machine) recordReadTime(now instant, took time.Duration) {
+	if m.health.latency.IsSlow(took) {
+		m.health.slowReadsUntil = now.mono.Add(m.sweepInterval() + maxRecallTimeout)
+	} else {
+		m.recall.notBefore = 0
+	}
 }
 
 // adaptToRead adjusts the limits after the read q has left slots open. The first slow read does not throttle,
@@ -144,10 +150,13 @@ func (m *machine) queuedClaims() []*claim {
 	return slices.DeleteFunc(entries, func(c *claim) bool { return c.ended || c.state != claimQueued })
 }
 
+// longRead is the duration from which a read shows that the store has no room for further claims.
+const longRead = time.Second
+
 // screenQueuedClaims reads whether the slot of the first queued claims is still open. It ends the throttling
 // if there is nothing to read.
 func (m *machine) screenQueuedClaims(now instant) {
-	q := &openQuery{sent: now, timeout: m.sharedCallTimeout(), forQueuedClaims: true}
+	q := &openQuery{sent: now, forQueuedClaims: true}
 	deadline := int64(never)
 	for _, c := range m.queuedClaims() {
 		fits := len(q.jobs) == 0 || c.slot == q.slot && len(q.jobs) < maxNamesPerRequest
@@ -162,10 +171,8 @@ func (m *machine) screenQueuedClaims(now instant) {
 		return
 	}
 
-	// If only this read hangs, it must leave time for the claims.
-	if !m.noCallIsQuick(now) {
-		q.timeout = min(q.timeout, max(elapsed(deadline, now.ms())/2, lateClaimMargin))
-	}
+	// A read that hangs must leave time for the claims.
+	q.timeout = min(m.sharedCallTimeout(), max(elapsed(deadline, now.ms())/2, longRead))
 
 	slices.SortFunc(q.jobs, compareNames)
 	q.jobs = slices.Compact(q.jobs)
@@ -193,12 +200,13 @@ func (m *machine) dropGrantedClaims(now instant, q *openQuery, isOpen func(job s
 	}
 
 	took := now.since(q.sent)
+	othersAreClaiming := dropped > 0 && m.health.latency.IsSlow(took)
 	switch {
 	case now.mono >= m.throttle.deadline:
 		m.endThrottling(now)
 	case dropped == len(q.jobs):
 		m.screenQueuedClaims(now)
-	case dropped > 0 && m.health.latency.IsSlow(took): // other instances are claiming the rest
+	case othersAreClaiming || took >= longRead:
 		m.scheduleThrottledRead(now, took)
 	default:
 		m.endThrottling(now)

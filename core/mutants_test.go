@@ -154,7 +154,7 @@ func tryMutant(t *testing.T, binary string, i int) *caught {
 		seeds, run = 16, regexp.QuoteMeta(by)+"$"
 	}
 	if isBaseline || *mutantNamed != "" {
-		run = "^(TestScripts|TestSimulation|TestSimulationCases|TestIdlePollSkipsPausedSlot)$"
+		run = "^(TestScripts|TestSimulation|TestSimulationCases|TestIdlePollSkipsPausedSlot|TestSlotsLeftToOthers)$"
 	}
 
 	cmd := exec.CommandContext(t.Context(), binary, "-test.run="+run, "-test.timeout=8m",
