@@ -12,6 +12,9 @@ const (
 	maxRoundTrips = 4
 	maxWork       = 100 * time.Millisecond
 
+	// longestRoundTrip keeps an instance that has started during an overload from taking it for distance.
+	longestRoundTrip = 200 * time.Millisecond
+
 	// The quickest call counts as the round trip for one to two times roundTripPeriod. That must outlast
 	// an overload, and must end because a failover can move the store further away.
 	roundTripPeriod = 10 * time.Minute
@@ -41,5 +44,5 @@ func (l *Latency) Record(now monotonic.Time, took time.Duration) {
 
 // IsSlow reports whether a call has taken longer than the store's distance explains.
 func (l *Latency) IsSlow(took time.Duration) bool {
-	return took > maxRoundTrips*min(l.current, l.previous)+maxWork
+	return took > maxRoundTrips*min(l.current, l.previous, longestRoundTrip)+maxWork
 }

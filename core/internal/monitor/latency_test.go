@@ -31,7 +31,15 @@ func TestLatencyIsKeptAcrossTheEndOfAPeriod(t *testing.T) {
 	var l Latency
 	l.Record(1, time.Millisecond)
 	l.Record(monotonic.Time(roundTripPeriod+time.Second), time.Second)
-	if !l.IsSlow(time.Second) {
+	if !l.IsSlow(500 * time.Millisecond) {
 		t.Error("the first call of a period was taken for the round trip")
+	}
+}
+
+func TestLatencyAfterStartDuringOverload(t *testing.T) {
+	var l Latency
+	l.Record(1, time.Second)
+	if !l.IsSlow(time.Second) {
+		t.Error("a call of a second was taken for the round trip")
 	}
 }
