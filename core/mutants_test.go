@@ -131,7 +131,7 @@ func (c *caught) String() string {
 
 var (
 	brokenRule = regexp.MustCompile(`(?m)^.* seed \d+ breaks "(.+)"$`)
-	failedTest = regexp.MustCompile(`(?m)^ *--- FAIL: (Test(?:Scripts|SimulationCases)/\S+|TestIdlePoll\S+)`)
+	failedTest = regexp.MustCompile(`(?m)^ *--- FAIL: (Test(?:Scripts|SimulationCases)/\S+|TestSlotsLeftToOthers|TestIdlePoll\S+)`)
 )
 
 // mutantRule returns the invariant that must catch the enabled mutant. Seeds are simulated until
