@@ -46,7 +46,8 @@ func (m *machine) isThrottled() bool { return m.throttle.readAt != 0 }
 // mustQueue reports whether c must wait in its limiter. A large fleet does not multiply manual claims, or
 // claims that only collect a grant whose response was lost, so they do not wait for a share.
 func (m *machine) mustQueue(c *claim) bool {
-	collectsGrant := c.origin == originResend || c.maybeGranted && c.listed.attempt > c.after
+	grantIsListed := c.maybeGranted && c.listed.attempt > c.after
+	collectsGrant := c.origin == originResend || grantIsListed
 	isUrgent := c.manual != nil || collectsGrant
 	if isUrgent && m.mayBeInLargeFleet() {
 		return c.limiter.InFlight() >= cmp.Or(m.maxInFlight, maxInflightClaims)
@@ -159,7 +160,8 @@ func (m *machine) screenQueuedClaims(now instant) {
 	q := &openQuery{sent: now, forQueuedClaims: true}
 	deadline := int64(never)
 	for _, c := range m.queuedClaims() {
-		fits := len(q.jobs) == 0 || c.slot == q.slot && len(q.jobs) < maxNamesPerRequest
+		hasSameSlot := len(q.jobs) == 0 || c.slot == q.slot
+		fits := hasSameSlot && len(q.jobs) < maxNamesPerRequest
 		if fits && c.canBeScreened() {
 			q.slot = c.slot
 			deadline = min(deadline, c.deadline)
