@@ -73,17 +73,28 @@ func (p *Pool[C]) withTimeout(ctx context.Context, priority Priority, timeout ti
 		return context.WithTimeout(ctx, timeout)
 	}
 
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
+	expire := func() { cancel(context.DeadlineExceeded) }
 	timer := time.AfterFunc(timeout, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		time.AfterFunc(time.Until(p.slowAt.Add(overloadPeriod)), cancel)
+		time.AfterFunc(time.Until(p.slowAt.Add(overloadPeriod)), expire)
 	})
 
-	return ctx, func() {
+	return expiringContext{ctx}, func() {
 		timer.Stop()
-		cancel()
+		cancel(nil)
 	}
+}
+
+// expiringContext reports a timeout as a context with a deadline does, because drivers return that error.
+type expiringContext struct{ context.Context }
+
+func (c expiringContext) Err() error {
+	if context.Cause(c.Context) == context.DeadlineExceeded {
+		return context.DeadlineExceeded
+	}
+	return c.Context.Err()
 }
 
 // check reports whether the idle connection c may serve a call.

@@ -48,6 +48,22 @@ func TestOverloadExtendsTimeoutOfCall(t *testing.T) {
 	})
 }
 
+func TestCallSeesItsTimeoutAsDeadlineExceeded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, nil)
+		seen := make(chan error, 1)
+		f.Do(t.Context(), Bulk, func(ctx context.Context, _ int) error {
+			<-ctx.Done()
+			seen <- ctx.Err()
+			return ctx.Err()
+		})
+
+		if err := <-seen; err != context.DeadlineExceeded {
+			t.Errorf("the context of the call ended with %q; want %q", err, context.DeadlineExceeded)
+		}
+	})
+}
+
 func TestOverloadExtendsTimeoutOfCheck(t *testing.T) {
 	const checkTimeout, checkTakes = 2 * time.Second, 5 * time.Second
 	for lastPoll, want := range map[time.Duration]time.Duration{0: checkTimeout, slowResponse: checkTakes} {
