@@ -31,6 +31,7 @@ import (
 type throttleState struct {
 	readAt   monotonic.Time // when the queued claims are screened; the constant never while that read is in flight
 	deadline monotonic.Time // the first response after this time ends the throttling, so that no claim starves
+	severe   bool           // the call that started the throttling took at least severeDelay
 }
 
 // initialClaimLimit is the highest limit with which an instance of a large fleet starts a burst of claims.
@@ -98,12 +99,16 @@ func (m *machine) wasWasted(now instant, c *claim, verdict store.Verdict, err er
 }
 
 // recordReadTime records the duration of a recall or of a read of open slots, which may have failed. A slow
-// read counts until the next sweep must have ended.
+// read counts until the next sweep must have ended. A quick read ends the long waits.
 func (m *machine) recordReadTime(now instant, took time.Duration) {
 	if m.health.latency.IsSlow(took) {
 		m.health.slowReadsUntil = now.mono.Add(m.sweepInterval() + maxRecallTimeout)
-	} else {
-		m.recall.notBefore = 0
+		return
+	}
+
+	m.recall.notBefore = 0
+	if m.throttle.severe && m.throttle.readAt != never {
+		m.throttle.readAt = now.mono
 	}
 }
 
@@ -125,6 +130,18 @@ func (m *machine) adaptToRead(now instant, q *openQuery) {
 // per second.
 const maxThrottle = 15 * time.Second
 
+// A wasted call that has taken severeDelay shows that a share from every instance is still too much for the
+// store. The instance then continues to wait while its reads are long, for up to severeWaits full waits.
+const (
+	severeDelay = 2 * time.Second
+	severeWaits = 3
+)
+
+// longestWait returns maxThrottle, or less for jobs with short timing.
+func (m *machine) longestWait() time.Duration {
+	return min(maxThrottle, m.recall.leases.min/2, m.recall.maxLates.min/4)
+}
+
 // startThrottling holds back the claims. took is the duration of the slow call.
 func (m *machine) startThrottling(now instant, took time.Duration) {
 	if m.isThrottled() {
@@ -133,15 +150,25 @@ func (m *machine) startThrottling(now instant, took time.Duration) {
 
 	m.claims.LowerToMinimum()
 	m.failingClaims.LowerToMinimum()
-	m.throttle.deadline = now.mono.Add(min(maxThrottle, m.recall.leases.min/2, m.recall.maxLates.min/4))
+	m.throttle.deadline = now.mono.Add(m.longestWait())
 	m.scheduleThrottledRead(now, took)
+
+	// The first wait is the usual one, because the call may have met a single stall.
+	if took >= severeDelay {
+		m.throttle.severe = true
+		m.throttle.deadline = now.mono.Add(severeWaits * m.longestWait())
+	}
 }
 
 // scheduleThrottledRead draws the wait. took counts as at most a second, so that a fleet of six is back
 // within three seconds of a timeout.
 func (m *machine) scheduleThrottledRead(now instant, took time.Duration) {
 	limit := time.Duration(m.screen.FleetSize()) * min(took, time.Second) / 2
-	limit = min(limit, m.throttle.deadline.Sub(now.mono))
+	if m.throttle.severe { // FleetSize is too low on an instance whose claims have all timed out
+		limit = max(limit, recallSpacing*took)
+	}
+
+	limit = min(limit, m.longestWait(), m.throttle.deadline.Sub(now.mono))
 	m.throttle.readAt = now.mono.Add(m.randDuration(limit))
 }
 
@@ -154,8 +181,7 @@ func (m *machine) queuedClaims() []*claim {
 // longRead is the duration from which a read shows that the store has no room for further claims.
 const longRead = time.Second
 
-// screenQueuedClaims reads whether the slot of the first queued claims is still open. It ends the throttling
-// if there is nothing to read.
+// screenQueuedClaims reads whether the slot of the first queued claims is still open.
 func (m *machine) screenQueuedClaims(now instant) {
 	q := &openQuery{sent: now, forQueuedClaims: true}
 	deadline := int64(never)
@@ -169,7 +195,7 @@ func (m *machine) screenQueuedClaims(now instant) {
 		}
 	}
 	if len(q.jobs) == 0 {
-		m.endThrottling(now)
+		m.resumeWithoutRead(now)
 		return
 	}
 
@@ -180,6 +206,18 @@ func (m *machine) screenQueuedClaims(now instant) {
 	q.jobs = slices.Compact(q.jobs)
 	m.throttle.readAt = never
 	m.emit(action{kind: doOpenSlots, open: q, timeout: q.timeout})
+}
+
+// resumeWithoutRead ends the throttling of claims that cannot be screened, such as takeovers. In a severe
+// overload, the last recall stands in for the read.
+func (m *machine) resumeWithoutRead(now instant) {
+	isStillSevere := m.throttle.severe && m.recall.took >= longRead
+	hasTimeLeft := m.throttle.deadline.Sub(now.mono) > longRead
+	if isStillSevere && hasTimeLeft {
+		m.scheduleThrottledRead(now, m.recall.took)
+	} else {
+		m.endThrottling(now)
+	}
 }
 
 // canBeScreened reports whether c is queued, and is unnecessary if a read shows its slot as granted.

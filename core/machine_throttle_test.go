@@ -1,6 +1,7 @@
 package core
 
 import (
+	"log/slog"
 	"strconv"
 	"testing"
 	"time"
@@ -30,8 +31,12 @@ func TestSlotsLeftToOthers(t *testing.T) {
 	m.tick(now.plus(2 * time.Second))
 
 	for name, j := range m.jobs {
-		if skipped, _ := j.ensureExtra().skipped.(Skipped); skipped.Reason != SkipSuperseded {
+		skipped, _ := j.ensureExtra().skipped.(Skipped)
+		if skipped.Reason != SkipSuperseded {
 			t.Fatalf("job %s was skipped as %q; want %q", name, skipped.Reason, SkipSuperseded)
+		}
+		if skipped.level() != slog.LevelWarn {
+			t.Fatalf("the skip of job %s has the level %v; want a warning, because only warnings are summarized", name, skipped.level())
 		}
 		if j.needsCatchUp {
 			t.Fatalf("job %s awaits a check of its superseded slot", name)
@@ -40,4 +45,44 @@ func TestSlotsLeftToOthers(t *testing.T) {
 	if !m.screen.IsCrowded() {
 		t.Errorf("the instance assumes a fleet of %d; want it to be crowded", m.screen.FleetSize())
 	}
+}
+
+func TestDurationOfThrottling(t *testing.T) {
+	const longest = severeWaits * maxThrottle
+	for name, c := range map[string]struct {
+		claimTook, recallTook time.Duration
+		atLeast, atMost       time.Duration
+	}{
+		"slow claim":      {claimTook: time.Second, recallTook: longRead, atMost: time.Second},
+		"single stall":    {claimTook: severeDelay, atMost: time.Second},
+		"severe overload": {claimTook: severeDelay, recallTook: longRead, atLeast: longest - longRead, atMost: longest},
+	} {
+		m, start := throttledMachine(t, c.claimTook, c.recallTook)
+		now := start
+		for m.isThrottled() {
+			now = now.plus(m.throttle.readAt.Sub(now.mono))
+			m.screenQueuedClaims(now)
+		}
+
+		if took := now.since(start); took < c.atLeast || took > c.atMost {
+			t.Errorf("%s: throttled for %v; want %v to %v", name, took, c.atLeast, c.atMost)
+		}
+	}
+}
+
+func TestQuickReadEndsSevereWait(t *testing.T) {
+	m, now := throttledMachine(t, severeDelay, longRead)
+	m.recordReadTime(now, time.Millisecond)
+	if left := m.throttle.readAt.Sub(now.mono); left > 0 {
+		t.Errorf("the instance waits another %v; want 0", left)
+	}
+}
+
+// throttledMachine returns a new instance with default timing, whose last claim and recall took the given times.
+func throttledMachine(t *testing.T, claimTook, recallTook time.Duration) (*machine, instant) {
+	m, now := benchMachine(t, 0)
+	m.recall.addJob(&Timing{Lease: 30 * time.Second, MaxLate: time.Minute})
+	m.recall.took = recallTook
+	m.startThrottling(now, claimTook)
+	return m, now
 }
