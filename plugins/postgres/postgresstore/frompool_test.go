@@ -222,6 +222,18 @@ func TestFromPoolRemovesNamespace(t *testing.T) {
 	}
 }
 
+func TestFromPoolRefusesNew2(t *testing.T) {
+	set := testSettings(t)
+	pool, err := pgxpool.New2(t.Context(), set.url, pgxpool.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(pool.Close)
+
+	_, err = configureOn(t, pool, map[string]any{"schema": set.schema})
+	expectError(t, "Configure", err, store.ErrInvalid, "pgxpool.New2", "pgxpool.NewWithConfig")
+}
+
 func TestFromPoolRefusals(t *testing.T) {
 	set := testSettings(t)
 	for want, c := range map[string]struct {
