@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/storeurl"
 	"github.com/anarchon-go/anarchon/plugins/internal/connsecurity"
 )
@@ -31,6 +32,26 @@ func securityOf(conn *pgx.Conn) connsecurity.Level {
 		}
 	}
 	return connsecurity.Unverified
+}
+
+// verification returns the setting that says whether the server was verified. securityOf reports
+// every verification by a callback as ChainOnly, because it cannot inspect the callback.
+func (f *facts) verification(set settings) store.Setting {
+	usesCallback := f.security == connsecurity.ChainOnly
+	switch {
+	case usesCallback && set.borrowed: // the service's callback may verify more, or nothing
+		return connsecurity.Unknown.Verification()
+	case usesCallback && !f.hasCA: // with the system's roots, the driver also verifies the host name
+		return connsecurity.Verified.Verification()
+	}
+	return f.security.Verification()
+}
+
+// hasCA reports whether cfg has CA certificates.
+func hasCA(cfg *pgconn.Config) bool {
+	return slices.ContainsFunc(allAddresses(cfg), func(address *pgconn.FallbackConfig) bool {
+		return address.TLSConfig != nil && address.TLSConfig.RootCAs != nil
+	})
 }
 
 // ignoresCA reports whether cfg has CA certificates, and a mode in which the driver does not use them.
