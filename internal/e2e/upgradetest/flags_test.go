@@ -21,7 +21,7 @@ func TestSuiteFlags(t *testing.T) {
 }
 
 var (
-	flagLine      = regexp.MustCompile(`(?m)^ +(?:-(\w), )?--([\w-]+)( [^ ]+)?(?:  |$)`)
+	flagLine      = regexp.MustCompile(`(?m)^ +(?:-(\w), )?--([\w-]+)(?:\[=true\|false\])?( [^ ]+)?(?:  |$)`)
 	subcommand    = regexp.MustCompile(`(?m)^  ([a-z][\w-]*) +[A-Z]`)
 	suiteFlagLine = regexp.MustCompile(`(?m)^  -([\w-]+)( .+)?$`) // does not match -test.run
 )
