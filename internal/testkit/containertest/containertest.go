@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/engine"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
@@ -25,11 +26,11 @@ func Need(t testing.TB, images ...string) {
 
 // Start calls [Need] for the image of spec, starts the server, and removes it when the test
 // ends. If the server does not start, the test is inconclusive.
-func Start(t testing.TB, spec containers.Spec) *containers.Container {
+func Start(t testing.TB, spec containers.Spec, volumes ...engine.Volume) *containers.Container {
 	t.Helper()
 	Need(t, spec.Image)
 
-	c, err := containers.Start(t.Context(), spec)
+	c, err := containers.Start(engine.WithVolumes(t.Context(), volumes...), spec)
 	if err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
