@@ -21,12 +21,13 @@ type testCluster struct {
 	ids     []string
 }
 
-func startCluster(t testing.TB) *testCluster {
+// startCluster starts a Cluster. args are passed to each node.
+func startCluster(t testing.TB, args ...string) *testCluster {
 	t.Helper()
 	c := &testCluster{}
 	ctx := t.Context()
 	for i := range 3 {
-		p := startServer(t, "--cluster-enabled", "yes", "--cluster-node-timeout", "15000")
+		p := startServer(t, append([]string{"--cluster-enabled", "yes", "--cluster-node-timeout", "15000"}, args...)...)
 		d := driver(t, p.url())
 		low, high := i*16384/3, (i+1)*16384/3-1
 		if err := d.ClusterAddSlotsRange(ctx, low, high).Err(); err != nil {
@@ -161,6 +162,12 @@ func TestClusterMovesANamespace(t *testing.T) {
 		wantNothingDenied(t, admin)
 	}
 	t.Logf("%d claims, %d calls unknown", len(all), w.unknown.Load())
+
+	// Release 0.11 documented the rule without CLUSTER SHARDS.
+	for _, admin := range c.clients {
+		earlier = createUser(t, admin, "earlier", rules+" -cluster|shards")
+	}
+	runOnce(t, open(t, o.with(earlier)), "earlier")
 }
 
 // move migrates a hash slot key by key while clients are active, like redis-cli --cluster reshard.

@@ -115,6 +115,7 @@ func newClient(s *settings, dialer *dialer) (single *redis.Client, cluster *redi
 		o.DisableRoutingPolicies = true
 		o.ClusterStateReloadInterval = 10 * time.Second
 		o.OnConnect = requireClusterNode
+		o.TLSConfig = t.tls // only makes the driver choose the nodes' TLS ports; the dialer does the handshake
 		cluster = redis.NewClusterClient(o)
 	case t.sentinelMaster != "":
 		single = redis.NewFailoverClient(all.Failover())

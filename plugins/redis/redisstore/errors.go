@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/redis/go-redis/v9"
@@ -71,8 +72,11 @@ func refusalOf(err error) refusal {
 // causes as [store.ErrUnavailable], so that StartWithoutStore waits for their end. It returns other
 // errors unchanged.
 func markUnavailable(err error) error {
-	switch refusalOf(err).prefix {
-	case "READONLY", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "NOREPLICAS", "LOADING", "BUSY", "MISCONF", "ERR max number of clients":
+	temporary := []string{
+		"READONLY", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "NOREPLICAS", "LOADING", "BUSY", "MISCONF", "ERR max number of clients",
+	}
+	primaryHasFailed := errors.Is(err, redis.ErrClusterTopologyUnhealthy)
+	if primaryHasFailed || slices.Contains(temporary, refusalOf(err).prefix) {
 		return fmt.Errorf("%w: %s", store.ErrUnavailable, strings.TrimPrefix(err.Error(), store.ErrNotApplied.Error()+": "))
 	}
 	return err

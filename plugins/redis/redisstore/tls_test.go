@@ -219,22 +219,27 @@ func pong(t testing.TB, c *tls.Config) (addr string) {
 	return l.Addr().String()
 }
 
-func TestTLS(t *testing.T) {
-	openServerHost(t)
-	ca, cert, key := certificates(t, serverHost.ip)
-	otherCA, _, _ := certificates(t, serverHost.ip)
-	in := func(path string) string { // copies a file into the container
+// tlsArgs copies the files into the container, and returns the arguments with which a server uses them.
+func tlsArgs(t testing.TB, ca, cert, key string) []string {
+	t.Helper()
+	in := func(path string) string {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return writeContainerFile(t, string(text))
 	}
+	return []string{"--tls-ca-cert-file", in(ca), "--tls-cert-file", in(cert), "--tls-key-file", in(key), "--tls-auth-clients", "optional"}
+}
+
+func TestTLS(t *testing.T) {
+	openServerHost(t)
+	ca, cert, key := certificates(t, serverHost.ip)
+	otherCA, _, _ := certificates(t, serverHost.ip)
 
 	port := fmt.Sprint(nextServerPort())
 	// The test's own client uses the plain port.
-	p := startServer(t, "--tls-port", port, "--tls-ca-cert-file", in(ca),
-		"--tls-cert-file", in(cert), "--tls-key-file", in(key), "--tls-auth-clients", "optional")
+	p := startServer(t, append(tlsArgs(t, ca, cert, key), "--tls-port", port)...)
 	secure := net.JoinHostPort(p.host(), port)
 
 	b := open(t, options{"url": "rediss://" + secure, "caFile": ca})
