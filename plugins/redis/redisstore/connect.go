@@ -3,7 +3,6 @@ package redisstore
 import (
 	"context"
 	"errors"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -57,27 +56,31 @@ func (s *clientSet) remove(c *ownConn, keep int) bool {
 	return !s.live[c]
 }
 
-// newOwnPools returns pools that connect to s.target.
+// newOwnPools returns pools that connect to the single server or the Cluster in s.target.
 func newOwnPools(s *settings, key string) pools {
 	clients := &clientSet{live: map[*ownConn]bool{}}
 	open := func(ctx context.Context) (connection, error) {
 		ctx, cancel := context.WithTimeout(ctx, s.openTimeout())
 		defer cancel()
 
-		d := s.newDialer()
-		c := &ownConn{key: key, clients: clients}
-		c.single, c.cluster = newClient(s, d)
-		clients.add(c)
-
-		stop := c.closeOnCancel(ctx)
-		defer stop()
-		if err := c.connect(ctx, d); err != nil {
-			c.close()
-			return nil, err
-		}
-		return c, nil
+		return openOwnConn(ctx, s, key, clients, s.newDialer())
 	}
-	return newPools(s, connpool.Config[connection]{Open: open})
+	return newPools(s, nil /* sentinels */, connpool.Config[connection]{Open: open})
+}
+
+// openOwnConn connects a new client through d, and adds it to clients.
+func openOwnConn(ctx context.Context, s *settings, key string, clients *clientSet, d *dialer) (connection, error) {
+	c := &ownConn{key: key, clients: clients}
+	c.single, c.cluster = newClient(s, d)
+	clients.add(c)
+
+	stop := c.closeOnCancel(ctx)
+	defer stop()
+	if err := c.connect(ctx, d); err != nil {
+		c.close()
+		return nil, err
+	}
+	return c, nil
 }
 
 func (s *settings) newDialer() *dialer { return &dialer{target: &s.target, timeout: s.dialTimeout} }
@@ -86,8 +89,7 @@ func (s *settings) newDialer() *dialer { return &dialer{target: &s.target, timeo
 func newClient(s *settings, dialer *dialer) (single *redis.Client, cluster *redis.ClusterClient) {
 	t := &s.target
 	all := redis.UniversalOptions{
-		Addrs:      t.addrs,
-		MasterName: t.sentinelMaster,
+		Addrs: t.addrs,
 
 		Dialer:          dialer.dial, // also sends AUTH and SELECT
 		DialTimeout:     s.dialTimeout,
@@ -117,9 +119,9 @@ func newClient(s *settings, dialer *dialer) (single *redis.Client, cluster *redi
 		o.OnConnect = requireClusterNode
 		o.TLSConfig = t.tls // only makes the driver choose the nodes' TLS ports; the dialer does the handshake
 		cluster = redis.NewClusterClient(o)
-	case t.sentinelMaster != "":
-		single = redis.NewFailoverClient(all.Failover())
-		single.AddHook(dialHook{}) // the driver queries the Sentinels inside this dial
+	case dialer.primary != "":
+		all.Addrs = []string{dialer.primary}
+		single = redis.NewClient(all.Simple())
 	default:
 		single = redis.NewClient(all.Simple())
 	}
@@ -136,26 +138,6 @@ func requireClusterNode(ctx context.Context, conn *redis.Conn) error {
 		return &dialError{&dialError{handshakeError(err.Error())}}
 	}
 	return nil
-}
-
-// dialHook marks the context of each dial to a Sentinel-managed primary with dataServerKey, and
-// wraps its errors in [dialError].
-type dialHook struct{}
-
-func (dialHook) DialHook(next redis.DialHook) redis.DialHook {
-	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := next(context.WithValue(ctx, dataServerKey{}, true), network, addr)
-		if err != nil {
-			return nil, &dialError{err}
-		}
-		return conn, nil
-	}
-}
-
-func (dialHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return next }
-
-func (dialHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return next
 }
 
 // connect opens the connection. It loads a Cluster's topology from the first configured node that
@@ -212,7 +194,7 @@ func (c *ownConn) exec(ctx context.Context, to route, b *batch, which []int, eva
 }
 
 // isBroken is true for a client that could not reconnect, so that calls use the other connections.
-// The last client is kept, because it may know Sentinels or Cluster nodes that are not configured.
+// The last client is kept, because it may know Cluster nodes that are not configured.
 func (c *ownConn) isBroken(err error) bool {
 	if c.closed.Load() {
 		return true

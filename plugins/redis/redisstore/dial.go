@@ -22,6 +22,7 @@ import (
 type dialer struct {
 	target  *target
 	timeout time.Duration
+	primary string                 // with Sentinel: the primary's address, or empty for a dialer of Sentinels
 	first   atomic.Pointer[string] // if set, the only address that may be dialed; see preferFirstResponder
 }
 
@@ -42,10 +43,6 @@ var (
 	errAddressSkipped = errors.New("address skipped because another address responded first")
 )
 
-// dataServerKey is a context key that marks a dial to the primary, as opposed to a Sentinel. The
-// two use different credentials.
-type dataServerKey struct{}
-
 func (d *dialer) dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	if first := d.first.Load(); first != nil && *first != addr {
 		return nil, &dialError{errAddressSkipped}
@@ -60,7 +57,7 @@ func (d *dialer) dial(ctx context.Context, network, addr string) (net.Conn, erro
 
 	login := d.target.login
 	db := d.target.db
-	sentinel := d.target.sentinelMaster != "" && ctx.Value(dataServerKey{}) == nil
+	sentinel := d.target.sentinelMaster != "" && d.primary == ""
 	if sentinel {
 		login = d.target.sentinelLogin
 		db = 0

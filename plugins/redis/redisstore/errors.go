@@ -36,7 +36,8 @@ var refusals = []refusal{
 	{"BUSY", "another client's script is blocking the server; see SCRIPT KILL"},
 	{"MISCONF", "the server cannot write to its disk and rejects writes; check the server log"},
 	{"NOREPLICAS", "fewer replicas are connected than min-replicas-to-write requires, " +
-		"so the server rejects all writes, including heartbeats; restore the replicas or lower the setting"},
+		"so the server rejects all writes, including heartbeats; restore the replicas or the network, " +
+		"and keep the setting unless you are sure that no replica was promoted, or two primaries would run every slot"},
 	{"DENIED", "the server is in protected mode and accepts only local connections; set a password on the server"},
 	{"WRONGTYPE", "a key of this namespace holds data of another program; use another namespace"},
 	{"DAMAGED", "the record was changed manually or by another program; restore a backup"},

@@ -3,20 +3,21 @@ package redisstore
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
+
+	"github.com/anarchon-go/anarchon/plugins/redis/redisstore/internal/sentinel"
 )
 
 // seedTimeout bounds how long an unresponsive Sentinel or Cluster node delays the start.
 const seedTimeout = 500 * time.Millisecond
 
 // seedWarnings warns if two of the configured Sentinels or Cluster nodes lead to different
-// deployments. The driver uses whichever responds first, so instances could each run every slot.
+// deployments. The choice depends on which of them respond, so instances could each run every slot.
 // This is not an error, because Sentinels also disagree briefly during a failover.
 func (d *dialer) seedWarnings(ctx context.Context, timeout time.Duration) []string {
 	addrs := d.target.addrs
@@ -47,28 +48,35 @@ func (d *dialer) seedWarnings(ctx context.Context, timeout time.Duration) []stri
 	return nil
 }
 
-// serversBehind returns the address of the primary that a Sentinel monitors, or the IDs of the
-// nodes that a Cluster node knows. It returns nil if the query fails.
-func (d *dialer) serversBehind(ctx context.Context, addr string) []string {
-	client := redis.NewClient(&redis.Options{
+// newSeedClient returns a client for one Sentinel or Cluster node.
+func (d *dialer) newSeedClient(addr string) *redis.Client {
+	return redis.NewClient(&redis.Options{
 		Addr:                     addr,
 		Dialer:                   d.dial,
+		DialTimeout:              d.timeout,
 		DialerRetries:            1,
 		MaxRetries:               -1,
 		PoolSize:                 1,
+		PipelinePoolSize:         -1,
 		Protocol:                 2,
 		DisableIdentity:          true,
 		ContextTimeoutEnabled:    true,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	})
+}
+
+// serversBehind returns the address of the primary that a Sentinel monitors, or the IDs of the
+// nodes that a Cluster node knows. It returns nil if the query fails.
+func (d *dialer) serversBehind(ctx context.Context, addr string) []string {
+	client := d.newSeedClient(addr)
 	defer client.Close()
 
 	if name := d.target.sentinelMaster; name != "" {
-		primary, err := client.Do(ctx, "sentinel", "get-master-addr-by-name", name).StringSlice()
-		if err != nil || len(primary) != 2 {
+		primary, err := sentinel.QueryPrimary(ctx, client, name)
+		if err != nil {
 			return nil
 		}
-		return []string{net.JoinHostPort(primary[0], primary[1])}
+		return []string{primary}
 	}
 
 	var ids []string

@@ -1,0 +1,139 @@
+package sentinel
+
+import "slices"
+
+// The first of these rules that applies determines the primary:
+//
+//  1. More than half of the configured Sentinels name the same address.
+//  2. A Sentinel has switched to another address since the last election, so it has seen a failover.
+//  3. There is no primary yet, or it is unusable and no Sentinel names it. The most frequent answer wins.
+//  4. The primary remains. Jobs thus run without Sentinels, an outvoted Sentinel does not win when the
+//     others stop responding, and Sentinels may know one server by different addresses.
+
+// voter is the state of one Sentinel. The fields after requests are guarded by Watcher.mu.
+type voter struct {
+	addr         string
+	isConfigured bool          // false for a discovered Sentinel, which is first queried when all configured ones fail
+	requests     chan struct{} // holds a request for a query
+
+	named       string // the address in the last successful query
+	err         error  // the error of the last query
+	isPending   bool   // a query is requested or in flight
+	hasSwitched bool   // see rule 2
+}
+
+func (v *voter) requestQuery() {
+	v.isPending = true
+	select {
+	case v.requests <- struct{}{}:
+	default:
+	}
+}
+
+func (v *voter) record(primary string, err error) {
+	v.isPending = false
+	v.err = err
+	if err != nil {
+		return
+	}
+
+	if v.named != "" && v.named != primary {
+		v.hasSwitched = true
+	}
+	v.named = primary
+}
+
+// answer returns the address that v names, or "" if v does not respond.
+func (v *voter) answer() string {
+	if v.err != nil {
+		return ""
+	}
+	return v.named
+}
+
+// electorate holds all known Sentinels. Its methods return "" if they find no address.
+type electorate []*voter
+
+func (e electorate) count(matches func(*voter) bool) (n int) {
+	for _, v := range e {
+		if matches(v) {
+			n++
+		}
+	}
+	return n
+}
+
+func (e electorate) votesFor(addr string) int {
+	return e.count(func(v *voter) bool { return v.answer() == addr })
+}
+
+// isMajority reports whether more than half of the configured Sentinels match.
+func (e electorate) isMajority(matches func(*voter) bool) bool {
+	configured := e.count(func(v *voter) bool { return v.isConfigured })
+	matching := e.count(func(v *voter) bool { return v.isConfigured && matches(v) })
+	return matching > configured/2
+}
+
+// winner applies rules 1 and 2.
+func (e electorate) winner() string {
+	for _, candidate := range e {
+		addr := candidate.answer()
+		if addr != "" && e.isMajority(func(v *voter) bool { return v.answer() == addr }) {
+			return addr
+		}
+	}
+
+	for _, v := range e {
+		if v.hasSwitched {
+			return v.named
+		}
+	}
+	return ""
+}
+
+// replacementFor applies rule 3 to an unusable primary.
+func (e electorate) replacementFor(addr string) string {
+	if e.votesFor(addr) > 0 {
+		return ""
+	}
+	return e.mostNamed()
+}
+
+// mostNamed returns the most frequent answer. In a tie the first Sentinel wins, so that instances agree.
+func (e electorate) mostNamed() (addr string) {
+	maxVotes := 0
+	for _, v := range e {
+		if votes := e.votesFor(v.answer()); v.answer() != "" && votes > maxVotes {
+			addr = v.answer()
+			maxVotes = votes
+		}
+	}
+	return addr
+}
+
+// recordElection clears the switches that the election of addr has resolved. If addr was only confirmed,
+// a switch to another address remains, because the majority may stop responding before it follows.
+func (e electorate) recordElection(addr string, isNew bool) {
+	for _, v := range e {
+		if isNew || v.named == addr {
+			v.hasSwitched = false
+		}
+	}
+}
+
+// isDecided reports whether the pending queries cannot change the result of the vote.
+func (e electorate) isDecided() bool {
+	if !e.hasPending() {
+		return true
+	}
+	addr := e.winner()
+	return addr != "" && e.isMajority(func(v *voter) bool { return !v.isPending && v.answer() == addr })
+}
+
+func (e electorate) hasPending() bool {
+	return slices.ContainsFunc(e, func(v *voter) bool { return v.isPending })
+}
+
+func (e electorate) allConfiguredFail() bool {
+	return !slices.ContainsFunc(e, func(v *voter) bool { return v.isConfigured && v.err == nil })
+}

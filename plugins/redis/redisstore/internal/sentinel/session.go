@@ -1,0 +1,115 @@
+package sentinel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// QueryPrimary returns the address of the primary that a Sentinel monitors under name.
+func QueryPrimary(ctx context.Context, client *redis.Client, name string) (string, error) {
+	words, err := client.Do(ctx, "sentinel", "get-master-addr-by-name", name).StringSlice()
+	if err != nil && !errors.Is(err, redis.Nil) {
+		return "", err
+	}
+	if len(words) != 2 {
+		return "", fmt.Errorf("the Sentinel %s monitors no primary named %q; check the option sentinelMaster", client.Options().Addr, name)
+	}
+	return net.JoinHostPort(words[0], words[1]), nil
+}
+
+// serve runs the queries of one Sentinel until the Watcher is closed.
+func (w *Watcher) serve(v *voter) {
+	for w.awaitRequest(v) {
+		w.runSession(v)
+	}
+}
+
+// awaitRequest waits until a query of v is requested. It returns false if the Watcher is closed.
+func (w *Watcher) awaitRequest(v *voter) bool {
+	select {
+	case <-v.requests:
+		return w.ctx.Err() == nil
+	case <-w.ctx.Done():
+		return false
+	}
+}
+
+// runSession connects to a Sentinel and runs queries until one fails. It then closes the client,
+// because the subscription may be broken too, and because the driver would redial in the background.
+func (w *Watcher) runSession(v *voter) {
+	ctx, cancel := context.WithCancel(w.ctx)
+	defer cancel()
+
+	client := w.cfg.NewClient(v.addr)
+	context.AfterFunc(ctx, func() { _ = client.Close() })
+
+	var isListening atomic.Bool
+	for {
+		queryCtx, cancelQuery := context.WithTimeout(ctx, w.cfg.QueryTimeout)
+		primary, err := QueryPrimary(queryCtx, client, w.cfg.Name)
+		cancelQuery()
+		w.recordAnswer(v, primary, err)
+		if err != nil {
+			return
+		}
+
+		if !isListening.Swap(true) {
+			go func() {
+				w.discoverSentinels(ctx, client)
+				wasSubscribed := w.listen(ctx, client)
+				isListening.Store(false)
+				if wasSubscribed {
+					w.Refresh() // subscribes again, or finds another Sentinel
+				}
+			}()
+		}
+
+		if !w.awaitRequest(v) {
+			return
+		}
+	}
+}
+
+// discoverSentinels adds the Sentinels that the client's Sentinel knows, if the user may list them.
+func (w *Watcher) discoverSentinels(ctx context.Context, client *redis.Client) {
+	ctx, cancel := context.WithTimeout(ctx, w.cfg.QueryTimeout)
+	defer cancel()
+
+	peers := redis.NewMapStringStringSliceCmd(ctx, "sentinel", "sentinels", w.cfg.Name)
+	if err := client.Process(ctx, peers); err != nil {
+		return
+	}
+	for _, peer := range peers.Val() {
+		if peer["ip"] != "" && peer["port"] != "" {
+			w.addVoter(net.JoinHostPort(peer["ip"], peer["port"]), false /* isConfigured */)
+		}
+	}
+}
+
+// listen starts a vote whenever the Sentinel announces a failover, until the connection ends.
+func (w *Watcher) listen(ctx context.Context, client *redis.Client) (wasSubscribed bool) {
+	// Do not add a channel. If a deployed ACL lacks one channel, the whole subscription fails.
+	subscription := client.Subscribe(ctx, "+switch-master")
+	defer subscription.Close()
+
+	for {
+		event, err := subscription.Receive(ctx)
+		if redis.HasErrorPrefix(err, "NOPERM") {
+			<-ctx.Done() // rely on the callers' votes, and do not repeat the denial with each of them
+		}
+		if err != nil {
+			return wasSubscribed
+		}
+
+		wasSubscribed = true
+		if message, ok := event.(*redis.Message); ok && strings.HasPrefix(message.Payload, w.cfg.Name+" ") {
+			w.forceVote()
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package redisstore
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
+	"github.com/anarchon-go/anarchon/plugins/redis/redisstore/internal/sentinel"
+)
+
+var errPrimaryReplaced = errors.New("the Sentinels have elected another primary; retry the call")
+
+// sentinelConn is a connection to a Sentinel-managed primary. It is closed when that primary is
+// replaced, which also interrupts a call to an unresponsive server.
+type sentinelConn struct {
+	connection
+	watcher      *sentinel.Watcher
+	primary      *sentinel.Primary
+	stopWatching func() bool
+}
+
+// newSentinelPools returns pools that connect to the primary that the Sentinels in s.target name.
+func newSentinelPools(s *settings, key string) pools {
+	watcher := sentinel.NewWatcher(sentinel.Config{
+		Name:         s.target.sentinelMaster,
+		Addrs:        s.target.addrs,
+		NewClient:    s.newDialer().newSeedClient,
+		QueryTimeout: s.openTimeout(),
+		MaxWait:      min(s.dialTimeout, s.callTimeout) / 8,
+	})
+
+	clients := &clientSet{live: map[*ownConn]bool{}}
+	open := func(ctx context.Context) (connection, error) { return openSentinelConn(ctx, s, key, clients, watcher) }
+	isCurrent := func(_ context.Context, c connection, _ time.Duration) bool {
+		return c.(*sentinelConn).primary.Term.Err() == nil
+	}
+	return newPools(s, watcher, connpool.Config[connection]{Open: open, Check: isCurrent})
+}
+
+func openSentinelConn(ctx context.Context, s *settings, key string, clients *clientSet, watcher *sentinel.Watcher) (connection, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.openTimeout())
+	defer cancel()
+
+	primary, err := watcher.Primary(ctx)
+	if err != nil {
+		return nil, &dialError{err}
+	}
+	stop := context.AfterFunc(primary.Term, cancel)
+	defer stop()
+
+	d := s.newDialer()
+	d.primary = primary.Addr
+	c, err := openOwnConn(ctx, s, key, clients, d)
+	if err != nil && primary.Term.Err() != nil {
+		return nil, &dialError{errPrimaryReplaced}
+	}
+	if err != nil {
+		watcher.ReportUnusable(primary)
+		return nil, err
+	}
+	return &sentinelConn{connection: c, watcher: watcher, primary: primary, stopWatching: context.AfterFunc(primary.Term, c.close)}, nil
+}
+
+func (c *sentinelConn) exec(ctx context.Context, to route, b *batch, which []int, evalsha bool) []reply {
+	replies := c.connection.exec(ctx, to, b, which, evalsha)
+	for _, r := range replies {
+		if !wasConnected(r) || redis.HasErrorPrefix(r.err, "READONLY") {
+			c.watcher.ReportUnusable(c.primary)
+			break
+		}
+	}
+	return replies
+}
+
+func (c *sentinelConn) close() {
+	c.stopWatching()
+	c.connection.close()
+}
+
+// confirmPrimary has the Sentinels, if any, confirm the primary. It must be called without a
+// connection, because a heartbeat must not wait for a vote.
+func (p *pool) confirmPrimary(ctx context.Context) {
+	switch {
+	case p.sentinels == nil:
+	case p.priority == connpool.Heartbeat:
+		p.sentinels.Refresh()
+	default:
+		p.sentinels.AwaitVote(ctx)
+	}
+}
