@@ -30,7 +30,7 @@ import (
 // throttleState is zero unless the instance is throttled.
 type throttleState struct {
 	readAt   monotonic.Time // when the queued claims are screened; the constant never while that read is in flight
-	deadline monotonic.Time // the first response after this time ends the throttling, so that no claim starves
+	deadline monotonic.Time // the first response after this time ends the throttling
 	severe   bool           // the call that started the throttling took at least severeDelay
 }
 

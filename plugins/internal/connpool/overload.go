@@ -88,13 +88,15 @@ func (p *Pool[C]) withTimeout(ctx context.Context, priority Priority, timeout ti
 }
 
 // expiringContext reports a timeout as a context with a deadline does, because drivers return that error.
+// Contexts that are derived from it report a cancellation.
 type expiringContext struct{ context.Context }
 
 func (c expiringContext) Err() error {
-	if context.Cause(c.Context) == context.DeadlineExceeded {
+	err := c.Context.Err()
+	if err != nil && context.Cause(c.Context) == context.DeadlineExceeded {
 		return context.DeadlineExceeded
 	}
-	return c.Context.Err()
+	return err
 }
 
 // check reports whether the idle connection c may serve a call.
