@@ -71,19 +71,38 @@ func TestClusterWithTLS(t *testing.T) {
 	}
 }
 
+// startClusterWithReplica starts a Cluster in which the owner of the default namespace has a replica.
+func startClusterWithReplica(t *testing.T, args ...string) (c *testCluster, owner int, replica *proc) {
+	t.Helper()
+	args = append(args, "--cluster-enabled", "yes", "--cluster-node-timeout", "2000", "--repl-diskless-sync-delay", "0")
+	c = startCluster(t, args...)
+	_, owner = c.owner(t, newKeyspace("default").meta())
+
+	replica = startServer(t, args...)
+	admin := driver(t, replica.url())
+	for _, node := range c.nodes {
+		mustDo(t, admin, "cluster", "meet", node.host(), node.port)
+	}
+	await.Success(t, "the replica knows the primary", func() error { return admin.ClusterReplicate(bg, c.ids[owner]).Err() })
+	for _, node := range c.clients {
+		await.Until(t, "the node knows the replica", func() bool { return strings.Contains(node.ClusterNodes(bg).Val(), "slave") })
+	}
+	return c, owner, replica
+}
+
+// The primary needs a replica, because CLUSTER SHARDS otherwise omits its hash slots once it has failed.
 func TestStartWaitsForFailedClusterPrimary(t *testing.T) {
 	tier.Nightly(t, "a Cluster takes seconds to detect a failure")
-	c := startCluster(t, "--cluster-node-timeout", "1000")
-	_, owner := c.owner(t, newKeyspace("default").meta())
+	c, owner, _ := startClusterWithReplica(t, "--cluster-replica-no-failover", "yes")
 	c.nodes[owner].kill(t)
 	for _, other := range []int{(owner + 1) % 3, (owner + 2) % 3} {
 		await.Until(t, "the primary is marked as failed", func() bool {
-			return strings.Contains(c.clients[other].ClusterNodes(bg).Val(), "master,fail ")
+			return strings.Contains(c.clients[other].ClusterNodes(bg).Val(), "master,fail,nofailover")
 		})
 	}
 
 	o := c.options("default")
-	mustRefuse(t, o, store.ErrUnavailable)
+	mustRefuse(t, o, store.ErrUnavailable, redis.ErrClusterTopologyUnhealthy.Error())
 	waiting, err := storekit.Open(t.Context(), storekit.Plugin{InProcess: New, Config: o, StartWithoutStore: true, Logger: discard()})
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -99,16 +118,8 @@ func TestStartWaitsForFailedClusterPrimary(t *testing.T) {
 // By default, a ClusterClient reloads the topology only once a minute.
 func TestFromClientFollowsClusterFailover(t *testing.T) {
 	tier.Nightly(t, "a Cluster takes seconds to fail over")
-	args := []string{"--cluster-enabled", "yes", "--cluster-node-timeout", "2000", "--repl-diskless-sync-delay", "0"}
-	c := startCluster(t, args...)
-	_, owner := c.owner(t, newKeyspace("default").meta())
-
-	next := startServer(t, args...)
+	c, owner, next := startClusterWithReplica(t)
 	replica := driver(t, next.url())
-	for _, node := range c.nodes {
-		mustDo(t, replica, "cluster", "meet", node.host(), node.port)
-	}
-	await.Success(t, "the replica knows the primary", func() error { return replica.ClusterReplicate(bg, c.ids[owner]).Err() })
 
 	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{c.nodes[0].addr()}})
 	t.Cleanup(func() { client.Close() })
