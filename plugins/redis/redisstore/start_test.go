@@ -126,7 +126,7 @@ func TestUnsafeServers(t *testing.T) {
 
 	node := startServer(t, "--cluster-enabled", "yes")
 	mustRefuse(t, options{"url": node.url()}, store.ErrNotApplied, "option cluster")
-	mustRefuse(t, options{"url": node.url(), "cluster": true}, store.ErrNotApplied, "slot") // the node serves no hash slot
+	mustRefuse(t, options{"url": node.url(), "cluster": true}, store.ErrUnavailable, "slot") // the node serves no hash slot
 }
 
 // An instance is rejected if its strategy or memory window differs from the namespace's.
