@@ -25,7 +25,7 @@ const driverPoolSize = 4
 
 // ownConn is a client of the driver that has one connection to the primary. Each connection has its
 // own client because the driver cannot close idle connections. The client replaces its connection
-// after an error or a failover.
+// after an error, and follows a Cluster's failover.
 type ownConn struct {
 	single  *redis.Client        // client for a standalone server or a Sentinel-managed primary
 	cluster *redis.ClusterClient // set instead of single for a Cluster

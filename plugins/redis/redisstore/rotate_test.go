@@ -2,6 +2,7 @@ package redisstore
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -64,8 +65,10 @@ func TestSentinelPasswordChanges(t *testing.T) {
 	hangUp(t, s)
 	hangUp(t, driver(t, "redis://:server@"+primary.addr()))
 
-	await.Until(t, "claims go on", func() bool {
+	// Claims need no Sentinel, so only a new login shows that the file was read again.
+	mustDo(t, s, "client", "kill", "type", "pubsub")
+	await.Until(t, "claims continue, and the backend subscribes again", func() bool {
 		_, err := b.Claim(bg, claimNow("after"))
-		return err == nil
+		return err == nil && strings.Contains(s.ClientList(bg).Val(), "flags=P")
 	})
 }

@@ -3,6 +3,7 @@ package redisstore
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -23,13 +24,14 @@ type sentinelConn struct {
 }
 
 // newSentinelPools returns pools that connect to the primary that the Sentinels in s.target name.
-func newSentinelPools(s *settings, key string) pools {
+func newSentinelPools(s *settings, key string, log *slog.Logger) pools {
 	watcher := sentinel.NewWatcher(sentinel.Config{
 		Name:         s.target.sentinelMaster,
 		Addrs:        s.target.addrs,
 		NewClient:    s.newDialer().newSeedClient,
 		QueryTimeout: s.openTimeout(),
 		MaxWait:      min(s.dialTimeout, s.callTimeout) / 8,
+		Log:          log,
 	})
 
 	clients := &clientSet{live: map[*ownConn]bool{}}

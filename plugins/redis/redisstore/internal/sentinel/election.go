@@ -1,12 +1,16 @@
 package sentinel
 
-import "slices"
+import (
+	"errors"
+	"slices"
+)
 
 // The first of these rules that applies determines the primary:
 //
 //  1. More than half of the configured Sentinels name the same address.
-//  2. A Sentinel has switched to another address since the last election, so it has seen a failover.
-//  3. There is no primary yet, or it is unusable and no Sentinel names it. The most frequent answer wins.
+//  2. A responding Sentinel has switched to another address since the last election, as after a failover.
+//  3. There is no primary yet, or it is unusable. The most frequent other answer wins, unless the primary
+//     has had a majority and a Sentinel still names it.
 //  4. The primary remains. Jobs thus run without Sentinels, an outvoted Sentinel does not win when the
 //     others stop responding, and Sentinels may know one server by different addresses.
 
@@ -15,6 +19,7 @@ type voter struct {
 	addr         string
 	isConfigured bool          // false for a discovered Sentinel, which is first queried when all configured ones fail
 	requests     chan struct{} // holds a request for a query
+	stop         func()        // ends the goroutine that runs the queries
 
 	named       string // the address in the last successful query
 	err         error  // the error of the last query
@@ -74,17 +79,20 @@ func (e electorate) isMajority(matches func(*voter) bool) bool {
 	return matching > configured/2
 }
 
+func (e electorate) hasMajority(addr string) bool {
+	return addr != "" && e.isMajority(func(v *voter) bool { return v.answer() == addr })
+}
+
 // winner applies rules 1 and 2.
 func (e electorate) winner() string {
-	for _, candidate := range e {
-		addr := candidate.answer()
-		if addr != "" && e.isMajority(func(v *voter) bool { return v.answer() == addr }) {
-			return addr
+	for _, v := range e {
+		if e.hasMajority(v.answer()) {
+			return v.named
 		}
 	}
 
 	for _, v := range e {
-		if v.hasSwitched {
+		if v.hasSwitched && v.err == nil {
 			return v.named
 		}
 	}
@@ -92,11 +100,13 @@ func (e electorate) winner() string {
 }
 
 // replacementFor applies rule 3 to an unusable primary.
-func (e electorate) replacementFor(addr string) string {
-	if e.votesFor(addr) > 0 {
+func (e electorate) replacementFor(p *Primary) string {
+	if p.hadMajority && e.votesFor(p.Addr) > 0 {
 		return ""
 	}
-	return e.mostNamed()
+
+	others := slices.DeleteFunc(slices.Clone(e), func(v *voter) bool { return v.named == p.Addr })
+	return others.mostNamed()
 }
 
 // mostNamed returns the most frequent answer. In a tie the first Sentinel wins, so that instances agree.
@@ -121,9 +131,11 @@ func (e electorate) recordElection(addr string, isNew bool) {
 	}
 }
 
-// isDecided reports whether the pending queries cannot change the result of the vote.
+// isDecided reports whether the pending queries cannot change the result of the vote. It disregards
+// a Sentinel whose last query failed, which would otherwise delay every vote until it is repaired.
 func (e electorate) isDecided() bool {
-	if !e.hasPending() {
+	isAwaited := func(v *voter) bool { return v.isPending && v.err == nil }
+	if !slices.ContainsFunc(e, isAwaited) {
 		return true
 	}
 	addr := e.winner()
@@ -134,6 +146,19 @@ func (e electorate) hasPending() bool {
 	return slices.ContainsFunc(e, func(v *voter) bool { return v.isPending })
 }
 
+func (e electorate) allFail() bool {
+	return !slices.ContainsFunc(e, func(v *voter) bool { return v.err == nil })
+}
+
 func (e electorate) allConfiguredFail() bool {
 	return !slices.ContainsFunc(e, func(v *voter) bool { return v.isConfigured && v.err == nil })
+}
+
+// failures joins the errors of the last queries.
+func (e electorate) failures() error {
+	var causes []error
+	for _, v := range e {
+		causes = append(causes, v.err)
+	}
+	return errors.Join(causes...)
 }

@@ -2,6 +2,8 @@ package sentinel
 
 import (
 	"io"
+	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -22,14 +24,13 @@ func TestElection(t *testing.T) {
 		{"an unusable primary that is still named", "abb ab- !", "bbb"},
 		{"an unusable primary that is no longer named", "ab -b !", "aab"},
 		{"an unusable primary without Sentinels", "aaa --- !", "aaa"},
+		{"a Sentinel restarts with an outdated file", "bb ab ! ab", "babb"},
+		{"a start beside an outdated Sentinel", "ab- ! ab-", "abb"},
+		{"a Sentinel fails after it was outvoted", "aaa baa -aa --a", "aaaa"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			steps := strings.Fields(c.steps)
-			w := NewWatcher(Config{})
-			defer w.Close()
-			for range steps[0] {
-				w.voters = append(w.voters, &voter{isConfigured: true})
-			}
+			w := newTestWatcher(t, len(steps[0]), io.Discard)
 
 			got := ""
 			for _, step := range steps {
@@ -54,5 +55,58 @@ func TestElection(t *testing.T) {
 				t.Errorf("the primaries after %q are %q, want %q", c.steps, got, c.want)
 			}
 		})
+	}
+}
+
+// newTestWatcher returns a Watcher whose Sentinels answer only through recordAnswer.
+func newTestWatcher(t *testing.T, sentinels int, log io.Writer) *Watcher {
+	w := NewWatcher(Config{Log: slog.New(slog.NewTextHandler(log, nil))})
+	t.Cleanup(w.Close)
+	for range sentinels {
+		w.voters = append(w.voters, &voter{isConfigured: true})
+	}
+	return w
+}
+
+func TestFailedSentinelDelaysNoVote(t *testing.T) {
+	w := newTestWatcher(t, 2, io.Discard)
+	w.recordAnswer(w.voters[0], "", io.EOF)
+
+	w.forceVote()
+	if w.voters.isDecided() {
+		t.Error("the vote does not wait for the healthy Sentinel")
+	}
+	w.recordAnswer(w.voters[1], "a", nil)
+	if !w.voters.isDecided() {
+		t.Error("the vote waits for the Sentinel that has failed")
+	}
+}
+
+func TestLossOfAllSentinelsIsLoggedOnce(t *testing.T) {
+	var log strings.Builder
+	w := newTestWatcher(t, 2, &log)
+	for _, err := range []error{nil, io.EOF, io.EOF} {
+		for _, v := range w.voters {
+			w.recordAnswer(v, "a", err)
+		}
+	}
+
+	if n := strings.Count(log.String(), "no Sentinel responds"); n != 1 {
+		t.Errorf("the log has %d warnings, want 1:\n%s", n, &log)
+	}
+}
+
+func TestUnlistedSentinelsAreForgotten(t *testing.T) {
+	w := NewWatcher(Config{Addrs: []string{"configured"}})
+	defer w.Close()
+	w.recordPeers([]string{"old", "kept"})
+	w.recordPeers([]string{"kept", "new"})
+
+	var got []string
+	for _, v := range w.voters {
+		got = append(got, v.addr)
+	}
+	if want := []string{"configured", "kept", "new"}; !slices.Equal(got, want) {
+		t.Errorf("the Sentinels are %q, want %q", got, want)
 	}
 }

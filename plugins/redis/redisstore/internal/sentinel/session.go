@@ -23,27 +23,27 @@ func QueryPrimary(ctx context.Context, client *redis.Client, name string) (strin
 	return net.JoinHostPort(words[0], words[1]), nil
 }
 
-// serve runs the queries of one Sentinel until the Watcher is closed.
-func (w *Watcher) serve(v *voter) {
-	for w.awaitRequest(v) {
-		w.runSession(v)
+// serve runs the queries of one Sentinel until ctx is done.
+func (w *Watcher) serve(ctx context.Context, v *voter) {
+	for v.awaitRequest(ctx) {
+		w.runSession(ctx, v)
 	}
 }
 
-// awaitRequest waits until a query of v is requested. It returns false if the Watcher is closed.
-func (w *Watcher) awaitRequest(v *voter) bool {
+// awaitRequest waits until a query of v is requested. It returns false if ctx is done.
+func (v *voter) awaitRequest(ctx context.Context) bool {
 	select {
 	case <-v.requests:
-		return w.ctx.Err() == nil
-	case <-w.ctx.Done():
+		return ctx.Err() == nil
+	case <-ctx.Done():
 		return false
 	}
 }
 
 // runSession connects to a Sentinel and runs queries until one fails. It then closes the client,
 // because the subscription may be broken too, and because the driver would redial in the background.
-func (w *Watcher) runSession(v *voter) {
-	ctx, cancel := context.WithCancel(w.ctx)
+func (w *Watcher) runSession(ctx context.Context, v *voter) {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
 	client := w.cfg.NewClient(v.addr)
@@ -70,7 +70,7 @@ func (w *Watcher) runSession(v *voter) {
 			}()
 		}
 
-		if !w.awaitRequest(v) {
+		if !v.awaitRequest(ctx) {
 			return
 		}
 	}
@@ -85,11 +85,14 @@ func (w *Watcher) discoverSentinels(ctx context.Context, client *redis.Client) {
 	if err := client.Process(ctx, peers); err != nil {
 		return
 	}
+
+	var addrs []string
 	for _, peer := range peers.Val() {
 		if peer["ip"] != "" && peer["port"] != "" {
-			w.addVoter(net.JoinHostPort(peer["ip"], peer["port"]), false /* isConfigured */)
+			addrs = append(addrs, net.JoinHostPort(peer["ip"], peer["port"]))
 		}
 	}
+	w.recordPeers(addrs)
 }
 
 // listen starts a vote whenever the Sentinel announces a failover, until the connection ends.

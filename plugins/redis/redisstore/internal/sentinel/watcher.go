@@ -14,6 +14,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -31,6 +32,7 @@ type Config struct {
 	NewClient    func(addr string) *redis.Client // returns a client for one Sentinel
 	QueryTimeout time.Duration                   // bounds a query, including the time to connect
 	MaxWait      time.Duration                   // how long after its start a vote may delay callers
+	Log          *slog.Logger
 }
 
 // Primary is a server from its election until its replacement.
@@ -39,7 +41,8 @@ type Primary struct {
 	FailoverAt time.Time       // when the Watcher switched to this server; zero for the first primary
 	Term       context.Context // done once the server is replaced, or the Watcher is closed
 
-	endTerm context.CancelFunc
+	endTerm     context.CancelFunc
+	hadMajority bool // guarded by Watcher.mu
 }
 
 // Watcher tracks the primary. It is safe for concurrent use.
@@ -84,13 +87,7 @@ func (w *Watcher) Primary(ctx context.Context) (*Primary, error) {
 	if w.primary != nil {
 		return w.primary, nil
 	}
-
-	var causes []error
-	for _, v := range w.voters {
-		causes = append(causes, v.err)
-	}
-	causes = append(causes, ctx.Err())
-	return nil, fmt.Errorf("no Sentinel names the primary: %w", errors.Join(causes...))
+	return nil, fmt.Errorf("no Sentinel names the primary: %w", errors.Join(w.voters.failures(), ctx.Err()))
 }
 
 // Refresh starts a vote if the last one is outdated, and returns immediately.
@@ -111,23 +108,33 @@ func (w *Watcher) AwaitVote(ctx context.Context) {
 func (w *Watcher) ReportUnusable(p *Primary) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if p == w.primary {
-		w.elect(w.voters.replacementFor(p.Addr))
+	if p != w.primary {
+		return
+	}
+
+	w.elect(w.voters.replacementFor(p))
+	if time.Since(w.votedAt) >= w.cfg.MaxWait {
 		w.startVote()
 	}
 }
 
-// addVoter adds a Sentinel unless it is known.
-func (w *Watcher) addVoter(addr string, isConfigured bool) {
+// recordPeers adds the Sentinels that another one has listed. It removes the discovered Sentinels that are
+// neither listed nor responding, because addresses change, as those of pods do.
+func (w *Watcher) recordPeers(addrs []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if slices.ContainsFunc(w.voters, func(v *voter) bool { return v.addr == addr }) {
-		return
-	}
 
-	v := &voter{addr: addr, isConfigured: isConfigured, requests: make(chan struct{}, 1)}
-	w.voters = append(w.voters, v)
-	go w.serve(v)
+	w.voters = slices.DeleteFunc(w.voters, func(v *voter) bool {
+		isNeeded := v.isConfigured || v.answer() != "" || slices.Contains(addrs, v.addr)
+		if !isNeeded {
+			v.stop()
+		}
+		return !isNeeded
+	})
+
+	for _, addr := range addrs {
+		w.addVoter(addr, false /* isConfigured */)
+	}
 }
 
 // recordAnswer evaluates the result of a query.
@@ -135,8 +142,15 @@ func (w *Watcher) recordAnswer(v *voter, primary string, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
+	hadFailed := v.err != nil
 	v.record(primary, err)
 	w.elect(w.voters.winner())
+
+	wasLastToFail := !hadFailed && w.voters.allFail()
+	isInUse := w.primary != nil && w.ctx.Err() == nil
+	if wasLastToFail && isInUse {
+		w.cfg.Log.Warn("no Sentinel responds, so a failover cannot be followed", "error", w.voters.failures())
+	}
 
 	if v.isConfigured && w.voters.allConfiguredFail() {
 		for _, other := range w.voters {
@@ -158,6 +172,18 @@ func (w *Watcher) forceVote() {
 }
 
 // The remaining methods require w.mu.
+
+// addVoter adds a Sentinel unless it is known.
+func (w *Watcher) addVoter(addr string, isConfigured bool) {
+	if slices.ContainsFunc(w.voters, func(v *voter) bool { return v.addr == addr }) {
+		return
+	}
+
+	ctx, cancel := context.WithCancel(w.ctx)
+	v := &voter{addr: addr, isConfigured: isConfigured, requests: make(chan struct{}, 1), stop: cancel}
+	w.voters = append(w.voters, v)
+	go w.serve(ctx, v)
+}
 
 func (w *Watcher) refresh() {
 	if time.Since(w.votedAt) >= voteLifetime {
@@ -209,10 +235,11 @@ func (w *Watcher) elect(addr string) {
 	isNew := former == nil || former.Addr != addr
 	w.voters.recordElection(addr, isNew)
 	if !isNew {
+		former.hadMajority = former.hadMajority || w.voters.hasMajority(addr)
 		return
 	}
 
-	w.primary = &Primary{Addr: addr}
+	w.primary = &Primary{Addr: addr, hadMajority: w.voters.hasMajority(addr)}
 	w.primary.Term, w.primary.endTerm = context.WithCancel(w.ctx)
 	if former != nil {
 		w.primary.FailoverAt = time.Now()
