@@ -99,7 +99,7 @@ func (w *replicaWaiter) recordShortfall(wait *redis.IntCmd, s *shortfalls) (attr
 		return nil, false
 	}
 
-	attrs = []any{"wanted", w.replicas, "have", have, "within", w.timeout, "batchesSoFar", n}
+	attrs = []any{"wanted", w.replicas, "have", have, "within", w.timeout.String(), "batchesSoFar", n}
 	if err != nil {
 		attrs = append(attrs, "error", err)
 	}
