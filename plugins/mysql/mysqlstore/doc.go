@@ -1,5 +1,41 @@
-// Package mysqlstore is the backend of the mysql plugin. It stores records in one MySQL or
-// MariaDB table, and package [record] implements the protocol on top of that table.
+// Package mysqlstore keeps a scheduler's jobs in one MySQL or MariaDB table. It is a lease store:
+// if an instance crashes, another instance takes its runs over.
+//
+// Most services import only the package embed, which runs the backend in a child process, and pass
+// the result of [storekit.Open] to core.New:
+//
+//	import _ "github.com/anarchon-go/anarchon/plugins/mysql/embed"
+//
+//	plugin, err := storekit.Open(ctx, storekit.Plugin{
+//		URL:       "mysqls://app@db.internal/app",
+//		Namespace: "billing",
+//	})
+//	if err != nil {
+//		return err
+//	}
+//	defer plugin.Close()
+//
+//	scheduler, err := core.New(plugin, core.Options{})
+//
+// To run the backend in the service's own process, import this package instead, and also set
+// [storekit.Plugin.InProcess] to [New]. To share the service's [sql.DB], use [FromDB] and omit the
+// URL:
+//
+//	plugin, err := storekit.Open(ctx, storekit.Plugin{
+//		InProcess: mysqlstore.FromDB(db),
+//		Namespace: "billing",
+//	})
+//
+// The first start creates the table. If the service's user lacks the CREATE privilege, have an
+// administrator run the script from [SetupSQL].
+//
+// See docs/stores/mysql.md for the options, the server's requirements and the limits.
+package mysqlstore
+
+// # Implementation notes
+//
+// This package stores records in the table, and package record implements the protocol on top of
+// them. The source files are:
 //
 //	options.go         the plugin's options
 //	target.go          parsing of the url, credentials and TLS settings
@@ -21,4 +57,3 @@
 //
 // Most tests share one server. They start it in a container, unless ANARCHON_TEST_MYSQL_URL
 // holds a DSN of the Go driver, such as root:secret@tcp(127.0.0.1:3306)/test.
-package mysqlstore
