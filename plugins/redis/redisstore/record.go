@@ -52,7 +52,7 @@ func (d *decoder) execution(a *store.Attempt) {
 	a.ByHand = slices.Contains(d.words, manualMarker)
 }
 
-// jobRecord is the decoded hash of a job; see the package comment.
+// jobRecord is the decoded hash of a job; see doc.go.
 type jobRecord struct {
 	rules.Job
 	ended         *rules.Attempt // the most recently granted attempt, if its run has ended

@@ -10,8 +10,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestPackageCommentShowsStoredValues runs the example in doc.go on a server.
-func TestPackageCommentShowsStoredValues(t *testing.T) {
+// TestDocFileShowsStoredValues runs the example in doc.go on a server.
+func TestDocFileShowsStoredValues(t *testing.T) {
 	const slot = 1_800_000_000_000
 	j := newScriptJob(t, nil)
 
@@ -22,7 +22,7 @@ func TestPackageCommentShowsStoredValues(t *testing.T) {
 	q.Schedule = "every 1h"
 	q.Fingerprint = "every 1h0m0s"
 	mustClaim(t, j.b, q, store.VerdictWon)
-	j.wantInPackageComment(q)
+	j.wantInDocFile(q)
 
 	j.clock.set(slot + 31_000)
 	q.ID = store.ClaimID(bytes.Repeat([]byte{0xbb}, len(q.ID)))
@@ -30,16 +30,16 @@ func TestPackageCommentShowsStoredValues(t *testing.T) {
 	q.Reason = store.ReasonTakeover
 	q.After = 1
 	won := mustClaim(t, j.b, q, store.VerdictWon)
-	j.wantInPackageComment(q)
+	j.wantInDocFile(q)
 
 	j.clock.set(slot + 35_000)
 	mustFinish(t, j.b, finishOf(q, won, store.OutcomeSuccess), true)
-	j.wantInPackageComment(q)
+	j.wantInDocFile(q)
 }
 
-// wantInPackageComment checks that one block of doc.go shows exactly the values that are stored
+// wantInDocFile checks that one block of doc.go shows exactly the values that are stored
 // for q's job, with q's ID shortened.
-func (j *scriptJob) wantInPackageComment(q store.ClaimRequest) {
+func (j *scriptJob) wantInDocFile(q store.ClaimRequest) {
 	j.Helper()
 	doc, err := os.ReadFile("doc.go")
 	if err != nil {
