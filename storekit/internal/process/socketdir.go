@@ -34,6 +34,12 @@ const maxSocketPath = 103
 func MakeSocketDir() (*SocketDir, error) {
 	var errs []error
 	for _, base := range socketBases() {
+		base, err := filepath.Abs(base) // the plugin may have another working directory
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+
 		if _, done := swept.LoadOrStore(base, true); !done {
 			removeStaleSocketDirs(base, time.Now())
 		}
