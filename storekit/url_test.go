@@ -59,6 +59,8 @@ func TestURLAndNamespace(t *testing.T) {
 		"URL twice":            {Plugin{URL: "redis://:secret@a", Config: map[string]any{"addrs": "a"}}, `URL and Config["addrs"]`},
 		"namespace twice":      {Plugin{Namespace: "n", Config: map[string]any{"namespace": "n"}}, `Namespace and Config["namespace"]`},
 		"no scheme":            {Plugin{URL: "app:secret@a"}, "no scheme"},
+		"SQLite file":          {Plugin{Name: "sqlite", URL: "data/app.db"}, "write sqlite:data/app.db"},
+		"DSN for SQLite":       {Plugin{Name: "sqlite", URL: "app:secret@a/b.db"}, "as in sqlite:app.db"},
 		"missing import":       {Plugin{URL: "amqp://app:secret@a"}, `import _ "github.com/anarchon-go/anarchon/plugins/rabbitmq/embed"`},
 		"files are searched":   {Plugin{URL: "etcd://a", Dirs: []string{"/plugins"}}, "/plugins/anarchon-plugin-etcd"},
 		"name over the scheme": {Plugin{URL: "redis://a", Name: "other"}, "plugin other: not found"},
