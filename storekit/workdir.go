@@ -43,6 +43,7 @@ func (w *workDir) processDir() string {
 
 // recordStoreFile records the file that the SQLite plugin has opened, unless it is already known.
 // It follows symlinks, as the plugin does, because a release's directory often links to shared data.
+// A file that does not exist yet is not recorded, so it can still follow os.Chdir in an in-process backend.
 func (w *workDir) recordStoreFile(info Info, config settings) {
 	if info.Name != "sqlite" || w.storeFile != "" {
 		return
