@@ -85,9 +85,11 @@ func Serve(factory Factory) {
 	s.StopBounded() // no-op after an orderly Stop
 }
 
-// pluginGC is the plugin's default for GOGC. A plugin has about 2 MB of live heap and allocates on
-// every call, so Go's default of 100 would collect every 4 MB. This value costs at most 16 MB.
-const pluginGC = 400
+// pluginGC is the plugin's default for GOGC. A plugin has a small live heap and allocates on every
+// call, so Go's default of 100 collects often enough to cost noticeable CPU time. A higher value
+// costs memory, and in an embedded plugin also multiplies what the service's packages retain from
+// their initialization. TestFootprint in bench measures memory and CPU time.
+const pluginGC = 150
 
 // streamWorkers is the number of long-lived gRPC worker goroutines, which avoid growing a new stack
 // for each call. Further concurrent calls get new goroutines. Typically two verbs are busy at a
