@@ -31,8 +31,8 @@ func TestTables(t *testing.T) {
 			runs: 10, busiest: 4, once: 7, more: 1, lost: 2,
 			median: 3 * time.Millisecond, p99: 40 * time.Millisecond, longest: 1500 * time.Millisecond,
 		},
-		store:     load{calls: 25, trips: 5, cpu: time.Millisecond},
-		instances: usage{cpu: 20 * time.Millisecond, memory: 64 << 20},
+		store:       load{calls: 25, trips: 5, cpu: time.Millisecond},
+		instanceCPU: 20 * time.Millisecond,
 	}
 
 	var tables report
@@ -42,9 +42,9 @@ func TestTables(t *testing.T) {
 
 	const want = `Peers (jobs due together every 4s; rounds: 3):
 
-| Scheduler | Store | Instances | Duplicated | Missed | Start delay, median | Start delay, p99 | Store CPU per run | Instance CPU per run | Memory |
-|---|---|---|---|---|---|---|---|---|---|
-| some | PostgreSQL | 30 | 1 | 2 | 3 ms | 40 ms | 100 µs | 2,000 µs | 64 MB |
+| Scheduler | Store | Instances | Duplicated | Missed | Start delay, median | Start delay, p99 | Store CPU per run | Instance CPU per run |
+|---|---|---|---|---|---|---|---|---|
+| some | PostgreSQL | 30 | 1 | 2 | 3 ms | 40 ms | 100 µs | 2,000 µs |
 
 Details:
 
@@ -123,7 +123,7 @@ func TestWait(t *testing.T) {
 	}
 }
 
-// A row adds up the counts of its rounds, and averages their quantiles and memory. TestTables shows
+// A row adds up the counts of its rounds, and averages their quantiles. TestTables shows
 // the columns.
 func TestRowOfRounds(t *testing.T) {
 	round := func(n int) result {
@@ -131,14 +131,14 @@ func TestRowOfRounds(t *testing.T) {
 		return result{
 			subject: subject{name: "one", store: "redis", instances: 3}, rounds: 1,
 			counts: counts{runs: 100, busiest: 20 * n, once: 100 - n, more: n, median: 10 * d, p99: 20 * d, longest: 30 * d},
-			store:  load{calls: int64(100 * n), trips: int64(10 * n), cpu: d}, instances: usage{cpu: 2 * d, memory: int64(10*n) << 20},
+			store:  load{calls: int64(100 * n), trips: int64(10 * n), cpu: d}, instanceCPU: 2 * d,
 		}
 	}
 
 	var tables report
 	tables.addRuns(result{}.plus(round(1)).plus(round(3)))
 	got := fmt.Sprint(tables.runs, tables.runsDetails)
-	if want := "[[one Redis 3 4 0 20 ms 40 ms 20 µs 40 µs 20 MB]] [[one Redis 3 0 0 196 40% 90 ms 2.00 0.20]]"; got != want {
+	if want := "[[one Redis 3 4 0 20 ms 40 ms 20 µs 40 µs]] [[one Redis 3 0 0 196 40% 90 ms 2.00 0.20]]"; got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

@@ -98,18 +98,17 @@ const (
 // Unless the store is stalled, a scheduler has then finished the work that it does in the background
 // after it starts, such as registering its jobs in the store.
 func awaitIdle(pids []int) error {
-	const withMemory = false
 	var idleSince time.Time
 	var base time.Duration
 	for began := time.Now(); time.Since(began) < startupTimeout; time.Sleep(idleWindow / 10) {
-		u, err := readUsage(pids, withMemory)
+		cpu, err := readCPU(pids)
 		if err != nil {
 			return err
 		}
 
-		if idleSince.IsZero() || u.cpu-base > rig.Tick {
+		if idleSince.IsZero() || cpu-base > rig.Tick {
 			idleSince = time.Now()
-			base = u.cpu
+			base = cpu
 		} else if time.Since(idleSince) >= idleWindow {
 			return nil
 		}

@@ -11,10 +11,6 @@ import (
 )
 
 const (
-	// privateCopies is the number of instances that run their own copy of the executable. Only their
-	// memory is measured, because instances that share pages appear smaller than they would on
-	// separate machines. More copies would load the disk that the store writes to.
-	privateCopies = fewInstances
 	// launchInterval keeps the start of many instances from saturating the machine.
 	launchInterval = 400 * time.Millisecond
 	// sampleLead is how long before a slot the counters are sampled.
@@ -30,7 +26,7 @@ type result struct {
 	counts
 	workload    workload      // of each round
 	store       load          // during the measured slots
-	instances   usage         // total CPU time during the measured slots, and mean memory per instance
+	instanceCPU time.Duration // of all instances during the measured slots
 	readingCost time.Duration // CPU time that measureLight subtracted from store
 	recoveries  []recovery    // one per round of a slowdown
 	rounds      int           // number of rounds; the other fields are sums, except longest
@@ -52,7 +48,7 @@ func (r result) plus(s result) result {
 			longest: max(r.longest, s.longest),
 		},
 		store:       r.store.plus(s.store),
-		instances:   r.instances.plus(s.instances),
+		instanceCPU: r.instanceCPU + s.instanceCPU,
 		readingCost: r.readingCost + s.readingCost,
 		recoveries:  slices.Concat(r.recoveries, s.recoveries),
 		rounds:      r.rounds + s.rounds,
@@ -169,17 +165,17 @@ func (t *trial) measureTogether(ctx context.Context) error {
 	w := t.workload
 	first := t.slotAfterWarmUp()
 
-	load0, usage0, err := t.group.sampleBefore(ctx, t.server, first)
+	load0, cpu0, err := t.group.sampleBefore(ctx, t.server, first)
 	if err != nil {
 		return err
 	}
-	load1, usage1, err := t.group.sampleBefore(ctx, t.server, first.Add(time.Duration(w.slots)*w.period))
+	load1, cpu1, err := t.group.sampleBefore(ctx, t.server, first.Add(time.Duration(w.slots)*w.period))
 	if err != nil {
 		return err
 	}
 
 	t.store = load1.minus(load0)
-	t.instances = usage{cpu: usage1.cpu - usage0.cpu, memory: usage1.memory / privateCopies}
+	t.instanceCPU = cpu1 - cpu0
 	t.counts, err = t.group.count(w, first)
 	return err
 }
@@ -267,21 +263,21 @@ func (g group) awaitFirstSlot(ctx context.Context, in instance) error {
 }
 
 // sampleBefore reads the counters of the store and the instances shortly before slot.
-func (g group) sampleBefore(ctx context.Context, s *server, slot time.Time) (l load, u usage, err error) {
+func (g group) sampleBefore(ctx context.Context, s *server, slot time.Time) (l load, cpu time.Duration, err error) {
 	sleepUntil(ctx, slot.Add(-sampleLead))
-	for i, p := range g {
-		one, err := readUsage(p.pids, i < privateCopies)
+	for _, p := range g {
+		one, err := readCPU(p.pids)
 		if err != nil {
-			return l, u, err
+			return l, cpu, err
 		}
-		u = u.plus(one)
+		cpu += one
 	}
 
 	l, err = s.load(ctx)
 	if err == nil && time.Now().After(slot) {
 		err = fmt.Errorf("sampling took longer than %v and overlapped the next slot; measure on an idle machine", sampleLead)
 	}
-	return l, u, err
+	return l, cpu, err
 }
 
 // starts returns the handler starts of all instances since the previous call.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -21,46 +20,16 @@ type process struct {
 	out    *json.Decoder
 	errors *bytes.Buffer
 	pids   []int
-	remove func() // deletes the copy of the executable, if there is one
 }
 
-func copySelf() (string, error) {
-	self, err := os.Open("/proc/self/exe")
-	if err != nil {
-		return "", err
-	}
-	defer self.Close()
-
-	to, err := os.CreateTemp("", "peers-")
-	if err != nil {
-		return "", err
-	}
-
-	_, err = io.Copy(to, self)
-	err = errors.Join(err, to.Chmod(0o700), to.Close())
-	if err != nil {
-		os.Remove(to.Name())
-	}
-	return to.Name(), err
-}
-
-// launch starts this program as a child process; see privateCopies.
+// launch starts this program as a child process.
 func launch(ctx context.Context, config childConfig) (*process, error) {
 	text, err := json.Marshal(config)
 	if err != nil {
 		return nil, err
 	}
 
-	self := "/proc/self/exe"
-	remove := func() {}
-	if config.Instance.Index < privateCopies {
-		if self, err = copySelf(); err != nil {
-			return nil, err
-		}
-		remove = func() { os.Remove(self) }
-	}
-
-	p := &process{cmd: exec.CommandContext(ctx, self), errors: new(bytes.Buffer), remove: remove}
+	p := &process{cmd: exec.CommandContext(ctx, "/proc/self/exe"), errors: new(bytes.Buffer)}
 	p.cmd.Env = append(os.Environ(), childConfigVariable+"="+string(text))
 	p.cmd.Stderr = p.errors
 	if p.in, err = p.cmd.StdinPipe(); err != nil {
@@ -73,7 +42,6 @@ func launch(ctx context.Context, config childConfig) (*process, error) {
 	p.out = json.NewDecoder(out)
 
 	if err := p.cmd.Start(); err != nil {
-		p.remove()
 		return nil, err
 	}
 	return p, nil
@@ -104,30 +72,16 @@ func (p *process) stop() {
 	kill := time.AfterFunc(stopTime, func() { p.cmd.Process.Kill() })
 	defer kill.Stop()
 	p.cmd.Wait() // the exit status is not part of the measurement
-	p.remove()
 }
 
-// usage is the resource use of one or more processes.
-type usage struct {
-	cpu    time.Duration // since they started
-	memory int64         // current bytes; shared pages are counted once
-}
-
-func (u usage) plus(v usage) usage { return usage{cpu: u.cpu + v.cpu, memory: u.memory + v.memory} }
-
-// readUsage returns the total resource use of the processes; see proc(5). Memory is optional,
-// because reading it is slow.
-func readUsage(pids []int, withMemory bool) (total usage, err error) {
+// readCPU returns the total CPU time of the processes since they started.
+func readCPU(pids []int) (total time.Duration, err error) {
 	for _, pid := range pids {
-		var u usage
-		u.cpu, err = rig.ProcessCPU(pid)
-		if err == nil && withMemory {
-			u.memory, err = rig.ProcessMemory(pid)
-		}
+		cpu, err := rig.ProcessCPU(pid)
 		if err != nil {
-			return usage{}, err
+			return 0, err
 		}
-		total = total.plus(u)
+		total += cpu
 	}
 	return total, nil
 }

@@ -13,7 +13,7 @@ import (
 // The tables with runsHead, lightHead, slowdownHead and idleHead are those of
 // docs/reference/benchmarks.md. The others help to explain a result.
 const (
-	runsHead        = "Scheduler|Store|Instances|Duplicated|Missed|Start delay, median|Start delay, p99|Store CPU per run|Instance CPU per run|Memory"
+	runsHead        = "Scheduler|Store|Instances|Duplicated|Missed|Start delay, median|Start delay, p99|Store CPU per run|Instance CPU per run"
 	runsDetailsHead = "Scheduler|Store|Instances|Jobs|Slots|Ran once|Busiest instance's share of a slot|" +
 		"Start delay, maximum|Commands per run|Round trips per run"
 	lightHead       = "Scheduler|Jobs|Duplicated|Missed|Store CPU per minute|Subtracted for the measurement"
@@ -59,10 +59,10 @@ func (tables *report) addRuns(r result) {
 
 	name := r.name
 	store := storeNames[r.subject.store]
-	instances := formatInt(r.subject.instances)
+	instances := formatInt(r.instances)
 	tables.runs = append(tables.runs, []string{
 		name, store, instances, formatInt(r.more), formatInt(r.lost), ms(r.median / rounds), ms(r.p99 / rounds),
-		cpu(r.store.cpu), cpu(r.instances.cpu), formatInt(r.instances.memory/int64(rounds)>>20) + " MB",
+		cpu(r.store.cpu), cpu(r.instanceCPU),
 	})
 	tables.runsDetails = append(tables.runsDetails, []string{
 		name, store, instances, formatInt(w.jobs), formatInt(w.slots), formatInt(r.once),
