@@ -59,6 +59,9 @@ func TestFootprint(t *testing.T) {
 		t.Logf("%s: instance CPU per run %v", d.name, d.cpu/time.Duration(max(d.runs, 1)))
 		atLeast(t, d.name+": runs started / due", float64(d.runs)/due, 0.95)
 	}
+
+	embedded, peer := loaded[0], loaded[2]
+	atMost(t, "memory under load, anarchon / River", embedded.memory/peer.memory, 2.1)
 }
 
 // buildService builds a program below footprint with Go's default flags, and returns the binary.
@@ -83,6 +86,8 @@ type deployment struct {
 	pids []int
 	runs int64
 	cpu  time.Duration
+
+	memory float64 // the median per replica, in bytes
 }
 
 // deploy creates the database name, and runs the replicas until the test ends.
@@ -154,7 +159,8 @@ func measureDeployments(t *testing.T, deployments []*deployment) {
 		_, runs, cpu := d.readCounters(t)
 		d.runs = runs - d.runs
 		d.cpu = cpu - d.cpu
-		t.Logf("%s: %.1f MB per replica", d.name, median(samples[i])/megabyte)
+		d.memory = median(samples[i])
+		t.Logf("%s: %.1f MB per replica", d.name, d.memory/megabyte)
 	}
 }
 

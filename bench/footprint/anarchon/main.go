@@ -39,7 +39,7 @@ func main() {
 		footprint.Check(err)
 		footprint.Check(s.Add(core.Job{Name: fmt.Sprint("job-", i), Schedule: schedule, Handler: handler}))
 	}
-	go s.Run(ctx)
+	go func() { footprint.Check(s.Run(ctx)) }()
 
 	if *inProcess {
 		service.Serve()
