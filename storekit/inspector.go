@@ -5,15 +5,15 @@ import (
 	"errors"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 )
 
-// inspector is the read-only view of a backend that a plugin serves when [emptystore.Env]
+// inspector is the read-only view of a backend that a plugin serves when [inspection.Env]
 // is set. Unlike the backend, it opens a store that does not exist, and shows it as empty.
 type inspector struct {
 	Unimplemented // rejects the verbs that write
 	backend       Backend
-	empty         *emptystore.Error // nil if the backend opened its store
+	empty         *inspection.EmptyError // nil if the backend opened its store
 }
 
 var _ store.Controller = (*inspector)(nil)

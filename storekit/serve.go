@@ -13,7 +13,7 @@ import (
 	plugin "github.com/hashicorp/go-plugin"
 	"google.golang.org/grpc"
 
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 	"github.com/anarchon-go/anarchon/storekit/internal/batch"
 	"github.com/anarchon-go/anarchon/storekit/internal/pluginlog"
 	"github.com/anarchon-go/anarchon/storekit/internal/server"
@@ -57,7 +57,7 @@ func Serve(factory Factory) {
 	slog.SetDefault(logger)
 
 	backend := factory(Env{Logger: logger})
-	if emptystore.IsInspecting() {
+	if inspection.IsInspecting() {
 		backend = &inspector{backend: backend}
 	}
 	s := newServer(backend, logger)

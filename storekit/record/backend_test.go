@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -91,7 +91,7 @@ func TestStoreIsClosedOnce(t *testing.T) {
 }
 
 func TestConfigureReportsWhyItCannotOpen(t *testing.T) {
-	empty := &emptystore.Error{Err: errInjected}
+	empty := &inspection.EmptyError{Err: errInjected}
 	for _, cause := range []error{errInjected, empty} {
 		b := &backend{plugin: Plugin{Open: func(context.Context, storekit.Config) (Store, store.Description, error) {
 			return nil, store.Description{}, cause

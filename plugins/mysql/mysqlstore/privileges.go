@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 )
 
 // privilegeProbes has, for each privilege that jobs need, a statement that needs no other privilege.
@@ -23,13 +23,13 @@ var privilegeProbes = []struct{ privilege, format string }{
 // administrator must run. The result is only a warning, because a program that reads, such as a status
 // page, opens the store as a service does.
 func (s *server) checkPrivileges(ctx context.Context, conn *sql.Conn, remedy string) {
-	if emptystore.IsMonitor() {
+	if inspection.IsMonitor() {
 		return
 	}
 
 	if missing := missingPrivileges(ctx, conn, s.table); len(missing) > 0 {
 		s.cannotRunJobs = fmt.Sprintf("user %s lacks %s on table %s, so it %s; have an administrator run %s",
-			s.user, strings.Join(missing, ", "), quote(s.table), emptystore.CannotRunJobs, remedy)
+			s.user, strings.Join(missing, ", "), quote(s.table), inspection.CannotRunJobs, remedy)
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 )
 
 // asNewUser creates a user with a grant such as "SELECT ON *", and returns options for that user.
@@ -33,14 +33,14 @@ func startProblem(t *testing.T, options map[string]any) string {
 		d, err = b.Describe(t.Context())
 	}
 	endIfStalled(t, err)
-	if empty, ok := errors.AsType[*emptystore.Error](err); ok {
+	if empty, ok := errors.AsType[*inspection.EmptyError](err); ok {
 		d = empty.Description
 	} else if err != nil {
 		return err.Error()
 	}
 
 	for _, warning := range d.Warnings {
-		if strings.HasPrefix(warning, emptystore.CannotStart) && strings.Contains(warning, emptystore.CannotRunJobs) {
+		if strings.HasPrefix(warning, inspection.CannotStart) && strings.Contains(warning, inspection.CannotRunJobs) {
 			return warning
 		}
 	}

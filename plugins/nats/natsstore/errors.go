@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 )
 
 // classifiedError attaches one of the error classes of package store to an error.
@@ -26,7 +26,7 @@ func notApplied(format string, args ...any) error {
 
 // unsuitable formats the refusal of a server or a stream on which jobs cannot run safely.
 func unsuitable(format string, args ...any) error {
-	return notApplied(emptystore.Unsuitable+format, args...)
+	return notApplied(inspection.Unsuitable+format, args...)
 }
 
 // unknown formats an error for a request that was sent and may have taken effect.

@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
@@ -108,7 +108,7 @@ func TestStrategiesCannotShareNamespace(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if warnings := strings.Join(d.Warnings, "\n"); strings.Contains(warnings, emptystore.CannotStart) {
+				if warnings := strings.Join(d.Warnings, "\n"); strings.Contains(warnings, inspection.CannotStart) {
 					t.Errorf("a tool with strategy %s is warned that no instance can start:\n%s", other, warnings)
 				}
 				delete(second, "create")

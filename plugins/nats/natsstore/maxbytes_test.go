@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
@@ -42,11 +42,11 @@ func TestAccountRequiresLimit(t *testing.T) {
 		o := map[string]any{"url": url, "create": false}
 		maps.Copy(o, c.options)
 		_, err := tryAny(t, o)
-		empty, ok := errors.AsType[*emptystore.Error](err)
+		empty, ok := errors.AsType[*inspection.EmptyError](err)
 		if !ok {
 			t.Fatalf("%v: %v; want the description of an empty store", o, err)
 		}
-		_, predicted, refused := strings.Cut(strings.Join(empty.Description.Warnings, "\n"), emptystore.CannotStart)
+		_, predicted, refused := strings.Cut(strings.Join(empty.Description.Warnings, "\n"), inspection.CannotStart)
 
 		o["create"] = true
 		_, err = tryAny(t, o)
@@ -95,7 +95,7 @@ func TestFullLeaseStream(t *testing.T) {
 		return strings.Join(d.Warnings, "\n")
 	}
 
-	if got := warnings(withLease(map[string]any{"create": false})); strings.Contains(got, advice) || strings.Contains(got, emptystore.CannotStart) {
+	if got := warnings(withLease(map[string]any{"create": false})); strings.Contains(got, advice) || strings.Contains(got, inspection.CannotStart) {
 		t.Errorf("an empty stream has the warnings %q", got)
 	}
 	backendtest.WantWords(t, warnings(withLease(map[string]any{"maxBytes": 2 << 20})), []string{"limited to 1048576 bytes", advice})

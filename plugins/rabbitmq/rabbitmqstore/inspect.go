@@ -7,7 +7,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
@@ -65,7 +65,7 @@ func checkTruncation(oldest *amqp.Delivery, now time.Time, memory time.Duration,
 	}
 
 	if reach := now.Sub(time.UnixMilli(r.SentAt)); reach < memory {
-		return fmt.Errorf("%w: "+emptystore.Unsuitable+"the log %s reaches back only %v, but the memory window is %v: "+
+		return fmt.Errorf("%w: "+inspection.Unsuitable+"the log %s reaches back only %v, but the memory window is %v: "+
 			"a policy truncates it (see max-age and max-length-bytes of the policies that match the queue); "+
 			"slots that were granted are forgotten. Remove the policy for this queue, and start again after %v",
 			store.ErrNotApplied, queue, store.FormatDuration(reach.Round(time.Second)),

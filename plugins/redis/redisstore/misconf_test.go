@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
@@ -29,7 +29,7 @@ func TestFailedSnapshot(t *testing.T) {
 
 	cannotStart := func() bool {
 		warnings := open(t, o.with(options{"create": false})).description.Warnings
-		return strings.Contains(strings.Join(warnings, "\n"), emptystore.CannotStart+"rdb_last_bgsave_status")
+		return strings.Contains(strings.Join(warnings, "\n"), inspection.CannotStart+"rdb_last_bgsave_status")
 	}
 	if _, _, err := configure(t, o); !errors.Is(err, store.ErrUnavailable) || !strings.Contains(err.Error(), "MISCONF") {
 		t.Errorf("start: %v; want ErrUnavailable with MISCONF", err)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 )
 
 // filesystem is the kind of file system that holds the database. SQLite's write-ahead log needs
@@ -31,7 +31,7 @@ const (
 func (f filesystem) validate(path string) (warning string, err error) {
 	switch f.fit {
 	case fitNetwork:
-		return "", fmt.Errorf("%w: sqlite: "+emptystore.Unsuitable+"%s is on %s, a network or user-space file system; "+
+		return "", fmt.Errorf("%w: sqlite: "+inspection.Unsuitable+"%s is on %s, a network or user-space file system; "+
 			"SQLite's locks and shared memory are unreliable there, so a slot could run twice or the file could be damaged: "+
 			"put the file on a local disk, or use a backend with a server", store.ErrInvalid, path, f.name)
 	case fitSuspect:

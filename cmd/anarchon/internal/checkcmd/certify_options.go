@@ -11,7 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -154,7 +154,7 @@ func (c *certification) advise(ctx context.Context, p storeflags.Plugin) []strin
 	if c.service.exists() {
 		existing, err := p.With("namespace", c.service.namespace()).With("create", "false").Describe(ctx)
 		if err != nil {
-			existing.Warnings = []string{emptystore.CannotStart + err.Error()}
+			existing.Warnings = []string{inspection.CannotStart + err.Error()}
 		}
 		for _, w := range startupErrors(existing.Warnings) {
 			lines = append(lines, "before that: "+w)
@@ -193,7 +193,7 @@ func neededRuns(j jobsfile.Judgement) int { return int(j.Need/j.Gap) + 1 }
 // startupErrors returns the plugin warnings that would prevent an instance from starting.
 func startupErrors(warnings []string) (why []string) {
 	for _, w := range warnings {
-		if text, ok := strings.CutPrefix(w, emptystore.CannotStart); ok {
+		if text, ok := strings.CutPrefix(w, inspection.CannotStart); ok {
 			why = append(why, text)
 		}
 	}

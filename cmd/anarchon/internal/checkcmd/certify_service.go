@@ -10,7 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 )
 
 // serviceCheck is the result of doctor's checks of a service's namespace.
@@ -93,7 +93,7 @@ func (c *certification) checkNamespace(ctx context.Context, plugin storeflags.Pl
 	s := serviceCheck{plugin: plugin}
 
 	// With this variable, the plugin reports missing permissions even if the user has set create=false.
-	plugin.Env = append(slices.Clip(plugin.Env), emptystore.Env+"=1")
+	plugin.Env = append(slices.Clip(plugin.Env), inspection.Env+"=1")
 	s.report, s.err = examine(ctx, plugin, c.jobs)
 	if s.report.empty && !mayCreate(plugin) {
 		s.err = fmt.Errorf("the store of the namespace %q does not exist, and create=false forbids creating it; "+
@@ -110,9 +110,9 @@ func (c *certification) checkNamespace(ctx context.Context, plugin storeflags.Pl
 // doctor accepts a read-only user, but certify is given the service's own.
 func (s serviceCheck) writeDenials() (denials []string) {
 	for _, w := range s.report.Store.Warnings {
-		cannotCreate := mayCreate(s.plugin) && strings.Contains(w, emptystore.MayNotRunJobs)
-		isDenial := cannotCreate || strings.Contains(w, emptystore.CannotRunJobs)
-		if isDenial && !strings.HasPrefix(w, emptystore.CannotStart) {
+		cannotCreate := mayCreate(s.plugin) && strings.Contains(w, inspection.MayNotRunJobs)
+		isDenial := cannotCreate || strings.Contains(w, inspection.CannotRunJobs)
+		if isDenial && !strings.HasPrefix(w, inspection.CannotStart) {
 			denials = append(denials, w)
 		}
 	}

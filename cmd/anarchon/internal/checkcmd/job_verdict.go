@@ -16,7 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 )
 
 // JobsFileHelp describes the format of the -jobs file in the help of doctor and certify.
@@ -94,7 +94,7 @@ func isUnsuitable(err error) bool {
 	if err == nil {
 		return false
 	}
-	return errors.Is(err, store.ErrStoreFormat) || strings.Contains(err.Error(), emptystore.Unsuitable)
+	return errors.Is(err, store.ErrStoreFormat) || strings.Contains(err.Error(), inspection.Unsuitable)
 }
 
 // jobVerdict is the result of validating one job, as doctor and certify report it.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 )
 
 // writeAccessInterval is the time between checks while the store's user cannot write.
@@ -85,14 +85,14 @@ func (r *readiness) awaitWriteAccess(ctx context.Context, desc store.Description
 }
 
 // writeDenial returns the store's warning that its user cannot write, or "" if there is none.
-// [emptystore.CannotStart] does not identify that warning, because with create=false it also marks
+// [inspection.CannotStart] does not identify that warning, because with create=false it also marks
 // differences in the options, which do not prevent jobs from running.
 func writeDenial(desc store.Description) string {
 	for _, warning := range desc.Warnings {
 		// The RabbitMQ plugin of 0.8 and earlier says this without having tested the permission to write.
 		isUntested := strings.Contains(warning, "can read the log but")
-		if strings.Contains(warning, emptystore.CannotRunJobs) && !isUntested {
-			return strings.TrimPrefix(warning, emptystore.CannotStart)
+		if strings.Contains(warning, inspection.CannotRunJobs) && !isUntested {
+			return strings.TrimPrefix(warning, inspection.CannotStart)
 		}
 	}
 	return ""

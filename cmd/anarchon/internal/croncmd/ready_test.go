@@ -16,7 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 )
 
 // undescribedStore is a faultyStore whose Describe fails with describeErr.
@@ -104,8 +104,8 @@ func TestDaemonWithRejectedJobsIsNotReady(t *testing.T) {
 
 func TestReadinessWaitsForWriteAccess(t *testing.T) {
 	const cause = "user app cannot write table t, so it cannot run jobs"
-	denied := store.Description{Warnings: []string{"replication is asynchronous", emptystore.CannotStart + cause}}
-	granted := store.Description{Warnings: []string{emptystore.CannotStart + "the retention differs"}}
+	denied := store.Description{Warnings: []string{"replication is asynchronous", inspection.CannotStart + cause}}
+	granted := store.Description{Warnings: []string{inspection.CannotStart + "the retention differs"}}
 
 	for name, test := range map[string]struct {
 		atStart, later store.Description

@@ -1,11 +1,12 @@
-// Package emptystore lets the anarchon command inspect a server that no service has used
-// yet, without creating anything on it.
+// Package inspection holds what the anarchon command and the plugins agree on, beyond the protocol,
+// to examine a store without changing it: the read-only modes of a plugin, the description of a
+// store that no service has used yet, and the phrases that identify errors and warnings.
 //
 // With create=false, a backend refuses to open a store that does not exist. If the backend
-// returns that refusal as an [*Error], and its process was started with the variable [Env],
+// returns that refusal as an [*EmptyError], and its process was started with the variable [Env],
 // the plugin opens all the same and reports the description in the error. A plugin that
 // knows neither keeps refusing.
-package emptystore
+package inspection
 
 import (
 	"os"
@@ -57,8 +58,8 @@ const NotShown = "job definitions and operator requests are not shown"
 // marker is the setting that identifies the description of a store that does not exist.
 var marker = store.Setting{Name: "store exists", Value: "no"}
 
-// Error is a backend's refusal to open a store that does not exist.
-type Error struct {
+// EmptyError is a backend's refusal to open a store that does not exist.
+type EmptyError struct {
 	// Err is the refusal, with its message and its error class.
 	Err error
 	// Description describes the store that a service would create on this server.
@@ -68,12 +69,12 @@ type Error struct {
 	readAt     time.Time // when serverTime was read, on the local clock
 }
 
-func (e *Error) Error() string { return e.Err.Error() }
-func (e *Error) Unwrap() error { return e.Err }
+func (e *EmptyError) Error() string { return e.Err.Error() }
+func (e *EmptyError) Unwrap() error { return e.Err }
 
 // ReadClock records the server's time, which read returns in Unix milliseconds. If read
 // fails, the time stays unknown, because the refusal is the error that matters.
-func (e *Error) ReadClock(read func() (int64, error)) {
+func (e *EmptyError) ReadClock(read func() (int64, error)) {
 	sent := time.Now()
 	if now, err := read(); err == nil {
 		e.serverTime = now
@@ -83,19 +84,19 @@ func (e *Error) ReadClock(read func() (int64, error)) {
 
 // Now estimates the server's current time in Unix milliseconds. It returns 0 if the
 // server's clock was not read.
-func (e *Error) Now() int64 {
+func (e *EmptyError) Now() int64 {
 	if e.serverTime == 0 {
 		return 0
 	}
 	return e.serverTime + time.Since(e.readAt).Milliseconds()
 }
 
-// Describe returns the description, marked so that [Is] recognizes it.
-func (e *Error) Describe() store.Description {
+// Describe returns the description, marked so that [IsEmpty] recognizes it.
+func (e *EmptyError) Describe() store.Description {
 	d := e.Description
 	d.Settings = append(slices.Clip(d.Settings), marker)
 	return d
 }
 
-// Is reports whether d describes a store that does not exist.
-func Is(d store.Description) bool { return slices.Contains(d.Settings, marker) }
+// IsEmpty reports whether d describes a store that does not exist.
+func IsEmpty(d store.Description) bool { return slices.Contains(d.Settings, marker) }
