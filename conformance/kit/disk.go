@@ -1,6 +1,10 @@
 package kit
 
-import "context"
+import (
+	"context"
+
+	"github.com/anarchon-go/anarchon/conformance/internal/skip"
+)
 
 // Stallable is a [Subject] whose [Server] may have a disk that can be stalled.
 type Stallable interface {
@@ -15,7 +19,7 @@ type Stallable interface {
 // cannot be stalled. The check must declare [NeedCrash], and must end a stall by crashing and
 // restarting the server.
 func (r *Run) Disk() Stallable {
-	reason := "not covered: the subject cannot stall its store's disk"
+	reason := skip.NotCovered + "the subject cannot stall its store's disk"
 	disk, ok := r.suite.Subject.(Stallable)
 	if ok {
 		reason = disk.LacksDisk()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"runtime"
+
+	"github.com/anarchon-go/anarchon/conformance/internal/skip"
 )
 
 // Remover is a [Subject] that can remove a namespace.
@@ -33,7 +35,7 @@ func (r *Run) RequireRemoval(namespace string) {
 		r.must(err, "removing an empty namespace")
 	case err != nil:
 		// A plugin without this optional feature may fail in any way, because it tries to serve.
-		r.skip(NeedFresh, "not covered: the plugin failed to remove an empty namespace, "+
+		r.skip(NeedFresh, skip.NotCovered+"the plugin failed to remove an empty namespace, "+
 			"which is expected if it does not support ANARCHON_REMOVE: "+err.Error())
 	}
 }
@@ -49,7 +51,7 @@ func (r *Run) RemoveNamespace(namespace string) {
 func (r *Run) remove(namespace string) error {
 	s, ok := r.suite.Subject.(Remover)
 	if !ok {
-		return RemovalSkipped("not covered: the subject cannot remove namespaces")
+		return RemovalSkipped(skip.NotCovered + "the subject cannot remove namespaces")
 	}
 	_, err := callBounded(r.ctx, func() (struct{}, error) { return struct{}{}, s.RemoveNamespace(r.ctx, namespace) })
 	return err

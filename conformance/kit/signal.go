@@ -3,6 +3,8 @@ package kit
 import (
 	"errors"
 	"os"
+
+	"github.com/anarchon-go/anarchon/conformance/internal/skip"
 )
 
 // Signaler is a [Process] that can receive signals.
@@ -18,12 +20,12 @@ type Signaler interface {
 func (r *Run) Signal(c *Client, sig os.Signal) (running func() bool) {
 	s, ok := c.process.(Signaler)
 	if !ok {
-		r.skip(NeedKill, "not covered: the subject's processes cannot receive signals")
+		r.skip(NeedKill, skip.NotCovered+"the subject's processes cannot receive signals")
 	}
 
 	running, err := s.Signal(sig)
 	if errors.Is(err, errors.ErrUnsupported) {
-		r.skip(NeedKill, "not covered: this system cannot send signals")
+		r.skip(NeedKill, skip.NotCovered+"this system cannot send signals")
 	}
 	r.must(err, "sending the signal %q to the plugin of %s", sig, c.name)
 	return running

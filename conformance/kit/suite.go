@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/anarchon-go/anarchon/conformance/internal/skip"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
@@ -87,7 +87,7 @@ func (s *Suite) probe(ctx context.Context, p Process) {
 
 	s.skew = s.measureSkew(ctx, bounded, job)
 	if s.skew.Abs() < minSkew {
-		s.lacking[NeedSkew] = fmt.Sprintf("not covered: the store's clock is less than %v from this machine's, "+
+		s.lacking[NeedSkew] = fmt.Sprintf(skip.NotCovered+"the store's clock is less than %v from this machine's, "+
 			"so the check cannot detect which clock the plugin uses; "+
 			"to cover this, run the server in a container with a shifted clock, "+
 			"and give the container a \"clock:\" command in conformance.yaml",
@@ -180,10 +180,10 @@ func (s *Suite) lacks(c Check) (uncovered Needs, reason string) {
 		case isLacker:
 			why = lacker.Lacks(need)
 		default:
-			why = "not covered: the subject does not support this kind of fault injection"
+			why = skip.NotCovered + "the subject does not support this kind of fault injection"
 		}
 
-		if why != "" && !strings.HasPrefix(why, "not covered") {
+		if why != "" && !skip.IsNotCovered(why) {
 			return need, why
 		}
 		if why != "" && uncovered == 0 {

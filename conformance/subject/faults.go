@@ -9,6 +9,7 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/anarchon-go/anarchon/conformance/internal/skip"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/link"
 	"github.com/anarchon-go/anarchon/internal/platform"
@@ -17,7 +18,7 @@ import (
 
 const (
 	noServer   = "not applicable: the plugin's options name no server, so there is no server to stop and no connection to cut"
-	notStarted = "not covered: the suite did not start the server that the plugin's options name, " +
+	notStarted = skip.NotCovered + "the suite did not start the server that the plugin's options name, " +
 		"so it does not stop, fill or restart it; define a container in the settings to cover this"
 )
 
@@ -36,7 +37,7 @@ func (p *Plugin) Lacks(need kit.Needs) string {
 		return p.lacksServer(need)
 	case kit.NeedFreeze:
 		if platform.Windows {
-			return "not covered: Windows has no signal that suspends a process"
+			return skip.NotCovered + "Windows has no signal that suspends a process"
 		}
 	case kit.NeedSkew:
 		if p.lacksServer(kit.NeedCrash) == noServer {
@@ -45,31 +46,31 @@ func (p *Plugin) Lacks(need kit.Needs) string {
 	case kit.NeedClock:
 		switch {
 		case len(p.specs) == 0:
-			return "not covered: the store uses this machine's clock, which the suite must not change"
+			return skip.NotCovered + "the store uses this machine's clock, which the suite must not change"
 		case len(p.named) != 1:
 			return notStarted
 		case len(p.named[0].Spec().Clock) == 0:
-			return `not covered: the plugin's settings don't say how its server's clock is set; give the container a "clock:" command in conformance.yaml`
+			return skip.NotCovered + `the plugin's settings don't say how its server's clock is set; give the container a "clock:" command in conformance.yaml`
 		}
 	case kit.NeedFresh:
 		if len(p.variant.Fresh) == 0 && !p.hasNamespaces {
-			return `not covered: the plugin's settings don't say which options select a new, unused store ("fresh")`
+			return skip.NotCovered + `the plugin's settings don't say which options select a new, unused store ("fresh")`
 		}
 	case kit.NeedDamage:
 		switch {
 		case p.variant.Damage:
 		case len(p.variant.Tamper) > 0:
-			return `not covered: the plugin's settings don't declare that the "tamper" program corrupts stored data ` +
+			return skip.NotCovered + `the plugin's settings don't declare that the "tamper" program corrupts stored data ` +
 				`when its argument is damage; implement that and set "damage: true"`
 		default:
-			return `not covered: the plugin's settings name no program that corrupts stored data ("tamper", with "damage: true")`
+			return skip.NotCovered + `the plugin's settings name no program that corrupts stored data ("tamper", with "damage: true")`
 		}
 	case kit.NeedTamper:
 		if len(p.variant.Tamper) == 0 {
-			return `not covered: the plugin's settings name no program that modifies the store directly ("tamper")`
+			return skip.NotCovered + `the plugin's settings name no program that modifies the store directly ("tamper")`
 		}
 		if err := p.checkIsolation(context.Background()); errors.Is(err, errSharedStore) { // Tamper reports other errors
-			return "not covered: " + err.Error()
+			return skip.NotCovered + err.Error()
 		}
 	}
 	return ""
@@ -79,7 +80,7 @@ func (p *Plugin) Lacks(need kit.Needs) string {
 func (p *Plugin) lacksServer(need kit.Needs) string {
 	if need == kit.NeedSpace && len(p.variant.Small) > 0 {
 		if _, err := p.small(); err != nil {
-			return fmt.Sprintf("not covered: cannot mount a small file system, which requires root on Linux: %v", err)
+			return fmt.Sprintf(skip.NotCovered+"cannot mount a small file system, which requires root on Linux: %v", err)
 		}
 		return ""
 	}
@@ -89,7 +90,7 @@ func (p *Plugin) lacksServer(need kit.Needs) string {
 		cannotExhaustSpace := need == kit.NeedSpace && spec.Space.None()
 		cannotExhaustConnections := need == kit.NeedConnections && spec.Connections.None()
 		if cannotExhaustSpace || cannotExhaustConnections {
-			return fmt.Sprintf("not covered: the plugin's settings don't say how its server runs out of %v", need)
+			return fmt.Sprintf(skip.NotCovered+"the plugin's settings don't say how its server runs out of %v", need)
 		}
 		return ""
 	}
@@ -103,11 +104,11 @@ func (p *Plugin) lacksServer(need kit.Needs) string {
 	case need != kit.NeedLink:
 		return notStarted
 	case namesNoServer:
-		return `not covered: no option of the plugin names a server as host:port; say which one does, in the settings ("server: url")`
+		return skip.NotCovered + `no option of the plugin names a server as host:port; say which one does, in the settings ("server: url")`
 	}
 
 	if _, whyNot := p.reached(); whyNot != "" {
-		return "not covered: " + whyNot
+		return skip.NotCovered + whyNot
 	}
 	return ""
 }
@@ -120,11 +121,11 @@ func (p *Plugin) lacksWithoutServer(need kit.Needs) string {
 	inFile := hasPath || slices.Contains(placeholders(p.variant.Config), tmpName)
 	switch {
 	case !inFile:
-		return `not covered: the plugin's options name neither a server nor a file; ` +
+		return skip.NotCovered + `the plugin's options name neither a server nor a file; ` +
 			`write the server's address as host:port, define a container in the settings, ` +
 			`or, if there is no server, list the fault under "inapplicable"`
 	case need == kit.NeedSpace:
-		return `not covered: the plugin's settings don't say which options put the store on a small file system ("small")`
+		return skip.NotCovered + `the plugin's settings don't say which options put the store on a small file system ("small")`
 	}
 	return noServer
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/anarchon-go/anarchon/conformance/internal/skip"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/wrap"
@@ -72,10 +73,10 @@ func (m *Memory) About() kit.About {
 func (m *Memory) Lacks(need kit.Needs) string {
 	needsFreshStore := need == kit.NeedFresh || need == kit.NeedTamper || need == kit.NeedDamage
 	if needsFreshStore && m.Fresh == nil {
-		return "not covered: the in-process store has no storage format"
+		return skip.NotCovered + "the in-process store has no storage format"
 	}
 	if need == kit.NeedClock && m.Clock == nil {
-		return "not covered: the in-process store uses this machine's clock"
+		return skip.NotCovered + "the in-process store uses this machine's clock"
 	}
 	return ""
 }

@@ -4,14 +4,16 @@ import (
 	"context"
 	"strings"
 
+	"github.com/anarchon-go/anarchon/conformance/internal/skip"
 	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
 // The errors with which RemoveNamespace makes its check skip.
 const (
 	removalUnsupported kit.RemovalSkipped = "the plugin does not implement the removal of a namespace, which is optional"
-	removalUnsafe      kit.RemovalSkipped = "not covered: a broken Remove can delete every namespace of a store, " +
+	removalUnsafe      kit.RemovalSkipped = skip.NotCovered + "a broken Remove can delete every namespace of a store, " +
 		"so the suite calls Remove only on a store that it created; " +
 		"define a container or use ${tmp} in the settings, and omit -config"
 )
@@ -24,7 +26,7 @@ func (p *Plugin) RemoveNamespace(ctx context.Context, namespace string) error {
 
 	err := storekit.Remove(ctx, p.Launch(namespace, nil))
 	// Compare the text, because the error may have been printed by the plugin's process.
-	if err != nil && strings.Contains(err.Error(), "can't remove a namespace") {
+	if err != nil && strings.Contains(err.Error(), inspection.CannotRemove) {
 		return removalUnsupported
 	}
 	return err

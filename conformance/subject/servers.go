@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/conformance/internal/skip"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 )
 
@@ -110,7 +111,7 @@ func (p *Plugin) LacksDisk() string {
 		return reason
 	}
 	if p.named[0].Spec().Disk.None() {
-		return `not covered: the plugin's settings don't say how to stall its server's disk; add "disk: {preload: true}" or "disk: {stall: [COMMAND]}" to the container`
+		return skip.NotCovered + `the plugin's settings don't say how to stall its server's disk; add "disk: {preload: true}" or "disk: {stall: [COMMAND]}" to the container`
 	}
 	return ""
 }

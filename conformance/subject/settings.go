@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/conformance/internal/skip"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/yamlkeys"
@@ -219,7 +220,7 @@ func (v Variant) skipReason(fault string) string {
 		return kit.DeclaredInapplicable + strings.Join(strings.Fields(reason), " ")
 	}
 	if reason := v.Faults[fault]; reason != "" {
-		return "not covered: " + reason
+		return skip.NotCovered + reason
 	}
 	return ""
 }

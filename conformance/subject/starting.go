@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 	"github.com/anarchon-go/anarchon/internal/transient"
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
@@ -58,7 +59,7 @@ func explainHungWrite(err error) error {
 		return nil
 	}
 
-	_, cause, _ := strings.Cut(err.Error(), "writing the store's format: ")
+	_, cause, _ := strings.Cut(err.Error(), inspection.WritingFormat)
 	if !strings.Contains(cause, context.DeadlineExceeded.Error()) {
 		return err
 	}

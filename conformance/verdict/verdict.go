@@ -14,6 +14,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
 	"github.com/anarchon-go/anarchon/conformance/internal/explorer"
+	"github.com/anarchon-go/anarchon/conformance/internal/skip"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -107,7 +108,7 @@ func Judge(expected []Expected, results []kit.Result) Verdict {
 		case r.Outcome == kit.Disabled:
 			v.Complete = false
 		case r.Outcome == kit.Skip && e.Needs&r.Lacks != 0:
-			if strings.HasPrefix(r.Reason, notCovered) {
+			if skip.IsNotCovered(r.Reason) {
 				v.NotCovered = append(v.NotCovered, e.ID)
 			} else if reason, ok := strings.CutPrefix(r.Reason, kit.DeclaredInapplicable); ok {
 				v.addInapplicable(e.ID, reason)
@@ -151,9 +152,6 @@ func lacksOptionalFeature(r kit.Result) bool {
 	}
 	return false
 }
-
-// notCovered is the prefix of a skip reason that leaves a rule untested.
-const notCovered = "not covered"
 
 // byFamily replaces the ids of a family with family/* if ids contains the whole family.
 func byFamily(ids []string, expected []Expected) (short []string) {

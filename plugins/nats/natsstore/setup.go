@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
@@ -150,9 +151,8 @@ func (b *Backend) ensureStreams(ctx context.Context) (*streamPair, error) {
 // errClaimsGone reports that the history stream exists without its claims stream.
 var errClaimsGone = errors.New("is gone")
 
-// errCreateDisabled reports that a stream is missing and must not be created. The anarchon command
-// matches the text "create=false".
-var errCreateDisabled = errors.New("create=false prevents creating it")
+// errCreateDisabled reports that a stream is missing and must not be created.
+var errCreateDisabled = errors.New(inspection.MissingStore + " prevents creating it")
 
 // lookUpStream returns the configuration of a stream, or nil if the stream does not exist. It
 // returns an error if the stream is unacceptable.

@@ -96,7 +96,7 @@ func (c *certification) checkNamespace(ctx context.Context, plugin storeflags.Pl
 	plugin.Env = append(slices.Clip(plugin.Env), inspection.Env+"=1")
 	s.report, s.err = examine(ctx, plugin, c.jobs)
 	if s.report.empty && !mayCreate(plugin) {
-		s.err = fmt.Errorf("the store of the namespace %q does not exist, and create=false forbids creating it; "+
+		s.err = fmt.Errorf("the store of the namespace %q does not exist, and "+inspection.MissingStore+" forbids creating it; "+
 			"check -store, -namespace and -config for a typo", s.namespace())
 	}
 
