@@ -49,6 +49,11 @@ var verdictCases = []verdictCase{
 	{name: "max_age cut, named by the environment", server: "nats", byEnv: true, change: cutMaxAge, want: cli.ExitFailed, mention: "max_age"},
 	{name: "max_msgs", server: "nats", change: limitMessages, want: cli.ExitFailed, mention: "max_msgs"},
 	{name: "claims stream deleted", server: "nats", change: deleteClaims, want: cli.ExitFailed, mention: "is gone"},
+	{name: "history stream deleted", server: "nats", change: deleteHistory, mention: "_history, which holds", nightly: true},
+	{name: "history stream deleted, with create=false", server: "nats", change: inOrder(deleteHistory, setOption("create=false")),
+		want: cli.ExitFailed, mention: "_history, which holds"},
+	{name: "history stream deleted, and max_age cut", server: "nats", change: inOrder(deleteHistory, cutMaxAge),
+		want: cli.ExitFailed, mention: "max_age"},
 	{name: "subjects taken", server: "nats", unused: true, change: takeSubjects, want: cli.ExitFailed, mention: "already uses the subjects"},
 	{name: "lease on claims", server: "nats", change: setOption("strategy=lease"), want: cli.ExitFailed, remedy: `strategy=\w+`},
 	{name: "healthy lease", server: "nats", options: []string{"strategy=lease"}, nightly: true},
@@ -280,6 +285,18 @@ func cutMaxAge(s *site) {
 
 func limitMessages(s *site) {
 	s.editClaimsStream(func(c *jetstream.StreamConfig) { c.MaxMsgs = 10 })
+}
+
+func inOrder(changes ...func(*site)) func(*site) {
+	return func(s *site) {
+		for _, change := range changes {
+			change(s)
+		}
+	}
+}
+
+func deleteHistory(s *site) {
+	s.must(s.jetStream().DeleteStream(s.t.Context(), "anarchon_"+s.namespace+"_history"))
 }
 
 func deleteClaims(s *site) { s.must(s.jetStream().DeleteStream(s.t.Context(), s.claimsStream())) }

@@ -25,6 +25,10 @@ const CannotRunJobs = "cannot run jobs"
 // create=true needs, and that the permission to write was not tested.
 const MayNotRunJobs = "may be unable to run jobs"
 
+// NeedsCreate is part of the warning that a part of the store is missing, so that only an instance
+// that may create it can start.
+const NeedsCreate = "an instance with create=true creates it at its next start"
+
 // NotShown is part of the warning that a monitor may not read the control records. A monitor prints
 // that warning, because its output is incomplete.
 const NotShown = "job definitions and operator requests are not shown"

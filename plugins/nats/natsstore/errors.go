@@ -105,7 +105,7 @@ var refusals = map[jetstream.ErrorCode]struct {
 		"this account has no JetStream; " +
 			"enable it for the account (jetstream: enabled, or limits in its JWT), or use another user"},
 	jetstream.JSErrCodeStreamMessageExceedsMaximum:     {refusalNotStored, ""},
-	jetstream.JSErrCodeStreamNotFound:                  {refusalAmbiguous, "the stream is gone; it is created again unless create=false"},
+	jetstream.JSErrCodeStreamNotFound:                  {refusalAmbiguous, "the stream is gone; it is created again if the option create is true"},
 	jetstream.JSErrCodeStreamWrongLastSequence:         {refusalConflict, ""},
 	jetstream.JSErrCodeStreamWrongLastSequenceConstant: {refusalInFlight, ""},
 

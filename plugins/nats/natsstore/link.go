@@ -268,7 +268,7 @@ func (l *link) onReply(m *nats.Msg) {
 	if len(m.Data) == 0 && m.Header.Get("Status") == "503" {
 		r = reply{err: notApplied("no JetStream server responds on the subject: "+
 			"JetStream is off (start the server with -js), the stream is gone, or its cluster currently has no leader; "+
-			"a missing stream is created again unless create=false: %w", nats.ErrNoResponders)}
+			"a missing stream is created again if the option create is true: %w", nats.ErrNoResponders)}
 	}
 
 	l.mu.Lock()

@@ -34,6 +34,7 @@ type streamPair struct {
 	claims, history *jetstream.StreamConfig
 	era             era
 	writeDenied     error // the missing write permission, if create=false tolerated one
+	lacksHistory    bool  // history is only planned; this is tolerated for doctor and certify
 }
 
 // setUp creates missing streams, validates existing ones, and verifies the user's permissions.
@@ -137,15 +138,28 @@ func (b *Backend) ensureStreams(ctx context.Context) (*streamPair, error) {
 			return nil, err
 		}
 	}
-	if history == nil {
-		history, err = b.createStream(ctx, s.historyConfig())
+
+	e, _ := s.layout.parseEraFilter(claims.Subjects[0])
+	streams := &streamPair{claims: claims, history: history, era: e}
+	switch {
+	case history != nil:
+	case s.create:
+		streams.history, err = b.createStream(ctx, s.historyConfig())
 		if err != nil {
 			return nil, err
 		}
+	case inspection.IsChecking():
+		streams.history = s.historyConfig()
+		streams.lacksHistory = true
+	default:
+		return nil, unsuitable("%s", s.missingHistoryText())
 	}
+	return streams, nil
+}
 
-	e, _ := s.layout.parseEraFilter(claims.Subjects[0])
-	return &streamPair{claims: claims, history: history, era: e}, nil
+// missingHistoryText describes a namespace that has its claims stream, but no history stream.
+func (s *settings) missingHistoryText() string {
+	return "stream " + s.layout.history + ", which holds the history, is missing; " + inspection.NeedsCreate
 }
 
 // errClaimsGone reports that the history stream exists without its claims stream.
@@ -310,7 +324,7 @@ func (b *Backend) probePermissions(ctx context.Context, subject string, streams 
 	if err == nil {
 		last := streams[len(streams)-1]
 		purgeErr := b.api.purge(ctx, last, jetstream.StreamPurgeRequest{Subject: subject, Keep: 1})
-		err = setUpOrReadError("try to trim stream "+last, purgeErr)
+		err = setUpOrReadError("try to trim stream "+last, b.ignoreMissingHistory(last, purgeErr))
 	}
 	if !b.settings.create && errors.Is(err, nats.ErrPermissionViolation) {
 		writeDenied = err
@@ -323,6 +337,17 @@ func (b *Backend) probePermissions(ctx context.Context, subject string, streams 
 			results := b.api.lastMessages(ctx, []lookup{{stream: streams[i], subject: subject}})
 			err = results[0].err
 		}
+		err = b.ignoreMissingHistory(streams[i], err)
 	}
 	return writeDenied, markNotReady(err)
+}
+
+// ignoreMissingHistory returns the error of a probe of stream, unless doctor or certify has probed a
+// missing history stream. The server's response then proves the permission.
+func (b *Backend) ignoreMissingHistory(stream string, err error) error {
+	isMissingHistory := stream == b.settings.layout.history && hasCode(err, jetstream.JSErrCodeStreamNotFound)
+	if isMissingHistory && inspection.IsChecking() {
+		return nil
+	}
+	return err
 }

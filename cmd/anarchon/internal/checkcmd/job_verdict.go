@@ -83,7 +83,7 @@ func noResult(err error) error {
 	switch {
 	case isUnsuitable(err):
 		return errors.New(err.Error()) // a failed check, even if err matches store.ErrInvalid
-	case storeflags.IsMissingStore(err):
+	case storeflags.IsMissingStore(err), storeflags.IsMissingHistory(err):
 		return err
 	}
 	return cli.NoResultError{Err: err}
