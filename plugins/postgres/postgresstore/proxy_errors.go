@@ -50,6 +50,7 @@ var serverUnreachable = matchAny(
 	`failed to connect to database`,
 	`connection to database (closed|not available)`,
 	`unable to establish connection to upstream database`,
+	`too many failed attempts to connect to the database`,
 	`failed to retrieve database credentials`,
 	`auth_query secret check timed out`,
 

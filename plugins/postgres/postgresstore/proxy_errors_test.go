@@ -68,6 +68,8 @@ func TestStartWithoutStoreBehindProxy(t *testing.T) {
 		{"XX000", "Connection to database closed. Check logs for more information", true},
 		{"XX000", "Circuit breaker open: Unable to establish connection to upstream database", true},
 		{"XX000", "Circuit breaker open: Failed to retrieve database credentials", true},
+		{"XX000", "(ECIRCUITBREAKER) too many failed attempts to connect to the database, new connections are temporarily blocked", true},
+		{"XX000", "(ECIRCUITBREAKER) failed to retrieve database credentials after multiple attempts, new connections are temporarily blocked", true},
 		{"XX000", "(EAUTHQUERY) authentication query failed: connection to database not available", true},
 		{"XX000", "(EAUTHQUERY) auth_query secret check timed out", true},
 
@@ -76,6 +78,7 @@ func TestStartWithoutStoreBehindProxy(t *testing.T) {
 		{"08006", "Failed to connect to database: password authentication failed", false},
 		{"08P01", "SASL authentication failed", false},
 		{"XX000", "Circuit breaker open: Too many authentication errors", false},
+		{"XX000", "(ECIRCUITBREAKER) too many authentication failures, new connections are temporarily blocked", false},
 		{"XX000", "(EAUTHQUERY) user not found in the database", false},
 		{"XX000", "Tenant or user not found", false},
 		{"XX000", "SSL connection is required", false},
