@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 )
 
 // ErrNever is wrapped by the [ParseError] for an expression that is well formed but matches no
@@ -41,7 +42,8 @@ func (e *ParseError) excerpt() string {
 	if len(e.Expr) <= 2*around {
 		from, to = 0, len(e.Expr)
 	}
-	from = min(from, to)
+	to = runeStart(e.Expr, to)
+	from = runeStart(e.Expr, min(from, to))
 
 	text := fmt.Sprintf("%q", e.Expr[from:to])
 	if from > 0 {
@@ -55,9 +57,20 @@ func (e *ParseError) excerpt() string {
 
 // truncate shortens a part of the expression for an error message.
 func truncate(text string) string {
-	const longest = 20
-	if len(text) <= longest {
+	const maxQuoted = 48 // fits every name in the tz database, also after CRON_TZ=
+	if len(text) <= maxQuoted {
 		return text
 	}
-	return text[:longest] + "…"
+	return text[:runeStart(text, maxQuoted)] + "…"
+}
+
+// runeStart returns the start of the character that contains byte i, or len(text) if i is beyond the text.
+func runeStart(text string, i int) int {
+	if i >= len(text) {
+		return len(text)
+	}
+	for i > 0 && !utf8.RuneStart(text[i]) {
+		i--
+	}
+	return i
 }

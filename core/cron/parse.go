@@ -23,7 +23,8 @@ type parser struct {
 }
 
 func (p *parser) fail(at int, msg, hint string) error {
-	return &ParseError{Expr: p.expr[:min(len(p.expr), maxLength)], Column: at + 1, Msg: msg, Hint: hint}
+	expr := p.expr[:runeStart(p.expr, maxLength)]
+	return &ParseError{Expr: expr, Column: min(at, len(expr)) + 1, Msg: msg, Hint: hint}
 }
 
 func (p *parser) neverFiresError(why, hint string) error {
