@@ -8,17 +8,15 @@ import (
 	"time"
 )
 
-func ptr(n int64) *int64 { return &n }
-
 var testSchema = []Option{
 	{Name: "path", Type: TypeString, Required: true, Help: "where the file is"},
 	{Name: "mode", Type: TypeString, Default: "fast", Enum: []string{"fast", "safe"}},
 	{Name: "token", Type: TypeString, Secret: true, Enum: []string{"open-sesame"}},
-	{Name: "pool", Type: TypeInt, Default: "4", Min: ptr(1), Max: ptr(64)},
+	{Name: "pool", Type: TypeInt, Default: "4", Min: new(int64(1)), Max: new(int64(64))},
 	{Name: "sync", Type: TypeBool},
-	{Name: "timeout", Type: TypeDuration, Default: "5s", Min: ptr(100)},
+	{Name: "timeout", Type: TypeDuration, Default: "5s", Min: new(int64(100))},
 	{Name: "hosts", Type: TypeStrings, Default: "a, b"},
-	{Name: "most", Type: TypeInt, Max: ptr(9)},
+	{Name: "most", Type: TypeInt, Max: new(int64(9))},
 }
 
 func TestParseConfig(t *testing.T) {
@@ -122,7 +120,7 @@ func TestCheckSchema(t *testing.T) {
 		{Option{Type: TypeInt}, "no name"},
 		{Option{Name: "a", Type: "float"}, `unknown type "float"`},
 		{Option{Name: "a", Type: TypeInt, Default: "x"}, "whole number"},
-		{Option{Name: "a", Type: TypeInt, Default: "5", Max: ptr(4)}, "at most 4"},
+		{Option{Name: "a", Type: TypeInt, Default: "5", Max: new(int64(4))}, "at most 4"},
 		{Option{Name: "a", Type: TypeInt, Default: "5", Required: true}, "remove one of the two"},
 	} {
 		err := checkSchema([]Option{c.option})

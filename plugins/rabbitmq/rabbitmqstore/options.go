@@ -21,8 +21,7 @@ const maxHistoryTTL = 30 * 24 * time.Hour
 
 // Info returns the plugin's name, version and options. It does no I/O.
 func Info() storekit.Info {
-	ptr := func(n int64) *int64 { return &n }
-	millis := func(d time.Duration) *int64 { return ptr(d.Milliseconds()) }
+	millis := func(d time.Duration) *int64 { return new(d.Milliseconds()) }
 	return storekit.Info{
 		Name:    "rabbitmq",
 		Version: Version,
@@ -51,17 +50,17 @@ func Info() storekit.Info {
 					"The default is fine if only one service uses the vhost.",
 			},
 			{
-				Name: "slotTtl", Type: storekit.TypeDuration, Default: "5m", Min: ptr(1000), Max: millis(maxHistoryTTL),
+				Name: "slotTtl", Type: storekit.TypeDuration, Default: "5m", Min: new(int64(1000)), Max: millis(maxHistoryTTL),
 				Help: "How long a slot is remembered after it was granted. " +
 					"It must exceed every job's jitter plus MaxLate plus 20 s. The default covers the scheduler's defaults.",
 			},
 			{
-				Name: "historyTtl", Type: storekit.TypeDuration, Default: "24h", Min: ptr(1000), Max: millis(maxHistoryTTL),
+				Name: "historyTtl", Type: storekit.TypeDuration, Default: "24h", Min: new(int64(1000)), Max: millis(maxHistoryTTL),
 				Help: "How long a new log keeps history. The plugin reads that much of the log at every start, " +
 					"so choose a lower value before the first start of a busy namespace.",
 			},
 			{
-				Name: "callTimeout", Type: storekit.TypeDuration, Default: "2s", Min: ptr(10), Max: millis(time.Minute),
+				Name: "callTimeout", Type: storekit.TypeDuration, Default: "2s", Min: new(int64(10)), Max: millis(time.Minute),
 				Help: "Timeout for one call, unless the caller's deadline is earlier. " +
 					"The default allows for a slow disk or a leader election after a crash.",
 			},

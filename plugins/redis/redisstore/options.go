@@ -28,10 +28,8 @@ const (
 
 var strategies = []string{strategyLease, strategyStreamID, strategyIDMP, strategyScript}
 
-func ptr(n int64) *int64 { return &n }
-
 // millis converts d to the Min or Max of a duration option.
-func millis(d time.Duration) *int64 { return ptr(d.Milliseconds()) }
+func millis(d time.Duration) *int64 { return new(d.Milliseconds()) }
 
 // Info returns the plugin's name, version and options. It does no I/O.
 func Info() storekit.Info {
@@ -58,7 +56,7 @@ func Info() storekit.Info {
 				Help:   "The user's password; prefer @file, which is reread for each connection.",
 			},
 			{
-				Name: "db", Type: storekit.TypeInt, Min: ptr(0), Max: ptr(65535),
+				Name: "db", Type: storekit.TypeInt, Min: new(int64(0)), Max: new(int64(65535)),
 				Help: "The database number. A Cluster has only database 0, except for Valkey 9 with cluster-databases.",
 			},
 			{
@@ -81,47 +79,47 @@ func Info() storekit.Info {
 					"All instances in a namespace must use the same strategy.",
 			},
 			{
-				Name: "dialTimeout", Type: storekit.TypeDuration, Default: "2s", Min: ptr(1), Max: millis(time.Minute),
+				Name: "dialTimeout", Type: storekit.TypeDuration, Default: "2s", Min: new(int64(1)), Max: millis(time.Minute),
 				Help: "Timeout for establishing a connection. The default allows for one lost packet.",
 			},
 			{
-				Name: "callTimeout", Type: storekit.TypeDuration, Default: "2s", Min: ptr(10), Max: millis(time.Minute),
+				Name: "callTimeout", Type: storekit.TypeDuration, Default: "2s", Min: new(int64(10)), Max: millis(time.Minute),
 				Help: "Timeout for one call, unless the caller's deadline is earlier. " +
 					"The default allows for the stall while a server with a few gigabytes of data forks.",
 			},
 			{
-				Name: "poolSize", Type: storekit.TypeInt, Default: "4", Min: ptr(1), Max: ptr(1000),
+				Name: "poolSize", Type: storekit.TypeInt, Default: "4", Min: new(int64(1)), Max: new(int64(1000)),
 				Help: "Maximum number of connections for claims and recalls. Heartbeats and finishes go first, " +
 					"and may open as many again. More than 2 in all are opened only while calls keep queueing.",
 			},
 			{
-				Name: "waitReplicas", Type: storekit.TypeInt, Min: ptr(0), Max: ptr(100),
+				Name: "waitReplicas", Type: storekit.TypeInt, Min: new(int64(0)), Max: new(int64(100)),
 				Help: "Number of replicas to wait for after claims; 0 disables waiting. " +
 					"A grant that reaches fewer replicas remains valid, and a warning is logged.",
 			},
 			{
-				Name: "waitTimeout", Type: storekit.TypeDuration, Default: "500ms", Min: ptr(1), Max: millis(time.Minute),
+				Name: "waitTimeout", Type: storekit.TypeDuration, Default: "500ms", Min: new(int64(1)), Max: millis(time.Minute),
 				Help: "How long to wait for waitReplicas; it must be less than callTimeout.",
 			},
 			{
-				Name: "maxFuture", Type: storekit.TypeDuration, Default: "1m", Min: ptr(0), Max: millis(store.MaxBound),
+				Name: "maxFuture", Type: storekit.TypeDuration, Default: "1m", Min: new(int64(0)), Max: millis(store.MaxBound),
 				Help: "Strategy stream-id: slots further in the future than this are refused even if the claim allows them, " +
 					"because granting one would block all earlier slots.",
 			},
 			{
-				Name: "duration", Type: storekit.TypeDuration, Default: "5m", Min: ptr(1000), Max: millis(24 * time.Hour),
+				Name: "duration", Type: storekit.TypeDuration, Default: "5m", Min: new(int64(1000)), Max: millis(24 * time.Hour),
 				Help: "Strategy idmp: how long the server remembers a slot, in whole seconds.",
 			},
 			{
-				Name: "maxSize", Type: storekit.TypeInt, Default: "1000", Min: ptr(1), Max: ptr(10000),
+				Name: "maxSize", Type: storekit.TypeInt, Default: "1000", Min: new(int64(1)), Max: new(int64(10000)),
 				Help: "Strategy idmp: how many slots of a job the server remembers.",
 			},
 			{
-				Name: "window", Type: storekit.TypeDuration, Default: "5m", Min: ptr(1000), Max: millis(store.MaxBound),
+				Name: "window", Type: storekit.TypeDuration, Default: "5m", Min: new(int64(1000)), Max: millis(store.MaxBound),
 				Help: "Strategy script: how long a slot is remembered.",
 			},
 			{
-				Name: "historySize", Type: storekit.TypeInt, Default: "1000", Min: ptr(1), Max: ptr(store.MaxHistory),
+				Name: "historySize", Type: storekit.TypeInt, Default: "1000", Min: new(int64(1)), Max: new(int64(store.MaxHistory)),
 				Help: "Strategy script: how many slots of a job are remembered.",
 			},
 			{
