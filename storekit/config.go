@@ -326,4 +326,4 @@ func (o Option) checkRange(n int64, show func(int64) string) error {
 }
 
 // clip shortens a text for an error message.
-func clip(s string) string { return wire.Clip(s, 120) }
+func clip(s string) string { return textutil.Clip(s, 120) }

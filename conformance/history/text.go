@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // String formats the call on one line: its times, process, request and answer.
@@ -135,10 +136,5 @@ func untilText(gave bool, now int64, lease time.Duration) string {
 	return ", lease until " + store.Time(now+ms(lease)).Format(layout)
 }
 
-func clip(s string) string {
-	const maxLength = 24
-	if r := []rune(s); len(r) > maxLength {
-		return string(r[:maxLength]) + "…"
-	}
-	return s
-}
+// clip shortens the name of an instance.
+func clip(name string) string { return textutil.Clip(name, 24) }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/internal/stall"
 	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // Limits that keep a conclusion on one screen. The report files have the complete texts.
@@ -18,7 +19,7 @@ const (
 	maxReasonLines   = 8   // lines of the first failure's observation
 	maxExampleLines  = 24  // replaces maxReasonLines for the calls that break a promise
 	maxContractLines = 60  // replaces maxReasonLines for the stack of a call that hangs
-	maxLineLength    = 500 // characters
+	maxLineLength    = 500 // bytes
 )
 
 // Conclusion returns the text with which a failed run ends: the location of the report, the names
@@ -205,9 +206,4 @@ func abridge(items []string, limit int, format string) []string {
 	return append(items[:limit:limit], fmt.Sprintf(format, len(items)-limit))
 }
 
-func clip(line string) string {
-	if short := fmt.Sprintf("%.*s", maxLineLength, line); short != line {
-		return short + "…"
-	}
-	return line
-}
+func clip(line string) string { return textutil.Clip(line, maxLineLength) }

@@ -4,7 +4,7 @@ import "testing"
 
 func TestKeepsTheEnd(t *testing.T) {
 	b := &TailBuffer{Keep: 4}
-	for _, step := range []struct{ write, want string }{{"", ""}, {"ab", "ab"}, {"cde", "bcde"}, {"0123456789", "6789"}} {
+	for _, step := range []struct{ write, want string }{{"", ""}, {"ab", "ab"}, {"cde", "bcde"}, {"0123456789", "6789"}, {"€€", "€"}} {
 		if n, err := b.Write([]byte(step.write)); n != len(step.write) || err != nil {
 			t.Errorf("Write(%q) = %d, %v; want %d, nil", step.write, n, err, len(step.write))
 		}

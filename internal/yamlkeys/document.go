@@ -7,6 +7,8 @@ import (
 	"io"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // Document parses a YAML file and returns its root node, or nil if the file is empty. It rejects a
@@ -40,5 +42,5 @@ func truncateError(err error) error {
 	if len(err.Error()) <= maxLength {
 		return err
 	}
-	return fmt.Errorf("%.*s…", maxLength, err)
+	return errors.New(textutil.Clip(err.Error(), maxLength))
 }

@@ -3,6 +3,8 @@ package pluginlog
 import (
 	"bytes"
 	"io"
+
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // MaxLine is the length in bytes at which a line of a plugin's output is truncated.
@@ -55,6 +57,9 @@ func (w *LineWriter) addPart(part []byte, ended bool) {
 
 	if line := bytes.TrimRight(w.buf, "\r"); len(line) > 0 {
 		cut := (full && !ended) || len(part) > room
+		if cut {
+			line = textutil.TrimPartialRune(line)
+		}
 		w.Emit(line, cut)
 	}
 	w.buf = w.buf[:0]

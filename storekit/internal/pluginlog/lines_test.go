@@ -16,6 +16,7 @@ func TestLines(t *testing.T) {
 		{"a\nb\r\n\nc", []string{"a", "b", "c"}},
 		{"x\n" + long + "more\ny\n", []string{"x", long + "+", "y"}},
 		{long + long + long, []string{long + "+"}},
+		{long[1:] + "é", []string{long[1:] + "+"}},
 		{"\n\n", nil},
 	} {
 		var read, written []string

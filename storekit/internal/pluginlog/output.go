@@ -18,7 +18,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anarchon-go/anarchon/storekit/internal/wire"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // Output forwards the output of one plugin process to the host's logger and keeps the last lines
@@ -152,7 +152,7 @@ func (o *Output) recordLine(message string, attrs []slog.Attr, plain bool) bool 
 			fmt.Fprintf(&b, " %s=%v", a.Key, a.Value)
 		}
 	}
-	line := wire.Clip(b.String(), keptLength)
+	line := textutil.Clip(b.String(), keptLength)
 
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"unicode/utf8"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 )
 
@@ -88,17 +88,5 @@ func CutMessage(s string) string {
 	if len(s) <= maxMessage {
 		return s
 	}
-	return fmt.Sprintf("%s (%d bytes)", Clip(s, maxMessage), len(s))
-}
-
-// Clip truncates s to at most maxBytes bytes at a character boundary, and appends "…" if it removed
-// anything.
-func Clip(s string, maxBytes int) string {
-	if len(s) <= maxBytes {
-		return s
-	}
-	for maxBytes > 0 && !utf8.RuneStart(s[maxBytes]) {
-		maxBytes--
-	}
-	return s[:maxBytes] + "…"
+	return fmt.Sprintf("%s (%d bytes)", textutil.Clip(s, maxMessage), len(s))
 }

@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // maxPipeBytes is the largest default capacity of a pipe on Linux: 16 pages of 64 KiB.
@@ -70,7 +72,7 @@ func (t *tail) Write(p []byte) (int, error) {
 	t.data = append(t.data, p...)
 	// Discard in batches, because each short write would otherwise move all the data.
 	if excess := len(t.data) - t.size(); excess > t.size()/4 {
-		kept := copy(t.data, t.data[excess:])
+		kept := copy(t.data, textutil.Tail(t.data, t.size()))
 		t.data = t.data[:kept]
 	}
 	return len(p), nil
@@ -80,6 +82,5 @@ func (t *tail) Write(p []byte) (int, error) {
 func (t *tail) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	start := max(0, len(t.data)-t.size())
-	return printable(bytes.TrimSpace(t.data[start:]))
+	return printable(bytes.TrimSpace(textutil.Tail(t.data, t.size())))
 }
