@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anarchon-go/anarchon/conformance/internal/stall"
 	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/internal/stall"
 	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/internal/stall"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/verdict"
+	"github.com/anarchon-go/anarchon/internal/stall"
 )
 
 func again(id string) string { return "repeat " + id }

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/internal/stall"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stall"
 )
 
 // significantStall is the delay that distinguishes a busy machine from an idle one. It is half of

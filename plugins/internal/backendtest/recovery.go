@@ -3,6 +3,8 @@ package backendtest
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stall"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
@@ -25,6 +28,15 @@ const (
 	// longOutage fills a pool with attempts to connect. It also outlasts by more than a lease the
 	// heartbeats of a run whose handler has returned.
 	longOutage = 80 * time.Second
+
+	// probeInterval is the delay between two writes that measure stalls.
+	probeInterval = 250 * time.Millisecond
+	// minStall is the delay that distinguishes a busy machine from an idle one.
+	minStall = 75 * time.Millisecond
+	// longStall explains any delay of the holder, because its calls may have timed out.
+	longStall = time.Second
+	// stallsPerRecovery allows for a stall in each round trip of connecting, logging in and writing.
+	stallsPerRecovery = 10
 )
 
 // Connector returns a plugin that reaches an empty store through the TCP address addr. The plugin's
@@ -33,8 +45,12 @@ type Connector func(t *testing.T, addr string) storekit.Plugin
 
 // HolderWritesAgain checks that the holder of a run renews its lease or records its result soon enough
 // after an outage of the server at target, so that no other instance would repeat the run.
-// connectors has an entry for each way of connecting.
+// connectors has an entry for each way of connecting. A late write fails the test, unless a measured
+// stall explains it.
 func HolderWritesAgain(t *testing.T, target string, connectors map[string]Connector) {
+	first := slices.Sorted(maps.Keys(connectors))[0]
+	direct := Service{Plugin: connectors[first](t, target)}.open(t)
+
 	// The cases mostly sleep, and t.Parallel would run only as many as there are CPUs.
 	var cases sync.WaitGroup
 	defer cases.Wait()
@@ -47,7 +63,7 @@ func HolderWritesAgain(t *testing.T, target string, connectors map[string]Connec
 			{write: "finish", outage: longOutage},
 		} {
 			cases.Go(func() {
-				t.Run(fmt.Sprintf("%s/%s after %v", name, c.write, c.outage), func(t *testing.T) { c.check(t, target, connect) })
+				t.Run(fmt.Sprintf("%s/%s after %v", name, c.write, c.outage), func(t *testing.T) { c.check(t, target, connect, direct) })
 			})
 		}
 	}
@@ -58,7 +74,8 @@ type recoveryCase struct {
 	outage time.Duration
 }
 
-func (c recoveryCase) check(t *testing.T, target string, connect Connector) {
+// check runs the case. direct is a store on the same server that the outage does not affect.
+func (c recoveryCase) check(t *testing.T, target string, connect Connector, direct store.Store) {
 	if c.outage == longOutage {
 		tier.Nightly(t, "repeats the check with a longer outage")
 	}
@@ -76,16 +93,46 @@ func (c recoveryCase) check(t *testing.T, target string, connect Connector) {
 	}
 	time.Sleep(c.outage)
 
+	stopWatching := watchStalls(t, direct)
 	writes.Store(0)
 	proxy.endOutage()
-	begin := time.Now()
-	await.Until(t, "the holder writes again", func() bool { return writes.Load() > 0 })
 
-	took := time.Since(begin)
-	t.Logf("the holder wrote again after %v", took)
-	if took > holderWait {
-		inconclusive.Errorf(t, "the holder wrote again after %v; want at most %v", took, holderWait)
+	// await.Until would report a holder that never writes as inconclusive.
+	begin := time.Now()
+	for writes.Load() == 0 && time.Since(begin) < await.Timeout {
+		time.Sleep(10 * time.Millisecond)
 	}
+	took := time.Since(begin)
+	longestStall := stopWatching()
+
+	result := fmt.Sprintf("the holder wrote nothing for %v after the outage, and the longest stall was %v", took, longestStall)
+	switch {
+	case took <= holderWait:
+		t.Log(result)
+	case stallExplains(longestStall, took-holderWait):
+		inconclusive.Errorf(t, "%s; want a write within %v", result, holderWait)
+	default:
+		t.Errorf("%s; want a write within %v", result, holderWait)
+	}
+}
+
+// watchStalls writes to s periodically, which reveals a stall of this process, the server or its disk.
+// The returned function stops the writes and returns the longest delay.
+func watchStalls(t *testing.T, s store.Store) (stop func() time.Duration) {
+	return stall.Watch(probeInterval, func() {
+		ctx, cancel := context.WithTimeout(t.Context(), holderWait)
+		defer cancel()
+
+		if _, err := s.Claim(ctx, newClaim()); err != nil {
+			t.Logf("measuring stalls: %v", err)
+		}
+	})
+}
+
+// stallExplains reports whether stalls of up to longest can have delayed a holder by excess.
+func stallExplains(longest, excess time.Duration) bool {
+	needed := min(excess/stallsPerRecovery, longStall)
+	return longest >= max(needed, minStall)
 }
 
 // countWrites wraps s, and counts the heartbeats and finishes that s accepts.
