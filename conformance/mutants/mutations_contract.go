@@ -51,6 +51,30 @@ var contractMutants = []mutantSpec{
 		check:       "contract/record",
 		mutate:      recordCells("ignores If-Match on a missing key"),
 	},
+	{
+		name:        "first-page-of-keys",
+		description: "Keys reads only the first page, which the server ends after 1 MB of records.",
+		kinds:       lease,
+		breaks:      "R-RECORD-1",
+		check:       "contract/record",
+		mutate:      recordCells("Keys stops after 1 MB of records"),
+	},
+	{
+		name:        "unprocessed-keys",
+		description: "Get ignores the keys that the server left out of a batch read.",
+		kinds:       lease,
+		breaks:      "R-RECORD-1",
+		check:       "contract/record",
+		mutate:      recordCells("Get ignores unprocessed keys"),
+	},
+	{
+		name:        "revision-read-back",
+		description: "Set reads the revision after its write, so it can return that of another write.",
+		kinds:       lease,
+		breaks:      "R-RECORD-1",
+		check:       "contract/record",
+		mutate:      recordCells("reads the revision after the write"),
+	},
 }
 
 // recordStore selects the store on which the contract test runs.

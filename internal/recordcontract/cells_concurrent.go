@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -36,6 +37,27 @@ func (t cellsTester) testOneWinner() {
 			t.fail(c, "one call succeeds, and the others return ErrChanged", fmt.Sprintf("%d calls succeeded", len(winners)))
 		}
 		t.wantStored(winners[0])
+	}
+}
+
+// testOwnRevisions overwrites one record concurrently. A Set that reads the revision after its write
+// then often returns the same revision as another call.
+func (t cellsTester) testOwnRevisions() {
+	t.set(t.record("a", 0), 0)
+
+	revs := make([]uint64, 4*workers)
+	t.forEach(len(revs), func(i int) {
+		// An error is no failure, because a store may limit the writes to one key.
+		if rev, err := t.trySet(t.record("a", i+1), AnyRev); err == nil {
+			revs[i] = rev
+		}
+	})
+
+	c := call{method: "Cells.Set", input: fmt.Sprintf("%d concurrent calls for %q with AnyRev", workers, t.key("a"))}
+	for i, rev := range revs {
+		if rev != 0 && slices.Contains(revs[:i], rev) {
+			t.fail(c, "a different revision from each call", describeRev(rev)+" from two calls")
+		}
 	}
 }
 

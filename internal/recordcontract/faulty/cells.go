@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,6 +39,9 @@ func NewCells(fault Fault) *Cells {
 // smallRecord is the size limit of the stores that have one.
 const smallRecord = 4096
 
+// pageSize is the amount of data after which the stores with pages end a response, as DynamoDB does.
+const pageSize = 1 << 20
+
 // Methods returns the methods to test.
 func (c *Cells) Methods() contract.Cells {
 	m := contract.Cells{Get: c.get, Set: c.set, Keys: c.keys, Unchanged: c.unchanged}
@@ -51,6 +55,8 @@ func (c *Cells) Methods() contract.Cells {
 	case "compares ETags", // allowed by the contract
 		"ignores If-Match on a delete", "ignores If-Match on a missing key":
 		m.Set = c.readAndSet
+	case "reads the revision after the write":
+		m.Set = c.setAndRead
 	}
 	return m
 }
@@ -63,8 +69,15 @@ func (c *Cells) get(ctx context.Context, keys []string) (found []contract.Cell, 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if c.fault == "Get returns one batch" {
+	switch c.fault {
+	case "Get returns one batch":
 		keys = keys[:min(len(keys), 101)]
+	case "Get ignores unprocessed keys":
+		var processed []string
+		for batch := range slices.Chunk(keys, 100) {
+			processed = append(processed, c.firstPage(batch)...)
+		}
+		keys = processed
 	}
 	for _, key := range keys {
 		cell := contract.Cell{Record: contract.Record{Key: key, Data: c.data[key]}, Rev: c.revs[key], Time: c.times[key]}
@@ -108,10 +121,25 @@ func (c *Cells) keys(ctx context.Context, prefix string) (keys []string, _ error
 		}
 	}
 
-	if c.fault == "Keys returns one page" {
+	switch c.fault {
+	case "Keys returns one page":
 		keys = keys[:min(len(keys), 100)]
+	case "Keys stops after 1 MB of records":
+		keys = c.firstPage(keys)
 	}
 	return keys, nil
+}
+
+// firstPage returns the leading keys whose records fit in pageSize. The caller must hold c.mu.
+func (c *Cells) firstPage(keys []string) []string {
+	size := 0
+	for i, key := range keys {
+		size += len(c.data[key])
+		if size > pageSize {
+			return keys[:i]
+		}
+	}
+	return keys
 }
 
 func (c *Cells) rev(key string) uint64 {
@@ -159,6 +187,18 @@ func (c *Cells) readAndSet(ctx context.Context, r contract.Record, rev uint64) (
 		time.Sleep(latency + rand.N(4*latency))
 	}
 	return c.set(ctx, r, rev)
+}
+
+// setAndRead is a Set that reads the new revision in a second request.
+func (c *Cells) setAndRead(ctx context.Context, r contract.Record, rev uint64) (uint64, error) {
+	if _, err := c.set(ctx, r, rev); err != nil {
+		return 0, err
+	}
+
+	// The read queues behind the waiting writes, so that the fault does not depend on timing.
+	c.writing <- struct{}{}
+	defer func() { <-c.writing }()
+	return c.rev(r.Key), nil
 }
 
 func (c *Cells) set(ctx context.Context, r contract.Record, rev uint64) (uint64, error) {
