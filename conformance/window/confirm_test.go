@@ -144,3 +144,48 @@ func TestVerdictNeedsSamplesWithinWindow(t *testing.T) {
 		})
 	}
 }
+
+// distantStore adds a network's round trips to the calls of a probe.
+type distantStore struct{ store.Store }
+
+const distantRoundTrip = 170 * time.Millisecond
+
+func (s distantStore) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAnswer, error) {
+	time.Sleep(2 * distantRoundTrip)
+	return s.Store.Claim(ctx, r)
+}
+
+func (s distantStore) Finish(ctx context.Context, r store.FinishRequest) (store.FinishAnswer, error) {
+	time.Sleep(distantRoundTrip)
+	return s.Store.Finish(ctx, r)
+}
+
+func TestDistantStoreGetsVerdict(t *testing.T) {
+	declared := store.Memory{Window: 6 * time.Second}
+	for name, c := range map[string]struct {
+		has    store.Memory
+		wantOK bool
+	}{
+		"as declared":           {has: declared, wantOK: true},
+		"shorter than declared": {has: store.Memory{Window: 3 * time.Second}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := claimOnly(c.has, declared)
+				open := func(context.Context) (Fresh, error) {
+					time.Sleep(8 * distantRoundTrip)
+					return freshClient{distantStore{server}}, nil
+				}
+				p := Probe{Store: distantStore{server}, Prefix: "p", Claimant: "c", Fresh: open}
+
+				r, err := Certify(t.Context(), p, server.describe(t), nil, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if r.OK() != c.wantOK {
+					t.Errorf("OK = %t, want %t; faults: %q", r.OK(), c.wantOK, r.Lies)
+				}
+			})
+		})
+	}
+}
