@@ -196,14 +196,17 @@ func (c *casStore) tryApply(ctx context.Context, reqs jobRequests) error {
 	var writtenAt int64
 	err = runParallel(1+len(ids), maxParallelWrites, func(i int) (err error) {
 		if i < len(ids) {
-			_, err = c.Set(ctx, ids[i], AnyRev)
-		} else {
-			writtenAt, err = c.writeTime(ctx, reqs.key, rev)
+			return c.storeClaimID(ctx, ids[i])
 		}
-		return err
+
+		writtenAt, err = c.writeTime(ctx, reqs.key, rev)
+		if err != nil {
+			return fmt.Errorf("reading its timestamp failed: %w", err)
+		}
+		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("%w: write succeeded, but reading its timestamp failed: %v", store.ErrUnknown, err)
+		return fmt.Errorf("%w: write succeeded, but %v", store.ErrUnknown, err)
 	}
 
 	replay := next.replayStep(reqs.key, writtenAt)
@@ -213,9 +216,17 @@ func (c *casStore) tryApply(ctx context.Context, reqs jobRequests) error {
 		if isStored {
 			continue
 		}
-		if _, err := c.Set(ctx, r, AnyRev); err != nil {
-			return fmt.Errorf("%w: write succeeded, but storing the claim id failed: %v", store.ErrUnknown, err)
+		if err := c.storeClaimID(ctx, r); err != nil {
+			return fmt.Errorf("%w: write succeeded, but %v", store.ErrUnknown, err)
 		}
+	}
+	return nil
+}
+
+// storeClaimID writes the record of a granted claim id.
+func (c *casStore) storeClaimID(ctx context.Context, id Record) error {
+	if _, err := c.Set(ctx, id, AnyRev); err != nil {
+		return fmt.Errorf("storing the claim id failed: %w", err)
 	}
 	return nil
 }

@@ -476,3 +476,40 @@ func TestCellReplayIsStable(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorAfterGrantNamesFailedCall(t *testing.T) {
+	for want, intercept := range map[string]func(*cellMemory, Record) error{
+		"storing the claim id failed": func(_ *cellMemory, r Record) error {
+			if isClaim(r.Key) {
+				return store.ErrNotApplied
+			}
+			return nil
+		},
+		"reading its timestamp failed": func(m *cellMemory, r Record) error {
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			delete(m.cells, r.Key)
+			return nil
+		},
+	} {
+		t.Run(want, func(t *testing.T) {
+			m := newCells(noon)
+			b := open(t, Steps(m), "n")
+			m.set = func(r Record, write func()) error {
+				write()
+				return intercept(m, r)
+			}
+
+			_, err := b.Claim(t.Context(), newClaim("j", noon))
+			if !errors.Is(err, store.ErrUnknown) {
+				t.Fatalf("err = %v, want ErrUnknown", err)
+			}
+			if errors.Is(err, store.ErrNotApplied) {
+				t.Errorf("err = %v, which matches ErrNotApplied although the job was written", err)
+			}
+			if !strings.Contains(err.Error(), want) {
+				t.Errorf("err = %v, want %q", err, want)
+			}
+		})
+	}
+}
