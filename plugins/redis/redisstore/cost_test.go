@@ -73,8 +73,8 @@ func TestCost(t *testing.T) {
 
 		memory := int64(0)
 		keys := c.Scan(t.Context(), 0, string(b.keys)+"*", 1000).Iterator()
-		for keys.Next(t.Context()) {
-			n, err := c.MemoryUsage(t.Context(), keys.Val(), 0).Result()
+		for key := range keys.Vals(t.Context()) {
+			n, err := c.MemoryUsage(t.Context(), key, 0).Result()
 			if err != nil {
 				testerr.Fatal(t, err)
 			}

@@ -22,12 +22,12 @@ func dump(t testing.TB, c *redis.Client, keys keyspace) map[string]string {
 	ctx := context.Background()
 	all := map[string]string{}
 	names := c.Scan(ctx, 0, string(keys)+"*", 1000).Iterator()
-	for names.Next(ctx) {
-		content, err := c.Dump(ctx, names.Val()).Result()
+	for name := range names.Vals(ctx) {
+		content, err := c.Dump(ctx, name).Result()
 		if err != nil {
 			testerr.Fatal(t, err)
 		}
-		all[names.Val()] = content
+		all[name] = content
 	}
 	if err := names.Err(); err != nil {
 		t.Fatal(err)

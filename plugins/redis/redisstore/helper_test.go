@@ -60,8 +60,8 @@ func freshOn(t testing.TB, url string) options {
 	t.Cleanup(func() {
 		ctx := context.Background()
 		keys := client.Scan(ctx, 0, string(newKeyspace(ns))+"*", 1000).Iterator()
-		for keys.Next(ctx) {
-			client.Del(ctx, keys.Val())
+		for key := range keys.Vals(ctx) {
+			client.Del(ctx, key)
 		}
 	})
 	return options{"url": url, "namespace": ns, "callTimeout": "20s"} // the machine may be busy
