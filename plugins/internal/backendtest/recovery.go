@@ -99,17 +99,24 @@ func (c recoveryCase) check(t *testing.T, target string, connect Connector, dire
 
 	// await.Until would report a holder that never writes as inconclusive.
 	begin := time.Now()
-	for writes.Load() == 0 && time.Since(begin) < await.Timeout {
-		time.Sleep(10 * time.Millisecond)
+	var took time.Duration
+	awaitWrite := func(limit time.Duration) {
+		for writes.Load() == 0 && took <= limit {
+			time.Sleep(10 * time.Millisecond)
+			took = time.Since(begin)
+		}
 	}
-	took := time.Since(begin)
+
+	// Only a stall before the deadline can excuse the holder.
+	awaitWrite(holderWait)
 	longestStall := stopWatching()
+	awaitWrite(await.Timeout)
 
 	result := fmt.Sprintf("the holder wrote nothing for %v after the outage, and the longest stall was %v", took, longestStall)
 	switch {
 	case took <= holderWait:
 		t.Log(result)
-	case stallExplains(longestStall, took-holderWait):
+	case writes.Load() > 0 && stallExplains(longestStall, took-holderWait):
 		inconclusive.Errorf(t, "%s; want a write within %v", result, holderWait)
 	default:
 		t.Errorf("%s; want a write within %v", result, holderWait)
