@@ -59,6 +59,12 @@ func (t cellsTester) testOwnRevisions() {
 			t.fail(c, "a different revision from each call", describeRev(rev)+" from two calls")
 		}
 	}
+
+	// Outlast such a limit, because the cleanup does not retry.
+	eventually(func() bool {
+		_, err := t.trySet(Record{Key: t.key("a")}, AnyRev)
+		return err == nil
+	})
 }
 
 // testCancellation cancels Sets at several points of their round trip.
