@@ -9,12 +9,12 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inspection"
 )
 
-// The NATS plugin of 0.11 and earlier has [inspection.MissingStore] in two other errors: that of a
-// request that no server responds to, and that of a namespace without its history stream.
-var (
-	oldNoResponders   = regexp.MustCompile(`again unless create=false`)
-	oldMissingHistory = regexp.MustCompile(`there is no stream \S+_history, and create=false`)
-)
+// oldNoResponders is in the error of the NATS plugin of 0.11 and earlier for a request that no server
+// responds to. It contains [inspection.MissingStore], although the store may exist.
+const oldNoResponders = "again unless create=false"
+
+// oldMissingHistory matches that plugin's error for a namespace without its history stream.
+var oldMissingHistory = regexp.MustCompile(`there is no stream \S+_history, and create=false`)
 
 // IsMissingStore reports whether err means that the store does not exist and create=false prevented
 // its creation.
@@ -23,7 +23,7 @@ func IsMissingStore(err error) bool {
 		return false
 	}
 
-	hasOtherCause := oldNoResponders.MatchString(err.Error()) || IsMissingHistory(err)
+	hasOtherCause := strings.Contains(err.Error(), oldNoResponders) || IsMissingHistory(err)
 	return strings.Contains(err.Error(), inspection.MissingStore) && !hasOtherCause
 }
 
