@@ -89,7 +89,7 @@
 //
 // # Pitfalls
 //
-//   - Spring and Quartz read some day fields differently. See [Schedule.Warnings].
+//   - Spring, Quartz and robfig/cron read some day fields differently. See [Schedule.Warnings].
 //   - In cronie, a day must match both day fields if either starts with *, so
 //     "0 0 */31,1-7 * MON" means the first Monday of the month. In this package, as in most
 //     others, it means each of the first seven days and every Monday. Write MON#1.

@@ -166,7 +166,7 @@ func (p *parser) parseFields(at int) (fields fieldItems, err error) {
 	if n < fieldCount {
 		fields[fieldSecond] = secondZero
 	}
-	p.warning = p.ambiguityWarning(tokens[:n])
+	p.warning = p.ambiguityWarning(tokens[:n], &fields)
 	return fields, nil
 }
 

@@ -2,14 +2,17 @@ package cron
 
 import (
 	"fmt"
+	"math/bits"
 	"slices"
 	"strings"
 )
 
 // Warnings describes how another scheduler would read the expression differently, and gives the
 // unambiguous spellings. It returns nil for most expressions. core.Scheduler.Add reports the
-// warnings. There are two:
+// warnings. There are three, and an expression gets only the first that applies:
 //
+//   - One day field has */1, and the other omits some days. robfig/cron runs only on the days of the
+//     other field, but this package runs on every day.
 //   - The expression has a seconds field and restricts both day fields. Spring requires both to
 //     match, but this package requires only one.
 //   - The day of the month is ? and a weekday is a number. Quartz counts from Sunday = 1, but this
@@ -22,7 +25,7 @@ func (s *Schedule) Warnings() []string {
 }
 
 // ambiguityWarning returns the warning for the five or six fields of a valid expression, or "".
-func (p *parser) ambiguityWarning(tokens []token) string {
+func (p *parser) ambiguityWarning(tokens []token, items *fieldItems) string {
 	// The seconds are optional, so the day fields are counted from the end.
 	text := func(t token) string { return p.expr[t.from:t.to] }
 	dom := text(tokens[len(tokens)-3])
@@ -35,6 +38,10 @@ func (p *parser) ambiguityWarning(tokens []token) string {
 	switch {
 	case dom == "?":
 		return weekdayNumberWarning(fields)
+	case hasEveryDayStep(items[fieldDom]) && omitsDays(items, fieldDow):
+		return everyDayStepWarning(fields, "*", dow)
+	case hasEveryDayStep(items[fieldDow]) && omitsDays(items, fieldDom):
+		return everyDayStepWarning(fields, dom, "*")
 	case len(fields) == fieldCount:
 		return bothDaysWarning(fields)
 	}
@@ -46,6 +53,45 @@ func withDays(fields []string, dom, dow string) string {
 	fields = slices.Clone(fields)
 	fields[len(fields)-3], fields[len(fields)-1] = dom, dow
 	return strings.Join(fields, " ")
+}
+
+// hasEveryDayStep reports whether a day field has the element */1. robfig/cron treats such a field as
+// unrestricted, but not one with a larger step.
+func hasEveryDayStep(items []item) bool {
+	return slices.Contains(items, item{kind: kindAny, step: 1})
+}
+
+// omitsDays reports whether robfig/cron would skip a day of the expression's months because of the
+// given day field. It returns false for a field with L, W or #, which robfig/cron rejects.
+func omitsDays(items *fieldItems, field int) bool {
+	if slices.ContainsFunc(items[field], func(it item) bool { return it.kind >= kindSpecials }) {
+		return false
+	}
+
+	days := uint32(setOf(field, items[field]))
+	if field == fieldDow {
+		return bits.OnesCount32(days) < 7
+	}
+
+	const leapYear = 2028
+	months := setOf(fieldMonth, items[fieldMonth])
+	for month := 1; month <= 12; month++ {
+		isSelected := months>>month&1 != 0
+		omitted := validDays(daysInMonth(leapYear, month)) &^ days
+		if isSelected && omitted != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// everyDayStepWarning returns the warning for */1, given the day fields as robfig/cron reads them.
+// cronie agrees with robfig/cron, except in a contrived list such as 5,*/1.
+func everyDayStepWarning(fields []string, dom, dow string) string {
+	return fmt.Sprintf("%q has */1 in a day field; every day matches here, "+
+		"but only the days of the other day field in robfig/cron, cronie and Debian's cron; "+
+		"write %q to keep the current meaning, or %q for their meaning",
+		strings.Join(fields, " "), withDays(fields, "*", "*"), withDays(fields, dom, dow))
 }
 
 func weekdayNumberWarning(fields []string) string {

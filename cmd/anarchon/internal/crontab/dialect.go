@@ -82,6 +82,11 @@ func starredDayWarning(fields []string) string {
 		return ""
 	}
 
+	// The scheduler and the checks report a schedule's own warning, which covers */1.
+	if s, err := cron.Parse(strings.Join(fields, " "), time.UTC); err == nil && len(s.Warnings()) > 0 {
+		return ""
+	}
+
 	// withDays returns the quoted schedule with other day fields.
 	withDays := func(dom, dow string) string {
 		return fmt.Sprintf("%q", strings.Join([]string{minute, hour, dom, month, dow}, " "))
@@ -91,7 +96,7 @@ func starredDayWarning(fields []string) string {
 	either := withDays(strings.ReplaceAll(dom, "*", "1-31"), strings.ReplaceAll(dow, "*", "0-6"))
 	both := withDays(dom, "*") + " and test the weekday in the command"
 
-	// There are simpler spellings if a field selects every day, as */1 does, or if the fields select
+	// There are simpler spellings if a field selects every day, as 0-6 does, or if the fields select
 	// one weekday in one week of the month, which is written as in MON#1.
 	everyDom := selectSameDays(dom+" * *", "* * *")
 	everyDow := selectSameDays("* * "+dow, "* * *")

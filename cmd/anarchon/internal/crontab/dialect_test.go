@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/anarchon-go/anarchon/core/cron"
 )
 
 // dialects maps schedules to the spellings that their warning gives: first for the current meaning,
@@ -18,6 +20,8 @@ var dialects = map[string][]string{
 	"0 0 9 * * ?":        nil,
 	"0 4 */1 * 1":        {"0 4 * * *", "0 4 * * 1"},
 	"0 4 15 * */1":       {"0 4 * * *", "0 4 15 * *"},
+	"0 4 1-31 * */2":     {"0 4 * * *", "0 4 * * */2"},
+	"0 4 */2 * 0-6":      {"0 4 * * *", "0 4 */2 * *"},
 	"0 4 */2 * WED":      {"0 4 1-31/2 * WED", "0 4 */2 * *"},
 	"0 4 1 * */2":        {"0 4 1 * 0-6/2", "0 4 1 * *"},
 	"0 4 */31,1-7 * MON": {"0 4 1-31/31,1-7 * MON", "0 4 * * MON#1"},
@@ -29,22 +33,29 @@ var dialects = map[string][]string{
 
 var quoted = regexp.MustCompile(`"([^"]+)"`)
 
+// allWarnings returns the warnings that the user sees for a file with one job: those of the parser, and
+// those of the schedule.
+func allWarnings(f *File) []string {
+	return slices.Concat(f.Warnings, f.Jobs[0].Schedule.(*cron.Schedule).Warnings())
+}
+
 func TestDialectWarningsGiveUnambiguousSpellings(t *testing.T) {
 	for fields, want := range dialects {
 		f := mustParse(t, fields+" a", userCrontab)
-		_, advice, _ := strings.Cut(strings.Join(f.Warnings, "\n"), "; write ")
+		warnings := allWarnings(f)
+		_, advice, _ := strings.Cut(strings.Join(warnings, "\n"), "; write ")
 		var got []string
 		for _, m := range quoted.FindAllStringSubmatch(advice, -1) {
 			got = append(got, m[1])
 		}
-		if !slices.Equal(got, want) || len(f.Warnings) != min(len(want), 1) {
-			t.Errorf("%s: got %q, want the spellings %q", fields, f.Warnings, want)
+		if !slices.Equal(got, want) || len(warnings) != min(len(want), 1) {
+			t.Errorf("%s: got %q, want the spellings %q", fields, warnings, want)
 		}
 
 		for i, spelling := range got {
 			other := mustParse(t, spelling+" a", userCrontab)
-			if len(other.Warnings) > 0 {
-				t.Errorf("%s: the spelling %s has the warnings %q, want none", fields, spelling, other.Warnings)
+			if len(allWarnings(other)) > 0 {
+				t.Errorf("%s: the spelling %s has the warnings %q, want none", fields, spelling, allWarnings(other))
 			}
 			keepsMeaning := i == 0
 			if same := sameSlots(f.Jobs[0], other.Jobs[0]); same != keepsMeaning {
