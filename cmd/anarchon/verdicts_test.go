@@ -51,7 +51,7 @@ var verdictCases = []verdictCase{
 	{name: "claims stream deleted", server: "nats", change: deleteClaims, want: cli.ExitFailed, mention: "is gone"},
 	{name: "history stream deleted", server: "nats", change: deleteHistory, mention: "_history, which holds", nightly: true},
 	{name: "history stream deleted, with create=false", server: "nats", change: inOrder(deleteHistory, setOption("create=false")),
-		want: cli.ExitFailed, mention: "_history, which holds"},
+		want: cli.ExitFailed, mention: "_history, which holds", nightly: true},
 	{name: "history stream deleted, and max_age cut", server: "nats", change: inOrder(deleteHistory, cutMaxAge),
 		want: cli.ExitFailed, mention: "max_age"},
 	{name: "subjects taken", server: "nats", unused: true, change: takeSubjects, want: cli.ExitFailed, mention: "already uses the subjects"},
