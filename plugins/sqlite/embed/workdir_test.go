@@ -20,14 +20,14 @@ func TestRestartAfterChdirKeepsTheStore(t *testing.T) {
 		wantsStart bool
 	}{
 		"directory remains":            {path: "jobs.db", wantsStart: true},
-		"beside the deleted directory": {path: "../shared/jobs.db", deletesOld: true, wantsStart: true},
+		"beside the deleted directory": {path: "../volume/jobs.db", deletesOld: true, wantsStart: true},
 		"behind a deleted symlink":     {path: "data/jobs.db", deletesOld: true, wantsStart: true},
 		"store is deleted too":         {path: "jobs.db", deletesOld: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root := t.TempDir()
 			t.Chdir(root)
-			if err := errors.Join(os.Mkdir("old", 0o700), os.Mkdir("shared", 0o700), os.Symlink("../shared", "old/data")); err != nil {
+			if err := errors.Join(os.Mkdir("old", 0o700), os.Mkdir("volume", 0o700), os.Symlink("../volume", "old/data")); err != nil {
 				t.Fatal(err)
 			}
 			old := filepath.Join(root, "old")
