@@ -111,21 +111,19 @@ func newClient(s *settings, dialer *dialer) (single *redis.Client, cluster *redi
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}
 
-	switch {
-	case t.cluster:
-		o := all.Cluster()
-		o.DisableRoutingPolicies = true
-		o.ClusterStateReloadInterval = 10 * time.Second
-		o.OnConnect = requireClusterNode
-		o.TLSConfig = t.tls // only makes the driver choose the nodes' TLS ports; the dialer does the handshake
-		cluster = redis.NewClusterClient(o)
-	case dialer.primary != "":
+	if dialer.primary != "" {
 		all.Addrs = []string{dialer.primary}
-		single = redis.NewClient(all.Simple())
-	default:
-		single = redis.NewClient(all.Simple())
 	}
-	return single, cluster
+	if !t.cluster {
+		return redis.NewClient(all.Simple()), nil
+	}
+
+	o := all.Cluster()
+	o.DisableRoutingPolicies = true
+	o.ClusterStateReloadInterval = 10 * time.Second
+	o.OnConnect = requireClusterNode
+	o.TLSConfig = t.tls // only makes the driver choose the nodes' TLS ports; the dialer does the handshake
+	return nil, redis.NewClusterClient(o)
 }
 
 // requireClusterNode rejects a server that is not a Cluster node. The address of a removed node may
