@@ -285,7 +285,7 @@ func (w *world) wantUnharmedJobs(jobs []core.Job, outage storeOutage, leased map
 			isOverlapped := skipsOverlap && (leased[slot][job] || runs[job].wasExecutingAt(slot))
 
 			// Without catch-up, a new instance does not owe the slot, so it may restart a crashed run first.
-			isDisplaced := timing.CatchUp == core.Disabled && slot < outage.end()+outage.restartAfter && runs[job].hasRepeat()
+			isDisplaced := timing.CatchUp == core.Disabled && slot < outage.end()+outage.restartAfter && runs[job].hasTakeover()
 			return !isOverlapped && !isDisplaced && !runs[job].includes(slot)
 		})
 	}
@@ -329,6 +329,12 @@ func (runs jobRuns) hasRepeat() bool {
 		}
 	}
 	return false
+}
+
+// hasTakeover reports whether a run was taken over. That need not be a repeat, because an instance
+// can die between a grant and the start of its handler.
+func (runs jobRuns) hasTakeover() bool {
+	return slices.ContainsFunc(runs, func(r ran) bool { return r.Attempt > 1 })
 }
 
 func (runs jobRuns) hasOverlap() bool {
