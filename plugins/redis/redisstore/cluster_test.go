@@ -77,8 +77,11 @@ func TestCluster(t *testing.T) {
 		ns := fmt.Sprint("service-", n)
 		b := open(t, c.options(ns))
 		var qs []store.ClaimRequest
-		for i := range 100 {
-			qs = append(qs, claimNow(fmt.Sprint("job-", i/2))) // each twice
+		for i := range 50 {
+			first := claimNow(fmt.Sprint("job-", i))
+			second := first
+			second.ID = store.NewClaimID()
+			qs = append(qs, first, second)
 		}
 		for i, r := range b.ClaimBatch(t.Context(), qs) {
 			want := store.VerdictWon
