@@ -74,7 +74,7 @@ template. It uses Redis, and its test needs a container engine.`,
 		},
 	}
 
-	cmd.Flags().StringVar(&checkout, "anarchon", "", "path of an anarchon checkout for the module to use; default: the latest release")
+	cmd.Flags().StringVar(&checkout, "anarchon", "", "path of an anarchon checkout for the module to use; needed until anarchon is published")
 	cmd.Flags().BoolVar(&cells, "cells", false, "use the template for compare-and-set stores, which implements record.Cells")
 	cmd.Flags().BoolVar(&claimOnly, "claim-only", false, "use the template for a claim-only backend")
 	return cmd
