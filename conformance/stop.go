@@ -7,10 +7,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/observation"
 )
 
-// timeNeeded is how long a run, including the build, may take on a slow machine.
-const timeNeeded = 4 * time.Minute
+// timeNeeded returns how long a run, including the build, may take on a slow machine if it observes
+// the memory window for the given time.
+func timeNeeded(observe time.Duration) time.Duration {
+	return max(4*time.Minute, 2*time.Minute+observation.MaxWait(observe)).Round(time.Minute)
+}
 
 // timeToReport is how long before the test's deadline a run is stopped, to write its verdict.
 const timeToReport = 10 * time.Second
@@ -31,7 +36,7 @@ func (e timeoutError) Error() string {
 // function that ends it earlier. It fails the test immediately if less than timeNeeded remains,
 // because a run that is stopped halfway has no verdict. A run whose checks are selected with
 // -run may be much shorter, and is not refused.
-func launchContext(t *testing.T) (context.Context, context.CancelCauseFunc) {
+func launchContext(t *testing.T, observe time.Duration) (context.Context, context.CancelCauseFunc) {
 	t.Helper()
 	ctx, stop := context.WithCancelCause(context.Background()) // t.Context would be cancelled before the cleanups run
 	t.Cleanup(func() { stop(nil) })
@@ -40,9 +45,11 @@ func launchContext(t *testing.T) (context.Context, context.CancelCauseFunc) {
 	if !limited {
 		return ctx, stop
 	}
-	if left := time.Until(end); left < timeNeeded && !strings.Contains(testFlag("run"), "/") {
+
+	needed := timeNeeded(observe)
+	if left := time.Until(end); left < needed && !strings.Contains(testFlag("run"), "/") {
 		t.Fatalf("error: the go test timeout expires in %v, but the suite may need %v; "+
-			"pass -timeout %v, or -timeout 0 for no limit", left.Round(time.Second), timeNeeded, 2*timeNeeded)
+			"pass -timeout %v, or -timeout 0 for no limit", left.Round(time.Second), needed, 2*needed)
 	}
 
 	// A deadline on ctx would shorten the calls in flight, whose errors could then arrive before ctx

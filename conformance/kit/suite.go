@@ -13,10 +13,11 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/internal/skip"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/observation"
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
-// Defaults of a [Suite].
+// Defaults of a [Suite]. conformance.Run and the anarchon command set a longer Age.
 const (
 	DefaultLease     = 400 * time.Millisecond
 	DefaultAge       = 3 * time.Second
@@ -125,6 +126,9 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 	}
 
 	limit := cmp.Or(c.Limit, DefaultLimit)
+	if c.Observes {
+		limit += observation.MaxWait(s.Age)
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 

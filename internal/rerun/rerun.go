@@ -11,7 +11,9 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/anarchon-go/anarchon/internal/observation"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/textutil"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -24,6 +26,7 @@ type Run struct {
 	Config  map[string]string // the options that the user gave
 	Schema  []storekit.Option // the options that the plugin declares
 	Seed    uint64
+	Observe time.Duration // how long the run observes the memory window; 0 means the default
 }
 
 // Conform returns the anarchon command that repeats a check.
@@ -61,6 +64,9 @@ func (r Run) flags() []string {
 	words := []string{fmt.Sprintf("-seed %d", r.Seed)}
 	if r.Variant != "" {
 		words = append(words, "-variant", textutil.ShellWord(r.Variant))
+	}
+	if r.Observe != 0 && r.Observe != observation.Default {
+		words = append(words, "-observe", r.Observe.String())
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(r.Config)) {
