@@ -3,6 +3,7 @@ package checks
 import (
 	"math"
 
+	"github.com/anarchon-go/anarchon/conformance/internal/figure"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/promise"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -19,10 +20,12 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 		procs := r.Open(2)
 		job := r.Job("j")
 		var last kit.Grant
+		grants := 0
 		win := func(c *kit.Client, req store.ClaimRequest) kit.Grant {
 			g := c.Win(with(req, keeping(1), maxAttempts(100)))
 			wantGreaterToken(r, last, g)
 			last = g
+			grants++
 			return g
 		}
 
@@ -41,6 +44,8 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 
 		// The newer slot closes the run whose lease expired.
 		win(procs[0], r.Ask(job, 9, "d"))
+
+		r.Figure(figure.RisingTokens, "%d", grants)
 	},
 }, {
 	ID:       "fence/above-clock",
@@ -68,6 +73,7 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 		"0 matches any token; the token is looked up without the job and slot",
 	Do: func(r *kit.Run) {
 		procs := r.Open(2)
+		var refused refusals
 		job := r.Job("j")
 		g := procs[0].Win(with(r.Ask(job, 1, "a"), allow))
 		other := procs[0].Win(r.Ask(r.Job("other"), 1, "a"))
@@ -82,16 +88,18 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 			beat := g.Beat(kit.Long * 2)
 			end := g.End(store.OutcomeSuccess, "")
 			beat.Token, end.Token = t, t
-			procs[1].BeatLost(beat, "whose token was never granted for the run")
-			procs[0].FinishLost(end, "whose token was never granted for the run")
+			refused.heartbeat(procs[1], beat, "whose token was never granted for the run")
+			refused.finish(procs[0], end, "whose token was never granted for the run")
 			end.Outcome = store.OutcomeReleased
-			procs[0].FinishLost(end, "whose token was never granted for the run")
+			refused.finish(procs[0], end, "whose token was never granted for the run")
 		}
 
 		wantUntouched(r, procs[0], job, before, "a call with a wrong token")
 		wantRunning(r, procs[1], g.Next("b"), g)
 		procs[1].Renew(g, kit.Long)
 		procs[1].Record(g, store.OutcomeSuccess, "")
+
+		refused.report(r)
 	},
 }, {
 	ID:       "fence/taken-over",
@@ -102,23 +110,26 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 		"a renewal stores something that still identifies the previous holder",
 	Do: func(r *kit.Run) {
 		procs := r.Open(2)
+		var refused refusals
 		job := r.Job("j")
 		req := with(r.Ask(job, 0, "a"), leaseOf(r.Lease()))
 		a := procs[0].Renew(procs[0].Win(req), req.Lease)
 		b := takeOver(r, procs[1], a, "b")
 
 		before := procs[1].History(job)
-		procs[0].BeatLost(a.Beat(2*kit.Long), "after b took the run over")
+		refused.heartbeat(procs[0], a.Beat(2*kit.Long), "after b took the run over")
 		for _, outcome := range []store.Outcome{store.OutcomeSuccess, store.OutcomeFailed, store.OutcomeReleased} {
-			procs[0].FinishLost(a.End(outcome, "too late"), "after b took the run over")
+			refused.finish(procs[0], a.End(outcome, "too late"), "after b took the run over")
 		}
 		wantUntouched(r, procs[1], job, before, "a call from the previous holder")
 		wantRunning(r, procs[0], a.Next("c"), b)
 
 		procs[1].Renew(b, kit.Long)
 		procs[1].Record(b, store.OutcomeSuccess, "")
-		procs[0].FinishLost(a.End(store.OutcomeFailed, "too late"), "after b finished the run")
+		refused.finish(procs[0], a.End(store.OutcomeFailed, "too late"), "after b finished the run")
 		wantAttempt(r, procs[0], b, store.StatusSuccess, notHandedOver)
+
+		refused.report(r)
 	},
 }, {
 	ID:       "fence/dead-token",
@@ -128,6 +139,7 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 	Causes: "a heartbeat checks the token but not whether the attempt is open; the last outcome wins",
 	Do: func(r *kit.Run) {
 		procs := r.Open(2)
+		var refused refusals
 		for _, outcome := range allOutcomes {
 			job := r.Job(outcome.String())
 			g := procs[0].Win(r.Ask(job, 0, "a"))
@@ -135,10 +147,10 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 			before := procs[1].History(job)
 
 			wantStaleToken := func(when string) {
-				procs[1].BeatLost(g.Beat(kit.Long), when)
+				refused.heartbeat(procs[1], g.Beat(kit.Long), when)
 				for _, other := range allOutcomes {
 					if other != outcome {
-						procs[1].FinishLost(g.End(other, "second outcome"), when)
+						refused.finish(procs[1], g.End(other, "second outcome"), when)
 					}
 				}
 			}
@@ -155,6 +167,8 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 			}
 			procs[1].Refused(g.Next("b"), store.VerdictFinished)
 		}
+
+		refused.report(r)
 	},
 }, {
 	ID:       "fence/stale-heartbeat",
@@ -163,15 +177,33 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 	Causes:   "a heartbeat renews the run regardless of its holder",
 	Do: func(r *kit.Run) {
 		procs := r.Open(3)
+		var refused refusals
 		a := procs[0].Win(with(r.Ask(r.Job("j"), 0, "a"), leaseOf(r.Lease())))
 		r.SleepUntil(a.OverBy())
 
 		b := procs[1].Win(a.Next("b"))
-		procs[0].BeatLost(a.Beat(kit.Long), "after b took the run over")
+		refused.heartbeat(procs[0], a.Beat(kit.Long), "after b took the run over")
 		r.SleepUntil(b.OverBy())
 
 		procs[2].Win(b.Next("c"))
-		procs[0].BeatLost(a.Beat(kit.Long), "after c took the run over")
-		procs[1].BeatLost(b.Beat(kit.Long), "after c took the run over")
+		refused.heartbeat(procs[0], a.Beat(kit.Long), "after c took the run over")
+		refused.heartbeat(procs[1], b.Beat(kit.Long), "after c took the run over")
+
+		refused.report(r)
 	},
 }})
+
+// refusals sends calls that must return lost, and counts them for the report.
+type refusals struct{ count int }
+
+func (f *refusals) heartbeat(c *kit.Client, req store.HeartbeatRequest, why string) {
+	c.BeatLost(req, why)
+	f.count++
+}
+
+func (f *refusals) finish(c *kit.Client, req store.FinishRequest, why string) {
+	c.FinishLost(req, why)
+	f.count++
+}
+
+func (f *refusals) report(r *kit.Run) { r.Figure(figure.RefusedCalls, "%d", f.count) }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/history"
 	"github.com/anarchon-go/anarchon/conformance/history/traffic"
+	"github.com/anarchon-go/anarchon/conformance/internal/figure"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -83,7 +84,7 @@ func linearCheck(r *kit.Run, cutOff time.Duration) {
 		}
 
 		stats := h.Stats()
-		r.Figure("calls", "%v", stats)
+		r.Figure(figure.Calls, "%v", stats)
 		r.Figure("verified", "%d jobs, in %v", j.Jobs, kit.Wait(time.Since(startTime)))
 		reportJudgement(r, h, j)
 
