@@ -9,21 +9,24 @@ import (
 	"strings"
 )
 
-// placement says what runs before a merge. make check-all runs everything, and so does the zero value.
+// placement says which checks of a variant run in which tier. With the zero value, the whole suite
+// runs in both tiers.
 //
 // It is declared in a comment, because conformance.yaml is a public format and tiers concern only
 // this repository. The comment follows a variant's name, or is a line of an image's Dockerfile:
 //
 //	# tier: nightly
 //	# tier: nightly except clock pause/clock-back
+//	# tier: nightly only server/stalled-disk
 type placement struct {
 	isNightly bool
 	except    []string // the families and checks of a nightly variant that also run before a merge
+	only      []string // the families and checks to which a nightly variant is limited; empty for the whole suite
 }
 
 var (
 	tierComment = regexp.MustCompile(`(?m)^# *tier:.*`)
-	nightlyTier = regexp.MustCompile(`^# tier: nightly(?: except((?: [\w/-]+)+))?$`)
+	nightlyTier = regexp.MustCompile(`^# tier: nightly(?: (except|only)((?: [\w/-]+)+))?$`)
 )
 
 // parsePlacement returns the placement that a comment in text declares.
@@ -36,10 +39,20 @@ func parsePlacement(text string) (placement, error) {
 	match := nightlyTier.FindStringSubmatch(comment)
 	if match == nil {
 		return placement{}, fmt.Errorf(
-			`%q is not a tier; write "# tier: nightly", optionally followed by "except" and the checks that run before a merge`,
+			`%q is not a tier; write "# tier: nightly", optionally followed by "except" and the checks that run before a merge, `+
+				`or by "only" and the checks to which the variant is limited`,
 			comment)
 	}
-	return placement{isNightly: true, except: strings.Fields(match[1])}, nil
+
+	p := placement{isNightly: true}
+	keyword, names := match[1], strings.Fields(match[2])
+	switch keyword {
+	case "except":
+		p.except = names
+	case "only":
+		p.only = names
+	}
+	return p, nil
 }
 
 // mergeTimeouts holds the time limits of the upgrade tests before a merge, by task. They must expire
@@ -74,8 +87,13 @@ func splitForMerge(tasks []task) (merge, nightly []task) {
 	return merge, nightly
 }
 
-// checkPattern returns the value of -run that selects the named families and checks.
+// checkPattern returns the value of -run that selects the named families and checks, or the whole
+// suite if there are no names.
 func checkPattern(names []string) string {
+	if len(names) == 0 {
+		return wholeSuite
+	}
+
 	patterns := make([]string, len(names))
 	for i, name := range names {
 		patterns[i] = wholeSuite + "/^" + strings.ReplaceAll(name, "/", "$/^") + "$"
