@@ -25,12 +25,13 @@ func TestFailedRunIsShortAndEndsWithTheFirstFailure(t *testing.T) {
 		}
 	}
 
-	if exit != 1 || len(lines) > 25 || len(lines) < 3 {
-		t.Fatalf("exit status %d and %d lines; want 1 and at most 25:\n%s", exit, len(lines), out)
+	if exit != 1 || len(lines) > 28 || len(lines) < 3 {
+		t.Fatalf("exit status %d and %d lines; want 1 and at most 28:\n%s", exit, len(lines), out)
 	}
 	for text, want := range map[string]int{
 		"conformance: FAILED ":       1,
 		"FAIL: plugin islands":       1,
+		"because the run failed":     3, // the answers
 		"also did not pass: ":        1,
 		"--- FAIL: TestConformance/": maxFailedSubtests,
 		"level=WARN":                 0,
@@ -74,10 +75,11 @@ func TestVerboseRunEndsWithTheVerdict(t *testing.T) {
 	afterSubtests := func(out string) string { return out[strings.LastIndex(out, "--- ")+1:] }
 
 	out, _ := execSuite(t, "-plugin", plugin, "-variant", "good", "-test.v", "-test.run", "TestConformance/describe/complete$")
-	wantOutput(t, afterSubtests(out), "\nPARTIAL: plugin islands")
+	wantOutput(t, afterSubtests(out), "\nfencing: not shown, because not all checks ran\nPARTIAL: plugin islands")
 
 	out, _ = execSuite(t, "-plugin", plugin, "-variant", "panic", "-test.v", "-test.run", "TestConformance/claim/running$")
-	wantOutput(t, afterSubtests(out), "\nFAIL: plugin islands", "claim/running: fail: ", "in a bad mood", "again:  ")
+	wantOutput(t, afterSubtests(out), "\nFAIL: plugin islands", "\natomicity: not shown, because the run failed\n",
+		"claim/running: fail: ", "in a bad mood", "again:  ")
 
 	out, _ = execSuite(t, "-plugin", "no/such", "-test.v")
 	if n := strings.Count(out, "=== RUN"); n != 1 {

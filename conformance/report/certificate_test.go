@@ -106,8 +106,7 @@ func TestCompare(t *testing.T) {
 }
 
 func TestEveryFormatShowsWhatWasOnlyDeclared(t *testing.T) {
-	r := sample()
-	r.Results[0].Remembered = 3 * time.Second
+	r := reportOf(t, leaseStore, results{"memory/age": rememberedFor(3 * time.Second)})
 	r.Verdict.Inapplicable = []verdict.Declaration{{Checks: []string{"clock/*"}, Reason: "it reads no clock"}}
 
 	page, errPage := r.HTML()
@@ -118,7 +117,7 @@ func TestEveryFormatShowsWhatWasOnlyDeclared(t *testing.T) {
 	}
 
 	for _, tc := range []struct{ text, memory string }{
-		{r.Table(), "observed for 3s"}, {string(page), "observed for 3s"}, {compared.String(), "observed for 3s"},
+		{r.Table(), "remembered for 3s"}, {string(page), "remembered for 3s"}, {compared.String(), "remembered for 3s"},
 		{string(stored), `"memoryObservedSeconds": 3`},
 	} {
 		if !strings.Contains(tc.text, tc.memory) || !strings.Contains(tc.text, "it reads no clock") {

@@ -48,9 +48,9 @@ func Compare(w io.Writer, certificates []Certificate) error {
 	}
 
 	for _, c := range certificates {
-		fmt.Fprintf(&b, "\n## %s, %s\n\n%s\n", escape(c.Subject.Plugin), escape(c.Subject.Variant), escape(c.Headline()))
-		if text := c.ObservedMemory(); text != "" {
-			fmt.Fprintf(&b, "\nMemory window: %s.\n", escape(text))
+		fmt.Fprintf(&b, "\n## %s, %s\n\n%s\n\n", escape(c.Subject.Plugin), escape(c.Subject.Variant), escape(c.Headline()))
+		for _, line := range c.Answers() {
+			fmt.Fprintf(&b, "- %s\n", escape(line))
 		}
 
 		if len(c.Description.Settings) > 0 {

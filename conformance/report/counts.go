@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/internal/skip"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -19,7 +18,7 @@ func (c Certificate) Tally() string {
 	notCovered := 0
 	notRun := 0
 	for _, check := range c.Checks {
-		if check.Outcome == kit.Skip.String() && skip.IsNotCovered(check.Reason) {
+		if check.isNotCovered() {
 			notCovered++
 		} else if check.notRun() {
 			notRun++

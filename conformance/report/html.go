@@ -20,10 +20,15 @@ var pageTemplate = template.Must(template.New("page").Parse(pageText))
 // page is the data for the HTML template.
 type page struct {
 	Cert     Certificate
+	Answers  []answer
+	Advice   string   // how to cover the memory window; empty if there is nothing to do
+	Gaps     []gap    // the checks that were not covered
+	Untested []string // what was not covered, but has no check
+	Skipped  []gap    // the checks that do not apply to the backend
 	Problems []string // that belong to no check
 	Bad      []badCheck
 	Families []family
-	Figures  []figure
+	Figures  []measurement
 }
 
 // badCheck is a check whose outcome is fail or error.
@@ -41,20 +46,30 @@ type family struct {
 	Width          int // width of the time bar, as a percentage of the slowest family
 }
 
-type figure struct {
+type measurement struct {
 	ID string
 	kit.Figure
 }
 
-// HTML returns the report as one self-contained page. Failures come first, with the diagrams that
-// their checks attached.
+// HTML returns the report as one self-contained page. It opens with the verdict, the answers and
+// what was not covered. The failures follow, with the diagrams that their checks attached.
 func (r *Report) HTML() ([]byte, error) {
-	p := page{Cert: r.Certificate(), Problems: r.otherProblems()}
+	cert := r.Certificate()
+	p := page{
+		Cert:     cert,
+		Answers:  cert.answers(),
+		Advice:   cert.windowAdvice(),
+		Gaps:     cert.gaps(Checked.isNotCovered),
+		Untested: cert.untested(),
+		Skipped:  cert.gaps(Checked.isInapplicable),
+		Problems: r.otherProblems(),
+	}
+
 	byID := map[string]Checked{}
 	for _, c := range p.Cert.Checks {
 		byID[c.ID] = c
 		for _, f := range c.Figures {
-			p.Figures = append(p.Figures, figure{ID: c.ID, Figure: f})
+			p.Figures = append(p.Figures, measurement{ID: c.ID, Figure: f})
 		}
 	}
 

@@ -48,8 +48,8 @@ func verifyCertificate(out io.Writer, path string) error {
 	}
 
 	fmt.Fprintf(out, "%s\n  %s\n", path, c.Headline())
-	if text := c.ObservedMemory(); text != "" {
-		fmt.Fprintf(out, "  memory window: %s\n", text)
+	for _, line := range c.Answers() {
+		fmt.Fprintf(out, "  %s\n", line)
 	}
 
 	histories := 0
