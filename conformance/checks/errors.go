@@ -150,7 +150,7 @@ var errorChecks = []kit.Check{{
 }, {
 	ID:       "errors/cut-off",
 	Promises: []string{"R-ERROR-3", "R-CLAIM-2"},
-	Says: "the caller cancels claims after 0 to 5 ms: " +
+	Says: "the caller cancels claims at random points: " +
 		"each claim returns a response, an unknown error, or not applied, in which case nothing was written; " +
 		"a retry with the same claim id wins, and there is one attempt",
 	Causes: "an error after the write is reported as not applied; " +
@@ -158,9 +158,10 @@ var errorChecks = []kit.Check{{
 	Do: func(r *kit.Run) {
 		procs := r.Open(2)
 		claims := sentClaims{when: "that was cancelled by its caller"}
+		span := claimSpan(r, procs[0], 5*time.Millisecond)
 		for n := range 30 {
 			req := r.Ask(r.Job(fmt.Sprintf("j%d", n)), 0, "a")
-			ctx, cancel := r.Within(time.Duration(r.IntN(5000)) * time.Microsecond)
+			ctx, cancel := r.Within(upTo(r, span))
 			a, err := procs[0].TryClaimContext(ctx, req)
 			cancel()
 			claims.all = append(claims.all, sentClaim{req: req, answer: a, err: err})

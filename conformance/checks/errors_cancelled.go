@@ -12,6 +12,9 @@ import (
 const (
 	// cancelledJobs is large enough that leaked connections exhaust a pool of the usual size.
 	cancelledJobs = 24
+	// cancelledClaims is how often each job's claim is sent and cancelled. Many cancellations come before
+	// the call has reached the backend, or after it has left.
+	cancelledClaims = 3
 	// cancelledCallTime is how long a correct backend may continue a call after its cancellation.
 	cancelledCallTime = 10 * time.Second
 	// leakTimeout is how long a job must be blocked before the check suspects a leak.
@@ -35,7 +38,9 @@ func wantNoLeaks(r *kit.Run, canceller, other *kit.Client, latencies []time.Dura
 	var grants []kit.Grant
 	for n := range cancelledJobs {
 		req := r.Ask(r.Job(fmt.Sprintf("in flight %d", n)), 0, "a")
-		cancelInFlight(p, canceller.TryClaimContext, req)
+		for range cancelledClaims {
+			cancelInFlight(p, canceller.TryClaimContext, req)
+		}
 		g := kit.Grant{Claimed: awaitUnblocked(p, other, "claim", other.TryClaimContext, req), Req: req}
 		other.Want(req, g.Claimed, store.VerdictWon)
 

@@ -63,11 +63,12 @@ var freezeChecks = []kit.Check{{
 		var waited time.Duration
 		defer func() { r.Figure("longest wait of another process", "%v", kit.Wait(waited)) }()
 
+		span := claimSpan(r, other, 3*time.Millisecond)
 		for range 2 {
 			c := r.OpenOwn("frozen")
 			const when = "through a plugin that was suspended"
 			claims := make([]sentClaim, 8)
-			delay := time.Duration(r.IntN(3000)) * time.Microsecond
+			delay := upTo(r, span)
 
 			var thaw func()
 			concurrently(r, func() {

@@ -45,11 +45,12 @@ var killChecks = []kit.Check{{
 	Do: func(r *kit.Run) {
 		survivor := r.Open(1)[0]
 		job := r.Job("j")
+		span := claimSpan(r, survivor, 3*time.Millisecond)
 		applied := 0
 		for slot := range 10 {
 			victim := r.Open(1)[0]
 			sent := sentClaim{req: r.Ask(job, slot, "a")}
-			delay := time.Duration(r.IntN(3000)) * time.Microsecond
+			delay := span*time.Duration(slot)/10 + upTo(r, span/10) // one kill in each tenth of the claim
 
 			claim := func() { sent.answer, sent.err = victim.TryClaim(sent.req) }
 			kill := func() {

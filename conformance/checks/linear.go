@@ -32,7 +32,7 @@ var linearChecks = []kit.Check{{
 }, {
 	ID:       "linear/cut-off",
 	Promises: []string{"R-ERROR-3", "R-CLAIM-1", "R-CLAIM-2", "R-FINISH-1"},
-	Says: "as linear/shared, but callers cancel some calls after 0 to 3 ms: " +
+	Says: "as linear/shared, but callers cancel some calls at random points: " +
 		"a call without a response took effect at most once, and a call reported as not applied had no effect",
 	Causes: "a cancelled call is applied partially or twice; " +
 		"an error after the write is reported as not applied; a step is not atomic",
@@ -65,7 +65,7 @@ const (
 const linearRounds = 3
 
 // linearCheck runs the workload until it has covered enough cases, and verifies the history. Unless
-// cutOff is 0, some calls are cancelled after at most that time.
+// cutOff is 0, some calls are cancelled after at most that time, or the duration of a typical call.
 func linearCheck(r *kit.Run, cutOff time.Duration) {
 	kind := r.Description().Kind
 	var stores []store.Store
@@ -160,7 +160,13 @@ func runWorkload(r *kit.Run, stores []store.Store, cutOff time.Duration, round i
 
 		// Lengthen the lease on an overloaded machine, where runs would otherwise end before they
 		// can be taken over.
-		lease = min(max(lease, linearPace*medianCallDuration(settled)), 2*time.Second)
+		typicalCall := medianCallDuration(settled)
+		lease = min(max(lease, linearPace*typicalCall), 2*time.Second)
+
+		// On a distant store, a call that is cancelled within cutOff has not reached the store yet.
+		if cutOff > 0 {
+			cutOff = max(cutOff, typicalCall)
+		}
 	}
 
 	aborted = false

@@ -230,3 +230,22 @@ func eventually(r *kit.Run, cond func() bool) bool {
 	}
 	return true
 }
+
+// claimSpan returns the time over which faults must be spread to reach every step of a claim: the
+// median duration of three claims through c, and at least minSpan. A fixed time would end before a
+// claim has reached a distant store, or before a durable store has committed it.
+func claimSpan(r *kit.Run, c *kit.Client, minSpan time.Duration) time.Duration {
+	var durations []time.Duration
+	for slot := range 3 {
+		g := complete(c, r.Ask(r.Job("timed"), slot, "a"))
+		durations = append(durations, g.Returned.Sub(g.Called))
+	}
+
+	slices.Sort(durations)
+	return max(minSpan, durations[1])
+}
+
+// upTo returns a random duration in [0, d), in whole microseconds.
+func upTo(r *kit.Run, d time.Duration) time.Duration {
+	return time.Duration(r.IntN(int(d.Microseconds()))) * time.Microsecond
+}

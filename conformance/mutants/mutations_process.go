@@ -43,11 +43,11 @@ var processMutants = []mutantSpec{
 		kinds:       lease,
 		breaks:      "R-ERROR-3",
 		check:       "errors/cancelled",
-		mutate: after(func(c *claim) {
+		mutate: inPlugin(after(func(c *claim) {
 			if c.ctx.Err() != nil {
 				c.fail(store.ErrInvalid, "the caller cancelled the claim")
 			}
-		}),
+		})),
 	},
 	{
 		name:        "cancelled-keeps-job-lock",
@@ -307,7 +307,7 @@ func leaksWhenCancelled[Q, A any](capacity int, resource func(*call[Q, A]) any) 
 			case exhausted || c.ctx.Err() != nil:
 				<-c.ctx.Done()
 				c.err = c.ctx.Err()
-			case wait.For(c.ctx, 200*time.Microsecond) != nil:
+			case wait.For(c.ctx, holdTime(r)) != nil:
 				r.mu.Lock()
 				defer r.mu.Unlock()
 				leaked[resource(c)]++
@@ -321,6 +321,15 @@ func leaksWhenCancelled[Q, A any](capacity int, resource func(*call[Q, A]) any) 
 		// The check cancels calls within the latency that it measured for claims, so claims must take time.
 		r.with(before(func(c *claim) { wait.For(c.ctx, 100*time.Microsecond) }))
 	}
+}
+
+// holdTime returns how long a call holds a lock or a connection, which is at least a round trip.
+func holdTime(r *rig) time.Duration {
+	const work = 200 * time.Microsecond
+	if r.Lag == nil {
+		return work
+	}
+	return work + r.Lag() + r.Lag()
 }
 
 // closedNotApplied reports a connection error as not applied. It leaves the error of a cancelled
