@@ -74,10 +74,12 @@ func TestClockBehindHidesNoMutant(t *testing.T) {
 	for _, skew := range clocksBehind {
 		t.Run(skew.String(), func(t *testing.T) {
 			t.Parallel()
-			setting := mutants.Setting{Skew: skew, ClaimOnly: bounded}
 			for _, m := range mutants.List() {
+				setting := mutantSetting(m, 0)
+				setting.Skew = skew
+
 				check, _ := checks.Get(m.Check)
-				res := runCheck(t, 0, check, func() kit.Subject { return m.Open(setting) })
+				res := runAsUser(t, 0, check, 0, func() kit.Subject { return m.Open(setting) })
 				if res.Outcome != kit.Fail {
 					t.Errorf("%v/%s: want a failure, got\n%s", m.Kind, m.Name, res.Text())
 				}

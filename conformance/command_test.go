@@ -203,6 +203,13 @@ func TestCommandLine(t *testing.T) {
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "TestConformance", "-test.timeout", "1m"}, 1,
 			[]string{"error: the go test timeout expires in", "pass -timeout 8m0s"},
 		}, {
+			"a timeout that is shorter than the observation is reported before any check runs",
+			[]string{"-plugin", plugin, "-variant", "good", "-observe", "1h", "-test.timeout", "10m"}, 1,
+			[]string{"error: the go test timeout expires in", "pass -timeout 2h34m0s"},
+		}, {
+			"an observation without a length is rejected",
+			[]string{"-plugin", plugin, "-observe", "0"}, 2, []string{"-observe: cannot observe the memory window for 0s"},
+		}, {
 			"a selection without a check is an error",
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "TestConformance/no-such-family"}, 1,
 			[]string{"-run and -skip select none of the", "use TestConformance/FAMILY/NAME for one check", "the families are contract, describe, claim, "},

@@ -78,7 +78,7 @@ func TestFaultyPluginsAreCaught(t *testing.T) {
 	} {
 		t.Run(tc.variant, func(t *testing.T) {
 			t.Parallel()
-			out, exit := execSuite(t, "-plugin", plugin, "-variant", tc.variant, "-test.run", "TestConformance/"+tc.check+"$")
+			out, exit := execSuite(t, "-plugin", plugin, "-variant", tc.variant, "-observe", "3s", "-test.run", "TestConformance/"+tc.check+"$")
 			if exit != tc.exit {
 				t.Errorf("exit status %d; want %d", exit, tc.exit)
 			}

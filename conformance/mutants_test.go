@@ -18,6 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/verdict"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/observation"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
@@ -25,17 +26,25 @@ import (
 // These tests run checks in synctest bubbles, so a lease expires as soon as all goroutines wait for
 // it.
 
-// age exceeds the memory window of every model in these tests.
-const age = 10 * time.Minute
-
 // bounded is a claim-only store with a short memory window.
 var bounded = model.ClaimOnly{Memory: store.Memory{Window: 5 * time.Minute, Runs: 40}}
 
-// runCheck runs one check against one subject in virtual time.
-func runCheck(t *testing.T, seed uint64, c kit.Check, open func() kit.Subject) (res kit.Result) {
+// runCheck runs one check against one subject in virtual time, without time limits.
+func runCheck(t *testing.T, seed uint64, c kit.Check, open func() kit.Subject) kit.Result {
+	c.Limit = 24 * time.Hour
+	return runInBubble(t, c, func() *kit.Suite {
+		return &kit.Suite{Subject: open(), Seed: seed, Age: observation.Default, CallLimit: time.Hour}
+	})
+}
+
+// runAsUser runs one check in virtual time, with the settings of a user who passes only -observe.
+func runAsUser(t *testing.T, seed uint64, c kit.Check, observe time.Duration, open func() kit.Subject) kit.Result {
+	return runInBubble(t, c, func() *kit.Suite { return Options{Seed: seed, Observe: observe}.suite(open()) })
+}
+
+func runInBubble(t *testing.T, c kit.Check, newSuite func() *kit.Suite) (res kit.Result) {
 	synctest.Test(t, func(t *testing.T) {
-		suite := &kit.Suite{Subject: open(), Seed: seed, Age: age, CallLimit: time.Hour}
-		c.Limit = 24 * time.Hour // of virtual time
+		suite := newSuite()
 		if _, err := suite.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -47,6 +56,28 @@ func runCheck(t *testing.T, seed uint64, c kit.Check, open func() kit.Subject) (
 		time.Sleep(time.Hour) // let abandoned calls return; synctest reports any that remain blocked
 	})
 	return res
+}
+
+// coveredWindow is the memory window in the conformance.yaml of the claim-only template.
+const coveredWindow = 90 * time.Second
+
+// mutantLatencies holds the one-way latency for each seed. The first is realistic, because a store
+// without latency shows bugs that no real run sees, such as two grants in one millisecond.
+var mutantLatencies = []time.Duration{time.Millisecond, 0, 3 * time.Millisecond}
+
+// mutantSetting returns the store in which a default run must find the bug of m. The window of a
+// claim-only store is far longer than the run, unless the mutant is marked otherwise.
+func mutantSetting(m mutants.Mutant, seed uint64) mutants.Setting {
+	var setting mutants.Setting
+	setting.ClaimOnly.Memory = store.Memory{Window: time.Hour, Runs: 1000}
+	if m.NeedsCoveredWindow {
+		setting.ClaimOnly.Memory.Window = coveredWindow
+	}
+
+	if latency := mutantLatencies[seed]; latency > 0 {
+		setting.Lag = func() time.Duration { return latency }
+	}
+	return setting
 }
 
 // seedCount returns how many seeds a test uses: one under -short, a fifth before a merge, and
@@ -87,8 +118,8 @@ func TestMutantsAreCaught(t *testing.T) {
 				t.Errorf("the mutant cites the unknown promise %q", m.Breaks)
 			}
 
-			for seed := range seedCount(3) {
-				res := runCheck(t, seed, c, func() kit.Subject { return m.Open(mutants.Setting{ClaimOnly: bounded}) })
+			for seed := range seedCount(len(mutantLatencies)) {
+				res := runAsUser(t, seed, c, 0, func() kit.Subject { return m.Open(mutantSetting(m, seed)) })
 				if res.Outcome != kit.Fail {
 					t.Fatalf("seed %d: %s (%s) must fail %s, but the outcome is %v\n%s", seed, m.Name, m.Says, m.Check, res.Outcome, res.Text())
 				}
@@ -100,6 +131,30 @@ func TestMutantsAreCaught(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The matrix says that these mutants need a window that the run covers. That must be true, and so must
+// the remedy in the report, which is to observe for as long as the window lasts.
+func TestLongerObservationCoversALongWindow(t *testing.T) {
+	kitTest(t)
+	t.Parallel()
+	for _, m := range mutants.List() {
+		if !m.NeedsCoveredWindow {
+			continue
+		}
+
+		c, _ := checks.Get(m.Check)
+		setting := mutantSetting(m, 0)
+		setting.ClaimOnly.Memory.Window = time.Hour
+		open := func() kit.Subject { return m.Open(setting) }
+
+		if res := runAsUser(t, 0, c, 0, open); res.Outcome != kit.Pass {
+			t.Errorf("%s is marked NeedsCoveredWindow, but does not pass a default run\n%s", m.Name, res.Text())
+		}
+		if res := runAsUser(t, 0, c, time.Hour, open); res.Outcome != kit.Fail {
+			t.Errorf("%s with -observe 1h: want a failure, got\n%s", m.Name, res.Text())
+		}
 	}
 }
 

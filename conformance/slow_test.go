@@ -82,14 +82,6 @@ func TestOtherJobAdaptsToTheStoresSpeed(t *testing.T) {
 	}
 }
 
-func TestAgeCheckRecordsTheObservedMemoryWindow(t *testing.T) {
-	kitTest(t)
-	c, _ := checks.Get("memory/age")
-	if res := runAtSpeed(t, c, 0); res.Remembered != kit.DefaultAge {
-		t.Errorf("remembered for %v; want %v\n%s", res.Remembered, kit.DefaultAge, res.Text())
-	}
-}
-
 // The suite extends the limit of a check whose calls still get responses, up to four times its length.
 func TestLimitOfAnEndlessCheckIsNotExtendedForever(t *testing.T) {
 	kitTest(t)

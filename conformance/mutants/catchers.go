@@ -68,12 +68,12 @@ var catchers = map[model.Fault]string{
 	model.FaultPreviousStaysRunning:  "attempt/numbers",
 	model.FaultOlderStayOpen:         "claim/closes-older",
 	model.FaultOlderLiveClosed:       "claim/closes-older",
-	model.FaultTokenSame:             "fence/tokens-rise",
+	model.FaultTokenSame:             "clock/set", // with any latency, no two grants share a millisecond
 	model.FaultTokenKept:             "fence/tokens-rise",
 	model.FaultTokenPerRun:           "fence/tokens-rise",
 	model.FaultTokenByHistory:        "fence/tokens-rise",
 	model.FaultTokenCounter:          "fence/above-clock",
-	model.FaultTokenClock:            "fence/tokens-rise",
+	model.FaultTokenClock:            "clock/set", // with any latency, no two grants share a millisecond
 	model.FaultLeaseHalf:             "lease/length",
 	model.FaultLeaseSeconds:          "lease/length",
 	model.FaultLeaseFromSlot:         "lease/length",

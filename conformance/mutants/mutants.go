@@ -26,6 +26,10 @@ type Mutant struct {
 	Breaks string     // id of the violated promise
 	Check  string     // id of the check that must catch the bug
 	Open   func(Setting) kit.Subject
+
+	// NeedsCoveredWindow reports that the bug shows only late in the memory window, or after it. The
+	// check then catches it only if the run observes nearly the whole window.
+	NeedsCoveredWindow bool
 }
 
 // Setting configures the latency, clock and limits of an in-process store.
@@ -54,6 +58,8 @@ func List() []Mutant {
 				Breaks: f.Breaks(),
 				Check:  check,
 				Open:   func(s Setting) kit.Subject { return Model(kind, f, s) },
+
+				NeedsCoveredWindow: f == model.FaultTakenWindowHalf,
 			})
 		}
 	}
@@ -62,7 +68,7 @@ func List() []Mutant {
 		contractMutants, declarationMutants, claimMutants, recallMutants, jobMutants,
 		keyMutants, controlMutants, pruneMutants, signalMutants, batchMutants,
 		combinationMutants, namespaceMutants, processMutants, serverMutants, diskMutants,
-		lockMutants,
+		lockMutants, tokenMutants,
 	)
 	for _, spec := range specs {
 		for _, kind := range spec.kinds {
@@ -73,6 +79,8 @@ func List() []Mutant {
 				Breaks: spec.breaks,
 				Check:  spec.check,
 				Open:   func(s Setting) kit.Subject { return build(kind, s, spec.mutate) },
+
+				NeedsCoveredWindow: spec.needsCoveredWindow,
 			})
 		}
 	}

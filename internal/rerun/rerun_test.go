@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -34,11 +35,11 @@ func TestShellReceivesTheSameRun(t *testing.T) {
 	t.Setenv("TZ", "Asia/Tokyo")
 
 	r := Run{
-		Plugin: "./my backend", Variant: "v", Seed: 5,
+		Plugin: "./my backend", Variant: "v", Seed: 5, Observe: time.Hour,
 		Config: map[string]string{"mode": "a $b", "url": "redis://hunter2"},
 		Schema: []storekit.Option{{Name: "mode"}, {Name: "url", Secret: true}},
 	}
-	const flags = "<-seed><5><-variant><v><-config><mode=a $b><-config><url=from the variable>"
+	const flags = "<-seed><5><-variant><v><-observe><1h0m0s><-config><mode=a $b><-config><url=from the variable>"
 	for _, tc := range []struct {
 		program, command string
 		want             []string

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/mutants"
 	"github.com/anarchon-go/anarchon/conformance/promise"
 )
 
@@ -33,6 +34,16 @@ func TestPageLinksEveryPromise(t *testing.T) {
 		}
 		if !strings.Contains(string(protocol), `<a id="`+anchor+`">`) {
 			t.Errorf("protocol.md has no anchor for %s", p.ID)
+		}
+	}
+}
+
+func TestPageMarksMutantsThatNeedACoveredWindow(t *testing.T) {
+	c, _ := checks.Get("memory/age")
+	for entry := range strings.SplitSeq(mutantsOf(c, mutants.List()), "<br>") {
+		want := strings.HasPrefix(entry, "taken-window-half:")
+		if got := strings.Contains(entry, needsCoveredWindow); got != want {
+			t.Errorf("%q: marked = %t, want %t", entry, got, want)
 		}
 	}
 }

@@ -10,3 +10,4 @@ variants:
     kind: claim-only
     config:
       url: redis://${db}
+      window: 90s # short enough for a run to observe it to its end

@@ -1,0 +1,81 @@
+package session_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/mutants"
+	"github.com/anarchon-go/anarchon/conformance/session"
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// openObserving opens a session on a correct claim-only store, which it observes for an hour.
+func openObserving(t *testing.T) *session.Session {
+	t.Helper()
+	subject := mutants.Model(store.KindClaimOnly, model.NoFault, mutants.Setting{})
+	s, err := session.Open(t.Context(), &kit.Suite{Subject: subject, Age: time.Hour}, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close() })
+	return s
+}
+
+// Even if only one check may run at a time, the others end while the observation is still waiting.
+func TestObservationLeavesRoomForOtherChecks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		isSelected := func(c kit.Check) bool { return c.Observes || c.Family() == "taken" }
+
+		openObserving(t).RunAll(t.Context(), 1, isSelected, func(res kit.Result) {
+			if res.Outcome != kit.Pass {
+				t.Error(res.Text())
+			}
+			if ended := time.Since(start); !res.Check.Observes && ended > time.Minute {
+				t.Errorf("%s ended after %v, want it not to wait for the observation", res.Check.ID, ended)
+			}
+		})
+
+		if took := time.Since(start); took != time.Hour {
+			t.Errorf("the run took %v, want the hour of the observation", took)
+		}
+	})
+}
+
+func TestRetryDoesNotWaitForTheObservation(t *testing.T) {
+	s := openObserving(t)
+
+	isObserving := make(chan struct{})
+	hasRetried := make(chan struct{})
+	observing := kit.Check{ID: "test/observing", Observes: true, Do: func(r *kit.Run) {
+		close(isObserving)
+		select {
+		case <-hasRetried:
+		case <-time.After(time.Minute):
+			r.Fatalf("the other check was not retried during the observation")
+		}
+	}}
+
+	isFirstTry := true
+	disturbed := kit.Check{ID: "test/disturbed", Do: func(r *kit.Run) {
+		<-isObserving
+		if isFirstTry {
+			isFirstTry = false
+			r.Inconclusive("the machine is busy")
+		}
+		close(hasRetried)
+	}}
+
+	results := make(chan kit.Result)
+	for _, c := range []kit.Check{observing, disturbed} {
+		go func() { results <- s.Run(t.Context(), c) }()
+	}
+	for range 2 {
+		if res := <-results; res.Outcome != kit.Pass {
+			t.Error(res.Text())
+		}
+	}
+}
