@@ -62,11 +62,15 @@ var mergeTimeouts = map[string]string{
 	upgrades + " (fleets)": "-timeout=15m",
 }
 
+// mergeObservation shortens each variant's observation of the memory window before a merge, because
+// the full wait would add a minute to most of them. make test and the templates' tests keep the full wait.
+const mergeObservation = "-observe=3s"
+
 func isTimeoutFlag(arg string) bool { return strings.HasPrefix(arg, "-timeout=") }
 
 // splitForMerge returns the tasks that run before a merge, and the variants that make check-all must
 // still run. A variant with exceptions is in both lists, and is reduced to those checks in the first.
-// The upgrade tests get a shorter time limit.
+// The variants get a shorter observation, and the upgrade tests a shorter time limit.
 func splitForMerge(tasks []task) (merge, nightly []task) {
 	for _, t := range tasks {
 		if t.isNightly {
@@ -78,6 +82,9 @@ func splitForMerge(tasks []task) (merge, nightly []task) {
 			t.command[slices.Index(t.command, "-run")+1] = checkPattern(t.except)
 		}
 
+		if t.isVariant {
+			t.command = slices.Insert(slices.Clone(t.command), slices.Index(t.command, "-run"), mergeObservation)
+		}
 		if timeout, ok := mergeTimeouts[t.name]; ok {
 			t.command = slices.Clone(t.command)
 			t.command[slices.IndexFunc(t.command, isTimeoutFlag)] = timeout
