@@ -234,7 +234,7 @@ func TestStoreErrorIsShownOnceWithoutAGuess(t *testing.T) {
 				t.Errorf("%v: the error is shown %d times, want once:\n%s", class, n, text)
 			}
 			for _, unwanted := range []string{"cause", "late/bound"} {
-				if strings.Contains(text, unwanted) {
+				if regexp.MustCompile(`\b` + unwanted).MatchString(text) {
 					t.Errorf("%v: want no mention of %q, got\n%s", class, unwanted, text)
 				}
 			}

@@ -14,7 +14,7 @@ import (
 // timeNeeded returns how long a run, including the build, may take on a slow machine if it observes
 // the memory window for the given time.
 func timeNeeded(observe time.Duration) time.Duration {
-	return max(4*time.Minute, 2*time.Minute+observation.MaxWait(observe)).Round(time.Minute)
+	return max(4*time.Minute, 2*time.Minute+observation.MaxCheckTime(observe)).Round(time.Minute)
 }
 
 // timeToReport is how long before the test's deadline a run is stopped, to write its verdict.

@@ -22,11 +22,11 @@ $(sed -E -e '/^Checks that did not/,$d' -e 's/ in [0-9]+ s \|/ |/' <<<"$compared
 
 A check is not applicable if it needs something that the backend does not have, and not covered if it could not run in the test environment. The sections below give what each run observed about atomicity, the memory window and fencing, and explain every check that was not covered.
 
-The backends that forget a slot after some time were tested with a memory window of 90 s, because a run observes nine tenths of such a window. Their defaults differ: each remembers a slot for 5 minutes.
+The backends that forget a slot after some time were tested with a memory window of 90 s, because a run observes nine tenths of such a window. By default, each remembers a slot for 5 minutes.
 
 No run covers a power loss, a failover, a network partition between the store's nodes, or a restore from a backup.
 
-\`make test-servers\` also tests the other variants: older servers, Valkey, Redis Cluster, Sentinel, PgBouncer, and servers with a skewed clock or a stalled disk. The results of those variants are not on this page.
+\`make test-servers\` also tests the other variants: older servers, Valkey, Redis Cluster, Sentinel, PgBouncer, and servers with a skewed clock or a stalled disk. The results of those variants are not on this page. On NATS, \`server/stalled-disk\` makes writes fail instead of hang, and with the strategy \`lease\` it finds an unsafe server only in some runs.
 
 $sections
 PAGE

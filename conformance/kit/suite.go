@@ -127,7 +127,7 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 
 	limit := cmp.Or(c.Limit, DefaultLimit)
 	if c.Observes {
-		limit += observation.MaxWait(s.Age)
+		limit += observation.MaxCheckTime(s.Age)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

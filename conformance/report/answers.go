@@ -188,7 +188,7 @@ func observedClaimOnlyFencing(c Certificate) string {
 	var events []string
 	idle, _ := time.ParseDuration(c.check("taken/tokens-rise").figure(figure.IdleBeforeToken))
 	if idle > 0 {
-		events = append(events, kit.Wait(idle)+" without a run")
+		events = append(events, kit.Wait(idle)+" without a run of the job")
 	}
 	// server/crashed compares tokens in every release that has taken/tokens-rise.
 	if c.check("server/crashed").passed() {

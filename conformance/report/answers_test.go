@@ -114,7 +114,7 @@ func TestAnswersQuoteTheFiguresOfTheChecks(t *testing.T) {
 		{claimOnlyStore, []string{
 			`^atomicity: 50 races of 6 processes each had exactly one winner, and \d{3,} calls were linearizable$`,
 			`^memory window: slots were remembered for \d`,
-			`^fencing: tokens increased over 9 grants, also after \w+s without a run and after a crash of the server`,
+			`^fencing: tokens increased over 9 grants, also after \w+s without a run of the job and after a crash of the server`,
 		}},
 	} {
 		got := reportOf(t, tc.description, runOnModel(t, tc.description.Kind)).Certificate().Answers()
@@ -191,7 +191,7 @@ func TestMemoryAnswerComparesObservedWithDeclared(t *testing.T) {
 		partOnly = "; the rest of the window was not observed"
 		otherWay = `set a window of 90s in conformance.yaml, or run "anarchon certify"`
 		wait5m   = "pass -observe 5m (with a longer go test -timeout), or " + otherWay
-		runAgain = "run the suite again without -observe, on a machine that is not overloaded"
+		runAgain = "run the suite again with the default wait, on a machine that is not overloaded"
 	)
 	window := func(d time.Duration) store.Memory { return store.Memory{Window: d} }
 
@@ -244,14 +244,14 @@ func TestClaimOnlyFencingAnswerCoversOnlyWhatWasObserved(t *testing.T) {
 		given       results
 		want        string
 	}{
-		{claimOnlyStore, results{"taken/tokens-rise": idleFor("1m38s")}, increased + "1m38s without a run and after a crash of the server"},
+		{claimOnlyStore, results{"taken/tokens-rise": idleFor("1m38s")}, increased + "1m38s without a run of the job and after a crash of the server"},
 		{
 			claimOnlyStore, results{"taken/tokens-rise": idleFor("1m38s"), "server/crashed": skippedFor("not applicable: no server")},
-			increased + "1m38s without a run",
+			increased + "1m38s without a run of the job",
 		},
 		{
 			claimOnlyStore, results{"taken/tokens-rise": idleFor("3s")},
-			increased + "3s without a run and after a crash of the server; not tested after the window's end",
+			increased + "3s without a run of the job and after a crash of the server; not tested after the window's end",
 		},
 		{unfenced, nil, "fencing: none; the backend declares that it has no fencing tokens"},
 	} {

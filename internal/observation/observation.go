@@ -51,9 +51,9 @@ func MaxAge(wait, window time.Duration) time.Duration {
 	return wait
 }
 
-// MaxWait bounds how long a check waits in a run with the given wait. That is longer than the wait,
+// MaxCheckTime bounds how long a check waits in a run with the given wait. That is longer than the wait,
 // because some checks wait slightly past the end of a window that the run covers.
-func MaxWait(wait time.Duration) time.Duration { return wait + wait/4 }
+func MaxCheckTime(wait time.Duration) time.Duration { return wait + wait/4 }
 
 // Covers reports whether an observation of length d reaches nearly to the end of the window. It
 // returns false for a window of 0, which has no end.

@@ -79,7 +79,7 @@ func TestSectionExplainsEveryCheckThatWasNotCovered(t *testing.T) {
 
 	got := section(c, variantsOf(t, "postgres"))
 	const want = "|---|---|\n" +
-		"| `clock/lease`, `clock/set` | covered by the variant `skewed`, on the image `postgres-18-clock` |\n" +
+		"| `clock/lease`, `clock/set` | runs in the variant `skewed`, on the image `postgres-18-clock` |\n" +
 		"| `format/damaged` | the plugin's settings name no program |\n" +
 		"| `server/full` | it ends; it restarts |\n"
 	if !strings.HasSuffix(got, want) {

@@ -45,7 +45,7 @@ func findGaps(c report.Certificate, variants []variant) []gap {
 
 		explanation := escape(shortReason(check.Reason))
 		if v, ok := coveringVariant(variants, c.Subject.Variant, check.ID); ok {
-			explanation = fmt.Sprintf("covered by the variant `%s`, on the image `%s`", v.name, v.server.Image)
+			explanation = fmt.Sprintf("runs in the variant `%s`, on the image `%s`", v.name, v.server.Image)
 		}
 
 		i := slices.IndexFunc(gaps, func(g gap) bool { return g.explanation == explanation })
