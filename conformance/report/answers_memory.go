@@ -54,7 +54,7 @@ func (c Certificate) windowAdvice() string {
 	}
 
 	if observation.Covers(observation.Default, window) {
-		return "run the suite again with the default wait, on a machine that is not overloaded"
+		return "run the suite again with the default of -observe; an overloaded machine also shortens the observation"
 	}
 
 	advice := fmt.Sprintf(`set a window of %.0fs in conformance.yaml, or run "anarchon certify"`, suggestedWindow.Seconds())

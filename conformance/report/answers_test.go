@@ -191,7 +191,7 @@ func TestMemoryAnswerComparesObservedWithDeclared(t *testing.T) {
 		partOnly = "; the rest of the window was not observed"
 		otherWay = `set a window of 90s in conformance.yaml, or run "anarchon certify"`
 		wait5m   = "pass -observe 5m (with a longer go test -timeout), or " + otherWay
-		runAgain = "run the suite again with the default wait, on a machine that is not overloaded"
+		runAgain = "run the suite again with the default of -observe; an overloaded machine also shortens the observation"
 	)
 	window := func(d time.Duration) store.Memory { return store.Memory{Window: d} }
 

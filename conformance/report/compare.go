@@ -10,7 +10,7 @@ import (
 // summary writes a Markdown table with one row per certificate: the store, its guarantees and its
 // verdict.
 func summary(b *strings.Builder, certificates []Certificate) {
-	b.WriteString("| backend | variant | store | kind | remembers a slot | fences | history | checks | verdict |\n" +
+	b.WriteString("| backend | variant | store | kind | declared memory window | declared fencing | history | checks | verdict |\n" +
 		"|---|---|---|---|---|---|---|---|---|\n")
 	for _, c := range certificates {
 		d := c.Description
