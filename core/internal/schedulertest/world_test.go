@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/supervision"
+	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
 // The driver's tests run in synctest bubbles: the clock is virtual and advances only when all
@@ -27,6 +28,7 @@ type world struct {
 
 	withControl bool              // instances can reach the control records; see controlLink
 	mode        *supervision.Mode // nil unless instances are supervised
+	intercept   wrap.Func         // if not nil, handles the calls of all instances at the store
 
 	over chan struct{} // closed at the end of the test, to unblock killed and hung goroutines
 
@@ -66,6 +68,9 @@ type instance struct {
 func (w *world) start(o core.Options, jobs ...core.Job) *instance {
 	w.t.Helper()
 	in := &instance{w: w, link: &link{Store: w.st, over: w.over}, err: make(chan error, 1)}
+	if w.intercept != nil {
+		in.link.Store = &wrap.Store{To: w.st, By: w.intercept}
+	}
 	if o.OnEvent == nil {
 		o.OnEvent = in.note
 	}
