@@ -118,6 +118,27 @@ func caseJob(works time.Duration, first, second Timing) simJob {
 
 func sameTiming(works time.Duration, t Timing) simJob { return caseJob(works, t, t) }
 
+// dailyJob returns a job that is due at 0:10 every day, and whose slot of the day before is not owed.
+func dailyJob(t Timing) simJob {
+	daily, err := ParseSchedule("10 0 * * *", time.UTC)
+	if err != nil {
+		panic(err)
+	}
+
+	t.Jitter = Disabled
+	t.CatchUp = time.Hour
+	return simJob{
+		schedule: daily,
+		timings:  [2]Timing{t, t},
+		work:     simWorkload{typical: time.Second, fixedDuration: true},
+	}
+}
+
+// hangCommit makes the commit of the next write of the given kind hang for d.
+func (w *simWorld) hangCommit(kind simWriteKind, d time.Duration) {
+	w.store.plannedCommits = append(w.store.plannedCommits, simCommit{kind: kind, length: d, cancelsWaiters: true})
+}
+
 // clock converts minutes and seconds since the start of a scenario to true time.
 func clock(minutes, seconds float64) int64 {
 	return int64((minutes*60 + seconds) * float64(time.Second))
@@ -365,5 +386,59 @@ var simCases = []simCase{
 		}(),
 		setup:  func(w *simWorld) { w.scriptFates("a", "heartbeat", slices.Repeat([]simFate{fateRequestLost}, 11)...) },
 		starts: 1,
+	},
+	{
+		// The commit of a's grant hangs for longer than MaxLate, so the catch-up must collect the grant.
+		// Nodes b and c must wait for that, although the lease has expired when they first see it.
+		name: "commit-hangs", nodes: 3, job: dailyJob(Timing{MaxAttempts: 1}),
+		setup:  func(w *simWorld) { w.hangCommit(writeScheduled, 100*time.Second) },
+		starts: 1,
+	},
+	{
+		// The same with a single instance, which must not take its own grant for a crash.
+		name: "commit-hangs-for-one-instance", nodes: 1, job: dailyJob(Timing{MaxAttempts: 1}),
+		setup:  func(w *simWorld) { w.hangCommit(writeScheduled, 100*time.Second) },
+		starts: 1,
+	},
+	{
+		// No catch-up follows a manual run, so a recall must lead to the grant. The grant is too old to
+		// start, and is handed over, which does not use up the only attempt.
+		name: "commit-of-a-manual-run-hangs", nodes: 1, job: dailyJob(Timing{MaxAttempts: 1}),
+		setup: func(w *simWorld) {
+			w.hangCommit(writeManual, 100*time.Second)
+			w.at(clock(12, 0), func() { w.nodes[0].runNow(w.ledger[0], w.random("run-now")) })
+		},
+		starts: 2, // the slot 0:10 and the manual run
+	},
+	{
+		// The run fails, and the commit of its retry's grant hangs. The retry must start.
+		name: "commit-of-a-retry-hangs", nodes: 3, length: 13 * time.Minute,
+		job: func() simJob {
+			j := dailyJob(Timing{MaxAttempts: 1, RetryFor: 30 * time.Minute})
+			j.work.fails = 1
+			return j
+		}(),
+		setup:  func(w *simWorld) { w.hangCommit(writeRetry, 100*time.Second) },
+		starts: 2,
+	},
+	{
+		// The same, but the commit ends after RetryFor. The retry must not start.
+		name: "commit-of-a-retry-outlasts-its-limit", nodes: 3,
+		job: func() simJob {
+			j := dailyJob(Timing{MaxAttempts: 1, RetryFor: 3 * time.Minute})
+			j.work.fails = 1
+			return j
+		}(),
+		setup:  func(w *simWorld) { w.hangCommit(writeRetry, 5*time.Minute) },
+		starts: 1,
+	},
+	{
+		// Node a crashes, and the commit of the takeover hangs. Its grant is the last attempt, and must start.
+		name: "commit-of-a-takeover-hangs", nodes: 3, job: dailyJob(Timing{MaxAttempts: 2}),
+		setup: func(w *simWorld) {
+			w.hangCommit(writeTakeover, 100*time.Second)
+			w.at(clock(10, 0.5), w.nodes[0].crash)
+		},
+		starts: 2,
 	},
 }

@@ -131,6 +131,7 @@ var simWorldFaults = map[string]func(*simWorld, *rand.Rand){
 	"outage-after-read": func(w *simWorld, r *rand.Rand) {
 		w.faults.atGrantRead = r
 	},
+	"hanging-commit": planHangingCommit,
 	"dependency":     failDependency,
 	"reschedule":     reschedule,
 	"raise-catch-up": raiseCatchUp,

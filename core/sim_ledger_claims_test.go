@@ -2,7 +2,6 @@ package core
 
 import (
 	"slices"
-	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -18,7 +17,7 @@ func (l *simLedger) checkClaimResponse(p *simProcess, c *simCall, req *store.Cla
 
 	now := l.world.store.now()
 	l.clampLeases(now)
-	if sent := now - (l.world.now-c.sent)/int64(time.Millisecond); req.Reason == store.ReasonCatchUp && sent < req.Slot {
+	if sent := l.world.store.clockAt(c.sent); req.Reason == store.ReasonCatchUp && sent < req.Slot {
 		l.tooEarly[simEarlyCatchUp{p, req.Slot}] = true // set even if this response is lost and a duplicate arrives much later
 	}
 
@@ -63,6 +62,7 @@ func (l *simLedger) checkClaimResponse(p *simProcess, c *simCall, req *store.Cla
 		justified = unfinished && !live && r.counted >= r.max
 		l.world.coverage.Exhausted++
 		if unfinished {
+			l.checkLostGrant(r.last(), c)
 			l.close(r, c, req)
 		}
 	case store.VerdictLate:

@@ -18,9 +18,10 @@ type simReply = func(*machine, instant)
 type simCall struct {
 	p           *simProcess
 	verb        string
-	job         string // empty for a recall
-	sent        int64  // true time
-	deadline    int64  // monotonic
+	job         string              // empty for a recall
+	claim       *store.ClaimRequest // nil for other calls
+	sent        int64               // true time
+	deadline    int64               // monotonic
 	apply       func(*simCall) simReply
 	onError     func(error) simReply
 	arrived     simReply // a result that arrived while the process was paused
@@ -30,6 +31,8 @@ type simCall struct {
 	isDuplicate bool // the request being applied is a delayed duplicate
 	refused     bool // the caller received ErrNotApplied, so no duplicate may be applied
 	done        bool
+
+	followsFailure bool // simJobView.failedRecently held when the claim was sent
 }
 
 // The errors that a caller receives in place of a response. errSimUnclassified matches no error
@@ -124,7 +127,7 @@ func (f *simFate) clean() bool {
 }
 
 // call sends a request to the store through the simulated network.
-func (p *simProcess) call(verb, job string, timeout time.Duration, apply func(*simCall) simReply, fail func(error) simReply) {
+func (p *simProcess) call(verb, job string, timeout time.Duration, apply func(*simCall) simReply, fail func(error) simReply) *simCall {
 	w := p.world
 	c := &simCall{p: p, verb: verb, job: job, sent: w.now, deadline: p.node.mono() + int64(timeout), apply: apply, onError: fail}
 	p.calls = append(p.calls, c)
@@ -153,6 +156,7 @@ func (p *simProcess) call(verb, job string, timeout time.Duration, apply func(*s
 	if f.requestLost || f.responseLost || f.requestDelay+f.responseDelay > timeout/2 {
 		c.awaitDeadline()
 	}
+	return c
 }
 
 func (c *simCall) isRead() bool {

@@ -292,6 +292,10 @@ func (p *simPlan) addFaults(r *rand.Rand, profile uint64) {
 		add(profile == 1 || profile == 4, simFaultRate{"long-outage", time.Hour})
 		add(profile == 3, simFaultRate{"lost-grant", 30 * time.Minute})
 	}
+	hasStoreFaults := profile == 4 || all
+	if p.kind == store.KindLease && hasStoreFaults {
+		p.faults = append(p.faults, simFaultRate{kind: "hanging-commit", every: 30 * time.Minute})
+	}
 	if p.screens && (profile == 1 || profile == 4) {
 		p.faults = append(p.faults, simFaultRate{kind: "outage-after-read", every: 20 * time.Minute})
 	}

@@ -20,7 +20,11 @@ type simStore struct {
 
 	outage simOutage
 	until  int64    // true time when the outage ends
-	held   []func() // requests that wait for a stalled store
+	held   []func() // requests that wait for a stalled store or a hanging commit
+
+	commit         simCommit   // the commit that hangs, during outageCommitHangs
+	plannedCommits []simCommit // each hangs the next write that it matches
+	backdatedBy    int64       // how far its clock is set back while it applies the write of a hanging commit
 
 	// The latest outage, in true time; zero if it spared reads or followed another fault of the store.
 	blackout struct{ from, until int64 }
@@ -30,20 +34,24 @@ type simStore struct {
 type simOutage uint8
 
 const (
-	outageRefuses simOutage = iota + 1 // calls fail immediately with ErrNotApplied
-	outageSilent                       // requests are dropped
-	outageMute                         // requests are applied, but responses are dropped
-	outageStalled                      // requests are applied when the outage ends
-	outageLocked                       // reads succeed and writes are refused
+	outageRefuses     simOutage = iota + 1 // calls fail immediately with ErrNotApplied
+	outageSilent                           // requests are dropped
+	outageMute                             // requests are applied, but responses are dropped
+	outageStalled                          // requests are applied when the outage ends
+	outageLocked                           // reads succeed and writes are refused
+	outageCommitHangs                      // the writes of one job wait for a commit; see simCommit
 )
 
 func (o simOutage) String() string {
-	return [...]string{"", "refuses connections", "drops requests", "applies requests but drops responses", "stalls", "is locked against writes"}[o]
+	return [...]string{
+		"", "refuses connections", "drops requests", "applies requests but drops responses", "stalls",
+		"is locked against writes", "blocks the writes of one job",
+	}[o]
 }
 
 func newSimStore(w *simWorld) *simStore {
 	s := &simStore{world: w, offset: int64(w.plan.storeSkew)}
-	opt := model.Options{Fault: w.plan.fault, Now: func() time.Time { return time.Unix(0, simEpoch+w.now+s.offset) }}
+	opt := model.Options{Fault: w.plan.fault, Now: func() time.Time { return time.UnixMilli(s.now()) }}
 	if w.plan.kind == store.KindClaimOnly {
 		c := w.plan.claimOnly
 		opt.ClaimOnly = &c
@@ -56,7 +64,10 @@ func newSimStore(w *simWorld) *simStore {
 func (w *simWorld) trueTime() int64 { return (simEpoch + w.now) / int64(time.Millisecond) }
 
 // now returns the store's clock in Unix milliseconds.
-func (s *simStore) now() int64 { return (simEpoch + s.world.now + s.offset) / int64(time.Millisecond) }
+func (s *simStore) now() int64 { return s.clockAt(s.world.now - s.backdatedBy) }
+
+// clockAt returns the store's clock at the given true time, if it has not jumped since.
+func (s *simStore) clockAt(t int64) int64 { return (simEpoch + t + s.offset) / int64(time.Millisecond) }
 
 func (s *simStore) down() bool { return s.outage != 0 }
 
@@ -67,7 +78,8 @@ func (s *simStore) fail(how simOutage, d time.Duration) {
 
 	s.blackout.from = 0
 	s.blackout.until = 0
-	if how != outageLocked && s.world.now-s.disturbedAt > int64(s.world.plan.maxLease()+time.Minute) {
+	sparesReads := how == outageLocked || how == outageCommitHangs
+	if !sparesReads && s.world.now-s.disturbedAt > int64(s.world.plan.maxLease()+time.Minute) {
 		s.blackout.from = s.world.now
 		s.blackout.until = s.until
 	}
@@ -95,6 +107,7 @@ func (s *simStore) restore() {
 // jump moves the store's clock. A forward jump expires leases early, so their holders are exempt
 // from the lease invariants until they next renew.
 func (s *simStore) jump(by time.Duration) {
+	s.endCommit()
 	s.world.record(simEntry{actor: "store", what: "has its clock moved by {d}", d: by})
 	s.offset += int64(by)
 	s.disturbedAt = s.world.now
@@ -123,6 +136,10 @@ func (s *simStore) heal() {
 
 // receive handles a request that has reached the store, according to the current outage.
 func (s *simStore) receive(c *simCall, f simFate) {
+	if s.startPlannedCommit(c, f) {
+		return
+	}
+
 	c.metOutage = s.down() && !c.faulty
 	switch s.outage {
 	case outageRefuses:
@@ -138,10 +155,13 @@ func (s *simStore) receive(c *simCall, f simFate) {
 		f.responseLost = true
 		f.callerErr = nil
 	case outageStalled:
-		c.markFaulty()
-		s.held = append(s.held, func() { c.applyAndRespond(f) })
-		c.awaitDeadline()
+		s.hold(c, func() { c.applyAndRespond(f) })
 		return
+	case outageCommitHangs:
+		if !c.isRead() && c.job == s.commit.job {
+			s.awaitCommit(c, f)
+			return
+		}
 	case outageLocked:
 		if !c.isRead() {
 			c.refused = true
@@ -150,6 +170,13 @@ func (s *simStore) receive(c *simCall, f simFate) {
 		}
 	}
 	c.applyAndRespond(f)
+}
+
+// hold leaves c without a response, and calls apply when the outage ends.
+func (s *simStore) hold(c *simCall, apply func()) {
+	c.markFaulty()
+	s.held = append(s.held, apply)
+	c.awaitDeadline()
 }
 
 var simContext = context.Background()
