@@ -86,11 +86,26 @@ func (v *simJobView) failedRecently() bool {
 	return failedAt != 0 && v.p.node.mono()-failedAt < int64(grace)
 }
 
+// recordBlocked records the processes whose last claim of the job has failed, if the lease of the grant a
+// has expired during its commit.
+func (l *simLedger) recordBlocked(a *simAttempt) {
+	w := l.world
+	if a.live(w.store.clockAt(w.now)) {
+		return
+	}
+
+	for _, n := range w.nodes {
+		if n.proc != nil && n.proc.jobs[l.no].lastClaimFailed {
+			a.blocked = append(a.blocked, n.proc.jobs[l.no])
+		}
+	}
+}
+
 // sawNoFailure reports whether the process had no reason to give the holder of a a grace before it sent
-// the takeover c, because none of its own calls had failed recently.
+// the takeover c, because none of its own calls had failed recently, or behind the commit of a.
 //
 // Limit: "An outage is not a crash", another instance did not notice the outage.
 func (v *simJobView) sawNoFailure(a *simAttempt, c *simCall) bool {
 	gaveGrace := a.at <= v.probedAt && v.probedAt <= c.sent
-	return !gaveGrace && !c.followsFailure
+	return !gaveGrace && !c.followsFailure && !slices.Contains(a.blocked, v)
 }
