@@ -88,7 +88,7 @@ func (insp *inspector) readMissingStandbys(ctx context.Context) error {
 	// The statement is not prepared, because a failure to prepare it would have to close the connection.
 	rows, _ := insp.conn.Query(ctx, insp.file("sync_standbys"), pgx.QueryExecModeExec) // CollectRows returns the error
 	clients, err := pgx.CollectRows(rows, pgx.RowToStructByPos[replicationClient])
-	if code := sqlState(err); code == noPrivilege || code == noFunction {
+	if sqlState(err) != "" { // the role may not read the view, or the server lacks it; a warning must not stop a start
 		return nil
 	}
 	if err != nil {
