@@ -13,7 +13,7 @@ import (
 var retryChecks = []kit.Check{{
 	ID:       "retry/same-grant",
 	Promises: []string{"R-CLAIM-2"},
-	Says: "a claim repeated with the same claim id, through the same process, through others and as a catch-up, " +
+	Says: "a claim repeated with the same claim id, through the same process, through others and on a lease store as a catch-up, " +
 		"gets the same attempt and token again; the history has one attempt",
 	Causes: "the claim id is not stored with the grant, or is kept only inside one process; the repeat counts as an attempt",
 	Do: func(r *kit.Run) {
@@ -26,10 +26,12 @@ var retryChecks = []kit.Check{{
 		}
 
 		// An instance that has had no response within MaxLate repeats the id in its catch-up.
-		catchUp := g.Req
-		catchUp.Reason = store.ReasonCatchUp
-		catchUp.MaxLate += time.Hour
-		wantSameGrant(r, g, procs[0].Claim(catchUp))
+		if r.Leases() {
+			catchUp := g.Req
+			catchUp.Reason = store.ReasonCatchUp
+			catchUp.MaxLate += time.Hour
+			wantSameGrant(r, g, procs[0].Claim(catchUp))
+		}
 
 		wantOnlyAttempt(r, procs[1], g)
 		wantAttempt(r, procs[1], g, store.StatusRunning, notHandedOver)
