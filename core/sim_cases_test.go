@@ -441,4 +441,15 @@ var simCases = []simCase{
 		},
 		starts: 2,
 	},
+	{
+		// The same with OverlapAllow, where the takeover becomes a standby again after its first timeout;
+		// see deferTakeover. Its id must survive that.
+		name: "commit-of-a-deferred-takeover-hangs", nodes: 3,
+		job: dailyJob(Timing{MaxAttempts: 2, Overlap: OverlapAllow, Lease: 6 * time.Second}),
+		setup: func(w *simWorld) {
+			w.hangCommit(writeTakeover, 100*time.Second)
+			w.at(clock(10, 0.5), w.nodes[0].crash)
+		},
+		starts: 2,
+	},
 }

@@ -86,16 +86,17 @@ func (v *simJobView) failedRecently() bool {
 	return failedAt != 0 && v.p.node.mono()-failedAt < int64(grace)
 }
 
-// recordBlocked records the processes whose last claim of the job has failed, if the lease of the grant a
-// has expired during its commit.
+// recordBlocked records the processes whose last claim of the job has failed during the commit of the
+// grant a, if a's lease has expired meanwhile.
 func (l *simLedger) recordBlocked(a *simAttempt) {
 	w := l.world
 	if a.live(w.store.clockAt(w.now)) {
 		return
 	}
 
+	decidedAt := w.now - w.store.backdatedBy
 	for _, n := range w.nodes {
-		if n.proc != nil && n.proc.jobs[l.no].lastClaimFailed {
+		if n.proc != nil && n.proc.jobs[l.no].claimFailedAt > decidedAt {
 			a.blocked = append(a.blocked, n.proc.jobs[l.no])
 		}
 	}
