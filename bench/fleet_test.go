@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -35,7 +36,7 @@ func launch(t *testing.T, watchDir string, cfgs ...hostConfig) fleet {
 		cfg.Timing.Overlap = core.OverlapSkip
 		cfg.HeldTiming.Overlap = core.OverlapSkip
 
-		cmd := exec.Command(os.Args[0])
+		cmd := exec.Command(cmp.Or(cfg.Program, os.Args[0]))
 		cmd.Env = append(os.Environ(), envHost+"=1")
 		if watchDir != "" {
 			cmd.Env = append(cmd.Env, envWatch+"="+watchDir)

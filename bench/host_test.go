@@ -19,6 +19,8 @@ type hostConfig struct {
 	Name   string
 	Plugin pluginConfig
 
+	Program string `json:"-"` // the test binary that runs the instance and its plugin; empty for this one
+
 	Jobs   int             // number of burst jobs, named by burstJob
 	Slots  hostprog.Series // when they are due
 	Takes  time.Duration   // duration of each run
