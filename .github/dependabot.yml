@@ -1,5 +1,8 @@
 version: 2
 updates:
+  # The root module's requirements are a floor for every service, so only an advisory raises them; see
+  # decision 17 in docs/internals/decisions.md. The limit of 0 does not apply to security updates.
+  #
   # These nested modules repeat the root module's requirements as indirect ones, which Dependabot
   # skips by default. They stay tidy only if one pull request raises a version in all of them.
   - package-ecosystem: gomod
@@ -14,8 +17,10 @@ updates:
       - dependency-type: all
     schedule:
       interval: weekly
+    open-pull-requests-limit: 0
     groups:
       go-modules:
+        applies-to: security-updates
         patterns: ["*"]
     commit-message:
       prefix: deps

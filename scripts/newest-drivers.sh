@@ -3,9 +3,10 @@
 #
 #   scripts/newest-drivers.sh make test-servers
 #
-# A driver is a direct requirement that an embedded plugin links into a service. The copy is kept if
-# the command fails. -modfile in GOFLAGS cannot replace the copy, because it would also apply to the
-# nested modules and the earlier releases that the tests build.
+# A driver is a direct requirement that an embedded plugin or package telemetry links into a service,
+# which includes gRPC and OpenTelemetry. The copy is kept if the command fails. -modfile in GOFLAGS
+# cannot replace the copy, because it would also apply to the nested modules and the earlier releases
+# that the tests build.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -20,11 +21,13 @@ copy_tree() {
   git ls-files -z --others --exclude-standard | tar -cf - --null -T - | tar -xf - -C "$1"
 }
 
-# list_drivers prints their module paths. SQLite's driver depends on cgo.
+# list_drivers prints their module paths. SQLite's driver depends on cgo. A service brings its own
+# OpenTelemetry SDK, which only the tests of package telemetry import.
 list_drivers() {
   local format='{{with .Module}}{{if not (or .Main .Indirect)}}{{.Path}}{{end}}{{end}}'
   for cgo in 0 1; do
     CGO_ENABLED=$cgo go list -deps -f "$format" ./plugins/*/embed || exit
+    CGO_ENABLED=$cgo go list -deps -test -f "$format" ./telemetry | grep opentelemetry || exit
   done | sort -u
 }
 
