@@ -6,7 +6,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/jobsettings"
+	"github.com/anarchon-go/anarchon/internal/claimonly"
 )
 
 // Judgement is the result of validating one job's timing against a store.
@@ -35,7 +35,7 @@ func Judge(jobs []Job, d store.Description) []Judgement {
 			warnings = append(warnings, s.Warnings()...)
 		}
 		warnings = append(warnings, retryWarnings(j, full.RetryFor)...)
-		if warning := jobsettings.IgnoredWarning(j.Timing, d.Kind); warning != "" {
+		if warning := claimonly.IgnoredWarning(claimonly.Timing(j.Timing), d.Kind); warning != "" {
 			warnings = append(warnings, warning)
 		}
 
