@@ -95,7 +95,7 @@ func (s settings) withheldWarnings() []string {
 		return nil
 	}
 	return []string{describeWithheld(names) + ", so the plugin may use another server, database or TLS mode than the service. " +
-		"To keep this connection, put its settings in the url. " +
+		"To keep this connection, unset the variables, or put its settings in the url. " +
 		"To use the variables, add their names to Plugin.Env (-env on the command line); " +
 		"if that changes the database, stop all instances first, because instances on different databases each run every slot"}
 }

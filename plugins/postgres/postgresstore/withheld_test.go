@@ -28,6 +28,16 @@ func TestWithheldVariables(t *testing.T) {
 	}
 }
 
+func TestWithheldWarningNamesEveryRemedy(t *testing.T) {
+	t.Setenv(withheldenv.Var, "PGOPTIONS")
+	warnings := strings.Join(settings{url: "postgres://app@db/app"}.withheldWarnings(), "\n")
+	for _, want := range []string{"unset the variables", "in the url", "Plugin.Env"} {
+		if !strings.Contains(warnings, want) {
+			t.Errorf("warnings = %q, want %q in them", warnings, want)
+		}
+	}
+}
+
 func TestWithheldVariablesAreReported(t *testing.T) {
 	set := testSettings(t)
 	onlyWithPasswords(t, set)
