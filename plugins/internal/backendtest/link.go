@@ -65,3 +65,6 @@ func NewLink(t *testing.T, target string) *Link {
 
 // LimitToOneConnection makes the link write refusal to every further connection, and close it.
 func (l *Link) LimitToOneConnection(refusal string) { l.refusal.Store(&refusal) }
+
+// Silence drops all further responses on the connections that the link has accepted so far.
+func (l *Link) Silence() { l.dead.Store(int64(l.Accepted())) }

@@ -142,7 +142,7 @@ func (p Pool) TimeoutKeepsConnection(t *testing.T) (timeouts error) {
 		t.Errorf("5 timeouts closed %d connections; want at most 1", closed)
 	}
 
-	l.dead.Store(int64(l.Accepted()))
+	l.Silence()
 	await.Success(t, "dead connections are replaced", func() error { return claimWithin(time.Second) })
 	return timeouts
 }
