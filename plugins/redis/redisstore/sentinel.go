@@ -42,6 +42,8 @@ func newSentinelPools(s *settings, key string, log *slog.Logger) pools {
 	return newPools(s, watcher, connpool.Config[connection]{Open: open, Check: isCurrent})
 }
 
+// openSentinelConn connects to the primary. If that fails and the primary has been replaced, it tries
+// the successor too, because a start or a command makes no second call.
 func openSentinelConn(ctx context.Context, s *settings, key string, clients *clientSet, watcher *sentinel.Watcher) (connection, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.openTimeout())
 	defer cancel()
@@ -50,6 +52,27 @@ func openSentinelConn(ctx context.Context, s *settings, key string, clients *cli
 	if err != nil {
 		return nil, &dialError{err}
 	}
+
+	c, err := connectToPrimary(ctx, s, key, clients, watcher, primary)
+	wasReplaced := primary.Term.Err() != nil
+	if err == nil || !wasReplaced || ctx.Err() != nil {
+		return c, err
+	}
+
+	successor, err := watcher.Primary(ctx)
+	if err != nil {
+		return nil, &dialError{err}
+	}
+	return connectToPrimary(ctx, s, key, clients, watcher, successor)
+}
+
+// connectToPrimary connects to primary, unless its term ends first. It reports a failure to the
+// watcher, which may then elect another primary.
+func connectToPrimary(
+	ctx context.Context, s *settings, key string, clients *clientSet, watcher *sentinel.Watcher, primary *sentinel.Primary,
+) (connection, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	stop := context.AfterFunc(primary.Term, cancel)
 	defer stop()
 
