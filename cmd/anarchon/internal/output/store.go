@@ -38,7 +38,7 @@ func (r *StoreReport) Table() *Table {
 	} else {
 		t.Row("  clock", r.Clock)
 	}
-	t.Row("  fences stale runners", yesNo(r.Fenced))
+	t.Row("  fences stale holders", yesNo(r.Fenced))
 	t.Row("  keeps history", yesNo(r.History))
 	t.Row("  format", r.Format)
 
