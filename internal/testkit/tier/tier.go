@@ -1,29 +1,45 @@
-// Package tier lets a test leave work to make check-all, which runs nightly and before a release.
-// That suits work that repeats a check on an older server, an older release or more seeds, and
-// tests of other tests.
+// Package tier divides the tests into two tiers. The first runs before a merge and under plain go test.
+// The second runs nightly and before a release. It suits work that repeats a check on an older server,
+// an older release or more seeds, and tests of other tests.
 //
-// Only make check leaves anything out. Plain go test runs every test that it selects.
+//	go test ./core                           the first tier
+//	ANARCHON_TEST_TIER=all go test ./core    both tiers, as with every make target except make check
+//	go test ./core -run TestMutants          both tiers, because the tests are selected by name
 package tier
 
 import (
+	"flag"
 	"os"
 	"testing"
 )
 
 const (
-	// Variable is the environment variable that selects a tier.
+	// Variable is the environment variable that selects the tiers.
 	Variable = "ANARCHON_TEST_TIER"
-	// Merge is the value of Variable that selects only the checks that must pass before a merge.
+	// Merge is the value of Variable that selects only the first tier, even with -run.
 	Merge = "merge"
+	// All is the value of Variable that selects both tiers.
+	All = "all"
 	// SkipPrefix starts the message of [Nightly], so that scripts/testall can count these tests.
-	SkipPrefix = "left to make check-all: "
+	SkipPrefix = "left to make check-all, or set " + Variable + "=" + All + ": "
 )
 
-// IsMerge reports whether the run is limited to the checks before a merge. Call it during a test,
-// because go test's cache does not notice a variable that is read before the tests start.
-func IsMerge() bool { return os.Getenv(Variable) == Merge }
+// IsMerge reports whether the run is limited to the first tier. Call it during a test, because
+// go test's cache does not notice a variable that is read before the tests start.
+func IsMerge() bool {
+	run := flag.Lookup("test.run")
+	isSelectedByName := run != nil && run.Value.String() != ""
+	return isMerge(os.Getenv(Variable), isSelectedByName)
+}
 
-// Nightly skips the test if the run is limited to the checks before a merge.
+func isMerge(variable string, isSelectedByName bool) bool {
+	if variable == "" {
+		return !isSelectedByName
+	}
+	return variable != All
+}
+
+// Nightly skips the test if the run is limited to the first tier.
 func Nightly(t testing.TB, reason string) {
 	t.Helper()
 	if IsMerge() {
