@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -10,6 +11,29 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/plugincmd"
 )
+
+// "ok" would suggest that the backend conforms.
+func TestNewBackendFailsWithoutItsEngine(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds a test program")
+	}
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	t.Chdir(t.TempDir())
+	code, _, errs := runCommand(t, "new-backend", "-claim-only", "cache", "-anarchon", root)
+	wantExitCode(t, code, cli.ExitOK, errs)
+
+	test := exec.CommandContext(t.Context(), "go", "test", "-C", "cache", "-vet=off")
+	test.Env = append(os.Environ(), "CI=", "DOCKER_HOST=unix://"+filepath.Join(t.TempDir(), "none.sock"))
+	out, err := test.CombinedOutput()
+	if err == nil {
+		t.Errorf("go test passed, want a failure:\n%s", out)
+	}
+	wantText(t, string(out), "no container engine answers")
+}
 
 func TestNewBackend(t *testing.T) {
 	root, err := filepath.Abs("../..")

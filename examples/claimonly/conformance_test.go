@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance"
+	"github.com/anarchon-go/anarchon/conformance/containers" // not in the template
 )
 
 // TestConformance builds the plugin in this directory and runs the conformance suite against
@@ -12,5 +13,6 @@ func TestConformance(t *testing.T) {
 	if testing.Short() {
 		t.Skip("skipping the conformance suite in -short mode")
 	}
+	containers.NeedImage(t, "redis-8.6") // not in the template
 	conformance.Run(t, conformance.Options{Plugin: "."})
 }

@@ -5,11 +5,17 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
 
-// Each template of new-backend is identical to its example, which is compiled and tested.
+// exampleOnly matches a line of an example that its template must not have. The claim-only example is
+// part of go test ./..., so it skips its test without a container engine. A new backend must fail
+// instead, because "ok" would suggest that it conforms.
+var exampleOnly = regexp.MustCompile(`(?m)^.* // not in the template\n`)
+
+// Each template of new-backend is otherwise identical to its example, which is compiled and tested.
 func TestNewBackendIsTheExample(t *testing.T) {
 	for _, template := range []backendTemplate{storeTemplate, cellsTemplate, claimOnlyTemplate} {
 		t.Run(template.example, func(t *testing.T) { compareWithExample(t, template.example) })
@@ -28,6 +34,8 @@ func compareWithExample(t *testing.T, dir string) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		want = exampleOnly.ReplaceAll(want, nil)
+
 		if got, err := newBackendFiles.ReadFile("newbackend/" + dir + "/" + f.Name()); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("newbackend/%s/%s differs from %s, %v: copy it", dir, f.Name(), example, err)
 		}
