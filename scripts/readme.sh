@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Runs the commands under "Try it" in README.md as a new user would: in an unprivileged Debian 13
 # container, as an ordinary user without a C compiler, in a shallow clone whose path has a space.
-# The clone has the last commit, without uncommitted changes. Then root runs the first command in
-# that user's clone, as it would in a container with a mounted checkout.
+# The clone has the last commit, without uncommitted changes. Then the user runs go test ./..., which
+# must pass without a container engine. Last, root runs the first command in that user's clone, as it
+# would in a container with a mounted checkout.
 #
 # The container has no network. It uses this machine's Go, which must therefore be for Linux, and
 # downloads the modules from this machine's module cache.
@@ -40,6 +41,7 @@ container=$("$engine" run --rm -d --init --network none \
 trap 'rm -rf "$temporary"; "$engine" rm -f "$container" >/dev/null' EXIT
 
 tar -C "$temporary" -c . | "$engine" exec -i "$container" bash -exc "tar -x; cd 'my projects/anarchon'; $commands"
+"$engine" exec "$container" bash -exc "cd 'my projects/anarchon'; time go test ./..."
 
 # Root uses the user's caches of Go, to save a second compilation.
 "$engine" exec -u root -e GOCACHE=/home/reader/.cache/go-build -e GOPATH=/home/reader/go "$container" \
