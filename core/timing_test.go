@@ -209,8 +209,8 @@ func TestTimingWarnings(t *testing.T) {
 		store store.Description
 		want  int
 	}{
-		{"clearly above the lease", 30 * time.Second, 45 * time.Second, leaseStore, 0},
-		{"not clearly", 30 * time.Second, 45*time.Second - 1, leaseStore, 1},
+		{"lease is two thirds of the gap", 30 * time.Second, 45 * time.Second, leaseStore, 0},
+		{"lease is longer than that", 30 * time.Second, 45*time.Second - 1, leaseStore, 1},
 		{"default lease", 0, 10 * time.Second, leaseStore, 0},
 		{"claim-only has no lease", 30 * time.Second, time.Second, claimOnly, 0},
 	} {
