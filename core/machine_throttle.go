@@ -38,6 +38,11 @@ type throttleState struct {
 const initialClaimLimit = 128
 
 // mayBeInLargeFleet reports whether this instance must expect many others to send the same calls.
+//
+// The evidence is the win rate, which shows a large fleet from about six instances. A new instance has no
+// evidence, so on a lease store any instance with eight jobs ([screen.MinJobs]) counts as part of a large
+// fleet, even if it is alone, until it has won or lost about 32 slots. An instance with many jobs also
+// counts during the rest of its first slot, unless it mostly wins.
 func (m *machine) mayBeInLargeFleet() bool {
 	return m.canScreen() && m.screen.MayBeCrowded(len(m.jobs))
 }
