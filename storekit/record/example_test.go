@@ -21,11 +21,16 @@ type mapStore struct {
 	data map[string][]byte
 }
 
+// Step reads, decides and writes under one lock. It ignores the keys to lock, because s.mu covers
+// the whole map.
 func (s *mapStore) Step(_ context.Context, _ []string, read []record.Range, decide record.Decide) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	writes, err := decide(s.find(read), time.Now().UnixMilli())
+	found := s.find(read)
+	now := time.Now().UnixMilli()
+
+	writes, err := decide(found, now)
 	if err != nil {
 		return err
 	}
