@@ -124,7 +124,7 @@ type Store interface {
 type Decide = func(found []Record, now int64) (write []Record, err error)
 
 // ErrAgain means that the store definitely rolled a step back and that a retry may succeed, for
-// example after a deadlock, a serialization failure or a lock timeout.
+// example after a deadlock or a serialization failure. For a lock timeout, return [ErrHeld].
 var ErrAgain = errors.New("the store rolled the transaction back")
 
 // ErrHeld means that a step wrote nothing because it did not acquire a lock in time. A [Store]
