@@ -44,6 +44,11 @@ type Spec struct {
 	Disk Disk
 	// Clock is a command that sets the server's clock for its next start. The offset in seconds,
 	// such as "+3600", is appended as the last argument.
+	//
+	// If the image shifts the clock with libfaketime, the server's timeouts must still expire, or the
+	// check link/vanished fails; conformance/images/postgres-18-clock/Dockerfile has a workaround.
+	// libfaketime has no effect on a server that is written in Go. If such a server is linked
+	// dynamically, preload conformance/images/redis-8.6-clock/clock.c instead.
 	Clock []string
 }
 
