@@ -20,7 +20,7 @@ import (
 // commands.
 var kitCommands = map[string]func() *cobra.Command{
 	"conform":   placeholder("conform PLUGIN", "Check that a plugin conforms to the protocol"),
-	"scenarios": placeholder("scenarios", "Run failure scenarios with real processes and stores, and verify the results"),
+	"scenarios": placeholder("scenarios", "Test a plugin by killing, freezing and disconnecting instances"),
 }
 
 func placeholder(use, short string) func() *cobra.Command {

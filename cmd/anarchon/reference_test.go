@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 )
 
 var update = flag.Bool("update", false, "regenerate docs/reference/command-line.md")
@@ -44,35 +46,45 @@ func TestCommandReferenceIsCurrent(t *testing.T) {
 	}
 }
 
-// commandReference returns a table of the commands below root, a table of their common flags and a
-// section for each command, in Markdown.
+// commandReference returns a table of commands for each group of root, a table of their common
+// flags and a section for each command, in Markdown.
 func commandReference(root *cobra.Command) string {
 	var b strings.Builder
 	commands := documentedCommands(root)
-	b.WriteString("\n## Commands\n\n| Command | Purpose |\n|---|---|\n")
-	for _, c := range commands {
-		anchor := strings.ReplaceAll(c.CommandPath(), " ", "-")
-		fmt.Fprintf(&b, "| [`%s`](#%s) | %s |\n", c.CommandPath(), anchor, escapeMarkdown(c.Short))
-	}
+	b.WriteString("\n## Commands\n")
+	writeCommandTables(&b, commands)
 
 	common := commonFlags(commands)
 	b.WriteString("\n## Common flags\n\nThe section of each command lists which of these flags the command takes.\n")
 	writeFlagTable(&b, common)
 
 	for _, c := range commands {
-		fmt.Fprintf(&b, "\n## %s\n\n%s.\n\n", c.CommandPath(), escapeMarkdown(c.Short))
-		// Long is formatted for a terminal, so it is shown verbatim.
-		fmt.Fprintf(&b, "```text\n%s\n```\n", strings.TrimSpace("Usage: "+c.UseLine()+"\n\n"+c.Long))
-		writeFlags(&b, flagRows(c), common)
-		if c.Example != "" {
-			b.WriteString("\n```sh\n")
-			for line := range strings.SplitSeq(c.Example, "\n") {
-				fmt.Fprintln(&b, strings.TrimPrefix(line, "  "))
-			}
-			b.WriteString("```\n")
+		fmt.Fprintf(&b, "\n## %s\n\n%s.\n\n```sh\n", c.CommandPath(), escapeMarkdown(c.Short))
+		for line := range strings.SplitSeq(c.Example, "\n") {
+			fmt.Fprintln(&b, strings.TrimPrefix(line, "  "))
 		}
+		b.WriteString("```\n")
+
+		// Long is formatted for a terminal, so it is shown verbatim.
+		details := "Usage: " + c.UseLine() + "\n\n" + cli.WrapHelp(c.Long)
+		fmt.Fprintf(&b, "\n```text\n%s\n```\n", strings.TrimSpace(details))
+		writeFlags(&b, flagRows(c), common)
 	}
 	return b.String()
+}
+
+// writeCommandTables writes a table for each group. A subcommand is in the table of its parent.
+func writeCommandTables(b *strings.Builder, commands []*cobra.Command) {
+	group := ""
+	for _, c := range commands {
+		if next := cmp.Or(c.GroupID, c.Parent().GroupID); next != group {
+			group = next
+			fmt.Fprintf(b, "\n### %s\n\n| Command | Purpose |\n|---|---|\n", group)
+		}
+
+		anchor := strings.ReplaceAll(c.CommandPath(), " ", "-")
+		fmt.Fprintf(b, "| [`%s`](#%s) | %s |\n", c.CommandPath(), anchor, escapeMarkdown(c.Short))
+	}
 }
 
 // documentedCommands returns the visible commands below parent, without cobra's built-in commands
@@ -149,18 +161,14 @@ func flagRows(c *cobra.Command) (rows []flagRow) {
 			return
 		}
 
-		argument, usage := pflag.UnquoteUsage(f)
-		if argument == "stringArray" {
-			argument = "string"
-		}
+		argument, usage, value := cli.DescribeFlag(f)
 		syntax := "`" + strings.TrimSpace("-"+f.Name+" "+argument) + "`"
 		if f.Shorthand != "" {
 			syntax = "`-" + f.Shorthand + "`, " + syntax
 		}
 
-		value := ""
-		if !slices.Contains([]string{"", "false", "0", "0s", "[]"}, f.DefValue) {
-			value = "`" + f.DefValue + "`"
+		if value != "" {
+			value = "`" + value + "`"
 		}
 		rows = append(rows, flagRow{name: "`-" + f.Name + "`", syntax: syntax, value: value, usage: escapeMarkdown(usage)})
 	})

@@ -3,6 +3,8 @@
 package main
 
 import (
+	"maps"
+	"slices"
 	_ "time/tzdata" // for machines without time zone data, such as small images
 
 	"github.com/spf13/cobra"
@@ -16,13 +18,14 @@ import (
 func main() {
 	root := &cobra.Command{
 		Use:     "anarchon",
-		Long:    "anarchon-kit is the part of anarchon that tests plugins and sets up databases.",
+		Short:   "anarchon-kit is the part of anarchon that tests plugins and sets up databases",
+		Example: "  anarchon conform ./mybackend",
 		Version: version.String(),
 	}
-	root.AddCommand(setup.Command())
-	for _, command := range kit.Commands {
-		root.AddCommand(command())
+	for _, name := range slices.Sorted(maps.Keys(kit.Commands)) {
+		root.AddCommand(kit.Commands[name]())
 	}
+	root.AddCommand(setup.Command())
 
 	cli.Finish(root)
 	cli.Main(root)

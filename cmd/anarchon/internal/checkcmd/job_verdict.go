@@ -21,7 +21,7 @@ import (
 
 // JobsFileHelp describes the format of the -jobs file in the help of doctor and certify.
 const JobsFileHelp = `
-The file is a crontab, as for anarchon cron, or a YAML jobs file like the one below. Each
+The file of -jobs is a crontab, as for anarchon cron, or a YAML jobs file like the one below. Each
 job may also set lease, heartbeat, jitter, max-late, catch-up, overlap, max-attempts,
 history-size, stop-timeout, no-catch-up-when-new and retry-for (see core.Timing), start and
 end (RFC 3339 times), and command, timeout, retries and retry-delay (for anarchon cron).

@@ -33,8 +33,13 @@ func NextCommand() *cobra.Command {
 ("every 5m"), as every instance computes them. Clock changes between the slots, such as
 daylight saving time, are shown too. The expression may name its own zone, with a CRON_TZ=
 prefix. "@every 1h30m", "at 2027-03-27T09:00:00Z" and "manual" are also accepted.`,
-		Example: `  anarchon next "30 2 * * *" -tz Europe/Athens -n 5
+		Example: `  # The next five slots, in a time zone
+  anarchon next "30 2 * * *" -tz Europe/Athens -n 5
+
+  # The slots around a change to daylight saving time
   anarchon next "30 3 * * *" -tz Europe/Athens -from 2027-03-27
+
+  # The slots of an interval
   anarchon next "every 90s"`,
 		Args: cli.One("give one expression, in quotes"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -28,10 +28,15 @@ func Command() *cobra.Command {
 	var d demo
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Run three instances on SQLite, kill one, and watch another take over its run",
+		Short: "Start three instances, kill one, and watch another take over",
 		Long: demoIntro + `
 The killed instance is restarted later. At the end, or on Ctrl-C, all instances stop
 gracefully and the history is printed.`,
+		Example: `  # Run for 30 seconds on a temporary SQLite file
+  anarchon demo
+
+  # Keep the file, to inspect it afterwards with anarchon runs
+  anarchon demo -for 1m -db demo.db`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return d.run(cmd.Context()) },
 	}
@@ -50,8 +55,8 @@ run and skip:
 
   tick    every 2 s, short: the instances take turns
   slow    every 3 s, takes 7 s: slots that are due meanwhile are skipped
-  report  every minute, takes 8 s: its runner is killed with kill -9, and a standby
-          takes over when the lease (3 s) expires
+  report  every minute, takes 8 s: its holder is killed with kill -9, and a
+          standby takes over when the lease (3 s) expires
 `
 
 // The demo uses short timings so that the takeover happens soon.

@@ -28,8 +28,11 @@ func instanceCommand() *cobra.Command {
 		Short: "Run one instance with dummy jobs, to kill, freeze or stop manually",
 		Long: `Runs jobs that only sleep, and describes each event on standard output. Warnings from
 the scheduler and the plugin are logged to standard error; use 2>FILE to separate them.`,
-		Example: `  anarchon demo instance -name A -store sqlite:jobs.db -job long,every=20s,takes=15s
-  anarchon demo instance -name B -store sqlite:jobs.db -job long,every=20s,takes=15s`,
+		Example: `  # Start each in its own terminal, and then kill the holder of a run
+  anarchon demo instance -name A -store sqlite:jobs.db \
+    -job long,every=20s,takes=15s
+  anarchon demo instance -name B -store sqlite:jobs.db \
+    -job long,every=20s,takes=15s`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, text := range jobs {
@@ -68,7 +71,8 @@ the scheduler and the plugin are logged to standard error; use 2>FILE to separat
 	where.URL.IgnoreEnv = true
 	where.Add(cmd)
 	f.StringArrayVar(&jobs, "job", nil,
-		"a job, NAME,every=10s,takes=1s[,overlap=allow][,ignores=true][,first=2026-01-02T15:04:05Z]; "+
+		"a job, NAME,every=10s,takes=1s, to which you can append overlap=allow, ignores=true or "+
+			"first=2026-01-02T15:04:05Z, each after a comma; "+
 			"repeatable; default: the demo's")
 	f.DurationVar(&config.Lease, "lease", 6*time.Second, "lease of a run")
 	f.DurationVar(&config.Heartbeat, "heartbeat", time.Second, "time between lease renewals")

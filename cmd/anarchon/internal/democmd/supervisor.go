@@ -23,8 +23,8 @@ type supervisor struct {
 	events  chan func() // output and exit events of the instances, executed by run
 	running int         // number of instance processes
 
-	runners          map[string]string // the instance that ran each attempt
-	victim           hostprog.Line     // the "started" event of the run whose runner is killed
+	holders          map[string]string // the instance that ran each attempt
+	victim           hostprog.Line     // the "started" event of the run whose holder is killed
 	killed, takeover time.Time         // when the victim was killed, and its run taken over; zero until then
 	stopped          time.Time         // when the instances were asked to stop; zero until then
 	kill, restart    <-chan time.Time  // the timers for the victim's instance; nil unless started
@@ -35,7 +35,7 @@ type supervisor struct {
 // in time are killed.
 func (s *supervisor) run(ctx context.Context) error {
 	s.instances = map[string]*demoInstance{}
-	s.runners = map[string]string{}
+	s.holders = map[string]string{}
 	s.events = make(chan func(), 100)
 	for _, name := range []string{"A", "B", "C"} {
 		s.spawn(name)
@@ -110,10 +110,10 @@ func (s *supervisor) handleLine(l hostprog.Line) {
 
 	if l.What == "started" { // verify the demo's main point: no attempt runs twice
 		attempt := fmt.Sprintf("%s %s, attempt %d", l.Job, clock(l.Slot), l.Attempt)
-		if first, twice := s.runners[attempt]; twice {
+		if first, twice := s.holders[attempt]; twice {
 			s.fault("%s was run by %s and by %s", attempt, first, l.Instance)
 		}
-		s.runners[attempt] = l.Instance
+		s.holders[attempt] = l.Instance
 	}
 
 	if l.Job != victimJob {
@@ -168,17 +168,17 @@ func (s *supervisor) verdict(out io.Writer) error {
 		return fmt.Errorf("%s", strings.Join(s.faults, "\n"))
 	}
 
-	fmt.Fprintf(out, "%d runs were started, each by one instance only.\n", len(s.runners))
+	fmt.Fprintf(out, "%d runs were started, each by one instance only.\n", len(s.holders))
 	switch {
 	case s.killed.IsZero():
-		fmt.Fprintf(out, "No runner was killed: the %s job did not run long enough. Try -for 60s.\n", victimJob)
+		fmt.Fprintf(out, "No holder was killed: the %s job did not run long enough. Try -for 60s.\n", victimJob)
 	case !s.takeover.IsZero():
 		fmt.Fprintf(out, "%s was killed while it ran %s %s; a standby took the run over %s later (lease %v, heartbeat %v).\n",
 			s.victim.Instance, s.victim.Job, clock(s.victim.Slot), output.Tenths(s.takeover.Sub(s.killed)), demoLease, demoHeartbeat)
 	case s.stopped.Sub(s.killed) > takeoverWithin:
-		return errors.New("the killed runner's run was not taken over in time")
+		return errors.New("the killed holder's run was not taken over in time")
 	default:
-		fmt.Fprintln(out, "The demo ended before the killed runner's lease expired.")
+		fmt.Fprintln(out, "The demo ended before the killed holder's lease expired.")
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 func conformVerifyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify CERTIFICATE|HISTORY …",
-		Short: "Verify saved histories and check that a certificate agrees with them",
+		Short: "Verify saved histories, and that a certificate agrees with them",
 		Long: `Verifies histories against the reference model of the rules. Each argument is a history
 or a certificate (conformance.json), whose histories are read from the same directory.
 Neither the plugin nor the store is needed.
@@ -111,9 +111,10 @@ func verifyHistory(out io.Writer, path string) error {
 
 func conformCompareCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "compare CERTIFICATE …",
-		Short:   "Print a Markdown page that compares certificates",
-		Example: "  anarchon conform compare redis/conformance.json postgres/conformance.json > backends.md",
+		Use:   "compare CERTIFICATE …",
+		Short: "Print a Markdown page that compares certificates",
+		Example: `  anarchon conform compare redis/conformance.json postgres/conformance.json \
+    > backends.md`,
 		Args:    requireFiles("certificates (conformance.json)"),
 		PreRunE: checkFilesExist,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -43,18 +43,25 @@ func scenariosCommand() *cobra.Command {
 	f := scenarioFlags{url: cli.Store{IgnoreEnv: true}}
 	cmd := &cobra.Command{
 		Use:   "scenarios",
-		Short: "Run failure scenarios with real processes and stores, and verify the results",
+		Short: "Test a plugin by killing, freezing and disconnecting instances",
 		Long: `Starts instances A, B and C as processes, then kills, freezes, stops, disconnects and
 restarts them according to a script. It uses their event logs and the store's history to
-verify which instance ran which attempt, and when. Lease and claim-only backends are
+verify which instance ran which attempt, and when. Lease and claim-only stores are
 shown side by side.
 
 The servers listed in a plugin's conformance.yaml are started in containers, unless
 -store or -config gives their addresses. Scenarios that kill or disconnect the store need
 such a container.`,
-		Example: `  anarchon scenarios -plugin sqlite
+		Example: `  # Run every scenario on SQLite
+  anarchon scenarios -plugin sqlite
+
+  # Compare two variants of a plugin in scenarios 2 and 3
   anarchon scenarios -plugin redis -variant default -variant stream-id -only 2,3
+
+  # Write a page with the timelines of all plugins
   anarchon scenarios -all -report report/
+
+  # Measure takeover times, or inject random failures
   anarchon scenarios -plugin postgres -takeovers 50
   anarchon scenarios -plugin redis -chaos 10m -seed 7`,
 		Args: cli.NoArguments,
@@ -72,7 +79,7 @@ such a container.`,
 	fl.StringVar(&f.pictures, "pictures", "", "write only the pictures into this directory")
 	fl.BoolVar(&f.real, "real", false, "use a lease of 30 s and a heartbeat of 5 s; default: 4 s and 500 ms")
 	fl.IntVar(&f.parallel, "parallel", 8, "how many scenarios run concurrently")
-	fl.IntVar(&f.takeovers, "takeovers", 0, "instead of scenarios, kill, stop and freeze this many runners and report takeover times")
+	fl.IntVar(&f.takeovers, "takeovers", 0, "instead of scenarios, kill, stop and freeze this many holders and report takeover times")
 	fl.DurationVar(&f.chaos, "chaos", 0, "instead of scenarios, inject random failures for this long and verify the invariants")
 	fl.Uint64Var(&f.seed, "seed", 0, "seed of -chaos; default: a random one")
 
@@ -168,7 +175,7 @@ func (f *scenarioFlags) runScenarios(
 	return errors.Join(errs...)
 }
 
-// runTakeovers measures takeovers after runners are killed, stopped or briefly frozen. It measures
+// runTakeovers measures takeovers after holders are killed, stopped or briefly frozen. It measures
 // one stage at a time, so that stages do not affect each other's timing.
 func (f *scenarioFlags) runTakeovers(ctx context.Context, out io.Writer, stages []*scenarios.Stage, t scenarios.Timing) error {
 	for _, st := range stages {
@@ -177,7 +184,7 @@ func (f *scenarioFlags) runTakeovers(ctx context.Context, out io.Writer, stages 
 			return err
 		}
 		relativeToLease := func(d time.Duration) string { return fmt.Sprintf("lease %+.2f s", (d - t.Lease).Seconds()) }
-		fmt.Fprintf(out, "%s: %d runners killed with kill -9, lease %v, heartbeat %v; from the kill to the standby's start: %s\n",
+		fmt.Fprintf(out, "%s: %d holders killed with kill -9, lease %v, heartbeat %v; from the kill to the standby's start: %s\n",
 			st.Name, len(took), t.Lease, t.Heartbeat, formatSpread(took, relativeToLease))
 		slowestTakeover := took[len(took)-1]
 
@@ -185,7 +192,7 @@ func (f *scenarioFlags) runTakeovers(ctx context.Context, out io.Writer, stages 
 			return err
 		}
 		seconds := func(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }
-		fmt.Fprintf(out, "%s: %d runners stopped with SIGTERM, heartbeat %v; from the signal to the standby's start: %s\n",
+		fmt.Fprintf(out, "%s: %d holders stopped with SIGTERM, heartbeat %v; from the signal to the standby's start: %s\n",
 			st.Name, len(took), t.Heartbeat, formatSpread(took, seconds))
 		slowestHandOver := took[len(took)-1]
 
@@ -195,7 +202,7 @@ func (f *scenarioFlags) runTakeovers(ctx context.Context, out io.Writer, stages 
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(out, "%s: %d of %d healthy runners kept their run when they were frozen for %v, lease %v, heartbeat %v\n",
+			fmt.Fprintf(out, "%s: %d of %d healthy holders kept their run when they were frozen for %v, lease %v, heartbeat %v\n",
 				st.Name, kept, f.takeovers, stall, t.Lease, t.Heartbeat)
 		}
 

@@ -28,7 +28,7 @@ func PruneCommand() *cobra.Command {
 		Use:   "prune -older-than DURATION JOB …",
 		Short: "Delete jobs that were forgotten long ago",
 		Long: `Permanently deletes jobs, with their history, that anarchon forget hid more than
--older-than ago (lease backends only). It first shows which jobs it will delete, and why
+-older-than ago (lease stores only). It first shows which jobs it will delete, and why
 it keeps the others. It can be interrupted and repeated.
 
 JOB is a name, or a pattern in which * matches any text. A job is kept until its CatchUp

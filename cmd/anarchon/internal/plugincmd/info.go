@@ -25,6 +25,8 @@ func Command() *cobra.Command {
 	cmd := cli.Group(&cobra.Command{
 		Use:   "plugin",
 		Short: "Inspect or benchmark a plugin",
+		Example: `  anarchon plugin info sqlite
+  anarchon plugin bench -store redis://localhost:6379`,
 	})
 	cmd.AddCommand(pluginInfoCommand(), pluginBenchCommand())
 	return cmd
@@ -33,8 +35,11 @@ func Command() *cobra.Command {
 func pluginInfoCommand() *cobra.Command {
 	return withPluginReport(&storeflags.Flags{}, inspect, &cobra.Command{
 		Use:   "info [NAME|PATH]",
-		Short: "Show a plugin's version and options and, with -store or -config, its store",
-		Example: `  anarchon plugin info sqlite
+		Short: "Show a plugin's version and options, and describe its store",
+		Example: `  # List the options that -config accepts
+  anarchon plugin info sqlite
+
+  # With -store or -config, also open and describe the store
   anarchon plugin info ./bin/anarchon-plugin-redis -store redis://localhost:6379`,
 	})
 }

@@ -45,7 +45,7 @@ func NewBackendCommand() *cobra.Command {
 	var cells, claimOnly bool
 	cmd := &cobra.Command{
 		Use:   "new-backend NAME",
-		Short: "Create a new backend from a template that passes the conformance suite",
+		Short: "Create a backend from a template that already conforms",
 		Long: `Creates the directory NAME with a Go module: a lease backend that stores records in a
 SQLite file, and its conformance test. Adapt the code that reads and writes records to
 your store; docs/backends/writing-a-backend.md explains how, and what to check first.
@@ -57,7 +57,10 @@ backend for etcd is safe only while the clocks of all hosts are synchronized.
 
 With -claim-only, the backend only decides which instance runs a slot. It is the shortest
 template. It uses Redis, and its test needs a container engine.`,
-		Example: `  anarchon new-backend mysql -anarchon ../anarchon
+		Example: `  # Start a backend for a store with transactions
+  anarchon new-backend mysql -anarchon ../anarchon
+
+  # Start a backend for a store with compare-and-set
   anarchon new-backend -cells etcd -anarchon ../anarchon`,
 		Args: cli.One("give the new backend's name, such as mysql"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -21,6 +21,8 @@ func Command() *cobra.Command {
 	cmd := cli.Group(&cobra.Command{
 		Use:   "store",
 		Short: "Prepare a store before a service uses it",
+		Example: `  # Print the SQL that creates the tables and grants the role billing access
+  anarchon store setup postgres -role billing`,
 	})
 	cmd.AddCommand(storeSetupCommand())
 	return cmd
@@ -66,8 +68,10 @@ func storeSetupCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "setup [PLUGIN]",
-		Short: "Print or run the SQL that creates a plugin's tables, for services that lack the privileges",
-		Long: `For postgres, prints a psql script that creates or upgrades the plugin's schema. For
+		Short: "Print or run the SQL that creates a plugin's tables",
+		Long: `Use this command if the service lacks the privileges to create its own tables.
+
+For postgres, prints a psql script that creates or upgrades the plugin's schema. For
 mysql, prints a script for the mysql or mariadb client that creates the plugin's table.
 With -run it connects using -store or -config and executes the script. With -role it also
 grants that role or user the privileges that a service needs, none of which allow
@@ -75,8 +79,14 @@ schema changes. Without -role it lists those privileges. If you name the plugin,
 $ANARCHON_STORE is ignored.
 
 The other plugins create what they need when they first start.`,
-		Example: `  anarchon store setup postgres -role billing | psql -v ON_ERROR_STOP=1 "$OWNER_URL"
+		Example: `  # Print the SQL, and run it with psql as the owner of the database
+  anarchon store setup postgres -role billing \
+    | psql -v ON_ERROR_STOP=1 "$OWNER_URL"
+
+  # Connect with the URL in a file, and run the SQL
   anarchon store setup -run -role billing -store @owner-url.txt
+
+  # Print the SQL for MySQL or MariaDB
   anarchon store setup mysql -role billing@10.0.0.% | mysql -u root -p billing`,
 		Args: url.PluginArgument,
 		RunE: func(cmd *cobra.Command, args []string) error {
