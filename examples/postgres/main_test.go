@@ -16,8 +16,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
-// TestThreeReplicas follows the getting-started page: it starts three replicas on an empty
-// database, kills the one that runs the job, and expects another to finish the run.
+// TestThreeReplicas follows the getting-started page on PostgreSQL: it starts three replicas on an
+// empty database, kills the one that runs the job, and expects another to finish the run.
 func TestThreeReplicas(t *testing.T) {
 	url := startPostgres(t)
 	dir := t.TempDir()
