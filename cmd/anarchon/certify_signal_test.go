@@ -33,10 +33,11 @@ func startCertify(t *testing.T, behavior string, wrapper ...string) (p *proc.Pro
 		t.Fatal(err)
 	}
 
-	// If the tests run under nohup, catch the signal, so that certify does not inherit it as ignored.
-	if signal.Ignored(syscall.SIGHUP) {
-		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
-	}
+	// Catch the signal, so that certify does not inherit it as ignored if the tests run under nohup.
+	// signal.Ignored no longer reports that case after another test has caught the signal.
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
 
 	path = filepath.Join(t.TempDir(), "jobs.db")
 	args := slices.Concat(wrapper, []string{program}, thirdPartyArgs(t, behavior, path, "-config", "create=true", "-trust-remove"))
