@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 	"github.com/anarchon-go/anarchon/internal/version"
 )
 
@@ -24,6 +25,7 @@ func TestInstalled(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: recompiles the module as a released version")
 	}
+	tier.Nightly(t, "compiles the whole module again")
 	t.Parallel()
 	v, env := publish(t)
 

@@ -10,13 +10,16 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/plugincmd"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 // "ok" would suggest that the backend conforms.
 func TestNewBackendFailsWithoutItsEngine(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds a test program")
+		t.Skip("-short: builds a test program")
 	}
+	tier.Nightly(t, "compiles the suite again")
+
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
