@@ -23,11 +23,7 @@ func TestDemo(t *testing.T) {
 func TestCommandsOperateQuickstart(t *testing.T) {
 	dir := t.TempDir()
 	service := proc.Start(t, command(t, dir, "quickstart"))
-	line := service.Line()
-	if strings.HasPrefix(line, "nightly run") { // the two jobs catch up in either order
-		line = service.Line()
-	}
-	wantText(t, line, "run of")
+	wantText(t, service.Line(), "run of")
 
 	operate := func(args ...string) string {
 		return anarchon(t, dir, append(args, "-store", "sqlite:quickstart.db", "-namespace", "hello")...)
