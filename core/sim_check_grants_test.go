@@ -10,8 +10,8 @@ import (
 // checkLostGrant verifies that the claim c, which has the verdict Exhausted, does not count the attempt a
 // as a crash, if a's handler never started and its holder could have collected the grant.
 //
-// A fresh seed can fail here by a coincidence, as 13910302 does: an instance whose clock is minutes
-// ahead drops a claim that was refused as early, and a copy of that claim arrives when the slot is due.
+// A fresh seed can fail here by a coincidence: an instance whose clock is minutes ahead drops a claim
+// that was refused as early, and a copy of that claim arrives when the slot is due.
 func (l *simLedger) checkLostGrant(a *simAttempt, c *simCall) {
 	holder := a.proc
 	if !a.isOpen || a.handlerStarted || holder.dead || holder.stopping {

@@ -25,7 +25,7 @@ func TestInstalled(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: recompiles the module as a released version")
 	}
-	tier.Nightly(t, "compiles the whole module again")
+	tier.Slow(t, "compiles the whole module again")
 	t.Parallel()
 	v, env := publish(t)
 

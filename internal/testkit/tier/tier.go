@@ -1,8 +1,9 @@
-// Package tier divides the tests into two tiers. The first runs before a merge and under plain go test.
-// The second runs nightly and before a release. It suits work that repeats a check on an older server,
-// an older release or more seeds, and tests of other tests.
+// Package tier divides the tests into two tiers. The first runs before a merge. The second runs nightly
+// and before a release, and suits work that repeats a check on an older server, an older release or
+// more seeds, and tests of other tests.
 //
-//	go test ./core                           the first tier
+//	go test ./core                           the first tier, without the tests that call [Slow]
+//	ANARCHON_TEST_TIER=merge go test ./core  the whole first tier, as with make check
 //	ANARCHON_TEST_TIER=all go test ./core    both tiers, as with every make target except make check
 //	go test ./core -run TestMutants          both tiers, because the tests are selected by name
 package tier
@@ -44,5 +45,14 @@ func Nightly(t testing.TB, reason string) {
 	t.Helper()
 	if IsMerge() {
 		t.Skip(SkipPrefix + reason)
+	}
+}
+
+// Slow skips a test of the first tier under plain go test, which must finish within Go's default
+// timeout on a laptop. Every make target runs the test.
+func Slow(t testing.TB, reason string) {
+	t.Helper()
+	if os.Getenv(Variable) == "" && IsMerge() {
+		t.Skipf("left to make check, or set %s=%s: %s", Variable, Merge, reason)
 	}
 }
