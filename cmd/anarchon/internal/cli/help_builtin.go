@@ -10,45 +10,28 @@ var builtinHelp = map[string]struct{ short, example, long string }{
 		example: "  anarchon help store setup",
 	},
 	"completion": {
-		short: "Print a script that completes commands and flags in a shell",
-		example: `  # Load completion into the current bash session
-  source <(anarchon completion bash)`,
+		short:   "Print a script that completes commands and flags in a shell",
+		example: "  source <(anarchon completion bash)",
 	},
 	"bash": {
-		short: "Print the completion script for bash",
-		example: `  # Load completion into the current session
-  source <(anarchon completion bash)
-
-  # Install it for new sessions, on Linux and on macOS
-  anarchon completion bash > /etc/bash_completion.d/anarchon
-  anarchon completion bash > "$(brew --prefix)/etc/bash_completion.d/anarchon"`,
-		long: "The script needs the package bash-completion.",
+		short:   "Print the completion script for bash",
+		example: "  source <(anarchon completion bash)",
+		long:    "Add that line to ~/.bashrc to keep completion. It needs the package bash-completion.",
 	},
 	"zsh": {
-		short: "Print the completion script for zsh",
-		example: `  # Load completion into the current session
-  source <(anarchon completion zsh)
-
-  # Install it for new sessions, on Linux and on macOS
-  anarchon completion zsh > "${fpath[1]}/_anarchon"
-  anarchon completion zsh > $(brew --prefix)/share/zsh/site-functions/_anarchon`,
-		long: `If completion is not enabled in zsh yet, add this line to ~/.zshrc:
-
-  autoload -U compinit; compinit`,
+		short:   "Print the completion script for zsh",
+		example: "  source <(anarchon completion zsh)",
+		long:    "Add that line to ~/.zshrc, after the call of compinit, to keep completion.",
 	},
 	"fish": {
-		short: "Print the completion script for fish",
-		example: `  # Load completion into the current session
-  anarchon completion fish | source
-
-  # Install it for new sessions
-  anarchon completion fish > ~/.config/fish/completions/anarchon.fish`,
+		short:   "Print the completion script for fish",
+		example: "  anarchon completion fish | source",
+		long:    "Add that line to ~/.config/fish/config.fish to keep completion.",
 	},
 	"powershell": {
-		short: "Print the completion script for PowerShell",
-		example: `  # Load completion into the current session
-  anarchon completion powershell | Out-String | Invoke-Expression`,
-		long: "To load completion in every session, add that line to your PowerShell profile.",
+		short:   "Print the completion script for PowerShell",
+		example: "  anarchon completion powershell | Out-String | Invoke-Expression",
+		long:    "Add that line to your PowerShell profile to keep completion.",
 	},
 }
 
