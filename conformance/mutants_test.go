@@ -80,11 +80,11 @@ func mutantSetting(m mutants.Mutant, seed uint64) mutants.Setting {
 	return setting
 }
 
-// seedCount returns how many seeds a test uses: one under -short, a fifth before a merge, and
-// otherwise all of them.
+// seedCount returns how many seeds a test uses: one under -short and plain go test, a fifth before
+// a merge, and otherwise all of them.
 func seedCount(all int) uint64 {
 	switch {
-	case testing.Short():
+	case tier.IsReduced():
 		return uint64(min(all, 1))
 	case tier.IsMerge():
 		return uint64(all+4) / 5

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 // The simulation runs many seeds. Each seed describes a fleet of three to five instances that runs
@@ -67,7 +69,7 @@ func TestSimulation(t *testing.T) {
 	seeds := *simSeeds
 	if raceDetector { // a simulation has one goroutine, so a few seeds show that seeds share no state
 		seeds = min(seeds, 4)
-	} else if testing.Short() {
+	} else if tier.IsReduced() {
 		seeds = min(seeds, 16)
 	}
 
@@ -125,7 +127,7 @@ func TestSimulationIsDeterministic(t *testing.T) {
 	}
 
 	seeds := *simSeeds
-	if testing.Short() {
+	if tier.IsReduced() {
 		seeds = min(seeds, 16)
 	}
 

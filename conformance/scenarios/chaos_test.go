@@ -9,6 +9,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 var (
@@ -21,6 +22,7 @@ func TestChaos(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts many processes and waits for real leases")
 	}
+	tier.Slow(t, "injects faults for a minute")
 	t.Parallel()
 
 	seed := *chaosSeed

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/cron"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 var (
@@ -39,7 +40,7 @@ func TestAgainstOracle(t *testing.T) {
 				if len(changes) == 0 {
 					changes = []time.Time{time.Date(2024, 2, 28, 0, 0, 0, 0, time.UTC)}
 				}
-				if testing.Short() {
+				if tier.IsReduced() {
 					changes = changes[len(changes)-1:]
 				}
 

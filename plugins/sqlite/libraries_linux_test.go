@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 // TestTwoLibraries runs services that have the backend in their process and also open the store's
@@ -23,6 +24,7 @@ func TestTwoLibraries(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds three programs")
 	}
+	tier.Slow(t, "builds three programs")
 
 	defaultBuild := buildService(t, "")
 	importBuild := buildService(t, "imports_modernc")

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 // TestRunFromShell builds the plugin with and without cgo, and runs it as an operator would.
@@ -13,6 +14,7 @@ func TestRunFromShell(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds two programs")
 	}
+	tier.Slow(t, "compiles the plugin with and without cgo")
 
 	compiler, err := exec.Command("go", "env", "CC").Output()
 	if err != nil {

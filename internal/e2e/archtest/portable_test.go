@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 // portablePackages must compile on other platforms. make portable builds the same ones.
@@ -24,6 +26,7 @@ func TestPortable(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: parses every dependency")
 	}
+	tier.Slow(t, "type-checks every dependency for three platforms")
 	moduleImports(t) // invalidate the test cache on any source change
 
 	c := typeChecker{positions: token.NewFileSet(), files: map[string]*ast.File{}}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 // TestGuideCanBeFollowed runs the "sh walk" blocks of the guide for backend authors, in order, in
@@ -17,6 +19,7 @@ func TestGuideCanBeFollowed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: builds a new module")
 	}
+	tier.Slow(t, "compiles the suite again")
 
 	guide, err := os.ReadFile(at("docs/backends/writing-a-backend.md"))
 	if err != nil {

@@ -2,7 +2,7 @@
 // and before a release, and suits work that repeats a check on an older server, an older release or
 // more seeds, and tests of other tests.
 //
-//	go test ./core                           the first tier, without the tests that call [Slow]
+//	go test ./core                           the first tier, reduced by [IsReduced] and [Slow]
 //	ANARCHON_TEST_TIER=merge go test ./core  the whole first tier, as with make check
 //	ANARCHON_TEST_TIER=all go test ./core    both tiers, as with every make target except make check
 //	go test ./core -run TestMutants          both tiers, because the tests are selected by name
@@ -48,11 +48,18 @@ func Nightly(t testing.TB, reason string) {
 	}
 }
 
-// Slow skips a test of the first tier under plain go test, which must finish within Go's default
-// timeout on a laptop. Every make target runs the test.
+// isPlain reports whether neither the variable nor -run selects the tests. Such a run must stay well
+// within Go's default timeout on a laptop.
+func isPlain() bool { return os.Getenv(Variable) == "" && IsMerge() }
+
+// IsReduced reports whether a test should use few seeds or repetitions, as it does under -short and
+// under plain go test.
+func IsReduced() bool { return testing.Short() || isPlain() }
+
+// Slow skips a test of the first tier under plain go test. Every make target runs the test.
 func Slow(t testing.TB, reason string) {
 	t.Helper()
-	if os.Getenv(Variable) == "" && IsMerge() {
+	if isPlain() {
 		t.Skipf("left to make check, or set %s=%s: %s", Variable, Merge, reason)
 	}
 }

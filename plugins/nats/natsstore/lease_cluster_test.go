@@ -12,6 +12,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -58,6 +59,7 @@ func TestLeaseInACluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: a cluster of three, and elections")
 	}
+	tier.Slow(t, "waits for elections")
 
 	routes := &routeProxies{t: t}
 	servers := startCluster(t, routes.install)
