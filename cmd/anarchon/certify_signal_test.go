@@ -49,7 +49,12 @@ func startCertify(t *testing.T, behavior string, wrapper ...string) (p *proc.Pro
 // wantNamespaces checks how many namespaces have jobs in a SQLite database.
 func wantNamespaces(t *testing.T, path string, want int) {
 	t.Helper()
-	db, err := sql.Open("sqlite3", path)
+	driver := "sqlite3" // the backend's driver depends on whether there is a C compiler
+	if !slices.Contains(sql.Drivers(), driver) {
+		driver = "sqlite"
+	}
+
+	db, err := sql.Open(driver, path)
 	if err != nil {
 		t.Fatal(err)
 	}
