@@ -16,6 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/modelwalk"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
@@ -49,6 +50,7 @@ func startPooler(t *testing.T, c *containers.Container) *containers.Container {
 // TestPgBouncer goes through PgBouncer, which gives each transaction another
 // server connection.
 func TestPgBouncer(t *testing.T) {
+	tier.Slow(t, "starts a pooler")
 	c := privateServer(t, "postgres-18")
 	pooler := startPooler(t, c)
 	through := func(t *testing.T, database, query string) (direct, pooled settings) {

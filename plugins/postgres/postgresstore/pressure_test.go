@@ -17,6 +17,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -161,6 +162,7 @@ var shortLease = core.Options{Timing: core.Timing{Lease: 3 * time.Second}}
 
 // This test is not parallel, because the pools rightly grow on a machine that is overloaded.
 func TestThirtyInstancesLeaveConnectionsToTheService(t *testing.T) {
+	tier.Slow(t, "starts thirty instances")
 	const instances, jobs = 30, 300
 	f := newFleet(t, testSettings(t), core.Options{})
 	f.start(instances)

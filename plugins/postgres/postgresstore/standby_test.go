@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 // Backups and logical subscribers do not count as standbys. Advising the operator to make commits
 // wait for them would make commits hang.
 func TestStandbys(t *testing.T) {
+	tier.Slow(t, "starts several servers")
 	c := privateServer(t, "postgres-18", "-c", "wal_level=logical")
 	set := settingsOn(t, serverURL(c))
 	a := newAdmin(t, set)

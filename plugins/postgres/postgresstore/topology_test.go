@@ -17,6 +17,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -81,6 +82,7 @@ func (n node) run(script string) {
 // After each change of topology in which every host responds, the running backends and a newly
 // opened one use the same server, or none.
 func TestTopologies(t *testing.T) {
+	tier.Slow(t, "starts several servers")
 	a, b := startNode(t), startNode(t)
 	var addresses sync.Map // from host name to address
 	changeAddresses := func() {

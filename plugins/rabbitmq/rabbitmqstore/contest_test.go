@@ -8,6 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
@@ -28,6 +29,7 @@ func checkLog(t *testing.T, b *Backend, winners map[int64]backendtest.Winner) {
 // Many processes claim the same slots while the broker is killed. Each slot has one winner, and the
 // log agrees.
 func TestOneWinnerThroughRestart(t *testing.T) {
+	tier.Slow(t, "restarts the broker")
 	processes, slots := 8, 200
 	if *full {
 		processes, slots = 50, 1000
