@@ -28,16 +28,13 @@ const (
 // IsMerge reports whether the run is limited to the first tier. Call it during a test, because
 // go test's cache does not notice a variable that is read before the tests start.
 func IsMerge() bool {
+	if variable := os.Getenv(Variable); variable != "" {
+		return variable != All
+	}
+
 	run := flag.Lookup("test.run")
 	isSelectedByName := run != nil && run.Value.String() != ""
-	return isMerge(os.Getenv(Variable), isSelectedByName)
-}
-
-func isMerge(variable string, isSelectedByName bool) bool {
-	if variable == "" {
-		return !isSelectedByName
-	}
-	return variable != All
+	return !isSelectedByName
 }
 
 // Nightly skips the test if the run is limited to the first tier.
