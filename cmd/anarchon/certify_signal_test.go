@@ -3,7 +3,6 @@
 package main
 
 import (
-	"database/sql"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
+	"github.com/anarchon-go/anarchon/internal/testkit/sqlitefile"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
@@ -49,16 +49,7 @@ func startCertify(t *testing.T, behavior string, wrapper ...string) (p *proc.Pro
 // wantNamespaces checks how many namespaces have jobs in a SQLite database.
 func wantNamespaces(t *testing.T, path string, want int) {
 	t.Helper()
-	driver := "sqlite3" // the backend's driver depends on whether there is a C compiler
-	if !slices.Contains(sql.Drivers(), driver) {
-		driver = "sqlite"
-	}
-
-	db, err := sql.Open(driver, path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
+	db := sqlitefile.Open(t, path)
 
 	var got int
 	if err := db.QueryRow("SELECT count(DISTINCT namespace) FROM anarchon_job").Scan(&got); err != nil {

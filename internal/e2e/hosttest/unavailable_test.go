@@ -1,7 +1,6 @@
 package hosttest
 
 import (
-	"database/sql"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,6 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/bundled"
 	"github.com/anarchon-go/anarchon/internal/testkit/port"
+	"github.com/anarchon-go/anarchon/internal/testkit/sqlitefile"
 	"github.com/anarchon-go/anarchon/plugins/mysql/mysqlstore"
 	"github.com/anarchon-go/anarchon/plugins/nats/natsstore"
 	"github.com/anarchon-go/anarchon/plugins/postgres/postgresstore"
@@ -112,17 +112,7 @@ func wantUnavailable(t *testing.T, p storekit.Plugin) {
 // lock is released.
 func TestFileIsLocked(t *testing.T) {
 	path := newFile(t)
-	driver := "sqlite3" // the backend's driver depends on the build
-	if slices.Contains(sql.Drivers(), "sqlite") {
-		driver = "sqlite"
-	}
-	db, err := sql.Open(driver, "file:"+path+"?_txlock=exclusive")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
-
-	tx, err := db.Begin()
+	tx, err := sqlitefile.Open(t, "file:"+path+"?_txlock=exclusive").Begin()
 	if err != nil {
 		t.Fatal(err)
 	}
