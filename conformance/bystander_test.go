@@ -25,10 +25,14 @@ func TestSuiteLeavesBystander(t *testing.T) {
 	skipUnderShort(t)
 
 	const tampering = "{tamper: [./plugin, tamper], damage: true, clear: true}"
-	for _, tc := range []struct{ template, image, variant string }{
-		{"mybackend", "", tampering},
-		{"mongodb", "mongodb-8.0", tampering},
-		{"claimonly", "redis-8.6", "{}"}, // has no tamper program
+	for _, tc := range []struct {
+		template, image, variant string
+		config                   map[string]string
+	}{
+		{template: "mybackend", variant: tampering},
+		{template: "mongodb", image: "mongodb-8.0", variant: tampering},
+		// It has no tamper program. With its own window of 90 s, the bystander's claim would expire during the suite.
+		{template: "claimonly", image: "redis-8.6", variant: "{}", config: map[string]string{"window": "1h"}},
 	} {
 		t.Run(tc.template, func(t *testing.T) {
 			if tc.image != "" {
@@ -38,7 +42,7 @@ func TestSuiteLeavesBystander(t *testing.T) {
 				containers.NeedImage(t, containers.StallImage)
 			}
 
-			owner, err := subject.Load(t.Context(), subject.Options{Path: "../examples/" + tc.template})
+			owner, err := subject.Load(t.Context(), subject.Options{Path: "../examples/" + tc.template, Config: tc.config})
 			if err != nil {
 				t.Fatal(err)
 			}
