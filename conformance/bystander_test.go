@@ -31,7 +31,8 @@ func TestSuiteLeavesBystander(t *testing.T) {
 	}{
 		{template: "mybackend", variant: tampering},
 		{template: "mongodb", image: "mongodb-8.0", variant: tampering},
-		// It has no tamper program. With its own window of 90 s, the bystander's claim would expire during the suite.
+		// The claim-only template has no tamper program. Its usual window of 90 s would let the
+		// bystander's claim expire during the suite.
 		{template: "claimonly", image: "redis-8.6", variant: "{}", config: map[string]string{"window": "1h"}},
 	} {
 		t.Run(tc.template, func(t *testing.T) {
