@@ -7,6 +7,7 @@ quoted=$(printf '%s' "$MARIADB_ROOT_PASSWORD" | sed "s/[\\\\']/\\\\&/g")
 {
   printf "CREATE USER IF NOT EXISTS root@'%%' IDENTIFIED BY '%s';\n" "$quoted"
   echo "GRANT ALL ON *.* TO root@'%' WITH GRANT OPTION;"
+  printf "ALTER USER root@localhost IDENTIFIED BY '%s';\n" "$quoted" # the socket needs the password too
   [ -z "$MARIADB_DATABASE" ] || echo "CREATE DATABASE IF NOT EXISTS \`$MARIADB_DATABASE\`;"
 } >/run/mysqld/init.sql
 shift # "mariadbd"
