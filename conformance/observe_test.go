@@ -126,3 +126,20 @@ func TestCorrectWindowsPassOnALoadedMachine(t *testing.T) {
 		}
 	}
 }
+
+// The workload slows down with the store, but must not claim a slot whose window has ended.
+func TestSlowStoreWithAShortWindowIsLinearizable(t *testing.T) {
+	kitTest(t)
+	t.Parallel()
+	lag := func() time.Duration { return 30 * time.Millisecond } // in each direction
+
+	for _, id := range []string{"linear/shared", "linear/cut-off"} {
+		c, _ := checks.Get(id)
+		for seed := range seedCount(5) {
+			res := runAsUser(t, seed, c, 0, func() kit.Subject { return storeWithWindow(6*time.Second, lag) })
+			if res.Outcome != kit.Pass {
+				t.Errorf("seed %d: want a pass\n%s", seed, res.Text())
+			}
+		}
+	}
+}

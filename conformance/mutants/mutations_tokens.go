@@ -17,6 +17,28 @@ var tokenMutants = []mutantSpec{
 		mutate:      tokensFrom(func(*claim) store.Token { return 1 }),
 	},
 	{
+		name:        "token-counter-not-atomic",
+		description: "a claim-only store reads a job's token counter before the grant, and writes it afterwards",
+		kinds:       claimOnly,
+		breaks:      "R-DESCRIBE-1",
+		check:       "linear/shared",
+		mutate: func(r *rig) {
+			counters := map[string]store.Token{} // by job
+			read := map[processClaim]store.Token{}
+
+			r.with(tokensFrom(func(c *claim) store.Token {
+				counters[c.req.Job] = read[processClaim{by: c.by, id: c.req.ID}] + 1
+				return counters[c.req.Job]
+			}))
+			r.with(before(func(c *claim) {
+				r.mu.Lock()
+				read[processClaim{by: c.by, id: c.req.ID}] = counters[c.req.Job]
+				r.mu.Unlock()
+				time.Sleep(time.Millisecond)
+			}))
+		},
+	},
+	{
 		name:        "tokens-restart",
 		description: "a claim-only store keeps the token counter of all jobs only in RAM",
 		kinds:       claimOnly,

@@ -1,6 +1,7 @@
 package session_test
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -77,5 +78,35 @@ func TestRetryDoesNotWaitForTheObservation(t *testing.T) {
 		if res := <-results; res.Outcome != kit.Pass {
 			t.Error(res.Text())
 		}
+	}
+}
+
+func TestFailureAfterTheWindowNamesTheWindow(t *testing.T) {
+	const window = 6 * time.Second
+	for _, tc := range []struct {
+		took           time.Duration
+		observes, want bool
+	}{
+		{took: window / 2},
+		{took: 2 * window, want: true},
+		{took: 2 * window, observes: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			setting := mutants.Setting{ClaimOnly: model.ClaimOnly{Memory: store.Memory{Window: window}}}
+			subject := mutants.Model(store.KindClaimOnly, model.NoFault, setting)
+			s, err := session.Open(t.Context(), &kit.Suite{Subject: subject}, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer s.Close()
+
+			res := s.Run(t.Context(), kit.Check{ID: "test/slow", Promises: []string{"R-CLAIM-1"}, Observes: tc.observes, Do: func(r *kit.Run) {
+				r.Sleep(tc.took)
+				r.Fatalf("a slot was granted twice")
+			}})
+			if got := strings.Contains(res.Cause, "memory window of 6s"); got != tc.want {
+				t.Errorf("%+v: Cause = %q, want it to name the window: %v", tc, res.Cause, tc.want)
+			}
+		})
 	}
 }
