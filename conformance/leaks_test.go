@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/link"
+	"github.com/anarchon-go/anarchon/internal/version"
 )
 
 func TestLeakReportFindsOpenProxy(t *testing.T) {
 	kitTest(t)
 	// Other tests in this package start plugins concurrently, so match only the proxy's goroutines.
 	defer func(all []string) { suitePackages = all }(suitePackages)
-	suitePackages = []string{"anarchon/conformance/link."}
+	suitePackages = []string{version.Module + "/conformance/link."}
 
 	p, err := link.New("127.0.0.1:1")
 	if err != nil {
@@ -38,7 +39,12 @@ func TestLeakReportFindsOpenProxy(t *testing.T) {
 }
 
 // suitePackages lists the packages whose goroutines must have exited after a run.
-var suitePackages = []string{"anarchon/storekit.", "anarchon/conformance/link.", "anarchon/conformance/kit.", "anarchon/conformance/subject."}
+var suitePackages = []string{
+	version.Module + "/storekit.",
+	version.Module + "/conformance/link.",
+	version.Module + "/conformance/kit.",
+	version.Module + "/conformance/subject.",
+}
 
 // leftGoroutines waits up to within for the goroutines of suitePackages to exit, and returns the
 // stacks of those that remain.
