@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -98,6 +99,9 @@ func cloneWithScript(t *testing.T, commands string) (plugin, first, second strin
 	t.Helper()
 	kitTest(t)
 	skipUnderShort(t)
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows cannot execute scripts/images.sh")
+	}
 	containertest.Need(t)
 	for _, program := range []string{"bash", "docker"} {
 		if _, err := exec.LookPath(program); err != nil {
