@@ -20,6 +20,7 @@ func (j *Job) settings() control.Definition {
 	d := control.Definition{Schedule: j.Schedule, Overlap: cmp.Or(j.Overlap, store.OverlapSkip).String()}
 	if registered := j.Definition(); registered != nil {
 		d = *registered
+		d.Since = max(d.Since, j.Record.ReturnedAt) // no instance had the job while it was forgotten
 	}
 	d.MaxLate = cmp.Or(d.MaxLate, defaultMaxLate)
 	return d
@@ -57,6 +58,7 @@ type pastSlots struct {
 
 	scheduledRuns []int64 // the slots of the attempts that were not manual, oldest first
 	otherUntil    int64   // see [Job.otherScheduleUntil]
+	removedUntil  int64   // see [Job.removedUntil]
 }
 
 // pastSlots returns nil if the job has no past slot, or if nothing shows that an instance ever had
@@ -68,6 +70,7 @@ func (j *Job) pastSlots(s core.Schedule, attempts []store.Attempt, hasLeases boo
 	}
 
 	p := &pastSlots{job: j, facts: j.facts(), schedule: Within(s, j.Window()), otherUntil: j.otherScheduleUntil()}
+	p.removedUntil = j.removedUntil(p.schedule)
 	if hasLeases {
 		p.attempts = append(j.LastAttempts(), attempts...)
 	}
@@ -124,7 +127,12 @@ func (p *pastSlots) evaluate(slot int64) control.Verdict {
 	}
 
 	missed := v.Fate == control.SlotMissed
-	rescheduled := (missed || v.Fate == control.SlotClaimable) && p.mayHaveHadOtherSchedule(slot)
+	mayBeMissed := missed || v.Fate == control.SlotClaimable
+	if mayBeMissed && slot <= p.removedUntil {
+		return control.Verdict{Fate: control.SlotUnscheduled, Through: min(v.Through, p.removedUntil)}
+	}
+
+	rescheduled := mayBeMissed && p.mayHaveHadOtherSchedule(slot)
 	cancelled := (missed || mayRun(v)) && p.isCancelled(slot)
 	if rescheduled || cancelled {
 		return control.Verdict{Fate: control.SlotUnscheduled, Through: slot}
