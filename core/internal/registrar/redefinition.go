@@ -3,7 +3,6 @@ package registrar
 import (
 	"context"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -60,7 +59,7 @@ func (r *Registrar) advanceRefresh() {
 	r.seenRedefinedAt = redefinedAt
 
 	batches := r.host.JobCount() / registerBatch
-	delay := redefineDelay - rand.N(redefineDelay/6) + time.Duration(batches)*redefineDelayPerBatch
+	delay := r.shorten(redefineDelay) + time.Duration(batches)*redefineDelayPerBatch
 	age := max(time.Since(store.Time(redefinedAt)), 0)
 	sinceRefresh := time.Since(r.refreshedAt)
 	if age-sinceRefresh >= delay { // the last refresh was late enough
