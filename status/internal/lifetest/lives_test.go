@@ -112,7 +112,7 @@ func checkLife(t *testing.T, seed uint64, steps []string) outcome {
 	t.Helper()
 	result := play(t, seed, steps)
 	if result.disagreement != nil {
-		command := fmt.Sprintf("%s=%d go test ./internal/overview/lifetest -run TestOneLife -life '%s'",
+		command := fmt.Sprintf("%s=%d go test ./status/internal/lifetest -run TestOneLife -life '%s'",
 			inconclusive.SeedVariable, seed, formatLife(shrink(t, seed, result)))
 		t.Errorf("%s. To trace the shrunk life:\n%s", result.disagreement, command)
 	}

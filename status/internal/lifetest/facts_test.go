@@ -146,7 +146,10 @@ func (f *facts) recordMinute(minute time.Time) {
 	case isPaused:
 		f.dueAt = time.Time{}
 	case recurs && f.isInTheWay(running, minute):
-		f.skippedAt = minute
+		// During a change of schedule, the other version may not have this slot.
+		if !f.isMixed || haveSameSlots(f.job, f.edited) {
+			f.skippedAt = minute
+		}
 	case f.isMixed, f.isInTheWay(running, minute), f.isInTheWay(abandoned, minute):
 		f.maybeDueAt = cmp.Or(f.maybeDueAt, minute)
 	default:
