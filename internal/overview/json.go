@@ -53,7 +53,7 @@ type CancellationJSON struct {
 	By             string    `json:"by"`
 	Why            string    `json:"why"`
 	At             time.Time `json:"at"`
-	AcknowledgedBy string    `json:"acknowledgedBy"` // empty until the runner has cancelled the handler
+	AcknowledgedBy string    `json:"acknowledgedBy"` // empty until the holder has cancelled the handler
 }
 
 // PauseJSON is the JSON form of a pause.

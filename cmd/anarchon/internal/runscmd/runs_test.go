@@ -30,7 +30,7 @@ func TestRunsFit(t *testing.T) {
 	o := runsOptions{loc: time.UTC}
 	err := errors.Join(
 		o.printUnfinished(&out, []store.UnfinishedRun{{Job: "invoices/nightly", Slot: slot, Attempt: 2, Holder: pod, Open: true}}, nil),
-		o.printHistory(&out, &overview.Job{JobState: store.JobState{Job: "invoices/nightly"}}, []store.Attempt{failed, early}))
+		o.printHistory(&out, &overview.Job{JobState: store.JobState{Job: "invoices/nightly"}}, []store.Attempt{failed, early}, nil))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,43 @@
+package runscmd
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+func TestCrashedRun(t *testing.T) {
+	h := cmdtest.NewHistory(t, store.KindLease)
+	h.Run("j", "0 4 * * * UTC", "5 04:00", 0, 0) // never finishes
+	d, err := h.Describe(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, c := range []struct {
+		name, now string
+		json      bool
+		want      string // a regular expression
+	}{
+		{"history while the lease lasts", "5 04:10", false, `scheduled +running`},
+		{"history", "5 09:00", false, `scheduled +crashed`},
+		{"unfinished runs", "5 09:00", false, `1 +a +crashed\n`},
+		{"outlook", "5 09:00", false, `restarts a crashed run if it has attempts left, and otherwise closes it`},
+		{"JSON keeps the stored status", "5 09:00", true, `"status":"running"`},
+	} {
+		h.Clock.Set(store.Time(cmdtest.At(t, c.now)))
+		var out strings.Builder
+		o := runsOptions{jobs: []string{"j"}, limit: 20, loc: time.UTC, json: c.json}
+		if err := o.show(t.Context(), &out, h, d); err != nil {
+			t.Fatal(err)
+		}
+
+		if !regexp.MustCompile(c.want).MatchString(out.String()) {
+			t.Errorf("%s: the output does not match %q:\n%s", c.name, c.want, &out)
+		}
+	}
+}
