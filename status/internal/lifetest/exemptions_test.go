@@ -38,19 +38,28 @@ var exemptions = []exemption{
 		applies: isClosedAfterChange,
 	},
 	{
+		name:    "closed while forgotten",
+		example: "up, hang, wait 70m, down, forget, stop, wait 70m",
+		applies: isClosedWhileForgotten,
+	},
+	{
 		name:    "cached history",
 		example: "every 20m, timeout 30m, overlap, hang, up, wait 70m",
 		applies: isHistoryCached,
 	},
 }
 
-// isFailurePushedOut: overlapping runs have pushed the newest result out of a short history. This is
-// the only exemption that the manual mentions, because the reader can raise HistorySize.
+// isFailurePushedOut: overlapping runs have pushed the newest result out of a short history. With a
+// history of one run, any running run does that. This is the only exemption that the manual mentions,
+// because the reader can raise HistorySize.
 func isFailurePushedOut(l *life, d *disagreement) bool {
 	size := cmp.Or(l.job.Timing.HistorySize, 100)
 	hidesFailure := d.view != page && d.got == none && d.want == failed
-	if !hidesFailure || !l.mayOverlap() || len(l.calls) <= size {
+	if !hidesFailure || len(l.calls) <= size {
 		return false
+	}
+	if !l.mayOverlap() {
+		return size == 1 && l.lastCall().result == running
 	}
 
 	kept := l.calls[len(l.calls)-size:]
@@ -84,6 +93,11 @@ func isSlotBeforeRollback(l *life, d *disagreement) bool {
 // That schedule then looks current, so one of its slots counts as missed.
 func isClosedAfterChange(l *life, d *disagreement) bool {
 	return l.isMissedBeforeFirstNewSlot(d) && l.lastCall().result == stopped
+}
+
+// isClosedWhileForgotten: closing a run counts as activity, so the job is no longer forgotten.
+func isClosedWhileForgotten(l *life, d *disagreement) bool {
+	return d.view != page && d.got == missed && l.isClosedWhileForgotten
 }
 
 // isHistoryCached: an older run has ended since the newest run last started or ended. The page's
