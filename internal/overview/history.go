@@ -14,9 +14,9 @@ const (
 	// recentAttempts is enough history to find the result that precedes an unfinished run, unless many
 	// runs overlap.
 	recentAttempts = 20
-	// fewAttempts is where [Job.ExtendHistory] starts without a history. It is small because NATS needs
+	// FewAttempts is where [Job.ExtendHistory] starts without a history. It is small because NATS needs
 	// a request for each attempt.
-	fewAttempts = 4
+	FewAttempts = 4
 
 	// historyReaders is how many histories [Check] reads concurrently.
 	historyReaders = 8
@@ -57,7 +57,7 @@ func (j *Job) ExtendHistory(ctx context.Context, s store.Store, attempts []store
 		}
 
 		if limit == 0 {
-			limit = fewAttempts
+			limit = FewAttempts
 		} else {
 			limit = min(2*max(limit, recentAttempts), MaxSlots)
 		}
