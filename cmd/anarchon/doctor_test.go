@@ -25,7 +25,7 @@ func TestDoctor(t *testing.T) {
 	write("jobs:\n- {name: good, schedule: every 5m}\n- {name: bad, schedule: every 1s, jitter: 900ms, heartbeat: 20s}\n")
 	code, out, errs := runCommand(t, args...)
 	for _, want := range []string{
-		"SQLite", "forever", "store's clock", "awaiting takeover", "good", "ok", "REFUSED",
+		"SQLite", "forever", "store's clock", "without a holder", "good", "ok", "REFUSED",
 		"jitter is 900ms, half the smallest gap is 500ms", "heartbeat is 20s, half the lease is 15s",
 	} {
 		if !strings.Contains(out, want) {
