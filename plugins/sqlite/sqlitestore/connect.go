@@ -57,8 +57,8 @@ func (c *connection) probeWrite() error {
 func (c *connection) close() error { return errors.Join(c.Close(), c.db.Close()) }
 
 // prepareFile verifies that the file is writable, switches it to WAL mode and creates missing
-// tables. It creates a missing store only if create is true.
-func prepareFile(conn *connection, create bool) error {
+// tables. Only a start creates a missing store; see errVanished.
+func (s *source) prepareFile(conn *connection) error {
 	// Check the format first: a file with a newer format must not be modified, and the journal mode
 	// is stored in the file.
 	format, err := readFormat(conn)
@@ -66,12 +66,15 @@ func prepareFile(conn *connection, create bool) error {
 		return err
 	}
 
-	if format != noFormat {
+	switch {
+	case format == noFormat && s.started:
+		return errVanished
+	case format == emptyTables && s.hasWritten.Load(): // a restore may have loaded only the schema so far
+		return errRowsVanished
+	case format != noFormat:
 		if err := conn.probeWrite(); err != nil {
 			return wrap("write", err)
 		}
-	} else if !create {
-		return errVanished
 	}
 
 	// With a write-ahead log readers and the writer don't wait for each other.

@@ -48,6 +48,9 @@ func (w *writer) transact(ctx context.Context, apply func(*step) error) (err err
 		}
 	}()
 
+	if err := w.step.ensureFormat(); err != nil {
+		return errs.NotApplied("record the format", err)
+	}
 	if err := apply(w.step); err != nil {
 		return errs.NotApplied("transaction", err)
 	}
@@ -98,8 +101,7 @@ func (w *writer) ensureReady() error {
 		return nil
 	}
 
-	mayCreate := !w.started // see errVanished
-	err := prepareFile(w.conn, mayCreate)
+	err := w.prepareFile(w.conn)
 	if err == nil && w.guard == nil {
 		w.guard, err = newGuard(w.location.path)
 	}
