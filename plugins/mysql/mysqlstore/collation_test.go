@@ -9,8 +9,10 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
 
@@ -159,4 +161,35 @@ func TestRangesReadOnlyTheirRows(t *testing.T) {
 			t.Errorf("%s: the server read %d rows, want at most 100", collation, n)
 		}
 	}
+}
+
+// TestConvertedTableOnServicesPool uses prepared statements, which are the driver's default.
+func TestConvertedTableOnServicesPool(t *testing.T) {
+	options := freshOptions(t)
+	url, name := options["url"].(string), options["table"].(string)
+	b, err := startOn(t, serviceDB(t, url), map[string]any{"table": name})
+	if err != nil {
+		testerr.Fatal(t, err)
+	}
+	for _, key := range []string{"job/a_1", "job/a_B", "job/a_b", "job/ab"} {
+		backendtest.CreateControl(t, b.(store.Controller), key)
+	}
+	newAdmin(t, url).exec(convertSQL(name, "utf8mb4_unicode_ci"))
+
+	var got []string
+	q := store.GetControlRequest{Prefix: "job/a_", Limit: 2}
+	for more := true; more; more = q.Page != "" {
+		page, err := store.GetControl(t.Context(), b, q)
+		if err != nil {
+			testerr.Fatal(t, err)
+		}
+		for _, r := range page.Records {
+			got = append(got, r.Key)
+		}
+		q.Page = page.Next
+	}
+	if want := []string{"job/a_1", "job/a_B", "job/a_b"}; !slices.Equal(got, want) {
+		t.Errorf("keys = %q, want %q", got, want)
+	}
+	checkWorks(t, b)
 }
