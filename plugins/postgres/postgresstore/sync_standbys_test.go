@@ -35,6 +35,15 @@ func TestParseSyncRequirement(t *testing.T) {
 	}
 }
 
+// A status page keeps the warning after the standbys have returned, so it must stay true then.
+func TestMissingStandbysWarningDescribesThePast(t *testing.T) {
+	f := facts{standbyNames: "db2", missingStandbys: 1}
+	const want = "when this process connected, the server lacked 1 of the standbys"
+	if got := f.missingStandbysWarning(); !strings.HasPrefix(got, want) {
+		t.Errorf("warning = %q, want one that starts with %q", got, want)
+	}
+}
+
 // primary is a private server with replication clients, which run in its container.
 type primary struct {
 	t         *testing.T
