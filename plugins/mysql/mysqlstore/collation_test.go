@@ -24,9 +24,13 @@ func convertSQL(table, collation string) string {
 func TestConvertedTable(t *testing.T) { testConvertedTable(t, freshOptions(t)) }
 
 func TestConvertedTableOnMySQL(t *testing.T) {
-	tier.Nightly(t, "starts a MySQL server")
-	c := privateServer(t, containers.Spec{Image: "mysql-9.6"})
-	testConvertedTable(t, map[string]any{"url": serverURL(c), "table": "converted"})
+	tier.Nightly(t, "starts MySQL servers")
+	for _, image := range []string{"mysql-8.0", "mysql-9.6"} {
+		t.Run(image, func(t *testing.T) {
+			c := privateServer(t, containers.Spec{Image: image})
+			testConvertedTable(t, map[string]any{"url": serverURL(c), "table": "converted"})
+		})
+	}
 }
 
 // testConvertedTable checks that ranges select keys byte by byte, after the table was converted
