@@ -21,7 +21,7 @@ const suggestedWindow = 90 * time.Second
 func observedMemory(c Certificate) string {
 	observed := c.remembered()
 	if observed <= 0 {
-		return fmt.Sprintf("slots were remembered for a time that the certificate does not record (declared: %s)", c.Description.Memory)
+		return fmt.Sprintf("slots were remembered for a time that the certificate does not record (declared: %s)", c.Description.memoryText())
 	}
 
 	declared := c.declaredMemory()
@@ -32,7 +32,7 @@ func observedMemory(c Certificate) string {
 			text += fmt.Sprintf(" and for %d runs", runs)
 		}
 	}
-	text += fmt.Sprintf(" (declared: %s)", c.Description.Memory)
+	text += fmt.Sprintf(" (declared: %s)", c.Description.memoryText())
 
 	switch {
 	case isCovered:
@@ -68,6 +68,15 @@ func (c Certificate) windowAdvice() string {
 // whole millisecond would not cover the window.
 func (c Certificate) remembered() time.Duration {
 	return time.Duration(math.Round(c.MemoryObservedSeconds*1000)) * time.Millisecond
+}
+
+// memoryText returns Memory for display. Certificates store the text of [store.Memory.String],
+// whose spelling of "forever" cannot change, because stores hold that text too.
+func (d Description) memoryText() string {
+	if d.Memory == (store.Memory{Forever: true}).String() {
+		return "forever"
+	}
+	return d.Memory
 }
 
 // declaredMemory returns the bounds in Description.Memory, which is a text of [store.Memory.String]

@@ -81,6 +81,7 @@ func TestHTML(t *testing.T) {
 		"FAIL", "claim/bad", "two &#34;won&#34;", "&lt;at once&gt;", "Of all claims of one attempt", "&lt;many&gt;",
 		"-run 'claim/bad$' -seed 9223372036854775809",
 		"srcdoc=\"&lt;p&gt;picture&lt;/p&gt;\"", "the plugin declares no history", "Toy 3", "power",
+		"<td>forever</td>",
 	} {
 		if !bytes.Contains(got, []byte(strings.ReplaceAll(want, "'", "&#39;"))) && !bytes.Contains(got, []byte(want)) {
 			t.Errorf("the page lacks %q", want)

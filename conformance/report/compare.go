@@ -16,7 +16,7 @@ func summary(b *strings.Builder, certificates []Certificate) {
 		d := c.Description
 		fmt.Fprintf(b, "| %s %s | %s | %s | %s | %s | %s | %s | %s in %.0f s | %s |\n",
 			escape(c.Subject.Plugin), escape(c.Subject.Version), escape(c.Subject.Variant),
-			escape(d.Product), d.Kind, d.Memory, yes(d.Fenced), yes(d.History),
+			escape(d.Product), d.Kind, d.memoryText(), yes(d.Fenced), yes(d.History),
 			c.Tally(), c.Seconds, c.Verdict.Word())
 	}
 }

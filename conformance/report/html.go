@@ -21,6 +21,7 @@ var pageTemplate = template.Must(template.New("page").Parse(pageText))
 type page struct {
 	Cert     Certificate
 	Answers  []answer
+	Memory   string   // the declared memory window
 	Advice   string   // how to cover the memory window; empty if there is nothing to do
 	Gaps     []gap    // the checks that were not covered
 	Untested []string // what was not covered, but has no check
@@ -58,6 +59,7 @@ func (r *Report) HTML() ([]byte, error) {
 	p := page{
 		Cert:     cert,
 		Answers:  cert.answers(),
+		Memory:   cert.Description.memoryText(),
 		Advice:   cert.windowAdvice(),
 		Gaps:     cert.gaps(Checked.isNotCovered),
 		Untested: cert.untested(),
