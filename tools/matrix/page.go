@@ -22,7 +22,7 @@ var binds = map[promise.Applies]string{
 const needsCoveredWindow = "needs a window that the run covers"
 
 // introduction is the format of the first paragraph. It takes the numbers of promises, checks and mutants.
-const introduction = "Each of the %d [promises](../backends/protocol.md#9-the-promises) " +
+const introduction = "Each of the %d [promises](../backends/protocol.md#promises) " +
 	"is tested by at least one check, and each of the %d checks has a mutant: " +
 	"a store with one injected fault, which the check must detect. There are %d mutants. " +
 	"A test runs the assigned check against each mutant with the suite's default settings, " +
