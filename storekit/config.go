@@ -29,11 +29,11 @@ func (c Config) String(name string) string { return get[string](c, name) }
 
 // Current returns the current value of a string option: if the user gave the option as "@FILE",
 // Current reads the file again. Call it for passwords, tokens and URLs each time a connection is
-// opened, so that they can be rotated without a restart. If the file cannot be read, Current
-// returns the value that the plugin was started with. It is safe for concurrent use.
+// opened, so that they can be rotated without a restart. If the file is blank or cannot be read,
+// Current returns the value that the plugin was started with. It is safe for concurrent use.
 func (c Config) Current(name string) string {
 	if file, ok := c.files[name]; ok {
-		if v, err := readValue(file); err == nil {
+		if v, err := rereadValue(file); err == nil {
 			return v
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/anarchon-go/anarchon/internal/storeurl"
 )
 
 // script writes an executable file.
@@ -116,7 +118,7 @@ func TestConfigFromFiles(t *testing.T) {
 	}
 
 	big := filepath.Join(dir, "big")
-	os.WriteFile(big, make([]byte, maxFileValue+1), 0o600)
+	os.WriteFile(big, make([]byte, storeurl.MaxFileSize+1), 0o600)
 	if _, _, err := resolveFile("@" + big); err == nil || !strings.Contains(err.Error(), "longer than") {
 		t.Errorf("a file that is too long: %v", err)
 	}
