@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -166,7 +167,7 @@ func (q recallQuery[Q, A, P]) call(ctx context.Context, c *Client, invalid error
 	return singleResult(decodeResults(c, rpcRecall.verb, 1, resp.GetResults(), err, q.pick, q.decode))
 }
 
-// Describe implements [store.Store].
+// Describe implements [store.Store]. Secrets are redacted from the description.
 func (c *Client) Describe(ctx context.Context) (store.Description, error) {
 	resp, err := rpcDescribe.callUnbatched(ctx, c, nil, &pb.DescribeRequest{})
 	responses := []*pb.DescribeResponse{resp}
@@ -175,6 +176,24 @@ func (c *Client) Describe(ctx context.Context) (store.Description, error) {
 	d, err := singleResult(results)
 	if err == nil {
 		c.isLeaseBackend.Store(d.Kind == store.KindLease)
+		redactDescription(&d, c.current().log.Scrub)
 	}
 	return d, err
+}
+
+// mayHoldLogin matches a URL or a connection string that may contain a password.
+var mayHoldLogin = regexp.MustCompile(`:.*@|=`)
+
+// redactDescription applies redact to the free text of d. A setting that is only a name or an
+// address is kept, because "[secret]" in place of the database postgres would reveal the password.
+func redactDescription(d *store.Description, redact func(string) string) {
+	d.Product = redact(d.Product)
+	for i, warning := range d.Warnings {
+		d.Warnings[i] = redact(warning)
+	}
+	for i, setting := range d.Settings {
+		if mayHoldLogin.MatchString(setting.Value) {
+			d.Settings[i].Value = redact(setting.Value)
+		}
+	}
 }

@@ -3,6 +3,8 @@ package storekit
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -19,6 +21,13 @@ func (f removingBackend) Info() Info {
 }
 
 func (removingBackend) Remove(_ context.Context, cfg Config) error {
+	switch login := "logging in with " + cfg.String("password"); cfg.String("namespace") {
+	case "print":
+		fmt.Fprintln(os.Stderr, login)
+	case "panic":
+		panic(login)
+	}
+
 	if got := cfg.String("namespace"); got != "own" {
 		return errors.New("left is " + got + ", for " + cfg.String("password"))
 	}
