@@ -2,6 +2,8 @@ package storekit
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -28,6 +30,29 @@ func TestCrashInACallIsUnknown(t *testing.T) {
 
 	if a, err := c.Claim(t.Context(), claim("a")); err != nil || a.Verdict != store.VerdictWon {
 		t.Fatalf("claim after the crash: %+v, %v; want the next process to answer", a, err)
+	}
+}
+
+func TestCrashBySignalShowsStartOfReport(t *testing.T) {
+	g := open(t, testPlugin(t, "plugin", nil)).current()
+	syscall.Kill(g.proc.PID(), syscall.SIGABRT)
+	<-g.proc.Done()
+
+	if got, want := g.proc.DescribeExit(), "SIGABRT: abort"; !strings.Contains(got, want) {
+		t.Errorf("%q does not contain %q", got, want)
+	}
+}
+
+func TestDeletedPluginFileIsNotBlamedOnLoader(t *testing.T) {
+	file := script(t, filepath.Join(t.TempDir(), "plugin"), "#!/bin/sh\n")
+	c := newClient(launcher{path: file, spec: Plugin{Logger: testLogger(t)}})
+	if err := os.Remove(file); err != nil {
+		t.Fatal(err)
+	}
+
+	_, err := c.launch(t.Context())
+	if want := file + ": no such file or directory"; err == nil || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("launch: %v; want an error that ends with %q", err, want)
 	}
 }
 

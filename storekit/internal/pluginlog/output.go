@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -36,11 +37,9 @@ type Output struct {
 }
 
 const (
-	keptLines  = 20  // capacity of Output.last and Output.crash
-	keptLength = 400 // bytes kept per line
-
-	shownLines      = 5 // lines of Output.last that LastOutput returns
-	shownCrashLines = 6 // lines of Output.crash that LastOutput returns
+	keptLines      = 5   // capacity of Output.last
+	keptCrashLines = 6   // capacity of Output.crash
+	keptLength     = 400 // bytes kept per line
 )
 
 // NewOutput returns an Output that logs to queue.
@@ -135,15 +134,17 @@ func (o *Output) scrubValue(v any) any {
 			v[i] = o.scrubValue(v[i])
 		}
 	case map[string]any:
-		for k := range v {
-			v[k] = o.scrubValue(v[k])
+		scrubbed := make(map[string]any, len(v))
+		for key, value := range v {
+			scrubbed[o.Scrub(key)] = o.scrubValue(value)
 		}
+		return scrubbed
 	}
 	return v
 }
 
 // recordLine keeps a line for LastOutput and reports whether it is part of a Go crash report. The
-// report begins with "panic:" or "fatal error:" and includes all plain text on stderr after that.
+// report begins with crashStart and includes all plain text on stderr after that.
 func (o *Output) recordLine(message string, attrs []slog.Attr, plain bool) bool {
 	var b strings.Builder
 	b.WriteString(message)
@@ -156,8 +157,8 @@ func (o *Output) recordLine(message string, attrs []slog.Attr, plain bool) bool 
 
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	crashed := plain && (len(o.crash) > 0 || startsCrashReport(message))
-	if crashed && len(o.crash) < keptLines {
+	crashed := plain && (len(o.crash) > 0 || crashStart.MatchString(message))
+	if crashed && len(o.crash) < keptCrashLines {
 		o.crash = append(o.crash, line)
 	}
 
@@ -175,10 +176,8 @@ func (o *Output) recordLine(message string, attrs []slog.Attr, plain bool) bool 
 	return crashed
 }
 
-// startsCrashReport reports whether line is the first line of a Go crash report.
-func startsCrashReport(line string) bool {
-	return strings.HasPrefix(line, "panic:") || strings.HasPrefix(line, "fatal error:")
-}
+// crashStart matches the first line of a Go crash report.
+var crashStart = regexp.MustCompile(`^(panic|fatal error|runtime/cgo|SIG(ABRT|BUS|FPE|ILL|QUIT|SEGV|SYS|TRAP)):`)
 
 // isStackFrame reports whether line is a stack frame as Node.js, Java and .NET print it.
 func isStackFrame(line string) bool {
@@ -202,9 +201,7 @@ func (o *Output) LastOutput() string {
 
 	lines := o.crash
 	if len(lines) == 0 {
-		lines = o.last[max(0, len(o.last)-shownLines):]
-	} else {
-		lines = lines[:min(len(lines), shownCrashLines)]
+		lines = o.last
 	}
 	return strings.Join(lines, "\n\t")
 }
