@@ -22,11 +22,12 @@ import (
 // heartbeat is sent immediately. A finish is delayed by 5 ms, or by up to 25 ms during a burst, so
 // that more finishes can join its batch.
 //
-// Every call has a deadline. A plugin that exits or hangs is restarted with the same configuration,
+// Every call has a deadline. A plugin that exits or freezes is restarted with the same configuration,
 // immediately at first and with growing delays after repeated failures; see [State]. Calls that had
 // been sent when the plugin died return [store.ErrUnknown]. Calls made while the plugin is down
 // wait for the restart until their deadline and then return [store.ErrNotApplied], with the
-// plugin's last output in the error.
+// plugin's last output in the error. If the process responds but its backend's calls never return,
+// the plugin is not restarted, and the calls time out as if the store were unavailable.
 type Client struct {
 	launcher
 

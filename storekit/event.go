@@ -9,7 +9,7 @@ import (
 type State int
 
 const (
-	// StateIdle means that the plugin has not been started yet.
+	// StateIdle is the zero value. A [Client] has left this state before [Open] returns.
 	StateIdle State = iota
 	// StateStarting means that the process is being launched and configured. Calls wait for it
 	// until their deadline.

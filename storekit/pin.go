@@ -53,11 +53,8 @@ func checkSum(path, want string) error {
 	return nil
 }
 
-// checkVersion verifies that a plugin's version is at least the required minimum.
+// checkVersion verifies that a plugin's version is at least minimum, which checkPins has validated.
 func checkVersion(has, minimum string) error {
-	if err := checkSemver(minimum); err != nil {
-		return err
-	}
 	if err := checkSemver(has); err != nil {
 		return fmt.Errorf("cannot compare the plugin's version with the minimum version %s: %w", minimum, err)
 	}

@@ -183,8 +183,8 @@ const (
 )
 
 // checkHealth sends a health check in the background and kills the plugin if it does not respond,
-// which triggers a restart. This detects a stopped or deadlocked process. A slow or unavailable
-// store does not fail the check.
+// which triggers a restart. This detects a frozen process. A slow or unavailable store does not
+// fail the check, and neither does a deadlock within the backend.
 func (c *Client) checkHealth(g *generation) {
 	if g.proc.InProcess() || !g.probing.CompareAndSwap(false, true) {
 		return
