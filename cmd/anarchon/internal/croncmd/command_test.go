@@ -1,8 +1,10 @@
 package croncmd
 
 import (
+	"os/user"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -30,5 +32,19 @@ func TestMailVariablesDoNotAffectGeneratedNames(t *testing.T) {
 
 	if !reflect.DeepEqual(memories[0], memories[1]) {
 		t.Errorf("the store remembers %v with the variables, and %v without", memories[0], memories[1])
+	}
+}
+
+func TestOnlyLineWithoutUserInheritsHome(t *testing.T) {
+	self, err := user.Current()
+	if err != nil {
+		t.Skip(err)
+	}
+
+	for name, want := range map[string]bool{"": true, self.Username: false, "another-user": false} {
+		env := lineEnv(crontab.Job{User: name}, []string{"HOME=/srv"})
+		if got := slices.Contains(env, "HOME=/srv"); got != want {
+			t.Errorf("user %q inherits HOME: %t, want %t", name, got, want)
+		}
 	}
 }

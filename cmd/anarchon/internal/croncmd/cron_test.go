@@ -132,8 +132,8 @@ func TestCronBoundsLoggedNames(t *testing.T) {
 
 func TestCronGivesOtherUsersCleanEnvironment(t *testing.T) {
 	inherited := []string{"SECRET=a", "PATH=/root/bin", "TZ=UTC", "LANG=C"}
-	want := []string{"SHELL=/bin/sh", "PATH=/usr/bin:/bin", "TZ=UTC", "LANG=C"}
-	if got := baseEnv(crontab.Job{User: "another-user", Shell: "/bin/sh"}, inherited); !slices.Equal(got, want) {
+	want := []string{"PATH=/usr/bin:/bin", "TZ=UTC", "LANG=C"}
+	if got := baseEnv(crontab.Job{User: "another-user"}, inherited); !slices.Equal(got, want) {
 		t.Errorf("another user receives %q, want %q", got, want)
 	}
 	if self, err := user.Current(); err == nil {

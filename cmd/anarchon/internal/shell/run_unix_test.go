@@ -309,16 +309,23 @@ func TestRunAsUser(t *testing.T) {
 	}
 
 	f := newFixture(t)
-	c := Command{User: "daemon", Script: `echo $(id -u),$(id -g),$HOME,$USER,$LOGNAME`}
-	for _, home := range []string{os.Getenv("HOME"), "/custom"} {
-		c.Env = []string{"USER=root", "HOME=" + home}
-		if err := f.run(c); err != nil {
-			t.Fatal(err)
-		}
+	script := `echo $(id -u),$(id -g),$HOME,$USER,$LOGNAME`
+	if err := f.run(Command{User: "daemon", Script: script, Env: []string{"USER=root"}}); err != nil {
+		t.Fatal(err)
 	}
+	f.wantLogged("line=" + account.Uid + "," + account.Gid + "," + account.HomeDir + ",daemon,daemon\n")
 
-	ids := "line=" + account.Uid + "," + account.Gid + ","
-	f.wantLogged(ids+account.HomeDir+",daemon,daemon\n", ids+"/custom,daemon,daemon\n")
+	closed := t.TempDir()
+	if err := os.Chmod(closed, 0o750); err != nil {
+		t.Fatal(err)
+	}
+	for home, dir := range map[string]string{"/usr": "/usr", "/missing": "/", closed: "/"} {
+		t.Setenv("HOME", home) // The HOME of this process must make no difference.
+		if err := f.run(Command{User: "daemon", Script: `echo $HOME,$(pwd)`, Env: []string{"HOME=" + home}}); err != nil {
+			t.Fatalf("HOME=%s: %v", home, err)
+		}
+		f.wantLogged("line=" + home + "," + dir + "\n")
+	}
 }
 
 func TestUserIsRefused(t *testing.T) {

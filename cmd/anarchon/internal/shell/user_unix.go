@@ -62,7 +62,7 @@ func setUser(cmd *exec.Cmd, name string) error {
 
 	home := account.HomeDir
 	for _, entry := range cmd.Env {
-		if value, ok := strings.CutPrefix(entry, "HOME="); ok && value != os.Getenv("HOME") {
+		if value, ok := strings.CutPrefix(entry, "HOME="); ok {
 			home = value
 		}
 	}
@@ -78,4 +78,19 @@ func setUser(cmd *exec.Cmd, name string) error {
 		cmd.Dir = home
 	}
 	return nil
+}
+
+// inRootDirectory returns a copy of cmd that starts in /. A Cmd cannot be reused after a failed start.
+func inRootDirectory(cmd *exec.Cmd) *exec.Cmd {
+	return &exec.Cmd{
+		Path:        cmd.Path,
+		Args:        cmd.Args,
+		Env:         cmd.Env,
+		Dir:         "/",
+		Stdin:       cmd.Stdin,
+		Stdout:      cmd.Stdout,
+		Stderr:      cmd.Stderr,
+		ExtraFiles:  cmd.ExtraFiles,
+		SysProcAttr: cmd.SysProcAttr,
+	}
 }

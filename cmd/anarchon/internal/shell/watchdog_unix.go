@@ -80,9 +80,11 @@ func startWatchdog(sessionID int, killAfter time.Duration, l *lifeline, out *out
 		return nil, errClosed
 	}
 
+	// The script is not an argument, because a command that searches the process list for a program
+	// such as "collect" would find it.
 	hundredths := strconv.FormatInt(killAfter.Milliseconds()/10, 10)
-	cmd := exec.Command(systemShell, "-c", watchdogScript, "watchdog", strconv.Itoa(sessionID), hundredths)
-	cmd.Env = []string{}
+	cmd := exec.Command(systemShell, "-c", `eval "$S"`, "sh", strconv.Itoa(sessionID), hundredths)
+	cmd.Env = []string{"S=" + watchdogScript}
 	cmd.Stdin = l.reader
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 
