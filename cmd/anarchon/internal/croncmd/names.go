@@ -42,8 +42,8 @@ type nameMemory struct {
 	// versions holds the lines of each recently loaded file in file order. The file that was loaded
 	// last comes first. Several files are in use during a rollout.
 	versions [][]namedLine
-	// highest is the highest number ever used. A new line gets a higher one, so that it does not
-	// inherit the history and pause of a removed or forgotten job.
+	// highest is the highest number ever used. A line that is added gets a higher one. A line that
+	// replaces another inherits its number, history and pause, even if that job was forgotten.
 	highest int
 }
 

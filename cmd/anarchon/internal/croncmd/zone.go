@@ -64,11 +64,11 @@ func describeZones(file *crontab.File, byDefault *time.Location, now time.Time) 
 	return strings.Join(slices.Compact(zones), ", ")
 }
 
-// warnAboutZones logs one warning if the store has jobs of the file under another time zone. The
+// warnAboutZones logs one warning if the store has any of the jobs under another time zone. The
 // scheduler reports the disagreement too, but only after both hosts have run a job.
-func (d *cronDaemon) warnAboutZones(ctx context.Context, file *crontab.File) {
-	names := make([]string, len(file.Jobs))
-	for i, job := range file.Jobs {
+func (d *cronDaemon) warnAboutZones(ctx context.Context, jobs []crontab.Job) {
+	names := make([]string, len(jobs))
+	for i, job := range jobs {
 		names[i] = job.Name
 	}
 
@@ -79,7 +79,7 @@ func (d *cronDaemon) warnAboutZones(ctx context.Context, file *crontab.File) {
 		return // the store is unavailable or keeps no definitions
 	}
 
-	for _, job := range file.Jobs {
+	for _, job := range jobs {
 		if stored := records.Jobs[job.Name].Value.Definition; stored != nil && differsInZone(job.Schedule, stored) {
 			d.log.Warn("time zones disagree: another host, or an earlier start, registered this job with other zone rules; set CRON_TZ or -tz on every host",
 				"job", job.Name, "ours", job.Schedule.String(), "theirs", stored.Schedule)

@@ -19,7 +19,7 @@ const (
 var errUnresponsive = fmt.Errorf("gave up, because the store has not responded for %s; "+
 	"check it with anarchon doctor, and repeat the command", unresponsiveTimeout)
 
-// withProgress calls do, which must not print, and reports its progress on standard error. It
+// withProgress calls do and reports its progress on standard error, to which do must not write. It
 // cancels the context of do when no store call has succeeded for unresponsiveTimeout.
 func (call *invocation) withProgress(ctx context.Context, do func(context.Context, operator.Operator) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)

@@ -65,7 +65,7 @@ const (
 	writeTimeout = 5 * time.Minute
 )
 
-// Serve serves until ctx is done.
+// Serve serves until ctx is done. It does not wait for open requests.
 func Serve(ctx context.Context, l net.Listener, h http.Handler) error {
 	server := &http.Server{
 		Handler:           h,
@@ -75,13 +75,7 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler) error {
 		IdleTimeout:       idleTimeout,
 	}
 
-	stop := context.AfterFunc(ctx, func() {
-		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
-		defer cancel()
-		if server.Shutdown(end) != nil {
-			server.Close()
-		}
-	})
+	stop := context.AfterFunc(ctx, func() { server.Close() })
 	defer stop()
 
 	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
