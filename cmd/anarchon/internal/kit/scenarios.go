@@ -210,7 +210,7 @@ func (f *scenarioFlags) runTakeovers(ctx context.Context, out io.Writer, stages 
 		case slowestTakeover > t.Lease+time.Second:
 			return fmt.Errorf("%s: the slowest takeover took %v; the limit is the lease plus 1 s", st.Name, slowestTakeover)
 		case slowestHandOver > 2*t.Heartbeat:
-			return fmt.Errorf("%s: the slowest hand-over took %v; the limit is two heartbeats", st.Name, slowestHandOver)
+			return fmt.Errorf("%s: the slowest handover took %v; the limit is two heartbeats", st.Name, slowestHandOver)
 		}
 	}
 	return nil

@@ -58,11 +58,11 @@ backend for etcd is safe only while the clocks of all hosts are synchronized.
 With -claim-only, the backend only decides which instance runs a slot. It is the shortest
 template. It uses Redis, and its test needs a container engine.`,
 		Example: `  # Start a backend for a store with transactions
-  anarchon new-backend mysql -anarchon ../anarchon
+  anarchon new-backend mybackend -anarchon ../anarchon
 
   # Start a backend for a store with compare-and-set
   anarchon new-backend -cells etcd -anarchon ../anarchon`,
-		Args: cli.One("give the new backend's name, such as mysql"),
+		Args: cli.One("give the new backend's name, such as mybackend"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			template := storeTemplate
 			switch {
