@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -111,8 +113,11 @@ func TestTrimmer(t *testing.T) {
 		size int
 	}
 	trims := make(chan trimJob, 1)
-	tr := newTrimmer(testEnv(t).Logger, func(_ context.Context, job string, size int) error {
-		trims <- trimJob{job, size}
+	tr := newTrimmer(testEnv(t).Logger, func(ctx context.Context, job string, size int) error {
+		select {
+		case trims <- trimJob{job, size}:
+		case <-ctx.Done():
+		}
 		return errors.New("no")
 	})
 
@@ -131,6 +136,73 @@ func TestTrimmer(t *testing.T) {
 	tr.close()
 	for range 100 * trimSlack(1) {
 		tr.onGrant("c", 1) // must not block after close
+	}
+}
+
+// trimsDuring returns the sizes to which each job is trimmed, if grant is called while the trimmer is
+// busy with another job.
+func trimsDuring(t *testing.T, grant func(*trimmer)) map[string][]int {
+	sizes := map[string][]int{}
+	synctest.Test(t, func(t *testing.T) {
+		tr := newTrimmer(testEnv(t).Logger, func(_ context.Context, job string, size int) error {
+			sizes[job] = append(sizes[job], size)
+			time.Sleep(time.Millisecond)
+			return nil
+		})
+		defer tr.close()
+
+		grantUntilChosen(tr, "first", 1)
+		synctest.Wait()
+		grant(tr)
+		time.Sleep(time.Hour)
+	})
+	delete(sizes, "first")
+	return sizes
+}
+
+// grantUntilChosen reports so many grants that the chance of no trim is below 1e-40.
+func grantUntilChosen(tr *trimmer, job string, size int) {
+	for range 100 * trimSlack(size) {
+		tr.onGrant(job, size)
+	}
+}
+
+func TestEachJobOfBatchIsTrimmedOnce(t *testing.T) {
+	const jobs = 100
+	sizes := trimsDuring(t, func(tr *trimmer) {
+		for job := range jobs {
+			grantUntilChosen(tr, strconv.Itoa(job), 5)
+		}
+	})
+
+	for job := range jobs {
+		if n := len(sizes[strconv.Itoa(job)]); n != 1 {
+			t.Fatalf("job %d was trimmed %d times; want once", job, n)
+		}
+	}
+}
+
+// A queued trim must not delete runs that a raised HistorySize keeps.
+func TestQueuedTrimUsesNewestSize(t *testing.T) {
+	sizes := trimsDuring(t, func(tr *trimmer) {
+		grantUntilChosen(tr, "j", 5)
+		tr.onGrant("j", store.MaxHistory)
+	})
+
+	if want := []int{store.MaxHistory}; !slices.Equal(sizes["j"], want) {
+		t.Errorf("the job was trimmed to %v; want %v", sizes["j"], want)
+	}
+}
+
+func TestTrimQueueIsBounded(t *testing.T) {
+	sizes := trimsDuring(t, func(tr *trimmer) {
+		for job := range 2 * maxQueuedTrims * trimSlack(1) {
+			tr.onGrant(strconv.Itoa(job), 1)
+		}
+	})
+
+	if len(sizes) != maxQueuedTrims {
+		t.Errorf("%d jobs were trimmed; want %d", len(sizes), maxQueuedTrims)
 	}
 }
 
