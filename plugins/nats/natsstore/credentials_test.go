@@ -64,6 +64,17 @@ func TestNKey(t *testing.T) {
 
 // TestCredsFile checks authentication with a JWT.
 func TestCredsFile(t *testing.T) {
+	url, file := serverWithJWT(t, func(l *jwt.OperatorLimits) {
+		l.JetStreamLimits = jwt.JetStreamLimits{DiskStorage: -1, MemoryStorage: -1, Streams: -1, Consumer: -1}
+	})
+
+	b := open(t, map[string]any{"url": url, "credsFile": file})
+	mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
+	refusedWith(t, map[string]any{"url": url}, store.ErrNotApplied, "credsFile")
+}
+
+// serverWithJWT starts a server with one decentralised account, and writes the credentials of a user.
+func serverWithJWT(t *testing.T, setLimits func(*jwt.OperatorLimits)) (url, credsFile string) {
 	pair := func(create func() (nkeys.KeyPair, error)) (nkeys.KeyPair, string) {
 		k, err := create()
 		if err != nil {
@@ -91,7 +102,7 @@ func TestCredsFile(t *testing.T) {
 	user, userID := pair(nkeys.CreateUser)
 
 	claims := jwt.NewAccountClaims(accountID)
-	claims.Limits.JetStreamLimits = jwt.JetStreamLimits{DiskStorage: -1, MemoryStorage: -1, Streams: -1, Consumer: -1}
+	setLimits(&claims.Limits)
 	operatorClaims := jwt.NewOperatorClaims(operatorID)
 	operatorClaims.SystemAccount = systemID
 	s := serverWithConfig(t, fmt.Sprintf(`
@@ -115,10 +126,7 @@ func TestCredsFile(t *testing.T) {
 	if err := os.WriteFile(file, creds, 0o600); err != nil {
 		t.Fatal(err)
 	}
-
-	b := open(t, map[string]any{"url": s.ClientURL(), "credsFile": file})
-	mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
-	refusedWith(t, map[string]any{"url": s.ClientURL()}, store.ErrNotApplied, "credsFile")
+	return s.ClientURL(), file
 }
 
 func TestDomain(t *testing.T) {

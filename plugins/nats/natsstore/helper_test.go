@@ -153,9 +153,9 @@ func tryOpen(t testing.TB, o map[string]any) (*Backend, error) {
 }
 
 // admin returns a separate JetStream client for inspecting and modifying streams.
-func admin(t testing.TB, url string) jetstream.JetStream {
+func admin(t testing.TB, url string, options ...nats.Option) jetstream.JetStream {
 	t.Helper()
-	nc, err := nats.Connect(url)
+	nc, err := nats.Connect(url, options...)
 	if err != nil {
 		testerr.Fatal(t, err)
 	}

@@ -3,7 +3,6 @@ package natsstore
 import (
 	"context"
 	"fmt"
-	"strconv"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -20,11 +19,7 @@ const (
 // accountRefusal returns the reason why the account's size limits prevent creating a stream, or ""
 // if they do not.
 func accountRefusal(account jetstream.AccountInfo, want *jetstream.StreamConfig) string {
-	tier, isTiered := account.Tiers["R"+strconv.Itoa(want.Replicas)]
-	if !isTiered {
-		tier = account.Tier
-	}
-
+	tier, isTiered := tierOf(account, want.Replicas)
 	limits := tier.Limits
 	if limits.MaxBytesRequired && want.MaxBytes <= 0 {
 		return limitRequired

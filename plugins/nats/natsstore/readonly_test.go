@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -134,29 +136,53 @@ func TestRemoveKeepsOtherStreams(t *testing.T) {
 
 // TestAccountFillsUp checks the warning about an account whose storage is nearly full.
 func TestAccountFillsUp(t *testing.T) {
-	s := serverWithConfig(t, `accounts: {A: {jetstream: {max_file: 1000000, max_mem: 0}, users: [{user: u, password: p}]}}, jetstream: enabled`)
-	o := map[string]any{"url": s.ClientURL(), "user": "u", "password": "p"}
-	warnings := func() string {
+	t.Run("untiered", func(t *testing.T) {
+		s := serverWithConfig(t, `accounts: {A: {jetstream: {max_file: 1000000, max_mem: 0}, users: [{user: u, password: p}]}}, jetstream: enabled`)
+		url := strings.Replace(s.ClientURL(), "//", "//u:p@", 1)
+		fillAccount(t, map[string]any{"url": url}, admin(t, url))
+	})
+
+	t.Run("tiered", func(t *testing.T) {
+		url, file := serverWithJWT(t, func(l *jwt.OperatorLimits) {
+			l.JetStreamTieredLimits = jwt.JetStreamTieredLimits{"R1": {DiskStorage: 1_000_000, Streams: -1, Consumer: -1}}
+		})
+		fillAccount(t, map[string]any{"url": url, "credsFile": file}, admin(t, url, nats.UserCredentials(file)))
+	})
+}
+
+// fillAccount fills an account of 1,000,000 bytes in two steps, and checks the warnings after each.
+func fillAccount(t *testing.T, o map[string]any, js jetstream.JetStream) {
+	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "big", Subjects: []string{"big"}}); err != nil {
+		testerr.Fatal(t, err)
+	}
+	warningsAfterAdding := func(bytes int) string {
+		if _, err := js.Publish(t.Context(), "big", make([]byte, bytes)); err != nil {
+			testerr.Fatal(t, err)
+		}
 		d, err := open(t, o).Describe(t.Context())
 		if err != nil {
 			testerr.Fatal(t, err)
 		}
 		return strings.Join(d.Warnings, "\n")
 	}
-	if w := warnings(); strings.Contains(w, "the account uses") {
-		t.Errorf("an empty account: %s", w)
-	}
 
-	js := admin(t, strings.Replace(s.ClientURL(), "//", "//u:p@", 1))
-	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "big", Subjects: []string{"big"}}); err != nil {
-		testerr.Fatal(t, err)
+	if w := warningsAfterAdding(450_000); strings.Contains(w, "the account uses") {
+		t.Errorf("want no warning about an account that is 45%% full, got: %s", w)
 	}
-	if _, err := js.Publish(t.Context(), "big", make([]byte, 850_000)); err != nil {
-		testerr.Fatal(t, err)
-	}
-
-	if w := warnings(); !strings.Contains(w, "of the 1000000 bytes") {
+	if w := warningsAfterAdding(400_000); !strings.Contains(w, "of the 1000000 bytes") {
 		t.Errorf("want a warning that the account is nearly full, got: %s", w)
+	}
+}
+
+func TestAccountUsageOfReplicatedStream(t *testing.T) {
+	tier := jetstream.Tier{Store: 900, Limits: jetstream.AccountLimits{MaxStore: 1000}}
+	for want, account := range map[int64]jetstream.AccountInfo{
+		900: {Tier: tier},
+		300: {Tiers: map[string]jetstream.Tier{"R1": {}, "R3": tier}},
+	} {
+		if used, _ := accountUsage(account, &jetstream.StreamConfig{Replicas: 3}); used != want {
+			t.Errorf("%d tiers: used = %d; want %d", len(account.Tiers), used, want)
+		}
 	}
 }
 
