@@ -221,7 +221,7 @@ func (l *link) onError(err error, end func(why error)) {
 }
 
 // connectError classifies a failure to connect. The error matches [store.ErrUnavailable] if no server
-// responded, so that a later attempt may succeed.
+// responded or had a free connection, so that a later attempt may succeed.
 func connectError(err error, secure, tlsFirst bool) error {
 	remedy := connectRemedy(err, secure)
 	switch {
@@ -229,10 +229,17 @@ func connectError(err error, secure, tlsFirst bool) error {
 		// The server sent its greeting and then rejected the client's certificate. Use %v, not
 		// %w, because the host takes a reset connection for an unreachable store.
 		return notApplied("connect: %v%s", err, remedy)
-	case errors.Is(err, nats.ErrNoServers), backend.ConnectionClosed(err):
+	case errors.Is(err, nats.ErrNoServers), backend.ConnectionClosed(err), isConnectionLimit(err):
 		return fmt.Errorf("%w: %w", store.ErrUnavailable, notApplied("connect: %w%s", err, remedy))
 	}
 	return notApplied("connect: %w%s", err, remedy)
+}
+
+// isConnectionLimit reports whether the server or the account is at its max_connections. The library
+// returns the server's response to CONNECT only as text.
+func isConnectionLimit(err error) bool {
+	return strings.Contains(err.Error(), "maximum connections exceeded") ||
+		strings.Contains(err.Error(), "maximum account active connections exceeded")
 }
 
 // connectRemedy returns advice to append to a connection error, or "" if there is none.
@@ -242,9 +249,7 @@ func connectRemedy(err error, secure bool) string {
 		return ": no server listens there; check url, and that the server is running"
 	case errors.Is(err, nats.ErrAuthorization), errors.Is(err, nats.ErrAuthExpired), errors.Is(err, nats.ErrAuthRevoked):
 		return ": the server rejected the credentials; check user and password, token, credsFile or nkeySeedFile"
-	// The library returns the server's response to CONNECT only as text.
-	case strings.Contains(err.Error(), "maximum connections exceeded"),
-		strings.Contains(err.Error(), "maximum account active connections exceeded"):
+	case isConnectionLimit(err):
 		return ": the connection limit is reached; raise it, because each instance needs one"
 	case backend.ConnectionClosed(err):
 		return ": the server closed the connection immediately; it may still be starting behind a proxy. " +

@@ -8,6 +8,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -22,6 +25,42 @@ func TestStartBehindClosingProxy(t *testing.T) {
 			{"url": "ws://" + addr},
 			{"url": "wss://" + addr},
 		}
+	})
+}
+
+func TestStartWithoutStoreWaitsAtConnectionLimit(t *testing.T) {
+	const config = `jetstream: enabled
+		accounts: {A: {jetstream: enabled, limits: {max_connections: 1}, users: [{user: a, password: p}]}}`
+
+	t.Run("embedded", func(t *testing.T) { startAtConnectionLimit(t, serverWithConfig(t, config).Addr().String()) })
+	t.Run("nats-2.10", func(t *testing.T) {
+		tier.Nightly(t, "repeats the test on an older server")
+		spec := natsContainer("nats-2.10", "-c", "/nats.conf")
+		spec.Files = map[string]string{"/nats.conf": config}
+		startAtConnectionLimit(t, containertest.Start(t, spec).Addr())
+	})
+}
+
+// startAtConnectionLimit starts an instance while another client has the account's only connection.
+func startAtConnectionLimit(t *testing.T, addr string) {
+	url := "nats://a:p@" + addr
+	other := admin(t, url).Conn()
+
+	c, err := storekit.Open(t.Context(), storekit.Plugin{
+		InProcess:         New,
+		Config:            map[string]any{"url": url},
+		StartWithoutStore: true,
+		Logger:            testEnv(t).Logger,
+	})
+	if err != nil {
+		t.Fatalf("Open returned %v; want it to wait for a free connection", err)
+	}
+	defer c.Close()
+
+	other.Close()
+	await.Success(t, "the store is opened", func() error {
+		_, err := c.Describe(t.Context())
+		return err
 	})
 }
 
