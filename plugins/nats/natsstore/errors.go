@@ -120,7 +120,7 @@ var refusals = map[jetstream.ErrorCode]struct {
 
 	10002: {refusalNotStored, accountFull},
 	10023: {refusalNotStored, "the servers have no JetStream storage left; free disk space or raise max_file_store"},
-	10027: {refusalAmbiguous, "the account has reached its stream limit; this plugin needs two per namespace"},
+	10027: {refusalAmbiguous, "the account has reached its stream limit; a namespace needs one stream with strategy lease, and two with claims"},
 	10028: {refusalNotStored, accountFull},
 	10047: {refusalNotStored, accountFull + "; a new stream needs room for all of maxBytes, if that is set"},
 	10065: {refusalAmbiguous, "another stream already uses the subjects; set another subjectPrefix"},
@@ -129,7 +129,6 @@ var refusals = map[jetstream.ErrorCode]struct {
 	10109: {refusalNotStored, "the stream is sealed and accepts no writes; remove it, which deletes its runs, or use another streamPrefix"},
 	10113: {refusalAmbiguous, limitRequired},
 	10122: {refusalNotStored, "maxBytes exceeds the account's limit for one stream; lower maxBytes"},
-	10158: {refusalInFlight, ""}, // a duplicate is in process
 	10167: {refusalNotStored, "the server dropped the message because the stream's inbound queue is full; retry later"},
 }
 

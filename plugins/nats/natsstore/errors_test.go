@@ -19,7 +19,6 @@ func TestClassifyRefusal(t *testing.T) {
 	}{
 		{10071, "wrong last sequence: 7", refusalConflict},
 		{10164, "wrong last sequence", refusalInFlight},
-		{10158, "duplicate message id is in process", refusalInFlight},
 		{10077, "maximum messages per subject exceeded", refusalNotStored},
 		{10077, "maximum messages exceeded", refusalNotStored},
 		{10077, "maximum bytes exceeded", refusalNotStored},

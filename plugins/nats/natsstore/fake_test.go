@@ -175,8 +175,7 @@ func callContext(t *testing.T, silent bool) context.Context {
 
 // TestRefusedClaims checks the answer to a claim for each response to its publish, combined with what
 // a lookup of the slot then finds: the claim's own record, another's, or none. JetStream's code 10071
-// means that the subject has a message, 10164 and 10158 that one is being stored, and 10077 that
-// storing failed.
+// means that the subject has a message, 10164 that one is being stored, and 10077 that storing failed.
 func TestRefusedClaims(t *testing.T) {
 	f, b := newFake(t)
 	q := claimOf("j", noon)
@@ -185,7 +184,7 @@ func TestRefusedClaims(t *testing.T) {
 	const base = 1000 // the era
 	own := messageResponse(7, claimRecord(&q))
 	others := messageResponse(7, claimRecord(&stranger))
-	const constant, inProcess, taken = "wrong last sequence", "duplicate message id is in process", "wrong last sequence: 7"
+	const constant, taken = "wrong last sequence", "wrong last sequence: 7"
 	const full, disk = "maximum messages per subject exceeded", "write 1.blk: no space left on device"
 	won := store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: base + 7}
 	lost := store.ClaimAnswer{Verdict: store.VerdictFinished, Status: store.StatusRunning}
@@ -209,9 +208,6 @@ func TestRefusedClaims(t *testing.T) {
 		{"10164, our own at last", refusalOf(10164, constant), after(3, own), won, nil, ""},
 		{"10164, never seen", refusalOf(10164, constant), noMessage, store.ClaimAnswer{}, store.ErrUnknown,
 			"timed out while a claim of this slot was being stored, so its winner is not known yet; retry with the same claim id"},
-		{"10158, another's at last", refusalOf(10158, inProcess), after(1, others), lost, nil, ""},
-		{"10158, our own at last", refusalOf(10158, inProcess), after(1, own), won, nil, ""},
-		{"10158, never seen", refusalOf(10158, inProcess), noMessage, store.ClaimAnswer{}, store.ErrUnknown, "10158"},
 		{"10077, another's", refusalOf(10077, full), always(others), lost, nil, ""},
 		{"10077, our own", refusalOf(10077, full), always(own), won, nil, ""},
 		{"10077, a limit", refusalOf(10077, full), noMessage, store.ClaimAnswer{}, store.ErrNotApplied, "limit by count or size"},

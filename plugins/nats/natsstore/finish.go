@@ -5,12 +5,12 @@ import (
 	"slices"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/batchresult"
 )
 
 // Finish records the outcome of one run.
 func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
-	r := b.FinishBatch(ctx, []store.FinishRequest{q})[0]
-	return r.Answer, r.Err
+	return batchresult.Single(b.FinishBatch(ctx, []store.FinishRequest{q}))
 }
 
 // FinishBatch records the outcomes of runs. It reads each run's record and publishes the update on

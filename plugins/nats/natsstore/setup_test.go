@@ -144,7 +144,7 @@ func TestAccountLimits(t *testing.T) {
 			A: {jetstream: {max_streams: 1}, users: [{user: a, password: p}]}
 			C: {jetstream: {max_file: 4K}, users: [{user: c, password: p}]}
 		}`)
-	refusedWith(t, map[string]any{"url": s.ClientURL(), "user": "a", "password": "p"}, store.ErrNotApplied, "maximum number of streams", "two per namespace")
+	refusedWith(t, map[string]any{"url": s.ClientURL(), "user": "a", "password": "p"}, store.ErrNotApplied, "maximum number of streams", "two with claims")
 
 	// A full store rejects new claims and keeps the existing ones.
 	b := open(t, map[string]any{"url": s.ClientURL(), "user": "c", "password": "p"})
