@@ -9,7 +9,8 @@ import (
 )
 
 // patient returns a job that times out after 15 minutes and is canceled if its lease cannot be
-// renewed. The handler uses context.Cause to find out why it was canceled.
+// renewed. The handler uses context.Cause to find out why it was canceled. work must cope with
+// the partial work of an earlier attempt, and undo must return within Timing.StopTimeout.
 func patient(work func(ctx context.Context) error, undo func()) core.Job {
 	return core.Job{
 		Name:          "settle",
@@ -21,12 +22,14 @@ func patient(work func(ctx context.Context) error, undo func()) core.Job {
 			switch cause := context.Cause(ctx); {
 			case err == nil:
 				return nil
-			case errors.Is(cause, core.ErrLost):
-				// Another instance has taken over. Do not clean up, because that could overwrite
-				// its results.
+			case errors.Is(cause, core.ErrLost), errors.Is(cause, core.ErrUnconfirmed):
+				// Another instance may have taken the run over, or is about to. Do not clean up,
+				// because that could destroy its results.
 				return err
-			case errors.Is(cause, core.ErrUnconfirmed), errors.Is(cause, core.ErrTimeout):
-				undo() // no takeover has been reported, so roll back the partial work
+			case errors.Is(cause, core.ErrTimeout):
+				// A timeout does not hand the run over, so roll back the partial work. The cause does
+				// not change if the lease is lost meanwhile; only a fenced undo is safe against that.
+				undo()
 				return cause
 			case errors.Is(cause, core.ErrStopped):
 				return cause // returning an error hands the run over; nil would mark it as done
