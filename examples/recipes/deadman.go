@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
@@ -22,9 +23,9 @@ func deadMansSwitch(client *http.Client, urls map[string]string, log *slog.Logge
 
 			// A run that exceeded Job.Timeout fails even if its handler returns nil.
 			succeeded := err == nil && !errors.Is(context.Cause(ctx), core.ErrTimeout)
-			if url := urls[run.Job]; succeeded && url != "" {
-				if err := ping(ctx, client, url); err != nil {
-					log.Warn("cannot ping the monitor", "job", run.Job, "err", err)
+			if target := urls[run.Job]; succeeded && target != "" {
+				if err := ping(ctx, client, target); err != nil {
+					log.Warn("cannot ping the monitor", "job", run.Job, "err", withoutURL(err))
 				}
 			}
 			return err
@@ -32,12 +33,12 @@ func deadMansSwitch(client *http.Client, urls map[string]string, log *slog.Logge
 	}
 }
 
-// ping requests url, even if a shutdown has canceled ctx.
-func ping(ctx context.Context, client *http.Client, url string) error {
+// ping requests target, even if a shutdown has canceled ctx.
+func ping(ctx context.Context, client *http.Client, target string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
 	if err != nil {
 		return err
 	}
@@ -52,4 +53,12 @@ func ping(ctx context.Context, client *http.Client, url string) error {
 		return fmt.Errorf("the monitor responded with %s", resp.Status)
 	}
 	return nil
+}
+
+// withoutURL removes the URL from an error of net/http, because a ping URL contains a secret token.
+func withoutURL(err error) error {
+	if urlErr, ok := errors.AsType[*url.Error](err); ok {
+		return urlErr.Err
+	}
+	return err
 }

@@ -16,11 +16,16 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// fakeMonitor is an HTTP transport that records the path of each request. The path /down returns 502.
+// fakeMonitor is an HTTP transport that records the path of each request. The path /down returns 502,
+// and /refused returns an error.
 type fakeMonitor chan string
 
 func (m fakeMonitor) RoundTrip(req *http.Request) (*http.Response, error) {
 	m <- req.URL.Path
+	if req.URL.Path == "/refused" {
+		return nil, errors.New("connection refused")
+	}
+
 	resp := &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(""))}
 	if req.URL.Path == "/down" {
 		resp.StatusCode, resp.Status = http.StatusBadGateway, "502 Bad Gateway"
@@ -44,6 +49,8 @@ func TestDeadMansSwitch(t *testing.T) {
 		"success":      {handler: succeed, url: "http://monitor.test/up", pings: 1, succeeded: 1},
 		"no URL":       {handler: succeed, pings: 0, succeeded: 1},
 		"monitor down": {handler: succeed, url: "http://monitor.test/down", log: "502 Bad Gateway", pings: 1, succeeded: 1},
+		"refused":      {handler: succeed, url: "http://monitor.test/refused?secret", log: "connection refused", pings: 1, succeeded: 1},
+		"invalid URL":  {handler: succeed, url: "http://monitor.test/secret\n", log: "invalid control character", pings: 0, succeeded: 1},
 		"failure":      {handler: fail, url: "http://monitor.test/up", pings: 0, succeeded: 0},
 		"timeout":      {handler: hang, url: "http://monitor.test/up", pings: 0, succeeded: 0},
 	} {
@@ -78,6 +85,9 @@ func TestDeadMansSwitch(t *testing.T) {
 				}
 				if got := log.String(); !strings.Contains(got, c.log) || (c.log == "" && got != "") {
 					t.Errorf("log = %q, want %q", got, c.log)
+				}
+				if strings.Contains(log.String(), "secret") {
+					t.Errorf("log = %q, want it without the URL's token", &log)
 				}
 			})
 		})
