@@ -205,6 +205,27 @@ func TestRunSlotIsStopped(t *testing.T) {
 	})
 }
 
+func TestRunSlotWithOneAttemptIsInterrupted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+
+		job := core.Job{Name: "job", Schedule: core.Every(time.Hour), Timing: core.Timing{MaxAttempts: 1}}
+		job.Handler = func(ctx context.Context, _ core.Run) error {
+			<-ctx.Done()
+			return context.Cause(ctx)
+		}
+		res, err := coretest.RunSlot(ctx, job, slot)
+		if err != nil {
+			t.Fatalf("RunSlot: %v", err)
+		}
+
+		if res.Outcome != store.OutcomeInterrupted {
+			t.Errorf("Outcome = %v, want interrupted", res.Outcome)
+		}
+	})
+}
+
 func TestRunSlotRejectsInvalidInput(t *testing.T) {
 	good := core.Job{Name: "job", Schedule: core.Every(time.Hour), Handler: nop}
 	for _, tt := range []struct {

@@ -16,8 +16,9 @@ import (
 // Result describes how a run ended.
 type Result struct {
 	Run core.Run // the value passed to the handler
-	// Outcome is the outcome reported to the store: success, failed or released. It is released if
-	// the context passed to RunSlot was done before the handler returned an error.
+	// Outcome is the outcome reported to the store: success or failed. If the context passed to
+	// RunSlot was done before the handler returned an error, it is released, or interrupted if the
+	// job's MaxAttempts is 1.
 	Outcome store.Outcome
 	// Err is the handler's error, or nil on success. A panic is reported as a *[core.PanicError],
 	// and a timeout wraps [core.ErrTimeout].
@@ -247,7 +248,11 @@ func resultOf(e core.Event, err error) (Result, error) {
 	case core.Failed:
 		return Result{Run: e.Run, Outcome: store.OutcomeFailed, Err: e.Err, Took: e.Took}, err
 	case core.Interrupted:
-		return Result{Run: e.Run, Outcome: store.OutcomeReleased, Err: e.Err, Took: e.Took}, err
+		outcome := store.OutcomeInterrupted
+		if e.HandedOver {
+			outcome = store.OutcomeReleased
+		}
+		return Result{Run: e.Run, Outcome: outcome, Err: e.Err, Took: e.Took}, err
 	case core.Stuck:
 		return Result{Run: e.Run}, err // err names the stuck handler
 	}
