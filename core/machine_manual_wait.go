@@ -91,6 +91,7 @@ func (m *machine) awaitTakeover(now instant, req *runNowCall, slot int64, older 
 
 // takeoverPendingError returns the error for a manual run that would close r.
 func takeoverPendingError(r *runBase) error {
-	return refusedf("the run of slot %s is waiting for a takeover, and a new run would close it; "+
-		"resume the job if it is paused so that the run continues, or stop that run first", slotText(r.scheduledSlot()))
+	return refusedf("the run of slot %s is waiting for a takeover, or to be closed if it has no attempts left, "+
+		"and a new run must not start before that; resume the job if it is paused, or stop that run first",
+		slotText(r.scheduledSlot()))
 }
