@@ -18,9 +18,9 @@ import (
 
 var simSearchSeeds = flag.Int("sim.search", 0, "number of seeds that TestSimulationSearch simulates, starting at -sim.first")
 
-// knownFailureRate is the measured share of fresh seeds that violate one of the tolerableRules, at the
-// default -sim.hours. It was measured on version 0.9, with -sim.first=10600000.
-const knownFailureRate = 8.0 / 2000
+// knownFailureRate is the assumed share of fresh seeds that violate one of the tolerableRules, at the
+// default -sim.hours. It sets the search's limit, and is not a measurement of the current simulation.
+const knownFailureRate = 0.004
 
 // ruleNoPanic stands for a panic of the machine or of the simulation in the results of a search.
 const ruleNoPanic = "nothing panics"
@@ -113,7 +113,7 @@ func (s *simSearch) add(replay simReplay, violations []*simViolation) {
 
 // maxTolerable returns how many seeds may violate tolerableRules: the expected number plus four
 // standard deviations of its Poisson distribution. The margin is wide because knownFailureRate is
-// itself estimated from few failures.
+// only an estimate.
 func (s *simSearch) maxTolerable() int {
 	expected := knownFailureRate * float64(s.seeds)
 	return int(math.Ceil(expected + 4*math.Sqrt(expected)))

@@ -73,8 +73,8 @@ func History(ctx context.Context, s store.Store, job string, limit int) ([]store
 			return all, nil
 		}
 		if ans.Next == req.Page {
-			return nil, fmt.Errorf("history of %q: the plugin returned page token %q as its own successor; "+
-				"report this to the plugin's author", job, ans.Next)
+			return nil, fmt.Errorf("history of %q: the plugin returned page %q as its own next page; "+
+				"report this bug to the plugin's author", job, ans.Next)
 		}
 		req.Page = ans.Next
 	}
