@@ -281,9 +281,16 @@ func (c *casStore) readAndEvaluate(ctx context.Context, reqs jobRequests) (eval 
 		ranges = append(ranges, more...)
 
 		eval.step = newStep(reqs.space, now, ranges, eval.cell.records(reqs.key, others))
+		eval.previews = true
 		reqs.evaluate(eval.step)
 
+		// A postponed trim alone is no reason to write, or every refused instance would continue it.
+		// Whatever else sets Changes.Job also changes an attempt, so the job still counts as modified.
 		job := eval.job(reqs.job)
+		if !job.Settings {
+			job.Changes.Job = false
+		}
+
 		historyMayOverflow := len(job.New) > 0 && job.Ended+len(job.Runs)-len(job.New) > job.HistorySize
 		if eval.oldestLimit(reqs.key) == 0 && historyMayOverflow {
 			// A lease may expire before the write. Its run then enters the history, which must be

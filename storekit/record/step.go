@@ -24,6 +24,7 @@ type step struct {
 	won       map[store.ClaimID]string // the job for which this step last granted each id
 	missing   []Range                  // ranges that are needed but were not read; if any, the step is repeated with them
 	replaying bool                     // the step replays a cell and cannot read more
+	previews  bool                     // the step precedes the write of a cell, and selects the records for its replay
 	direct    []Record                 // writes that no rule produces: control records, and the deletions of Prune
 }
 

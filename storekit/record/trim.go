@@ -14,6 +14,11 @@ import (
 //
 // The comment on casStore defines a job's cell and its replay. A step that is replaying cannot read
 // further records, so it trims only the runs that it knows.
+//
+// On Cells, every deletion is a write, for which the job's next request may have to wait. If many jobs
+// dropped their excess in the slot after HistorySize was lowered, claims and finishes would time out.
+// The replay must be equal in all versions and cannot have a lower limit, so the writer gives it the
+// keys of only a few runs; see replayInputs. A history then shrinks by about nine runs with each run.
 
 const (
 	trimFirst   = 4                      // oldest run records that a finish reads in order to trim one run
@@ -95,9 +100,14 @@ func (s *step) oldestLimit(key string) (limit int) {
 // oldest slots or, if job.ByToken is set, with the lowest tokens, which requires reading all runs. If
 // too few records were read, trim adds a range to s.missing and returns nil.
 func (s *step) trim(job *jobState) (drop []string) {
+	maxRuns := maxTrimRuns
+	if s.previews { // Keep up with the runs that end. The spare keys of replayInputs reduce any excess.
+		maxRuns = min(maxRuns, max(1, len(job.endedAttempts())))
+	}
+
 	// Runs that are moved back to Ended still exceed HistorySize, so a later step trims them.
-	if rest := job.Trim - maxTrimRuns; rest > 0 {
-		job.Trim = maxTrimRuns
+	if rest := job.Trim - maxRuns; rest > 0 {
+		job.Trim = maxRuns
 		job.Ended += rest
 	}
 	if job.Trim == 0 {

@@ -64,8 +64,7 @@ func (w *world) slots() []int64 {
 	return slots
 }
 
-// A trim deletes whole runs, oldest first, and spares the earlier attempts of an unfinished run. A
-// cell may leave a run with many attempts to a later step.
+// A trim deletes whole runs, oldest first, and spares the earlier attempts of an unfinished run.
 func TestTrimDeletesWholeOldestRuns(t *testing.T) {
 	onEveryKind(t, func(t *testing.T, w *world) {
 		const size = 10
@@ -79,8 +78,7 @@ func TestTrimDeletesWholeOldestRuns(t *testing.T) {
 
 			got := w.slots()
 			kept := len(slices.Compact(slices.Clone(got))) - 1 // without the unfinished run
-			mayPostpone := w.kind != kindSteps && n < 30
-			if want := min(size, len(runs)); kept < want || (kept > want && !mayPostpone) {
+			if want := min(size, len(runs)); kept != want {
 				t.Fatalf("after slot %d, the history has %d ended runs, want %d; slots %d", 1+n, kept, want, got)
 			}
 
