@@ -161,17 +161,30 @@ func (l *link) maintain(life context.Context, s *session) {
 	defer stop()
 
 	for wait.For(s.life, l.markInterval()) == nil {
-		l.mu.Lock()
-		idle := l.now()-l.state.readUpTo >= l.markInterval()
-		l.mu.Unlock()
-
-		if idle && l.writes.Load() {
-			// Ignore the error: a broken session is detected through s.life.
-			_, _ = l.roundTrip(life, nil)
-		}
-
-		l.withState((*logState).prune)
+		l.prune(life)
 	}
+}
+
+// prune advances [logState.readUpTo] if no recent call has done so, and then prunes the state.
+func (l *link) prune(ctx context.Context) {
+	// Read the clock before l.writes: if the link is still read-only afterwards, its first claim is
+	// sent later than now.
+	now := l.now()
+	readOnly := !l.writes.Load()
+
+	l.mu.Lock()
+	if readOnly {
+		l.state.advanceReadUpTo(now)
+	}
+	idle := now-l.state.readUpTo >= l.markInterval()
+	l.mu.Unlock()
+
+	if idle {
+		// Ignore the error: a broken session is detected through session.life.
+		_, _ = l.roundTrip(ctx, nil)
+	}
+
+	l.withState((*logState).prune)
 }
 
 // roundTrip writes entries to the log and returns their answers, within callTimeout. With no

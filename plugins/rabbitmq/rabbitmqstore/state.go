@@ -27,9 +27,14 @@ type logState struct {
 	// longer window relies on all the others to honor it.
 	memory  time.Duration
 	history time.Duration
-	// readUpTo is a lower bound on the write time of every unread record. It is the time at which
-	// this process sent the latest of its own records that it has read back. Arrival times cannot
-	// serve this purpose: after a stall, messages that were written minutes apart arrive together.
+	// readUpTo is a lower bound on the write time of every claim that this process may still grant.
+	// It is the time at which this process sent the latest of its own records that it has read back.
+	// Arrival times cannot serve this purpose: after a stall, messages that were written minutes
+	// apart arrive together.
+	//
+	// Until a process first writes, the current time is such a bound, however far its reading lags.
+	// If it prunes a run and then reads another instance's claim for that slot, it takes that claim
+	// for the winner, and so refuses its own.
 	readUpTo time.Duration
 }
 
@@ -189,13 +194,13 @@ func (s *logState) list(name string, from rules.Place, limit int) (a store.Histo
 	return a
 }
 
-// advanceReadUpTo records that a record that this process sent at time sent has been read back.
-func (s *logState) advanceReadUpTo(sent time.Duration) { s.readUpTo = max(s.readUpTo, sent) }
+// advanceReadUpTo records that this process will grant no claim that was written before t.
+func (s *logState) advanceReadUpTo(t time.Duration) { s.readUpTo = max(s.readUpTo, t) }
 
 // prune drops the runs that are outside both the memory window and the history. A run may be
-// dropped only when every unread claim is newer than it by more than the window. A run that is
-// still running is kept for the log's retention period regardless of the history size, so that its
-// finish can be recorded.
+// dropped only when every claim that this process may still grant is newer than it by more than the
+// window. A run that is still running is kept for the log's retention period regardless of the
+// history size, so that its finish can be recorded.
 func (s *logState) prune() {
 	for name, j := range s.jobs {
 		kept := j.runs[:0]

@@ -46,7 +46,7 @@ func TestRunningIsKept(t *testing.T) {
 	}
 }
 
-// A run is remembered until every unread claim is newer than it by more than the memory window, and
+// A run is remembered until readUpTo is past its last claim by more than the memory window, and
 // longer if it is in the history.
 func TestForgets(t *testing.T) {
 	const memory = time.Minute
@@ -186,8 +186,9 @@ func TestOneWinnerInEveryView(t *testing.T) {
 
 // view is one reader of the log.
 type view struct {
-	state *logState
-	next  int // index of the next record to read
+	state    *logState
+	next     int  // index of the next record to read
+	readOnly bool // has create=false, and has not claimed yet
 }
 
 // manyViews runs one random simulation, and returns an error if a slot is granted twice within the
@@ -204,7 +205,7 @@ func manyViews(seed uint64, trustsArrival bool) (grants int, err error) {
 
 	views := make([]view, 3)
 	start := func(now time.Duration) view {
-		v := view{state: newLogState(memory, keep)}
+		v := view{state: newLogState(memory, keep), readOnly: r.IntN(2) == 0}
 		for v.next < len(log) && now-log[v.next].at > keep {
 			v.next++
 		}
@@ -251,10 +252,15 @@ func manyViews(seed uint64, trustsArrival bool) (grants int, err error) {
 			views[i] = start(now)
 			catchUp(i, len(log), now)
 		case 1, 2, 3: // the reader applies what has arrived so far
+			if views[i].readOnly {
+				views[i].state.advanceReadUpTo(now)
+				views[i].state.prune()
+			}
 			if left := len(log) - views[i].next; left > 0 {
 				catchUp(i, views[i].next+r.IntN(left+1), noOwnRecord)
 			}
 		default: // the reader claims a slot
+			views[i].readOnly = false
 			sent := now
 			now += time.Duration(r.Int64N(int64(2 * time.Second)))
 			slot := int64(r.IntN(3))
