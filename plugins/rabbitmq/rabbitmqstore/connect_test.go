@@ -10,6 +10,8 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -35,6 +37,7 @@ func TestStartWithoutStoreFailsOnWrongCredentials(t *testing.T) {
 	for name, config := range map[string]map[string]any{
 		"wrong password":                {"url": "amqp://guest:wrong@" + host},
 		"wrong password, one node down": {"url": "amqp://guest:wrong@" + host + "," + closing.Addr()},
+		"missing vhost":                 {"url": "amqp://" + host + "/nowhere"},
 		"no client certificate":         {"url": "amqps://" + p.Addr(), "caFile": ca},
 		"unknown authority":             {"url": "amqps://" + p.Addr()},
 	} {
@@ -45,6 +48,37 @@ func TestStartWithoutStoreFailsOnWrongCredentials(t *testing.T) {
 		if !errors.Is(err, store.ErrNotApplied) {
 			t.Errorf("%s: Open returned %v; want ErrNotApplied", name, err)
 		}
+	}
+}
+
+func TestStartWithoutStoreWaitsAtConnectionLimit(t *testing.T) {
+	tier.Nightly(t, "each rabbitmqctl starts an Erlang VM")
+	c := broker(t)
+	user, vhost := unique("u"), unique("v")
+	ctl(t, c, "add_user", user, "s3cret")
+	ctl(t, c, "add_vhost", vhost)
+	ctl(t, c, "set_permissions", "-p", vhost, user, ".*", ".*", ".*")
+	o := options{"url": urlOf(c), "username": user, "password": "s3cret", "vhost": vhost}
+
+	for name, setLimits := range map[string][]string{
+		"vhost": {"set_vhost_limits", "-p", vhost},
+		"user":  {"set_user_limits", user},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctl(t, c, append(setLimits, `{"max-connections": 0}`)...)
+			plugin, err := storekit.Open(t.Context(), storekit.Plugin{
+				InProcess: New, Config: o, StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler),
+			})
+			ctl(t, c, append(setLimits, `{"max-connections": 10}`)...)
+			if err != nil {
+				t.Fatalf("Open returned %v; want it to wait for a connection", err)
+			}
+			defer plugin.Close()
+
+			if a := await.Answer(t, plugin.Claim, claimOf(name, 1)); a.Verdict != store.VerdictWon {
+				t.Errorf("Verdict = %v after the limit was raised, want won", a.Verdict)
+			}
+		})
 	}
 }
 

@@ -66,7 +66,7 @@ func TestBadStarts(t *testing.T) {
 		ctl(t, c, "add_vhost", otherVhost)
 		ctl(t, c, "set_permissions", "-p", otherVhost, "guest", ".*", ".*", ".*")
 		ctl(t, c, "set_vhost_limits", "-p", otherVhost, `{"max-connections": 0}`)
-		mustRefuse(t, o.with("vhost", otherVhost), store.ErrNotApplied, "connection limit (0) is reached", "set_vhost_limits")
+		mustRefuse(t, o.with("vhost", otherVhost), store.ErrUnavailable, "connection limit (0) is reached", "set_vhost_limits")
 
 		// The three patterns of set_permissions allow configuring, writing and reading.
 		ctl(t, c, "add_user", user, "s3cret")
