@@ -84,8 +84,14 @@ func (l *link) watchTruncation(s *session) {
 
 // warnIfTruncated warns if the log is truncated while in use. Running instances still remember the
 // lost claims, but a new instance cannot start.
+//
+// It also ends a read-only session whose node has lost its replica of the log. The broker may just
+// stop delivering in that case, and such a session has no marks that would time out.
 func (l *link) warnIfTruncated(s *session) {
 	oldest, err := s.peek(l.name, "first", 1)
+	if lacksReplica(replyOf(err)) && !l.writes.Load() {
+		s.fail(err)
+	}
 	if err != nil || len(oldest) == 0 {
 		return
 	}
