@@ -16,7 +16,7 @@ import (
 )
 
 // segmentBytes is the size of the log's segment files. The broker deletes only whole segments, and
-// only when it starts a new one, so an idle log is never truncated.
+// always keeps the last one.
 const segmentBytes = 16 << 20
 
 // logArgs returns the arguments for declaring the log's queue.
