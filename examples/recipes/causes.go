@@ -11,13 +11,13 @@ import (
 // patient returns a job that times out after 15 minutes and is canceled if its lease cannot be
 // renewed. The handler uses context.Cause to find out why it was canceled. work must cope with
 // the partial work of an earlier attempt, and undo must return within Timing.StopTimeout.
-func patient(work func(ctx context.Context) error, undo func()) core.Job {
+func patient(work func(ctx context.Context) error, undo func(core.Run)) core.Job {
 	return core.Job{
 		Name:          "settle",
 		Schedule:      core.Every(time.Hour),
 		Timeout:       15 * time.Minute,
 		OnUnconfirmed: core.CancelHandler,
-		Handler: func(ctx context.Context, _ core.Run) error {
+		Handler: func(ctx context.Context, run core.Run) error {
 			err := work(ctx)
 			switch cause := context.Cause(ctx); {
 			case err == nil:
@@ -27,9 +27,10 @@ func patient(work func(ctx context.Context) error, undo func()) core.Job {
 				// because that could destroy its results.
 				return err
 			case errors.Is(cause, core.ErrTimeout):
-				// A timeout does not hand the run over, so roll back the partial work. The cause does
-				// not change if the lease is lost meanwhile; only a fenced undo is safe against that.
-				undo()
+				// A timeout does not hand the run over, so roll back the partial work. A process that
+				// was frozen past its timeout gets here too, possibly after a takeover, so undo must
+				// be fenced with run.Token, as saveReport is.
+				undo(run)
 				return cause
 			case errors.Is(cause, core.ErrStopped):
 				return cause // returning an error hands the run over; nil would mark it as done
