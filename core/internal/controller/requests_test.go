@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
 )
 
@@ -76,5 +77,23 @@ func TestBurstOfManualRunsKeepsOpenRequests(t *testing.T) {
 			f.advance(time.Second)
 			f.wantCalls("")
 		})
+	}
+}
+
+func TestBurstOfManualRunsFitsTheRecord(t *testing.T) {
+	f := newFixture(t)
+	f.load(control.Namespace{})
+
+	// The entries are few enough for the record, but too large together.
+	const runs = 70
+	for i := range runs {
+		f.RecordRun(Run{Job: "job", Slot: int64(epoch - i)}, "kim", strings.Repeat("x", store.MaxControlValue/runs))
+	}
+	f.Step(f.now)
+	f.wantCalls("write 1")
+
+	written := control.Versioned[control.Namespace]{Value: f.written}.Encode(control.NamespaceKey)
+	if size := len(written.Value); size > store.MaxControlValue {
+		t.Errorf("the record has %d bytes, want at most %d", size, store.MaxControlValue)
 	}
 }

@@ -36,6 +36,9 @@ func wantQuietReplace(t *testing.T, in *instance, job core.Job) {
 	t.Helper()
 	synctest.Wait()
 	before := len(eventsOf[core.Warning](in))
+	if before == 0 {
+		t.Fatal("the job has caused no warning, so a repeated validation would go unnoticed")
+	}
 
 	mustChange(t, in.Replace(job))
 	synctest.Wait()
