@@ -151,8 +151,10 @@ func trimsDuring(t *testing.T, grant func(*trimmer)) map[string][]int {
 		})
 		defer tr.close()
 
-		grantUntilChosen(tr, "first", 1)
-		synctest.Wait()
+		for len(sizes) == 0 {
+			tr.onGrant("first", 1)
+			synctest.Wait()
+		}
 		grant(tr)
 		time.Sleep(time.Hour)
 	})
