@@ -174,7 +174,7 @@ func (l *location) freeze(err error) bool {
 }
 
 // checkFrozen returns an error if a file that was opened as immutable has changed, because SQLite
-// would mix cached pages with new ones.
+// would mix cached pages with new ones. The backend then opens the file again.
 func (l *location) checkFrozen() error {
 	if l.frozen.IsZero() {
 		return nil
@@ -182,5 +182,5 @@ func (l *location) checkFrozen() error {
 	if info, err := os.Stat(l.path); err == nil && info.ModTime().Equal(l.frozen) && !l.hasWAL() {
 		return nil
 	}
-	return fmt.Errorf("%w: sqlite: %s is in use again, but was opened as immutable; open it again", store.ErrNotApplied, l.path)
+	return fmt.Errorf("%w: sqlite: %s is in use again, but was opened as immutable; retry the call", store.ErrNotApplied, l.path)
 }
