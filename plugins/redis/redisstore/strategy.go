@@ -89,20 +89,20 @@ func newClaimOnlyStrategy(s *settings, keys keyspace, lua scriptBuilder) *strate
 		kind:    store.KindClaimOnly,
 		keys:    keys.claimOnlyKeys,
 		finish:  lua(flagsAllowOOM, "steps", "attempt", beginStep, "taken", "taken_finish"),
-		history: lua(flagsNoWrites, "attempt", "taken", "taken_history"),
+		history: lua(flagsNoWrites, "taken", "taken_history"),
 	}
 	switch s.strategy {
 	case strategyStreamID:
-		st.claim = lua(flagsNone, "steps", "attempt", beginStep, "taken", "taken_claim", "stream_claim")
+		st.claim = lua(flagsNone, "steps", beginStep, "taken", "taken_claim", "stream_claim")
 		st.claimArgs = []any{rules.MS(s.maxFuture)}
 		st.appendJobs = (*Backend).appendStreamJobs
 	case strategyIDMP:
-		st.claim = lua(flagsNone, "steps", "attempt", beginStep, "taken", "taken_claim", "idmp_claim")
+		st.claim = lua(flagsNone, "steps", beginStep, "taken", "taken_claim", "idmp_claim")
 		st.claimArgs = []any{int64(s.duration / time.Second), s.maxSize}
 	case strategyScript:
-		st.claim = lua(flagsNone, "steps", "attempt", beginStep, "taken", "script_find", "taken_claim", "script_claim")
+		st.claim = lua(flagsNone, "steps", beginStep, "taken", "script_find", "taken_claim", "script_claim")
 		st.finish = lua(flagsAllowOOM, "steps", "attempt", beginStep, "taken", "script_find", "taken_finish")
-		st.history = lua(flagsNoWrites, "attempt", "taken", "script_find", "taken_history")
+		st.history = lua(flagsNoWrites, "taken", "script_find", "taken_history")
 		st.claimArgs = []any{s.runs}
 		st.trailingArgs = []any{rules.MS(s.window)}
 	}
