@@ -177,11 +177,7 @@ func reusedClaimIDError(q *store.ClaimRequest, what, whose string) error {
 	if what != "slot" {
 		whose = strconv.Quote(whose)
 	}
-	return &store.InvalidError{
-		Field: "claim id",
-		Value: q.ID.String(),
-		Rule:  fmt.Sprintf("unique, but it was already used for %s %s", what, whose),
-	}
+	return rules.UsedID(q.ID, "for "+what+" "+whose)
 }
 
 // streamGrowingError reports that a stream can adopt this instance's larger IDMP settings only after wait.
