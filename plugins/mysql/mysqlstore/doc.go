@@ -47,11 +47,13 @@ package mysqlstore
 //	failover.go        host checks, and switching to a new primary
 //	monitor.go         periodic checks in the background
 //	check.go           validation of the server's version and settings
+//	privileges.go      validation of the user's privileges
 //	open.go            startup
 //	fromdb.go          the backend on a pool that belongs to the service
 //	borrow.go          setting and restoring the session of a borrowed connection
 //	setup.go           SQL that creates the table and grants privileges
 //	table.go           reads and transactions
+//	collation.go       reading ranges of keys under any collation
 //	restore.go         failing calls while a missing table is being restored
 //	errors.go          classification of errors, and hints for operators
 //
