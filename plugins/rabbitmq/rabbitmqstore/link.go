@@ -173,6 +173,7 @@ func (l *link) prune(ctx context.Context) {
 	readOnly := !l.writes.Load()
 
 	l.mu.Lock()
+	l.state.readOnly = readOnly
 	if readOnly {
 		l.state.advanceReadUpTo(now)
 	}

@@ -6,13 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 )
 
 // offlineReader is a link with create=false and no broker. The test moves its clock and delivers
-// its records.
+// its records. The history holds only slot 2, so nothing but the window keeps slot 1.
 type offlineReader struct {
 	*link
 	t     *testing.T
@@ -26,6 +27,7 @@ func newOfflineReader(t *testing.T, slotTTL time.Duration) *offlineReader {
 		now:   func() time.Duration { return r.clock },
 		state: newLogState(slotTTL, 0 /* history */),
 	}
+	r.deliver(slotTTL, 0, claimRecord("newest", 2))
 	return r
 }
 
@@ -76,6 +78,15 @@ func TestReaderKeepsWindow(t *testing.T) {
 				r.wantVerdict(want)
 			})
 		}
+	}
+}
+
+// A status page must show a job however long ago it last ran.
+func TestReaderKeepsHistory(t *testing.T) {
+	r := newOfflineReader(t, time.Minute)
+	r.pruneAt(7 * 24 * time.Hour)
+	if got := len(r.state.list("j", rules.First, 10).Attempts); got != 1 {
+		t.Errorf("the history has %d runs after a week, want 1", got)
 	}
 }
 

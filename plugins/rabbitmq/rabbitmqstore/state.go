@@ -27,6 +27,9 @@ type logState struct {
 	// longer window relies on all the others to honor it.
 	memory  time.Duration
 	history time.Duration
+	// readOnly keeps each job's newest runs beyond history. Otherwise a status page would drop a weekly
+	// job between its runs, and a daily job just when it becomes overdue.
+	readOnly bool
 	// readUpTo is a lower bound on the write time of every claim that this process may still grant.
 	// It is the time at which this process sent the latest of its own records that it has read back.
 	// Arrival times cannot serve this purpose: after a stall, messages that were written minutes
@@ -206,9 +209,9 @@ func (s *logState) prune() {
 		kept := j.runs[:0]
 		for i, r := range j.runs {
 			age := s.readUpTo - r.lastClaimReadAt
-			listed := r.Status == store.StatusRunning || len(j.runs)-i <= j.size
-			inHistory := age <= s.history && listed
-			if age <= s.memory || inHistory {
+			listed := len(j.runs)-i <= j.size
+			inHistory := age <= s.history && (listed || r.Status == store.StatusRunning)
+			if age <= s.memory || inHistory || listed && s.readOnly {
 				kept = append(kept, r)
 			}
 		}
