@@ -74,6 +74,10 @@ func (s Spans) Contain(t int64) bool {
 	return slices.ContainsFunc(s, func(span Span) bool { return span.Contains(t) })
 }
 
+// InMerged reports whether t lies in the oldest span of a full list, into which old pauses are merged.
+// The job may then not have been paused at t.
+func (s Spans) InMerged(t int64) bool { return len(s) >= maxSpans && s[0].Contains(t) }
+
 // With returns s with span appended, unless span is empty or already covered. On overflow it merges
 // two neighbours, because running a paused slot is worse than not catching up an old one.
 func (s Spans) With(span Span) Spans {

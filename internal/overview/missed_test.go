@@ -6,6 +6,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 const day = 24 * time.Hour
@@ -56,6 +57,40 @@ func TestPausedSlotDoesNotMakeJobInactive(t *testing.T) {
 		f.check()
 		time.Sleep(time.Hour)
 		f.check()
+	})
+}
+
+func TestRemovedJobBecomesInactive(t *testing.T) {
+	// remove runs a daily job once, and removes it without forgetting it.
+	remove := func(f *fleet) {
+		f.options.IdlePoll = time.Hour
+		f.start(1, f.job("kept", "30 * * * *", time.Second), f.job("old", "0 1 * * *", time.Second))
+		time.Sleep(2 * time.Hour)
+		f.must(f.instances[0].Remove("old"))
+	}
+	wantInactive := func(f *fleet) {
+		report, err := overview.Check(f.Context(), f.store, overview.CheckOptions{})
+		f.must(err)
+		if report.Inactive != 1 {
+			f.Errorf("Inactive = %d, want 1", report.Inactive)
+		}
+	}
+
+	wantAlarms(t, "frequent pauses are merged", "", func(f *fleet) {
+		remove(f)
+		for range 9 * 6 {
+			f.must(f.instances[0].PauseAll(f.Context(), 2*time.Minute, core.By{Who: "kim", Why: "deploy"}))
+			time.Sleep(day / 6)
+		}
+		wantInactive(f)
+	})
+
+	wantAlarms(t, "the slots could still wait for capacity", "", func(f *fleet) {
+		f.options.MaxRuns = 4
+		f.options.Timing.CatchUp = 14 * day
+		remove(f)
+		time.Sleep(9*day + 32*time.Minute) // just after a run of the other job
+		wantInactive(f)
 	})
 }
 
