@@ -58,8 +58,11 @@ func (o keyOrder) sortKeySQL() string {
 	if o == byteOrder {
 		return "k"
 	}
-	return "CAST(k AS BINARY)"
+	return keyBytesSQL
 }
+
+// keyBytesSQL is the key as ASCII bytes. A cast alone would return two bytes for each character in utf16.
+const keyBytesSQL = "CAST(CONVERT(k USING ascii) AS BINARY)"
 
 // rangeSQL returns the condition for the keys in r. In otherOrder, only LIKE can use the index, so
 // the server reads all keys that share the range's prefix, whatever the limit.
@@ -69,7 +72,7 @@ func (o keyOrder) rangeSQL(r record.Range) (string, []any) {
 	}
 
 	pattern := likeEscaper.Replace(sharedPrefix(r)) + "%"
-	return "k LIKE ? ESCAPE '!' AND CAST(k AS BINARY) >= ? AND CAST(k AS BINARY) < ?", []any{pattern, r.From, r.To}
+	return "k LIKE ? ESCAPE '!' AND " + keyBytesSQL + " >= ? AND " + keyBytesSQL + " < ?", []any{pattern, r.From, r.To}
 }
 
 var likeEscaper = strings.NewReplacer("!", "!!", "_", "!_", "%", "!%")

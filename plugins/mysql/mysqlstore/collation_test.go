@@ -86,6 +86,7 @@ func testConvertedTable(t *testing.T, options map[string]any) {
 	for _, test := range []struct{ collation, method string }{
 		{"utf8mb4_unicode_ci", "Read"},
 		{"utf8mb4_general_ci", "Read"},
+		{"utf16_general_ci", "Read"},
 		{"ascii_bin", "Read"},
 		{serverDefault, "Step"},
 	} {
