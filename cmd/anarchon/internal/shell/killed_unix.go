@@ -16,7 +16,8 @@ import (
 var (
 	// firstProcess matches the first line, which can continue an unfinished line of the process. Inside
 	// a function, bash calls itself "environment". The report of a script has the script's name instead.
-	firstProcess = regexp.MustCompile(`(?m)(?:bash|environment|(?:^|/)sh): [^:\n]*\d[^:\n]*: +\d+ (.*)`)
+	// The process id is padded to five columns and precedes a word, unlike a number in another message.
+	firstProcess = regexp.MustCompile(`(?m)(?:bash|environment|(?:^|/)sh): [^:\n]*\d[^:\n]*: +[ \d]{4}\d+ ([^[:punct:]\d ].*)`)
 	nextProcess  = regexp.MustCompile(`\n {5,}\d+ ([^|\n]*)\| `)
 )
 

@@ -49,10 +49,27 @@ func TestOtherMessagesAreNotTakenForKilledCommand(t *testing.T) {
 		"/bin/sh: 1: backup: not found",
 		"/bin/bash: line 1: 4242: command not found",
 		"/bin/bash: line 1: kill: (4242) - No such process",
+		"environment: prod-1: 3 hosts are unreachable since noon",
 	} {
 		err := f.run(Command{Script: `echo "$MESSAGE" >&2; exit 1`, Env: []string{"MESSAGE=" + message}})
 		if err == nil || !strings.HasSuffix(err.Error(), message) {
 			t.Errorf("error = %v, want one that ends with %q", err, message)
+		}
+	}
+}
+
+// bash quotes an invalid expression where it otherwise has a process id.
+func TestArithmeticErrorIsNotTakenForKilledCommand(t *testing.T) {
+	bash, err := exec.LookPath("bash")
+	if err != nil {
+		t.Skip(err)
+	}
+
+	f := newFixture(t)
+	for _, script := range []string{"echo $((1 SECRET))", "echo $((86400 * 9SECRET))"} {
+		err := f.run(Command{Shell: bash, Script: script})
+		if err == nil || strings.Contains(err.Error(), "SEC") {
+			t.Errorf("%s: error = %v, want one that does not quote the command", script, err)
 		}
 	}
 }
