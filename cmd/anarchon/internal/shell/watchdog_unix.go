@@ -30,7 +30,8 @@ import (
 //   - add takes the fields of /proc/PID/stat that follow the name. It adds and terminates the
 //     group $3 if the group is new and $4 is the command's session.
 //
-// The last two loops poll the groups until the deadline, and kill those that remain.
+// The last two loops poll the groups until the deadline, and kill those that remain. The poll omits "--",
+// because the kill of BusyBox then reports a failure, although it sends the signal.
 const watchdogScript = `trap '' HUP INT QUIT TERM USR1 USR2 PIPE ALRM TSTP TTIN TTOU; echo; read -r line
 tick() {
 	if read -r up rest </proc/uptime; then now=$((${up%.*} * 100 + 1${up#*.})); else now=$((now + 10)); fi
@@ -58,7 +59,7 @@ for group in $groups; do term $group; done
 done
 while [ "$groups" ] && [ $now -lt $deadline ]; do
 	sleep 0.1; tick; left=
-	for group in $groups; do kill -s 0 -- -$group && left="$left $group"; done
+	for group in $groups; do kill -0 -$group && left="$left $group"; done
 	groups=$left
 done
 for group in $groups; do kill -s KILL -- -$group; done`

@@ -3,8 +3,11 @@
 package shell
 
 import (
+	"os/exec"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -23,5 +26,36 @@ func TestWatchdogShowsNoWordsInProcessList(t *testing.T) {
 		if slices.ContainsFunc(w.cmd.Args, func(arg string) bool { return strings.Contains(arg, word) }) {
 			t.Errorf("the arguments of the watchdog contain %q", word)
 		}
+	}
+}
+
+func TestWatchdogKillsInEveryShell(t *testing.T) {
+	for _, name := range []string{"dash", "bash", "busybox"} {
+		t.Run(name, func(t *testing.T) {
+			path, err := exec.LookPath(name)
+			if err != nil {
+				t.Skip(err)
+			}
+
+			command := exec.Command(systemShell, "-c", "trap '' TERM; echo; exec sleep 20")
+			command.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+			ready, err := command.StdoutPipe()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := command.Start(); err != nil {
+				t.Fatal(err)
+			}
+			ready.Read(make([]byte, 1))
+
+			// The watchdog's input is empty, as after the death of this process.
+			args := []string{"sh", "-c", watchdogScript, "sh", strconv.Itoa(command.Process.Pid), "10"}
+			(&exec.Cmd{Path: path, Args: args}).Run()
+
+			command.Wait()
+			if got := command.ProcessState.Sys().(syscall.WaitStatus).Signal(); got != syscall.SIGKILL {
+				t.Errorf("the command ended with %v, want SIGKILL", command.ProcessState)
+			}
+		})
 	}
 }
