@@ -176,7 +176,7 @@ func (c *Client) Describe(ctx context.Context) (store.Description, error) {
 	d, err := singleResult(results)
 	if err == nil {
 		c.isLeaseBackend.Store(d.Kind == store.KindLease)
-		redactDescription(&d, c.current().log.Scrub)
+		redactDescription(&d, c.current().log.ScrubProse)
 	}
 	return d, err
 }
@@ -185,7 +185,7 @@ func (c *Client) Describe(ctx context.Context) (store.Description, error) {
 var mayHoldLogin = regexp.MustCompile(`:.*@|=`)
 
 // redactDescription applies redact to the free text of d. A setting that is only a name or an
-// address is kept, because "[secret]" in place of the database postgres would reveal the password.
+// address is kept, because "[secret]" in place of the user app_1 could reveal the password.
 func redactDescription(d *store.Description, redact func(string) string) {
 	d.Product = redact(d.Product)
 	for i, warning := range d.Warnings {
