@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"strings"
 
 	"github.com/anarchon-go/anarchon/internal/textutil"
 )
@@ -16,8 +17,9 @@ const MaxFileSize = 1 << 20
 // plugin. A symlink to one of these names is not recognized.
 var descriptorPath = regexp.MustCompile(`^/(dev/stdin$|dev/fd/|proc/self/fd/)`)
 
-// ReadFile returns the text of a file that is given as @FILE. what names the contents in errors.
-// canReadAgain is false for a pipe or a descriptor, whose name must not be passed on to a plugin.
+// ReadFile returns the text of a file that is given as @FILE, without its final line break. what
+// names the contents in errors. canReadAgain is false for a pipe or a descriptor, whose name must
+// not be passed on to a plugin.
 func ReadFile(name, what string) (text string, canReadAgain bool, err error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -40,5 +42,6 @@ func ReadFile(name, what string) (text string, canReadAgain bool, err error) {
 
 	info, err := f.Stat()
 	isRegular := err == nil && info.Mode().IsRegular()
+	text = strings.TrimSuffix(strings.TrimSuffix(text, "\n"), "\r")
 	return text, isRegular && !descriptorPath.MatchString(name), nil
 }
