@@ -52,12 +52,12 @@
 //
 // # Clock changes
 //
-// Clock changes are handled as in cronie, which distinguishes two kinds of job. A fixed job
-// has neither * nor / in its second, minute and hour fields. It runs once for each of its
-// times: a time that the clock skips runs at the first instant after the gap, and a time
-// that occurs twice runs at its first occurrence. All other jobs are interval jobs, which
-// follow real time: they do not run in a gap, and they run in both occurrences of a
-// repeated hour. For example, in New York:
+// Clock changes are handled as in cronie, except that cronie counts a field such as 1-23/2
+// as fixed. There are two kinds of job. A fixed job has neither * nor / in its second,
+// minute and hour fields. It runs once for each of its times: a time that the clock skips
+// runs at the first instant after the gap, and a time that occurs twice runs at its first
+// occurrence. All other jobs are interval jobs, which follow real time: they do not run in a
+// gap, and they run in both occurrences of a repeated hour. For example, in New York:
 //
 //	                 2024-03-10, 02:00 becomes 03:00     2024-11-03, 02:00 becomes 01:00
 //	30 2 * * *       03:00, for 02:30                    02:30
