@@ -45,7 +45,8 @@ func (w *userWatch) takeChange() bool {
 }
 
 // reloginIfDenied replaces the connections if err is NOPERM and the user has changed. Calls in flight
-// finish on their connections.
+// finish on their connections. A Cluster's topology is dropped too, so one of the configured nodes
+// must still exist, as at a start.
 func (p *pool) reloginIfDenied(err error) {
 	isDenied := refusalOf(err).prefix == "NOPERM"
 	if isDenied && p.user != nil && p.user.takeChange() {
