@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -53,6 +54,34 @@ func TestDirectoryFilesShareOnlyNames(t *testing.T) {
 		"c": "@daily root c\n# anarchon: name=n\n@daily root d",
 	})
 	checkDirectory(t, []string{"a:2 php:2 [A=1]", "a:4 n [A=1]", "b:1 php []"}, `c:3: the job at a:4 is also named "n"`)
+}
+
+func TestSkippedFileReservesNoName(t *testing.T) {
+	const job = "# anarchon: name=n\n@daily root x\n"
+	writeDirectory(t, map[string]string{"a": job + job, "b": job})
+	checkDirectory(t, []string{"b:2 n []"}, `a:4: the job at a:2 is also named "n"`)
+}
+
+// Allocated bytes stand in for time, which would depend on the machine.
+func TestCostOfDirectoryIsLinear(t *testing.T) {
+	allocated := func(count int) uint64 {
+		files := map[string]string{}
+		for i := range count {
+			files[fmt.Sprint("file", i)] = fmt.Sprintf("# anarchon: name=job%d\n@daily root x", i)
+		}
+		writeDirectory(t, files)
+
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := Load(".", Options{Zone: time.UTC})
+		runtime.ReadMemStats(&after)
+		must(t, err)
+		return after.TotalAlloc - before.TotalAlloc
+	}
+
+	if few, many := allocated(100), allocated(1000); many > 20*few {
+		t.Errorf("1,000 files allocate %d bytes, want at most 20 times the %d of 100 files", many, few)
+	}
 }
 
 func TestDirectoryIgnoresNamesAsCronDoes(t *testing.T) {

@@ -121,3 +121,16 @@ func TestOtherMessagesAreNotTakenForShortReport(t *testing.T) {
 		}
 	}
 }
+
+// Allocations stand in for time, which would depend on the machine.
+func TestShortReportFilterSplitsTheScriptOnce(t *testing.T) {
+	c := Command{Script: strings.Repeat("backup app\n", 500)}
+	allocations := func(rows int) float64 {
+		stderr := strings.Repeat("Database                   other rows\n", rows)
+		return testing.AllocsPerRun(1, func() { hideShortReport(stderr, c) })
+	}
+
+	if one, many := allocations(1), allocations(50); many > 3*one {
+		t.Errorf("50 rows take %.0f allocations, want at most three times the %.0f of one row", many, one)
+	}
+}
