@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/internal/skip"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 	"github.com/anarchon-go/anarchon/internal/yamlkeys"
 )
 
@@ -122,7 +122,7 @@ const defaultVariant = "default"
 // ReadSettings reads a settings file. A missing one means one variant without
 // options.
 func ReadSettings(path string) (Settings, error) {
-	b, err := os.ReadFile(path)
+	b, err := textutil.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Settings{Variants: map[string]Variant{defaultVariant: {}}}, nil
 	}

@@ -52,6 +52,10 @@ func TestTLS(t *testing.T) {
 	if err := os.WriteFile(junk, []byte("none"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	large := filepath.Join(dir, "large.pem")
+	if err := os.WriteFile(large, make([]byte, 32<<20+1), 0o600); err != nil {
+		t.Fatal(err)
+	}
 
 	for _, c := range []struct {
 		options map[string]any
@@ -69,6 +73,8 @@ func TestTLS(t *testing.T) {
 		{map[string]any{"certFile": cert}, true, "needs both"},
 		{map[string]any{"certFile": junk, "keyFile": key}, true, "junk.pem"},
 		{map[string]any{"caFile": junk}, true, "no certificate in PEM form"},
+		{map[string]any{"caFile": large}, true, "larger than the limit of 32 MB"},
+		{map[string]any{"certFile": cert, "keyFile": large}, true, "larger than the limit of 32 MB"},
 		{map[string]any{"caFile": filepath.Join(dir, "none.pem")}, true, "no such file"},
 	} {
 		got, err := backend.TLS(config(t, c.options), c.url)

@@ -44,6 +44,10 @@ func TestBadOptions(t *testing.T) {
 	if err := os.WriteFile(junk, []byte("junk"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	large := filepath.Join(dir, "large")
+	if err := os.WriteFile(large, make([]byte, 32<<20+1), 0o600); err != nil {
+		t.Fatal(err)
+	}
 
 	for name, c := range map[string]struct {
 		o     map[string]any
@@ -60,6 +64,8 @@ func TestBadOptions(t *testing.T) {
 		"password alone": {map[string]any{"url": "nats://host", "password": "p"}, []string{"user"}},
 		"no creds":       {map[string]any{"url": "nats://host", "credsFile": filepath.Join(dir, "none")}, []string{"credsFile", "no such file"}},
 		"no seed":        {map[string]any{"url": "nats://host", "nkeySeedFile": junk}, []string{"nkeySeedFile", "SU"}},
+		"large creds":    {map[string]any{"url": "nats://host", "credsFile": large}, []string{"credsFile", "32 MB"}},
+		"large seed":     {map[string]any{"url": "nats://host", "nkeySeedFile": large}, []string{"nkeySeedFile", "32 MB"}},
 		"ca":             {map[string]any{"url": "nats://host", "caFile": junk}, []string{"caFile", "PEM"}},
 		"cert alone":     {map[string]any{"url": "nats://host", "certFile": junk}, []string{"keyFile"}},
 		"cert":           {map[string]any{"url": "nats://host", "certFile": junk, "keyFile": junk}, []string{"certFile"}},

@@ -3,12 +3,12 @@ package natsstore
 import (
 	"crypto/x509"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/anarchon-go/anarchon/internal/textutil"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
@@ -66,13 +66,16 @@ func readTarget(cfg storekit.Config) (target, error) {
 	}
 	if file := cfg.String("credsFile"); file != "" {
 		authMethods = append(authMethods, "credsFile")
-		if _, err := os.ReadFile(file); err != nil {
+		if _, err := textutil.ReadFile(file); err != nil {
 			return t, backend.Invalid("credsFile: %v; name a file that the plugin's user can read", err)
 		}
 		t.options = append(t.options, nats.UserCredentials(file))
 	}
 	if file := cfg.String("nkeySeedFile"); file != "" {
 		authMethods = append(authMethods, "nkeySeedFile")
+		if _, err := textutil.ReadFile(file); err != nil { // the driver reads without a limit
+			return t, backend.Invalid("nkeySeedFile: %v; name a file that the plugin's user can read", err)
+		}
 		option, err := nats.NkeyOptionFromSeed(file)
 		if err != nil {
 			return t, backend.Invalid("nkeySeedFile %q: %v; it must be a file with a user's NKey seed, which begins with SU", file, err)
