@@ -12,6 +12,7 @@ SELECT n.now, w.name, (
        a.overlap, a.lease, a.lease_end, a.max_attempts, a.counted, a.unfinished, a.schedule
 FROM (SELECT $NOW AS now) AS n
 LEFT JOIN ($NAMES) AS w
-LEFT JOIN anarchon_job AS j ON j.id = w.id
+LEFT JOIN anarchon_job AS j INDEXED BY sqlite_autoindex_anarchon_job_1
+    ON j.namespace = CAST(?1 AS BLOB) AND j.name = w.name
 LEFT JOIN anarchon_pause AS p ON p.namespace = CAST(?1 AS BLOB) AND p.name = w.name
 LEFT JOIN anarchon_attempt AS a ON a.job = w.id AND a.slot = j.newest
