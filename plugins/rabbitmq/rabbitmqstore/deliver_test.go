@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,9 +43,14 @@ func TestForgedRecord(t *testing.T) {
 }
 
 // acked records the delivery tags that a session acknowledged.
-type acked struct{ tags []uint64 }
+type acked struct {
+	mu   sync.Mutex
+	tags []uint64
+}
 
 func (a *acked) Ack(tag uint64, _ bool) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	a.tags = append(a.tags, tag)
 	return nil
 }
@@ -75,6 +81,8 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 		// Deliveries are tagged from 1. An acknowledgement covers its tag and all earlier ones.
 		wantAckedTags := func(when string, want []uint64) {
 			t.Helper()
+			a.mu.Lock()
+			defer a.mu.Unlock()
 			if !slices.Equal(a.tags, want) {
 				t.Fatalf("%s: acknowledged tags = %v, want %v", when, a.tags, want)
 			}
