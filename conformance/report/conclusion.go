@@ -23,7 +23,7 @@ const (
 )
 
 // Conclusion returns the text with which a failed run ends: the location of the report, the names
-// of the other failures, and then the first failure with its likely cause and the command that
+// of the other failures, and then the failure to fix first with its likely cause and the command that
 // repeats it. It returns "" if the verdict is OK.
 //
 // The line that states a failure starts with prefix. dir is the directory to which the report was
@@ -39,7 +39,7 @@ func (r *Report) Conclusion(prefix, dir string, again func(id string) string) st
 			filepath.Join(dir, failuresFile))
 	}
 
-	failures := r.distinctFailures()
+	failures, note := r.blamedFirst(r.distinctFailures())
 	problems := r.otherProblems()
 	if len(failures) > 1 {
 		var ids []string
@@ -50,6 +50,9 @@ func (r *Report) Conclusion(prefix, dir string, again func(id string) string) st
 			ids = append(ids, fmt.Sprintf("and %d more", more))
 		}
 		fmt.Fprintf(&b, "also did not pass: %s\n", strings.Join(ids, ", "))
+	}
+	if note != "" {
+		fmt.Fprintln(&b, clip(note))
 	}
 
 	for _, p := range abridge(problems, maxOtherProblems, "%d more problems are in the report") {
