@@ -50,6 +50,9 @@ func TestCertify(t *testing.T) {
 	}
 	wantExitCode(t, code, cli.ExitFailed, errs)
 	wantText(t, errs, "not certified: 1 of 2 jobs")
+	if want := "\nNOT CERTIFIED: 1 of 2 jobs can't run on this store: bad\n"; !strings.HasSuffix(out, want) {
+		t.Errorf("the output does not end with %q", want)
+	}
 	for _, unwanted := range []string{"certificate", "left behind", "could not verify"} {
 		if strings.Contains(errs, unwanted) {
 			t.Errorf("the messages for a bundled plugin contain %q: %s", unwanted, errs)
@@ -73,7 +76,7 @@ func TestCertifyInService(t *testing.T) {
 	}
 	t.Parallel()
 	containertest.Need(t, containertest.NATS().Image)
-	plugin, err := built("anarchon-plugin-nats", "../../plugins/nats")()
+	plugin, err := natsPlugin()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +123,7 @@ func TestCertifyInService(t *testing.T) {
 	args := []string{"certify", "-plugin", plugin, "-config", "url=" + url, "-config", "namespace=shop", "-jobs", jobs, "-scaled", "2s"}
 	code, out, errs := runCommand(t, args...)
 	option := regexp.MustCompile(`large enough for all jobs if every instance sets (duplicateWindow=\S+)`).FindStringSubmatch(out)
-	edit := regexp.MustCompile(`before that: .*nats stream edit (\S+) --max-age=(\w+)`).FindStringSubmatch(out)
+	edit := regexp.MustCompile(`first: .*nats stream edit (\S+) --max-age=(\w+)\nthe memory window is`).FindStringSubmatch(out)
 	if code != cli.ExitFailed {
 		t.Fatalf("exit code %d, want %d\n%s%s", code, cli.ExitFailed, out, errs)
 	}

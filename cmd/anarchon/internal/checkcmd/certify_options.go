@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
-	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/inspection"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -114,81 +113,6 @@ func (c *certification) openScaled(ctx context.Context, p storeflags.Plugin) (*s
 	}
 	return scaled, nil
 }
-
-// advise returns the option values with which all jobs could run, and any steps needed before
-// applying them. It tries the values first, so that following the advice leads to a successful
-// certification.
-func (c *certification) advise(ctx context.Context, p storeflags.Plugin) []string {
-	window, runs := requiredMemory(c.Jobs, c.effectiveMemory())
-	var flags []string
-	set := func(options []string, value string) {
-		for _, o := range options {
-			p = p.With(o, value)
-			flags = append(flags, o+"="+value)
-		}
-	}
-
-	if window > 0 {
-		set(c.windows, store.FormatDuration(window+c.windowMargin))
-	}
-	if runs > 0 {
-		set(c.counts, strconv.Itoa(runs))
-	}
-	if len(flags) == 0 {
-		return nil
-	}
-
-	tried, err := c.temp.open(ctx, p, adviceSuffix)
-	if err != nil {
-		return []string{fmt.Sprintf("the jobs need %s, but the store cannot be opened with that; reduce MaxLate instead (%v)",
-			strings.Join(flags, " and "), err)}
-	}
-	defer tried.Close()
-
-	judged := jobsfile.Judge(c.jobs, tried.Description)
-	if needsWindow, needsRuns := requiredMemory(judged, tried.Description.Memory); needsWindow > 0 || needsRuns > 0 {
-		return nil
-	}
-
-	lines := []string{fmt.Sprintf("the memory window is large enough for all jobs if every instance sets %s", strings.Join(flags, " and "))}
-	if c.service.exists() {
-		existing, err := p.With("namespace", c.service.namespace()).With("create", "false").Describe(ctx)
-		if err != nil {
-			existing.Warnings = []string{inspection.CannotStart + err.Error()}
-		}
-		for _, w := range startupErrors(existing.Warnings) {
-			lines = append(lines, "before that: "+w)
-		}
-	}
-
-	// Redis clears a stream's ids when its window changes, so a job waits until it no longer needs them.
-	if p.Value("strategy") == "idmp" {
-		lines = append(lines, fmt.Sprintf("an existing job then resumes by itself, %s after its last run started",
-			store.FormatDuration(tried.Description.Memory.Window)))
-	}
-	return lines
-}
-
-// requiredMemory returns the smallest memory window that is enough for all jobs, in whole seconds
-// and in runs. A result is 0 if that limit of m is already enough.
-func requiredMemory(jobs []jobsfile.Judgement, m store.Memory) (window time.Duration, runs int) {
-	if m.Forever {
-		return 0, 0
-	}
-
-	for _, j := range jobs {
-		if m.Window > 0 && j.Need >= m.Window { // the window must be strictly greater than Need
-			window = max(window, j.Need.Truncate(time.Second)+time.Second)
-		}
-		if m.Runs > 0 && time.Duration(m.Runs)*j.Gap <= j.Need {
-			runs = max(runs, neededRuns(j))
-		}
-	}
-	return window, runs
-}
-
-// neededRuns returns the smallest run count for which count × Gap exceeds Need.
-func neededRuns(j jobsfile.Judgement) int { return int(j.Need/j.Gap) + 1 }
 
 // startupErrors returns the plugin warnings that would prevent an instance from starting.
 func startupErrors(warnings []string) (why []string) {

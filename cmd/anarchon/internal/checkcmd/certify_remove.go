@@ -178,7 +178,7 @@ func (n *tempNamespaces) removeAll(ctx context.Context, out io.Writer) {
 	}
 
 	if len(n.created) > 0 {
-		fmt.Fprintln(out, "to try again:", n.removeCommand())
+		fmt.Fprintln(out, n.removeAdvice(tryAgain))
 	}
 }
 

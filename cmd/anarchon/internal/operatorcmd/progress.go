@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/screen"
 	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
@@ -26,15 +27,18 @@ func (call *invocation) withProgress(ctx context.Context, do func(context.Contex
 	defer cancel(nil)
 
 	var responded atomic.Bool
-	var progress atomic.Pointer[string]
+	var progress atomic.Pointer[screen.Progress]
 	op := call.control()
 	op.Store = wrap.Observe(op.Store, func(_ context.Context, _ time.Time, _, _ any, err error) {
 		if err == nil {
 			responded.Store(true)
 		}
 	})
-	op.OnProgress = func(done, total int) { progress.Store(new(fmt.Sprintf("%d of %d jobs are done", done, total))) }
-	progress.Store(new("reading the jobs"))
+	op.OnProgress = func(done, total int) {
+		progress.Store(&screen.Progress{Text: "changing the jobs", Done: done, Total: total})
+	}
+	progress.Store(&screen.Progress{Text: "reading the jobs"})
+	defer call.screen.EndProgress()
 
 	result := make(chan error, 1)
 	go func() { result <- do(ctx, op) }()
@@ -56,9 +60,15 @@ func (call *invocation) withProgress(ctx context.Context, do func(context.Contex
 		switch {
 		case responded.Swap(false):
 			silence = 0
-			call.warn("%s", *progress.Load())
+			p := *progress.Load()
+			if p.Total == 0 {
+				call.reportWait(p, "%s", p.Text)
+			} else {
+				call.reportWait(p, "%d of %d jobs are done", p.Done, p.Total)
+			}
 		case silence < unresponsiveTimeout:
-			call.warn("waiting for the store, which has not responded for %s", silence)
+			text := fmt.Sprintf("waiting for the store, which has not responded for %s", silence)
+			call.reportWait(screen.Progress{Text: text}, "%s", text)
 		default:
 			cancel(errUnresponsive)
 		}

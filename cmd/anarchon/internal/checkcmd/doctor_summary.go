@@ -1,0 +1,56 @@
+package checkcmd
+
+import (
+	"strings"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/screen"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+)
+
+func (r DoctorReport) summarize(s *screen.Screen) {
+	s.Printf("%s", r.heading(r.Namespace))
+	if !r.description.Memory.Forever {
+		s.Printf("Declared memory window: %s.", output.Memory(r.Store.Memory))
+	}
+	if r.empty {
+		s.Printf("%s", storeflags.EmptyStoreNote)
+	}
+
+	printFindings(s, "warning: ", r.allWarnings())
+	if len(r.Abandoned) > 0 {
+		s.Printf("\n%s", strings.ReplaceAll(abandonedAdvice, "\n", " "))
+	}
+
+	// A job whose timing is valid still cannot run on a store with a fault.
+	fault := r.storeFault()
+	if fault == nil {
+		printJobTable(s, r.Jobs, func(job int) string { return r.Jobs[job].label("ok") })
+	}
+	printFindings(s, "", refusals(r))
+	if fault != nil {
+		printFindings(s, "FAULT: ", []string{fault.Error()})
+	}
+
+	if r.mayCreate {
+		s.Printf("\nThe plugin may have set the store up.")
+	}
+	untested := "real claims, which anarchon certify tries"
+	if len(r.Jobs) == 0 {
+		untested = "your jobs (add -jobs FILE), and real claims (anarchon certify)"
+	}
+	s.Printf("\nNot tested: %s.", untested)
+}
+
+func (r DoctorReport) verdictLine() string {
+	warnings := r.earlierWarnings + len(r.allWarnings())
+	switch {
+	case r.storeFault() != nil:
+		return "FAIL: no job can run on this store"
+	case r.verdict() != nil:
+		return "FAIL: " + refusedCount(r.Jobs)
+	case warnings > 0:
+		return "OK: doctor found no problem besides " + count(warnings, "warning")
+	}
+	return "OK: doctor found no problem"
+}
