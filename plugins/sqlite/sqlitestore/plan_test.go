@@ -157,3 +157,21 @@ func isAllowedScan(statement, step string, isAnalyzed bool) bool {
 	}
 	return false
 }
+
+// A tool that regenerates a schema may turn a table's unique key into a separate index.
+func TestUniqueKeyMayHaveAnyName(t *testing.T) {
+	set := fastSettings(t)
+	c := newClock(t, set.path, noon)
+	const key = ",  -- of the schedule, as the last claim said\n    UNIQUE (namespace, name)"
+	schema := sqlText("schema", "")
+	if !strings.Contains(schema, key) {
+		t.Fatalf("the schema lacks %q", key)
+	}
+	mustExec(t, c.db, strings.Replace(schema, key, "", 1)+"CREATE UNIQUE INDEX job_name ON anarchon_job (namespace, name);")
+
+	b := open(t, set, c.use)
+	mustClaim(t, b, claimOf("job", c.now), store.VerdictWon)
+	if got, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(got.Runs) != 1 {
+		t.Errorf("Unfinished = %+v, %v; want one run", got, err)
+	}
+}
