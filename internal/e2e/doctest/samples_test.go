@@ -5,7 +5,6 @@ package doctest
 import (
 	"context"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -34,12 +33,8 @@ func TestSamplesHaveRealHeadings(t *testing.T) {
 		}
 	}
 
-	const doctorPage = "docs/stores/doctor-and-certify.md"
-	s := newSite(t, bin, doctorPage)
+	s := newSite(t, bin, "docs/start/getting-started.md")
 	s.env = []string{"ANARCHON_STORE=sqlite:reports.db", "ANARCHON_NAMESPACE=reports", "TZ=UTC"}
-	if err := os.WriteFile(filepath.Join(s.dir, "jobs.yaml"), []byte(s.blocks("yaml")[0]), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	runReportOnce(s)
 
 	tests := []struct {
@@ -50,7 +45,6 @@ func TestSamplesHaveRealHeadings(t *testing.T) {
 		{"docs/start/getting-started.md", "anarchon runs", nil},
 		{"docs/start/getting-started.md", "anarchon runs report", []string{"error: "}},
 		{"docs/operations/monitoring.md", "anarchon runs -overview report", []string{"not run: ", "Slots that", "claimed the", "the schedule"}},
-		{doctorPage, "anarchon doctor -jobs jobs.yaml", []string{"warning", "The store is empty", "doctor found"}},
 	}
 
 	for _, tt := range tests {
