@@ -3,6 +3,7 @@ package recipes
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -70,6 +71,28 @@ func TestEachSlotBillsEveryDayOnce(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestEachSlotRenameChangesKeys checks the limit that the comment of cursor states: a day that is
+// partly billed is repeated under the job's new name.
+func TestEachSlotRenameChangesKeys(t *testing.T) {
+	first := time.Date(2027, 3, 1, 0, 0, 0, 0, time.UTC)
+	var keys []string
+	job := billing(first, new(memoryCursor), func(_ context.Context, run core.Run) error {
+		keys = append(keys, run.Job+"/"+run.ScheduledAt.Format(dayOfMonth))
+		return errors.New("the bank refused one customer")
+	})
+
+	_, err := coretest.RunSlot(t.Context(), job, first)
+	must(t, err)
+
+	job.Name = "invoicing"
+	_, err = coretest.RunSlot(t.Context(), job, first.Add(day))
+	must(t, err)
+
+	if want := []string{"billing/1", "invoicing/1"}; !slices.Equal(keys, want) {
+		t.Errorf("billed with the keys %q, want %q", keys, want)
+	}
 }
 
 func TestEachSlotReplaysPausedSlots(t *testing.T) {

@@ -1,7 +1,6 @@
 package recipes
 
 import (
-	"context"
 	"errors"
 	"go/ast"
 	"go/parser"
@@ -30,7 +29,9 @@ var jobRecipes = map[string]struct {
 	"nightly":      {job: nightly},
 	"dailyCleanup": {job: dailyCleanup},
 	"dailyExport":  {job: dailyExport},
-	"patient":      {job: patientWith},
+	"patient": {
+		job: func(h core.Handler) core.Job { return patient(h, func(core.Run) {}) },
+	},
 	"oncePerRelease": {
 		job: func(h core.Handler) core.Job { return oncePerRelease(testSlot, h) },
 	},
@@ -174,14 +175,4 @@ func returnsJob(fn *ast.FuncDecl) bool {
 	return fn.Type.Results != nil && slices.ContainsFunc(fn.Type.Results.List, func(result *ast.Field) bool {
 		return strings.HasSuffix(types.ExprString(result.Type), "core.Job")
 	})
-}
-
-// patientWith adapts patient, whose work does not receive the run, to a handler.
-func patientWith(h core.Handler) core.Job {
-	job := patient(nil, nil)
-	job.Handler = func(ctx context.Context, run core.Run) error {
-		work := func(ctx context.Context) error { return h(ctx, run) }
-		return patient(work, func(core.Run) {}).Handler(ctx, run)
-	}
-	return job
 }
