@@ -15,7 +15,10 @@ func (r *Report) blamedFirst(failures []kit.Result) (_ []kit.Result, note string
 		return nil, ""
 	}
 
-	isBlamed := func(res kit.Result) bool { return strings.Contains(failures[0].Cause, "basic check "+res.Check.ID+",") }
+	isBlamed := func(res kit.Result) bool {
+		causeWords := strings.FieldsFunc(failures[0].Cause, func(r rune) bool { return r == ' ' || r == ',' })
+		return res.Check.Basic && slices.Contains(causeWords, res.Check.ID)
+	}
 	if i := slices.IndexFunc(failures, isBlamed); i > 0 {
 		failures = slices.Concat(failures[i:i+1], failures[:i], failures[i+1:])
 	}

@@ -44,6 +44,9 @@ func (n *tempNamespaces) cleanUp(ctx context.Context, p storeflags.Plugin, out i
 		if errors.Is(err, errUnsafeRemove) {
 			return err
 		}
+		if n.storeClause != "" { // the complete report has the command at its start
+			fmt.Fprintln(out, n.removeAdvice(tryAgain))
+		}
 		return nil
 	}
 

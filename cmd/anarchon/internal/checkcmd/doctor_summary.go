@@ -27,7 +27,7 @@ func (r DoctorReport) summarize(s *screen.Screen) {
 	if fault == nil {
 		printJobTable(s, r.Jobs, func(job int) string { return r.Jobs[job].label("ok") })
 	}
-	printFindings(s, "", refusals(r))
+	printFindings(s, "", describeRefusals(r))
 	if fault != nil {
 		printFindings(s, "FAULT: ", []string{fault.Error()})
 	}
@@ -50,7 +50,7 @@ func (r DoctorReport) verdictLine() string {
 	case r.verdict() != nil:
 		return "FAIL: " + refusedCount(r.Jobs)
 	case warnings > 0:
-		return "OK: doctor found no problem besides " + count(warnings, "warning")
+		return "OK: doctor found no problem besides " + formatCount(warnings, "warning")
 	}
 	return "OK: doctor found no problem"
 }

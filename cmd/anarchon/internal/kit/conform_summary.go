@@ -30,6 +30,11 @@ func summarize(s *screen.Screen, r *report.Report, dir string) {
 			fmt.Fprint(s.Out, row)
 		}
 	}
+	for _, gap := range c.Verdict.NotCovered {
+		if isCheck := strings.Contains(gap, "/"); !isCheck { // such as time zones on Windows
+			s.Printf("not covered: %s", gap)
+		}
+	}
 	for _, d := range c.Verdict.Inapplicable {
 		s.Printf("declared not applicable: %s", d)
 	}
@@ -48,11 +53,11 @@ func printHeading(s *screen.Screen, c report.Certificate) {
 		cmp.Or(c.Description.Product, "an unnamed store"), c.Description.Kind, c.Subject.Variant)
 }
 
-// conclusion returns the text about the failure to fix first. The short form explains the failure
+// formatConclusion returns the text about the failure to fix first. The short form explains the failure
 // either by its rules or, if the check cites many, by what the check does.
-func conclusion(s *screen.Screen, r *report.Report, dir string, again func(id string) string) string {
+func formatConclusion(isShort bool, r *report.Report, dir string, again func(id string) string) string {
 	text := r.Conclusion("FAILED ", dir, again)
-	if !s.IsShort() {
+	if !isShort {
 		return text
 	}
 
@@ -68,20 +73,33 @@ func conclusion(s *screen.Screen, r *report.Report, dir string, again func(id st
 	return layout.Replace(strings.Join(rows, "\n")) + "\n"
 }
 
-// verdictLine returns the verdict for a terminal. err is a failure of the command outside the checks.
-func verdictLine(c report.Certificate, err error) string {
-	word := c.Verdict.Word()
-	hasGaps := len(c.Verdict.NotCovered) > 0 || len(c.Verdict.Inapplicable) > 0 || c.Verdict.ShortExploration != ""
+// verdictLine returns the verdict for a terminal. hasWarned reports that the run has printed a warning,
+// and err is a failure of the command outside the checks.
+func verdictLine(r *report.Report, hasWarned bool, err error) string {
+	c := r.Certificate()
+	v, tally := c.Verdict, c.Tally()
 	switch {
-	case !c.Verdict.OK:
+	case !v.OK:
+		return v.Word() + ": " + tally
 	case err != nil:
-		word += ", with the error above"
-	case !c.Verdict.Complete:
-		word += ", no verdict on the backend"
-	case hasGaps:
-		word += ", with gaps"
+		return "ERROR: no check failed, but see the error above"
+	case !v.Complete:
+		return fmt.Sprintf("%s: %d of %d checks passed; this is no verdict on the backend", v.Word(), v.Passed, v.Expected)
 	}
-	return word + ": " + c.Tally()
+
+	var limits []string
+	if len(v.NotCovered) > 0 || len(v.Inapplicable) > 0 || v.ShortExploration != "" {
+		limits = append(limits, "gaps")
+	}
+	hasAdvice := func(res kit.Result) bool { return len(res.Advice()) > 0 }
+	if hasWarned || slices.ContainsFunc(r.Results, hasAdvice) {
+		limits = append(limits, "warnings")
+	}
+
+	if len(limits) > 0 {
+		return fmt.Sprintf("%s, with the %s above: %d passed, 0 failed", v.Word(), strings.Join(limits, " and "), v.Passed)
+	}
+	return v.Word() + ": " + tally
 }
 
 // checkProgress shows how many checks have finished, and the time left once only the observation of

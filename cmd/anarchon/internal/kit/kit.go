@@ -4,12 +4,18 @@
 package kit
 
 import (
+	"context"
 	"errors"
+	"io"
+	"log"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/screen"
 	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/internal/engine"
 )
 
 // Commands maps each command's name to its constructor.
@@ -24,4 +30,21 @@ func asUsageError(err error) error {
 		return cli.Usage(err)
 	}
 	return err
+}
+
+// warningLog prints the warnings of the suite, and records for the verdict that there were any.
+type warningLog struct {
+	to     io.Writer
+	hasAny atomic.Bool
+}
+
+// watchWarnings returns a context whose warnings go to s.
+func watchWarnings(ctx context.Context, s *screen.Screen) (context.Context, *warningLog) {
+	w := &warningLog{to: s.Err}
+	return engine.WithConsole(ctx, log.New(w, "", 0)), w
+}
+
+func (w *warningLog) Write(b []byte) (int, error) {
+	w.hasAny.Store(true)
+	return w.to.Write(b)
 }

@@ -3,6 +3,7 @@
 package kit
 
 import (
+	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -65,5 +66,27 @@ func TestScenarioStages(t *testing.T) {
 	f = scenarioFlags{all: true, plugins: []string{"redis"}}
 	if _, err := f.stages(t.Context()); err == nil {
 		t.Error("-all and -plugin together are accepted")
+	}
+}
+
+func TestScenariosVerdict(t *testing.T) {
+	failure := errors.New("failure")
+	for _, c := range []struct {
+		counts    tally
+		hasWarned bool
+		err       error
+		want      string
+	}{
+		{tally{passedOutcome: 2, skippedOutcome: 1}, false, nil, "PASS: 2 passed, 0 failed, 1 not applicable"},
+		{tally{passedOutcome: 2}, true, nil, "PASS, with the warnings above: "},
+		{tally{passedOutcome: 2}, false, failure, "ERROR: "},
+		{tally{passedOutcome: 2, failedOutcome: 1}, false, failure, "FAIL: 2 passed, 1 failed"},
+		{tally{skippedOutcome: 1}, false, nil, "NOT APPLICABLE: "},
+		{nil, false, nil, "PASS: no rule"},
+		{nil, false, failure, "FAIL: see"},
+	} {
+		if got := scenariosVerdict(c.counts, c.hasWarned, c.err); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%v, error %v: got %q, want it to start with %q", c.counts, c.err, got, c.want)
+		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 
 // marked matches a verdict or the label of a warning at the start of a text. Its groups have the
 // colors in groupColors.
-var marked = regexp.MustCompile(`^ *(?:(CERTIFIED|PASS|OK|safe|ok)|(warning|advice|PARTIAL|NO RESULT)|` +
-	`(NOT CERTIFIED|FAIL|FAILED|FAULT|REFUSED|UNSAFE))(?:[ ,:]|$)`)
+var marked = regexp.MustCompile(`^(?:(CERTIFIED|PASS|OK|safe|ok)|(warning|advice|PARTIAL|NO RESULT|NOT APPLICABLE)|` +
+	`(NOT CERTIFIED|ERROR|FAIL|FAILED|FAULT|REFUSED|UNSAFE))(?:[ ,:]|$)`)
 
 var groupColors = []color.Attribute{color.FgGreen, color.FgYellow, color.FgRed}
 

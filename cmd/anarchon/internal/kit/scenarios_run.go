@@ -16,10 +16,10 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/scenarios"
 )
 
-// runScenarios plays the chosen scenarios on every stage, prints the results, and returns their tally.
+// runScenarios runs the chosen scenarios on every stage, prints the results, and returns their tally.
 func (f *scenarioFlags) runScenarios(
 	ctx context.Context, s *screen.Screen, stages []*scenarios.Stage, chosen []*scenarios.Scenario, t scenarios.Timing,
-) (tally string, err error) {
+) (tally, error) {
 	explainTimes := sync.OnceFunc(func() { s.Printf("%s\n", scenarios.Times) })
 	showsAll := !s.IsShort() || f.only != ""
 	if showsAll {
@@ -50,7 +50,7 @@ func (f *scenarioFlags) runScenarios(
 		scenarios.Table(s.Out, results)
 	}
 	if ctx.Err() != nil {
-		return "", fmt.Errorf("stopped after %d scenario runs", len(results))
+		return nil, fmt.Errorf("stopped after %d scenario runs", len(results))
 	}
 
 	var errs []error
@@ -61,15 +61,14 @@ func (f *scenarioFlags) runScenarios(
 		errs = append(errs, scenarios.Pictures(f.pictures, results))
 	}
 
-	counts := map[string]int{}
+	counts := tally{}
 	for _, r := range results {
 		counts[outcomeOf(r)]++
 	}
 	if counts[failedOutcome] > 0 {
 		errs = append(errs, fmt.Errorf("%d of %d scenario runs failed", counts[failedOutcome], len(results)))
 	}
-	tally = fmt.Sprintf("%d passed, %d failed, %d not applicable", counts[passedOutcome], counts[failedOutcome], counts[skippedOutcome])
-	return tally, errors.Join(errs...)
+	return counts, errors.Join(errs...)
 }
 
 // The outcomes, as [scenarios.Table] spells them.
@@ -78,6 +77,35 @@ const (
 	failedOutcome  = "FAULT"
 	skippedOutcome = "n/a"
 )
+
+// tally counts the scenario runs by outcome.
+type tally map[string]int
+
+func (t tally) String() string {
+	return fmt.Sprintf("%d passed, %d failed, %d not applicable", t[passedOutcome], t[failedOutcome], t[skippedOutcome])
+}
+
+// scenariosVerdict returns the verdict of a command that was not interrupted. t is nil for -chaos and -takeovers.
+func scenariosVerdict(t tally, hasWarned bool, err error) string {
+	pass := "PASS"
+	if hasWarned {
+		pass += ", with the warnings above"
+	}
+
+	switch {
+	case t == nil && err == nil:
+		return pass + ": no rule or limit was broken"
+	case t == nil:
+		return "FAIL: see the error above"
+	case t[failedOutcome] > 0:
+		return "FAIL: " + t.String()
+	case err != nil:
+		return "ERROR: no scenario failed, but see the error above"
+	case t[passedOutcome] == 0:
+		return "NOT APPLICABLE: " + t.String()
+	}
+	return pass + ": " + t.String()
+}
 
 func outcomeOf(r *scenarios.Result) string {
 	switch {
