@@ -69,7 +69,7 @@ func formatConclusion(isShort bool, r *report.Report, dir string, again func(id 
 	rows := slices.DeleteFunc(strings.Split(text, "\n"), func(row string) bool { return strings.HasPrefix(row, omitted) })
 
 	// Separate the failure from the list above it, and give its observation more room.
-	layout := strings.NewReplacer("\nFAILED ", "\n\nFAILED ", "\n          ", "\n  ")
+	layout := strings.NewReplacer("\nFAILED ", "\n\nFAILED ", ": fail: ", ": ", "\n          ", "\n  ")
 	return layout.Replace(strings.Join(rows, "\n")) + "\n"
 }
 

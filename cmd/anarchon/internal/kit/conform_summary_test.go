@@ -49,7 +49,7 @@ func TestShortConclusionHasTheRulesOrTheCheck(t *testing.T) {
 		r := &report.Report{Results: []kit.Result{{Check: check, Outcome: kit.Fail, Reason: "wrong\ngot: database is locked"}}}
 
 		got := formatConclusion(true, r, "dir", func(id string) string { return "repeat " + id })
-		for _, want := range []string{"\n\nFAILED a/b: fail: wrong\n  got: database is locked\n", c.want, "repeat a/b"} {
+		for _, want := range []string{"\n\nFAILED a/b: wrong\n  got: database is locked\n", c.want, "repeat a/b"} {
 			if !strings.Contains(got, want) {
 				t.Errorf("the conclusion lacks %q:\n%s", want, got)
 			}

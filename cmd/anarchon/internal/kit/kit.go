@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
+	containerlog "github.com/testcontainers/testcontainers-go/log"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/screen"
@@ -38,8 +39,13 @@ type warningLog struct {
 	hasAny atomic.Bool
 }
 
-// watchWarnings returns a context whose warnings go to s.
+// watchWarnings returns a context whose warnings go to s. It also silences the container library for a
+// short report.
 func watchWarnings(ctx context.Context, s *screen.Screen) (context.Context, *warningLog) {
+	if s.IsShort() {
+		containerlog.SetDefault(containerlog.NewNoopLogger()) // it prints ten lines about the engine
+	}
+
 	w := &warningLog{to: s.Err}
 	return engine.WithConsole(ctx, log.New(w, "", 0)), w
 }

@@ -22,7 +22,7 @@ func (f *scenarioFlags) runScenarios(
 ) (tally, error) {
 	explainTimes := sync.OnceFunc(func() { s.Printf("%s\n", scenarios.Times) })
 	showsAll := !s.IsShort() || f.only != ""
-	if showsAll {
+	if !s.IsShort() {
 		explainTimes()
 	}
 
