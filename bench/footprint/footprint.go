@@ -37,7 +37,7 @@ type Status struct {
 	Runs int64 // since the service started
 }
 
-// New parses the command line and connects to the database.
+// New parses the command line and queries the database.
 func New(ctx context.Context) *Service {
 	s := new(Service)
 	flag.StringVar(&s.URL, "url", "", "URL of the database")
@@ -47,7 +47,10 @@ func New(ctx context.Context) *Service {
 	var err error
 	s.Pool, err = pgxpool.New(ctx, s.URL)
 	Check(err)
-	Check(s.Pool.Ping(ctx))
+
+	// Without a query, the linker would drop most of the driver, and charge it to the schedulers.
+	var now time.Time
+	Check(s.Pool.QueryRow(ctx, "SELECT now()").Scan(&now))
 	return s
 }
 
