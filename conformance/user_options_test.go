@@ -31,6 +31,7 @@ const userSecret = "s3cret/@#%"
 type userStore struct {
 	options  map[string]any // the plugin's options
 	contents func() string  // lists the application's data, and whatever the suite left behind
+	copies   int            // how many further copies of a run the store makes in the background
 }
 
 // The suite passes on a user's own store, whichever options open it, and leaves the store as it was.
@@ -65,7 +66,7 @@ func TestUserStoreIsLeftAsItWas(t *testing.T) {
 			var before string
 			await.Until(t, "the application's data in the listing", func() bool {
 				before = s.contents()
-				return strings.Contains(before, "invoices")
+				return strings.Count(before, "invoices") > s.copies
 			})
 
 			args := []string{"-plugin", "plugins/" + tc.plugin, "-variant", tc.variant, "-test.v", "-test.run", selection}
@@ -160,7 +161,12 @@ func startUserNATS(t *testing.T, strategy string) userStore {
 	`}
 	c := containertest.Start(t, spec)
 
+	copies := 0
+	if strategy == "claims" {
+		copies = 1 // in the history stream
+	}
 	return userStore{
+		copies: copies,
 		options: map[string]any{
 			"url": "nats://" + c.Addr(), "tlsFirst": true, "caFile": tempFile(t, cert),
 			"user": "jobs", "password": "@" + tempFile(t, userSecret),
