@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,7 +19,7 @@ import (
 )
 
 // thirdParty is another author's backend. It stores its data with the SQLite backend, and its
-// behavior selects a bug.
+// behavior selects a bug. With "quiet-sqlite", it passes for the bundled plugin and has no warning.
 type thirdParty struct {
 	storekit.Backend
 	behavior string
@@ -42,7 +43,9 @@ func init() {
 
 func (b thirdParty) Info() storekit.Info {
 	info := b.Backend.Info()
-	info.Name = "thirdparty"
+	if b.behavior != "quiet-sqlite" {
+		info.Name = "thirdparty"
+	}
 	return info
 }
 
@@ -58,6 +61,9 @@ const thirdPartyWarning = "a crash loses claims"
 func (b thirdParty) Describe(ctx context.Context) (store.Description, error) {
 	d, err := b.Backend.Describe(ctx)
 	d.Warnings = []string{thirdPartyWarning}
+	if b.behavior == "quiet-sqlite" {
+		d.Warnings = nil
+	}
 	return d, err
 }
 
@@ -103,11 +109,17 @@ func signalProcess(pid int, s os.Signal) error {
 // thirdPartyArgs returns the arguments that certify thirdParty on the database at path.
 func thirdPartyArgs(t *testing.T, behavior, path string, more ...string) []string {
 	t.Helper()
+	return slices.Concat([]string{"certify"}, thirdPartyFlags(t, behavior, path), more)
+}
+
+// thirdPartyFlags returns the flags that open the database at path with thirdParty.
+func thirdPartyFlags(t *testing.T, behavior, path string) []string {
+	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return append([]string{"certify", "-plugin", self, "-env", envThirdParty + "=" + behavior, "-config", "path=" + path}, more...)
+	return []string{"-plugin", self, "-env", envThirdParty + "=" + behavior, "-config", "path=" + path}
 }
 
 // A Remove that deletes everything does not run unless the user opts in, and is then a fault.
