@@ -1,7 +1,7 @@
 version: 2
 updates:
   # The root module's requirements are a floor for every service, so only an advisory raises them; see
-  # decision 17 in docs/internals/decisions.md. The limit of 0 does not apply to security updates.
+  # decision 16 in docs/internals/decisions.md. The limit of 0 does not apply to security updates.
   #
   # These nested modules repeat the root module's requirements as indirect ones, which Dependabot
   # skips by default. They stay tidy only if one pull request raises a version in all of them.
