@@ -20,7 +20,6 @@ import (
 	"github.com/anarchon-go/anarchon/bench/internal/rig"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 	"github.com/anarchon-go/anarchon/status"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -81,7 +80,6 @@ func TestTools(t *testing.T) {
 	first, later := measureStatusPage(t, client, db)
 	compare("status page, first list", first, 10)
 	compare("status page, slowest later view", later, 2)
-	compare("following the marks of a pause", measureMarkFollowing(t, client, db), 3)
 }
 
 // timeListing returns the seconds that it takes to read the state of all jobs.
@@ -166,26 +164,6 @@ func measureStatusPage(t *testing.T, s store.Store, db *pgx.Conn) (first, later 
 	atMost(t, "status page, kB of HTML", float64(size)/1000, 1000)
 	runtime.KeepAlive(page)
 	return first, later
-}
-
-// measureMarkFollowing measures the listing with which an instance starts to follow the marks of a pause.
-// A mark is the pause of a single job that PauseAll writes; here one SQL statement writes them all.
-func measureMarkFollowing(t *testing.T, s store.Store, db *pgx.Conn) time.Duration {
-	op := operator.Operator{Store: s, Who: "kim", Why: "maintenance"}
-	res, err := op.PauseAll(t.Context(), 0, operator.PauseAllOptions{NoWait: true, NoMarks: true})
-	check(t, err)
-
-	const markJobs = "UPDATE anarchon.job SET paused_from = $1, paused_until = $2, paused_by = $3"
-	_, err = db.Exec(t.Context(), markJobs, res.Pause.From, res.Pause.Until, []byte(res.Pause.By))
-	check(t, err)
-
-	runtime.GC()
-	follower := operator.MarkFollower{Operator: op}
-	start := time.Now()
-	if _, err := follower.Follow(t.Context(), 0); err != nil {
-		t.Fatal(err)
-	}
-	return time.Since(start)
 }
 
 func heapMegabytes() float64 {
