@@ -13,17 +13,9 @@ var _ store.Controller = (*Store)(nil)
 
 type controlKey struct{ namespace, key string }
 
-// requireControl returns [store.ErrUnsupported] if this view of the store keeps no control records.
-func (s *Store) requireControl() error {
-	if s.opt.ClaimOnly != nil {
-		return store.ErrUnsupported
-	}
-	return s.requireNewerRelease()
-}
-
 // GetControl implements [store.Controller]. The records are sorted by key.
 func (s *Store) GetControl(ctx context.Context, req store.GetControlRequest) (a store.GetControlAnswer, err error) {
-	err = s.atomically(ctx, cmp.Or(s.requireControl(), req.Validate()), &a.Now, func(int64) error {
+	err = s.atomically(ctx, cmp.Or(s.requireLeaseStore(), req.Validate()), &a.Now, func(int64) error {
 		if len(req.Keys) == 0 {
 			a.Records, a.Next = s.listControl(req)
 			return nil
@@ -57,7 +49,7 @@ func (s *Store) listControl(req store.GetControlRequest) (page []store.ControlRe
 
 // PutControl implements [store.Controller].
 func (s *Store) PutControl(ctx context.Context, req store.PutControlRequest) (a store.PutControlAnswer, err error) {
-	err = s.atomically(ctx, cmp.Or(s.requireControl(), req.Validate()), &a.Now, func(int64) error {
+	err = s.atomically(ctx, cmp.Or(s.requireLeaseStore(), req.Validate()), &a.Now, func(int64) error {
 		if s.control == nil {
 			s.control = map[controlKey]store.ControlRecord{}
 		}

@@ -69,12 +69,11 @@ func TestControlListingIsPaged(t *testing.T) {
 	}
 }
 
-func TestControlIsUnsupportedInClaimOnlyAndFirstRelease(t *testing.T) {
-	for name, s := range map[string]*Store{"claim-only": New(Options{ClaimOnly: &ClaimOnly{}}), "first release": New(Options{}).FirstRelease()} {
-		_, getErr := s.GetControl(t.Context(), store.GetControlRequest{Limit: 1})
-		_, putErr := s.PutControl(t.Context(), controlWrite(controlRecord("a", "1", 0)))
-		if !errors.Is(getErr, store.ErrUnsupported) || !errors.Is(putErr, store.ErrUnsupported) {
-			t.Errorf("%s: GetControl: %v; PutControl: %v; want ErrUnsupported", name, getErr, putErr)
-		}
+func TestControlIsUnsupportedInClaimOnly(t *testing.T) {
+	s := New(Options{ClaimOnly: &ClaimOnly{}})
+	_, getErr := s.GetControl(t.Context(), store.GetControlRequest{Limit: 1})
+	_, putErr := s.PutControl(t.Context(), controlWrite(controlRecord("a", "1", 0)))
+	if !errors.Is(getErr, store.ErrUnsupported) || !errors.Is(putErr, store.ErrUnsupported) {
+		t.Errorf("GetControl: %v; PutControl: %v; want ErrUnsupported", getErr, putErr)
 	}
 }

@@ -12,7 +12,7 @@ var _ store.Pruner = (*Store)(nil)
 
 // Prune implements [store.Pruner]. The whole request is one atomic step.
 func (s *Store) Prune(ctx context.Context, req store.PruneRequest) (a store.PruneAnswer, err error) {
-	err = s.atomically(ctx, cmp.Or(s.requireControl(), req.Validate()), &a.Now, func(now int64) error {
+	err = s.atomically(ctx, cmp.Or(s.requireLeaseStore(), req.Validate()), &a.Now, func(now int64) error {
 		if err := rules.CheckPruneTime(now, req.Before); err != nil {
 			return err
 		}

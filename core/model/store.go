@@ -31,8 +31,7 @@ type Options struct {
 // and returns [store.ErrNotApplied].
 type Store struct {
 	*shared
-	namespace    string
-	firstRelease bool // see FirstRelease
+	namespace string
 }
 
 var (
@@ -84,11 +83,7 @@ func New(o Options) *Store {
 // Namespace returns a view of the same store in another namespace. Namespaces do not see each
 // other's jobs.
 func (s *Store) Namespace(name string) *Store {
-	return &Store{
-		shared:       s.shared,
-		namespace:    name,
-		firstRelease: s.firstRelease,
-	}
+	return &Store{shared: s.shared, namespace: name}
 }
 
 // Describe returns the capabilities of the store.
@@ -137,11 +132,6 @@ func (s *Store) atomically(ctx context.Context, refusal error, answerNow *int64,
 func (s *Store) Claim(ctx context.Context, req store.ClaimRequest) (a store.ClaimAnswer, err error) {
 	err = s.atomically(ctx, req.Validate(), &a.Now, func(now int64) error {
 		req.Slot = s.hooks.slot(req.Slot)
-		if s.firstRelease {
-			req.Schedule = ""
-			req.ByHand = false
-		}
-
 		a, err = s.hooks.claim(s, s.hooks.key(s.namespace, req.Job), now, req)
 		return err
 	})
@@ -159,7 +149,6 @@ func (s *Store) claim(key jobKey, now int64, req store.ClaimRequest) (store.Clai
 // decide evaluates a claim against j and stores j as the job's state. It stores nothing for a job
 // that has never been granted a run or paused.
 func (s *Store) decide(j jobData, key jobKey, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	defer s.hideNewerFields(j)()
 	a, err := j.Claim(now, req)
 	if err != nil || !j.used() {
 		return a, err
@@ -204,10 +193,7 @@ func (s *Store) Finish(ctx context.Context, req store.FinishRequest) (a store.Fi
 
 		req.Slot = s.hooks.slot(req.Slot)
 		key := s.hooks.key(s.namespace, req.Job)
-		j := s.job(key)
-		defer s.hideNewerFields(j)()
-
-		a = j.Finish(now, req)
+		a = s.job(key).Finish(now, req)
 		s.hooks.afterWrite(s, key)
 		return nil
 	})
@@ -220,16 +206,7 @@ func (s *Store) Unfinished(ctx context.Context, req store.UnfinishedRequest) (a 
 	err = s.atomically(ctx, cmp.Or(s.requireLeaseStore(), req.Validate()), &a.Now, func(now int64) error {
 		for _, key := range s.selectJobs(req.Jobs) {
 			if j, known := s.jobs[key].(*Job); known {
-				restore := s.hideNewerFields(j)
 				a.Runs = j.appendUnfinished(a.Runs, key.job, now)
-				restore()
-			}
-		}
-
-		if s.firstRelease {
-			for i := range a.Runs {
-				a.Runs[i].End = 0
-				a.Runs[i].ByHand = false
 			}
 		}
 		return nil
@@ -261,11 +238,6 @@ func (s *Store) History(ctx context.Context, req store.HistoryRequest) (a store.
 	err = s.atomically(ctx, req.Validate(), &a.Now, func(now int64) error {
 		key := s.hooks.key(s.namespace, req.Job)
 		a, err = s.job(key).History(now, req)
-		if s.firstRelease {
-			for i := range a.Attempts {
-				a.Attempts[i].ByHand = false
-			}
-		}
 		return err
 	})
 	return a, err
@@ -273,7 +245,7 @@ func (s *Store) History(ctx context.Context, req store.HistoryRequest) (a store.
 
 // Jobs returns the stored state of jobs; see [Job.State].
 func (s *Store) Jobs(ctx context.Context, req store.JobsRequest) (a store.JobsAnswer, err error) {
-	err = s.atomically(ctx, cmp.Or(s.requireNewerRelease(), req.Validate()), &a.Now, func(now int64) error {
+	err = s.atomically(ctx, req.Validate(), &a.Now, func(now int64) error {
 		paged := len(req.Jobs) == 0
 		if !paged && req.OpenSlot != 0 {
 			a.Filtered = true
@@ -317,7 +289,7 @@ func (s *Store) openJobs(names []string, slot, now int64) (open []string) {
 
 // Pause pauses or resumes a job; see [Job.Pause].
 func (s *Store) Pause(ctx context.Context, req store.PauseRequest) (a store.PauseAnswer, err error) {
-	refusal := cmp.Or(s.requireNewerRelease(), s.requireLeaseStore(), req.Validate())
+	refusal := cmp.Or(s.requireLeaseStore(), req.Validate())
 	err = s.atomically(ctx, refusal, &a.Now, func(now int64) error {
 		key := s.hooks.key(s.namespace, req.Job)
 		j := s.job(key).(*Job)

@@ -102,9 +102,7 @@ func (j *Job) recordGrant(now, slot int64) {
 }
 
 // KeptGaps returns the gaps in their stored form, as pairs of From and To. last holds the last two
-// gaps, for the fields that every version with gaps knows; the pair 0, 0 means no gap. older holds
-// the rest, for a field that versions with only two gaps leave unchanged. That is safe because
-// those versions grant no slots in the older gaps.
+// gaps, where the pair 0, 0 means no gap, and older holds the rest.
 func (j *Job) KeptGaps() (last [4]int64, older []int64) {
 	first := max(0, len(j.Gaps)-2)
 	for _, g := range j.Gaps[:first] {

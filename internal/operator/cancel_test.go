@@ -53,7 +53,7 @@ func TestCancel(t *testing.T) {
 				f.register("a")
 			}
 			if c.oldPlugin {
-				f.op.Store = f.store.FirstRelease()
+				f.op.Store = struct{ store.Store }{f.store} // without the optional verbs
 			}
 
 			run := f.start("a", c.lease)

@@ -31,7 +31,7 @@ var (
 // takeControlStep sometimes writes or reads control records. It has its own source of randomness,
 // so that the other steps of a seed are the same whether or not the backend keeps such records.
 func (w *Walk) takeControlStep() {
-	if w.FirstRelease || w.controlRand.IntN(8) > 0 {
+	if w.controlRand.IntN(8) > 0 {
 		return
 	}
 

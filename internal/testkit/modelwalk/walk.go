@@ -34,9 +34,6 @@ type Namespace struct {
 	Name string
 	// Instances are the backends that serve the namespace. Each call goes to a random one.
 	Instances []Backend
-	// OldInstance, if not nil, is a backend of the first release. It receives half of
-	// the claims, heartbeats and finishes.
-	OldInstance Backend
 
 	grants     []grant               // in the order in which they were won
 	versions   map[string]int64      // of the control records that were written, by key
@@ -74,8 +71,9 @@ type Walk struct {
 	// heartbeats or finishes.
 	MaxClaimBatch, MaxUpdateBatch int
 
-	// FirstRelease compares the backend with [model.Store.FirstRelease].
-	FirstRelease bool
+	// NoJobState is for a backend that does not support Jobs, and stores neither the
+	// schedule of a claim nor that it was manual.
+	NoJobState bool
 	// SamePageTokens requires the page tokens of History to equal the model's. It also
 	// lets a Jobs request start after any job name, without a previous page.
 	SamePageTokens bool
@@ -93,8 +91,6 @@ type Walk struct {
 	AfterClaim func(ns *Namespace, q store.ClaimRequest, got store.ClaimAnswer)
 	// AdjustJob, if not nil, may change the model's state of a job before the comparison.
 	AdjustJob func(ns *Namespace, got store.JobState, want *store.JobState)
-	// AdjustUnfinished, if not nil, may change the model's run before the comparison.
-	AdjustUnfinished func(want *store.UnfinishedRun)
 	// Verify, if not nil, checks the stored data at the end of a Run that found no difference.
 	Verify func()
 
@@ -265,11 +261,7 @@ func (w *Walk) agreeing() (references []*reference) {
 // backend, and records the differences that compare returns.
 func (w *Walk) check(ns *Namespace, compare func(*reference, *model.Store) error) {
 	for _, r := range w.agreeing() {
-		m := r.store.Namespace(ns.Name)
-		if w.FirstRelease {
-			m = m.FirstRelease()
-		}
-		if err := compare(r, m); err != nil {
+		if err := compare(r, r.store.Namespace(ns.Name)); err != nil {
 			r.difference = fmt.Errorf("seed %d, step %d, namespace %q: %w", w.seed, w.step, ns.Name, err)
 		}
 	}

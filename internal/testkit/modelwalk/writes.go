@@ -22,23 +22,12 @@ func batch[Q any](w *Walk, ns *Namespace, limit int, next func(*Namespace) Q) []
 	return requests
 }
 
-// writer returns the instance that receives the next write.
-func (w *Walk) writer(ns *Namespace) Backend {
-	if ns.OldInstance != nil && w.Rand.IntN(2) == 0 {
-		return ns.OldInstance
-	}
-	return Pick(w.Rand, ns.Instances)
-}
-
 // claim sends a batch of claims to the backend, and its items one by one to the models.
 func (w *Walk) claim(ns *Namespace) {
-	backend := w.writer(ns)
+	backend := Pick(w.Rand, ns.Instances)
 	requests := batch(w, ns, w.MaxClaimBatch, w.requests.claim)
 	if w.AdjustClaims != nil {
 		w.AdjustClaims(requests)
-	}
-	if backend == ns.OldInstance {
-		AsFirstRelease(requests)
 	}
 
 	results := backend.ClaimBatch(w.t.Context(), requests)
@@ -47,6 +36,12 @@ func (w *Walk) claim(ns *Namespace) {
 		w.check(ns, func(ref *reference, m *model.Store) error {
 			if w.AcceptClaim != nil && w.AcceptClaim(m, req, got.Answer) {
 				return nil
+			}
+
+			req := req
+			if w.NoJobState {
+				req.Schedule = ""
+				req.ByHand = false
 			}
 
 			want, err := m.Claim(w.t.Context(), req)
@@ -64,14 +59,6 @@ func (w *Walk) claim(ns *Namespace) {
 		for i, req := range requests {
 			w.AfterClaim(ns, req, results[i].Answer)
 		}
-	}
-}
-
-// AsFirstRelease clears the fields of claims that the first release did not have.
-func AsFirstRelease(requests []store.ClaimRequest) {
-	for i := range requests {
-		requests[i].Schedule = ""
-		requests[i].ByHand = false
 	}
 }
 
@@ -107,7 +94,7 @@ func (w *Walk) heartbeat(ns *Namespace) {
 
 // CompareHeartbeats sends heartbeats to the backend and the models, and compares the answers.
 func (w *Walk) CompareHeartbeats(ns *Namespace, requests ...store.HeartbeatRequest) {
-	for i, got := range sendHeartbeats(w.t.Context(), w.writer(ns), requests) {
+	for i, got := range sendHeartbeats(w.t.Context(), Pick(w.Rand, ns.Instances), requests) {
 		w.check(ns, func(_ *reference, m *model.Store) error {
 			want, err := m.Heartbeat(w.t.Context(), requests[i])
 			return inBatch(i, len(requests), difference(requests[i], got.Answer, got.Err, want, err))
@@ -139,7 +126,7 @@ func (w *Walk) finish(ns *Namespace) {
 
 // CompareFinishes sends finishes to the backend and the models, and compares the answers.
 func (w *Walk) CompareFinishes(ns *Namespace, requests ...store.FinishRequest) {
-	results := w.writer(ns).FinishBatch(w.t.Context(), requests)
+	results := Pick(w.Rand, ns.Instances).FinishBatch(w.t.Context(), requests)
 	for i, req := range requests {
 		got := results[i]
 		w.check(ns, func(ref *reference, m *model.Store) error {

@@ -62,7 +62,7 @@ func (v walkVariant) newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 	case v.strategy == strategyStreamID:
 		allowStreamOrder(t, w)
 	default:
-		w.FirstRelease = true // These strategies store no more than the first release did.
+		w.NoJobState = true
 		if v.memory.Window > 0 && v.memory.Window < time.Hour {
 			allowShortWindow(w)
 		}
