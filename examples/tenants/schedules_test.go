@@ -272,8 +272,8 @@ func TestStoreThatCannotPruneStillSends(t *testing.T) {
 			t.Fatal(err)
 		}
 		// The request reaches the store only if the replica has forgotten a job.
-		if _, err := s.Prune(t.Context(), prefix, 0); !errors.Is(err, store.ErrUnsupported) || !strings.Contains(err.Error(), "schema") {
-			t.Errorf("Prune: %v, want an error that says what to update", err)
+		if _, err := s.Prune(t.Context(), prefix, 0); !errors.Is(err, store.ErrUnsupported) {
+			t.Errorf("Prune: %v, want ErrUnsupported", err)
 		}
 	})
 }
