@@ -197,7 +197,7 @@ type unregisteredStore struct {
 }
 
 func TestRaisingCatchUpRunsAMissedSlot(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		job := w.daily(2)
 		w.runBetween(time.Hour, time.Hour+time.Minute, w.st, job)
 

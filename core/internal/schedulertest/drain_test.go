@@ -12,7 +12,7 @@ import (
 // TestShutdownHandsOverOnlyTheNewestRun checks that the events and the history show a handover only
 // for the run that the store lets another instance restart.
 func TestShutdownHandsOverOnlyTheNewestRun(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		job := hourly(w.working(150 * time.Minute))
 		job.Timing.Overlap = core.OverlapAllow
 		old := w.start(core.Options{}, job)
@@ -48,7 +48,7 @@ func TestStopReachesAnInstanceWithoutSweeps(t *testing.T) {
 		"after the last removal": func(t *testing.T, in *instance) { ok(t, in.Remove("job")) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			inControlWorld(t, func(t *testing.T, w *world) {
+			inWorld(t, func(t *testing.T, w *world) {
 				job := hourly(w.working(time.Hour / 2))
 				holder := w.start(core.Options{Grace: 25 * time.Minute}, job)
 
@@ -90,7 +90,7 @@ func TestStopReachesAnInstanceWithoutSweeps(t *testing.T) {
 func TestShutdownDoesNotWaitForTheNamespaceRecord(t *testing.T) {
 	for name, f := range map[string]fault{"cut": cut, "hung": hung} {
 		t.Run(name, func(t *testing.T) {
-			inControlWorld(t, func(t *testing.T, w *world) {
+			inWorld(t, func(t *testing.T, w *world) {
 				in := w.start(core.Options{Grace: 25 * time.Minute}, hourly(w.working(5*time.Minute)))
 
 				at(time.Hour + time.Minute + time.Second)

@@ -60,6 +60,7 @@ func TestHandlersThatEndBadly(t *testing.T) {
 func TestHandlerThatIgnoresItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
+		w.withControl = false // a call for the records would add its millisecond to the exact time
 		in := w.start(core.Options{}, hourly(func(context.Context, core.Run) error {
 			<-w.over
 			return nil

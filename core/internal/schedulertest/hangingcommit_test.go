@@ -26,7 +26,6 @@ type hangingCommit struct {
 func newHangingWorld(t *testing.T) (*world, *hangingCommit) {
 	h := &hangingCommit{}
 	w := newWorld(t, model.Options{Now: h.now})
-	w.withControl = true
 	w.intercept = h.intercept
 	return w, h
 }

@@ -17,7 +17,6 @@ const testIdlePoll = 6 * time.Hour
 func idleWorld(t *testing.T, takes time.Duration, f func(t *testing.T, w *world, job core.Job)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
-		w.withControl = true
 		at(time.Hour)
 		f(t, w, core.Job{Name: "job", Schedule: core.Every(4 * time.Hour), Handler: w.working(takes), Timing: core.Timing{CatchUp: 30 * time.Minute}})
 	})

@@ -17,12 +17,11 @@ import (
 	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
-// inControlWorld runs a test in a bubble whose instances use control records. The test starts at
+// inWorld runs a test in a bubble whose instances use control records. The test starts at
 // 00:30, when no hourly slot can be caught up any more.
-func inControlWorld(t *testing.T, test func(t *testing.T, w *world)) {
+func inWorld(t *testing.T, test func(t *testing.T, w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
-		w.withControl = true
 		at(30 * time.Minute)
 		test(t, w)
 	})
@@ -97,7 +96,7 @@ func warningsAbout(in *instance, text string) []core.Warning {
 }
 
 func TestNamespacePauseCoversNewJobs(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		job := w.hourlyWithCatchUp()
 		all := startThree(w, job)
 
@@ -128,7 +127,7 @@ func TestNamespacePauseCoversNewJobs(t *testing.T) {
 }
 
 func TestNamespacePauseHoldsTakeoversBack(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		all := startThree(w, hourly(w.working(10*time.Minute)))
 
 		at(time.Hour + time.Minute)
@@ -146,7 +145,7 @@ func TestNamespacePauseHoldsTakeoversBack(t *testing.T) {
 // TestGrantMeetsNamespacePause loses the response to a claim until the namespace is paused. The
 // pause began after the slot, so it only delays the run.
 func TestGrantMeetsNamespacePause(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		a := w.start(core.Options{}, hourly(w.working(time.Second)))
 
 		at(time.Hour - time.Second)
@@ -169,7 +168,7 @@ func TestGrantMeetsNamespacePause(t *testing.T) {
 }
 
 func TestFailedControlReadIsAnOutage(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		a := w.start(core.Options{}, w.hourlyWithCatchUp())
 
 		at(59 * time.Minute)
@@ -202,7 +201,7 @@ func TestUnusableNamespaceRecordDoesNotStopJobs(t *testing.T) {
 			w.submit(0)
 		},
 	} {
-		inControlWorld(t, func(t *testing.T, w *world) {
+		inWorld(t, func(t *testing.T, w *world) {
 			a := w.start(core.Options{}, hourly(w.working(time.Second)))
 			at(55 * time.Minute)
 			spoil(w, a)
@@ -216,7 +215,7 @@ func TestUnusableNamespaceRecordDoesNotStopJobs(t *testing.T) {
 }
 
 func TestCatchUpWithADamagedNamespaceRecord(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		w.damageNamespaceRecord()
 		at(time.Hour + time.Minute)
 		a := w.start(core.Options{}, w.hourlyWithCatchUp())
@@ -227,7 +226,7 @@ func TestCatchUpWithADamagedNamespaceRecord(t *testing.T) {
 }
 
 func TestNamespaceRecordIsReadOncePerSweep(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		var jobs []core.Job
 		for i := range 20 {
 			jobs = append(jobs, core.Job{Name: fmt.Sprint(i), Schedule: core.Every(time.Minute), Handler: w.working(time.Second)})
@@ -255,7 +254,7 @@ func TestCancellationHoldsTheJobUntilTheHandlerReturns(t *testing.T) {
 		{"stuck", 5 * time.Minute, nil, store.StatusInterrupted},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			inControlWorld(t, func(t *testing.T, w *world) {
+			inWorld(t, func(t *testing.T, w *world) {
 				job := hourly(func(ctx context.Context, run core.Run) error {
 					i := w.began(run)
 					if run.Manual {
@@ -306,7 +305,7 @@ func TestCancellationHoldsTheJobUntilTheHandlerReturns(t *testing.T) {
 }
 
 func TestTakeoverOfCancelledRunStartsNoHandler(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		all := startThree(w, hourly(w.working(10*time.Minute)))
 		at(time.Hour + time.Minute)
 		runner(w, all).kill()

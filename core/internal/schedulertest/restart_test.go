@@ -52,12 +52,12 @@ func TestStartOnAnInstantStoreWaitsForTheHolder(t *testing.T) {
 		w.wantHistory("job", "1h0m0s/1 interrupted, 1h0m0s/2 success")
 	}
 
-	inControlWorld(t, func(_ *testing.T, w *world) { check(w, w.st) })
-	inControlWorld(t, func(_ *testing.T, w *world) { check(w, storeWithoutLeaseEnds{w.st}) })
+	inWorld(t, func(_ *testing.T, w *world) { check(w, w.st) })
+	inWorld(t, func(_ *testing.T, w *world) { check(w, storeWithoutLeaseEnds{w.st}) })
 }
 
 func TestShortLivedInstancesRunEverySlotAfterACrash(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		job := core.Job{Name: "job", Schedule: core.Every(time.Hour), Handler: w.working(time.Second)}
 		w.crashDuringRun(job)
 
@@ -69,7 +69,7 @@ func TestShortLivedInstancesRunEverySlotAfterACrash(t *testing.T) {
 }
 
 func TestQuickRestartTakesOverInTheUsualTime(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		job := hourly(w.working(time.Hour))
 		w.crashDuringRun(job)
 		time.Sleep(20 * time.Second)
@@ -81,7 +81,7 @@ func TestQuickRestartTakesOverInTheUsualTime(t *testing.T) {
 }
 
 func TestHandedOverRunDoesNotWaitAfterAStart(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		job := hourly(w.working(time.Hour))
 		w.runBetween(time.Hour-time.Second, time.Hour+time.Second, w.st, job)
 		time.Sleep(time.Minute)
@@ -97,7 +97,7 @@ func TestSlotThatExpiresAfterAStartDoesNotBlameTheStore(t *testing.T) {
 		core.SkipSuperseded: {Schedule: core.Every(10 * time.Second)},
 		core.SkipLate:       {Schedule: core.Every(time.Minute), Timing: core.Timing{MaxLate: 5 * time.Second}},
 	} {
-		inControlWorld(t, func(t *testing.T, w *world) {
+		inWorld(t, func(t *testing.T, w *world) {
 			job.Name = "job"
 			job.Handler = w.working(time.Second)
 			w.crashDuringRun(job)
@@ -129,7 +129,7 @@ func TestRestartWithinALongJitterLosesNoSlot(t *testing.T) {
 	const slot = 24 * time.Hour
 
 	for _, restartAfter := range []time.Duration{10 * time.Minute, 29 * time.Minute} {
-		inControlWorld(t, func(t *testing.T, w *world) {
+		inWorld(t, func(t *testing.T, w *world) {
 			job := core.Job{Name: "job", Schedule: core.Every(slot), Handler: w.working(0)}
 			job.Timing = core.Timing{Jitter: 30 * time.Minute, MaxLate: 31 * time.Minute, NoCatchUpWhenNew: true}
 			at(slot - time.Minute)

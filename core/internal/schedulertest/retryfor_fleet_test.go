@@ -20,7 +20,7 @@ func TestAnotherInstanceRetriesFirst(t *testing.T) {
 		"others in their jitter": {retryFor: time.Hour, jitter: 10 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inControlWorld(t, func(t *testing.T, w *world) {
+			inWorld(t, func(t *testing.T, w *world) {
 				const jobCount = 60
 				var succeeded atomic.Int32
 				job := w.retriedJob(func(_ context.Context, run core.Run) error {
@@ -66,7 +66,7 @@ func TestAnotherInstanceRetriesFirst(t *testing.T) {
 // The broken instances start first, so each of their sweeps precedes that of the healthy instance.
 func TestRetriesGetPastTwoBrokenInstances(t *testing.T) {
 	skipStatisticsIfReduced(t)
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		const jobCount = 200
 		var succeeded atomic.Int32
 		job := w.retriedJob(func(_ context.Context, run core.Run) error {
@@ -104,7 +104,7 @@ func lastFailuresOf(all ...*instance) (n int) {
 func TestLoneInstanceMakesEveryRetry(t *testing.T) {
 	for _, retryFor := range []time.Duration{2 * time.Minute, 5 * time.Minute} {
 		for _, failsAfter := range []time.Duration{0, 20 * time.Second, 55 * time.Second} {
-			inControlWorld(t, func(t *testing.T, w *world) {
+			inWorld(t, func(t *testing.T, w *world) {
 				const jobCount = 20
 				job := w.retriedJob(func(context.Context, core.Run) error {
 					time.Sleep(failsAfter)
@@ -125,7 +125,7 @@ func TestLoneInstanceMakesEveryRetry(t *testing.T) {
 func TestLastRetriesFitIntoMaxRuns(t *testing.T) {
 	skipStatisticsIfReduced(t)
 
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		const jobCount = 100
 		jobs := copiesOf(w.retriedJob(func(context.Context, core.Run) error {
 			time.Sleep(20 * time.Second)
@@ -146,7 +146,7 @@ func TestRetriesYieldToAHealthyJob(t *testing.T) {
 
 	healthyRuns := func(retryFor time.Duration) int32 {
 		var runs atomic.Int32
-		inControlWorld(t, func(t *testing.T, w *world) {
+		inWorld(t, func(t *testing.T, w *world) {
 			hanging := w.retriedJob(func(ctx context.Context, _ core.Run) error {
 				<-ctx.Done()
 				return ctx.Err()
@@ -176,7 +176,7 @@ func TestRetriesYieldToAHealthyJob(t *testing.T) {
 }
 
 func TestRetryRunsOnABusyInstance(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		job := w.reportJob(20 * time.Second)
 		// In every second, one of these jobs briefly waits for the other.
 		frequent := core.Job{
@@ -198,7 +198,7 @@ func TestRetryRunsOnABusyInstance(t *testing.T) {
 }
 
 func TestRetriesYieldToATakeover(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		const crashAt = retriedSlot + 10*time.Minute
 		long := w.retriedJob(func(ctx context.Context, _ core.Run) error {
 			<-ctx.Done()

@@ -14,7 +14,7 @@ import (
 
 // A user's test ends an outage and calls RunNow, without letting any time pass.
 func TestRunNowFollowsSetDown(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		at(40 * time.Minute)
 		st := coretest.NewStore(store.KindLease)
 		s, err := core.New(st, core.Options{Logger: discard})
@@ -42,7 +42,7 @@ func TestRunNowFollowsSetDown(t *testing.T) {
 }
 
 func TestRunNowOutlastsARecallThatHangs(t *testing.T) {
-	inControlWorld(t, func(t *testing.T, w *world) {
+	inWorld(t, func(t *testing.T, w *world) {
 		at(40 * time.Minute)
 		in := w.start(core.Options{}, hourly(w.working(time.Second)))
 		at(41 * time.Minute)
@@ -68,7 +68,7 @@ func TestRunNowOutlastsARecallThatHangs(t *testing.T) {
 func besideARun(t *testing.T, name string, test func(t *testing.T, w *world, job core.Job, holder, other *instance)) {
 	for _, overlap := range []store.Overlap{core.OverlapSkip, core.OverlapAllow} {
 		t.Run(fmt.Sprintf("%s/%v", name, overlap), func(t *testing.T) {
-			inControlWorld(t, func(t *testing.T, w *world) {
+			inWorld(t, func(t *testing.T, w *world) {
 				at(59 * time.Minute)
 				job := core.Job{Name: "job", Schedule: core.Manual, Handler: w.working(10 * time.Minute)}
 				job.Timing.Overlap = overlap

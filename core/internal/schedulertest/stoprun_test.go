@@ -19,6 +19,7 @@ import (
 func TestStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
+		w.withControl = false // Stop then ends the run in the store, and the next heartbeat finds out
 		at(6 * time.Minute)
 		job := hourly(w.working(time.Hour / 2))
 		a := w.start(core.Options{}, job)

@@ -26,7 +26,7 @@ type world struct {
 	st *model.Store
 	wg sync.WaitGroup
 
-	withControl bool              // instances can reach the control records; see controlLink
+	withControl bool              // true by default, as on every bundled lease store; see controlLink
 	mode        *supervision.Mode // nil unless instances are supervised
 	intercept   wrap.Func         // if not nil, handles the calls of all instances at the store
 
@@ -44,7 +44,7 @@ type ran struct {
 }
 
 func newWorld(t *testing.T, o model.Options) *world {
-	w := &world{t: t, st: model.New(o), over: make(chan struct{})}
+	w := &world{t: t, st: model.New(o), withControl: true, over: make(chan struct{})}
 	t.Cleanup(func() { // in the bubble, before it ends
 		close(w.over)
 		w.wg.Wait()
