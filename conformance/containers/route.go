@@ -1,7 +1,6 @@
 package containers
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -32,7 +31,7 @@ type routeWatch struct {
 
 // observe records portErr, a result of checkStaysOpen. It prints the remedy when dials have failed
 // for routeTimeout, and returns an error when the server has also been ready for that long.
-func (w *routeWatch) observe(ctx context.Context, portErr error, checkLog func() error) error {
+func (w *routeWatch) observe(portErr error, checkLog func() error) error {
 	if !errors.Is(portErr, errUnreachable) {
 		w.isDone = true
 	}
@@ -53,7 +52,7 @@ func (w *routeWatch) observe(ctx context.Context, portErr error, checkLog func()
 	}
 	if !w.hasWarned && time.Since(w.firstFailure) >= routeTimeout {
 		w.hasWarned = true
-		engine.Warnf(ctx, "still waiting for the server %s: %v; %s", w.spec.Image, portErr, routeRemedy)
+		engine.Warnf(w.spec.Console, "still waiting for the server %s: %v; %s", w.spec.Image, portErr, routeRemedy)
 	}
 	return nil
 }

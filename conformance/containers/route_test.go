@@ -26,12 +26,11 @@ func TestUnreachablePortGetsARemedyWithinAMinute(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var console strings.Builder
-			ctx := engine.WithConsole(t.Context(), log.New(&console, "", 0))
-			watch := routeWatch{spec: Spec{Ready: tt.ready}}
+			watch := routeWatch{spec: Spec{Ready: tt.ready, Console: log.New(&console, "", 0)}}
 
 			var err error
 			for start := time.Now(); err == nil && time.Since(start) < time.Minute; time.Sleep(time.Second) {
-				err = watch.observe(ctx, tt.portErr, func() error { return tt.logErr })
+				err = watch.observe(tt.portErr, func() error { return tt.logErr })
 			}
 
 			if (err != nil) != tt.wantError {

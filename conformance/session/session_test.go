@@ -13,7 +13,6 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/session"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
 // open opens a session on a correct lease store. kind is the kind that the settings require, or 0 for any.
@@ -169,20 +168,21 @@ func (s *failsOnce) Open(ctx context.Context, namespace string) (kit.Process, er
 
 func TestOpenFailuresThatAreNotRetried(t *testing.T) {
 	for _, tc := range []struct {
-		ctx          context.Context
+		maxRetries   int
 		err          error
 		inconclusive bool
 	}{
-		{t.Context(), store.ErrInvalid, false},
-		{t.Context(), errors.New("configure: the plugin ended (exit status 2)"), false},
-		{transient.WithoutRetries(t.Context()), store.ErrUnavailable, true},
+		{2, store.ErrInvalid, false},
+		{2, errors.New("configure: the plugin ended (exit status 2)"), false},
+		{0, store.ErrUnavailable, true},
 	} {
 		good := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{})
-		s, err := session.Open(tc.ctx, &kit.Suite{Subject: &failsOnce{Subject: good, err: tc.err}}, 0)
+		s, err := session.Open(t.Context(), &kit.Suite{Subject: &failsOnce{Subject: good, err: tc.err}}, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer s.Close()
+		s.MaxRetries = tc.maxRetries
 
 		c, _ := checks.Get("claim/follows")
 		if res := s.Run(t.Context(), c); res.Outcome != kit.Error || res.Inconclusive != tc.inconclusive {

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/internal/engine"
 )
 
 func TestCleanupOfUsersStore(t *testing.T) {
@@ -26,9 +25,9 @@ func TestCleanupOfUsersStore(t *testing.T) {
 		t.Helper()
 		write(t, dir, SettingsFile, "variants: {default: "+variant+"}")
 		warnings = new(strings.Builder)
-		ctx := engine.WithConsole(t.Context(), log.New(warnings, "", 0))
+		config := map[string]string{"path": filepath.Join(t.TempDir(), "a${b.db")}
 
-		p, err := Load(ctx, Options{Path: binary, Config: map[string]string{"path": filepath.Join(t.TempDir(), "a${b.db")}})
+		p, err := Load(t.Context(), Options{Path: binary, Config: config, Console: log.New(warnings, "", 0)})
 		if err != nil {
 			t.Fatal(err)
 		}

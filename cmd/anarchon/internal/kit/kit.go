@@ -4,7 +4,6 @@
 package kit
 
 import (
-	"context"
 	"errors"
 	"io"
 	"log"
@@ -16,7 +15,6 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/screen"
 	"github.com/anarchon-go/anarchon/conformance/subject"
-	"github.com/anarchon-go/anarchon/internal/engine"
 )
 
 // Commands maps each command's name to its constructor.
@@ -39,15 +37,15 @@ type warningLog struct {
 	hasAny atomic.Bool
 }
 
-// watchWarnings returns a context whose warnings go to s. It also silences the container library for a
+// watchWarnings returns a console whose warnings go to s. It also silences the container library for a
 // short report.
-func watchWarnings(ctx context.Context, s *screen.Screen) (context.Context, *warningLog) {
+func watchWarnings(s *screen.Screen) (*log.Logger, *warningLog) {
 	if s.IsShort() {
 		containerlog.SetDefault(containerlog.NewNoopLogger()) // it prints ten lines about the engine
 	}
 
 	w := &warningLog{to: s.Err}
-	return engine.WithConsole(ctx, log.New(w, "", 0)), w
+	return log.New(w, "", 0), w
 }
 
 func (w *warningLog) Write(b []byte) (int, error) {
