@@ -73,7 +73,7 @@ func TestFaultyPluginsAreCaught(t *testing.T) {
 		{"renews", "lease/idle-host", 1, []string{"lease/idle-host: fail: "}},
 		{"local-time", "describe/now", 1, []string{"describe/now: fail: ", "different time zones"}},
 		{"short-batches", "batch/many-at-once", 1, []string{"item 11 in a batch of "}},
-		{"creates", "format/set-up-at-once", 0, []string{"lacks or ignores the option create"}},
+		{"creates", "format/set-up-at-once", 1, []string{"format/set-up-at-once: fail: ", "R-FORMAT-5"}},
 		{"own-clock", "late/bound", 1, []string{"late/bound: fail: "}},
 	} {
 		t.Run(tc.variant, func(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -79,18 +78,18 @@ func TestRestartChecksWaitUntilTheServerServes(t *testing.T) {
 	}
 }
 
-func TestAdviceOnTheErrorForAServerThatIsDown(t *testing.T) {
+func TestErrorForAServerThatIsDown(t *testing.T) {
 	kitTest(t)
 	t.Parallel()
 	c, _ := checks.Get("server/crashed")
 	driverErr := errors.New("no server could be reached")
 
 	for name, test := range map[string]struct {
-		open       func(context.Context) error
-		wantAdvice bool
+		open        func(context.Context) error
+		wantFailure bool
 	}{
-		"the driver's error": {open: failWith(driverErr), wantAdvice: true},
-		"only not applied":   {open: failWith(store.ErrNotApplied), wantAdvice: true},
+		"the driver's error": {open: failWith(driverErr), wantFailure: true},
+		"only not applied":   {open: failWith(store.ErrNotApplied), wantFailure: true},
 		"unavailable":        {open: failWith(fmt.Errorf("%w: %w", store.ErrUnavailable, driverErr))},
 		"keeps waiting": {open: func(ctx context.Context) error {
 			<-ctx.Done()
@@ -98,13 +97,11 @@ func TestAdviceOnTheErrorForAServerThatIsDown(t *testing.T) {
 		}},
 	} {
 		res := runCheck(t, 1, c, func() kit.Subject { return newSlowStarter(store.KindLease, test.open) })
-		if res.Outcome != kit.Pass {
+		if !test.wantFailure && res.Outcome != kit.Pass {
 			t.Errorf("%s: want a pass, got\n%s", name, res.Text())
 		}
-
-		advice := strings.Join(res.Advice(), "\n")
-		if got := strings.Contains(advice, "store.ErrUnavailable"); got != test.wantAdvice {
-			t.Errorf("%s: advice %q names store.ErrUnavailable = %t, want %t", name, advice, got, test.wantAdvice)
+		if test.wantFailure && res.Broken != "R-ERROR-8" {
+			t.Errorf("%s: want a violation of R-ERROR-8, got\n%s", name, res.Text())
 		}
 	}
 }

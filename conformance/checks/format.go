@@ -15,9 +15,9 @@ import (
 // formatChecks tests the setup of a store, and data that another version wrote or that is corrupt.
 var formatChecks = []kit.Check{{
 	ID:       "format/set-up-at-once",
-	Promises: []string{"R-FORMAT-3", "R-CLAIM-1"},
+	Promises: []string{"R-FORMAT-3", "R-CLAIM-1", "R-FORMAT-5"},
 	Says: "five processes set up the same new store concurrently, three times: " +
-		"all of them start, and exactly one of their claims of a run is granted",
+		"all of them start, and exactly one of their claims of a run is granted; with create=false, a missing store is refused",
 	Causes: "the setup has several steps that two processes interleave; an object that already exists causes an error",
 	Needs:  kit.NeedFresh,
 	Do: func(r *kit.Run) {
@@ -30,10 +30,15 @@ var formatChecks = []kit.Check{{
 			contend(r, clients, newClaim, takenVerdict(r))
 		}
 
-		if r.OpensMissing("missing") { // not a violation, because older templates ignore the option
-			r.Advise("the plugin lacks or ignores the option create, " +
-				"so \"anarchon doctor\" creates a store at a mistyped location; " +
-				"with create=false, refuse a missing store with an error that contains \"create=false\"")
+		const remedy = "with create=false, refuse a missing store with an error that contains \"create=false\""
+		opened, hasOption := r.OpensMissing("missing")
+		switch {
+		case opened && hasOption:
+			r.Blame("the option create is declared, but ignored; " + remedy)
+			r.Violated("R-FORMAT-5", "opening a missing store with create=false: want an error, got none")
+		case opened:
+			r.Advise("the plugin lacks the option create, so \"anarchon doctor\" creates a store at a mistyped location; "+
+				"declare the option, and %s", remedy)
 		}
 	},
 }, {

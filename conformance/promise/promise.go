@@ -173,6 +173,7 @@ var list = []Promise{
 		"even if its connections stay open at the store.", All},
 	{"R-ERROR-7", "A plugin replaces a connection that stays open but delivers nothing, " +
 		"so that its calls succeed again within a minute if new connections work.", All},
+	{"R-ERROR-8", "A plugin that cannot reach its store when it is configured reports the store as unavailable.", All},
 
 	{"R-PROCESS-1", "A plugin ignores SIGINT, SIGTERM, SIGHUP and SIGPIPE, and keeps serving its host.", All},
 	{"R-PROCESS-2", "A configured plugin keeps running until its host shuts it down, " +
@@ -190,6 +191,7 @@ var list = []Promise{
 	{"R-FORMAT-2", "A plugin preserves stored fields that its version does not know.", All},
 	{"R-FORMAT-3", "Any number of plugins may set up the store concurrently.", All},
 	{"R-FORMAT-4", "An unreadable record causes an error, never a verdict: it is not treated as a missing record.", All},
+	{"R-FORMAT-5", "A plugin that declares the option create refuses a store that does not exist if that option is false.", All},
 
 	{"R-RECORD-1", "A backend that is built on package record implements Store or Cells as their documentation requires.", Lease},
 }

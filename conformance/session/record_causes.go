@@ -80,7 +80,8 @@ func recordCause(res kit.Result) string {
 
 	crashed := res.Outcome == kit.Error && !res.Inconclusive
 	speaksForItself := len(res.Rules()) == 0 // an error of the store, or a malformed response
-	if causes == nil || crashed || speaksForItself {
+	concernsOpen := res.Broken == "R-ERROR-8" || res.Broken == "R-FORMAT-5"
+	if causes == nil || crashed || speaksForItself || concernsOpen {
 		return res.Cause
 	}
 

@@ -40,7 +40,7 @@ func TestCleanupOfUsersStore(t *testing.T) {
 		if err := p.claimIn(t.Context(), "conf_new"); err != nil {
 			t.Fatal(err)
 		}
-		if p.OpensMissing(t.Context(), "conf_missing") {
+		if opened, _ := p.OpensMissing(t.Context(), "conf_missing"); opened {
 			t.Fatal("the plugin opened a missing store")
 		}
 		p.Launch("launched", nil)

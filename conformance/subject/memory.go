@@ -36,6 +36,10 @@ type Memory struct {
 	// Crash, if not nil, is called when the server is killed, to discard the data that a crash
 	// would lose.
 	Crash func()
+	// DownError, if not nil, is the error of Open while the server is down.
+	DownError error
+	// IgnoresCreate makes a plugin open a missing store although the option create is false.
+	IgnoresCreate bool
 	// Full, if not nil, is called when the server runs out of space. It replaces the default
 	// behaviour of rejecting writes.
 	Full func()
@@ -83,6 +87,9 @@ func (m *Memory) Lacks(need kit.Needs) string {
 
 // Open starts a simulated process in the namespace.
 func (m *Memory) Open(_ context.Context, namespace string) (kit.Process, error) {
+	if m.down.Load() && m.DownError != nil {
+		return nil, m.DownError
+	}
 	if err := m.accept(); err != nil {
 		return nil, err
 	}
@@ -114,6 +121,11 @@ func (m *Memory) OpenFresh(_ context.Context, name string) (kit.Process, error) 
 		return nil, err
 	}
 	return m.open(s), nil
+}
+
+// OpensMissing reports m.IgnoresCreate. A simulated plugin always has the option create.
+func (m *Memory) OpensMissing(context.Context, string) (opened, hasOption bool) {
+	return m.IgnoresCreate, true
 }
 
 // Tamper modifies the named store of m.Fresh.

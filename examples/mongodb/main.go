@@ -6,6 +6,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"regexp"
@@ -95,6 +96,13 @@ func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Descrip
 		return nil, d, errs.Connect("connecting", err, settings.TLSConfig != nil)
 	}
 
+	if !cfg.Bool("create") { // commands such as anarchon doctor must report a mistyped name
+		if err := c.checkExists(ctx); err != nil {
+			c.Close()
+			return nil, d, err
+		}
+	}
+
 	if hello.SetName == "" && hello.Msg == "" {
 		// With "majority", a standalone MongoDB 8.0 acknowledges a write before its journal has it.
 		journaled := &writeconcern.WriteConcern{W: 1, Journal: new(true)}
@@ -103,6 +111,19 @@ func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Descrip
 
 	d.Product = "MongoDB " + build.Version
 	return record.Steps(c), d, nil
+}
+
+// checkExists returns an error if the collection is missing. The text "create=false" marks a missing store.
+func (c cells) checkExists(ctx context.Context) error {
+	db, name := c.collection.Database(), c.collection.Name()
+	found, err := db.ListCollectionNames(ctx, bson.M{"name": name}, options.ListCollections().SetAuthorizedCollections(true))
+	if err != nil {
+		return errs.NotApplied("listing the collections", err)
+	}
+	if len(found) == 0 {
+		return fmt.Errorf("there is no collection %s.%s, and create=false prevents creating it", db.Name(), name)
+	}
+	return nil
 }
 
 func (c cells) Close() error {

@@ -137,7 +137,8 @@ type Plugin struct {
 	Name, Version string
 	Options       []storekit.Option // in addition to "namespace" and "create", which every backend has
 	// Open connects to the store and creates any missing tables or buckets, unless the option
-	// "create" is false, as it is for the commands that only read. In the description it sets
+	// "create" is false, as it is for the commands that only read. It must then refuse a missing
+	// store with an error that contains "create=false". In the description it sets
 	// Product, Settings and Warnings from what it observes, and WriterClock if the time comes from
 	// the machine that runs the plugin; this package fills in the rest. The conformance suite's
 	// contract check may call Open a second time in one process; if the backend does not support
