@@ -22,7 +22,7 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 
 	p.screens = seedScreens(seed) && p.kind == store.KindLease
 	p.largeBatches = p.screens && seedHasLargeBatches(seed)
-	if seed/8%10 == 2 { // an older plugin, or one without the optional calls
+	if seed/8%10 == 2 { // a plugin without the optional calls
 		p.noRecords = true
 		p.noJobsQuery = !p.screens
 	}

@@ -81,8 +81,8 @@ func TestControlResponsesFitInAMessage(t *testing.T) {
 
 func TestControlUnsupported(t *testing.T) {
 	for name, c := range map[string]*Client{
-		"older plugin":     overPipe(t, &scriptedServer{}),
-		"not a Controller": open(t, inProcessPlugin(t, newFake, nil)),
+		"plugin without the calls": overPipe(t, &scriptedServer{}),
+		"not a Controller":         open(t, inProcessPlugin(t, newFake, nil)),
 	} {
 		_, getErr := c.GetControl(t.Context(), store.GetControlRequest{Keys: []string{"k"}})
 		_, putErr := c.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{{Key: "k", Value: "{}"}}})

@@ -163,7 +163,7 @@ func TestJobsOfManyNames(t *testing.T) {
 	}
 }
 
-// A plugin from the first release implements neither Jobs nor Pause.
+// A plugin with only the four verbs implements neither Jobs nor Pause.
 func TestJobsAndPausesOfOlderPlugins(t *testing.T) {
 	unsupported := &pb.RecallResult{Result: &pb.RecallResult_Error{Error: wire.Error(store.ErrUnsupported)}}
 	c := overPipe(t, &scriptedServer{recalls: &pb.RecallResponse{Results: []*pb.RecallResult{unsupported}}})

@@ -61,11 +61,11 @@ func TestPruneErrors(t *testing.T) {
 		client *Client
 		want   error
 	}{
-		"older plugin":    {overPipe(t, &scriptedServer{}), store.ErrUnsupported},
-		"not a Pruner":    {open(t, inProcessPlugin(t, newFake, nil)), store.ErrUnsupported},
-		"no result":       {returning(), store.ErrUnknown},
-		"negative reason": {returning(-1), store.ErrUnknown},
-		"newer reason":    {returning(store.KeepRecordChanged + 1), nil},
+		"plugin without the call": {overPipe(t, &scriptedServer{}), store.ErrUnsupported},
+		"not a Pruner":            {open(t, inProcessPlugin(t, newFake, nil)), store.ErrUnsupported},
+		"no result":               {returning(), store.ErrUnknown},
+		"negative reason":         {returning(-1), store.ErrUnknown},
+		"newer reason":            {returning(store.KeepRecordChanged + 1), nil},
 	} {
 		if _, err := tc.client.Prune(t.Context(), store.PruneRequest{Before: 1, Jobs: []store.PruneJob{{Job: "j"}}}); !errors.Is(err, tc.want) {
 			t.Errorf("%s: got %v, want %v", name, err, tc.want)
