@@ -22,7 +22,7 @@ func TestCancel(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		lease                   time.Duration
-		unregistered, oldPlugin bool
+		unregistered, fourVerbs bool
 		instance                func(*fixture, store.UnfinishedRun) // acts after 2.9 s, which the poll at 3 s notices
 		want                    operator.CancelResult
 		took                    time.Duration
@@ -44,15 +44,15 @@ func TestCancel(t *testing.T) {
 			want:     operator.CancelResult{Stopped: true, Fallback: operator.NoLease}, took: 3 * time.Second,
 		},
 		"lease expires": {lease: 4900 * time.Millisecond, want: operator.CancelResult{Stopped: true, Fallback: operator.NoLease}, took: 5 * time.Second},
-		"old instance":  {want: operator.CancelResult{Stopped: true, Fallback: operator.NoAcknowledgement}, took: 20 * time.Second},
+		"no response":   {want: operator.CancelResult{Stopped: true, Fallback: operator.NoAcknowledgement}, took: 20 * time.Second},
 		"no definition": {unregistered: true, want: operator.CancelResult{Stopped: true, Fallback: operator.NoDefinition}},
-		"old plugin":    {oldPlugin: true, want: operator.CancelResult{Stopped: true, Fallback: operator.NoRecords}},
+		"four verbs":    {fourVerbs: true, want: operator.CancelResult{Stopped: true, Fallback: operator.NoRecords}},
 	} {
 		withFixture(t, func(f *fixture) {
 			if !c.unregistered {
 				f.register("a")
 			}
-			if c.oldPlugin {
+			if c.fourVerbs {
 				f.op.Store = struct{ store.Store }{f.store} // without the optional verbs
 			}
 

@@ -82,8 +82,7 @@ type Failure struct {
 	Stack []string `json:"stack,omitempty"`
 }
 
-// noOverlap is the Err of a test that could not make its calls overlap. Older suites recognize the
-// words "timed out", and retry the test.
+// noOverlap is the Err of a test that could not make its calls overlap.
 const noOverlap = "timed out waiting for concurrent calls to overlap"
 
 // Inconclusive reports whether the test could not create the situation that its rule is about,

@@ -50,7 +50,7 @@ func (r *Registrar) announceRedefinition(ctx context.Context) {
 }
 
 // advanceRefresh moves the next refresh forward if there is a new announcement. That includes this
-// instance's own, because instances of earlier releases replace definitions without announcing it.
+// instance's own, because another instance can replace a definition and stop before it announces that.
 func (r *Registrar) advanceRefresh() {
 	redefinedAt := r.redefinedAt.Load()
 	if redefinedAt == r.seenRedefinedAt {

@@ -80,5 +80,5 @@ func NewHistory(t *testing.T, kind store.Kind) History {
 	return History{t: t, Clock: clock, Store: coretest.NewStore(kind, coretest.WithClock(clock))}
 }
 
-// FirstRelease is a store that cannot list its jobs.
-type FirstRelease struct{ store.Store }
+// FourVerbs hides the optional calls of a store, such as the jobs query.
+type FourVerbs struct{ store.Store }

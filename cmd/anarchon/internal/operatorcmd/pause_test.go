@@ -50,7 +50,7 @@ func TestPauseAllWaits(t *testing.T) {
 
 // A backend that cannot pause reports that once.
 func TestPauseUnsupported(t *testing.T) {
-	o, _, _ := newTestOperator(t, cmdtest.FirstRelease{Store: cmdtest.NewHistory(t, store.KindLease).Store})
+	o, _, _ := newTestOperator(t, cmdtest.FourVerbs{Store: cmdtest.NewHistory(t, store.KindLease).Store})
 	err := o.pause(t.Context(), []string{"a", "b"}, 0)
 	if err == nil || strings.Count(err.Error(), "not supported") != 1 {
 		t.Errorf(`err = %v, want "not supported" once`, err)

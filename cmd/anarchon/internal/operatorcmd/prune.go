@@ -2,7 +2,6 @@ package operatorcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
-	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
@@ -85,9 +83,6 @@ func (call *invocation) prune(ctx context.Context, patterns []string, olderThan 
 		outcome.print(call.cmd.OutOrStdout(), "Deleted", "Kept")
 	}
 
-	if errors.Is(err, store.ErrUnsupported) {
-		return fmt.Errorf("%w; update the plugin and the store's schema", err)
-	}
 	return err
 }
 
