@@ -50,7 +50,8 @@ func choosePrimary(last serverIdentity, s survey) (serverIdentity, error) {
 		return successors[0], nil
 	case len(s.writers) == 1:
 		return serverIdentity{}, fmt.Errorf("%w; bring the primary back or, if this server is the primary now, "+
-			"start the other hosts of the url as its standbys or remove them from the url", refusal)
+			"as after an undone failover or a restore, restart all instances, "+
+			"or start the other hosts of the url as its standbys", refusal)
 	}
 	return serverIdentity{}, fmt.Errorf("%s are different servers that all accept writes, so instances could each run every slot; "+
 		"name only one primary and its standbys in the url, and stop a former primary; "+rebuildPrice, strings.Join(hosts, " and "))

@@ -142,6 +142,28 @@ func TestChoosePrimary(t *testing.T) {
 	}
 }
 
+// After a failover is undone, the promoted standby may stay down. Both remedies in the refusal work.
+func TestUndoneFailoverRemedies(t *testing.T) {
+	promoted := serverIdentity{serverProcess: serverProcess{started: "1", system: "x"}, host: "b", writable: true, timeline: 2}
+	former := serverIdentity{serverProcess: serverProcess{started: "2", system: "x"}, host: "a", writable: true, timeline: 1}
+	onlyFormer := survey{writers: []serverIdentity{former}}
+
+	_, err := choosePrimary(promoted, onlyFormer)
+	for _, want := range []string{"a is a former primary", "restart all instances", "as its standbys"} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("error = %v, want one with %q", err, want)
+		}
+	}
+
+	if got, err := choosePrimary(serverIdentity{}, onlyFormer); got != former {
+		t.Errorf("after a restart: primary = %+v, %v; want the former primary", got, err)
+	}
+	withStandby := survey{writers: []serverIdentity{former}, complete: true}
+	if got, err := choosePrimary(promoted, withStandby); got != former {
+		t.Errorf("with the other host as a standby: primary = %+v, %v; want the former primary", got, err)
+	}
+}
+
 // A role without special privileges can read the timeline, and a url with one host has no guard.
 func TestOrdinaryRoleReadsTimeline(t *testing.T) {
 	set := testSettings(t)
