@@ -101,3 +101,12 @@ func TestParameterValues(t *testing.T) {
 		t.Errorf("keepAlive = %+v, want %+v", keep, want)
 	}
 }
+
+// These values of replication request an ordinary connection.
+func TestReplicationOffIsAccepted(t *testing.T) {
+	for _, url := range []string{"postgres://h/d?replication=false", "host=h replication=0"} {
+		if _, err := (&settings{url: url}).parse(); err != nil {
+			t.Errorf("url %q: %v", url, err)
+		}
+	}
+}
