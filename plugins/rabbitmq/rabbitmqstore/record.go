@@ -44,7 +44,7 @@ type entry struct {
 	Reason      string `json:"reason,omitempty"`
 	HistorySize int    `json:"historySize,omitempty"`
 	Fingerprint string `json:"fingerprint,omitempty"`
-	Schedule    string `json:"schedule,omitempty"` // Schedule and ByHand were added after the first release
+	Schedule    string `json:"schedule,omitempty"`
 	ByHand      bool   `json:"byHand,omitempty"`
 
 	// Fields of a finish.

@@ -13,7 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
 )
 
-// Earlier releases dropped MAILTO and MAILFROM, and stores remember the names that those releases gave.
+// Stores remember the names that were generated without MAILTO and MAILFROM.
 func TestMailVariablesDoNotAffectGeneratedNames(t *testing.T) {
 	const text = "MAILTO=z\n0 1 * * * sh a\nMAILTO=a\nMAILFROM=b\n0 2 * * * sh a\n"
 	var memories []map[string]nameMemory
