@@ -3,14 +3,12 @@ package natsstore
 import (
 	"errors"
 	"fmt"
-	"log/slog"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inspection"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -49,9 +47,8 @@ func TestConcurrentControlWrites(t *testing.T) {
 	}
 }
 
-// TestControlPermissions checks that three users can read control records, or write them, as their
-// permissions allow: "service" has the documented permissions, "reader" may only read, and "narrow"
-// may write every kind of record except control records.
+// TestControlPermissions checks three users: "service" has the documented permissions, "reader" may
+// only read, and "narrow" may write every kind of record except control records, and is refused.
 func TestControlPermissions(t *testing.T) {
 	user := func(name string, subjects ...string) string {
 		publish := strings.Join(slices.Concat(subjects, leaseReadSubjects), `", "`)
@@ -61,8 +58,10 @@ func TestControlPermissions(t *testing.T) {
 	for _, key := range []string{"format", probeKey, "job.>", "run.>", "claim.>"} {
 		narrow = append(narrow, "anarchon.default."+key, "$JS.API.DIRECT.GET.anarchon_default_lease.anarchon.default."+key)
 	}
-	s := serverWithConfig(t, fmt.Sprintf("jetstream: enabled, max_payload: 65536, authorization: {users: [{user: admin, password: p}, %s, %s, %s]}",
-		user("service", leaseWriteSubjects...), user("reader"), user("narrow", narrow...)))
+	const grant = "anarchon.default.control.>"
+	s := serverWithConfig(t, fmt.Sprintf("jetstream: enabled, max_payload: 65536, authorization: {users: [{user: admin, password: p}, %s, %s, %s, %s]}",
+		user("service", leaseWriteSubjects...), user("reader"), user("narrow", narrow...),
+		user("granted", append(slices.Clone(narrow), grant)...)))
 	as := func(user string) map[string]any {
 		return withLease(map[string]any{"url": s.ClientURL(), "user": user, "password": "p", "create": user != "reader", "callTimeout": "30s"})
 	}
@@ -74,34 +73,46 @@ func TestControlPermissions(t *testing.T) {
 	}
 	largest.Version++
 
-	for name, want := range map[string]struct {
-		class    error
-		warnings int
-	}{"reader": {store.ErrNotApplied, 0}, "narrow": {store.ErrUnsupported, 1}} {
-		log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer log.Close()
-
-		b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(log, nil))})
-		if err := b.Configure(t.Context(), config(t, as(name))); err != nil {
-			testerr.Fatal(t, err)
-		}
-		defer b.Close(t.Context())
-
+	wantRead := func(t *testing.T, b storekit.Backend) {
+		t.Helper()
 		for _, q := range []store.GetControlRequest{{Keys: []string{largest.Key}}, {Limit: 9}} {
 			if a, err := store.GetControl(t.Context(), b, q); err != nil || !slices.Equal(a.Records, []store.ControlRecord{largest}) {
-				t.Errorf("%s: read %d records, %v; want the stored record", name, len(a.Records), err)
+				t.Errorf("read %d records, %v; want the stored record", len(a.Records), err)
 			}
-			if _, err := store.PutControl(t.Context(), b, putOf("a", "b")); !errors.Is(err, want.class) || !strings.Contains(err.Error(), "anarchon.default.") {
-				t.Errorf("%s: write: %v; want %v and the subject", name, err, want.class)
-			}
-		}
-
-		text, err := os.ReadFile(log.Name())
-		if n := strings.Count(string(text), "anarchon.default.control.>"); err != nil || n != want.warnings {
-			t.Errorf("%s: %d warnings, %v; want %d:\n%s", name, n, err, want.warnings, text)
 		}
 	}
+
+	t.Run("reader", func(t *testing.T) {
+		b := openAny(t, as("reader"))
+		wantRead(t, b)
+		_, err := store.PutControl(t.Context(), b, putOf("a", "b"))
+		if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "anarchon.default.") {
+			t.Errorf("write: %v; want not applied, and the subject", err)
+		}
+	})
+
+	t.Run("narrow user in a command that only reads", func(t *testing.T) {
+		t.Setenv(inspection.MonitorEnv, "1")
+		o := as("narrow")
+		o["create"] = false
+		wantRead(t, openAny(t, o))
+	})
+
+	t.Run("narrow user in a service", func(t *testing.T) {
+		for _, create := range []bool{true, false} {
+			o := as("narrow")
+			o["create"] = create
+			_, err := tryAny(t, o)
+			isRefused := errors.Is(err, store.ErrNotApplied) && !errors.Is(err, store.ErrUnavailable)
+			if !isRefused || !strings.Contains(err.Error(), grant) {
+				t.Errorf("start with create=%t: %v; want a refusal that names %s", create, err, grant)
+			}
+		}
+	})
+
+	t.Run("narrow user with the grant", func(t *testing.T) {
+		if _, err := store.PutControl(t.Context(), openAny(t, as("granted")), putOf("a", "job/b.c")); err != nil {
+			testerr.Fatal(t, err)
+		}
+	})
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -154,8 +153,12 @@ func TestControlOnRestrictedServer(t *testing.T) {
 		}
 	}
 
+	optionsOf := func(user string, create bool) options {
+		return options{"addrs": p.addr(), "username": user, "password": testSecret, "create": create, "callTimeout": "20s"}
+	}
+
 	// login opens a backend whose user has the documented permissions.
-	login := func(t *testing.T, user string, create bool) (*Backend, *testlog.Buffer) {
+	login := func(t *testing.T, user string, create bool) *Backend {
 		s := settings{strategy: strategyLease, namespace: "default", create: create}
 		s.target.login = func() (string, string) { return user, testSecret }
 		var command []any
@@ -164,28 +167,18 @@ func TestControlOnRestrictedServer(t *testing.T) {
 		}
 		do(t, command...)
 
-		b, l, err := configure(t, options{"addrs": p.addr(), "username": user, "password": testSecret, "create": create, "callTimeout": "20s"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { b.Close(bg) })
-		return b, l
-	}
-	wantOneWarning := func(t *testing.T, l *testlog.Buffer) {
-		t.Helper()
-		if n := strings.Count(l.String(), "lacks a permission for control records"); n != 1 {
-			t.Errorf("%d warnings, want 1: %s", n, l)
-		}
+		return open(t, optionsOf(user, create))
 	}
 
-	service, serviceLog := login(t, "app", true)
+	service := login(t, "app", true)
 	mustPutRecords(t, service, 0, "k")
 
 	t.Run("without SCAN", func(t *testing.T) {
 		do(t, "acl", "setuser", "app", "-scan")
 		wantClass(t, getError(service), store.ErrUnsupported, "+scan")
-		wantClass(t, getError(service), store.ErrUnsupported, "+scan")
-		wantOneWarning(t, serviceLog)
+		for _, create := range []bool{true, false} {
+			wantVersion(t, open(t, optionsOf("app", create)), "k", 1)
+		}
 
 		do(t, "acl", "setuser", "app", "+scan")
 		if err := getError(service); err != nil {
@@ -194,18 +187,18 @@ func TestControlOnRestrictedServer(t *testing.T) {
 	})
 
 	t.Run("read-only user", func(t *testing.T) {
-		b, _ := login(t, "reader", false)
+		b := login(t, "reader", false)
 		wantVersion(t, b, "k", 1)
-		wantClass(t, putRecords(b, 1, "k"), store.ErrUnsupported, "+hset")
+		wantClass(t, putRecords(b, 1, "k"), store.ErrNotApplied, "+hset")
 	})
 
-	t.Run("narrow key patterns", func(t *testing.T) {
-		b, l := login(t, "narrow", true)
-		do(t, "acl", "setuser", "narrow", "+scan", "resetkeys", "~"+b.keys.meta())
+	// ErrUnsupported would let an instance run jobs without reading the pause of all jobs.
+	t.Run("revoked while running", func(t *testing.T) {
+		b := login(t, "narrow", true)
+		do(t, "acl", "setuser", "narrow", "resetkeys", "~"+b.keys.meta())
 		for _, err := range []error{getError(b, "k"), getError(b), putRecords(b, 1, "k")} {
-			wantClass(t, err, store.ErrUnsupported, "'~anarchon:{default}:*'")
+			wantClass(t, err, store.ErrNotApplied, "'~anarchon:{default}:*'")
 		}
-		wantOneWarning(t, l)
 	})
 
 	t.Run("too few replicas", func(t *testing.T) {

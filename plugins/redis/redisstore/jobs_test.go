@@ -128,8 +128,8 @@ func TestTwoGaps(t *testing.T) {
 	mustClaim(t, b, claimOf("j", ahead+hour), store.VerdictFinished)
 }
 
-// Listing all jobs needs permission for SCAN, which the first release did not require. Without it,
-// other operations work and the error names the permission.
+// Listing all jobs needs permission for SCAN. Without it, the backend starts, other operations work
+// and the error names the permission.
 func TestAllJobsNeedScan(t *testing.T) {
 	o := fresh(t)
 	c := driver(t, o["url"].(string))

@@ -111,3 +111,44 @@ func TestMissingPermissions(t *testing.T) {
 		mustRefuse(t, o.with(options{"namespace": "elsewhere"}), store.ErrNotApplied, "NOPERM", "ACL SETUSER app '~anarchon:{elsewhere}:*' +info +eval")
 	}
 }
+
+// A user who could run jobs, but not use control records, is refused until the printed command has run.
+func TestStartNeedsControlRecords(t *testing.T) {
+	p := startServer(t)
+	admin := driver(t, p.url())
+	server := options{"addrs": p.addr(), "callTimeout": "20s"}
+	open(t, server) // creates the namespace
+
+	const jobKeys = "~*:meta ~*:open ~*:job:* ~*:history:* ~*:runs:* ~*:order:*"
+	for name, test := range map[string]struct {
+		rules  string
+		create bool
+	}{
+		"no access":               {rules: jobKeys, create: true},
+		"no access, create=false": {rules: jobKeys},
+		"read-only keys":          {rules: jobKeys + " %R~*:control:*", create: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := server.with(createUser(t, admin, "app", "on >password +@all "+test.rules)).with(options{"create": test.create})
+			_, _, err := configure(t, o)
+			wantClass(t, err, store.ErrNotApplied, "ACL SETUSER app '~anarchon:{default}:*'")
+			if errors.Is(err, store.ErrUnavailable) {
+				t.Errorf("start: %v; want an error that StartWithoutStore does not wait out", err)
+			}
+
+			_, rules, _ := strings.Cut(err.Error(), "ACL SETUSER app ")
+			if err := admin.ACLSetUser(bg, "app", strings.Fields(strings.ReplaceAll(rules, "'", ""))...).Err(); err != nil {
+				testerr.Fatal(t, err)
+			}
+			mustPutRecords(t, open(t, o), 0, name)
+		})
+	}
+
+	for _, strategy := range []string{strategyStreamID, strategyIDMP, strategyScript} {
+		t.Run(strategy+" needs none", func(t *testing.T) {
+			o := server.with(createUser(t, admin, "app", "on >password +@all "+jobKeys))
+			b := open(t, o.with(options{"strategy": strategy, "namespace": strategy}))
+			mustClaim(t, b, claimNow("j"), store.VerdictWon)
+		})
+	}
+}

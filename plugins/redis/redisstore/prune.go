@@ -2,12 +2,9 @@ package redisstore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -57,7 +54,7 @@ func (b *Backend) pruneFirst(ctx context.Context, before int64, jobs []store.Pru
 	confirm := b.waiter.newCommand(ctx)
 	reply := b.pools.claims.send(ctx, []call{b.pruneCall(before, jobs)}, confirm)[0]
 	if reply.err != nil {
-		return store.PruneAnswer{}, b.pruneError(reply.err)
+		return store.PruneAnswer{}, b.settings.asService().explainDenial("prune", reply.err)
 	}
 
 	d := decoder{words: reply.words}
@@ -97,17 +94,4 @@ func (b *Backend) pruneCall(before int64, jobs []store.PruneJob) call {
 		args = append(args, version, j.Record.Value)
 	}
 	return scriptCall(b.strategy.prune, keys, args...)
-}
-
-// pruneError makes a NOPERM error name the permissions of a service, because those for
-// create=false allow only reading. It returns other errors unchanged.
-func (b *Backend) pruneError(err error) error {
-	reply, ok := errors.AsType[redis.Error](err)
-	if !ok || refusalOf(err).prefix != "NOPERM" {
-		return err
-	}
-
-	service := b.settings
-	service.create = true
-	return service.addACLHint(errs.NotApplied("prune", reply))
 }

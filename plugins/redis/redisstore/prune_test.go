@@ -152,11 +152,12 @@ func TestPrunePermissionsAndFullServer(t *testing.T) {
 	job := retire(t, service, "old")
 	q := pruneRequest(t, admin, job)
 
-	// The rule of the first release.
+	// The documented rule, without +scan.
 	const rules = "on >password ~anarchon:{default}:* +info +eval +evalsha +time +hmget +hget +exists +hset +hdel +hvals " +
 		"+zadd +zrangebyscore +zrevrangebyscore +zremrangebyrank"
 	for _, denied := range []string{"-hdel", "-zremrangebyrank", "resetkeys ~*:meta ~*:job:* ~*:history:* %R~*:control:*"} {
-		tool := open(t, o.with(options{"create": false}).with(createUser(t, admin, "tool", rules+" "+denied)))
+		tool := open(t, o.with(options{"create": false}).with(createUser(t, admin, "tool", rules)))
+		createUser(t, admin, "tool", rules+" "+denied)
 		_, err := tool.Prune(bg, q)
 		if !errors.Is(err, store.ErrNotApplied) || strings.Count(err.Error(), "ACL SETUSER tool") != 1 {
 			t.Fatalf("with %s, Prune returned %v; want ErrNotApplied with one ACL SETUSER command", denied, err)

@@ -379,7 +379,7 @@ func TestScriptChecksEachPermissionFirst(t *testing.T) {
 	}
 
 	restrict("-hmget")
-	wantClass(t, getError(tool, job.Record.Key), store.ErrUnsupported, "+hmget")
+	wantClass(t, getError(tool, job.Record.Key), store.ErrNotApplied, "+hmget")
 }
 
 func TestScriptTreatsRenamedCommandAsDenied(t *testing.T) {
