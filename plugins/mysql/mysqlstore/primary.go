@@ -93,8 +93,8 @@ func rejectPrimary(h *host, hosts []*host, known primaryRecord) string {
 	case primaryMayRun:
 		return "a host that refuses connections is running, and may still be the primary" + remedy
 	case h.replication == replicationUnknown && record.Writer == "":
-		return "it may be a replica, because a host does not respond and no primary is recorded yet, " +
-			"as at the first start after version 0.2.0" + remedy + ", or grant the user REPLICATION CLIENT"
+		return "it may be a replica, because a host does not respond and no primary is recorded yet" +
+			remedy + ", or grant the user REPLICATION CLIENT"
 	case h.replication == replicationUnknown && !wasStandby:
 		return "it may be a replica, because it was not read-only beside the primary" +
 			remedy + ", or grant the user REPLICATION CLIENT"

@@ -81,6 +81,10 @@ func TestEachMissingPrivilegeIsNamed(t *testing.T) {
 				if !isWarned && !isRefused {
 					t.Errorf("problem = %q, want one that names %s", got, privilege)
 				}
+				// A service that cannot read the pause of all jobs must not start.
+				if privilege == "SELECT" && test.create && !isRefused {
+					t.Errorf("problem = %q, want a refused start", got)
+				}
 				if !strings.Contains(got, "have an administrator run "+test.remedy) {
 					t.Errorf("problem = %q, want the remedy %s", got, test.remedy)
 				}
