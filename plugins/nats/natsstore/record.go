@@ -18,7 +18,7 @@ type record struct {
 	Status      store.Status `json:"status"`
 	HistorySize int          `json:"historySize"`
 	Fingerprint string       `json:"fingerprint,omitempty"`
-	Schedule    string       `json:"schedule,omitempty"` // Schedule and ByHand were added after the first release
+	Schedule    string       `json:"schedule,omitempty"` // old records lack Schedule and ByHand
 	ByHand      bool         `json:"byHand,omitempty"`
 
 	// A finish adds the following fields. Token and StartedAt preserve the values that were derived
