@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -15,11 +14,7 @@ func postgresSite(t *testing.T, release *version) site {
 	oldCommand := release.command(t)
 	command := current.command(t)
 	c := start(t, postgres)
-	pooler := start(t, containers.Spec{
-		Image: "pgbouncer",
-		Port:  6432,
-		Env:   map[string]string{"SERVER_HOST": must(c.IP(t.Context()))(t), "POSTGRES_USER": "app", "POSTGRES_PASSWORD": "upgrade"},
-	})
+	pooler := startPgBouncer(t, "app", c)
 
 	sql := func(script string) {
 		t.Helper()

@@ -25,7 +25,8 @@ func newWorkspace(t *testing.T, v *version) *workspace {
 	plugin := v.plugin(t, "sqlite")
 	v.plugin(t, "redis") // command lines find it by name
 	w := &workspace{dir: t.TempDir(), command: v.command(t), placeholders: strings.NewReplacer(
-		"STORE", "-config path=jobs.db", "BROKEN", brokenServer(t, func() {}),
+		"STORE", "-config path=jobs.db -config namespace="+namespace,
+		"BROKEN", brokenServer(t, func() {}),
 	)}
 
 	writeFile(t, filepath.Join(w.dir, "good.yaml"), "jobs: [{name: a, schedule: every 1h}]")
@@ -56,8 +57,8 @@ func newWorkspace(t *testing.T, v *version) *workspace {
 	return w
 }
 
-// args splits a command line. STORE stands for the flags that select jobs.db, and BROKEN
-// for the address of a server that closes every connection.
+// args splits a command line. STORE stands for the flags that select the namespace in jobs.db, and
+// BROKEN for the address of a server that closes every connection.
 func (w *workspace) args(line string) []string {
 	return strings.Fields(w.placeholders.Replace(line))
 }
