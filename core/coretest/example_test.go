@@ -13,12 +13,13 @@ import (
 
 // This example tests a handler by running the first and the second attempt of one slot.
 func ExampleRunSlot() {
+	zone := time.UTC // the zone in which the reports are dated
 	job := core.Job{
 		Name:     "report",
 		Schedule: core.Every(time.Hour),
 		Timeout:  time.Minute,
 		Handler: func(ctx context.Context, run core.Run) error {
-			fmt.Println("report of", run.ScheduledAt.Format(time.DateTime), "attempt", run.Attempt)
+			fmt.Println("report of", run.ScheduledAt.In(zone).Format(time.DateTime), "attempt", run.Attempt)
 			if run.Attempt > 1 {
 				return errors.New("half of it was sent already")
 			}
@@ -26,7 +27,7 @@ func ExampleRunSlot() {
 		},
 	}
 
-	slot := time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC)
+	slot := time.Date(2026, 3, 1, 10, 0, 0, 0, zone)
 	res, err := coretest.RunSlot(context.Background(), job, slot)
 	fmt.Println(res.Outcome, res.Err, err)
 

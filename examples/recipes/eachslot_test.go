@@ -79,7 +79,7 @@ func TestEachSlotRenameChangesKeys(t *testing.T) {
 	first := time.Date(2027, 3, 1, 0, 0, 0, 0, time.UTC)
 	var keys []string
 	job := billing(first, new(memoryCursor), func(_ context.Context, run core.Run) error {
-		keys = append(keys, run.Job+"/"+run.ScheduledAt.Format(dayOfMonth))
+		keys = append(keys, run.Job+"/"+run.ScheduledAt.In(time.UTC).Format(dayOfMonth))
 		return errors.New("the bank refused one customer")
 	})
 

@@ -63,14 +63,14 @@ func findings(t *testing.T, st store.Store) []overview.Finding {
 	return report.Findings
 }
 
-// slots returns the scheduled times of the recorded runs, formatted with layout and joined by spaces.
+// slots returns the scheduled times of the recorded runs in UTC, formatted with layout and joined by spaces.
 func (rec *recorder) slots(layout string) string {
 	rec.mu.Lock()
 	defer rec.mu.Unlock()
 
 	var slots []string
 	for _, run := range rec.runs {
-		slots = append(slots, run.ScheduledAt.Format(layout))
+		slots = append(slots, run.ScheduledAt.In(time.UTC).Format(layout))
 	}
 	return strings.Join(slots, " ")
 }
