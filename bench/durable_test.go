@@ -51,7 +51,8 @@ func TestSlowDiskNATS(t *testing.T) {
 			addr := port.RefusingAddr(t)
 			dir := t.TempDir()
 			url := rig.URL("nats", addr)
-			s := server{url: url, plugin: pluginConfig{Name: "nats", Config: map[string]any{"url": url, "strategy": "lease"}}}
+			config := map[string]any{"url": url, "namespace": "default", "strategy": "lease"}
+			s := server{url: url, plugin: pluginConfig{Name: "nats", Config: config}}
 
 			fast := startLocalNATS(t, addr, dir, "2m", program)
 			fillHistories(t, s, jobs)

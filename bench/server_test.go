@@ -39,7 +39,8 @@ func startServer(t *testing.T, name string, spec containers.Spec) server {
 	if name == "mariadb" {
 		name = "mysql"
 	}
-	return server{url: url, plugin: pluginConfig{Name: name, Config: map[string]any{"url": url}}, container: c}
+	config := map[string]any{"url": url, "namespace": "default"}
+	return server{url: url, plugin: pluginConfig{Name: name, Config: config}, container: c}
 }
 
 func (s server) openPlugin(t *testing.T) *storekit.Client {

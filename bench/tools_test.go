@@ -182,7 +182,7 @@ func TestCronMemory(t *testing.T) {
 	crontab := filepath.Join(t.TempDir(), "crontab")
 	check(t, os.WriteFile(crontab, lines, 0o600))
 
-	cmd := exec.Command(command, "cron", "-store", newServer(t, "postgres").url, "-tz", "UTC", crontab)
+	cmd := exec.Command(command, "cron", "-store", newServer(t, "postgres").url, "-namespace", "default", "-tz", "UTC", crontab)
 	proc.Start(t, cmd)
 	time.Sleep(15 * time.Second) // includes the registration of the jobs and a poll of the store
 	atMost(t, "MB of memory", float64(treeMemory(t, cmd.Process.Pid))/1e6, 80)

@@ -101,7 +101,7 @@ func claimAsService(t *testing.T, plugin string, options map[string]any) {
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
-	client, err := storekit.Open(t.Context(), storekit.Plugin{Path: binary, Config: options})
+	client, err := storekit.Open(t.Context(), storekit.Plugin{Path: binary, Namespace: "default", Config: options})
 	if err != nil {
 		testerr.Fatal(t, err)
 	}

@@ -80,3 +80,46 @@ func TestURLAndNamespace(t *testing.T) {
 		t.Errorf("Remove without a URL: got %v; want a refusal", err)
 	}
 }
+
+// sharedEcho is an echoBackend whose namespace has a default, as in the bundled plugins.
+type sharedEcho struct{ echoBackend }
+
+func (b sharedEcho) Info() Info {
+	info := b.echoBackend.Info()
+	info.Options[1].Default = "default"
+	return info
+}
+
+func TestServerNeedsNamespace(t *testing.T) {
+	newEcho := func(option, help string) Factory {
+		return func(Env) Backend {
+			return sharedEcho{echoBackend{name: "echo", locator: Option{Name: option, Type: TypeString, Help: help}}}
+		}
+	}
+	server := newEcho("url", "")
+	pool := newEcho("url", storeurl.DisabledHelp)
+	file := newEcho("path", "")
+	const refusal = `if the service is already deployed without one, set it to "default"`
+
+	for name, test := range map[string]struct {
+		plugin Plugin
+		want   string
+	}{
+		"server":              {Plugin{InProcess: server, URL: "redis://a"}, refusal},
+		"default server":      {Plugin{InProcess: server}, refusal},
+		"service's pool":      {Plugin{InProcess: pool}, refusal},
+		"start without store": {Plugin{InProcess: server, URL: "redis://a", StartWithoutStore: true}, refusal},
+		"upgrade step":        {Plugin{InProcess: server, URL: "redis://a", Namespace: "default"}, "<redis://a> <default>"},
+		"option":              {Plugin{InProcess: pool, Config: map[string]any{"namespace": "n"}}, "<> <n>"},
+		"misspelled option":   {Plugin{InProcess: pool, Config: map[string]any{"namespce": "n"}}, `did you mean "namespace"`},
+		"file":                {Plugin{InProcess: file, Config: map[string]any{"path": "/a"}}, "<default>"},
+		"line feed":           {Plugin{InProcess: pool, Namespace: "n\n"}, `"n\n", which ends in a line break`},
+		"carriage return":     {Plugin{InProcess: file, Namespace: "n\r"}, `"n\r", which ends in a line break`},
+		"line break kept":     {Plugin{InProcess: pool, Config: map[string]any{"namespace": "n\n"}}, "<> <n\n>"},
+	} {
+		_, err := Open(t.Context(), test.plugin)
+		if !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: got %v; want ErrInvalid with %q", name, err, test.want)
+		}
+	}
+}

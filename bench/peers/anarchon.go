@@ -38,7 +38,7 @@ func (a anarchon) start(ctx context.Context, in *instance) (stop func()) {
 
 	behind := time.Duration(in.Index) * a.skew
 	quiet := slog.New(slog.DiscardHandler)
-	p := storekit.Plugin{Name: backend, Config: map[string]any{"url": url}, Logger: quiet}
+	p := storekit.Plugin{Name: backend, Namespace: "default", Config: map[string]any{"url": url}, Logger: quiet}
 	if a.inProcess {
 		p.Name = ""
 		p.InProcess = backends[backend]
@@ -90,6 +90,7 @@ func (a anarchon) start(ctx context.Context, in *instance) (stop func()) {
 func fillAnarchon(ctx context.Context, in instance, gap time.Duration) error {
 	plugin, err := storekit.Open(ctx, storekit.Plugin{
 		InProcess: postgresstore.New,
+		Namespace: "default",
 		Config:    map[string]any{"url": postgresURL(in.Addr)},
 		Logger:    slog.New(slog.DiscardHandler),
 	})

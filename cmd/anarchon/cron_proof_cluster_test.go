@@ -71,7 +71,8 @@ func (c *cronCluster) writeCrontab(text string) {
 // start starts a host and waits until its scheduler runs.
 func (c *cronCluster) start() *cronHost {
 	c.t.Helper()
-	cmd := exec.Command(c.program, "cron", "-store", c.url, "-tz", "UTC", "-grace", "1m", "-log-format", "json", "crontab")
+	cmd := exec.Command(c.program, "cron", "-store", c.url, "-namespace", "ops",
+		"-tz", "UTC", "-grace", "1m", "-log-format", "json", "crontab")
 	cmd.Dir = c.dir
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "DIR=" + c.dir, "ANARCHON_PLUGIN_DIR=" + filepath.Dir(c.plugin)}
 
@@ -85,7 +86,7 @@ func (c *cronCluster) start() *cronHost {
 func (c *cronCluster) openStore() (history func(job string) []store.Attempt) {
 	var client *storekit.Client
 	await.Success(c.t, "the store to open", func() (err error) {
-		client, err = storekit.Open(c.t.Context(), storekit.Plugin{Path: c.plugin, Config: map[string]any{"url": c.url}})
+		client, err = storekit.Open(c.t.Context(), storekit.Plugin{Path: c.plugin, URL: c.url, Namespace: "ops"})
 		return err
 	})
 	c.t.Cleanup(func() { client.Close() })

@@ -28,7 +28,8 @@ func TestCronBecomesReadyAfterGrant(t *testing.T) {
 	}
 	startAs := func(user string) *cronProcess {
 		dir := cronDir(t, `{name: rare, schedule: "0 0 29 2 *", command: "true"}`)
-		return startCronProcess(t, dir, nil, "-plugin", plugin, "-store", "mysql://"+user+":secret@"+db.Addr()+"/jobs", "-listen", "0")
+		return startCronProcess(t, dir, nil, "-plugin", plugin,
+			"-store", "mysql://"+user+":secret@"+db.Addr()+"/jobs", "-namespace", "default", "-listen", "0")
 	}
 
 	startAs("root").awaitReadiness(http.StatusOK, "ok") // creates the table

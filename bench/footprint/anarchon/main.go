@@ -22,7 +22,7 @@ func main() {
 	service := footprint.New(ctx)
 	quiet := slog.New(slog.DiscardHandler)
 
-	p := storekit.Plugin{URL: service.URL, Logger: quiet}
+	p := storekit.Plugin{URL: service.URL, Namespace: "footprint", Logger: quiet}
 	if *inProcess {
 		p.InProcess = postgresstore.New
 	}

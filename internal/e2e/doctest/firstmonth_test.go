@@ -138,6 +138,7 @@ func (s *site) startQuickstart() {
 func startCronGuide(t *testing.T, bin string) *site {
 	s := newSite(t, bin, "docs/guides/cron.md")
 	s.database = "jobs.db"
+	s.namespace = "ops"
 
 	const nightly = "30 2 * * * "
 	crontabs := s.blocks("crontab")

@@ -43,7 +43,7 @@ func TestStoreIsDown(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			wantUnavailable(t, storekit.Plugin{InProcess: test.factory, Config: map[string]any{"url": test.url}, Logger: testLogger(t)})
+			wantUnavailable(t, storekit.Plugin{InProcess: test.factory, Namespace: "hosttest", Config: map[string]any{"url": test.url}, Logger: testLogger(t)})
 		})
 	}
 }
@@ -76,7 +76,7 @@ func TestStoreStarts(t *testing.T) {
 			}()
 
 			url := fmt.Sprintf(test.url, listener.Addr())
-			p := storekit.Plugin{InProcess: test.factory, Config: map[string]any{"url": url}, Logger: testLogger(t)}
+			p := storekit.Plugin{InProcess: test.factory, Namespace: "hosttest", Config: map[string]any{"url": url}, Logger: testLogger(t)}
 			wantUnavailable(t, p)
 
 			p.StartWithoutStore = true

@@ -58,6 +58,7 @@ func server(spec containers.Spec, dataDir, urlFormat string) startFunc {
 	return func(t *testing.T, plugin storekit.Plugin, dir string) runningStore {
 		c := containertest.Start(t, spec, engine.Volume{HostDir: dir, Target: dataDir})
 		plugin.URL = fmt.Sprintf(urlFormat, c.Addr())
+		plugin.Namespace = "powertest"
 		return runningStore{Client: open(t, plugin), crash: func() error { return c.Kill(t.Context()) }}
 	}
 }

@@ -2,6 +2,7 @@ package backendtest
 
 import (
 	"log/slog"
+	"maps"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
@@ -29,7 +30,7 @@ func OpenPlugins(t testing.TB, name string, options map[string]any, n int) (clie
 	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
 
 	for range n {
-		client, err := storekit.Open(t.Context(), storekit.Plugin{Path: path, Config: options, Logger: logger})
+		client, err := storekit.Open(t.Context(), storekit.Plugin{Path: path, Config: WithNamespace(options), Logger: logger})
 		if err != nil {
 			testerr.Fatal(t, err)
 		}
@@ -37,4 +38,12 @@ func OpenPlugins(t testing.TB, name string, options map[string]any, n int) (clie
 		clients = append(clients, client)
 	}
 	return clients
+}
+
+// WithNamespace returns a copy of options that names a namespace, as storekit.Open requires. Unless
+// options has its own, it is the one in which a backend that a test configures directly works.
+func WithNamespace(options map[string]any) map[string]any {
+	named := map[string]any{"namespace": "default"}
+	maps.Copy(named, options)
+	return named
 }

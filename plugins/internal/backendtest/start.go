@@ -55,7 +55,7 @@ func StartBehindClosingProxy(t *testing.T, newBackend func(storekit.Env) storeki
 		for _, config := range configs(proxy.Addr()) {
 			c, err := storekit.Open(t.Context(), storekit.Plugin{
 				InProcess:         newBackend,
-				Config:            config,
+				Config:            WithNamespace(config),
 				StartWithoutStore: true,
 				Logger:            slog.New(slog.DiscardHandler),
 			})

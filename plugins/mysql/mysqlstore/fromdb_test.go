@@ -225,7 +225,7 @@ func TestServiceCanCloseItsPoolWhileRunsAreHeld(t *testing.T) {
 				return func() backendtest.Service {
 					db := serviceDB(t, o["url"].(string))
 					db.SetMaxOpenConns(size)
-					plugin := storekit.Plugin{InProcess: FromDB(db), Config: map[string]any{"table": o["table"]}}
+					plugin := storekit.Plugin{InProcess: FromDB(db), Namespace: "default", Config: map[string]any{"table": o["table"]}}
 					return backendtest.Service{Plugin: plugin, Ping: db.PingContext, Close: func() { db.Close() }}
 				}
 			})

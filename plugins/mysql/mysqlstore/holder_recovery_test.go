@@ -25,14 +25,14 @@ func TestHolderWritesAgainAfterOutage(t *testing.T) {
 		return func(t *testing.T, addr string) storekit.Plugin {
 			db := serviceDB(t, dsnOf(addr))
 			db.SetMaxOpenConns(size)
-			return storekit.Plugin{InProcess: FromDB(db), Config: map[string]any{"table": freshOptions(t)["table"]}}
+			return storekit.Plugin{InProcess: FromDB(db), Namespace: "default", Config: map[string]any{"table": freshOptions(t)["table"]}}
 		}
 	}
 
 	path := backendtest.BuildPlugin(t, "mysql")
 	backendtest.HolderWritesAgain(t, server.Addr, map[string]backendtest.Connector{
 		"plugin": func(t *testing.T, addr string) storekit.Plugin {
-			return storekit.Plugin{Path: path, Config: with(freshOptions(t), "url", dsnOf(addr))}
+			return storekit.Plugin{Path: path, Namespace: "default", Config: with(freshOptions(t), "url", dsnOf(addr))}
 		},
 		"unlimited pool": fromDB(0),
 		"pool of 4":      fromDB(4),

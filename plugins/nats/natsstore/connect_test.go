@@ -48,6 +48,7 @@ func startAtConnectionLimit(t *testing.T, addr string) {
 
 	c, err := storekit.Open(t.Context(), storekit.Plugin{
 		InProcess:         New,
+		Namespace:         "default",
 		Config:            map[string]any{"url": url},
 		StartWithoutStore: true,
 		Logger:            testEnv(t).Logger,
@@ -82,6 +83,7 @@ func TestStartWithoutStoreFailsOnWrongCredentials(t *testing.T) {
 			"unknown authority":     {"password": "right", "certFile": cert, "keyFile": key},
 		} {
 			config["url"] = url
+			config["namespace"] = "default"
 			config["user"] = "me"
 			config["tlsFirst"] = tlsFirst
 

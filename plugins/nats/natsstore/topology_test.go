@@ -118,7 +118,7 @@ func TestStartBeforeJetStream(t *testing.T) {
 			t.Parallel()
 			s := ownServer(t, &server.Options{})
 			c, err := storekit.Open(t.Context(), storekit.Plugin{
-				InProcess: New, Config: map[string]any{"url": s.ClientURL(), "strategy": strategy},
+				InProcess: New, Namespace: "default", Config: map[string]any{"url": s.ClientURL(), "strategy": strategy},
 				StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler),
 			})
 			if err != nil {

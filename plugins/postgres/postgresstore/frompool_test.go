@@ -173,7 +173,8 @@ func TestFromPoolLogsExhaustedPool(t *testing.T) {
 	pool := servicePool(t, set.url, nil)
 	var log testlog.Buffer
 	plugin, err := storekit.Open(t.Context(), storekit.Plugin{
-		InProcess: FromPool(pool), Config: map[string]any{"schema": set.schema}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		InProcess: FromPool(pool), Namespace: defaultNamespace, Config: map[string]any{"schema": set.schema},
+		Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	})
 	if err != nil {
 		testerr.Fatal(t, err)

@@ -44,7 +44,8 @@ func TestStartWithoutFreeConnection(t *testing.T) {
 			defer release()
 
 			plugin, err := storekit.Open(t.Context(), storekit.Plugin{
-				InProcess: New, Config: map[string]any{"url": test.url}, StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler),
+				InProcess: New, Namespace: defaultNamespace, Config: map[string]any{"url": test.url},
+				StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler),
 			})
 			if err != nil {
 				testerr.Fatal(t, err)

@@ -25,14 +25,14 @@ func TestHolderWritesAgainAfterOutage(t *testing.T) {
 	fromPool := func(size int32) backendtest.Connector {
 		return func(t *testing.T, addr string) storekit.Plugin {
 			pool := servicePool(t, urlOf(addr), func(c *pgxpool.Config) { c.MaxConns = size })
-			return storekit.Plugin{InProcess: FromPool(pool), Config: map[string]any{"schema": testSettings(t).schema}}
+			return storekit.Plugin{InProcess: FromPool(pool), Namespace: defaultNamespace, Config: map[string]any{"schema": testSettings(t).schema}}
 		}
 	}
 
 	path := backendtest.BuildPlugin(t, "postgres")
 	backendtest.HolderWritesAgain(t, server.Host, map[string]backendtest.Connector{
 		"plugin": func(t *testing.T, addr string) storekit.Plugin {
-			return storekit.Plugin{Path: path, Config: map[string]any{"url": urlOf(addr), "schema": testSettings(t).schema}}
+			return storekit.Plugin{Path: path, Namespace: defaultNamespace, Config: map[string]any{"url": urlOf(addr), "schema": testSettings(t).schema}}
 		},
 		"pool of 1": fromPool(1), // which the short outage fills
 		"pool of 4": fromPool(4), // the driver's default on a small machine

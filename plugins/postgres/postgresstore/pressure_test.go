@@ -59,7 +59,7 @@ func (f *fleet) start(n int) {
 }
 
 func (f *fleet) startOn(backend storekit.Factory, config map[string]any) *core.Scheduler {
-	plugin, err := storekit.Open(f.t.Context(), storekit.Plugin{InProcess: backend, Config: config, Logger: f.options.Logger})
+	plugin, err := storekit.Open(f.t.Context(), storekit.Plugin{InProcess: backend, Config: backendtest.WithNamespace(config), Logger: f.options.Logger})
 	if err != nil {
 		testerr.Fatal(f.t, err)
 	}
@@ -311,7 +311,7 @@ func TestServiceCanCloseItsPoolWhileRunsAreHeld(t *testing.T) {
 				set := testSettings(t)
 				return func() backendtest.Service {
 					pool := servicePool(t, set.url, func(c *pgxpool.Config) { c.MaxConns = size })
-					plugin := storekit.Plugin{InProcess: FromPool(pool), Config: map[string]any{"schema": set.schema}}
+					plugin := storekit.Plugin{InProcess: FromPool(pool), Namespace: defaultNamespace, Config: map[string]any{"schema": set.schema}}
 					return backendtest.Service{Plugin: plugin, Ping: pool.Ping, Close: pool.Close}
 				}
 			})

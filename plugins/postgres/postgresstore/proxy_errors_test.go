@@ -89,6 +89,7 @@ func TestStartWithoutStoreBehindProxy(t *testing.T) {
 		t.Run(test.message, func(t *testing.T) {
 			plugin, err := storekit.Open(t.Context(), storekit.Plugin{
 				InProcess:         New,
+				Namespace:         defaultNamespace,
 				Config:            map[string]any{"url": startRefusingProxy(t, test.code, test.message)},
 				StartWithoutStore: true,
 				Logger:            slog.New(slog.DiscardHandler),

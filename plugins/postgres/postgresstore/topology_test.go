@@ -174,7 +174,7 @@ func TestTopologies(t *testing.T) {
 		b.Addr() + "/postgres?target_session_attrs=primary",
 	} {
 		c, err := storekit.Open(t.Context(), storekit.Plugin{
-			InProcess: New, StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler),
+			InProcess: New, Namespace: defaultNamespace, StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler),
 			Config: map[string]any{"url": "postgres://postgres@" + endpoint, "password": testPassword, "schema": set.schema},
 		})
 		if err != nil {

@@ -41,6 +41,7 @@ func TestStartWithoutStoreFailsOnWrongCredentials(t *testing.T) {
 		"no client certificate":         {"url": "amqps://" + p.Addr(), "caFile": ca},
 		"unknown authority":             {"url": "amqps://" + p.Addr()},
 	} {
+		config["namespace"] = "default"
 		c, err := storekit.Open(t.Context(), storekit.Plugin{InProcess: New, Config: config, StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler)})
 		if err == nil {
 			c.Close()
@@ -67,7 +68,7 @@ func TestStartWithoutStoreWaitsAtConnectionLimit(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ctl(t, c, append(setLimits, `{"max-connections": 0}`)...)
 			plugin, err := storekit.Open(t.Context(), storekit.Plugin{
-				InProcess: New, Config: o, StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler),
+				InProcess: New, Namespace: "default", Config: o, StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler),
 			})
 			ctl(t, c, append(setLimits, `{"max-connections": 10}`)...)
 			if err != nil {

@@ -110,7 +110,8 @@ func TestFromClientRefusesBadInput(t *testing.T) {
 		{good, options{"poolSize": 4}, "remove poolSize from"},
 		{good, options{"dialTimeout": "2s"}, "remove dialTimeout from"},
 	} {
-		_, err := storekit.Open(t.Context(), storekit.Plugin{InProcess: FromClient(c.client), Config: c.config, Logger: discard()})
+		config := backendtest.WithNamespace(c.config)
+		_, err := storekit.Open(t.Context(), storekit.Plugin{InProcess: FromClient(c.client), Config: config, Logger: discard()})
 		requireClass(t, err, store.ErrInvalid, c.want)
 	}
 }

@@ -183,7 +183,7 @@ func startPlugin(ctx context.Context, o options) (*storekit.Client, error) {
 		return nil, err
 	}
 	return storekit.Open(ctx, storekit.Plugin{
-		Name: "redis", Path: self, Config: o, Env: []string{envActAs + "=plugin"}, Logger: discard(),
+		Name: "redis", Path: self, Config: backendtest.WithNamespace(o), Env: []string{envActAs + "=plugin"}, Logger: discard(),
 	})
 }
 

@@ -67,6 +67,7 @@ func TestServerWithoutConnections(t *testing.T) {
 		{InProcess: FromClient(newServiceClient(t, redis.Options{Addr: p.addr()}))},
 		{InProcess: FromClient(newServiceClient(t, redis.Options{Addr: p.addr(), DB: 1}))}, // the driver sends SELECT
 	} {
+		spec.Namespace = "default"
 		spec.StartWithoutStore = true
 		spec.Logger = discard()
 		plugin, err := storekit.Open(t.Context(), spec)

@@ -129,7 +129,9 @@ func TestFailoverBehindOneAddress(t *testing.T) {
 			wantClass(t, getError(running, "k"), store.ErrNotApplied, "is a replica")
 			wantClass(t, getError(running), store.ErrNotApplied, "is a replica")
 			mustRefuse(t, o, store.ErrUnavailable, "is a replica")
-			waiting, err := storekit.Open(t.Context(), storekit.Plugin{InProcess: New, Config: o, StartWithoutStore: true, Logger: discard()})
+			waiting, err := storekit.Open(t.Context(), storekit.Plugin{
+				InProcess: New, Namespace: "default", Config: o, StartWithoutStore: true, Logger: discard(),
+			})
 			if err != nil {
 				t.Fatalf("Open with StartWithoutStore during the failover: %v", err)
 			}

@@ -2,11 +2,15 @@ package storeflags
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/storeurl"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // NamespaceEnv is the environment variable that provides the default of -namespace.
@@ -47,17 +51,92 @@ func (f *Flags) applyNamespace(p Plugin) (Plugin, error) {
 	}
 
 	if name := f.RequestedNamespace(); name != "" && p.isUnset(namespaceOption) {
+		if err := f.refuseLineBreak(); err != nil {
+			return p, err
+		}
 		p = p.With(namespaceOption, name)
 		p.hasEnvNamespace = f.namespace == ""
-		// The name is neither trimmed nor refused, because jobs may be running in that namespace.
-		if strings.TrimRight(name, "\r\n") != name {
-			p.Logger.Warn("the namespace ends in a line break, and so differs from the namespace without it; check "+NamespaceEnv+" or the flag on every host",
-				"namespace", name)
-		}
 	}
 
 	f.found = Namespace(p.Value(namespaceOption))
 	return p, nil
+}
+
+// refuseLineBreak returns an error if the namespace of -namespace or NamespaceEnv ends in a line
+// break. -config accepts any name, so that the jobs in such a namespace stay within reach.
+func (f *Flags) refuseLineBreak() error {
+	name := f.RequestedNamespace()
+	text, lineBreak := storeurl.CutLineBreak(name)
+	if lineBreak == "" || f.config[namespaceOption] != "" {
+		return nil
+	}
+
+	source := NamespaceEnv
+	if f.namespace != "" {
+		source = "-namespace"
+	}
+	shellName := textutil.ShellWord(text) + "$" + strings.ReplaceAll(strconv.Quote(lineBreak), `"`, "'")
+	return cli.Usagef("%s is %q, which ends in a line break\n"+
+		"if jobs already run under this name, keep their history and pauses with\n"+
+		"  -config namespace=%s\n"+
+		"otherwise remove the line break", source, name, shellName)
+}
+
+// sharedNamespace returns the default namespace of a server, or "" if the store is not a server or
+// the configuration names a namespace.
+func (p Plugin) sharedNamespace() string {
+	if !p.isUnset(namespaceOption) {
+		return ""
+	}
+
+	defaults := map[string]string{}
+	for _, o := range p.Info.Options {
+		defaults[o.Name] = o.Default
+	}
+	return storeurl.SharedNamespace(defaults)
+}
+
+// WithDefaultNamespace returns p with its default namespace spelled out where storekit.Open would
+// otherwise refuse p. It is for every command but cron, which runs the user's jobs.
+func (p Plugin) WithDefaultNamespace() Plugin {
+	if shared := p.sharedNamespace(); shared != "" {
+		return p.With(namespaceOption, shared)
+	}
+	return p
+}
+
+// RequireNamespace returns an error if a crontab would run on a server without a namespace.
+func (p Plugin) RequireNamespace() error {
+	shared := p.sharedNamespace()
+	if shared == "" {
+		return nil
+	}
+	return cli.Usagef("a crontab on a server needs -namespace or %s\n"+
+		"if it already runs without one, give -namespace %s, which keeps its\n"+
+		"history and pauses; otherwise choose a name that nothing else on the server uses",
+		NamespaceEnv, textutil.ShellWord(shared))
+}
+
+// CheckCronNamespace returns the error with which anarchon cron would refuse the namespace, and opens
+// no store. A crontab is often checked on a machine that lacks the plugin or the file with the URL, so
+// CheckCronNamespace needs them only if a store is given without a namespace.
+func (f *Flags) CheckCronNamespace(ctx context.Context) error {
+	if f.RequestedNamespace() != "" || !f.Given() {
+		return f.refuseLineBreak()
+	}
+
+	if err := f.resolve(); err != nil {
+		return err
+	}
+	if storeurl.Locator(f.config) == "path" {
+		return nil
+	}
+
+	p, err := f.Find(ctx)
+	if err != nil {
+		return err
+	}
+	return p.RequireNamespace()
 }
 
 // Namespace returns the namespace of the plugin that [Flags.Find] has returned.

@@ -1,7 +1,6 @@
 package storeflags
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
 
@@ -15,7 +14,6 @@ func TestNamespacePrecedence(t *testing.T) {
 	for name, c := range map[string]struct {
 		env, flags             string
 		ignoreEnv, lacksOption bool
-		wantWarning            bool
 		want                   Namespace
 		wantErr                string
 	}{
@@ -28,7 +26,10 @@ func TestNamespacePrecedence(t *testing.T) {
 		"flag equals config":       {flags: "--namespace c --config namespace=c", want: "c"},
 		"flag differs from config": {flags: "--namespace f --config namespace=c", wantErr: "give only one"},
 		"empty flag":               {env: "e", flags: "--namespace=", wantErr: "-namespace is empty"},
-		"line break":               {env: "e\n", want: "e\n", wantWarning: true},
+		"line break":               {env: "e\n", wantErr: `-config namespace=e$'\n'`},
+		"carriage return":          {env: "e\r", wantErr: `ANARCHON_NAMESPACE is "e\r"`},
+		"line break in flag":       {env: "e", flags: "--namespace f\r\n", wantErr: `-namespace is "f\r\n"`},
+		"line break kept":          {env: "e\n", flags: "--config namespace=e\n", want: "e\n"},
 		"line break overridden":    {env: "e\n", flags: "--namespace f", want: "f"},
 		"variable ignored":         {env: "e", ignoreEnv: true, want: "default"},
 		"flag not ignored":         {env: "e", flags: "--namespace f", ignoreEnv: true, want: "f"},
@@ -38,9 +39,7 @@ func TestNamespacePrecedence(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv(NamespaceEnv, c.env)
 			where := Flags{URL: cli.Store{IgnoreEnv: c.ignoreEnv}}
-			var log strings.Builder
 			var p Plugin
-			p.Logger = slog.New(slog.NewTextHandler(&log, nil))
 			if !c.lacksOption {
 				p.Info.Options = []storekit.Option{{Name: "namespace", Default: "default"}}
 			}
@@ -51,12 +50,9 @@ func TestNamespacePrecedence(t *testing.T) {
 				return err
 			}}
 			where.Add(cmd)
-			cmd.SetArgs(strings.Fields(c.flags))
+			cmd.SetArgs(strings.FieldsFunc(c.flags, func(r rune) bool { return r == ' ' }))
 
 			err := cmd.Execute()
-			if strings.Contains(log.String(), "ends in a line break") != c.wantWarning {
-				t.Errorf("the log is %q; want a warning: %v", log.String(), c.wantWarning)
-			}
 			if c.wantErr != "" {
 				if cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), c.wantErr) {
 					t.Errorf("got %v, want a usage error with %q", err, c.wantErr)

@@ -17,7 +17,7 @@ func main() {
 	storekit.Embed(mystore.Plugin.New)
 
 	ctx := context.Background()
-	plugin, err := storekit.Open(ctx, storekit.Plugin{Name: "mybackend", URL: "scratch.db"})
+	plugin, err := storekit.Open(ctx, storekit.Plugin{Name: "mybackend", URL: "scratch.db", Namespace: "demo"})
 	if err != nil {
 		log.Fatal(err)
 	}
