@@ -59,14 +59,18 @@ func stopAtSignal(t *testing.T, stop context.CancelCauseFunc) {
 	})
 }
 
-// A signalWatch catches the signals that would end the process. A second SIGINT or SIGTERM is not
-// caught. SIGHUP always is, because the shell and the kernel each send one when a terminal closes.
+// duplicateSignalWindow is how long after the first SIGINT another one counts as its copy. The program
+// timeout, for example, signals its child and then the child's process group.
+const duplicateSignalWindow = 500 * time.Millisecond
+
+// A signalWatch catches the signals that would end the process. A second Ctrl-C is not caught.
+// SIGTERM and SIGHUP always are, because platforms and closing terminals repeat them.
 type signalWatch struct {
 	ctx    context.Context // ends at the first signal
 	cancel context.CancelFunc
 
-	interrupts  chan os.Signal // SIGINT and SIGTERM
-	hangups     chan os.Signal
+	interrupts  chan os.Signal // SIGINT
+	stops       chan os.Signal // SIGTERM and SIGHUP
 	brokenPipes chan os.Signal // never read
 
 	receivers sync.WaitGroup
@@ -76,27 +80,27 @@ type signalWatch struct {
 func watchSignals() *signalWatch {
 	w := &signalWatch{
 		interrupts:  make(chan os.Signal, 1),
-		hangups:     make(chan os.Signal, 1),
+		stops:       make(chan os.Signal, 1),
 		brokenPipes: make(chan os.Signal, 1),
 		caught:      make(chan os.Signal, 2),
 	}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 
 	notifyUnlessIgnored(w.interrupts, os.Interrupt)
-	notifyUnlessIgnored(w.interrupts, syscall.SIGTERM)
-	notifyUnlessIgnored(w.hangups, syscall.SIGHUP)
+	notifyUnlessIgnored(w.stops, syscall.SIGTERM)
+	notifyUnlessIgnored(w.stops, syscall.SIGHUP)
 	// A signal also ends a reader such as tee, and the next message would then end this process.
 	signal.Notify(w.brokenPipes, syscall.SIGPIPE)
 
 	w.receivers.Go(func() {
 		if s, ok := <-w.interrupts; ok {
-			signal.Stop(w.interrupts)
+			time.AfterFunc(duplicateSignalWindow, func() { signal.Stop(w.interrupts) })
 			w.caught <- s
 			w.cancel()
 		}
 	})
 	w.receivers.Go(func() {
-		if s, ok := <-w.hangups; ok {
+		if s, ok := <-w.stops; ok {
 			w.caught <- s
 			w.cancel()
 		}
@@ -106,7 +110,7 @@ func watchSignals() *signalWatch {
 
 // close stops catching signals. It returns the first signal that was caught, or nil.
 func (w *signalWatch) close() os.Signal {
-	for _, c := range []chan os.Signal{w.interrupts, w.hangups, w.brokenPipes} {
+	for _, c := range []chan os.Signal{w.interrupts, w.stops, w.brokenPipes} {
 		signal.Stop(c)
 		close(c)
 	}

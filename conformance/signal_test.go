@@ -140,15 +140,22 @@ func TestRunCleansUpAfterReaderExits(t *testing.T) {
 func TestSecondInterruptSkipsCleanup(t *testing.T) {
 	p := startTwoRuns(t)
 	p.stop(syscall.SIGINT)
-	p.Signal(syscall.SIGINT)
+	p.Await("a SIGINT that is too late to be a copy of the first", func() bool {
+		p.Cmd.Process.Signal(syscall.SIGINT) // fails once the process has exited
+		return p.HasExited()
+	})
 	p.wantEndedBy(t, syscall.SIGINT)
 }
 
-func TestSecondHangupDoesNotSkipCleanup(t *testing.T) {
-	p := startTwoRuns(t)
-	p.stop(syscall.SIGHUP)
-	p.Signal(syscall.SIGHUP)
-	p.wantCleanExit(t, syscall.SIGHUP)
+func TestRepeatedSignalDoesNotSkipCleanup(t *testing.T) {
+	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP} {
+		t.Run(s.String(), func(t *testing.T) {
+			p := startTwoRuns(t)
+			p.stop(s)
+			p.Signal(s)
+			p.wantCleanExit(t, s)
+		})
+	}
 }
 
 func TestRunIgnoresHangupUnderNohup(t *testing.T) {
