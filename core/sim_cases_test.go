@@ -134,6 +134,14 @@ func dailyJob(t Timing) simJob {
 	}
 }
 
+// oneOffJob returns a job with default settings that is due once, at 0:10.
+func oneOffJob() simJob {
+	return simJob{
+		schedule: At(time.Unix(0, simEpoch+clock(10, 0))),
+		work:     simWorkload{typical: time.Second, fixedDuration: true},
+	}
+}
+
 // hangCommit makes the commit of the next write of the given kind hang for d.
 func (w *simWorld) hangCommit(kind simWriteKind, d time.Duration) {
 	w.store.plannedCommits = append(w.store.plannedCommits, simCommit{kind: kind, length: d, cancelsWaiters: true})
@@ -348,6 +356,22 @@ var simCases = []simCase{
 		}(),
 		setup:  func(w *simWorld) { w.nodes[0].offset = -int64(90 * time.Second) },
 		starts: 2,
+	},
+	{
+		// The store shows that the job was registered before its slot, which therefore stays owed.
+		name: "one-off-outlasts-an-outage", nodes: 2, length: 50 * time.Minute, job: oneOffJob(),
+		setup: func(w *simWorld) {
+			w.at(clock(9, 0), func() { w.store.fail(outageRefuses, 30*time.Minute) })
+		},
+		starts: 1,
+	},
+	{
+		// The job is first registered after its slot, which may have run on a store that was lost.
+		name: "one-off-is-registered-late", nodes: 2, length: 50 * time.Minute, job: oneOffJob(),
+		setup: func(w *simWorld) {
+			w.at(clock(0, 1), func() { w.store.fail(outageRefuses, 30*time.Minute) })
+		},
+		starts: 0,
 	},
 	{
 		// The slot 0:20 is skipped because 0:10 is still running. Node c starts after that run has

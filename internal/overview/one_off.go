@@ -20,6 +20,6 @@ func (p *pastSlots) isCancelled(slot int64) bool {
 		return true
 	}
 
-	missedAt := max(slot+max(d.CatchUp, d.MaxLate).Milliseconds(), d.Since)
+	missedAt := max(slot+max(p.facts.CatchUp(slot), d.MaxLate).Milliseconds(), d.Since)
 	return j.Now-missedAt > InactiveAfter.Milliseconds()
 }
