@@ -33,7 +33,7 @@ func Example() {
 		log.Fatal(err)
 	}
 
-	// Serve mux on an internal address, or restrict access with Options.Visitor.
+	// Without Options.Visitor, everyone can view the page, but not the errors of runs.
 	mux := http.NewServeMux()
 	mux.Handle("/jobs/", status.New(scheduler, status.Options{}))
 

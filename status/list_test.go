@@ -20,7 +20,7 @@ func TestListShowsCauseOfLongError(t *testing.T) {
 			text: "exit status 1; stderr: DeprecationWarning\n" + strings.Repeat("  File report.py\n", 40) + "KeyError: amount"})
 		h.clock.Set(now)
 
-		page := pageOf(t, h.Store, Options{})
+		page := pageOf(t, h.Store, Options{Visitor: onlooker})
 		list := pageText(get(t, page, "?"))
 		if causes, frames := strings.Count(list, "KeyError: amount"), strings.Count(list, "File report.py"); causes != 2 || frames >= 40 {
 			t.Errorf("want the shortened error with its cause in the panel and in the row: %s", list)

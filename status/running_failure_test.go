@@ -43,8 +43,8 @@ func TestRunningJobKeepsFailing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			atNoon(t, func(t *testing.T) {
 				s := failureBehind(t, c.kind, c.running)
-				wantText(t, pageText(get(t, pageOf(t, s, Options{}), "")), "1 failing", "last run failed", "disk full")
-				wantText(t, pageText(get(t, pageOf(t, s, Options{}), "?job=j")), "Needs attention", "disk full")
+				wantText(t, pageText(get(t, pageOf(t, s, Options{Visitor: onlooker}), "")), "1 failing", "last run failed", "disk full")
+				wantText(t, pageText(get(t, pageOf(t, s, Options{Visitor: onlooker}), "?job=j")), "Needs attention", "disk full")
 			})
 		})
 	}

@@ -3,6 +3,7 @@ package lifetest
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"slices"
 	"time"
@@ -108,7 +109,9 @@ func (l *life) readPage() cause {
 	if l.page == nil {
 		viewer, err := core.New(l.store, core.Options{})
 		l.must(err)
-		l.page = status.New(viewer, status.Options{})
+		l.page = status.New(viewer, status.Options{
+			Visitor: func(*http.Request) status.Visitor { return status.Visitor{May: status.Look} },
+		})
 	}
 
 	response := httptest.NewRecorder()
