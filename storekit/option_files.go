@@ -11,7 +11,7 @@ type lastValues struct {
 	byFile sync.Map // path to string
 }
 
-// read returns the contents of file or, if the file is blank or unreadable, the contents that read
+// read returns the contents of file or, if the file is unusable, the contents that read
 // last returned. ok is false if there are neither.
 func (l *lastValues) read(file string) (value string, ok bool) {
 	if value, err := rereadValue(file); err == nil {

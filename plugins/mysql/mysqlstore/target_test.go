@@ -36,7 +36,7 @@ func TestURLs(t *testing.T) {
 		"mysql://app:s3cret@db/jobs?loc=UTC&strict=false": "! strict",
 		"mysql://app:s3cret@db":                           "! names no database",
 		"app:s3cret@tcp(db)/":                             "! names no database",
-		"mysql://app:s3cret/x@db/jobs":                    "! %2F",
+		"app:12/s3cret@db/jobs":                           "! %2F",
 		"postgres://app:s3cret@db/jobs":                   "! mysql://",
 		"jdbc:mysql://db/jobs?user=s3cret":                "! mysql://",
 		"app:s3cret@tcp(db)/jobs?tls=maybe":               "! url",

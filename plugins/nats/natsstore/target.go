@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/anarchon-go/anarchon/internal/storeurl"
 	"github.com/anarchon-go/anarchon/internal/textutil"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
@@ -111,6 +112,10 @@ func isWebSocket(u *url.URL) bool { return u.Scheme[0] == 'w' }
 // the NATS client, every comma is a separator and every server may have its own credentials.
 // A bare host shares the scheme and the credentials of the server before it.
 func parseServers(text string) ([]*url.URL, error) {
+	if err := storeurl.CheckPasswords(text, "nats"); err != nil { // before the commas become separators
+		return nil, backend.Invalid("url: %v", err)
+	}
+
 	normalized := strings.ToLower(strings.TrimLeft(text, ", \t\r\n"))
 	form := backend.Form{
 		Text:  "nats://[user[:password]@]host[:port][,host[:port]…], tls://, ws:// or wss://",

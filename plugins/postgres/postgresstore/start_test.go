@@ -99,7 +99,7 @@ func TestBadOptions(t *testing.T) {
 		"schema too long":       {map[string]any{"schema": strings.Repeat("s", 64)}, "schema"},
 		"namespace":             {map[string]any{"namespace": ""}, "namespace"},
 		"namespace too long":    {map[string]any{"namespace": strings.Repeat("n", 201)}, "namespace"},
-		"another scheme":        {map[string]any{"url": "mysql://u:" + testPassword + "@h/d"}, "a valid libpq connection string"},
+		"another scheme":        {map[string]any{"url": "mysql://u:tOp-s3cret@h/d"}, "a valid libpq connection string"},
 		"password not encoded":  {map[string]any{"url": "postgres://u:" + testPassword + "@h/d"}, "option password"},
 		"port":                  {map[string]any{"url": "postgres://u:tOp-s3cret@h:port/d"}, "port"},
 		"broken pairs":          {map[string]any{"url": "host=h password='" + testPassword}, "a valid libpq connection string"},
