@@ -18,6 +18,7 @@ func (h *simHandler) checkRunning() {
 	spec := &h.r.job.spec
 	h.checkCancelled()
 	h.checkSupervised()
+	h.checkGraceEnds()
 
 	ranFor := time.Duration(now - h.beganAt - h.pausedFor)
 	if spec.Timeout > 0 && h.cause == nil && ranFor > spec.Timeout+simClockSlack {
@@ -173,6 +174,9 @@ func (p *simProcess) recordReturn(h *simHandler) {
 		out = store.OutcomeReleased
 	case h.cause != nil:
 		out = store.OutcomeInterrupted
+	case h.failsByShutdown():
+		out = store.OutcomeReleased
+		p.world.coverage.FailuresHandedOver++
 	}
 	p.checks.ended[h.r] = simEnded{outcome: out, at: p.node.mono(), once: h.stuck && p.stopping}
 }

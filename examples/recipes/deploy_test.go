@@ -103,10 +103,11 @@ func TestRollingDeploy(t *testing.T) {
 	}
 }
 
-// TestServiceContextDuringGrace checks that a run fails if its handler uses the service's context,
-// and is handed over if the handler uses its own.
+// TestServiceContextDuringGrace checks that a run is handed over, whether its handler uses the
+// service's context or its own.
 func TestServiceContextDuringGrace(t *testing.T) {
-	for usesService, want := range map[bool]store.Status{true: store.StatusFailed, false: store.StatusInterrupted} {
+	const want = store.StatusInterrupted
+	for _, usesService := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			s, err := core.New(coretest.NewStore(store.KindLease), unhurried)
 			must(t, err)
@@ -128,7 +129,7 @@ func TestServiceContextDuringGrace(t *testing.T) {
 			}
 
 			unfinished, err := s.Store().Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"index"}})
-			if err != nil || (len(unfinished.Runs) == 0) != usesService {
+			if err != nil || len(unfinished.Runs) != 1 {
 				t.Errorf("uses the service's context: %v; got unfinished runs %+v and error %v", usesService, unfinished.Runs, err)
 			}
 		})
