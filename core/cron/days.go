@@ -50,7 +50,7 @@ func validDays(length int) uint32 { return uint32(uint64(1)<<(length+1) - 2) }
 
 // dayRule is the combined content of the day-of-month and day-of-week fields.
 type dayRule struct {
-	anyDom, anyDow bool // a plain * or ?
+	anyDom, anyDow bool // see isUnrestricted
 
 	dom         uint32 // days, bits 1 to 31
 	last        uint32 // bit n: L-n, the n-th day before the last; bit 0: L

@@ -2,6 +2,7 @@ package cron_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -125,10 +126,13 @@ func (o *oracleExpr) allowsDay(day int32) bool {
 	return ok
 }
 
+// onlyStepOne matches a field that has no other element than */1.
+var onlyStepOne = regexp.MustCompile(`^\*/0*1(,\*/0*1)*$`)
+
 func (o *oracleExpr) allowsDayOfMonth(date time.Time) bool {
 	dom, dow := o.fields[3], o.fields[5]
-	anyDom := dom == "*" || dom == "?"
-	anyDow := dow == "*" || dow == "?"
+	anyDom := dom == "*" || dom == "?" || onlyStepOne.MatchString(dom)
+	anyDow := dow == "*" || dow == "?" || onlyStepOne.MatchString(dow)
 
 	byDom := allows(dom, date.Day(), 1, 31, nil)
 	for _, elem := range strings.Split(strings.ToUpper(dom), ",") {

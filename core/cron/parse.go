@@ -167,6 +167,7 @@ func (p *parser) parseFields(at int) (fields fieldItems, err error) {
 		fields[fieldSecond] = secondZero
 	}
 	p.warning = p.ambiguityWarning(tokens[:n], &fields)
+	simplifyDayStep(&fields)
 	return fields, nil
 }
 

@@ -174,7 +174,31 @@ func TestSuggestedExpressionsParse(t *testing.T) {
 	}
 }
 
-// A step restricts its day field, even inside a list, and a day needs to match only one of two
+// The text of a schedule is stored, so it must change if and only if */1 decides which days match.
+func TestStepOfOneLeavesDayFieldUnrestricted(t *testing.T) {
+	tuesday := time.Date(2027, 1, 5, 0, 0, 0, 0, time.UTC)
+	for _, c := range []struct {
+		expr, text string
+		nextDay    int
+	}{
+		{"0 4 */1 * 1", "0 4 * * 1 UTC", 11},
+		{"0 4 15 * */1", "0 4 15 * * UTC", 15},
+		{"0 4 */1 * 5L", "0 4 * * 5L UTC", 29},
+		{"0 4 */1 * *", "0 4 */1 * * UTC", 5},
+		{"0 4 */1 * */1", "0 4 */1 * */1 UTC", 5},
+		{"0 4 5,*/1 * 1", "0 4 */1,5 * 1 UTC", 5},
+	} {
+		s := cron.MustParse(c.expr, time.UTC)
+		if got := s.Next(tuesday).Day(); got != c.nextDay {
+			t.Errorf("%s next fires on day %d, want %d", c.expr, got, c.nextDay)
+		}
+		if got := s.String(); got != c.text {
+			t.Errorf("%s: String = %q, want %q", c.expr, got, c.text)
+		}
+	}
+}
+
+// A larger step restricts its day field, even inside a list, and a day needs to match only one of two
 // restricted fields.
 func TestStepRestrictsDayField(t *testing.T) {
 	from := time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC)

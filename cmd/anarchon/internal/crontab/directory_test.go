@@ -147,3 +147,12 @@ func TestWarnsAboutPathsOfTheSystemCron(t *testing.T) {
 		}
 	}
 }
+
+func TestDirectoryDecodesFiles(t *testing.T) {
+	// In UTF-16, the job lies beyond maxSize bytes.
+	text := "#" + strings.Repeat("x", maxSize/2) + "\r\n@daily root a\r\n"
+	for _, content := range markedEncodings(text) {
+		writeDirectory(t, map[string]string{"file": content})
+		checkDirectory(t, []string{"file:2 a []"})
+	}
+}

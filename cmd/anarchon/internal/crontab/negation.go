@@ -8,7 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/yamlkeys"
 )
 
-const negationWarning = "YAML drops the ! at the start of the command, so the command runs without it; " +
+const negationProblem = "YAML drops the ! at the start of the command, so the command would run without it; " +
 	"put the whole command in quotes"
 
 // loneExclamationMark matches a ! that YAML reads as an empty tag if a value starts with it.

@@ -3,10 +3,13 @@
 package crontab
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // openFlags includes O_NONBLOCK, because opening a named pipe would wait for a writer.
@@ -28,4 +31,16 @@ func checkPermissions(entry, file fs.FileInfo) error {
 			uint32(file.Mode().Perm()))
 	}
 	return nil
+}
+
+// checkWorldWritable returns an error if this process is root, and every user can write the regular
+// file at path. The mode does not count on a read-only mount, such as a ConfigMap with defaultMode 0777.
+func checkWorldWritable(path string) error {
+	info, err := os.Stat(path)
+	isWorldWritable := err == nil && info.Mode().IsRegular() && info.Mode()&0o002 != 0
+	if !isWorldWritable || os.Geteuid() != 0 || errors.Is(unix.Access(path, unix.W_OK), unix.EROFS) {
+		return nil
+	}
+	return fmt.Errorf("%s: the file has mode %04o, so every user could run commands as root; "+
+		"change the mode with chmod o-w, or mount the file read-only", path, uint32(info.Mode().Perm()))
 }

@@ -36,3 +36,38 @@ func TestRootIsWarnedOfWritableFile(t *testing.T) {
 		}
 	}
 }
+
+func TestRootRefusesToRunWorldWritableFile(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root refuses the file")
+	}
+
+	writeDirectory(t, map[string]string{"crontab": "@daily true\n"})
+	must(t, os.Symlink("crontab", "link"))
+	for name, c := range map[string]struct {
+		mode      os.FileMode
+		owner     int
+		isRefused bool
+	}{
+		"root's file":               {0o644, 0, false},
+		"a user's bind mount":       {0o644, 54321, false},
+		"a checkout with umask 002": {0o664, 54321, false},
+		"writable by all":           {0o666, 0, true},
+	} {
+		must(t, os.Chmod("crontab", c.mode))
+		must(t, os.Chown("crontab", c.owner, c.owner))
+		for _, path := range []string{"crontab", "link"} {
+			_, err := Load(path, Options{Zone: time.UTC, RunsCommands: true})
+			if (err != nil) != c.isRefused {
+				t.Errorf("%s, as %s: error = %v, want a refusal: %t", name, path, err, c.isRefused)
+			}
+		}
+	}
+
+	must(t, os.Chmod("crontab", 0o666))
+	refused := TakeSnapshot("crontab")
+	must(t, os.Chmod("crontab", 0o644))
+	if TakeSnapshot("crontab").Equal(refused) {
+		t.Error("the snapshot did not change when the mode was repaired")
+	}
+}
