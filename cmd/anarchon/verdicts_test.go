@@ -86,7 +86,7 @@ var verdictCases = []verdictCase{
 
 	{name: "healthy directory of crontabs", server: "sqlite", change: useDirectory(""), nightly: true},
 	{name: "invalid file in a directory", server: "sqlite", change: useDirectory("61 * * * * root true\n"),
-		want: cli.ExitFailed, mention: "cannot run 1 of the files"},
+		want: cli.ExitFailed, mention: "would skip 1 of the files"},
 }
 
 // doctor and certify pass a store if and only if two instances then run a job on it, each slot once.

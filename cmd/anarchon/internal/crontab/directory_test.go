@@ -156,3 +156,8 @@ func TestDirectoryDecodesFiles(t *testing.T) {
 		checkDirectory(t, []string{"file:2 a []"})
 	}
 }
+
+func TestDirectoryAcceptsJoinedFiles(t *testing.T) {
+	writeDirectory(t, map[string]string{"file": "\ufeff# one\n\ufeff@daily root a\n"})
+	checkDirectory(t, []string{"file:2 a []"})
+}
