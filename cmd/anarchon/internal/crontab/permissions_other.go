@@ -12,4 +12,5 @@ const openFlags = os.O_RDONLY
 // checkPermissions accepts every file, because this system has no Unix owners and modes, and runs no commands.
 func checkPermissions(_, _ fs.FileInfo) error { return nil }
 
-func checkWorldWritable(string) error { return nil }
+// CheckWorldWritable accepts every file, like checkPermissions.
+func CheckWorldWritable(string) error { return nil }

@@ -33,9 +33,9 @@ func checkPermissions(entry, file fs.FileInfo) error {
 	return nil
 }
 
-// checkWorldWritable returns an error if this process is root, and every user can write the regular
+// CheckWorldWritable returns an error if this process is root, and every user can write the regular
 // file at path. The mode does not count on a read-only mount, such as a ConfigMap with defaultMode 0777.
-func checkWorldWritable(path string) error {
+func CheckWorldWritable(path string) error {
 	info, err := os.Stat(path)
 	isWorldWritable := err == nil && info.Mode().IsRegular() && info.Mode()&0o002 != 0
 	if !isWorldWritable || os.Geteuid() != 0 || errors.Is(unix.Access(path, unix.W_OK), unix.EROFS) {

@@ -57,7 +57,7 @@ func TestRootRefusesToRunWorldWritableFile(t *testing.T) {
 		must(t, os.Chmod("crontab", c.mode))
 		must(t, os.Chown("crontab", c.owner, c.owner))
 		for _, path := range []string{"crontab", "link"} {
-			_, err := Load(path, Options{Zone: time.UTC, RunsCommands: true})
+			err := CheckWorldWritable(path)
 			if (err != nil) != c.isRefused {
 				t.Errorf("%s, as %s: error = %v, want a refusal: %t", name, path, err, c.isRefused)
 			}

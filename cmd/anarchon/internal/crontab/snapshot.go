@@ -79,7 +79,7 @@ func TakeSnapshot(path string) Snapshot {
 		}
 	} else {
 		data, err := readFile(path)
-		add(path, string(data), cmp.Or(err, checkWorldWritable(path)))
+		add(path, string(data), cmp.Or(err, CheckWorldWritable(path)))
 	}
 
 	return Snapshot{IsEmpty: isEmpty, digest: [sha256.Size]byte(hash.Sum(nil)), files: files}
