@@ -2,6 +2,7 @@ package sqlitestore
 
 import (
 	"database/sql"
+	"errors"
 	"fmt"
 	"os/exec"
 	"regexp"
@@ -174,4 +175,22 @@ func TestUniqueKeyMayHaveAnyName(t *testing.T) {
 	if got, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(got.Runs) != 1 {
 		t.Errorf("Unfinished = %+v, %v; want one run", got, err)
 	}
+}
+
+// Only a claim is sent, because a failed read would also make the backend open the file again.
+func TestJobTableIsRebuiltWhileRunning(t *testing.T) {
+	set := fastSettings(t)
+	c := newClock(t, set.path, noon)
+	b := open(t, set, c.use)
+	mustClaim(t, b, claimOf("before", c.now), store.VerdictWon)
+
+	table := query[string](t, c.db, "SELECT sql FROM sqlite_schema WHERE name = 'anarchon_job'")
+	table = strings.Replace(table, "UNIQUE (namespace, name)", "CHECK (1)", 1)
+	mustExec(t, c.db, "BEGIN; CREATE TEMP TABLE copy AS SELECT * FROM anarchon_job; DROP TABLE anarchon_job;"+table+";"+
+		"INSERT INTO anarchon_job SELECT * FROM copy; CREATE UNIQUE INDEX job_name ON anarchon_job (namespace, name); COMMIT")
+
+	if _, err := b.Claim(t.Context(), claimOf("after", c.now)); !errors.Is(err, store.ErrNotApplied) {
+		t.Fatalf("the first claim returned %v, want ErrNotApplied for the missing index", err)
+	}
+	mustClaim(t, b, claimOf("after", c.now), store.VerdictWon)
 }

@@ -63,6 +63,7 @@ func batch[Q, A any](ctx context.Context, b *Backend, qs []Q, apply func(*step, 
 				return err
 			}
 			if err != nil {
+				b.markIfStale(err)
 				results[i] = store.Result[A]{Err: errs.NotApplied("evaluate request", err)}
 			}
 		}
