@@ -9,7 +9,7 @@ import (
 )
 
 // errSimService is the result of a handler that has used the service's context after its end.
-var errSimService = &handlerError{err: context.Canceled, text: context.Canceled.Error(), fromService: true}
+var errSimService = &handlerError{err: context.Canceled, text: context.Canceled.Error(), canceled: true}
 
 // endServiceContext makes the handlers that use the service's context return within 2 s. In a quarter of
 // the seeds, those are the handlers with an even token.
@@ -47,7 +47,8 @@ func (p *simProcess) sinceStop() time.Duration {
 func (h *simHandler) failsByShutdown() bool {
 	p := h.p
 	mayRestart := p.world.plan.handsOverFailures() && h.r.policy.Timing.MaxAttempts > 1 && h.result != errSimPermanent
-	return p.stopping && mayRestart && (h.result == errSimService || p.sinceStop() < time.Second)
+	knowsNewerRun := p.world.store.ledgerOf(h.run.Job).newest > h.run.Slot && h.r.isSuperseded(p.instant())
+	return p.stopping && mayRestart && !knowsNewerRun
 }
 
 // checkGraceWasGiven verifies that a shutdown does not cancel the handler too early.

@@ -28,27 +28,21 @@ func (w *world) runUntil(service context.Context, o core.Options, job core.Job) 
 // TestErrorDuringGrace checks which errors hand a run over before its handler has been cancelled.
 func TestErrorDuringGrace(t *testing.T) {
 	const handedOver, failed = "1h0m0s/1 interrupted handed-over", "1h0m0s/1 failed"
-	deploy := errors.New("a deploy began")
 
 	for name, c := range map[string]struct {
-		after time.Duration // since the end of the service's context
-		err   error
-		want  string
+		err  error
+		want string
 	}{
-		"wraps the context's error":    {2 * time.Second, fmt.Errorf("query: %w", context.Canceled), handedOver},
-		"quotes the context's error":   {2 * time.Second, errors.New("rpc error: desc = context canceled"), handedOver},
-		"wraps the context's cause":    {2 * time.Second, fmt.Errorf("get: %w", deploy), handedOver},
-		"aborted with another error":   {10 * time.Millisecond, errors.New("signal: killed"), handedOver},
-		"fails later by itself":        {2 * time.Second, errors.New("disk full"), failed},
-		"exceeds its own deadline":     {2 * time.Second, context.DeadlineExceeded, failed},
-		"marks the error as permanent": {0, core.Permanent(context.Canceled), failed},
+		"wraps the context's error": {fmt.Errorf("query: %w", context.Canceled), handedOver},
+		"does not name the context": {errors.New("signal: killed"), handedOver},
+		"is marked as permanent":    {core.Permanent(context.Canceled), failed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
-				service, stop := context.WithCancelCause(t.Context())
+				service, stop := context.WithCancel(t.Context())
 				w.runUntil(service, core.Options{Grace: 3 * time.Second}, hourly(func(context.Context, core.Run) error {
-					stop(deploy)
-					time.Sleep(c.after)
+					stop()
+					time.Sleep(2 * time.Second)
 					return c.err
 				}))
 				w.wantHistory("job", c.want)
@@ -185,5 +179,22 @@ func TestOlderRunFinishesWhileTheNewestIsHandedOver(t *testing.T) {
 
 		ok(t, <-in.err)
 		w.wantHistory("job", "1h0m0s/1 success, 2h0m0s/1 interrupted handed-over")
+	})
+}
+
+func TestFailureOfARunThatCannotRestartIsReported(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		service, stop := context.WithCancel(t.Context())
+		job := hourly(func(ctx context.Context, run core.Run) error {
+			if run.ScheduledAt.Hour() == 2 {
+				stop()
+			}
+			<-service.Done()
+			time.Sleep(time.Millisecond)
+			return errors.New("disk full")
+		})
+		job.Timing.Overlap = core.OverlapAllow
+		w.runUntil(service, core.Options{}, job)
+		w.wantHistory("job", "1h0m0s/1 failed, 2h0m0s/1 interrupted handed-over")
 	})
 }
