@@ -42,5 +42,5 @@ func CheckWorldWritable(path string) error {
 		return nil
 	}
 	return fmt.Errorf("%s: the file has mode %04o, so every user could run commands as root; "+
-		"change the mode with chmod o-w, or mount the file read-only", path, uint32(info.Mode().Perm()))
+		"change the mode with chmod go-w, or mount the file read-only", path, uint32(info.Mode().Perm()))
 }
