@@ -83,6 +83,10 @@ func (n *Namespace) Clone() Namespace {
 func (n *Namespace) Prune(now int64) error {
 	defer func() { n.DroppedUpTo = n.droppedUpToAt(now) }()
 
+	if !n.mayLackPause(now) {
+		n.Resumed = nil
+	}
+
 	for i := len(n.Requests) - 1; i >= 0; i-- {
 		r := &n.Requests[i]
 		if r.Outcome == "" && !r.OpenAt(now) {

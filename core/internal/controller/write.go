@@ -93,6 +93,7 @@ func (c *Controller) WriteAnswered(now Time, written bool, err error) {
 		if c.Enforced() && c.record.Version == sent.Version { // otherwise a read has shown this write or a later one
 			sent.Version++
 			c.record = sent
+			c.isRestoring = false
 		}
 	}
 }
