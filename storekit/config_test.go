@@ -208,3 +208,17 @@ func TestOptionString(t *testing.T) {
 		}
 	}
 }
+
+func TestIsSet(t *testing.T) {
+	schema := []Option{{Name: "zero", Type: TypeInt}, {Name: "omitted", Type: TypeInt, Default: "1"}}
+	cfg, err := ParseConfig(schema, []byte(`{"zero": 0}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !cfg.IsSet("zero") {
+		t.Error("an explicit 0 is not set")
+	}
+	if cfg.IsSet("omitted") {
+		t.Error("an option that has only its default is set")
+	}
+}

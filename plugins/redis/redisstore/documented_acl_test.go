@@ -57,7 +57,7 @@ func TestDocumentedUsers(t *testing.T) {
 			}
 
 			o := options{"addrs": p.addr(), "strategy": strategy, "db": 1, "callTimeout": "20s"}
-			app := createUser(t, admin, "app", documentedRules(t, strategy, true, "The option `db`", "The option `waitReplicas`"))
+			app := createUser(t, admin, "app", documentedRules(t, strategy, true, "The option `db`"))
 			service := open(t, o.with(options{"waitReplicas": 1, "waitTimeout": "1ms"}).with(app))
 
 			q := claimNow("j")

@@ -46,13 +46,12 @@ func (b *Backend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneA
 }
 
 // pruneFirst makes one script call, and returns the outcomes of the first one or more jobs. Like a
-// claim, it waits for waitReplicas.
+// claim, it waits for replicas.
 func (b *Backend) pruneFirst(ctx context.Context, before int64, jobs []store.PruneJob) (store.PruneAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
 
-	confirm := b.waiter.newCommand(ctx)
-	reply := b.pools.claims.send(ctx, []call{b.pruneCall(before, jobs)}, confirm)[0]
+	reply, confirm := b.sendAndWait(ctx, b.pruneCall(before, jobs))
 	if reply.err != nil {
 		return store.PruneAnswer{}, b.settings.asService().explainDenial("prune", reply.err)
 	}

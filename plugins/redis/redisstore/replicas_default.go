@@ -1,0 +1,129 @@
+package redisstore
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// defaultWait decides whether writes wait for a replica if the option waitReplicas is not set. They
+// wait for one replica while one is online and the user may run WAIT.
+//
+// A write repeats that check when it is due, so an idle backend sends nothing. After a WAIT that no
+// replica has confirmed, writes do not wait until the next check, so a replica that hangs delays
+// only the batches that are already in flight.
+type defaultWait struct {
+	isPermitted atomic.Bool // the user may run INFO and WAIT; false if that is unknown
+	isActive    atomic.Bool
+	checked     atomic.Pointer[time.Time] // the last check, or the last unconfirmed WAIT
+}
+
+const (
+	// replicaCheckInterval is how long writes rely on the last check of the replicas.
+	replicaCheckInterval = 10 * time.Second
+	// maxReplicaLag is the number of seconds since its last acknowledgement up to which a replica
+	// counts as online. A healthy replica sends one every second, but the primary lists one that
+	// hangs as online until repl-timeout. It is below replicaCheckInterval, so that the check after
+	// an unconfirmed WAIT finds such a replica.
+	maxReplicaLag = 5
+)
+
+// startDefaultWait makes the first check, and records in srv whether the user may not run WAIT.
+func (b *Backend) startDefaultWait(ctx context.Context, srv *server) {
+	w := &b.defaultWait
+	w.checked.Store(new(time.Now()))
+	if !b.settings.waitsByDefault || srv.number("connected_slaves") == 0 {
+		return
+	}
+
+	isPermitted := b.mayWait(ctx)
+	srv.deniesWait = !isPermitted
+	w.isPermitted.Store(isPermitted)
+	w.isActive.Store(isPermitted && hasOnlineReplica(srv.info))
+}
+
+// hasReplica reports whether a write should wait. If a check is due, one caller makes it, and
+// concurrent callers get the previous result.
+func (b *Backend) hasReplica(ctx context.Context) bool {
+	w := &b.defaultWait
+	last := w.checked.Load()
+	if time.Since(*last) >= replicaCheckInterval && w.checked.CompareAndSwap(last, new(time.Now())) {
+		w.isActive.Store(b.checkReplicas(ctx))
+	}
+	return w.isActive.Load()
+}
+
+// checkReplicas reports whether a replica is online and the user may wait for it.
+func (b *Backend) checkReplicas(ctx context.Context) bool {
+	w := &b.defaultWait
+	if !w.isPermitted.Load() && !b.mayWait(ctx) {
+		return false
+	}
+
+	words, err := b.pools.claims.sendOne(ctx, readCommand("info", "replication"))
+	w.isPermitted.Store(err == nil)
+	return hasOnlineReplica(parseInfo(strings.Join(words, " ")))
+}
+
+// mayWait reports whether the user may run INFO and WAIT. It runs neither, because the server would
+// add each denial to its ACL log. A server that lacks one of the commands fails the script.
+func (b *Backend) mayWait(ctx context.Context) bool {
+	check := scriptCall(b.scripts.rights, []string{b.keys.meta()}, "info replication", "wait 0 0")
+	missing, err := b.pools.claims.sendOne(ctx, check)
+	return err == nil && len(missing) == 0
+}
+
+// hasOnlineReplica reports whether the reply to INFO lists a replica that is in sync and responds.
+func hasOnlineReplica(info map[string]string) bool {
+	for i := 0; ; i++ {
+		replica, isListed := info["slave"+strconv.Itoa(i)] // "ip=…,port=…,state=online,offset=…,lag=0"
+		if !isListed {
+			return false
+		}
+
+		_, rest, _ := strings.Cut(replica, ",lag=")
+		seconds, _, _ := strings.Cut(rest, ",")
+		lag, _ := strconv.Atoi(seconds)
+		if strings.Contains(replica, "state=online") && lag <= maxReplicaLag {
+			return true
+		}
+	}
+}
+
+// defaultWaitTimeout returns waitTimeout, shortened so that a replica that hangs neither fails the
+// call, nor uses up the lease of a grant, nor makes the claims that queue behind qs too late.
+func (b *Backend) defaultWaitTimeout(ctx context.Context, qs []store.ClaimRequest) time.Duration {
+	timeout := b.settings.waitTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = min(timeout, time.Until(deadline)/2)
+	}
+
+	for i := range qs {
+		for _, limit := range []time.Duration{qs[i].Lease, qs[i].MaxLate} {
+			if limit > 0 {
+				timeout = min(timeout, limit/4)
+			}
+		}
+	}
+	return timeout
+}
+
+// record suspends waiting unless a replica has confirmed wait. That includes a call that failed,
+// because the WAIT may have caused its timeout.
+func (w *defaultWait) record(wait *redis.IntCmd) {
+	if wait.Val() > 0 && wait.Err() == nil {
+		return
+	}
+
+	w.checked.Store(new(time.Now()))
+	w.isActive.Store(false)
+	if isReply(wait.Err()) {
+		w.isPermitted.Store(false)
+	}
+}
