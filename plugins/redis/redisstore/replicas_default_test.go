@@ -44,8 +44,8 @@ func startReplicated(t testing.TB) (primary, replica *proc) {
 	return primary, replica
 }
 
-// startDistantReplica starts a replica that receives the writes of primary after delay. Nothing more
-// reaches the replica once isCut is set.
+// startDistantReplica starts a replica that receives the writes of primary after delay, or after a
+// multiple of it if they take several reads. Nothing more reaches the replica once isCut is set.
 func startDistantReplica(t testing.TB, primary *proc, delay time.Duration) (replica *proc, isCut *atomic.Bool) {
 	t.Helper()
 
