@@ -17,7 +17,8 @@ type record struct {
 	Format int    `json:"format"`
 	Writer string `json:"writer"` // random ID of the session that wrote the record
 	Seq    uint64 `json:"seq"`    // sequence number per writer, starting at 1
-	// SentAt is the writer's time in Unix milliseconds. It does not affect which claim wins.
+	// SentAt is the writer's time in Unix milliseconds. It does not affect which claim wins,
+	// only how much of the log a reader verifies.
 	SentAt int64 `json:"sentAt"`
 	// SlotTTL is the writer's memory window in milliseconds. Every reader uses the longest window
 	// that it has seen.

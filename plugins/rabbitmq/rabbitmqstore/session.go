@@ -34,6 +34,7 @@ type session struct {
 
 	mu       sync.Mutex
 	pending  map[uint64]*pendingRecord // sent but not yet read back, by sequence number
+	oldest   int64                     // offset of the log's first message when it was inspected; 0 if unknown
 	newest   int64                     // offset near the end of the log when it was inspected; -1 if it was empty
 	caughtUp chan struct{}             // closed once offset newest has been read
 	progress atomic.Int64              // when the last message was read

@@ -38,6 +38,7 @@ type skipProxy struct {
 	proxied options // connect to the proxy
 
 	skips         atomic.Int32  // how many more consumers of an interval start at the end
+	skipsTo       string        // replaces the interval; fromNext unless a test changes it
 	hidesNewest   bool          // inspectLog's consumer starts at the end too, so it sees nothing
 	delay         time.Duration // added to each round trip
 	beforeConsume func()        // called before a request for a consumer is forwarded; may be nil
@@ -46,7 +47,7 @@ type skipProxy struct {
 func newSkipProxy(t *testing.T) *skipProxy {
 	t.Helper()
 	url := brokerURL(t)
-	p := &skipProxy{direct: fresh(t, url).with("historyTtl", "900s")}
+	p := &skipProxy{direct: fresh(t, url).with("historyTtl", "900s"), skipsTo: fromNext}
 	p.Proxy = testproxy.Start(t, hostOf(url), func() (requests, responses testproxy.Filter) { return p.filterRequest, nil })
 	p.proxied = p.direct.with("url", "amqp://"+p.Addr())
 	return p
@@ -63,7 +64,7 @@ func (p *skipProxy) filterRequest(data []byte) ([]byte, bool) {
 	}
 	if p.skips.Load() > 0 && bytes.Contains(data, []byte(fromInterval)) {
 		p.skips.Add(-1)
-		data = bytes.ReplaceAll(data, []byte(fromInterval), []byte(fromNext))
+		data = bytes.ReplaceAll(data, []byte(fromInterval), []byte(p.skipsTo))
 	}
 	return data, false
 }
@@ -225,15 +226,34 @@ func TestSkippedDistantLog(t *testing.T) {
 	mustClaim(t, b, claimOf("j", 1), store.VerdictFinished)
 }
 
-// A node whose clock is ahead by more than the retention skips the log every time. The start then
-// fails, and the error names the clocks.
+// A node whose clock is ahead starts every interval too late: near the end of the log, or beyond it.
+// The plugin starts anyway, and refuses a slot that was granted before.
 func TestSkippedEveryTime(t *testing.T) {
 	t.Parallel()
-	p := newSkipProxy(t)
-	mustClaim(t, open(t, p.direct), claimOf("j", 1), store.VerdictWon)
+	for name, start := range map[string]string{"by about the retention": fromLast, "by more": fromNext} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := newSkipProxy(t)
+			winner := open(t, p.direct)
+			mustClaim(t, winner, claimOf("j", 1), store.VerdictWon)
+			mustClaim(t, winner, claimOf("j", 2), store.VerdictWon)
 
-	p.skips.Store(1000)
-	mustRefuse(t, p.proxied.with("callTimeout", "2s"), store.ErrUnavailable, "skipped", "clocks")
+			p.skipsTo = start
+			p.skips.Store(1000)
+			mustClaim(t, open(t, p.proxied), claimOf("j", 1), store.VerdictFinished)
+		})
+	}
+}
+
+// smallSegment is a segment size in bytes. RabbitMQ 4.3 crashes a reader of much smaller segments.
+const smallSegment = 10000
+
+// useSmallSegments sets a policy for a log of the shared broker.
+func useSmallSegments(t *testing.T, log string) {
+	t.Helper()
+	c := broker(t)
+	policy := fmt.Sprintf(`{"stream-max-segment-size-bytes":%d}`, smallSegment)
+	ctl(t, c, "set_policy", log, "^"+regexp.QuoteMeta(log)+"$", policy, "--apply-to", "streams")
 }
 
 // Plugins that start while a real broker keeps opening segments refuse the slots that were granted
@@ -243,8 +263,7 @@ func TestStartsBesideNewSegments(t *testing.T) {
 	c := broker(t)
 	o := fresh(t, urlOf(c))
 	name := LogName(o["namespace"].(string))
-	ctl(t, c, "set_policy", "tiny", "^"+regexp.QuoteMeta(name)+"$", `{"stream-max-segment-size-bytes":1000}`, "--apply-to", "streams")
-	defer ctl(t, c, "clear_policy", "tiny")
+	useSmallSegments(t, name)
 
 	ch := driver(t, urlOf(c))
 	started := 0
@@ -286,7 +305,9 @@ func startBesideWriter(t *testing.T, o options) map[int64]*Backend {
 	defer cancel()
 	writing.Go(func() {
 		for slot := int64(0); ctx.Err() == nil; slot++ {
-			_, _ = writer.Claim(ctx, claimOf("filler", slot)) // the result does not matter
+			q := claimOf("filler", slot)
+			q.Schedule = strings.Repeat("x", smallSegment/3)
+			_, _ = writer.Claim(ctx, q) // the result does not matter
 		}
 	})
 

@@ -300,3 +300,32 @@ func TestLogNames(t *testing.T) {
 		t.Errorf("LogName = %q, want anarchon.log.team-a=2Ejobs", got)
 	}
 }
+
+// Reading the same log again restores the history, and leaves the winners and the job's settings as
+// they were. Until then, only the runs within the memory window remain.
+func TestRewind(t *testing.T) {
+	s := newLogState(time.Minute, time.Hour)
+	old, recent := claimRecord("1", 1), claimRecord("2", 2)
+	old.Fingerprint, recent.Fingerprint = "old", "recent"
+	s.claim(0, old)
+	s.claim(time.Minute, recent)
+
+	const now = 90 * time.Second
+	s.rewind(now, time.Hour)
+	if _, r := s.run(old.Job, old.Slot); r != nil {
+		t.Error("a run outside the memory window remains")
+	}
+
+	s.claim(now, old)
+	s.claim(now, recent)
+	if a := s.claim(now, claimRecord("3", recent.Slot)); a.Verdict != store.VerdictFinished {
+		t.Errorf("Verdict = %v for a competing claim, want finished", a.Verdict)
+	}
+	a := s.claim(now, recent)
+	if a.Verdict != store.VerdictWon {
+		t.Errorf("Verdict = %v for the winner's resent claim, want won", a.Verdict)
+	}
+	if a.Fingerprint != recent.Fingerprint {
+		t.Errorf("Fingerprint = %q, want %q", a.Fingerprint, recent.Fingerprint)
+	}
+}
