@@ -40,7 +40,7 @@ func TestWriteWaitsOnlyForResponsiveStandaloneServer(t *testing.T) {
 			test.prepare(c, p)
 
 			start := time.Now()
-			_, err := c.Set(t.Context(), records.Record{Key: "job.a", Data: []byte("{}")}, 0)
+			_, err := c.Set(t.Context(), records.Record{Key: "job.a", Data: []byte("{}")}, 1)
 			took := time.Since(start)
 
 			if !store.IsUnknown(err) {

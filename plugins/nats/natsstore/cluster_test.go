@@ -24,6 +24,12 @@ import (
 // and receives the route ports of all three.
 func startCluster(t *testing.T, change ...func(i int, ports [3]int, o *server.Options)) []*server.Server {
 	t.Helper()
+	return startServers(t, clusterOptions(t, change...))
+}
+
+// clusterOptions returns the options of the servers of startCluster.
+func clusterOptions(t *testing.T, change ...func(i int, ports [3]int, o *server.Options)) (all []*server.Options) {
+	t.Helper()
 	var ports [3]int
 	var routes []string
 	for i := range ports {
@@ -31,11 +37,7 @@ func startCluster(t *testing.T, change ...func(i int, ports [3]int, o *server.Op
 		routes = append(routes, fmt.Sprint("nats://127.0.0.1:", ports[i]))
 	}
 
-	// Start the servers concurrently, because none becomes ready without the others.
-	var starting sync.WaitGroup
-	all := make([]*server.Server, 3)
-	errs := make([]error, 3)
-	for i := range all {
+	for i := range ports {
 		o := &server.Options{
 			JetStream: true, ServerName: fmt.Sprint("s", i), StoreDir: t.TempDir(),
 			Cluster: server.ClusterOpts{Name: "c", Host: "127.0.0.1", Port: ports[i]},
@@ -44,6 +46,20 @@ func startCluster(t *testing.T, change ...func(i int, ports [3]int, o *server.Op
 		for _, f := range change {
 			f(i, ports, o)
 		}
+		all = append(all, o)
+	}
+	return all
+}
+
+// startServers starts servers of one cluster, and waits until they have a leader.
+func startServers(t *testing.T, options []*server.Options) []*server.Server {
+	t.Helper()
+
+	// Start the servers concurrently, because none becomes ready without the others.
+	var starting sync.WaitGroup
+	all := make([]*server.Server, len(options))
+	errs := make([]error, len(options))
+	for i, o := range options {
 		starting.Go(func() { all[i], errs[i] = startServer(o) })
 	}
 	starting.Wait()

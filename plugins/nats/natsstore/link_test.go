@@ -81,7 +81,7 @@ func TestLostAnswer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, b, direct := throughProxy(t)
-			q := claimOf("j", noon)
+			q := dueClaim("j", "a") // a late claim would begin with a read
 
 			p.dropResponses.Store(true)
 			ctx, cancel := context.WithCancel(t.Context())
@@ -105,7 +105,7 @@ func TestLostAnswer(t *testing.T) {
 
 			p.dropResponses.Store(false)
 			awaitReconnect(t, b, p.Disconnect)
-			other := claimOf("j", noon)
+			other := claimOf("j", q.Slot)
 			mustClaim(t, direct, other, store.VerdictFinished)
 			first := mustClaim(t, direct, q, store.VerdictWon)
 			again := mustClaim(t, b, q, store.VerdictWon)

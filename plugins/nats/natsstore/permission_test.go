@@ -120,12 +120,13 @@ func TestPermissionsTakenWhileRunning(t *testing.T) {
 	p, b, _ := throughProxy(t, func(o map[string]any) { o["callTimeout"] = "20s" })
 	p.dropResponses.Store(true)
 	result := make(chan error, 1)
+	q := dueClaim("j", "a") // a late claim would begin with a read
 	go func() {
-		_, err := b.Claim(t.Context(), claimOf("j", noon))
+		_, err := b.Claim(t.Context(), q)
 		result <- err
 	}()
 
-	subject := b.settings.layout.slotSubject(eraOf(b), "j", noon)
+	subject := b.settings.layout.slotSubject(eraOf(b), "j", q.Slot)
 	awaitWaiting(t, b, subject)
 	p.SendToClients(t, fmt.Sprintf("-ERR 'Permissions Violation for Publish to %q'\r\n", "another.subject"))
 	p.SendToClients(t, fmt.Sprintf("-ERR 'Permissions Violation for Publish to %q'\r\n", subject))

@@ -75,7 +75,7 @@ func TestReplicasRemedy(t *testing.T) {
 
 	for strategy, roles := range map[string][]string{strategyClaims: {roleClaims, roleHistory}, strategyLease: {roleLease}} {
 		t.Run(strategy, func(t *testing.T) {
-			o := map[string]any{"url": url, "strategy": strategy, "namespace": strategy, "callTimeout": "5s"}
+			o := map[string]any{"url": url, "strategy": strategy, "namespace": strategy, "replicas": 1, "callTimeout": "5s"}
 			running := openAny(t, o)
 
 			daily := dueClaim("daily", "a")

@@ -210,8 +210,9 @@ func TestPausedServer(t *testing.T) {
 	if err := c.Pause(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
-	qs := []store.ClaimRequest{claimOf("j", noon), claimOf("j", noon+1)}
 	start := time.Now()
+	slot := start.UnixMilli() // a late claim would begin with a read
+	qs := []store.ClaimRequest{claimOf("j", slot), claimOf("j", slot+1)}
 	for i, r := range b.ClaimBatch(t.Context(), qs) {
 		if !errors.Is(r.Err, store.ErrUnknown) {
 			t.Errorf("item %d: %+v; want unknown", i, r)
