@@ -50,19 +50,28 @@ func (b thirdParty) Info() storekit.Info {
 }
 
 func (b thirdParty) Configure(ctx context.Context, cfg storekit.Config) error {
-	if b.behavior == "unreachable" {
+	switch b.behavior {
+	case "unreachable":
 		return store.ErrUnavailable
+	case "escapes-in-error":
+		return errors.New(textWithEscapes)
 	}
 	return b.Backend.Configure(ctx, cfg)
 }
 
-const thirdPartyWarning = "a crash loses claims"
+const (
+	thirdPartyWarning = "a crash loses claims"
+	textWithEscapes   = "full \x1b]0;title\a \u009b2J" // would set a terminal's title, and clear its screen
+)
 
 func (b thirdParty) Describe(ctx context.Context) (store.Description, error) {
 	d, err := b.Backend.Describe(ctx)
 	d.Warnings = []string{thirdPartyWarning}
-	if b.behavior == "quiet-sqlite" {
+	switch b.behavior {
+	case "quiet-sqlite":
 		d.Warnings = nil
+	case "escapes-in-warning":
+		d.Warnings = []string{textWithEscapes}
 	}
 	return d, err
 }

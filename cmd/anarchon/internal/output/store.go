@@ -49,7 +49,7 @@ func (r *StoreReport) Table() *Table {
 		t.Row("  unfinished runs", *r.Unfinished)
 	}
 	for _, w := range r.Warnings {
-		t.Row("  warning", w)
+		t.ParagraphRow("  warning", w)
 	}
 	return t
 }

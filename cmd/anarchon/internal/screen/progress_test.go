@@ -23,7 +23,7 @@ func TestPipeIsNeverSilentForLong(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		s.Logf("a step") // postpones the reminder
 		time.Sleep(40 * time.Second)
-		long := strings.Repeat("word ", 50) + "run CONFIG SET a b, and\x1b"
+		long := strings.Repeat("word ", 50) + "\n\tCONFIG SET a b"
 		fmt.Fprint(s.Out, long)
 		Close(cmd)
 		time.Sleep(time.Minute)

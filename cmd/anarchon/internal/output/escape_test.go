@@ -1,0 +1,67 @@
+package output
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"unicode"
+)
+
+func TestEscape(t *testing.T) {
+	for text, want := range map[string]string{
+		"red\x1b[31m \u009b2J\a": `red\x1b[31m \u009b2J\a`,
+		"over\rwritten":          `over\rwritten`,
+		"left\u202eright":        `left\u202eright`,
+		"one\r\n\ttwo":           "one\n\ttwo",
+		"rm 'b\u00a0$HOME.db'":   "rm 'b\u00a0$HOME.db'",
+		"caf\xe9":                "caf\xe9",
+	} {
+		if got := Escape(text); got != want {
+			t.Errorf("Escape(%q) = %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestEscapedJSONKeepsItsMeaning(t *testing.T) {
+	want := "\U000e0001\\"
+	for r := range rune(0x100) {
+		want += string(r)
+	}
+	encoded, err := json.Marshal(want)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	escaped := EscapeControls(string(encoded))
+	if strings.ContainsFunc(escaped, unicode.IsControl) {
+		t.Errorf("%q has a control character", escaped)
+	}
+
+	var got string
+	if err := json.Unmarshal([]byte(escaped), &got); err != nil {
+		t.Fatal(err)
+	}
+	if got != want {
+		t.Errorf("decoded %q, want %q", got, want)
+	}
+}
+
+func TestParagraphIndentsAllButCommands(t *testing.T) {
+	got := Paragraph("full\x1b; run:\n\tvacuum --all\nCERTIFIED\n")
+	if want := "full\\x1b; run:\n\tvacuum --all\n  CERTIFIED"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestParagraphRowKeepsCommandsAndColumns(t *testing.T) {
+	table := NewTable("store", "Redis")
+	table.ParagraphRow("  warning", "first run:\n\tCONFIG SET a b\nthen wait")
+	table.Row("  kind", "lease")
+
+	var got strings.Builder
+	table.Print(&got)
+	want := "store      Redis\n  warning  first run:\n\tCONFIG SET a b\n    then wait\n  kind     lease\n"
+	if got.String() != want {
+		t.Errorf("got\n%s\nwant\n%s", &got, want)
+	}
+}
