@@ -196,6 +196,19 @@ func TestDefaultReplicasWithTwoServers(t *testing.T) {
 	wantReplicas(t, b, 3)
 }
 
+// An instance that has waited for a third server may find that another instance has created the stream.
+// If the stream is lost later, the instance must wait again.
+func TestWaitForThirdServerEndsWhenTheStreamExists(t *testing.T) {
+	b := open(t, map[string]any{"url": ownServer(t, &server.Options{JetStream: true}).ClientURL()})
+	b.lacksPeersSince = time.Now()
+	if _, err := b.setUp(t.Context()); err != nil {
+		testerr.Fatal(t, err)
+	}
+	if !b.lacksPeersSince.IsZero() {
+		t.Errorf("lacksPeersSince = %v, want zero", b.lacksPeersSince)
+	}
+}
+
 // TestDefaultReplicasWithinLimits checks that an account which has room for only one replica gets one.
 func TestDefaultReplicasWithinLimits(t *testing.T) {
 	tier.Nightly(t, "starts a further cluster")
