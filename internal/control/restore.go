@@ -28,15 +28,16 @@ func (n *Namespace) Replaces(known *Namespace) bool {
 	return isRegisteredAgain || (known.Pause.Exists() && !n.Pause.Exists())
 }
 
-// mayLackPause reports whether the record is so new that an instance may still restore an active pause.
-func (n *Namespace) mayLackPause(now int64) bool {
+// AcceptsLostPause reports whether the record is so new that an instance may still restore an active
+// pause. An older record, such as one from a backup, does not show whether an operator has resumed.
+func (n *Namespace) AcceptsLostPause(now int64) bool {
 	return n.RegisteredAt == 0 || now-n.RegisteredAt < MaxRestoredAge.Milliseconds()
 }
 
 // RecordResume records that an operator has resumed jobs, or [AllJobs], and found no active namespace
 // pause. It does nothing if no pause can be restored any more, or if the names do not fit.
 func (n *Namespace) RecordResume(jobs []string, now int64) {
-	if !n.mayLackPause(now) {
+	if !n.AcceptsLostPause(now) {
 		return
 	}
 

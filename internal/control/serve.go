@@ -83,7 +83,7 @@ func (n *Namespace) Clone() Namespace {
 func (n *Namespace) Prune(now int64) error {
 	defer func() { n.DroppedUpTo = n.droppedUpToAt(now) }()
 
-	if !n.mayLackPause(now) {
+	if !n.AcceptsLostPause(now) {
 		n.Resumed = nil
 	}
 
