@@ -60,8 +60,8 @@ var verdictCases = []verdictCase{
 	{name: "claims on lease", server: "nats", options: []string{"strategy=lease"}, change: setOption("strategy=claims"),
 		want: cli.ExitFailed, remedy: `strategy=\w+`},
 
-	{name: "unused, with an ignored setting", server: "redis", options: []string{"strategy=stream-id"}, unused: true,
-		change: addSetting("overlap=skip"), mention: "overlap=skip"},
+	{name: "unused, with an ignored lease", server: "redis", options: []string{"strategy=stream-id"}, unused: true,
+		change: addSetting("lease=30s"), mention: "ignores lease"},
 	{name: "healthy claim-only", server: "redis", options: []string{"strategy=script"}, nightly: true},
 	{name: "unused, clock behind", server: "redis", options: []string{"strategy=stream-id"}, unused: true,
 		change: shiftClock(-2 * time.Minute), want: cli.ExitFailed, mention: "behind this machine's"},
@@ -176,6 +176,17 @@ func TestCertifyBesideService(t *testing.T) {
 	tier.Nightly(t, "starts two servers for several measurements")
 	t.Parallel()
 	servers := newServerPool(t)
+
+	t.Run("the store ignores a guarantee", func(t *testing.T) {
+		s := servers.newSite(t, "redis", "ignoring")
+		s.set("strategy=stream-id")
+		addSetting("overlap=skip")(s)
+
+		out, _ := s.run(cli.ExitOK, "doctor")
+		wantText(t, out, "warning: the store is claim-only, so it ignores overlap=skip")
+		out, _ = s.run(cli.ExitFailed, "certify")
+		wantText(t, out, "REFUSED", "ignores overlap=skip")
+	})
 
 	t.Run("the environment names a missing namespace", func(t *testing.T) {
 		s := servers.newSite(t, "redis", "mistyped")

@@ -76,6 +76,21 @@ func TestConfiguredStoreIsObservedAsLongAsJobsNeed(t *testing.T) {
 	}
 }
 
+func TestBriefProbeDoesNotWaitForWhatJobsNeed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		declared, scaled := store.Memory{Window: time.Hour}, store.Memory{Window: 6 * time.Second}
+		configured := claimOnly(declared, declared)
+		p := Probe{Store: configured, Prefix: "p", Claimant: "c", Brief: true}
+		short := &Short{Probe{Store: claimOnly(scaled, scaled), Prefix: "p", Claimant: "c"}, scaled}
+
+		begin := time.Now()
+		_, err := Certify(t.Context(), p, configured.describe(t), short, readJobs(t, "- {name: a, schedule: every 5m}"))
+		if took := time.Since(begin); err != nil || took != 24*time.Second {
+			t.Errorf("Certify returned %v after %v; want a result after 24s", err, took)
+		}
+	})
+}
+
 func TestStoreIsObservedForDefaultTimingWithoutJobs(t *testing.T) {
 	const s = time.Second
 	for name, c := range map[string]struct {

@@ -34,25 +34,44 @@ func IgnoredWarning(t Timing, kind store.Kind) string {
 		return ""
 	}
 
-	ignored := leaseSettings(t)
+	t.RetryFor = 0
+	ignored, _ := SplitGuarantees(t)
+	if t.Lease != 0 {
+		ignored = append(ignored, "lease")
+	}
+	if t.Heartbeat != 0 {
+		ignored = append(ignored, "heartbeat")
+	}
+
 	if len(ignored) == 0 {
 		return ""
 	}
-	return "the store is claim-only, so it ignores " + strings.Join(ignored, " and ") + "; use a lease store, or change the job's settings"
+	return Describe(ignored)
 }
 
-// leaseSettings lists the settings in t that a claim-only store cannot honour.
-func leaseSettings(t Timing) (settings []string) {
-	add := func(isSet bool, text string) {
-		if isSet {
-			settings = append(settings, text)
-		}
-	}
+// Describe returns the message that a claim-only store ignores the given settings, with its remedy.
+func Describe(settings []string) string {
+	return "the store is claim-only, so it ignores " + strings.Join(settings, " and ") + "; use a lease store, or change the job's settings"
+}
 
-	add(t.Overlap == store.OverlapSkip, "overlap=skip (runs can overlap)")
-	add(t.CatchUp > 0, "catch-up (a missed slot does not run)")
-	add(t.MaxAttempts > 1, "max-attempts (a run is not restarted after a crash or shutdown)")
-	add(t.Lease != 0, "lease")
-	add(t.Heartbeat != 0, "heartbeat")
-	return settings
+// SplitGuarantees lists the settings in t that ask for a guarantee that only a lease store gives, and
+// returns t without them. Lease and Heartbeat are not among them, because they only tune a lease.
+func SplitGuarantees(t Timing) (settings []string, rest Timing) {
+	if t.Overlap == store.OverlapSkip {
+		settings = append(settings, "overlap=skip (runs can overlap)")
+		t.Overlap = 0
+	}
+	if t.CatchUp > 0 {
+		settings = append(settings, "catch-up (a missed slot does not run)")
+		t.CatchUp = 0
+	}
+	if t.MaxAttempts > 1 {
+		settings = append(settings, "max-attempts (a run is not restarted after a crash or shutdown)")
+		t.MaxAttempts = 0
+	}
+	if t.RetryFor > 0 {
+		settings = append(settings, "retry-for (a failed run is not retried later)")
+		t.RetryFor = 0
+	}
+	return settings, t
 }

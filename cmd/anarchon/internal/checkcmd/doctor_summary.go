@@ -43,14 +43,11 @@ func (r DoctorReport) summarize(s *screen.Screen) {
 }
 
 func (r DoctorReport) verdictLine() string {
-	warnings := r.earlierWarnings + len(r.allWarnings())
 	switch {
 	case r.storeFault() != nil:
 		return "FAIL: no job can run on this store"
 	case r.verdict() != nil:
 		return "FAIL: " + refusedCount(r.Jobs)
-	case warnings > 0:
-		return "OK: doctor found no problem besides " + formatCount(warnings, "warning")
 	}
-	return "OK: doctor found no problem"
+	return "OK: " + r.describePass()
 }
