@@ -7,12 +7,22 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// jobJSON is a job in the format of `anarchon runs -overview -json`, with three more fields.
+// jobJSON is a job in the format of `anarchon runs -overview -json`, with more fields.
 type jobJSON struct {
 	overview.JobJSON
 	State string         `json:"state"`
 	Look  string         `json:"look"`  // why the job needs attention; empty if it does not
 	Cause overview.Cause `json:"cause"` // as in `anarchon runs -check`; empty if the job has none
+
+	// A job that needs attention has one of these fields, if its history is known.
+	LastSuccess *time.Time     `json:"lastSuccess,omitempty"` // when the last successful run ended
+	NoSuccess   *noSuccessJSON `json:"noSuccess,omitempty"`
+}
+
+// noSuccessJSON describes the most recent runs of a job, none of which has succeeded.
+type noSuccessJSON struct {
+	Runs  int       `json:"runs"`
+	Since time.Time `json:"since"` // the slot of the oldest run
 }
 
 func jsonOfRow(r *row) jobJSON {
@@ -21,6 +31,14 @@ func jsonOfRow(r *row) jobJSON {
 		out.Cause = r.Finding.Cause
 	}
 	out.Schedule = r.Schedule
+
+	switch s := r.LastSuccess; {
+	case s == nil:
+	case s.At != 0:
+		out.LastSuccess = new(store.Time(s.At))
+	default:
+		out.NoSuccess = &noSuccessJSON{Runs: s.Runs, Since: store.Time(s.Since)}
+	}
 	return out
 }
 
@@ -75,6 +93,7 @@ func jsonOfList(p *page, refresh refreshResult, rows []*row, histories map[strin
 	for i, r := range rows {
 		copied := *r // other requests share the row
 		copied.Holes = r.holes(histories[r.Name()], refresh.desc.Kind == store.KindLease)
+		copied.LastSuccess = r.findLastSuccess(histories[r.Name()])
 		jobs[i] = jsonOfRow(&copied)
 	}
 

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -22,6 +23,7 @@ type page struct {
 	Store             *storeView
 	Error             string
 	DoneMessage       string // confirmation of the action that was just performed
+	DoneAt            int64  // when that action was performed, or 0; the job may have changed since
 	json              any
 	// Stale is true if the data could not be refreshed. The page then describes the time
 	// Store.Since, and states nothing about the present.
@@ -44,7 +46,7 @@ type page struct {
 type namespacePause struct {
 	store.Pause
 	Effective int64  // when the pause will have reached every instance; 0 once it has
-	Exempt    string // the number of jobs that were resumed individually; empty if there are none
+	Exempt    string // a sentence that names the jobs that were resumed individually; empty if there are none
 }
 
 // namespacePauseOf returns the pause of a namespace, or nil if the namespace is not paused.
@@ -58,7 +60,8 @@ func namespacePauseOf(n *control.Namespace, now int64) *namespacePause {
 		p.Effective = at
 	}
 	if len(n.Pause.Exempt) > 0 {
-		p.Exempt = pluralize(len(n.Pause.Exempt), "job was", "jobs were")
+		jobs := slices.Sorted(maps.Keys(n.Pause.Exempt))
+		p.Exempt = pluralize(len(jobs), "job was", "jobs were") + " resumed individually: " + listNames(jobs) + "."
 	}
 	return p
 }
@@ -107,7 +110,13 @@ func (h *handler) newPage(visitor Visitor, query url.Values, refresh refreshResu
 	view := h.storeView(refresh)
 	title := strings.TrimSuffix(h.opts.Title, ", namespace "+view.Namespace)
 
+	var doneAt int64
+	if at, err := strconv.ParseInt(query.Get("when"), 10, 64); err == nil {
+		doneAt = refresh.storeTime(time.UnixMilli(at))
+	}
+
 	return &page{
+		DoneAt:    doneAt,
 		Title:     title,
 		Self:      "?" + query.Encode(),
 		JSON:      "?" + asJSON.Encode(),

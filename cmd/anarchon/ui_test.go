@@ -78,8 +78,12 @@ func TestUI(t *testing.T) {
 		if change {
 			want = http.StatusSeeOther
 		}
-		if code, text := request("POST", "?job=n&do=pause", ""); code != want {
+		code, text = request("POST", "?job=n&do=pause", "")
+		if code != want {
 			t.Errorf("pause: status %d, want %d\n%s", code, want, text)
+		}
+		if !change && !strings.Contains(text, "-change") {
+			t.Errorf("the refusal does not name -change:\n%s", text)
 		}
 
 		cancel()

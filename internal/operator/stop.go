@@ -44,7 +44,8 @@ const ErrAccepted = Refusal("an instance has already accepted the request for a 
 	"stop the job again when that run has started")
 
 // WithdrawWaiting withdraws a request, or returns [ErrAccepted]. It returns false and no error if the
-// request has meanwhile led to one of the runs that the caller is about to stop.
+// request has meanwhile led to one of the runs that the caller is about to stop. After a withdrawal
+// it calls [Operator.EndSkip].
 func (o Operator) WithdrawWaiting(ctx context.Context, r control.Request, stopping []store.UnfinishedRun) (withdrawn bool, err error) {
 	r, err = o.Withdraw(ctx, r.Job, r.ID)
 	closedWithoutRun := r.Outcome != "" && r.Outcome != control.Started && r.Outcome != control.Unknown
@@ -52,7 +53,7 @@ func (o Operator) WithdrawWaiting(ctx context.Context, r control.Request, stoppi
 	case err != nil:
 		return false, err
 	case closedWithoutRun:
-		return true, nil
+		return true, o.EndSkip(ctx, r)
 	case findRun(stopping, r.Job, cmp.Or(r.Slot, r.Rerun)) != nil: // Slot is 0 if the slot's own run satisfied the request
 		return false, nil
 	}
@@ -63,7 +64,7 @@ func (o Operator) WithdrawWaiting(ctx context.Context, r control.Request, stoppi
 type StopResult struct {
 	Withdrawn int  // requests
 	Stopped   int  // runs
-	Directly  bool // a run was ended in the store while its handler may still be running
+	Directly  bool // a run was ended in the store, and no holder has confirmed that its handler is cancelled
 }
 
 // Stop withdraws the requests and then cancels the runs of one job, which the caller has just read;
@@ -94,12 +95,34 @@ func (o Operator) Stop(ctx context.Context, a Activity) (res StopResult, errs []
 				"check whether the job is still running and try again"))
 		default:
 			res.Stopped++
-			if r.Fallback != "" && r.Fallback != NoLease {
+			if r.Fallback != "" { // even with NoLease, because a holder whose lease has expired may only be stalled
 				res.Directly = true
 			}
 		}
 	}
 	return res, errs
+}
+
+// WasStopped reports whether an operator has stopped a run that has ended. slot is the run's stored or
+// scheduled slot.
+func WasStopped(ctx context.Context, s store.Store, n *control.Namespace, job string, slot int64) (StoppedRun, error) {
+	attempts, err := History(ctx, s, job, 100)
+	last := control.Find(attempts, func(a store.Attempt) bool { return a.Slot == slot || NameRun(a.Slot, a.Instance).Slot == slot })
+	if last == nil || last.Status == store.StatusRunning {
+		return StoppedRun{}, err
+	}
+
+	c := n.Cancellation(job, last.Slot)
+	run := StoppedRun{Holder: last.Instance, Acknowledged: c != nil && c.AcknowledgedBy != ""}
+	run.Stopped = run.Acknowledged || wasStoppedByOperator(last)
+	return run, nil
+}
+
+// StoppedRun is the result of [WasStopped].
+type StoppedRun struct {
+	Stopped      bool
+	Acknowledged bool   // the record shows that an instance has cancelled the handler
+	Holder       string // of the last attempt
 }
 
 // Close ends a run that no instance holds, so that it is not taken over.

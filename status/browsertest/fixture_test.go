@@ -32,6 +32,9 @@ func TestOpenPage(t *testing.T) {
 		{name: "opened warning", test: testOpenedWarning},
 		{name: "focused button", test: testFocusedButton},
 		{name: "form", test: testForm},
+		{name: "long error", test: testLongError},
+		{name: "reason of spaces", test: testReasonOfSpaces},
+		{name: "double click", test: testDoubleClick},
 		{name: "new job", test: testNewJob},
 
 		{name: "truncated response", test: testTruncatedResponse, consoleErrors: []string{"ERR_CONTENT_LENGTH_MISMATCH"}},

@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 // PageTitle names a store and its namespace, given the values of the plugin's options. It shows
@@ -49,6 +53,27 @@ func LoopbackOnly(page http.Handler) http.Handler {
 			return
 		}
 		page.ServeHTTP(w, r)
+	})
+}
+
+// ReadOnly explains how to change jobs to a visitor who requests a form of a read-only status page. The
+// page itself would name an option of package status, which a user of the command cannot set.
+func ReadOnly(page http.Handler, log *slog.Logger) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		query := r.URL.Query()
+		if query.Get("do") == "" {
+			page.ServeHTTP(w, r)
+			return
+		}
+
+		if r.Method == http.MethodPost {
+			log.Info("status page: denied a change",
+				"action", overview.Clip(query.Get("do"), store.MaxNameBytes),
+				"job", overview.Clip(query.Get("job"), store.MaxNameBytes),
+				"status", http.StatusForbidden)
+		}
+		const text = `This page is read-only, so nothing was changed. To run, pause and stop jobs, start "anarchon ui" with -change.`
+		http.Error(w, text, http.StatusForbidden)
 	})
 }
 
