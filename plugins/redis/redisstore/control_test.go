@@ -208,7 +208,7 @@ func TestControlOnRestrictedServer(t *testing.T) {
 		}
 		defer b.Close(bg)
 		mustPutRecords(t, b, 0, "unreplicated")
-		wantWords(t, l.String(), []string{"control records reached fewer replicas", "have=0"})
+		wantWords(t, l.String(), []string{"control records reached too few replicas", "have=0"})
 	})
 
 	t.Run("full server", func(t *testing.T) {

@@ -178,7 +178,7 @@ func TestPrunePermissionsAndFullServer(t *testing.T) {
 
 	wantKept(t, tool, q, jobDeleted)
 	wantKeysOf(t, admin, service)
-	if !strings.Contains(log.String(), "a prune reached fewer replicas") {
+	if !strings.Contains(log.String(), "a prune reached too few replicas") {
 		t.Errorf("the log is %q; want a warning about the missing replica", log)
 	}
 }

@@ -114,10 +114,12 @@ func (b *Backend) defaultWaitTimeout(ctx context.Context, qs []store.ClaimReques
 	return timeout
 }
 
-// record suspends waiting unless a replica has confirmed wait. That includes a call that failed,
-// because the WAIT may have caused its timeout.
-func (w *defaultWait) record(wait *redis.IntCmd) {
-	if wait.Val() > 0 && wait.Err() == nil {
+// record suspends waiting if the server has rejected wait, or if no replica has confirmed it and it may
+// have delayed the call. A call that fails early, as after a reset, is resent and must wait again.
+func (w *defaultWait) record(wait *redis.IntCmd, sentAt time.Time) {
+	isConfirmed := wait.Val() > 0 && wait.Err() == nil
+	failedEarly := !isReply(wait.Err()) && time.Since(sentAt) < timeoutOf(wait)/2
+	if isConfirmed || failedEarly {
 		return
 	}
 

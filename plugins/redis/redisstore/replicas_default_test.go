@@ -3,6 +3,7 @@ package redisstore
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strings"
@@ -421,6 +422,20 @@ func BenchmarkClaimWithReplica(b *testing.B) {
 				b.ReportMetric(float64(times[len(times)/2].Microseconds()), "median-µs")
 				b.ReportMetric(float64(used.work.Microseconds())/float64(used.n), "primary-cpu-µs/op")
 			})
+		}
+	}
+}
+
+func TestDefaultWaitOutlastsEarlyFailure(t *testing.T) {
+	for took, want := range map[time.Duration]bool{0: true, time.Hour: false} {
+		wait := (&replicaWaiter{replicas: 1}).newCommand(t.Context(), time.Hour)
+		wait.SetErr(io.ErrUnexpectedEOF)
+
+		var w defaultWait
+		w.isActive.Store(true)
+		w.record(wait, time.Now().Add(-took))
+		if got := w.isActive.Load(); got != want {
+			t.Errorf("after a call that failed in %v: writes wait = %t, want %t", took, got, want)
 		}
 	}
 }
