@@ -61,9 +61,9 @@ func TestRepeatFailedRunsOfFilteredList(t *testing.T) {
 		pause("tenants/01")
 		h.run(run{job: "tenants/02", slot: time.Now(), on: "a", byHand: true})
 
-		// The first submission requests the remaining job, and the second finds nothing left to request.
-		for _, want := range []string{"except for jobs that were paused or got another manual run", "No run was requested, because"} {
-			wantText(t, submit(t, page, repeatTenants, repeatForm(text)), want)
+		// The first submission requests the remaining job, and the second gets the same response.
+		for range 2 {
+			wantText(t, submit(t, page, repeatTenants, repeatForm(text)), "except for jobs that were paused or got another manual run")
 			h.advance(time.Second)
 		}
 		h.editNamespace(func(n *control.Namespace) {
@@ -79,6 +79,18 @@ func TestRepeatFailedRunsOfFilteredList(t *testing.T) {
 		wantNoText(t, get(t, viewer, "?q=tenants"), "do=repeat")
 		if r, _ := post(viewer, repeatTenants, repeatForm(text)); r.StatusCode != http.StatusForbidden {
 			t.Errorf("without the permission: status = %s, want 403", r.Status)
+		}
+	})
+}
+
+func TestDoubleClickOnRepeatFormSucceeds(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h, _ := failedTenants(t, 2)
+		page := pageOf(t, h.Store, asKim)
+		form := repeatForm(get(t, page, repeatTenants))
+		for range 2 {
+			wantText(t, submit(t, page, repeatTenants, form), "The runs were requested. Those")
+			h.advance(100 * time.Millisecond)
 		}
 	})
 }
@@ -100,8 +112,8 @@ func TestResubmittedRepeatFormRepeatsNoSlot(t *testing.T) {
 		later   time.Duration
 		want    string
 	}{
-		{"the request is stored", false, 0, "got another manual run"},
-		{"the request was dropped early", true, 0, "got another manual run"},
+		{"the request is stored", false, 0, "The runs were requested. Those"},
+		{"the request was dropped early", true, 0, "The runs were requested. Those"},
 		{"the form is too old", false, control.RequestRetention, "the form is older than"},
 	} {
 		atNoon(t, func(t *testing.T) {

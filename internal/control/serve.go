@@ -50,9 +50,9 @@ func (n *Namespace) Submit(r Request, now int64) error {
 		return ErrRequestTooOld
 	}
 	if open := n.OpenRequest(r.Job, now); open != nil {
-		return fmt.Errorf("%w, from %q; wait for that run, "+
+		return fmt.Errorf("%w, from %q at %s; wait for that run, "+
 			"or withdraw the request on the job's status page or by interrupting the anarchon trigger that made it",
-			ErrRequestOpen, open.Who)
+			ErrRequestOpen, open.Who, store.Time(open.ID).UTC().Format(time.RFC3339))
 	}
 
 	if r.Expires == 0 {

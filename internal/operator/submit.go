@@ -22,12 +22,16 @@ func (o Operator) Submit(ctx context.Context, r control.Request) (control.Reques
 	return o.submit(ctx, r, nil)
 }
 
-// submit is [Operator.Submit] for a request that may be part of a batch; see
-// [batchProgress.admit].
-func (o Operator) submit(ctx context.Context, r control.Request, batch *batchProgress) (control.Request, error) {
-	r, err := o.trySubmit(ctx, r, batch)
+// admitFunc returns an error unless a new request may be added to n. It is called within the update of
+// n, so no other request can come between the check and the write.
+type admitFunc func(n *control.Namespace, now int64) error
+
+// submit is [Operator.Submit] with a further check, which may be nil. A request that is already stored
+// is not checked, so a double click succeeds.
+func (o Operator) submit(ctx context.Context, r control.Request, admit admitFunc) (control.Request, error) {
+	r, err := o.trySubmit(ctx, r, admit)
 	if errors.Is(err, control.ErrRecordFull) && o.markEndedReruns(ctx) {
-		return o.trySubmit(ctx, r, batch)
+		return o.trySubmit(ctx, r, admit)
 	}
 	return r, err
 }
@@ -63,7 +67,7 @@ func (o Operator) markEndedReruns(ctx context.Context) bool {
 	return err == nil
 }
 
-func (o Operator) trySubmit(ctx context.Context, r control.Request, batch *batchProgress) (control.Request, error) {
+func (o Operator) trySubmit(ctx context.Context, r control.Request, admit admitFunc) (control.Request, error) {
 	if err := errors.Join(store.CheckName("job", r.Job), o.Validate()); err != nil {
 		return r, err
 	}
@@ -73,8 +77,8 @@ func (o Operator) trySubmit(ctx context.Context, r control.Request, batch *batch
 	var stored control.Request
 	_, err := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
 		r.ID = cmp.Or(r.ID, now)
-		if batch != nil && n.Request(r.Job, r.ID) == nil && n.OpenRequest(r.Job, now) == nil {
-			if err := batch.admit(n, now); err != nil {
+		if admit != nil && n.Request(r.Job, r.ID) == nil {
+			if err := admit(n, now); err != nil {
 				return err
 			}
 		}

@@ -26,6 +26,7 @@ type Skipped string
 const (
 	SkippedPaused    Skipped = "it is paused"
 	SkippedRequested Skipped = "a manual run is already requested or has started"
+	SkippedRepeated  Skipped = "a repeat of the slot is already requested or has started"
 	SkippedRetried   Skipped = "a retry of the slot is in progress or has succeeded"
 )
 
@@ -51,12 +52,24 @@ type Batch struct {
 // batchProgress holds the ID of each job's request that a batch has stored and not withdrawn itself.
 type batchProgress struct{ ids map[string]int64 }
 
-// admit returns an error unless the batch may add a request to n. It is called within the update
-// of n, so that the batch never uses the room that a withdrawal has freed.
-func (p *batchProgress) admit(n *control.Namespace, now int64) error {
+// admit is the [admitFunc] of a batch. It returns a [Skipped] if the batch must leave the job alone
+// because of what another operator has done, possibly after viewedAt. The batch never uses the room
+// that a withdrawal has freed.
+func (p *batchProgress) admit(req TriggerRequest, runs *JobRuns, n *control.Namespace, viewedAt, now int64) error {
+	state := &runs.State
+	open := n.OpenRequest(req.Job, now)
+	isPaused := state.Pause.Stands(now) || n.Pause.For(req.Job).Stands(now)
 	isOwnWithdrawn := func(r control.Request) bool { return r.Outcome == control.Withdrawn && p.ids[r.Job] == r.ID }
 
 	switch {
+	case open != nil && open.Rerun == req.Rerun, req.refuseDuplicate(runs.Manual(n), viewedAt) != nil:
+		return SkippedRepeated
+	case isPaused && !req.Named:
+		return SkippedPaused
+	case open != nil, state.Last.ByHand && state.Last.StartedAt > viewedAt:
+		return SkippedRequested
+	case IsRetried(state, req.Rerun):
+		return SkippedRetried
 	case slices.ContainsFunc(n.Requests, isOwnWithdrawn):
 		return ErrBatchWithdrawn
 	case !n.HasRoomForBatch(now):
@@ -154,9 +167,7 @@ func (b Batch) trigger(ctx context.Context, req TriggerRequest) (Triggered, erro
 	req.batch = &b.progress
 
 	t, err := Trigger(ctx, b.Operator, req, b.Parse)
-	if errors.Is(err, control.ErrRequestOpen) {
-		err = SkippedRequested
-	} else if err == nil {
+	if err == nil {
 		b.progress.ids[req.Job] = t.Request.ID
 	}
 	return t, err
@@ -221,43 +232,4 @@ func (b Batch) abandon(queue []TriggerRequest) {
 	for _, req := range queue {
 		b.Report(req, StartedRun{}, ErrNotRequested)
 	}
-}
-
-// checkBatched returns a [Skipped] if a batch must leave the job alone because of what another
-// operator has done, possibly after viewedAt.
-func checkBatched(ctx context.Context, s store.Store, req TriggerRequest, state *store.JobState, records *control.Snapshot, viewedAt int64) error {
-	n := &records.Namespace.Value
-	repeated := slices.ContainsFunc(n.Requests, func(r control.Request) bool {
-		sameSlot := r.Job == req.Job && r.Rerun == req.Rerun
-		mayHaveStarted := r.Outcome == control.Started || r.Outcome == control.Unknown
-		return sameSlot && mayHaveStarted && r.ClosedAt > viewedAt
-	})
-	paused := state.Pause.Stands(records.Now) || n.Pause.For(req.Job).Stands(records.Now)
-
-	switch {
-	case paused && !req.Named:
-		return SkippedPaused
-	case repeated, state.Last.ByHand && state.Last.StartedAt > viewedAt:
-		return SkippedRequested
-	case IsRetried(state, req.Rerun):
-		return SkippedRetried
-	case state.Last.StartedAt <= viewedAt: // the job has not run since
-		return nil
-	case n.DroppedUpTo < viewedAt: // the record still has every request that was made since
-		return nil
-	}
-
-	// A full record drops requests early, so only the history may still show a re-run.
-	attempts, err := History(ctx, s, req.Job, store.MaxHistory)
-	if err != nil {
-		return fmt.Errorf("%w: %v", store.ErrNotApplied, err)
-	}
-	for _, a := range attempts {
-		_, slot := control.CutRerunSuffix(a.Instance)
-		isRerun := slot == req.Rerun && control.RetryNumber(a.Slot, a.Instance) == 0
-		if isRerun && a.StartedAt > viewedAt {
-			return SkippedRequested
-		}
-	}
-	return nil
 }

@@ -1,9 +1,12 @@
 package overview
 
-import "github.com/anarchon-go/anarchon/core/store"
+import (
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+)
 
-// UndoneSlot is a slot whose work may be incomplete. A plain manual run does not make up for it, because
-// the handler then sees a new slot, and so derives other dates and idempotency keys.
+// UndoneSlot is a slot whose work may be incomplete. A run of a new slot does not make up for it, because
+// the handler then derives other dates and idempotency keys.
 type UndoneSlot struct {
 	Slot   int64 // as the handler sees it
 	Missed bool  // the slot did not run; otherwise its run failed or died
@@ -17,24 +20,42 @@ func (u *UndoneSlot) Outcome() string {
 	return "did not succeed"
 }
 
-// FindUndoneSlot returns the job's newest missed slot, or else the slot because of which the job is
-// failing. It returns nil if there is neither, or if a run in progress may be repeating that slot. It
-// must be called after [Job.CheckHistory].
-func (j *Job) FindUndoneSlot() *UndoneSlot {
-	var undone UndoneSlot
-	switch {
-	case j.Missed != 0:
-		undone = UndoneSlot{Slot: j.Missed, Missed: true}
-	case j.Failure != nil:
-		undone = UndoneSlot{Slot: j.Failure.For}
-	default:
+// FindUndoneSlot returns the slot that a plain trigger repeats: the job's newest scheduled slot, if it
+// was missed or its last result is a failure. Otherwise it returns nil. A slot stays undone while a
+// repeat is in progress, so that a second trigger is refused instead of starting a new slot.
+//
+// The arguments are those of [Job.CheckHistory], which must be called first.
+func (j *Job) FindUndoneSlot(s core.Schedule, attempts []store.Attempt) *UndoneSlot {
+	if !j.CanRerun() {
 		return nil
+	}
+	if j.Missed != 0 {
+		return &UndoneSlot{Slot: j.Missed, Missed: true}
 	}
 
-	if j.mayBeRepeating(undone.Slot) {
+	var newest Result
+	if results := j.results(attempts); len(results) > 0 {
+		newest = ofNewestSlot(results)
+	}
+
+	if j.Unfinished {
+		_, rerun := j.Origin(j.Last)
+		switch {
+		case rerun > newest.For && s != nil && s.Prev(store.Time(j.Now)).UnixMilli() == rerun:
+			return &UndoneSlot{Slot: rerun, Missed: true}
+		case !j.Last.ByHand && NameOf(j.Last).Slot > newest.For: // a newer slot is running
+			return nil
+		}
+	}
+
+	isScheduled := !newest.ByHand // all that is known without the schedule
+	if s != nil {
+		isScheduled = hasSlot(s, newest.For)
+	}
+	if !isScheduled || !IsFailure(newest.Attempt) {
 		return nil
 	}
-	return &undone
+	return &UndoneSlot{Slot: newest.For}
 }
 
 // CanRerun reports whether an operator can request a run of a past slot. Only a lease store has

@@ -3,10 +3,7 @@ package operatorcmd
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
-
-	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // The times include the hour that Europe's clocks repeat.
@@ -63,32 +60,4 @@ func TestParseSlotRejectsOtherText(t *testing.T) {
 			t.Errorf("parseSlot(%q) = %d, %v; want an error with %q", text, got, err, want)
 		}
 	}
-}
-
-// The slot of 01:00 has failed for t/001 and t/002, and has succeeded for t/000.
-func TestTriggerWarnsOfNewSlot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		service, slot, stop := failedTenants(t, 3)
-		trigger := func(job string, rerun int64) *strings.Builder {
-			o, _, errs := newTestOperator(t, service.store)
-			o.namespace = "billing"
-			if err := o.trigger(t.Context(), operator.TriggerRequest{Job: job, Rerun: rerun}); err != nil {
-				t.Fatal(err)
-			}
-			return errs
-		}
-
-		wantOutput(t, nil, trigger("t/001", 0), "starts a new slot, and does not repeat slot 2000-01-01 01:00:00, which did not succeed",
-			"\n  anarchon trigger -namespace billing -slot 2000-01-01T01:00:00Z t/001\n")
-		for job, rerun := range map[string]int64{"t/000": 0, "t/002": slot} {
-			if errs := trigger(job, rerun).String(); strings.Contains(errs, "new slot") {
-				t.Errorf("%s: got a needless warning: %s", job, errs)
-			}
-		}
-
-		stop()
-		time.Sleep(90 * time.Minute)
-		service.start(t)
-		wantOutput(t, nil, trigger("t/000", 0), "slot 2000-01-01 02:00:00, which was missed", "-slot 2000-01-01T02:00:00Z t/000\n")
-	})
 }
