@@ -20,5 +20,6 @@ func TestStopOnSQLite(t *testing.T) {
 		{`stop n`, cli.ExitFailed, "", "anarchon: n has no run to stop, in the namespace \"default\"\n"},
 		{`stop`, cli.ExitUsage, "", "anarchon: name a job; see: anarchon stop --help\n"},
 		{`trigger a b`, cli.ExitUsage, "", "anarchon: got 2 arguments; name one job\n"},
+		{`trigger n -failed -again`, cli.ExitUsage, "", "anarchon: give -again or -failed, not both\n"},
 	})
 }
