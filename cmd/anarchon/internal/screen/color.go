@@ -17,7 +17,7 @@ var groupColors = []color.Attribute{color.FgGreen, color.FgYellow, color.FgRed}
 // paint colors the word that starts text, if it is a verdict or the label of a warning.
 func paint(text string) string {
 	m := marked.FindStringSubmatchIndex(text)
-	if m == nil || !HasEscapes() || os.Getenv("NO_COLOR") != "" {
+	if m == nil || !hasEscapes() || os.Getenv("NO_COLOR") != "" {
 		return text
 	}
 
