@@ -59,7 +59,7 @@ func TestSlownessIsNotAViolation(t *testing.T) {
 	for id, advice := range map[string]string{
 		"recall/many":        "10 grants per second",
 		"memory/other-job":   "the store or this machine is slow",
-		"batch/many-at-once": "",
+		"batch/many-at-once": "use fewer round trips",
 		"batch/finishes":     "",
 	} {
 		t.Run(id, func(t *testing.T) {

@@ -14,6 +14,9 @@ const (
 	advisedRate  = 110         // calls per second below which a burst of 1100 exceeds that timeout
 )
 
+// speedAdvice ends a remark about a slow store.
+const speedAdvice = "if this repeats on an idle machine, use fewer round trips and disk syncs per call"
+
 // inWaves calls f(0) to f(n-1), each of which makes one call, in concurrent waves whose size
 // follows the measured speed. If all calls were sent concurrently, the last ones would time out in
 // the queue of a store that is correct but slow. inWaves reports the speed under the name what.
@@ -32,8 +35,8 @@ func inWaves(r *kit.Run, what string, n int, f func(i int)) {
 	r.Figure(what+" per second", "%.0f", rate)
 	if rate < advisedRate {
 		r.Advise("the store completed %.0f %s per second while other checks ran. Slowness is not a violation, "+
-			"but at this speed about %.0f concurrent calls would use up the default call timeout of 10 s",
-			rate, what, 10*rate)
+			"but at this speed about %.0f concurrent calls would use up the default call timeout of 10 s; %s",
+			rate, what, 10*rate, speedAdvice)
 	}
 }
 
@@ -61,7 +64,8 @@ func burstSize(r *kit.Run, c *kit.Client, n, calls int) int {
 		return n
 	}
 
-	r.Advise("a claim took %v, so the check sent %d calls at a time instead of %d", kit.Wait(perCall), size*calls, n*calls)
+	r.Advise("a claim took %v, so the check sent %d calls at a time instead of %d; %s",
+		kit.Wait(perCall), size*calls, n*calls, speedAdvice)
 	return size
 }
 

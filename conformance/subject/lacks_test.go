@@ -73,3 +73,12 @@ func TestInapplicableFaults(t *testing.T) {
 		}
 	}
 }
+
+func TestLacksShortageNamesTheKey(t *testing.T) {
+	p := withPlainServer(t, "../../plugins/redis", "default")
+	for need, key := range map[kit.Needs]string{kit.NeedSpace: `add "space:"`, kit.NeedConnections: `add "connections:"`} {
+		if got := p.Lacks(need); !strings.Contains(got, key) {
+			t.Errorf("Lacks(%v) = %q, want it to contain %s", need, got, key)
+		}
+	}
+}

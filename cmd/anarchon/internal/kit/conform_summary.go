@@ -8,9 +8,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/screen"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/report"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // summarize prints the short form of a report, without the verdict and the conclusion of a failure.
@@ -18,6 +20,9 @@ import (
 func summarize(s *screen.Screen, r *report.Report, dir string) {
 	c := r.Certificate()
 	printHeading(s, c)
+	for _, warning := range r.RetryWarnings() {
+		s.Printf("%s\n", warning)
+	}
 	if !c.Verdict.OK {
 		return
 	}
@@ -92,7 +97,7 @@ func verdictLine(r *report.Report, hasWarned bool, err error) string {
 		limits = append(limits, "gaps")
 	}
 	hasAdvice := func(res kit.Result) bool { return len(res.Advice()) > 0 }
-	if hasWarned || slices.ContainsFunc(r.Results, hasAdvice) {
+	if hasWarned || len(r.RetryWarnings()) > 0 || slices.ContainsFunc(r.Results, hasAdvice) {
 		limits = append(limits, "warnings")
 	}
 
@@ -102,8 +107,8 @@ func verdictLine(r *report.Report, hasWarned bool, err error) string {
 	return v.Word() + ": " + tally
 }
 
-// checkProgress shows how many checks have finished, and the time left once only the observation of
-// the memory window remains.
+// checkProgress shows how many checks have finished, the first failure, and the time left once only
+// the observation of the memory window remains.
 type checkProgress struct {
 	screen *screen.Screen
 
@@ -138,6 +143,20 @@ func (p *checkProgress) add(res kit.Result) {
 		p.busy--
 	}
 	p.show()
+
+	isFirstFailure := res.Outcome.Bad() && p.failed == 1
+	if isFirstFailure && p.done < p.total { // the report follows the last check immediately
+		p.printFirstFailure(res)
+	}
+}
+
+func (p *checkProgress) printFirstFailure(res kit.Result) {
+	const maxLength = 300 // bytes; the report has the complete text
+	observed, _, _ := strings.Cut(strings.TrimSpace(res.Reason), "\n")
+	fmt.Fprintf(p.screen.Err, "first failure: %s: %s\n", res.Check.ID, output.Sanitize(textutil.Clip(observed, maxLength)))
+	if p.screen.IsTerminal() {
+		fmt.Fprint(p.screen.Err, "The other checks continue. Press Ctrl-C to stop them and see the details.\n\n")
+	}
 }
 
 func (p *checkProgress) observeUntil(end time.Time) {

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/screen"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/report"
 	"github.com/anarchon-go/anarchon/conformance/verdict"
@@ -56,6 +59,62 @@ func TestShortConclusionHasTheRulesOrTheCheck(t *testing.T) {
 		}
 		if strings.Contains(got, c.absent) {
 			t.Errorf("the conclusion has %q:\n%s", c.absent, got)
+		}
+	}
+}
+
+// printed returns what f prints on both streams of a screen.
+func printed(f func(*screen.Screen)) string {
+	var out strings.Builder
+	cmd := new(cobra.Command)
+	cmd.SetOut(&out)
+	cmd.SetErr(&out)
+
+	f(screen.ForReport(cmd))
+	screen.Close(cmd)
+	return out.String()
+}
+
+func TestPassAfterRetryIsShown(t *testing.T) {
+	r := &report.Report{
+		Verdict: verdict.Verdict{OK: true, Complete: true, Passed: 2},
+		Results: []kit.Result{
+			{Check: kit.Check{ID: "a/first"}, Outcome: kit.Pass},
+			{Check: kit.Check{ID: "a/second"}, Outcome: kit.Pass, Retries: []string{"the lease ended early\ndetails"}},
+		},
+	}
+
+	const want = "warning: a/second passed only on try 2; the first try was inconclusive: the lease ended early\n"
+	short := printed(func(s *screen.Screen) { summarize(s, r, "") })
+	for form, text := range map[string]string{"short": short, "complete": r.Table()} {
+		if !strings.Contains(text, want) || strings.Count(text, "warning: ") != 1 {
+			t.Errorf("the %s report must have only the warning %q:\n%s", form, want, text)
+		}
+	}
+
+	if got := verdictLine(r, false, nil); !strings.HasPrefix(got, "PASS, with the warnings above") {
+		t.Errorf("verdict = %q, want it to mention the warning", got)
+	}
+}
+
+func TestOnlyTheFirstFailureIsShownEarly(t *testing.T) {
+	pass := kit.Result{Outcome: kit.Pass}
+	failure := kit.Result{Check: kit.Check{ID: "a/b"}, Outcome: kit.Fail, Reason: "two winners\ndetails"}
+	for _, c := range []struct {
+		results []kit.Result
+		want    string
+	}{
+		{[]kit.Result{pass, failure, pass, failure, pass}, "first failure: a/b: two winners\n"},
+		{[]kit.Result{pass, failure}, ""},
+	} {
+		got := printed(func(s *screen.Screen) {
+			progress := newCheckProgress(s, make([]kit.Check, len(c.results)), func(kit.Check) bool { return true })
+			for _, res := range c.results {
+				progress.add(res)
+			}
+		})
+		if got != c.want {
+			t.Errorf("%d checks: got %q, want %q", len(c.results), got, c.want)
 		}
 	}
 }

@@ -61,10 +61,7 @@ func (f *scenarioFlags) runScenarios(
 		errs = append(errs, scenarios.Pictures(f.pictures, results))
 	}
 
-	counts := tally{}
-	for _, r := range results {
-		counts[outcomeOf(r)]++
-	}
+	counts := tallyOf(results)
 	if counts[failedOutcome] > 0 {
 		errs = append(errs, fmt.Errorf("%d of %d scenario runs failed", counts[failedOutcome], len(results)))
 	}
@@ -81,8 +78,28 @@ const (
 // tally counts the scenario runs by outcome.
 type tally map[string]int
 
+// retriedKey is the key under which a tally also counts the runs that passed only in a retry.
+const retriedKey = "retried"
+
+func tallyOf(results []*scenarios.Result) tally {
+	counts := tally{}
+	for _, r := range results {
+		counts[outcomeOf(r)]++
+		if passedInRetry(r) {
+			counts[retriedKey]++
+		}
+	}
+	return counts
+}
+
+func passedInRetry(r *scenarios.Result) bool { return outcomeOf(r) == passedOutcome && r.Again != "" }
+
 func (t tally) String() string {
-	return fmt.Sprintf("%d passed, %d failed, %d not applicable", t[passedOutcome], t[failedOutcome], t[skippedOutcome])
+	passed := fmt.Sprintf("%d passed", t[passedOutcome])
+	if n := t[retriedKey]; n > 0 {
+		passed += fmt.Sprintf(" (%d only in a retry)", n)
+	}
+	return fmt.Sprintf("%s, %d failed, %d not applicable", passed, t[failedOutcome], t[skippedOutcome])
 }
 
 // scenariosVerdict returns the verdict of a command that was not interrupted. t is nil for -chaos and -takeovers.
@@ -117,7 +134,7 @@ func outcomeOf(r *scenarios.Result) string {
 	return failedOutcome
 }
 
-// summarizeScenarios prints one row for each scenario, and why some did not apply.
+// summarizeScenarios prints one row for each scenario, and why some were retried or did not apply.
 func summarizeScenarios(s *screen.Screen, results []*scenarios.Result, namesBackends bool) {
 	results = slices.SortedFunc(slices.Values(results), func(a, b *scenarios.Result) int {
 		return cmp.Or(a.Scenario.ID-b.Scenario.ID, strings.Compare(a.Backend, b.Backend))
@@ -148,6 +165,11 @@ func summarizeScenarios(s *screen.Screen, results []*scenarios.Result, namesBack
 
 	s.Table(rows)
 	s.Printf("")
+	for _, r := range results {
+		if passedInRetry(r) {
+			s.Printf("warning: scenario %d on %s was %s", r.Scenario.ID, r.Backend, r.Again)
+		}
+	}
 	for _, reason := range reasons {
 		s.Printf("Not tested: %s (%s).", strings.Join(skipped[reason], ", "), reason)
 	}

@@ -7,6 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/screen"
+	"github.com/anarchon-go/anarchon/conformance/scenarios"
 )
 
 func TestChooseScenarios(t *testing.T) {
@@ -88,5 +91,23 @@ func TestScenariosVerdict(t *testing.T) {
 		if got := scenariosVerdict(c.counts, c.hasWarned, c.err); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%v, error %v: got %q, want it to start with %q", c.counts, c.err, got, c.want)
 		}
+	}
+}
+
+func TestRetriedScenarioIsShown(t *testing.T) {
+	results := []*scenarios.Result{
+		{Scenario: &scenarios.Scenario{ID: 1, Title: "One"}, Backend: "sqlite"},
+		{Scenario: &scenarios.Scenario{ID: 2, Title: "Two"}, Backend: "sqlite", Again: "retried in isolation: the machine was busy"},
+	}
+
+	const warning = "warning: scenario 2 on sqlite was retried in isolation: the machine was busy\n"
+	text := printed(func(s *screen.Screen) { summarizeScenarios(s, results, false) })
+	if !strings.Contains(text, warning) || strings.Count(text, "warning: ") != 1 {
+		t.Errorf("the summary must have only the warning %q:\n%s", warning, text)
+	}
+
+	const want = "PASS: 2 passed (1 only in a retry), 0 failed, 0 not applicable"
+	if got := scenariosVerdict(tallyOf(results), false, nil); got != want {
+		t.Errorf("verdict = %q, want %q", got, want)
 	}
 }
