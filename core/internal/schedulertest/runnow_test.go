@@ -86,7 +86,7 @@ func TestRunNowIsRefused(t *testing.T) {
 		// Invalid requests.
 		at(10 * time.Minute)
 		wantError(t, b.RunNow(t.Context(), "other", 0, kim), core.ErrUnknownJob, `job "other"`)
-		wantError(t, b.RunNow(t.Context(), "job", 0, core.By{}), store.ErrInvalid, "by is empty")
+		wantError(t, b.RunNow(t.Context(), "job", 0, core.By{}), store.ErrInvalid, "Who is empty")
 		wantError(t, b.RunNow(t.Context(), "job", 1<<60, kim), store.ErrInvalid, "slot")
 		wantError(t, b.RunNow(t.Context(), "job", time.Now().Add(-time.Hour).UnixMilli(), kim), core.ErrRefused, "the request is 1h old", "send a new request")
 		wantError(t, b.RunNow(t.Context(), "job", time.Now().Add(time.Hour).UnixMilli(), kim), core.ErrRefused, "ahead of the store's clock")
