@@ -45,7 +45,7 @@ func TestPrintedCommandRepeatsTheFailure(t *testing.T) {
 	}
 
 	out, _ := execSuite(t, "-plugin", plugin, "-variant", "good", "-config", "mood=panic", "-seed", "5", "-test.run", "TestConformance/claim/running$")
-	_, command, _ := strings.Cut(out, "again:  ")
+	_, command, _ := strings.Cut(out, "again:\n")
 	command, _, _ = strings.Cut(command, "\n")
 	wantOutput(t, execShell(t, t.TempDir(), command), "in a bad mood", "variant good, seed 5: 0 passed, 1 failed")
 }

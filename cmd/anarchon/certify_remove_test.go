@@ -61,6 +61,7 @@ func (b thirdParty) Configure(ctx context.Context, cfg storekit.Config) error {
 
 const (
 	thirdPartyWarning = "a crash loses claims"
+	thirdPartyCommand = "mydb vacuum --database 'a, or b' --tables jobs,attempts"
 	textWithEscapes   = "full \x1b]0;title\a \u009b2J" // would set a terminal's title, and clear its screen
 )
 
@@ -70,6 +71,8 @@ func (b thirdParty) Describe(ctx context.Context) (store.Description, error) {
 	switch b.behavior {
 	case "quiet-sqlite":
 		d.Warnings = nil
+	case "command-in-warning":
+		d.Warnings = []string{"the table is full; run:\n\t" + thirdPartyCommand + "\nand restart the server"}
 	case "escapes-in-warning":
 		d.Warnings = []string{textWithEscapes}
 	}

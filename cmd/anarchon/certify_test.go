@@ -123,7 +123,7 @@ func TestCertifyInService(t *testing.T) {
 	args := []string{"certify", "-plugin", plugin, "-config", "url=" + url, "-config", "namespace=shop", "-jobs", jobs, "-scaled", "2s"}
 	code, out, errs := runCommand(t, args...)
 	option := regexp.MustCompile(`large enough for all jobs if every instance sets (duplicateWindow=\S+)`).FindStringSubmatch(out)
-	edit := regexp.MustCompile(`first: .*nats stream edit (\S+) --max-age=(\w+)\nthe memory window is`).FindStringSubmatch(out)
+	edit := regexp.MustCompile(`first: .*\n\tnats stream edit (\S+) --max-age=(\w+)\nthe memory window is`).FindStringSubmatch(out)
 	if code != cli.ExitFailed {
 		t.Fatalf("exit code %d, want %d\n%s%s", code, cli.ExitFailed, out, errs)
 	}

@@ -38,7 +38,7 @@ func TestCronBecomesReadyAfterGrant(t *testing.T) {
 	p := startAs("app")
 	body := p.awaitReadiness(http.StatusServiceUnavailable, "lacks DELETE on table")
 
-	_, grant, found := strings.Cut(body, "have an administrator run ")
+	_, grant, found := strings.Cut(body, "have an administrator run:\n\t")
 	if !found {
 		t.Fatalf("body = %q, want a statement for an administrator", body)
 	}

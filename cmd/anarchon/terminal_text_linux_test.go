@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -38,7 +39,7 @@ func TestServerTextCannotActOnTerminal(t *testing.T) {
 	}
 }
 
-// The shell would expand the path between double quotes.
+// The plugin's name ends like a sentence, and the shell would expand the path between double quotes.
 func TestPrintedCommandKeepsItsWords(t *testing.T) {
 	t.Parallel()
 	plugin, path := populatedStore(t, time.Hour)
@@ -47,7 +48,12 @@ func TestPrintedCommandKeepsItsWords(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	term := cmdtest.StartOnTerminal(t, 40, terminalCommand(t, anarchon, "certify", "-plugin", plugin, "-config", "path="+renamed))
+	dotted := filepath.Join(t.TempDir(), "plugin.")
+	if err := os.Symlink(plugin, dotted); err != nil {
+		t.Fatal(err)
+	}
+
+	term := cmdtest.StartOnTerminal(t, 40, terminalCommand(t, anarchon, "certify", "-plugin", dotted, "-config", "path="+renamed))
 	term.Await("s left")
 	term.Interrupt()
 	_, lines := term.Wait()
@@ -60,5 +66,30 @@ func TestPrintedCommandKeepsItsWords(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%s: %v\n%s", lines[i], err, words)
 	}
-	wantText(t, string(words), "\n"+plugin+"\n", "\npath="+renamed+"\n", "\n-remove\n")
+	wantText(t, string(words), "\n"+dotted+"\n", "\npath="+renamed+"\n", "\n-remove\n")
+}
+
+func TestJobNameCannotPoseAsCommand(t *testing.T) {
+	t.Parallel()
+	_, path := populatedStore(t, time.Hour)
+	jobs := writeJobs(t, "jobs:\n- {name: 'x, run `echo hello`', schedule: every 2s, jitter: 1s}\n")
+
+	_, lines := cmdtest.StartOnTerminal(t, 80, quietCommand(t, "doctor", path, "-jobs", jobs)).Wait()
+	screen := strings.Join(lines, "\n")
+	wantText(t, screen, "REFUSED x, run `echo hello`: breaks")
+	wantNoText(t, screen, "    echo hello")
+}
+
+func TestWarningKeepsItsCommandOnOneRow(t *testing.T) {
+	t.Parallel()
+	_, path := populatedStore(t, time.Hour)
+	flags := thirdPartyFlags(t, "command-in-warning", path)
+
+	for _, args := range [][]string{{"doctor"}, {"doctor", "-v"}} {
+		_, lines := cmdtest.StartOnTerminal(t, 40, terminalCommand(t, anarchon, slices.Concat(args, flags)...)).Wait()
+		wantText(t, strings.Join(lines, "\n"), "\n    "+thirdPartyCommand+"\n")
+	}
+
+	_, piped, _ := runCommand(t, slices.Concat([]string{"doctor"}, flags)...)
+	wantText(t, piped, "\n\t"+thirdPartyCommand+"\n")
 }

@@ -60,7 +60,7 @@ func (r *Report) Conclusion(prefix, dir string, again func(id string) string) st
 	}
 	if len(failures) > 0 {
 		writeFailure(&b, prefix, failures[0])
-		fmt.Fprintf(&b, "  again:  %s\n", again(failures[0].Check.ID))
+		fmt.Fprintf(&b, "  again:\n\t%s\n", again(failures[0].Check.ID))
 	}
 
 	return strings.TrimSuffix(b.String(), "\n")

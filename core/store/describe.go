@@ -29,6 +29,7 @@ type Description struct {
 	Settings []Setting
 	// Warnings lists problems that the operator should know about. Each warning names
 	// the setting and the remedy. The host logs them, so the plugin does not need to.
+	// A command to copy goes on a line of its own that starts with a tab.
 	Warnings []string
 	// Format is the version of the stored data format, starting at 1.
 	Format int

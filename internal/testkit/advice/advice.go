@@ -15,17 +15,19 @@ func Copy(t testing.TB, err error, start string) string {
 	return CopyFromLog(t, line.String(), start)
 }
 
-// CopyFromLog returns the text from start to the end of the quoted value that contains it, without
-// removing any escapes. It ends the test if the log lacks start.
+// CopyFromLog returns the command that begins with start, without removing any escapes. It ends the
+// test unless the log has such a command on a line of its own, after a tab.
 func CopyFromLog(t testing.TB, log, start string) string {
 	t.Helper()
-	i := strings.Index(log, start)
+	const mark = `\n\t`
+	i := strings.Index(log, mark+start)
 	if i < 0 {
-		t.Fatalf("no advice starts with %q in: %s", start, log)
+		t.Fatalf("no command starts with %q in: %s", start, log)
 	}
+	i += len(mark)
 
 	end := i
-	for ; end < len(log) && log[end] != '"'; end++ {
+	for ; end < len(log) && log[end] != '"' && !strings.HasPrefix(log[end:], `\n`); end++ {
 		if log[end] == '\\' {
 			end++
 		}

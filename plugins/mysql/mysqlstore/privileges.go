@@ -28,7 +28,7 @@ func (s *server) checkPrivileges(ctx context.Context, conn *sql.Conn, remedy str
 	}
 
 	if missing := missingPrivileges(ctx, conn, s.table); len(missing) > 0 {
-		s.cannotRunJobs = fmt.Sprintf("user %s lacks %s on table %s, so it %s; have an administrator run %s",
+		s.cannotRunJobs = fmt.Sprintf("user %s lacks %s on table %s, so it %s; have an administrator run:\n\t%s",
 			s.user, strings.Join(missing, ", "), quote(s.table), inspection.CannotRunJobs, remedy)
 	}
 }

@@ -85,7 +85,7 @@ func TestEachMissingPrivilegeIsNamed(t *testing.T) {
 				if privilege == "SELECT" && test.create && !isRefused {
 					t.Errorf("problem = %q, want a refused start", got)
 				}
-				if !strings.Contains(got, "have an administrator run "+test.remedy) {
+				if !strings.Contains(got, "have an administrator run:\n\t"+test.remedy) {
 					t.Errorf("problem = %q, want the remedy %s", got, test.remedy)
 				}
 			})

@@ -37,7 +37,7 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 		return nil
 	}
 	return fmt.Errorf("nats: could not remove the streams %s: %w; "+
-		"as a user who may publish to $JS.API.STREAM.DELETE.NAME, run %s",
+		"as a user who may publish to $JS.API.STREAM.DELETE.NAME, run:\n\t%s",
 		strings.Join(left, " and "), errors.Join(errs...), strings.Join(commands, "; "))
 }
 

@@ -41,5 +41,5 @@ func (insp *inspector) checkEmptied(ctx context.Context) error {
 // needsOwner explains how to set up an emptied schema if the role may not.
 func (f *facts) needsOwner(schema string) string {
 	return fmt.Sprintf("the tables of schema %q are empty, and role %q cannot set them up again because it is not the owner: "+
-		"save the owner's URL in the file owner-url.txt and run %s", schema, f.role, f.setupCommand(schema))
+		"save the owner's URL in the file owner-url.txt and run:\n\t%s", schema, f.role, f.setupCommand(schema))
 }

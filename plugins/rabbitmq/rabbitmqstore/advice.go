@@ -17,7 +17,7 @@ const excludeFromPolicy = "keep the policy for the other queues, and change its 
 // the old log again.
 func recreateAdvice(vhost, queue string) string {
 	return fmt.Sprintf("stop all instances for slotTtl, so that no slot runs twice, "+
-		"and meanwhile delete the log and its history: rabbitmqctl delete_queue -p %s %s", textutil.ShellWord(vhost), queue)
+		"and meanwhile delete the log and its history:\n\trabbitmqctl delete_queue -p %s %s", textutil.ShellWord(vhost), queue)
 }
 
 // addReplicaCommand returns the command that adds a replica of a log on the node where it is run.

@@ -98,6 +98,6 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 		errs = append(errs, err)
 	}
 
-	return fmt.Errorf("rabbitmq: could not delete the queue %s: %w; remove it with rabbitmqctl delete_queue -p %s %[1]s",
+	return fmt.Errorf("rabbitmq: could not delete the queue %s: %w; remove it with:\n\trabbitmqctl delete_queue -p %s %[1]s",
 		l.name, errors.Join(errs...), textutil.ShellWord(set.nodes[0].vhost))
 }

@@ -194,7 +194,7 @@ func streamSettingsError(seconds, ids, key, wantSeconds, wantIDs string) error {
 	return fmt.Errorf("%w: redis: the job's stream has IDMP-DURATION %s and IDMP-MAXSIZE %s, "+
 		"and the option duration or maxSize is smaller. Raise the option, because changing the stream clears its deduplication state. "+
 		"Or, once no instance has the larger value and no late claim can arrive, select the store's database in redis-cli "+
-		"and run XCFGSET '%s' IDMP-DURATION %s IDMP-MAXSIZE %s",
+		"and run:\n\tXCFGSET '%s' IDMP-DURATION %s IDMP-MAXSIZE %s",
 		store.ErrNotApplied, seconds, ids, key, wantSeconds, wantIDs)
 }
 

@@ -78,7 +78,7 @@ func appendonlyWarning(b *Backend) string {
 }
 
 // remedyStep matches a command to run, a field of INFO to wait for, or a line for the configuration.
-var remedyStep = regexp.MustCompile(`run (CONFIG [^,;]+)|(\w+:\w+)|(?:put|set) (\w+ (?:yes|no))`)
+var remedyStep = regexp.MustCompile(`\t(CONFIG .+)|(\w+:\w+)|(?:put|set) (\w+ (?:yes|no))`)
 
 // followRemedy takes the steps in the text of a warning, in their order.
 func followRemedy(t *testing.T, p *proc, configFile, warning string) {

@@ -19,7 +19,7 @@ func (r DoctorReport) summarize(s *screen.Screen) {
 
 	printFindings(s, "warning: ", r.allWarnings())
 	if len(r.Abandoned) > 0 {
-		s.Printf("\n%s", strings.ReplaceAll(abandonedAdvice, "\n", " "))
+		s.Printf("\n%s", strings.ReplaceAll(abandonedAdvice, "\n", " ")+closeCommand)
 	}
 
 	// A job whose timing is valid still cannot run on a store with a fault.

@@ -169,8 +169,7 @@ func testPostgresAdvice(t *testing.T, d *database) {
 		}
 
 		// The setup command creates the schema before the first start, and again under a running service.
-		command, _, _ := strings.Cut(advice.Copy(t, s.startError(), "anarchon store"), " or ")
-		runInShell(t, command, d.url("owner"))
+		runInShell(t, advice.Copy(t, s.startError(), "anarchon store"), d.url("owner"))
 		b := s.start()
 
 		d.exec("DROP SCHEMA " + schema + " CASCADE")
