@@ -44,9 +44,9 @@ func TestFailedRunIsShortAndEndsWithTheFirstFailure(t *testing.T) {
 	// The last lines give the cause of the first failure, and the command that repeats it.
 	_, first, _ := strings.Cut(out, "conformance: FAILED "+filepath.Base(plugin)+"/good: ")
 	first, _, _ = strings.Cut(first, ":")
-	end := lines[len(lines)-3:] // go test adds the line FAIL
+	end := lines[len(lines)-4:] // the command follows "again:", and go test adds the line FAIL
 	runFlag := "-run '^TestConformance$/^" + strings.Replace(first, "/", "$/^", 1) + "$'"
-	if !strings.Contains(end[0], "likely cause: ") || !strings.Contains(end[1], runFlag) {
+	if !strings.Contains(end[0], "likely cause: ") || !strings.Contains(end[2], runFlag) {
 		t.Errorf("the output does not end with the cause and the command for %s:\n%s", first, out)
 	}
 

@@ -26,6 +26,8 @@ func (removingBackend) Remove(_ context.Context, cfg Config) error {
 		fmt.Fprintln(os.Stderr, login)
 	case "panic":
 		panic(login)
+	case "denied":
+		return errors.New("denied; run:\n\tmydb drop denied")
 	}
 
 	if got := cfg.String("namespace"); got != "own" {
@@ -47,6 +49,7 @@ func TestRemove(t *testing.T) {
 	}{
 		{"forgetful", own, "", ""},
 		{"forgetful", other, "", "left is other, for [secret]"},
+		{"forgetful", map[string]any{"namespace": "denied"}, "", "\n\tmydb drop denied\n"}, // the exit status is no part of the command
 		{"forgetful", nil, "", "names no namespace"}, // a service may be using the default namespace
 		{"forgetful", own, strings.Repeat("0", 64), "it was not started"},
 		{"plugin", own, "", "the plugin can't remove a namespace"},
