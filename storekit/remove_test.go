@@ -50,7 +50,7 @@ func TestRemove(t *testing.T) {
 		{"forgetful", own, "", ""},
 		{"forgetful", other, "", "left is other, for [secret]"},
 		{"forgetful", map[string]any{"namespace": "denied"}, "", "\n\tmydb drop denied\n"}, // the exit status is no part of the command
-		{"forgetful", nil, "", "names no namespace"}, // a service may be using the default namespace
+		{"forgetful", nil, "", "names no namespace"},                                       // a service may be using the default namespace
 		{"forgetful", own, strings.Repeat("0", 64), "it was not started"},
 		{"plugin", own, "", "the plugin can't remove a namespace"},
 		{"goes deaf", own, "", "the plugin can't remove a namespace"}, // like a plugin that was built before Remove existed
