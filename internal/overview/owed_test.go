@@ -88,7 +88,7 @@ func TestWaitingSlot(t *testing.T) {
 		if j.Last.ByHand {
 			history = []store.Attempt{j.Last, last}
 		}
-		j.Summarize(Schedule(j.ScheduleText()), history, 0, true)
+		j.Summarize(Schedule(j.ScheduleText()), history, len(history), true)
 
 		var got []string
 		add := func(what string, slot time.Time, detail string) {

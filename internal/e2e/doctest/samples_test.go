@@ -44,6 +44,7 @@ func TestSamplesHaveRealHeadings(t *testing.T) {
 	}{
 		{"docs/start/getting-started.md", "anarchon runs", nil},
 		{"docs/start/getting-started.md", "anarchon runs report", []string{"error: "}},
+		{"docs/operations/monitoring.md", "anarchon runs report", []string{"Slots that", "claimed the", "the schedule"}},
 		{"docs/operations/monitoring.md", "anarchon runs -overview report", []string{"not run: ", "Slots that", "claimed the", "the schedule"}},
 	}
 

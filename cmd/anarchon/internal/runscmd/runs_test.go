@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// The tables fit into 110 columns with pod names as instances, and the distinguishing end of a
+// In a pipe, the tables fit into 110 columns with pod names as instances, and the distinguishing end of a
 // longer name stays visible.
 func TestRunsFit(t *testing.T) {
 	const pod = "invoices-6f7d8c9b5d-x2k4q-1-72120f64"
