@@ -1,10 +1,13 @@
 package main
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // TestStopOnSQLite checks the output and exit codes of anarchon stop, close and trigger on a SQLite
@@ -22,4 +25,35 @@ func TestStopOnSQLite(t *testing.T) {
 		{`trigger a b`, cli.ExitUsage, "", "anarchon: got 2 arguments; name one job\n"},
 		{`trigger n -failed -again`, cli.ExitUsage, "", "anarchon: give -again or -failed, not both\n"},
 	})
+}
+
+// No instance runs, so each request is stored, and withdrawn after the timeout.
+func TestSlotNowRequestsNewSlot(t *testing.T) {
+	plugin, path := populatedStore(t, time.Minute)
+	s := open(t, plugin, path)
+	overdue := time.Now().Add(-time.Hour).UTC().Truncate(time.Second)
+	definition := control.Definition{Schedule: "at " + overdue.Format(time.RFC3339)}
+	definitions := func() map[string]control.Definition {
+		return map[string]control.Definition{"plain": definition, "new": definition}
+	}
+	if _, err := operator.RegisterJobs(t.Context(), s, []string{"plain", "new"}, definitions); err != nil {
+		t.Fatal(err)
+	}
+
+	for line, wantRerun := range map[string]int64{"trigger plain": overdue.UnixMilli(), "trigger new -slot now": 0} {
+		args := append(strings.Fields(line), "-timeout", "1s", "-plugin", plugin, "-config", "path="+path)
+		_, _, errs := runCommand(t, args...)
+
+		records, err := operator.Read(t.Context(), s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		request := control.Find(records.Namespace.Value.Requests, func(r control.Request) bool { return r.Job == args[1] })
+		if request == nil {
+			t.Fatalf("%s stored no request:\n%s", line, errs)
+		}
+		if request.Rerun != wantRerun {
+			t.Errorf("%s: Rerun = %d, want %d", line, request.Rerun, wantRerun)
+		}
+	}
 }

@@ -3,6 +3,7 @@ package operator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -81,7 +82,7 @@ func readJobRuns(ctx context.Context, s store.Store, req TriggerRequest, viewedA
 	}
 
 	runs.Unfinished, err = Unfinished(ctx, s, req.Job)
-	if err == nil {
+	if err == nil || errors.Is(err, store.ErrUnsupported) { // a claim-only store lists no unfinished runs
 		runs.Attempts, err = History(ctx, s, req.Job, store.MaxHistory)
 	}
 	if err != nil {
@@ -125,6 +126,7 @@ func (j *JobRuns) Manual(n *control.Namespace) []ManualRun {
 			known.Rerun = r.Rerun
 		case r.Outcome == control.Started, r.Outcome == control.Unknown:
 			run := ManualRun{Slot: r.Slot, Rerun: r.Rerun, Who: r.Who, StartedAt: r.Slot}
+			run.Unfinished = findRun(j.Unfinished, r.Job, r.Slot) != nil
 			if r.Slot > j.State.Newest { // granted after j was read
 				run.StartedAt = r.ClosedAt
 				run.Unfinished = r.Outcome == control.Started && r.EndedAt == 0
@@ -178,8 +180,21 @@ func (r *TriggerRequest) refuseDuplicate(runs []ManualRun, viewedAt int64) error
 	return &DuplicateError{Earlier: *earlier}
 }
 
-// CheckDuplicate returns the [DuplicateError] with which [Trigger] would refuse req, and changes
-// nothing. req.Rerun must be resolved, and records must be current, or zero if the store keeps none.
+// ErrRetried refuses a repeat of a slot whose retry may already be doing the work.
+const ErrRetried = Refusal("a retry of the slot is in progress or has just succeeded; check its result before you repeat the slot")
+
+// refuseRetried returns [ErrRetried] if a retry of r's slot is unfinished, or has succeeded after viewedAt.
+// The request would otherwise wait for the retry, and run the slot again whatever the result.
+func (r *TriggerRequest) refuseRetried(state *store.JobState, viewedAt int64) error {
+	isResultUnseen := state.Unfinished || state.Last.EndedAt > viewedAt
+	if IsRetried(state, r.Rerun) && isResultUnseen && state.Last.Slot > r.AgainAfter {
+		return triggerRefusal{ErrRetried}
+	}
+	return nil
+}
+
+// CheckDuplicate returns the [DuplicateError] or [ErrRetried] with which [Trigger] would refuse req, and
+// changes nothing. req.Rerun must be resolved, and records must be current, or zero if the store keeps none.
 // A run whose stored slot is req.ID is the request's own, which Scheduler.RunNow has started.
 func CheckDuplicate(ctx context.Context, s store.Store, req TriggerRequest, records *control.Snapshot) error {
 	viewedAt := req.viewedAt(records.Now)
@@ -192,5 +207,5 @@ func CheckDuplicate(ctx context.Context, s store.Store, req TriggerRequest, reco
 	if slices.ContainsFunc(runs, func(run ManualRun) bool { return run.Slot == req.ID }) {
 		return nil
 	}
-	return req.refuseDuplicate(runs, viewedAt)
+	return cmp.Or(req.refuseDuplicate(runs, viewedAt), req.refuseRetried(&jobRuns.State, viewedAt))
 }

@@ -54,3 +54,17 @@ func TestNewSlotOfOverdueOneOffJob(t *testing.T) {
 		}
 	})
 }
+
+// If a job allows overlap, later runs can push a long repeat out of the history.
+func TestUnfinishedRepeatIsFoundWithoutHistory(t *testing.T) {
+	const slot, repeat = 1000, 2000
+	runs := operator.JobRuns{
+		State:      store.JobState{Job: "a", Granted: true, Newest: 3000},
+		Unfinished: []store.UnfinishedRun{{Job: "a", Slot: repeat}},
+	}
+	n := &control.Namespace{Requests: []control.Request{{Job: "a", Who: "lee", Rerun: slot, Slot: repeat, Outcome: control.Started}}}
+
+	if operator.FindRepeat(runs.Manual(n), slot) == nil {
+		t.Error("FindRepeat = nil, want the unfinished repeat")
+	}
+}

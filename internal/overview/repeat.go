@@ -21,8 +21,9 @@ func (u *UndoneSlot) Outcome() string {
 }
 
 // FindUndoneSlot returns the slot that a plain trigger repeats: the job's newest scheduled slot, if it
-// was missed or its last result is a failure. Otherwise it returns nil. A slot stays undone while a
-// repeat is in progress, so that a second trigger is refused instead of starting a new slot.
+// was missed or its last result is a failure. Otherwise it returns nil. Later slots that were skipped or
+// have not started do not count. A slot stays undone while a repeat is in progress, so that a second
+// trigger is refused instead of starting a new slot.
 //
 // The arguments are those of [Job.CheckHistory], which must be called first.
 func (j *Job) FindUndoneSlot(s core.Schedule, attempts []store.Attempt) *UndoneSlot {
