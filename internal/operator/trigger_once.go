@@ -32,7 +32,7 @@ func (r *ManualRun) Outcome() string {
 		return "has not finished"
 	case r.Status == store.StatusSuccess:
 		return "succeeded"
-	case r.Status == 0:
+	case r.Status == 0, r.Status == store.StatusRunning: // a claim-only store does not show whether the run is alive
 		return "has no stored result"
 	}
 	return "did not succeed"
@@ -81,11 +81,12 @@ func readJobRuns(ctx context.Context, s store.Store, req TriggerRequest, viewedA
 		return runs, nil
 	}
 
+	// A claim-only store lists no unfinished runs, and may keep no history.
 	runs.Unfinished, err = Unfinished(ctx, s, req.Job)
-	if err == nil || errors.Is(err, store.ErrUnsupported) { // a claim-only store lists no unfinished runs
+	if err == nil || errors.Is(err, store.ErrUnsupported) {
 		runs.Attempts, err = History(ctx, s, req.Job, store.MaxHistory)
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, store.ErrUnsupported) {
 		return JobRuns{}, fmt.Errorf("%w: %v", store.ErrNotApplied, err)
 	}
 	return runs, nil
