@@ -59,6 +59,21 @@ func (j *Job) FindUndoneSlot(s core.Schedule, attempts []store.Attempt) *UndoneS
 	return &UndoneSlot{Slot: newest.For}
 }
 
+// JustRepeatedSlot returns the job's newest past slot if the job's last run is a successful repeat of
+// that slot, and otherwise 0.
+func (j *Job) JustRepeatedSlot() int64 {
+	s := Schedule(j.ScheduleText())
+	if s == nil || j.Unfinished || j.Last.Status != store.StatusSuccess {
+		return 0
+	}
+
+	_, rerun := j.Origin(j.Last)
+	if s.Prev(store.Time(j.Now)).UnixMilli() != rerun {
+		return 0
+	}
+	return rerun
+}
+
 // CanRerun reports whether an operator can request a run of a past slot. Only a lease store has
 // definitions.
 func (j *Job) CanRerun() bool { return j.Record.Definition != nil }

@@ -211,8 +211,16 @@ func TestPlainTriggerRepeatsFailedSlot(t *testing.T) {
 		if notices := j.run(plain); !strings.Contains(notices, want) {
 			t.Errorf("notices = %q, want %q in them", notices, want)
 		}
+		j.wantRefusal(plain, "succeeded")
+		if _, err := j.trigger(plain, true); err != nil {
+			t.Fatal(err)
+		}
+		j.wantRuns(j.hour(1), j.hour(1))
+
+		// A run of a new slot ends the refusal.
+		j.run(operator.TriggerRequest{NewSlot: true})
 		j.run(plain)
-		j.wantRuns(j.hour(1), 0)
+		j.wantRuns(j.hour(1), j.hour(1), 0, 0)
 	})
 }
 
