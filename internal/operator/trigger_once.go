@@ -159,7 +159,8 @@ func FindRepeat(runs []ManualRun, slot int64) *ManualRun {
 		if slot == 0 || run.Rerun != slot {
 			continue
 		}
-		if run.Unfinished || isNewest && run.Status == store.StatusSuccess {
+		isLastSuccess := isNewest && run.Status == store.StatusSuccess
+		if run.Unfinished || isLastSuccess {
 			return &runs[i]
 		}
 		isNewest = false
