@@ -28,6 +28,7 @@ type proxy struct {
 
 	asking atomic.Bool  // the last data came from the client
 	trips  atomic.Int32 // the number of round trips
+	bytes  atomic.Int64 // the traffic in both directions
 }
 
 // newProxy returns settings that go through a proxy.
@@ -57,6 +58,7 @@ func (p *proxy) inject(f fault) {
 // request inspects data from the client. It would miss a request that is split across packets, but
 // the tests' requests are small.
 func (p *proxy) request(b []byte) ([]byte, bool) {
+	p.bytes.Add(int64(len(b)))
 	if p.take(swallowRequest) {
 		return nil, true
 	}
@@ -71,6 +73,7 @@ var readyForQuery = []byte{'Z', 0, 0, 0, 5, 'I'}
 
 func (p *proxy) answer(b []byte) ([]byte, bool) {
 	p.asking.Store(false)
+	p.bytes.Add(int64(len(b)))
 	switch {
 	case p.take(swallowAnswer):
 		return nil, true

@@ -61,4 +61,13 @@ func TestStandbys(t *testing.T) {
 	if !strings.Contains(fmt.Sprint(out, err), "the server is a standby") {
 		t.Errorf("reading control records on the standby: %s, %v; want an error", out, err)
 	}
+
+	// A poll calls that function if its statement returns no row.
+	poll := "PREPARE poll AS " + sqlTemplates{set.schema, storeNow}.statements().controlRecord
+	for port, want := range map[string]string{"5432": "(1 row)", "5433": "(0 rows)"} {
+		out, err := c.Exec(t.Context(), "psql", "-U", "postgres", "-p", port, "-c", poll, "-c", "EXECUTE poll('default', 'k')")
+		if !strings.Contains(out, want) {
+			t.Errorf("polling for a control record on port %s: %s, %v; want %s", port, out, err, want)
+		}
+	}
 }
