@@ -215,23 +215,10 @@ func TestRetryIsNeitherLateNorSkipped(t *testing.T) {
 func TestSeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := coretest.NewStore(store.KindLease)
-		claim := func(slot int64, outcome store.Outcome) {
-			won, err := mem.Claim(t.Context(), store.ClaimRequest{
-				Job: "old", Slot: slot, ID: store.NewClaimID(), Instance: "i", Reason: store.ReasonScheduled, Lease: time.Minute,
-				MaxLate: time.Hour, Overlap: store.OverlapAllow, MaxAttempts: 1, HistorySize: 10,
-			})
-			if err != nil || won.Verdict != store.VerdictWon {
-				t.Fatalf("Claim = %+v, %v; want a grant", won, err)
-			}
-			if _, err := mem.Finish(t.Context(), store.FinishRequest{Job: "old", Slot: slot, Token: won.Token, Outcome: outcome}); err != nil {
-				t.Fatal(err)
-			}
-		}
-
 		began := time.Now()
-		claim(began.UnixMilli(), store.OutcomeSuccess)
+		recordRun(t, mem, "old", store.OutcomeSuccess)
 		time.Sleep(time.Second)
-		claim(time.Now().UnixMilli(), store.OutcomeFailed)
+		recordRun(t, mem, "old", store.OutcomeFailed)
 
 		p := newProbe(t, Config{})
 		if err := p.Seed(t.Context(), mem, "old", "new"); err != nil {
