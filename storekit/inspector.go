@@ -6,6 +6,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/inspection"
+	"github.com/anarchon-go/anarchon/storekit/internal/server"
 )
 
 // inspector is the read-only view of a backend that a plugin serves when [inspection.Env]
@@ -16,7 +17,10 @@ type inspector struct {
 	empty         *inspection.EmptyError // nil if the backend opened its store
 }
 
-var _ store.Controller = (*inspector)(nil)
+var (
+	_ store.Controller      = (*inspector)(nil)
+	_ server.HistoryBatcher = (*inspector)(nil)
+)
 
 func (i *inspector) Info() Info { return i.backend.Info() }
 
@@ -47,6 +51,16 @@ func (i *inspector) History(ctx context.Context, req store.HistoryRequest) (stor
 		return store.HistoryAnswer{Now: i.empty.Now()}, nil
 	}
 	return i.backend.History(ctx, req)
+}
+
+func (i *inspector) BatchesHistory() bool {
+	batcher, ok := i.backend.(server.HistoryBatcher)
+	return ok && i.empty == nil && batcher.BatchesHistory()
+}
+
+// HistoryBatch is called only if BatchesHistory is true.
+func (i *inspector) HistoryBatch(ctx context.Context, reqs []store.HistoryRequest) []store.Result[store.HistoryAnswer] {
+	return i.backend.(server.HistoryBatcher).HistoryBatch(ctx, reqs)
 }
 
 func (i *inspector) Jobs(ctx context.Context, req store.JobsRequest) (store.JobsAnswer, error) {

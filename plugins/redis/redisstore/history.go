@@ -9,6 +9,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/batchresult"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
@@ -19,11 +20,40 @@ const maxHistoryRuns = 500
 // History returns a page of a job's attempts. The page token is a cursor, not an offset, so adding
 // or trimming runs does not shift the pages.
 func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
-	after, err := rules.ParsePlace(q.Page)
-	if err != nil {
-		return store.HistoryAnswer{}, err
+	return batchresult.Single(b.HistoryBatch(ctx, []store.HistoryRequest{q}))
+}
+
+// BatchesHistory makes package storekit pass concurrent reads to [Backend.HistoryBatch].
+func (b *Backend) BatchesHistory() bool { return true }
+
+// HistoryBatch is [Backend.History] for several requests, in one pipeline.
+func (b *Backend) HistoryBatch(ctx context.Context, qs []store.HistoryRequest) []store.Result[store.HistoryAnswer] {
+	results := make([]store.Result[store.HistoryAnswer], len(qs))
+	places := make([]rules.Place, len(qs))
+	var sent []int // indexes into qs
+	var calls []call
+	for i, q := range qs {
+		places[i], results[i].Err = rules.ParsePlace(q.Page)
+		if results[i].Err == nil {
+			sent = append(sent, i)
+			calls = append(calls, b.historyCall(q, places[i]))
+		}
+	}
+	if len(calls) == 0 {
+		return results
 	}
 
+	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
+	defer cancel()
+	for n, r := range b.pools.claims.send(ctx, calls, nil) {
+		i := sent[n]
+		results[i].Answer, results[i].Err = b.decodeHistory(qs[i], places[i], r)
+	}
+	return results
+}
+
+// historyCall returns the call that reads the page of q, which starts after the given place.
+func (b *Backend) historyCall(q store.HistoryRequest, after rules.Place) call {
 	from := "+inf"
 	if q.Page != "" {
 		from = strconv.FormatInt(after.Slot, 10)
@@ -31,12 +61,13 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 
 	// Read two extra runs: one to detect a next page, and one because the previous page may already
 	// contain all attempts of the first run.
-	limit := min(q.Limit, maxHistoryRuns)
-	read := b.strategy.call(b.strategy.history, q.Job, from, limit+2)
+	return b.strategy.call(b.strategy.history, q.Job, from, min(q.Limit, maxHistoryRuns)+2)
+}
 
-	var answer store.HistoryAnswer
+// decodeHistory returns the page in the reply to [Backend.historyCall].
+func (b *Backend) decodeHistory(q store.HistoryRequest, after rules.Place, r reply) (answer store.HistoryAnswer, err error) {
 	var damage error
-	answer.Now, err = b.query(ctx, b.pools.claims, read, func(d *decoder) {
+	answer.Now, err = decodeQuery(b.strategy.history, r, func(d *decoder) {
 		slot := d.number()
 		attempts, err := parseAttempts(slot, d.text())
 		answer.Attempts = append(answer.Attempts, attempts...)
@@ -53,7 +84,7 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	slices.SortFunc(answer.Attempts, func(a, b store.Attempt) int {
 		return cmp.Or(cmp.Compare(b.Slot, a.Slot), cmp.Compare(b.Attempt, a.Attempt))
 	})
-	backend.CutHistory(&answer, limit)
+	backend.CutHistory(&answer, min(q.Limit, maxHistoryRuns))
 	return answer, nil
 }
 
