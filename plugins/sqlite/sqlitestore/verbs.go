@@ -46,7 +46,12 @@ func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []s
 
 // Pause pauses a job, or ends its pause, in a transaction of its own.
 func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
-	return batchresult.Single(batch(ctx, b, []store.PauseRequest{q}, (*step).pause))
+	return batchresult.Single(b.PauseBatch(ctx, []store.PauseRequest{q}))
+}
+
+// PauseBatch pauses or resumes jobs in order in one transaction.
+func (b *Backend) PauseBatch(ctx context.Context, qs []store.PauseRequest) []store.Result[store.PauseAnswer] {
+	return batch(ctx, b, qs, (*step).pause)
 }
 
 // batch applies the requests in order in one transaction. If the transaction fails, its error is

@@ -1,0 +1,91 @@
+package postgresstore
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// Pause pauses or resumes a job.
+func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
+	var a store.PauseAnswer
+	call := func(s *schema) (string, []any) {
+		return s.sql.pause, []any{b.namespace(), []byte(q.Job), q.Until, []byte(q.By), []byte(q.Why)}
+	}
+	err := b.query(ctx, b.claims, call, func(rows pgx.Rows) error {
+		return rows.Scan(append(pauseColumns(&a.Pause), &a.Now)...)
+	})
+	if err != nil {
+		return store.PauseAnswer{}, err
+	}
+	return a, nil
+}
+
+// PauseBatch pauses or resumes jobs as if in order, usually in one transaction. If one of the jobs stays
+// locked, each job gets a transaction of its own.
+func (b *Backend) PauseBatch(ctx context.Context, qs []store.PauseRequest) []store.Result[store.PauseAnswer] {
+	p := pauseBatch{b: b, qs: qs}
+	isPlain := func(q *store.PauseRequest) bool { return createsJob(q) == createsJob(&qs[0]) }
+	return sendBatch(ctx, len(qs), selectPlain(b, qs, pausedJob, isPlain), p.sendPlain, p.sendSingly)
+}
+
+func pausedJob(q *store.PauseRequest) string { return q.Job }
+
+// createsJob reports whether pause_v2 creates the row of an unknown job for q.
+func createsJob(q *store.PauseRequest) bool { return q.Until > 0 }
+
+// pauseBatch is a batch of pauses. Its send methods take the indexes of the pauses to send.
+type pauseBatch struct {
+	b  *Backend
+	qs []store.PauseRequest
+}
+
+func (p pauseBatch) sendPlain(ctx context.Context, indexes []int) ([]store.Result[store.PauseAnswer], error) {
+	jobs := byteaArray(indexes, func(i *int) string { return p.qs[*i].Job })
+	authors := byteaArray(indexes, func(i *int) string { return p.qs[*i].By })
+	reasons := byteaArray(indexes, func(i *int) string { return p.qs[*i].Why })
+	ends := make([]int64, len(indexes))
+	for pos, i := range indexes {
+		ends[pos] = p.qs[i].Until
+	}
+
+	call := func(s *schema) (string, []any) {
+		return s.sql.plainPauses, []any{p.b.namespace(), jobs, ends, authors, reasons, createsJob(&p.qs[indexes[0]])}
+	}
+	scan := func(rows pgx.Rows) (item int, r store.Result[store.PauseAnswer], err error) {
+		err = rows.Scan(append(pauseColumns(&r.Answer.Pause), &r.Answer.Now, &item)...)
+		return item, r, err
+	}
+
+	results, err := querySome(ctx, p.b, p.b.claims, len(indexes), call, scan)
+	if sqlState(err) == lockNotAvailable && errors.Is(err, store.ErrNotApplied) {
+		return slices.Repeat([]store.Result[store.PauseAnswer]{{Err: errUnhandled}}, len(indexes)), nil
+	}
+	return results, err
+}
+
+// sendSingly sends the pauses of different jobs concurrently, so that a locked job does not fail the others.
+func (p pauseBatch) sendSingly(ctx context.Context, indexes []int) ([]store.Result[store.PauseAnswer], error) {
+	positionsByJob := map[string][]int{}
+	for pos, i := range indexes {
+		job := p.qs[i].Job
+		positionsByJob[job] = append(positionsByJob[job], pos)
+	}
+
+	results := make([]store.Result[store.PauseAnswer], len(indexes))
+	var calls sync.WaitGroup
+	for _, positions := range positionsByJob {
+		calls.Go(func() {
+			for _, pos := range positions {
+				results[pos].Answer, results[pos].Err = p.b.Pause(ctx, p.qs[indexes[pos]])
+			}
+		})
+	}
+	calls.Wait()
+	return results, nil
+}
