@@ -20,7 +20,7 @@ func (o Operator) EndSkip(ctx context.Context, r control.Request) error {
 	startedWithRequest := r.ID <= p.From && p.From <= r.ClosedAt
 	if err == nil && isSkip && startedWithRequest {
 		// Do not use Resume, which would also exempt the job from a pause of all jobs.
-		_, err = o.setPauses(ctx, []string{r.Job}, store.PauseRequest{By: o.Who})
+		_, err = o.setPauses(ctx, &window{}, []string{r.Job}, store.PauseRequest{By: o.Who})
 	}
 
 	if err != nil { // %v, because the request is closed whatever the class of err

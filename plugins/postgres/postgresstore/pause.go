@@ -27,7 +27,7 @@ func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseA
 }
 
 // PauseBatch pauses or resumes jobs as if in order, usually in one transaction. If one of the jobs stays
-// locked, each job gets a transaction of its own.
+// locked, the batch is split, so that the other jobs are neither kept locked nor failed.
 func (b *Backend) PauseBatch(ctx context.Context, qs []store.PauseRequest) []store.Result[store.PauseAnswer] {
 	p := pauseBatch{b: b, qs: qs}
 	isPlain := func(q *store.PauseRequest) bool { return createsJob(q) == createsJob(&qs[0]) }
@@ -64,9 +64,19 @@ func (p pauseBatch) sendPlain(ctx context.Context, indexes []int) ([]store.Resul
 
 	results, err := querySome(ctx, p.b, p.b.claims, len(indexes), call, scan)
 	if sqlState(err) == lockNotAvailable && errors.Is(err, store.ErrNotApplied) {
-		return slices.Repeat([]store.Result[store.PauseAnswer]{{Err: errUnhandled}}, len(indexes)), nil
+		return p.sendAroundLock(ctx, indexes), nil
 	}
 	return results, err
+}
+
+// sendAroundLock sends each half of pauses of which one has met a lock. It leaves the last few to sendSingly,
+// which waits for that lock without holding another.
+func (p pauseBatch) sendAroundLock(ctx context.Context, indexes []int) []store.Result[store.PauseAnswer] {
+	half := len(indexes) / 2
+	if half < minBulkItems {
+		return slices.Repeat([]store.Result[store.PauseAnswer]{{Err: errUnhandled}}, len(indexes))
+	}
+	return append(sendOrBisect(ctx, indexes[:half], p.sendPlain), sendOrBisect(ctx, indexes[half:], p.sendPlain)...)
 }
 
 // sendSingly sends the pauses of different jobs concurrently, so that a locked job does not fail the others.

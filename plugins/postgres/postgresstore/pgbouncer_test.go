@@ -86,6 +86,13 @@ func TestPgBouncer(t *testing.T) {
 		})
 	}
 
+	for _, query := range []string{"", "default_query_exec_mode=exec"} {
+		t.Run("pauses "+query, func(t *testing.T) {
+			_, pooled := through(t, "/strict", query)
+			backendtest.PauseBatch(t, open(t, pooled))
+		})
+	}
+
 	t.Run("model", func(t *testing.T) {
 		direct, pooled := through(t, "/postgres", "")
 		pooled.schema = direct.schema

@@ -8,8 +8,9 @@
 -- $5 why, for each job
 -- $6 whether unknown jobs are created
 --
--- begin_v1 locks all jobs first, in the order of every other batch. A job without a locked row is skipped,
--- because pause_v2 could lock or create it out of that order, and deadlock with a batch of claims.
+-- begin_v1 locks all jobs first, in the order of every other batch. pause_v2 is called only for a locked row,
+-- because it could lock or create another out of that order, and deadlock with a batch of claims. A job that
+-- was pruned meanwhile is therefore skipped.
 WITH settings AS MATERIALIZED (
     -- The heartbeats of the jobs that are already locked wait as long as this statement does.
     SELECT set_config('lock_timeout', '100ms', true), set_config('client_min_messages', 'warning', true)
@@ -19,10 +20,17 @@ WITH settings AS MATERIALIZED (
     SELECT q.*
     FROM locked, unnest(locked.ids, $2::bytea[], $3::bigint[], $4::bytea[], $5::bytea[])
         WITH ORDINALITY AS q (id, job, paused_until, paused_by, paused_why, n)
-    WHERE q.id IS NOT NULL AND (
-        (SELECT true FROM $SCHEMA.job AS j WHERE j.id = q.id) IS NULL -- created since this statement started
-        OR (SELECT true FROM $SCHEMA.job AS j WHERE j.id = q.id FOR UPDATE) -- not pruned since then
+), held AS MATERIALIZED (
+    SELECT *
+    FROM item
+    WHERE item.id IS NOT NULL AND (
+        (SELECT true FROM $SCHEMA.job AS j WHERE j.id = item.id) IS NULL -- created since this statement started
+        OR (SELECT true FROM $SCHEMA.job AS j WHERE j.id = item.id FOR UPDATE) -- not pruned since then
     )
 )
-SELECT r.*, item.n
-FROM item, $SCHEMA.pause_v2($1::bytea, item.job, item.paused_until, item.paused_by, item.paused_why) AS r
+SELECT r.*, held.n
+FROM held, $SCHEMA.pause_v2($1::bytea, held.job, held.paused_until, held.paused_by, held.paused_why) AS r
+UNION ALL
+SELECT 0, 0, ''::bytea, ''::bytea, $NOW, item.n -- an unknown job has no pause to end
+FROM item
+WHERE item.id IS NULL AND NOT $6::boolean
