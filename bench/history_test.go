@@ -18,12 +18,14 @@ const shortHistory = 10
 // fillHistories stores minutely runs of the burst jobs, until each history has been trimmed.
 func fillHistories(t *testing.T, s server, jobs int) {
 	t.Helper()
-	const (
-		runs    = shortHistory + 2
-		writers = 16 // few enough that no call times out on a server that syncs each write
-	)
-	client := s.openPlugin(t)
-	first := time.Now().Add(-runs * time.Minute)
+	storeRuns(t, s.openPlugin(t), jobs, shortHistory+2)
+}
+
+// storeRuns stores a run of each burst job for each of the last minutes.
+func storeRuns(t *testing.T, client store.Store, jobs, runs int) {
+	t.Helper()
+	const writers = 16 // few enough that no call times out on a server that syncs each write
+	first := time.Now().Add(-time.Duration(runs) * time.Minute)
 
 	for run := range runs {
 		slot := first.Add(time.Duration(run) * time.Minute)

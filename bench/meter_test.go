@@ -12,6 +12,7 @@ import (
 type trafficMeter struct {
 	addr          string // where clients connect
 	countRequests requestCounter
+	gate          *gate // nil if requests are not delayed
 
 	requests atomic.Int64
 	bytes    atomic.Int64 // in both directions, without TCP headers
@@ -31,11 +32,17 @@ func countPublishes(data []byte) int { return bytes.Count(data, []byte("PUB ")) 
 // startMeter forwards connections to the address target until the test ends.
 func startMeter(t *testing.T, target string, countRequests requestCounter) *trafficMeter {
 	t.Helper()
+	return startGatedMeter(t, target, countRequests, nil)
+}
+
+// startGatedMeter is like startMeter, but passes all requests through g.
+func startGatedMeter(t *testing.T, target string, countRequests requestCounter, g *gate) *trafficMeter {
+	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
 	t.Cleanup(func() { listener.Close() })
 
-	m := &trafficMeter{addr: listener.Addr().String(), countRequests: countRequests}
+	m := &trafficMeter{addr: listener.Addr().String(), countRequests: countRequests, gate: g}
 	go func() {
 		for {
 			client, err := listener.Accept()
@@ -58,7 +65,12 @@ func (m *trafficMeter) forward(client net.Conn, target string) {
 
 	go func() {
 		defer server.Close()
-		io.Copy(server, io.TeeReader(client, observer(m.onRequests)))
+		requests := io.TeeReader(client, observer(m.onRequests))
+		if m.gate != nil {
+			m.gate.copy(server, requests)
+		} else {
+			io.Copy(server, requests)
+		}
 	}()
 	io.Copy(client, io.TeeReader(server, observer(m.onResponses)))
 }
