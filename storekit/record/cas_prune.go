@@ -16,11 +16,11 @@ import (
 
 // The comment on casStore defines a job's cell.
 
-// Claims and heartbeats queue behind deletions in the store, so few are in flight.
+// Claims and heartbeats queue behind a prune's requests in the store, so few are in flight.
 const (
-	maxParallelPrunes  = 8   // jobs that are pruned concurrently
-	maxParallelDeletes = 4   // concurrent deletions of one job's attempts
-	pruneReadAttempts  = 128 // attempts that are read together and then deleted
+	maxParallelPrunes  = 32 // jobs that are pruned concurrently
+	maxParallelDeletes = 32 // concurrent calls of deleteCell, for all jobs together
+	pruneReadAttempts  = 32 // attempts of one job that are read together and then deleted
 )
 
 // pruneCells prunes jobs, and starts no further job after an error.
@@ -33,6 +33,7 @@ func (p *pruning) pruneCells(ctx context.Context, c *casStore, jobs []*pruneTarg
 		return err
 	}
 
+	p.deleting = make(chan struct{}, maxParallelDeletes)
 	return runUntilError(len(jobs), maxParallelPrunes, func(i int) error { return p.pruneCell(ctx, c, jobs[i]) })
 }
 
@@ -163,6 +164,9 @@ func (p *pruning) deleteAttempts(ctx context.Context, c *casStore, target *prune
 
 // deleteCell deletes a record if it has not changed since it was read as was.
 func (p *pruning) deleteCell(ctx context.Context, c *casStore, was Cell) error {
+	p.deleting <- struct{}{}
+	defer func() { <-p.deleting }()
+
 	if err := ctx.Err(); err != nil {
 		return notApplied(err)
 	}

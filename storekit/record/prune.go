@@ -46,7 +46,8 @@ type pruning struct {
 	before int64 // [store.PruneRequest.Before]
 	now    int64 // the store's clock, as read during the call
 
-	maybeDeleted atomic.Bool // a deletion has or may have taken effect
+	maybeDeleted atomic.Bool   // a deletion has or may have taken effect
+	deleting     chan struct{} // on a compare-and-set store, holds a value for each deletion in flight
 }
 
 // pruneTarget is a job to prune, and the outcome so far.
