@@ -18,7 +18,8 @@ func (b budget) limit(server string, jobs int) int {
 }
 
 // budgets holds the limits of TestRoundTrips, by operation. At a latency of 20 ms, 50 round trips take
-// one second. A limit is about 1.5 times the highest count on a busy machine.
+// one second. The limits leave room for a busy machine, but not for one more round trip per job in
+// a namespace of 1,000.
 var budgets = map[string]budget{
 	"cron, first start": {50, 130, 130},
 	"cron":              {45, 100, 100},
