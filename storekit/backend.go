@@ -17,8 +17,8 @@ import (
 //
 // The SDK validates every request and option before calling the backend, rejects
 // store.OutcomeReleased for a claim-only backend, and converts panics to errors. It passes the
-// items of a batch one at a time unless the backend implements [ClaimBatcher], [HeartbeatBatcher],
-// [FinishBatcher] or [PauseBatcher].
+// items of a batch one at a time unless the backend implements [ClaimBatcher], [HeartbeatBatcher]
+// or [FinishBatcher].
 //
 // A backend may also implement [store.JobsRecaller] and, if it supports leases, [store.Pauser],
 // [store.Controller] and [store.Pruner]. If it does not, those calls return store.ErrUnsupported.
@@ -69,12 +69,6 @@ type HeartbeatBatcher interface {
 // FinishBatcher is [ClaimBatcher] for finishes.
 type FinishBatcher interface {
 	FinishBatch(ctx context.Context, reqs []store.FinishRequest) []store.Result[store.FinishAnswer]
-}
-
-// PauseBatcher is [ClaimBatcher] for pauses. The SDK joins concurrent pauses into one batch, which
-// shortens the pausing of many jobs.
-type PauseBatcher interface {
-	PauseBatch(ctx context.Context, reqs []store.PauseRequest) []store.Result[store.PauseAnswer]
 }
 
 // Unimplemented returns store.ErrUnsupported from every verb. Backends must embed it.

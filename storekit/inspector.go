@@ -6,7 +6,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/inspection"
-	"github.com/anarchon-go/anarchon/storekit/internal/server"
+	"github.com/anarchon-go/anarchon/internal/joining"
 )
 
 // inspector is the read-only view of a backend that a plugin serves when [inspection.Env]
@@ -17,10 +17,7 @@ type inspector struct {
 	empty         *inspection.EmptyError // nil if the backend opened its store
 }
 
-var (
-	_ store.Controller      = (*inspector)(nil)
-	_ server.HistoryBatcher = (*inspector)(nil)
-)
+var _ store.Controller = (*inspector)(nil)
 
 func (i *inspector) Info() Info { return i.backend.Info() }
 
@@ -53,14 +50,12 @@ func (i *inspector) History(ctx context.Context, req store.HistoryRequest) (stor
 	return i.backend.History(ctx, req)
 }
 
-func (i *inspector) BatchesHistory() bool {
-	batcher, ok := i.backend.(server.HistoryBatcher)
-	return ok && i.empty == nil && batcher.BatchesHistory()
-}
-
-// HistoryBatch is called only if BatchesHistory is true.
-func (i *inspector) HistoryBatch(ctx context.Context, reqs []store.HistoryRequest) []store.Result[store.HistoryAnswer] {
-	return i.backend.(server.HistoryBatcher).HistoryBatch(ctx, reqs)
+// JoinedCalls passes on only the reads.
+func (i *inspector) JoinedCalls() joining.Calls {
+	if i.empty != nil {
+		return joining.Calls{}
+	}
+	return joining.Calls{Backend: i, History: joining.Of(i.backend).History}
 }
 
 func (i *inspector) Jobs(ctx context.Context, req store.JobsRequest) (store.JobsAnswer, error) {

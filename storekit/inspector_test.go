@@ -6,30 +6,30 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/inspection"
+	"github.com/anarchon-go/anarchon/internal/joining"
 )
 
-type historyBatching struct{ Backend }
+type joiningBackend struct{ Backend }
 
-func (historyBatching) BatchesHistory() bool { return true }
-
-func (historyBatching) HistoryBatch(_ context.Context, reqs []store.HistoryRequest) []store.Result[store.HistoryAnswer] {
-	return make([]store.Result[store.HistoryAnswer], len(reqs))
+func (b *joiningBackend) JoinedCalls() joining.Calls {
+	return joining.Calls{
+		Backend: b,
+		History: func(context.Context, []store.HistoryRequest) []store.Result[store.HistoryAnswer] { return nil },
+		Pause:   func(context.Context, []store.PauseRequest) []store.Result[store.PauseAnswer] { return nil },
+	}
 }
 
 // The commands that read every job's history see the backend through an inspector.
-func TestInspectorPassesOnHistoryBatches(t *testing.T) {
-	i := &inspector{backend: historyBatching{}}
-	if !i.BatchesHistory() {
-		t.Error("the inspector hides the backend's batches")
+func TestInspectorJoinsOnlyReads(t *testing.T) {
+	calls := joining.Of(&inspector{backend: &joiningBackend{}})
+	if calls.History == nil {
+		t.Error("the inspector hides the backend's batches of histories")
 	}
-	if results := i.HistoryBatch(t.Context(), make([]store.HistoryRequest, 2)); len(results) != 2 {
-		t.Errorf("got %d results for 2 requests", len(results))
+	if calls.Pause != nil {
+		t.Error("the inspector passes on pauses")
 	}
 
-	if (&inspector{backend: struct{ Backend }{}}).BatchesHistory() {
-		t.Error("a backend without batches receives them")
-	}
-	if (&inspector{backend: historyBatching{}, empty: &inspection.EmptyError{}}).BatchesHistory() {
+	if joining.Of(&inspector{backend: &joiningBackend{}, empty: &inspection.EmptyError{}}).History != nil {
 		t.Error("a backend that has not opened its store receives batches")
 	}
 }

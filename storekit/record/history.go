@@ -15,21 +15,14 @@ const maxHistoryReads = 8
 
 // History returns a page of a job's attempts.
 func (b *backend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
-	result := b.HistoryBatch(ctx, []store.HistoryRequest{q})[0]
+	result := b.historyBatch(ctx, []store.HistoryRequest{q})[0]
 	return result.Answer, result.Err
 }
 
-// BatchesHistory makes package storekit pass concurrent reads to HistoryBatch if the store is a
-// [router]. Another store may spend a round trip on each range, so concurrent calls are faster.
-func (b *backend) BatchesHistory() bool {
-	_, ok := b.store.(router)
-	return ok
-}
-
-// HistoryBatch is History for several requests, in one read. It reads a page again if a step
+// historyBatch is History for several requests, in one read. It reads a page again if a step
 // committed between the reads of its records, because the page could show a closed run without the
 // grant that closed it.
-func (b *backend) HistoryBatch(ctx context.Context, qs []store.HistoryRequest) []store.Result[store.HistoryAnswer] {
+func (b *backend) historyBatch(ctx context.Context, qs []store.HistoryRequest) []store.Result[store.HistoryAnswer] {
 	results := make([]store.Result[store.HistoryAnswer], len(qs))
 	var unread []historyPage
 	for i, q := range qs {

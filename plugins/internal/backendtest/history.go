@@ -1,7 +1,6 @@
 package backendtest
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -9,20 +8,15 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/joining"
 )
-
-// HistoryBatcher is a backend for which package storekit joins concurrent reads of histories.
-type HistoryBatcher interface {
-	store.Store
-	BatchesHistory() bool
-	HistoryBatch(context.Context, []store.HistoryRequest) []store.Result[store.HistoryAnswer]
-}
 
 // HistoryBatch checks that each request of a batch receives its own page, even beside other pages
 // of the same job and an invalid request. It leaves the jobs "a" and "b" with histories.
-func HistoryBatch(t *testing.T, b HistoryBatcher) {
-	if !b.BatchesHistory() {
-		t.Error("BatchesHistory = false")
+func HistoryBatch(t *testing.T, b store.Store) {
+	historyBatch := joining.Of(b).History
+	if historyBatch == nil {
+		t.Fatal("the backend does not join reads of histories")
 	}
 
 	first := time.Now().UnixMilli()
@@ -55,7 +49,7 @@ func HistoryBatch(t *testing.T, b HistoryBatcher) {
 		qs = append(qs, page.HistoryRequest)
 	}
 
-	for i, result := range b.HistoryBatch(t.Context(), qs) {
+	for i, result := range historyBatch(t.Context(), qs) {
 		want := pages[i]
 		if !errors.Is(result.Err, want.err) {
 			t.Errorf("%+v: the error is %v, want %v", qs[i], result.Err, want.err)

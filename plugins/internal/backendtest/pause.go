@@ -9,14 +9,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/storekit"
+	"github.com/anarchon-go/anarchon/internal/joining"
 )
-
-// PauseBatcher is a backend that takes claims and pauses in batches.
-type PauseBatcher interface {
-	Batcher
-	storekit.PauseBatcher
-}
 
 // Pauses returns pauses of the n jobs j0, j1 and so on. The reason of each is its job's name.
 func Pauses(n int, until int64) []store.PauseRequest {
@@ -30,7 +24,7 @@ func Pauses(n int, until int64) []store.PauseRequest {
 
 // PauseBatch checks that each pause of a batch is stored and gets its own answer, in order, and that
 // batches of pauses and of claims do not deadlock. The namespace must be empty.
-func PauseBatch(t *testing.T, b PauseBatcher) {
+func PauseBatch(t *testing.T, b Batcher) {
 	const jobs = 12 // in the order of their names, j10 precedes j2
 	slot := time.Now().UnixMilli()
 	MustClaim(t, b, ClaimOf("j5", slot-1000), store.VerdictWon)
@@ -70,7 +64,7 @@ func PauseBatch(t *testing.T, b PauseBatcher) {
 }
 
 // racePausesWithClaims sends both for new jobs, in opposite orders.
-func racePausesWithClaims(t *testing.T, b PauseBatcher, prefix string, slot int64) {
+func racePausesWithClaims(t *testing.T, b Batcher, prefix string, slot int64) {
 	const jobs = 32
 	claims := Claims(jobs, slot)
 	pauses := Pauses(jobs, store.Forever)
@@ -92,9 +86,9 @@ func racePausesWithClaims(t *testing.T, b PauseBatcher, prefix string, slot int6
 	mustPauseAll(t, b, pauses)
 }
 
-func mustPauseAll(t *testing.T, b PauseBatcher, qs []store.PauseRequest) (pauses []store.Pause) {
+func mustPauseAll(t *testing.T, b Batcher, qs []store.PauseRequest) (pauses []store.Pause) {
 	t.Helper()
-	for i, r := range b.PauseBatch(t.Context(), qs) {
+	for i, r := range joining.Of(b).Pause(t.Context(), qs) {
 		if r.Err != nil {
 			t.Fatalf("pause of %s: %v", qs[i].Job, r.Err)
 		}

@@ -7,5 +7,5 @@ import (
 )
 
 func TestHistoryBatch(t *testing.T) {
-	backendtest.HistoryBatch(t, mustStart(t, freshOptions(t)).(backendtest.HistoryBatcher))
+	backendtest.HistoryBatch(t, mustStart(t, freshOptions(t)))
 }

@@ -7,5 +7,5 @@ import (
 )
 
 func TestPauseBatch(t *testing.T) {
-	backendtest.PauseBatch(t, mustStart(t, freshOptions(t)).(backendtest.PauseBatcher))
+	backendtest.PauseBatch(t, mustStart(t, freshOptions(t)).(backendtest.Batcher))
 }

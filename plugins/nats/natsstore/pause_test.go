@@ -10,5 +10,5 @@ import (
 
 func TestPauseBatch(t *testing.T) {
 	s := ownServer(t, &server.Options{JetStream: true, StoreDir: t.TempDir()})
-	backendtest.PauseBatch(t, openAny(t, withLease(map[string]any{"url": s.ClientURL()})).(backendtest.PauseBatcher))
+	backendtest.PauseBatch(t, openAny(t, withLease(map[string]any{"url": s.ClientURL()})).(backendtest.Batcher))
 }

@@ -26,10 +26,10 @@ func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseA
 	return a, nil
 }
 
-// PauseBatch pauses or resumes jobs as if in order, usually in one transaction. If one of the jobs stays
+// pauseBatch pauses or resumes jobs as if in order, usually in one transaction. If one of the jobs stays
 // locked, the batch is split, so that the other jobs are neither kept locked nor failed.
-func (b *Backend) PauseBatch(ctx context.Context, qs []store.PauseRequest) []store.Result[store.PauseAnswer] {
-	p := pauseBatch{b: b, qs: qs}
+func (b *Backend) pauseBatch(ctx context.Context, qs []store.PauseRequest) []store.Result[store.PauseAnswer] {
+	p := pauseSender{b: b, qs: qs}
 	isPlain := func(q *store.PauseRequest) bool { return createsJob(q) == createsJob(&qs[0]) }
 	return sendBatch(ctx, len(qs), selectPlain(b, qs, pausedJob, isPlain), p.sendPlain, p.sendSingly)
 }
@@ -39,13 +39,13 @@ func pausedJob(q *store.PauseRequest) string { return q.Job }
 // createsJob reports whether pause_v2 creates the row of an unknown job for q.
 func createsJob(q *store.PauseRequest) bool { return q.Until > 0 }
 
-// pauseBatch is a batch of pauses. Its send methods take the indexes of the pauses to send.
-type pauseBatch struct {
+// pauseSender sends a batch of pauses. Its methods take the indexes of the pauses to send.
+type pauseSender struct {
 	b  *Backend
 	qs []store.PauseRequest
 }
 
-func (p pauseBatch) sendPlain(ctx context.Context, indexes []int) ([]store.Result[store.PauseAnswer], error) {
+func (p pauseSender) sendPlain(ctx context.Context, indexes []int) ([]store.Result[store.PauseAnswer], error) {
 	jobs := byteaArray(indexes, func(i *int) string { return p.qs[*i].Job })
 	authors := byteaArray(indexes, func(i *int) string { return p.qs[*i].By })
 	reasons := byteaArray(indexes, func(i *int) string { return p.qs[*i].Why })
@@ -71,7 +71,7 @@ func (p pauseBatch) sendPlain(ctx context.Context, indexes []int) ([]store.Resul
 
 // sendAroundLock sends each half of pauses of which one has met a lock. It leaves the last few to sendSingly,
 // which waits for that lock without holding another.
-func (p pauseBatch) sendAroundLock(ctx context.Context, indexes []int) []store.Result[store.PauseAnswer] {
+func (p pauseSender) sendAroundLock(ctx context.Context, indexes []int) []store.Result[store.PauseAnswer] {
 	half := len(indexes) / 2
 	if half < minBulkItems {
 		return slices.Repeat([]store.Result[store.PauseAnswer]{{Err: errUnhandled}}, len(indexes))
@@ -80,7 +80,7 @@ func (p pauseBatch) sendAroundLock(ctx context.Context, indexes []int) []store.R
 }
 
 // sendSingly sends the pauses of different jobs concurrently, so that a locked job does not fail the others.
-func (p pauseBatch) sendSingly(ctx context.Context, indexes []int) ([]store.Result[store.PauseAnswer], error) {
+func (p pauseSender) sendSingly(ctx context.Context, indexes []int) ([]store.Result[store.PauseAnswer], error) {
 	positionsByJob := map[string][]int{}
 	for pos, i := range indexes {
 		job := p.qs[i].Job

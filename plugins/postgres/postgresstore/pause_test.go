@@ -29,7 +29,7 @@ func TestPauseBatchTakesOneTransaction(t *testing.T) {
 	a := newAdmin(t, set)
 
 	for _, until := range []int64{store.Forever, 0} { // the first batch creates the jobs
-		expectPausesSucceed(t, b.PauseBatch(t.Context(), backendtest.Pauses(20, until)))
+		expectPausesSucceed(t, b.pauseBatch(t.Context(), backendtest.Pauses(20, until)))
 		if n := get[int](a, "SELECT count(DISTINCT xmin::text) FROM job"); n != 1 {
 			t.Errorf("until %d: %d transactions wrote the jobs; want 1", until, n)
 		}
@@ -42,7 +42,7 @@ func TestRejectedPauseFailsAlone(t *testing.T) {
 	a := newAdmin(t, set)
 	a.exec("ALTER TABLE job ADD CONSTRAINT disturbed CHECK (paused_why <> 'j0')")
 
-	results := b.PauseBatch(t.Context(), backendtest.Pauses(8, store.Forever))
+	results := b.pauseBatch(t.Context(), backendtest.Pauses(8, store.Forever))
 	expectError(t, "the rejected pause", results[0].Err, store.ErrNotApplied, "disturbed")
 	expectPausesSucceed(t, results[1:])
 	if n := get[int](a, "SELECT count(*) FROM job WHERE paused_by = 'kim'"); n != 7 {
@@ -60,7 +60,7 @@ func TestLockedJobDoesNotBlockTheOtherJobsOfAPauseBatch(t *testing.T) {
 	lock := a.hold("SELECT FROM job WHERE name = 'j2' FOR UPDATE")
 	defer lock.Rollback(context.Background())
 	done := make(chan []store.Result[store.PauseAnswer], 1)
-	go func() { done <- b.PauseBatch(t.Context(), backendtest.Pauses(20, store.Forever)) }()
+	go func() { done <- b.pauseBatch(t.Context(), backendtest.Pauses(20, store.Forever)) }()
 
 	await.Until(t, "the other jobs to be paused", func() bool {
 		return get[int](a, "SELECT count(*) FROM job WHERE paused_by = 'kim'") == 19
@@ -81,12 +81,12 @@ func TestPauseBatchCreatesNoJobWhileItHoldsLocks(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
 	a := newAdmin(t, set)
-	expectPausesSucceed(t, b.PauseBatch(t.Context(), backendtest.Pauses(3, store.Forever)))
+	expectPausesSucceed(t, b.pauseBatch(t.Context(), backendtest.Pauses(3, store.Forever)))
 
 	prune := a.hold("DELETE FROM job WHERE name = 'j1'")
 	defer prune.Rollback(context.Background())
 	done := make(chan []store.Result[store.PauseAnswer], 1)
-	go func() { done <- b.PauseBatch(t.Context(), backendtest.Pauses(3, store.Forever)) }()
+	go func() { done <- b.pauseBatch(t.Context(), backendtest.Pauses(3, store.Forever)) }()
 	await.Until(t, "the batch to wait for the lock", func() bool {
 		return get[bool](a, "SELECT count(*) > 0 FROM pg_stat_activity WHERE $1 = ANY (pg_blocking_pids(pid))", prune.Conn().PgConn().PID())
 	})

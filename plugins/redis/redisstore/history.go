@@ -20,14 +20,11 @@ const maxHistoryRuns = 500
 // History returns a page of a job's attempts. The page token is a cursor, not an offset, so adding
 // or trimming runs does not shift the pages.
 func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
-	return batchresult.Single(b.HistoryBatch(ctx, []store.HistoryRequest{q}))
+	return batchresult.Single(b.historyBatch(ctx, []store.HistoryRequest{q}))
 }
 
-// BatchesHistory makes package storekit pass concurrent reads to [Backend.HistoryBatch].
-func (b *Backend) BatchesHistory() bool { return true }
-
-// HistoryBatch is [Backend.History] for several requests, in one pipeline.
-func (b *Backend) HistoryBatch(ctx context.Context, qs []store.HistoryRequest) []store.Result[store.HistoryAnswer] {
+// historyBatch is [Backend.History] for several requests, in one pipeline.
+func (b *Backend) historyBatch(ctx context.Context, qs []store.HistoryRequest) []store.Result[store.HistoryAnswer] {
 	results := make([]store.Result[store.HistoryAnswer], len(qs))
 	places := make([]rules.Place, len(qs))
 	var sent []int // indexes into qs

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/joining"
 	"github.com/anarchon-go/anarchon/plugins/internal/batchresult"
 )
 
@@ -46,11 +47,16 @@ func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []s
 
 // Pause pauses a job, or ends its pause, in a transaction of its own.
 func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
-	return batchresult.Single(b.PauseBatch(ctx, []store.PauseRequest{q}))
+	return batchresult.Single(b.pauseBatch(ctx, []store.PauseRequest{q}))
 }
 
-// PauseBatch pauses or resumes jobs in order in one transaction.
-func (b *Backend) PauseBatch(ctx context.Context, qs []store.PauseRequest) []store.Result[store.PauseAnswer] {
+// JoinedCalls is for package storekit, which passes concurrent calls to the backend in batches.
+func (b *Backend) JoinedCalls() joining.Calls {
+	return joining.Calls{Backend: b, Pause: b.pauseBatch}
+}
+
+// pauseBatch pauses or resumes jobs in order in one transaction.
+func (b *Backend) pauseBatch(ctx context.Context, qs []store.PauseRequest) []store.Result[store.PauseAnswer] {
 	return batch(ctx, b, qs, (*step).pause)
 }
 

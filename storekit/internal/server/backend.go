@@ -27,7 +27,7 @@ type Setup struct {
 	ParseConfig func(*pb.ConfigureRequest) (configure func(context.Context) error, err error)
 }
 
-// These interfaces repeat storekit.ClaimBatcher, HeartbeatBatcher, FinishBatcher and PauseBatcher.
+// These interfaces repeat storekit.ClaimBatcher, HeartbeatBatcher and FinishBatcher.
 type (
 	claimBatcher interface {
 		ClaimBatch(context.Context, []store.ClaimRequest) []store.Result[store.ClaimAnswer]
@@ -37,8 +37,5 @@ type (
 	}
 	finishBatcher interface {
 		FinishBatch(context.Context, []store.FinishRequest) []store.Result[store.FinishAnswer]
-	}
-	pauseBatcher interface {
-		PauseBatch(context.Context, []store.PauseRequest) []store.Result[store.PauseAnswer]
 	}
 )

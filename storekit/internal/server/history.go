@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/joining"
 	"github.com/anarchon-go/anarchon/storekit/internal/batch"
-	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
 // This file joins concurrent History calls, because a command reads the history of every job, and
@@ -22,16 +22,6 @@ const (
 	maxJoinedLimit = 2000 // the longest page that the job list reads
 )
 
-// HistoryBatcher is implemented by bundled backends that read several histories in one round trip.
-type HistoryBatcher interface {
-	// BatchesHistory reports whether HistoryBatch is faster than concurrent calls of History. It is
-	// called after Configure.
-	BatchesHistory() bool
-	// HistoryBatch returns what History would return for each request. A request that is invalid, or
-	// whose job is damaged, must not fail the others.
-	HistoryBatch(context.Context, []store.HistoryRequest) []store.Result[store.HistoryAnswer]
-}
-
 // historyReader passes History calls to the backend.
 type historyReader struct {
 	backend Backend
@@ -40,18 +30,11 @@ type historyReader struct {
 }
 
 func newHistoryReader(s *Server) *historyReader {
-	call := batched(s, "History", s.backend.History, HistoryBatcher.HistoryBatch)
 	send := func(ctx context.Context, reqs []store.HistoryRequest) []store.Result[store.HistoryAnswer] {
-		// A batch can outlast its callers, and the backend must stay open until it ends.
-		ctx, leave, err := s.beginCall(ctx)
-		defer leave()
-		if err != nil {
-			return wire.AllFailed[store.HistoryAnswer](len(reqs), err)
-		}
-		return call(ctx, reqs)
+		return joining.Of(s.backend).History(ctx, reqs)
 	}
 
-	h := &historyReader{backend: s.backend, batcher: batch.New(s.base, send)}
+	h := &historyReader{backend: s.backend, batcher: newJoiner(s, "History", send)}
 	h.batcher.MaxSize = maxJoinedReads
 	return h
 }
@@ -72,7 +55,6 @@ func (h *historyReader) read(ctx context.Context, r store.HistoryRequest) (store
 }
 
 func (h *historyReader) canJoin(ctx context.Context, r store.HistoryRequest) bool {
-	backend, ok := h.backend.(HistoryBatcher)
 	_, hasDeadline := ctx.Deadline() // which Submit requires
-	return ok && hasDeadline && r.Limit <= maxJoinedLimit && backend.BatchesHistory()
+	return hasDeadline && r.Limit <= maxJoinedLimit && joining.Of(h.backend).History != nil
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/joining"
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
@@ -25,14 +26,19 @@ type slowHistories struct {
 
 var errDamaged = errors.New("damaged")
 
-func (b *slowHistories) BatchesHistory() bool { return !b.declinesBatches }
+func (b *slowHistories) JoinedCalls() joining.Calls {
+	if b.declinesBatches {
+		return joining.Calls{Backend: b}
+	}
+	return joining.Calls{Backend: b, History: b.historyBatch}
+}
 
 func (b *slowHistories) History(ctx context.Context, r store.HistoryRequest) (store.HistoryAnswer, error) {
-	result := b.HistoryBatch(ctx, []store.HistoryRequest{r})[0]
+	result := b.historyBatch(ctx, []store.HistoryRequest{r})[0]
 	return result.Answer, result.Err
 }
 
-func (b *slowHistories) HistoryBatch(ctx context.Context, reqs []store.HistoryRequest) []store.Result[store.HistoryAnswer] {
+func (b *slowHistories) historyBatch(ctx context.Context, reqs []store.HistoryRequest) []store.Result[store.HistoryAnswer] {
 	b.mu.Lock()
 	b.sizes = append(b.sizes, len(reqs))
 	b.mu.Unlock()
@@ -136,6 +142,28 @@ func TestPanicInJoinedHistoryReadIsAnError(t *testing.T) {
 		defer startReads(t, s, unjoinedReads, 1)()
 		if err := <-startRead(t, s, "panic", 1, time.Minute); err == nil {
 			t.Error("the read succeeded")
+		}
+	})
+}
+
+// historyRenamer overrides the History of a backend that joins reads.
+type historyRenamer struct{ *slowHistories }
+
+func (b historyRenamer) History(ctx context.Context, r store.HistoryRequest) (store.HistoryAnswer, error) {
+	r.Job = "damaged"
+	return b.slowHistories.History(ctx, r)
+}
+
+func TestJoiningDoesNotBypassAnOverriddenHistory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := configured(t, historyRenamer{&slowHistories{}})
+		first := startRead(t, s, "a", 1, time.Minute)
+		second := startRead(t, s, "b", 1, time.Minute)
+
+		for _, result := range []<-chan error{first, second} {
+			if err := <-result; !errors.Is(err, errDamaged) {
+				t.Errorf("a read returned %v, want the error of the job that the override reads", err)
+			}
 		}
 	})
 }

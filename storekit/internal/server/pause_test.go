@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/joining"
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
@@ -41,7 +42,11 @@ type batchingPauser struct {
 	sizes chan int
 }
 
-func (b batchingPauser) PauseBatch(_ context.Context, reqs []store.PauseRequest) []store.Result[store.PauseAnswer] {
+func (b *batchingPauser) JoinedCalls() joining.Calls {
+	return joining.Calls{Backend: b, Pause: b.pauseBatch}
+}
+
+func (b *batchingPauser) pauseBatch(_ context.Context, reqs []store.PauseRequest) []store.Result[store.PauseAnswer] {
 	time.Sleep(pauseRoundTrip)
 	b.sizes <- len(reqs)
 	return wire.Each(reqs, pauseResult)
@@ -74,7 +79,7 @@ func expectClass(t *testing.T, r *pb.PauseResult, want pb.ErrorClass) {
 
 func TestConcurrentPausesShareABatchAndKeepTheirResults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := batchingPauser{sizes: make(chan int, 100)}
+		b := &batchingPauser{sizes: make(chan int, 100)}
 		jobs := []string{"refused", "lost", ""}
 		for i := range 20 {
 			jobs = append(jobs, fmt.Sprint("j", i))
@@ -95,7 +100,7 @@ func TestConcurrentPausesShareABatchAndKeepTheirResults(t *testing.T) {
 	})
 }
 
-func TestPausesStayParallelWithoutPauseBatch(t *testing.T) {
+func TestPausesStayParallelWithoutBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, r := range pauseConcurrently(configured(t, slowPauser{}), pauseRoundTrip*3/2, "a", "b", "c", "d", "e") {
 			if r.GetError() != nil {
@@ -107,7 +112,7 @@ func TestPausesStayParallelWithoutPauseBatch(t *testing.T) {
 
 func TestAbandonedPauseIsUnknownOnlyIfItWasSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := batchingPauser{sizes: make(chan int, 100)}
+		b := &batchingPauser{sizes: make(chan int, 100)}
 		s := configured(t, b)
 		expectClass(t, pauseConcurrently(s, pauseLinger/2, "queued")[0], pb.ErrorClass_ERROR_CLASS_NOT_APPLIED)
 		expectClass(t, pauseConcurrently(s, pauseRoundTrip/2, "sent")[0], pb.ErrorClass_ERROR_CLASS_UNKNOWN)
@@ -120,6 +125,22 @@ func TestAbandonedPauseIsUnknownOnlyIfItWasSent(t *testing.T) {
 		}
 		if size := <-b.sizes; size != 1 {
 			t.Errorf("the batch had %d pauses; want only the one that was sent", size)
+		}
+	})
+}
+
+// pauseRefuser overrides the Pause of a backend that joins pauses.
+type pauseRefuser struct{ *batchingPauser }
+
+func (pauseRefuser) Pause(context.Context, store.PauseRequest) (store.PauseAnswer, error) {
+	return store.PauseAnswer{}, store.ErrNotApplied
+}
+
+func TestJoiningDoesNotBypassAnOverriddenPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := configured(t, pauseRefuser{&batchingPauser{sizes: make(chan int, 100)}})
+		for _, r := range pauseConcurrently(s, time.Minute, "a", "b", "c") {
+			expectClass(t, r, pb.ErrorClass_ERROR_CLASS_NOT_APPLIED)
 		}
 	})
 }
