@@ -12,8 +12,6 @@ import (
 
 // TestIdleTraffic counts the requests and bytes between three instances and each lease store with a
 // server, during a minute in which none of 1,000 jobs is due.
-//
-// That number is the worst case for PostgreSQL, because a poll sends the jobs' names only up to 1,000 jobs.
 func TestIdleTraffic(t *testing.T) {
 	const jobs = 1000
 	for _, tt := range []struct {
@@ -22,7 +20,7 @@ func TestIdleTraffic(t *testing.T) {
 		maxRequests   float64
 		maxKilobytes  float64
 	}{
-		{"postgres", countRoundTrip, 150, 800},
+		{"postgres", countRoundTrip, 150, 20},
 		{"redis", countRoundTrip, 150, 100},
 		{"mariadb", countRoundTrip, 150, 100},
 		{"mysql", countRoundTrip, 150, 100},
