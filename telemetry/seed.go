@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -14,6 +16,10 @@ const (
 
 	// seedStatesLimit is the number of jobs whose states Seed reads in one call.
 	seedStatesLimit = 1000
+
+	// seedConcurrency is the number of histories that Seed reads concurrently. More could time out
+	// on a distant store whose backend has two connections and does not join the reads.
+	seedConcurrency = 8
 )
 
 // Seed reads the time of each job's last success from the store and initializes the job's counters
@@ -37,10 +43,8 @@ func (t *Telemetry) Seed(ctx context.Context, s store.Store, jobs ...string) err
 	}
 
 	for batch := range slices.Chunk(jobs, seedStatesLimit) {
-		for _, job := range t.seedFromStates(ctx, s, d.Kind, batch) {
-			if err := t.seedFromHistory(ctx, s, job); err != nil {
-				return err
-			}
+		if err := t.seedFromHistories(ctx, s, t.seedFromStates(ctx, s, d.Kind, batch)); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -67,6 +71,16 @@ func (t *Telemetry) seedFromStates(ctx context.Context, s store.Store, kind stor
 		}
 	}
 	return rest
+}
+
+// seedFromHistories seeds the jobs from their histories. The first error cancels the other reads.
+func (t *Telemetry) seedFromHistories(ctx context.Context, s store.Store, jobs []string) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(seedConcurrency)
+	for _, job := range jobs {
+		group.Go(func() error { return t.seedFromHistory(ctx, s, job) })
+	}
+	return group.Wait()
 }
 
 func (t *Telemetry) seedFromHistory(ctx context.Context, s store.Store, job string) error {

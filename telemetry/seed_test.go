@@ -3,6 +3,7 @@ package telemetry
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -61,13 +62,19 @@ func TestSeedManyJobs(t *testing.T) {
 			}
 		}
 
-		calls := 0
+		const roundTrip = time.Millisecond
+		var calls atomic.Int64
+		start := time.Now()
 		seed(&wrap.Store{To: mem, By: func(ctx context.Context, _ any, call func(context.Context) (any, error)) (any, error) {
-			calls++
+			calls.Add(1)
+			time.Sleep(roundTrip)
 			return call(ctx)
 		}})
-		if limit := jobs / 20; calls > limit {
-			t.Errorf("Seed made %d calls for %d jobs, want at most %d", calls, jobs, limit)
+		if limit := int64(jobs / 20); calls.Load() > limit {
+			t.Errorf("Seed made %d calls for %d jobs, want at most %d", calls.Load(), jobs, limit)
+		}
+		if trips := int64(time.Since(start) / roundTrip); trips > calls.Load()/3 {
+			t.Errorf("Seed waited for %d round trips, want most of its %d calls to be concurrent", trips, calls.Load())
 		}
 
 		seed(struct{ store.Store }{mem}) // hides the states
