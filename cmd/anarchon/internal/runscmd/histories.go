@@ -36,6 +36,14 @@ func visitHistories(ctx context.Context, s store.Store, jobs []string, limit int
 
 		result := <-pending[0]
 		pending = pending[1:]
+		if result.Err != nil && window > 1 {
+			// On a distant store whose backend does not join the reads, a read can spend its whole
+			// timeout waiting for a connection. Continue with one read at a time.
+			readers.Wait()
+			pending = nil
+			window = 1
+			result.Answer, result.Err = operator.History(ctx, s, jobs[i], limit)
+		}
 		if result.Err != nil {
 			return result.Err
 		}

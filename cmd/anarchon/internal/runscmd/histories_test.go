@@ -58,8 +58,46 @@ func TestHistoriesAreReadAheadAndVisitedInOrder(t *testing.T) {
 		if visited != readable {
 			t.Errorf("visited %d jobs, want the %d before the unreadable one", visited, readable)
 		}
-		if took := time.Since(start); took > 5*time.Second {
-			t.Errorf("the reads took %v on the fake clock, want at most five round trips", took)
+		if took := time.Since(start); took > 6*time.Second {
+			t.Errorf("the reads took %v on the fake clock, want at most five round trips and one repeated read", took)
+		}
+	})
+}
+
+// twoConnections serves two reads at a time. A read fails if it has to wait for half a second.
+type twoConnections struct {
+	numberedHistories
+	inUse chan struct{}
+}
+
+func (s *twoConnections) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
+	select {
+	case s.inUse <- struct{}{}:
+	case <-time.After(500 * time.Millisecond):
+		return store.HistoryAnswer{}, errors.New("no response in time")
+	}
+	defer func() { <-s.inUse }()
+	return s.numberedHistories.History(ctx, q)
+}
+
+func TestHistoriesAreReadFromBackendWithFewConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var jobs []string
+		for i := range 2 * cli.MaxCalls {
+			jobs = append(jobs, fmt.Sprint(i))
+		}
+
+		var visited []string
+		s := &twoConnections{inUse: make(chan struct{}, 2)}
+		err := visitHistories(t.Context(), s, jobs, 20, func(_ int, attempts []store.Attempt) error {
+			visited = append(visited, fmt.Sprint(attempts[0].Slot))
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !slices.Equal(visited, jobs) {
+			t.Errorf("visited %v, want %v", visited, jobs)
 		}
 	})
 }
