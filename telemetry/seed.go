@@ -1,11 +1,11 @@
 package telemetry
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
-
-	"golang.org/x/sync/errgroup"
+	"sync"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -73,14 +73,21 @@ func (t *Telemetry) seedFromStates(ctx context.Context, s store.Store, kind stor
 	return rest
 }
 
-// seedFromHistories seeds the jobs from their histories. The first error cancels the other reads.
+// seedFromHistories seeds the jobs from their histories, until a read fails.
 func (t *Telemetry) seedFromHistories(ctx context.Context, s store.Store, jobs []string) error {
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(seedConcurrency)
-	for _, job := range jobs {
-		group.Go(func() error { return t.seedFromHistory(ctx, s, job) })
+	for batch := range slices.Chunk(jobs, seedConcurrency) {
+		errs := make([]error, len(batch))
+		var reads sync.WaitGroup
+		for i, job := range batch {
+			reads.Go(func() { errs[i] = t.seedFromHistory(ctx, s, job) })
+		}
+		reads.Wait()
+
+		if err := cmp.Or(errs...); err != nil {
+			return err
+		}
 	}
-	return group.Wait()
+	return nil
 }
 
 func (t *Telemetry) seedFromHistory(ctx context.Context, s store.Store, job string) error {
