@@ -4,10 +4,12 @@ package shell
 
 import (
 	"bufio"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -39,5 +41,38 @@ func TestFailureKeepsItsCauseWhileTheLogIsStalled(t *testing.T) {
 	log.Scan()
 	if !log.Scan() || !strings.HasSuffix(log.Text(), "line=the-cause") {
 		t.Errorf("the log resumed with %q, want the second line", log.Text())
+	}
+}
+
+// On a busy host, the goroutine that waits for the pipe may not run before the error is built.
+func TestEndIncludesWhatWaitingReaderHasNotRead(t *testing.T) {
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Close()
+
+	stream := &streamReader{pipe: reader}
+	logged := make(chan []byte)
+	go func() {
+		all, _ := io.ReadAll(stream)
+		logged <- all
+	}()
+
+	var written string
+	for i := range 200 {
+		runtime.Gosched()
+		line := fmt.Sprint("\ncause ", i)
+		writer.WriteString(line)
+		written += line
+		if end := stream.end(); !strings.HasSuffix(end, line) {
+			t.Errorf("the stream ends in %q, want %q", end[max(0, len(end)-20):], line)
+			break
+		}
+	}
+
+	writer.Close()
+	if all := string(<-logged); all != written {
+		t.Errorf("the log received %q, want %q", all, written)
 	}
 }
