@@ -62,7 +62,7 @@ func TestEndIncludesWhatWaitingReaderHasNotRead(t *testing.T) {
 	var written string
 	for i := range 200 {
 		runtime.Gosched()
-		line := fmt.Sprint("\ncause ", i)
+		line := fmt.Sprint("cause", i)
 		writer.WriteString(line)
 		written += line
 		if end := stream.end(); !strings.HasSuffix(end, line) {
