@@ -1,6 +1,7 @@
 // Package inspection holds what the anarchon command and the plugins agree on, beyond the protocol,
 // to examine a store without changing it: the read-only modes of a plugin, the description of a
-// store that no service has used yet, and the phrases that identify errors and warnings.
+// store that no service has used yet, and the phrases that identify errors and warnings. It also
+// tells a plugin which of the service's environment variables it did not receive; see [WithheldEnv].
 //
 // With create=false, a backend refuses to open a store that does not exist. If the backend
 // returns that refusal as an [*EmptyError], and its process was started with the variable [Env],
