@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
 	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // view prints the demo's events. On a terminal it also keeps a status line for each instance below
@@ -25,7 +25,7 @@ type view struct {
 var colours = map[string]string{"RUNS": "32", "TAKES OVER": "1;36", "kill -9": "1;31", "LOST": "1;31", "FAILED": "31", "skips": "33"}
 
 func (v *view) printEvent(line string) {
-	line = output.Escape(line)
+	line = textutil.Escape(line)
 	for word, colour := range colours {
 		if v.live && os.Getenv("NO_COLOR") == "" && strings.Contains(line, word) {
 			line = "\x1b[" + colour + "m" + line + "\x1b[m"
@@ -44,7 +44,7 @@ func (v *view) draw(text string, statusLines []string) {
 		text = eraseBelow + text
 		width, _, _ := term.GetSize(int(os.Stdout.Fd()))
 		for _, line := range statusLines {
-			text += overview.Clip(output.Escape(line), cmp.Or(width, 80)) + "\n" // a wrapped line would not be erased
+			text += overview.Clip(textutil.Escape(line), cmp.Or(width, 80)) + "\n" // a wrapped line would not be erased
 		}
 		text += strings.Repeat(lineUp, len(statusLines))
 		v.statusLines = statusLines

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/screen"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/report"
@@ -153,7 +152,7 @@ func (p *checkProgress) add(res kit.Result) {
 func (p *checkProgress) printFirstFailure(res kit.Result) {
 	const maxLength = 300 // bytes; the report has the complete text
 	observed, _, _ := strings.Cut(strings.TrimSpace(res.Reason), "\n")
-	fmt.Fprintf(p.screen.Err, "first failure: %s: %s\n", res.Check.ID, output.Sanitize(textutil.Clip(observed, maxLength)))
+	fmt.Fprintf(p.screen.Err, "first failure: %s: %s\n", res.Check.ID, textutil.Sanitize(textutil.Clip(observed, maxLength)))
 	if p.screen.IsTerminal() {
 		fmt.Fprint(p.screen.Err, "The other checks continue. Press Ctrl-C to stop them and see the details.\n\n")
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // noteIndent starts a note.
@@ -59,7 +61,7 @@ func (t *Table) NoteLines(label, text string) {
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, "\r\n")
 		line = strings.ReplaceAll(line, "\t", "    ")
-		t.Note("%s%s", label, Sanitize(line))
+		t.Note("%s%s", label, textutil.Sanitize(line))
 		label = strings.Repeat(" ", len(label))
 	}
 }

@@ -3,7 +3,7 @@ package screen
 import (
 	"io"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // Guard returns a writer that escapes control characters, so that no text of a server or a plugin can
@@ -14,7 +14,7 @@ func Guard(w io.Writer) io.Writer { return guard{w} }
 type guard struct{ to io.Writer }
 
 func (g guard) Write(b []byte) (int, error) {
-	if _, err := io.WriteString(g.to, output.EscapeControls(string(b))); err != nil {
+	if _, err := io.WriteString(g.to, textutil.EscapeControls(string(b))); err != nil {
 		return 0, err
 	}
 	return len(b), nil

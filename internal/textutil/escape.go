@@ -1,4 +1,4 @@
-package output
+package textutil
 
 import (
 	"fmt"
@@ -7,6 +7,16 @@ import (
 	"unicode"
 	"unicode/utf8"
 )
+
+// Sanitize makes untrusted text safe for a terminal and a table cell by quoting it if it contains
+// unprintable characters.
+func Sanitize(s string) string {
+	isUnprintable := func(r rune) bool { return !unicode.IsPrint(r) }
+	if !strings.ContainsFunc(s, isUnprintable) {
+		return s
+	}
+	return strconv.QuoteToGraphic(s)
+}
 
 // Escape replaces each invisible character of a message with its escape, such as \x1b. It keeps line
 // feeds, tabs and spaces. Unlike [Sanitize], it adds no quotes, which would change the meaning of a
@@ -36,10 +46,4 @@ func escapeFunc(text string, isUnsafe func(rune) bool) string {
 		text = text[size:]
 	}
 	return b.String()
-}
-
-// Paragraph escapes a finding, and indents all lines but the first, so that none of them can pass for
-// a line of the report. A command keeps the tab that starts its line.
-func Paragraph(text string) string {
-	return strings.NewReplacer("\n\t", "\n\t", "\n", "\n  ").Replace(Escape(strings.TrimSpace(text)))
 }
