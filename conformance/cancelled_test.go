@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/wait"
@@ -28,7 +28,7 @@ func TestStallAfterCancelledCallIsNoLeak(t *testing.T) {
 	for stall, wantPass := range map[time.Duration]bool{10 * time.Second: true, 35 * time.Second: true, 10 * time.Minute: false} {
 		res := runCheck(t, 1, c, func() kit.Subject {
 			setting := mutants.Setting{Lag: func() time.Duration { return time.Millisecond }}
-			s := mutants.Model(store.KindLease, model.NoFault, setting).(*subject.Memory)
+			s := mutants.Model(store.KindLease, model.NoFault, setting).(*inprocess.Memory)
 			stallEnd := sync.OnceValue(func() time.Time { return time.Now().Add(stall) })
 			s.Front = func(behind store.Store) store.Store {
 				return &wrap.Store{To: behind, By: func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
@@ -31,7 +31,7 @@ func TestSlotsAreInThePastOfTheStore(t *testing.T) {
 
 	for _, hasHistory := range []bool{true, false} {
 		res := runCheck(t, 1, check, func() kit.Subject {
-			s := mutants.Model(store.KindClaimOnly, model.NoFault, mutants.Setting{Skew: -12 * time.Hour}).(*subject.Memory)
+			s := mutants.Model(store.KindClaimOnly, model.NoFault, mutants.Setting{Skew: -12 * time.Hour}).(*inprocess.Memory)
 			if !hasHistory {
 				s.Front = func(behind store.Store) store.Store { return noHistory{Store: behind} }
 			}
@@ -98,7 +98,7 @@ func TestFastClockIsNamed(t *testing.T) {
 		start := time.Now()
 		fast := func() time.Time { return time.Now().Add(time.Since(start) / 12) } // gains 5 s per minute
 		all := model.New(model.Options{Now: fast})
-		return &subject.Memory{Name: "model", Process: func(namespace string) store.Store { return all.Namespace(namespace) }}
+		return &inprocess.Memory{Name: "model", Process: func(namespace string) store.Store { return all.Namespace(namespace) }}
 	}
 
 	failures := 0

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -52,7 +52,7 @@ func TestConnectionCheckDistinguishesPoolFromLeak(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			res := runCheck(t, 1, check, func() kit.Subject {
 				all := model.New(model.Options{})
-				return &subject.Memory{Name: "model", Process: func(namespace string) store.Store {
+				return &inprocess.Memory{Name: "model", Process: func(namespace string) store.Store {
 					return &growingPool{Store: all.Namespace(namespace), size: tc.size}
 				}}
 			})

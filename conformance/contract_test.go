@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/recordcontract"
@@ -100,7 +100,7 @@ func TestHungContractCallShowsItsStack(t *testing.T) {
 
 	for _, obeysContext := range []bool{false, true} {
 		res := runCheck(t, 1, c, func() kit.Subject {
-			m := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*subject.Memory)
+			m := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*inprocess.Memory)
 			m.Contract = func(ctx context.Context) error {
 				s := faulty.NewStore(faulty.None)
 				return recordcontract.CheckStore(ctx, &hangingStore{Store: s, obeysContext: obeysContext}, s.Open, "run.test.")

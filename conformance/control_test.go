@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/conformance/verdict"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -45,7 +45,7 @@ func TestControlRecordsAreOptional(t *testing.T) {
 			}
 
 			res := runCheck(t, 1, c, func() kit.Subject {
-				s := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*subject.Memory)
+				s := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*inprocess.Memory)
 				s.Front = tc.front
 				return s
 			})

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
 	"github.com/anarchon-go/anarchon/conformance/report"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/conformance/verdict"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -39,7 +39,7 @@ func render(t *testing.T, results ...kit.Result) (terminal, page string) {
 
 // intercepted returns s with a function that runs before each call, and can fail the call.
 func intercepted(s kit.Subject, before func(request any) error) kit.Subject {
-	s.(*subject.Memory).Front = func(behind store.Store) store.Store {
+	s.(*inprocess.Memory).Front = func(behind store.Store) store.Store {
 		return &wrap.Store{To: behind, By: func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
 			if err := before(request); err != nil {
 				return nil, err
@@ -143,7 +143,7 @@ func TestExplorerNamesTheWrongField(t *testing.T) {
 			}
 
 			res := runCheck(t, 1, c, func() kit.Subject {
-				s := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*subject.Memory)
+				s := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*inprocess.Memory)
 				s.Front = func(behind store.Store) store.Store {
 					return &wrap.Store{To: behind, By: func(ctx context.Context, _ any, do func(context.Context) (any, error)) (any, error) {
 						response, err := do(ctx)

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/report"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/conformance/verdict"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -44,7 +44,7 @@ func runWithStall(t *testing.T, c kit.Check, s stalling) (res kit.Result) {
 	synctest.Test(t, func(t *testing.T) {
 		s.Store = model.New(model.Options{})
 		s.claims = new(atomic.Int32)
-		suite := &kit.Suite{Subject: &subject.Memory{Process: func(string) store.Store { return s }}, Seed: 1}
+		suite := &kit.Suite{Subject: &inprocess.Memory{Process: func(string) store.Store { return s }}, Seed: 1}
 		if _, err := suite.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -82,7 +82,7 @@ func TestTimeoutDoesNotHideADoubleGrant(t *testing.T) {
 }
 
 // slowToRestart is a subject whose server does not become ready in time after a restart.
-type slowToRestart struct{ *subject.Memory }
+type slowToRestart struct{ *inprocess.Memory }
 
 func (s slowToRestart) Server() kit.Server { return unreadyServer{s.Memory.Server()} }
 
@@ -94,7 +94,7 @@ func TestSlowRestartIsInconclusive(t *testing.T) {
 	for _, id := range []string{"server/crashed", "server/crashed-lease"} {
 		synctest.Test(t, func(t *testing.T) {
 			s := model.New(model.Options{})
-			suite := &kit.Suite{Subject: slowToRestart{&subject.Memory{Process: func(string) store.Store { return s }}}, Seed: 1}
+			suite := &kit.Suite{Subject: slowToRestart{&inprocess.Memory{Process: func(string) store.Store { return s }}}, Seed: 1}
 			if _, err := suite.Start(t.Context()); err != nil {
 				t.Fatal(err)
 			}

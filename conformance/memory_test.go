@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/wrap"
@@ -61,14 +61,14 @@ func TestClockChangeDoesNotFailTheObservation(t *testing.T) {
 	observe := c.Do
 
 	for _, kind := range []store.Kind{store.KindLease, store.KindClaimOnly} {
-		var s *subject.Memory
+		var s *inprocess.Memory
 		c.Do = func(r *kit.Run) {
 			s.Clock(time.Minute)
 			observe(r)
 		}
 
 		res := runAsUser(t, 1, c, 0, func() kit.Subject {
-			s = mutants.Model(kind, model.NoFault, mutants.Setting{}).(*subject.Memory)
+			s = mutants.Model(kind, model.NoFault, mutants.Setting{}).(*inprocess.Memory)
 			return s
 		})
 		if res.Outcome != kit.Pass {
@@ -111,7 +111,7 @@ func (s inOrder) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAn
 	return a, err
 }
 
-// RemoveNamespace is called by [subject.Memory].
+// RemoveNamespace is called by [inprocess.Memory].
 func (s inOrder) RemoveNamespace(name string) {
 	s.To.(interface{ RemoveNamespace(string) }).RemoveNamespace(name)
 }
@@ -135,7 +135,7 @@ func TestStoreThatSupersedesOlderSlotsPasses(t *testing.T) {
 			}
 
 			res := runAsUser(t, 1, c, 0, func() kit.Subject {
-				s := mutants.Model(store.KindClaimOnly, model.NoFault, setting).(*subject.Memory)
+				s := mutants.Model(store.KindClaimOnly, model.NoFault, setting).(*inprocess.Memory)
 				open := s.Process
 				claims := new(sync.Mutex)
 				s.Process = func(namespace string) store.Store {

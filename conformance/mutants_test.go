@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
 	"github.com/anarchon-go/anarchon/conformance/promise"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/conformance/verdict"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -278,7 +278,7 @@ func TestCorrectStoresPass(t *testing.T) {
 }
 
 // oneNamespace is a subject without the "namespace" option.
-type oneNamespace struct{ *subject.Memory }
+type oneNamespace struct{ *inprocess.Memory }
 
 func (s oneNamespace) Open(ctx context.Context, namespace string) (kit.Process, error) {
 	if namespace != "" {
@@ -293,7 +293,7 @@ func TestWithoutNamespaces(t *testing.T) {
 	skipUnderShort(t)
 	for _, c := range checks.For(store.KindLease) {
 		res := runCheck(t, 1, c, func() kit.Subject {
-			return oneNamespace{mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*subject.Memory)}
+			return oneNamespace{mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*inprocess.Memory)}
 		})
 
 		want := kit.Pass
@@ -331,7 +331,7 @@ func TestWithoutHistory(t *testing.T) {
 	skipUnderShort(t)
 	for _, c := range checks.For(store.KindClaimOnly) {
 		res := runCheck(t, 1, c, func() kit.Subject {
-			s := mutants.Model(store.KindClaimOnly, model.NoFault, mutants.Setting{}).(*subject.Memory)
+			s := mutants.Model(store.KindClaimOnly, model.NoFault, mutants.Setting{}).(*inprocess.Memory)
 			s.Front = func(behind store.Store) store.Store { return noHistory{behind} }
 			return s
 		})

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/recordcontract"
@@ -33,7 +33,7 @@ func TestContractCheckDistinguishesThrottlingFromABug(t *testing.T) {
 	} {
 		res := runCheck(t, 1, c, func() kit.Subject {
 			s := model.New(model.Options{})
-			return &subject.Memory{
+			return &inprocess.Memory{
 				Process: func(string) store.Store { return s },
 				Contract: func(context.Context) error {
 					return &recordcontract.Failure{Method: "Cells.Set", Got: text, Err: text}

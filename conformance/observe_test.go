@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/observation"
@@ -23,14 +23,14 @@ func observingChecks() []kit.Check {
 }
 
 // storeWithWindow returns a correct claim-only store that forgets exactly when its window ends.
-func storeWithWindow(window time.Duration, lag func() time.Duration) *subject.Memory {
+func storeWithWindow(window time.Duration, lag func() time.Duration) *inprocess.Memory {
 	setting := mutants.Setting{Lag: lag, ClaimOnly: model.ClaimOnly{Memory: store.Memory{Window: window}}}
-	return mutants.Model(store.KindClaimOnly, model.NoFault, setting).(*subject.Memory)
+	return mutants.Model(store.KindClaimOnly, model.NoFault, setting).(*inprocess.Memory)
 }
 
 // withStall makes the calls that arrive between from and from+length after the first call wait until
 // that time has passed, as on a machine that is overloaded for a moment.
-func withStall(s *subject.Memory, from, length time.Duration) *subject.Memory {
+func withStall(s *inprocess.Memory, from, length time.Duration) *inprocess.Memory {
 	start := time.Now().Add(from)
 	s.Front = func(behind store.Store) store.Store {
 		return &wrap.Store{To: behind, By: func(ctx context.Context, _ any, do func(context.Context) (any, error)) (any, error) {

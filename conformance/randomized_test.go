@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -60,7 +60,7 @@ func TestBackendWithoutClockMayRefuseLateClaims(t *testing.T) {
 		c, _ := checks.Get(id)
 		var refused atomic.Bool
 		res := runCheck(t, 1, c, func() kit.Subject {
-			s := mutants.Model(store.KindClaimOnly, model.NoFault, mutants.Setting{ClaimOnly: model.ClaimOnly{NoClock: true}}).(*subject.Memory)
+			s := mutants.Model(store.KindClaimOnly, model.NoFault, mutants.Setting{ClaimOnly: model.ClaimOnly{NoClock: true}}).(*inprocess.Memory)
 			s.Front = func(behind store.Store) store.Store {
 				return &wrap.Store{To: behind, By: func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
 					if req, ok := request.(store.ClaimRequest); ok {
@@ -119,7 +119,7 @@ func TestExplorerVariesEveryField(t *testing.T) {
 	requests := map[string]bool{}
 	c, _ := checks.Get("explore/rules")
 	res := runCheck(t, 1, c, func() kit.Subject {
-		s := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*subject.Memory)
+		s := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*inprocess.Memory)
 		s.Front = func(behind store.Store) store.Store {
 			return &wrap.Store{To: behind, By: func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
 				if v := reflect.ValueOf(request); v.IsValid() && !strings.Contains(fmt.Sprint(v), "probe") { // probes only detect features

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/wrap"
@@ -66,7 +66,7 @@ func TestClaimOnlyStoreMayRefuseSlotsOfEarlierDays(t *testing.T) {
 		return do(ctx)
 	}
 	res := runAsUser(t, 0, c, 0, func() kit.Subject {
-		s := mutants.Model(store.KindClaimOnly, model.NoFault, setting).(*subject.Memory)
+		s := mutants.Model(store.KindClaimOnly, model.NoFault, setting).(*inprocess.Memory)
 		s.Front = func(behind store.Store) store.Store { return &wrap.Store{To: behind, By: refuseOldSlots} }
 		return s
 	})
@@ -79,7 +79,7 @@ func TestClaimOnlyStoreMayRefuseSlotsOfEarlierDays(t *testing.T) {
 // batchingSubject is a subject whose processes accept batches of claims. share copies settings from
 // the first claim of a batch to each claim.
 type batchingSubject struct {
-	*subject.Memory
+	*inprocess.Memory
 	share func(req *store.ClaimRequest, first store.ClaimRequest)
 }
 
@@ -135,7 +135,7 @@ func TestBatchWithSettingsOfFirstClaim(t *testing.T) {
 		t.Run(tt.kind.String()+"/"+tt.shared, func(t *testing.T) {
 			res := runAsUser(t, 0, c, 0, func() kit.Subject {
 				correct := mutants.Model(tt.kind, model.NoFault, mutants.Setting{ClaimOnly: bounded})
-				return batchingSubject{Memory: correct.(*subject.Memory), share: tt.share}
+				return batchingSubject{Memory: correct.(*inprocess.Memory), share: tt.share}
 			})
 
 			if tt.shared != "nothing" {

@@ -9,22 +9,22 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // slowStarter is a correct store whose server counts as ready 10 s before it serves.
 type slowStarter struct {
-	*subject.Memory
+	*inprocess.Memory
 	down          atomic.Bool
 	openWhileDown func(context.Context) error
 }
 
 func newSlowStarter(kind store.Kind, openWhileDown func(context.Context) error) *slowStarter {
-	memory := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*subject.Memory)
+	memory := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*inprocess.Memory)
 	return &slowStarter{Memory: memory, openWhileDown: openWhileDown}
 }
 

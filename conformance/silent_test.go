@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/observation"
@@ -23,7 +23,7 @@ func TestPoolMayDropOneSilentConnectionPerCall(t *testing.T) {
 
 	res := runAsUser(t, 1, check, observation.Default, func() kit.Subject {
 		all := model.New(model.Options{})
-		return &subject.Memory{Name: "model", Process: func(namespace string) store.Store {
+		return &inprocess.Memory{Name: "model", Process: func(namespace string) store.Store {
 			return &growingPool{Store: all.Namespace(namespace), size: func(int) int { return 29 }}
 		}}
 	})

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/wrap"
@@ -33,7 +33,7 @@ func slowSubject(perCall time.Duration) kit.Subject {
 		time.Sleep(perCall)
 		return do(ctx)
 	}}
-	return &subject.Memory{Process: func(string) store.Store { return slow }}
+	return &inprocess.Memory{Process: func(string) store.Store { return slow }}
 }
 
 func runOnSlowStore(t *testing.T, c kit.Check) kit.Result {

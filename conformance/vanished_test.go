@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -51,7 +51,7 @@ func TestVanishedHostMayBlockItsJobForOneLease(t *testing.T) {
 	for timeout, want := range map[time.Duration]kit.Outcome{30 * time.Second: kit.Pass, 31 * time.Second: kit.Fail} {
 		res := runCheck(t, 1, c, func() kit.Subject {
 			s := &idleLockStore{Store: model.New(model.Options{}), timeout: timeout}
-			return intercepted(&subject.Memory{Process: func(string) store.Store { return s }}, s.failIfLocked)
+			return intercepted(&inprocess.Memory{Process: func(string) store.Store { return s }}, s.failIfLocked)
 		})
 		if res.Outcome != want {
 			t.Errorf("idle timeout of %v: want %v, got\n%s", timeout, want, res.Text())

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/wrap"
@@ -34,7 +34,7 @@ func TestClaimOnlyWinsAttemptOne(t *testing.T) {
 		req.After = 1
 		r.Open(1)[0].Win(req)
 	}}
-	wantPass(t, c, store.KindClaimOnly, func(m *subject.Memory) {
+	wantPass(t, c, store.KindClaimOnly, func(m *inprocess.Memory) {
 		m.Front = func(s store.Store) store.Store { return ignoresAfter{s} }
 	})
 }
@@ -62,7 +62,7 @@ func TestOnlyClaimOnlyMayReturnEarlierFingerprint(t *testing.T) {
 		c, _ := checks.Get(id)
 		for kind, want := range map[store.Kind]kit.Outcome{store.KindClaimOnly: kit.Pass, store.KindLease: kit.Fail} {
 			res := runCheck(t, 1, c, func() kit.Subject {
-				m := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*subject.Memory)
+				m := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*inprocess.Memory)
 				first := &sync.Map{}
 				open := m.Process
 				m.Process = func(namespace string) store.Store {
@@ -94,7 +94,7 @@ func (s ignoresOpenSlot) Jobs(ctx context.Context, req store.JobsRequest) (store
 func TestOpenSlotMayBeIgnored(t *testing.T) {
 	kitTest(t)
 	c, _ := checks.Get("recall/open-slot")
-	wantPass(t, c, store.KindLease, func(m *subject.Memory) {
+	wantPass(t, c, store.KindLease, func(m *inprocess.Memory) {
 		m.Front = func(s store.Store) store.Store { return ignoresOpenSlot{s} }
 	})
 }
@@ -124,7 +124,7 @@ func TestPauseMayEndDuringPrune(t *testing.T) {
 
 		for seed := range uint64(4) {
 			res := runCheck(t, seed, c, func() kit.Subject {
-				m := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*subject.Memory)
+				m := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*inprocess.Memory)
 				m.Front = func(s store.Store) store.Store { return &wrap.Store{To: s, By: pruneSlowly} }
 				return m
 			})
@@ -137,7 +137,7 @@ func TestPauseMayEndDuringPrune(t *testing.T) {
 
 // renewOnTamper simulates stores in which any write to a record, including tampering, restarts its
 // lease.
-type renewOnTamper struct{ subject.FreshStores }
+type renewOnTamper struct{ inprocess.FreshStores }
 
 func (f renewOnTamper) Tamper(name string, what kit.Tampering) ([]string, error) {
 	time.Sleep(time.Second)
@@ -152,7 +152,7 @@ func (f renewOnTamper) Tamper(name string, what kit.Tampering) ([]string, error)
 func TestTamperingMayMoveALease(t *testing.T) {
 	kitTest(t)
 	c, _ := checks.Get("format/unknown-kept")
-	wantPass(t, c, store.KindLease, func(m *subject.Memory) { m.Fresh = renewOnTamper{m.Fresh} })
+	wantPass(t, c, store.KindLease, func(m *inprocess.Memory) { m.Fresh = renewOnTamper{m.Fresh} })
 }
 
 func TestWindowMayPassAmongOtherJobs(t *testing.T) {
@@ -168,10 +168,10 @@ func TestWindowMayPassAmongOtherJobs(t *testing.T) {
 	}
 }
 
-func wantPass(t *testing.T, c kit.Check, kind store.Kind, change func(*subject.Memory)) {
+func wantPass(t *testing.T, c kit.Check, kind store.Kind, change func(*inprocess.Memory)) {
 	t.Helper()
 	res := runCheck(t, 1, c, func() kit.Subject {
-		m := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*subject.Memory)
+		m := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*inprocess.Memory)
 		change(m)
 		return m
 	})

@@ -34,7 +34,7 @@ type Mutant struct {
 
 // Setting configures the latency, clock and limits of an in-process store.
 type Setting struct {
-	// Lag returns the latency of a call in each direction; see [subject.Memory].
+	// Lag returns the latency of a call in each direction; see [inprocess.Memory].
 	Lag func() time.Duration
 	// Skew is how far the store's clock is ahead of this machine's.
 	Skew time.Duration

@@ -25,5 +25,5 @@ var signalMutants = []mutantSpec{
 	},
 }
 
-// ExitsOn is called by [subject.Memory].
+// ExitsOn is called by [inprocess.Memory].
 func (p *process) ExitsOn(sig os.Signal) bool { return sig == p.rig.exitSignal }

@@ -33,7 +33,7 @@ func (n *namespaces) storedAs(namespace string) string {
 	return strings.Repeat("'", n.removals[namespace]) + namespace
 }
 
-// RemoveNamespace is called by [subject.Memory].
+// RemoveNamespace is called by [inprocess.Memory].
 func (p *process) RemoveNamespace(named string) {
 	n := &p.rig.namespaces
 	n.mu.Lock()

@@ -119,11 +119,3 @@ func isRejection(err error) bool {
 	hasOwnCode := exited && exit.ExitCode() > 0 && exit.ExitCode() < firstShellCode
 	return hasOwnCode && !crashed
 }
-
-// TestContract implements [kit.ContractTester] with m.Contract.
-func (m *Memory) TestContract(ctx context.Context, _ string) error {
-	if m.Contract == nil {
-		return kit.ErrNoContract
-	}
-	return m.Contract(ctx)
-}

@@ -81,11 +81,3 @@ func (w *crashWatcher) take() error {
 
 // TakeCrash is called by package kit at the end of each check that used the process.
 func (p process) TakeCrash() error { return p.crashes.take() }
-
-// TakeCrash returns the crash that the store from [Memory.Front] simulates, if any.
-func (p *memoryProcess) TakeCrash() error {
-	if front, ok := p.To.(interface{ TakeCrash() error }); ok {
-		return front.TakeCrash()
-	}
-	return nil
-}

@@ -68,14 +68,3 @@ func (p *Plugin) storesInTempDir() bool {
 	})
 	return inTempDir && !hasURL
 }
-
-// RemoveNamespace implements [kit.Remover], provided that the stores from m.Process have the method
-// RemoveNamespace(string).
-func (m *Memory) RemoveNamespace(_ context.Context, namespace string) error {
-	s, ok := m.Process(namespace).(interface{ RemoveNamespace(string) })
-	if !ok {
-		return removalUnsupported
-	}
-	s.RemoveNamespace(namespace)
-	return nil
-}

@@ -18,12 +18,3 @@ func (p process) Signal(sig os.Signal) (running func() bool, err error) {
 	})
 	return running, err
 }
-
-// Signal implements [kit.Signaler]. The simulated process ignores the signal, unless its store has
-// a method ExitsOn(os.Signal) that returns true.
-func (p *memoryProcess) Signal(sig os.Signal) (running func() bool, err error) {
-	if s, ok := p.store.(interface{ ExitsOn(os.Signal) bool }); ok && s.ExitsOn(sig) {
-		err = p.Kill()
-	}
-	return func() bool { return p.life.Err() == nil }, err
-}

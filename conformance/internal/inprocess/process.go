@@ -1,9 +1,10 @@
-package subject
+package inprocess
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -72,6 +73,23 @@ func (p *memoryProcess) Thaw() error {
 		f.Frozen(false)
 	}
 	return nil
+}
+
+// TakeCrash returns the crash that the store from [Memory.Front] simulates, if any.
+func (p *memoryProcess) TakeCrash() error {
+	if front, ok := p.To.(interface{ TakeCrash() error }); ok {
+		return front.TakeCrash()
+	}
+	return nil
+}
+
+// Signal implements [kit.Signaler]. The simulated process ignores the signal, unless its store has
+// a method ExitsOn(os.Signal) that returns true.
+func (p *memoryProcess) Signal(sig os.Signal) (running func() bool, err error) {
+	if s, ok := p.store.(interface{ ExitsOn(os.Signal) bool }); ok && s.ExitsOn(sig) {
+		err = p.Kill()
+	}
+	return func() bool { return p.life.Err() == nil }, err
 }
 
 // Connections returns the store's connection count if the store reports one. Otherwise a live

@@ -1,4 +1,6 @@
-package subject
+// Package inprocess is a test double for a plugin, its link and its server. The mutants and the
+// suite's own tests use it. No program imports it.
+package inprocess
 
 import (
 	"context"
@@ -13,8 +15,7 @@ import (
 )
 
 // Memory is a subject that runs in the current process and simulates plugin processes, links and
-// the server. It serves the suite's own tests, and lets a store author step through a failing check
-// in a debugger. It proves less than a run with real processes.
+// the server. It proves less than a run with real processes.
 type Memory struct {
 	Name string
 	// Process opens the store for one simulated process. An empty namespace selects the default.
@@ -131,6 +132,25 @@ func (m *Memory) OpensMissing(context.Context, string) (opened, hasOption bool) 
 // Tamper modifies the named store of m.Fresh.
 func (m *Memory) Tamper(_ context.Context, name string, what kit.Tampering) ([]string, error) {
 	return m.Fresh.Tamper(name, what)
+}
+
+// TestContract implements [kit.ContractTester] with m.Contract.
+func (m *Memory) TestContract(ctx context.Context, _ string) error {
+	if m.Contract == nil {
+		return kit.ErrNoContract
+	}
+	return m.Contract(ctx)
+}
+
+// RemoveNamespace implements [kit.Remover], provided that the stores from m.Process have the method
+// RemoveNamespace(string).
+func (m *Memory) RemoveNamespace(_ context.Context, namespace string) error {
+	s, ok := m.Process(namespace).(interface{ RemoveNamespace(string) })
+	if !ok {
+		return kit.RemovalSkipped("the in-process store does not implement the removal of a namespace")
+	}
+	s.RemoveNamespace(namespace)
+	return nil
 }
 
 // Server returns the simulated server.
