@@ -78,19 +78,6 @@ func golden(t *testing.T, name string, got []byte) {
 
 func TestLadder(t *testing.T) { golden(t, "ladder.txt", []byte(history.Ladder(sampleHistory()))) }
 
-func TestHTML(t *testing.T) {
-	var page bytes.Buffer
-	if err := history.HTML(&page, sampleHistory()); err != nil {
-		t.Fatal(err)
-	}
-	golden(t, "page.html", page.Bytes())
-
-	// The page has no external resources and no scripts.
-	if found := regexp.MustCompile(`(?i)https?:|<script|<link|<img|url\(|@import`).FindString(page.String()); found != "" {
-		t.Errorf("the page contains %q; want no scripts or external resources", found)
-	}
-}
-
 // The legend explains exactly the marks that occur.
 func TestLegend(t *testing.T) {
 	h := sampleHistory()
@@ -127,9 +114,6 @@ func TestNothingToDraw(t *testing.T) {
 	h := &history.History{Kind: store.KindLease}
 	if got := history.Ladder(h); got != "no calls\n" {
 		t.Errorf("Ladder of an empty history = %q", got)
-	}
-	if err := history.HTML(&bytes.Buffer{}, h); err != nil {
-		t.Error(err)
 	}
 }
 

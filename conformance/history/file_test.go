@@ -135,7 +135,7 @@ func FuzzRead(f *testing.F) {
 			return
 		}
 
-		var first, second, page bytes.Buffer
+		var first, second bytes.Buffer
 		if err := h.Write(&first); err != nil {
 			t.Fatalf("Write failed on a history that Read accepted: %v", err)
 		}
@@ -152,8 +152,5 @@ func FuzzRead(f *testing.F) {
 			h = minimal
 		}
 		history.Ladder(h)
-		if err := history.HTML(&page, h); err != nil {
-			t.Error(err)
-		}
 	})
 }

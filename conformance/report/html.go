@@ -5,7 +5,6 @@ import (
 	_ "embed"
 	"fmt"
 	"html/template"
-	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
@@ -35,9 +34,8 @@ type page struct {
 // badCheck is a check whose outcome is fail or error.
 type badCheck struct {
 	Checked
-	Rules    []promise.Promise
-	Again    string
-	Pictures []string // HTML diagrams that the check attached
+	Rules []promise.Promise
+	Again string
 }
 
 type family struct {
@@ -53,7 +51,7 @@ type measurement struct {
 }
 
 // HTML returns the report as one self-contained page. It opens with the verdict, the answers and
-// what was not covered. The failures follow, with the diagrams that their checks attached.
+// what was not covered. The failures follow.
 func (r *Report) HTML() ([]byte, error) {
 	cert := r.Certificate()
 	p := page{
@@ -81,11 +79,6 @@ func (r *Report) HTML() ([]byte, error) {
 		bad := badCheck{Checked: c, Rules: res.Rules(), Again: fmt.Sprintf("-run '%s$' -seed %d", c.ID, r.Seed)}
 		if r.Again != nil {
 			bad.Again = r.Again(c.ID)
-		}
-		for _, f := range res.Files {
-			if strings.HasSuffix(f.Name, ".html") {
-				bad.Pictures = append(bad.Pictures, string(f.Data))
-			}
 		}
 		p.Bad = append(p.Bad, bad)
 	}
