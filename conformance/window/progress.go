@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // progressInterval is the time between the progress messages of a long wait.
@@ -19,17 +20,9 @@ func (p Probe) reportProgress(format string, args ...any) {
 // await calls work, and reports status every progressInterval until work returns. work must not
 // report progress itself, because Probe.Progress is never called concurrently.
 func (p Probe) await(status func() string, work func() error) error {
-	done := make(chan error, 1)
-	go func() { done <- work() }()
-
-	for {
-		select {
-		case err := <-done:
-			return err
-		case <-time.After(progressInterval):
-			p.reportProgress("%s", status())
-		}
-	}
+	reminder := wait.Remind(progressInterval, func() { p.reportProgress("%s", status()) })
+	defer reminder.Stop()
+	return work()
 }
 
 func stillFilling() string { return "  still claiming runs" }

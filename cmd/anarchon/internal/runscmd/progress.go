@@ -3,9 +3,10 @@ package runscmd
 import (
 	"fmt"
 	"io"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 const progressInterval = 3 * time.Second
@@ -22,27 +23,12 @@ func (p *progress) report(w io.Writer) (stop func()) {
 		return func() {}
 	}
 
-	stopped := make(chan struct{})
-	var reporter sync.WaitGroup
-	reporter.Go(func() {
-		ticks := time.Tick(progressInterval)
-		for {
-			select {
-			case <-stopped:
-				return
-			case <-ticks:
-			}
-
-			if total := p.total.Load(); total == 0 {
-				fmt.Fprintln(w, "anarchon: reading the jobs")
-			} else {
-				fmt.Fprintf(w, "anarchon: %d of %d jobs are read\n", p.done.Load(), total)
-			}
+	reminder := wait.Remind(progressInterval, func() {
+		if total := p.total.Load(); total == 0 {
+			fmt.Fprintln(w, "anarchon: reading the jobs")
+		} else {
+			fmt.Fprintf(w, "anarchon: %d of %d jobs are read\n", p.done.Load(), total)
 		}
 	})
-
-	return func() {
-		close(stopped)
-		reporter.Wait()
-	}
+	return reminder.Stop
 }
