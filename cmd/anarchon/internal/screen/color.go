@@ -1,10 +1,9 @@
 package screen
 
 import (
+	"fmt"
 	"os"
 	"regexp"
-
-	"github.com/fatih/color"
 )
 
 // marked matches a verdict or the label of a warning at the start of a text. Its groups have the
@@ -12,20 +11,19 @@ import (
 var marked = regexp.MustCompile(`^(?:(CERTIFIED|PASS|OK|safe|ok)|(warning|advice|PARTIAL|NO RESULT|NOT APPLICABLE)|` +
 	`(NOT CERTIFIED|ERROR|FAIL|FAILED|FAULT|REFUSED|UNSAFE))(?:[ ,:]|$)`)
 
-var groupColors = []color.Attribute{color.FgGreen, color.FgYellow, color.FgRed}
+// groupColors has the ANSI codes of green, yellow and red.
+var groupColors = []int{32, 33, 31}
 
-// paint colors the word that starts text, if it is a verdict or the label of a warning.
+// paint makes the word that starts text bold and colored, if it is a verdict or the label of a warning.
 func paint(text string) string {
 	m := marked.FindStringSubmatchIndex(text)
 	if m == nil || !hasEscapes() || os.Getenv("NO_COLOR") != "" {
 		return text
 	}
 
-	for i, attribute := range groupColors {
+	for i, color := range groupColors {
 		if start, end := m[2*i+2], m[2*i+3]; start >= 0 {
-			c := color.New(attribute, color.Bold)
-			c.EnableColor() // the library's own test looks only at os.Stdout
-			return text[:start] + c.Sprint(text[start:end]) + text[end:]
+			return fmt.Sprintf("%s\x1b[%d;1m%s\x1b[0m%s", text[:start], color, text[start:end], text[end:])
 		}
 	}
 	return text
