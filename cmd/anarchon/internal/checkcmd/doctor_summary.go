@@ -49,5 +49,10 @@ func (r DoctorReport) verdictLine() string {
 	case r.verdict() != nil:
 		return "FAIL: " + refusedCount(r.Jobs)
 	}
-	return "OK: " + r.describePass()
+
+	text := "OK: doctor found no problem"
+	if n := len(r.countedWarnings()); n > 0 {
+		text += " besides " + formatCount(n, "warning")
+	}
+	return text
 }
