@@ -20,6 +20,7 @@ const (
 	maxExampleLines  = 24  // replaces maxReasonLines for the calls that break a promise
 	maxContractLines = 60  // replaces maxReasonLines for the stack of a call that hangs
 	maxLineLength    = 500 // bytes
+	maxShortRules    = 2   // rules that the short form quotes
 )
 
 // Conclusion returns the text with which a failed run ends: the location of the report, the names
@@ -29,6 +30,16 @@ const (
 // The line that states a failure starts with prefix. dir is the directory to which the report was
 // written, or "" if there is none. again returns the command that repeats a check.
 func (r *Report) Conclusion(prefix, dir string, again func(id string) string) string {
+	return r.conclusion(false, prefix, dir, again)
+}
+
+// ShortConclusion is [Report.Conclusion] for a terminal. It explains the failure either by its rules
+// or, if the check cites many, by what the check does.
+func (r *Report) ShortConclusion(prefix, dir string, again func(id string) string) string {
+	return r.conclusion(true, prefix, dir, again)
+}
+
+func (r *Report) conclusion(isShort bool, prefix, dir string, again func(id string) string) string {
 	if r.Verdict.OK {
 		return ""
 	}
@@ -55,11 +66,14 @@ func (r *Report) Conclusion(prefix, dir string, again func(id string) string) st
 		fmt.Fprintln(&b, clip(note))
 	}
 
+	if isShort && b.Len() > 0 {
+		fmt.Fprintln(&b)
+	}
 	for _, p := range abridge(problems, maxOtherProblems, "%d more problems are in the report") {
 		fmt.Fprintf(&b, "%s%s\n", prefix, clip(firstLine(p)))
 	}
 	if len(failures) > 0 {
-		writeFailure(&b, prefix, failures[0])
+		writeFailure(&b, isShort, prefix, failures[0])
 		fmt.Fprintf(&b, "  again:\n\t%s\n", again(failures[0].Check.ID))
 	}
 
@@ -127,7 +141,7 @@ func (r *Report) otherProblems() []string {
 }
 
 // writeFailure writes a short form of [kit.Result.Text].
-func writeFailure(b *strings.Builder, prefix string, res kit.Result) {
+func writeFailure(b *strings.Builder, isShort bool, prefix string, res kit.Result) {
 	limit := maxReasonLines
 	if res.Broken != "" {
 		limit = maxExampleLines
@@ -137,15 +151,29 @@ func writeFailure(b *strings.Builder, prefix string, res kit.Result) {
 	lines := strings.Split(strings.TrimSpace(res.Reason), "\n")
 	lines = abridge(lines, limit, "… %d more lines are in the report")
 
-	fmt.Fprintf(b, "%s%s: %v: %s\n", prefix, res.Check.ID, res.Outcome, clip(lines[0]))
+	heading := prefix + res.Check.ID
+	if !isShort || res.Outcome != kit.Fail {
+		heading += ": " + res.Outcome.String()
+	}
+	indent := "          "
+	if isShort {
+		indent = "  "
+	}
+	fmt.Fprintf(b, "%s: %s\n", heading, clip(lines[0]))
 	for _, line := range lines[1:] {
-		fmt.Fprintf(b, "          %s\n", clip(line))
+		fmt.Fprintf(b, "%s%s\n", indent, clip(line))
 	}
 
-	for _, p := range res.Rules() {
+	rules := res.Rules()
+	if isShort && len(rules) > maxShortRules {
+		rules = nil
+	}
+	for _, p := range rules {
 		fmt.Fprintf(b, "  rule:   %s: %s\n", p.ID, p.Sentence)
 	}
-	fmt.Fprintf(b, "  check:  %s\n", res.Check.Says)
+	if !isShort || len(rules) == 0 {
+		fmt.Fprintf(b, "  check:  %s\n", res.Check.Says)
+	}
 	if cause := likelyCause(res); cause != "" {
 		fmt.Fprintf(b, "  likely cause: %s\n", cause)
 	}

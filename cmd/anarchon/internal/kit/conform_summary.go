@@ -28,11 +28,8 @@ func summarize(s *screen.Screen, r *report.Report, dir string) {
 
 	s.Printf("%s\n", strings.Join(c.Answers(), "\n"))
 
-	// These rows are taken from the complete report, so that both forms name the same gaps.
-	for row := range strings.Lines(r.Table()) {
-		if strings.HasPrefix(row, "advice: ") || strings.HasPrefix(row, "not covered: ") {
-			fmt.Fprint(s.Out, row)
-		}
+	for _, remark := range r.Remarks() {
+		s.Printf("%s", remark)
 	}
 	for _, gap := range c.Verdict.NotCovered {
 		if isCheck := strings.Contains(gap, "/"); !isCheck { // such as time zones on Windows
@@ -57,24 +54,13 @@ func printHeading(s *screen.Screen, c report.Certificate) {
 		cmp.Or(c.Description.Product, "an unnamed store"), c.Description.Kind, c.Subject.Variant)
 }
 
-// formatConclusion returns the text about the failure to fix first. The short form explains the failure
-// either by its rules or, if the check cites many, by what the check does.
+// formatConclusion returns the text about the failure to fix first.
 func formatConclusion(isShort bool, r *report.Report, dir string, again func(id string) string) string {
-	text := r.Conclusion("FAILED ", dir, again)
-	if !isShort {
-		return text
+	const prefix = "FAILED "
+	if isShort {
+		return r.ShortConclusion(prefix, dir, again) + "\n"
 	}
-
-	const ruleRow, checkRow, maxRules = "  rule:", "  check:", 2
-	omitted := ruleRow
-	if rules := strings.Count(text, "\n"+ruleRow); 0 < rules && rules <= maxRules {
-		omitted = checkRow
-	}
-	rows := slices.DeleteFunc(strings.Split(text, "\n"), func(row string) bool { return strings.HasPrefix(row, omitted) })
-
-	// Separate the failure from the list above it, and give its observation more room.
-	layout := strings.NewReplacer("\nFAILED ", "\n\nFAILED ", ": fail: ", ": ", "\n          ", "\n  ")
-	return layout.Replace(strings.Join(rows, "\n")) + "\n"
+	return r.Conclusion(prefix, dir, again)
 }
 
 // verdictLine returns the verdict for a terminal. hasWarned reports that the run has printed a warning,
