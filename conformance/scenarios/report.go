@@ -15,7 +15,6 @@ import (
 var pageText string
 
 var page = template.Must(template.New("page").Funcs(template.FuncMap{
-	"verdict":  verdict,
 	"times":    func() string { return Times },
 	"timeline": (*Record).timeline,
 	"picture":  func(r *Result) template.HTML { return template.HTML(Picture(r)) }, // Picture escapes its text

@@ -6,9 +6,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
-
-	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // Times is a note for reports that explains the time notation in results and timelines.
@@ -23,7 +20,7 @@ func Tell(w io.Writer, r *Result, timeline bool) {
 		fmt.Fprintf(w, "does not apply: %s\n", r.NA)
 		return
 	}
-	fmt.Fprintln(w, verdict(r))
+	fmt.Fprintln(w, r.Outcome())
 
 	for _, why := range r.retries[:max(0, len(r.retries)-1)] { // the last one is r.Again
 		fmt.Fprintf(w, "  %s\n", why)
@@ -55,17 +52,6 @@ func Tell(w io.Writer, r *Result, timeline bool) {
 	fmt.Fprintln(w)
 }
 
-func verdict(r *Result) string {
-	switch {
-	case r.NA != "":
-		return "n/a"
-	case r.OK():
-		return "passed"
-	default:
-		return "FAILED"
-	}
-}
-
 // byScenario groups the results by scenario, with lease backends first in each group.
 func byScenario(results []*Result) (rows [][]*Result) {
 	sorted := slices.SortedStableFunc(slices.Values(results), func(a, b *Result) int {
@@ -79,37 +65,4 @@ func byScenario(results []*Result) (rows [][]*Result) {
 		rows[len(rows)-1] = append(rows[len(rows)-1], r)
 	}
 	return rows
-}
-
-// Table writes a summary with one row per scenario and one column per kind of backend.
-func Table(w io.Writer, results []*Result) {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	defer t.Flush()
-
-	kinds := slices.DeleteFunc([]store.Kind{store.KindLease, store.KindClaimOnly}, func(k store.Kind) bool {
-		return !slices.ContainsFunc(results, func(r *Result) bool { return r.Kind == k })
-	})
-
-	fmt.Fprint(t, "\tscenario")
-	for _, k := range kinds {
-		fmt.Fprintf(t, "\t%v", k)
-	}
-	fmt.Fprintln(t)
-
-	for _, row := range byScenario(results) {
-		cells := map[store.Kind][]string{}
-		for _, r := range row {
-			outcome := pick(r.OK(), "ok", "FAULT")
-			if r.NA != "" {
-				outcome = "n/a"
-			}
-			cells[r.Kind] = append(cells[r.Kind], r.Backend+" "+outcome)
-		}
-
-		fmt.Fprintf(t, "%d\t%s", row[0].Scenario.ID, row[0].Scenario.Title)
-		for _, k := range kinds {
-			fmt.Fprintf(t, "\t%s", strings.Join(cells[k], ", "))
-		}
-		fmt.Fprintln(t)
-	}
 }

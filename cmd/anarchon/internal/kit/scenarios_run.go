@@ -44,10 +44,9 @@ func (f *scenarioFlags) runScenarios(
 		}
 	})
 
-	if len(results) > 0 && s.IsShort() {
-		summarizeScenarios(s, results, len(stages) > 1)
-	} else if len(results) > 0 {
-		scenarios.Table(s.Out, results)
+	if len(results) > 0 {
+		namesBackends := len(stages) > 1 || !s.IsShort()
+		summarizeScenarios(s, results, namesBackends)
 	}
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("stopped after %d scenario runs", len(results))
@@ -62,18 +61,11 @@ func (f *scenarioFlags) runScenarios(
 	}
 
 	counts := tallyOf(results)
-	if counts[failedOutcome] > 0 {
-		errs = append(errs, fmt.Errorf("%d of %d scenario runs failed", counts[failedOutcome], len(results)))
+	if counts[scenarios.Failed] > 0 {
+		errs = append(errs, fmt.Errorf("%d of %d scenario runs failed", counts[scenarios.Failed], len(results)))
 	}
 	return counts, errors.Join(errs...)
 }
-
-// The outcomes, as [scenarios.Table] spells them.
-const (
-	passedOutcome  = "ok"
-	failedOutcome  = "FAULT"
-	skippedOutcome = "n/a"
-)
 
 // tally counts the scenario runs by outcome.
 type tally map[string]int
@@ -84,7 +76,7 @@ const retriedKey = "retried"
 func tallyOf(results []*scenarios.Result) tally {
 	counts := tally{}
 	for _, r := range results {
-		counts[outcomeOf(r)]++
+		counts[r.Outcome()]++
 		if passedInRetry(r) {
 			counts[retriedKey]++
 		}
@@ -92,14 +84,16 @@ func tallyOf(results []*scenarios.Result) tally {
 	return counts
 }
 
-func passedInRetry(r *scenarios.Result) bool { return outcomeOf(r) == passedOutcome && r.Again != "" }
+func passedInRetry(r *scenarios.Result) bool {
+	return r.Outcome() == scenarios.Passed && r.Again != ""
+}
 
 func (t tally) String() string {
-	passed := fmt.Sprintf("%d passed", t[passedOutcome])
+	passed := fmt.Sprintf("%d passed", t[scenarios.Passed])
 	if n := t[retriedKey]; n > 0 {
 		passed += fmt.Sprintf(" (%d only in a retry)", n)
 	}
-	return fmt.Sprintf("%s, %d failed, %d not applicable", passed, t[failedOutcome], t[skippedOutcome])
+	return fmt.Sprintf("%s, %d failed, %d not applicable", passed, t[scenarios.Failed], t[scenarios.Skipped])
 }
 
 // scenariosVerdict returns the verdict of a command that was not interrupted. t is nil for -chaos and -takeovers.
@@ -114,24 +108,14 @@ func scenariosVerdict(t tally, hasWarned bool, err error) string {
 		return pass + ": no rule or limit was broken"
 	case t == nil:
 		return "FAIL: see the error above"
-	case t[failedOutcome] > 0:
+	case t[scenarios.Failed] > 0:
 		return "FAIL: " + t.String()
 	case err != nil:
 		return "ERROR: no scenario failed, but see the error above"
-	case t[passedOutcome] == 0:
+	case t[scenarios.Passed] == 0:
 		return "NOT APPLICABLE: " + t.String()
 	}
 	return pass + ": " + t.String()
-}
-
-func outcomeOf(r *scenarios.Result) string {
-	switch {
-	case r.NA != "":
-		return skippedOutcome
-	case r.OK():
-		return passedOutcome
-	}
-	return failedOutcome
 }
 
 // summarizeScenarios prints one row for each scenario, and why some were retried or did not apply.
@@ -153,7 +137,7 @@ func summarizeScenarios(s *screen.Screen, results []*scenarios.Result, namesBack
 		if namesBackends {
 			*outcomes = strings.TrimPrefix(*outcomes+", "+r.Backend+" ", ", ")
 		}
-		*outcomes += outcomeOf(r)
+		*outcomes += r.Outcome()
 
 		if r.NA != "" && skipped[r.NA] == nil {
 			reasons = append(reasons, r.NA)

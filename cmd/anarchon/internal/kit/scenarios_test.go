@@ -80,17 +80,29 @@ func TestScenariosVerdict(t *testing.T) {
 		err       error
 		want      string
 	}{
-		{tally{passedOutcome: 2, skippedOutcome: 1}, false, nil, "PASS: 2 passed, 0 failed, 1 not applicable"},
-		{tally{passedOutcome: 2}, true, nil, "PASS, with the warnings above: "},
-		{tally{passedOutcome: 2}, false, failure, "ERROR: "},
-		{tally{passedOutcome: 2, failedOutcome: 1}, false, failure, "FAIL: 2 passed, 1 failed"},
-		{tally{skippedOutcome: 1}, false, nil, "NOT APPLICABLE: "},
+		{tally{scenarios.Passed: 2, scenarios.Skipped: 1}, false, nil, "PASS: 2 passed, 0 failed, 1 not applicable"},
+		{tally{scenarios.Passed: 2}, true, nil, "PASS, with the warnings above: "},
+		{tally{scenarios.Passed: 2}, false, failure, "ERROR: "},
+		{tally{scenarios.Passed: 2, scenarios.Failed: 1}, false, failure, "FAIL: 2 passed, 1 failed"},
+		{tally{scenarios.Skipped: 1}, false, nil, "NOT APPLICABLE: "},
 		{nil, false, nil, "PASS: no rule"},
 		{nil, false, failure, "FAIL: see"},
 	} {
 		if got := scenariosVerdict(c.counts, c.hasWarned, c.err); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%v, error %v: got %q, want it to start with %q", c.counts, c.err, got, c.want)
 		}
+	}
+}
+
+func TestScenarioTableIsPlainInAPipe(t *testing.T) {
+	t.Setenv("TERM", "xterm")
+	t.Setenv("NO_COLOR", "")
+	title := strings.Repeat("long ", 20) + "title"
+	results := []*scenarios.Result{{Scenario: &scenarios.Scenario{ID: 1, Title: title}}}
+
+	want := "  1  " + title + "  ok\n\n"
+	if got := printed(func(s *screen.Screen) { summarizeScenarios(s, results, false) }); got != want {
+		t.Errorf("table = %q, want %q", got, want)
 	}
 }
 

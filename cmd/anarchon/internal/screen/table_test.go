@@ -9,7 +9,7 @@ func TestTableWrapsItsWidestColumn(t *testing.T) {
 		"  3   The holder freezes  ok\n" +
 		"      past its lease\n" +
 		"  10  The store restarts  n/a\n"
-	if got := formatTable(rows, 29); got != want {
+	if got := formatTable(rows, 29, true); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }
