@@ -17,7 +17,7 @@ import (
 // The daemon and -check refuse the same namespaces, in the words of the command line.
 func TestCronRefusesNamespace(t *testing.T) {
 	t.Parallel()
-	plugin, err := cronPostgresPlugin()
+	plugin, err := postgresPlugin()
 	if err != nil {
 		t.Fatal(err)
 	}

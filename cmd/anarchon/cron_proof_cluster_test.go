@@ -53,7 +53,7 @@ func newCronCluster(t testing.TB) *cronCluster {
 	if c.program, err = anarchon(); err != nil {
 		t.Fatal(err)
 	}
-	if c.plugin, err = cronPostgresPlugin(); err != nil {
+	if c.plugin, err = postgresPlugin(); err != nil {
 		t.Fatal(err)
 	}
 	return c

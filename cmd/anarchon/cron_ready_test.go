@@ -10,11 +10,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 )
 
-var cronMySQLPlugin = built("anarchon-plugin-mysql", "../../plugins/mysql")
-
 func TestCronBecomesReadyAfterGrant(t *testing.T) {
 	db := containertest.Start(t, containertest.MariaDB("secret"))
-	plugin, err := cronMySQLPlugin()
+	plugin, err := mysqlPlugin()
 	if err != nil {
 		t.Fatal(err)
 	}
