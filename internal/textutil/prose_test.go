@@ -6,7 +6,7 @@ import (
 )
 
 func TestWriteItem(t *testing.T) {
-	const most = width - len(indent)
+	const most = itemWidth - len(indent)
 	almostFull := strings.Repeat("é", most-2)
 	for text, want := range map[string]string{
 		"":                           "  head\n",

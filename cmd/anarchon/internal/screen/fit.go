@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // Fit makes cmd call [ForReport] before it can print anything, so that errors about its flags and
@@ -25,7 +27,7 @@ func Fit(cmd *cobra.Command) {
 }
 
 // Fits reports whether line is no wider than the terminal of standard output.
-func (s *Screen) Fits(line string) bool { return columns(line) <= s.Out.width() }
+func (s *Screen) Fits(line string) bool { return textutil.Columns(line) <= s.Out.width() }
 
 // ShowPrompt prints the unfinished line that a wrapping stream holds back, and leaves room for the answer.
 func (w *Stream) ShowPrompt() {
