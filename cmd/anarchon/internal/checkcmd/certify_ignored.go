@@ -1,10 +1,11 @@
 package checkcmd
 
 import (
-	"github.com/anarchon-go/anarchon/conformance/jobsfile"
+	"slices"
+
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/claimonly"
+	"github.com/anarchon-go/anarchon/internal/jobsettings"
 )
 
 // claimOnlyNote says once what applies to every job on a claim-only store, whatever its settings.
@@ -20,14 +21,29 @@ func (c *certification) refuseIgnoredSettings() {
 				"use another plugin, or change the job's settings")
 		}
 
-		ignored, rest := claimonly.SplitGuarantees(claimonly.Timing(job.Timing))
-		if c.diagnosis.Store.Kind != store.KindClaimOnly || len(ignored) == 0 {
-			continue
+		if c.diagnosis.Store.Kind == store.KindClaimOnly {
+			v.refuseLeaseGuarantees(job.Timing)
 		}
-		v.refuse(claimonly.Describe(ignored))
+	}
+}
 
-		// The refusal replaces the warnings about the same settings.
-		job.Timing = core.Timing(rest)
-		v.Warnings = verdictOf(jobsfile.Judge([]jobsfile.Job{job}, c.diagnosis.description)[0]).Warnings
+// refuseLeaseGuarantees refuses a job on a claim-only store if t has a setting that the store ignores.
+// Lease and Heartbeat remain a warning, because they only tune a lease and promise nothing.
+func (v *jobVerdict) refuseLeaseGuarantees(t core.Timing) {
+	guarantees := t
+	guarantees.Lease = 0
+	guarantees.Heartbeat = 0
+	refusal := jobsettings.ClaimOnlyWarning(guarantees)
+	if refusal == "" {
+		return
+	}
+	v.refuse(refusal)
+
+	// The refusal replaces the warning about the same settings.
+	replaced := jobsettings.ClaimOnlyWarning(t)
+	v.Warnings = slices.DeleteFunc(v.Warnings, func(warning string) bool { return warning == replaced })
+	tuning := core.Timing{Lease: t.Lease, Heartbeat: t.Heartbeat}
+	if warning := jobsettings.ClaimOnlyWarning(tuning); warning != "" {
+		v.Warnings = append(v.Warnings, warning)
 	}
 }
