@@ -162,17 +162,7 @@ func TestExitCodes(t *testing.T) {
 
 // Every runnable command has a usage error in exitCases.
 func TestEveryCommandHasUsageErrorCase(t *testing.T) {
-	var walk func(c *cobra.Command)
-	walk = func(c *cobra.Command) {
-		for _, below := range c.Commands() {
-			walk(below)
-		}
-
-		if c.Hidden || !c.HasParent() || c.Parent().Name() == "completion" {
-			return
-		}
-
-		words := strings.TrimPrefix(c.CommandPath(), "anarchon ")
+	wantCase := func(words string) {
 		for _, e := range exitCases {
 			runsCommand := e.args == words || strings.HasPrefix(e.args, words+" ")
 			if e.want == cli.ExitUsage && runsCommand {
@@ -182,5 +172,27 @@ func TestEveryCommandHasUsageErrorCase(t *testing.T) {
 		t.Errorf("exitCases has no usage error for: anarchon %s", words)
 	}
 
+	var walkKit func(words string)
+	walkKit = func(words string) {
+		for _, name := range kitSubcommands(t, strings.Fields(words)...) {
+			wantCase(words + " " + name)
+			walkKit(words + " " + name)
+		}
+	}
+	for name := range kitCommands {
+		walkKit(name)
+	}
+
+	var walk func(c *cobra.Command)
+	walk = func(c *cobra.Command) {
+		for _, below := range c.Commands() {
+			walk(below)
+		}
+
+		if c.Hidden || !c.HasParent() || c.Parent().Name() == "completion" {
+			return
+		}
+		wantCase(strings.TrimPrefix(c.CommandPath(), "anarchon "))
+	}
 	walk(rootCommand())
 }
