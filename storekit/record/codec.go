@@ -13,9 +13,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Format is the version of the stored data. Within a major version, fields are only added, and a
+// storeFormat is the version of the stored data. Within a major version, fields are only added, and a
 // version preserves the fields that it does not know.
-const Format = 1
+const storeFormat = 1
 
 // jobDoc is a job's stored record. It exists once the job has been granted or paused. A job that
 // was only paused has no Newest.
@@ -195,9 +195,9 @@ func checkFormat(n int) error {
 	switch {
 	case n < 1:
 		return fmt.Errorf("the format is %d, but must be a positive integer", n)
-	case n > Format:
+	case n > storeFormat:
 		return fmt.Errorf("%w: the data has format %d, but this version supports only up to %d; upgrade this instance",
-			store.ErrStoreFormat, n, Format)
+			store.ErrStoreFormat, n, storeFormat)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func decodeControl(key string, data []byte) (d controlDoc, err error) {
 	}
 
 	switch {
-	case err == nil && d.Format != Format, d.Format > Format: // a newer format also explains a decoding error
+	case err == nil && d.Format != storeFormat, d.Format > storeFormat: // a newer format also explains a decoding error
 		err = checkFormat(d.Format)
 	case err != nil: // keep the decoding error
 	case d.Value == "" || len(d.Value) > store.MaxControlValue:
@@ -64,7 +64,7 @@ func (d controlDoc) successor(r store.ControlRecord) []byte {
 		return nil
 	}
 
-	next := controlDoc{Format: Format, Key: r.Key, Version: r.Version + 1, Value: r.Value, Others: d.Others}
+	next := controlDoc{Format: storeFormat, Key: r.Key, Version: r.Version + 1, Value: r.Value, Others: d.Others}
 	if data := marshal(&next); len(data) <= maxQuotedControl {
 		return data
 	}

@@ -10,13 +10,10 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
 
-// Version is the plugin's version.
-const Version = version.Number
-
 // Plugin is the backend. Prefer [New] to Plugin.New, which logs changes of server to
 // the default logger instead of the logger in its environment.
 var Plugin = record.Plugin{
-	Name: "mysql", Version: Version, Open: openWith(nil),
+	Name: "mysql", Version: version.Number, Open: openWith(nil),
 	Options: slices.Concat(
 		[]storekit.Option{
 			{

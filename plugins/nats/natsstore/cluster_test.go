@@ -96,7 +96,7 @@ func TestCluster(t *testing.T) {
 	options := func(s *server.Server) map[string]any {
 		return map[string]any{"url": s.ClientURL(), "replicas": 3, "callTimeout": "5s"}
 	}
-	var backends []*Backend
+	var backends []*claimOnlyBackend
 	for _, s := range servers {
 		backends = append(backends, open(t, options(s)))
 	}
@@ -181,7 +181,7 @@ func TestCluster(t *testing.T) {
 }
 
 // mustClaimWithin retries a claim until it succeeds, and checks the verdict.
-func mustClaimWithin(t *testing.T, b *Backend, q store.ClaimRequest, want store.Verdict) {
+func mustClaimWithin(t *testing.T, b *claimOnlyBackend, q store.ClaimRequest, want store.Verdict) {
 	t.Helper()
 	await.Within(t, "an answer", 30*time.Second, func() bool {
 		a, err := b.Claim(t.Context(), q)

@@ -8,7 +8,7 @@ import (
 )
 
 // checkRecords checks that the winners have different tokens, and match the stored records.
-func checkRecords(t *testing.T, b *Backend, winners map[int64]backendtest.Winner) {
+func checkRecords(t *testing.T, b *claimOnlyBackend, winners map[int64]backendtest.Winner) {
 	t.Helper()
 	tokens := map[store.Token]bool{}
 	for slot, winner := range winners {

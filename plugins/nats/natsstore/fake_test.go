@@ -39,7 +39,7 @@ const (
 )
 
 // newFake opens a backend that talks to a fake.
-func newFake(t *testing.T) (*fake, *Backend) {
+func newFake(t *testing.T) (*fake, *claimOnlyBackend) {
 	t.Helper()
 	f, o := startFake(t)
 	return f, open(t, o)

@@ -9,13 +9,13 @@ import (
 )
 
 // Finish records the outcome of one run.
-func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
+func (b *claimOnlyBackend) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
 	return batchresult.Single(b.FinishBatch(ctx, []store.FinishRequest{q}))
 }
 
 // FinishBatch records the outcomes of runs. It reads each run's record and publishes the update on
 // the condition that the record is still the last message. Reads and publishes are pipelined.
-func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
+func (b *claimOnlyBackend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
 
@@ -39,7 +39,7 @@ func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []s
 // tryFinishes makes one attempt at the pending finishes and sets their results. It returns the
 // finishes that conflicted with another write, which should be tried again. pending and conflicted
 // hold indexes into qs and results.
-func (b *Backend) tryFinishes(
+func (b *claimOnlyBackend) tryFinishes(
 	ctx context.Context,
 	streams *streamPair,
 	qs []store.FinishRequest,

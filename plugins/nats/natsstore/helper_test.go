@@ -133,7 +133,7 @@ func config(t testing.TB, options map[string]any) storekit.Config {
 }
 
 // open opens a backend that is closed with the test.
-func open(t testing.TB, o map[string]any) *Backend {
+func open(t testing.TB, o map[string]any) *claimOnlyBackend {
 	t.Helper()
 	b, err := tryOpen(t, o)
 	if err != nil {
@@ -142,7 +142,7 @@ func open(t testing.TB, o map[string]any) *Backend {
 	return b
 }
 
-func tryOpen(t testing.TB, o map[string]any) (*Backend, error) {
+func tryOpen(t testing.TB, o map[string]any) (*claimOnlyBackend, error) {
 	t.Helper()
 	b := newClaims(testEnv(t))
 	if err := b.Configure(t.Context(), config(t, o)); err != nil {
@@ -183,7 +183,7 @@ func editStream(t testing.TB, js jetstream.JetStream, stream string, change func
 	}
 }
 
-func eraOf(b *Backend) era { return b.streamCache.current.Load().era }
+func eraOf(b *claimOnlyBackend) era { return b.streamCache.current.Load().era }
 
 func finishOf(q store.ClaimRequest, token store.Token, o store.Outcome) store.FinishRequest {
 	return store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: token, Outcome: o, ID: q.ID}

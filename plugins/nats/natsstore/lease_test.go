@@ -266,7 +266,7 @@ func TestDirectReads(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		b := &Backend{log: testEnv(t).Logger}
+		b := &claimOnlyBackend{log: testEnv(t).Logger}
 		if err := b.connect(t.Context(), set); err != nil {
 			testerr.Fatal(t, err)
 		}

@@ -20,7 +20,7 @@ import (
 
 // throughProxy returns a proxy, a backend that connects through it, and a backend that connects
 // directly.
-func throughProxy(t *testing.T, change ...func(map[string]any)) (*proxy, *Backend, *Backend) {
+func throughProxy(t *testing.T, change ...func(map[string]any)) (*proxy, *claimOnlyBackend, *claimOnlyBackend) {
 	t.Helper()
 	o := options(t)
 	direct := open(t, o)
@@ -32,7 +32,7 @@ func throughProxy(t *testing.T, change ...func(map[string]any)) (*proxy, *Backen
 	return p, open(t, o), direct
 }
 
-func awaitConnected(t *testing.T, b *Backend, connected bool) {
+func awaitConnected(t *testing.T, b *claimOnlyBackend, connected bool) {
 	t.Helper()
 	await.Within(t, fmt.Sprint("connected ", connected), 10*time.Second, func() bool {
 		b.link.mu.Lock()
@@ -42,7 +42,7 @@ func awaitConnected(t *testing.T, b *Backend, connected bool) {
 }
 
 // awaitReconnect calls breaks, which must break the connection, and waits for the next connection.
-func awaitReconnect(t *testing.T, b *Backend, breaks func()) {
+func awaitReconnect(t *testing.T, b *claimOnlyBackend, breaks func()) {
 	t.Helper()
 	awaitConnected(t, b, true)
 	before := lossesOf(b)
@@ -51,7 +51,7 @@ func awaitReconnect(t *testing.T, b *Backend, breaks func()) {
 	awaitConnected(t, b, true)
 }
 
-func lossesOf(b *Backend) uint64 {
+func lossesOf(b *claimOnlyBackend) uint64 {
 	b.link.mu.Lock()
 	defer b.link.mu.Unlock()
 	return b.link.losses

@@ -52,7 +52,7 @@ func checkLimitServer(version string, have *jetstream.StreamConfig) error {
 }
 
 // limitWarnings warns if the lease stream is three quarters full, or has a lower limit than maxBytes.
-func (b *Backend) limitWarnings(ctx context.Context, have *jetstream.StreamConfig) (all []string) {
+func (b *claimOnlyBackend) limitWarnings(ctx context.Context, have *jetstream.StreamConfig) (all []string) {
 	if have.MaxBytes <= 0 {
 		return nil
 	}

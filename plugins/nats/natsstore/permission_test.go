@@ -142,7 +142,7 @@ func TestPermissionsTakenWhileRunning(t *testing.T) {
 }
 
 // awaitWaiting waits until a request on the subject is pending.
-func awaitWaiting(t *testing.T, b *Backend, subject string) {
+func awaitWaiting(t *testing.T, b *claimOnlyBackend, subject string) {
 	t.Helper()
 	await.Within(t, "a request on "+subject, 10*time.Second, func() bool {
 		b.link.mu.Lock()

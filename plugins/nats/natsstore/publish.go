@@ -110,7 +110,7 @@ func parsePlainAck(data []byte) (seq uint64, ok bool) {
 }
 
 // publish sends conditional publishes, pipelined and in order.
-func (b *Backend) publish(ctx context.Context, requests []request) []publishResult {
+func (b *claimOnlyBackend) publish(ctx context.Context, requests []request) []publishResult {
 	all := make([]publishResult, len(requests))
 	for i, r := range b.link.exchange(ctx, requests) {
 		all[i] = parseAck(r)

@@ -21,7 +21,7 @@ const maxPage = 1000
 // History returns a page of a job's runs. It merges the claims stream, which is current but covers
 // only the memory window, with the history stream, which lags slightly. The history size is taken
 // from the claim that won the newest slot.
-func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
+func (b *claimOnlyBackend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
 	page, err := rules.ParsePlace(q.Page)
 	if err != nil {
 		return store.HistoryAnswer{}, err
@@ -75,7 +75,7 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 
 // Jobs returns the newest slot of each job and its outcome. For more than a few jobs, the server
 // has to list every subject of the history stream.
-func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
+func (b *claimOnlyBackend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
 
@@ -137,7 +137,7 @@ const maxConcurrentLists = 128
 // locateRuns finds the runs of the named jobs, or of all jobs if names is empty. The result may
 // include other jobs. It lists the claims stream first, for the reason given at
 // lastMessagesWithHistory.
-func (b *Backend) locateRuns(ctx context.Context, names []string) (map[string][]runLocation, error) {
+func (b *claimOnlyBackend) locateRuns(ctx context.Context, names []string) (map[string][]runLocation, error) {
 	if _, err := b.currentStreams(ctx); err != nil {
 		return nil, err
 	}
@@ -201,7 +201,7 @@ func (l *layout) groupRunsByJob(messages []lookup) map[string][]runLocation {
 // lastMessagesWithHistory performs the lookups, and falls back to the history stream for messages
 // that the claims stream no longer has. This order misses nothing, because the server copies a
 // record long before it expires from the claims stream.
-func (b *Backend) lastMessagesWithHistory(ctx context.Context, lookups []lookup) []lookupResult {
+func (b *claimOnlyBackend) lastMessagesWithHistory(ctx context.Context, lookups []lookup) []lookupResult {
 	all := b.api.lastMessages(ctx, lookups)
 
 	history := b.settings.layout.history

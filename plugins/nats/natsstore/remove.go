@@ -13,7 +13,7 @@ import (
 
 // Remove implements [storekit.Remover]. It deletes the namespace's streams of both strategies, even
 // if their configuration is incompatible. It never deletes a stream of another program.
-func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
+func (b *claimOnlyBackend) Remove(ctx context.Context, cfg storekit.Config) error {
 	set, err := readSettings(cfg)
 	if err != nil {
 		return err
@@ -41,7 +41,7 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 		strings.Join(left, " and "), errors.Join(errs...), strings.Join(commands, "; "))
 }
 
-func (b *Backend) removeStream(ctx context.Context, want *jetstream.StreamConfig) error {
+func (b *claimOnlyBackend) removeStream(ctx context.Context, want *jetstream.StreamConfig) error {
 	have, err := b.api.call(ctx, "INFO."+want.Name, nil)
 	if err == nil {
 		err = checkOwner(&have.Config, want)

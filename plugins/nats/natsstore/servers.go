@@ -67,7 +67,7 @@ var errOtherServer = errors.New("the stream belongs on another server in url; re
 // server responds and none has it, the server with the lowest ID.
 //
 // If that is another server, selectStreamServer switches servers and returns errOtherServer.
-func (b *Backend) selectStreamServer(ctx context.Context, stream string) error {
+func (b *claimOnlyBackend) selectStreamServer(ctx context.Context, stream string) error {
 	conn, _ := b.link.current()
 	connectedID := conn.ConnectedServerId()
 	hasJetStream, _ := conn.ConnectedServerJetStream()
@@ -123,7 +123,7 @@ func (b *Backend) selectStreamServer(ctx context.Context, stream string) error {
 
 // lookUpOnServer requests a stream's info over a temporary connection to t. It returns the server's
 // ID if it could connect, and a nil error only if the stream exists.
-func (b *Backend) lookUpOnServer(ctx context.Context, t target, stream string) (id string, err error) {
+func (b *claimOnlyBackend) lookUpOnServer(ctx context.Context, t target, stream string) (id string, err error) {
 	set := b.settings
 	set.target = func() (target, error) { return t, nil }
 	l, err := connect(ctx, slog.New(slog.DiscardHandler), &set)

@@ -21,7 +21,7 @@ type streamCache struct {
 
 // currentStreams returns the cached streams. If the cache is stale, it waits for a new set-up first.
 // The set-up outlives ctx, because it takes many round trips and may never fit into one call.
-func (b *Backend) currentStreams(ctx context.Context) (*streamPair, error) {
+func (b *claimOnlyBackend) currentStreams(ctx context.Context) (*streamPair, error) {
 	if b.streamCache.stale.Load() {
 		select {
 		case r := <-b.refreshStreams():
@@ -37,7 +37,7 @@ func (b *Backend) currentStreams(ctx context.Context) (*streamPair, error) {
 
 // refreshStreams repeats the set-up in the background, unless it is running already, and updates
 // the cache. The channel is buffered.
-func (b *Backend) refreshStreams() <-chan singleflight.Result {
+func (b *claimOnlyBackend) refreshStreams() <-chan singleflight.Result {
 	return b.streamCache.refresh.DoChan("", func() (any, error) {
 		streams, err := b.setUp(b.link.life)
 		if err != nil {

@@ -48,7 +48,7 @@ func (a *api) countMessages(ctx context.Context, stream string, subjects ...stri
 
 // countLateSlots counts the messages of each first attempt that is not punctual. subjects and the
 // results have the indexes of qs, and the results of the other claims are zero.
-func (b *Backend) countLateSlots(ctx context.Context, stream string, qs []store.ClaimRequest, subjects []string) []countResult {
+func (b *claimOnlyBackend) countLateSlots(ctx context.Context, stream string, qs []store.ClaimRequest, subjects []string) []countResult {
 	var late []int
 	var lateSubjects []string
 	for item, q := range qs {

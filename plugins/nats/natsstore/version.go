@@ -19,7 +19,7 @@ const (
 
 // expectedVersion returns the version of the server that would hold new streams. The connected
 // server's version does not count if that server only forwards requests, as a leaf node does.
-func (b *Backend) expectedVersion() string {
+func (b *claimOnlyBackend) expectedVersion() string {
 	conn, _ := b.link.current()
 	if hasJetStream, _ := conn.ConnectedServerJetStream(); !hasJetStream || b.settings.domain != "" {
 		return versionUnknown
@@ -29,7 +29,7 @@ func (b *Backend) expectedVersion() string {
 
 // streamVersion returns the version of the server that leads a stream. The stream must have
 // been probed, which determines whether it is local.
-func (b *Backend) streamVersion(stream *jetstream.StreamConfig) string {
+func (b *claimOnlyBackend) streamVersion(stream *jetstream.StreamConfig) string {
 	if version := stream.Metadata[metaServerVersion]; version != "" {
 		return version
 	}

@@ -118,7 +118,7 @@ func TestBatchIsEvaluatedInOrder(t *testing.T) {
 // On the general path, the clock is read for each item.
 func TestClockIsReadPerItem(t *testing.T) {
 	set := testSettings(t)
-	b := open(t, set, func(b *Backend) { b.bulkThreshold = 10 })
+	b := open(t, set, func(b *postgresBackend) { b.bulkThreshold = 10 })
 	a := newAdmin(t, set)
 	a.exec(`CREATE FUNCTION dawdle() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(0.02); RETURN NEW; END $$`)
 	a.exec("CREATE TRIGGER slow BEFORE INSERT ON attempt FOR EACH ROW EXECUTE FUNCTION dawdle()")

@@ -66,7 +66,7 @@ func TestCost(t *testing.T) {
 
 // runOfAll sends four batches for the given number of jobs: granted claims, refused claims,
 // heartbeats and finishes. It passes each of them to step, which must call do and may measure it.
-func runOfAll(t *testing.T, b *Backend, jobs int, slot int64, history int, step func(do func())) {
+func runOfAll(t *testing.T, b *postgresBackend, jobs int, slot int64, history int, step func(do func())) {
 	t.Helper()
 	qs := claims(jobs, slot)
 	var beats []store.HeartbeatRequest

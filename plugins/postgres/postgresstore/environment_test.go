@@ -66,7 +66,7 @@ func TestEnvironments(t *testing.T) {
 }
 
 // exerciseAll runs every operation through two instances, and covers most verdicts.
-func exerciseAll(t *testing.T, b, other *Backend) {
+func exerciseAll(t *testing.T, b, other *postgresBackend) {
 	t.Helper()
 	job, text := "é😀\x00j", "bad 😀\x00"
 	now := time.Now().UnixMilli()
@@ -143,7 +143,7 @@ func TestIsolation(t *testing.T) {
 		t.Run(level, func(t *testing.T) {
 			set := testSettings(t)
 			strict := set.with(t, map[string]string{"default_transaction_isolation": level})
-			oneWinner(t, newAdmin(t, set), func() *Backend { return open(t, strict) }, 30)
+			oneWinner(t, newAdmin(t, set), func() *postgresBackend { return open(t, strict) }, 30)
 		})
 	}
 }
@@ -259,7 +259,7 @@ func TestLongTransactionElsewhere(t *testing.T) {
 }
 
 // flushStats ends the backends' server processes, which makes them report their statistics.
-func flushStats(t testing.TB, a *admin, b *Backend) {
+func flushStats(t testing.TB, a *admin, b *postgresBackend) {
 	t.Helper()
 	pids := get[[]int](a, "SELECT coalesce(array_agg(pid), '{}') FROM pg_stat_activity "+
 		"WHERE application_name = 'anarchon' AND strpos(query, current_schema()) > 0")

@@ -74,15 +74,15 @@ func TestFromPoolLeavesSessionUnchanged(t *testing.T) {
 		|| string_agg(' ' || name || '=' || setting, '' ORDER BY name) FROM pg_settings WHERE source IN ('client', 'session')`
 
 	b := openOn(t, pool, set)
-	mustClaim(t, b.Backend, claimOf("first", time.Now().UnixMilli()), store.VerdictWon)
+	mustClaim(t, b.postgresBackend, claimOf("first", time.Now().UnixMilli()), store.VerdictWon)
 	if n := get[int](service, "SELECT count(*) FROM pg_settings WHERE source = 'session'"); n != 0 {
 		t.Errorf("%d session settings remain after the set-up", n)
 	}
 
 	before := get[string](service, session)
 	q := claimOf("job", time.Now().UnixMilli())
-	won := mustClaim(t, b.Backend, q, store.VerdictWon)
-	mustFinish(t, b.Backend, store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Outcome: store.OutcomeFailed}, true)
+	won := mustClaim(t, b.postgresBackend, q, store.VerdictWon)
+	mustFinish(t, b.postgresBackend, store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Outcome: store.OutcomeFailed}, true)
 	if err := b.Close(t.Context()); err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -98,7 +98,7 @@ func TestFromPoolLeavesNoTransactionAfterCancellation(t *testing.T) {
 	a := newAdmin(t, set)
 	b.claims.explicit.Store(true)
 	q := claimOf("job", time.Now().UnixMilli())
-	won := mustClaim(t, b.Backend, q, store.VerdictWon)
+	won := mustClaim(t, b.postgresBackend, q, store.VerdictWon)
 
 	tx := a.hold("SELECT FROM job FOR UPDATE")
 	defer tx.Rollback(context.Background())
@@ -208,7 +208,7 @@ func TestFromPoolRemovesNamespace(t *testing.T) {
 	set := testSettings(t)
 	pool := servicePool(t, set.url, nil)
 	b := openOn(t, pool, set)
-	mustClaim(t, b.Backend, claimOf("job", time.Now().UnixMilli()), store.VerdictWon)
+	mustClaim(t, b.postgresBackend, claimOf("job", time.Now().UnixMilli()), store.VerdictWon)
 
 	cfg, err := storekit.ReadConfig(b.Info().Options, map[string]any{"schema": set.schema, "callTimeout": "1m"})
 	if err != nil {
@@ -218,7 +218,7 @@ func TestFromPoolRemovesNamespace(t *testing.T) {
 	if err := remover.Remove(t.Context(), cfg); err != nil {
 		testerr.Fatal(t, err)
 	}
-	if left := history(t, b.Backend, "job"); len(left) != 0 {
+	if left := history(t, b.postgresBackend, "job"); len(left) != 0 {
 		t.Errorf("%d attempts remain", len(left))
 	}
 }

@@ -17,9 +17,9 @@ func TestFastPathKeepsGaps(t *testing.T) {
 	// Each backend has its own namespace. bulkThreshold is the batch size from which it takes the fast
 	// path.
 	set.namespace = "together"
-	fastPath := open(t, set, func(b *Backend) { b.bulkThreshold = 1 })
+	fastPath := open(t, set, func(b *postgresBackend) { b.bulkThreshold = 1 })
 	set.namespace = "one by one"
-	generalPath := open(t, set, func(b *Backend) { b.bulkThreshold = 100 })
+	generalPath := open(t, set, func(b *postgresBackend) { b.bulkThreshold = 100 })
 
 	repeat := func(n int, intervals ...time.Duration) (all []time.Duration) {
 		for range n {
@@ -39,7 +39,7 @@ func TestFastPathKeepsGaps(t *testing.T) {
 		slot := time.Now().UnixMilli()
 		for i, interval := range intervals {
 			slot += interval.Milliseconds()
-			for _, b := range []*Backend{fastPath, generalPath} {
+			for _, b := range []*postgresBackend{fastPath, generalPath} {
 				q := claimOf(name, slot)
 				q.MaxEarly = store.MaxBound
 				won := mustClaim(t, b, q, store.VerdictWon)

@@ -48,7 +48,7 @@ func checkGrowth(t *testing.T, steps []tableSize) {
 // growthProbe makes each kind of call for the first probedJobs jobs.
 type growthProbe struct {
 	t    *testing.T
-	b    *Backend
+	b    *postgresBackend
 	a    *admin
 	slot int64 // the newest slot
 	runs int   // the size of each history

@@ -81,7 +81,7 @@ func (s settings) withURL(t testing.TB, change func(*url.URL)) settings {
 
 // open opens a backend that is closed when the test ends. The change functions modify it before it
 // connects.
-func open(t testing.TB, set settings, change ...func(*Backend)) *Backend {
+func open(t testing.TB, set settings, change ...func(*postgresBackend)) *postgresBackend {
 	t.Helper()
 	b := newBackend(testEnv(t))
 	for _, f := range change {
@@ -102,7 +102,7 @@ func open(t testing.TB, set settings, change ...func(*Backend)) *Backend {
 }
 
 // serverPID returns the server process of the connection that the backend's next call would use.
-func serverPID(t testing.TB, b *Backend) (pid int) {
+func serverPID(t testing.TB, b *postgresBackend) (pid int) {
 	t.Helper()
 	err := b.pool.Use(t.Context(), connpool.Poll, func(_ context.Context, conn *connection) error {
 		pid = int(conn.PgConn().PID())
@@ -217,7 +217,7 @@ func (c *clock) set(now int64) {
 	c.now = now
 }
 
-func (c *clock) use(b *Backend) {
+func (c *clock) use(b *postgresBackend) {
 	b.now = fmt.Sprintf("(SELECT ms FROM %s.test_clock)", quoteName(c.schema))
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // checkMonitor checks that a monitor, which is a program that only reads, sees what the owner has written.
-func checkMonitor(t *testing.T, set settings, owner *Backend) {
+func checkMonitor(t *testing.T, set settings, owner *postgresBackend) {
 	t.Helper()
 	set.noCreate = true
 	set.monitor = true

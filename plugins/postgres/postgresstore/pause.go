@@ -12,7 +12,7 @@ import (
 )
 
 // Pause pauses or resumes a job.
-func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
+func (b *postgresBackend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
 	var a store.PauseAnswer
 	call := func(s *schema) (string, []any) {
 		return s.sql.pause, []any{b.namespace(), []byte(q.Job), q.Until, []byte(q.By), []byte(q.Why)}
@@ -28,7 +28,7 @@ func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseA
 
 // pauseBatch pauses or resumes jobs as if in order, usually in one transaction. If one of the jobs stays
 // locked, the batch is split, so that the other jobs are neither kept locked nor failed.
-func (b *Backend) pauseBatch(ctx context.Context, qs []store.PauseRequest) []store.Result[store.PauseAnswer] {
+func (b *postgresBackend) pauseBatch(ctx context.Context, qs []store.PauseRequest) []store.Result[store.PauseAnswer] {
 	p := pauseSender{b: b, qs: qs}
 	isPlain := func(q *store.PauseRequest) bool { return createsJob(q) == createsJob(&qs[0]) }
 	return sendBatch(ctx, len(qs), selectPlain(b, qs, pausedJob, isPlain), p.sendPlain, p.sendSingly)
@@ -41,7 +41,7 @@ func createsJob(q *store.PauseRequest) bool { return q.Until > 0 }
 
 // pauseSender sends a batch of pauses. Its methods take the indexes of the pauses to send.
 type pauseSender struct {
-	b  *Backend
+	b  *postgresBackend
 	qs []store.PauseRequest
 }
 

@@ -79,7 +79,7 @@ func TestPgBouncer(t *testing.T) {
 			oldJobs := addOldJobs(newAdmin(t, direct), 2, 1)
 			mustPrune(t, b, pruneOf(oldTime+1, oldJobs...), 0, 0)
 			checkTables(newAdmin(t, direct))
-			oneWinner(t, newAdmin(t, direct), func() *Backend { return open(t, pooled) }, 20)
+			oneWinner(t, newAdmin(t, direct), func() *postgresBackend { return open(t, pooled) }, 20)
 			if b.pool.unprepared.Load() {
 				t.Error("the pool stopped preparing statements, although the pooler tracks them")
 			}

@@ -20,7 +20,7 @@ func TestPlansWithEmptyStatistics(t *testing.T) {
 	slot := time.Now().UnixMilli()
 
 	// Fill the tables with ended runs only, so that the statistics show no unfinished run.
-	withBackend(t, set, a, func(b *Backend) {
+	withBackend(t, set, a, func(b *postgresBackend) {
 		for from := 0; from < jobs; from += size {
 			runOfAll(t, b, size, slot+int64(from), 10, func(do func()) { do() })
 		}
@@ -34,7 +34,7 @@ func TestPlansWithEmptyStatistics(t *testing.T) {
 	before := read()
 
 	// Claim new jobs twice: the first pass starts their runs, and the second finds them running.
-	withBackend(t, set, a, func(b *Backend) {
+	withBackend(t, set, a, func(b *postgresBackend) {
 		for _, want := range []store.Verdict{store.VerdictWon, store.VerdictRunning} {
 			for from := 0; from < jobs; from += size {
 				qs := claims(size, slot+jobs)
@@ -61,7 +61,7 @@ func TestPlansWithEmptyStatistics(t *testing.T) {
 
 // withBackend runs a function with a backend and waits until its connections have ended, so that
 // the server's statistics are complete.
-func withBackend(t *testing.T, set settings, a *admin, use func(*Backend)) {
+func withBackend(t *testing.T, set settings, a *admin, use func(*postgresBackend)) {
 	t.Helper()
 	b := newBackend(testEnv(t))
 	if err := b.open(t.Context(), set); err != nil {

@@ -51,7 +51,7 @@ func TestUnrelatedPrimaries(t *testing.T) {
 	// The second primary is down at the start and appears later.
 	second.SetUnreachable(true)
 	log := &logMatcher{text: "several PostgreSQL servers accept writes"}
-	b := open(t, both, func(b *Backend) {
+	b := open(t, both, func(b *postgresBackend) {
 		b.log = slog.New(slog.NewTextHandler(log, nil))
 		b.hostCheckInterval = 50 * time.Millisecond
 	})

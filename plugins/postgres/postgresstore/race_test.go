@@ -27,13 +27,13 @@ func raceClaim(job string, slot int64) store.ClaimRequest {
 // increase.
 func TestOneWinner(t *testing.T) {
 	set := testSettings(t)
-	oneWinner(t, newAdmin(t, set), func() *Backend { return open(t, set) }, 60)
+	oneWinner(t, newAdmin(t, set), func() *postgresBackend { return open(t, set) }, 60)
 }
 
 // oneWinner lets six instances from open race for the slots of one job, and then for one slot of as
 // many jobs.
-func oneWinner(t *testing.T, a *admin, open func() *Backend, slots int) {
-	var instances []*Backend
+func oneWinner(t *testing.T, a *admin, open func() *postgresBackend, slots int) {
+	var instances []*postgresBackend
 	for range 6 {
 		instances = append(instances, open())
 	}
@@ -144,7 +144,7 @@ func TestBatchesDoNotDeadlock(t *testing.T) {
 }
 
 // renewAndFinish renews the known runs and finishes half of them, in arbitrary order.
-func renewAndFinish(t *testing.T, b *Backend, known *sync.Map) {
+func renewAndFinish(t *testing.T, b *postgresBackend, known *sync.Map) {
 	var beats []store.HeartbeatRequest
 	var ends []store.FinishRequest
 	known.Range(func(_, v any) bool {

@@ -191,7 +191,7 @@ func TestNoTableIsScanned(t *testing.T) {
 }
 
 // exerciseTwoRuns performs two runs of one job, with each operation twice.
-func exerciseTwoRuns(t *testing.T, b *Backend) {
+func exerciseTwoRuns(t *testing.T, b *postgresBackend) {
 	t.Helper()
 	job := "day " + store.NewClaimID().String()
 	now := time.Now().UnixMilli()

@@ -16,7 +16,7 @@ type slowStandby struct {
 	t     *testing.T
 	set   settings
 	admin *admin
-	local *Backend // its commits do not wait, as if the standby had responded immediately
+	local *postgresBackend // its commits do not wait, as if the standby had responded immediately
 }
 
 // A standby that works but responds slowly must delay a takeover by no more than a few commits.

@@ -101,8 +101,8 @@ func TestTopologies(t *testing.T) {
 
 	b.run("stop; follow " + a.ip + "; start")
 	log := &logMatcher{text: "from=a.invalid:5432 to=b.invalid:5432"}
-	running := []*Backend{
-		open(t, set, func(b *Backend) {
+	running := []*postgresBackend{
+		open(t, set, func(b *postgresBackend) {
 			b.log = slog.New(slog.NewTextHandler(log, nil))
 			b.hostCheckInterval = time.Second
 		}),
@@ -110,7 +110,7 @@ func TestTopologies(t *testing.T) {
 	}
 
 	// claim claims a slot on new connections, as a backend does after maxConnLifetime.
-	claim := func(b *Backend, job string, slot int64) (store.ClaimAnswer, error) {
+	claim := func(b *postgresBackend, job string, slot int64) (store.ClaimAnswer, error) {
 		b.pool.Reset()
 		q := claimOf(job, slot)
 		q.MaxLate = time.Hour
@@ -118,7 +118,7 @@ func TestTopologies(t *testing.T) {
 	}
 
 	// shareServer checks that exactly one of the backends wins a slot.
-	shareServer := func(step string, backends ...*Backend) {
+	shareServer := func(step string, backends ...*postgresBackend) {
 		t.Helper()
 		slot := time.Now().UnixMilli()
 		for i, b := range backends {
@@ -137,7 +137,7 @@ func TestTopologies(t *testing.T) {
 		shareServer(step+", running", running...)
 		fresh := open(t, set)
 		defer fresh.Close(t.Context())
-		shareServer(step, append([]*Backend{fresh}, running...)...)
+		shareServer(step, append([]*postgresBackend{fresh}, running...)...)
 	}
 
 	runningRefuse := func(step, want string) {
@@ -294,21 +294,21 @@ func TestDroppedSchema(t *testing.T) {
 }
 
 // backendCalls returns the calls that a scheduler may send first after a change to the store.
-func backendCalls(ctx context.Context) map[string]func(*Backend) error {
-	return map[string]func(*Backend) error{
-		"claim": func(b *Backend) error {
+func backendCalls(ctx context.Context) map[string]func(*postgresBackend) error {
+	return map[string]func(*postgresBackend) error{
+		"claim": func(b *postgresBackend) error {
 			_, err := b.Claim(ctx, claimOf("first", time.Now().UnixMilli()))
 			return err
 		},
-		"unfinished": func(b *Backend) error {
+		"unfinished": func(b *postgresBackend) error {
 			_, err := b.Unfinished(ctx, store.UnfinishedRequest{})
 			return err
 		},
-		"history": func(b *Backend) error {
+		"history": func(b *postgresBackend) error {
 			_, err := b.History(ctx, store.HistoryRequest{Job: "first", Limit: 1})
 			return err
 		},
-		"control": func(b *Backend) error {
+		"control": func(b *postgresBackend) error {
 			_, err := b.GetControl(ctx, store.GetControlRequest{Keys: []string{"namespace"}})
 			return err
 		},

@@ -34,7 +34,7 @@ const (
 
 // Unfinished returns the unfinished runs of the named jobs, or of all jobs in the namespace if q
 // names none.
-func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
+func (b *postgresBackend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
 	answer, ok, err := b.readUnfinished(ctx, q.Jobs)
 	if err == nil && !ok {
 		answer, err = b.callUnfinished(ctx, q.Jobs)
@@ -53,7 +53,7 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 //
 // The statement has the plan that unfinished.sql explains. Its LIMIT is outside the WITH query, because
 // the planner would otherwise scan the table in the hope of an early end.
-func (b *Backend) readUnfinished(ctx context.Context, jobs []string) (answer store.UnfinishedAnswer, ok bool, err error) {
+func (b *postgresBackend) readUnfinished(ctx context.Context, jobs []string) (answer store.UnfinishedAnswer, ok bool, err error) {
 	limit := int64(math.MaxInt64)
 	if len(jobs) > 0 {
 		if b.busyPollsLeft.Add(-1) >= 0 {
@@ -109,7 +109,7 @@ func (b *Backend) readUnfinished(ctx context.Context, jobs []string) (answer sto
 }
 
 // callUnfinished calls the SQL function, which handles every case.
-func (b *Backend) callUnfinished(ctx context.Context, jobs []string) (store.UnfinishedAnswer, error) {
+func (b *postgresBackend) callUnfinished(ctx context.Context, jobs []string) (store.UnfinishedAnswer, error) {
 	var answer store.UnfinishedAnswer
 	call := func(s *schema) (string, []any) { return s.sql.unfinished, []any{b.namespace(), jobNames(jobs)} }
 	var run store.UnfinishedRun

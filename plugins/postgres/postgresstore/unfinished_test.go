@@ -86,7 +86,7 @@ func TestPollInBusyNamespace(t *testing.T) {
 }
 
 // unfinishedJobs returns the job of each unfinished run of the named jobs.
-func unfinishedJobs(t *testing.T, b *Backend, names ...string) (jobs []string) {
+func unfinishedJobs(t *testing.T, b *postgresBackend, names ...string) (jobs []string) {
 	t.Helper()
 	answer, err := b.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: names})
 	if err != nil {

@@ -48,7 +48,7 @@ func TestRefusalWaitsForEarlierHeartbeat(t *testing.T) {
 	a.exec("CREATE SCHEMA " + quoteName(set.schema))
 	a.exec(fmt.Sprintf(`CREATE FUNCTION test_clock() RETURNS bigint LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 		BEGIN PERFORM pg_advisory_xact_lock_shared(%s); RETURN %d; END $$`, clockLock, noon))
-	b := open(t, set, func(b *Backend) { b.now = quoteName(set.schema) + ".test_clock()" })
+	b := open(t, set, func(b *postgresBackend) { b.now = quoteName(set.schema) + ".test_clock()" })
 	won := mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
 
 	holder := a.hold("SELECT pg_advisory_lock(" + clockLock + ")")

@@ -56,7 +56,7 @@ func TestPoolerWithoutPreparedStatements(t *testing.T) {
 
 // loseStatements makes the server forget the statements whose text matches the LIKE pattern, as if a
 // pooler had given b another server connection. b must have one connection.
-func loseStatements(t *testing.T, b *Backend, pattern string) {
+func loseStatements(t *testing.T, b *postgresBackend, pattern string) {
 	t.Helper()
 	script := fmt.Sprintf(`DO $$DECLARE lost text; BEGIN
 		FOR lost IN SELECT name FROM pg_prepared_statements WHERE statement LIKE '%s' LOOP

@@ -37,7 +37,7 @@ func TestAdvice(t *testing.T) {
 
 	// Without permissions, Remove advises how to delete the queue.
 	ctl(t, c, "set_permissions", "-p", vhost, user, "", "", "")
-	follow(new(Backend).Remove(t.Context(), backendtest.Config(t, Info(), o)), "rabbitmqctl delete_queue")
+	follow(new(rabbitBackend).Remove(t.Context(), backendtest.Config(t, Info(), o)), "rabbitmqctl delete_queue")
 	follow(startError(), "rabbitmqctl set_permissions")
 	mustClaim(t, open(t, o), claimOf("j", 1), store.VerdictWon) // the earlier claim was deleted
 }

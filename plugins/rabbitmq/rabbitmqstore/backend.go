@@ -14,9 +14,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Backend is a claim-only backend on one RabbitMQ stream. Its operations are safe for concurrent
+// rabbitBackend is a claim-only backend on one RabbitMQ stream. Its operations are safe for concurrent
 // use, and their errors are classified as described in package store.
-type Backend struct {
+type rabbitBackend struct {
 	storekit.Unimplemented
 
 	log  *slog.Logger
@@ -24,23 +24,23 @@ type Backend struct {
 }
 
 var (
-	_ storekit.Backend       = (*Backend)(nil)
-	_ storekit.ClaimBatcher  = (*Backend)(nil)
-	_ storekit.FinishBatcher = (*Backend)(nil)
-	_ storekit.Remover       = (*Backend)(nil)
-	_ store.JobsRecaller     = (*Backend)(nil)
+	_ storekit.Backend       = (*rabbitBackend)(nil)
+	_ storekit.ClaimBatcher  = (*rabbitBackend)(nil)
+	_ storekit.FinishBatcher = (*rabbitBackend)(nil)
+	_ storekit.Remover       = (*rabbitBackend)(nil)
+	_ store.JobsRecaller     = (*rabbitBackend)(nil)
 )
 
 // New returns an unconfigured backend. It is a [storekit.Factory].
-func New(env storekit.Env) storekit.Backend { return &Backend{log: env.Logger} }
+func New(env storekit.Env) storekit.Backend { return &rabbitBackend{log: env.Logger} }
 
 // Info returns the plugin's name, version and options.
-func (b *Backend) Info() storekit.Info { return Info() }
+func (b *rabbitBackend) Info() storekit.Info { return Info() }
 
 // Configure connects, creates the log if it does not exist, and reads its contents. The error
 // matches [store.ErrStoreFormat] if the log's format is too new, [store.ErrInvalid] if the options
 // are invalid or conflict with the log, and [store.ErrNotApplied] otherwise.
-func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
+func (b *rabbitBackend) Configure(ctx context.Context, cfg storekit.Config) error {
 	set, err := readSettings(cfg)
 	if err != nil {
 		return err
@@ -59,12 +59,12 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 }
 
 // Describe returns the store's capabilities and settings as observed by Configure.
-func (b *Backend) Describe(context.Context) (store.Description, error) {
+func (b *rabbitBackend) Describe(context.Context) (store.Description, error) {
 	return b.link.description, nil
 }
 
 // Close closes the connection. It does not delete the log.
-func (b *Backend) Close(context.Context) error {
+func (b *rabbitBackend) Close(context.Context) error {
 	if b.link != nil {
 		b.link.close()
 	}
@@ -73,7 +73,7 @@ func (b *Backend) Close(context.Context) error {
 
 // Remove deletes the namespace's log, even if Configure would reject that log. It implements
 // [storekit.Remover].
-func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
+func (b *rabbitBackend) Remove(ctx context.Context, cfg storekit.Config) error {
 	set, err := readSettings(cfg)
 	if err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 var full = flag.Bool("full", false, "TestOneWinnerThroughRestart in full size: 50 processes and 1000 slots")
 
 // checkLog checks that b reads the winner of each slot from the log.
-func checkLog(t *testing.T, b *Backend, winners map[int64]backendtest.Winner) {
+func checkLog(t *testing.T, b *rabbitBackend, winners map[int64]backendtest.Winner) {
 	t.Helper()
 	for slot, w := range winners {
 		b.link.withState(func(s *logState) {

@@ -28,7 +28,7 @@ func TestForgedRecord(t *testing.T) {
 
 	for _, entries := range forgeries {
 		l := &link{name: "q", log: slog.New(slog.DiscardHandler), now: func() time.Duration { return 0 }}
-		forged := record{Format: Format, Writer: "w", Seq: 7, Entries: entries}
+		forged := record{Format: storeFormat, Writer: "w", Seq: 7, Entries: entries}
 		pending := &pendingRecord{entries: sentEntries, done: make(chan []answer, 1)}
 		s := &session{writer: forged.Writer, pending: map[uint64]*pendingRecord{forged.Seq: pending}}
 
@@ -73,7 +73,7 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 		deliver := func(messages int) {
 			for range messages {
 				tag++
-				r := record{Format: Format, Writer: "another", Seq: tag}
+				r := record{Format: storeFormat, Writer: "another", Seq: tag}
 				deliveries <- amqp.Delivery{Acknowledger: &a, DeliveryTag: tag, Headers: amqp.Table{"x-stream-offset": int64(tag)}, Body: r.encode()}
 			}
 			synctest.Wait()

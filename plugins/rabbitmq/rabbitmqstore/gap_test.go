@@ -66,7 +66,7 @@ func TestOmittedRecord(t *testing.T) {
 			proxied := o.with("url", "amqp://"+p.Addr())
 
 			winner := open(t, o)
-			var b *Backend
+			var b *rabbitBackend
 			if isRunning {
 				b = open(t, proxied)
 			}
@@ -93,7 +93,7 @@ func TestSegmentBoundaries(t *testing.T) {
 
 	running := open(t, p.direct)
 	session := running.link.session
-	old := record{Format: Format, Writer: strings.Repeat("x", smallSegment), SentAt: time.Now().Add(-time.Hour).UnixMilli()}
+	old := record{Format: storeFormat, Writer: strings.Repeat("x", smallSegment), SentAt: time.Now().Add(-time.Hour).UnixMilli()}
 	const fullSegments = 3
 	for range fullSegments {
 		publishConfirmed(t, name, old.encode())

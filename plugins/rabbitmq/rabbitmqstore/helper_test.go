@@ -161,18 +161,18 @@ func driver(t testing.TB, url string) *amqp.Channel {
 }
 
 // configure configures a backend as the SDK does.
-func configure(t testing.TB, o options) (*Backend, *testlog.Buffer, error) {
+func configure(t testing.TB, o options) (*rabbitBackend, *testlog.Buffer, error) {
 	t.Helper()
 	cfg := backendtest.Config(t, Info(), o)
 	l := &testlog.Buffer{}
-	b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(l, nil))}).(*Backend)
+	b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(l, nil))}).(*rabbitBackend)
 
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	return b, l, b.Configure(ctx, cfg)
 }
 
-func open(t testing.TB, o options) *Backend {
+func open(t testing.TB, o options) *rabbitBackend {
 	t.Helper()
 	b, _, err := configure(t, o)
 	requireConfigured(t, err)

@@ -66,7 +66,7 @@ func TestStates(t *testing.T) {
 // reencode returns e as it would be read back from the log.
 func reencode(t *testing.T, e entry) *entry {
 	t.Helper()
-	r, err := decode((&record{Format: Format, Writer: "w", Entries: []entry{e}}).encode())
+	r, err := decode((&record{Format: storeFormat, Writer: "w", Entries: []entry{e}}).encode())
 	if err != nil {
 		t.Fatal(err)
 	}

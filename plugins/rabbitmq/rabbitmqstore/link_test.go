@@ -35,7 +35,7 @@ func newOfflineReader(t *testing.T, slotTTL time.Duration) *offlineReader {
 func (r *offlineReader) deliver(slotTTL, skew time.Duration, e *entry) {
 	r.t.Helper()
 	other := record{
-		Format: Format, Writer: "other", Entries: []entry{*e},
+		Format: storeFormat, Writer: "other", Entries: []entry{*e},
 		SentAt: time.Now().Add(skew).UnixMilli(), SlotTTL: slotTTL.Milliseconds(),
 	}
 	if err := r.apply(newSession(), r.state, other.encode()); err != nil {

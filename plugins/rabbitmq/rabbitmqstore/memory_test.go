@@ -50,7 +50,7 @@ func TestWindow(t *testing.T) {
 	}
 
 	// No other claim may win the slot now, whether or not b has forgotten the first grant.
-	for _, b := range []*Backend{b, other} {
+	for _, b := range []*rabbitBackend{b, other} {
 		a, err := b.Claim(t.Context(), claimAt(1))
 		if age := time.Since(again); err != nil || (a.Verdict != store.VerdictFinished && age < window) {
 			t.Errorf("at most %v after the slot was granted again, its claim returned %+v, %v", age, a, err)
@@ -70,7 +70,7 @@ func TestHistorySize(t *testing.T) {
 		mustClaim(t, b, q, store.VerdictWon)
 	}
 
-	for _, b := range []*Backend{b, open(t, o)} {
+	for _, b := range []*rabbitBackend{b, open(t, o)} {
 		a, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 10})
 		if err != nil || len(a.Attempts) != 3 {
 			t.Fatalf("history is %+v, %v; want three attempts", a, err)

@@ -10,23 +10,23 @@ import (
 )
 
 // Claim evaluates one claim.
-func (b *Backend) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
+func (b *rabbitBackend) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
 	return batchresult.Single(b.ClaimBatch(ctx, []store.ClaimRequest{q}))
 }
 
 // Finish ends one run.
-func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
+func (b *rabbitBackend) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
 	return batchresult.Single(b.FinishBatch(ctx, []store.FinishRequest{q}))
 }
 
 // ClaimBatch evaluates claims in order. It writes up to 500 of them in one message.
-func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
+func (b *rabbitBackend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
 	pick := func(a answer) store.ClaimAnswer { return a.claim }
 	return runBatch(ctx, b.link, qs, (*logState).cachedClaim, claimEntry, pick)
 }
 
 // FinishBatch ends runs in order. It writes up to 500 finishes in one message.
-func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
+func (b *rabbitBackend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
 	pick := func(a answer) store.FinishAnswer { return a.finish }
 	return runBatch(ctx, b.link, qs, (*logState).cachedFinish, finishEntry, pick)
 }
@@ -75,7 +75,7 @@ func runBatch[Q, A any](
 
 // History returns a page of a job's runs. It first writes a mark (a record without entries) and
 // reads it back, so that the result includes all earlier writes of other instances.
-func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
+func (b *rabbitBackend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
 	from, err := rules.ParsePlace(q.Page)
 	if err != nil {
 		return store.HistoryAnswer{}, err
@@ -90,8 +90,8 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	return a, nil
 }
 
-// Jobs returns the state of jobs. Like [Backend.History], it first reads up to a new mark.
-func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
+// Jobs returns the state of jobs. Like [rabbitBackend.History], it first reads up to a new mark.
+func (b *rabbitBackend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
 	if _, err := b.link.roundTrip(ctx, nil); err != nil {
 		return store.JobsAnswer{}, err
 	}

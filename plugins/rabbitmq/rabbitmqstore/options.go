@@ -10,12 +10,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// Version is the plugin's version.
-const Version = version.Number
-
-// Format is the newest format of the log that this version reads and writes.
+// storeFormat is the newest format of the log that this version reads and writes.
 // Within a major version a format only grows.
-const Format = 1
+const storeFormat = 1
 
 const maxHistoryTTL = 30 * 24 * time.Hour
 
@@ -24,7 +21,7 @@ func Info() storekit.Info {
 	millis := func(d time.Duration) *int64 { return new(d.Milliseconds()) }
 	return storekit.Info{
 		Name:    "rabbitmq",
-		Version: Version,
+		Version: version.Number,
 		Options: slices.Concat([]storekit.Option{
 			{
 				Name: "url", Type: storekit.TypeString, Secret: true, Default: "amqp://127.0.0.1:5672",

@@ -136,7 +136,7 @@ func TestPasswordIsChanged(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}).(*Backend)
+	b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}).(*rabbitBackend)
 	if err := b.Configure(t.Context(), cfg); err != nil {
 		testerr.Fatal(t, err)
 	}

@@ -100,7 +100,7 @@ func decode(b []byte) (*record, error) {
 	r := new(record)
 	err := json.Unmarshal(b, r) // fills in the other fields even if one has the wrong type
 	switch {
-	case r.Writer != "" && r.Format > Format:
+	case r.Writer != "" && r.Format > storeFormat:
 		return &record{Format: r.Format}, nil
 	case err != nil || r.Format < 1 || r.Writer == "":
 		return nil, errForeign

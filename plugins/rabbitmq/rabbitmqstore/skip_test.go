@@ -81,8 +81,8 @@ func (p *skipProxy) requireSkipped(t *testing.T) {
 // before, whatever the newest message is.
 func TestSkippedStart(t *testing.T) {
 	t.Parallel()
-	now := record{Format: Format, Writer: "another", SentAt: time.Now().UnixMilli()}
-	old := record{Format: Format, Writer: "another", SentAt: time.Now().Add(-48 * time.Hour).UnixMilli()}
+	now := record{Format: storeFormat, Writer: "another", SentAt: time.Now().UnixMilli()}
+	old := record{Format: storeFormat, Writer: "another", SentAt: time.Now().Add(-48 * time.Hour).UnixMilli()}
 	newestMessages := map[string][]byte{
 		"recent record":          now.encode(),
 		"record of a slow clock": old.encode(),
@@ -150,7 +150,7 @@ func TestSkippedNewLog(t *testing.T) {
 		<-granted.Done()
 	})
 
-	var creator *Backend
+	var creator *rabbitBackend
 	configured := make(chan error, 1)
 	go func() {
 		var err error
@@ -291,7 +291,7 @@ func TestStartsBesideNewSegments(t *testing.T) {
 
 // startBesideWriter lets a writer win some slots of the job "granted", and starts a plugin for each
 // slot while the writer fills segments. It returns the plugins that started, by slot.
-func startBesideWriter(t *testing.T, o options) map[int64]*Backend {
+func startBesideWriter(t *testing.T, o options) map[int64]*rabbitBackend {
 	const slots = 8
 	writer := open(t, o)
 	defer writer.link.close()
@@ -313,7 +313,7 @@ func startBesideWriter(t *testing.T, o options) map[int64]*Backend {
 
 	var mu sync.Mutex
 	var starting sync.WaitGroup
-	started := map[int64]*Backend{}
+	started := map[int64]*rabbitBackend{}
 	for slot := range int64(slots) {
 		starting.Go(func() {
 			b, _, err := configure(t, o)

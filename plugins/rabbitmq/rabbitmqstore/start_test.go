@@ -128,7 +128,7 @@ func TestBadStarts(t *testing.T) {
 
 		await.Until(t, "the start to be refused", func() bool {
 			// The broker applies retention when it starts a new segment.
-			mark := (&record{Format: Format, Writer: "w", SentAt: time.Now().UnixMilli(), Entries: []entry{{Kind: "filler", Error: filler}}}).encode()
+			mark := (&record{Format: storeFormat, Writer: "w", SentAt: time.Now().UnixMilli(), Entries: []entry{{Kind: "filler", Error: filler}}}).encode()
 			for range 10 {
 				if err := ch.Publish("", name, false, false, amqp.Publishing{Body: mark}); err != nil {
 					t.Fatal(err)
@@ -307,7 +307,7 @@ func TestRetentionMismatchOnBroker(t *testing.T) {
 }
 
 // openExact opens a backend whose retention is exactly twice slotTtl, without the extra minute.
-func openExact(t *testing.T, o options) *Backend {
+func openExact(t *testing.T, o options) *rabbitBackend {
 	t.Helper()
 	raw, err := json.Marshal(o)
 	if err != nil {
@@ -330,7 +330,7 @@ func openExact(t *testing.T, o options) *Backend {
 		testerr.Fatal(t, err)
 	}
 	t.Cleanup(l.close)
-	return &Backend{log: l.log, link: l}
+	return &rabbitBackend{log: l.log, link: l}
 }
 
 // A new instance with a short slotTtl remembers the slots that were granted to an instance with a
@@ -388,8 +388,8 @@ func TestDescribe(t *testing.T) {
 	if !d.History {
 		t.Error("History = false, want true")
 	}
-	if d.Format != Format {
-		t.Errorf("Format = %d, want %d", d.Format, Format)
+	if d.Format != storeFormat {
+		t.Errorf("Format = %d, want %d", d.Format, storeFormat)
 	}
 	if !strings.HasPrefix(d.Product, "RabbitMQ 4.") {
 		t.Errorf("product %q", d.Product)

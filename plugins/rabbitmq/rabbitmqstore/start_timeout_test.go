@@ -39,7 +39,7 @@ func TestLongLog(t *testing.T) {
 
 	ch := driver(t, url)
 	for i := range 10000 {
-		mark := record{Format: Format, Writer: "another", Seq: uint64(i + 1), SentAt: time.Now().UnixMilli(), SlotTTL: 300000}
+		mark := record{Format: storeFormat, Writer: "another", Seq: uint64(i + 1), SentAt: time.Now().UnixMilli(), SlotTTL: 300000}
 		if err := ch.Publish("", b.link.name, false, false, amqp.Publishing{Body: mark.encode()}); err != nil {
 			testerr.Fatal(t, err)
 		}

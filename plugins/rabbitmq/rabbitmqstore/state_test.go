@@ -149,7 +149,7 @@ func FuzzDecode(f *testing.F) {
 
 	f.Fuzz(func(t *testing.T, body []byte) {
 		r, err := decode(body)
-		if err == nil && r.Format <= Format {
+		if err == nil && r.Format <= storeFormat {
 			state := newLogState(time.Minute, time.Hour)
 			state.apply(0, r)
 			for name := range state.jobs {

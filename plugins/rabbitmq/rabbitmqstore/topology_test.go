@@ -24,7 +24,7 @@ func requireUsable(t *testing.T, when string, running store.Store, o options) {
 		t.Fatalf("%s: claim by the running backend = %+v; want a grant", when, a)
 	}
 
-	var opened *Backend
+	var opened *rabbitBackend
 	await.Success(t, "a new backend to open "+when, func() (err error) {
 		opened, _, err = configure(t, o)
 		if err != nil && !errors.Is(err, store.ErrUnavailable) {

@@ -90,7 +90,7 @@ func (l *link) publish(s *session, pending *pendingRecord, entries []entry) {
 
 	s.seq++
 	r := record{
-		Format: Format, Writer: s.writer, Seq: s.seq,
+		Format: storeFormat, Writer: s.writer, Seq: s.seq,
 		SentAt: time.Now().UnixMilli(), SlotTTL: l.set.slotTTL.Milliseconds(), Entries: entries,
 	}
 

@@ -68,7 +68,7 @@ func TestAppendonlyRemedyKeepsAllKeys(t *testing.T) {
 }
 
 // appendonlyWarning returns the warning that appendonly is off, or "" if b has none.
-func appendonlyWarning(b *Backend) string {
+func appendonlyWarning(b *redisBackend) string {
 	for _, warning := range b.description.Warnings {
 		if strings.HasPrefix(warning, "appendonly is no") {
 			return warning

@@ -28,9 +28,9 @@ func newServiceClient(t *testing.T, o redis.Options) *redis.Client {
 }
 
 // openOnClient returns a backend on client that is closed with the test.
-func openOnClient(t *testing.T, client redis.UniversalClient, o options) *Backend {
+func openOnClient(t *testing.T, client redis.UniversalClient, o options) *redisBackend {
 	t.Helper()
-	b := FromClient(client)(storekit.Env{Logger: discard()}).(*Backend)
+	b := FromClient(client)(storekit.Env{Logger: discard()}).(*redisBackend)
 	cfg, err := storekit.ReadConfig(b.Info().Options, options{"callTimeout": "1m"}.with(o))
 	if err == nil {
 		err = b.Configure(t.Context(), cfg)
@@ -54,7 +54,7 @@ func (h pipelineHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.
 
 // runOnce claims and finishes a run. The backend then keeps no connection, which a hook that is
 // added later would miss.
-func runOnce(t *testing.T, b *Backend, job string) {
+func runOnce(t *testing.T, b *redisBackend, job string) {
 	t.Helper()
 	q := claimNow(job)
 	mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)

@@ -21,7 +21,7 @@ import (
 const defaultGrace = 12500 * time.Millisecond
 
 // holdRun claims a run, and returns a function that renews its lease.
-func holdRun(t *testing.T, b *Backend, q store.ClaimRequest) (renew func() error) {
+func holdRun(t *testing.T, b *redisBackend, q store.ClaimRequest) (renew func() error) {
 	t.Helper()
 	granted := mustClaim(t, b, q, store.VerdictWon)
 	return func() error {

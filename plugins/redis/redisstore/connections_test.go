@@ -40,7 +40,7 @@ func TestTimeoutKeepsConnection(t *testing.T) {
 			t.Parallel()
 			o := fresh(t)
 			l := newLink(t, o)
-			var b *Backend
+			var b *redisBackend
 			if form == "New" {
 				b = open(t, o.with(options{"url": "redis://" + l.Addr()}))
 			} else {

@@ -12,7 +12,7 @@ import (
 )
 
 // putRecords writes an empty object under each key, expecting the given version.
-func putRecords(b *Backend, version int64, keys ...string) error {
+func putRecords(b *redisBackend, version int64, keys ...string) error {
 	var q store.PutControlRequest
 	for _, key := range keys {
 		q.Records = append(q.Records, store.ControlRecord{Key: key, Value: "{}", Version: version})
@@ -25,7 +25,7 @@ func putRecords(b *Backend, version int64, keys ...string) error {
 	return err
 }
 
-func mustPutRecords(t *testing.T, b *Backend, version int64, keys ...string) {
+func mustPutRecords(t *testing.T, b *redisBackend, version int64, keys ...string) {
 	t.Helper()
 	if err := putRecords(b, version, keys...); err != nil {
 		t.Fatal(err)
@@ -33,7 +33,7 @@ func mustPutRecords(t *testing.T, b *Backend, version int64, keys ...string) {
 }
 
 // wantVersion fails the test unless the record has the given version.
-func wantVersion(t *testing.T, b *Backend, key string, want int64) {
+func wantVersion(t *testing.T, b *redisBackend, key string, want int64) {
 	t.Helper()
 	a, err := b.GetControl(bg, store.GetControlRequest{Keys: []string{key}})
 	if err != nil || len(a.Records) != 1 || a.Records[0].Version != want {
@@ -41,13 +41,13 @@ func wantVersion(t *testing.T, b *Backend, key string, want int64) {
 	}
 }
 
-func getError(b *Backend, keys ...string) error {
+func getError(b *redisBackend, keys ...string) error {
 	_, err := b.GetControl(bg, store.GetControlRequest{Keys: keys, Limit: 10})
 	return err
 }
 
 // listKeys returns the sorted keys on the pages of a listing, starting at q.Page.
-func listKeys(t *testing.T, b *Backend, q store.GetControlRequest) (keys []string) {
+func listKeys(t *testing.T, b *redisBackend, q store.GetControlRequest) (keys []string) {
 	t.Helper()
 	for {
 		a, err := b.GetControl(bg, q)
@@ -158,7 +158,7 @@ func TestControlOnRestrictedServer(t *testing.T) {
 	}
 
 	// login opens a backend whose user has the documented permissions.
-	login := func(t *testing.T, user string, create bool) *Backend {
+	login := func(t *testing.T, user string, create bool) *redisBackend {
 		s := settings{strategy: strategyLease, namespace: "default", create: create}
 		s.target.login = func() (string, string) { return user, testSecret }
 		var command []any

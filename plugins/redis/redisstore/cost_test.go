@@ -98,7 +98,7 @@ func TestCost(t *testing.T) {
 	}
 }
 
-func claimAll(t testing.TB, b *Backend, qs []store.ClaimRequest, want store.Verdict) (answers []store.ClaimAnswer) {
+func claimAll(t testing.TB, b *redisBackend, qs []store.ClaimRequest, want store.Verdict) (answers []store.ClaimAnswer) {
 	t.Helper()
 	for _, r := range b.ClaimBatch(t.Context(), qs) {
 		if r.Err != nil || r.Answer.Verdict != want {

@@ -80,7 +80,7 @@ func TestDocumentedUsers(t *testing.T) {
 			// The service and the read-only user can both read everything.
 			readOnlyUser := createUser(t, admin, "reader", documentedRules(t, strategy, false, "The option `db`"))
 			reader := open(t, o.with(options{"create": false}).with(readOnlyUser))
-			for _, b := range []*Backend{service, reader} {
+			for _, b := range []*redisBackend{service, reader} {
 				history(t, b, q.Job)
 				check(lease)(b.Unfinished(bg, store.UnfinishedRequest{}))
 				check(lease || strategy == strategyStreamID)(b.Jobs(bg, store.JobsRequest{Limit: 10}))

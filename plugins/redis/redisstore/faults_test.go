@@ -116,7 +116,7 @@ type acked struct {
 
 // workload is a set of workers that call a backend until they are stopped.
 type workload struct {
-	b        *Backend
+	b        *redisBackend
 	stop     chan struct{}
 	results  [][]acked // per worker; valid after all have stopped
 	wg       sync.WaitGroup
@@ -124,7 +124,7 @@ type workload struct {
 	unknown  atomic.Int64 // claims and finishes
 }
 
-func startWork(b *Backend, workers int) *workload {
+func startWork(b *redisBackend, workers int) *workload {
 	w := &workload{b: b, stop: make(chan struct{}), results: make([][]acked, workers)}
 	for i := range w.results {
 		w.wg.Go(func() { w.results[i] = w.hammer(fmt.Sprint("w", i)) })
@@ -183,7 +183,7 @@ func (w *workload) hammer(name string) (all []acked) {
 }
 
 // check verifies that the store agrees with the answers that the worker received.
-func (run *acked) check(t *testing.T, b *Backend, lease bool) {
+func (run *acked) check(t *testing.T, b *redisBackend, lease bool) {
 	t.Helper()
 	if run.answer.Verdict != 0 && run.answer.Verdict != store.VerdictWon {
 		t.Errorf("a fresh job's run was answered %+v", run.answer)

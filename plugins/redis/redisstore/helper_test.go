@@ -82,7 +82,7 @@ func driver(t testing.TB, url string) *redis.Client {
 }
 
 // configure configures a backend as the SDK does, after applying the functions in change.
-func configure(t testing.TB, o options, change ...func(*Backend)) (*Backend, *testlog.Buffer, error) {
+func configure(t testing.TB, o options, change ...func(*redisBackend)) (*redisBackend, *testlog.Buffer, error) {
 	t.Helper()
 	cfg, err := storekit.ReadConfig(Info().Options, o)
 	if err != nil {
@@ -98,7 +98,7 @@ func configure(t testing.TB, o options, change ...func(*Backend)) (*Backend, *te
 }
 
 // open opens a backend that is closed with the test.
-func open(t testing.TB, o options, change ...func(*Backend)) *Backend {
+func open(t testing.TB, o options, change ...func(*redisBackend)) *redisBackend {
 	t.Helper()
 	b, _, err := configure(t, o, change...)
 	if err != nil {
@@ -141,7 +141,7 @@ func (c *clock) add(d time.Duration) {
 }
 
 // use makes a backend's scripts read the clock.
-func (c *clock) use(b *Backend) {
+func (c *clock) use(b *redisBackend) {
 	b.clock = "local now = tonumber(redis.call('GET', '" + c.key + "'))\n"
 	b.time = []any{"eval", "local now = redis.call('GET', KEYS[1]) return {string.sub(now, 1, -4), string.sub(now, -3) .. '000'}", 1, c.key}
 }

@@ -19,12 +19,12 @@ const maxHistoryRuns = 500
 
 // History returns a page of a job's attempts. The page token is a cursor, not an offset, so adding
 // or trimming runs does not shift the pages.
-func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
+func (b *redisBackend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
 	return batchresult.Single(b.historyBatch(ctx, []store.HistoryRequest{q}))
 }
 
-// historyBatch is [Backend.History] for several requests, in one pipeline.
-func (b *Backend) historyBatch(ctx context.Context, qs []store.HistoryRequest) []store.Result[store.HistoryAnswer] {
+// historyBatch is [redisBackend.History] for several requests, in one pipeline.
+func (b *redisBackend) historyBatch(ctx context.Context, qs []store.HistoryRequest) []store.Result[store.HistoryAnswer] {
 	results := make([]store.Result[store.HistoryAnswer], len(qs))
 	places := make([]rules.Place, len(qs))
 	var sent []int // indexes into qs
@@ -50,7 +50,7 @@ func (b *Backend) historyBatch(ctx context.Context, qs []store.HistoryRequest) [
 }
 
 // historyCall returns the call that reads the page of q, which starts after the given place.
-func (b *Backend) historyCall(q store.HistoryRequest, after rules.Place) call {
+func (b *redisBackend) historyCall(q store.HistoryRequest, after rules.Place) call {
 	from := "+inf"
 	if q.Page != "" {
 		from = strconv.FormatInt(after.Slot, 10)
@@ -61,8 +61,8 @@ func (b *Backend) historyCall(q store.HistoryRequest, after rules.Place) call {
 	return b.strategy.call(b.strategy.history, q.Job, from, min(q.Limit, maxHistoryRuns)+2)
 }
 
-// decodeHistory returns the page in the reply to [Backend.historyCall].
-func (b *Backend) decodeHistory(q store.HistoryRequest, after rules.Place, r reply) (answer store.HistoryAnswer, err error) {
+// decodeHistory returns the page in the reply to [redisBackend.historyCall].
+func (b *redisBackend) decodeHistory(q store.HistoryRequest, after rules.Place, r reply) (answer store.HistoryAnswer, err error) {
 	var damage error
 	answer.Now, err = decodeQuery(b.strategy.history, r, func(d *decoder) {
 		slot := d.number()

@@ -13,7 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
-func jobOf(t testing.TB, b *Backend, name string) store.JobState {
+func jobOf(t testing.TB, b *redisBackend, name string) store.JobState {
 	t.Helper()
 	a, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: []string{name}})
 	if err != nil || len(a.Jobs) != 1 {

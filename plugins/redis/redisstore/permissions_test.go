@@ -28,7 +28,7 @@ func permissionsNeeded(strategy string) []string {
 func TestPermissionsMatchScripts(t *testing.T) {
 	command := regexp.MustCompile(`redis\.p?call\('([A-Z]+)'`)
 	for _, name := range strategies {
-		b := &Backend{clock: luaPart("clock")}
+		b := &redisBackend{clock: luaPart("clock")}
 		b.settings.create = true
 		b.settings.strategy = name
 		b.keys = newKeyspace("n")

@@ -19,7 +19,7 @@ const jobDeleted store.KeepReason = 0
 
 // Prune deletes jobs, each in one atomic step. Only strategy lease supports it. It sends one short
 // script call at a time, so that other calls get a turn, and callTimeout applies to each of them.
-func (b *Backend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneAnswer, error) {
+func (b *redisBackend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneAnswer, error) {
 	if b.strategy.prune == nil {
 		return store.PruneAnswer{}, store.ErrUnsupported
 	}
@@ -47,7 +47,7 @@ func (b *Backend) Prune(ctx context.Context, q store.PruneRequest) (store.PruneA
 
 // pruneFirst makes one script call, and returns the outcomes of the first one or more jobs. Like a
 // claim, it waits for replicas.
-func (b *Backend) pruneFirst(ctx context.Context, before int64, jobs []store.PruneJob) (store.PruneAnswer, error) {
+func (b *redisBackend) pruneFirst(ctx context.Context, before int64, jobs []store.PruneJob) (store.PruneAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
 
@@ -75,7 +75,7 @@ func (b *Backend) pruneFirst(ctx context.Context, before int64, jobs []store.Pru
 }
 
 // pruneCall returns a call of lua/prune.lua.
-func (b *Backend) pruneCall(before int64, jobs []store.PruneJob) call {
+func (b *redisBackend) pruneCall(before int64, jobs []store.PruneJob) call {
 	keys := make([]string, 0, 3*len(jobs))
 	args := []any{before, prunedRunsPerCall}
 	for _, j := range jobs {

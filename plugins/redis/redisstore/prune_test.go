@@ -16,7 +16,7 @@ import (
 )
 
 // retire gives a job an ended run, an ended pause and a control record.
-func retire(t *testing.T, b *Backend, job string) store.PruneJob {
+func retire(t *testing.T, b *redisBackend, job string) store.PruneJob {
 	t.Helper()
 	q := claimNow(job)
 	q.Slot -= time.Minute.Milliseconds()
@@ -44,7 +44,7 @@ func pruneRequest(t *testing.T, admin *redis.Client, jobs ...store.PruneJob) sto
 	return store.PruneRequest{Before: before, Jobs: jobs}
 }
 
-func wantKept(t *testing.T, b *Backend, q store.PruneRequest, want ...store.KeepReason) {
+func wantKept(t *testing.T, b *redisBackend, q store.PruneRequest, want ...store.KeepReason) {
 	t.Helper()
 	a, err := b.Prune(bg, q)
 	if err != nil {
@@ -56,7 +56,7 @@ func wantKept(t *testing.T, b *Backend, q store.PruneRequest, want ...store.Keep
 }
 
 // wantKeysOf checks that the namespace has its metadata, the keys of the retired jobs, and no other key.
-func wantKeysOf(t *testing.T, admin *redis.Client, b *Backend, jobs ...store.PruneJob) {
+func wantKeysOf(t *testing.T, admin *redis.Client, b *redisBackend, jobs ...store.PruneJob) {
 	t.Helper()
 	want := []string{b.keys.meta()}
 	for _, j := range jobs {

@@ -54,7 +54,7 @@ func TestDeniedUserKeepsItsConnections(t *testing.T) {
 	mustDo(t, admin, "acl", "setuser", "app", "on", ">"+testSecret, "~*", "+@all", "-scan")
 	file := backendtest.NewSecret(t, "redis://app:"+testSecret+"@"+p.addr())
 	client := newServiceClient(t, redis.Options{Addr: p.addr(), Username: "app", Password: testSecret})
-	backends := map[string]*Backend{
+	backends := map[string]*redisBackend{
 		"url":        open(t, options{"url": file.Option(), "callTimeout": "20s"}),
 		"FromClient": openOnClient(t, client, nil),
 	}

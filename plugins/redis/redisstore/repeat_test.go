@@ -16,7 +16,7 @@ func TestRepeatedClaimWaitsForReplicas(t *testing.T) {
 	replica := replicaOf(t, primary)
 	for _, strategy := range []string{"lease", "script"} { // The claim-only strategies share this code.
 		t.Run(strategy, func(t *testing.T) {
-			connect := func(waitReplicas int) (*Backend, *testlog.Buffer) {
+			connect := func(waitReplicas int) (*redisBackend, *testlog.Buffer) {
 				b, l, err := configure(t, options{
 					"url": primary.url(), "strategy": strategy, "namespace": strategy,
 					"waitReplicas": waitReplicas, "waitTimeout": "100ms", "callTimeout": "1m",

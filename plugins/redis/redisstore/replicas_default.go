@@ -35,7 +35,7 @@ const (
 )
 
 // startDefaultWait makes the first check, and records in srv whether the user may not run WAIT.
-func (b *Backend) startDefaultWait(ctx context.Context, srv *server) {
+func (b *redisBackend) startDefaultWait(ctx context.Context, srv *server) {
 	w := &b.defaultWait
 	w.checked.Store(new(time.Now()))
 	if !b.settings.waitsByDefault || srv.number("connected_slaves") == 0 {
@@ -50,7 +50,7 @@ func (b *Backend) startDefaultWait(ctx context.Context, srv *server) {
 
 // hasReplica reports whether a write should wait. If a check is due, one caller makes it, and
 // concurrent callers get the previous result.
-func (b *Backend) hasReplica(ctx context.Context) bool {
+func (b *redisBackend) hasReplica(ctx context.Context) bool {
 	w := &b.defaultWait
 	last := w.checked.Load()
 	if time.Since(*last) >= replicaCheckInterval && w.checked.CompareAndSwap(last, new(time.Now())) {
@@ -60,7 +60,7 @@ func (b *Backend) hasReplica(ctx context.Context) bool {
 }
 
 // checkReplicas reports whether a replica is online and the user may wait for it.
-func (b *Backend) checkReplicas(ctx context.Context) bool {
+func (b *redisBackend) checkReplicas(ctx context.Context) bool {
 	w := &b.defaultWait
 	if !w.isPermitted.Load() && !b.mayWait(ctx) {
 		return false
@@ -73,7 +73,7 @@ func (b *Backend) checkReplicas(ctx context.Context) bool {
 
 // mayWait reports whether the user may run INFO and WAIT. It runs neither, because the server would
 // add each denial to its ACL log. A server that lacks one of the commands fails the script.
-func (b *Backend) mayWait(ctx context.Context) bool {
+func (b *redisBackend) mayWait(ctx context.Context) bool {
 	check := scriptCall(b.scripts.rights, []string{b.keys.meta()}, "info replication", "wait 0 0")
 	missing, err := b.pools.claims.sendOne(ctx, check)
 	return err == nil && len(missing) == 0
@@ -98,7 +98,7 @@ func hasOnlineReplica(info map[string]string) bool {
 
 // defaultWaitTimeout returns waitTimeout, shortened so that a replica that hangs neither fails the
 // call, nor uses up the lease of a grant, nor makes the claims that queue behind qs too late.
-func (b *Backend) defaultWaitTimeout(ctx context.Context, qs []store.ClaimRequest) time.Duration {
+func (b *redisBackend) defaultWaitTimeout(ctx context.Context, qs []store.ClaimRequest) time.Duration {
 	timeout := b.settings.waitTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline)/2)

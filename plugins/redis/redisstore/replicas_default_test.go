@@ -91,7 +91,7 @@ func countWaits(t testing.TB, server *proc) (calls int) {
 }
 
 // wantWaiting checks whether a claim, which must win, waits for a replica of primary.
-func wantWaiting(t *testing.T, when string, b *Backend, primary *proc, want bool) {
+func wantWaiting(t *testing.T, when string, b *redisBackend, primary *proc, want bool) {
 	t.Helper()
 	before := countWaits(t, primary)
 	runOnce(t, b, store.NewClaimID().String())
@@ -101,7 +101,7 @@ func wantWaiting(t *testing.T, when string, b *Backend, primary *proc, want bool
 }
 
 // makeCheckDue makes the next write check the replicas.
-func makeCheckDue(b *Backend) { b.defaultWait.checked.Store(new(time.Time)) }
+func makeCheckDue(b *redisBackend) { b.defaultWait.checked.Store(new(time.Time)) }
 
 // The primary fails just after a grant, and its replica is 100 ms behind.
 func TestGrantSurvivesFailoverByDefault(t *testing.T) {
@@ -169,7 +169,7 @@ func TestDefaultWaitWithoutPermission(t *testing.T) {
 	o := options{"url": primary.url(), "callTimeout": "20s"}
 	rules := documentedRules(t, strategyLease, true)
 
-	claimAndWantDenials := func(t *testing.T, b *Backend, want int64) {
+	claimAndWantDenials := func(t *testing.T, b *redisBackend, want int64) {
 		t.Helper()
 		mustDo(t, admin, "acl", "log", "reset")
 		for range 5 {
@@ -234,7 +234,7 @@ func TestDefaultWaitFitsShortLimits(t *testing.T) {
 
 	cases := []struct {
 		name           string
-		backend        *Backend
+		backend        *redisBackend
 		lease, maxLate time.Duration
 	}{
 		{"callTimeout", open(t, own.with(options{"callTimeout": limit.String()})), time.Hour, time.Hour},
@@ -271,7 +271,7 @@ func TestDefaultWaitInEachDeployment(t *testing.T) {
 	check := func(t *testing.T, primary, replica *proc, client redis.UniversalClient, o options) {
 		t.Cleanup(func() { client.Close() })
 		awaitConfirmation(t, primary, "{default}probe")
-		backends := map[string]*Backend{"own connections": open(t, o), "FromClient": openOnClient(t, client, nil)}
+		backends := map[string]*redisBackend{"own connections": open(t, o), "FromClient": openOnClient(t, client, nil)}
 		for name, b := range backends {
 			wantWaiting(t, name, b, primary, true)
 			makeCheckDue(b)

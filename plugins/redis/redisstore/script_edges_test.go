@@ -24,7 +24,7 @@ const (
 // scriptJob is job "j" in a fresh namespace, on a fake clock.
 type scriptJob struct {
 	*testing.T
-	b           *Backend
+	b           *redisBackend
 	admin       *redis.Client
 	clock       *clock
 	keys        [3]string // the scripts' KEYS

@@ -35,7 +35,7 @@ func TestUnrelatedSeedsWarn(t *testing.T) {
 		"one Cluster":                {options{"cluster": true, "addrs": []string{node, node}}, false},
 		"two Clusters":               {options{"cluster": true, "addrs": []string{node, cluster()}}, true},
 	} {
-		b := open(t, test.options.with(options{"callTimeout": "20s"}), func(b *Backend) { b.seedTimeout = 20 * time.Second })
+		b := open(t, test.options.with(options{"callTimeout": "20s"}), func(b *redisBackend) { b.seedTimeout = 20 * time.Second })
 		if got := strings.Contains(strings.Join(b.description.Warnings, "\n"), "different primaries"); got != test.warns {
 			t.Errorf("%s: warnings are %q; want one about different primaries: %v", name, b.description.Warnings, test.warns)
 		}

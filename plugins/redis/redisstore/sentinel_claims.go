@@ -21,7 +21,7 @@ var errAwaitsHolder = errors.New("the Sentinels have elected a new primary, on w
 	"claims of the job resume when the holder renews the lease, or one Lease after the failover")
 
 // sendSentinelClaims sends the claims that endanger no run, and fails the others.
-func (b *Backend) sendSentinelClaims(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
+func (b *redisBackend) sendSentinelClaims(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
 	b.pools.claims.confirmPrimary(ctx)
 	primary, err := b.pools.sentinels.Primary(ctx)
 	if err != nil {
@@ -55,7 +55,7 @@ func (b *Backend) sendSentinelClaims(ctx context.Context, qs []store.ClaimReques
 }
 
 // endangeredJobs returns the jobs of qs with a lease that may have expired only because of the failover.
-func (b *Backend) endangeredJobs(ctx context.Context, qs []store.ClaimRequest, failoverAt time.Time) (map[string]bool, error) {
+func (b *redisBackend) endangeredJobs(ctx context.Context, qs []store.ClaimRequest, failoverAt time.Time) (map[string]bool, error) {
 	var jobs []string
 	leases := map[string]time.Duration{}
 	sinceFailover := time.Since(failoverAt)

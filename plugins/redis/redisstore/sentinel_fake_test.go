@@ -146,7 +146,7 @@ func TestSentinelFailoverDuringStart(t *testing.T) {
 	s := &fakeSentinel{primary: unresponsive.Addr()}
 	addr := testproxy.Serve(t, listenOnLoopback(t), s.serve).Addr()
 
-	var b *Backend
+	var b *redisBackend
 	started := make(chan error, 1)
 	go func() {
 		var err error

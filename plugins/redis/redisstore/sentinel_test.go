@@ -100,7 +100,7 @@ func (s *testSentinels) awaitSubscription(t *testing.T, sentinel int) {
 }
 
 // awaitClaimsOn waits until b's claims reach the server.
-func awaitClaimsOn(t *testing.T, b *Backend, server *proc) {
+func awaitClaimsOn(t *testing.T, b *redisBackend, server *proc) {
 	t.Helper()
 	c := driver(t, server.url())
 	await.Until(t, "claims reach "+server.addr(), func() bool {
@@ -111,7 +111,7 @@ func awaitClaimsOn(t *testing.T, b *Backend, server *proc) {
 }
 
 // wantClaimOn checks that b's next claim reaches the server.
-func wantClaimOn(t *testing.T, b *Backend, server *proc) {
+func wantClaimOn(t *testing.T, b *redisBackend, server *proc) {
 	t.Helper()
 	job := store.NewClaimID().String()
 	runOnce(t, b, job)

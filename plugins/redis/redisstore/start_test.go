@@ -211,8 +211,8 @@ func TestDescribe(t *testing.T) {
 	if !d.History {
 		t.Error("History = false, want true")
 	}
-	if d.Format != Format {
-		t.Errorf("Format = %d, want %d", d.Format, Format)
+	if d.Format != storeFormat {
+		t.Errorf("Format = %d, want %d", d.Format, storeFormat)
 	}
 
 	if !strings.HasPrefix(d.Product, "Redis ") && !strings.HasPrefix(d.Product, "Valkey ") {

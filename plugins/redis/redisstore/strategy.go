@@ -26,7 +26,7 @@ type strategy struct {
 
 	// appendJobs appends the state of the named jobs to answer. It is nil if the strategy cannot
 	// read the state cheaply.
-	appendJobs func(b *Backend, ctx context.Context, answer *store.JobsAnswer, names []string) error
+	appendJobs func(b *redisBackend, ctx context.Context, answer *store.JobsAnswer, names []string) error
 
 	// claimArgs follow the common arguments of a claim. trailingArgs end the arguments of every
 	// script of the strategy.
@@ -75,7 +75,7 @@ func newLeaseStrategy(s *settings, keys keyspace, lua scriptBuilder) *strategy {
 			beginStep, "lease_state", "lease", "lease_run", "lease_finish", "lease_write"),
 		pause:      lua(flagsAllowOOM, "lease_state", "lease_pause"),
 		unfinished: unfinished,
-		appendJobs: (*Backend).appendLeaseJobs,
+		appendJobs: (*redisBackend).appendLeaseJobs,
 		history:    lua(flagsNoWrites, "lease_state", "lease", "lease_run", "lease_history"),
 
 		getControl: lua(flagsNoWrites, "control", "control_get"),
@@ -95,7 +95,7 @@ func newClaimOnlyStrategy(s *settings, keys keyspace, lua scriptBuilder) *strate
 	case strategyStreamID:
 		st.claim = lua(flagsNone, "steps", beginStep, "taken", "taken_claim", "stream_claim")
 		st.claimArgs = []any{rules.MS(s.maxFuture)}
-		st.appendJobs = (*Backend).appendStreamJobs
+		st.appendJobs = (*redisBackend).appendStreamJobs
 	case strategyIDMP:
 		st.claim = lua(flagsNone, "steps", beginStep, "taken", "taken_claim", "idmp_claim")
 		st.claimArgs = []any{int64(s.duration / time.Second), s.maxSize}

@@ -170,7 +170,7 @@ func TestDataLoss(t *testing.T) {
 	wantUsable(t, "a restart without persistence", running, o)
 
 	// lose deletes the data, and makes the last check of the namespace as old as is allowed.
-	lose := func(b *Backend) {
+	lose := func(b *redisBackend) {
 		mustDo(t, admin, "flushall")
 		b.namespaceChecked.Store(new(b.namespaceChecked.Load().Add(-maxNamespaceAge)))
 	}

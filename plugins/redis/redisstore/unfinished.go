@@ -15,7 +15,7 @@ import (
 // empty. It first reads the index of jobs with unfinished runs, which is small even when there are
 // many jobs. The option callTimeout applies to each round trip, because the number of round trips
 // grows with the number of runs.
-func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
+func (b *redisBackend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
 	if b.strategy.unfinished == nil {
 		return store.UnfinishedAnswer{}, store.ErrUnsupported
 	}

@@ -27,7 +27,7 @@ func (v walkVariant) newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 	w := modelwalk.New(t, p, modelwalk.Clock{Now: func() int64 { return clock.now }, Set: clock.set}, claimOnly)
 	w.Jobs = walkJobs
 
-	openNamespace := func(name string) *Backend { return open(t, o.with(options{"namespace": name}), clock.use) }
+	openNamespace := func(name string) *redisBackend { return open(t, o.with(options{"namespace": name}), clock.use) }
 	first := o["namespace"].(string)
 	for _, name := range []string{first, first + ":a"} { // One name is a prefix of the other.
 		w.AddNamespace(name, openNamespace(name))
@@ -152,7 +152,7 @@ func (l lastGrants) adjustJob(ns *modelwalk.Namespace, got store.JobState, want 
 // checkIndex checks that each namespace's index lists exactly its unfinished runs.
 func checkIndex(t testing.TB, w *modelwalk.Walk, clock *clock) {
 	for _, ns := range w.Namespaces {
-		listed, err := clock.client.HVals(t.Context(), ns.Instances[0].(*Backend).keys.open()).Result()
+		listed, err := clock.client.HVals(t.Context(), ns.Instances[0].(*redisBackend).keys.open()).Result()
 		if err != nil {
 			testerr.Fatal(t, err)
 		}

@@ -185,7 +185,7 @@ func describe(conn *connection, l *location, set settings) (store.Description, e
 		Fenced:   true,
 		History:  true,
 		Product:  "SQLite " + version,
-		Format:   Format,
+		Format:   storeFormat,
 		Warnings: slices.Concat(l.warnings, warnings, unguardedWarnings(runtime.GOOS, driver.Linked, driver.Name())),
 		Settings: []store.Setting{
 			{Name: "path", Value: l.path},

@@ -8,11 +8,11 @@ import (
 	"github.com/anarchon-go/anarchon/plugins/internal/controlpage"
 )
 
-var _ store.Controller = (*Backend)(nil)
+var _ store.Controller = (*sqliteBackend)(nil)
 
 // GetControl implements [store.Controller]. It reads concurrently with the writer. A file that has
 // not been migrated yet has no records.
-func (b *Backend) GetControl(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
+func (b *sqliteBackend) GetControl(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
 	if err := q.Validate(); err != nil {
 		return store.GetControlAnswer{}, err
 	}
@@ -45,7 +45,7 @@ func (b *Backend) GetControl(ctx context.Context, q store.GetControlRequest) (st
 }
 
 // PutControl implements [store.Controller]. It writes the records in one transaction.
-func (b *Backend) PutControl(ctx context.Context, q store.PutControlRequest) (store.PutControlAnswer, error) {
+func (b *sqliteBackend) PutControl(ctx context.Context, q store.PutControlRequest) (store.PutControlAnswer, error) {
 	if err := q.Validate(); err != nil {
 		return store.PutControlAnswer{}, err
 	}

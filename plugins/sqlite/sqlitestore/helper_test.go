@@ -44,7 +44,7 @@ func fastSettings(t testing.TB) settings {
 
 // open opens a backend, which is closed when the test ends. The change functions modify the backend
 // before it is opened.
-func open(t testing.TB, set settings, change ...func(*Backend)) *Backend {
+func open(t testing.TB, set settings, change ...func(*sqliteBackend)) *sqliteBackend {
 	t.Helper()
 	b := newBackend(testEnv(t))
 	for _, f := range change {
@@ -122,7 +122,7 @@ func (c *clock) add(d time.Duration) {
 	c.set(c.now + d.Milliseconds())
 }
 
-func (c *clock) use(b *Backend) { b.now = "(SELECT ms FROM test_clock)" }
+func (c *clock) use(b *sqliteBackend) { b.now = "(SELECT ms FROM test_clock)" }
 
 func fileSize(t testing.TB, path string) int64 {
 	t.Helper()

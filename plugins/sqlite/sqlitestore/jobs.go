@@ -13,7 +13,7 @@ import (
 )
 
 // Jobs returns the stored state of jobs. It reads concurrently with the writer.
-func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
+func (b *sqliteBackend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
 	if q.OpenSlot != 0 && len(q.Jobs) > 0 {
 		return b.openJobs(ctx, q.Jobs, q.OpenSlot)
 	}
@@ -74,8 +74,8 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 	return answer, nil
 }
 
-// openJobs returns the filtered answer of [Backend.Jobs].
-func (b *Backend) openJobs(ctx context.Context, names []string, slot int64) (store.JobsAnswer, error) {
+// openJobs returns the filtered answer of [sqliteBackend.Jobs].
+func (b *sqliteBackend) openJobs(ctx context.Context, names []string, slot int64) (store.JobsAnswer, error) {
 	answer := store.JobsAnswer{Filtered: true}
 	err := b.each(ctx, "open_jobs", []any{[]byte(b.namespace), encodeNames(names), slot}, func(rows *sql.Rows) error {
 		var name text
@@ -133,7 +133,7 @@ type aheadJob struct {
 
 // readAhead updates the answer with the last attempt of each job's older slot. It uses separate
 // queries, so these attempts may be more recent than the rest of the answer.
-func (b *Backend) readAhead(ctx context.Context, jobs []aheadJob, answer *store.JobsAnswer) error {
+func (b *sqliteBackend) readAhead(ctx context.Context, jobs []aheadJob, answer *store.JobsAnswer) error {
 	row := newAttemptRow()
 	for i := range jobs {
 		j := &jobs[i]

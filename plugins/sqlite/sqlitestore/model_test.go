@@ -33,12 +33,12 @@ func newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 	set := fastSettings(t)
 	clock := newClock(t, set.path, noon)
 
-	openNamespace := func(name string) *Backend {
+	openNamespace := func(name string) *sqliteBackend {
 		set.namespace = name
 		return open(t, set, clock.use)
 	}
 	reopen := func(ns *modelwalk.Namespace) {
-		b := ns.Instances[0].(*Backend)
+		b := ns.Instances[0].(*sqliteBackend)
 		if err := b.Close(t.Context()); err != nil {
 			testerr.Fatal(t, err)
 		}

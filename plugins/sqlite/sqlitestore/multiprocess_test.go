@@ -18,7 +18,7 @@ import (
 // The functions named …Role run in child processes, which spawn starts; see process_test.go.
 
 // openAs opens the file in a child.
-func openAs(path string) (*Backend, error) {
+func openAs(path string) (*sqliteBackend, error) {
 	b := newBackend(storekit.Env{Logger: slog.New(slog.DiscardHandler)})
 	return b, b.open(context.Background(), settings{path: path, namespace: defaultNamespace, busy: time.Minute})
 }
@@ -109,7 +109,7 @@ func batchRole(child part, ready func()) error {
 	return b.Close(context.Background())
 }
 
-func claimInBatches(b *Backend, child part) error {
+func claimInBatches(b *sqliteBackend, child part) error {
 	for batch := range slices.Chunk(rand.Perm(raceSlots), 7) {
 		var qs []store.ClaimRequest
 		for _, i := range batch {

@@ -7,12 +7,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Version is the plugin's version.
-const Version = version.Number
-
-// Format is the newest store format that this version reads and writes. Within a major version,
+// storeFormat is the newest store format that this version reads and writes. Within a major version,
 // changes to a format are only additive.
-const Format = 1
+const storeFormat = 1
 
 const (
 	defaultNamespace = "default"
@@ -24,7 +21,7 @@ func Info() storekit.Info {
 	low, high := int64(1), int64(60_000)
 	return storekit.Info{
 		Name:    "sqlite",
-		Version: Version,
+		Version: version.Number,
 		Options: []storekit.Option{
 			{
 				Name: "path", Type: storekit.TypeString, Required: true,

@@ -16,7 +16,7 @@ import (
 const pruned store.KeepReason = 0
 
 // retire gives a job an ended run, an expired pause and a control record, and advances the clock.
-func retire(t *testing.T, b *Backend, c *clock, job string) store.PruneJob {
+func retire(t *testing.T, b *sqliteBackend, c *clock, job string) store.PruneJob {
 	t.Helper()
 	q := claimOf(job, c.now)
 	a := mustClaim(t, b, q, store.VerdictWon)
@@ -34,7 +34,7 @@ func retire(t *testing.T, b *Backend, c *clock, job string) store.PruneJob {
 	return store.PruneJob{Job: job, Record: record}
 }
 
-func wantKept(t *testing.T, b *Backend, before int64, jobs []store.PruneJob, want ...store.KeepReason) {
+func wantKept(t *testing.T, b *sqliteBackend, before int64, jobs []store.PruneJob, want ...store.KeepReason) {
 	t.Helper()
 	a, err := b.Prune(t.Context(), store.PruneRequest{Before: before, Jobs: jobs})
 	if err != nil {

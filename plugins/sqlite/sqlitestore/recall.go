@@ -14,7 +14,7 @@ import (
 
 // Unfinished returns the unfinished runs of q.Jobs, or of all jobs in the namespace if q.Jobs is
 // empty.
-func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
+func (b *sqliteBackend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
 	var answer store.UnfinishedAnswer
 	var tooLong []string // jobs with a lease whose remaining time exceeds its length
 	wanted := make(map[string]bool, len(q.Jobs))
@@ -72,7 +72,7 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 // clampLeases stores the shortened leases that a read has computed for the jobs. After the store's
 // clock steps back, the lease of a crashed instance must not last until the clock catches up. A
 // backend that was opened with create=false and has never written skips this.
-func (b *Backend) clampLeases(ctx context.Context, jobs []string) error {
+func (b *sqliteBackend) clampLeases(ctx context.Context, jobs []string) error {
 	if len(jobs) == 0 || !b.hasWritten.Load() {
 		return nil
 	}
@@ -93,7 +93,7 @@ func (b *Backend) clampLeases(ctx context.Context, jobs []string) error {
 
 // History returns a page of a job's attempts. The page token is a cursor, not an offset, so that
 // added and deleted runs do not shift the pages.
-func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
+func (b *sqliteBackend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
 	from, err := rules.ParsePlace(q.Page)
 	if err != nil {
 		return store.HistoryAnswer{}, err

@@ -50,7 +50,7 @@ func TestRunningAgreesWithNewlyOpened(t *testing.T) {
 					testerr.Fatal(t, err)
 				}
 				var log strings.Builder
-				b := open(t, set, func(b *Backend) { b.logger = slog.New(slog.NewTextHandler(&log, nil)) })
+				b := open(t, set, func(b *sqliteBackend) { b.logger = slog.New(slog.NewTextHandler(&log, nil)) })
 				mustClaim(t, b, raceClaim("earlier", startSlot, "a"), store.VerdictWon)
 
 				if err := c.change(set.path, backup); err != nil {
@@ -92,7 +92,7 @@ func TestRunningAgreesWithNewlyOpened(t *testing.T) {
 	}
 }
 
-func checkBothRefuse(t *testing.T, running *Backend, want string) {
+func checkBothRefuse(t *testing.T, running *sqliteBackend, want string) {
 	t.Helper()
 	if got := claimElsewhere(t, running.path, "j"); !strings.Contains(got, want) || !strings.Contains(got, store.ErrUnavailable.Error()) {
 		t.Errorf("the new backend printed %q; want an unavailable store and %q", got, want)
@@ -101,7 +101,7 @@ func checkBothRefuse(t *testing.T, running *Backend, want string) {
 }
 
 // checkWaits checks that writes and reads are not applied, with an error that contains want.
-func checkWaits(t *testing.T, running *Backend, want string) {
+func checkWaits(t *testing.T, running *sqliteBackend, want string) {
 	t.Helper()
 	_, claimErr := running.Claim(t.Context(), raceClaim("j", startSlot, "a"))
 	_, readErr := running.Unfinished(t.Context(), store.UnfinishedRequest{})

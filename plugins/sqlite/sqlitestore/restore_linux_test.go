@@ -12,16 +12,16 @@ import (
 )
 
 // openUsed opens a backend that has granted a run of the job "later", and returns it with its log.
-func openUsed(t *testing.T) (*Backend, *strings.Builder) {
+func openUsed(t *testing.T) (*sqliteBackend, *strings.Builder) {
 	log := new(strings.Builder)
-	b := open(t, fastSettings(t), func(b *Backend) { b.logger = slog.New(slog.NewTextHandler(log, nil)) })
+	b := open(t, fastSettings(t), func(b *sqliteBackend) { b.logger = slog.New(slog.NewTextHandler(log, nil)) })
 	mustClaim(t, b, raceClaim("later", startSlot, "a"), store.VerdictWon)
 	return b, log
 }
 
 // checkRestored checks that the backend has warned once, and works on the backup that [firstRelease]
 // creates, which has one run of the job "ended".
-func checkRestored(t *testing.T, b *Backend, log *strings.Builder) {
+func checkRestored(t *testing.T, b *sqliteBackend, log *strings.Builder) {
 	t.Helper()
 	mustClaim(t, b, raceClaim("j", startSlot, "a"), store.VerdictWon)
 	if restored, later := len(history(t, b, "ended")), len(history(t, b, "later")); restored != 1 || later != 0 {

@@ -28,7 +28,7 @@ func TestLockedFile(t *testing.T) {
 	db := raw(t, set.path)
 	q := claimOf("j", time.Now().UnixMilli())
 
-	refused := func(t *testing.T, b *Backend, ctx context.Context, least time.Duration) error {
+	refused := func(t *testing.T, b *sqliteBackend, ctx context.Context, least time.Duration) error {
 		t.Helper()
 		begin := time.Now()
 		_, err := b.Claim(ctx, q)

@@ -13,7 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/sqlite/sqlitestore"
+	"github.com/anarchon-go/anarchon/internal/version"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -36,8 +36,8 @@ func TestPluginInfo(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 
-	if r.Name != "sqlite" || r.Version != sqlitestore.Version {
-		t.Errorf("the plugin is %s %s, want sqlite %s", r.Name, r.Version, sqlitestore.Version)
+	if r.Name != "sqlite" || r.Version != version.Number {
+		t.Errorf("the plugin is %s %s, want sqlite %s", r.Name, r.Version, version.Number)
 	}
 	if len(r.SHA256) != 64 {
 		t.Errorf("SHA256 = %q, want 64 digits", r.SHA256)
@@ -51,7 +51,7 @@ func TestPluginInfo(t *testing.T) {
 
 	var out bytes.Buffer
 	r.Print(&out)
-	for _, want := range []string{"sqlite " + sqlitestore.Version, "plugin protocol 1", r.SHA256, "namespace", "path (string, required)", "give -config"} {
+	for _, want := range []string{"sqlite " + version.Number, "plugin protocol 1", r.SHA256, "namespace", "path (string, required)", "give -config"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the output lacks %q:\n%s", want, &out)
 		}

@@ -17,7 +17,7 @@ import (
 )
 
 // warningBackend adds warnings to the description of a SQLite store.
-type warningBackend struct{ *sqlitestore.Backend }
+type warningBackend struct{ storekit.Backend }
 
 func (b warningBackend) Describe(ctx context.Context) (store.Description, error) {
 	d, err := b.Backend.Describe(ctx)
@@ -35,7 +35,7 @@ func TestRunsWarnsOnlyAboutTheConnection(t *testing.T) {
 
 	plugin := storeflags.Plugin{Plugin: storekit.Plugin{
 		InProcess: func(env storekit.Env) storekit.Backend {
-			return warningBackend{sqlitestore.New(env).(*sqlitestore.Backend)}
+			return warningBackend{sqlitestore.New(env)}
 		},
 		Config: map[string]any{"path": filepath.Join(dir, "jobs.db")},
 		Logger: slog.New(slog.NewTextHandler(log, nil)),

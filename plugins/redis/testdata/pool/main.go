@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/plugins/redis/redisstore"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
@@ -20,10 +21,23 @@ func main() {
 	storekit.Serve(func(env storekit.Env) storekit.Backend { return &service{env: env} })
 }
 
+// redisBackend has the optional calls of the backend that FromClient returns.
+type redisBackend interface {
+	storekit.Backend
+	storekit.ClaimBatcher
+	storekit.HeartbeatBatcher
+	storekit.FinishBatcher
+	storekit.Remover
+	store.JobsRecaller
+	store.Pauser
+	store.Controller
+	store.Pruner
+}
+
 type service struct {
-	*redisstore.Backend // set by connect
-	env                 storekit.Env
-	client              *redis.Client
+	redisBackend // set by connect
+	env          storekit.Env
+	client       *redis.Client
 }
 
 func (*service) Info() storekit.Info {
@@ -43,8 +57,8 @@ func (s *service) connect(cfg storekit.Config) (storekit.Config, error) {
 
 	s.client = redis.NewClient(options)
 	newBackend := redisstore.FromClient(s.client)
-	s.Backend = newBackend(s.env).(*redisstore.Backend)
-	return storekit.ReadConfig(s.Backend.Info().Options, map[string]any{
+	s.redisBackend = newBackend(s.env).(redisBackend)
+	return storekit.ReadConfig(s.redisBackend.Info().Options, map[string]any{
 		"namespace": cfg.String("namespace"), "strategy": cfg.String("strategy"), "create": cfg.Bool("create"),
 	})
 }
@@ -54,7 +68,7 @@ func (s *service) Configure(ctx context.Context, cfg storekit.Config) error {
 	if err != nil {
 		return err
 	}
-	return s.Backend.Configure(ctx, cfg)
+	return s.redisBackend.Configure(ctx, cfg)
 }
 
 func (s *service) Remove(ctx context.Context, cfg storekit.Config) error {
@@ -62,12 +76,12 @@ func (s *service) Remove(ctx context.Context, cfg storekit.Config) error {
 	if err != nil {
 		return err
 	}
-	return s.Backend.Remove(ctx, cfg)
+	return s.redisBackend.Remove(ctx, cfg)
 }
 
 func (s *service) Close(ctx context.Context) error {
 	if s.client == nil {
 		return nil
 	}
-	return errors.Join(s.Backend.Close(ctx), s.client.Close())
+	return errors.Join(s.redisBackend.Close(ctx), s.client.Close())
 }
