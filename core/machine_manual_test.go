@@ -39,7 +39,7 @@ func TestHolderNamesRepeatedSlot(t *testing.T) {
 		if _, got := control.CutRerunSuffix(holder); got != c.want {
 			t.Errorf("the holder %q names slot %d; want %d", holder, got, c.want)
 		}
-		if want := c.instance + store.AskedBy; !strings.HasPrefix(holder, want) {
+		if want := c.instance + control.AskedBy; !strings.HasPrefix(holder, want) {
 			t.Errorf("the holder is %q; want the prefix %q", holder, want)
 		}
 	}

@@ -56,7 +56,7 @@ func failDependency(w *simWorld, r *rand.Rand) {
 
 // The errors of handlers in the seeds with retries. Some quote texts that the scheduler writes.
 var (
-	simQuotedTexts  = "retry due at 2026-01-01T00:00:00Z: a1" + store.AskedBy + "retry 1" + control.RerunSuffix(simEpoch/int64(time.Millisecond))
+	simQuotedTexts  = "retry due at 2026-01-01T00:00:00Z: a1" + control.AskedBy + "retry 1" + control.RerunSuffix(simEpoch/int64(time.Millisecond))
 	errSimQuoting   = errors.New(simQuotedTexts + ": " + control.NotRetried)
 	errSimMarked    = errors.New(control.NotRetried + "says the handler")
 	errSimPermanent = snapshotError(fmt.Errorf("%s: %w", simQuotedTexts, Permanent(errSimWork)))
@@ -112,7 +112,7 @@ func (h *simHandler) imitatesMark() bool { return h.result == errSimMarked }
 
 // retryNumberOf returns the retry's number in the holder's name of a claim, or 0.
 func retryNumberOf(req *store.ClaimRequest) (n int) {
-	if _, rest, found := strings.Cut(req.Instance, store.AskedBy+"retry "); found && !req.ByHand {
+	if _, rest, found := strings.Cut(req.Instance, control.AskedBy+"retry "); found && !req.ByHand {
 		fmt.Sscan(rest, &n)
 	}
 	return n

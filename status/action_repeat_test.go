@@ -125,7 +125,7 @@ func TestResubmittedRepeatFormRepeatsNoSlot(t *testing.T) {
 			// An instance serves the request, and a later run becomes the job's newest.
 			h.advance(time.Second)
 			rerun := time.Now()
-			holder := "a" + store.AskedBy + "kim" + control.RerunSuffix(slot.UnixMilli())
+			holder := "a" + control.AskedBy + "kim" + control.RerunSuffix(slot.UnixMilli())
 			h.run(run{job: "tenants/00", slot: rerun, on: holder, byHand: true, took: time.Second, outcome: store.OutcomeSuccess})
 			h.advance(time.Minute)
 			h.run(run{job: "tenants/00", schedule: hourly, slot: time.Now(), on: "a", took: time.Second, outcome: store.OutcomeSuccess})

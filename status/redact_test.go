@@ -11,7 +11,7 @@ import (
 
 func TestErrorsNeedAVisitor(t *testing.T) {
 	// A handler's error may begin like a text that anarchon writes.
-	for _, prefix := range []string{"", control.NotRetried, store.StoppedBy, store.ClosedBy} {
+	for _, prefix := range []string{"", control.NotRetried, control.StoppedBy, control.ClosedBy} {
 		atNoon(t, func(t *testing.T) {
 			h := newHistory(t)
 			now := time.Now()

@@ -97,7 +97,7 @@ func TestSlotReplacedByManualRunIsNotMissed(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
 		h := jobDueAtNoon(t, hourly)
 		state := store.JobState{Lease: time.Minute, Schedule: hourly, HistorySize: 100}
-		if _, err := h.Claim(t.Context(), state.ByHand("j", time.Now().UnixMilli(), 0, "web-1")); err != nil {
+		if _, err := h.Claim(t.Context(), operator.ManualClaim(state, "j", time.Now().UnixMilli(), 0, "web-1")); err != nil {
 			t.Fatal(err)
 		}
 

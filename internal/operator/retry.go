@@ -20,7 +20,7 @@ type RunName struct {
 func NameRun(slot int64, holder string) RunName {
 	n := control.RetryNumber(slot, holder)
 	if n > 0 {
-		holder, _, _ = strings.Cut(holder, store.AskedBy)
+		holder, _, _ = strings.Cut(holder, control.AskedBy)
 	}
 	return RunName{Slot: slot - int64(n), Retry: n, Holder: holder}
 }

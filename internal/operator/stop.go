@@ -127,6 +127,6 @@ type StoppedRun struct {
 
 // Close ends a run that no instance holds, so that it is not taken over.
 func (o Operator) Close(ctx context.Context, run store.UnfinishedRun) CancelResult {
-	closed, err := store.EndRun(ctx, o.Store, run, o.holderForEnding(run), store.ClosedBy+o.String())
+	closed, err := EndRun(ctx, o.Store, run, o.holderForEnding(run), control.ClosedBy+o.String())
 	return CancelResult{Run: run, Stopped: closed, Err: err}
 }

@@ -144,7 +144,7 @@ func (j *JobRuns) Manual(n *control.Namespace) []ManualRun {
 // run repeats, or 0. If holder names no requester, who is the holder itself.
 func parseManualHolder(holder string) (who string, rerun int64) {
 	who, rerun = control.CutRerunSuffix(holder)
-	if _, requester, found := strings.Cut(who, store.AskedBy); found {
+	if _, requester, found := strings.Cut(who, control.AskedBy); found {
 		who, _, _ = strings.Cut(requester, ": ")
 	}
 	return who, rerun

@@ -122,7 +122,7 @@ func TestCause(t *testing.T) {
 
 		"failed":                 {"1 01:30", []change{failed}, "failed failed 01:00"},
 		"died":                   {"1 01:30", []change{ended(store.StatusInterrupted, "")}, "interrupted failed 01:00"},
-		"stopped by an operator": {"1 01:30", []change{ended(store.StatusInterrupted, store.StoppedBy+"kim")}, "interrupted"},
+		"stopped by an operator": {"1 01:30", []change{ended(store.StatusInterrupted, control.StoppedBy+"kim")}, "interrupted"},
 		"recovered":              {"1 01:30", []change{failBefore}, "success"},
 		"failed, running again":  {"1 01:30", []change{failBefore, running}, "running failed 00:00"},
 		"failed, then a crash":   {"1 01:02", []change{failBefore, crashed}, "waiting failed 00:00"},

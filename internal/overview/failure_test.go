@@ -14,10 +14,10 @@ func TestFailureAndRepeats(t *testing.T) {
 		return store.Attempt{Slot: slot, Attempt: 1, Status: status, Instance: "a"}
 	}
 	rerun := func(slot, of int64, status store.Status) store.Attempt {
-		return store.Attempt{Slot: slot, Attempt: 1, Status: status, ByHand: true, Instance: "a" + store.AskedBy + "kim" + control.RerunSuffix(of)}
+		return store.Attempt{Slot: slot, Attempt: 1, Status: status, ByHand: true, Instance: "a" + control.AskedBy + "kim" + control.RerunSuffix(of)}
 	}
 	takeover := store.Attempt{Slot: 30, Attempt: 2, Status: ok, ByHand: true, Instance: "b"}
-	manual := store.Attempt{Slot: 30, Attempt: 1, Status: ok, ByHand: true, Instance: "a" + store.AskedBy + "kim"}
+	manual := store.Attempt{Slot: 30, Attempt: 1, Status: ok, ByHand: true, Instance: "a" + control.AskedBy + "kim"}
 
 	for name, c := range map[string]struct {
 		attempts []store.Attempt // newest first
@@ -55,7 +55,7 @@ func TestFailureAndRepeats(t *testing.T) {
 }
 
 func TestJSONHolderOmitsRepeatedSlot(t *testing.T) {
-	const name = "a" + store.AskedBy + "kim: empty report"
+	const name = "a" + control.AskedBy + "kim: empty report"
 	holder := name + control.RerunSuffix(1000)
 	attempt := JSONOfAttempt("job", store.Attempt{Instance: holder})
 	run := JSONOfUnfinished(store.UnfinishedRun{Holder: holder})

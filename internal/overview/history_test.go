@@ -50,7 +50,7 @@ func storeWith(t *testing.T, kind store.Kind, all ...runs) store.Store {
 		}
 	}
 
-	rerunner := "a" + store.AskedBy + "kim" + control.RerunSuffix(time.Now().UnixMilli())
+	rerunner := "a" + control.AskedBy + "kim" + control.RerunSuffix(time.Now().UnixMilli())
 	for _, r := range all {
 		for range r.ended {
 			start(r.job, "a", r.outcome)

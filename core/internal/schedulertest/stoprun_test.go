@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -115,7 +116,7 @@ func TestStopErrorClasses(t *testing.T) {
 			w := newWorld(t, model.Options{})
 			st := &staleStore{Store: w.st}
 			crash := func() []store.UnfinishedRun {
-				_, err := w.st.Claim(t.Context(), store.JobState{Lease: time.Minute}.ByHand("job", time.Now().UnixMilli(), 0, "b"))
+				_, err := w.st.Claim(t.Context(), operator.ManualClaim(store.JobState{Lease: time.Minute}, "job", time.Now().UnixMilli(), 0, "b"))
 				ok(t, err)
 				time.Sleep(2 * time.Minute)
 				ans, err := w.st.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"job"}})
@@ -125,7 +126,7 @@ func TestStopErrorClasses(t *testing.T) {
 
 			if c.ended {
 				st.ended = crash()
-				_, err := store.EndRun(t.Context(), w.st, st.ended[0], "lee", "closed")
+				_, err := operator.EndRun(t.Context(), w.st, st.ended[0], "lee", "closed")
 				st.ended[0].Token-- // the store would accept a repeat of the same finish
 				ok(t, err)
 			}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/operator"
@@ -80,7 +81,7 @@ func stopHoldsJobUntilHandlerEnds(f *fixture) {
 		if a.Status != store.StatusInterrupted {
 			f.Errorf("the stopped run has Status %v, want interrupted", a.Status)
 		}
-		if want := store.StoppedBy + "kim"; !strings.HasPrefix(a.Error, want) {
+		if want := control.StoppedBy + "kim"; !strings.HasPrefix(a.Error, want) {
 			f.Errorf("the stopped run has Error %q, want the prefix %q", a.Error, want)
 		}
 	}

@@ -93,7 +93,7 @@ func TestHookDoesNotReportAStoppedRunAsDied(t *testing.T) {
 func TestHookReportsADeadRerunUnderTheRepeatedSlot(t *testing.T) {
 	history := []store.Attempt{
 		{Slot: 3000, Token: 9},
-		{Slot: 2500, Token: 1, Status: store.StatusInterrupted, Instance: "web" + store.AskedBy + "kim" + control.RerunSuffix(1000)},
+		{Slot: 2500, Token: 1, Status: store.StatusInterrupted, Instance: "web" + control.AskedBy + "kim" + control.RerunSuffix(1000)},
 	}
 	for name, notice := range map[string]supervision.Notice{
 		"closed by a takeover":  {Kind: supervision.Died, Job: "job", Slot: 2500},
@@ -136,7 +136,7 @@ func TestHookReportsASupersededHandoverOnce(t *testing.T) {
 func TestReportNamesTheLineAndTheHost(t *testing.T) {
 	history := []store.Attempt{
 		{Slot: 3000, Token: 9},
-		{Slot: 1000, Token: 1, Status: store.StatusInterrupted, Instance: "web-2-4711-0badcafe" + store.AskedBy + "kim"},
+		{Slot: 1000, Token: 1, Status: store.StatusInterrupted, Instance: "web-2-4711-0badcafe" + control.AskedBy + "kim"},
 	}
 	for name, c := range map[string]struct {
 		notice supervision.Notice
@@ -176,7 +176,7 @@ func TestHookReportsTheFirstAndLastFailureOfARetriedSlot(t *testing.T) {
 	due := time.Unix(60, 0)
 	history := []store.Attempt{{Slot: 3000, Token: 9}, {
 		Slot: 1002, Attempt: 1, Token: 1, Status: store.StatusInterrupted,
-		Instance: "web-2-4711-0badcafe" + store.AskedBy + control.RetryRequester(2) + control.RerunSuffix(1000),
+		Instance: "web-2-4711-0badcafe" + control.AskedBy + control.RetryRequester(2) + control.RerunSuffix(1000),
 	}}
 
 	for name, c := range map[string]struct {
@@ -208,7 +208,7 @@ func TestHookReportsTheFirstAndLastFailureOfARetriedSlot(t *testing.T) {
 		h.finish(time.Now().Add(time.Hour))
 
 		report, _ := os.ReadFile(path) // a missing file is no report
-		if got, _, _ := strings.Cut(string(report), "\nError:"); got != c.want || strings.Contains(string(report)+log.String(), store.AskedBy) {
+		if got, _, _ := strings.Cut(string(report), "\nError:"); got != c.want || strings.Contains(string(report)+log.String(), control.AskedBy) {
 			t.Errorf("%s: reported\n%s\nand logged\n%s\nwant no requester, and\n%s", name, report, log, c.want)
 		}
 		if c.notice.Kind == supervision.Granted && !strings.Contains(log.String(), "slot="+slot+" retry=2 ") {

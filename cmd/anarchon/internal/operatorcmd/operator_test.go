@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/operator"
@@ -16,7 +17,7 @@ func TestForgetWarnsAboutRecentRun(t *testing.T) {
 		s := storeWithDefinitions(t, "n")
 		run, err := handOverRun(t, s, "n")
 		if err == nil {
-			_, err = store.EndRun(t.Context(), s, run, "kim", store.ClosedBy+"kim")
+			_, err = operator.EndRun(t.Context(), s, run, "kim", control.ClosedBy+"kim")
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -86,7 +87,7 @@ func TestEndRetry(t *testing.T) {
 				stop()
 			}
 			wantOutput(t, o.end(t.Context(), how, []string{"j"}), out, "j, slot 2000-01-01 01:00:00 (retry 2): "+how.done)
-			if strings.Contains(out.String(), store.AskedBy) {
+			if strings.Contains(out.String(), control.AskedBy) {
 				t.Errorf("the output attributes the retry to an operator:\n%s", out)
 			}
 

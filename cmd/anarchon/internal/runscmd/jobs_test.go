@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -17,7 +18,7 @@ func TestRunsShowsControlRecords(t *testing.T) {
 	at := time.Date(2027, 3, 1, 12, 0, 0, 0, time.UTC)
 	now := at.UnixMilli()
 	s := coretest.NewStore(store.KindLease, coretest.WithClock(coretest.NewClock(at)))
-	if ans, err := s.Claim(t.Context(), store.JobState{}.ByHand("invoices/a", now, 0, "web-1")); err != nil || ans.Verdict != store.VerdictWon {
+	if ans, err := s.Claim(t.Context(), operator.ManualClaim(store.JobState{}, "invoices/a", now, 0, "web-1")); err != nil || ans.Verdict != store.VerdictWon {
 		t.Fatalf("Claim = %+v, %v; want a grant", ans, err)
 	}
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
@@ -41,8 +42,8 @@ func TestRerunOfOlderSlot(t *testing.T) {
 	// kim repeats the slot of day 1. The holder's name records the requester and the repeated slot.
 	now := cmdtest.At(t, "2 09:00")
 	h.Clock.Set(store.Time(now))
-	holder := "a" + store.AskedBy + "kim" + control.RerunSuffix(cmdtest.At(t, "1 03:00"))
-	won, err := h.Claim(t.Context(), store.JobState{}.ByHand("mail", now, 0, holder))
+	holder := "a" + control.AskedBy + "kim" + control.RerunSuffix(cmdtest.At(t, "1 03:00"))
+	won, err := h.Claim(t.Context(), operator.ManualClaim(store.JobState{}, "mail", now, 0, holder))
 	if err != nil {
 		t.Fatal(err)
 	}

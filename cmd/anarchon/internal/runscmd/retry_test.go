@@ -29,7 +29,7 @@ func TestRetry(t *testing.T) {
 	h.Run("mail", schedule, "1 03:00", time.Minute, store.OutcomeFailed)
 	h.Clock.Advance(time.Minute)
 	won, err := h.Claim(t.Context(), store.ClaimRequest{
-		Job: "mail", Slot: slot + 1, ID: store.NewClaimID(), Instance: "a" + store.AskedBy + control.RetryRequester(1) + control.RerunSuffix(slot),
+		Job: "mail", Slot: slot + 1, ID: store.NewClaimID(), Instance: "a" + control.AskedBy + control.RetryRequester(1) + control.RerunSuffix(slot),
 		Reason: store.ReasonScheduled, Lease: time.Minute, MaxLate: time.Hour, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100, Schedule: schedule,
 	})
 	if err != nil {

@@ -1,26 +1,28 @@
-package store
+package operator
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// ByHand returns the claim for a manually triggered run of a job. The caller does not need the
-// job's configuration: ByHand copies the settings of the job's last claim from s, because every
+// ManualClaim returns the claim for a manually triggered run of a job. The caller does not need the
+// job's configuration: ManualClaim copies the settings of the job's last claim from s, because every
 // claim overwrites the settings that the store keeps for the job. after is the number of the
 // preceding attempt, or 0 for a first attempt.
-func (s JobState) ByHand(job string, slot int64, after int, by string) ClaimRequest {
-	req := ClaimRequest{
+func ManualClaim(s store.JobState, job string, slot int64, after int, by string) store.ClaimRequest {
+	req := store.ClaimRequest{
 		Job:      job,
 		Slot:     slot,
-		ID:       NewClaimID(),
+		ID:       store.NewClaimID(),
 		After:    after,
 		Instance: by,
-		Reason:   ReasonScheduled,
+		Reason:   store.ReasonScheduled,
 		ByHand:   true,
-		MaxEarly: LateTolerance,
+		MaxEarly: store.LateTolerance,
 		MaxLate:  time.Minute,
 
 		Lease:       s.Lease,
@@ -31,22 +33,22 @@ func (s JobState) ByHand(job string, slot int64, after int, by string) ClaimRequ
 		Schedule:    s.Schedule,
 	}
 	if after > 0 {
-		req.Reason = ReasonTakeover
+		req.Reason = store.ReasonTakeover
 	}
 
 	// Use defaults for missing settings. The store has no settings for a job that never ran, and
-	// a backend without [JobsRecaller] does not report them.
+	// a backend without [store.JobsRecaller] does not report them.
 	if req.Lease == 0 {
 		req.Lease = 30 * time.Second
 	}
 	if req.Overlap == 0 {
-		req.Overlap = OverlapSkip
+		req.Overlap = store.OverlapSkip
 	}
 	if req.MaxAttempts == 0 {
 		req.MaxAttempts = 3
 	}
 	if req.HistorySize == 0 {
-		req.HistorySize = MaxHistory // a smaller size would trim existing history; the job's next claim resets it
+		req.HistorySize = store.MaxHistory // a smaller size would trim existing history; the job's next claim resets it
 	}
 	return req
 }
@@ -58,23 +60,23 @@ func (s JobState) ByHand(job string, slot int64, after int, by string) ClaimRequ
 // HandOver retries calls whose outcome is unknown. If it fails after the grant, the run can still
 // be taken over when its lease expires. The grant supersedes any older slot of the job that has not
 // been granted yet or whose run is waiting for a takeover.
-func HandOver(ctx context.Context, s Store, req ClaimRequest) (ClaimAnswer, error) {
+func HandOver(ctx context.Context, s store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	ans, err := retryUnknown(ctx, s.Claim, req)
-	if err != nil || ans.Verdict != VerdictWon {
+	if err != nil || ans.Verdict != store.VerdictWon {
 		return ans, err
 	}
 
-	release := FinishRequest{Job: req.Job, Slot: req.Slot, Token: ans.Token, Outcome: OutcomeReleased, ID: req.ID}
+	release := store.FinishRequest{Job: req.Job, Slot: req.Slot, Token: ans.Token, Outcome: store.OutcomeReleased, ID: req.ID}
 	_, err = retryUnknown(ctx, s.Finish, release)
 	return ans, err
 }
 
 // EndRun ends an unfinished run in a lease store as interrupted, on a person's request. The run may
 // be held by an instance or waiting for one. by names the person, and text is recorded in the
-// history as the attempt's error (see [StoppedBy] and [ClosedBy]). An instance that is executing
+// history as the attempt's error (see [control.StoppedBy] and [control.ClosedBy]). An instance that is executing
 // the run finds out at its next heartbeat. ended is false if the run had already ended in another
 // way or has been taken over in the meantime.
-func EndRun(ctx context.Context, s Store, run UnfinishedRun, by, text string) (ended bool, err error) {
+func EndRun(ctx context.Context, s store.Store, run store.UnfinishedRun, by, text string) (ended bool, err error) {
 	token := run.Token
 	if !run.Open { // a released attempt cannot be finished, so claim a new attempt first
 		won, over, err := claimReleased(ctx, s, run, by)
@@ -84,44 +86,44 @@ func EndRun(ctx context.Context, s Store, run UnfinishedRun, by, text string) (e
 		token = won
 	}
 
-	finish := FinishRequest{Job: run.Job, Slot: run.Slot, Token: token, Outcome: OutcomeInterrupted, Error: text}
+	finish := store.FinishRequest{Job: run.Job, Slot: run.Slot, Token: token, Outcome: store.OutcomeInterrupted, Error: text}
 	ans, err := retryUnknown(ctx, s.Finish, finish)
 	return ans.Recorded, err
 }
 
 // claimReleased claims a released run and returns the new attempt's token. over is true if the
 // store reports that the run has ended, or closes the run instead of granting the claim.
-func claimReleased(ctx context.Context, s Store, run UnfinishedRun, by string) (token Token, over bool, err error) {
-	jobs, err := Jobs(ctx, s, JobsRequest{Jobs: []string{run.Job}})
-	if err != nil && !errors.Is(err, ErrUnsupported) {
+func claimReleased(ctx context.Context, s store.Store, run store.UnfinishedRun, by string) (token store.Token, over bool, err error) {
+	jobs, err := store.Jobs(ctx, s, store.JobsRequest{Jobs: []string{run.Job}})
+	if err != nil && !errors.Is(err, store.ErrUnsupported) {
 		return 0, false, err
 	}
 
-	var state JobState
+	var state store.JobState
 	if len(jobs.Jobs) > 0 {
 		state = jobs.Jobs[0]
 	}
 
-	ans, err := retryUnknown(ctx, s.Claim, state.ByHand(run.Job, run.Slot, run.Attempt, by))
+	ans, err := retryUnknown(ctx, s.Claim, ManualClaim(state, run.Job, run.Slot, run.Attempt, by))
 	switch {
 	case err != nil:
 		return 0, false, err
-	case ans.Verdict == VerdictWon:
+	case ans.Verdict == store.VerdictWon:
 		return ans.Token, false, nil
-	case ans.Verdict == VerdictSuperseded, ans.Verdict == VerdictExhausted, ans.Verdict == VerdictFinished:
+	case ans.Verdict == store.VerdictSuperseded, ans.Verdict == store.VerdictExhausted, ans.Verdict == store.VerdictFinished:
 		return 0, true, nil
-	case ans.Verdict == VerdictOverlap:
+	case ans.Verdict == store.VerdictOverlap:
 		return 0, false, fmt.Errorf("%q holds another run of the job; if this run is still unfinished when that run ends, try again", ans.Holder)
 	}
 	return 0, false, fmt.Errorf("%q has taken the run over", ans.Holder)
 }
 
-// retryUnknown calls call, up to five times, until its outcome is known. The methods of [Store] are
+// retryUnknown calls call, up to five times, until its outcome is known. The methods of [store.Store] are
 // safe to retry with the same request.
 func retryUnknown[Q, A any](ctx context.Context, call func(context.Context, Q) (A, error), req Q) (A, error) {
 	for try := 1; ; try++ {
 		ans, err := call(ctx, req)
-		if !IsUnknown(err) || try == 5 || ctx.Err() != nil {
+		if !store.IsUnknown(err) || try == 5 || ctx.Err() != nil {
 			return ans, err
 		}
 
