@@ -7,6 +7,5 @@ import "strings"
 // paused. Other versions of anarchon parse the stored suffix, so its value must never change.
 const ForAll = ", all jobs"
 
-
 // IsForAll reports whether p was set by pausing all jobs. See [ForAll].
 func (p Pause) IsForAll() bool { return strings.HasSuffix(p.By, ForAll) }

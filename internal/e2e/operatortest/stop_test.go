@@ -6,9 +6,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )

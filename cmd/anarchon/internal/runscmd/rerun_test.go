@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // wantOutput runs the command with the given options, and checks that its output has the texts.
