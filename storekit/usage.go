@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/anarchon-go/anarchon/internal/pluginfile"
 	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
@@ -37,7 +38,7 @@ func runFromShell(factory Factory, args []string, stdout, stderr io.Writer) int 
 		fmt.Fprintf(stdout, "%s\n", out)
 		return 0
 	case "version":
-		fmt.Fprintf(stdout, "%s%s %s (plugin protocol %d)\n", BinaryPrefix, info.Name, info.Version, ProtocolVersion)
+		fmt.Fprintf(stdout, "%s%s %s (plugin protocol %d)\n", pluginfile.Prefix, info.Name, info.Version, ProtocolVersion)
 		return 0
 	case "help", "h":
 		printUsage(info, args[0], stdout)

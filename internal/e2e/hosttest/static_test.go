@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anarchon-go/anarchon/internal/pluginfile"
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
-	"github.com/anarchon-go/anarchon/storekit"
 )
 
 // Every plugin builds without cgo into a static executable, so it runs in an empty container and
@@ -66,7 +66,7 @@ func buildStatic(t *testing.T, packages, names []string) {
 		}
 
 		out, err := exec.CommandContext(t.Context(), path, "--version").CombinedOutput()
-		if err != nil || !strings.HasPrefix(string(out), storekit.BinaryPrefix+name) {
+		if err != nil || !strings.HasPrefix(string(out), pluginfile.Prefix+name) {
 			t.Errorf("%s --version: %q, %v", name, out, err)
 		}
 	}
