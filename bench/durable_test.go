@@ -11,7 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/bench/internal/rig"
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/internal/harness/hostprog"
 	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 )

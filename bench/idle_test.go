@@ -8,7 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/internal/harness/hostprog"
 )
 
 // TestWatchingCostsACallPerHeartbeat checks that a standby instance makes one Unfinished call per

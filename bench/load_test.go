@@ -7,7 +7,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/bench/internal/rig"
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/internal/harness/hostprog"
 )
 
 // heldTiming is the timing of the long runs that stay active during the burst. Their lease is a

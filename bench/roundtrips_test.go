@@ -8,7 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/bench/internal/rig"
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/internal/harness/hostprog"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/storekit"
 )

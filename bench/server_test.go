@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/bench/internal/rig"
-	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/harness/containers"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/storekit"
 )

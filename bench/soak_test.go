@@ -17,7 +17,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/bench/internal/rig"
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/internal/harness/hostprog"
 )
 
 var soak = flag.Duration("soak", 90*time.Second, "duration of TestSoak")

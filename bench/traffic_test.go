@@ -7,7 +7,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/bench/internal/rig"
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/internal/harness/hostprog"
 )
 
 // TestIdleTraffic counts the requests and bytes between three instances and each lease store with a

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/conformance/internal/subject"
 
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 )

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
-	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/conformance/report"
-	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
+	"github.com/anarchon-go/anarchon/conformance/internal/report"
+	"github.com/anarchon-go/anarchon/conformance/internal/subject"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/harness/containers"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/subject"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/conformance/internal/subject"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 )
 
 // execSuite runs this test binary with flags, as go test does, and returns what it printed and its

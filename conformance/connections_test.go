@@ -6,11 +6,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/checks"
 	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
-	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // growingPool is a process whose number of connections depends on how many claims it has sent.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/internal/wait"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
+	"github.com/anarchon-go/anarchon/internal/base/wait"
 )
 
 // openConsole returns the logger for progress lines. Without -v, go test buffers the output of a

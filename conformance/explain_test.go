@@ -10,15 +10,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/checks"
 	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
-	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/conformance/mutants"
-	"github.com/anarchon-go/anarchon/conformance/report"
-	"github.com/anarchon-go/anarchon/conformance/verdict"
-	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
+	"github.com/anarchon-go/anarchon/conformance/internal/mutants"
+	"github.com/anarchon-go/anarchon/conformance/internal/report"
+	"github.com/anarchon-go/anarchon/conformance/internal/verdict"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 // render returns the end of the terminal output and the top of the web page.

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/checks"
-	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/conformance/mutants"
-	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/conformance/internal/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
+	"github.com/anarchon-go/anarchon/conformance/internal/mutants"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // The memory checks test a finite number of runs, and report that number.

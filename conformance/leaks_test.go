@@ -7,15 +7,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/link"
-	"github.com/anarchon-go/anarchon/internal/version"
+	"github.com/anarchon-go/anarchon/conformance/internal/link"
+	"github.com/anarchon-go/anarchon/internal/base/version"
 )
 
 func TestLeakReportFindsOpenProxy(t *testing.T) {
 	kitTest(t)
 	// Other tests in this package start plugins concurrently, so match only the proxy's goroutines.
 	defer func(all []string) { suitePackages = all }(suitePackages)
-	suitePackages = []string{version.Module + "/conformance/link."}
+	suitePackages = []string{version.Module + "/conformance/internal/link."}
 
 	p, err := link.New("127.0.0.1:1")
 	if err != nil {
@@ -41,9 +41,9 @@ func TestLeakReportFindsOpenProxy(t *testing.T) {
 // suitePackages lists the packages whose goroutines must have exited after a run.
 var suitePackages = []string{
 	version.Module + "/storekit.",
-	version.Module + "/conformance/link.",
-	version.Module + "/conformance/kit.",
-	version.Module + "/conformance/subject.",
+	version.Module + "/conformance/internal/link.",
+	version.Module + "/conformance/internal/kit.",
+	version.Module + "/conformance/internal/subject.",
 }
 
 // leftGoroutines waits up to within for the goroutines of suitePackages to exit, and returns the

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/conformance/internal/subject"
 )
 
 // buildOnce returns a function that builds a plugin from testdata on its first call and copies the

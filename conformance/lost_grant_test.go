@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/checks"
-	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/conformance/mutants"
+	"github.com/anarchon-go/anarchon/conformance/internal/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
+	"github.com/anarchon-go/anarchon/conformance/internal/mutants"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 

@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/internal/images"
 	"github.com/anarchon-go/anarchon/conformance/internal/preflight"
-	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/conformance/internal/subject"
+	"github.com/anarchon-go/anarchon/internal/harness/containers/images"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
 // imagesScript provides images. go test runs in the package's directory.

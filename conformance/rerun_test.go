@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 )
 
 // execShell runs a command line in dir, and returns its output. The output goes to a regular file,

@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/checks"
 	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
-	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/conformance/mutants"
-	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
+	"github.com/anarchon-go/anarchon/conformance/internal/mutants"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // slowStarter is a correct store whose server counts as ready 10 s before it serves.

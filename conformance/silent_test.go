@@ -7,12 +7,12 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/checks"
 	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
-	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/observation"
+	"github.com/anarchon-go/anarchon/internal/harness/observation"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
-	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/conformance/internal/subject"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/harness/containers"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"

@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/checks"
 	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
-	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // idleLockStore is a store that a stranded connection locks entirely, until the connection is closed

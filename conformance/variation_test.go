@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/checks"
 	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
-	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/conformance/mutants"
-	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
+	"github.com/anarchon-go/anarchon/conformance/internal/mutants"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 // These tests verify that a store passes if it differs from the model only in ways that the

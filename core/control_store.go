@@ -5,7 +5,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/internal/storecall"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 // operatorStore returns the scheduler's store as an operator.Operator uses it. It protects every

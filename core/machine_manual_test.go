@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
 )
 
 // TestRecognizesOwnManualRuns checks that an instance recognizes its own manual runs even if the

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
 )
 
 // After maxJobsQueryFailures failed jobs queries, catch-up proceeds without the stored state. A query for

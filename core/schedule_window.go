@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
 )
 
 // windowed is a schedule limited by Job.Start and Job.End. It has the text and the fingerprint of

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // BenchmarkSyncUnchanged measures a Sync of 100,000 unchanged jobs until the machine has applied it.

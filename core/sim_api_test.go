@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
 )
 
 // This file simulates the calls that a service makes on a running scheduler: RunNow and Replace.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // simCase is a hand-written scenario. Each one shows why a clause of the protocol or a rule of core

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/supervision"
+	"github.com/anarchon-go/anarchon/internal/jobs/supervision"
 )
 
 // simClockSlack is how late a machine may react to a wall clock that moved forward by less than

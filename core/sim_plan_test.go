@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // simPlan holds every parameter that is fixed before a simulation starts. It is derived from the

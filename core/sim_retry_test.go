@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
 )
 
 // This file simulates Timing.RetryFor. Its checks follow the documentation of that setting, and do not

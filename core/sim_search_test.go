@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 var simSearchSeeds = flag.Int("sim.search", 0, "number of seeds that TestSimulationSearch simulates, starting at -sim.first")

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // simStore wraps the reference store with a clock that can jump and with outages.

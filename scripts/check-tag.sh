@@ -7,10 +7,10 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 tag=${1:?usage: scripts/check-tag.sh TAG}
-number=$(sed -n 's/^const Number = "\(.*\)"$/\1/p' internal/version/version.go)
+number=$(sed -n 's/^const Number = "\(.*\)"$/\1/p' internal/base/version/version.go)
 
 if [ "$tag" != "v$number" ]; then
-  echo "the tag is $tag, but Number in internal/version is $number; use the tag v$number, or change Number" >&2
+  echo "the tag is $tag, but Number in internal/base/version is $number; use the tag v$number, or change Number" >&2
   exit 1
 fi
 

@@ -74,7 +74,7 @@ stamp=$(git log -1 --format=%ct)
 
 plugins=(plugins/*/main.go)
 plugins=("${plugins[@]%/main.go}")
-programs=(./cmd/anarchon ./cmd/anarchon/anarchon-kit "${plugins[@]/#/./}")
+programs=(./cmd/anarchon ./conformance/cmd/anarchon-kit "${plugins[@]/#/./}")
 rm -rf dist
 mkdir -p dist
 for target in "$@"; do
@@ -91,7 +91,7 @@ for target in "$@"; do
   done
   go run ./tools/notices "$target" "${programs[@]}" >"$dir/LICENSE-THIRD-PARTY.txt"
   cp -r LICENSE README.md CHANGELOG.md docs "$dir/" # error messages refer to pages in docs
-  go run ./tools/matrix "$dir/docs/internals/conformance-matrix.md"
+  go run ./conformance/tools/matrix "$dir/docs/internals/conformance-matrix.md"
   git ls-files -z examples/cron | xargs -0 cp --parents -t "$dir"
   link_to_repository "$dir"
   chmod -R u=rwX,go=rX "$dir" # the builder's umask must not reach the archive

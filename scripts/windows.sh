@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the programs for Windows, and runs the smoke test in internal/e2e/windowstest on them. On
+# Builds the programs for Windows, and runs the smoke test in tests/windowstest on them. On
 # Windows, the test runs directly. Elsewhere it runs under Wine, in a container without a network.
 #
 #   scripts/windows.sh [FLAG …]     flags for the test, such as -test.run=TestDemo
@@ -20,10 +20,10 @@ go_windows() {
 }
 
 # The programs have the same names as in a release archive.
-go_windows build -o "$programs/" ./cmd/anarchon ./cmd/anarchon/anarchon-kit ./plugins/sqlite ./examples/quickstart
+go_windows build -o "$programs/" ./cmd/anarchon ./conformance/cmd/anarchon-kit ./plugins/sqlite ./examples/quickstart
 mv "$programs/sqlite.exe" "$programs/anarchon-plugin-sqlite.exe"
 go_windows test -c -vet=off -o "$programs/" ./conformance
-go_windows test -c -vet=off -o "$programs/smoke.exe" ./internal/e2e/windowstest
+go_windows test -c -vet=off -o "$programs/smoke.exe" ./tests/windowstest
 
 smoke_test=(./smoke.exe -programs=. -test.v -test.timeout=10m "$@")
 if [ "$(go env GOHOSTOS)" = windows ]; then

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
 )
 
 // colorCode matches a terminal's sequence that sets a colour or erases the rest of a line, either as a

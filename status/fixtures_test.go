@@ -10,7 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
 )
 
 // history is an in-memory store with runs at times that the test chooses.

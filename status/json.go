@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
 )
 
 // jobJSON is a job in the format of `anarchon runs -overview -json`, with more fields.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
 )
 
 // lastSuccess is when a job last succeeded, as far as the history that was read shows.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
 )
 
 func TestListShowsCauseOfLongError(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
 )
 
 // page is the data for the templates. Fields that a page does not use are zero.

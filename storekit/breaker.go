@@ -3,7 +3,7 @@ package storekit
 import (
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/wait"
+	"github.com/anarchon-go/anarchon/internal/base/wait"
 )
 
 // restartPolicy determines when a plugin that has exited is restarted.

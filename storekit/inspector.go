@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/inspection"
-	"github.com/anarchon-go/anarchon/internal/joining"
+	"github.com/anarchon-go/anarchon/internal/stores/inspection"
+	"github.com/anarchon-go/anarchon/internal/stores/joining"
 )
 
 // inspector is the read-only view of a backend that a plugin serves when [inspection.Env]

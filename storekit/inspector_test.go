@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/inspection"
-	"github.com/anarchon-go/anarchon/internal/joining"
+	"github.com/anarchon-go/anarchon/internal/stores/inspection"
+	"github.com/anarchon-go/anarchon/internal/stores/joining"
 )
 
 type joiningBackend struct{ Backend }

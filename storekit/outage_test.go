@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/base/wait"
 	"github.com/anarchon-go/anarchon/internal/testkit/testlog"
-	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // outage describes how the starts of a plugin fail after it has died.

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/sigstop"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/harness/sigstop"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
 // eventLog collects a plugin's events.

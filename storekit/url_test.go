@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/storeurl"
+	"github.com/anarchon-go/anarchon/internal/stores/storeurl"
 )
 
 // echoBackend refuses every configuration with an error that shows what it received.

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/anarchon-go/anarchon/internal/pluginfile"
-	"github.com/anarchon-go/anarchon/internal/textutil"
+	"github.com/anarchon-go/anarchon/internal/base/textutil"
+	"github.com/anarchon-go/anarchon/internal/stores/pluginfile"
 )
 
 // runFromShell handles a plugin that was started by a user instead of a host. It returns the exit

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // modelBackend is a backend on top of the protocol's reference model.

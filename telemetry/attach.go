@@ -5,7 +5,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 // Attach returns the arguments of [core.New] with the telemetry hooks installed:

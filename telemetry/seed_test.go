@@ -10,7 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 // Seed finds the same successes with and without the jobs' states, and with them needs few calls.

@@ -9,7 +9,7 @@ import (
 	"go.opentelemetry.io/otel/metric"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 // Store returns a wrapper that measures the calls to s. Pass the wrapper to core.New instead of s.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 	"github.com/anarchon-go/anarchon/internal/testkit/sqlitefile"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/croncmd"
+	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )
 

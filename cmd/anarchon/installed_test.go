@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/internal/base/version"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
-	"github.com/anarchon-go/anarchon/internal/version"
 )
 
 // The command and the library work without a checkout. The test serves the working tree as a module

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // TestDoctorReadsCrontab checks that doctor evaluates each job of a system crontab, reports the job that

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
-	"github.com/anarchon-go/anarchon/internal/textutil"
+	"github.com/anarchon-go/anarchon/internal/base/textutil"
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 func TestLargeFilesAreRefused(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/plugincmd"
+	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 

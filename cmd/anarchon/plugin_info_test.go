@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 func TestPluginUsage(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // Without a checkout or a built plugin, the error lists the searched paths and suggests

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
-	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/operator"
 )
 
 // TestStopOnSQLite checks the output and exit codes of anarchon stop, close and trigger on a SQLite

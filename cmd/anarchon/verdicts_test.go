@@ -18,8 +18,8 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )

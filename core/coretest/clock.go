@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // Clock is a fake clock that changes only when a test sets it. Pass it to a store with [WithClock],

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance"
-	"github.com/anarchon-go/anarchon/conformance/containers" // not in the template
+	"github.com/anarchon-go/anarchon/internal/harness/containers" // not in the template
 )
 
 // TestConformance builds the plugin in this directory and runs the conformance suite against

@@ -13,7 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
 )
 
 // Virtual time starts at midnight on January 1, which is the first day to bill in these tests. They

@@ -19,9 +19,9 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/operator"
-	"github.com/anarchon-go/anarchon/internal/overview"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/jobs/operator"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 const day = 24 * time.Hour

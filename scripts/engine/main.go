@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/anarchon-go/anarchon/internal/engine"
+	"github.com/anarchon-go/anarchon/internal/harness/containers/engine"
 )
 
 func main() {

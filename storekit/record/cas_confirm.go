@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wait"
+	"github.com/anarchon-go/anarchon/internal/base/wait"
 )
 
 // This file confirms refusals on Cells that are not a Confirmer.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wait"
+	"github.com/anarchon-go/anarchon/internal/base/wait"
 )
 
 // putControlCells reads all records together, writes them concurrently, and sets written for each

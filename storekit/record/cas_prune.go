@@ -11,7 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wait"
+	"github.com/anarchon-go/anarchon/internal/base/wait"
 )
 
 // The comment on casStore defines a job's cell.

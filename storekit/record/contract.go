@@ -10,7 +10,7 @@ import (
 	"runtime"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	contract "github.com/anarchon-go/anarchon/internal/recordcontract"
+	contract "github.com/anarchon-go/anarchon/internal/stores/recordcontract"
 )
 
 // contractCommand serves the conformance suite's direct test of a [Store] or of [Cells]. Package

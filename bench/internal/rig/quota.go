@@ -9,7 +9,7 @@ import (
 	"github.com/moby/moby/client"
 	"github.com/testcontainers/testcontainers-go"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/harness/containers"
 )
 
 // Quota sets the CPU quota of a container.

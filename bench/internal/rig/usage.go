@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/harness/containers"
 )
 
 // ContainerCPU reads a container's CPU time from cgroup v1 or v2.

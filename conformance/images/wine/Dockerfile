@@ -1,6 +1,6 @@
 # base: trixie
 # tier: nightly
-# This image is not a server. It runs the Windows programs of internal/e2e/windowstest.
+# This image is not a server. It runs the Windows programs of tests/windowstest.
 ARG BASE
 FROM $BASE
 RUN apt-get update && apt-get install -y --no-install-recommends wine wine64 && rm -rf /var/lib/apt/lists/*

@@ -3,7 +3,7 @@ package explorer
 import (
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 

@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/anarchon-go/anarchon/conformance/internal/allowed"
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/harness/history/allowed"
 )
 
 // claimOnlyChecker verifies one job of a claim-only store, within the store's memory window. It

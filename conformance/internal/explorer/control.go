@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/internal/allowed"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/harness/history/allowed"
 )
 
 // The keys and prefixes are appended to sequence.prefix. They include characters that some store

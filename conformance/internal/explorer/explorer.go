@@ -20,7 +20,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 

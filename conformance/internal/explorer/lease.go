@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/internal/allowed"
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/harness/history/allowed"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // leaseChecker verifies one job of a lease store against the model, at the Now of each response. As

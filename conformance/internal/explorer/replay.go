@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
 )
 
 // shownCalls is the number of calls that a failure lists. The attached file has all calls.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/transient"
+	"github.com/anarchon-go/anarchon/internal/stores/transient"
 )
 
 // This file draws and sends claims, heartbeats, finishes and pauses. Every request takes the same

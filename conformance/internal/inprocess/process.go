@@ -10,10 +10,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wait"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/base/wait"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 // memoryProcess simulates a plugin process that can be closed, killed and frozen. It is also the

@@ -8,8 +8,8 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
-	"github.com/anarchon-go/anarchon/conformance/internal/images"
+	"github.com/anarchon-go/anarchon/internal/harness/containers"
+	"github.com/anarchon-go/anarchon/internal/harness/containers/images"
 )
 
 // RequireImages is like [images.Require] for the containers that a variant starts. specs and config

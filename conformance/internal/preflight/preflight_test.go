@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/harness/containers"
 )
 
 func TestNeededImages(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/internal/monotonic"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
 )
 
 // edit changes the record at the store's time now, and reports whether there was anything to

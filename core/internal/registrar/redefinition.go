@@ -8,7 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/internal/storecall"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/jobs/operator"
 )
 
 // During a deploy, instances of two versions register different definitions of a job, and the version

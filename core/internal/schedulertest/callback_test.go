@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // TestBlockingCallback checks that a blocking callback delays later events but not renewals: a

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // TestStoresThatMisbehave checks that the scheduler neither hangs nor crashes, whatever a store

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // hangingCommit lets the commit of one claim hang. The claim is decided at the time of its arrival, but

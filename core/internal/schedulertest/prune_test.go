@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/jobs/operator"
 )
 
 // pruneFleet is two running instances. Only worker has jobs, so janitor takes them all for removed.

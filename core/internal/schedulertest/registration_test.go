@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/operator"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // recordStore is a store whose job records can be slow or failing. It counts the writes.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // timetable is a schedule that panics after its end. Its warning shows how often it is validated.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // TestRunNow checks that a request runs the job once, immediately and on the calling instance, even

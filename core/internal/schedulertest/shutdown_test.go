@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
-	"github.com/anarchon-go/anarchon/internal/supervision"
+	"github.com/anarchon-go/anarchon/internal/jobs/supervision"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // runUntil runs an instance with the given context, and returns when the instance has stopped.

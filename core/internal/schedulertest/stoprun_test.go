@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/jobs/operator"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // TestStop stops a run from its holder and from another instance, and checks that it is not taken

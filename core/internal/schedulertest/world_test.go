@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/supervision"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/jobs/supervision"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 // The driver's tests run in synctest bubbles: the clock is virtual and advances only when all

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 )
 
 // Timeout is how long the functions of this package wait by default. It is long

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 )
 
 // ProcessExit waits until the process with the given id has exited. A zombie counts

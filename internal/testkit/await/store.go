@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 )
 
 // Answer repeats a store call with the same request until the store answers, as

@@ -5,9 +5,9 @@ package containertest
 import (
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
-	"github.com/anarchon-go/anarchon/internal/engine"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/harness/containers"
+	"github.com/anarchon-go/anarchon/internal/harness/containers/engine"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 )
 
 // Need skips the test under -short, and where the container engine or one of the images is

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // ControlAnswers returns the kinds of answers that a store with control records gives. A walk

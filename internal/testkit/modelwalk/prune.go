@@ -3,8 +3,8 @@ package modelwalk
 import (
 	"testing"
 
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // ComparePrune is like [Compare], but the walks also prune jobs. The backend must implement

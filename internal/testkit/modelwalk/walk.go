@@ -1,4 +1,4 @@
-// Package modelwalk tests a backend against the reference model of core/model.
+// Package modelwalk tests a backend against the reference model of internal/stores/model.
 //
 // A [Walk] sends the same random requests to the backend and to the model, on the
 // same clock, and compares the answers field by field. A backend's test creates a
@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // Backend is what a walk calls. The walk also uses HeartbeatBatch if the backend has

@@ -7,8 +7,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // batch returns one request, or sometimes up to limit requests.

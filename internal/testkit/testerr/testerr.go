@@ -8,8 +8,8 @@ package testerr
 import (
 	"testing"
 
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
-	"github.com/anarchon-go/anarchon/internal/transient"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/stores/transient"
 )
 
 // Error reports err and lets the test continue.

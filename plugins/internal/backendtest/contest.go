@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/stores/transient"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
-	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
 // ContestedJob is the job that the callers of a [Contest] claim. Its first slot is [Noon].

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // controlKeys and controlValues contain text that an encoding, a collation, a pattern or quoting

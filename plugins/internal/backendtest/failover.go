@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
 // IdleConnections is the number of idle connections in the pool of [ResumesAfterSilentFailover].

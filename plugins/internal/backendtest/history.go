@@ -8,7 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/joining"
+	"github.com/anarchon-go/anarchon/internal/stores/joining"
 )
 
 // HistoryBatch checks that each request of a batch receives its own page, even beside other pages

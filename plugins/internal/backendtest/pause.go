@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/joining"
+	"github.com/anarchon-go/anarchon/internal/stores/joining"
 )
 
 // Pauses returns pauses of the n jobs j0, j1 and so on. The reason of each is its job's name.

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/stores/transient"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
 // runJob claims, renews and finishes a run of a new job.

@@ -12,11 +12,11 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/stall"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/harness/stall"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
-	"github.com/anarchon-go/anarchon/internal/wrap"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 

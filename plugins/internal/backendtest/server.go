@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 )
 
 // Server is a server that the tests of a package share. It starts on the first call to URL, and

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anarchon-go/anarchon/internal/storeurl"
+	"github.com/anarchon-go/anarchon/internal/stores/storeurl"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )

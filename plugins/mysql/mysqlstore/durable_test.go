@@ -3,9 +3,9 @@ package mysqlstore
 import (
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/harness/containers"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 )
 
 // TestRepeatedCallsSurviveKill checks that the response to a repeated claim or finish is

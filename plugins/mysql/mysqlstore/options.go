@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/version"
+	"github.com/anarchon-go/anarchon/internal/base/version"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 	"github.com/anarchon-go/anarchon/storekit/record"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/anarchon-go/anarchon/internal/inspection"
+	"github.com/anarchon-go/anarchon/internal/stores/inspection"
 )
 
 // privilegeProbes has, for each privilege that jobs need, a statement that needs no other privilege.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/inspection"
+	"github.com/anarchon-go/anarchon/internal/stores/inspection"
 )
 
 // asNewUser creates a user with a grant such as "SELECT ON *", and returns options for that user.

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/harness/containers"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 	"github.com/anarchon-go/anarchon/storekit"

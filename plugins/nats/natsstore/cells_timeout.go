@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/wait"
+	"github.com/anarchon-go/anarchon/internal/base/wait"
 )
 
 // maxQueuedTimeouts limits the wait for a busy server, in multiples of callTimeout, because a server

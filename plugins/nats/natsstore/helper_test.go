@@ -14,10 +14,10 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/harness/containers"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"

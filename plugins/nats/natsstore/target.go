@@ -8,8 +8,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/anarchon-go/anarchon/internal/storeurl"
-	"github.com/anarchon-go/anarchon/internal/textutil"
+	"github.com/anarchon-go/anarchon/internal/base/textutil"
+	"github.com/anarchon-go/anarchon/internal/stores/storeurl"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/joining"
+	"github.com/anarchon-go/anarchon/internal/stores/joining"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )

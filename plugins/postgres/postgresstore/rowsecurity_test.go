@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 

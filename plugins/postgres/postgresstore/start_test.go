@@ -14,7 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/connpool"

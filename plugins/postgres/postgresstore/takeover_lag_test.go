@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/wait"
+	"github.com/anarchon-go/anarchon/internal/base/wait"
 )
 
 func TestLaggingStandbyDelaysTakeoversOnlyBriefly(t *testing.T) {

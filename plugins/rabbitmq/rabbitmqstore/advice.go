@@ -3,7 +3,7 @@ package rabbitmqstore
 import (
 	"fmt"
 
-	"github.com/anarchon-go/anarchon/internal/textutil"
+	"github.com/anarchon-go/anarchon/internal/base/textutil"
 )
 
 // This file words the remedies that change a log. A command ends its message, so that it can be

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/version"
+	"github.com/anarchon-go/anarchon/internal/base/version"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/wait"
+	"github.com/anarchon-go/anarchon/internal/base/wait"
 )
 
 // errSkipped means that the broker may have left out recent records, so the state could lack a claim.

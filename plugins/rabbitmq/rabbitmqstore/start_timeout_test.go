@@ -8,7 +8,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 	"github.com/anarchon-go/anarchon/storekit"

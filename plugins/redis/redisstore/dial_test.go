@@ -11,8 +11,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
 // unresponsiveAddr returns the address of a listener that accepts connections and never responds.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
-	"github.com/anarchon-go/anarchon/internal/wrap"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/inspection"
+	"github.com/anarchon-go/anarchon/internal/stores/inspection"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )

@@ -12,9 +12,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/harness/containers"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
 // envURL is the environment variable with the URL of a running server, for tests that do not start

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 	"github.com/anarchon-go/anarchon/internal/testkit/modelwalk"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )

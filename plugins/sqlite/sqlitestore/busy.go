@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/wait"
+	"github.com/anarchon-go/anarchon/internal/base/wait"
 )
 
 const (

@@ -3,7 +3,7 @@ package sqlitestore
 import (
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/version"
+	"github.com/anarchon-go/anarchon/internal/base/version"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 

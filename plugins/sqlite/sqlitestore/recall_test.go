@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 )
 
 // TestHistorySizes tests the maximum history size, the maximum page size, and shrinking the

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/joining"
+	"github.com/anarchon-go/anarchon/internal/stores/joining"
 	"github.com/anarchon-go/anarchon/plugins/internal/batchresult"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wait"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/base/wait"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 // instance is one process of the service.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 

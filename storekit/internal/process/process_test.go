@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anarchon-go/anarchon/internal/base/wait"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
-	"github.com/anarchon-go/anarchon/internal/wait"
 	"github.com/anarchon-go/anarchon/storekit/internal/pluginlog"
 )
 

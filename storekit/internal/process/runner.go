@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-plugin/runner"
 
-	"github.com/anarchon-go/anarchon/internal/platform"
+	"github.com/anarchon-go/anarchon/internal/base/platform"
 )
 
 // ErrNotUnixSocket means that the address in the plugin's handshake is not a Unix socket.

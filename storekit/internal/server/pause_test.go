@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/joining"
+	"github.com/anarchon-go/anarchon/internal/stores/joining"
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )

@@ -3,9 +3,9 @@ package checkcmd
 import (
 	"slices"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/jobsettings"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/jobsettings"
 )
 
 // claimOnlyNote says once what applies to every job on a claim-only store, whatever its settings.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/inspection"
+	"github.com/anarchon-go/anarchon/internal/stores/inspection"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 

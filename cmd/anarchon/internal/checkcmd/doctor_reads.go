@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/anarchon-go/anarchon/conformance/jobsfile"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/jobsfile"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/operator"
 )
 
 // checkReads makes the reads that an instance makes before it runs a slot, catches one up or takes

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // failingReads is a store on which one kind of read fails with err.

@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/screen"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+	"github.com/anarchon-go/anarchon/internal/cli/screen"
 )
 
 func (r DoctorReport) summarize(s *screen.Screen) {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
-	"github.com/anarchon-go/anarchon/internal/supervision"
+	"github.com/anarchon-go/anarchon/internal/jobs/supervision"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // Three hosts run a job every minute for about 20 minutes. The runs of 00:02 and 00:12 block three

@@ -20,11 +20,11 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/overview"
-	"github.com/anarchon-go/anarchon/internal/supervision"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
+	"github.com/anarchon-go/anarchon/internal/jobs/supervision"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 // watchFor runs a daemon with -on-attention in virtual time, and returns its reports as "cause job".

@@ -10,8 +10,8 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/operator"
-	"github.com/anarchon-go/anarchon/internal/supervision"
+	"github.com/anarchon-go/anarchon/internal/jobs/operator"
+	"github.com/anarchon-go/anarchon/internal/jobs/supervision"
 )
 
 const (

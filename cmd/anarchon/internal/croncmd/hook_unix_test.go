@@ -16,10 +16,10 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/supervision"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/supervision"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // newTestHook returns a hook of the crontab /etc/jobs, whose line 7 is named "job".

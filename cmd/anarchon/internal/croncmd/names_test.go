@@ -15,8 +15,8 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
 	"github.com/anarchon-go/anarchon/core/cron"
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // shJobs returns a job of the program sh for each word, with generated names in the parser's order.

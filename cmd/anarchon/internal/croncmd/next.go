@@ -9,13 +9,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/jobsfile"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
-	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/cron"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
 )
 
 // NextCommand returns the command next.

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/inspection"
+	"github.com/anarchon-go/anarchon/internal/stores/inspection"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // undescribedStore is a faultyStore whose Describe fails with describeErr.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/jobsfile"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/jobsfile"
 	"github.com/anarchon-go/anarchon/core/cron"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/jobsettings"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/jobsettings"
-	"github.com/anarchon-go/anarchon/internal/textutil"
+	"github.com/anarchon-go/anarchon/internal/base/textutil"
 )
 
 // A comment holds the settings comments directly above a job.

@@ -5,7 +5,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/anarchon-go/anarchon/internal/yamlkeys"
+	"github.com/anarchon-go/anarchon/internal/base/yamlkeys"
 )
 
 const negationProblem = "YAML drops the ! at the start of the command, so the command would run without it; " +

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/internal/harness/hostprog"
 )
 
 // Whenever the demo starts, the victim's job is not due again before its run is taken over.

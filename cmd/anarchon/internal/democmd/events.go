@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
-	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/internal/harness/hostprog"
 )
 
 // narrate formats an instance's event as a sentence. It returns "" for events that the demo does

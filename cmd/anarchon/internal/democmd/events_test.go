@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/internal/harness/hostprog"
 )
 
 func TestNarrate(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
-	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/internal/harness/hostprog"
 )
 
 // supervisor starts, kills and stops the demo's instances and processes their events.

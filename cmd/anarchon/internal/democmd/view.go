@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/anarchon-go/anarchon/internal/overview"
-	"github.com/anarchon-go/anarchon/internal/textutil"
+	"github.com/anarchon-go/anarchon/internal/base/textutil"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
 )
 
 // view prints the demo's events. On a terminal it also keeps a status line for each instance below

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/screen"
-	"github.com/anarchon-go/anarchon/internal/operator"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/cli/screen"
+	"github.com/anarchon-go/anarchon/internal/jobs/operator"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/operator"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/jobs/operator"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 func TestPruneShowsThePlanAndDeletesOnlyThat(t *testing.T) {

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // retriedJob returns a store in which the job j has failed at 01:00 and in its first retry, and a function

@@ -4,8 +4,8 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // slotPattern matches a time as the commands, the logs and the status page print it. The groups are the

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/operator"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
 // tenants is a service with hourly jobs t/000, t/001 and so on. Only scheduled runs fail, and those

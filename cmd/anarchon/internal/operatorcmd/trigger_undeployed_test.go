@@ -11,8 +11,8 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/operator"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/jobs/operator"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 // triggerUndeployed runs "trigger once -allow-unknown".

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/anarchon-go/anarchon/internal/textutil"
+	"github.com/anarchon-go/anarchon/internal/base/textutil"
 )
 
 // noteIndent starts a note.

@@ -12,8 +12,8 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/base/version"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/internal/version"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
-	"github.com/anarchon-go/anarchon/internal/version"
+	"github.com/anarchon-go/anarchon/internal/base/version"
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // newBackendFiles has a copy of each template's example, which cannot be embedded directly because

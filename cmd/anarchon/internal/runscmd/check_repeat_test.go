@@ -8,8 +8,8 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
 )
 
 // The job's only run is on March 1 at 03:00.

@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // numberedHistories has one attempt for each job whose name is a number, with that number as its slot.

@@ -13,7 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 // There is one recurring job more than maxHistories, and a one-off job. The state of nightly shows that

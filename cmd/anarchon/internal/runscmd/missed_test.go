@@ -13,9 +13,9 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/overview"
-	"github.com/anarchon-go/anarchon/internal/wrap"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 // lostNights returns a store in which the job nightly has missed the days 3, 4 and 6.

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
 )
 
 // In a pipe, the tables fit into 110 columns with pod names as instances, and the distinguishing end of a

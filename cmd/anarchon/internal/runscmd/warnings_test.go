@@ -11,7 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/storeurl"
+	"github.com/anarchon-go/anarchon/internal/stores/storeurl"
 	"github.com/anarchon-go/anarchon/plugins/sqlite/sqlitestore"
 	"github.com/anarchon-go/anarchon/storekit"
 )

@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/testkit/advice"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"

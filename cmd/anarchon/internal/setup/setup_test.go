@@ -17,9 +17,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
-	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/harness/containers"
 	"github.com/anarchon-go/anarchon/internal/testkit/bundled"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
-	"github.com/anarchon-go/anarchon/internal/storeurl"
-	"github.com/anarchon-go/anarchon/internal/textutil"
+	"github.com/anarchon-go/anarchon/internal/base/textutil"
+	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/stores/storeurl"
 )
 
 // NamespaceEnv is the environment variable that provides the default of -namespace.

@@ -1,0 +1,139 @@
+package upgradetest
+
+import (
+	"path/filepath"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// TestRecordedControl checks that the current code reads and obeys the control records in testdata/control,
+// which has a compressed SQLite store from each version that added fields to them.
+//
+// In each store, the instance "released" ran the jobs report, long, exempt, removed and returned. It
+// removed the last two, added returned again after both were forgotten, and changed the schedule
+// of exempt. The user ann then ran:
+//
+//	trigger report -why relay
+//	pause report -why first; resume report; pause report -why audit
+//	pause -all -why first; resume -all
+//	pause -all -why maintenance (twice); resume exempt
+//	stop long -why hangs
+func TestRecordedControl(t *testing.T) {
+	t.Parallel()
+	for _, number := range []string{"0.3.0", "0.4.0", "0.6.0", "0.8.0", "0.14.0"} {
+		t.Run(number, func(t *testing.T) {
+			t.Parallel()
+			database := newSQLite(t)
+			writeFile(t, database.config["path"].(string), readGzip(t, filepath.Join("testdata", "control", number+".db.gz")))
+
+			r := recordedStore{t: t, client: open(t, current.plugin(t, "sqlite"), database.config), number: number}
+			r.checkNamespace()
+			r.checkJobs()
+
+			in := startInstance(t, current, "svc", database)
+			in.checkPaused(0)
+			newShell(t, current, database).run("resume -all")
+			in.awaitRunning()
+
+			for job, pausedBy := range map[string]string{"report": "ann", "long": ""} {
+				state := must(r.client.Jobs(t.Context(), store.JobsRequest{Jobs: []string{job}}))(t).Jobs[0]
+				r.check("after resume -all, Pause.By of "+job, state.Pause.By, pausedBy)
+			}
+		})
+	}
+}
+
+// A recordedStore is an open copy of a file in testdata/control.
+type recordedStore struct {
+	t      *testing.T
+	client *storekit.Client
+	number string // the version that wrote the file
+}
+
+// isSince reports whether the given version or a later one wrote the store.
+func (r recordedStore) isSince(number string) bool {
+	return slices.Compare(parseNumber(r.t, r.number), parseNumber(r.t, number)) >= 0
+}
+
+func (r recordedStore) check(name string, got, want any) {
+	r.t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		r.t.Errorf("%s = %+v, want %+v", name, got, want)
+	}
+}
+
+func (r recordedStore) checkNamespace() {
+	n := readRecord[control.Namespace](r, control.NamespaceKey)
+	r.check("RegisteredAt is set", n.RegisteredAt != 0, r.isSince("0.4.0"))
+	r.check("RedefinedAt is set", n.RedefinedAt != 0, r.isSince("0.4.0"))
+
+	r.check("Pause.Until", n.Pause.Until, int64(store.Forever))
+	r.check("Pause.By", n.Pause.By, "ann, all jobs")
+	r.check("Pause.Why", n.Pause.Why, "maintenance")
+	r.check("Pause.RepeatedAt is set", n.Pause.RepeatedAt != 0, r.isSince("0.4.0"))
+	r.check("the exemption follows Pause.From", n.Pause.Exempt["exempt"] > n.Pause.From, true)
+	r.check("the first pause covers its start", n.PausedAt("long", only(r, "Pauses", n.Pauses).From), true)
+
+	request := only(r, "Requests", n.Requests)
+	run := only(r, "the history of report", r.history("report"))
+	r.check("the request", []string{request.Job, request.Who, request.Why, request.Instance}, []string{"report", "ann", "relay", "released"})
+	r.check("the request's Outcome", request.Outcome, control.Started)
+	r.check("the request's Slot", request.Slot, run.Slot)
+	r.check("the manual run's Status", run.Status, store.StatusSuccess)
+
+	stop := only(r, "Cancellations", n.Cancellations)
+	run = only(r, "the history of long", r.history("long"))
+	r.check("the cancellation", []string{stop.Job, stop.Who, stop.Why, stop.AcknowledgedBy}, []string{"long", "ann", "hangs", "released"})
+	r.check("the cancellation's Slot", stop.Slot, run.Slot)
+	r.check("the stopped run's Status", run.Status, store.StatusInterrupted)
+}
+
+func (r recordedStore) checkJobs() {
+	job := func(name string) control.Job { return readRecord[control.Job](r, control.JobKey(name)) }
+	r.check("ForgottenAt of removed is set", job("removed").ForgottenAt != 0, true)
+	r.check("ForgottenAt of returned", job("returned").ForgottenAt, int64(0))
+	r.check("ReturnedAt of returned is set", job("returned").ReturnedAt != 0, r.isSince("0.14.0"))
+	r.check("ForAll in Pauses of long", only(r, "Pauses of long", job("long").Pauses).ForAll, r.isSince("0.4.0"))
+	r.check("ForAll in Pauses of report", only(r, "Pauses of report", job("report").Pauses).ForAll, false)
+
+	got := job("report").Definition
+	if got == nil {
+		r.t.Fatal("report has no Definition")
+	}
+	want := &control.Definition{
+		Schedule: "every 24h", Fingerprint: "every 24h0m0s", Since: got.Since,
+		Start: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli(), End: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli(),
+		Lease: time.Minute, Heartbeat: time.Second, MaxLate: time.Minute, CatchUp: time.Hour, StopTimeout: 30 * time.Second,
+		Overlap: "skip", MaxAttempts: 5, HistorySize: 7,
+		NoCatchUpWhenNew: r.isSince("0.4.0"), NoMaxRuns: r.isSince("0.6.0"),
+	}
+	if r.isSince("0.8.0") {
+		want.RetryFor = 10 * time.Minute
+	}
+	r.check("Definition of report", got, want)
+}
+
+func (r recordedStore) history(job string) []store.Attempt {
+	return must(r.client.History(r.t.Context(), store.HistoryRequest{Job: job, Limit: 10}))(r.t).Attempts
+}
+
+func readRecord[R control.Record](r recordedStore, key string) R {
+	r.t.Helper()
+	records := must(store.GetControl(r.t.Context(), r.client, store.GetControlRequest{Keys: []string{key}}))(r.t).Records
+	return must(control.Decode[R](only(r, "the records with the key "+key, records)))(r.t).Value
+}
+
+// only returns the single element of a list, or ends the test.
+func only[E any](r recordedStore, name string, list []E) E {
+	r.t.Helper()
+	if len(list) != 1 {
+		r.t.Fatalf("%s = %+v, want one element", name, list)
+	}
+	return list[0]
+}
