@@ -1,6 +1,5 @@
-// Command matrix supports the conformance suite by generating docs/internals/conformance-matrix.md;
-// backend authors need only conformance.Run. The page lists each promise, the checks that test it,
-// and the mutants that those checks detect.
+// Command matrix generates docs/internals/conformance-matrix.md. The page lists each promise, the
+// checks that test it, and the mutants that those checks detect.
 //
 // The page is not committed: make matrix writes it, and make release adds it to the archives.
 package main

@@ -1,7 +1,6 @@
 package model
 
-// These faults support the conformance suite; backend authors need only conformance.Run. They are
-// grouped by the rule that they break, and [Fault.Doc] describes each one.
+// The faults are grouped by the rule that they break, and [Fault.Doc] describes each one.
 const (
 	NoFault Fault = iota
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/stores/transient"
-	"github.com/anarchon-go/anarchon/storekit"
 )
 
 func TestIs(t *testing.T) {
@@ -27,7 +26,7 @@ func TestIs(t *testing.T) {
 		{fmt.Errorf("%w: the plugin is down: the plugin ended (exit status 2)", context.DeadlineExceeded), false},
 		{fmt.Errorf("%w: the backend panicked in History: timed out", store.ErrNotApplied), false},
 		{fmt.Errorf("%w: the plugin process has exited", store.ErrNotApplied), false},
-		{errors.Join(store.ErrUnavailable, storekit.ErrCrashLoop), false},
+		{errors.Join(store.ErrUnavailable, errors.New(transient.CrashLoop)), false},
 		{errors.New("plugin mysql: close: the plugin did not exit and was killed"), true},
 		{errors.New("plugin sqlite: close: stop: outcome unknown: the store did not close in time"), true},
 		{errors.New("plugin redis: close: calls in flight did not end within 2s"), true},
