@@ -71,6 +71,9 @@ func runExampleTests(t *testing.T, dir string) {
 	}
 }
 
+// notInTemplate matches a line of an example that anarchon new-backend does not give to a user.
+var notInTemplate = regexp.MustCompile(`(?m)^.*// not in the template\n`)
+
 // copyExample copies an example into a new module that depends on the working tree. The
 // module has the current requirements, as it would after go get and go mod tidy.
 func copyExample(t *testing.T, release *version, source string) string {
@@ -81,7 +84,9 @@ func copyExample(t *testing.T, release *version, source string) string {
 	}
 
 	for _, test := range must(filepath.Glob(filepath.Join(dir, "*_test.go")))(t) {
-		if strings.Contains(readFile(t, test), `"`+module+"/internal/") { // another module cannot import it
+		code := notInTemplate.ReplaceAllString(readFile(t, test), "")
+		writeFile(t, test, code)
+		if strings.Contains(code, `"`+module+"/internal/") { // another module cannot import it
 			if err := os.Remove(test); err != nil {
 				t.Fatal(err)
 			}
