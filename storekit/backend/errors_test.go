@@ -95,8 +95,8 @@ func TestConnect(t *testing.T) {
 	}
 }
 
-// NotSent recognizes the real errors of package tls for failed handshakes.
-func TestNotSent(t *testing.T) {
+// Call recognizes the real errors of package tls for failed handshakes.
+func TestFailedConnectionIsNotApplied(t *testing.T) {
 	server := httptest.NewUnstartedServer(nil)
 	server.Config.ErrorLog = log.New(t.Output(), "", 0)
 	server.StartTLS()
@@ -110,8 +110,11 @@ func TestNotSent(t *testing.T) {
 		"127.0.0.1:1":                   "nothing listens",
 	} {
 		_, err := tls.Dial("tcp", addr, nil)
-		if !backend.NotSent(err) || !strings.Contains(backend.Hint(err), hint) {
-			t.Errorf("%v: not sent: %v, %q; want %q", err, backend.NotSent(err), backend.Hint(err), hint)
+		if got := (backend.Errors{}).Call("claim", err); !errors.Is(got, store.ErrNotApplied) {
+			t.Errorf("Call = %v, want ErrNotApplied", got)
+		}
+		if got := backend.Hint(err); !strings.Contains(got, hint) {
+			t.Errorf("Hint(%v) = %q, want %q", err, got, hint)
 		}
 	}
 }
