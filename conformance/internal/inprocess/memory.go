@@ -1,5 +1,5 @@
 // Package inprocess is a test double for a plugin, its link and its server. The mutants and the
-// suite's own tests use it. No program imports it.
+// suite's own tests use it.
 package inprocess
 
 import (

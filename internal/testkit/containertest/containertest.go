@@ -1,5 +1,4 @@
-// Package containertest starts servers in containers for this project's own tests. It is
-// separate from the other test support because it is expensive to compile.
+// Package containertest starts servers in containers for this project's own tests.
 package containertest
 
 import (

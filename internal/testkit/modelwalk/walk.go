@@ -1,4 +1,4 @@
-// Package modelwalk tests a backend against the reference model of internal/stores/model.
+// Package modelwalk tests a backend against the reference store of package model.
 //
 // A [Walk] sends the same random requests to the backend and to the model, on the
 // same clock, and compares the answers field by field. A backend's test creates a
