@@ -37,7 +37,7 @@ func (l *simLedger) checkLostGrant(a *simAttempt, c *simCall) {
 // holderWasDisconnected reports whether a fault of the holder's own node or calls has overlapped the
 // time in which it could collect a: the last lease, and the sweep that finds the grant.
 //
-// Limit: "An outage is not a crash" does not cover a holder's own faults.
+// Limit: machine_outage.go, the grace does not cover a holder's own faults.
 func (a *simAttempt) holderWasDisconnected() bool {
 	p, n := a.proc, a.proc.node
 	if n.paused || n.partition != 0 || p.hasOwnFaultyCall() {
@@ -68,7 +68,7 @@ func (v *simJobView) wasRemovedSince(a *simAttempt) bool {
 
 // hasNewerSlot reports whether a newer slot than r's is due or granted, so that r is no longer owed.
 //
-// Limit: "What is not guaranteed", slots are not queued.
+// Limit: "Which slots run", slots are not queued.
 func (v *simJobView) hasNewerSlot(r *simRun) bool {
 	return max(v.prev(v.p.instant().ms()), v.ledger.newest) > r.slot
 }

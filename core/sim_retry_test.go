@@ -356,7 +356,7 @@ func (v *simJobView) checkRetryIsNotOverdue(r *simRun) {
 
 // hasDroppedSlotOf reports whether the process's schedule no longer has the scheduled slot of r.
 //
-// Limit: "Which slots run", reason 4.
+// Limit: "Which slots run", case 4.
 func (v *simJobView) hasDroppedSlotOf(r *simRun) bool {
 	slot := r.slot - int64(r.retry)
 	return v.prev(slot) != slot
