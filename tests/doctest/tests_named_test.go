@@ -10,9 +10,9 @@ import (
 )
 
 // TestNamedTestsExist checks that every test, conformance check and golden script that
-// docs/internals/core-proof.md cites as evidence for a guarantee exists.
+// core/testdata/README.md cites as evidence for a guarantee exists.
 func TestNamedTestsExist(t *testing.T) {
-	page, err := os.ReadFile(at("docs/internals/core-proof.md"))
+	page, err := os.ReadFile(at("core/testdata/README.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func TestNamedTestsExist(t *testing.T) {
 			isScript := err == nil
 			isCheck := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(name) + `( |$)`).MatchString(checks)
 			if !tests[name] && !isCheck && !isScript {
-				t.Errorf("docs/internals/core-proof.md names %q, which is not a test, a conformance check or a golden script", name)
+				t.Errorf("core/testdata/README.md names %q, which is not a test, a conformance check or a golden script", name)
 			}
 		}
 	}

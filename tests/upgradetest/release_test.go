@@ -123,6 +123,12 @@ var errNoCommit = errors.New("the release is not in this clone")
 
 // extract returns a directory with the source of a commit. The directory is kept in the
 // user's cache, because Go's build cache only recognizes packages that keep their path.
+//
+// If the module's path changes, the commits in RELEASES still import the former path, so the tests
+// that combine their source with today's fail. Then add this command, with both paths, to the end of
+// script, and delete the unpacked releases, which on Linux are in ~/.cache/anarchon/releases:
+//
+//	grep -rlF OLD . | grep -v -e .pb.go -e _pb2.py | xargs sed -i s,OLD,NEW,g
 func extract(commit string) (string, error) {
 	if out, err := exec.Command("git", "cat-file", "-e", commit+"^{commit}").CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w; get it with: git fetch --depth=1 origin %s (%v: %s)", errNoCommit, commit, err, strings.TrimSpace(string(out)))
