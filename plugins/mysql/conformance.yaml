@@ -1,4 +1,4 @@
-# How the conformance suite runs this plugin; see package conformance/internal/subject.
+# How the conformance suite runs this plugin; see docs/backends/conformance-suite.md.
 containers: # max-connect-errors is high because the server blocks a host after too many interrupted connections
   mariadb:
     image: mariadb-11.8

@@ -26,6 +26,33 @@
 // runs, not with the history, because each ended attempt has a record of its own. With [Cells],
 // the job's record is wrapped in an envelope that also holds the most recent requests.
 //
+// Dots in names are escaped. In production, every range and every prefix of [Cells.Keys] stays within
+// one value of a key's first two parts, such as job.prod, so a partitioned store can use those as its
+// partition key. The conformance suite also lists the whole store, for which a scan is enough, and
+// writes keys with other numbers of parts.
+//
+// One key can be a prefix of another, such as job.prod.mail and job.prod.mail/daily. In a store that
+// treats "/" as a directory separator, replace it with a character that keys never contain, such as "!".
+//
+// # Limits
+//
+// The check contract/record fails on a store that cannot handle these sizes:
+//
+//   - Keys of 250 characters, and values of 999,999 bytes or the limit of a [SizeLimiter].
+//   - With [Store], 500 records written or deleted in one step, 200 ranges in one read, and 1,050
+//     records in one range.
+//   - With [Cells], 300 keys in one Get or Keys, whose records total 2.4 MB.
+//
+// Reads have no size limit in production. All calls for one request must return within 10 s.
+//
+// # Connections
+//
+// After a failover, a connection can stay open and deliver nothing. Close a connection on which a call
+// timed out, because the next call could also read the late response as its own, or enable the driver's
+// pings. Go's HTTP/2 and gRPC clients do neither by default. For net/http, set Transport.HTTP2 to
+//
+//	&http.HTTP2Config{SendPingTimeout: 2 * time.Second, PingTimeout: 3 * time.Second}
+//
 // # Source files
 //
 // The files txn_*.go run requests on a [Store], and cas_*.go run them on [Cells]. The other
@@ -108,7 +135,9 @@ type Store interface {
 	// must be durable. Other steps may see a write before it is durable.
 	//
 	// A stalled or dead process must not hold its locks for longer than a lease, even if its
-	// connection stays open. Step should stop waiting for a lock when ctx is done.
+	// connection stays open. Set idle_in_transaction_session_timeout on PostgreSQL, or wait_timeout
+	// during a step on MySQL. If a server has no such timeout, use [Cells], which holds no locks.
+	// Step should stop waiting for a lock when ctx is done.
 	Step(ctx context.Context, lock []string, read []Range, decide Decide) error
 
 	// Read returns the records in the ranges, in any order, and then reads the clock. It must see
@@ -124,12 +153,13 @@ type Store interface {
 type Decide = func(found []Record, now int64) (write []Record, err error)
 
 // ErrAgain means that the store definitely rolled a step back and that a retry may succeed, for
-// example after a deadlock or a serialization failure. For a lock timeout, return [ErrHeld].
+// example after a deadlock or a serialization failure (MySQL 1213; PostgreSQL 40P01 and 40001). For a
+// lock timeout, return [ErrHeld].
 var ErrAgain = errors.New("the store rolled the transaction back")
 
 // ErrHeld means that a step wrote nothing because it did not acquire a lock in time. A [Store]
-// should return it when the server's own lock timeout expires. The backend then evaluates the jobs
-// of a batch separately, so that one locked job does not fail the others.
+// should return it when the server's own lock timeout expires (MySQL 1205; PostgreSQL 55P03). The
+// backend then evaluates the jobs of a batch separately, so that one locked job does not fail the others.
 var ErrHeld = errors.New("record: timed out waiting for a lock; another transaction holds the job, or the store is slow")
 
 // Plugin describes a backend that is built on a [Store].
@@ -145,7 +175,12 @@ type Plugin struct {
 	// that, Open should return an error rather than exit.
 	//
 	// If the server is down or still starting, the error should wrap [store.ErrUnavailable], so that
-	// the host can wait for the server.
+	// the host can wait for the server. Go's own dial errors and timeouts need no wrapping, but many
+	// drivers replace them. Do not wrap an error that waiting cannot fix, such as a wrong password.
+	//
+	// The commands recognize a missing store by "create=false", so keep that text out of other errors.
+	// In an error or a warning, put a command to copy on a line of its own, after a tab, and quote its
+	// words with single quotes, because a log escapes double quotes.
 	Open func(ctx context.Context, cfg storekit.Config) (Store, store.Description, error)
 }
 
