@@ -102,7 +102,7 @@ func measureRuns(t *testing.T, s server) time.Duration {
 	cmd.Stderr = &progress
 	out, err := cmd.Output()
 
-	n := strings.Count(string(out), " success ") + strings.Count(string(out), " never ran ")
+	n := strings.Count(string(out), " succeeded ") + strings.Count(string(out), " never ran ")
 	if err != nil || n != liveJobs {
 		t.Fatalf("runs listed %d jobs, want %d: %v\n%s", n, liveJobs, err, &progress)
 	}

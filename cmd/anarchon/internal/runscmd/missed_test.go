@@ -49,12 +49,12 @@ func TestHistoryListsSlotsThatDidNotRun(t *testing.T) {
 	const want = `No unfinished runs.
 
 nightly, newest first (times in UTC):
-  slot                 attempt  instance  reason     status   started  took
+  slot                 attempt  instance  reason     status     started  took
   2027-03-06 02:30:00  not run (missed)
-  2027-03-05 02:30:00  1        a         scheduled  success  +0s      1m
+  2027-03-05 02:30:00  1        a         scheduled  succeeded  +0s      1m
   2027-03-04 02:30:00  not run (missed), 2 slots since 2027-03-03 02:30:00
-  2027-03-02 02:30:00  1        a         scheduled  success  +0s      1m
-  2027-03-01 02:30:00  1        a         scheduled  success  +0s      1m
+  2027-03-02 02:30:00  1        a         scheduled  succeeded  +0s      1m
+  2027-03-01 02:30:00  1        a         scheduled  succeeded  +0s      1m
 ` + legend + "\n"
 	if got := shown(t, s, runsOptions{jobs: []string{"nightly"}, limit: 20}); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
@@ -84,7 +84,7 @@ func (withoutStates) Jobs(context.Context, store.JobsRequest) (store.JobsAnswer,
 func TestHistoryWarnsIfItCannotFindMissedSlots(t *testing.T) {
 	var warning string
 	o := runsOptions{jobs: []string{"nightly"}, limit: 20, warn: func(text string) { warning = text }}
-	if got := shown(t, withoutStates{lostNights(t).Store}, o); strings.Count(got, "success") != 3 {
+	if got := shown(t, withoutStates{lostNights(t).Store}, o); strings.Count(got, "succeeded") != 3 {
 		t.Errorf("want the three attempts:\n%s", got)
 	}
 	if !strings.Contains(warning, "did not run are not shown: jobs: permission denied") {
@@ -115,7 +115,7 @@ func TestOverviewHasTheStatusOfCheck(t *testing.T) {
 		causes[f.Job] = f.Cause
 	}
 
-	want := map[string]string{"failing": "failed", "healthy": "success", "nightly": "missed", "slow": "running", "stuck": "blocked"}
+	want := map[string]string{"failing": "failed", "healthy": "succeeded", "nightly": "missed", "slow": "running", "stuck": "blocked"}
 	for _, args := range [][]string{nil, {"*"}} {
 		o := runsOptions{jobs: args, limit: 2, overviewOnly: true}
 		text := shown(t, h, o)
@@ -126,7 +126,7 @@ func TestOverviewHasTheStatusOfCheck(t *testing.T) {
 				t.Errorf("%v: %s does not have the status %s:\n%s", args, job, status, text)
 			}
 		}
-		if !strings.Contains(text, "    last run: success\n") {
+		if !strings.Contains(text, "    last run: succeeded\n") {
 			t.Errorf("%v: the status of nightly's last run is missing:\n%s", args, text)
 		}
 	}
