@@ -40,7 +40,7 @@ func warnOfBlockedSlots(log *slog.Logger) func(core.Event) {
 			}
 			if e.Slot > run.Slot && strings.HasPrefix(e.Holder, run.Instance) {
 				delete(unreported, e.Job)
-				log.Warn("a run blocks its job: slots are skipped until the command ends",
+				log.Warn("a run blocks its job: slots are skipped until the command ends; if it hangs, use anarchon stop and set a timeout",
 					"job", e.Job, "slot", formatSlot(e.Slot), "run", formatSlot(run.Slot), retryAttr(run.Retry))
 			}
 		}
