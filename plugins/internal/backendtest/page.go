@@ -28,6 +28,19 @@ func PageListsOptions(t testing.TB, info storekit.Info) {
 	}
 }
 
+// PageNamesSettings checks that the plugin's page has each of settings as a code span. List only the
+// settings that an operator has to choose. A warning about any other setting includes its remedy, so
+// the page need not mention it.
+func PageNamesSettings(t testing.TB, info storekit.Info, settings ...string) {
+	t.Helper()
+	page := ReadPage(t, info)
+	for _, setting := range settings {
+		if !strings.Contains(page, "`"+setting+"`") {
+			t.Errorf("docs/stores/%s.md does not mention %s", info.Name, setting)
+		}
+	}
+}
+
 // optionTable returns a Markdown table with one row per option: name, type (with its range or
 // allowed values), default and help text.
 func optionTable(options []storekit.Option) string {

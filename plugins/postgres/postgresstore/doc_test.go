@@ -16,18 +16,8 @@ const page = "../../../docs/stores/postgres.md"
 
 func TestPageListsOptions(t *testing.T) { backendtest.PageListsOptions(t, Info()) }
 
-// docs/stores/postgres.md mentions every server setting that the plugin reports.
-func TestPageListsChecks(t *testing.T) {
-	b, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	for _, s := range (&facts{}).describe(settings{}).Settings {
-		if strings.Contains(s.Name, "_") && !strings.Contains(string(b), "`"+s.Name) {
-			t.Errorf("docs/stores/postgres.md does not mention %s", s.Name)
-		}
-	}
+func TestPageNamesSettings(t *testing.T) {
+	backendtest.PageNamesSettings(t, Info(), "max_connections", "statement_timeout", "lock_timeout", "synchronous_standby_names")
 }
 
 // TestPageSQL runs the SQL in docs/stores/postgres.md: the grants suffice for a role, and give it no
