@@ -53,7 +53,7 @@ func TestServe(t *testing.T) {
 
 	shot := filepath.Join(t.TempDir(), "page.png")
 	out, err := exec.CommandContext(t.Context(), "chromium", "--headless", "--no-sandbox", "--hide-scrollbars", "--timeout=3000",
-		"--window-size=1100,1043", "--user-data-dir="+t.TempDir(), "--screenshot="+shot, "http://"+l.Addr().String()).CombinedOutput()
+		"--window-size=1100,1082", "--user-data-dir="+t.TempDir(), "--screenshot="+shot, "http://"+l.Addr().String()).CombinedOutput()
 	if err != nil {
 		t.Fatalf("chromium: %v\n%s", err, out)
 	}
