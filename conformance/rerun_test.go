@@ -63,7 +63,7 @@ func TestReadmeCommandShowsTheVerdict(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	command := regexp.MustCompile(`(?m)^(go test .*-plugin=)\./mybackend([^#\n]*)`).FindSubmatch(readme)
+	command := regexp.MustCompile(`(?m)^(go test [^#\n]*-plugin=)\./mybackend([^#\n]*)`).FindSubmatch(readme)
 	if command == nil {
 		t.Fatal("the README has no command that tests ./mybackend")
 	}
