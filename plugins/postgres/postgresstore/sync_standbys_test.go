@@ -84,7 +84,8 @@ func (p *primary) startClient(name, command string) {
 // startStandby starts the only standby. Its application name is "standby".
 func (p *primary) startStandby() {
 	p.t.Helper()
-	p.startClient("standby", "pg_basebackup -c fast -D standby -R && exec postgres -D standby -p 5433")
+	// Without -X fetch, the backup streams the log under the same name, and can pass for the standby.
+	p.startClient("standby", "pg_basebackup -c fast -X fetch -D standby -R && exec postgres -D standby -p 5433")
 }
 
 // requireStandbys sets synchronous_standby_names, and waits until the given number of clients are
