@@ -27,6 +27,7 @@ func TestCrashedRun(t *testing.T) {
 		{"history", "5 09:00", false, `scheduled +crashed`},
 		{"unfinished runs", "5 09:00", false, `1 +a +crashed\n`},
 		{"outlook", "5 09:00", false, `restarts a crashed run if it has attempts left, and otherwise closes it`},
+		{"outlook under a pause", "5 09:00", false, `While a job is paused, its scheduled runs are not restarted`},
 		{"JSON keeps the stored status", "5 09:00", true, `"status":"running"`},
 	} {
 		h.Clock.Set(store.Time(cmdtest.At(t, c.now)))
