@@ -360,7 +360,7 @@ func (p *picture) legend(y float64) {
 		return fmt.Sprintf(`<rect width="13" height="10" rx="2" class="%s"/>`, class)
 	}
 
-	item(box("good"), "run, success")
+	item(box("good"), "run, succeeded")
 	item(box("broken"), "run, cut short")
 	item(box("handed"), "handed over")
 	item(box("lease"), "held in the store")
