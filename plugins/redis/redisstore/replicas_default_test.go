@@ -382,7 +382,7 @@ func TestJobsRunWhileReplicaHangs(t *testing.T) {
 	}
 }
 
-// BenchmarkClaimWithReplica measures the table "With a Redis replica" in docs/reference/benchmarks.md.
+// BenchmarkClaimWithReplica measures the figures of "With a Redis replica" in docs/reference/benchmarks.md.
 func BenchmarkClaimWithReplica(b *testing.B) {
 	alone := startPrimary(b)
 	near, _ := startReplicated(b)
