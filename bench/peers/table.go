@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// The tables with runsHead, lightHead, slowdownHead and idleHead are those of
+// The tables with runsHead, lightHead, slowdownHead and idleHead have the figures of
 // docs/reference/benchmarks.md. The others help to explain a result.
 const (
 	runsHead        = "Scheduler|Store|Instances|Duplicated|Missed|Start delay, median|Start delay, p99|Store CPU per run|Instance CPU per run"
