@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/anarchon-go/anarchon/core/internal/machine"
 )
 
 const (
@@ -30,7 +32,7 @@ func (s slotSummary) attrs() []slog.Attr {
 	return []slog.Attr{
 		slog.Int("jobs", len(s.jobs)),
 		slog.String("including", names),
-		slog.String("slot", slotText(s.first)),
+		slog.String("slot", machine.SlotText(s.first)),
 		attrIf(s.reason != skipMissed, slog.String("why", string(s.reason))),
 		lastAttr(s.first, s.last),
 	}

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core/internal/monotonic"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -128,30 +127,6 @@ func TestNewRefuses(t *testing.T) {
 				t.Errorf("error is %v, want one with %q", err, tt.want)
 			}
 		})
-	}
-}
-
-func TestInstant(t *testing.T) {
-	at := func(wall, mono time.Duration) instant { return instant{int64(wall), monotonic.Time(mono)} }
-	for _, tt := range []struct {
-		name string
-		t, u instant
-		want time.Duration
-	}{
-		{"both ran", at(15*time.Second, 5*time.Second), at(10*time.Second, 0), 5 * time.Second},
-		{"suspended: the monotonic clock stood", at(50*time.Second, 1*time.Second), at(10*time.Second, 0), 40 * time.Second},
-		{"the wall clock went back", at(5*time.Second, 7*time.Second), at(10*time.Second, 0), 7 * time.Second},
-		{"never negative", at(0, 0), at(10*time.Second, 5*time.Second), 0},
-	} {
-		if got := tt.t.since(tt.u); got != tt.want {
-			t.Errorf("%s: %v, want %v", tt.name, got, tt.want)
-		}
-	}
-
-	for wall, want := range map[time.Duration]int64{0: 0, 999_999: 0, 1_000_000: 1, -1: -1, -1_000_000: -1, -1_000_001: -2} {
-		if got := at(wall, 0).ms(); got != want {
-			t.Errorf("%d ns are %d ms, want %d", wall, got, want)
-		}
 	}
 }
 

@@ -1,11 +1,8 @@
 package core
 
 import (
-	"math"
 	"testing"
 	"time"
-
-	"github.com/anarchon-go/anarchon/core/store"
 )
 
 func TestEvery(t *testing.T) {
@@ -51,70 +48,5 @@ func TestEvery(t *testing.T) {
 
 	if s := Every(90 * time.Second); s.String() != "every 1m30s" || s.MinGap() != 90*time.Second {
 		t.Errorf("the schedule is %q with a gap of %v, want every 1m30s and 1m30s", s, s.MinGap())
-	}
-}
-
-func TestLate(t *testing.T) {
-	const longest = math.MaxInt64 / 1_000_000 * time.Millisecond
-	for _, tt := range []struct {
-		now, slot int64
-		want      time.Duration
-	}{
-		{1500, 500, time.Second}, {500, 1500, -time.Second}, {0, store.MinSlot, longest}, {store.MinSlot, store.MaxSlot, -longest},
-		{never, -1, longest}, {-1, never, -longest}, {math.MinInt64, math.MaxInt64, -longest}, {math.MaxInt64, math.MinInt64, longest}, {never, never, 0},
-	} {
-		if got := elapsed(tt.now, tt.slot); got != tt.want {
-			t.Errorf("elapsed(%d, %d) is %v, want %v", tt.now, tt.slot, got, tt.want)
-		}
-	}
-}
-
-// fractional has slots half a millisecond after each 10 s.
-type fractional struct{ every }
-
-const half = 500 * time.Microsecond
-
-func (f fractional) Next(t time.Time) time.Time { return f.every.Next(t.Add(-half)).Add(half) }
-func (f fractional) Prev(t time.Time) time.Time { return f.every.Prev(t.Add(-half)).Add(half) }
-
-// TestSlotsOfCustomSchedules checks that, whatever a schedule returns, slots are whole milliseconds
-// and increase, or the schedule ends.
-func TestSlotsOfCustomSchedules(t *testing.T) {
-	start := store.Time(1_000_000)
-	for _, tt := range []struct {
-		name string
-		s    Schedule
-		want []int64
-	}{
-		{"whole", Every(10 * time.Second), []int64{1_010_000, 1_020_000, 1_030_000}},
-		{"fractions are cut", fractional{every(10 * time.Second)}, []int64{1_010_000, 1_020_000, 1_030_000}},
-		{"never", presetSchedule{}, []int64{noSlot}},
-		{"stands still", presetSchedule{next: func(t time.Time) time.Time { return t }}, []int64{noSlot}},
-		{"goes back", presetSchedule{next: func(t time.Time) time.Time { return t.Add(-time.Hour) }}, []int64{noSlot}},
-		{"in time", presetSchedule{next: func(time.Time) time.Time { return time.Date(2262, 4, 10, 0, 0, 0, 0, time.UTC) }}, []int64{9_223_200_000_000}},
-		{"too far", presetSchedule{next: func(time.Time) time.Time { return time.Date(2262, 4, 11, 0, 0, 0, 0, time.UTC) }}, []int64{noSlot}},
-		{"much too far", presetSchedule{next: func(time.Time) time.Time { return time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC) }}, []int64{noSlot}},
-		{"before the year 1", presetSchedule{next: func(time.Time) time.Time { return time.Date(-5, 1, 1, 0, 0, 0, 0, time.UTC) }}, []int64{noSlot}},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			m := newMachine(machineConfig{})
-			j := &job{spec: jobSpec{Schedule: tt.s}}
-			at := start.UnixMilli()
-			for i, want := range tt.want {
-				at = m.nextSlot(j, at)
-				if at != want {
-					t.Fatalf("slot %d is %d, want %d", i, at, want)
-				}
-			}
-		})
-	}
-
-	// prevSlot truncates fractions too.
-	m := newMachine(machineConfig{})
-	j := &job{spec: jobSpec{Schedule: fractional{every(10 * time.Second)}}}
-	for at, want := range map[int64]int64{1_009_999: 1_000_000, 1_010_000: 1_010_000, 1_010_001: 1_010_000, 1_019_999: 1_010_000} {
-		if got := m.prevSlot(j, at); got != want {
-			t.Errorf("newest slot at %d is %d, want %d", at, got, want)
-		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/internal/machine"
 	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
@@ -33,7 +34,7 @@ func BenchmarkSyncUnchanged(b *testing.B) {
 		if err := s.Sync("tenant/", jobs); err != nil {
 			b.Fatal(err)
 		}
-		s.withMachine(func(*machine, instant) {}) // waits until the machine has applied the Sync
+		s.withMachine(func(*machine.Machine, machine.Instant) {}) // waits until the machine has applied the Sync
 		return cpuTime() - before
 	}
 

@@ -10,9 +10,9 @@ import (
 )
 
 // TestNamedTestsExist checks that every test, conformance check and golden script that
-// core/testdata/README.md cites as evidence for a guarantee exists.
+// core/internal/machine/testdata/README.md cites as evidence for a guarantee exists.
 func TestNamedTestsExist(t *testing.T) {
-	page, err := os.ReadFile(at("core/testdata/README.md"))
+	page, err := os.ReadFile(at("core/internal/machine/testdata/README.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,11 +39,11 @@ func TestNamedTestsExist(t *testing.T) {
 		for _, m := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(proof, -1) {
 			name := m[1]
 			named++
-			_, err := os.Stat(at("core/testdata/" + name + ".txt"))
+			_, err := os.Stat(at("core/internal/machine/testdata/" + name + ".txt"))
 			isScript := err == nil
 			isCheck := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(name) + `( |$)`).MatchString(checks)
 			if !tests[name] && !isCheck && !isScript {
-				t.Errorf("core/testdata/README.md names %q, which is not a test, a conformance check or a golden script", name)
+				t.Errorf("core/internal/machine/testdata/README.md names %q, which is not a test, a conformance check or a golden script", name)
 			}
 		}
 	}

@@ -1,0 +1,72 @@
+package machine
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/internal/jobspec"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
+)
+
+// After maxJobsQueryFailures failed jobs queries, catch-up proceeds without the stored state. A query for
+// many jobs is split into several calls. If an outage fails them all, that must count as one failure.
+func TestManyJobsFailOnce(t *testing.T) {
+	m := New(Config{
+		Instance: "a", Kind: store.KindLease, SupportsJobsQuery: true,
+		Rand: rand.New(rand.NewPCG(1, 2)), NewID: store.NewClaimID,
+	})
+	now := Instant{wall: int64(400_000*time.Hour + time.Minute), mono: 1}
+	for i := range maxJobsQueryFailures*maxNamesPerRequest + 1 {
+		job, _, err := jobspec.Job{
+			Name: fmt.Sprint(i), Schedule: jobspec.Every(time.Hour), Handler: func(context.Context, Run) error { return nil }, Timing: jobspec.Timing{Overlap: store.OverlapAllow},
+		}.Validate(jobspec.Timing{}, store.Description{Kind: store.KindLease, Memory: store.Memory{Forever: true}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.add(now, NewJob(job.Name), job)
+	}
+
+	for round := range maxJobsQueryFailures {
+		now.mono = now.mono.Add(time.Minute)
+		now.wall += int64(time.Minute)
+		m.recall.sweepNow(now)
+		m.Tick(now)
+		m.DrainActions()
+		m.RecallAnswered(now, store.UnfinishedAnswer{}, nil)
+
+		var queries []*JobsQuery
+		for _, a := range m.DrainActions() {
+			if a.Kind == DoJobs {
+				queries = append(queries, a.Query)
+			}
+		}
+		if want := maxJobsQueryFailures + 1; len(queries) != want {
+			t.Fatalf("the query was split into %d calls, want %d", len(queries), want)
+		}
+
+		for _, query := range queries {
+			m.jobsAnswered(now, query, store.JobsAnswer{}, store.ErrNotApplied)
+		}
+
+		claims := 0
+		for _, j := range m.jobs {
+			claims += len(j.runStates())
+		}
+		want := 0
+		if round == maxJobsQueryFailures-1 {
+			want = len(m.jobs)
+		}
+		if claims != want {
+			t.Errorf("after failure %d %d jobs are caught up; want %d", round+1, claims, want)
+		}
+	}
+}
+
+// jobsAnswered handles the response to a DoJobs action from a store without control records.
+func (m *Machine) jobsAnswered(now Instant, query *JobsQuery, ans store.JobsAnswer, err error) {
+	m.JobsAndRecordsAnswered(now, query, ans, control.Snapshot{}, err)
+}

@@ -1,0 +1,143 @@
+package machine
+
+import (
+	"slices"
+	"time"
+)
+
+// finalGrace replaces an unset Options.Grace for a run that no instance would restart. It leaves the
+// handler 2 s on a platform that kills the process after 5 s.
+const finalGrace = 3 * time.Second
+
+// Stop starts a graceful shutdown. No new claims are sent, and grants that still arrive are
+// released. Running handlers are cancelled after Options.Grace and then have StopTimeout to return;
+// their leases are renewed until then. The shutdown is complete when ShutdownComplete returns true.
+func (m *Machine) Stop(now Instant) {
+	m.observeClocks(now)
+	if m.stopping {
+		return
+	}
+
+	m.stopping = true
+	m.graceEnd = now.mono.Add(m.Grace)
+	m.supervisedGraceEnd = m.graceEnd // must precede the releases below; see lastSupervisedFinish
+
+	for _, name := range m.jobNames() {
+		j := m.jobs[name]
+		m.unschedule(now, j, SkipStopped)
+		m.releaseUnstartedGrants(now, j)
+		m.flushResults(now, j) // the last try for results that the store has failed to record
+	}
+
+	switch {
+	case m.Grace > 0: // tick cancels the handlers
+	case m.Supervised || !m.hasLeases():
+		// A command has the grace that its daemon was given. On a claim-only store, waiting would
+		// delay the restart of a single instance, and no catch-up would run the slots of that time.
+		m.cancelAll(now)
+	default:
+		m.cancelRestartable(now)
+	}
+}
+
+// cancelRestartable cancels the running handlers whose runs another instance can restart, and gives the
+// other handlers finalGrace.
+func (m *Machine) cancelRestartable(now Instant) {
+	m.graceEnd = 0
+
+	for _, a := range m.runningAttempts() {
+		switch {
+		case a.cause != nil: // already cancelled
+		case a.isRestartable(now):
+			m.stopHandler(now, a)
+		default:
+			m.graceEnd = now.mono.Add(finalGrace)
+		}
+	}
+}
+
+func (m *Machine) stopHandler(now Instant, a *Attempt) {
+	m.cancelHandler(now, a, ErrStopped)
+	a.onTimer(m, now)
+}
+
+// isRestartable reports whether a lease store would restart a's run if its handler were interrupted now.
+func (a *Attempt) isRestartable(now Instant) bool {
+	return a.policy.Timing.MaxAttempts > 1 && !a.isSuperseded(now)
+}
+
+// handsOverFailure reports whether an error hands a's run over although its handler was not cancelled.
+// During a shutdown, the handler may have used the service's context, which has ended. The error need not
+// show that: a command returns "signal: killed", and a transaction sql.ErrTxDone.
+//
+// A run that cannot restart stays failed, so that the failure is reported and can be retried.
+func (m *Machine) handsOverFailure(now Instant, a *Attempt) bool {
+	serviceHasEnded := m.stopping && !m.Supervised // a crontab's command has no access to that context
+	return serviceHasEnded && m.hasLeases() && a.isRestartable(now) && !a.isFinal
+}
+
+// releaseUnstartedGrants hands over the job's attempts whose handlers have not started. An attempt
+// with a heartbeat in flight is left to HeartbeatAnswered.
+func (m *Machine) releaseUnstartedGrants(now Instant, j *Job) {
+	for _, state := range slices.Backward(j.runStates()) {
+		a, granted := state.(*Attempt)
+		if granted && a.phase == phaseConfirming && !a.beatInFlight {
+			m.releaseGrant(now, a, ErrStopped)
+		}
+	}
+}
+
+// skipReasonOrUnknown returns SkipUnknown if c may have been granted, and reason otherwise.
+func skipReasonOrUnknown(c *Claim, reason SkipReason) SkipReason {
+	if c.maybeGranted {
+		return SkipUnknown
+	}
+	return reason
+}
+
+// cancelAll ends the grace period, and cancels every running handler that has not been cancelled yet.
+func (m *Machine) cancelAll(now Instant) {
+	m.graceEnd = 0
+
+	for _, a := range m.runningAttempts() {
+		isCancelled := a.cause != nil
+		switch {
+		case !isCancelled:
+			m.stopHandler(now, a)
+		case m.Supervised && a.isStuck() && !a.renewalStopped:
+			// Under anarchon cron, a stuck handler keeps its lease until the shutdown, so give up on it now.
+			m.handleStuck(now, a)
+			a.onTimer(m, now)
+		}
+	}
+}
+
+// isStuck reports whether a's handler is still running StopTimeout after it was cancelled.
+func (a *Attempt) isStuck() bool {
+	stopTimeoutPassed := a.cause != nil && a.stuckAt == 0 // cancelHandler sets stuckAt, and handleStuck clears it
+	return a.phase == phaseRunning && stopTimeoutPassed
+}
+
+// ShutdownComplete reports whether the machine is stopping and has nothing left to do. It does not
+// wait for stuck handlers, which StuckRuns lists.
+func (m *Machine) ShutdownComplete() bool {
+	if !m.stopping {
+		return false
+	}
+
+	for a := range m.handlers {
+		if a.phase == phaseRunning && !a.renewalStopped {
+			return false // the handler still has time to return
+		}
+	}
+	return m.pending == 0 // no claim, unstarted grant or finish is left
+}
+
+// StuckRuns returns the runs whose handlers did not return in time.
+func (m *Machine) StuckRuns() []Run {
+	var runs []Run
+	for _, a := range m.runningAttempts() {
+		runs = append(runs, m.PublicRun(a))
+	}
+	return runs
+}
