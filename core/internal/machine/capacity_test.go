@@ -50,7 +50,7 @@ func runBacklog(t *testing.T, jobs, maxRuns int, handlerTime time.Duration) (pol
 		start := time.Now()
 		slot := start.Add(time.Minute)
 		var now Instant
-		readClock := func() { now = Instant{wall: time.Now().UnixNano(), mono: Instant{mono: 1}.mono.Add(time.Since(start))} }
+		readClock := func() { now = Instant{Wall: time.Now().UnixNano(), Mono: Instant{Mono: 1}.Mono.Add(time.Since(start))} }
 
 		readClock()
 		for i := range jobs {

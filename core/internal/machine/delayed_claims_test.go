@@ -25,7 +25,7 @@ type hangingStore struct {
 // runUntil advances the script to the given time of day in steps of 250 ms.
 func (h *hangingStore) runUntil(t *testing.T, clock string) {
 	end, err := h.parseTime(clock)
-	for err == nil && h.ms() < end {
+	for err == nil && h.Millis() < end {
 		err = h.wait(250 * time.Millisecond)
 
 		// Respond to the open calls until the responses cause no new ones. Calls that hang stay open.
@@ -53,7 +53,7 @@ func (h *hangingStore) respond(c *openCall) bool {
 		q := h.m.ClaimRequest(c.Claim)
 		c.left = c.left || h.hangs // a claim that has begun to hang is left open until its timeout
 		if !c.left {
-			ans, err := h.job.Claim(h.ms(), &q, nil)
+			ans, err := h.job.Claim(h.Millis(), &q, nil)
 			h.m.ClaimAnswered(h.Instant, c.Claim, ans, err)
 			break
 		}
@@ -61,7 +61,7 @@ func (h *hangingStore) respond(c *openCall) bool {
 		if h.hangs && !slices.ContainsFunc(h.delayed, func(d store.ClaimRequest) bool { return d.ID == q.ID }) {
 			h.delayed = append(h.delayed, q)
 		}
-		if h.since(c.Claim.sent) < c.Timeout {
+		if h.Since(c.Claim.sent) < c.Timeout {
 			return false
 		}
 		h.m.ClaimAnswered(h.Instant, c.Claim, store.ClaimAnswer{}, failures["unknown"])
@@ -70,13 +70,13 @@ func (h *hangingStore) respond(c *openCall) bool {
 		h.m.HandlerReturned(h.Instant, c.Attempt, nil)
 	case DoFinish:
 		q := h.m.FinishRequest(c.Attempt)
-		h.m.FinishAnswered(h.Instant, c.Attempt, h.job.Finish(h.ms(), &q, h.job.Run(q.Slot)), nil)
+		h.m.FinishAnswered(h.Instant, c.Attempt, h.job.Finish(h.Millis(), &q, h.job.Run(q.Slot)), nil)
 	case DoHistory:
-		h.m.HistoryAnswered(h.Instant, c.History, store.HistoryAnswer{Now: h.ms()}, nil)
+		h.m.HistoryAnswered(h.Instant, c.History, store.HistoryAnswer{Now: h.Millis()}, nil)
 	case DoRecall:
-		ans := store.UnfinishedAnswer{Now: h.ms()}
+		ans := store.UnfinishedAnswer{Now: h.Millis()}
 		for _, a := range h.job.Runs {
-			u := h.job.Recall(a, h.ms())
+			u := h.job.Recall(a, h.Millis())
 			u.Job = "a"
 			ans.Runs = append(ans.Runs, u)
 		}
@@ -88,7 +88,7 @@ func (h *hangingStore) respond(c *openCall) bool {
 // hangClaims starts a job with the given settings, and lets its claims hang from 12:00 until the
 // given time.
 func hangClaims(t *testing.T, settings, until string) *hangingStore {
-	h := &hangingStore{script: &script{Instant: Instant{mono: monotonic.Time(time.Hour)}, kind: store.KindLease, seed: 1}}
+	h := &hangingStore{script: &script{Instant: Instant{Mono: monotonic.Time(time.Hour)}, kind: store.KindLease, seed: 1}}
 	for _, line := range []string{"job a jitter=0s " + settings, "start 2026-01-01T11:59:50"} {
 		if err := h.do(line, nil); err != nil {
 			t.Fatal(err)
@@ -127,7 +127,7 @@ func TestDueSlotRunsAfterDelayedClaims(t *testing.T) {
 				for _, order := range permutations(len(hangClaims(t, settings, until).delayed)) {
 					h := hangClaims(t, settings, until)
 					for _, i := range order {
-						if _, err := h.job.Claim(h.ms(), &h.delayed[i], nil); err != nil {
+						if _, err := h.job.Claim(h.Millis(), &h.delayed[i], nil); err != nil {
 							t.Fatal(err)
 						}
 					}
@@ -152,7 +152,7 @@ func TestDueSlotWaitsForOrphanedGrant(t *testing.T) {
 	orphan.ID = store.ClaimID{1}
 	h.m.endRun(h.m.jobs["a"].stateOf(orphan.Slot))
 
-	if ans, err := h.job.Claim(h.ms(), &orphan, nil); err != nil || ans.Verdict != store.VerdictWon {
+	if ans, err := h.job.Claim(h.Millis(), &orphan, nil); err != nil || ans.Verdict != store.VerdictWon {
 		t.Fatalf("the delayed claim got %v, %v; want a grant", ans.Verdict, err)
 	}
 

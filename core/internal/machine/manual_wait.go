@@ -45,7 +45,7 @@ func (m *Machine) awaitSweep(now Instant, req *RunNowCall, slot int64) {
 		}
 
 		// A caller's retries must not use up triesInDoubt.
-		due := now.mono
+		due := now.Mono
 		if m.isInOutage() {
 			recall.triesInDoubt = triesAfterOutage + 1 // this sweep is extra, even if the outage ends before it is sent
 		} else if recall.tries > 0 {
@@ -79,10 +79,10 @@ func (m *Machine) isAwaitedSinceStart(now Instant, p runState) bool {
 // Lease at most. A claim that waited in holderGate would precede the takeover, and close that run.
 func (m *Machine) awaitTakeover(now Instant, req *RunNowCall, slot int64, older *runBase) {
 	req.Slot = slot
-	req.takeoverDeadline = cmp.Or(req.takeoverDeadline, now.mono.Add(older.job.spec.Timing.Lease))
+	req.takeoverDeadline = cmp.Or(req.takeoverDeadline, now.Mono.Add(older.job.spec.Timing.Lease))
 
 	isPaused := m.control.PausesTakeover(older.controlRun(), older.byHand)
-	if isPaused || now.mono >= req.takeoverDeadline {
+	if isPaused || now.Mono >= req.takeoverDeadline {
 		m.reply(req, takeoverPendingError(older))
 		return
 	}

@@ -20,7 +20,7 @@ func TestSweepOfRunNowUsesUpNoTry(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	now := Instant{wall: int64(400_000 * time.Hour), mono: 1}
+	now := Instant{Wall: int64(400_000 * time.Hour), Mono: 1}
 	m.add(now, NewJob(job.Name), spec)
 	m.Tick(now)
 

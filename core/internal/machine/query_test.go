@@ -19,7 +19,7 @@ func TestManyJobsFailOnce(t *testing.T) {
 		Instance: "a", Kind: store.KindLease, SupportsJobsQuery: true,
 		Rand: rand.New(rand.NewPCG(1, 2)), NewID: store.NewClaimID,
 	})
-	now := Instant{wall: int64(400_000*time.Hour + time.Minute), mono: 1}
+	now := Instant{Wall: int64(400_000*time.Hour + time.Minute), Mono: 1}
 	for i := range maxJobsQueryFailures*maxNamesPerRequest + 1 {
 		job, _, err := jobspec.Job{
 			Name: fmt.Sprint(i), Schedule: jobspec.Every(time.Hour), Handler: func(context.Context, Run) error { return nil }, Timing: jobspec.Timing{Overlap: store.OverlapAllow},
@@ -31,8 +31,8 @@ func TestManyJobsFailOnce(t *testing.T) {
 	}
 
 	for round := range maxJobsQueryFailures {
-		now.mono = now.mono.Add(time.Minute)
-		now.wall += int64(time.Minute)
+		now.Mono = now.Mono.Add(time.Minute)
+		now.Wall += int64(time.Minute)
 		m.recall.sweepNow(now)
 		m.Tick(now)
 		m.DrainActions()

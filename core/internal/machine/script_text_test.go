@@ -16,7 +16,7 @@ func (s *script) say(format string, args ...any) {
 	s.out = append(s.out, "> "+s.clock()+" "+fmt.Sprintf(format, args...))
 }
 
-func (s *script) clock() string { return s.withDate(s.time().UTC(), "15:04:05.000") }
+func (s *script) clock() string { return s.withDate(s.Time().UTC(), "15:04:05.000") }
 
 // slot formats a slot as a time, with the date if it differs from the script's.
 func (s *script) slot(ms int64) string { return s.withDate(store.Time(ms), "15:04:05.999") }

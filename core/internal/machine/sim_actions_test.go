@@ -225,9 +225,9 @@ func (p *simProcess) jobsAnswered(m *Machine, now Instant, q *JobsQuery, r store
 	for _, name := range q.Names() {
 		p.world.record(simEntry{actor: p.name, what: "its jobs query returns: {err}", job: name, err: err, verboseOnly: err == nil})
 		if err == nil {
-			p.view(name).readAt = q.sent.ms()
+			p.view(name).readAt = q.sent.Millis()
 		} else if p.checks.jobsFailures >= maxJobsQueryFailures {
-			p.view(name).decidedBlindly = p.view(name).prev(now.ms())
+			p.view(name).decidedBlindly = p.view(name).prev(now.Millis())
 		}
 	}
 

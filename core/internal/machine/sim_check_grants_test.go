@@ -70,7 +70,7 @@ func (v *simJobView) wasRemovedSince(a *simAttempt) bool {
 //
 // Limit: "Which slots run", slots are not queued.
 func (v *simJobView) hasNewerSlot(r *simRun) bool {
-	return max(v.prev(v.p.instant().ms()), v.ledger.newest) > r.slot
+	return max(v.prev(v.p.instant().Millis()), v.ledger.newest) > r.slot
 }
 
 // isExpiredRetry reports whether a is the first attempt of a retry whose limit has passed on the process's clock.
@@ -78,7 +78,7 @@ func (v *simJobView) hasNewerSlot(r *simRun) bool {
 // Limit: guarantee 6, a retry is limited by RetryFor.
 func (v *simJobView) isExpiredRetry(a *simAttempt) bool {
 	window, isRetry := v.ledger.retryWindows[a.id]
-	return isRetry && v.p.instant().ms() >= window.limit
+	return isRetry && v.p.instant().Millis() >= window.limit
 }
 
 // failedRecently reports whether a call of the process has failed within the length of a holder's grace.

@@ -19,7 +19,7 @@ func (m *Machine) Stop(now Instant) {
 	}
 
 	m.stopping = true
-	m.graceEnd = now.mono.Add(m.Grace)
+	m.graceEnd = now.Mono.Add(m.Grace)
 	m.supervisedGraceEnd = m.graceEnd // must precede the releases below; see lastSupervisedFinish
 
 	for _, name := range m.jobNames() {
@@ -51,7 +51,7 @@ func (m *Machine) cancelRestartable(now Instant) {
 		case a.isRestartable(now):
 			m.stopHandler(now, a)
 		default:
-			m.graceEnd = now.mono.Add(finalGrace)
+			m.graceEnd = now.Mono.Add(finalGrace)
 		}
 	}
 }
@@ -81,7 +81,7 @@ func (m *Machine) handsOverFailure(now Instant, a *Attempt) bool {
 func (m *Machine) releaseUnstartedGrants(now Instant, j *Job) {
 	for _, state := range slices.Backward(j.runStates()) {
 		a, granted := state.(*Attempt)
-		if granted && a.phase == phaseConfirming && !a.beatInFlight {
+		if granted && a.phase == phaseConfirming && !a.lease.BeatInFlight() {
 			m.releaseGrant(now, a, ErrStopped)
 		}
 	}
@@ -104,7 +104,7 @@ func (m *Machine) cancelAll(now Instant) {
 		switch {
 		case !isCancelled:
 			m.stopHandler(now, a)
-		case m.Supervised && a.isStuck() && !a.renewalStopped:
+		case m.Supervised && a.isStuck() && !a.lease.RenewalStopped():
 			// Under anarchon cron, a stuck handler keeps its lease until the shutdown, so give up on it now.
 			m.handleStuck(now, a)
 			a.onTimer(m, now)
@@ -126,7 +126,7 @@ func (m *Machine) ShutdownComplete() bool {
 	}
 
 	for a := range m.handlers {
-		if a.phase == phaseRunning && !a.renewalStopped {
+		if a.phase == phaseRunning && !a.lease.RenewalStopped() {
 			return false // the handler still has time to return
 		}
 	}
