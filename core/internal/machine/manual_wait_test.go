@@ -10,7 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The driver can handle several inputs before it calls tick. A response may therefore end an outage
+// The driver can handle several inputs before it calls Tick. A response may therefore end an outage
 // after RunNow has brought a sweep forward, and before that sweep is sent.
 func TestSweepOfRunNowUsesUpNoTry(t *testing.T) {
 	m := New(Config{Instance: "a", Kind: store.KindLease, Rand: rand.New(rand.NewPCG(1, 2)), NewID: store.NewClaimID})

@@ -101,7 +101,7 @@ func (p *simProcess) do(a Action) {
 }
 
 func (p *simProcess) startHandler(r *Attempt) {
-	d := p.world.storedRun(p.m.PublicRun(r))
+	d := p.world.storedRun(p.m.RunInfo(r))
 	h := &simHandler{p: p, r: r, run: d, beganAt: p.world.now, renewedAt: p.checks.sent[r.id]}
 
 	work := p.world.plan.jobs[p.world.jobNo[d.Job]].work.draw(p.world, &d)
@@ -121,7 +121,7 @@ func (p *simProcess) startHandler(r *Attempt) {
 		n:     int64(d.Attempt),
 		d:     work.takes,
 	})
-	p.checkRetryStart(r, p.m.PublicRun(r))
+	p.checkRetryStart(r, p.m.RunInfo(r))
 	p.checkStart(h)
 	if p.world.violation != nil {
 		return

@@ -58,7 +58,7 @@ type simJob struct {
 	work        simWorkload
 }
 
-// spec returns a job as [Scheduler.Add] would store it: validated, with defaults filled in.
+// spec returns a job as Scheduler.Add would store it: validated, with defaults filled in.
 func (p *simPlan) spec(no, version int) *jobspec.Job {
 	for len(p.specs) < len(p.jobs) {
 		p.specs = append(p.specs, [2]*jobspec.Job{})

@@ -30,7 +30,7 @@ func (m *Machine) Stop(now Instant) {
 	}
 
 	switch {
-	case m.Grace > 0: // tick cancels the handlers
+	case m.Grace > 0: // Tick cancels the handlers
 	case m.Supervised || !m.hasLeases():
 		// A command has the grace that its daemon was given. On a claim-only store, waiting would
 		// delay the restart of a single instance, and no catch-up would run the slots of that time.
@@ -81,7 +81,7 @@ func (m *Machine) handsOverFailure(now Instant, a *Attempt) bool {
 func (m *Machine) releaseUnstartedGrants(now Instant, j *Job) {
 	for _, state := range slices.Backward(j.runStates()) {
 		a, granted := state.(*Attempt)
-		if granted && a.phase == phaseConfirming && !a.lease.BeatInFlight() {
+		if granted && a.phase == phaseConfirming && !a.lease.HeartbeatInFlight() {
 			m.releaseGrant(now, a, ErrStopped)
 		}
 	}
@@ -137,7 +137,7 @@ func (m *Machine) ShutdownComplete() bool {
 func (m *Machine) StuckRuns() []Run {
 	var runs []Run
 	for _, a := range m.runningAttempts() {
-		runs = append(runs, m.PublicRun(a))
+		runs = append(runs, m.RunInfo(a))
 	}
 	return runs
 }

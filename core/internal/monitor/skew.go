@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/internal/kernel"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -52,7 +53,7 @@ func (s *Skew) Record(low, high, maxLate, maxEarly time.Duration) (report, sever
 	}
 
 	blocksClaims := func(by time.Duration) bool {
-		tooLate := by > maxLate+store.LateTolerance
+		tooLate := kernel.LatenessAfter(by, maxLate) > kernel.Startable
 		tooEarly := -by > max(maxLate, maxEarly)
 		return tooLate || tooEarly
 	}
