@@ -37,7 +37,7 @@ func SplitWindow(s Schedule) (Schedule, control.Window) {
 }
 
 // Window returns Start and End, truncated to milliseconds like slots.
-func (j *Job) Window() control.Window {
+func (j Job) Window() control.Window {
 	return control.Window{Start: limitMillis(j.Start), End: limitMillis(j.End)}
 }
 
@@ -55,7 +55,7 @@ func limitMillis(t time.Time) int64 {
 	return t.UnixMilli()
 }
 
-func (j *Job) checkWindow() error {
+func (j Job) checkWindow() error {
 	if !j.End.IsZero() && j.End.Before(j.Start) {
 		return fmt.Errorf("Job.End is %s, before Start, %s; move one of them, or leave End zero for no limit",
 			j.End.Format(time.RFC3339Nano), j.Start.Format(time.RFC3339Nano))

@@ -18,10 +18,10 @@ func TestDefaultsAndDefinitionCoverEveryTimingSetting(t *testing.T) {
 		var changed jobspec.Timing
 		setExampleValue(t, &changed, field)
 		if (jobspec.Timing{}).WithDefaults(changed) != changed {
-			t.Errorf("jobs do not inherit Options.Timing.%s; add the field to Timing.withDefaults", field.Name)
+			t.Errorf("jobs do not inherit Options.Timing.%s; add the field to Timing.WithDefaults", field.Name)
 		}
 		if d := definition(changed); !d.Differs(definition(jobspec.Timing{})) {
-			t.Errorf("a change of Timing.%s is not stored; add the field to control.Definition and jobSpec.definition", field.Name)
+			t.Errorf("a change of Timing.%s is not stored; add the field to control.Definition and JobSpec.Definition", field.Name)
 		}
 	}
 }

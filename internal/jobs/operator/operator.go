@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
 )
 
 // Operator changes jobs on behalf of a person. The scheduler, the command and the status page all
@@ -39,12 +40,7 @@ func (o Operator) Validate() error {
 }
 
 // String returns the person and the reason, as in "kim: the relay is down".
-func (o Operator) String() string {
-	if o.Why == "" {
-		return o.Who
-	}
-	return o.Who + ": " + o.Why
-}
+func (o Operator) String() string { return control.FormatRequester(o.Who, o.Why) }
 
 // PartialError reports an operation that failed after a part of it had taken effect, or may have.
 // It matches [store.ErrUnknown]. It does not wrap Err, whose class describes only the failed part.
