@@ -1,5 +1,5 @@
-// Package redact hides secrets in printed commands and in the texts that the history keeps of failed
-// runs. In a text it replaces only the secret, so that the cause stays readable:
+// Package redact hides secrets in logs and in the texts that the history keeps of failed runs.
+// It replaces only the secret, so that the cause stays readable:
 //
 //	dial postgres://app:[secret]@db/jobs: connection refused
 //
