@@ -2,10 +2,10 @@
 // and before a release, and suits work that repeats a check on an older server, an older release or
 // more seeds, and tests of other tests.
 //
-//	go test ./core                           the first tier, reduced by [IsReduced] and [Slow]
-//	ANARCHON_TEST_TIER=merge go test ./core  the whole first tier, as with make check
-//	ANARCHON_TEST_TIER=all go test ./core    both tiers, as with every make target except make check
-//	go test ./core/internal/machine -run TestMutants          both tiers, because the tests are selected by name
+//	go test ./core/...                           the first tier, reduced by [IsReduced] and [Slow]
+//	ANARCHON_TEST_TIER=merge go test ./core/...  the whole first tier, as with make check
+//	ANARCHON_TEST_TIER=all go test ./core/...    both tiers, as with every make target except make check
+//	go test ./core/... -run TestMutants          both tiers, because the tests are selected by name
 //
 // With both tiers, a few packages need a longer -timeout than Go's default.
 package tier
