@@ -147,3 +147,17 @@ func checkRoundTrip(t *testing.T, instance, requester string, repeats int64) {
 		t.Fatalf("%q: Requester = %q, want %q", name, got.Requester, requester)
 	}
 }
+
+func TestTruncate(t *testing.T) {
+	for _, tt := range []struct {
+		text string
+		n    int
+		want string
+	}{
+		{"", 3, ""}, {"abc", 3, "abc"}, {"abcd", 3, "abc"}, {"aé", 2, "a"}, {"aé", 3, "aé"}, {"🌙", 3, ""}, {"🌙x", 4, "🌙"}, {"abc", 0, ""},
+	} {
+		if got := Truncate(tt.text, tt.n); got != tt.want {
+			t.Errorf("Truncate(%q, %d) is %q, want %q", tt.text, tt.n, got, tt.want)
+		}
+	}
+}
