@@ -123,3 +123,12 @@ func TestInstancesShareTheJobsOfASlot(t *testing.T) {
 		}
 	}
 }
+
+func TestBatchesOfOneSlotHaveDifferentDelays(t *testing.T) {
+	const seed, slot = 1, 1000
+	first := BatchDelay(seed, slot, 0, 0, time.Second)
+	second := BatchDelay(seed, slot, 1, 0, time.Second)
+	if first == second {
+		t.Errorf("batches 0 and 1 both have the delay %v, want different ones", first)
+	}
+}

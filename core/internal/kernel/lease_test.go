@@ -104,6 +104,47 @@ func TestLeaseStaysHeldWithoutAHandler(t *testing.T) {
 	}
 }
 
+func TestRenewRestoresTheFullLengthAndClearsTheError(t *testing.T) {
+	l := Grant(at(0), testLength/3, testLength, testInterval)
+	l.RecordFailure(at(0), errUnreachable)
+
+	l.BeginHeartbeat(at(testInterval))
+	l.EndHeartbeat()
+	l.Renew()
+
+	if got := l.Left(at(testInterval)); got != testLength {
+		t.Errorf("Left = %v, want %v", got, testLength)
+	}
+	if err := l.HeartbeatErr(); err != nil {
+		t.Errorf("HeartbeatErr = %v, want nil", err)
+	}
+}
+
+func TestRenewDoesNotReviveALostLease(t *testing.T) {
+	l := Grant(at(0), testLength, testLength, testInterval)
+	l.Lose()
+	l.Renew()
+	if l.State() != Lost {
+		t.Errorf("State = %d, want Lost", l.State())
+	}
+}
+
+func TestExpiryRequestsAHeartbeatBeforeItIsDue(t *testing.T) {
+	l := Grant(at(0), testLength, testLength, testInterval)
+	afterSuspend := clocks(time.Minute, time.Second)
+	if send, _ := l.Tick(afterSuspend, handlerRuns); !send {
+		t.Error("send = false, want true")
+	}
+}
+
+func TestFailureDoesNotAdvanceTheNextHeartbeat(t *testing.T) {
+	l := Grant(at(0), testLength, testLength, testInterval)
+	l.RecordFailure(at(0), errUnreachable)
+	if got := time.Duration(l.NextTick(at(0), handlerRuns)); got != testInterval {
+		t.Errorf("NextTick = %v, want %v", got, testInterval)
+	}
+}
+
 func TestStopRenewing(t *testing.T) {
 	l := Grant(at(0), testLength, testLength, testInterval)
 	l.StopRenewing()

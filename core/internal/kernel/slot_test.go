@@ -64,6 +64,7 @@ func TestNext(t *testing.T) {
 		{"does not advance", shiftedBy(0), NoSlot},
 		{"goes back", shiftedBy(-time.Hour), NoSlot},
 		{"the last day", alwaysOn(2262, 4, 10), 9_223_200_000_000},
+		{"the last slot", listed{LastSlot}, LastSlot},
 		{"after the last day", alwaysOn(2262, 4, 11), NoSlot},
 		{"the year 10000", alwaysOn(10_000, 1, 1), NoSlot},
 		{"before the year 1", alwaysOn(-5, 1, 1), NoSlot},
@@ -159,6 +160,9 @@ func TestSlotsIncreaseWhateverTheScheduleReturns(t *testing.T) {
 		due := DueAt(erratic, awaited, now)
 		if due.Slot < awaited || due.Slot > now {
 			t.Fatalf("Slot = %d, want one in [%d, %d]", due.Slot, awaited, now)
+		}
+		if due.LastPassed < due.FirstPassed {
+			t.Fatalf("LastPassed = %d, want at least FirstPassed, %d", due.LastPassed, due.FirstPassed)
 		}
 		if due.Following != NoSlot && due.Following <= due.Slot {
 			t.Fatalf("Following = %d, want one after %d", due.Following, due.Slot)
