@@ -111,7 +111,6 @@ func (p *simProcess) startHandler(r *Attempt) {
 	h.endAt = p.world.now + int64(work.takes)
 	h.result = work.result
 	h.obeys = work.obeys
-	h.blocksFrom = h.firstBlockedSlot()
 
 	p.world.record(simEntry{
 		actor: p.name,

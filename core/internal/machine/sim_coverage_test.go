@@ -30,8 +30,8 @@ type simCoverage struct {
 	Missed, RenewedAfterOutage, Probes, OneOffsDelayed, StartsAfterPause int
 	VerdictsPaused, VerdictsOverlapped, VerdictsMissed, VerdictsDelayed  int
 
-	// Shutdowns and handlers that overrun.
-	FinalGraces, FailuresHandedOver, ClaimsLast int
+	// Shutdowns.
+	FinalGraces, FailuresHandedOver int
 
 	// Outages.
 	StartsInOutage, DescribedLate int

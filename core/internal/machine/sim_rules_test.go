@@ -51,7 +51,6 @@ const (
 	ruleStopped      = "a stopping instance claims and starts nothing"
 	ruleStops        = "a stopping instance stops in time"
 	ruleGrace        = "a shutdown cancels a handler when its grace period ends"
-	ruleClaimsLast   = "an instance whose handler blocks a slot claims at the end of the jitter"
 	ruleHandsOver    = "a stopped instance leaves nothing open"
 	ruleCapacity     = "no more than MaxRuns"
 	ruleNewer        = "a newer slot that is due is claimed before a takeover"

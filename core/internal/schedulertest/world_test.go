@@ -1,6 +1,7 @@
 package schedulertest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,7 +75,7 @@ func (w *world) start(o core.Options, jobs ...core.Job) *instance {
 	if o.OnEvent == nil {
 		o.OnEvent = in.note
 	}
-	o.Logger = discard
+	o.Logger = cmp.Or(o.Logger, discard)
 	var st store.Store = in.link
 	if w.withControl {
 		st = controlLink{in.link}
