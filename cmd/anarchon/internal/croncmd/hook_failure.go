@@ -104,7 +104,7 @@ func (r *failureReporter) wasStopped(f failure) bool {
 	r.reads <- struct{}{}
 	defer func() { <-r.reads }()
 
-	ctx, cancel := context.WithTimeout(r.ctx, ReadTimeout)
+	ctx, cancel := context.WithTimeout(r.ctx, readTimeout)
 	defer cancel()
 	records, err := operator.Read(ctx, r.store)
 	return err == nil && records.Namespace.Value.Cancellation(f.job, f.storedSlot()) != nil
@@ -141,7 +141,7 @@ func (r *failureReporter) readHistoryOnce(job crontab.Job) ([]store.Attempt, err
 	r.reads <- struct{}{}
 	defer func() { <-r.reads }()
 
-	ctx, cancel := context.WithTimeout(r.ctx, ReadTimeout)
+	ctx, cancel := context.WithTimeout(r.ctx, readTimeout)
 	defer cancel()
 	return r.history(ctx, job.Name, limit)
 }

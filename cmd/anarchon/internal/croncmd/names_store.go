@@ -126,7 +126,7 @@ type nameDecision struct {
 // decide reads the records, names the jobs, and stores the names if they pass the check. Names that
 // cannot be stored are used anyway, because every host derives the same names from the same records.
 func (k *nameKeeper) decide(ctx context.Context, file crontab.File, isLoading bool, check nameCheck) nameDecision {
-	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 
 	programs := slices.Sorted(maps.Keys(groupByProgram(file)))

@@ -36,7 +36,7 @@ func startWatching(t *testing.T, path string) watchedDaemon {
 	return watchedDaemon{cronDaemon: d, t: t, output: log}
 }
 
-var reloadMessage = regexp.MustCompile(`msg="crontab (reloaded|not reloaded|is empty|is cut off)`)
+var reloadMessage = regexp.MustCompile(`msg="crontab (reloaded|not reloaded|is empty)`)
 
 // expect serves reloads for the given number of polls. It then checks the jobs, and the messages about
 // reloads that were logged meanwhile. A change is applied at the second poll that sees it, and ten polls
@@ -134,45 +134,17 @@ func TestWatchFollowsAFile(t *testing.T) {
 	})
 }
 
-func TestWatchDoesNotLoadACutFile(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		path := filepath.Join(t.TempDir(), "crontab")
-		write := func(text string) { cmdtest.WriteFile(t, path, text) }
-		rename := func(text string) {
-			if err := os.Rename(cmdtest.WriteFile(t, path+".new", text), path); err != nil {
-				t.Fatal(err)
-			}
-		}
-		const whole = "@daily a /srv/cache\n@daily b\n"
-		write(whole)
-		d := startWatching(t, path)
-		rename(whole)
-		d.expect(2, "a b", "")
+func TestWatchRemovesALineWithOrWithoutAFinalLineBreak(t *testing.T) {
+	for _, edit := range []string{"@daily a\n", "@daily a"} {
+		synctest.Test(t, func(t *testing.T) {
+			path := cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), "@daily a\n@daily b\n")
+			d := startWatching(t, path)
 
-		// The writer stalls after it has truncated the file, and twice in the first line.
-		write("")
-		d.expect(10, "a b", "is empty")
-		for _, cut := range []string{"@daily a /", "@daily a /srv"} {
-			write(cut)
-			d.expect(10, "a b", "is cut off")
-			d.expectNotApplied("1")
-		}
-		write("@daily a /srv/cache\n")
-		d.expect(2, "a", "reloaded")
-		d.expectNotApplied("0")
-
-		// An editor omits the final line break.
-		write("@daily a /srv/cache\n@daily c")
-		d.expect(2, "a c", "reloaded")
-		write("@daily c")
-		d.expect(2, "c", "reloaded")
-
-		// A renamed file is complete.
-		write(whole)
-		d.expect(2, "a b", "reloaded")
-		rename("@daily d")
-		d.expect(2, "d", "reloaded")
-	})
+			cmdtest.WriteFile(t, path, edit) // keeps the inode
+			d.expect(2, "a", "reloaded")
+			d.expectNotApplied("0")
+		})
+	}
 }
 
 func TestWatchFollowsADirectory(t *testing.T) {

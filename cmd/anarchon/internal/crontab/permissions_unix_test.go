@@ -67,7 +67,7 @@ func TestRootRefusesToRunWorldWritableFile(t *testing.T) {
 	must(t, os.Chmod("crontab", 0o666))
 	refused := TakeSnapshot("crontab")
 	must(t, os.Chmod("crontab", 0o644))
-	if TakeSnapshot("crontab").Equal(refused) {
+	if TakeSnapshot("crontab") == refused {
 		t.Error("the snapshot did not change when the mode was repaired")
 	}
 }

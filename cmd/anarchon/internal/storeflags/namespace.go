@@ -128,7 +128,7 @@ func (f *Flags) CheckCronNamespace(ctx context.Context) error {
 	if err := f.resolve(); err != nil {
 		return err
 	}
-	if storeurl.Locator(f.config) == "path" {
+	if !f.IsOnServer() {
 		return nil
 	}
 

@@ -29,6 +29,29 @@ func TestStoreGiven(t *testing.T) {
 	}
 }
 
+func TestIsOnServer(t *testing.T) {
+	t.Setenv(cli.StoreEnv, "")
+	for flags, want := range map[string]bool{
+		"":                              false,
+		"--store sqlite:a":              false,
+		"--plugin mine --config path=a": false,
+		"--store postgres://db/app":     true,
+		"--plugin mine --config url=a":  true,
+		"--store @missing":              true,
+	} {
+		var where Flags
+		cmd := &cobra.Command{Run: func(*cobra.Command, []string) {}}
+		where.Add(cmd)
+		cmd.SetArgs(strings.Fields(flags))
+		if err := cmd.Execute(); err != nil {
+			t.Fatal(err)
+		}
+		if got := where.IsOnServer(); got != want {
+			t.Errorf("%q: IsOnServer = %v, want %v", flags, got, want)
+		}
+	}
+}
+
 func TestCommandEnvOmitsCredentials(t *testing.T) {
 	where := Flags{env: []string{"PGPASSWORD", "TOKEN=b", "PATH"}}
 	withheld := []string{"ANARCHON_STORE=a", "PGPASSWORD=a", "TOKEN=a", "ANARCHON_PLUGIN=a"}

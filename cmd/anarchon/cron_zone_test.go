@@ -1,0 +1,113 @@
+//go:build linux || darwin
+
+package main
+
+import (
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"syscall"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/cli/clitest"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/proc"
+)
+
+const lineWithoutZone = "# anarchon: name=daily\n0 3 * * * true\n"
+
+// closingServerFlags returns the flags for a PostgreSQL server that closes every connection, like a
+// proxy in front of a database that is down.
+func closingServerFlags(t *testing.T) []string {
+	t.Helper()
+	plugin, err := postgresPlugin()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	server, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { server.Close() })
+	go func() {
+		for conn, err := server.Accept(); err == nil; conn, err = server.Accept() {
+			conn.Close()
+		}
+	}()
+	return []string{"-plugin", plugin, "-store", "postgres://" + server.Addr().String() + "/app", "-namespace", "ops"}
+}
+
+func (p *cronProcess) wantZone(want string) {
+	p.t.Helper()
+	if zone := p.awaitLog("crontab loaded")["zone"]; zone != want {
+		p.t.Errorf("the logged zone is %v, want %s", zone, want)
+	}
+}
+
+func TestCronOnAServerPrintsTheZoneToAdd(t *testing.T) {
+	t.Parallel()
+	onServer := closingServerFlags(t)
+	inTokyo := []string{"TZ=Asia/Tokyo"}
+	dir := t.TempDir()
+	path := cmdtest.WriteFile(t, filepath.Join(dir, "jobs"), lineWithoutZone)
+
+	var remedies []string
+	for mode, wantCode := range map[string]int{"-check=false": cli.ExitUsage, "-check": cli.ExitFailed} {
+		p := proc.Start(t, cronCommand(t, dir, inTokyo, slices.Concat(onServer, []string{mode})...))
+		await.Until(t, "the refusal", p.HasExited)
+		wantExitCode(t, p.Cmd.ProcessState.ExitCode(), wantCode, p.Stderr())
+
+		remedies = regexp.MustCompile(`(?s)(CRON_TZ=\S+\n).* -tz (\S+)`).FindStringSubmatch(p.Stderr())
+		if remedies == nil {
+			t.Fatalf("%s: the error lacks the line or the flag to add:\n%s", mode, p.Stderr())
+		}
+	}
+
+	// Each remedy keeps the times of the host that printed it.
+	withFlag := slices.Concat(onServer, []string{"-tz", remedies[2]})
+	startCronProcess(t, dir, inTokyo, withFlag...).wantZone("Asia/Tokyo (+09:00)")
+
+	cmdtest.WriteFile(t, path, remedies[1]+lineWithoutZone)
+	startCronProcess(t, dir, []string{"TZ=Europe/Athens"}, onServer...).wantZone("Asia/Tokyo (+09:00)")
+}
+
+func TestCronOnSQLiteFollowsTheZoneOfItsHost(t *testing.T) {
+	t.Parallel()
+	for _, flags := range [][]string{nil, {"-store", "sqlite:jobs.db"}} {
+		dir := t.TempDir()
+		cmdtest.WriteFile(t, filepath.Join(dir, "jobs"), lineWithoutZone)
+		for _, host := range []struct{ zone, offset string }{{"UTC", "+00:00"}, {"Asia/Tokyo", "+09:00"}} {
+			p := startCronProcess(t, dir, []string{"TZ=" + host.zone}, flags...)
+			p.wantZone(host.zone + " (" + host.offset + ")")
+			p.Signal(syscall.SIGTERM)
+			p.AwaitSuccess()
+		}
+	}
+}
+
+func TestShownCrontabsSuitAServerOutsideUTC(t *testing.T) {
+	example, err := os.ReadFile("../../examples/cron/crontab")
+	if err != nil {
+		t.Fatal(err)
+	}
+	crontabs := []string{string(example)}
+	for _, s := range clitest.Snippets(t, "../..", rootCommand()) {
+		if s.Info == "crontab" {
+			crontabs = append(crontabs, s.Text)
+		}
+	}
+
+	onServer := append(closingServerFlags(t), "-check")
+	for _, text := range crontabs {
+		dir := t.TempDir()
+		cmdtest.WriteFile(t, filepath.Join(dir, "jobs"), text)
+		if out, err := cronCommand(t, dir, []string{"TZ=Asia/Kolkata"}, onServer...).CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s%s", err, out, text)
+		}
+	}
+}
