@@ -17,8 +17,9 @@ import (
 //
 // In each store, the instance "released" ran the jobs report, long, exempt, removed and returned. It
 // removed the last two, added returned again after both were forgotten, and changed the schedule
-// of exempt. The user ann then ran:
+// of exempt. Since 0.17.0 it also had the one-off job once. The user ann then ran:
 //
+//	resume returned (since 0.17.0)
 //	trigger report -why relay
 //	pause report -why first; resume report; pause report -why audit
 //	pause -all -why first; resume -all
@@ -26,12 +27,10 @@ import (
 //	stop long -why hangs
 func TestRecordedControl(t *testing.T) {
 	t.Parallel()
-	for _, number := range []string{"0.3.0", "0.4.0", "0.6.0", "0.8.0", "0.14.0"} {
+	for _, number := range []string{"0.3.0", "0.4.0", "0.6.0", "0.8.0", "0.14.0", "0.17.0"} {
 		t.Run(number, func(t *testing.T) {
 			t.Parallel()
-			database := newSQLite(t)
-			writeFile(t, database.config["path"].(string), readGzip(t, filepath.Join("testdata", "control", number+".db.gz")))
-
+			database := copyRecordedStore(t, number)
 			r := recordedStore{t: t, client: open(t, current.plugin(t, "sqlite"), database.config), number: number}
 			r.checkNamespace()
 			r.checkJobs()
@@ -47,6 +46,30 @@ func TestRecordedControl(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestRecordedUnmarkedPause checks a pause that no job has a mark for. The first mark clears UnmarkedAt,
+// so the field needs a store of its own, in which ann ran only "pause -all -why early -allow-unknown".
+func TestRecordedUnmarkedPause(t *testing.T) {
+	t.Parallel()
+	database := copyRecordedStore(t, "0.17.0-unmarked")
+	r := recordedStore{t: t, client: open(t, current.plugin(t, "sqlite"), database.config)}
+
+	pause := readRecord[control.Namespace](r, control.NamespaceKey).Pause
+	r.check("Pause.Why", pause.Why, "early")
+	r.check("Pause.MayHaveMarks", pause.MayHaveMarks(pause.From), false)
+
+	in := startInstance(t, current, "svc", database)
+	in.checkPaused(0)
+	newShell(t, current, database).run("resume -all")
+	in.awaitRunning()
+}
+
+// copyRecordedStore returns a copy of testdata/control/NAME.db.gz.
+func copyRecordedStore(t *testing.T, name string) sharedStore {
+	database := newSQLite(t)
+	writeFile(t, database.config["path"].(string), readGzip(t, filepath.Join("testdata", "control", name+".db.gz")))
+	return database
 }
 
 // A recordedStore is an open copy of a file in testdata/control.
@@ -72,11 +95,13 @@ func (r recordedStore) checkNamespace() {
 	n := readRecord[control.Namespace](r, control.NamespaceKey)
 	r.check("RegisteredAt is set", n.RegisteredAt != 0, r.isSince("0.4.0"))
 	r.check("RedefinedAt is set", n.RedefinedAt != 0, r.isSince("0.4.0"))
+	r.check("Resumed has returned", n.Resumed["returned"] != 0, r.isSince("0.17.0"))
 
 	r.check("Pause.Until", n.Pause.Until, int64(store.Forever))
 	r.check("Pause.By", n.Pause.By, "ann, all jobs")
 	r.check("Pause.Why", n.Pause.Why, "maintenance")
 	r.check("Pause.RepeatedAt is set", n.Pause.RepeatedAt != 0, r.isSince("0.4.0"))
+	r.check("Pause.MayHaveMarks", n.Pause.MayHaveMarks(n.Pause.RequestedAt()), true)
 	r.check("the exemption follows Pause.From", n.Pause.Exempt["exempt"] > n.Pause.From, true)
 	r.check("the first pause covers its start", n.PausedAt("long", only(r, "Pauses", n.Pauses).From), true)
 
@@ -101,6 +126,9 @@ func (r recordedStore) checkJobs() {
 	r.check("ReturnedAt of returned is set", job("returned").ReturnedAt != 0, r.isSince("0.14.0"))
 	r.check("ForAll in Pauses of long", only(r, "Pauses of long", job("long").Pauses).ForAll, r.isSince("0.4.0"))
 	r.check("ForAll in Pauses of report", only(r, "Pauses of report", job("report").Pauses).ForAll, false)
+	if r.isSince("0.17.0") {
+		r.check("OneOffCatchUp of once", job("once").Definition.OneOffCatchUp, 7*24*time.Hour)
+	}
 
 	got := job("report").Definition
 	if got == nil {

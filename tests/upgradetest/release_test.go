@@ -1,6 +1,6 @@
 // Package upgradetest checks that a user of the previous release can deploy the current code, and
 // that the data of every release still opens. The last line of the file RELEASES is the commit of the
-// previous release. The lines above it are the releases that introduced a stored form of runs.
+// previous release. The lines above it are earlier releases, whose stored runs [TestStoredData] opens.
 //
 // Some tests build the programs of the previous release and run them beside the current programs.
 // The others compare the current code with golden files; see [checkGolden].
