@@ -17,8 +17,7 @@ func TestSharedPauses(t *testing.T) {
 
 	t.Run("pgbouncer", func(t *testing.T) {
 		t.Parallel()
-		pooler := startPgBouncer(t, "postgres", start(t, postgres))
-		checkSharedPauses(t, sharedStore{plugin: "postgres", config: map[string]any{"url": postgresURL("postgres", pooler)}})
+		checkSharedPauses(t, newPooledPostgres(t))
 	})
 
 	t.Run("mysql-9.6", func(t *testing.T) {
@@ -26,6 +25,39 @@ func TestSharedPauses(t *testing.T) {
 		t.Parallel()
 		checkSharedPauses(t, sharedStore{plugin: "mysql", config: map[string]any{"url": mysqlURL("root", start(t, mysql))}})
 	})
+}
+
+// TestSharedPausesOnNewSchema repeats [TestSharedPauses] on a PostgreSQL schema that the current code has
+// created. Unlike an upgraded schema, it has nothing left over from the previous release.
+func TestSharedPausesOnNewSchema(t *testing.T) {
+	t.Parallel()
+	create := func(t *testing.T, database sharedStore) { open(t, current.plugin(t, "postgres"), database.config) }
+	previous.dir(t) // skips the test before it starts a server
+
+	t.Run("pgbouncer", func(t *testing.T) {
+		t.Parallel()
+		database := newPooledPostgres(t)
+		create(t, database)
+		checkSharedPauses(t, database)
+	})
+
+	// The previous release starts first, and has to recognize a schema that records no revision.
+	t.Run("emptied", func(t *testing.T) {
+		t.Parallel()
+		server := start(t, postgres)
+		database := sharedStore{plugin: "postgres", config: map[string]any{"url": postgresURL("postgres", server)}}
+		create(t, database)
+
+		const empty = "TRUNCATE anarchon.meta, anarchon.job, anarchon.attempt, anarchon.control_record"
+		must(server.Exec(t.Context(), "psql", "-U", "postgres", "-c", empty))(t)
+		checkSharedPauses(t, database)
+	})
+}
+
+// newPooledPostgres returns an empty database behind PgBouncer.
+func newPooledPostgres(t *testing.T) sharedStore {
+	pooler := startPgBouncer(t, "postgres", start(t, postgres))
+	return sharedStore{plugin: "postgres", config: map[string]any{"url": postgresURL("postgres", pooler)}}
 }
 
 func checkSharedPauses(t *testing.T, database sharedStore) {
