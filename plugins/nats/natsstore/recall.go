@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"sort"
-	"strconv"
 
 	"golang.org/x/sync/errgroup"
 
@@ -68,7 +67,7 @@ func (b *claimOnlyBackend) History(ctx context.Context, q store.HistoryRequest) 
 	}
 
 	if len(answer.Attempts) > 0 && end < min(len(runs), size) {
-		answer.Next = strconv.FormatInt(runs[end-1].slot, 10)
+		answer.Next = rules.Place{Slot: runs[end-1].slot, Attempt: 1}.String()
 	}
 	return answer, nil
 }

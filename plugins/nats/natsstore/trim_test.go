@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
@@ -99,7 +100,7 @@ func TestPageBeyondHistorySize(t *testing.T) {
 	short.HistorySize = 2
 	mustClaim(t, b, short, store.VerdictWon)
 
-	a, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 5, Page: strconv.FormatInt(noon+20, 10)})
+	a, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 5, Page: rules.Place{Slot: noon + 20, Attempt: 1}.String()})
 	if err != nil || len(a.Attempts) != 0 || a.Next != "" {
 		t.Errorf("History = %+v, %v; want an empty last page", a, err)
 	}
