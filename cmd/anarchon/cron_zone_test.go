@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -74,6 +75,37 @@ func TestCronOnAServerPrintsTheZoneToAdd(t *testing.T) {
 
 	cmdtest.WriteFile(t, path, remedies[1]+lineWithoutZone)
 	startCronProcess(t, dir, []string{"TZ=Europe/Athens"}, onServer...).wantZone("Asia/Tokyo (+09:00)")
+}
+
+func TestChecksMentionAMissingZoneOnlyIfAServerNeedsIt(t *testing.T) {
+	t.Parallel()
+	const refusal, note = "needs a time zone", "needs CRON_TZ or -tz"
+	doctor := []string{"doctor", "-jobs", "jobs"}
+	onServer := closingServerFlags(t)
+	dir := t.TempDir()
+	cmdtest.WriteFile(t, filepath.Join(dir, "jobs"), lineWithoutZone)
+
+	for _, test := range []struct {
+		zone string
+		args []string
+		text string
+		want bool
+	}{
+		{"Asia/Tokyo", slices.Concat(doctor, onServer), "CRON_TZ=Asia/Tokyo", true},
+		{"Asia/Tokyo", slices.Concat(doctor, onServer, []string{"-tz", "Asia/Tokyo"}), refusal, false},
+		{"Asia/Tokyo", slices.Concat(doctor, []string{"-store", "sqlite:jobs.db"}), refusal, false},
+		{"Asia/Tokyo", []string{"cron", "-check", "jobs"}, note, true},
+		{"Asia/Tokyo", []string{"cron", "-check", "-tz", "Asia/Tokyo", "jobs"}, note, false},
+		{"Asia/Tokyo", []string{"cron", "-check", "-store", "sqlite:jobs.db", "jobs"}, note, false},
+		{"UTC", []string{"cron", "-check", "jobs"}, note, false},
+	} {
+		cmd := cronCommand(t, dir, []string{"TZ=" + test.zone})
+		cmd.Args = append(cmd.Args[:1], test.args...)
+		out, _ := cmd.CombinedOutput() // doctor fails without a working store
+		if got := strings.Contains(string(out), test.text); got != test.want {
+			t.Errorf("%v in %s: prints %q = %v, want %v\n%s", test.args, test.zone, test.text, got, test.want, out)
+		}
+	}
 }
 
 func TestCronOnSQLiteFollowsTheZoneOfItsHost(t *testing.T) {

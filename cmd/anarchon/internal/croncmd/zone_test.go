@@ -30,7 +30,7 @@ func sharedSource(t *testing.T, zone, text string) cronSource {
 	}
 
 	path := cmdtest.WriteFile(t, filepath.Join(t.TempDir(), "crontab"), text)
-	return cronSource{path: path, options: crontab.Options{Zone: loc}, needsZones: true}
+	return cronSource{path: path, options: crontab.Options{Zone: loc}, hasHostZone: true, isShared: true}
 }
 
 func TestLineNeedsAZoneIfItsSlotsDifferFromUTC(t *testing.T) {
@@ -63,17 +63,10 @@ func TestLineNeedsAZoneIfItsSlotsDifferFromUTC(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 
-		err = source.requireZones(file.Jobs, winter)
+		err = file.RequireZones(source.path, winter)
 		if isRefused := err != nil; isRefused != test.wantRefusal {
-			t.Errorf("%s: requireZones = %v, want a refusal: %v", name, err, test.wantRefusal)
+			t.Errorf("%s: RequireZones = %v, want a refusal: %v", name, err, test.wantRefusal)
 		}
-	}
-}
-
-func TestMissingZoneErrorOnAHostWhoseZoneHasNoName(t *testing.T) {
-	text := missingZoneError(time.FixedZone("Local", 3600)).Error()
-	if !strings.Contains(text, "CRON_TZ=ZONE\n") {
-		t.Errorf("the error lacks a placeholder for the zone:\n%s", text)
 	}
 }
 
