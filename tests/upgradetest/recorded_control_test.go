@@ -127,7 +127,7 @@ func (r recordedStore) checkJobs() {
 	r.check("ForAll in Pauses of long", only(r, "Pauses of long", job("long").Pauses).ForAll, r.isSince("0.4.0"))
 	r.check("ForAll in Pauses of report", only(r, "Pauses of report", job("report").Pauses).ForAll, false)
 	if r.isSince("0.17.0") {
-		r.check("OneOffCatchUp of once", job("once").Definition.OneOffCatchUp, 7*24*time.Hour)
+		r.check("ExtendedCatchUp of once", job("once").Definition.ExtendedCatchUp, 7*24*time.Hour)
 	}
 
 	got := job("report").Definition

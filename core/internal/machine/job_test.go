@@ -10,7 +10,7 @@ import (
 
 func TestDefaultsAndDefinitionCoverEveryTimingSetting(t *testing.T) {
 	definition := func(timing jobspec.Timing) control.Definition {
-		d, _ := (&JobSpec{Schedule: jobspec.Manual, jobPolicy: &jobPolicy{Timing: timing}}).Definition()
+		d, _ := Registration{spec: JobSpec{Schedule: jobspec.Manual, jobPolicy: &jobPolicy{Timing: timing}}}.Definition()
 		return d
 	}
 
@@ -21,7 +21,7 @@ func TestDefaultsAndDefinitionCoverEveryTimingSetting(t *testing.T) {
 			t.Errorf("jobs do not inherit Options.Timing.%s; add the field to Timing.WithDefaults", field.Name)
 		}
 		if d := definition(changed); !d.Differs(definition(jobspec.Timing{})) {
-			t.Errorf("a change of Timing.%s is not stored; add the field to control.Definition and JobSpec.Definition", field.Name)
+			t.Errorf("a change of Timing.%s is not stored; add the field to control.Definition and Registration.Definition", field.Name)
 		}
 	}
 }

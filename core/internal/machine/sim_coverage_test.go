@@ -27,8 +27,8 @@ type simCoverage struct {
 	StartsConfirmedFirst, GrantsGivenBack, Timeouts, Panics                                              int
 
 	// Owed slots.
-	Missed, RenewedAfterOutage, Probes, OneOffsDelayed, StartsAfterPause int
-	VerdictsPaused, VerdictsOverlapped, VerdictsMissed, VerdictsDelayed  int
+	Missed, RenewedAfterOutage, Probes, OneOffsDelayed, NightsCaughtUp, StartsAfterPause int
+	VerdictsPaused, VerdictsOverlapped, VerdictsMissed, VerdictsDelayed                  int
 
 	// Shutdowns.
 	FinalGraces, FailuresHandedOver int

@@ -69,6 +69,9 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 			p.maxRuns[i] = 1 + r.IntN(2)
 		}
 	}
+	if seedHasNightlyJob(seed) {
+		p.addNightlyJob(r)
+	}
 	return p
 }
 

@@ -56,7 +56,11 @@ func TestCause(t *testing.T) {
 		slowBefore = func(f *fixture) { f.before.StartedAt = f.before.EndedAt - (90 * time.Minute).Milliseconds() }
 		failBefore = func(f *fixture) { f.before.Status = store.StatusFailed }
 		catchUp    = func(f *fixture) { f.Record.Definition.CatchUp = 30 * time.Minute }
-		noMaxRuns  = func(f *fixture) {
+		extended   = func(f *fixture) {
+			f.Record.Definition.ExtendedCatchUp = 30 * time.Minute
+			f.Record.Definition.NoMaxRuns = true
+		}
+		noMaxRuns = func(f *fixture) {
 			catchUp(f)
 			f.Record.Definition.NoMaxRuns = true
 		}
@@ -97,6 +101,10 @@ func TestCause(t *testing.T) {
 		"crashed, no holder since the resume": {"1 01:35", []change{crashed, pause("01:02", on("01:30"))}, "waiting missed 01:00"},
 		"just handed over":                    {"1 01:05", []change{handedOver}, "waiting"},
 		"handed over, no holder":              {"1 01:06", []change{handedOver}, "waiting missed 01:00"},
+
+		"extended catch-up, just overdue":    {"1 02:04", []change{extended}, "waiting"},
+		"extended catch-up, alerts as usual": {"1 02:05", []change{extended}, "waiting missed 02:00"},
+		"extended catch-up, just resumed":    {"1 02:16", []change{extended, pause("02:01", on("02:10"))}, "waiting"},
 
 		"no MaxRuns, just overdue":          {"1 02:06", []change{noMaxRuns}, "waiting"},
 		"no MaxRuns, overdue":               {"1 02:07", []change{noMaxRuns}, "waiting missed 02:00"},

@@ -391,8 +391,19 @@ func testHealthyFleets(t *testing.T, options core.Options) {
 
 func TestBrokenFleetRaisesAlarm(t *testing.T) {
 	const forever = 1000 * time.Hour
-	wantAlarms(t, "store unreachable around a nightly slot", "01:05 backup missed, 01:11 backup well", func(f *fleet) {
+	wantAlarms(t, "store unreachable around a nightly slot", "01:05 backup missed, 01:06 backup well", func(f *fleet) {
 		f.start(3, f.job("backup", "0 1 * * *", time.Minute))
+		f.watch(59 * time.Minute)
+		f.unreachable.Store(true)
+		f.watch(6 * time.Minute)
+		f.unreachable.Store(false)
+		f.watch(5 * time.Minute)
+	})
+
+	wantAlarms(t, "store unreachable for longer than CatchUp", "01:05 backup missed, 01:11 backup well", func(f *fleet) {
+		backup := f.job("backup", "0 1 * * *", time.Minute)
+		backup.Timing.CatchUp = 5 * time.Minute
+		f.start(3, backup)
 		f.watch(59 * time.Minute)
 		f.unreachable.Store(true)
 		f.watch(6 * time.Minute)
