@@ -18,9 +18,14 @@ const Mask = "[secret]"
 // span is the position of a secret in a text, in bytes. end is exclusive.
 type span struct{ start, end int }
 
-// Passwords returns text without the passwords of its URLs and connection strings.
+// Passwords returns text without the passwords and tokens of its URLs and connection strings.
 func Passwords(text string) string {
-	return mask(text, findPasswords(text))
+	return mask(text, findCredentials(text))
+}
+
+// findCredentials returns the positions of the secrets that can be recognized from text alone.
+func findCredentials(text string) []span {
+	return slices.Concat(findPasswords(text), findTokens(text))
 }
 
 // mask replaces the spans of text. Spans that overlap or touch get one mask, so that no secret

@@ -46,7 +46,7 @@ func Encodings(secret string) []string {
 // the command's variables as NAME=value. If lacksStart is set, text may begin inside a secret, so
 // Output also drops as much of the first line as a secret can fill.
 func Output(text string, env []string, lacksStart bool) string {
-	spans := findPasswords(text)
+	spans := findCredentials(text)
 	longest := maxPasswordBytes
 	for _, entry := range env {
 		name, value, _ := strings.Cut(entry, "=")
