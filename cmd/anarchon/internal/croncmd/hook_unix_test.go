@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/shell"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/jobs/control"
@@ -63,6 +64,30 @@ func TestHookReportsEveryFailureOfABurst(t *testing.T) {
 	}
 	if lines := strings.Count(string(text), "\n"); lines != 1000 || len(slots) != 1000 {
 		t.Errorf("%d reports of %d slots, want 1000 of each; log:\n%s", lines, len(slots), log)
+	}
+}
+
+func TestHookReceivesNoSecrets(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "report")
+	env := []string{"PATH=" + os.Getenv("PATH"), "OUT=" + path}
+	h := newFailureReporter(newTestHook(t, onFailure, `{ cat; env; } >"$OUT"`, env, io.Discard), nil, nil)
+
+	failed := h.runner.Run(t.Context(), shell.Command{
+		Script: `echo "sent $API_TOKEN"; echo db://app:hunter2@db >&2; exit 1`,
+		Env:    []string{"API_TOKEN=hunter-1"},
+	})
+	wrapped := errors.Join(errors.New("password=hunter3"), failed)
+	h.notify(supervision.Notice{Kind: supervision.Failed, Job: "job", Err: wrapped, Returned: failed})
+	h.finish(time.Now().Add(time.Hour))
+
+	got, _ := os.ReadFile(path)
+	for _, want := range []string{"password=[secret]", "sent [secret]", "db://app:[secret]@db"} {
+		if !strings.Contains(string(got), want) {
+			t.Errorf("want %q in:%s", want, got)
+		}
+	}
+	if strings.Contains(string(got), "hunter") {
+		t.Errorf("want no secret in:%s", got)
 	}
 }
 

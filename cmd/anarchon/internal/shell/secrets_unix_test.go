@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-func TestErrorOmitsSecretsButLogAndHooksDoNot(t *testing.T) {
+func TestErrorOmitsSecretsButLogDoesNot(t *testing.T) {
 	f := newFixture(t)
-	err := f.run(Command{Script: `echo "$API_TOKEN for db://app:hunter2@db: refused" >&2; exit 1`, Env: []string{"API_TOKEN=t0ken\x01-1"}})
+	err := f.run(Command{Script: `m="$API_TOKEN for db://app:hunter2@db: refused"; echo "$m"; echo "$m" >&2; exit 1`, Env: []string{"API_TOKEN=t0ken\x01-1"}})
 
 	failed, ok := errors.AsType[*Error](err)
 	if !ok {
@@ -20,7 +20,12 @@ func TestErrorOmitsSecretsButLogAndHooksDoNot(t *testing.T) {
 	if want := "exit status 1; stderr: [secret] for db://app:[secret]@db: refused"; err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	if want := `t0ken\x01-1 for db://app:hunter2@db: refused`; failed.Stderr != want {
+
+	const want = "[secret] for db://app:[secret]@db: refused"
+	if failed.Stdout != want {
+		t.Errorf("Stdout = %s, want %s", failed.Stdout, want)
+	}
+	if failed.Stderr != want {
 		t.Errorf("Stderr = %s, want %s", failed.Stderr, want)
 	}
 	f.wantLogged("hunter2")
