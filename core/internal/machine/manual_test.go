@@ -11,9 +11,9 @@ import (
 // TestRecognizesOwnManualRuns checks that an instance recognizes its own manual runs even if the
 // store truncates the requester's name.
 func TestRecognizesOwnManualRuns(t *testing.T) {
-	for n := 1; n <= store.MaxNameBytes; n++ {
+	for n := 1; n <= control.MaxInstanceBytes; n++ {
 		m := &Machine{Config: Config{Instance: strings.Repeat("é", n/2) + strings.Repeat("a", n%2)}}
-		for holder, want := range map[string]bool{m.Instance: true, control.FormatHolder(m.Instance, "kim", 0): true, m.Instance + "2": false, "b": false} {
+		for holder, want := range map[string]bool{m.Instance: true, control.FormatHolder(m.Instance, "kim", 0): true, m.Instance + "2": false, m.Instance + ",": false, "b": false} {
 			if m.isOwnHolder(holder) != want {
 				t.Fatalf("instance name of %d bytes: isOwnHolder(%q) = %t; want the opposite", n, holder, !want)
 			}

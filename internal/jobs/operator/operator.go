@@ -26,6 +26,8 @@ type Operator struct {
 	OnProgress func(done, total int)
 	// AckTimeout is how long Cancel waits for an acknowledgement. 0 means [DefaultAckTimeout].
 	AckTimeout time.Duration
+
+	skipsSlot bool // set by Skip
 }
 
 // Validate returns a [store.InvalidError] if Who or Why cannot be stored.

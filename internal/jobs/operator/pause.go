@@ -55,7 +55,7 @@ func (o Operator) PauseMatches(ctx context.Context, jobs, named []string, length
 		return nil, err
 	}
 
-	req := store.PauseRequest{Until: pauseUntil(now, length), By: o.Who, Why: o.Why}
+	req := o.requestByName(pauseUntil(now, length))
 	named = distinct(named)
 	var kept []JobPause
 	jobs = slices.DeleteFunc(jobs, func(job string) bool {
@@ -65,7 +65,7 @@ func (o Operator) PauseMatches(ctx context.Context, jobs, named []string, length
 		// A mark, which is the pause that PauseAll gave the job, is always replaced, because ResumeAll
 		// may end it at any time.
 		pausedByName := p.Stands(now) && !p.IsForAll()
-		takesPrecedence := p.Until > req.Until || (p.Until == req.Until && p.By != o.Who)
+		takesPrecedence := p.Until > req.Until || (p.Until == req.Until && p.By != req.By)
 		keep := !isNamed && pausedByName && takesPrecedence
 		if keep {
 			kept = append(kept, JobPause{Job: job, Pause: p, Kept: true})
@@ -87,6 +87,18 @@ func (o Operator) PauseMatches(ctx context.Context, jobs, named []string, length
 	err = (&PartialError{Done: len(updated), Total: len(jobs), Err: err}).orNil()
 	all := append(updated, kept...)
 	return slices.SortedFunc(slices.Values(all), compareJobs), err
+}
+
+// requestByName returns the request that sets a pause by name, or that ends a pause if until is 0.
+func (o Operator) requestByName(until int64) store.PauseRequest {
+	why := control.EscapePauseText(o.Why)
+	switch {
+	case o.skipsSlot:
+		why = skipReason
+	case why == skipReason:
+		why += "." // so that EndSkip leaves the pause alone
+	}
+	return store.PauseRequest{Until: until, By: control.EscapePauseText(o.Who), Why: why}
 }
 
 // ResumeJobs ends the pauses of jobs, and exempts the jobs from an active namespace pause. It is
@@ -119,7 +131,7 @@ func (o Operator) ResumeJobs(ctx context.Context, jobs []string) ([]JobPause, er
 	}
 
 	wereExempted := err == nil && namespacePaused
-	updated, err := o.setPauses(ctx, &window{}, jobs, store.PauseRequest{By: o.Who, Why: o.Why})
+	updated, err := o.setPauses(ctx, &window{}, jobs, o.requestByName(0))
 	for i, u := range updated {
 		if wereExempted && u.Pause.Until <= namespacePause.From { // only the namespace pause applied to the job
 			updated[i].Pause = namespacePause.For(u.Job)
