@@ -32,7 +32,7 @@ func (p *simPlan) handsOverFailures() bool { return p.kind == store.KindLease &&
 
 // maxGrace returns the longest time for which a shutdown leaves a handler uncancelled.
 func (p *simPlan) maxGrace() time.Duration {
-	if p.grace == 0 && p.handsOverFailures() {
+	if p.grace == 0 && !p.supervised {
 		return 3 * time.Second
 	}
 	return p.grace
@@ -46,9 +46,21 @@ func (p *simProcess) sinceStop() time.Duration {
 // not cancelled.
 func (h *simHandler) failsByShutdown() bool {
 	p := h.p
-	mayRestart := p.world.plan.handsOverFailures() && h.r.policy.Timing.MaxAttempts > 1 && h.result != errSimPermanent
+	mayRestart := h.allowsRestart() && !h.overlapsNextSlot() && h.result != errSimPermanent
 	knowsNewerRun := p.world.store.ledgerOf(h.run.Job).newest > h.run.Slot && h.r.isSuperseded(p.instant())
 	return p.stopping && mayRestart && !knowsNewerRun
+}
+
+// allowsRestart reports whether the store and the job's settings let a shutdown restart the run.
+func (h *simHandler) allowsRestart() bool {
+	return h.p.world.plan.handsOverFailures() && h.r.policy.Timing.MaxAttempts > 1
+}
+
+// overlapsNextSlot reports whether the job allows overlaps, and the slot after the handler's is due.
+func (h *simHandler) overlapsNextSlot() bool {
+	next := h.r.job.spec.Schedule.Next(h.run.ScheduledAt)
+	isDue := !next.IsZero() && next.UnixMilli() <= h.p.instant().Millis()
+	return h.r.policy.Timing.Overlap == store.OverlapAllow && isDue
 }
 
 // checkGraceWasGiven verifies that a shutdown does not cancel the handler too early.
@@ -59,7 +71,7 @@ func (h *simHandler) checkGraceWasGiven() {
 
 	plan := h.p.world.plan
 	grace := plan.grace
-	if h.r.policy.Timing.MaxAttempts == 1 {
+	if !h.allowsRestart() || h.overlapsNextSlot() {
 		grace = plan.maxGrace()
 	}
 	if grace > plan.grace {
@@ -79,7 +91,7 @@ func (h *simHandler) checkGraceEnds() {
 
 	grace := p.world.plan.grace
 	hasNewerRun := p.world.store.ledgerOf(h.run.Job).newest > h.run.Slot
-	if h.r.policy.Timing.MaxAttempts == 1 || hasNewerRun {
+	if !h.allowsRestart() || h.overlapsNextSlot() || hasNewerRun {
 		grace = p.world.plan.maxGrace()
 	}
 	if waited := p.sinceStop(); waited >= grace {

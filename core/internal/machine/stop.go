@@ -3,6 +3,8 @@ package machine
 import (
 	"slices"
 	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // finalGrace replaces an unset Options.Grace for a run that no instance would restart. It leaves the
@@ -31,9 +33,7 @@ func (m *Machine) Stop(now Instant) {
 
 	switch {
 	case m.Grace > 0: // Tick cancels the handlers
-	case m.Supervised || !m.hasLeases():
-		// A command has the grace that its daemon was given. On a claim-only store, waiting would
-		// delay the restart of a single instance, and no catch-up would run the slots of that time.
+	case m.Supervised: // a command has the grace that its daemon was given
 		m.cancelAll(now)
 	default:
 		m.cancelRestartable(now)
@@ -48,7 +48,7 @@ func (m *Machine) cancelRestartable(now Instant) {
 	for _, a := range m.runningAttempts() {
 		switch {
 		case a.cause != nil: // already cancelled
-		case a.isRestartable(now):
+		case m.isRestartable(now, a):
 			m.stopHandler(now, a)
 		default:
 			m.graceEnd = now.Mono.Add(finalGrace)
@@ -61,9 +61,22 @@ func (m *Machine) stopHandler(now Instant, a *Attempt) {
 	a.onTimer(m, now)
 }
 
-// isRestartable reports whether a lease store would restart a's run if its handler were interrupted now.
-func (a *Attempt) isRestartable(now Instant) bool {
-	return a.policy.Timing.MaxAttempts > 1 && !a.isSuperseded(now)
+// isRestartable reports whether a's run would restart if its handler were interrupted now. If not, the
+// handler gets finalGrace, and an error that it returns before it is cancelled is a failure.
+func (m *Machine) isRestartable(now Instant, a *Attempt) bool {
+	allowsTakeover := m.hasLeases() && a.policy.Timing.MaxAttempts > 1
+	return allowsTakeover && !a.isSuperseded(now) && !m.mayBeSuperseded(now, a)
+}
+
+// mayBeSuperseded reports whether a newer run can have started beside a's. A stopping instance learns
+// of no grants, so it assumes that another instance starts the next slot when that slot is due.
+func (m *Machine) mayBeSuperseded(now Instant, a *Attempt) bool {
+	if a.policy.Timing.Overlap != store.OverlapAllow {
+		return false
+	}
+
+	next := m.nextSlot(a.job, a.slot)
+	return next != noSlot && next <= now.Millis()
 }
 
 // handsOverFailure reports whether an error hands a's run over although its handler was not cancelled.
@@ -73,7 +86,7 @@ func (a *Attempt) isRestartable(now Instant) bool {
 // A run that cannot restart stays failed, so that the failure is reported and can be retried.
 func (m *Machine) handsOverFailure(now Instant, a *Attempt) bool {
 	serviceHasEnded := m.stopping && !m.Supervised // a crontab's command has no access to that context
-	return serviceHasEnded && m.hasLeases() && a.isRestartable(now) && !a.isFinal
+	return serviceHasEnded && m.isRestartable(now, a) && !a.isFinal
 }
 
 // releaseUnstartedGrants hands over the job's attempts whose handlers have not started. An attempt

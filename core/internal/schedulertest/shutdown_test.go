@@ -2,6 +2,7 @@ package schedulertest
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/jobs/supervision"
 	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
@@ -139,7 +141,8 @@ func TestShutdownWithoutGrace(t *testing.T) {
 		"one attempt, short":    {attempts: 1, left: 2 * time.Second, wantTook: 2 * time.Second},
 		"one attempt, long":     {attempts: 1, left: time.Minute, wantTook: 3 * time.Second, wantResult: core.ErrStopped},
 		"one attempt, Grace 1s": {attempts: 1, left: time.Minute, grace: time.Second, wantTook: time.Second, wantResult: core.ErrStopped},
-		"claim-only":            {claimOnly: &model.ClaimOnly{}, attempts: 1, left: time.Second, wantResult: core.ErrStopped},
+		"claim-only, short":     {claimOnly: &model.ClaimOnly{}, left: time.Second, wantTook: time.Second},
+		"claim-only, long":      {claimOnly: &model.ClaimOnly{}, left: time.Minute, wantTook: 3 * time.Second, wantResult: core.ErrStopped},
 		"anarchon cron":         {mode: &supervision.Mode{}, attempts: 1, left: time.Second, wantResult: core.ErrStopped},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -197,4 +200,67 @@ func TestFailureOfARunThatCannotRestartIsReported(t *testing.T) {
 		w.runUntil(service, core.Options{}, job)
 		w.wantHistory("job", "1h0m0s/1 failed, 2h0m0s/1 interrupted handed-over")
 	})
+}
+
+// TestFailureBesideANewerRunIsReported fails a run during Grace, after a peer has started the next slot.
+func TestFailureBesideANewerRunIsReported(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		job := hourly(func(_ context.Context, run core.Run) error {
+			if run.ScheduledAt.Hour() != 1 {
+				return nil
+			}
+			at(2*time.Hour + time.Minute)
+			return errors.New("disk full")
+		})
+		job.Timing.Overlap = core.OverlapAllow
+		holder := w.start(core.Options{Grace: 5 * time.Minute}, job)
+
+		at(2*time.Hour - time.Minute)
+		w.start(core.Options{}, job)
+		holder.stop()
+		ok(t, <-holder.err)
+
+		at(2*time.Hour + 2*time.Minute)
+		w.wantHistory("job", "1h0m0s/1 failed, 2h0m0s/1 success")
+		if failures := eventsOf[core.Failed](holder); len(failures) != 1 {
+			t.Errorf("Failed events = %v, want one", failures)
+		}
+	})
+}
+
+// TestPeerCompletesARunThatTheShutdownBroke checks that neither the time nor the type of an error during
+// Grace prevents a handover.
+func TestPeerCompletesARunThatTheShutdownBroke(t *testing.T) {
+	for name, c := range map[string]struct {
+		after time.Duration // from the start of the shutdown to the error
+		err   error
+	}{
+		"a child process exits slowly":    {5 * time.Second, errors.New("signal: terminated")},
+		"the service closes its pool":     {10 * time.Second, sql.ErrConnDone},
+		"a client hides the cancellation": {time.Millisecond, errors.New("rpc error: code = Canceled")},
+	} {
+		for _, overlap := range []store.Overlap{core.OverlapSkip, core.OverlapAllow} {
+			t.Run(fmt.Sprint(name, ", ", overlap), func(t *testing.T) {
+				inWorld(t, func(t *testing.T, w *world) {
+					const shutdown = time.Hour + time.Minute
+					job := hourly(func(_ context.Context, run core.Run) error {
+						if run.Attempt > 1 {
+							return nil
+						}
+						at(shutdown + c.after)
+						return c.err
+					})
+					job.Timing.Overlap = overlap
+					holder := w.start(core.Options{Grace: 25 * time.Second}, job)
+
+					at(shutdown)
+					w.start(core.Options{}, job)
+					holder.stop()
+
+					at(shutdown + time.Minute)
+					w.wantHistory("job", "1h0m0s/1 interrupted handed-over, 1h0m0s/2 success")
+				})
+			})
+		}
+	}
 }
