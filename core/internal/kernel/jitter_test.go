@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"math"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -58,6 +59,12 @@ func TestDelayStaysWithinItsSlot(t *testing.T) {
 }
 
 func TestDelaysAreUniform(t *testing.T) {
+	for _, jitter := range []time.Duration{testJitter, 5 * time.Second, 25 * time.Second, time.Hour} {
+		t.Run(jitter.String(), func(t *testing.T) { checkDelaysAreUniform(t, jitter) })
+	}
+}
+
+func checkDelaysAreUniform(t *testing.T, jitter time.Duration) {
 	const want = 1000
 	const tolerance = 185 // six standard deviations
 
@@ -65,8 +72,8 @@ func TestDelaysAreUniform(t *testing.T) {
 	seed := random.Uint64()
 	var drawn [20]int
 	for i := range int64(len(drawn) * want) {
-		delay := Jitter(random, seed, i*minuteMs, testJitter)
-		drawn[delay*time.Duration(len(drawn))/testJitter]++
+		delay := Jitter(random, seed, i*minuteMs, jitter)
+		drawn[delay*time.Duration(len(drawn))/jitter]++
 	}
 
 	if slices.Min(drawn[:]) < want-tolerance || slices.Max(drawn[:]) > want+tolerance {
@@ -93,7 +100,71 @@ func TestClaimsOfASlotFormFiveBatches(t *testing.T) {
 	}
 }
 
+// distinctDelays returns the delays, in order, that one instance draws for many jobs of one slot.
+func distinctDelays(random *rand.Rand, jitter time.Duration, jobs int) []time.Duration {
+	seed := random.Uint64()
+	delays := make([]time.Duration, jobs)
+	for i := range delays {
+		delays[i] = Jitter(random, seed, minuteMs, jitter)
+	}
+
+	slices.Sort(delays)
+	return slices.Compact(delays)
+}
+
+func TestBatchesGrowWithTheJitter(t *testing.T) {
+	for _, tt := range []struct {
+		jitter      time.Duration
+		wantBatches int
+		wantSpreads bool
+	}{
+		{250 * time.Millisecond, 5, false},
+		{testJitter, 5, false},
+		{4*time.Second - 1, 5, false},
+		{4 * time.Second, 10, true},
+		{25 * time.Second, 60, true},
+		{5 * time.Minute, 750, true},
+	} {
+		if got := len(distinctDelays(newRandom(t), tt.jitter, 100*tt.wantBatches)); got != tt.wantBatches {
+			t.Errorf("a jitter of %v has %d batches, want %d", tt.jitter, got, tt.wantBatches)
+		}
+		if got := SpreadsRuns(tt.jitter); got != tt.wantSpreads {
+			t.Errorf("SpreadsRuns(%v) = %t, want %t", tt.jitter, got, tt.wantSpreads)
+		}
+	}
+}
+
+func TestBatchesCoverAnyJitter(t *testing.T) {
+	const maxGap = 2 * time.Second // two adjacent batches of the widest step
+
+	random := newRandom(t)
+	for range 50 {
+		jitter := time.Second + drawDuration(random, 2*time.Minute)
+		previous := time.Duration(0)
+		for _, delay := range append(distinctDelays(random, jitter, 30_000), jitter) {
+			if delay-previous > maxGap {
+				t.Fatalf("a jitter of %v has no batch from %v to %v, want one every %v", jitter, previous, delay, maxGap)
+			}
+			previous = delay
+		}
+	}
+}
+
+func TestLongestJitterDoesNotOverflow(t *testing.T) {
+	for _, delay := range distinctDelays(newRandom(t), math.MaxInt64, 1000) {
+		if delay < 0 {
+			t.Fatalf("Jitter = %v, want no negative delay", delay)
+		}
+	}
+}
+
 func TestInstancesShareTheJobsOfASlot(t *testing.T) {
+	for _, jitter := range []time.Duration{testJitter, 25 * time.Second} {
+		t.Run(jitter.String(), func(t *testing.T) { checkInstancesShareJobs(t, jitter) })
+	}
+}
+
+func checkInstancesShareJobs(t *testing.T, jitter time.Duration) {
 	const jobs, slots = 100, 300
 	const slotTolerance, totalTolerance = 30, 600 // about six standard deviations
 
@@ -104,7 +175,7 @@ func TestInstancesShareTheJobsOfASlot(t *testing.T) {
 		for range jobs {
 			var delays []time.Duration
 			for instance := range uint64(len(total)) {
-				delays = append(delays, Jitter(random, instance, slot*minuteMs, testJitter))
+				delays = append(delays, Jitter(random, instance, slot*minuteMs, jitter))
 			}
 			won[slices.Index(delays, slices.Min(delays))]++
 		}
