@@ -135,11 +135,14 @@ func anotherRestarts() *Scenario {
 }
 
 func runnerStops() *Scenario {
+	// The job must outlast the time that core gives a run on a claim-only store.
+	const finalGrace = 3 * time.Second
+
 	return &Scenario{
 		ID:    5,
 		Name:  "runner-stops",
 		Title: "The holder stops gracefully",
-		Jobs:  func(t Timing) []hostprog.Job { return once(t.Lease) },
+		Jobs:  func(t Timing) []hostprog.Job { return once(t.Lease + finalGrace) },
 		Script: func(t Timing) []Step {
 			return script(
 				startBefore("A", "B", "C"),
