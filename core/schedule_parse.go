@@ -114,7 +114,9 @@ func parseCron(text string, loc *time.Location) (Schedule, error) {
 	if err != nil {
 		return nil, err
 	}
-	if prefix := s.Location().String(); prefix != name {
+
+	suffix := cron.MustParse("@daily", loc).Location().String() // differs from name for time.Local
+	if prefix := s.Location().String(); prefix != suffix {
 		return nil, fmt.Errorf("schedule %s names two time zones, %s and %s; remove one", quoteStart(text), prefix, name)
 	}
 	return s, nil

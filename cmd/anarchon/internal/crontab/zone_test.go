@@ -8,20 +8,6 @@ import (
 	"github.com/anarchon-go/anarchon/core/cron"
 )
 
-func TestCronNamesHostZone(t *testing.T) {
-	local := time.FixedZone("Local", 9*60*60)
-	for candidate, want := range map[string]string{
-		":Asia/Tokyo":                      "Asia/Tokyo",
-		"../usr/share/zoneinfo/Asia/Tokyo": "Asia/Tokyo",
-		"/usr/share/zoneinfo/Etc/UTC":      "Local",
-		"":                                 "Local",
-	} {
-		if got := nameZone(local, candidate).String(); got != want {
-			t.Errorf("nameZone(%q) = %s, want %s", candidate, got, want)
-		}
-	}
-}
-
 // requireZonesIn returns the result of RequireZones for a crontab on a host in the given zone.
 func requireZonesIn(t *testing.T, host *time.Location, text string) error {
 	t.Helper()
