@@ -3,6 +3,8 @@ package schedulertest
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -112,7 +114,7 @@ func TestNightlyJobThatWasNotDeployedKeepsFiveMinutes(t *testing.T) {
 	}
 }
 
-func TestRestartKeepsRunsWithinALongJitter(t *testing.T) {
+func TestRestartKeepsRunsSpreadWithinALongJitter(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		var jobs []core.Job
 		for i := range 60 {
@@ -130,5 +132,13 @@ func TestRestartKeepsRunsWithinALongJitter(t *testing.T) {
 
 		at(2 * time.Hour)
 		w.wantRuns(len(jobs), 0)
+
+		startsAt := map[time.Time]int{}
+		for _, run := range w.ran() {
+			startsAt[run.begin]++
+		}
+		if burst := slices.Max(slices.Collect(maps.Values(startsAt))); burst > 5 {
+			t.Errorf("%d runs started together, want them spread", burst)
+		}
 	})
 }
