@@ -1,6 +1,7 @@
 package natsstore
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -130,5 +131,20 @@ func TestClusterWarnings(t *testing.T) {
 			t.Errorf("NATS %s, %d replicas: the warnings must recommend sync_interval: always, and not replicas as an alternative:\n%s",
 				c.version, c.replicas, said)
 		}
+	}
+}
+
+// A timeout shows no election, and callTimeout does not apply to the set-up.
+func TestTimeoutNamesItsRemedy(t *testing.T) {
+	read := setUpOrReadError("list the subjects", context.DeadlineExceeded)
+	if !strings.Contains(read.Error(), "raise the option callTimeout") {
+		t.Errorf("error of a read = %q, want the advice to raise callTimeout", read)
+	}
+	if strings.Contains(read.Error(), "cluster") {
+		t.Errorf("error of a read = %q, want no blame on a cluster", read)
+	}
+
+	if setUp := withSetUpRemedy(stripClass(read)); strings.Contains(setUp.Error(), "callTimeout") {
+		t.Errorf("error of the set-up = %q, want no callTimeout in it", setUp)
 	}
 }
