@@ -115,6 +115,19 @@ func TestLinksOneLibrary(t *testing.T) {
 	}
 }
 
+// With the tag anarchon_nodriver, the backend registers no driver "sqlite", and uses the program's.
+func TestProgramSuppliesDriver(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds two programs")
+	}
+	tier.Slow(t, "builds two programs")
+
+	const tags = "anarchon_modernc,anarchon_nodriver" // the first selects the files of a build without cgo
+	path := filepath.Join(t.TempDir(), "jobs.db")
+	startService(t, buildService(t, tags), path)("start", "imports no driver")
+	startService(t, buildService(t, tags+",imports_modernc"), path)("start", "{driver sqlite}")
+}
+
 func buildService(t *testing.T, tags string) string {
 	t.Helper()
 	return proc.Program{Package: "./testdata/libraries", Flags: []string{"-tags=" + tags}}.Build(t, "service")

@@ -32,7 +32,7 @@ type connection struct {
 
 // connect opens a connection without modifying the file. The caller must retry on SQLITE_BUSY.
 func connect(l *location, params string) (*connection, error) {
-	db, err := sql.Open(driver.Name(), l.uri(params+noBusyTimeout))
+	db, err := driver.Open(l.uri(params + noBusyTimeout))
 	if err != nil {
 		return nil, err
 	}

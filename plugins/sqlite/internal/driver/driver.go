@@ -1,6 +1,6 @@
 // Package driver links one SQLite library into the program and hides which one it is:
 // github.com/mattn/go-sqlite3 with cgo, and modernc.org/sqlite without cgo or with the build
-// tag anarchon_modernc.
+// tag anarchon_modernc. The tag anarchon_nodriver leaves the import of the latter to the program.
 package driver
 
 import (
@@ -40,6 +40,15 @@ func Name() string {
 		return Modernc
 	}
 	return Mattn
+}
+
+// Open opens a database with the driver that [Name] returns.
+func Open(uri string) (*sql.DB, error) {
+	if Linked == Modernc && Name() != Modernc {
+		return nil, errors.New(`the program was built with the tag anarchon_nodriver, but imports no driver "sqlite"; ` +
+			"import github.com/glebarez/go-sqlite, or build without the tag")
+	}
+	return sql.Open(Name(), uri)
 }
 
 // Code returns the extended result code of err, or 0 if err does not come from SQLite.
