@@ -152,6 +152,25 @@ func TestAttentionRetriesAFailedReportWhileItsCauseHolds(t *testing.T) {
 	}
 }
 
+func TestAttentionReceivesNoSecrets(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "report")
+	env := []string{"PATH=" + os.Getenv("PATH"), "OUT=" + path}
+	h := &attentionReporter{hook: newTestHook(t, onAttention, `{ cat; env; } >"$OUT"`, env, io.Discard)}
+	h.setLine(crontab.Job{Name: "job"})
+
+	found := overview.Finding{Job: "job", Cause: overview.Blocked, Detail: "clone https://hunter2@host/app"}
+	h.update([]overview.Finding{found}, []core.JobStatus{{Name: "job"}})
+	h.tasks.Wait()
+
+	got, _ := os.ReadFile(path)
+	if want := "https://[secret]@host/app"; !strings.Contains(string(got), want) {
+		t.Errorf("want %q in:%s", want, got)
+	}
+	if strings.Contains(string(got), "hunter2") {
+		t.Errorf("want no secret in:%s", got)
+	}
+}
+
 func TestAttentionReportsEachNewCauseOfItsOwnLines(t *testing.T) {
 	var log strings.Builder
 	path := filepath.Join(t.TempDir(), "reports")
