@@ -66,6 +66,21 @@ func TestNightlyJobOutlastsAnOutage(t *testing.T) {
 	})
 }
 
+func TestNightlyJobThatIsReplacedOutlastsAnOutage(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		in := w.start(core.Options{}, w.nightly())
+		at(50 * time.Minute)
+		in.link.set(cut)
+		at(70 * time.Minute)
+		ok(t, in.Replace(w.nightly()))
+		at(80 * time.Minute)
+		in.link.set(whole)
+
+		time.Sleep(time.Minute)
+		w.wantHistory("job", "1h0m0s/1 success")
+	})
+}
+
 func TestNightlyJobThatWasNotDeployedKeepsFiveMinutes(t *testing.T) {
 	other := core.Job{Name: "other", Schedule: core.Manual, Handler: func(context.Context, core.Run) error { return nil }}
 
@@ -86,6 +101,15 @@ func TestNightlyJobThatWasNotDeployedKeepsFiveMinutes(t *testing.T) {
 			w.pauseAll(0)
 			at(70 * time.Minute)
 			w.resumeAll()
+		},
+		"paused by name over the slot, and again later": func(w *world) {
+			w.register(w.st, w.nightly())
+			kim := operator.Operator{Store: w.st, Who: "kim", Why: "migration"}
+			for _, length := range []time.Duration{40 * time.Minute, time.Minute} {
+				_, err := kim.Pause(w.t.Context(), "job", length)
+				ok(w.t, err)
+				time.Sleep(length + time.Minute)
+			}
 		},
 		"forgotten": func(w *world) {
 			w.register(w.st, w.nightly())
