@@ -49,14 +49,15 @@ func (p *simPlan) addNightlyJob(r *rand.Rand) {
 	}
 }
 
-// loseNight keeps all instances from running the nightly slot on time. It does nothing unless the slot is
+// loseNight keeps all instances from running the nightly slot on time. It strikes once, when the slot is
 // due within three minutes.
 func loseNight(w *simWorld, r *rand.Rand) {
 	l := w.store.ledgerOf("nightly")
 	now := store.Time(w.store.now())
-	if l.schedule.Next(now).Sub(now) > 3*time.Minute || w.store.down() {
+	if l.schedule.Next(now).Sub(now) > 3*time.Minute || w.store.down() || w.faults.hasLostNight {
 		return
 	}
+	w.faults.hasLostNight = true
 
 	length := between(r, 8*time.Minute, 50*time.Minute)
 	switch r.IntN(3) {
