@@ -19,12 +19,17 @@ func (o Operator) Skip(ctx context.Context, job string, length time.Duration) er
 	return err
 }
 
+// IsSkipBy reports whether who has set p with [Operator.Skip].
+func IsSkipBy(p store.Pause, who string) bool {
+	return p.Why == skipReason && p.By == control.EscapePauseText(who)
+}
+
 // EndSkip ends the pause that skips the next slot on behalf of r, a request that was closed without a
 // run. It leaves every other pause alone. An error matches [store.ErrUnknown].
 func (o Operator) EndSkip(ctx context.Context, r control.Request) error {
 	state, now, err := State(ctx, o.Store, r.Job)
 	p := state.Pause
-	isSkip := p.Stands(now) && p.Why == skipReason && p.By == control.EscapePauseText(r.Who)
+	isSkip := p.Stands(now) && IsSkipBy(p, r.Who)
 	startedWithRequest := r.ID <= p.From && p.From <= r.ClosedAt
 	if err == nil && isSkip && startedWithRequest {
 		// Do not use Resume, which would also exempt the job from a pause of all jobs.

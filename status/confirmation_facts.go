@@ -1,0 +1,109 @@
+package status
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/jobs/operator"
+)
+
+// This file holds the one rule for outdated forms: a form overrides only what it has shown.
+//
+// A form lists the facts that its action would override, and sends their digests. For example, kim opens
+// "Pause all", and lee then exempts the job "mail". Kim's submission builds the form again, which now has
+// the fact that "mail" is exempt. The submission lacks that digest, so nothing is done, and kim sees the
+// form with that fact marked. A fact that has ended, or that the visitor's own submission has caused, is no
+// obstacle, so a double click succeeds. No instance keeps any state.
+//
+// A new form gets the rule by calling addFact. The check is not atomic with the action. Manual runs are also
+// guarded by "One run" in package operator, which is atomic.
+
+// fieldSeen holds the digests. A request without the field, as a script may send it, is not checked.
+const fieldSeen = "seen"
+
+const errUnseen = operator.Refusal("the form did not show what is marked as new below; check it, and submit the form again")
+
+// fact is something that an action overrides, ends or repeats. Its text must not depend on the current time.
+type fact struct {
+	effect
+	IsNew bool `json:"-"` // the submitted form did not show the fact
+
+	version int64 // distinguishes facts that read the same
+	// isCovered reports whether op may act without having seen the fact, because op's own submission would
+	// cause the fact, or because every form announces it. It is nil if no visitor may.
+	isCovered func(op operator.Operator) bool
+}
+
+func (f *fact) digest() string { return tagOf(fmt.Appendf(nil, "%q %d %d", f.Text, f.At, f.version)) }
+
+// addFact is like addEffect for a fact.
+func (form *confirmation) addFact(at int64, format string, args ...any) *fact {
+	f := &fact{effect: effect{Text: fmt.Sprintf(format, args...), At: at}}
+	form.Facts = append(form.Facts, f)
+	return f
+}
+
+// requestedBy returns the isCovered of a manual run. requester may end with a reason.
+func requestedBy(requester string) func(operator.Operator) bool {
+	return func(op operator.Operator) bool { return requester == op.Who || requester == op.String() }
+}
+
+// Seen returns the value of fieldSeen.
+func (form *confirmation) Seen() string {
+	var digests []string
+	for _, f := range form.Facts {
+		digests = append(digests, f.digest())
+	}
+	return strings.Join(digests, " ")
+}
+
+// markNewFacts marks and returns the facts that a submitted form did not show.
+func (form *confirmation) markNewFacts(sent url.Values) (marked []*fact) {
+	seen := strings.Fields(sent.Get(fieldSeen))
+	for _, f := range form.Facts {
+		f.IsNew = sent.Has(fieldSeen) && !slices.Contains(seen, f.digest())
+		if f.IsNew {
+			marked = append(marked, f)
+		}
+	}
+	return marked
+}
+
+// checkFacts returns errUnseen if the submitted form is outdated.
+func (h *handler) checkFacts(r *http.Request, op operator.Operator, query url.Values) error {
+	if !r.PostForm.Has(fieldSeen) {
+		return nil
+	}
+
+	form, err := h.readFacts(r, query)
+	if err != nil {
+		return err
+	}
+
+	for _, f := range form.markNewFacts(r.PostForm) {
+		if f.isCovered == nil || !f.isCovered(op) {
+			return errUnseen
+		}
+	}
+	return nil
+}
+
+// readFacts returns a form whose facts are current.
+func (h *handler) readFacts(r *http.Request, query url.Values) (*confirmation, error) {
+	do, job := query.Get("do"), query.Get("job")
+	if job == "" && do != doRepeat {
+		return readFactsOfAllJobs(r.Context(), h.scheduler.Store(), do)
+	}
+
+	h.histories.invalidate(job)
+	form, refresh, err := h.buildConfirmation(r, query)
+	if refresh.err != nil && !errors.Is(refresh.err, store.ErrUnsupported) {
+		return nil, notApplied{refresh.err}
+	}
+	return form, err
+}
