@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -81,19 +82,18 @@ func (h *handler) checkFacts(r *http.Request, op operator.Operator, query url.Va
 	}
 
 	form, err := h.readFacts(r, query)
-	if err != nil {
-		return err
+	if err != nil && !errors.Is(err, store.ErrUnsupported) {
+		return notApplied{err}
 	}
 
-	for _, f := range form.markNewFacts(r.PostForm) {
-		if f.isCovered == nil || !f.isCovered(op) {
-			return errUnseen
-		}
+	isObstacle := func(f *fact) bool { return f.isCovered == nil || !f.isCovered(op) }
+	if form != nil && slices.ContainsFunc(form.markNewFacts(r.PostForm), isObstacle) {
+		return errUnseen
 	}
 	return nil
 }
 
-// readFacts returns a form whose facts are current.
+// readFacts returns a form whose facts are current. With an error, the form may be nil.
 func (h *handler) readFacts(r *http.Request, query url.Values) (*confirmation, error) {
 	do, job := query.Get("do"), query.Get("job")
 	if job == "" && do != doRepeat {
@@ -102,8 +102,5 @@ func (h *handler) readFacts(r *http.Request, query url.Values) (*confirmation, e
 
 	h.histories.invalidate(job)
 	form, refresh, err := h.buildConfirmation(r, query)
-	if refresh.err != nil && !errors.Is(refresh.err, store.ErrUnsupported) {
-		return nil, notApplied{refresh.err}
-	}
-	return form, err
+	return form, cmp.Or(refresh.err, err)
 }
