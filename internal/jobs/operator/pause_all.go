@@ -78,9 +78,9 @@ func (m *marker) checkPauseHolds() error {
 	return nil
 }
 
-// PauseAll pauses the namespace for length, or until it is resumed if length is 0. It extends an
-// active namespace pause and revokes its exemptions, but never shortens it. The error matches
-// [store.ErrUnsupported] if the store keeps no control records.
+// PauseAll pauses the namespace for length, or until it is resumed if length is 0. It joins an active
+// namespace pause (see [control.PausePart]) and revokes its exemptions, but never shortens it. The error
+// matches [store.ErrUnsupported] if the store keeps no control records.
 //
 // PauseAll then marks the known jobs, and waits until every instance has seen the namespace pause,
 // unless the pause or the deadline of ctx ends before that. If ctx is cancelled during the wait, the
