@@ -52,6 +52,12 @@ func TestHoles(t *testing.T) {
 			"overlap 1 04:00 to 1 05:00: 2"},
 		"broken off, and closed by the next": {"0 * * * * UTC", []string{"1 03:00 0s 3h broken", "1 06:00 0s 1m"}, "", false, "1 06:30",
 			"not known 1 04:00 to 1 05:00: 2"},
+		"crashed, and closed before the next": {"0 * * * * UTC", []string{"1 03:00 0s 150m broken", "1 06:00 0s 1m"}, "", false, "1 06:30",
+			"not known 1 04:00 to 1 05:00: 2"},
+		"crashed, and restarted": {"0 * * * * UTC", []string{"1 03:00 0s 150m broken", "1 03:00 150m 200m"}, "", false, "1 06:30",
+			"overlap 1 06:00 to 1 06:00: 1, not known 1 04:00 to 1 05:00: 2"},
+		"handed over, and continued": {"0 * * * * UTC", []string{"1 03:00 0s 65m handed", "1 03:00 66m 80m"}, "", false, "1 04:30",
+			"overlap 1 04:00 to 1 04:00: 1"},
 		"handed over, and nobody was there": {"0 * * * * UTC", []string{"1 02:00 0s 1m", "1 03:00 0s 1m handed", "1 06:00 0s 1m"}, "", false, "1 06:30",
 			"missed 1 04:00 to 1 05:00: 2"},
 		"each day, since today each hour": {"0 * * * * UTC", []string{"1 22:00 0s 1m", "2 22:00 0s 1m", "2 23:00 0s 1m"}, "", false, "3 00:30",
@@ -88,6 +94,10 @@ func TestHoles(t *testing.T) {
 				a.HandedOver = slices.Contains(words, "handed")
 				if a.HandedOver || slices.Contains(words, "broken") {
 					a.Status = store.StatusInterrupted
+				}
+
+				if len(attempts) > 0 && attempts[0].Slot == a.Slot {
+					a.Attempt = attempts[0].Attempt + 1
 				}
 
 				attempts = slices.Insert(attempts, 0, a)

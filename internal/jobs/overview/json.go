@@ -86,7 +86,7 @@ type AttemptJSON struct {
 	Status     store.Status `json:"status"`
 	HandedOver bool         `json:"handedOver"`
 	Started    *time.Time   `json:"started"` // null where the store has no clock
-	Ended      *time.Time   `json:"ended"`   // null while it runs
+	Ended      *time.Time   `json:"ended"`   // null while it runs; after a crash, when the attempt was closed
 	Error      string       `json:"error"`
 	ByHand     bool         `json:"byHand"` // the run was triggered manually
 

@@ -33,11 +33,11 @@ func TestMissedSlotsWithRecords(t *testing.T) {
 			j.Record.Definition.Jitter = 20 * time.Minute
 			j.Record.Definition.MaxLate = 21 * time.Minute
 		}, false, ""},
-		"overlap during a run that was handed over": {func(j *Job) {
+		"during an attempt that is not in the history": {func(j *Job) {
 			j.Last.Attempt = 2
 			j.Last.StartedAt = on("02:10")
 			j.Last.EndedAt = on("02:20")
-		}, false, "overlap 02:00"},
+		}, false, "not known 02:00"},
 		"before the registration":         {func(j *Job) { j.Schedule, j.Record.Definition.Since = "", on("02:10") }, false, "not known 02:00"},
 		"last run shows the schedule":     {func(j *Job) { j.Record.Definition.Since = on("02:10") }, true, "missed 02:00"},
 		"before a change of the schedule": {func(j *Job) { j.Schedule, j.Record.Definition.Since = "0 1 * * * UTC", on("02:10") }, false, ""},
