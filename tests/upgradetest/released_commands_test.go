@@ -134,13 +134,19 @@ func newShell(t *testing.T, v *version, database sharedStore) *shell {
 	}
 }
 
-// try runs a command line that may exit with any code.
-func (sh *shell) try(line string) result {
-	sh.t.Helper()
-	args := append(strings.Fields(line), "-plugin", sh.plugin)
+// withStore appends the flags that select the store to args.
+func (sh *shell) withStore(args ...string) []string {
+	args = append(args, "-plugin", sh.plugin)
 	for option, value := range sh.config {
 		args = append(args, "-config", fmt.Sprintf("%s=%v", option, value))
 	}
+	return args
+}
+
+// try runs a command line that may exit with any code.
+func (sh *shell) try(line string) result {
+	sh.t.Helper()
+	args := sh.withStore(strings.Fields(line)...)
 	if strings.HasPrefix(line, "pause -all") {
 		args = append(args, "-no-wait")
 	}

@@ -73,6 +73,8 @@ type HoleJSON struct {
 
 	ReplacedBy *time.Time `json:"replacedBy,omitempty"` // the slot of the manual run that replaced the slot
 	RepeatedBy *time.Time `json:"repeatedBy,omitempty"` // the slot of the re-run that ran the slot successfully
+
+	Closed *ClosureJSON `json:"closed,omitempty"` // who closed the slots and why
 }
 
 // AttemptJSON is the JSON form of an attempt.
@@ -96,6 +98,8 @@ type AttemptJSON struct {
 	Retry       int        `json:"retry,omitempty"`       // the number of the retry of Slot
 	RetryAt     *time.Time `json:"retryAt,omitempty"`     // when the retry that follows this attempt is due; see [PendingRetry.At]
 	RetryUntil  *time.Time `json:"retryUntil,omitempty"`  // the deadline of that retry, even if a pause outlasts it
+
+	Closed *ClosureJSON `json:"closed,omitempty"` // who closed the failed slot and why
 }
 
 // UnfinishedJSON is the JSON form of an unfinished run.
@@ -162,6 +166,7 @@ func (j *Job) JSON() JobJSON {
 			Slots:      h.Slots,
 			ReplacedBy: timeOrNull(h.ReplacedBy),
 			RepeatedBy: timeOrNull(h.RepeatedBy),
+			Closed:     JSONOfClosure(h.Closure),
 		})
 	}
 	return out
@@ -186,6 +191,7 @@ func (j *Job) AttemptJSON(a store.Attempt) AttemptJSON {
 	requester, rerun := j.Origin(a)
 	out.TriggeredBy = requester
 	out.Rerun = timeOrNull(rerun)
+	out.Closed = JSONOfClosure(j.ClosureOf(a))
 
 	// A retry is stored one millisecond after the run whose failure it follows.
 	if r := j.Retry; r != nil && a.Slot == r.StoredSlot()-1 && a.Status == store.StatusFailed {

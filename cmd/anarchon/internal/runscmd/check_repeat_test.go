@@ -61,8 +61,15 @@ func TestCheckPrintsCommandOnlyWhereItHelps(t *testing.T) {
 				return
 			}
 			command := "anarchon trigger -namespace ops -slot " + c.slot + " mail"
-			if !strings.HasSuffix(errs.String(), "\n  "+command+"\n") {
+			if !strings.Contains(errs.String(), "\n  "+command+"\n") {
 				t.Errorf("standard error is %q, want the line %q", &errs, command)
+			}
+			const closeCommand = "anarchon close -namespace ops mail"
+			if !strings.HasSuffix(errs.String(), "\n  "+closeCommand+"\n") {
+				t.Errorf("standard error is %q, want the line %q", &errs, closeCommand)
+			}
+			if !strings.Contains(asJSON.String(), `"closeCommand":"`+closeCommand+`"`) {
+				t.Errorf("JSON is %s, want the command %q", &asJSON, closeCommand)
 			}
 			if !strings.Contains(asJSON.String(), `"command":"`+command+`"`) {
 				t.Errorf("JSON is %s, want the command %q", &asJSON, command)
