@@ -111,6 +111,7 @@ type slotJSON struct {
 	Verdict  string                 `json:"verdict"`
 	Why      string                 `json:"why"`
 	Attempts []overview.AttemptJSON `json:"attempts"`
+	Closed   *overview.ClosureJSON  `json:"closed,omitempty"`
 }
 
 func jsonOfJob(p *page, refresh refreshResult, slots []overview.Slot, repeats map[int64]int64) any {
@@ -124,6 +125,7 @@ func jsonOfJob(p *page, refresh refreshResult, slots []overview.Slot, repeats ma
 			Verdict:  v.Verdict,
 			Why:      v.Text,
 			Attempts: p.Job.HistoryJSON(s.Attempts, repeats),
+			Closed:   overview.JSONOfClosure(v.Closure),
 		}
 	}
 
