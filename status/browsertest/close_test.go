@@ -6,13 +6,12 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestCloseSlot closes a failed slot with its button, and submits the form again after Back.
+// TestCloseSlot closes a failed slot with its button, and returns to the form with Back.
 func TestCloseSlot(t *testing.T) {
 	address, host := startChromium(t)
 	f := newFixture(t, openTab(t, address), host)
 	f.addRun("mail", "one address bounced")
 
-	// A form that is submitted before its page has loaded replaces that page in the history.
 	const hasForm = `document.querySelector("#why") && document.readyState === "complete"`
 	submit := chromedp.Steps(
 		until(hasForm),
@@ -24,5 +23,6 @@ func TestCloseSlot(t *testing.T) {
 	f.do(chromedp.Navigate(f.url+"?job=mail"), shows("Needs attention"), leave(`document.querySelector("#do-close").click()`), submit)
 	expect(f, `document.querySelector("#problem-card, #do-close") === null`, true)
 
-	f.do(leave("history.back()"), submit)
+	f.do(leave("history.back()"), until(`location.search.includes("do=close")`), leave("location.reload()"),
+		shows("already closed by kim: corrected the address"))
 }
