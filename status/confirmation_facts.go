@@ -24,7 +24,7 @@ import (
 // A new form gets the rule by calling addFact. The check is not atomic with the action. Manual runs are also
 // guarded by "One run" in package operator, which is atomic.
 
-// fieldSeen holds the digests. A request without the field, as a script may send it, is not checked.
+// fieldSeen holds the digests. A submission without the field has shown no fact.
 const fieldSeen = "seen"
 
 const errUnseen = operator.Refusal("the form did not show what is marked as new below; check it, and submit the form again")
@@ -67,7 +67,7 @@ func (form *confirmation) Seen() string {
 func (form *confirmation) markNewFacts(sent url.Values) (marked []*fact) {
 	seen := strings.Fields(sent.Get(fieldSeen))
 	for _, f := range form.Facts {
-		f.IsNew = sent.Has(fieldSeen) && !slices.Contains(seen, f.digest())
+		f.IsNew = !slices.Contains(seen, f.digest())
 		if f.IsNew {
 			marked = append(marked, f)
 		}
@@ -77,10 +77,6 @@ func (form *confirmation) markNewFacts(sent url.Values) (marked []*fact) {
 
 // checkFacts returns errUnseen if the submitted form is outdated.
 func (h *handler) checkFacts(r *http.Request, op operator.Operator, query url.Values) error {
-	if !r.PostForm.Has(fieldSeen) {
-		return nil
-	}
-
 	form, err := h.readFacts(r, query)
 	if err != nil && !errors.Is(err, store.ErrUnsupported) {
 		return notApplied{err}
