@@ -29,6 +29,7 @@ func TestFormOverridesOnlyWhatItHasShown(t *testing.T) {
 		query, want       string
 	}{
 		"pause all ends an exemption":   {pauseAll, exemptJ, "?do=pause", "New: This ends the exemption of j"},
+		"pause all joins a pause":       {func(history) {}, pauseAll, "?do=pause", "New: All jobs are already paused by lee"},
 		"pause replaces a pause":        {requestRun, pauseJ, "?job=j&do=pause", "New: The new pause replaces another"},
 		"resume overrides pause all":    {pauseJ, pauseAll, "?job=j&do=resume", "New: All jobs are paused by lee"},
 		"resume ends a pause by name":   {pauseAll, pauseJ, "?job=j&do=resume", "New: The job is paused by lee"},
@@ -59,6 +60,26 @@ func TestFormOverridesOnlyWhatItHasShown(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFormsForAllJobsNameBothOperators(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h := failedJob(t)
+		pauseAll(h)
+		page := pageOf(t, h.Store, asKim)
+		outdated := form(t, page, "?do=resume")
+
+		values := form(t, page, "?do=pause")
+		values.Set("why", "new disks")
+		for range 2 { // a double click
+			h.advance(time.Second)
+			submit(t, page, "?do=pause", values)
+		}
+
+		h.advance(2 * refreshInterval)
+		wantText(t, pageText(get(t, page, "?do=pause")), "already paused by lee", "already paused by kim")
+		wantConflict(t, page, "?do=resume", outdated, "New: All jobs are paused by lee", "(also by kim: new disks). The pause lasts")
+	})
 }
 
 func TestStopOfFrequentJobIncludesOneLaterRun(t *testing.T) {
