@@ -50,7 +50,9 @@ type CancelResult struct {
 	Stopped        bool
 	AcknowledgedBy string   // the instance that has cancelled the handler; empty with a Fallback
 	Fallback       Fallback // empty unless the run was ended in the store without its holder
-	Err            error
+	// EndedByItself is true if the run succeeded or failed before an instance acknowledged the cancellation.
+	EndedByItself bool
+	Err           error
 }
 
 // pending reports whether the cancellation is stored and awaits its acknowledgement. Err is preset
@@ -293,6 +295,8 @@ func (o Operator) resolveEndedRun(ctx context.Context, r *CancelResult) {
 	case r.Fallback == "" && wasStoppedByOperator(last):
 		r.Stopped = true
 		r.AcknowledgedBy = NameRun(last.Slot, last.Instance).Holder
+	case last != nil:
+		r.EndedByItself = last.Status == store.StatusSuccess || last.Status == store.StatusFailed
 	}
 }
 
