@@ -122,3 +122,33 @@ func TestStopOfRunThatEndedByItselfIsRefused(t *testing.T) {
 		wantText(t, pageText(text), "Nothing was changed: the job has no unfinished run")
 	})
 }
+
+func TestRefusedFormKeepsItsInputs(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h := failedJob(t)
+		page := pageOf(t, h.Store, asKim)
+		const runJ = "?job=j&do=run&new=1"
+		values := form(t, page, runJ)
+		values.Set("why", "a test")
+		h.advance(maxFormAge + time.Minute)
+
+		_, text := post(page, runJ, values)
+		wantNoText(t, text, " checked>")
+
+		values.Set("skip", "1")
+		_, text = post(page, runJ, values)
+		wantText(t, text, "Nothing was changed", " checked>", `value="a test"`, `name="new"`)
+	})
+}
+
+func TestOutdatedStopNamesWhoStoppedTheRun(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h := failedJob(t)
+		crashRun(h)
+		ofKim, ofLee := pageOf(t, h.Store, asKim), pageOfLee(t, h)
+		outdated := form(t, ofLee, stopJ)
+
+		submit(t, ofKim, stopJ, form(t, ofKim, stopJ))
+		wantConflict(t, ofLee, stopJ, outdated, "Nothing was changed: the run was already stopped by kim")
+	})
+}
