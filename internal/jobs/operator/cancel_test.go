@@ -38,7 +38,7 @@ func TestCancel(t *testing.T) {
 			instance: finish(store.OutcomeInterrupted, "stopped by kim: moving"),
 			want:     operator.CancelResult{Stopped: true, AcknowledgedBy: "web-1"}, took: 3 * time.Second,
 		},
-		"ended by itself": {instance: finish(store.OutcomeSuccess, ""), took: 3 * time.Second},
+		"ended by itself": {instance: finish(store.OutcomeSuccess, ""), want: operator.CancelResult{EndedByItself: true}, took: 3 * time.Second},
 		"released": {
 			instance: finish(store.OutcomeReleased, ""),
 			want:     operator.CancelResult{Stopped: true, Fallback: operator.NoLease}, took: 3 * time.Second,
