@@ -17,10 +17,11 @@ func TestFailedRunIsShortAndEndsWithTheFirstFailure(t *testing.T) {
 	}
 
 	out, exit := execPlain(t, "-plugin", plugin, "-variant", "good", "-seed", "5",
-		"-test.run", "TestConformance/^(claim|kill)$/^(running|one-winner|superseded|follows|holder)")
+		"-test.run", "TestConformance/^(claim|kill)$/^(one-winner-takeover|finished|superseded|follows|holder)")
 	var lines []string
 	for line := range strings.Lines(out) {
-		if !strings.HasSuffix(line, " s\n") { // the number of progress lines depends on the machine's speed
+		isProgress := strings.HasSuffix(line, " s\n") || strings.HasPrefix(line, "failure: ")
+		if !isProgress {
 			lines = append(lines, line)
 		}
 	}
@@ -61,6 +62,24 @@ func TestFailedRunIsShortAndEndsWithTheFirstFailure(t *testing.T) {
 	}
 	if strings.Count(string(details), "  calls: ") <= maxFailedSubtests {
 		t.Errorf("the report lacks the calls of some failures:\n%s", details)
+	}
+}
+
+func TestFailedBasicCheckEndsGoTest(t *testing.T) {
+	kitTest(t)
+	t.Parallel()
+	plugin, err := islands()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	out, exit := execPlain(t, "-plugin", plugin, "-variant", "good", "-test.v")
+	if exit != 1 {
+		t.Errorf("exit status %d, want 1", exit)
+	}
+	wantOutput(t, out, "FAIL: plugin islands", " 1 failed, ", "checks were not run: the basic check ", "likely cause: ")
+	if strings.Contains(out, "memory/age") {
+		t.Errorf("the output lists a check after the failure:\n%s", out)
 	}
 }
 

@@ -129,6 +129,27 @@ func TestParallelRunsCleanUpAfterSignal(t *testing.T) {
 	}
 }
 
+func TestFailureIsShownImmediatelyAndExplainedAtInterrupt(t *testing.T) {
+	kitTest(t)
+	t.Parallel()
+	plugin, err := islands()
+	if err != nil {
+		t.Fatal(err)
+	}
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	// claim/superseded fails while memory/age waits.
+	p := proc.Start(t, exec.Command("sh", "-c", `exec "$@" >&2`, "sh", self, "-plugin", plugin, "-variant", "good",
+		"-test.run", "TestConformance/^(claim|memory)$/^(superseded|age)$"))
+	p.Await("the observation", func() bool { return strings.Contains(p.Stderr(), "failure: claim/superseded: ") })
+	p.Signal(syscall.SIGTERM)
+	p.Await("the exit", p.HasExited)
+	wantOutput(t, p.Stderr(), "interrupted; cleaning up", "FAIL: plugin ", "claim/superseded: fail: ", "again:")
+}
+
 func TestRunCleansUpAfterReaderExits(t *testing.T) {
 	// Standard output is a pipe without a reader.
 	fifo := filepath.Join(t.TempDir(), "fifo")

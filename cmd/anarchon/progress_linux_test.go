@@ -71,7 +71,8 @@ func TestProgressLeavesNothingInANarrowedWindow(t *testing.T) {
 
 func TestConformShowsTheFirstFailureImmediately(t *testing.T) {
 	t.Parallel()
-	cmd := terminalCommand(t, anarchonKit, "conform", "../../conformance/testdata/islands", "-variant", "good")
+	cmd := terminalCommand(t, anarchonKit, "conform", "../../conformance/testdata/islands", "-variant", "good",
+		"-run", "^(claim/superseded|memory/age)$")
 	term := cmdtest.StartOnTerminal(t, 80, cmd)
 	term.Await("Ctrl-C")
 	term.Interrupt()
@@ -79,7 +80,7 @@ func TestConformShowsTheFirstFailureImmediately(t *testing.T) {
 	_, lines := term.Wait()
 	screen := strings.Join(lines, "\n")
 	wantText(t, screen, "stopped before the verdict", "\nFAILED ", "again:")
-	if n := strings.Count(screen, "first failure: "); n != 1 {
-		t.Errorf("the screen has %d first failures, want 1:\n%s", n, screen)
+	if n := strings.Count(screen, "failure: claim/superseded: "); n != 1 {
+		t.Errorf("the screen shows the observation %d times, want once:\n%s", n, screen)
 	}
 }

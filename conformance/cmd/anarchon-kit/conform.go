@@ -21,7 +21,6 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/internal/rerun"
 	"github.com/anarchon-go/anarchon/conformance/internal/session"
 	"github.com/anarchon-go/anarchon/conformance/internal/subject"
-	"github.com/anarchon-go/anarchon/conformance/internal/verdict"
 	"github.com/anarchon-go/anarchon/internal/base/textutil"
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/cli/screen"
@@ -194,7 +193,6 @@ func (o conformOptions) run(ctx context.Context, s *screen.Screen) error {
 		Observe: o.observe,
 	}.Conform
 	if ctx.Err() != nil {
-		err = errors.Join(err, problemsOutsideChecks(r))
 		return errors.Join(err, printInterrupted(s, r, interrupted, rerunCommand))
 	}
 
@@ -220,42 +218,20 @@ func (o conformOptions) run(ctx context.Context, s *screen.Screen) error {
 	return errors.Join(err, errors.New("the plugin did not pass the suite\n"+formatConclusion(s.IsShort(), r, dir, r.Again)))
 }
 
-// problemsOutsideChecks returns the problems of r's verdict that no check has caused, such as data
-// that the cleanup could not remove.
-func problemsOutsideChecks(r *report.Report) error {
-	expected, err := verdict.For(r.Description.Kind)
-	if err != nil {
-		return err
-	}
-
-	ofChecks := verdict.Judge(expected, r.Results).Problems
-	var errs []error
-	for _, p := range r.Verdict.Problems {
-		if !slices.Contains(ofChecks, p) {
-			errs = append(errs, errors.New(p))
-		}
-	}
-	return errors.Join(errs...)
-}
-
 // printInterrupted prints the results of the checks that finished before an interrupt, and returns
 // the command's error. The checks in interrupted count as not run.
 func printInterrupted(s *screen.Screen, r *report.Report, interrupted []string, again func(id string) string) error {
 	stopped := errors.New("stopped before the verdict")
-	for i, res := range r.Results {
-		if slices.Contains(interrupted, res.Check.ID) {
-			r.Results[i] = kit.Result{Check: res.Check, Outcome: kit.Disabled, Reason: "not run: interrupted"}
-		}
+	problems, err := r.MarkInterrupted(interrupted)
+	for _, p := range slices.Backward(problems) {
+		stopped = errors.Join(errors.New(p), stopped)
 	}
 
-	expected, err := verdict.For(r.Description.Kind)
 	hasRun := func(res kit.Result) bool { return res.Outcome != kit.Disabled }
 	if err != nil || !slices.ContainsFunc(r.Results, hasRun) {
 		return errors.Join(stopped, err)
 	}
 
-	r.Verdict = verdict.Judge(expected, r.Results)
-	r.Verdict.Complete = false // even if every check ran, because problems outside the checks are left out
 	if s.IsShort() {
 		printHeading(s, r.Certificate())
 	} else {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/internal/kit"
 	"github.com/anarchon-go/anarchon/conformance/internal/report"
-	"github.com/anarchon-go/anarchon/internal/base/textutil"
 	"github.com/anarchon-go/anarchon/internal/cli/screen"
 )
 
@@ -92,7 +91,7 @@ func verdictLine(r *report.Report, hasWarned bool, err error) string {
 	return v.Word() + ": " + tally
 }
 
-// checkProgress shows how many checks have finished, the first failure, and the time left once only
+// checkProgress shows how many checks have finished, each failure, and the time left once only
 // the observation of the memory window remains.
 type checkProgress struct {
 	screen *screen.Screen
@@ -129,18 +128,14 @@ func (p *checkProgress) add(res kit.Result) {
 	}
 	p.show()
 
-	isFirstFailure := res.Outcome.Bad() && p.failed == 1
-	if isFirstFailure && p.done < p.total { // the report follows the last check immediately
-		p.printFirstFailure(res)
+	reportFollows := p.done == p.total || res.EndsRun()
+	if !res.Outcome.Bad() || reportFollows {
+		return
 	}
-}
 
-func (p *checkProgress) printFirstFailure(res kit.Result) {
-	const maxLength = 300 // bytes; the report has the complete text
-	observed, _, _ := strings.Cut(strings.TrimSpace(res.Reason), "\n")
-	fmt.Fprintf(p.screen.Err, "first failure: %s: %s\n", res.Check.ID, textutil.Sanitize(textutil.Clip(observed, maxLength)))
-	if p.screen.IsTerminal() {
-		fmt.Fprint(p.screen.Err, "The other checks continue. Press Ctrl-C to stop them and see the details.\n\n")
+	fmt.Fprintln(p.screen.Err, report.Observation(res))
+	if p.failed == 1 && p.screen.IsTerminal() {
+		fmt.Fprintf(p.screen.Err, "%s\n\n", report.ChecksContinue)
 	}
 }
 

@@ -97,14 +97,15 @@ func TestPassAfterRetryIsShown(t *testing.T) {
 	}
 }
 
-func TestOnlyTheFirstFailureIsShownEarly(t *testing.T) {
+func TestFailureIsShownEarlyUnlessTheReportFollows(t *testing.T) {
 	pass := kit.Result{Outcome: kit.Pass}
 	failure := kit.Result{Check: kit.Check{ID: "a/b"}, Outcome: kit.Fail, Reason: "two winners\ndetails"}
 	for _, c := range []struct {
 		results []kit.Result
 		want    string
 	}{
-		{[]kit.Result{pass, failure, pass, failure, pass}, "first failure: a/b: two winners\n"},
+		{[]kit.Result{pass, failure, pass, failure, pass}, strings.Repeat("failure: a/b: two winners\n", 2)},
+		{[]kit.Result{{Check: kit.Check{Basic: true}, Outcome: kit.Fail}, pass}, ""},
 		{[]kit.Result{pass, failure}, ""},
 	} {
 		got := printed(func(s *screen.Screen) {

@@ -20,6 +20,7 @@ const (
 	blocked   = "a method waits for a lock or a connection that was not released, or does not reconnect"
 	volatile  = "Set or Step returns before the write is durable, or the record expires, is evicted or ends with its session"
 	badClock  = "Now, Read or Step returns a cached time, whole seconds, or the time of another clock"
+	localTime = "the clock is read as local time, although the processes run in different time zones"
 	badKeys   = "a method truncates keys, or does not compare them byte by byte"
 	largeRead = "Read or Get sends one query for each key, which is too slow for many jobs; " +
 		"Read, Get or Keys exceeds a limit of the server, or returns only one page"
@@ -33,13 +34,13 @@ var defaultRecordCauses = []string{staleRead, splitSet, firstUse}
 var recordCauses = map[string][]string{
 	"contract":          nil,
 	"describe/complete": nil,
-	"describe/now":      nil,
 	"errors/cancelled":  nil,
 	"kill/signals":      nil,
 	"link/connections":  nil,
 	"link/silent":       nil,
 	"link/vanished":     nil,
 
+	"describe/now":          {badClock, localTime},
 	"format/set-up-at-once": {firstUse, splitSet, staleRead},
 	"recall/many":           {largeRead, staleRead},
 	"recall/many-jobs":      {largeRead, staleRead},

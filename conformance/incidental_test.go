@@ -1,0 +1,64 @@
+package conformance
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/conformance/internal/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/inprocess"
+	"github.com/anarchon-go/anarchon/conformance/internal/kit"
+	"github.com/anarchon-go/anarchon/conformance/internal/mutants"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/model"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
+)
+
+func TestIncidentalCallCitesItsOwnRule(t *testing.T) {
+	kitTest(t)
+	c, _ := checks.Get("describe/verbs")
+	for _, test := range []struct {
+		claim       store.Verdict // replaces the verdict of every claim, unless it is 0
+		rule, cause string
+	}{
+		{0, "R-FINISH-1", "Finish does not recognize"},
+		{store.VerdictWon, "R-MEMORY-1", "counts its expiry from the slot"},
+		{store.VerdictFinished, "R-CLAIM-1", "Claim does not grant a free slot"},
+	} {
+		var first *store.ClaimAnswer
+		loseFinishes := func(ctx context.Context, _ any, do func(context.Context) (any, error)) (any, error) {
+			response, err := do(ctx)
+			switch a := response.(type) {
+			case store.FinishAnswer:
+				a.Recorded = false
+				return a, err
+			case store.ClaimAnswer:
+				if first == nil {
+					first = &a
+				}
+				switch test.claim {
+				case store.VerdictWon:
+					return *first, err
+				case store.VerdictFinished:
+					return store.ClaimAnswer{Verdict: test.claim, Now: a.Now}, err
+				}
+			}
+			return response, err
+		}
+
+		res := runCheck(t, 1, c, func() kit.Subject {
+			s := mutants.Model(store.KindClaimOnly, model.NoFault, mutants.Setting{}).(*inprocess.Memory)
+			s.Front = func(behind store.Store) store.Store { return &wrap.Store{To: behind, By: loseFinishes} }
+			return s
+		})
+
+		terminal, _ := render(t, res)
+		if !slices.Equal(citedRule.FindAllString(terminal, -1), []string{test.rule}) {
+			t.Errorf("want only the rule %s, got\n%s", test.rule, terminal)
+		}
+		if !strings.Contains(terminal, test.cause) {
+			t.Errorf("want the cause %q, got\n%s", test.cause, terminal)
+		}
+	}
+}
