@@ -15,6 +15,28 @@ import (
 	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
+func TestRegrantAfterFinishIsNotBlamedOnTheClock(t *testing.T) {
+	kitTest(t)
+	c, _ := checks.Get("describe/now")
+	regrant := func(ctx context.Context, _ any, do func(context.Context) (any, error)) (any, error) {
+		response, err := do(ctx)
+		if a, ok := response.(store.ClaimAnswer); ok && a.Verdict == store.VerdictFinished {
+			return store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Now: a.Now}, err
+		}
+		return response, err
+	}
+
+	res := runCheck(t, 1, c, func() kit.Subject { return claimOnlyBehind(regrant) })
+	wantOutput(t, res.Text(), "rule:   R-CLAIM-4", "Finish deletes the grant")
+}
+
+// claimOnlyBehind returns a correct claim-only store whose calls pass through by.
+func claimOnlyBehind(by func(context.Context, any, func(context.Context) (any, error)) (any, error)) kit.Subject {
+	s := mutants.Model(store.KindClaimOnly, model.NoFault, mutants.Setting{}).(*inprocess.Memory)
+	s.Front = func(behind store.Store) store.Store { return &wrap.Store{To: behind, By: by} }
+	return s
+}
+
 func TestIncidentalCallCitesItsOwnRule(t *testing.T) {
 	kitTest(t)
 	c, _ := checks.Get("describe/verbs")
@@ -47,12 +69,7 @@ func TestIncidentalCallCitesItsOwnRule(t *testing.T) {
 			return response, err
 		}
 
-		res := runCheck(t, 1, c, func() kit.Subject {
-			s := mutants.Model(store.KindClaimOnly, model.NoFault, mutants.Setting{}).(*inprocess.Memory)
-			s.Front = func(behind store.Store) store.Store { return &wrap.Store{To: behind, By: loseFinishes} }
-			return s
-		})
-
+		res := runCheck(t, 1, c, func() kit.Subject { return claimOnlyBehind(loseFinishes) })
 		terminal, _ := render(t, res)
 		if !slices.Equal(citedRule.FindAllString(terminal, -1), []string{test.rule}) {
 			t.Errorf("want only the rule %s, got\n%s", test.rule, terminal)

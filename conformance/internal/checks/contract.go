@@ -48,7 +48,7 @@ var contractChecks = []kit.Check{{
 			r.Blame(failure.Method + " does not return; the stack shows where it waits")
 			r.Overdue("%v", failure)
 		case mayBeOverload(failure.Err):
-			r.Blame(failure.Method + " waits too long or loses its connection, or the store is overloaded")
+			r.Blame(failure.Method + " does not wait for its lock, waits too long or loses its connection, or the store is overloaded")
 			r.Overdue("%v", failure)
 		default:
 			r.Blame(contractCause(failure) + "; see its documentation in package storekit/record")

@@ -87,7 +87,8 @@ var serverChecks = []kit.Check{{
 		"no acknowledged write is lost, a retry of each claim without a response wins with one attempt, " +
 		"tokens keep increasing, and the same processes recover; a process that starts meanwhile reports the store as unavailable",
 	Causes: "the store acknowledges writes before they are durable; the token counter restarts with the server; " +
-		"a script or schema is missing after a restart; the plugin never reconnects",
+		"a script or schema is missing after a restart; the plugin never reconnects; " +
+		"Claim returns a verdict instead of the driver's error",
 	Needs: kit.NeedCrash,
 	Limit: 3 * time.Minute,
 	Alone: true,
