@@ -132,7 +132,7 @@ func TestParallelRunsCleanUpAfterSignal(t *testing.T) {
 func TestFailureIsShownImmediatelyAndExplainedAtInterrupt(t *testing.T) {
 	kitTest(t)
 	t.Parallel()
-	plugin, err := islands()
+	plugin, err := faultyPlugin()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,13 +141,13 @@ func TestFailureIsShownImmediatelyAndExplainedAtInterrupt(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// claim/superseded fails while memory/age waits.
-	p := proc.Start(t, exec.Command("sh", "-c", `exec "$@" >&2`, "sh", self, "-plugin", plugin, "-variant", "good",
-		"-test.run", "TestConformance/^(claim|memory)$/^(superseded|age)$"))
-	p.Await("the observation", func() bool { return strings.Contains(p.Stderr(), "failure: claim/superseded: ") })
+	// late/bound fails while memory/age waits.
+	p := proc.Start(t, exec.Command("sh", "-c", `exec "$@" >&2`, "sh", self, "-plugin", plugin, "-variant", "own-clock",
+		"-test.run", "TestConformance/^(late|memory)$/^(bound|age)$"))
+	p.Await("the observation", func() bool { return strings.Contains(p.Stderr(), "failure: late/bound: ") })
 	p.Signal(syscall.SIGTERM)
 	p.Await("the exit", p.HasExited)
-	wantOutput(t, p.Stderr(), "interrupted; cleaning up", "FAIL: plugin ", "claim/superseded: fail: ", "again:")
+	wantOutput(t, p.Stderr(), "interrupted; cleaning up", "were not run: a signal", "late/bound: fail: ", "again:")
 }
 
 func TestRunCleansUpAfterReaderExits(t *testing.T) {

@@ -71,8 +71,8 @@ func TestProgressLeavesNothingInANarrowedWindow(t *testing.T) {
 
 func TestConformShowsTheFirstFailureImmediately(t *testing.T) {
 	t.Parallel()
-	cmd := terminalCommand(t, anarchonKit, "conform", "../../conformance/testdata/islands", "-variant", "good",
-		"-run", "^(claim/superseded|memory/age)$")
+	cmd := terminalCommand(t, anarchonKit, "conform", "../../conformance/testdata/liar", "-variant", "own-clock",
+		"-run", "^(late/bound|memory/age)$")
 	term := cmdtest.StartOnTerminal(t, 80, cmd)
 	term.Await("Ctrl-C")
 	term.Interrupt()
@@ -80,7 +80,7 @@ func TestConformShowsTheFirstFailureImmediately(t *testing.T) {
 	_, lines := term.Wait()
 	screen := strings.Join(lines, "\n")
 	wantText(t, screen, "stopped before the verdict", "\nFAILED ", "again:")
-	if n := strings.Count(screen, "failure: claim/superseded: "); n != 1 {
+	if n := strings.Count(screen, "failure: late/bound: "); n != 1 {
 		t.Errorf("the screen shows the observation %d times, want once:\n%s", n, screen)
 	}
 }
