@@ -153,8 +153,8 @@ func TestJSONListsTheWarningsThatTheVerdictCounts(t *testing.T) {
 
 func TestReportTellsAnUnusedNamespaceFromAnUnreadOne(t *testing.T) {
 	for err, want := range map[error]struct{ line, verdict string }{
-		nil:              {"No service has used the namespace", "; unused namespace"},
-		errCannotInspect: {"Not checked: ", "; no namespace read"},
+		nil:                                      {"No service has used the namespace", "; unused namespace"},
+		&missingOptionsError{[]string{"create"}}: {"Not checked: ", "; no namespace read"},
 	} {
 		c := certificationOf(t, nil, claimOnlyStore, "")
 		c.service.err = err

@@ -114,6 +114,12 @@ func (c *certification) openScaled(ctx context.Context, p storeflags.Plugin) (*s
 	return scaled, nil
 }
 
+// scaledSetting describes how openScaled changes the options of a plugin that declares configured.
+func (c *certification) scaledSetting(configured store.Memory) string {
+	value := "=" + store.FormatDuration(c.scaled+c.windowMargin)
+	return strings.Join(c.windows, value+" and ") + value + " instead of " + store.FormatDuration(configured.Window+c.windowMargin)
+}
+
 // startupErrors returns the plugin warnings that would prevent an instance from starting.
 func startupErrors(warnings []string) (why []string) {
 	for _, w := range warnings {

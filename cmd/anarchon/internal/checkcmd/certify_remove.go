@@ -33,6 +33,9 @@ func (n *tempNamespaces) cleanUp(ctx context.Context, p storeflags.Plugin, out i
 	case !n.connected:
 		clear(n.created) // the store was never reached, so there is nothing to remove or to report
 		return nil
+	case !n.trust.allowsRemove() && n.isShort:
+		fmt.Fprintf(out, "the namespaces that start with %s are left behind\n", n.prefix)
+		return nil
 	case !n.trust.allowsRemove():
 		n.reportKept(out, "certify does not call Remove on a plugin without a certificate that tests it, "+
 			"because a faulty Remove could delete a service's data; "+howToAllowRemove)

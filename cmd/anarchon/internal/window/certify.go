@@ -36,7 +36,25 @@ type Report struct {
 	RefusesLate bool
 	// Lies describes each way in which the store remembers or refuses less than it declares.
 	Lies []string
-	Jobs []jobsfile.Judgement
+	// FurtherLies describes the later samples that show one of Lies again.
+	FurtherLies []string
+	Jobs        []jobsfile.Judgement
+}
+
+// AllLies returns Lies and FurtherLies. It never returns nil.
+func (r Report) AllLies() []string {
+	return append([]string{}, slices.Concat(r.Lies, r.FurtherLies)...)
+}
+
+// addViolations records violations of one kind, each followed by note.
+func (r *Report) addViolations(violations []string, note string) {
+	for i, v := range violations {
+		if i == 0 {
+			r.Lies = append(r.Lies, v+note)
+		} else {
+			r.FurtherLies = append(r.FurtherLies, v+note)
+		}
+	}
 }
 
 // Scaled reports whether a shorter memory window was measured in place of the declared one.
@@ -174,9 +192,9 @@ func (p Probe) measure(ctx context.Context, d store.Description, short *Short, r
 		return r, err
 	}
 	tooShort := ageViolations("a slot", r.Measured, r.Ages)
-	r.Lies = slices.Concat(r.Lies, tooShort,
-		ageViolations("a slot of a job that kept running", r.Measured, r.Running),
-		countViolations(r.Declared, r.Counts))
+	r.addViolations(tooShort, short.note())
+	r.addViolations(ageViolations("a slot of a job that kept running", r.Measured, r.Running), short.note())
+	r.addViolations(countViolations(r.Declared, r.Counts), "")
 	if short == nil {
 		return r, nil
 	}
@@ -284,6 +302,17 @@ func fillerLoad(jobs []jobsfile.Judgement, window time.Duration) []int {
 type Short struct {
 	Probe
 	Memory store.Memory
+	// Setting describes the change of the options, such as "window=6s instead of 1h". It may be empty.
+	Setting string
+}
+
+// note returns the end of a fault that was found with s, because the user never set its window.
+// s may be nil.
+func (s *Short) note() string {
+	if s == nil || s.Setting == "" {
+		return ""
+	}
+	return " (tested with " + s.Setting + ")"
 }
 
 // sampleAges returns the ages at which m is tested. The ages extend beyond the declared window, to

@@ -55,7 +55,7 @@ func TestConfiguredStoreIsObservedAsLongAsJobsNeed(t *testing.T) {
 				p := Probe{Store: configured, Prefix: "p", Claimant: "c", Progress: func(text string) { progress = append(progress, text) }}
 
 				begin := time.Now()
-				r, err := Certify(t.Context(), p, configured.describe(t), &Short{Probe{Store: short, Prefix: "p", Claimant: "c"}, short.declares},
+				r, err := Certify(t.Context(), p, configured.describe(t), &Short{Probe: Probe{Store: short, Prefix: "p", Claimant: "c"}, Memory: short.declares},
 					readJobs(t, "- {name: a, schedule: every 5m, max-late: "+c.maxLate+"}"))
 				if took := time.Since(begin); err != nil || took != c.took {
 					t.Errorf("Certify returned %v after %v; want a result after %v", err, took, c.took)
@@ -81,7 +81,7 @@ func TestBriefProbeDoesNotWaitForWhatJobsNeed(t *testing.T) {
 		declared, scaled := store.Memory{Window: time.Hour}, store.Memory{Window: 6 * time.Second}
 		configured := claimOnly(declared, declared)
 		p := Probe{Store: configured, Prefix: "p", Claimant: "c", Brief: true}
-		short := &Short{Probe{Store: claimOnly(scaled, scaled), Prefix: "p", Claimant: "c"}, scaled}
+		short := &Short{Probe: Probe{Store: claimOnly(scaled, scaled), Prefix: "p", Claimant: "c"}, Memory: scaled}
 
 		begin := time.Now()
 		_, err := Certify(t.Context(), p, configured.describe(t), short, readJobs(t, "- {name: a, schedule: every 5m}"))
@@ -108,7 +108,7 @@ func TestStoreIsObservedForDefaultTimingWithoutJobs(t *testing.T) {
 			configured := claimOnly(store.Memory{Window: c.has}, store.Memory{Window: c.declared, Forever: c.declared == 0})
 			var short *Short
 			if scaled := (store.Memory{Window: 6 * s}); c.declared > 0 {
-				short = &Short{Probe{Store: claimOnly(scaled, scaled), Prefix: "p", Claimant: "c"}, scaled}
+				short = &Short{Probe: Probe{Store: claimOnly(scaled, scaled), Prefix: "p", Claimant: "c"}, Memory: scaled}
 			}
 
 			begin := time.Now()
@@ -188,4 +188,31 @@ func TestSlowFillDoesNotDelaySamples(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A store that forgets immediately fails nearly every sample.
+func TestEachKindOfFaultIsReportedOnceWithItsSetting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		has, scaled := store.Memory{Window: time.Second}, store.Memory{Window: 6 * time.Second}
+		configured := claimOnly(has, store.Memory{Window: time.Hour})
+		short := &Short{Probe: Probe{Store: claimOnly(has, scaled), Prefix: "p", Claimant: "c"}, Memory: scaled, Setting: "window=6s instead of 1h"}
+
+		r, err := Certify(t.Context(), Probe{Store: configured, Prefix: "p", Claimant: "c"}, configured.describe(t), short, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		if len(r.Lies) != 3 {
+			t.Errorf("Lies = %q, want one each for new jobs, the running job and the store as configured", r.Lies)
+		}
+		if len(r.AllLies()) <= len(r.Lies) {
+			t.Errorf("AllLies = %q, want the later samples too", r.AllLies())
+		}
+		for _, lie := range r.AllLies() {
+			isScaled := strings.Contains(lie, "memory window is 6s")
+			if strings.HasSuffix(lie, " (tested with window=6s instead of 1h)") != isScaled {
+				t.Errorf("got %q, want the setting only after a fault of the shorter window", lie)
+			}
+		}
+	})
 }
