@@ -221,11 +221,8 @@ func (o conformOptions) run(ctx context.Context, s *screen.Screen) error {
 // printInterrupted prints the results of the checks that finished before an interrupt, and returns
 // the command's error. The checks in interrupted count as not run.
 func printInterrupted(s *screen.Screen, r *report.Report, interrupted []string, again func(id string) string) error {
-	stopped := errors.New("stopped before the verdict")
 	problems, err := r.MarkInterrupted(interrupted)
-	for _, p := range slices.Backward(problems) {
-		stopped = errors.Join(errors.New(p), stopped)
-	}
+	stopped := errors.New(strings.Join(append(problems, "stopped before the verdict"), "\n"))
 
 	hasRun := func(res kit.Result) bool { return res.Outcome != kit.Disabled }
 	if err != nil || !slices.ContainsFunc(r.Results, hasRun) {
