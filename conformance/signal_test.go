@@ -142,12 +142,21 @@ func TestFailureIsShownImmediatelyAndExplainedAtInterrupt(t *testing.T) {
 	}
 
 	// late/bound fails while memory/age waits.
+	dir := t.TempDir()
 	p := proc.Start(t, exec.Command("sh", "-c", `exec "$@" >&2`, "sh", self, "-plugin", plugin, "-variant", "own-clock",
-		"-test.run", "TestConformance/^(late|memory)$/^(bound|age)$"))
+		"-report", dir, "-test.run", "TestConformance/^(late|memory)$/^(bound|age)$"))
 	p.Await("the observation", func() bool { return strings.Contains(p.Stderr(), "failure: late/bound: ") })
 	p.Signal(syscall.SIGTERM)
 	p.Await("the exit", p.HasExited)
-	wantOutput(t, p.Stderr(), "interrupted; cleaning up", "were not run: a signal", "late/bound: fail: ", "again:")
+	wantOutput(t, p.Stderr(), "interrupted; cleaning up", "were not run: a signal", "own-clock: late/bound: ", "again:")
+
+	path := filepath.Join(dir, "conformance.txt")
+	wantOutput(t, p.Stderr(), "report: "+path)
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantOutput(t, string(text), "late/bound: fail")
 }
 
 func TestRunCleansUpAfterReaderExits(t *testing.T) {

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -71,15 +73,20 @@ func TestProgressLeavesNothingInANarrowedWindow(t *testing.T) {
 
 func TestConformShowsTheFirstFailureImmediately(t *testing.T) {
 	t.Parallel()
+	dir := t.TempDir()
 	cmd := terminalCommand(t, anarchonKit, "conform", "../../conformance/testdata/liar", "-variant", "own-clock",
-		"-run", "^(late/bound|memory/age)$")
+		"-run", "^(late/bound|memory/age)$", "-report", dir)
 	term := cmdtest.StartOnTerminal(t, 80, cmd)
 	term.Await("Ctrl-C")
 	term.Interrupt()
 
 	_, lines := term.Wait()
 	screen := strings.Join(lines, "\n")
-	wantText(t, screen, "stopped before the verdict", "\nFAILED ", "again:")
+	wantText(t, screen, "the plugin did not pass the suite", "report:", "\nFAILED ", "again:", "\nFAIL: ")
+	wantNoText(t, screen, "stopped before the verdict")
+	if _, err := os.Stat(filepath.Join(dir, "conformance.txt")); err != nil {
+		t.Errorf("the report of the failure is missing: %v", err)
+	}
 	if n := strings.Count(screen, "failure: late/bound: "); n != 1 {
 		t.Errorf("the screen shows the observation %d times, want once:\n%s", n, screen)
 	}

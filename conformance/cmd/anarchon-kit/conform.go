@@ -184,7 +184,8 @@ func (o conformOptions) run(ctx context.Context, s *screen.Screen) error {
 
 	s.SetProgress(screen.Progress{Text: "cleaning up"})
 	r, err := suite.Close()
-	rerunCommand := rerun.Run{
+	r.Log = logTail.String()
+	r.Again = rerun.Run{
 		Plugin:  o.path,
 		Variant: o.variant,
 		Config:  o.config,
@@ -192,12 +193,22 @@ func (o conformOptions) run(ctx context.Context, s *screen.Screen) error {
 		Seed:    o.seed,
 		Observe: o.observe,
 	}.Conform
+
+	// An interrupted run has a verdict only if a check had already failed.
 	if ctx.Err() != nil {
-		return errors.Join(err, printInterrupted(s, r, interrupted, rerunCommand))
+		problems, markErr := r.MarkInterrupted(interrupted)
+		for _, p := range problems {
+			err = errors.Join(err, errors.New(p))
+		}
+		if markErr != nil {
+			return errors.Join(err, markErr, errNoVerdict)
+		}
+		if r.Verdict.OK {
+			printInterrupted(s, r)
+			return errors.Join(err, errNoVerdict)
+		}
 	}
 
-	r.Log = logTail.String()
-	r.Again = rerunCommand
 	dir, saveErr := r.Save(o.report)
 	err = errors.Join(err, saveErr)
 	s.SetVerdict(verdictLine(r, warnings.hasAny.Load(), err))
@@ -218,15 +229,13 @@ func (o conformOptions) run(ctx context.Context, s *screen.Screen) error {
 	return errors.Join(err, errors.New("the plugin did not pass the suite\n"+formatConclusion(s.IsShort(), r, dir, r.Again)))
 }
 
-// printInterrupted prints the results of the checks that finished before an interrupt, and returns
-// the command's error. The checks in interrupted count as not run.
-func printInterrupted(s *screen.Screen, r *report.Report, interrupted []string, again func(id string) string) error {
-	problems, err := r.MarkInterrupted(interrupted)
-	stopped := errors.New(strings.Join(append(problems, "stopped before the verdict"), "\n"))
+var errNoVerdict = errors.New("stopped before the verdict")
 
+// printInterrupted prints the results of a run that was interrupted before any check failed.
+func printInterrupted(s *screen.Screen, r *report.Report) {
 	hasRun := func(res kit.Result) bool { return res.Outcome != kit.Disabled }
-	if err != nil || !slices.ContainsFunc(r.Results, hasRun) {
-		return errors.Join(stopped, err)
+	if !slices.ContainsFunc(r.Results, hasRun) {
+		return
 	}
 
 	if s.IsShort() {
@@ -234,13 +243,7 @@ func printInterrupted(s *screen.Screen, r *report.Report, interrupted []string, 
 	} else {
 		fmt.Fprint(s.Out, r.Table())
 	}
-
-	s.SetVerdict(verdictLine(r, false, nil))
-	if r.Verdict.OK {
-		s.SetVerdict("NO RESULT: stopped early; " + r.Certificate().Tally())
-		return stopped
-	}
-	return fmt.Errorf("%w\n%s", stopped, formatConclusion(s.IsShort(), r, "", again))
+	s.SetVerdict("NO RESULT: stopped early; " + r.Certificate().Tally())
 }
 
 // explain prints a promise with the checks that verify it, or a check with its promises.
