@@ -152,7 +152,7 @@ func TestCommandLine(t *testing.T) {
 				"concurrent claims were granted; want exactly one", "likely cause: reading and writing in two steps",
 				" -run '^TestConformance$/^claim$/^one-winner$' -plugin " + plugin + " -seed 5 -variant good",
 				"FAIL: plugin islands", "claim/one-winner: fail",
-				"conformance: FAILED " + filepath.Base(plugin) + "/good: claim/one-winner: fail: ",
+				"conformance: FAILED " + filepath.Base(plugin) + "/good: claim/one-winner: ",
 			},
 		}, {
 			"a hanging plugin is reported as an error, and later checks do not wait for it",

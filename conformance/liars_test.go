@@ -63,18 +63,18 @@ func TestFaultyPluginsAreCaught(t *testing.T) {
 		{"honest", "claim/running", 0, []string{"pass     claim/running"}},
 		{"flood", "claim/superseded-closes", 1, []string{"lines of the plugin's log were dropped"}},
 		{"nonsense", "claim/running", 1, []string{"claim/running: "}},
-		{"negative", "claim/running", 1, []string{"claim/running: fail: "}},
-		{"tokenless", "describe/tokens", 1, []string{"describe/tokens: fail: "}},
-		{"huge-error", "claim/running", 1, []string{"claim/running: fail: ", "no! no! "}},
-		{"forgets", "memory/age", 1, []string{"memory/age: fail: "}},
-		{"no-heartbeat", "describe/verbs", 1, []string{"describe/verbs: fail: ", "heartbeat fails"}},
-		{"no-history", "describe/verbs", 1, []string{"describe/verbs: fail: ", "history fails"}},
-		{"crashes", "describe/verbs", 1, []string{"describe/verbs: fail: ", "R-PROCESS-2", "last output:", "Error: read ECONNRESET"}},
-		{"renews", "lease/idle-host", 1, []string{"lease/idle-host: fail: "}},
-		{"local-time", "describe/now", 1, []string{"describe/now: fail: ", "different time zones"}},
+		{"negative", "claim/running", 1, []string{"fail     claim/running"}},
+		{"tokenless", "describe/tokens", 1, []string{"fail     describe/tokens"}},
+		{"huge-error", "claim/running", 1, []string{"fail     claim/running", "no! no! "}},
+		{"forgets", "memory/age", 1, []string{"fail     memory/age"}},
+		{"no-heartbeat", "describe/verbs", 1, []string{"fail     describe/verbs", "heartbeat fails"}},
+		{"no-history", "describe/verbs", 1, []string{"fail     describe/verbs", "history fails"}},
+		{"crashes", "describe/verbs", 1, []string{"fail     describe/verbs", "R-PROCESS-2", "last output:", "Error: read ECONNRESET"}},
+		{"renews", "lease/idle-host", 1, []string{"fail     lease/idle-host"}},
+		{"local-time", "describe/now", 1, []string{"fail     describe/now", "different time zones"}},
 		{"short-batches", "batch/many-at-once", 1, []string{"item 11 in a batch of "}},
-		{"creates", "format/set-up-at-once", 1, []string{"format/set-up-at-once: fail: ", "R-FORMAT-5"}},
-		{"own-clock", "late/bound", 1, []string{"late/bound: fail: "}},
+		{"creates", "format/set-up-at-once", 1, []string{"fail     format/set-up-at-once", "R-FORMAT-5"}},
+		{"own-clock", "late/bound", 1, []string{"fail     late/bound"}},
 	} {
 		t.Run(tc.variant, func(t *testing.T) {
 			t.Parallel()
@@ -120,7 +120,7 @@ func TestOrphan(t *testing.T) {
 			}
 			if exit != 0 {
 				wantOutput(t, out, "the host was killed, and its plugin still runs 5 s later",
-					"conformance: FAILED "+filepath.Base(plugin)+"/default: kill/host: fail: ")
+					"conformance: FAILED "+filepath.Base(plugin)+"/default: kill/host: ")
 			}
 		})
 	}

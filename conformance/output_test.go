@@ -98,7 +98,7 @@ func TestVerboseRunEndsWithTheVerdict(t *testing.T) {
 
 	out, _ = execSuite(t, "-plugin", plugin, "-variant", "panic", "-test.v", "-test.run", "TestConformance/claim/running$")
 	wantOutput(t, afterSubtests(out), "\nFAIL: plugin islands", "\natomicity: not shown, because the run failed\n",
-		"claim/running: fail: ", "in a bad mood", "again:\n")
+		"/panic: claim/running: ", "in a bad mood", "again:\n")
 
 	out, _ = execSuite(t, "-plugin", "no/such", "-test.v")
 	if n := strings.Count(out, "=== RUN"); n != 1 {

@@ -250,7 +250,7 @@ func reportJudgement(r *kit.Run, h *history.History, j history.Judgement) {
 				"even before the run finishes")
 		}
 		r.Blame(history.Evidence(h, j.Job))
-		r.Fatalf("%s. The minimised history (%s) is also illegal:\n%s",
+		r.Fatalf("%s\nthe minimised history (%s) is also illegal:\n%s",
 			j.Reason, strings.Join(steps, "; "), history.Ladder(minimal)+history.Turn(minimal))
 	}
 }

@@ -19,6 +19,7 @@ const ChecksContinue = "The other checks continue. Press Ctrl-C to stop them and
 func Observation(res kit.Result) string {
 	const maxLength = 300 // bytes; the report has the complete text
 	observed := firstLine(strings.TrimSpace(res.Reason))
+	observed = strings.TrimSuffix(observed, ":") // the lines that the colon introduces are not shown
 	return fmt.Sprintf("failure: %s: %s", res.Check.ID, textutil.Sanitize(textutil.Clip(observed, maxLength)))
 }
 
