@@ -16,15 +16,15 @@ import (
 func show(x any) string {
 	switch x := x.(type) {
 	case store.ClaimRequest:
-		return showRequest(x.Job, history.Op{Claim: &x})
+		return showRequest(x.Job, x.Slot, history.Op{Claim: &x})
 	case store.ClaimAnswer:
 		return (&history.Op{Class: history.Answered, Claim: &store.ClaimRequest{}, Claimed: x}).Answer()
 	case store.HeartbeatRequest:
-		return showRequest(x.Job, history.Op{Heartbeat: &x})
+		return showRequest(x.Job, x.Slot, history.Op{Heartbeat: &x})
 	case store.HeartbeatAnswer:
 		return (&history.Op{Class: history.Answered, Heartbeat: &store.HeartbeatRequest{}, Beaten: x}).Answer()
 	case store.FinishRequest:
-		return showRequest(x.Job, history.Op{Finish: &x})
+		return showRequest(x.Job, x.Slot, history.Op{Finish: &x})
 	case store.FinishAnswer:
 		return (&history.Op{Class: history.Answered, Finish: &store.FinishRequest{}, Finished: x}).Answer()
 	case store.UnfinishedRequest:
@@ -108,11 +108,12 @@ func (t *trace) progress(verb string) string {
 	}
 }
 
-// showRequest formats a request as package history does, and adds the job, because a check may use
-// several.
-func showRequest(job string, o history.Op) string {
+// showRequest formats a request as package history does, and adds the job and the slot's date,
+// because a check may use several jobs, and slots that are days apart.
+func showRequest(job string, slot int64, o history.Op) string {
 	verb, rest, _ := strings.Cut(o.Request(), " ")
-	return verb + " " + shortJobName(job) + "/" + rest
+	date := store.Time(slot).Format(time.DateOnly)
+	return fmt.Sprintf("%s %s/%s %s", verb, shortJobName(job), date, rest)
 }
 
 func showNow(now int64) string {
