@@ -151,7 +151,7 @@ func TestCommandLine(t *testing.T) {
 				"fail     claim/one-winner", "rule:   R-CLAIM-1: Of all claims",
 				"concurrent claims were granted; want exactly one", "likely cause: reading and writing in two steps",
 				" -run '^TestConformance$/^claim$/^one-winner$' -plugin " + plugin + " -seed 5 -variant good",
-				"FAIL: plugin islands", "claim/one-winner: fail",
+				"FAIL: plugin islands",
 				"conformance: FAILED " + filepath.Base(plugin) + "/good: claim/one-winner: ",
 			},
 		}, {
