@@ -74,7 +74,7 @@ func TestSelectRows(t *testing.T) {
 	for _, c := range []struct{ run, only, store, want string }{
 		{run: "/30$", want: "anarchon, in-process/redis/30; anarchon, in-process/postgres/30; River/postgres/30"},
 		{run: "^robfig", want: "robfig/cron/none/idle"},
-		{only: "River", want: "River/postgres/3; River/postgres/30; River/postgres/3/spread; River/postgres/3/none due; " +
+		{only: "River", want: "River/postgres/3; River/postgres/30; River/postgres/3/minutely; River/postgres/3/minutely, long; River/postgres/3/spread; River/postgres/3/none due; " +
 			"River/postgres/30/slowdown; River/postgres/idle"},
 		{run: "/30$", store: "redis", want: "anarchon, in-process/redis/30"},
 	} {

@@ -68,7 +68,7 @@ func runChild(config childConfig, in io.Reader, out io.Writer) {
 		starts = append(starts, s)
 		mu.Unlock()
 
-		time.Sleep(subject.work)
+		time.Sleep(subject.workOf(job, inst.Jobs))
 	}
 
 	stop := subject.start(context.Background(), &inst)

@@ -73,7 +73,7 @@ func measure(ctx context.Context, session []int, w workload) (results []result, 
 	var trials []*trial
 	for turn, i := range session {
 		s := subjects[i]
-		in := instance{Store: s.store, Jobs: w.jobs, Period: w.period, Offset: turnOffset(turn, len(session)), Spread: s.due == dueSpread}
+		in := instance{Store: s.store, Jobs: w.jobs, Period: w.period, Offset: turnOffset(w.period, turn, len(session)), Spread: s.due == dueSpread}
 		if s.due == dueNever {
 			in.Period = 0
 			in.Offset = 0
@@ -180,7 +180,7 @@ func (t *trial) measureTogether(ctx context.Context) error {
 	return err
 }
 
-// measureLight measures a workload whose jobs are not due together. Any whole number of periods
+// measureLight measures a light workload. Any whole number of periods
 // contains the same runs, so the measurement can begin at any time. Reading the server's counters
 // costs a noticeable share of such a load, so the cost of one reading is subtracted.
 func (t *trial) measureLight(ctx context.Context) (err error) {
@@ -201,7 +201,7 @@ func (t *trial) measureLight(ctx context.Context) (err error) {
 	t.store = after.minus(before)
 	t.readingCost = before.cpu - calibration.cpu
 	t.store.cpu -= t.readingCost
-	if t.due == dueSpread {
+	if t.due != dueNever {
 		t.counts, err = t.group.count(w, first)
 	}
 	return err

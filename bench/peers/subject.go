@@ -35,12 +35,22 @@ func (s subject) id() string {
 	return strings.TrimSuffix(fmt.Sprintf("%s/%s/%d/%s", s.name, s.store, s.instances, s.due), "/")
 }
 
+// workOf returns the duration of a job's handler. With dueMinutelyLong, the durations of the jobs are spread
+// evenly from longWork to s.work, so that the runs do not end together.
+func (s subject) workOf(job, jobs int) time.Duration {
+	if s.due != dueMinutelyLong {
+		return s.work
+	}
+	return longWork + (s.work-longWork)*time.Duration(job)/time.Duration(max(jobs-1, 1))
+}
+
 const (
 	fewInstances  = 3
 	manyInstances = rig.ManyInstances
 
-	shortWork = 10 * time.Millisecond
-	longWork  = time.Second
+	shortWork   = 10 * time.Millisecond
+	longWork    = time.Second
+	longestWork = 20 * time.Second
 
 	// clockSkew is the clock offset between consecutive instances in the "clock skew" subjects.
 	clockSkew = 50 * time.Millisecond
@@ -68,6 +78,10 @@ var subjects = []subject{
 	{"anarchon, in-process", "postgres", manyInstances, shortWork, dueTogether, anarchon{inProcess: true}.start, fillAnarchon},
 	{"River", "postgres", manyInstances, shortWork, dueTogether, startRiver, fillRiver},
 
+	{"anarchon", "postgres", fewInstances, shortWork, dueMinutely, anarchon{}.start, fillAnarchon},
+	{"River", "postgres", fewInstances, shortWork, dueMinutely, startRiver, fillRiver},
+	{"anarchon", "postgres", fewInstances, longestWork, dueMinutelyLong, anarchon{}.start, fillAnarchon},
+	{"River", "postgres", fewInstances, longestWork, dueMinutelyLong, startRiver, fillRiver},
 	{"anarchon", "postgres", fewInstances, longWork, dueSpread, anarchon{}.start, fillAnarchon},
 	{"River", "postgres", fewInstances, longWork, dueSpread, startRiver, fillRiver},
 	{"anarchon", "postgres", fewInstances, longWork, dueNever, anarchon{}.start, fillAnarchon},

@@ -10,14 +10,16 @@ import (
 type pattern string
 
 const (
-	dueTogether   pattern = ""
-	dueSpread     pattern = "spread" // evenly over the period
-	dueNever      pattern = "none due"
-	dueInSlowdown pattern = "slowdown" // together, on a server that is slow for a while; see measureSlowdown
+	dueTogether     pattern = ""
+	dueMinutely     pattern = "minutely"       // together, once a minute
+	dueMinutelyLong pattern = "minutely, long" // the same, with handlers of different lengths; see subject.workOf
+	dueSpread       pattern = "spread"         // evenly over the period
+	dueNever        pattern = "none due"
+	dueInSlowdown   pattern = "slowdown" // together, on a server that is slow for a while; see measureSlowdown
 )
 
-// isLight reports whether the jobs are not due together.
-func (p pattern) isLight() bool { return p == dueSpread || p == dueNever }
+// isLight reports whether a few dozen jobs run at most once a minute.
+func (p pattern) isLight() bool { return p != dueTogether && p != dueInSlowdown }
 
 // period is the time between the slots of jobs that are due together. Every scheduler must support
 // it, so it is a whole number of seconds that divides a minute.
@@ -77,6 +79,6 @@ func planSessions(wanted func(subject) bool) (sessions [][]int) {
 
 // turnOffset returns how long after the start of each period the jobs of subject i of n are due, so
 // that the subjects of a session take turns. It is a whole number of seconds, as cron requires.
-func turnOffset(i, n int) time.Duration {
+func turnOffset(period time.Duration, i, n int) time.Duration {
 	return (period * time.Duration(i) / time.Duration(n)).Truncate(time.Second)
 }

@@ -18,7 +18,7 @@ func TestPlanSessions(t *testing.T) {
 	for _, session := range planSessions(wanted) {
 		var turns []string
 		for turn, i := range session {
-			turns = append(turns, fmt.Sprint(subjects[i].id(), "+", turnOffset(turn, len(session))))
+			turns = append(turns, fmt.Sprint(subjects[i].id(), "+", turnOffset(workloadOf(subjects[i]).period, turn, len(session))))
 		}
 		got = append(got, strings.Join(turns, "; "))
 	}
@@ -29,13 +29,25 @@ asynq, one scheduler/redis/3+0s
 asynq, three schedulers/redis/3+0s
 anarchon/postgres/3+0s; River/postgres/3+2s
 River/postgres/30+0s
-anarchon/postgres/3/spread+0s; River/postgres/3/spread+1s; anarchon/postgres/3/none due+2s; River/postgres/3/none due+3s
+anarchon/postgres/3/minutely+0s; River/postgres/3/minutely+7s; ` +
+		`anarchon/postgres/3/minutely, long+15s; River/postgres/3/minutely, long+22s; ` +
+		`anarchon/postgres/3/spread+30s; River/postgres/3/spread+37s; anarchon/postgres/3/none due+45s; River/postgres/3/none due+52s
 anarchon/postgres/30/slowdown+0s
 River/postgres/30/slowdown+0s
 anarchon/redis/30/slowdown+0s
 anarchon/mariadb/30/slowdown+0s`
 	if got := strings.Join(got, "\n"); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestLongHandlersTakeFromOneToTwentySeconds(t *testing.T) {
+	s := subject{work: longestWork, due: dueMinutelyLong}
+	if got := s.workOf(0, 50); got != time.Second {
+		t.Errorf("the first job takes %v, want 1s", got)
+	}
+	if got := s.workOf(49, 50); got != 20*time.Second {
+		t.Errorf("the last job takes %v, want 20s", got)
 	}
 }
 
@@ -47,6 +59,7 @@ func TestSlotAgreesWithCron(t *testing.T) {
 	}{
 		{instance{Jobs: 50, Period: period}, 1},
 		{instance{Jobs: 50, Period: period, Offset: 3 * time.Second}, 1},
+		{instance{Jobs: 50, Period: time.Minute, Offset: 22 * time.Second}, 1},
 		{instance{Jobs: 50, Period: time.Minute, Spread: true}, 50},
 	} {
 		slots := map[int64]bool{}
