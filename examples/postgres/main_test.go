@@ -16,9 +16,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
-// TestThreeReplicas follows the getting-started page on PostgreSQL: it starts three replicas on an
+// TestThreeInstances follows the getting-started page on PostgreSQL: it starts three instances on an
 // empty database, kills the one that runs the job, and expects another to finish the run.
-func TestThreeReplicas(t *testing.T) {
+func TestThreeInstances(t *testing.T) {
 	url := startPostgres(t)
 	dir := t.TempDir()
 	binary := proc.Program{Package: "."}.Build(t, "reports")
@@ -29,7 +29,7 @@ func TestThreeReplicas(t *testing.T) {
 	defer output.Close()
 	defer checkNoRepeats(t, output) // deferred, so that a timeout cannot hide a repeated attempt
 
-	replicas := map[int]*exec.Cmd{} // by process id
+	instances := map[int]*exec.Cmd{} // by process id
 	for range 3 {
 		cmd := exec.CommandContext(t.Context(), binary)
 		cmd.Env = append(os.Environ(), "DATABASE_URL="+url, "ANARCHON_PLUGIN_DIR=")
@@ -38,7 +38,7 @@ func TestThreeReplicas(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = cmd.Wait() }) // the test's context kills the process
-		replicas[cmd.Process.Pid] = cmd
+		instances[cmd.Process.Pid] = cmd
 	}
 
 	await.Until(t, "three schedulers to start", func() bool {
@@ -55,23 +55,23 @@ func TestThreeReplicas(t *testing.T) {
 		killed = lines[len(lines)-1]
 		return killed.slot != lines[0].slot && killed.state == "started"
 	})
-	if err := replicas[killed.pid].Process.Kill(); err != nil {
+	if err := instances[killed.pid].Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	delete(replicas, killed.pid)
+	delete(instances, killed.pid)
 
-	await.Until(t, "another replica to finish the run", func() bool {
+	await.Until(t, "another instance to finish the run", func() bool {
 		return slices.ContainsFunc(readProgress(t, output), func(p progress) bool {
 			return p.slot == killed.slot && p.attempt > killed.attempt && p.state == "finished"
 		})
 	})
 
-	for pid, cmd := range replicas {
+	for pid, cmd := range instances {
 		if err := cmd.Process.Signal(syscall.SIGINT); err != nil {
 			t.Fatal(err)
 		}
 		if err := cmd.Wait(); err != nil {
-			t.Errorf("replica %d exited with %v after Ctrl-C, want success", pid, err)
+			t.Errorf("instance %d exited with %v after Ctrl-C, want success", pid, err)
 		}
 	}
 }
@@ -81,22 +81,22 @@ func TestHandoverBeforeKill(t *testing.T) {
 	tier.Nightly(t, "it starts a second server")
 	cmd := exec.Command(proc.Program{Package: "."}.Build(t, "reports"))
 	cmd.Env = append(os.Environ(), "DATABASE_URL="+startPostgres(t), "ANARCHON_PLUGIN_DIR=")
-	replica := proc.Start(t, cmd)
+	instance := proc.Start(t, cmd)
 
 	// The signal has a margin of 2 s, the length of the run minus Grace.
-	replica.Await("a run to start", func() bool { return strings.Contains(replica.Stdout(), "started") })
-	replica.Signal(syscall.SIGTERM)
-	replica.AwaitSuccess()
+	instance.Await("a run to start", func() bool { return strings.Contains(instance.Stdout(), "started") })
+	instance.Signal(syscall.SIGTERM)
+	instance.AwaitSuccess()
 
-	if log := replica.Stderr(); !strings.Contains(log, "handed_over=true") {
+	if log := instance.Stderr(); !strings.Contains(log, "handed_over=true") {
 		t.Errorf("the log shows no handover:\n%s", log)
 	}
 }
 
-// checkNoRepeats logs the output of the replicas, and fails if an attempt ran twice.
+// checkNoRepeats logs the output of the instances, and fails if an attempt ran twice.
 func checkNoRepeats(t *testing.T, output *os.File) {
 	t.Helper()
-	t.Logf("output of the replicas:\n%s", readOutput(t, output))
+	t.Logf("output of the instances:\n%s", readOutput(t, output))
 
 	seen := map[progress]bool{}
 	for _, p := range readProgress(t, output) {

@@ -77,7 +77,7 @@ func TestOncePerReleaseIsMissedWithDefaultCatchUp(t *testing.T) {
 	})
 }
 
-func TestRunNowAtStartRunsOnEveryReplicaDuringPause(t *testing.T) {
+func TestRunNowAtStartRunsOnEveryInstanceDuringPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := coretest.NewStore(store.KindLease)
 		var rec recorder

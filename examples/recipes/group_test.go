@@ -10,14 +10,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestHeavyScheduler checks that three heavy jobs run one at a time on each replica, and do not
+// TestHeavyScheduler checks that three heavy jobs run one at a time on each instance, and do not
 // delay a job of the main scheduler.
 func TestHeavyScheduler(t *testing.T) {
-	for _, replicas := range []int{1, 2} {
+	for _, instances := range []int{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
 			mem := coretest.NewStore(store.KindLease)
 			var heavy, light recorder
-			for range replicas {
+			for range instances {
 				s, err := heavyScheduler(mem)
 				must(t, err)
 				for _, name := range []string{"backup", "export", "reindex"} {
@@ -29,9 +29,9 @@ func TestHeavyScheduler(t *testing.T) {
 
 			time.Sleep(210 * time.Minute) // until 03:30: three heavy runs in a row, and four hourly slots
 			synctest.Wait()
-			if len(heavy.runs) != 3 || heavy.peak != replicas || len(light.runs) != 4 {
-				t.Errorf("%d replicas: got %d heavy runs, %d at a time, and %d light runs; want 3, %d and 4",
-					replicas, len(heavy.runs), heavy.peak, len(light.runs), replicas)
+			if len(heavy.runs) != 3 || heavy.peak != instances || len(light.runs) != 4 {
+				t.Errorf("%d instances: got %d heavy runs, %d at a time, and %d light runs; want 3, %d and 4",
+					instances, len(heavy.runs), heavy.peak, len(light.runs), instances)
 			}
 		})
 	}

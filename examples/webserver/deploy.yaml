@@ -1,4 +1,4 @@
-# All three replicas register the same jobs. Each slot is run by one replica.
+# All three instances register the same jobs. Each slot is run by one instance.
 #
 #   kubectl create secret generic invoices --from-literal=database-url=postgres://user:password@db/app
 #   kubectl apply -f deploy.yaml

@@ -16,7 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestFirstMonth runs two replicas of the README's program and of the cron guide's crontab, and
+// TestFirstMonth runs two instances of the README's program and of the cron guide's crontab, and
 // operates them with the commands that the manual prints. It checks what the jobs do, and not what
 // the commands report.
 func TestFirstMonth(t *testing.T) {
@@ -73,7 +73,7 @@ func operateJob(s *site, job string) {
 }
 
 // expectShortWait checks that the job is registered without MaxRuns. Tools then know that the job is
-// not waiting for capacity, and report it within minutes now that its replicas have stopped. Package
+// not waiting for capacity, and report it within minutes now that its instances have stopped. Package
 // overview tests that wait in virtual time.
 func expectShortWait(s *site, job string) {
 	c, err := storekit.Open(s.t.Context(), storekit.Plugin{

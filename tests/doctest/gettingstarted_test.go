@@ -6,7 +6,7 @@ import (
 )
 
 // TestGettingStartedEndsWithPostgres applies the diff blocks of the getting-started page to its first
-// program, and expects examples/postgres, whose tests run three replicas.
+// program, and expects examples/postgres, whose tests run three instances.
 func TestGettingStartedEndsWithPostgres(t *testing.T) {
 	const page = "docs/start/getting-started.md"
 	program := readProgram(t, "examples/reports/main.go")

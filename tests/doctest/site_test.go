@@ -14,7 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 )
 
-// site is a directory with two replicas, and the page that their operator follows.
+// site is a directory with two instances, and the page that their operator follows.
 type site struct {
 	t         *testing.T
 	bin, dir  string
@@ -22,7 +22,7 @@ type site struct {
 	database  string   // the SQLite file in dir
 	namespace string   // empty for the default
 	env       []string // the variables that the page tells its reader to set
-	replicas  []*proc.Process
+	instances []*proc.Process
 	runs      func() []string // returns a line with the slot of each run so far
 }
 
@@ -80,16 +80,16 @@ func (s *site) run(prefix string) string {
 	return string(out)
 }
 
-// start starts two replicas with a command line.
+// start starts two instances with a command line.
 func (s *site) start(command string) {
 	for range 2 {
-		s.replicas = append(s.replicas, proc.Start(s.t, s.shell("exec "+command)))
+		s.instances = append(s.instances, proc.Start(s.t, s.shell("exec "+command)))
 	}
 }
 
-// stdout returns the lines that the replicas have printed.
+// stdout returns the lines that the instances have printed.
 func (s *site) stdout() (lines []string) {
-	for _, r := range s.replicas {
+	for _, r := range s.instances {
 		lines = slices.AppendSeq(lines, strings.Lines(r.Stdout()))
 	}
 	return lines
@@ -98,8 +98,8 @@ func (s *site) stdout() (lines []string) {
 func (s *site) await(what string, condition func() bool) {
 	s.t.Helper()
 	await.Until(s.t, what, func() bool {
-		if slices.ContainsFunc(s.replicas, (*proc.Process).HasExited) {
-			s.t.Fatalf("a replica exited while the test waited for %s", what)
+		if slices.ContainsFunc(s.instances, (*proc.Process).HasExited) {
+			s.t.Fatalf("an instance exited while the test waited for %s", what)
 		}
 		return condition()
 	})
@@ -112,30 +112,30 @@ func (s *site) awaitRun(what string) {
 	s.await(what, func() bool { return len(s.runs()) > before })
 }
 
-// expectPause waits until each replica has skipped another slot because of a pause, and fails if the
+// expectPause waits until each instance has skipped another slot because of a pause, and fails if the
 // job runs instead. One run may have been in progress when the pause was stored.
 func (s *site) expectPause() {
 	s.t.Helper()
 	skips := func(r *proc.Process) int { return strings.Count(r.Stderr(), "why=paused") }
 	runsBefore := len(s.runs())
-	skipsOfFirst := skips(s.replicas[0])
-	skipsOfSecond := skips(s.replicas[1])
+	skipsOfFirst := skips(s.instances[0])
+	skipsOfSecond := skips(s.instances[1])
 
 	s.await("skipped slots", func() bool {
 		if runs := s.runs(); len(runs) > runsBefore+1 {
 			s.t.Fatalf("the job keeps running during the pause: %q", runs)
 		}
-		return skips(s.replicas[0]) > skipsOfFirst && skips(s.replicas[1]) > skipsOfSecond
+		return skips(s.instances[0]) > skipsOfFirst && skips(s.instances[1]) > skipsOfSecond
 	})
 }
 
-// stop ends the replicas with Ctrl-C, and checks that no slot has run twice.
+// stop ends the instances with Ctrl-C, and checks that no slot has run twice.
 func (s *site) stop() {
 	s.t.Helper()
-	for _, r := range s.replicas {
+	for _, r := range s.instances {
 		r.Signal(syscall.SIGINT)
 	}
-	for _, r := range s.replicas {
+	for _, r := range s.instances {
 		r.AwaitSuccess()
 	}
 
