@@ -43,7 +43,8 @@ func Info() storekit.Info {
 		}, backend.TLSOptions("amqps"), []storekit.Option{
 			{
 				Name: "namespace", Type: storekit.TypeString, Default: "default",
-				Help: "Separates the jobs of services that share a vhost; each namespace has its own log.",
+				Help: "Separates the jobs of services that share a vhost; each namespace has its own log. " +
+					"Required for services and anarchon cron.",
 			},
 			{
 				Name: "slotTtl", Type: storekit.TypeDuration, Default: "5m", Min: new(int64(1000)), Max: millis(maxHistoryTTL),
