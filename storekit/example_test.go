@@ -5,31 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"log"
-	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/storekit"
 )
-
-// A service opens its store once and closes it at the end.
-func ExampleOpen() {
-	ctx := context.Background() // bounds the launch only
-	plugin, err := storekit.Open(ctx, storekit.Plugin{
-		URL:       "sqlite:jobs.db",
-		Namespace: "billing",
-		Config:    map[string]any{"busyTimeout": 3 * time.Second},
-	})
-	if err != nil {
-		log.Fatal(err) // the error includes the cause and a remedy
-	}
-	defer plugin.Close()
-
-	d, err := plugin.Describe(ctx)
-	if err != nil {
-		log.Fatal(err)
-	}
-	log.Printf("%s remembers slots %v", d.Product, d.Memory)
-}
 
 // backend is a plugin's store. The embedded Unimplemented provides the verbs that backend does not
 // implement.
@@ -90,12 +69,15 @@ func ExampleEmbed() {
 func ExampleParseConfig() {
 	schema := (&backend{}).Info().Options
 	cfg, err := storekit.ParseConfig(schema, json.RawMessage(`{"password": "secret"}`))
-	fmt.Println(cfg.String("address"), err)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("connecting to", cfg.String("address"))
 
 	_, err = storekit.ParseConfig(schema, json.RawMessage(`{"adress": "db:7000", "password": 7}`))
 	fmt.Println(err)
 	// Output:
-	// localhost:7000 <nil>
+	// connecting to localhost:7000
 	// unknown option "adress"; did you mean "address"?
 	// option "password" is a secret value; it must be a string
 }

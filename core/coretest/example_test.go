@@ -29,15 +29,23 @@ func ExampleRunSlot() {
 
 	slot := time.Date(2026, 3, 1, 10, 0, 0, 0, zone)
 	res, err := coretest.RunSlot(context.Background(), job, slot)
-	fmt.Println(res.Outcome, res.Err, err)
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	fmt.Println(res.Outcome)
 
 	res, err = coretest.RunAttempt(context.Background(), job, slot, 2)
-	fmt.Println(res.Outcome, res.Err, err)
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	fmt.Printf("%s: %v\n", res.Outcome, res.Err)
 	// Output:
 	// report of 2026-03-01 10:00:00 attempt 1
-	// success <nil> <nil>
+	// success
 	// report of 2026-03-01 10:00:00 attempt 2
-	// failed half of it was sent already <nil>
+	// failed: half of it was sent already
 }
 
 // This example advances the store's clock until a lease expires, so that another instance can take
@@ -51,7 +59,11 @@ func ExampleWithClock() {
 			Job: "report", Slot: slot.UnixMilli(), ID: store.NewClaimID(), After: after, Instance: instance, Reason: store.ReasonScheduled,
 			Lease: 30 * time.Second, MaxLate: time.Minute, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 10,
 		})
-		fmt.Println(instance, ans.Verdict, ans.Attempt, ans.Left, err)
+		if err != nil {
+			fmt.Println(err)
+			return
+		}
+		fmt.Printf("%s: %s, attempt %d, lease ends in %v\n", instance, ans.Verdict, ans.Attempt, ans.Left)
 	}
 
 	claim("a", 0)
@@ -60,7 +72,7 @@ func ExampleWithClock() {
 	clock.Advance(10 * time.Second)
 	claim("b", 1)
 	// Output:
-	// a won 1 30s <nil>
-	// b running 1 10s <nil>
-	// b won 2 30s <nil>
+	// a: won, attempt 1, lease ends in 30s
+	// b: running, attempt 1, lease ends in 10s
+	// b: won, attempt 2, lease ends in 30s
 }

@@ -32,18 +32,20 @@ func ExampleParse_error() {
 	_, err := cron.Parse("0 9-17/36 * * *", time.UTC)
 	var parseErr *cron.ParseError
 	if errors.As(err, &parseErr) {
-		fmt.Println(parseErr.Column, parseErr.Hint)
+		fmt.Printf("column %d: %s\n", parseErr.Column, parseErr.Hint)
 	}
 
 	_, err = cron.Parse("0 24 * * *", time.UTC)
 	fmt.Println(err)
 
 	_, err = cron.Parse("0 0 30 2 *", time.UTC)
-	fmt.Println(errors.Is(err, cron.ErrNever))
+	if errors.Is(err, cron.ErrNever) {
+		fmt.Println("this schedule is never due")
+	}
 	// Output:
-	// 8 use 1 to 24; for an interval that cron cannot express, use core.Every
+	// column 8: use 1 to 24; for an interval that cron cannot express, use core.Every
 	// cron: "0 24 * * *", column 3: 24 is out of range for the hour field: use 0 to 23
-	// true
+	// this schedule is never due
 }
 
 // The clock skips 02:30 on 10 March. A fixed job runs at the first instant after the gap, so it
