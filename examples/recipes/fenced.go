@@ -17,11 +17,9 @@ const reportsSchema = `CREATE TABLE reports (
 	PRIMARY KEY (job, slot)
 )`
 
-// saveReport writes the report of a slot, unless a later attempt has already written it. This
-// rejects the write of an instance that stalled or was disconnected while its run was taken over.
-// Repeating the call in the same attempt updates the same row, so the call is idempotent. No
-// transaction is needed, because one statement compares the token and writes. The SQL works on
-// PostgreSQL and SQLite.
+// saveReport writes the report of a slot, unless a later attempt has already written it. It is
+// idempotent, and needs no transaction, because one statement compares the token and writes. The
+// SQL works on PostgreSQL and SQLite.
 func saveReport(ctx context.Context, db *sql.DB, run core.Run, body string) error {
 	res, err := db.ExecContext(ctx, `
 		INSERT INTO reports (job, slot, token, body) VALUES ($1, $2, $3, $4)
