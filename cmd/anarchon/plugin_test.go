@@ -24,7 +24,8 @@ func TestPluginNotFound(t *testing.T) {
 		}
 		for _, want := range []string{
 			`plugin "sqlite" is not found`, filepath.Join(empty, "anarchon-plugin-sqlite") + ": there is no such file",
-			"give -plugin PATH", "put anarchon-plugin-sqlite beside anarchon", "$ANARCHON_PLUGIN_DIR", "a checkout of anarchon",
+			"give -plugin PATH", "put anarchon-plugin-sqlite beside anarchon", "$ANARCHON_PLUGIN_DIR",
+			"go build -o " + filepath.Join(empty, "anarchon-plugin-sqlite") + " ./plugins/sqlite",
 		} {
 			if !strings.Contains(errs, want) {
 				t.Errorf("%s: the error lacks %q:\n%s", args, want, errs)
