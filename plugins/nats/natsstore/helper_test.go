@@ -17,6 +17,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/harness/containers"
 	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
@@ -178,7 +179,13 @@ func editStream(t testing.TB, js jetstream.JetStream, stream string, change func
 
 	cfg := s.CachedInfo().Config
 	change(&cfg)
-	if _, err := js.UpdateStream(t.Context(), cfg); err != nil {
+
+	// The leader of a new cluster can have all its peers, and still count one as offline.
+	await.Until(t, "the server accepts or rejects the change", func() bool {
+		_, err = js.UpdateStream(t.Context(), cfg)
+		return !isTransient(err)
+	})
+	if err != nil {
 		testerr.Fatal(t, err)
 	}
 }
