@@ -52,7 +52,7 @@ func TestLongJitterSpreadsTheRuns(t *testing.T) {
 					w.start(core.Options{}, jobs...)
 				}
 
-				at(slot + c.jitter)
+				at(slot + c.jitter + 10*callDuration) // the last claim may be sent just before the jitter ends
 				sizes, total := w.bursts(slot)
 				if total != c.jobs {
 					t.Fatalf("%d runs began within the jitter, want %d", total, c.jobs)
