@@ -3,15 +3,14 @@ package natsstore
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"sort"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
 // maxPage limits the entries of one page, and thereby the duration of a call.
@@ -72,52 +71,6 @@ func (b *claimOnlyBackend) History(ctx context.Context, q store.HistoryRequest) 
 	return answer, nil
 }
 
-// Jobs returns the newest slot of each job and its outcome. For more than a few jobs, the server
-// has to list every subject of the history stream.
-func (b *claimOnlyBackend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
-	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
-	defer cancel()
-
-	names := slices.Compact(slices.Sorted(slices.Values(q.Jobs)))
-	jobs, err := b.locateRuns(ctx, names)
-	if err != nil {
-		return store.JobsAnswer{}, err
-	}
-
-	var answer store.JobsAnswer
-	if len(names) == 0 {
-		allNames := slices.Sorted(maps.Keys(jobs))
-		names, answer.Next = backend.NamesAfter(allNames, q.Page, min(q.Limit, maxPage))
-	}
-	names = slices.DeleteFunc(names, func(name string) bool { return jobs[name] == nil })
-
-	lookups := make([]lookup, len(names))
-	for n, name := range names {
-		lookups[n] = jobs[name][0].lookup
-	}
-
-	for n, found := range b.lastMessagesWithHistory(ctx, lookups) {
-		if found.err != nil {
-			return store.JobsAnswer{}, found.err
-		}
-		if found.storedRecord == nil { // removed since it was listed
-			continue
-		}
-
-		slot := jobs[names[n]][0].slot
-		answer.Jobs = append(answer.Jobs, store.JobState{
-			Job:         names[n],
-			Granted:     true,
-			Newest:      slot,
-			Last:        found.attempt(slot),
-			Schedule:    found.Schedule,
-			Fingerprint: found.Fingerprint,
-			HistorySize: found.HistorySize,
-		})
-	}
-	return answer, nil
-}
-
 // runLocation is the stream and subject that hold the record of a run.
 type runLocation struct {
 	lookup
@@ -125,53 +78,48 @@ type runLocation struct {
 	era  era
 }
 
-// maxJobsListedSeparately is the largest number of jobs whose subjects are listed with one request
-// per job. For more jobs, one request lists all subjects, unless the streams are remote, where a
-// long list is expensive.
-const maxJobsListedSeparately = 8
-
 // maxConcurrentLists is the number of jobs whose subjects are listed concurrently.
 const maxConcurrentLists = 128
 
-// locateRuns finds the runs of the named jobs, or of all jobs if names is empty. The result may
-// include other jobs. It lists the claims stream first, for the reason given at
-// lastMessagesWithHistory.
+// locateRuns finds the runs of the named jobs. It lists each job separately, so that the cost does not
+// depend on the other jobs.
 func (b *claimOnlyBackend) locateRuns(ctx context.Context, names []string) (map[string][]runLocation, error) {
-	if _, err := b.currentStreams(ctx); err != nil {
-		return nil, err
-	}
-
 	l := &b.settings.layout
-	filters := []string{l.allErasFilter()}
-	isFew := len(names) <= maxJobsListedSeparately
-	if len(names) > 0 && (isFew || !b.api.isLocal()) {
-		filters = nil
-		for _, name := range names {
-			filters = append(filters, l.jobFilter(name))
-		}
-	}
-
-	lists := make([][]lookup, len(filters))
-	var all errgroup.Group
+	lists := make([][]lookup, len(names))
+	all, ctx := errgroup.WithContext(ctx)
 	all.SetLimit(maxConcurrentLists)
-	for i, filter := range filters {
-		all.Go(func() error {
-			for _, stream := range []string{l.claims, l.history} {
-				subjects, err := b.api.subjects(ctx, stream, filter)
-				if err != nil {
-					b.streamCache.invalidateIfMissing(err)
-					return err
-				}
-				for _, s := range subjects {
-					lists[i] = append(lists[i], lookup{stream: stream, subject: s})
-				}
-			}
-			return nil
+	for i, name := range names {
+		all.Go(func() (err error) {
+			lists[i], err = b.listRuns(ctx, l.jobFilter(name), b.settings.callTimeout)
+			return err
 		})
 	}
 
 	err := all.Wait()
 	return l.groupRunsByJob(slices.Concat(lists...)), err
+}
+
+// listRuns lists the messages that match filter. It lists the claims stream first, for the reason given
+// at lastMessagesWithHistory.
+func (b *claimOnlyBackend) listRuns(ctx context.Context, filter string, timeout time.Duration) (found []lookup, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	if _, err := b.currentStreams(ctx); err != nil {
+		return nil, err
+	}
+
+	for _, stream := range []string{b.settings.layout.claims, b.settings.layout.history} {
+		subjects, err := b.api.subjects(ctx, stream, filter)
+		if err != nil {
+			b.streamCache.invalidateIfMissing(err)
+			return nil, err
+		}
+		for _, s := range subjects {
+			found = append(found, lookup{stream: stream, subject: s})
+		}
+	}
+	return found, nil
 }
 
 // groupRunsByJob groups messages by job, newest slot first, and keeps one message per slot.
