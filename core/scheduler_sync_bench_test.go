@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/internal/machine"
 	"github.com/anarchon-go/anarchon/internal/stores/model"
+	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 )
 
 // BenchmarkSyncUnchanged measures a Sync of 100,000 unchanged jobs until the machine has applied it.
@@ -30,12 +31,12 @@ func BenchmarkSyncUnchanged(b *testing.B) {
 		}
 	}
 	syncAll := func() (cpu time.Duration) {
-		before := cpuTime()
+		before := proc.CPUTime()
 		if err := s.Sync("tenant/", jobs); err != nil {
 			b.Fatal(err)
 		}
 		s.withMachine(func(*machine.Machine, machine.Instant) {}) // waits until the machine has applied the Sync
-		return cpuTime() - before
+		return proc.CPUTime() - before
 	}
 
 	parseAll()

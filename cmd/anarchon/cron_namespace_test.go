@@ -3,7 +3,6 @@
 package main
 
 import (
-	"net"
 	"os"
 	"regexp"
 	"strings"
@@ -17,16 +16,7 @@ import (
 // The daemon and -check refuse the same namespaces, in the words of the command line.
 func TestCronRefusesNamespace(t *testing.T) {
 	t.Parallel()
-	plugin, err := postgresPlugin()
-	if err != nil {
-		t.Fatal(err)
-	}
-	server, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer server.Close()
-	onServer := []string{"-plugin", plugin, "-store", "postgres://" + server.Addr().String() + "/app"}
+	onServer := closingServer(t)
 
 	for name, test := range map[string]struct {
 		namespace string

@@ -21,9 +21,11 @@ import (
 
 const lineWithoutZone = "# anarchon: name=daily\n0 3 * * * true\n"
 
-// closingServerFlags returns the flags for a PostgreSQL server that closes every connection, like a
+func closingServerFlags(t *testing.T) []string { return append(closingServer(t), "-namespace", "ops") }
+
+// closingServer returns the flags for a PostgreSQL server that closes every connection, like a
 // proxy in front of a database that is down.
-func closingServerFlags(t *testing.T) []string {
+func closingServer(t *testing.T) []string {
 	t.Helper()
 	plugin, err := postgresPlugin()
 	if err != nil {
@@ -40,7 +42,7 @@ func closingServerFlags(t *testing.T) []string {
 			conn.Close()
 		}
 	}()
-	return []string{"-plugin", plugin, "-store", "postgres://" + server.Addr().String() + "/app", "-namespace", "ops"}
+	return []string{"-plugin", plugin, "-store", "postgres://" + server.Addr().String() + "/app"}
 }
 
 func (p *cronProcess) wantZone(want string) {

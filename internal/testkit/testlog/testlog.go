@@ -1,4 +1,4 @@
-// Package testlog collects a log for a test to inspect.
+// Package testlog collects a log for a test to inspect, and compares it with the expected one.
 package testlog
 
 import (

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/testkit/proc"
 )
 
 // BenchmarkSimultaneousCommands reports the CPU time of this process for starting and for ending 100
@@ -52,7 +54,7 @@ func (p *phaseCosts) measure(b *testing.B, commands int) {
 		b.Fatal(err)
 	}
 
-	before := cpuTime(b)
+	before := proc.CPUTime()
 	var runs sync.WaitGroup
 	for range commands {
 		runs.Go(func() {
@@ -65,12 +67,12 @@ func (p *phaseCosts) measure(b *testing.B, commands int) {
 	for range commands {
 		<-output
 	}
-	started := cpuTime(b)
+	started := proc.CPUTime()
 	p.start += started - before
 
 	fifo.Close()
 	runs.Wait()
-	p.end += cpuTime(b) - started
+	p.end += proc.CPUTime() - started
 }
 
 // lineSignal receives a value for each log line.
@@ -79,12 +81,4 @@ type lineSignal chan struct{}
 func (s lineSignal) Write(line []byte) (int, error) {
 	s <- struct{}{}
 	return len(line), nil
-}
-
-func cpuTime(b *testing.B) time.Duration {
-	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
