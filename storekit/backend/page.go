@@ -1,10 +1,9 @@
 package backend
 
 import (
-	"slices"
-
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/listing"
 )
 
 // CutHistory truncates a page of history to limit attempts and, if there were more, sets a.Next. To
@@ -29,15 +28,5 @@ func CutJobs(a *store.JobsAnswer, limit int) {
 // NamesAfter returns up to limit names that sort after name in the sorted slice all. next is the
 // value for Next in a [store.JobsAnswer], and is empty on the last page.
 func NamesAfter(all []string, name string, limit int) (names []string, next string) {
-	from, found := slices.BinarySearch(all, name)
-	if found {
-		from++
-	}
-
-	names = all[from:]
-	if len(names) > limit {
-		names = names[:limit]
-		next = names[limit-1]
-	}
-	return names, next
+	return listing.NamesAfter(all, name, limit)
 }

@@ -11,11 +11,10 @@ package listing
 import (
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
-
-	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
 // cursorSeparator is in no job's name, because names are valid UTF-8.
@@ -34,7 +33,7 @@ type Cache struct {
 // cannot serve the page, Page calls readAll, which returns the sorted names of all jobs.
 func (c *Cache) Page(cursor string, limit int, readAll func() ([]string, error)) (names []string, next string, _ error) {
 	after, tag, _ := strings.Cut(cursor, cursorSeparator)
-	names, last := backend.NamesAfter(c.get(tag), after, limit)
+	names, last := NamesAfter(c.get(tag), after, limit)
 	if len(names) == 0 {
 		var n uint64
 		n, tag = c.start()
@@ -43,7 +42,7 @@ func (c *Cache) Page(cursor string, limit int, readAll func() ([]string, error))
 			return nil, "", err
 		}
 
-		names, last = backend.NamesAfter(all, after, limit)
+		names, last = NamesAfter(all, after, limit)
 		if last != "" {
 			c.put(n, all)
 		}
@@ -88,4 +87,20 @@ func (c *Cache) get(tag string) []string {
 		return nil
 	}
 	return c.names
+}
+
+// NamesAfter returns up to limit names that sort after name in the sorted slice all. next is the last of
+// them if more follow, and otherwise empty.
+func NamesAfter(all []string, name string, limit int) (names []string, next string) {
+	from, found := slices.BinarySearch(all, name)
+	if found {
+		from++
+	}
+
+	names = all[from:]
+	if len(names) > limit {
+		names = names[:limit]
+		next = names[limit-1]
+	}
+	return names, next
 }
