@@ -78,9 +78,10 @@ func (o Operator) CancelRuns(ctx context.Context, runs []store.UnfinishedRun) []
 		return results
 	}
 
-	var held []*CancelResult
+	var all, held []*CancelResult
 	for i, run := range runs {
 		results[i].Run = run
+		all = append(all, &results[i])
 		if isHeld(run) {
 			held = append(held, &results[i])
 		} else {
@@ -106,9 +107,8 @@ func (o Operator) CancelRuns(ctx context.Context, runs []store.UnfinishedRun) []
 
 	// Runs without a stored cancellation must not wait for the acknowledgements of the others.
 	pending := slices.DeleteFunc(held, func(r *CancelResult) bool { return !r.pending() })
-	for i := range results { // in sequence, because ending a released run claims its job
-		o.finishDirectly(ctx, &results[i])
-	}
+	direct := slices.DeleteFunc(all, func(r *CancelResult) bool { return r.Fallback == "" })
+	forEachRun(direct, func(r *CancelResult) { o.finishDirectly(ctx, r) })
 
 	if o.OnWait != nil && len(pending) > 0 {
 		o.OnWait()
@@ -116,8 +116,7 @@ func (o Operator) CancelRuns(ctx context.Context, runs []store.UnfinishedRun) []
 	o.awaitAcknowledgements(ctx, pending)
 
 	// Finish the runs that got a Fallback during the wait.
-	forEach(len(pending), func(i int) {
-		r := pending[i]
+	forEachRun(pending, func(r *CancelResult) {
 		if r.Stopped {
 			return
 		}
@@ -132,6 +131,25 @@ func (o Operator) CancelRuns(ctx context.Context, runs []store.UnfinishedRun) []
 		}
 	})
 	return results
+}
+
+// forEachRun calls end for each result, concurrently for different jobs. The runs of one job are
+// ended in sequence, because ending a released run claims its job.
+func forEachRun(results []*CancelResult, end func(*CancelResult)) {
+	byJob := map[string][]*CancelResult{}
+	for _, r := range results {
+		byJob[r.Run.Job] = append(byJob[r.Run.Job], r)
+	}
+
+	jobs := jobsOf(results)
+	new(window).forEach(len(jobs), func(i int) (mayGrow bool) {
+		mayGrow = true
+		for _, r := range byJob[jobs[i]] {
+			end(r)
+			mayGrow = mayGrow && r.Err == nil
+		}
+		return mayGrow
+	})
 }
 
 func isHeld(run store.UnfinishedRun) bool { return run.Open && run.Left > 0 }
@@ -164,6 +182,7 @@ func (o Operator) storeCancellations(ctx context.Context, results []*CancelResul
 			return ended.Cancellation(c.Job, c.Slot) != nil
 		})
 
+		isFull := false
 		for _, r := range results {
 			r.Fallback = ""
 			r.Err = nil
@@ -172,7 +191,10 @@ func (o Operator) storeCancellations(ctx context.Context, results []*CancelResul
 			switch {
 			case snapshot.Jobs[r.Run.Job].Value.Definition == nil:
 				r.Fallback = NoDefinition
-			case !n.AddCancellation(cancellation):
+			case n.Cancellation(r.Run.Job, r.Run.Slot) != nil:
+				r.Err = ErrUnacknowledged
+			case isFull || !n.AddCancellation(cancellation):
+				isFull = true // each further attempt would encode the whole record
 				r.Fallback = NoSpace
 			default:
 				r.Err = ErrUnacknowledged
