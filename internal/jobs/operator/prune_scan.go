@@ -14,6 +14,7 @@ import (
 
 // Selection selects jobs by name.
 type Selection struct {
+	Names  []string // if not empty, only these jobs are read, and the store lists nothing
 	Prefix string
 	Match  func(job string) bool // narrows the selection further; nil matches every name
 }
@@ -48,9 +49,30 @@ type visitFunc func(jobs []storedJob, now int64) error
 // twice, because a store may repeat a record in a listing. If the store cannot list control records,
 // the scan lacks the jobs that have only a record.
 func scanJobs(ctx context.Context, s store.Store, sel Selection, visit visitFunc) error {
+	if len(sel.Names) == 0 {
+		return scanBatch(ctx, s, sel, nil, visit)
+	}
+
+	var unrecorded error // does not end the scan, because the next batches may have jobs with a record
+	for names := range slices.Chunk(distinct(sel.Names), store.MaxControlRecords) {
+		err := scanBatch(ctx, s, sel, names, visit)
+		if _, ok := errors.AsType[unrecordedError](err); ok {
+			unrecorded = err
+		} else if err != nil {
+			return err
+		}
+	}
+	return unrecorded
+}
+
+// scanBatch is like scanJobs for names that fit in one request. Without names, it lists the jobs.
+func scanBatch(ctx context.Context, s store.Store, sel Selection, names []string, visit visitFunc) error {
 	// First visit the jobs that have a control record.
 	recordsListed := true
-	recordsReq := store.GetControlRequest{Prefix: control.JobKey(sel.Prefix), Limit: store.MaxControlRecords}
+	recordsReq := store.GetControlRequest{Keys: jobKeys(names), Limit: store.MaxControlRecords}
+	if len(names) == 0 {
+		recordsReq.Prefix = control.JobKey(sel.Prefix)
+	}
 	err := forEachPage(ctx, &recordsReq.Page, func() (string, error) {
 		ans, err := store.GetControl(ctx, s, recordsReq)
 		if err != nil {
@@ -64,7 +86,7 @@ func scanJobs(ctx context.Context, s store.Store, sel Selection, visit visitFunc
 	}
 
 	// Then list the states, to find the jobs that were not visited yet.
-	statesReq := store.JobsRequest{Limit: store.MaxControlRecords}
+	statesReq := store.JobsRequest{Jobs: names, Limit: store.MaxControlRecords}
 	return forEachPage(ctx, &statesReq.Page, func() (string, error) {
 		ans, err := store.Jobs(ctx, s, statesReq)
 		if err != nil && recordsListed {

@@ -123,8 +123,12 @@ func (call *invocation) runPrune(
 }
 
 // selectionOf selects the jobs that match one of the patterns. The store lists only the records with
-// the patterns' common prefix.
+// the patterns' common prefix, and lists nothing if all patterns are plain names.
 func selectionOf(patterns []string) operator.Selection {
+	if !slices.ContainsFunc(patterns, overview.IsPattern) {
+		return operator.Selection{Names: patterns}
+	}
+
 	prefix, _, _ := strings.Cut(patterns[0], "*")
 	for _, pattern := range patterns {
 		for !strings.HasPrefix(pattern, prefix) {

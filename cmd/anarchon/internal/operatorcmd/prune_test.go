@@ -55,6 +55,35 @@ func TestPruneShowsThePlanAndDeletesOnlyThat(t *testing.T) {
 	})
 }
 
+func TestPruneByNameReadsOnlyTheNamedJobs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := storeWithDefinitions(t, "a", "a/2", "m", "z")
+		if err := (operator.Operator{Store: s}).Forget(t.Context(), "a", "a/2", "m"); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := handOverRun(t, s, "unregistered"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Hour)
+
+		listings := 0
+		counted := wrap.Observe(s, func(_ context.Context, _ time.Time, request, _ any, _ error) {
+			jobs, isJobs := request.(store.JobsRequest)
+			records, isRecords := request.(store.GetControlRequest)
+			if (isJobs && len(jobs.Jobs) == 0) || (isRecords && len(records.Keys) == 0) {
+				listings++
+			}
+		})
+
+		o, out, _ := newTestOperator(t, counted)
+		err := o.prune(t.Context(), []string{"z", "a", "unregistered", "a", "unknown"}, time.Minute)
+		wantOutput(t, err, out, "Deleted 1 job: a\n", "Kept 2 jobs (not forgotten): z, unregistered\n")
+		if listings != 0 {
+			t.Errorf("%d listings, want 0", listings)
+		}
+	})
+}
+
 func TestPruneSaysWhatToUpdate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &wrap.Store{To: storeWithDefinitions(t, "j"), By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
