@@ -28,11 +28,12 @@ func TestCrashedRun(t *testing.T) {
 		{"unfinished runs", "5 09:00", false, `1 +a +crashed\n`},
 		{"outlook", "5 09:00", false, `restarts a crashed run if it has attempts left, and otherwise closes it`},
 		{"outlook under a pause", "5 09:00", false, `While a job is paused, its scheduled runs are not restarted`},
+		{"remedy", "5 09:00", false, `add your -store to:\n  anarchon close -namespace ops j\n`},
 		{"JSON keeps the stored status", "5 09:00", true, `"status":"running"`},
 	} {
 		h.Clock.Set(store.Time(cmdtest.At(t, c.now)))
 		var out strings.Builder
-		o := runsOptions{jobs: []string{"j"}, limit: 20, loc: time.UTC, json: c.json}
+		o := runsOptions{jobs: []string{"j"}, limit: 20, loc: time.UTC, json: c.json, namespace: "ops", sameStore: ", add your -store to"}
 		if err := o.show(t.Context(), &out, h, d); err != nil {
 			t.Fatal(err)
 		}
