@@ -76,7 +76,7 @@ func (c *Cache) put(n uint64, names []string) {
 	}
 }
 
-// get returns the names from the read with the given tag or from a later read, or nic.
+// get returns the names from the read with the given tag or from a later read, or nil.
 func (c *Cache) get(tag string) []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
