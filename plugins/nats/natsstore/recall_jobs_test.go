@@ -92,3 +92,21 @@ func TestPageOfJobsIgnoresAnOlderListing(t *testing.T) {
 		t.Errorf("jobs = %q, want %q", got, names)
 	}
 }
+
+// A server that does not respond shows how many requests are in flight together.
+func TestLookupsOfOnePageAreLimitedInFlight(t *testing.T) {
+	f, b := newFake(t)
+	f.script(always(""), always(""))
+	lookups := slices.Repeat([]lookup{{stream: b.settings.layout.claims, subject: "any"}}, maxPage)
+
+	conn, _ := b.link.current()
+	before := conn.Stats().OutMsgs
+	results := b.api.lastMessages(callContext(t, true), lookups)
+
+	if sent := conn.Stats().OutMsgs - before; sent > maxInFlightReads {
+		t.Errorf("%d requests in flight, want at most %d", sent, maxInFlightReads)
+	}
+	if len(results) != maxPage || results[maxPage-1].err == nil {
+		t.Errorf("%d results, want %d that end with an error", len(results), maxPage)
+	}
+}
