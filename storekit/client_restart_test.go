@@ -154,9 +154,9 @@ func TestCallsWaitForARestart(t *testing.T) {
 	<-gen.proc.Done()
 	awaitFailures(t, c, 2) // wait until the last output has been recorded
 
+	begin := time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 	defer cancel()
-	begin := time.Now()
 	_, err := c.Claim(ctx, claim("a"))
 	if !errors.Is(err, store.ErrNotApplied) || !errors.Is(err, context.DeadlineExceeded) || store.IsUnknown(err) {
 		t.Errorf("claim: %v; want ErrNotApplied", err)
