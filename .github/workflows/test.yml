@@ -38,7 +38,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       # The script installs packages, so it runs as root.
       - run: sudo env "PATH=$PATH" bash .ci/run check ${{ matrix.part }}

@@ -25,7 +25,7 @@ func TestPluginDirectory(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			t.Chdir(dir)
-			for file, text := range map[string]string{"go.mod": "module example.com/m\n\ngo 1.26\n", "main.go": c.source} {
+			for file, text := range map[string]string{"go.mod": "module example.com/m\n\ngo 1.27\n", "main.go": c.source} {
 				if text == "" {
 					continue
 				}

@@ -14,8 +14,8 @@ func TestBuildInWorkspace(t *testing.T) {
 			root := filepath.Join(dir, "module")
 			cache := t.TempDir()
 			for file, text := range map[string]string{
-				"go.work":                "go 1.26\n" + uses,
-				"module/go.mod":          "module example.com/m\n\ngo 1.26\n",
+				"go.work":                "go 1.27\n" + uses,
+				"module/go.mod":          "module example.com/m\n\ngo 1.27\n",
 				"module/program/main.go": "package main\n\nfunc main() {}\n",
 			} {
 				file = filepath.Join(dir, file)

@@ -1,11 +1,10 @@
 package record
 
 import (
+	"encoding/json/jsontext"
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )

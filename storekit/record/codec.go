@@ -2,12 +2,11 @@ package record
 
 import (
 	"cmp"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -93,9 +92,8 @@ func claimedFor(r Record) (job string, err error) {
 // unknownFields holds the members of a JSON object that a newer version wrote.
 type unknownFields = jsontext.Value
 
-// jsonOptions configures the encoding of records. The json package is the one that becomes
-// encoding/json/v2 in Go 1.27. It is used because it preserves unknown fields and decodes in one
-// pass.
+// jsonOptions configures the encoding of records. Version 2 of package json is used because it
+// preserves unknown fields and decodes in one pass.
 var jsonOptions = json.JoinOptions(
 	json.Deterministic(true), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true),
 	jsonv1.FormatByteArrayAsArray(true), jsonv1.FormatDurationAsNano(true),

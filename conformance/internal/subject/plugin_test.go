@@ -85,7 +85,7 @@ func TestBuildErrors(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			write(t, dir, "go.mod", "module m\n\ngo 1.26\n")
+			write(t, dir, "go.mod", "module m\n\ngo 1.27\n")
 			write(t, dir, "x.go", tc.source)
 			_, err := Build(t.Context(), dir, t.TempDir())
 			if err == nil || !strings.Contains(err.Error(), tc.want) || !strings.Contains(err.Error(), dir) {
@@ -112,7 +112,7 @@ func TestLoadRejectsNonPlugin(t *testing.T) {
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
 	dir := t.TempDir()
-	write(t, dir, "go.mod", "module m\n\ngo 1.26\n")
+	write(t, dir, "go.mod", "module m\n\ngo 1.27\n")
 	write(t, dir, "x.go", "package main\n\nfunc main() { println(\"i am no plugin\") }\n")
 
 	_, err := Load(t.Context(), Options{Path: dir})

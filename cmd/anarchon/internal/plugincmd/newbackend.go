@@ -138,7 +138,7 @@ func newBackend(out io.Writer, template backendTemplate, name, checkout string) 
 func moduleFiles(template backendTemplate, name, checkout string) (map[string]string, error) {
 	module := "module example.org/" + name + "\n"
 	if checkout == "" {
-		return map[string]string{"go.mod": module + "\ngo 1.26.0\n"}, nil
+		return map[string]string{"go.mod": module + "\ngo 1.27.0\n"}, nil
 	}
 
 	dir, err := filepath.Abs(checkout)
