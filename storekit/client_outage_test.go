@@ -51,8 +51,7 @@ func killDuringOutage(t *testing.T, o outage) (*Client, *testlog.Buffer) {
 
 	isDown.Store(true)
 	c.current().proc.Kill()
-	time.Sleep(o.length)
-	synctest.Wait()
+	synctest.Sleep(o.length)
 	isDown.Store(false)
 	return c, log
 }

@@ -15,8 +15,7 @@ import (
 
 // handshakeError explains a failed handshake from the plugin's output and exit status.
 func (g *generation) handshakeError(ctx context.Context, line string, err error) error {
-	var failed *os.PathError
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*os.PathError](err); ok {
 		return execError(failed)
 	}
 

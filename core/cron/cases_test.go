@@ -48,7 +48,7 @@ func readCases(t testing.TB) []nextCase {
 			cases = append(cases, c)
 			continue
 		}
-		for _, text := range strings.Split(result, " | ") {
+		for text := range strings.SplitSeq(result, " | ") {
 			at, err := time.Parse(caseTime, text)
 			if err != nil {
 				t.Fatal(err)

@@ -30,8 +30,7 @@ func Example() {
 
 func ExampleParse_error() {
 	_, err := cron.Parse("0 9-17/36 * * *", time.UTC)
-	var parseErr *cron.ParseError
-	if errors.As(err, &parseErr) {
+	if parseErr, ok := errors.AsType[*cron.ParseError](err); ok {
 		fmt.Printf("column %d: %s\n", parseErr.Column, parseErr.Hint)
 	}
 

@@ -64,7 +64,7 @@ func allows(list string, value, lowest, highest int, names []string) bool {
 		return n
 	}
 
-	for _, elem := range strings.Split(list, ",") {
+	for elem := range strings.SplitSeq(list, ",") {
 		if isSpecial(strings.ToUpper(elem)) {
 			continue // handled by allowsDayOfMonth
 		}
@@ -135,12 +135,12 @@ func (o *oracleExpr) allowsDayOfMonth(date time.Time) bool {
 	anyDow := dow == "*" || dow == "?" || onlyStepOne.MatchString(dow)
 
 	byDom := allows(dom, date.Day(), 1, 31, nil)
-	for _, elem := range strings.Split(strings.ToUpper(dom), ",") {
+	for elem := range strings.SplitSeq(strings.ToUpper(dom), ",") {
 		byDom = byDom || specialDom(elem, date)
 	}
 
 	byDow := allows(dow, int(date.Weekday()), 0, 6, dayNames)
-	for _, elem := range strings.Split(strings.ToUpper(dow), ",") {
+	for elem := range strings.SplitSeq(strings.ToUpper(dow), ",") {
 		byDow = byDow || specialDow(elem, date)
 	}
 

@@ -27,8 +27,7 @@ func TestHeavyScheduler(t *testing.T) {
 				start(t, newScheduler(t, mem), core.Job{Name: "mail", Schedule: core.Every(time.Hour), Handler: light.handler(time.Second)})
 			}
 
-			time.Sleep(210 * time.Minute) // until 03:30: three heavy runs in a row, and four hourly slots
-			synctest.Wait()
+			synctest.Sleep(210 * time.Minute) // until 03:30: three heavy runs in a row, and four hourly slots
 			if len(heavy.runs) != 3 || heavy.peak != instances || len(light.runs) != 4 {
 				t.Errorf("%d instances: got %d heavy runs, %d at a time, and %d light runs; want 3, %d and 4",
 					instances, len(heavy.runs), heavy.peak, len(light.runs), instances)

@@ -15,8 +15,7 @@ import (
 
 // asUsageError turns the error for an unknown variant into a usage error.
 func asUsageError(err error) error {
-	var c *subject.ChoiceError
-	if errors.As(err, &c) {
+	if _, ok := errors.AsType[*subject.ChoiceError](err); ok {
 		return cli.Usage(err)
 	}
 	return err

@@ -265,8 +265,8 @@ func checkPagingWhileRunsEnd(r *kit.Run, procs []*kit.Client) {
 
 	var got []store.Attempt
 	req := store.HistoryRequest{Job: job, Limit: 1}
-	for i := len(grants) - 1; i >= 0; i-- {
-		procs[0].Record(grants[i], store.OutcomeSuccess, "")
+	for i, grant := range slices.Backward(grants) {
+		procs[0].Record(grant, store.OutcomeSuccess, "")
 		a := procs[1].HistoryPage(req)
 		got = append(got, a.Attempts...)
 

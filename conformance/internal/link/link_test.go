@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -75,12 +76,7 @@ func (s *server) received(line string) func() bool {
 	return func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		for _, l := range s.seen {
-			if l == line {
-				return true
-			}
-		}
-		return false
+		return slices.Contains(s.seen, line)
 	}
 }
 

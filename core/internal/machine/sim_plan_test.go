@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -199,8 +200,8 @@ func (u unevenSchedule) Next(after time.Time) time.Time {
 func (u unevenSchedule) Prev(at time.Time) time.Time {
 	ms := at.UnixMilli()
 	for hour := jobspec.FloorDiv(ms, simHour) * simHour; ; hour -= simHour {
-		for i := len(u) - 1; i >= 0; i-- {
-			if t := hour + u[i]*1000; t <= ms {
+		for _, second := range slices.Backward(u) {
+			if t := hour + second*1000; t <= ms {
 				return time.UnixMilli(t).UTC()
 			}
 		}

@@ -40,7 +40,7 @@ func (r simReplay) String() string {
 }
 
 func parseReplay(line string) (r simReplay, err error) {
-	for _, word := range strings.Fields(line) {
+	for word := range strings.FieldsSeq(line) {
 		key, value, _ := strings.Cut(word, "=")
 		switch key {
 		case "seed":

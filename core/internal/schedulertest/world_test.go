@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -177,8 +178,7 @@ func (w *world) history(job string) []string {
 	}
 
 	var lines []string
-	for i := len(ans.Attempts) - 1; i >= 0; i-- {
-		a := ans.Attempts[i]
+	for _, a := range slices.Backward(ans.Attempts) {
 		line := fmt.Sprintf("%v/%d %v", since(store.Time(a.Slot)), a.Attempt, a.Status)
 		if a.HandedOver {
 			line += " handed-over"

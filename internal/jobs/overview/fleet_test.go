@@ -126,8 +126,7 @@ func (f *fleet) must(err error) {
 // watch lets time pass, and checks the store once a minute.
 func (f *fleet) watch(d time.Duration) {
 	for range d / time.Minute {
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		f.check()
 	}
 }

@@ -51,8 +51,8 @@ func parseFrames(trace string) (frames []string) {
 		if location, isLocation := strings.CutPrefix(line, "\t"); isLocation {
 			location, _, _ = strings.Cut(location, " +0x")
 			frames = append(frames, function+" ("+location+")")
-		} else if arguments := strings.LastIndex(line, "("); arguments >= 0 {
-			function = line[:arguments]
+		} else if name, _, isCall := strings.CutLast(line, "("); isCall {
+			function = name
 		}
 	}
 

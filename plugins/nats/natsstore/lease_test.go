@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -23,9 +24,7 @@ import (
 // withLease returns a copy of o in which strategy defaults to lease.
 func withLease(o map[string]any) map[string]any {
 	l := map[string]any{"strategy": strategyLease}
-	for k, v := range o {
-		l[k] = v
-	}
+	maps.Copy(l, o)
 	return l
 }
 

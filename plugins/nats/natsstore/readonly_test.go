@@ -2,6 +2,7 @@ package natsstore
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -21,9 +22,7 @@ func TestCreateFalseChangesNothing(t *testing.T) {
 	o := options(t)
 	readOnlyOptions := func(change ...any) map[string]any {
 		l := map[string]any{"create": false}
-		for k, v := range o {
-			l[k] = v
-		}
+		maps.Copy(l, o)
 		for i := 0; i < len(change); i += 2 {
 			l[change[i].(string)] = change[i+1]
 		}

@@ -3,6 +3,7 @@ package postgresstore
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/url"
 	"os"
 	"testing"
@@ -41,9 +42,7 @@ var shared = backendtest.Server{Env: serverEnv, Start: func(t testing.TB) (strin
 
 func startServer(ctx context.Context, image string, env map[string]string, args ...string) (*containers.Container, error) {
 	all := map[string]string{"POSTGRES_PASSWORD": testPassword}
-	for k, v := range env {
-		all[k] = v
-	}
+	maps.Copy(all, env)
 
 	c, err := containers.Start(ctx, containers.Spec{
 		Image: image, Env: all, Port: 5432, Command: append([]string{"postgres"}, args...),

@@ -93,12 +93,10 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 		deliver(few)
 		wantAckedTags("immediately", nil)
 
-		time.Sleep(ackInterval + time.Second)
-		synctest.Wait()
+		synctest.Sleep(ackInterval + time.Second)
 		wantAckedTags("after ackInterval", []uint64{few})
 
-		time.Sleep(time.Hour)
-		synctest.Wait()
+		synctest.Sleep(time.Hour)
 		wantAckedTags("after an idle hour", []uint64{few})
 
 		// A burst that uses half of the prefetch limit is acknowledged without waiting.

@@ -3,6 +3,7 @@ package redisstore
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"net"
 	"os"
 	"strings"
@@ -39,9 +40,7 @@ type options map[string]any
 func (o options) with(more options) options {
 	c := options{}
 	for _, from := range []options{o, more} {
-		for k, v := range from {
-			c[k] = v
-		}
+		maps.Copy(c, from)
 	}
 	return c
 }
