@@ -4,6 +4,7 @@ package shell
 
 import (
 	"os/exec"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -122,15 +123,19 @@ func TestOtherMessagesAreNotTakenForShortReport(t *testing.T) {
 	}
 }
 
-// Allocations stand in for time, which would depend on the machine.
+// Allocated bytes stand in for time, which would depend on the machine.
 func TestShortReportFilterSplitsTheScriptOnce(t *testing.T) {
-	c := Command{Script: strings.Repeat("backup app\n", 500)}
-	allocations := func(rows int) float64 {
+	c := Command{Script: strings.Repeat("backup app\n", 5000)}
+	allocated := func(rows int) uint64 {
 		stderr := strings.Repeat("Database                   other rows\n", rows)
-		return testing.AllocsPerRun(1, func() { hideShortReport(stderr, c) })
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		hideShortReport(stderr, c)
+		runtime.ReadMemStats(&after)
+		return after.TotalAlloc - before.TotalAlloc
 	}
 
-	if one, many := allocations(1), allocations(50); many > 3*one {
-		t.Errorf("50 rows take %.0f allocations, want at most three times the %.0f of one row", many, one)
+	if one, many := allocated(1), allocated(50); many > 3*one {
+		t.Errorf("50 rows allocate %d bytes, want at most three times the %d of one row", many, one)
 	}
 }
