@@ -9,18 +9,15 @@ permissions:
   contents: read
 
 jobs:
+  # Uses the newest Go release.
   quick:
-    strategy:
-      fail-fast: false
-      matrix:
-        go: [oldstable, stable] # the two newest Go releases
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
-          go-version: ${{ matrix.go }}
+          go-version: stable
           check-latest: true
       - run: make test
 
@@ -33,10 +30,10 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: 1.27.x
           check-latest: true
