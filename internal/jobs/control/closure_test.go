@@ -46,11 +46,3 @@ func TestClosureCoversOnlyWhatHadHappened(t *testing.T) {
 		}
 	}
 }
-
-func TestClosureKeepsUnknownFields(t *testing.T) {
-	const stored = `{"closures":[{"first":1,"last":2,"at":3,"who":"kim","later":true}]}`
-	record, err := Decode[Job](store.ControlRecord{Value: stored, Version: 1})
-	if got := record.Encode("key").Value; err != nil || got != stored {
-		t.Errorf("the record is written as %s, %v; want %s", got, err, stored)
-	}
-}

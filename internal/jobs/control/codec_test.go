@@ -2,6 +2,7 @@ package control
 
 import (
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -26,6 +27,65 @@ func TestWritePreservesUnknownFields(t *testing.T) {
 	}
 }
 
+// The records have the unknown field "later" in every object that keeps such fields.
+const (
+	laterNamespace = `{"pause":{"from":1,"until":900,"by":"kim, all jobs",` +
+		`"parts":[{"by":"kim, all jobs","until":900,"later":"part"}],"later":"pause"},` +
+		`"requests":[{"job":"j","id":3,"who":"kim","expires":900,"later":"request"}],` +
+		`"cancellations":[{"job":"j","slot":5,"who":"kim","at":6,"later":"cancellation"}],"later":"namespace"}`
+	laterJob = `{"definition":{"schedule":"at 2027-01-05T02:30:00Z","oneOffCatchUp":7,"later":"definition"},` +
+		`"closures":[{"first":1,"last":2,"at":3,"who":"kim","later":"closure"}],"later":"job"}`
+)
+
+// checkKeepsUnknownFields applies change to a stored record, and checks that it writes something and keeps
+// every field "later", except for the one with the value dropped.
+func checkKeepsUnknownFields[R Record](t *testing.T, name, stored, dropped string, change func(*R)) {
+	t.Helper()
+	v, err := Decode[R](store.ControlRecord{Value: stored, Version: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	before := v.Encode("").Value
+	change(&v.Value)
+	after := v.Encode("").Value
+	if after == before {
+		t.Errorf("%s changed nothing", name)
+	}
+
+	for _, m := range regexp.MustCompile(`"later":"(\w+)"`).FindAllStringSubmatch(stored, -1) {
+		if n := strings.Count(after, m[0]); n != 1 && m[1] != dropped {
+			t.Errorf("after %s, the record has %s %d times, want once: %s", name, m[0], n, after)
+		}
+	}
+}
+
+func TestOperationsKeepUnknownFields(t *testing.T) {
+	const now = 10
+	for name, change := range map[string]func(*Namespace){
+		"joining the pause":   func(n *Namespace) { n.StartPause(now, 2000, "lee"+store.ForAll, "") },
+		"extending the pause": func(n *Namespace) { n.StartPause(now, 2000, "kim"+store.ForAll, "") },
+		"ExemptJobs":          func(n *Namespace) { _ = n.Pause.ExemptJobs([]string{"j"}, now) },
+		"RecordResume":        func(n *Namespace) { n.RecordResume([]string{"j"}, now) },
+		"RestorePause":        func(n *Namespace) { n.RestorePause(&Namespace{Pauses: Spans{{From: -2, Until: -1}}}) },
+		"Submit":              func(n *Namespace) { _ = n.Submit(Request{Job: "k", ID: now, Expires: 900}, now) },
+		"AddCancellation":     func(n *Namespace) { n.AddCancellation(Cancellation{Job: "k", At: now}) },
+	} {
+		checkKeepsUnknownFields(t, name, laterNamespace, "", change)
+	}
+	checkKeepsUnknownFields(t, "EndPause", laterNamespace, "part", func(n *Namespace) { n.EndPause(now, "lee") })
+
+	ranOtherSchedule := &store.JobState{Granted: true, Schedule: "a"}
+	for name, change := range map[string]func(*Job){
+		"Register":         func(j *Job) { j.Register(Definition{Schedule: "b"}, nil, now) },
+		"RecordShutdown":   func(j *Job) { j.RecordShutdown(Definition{Schedule: "b"}, ranOtherSchedule, now) },
+		"KeepPause":        func(j *Job) { j.KeepPause(store.Pause{From: 1, Until: 2}, now) },
+		"adding a closure": func(j *Job) { j.Closures.Add(Closure{First: 4, Last: 4}) },
+	} {
+		checkKeepsUnknownFields(t, name, laterJob, "", change)
+	}
+}
+
 func TestDamagedRecords(t *testing.T) {
 	var s Snapshot
 	damaged := store.ControlRecord{Key: JobKey("j"), Value: `{"forgottenAt":1,"pauses":2}`, Version: 3}
@@ -42,16 +102,29 @@ func TestDamagedRecords(t *testing.T) {
 	}
 }
 
-func FuzzDecodeNamespace(f *testing.F) {
-	f.Add(newerNamespace)
-	f.Add(`{"x":null}`)
+func FuzzDecode(f *testing.F) {
+	for _, value := range []string{newerNamespace, laterNamespace, laterJob, `{"x":null,"x":"\ud800"}`} {
+		f.Add(value)
+	}
 	f.Fuzz(func(t *testing.T, value string) {
-		v, err := Decode[Namespace](store.ControlRecord{Value: value, Version: 1})
-		if err != nil {
-			return
-		}
-		if _, err := Decode[Namespace](v.Encode(NamespaceKey)); err != nil {
-			t.Errorf("the encoding of %q cannot be decoded: %v", value, err)
-		}
+		checkRewrite[Namespace](t, value)
+		checkRewrite[Job](t, value)
 	})
+}
+
+// checkRewrite checks that a record that can be decoded is written in a form that a second rewrite keeps.
+func checkRewrite[R Record](t *testing.T, value string) {
+	v, err := Decode[R](store.ControlRecord{Value: value, Version: 1})
+	if err != nil {
+		return
+	}
+
+	written := v.Encode("")
+	again, err := Decode[R](written)
+	if err != nil {
+		t.Fatalf("%q is written as %s, which cannot be decoded: %v", value, written.Value, err)
+	}
+	if got := again.Encode(""); got != written {
+		t.Errorf("%q is written as %s, and then as %s", value, written.Value, got.Value)
+	}
 }

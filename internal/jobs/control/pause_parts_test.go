@@ -70,7 +70,7 @@ func TestLongReasonsDisplaceNoOperator(t *testing.T) {
 	}
 }
 
-func TestPauseOfAllKeepsOperatorsOfPreviousRelease(t *testing.T) {
+func TestStoredPauseKeepsOperatorsWithoutPart(t *testing.T) {
 	const want = "paused by lee, all jobs: disks (also by kim until 1970-01-01 00:01:00 UTC: db)"
 	decode := func(value string) Namespace {
 		n, err := Decode[Namespace](store.ControlRecord{Key: NamespaceKey, Value: value, Version: 1})
@@ -90,5 +90,11 @@ func TestPauseOfAllKeepsOperatorsOfPreviousRelease(t *testing.T) {
 		`"parts":[{"by":"kim, all jobs","why":"db","until":60000}]}}`)
 	if got := extended.Pause.ForNonExempt().String(); got != want {
 		t.Errorf("extended by 0.17: pause = %q, want %q", got, want)
+	}
+
+	// A third operator must not shorten the extension.
+	extended.StartPause(3, 90_000, "max"+store.ForAll, "dns")
+	if got := extended.Pause.Until; got != 120_000 {
+		t.Errorf("extended by 0.17 and then joined: Until = %d, want 120000", got)
 	}
 }

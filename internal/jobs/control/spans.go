@@ -11,7 +11,8 @@ import (
 // A mark is the pause of its own that each known job gets during a pause of all jobs, so that the
 // store itself refuses the job's claims; see [store.ForAll]. Any other pause of a job is a pause by name.
 
-// Span is the time from From up to, but not including, Until.
+// Span is the time from From up to, but not including, Until. Spans are merged, so unlike the other
+// stored types they keep no unknown fields.
 type Span struct {
 	From  int64 `json:"from"`
 	Until int64 `json:"until"`
