@@ -1,6 +1,7 @@
 package yamlkeys
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -13,8 +14,7 @@ func TestDocument(t *testing.T) {
 		{"# nothing\n", ""},
 		{"name: x\n---\nname: y\n", "line 2: a second document begins"},
 		{"name: x\n---\n", "a second document begins"},
-		{"name: x\n---\n\t!", "yaml: line "},
-		{"name: [", "yaml: line 1"},
+		{"name: x\n---\n[", "yaml: line "},
 		{"a: b\nname: caf\xe9 noir\n", `line 2: the byte 0xe9 after "name: caf" is not UTF-8; save the file as UTF-8`},
 		{"```yaml\nname: x\n```\n", "line 1: ``` is a Markdown code fence"},
 		{"a:\n  b: 1\n\tc: 2\n", "line 3: indented with a tab; YAML allows only spaces"},
@@ -29,6 +29,27 @@ func TestDocument(t *testing.T) {
 			}
 		} else if err == nil || !strings.Contains(err.Error(), c.fault) {
 			t.Errorf("%q: %v; want %q", c.text, err, c.fault)
+		}
+	}
+}
+
+func TestSyntaxErrorNamesTheLineOfTheMistake(t *testing.T) {
+	const validLines = 29
+	valid := "jobs:\n" + strings.Repeat("  - name: backup\n    command: backup.sh\n", validLines/2)
+	want := fmt.Sprintf("yaml: line %d:", validLines+1)
+
+	for mistake, line := range map[string]string{
+		"a key is indented too little":    "   timeout: 1h",
+		"a key is indented too much":      "     timeout: 1h",
+		"an entry is indented too little": " - name: report",
+		"an entry lacks its dash":         "  name: report",
+		"text follows a quoted value":     `    timeout: "1" h`,
+		"a value contains a colon":        "    timeout: a: b",
+		"an alias is unknown":             "    timeout: *long",
+	} {
+		_, err := Document([]byte(valid + line + "\n  - name: last\n"))
+		if err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%s: error = %v, want one that starts with %q", mistake, err, want)
 		}
 	}
 }

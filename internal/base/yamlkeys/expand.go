@@ -3,7 +3,7 @@ package yamlkeys
 import (
 	"fmt"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // nodeSize is what a node adds to the expanded size besides its text, so that empty values count.

@@ -221,6 +221,7 @@ func FuzzRead(f *testing.F) {
 	f.Add(withAliases)
 	f.Add("jobs:\n- name: a\n  schedule: every 5s\n  <<: *x")
 	f.Add("a: &a [*a]\njobs: *a")
+	f.Add(beforeCommand + "&>log backup")
 
 	f.Fuzz(func(t *testing.T, text string) {
 		jobs, err := Read(strings.NewReader(text))

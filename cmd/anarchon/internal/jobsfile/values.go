@@ -2,10 +2,11 @@ package jobsfile
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/jobsettings"
 )
@@ -33,15 +34,25 @@ func parseTime(key string, node *yaml.Node) (time.Time, error) {
 	return t, nil
 }
 
+// shellInAnchor matches a character that marks an anchor's name as shell syntax, as in "&>log backup".
+var shellInAnchor = regexp.MustCompile(`[^\w-]`)
+
 // readCommand returns the value of the key command. The error does not quote the value, because
 // arguments may be secrets.
 func readCommand(node *yaml.Node) (string, error) {
-	// YAML would read the start of "!word cmd" as a tag, and silently drop it.
-	isTagged := node.Style&yaml.TaggedStyle != 0
+	const dropped = "line %d: YAML drops the %s at the start of the command, and the text up to the next space; " +
+		"put the whole command in quotes"
+	hasTag := node.Tag == "!" || node.Style&yaml.TaggedStyle != 0
 	hasValidText := strings.TrimSpace(node.Value) != "" && !strings.Contains(node.Value, "\x00")
-	if node.Kind != yaml.ScalarNode || isTagged || !hasValidText {
+
+	switch {
+	case hasTag:
+		return "", fmt.Errorf(dropped, node.Line, "!")
+	case shellInAnchor.MatchString(node.Anchor):
+		return "", fmt.Errorf(dropped+", or name the anchor with only letters, digits, _ and -", node.Line, "&")
+	case node.Kind != yaml.ScalarNode || !hasValidText:
 		return "", fmt.Errorf("line %d: command must be one non-empty string without NUL characters; "+
-			"if it begins with [, { or !, put it in quotes", node.Line)
+			"if it begins with [ or {, put it in quotes", node.Line)
 	}
 	return node.Value, nil
 }
