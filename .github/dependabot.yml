@@ -1,10 +1,11 @@
 version: 2
 updates:
-  # The root module's requirements are a floor for every service, so only an advisory raises them; see
-  # decision 16 in docs/internals/decisions.md. The limit of 0 does not apply to security updates.
+  # Version updates raise only direct requirements, and security updates also indirect ones; see
+  # decision 16 in docs/internals/decisions.md. Dependabot does not propose a major version that has
+  # a new import path.
   #
-  # These nested modules repeat the root module's requirements as indirect ones, which Dependabot
-  # skips by default. They stay tidy only if one pull request raises a version in all of them.
+  # The nested modules repeat the root module's requirements as indirect ones, so run "make tidy" on
+  # the pull request.
   - package-ecosystem: gomod
     directories:
       - /
@@ -13,14 +14,15 @@ updates:
       - /examples/mybackend
       - /examples/telemetry
       - /status/browsertest
-    allow:
-      - dependency-type: all
+    ignore: # go.mod gives the reason
+      - dependency-name: github.com/nats-io/nkeys
+        versions: [">= 1.0.0"]
+      - dependency-name: github.com/nats-io/jwt/v2
+        versions: [">= 2.10.0"]
     schedule:
       interval: weekly
-    open-pull-requests-limit: 0
     groups:
       go-modules:
-        applies-to: security-updates
         patterns: ["*"]
     commit-message:
       prefix: deps
