@@ -66,7 +66,7 @@ func startRead(t *testing.T, s *Server, job string, limit int, timeout time.Dura
 	go func() {
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
-		a, err := s.History(ctx, store.HistoryRequest{Job: job, Limit: limit})
+		a, err := s.history(ctx, store.HistoryRequest{Job: job, Limit: limit})
 		if err == nil && a.Next != job {
 			err = fmt.Errorf("the read of %s received the history of %s", job, a.Next)
 		}
