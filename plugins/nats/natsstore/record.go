@@ -2,9 +2,9 @@ package natsstore
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
-	"maps"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -14,7 +14,7 @@ import (
 type record struct {
 	ID          string       `json:"id"` // claim id, hexadecimal
 	Instance    string       `json:"instance"`
-	Reason      store.Reason `json:"reason"`
+	Reason      string       `json:"reason"` // a later version may store other values; see [record.reason]
 	Status      store.Status `json:"status"`
 	HistorySize int          `json:"historySize"`
 	Fingerprint string       `json:"fingerprint,omitempty"`
@@ -27,66 +27,48 @@ type record struct {
 	StartedAt int64       `json:"startedAt,omitempty"`
 	Error     string      `json:"error,omitempty"`
 
-	// rawFields holds every field of the decoded message. encode uses it to preserve fields, and a
-	// reason, that this version does not know.
-	rawFields        map[string]json.RawMessage
-	hasUnknownReason bool
+	// Others holds the fields that this version does not know, so that a finish writes them back.
+	Others jsontext.Value `json:",embed"`
 }
 
 func claimRecord(q *store.ClaimRequest) *record {
 	return &record{
-		ID: q.ID.String(), Instance: q.Instance, Reason: q.Reason, Status: store.StatusRunning,
+		ID: q.ID.String(), Instance: q.Instance, Reason: q.Reason.String(), Status: store.StatusRunning,
 		HistorySize: q.HistorySize, Fingerprint: q.Fingerprint, Schedule: q.Schedule, ByHand: q.ByHand,
 	}
 }
 
-// encode returns the record as JSON. It panics on an invalid status or reason, which callers have
-// ruled out.
+// reason returns the reason of the claim. An unknown reason is read as scheduled, because no
+// decision depends on the reason.
+func (r *record) reason() store.Reason {
+	var reason store.Reason
+	if err := reason.UnmarshalText([]byte(r.Reason)); err != nil {
+		return store.ReasonScheduled
+	}
+	return reason
+}
+
+// encode returns the record as JSON. It panics on an invalid status, which callers have ruled out.
 func (r *record) encode() []byte {
 	b, err := json.Marshal(r)
-	if err == nil && len(r.rawFields) > 0 {
-		// Overlay the known fields on those of the decoded message.
-		fields := maps.Clone(r.rawFields)
-		if err = json.Unmarshal(b, &fields); err == nil {
-			if r.hasUnknownReason {
-				fields["reason"] = r.rawFields["reason"]
-			}
-			b, err = json.Marshal(fields)
-		}
-	}
 	if err != nil {
 		panic(fmt.Sprintf("natsstore: encode a record: %v", err))
 	}
 	return b
 }
 
-// decodeRecord parses a record, which a later version may have written. An unknown reason is read
-// as scheduled, because no decision depends on the reason. An unknown status is an error, because
-// decisions do depend on the status.
+// decodeRecord parses a record, which a later version may have written. An unknown status is an
+// error, because decisions depend on the status.
 func decodeRecord(b []byte) (*record, error) {
-	var r struct {
-		record
-		Reason string `json:"reason"` // shadows record.Reason, to accept unknown values
-	}
+	var r record
 	if err := json.Unmarshal(b, &r); err != nil {
 		return nil, err
 	}
-	if err := json.Unmarshal(b, &r.rawFields); err != nil {
-		return nil, err
-	}
 
-	if r.Reason != "" {
-		if err := r.record.Reason.UnmarshalText([]byte(r.Reason)); err != nil {
-			r.record.Reason = store.ReasonScheduled
-			r.hasUnknownReason = true
-		}
-	}
-
-	hasClaimant := r.ID != "" && r.Instance != ""
-	if !hasClaimant || r.Status == 0 || r.record.Reason == 0 {
+	if r.ID == "" || r.Instance == "" || r.Status == 0 || r.Reason == "" {
 		return nil, errors.New("id, instance, status or reason is missing")
 	}
-	return &r.record, nil
+	return &r, nil
 }
 
 // storedRecord is a record together with the metadata of its message.
@@ -108,7 +90,7 @@ func (s *storedRecord) startedAt() int64 {
 // attempt converts the record to a history entry.
 func (s *storedRecord) attempt(slot int64) store.Attempt {
 	a := store.Attempt{
-		Slot: slot, Attempt: 1, Token: s.tok, Instance: s.Instance, Reason: s.Reason, Status: s.Status,
+		Slot: slot, Attempt: 1, Token: s.tok, Instance: s.Instance, Reason: s.reason(), Status: s.Status,
 		StartedAt: s.startedAt(), Error: s.Error, ByHand: s.ByHand,
 	}
 	if s.Status != store.StatusRunning {

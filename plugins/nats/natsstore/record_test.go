@@ -1,8 +1,10 @@
 package natsstore
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -36,8 +38,8 @@ func TestRecordFormat(t *testing.T) {
 	if r.Instance != q.Instance {
 		t.Errorf("Instance = %q, want %q", r.Instance, q.Instance)
 	}
-	if r.Reason != q.Reason {
-		t.Errorf("Reason = %v, want %v", r.Reason, q.Reason)
+	if r.reason() != q.Reason {
+		t.Errorf("reason = %v, want %v", r.reason(), q.Reason)
 	}
 	if r.Status != store.StatusRunning {
 		t.Errorf("Status = %v, want running", r.Status)
@@ -90,7 +92,7 @@ func TestRecordKeepsUnknownFields(t *testing.T) {
 // reason when it is written back.
 func TestRecordOfLaterReason(t *testing.T) {
 	r, err := decodeRecord([]byte(strings.Replace(golden, `"scheduled"`, `"whim"`, 1)))
-	if err != nil || r.Reason != store.ReasonScheduled {
+	if err != nil || r.reason() != store.ReasonScheduled {
 		t.Fatalf("decodeRecord = %+v, %v; want the reason scheduled", r, err)
 	}
 
@@ -115,6 +117,7 @@ func TestDecodeRecordRefuses(t *testing.T) {
 
 func FuzzDecodeRecord(f *testing.F) {
 	f.Add([]byte(golden))
+	f.Add([]byte(strings.Replace(golden, `{`, `{"later": {"a": [1e999, "<"]}, "later": null,`, 1)))
 	f.Add([]byte(`{"id":"","token":-1}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r, err := decodeRecord(b)
@@ -139,10 +142,27 @@ func FuzzDecodeRecord(f *testing.F) {
 		if again.Token != r.Token {
 			t.Errorf("%s: Token after rewriting = %v, want %v", b, again.Token, r.Token)
 		}
-		if len(again.rawFields) < len(r.rawFields) {
-			t.Errorf("%s: %d fields after rewriting, want at least %d", b, len(again.rawFields), len(r.rawFields))
+		if again.Reason != r.Reason {
+			t.Errorf("%s: Reason after rewriting = %q, want %q", b, again.Reason, r.Reason)
+		}
+		if got, want := unknownFieldsOf(t, again), unknownFieldsOf(t, r); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: unknown fields after rewriting = %v, want %v", b, got, want)
 		}
 	})
+}
+
+// unknownFieldsOf decodes r.Others, whose text changes when encode escapes or compacts it.
+func unknownFieldsOf(t *testing.T, r *record) (fields map[string]any) {
+	if r.Others == nil {
+		return nil
+	}
+
+	decoder := json.NewDecoder(bytes.NewReader(r.Others))
+	decoder.UseNumber()
+	if err := decoder.Decode(&fields); err != nil {
+		t.Fatalf("Others = %s: %v", r.Others, err)
+	}
+	return fields
 }
 
 func FuzzParseStored(f *testing.F) {

@@ -1,7 +1,6 @@
 package natsstore
 
 import (
-	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
@@ -167,7 +166,8 @@ func TestUnknownFields(t *testing.T) {
 	b := open(t, o)
 	q := claimOf("j", noon)
 	r := claimRecord(&q)
-	r.rawFields = map[string]json.RawMessage{"priority": json.RawMessage(`{"level":9007199254740993}`), "note": json.RawMessage(`"kept"`)}
+	const unknown = `{"priority":{"level":9007199254740993},"note":"kept"}`
+	r.Others = []byte(unknown)
 	subject := b.settings.layout.slotSubject(eraOf(b), "j", noon)
 	p := b.publish(t.Context(), []request{conditionalPublish(subject, 0, b.settings.layout.claims, r.encode())})[0]
 	if p.err != nil || p.refusal != nil {
@@ -190,8 +190,8 @@ func TestUnknownFields(t *testing.T) {
 			last = b.api.lastMessages(t.Context(), []lookup{{stream, b.settings.layout.slotSubject(eraOf(b), "j", noon)}})[0]
 			return last.err == nil && last.storedRecord != nil && last.Status == store.StatusFailed
 		})
-		if got := string(last.rawFields["priority"]) + string(last.rawFields["note"]); got != `{"level":9007199254740993}"kept"` {
-			t.Errorf("stream %s keeps %s", stream, got)
+		if got := string(last.Others); got != unknown {
+			t.Errorf("stream %s keeps %s, want %s", stream, got, unknown)
 		}
 	}
 }
