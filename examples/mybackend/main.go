@@ -76,8 +76,8 @@ func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Descrip
 
 // isBusy reports whether err means that another connection has locked the file.
 func isBusy(err error) bool {
-	var sqliteErr *sqlite.Error
-	return errors.As(err, &sqliteErr) && sqliteErr.Code()&0xff == sqlite3.SQLITE_BUSY
+	sqliteErr, ok := errors.AsType[*sqlite.Error](err)
+	return ok && sqliteErr.Code()&0xff == sqlite3.SQLITE_BUSY
 }
 
 // Step ignores the keys to lock, because a SQLite transaction locks the whole file.

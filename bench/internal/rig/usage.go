@@ -53,7 +53,8 @@ func readProc[T any](pid int, file string, parse func(string) (T, error)) (value
 // parseStat returns the sum of the user and system CPU times in the text of /proc/PID/stat.
 func parseStat(stat string) (time.Duration, error) {
 	// The second field, the program's name in parentheses, may hold anything.
-	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
+	_, afterName, _ := strings.CutLast(stat, ")")
+	fields := strings.Fields(afterName)
 	if len(fields) < 13 {
 		return 0, fmt.Errorf("%q has %d fields; want 13", stat, len(fields))
 	}
