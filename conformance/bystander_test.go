@@ -30,10 +30,10 @@ func TestSuiteLeavesBystander(t *testing.T) {
 		config                   map[string]string
 	}{
 		{template: "mybackend", variant: tampering},
-		{template: "mongodb", image: "mongodb-8.0", variant: tampering},
+		{template: "mongodb", image: "mongodb-8.3", variant: tampering},
 		// The claim-only template has no tamper program. Its usual window of 90 s would let the
 		// bystander's claim expire during the suite.
-		{template: "claimonly", image: "redis-8.6", variant: "{}", config: map[string]string{"window": "1h"}},
+		{template: "claimonly", image: "redis-8.8", variant: "{}", config: map[string]string{"window": "1h"}},
 	} {
 		t.Run(tc.template, func(t *testing.T) {
 			if tc.image != "" {

@@ -90,7 +90,7 @@ func TestNewBackend(t *testing.T) {
 		"main.go":          `Name: "docs"`,
 		"go.mod":           "mongo-driver",
 		"go.sum":           "mongo-driver",
-		"conformance.yaml": "image: mongo:8.0\n",
+		"conformance.yaml": "image: mongo:8.3\n",
 	} {
 		if text, err := os.ReadFile("docs/" + file); err != nil || !strings.Contains(string(text), want) {
 			t.Errorf("with -cells, %s, %v: want it to contain %s\n%s", file, err, want, text)

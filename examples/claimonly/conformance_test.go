@@ -13,6 +13,6 @@ func TestConformance(t *testing.T) {
 	if testing.Short() {
 		t.Skip("skipping the conformance suite in -short mode")
 	}
-	containers.NeedImage(t, "redis-8.6") // not in the template
+	containers.NeedImage(t, "redis-8.8") // not in the template
 	conformance.Run(t, conformance.Options{Plugin: "."})
 }

@@ -17,7 +17,7 @@ containers: # max-connect-errors is high because the server blocks a host after 
     ready: "port: 3306 "
     connections: {idle: 320}
   mysql:
-    image: mysql-9.6
+    image: mysql-9.7
     disk: {preload: true}
     port: 3306
     command: [mysqld, --max-connections=300, --max-connect-errors=1000000]

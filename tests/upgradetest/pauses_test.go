@@ -20,7 +20,7 @@ func TestSharedPauses(t *testing.T) {
 		checkSharedPauses(t, newPooledPostgres(t))
 	})
 
-	t.Run("mysql-9.6", func(t *testing.T) {
+	t.Run("mysql-9.7", func(t *testing.T) {
 		tier.Nightly(t, "repeats the check of MariaDB")
 		t.Parallel()
 		checkSharedPauses(t, sharedStore{plugin: "mysql", config: map[string]any{"url": mysqlURL("root", start(t, mysql))}})

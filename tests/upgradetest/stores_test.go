@@ -50,7 +50,7 @@ var redisImage = containertest.Redis().Image
 var mariadb = containertest.MariaDB("upgrade")
 
 var mysql = containers.Spec{
-	Image:   "mysql-9.6",
+	Image:   "mysql-9.7",
 	Command: []string{"mysqld"},
 	Port:    3306,
 	Env:     map[string]string{"MYSQL_ROOT_PASSWORD": "upgrade", "MYSQL_DATABASE": "jobs"},

@@ -17,7 +17,7 @@ import (
 var backends = []string{"sqlite", "redis", "postgres", "mysql", "nats", "nats/lease", "rabbitmq"}
 
 // images maps a plugin to the image of the server that its scenarios use.
-var images = map[string]string{"redis": "redis-8.6", "postgres": "postgres-18", "mysql": "mariadb-11.8", "nats": "nats-2.15", "rabbitmq": "rabbitmq-4.3"}
+var images = map[string]string{"redis": "redis-8.8", "postgres": "postgres-18", "mysql": "mariadb-11.8", "nats": "nats-2.15", "rabbitmq": "rabbitmq-4.3"}
 
 func TestEveryBundledStoreIsListed(t *testing.T) {
 	bundled.WantAll(t, "../../..", "backends", backends)

@@ -28,7 +28,7 @@ func withPlainServer(t *testing.T, dir, variant string) *Plugin {
 
 func TestSkipNamesTheVariantThatCoversTheCheck(t *testing.T) {
 	redis := withPlainServer(t, "../../../plugins/redis", "default")
-	const want = "not covered: runs with -variant skewed, on the image redis-8.6-clock"
+	const want = "not covered: runs with -variant skewed, on the image redis-8.8-clock"
 	for _, need := range []kit.Needs{kit.NeedClock, kit.NeedSkew} {
 		if got := redis.Lacks(need); got != want {
 			t.Errorf("Lacks(%v) = %q, want %q", need, got, want)

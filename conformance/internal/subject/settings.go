@@ -25,7 +25,7 @@ import (
 //	program: plugin.py       # executable of a plugin that is not written in Go; optional
 //	containers:              # the servers that variants may use; optional
 //	  cache:
-//	    image: redis-8.6     # a name from conformance/images, or any image reference
+//	    image: redis-8.8     # a name from conformance/images, or any image reference
 //	    port: 6379
 //	    command: [redis-server, --appendonly, "yes"]
 //	    entrypoint: [sh]     # overrides the image's entrypoint; optional

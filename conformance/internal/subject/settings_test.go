@@ -90,14 +90,14 @@ variants:
   default:
     config: {url: "redis://${cache}/0", hosts: ["${cache}", "${tmp}"]}
 containers:
-  cache: {image: redis-8.6, port: 6379, entrypoint: [sh], command: [a, b], ready: yes indeed}
+  cache: {image: redis-8.8, port: 6379, entrypoint: [sh], command: [a, b], ready: yes indeed}
   pool: {image: pgbouncer, port: 6432, env: {SERVER_HOST: "${cache.ip}"}}
 `))
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	want := containers.Spec{Image: "redis-8.6", Port: 6379, Entrypoint: []string{"sh"}, Command: []string{"a", "b"}, Ready: "yes indeed"}
+	want := containers.Spec{Image: "redis-8.8", Port: 6379, Entrypoint: []string{"sh"}, Command: []string{"a", "b"}, Ready: "yes indeed"}
 	if got := s.Containers["cache"]; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

@@ -25,7 +25,7 @@ func TestRestartWithEngineClockBehind(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: the test needs a server in a container")
 	}
-	NeedImage(t, "redis-8.6")
+	NeedImage(t, "redis-8.8")
 	socket, isUnix := strings.CutPrefix(os.Getenv("DOCKER_HOST"), "unix://")
 	if !isUnix {
 		t.Skip("the test needs an engine on a Unix socket")

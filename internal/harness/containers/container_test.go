@@ -28,11 +28,11 @@ func startIn(t *testing.T, n *Network) *Container {
 	if testing.Short() {
 		t.Skip("-short: the test needs a server in a container")
 	}
-	NeedImage(t, "redis-8.6")
+	NeedImage(t, "redis-8.8")
 
 	c, err := Start(t.Context(), Spec{
 		Network: n,
-		Image:   "redis-8.6",
+		Image:   "redis-8.8",
 		Command: []string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no", "--appendonly", "yes", "--appendfsync", "always"},
 		Port:    6379,
 		Ready:   "Ready to accept connections",
@@ -171,7 +171,7 @@ func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 	defer e.Close()
-	ref := images.Reference("redis-8.6")
+	ref := images.Reference("redis-8.8")
 
 	labels := ownLabels()
 	labels[ownerLabel] = strconv.Itoa(owner.Process.Pid)
@@ -269,10 +269,10 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 }
 
 func TestReference(t *testing.T) {
-	t.Setenv("ANARCHON_IMAGE_REDIS_8_6", "mine/redis:8.6.1")
+	t.Setenv("ANARCHON_IMAGE_REDIS_8_8", "mine/redis:8.8.1")
 	os.Unsetenv("ANARCHON_IMAGE_REDIS_7_0")
 	for image, want := range map[string]string{
-		"redis-8.6": "mine/redis:8.6.1",
+		"redis-8.8": "mine/redis:8.8.1",
 		"redis-7.0": "anarchon/redis-7.0:local",
 		"redis:8":   "redis:8",
 		"a.b/c":     "a.b/c",

@@ -15,11 +15,11 @@ func TestStalledDiskLosesWrites(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: the test needs a server in a container")
 	}
-	NeedImage(t, "redis-8.6")
+	NeedImage(t, "redis-8.8")
 	NeedImage(t, "disk-stall")
 
 	c, err := Start(t.Context(), Spec{
-		Image:   "redis-8.6",
+		Image:   "redis-8.8",
 		Command: []string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no", "--appendonly", "yes", "--appendfsync", "always"},
 		Port:    6379,
 		Ready:   "Ready to accept connections",

@@ -23,8 +23,8 @@ func TestLocalImageIsNotPulledFromMirror(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: the test needs a server in a container")
 	}
-	NeedImage(t, "redis-8.6")
-	ref := images.Reference("redis-8.6")
+	NeedImage(t, "redis-8.8")
+	ref := images.Reference("redis-8.8")
 	if !images.IsLocal(ref) {
 		t.Skipf("the image is replaced with %s, which may be pulled", ref)
 	}

@@ -5,8 +5,8 @@ import "log"
 // Spec describes a server to start. Its fields are also the keys of a container in
 // conformance.yaml.
 type Spec struct {
-	// Image is a name of conformance/images, such as "redis-8.6", or a reference,
-	// such as "redis:8.6".
+	// Image is a name of conformance/images, such as "redis-8.8", or a reference,
+	// such as "redis:8.8".
 	Image string
 	// Build is a directory with a Dockerfile. If it is set, an image is built from it and removed
 	// with the container, and Image is used only in error messages.
@@ -47,6 +47,6 @@ type Spec struct {
 	// If the image shifts the clock with libfaketime, the server's timeouts must still expire, or the
 	// check link/vanished fails; conformance/images/postgres-18-clock/Dockerfile has a workaround.
 	// libfaketime has no effect on a server that is written in Go. If such a server is linked
-	// dynamically, preload conformance/images/redis-8.6-clock/clock.c instead.
+	// dynamically, preload conformance/images/redis-8.8-clock/clock.c instead.
 	Clock []string
 }

@@ -21,7 +21,7 @@ func TestIs(t *testing.T) {
 		{store.ErrNotApplied, true},
 		{fmt.Errorf("%w: read tcp: i/o timeout", store.ErrUnknown), true},
 		{fmt.Errorf("%w: rabbitmq: the broker did not deliver the record back within callTimeout", store.ErrUnknown), true},
-		{errors.New("container of redis-8.6 did not become ready: EOF"), true},
+		{errors.New("container of redis-8.8 did not become ready: EOF"), true},
 		{fmt.Errorf("%w: the plugin is down: the plugin ended (signal: killed)", context.DeadlineExceeded), true},
 		{fmt.Errorf("%w: the plugin is down: the plugin ended (exit status 2)", context.DeadlineExceeded), false},
 		{fmt.Errorf("%w: the backend panicked in History: timed out", store.ErrNotApplied), false},

@@ -57,7 +57,7 @@ func Postgres(password string, args ...string) containers.Spec {
 // Redis describes a Redis server without a password, with the given arguments.
 func Redis(args ...string) containers.Spec {
 	return containers.Spec{
-		Image:   "redis-8.6",
+		Image:   "redis-8.8",
 		Port:    6379,
 		Command: append([]string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no"}, args...),
 		Ready:   "Ready to accept connections",

@@ -25,7 +25,7 @@ func TestConvertedTable(t *testing.T) { testConvertedTable(t, freshOptions(t)) }
 
 func TestConvertedTableOnMySQL(t *testing.T) {
 	tier.Nightly(t, "starts MySQL servers")
-	for _, image := range []string{"mysql-8.0", "mysql-9.6"} {
+	for _, image := range []string{"mysql-8.0", "mysql-9.7"} {
 		t.Run(image, func(t *testing.T) {
 			c := privateServer(t, containers.Spec{Image: image})
 			testConvertedTable(t, map[string]any{"url": serverURL(c), "table": "converted"})

@@ -89,7 +89,7 @@ func (a *admin) killConnections(user string) {
 func TestTLS(t *testing.T) {
 	cert, key := backendtest.SelfSigned(t, "a test")
 	other, _ := backendtest.SelfSigned(t, "a test")
-	for _, image := range []string{"mariadb-11.8", "mysql-9.6"} {
+	for _, image := range []string{"mariadb-11.8", "mysql-9.7"} {
 		t.Run(image, func(t *testing.T) {
 			c := privateServer(t, containers.Spec{
 				Image: image, Files: map[string]string{"/tls/cert.pem": cert, "/tls/key.pem": key},

@@ -58,7 +58,7 @@ func TestFrozenStep(t *testing.T) {
 	}
 	t.Run("a row", func(t *testing.T) { withRow(t, freshOptions(t)) })
 	t.Run("a row of MySQL", func(t *testing.T) {
-		o := map[string]any{"url": serverURL(privateServer(t, containers.Spec{Image: "mysql-9.6"}))}
+		o := map[string]any{"url": serverURL(privateServer(t, containers.Spec{Image: "mysql-9.7"}))}
 		withRow(t, o)
 		cutOffDuringLargeResponse(t, o)
 	})

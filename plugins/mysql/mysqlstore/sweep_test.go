@@ -16,9 +16,9 @@ import (
 // runs of another namespace, even for a read-only user. It needs a private server, because it reads
 // the server's counters.
 func TestSweepCost(t *testing.T) {
-	for _, image := range []string{"mariadb-11.8", "mysql-9.6"} {
+	for _, image := range []string{"mariadb-11.8", "mysql-9.7"} {
 		t.Run(image, func(t *testing.T) {
-			if image == "mysql-9.6" {
+			if image == "mysql-9.7" {
 				tier.Nightly(t, "repeats the test on a second server")
 			}
 			t.Parallel()

@@ -1,7 +1,7 @@
 # The default variant of the redis plugin, on a client that the service owns.
 containers:
   redis:
-    image: redis-8.6
+    image: redis-8.8
     disk: {preload: true}
     port: 6379
     command: [redis-server, --bind, 0.0.0.0, --protected-mode, "no", --appendonly, "yes", --appendfsync, always, --maxclients, "500"]

@@ -10,5 +10,5 @@ set -eu
   [ -z "$MYSQL_DATABASE" ] || echo "CREATE DATABASE IF NOT EXISTS \`$MYSQL_DATABASE\`;"
 } >/run/mysqld/init.sql
 shift # "mysqld"
-exec mysqld --no-defaults --user=mysql --basedir=/opt/mysql --datadir=/var/lib/mysql --mysqlx=0 \
+exec mysqld --no-defaults --user=mysql --datadir=/var/lib/mysql --mysqlx=0 \
   --socket=/run/mysqld/mysqld.sock --init-file=/run/mysqld/init.sql "$@"

@@ -1,6 +1,6 @@
-# official: mongo:8.0
+# official: mongo:8.3
 # base: sid
-# conda: mongodb=8.0
+# conda: mongodb=8.3
 # Debian does not package MongoDB, so without a registry it comes from conda-forge.
 # scripts/images.sh installs the package into the build context.
 ARG BASE
