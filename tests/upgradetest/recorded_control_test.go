@@ -1,9 +1,11 @@
 package upgradetest
 
 import (
+	"fmt"
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,7 +29,7 @@ import (
 //	stop long -why hangs
 func TestRecordedControl(t *testing.T) {
 	t.Parallel()
-	for _, number := range []string{"0.3.0", "0.4.0", "0.6.0", "0.8.0", "0.14.0", "0.17.0"} {
+	for _, number := range []string{"0.3.0", "0.4.0", "0.6.0", "0.8.0", "0.14.0", "0.17.0", "0.18.0"} {
 		t.Run(number, func(t *testing.T) {
 			t.Parallel()
 			database := copyRecordedStore(t, number)
@@ -65,6 +67,43 @@ func TestRecordedUnmarkedPause(t *testing.T) {
 	in.awaitRunning()
 }
 
+// TestRecordedClosureAndJoinedPause checks a store in which the instance "released" had the manual job mail,
+// which always fails. It added the daily job late just after a slot of that job. The commands were:
+//
+//	trigger mail; trigger mail -slot FIRST_SLOT; close mail -by ann -why mailed
+//	pause -all -by opN -why reasonN (for N from 1 to 7)
+func TestRecordedClosureAndJoinedPause(t *testing.T) {
+	t.Parallel()
+	database := copyRecordedStore(t, "0.18.0-joined")
+	r := recordedStore{t: t, client: open(t, current.plugin(t, "sqlite"), database.config)}
+	sh := newShell(t, current, database)
+
+	runs := r.history("mail")
+	closure := only(r, "Closures", readRecord[control.Job](r, control.JobKey("mail")).Closures)
+	r.check("the closure's Requester", closure.Requester(), "ann: mailed")
+	r.check("the closure's Last", closure.Last, runs[0].Slot)
+	r.check("the closure's Repeated", closure.Repeated, []int64{runs[1].Slot})
+	r.check("the closed attempts", strings.Count(sh.run("runs mail -json"), `"closed":{"by":"ann","why":"mailed"`), 2)
+
+	late := readRecord[control.Job](r, control.JobKey("late")).Definition
+	r.check("ExtendedCatchUp of late", late.ExtendedCatchUp, 2*time.Hour)
+	r.check("OmittedSlot of late", late.OmittedSlot, store.Time(late.Since).Truncate(time.Minute).UnixMilli())
+
+	pause := readRecord[control.Namespace](r, control.NamespaceKey).Pause
+	r.check("the number of Parts", len(pause.Parts), 6)
+	for i, part := range pause.Parts {
+		want := control.PausePart{By: fmt.Sprint("op", i+1, store.ForAll), Why: fmt.Sprint("reason", i+1), Until: store.Forever}
+		r.check("a part", part, want)
+	}
+	r.check("OmittedUntil", pause.OmittedUntil, int64(store.Forever))
+
+	in := startInstance(t, current, "svc", database)
+	in.checkPaused(0)
+	sh.run("resume -all")
+	in.awaitRunning()
+	sh.run("runs -check mail")
+}
+
 // copyRecordedStore returns a copy of testdata/control/NAME.db.gz.
 func copyRecordedStore(t *testing.T, name string) sharedStore {
 	database := newSQLite(t)
@@ -100,6 +139,7 @@ func (r recordedStore) checkNamespace() {
 	r.check("Pause.Until", n.Pause.Until, int64(store.Forever))
 	r.check("Pause.By", n.Pause.By, "ann, all jobs")
 	r.check("Pause.Why", n.Pause.Why, "maintenance")
+	r.check("Pause.ActiveParts", n.Pause.ActiveParts(n.Pause.From), []control.PausePart{{By: "ann, all jobs", Why: "maintenance", Until: store.Forever}})
 	r.check("Pause.RepeatedAt is set", n.Pause.RepeatedAt != 0, r.isSince("0.4.0"))
 	r.check("Pause.MayHaveMarks", n.Pause.MayHaveMarks(n.Pause.RequestedAt()), true)
 	r.check("the exemption follows Pause.From", n.Pause.Exempt["exempt"] > n.Pause.From, true)
