@@ -317,7 +317,7 @@ func TestPageOpensWithTheAnswersAndWhatWasNotCovered(t *testing.T) {
 	}
 }
 
-// Release 0.12.0 wrote this certificate. It observed for 3 s, and did not have taken/tokens-rise.
+// The suite that wrote this stored certificate observed for 3 s, and did not have taken/tokens-rise.
 func TestCertificateOfAnEarlierRelease(t *testing.T) {
 	c, err := ReadCertificate("testdata/0.12.0-claim-only.json")
 	if err != nil {

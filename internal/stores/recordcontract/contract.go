@@ -108,9 +108,7 @@ func (f *Failure) Error() string {
 	return text
 }
 
-// The suite runs a plugin with the arguments "tamper", Command and one of Probe and Run. Older
-// versions of package record accept only one argument after "tamper", so they reject both commands
-// without opening the store.
+// The suite runs a plugin with the arguments "tamper", Command and one of Probe and Run.
 const (
 	Command = "contract"
 	Probe   = "probe" // print Greeting

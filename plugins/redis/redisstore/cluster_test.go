@@ -125,13 +125,13 @@ func TestClusterMovesANamespace(t *testing.T) {
 	c := startCluster(t)
 	o := c.options("default")
 	rules := documentedRules(t, strategyLease, true, "The option `cluster`")
-	var user, earlier options
+	var user, limited options
 	for _, admin := range c.clients {
 		user = createUser(t, admin, "app", rules)
-		earlier = createUser(t, admin, "earlier", rules+" -asking")
+		limited = createUser(t, admin, "limited", rules+" -asking")
 	}
 
-	wantAskingWarning(t, o.with(earlier), true)
+	wantAskingWarning(t, o.with(limited), true)
 	o = o.with(user)
 	wantAskingWarning(t, o, false)
 
@@ -166,11 +166,11 @@ func TestClusterMovesANamespace(t *testing.T) {
 	}
 	t.Logf("%d claims, %d calls unknown", len(all), w.unknown.Load())
 
-	// Release 0.11 documented the rule without CLUSTER SHARDS.
+	// A user without CLUSTER SHARDS can still run jobs.
 	for _, admin := range c.clients {
-		earlier = createUser(t, admin, "earlier", rules+" -cluster|shards")
+		limited = createUser(t, admin, "limited", rules+" -cluster|shards")
 	}
-	runOnce(t, open(t, o.with(earlier)), "earlier")
+	runOnce(t, open(t, o.with(limited)), "limited")
 }
 
 // move migrates a hash slot key by key while clients are active, like redis-cli --cluster reshard.

@@ -91,7 +91,7 @@ func parseJob(fields []string) (*jobRecord, error) {
 	j.LastToken = store.Token(d.number())
 	j.HistorySize = d.count()
 	j.Fingerprint = d.marked()
-	if d.more() { // absent if only version 0.1 has granted claims
+	if d.more() { // absent in the oldest stored jobs
 		j.scheduleToken = store.Token(d.number())
 		lastGaps := [4]int64{d.number(), d.number(), d.number(), d.number()}
 		j.schedule = d.marked()

@@ -20,8 +20,9 @@ import (
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 )
 
-// releasedWatcherRules is the Sentinel user that release 0.11 documented.
-const releasedWatcherRules = "on >password &+switch-master &+replica-reconf-done +subscribe +ping " +
+// watcherRules is the documented Sentinel user without the channel +slave-reconf-done, which the backend
+// must not require.
+const watcherRules = "on >password &+switch-master &+replica-reconf-done +subscribe +ping " +
 	"+sentinel|get-master-addr-by-name +sentinel|sentinels"
 
 // testSentinels is a primary, its replica, and Sentinels whose default user is off.
@@ -54,7 +55,7 @@ func (s *testSentinels) add(t *testing.T, addr string, args ...string) {
 		sentinel sentinel-user admin
 		sentinel sentinel-pass password
 		sentinel monitor main %s %s 1
-	`, releasedWatcherRules, host, port))
+	`, watcherRules, host, port))
 
 	p := startServer(t, append([]string{conf, "--sentinel"}, args...)...)
 	s.procs = append(s.procs, p)

@@ -75,7 +75,7 @@ func TestIdleConflictCheckReadsFewRecords(t *testing.T) {
 	}
 }
 
-// A host with up to maxIdleReads lines reads every record in every check, as 0.17 does.
+// A host with up to maxIdleReads lines reads every record in every check.
 func TestConflictInLongCrontabIsLoggedInTime(t *testing.T) {
 	for _, lines := range [][2]int{{500, 500}, {500, 1}, {1, 500}, {500, 300}, {300, 500}} {
 		for _, phase := range []int{0, 3, 6, 9} { // of the first host's rotation when the second host starts
