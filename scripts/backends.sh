@@ -18,7 +18,7 @@ $header
 
 # Conformance results
 
-This page shows the results of the [conformance suite](../backends/conformance-suite.md) for each backend, on the newest server version tested. To compare the stores' features, see [Choosing a store](choosing.md).
+This page shows the results of the [conformance suite](../backends/conformance-suite.md) for each backend, as of the last release. To compare the stores' features, see [Choosing a store](choosing.md).
 
 $origin
 

@@ -9,7 +9,7 @@ permissions:
   contents: read
 
 jobs:
-  # Uses the newest Go release.
+  # Uses the newest Go release, so that a new major version is tested before go.mod requires it.
   quick:
     runs-on: ubuntu-24.04
     timeout-minutes: 20

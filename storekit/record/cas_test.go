@@ -421,11 +421,6 @@ func TestRequestsRoundTrip(t *testing.T) {
 			t.Errorf("%v\ngot  %+v\nwant %+v", err, again, q)
 		}
 
-		older := reflect.New(v.Type()) // older versions decode with encoding/json
-		if err := json.Unmarshal(marshalRequests(v.Interface()), older.Interface()); err != nil || !reflect.DeepEqual(older.Interface(), q) {
-			t.Errorf("%v\nan older version reads %+v\nwant %+v", err, older, q)
-		}
-
 		if got := string(marshalRequests(reflect.Zero(v.Type()).Interface())); got != "{}" {
 			t.Errorf("the zero value is encoded as %s", got)
 		}

@@ -33,7 +33,7 @@ type jobDoc struct {
 	PausedUntil ms            `json:"pausedUntil,omitzero"`
 	PausedBy    string        `json:"pausedBy,omitzero"`
 	PausedWhy   string        `json:"pausedWhy,omitzero"`
-	Repeats     uint64        `json:"repeats,omitzero"` // see [jobState.needsBarrier]; older versions write it back unchanged
+	Repeats     uint64        `json:"repeats,omitzero"` // see [jobState.needsBarrier]
 	Outcome     outcome       `json:",embed"`
 	Others      unknownFields `json:",embed"`
 }

@@ -130,7 +130,7 @@ func TestCatchUpWithControlRecords(t *testing.T) {
 			in.stop()
 			w.checkRestart(h(7.5), w.st, w.daily(7), "ran 7")
 		},
-		"rollback to a release that does not register": func(w *world) {
+		"a run of a schedule that was never registered": func(w *world) {
 			w.runBetween(h(1), h(1.1), w.st, w.daily(7))
 			w.runBetween(h(2.9), h(3.1), &unregisteredStore{Store: w.st, JobsRecaller: w.st}, w.daily(3))
 			w.checkRestart(h(7.2), w.st, w.daily(7), "")

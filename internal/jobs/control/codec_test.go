@@ -33,7 +33,9 @@ const (
 		`"parts":[{"by":"kim, all jobs","until":900,"later":"part"}],"later":"pause"},` +
 		`"requests":[{"job":"j","id":3,"who":"kim","expires":900,"later":"request"}],` +
 		`"cancellations":[{"job":"j","slot":5,"who":"kim","at":6,"later":"cancellation"}],"later":"namespace"}`
-	laterJob = `{"definition":{"schedule":"at 2027-01-05T02:30:00Z","oneOffCatchUp":7,"later":"definition"},` +
+	laterJob = `{"definition":{"schedule":"at 2027-01-05T02:30:00Z","fingerprint":"","since":0,"jitter":0,"lease":0,` +
+		`"heartbeat":0,"maxLate":0,"catchUp":0,"stopTimeout":0,"overlap":"","maxAttempts":0,"historySize":0,` +
+		`"oneOffCatchUp":7,"later":"definition"},` +
 		`"closures":[{"first":1,"last":2,"at":3,"who":"kim","later":"closure"}],"later":"job"}`
 )
 
@@ -46,10 +48,13 @@ func checkKeepsUnknownFields[R Record](t *testing.T, name, stored, dropped strin
 		t.Fatal(err)
 	}
 
-	before := v.Encode("").Value
+	if unchanged := v.Encode("").Value; unchanged != stored {
+		t.Errorf("without a change, the record is written as %s, want %s", unchanged, stored)
+	}
+
 	change(&v.Value)
 	after := v.Encode("").Value
-	if after == before {
+	if after == stored {
 		t.Errorf("%s changed nothing", name)
 	}
 

@@ -1,5 +1,5 @@
--- One row per control record. Earlier versions ignore this table. It has a rowid, because
--- WITHOUT ROWID stores large rows inefficiently.
+-- One row per control record. It has a rowid, because WITHOUT ROWID
+-- stores large rows inefficiently.
 CREATE TABLE anarchon_control (
     namespace BLOB    NOT NULL,
     key       BLOB    NOT NULL,
