@@ -1,5 +1,5 @@
 -- Ends or hands over attempts in the given order. p_status is the status to store. Returns one row
--- per finish.
+-- per finish. o_recorded is null if begin_v1 has not locked the job's row.
 CREATE OR REPLACE FUNCTION $SCHEMA.finish_v1(
     p_namespace bytea, p_job bytea[], p_slot bigint[], p_token bigint[], p_status text[], p_released boolean[], p_error bytea[]
 ) RETURNS TABLE (o_recorded boolean, o_now bigint)
@@ -22,6 +22,11 @@ BEGIN
         now_ms := $NOW;
         o_recorded := false;
         o_now := now_ms;
+        IF ids[i] < 0 THEN
+            o_recorded := NULL;
+            RETURN NEXT;
+            CONTINUE;
+        END IF;
 
         others := '{}';
         FOR r IN

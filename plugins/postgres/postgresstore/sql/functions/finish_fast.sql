@@ -1,6 +1,7 @@
 -- The fast path: records in one statement the ends of runs that are their job's only unfinished
 -- run. The finishes must have distinct jobs and include no hand-over. A finish that gets no row
--- changed nothing and must go to finish_v1.
+-- changed nothing and must go to finish_v1. As there, o_recorded is null if begin_v1 has not locked the
+-- job's row.
 CREATE OR REPLACE FUNCTION $SCHEMA.finish_v5(p_namespace bytea, p_job bytea[], p_slot bigint[], p_token bigint[], p_status text[], p_error bytea[])
 RETURNS TABLE (o_recorded boolean, o_now bigint, o_item integer)
 LANGUAGE plpgsql SET jit = off SET plan_cache_mode = force_generic_plan
@@ -45,6 +46,10 @@ BEGIN
 
     IF NOT FOUND THEN -- see claim_v2
         PERFORM set_config('synchronous_commit', 'off', true);
+    END IF;
+
+    IF 0 > ANY (ids) THEN
+        RETURN QUERY SELECT NULL::boolean, now_ms, n FROM unnest(array_positions(ids, -1::bigint)) AS n;
     END IF;
 END
 $anarchon$;
