@@ -11,13 +11,10 @@ import (
 // owner, queues and starts the requests and delivers the responses. T is the type of a value that
 // the owner passes along with each response, such as the current time.
 type Queue[T any] struct {
-	// SizeHint is how many more requests the owner may queue before it calls Start, including the
-	// next one. It only sizes the batches.
-	SizeHint int
-
-	respond func(Response[T])
-	groups  map[time.Duration]*group // by timeout; jobs with different leases can be due in any order
-	calls   sync.WaitGroup           // calls that have not returned
+	respond  func(Response[T])
+	flushers []func()                 // each queues the calls of one method's lanes
+	groups   map[time.Duration]*group // by timeout; jobs with different leases can be due in any order
+	calls    sync.WaitGroup           // calls that have not returned
 }
 
 // Response is the result of one call, for all the requests in it.
@@ -32,8 +29,13 @@ func NewQueue[T any](respond func(Response[T])) *Queue[T] {
 	return &Queue[T]{respond: respond, groups: make(map[time.Duration]*group)}
 }
 
-// Start sends the queued requests. Cancelling ctx cancels their calls.
+// Start sends the queued requests, except those that wait in a [Lane]. The owner must therefore call it
+// after delivering a response too. Cancelling ctx cancels the calls.
 func (q *Queue[T]) Start(ctx context.Context) {
+	for _, flush := range q.flushers {
+		flush()
+	}
+
 	for timeout, g := range q.groups {
 		g.start(ctx, timeout)
 	}
@@ -58,7 +60,7 @@ func (q *Queue[T]) Wait() {
 func (q *Queue[T]) groupFor(timeout time.Duration) *group {
 	g := q.groups[timeout]
 	if g == nil {
-		g = &group{filling: make(map[any]pendingCall)}
+		g = &group{}
 		q.groups[timeout] = g
 	}
 	return g
@@ -70,7 +72,6 @@ type group struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
 	calls    []pendingCall
-	filling  map[any]pendingCall // the batch being filled, by *method
 	watchdog *time.Timer
 	active   atomic.Int32 // calls that have not returned
 }

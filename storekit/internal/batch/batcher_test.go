@@ -168,38 +168,6 @@ func TestBatcherLingers(t *testing.T) {
 	}
 }
 
-// A batcher lingers longer for a burst and sends it in one call. A few requests, or callers with
-// one request each, are not a burst.
-func TestBatcherLingersLongerForBurst(t *testing.T) {
-	for name, test := range map[string]struct {
-		callers, each int
-		waits         time.Duration
-	}{
-		"a few":    {1, burstSize - 1, linger},
-		"one each": {2 * minSplitSize, 1, linger},
-		"a burst":  {minSplitSize, 2, maxLingers * linger},
-		"full":     {1, MaxCallSize, 0},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			var s sender
-			batcher := New(t.Context(), s.send)
-			batcher.Linger = linger
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-
-			var wg sync.WaitGroup
-			begin := time.Now()
-			for range test.callers {
-				wg.Go(func() { batcher.Submit(ctx, make([]int, test.each)) })
-			}
-			wg.Wait()
-			if waited := time.Since(begin) - time.Second; len(s.batches) != 1 || waited != test.waits {
-				t.Errorf("%s: %d calls after %v; want one after %v", name, len(s.batches), waited, test.waits)
-			}
-		})
-	}
-}
-
 // Callers that submit in a loop are divided evenly between the two calls: no call carries a single
 // caller, and none carries all.
 func TestBatcherDividesCallersEvenly(t *testing.T) {

@@ -1,0 +1,109 @@
+package storecall
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// MaxBatch is the number of requests that fill a call to a plugin.
+const MaxBatch = 256
+
+// Lane identifies the requests of one method that share calls. A lane has one call in flight. Further
+// requests collect for the next call, and their timeout starts when that call is sent. A slower store
+// therefore gets fewer and larger calls, and no request uses up its timeout behind the instance's own
+// calls. For example, with heartbeats that take 4 s:
+//
+//	0 s  A's heartbeat is sent.
+//	1 s  B's heartbeat is due, and waits. So does C's, a second later.
+//	4 s  A's is answered. B's and C's are sent in one call, which has the whole timeout.
+//
+// Requests wait only in order to share a call, so all are sent as soon as they fill one. A request
+// therefore waits for at most one timeout and [Grace], however many others there are.
+type Lane struct {
+	Timeout time.Duration
+
+	// IsResend separates the requests that follow a failure. If a part of the store is unavailable, such as
+	// a shard or a locked row, its requests would otherwise delay all others again and again.
+	IsResend bool
+}
+
+// LaneSender is a [Sender] that queues its request in a lane.
+type LaneSender[S, Q any] func(lane Lane, subject S, req Q)
+
+// BindBatch is like [Bind], but sends the requests of a lane together with callBatch. A request waits for
+// at least linger, so that others can join its call. If callBatch is nil, there are no lanes, and each
+// request is sent immediately with call.
+func BindBatch[T, S, Q, A any](
+	q *Queue[T],
+	call func(context.Context, Q) (A, error),
+	callBatch func(context.Context, []Q) []store.Result[A],
+	linger time.Duration,
+	deliver func(T, S, A, error),
+) LaneSender[S, Q] {
+	m := &method[T, S, Q, A]{queue: q, call: call, callBatch: callBatch, deliver: deliver}
+	if callBatch == nil {
+		return func(lane Lane, subject S, req Q) { m.send(lane.Timeout, subject, req) }
+	}
+
+	l := &lanes[T, S, Q, A]{method: m, linger: linger, active: map[Lane]*laneState[T, S, Q]{}}
+	q.flushers = append(q.flushers, l.flush)
+	return l.add
+}
+
+// lanes holds the lanes of one method. Only the queue's owner uses it.
+type lanes[T, S, Q, A any] struct {
+	*method[T, S, Q, A]
+	linger time.Duration
+	active map[Lane]*laneState[T, S, Q] // the lanes with a waiting request or a call in flight
+}
+
+type laneState[T, S, Q any] struct {
+	subjects    []S // of the waiting requests
+	reqs        []Q
+	inFlight    int // calls whose response has not been delivered
+	isLingering bool
+}
+
+// Deliver ends the linger. The lane passes itself to the owner as a [Response], which wakes the owner.
+func (s *laneState[T, S, Q]) Deliver(T) { s.isLingering = false }
+
+func (l *lanes[T, S, Q, A]) add(lane Lane, subject S, req Q) {
+	s := l.active[lane]
+	if s == nil {
+		s = &laneState[T, S, Q]{}
+		l.active[lane] = s
+	}
+
+	if len(s.reqs) == 0 && l.linger > 0 {
+		s.isLingering = true
+		time.AfterFunc(l.linger, func() { l.queue.respond(s) })
+	}
+	s.subjects = append(s.subjects, subject)
+	s.reqs = append(s.reqs, req)
+}
+
+// flush queues the calls of the lanes that may send now.
+func (l *lanes[T, S, Q, A]) flush() {
+	for lane, s := range l.active {
+		mustWait := s.inFlight > 0 || s.isLingering
+		switch {
+		case mustWait && len(s.reqs) < MaxBatch:
+			continue
+		case len(s.reqs) == 0:
+			delete(l.active, lane)
+			continue
+		}
+
+		subjects := s.subjects
+		for reqs := range slices.Chunk(s.reqs, MaxBatch) {
+			l.enqueue(lane.Timeout, &batch[T, S, Q, A]{subjects: subjects[:len(reqs)], reqs: reqs, inFlight: &s.inFlight})
+			subjects = subjects[len(reqs):]
+			s.inFlight++
+		}
+		s.subjects = nil
+		s.reqs = nil
+	}
+}

@@ -1,0 +1,120 @@
+package storecall
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+const (
+	laneTimeout = 10 * time.Second
+	callTime    = 4 * time.Second
+)
+
+// arrival is a number of requests that the owner queues together. Each request is its call's duration.
+type arrival struct {
+	at       time.Duration
+	requests int
+	takes    time.Duration
+	isResend bool
+}
+
+// sentCall is a call as the store saw it.
+type sentCall struct {
+	at       time.Duration
+	requests int
+}
+
+// runLanes acts as the owner of a queue for a minute, and returns the calls in the order of time and size.
+func runLanes(t *testing.T, linger time.Duration, arrivals []arrival) (calls []sentCall) {
+	start := time.Now()
+	var mu sync.Mutex
+	callBatch := func(ctx context.Context, reqs []time.Duration) []store.Result[struct{}] {
+		if deadline, _ := ctx.Deadline(); time.Until(deadline) != laneTimeout {
+			t.Errorf("a call has %v left, want the whole timeout", time.Until(deadline))
+		}
+
+		mu.Lock()
+		calls = append(calls, sentCall{at: time.Since(start), requests: len(reqs)})
+		mu.Unlock()
+
+		time.Sleep(slices.Max(reqs)) // ignores ctx, like a store that hangs
+		return make([]store.Result[struct{}], len(reqs))
+	}
+
+	responses := make(chan Response[struct{}], 100)
+	q := NewQueue(func(r Response[struct{}]) { responses <- r })
+	unanswered := 0
+	send := BindBatch(q, nil, callBatch, linger, func(_, _, _ struct{}, _ error) { unanswered-- })
+
+	for _, a := range append(arrivals, arrival{at: time.Minute}) {
+		for next := time.After(time.Until(start.Add(a.at))); next != nil; {
+			select {
+			case r := <-responses:
+				r.Deliver(struct{}{})
+				q.Start(t.Context())
+			case <-next:
+				next = nil
+			}
+		}
+
+		for range a.requests {
+			send(Lane{Timeout: laneTimeout, IsResend: a.isResend}, struct{}{}, a.takes)
+			unanswered++
+		}
+		q.Start(t.Context())
+	}
+
+	if unanswered != 0 {
+		t.Errorf("%d requests have no result", unanswered)
+	}
+
+	mu.Lock()
+	defer mu.Unlock()
+	slices.SortFunc(calls, func(a, b sentCall) int { return int(a.at-b.at) + a.requests - b.requests })
+	return calls
+}
+
+func TestLanes(t *testing.T) {
+	const s = time.Second
+	for name, test := range map[string]struct {
+		linger   time.Duration
+		arrivals []arrival
+		want     []sentCall
+	}{
+		"requests collect behind a call": {
+			arrivals: []arrival{{0, 1, callTime, false}, {s, 1, callTime, false}, {2 * s, 2, callTime, false}},
+			want:     []sentCall{{0, 1}, {callTime, 3}},
+		},
+		"requests that fill a call do not wait": {
+			arrivals: []arrival{{0, 1, callTime, false}, {s, MaxBatch - 1, callTime, false}, {2 * s, 3, callTime, false}},
+			want:     []sentCall{{0, 1}, {2 * s, 2}, {2 * s, MaxBatch}},
+		},
+		"a call that hangs frees its lane": {
+			arrivals: []arrival{{0, 1, 30 * s, false}, {s, 2, callTime, false}},
+			want:     []sentCall{{0, 1}, {laneTimeout + Grace, 2}},
+		},
+		"a resend delays no other request": {
+			arrivals: []arrival{{0, 1, 30 * s, true}, {s, 2, callTime, false}},
+			want:     []sentCall{{0, 1}, {s, 2}},
+		},
+		"requests join a call that lingers": {
+			linger:   2 * s,
+			arrivals: []arrival{{0, 1, callTime, false}, {s, 1, callTime, false}, {20 * s, 1, callTime, false}},
+			want:     []sentCall{{2 * s, 2}, {22 * s, 1}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				if got := runLanes(t, test.linger, test.arrivals); !slices.Equal(got, test.want) {
+					t.Errorf("calls = %v, want %v", got, test.want)
+				}
+			})
+		})
+	}
+}
