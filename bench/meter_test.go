@@ -14,6 +14,10 @@ type trafficMeter struct {
 	countRequests requestCounter
 	gate          *gate // nil if requests are not delayed
 
+	// rewrite returns what to forward for one read from a client, and may take its time. It may be nil.
+	rewrite func(request []byte) []byte
+
+	connects atomic.Int64
 	requests atomic.Int64
 	bytes    atomic.Int64 // in both directions, without TCP headers
 }
@@ -38,21 +42,29 @@ func startMeter(t *testing.T, target string, countRequests requestCounter) *traf
 // startGatedMeter is like startMeter, but passes all requests through g.
 func startGatedMeter(t *testing.T, target string, countRequests requestCounter, g *gate) *trafficMeter {
 	t.Helper()
+	m := &trafficMeter{countRequests: countRequests, gate: g}
+	m.start(t, target)
+	return m
+}
+
+// start sets m.addr, and forwards its connections to the address target until the test ends.
+func (m *trafficMeter) start(t *testing.T, target string) {
+	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
 	t.Cleanup(func() { listener.Close() })
 
-	m := &trafficMeter{addr: listener.Addr().String(), countRequests: countRequests, gate: g}
+	m.addr = listener.Addr().String()
 	go func() {
 		for {
 			client, err := listener.Accept()
 			if err != nil {
 				return
 			}
+			m.connects.Add(1)
 			go m.forward(client, target)
 		}
 	}()
-	return m
 }
 
 // forward copies both directions until either side disconnects.
@@ -66,9 +78,12 @@ func (m *trafficMeter) forward(client net.Conn, target string) {
 	go func() {
 		defer server.Close()
 		requests := io.TeeReader(client, observer(m.onRequests))
-		if m.gate != nil {
+		switch {
+		case m.gate != nil:
 			m.gate.copy(server, requests)
-		} else {
+		case m.rewrite != nil:
+			io.Copy(observer(func(request []byte) { server.Write(m.rewrite(request)) }), requests)
+		default:
 			io.Copy(server, requests)
 		}
 	}()
@@ -83,6 +98,7 @@ func (m *trafficMeter) onRequests(data []byte) {
 func (m *trafficMeter) onResponses(data []byte) { m.bytes.Add(int64(len(data))) }
 
 func (m *trafficMeter) reset() {
+	m.connects.Store(0)
 	m.requests.Store(0)
 	m.bytes.Store(0)
 }
