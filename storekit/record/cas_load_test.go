@@ -83,11 +83,6 @@ func (d *diskCells) Set(ctx context.Context, r Record, rev uint64) (uint64, erro
 	d.busyUntil = time.Now().Add(delay)
 	d.mu.Unlock()
 
-	// In virtual time, concurrent timers without a delay can crash Go 1.26's race detector.
-	if delay == 0 {
-		return rev, nil
-	}
-
 	select {
 	case <-time.After(delay):
 		return rev, nil
@@ -239,7 +234,7 @@ func TestSlowStoreMissesNoSlot(t *testing.T) {
 	for name, test := range map[string]struct {
 		jobs, historySize   int
 		syncTime, roundTrip time.Duration
-		bufferedRuns        int // runs that an older release left in each cell
+		bufferedRuns        int // runs that each cell buffers at the start
 		slots               int
 	}{
 		"busy disk":     {jobs: 1000, historySize: 3, syncTime: time.Millisecond, roundTrip: 2 * time.Millisecond, slots: 12},
@@ -265,7 +260,7 @@ func TestSlowStoreMissesNoSlot(t *testing.T) {
 	}
 }
 
-// bufferRuns runs n slots without optional flushes, as releases up to 0.8 do.
+// bufferRuns runs n slots without optional flushes.
 func (f *fleet) bufferRuns(n int) {
 	f.limitFlushes(0) // makes every call a burst
 	for _, b := range f.instances {
