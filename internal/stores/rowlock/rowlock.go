@@ -31,7 +31,7 @@ type Sender[Q, A any] func(ctx context.Context, qs []Q, maxWait time.Duration) [
 func Retry[Q, A any](ctx context.Context, qs []Q, send Sender[Q, A]) []store.Result[A] {
 	timeout := defaultTimeout
 	if deadline, ok := ctx.Deadline(); ok {
-		timeout = min(time.Until(deadline), defaultTimeout)
+		timeout = time.Until(deadline)
 	}
 	end := time.Now().Add(timeout / 4)
 	maxWait := max(timeout/8, time.Millisecond)

@@ -170,7 +170,7 @@ func TestTimeouts(t *testing.T) {
 			q := claimOf("j", time.Now().UnixMilli())
 			mustClaim(t, b, claimOf("j", q.Slot-1), store.VerdictWon)
 
-			tx := a.hold("SELECT FROM job FOR UPDATE")
+			tx := a.hold("LOCK TABLE job")
 			defer tx.Rollback(context.Background())
 			q.Overlap = store.OverlapAllow
 			if _, err := b.Claim(t.Context(), q); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), setting) {
