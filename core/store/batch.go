@@ -4,7 +4,8 @@ import "context"
 
 // Batcher is implemented by stores that accept many writes in one call. With a Batcher, the
 // scheduler does not need one goroutine per claim when thousands of claims are due at the same
-// time.
+// time. While a call is in flight, the scheduler collects further requests for the next call, so a
+// slower store gets fewer and larger calls.
 type Batcher interface {
 	Batches() Batches
 }
