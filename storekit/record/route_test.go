@@ -3,82 +3,217 @@ package record
 import (
 	"context"
 	"errors"
-	"sync"
+	"fmt"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/stores/rowlock"
 )
 
-type (
-	connectedKey struct{}
-	pollKey      struct{}
-)
+type pollKey struct{}
 
-// queueingStore is a router whose first step with a lock timeout waits 2 s for a connection, and
-// whose Close takes an hour.
-type queueingStore struct {
-	*lockedStore
-	router      // nil; supplies the methods that no test calls
-	queue       sync.Once
+// routerStore is a router in which another transaction can lock jobs, and whose Close takes an hour.
+type routerStore struct {
+	*snapshotStore
+	locked      []string // keys
+	lockedUntil time.Time
+	cannotSkip  bool          // StepSkipLocked waits, as it does for a row that is being inserted
+	delay       time.Duration // of each step
+
+	steps       atomic.Int32
 	readWasPoll bool
-	routed      int // calls of RouteClaims
 }
 
-func (s *queueingStore) OnConnected(ctx context.Context, connected func()) context.Context {
-	return context.WithValue(ctx, connectedKey{}, connected)
+func (s *routerStore) lockJobs(d time.Duration, jobs ...string) {
+	s.locked = mapSlice(jobs, spaceOf("n").job)
+	s.lockedUntil = time.Now().Add(d)
 }
 
-func (s *queueingStore) AsPoll(ctx context.Context) context.Context {
+// lockedAmong returns the keys that are locked now.
+func (s *routerStore) lockedAmong(keys []string) []string {
+	if !time.Now().Before(s.lockedUntil) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !slices.Contains(s.locked, key) })
+}
+
+func (s *routerStore) Step(ctx context.Context, lock []string, read []Range, decide Decide) error {
+	s.steps.Add(1)
+	time.Sleep(s.delay)
+	if len(s.lockedAmong(lock)) > 0 {
+		time.Sleep(min(routerLockTimeout, time.Until(s.lockedUntil)))
+	}
+	if len(s.lockedAmong(lock)) > 0 {
+		return ErrHeld
+	}
+	return s.memory.Step(ctx, lock, read, decide)
+}
+
+func (s *routerStore) StepSkipLocked(ctx context.Context, lock []string, read []Range, decide decideSkipping) error {
+	var skipped []string
+	if !s.cannotSkip {
+		skipped = s.lockedAmong(lock)
+	}
+
+	free := slices.DeleteFunc(slices.Clone(lock), func(key string) bool { return slices.Contains(skipped, key) })
+	return s.Step(ctx, free, read, func(found []Record, now int64) ([]Record, error) {
+		found = slices.DeleteFunc(found, func(r Record) bool { return slices.Contains(skipped, r.Key) })
+		return decide(found, skipped, now)
+	})
+}
+
+func (s *routerStore) AsPoll(ctx context.Context) context.Context {
 	return context.WithValue(ctx, pollKey{}, true)
 }
 
-func (s *queueingStore) RouteClaims(
-	ctx context.Context, qs []store.ClaimRequest, evaluate evaluator[store.ClaimRequest, store.ClaimAnswer],
-) []store.Result[store.ClaimAnswer] {
-	s.routed++
-	return evaluate(ctx, qs)
-}
-
-func (s *queueingStore) Step(ctx context.Context, lock []string, read []Range, decide Decide) error {
-	if connected, ok := ctx.Value(connectedKey{}).(func()); ok {
-		s.queue.Do(func() { time.Sleep(2 * time.Second) })
-		connected()
-	} else if len(lock) > 2 { // one claim locks two keys: its job and its id
-		panic("the step of a batch does not ask when it is connected")
-	}
-	return s.lockedStore.Step(ctx, lock, read, decide)
-}
-
-func (s *queueingStore) Read(ctx context.Context, ranges []Range) ([]Record, int64, error) {
+func (s *routerStore) Read(ctx context.Context, ranges []Range) ([]Record, int64, error) {
 	s.readWasPoll = ctx.Value(pollKey{}) != nil
-	return s.lockedStore.Read(ctx, ranges)
+	return s.memory.Read(ctx, ranges)
 }
 
-func (s *queueingStore) Close() error {
+func (s *routerStore) Close() error {
 	time.Sleep(time.Hour)
 	return nil
 }
 
-func withQueueingStore(t *testing.T, test func(*testing.T, *queueingStore, *backend)) {
+// withRouter runs test in a bubble, on a store in which the jobs a, b and c have had a run.
+func withRouter(t *testing.T, test func(*testing.T, *routerStore, *backend)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &queueingStore{lockedStore: &lockedStore{memory: newMemory(noon), key: "job.n.locked"}}
-		test(t, s, open(t, s, "n"))
+		s := &routerStore{snapshotStore: &snapshotStore{memory: newMemory(noon)}}
+		b := open(t, s, "n")
+		for _, job := range []string{"a", "b", "c"} {
+			q := newClaim(job, noon-1)
+			mustFinish(t, b, q, mustWin(t, b, q).Token)
+		}
+
+		s.steps.Store(0)
+		test(t, s, b)
 	})
 }
 
-func TestQueuedBatchIsSplitAtHeldLock(t *testing.T) {
-	withQueueingStore(t, func(t *testing.T, _ *queueingStore, b *backend) {
-		r := b.ClaimBatch(t.Context(), []store.ClaimRequest{newClaim("free", noon), newClaim("locked", noon)})
-		if r[0].Err != nil || !errors.Is(r[1].Err, ErrHeld) {
-			t.Errorf("got %+v; want only the locked job to fail", r)
+func (s *routerStore) wantSteps(t *testing.T, want int32) {
+	t.Helper()
+	if got := s.steps.Load(); got != want {
+		t.Errorf("steps = %d, want %d", got, want)
+	}
+}
+
+func claimJobs(ctx context.Context, b *backend, jobs ...string) []store.Result[store.ClaimAnswer] {
+	return b.ClaimBatch(ctx, mapSlice(jobs, func(job string) store.ClaimRequest { return newClaim(job, noon) }))
+}
+
+func TestSlowFullBatchTakesOneStep(t *testing.T) {
+	withRouter(t, func(t *testing.T, s *routerStore, b *backend) {
+		var jobs []string
+		for i := range 256 {
+			jobs = append(jobs, fmt.Sprint("new-", i))
+		}
+
+		s.delay = 4 * time.Second
+		wantGrants(t, b, jobs...)
+		s.wantSteps(t, 1)
+	})
+}
+
+func TestSkippedJobIsRetriedInOrder(t *testing.T) {
+	withRouter(t, func(t *testing.T, s *routerStore, b *backend) {
+		s.lockJobs(100*time.Millisecond, "b")
+		results := claimJobs(t.Context(), b, "b", "a", "b", "c")
+
+		for i, want := range []store.Verdict{store.VerdictWon, store.VerdictWon, store.VerdictRunning, store.VerdictWon} {
+			if results[i].Answer.Verdict != want {
+				t.Errorf("claim %d = %+v, want %v", i, results[i], want)
+			}
+		}
+		s.wantSteps(t, 2)
+	})
+}
+
+func TestLockedJobsCostLimitedTimeAndSteps(t *testing.T) {
+	for _, timeout := range []time.Duration{time.Second, 10 * time.Second} {
+		for _, locked := range [][]string{{"b"}, {"b", "c"}} {
+			t.Run(fmt.Sprint(timeout, locked), func(t *testing.T) {
+				withRouter(t, func(t *testing.T, s *routerStore, b *backend) {
+					ctx, cancel := context.WithTimeout(t.Context(), timeout)
+					defer cancel()
+					s.lockJobs(time.Hour, locked...)
+
+					began := time.Now()
+					results := claimJobs(ctx, b, "a", "b", "c")
+					if took, limit := time.Since(began), timeout/4+timeout/8; took > limit {
+						t.Errorf("the batch took %v, want at most %v", took, limit)
+					}
+					if n := s.steps.Load(); n > 13 {
+						t.Errorf("steps = %d, want at most 13", n)
+					}
+
+					if results[0].Answer.Verdict != store.VerdictWon {
+						t.Errorf("the free job: %+v, want a grant", results[0])
+					}
+					if err := results[1].Err; !errors.Is(err, rowlock.ErrLocked) {
+						t.Errorf("the locked job: error %v, want %v", err, rowlock.ErrLocked)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestNewJobsAreCreatedInTheirOwnStep(t *testing.T) {
+	withRouter(t, func(t *testing.T, s *routerStore, b *backend) {
+		wantGrants(t, b, "new-1", "a", "new-2", "b")
+		s.wantSteps(t, 2)
+		if slices.Contains(s.lock, "job.n.a") {
+			t.Errorf("the step that created the jobs locked %q, want no existing job", s.lock)
+		}
+	})
+}
+
+func TestSlowBatchLeavesNewJobForResend(t *testing.T) {
+	withRouter(t, func(t *testing.T, s *routerStore, b *backend) {
+		s.delay = 6 * time.Second
+		if err := claimJobs(t.Context(), b, "a", "new")[1].Err; !errors.Is(err, store.ErrNotApplied) {
+			t.Errorf("the new job: error %v, want ErrNotApplied", err)
+		}
+		s.wantSteps(t, 1)
+	})
+}
+
+func TestBatchThatCannotSkipIsSplit(t *testing.T) {
+	withRouter(t, func(t *testing.T, s *routerStore, b *backend) {
+		s.cannotSkip = true
+		s.lockJobs(time.Hour, "b")
+
+		results := claimJobs(t.Context(), b, "a", "b")
+		if results[0].Answer.Verdict != store.VerdictWon {
+			t.Errorf("the free job: %+v, want a grant", results[0])
+		}
+		if err := results[1].Err; !errors.Is(err, ErrHeld) {
+			t.Errorf("the locked job: error %v, want ErrHeld", err)
+		}
+	})
+}
+
+func TestSkippedJobKeepsItsClaimID(t *testing.T) {
+	withRouter(t, func(t *testing.T, s *routerStore, b *backend) {
+		holder := newClaim("a", noon)
+		mustWin(t, b, holder)
+		reusesID := newClaim("b", noon)
+		reusesID.ID = holder.ID
+
+		s.lockJobs(time.Hour, "a")
+		if r := b.ClaimBatch(t.Context(), []store.ClaimRequest{holder, reusesID})[1]; !errors.Is(r.Err, store.ErrInvalid) {
+			t.Errorf("the claim with the id of a skipped job = %+v, want ErrInvalid", r)
 		}
 	})
 }
 
 func TestOnlyPollsGoAheadOfClaims(t *testing.T) {
-	withQueueingStore(t, func(t *testing.T, s *queueingStore, b *backend) {
+	withRouter(t, func(t *testing.T, s *routerStore, b *backend) {
 		if _, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || !s.readWasPoll {
 			t.Errorf("Unfinished: error %v, poll %t; want a poll", err, s.readWasPoll)
 		}
@@ -89,22 +224,12 @@ func TestOnlyPollsGoAheadOfClaims(t *testing.T) {
 }
 
 func TestCloseOfRouterEndsWithItsContext(t *testing.T) {
-	withQueueingStore(t, func(t *testing.T, _ *queueingStore, b *backend) {
+	withRouter(t, func(t *testing.T, _ *routerStore, b *backend) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := b.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v; want the context's error", err)
 		}
 		time.Sleep(time.Hour) // for the store's Close to return
-	})
-}
-
-func TestTimeInQueueDoesNotSplitBatch(t *testing.T) {
-	withQueueingStore(t, func(t *testing.T, s *queueingStore, b *backend) {
-		s.steps.Store(0)
-		wantGrants(t, b, "a", "b")
-		if s.steps.Load() != 1 || s.routed != 1 || len(s.lock) != 4 {
-			t.Errorf("%d steps in %d routed calls, and the last locked %q; want one step for both jobs", s.steps.Load(), s.routed, s.lock)
-		}
 	})
 }

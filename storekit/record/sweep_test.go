@@ -37,7 +37,9 @@ func (s *snapshotStore) Read(ctx context.Context, ranges []Range) ([]Record, int
 	return found, now, err
 }
 
-func (*snapshotStore) OnConnected(ctx context.Context, _ func()) context.Context { return ctx }
+func (s *snapshotStore) StepSkipLocked(ctx context.Context, lock []string, read []Range, decide decideSkipping) error {
+	return s.Step(ctx, lock, read, func(found []Record, now int64) ([]Record, error) { return decide(found, nil, now) })
+}
 
 func (*snapshotStore) AsPoll(ctx context.Context) context.Context { return ctx }
 

@@ -3,6 +3,8 @@ package record
 import (
 	"context"
 	"errors"
+	"iter"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -24,26 +26,43 @@ const (
 // evaluateInSteps evaluates requests in transactions of up to maxStepJobs jobs each.
 func evaluateInSteps[Q, A any](ctx context.Context, b *backend, qs []Q, op operation[Q, A]) []store.Result[A] {
 	results := make([]store.Result[A], 0, len(qs))
-	for len(qs) > 0 {
-		n := 0 // the requests of this step
+	for chunk := range op.chunks(qs, maxStepJobs) {
+		if op.isOneJob(chunk) {
+			some, _ := evaluateInStep(ctx, b, chunk, op, noLockTimeout)
+			results = append(results, some...)
+		} else {
+			results = append(results, evaluateOrSplit(ctx, b, chunk, op)...)
+		}
+	}
+	return results
+}
+
+// chunks returns consecutive parts of qs, each with the requests of at most maxJobs jobs.
+func (op operation[Q, A]) chunks(qs []Q, maxJobs int) iter.Seq[[]Q] {
+	return func(yield func([]Q) bool) {
+		start := 0
 		jobs := map[string]bool{}
-		for ; n < len(qs); n++ {
-			job := op.job(&qs[n])
-			if len(jobs) >= maxStepJobs && !jobs[job] {
-				break
+		for i := range qs {
+			job := op.job(&qs[i])
+			if len(jobs) >= maxJobs && !jobs[job] {
+				if !yield(qs[start:i]) {
+					return
+				}
+				start = i
+				clear(jobs)
 			}
 			jobs[job] = true
 		}
 
-		if len(jobs) == 1 {
-			some, _ := evaluateInStep(ctx, b, qs[:n], op, noLockTimeout)
-			results = append(results, some...)
-		} else {
-			results = append(results, evaluateOrSplit(ctx, b, qs[:n], op)...)
+		if start < len(qs) {
+			yield(qs[start:])
 		}
-		qs = qs[n:]
 	}
-	return results
+}
+
+// isOneJob reports whether all requests are for the same job.
+func (op operation[Q, A]) isOneJob(qs []Q) bool {
+	return !slices.ContainsFunc(qs, func(q Q) bool { return op.job(&q) != op.job(&qs[0]) })
 }
 
 // evaluateOrSplit evaluates the requests of several jobs in one step, or in one step per job if a
@@ -61,7 +80,11 @@ func evaluateOrSplit[Q, A any](ctx context.Context, b *backend, qs []Q, op opera
 	if !queues && time.Since(began) > 2*batchLockTimeout {
 		return results
 	}
+	return evaluateEachJob(ctx, b, qs, op)
+}
 
+// evaluateEachJob evaluates the requests in one step per job.
+func evaluateEachJob[Q, A any](ctx context.Context, b *backend, qs []Q, op operation[Q, A]) []store.Result[A] {
 	return forEachJob(qs, maxParallelSteps, op.job, func(group []Q) []store.Result[A] {
 		answers, _ := evaluateInStep(ctx, b, group, op, jobLockTimeout)
 		return answers
@@ -83,6 +106,11 @@ func evaluateInStep[Q, A any](
 		}
 	}
 
-	err := b.runStep(ctx, lockTimeout, lock, reads, func(s *step) { op.evaluateAll(s, qs, results) })
+	err := b.runStep(ctx, lockTimeout, lock, reads, func(s *step) {
+		if lockTimeout == skipLocked {
+			op.postponeJobs(s, qs)
+		}
+		op.evaluateAll(s, qs, results)
+	})
 	return withStepError(results, err), err
 }

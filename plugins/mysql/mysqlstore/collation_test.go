@@ -91,6 +91,9 @@ func testConvertedTable(t *testing.T, options map[string]any) {
 		{serverDefault, "Step"},
 	} {
 		a.exec(convertSQL(tab.name, test.collation))
+		checkBatchesWork(t, mustStart(t, options), test.collation, 2)
+		a.exec("DELETE FROM " + tab.name + " WHERE data <> '1'")
+
 		for _, r := range ranges {
 			found, err := readers[test.method](r)
 			endIfStalled(t, err)

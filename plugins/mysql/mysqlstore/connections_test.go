@@ -128,30 +128,33 @@ func TestFromDBResumesAfterSilentFailover(t *testing.T) {
 	})
 }
 
-// Package record splits a batch that waits a second for a lock. A wait for a connection must not count.
-func TestQueuedBatchIsNotSplit(t *testing.T) {
+// A full batch takes one commit, even after a wait for a connection that exceeds the lock timeout.
+func TestQueuedBatchTakesOneCommit(t *testing.T) {
 	t.Parallel()
 	o := freshOptions(t)
 	db := serviceDB(t, o["url"].(string))
 	b := mustStartOn(t, db, o).(storekit.ClaimBatcher)
-	commits := func() (n int) {
-		var name string
-		if err := db.QueryRow("SHOW SESSION STATUS LIKE 'Com_commit'").Scan(&name, &n); err != nil {
-			testerr.Fatal(t, err)
-		}
-		return n
-	}
 
-	before := commits()
+	before := commitsOf(t, db)
 	release := exhaust(t, db)
 	time.AfterFunc(1500*time.Millisecond, release)
-	for _, r := range b.ClaimBatch(t.Context(), []store.ClaimRequest{claimOf("a"), claimOf("b"), claimOf("c")}) {
+	for _, r := range b.ClaimBatch(t.Context(), backendtest.Claims(fullBatch, time.Now().UnixMilli())) {
 		if r.Err != nil {
 			testerr.Fatal(t, r.Err)
 		}
 	}
 
-	if n := commits() - before; n != 1 {
-		t.Errorf("a batch of 3 claims took %d commits; want 1", n)
+	if n := commitsOf(t, db) - before; n != 1 {
+		t.Errorf("a batch of %d claims took %d commits; want 1", fullBatch, n)
 	}
+}
+
+// commitsOf returns the number of commits on the only connection of db.
+func commitsOf(t *testing.T, db *sql.DB) (n int) {
+	t.Helper()
+	var name string
+	if err := db.QueryRow("SHOW SESSION STATUS LIKE 'Com_commit'").Scan(&name, &n); err != nil {
+		testerr.Fatal(t, err)
+	}
+	return n
 }

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/harness/containers"
 	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
@@ -222,35 +221,5 @@ func TestRefusalLeavesNothing(t *testing.T) {
 	}
 	if found[0].Key != "job.a" {
 		t.Errorf("Key = %q, want job.a", found[0].Key)
-	}
-}
-
-// TestHeldRow checks that a request for a job whose row another session has locked fails as not
-// applied, and that the rest of its batch succeeds.
-func TestHeldRow(t *testing.T) {
-	o := freshOptions(t)
-	b := mustStart(t, o).(storekit.ClaimBatcher)
-	first := []store.ClaimRequest{claimOf("held"), claimOf("free")}
-	for _, r := range b.ClaimBatch(t.Context(), first) {
-		if r.Err != nil {
-			testerr.Fatal(t, r.Err)
-		}
-	}
-
-	tx, err := newAdmin(t, o["url"].(string)).db.Begin()
-	if err != nil {
-		testerr.Fatal(t, err)
-	}
-	defer tx.Rollback()
-	if _, err := tx.Exec("UPDATE " + o["table"].(string) + " SET data = CONCAT(data, ' ') WHERE k = 'job.default.held'"); err != nil {
-		testerr.Fatal(t, err)
-	}
-
-	results := b.ClaimBatch(t.Context(), []store.ClaimRequest{claimOf("held"), claimOf("free")})
-	if !errors.Is(results[0].Err, store.ErrNotApplied) {
-		t.Errorf("the held job: %+v", results[0])
-	}
-	if results[1].Err != nil || results[1].Answer.Verdict != store.VerdictWon {
-		t.Errorf("the free job: %+v", results[1])
 	}
 }

@@ -1,0 +1,74 @@
+package mysqlstore
+
+import (
+	"context"
+	"database/sql"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/anarchon-go/anarchon/storekit/record"
+)
+
+// StepSkipLocked is called by package record for a batch. It is like [table.Step], but skips the jobs
+// whose rows are locked, and passes their keys to decide.
+func (t *table) StepSkipLocked(
+	ctx context.Context, lock []string, ranges []record.Range,
+	decide func(found []record.Record, skipped []string, now int64) ([]record.Record, error),
+) error {
+	var skipped []string
+	open := func(ctx context.Context, conn *sql.Conn) (readResult, error) {
+		result, err := t.lockAndRead(ctx, conn, lock, ranges, t.skipLockedSQL)
+		notLocked := missingKeys(result.existing, result.found)
+		skipped = slices.Collect(maps.Keys(notLocked))
+		return result, err
+	}
+
+	decideOthers := func(found []record.Record, now int64) ([]record.Record, error) { return decide(found, skipped, now) }
+	return t.step(ctx, lock, ranges, decideOthers, open)
+}
+
+// batchLockSQL returns the locking clause of a batch. It has one comment for MySQL and one for MariaDB,
+// each of which ignores the other's. MariaDB 10.5 lacks SKIP LOCKED, and ignores both.
+//
+// Galera does not get the clause either, because it can crash a node of Percona XtraDB Cluster (PXC-5099).
+// On those servers a batch waits for its rows, and package record splits it after a lock timeout.
+func (t *table) batchLockSQL() string {
+	if t.isGalera {
+		return " FOR UPDATE"
+	}
+	return " FOR UPDATE /*!80001 SKIP LOCKED */ /*M!100600 SKIP LOCKED */"
+}
+
+// These are the keys of result rows that are not records. No record has such a key.
+const (
+	clockKey    = "@clock"    // its data is the server's time
+	existingKey = "@existing" // its data is the key of a job that has a row
+)
+
+// skipLockedSQL is like [table.lockSQL], but skips locked rows. Its last statement reads three things
+// together, because on Galera and on a service's pool each statement takes a round trip:
+//
+//   - The remaining ranges.
+//   - The keys of the jobs that have a row, which tell a skipped row from a missing one. They also include
+//     any job that was created before the time was read, as [table.checkStillMissing] would detect.
+//   - The time.
+//
+// The records of claim ids are read without a lock, because a step that held the id of a skipped job
+// would block the finish that deletes the id. An existing id changes only under the lock of its job, and
+// the INSERT in writeSQL detects a conflict on a new one.
+func (t *table) skipLockedSQL(lock []string, ranges []record.Range, order keyOrder) (string, []any) {
+	jobs := slices.DeleteFunc(slices.Clone(lock), isClaimKey)
+	fromJobs := t.fromKeysSQL(len(jobs))
+
+	others, args := t.selectSQL(withoutKeys(ranges, jobs), order)
+	if others != "" {
+		others = strings.TrimSuffix(others, "; ") + " UNION ALL "
+	}
+
+	// See collationSQL for the conversions to ASCII.
+	query := begin + "SELECT k, data" + fromJobs + t.batchLockSQL() + "; " + others +
+		"SELECT '" + existingKey + "', CONVERT(k USING ascii)" + fromJobs +
+		" UNION ALL SELECT '" + clockKey + "', CONVERT(" + nowSQL + " USING ascii)"
+	return query, slices.Concat(keyArgs(jobs), args, keyArgs(jobs))
+}
