@@ -179,6 +179,14 @@ func (s *script) parseUnfinished(line string) (store.UnfinishedRun, error) {
 		}
 	}
 
+	if granted := w.option("granted", ""); granted != "" {
+		at, err := s.parseTime(granted)
+		if err != nil {
+			return u, err
+		}
+		u.Token = store.Token(at)
+	}
+
 	if len(w.plain) > 0 && w.plain[0] == "released" {
 		w.next()
 		u.Open = false

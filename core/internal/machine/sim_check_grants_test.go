@@ -3,6 +3,8 @@ package machine
 import (
 	"slices"
 	"time"
+
+	"github.com/anarchon-go/anarchon/core/internal/kernel"
 )
 
 // This file checks that a grant whose response was lost does not cost the run.
@@ -18,14 +20,16 @@ func (l *simLedger) checkLostGrant(a *simAttempt, c *simCall) {
 		return
 	}
 
-	v := holder.jobs[l.no]
+	v, claimant := holder.jobs[l.no], c.p.jobs[l.no]
+	waitIsOver := c.p != holder && !claimant.mustWaitFor(a)
 	switch {
-	case a.holderWasDisconnected(),
-		a.expiredEarly(),
+	case a.expiredEarly(),
+		a.wasUnexpected(),
 		v.wasRemovedSince(a),
 		v.hasNewerSlot(a.run),
 		v.isExpiredRetry(a),
-		c.p != holder && c.p.jobs[l.no].sawNoFailure(a, c):
+		waitIsOver && a.holderWasDisconnected(),
+		waitIsOver && claimant.sawNoFailure(a, c):
 		return
 	}
 
@@ -34,10 +38,52 @@ func (l *simLedger) checkLostGrant(a *simAttempt, c *simCall) {
 		c.p.name, holder.name, a.number)
 }
 
+// unrenewedWait returns how long after its lease has expired an unrenewed last attempt stays open.
+func (v *simJobView) unrenewedWait() time.Duration {
+	return min(8*v.spec.Timing.Lease, 4*time.Minute)
+}
+
+// mustWaitFor reports whether the process must still leave the last attempt a to its holder.
+//
+// Limit: unrenewed.go, a standby judges by its own settings, and the next slot ends the wait.
+func (v *simJobView) mustWaitFor(a *simAttempt) bool {
+	t, s := &v.spec.Timing, v.p.world.store
+	settingsAgree := a.run.counted >= t.MaxAttempts && a.length <= t.Lease.Milliseconds()
+	if a.confirmed || !settingsAgree || s.wentBackSince(a.at) {
+		return false
+	}
+
+	next := v.next(a.run.slot)
+	nextSlotIsNear := next != noSlot && kernel.Elapsed(next, v.p.instant().Millis()) <= t.Lease
+	return !nextSlotIsNear && kernel.Elapsed(s.now(), a.end) < v.unrenewedWait()-time.Second
+}
+
+// latestWaitEnd returns the true time until which the process may leave the attempt a to its holder, or 0.
+//
+// Limit: "A slow store is not a crash". In unrenewedWaitEnd, the token shows whether a lease was renewed.
+func (v *simJobView) latestWaitEnd(a *simAttempt) int64 {
+	t := &v.spec.Timing
+	wasRenewed := kernel.Elapsed(a.end, int64(a.token)) > t.Lease+t.Heartbeat/2
+	if !a.isOpen || wasRenewed || a.proc == v.p || a.run.counted < t.MaxAttempts {
+		return 0
+	}
+
+	end := a.endTrue(v.p.world) + int64(v.unrenewedWait())
+	if next := v.next(a.run.slot); next != noSlot {
+		end = min(end, trueTimeOf(next)-v.p.node.offset-int64(t.Lease))
+	}
+	return end
+}
+
+// wasUnexpected reports whether the store granted a to the network's duplicate of a claim that it had denied.
+//
+// Limit: a lost grant can cost an attempt. After the denial, the process has no reason to keep the claim's id.
+func (a *simAttempt) wasUnexpected() bool { return a.followsDenial }
+
 // holderWasDisconnected reports whether a fault of the holder's own node or calls has overlapped the
 // time in which it could collect a: the last lease, and the sweep that finds the grant.
 //
-// Limit: outage.go, the grace does not cover a holder's own faults.
+// Limit: a lost grant can cost an attempt, if the holder's own faults outlast the wait of unrenewed.go.
 func (a *simAttempt) holderWasDisconnected() bool {
 	p, n := a.proc, a.proc.node
 	if n.paused || n.partition != 0 || p.hasOwnFaultyCall() {
@@ -45,7 +91,8 @@ func (a *simAttempt) holderWasDisconnected() bool {
 	}
 
 	needed := time.Duration(a.length)*time.Millisecond + p.sweepPeriod()
-	return max(n.ownFaultAt, n.settledAt) > p.world.now-int64(needed)
+	decidedAt := p.world.now - p.world.store.backdatedBy
+	return max(n.ownFaultAt, n.settledAt) > decidedAt-int64(needed)
 }
 
 // hasOwnFaultyCall reports whether the network has lost or delayed a call that is still in flight.

@@ -30,6 +30,7 @@ type simCall struct {
 	applied     bool
 	isDuplicate bool // the request being applied is a delayed duplicate
 	refused     bool // the caller received ErrNotApplied, so no duplicate may be applied
+	failed      bool // the caller received an error
 	done        bool
 
 	followsFailure bool // simJobView.failedRecently held when the claim was sent
@@ -170,6 +171,7 @@ func (c *simCall) isRead() bool {
 // fail returns the reply that delivers err.
 func (c *simCall) fail(err error) simReply {
 	return func(m *Machine, now Instant) {
+		c.failed = true
 		if c.verb != "open slots" { // a failure of that read is not an outage
 			c.p.checks.failedMono = c.p.node.mono()
 			if c.isRead() {
