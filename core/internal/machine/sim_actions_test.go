@@ -35,6 +35,7 @@ func (p *simProcess) do(a Action) {
 			return func(m *Machine, now Instant) { p.claimAnswered(m, now, r, &req, store.ClaimAnswer{}, err) }
 		})
 		call.claim = &req
+		call.sentMillis = p.instant().Millis()
 		call.followsFailure = p.view(req.Job).failedRecently()
 	case DoHeartbeat:
 		req := p.m.HeartbeatRequest(r)

@@ -12,8 +12,8 @@ import (
 // checkLostGrant verifies that the claim c, which has the verdict Exhausted, does not count the attempt a
 // as a crash, if a's handler never started and its holder could have collected the grant.
 //
-// A fresh seed can fail here by a coincidence: an instance whose clock is minutes ahead drops a claim
-// that was refused as early, and a copy of that claim arrives when the slot is due.
+// A fresh seed can fail here by a coincidence: with a short Lease, a commit ends after the wait of
+// unrenewed.go or just before its end, and the holder's next sweep comes too late.
 func (l *simLedger) checkLostGrant(a *simAttempt, c *simCall) {
 	holder := a.proc
 	if !a.isOpen || a.handlerStarted || holder.dead || holder.stopping {
@@ -21,7 +21,7 @@ func (l *simLedger) checkLostGrant(a *simAttempt, c *simCall) {
 	}
 
 	v, claimant := holder.jobs[l.no], c.p.jobs[l.no]
-	waitIsOver := c.p != holder && !claimant.mustWaitFor(a)
+	waitIsOver := c.p != holder && !claimant.mustWaitFor(a, c)
 	switch {
 	case a.expiredEarly(),
 		a.wasUnexpected(),
@@ -43,10 +43,10 @@ func (v *simJobView) unrenewedWait() time.Duration {
 	return min(8*v.spec.Timing.Lease, 4*time.Minute)
 }
 
-// mustWaitFor reports whether the process must still leave the last attempt a to its holder.
+// mustWaitFor reports whether the process had to leave the last attempt a to its holder when it sent c.
 //
 // Limit: unrenewed.go, a standby judges by its own settings, and the next slot ends the wait.
-func (v *simJobView) mustWaitFor(a *simAttempt) bool {
+func (v *simJobView) mustWaitFor(a *simAttempt, c *simCall) bool {
 	t, s := &v.spec.Timing, v.p.world.store
 	settingsAgree := a.run.counted >= t.MaxAttempts && a.length <= t.Lease.Milliseconds()
 	if a.confirmed || !settingsAgree || s.wentBackSince(a.at) {
@@ -54,7 +54,7 @@ func (v *simJobView) mustWaitFor(a *simAttempt) bool {
 	}
 
 	next := v.next(a.run.slot)
-	nextSlotIsNear := next != noSlot && kernel.Elapsed(next, v.p.instant().Millis()) <= t.Lease
+	nextSlotIsNear := next != noSlot && kernel.Elapsed(next, c.sentMillis) <= t.Lease
 	return !nextSlotIsNear && kernel.Elapsed(s.now(), a.end) < v.unrenewedWait()-time.Second
 }
 
@@ -68,11 +68,12 @@ func (v *simJobView) latestWaitEnd(a *simAttempt) int64 {
 		return 0
 	}
 
-	end := a.endTrue(v.p.world) + int64(v.unrenewedWait())
+	w := v.p.world
+	left := time.Duration(a.endTrue(w)-w.now) + v.unrenewedWait()
 	if next := v.next(a.run.slot); next != noSlot {
-		end = min(end, trueTimeOf(next)-v.p.node.offset-int64(t.Lease))
+		left = min(left, kernel.Elapsed(next, v.p.instant().Millis())-t.Lease)
 	}
-	return end
+	return w.now + int64(left)
 }
 
 // wasUnexpected reports whether the store granted a to the network's duplicate of a claim that it had denied.

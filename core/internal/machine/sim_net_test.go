@@ -33,7 +33,8 @@ type simCall struct {
 	failed      bool // the caller received an error
 	done        bool
 
-	followsFailure bool // simJobView.failedRecently held when the claim was sent
+	followsFailure bool  // simJobView.failedRecently held when the claim was sent
+	sentMillis     int64 // when the claim was sent, on the process's wall clock
 }
 
 // The errors that a caller receives in place of a response. errSimUnclassified matches no error
