@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
@@ -83,16 +82,14 @@ func (c *cronCluster) start() *cronHost {
 }
 
 // openStore connects to the cluster's store, and returns a function that reads a job's history.
-func (c *cronCluster) openStore() (history func(job string) []store.Attempt) {
+func (c *cronCluster) openStore() *storekit.Client {
 	var client *storekit.Client
 	await.Success(c.t, "the store to open", func() (err error) {
 		client, err = storekit.Open(c.t.Context(), storekit.Plugin{Path: c.plugin, URL: c.url, Namespace: "ops"})
 		return err
 	})
 	c.t.Cleanup(func() { client.Close() })
-	return func(job string) []store.Attempt {
-		return await.Answer(c.t, client.History, store.HistoryRequest{Job: job, Limit: store.MaxHistory}).Attempts
-	}
+	return client
 }
 
 // stop shuts the host down gracefully.

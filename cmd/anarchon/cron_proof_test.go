@@ -16,6 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/storekit"
 )
 
 const proofInterval = 2 * time.Second
@@ -53,7 +54,7 @@ type cronProof struct {
 	*cronCluster
 	jobs       []string  // jobs in the current crontab that run every proofInterval
 	crashSlot  time.Time // the slot of crashJobs
-	history    func(job string) []store.Attempt
+	store      *storekit.Client
 	killed     *cronHost
 	hasStalled atomic.Bool
 }
@@ -69,7 +70,7 @@ func TestCronOnThreeHosts(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.writeVersion("v1")
-	p.history = p.openStore()
+	p.store = p.openStore()
 	go p.detectStalls()
 	defer p.checkDuplicates() // also after a timeout
 
@@ -86,6 +87,10 @@ func TestCronOnThreeHosts(t *testing.T) {
 	t.Logf("%d commands ran on %d processes", len(p.runs()), len(p.hosts))
 }
 
+func (p *cronProof) history(job string) []store.Attempt {
+	return await.Answer(p.t, p.store.History, store.HistoryRequest{Job: job, Limit: store.MaxHistory}).Attempts
+}
+
 // killMidCommand starts three hosts, kills one during two commands, and replaces it.
 func (p *cronProof) killMidCommand() []*cronHost {
 	p.hold(crashJobs...)
@@ -93,6 +98,12 @@ func (p *cronProof) killMidCommand() []*cronHost {
 	pids := p.awaitHeld(crashJobs...)
 	hosts := []*cronHost{p.start(), p.start()}
 	p.awaitRuns(p.jobs)
+
+	// A run with one attempt whose lease was never renewed would be closed two minutes later.
+	await.Until(p.t, "the lease of the held command to be renewed", func() bool {
+		runs := await.Answer(p.t, p.store.Unfinished, store.UnfinishedRequest{Jobs: []string{"at-most-once"}}).Runs
+		return len(runs) == 0 || runs[0].End-int64(runs[0].Token) >= 16_000 // the lease and a heartbeat
+	})
 
 	first := p.lastRun("restartable")
 	for _, pid := range pids {

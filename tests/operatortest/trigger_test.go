@@ -97,6 +97,12 @@ func triggerKeepsMaxAttempts(f *fixture) {
 	}}
 	a := f.start("a", job, frequentSweeps)
 	f.trigger("first")
+
+	// No takeover is sent for a lease that was never renewed, and the second run would close the first.
+	await.Until(f, "the lease to be renewed", func() bool {
+		runs := await.Answer(f, f.store.Unfinished, store.UnfinishedRequest{Jobs: []string{report}}).Runs
+		return runs[0].End-int64(runs[0].Token) > (job.Timing.Lease + job.Timing.Heartbeat/2).Milliseconds()
+	})
 	a.kill()
 
 	job.Handler = nil
