@@ -45,10 +45,7 @@ func (c *borrowedConn) exec(ctx context.Context, to route, b *batch, which []int
 				replies[n].err = execErr // a hook failed without setting the command's error
 			}
 		}
-		if confirm != nil {
-			confirm.SetVal(wait.Val())
-			confirm.SetErr(wait.Err())
-		}
+		copyWaitResult(confirm, wait)
 	case <-ctx.Done():
 		for n := range replies {
 			replies[n].err = ctx.Err()

@@ -133,3 +133,21 @@ func TestFromClientFollowsClusterFailover(t *testing.T) {
 	})
 	await.Within(t, "the holder renews its lease", defaultGrace, func() bool { return renew() == nil })
 }
+
+func TestClusterFailoverInterruptsCallToFrozenPrimary(t *testing.T) {
+	tier.Nightly(t, "a Cluster takes seconds to fail over")
+	c, owner, next := startClusterWithReplica(t)
+	replica := driver(t, next.url())
+
+	renew := holdRun(t, open(t, c.options("default").with(options{"callTimeout": "1m"})), claimNow("j"))
+	awaitJob(t, next, "j")
+
+	c.nodes[owner].pause(t)
+	hanging := make(chan error, 1)
+	go func() { hanging <- renew() }()
+	await.Until(t, "the replica is promoted", func() bool { return parseInfo(replica.Info(bg).Val())["role"] == "master" })
+
+	await.Within(t, "the call ends", defaultGrace, func() bool { return len(hanging) > 0 })
+	requireClass(t, <-hanging, store.ErrUnknown)
+	await.Within(t, "the holder renews its lease", defaultGrace, func() bool { return renew() == nil })
+}

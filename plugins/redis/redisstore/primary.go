@@ -8,12 +8,11 @@ import (
 )
 
 // readPrimary sends read-only calls, which a replica would serve from stale data, and fails them on
-// a replica. It also returns the server's replication ID, which changes with a restart or a
-// failover.
+// a replica. It also returns the fields of the server's INFO replication.
 //
 // The role comes from an INFO command in the same pipeline, because Redis Cloud and Redis
 // Enterprise do not allow INFO in scripts. If the server rejects INFO, the calls still succeed.
-func (p *pool) readPrimary(ctx context.Context, calls ...call) (replies []reply, server string) {
+func (p *pool) readPrimary(ctx context.Context, calls ...call) (replies []reply, replication map[string]string) {
 	all := p.send(ctx, append([]call{readCommand("info", "replication")}, calls...), nil)
 	info := all[0]
 	replies = all[1:]
@@ -25,8 +24,7 @@ func (p *pool) readPrimary(ctx context.Context, calls ...call) (replies []reply,
 		}
 	}
 
-	fields := parseInfo(strings.Join(info.words, " "))
-	return replies, fields["master_replid"]
+	return replies, parseInfo(strings.Join(info.words, " "))
 }
 
 // SetErr is called by the driver after it has read the reply, and before it decides whether to keep

@@ -439,3 +439,25 @@ func TestDefaultWaitOutlastsEarlyFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestControlReadReplacesCheckOnlyWithoutReplica(t *testing.T) {
+	primary := startPrimary(t)
+	b := open(t, options{"url": primary.url(), "callTimeout": "20s"})
+	readWhileCheckIsDue := func() {
+		makeCheckDue(b)
+		if err := getError(b, "k"); err != nil {
+			testerr.Fatal(t, err)
+		}
+	}
+
+	readWhileCheckIsDue()
+	wantWaiting(t, "without a replica", b, primary, false)
+	if n := countWaits(t, primary); n != 0 {
+		t.Errorf("the server ran WAIT %d times, want no check of the replicas after a control read", n)
+	}
+
+	replicaOf(t, primary)
+	awaitConfirmation(t, primary, "probe")
+	readWhileCheckIsDue()
+	wantWaiting(t, "with a new replica", b, primary, true)
+}

@@ -130,7 +130,7 @@ func TestBadOptions(t *testing.T) {
 		{options{"addrs": "a", "duration": "25h"}, []string{"duration", "24h"}},
 		{options{"addrs": "a", "maxSize": 10001}, []string{"maxSize", "10000"}},
 		{options{"addrs": "a", "poolSize": 0}, []string{"poolSize", "1 to 1000"}},
-		{options{"addrs": "a", "waitReplicas": 1, "waitTimeout": "2s"}, []string{"waitTimeout", "callTimeout", "2s"}},
+		{options{"addrs": "a", "waitReplicas": 1, "waitTimeout": "10s"}, []string{"waitTimeout", "callTimeout", "10s"}},
 		{options{"addrs": "a", "waitReplicaz": 1}, []string{"waitReplicaz", "waitReplicas"}},
 	} {
 		_, err := readOptions(t, c.o)
@@ -162,7 +162,8 @@ func TestDefaults(t *testing.T) {
 		{"historySize", s.runs, "1000"},
 		{"maxFuture", s.maxFuture, "1m0s"},
 		{"waitReplicas", s.waitReplicas, "0"},
-		{"dialTimeout plus callTimeout", s.dialTimeout + s.callTimeout, "4s"},
+		{"dialTimeout", s.dialTimeout, "2s"},
+		{"callTimeout", s.callTimeout, "10s"},
 	} {
 		if fmt.Sprint(option.got) != option.want {
 			t.Errorf("the default of %s = %v, want %s", option.name, option.got, option.want)
