@@ -21,7 +21,7 @@ type routerStore struct {
 	*snapshotStore
 	locked      []string // keys
 	lockedUntil time.Time
-	cannotSkip  bool          // StepSkipLocked waits, as it does for a row that is being inserted
+	cannotSkip  bool          // StepSkipLocked waits, as on MariaDB 10.5
 	delay       time.Duration // of each step
 
 	steps       atomic.Int32
@@ -163,23 +163,25 @@ func TestLockedJobsCostLimitedTimeAndSteps(t *testing.T) {
 	}
 }
 
-func TestNewJobsAreCreatedInTheirOwnStep(t *testing.T) {
+func TestNewJobsShareTheStepOfOthers(t *testing.T) {
 	withRouter(t, func(t *testing.T, s *routerStore, b *backend) {
 		wantGrants(t, b, "new-1", "a", "new-2", "b")
-		s.wantSteps(t, 2)
-		if slices.Contains(s.lock, "job.n.a") {
-			t.Errorf("the step that created the jobs locked %q, want no existing job", s.lock)
-		}
+		s.wantSteps(t, 1)
 	})
 }
 
-func TestSlowBatchLeavesNewJobForResend(t *testing.T) {
+func TestConflictOnNewJobDoesNotSplitBatch(t *testing.T) {
 	withRouter(t, func(t *testing.T, s *routerStore, b *backend) {
-		s.delay = 6 * time.Second
-		if err := claimJobs(t.Context(), b, "a", "new")[1].Err; !errors.Is(err, store.ErrNotApplied) {
-			t.Errorf("the new job: error %v, want ErrNotApplied", err)
+		s.after = func(func()) error {
+			s.after = nil
+			return ErrHeld
 		}
-		s.wantSteps(t, 1)
+
+		wantGrants(t, b, "new-1", "a", "new-2", "b", "c")
+		s.wantSteps(t, 3) // the failure, the existing jobs, and the new jobs
+		if slices.Contains(s.lock, "job.n.a") {
+			t.Errorf("the step that created the jobs locked %q, want no existing job", s.lock)
+		}
 	})
 }
 

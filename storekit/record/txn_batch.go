@@ -74,8 +74,8 @@ func evaluateOrSplit[Q, A any](ctx context.Context, b *backend, qs []Q, op opera
 		return results
 	}
 
-	// A store that ignores cancellation has one global lock, so splitting would not help. A router
-	// never ignores it, and is late only because the step queued for a connection.
+	// A store that ignores cancellation has one global lock, so splitting would not help. The step of a
+	// router is not cancelled, and may have queued for a connection.
 	_, queues := b.store.(router)
 	if !queues && time.Since(began) > 2*batchLockTimeout {
 		return results
@@ -96,6 +96,13 @@ func evaluateEachJob[Q, A any](ctx context.Context, b *backend, qs []Q, op opera
 func evaluateInStep[Q, A any](
 	ctx context.Context, b *backend, qs []Q, op operation[Q, A], lockTimeout time.Duration,
 ) ([]store.Result[A], error) {
+	return evaluateInPreparedStep(ctx, b, qs, op, lockTimeout, func(*step) {})
+}
+
+// evaluateInPreparedStep is like evaluateInStep, but calls prepare before each evaluation.
+func evaluateInPreparedStep[Q, A any](
+	ctx context.Context, b *backend, qs []Q, op operation[Q, A], lockTimeout time.Duration, prepare func(*step),
+) ([]store.Result[A], error) {
 	results := make([]store.Result[A], len(qs))
 	lock := op.keys(b.space, qs)
 	reads := make([]Range, 0, len(lock))
@@ -107,9 +114,7 @@ func evaluateInStep[Q, A any](
 	}
 
 	err := b.runStep(ctx, lockTimeout, lock, reads, func(s *step) {
-		if lockTimeout == skipLocked {
-			op.postponeJobs(s, qs)
-		}
+		prepare(s)
 		op.evaluateAll(s, qs, results)
 	})
 	return withStepError(results, err), err

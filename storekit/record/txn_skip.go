@@ -3,7 +3,6 @@ package record
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -27,10 +26,6 @@ const (
 type retryError struct{ error }
 
 func (e retryError) Unwrap() []error { return []error{e.error, rowlock.ErrLocked} }
-
-var errCreationPostponed = retryError{
-	fmt.Errorf("%w: the job is new, and its batch had no time left to create it; the store is slow", store.ErrNotApplied),
-}
 
 // evaluateSkipping evaluates the requests of the jobs that are free in one step, and retries the others.
 func evaluateSkipping[Q, A any](ctx context.Context, b *backend, qs []Q, op operation[Q, A]) []store.Result[A] {
@@ -65,7 +60,7 @@ func (s *skippingSender[Q, A]) send(ctx context.Context, qs []Q, maxWait time.Du
 		}
 	}
 
-	results, err := evaluateInStep(ctx, s.backend, qs, s.op, skipLocked)
+	results, err := s.evaluateFreeJobs(ctx, qs)
 	if errors.Is(err, ErrHeld) { // a write had to wait, or the server cannot skip rows
 		results = evaluateEachJob(ctx, s.backend, qs, s.op)
 	}
@@ -85,39 +80,50 @@ func (s *skippingSender[Q, A]) waitForJob(ctx context.Context, qs []Q) []store.R
 	return results
 }
 
-// postponeJobs makes the requests fail whose jobs need another step: the jobs that were skipped, and the
-// jobs without a record if the step has locked any other. A record that another transaction is inserting
-// appears to be missing, so this step's insert would wait for that transaction while it holds its locks.
-func (op operation[Q, A]) postponeJobs(s *step, qs []Q) {
-	holdsLocks := slices.ContainsFunc(qs, func(q Q) bool { return s.read[s.space.job(op.job(&q))] != nil })
-	for i := range qs {
-		job := op.job(&qs[i])
-		key := s.space.job(job)
-		switch {
-		case slices.Contains(s.skipped, key):
-			s.states[key] = &jobState{name: job, key: key, err: rowlock.ErrLocked}
-		case holdsLocks && s.read[key] == nil && !op.reusesID(s, qs, job):
-			s.states[key] = &jobState{name: job, key: key, err: errCreationPostponed}
-		}
+// evaluateFreeJobs evaluates the requests whose jobs are not locked in one step, if it can.
+//
+// A record that another transaction is inserting appears to be missing, and the step then fails when
+// it creates the record. The step is repeated without the new jobs, which get a later step of their own.
+func (s *skippingSender[Q, A]) evaluateFreeJobs(ctx context.Context, qs []Q) ([]store.Result[A], error) {
+	jobs := mapSlice(qs, func(q Q) string { return s.op.job(&q) })
+	var newJobs []string // those that the latest step evaluated together with existing jobs
+	results, err := evaluateInPreparedStep(ctx, s.backend, qs, s.op, skipLocked, func(st *step) {
+		newJobs = st.postponeSkipped(jobs)
+	})
+	if !errors.Is(err, ErrHeld) || len(newJobs) == 0 {
+		return results, err
 	}
+
+	return evaluateInPreparedStep(ctx, s.backend, qs, s.op, skipLocked, func(st *step) {
+		for _, job := range st.postponeSkipped(jobs) {
+			st.postpone(job)
+		}
+	})
 }
 
-// reusesID reports whether a request for a new job has a claim id that is stored, or that another job of
-// the batch uses. The order of the requests then decides which one is invalid, so none may be postponed.
-func (op operation[Q, A]) reusesID(s *step, qs []Q, job string) bool {
-	if op.id == nil {
-		return false
+// postponeSkipped postpones the jobs that the step has skipped. If the step has locked any of the other
+// jobs, it returns those that have no record.
+func (s *step) postponeSkipped(jobs []string) (newJobs []string) {
+	holdsLocks := false
+	for _, job := range jobs {
+		switch key := s.space.job(job); {
+		case slices.Contains(s.skipped, key):
+			s.postpone(job)
+		case s.read[key] == nil:
+			newJobs = append(newJobs, job)
+		default:
+			holdsLocks = true
+		}
 	}
 
-	for i := range qs {
-		if op.job(&qs[i]) != job {
-			continue
-		}
-		id := op.id(&qs[i])
-		sharesID := func(other Q) bool { return op.id(&other) == id && op.job(&other) != job }
-		if s.read[s.space.claim(id)] != nil || slices.ContainsFunc(qs, sharesID) {
-			return true
-		}
+	if !holdsLocks {
+		return nil
 	}
-	return false
+	return newJobs
+}
+
+// postpone makes the job's requests fail as locked.
+func (s *step) postpone(job string) {
+	key := s.space.job(job)
+	s.states[key] = &jobState{name: job, key: key, err: rowlock.ErrLocked}
 }

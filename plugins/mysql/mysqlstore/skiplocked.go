@@ -72,3 +72,24 @@ func (t *table) skipLockedSQL(lock []string, ranges []record.Range, order keyOrd
 		" UNION ALL SELECT '" + clockKey + "', CONVERT(" + nowSQL + " USING ascii)"
 	return query, slices.Concat(keyArgs(jobs), args, keyArgs(jobs))
 }
+
+// probeSQL returns a statement that fails immediately if another transaction is inserting a job that
+// write creates. Such a row appears to be missing, and the INSERT would wait for it. The statement is
+// empty unless the step skips locked rows and holds the row of a job.
+func (t *table) probeSQL(result readResult, unlocked map[string]bool, write []record.Record) (string, []any) {
+	holdsRows := slices.ContainsFunc(result.existing, func(job string) bool { return !unlocked[job] })
+	if !holdsRows || t.isGalera {
+		return "", nil
+	}
+
+	var newJobs []any
+	for _, r := range write {
+		if unlocked[r.Key] && !isClaimKey(r.Key) {
+			newJobs = append(newJobs, r.Key)
+		}
+	}
+	if len(newJobs) == 0 {
+		return "", nil
+	}
+	return "SELECT k" + t.fromKeysSQL(len(newJobs)) + " FOR UPDATE NOWAIT; ", newJobs
+}

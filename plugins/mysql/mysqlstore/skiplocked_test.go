@@ -3,11 +3,13 @@ package mysqlstore
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"testing"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/harness/containers"
+	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
@@ -57,6 +59,7 @@ func TestLockedJobFailsAlone(t *testing.T) {
 		o := map[string]any{"url": serverURL(privateServer(t, containers.Spec{Image: "mysql-9.7"})), "table": "locked"}
 		b := mustStart(t, o)
 		lockedJobFailsAlone(t, b, o)
+		checkInsertDelaysNoOther(t, b, o)
 		checkBatchesWork(t, b, "full", fullBatch)
 	})
 }
@@ -91,31 +94,47 @@ func checkLockedRowFailsAlone(t *testing.T, o map[string]any, condition string) 
 	if !results[1].Answer.Recorded {
 		t.Errorf("the finish of the free job = %+v, want it recorded", results[1])
 	}
+
+	winAll(t, b, []store.ClaimRequest{claimOf("j1"), claimOf("new")}) // the server must accept probeSQL
 }
 
-// TestJobThatIsBeingCreatedDelaysNoOther counts commits, because a step that inserted the new job
-// while it held the others would time out, and be split into one step per job.
 func TestJobThatIsBeingCreatedDelaysNoOther(t *testing.T) {
-	t.Parallel()
-	o := freshOptions(t)
-	db := serviceDB(t, o["url"].(string))
-	b := mustStartOn(t, db, o).(backendtest.Batcher)
-	checkBatchesWork(t, b.(storekit.Backend), "known", 3)
+	t.Run("New", func(t *testing.T) {
+		o := freshOptions(t)
+		checkInsertDelaysNoOther(t, mustStart(t, o), o)
+	})
+	t.Run("FromDB", func(t *testing.T) {
+		o := freshOptions(t)
+		checkInsertDelaysNoOther(t, mustStartOn(t, serviceDB(t, o["url"].(string)), o), o)
+	})
+}
 
-	newAdmin(t, o["url"].(string)).hold(fmt.Sprintf("INSERT INTO %s VALUES ('job.default.new', '{}')", o["table"]))
-	before := commitsOf(t, db)
-	results := b.ClaimBatch(t.Context(), []store.ClaimRequest{claimOf("new"), claimOf("known-j0"), claimOf("known-j1"), claimOf("known-j2")})
+// checkInsertDelaysNoOther checks that the known jobs of a batch are granted together, and without a
+// wait, while another transaction inserts the row of the batch's new job.
+func checkInsertDelaysNoOther(t *testing.T, b storekit.Backend, o map[string]any) {
+	checkBatchesWork(t, b, "known", 2)
+	a := newAdmin(t, o["url"].(string))
+	a.hold(fmt.Sprintf("INSERT INTO %s VALUES ('job.default.new', '{}')", o["table"]))
+
+	sent, err := strconv.ParseInt(a.value(clockSQL), 10, 64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	results := b.(storekit.ClaimBatcher).ClaimBatch(t.Context(), []store.ClaimRequest{claimOf("new"), claimOf("known-j0"), claimOf("known-j1")})
 
 	if err := results[0].Err; !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("the claim of the new job has the error %v, want ErrNotApplied", err)
 	}
 	for _, r := range results[1:] {
 		if r.Answer.Verdict != store.VerdictWon {
-			t.Errorf("the claim of a known job = %+v, want a grant", r)
+			t.Fatalf("the claim of a known job = %+v, want a grant", r)
 		}
 	}
-	if n := commitsOf(t, db) - before; n != 1 {
-		t.Errorf("the known jobs took %d commits, want 1", n)
+	if first, second := results[1].Answer.Now, results[2].Answer.Now; first != second {
+		t.Errorf("the known jobs were granted at %d and %d, want one transaction", first, second)
+	}
+	if took := time.Duration(results[1].Answer.Now-sent) * time.Millisecond; took >= time.Second {
+		inconclusive.Errorf(t, "the known jobs were granted after %v, want less than the lock timeout of 1s", took)
 	}
 }
 

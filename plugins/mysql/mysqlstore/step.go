@@ -77,7 +77,9 @@ func (t *table) transact(ctx context.Context, conn *sql.Conn, lock []string, ran
 		return err
 	}
 
-	for query, args := range t.packets(t.writeSQL(unlocked, write)) {
+	probe, probeArgs := t.probeSQL(result, unlocked, write)
+	query, args := t.writeSQL(unlocked, write)
+	for query, args := range t.packets(probe+query, append(probeArgs, args...)) {
 		if _, err := conn.ExecContext(ctx, query, args...); err != nil {
 			return t.explain("write", err)
 		}
