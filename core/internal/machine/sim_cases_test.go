@@ -8,6 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/cron"
 	"github.com/anarchon-go/anarchon/core/internal/jobspec"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
 	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
@@ -435,6 +436,21 @@ var simCases = []simCase{
 			w.at(clock(12, 0), func() { w.nodes[0].runNow(w.ledger[0], w.random("run-now")) })
 		},
 		starts: 2, // the slot 0:10 and the manual run
+	},
+	{
+		// The same for a trigger request, whose claim is dropped during the commit, and is then sent again.
+		name: "commit-of-a-requested-run-hangs", nodes: 1, length: 20 * time.Minute,
+		job: dailyJob(jobspec.Timing{MaxAttempts: 1, Lease: 2 * time.Minute}),
+		setup: func(w *simWorld) {
+			w.hangCommit(writeManual, 200*time.Second)
+			w.at(clock(12, 0), func() {
+				w.operator.submit(control.Request{Job: "job", Expires: w.store.now() + control.DefaultExpiry.Milliseconds()})
+			})
+
+			// Reads of the request would resend the claim before a recall can drop it.
+			w.at(clock(14, 12), func() { w.scriptFates("a", "control read", fateRequestLost, fateRequestLost) })
+		},
+		starts: 2,
 	},
 	{
 		// The run fails, and the commit of its retry's grant hangs. The retry must start.
