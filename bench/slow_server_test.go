@@ -164,8 +164,8 @@ func delayPostgres(request []byte, delay time.Duration) []byte {
 	return request
 }
 
-// redisWork matches a pipeline with a script or a read of a key.
-var redisWork = regexp.MustCompile(`(?i)^\*\d+\r\n\$\d+\r\n(eval|h?m?get|z|s(members|can))`)
+// redisWork matches a pipeline that begins with any command of the backend but those of a login and a probe.
+var redisWork = regexp.MustCompile(`(?i)^\*\d+\r\n\$\d+\r\n(eval|h?m?get|z|x|s(members|can)|info|wait)`)
 
 func delayRedis(request []byte, delay time.Duration) []byte {
 	if redisWork.Match(request) {
