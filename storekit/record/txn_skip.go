@@ -31,7 +31,7 @@ func (e retryError) Unwrap() []error { return []error{e.error, rowlock.ErrLocked
 func evaluateSkipping[Q, A any](ctx context.Context, b *backend, qs []Q, op operation[Q, A]) []store.Result[A] {
 	results := make([]store.Result[A], 0, len(qs))
 	for chunk := range op.chunks(qs, maxSkippingStepJobs) {
-		sender := skippingSender[Q, A]{backend: b, op: op, began: time.Now()}
+		sender := skippingSender[Q, A]{backend: b, op: op, began: time.Now(), isOneJob: op.isOneJob(chunk)}
 		results = append(results, rowlock.Retry(ctx, chunk, sender.send)...)
 	}
 	return results
@@ -42,12 +42,13 @@ type skippingSender[Q, A any] struct {
 	backend       *backend
 	op            operation[Q, A]
 	began         time.Time
+	isOneJob      bool // the call has no other job, whose result a long wait would delay
 	allWereLocked bool // the previous step evaluated no request
 }
 
 // send is a [rowlock.Sender].
 func (s *skippingSender[Q, A]) send(ctx context.Context, qs []Q, maxWait time.Duration) []store.Result[A] {
-	if s.op.isOneJob(qs) && maxWait >= routerLockTimeout {
+	if s.isOneJob || (s.op.isOneJob(qs) && maxWait >= routerLockTimeout) {
 		return s.waitForJob(ctx, qs)
 	}
 
