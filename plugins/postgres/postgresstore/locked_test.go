@@ -79,6 +79,17 @@ func locksInOneOrder(t *testing.T, set settings) {
 	}
 }
 
+func TestLockedJobFailsAlone(t *testing.T) {
+	t.Parallel()
+	set := testSettings(t)
+	backendtest.LockedJobFailsAlone(t, open(t, set), func(job string) (unlock func()) {
+		tx := newAdmin(t, set).hold("SELECT FROM job WHERE name = '" + job + "' FOR UPDATE")
+		unlock = func() { tx.Rollback(context.Background()) }
+		t.Cleanup(unlock)
+		return unlock
+	})
+}
+
 func TestJobThatIsBeingCreatedDelaysNoOther(t *testing.T) {
 	t.Parallel()
 	set := testSettings(t)
