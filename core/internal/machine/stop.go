@@ -40,6 +40,16 @@ func (m *Machine) Stop(now Instant) {
 	}
 }
 
+// ClaimWithdrawn replaces ClaimAnswered for a DoClaim action that the driver has not sent before Stop. The
+// grant of a claim that is sent so late could arrive after the shutdown, and never be released.
+func (m *Machine) ClaimWithdrawn(c *Claim) {
+	c.limiter.Release()
+	if !c.ended {
+		m.skipClaim(c, skipReasonOrUnknown(c, SkipStopped), 0)
+		m.endRun(c)
+	}
+}
+
 // cancelRestartable cancels the running handlers whose runs another instance can restart, and gives the
 // other handlers finalGrace.
 func (m *Machine) cancelRestartable(now Instant) {

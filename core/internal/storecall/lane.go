@@ -22,6 +22,9 @@ const MaxBatch = 256
 //
 // Requests wait only in order to share a call, so all are sent as soon as they fill one. A request
 // therefore waits for at most one timeout and [Grace], however many others there are.
+//
+// A plugin client sends two calls of a verb at a time. With more calls, such as those of three different
+// timeouts or of a large burst, some still wait there while their timeouts run.
 type Lane struct {
 	Timeout time.Duration
 
@@ -30,8 +33,13 @@ type Lane struct {
 	IsResend bool
 }
 
-// LaneSender is a [Sender] that queues its request in a lane.
-type LaneSender[S, Q any] func(lane Lane, subject S, req Q)
+// LaneSender queues the requests of one method in lanes.
+type LaneSender[S, Q any] interface {
+	// Send is like a [Sender].
+	Send(lane Lane, subject S, req Q)
+	// Withdraw removes the requests that wait in a lane, and returns their subjects. They get no result.
+	Withdraw() []S
+}
 
 // BindBatch is like [Bind], but sends the requests of a lane together with callBatch. A request waits for
 // at least linger, so that others can join its call. If callBatch is nil, there are no lanes, and each
@@ -44,13 +52,9 @@ func BindBatch[T, S, Q, A any](
 	deliver func(T, S, A, error),
 ) LaneSender[S, Q] {
 	m := &method[T, S, Q, A]{queue: q, call: call, callBatch: callBatch, deliver: deliver}
-	if callBatch == nil {
-		return func(lane Lane, subject S, req Q) { m.send(lane.Timeout, subject, req) }
-	}
-
 	l := &lanes[T, S, Q, A]{method: m, linger: linger, active: map[Lane]*laneState[T, S, Q]{}}
 	q.flushers = append(q.flushers, l.flush)
-	return l.add
+	return l
 }
 
 // lanes holds the lanes of one method. Only the queue's owner uses it.
@@ -70,7 +74,12 @@ type laneState[T, S, Q any] struct {
 // Deliver ends the linger. The lane passes itself to the owner as a [Response], which wakes the owner.
 func (s *laneState[T, S, Q]) Deliver(T) { s.isLingering = false }
 
-func (l *lanes[T, S, Q, A]) add(lane Lane, subject S, req Q) {
+func (l *lanes[T, S, Q, A]) Send(lane Lane, subject S, req Q) {
+	if l.callBatch == nil {
+		l.send(lane.Timeout, subject, req)
+		return
+	}
+
 	s := l.active[lane]
 	if s == nil {
 		s = &laneState[T, S, Q]{}
@@ -83,6 +92,15 @@ func (l *lanes[T, S, Q, A]) add(lane Lane, subject S, req Q) {
 	}
 	s.subjects = append(s.subjects, subject)
 	s.reqs = append(s.reqs, req)
+}
+
+func (l *lanes[T, S, Q, A]) Withdraw() (subjects []S) {
+	for _, s := range l.active {
+		subjects = append(subjects, s.subjects...)
+		s.subjects = nil
+		s.reqs = nil
+	}
+	return subjects
 }
 
 // flush queues the calls of the lanes that may send now.

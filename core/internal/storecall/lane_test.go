@@ -64,7 +64,7 @@ func runLanes(t *testing.T, linger time.Duration, arrivals []arrival) (calls []s
 		}
 
 		for range a.requests {
-			send(Lane{Timeout: laneTimeout, IsResend: a.isResend}, struct{}{}, a.takes)
+			send.Send(Lane{Timeout: laneTimeout, IsResend: a.isResend}, struct{}{}, a.takes)
 			unanswered++
 		}
 		q.Start(t.Context())
