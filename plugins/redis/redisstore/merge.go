@@ -1,6 +1,7 @@
 package redisstore
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
 )
 
 // A server that waits for its disk serves no client in that time, so a round trip takes seconds however
@@ -35,6 +38,7 @@ type merger struct {
 
 // mergeState is the part of a batch that belongs to the [merger].
 type mergeState struct {
+	priority    connpool.Priority
 	stopWaiting func()        // ends the batch's own wait for a connection
 	merged      chan struct{} // nil unless another batch sends this one; closed when the replies are set
 }
@@ -92,6 +96,10 @@ func runMerged(ctx context.Context, c connection, b *batch, others []*batch) err
 	}
 
 	parts := append([]*batch{b}, others...)
+
+	// The server applies the start of a pipeline even if the rest times out, and leases depend on heartbeats.
+	slices.SortStableFunc(parts, func(a, b *batch) int { return cmp.Compare(a.priority, b.priority) })
+
 	var all batch
 	for _, part := range parts {
 		all.calls = append(all.calls, part.calls...)
