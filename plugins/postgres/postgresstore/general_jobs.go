@@ -2,14 +2,15 @@ package postgresstore
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// generalJobs holds the jobs whose last request of one verb needed the general path, and failed there. It
-// is safe for concurrent use.
+// generalJobs holds the jobs whose last request of one verb needed the general path, and ran out of time
+// there. A job that is removed before its next request stays. The type is safe for concurrent use.
 //
 // A batch with such a job skips the fast path. On a server that takes half the timeout for a statement, each
 // resend would otherwise use up its time before the general path, and could never collect a grant.
@@ -51,11 +52,14 @@ func (g *generalJobs) record(indexes []int, job func(i int) string, err error) {
 	if g.jobs == nil {
 		g.jobs = map[string]struct{}{}
 	}
+
+	// A caller that gives up cancels the call just before its deadline.
+	ranOutOfTime := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
 	for _, i := range indexes {
-		if err == nil {
-			delete(g.jobs, job(i))
-		} else {
+		if ranOutOfTime {
 			g.jobs[job(i)] = struct{}{}
+		} else {
+			delete(g.jobs, job(i))
 		}
 	}
 }

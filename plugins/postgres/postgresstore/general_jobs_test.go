@@ -2,11 +2,12 @@ package postgresstore
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
 )
 
 func TestResendSkipsFastPathUntilItIsAnswered(t *testing.T) {
@@ -24,7 +25,7 @@ func TestResendSkipsFastPathUntilItIsAnswered(t *testing.T) {
 		g.sendBatch(t.Context(), 1, func(int) string { return job }, []int{0}, skipAll, general)
 	}
 
-	timeout := errors.New("timeout")
+	timeout := errs.Call("call", fmt.Errorf("%w: %w", connpool.ErrAbandoned, context.DeadlineExceeded))
 	for i, step := range []struct {
 		job        string
 		generalErr error
@@ -34,6 +35,7 @@ func TestResendSkipsFastPathUntilItIsAnswered(t *testing.T) {
 		{"a", timeout, []string{"a general"}},
 		{"b", nil, []string{"b fast", "b general"}},
 		{"a", nil, []string{"a general"}},
+		{"a", store.ErrNotApplied, []string{"a fast", "a general"}},
 		{"a", nil, []string{"a fast", "a general"}},
 	} {
 		paths = nil
