@@ -41,7 +41,7 @@ var shellInAnchor = regexp.MustCompile(`[^\w-]`)
 // arguments may be secrets.
 func readCommand(node *yaml.Node) (string, error) {
 	const dropped = "line %d: YAML drops the %s at the start of the command, and the text up to the next space; " +
-		"put the whole command in quotes"
+		"put the whole command in single quotes"
 	hasTag := node.Tag == "!" || node.Style&yaml.TaggedStyle != 0
 	hasValidText := strings.TrimSpace(node.Value) != "" && !strings.Contains(node.Value, "\x00")
 

@@ -29,7 +29,7 @@ func TestCommandThatYAMLShortensIsRefused(t *testing.T) {
 			t.Errorf("%q: error = %v, want %q", text, err, want)
 			continue
 		}
-		if !strings.Contains(err.Error(), "put the whole command in quotes") {
+		if !strings.Contains(err.Error(), "put the whole command in single quotes") {
 			t.Errorf("%q: the error has no remedy: %v", text, err)
 		}
 		if strings.Contains(err.Error(), "hunter2") {
