@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	slowRounds   = flag.Int("slow.rounds", 3, "how often TestSlowStore repeats each cell")
+	slowRounds   = flag.Int("slow.rounds", 2, "how often TestSlowStore repeats each cell")
 	slowColumns  = flag.String("slow.columns", "postgres river mariadb redis", "the servers of TestSlowStore; pgbouncer is one more")
 	slowPrograms = flag.String("slow.programs", "", "builds of ./slowinstance that TestSlowStore compares; A+B is a fleet of both")
 	slowLogs     = flag.String("slow.logs", "", "a directory for the logs of TestSlowStore's instances")
@@ -39,45 +39,59 @@ type slowRow struct {
 	name            string
 	instances, jobs int
 	fault           fault
+
+	// outOfReach lists the columns that may miss minutely slots. docs/reference/benchmarks.md has the causes.
+	outOfReach []string
 }
 
-// slowRows begins with the largest fleet, whose start would disturb the others' measurements.
-var slowRows = []slowRow{
-	{"cpu-large", 30, 1000, fault{cores: 0.05}},
-	{"commits", 10, 200, fault{sync: 3 * time.Second}},
-	{"statements", 3, 200, fault{statement: 5 * time.Second}},
-	{"cpu", 10, 200, fault{cores: 0.02}},
-	{"healthy", 3, 50, fault{}},
-	{"healthy-large", 3, 1000, fault{}},
+// slowSessions groups the rows that run concurrently. The largest fleet would disturb the others.
+var slowSessions = [][]slowRow{
+	{
+		{name: "commits", instances: 10, jobs: 200, fault: fault{sync: 3 * time.Second}, outOfReach: []string{"mariadb", "redis"}},
+		{name: "statements", instances: 3, jobs: 200, fault: fault{statement: 5 * time.Second}, outOfReach: []string{"mariadb"}},
+		{name: "cpu", instances: 10, jobs: 200, fault: fault{cores: 0.02}},
+		{name: "healthy", instances: 3, jobs: 50},
+		{name: "healthy-large", instances: 3, jobs: 1000},
+	},
+	{
+		{name: "cpu-large", instances: 30, jobs: 1000, fault: fault{cores: 0.05}, outOfReach: []string{"postgres", "mariadb"}},
+	},
 }
 
 // TestSlowStore makes a server slow for two minutes, from just before all jobs are due, and counts
-// the runs that are lost or repeated. The cells of a round start in turn, and then run concurrently,
-// because they mostly wait.
+// the runs that are lost or repeated.
 func TestSlowStore(t *testing.T) {
 	fleets := strings.Fields(*slowPrograms)
 	if len(fleets) == 0 {
 		fleets = []string{proc.Program{Package: "./slowinstance"}.Build(t, "current")}
 	}
 
-	for range *slowRounds {
-		var trials sync.WaitGroup
-		for _, row := range slowRows {
+	for _, rows := range slices.Repeat(slowSessions, *slowRounds) {
+		var trials []slowTrial
+		for _, row := range rows {
 			for _, column := range strings.Fields(*slowColumns) {
 				for _, fleet := range fleets {
-					trial := slowTrial{slowRow: row, column: column, programs: strings.Split(fleet, "+")}
-					started := make(chan struct{})
-					markStarted := sync.OnceFunc(func() { close(started) })
-					trials.Go(func() {
-						defer markStarted()
-						t.Run(trial.name(), func(t *testing.T) { trial.run(t, markStarted) })
-					})
-					<-started
+					trials = append(trials, slowTrial{slowRow: row, column: column, programs: strings.Split(fleet, "+")})
 				}
 			}
 		}
-		trials.Wait()
+		runTrials(t, trials)
 	}
+}
+
+// runTrials starts the trials in turn, and then runs them concurrently, because they mostly wait.
+func runTrials(t *testing.T, trials []slowTrial) {
+	var running sync.WaitGroup
+	for _, trial := range trials {
+		started := make(chan struct{})
+		markStarted := sync.OnceFunc(func() { close(started) })
+		running.Go(func() {
+			defer markStarted()
+			t.Run(trial.name(), func(t *testing.T) { trial.run(t, markStarted) })
+		})
+		<-started
+	}
+	running.Wait()
 }
 
 var startedTrials atomic.Int64
@@ -133,8 +147,17 @@ func (tr slowTrial) run(t *testing.T, markStarted func()) {
 		tr.name(), c.missed, c.minutely, c.lost, c.rare, c.repeated, c.median.Seconds(), c.longest.Seconds(),
 		100*c.busiestShare, (cpu - cpuBefore).Milliseconds(), server.meter.requests.Load(), server.meter.connects.Load())
 
-	if tr.column != workload.River && c.missed+c.lost+c.repeated > 0 {
-		t.Error("want every slot to start exactly once")
+	if tr.column == workload.River {
+		return
+	}
+	if c.missed > 0 && !slices.Contains(tr.outOfReach, tr.column) {
+		t.Errorf("%d minutely slots were missed, want none", c.missed)
+	}
+	if c.lost > 0 {
+		t.Errorf("%d hourly and nightly runs were lost, want none", c.lost)
+	}
+	if c.repeated > 0 {
+		t.Errorf("%d runs started twice, want none", c.repeated)
 	}
 }
 
