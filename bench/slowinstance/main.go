@@ -50,6 +50,9 @@ func main() {
 	}
 }
 
+// logger leaves the standard output to the starts.
+var logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+
 // work is the handler of every job.
 func work(job int, slot time.Time) {
 	line, _ := json.Marshal(workload.Start{Job: job, Slot: slot, At: time.Now()})
@@ -58,7 +61,6 @@ func work(job int, slot time.Time) {
 }
 
 func runAnarchon(ctx context.Context, cfg workload.Config) error {
-	logger := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	plugin, err := storekit.Open(ctx, storekit.Plugin{
 		Name:      cfg.Backend,
 		Namespace: "default",
@@ -127,6 +129,7 @@ func runRiver(ctx context.Context, cfg workload.Config) error {
 	}))
 
 	client, err := river.NewClient(riverpgxv5.New(pool), &river.Config{
+		Logger:       logger,
 		PeriodicJobs: jobs,
 		Queues:       map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: cfg.Jobs}},
 		Workers:      workers,
