@@ -11,10 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/riverqueue/river/riverdriver/riverpgxv5"
-	"github.com/riverqueue/river/rivermigrate"
-
 	"github.com/anarchon-go/anarchon/bench/footprint"
 	"github.com/anarchon-go/anarchon/bench/internal/rig"
 )
@@ -112,14 +108,7 @@ func createDatabase(t *testing.T, s server, name string) string {
 	check(t, err)
 
 	url := strings.TrimSuffix(s.url, "postgres") + name
-	pool, err := pgxpool.New(t.Context(), url)
-	check(t, err)
-	defer pool.Close()
-
-	migrator, err := rivermigrate.New(riverpgxv5.New(pool), &rivermigrate.Config{Logger: quiet})
-	check(t, err)
-	_, err = migrator.Migrate(t.Context(), rivermigrate.DirectionUp, nil)
-	check(t, err)
+	migrateRiver(t, url)
 	return url
 }
 

@@ -136,6 +136,7 @@ func startPgBouncer(t *testing.T, server *containers.Container) string {
 	return containertest.Start(t, containers.Spec{Image: "pgbouncer", Port: 6432, Ready: "process up", Env: env}).Addr()
 }
 
+// migrateRiver creates River's tables in the database at url.
 func migrateRiver(t *testing.T, url string) {
 	pool, err := pgxpool.New(t.Context(), url)
 	check(t, err)
