@@ -70,3 +70,25 @@ func TestManyJobsFailOnce(t *testing.T) {
 func (m *Machine) jobsAnswered(now Instant, query *JobsQuery, ans store.JobsAnswer, err error) {
 	m.JobsAndRecordsAnswered(now, query, ans, control.Snapshot{}, err)
 }
+
+func TestOnlyPossibleRetriesNeedControlRecords(t *testing.T) {
+	const newest = 10_000
+	for _, test := range []struct {
+		name     string
+		last     store.Attempt
+		storeNow int64
+		want     bool
+	}{
+		{"success", store.Attempt{Slot: newest, Status: store.StatusSuccess}, newest + 1, false},
+		{"running", store.Attempt{Slot: newest, Status: store.StatusRunning}, newest + 1, false},
+		{"failure", store.Attempt{Slot: newest, Status: store.StatusFailed}, newest + 1, true},
+		{"failure of an older slot", store.Attempt{Slot: 0, Status: store.StatusFailed}, newest + 1, false},
+		{"the same on a local clock that is ahead", store.Attempt{Slot: 0, Status: store.StatusFailed}, newest / 4, true},
+	} {
+		q := JobsQuery{newestSlots: map[string]int64{"a": newest}}
+		jobs := q.MayRetry(store.JobsAnswer{Now: test.storeNow, Jobs: []store.JobState{{Job: "a", Last: test.last}}})
+		if got := len(jobs) > 0; got != test.want {
+			t.Errorf("%s: reads the record = %t, want %t", test.name, got, test.want)
+		}
+	}
+}

@@ -43,3 +43,19 @@ func TestEachReadOfReadJobsHasOneTimeout(t *testing.T) {
 		})
 	}
 }
+
+func TestEmptySelectionReadsNoRecords(t *testing.T) {
+	calls := 0
+	count := func(ctx context.Context, _ any, call func(context.Context) (any, error)) (any, error) {
+		calls++
+		return call(ctx)
+	}
+
+	query := Selection{Request: store.JobsRequest{Jobs: []string{"j"}}, Records: func(store.JobsAnswer) []string { return nil }}
+	if _, err := ReadSelected(t.Context(), &wrap.Store{To: model.New(model.Options{}), By: count}, query); err != nil {
+		t.Fatal(err)
+	}
+	if calls != 1 {
+		t.Errorf("ReadSelected made %d calls, want 1", calls)
+	}
+}
