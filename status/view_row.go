@@ -48,13 +48,16 @@ func (r *row) Window() (w control.Window) {
 	return w
 }
 
-// StateLabel returns the text of the job's chip. It names a crash, which State does not tell from other
-// reasons for waiting.
+// StateLabel returns the text of the job's chip. It tells a crashed run, a handed-over run and an overdue
+// slot apart, which all have the state waiting.
 func (r *row) StateLabel() string {
-	if r.State == overview.StateWaiting && r.Status() == overview.Crashed {
-		return overview.Crashed
+	if r.State != overview.StateWaiting {
+		return displayLabel(r.State)
 	}
-	return displayLabel(r.State)
+	if r.LacksRun() {
+		return overview.Overdue
+	}
+	return r.Status()
 }
 
 // NeedsAttention reports whether the job has a problem that an operator should check.
@@ -102,6 +105,7 @@ func (r *row) Labels() (labels []choice) {
 	}
 
 	add(overview.StatePaused, "paused", r.Paused() && r.State != overview.StatePaused)
+	add(overview.StateFailed, "blocked", r.Finding != nil && r.Finding.Cause == overview.Blocked)
 	add(overview.StateFailed, "last run failed", r.EarlierFailure != nil && r.HidesResult())
 	add(overview.StatePaused, "closed", r.CurrentClosure() != nil && !r.NeedsAttention())
 	add(overview.StateWaiting, "slot waiting", r.Waiting != nil && r.Waiting.Obstacle != control.NoObstacle)
@@ -113,7 +117,7 @@ func (r *row) Labels() (labels []choice) {
 
 // searchText returns the lower-case text in which the search looks for words.
 func (r *row) searchText() string {
-	parts := []string{r.Name(), r.Schedule, r.LastRun().Holder, r.Last.Error, r.State, displayLabel(r.State)}
+	parts := []string{r.Name(), r.Schedule, r.LastRun().Holder, r.Last.Error, r.State, r.StateLabel()}
 	for _, label := range r.Labels() {
 		parts = append(parts, label.Text)
 	}

@@ -31,9 +31,10 @@ func TestOwedSlotIsWaiting(t *testing.T) {
 		h := jobDueAtNoon(t, hourly)
 		page := pageOf(t, h.Store, asKim)
 		text := pageText(get(t, page, ""))
-		wantText(t, text, "1 failing", "j waiting 2000-01-05 12:00:00 UTC", "no instance has started it")
+		wantText(t, text, "1 failing", "j overdue 2000-01-05 12:00:00 UTC", "no instance has started it")
 		wantNoText(t, text+pageText(get(t, page, "?job=j&do=run")), "missed", "replaces the slot")
-		wantText(t, get(t, page, "?format=json"), `"overdue": true`, `"holes": []`)
+		wantText(t, pageText(get(t, page, "?q=overdue")), "j "+hourly)
+		wantText(t, get(t, page, "?format=json"), `"state": "waiting"`, `"overdue": true`, `"holes": []`)
 
 		if _, err := (operator.Operator{Store: h.Store, Who: "kim"}).Pause(t.Context(), "j", 0); err != nil {
 			t.Fatal(err)
@@ -42,6 +43,18 @@ func TestOwedSlotIsWaiting(t *testing.T) {
 		wantText(t, pageText(get(t, page, "")), "0 failing", "paused slot waiting")
 		wantText(t, pageText(get(t, page, "?job=j")), "12:00:00 UTC is waiting for the pause to end")
 		wantText(t, pageText(get(t, page, "?job=j&do=run")), "This run replaces the slot that is waiting for the pause to end: 2000-01-05 12:00:00 UTC")
+	})
+}
+
+func TestHandedOverRunIsNamed(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h := newHistory(t)
+		h.run(run{job: "j", schedule: hourly, slot: time.Now().Truncate(time.Hour), on: "a", took: time.Second, outcome: store.OutcomeReleased})
+		h.advance(0)
+
+		page := pageOf(t, h.Store, asKim)
+		wantText(t, pageText(get(t, page, "")), "Needs attention j handed over")
+		wantText(t, get(t, page, "?format=json"), `"state": "waiting"`, `"cause": "missed"`)
 	})
 }
 
@@ -71,7 +84,7 @@ func TestBlockedJobIsListed(t *testing.T) {
 		wantText(t, get(t, page, "?format=json&job=slow"), `"look": ""`, `"cause": ""`)
 
 		page = pageOf(t, h.Store, asKim)
-		wantText(t, pageText(get(t, page, "")), "1 failing", "hung running", "later slots are skipped")
+		wantText(t, pageText(get(t, page, "")), "1 failing", "hung running blocked", "later slots are skipped")
 		wantText(t, get(t, page, "?format=json&show=look"), `"state": "running"`, `"cause": "blocked"`)
 	})
 }

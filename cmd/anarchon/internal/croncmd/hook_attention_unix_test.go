@@ -179,7 +179,7 @@ func TestAttentionReportsEachNewCauseOfItsOwnLines(t *testing.T) {
 	h.setLine(crontab.Job{Name: "job", Line: 7, Env: []string{"OF_LINE=1"}})
 	h.setLine(crontab.Job{Name: "theirs", Line: 8, Env: []string{"OF_LINE=1"}, Mail: []string{"MAILTO=ops"}, User: "no-such-user"})
 	h.setLine(crontab.Job{Name: "removed"})
-	missed := overview.Finding{Job: "job", Cause: overview.Missed, Slot: 1000, Instance: "web-2-4711-0badcafe", Detail: "Check it."}
+	missed := overview.Finding{Job: "job", Cause: overview.Missed, Status: overview.Crashed, Slot: 1000, Instance: "web-2-4711-0badcafe", Detail: "Check it."}
 	unchecked := overview.Finding{Job: "job", Unchecked: true}
 
 	for _, findings := range [][]overview.Finding{
@@ -196,7 +196,7 @@ func TestAttentionReportsEachNewCauseOfItsOwnLines(t *testing.T) {
 	}
 
 	const report = "job missed 0 [] [1] []\n\n" +
-		"Job \"job\", slot 1970-01-01T00:00:01Z: missed\nLine: /etc/jobs:7\nHost: web-2\nReported by: this-host\n\n" +
+		"Job \"job\", slot 1970-01-01T00:00:01Z: crashed\nLine: /etc/jobs:7\nHost: web-2\nReported by: this-host\n\n" +
 		"Error:\n  Check it.\n"
 	const wantPrefix = report + report + "theirs blocked 2 [] [] [ops]\n"
 	got, _ := os.ReadFile(path)

@@ -72,7 +72,7 @@ func (r *failureReporter) reportClosedBy(job crontab.Job, token store.Token) {
 		}
 
 		f.slot = cmp.Or(operator.RepeatedSlot(history, f.storedSlot()), f.slot)
-		r.log.Error("run died: a newer run closed it",
+		r.log.Error("run died: a newer run ended it",
 			"job", f.job, "slot", formatSlot(f.slot), retryAttr(f.retry), "attempt", f.attempt, "err", f.reason)
 		r.tasks.Go(func() { r.report(job, f) })
 	}

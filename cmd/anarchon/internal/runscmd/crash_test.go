@@ -26,7 +26,7 @@ func TestCrashedRun(t *testing.T) {
 		{"history while the lease lasts", "5 04:10", false, `scheduled +running`},
 		{"history", "5 09:00", false, `scheduled +crashed`},
 		{"unfinished runs", "5 09:00", false, `1 +a +crashed\n`},
-		{"outlook", "5 09:00", false, `closes a crashed run instead if no attempt is left, or if a newer slot can run`},
+		{"outlook", "5 09:00", false, `ends a crashed run instead if no attempt is left, or if a newer slot can run`},
 		{"outlook under a pause", "5 09:00", false, `While a job is paused, its scheduled runs are not restarted`},
 		{"remedy", "5 09:00", false, `add your -store to:\n  anarchon close -namespace ops j\n`},
 		{"JSON keeps the stored status", "5 09:00", true, `"status":"running"`},

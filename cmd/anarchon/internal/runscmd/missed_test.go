@@ -140,7 +140,7 @@ func TestOverviewHasTheStatusOfCheck(t *testing.T) {
 	}
 }
 
-// A job that may be waiting for capacity counts as missed only if all jobs were read, and none is running.
+// A job that may be waiting for capacity is reported only if all jobs were read, and none is running.
 func TestOverviewReportsWaitingJobOfIdleNamespace(t *testing.T) {
 	const daily = "0 3 * * * UTC"
 	h := cmdtest.NewHistory(t, store.KindLease)
@@ -156,8 +156,8 @@ func TestOverviewReportsWaitingJobOfIdleNamespace(t *testing.T) {
 
 	for args, want := range map[string]bool{"": true, "m*": true, "mail": false} {
 		text := shown(t, h, runsOptions{jobs: strings.Fields(args), limit: 20, overviewOnly: true})
-		if got := strings.Contains(text, "  missed  "); got != want {
-			t.Errorf("%q: the status is missed: %t, want %t:\n%s", args, got, want, text)
+		if got := strings.Contains(text, "  overdue  "); got != want {
+			t.Errorf("%q: the status is overdue: %t, want %t:\n%s", args, got, want, text)
 		}
 	}
 
