@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )
 
 // TestCloseSlot closes a failed slot with its button, and returns to the form with Back.
@@ -25,4 +27,19 @@ func TestCloseSlot(t *testing.T) {
 
 	f.do(leave("history.back()"), until(`location.search.includes("do=close")`), leave("location.reload()"),
 		shows("already closed by kim: corrected the address"))
+}
+
+func testCloseOfWaitingRetry(_ *testing.T, s *site) {
+	s.kim.openForm(closeForm, "Retry 1")
+	s.lee.openForm(closeForm, "Retry 1")
+	s.kim.submit("Closed.", "kim: maintenance", "the relay is down")
+	s.lee.submit(refused, "already closed by kim")
+}
+
+func testCloseOfFrequentFailures(t *testing.T, s *site) {
+	s.kim.openForm(closeForm, "The last slot that failed")
+	shown := s.runs.Load()
+	await.Until(t, "failures that the form has not shown", func() bool { return s.runs.Load() > shown+1 })
+
+	s.kim.submit("Closed.", "kim: maintenance", "Needs attention")
 }

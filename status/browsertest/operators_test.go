@@ -22,6 +22,7 @@ const (
 	runForm   = "?job=report&do=run"
 	stopForm  = "?job=report&do=stop"
 	pauseForm = "?job=report&do=pause"
+	closeForm = "?job=report&do=close"
 
 	refused   = "Nothing was changed"
 	requested = "The run was requested"
@@ -45,6 +46,8 @@ func TestTwoOperators(t *testing.T) {
 	failing := core.Job{Schedule: rarely, Handler: fail}
 	hanging := core.Job{Schedule: rarely, Handler: hang}
 	frequent := core.Job{Schedule: core.Every(2 * time.Second), Handler: hang, Timing: core.Timing{Overlap: core.OverlapAllow}}
+	oftenFailing := core.Job{Schedule: core.Every(2 * time.Second), Handler: fail}
+	retrying := core.Job{Schedule: core.At(time.Now().Truncate(time.Second)), Handler: fail, Timing: core.Timing{RetryFor: time.Hour, CatchUp: time.Hour}}
 	for storeName, plugin := range stores {
 		for _, c := range []struct {
 			name string
@@ -56,6 +59,8 @@ func TestTwoOperators(t *testing.T) {
 			{"failed-repeat", failing, testBackAfterFailedRepeat},
 			{"newer-run", hanging, testStopOfNewerRun},
 			{"frequent", frequent, testFrequentJob},
+			{"close-retry", retrying, testCloseOfWaitingRetry},
+			{"close-frequent", oftenFailing, testCloseOfFrequentFailures},
 			{"no-visitor", failing, testWithoutVisitor},
 		} {
 			t.Run(storeName+"/"+c.name, func(t *testing.T) {

@@ -46,3 +46,14 @@ func TestClosureCoversOnlyWhatHadHappened(t *testing.T) {
 		}
 	}
 }
+
+func TestStoredClosureCoversItsRepeatedSlots(t *testing.T) {
+	var all Closures
+	if err := json.Unmarshal([]byte(`[{"first":20,"last":20,"repeated":[10],"at":25,"who":"kim"}]`), &all); err != nil {
+		t.Fatal(err)
+	}
+
+	if all.Find(10, 0) == nil {
+		t.Error("the repeated slot is not closed")
+	}
+}
