@@ -76,6 +76,7 @@ func (p *simProcess) do(a Action) {
 	case DoJobs:
 		p.call("jobs", "", a.Timeout, func(*simCall) simReply {
 			r := w.store.jobs(a.Query.Names()...)
+			w.recordRead(simRead{p: p}, a.Query.Names())
 			return func(m *Machine, now Instant) { p.jobsAnswered(m, now, a.Query, r, nil) }
 		}, func(err error) simReply {
 			return func(m *Machine, now Instant) { p.jobsAnswered(m, now, a.Query, storecall.JobsResult{}, err) }
@@ -122,6 +123,7 @@ func (p *simProcess) startHandler(r *Attempt) {
 		d:     work.takes,
 	})
 	p.checkRetryStart(r, p.m.RunInfo(r))
+	p.checkClosedStart(r)
 	p.checkStart(h)
 	if p.world.violation != nil {
 		return

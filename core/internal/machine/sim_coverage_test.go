@@ -50,6 +50,9 @@ type simCoverage struct {
 	RetriesOfDead, RetriesOfOneOffs, RetriesAfterPause, RetriesAfterDeploy    int
 	FinalFailures, ManualRunsAfterFailure                                     int
 
+	// Closures.
+	FailuresClosed, WaitingRetriesClosed, OverdueSlotsClosed, MissedSlotsClosed, ClaimsRacingClosure int
+
 	// Screening.
 	ScreenFiltered, ScreenUnfiltered, ScreenErrors, ScreenTimeouts    int
 	ScreenStale, ScreenOutlastedSlot, ScreenedOut, ScreenedFirstSlots int

@@ -97,6 +97,8 @@ const (
 	ruleRetryStarts = "a healthy instance starts a due retry"
 	ruleRetryUnset  = "a job without RetryFor causes no read for retries"
 
+	ruleClosed = "a closed slot does not start by itself"
+
 	ruleOneCommand = "a supervised skip job has one handler per instance"
 	ruleRival      = "a supervised handler without a lease is cancelled when its run is granted again"
 	ruleNotice     = "a notice reports a run that has ended badly, once"

@@ -37,6 +37,7 @@ var (
 	simOnlyControl = flag.Bool("sim.control", false, "skip the seeds without operator control")
 	simScreen      = flag.String("sim.screen", "", `"only" skips the seeds that do not screen; with "off", no seed screens`)
 	simRetry       = flag.String("sim.retry", "", `"only" skips the seeds without RetryFor; with "off", no seed has it`)
+	simClose       = flag.String("sim.close", "", `"only" skips the seeds without closures; with "off", no seed has them`)
 	simLong        = flag.Bool("sim.long", false, "print the unfiltered trace of a failure")
 )
 
@@ -105,18 +106,19 @@ func TestSimulation(t *testing.T) {
 	}
 
 	t.Logf("%d seeds of %v in %v\n%v", seeds, length, time.Since(began).Round(time.Millisecond), &total)
-	isUnfiltered := !*simOnlyControl && *simScreen == "" && *simRetry == ""
+	isUnfiltered := !*simOnlyControl && *simScreen == "" && *simRetry == "" && *simClose == ""
 	if missing := total.missing(); len(missing) > 0 && seeds >= 200 && isUnfiltered {
 		t.Errorf("no seed covered these situations: %v", missing)
 	}
 }
 
-// isSeedFilteredOut reports whether -sim.control, -sim.screen or -sim.retry excludes the seed.
+// isSeedFilteredOut reports whether -sim.control, -sim.screen, -sim.retry or -sim.close excludes the seed.
 func isSeedFilteredOut(seed uint64) bool {
 	lacksControl := *simOnlyControl && !seedHasControl(seed)
 	lacksScreening := *simScreen == "only" && !seedScreens(seed)
 	lacksRetries := *simRetry == "only" && !seedRetries(seed)
-	return lacksControl || lacksScreening || lacksRetries
+	lacksClosures := *simClose == "only" && !seedCloses(seed)
+	return lacksControl || lacksScreening || lacksRetries || lacksClosures
 }
 
 // TestSimulationIsDeterministic runs each seed twice and compares the traces. Failures must be
