@@ -47,8 +47,8 @@ func TestDoubleClickSucceeds(t *testing.T) {
 		"resume during pause all": {[]func(history){pauseJ, pauseAll}, "?job=j&do=resume", "Resumed. This overrides"},
 		"withdraw":                {[]func(history){requestRun}, "?job=j&do=withdraw", "The request was withdrawn."},
 		"stop a request":          {[]func(history){requestRun}, stopJ, "The request was withdrawn."},
-		"stop a crashed run":      {[]func(history){crashRun}, stopJ, "Stopped. The run was closed in the store"},
-		"stop a run and request":  {[]func(history){crashRun, requestRun}, stopJ, "Stopped. The run was closed in the store"},
+		"stop a crashed run":      {[]func(history){crashRun}, stopJ, "Stopped. The run was ended in the store"},
+		"stop a run and request":  {[]func(history){crashRun, requestRun}, stopJ, "Stopped. The run was ended in the store"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			atNoon(t, func(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 func CloseCommand() *cobra.Command {
 	return endCommand(closing, &cobra.Command{
 		Use:   "close JOB …",
-		Short: "Close a failed or missed slot, or an abandoned run",
+		Short: "Close failed or missed slots, and runs without a holder",
 		Long: `Ends everything for which a job needs attention (lease stores only): the slots that have
 failed or were missed since its last success, a waiting retry, and runs that no instance
 holds. A closed slot never starts by itself, but trigger -slot can run it. The history
