@@ -20,6 +20,8 @@ import (
 //   - Such a claim gets no response. It is resent until its deadline, because it may have been granted.
 //   - A catch-up waits behind other claims on a slow store, which more reads would only slow further.
 //   - A catch-up proceeds without the record; see maxJobsQueryFailures.
+//
+// A retry has no such fallback. While the records cannot be read, no retry of that query's jobs starts.
 
 // maxReadAge is how long a read permits the claim of a retry or a catch-up. It exceeds the time between two
 // reads for a waiting retry, which is at most retryPoll plus MaxSweepInterval.
@@ -33,7 +35,7 @@ func (c *Claim) hasOutdatedRead(now Instant) bool {
 }
 
 // mustRecheckCatchUp reports whether c is a catch-up that must repeat its check. A claim that waits for
-// capacity repeats it only when capacity is free.
+// capacity repeats it only when capacity is free, so each waiting catch-up costs at most one read per maxReadAge.
 func (m *Machine) mustRecheckCatchUp(now Instant, c *Claim) bool {
 	wasChecked := c.isCatchUp() && c.check.isDone() && m.SupportsJobsQuery
 	return wasChecked && c.hasOutdatedRead(now) && !m.atCapacity()

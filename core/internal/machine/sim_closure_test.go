@@ -7,6 +7,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/internal/kernel"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/jobs/operator"
 )
 
 // This file simulates an operator who closes slots. Unlike the tools, the operator also closes an overdue slot
@@ -95,7 +96,7 @@ func (o *simOperator) close(l *simLedger, slot, last int64) {
 		w.coverage.WaitingRetriesClosed++
 	}
 
-	_, err := o.as("kim").CloseSlots(simContext, l.job, slot, last)
+	_, err := o.as("kim").CloseSlots(simContext, l.job, operator.SlotRange{First: slot, Last: last})
 	o.finishAction(simEntry{what: "closes the slot", job: l.job, slot: slot}, err)
 }
 

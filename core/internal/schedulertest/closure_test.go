@@ -23,7 +23,7 @@ func TestClosedSlotIsNotRetried(t *testing.T) {
 				at(retriedSlot + 90*time.Second) // between retries 1 and 2
 				slot := midnight.Add(retriedSlot).UnixMilli()
 				record := w.versionedRecord()
-				record.Value.Closures.Add(control.Closure{First: slot, Last: slot + 1, At: time.Now().UnixMilli(), Who: "kim"})
+				record.Value.Closures.Add(control.Closure{First: slot, Last: slot + 1, At: time.Now().UnixMilli(), Who: "kim"}, 0)
 				w.putRecord(record.Encode(control.JobKey("job")))
 
 				at(retriedSlot + 3*time.Hour)

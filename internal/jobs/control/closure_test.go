@@ -20,7 +20,7 @@ func TestClosuresAreBounded(t *testing.T) {
 		var slot int64 = 1_800_000_000_000
 		for range 100 {
 			slot++
-			all.Add(Closure{First: slot, Last: slot, At: slot, Who: c.who, Why: c.why})
+			all.Add(Closure{First: slot, Last: slot, At: slot, Who: c.who, Why: c.why}, 0)
 		}
 
 		if encoded, _ := json.Marshal(all); len(encoded) > maxClosureBytes {

@@ -85,7 +85,7 @@ func TestOperationsKeepUnknownFields(t *testing.T) {
 		"Register":         func(j *Job) { j.Register(Definition{Schedule: "b"}, nil, now) },
 		"RecordShutdown":   func(j *Job) { j.RecordShutdown(Definition{Schedule: "b"}, ranOtherSchedule, now) },
 		"KeepPause":        func(j *Job) { j.KeepPause(store.Pause{From: 1, Until: 2}, now) },
-		"adding a closure": func(j *Job) { j.Closures.Add(Closure{First: 4, Last: 4}) },
+		"adding a closure": func(j *Job) { j.Closures.Add(Closure{First: 4, Last: 4}, 0) },
 	} {
 		checkKeepsUnknownFields(t, name, laterJob, "", change)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -57,49 +58,96 @@ type closedSlotsJSON struct {
 	RetryMayStart bool `json:"retryMayStart,omitempty"`
 }
 
-// jobToClose is a job that has slots to close.
+// jobToClose is a job with what closing it ends.
 type jobToClose struct {
 	overview.OpenSlots
-	name string
+	job *overview.Job
 }
 
 // close ends runs, which have no holder and which lines describe, and closes the slots of the jobs that args name
 // exactly. A pattern closes no slots, because a script that cleans up abandoned runs must not end alerts.
 func (call *invocation) close(ctx context.Context, args, jobs []string, runs []store.UnfinishedRun, lines []string) error {
-	named := slices.DeleteFunc(slices.Clone(jobs), func(job string) bool { return !slices.Contains(args, job) })
-	found, findErr := call.findSlotsToClose(ctx, named, runs)
-	for _, j := range found {
-		lines = append(lines, call.describeSlots(j))
+	upTo := map[string]int64{}
+	for _, job := range jobs {
+		if slices.Contains(args, job) {
+			upTo[job] = store.Forever
+		}
+	}
+	isPattern := len(upTo) < len(jobs)
+
+	shown, findErr := call.findSlotsToClose(ctx, upTo, runs)
+	clear(upTo)
+	for _, j := range shown {
+		call.warnOfSlotsNotClosed(j)
+		if j.HasSlots() {
+			lines = append(lines, call.describeSlots(j))
+			upTo[j.job.Job] = j.Last
+		}
 	}
 
 	if len(lines) == 0 {
-		hint := "there is no failed or missed slot either"
-		if len(named) < len(jobs) {
-			hint = "a pattern closes no slots, so name each job whose slot failed or was missed"
+		text := call.inNamespace(jobList(args) + " has no run to close")
+		switch {
+		case isPattern:
+			text += "; a pattern closes no slots, so name each job whose slot failed or was missed"
+		case slices.ContainsFunc(shown, func(j jobToClose) bool { return j.job.Overdue() }):
+			text = call.inNamespace("nothing was closed")
+		default:
+			text += "; there is no failed or missed slot either"
 		}
-		return cmp.Or(findErr, errors.New(call.inNamespace(jobList(args)+" has no run to close")+"; "+hint))
+		return cmp.Or(findErr, errors.New(text))
 	}
 	if err := call.confirm(strings.Join(lines, "\n") + "\nClose?"); err != nil {
 		return err
 	}
 
-	errs := []error{findErr}
+	return errors.Join(findErr, call.closeConfirmed(ctx, upTo, runs))
+}
+
+// closeConfirmed ends the runs, and closes each job's slots up to the one in upTo. It reads the jobs again,
+// because a run may have started while the prompt was open.
+func (call *invocation) closeConfirmed(ctx context.Context, upTo map[string]int64, runs []store.UnfinishedRun) error {
+	found, err := call.findSlotsToClose(ctx, upTo, runs)
+	errs := []error{err}
+
+	keepsRun := map[string]bool{}
 	for _, res := range call.control().CloseRuns(ctx, runs) {
 		errs = append(errs, call.printEnded(closing, res))
+		if !res.Stopped {
+			keepsRun[res.Run.Job] = true
+		}
 	}
+
 	for _, j := range found {
-		errs = append(errs, call.closeSlots(ctx, j))
+		err := error(overview.ErrClosingOutdated)
+		if j.HasSlots() && !keepsRun[j.job.Job] {
+			err = call.closeSlots(ctx, j)
+		} else if c := j.job.Record.Closures.Find(upTo[j.job.Job], 0); c != nil {
+			err = call.control().ConfirmClosure(c)
+		}
+		errs = append(errs, jobError(j.job.Job, err))
 	}
 	return errors.Join(errs...)
 }
 
-// findSlotsToClose returns those of the named jobs that have slots to close, also with an error for others.
-// abandoned holds the runs without a holder.
-func (call *invocation) findSlotsToClose(ctx context.Context, names []string, abandoned []store.UnfinishedRun) ([]jobToClose, error) {
-	if len(names) == 0 { // List would return all jobs
+// jobError adds the job's name to err, which may be nil.
+func jobError(job string, err error) error {
+	if refusal, ok := errors.AsType[operator.Refusal](err); ok { // the text may have another operator's name and reason
+		err = operator.Refusal(textutil.Sanitize(string(refusal)))
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", textutil.Sanitize(job), err)
+	}
+	return nil
+}
+
+// findSlotsToClose returns the jobs of upTo, except those for which it returns an error. abandoned holds the runs
+// without a holder.
+func (call *invocation) findSlotsToClose(ctx context.Context, upTo map[string]int64, abandoned []store.UnfinishedRun) ([]jobToClose, error) {
+	if len(upTo) == 0 { // List would return all jobs
 		return nil, nil
 	}
-	jobs, err := overview.List(ctx, call.store, names)
+	jobs, err := overview.List(ctx, call.store, slices.Sorted(maps.Keys(upTo)))
 	if errors.Is(err, store.ErrUnsupported) { // such a store reports no failed slots either
 		return nil, nil
 	}
@@ -113,51 +161,31 @@ func (call *invocation) findSlotsToClose(ctx context.Context, names []string, ab
 		j := &jobs[i]
 		j.Running = slices.DeleteFunc(slices.Clone(abandoned), func(r store.UnfinishedRun) bool { return r.Job != j.Job })
 
-		open, err := call.readOpenSlots(ctx, j)
+		open, err := j.ReadSlotsToClose(ctx, call.store, upTo[j.Job])
 		if err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", textutil.Sanitize(j.Job), err))
-		} else if open.HasSlots() {
-			found = append(found, jobToClose{OpenSlots: open, name: j.Job})
+			errs = append(errs, jobError(j.Job, err))
+		} else {
+			found = append(found, jobToClose{OpenSlots: open, job: j})
 		}
 	}
 	return found, errors.Join(errs...)
 }
 
-// readOpenSlots returns what closing the job ends, and warns about what it does not end.
-func (call *invocation) readOpenSlots(ctx context.Context, j *overview.Job) (overview.OpenSlots, error) {
-	evidence, err := j.ReadEvidence(ctx, call.store)
-	if err != nil {
-		return overview.OpenSlots{}, err
-	}
-	j.Classify(evidence)
-	open, err := j.SlotsToClose(evidence, store.Forever)
-	if err != nil {
-		return open, err
-	}
-
-	name := textutil.Sanitize(j.Job)
-	if slot, fate := j.OverdueLeftOpen(&open); slot != 0 {
-		text := fmt.Sprintf("the overdue slot %s %s", output.FormatTime(slot, call.loc), fate)
-		if open.Last == 0 {
-			return open, operator.Refusal(text)
-		}
-		call.warn("%s: %s", name, text)
-	}
-
-	if c := j.CurrentClosure(); c != nil && open.Last == 0 {
+// warnOfSlotsNotClosed explains an overdue slot that stays open, or slots that are closed already.
+func (call *invocation) warnOfSlotsNotClosed(j jobToClose) {
+	name := textutil.Sanitize(j.job.Job)
+	if slot, fate := j.job.OverdueLeftOpen(&j.OpenSlots); slot != 0 {
+		call.warn("%s: the overdue slot %s %s", name, output.FormatTime(slot, call.loc), fate)
+	} else if c := j.job.CurrentClosure(); c != nil && j.Last == 0 {
 		call.warn("%s: the slots were already closed by %s", name, textutil.Sanitize(c.Requester()))
 	}
-	return open, nil
 }
 
 // closeSlots closes the slots of one job, and prints that.
 func (call *invocation) closeSlots(ctx context.Context, j jobToClose) error {
-	closedAt, err := call.control().CloseSlots(ctx, j.name, j.First, j.Last)
-	if errors.Is(err, operator.ErrRefused) { // the text has another operator's name and reason
-		err = operator.Refusal(textutil.Sanitize(err.Error()))
-	}
+	closedAt, err := call.control().CloseSlots(ctx, j.job.Job, j.SlotRange)
 	if err != nil {
-		return fmt.Errorf("%s: %w", textutil.Sanitize(j.name), err)
+		return err
 	}
 
 	result := j.toJSON(closedAt)
@@ -165,7 +193,7 @@ func (call *invocation) closeSlots(ctx context.Context, j jobToClose) error {
 	switch {
 	case result.RetryMayStart:
 		text += fmt.Sprintf("; retry %d was already due, so it can still start once; to end it then%s: %s",
-			j.Retry.Number, call.sameStore, output.StopCommand(string(call.namespace), j.name))
+			j.Retry.Number, call.sameStore, output.StopCommand(string(call.namespace), j.job.Job))
 	case j.Retry != nil:
 		text += fmt.Sprintf("; retry %d will not run", j.Retry.Number)
 	case j.Overdue != 0:
@@ -198,11 +226,11 @@ func (call *invocation) describeSlots(j jobToClose) string {
 	if j.Overdue != 0 {
 		addRange("overdue", j.Overdue, j.Overdue)
 	}
-	return textutil.Sanitize(j.name) + ", " + strings.Join(parts, " and ")
+	return textutil.Sanitize(j.job.Job) + ", " + strings.Join(parts, " and ")
 }
 
 func (j jobToClose) toJSON(closedAt int64) closedSlotsJSON {
-	result := closedSlotsJSON{Job: j.name, RetryMayStart: j.RetryMayStart(closedAt)}
+	result := closedSlotsJSON{Job: j.job.Job, RetryMayStart: j.RetryMayStart(closedAt)}
 	for _, slot := range j.Failed {
 		result.Failed = append(result.Failed, store.Time(slot))
 	}
