@@ -29,7 +29,7 @@ func TestFormOverridesOnlyWhatItHasShown(t *testing.T) {
 		query, want       string
 	}{
 		"pause all ends an exemption":   {pauseAll, exemptJ, "?do=pause", "New: This ends the exemption of j"},
-		"pause all joins a pause":       {func(history) {}, pauseAll, "?do=pause", "New: All jobs are already paused by lee"},
+		"pause overrides an exemption":  {pauseAll, exemptJ, "?job=j&do=pause", "New: The job is exempt from the pause of all jobs"},
 		"pause replaces a pause":        {requestRun, pauseJ, "?job=j&do=pause", "New: The new pause replaces another"},
 		"resume overrides pause all":    {pauseJ, pauseAll, "?job=j&do=resume", "New: All jobs are paused by lee"},
 		"resume ends a pause by name":   {pauseAll, pauseJ, "?job=j&do=resume", "New: The job is paused by lee"},
@@ -60,6 +60,29 @@ func TestFormOverridesOnlyWhatItHasShown(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSecondTabDoesNotShortenPause(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		const query = "?job=j&do=pause"
+		page := pageOf(t, failedJob(t).Store, asKim)
+		values := form(t, page, query)
+		values.Set("why", "new disks")
+		for _, length := range []string{"1h", "0"} { // the second tab may extend the pause
+			values.Set("for", length)
+			submit(t, page, query, values)
+		}
+
+		values.Set("for", "4h")
+		wantConflict(t, page, query, values, "New: The new pause replaces another")
+	})
+}
+
+func TestPauseAllNamesWaitingRetries(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		page := pageOf(t, retriedJob(t).Store, asKim)
+		wantText(t, pageText(get(t, page, "?do=pause")), pauseDropsRetries, "1 job is waiting for a retry: j.")
+	})
 }
 
 func TestFormsForAllJobsNameBothOperators(t *testing.T) {

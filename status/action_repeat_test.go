@@ -83,6 +83,26 @@ func TestRepeatFailedRunsOfFilteredList(t *testing.T) {
 	})
 }
 
+func TestRepeatFormIgnoresClosedJobsThatItDoesNotList(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		h, _ := failedTenants(t, 2)
+		lees := pageOfLee(t, h)
+		closeJob := func(job string) {
+			query := link("job", job, "do", doClose)
+			submit(t, lees, query, form(t, lees, query))
+			h.advance(2 * refreshInterval)
+		}
+		page := pageOf(t, h.Store, asKim)
+
+		closeJob("tenants/00")
+		opened := get(t, page, repeatTenants)
+		closeJob("other")
+
+		wantNoText(t, opened+get(t, page, repeatTenants), "were closed")
+		wantText(t, submit(t, page, repeatTenants, repeatForm(opened)), "The runs were requested. Those")
+	})
+}
+
 func TestDoubleClickOnRepeatFormSucceeds(t *testing.T) {
 	atNoon(t, func(t *testing.T) {
 		h, _ := failedTenants(t, 2)
