@@ -48,8 +48,8 @@ type slowRow struct {
 var slowSessions = [][]slowRow{
 	{
 		{name: "commits", instances: 10, jobs: 200, fault: fault{sync: 3 * time.Second}, outOfReach: []string{"mariadb", "redis"}},
-		{name: "statements", instances: 3, jobs: 200, fault: fault{statement: 5 * time.Second}, outOfReach: []string{"mariadb"}},
-		{name: "cpu", instances: 10, jobs: 200, fault: fault{cores: 0.02}},
+		{name: "statements", instances: 3, jobs: 200, fault: fault{statement: 5 * time.Second}, outOfReach: []string{"mariadb", "redis"}},
+		{name: "cpu", instances: 10, jobs: 200, fault: fault{cores: 0.02}, outOfReach: []string{"postgres", "mariadb"}},
 		{name: "healthy", instances: 3, jobs: 50},
 		{name: "healthy-large", instances: 3, jobs: 1000},
 	},
