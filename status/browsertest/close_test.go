@@ -37,9 +37,9 @@ func testCloseOfWaitingRetry(_ *testing.T, s *site) {
 }
 
 func testCloseOfFrequentFailures(t *testing.T, s *site) {
-	s.kim.openForm(closeForm, "The last slot that failed")
+	s.kim.openForm(closeForm, "failed slot")
 	shown := s.runs.Load()
 	await.Until(t, "failures that the form has not shown", func() bool { return s.runs.Load() > shown+1 })
 
-	s.kim.submit("Closed.", "kim: maintenance", "Needs attention")
+	s.kim.submit("Later slots need attention too", "kim: maintenance")
 }

@@ -29,10 +29,10 @@ failed or were missed since its last success, a waiting retry, and runs that no 
 holds. A closed slot never starts by itself, but trigger -slot can run it. The history
 shows who closed it and why. A later failure or missed slot alerts again.
 
-An overdue slot is closed only when nothing older is open, so closing yesterday's failure
-never drops today's slot. A retry that is already due can still start once. Runs in
-progress continue, and the command fails while a retry is running or a manual run is
-requested.
+Closing yesterday's failure never drops today's slot. An overdue slot is closed only when
+it raises an alert and nothing older is open, and never if the instances set MaxRuns. A
+retry that is already due can still start once, within about a minute. Runs in progress
+continue, and the command fails while a retry is running or a manual run is requested.
 
 A pattern ends only the runs that no instance holds, such as those of a job that was
 renamed or removed.
@@ -78,7 +78,6 @@ func (call *invocation) close(ctx context.Context, args, jobs []string, runs []s
 	shown, findErr := call.findSlotsToClose(ctx, upTo, runs)
 	clear(upTo)
 	for _, j := range shown {
-		call.warnOfSlotsNotClosed(j)
 		if j.HasSlots() {
 			lines = append(lines, call.describeSlots(j))
 			upTo[j.job.Job] = j.Last
@@ -86,16 +85,7 @@ func (call *invocation) close(ctx context.Context, args, jobs []string, runs []s
 	}
 
 	if len(lines) == 0 {
-		text := call.inNamespace(jobList(args) + " has no run to close")
-		switch {
-		case isPattern:
-			text += "; a pattern closes no slots, so name each job whose slot failed or was missed"
-		case slices.ContainsFunc(shown, func(j jobToClose) bool { return j.job.Overdue() }):
-			text = call.inNamespace("nothing was closed")
-		default:
-			text += "; there is no failed or missed slot either"
-		}
-		return cmp.Or(findErr, errors.New(text))
+		return cmp.Or(findErr, call.nothingToClose(args, shown, isPattern))
 	}
 	if err := call.confirm(strings.Join(lines, "\n") + "\nClose?"); err != nil {
 		return err
@@ -171,14 +161,34 @@ func (call *invocation) findSlotsToClose(ctx context.Context, upTo map[string]in
 	return found, errors.Join(errs...)
 }
 
-// warnOfSlotsNotClosed explains an overdue slot that stays open, or slots that are closed already.
-func (call *invocation) warnOfSlotsNotClosed(j jobToClose) {
-	name := textutil.Sanitize(j.job.Job)
-	if slot, fate := j.job.OverdueLeftOpen(&j.OpenSlots); slot != 0 {
-		call.warn("%s: the overdue slot %s %s", name, output.FormatTime(slot, call.loc), fate)
-	} else if c := j.job.CurrentClosure(); c != nil && j.Last == 0 {
-		call.warn("%s: the slots were already closed by %s", name, textutil.Sanitize(c.Requester()))
+// nothingToClose returns the error for jobs that have nothing to close. named holds those that args name exactly.
+func (call *invocation) nothingToClose(args []string, named []jobToClose, isPattern bool) error {
+	var reasons []error
+	for _, j := range named {
+		if note := call.overdueNote(j); note != "" {
+			reasons = append(reasons, jobError(j.job.Job, operator.Refusal(note)))
+		} else if c := j.job.CurrentClosure(); c != nil {
+			reasons = append(reasons, jobError(j.job.Job, operator.Refusal("the slots were already closed by "+c.Requester())))
+		}
 	}
+
+	text := call.inNamespace(jobList(args) + " has no run to close")
+	switch {
+	case isPattern:
+		reasons = append(reasons, errors.New(text+"; a pattern closes no slots, so name each job whose slot failed or was missed"))
+	case len(reasons) == 0:
+		return errors.New(text + "; no failed or missed slot needs attention either")
+	}
+	return errors.Join(reasons...)
+}
+
+// overdueNote explains an overdue slot that stays open, or returns "".
+func (call *invocation) overdueNote(j jobToClose) string {
+	slot, fate := j.job.OverdueLeftOpen(&j.OpenSlots)
+	if slot == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the overdue slot %s %s", output.FormatTime(slot, call.loc), fate)
 }
 
 // closeSlots closes the slots of one job, and prints that.
@@ -192,12 +202,15 @@ func (call *invocation) closeSlots(ctx context.Context, j jobToClose) error {
 	text := call.describeSlots(j) + ": " + call.inNamespace("closed")
 	switch {
 	case result.RetryMayStart:
-		text += fmt.Sprintf("; retry %d was already due, so it can still start once; to end it then%s: %s",
-			j.Retry.Number, call.sameStore, output.StopCommand(string(call.namespace), j.job.Job))
+		text += fmt.Sprintf("; retry %d was already due, so a running instance can still start it within about a minute; "+
+			"if anarchon runs then shows it, end it with anarchon stop", j.Retry.Number)
 	case j.Retry != nil:
 		text += fmt.Sprintf("; retry %d will not run", j.Retry.Number)
 	case j.Overdue != 0:
 		text += "; the slot will not run"
+	}
+	if note := call.overdueNote(j); note != "" {
+		text += "; " + note
 	}
 	return call.printResult(text, "closedSlots", result)
 }
@@ -221,7 +234,7 @@ func (call *invocation) describeSlots(j jobToClose) string {
 		addRange("missed", j.FirstMissed, j.LastMissed)
 	}
 	if j.Retry != nil {
-		parts = append(parts, fmt.Sprint("waiting retry ", j.Retry.Number))
+		parts = append(parts, fmt.Sprint("pending retry ", j.Retry.Number))
 	}
 	if j.Overdue != 0 {
 		addRange("overdue", j.Overdue, j.Overdue)
