@@ -48,7 +48,8 @@ func isInherited(name, value string, extra []string) bool {
 }
 
 // demandsTLS reports whether a variable is libpq's demand for TLS. A plugin inherits that demand,
-// because it would otherwise send the password to any server. For the CA, see [inspection.WithheldCAEnv].
+// because it would otherwise send the password to any server. For libpq's other demands, see
+// [inspection.WithheldPrefix].
 func demandsTLS(name, value string) bool {
 	isDemand := value == "require" || value == "verify-ca" || value == "verify-full"
 	return isDemand && platform.SameEnvName(name, "PGSSLMODE")

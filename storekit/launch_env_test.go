@@ -78,6 +78,19 @@ func TestPluginInheritsOnlyDemandForTLS(t *testing.T) {
 	}
 }
 
+func TestPluginReceivesDemandsUnderOtherNames(t *testing.T) {
+	for _, name := range []string{"PGCHANNELBINDING", "PGREQUIREAUTH", "PGREQUIRESSL", "PGSSLMINPROTOCOLVERSION"} {
+		t.Setenv(name, "value")
+		env := pluginEnv(nil, "info")
+		if want := inspection.WithheldPrefix + name + "=value"; !slices.Contains(env, want) {
+			t.Errorf("the plugin lacks %s", want)
+		}
+		if hasVariable(env, name) {
+			t.Errorf("the plugin has %s", name)
+		}
+	}
+}
+
 func TestPluginEnvReplacesCA(t *testing.T) {
 	t.Setenv("PGSSLROOTCERT", "ca.pem")
 	if env := pluginEnv([]string{"PGSSLROOTCERT="}, "info"); hasVariable(env, inspection.WithheldCAEnv) {

@@ -23,8 +23,9 @@ type variables map[string]string
 func setVariables(t *testing.T, env variables) {
 	t.Helper()
 	setHome(t, false)
-	for _, name := range []string{"PGSSLMODE", "PGSSLROOTCERT", inspection.WithheldCAEnv} {
+	for _, name := range []string{"PGSSLMODE", "PGSSLROOTCERT", "PGCHANNELBINDING", "PGREQUIREAUTH", "PGREQUIRESSL", "PGSSLMINPROTOCOLVERSION"} {
 		t.Setenv(name, "")
+		t.Setenv(inspection.WithheldPrefix+name, "")
 	}
 	for name, value := range env {
 		t.Setenv(name, value)
