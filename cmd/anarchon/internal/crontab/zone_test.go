@@ -18,6 +18,28 @@ func requireZonesIn(t *testing.T, host *time.Location, text string) error {
 	return file.RequireZones("jobs", time.Now())
 }
 
+func TestMissingZoneErrorOffersOneRemedy(t *testing.T) {
+	tokyo, err := cron.LoadLocation("Asia/Tokyo")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, test := range []struct{ file, setting, other string }{
+		{"", "CRON_TZ=", "-tz"},
+		{"cron.d/jobs", "-tz ", "CRON_TZ"},
+	} {
+		text := missingZoneError(Job{File: test.file, Schedule: cron.MustParse("@daily", tokyo)}).Error()
+		for _, want := range []string{"hosts are in Asia/Tokyo, use " + test.setting + "Asia/Tokyo\n", test.setting + "UTC\n"} {
+			if !strings.Contains(text, want) {
+				t.Errorf("the error lacks %q:\n%s", want, text)
+			}
+		}
+		if strings.Contains(text, test.other) {
+			t.Errorf("the error also offers %s:\n%s", test.other, text)
+		}
+	}
+}
+
 func TestMissingZoneErrorSuitsTheHostAndTheFile(t *testing.T) {
 	tokyo, err := cron.LoadLocation("Asia/Tokyo")
 	if err != nil {
