@@ -18,9 +18,13 @@ import (
 func TestRegrantAfterFinishIsNotBlamedOnTheClock(t *testing.T) {
 	kitTest(t)
 	c, _ := checks.Get("describe/now")
+	hasFinished := false
 	regrant := func(ctx context.Context, _ any, do func(context.Context) (any, error)) (any, error) {
 		response, err := do(ctx)
-		if a, ok := response.(store.ClaimAnswer); ok && a.Verdict == store.VerdictFinished {
+		if _, ok := response.(store.FinishAnswer); ok {
+			hasFinished = true
+		}
+		if a, ok := response.(store.ClaimAnswer); ok && hasFinished && a.Verdict == store.VerdictFinished {
 			return store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Now: a.Now}, err
 		}
 		return response, err

@@ -146,6 +146,7 @@ func TestFailureIsShownImmediatelyAndExplainedAtInterrupt(t *testing.T) {
 	p := proc.Start(t, exec.Command("sh", "-c", `exec "$@" >&2`, "sh", self, "-plugin", plugin, "-variant", "own-clock",
 		"-report", dir, "-test.run", "TestConformance/^(late|memory)$/^(bound|age)$"))
 	p.Await("the observation", func() bool { return strings.Contains(p.Stderr(), "failure: late/bound: ") })
+	p.Await("the cause", func() bool { return strings.Contains(p.Stderr(), "likely cause: ") })
 	p.Signal(syscall.SIGTERM)
 	p.Await("the exit", p.HasExited)
 	wantOutput(t, p.Stderr(), "interrupted; cleaning up", "were not run: a signal", "own-clock: late/bound: ", "again:")

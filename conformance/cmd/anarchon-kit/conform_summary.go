@@ -133,8 +133,13 @@ func (p *checkProgress) add(res kit.Result) {
 		return
 	}
 
-	fmt.Fprintln(p.screen.Err, report.Observation(res))
-	if p.failed == 1 && p.screen.IsTerminal() {
+	if p.failed > 1 {
+		fmt.Fprintln(p.screen.Err, report.Observation(res))
+		return
+	}
+
+	fmt.Fprintln(p.screen.Err, report.FirstObservation(res))
+	if p.screen.IsTerminal() {
 		fmt.Fprintf(p.screen.Err, "%s\n\n", report.ChecksContinue)
 	}
 }

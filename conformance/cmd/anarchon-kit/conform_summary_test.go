@@ -99,12 +99,13 @@ func TestPassAfterRetryIsShown(t *testing.T) {
 
 func TestFailureIsShownEarlyUnlessTheReportFollows(t *testing.T) {
 	pass := kit.Result{Outcome: kit.Pass}
-	failure := kit.Result{Check: kit.Check{ID: "a/b"}, Outcome: kit.Fail, Reason: "two winners\ndetails"}
+	failure := kit.Result{Check: kit.Check{ID: "a/b", Causes: "no lock"}, Outcome: kit.Fail, Reason: "two winners\ndetails"}
+	const observation = "failure: a/b: two winners\n"
 	for _, c := range []struct {
 		results []kit.Result
 		want    string
 	}{
-		{[]kit.Result{pass, failure, pass, failure, pass}, strings.Repeat("failure: a/b: two winners\n", 2)},
+		{[]kit.Result{pass, failure, pass, failure, pass}, observation + "  likely cause: no lock\n" + observation},
 		{[]kit.Result{{Check: kit.Check{Basic: true}, Outcome: kit.Fail}, pass}, ""},
 		{[]kit.Result{pass, failure}, ""},
 	} {

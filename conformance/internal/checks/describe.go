@@ -156,7 +156,7 @@ var describeChecks = []kit.Check{{
 			c, other := procs[i%2], procs[(i+1)%2]
 			g := c.Win(r.Ask(job, 1, "a"))
 			checkNow("a claim that won", g.Now)
-			checkNow("the same claim again", c.Claim(g.Req).Now)
+			checkNow("the same claim again", c.Repeat(g).Now)
 
 			if r.Leases() {
 				checkNow("a claim that returned running", other.Refused(g.Next("b"), store.VerdictRunning).Now)
@@ -184,6 +184,8 @@ var describeChecks = []kit.Check{{
 				wrongEnd := g.End(store.OutcomeSuccess, "")
 				wrongEnd.Token++
 				checkNow("a finish that returned lost", c.Finish(wrongEnd).Now)
+			} else {
+				checkNow("a claim of a run that is taken", other.Taken(rivalClaim(r, g, "b")).Now)
 			}
 
 			if r.Description().History {

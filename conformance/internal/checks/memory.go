@@ -127,7 +127,7 @@ var memoryChecks = []kit.Check{{
 		"on a lease store, the new process recalls and takes over a crashed and a released run of that age",
 	Causes: "keys expire; a sweeper deletes by slot time; keys last only while the winner's process or session renews them; " +
 		"the plugin caches grants that its store has lost; " +
-		"a refused claim resets the expiry; the plugin deletes old claims when it starts; " +
+		"Finish or a refused claim changes the expiry; the plugin deletes old claims when it starts; " +
 		"trimming or compaction counts the runs of all jobs; " +
 		"the memory window is counted from the slot instead of from the grant",
 	Observes: true,
@@ -265,12 +265,16 @@ func endedVerdicts(slot, newest int) []store.Verdict {
 // claimAgain claims a run that was first claimed at the time first, and that newer runs of its job
 // may have followed. It fails unless the claim returns finished or superseded. It returns false
 // instead if the run was granted after the declared memory window had ended, which shows nothing.
-func claimAgain(r *kit.Run, c *kit.Client, req store.ClaimRequest, first time.Time) (isRemembered bool) {
+// After any other grant, diagnose returns the likely cause, or "" for the check's usual causes.
+func claimAgain(r *kit.Run, c *kit.Client, req store.ClaimRequest, first time.Time, diagnose func() string) (isRemembered bool) {
 	a := c.Claim(req)
 	if isGrantAfterWindow(r, a, first) {
 		return false
 	}
 
+	if a.Verdict == store.VerdictWon {
+		defer func() { r.Blame(diagnose()) }() // record the violation first, because diagnose may time out
+	}
 	failIfGrantedAgain(r, a, first, "")
 	c.Want(req, a, store.VerdictFinished, store.VerdictSuperseded)
 	return true

@@ -143,6 +143,10 @@ func granted(claims []kit.Grant) []kit.Grant {
 // number that it requested.
 func winner(r *kit.Run, claims []kit.Grant) kit.Grant {
 	won := granted(claims)
+	if len(won) == 0 && !r.Leases() {
+		r.Blame("the key lacks the slot or its seconds, so the grant of an earlier slot refuses every claim; " +
+			"or all claims lose if they conflict")
+	}
 	if len(won) != 1 {
 		r.Fatalf(winnerCount, len(won), len(claims))
 	}

@@ -12,7 +12,7 @@ import (
 
 // This file has what go test and anarchon conform print before a run is complete.
 
-// ChecksContinue follows the first [Observation] of a run.
+// ChecksContinue follows the [FirstObservation] of a run.
 const ChecksContinue = "The other checks continue. Press Ctrl-C to stop them and see the details."
 
 // Observation returns the line that reports a failure while other checks are still running.
@@ -21,6 +21,16 @@ func Observation(res kit.Result) string {
 	observed := firstLine(strings.TrimSpace(res.Reason))
 	observed = strings.TrimSuffix(observed, ":") // the lines that the colon introduces are not shown
 	return fmt.Sprintf("failure: %s: %s", res.Check.ID, textutil.Sanitize(textutil.Clip(observed, maxLength)))
+}
+
+// FirstObservation is [Observation] for the first failure of a run. It adds a line with the likely
+// cause, because the conclusion can be minutes away. Later failures often follow from the first.
+func FirstObservation(res kit.Result) string {
+	cause := likelyCause(res)
+	if cause == "" {
+		return Observation(res)
+	}
+	return fmt.Sprintf("%s\n  likely cause: %s", Observation(res), textutil.Sanitize(cause))
 }
 
 // MarkInterrupted limits the report to the results from before a signal. The checks in failedLate
