@@ -136,11 +136,10 @@ func (w *writer) connect() (err error) {
 		return err
 	}
 
-	mode := "rw"
 	if !w.started && !w.noCreate {
-		mode = "rwc"
+		createFile(w.location.path)
 	}
-	if w.conn, err = connect(&w.location, "mode="+mode+"&_synchronous=FULL"); err != nil {
+	if w.conn, err = connect(&w.location, "mode=rw&_synchronous=FULL"); err != nil {
 		return err
 	}
 
