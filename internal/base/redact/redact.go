@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // Mask replaces a secret.
@@ -21,6 +22,19 @@ type span struct{ start, end int }
 // Passwords returns text without the passwords and tokens of its URLs and connection strings.
 func Passwords(text string) string {
 	return mask(text, findCredentials(text))
+}
+
+// Error is like [Passwords] for the text of an error, and also shortens it to maxRunes characters. It
+// drops the middle, because a wrapped error has its cause at the end.
+func Error(text string, maxRunes int) string {
+	text = Passwords(text)
+	if utf8.RuneCountInString(text) <= maxRunes {
+		return text
+	}
+
+	runes := []rune(text)
+	half := maxRunes / 2
+	return string(runes[:half-1]) + "…" + string(runes[len(runes)-half:])
 }
 
 // findCredentials returns the positions of the secrets that can be recognized from text alone.
