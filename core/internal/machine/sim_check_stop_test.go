@@ -57,8 +57,9 @@ func (h *simHandler) allowsRestart() bool {
 }
 
 // overlapsNextSlot reports whether the job allows overlaps, and the slot after the handler's is due.
+// Only the stored slot can be superseded, so the ScheduledAt of a re-run does not count.
 func (h *simHandler) overlapsNextSlot() bool {
-	next := h.r.job.spec.Schedule.Next(h.run.ScheduledAt)
+	next := h.r.job.spec.Schedule.Next(store.Time(h.run.Slot))
 	isDue := !next.IsZero() && next.UnixMilli() <= h.p.instant().Millis()
 	return h.r.policy.Timing.Overlap == store.OverlapAllow && isDue
 }

@@ -184,6 +184,7 @@ func (l *simLedger) recordGrant(p *simProcess, c *simCall, req *store.ClaimReque
 	length := req.Lease.Milliseconds()
 	a := &simAttempt{
 		run:       r,
+		schedule:  req.Schedule,
 		number:    number,
 		token:     ans.Token,
 		id:        req.ID,
