@@ -58,6 +58,8 @@ type pruneTarget struct {
 
 	kept       store.KeepReason
 	unreadable error // the job is kept because its record or its control record cannot be decoded
+
+	minAttempts int // a lower bound for the length of the history, once a step has found it too long
 }
 
 func (b *backend) newPruneTarget(j store.PruneJob) *pruneTarget {

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -70,5 +71,68 @@ func TestPruneOfCellsOverlapsFewWrites(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// writeCountingStore records how many records each step that commits has written.
+type writeCountingStore struct {
+	Store
+	writes *[]int
+}
+
+func (s writeCountingStore) Step(ctx context.Context, lock []string, read []Range, decide Decide) error {
+	return s.Store.Step(ctx, lock, read, func(found []Record, now int64) ([]Record, error) {
+		write, err := decide(found, now)
+		if len(write) > 0 {
+			*s.writes = append(*s.writes, len(write))
+		}
+		return write, err
+	})
+}
+
+func TestPruneInStepsFillsEachCommit(t *testing.T) {
+	for name, tt := range map[string]struct {
+		runs    []int // of each job
+		commits int
+	}{
+		"short histories": {runs: slices.Repeat([]int{15}, 32), commits: 1},
+		"full histories":  {runs: slices.Repeat([]int{100}, 30), commits: 6},
+		"mixed histories": {runs: []int{100, 200, 100, maxPruneStepAttempts + 5, 100, 1, 200, 100, 100}, commits: 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newPruneFixture(t, "steps")
+			var old []store.PruneJob
+			for i, runs := range tt.runs {
+				old = append(old, f.oldJob(fmt.Sprint("job", i), runs))
+			}
+			f.age()
+
+			var writes []int
+			f.pruner = open(t, writeCountingStore{Store: f.records, writes: &writes}, "n")
+			if _, err := f.prune(old...); err != nil {
+				t.Fatal(err)
+			}
+
+			if left := f.keys(); len(left) > 0 {
+				t.Errorf("%d records are left, want 0", len(left))
+			}
+			if len(writes) != tt.commits {
+				t.Errorf("deletions per commit = %v, want %d commits", writes, tt.commits)
+			}
+			if got, limit := slices.Max(writes), maxPruneStepAttempts+2*maxPruneStepJobs; got > limit {
+				t.Errorf("a commit deleted %d records, want at most %d", got, limit)
+			}
+		})
+	}
+}
+
+// The number of runs, by which jobs are grouped, is below the number of attempts after takeovers.
+func TestPruneInStepsDeletesHistoryThatExceedsItsRuns(t *testing.T) {
+	w := newWorld(t, kindSteps)
+	if _, err := w.prune(w.b, w.longJob("j"), w.longJob("k"), w.longJob("l")); err != nil {
+		t.Fatal(err)
+	}
+	if want := []string{formatKey}; !slices.Equal(w.keys, want) {
+		t.Errorf("%d records are left, want only %q", len(w.keys), want)
 	}
 }

@@ -18,16 +18,32 @@ const (
 
 // pruneInSteps prunes jobs in short transactions. They run in sequence, which leaves connections
 // free for claims.
+//
+// Commits take most of the time, so each step prunes as many jobs as fit. For example, the first step
+// for 32 jobs deletes those with up to 15 attempts, and finds that the others have 100 runs each. The
+// following steps delete those five at a time.
 func (p *pruning) pruneInSteps(ctx context.Context, jobs []*pruneTarget) error {
 	for batch := range slices.Chunk(jobs, maxPruneStepJobs) {
-		left, err := p.pruneShortHistories(ctx, batch)
-		if errors.Is(err, ErrHeld) { // Do not hold the locks of the other jobs while waiting for one.
-			left = batch
-		} else if err != nil {
+		long, alone, err := p.pruneTogether(ctx, batch)
+		if err != nil {
 			return err
 		}
 
-		for _, target := range left {
+		for _, group := range groupByHistory(long) {
+			if len(group) == 1 {
+				alone = append(alone, group...)
+				continue
+			}
+
+			// A history is longer than its number of runs if a run has several attempts.
+			longer, held, err := p.pruneTogether(ctx, group)
+			if err != nil {
+				return err
+			}
+			alone = slices.Concat(alone, longer, held)
+		}
+
+		for _, target := range alone {
 			if err := p.pruneAlone(ctx, target); err != nil {
 				return err
 			}
@@ -36,9 +52,23 @@ func (p *pruning) pruneInSteps(ctx context.Context, jobs []*pruneTarget) error {
 	return nil
 }
 
-// pruneShortHistories prunes, in one step, the jobs whose history fits in their share of the step.
-// It returns the other prunable jobs, unchanged.
-func (p *pruning) pruneShortHistories(ctx context.Context, jobs []*pruneTarget) (left []*pruneTarget, _ error) {
+// groupByHistory sorts jobs by the length of their history, and divides them into groups in which
+// each history fits in its share of a step. A job with a longer history is alone in its group.
+func groupByHistory(jobs []*pruneTarget) (groups [][]*pruneTarget) {
+	slices.SortStableFunc(jobs, func(a, b *pruneTarget) int { return cmp.Compare(b.minAttempts, a.minAttempts) })
+	for len(jobs) > 0 {
+		share := jobs[0].minAttempts + 1 // only a read that ends below its limit shows that nothing is left
+		n := min(max(1, maxPruneStepAttempts/share), len(jobs))
+		groups = append(groups, jobs[:n])
+		jobs = jobs[n:]
+	}
+	return groups
+}
+
+// pruneTogether prunes, in one step, the jobs whose history fits in their share of the step. It returns
+// the other prunable jobs as long, unchanged. If one of the jobs is locked, it returns them all as held,
+// so that the caller does not hold the locks of the other jobs while it waits for that one.
+func (p *pruning) pruneTogether(ctx context.Context, jobs []*pruneTarget) (long, held []*pruneTarget, _ error) {
 	limit := maxPruneStepAttempts / len(jobs)
 	var lock []string
 	var histories []Range
@@ -48,21 +78,26 @@ func (p *pruning) pruneShortHistories(ctx context.Context, jobs []*pruneTarget) 
 	}
 
 	err := p.deleteInStep(ctx, batchLockTimeout, lock, histories, func(s *step) (drop []string) {
-		left = nil
+		long = nil
 		for _, target := range jobs {
-			if !p.evaluate(target, s.job(target.Job), s.read[target.controlKey], s.now) {
+			job := s.job(target.Job)
+			if !p.evaluate(target, job, s.read[target.controlKey], s.now) {
 				continue
 			}
 			if traces, next := p.traces(s, target, limit); next == "" {
 				drop = append(drop, target.key)
 				drop = append(drop, traces...)
 			} else {
-				left = append(left, target)
+				target.minAttempts = max(min(job.Ended, maxPruneStepAttempts), limit)
+				long = append(long, target)
 			}
 		}
 		return drop
 	})
-	return left, err
+	if errors.Is(err, ErrHeld) {
+		return nil, slices.Clone(jobs), nil
+	}
+	return long, nil, err
 }
 
 // pruneAlone prunes one job. The first step decides, and deletes the job's record. Further steps
