@@ -20,11 +20,27 @@ import (
 // [Telemetry.OnPluginEvent], [Telemetry.Seed] and [Telemetry.Watch] are not affected.
 func (t *Telemetry) Attach(s store.Store, opts core.Options) (store.Store, core.Options) {
 	t.attached.Store(true)
-	opts.OnEvent = core.CombineListeners(t.recordEvent, opts.OnEvent)
-	opts.Middleware = slices.Concat([]func(core.Handler) core.Handler{t.traceHandler}, opts.Middleware)
+	opts = t.withHooks(opts)
 
 	if s == nil {
 		return nil, opts // let core.New report the nil store
 	}
 	return wrap.Observe(s, newStoreObserver(t).onResponse), opts
+}
+
+// AttachUnshared returns the options of a scheduler of package core/unshared with the telemetry hooks
+// installed. One Telemetry can serve that scheduler beside a shared one, if their jobs have different
+// names:
+//
+//	local, err := unshared.New(tel.AttachUnshared(core.Options{}))
+//	go tel.Watch(ctx, local)
+//
+// Calls to the store in memory are not recorded, so the metrics of store calls, claims and lease
+// margins still describe only the shared store. Do not also wrap the handlers in [Telemetry.Handler].
+func (t *Telemetry) AttachUnshared(opts core.Options) core.Options { return t.withHooks(opts) }
+
+func (t *Telemetry) withHooks(opts core.Options) core.Options {
+	opts.OnEvent = core.CombineListeners(t.recordEvent, opts.OnEvent)
+	opts.Middleware = slices.Concat([]func(core.Handler) core.Handler{t.traceHandler}, opts.Middleware)
+	return opts
 }
