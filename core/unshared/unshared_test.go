@@ -312,14 +312,16 @@ func TestClockJump(t *testing.T) {
 }
 
 func TestRemovedJobNeedsNoAttention(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, _ := run(t, core.Options{}, hourly(takes(10*time.Minute)))
-		synctest.Sleep(35 * time.Minute)
-		must(t, s.Remove("cache")) // during the run
+	for _, removeAt := range []time.Duration{31 * time.Minute, 33 * time.Minute} { // during and after the run
+		synctest.Test(t, func(t *testing.T) {
+			s, _ := run(t, core.Options{}, hourly(takes(2*time.Minute)))
+			synctest.Sleep(removeAt)
+			must(t, s.Remove("cache"))
 
-		synctest.Sleep(3 * time.Hour)
-		checkNeedsNoAttention(t, s)
-	})
+			synctest.Sleep(3 * time.Hour)
+			checkNeedsNoAttention(t, s)
+		})
+	}
 }
 
 // TestReturningJobRepeatsNoSlot adds a job again after several passes of the pruner, within its CatchUp.
