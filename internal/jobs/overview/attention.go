@@ -33,8 +33,8 @@ type Report struct {
 }
 
 // Check reads jobs from the store and applies [Job.Classify] to them. It reads a history only where
-// [Job.MayHideFailure]. A job is unchecked if [Job.ExtendHistory] fails or runs out of time. A damaged
-// namespace record is an error, because paused jobs would otherwise appear as missed.
+// that can change the finding. A job is unchecked if [Job.ExtendHistory] fails or runs out of time. A
+// damaged namespace record is an error, because paused jobs would otherwise appear as missed.
 func Check(ctx context.Context, s store.Store, opts CheckOptions) (Report, error) {
 	description, err := s.Describe(ctx)
 	if err != nil {

@@ -109,12 +109,14 @@ func TestCheckReadsAsFarAsNewestResult(t *testing.T) {
 		"claim-only, healthy":     {claimOnly, runs{ended: 200, outcome: ok, running: 1}, "unchecked", "[4]"},
 		"claim-only, first run":   {claimOnly, runs{running: 1}, "unchecked", "[4]"},
 		"claim-only, overlapping": {claimOnly, runs{ended: 200, outcome: failed, running: 30}, overview.Failed, "[4 40]"},
-		"lease, failing":          {lease, runs{ended: 200, outcome: failed, running: 1}, overview.Failed, "[20]"},
-		"lease, overlapping":      {lease, runs{ended: 200, outcome: failed, running: 30}, overview.Failed, "[20 40]"},
-		"lease, healthy":          {lease, runs{ended: 200, outcome: ok, running: 30}, "", "[20 40]"},
-		"lease, many overlapping": {lease, runs{ended: 200, outcome: failed, running: 100}, overview.Failed, "[20 40 80 160]"},
-		"lease, no result":        {lease, runs{running: 30}, "", "[20 40]"},
-		"lease, after a backfill": {lease, runs{ended: 200, outcome: failed, reruns: 30, running: 1}, overview.Failed, "[20 40]"},
+		"lease, failing":          {lease, runs{ended: 200, outcome: failed, running: 1}, overview.Failed, "[4]"},
+		"lease, first run":        {lease, runs{running: 1}, "", "[4]"},
+		"lease, few overlapping":  {lease, runs{ended: 200, outcome: failed, running: 4}, overview.Failed, "[4 20]"},
+		"lease, overlapping":      {lease, runs{ended: 200, outcome: failed, running: 30}, overview.Failed, "[4 20 40]"},
+		"lease, healthy":          {lease, runs{ended: 200, outcome: ok, running: 30}, "", "[4 20 40]"},
+		"lease, many overlapping": {lease, runs{ended: 200, outcome: failed, running: 100}, overview.Failed, "[4 20 40 80 160]"},
+		"lease, no result":        {lease, runs{running: 30}, "", "[4 20 40]"},
+		"lease, after a backfill": {lease, runs{ended: 200, outcome: failed, reruns: 30, running: 1}, overview.Failed, "[4 20 40]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -130,6 +132,44 @@ func TestCheckReadsAsFarAsNewestResult(t *testing.T) {
 				}
 				if got := fmt.Sprint(limits); got != c.limits {
 					t.Errorf("limits of the reads = %s, want %s", got, c.limits)
+				}
+			})
+		})
+	}
+}
+
+func TestCheckReadsNoHistoryThatCannotChangeFinding(t *testing.T) {
+	const lease = 24 * time.Hour // see storeWith
+	for name, c := range map[string]struct {
+		wait      time.Duration
+		isPaused  bool
+		want      overview.Cause
+		wantReads int
+	}{
+		"just crashed":     {wait: lease + time.Minute, want: overview.Failed, wantReads: 1},
+		"crashed long ago": {wait: lease + time.Hour, want: overview.Missed},
+		"paused":           {isPaused: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := storeWith(t, store.KindLease, runs{job: "j", ended: 30, outcome: store.OutcomeFailed, running: 1})
+				time.Sleep(c.wait)
+				if c.isPaused {
+					if _, err := store.SetPause(t.Context(), s, store.PauseRequest{Job: "j", By: "kim", Why: "test", Until: store.Forever}); err != nil {
+						t.Fatal(err)
+					}
+				}
+
+				reads := 0
+				got := findingsOf(t, onHistory(s, func(context.Context, store.HistoryRequest) error {
+					reads++
+					return nil
+				}))["j"]
+				if got != c.want {
+					t.Errorf("finding = %q, want %q", got, c.want)
+				}
+				if reads != c.wantReads {
+					t.Errorf("reads of the history = %d, want %d", reads, c.wantReads)
 				}
 			})
 		})
