@@ -13,9 +13,11 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/jobs/control"
 	"github.com/anarchon-go/anarchon/internal/jobs/operator"
 	"github.com/anarchon-go/anarchon/internal/stores/model"
+	"github.com/anarchon-go/anarchon/internal/stores/wrap"
 )
 
 // tenants is a service with hourly jobs t/000, t/001 and so on. Only scheduled runs fail, and those
@@ -263,6 +265,38 @@ func TestTriggerFailedExplainsWhyItRequestsNothing(t *testing.T) {
 		wantOutput(t, o.triggerFailed(t.Context(), []string{"t/000"}, 0), errs, "t/000 has no failed slot")
 		if err := o.triggerFailed(t.Context(), []string{"typo*"}, 0); err == nil || !strings.Contains(err.Error(), "matches typo*") {
 			t.Errorf("a pattern without a match: %v", err)
+		}
+	})
+}
+
+func TestTriggerFailedReadsHistoriesConcurrently(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const jobs = 4 * cli.MaxCalls
+		s := model.New(model.Options{})
+		for i := range jobs { // only the history shows whether a job with an unfinished run is failing
+			_, err := s.Claim(t.Context(), store.ClaimRequest{
+				Job: fmt.Sprint("t/", i), Slot: time.Now().UnixMilli(), ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled,
+				Lease: time.Hour, MaxLate: time.Minute, Overlap: store.OverlapSkip, MaxAttempts: 1, HistorySize: 10,
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		slow := &wrap.Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+			if _, isHistory := request.(store.HistoryRequest); isHistory {
+				time.Sleep(time.Second)
+			}
+			return call(ctx)
+		}}
+		o, _, _ := newTestOperator(t, slow)
+
+		start := time.Now()
+		if _, _, err := o.findFailedSlots(t.Context(), []string{"t/*"}); err != nil {
+			t.Fatal(err)
+		}
+		if took := time.Since(start); took != 4*time.Second {
+			t.Errorf("%d reads of 1s took %v, want 4s", jobs, took)
 		}
 	})
 }
