@@ -63,16 +63,24 @@ func TestFootprint(t *testing.T) {
 	atMost(t, "memory under load, anarchon / River", embedded.memory/peer.memory, 2.1)
 }
 
-// buildService builds a program below footprint with Go's default flags, and returns the binary.
+// buildService builds a program below footprint with Go's default flags, and returns the binary. It
+// logs the binary's size with and without the symbol table and the debug information.
 func buildService(t *testing.T, name string) []byte {
+	binary := linkService(t, name, "")
+	stripped := linkService(t, name, "-s -w")
+	t.Logf("%s: binary of %.1f MB, stripped %.1f MB", name, float64(len(binary))/megabyte, float64(len(stripped))/megabyte)
+	return binary
+}
+
+// linkService returns the binary of a program below footprint, linked with ldflags.
+func linkService(t *testing.T, name, ldflags string) []byte {
 	path := filepath.Join(t.TempDir(), name)
-	if out, err := exec.Command("go", "build", "-o", path, "./footprint/"+name).CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags="+ldflags, "-o", path, "./footprint/"+name).CombinedOutput(); err != nil {
 		t.Fatalf("building %s: %v\n%s", name, err, out)
 	}
 
 	binary, err := os.ReadFile(path)
 	check(t, err)
-	t.Logf("%s: binary of %.1f MB", name, float64(len(binary))/megabyte)
 	return binary
 }
 
@@ -138,11 +146,14 @@ func measureDeployments(t *testing.T, deployments []*deployment) {
 		d.pids, d.runs, d.cpu = d.readCounters(t)
 	}
 
-	samples := make([][]float64, len(deployments))
+	totals := make([][]float64, len(deployments))
+	anonymous := make([][]float64, len(deployments))
 	start := time.Now()
 	for second := range time.Duration(footprintSeconds) {
 		for i, d := range deployments {
-			samples[i] = append(samples[i], d.readMemory(t))
+			sum := d.readMemory(t)
+			totals[i] = append(totals[i], float64(sum.Total)/footprintReplicas)
+			anonymous[i] = append(anonymous[i], float64(sum.Anonymous)/footprintReplicas)
 		}
 		time.Sleep(time.Until(start.Add((second + 1) * time.Second)))
 	}
@@ -151,8 +162,8 @@ func measureDeployments(t *testing.T, deployments []*deployment) {
 		_, runs, cpu := d.readCounters(t)
 		d.runs = runs - d.runs
 		d.cpu = cpu - d.cpu
-		d.memory = median(samples[i])
-		t.Logf("%s: %.1f MB per replica", d.name, d.memory/megabyte)
+		d.memory = median(totals[i])
+		t.Logf("%s: %.1f MB per replica, of which %.1f MB are anonymous", d.name, d.memory/megabyte, median(anonymous[i])/megabyte)
 	}
 }
 
@@ -178,13 +189,13 @@ func (d *deployment) readCounters(t *testing.T) (pids []int, runs int64, cpu tim
 	return pids, runs, cpu
 }
 
-// readMemory returns the mean memory of a replica with its plugin, in bytes.
-func (d *deployment) readMemory(t *testing.T) float64 {
-	var total int64
+// readMemory returns the memory of all replicas and their plugins.
+func (d *deployment) readMemory(t *testing.T) (sum rig.Memory) {
 	for _, pid := range d.pids {
-		bytes, err := rig.ProcessMemory(pid)
+		memory, err := rig.ProcessMemory(pid)
 		check(t, err)
-		total += bytes
+		sum.Total += memory.Total
+		sum.Anonymous += memory.Anonymous
 	}
-	return float64(total) / footprintReplicas
+	return sum
 }

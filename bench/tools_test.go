@@ -190,8 +190,9 @@ func TestCronMemory(t *testing.T) {
 
 // treeMemory returns the memory of a process and its descendants in bytes.
 func treeMemory(t *testing.T, root int) int64 {
-	total, err := rig.ProcessMemory(root)
+	own, err := rig.ProcessMemory(root)
 	check(t, err)
+	total := own.Total
 
 	entries, err := os.ReadDir("/proc")
 	check(t, err)

@@ -73,6 +73,7 @@ Details:
 func TestSelectRows(t *testing.T) {
 	for _, c := range []struct{ run, only, store, want string }{
 		{run: "/30$", want: "anarchon, in-process/redis/30; anarchon, in-process/postgres/30; River/postgres/30"},
+		{only: "no scheduler", want: "no scheduler/postgres/0/none due"},
 		{run: "^robfig", want: "robfig/cron/none/idle"},
 		{only: "River", want: "River/postgres/3; River/postgres/30; River/postgres/3/minutely; River/postgres/3/minutely, long; River/postgres/3/spread; River/postgres/3/none due; " +
 			"River/postgres/30/slowdown; River/postgres/idle"},

@@ -16,11 +16,11 @@ import (
 type subject struct {
 	name      string        // in the tables
 	store     string        // a key of storeNames, or "" for none
-	instances int           // number of processes; 0 in idleSubjects
+	instances int           // number of processes; 0 in idleSubjects, and without a scheduler
 	work      time.Duration // duration of a handler
 	due       pattern
 	// start starts an instance and returns once its jobs are scheduled. stop shuts it down
-	// gracefully.
+	// gracefully. If start is nil, the subject is a server without a scheduler.
 	start func(ctx context.Context, in *instance) (stop func())
 	// fill stores a history of runs that are gap apart, before the instances start. If it is nil, the
 	// store starts empty.
@@ -29,7 +29,7 @@ type subject struct {
 
 // id returns the name by which the flag -run selects the subject.
 func (s subject) id() string {
-	if s.instances == 0 {
+	if s.instances == 0 && s.start != nil {
 		return s.name + "/" + cmp.Or(s.store, "none") + "/idle"
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%s/%s/%d/%s", s.name, s.store, s.instances, s.due), "/")
@@ -86,6 +86,7 @@ var subjects = []subject{
 	{"River", "postgres", fewInstances, longWork, dueSpread, startRiver, fillRiver},
 	{"anarchon", "postgres", fewInstances, longWork, dueNever, anarchon{}.start, fillAnarchon},
 	{"River", "postgres", fewInstances, longWork, dueNever, startRiver, fillRiver},
+	{"no scheduler", "postgres", 0, 0, dueNever, nil, fillRiver}, // filled, so that it starts vacuumed like the others
 
 	{"anarchon", "postgres", manyInstances, shortWork, dueInSlowdown, anarchon{}.start, nil},
 	{"River", "postgres", manyInstances, shortWork, dueInSlowdown, startRiver, nil},

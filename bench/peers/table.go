@@ -51,8 +51,13 @@ func (tables *report) addRuns(r result) {
 	w := r.workload
 	if r.due.isLight() {
 		minutes := rounds * time.Duration(w.slots) * w.period / time.Minute
+		jobs := fmt.Sprintf("%d, %s", w.jobs, r.due)
+		if r.instances == 0 {
+			jobs = "0"
+		}
+
 		tables.light = append(tables.light, []string{
-			r.name, fmt.Sprintf("%d, %s", w.jobs, r.due), formatInt(r.more), formatInt(r.lost), ms(r.store.cpu / minutes), ms(r.readingCost / minutes),
+			r.name, jobs, formatInt(r.more), formatInt(r.lost), ms(r.store.cpu / minutes), ms(r.readingCost / minutes),
 		})
 		return
 	}

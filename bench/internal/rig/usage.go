@@ -26,8 +26,18 @@ func ContainerCPU(ctx context.Context, c *containers.Container) (time.Duration, 
 // ProcessCPU returns the CPU time of a process, rounded down to 10 ms.
 func ProcessCPU(pid int) (time.Duration, error) { return readProc(pid, "stat", parseStat) }
 
-// ProcessMemory returns the proportional set size of a process in bytes.
-func ProcessMemory(pid int) (int64, error) { return readProc(pid, "smaps_rollup", parsePSS) }
+// Memory is the proportional set size of a process in bytes. That measure divides each shared page
+// among the processes that map it.
+type Memory struct {
+	Total int64
+
+	// Anonymous is the part of Total that no file backs, such as heap and stacks. The rest is mostly
+	// pages of the executable, which the kernel can reclaim.
+	Anonymous int64
+}
+
+// ProcessMemory returns the memory of a process.
+func ProcessMemory(pid int) (Memory, error) { return readProc(pid, "smaps_rollup", parsePSS) }
 
 // parseCPU parses a number of nanoseconds.
 func parseCPU(used string) (time.Duration, error) {
@@ -65,11 +75,11 @@ func parseStat(stat string) (time.Duration, error) {
 	return time.Duration(user+system) * Tick, errors.Join(err1, err2)
 }
 
-// parsePSS returns the proportional set size in bytes, which divides each shared page among the
-// processes that map it.
-func parsePSS(maps string) (int64, error) {
-	kB, err := ParseField(maps, "Pss")
-	return kB << 10, err
+// parsePSS parses the text of /proc/PID/smaps_rollup, whose unit is 1,024 bytes.
+func parsePSS(maps string) (Memory, error) {
+	total, err1 := ParseField(maps, "Pss")
+	anonymous, err2 := ParseField(maps, "Pss_Anon")
+	return Memory{Total: total << 10, Anonymous: anonymous << 10}, errors.Join(err1, err2)
 }
 
 // ParseField returns the non-zero number in the line "name: number" of text.

@@ -21,16 +21,16 @@ func TestParseStat(t *testing.T) {
 
 func TestParsePSS(t *testing.T) {
 	got, err := parsePSS("55d0-7ffc ---p 00000000 00:00 0    [rollup]\nRss:     4096 kB\nPss:     1024 kB\nPss_Anon: 512 kB\n")
-	if err != nil || got != 1<<20 {
-		t.Errorf("%d, %v; want a megabyte", got, err)
+	if want := (Memory{Total: 1 << 20, Anonymous: 1 << 19}); err != nil || got != want {
+		t.Errorf("parsePSS = %+v, %v; want %+v", got, err, want)
 	}
-	for _, bad := range []string{"", "Rss: 1 kB\n", "Pss: x kB\n"} {
+	for _, bad := range []string{"", "Rss: 1 kB\n", "Pss: x kB\n", "Pss: 1 kB\n"} {
 		if got, err := parsePSS(bad); err == nil {
-			t.Errorf("parsePSS(%q) = %d, want an error", bad, got)
+			t.Errorf("parsePSS(%q) = %+v, want an error", bad, got)
 		}
 	}
 
-	if n, err := ProcessMemory(os.Getpid()); err != nil || n < 1<<20 {
+	if n, err := ProcessMemory(os.Getpid()); err != nil || n.Total < 1<<20 {
 		t.Errorf("ProcessMemory of this process = %+v, %v; want at least 1 MiB of memory", n, err)
 	}
 }
