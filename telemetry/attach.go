@@ -33,7 +33,7 @@ func (t *Telemetry) Attach(s store.Store, opts core.Options) (store.Store, core.
 // names:
 //
 //	local, err := unshared.New(tel.AttachUnshared(core.Options{}))
-//	go tel.Watch(ctx, local)
+//	go tel.WatchAll(ctx, shared, local)
 //
 // Calls to the store in memory are not recorded, so the metrics of store calls, claims and lease
 // margins still describe only the shared store. Do not also wrap the handlers in [Telemetry.Handler].

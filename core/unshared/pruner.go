@@ -32,6 +32,6 @@ func (p *pruner) onEvent(e core.Event) {
 	}
 	p.prunedAt = time.Now()
 
-	_, _ = p.scheduler.ForgetRemoved(ctx, "") // covers a Removed event that was dropped
+	_, _ = p.scheduler.ForgetRemoved(ctx, "") // covers a dropped event, and a run that was granted after Forget
 	_, _ = p.scheduler.Prune(ctx, "", 0)      // keeps a job for as long as its last slot could run again
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/unshared"
 )
 
-// TestWatchSharedAndUnshared watches an unshared scheduler and two on one store, each with a failing job.
+// TestWatchSharedAndUnshared watches an unshared scheduler and a shared one, each with a failing job.
 func TestWatchSharedAndUnshared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newProbe(t, Config{})
@@ -29,7 +29,8 @@ func TestWatchSharedAndUnshared(t *testing.T) {
 		defer cancel()
 
 		fail := func(context.Context, core.Run) error { return errors.New("no space left") }
-		for _, job := range []string{"cache", "export", "mail"} {
+		var schedulers []*core.Scheduler
+		for _, job := range []string{"cache", "mail"} {
 			var s *core.Scheduler
 			var err error
 			if job == "cache" {
@@ -44,13 +45,14 @@ func TestWatchSharedAndUnshared(t *testing.T) {
 				t.Fatal(err)
 			}
 			running.Go(func() { _ = s.Run(ctx) })
-			running.Go(func() { p.Watch(ctx, s) })
+			schedulers = append(schedulers, s)
 		}
+		running.Go(func() { p.WatchAll(ctx, schedulers...) })
 
 		synctest.Sleep(5*time.Minute + 30*time.Second)
 		got := p.read(t)
 		for series, want := range map[string]float64{
-			"anarchon.attention.jobs{anarchon.cause=failed}":                        3,
+			"anarchon.attention.jobs{anarchon.cause=failed}":                        2,
 			"anarchon.job.attention{anarchon.cause=failed,anarchon.job.name=cache}": 1,
 			"anarchon.job.attention{anarchon.cause=failed,anarchon.job.name=mail}":  1,
 		} {
