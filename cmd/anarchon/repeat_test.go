@@ -131,11 +131,11 @@ func (p *payouts) shell(t *testing.T, line string) (code int, output string) {
 
 // followCheck pastes the command that runs -check prints, and checks that each customer is then paid
 // exactly once, for slot.
-func (p *payouts) followCheck(t *testing.T, schedule core.Schedule, slot time.Time, cause string) {
+func (p *payouts) followCheck(t *testing.T, schedule core.Schedule, slot time.Time, state string) {
 	const check = "anarchon runs -check -namespace " + payoutNamespace
 	code, output := p.shell(t, check)
 	wantExitCode(t, code, cli.ExitFailed, output)
-	wantText(t, output, ": "+cause+", slot ")
+	wantText(t, output, ": "+state+", slot ")
 	wantNoText(t, output, p.path)
 	printed := regexp.MustCompile(`(?m)^ +anarchon trigger .*$`).FindString(output)
 	if printed == "" {
@@ -178,7 +178,7 @@ func TestPrintedCommandCompletesDeadRun(t *testing.T) {
 	await.Until(t, "the first payments", func() bool { return p.countPayments() == paidBeforeDeath })
 	stop()
 
-	p.followCheck(t, schedule, slot, "failed")
+	p.followCheck(t, schedule, slot, "interrupted")
 }
 
 // The log and the history show a re-run under its own time, which must not become a new idempotency key.
