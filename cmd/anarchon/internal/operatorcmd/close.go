@@ -75,31 +75,34 @@ func (call *invocation) close(ctx context.Context, args, jobs []string, runs []s
 	}
 	isPattern := len(upTo) < len(jobs)
 
-	shown, findErr := call.findSlotsToClose(ctx, upTo, runs)
-	clear(upTo)
-	for _, j := range shown {
+	named, findErr := call.findSlotsToClose(ctx, upTo, runs)
+	var found []jobToClose
+	shownUpTo := map[string]int64{}
+	for _, j := range named {
 		if j.HasSlots() {
+			found = append(found, j)
+			shownUpTo[j.job.Job] = j.Last
 			lines = append(lines, call.describeSlots(j))
-			upTo[j.job.Job] = j.Last
 		}
 	}
 
 	if len(lines) == 0 {
-		return cmp.Or(findErr, call.nothingToClose(args, shown, isPattern))
+		return cmp.Or(findErr, call.nothingToClose(args, named, isPattern))
 	}
 	if err := call.confirm(strings.Join(lines, "\n") + "\nClose?"); err != nil {
 		return err
 	}
 
-	return errors.Join(findErr, call.closeConfirmed(ctx, upTo, runs))
+	var rereadErr error
+	if call.prompts() { // a run may have started while the prompt was open
+		found, rereadErr = call.findSlotsToClose(ctx, shownUpTo, runs)
+	}
+	return errors.Join(findErr, rereadErr, call.closeConfirmed(ctx, found, shownUpTo, runs))
 }
 
-// closeConfirmed ends the runs, and closes each job's slots up to the one in upTo. It reads the jobs again,
-// because a run may have started while the prompt was open.
-func (call *invocation) closeConfirmed(ctx context.Context, upTo map[string]int64, runs []store.UnfinishedRun) error {
-	found, err := call.findSlotsToClose(ctx, upTo, runs)
-	errs := []error{err}
-
+// closeConfirmed ends the runs, and closes the slots of found. upTo holds the last slot that was shown of each job.
+func (call *invocation) closeConfirmed(ctx context.Context, found []jobToClose, upTo map[string]int64, runs []store.UnfinishedRun) error {
+	var errs []error
 	keepsRun := map[string]bool{}
 	for _, res := range call.control().CloseRuns(ctx, runs) {
 		errs = append(errs, call.printEnded(closing, res))
