@@ -82,7 +82,7 @@ func (o Operator) CancelRuns(ctx context.Context, runs []store.UnfinishedRun) []
 	for i, run := range runs {
 		results[i].Run = run
 		all = append(all, &results[i])
-		if isHeld(run) {
+		if IsHeld(run) {
 			held = append(held, &results[i])
 		} else {
 			results[i].Fallback = NoLease
@@ -152,7 +152,8 @@ func forEachRun(results []*CancelResult, end func(*CancelResult)) {
 	})
 }
 
-func isHeld(run store.UnfinishedRun) bool { return run.Open && run.Left > 0 }
+// IsHeld reports whether an instance holds the run, which has then neither crashed nor been handed over.
+func IsHeld(run store.UnfinishedRun) bool { return run.Open && run.Left > 0 }
 
 // finishDirectly finishes the run in the store if r has a Fallback.
 func (o Operator) finishDirectly(ctx context.Context, r *CancelResult) {
@@ -287,7 +288,7 @@ func (o Operator) pollAcknowledgements(ctx context.Context, pending []*CancelRes
 		}
 
 		switch c := snapshot.Namespace.Value.Cancellation(r.Run.Job, r.Run.Slot); {
-		case run != nil && !isHeld(*run):
+		case run != nil && !IsHeld(*run):
 			r.Fallback = NoLease
 			r.Err = nil
 		case c != nil && c.AcknowledgedBy != "":
