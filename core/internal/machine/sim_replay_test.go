@@ -100,7 +100,12 @@ func (r simReplay) shrink() (simReplay, string) {
 	rule := w.violation.rule
 	try := func(s simReplay) {
 		s.length = min(r.length, (time.Duration(w.now) + time.Minute).Round(time.Second))
-		if x := simulate(s.plan()); x.violation != nil && x.violation.rule == rule {
+		plan := s.plan()
+		if len(plan.jobs) == 0 {
+			return // the only job that was left came with the retries
+		}
+
+		if x := simulate(plan); x.violation != nil && x.violation.rule == rule {
 			r, w = s, x
 		}
 	}
