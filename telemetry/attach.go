@@ -33,10 +33,11 @@ func (t *Telemetry) Attach(s store.Store, opts core.Options) (store.Store, core.
 // names:
 //
 //	local, err := unshared.New(tel.AttachUnshared(core.Options{}))
-//	go tel.WatchAll(ctx, shared, local)
+//	go tel.Watch(ctx, local)
 //
 // Calls to the store in memory are not recorded, so the metrics of store calls, claims and lease
-// margins still describe only the shared store. Do not also wrap the handlers in [Telemetry.Handler].
+// margins still describe only the shared store. Do not also wrap the handlers in [Telemetry.Handler],
+// or pass the options that [Telemetry.Attach] has returned, because each run would count twice.
 func (t *Telemetry) AttachUnshared(opts core.Options) core.Options { return t.withHooks(opts) }
 
 func (t *Telemetry) withHooks(opts core.Options) core.Options {

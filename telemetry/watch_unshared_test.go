@@ -29,7 +29,6 @@ func TestWatchSharedAndUnshared(t *testing.T) {
 		defer cancel()
 
 		fail := func(context.Context, core.Run) error { return errors.New("no space left") }
-		var schedulers []*core.Scheduler
 		for _, job := range []string{"cache", "mail"} {
 			var s *core.Scheduler
 			var err error
@@ -45,9 +44,8 @@ func TestWatchSharedAndUnshared(t *testing.T) {
 				t.Fatal(err)
 			}
 			running.Go(func() { _ = s.Run(ctx) })
-			schedulers = append(schedulers, s)
+			running.Go(func() { p.Watch(ctx, s) })
 		}
-		running.Go(func() { p.WatchAll(ctx, schedulers...) })
 
 		synctest.Sleep(5*time.Minute + 30*time.Second)
 		got := p.read(t)
