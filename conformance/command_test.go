@@ -140,7 +140,7 @@ func TestCommandLine(t *testing.T) {
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "TestConformance/describe/complete$", "-seed", "5", "-report", report}, 0,
 			[]string{
 				"1/", "pass     describe/complete",
-				"PARTIAL: plugin islands 0.0.1 on the model, in memory, lease, variant good, seed 5: " +
+				"PARTIAL: plugin islands 0.0.1 on the memory of this process, lease, variant good, seed 5: " +
 					"1 passed, 0 failed, 0 not applicable, ",
 				"no verdict",
 			},

@@ -62,9 +62,7 @@ func unlessDown[Q, A any](s *Store, operation func(context.Context, Q) (A, error
 
 // Describe implements [store.Store]. It succeeds even while the store is down.
 func (s *Store) Describe(ctx context.Context) (store.Description, error) {
-	d, err := s.st.Describe(ctx)
-	d.Warnings = nil // users of this package do not need the warning that the store is only for tests
-	return d, err
+	return s.st.Describe(ctx)
 }
 
 // Claim implements [store.Store].

@@ -15,8 +15,8 @@
 // A new process does not know what the previous one has run, so each job starts with its next slot.
 // A restart therefore repeats no slot and catches none up, whatever [core.Timing.CatchUp] is. It
 // loses the history, the pauses and the pending retries. A run that the shutdown interrupts is not
-// restarted, so set [core.Options.Grace] to let it finish. To run a job at every start, use
-// [core.Scheduler.RunNow].
+// restarted, so set [core.Options.Grace] to let it finish. To run a job at every start, call
+// [core.Scheduler.RunNow] in another goroutine, because it waits for Run.
 //
 // A one-off job is the exception: it still runs if it is added within [core.Timing.MaxLate] of its
 // time, even if the previous process has run it. If it is added later, it does not run, and monitoring
@@ -24,9 +24,8 @@
 //
 // # Clock changes
 //
-// If the host's clock is set back, the slots that have run are not repeated, so a job waits until the
-// clock has passed them again. If the clock was ahead when the job first ran, by up to a day, the job
-// continues after the correction. After a larger correction, its slots are skipped; restart the process.
+// If the host's clock is set back, the slots that have run are not repeated. If it is set back to more
+// than a day before a job's first slot, the job's slots are skipped; restart the process.
 //
 // # Removed jobs
 //
@@ -36,11 +35,9 @@ package unshared
 
 import (
 	"cmp"
-	"context"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
@@ -56,17 +53,7 @@ func New(opts core.Options) (*core.Scheduler, error) {
 	p := &pruner{prunedAt: time.Now()}
 	opts.OnEvent = core.CombineListeners(p.onEvent, opts.OnEvent)
 
-	s, err := core.New(memoryStore{model.New(model.Options{Now: opts.Now})}, opts)
+	s, err := core.New(model.New(model.Options{Now: opts.Now}), opts)
 	p.scheduler = s // events are delivered only during Run
 	return s, err
-}
-
-// memoryStore is the store of package coretest, described for production.
-type memoryStore struct{ *model.Store }
-
-func (s memoryStore) Describe(ctx context.Context) (store.Description, error) {
-	d, err := s.Store.Describe(ctx)
-	d.Product = "the memory of this process"
-	d.Warnings = nil
-	return d, err
 }

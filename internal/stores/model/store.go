@@ -89,14 +89,13 @@ func (s *Store) Namespace(name string) *Store {
 // Describe returns the capabilities of the store.
 func (s *Store) Describe(ctx context.Context) (store.Description, error) {
 	d := store.Description{
-		Kind:     store.KindLease,
-		Memory:   store.Memory{Forever: true},
-		Clock:    store.ClockStore,
-		Fenced:   true,
-		History:  true,
-		Product:  "the model, in memory",
-		Format:   1,
-		Warnings: []string{"the store loses all data when this process exits; use it for tests and simulations only"},
+		Kind:    store.KindLease,
+		Memory:  store.Memory{Forever: true},
+		Clock:   store.ClockStore,
+		Fenced:  true,
+		History: true,
+		Product: "the memory of this process",
+		Format:  1,
 	}
 
 	if c := s.opt.ClaimOnly; c != nil {
