@@ -100,14 +100,20 @@ func TestFleetSharesEachSlot(t *testing.T) {
 		"3 instances":   {sharingFleet{instances: 3, jobs: 60, slots: 21, interval: time.Minute}, 0.5},
 		"5 instances":   {sharingFleet{instances: 5, jobs: 60, slots: 21, interval: time.Minute}, 0.38},
 		"20 instances":  {sharingFleet{instances: 20, jobs: 60, slots: 21, interval: time.Minute}, 0.39},
-		"distant store": {sharingFleet{instances: 3, jobs: 60, slots: 41, interval: time.Second, link: sharingLink{roundTrip: 150 * time.Millisecond}}, 0.8},
+		"distant store": {sharingFleet{instances: 3, jobs: 60, slots: 41, interval: time.Second, link: sharingLink{roundTrip: 150 * time.Millisecond}}, 0.7},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inWorld(t, func(t *testing.T, w *world) {
-				if got := c.fleet.medianBusiestShare(w); got > c.maxShare {
-					t.Errorf("the busiest instance starts %.2f of a typical slot, want at most %.2f", got, c.maxShare)
-				}
-			})
+			// About one in 500 fleets on the distant store leaves most runs to one instance. The others lose
+			// the first slot, and then read before they claim, which takes most of the jitter.
+			shares := make([]float64, 3)
+			for i := range shares {
+				inWorld(t, func(_ *testing.T, w *world) { shares[i] = c.fleet.medianBusiestShare(w) })
+			}
+
+			slices.Sort(shares)
+			if got := shares[1]; got > c.maxShare {
+				t.Errorf("the busiest instance starts %.2f of a typical slot, want at most %.2f", got, c.maxShare)
+			}
 		})
 	}
 }

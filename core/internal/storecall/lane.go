@@ -11,10 +11,10 @@ import (
 // MaxBatch is the number of requests that fill a call to a plugin.
 const MaxBatch = 256
 
-// Lane identifies the requests of one method that share calls. A lane has one call in flight. Further
-// requests collect for the next call, and their timeout starts when that call is sent. A slower store
-// therefore gets fewer and larger calls, and no request uses up its timeout behind the instance's own
-// calls. For example, with heartbeats that take 4 s:
+// Lane identifies the requests of one method that share calls. On a slow store, a lane has one call
+// in flight. Further requests collect for the next call, and their timeout starts when that call is sent. A
+// slower store therefore gets fewer and larger calls, and no request uses up its timeout behind the
+// instance's own calls. For example, with heartbeats that take 4 s:
 //
 //	0 s  A's heartbeat is sent.
 //	1 s  B's heartbeat is due, and waits. So does C's, a second later.
@@ -31,6 +31,18 @@ type Lane struct {
 	// IsResend separates the requests that follow a failure. If a part of the store is unavailable, such as
 	// a shard or a locked row, its requests would otherwise delay all others again and again.
 	IsResend bool
+}
+
+// maxCalls returns how many calls the lane may have in flight, if the store needs callTime for a call.
+//
+// A store that is merely distant gets two. With one, the claims of a short jitter would collect in a single
+// call, and the first instance would win nearly all runs of the slot.
+func (l Lane) maxCalls(callTime time.Duration) int {
+	isSlow := callTime > l.Timeout/20
+	if isSlow {
+		return 1
+	}
+	return 2
 }
 
 // LaneSender queues the requests of one method in lanes.
@@ -67,7 +79,8 @@ type lanes[T, S, Q, A any] struct {
 type laneState[T, S, Q any] struct {
 	subjects    []S // of the waiting requests
 	reqs        []Q
-	inFlight    int // calls whose response has not been delivered
+	inFlight    int       // calls whose response has not been delivered
+	lastSent    time.Time // of the newest call
 	isLingering bool
 }
 
@@ -106,18 +119,21 @@ func (l *lanes[T, S, Q, A]) Withdraw() (subjects []S) {
 // flush queues the calls of the lanes that may send now.
 func (l *lanes[T, S, Q, A]) flush() {
 	for lane, s := range l.active {
-		mustWait := s.inFlight > 0 || s.isLingering
+		callTime := max(l.lastCall, time.Since(s.lastSent)) // matters only while a call is in flight
+		mustWait := s.inFlight >= lane.maxCalls(callTime) || s.isLingering
 		switch {
-		case mustWait && len(s.reqs) < MaxBatch:
-			continue
-		case len(s.reqs) == 0:
+		case len(s.reqs) == 0 && s.inFlight == 0 && !s.isLingering:
 			delete(l.active, lane)
+			continue
+		case len(s.reqs) == 0, mustWait && len(s.reqs) < MaxBatch:
 			continue
 		}
 
+		s.lastSent = time.Now()
 		subjects := s.subjects
 		for reqs := range slices.Chunk(s.reqs, MaxBatch) {
-			l.enqueue(lane.Timeout, &batch[T, S, Q, A]{subjects: subjects[:len(reqs)], reqs: reqs, inFlight: &s.inFlight})
+			b := &batch[T, S, Q, A]{subjects: subjects[:len(reqs)], reqs: reqs, inFlight: &s.inFlight, sent: s.lastSent}
+			l.enqueue(lane.Timeout, b)
 			subjects = subjects[len(reqs):]
 			s.inFlight++
 		}

@@ -91,6 +91,14 @@ func TestLanes(t *testing.T) {
 			arrivals: []arrival{{0, 1, callTime, false}, {s, 1, callTime, false}, {2 * s, 2, callTime, false}},
 			want:     []sentCall{{0, 1}, {callTime, 3}},
 		},
+		"a quick store gets two calls": {
+			arrivals: []arrival{{0, 1, s / 4, false}, {s / 10, 2, s / 4, false}, {s / 5, 3, s / 4, false}},
+			want:     []sentCall{{0, 1}, {s / 10, 2}, {s / 4, 3}},
+		},
+		"a store that was slow gets one call": {
+			arrivals: []arrival{{0, 1, s, false}, {2 * s, 1, s, false}, {2*s + s/10, 2, s, false}},
+			want:     []sentCall{{0, 1}, {2 * s, 1}, {3 * s, 2}},
+		},
 		"requests that fill a call do not wait": {
 			arrivals: []arrival{{0, 1, callTime, false}, {s, MaxBatch - 1, callTime, false}, {2 * s, 3, callTime, false}},
 			want:     []sentCall{{0, 1}, {2 * s, 2}, {2 * s, MaxBatch}},
