@@ -96,25 +96,35 @@ func TestFleetSharesEachSlot(t *testing.T) {
 		fleet    sharingFleet
 		maxShare float64
 	}{
-		"2 instances":   {sharingFleet{instances: 2, jobs: 60, slots: 21, interval: time.Minute}, 0.65},
-		"3 instances":   {sharingFleet{instances: 3, jobs: 60, slots: 21, interval: time.Minute}, 0.5},
-		"5 instances":   {sharingFleet{instances: 5, jobs: 60, slots: 21, interval: time.Minute}, 0.38},
-		"20 instances":  {sharingFleet{instances: 20, jobs: 60, slots: 21, interval: time.Minute}, 0.39},
-		"distant store": {sharingFleet{instances: 3, jobs: 60, slots: 41, interval: time.Second, link: sharingLink{roundTrip: 150 * time.Millisecond}}, 0.7},
+		"2 instances":  {sharingFleet{instances: 2, jobs: 60, slots: 21, interval: time.Minute}, 0.65},
+		"3 instances":  {sharingFleet{instances: 3, jobs: 60, slots: 21, interval: time.Minute}, 0.5},
+		"5 instances":  {sharingFleet{instances: 5, jobs: 60, slots: 21, interval: time.Minute}, 0.38},
+		"20 instances": {sharingFleet{instances: 20, jobs: 60, slots: 21, interval: time.Minute}, 0.39},
 	} {
 		t.Run(name, func(t *testing.T) {
-			// About one in 500 fleets on the distant store leaves most runs to one instance. The others lose
-			// the first slot, and then read before they claim, which takes most of the jitter.
-			shares := make([]float64, 3)
-			for i := range shares {
-				inWorld(t, func(_ *testing.T, w *world) { shares[i] = c.fleet.medianBusiestShare(w) })
-			}
-
-			slices.Sort(shares)
-			if got := shares[1]; got > c.maxShare {
-				t.Errorf("the busiest instance starts %.2f of a typical slot, want at most %.2f", got, c.maxShare)
-			}
+			inWorld(t, func(t *testing.T, w *world) {
+				if got := c.fleet.medianBusiestShare(w); got > c.maxShare {
+					t.Errorf("the busiest instance starts %.2f of a typical slot, want at most %.2f", got, c.maxShare)
+				}
+			})
 		})
+	}
+}
+
+// In about one of 500 such fleets, two instances lose the first slots and start to read before they claim.
+// The read takes most of the jitter, so they keep losing. The test therefore uses the median of three fleets.
+func TestFleetSharesEachSlotOnDistantStore(t *testing.T) {
+	const maxShare = 0.7
+	fleet := sharingFleet{instances: 3, jobs: 60, slots: 41, interval: time.Second, link: sharingLink{roundTrip: 150 * time.Millisecond}}
+
+	shares := make([]float64, 3)
+	for i := range shares {
+		inWorld(t, func(_ *testing.T, w *world) { shares[i] = fleet.medianBusiestShare(w) })
+	}
+
+	slices.Sort(shares)
+	if got := shares[1]; got > maxShare {
+		t.Errorf("the busiest instance starts %.2f of a typical slot, want at most %.2f", got, maxShare)
 	}
 }
 

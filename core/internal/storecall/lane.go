@@ -36,7 +36,7 @@ type Lane struct {
 // maxCalls returns how many calls the lane may have in flight, if the store needs callTime for a call.
 //
 // A store that is merely distant gets two. With one, the claims of a short jitter would collect in a single
-// call, and the first instance would win nearly all runs of the slot.
+// call, and the first instance would win most runs of the slot.
 func (l Lane) maxCalls(callTime time.Duration) int {
 	isSlow := callTime > l.Timeout/20
 	if isSlow {
