@@ -16,7 +16,7 @@ import (
 // Every call survives a round trip through Write and Read.
 func TestWriteReadRoundTrip(t *testing.T) {
 	all := model.New(model.Options{})
-	h := record(t, 5, store.KindLease, 2*time.Second, func() store.Store { return newFlaky(all, 5) })
+	h := record(t, flaky{Store: all, seed: 5}, store.KindLease, 2*time.Second)
 
 	// Add the fields that only the checker sets.
 	firstLost := slices.IndexFunc(h.Ops, func(o *history.Op) bool { return o.Class == history.Lost })

@@ -32,6 +32,22 @@ func (j *Job) Equal(o *Job) bool {
 	return a.Ended == b.Ended && slices.EqualFunc(a.Runs, b.Runs, sameRun) && slices.EqualFunc(j.past, o.past, samePast)
 }
 
+// ForgetPastLeases discards the length and end of the leases of past attempts. Only
+// [store.JobState] reports them, so a checker that lists no jobs can treat more states as equal.
+func (j *Job) ForgetPastLeases() {
+	for i, a := range j.past {
+		if a.Lease == 0 {
+			continue // already forgotten
+		}
+
+		forgotten := *a
+		forgotten.Lease = 0
+		forgotten.LeaseEnd = 0
+		j.past = slices.Clone(j.past) // clones of j share the array and its attempts
+		j.past[i] = &forgotten
+	}
+}
+
 // observableAttempt holds the fields of an ended attempt that can still affect a response.
 type observableAttempt struct {
 	entry      store.Attempt

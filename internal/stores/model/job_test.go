@@ -67,6 +67,33 @@ func TestEqualSeesEverything(t *testing.T) {
 	}
 }
 
+func TestForgetPastLeases(t *testing.T) {
+	// interrupted returns a job whose first run was last renewed at the given time, and then closed.
+	interrupted := func(renewedAt int64) *Job {
+		j := &Job{}
+		first := request("j", time.UnixMilli(0), 1)
+		won, _ := j.Claim(0, first)
+		j.Heartbeat(renewedAt, store.HeartbeatRequest{Slot: first.Slot, Token: won.Token, Lease: first.Lease})
+		j.Claim(60_000, request("j", time.UnixMilli(60_000), 2))
+		return j
+	}
+
+	early, late := interrupted(1000), interrupted(2000)
+	if early.Equal(late) {
+		t.Fatal("the jobs are equal before their leases are forgotten")
+	}
+
+	clone := early.Clone()
+	early.ForgetPastLeases()
+	late.ForgetPastLeases()
+	if !early.Equal(late) {
+		t.Error("the jobs differ after their leases are forgotten")
+	}
+	if !clone.Equal(interrupted(1000)) {
+		t.Error("a clone forgot its lease too")
+	}
+}
+
 func TestJobString(t *testing.T) {
 	j := &Job{}
 	if got := j.String(); got != "nothing granted yet" {
