@@ -23,8 +23,8 @@ const MaxBatch = 256
 // Requests wait only in order to share a call, so all are sent as soon as they fill one. A request
 // therefore waits for at most one timeout and [Grace], however many others there are.
 //
-// A plugin client sends two calls of a verb at a time. With more calls, such as those of three different
-// timeouts or of a large burst, some still wait there while their timeouts run.
+// A plugin client sends two calls of a verb at a time, or three of claims. With more calls, such as those of
+// many different timeouts or of a large burst, some still wait there while their timeouts run.
 type Lane struct {
 	Timeout time.Duration
 
@@ -33,12 +33,16 @@ type Lane struct {
 	IsResend bool
 }
 
+// slowCall is the longest call of a store that is distant, but not slow.
+const slowCall = 500 * time.Millisecond
+
 // maxCalls returns how many calls the lane may have in flight, if the store needs callTime for a call.
 //
 // A store that is merely distant gets two. With one, the claims of a short jitter would collect in a single
-// call, and the first instance would win most runs of the slot.
+// call, and the first instance would win most runs of the slot. A very short timeout lowers the limit,
+// because it must leave time for a call to wait behind the other one.
 func (l Lane) maxCalls(callTime time.Duration) int {
-	isSlow := callTime > l.Timeout/20
+	isSlow := callTime > min(slowCall, l.Timeout/4)
 	if isSlow {
 		return 1
 	}
@@ -51,6 +55,8 @@ type LaneSender[S, Q any] interface {
 	Send(lane Lane, subject S, req Q)
 	// Withdraw removes the requests that wait in a lane, and returns their subjects. They get no result.
 	Withdraw() []S
+	// StopWaiting makes all current and future requests independent of the calls in flight.
+	StopWaiting()
 }
 
 // BindBatch is like [Bind], but sends the requests of a lane together with callBatch. A request waits for
@@ -74,6 +80,8 @@ type lanes[T, S, Q, A any] struct {
 	*method[T, S, Q, A]
 	linger time.Duration
 	active map[Lane]*laneState[T, S, Q] // the lanes with a waiting request or a call in flight
+
+	hasStoppedWaiting bool
 }
 
 type laneState[T, S, Q any] struct {
@@ -116,11 +124,15 @@ func (l *lanes[T, S, Q, A]) Withdraw() (subjects []S) {
 	return subjects
 }
 
+func (l *lanes[T, S, Q, A]) StopWaiting() { l.hasStoppedWaiting = true }
+
 // flush queues the calls of the lanes that may send now.
 func (l *lanes[T, S, Q, A]) flush() {
 	for lane, s := range l.active {
-		callTime := max(l.lastCall, time.Since(s.lastSent)) // matters only while a call is in flight
-		mustWait := s.inFlight >= lane.maxCalls(callTime) || s.isLingering
+		// While a call is in flight, the time since the newest call is at most the age of the oldest.
+		callTime := max(l.lastCall, time.Since(s.lastSent))
+		isBusy := s.inFlight >= lane.maxCalls(callTime) && !l.hasStoppedWaiting
+		mustWait := isBusy || s.isLingering
 		switch {
 		case len(s.reqs) == 0 && s.inFlight == 0 && !s.isLingering:
 			delete(l.active, lane)

@@ -99,6 +99,10 @@ func TestLanes(t *testing.T) {
 			arrivals: []arrival{{0, 1, s, false}, {2 * s, 1, s, false}, {2*s + s/10, 2, s, false}},
 			want:     []sentCall{{0, 1}, {2 * s, 1}, {3 * s, 2}},
 		},
+		"a store that has recovered gets two calls": {
+			arrivals: []arrival{{0, 1, 3 * s, false}, {4 * s, 1, s / 4, false}, {5 * s, 1, s / 4, false}, {5*s + s/10, 2, s / 4, false}},
+			want:     []sentCall{{0, 1}, {4 * s, 1}, {5 * s, 1}, {5*s + s/10, 2}},
+		},
 		"requests that fill a call do not wait": {
 			arrivals: []arrival{{0, 1, callTime, false}, {s, MaxBatch - 1, callTime, false}, {2 * s, 3, callTime, false}},
 			want:     []sentCall{{0, 1}, {2 * s, 2}, {2 * s, MaxBatch}},
