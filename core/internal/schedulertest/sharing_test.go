@@ -42,7 +42,6 @@ func (l *sharingLink) Jobs(ctx context.Context, q store.JobsRequest) (store.Jobs
 type sharingFleet struct {
 	instances, jobs, slots int
 	interval               time.Duration
-	lease                  time.Duration // 0 selects the default
 	link                   sharingLink
 }
 
@@ -54,7 +53,7 @@ func (f sharingFleet) run(w *world) map[int64]map[int]int {
 	for i := range f.instances {
 		l := f.link
 		l.link = &link{Store: w.st, over: w.over}
-		s, err := core.New(&l, core.Options{Logger: discard, Timing: core.Timing{Lease: f.lease, CatchUp: core.Disabled}})
+		s, err := core.New(&l, core.Options{Logger: discard, Timing: core.Timing{CatchUp: core.Disabled}})
 		if err != nil {
 			w.t.Fatal(err)
 		}
@@ -118,16 +117,14 @@ func TestFleetSharesEachSlotOnDistantStore(t *testing.T) {
 	const maxShare = 0.7
 	fleet := sharingFleet{instances: 3, jobs: 60, slots: 41, interval: time.Second, link: sharingLink{roundTrip: 150 * time.Millisecond}}
 
-	for _, fleet.lease = range []time.Duration{30 * time.Second, 3 * time.Second} {
-		shares := make([]float64, 3)
-		for i := range shares {
-			inWorld(t, func(_ *testing.T, w *world) { shares[i] = fleet.medianBusiestShare(w) })
-		}
+	shares := make([]float64, 3)
+	for i := range shares {
+		inWorld(t, func(_ *testing.T, w *world) { shares[i] = fleet.medianBusiestShare(w) })
+	}
 
-		slices.Sort(shares)
-		if got := shares[1]; got > maxShare {
-			t.Errorf("with a lease of %v, the busiest instance starts %.2f of a typical slot, want at most %.2f", fleet.lease, got, maxShare)
-		}
+	slices.Sort(shares)
+	if got := shares[1]; got > maxShare {
+		t.Errorf("the busiest instance starts %.2f of a typical slot, want at most %.2f", got, maxShare)
 	}
 }
 

@@ -39,8 +39,8 @@ const slowCall = 500 * time.Millisecond
 // maxCalls returns how many calls the lane may have in flight, if the store needs callTime for a call.
 //
 // A store that is merely distant gets two. With one, the claims of a short jitter would collect in a single
-// call, and the first instance would win most runs of the slot. A very short timeout lowers the limit,
-// because it must leave time for a call to wait behind the other one.
+// call, and the first instance would win most runs of the slot. A timeout below 2 s lowers the threshold
+// for a slow store, because it must leave time for a call to wait behind the other one.
 func (l Lane) maxCalls(callTime time.Duration) int {
 	isSlow := callTime > min(slowCall, l.Timeout/4)
 	if isSlow {
@@ -55,7 +55,7 @@ type LaneSender[S, Q any] interface {
 	Send(lane Lane, subject S, req Q)
 	// Withdraw removes the requests that wait in a lane, and returns their subjects. They get no result.
 	Withdraw() []S
-	// StopWaiting makes all current and future requests independent of the calls in flight.
+	// StopWaiting removes the lanes' limit on calls in flight, also for the requests that already wait.
 	StopWaiting()
 }
 

@@ -80,6 +80,22 @@ func runLanes(t *testing.T, linger time.Duration, arrivals []arrival) (calls []s
 	return calls
 }
 
+func TestMaxCalls(t *testing.T) {
+	for _, test := range []struct {
+		timeout, callTime time.Duration
+		want              int
+	}{
+		{10 * time.Second, 400 * time.Millisecond, 2},
+		{10 * time.Second, 600 * time.Millisecond, 1},
+		{time.Second, 150 * time.Millisecond, 2},
+		{time.Second, 300 * time.Millisecond, 1},
+	} {
+		if got := (Lane{Timeout: test.timeout}).maxCalls(test.callTime); got != test.want {
+			t.Errorf("with a timeout of %v and calls of %v, maxCalls = %d, want %d", test.timeout, test.callTime, got, test.want)
+		}
+	}
+}
+
 func TestLanes(t *testing.T) {
 	const s = time.Second
 	for name, test := range map[string]struct {
