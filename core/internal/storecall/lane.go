@@ -81,7 +81,7 @@ type lanes[T, S, Q, A any] struct {
 	linger time.Duration
 	active map[Lane]*laneState[T, S, Q] // the lanes with a waiting request or a call in flight
 
-	hasStoppedWaiting bool
+	hasStoppedWaiting bool // StopWaiting was called, so calls in flight delay no request
 }
 
 type laneState[T, S, Q any] struct {
@@ -129,7 +129,7 @@ func (l *lanes[T, S, Q, A]) StopWaiting() { l.hasStoppedWaiting = true }
 // flush queues the calls of the lanes that may send now.
 func (l *lanes[T, S, Q, A]) flush() {
 	for lane, s := range l.active {
-		// While a call is in flight, the time since the newest call is at most the age of the oldest.
+		// callTime matters only while a call is in flight, and that call was sent no later than lastSent.
 		callTime := max(l.lastCall, time.Since(s.lastSent))
 		isBusy := s.inFlight >= lane.maxCalls(callTime) && !l.hasStoppedWaiting
 		mustWait := isBusy || s.isLingering
