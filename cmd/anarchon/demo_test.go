@@ -1,13 +1,11 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 )
@@ -68,19 +66,6 @@ func TestDemoStopsOnInterrupt(t *testing.T) {
 		t.Errorf("%d instances reported that they stopped, want 3:\n%s", got, out)
 	}
 }
-
-// anarchonWithPlugin is like anarchon, but has let the command build its SQLite plugin. With an empty
-// build cache that takes minutes, which must not count against a demo's deadline.
-var anarchonWithPlugin = sync.OnceValues(func() (string, error) {
-	binary, err := anarchon()
-	if err != nil {
-		return "", err
-	}
-	if out, err := exec.Command(binary, "plugin", "info", "sqlite").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("anarchon plugin info sqlite: %w\n%s", err, out)
-	}
-	return binary, nil
-})
 
 // runDemoUntil runs the demo as a process, interrupts it as soon as enough returns true, and returns
 // its output.

@@ -21,11 +21,7 @@ func TestTriggerWithdrawsAfterHangup(t *testing.T) {
 	}
 	t.Parallel()
 
-	program, err := anarchon()
-	if err != nil {
-		t.Fatal(err)
-	}
-	plugin, err := sqlitePlugin() // otherwise the command would compile it while the test waits
+	program, err := anarchonWithPlugin()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +32,7 @@ func TestTriggerWithdrawsAfterHangup(t *testing.T) {
 	defer signal.Stop(hangups)
 
 	url := "sqlite:" + filepath.Join(t.TempDir(), "jobs.db")
-	p := proc.Start(t, exec.Command(program, "trigger", "report", "-plugin", plugin, "-store", url, "-config", "create=true", "-allow-unknown"))
+	p := proc.Start(t, exec.Command(program, "trigger", "report", "-store", url, "-config", "create=true", "-allow-unknown"))
 	p.Await("the request", func() bool { return strings.Contains(p.Stderr(), "the run is requested") })
 	p.Signal(syscall.SIGHUP)
 	p.Await("the exit", p.HasExited)
