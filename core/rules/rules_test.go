@@ -322,3 +322,26 @@ func TestAttemptCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordReportsExpiry(t *testing.T) {
+	for name, c := range map[string]struct {
+		status        store.Status
+		endedAt, want int64
+	}{
+		"running":                  {store.StatusRunning, 0, 0},
+		"ended within the lease":   {store.StatusSuccess, 499, 0},
+		"ended with the lease":     {store.StatusSuccess, 500, 0},
+		"finished after the lease": {store.StatusSuccess, 501, 500},
+		"taken over":               {store.StatusInterrupted, 900, 500},
+	} {
+		a := &Attempt{Entry: Entry{Status: c.status, EndedAt: c.endedAt}, LeaseEnd: 500}
+		if got := a.Record().ExpiredAt; got != c.want {
+			t.Errorf("%s: ExpiredAt = %d, want %d", name, got, c.want)
+		}
+
+		job := Job{Granted: true}
+		if got := job.State(a, 1000).Last.ExpiredAt; got != c.want {
+			t.Errorf("%s: Last.ExpiredAt = %d, want %d", name, got, c.want)
+		}
+	}
+}

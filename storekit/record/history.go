@@ -112,12 +112,12 @@ func (p *historyPage) decode(byKey recordMap, now int64) (answer store.HistoryAn
 		shownAsOpen := run != nil && run.Token == a.Token && run.Open()
 		notGrantedYet := a.Token > job.LastToken
 		torn = torn || notGrantedYet || shownAsOpen
-		answer.Attempts = append(answer.Attempts, a.Entry)
+		answer.Attempts = append(answer.Attempts, a.Record())
 	}
 
 	for _, a := range job.Runs {
 		if _, ended := byKey[runKey(p.key, a.Slot, a.Attempt)]; !ended && p.from.Precedes(&a.Entry) {
-			answer.Attempts = append(answer.Attempts, a.Entry)
+			answer.Attempts = append(answer.Attempts, a.Record())
 		}
 	}
 

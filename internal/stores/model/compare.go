@@ -33,7 +33,8 @@ func (j *Job) Equal(o *Job) bool {
 }
 
 // ForgetPastLeases discards the length and end of the leases of past attempts. Only
-// [store.JobState] reports them, so a checker that lists no jobs can treat more states as equal.
+// [store.JobState] and [store.Attempt.ExpiredAt] report them, so a checker that ignores both can
+// treat more states as equal.
 func (j *Job) ForgetPastLeases() {
 	for i, a := range j.past {
 		if a.Lease == 0 {

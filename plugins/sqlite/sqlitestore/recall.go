@@ -101,13 +101,13 @@ func (b *sqliteBackend) History(ctx context.Context, q store.HistoryRequest) (st
 
 	var answer store.HistoryAnswer
 	args := []any{[]byte(b.namespace), []byte(q.Job), from.Slot, from.Attempt, q.Limit + 1}
-	var a store.Attempt
-	columns := append([]any{&answer.Now}, entryColumns(&a)...)
+	var a rules.Attempt
+	columns := slices.Concat([]any{&answer.Now}, entryColumns(&a.Entry), []any{(*number)(&a.LeaseEnd)})
 	err = b.each(ctx, "history", args, func(rows *sql.Rows) error {
-		a = store.Attempt{}
+		a = rules.Attempt{}
 		err := rows.Scan(columns...)
 		if err == nil && a.Attempt != 0 { // a row without an attempt carries only the store's time
-			answer.Attempts = append(answer.Attempts, a)
+			answer.Attempts = append(answer.Attempts, a.Record())
 		}
 		return err
 	})

@@ -1,6 +1,7 @@
 -- Selects the store's time and a page of a job's attempts, newest first, after the cursor
 -- (?3, ?4). If there are no attempts, one row holds only the time.
-SELECT n.now, a.slot, a.attempt, a.token, a.instance, a.reason, a.status, a.handed_over, a.started_at, a.ended_at, a.error, a.by_hand
+SELECT n.now, a.slot, a.attempt, a.token, a.instance, a.reason, a.status, a.handed_over, a.started_at, a.ended_at, a.error, a.by_hand,
+       a.lease_end
 FROM (SELECT $NOW AS now) AS n
 LEFT JOIN (
     SELECT t.*
