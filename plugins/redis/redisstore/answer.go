@@ -35,8 +35,9 @@ func (d *decoder) text() string {
 	return w
 }
 
-func (d *decoder) number() int64 {
-	w := d.text()
+func (d *decoder) number() int64 { return d.parseNumber(d.text()) }
+
+func (d *decoder) parseNumber(w string) int64 {
 	n, err := strconv.ParseInt(w, 10, 64)
 	if err != nil {
 		d.fail("%.40q is not an integer", w)

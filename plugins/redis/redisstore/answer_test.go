@@ -11,11 +11,11 @@ import (
 )
 
 func TestParseAttempts(t *testing.T) {
-	got, err := parseAttempts(5, "2 90 80 i%202 takeover failed 85 =no%20luck later words\n1 70 60 i1 scheduled released 65 =")
+	got, err := parseAttempts(5, "2 90 80 i%202 takeover failed 85 =no%20luck later expired:83 words\n1 70 60 i1 scheduled released 65 =")
 	want := []store.Attempt{
 		{
 			Slot: 5, Attempt: 2, Token: 90, StartedAt: 80, Instance: "i 2", Reason: store.ReasonTakeover,
-			Status: store.StatusFailed, EndedAt: 85, Error: "no luck",
+			Status: store.StatusFailed, EndedAt: 85, ExpiredAt: 83, Error: "no luck",
 		},
 		{
 			Slot: 5, Attempt: 1, Token: 70, StartedAt: 60, Instance: "i1", Reason: store.ReasonScheduled,
@@ -30,6 +30,7 @@ func TestParseAttempts(t *testing.T) {
 		"", "1 2 3", "1 70 60 i1 scheduled success 65", "x 70 60 i1 scheduled success 65 =", "1 70 60 i%1 scheduled success 65 =",
 		"1 70 60 i1 sometimes success 65 =", "1 70 60 i1 scheduled done 65 =", "1 70 60 i1 scheduled success 65 text",
 		"1 70 60 i1 scheduled success 65 =\n", "1 70 60 i1 scheduled success 99999999999999999999 =",
+		"1 70 60 i1 scheduled success 65 = expired:", "1 70 60 i1 scheduled success 65 = expired:soon",
 	} {
 		if got, err := parseAttempts(5, bad); err == nil || !strings.Contains(err.Error(), "slot 5") {
 			t.Errorf("%q is parsed as %+v, %v; want an error that names the slot", bad, got, err)

@@ -18,6 +18,10 @@ const attemptWords = 8
 // manualMarker is the word that is appended to an attempt's line if the run was triggered manually.
 const manualMarker = "hand"
 
+// expiryPrefix starts the word that is appended to an attempt's line if the attempt ended after its
+// lease had expired. The time of the expiry follows.
+const expiryPrefix = "expired:"
+
 // parseAttempts parses a run's attempts, one per line.
 func parseAttempts(slot int64, lines string) ([]store.Attempt, error) {
 	var all []store.Attempt
@@ -50,6 +54,12 @@ func (d *decoder) execution(a *store.Attempt) {
 	a.EndedAt = d.number()
 	a.Error = d.marked()
 	a.ByHand = slices.Contains(d.words, manualMarker)
+
+	for d.more() {
+		if expiry, ok := strings.CutPrefix(d.text(), expiryPrefix); ok {
+			a.ExpiredAt = d.parseNumber(expiry)
+		}
+	}
 }
 
 // jobRecord is the decoded hash of a job; see doc.go.
@@ -167,9 +177,10 @@ func (j *jobRecord) parseRun(text string) (*rules.Attempt, error) {
 	return run, nil
 }
 
-// withSchedule converts a to a [rules.Attempt] and sets its schedule if that is known.
+// withSchedule converts a to a [rules.Attempt] and sets its schedule if that is known. The end of
+// the lease is known only if the lease expired.
 func (j *jobRecord) withSchedule(a store.Attempt) *rules.Attempt {
-	attempt := &rules.Attempt{Entry: a}
+	attempt := &rules.Attempt{Entry: a, LeaseEnd: a.ExpiredAt}
 	if a.Token == j.scheduleToken {
 		attempt.Schedule = j.schedule
 	}

@@ -21,7 +21,7 @@ if run then parse_details(run) end
 
 local is_recorded = false
 if run and run.is_open and run.token == token then
-  run.rest = with_outcome(run.rest, outcome, error_text) or damaged('runs')
+  run.rest = with_outcome(run.rest, outcome, error_text, run.lease_end) or damaged('runs')
   run.is_open = false
   run.stored_from = nil
   runs_changed = true
