@@ -11,7 +11,7 @@ const Module = "github.com/anarchon-go/anarchon"
 
 // Number is the version that the bundled plugins report. It is that of the next release, so raise it
 // after each release; Plugin.MinVersion can then tell the releases apart.
-const Number = "0.19.0"
+const Number = "0.20.0"
 
 // String returns the module's version, or "devel" if the build information has none.
 func String() string {
