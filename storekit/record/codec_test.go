@@ -42,8 +42,7 @@ func BenchmarkCodec(b *testing.B) {
 	}
 }
 
-// Older plugins that use encoding/json share a store with this version, so both libraries must
-// agree.
+// Version 1 of package json wrote the oldest stored records, so both versions must agree.
 func TestBothLibrariesReadTheSame(t *testing.T) {
 	for _, text := range []string{"<&>\"\\", "\x00\b\f\x7f", "\u2028\U0001F600", "a\xff\xc3", "\xed\xa0\x80"} {
 		q := newClaim(text, noon)

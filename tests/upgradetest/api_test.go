@@ -50,8 +50,8 @@ func promised(changes, manual, changelog string, deprecated func(pkg string) []s
 			pkg, name := m[1], strings.NewReplacer("(*", "", ")", "").Replace(m[2])
 			isInManual := regexp.MustCompile("[/`]" + pkg + "[\"`)]|\\b" + path.Base(pkg) + `\.[A-Z]`).MatchString(manual) // its path, or one of its names
 			isAnnounced := strings.Contains(changelog, "`"+strings.TrimSuffix(path.Base(pkg)+"."+name, ".")+"`")
-			isExempt := strings.HasPrefix(pkg, "examples/") || strings.Contains(line, "store.Version: value changed")
-			if !isInManual || isAnnounced || isExempt || slices.Contains(deprecated(pkg), name) {
+			isExample := strings.HasPrefix(pkg, "examples/")
+			if !isInManual || isAnnounced || isExample || slices.Contains(deprecated(pkg), name) {
 				continue
 			}
 		}
@@ -106,7 +106,6 @@ func TestPromised(t *testing.T) {
 - ./core/store.(*Old).Method: removed
 - ./core/store.Announced: removed
 - ./core/unmentioned.Name: removed
-- ./plugins/nats/natsstore.Version: value changed from "0.1.0" to "0.2.0"
 - ./examples/recipes.Hello: removed
 - package ` + module + `/core/coretest: removed
 - package ` + module + `/conformance/matrix: removed
@@ -117,7 +116,7 @@ func TestPromised(t *testing.T) {
 		"- ./core/store.LateTolerance: value changed from 10000000000 to 11000000000",
 		"- package " + module + "/core/coretest: removed",
 	}
-	manual := `store.Store natsstore.New recipes.Hello import "` + module + `/core/coretest"`
+	manual := `store.Store recipes.Hello import "` + module + `/core/coretest"`
 	got := promised(changes, manual, "`store.Announced` is removed.", func(string) []string { return []string{"Old.Method"} })
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)

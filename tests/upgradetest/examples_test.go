@@ -46,21 +46,10 @@ func TestExamples(t *testing.T) {
 
 			if example.Name() == "claimonly" || example.Name() == "singlefile" { // their tests fail without the server
 				containers.NeedImage(t, redisImage)
-				useCurrentRedisImage(t, dir)
 			}
 
 			runExampleTests(t, dir)
 		})
-	}
-}
-
-// useCurrentRedisImage follows the changelog's step for a release that tests a newer Redis.
-func useCurrentRedisImage(t *testing.T, dir string) {
-	anyVersion := regexp.MustCompile(`\bredis-\d+\.\d+`)
-	for _, pattern := range []string{"conformance.yaml", "*_test.go"} {
-		for _, file := range must(filepath.Glob(filepath.Join(dir, pattern)))(t) {
-			writeFile(t, file, anyVersion.ReplaceAllString(readFile(t, file), redisImage))
-		}
 	}
 }
 
@@ -113,8 +102,7 @@ func copyExample(t *testing.T, release *version, source string) string {
 	writeFile(t, filepath.Join(dir, "go.sum"), sums)
 	run(t, dir, "go", "mod", "edit", "-module=example.org/"+filepath.Base(source), "-require="+module+"@v0.0.0", "-replace="+module+"="+root)
 
-	// The flag -mod adds a library that only the released example imports.
-	imports := run(t, dir, "go", "list", "-mod=mod", "-e", "-test", "-f", "{{.Imports}} {{.TestImports}} {{.XTestImports}}", "./...")
+	imports := run(t, dir, "go", "list", "-e", "-f", "{{.Imports}} {{.TestImports}} {{.XTestImports}}", "./...")
 	if strings.Contains(imports, "github.com/mattn/go-sqlite3") {
 		needCgo(t)
 	}
