@@ -86,7 +86,9 @@ type JobState struct {
 	// Last is the last attempt of the newest slot, as [Store.History] returns it. It is zero if the
 	// store no longer has the record.
 	Last Attempt
-	End  int64 // when the lease of Last expires, expired or was released; as in [UnfinishedRun]
+	// End is when the lease of Last expires or expired, or Last.EndedAt if that is set and earlier.
+	// It is 0 if the backend does not store it.
+	End int64
 
 	// The settings with which Last was claimed. A manually triggered run reuses them.
 	Schedule    string // as in [ClaimRequest]; empty if the claiming instance did not send it

@@ -197,35 +197,14 @@ var recallChecks = []kit.Check{{
 	},
 }, {
 	ID:       "recall/lease-ends",
-	Promises: []string{"R-RECALL-1", "R-RECALL-3"},
-	Says:     "recall returns the end of a lease after a grant, a renewal, a handover and an expiry, or 0 if the end is not stored",
-	Causes:   "the end is not updated on a handover or a renewal",
-	Applies:  promise.Lease,
-	Needs:    kit.NeedJobs,
-	Do: func(r *kit.Run) {
-		procs := r.Open(2)
-		wantLeaseEnd := func(g kit.Grant, when string, want int64) {
-			u := procs[1].Unfinished(g.Req.Job).Runs
-			if len(u) != 1 || (u[0].End != 0 && !near(u[0].End, want)) {
-				r.Fatalf("end of the lease %s: want %d; recall of unfinished runs returned %+v", when, want, u)
-			}
-
-			state := procs[0].Job(g.Req.Job)
-			if isStored := u[0].End != 0 || state.End != 0; isStored && !near(state.End, want) {
-				r.Fatalf("end of the lease %s: want %d; recall of the job returned %d", when, want, state.End)
-			}
-		}
-
-		g := procs[0].Win(r.Ask(r.Job("given"), 0, "a"))
-		wantLeaseEnd(g, "after a grant", g.Now+g.Req.Lease.Milliseconds())
-		g = procs[0].Renew(g, 2*kit.Long)
-		wantLeaseEnd(g, "after a heartbeat", g.Now+g.Req.Lease.Milliseconds())
-		release := procs[0].Record(g, store.OutcomeReleased, "")
-		wantLeaseEnd(g, "after the run was handed over", release.Now)
-
-		expired := crash(r, procs[0], r.Ask(r.Job("left"), 0, "a"), 1)
-		wantLeaseEnd(expired, "after the lease ran out", expired.Now+expired.Req.Lease.Milliseconds())
-	},
+	Promises: []string{"R-RECALL-1", "R-RECALL-3", "R-HISTORY-1"},
+	Says: "recall returns the end of a lease after a grant, a renewal, a handover, an expiry and a finish; " +
+		"the history has the expiry only of attempts that ended after their lease; each time may be 0 if it is not stored",
+	Causes: "the end is not updated on a handover, a renewal or a finish; " +
+		"the expiry is computed from the start of the attempt, or is not compared with its end",
+	Applies: promise.Lease,
+	Needs:   kit.NeedJobs,
+	Do:      checkLeaseEnds,
 }}
 
 // wantJobState fails unless the recalled state of the job matches its last grant g. A claim-only

@@ -1,6 +1,7 @@
 package explorer
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -214,7 +215,10 @@ func (l *leaseChecker) attemptAgrees(want, got store.Attempt) bool {
 	if want.ByHand && !l.storesByHand {
 		got.ByHand = true
 	}
-	return allowed.Attempt(want, got)
+
+	// The expiry is optional. A store with a finer clock may see a lease expire just before the end.
+	expiryAgrees := got.ExpiredAt == 0 || allowed.Near(cmp.Or(want.ExpiredAt, want.EndedAt), got.ExpiredAt)
+	return expiryAgrees && allowed.Attempt(want, got)
 }
 
 func attemptsOf(j *model.Job) []store.Attempt {
