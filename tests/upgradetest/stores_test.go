@@ -126,6 +126,9 @@ func TestStoredData(t *testing.T) {
 						}
 
 						checkUpgrade(t, old, today, options, release == previous)
+						if release == previous {
+							checkExpiries(t, old, today, options)
+						}
 					})
 				}
 			})
