@@ -8,6 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/jobs/control"
 	"github.com/anarchon-go/anarchon/internal/jobs/operator"
+	"github.com/anarchon-go/anarchon/internal/jobs/overview"
 )
 
 // Values of the query parameter "done" that are not the name of an action.
@@ -28,9 +29,9 @@ var doneMessages = map[string]string{
 	doneRepeatSome:       "The runs were requested, except for jobs that were paused or got another manual run or a retry after the form was opened.",
 	doneRepeatNone:       "No run was requested, because every job was paused or got another manual run or a retry after the form was opened.",
 	doClose:              "Closed. The history keeps the slots, and a later failure or missed slot alerts again.",
-	doneCloseOverdue:     "Closed. The overdue slot will not run.",
+	doneCloseOverdue:     "Closed. The overdue slot " + overview.OverdueIsClosed + ".",
 	doneCloseDueRetry:    "Closed. The retry was already due, so it can still start within about a minute; if it does, use \"Stop\". No further retry follows.",
-	doneCloseKeepOverdue: "Closed. The overdue slot is not closed, and runs as soon as an instance can start it.",
+	doneCloseKeepOverdue: "Closed. The overdue slot " + overview.OverdueStaysOpen + ".",
 	doneCloseKeepLater:   "Closed, up to the slot that the form showed. Later slots need attention too.",
 	"withdraw":           "The request was withdrawn.",
 	"pause":              "Paused. Runs in progress continue.",

@@ -101,7 +101,7 @@ func TestOneOffSlotIsMissedBehindPauseOfAllJobs(t *testing.T) {
 		wantText(t, pageText(get(t, page, "?job=j")), "only delays a one-off job", "is waiting for the pause to end")
 
 		h.advance(10 * time.Minute)
-		wantText(t, pageText(get(t, page, "")), "1 failing", "No instance ran the job when it was due, and none has run it since.")
+		wantText(t, pageText(get(t, page, "")), "1 failing", "No instance ran the job when it was due.")
 		wantText(t, pageText(get(t, page, "?job=j")), "12:00:00 UTC missed")
 	})
 }

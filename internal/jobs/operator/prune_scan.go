@@ -40,7 +40,9 @@ func newStoredJob(name string, state store.JobState, stored store.ControlRecord)
 }
 
 // ranSinceForgotten reports whether a grant has ended the forgetting.
-func (j *storedJob) ranSinceForgotten() bool { return j.state.Last.StartedAt > j.record.ForgottenAt }
+func (j *storedJob) ranSinceForgotten() bool {
+	return control.RanAt(j.state.Last) > j.record.ForgottenAt
+}
 
 // visitFunc receives one page of jobs, which is not empty, and the store's time.
 type visitFunc func(jobs []storedJob, now int64) error

@@ -56,7 +56,7 @@ func (p *pastSlots) mayHaveHadOtherSchedule(slot int64) bool {
 	}
 
 	// Whichever schedule the last run started with, an instance with this schedule has taken it over.
-	wasTakenOver := j.Last.Attempt > 1 && j.Schedule == d.Schedule
+	wasTakenOver := j.Last.Attempt > 1 && !control.IsClosingAttempt(j.Last) && j.Schedule == d.Schedule
 	if wasTakenOver && slot > j.Newest {
 		return false
 	}

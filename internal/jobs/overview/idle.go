@@ -10,7 +10,7 @@ import "github.com/anarchon-go/anarchon/core/store"
 // [Job.waitedTooLong].
 type idlePeriod struct{ start, end int64 }
 
-// findIdlePeriod returns the period from the latest end of any run or lease until now. While a run is
+// findIdlePeriod returns the period from the latest end of any lease until now. While a run is
 // held, its lease ends in the future, so the period is empty. jobs must be a listing from s that
 // includes the forgotten jobs, because their runs use capacity too.
 func findIdlePeriod(s store.Store, jobs []Job) (idle idlePeriod) {
@@ -24,7 +24,7 @@ func findIdlePeriod(s store.Store, jobs []Job) (idle idlePeriod) {
 			return idlePeriod{}
 		}
 
-		idle.start = max(idle.start, leaseEnd, job.Last.EndedAt)
+		idle.start = max(idle.start, job.heldUntil())
 		idle.end = job.Now
 	}
 

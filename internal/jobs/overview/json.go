@@ -92,6 +92,9 @@ type AttemptJSON struct {
 	Error      string       `json:"error"`
 	ByHand     bool         `json:"byHand"` // the run was triggered manually
 
+	Expired *time.Time `json:"expired,omitempty"` // when the lease expired, if that was before Ended
+	Closing bool       `json:"closing,omitempty"` // no handler ran; see [control.IsClosingAttempt]
+
 	TriggeredBy string     `json:"triggeredBy,omitempty"` // who triggered a manual run and why
 	Rerun       *time.Time `json:"rerun,omitempty"`       // the slot that a manual run repeats
 	RepeatedBy  *time.Time `json:"repeatedBy,omitempty"`  // the slot of the re-run that repeated this run successfully
@@ -235,6 +238,8 @@ func JSONOfAttempt(job string, a store.Attempt) AttemptJSON {
 		HandedOver: a.HandedOver,
 		Started:    timeOrNull(a.StartedAt),
 		Ended:      timeOrNull(a.EndedAt),
+		Expired:    timeOrNull(a.ExpiredAt),
+		Closing:    control.IsClosingAttempt(a),
 		Error:      a.Error,
 		ByHand:     a.ByHand,
 	}

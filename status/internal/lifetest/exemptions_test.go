@@ -33,16 +33,6 @@ var exemptions = []exemption{
 		applies: isSlotBeforeRollback,
 	},
 	{
-		name:    "closed after a change",
-		example: "every 1m, takes 12m, up, pause 1h, every 20m, deploy 1m, wait 9m, stop, resume, wait 15m",
-		applies: isClosedAfterChange,
-	},
-	{
-		name:    "closed while forgotten",
-		example: "up, hang, wait 70m, down, forget, stop, wait 70m",
-		applies: isClosedWhileForgotten,
-	},
-	{
 		name:    "cached history",
 		example: "every 20m, timeout 30m, overlap, hang, up, wait 70m",
 		applies: isHistoryCached,
@@ -87,17 +77,6 @@ func isOtherVersionRegistered(l *life, d *disagreement) bool {
 // since the run's slot. The store has no trace of that, so the slots in between count as missed.
 func isSlotBeforeRollback(l *life, d *disagreement) bool {
 	return l.isMissedBeforeFirstNewSlot(d) && l.lastCall().schedule == l.edited.Schedule.String()
-}
-
-// isClosedAfterChange: the operator has stopped the last run of the old schedule after the change.
-// That schedule then looks current, so one of its slots counts as missed.
-func isClosedAfterChange(l *life, d *disagreement) bool {
-	return l.isMissedBeforeFirstNewSlot(d) && l.lastCall().result == stopped
-}
-
-// isClosedWhileForgotten: closing a run counts as activity, so the job is no longer forgotten.
-func isClosedWhileForgotten(l *life, d *disagreement) bool {
-	return d.view != page && d.got == missed && l.isClosedWhileForgotten
 }
 
 // isHistoryCached: an older run has ended since the newest run last started or ended. The page's

@@ -18,8 +18,6 @@ type facts struct {
 	isMixed     bool     // a deploy is in progress, so instances have both versions
 	isForgotten bool
 
-	isClosedWhileForgotten bool // the operator has stopped a crashed run since the job was forgotten
-
 	calls         []*call   // in the order of their starts
 	lastHandlerAt time.Time // when a call last started or ended
 
@@ -101,7 +99,6 @@ func (f *facts) recordClosed(token store.Token) {
 	for _, c := range f.calls {
 		if c.result == abandoned && c.Token == token {
 			c.result = stopped
-			f.isClosedWhileForgotten = f.isForgotten
 			f.dueAt = time.Time{}
 		}
 	}
@@ -118,7 +115,6 @@ func (f *facts) recordForgotten() {
 func (f *facts) recordRollout() {
 	now := time.Now()
 	f.isForgotten = false
-	f.isClosedWhileForgotten = false
 
 	// After a change, the slots of the other version need not count.
 	if !haveSameSlots(f.job, f.edited) {

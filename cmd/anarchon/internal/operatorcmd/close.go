@@ -15,13 +15,17 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/base/textutil"
+	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
 	"github.com/anarchon-go/anarchon/internal/jobs/operator"
 	"github.com/anarchon-go/anarchon/internal/jobs/overview"
 )
 
 // CloseCommand returns the command close.
 func CloseCommand() *cobra.Command {
-	return endCommand(closing, &cobra.Command{
+	var call invocation
+	var slot string
+	cmd := call.endCommand(closing, &cobra.Command{
 		Use:   "close JOB …",
 		Short: "Close failed or missed slots, and runs without a holder",
 		Long: `Ends everything for which a job needs attention (lease stores only): the slots that have
@@ -29,21 +33,40 @@ failed or were missed since its last success, a waiting retry, and runs that no 
 holds. A closed slot never starts by itself, but trigger -slot can run it. The history
 shows who closed it and why. A later failure or missed slot alerts again.
 
-Closing yesterday's failure never drops today's slot. An overdue slot is closed only when
-it raises an alert and nothing older is open, and never if the instances set MaxRuns. A
-retry that is already due can still start once, within about a minute. Runs in progress
-continue, and the command fails while a retry is running or a manual run is requested.
+An overdue slot, which can still be caught up, is closed only if -slot names it, so the
+command is safe to repeat. A running instance can still start an overdue slot or a retry
+that is already due, within about a minute. Runs in progress continue, and the command
+fails while a retry is running or a manual run is requested.
 
 A pattern ends only the runs that no instance holds, such as those of a job that was
 renamed or removed.
 
-The command exits with 1 if there is nothing to close.`,
+The command exits with 1 if there is nothing to close, or if an instance takes a run over
+first.`,
 		Example: `  # End the alert for a failure that needs no repeat
   anarchon close -store sqlite:jobs.db newsletter -why "one address bounced"
 
+  # Keep an overdue slot from running
+  anarchon close -store sqlite:jobs.db newsletter -why "sent manually" \
+    -slot "2026-03-05 02:30"
+
   # Close the runs that a job left behind when it was renamed
   anarchon close -store sqlite:jobs.db invoices/old-name`,
+		PreRunE: func(cmd *cobra.Command, args []string) (err error) {
+			if !cmd.Flags().Changed("slot") {
+				return nil
+			}
+			if len(args) > 1 {
+				return cli.Usagef("-slot needs one job, but there are %d", len(args))
+			}
+			call.closeUpTo, err = parseSlot(slot, call.loc)
+			return err
+		},
 	})
+
+	cmd.Flags().StringVar(&slot, "slot", "", "close this slot, even if it is overdue, and all older ones: "+
+		"a `time` such as \"2026-03-05 02:30\" in the zone of -tz, or as the commands and logs print it")
+	return cmd
 }
 
 // closedSlotsJSON is the result of closing a job's slots.
@@ -70,12 +93,19 @@ func (call *invocation) close(ctx context.Context, args, jobs []string, runs []s
 	upTo := map[string]int64{}
 	for _, job := range jobs {
 		if slices.Contains(args, job) {
-			upTo[job] = store.Forever
+			upTo[job] = cmp.Or(call.closeUpTo, store.Forever)
 		}
 	}
 	isPattern := len(upTo) < len(jobs)
+	if isPattern && call.closeUpTo != 0 {
+		return cli.Usagef("-slot needs the name of a job, but %s is a pattern", jobList(args))
+	}
 
 	named, findErr := call.findSlotsToClose(ctx, upTo, runs)
+	if call.closeUpTo != 0 && (len(named) == 0 || !named[0].EndsWith(call.closeUpTo)) {
+		return cmp.Or(findErr, call.slotIsNotOpen(args[0], named))
+	}
+
 	var found []jobToClose
 	shownUpTo := map[string]int64{}
 	for _, j := range named {
@@ -97,7 +127,14 @@ func (call *invocation) close(ctx context.Context, args, jobs []string, runs []s
 	if call.prompts() { // a run may have started while the prompt was open
 		found, rereadErr = call.findSlotsToClose(ctx, shownUpTo, runs)
 	}
-	return errors.Join(findErr, rereadErr, call.closeConfirmed(ctx, found, shownUpTo, runs))
+	closeErr := call.closeConfirmed(ctx, found, shownUpTo, runs)
+
+	for _, j := range named {
+		if note := call.overdueNote(j); note != "" && closeErr == nil {
+			call.warn("%s: %s", textutil.Sanitize(j.job.Job), note)
+		}
+	}
+	return errors.Join(findErr, rereadErr, closeErr)
 }
 
 // closeConfirmed ends the runs, and closes the slots of found. upTo holds the last slot that was shown of each job.
@@ -105,7 +142,7 @@ func (call *invocation) closeConfirmed(ctx context.Context, found []jobToClose, 
 	var errs []error
 	keepsRun := map[string]bool{}
 	for _, res := range call.control().CloseRuns(ctx, runs) {
-		errs = append(errs, call.printEnded(closing, res))
+		errs = append(errs, call.printEnded(ctx, closing, res))
 		if !res.Stopped {
 			keepsRun[res.Run.Job] = true
 		}
@@ -168,10 +205,11 @@ func (call *invocation) findSlotsToClose(ctx context.Context, upTo map[string]in
 func (call *invocation) nothingToClose(args []string, named []jobToClose, isPattern bool) error {
 	var reasons []error
 	for _, j := range named {
+		if c := j.job.CurrentClosure(); c != nil {
+			reasons = append(reasons, alreadyClosed(j.job.Job, c))
+		}
 		if note := call.overdueNote(j); note != "" {
-			reasons = append(reasons, jobError(j.job.Job, operator.Refusal(note)))
-		} else if c := j.job.CurrentClosure(); c != nil {
-			reasons = append(reasons, jobError(j.job.Job, operator.Refusal("the slots were already closed by "+c.Requester())))
+			reasons = append(reasons, jobError(j.job.Job, errors.New(note)))
 		}
 	}
 
@@ -185,13 +223,35 @@ func (call *invocation) nothingToClose(args []string, named []jobToClose, isPatt
 	return errors.Join(reasons...)
 }
 
+func alreadyClosed(job string, c *control.Closure) error {
+	return jobError(job, operator.Refusal("the slots were already closed by "+c.Requester()))
+}
+
+// slotIsNotOpen returns the error for a -slot that closing would not end. named holds the job, unless the store
+// cannot report it.
+func (call *invocation) slotIsNotOpen(job string, named []jobToClose) error {
+	text := fmt.Sprintf("slot %s is not overdue, and no failure or missed slot of that time needs attention; see anarchon runs",
+		output.FormatTime(call.closeUpTo, call.loc))
+	for _, j := range named {
+		if c := j.job.Record.Closures.Find(call.closeUpTo, 0); c != nil {
+			return alreadyClosed(job, c)
+		}
+		if note := call.overdueNote(j); note != "" {
+			text += "; " + note
+		}
+	}
+	return jobError(job, errors.New(text))
+}
+
 // overdueNote explains an overdue slot that stays open, or returns "".
 func (call *invocation) overdueNote(j jobToClose) string {
-	slot, fate := j.job.OverdueLeftOpen(&j.OpenSlots)
+	slot := j.job.OverdueLeftOpen(&j.OpenSlots)
 	if slot == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the overdue slot %s %s", output.FormatTime(slot, call.loc), fate)
+
+	command := output.CloseSlotCommand(string(call.namespace), j.job.Job, slot)
+	return fmt.Sprintf("the overdue slot %s %s; to prevent that%s: %s", output.FormatTime(slot, call.loc), overview.OverdueStaysOpen, call.sameStore, command)
 }
 
 // closeSlots closes the slots of one job, and prints that.
@@ -210,10 +270,7 @@ func (call *invocation) closeSlots(ctx context.Context, j jobToClose) error {
 	case j.Retry != nil:
 		text += fmt.Sprintf("; retry %d will not run", j.Retry.Number)
 	case j.Overdue != 0:
-		text += "; the slot will not run"
-	}
-	if note := call.overdueNote(j); note != "" {
-		text += "; " + note
+		text += "; the overdue slot " + overview.OverdueIsClosed
 	}
 	return call.printResult(text, "closedSlots", result)
 }

@@ -25,8 +25,8 @@ func TestWordsOfFindings(t *testing.T) {
 		namesClose  bool
 	}{
 		"overdue":                    {outcome: store.OutcomeSuccess, now: "2 03:10", word: "overdue", cause: "missed", namesClose: true},
-		"overdue, with MaxRuns":      {outcome: store.OutcomeSuccess, hasMaxRuns: true, now: "2 03:10", word: "overdue", cause: "missed"},
-		"overdue after a failure":    {outcome: store.OutcomeFailed, now: "2 03:10", word: "overdue", cause: "missed"},
+		"overdue, with MaxRuns":      {outcome: store.OutcomeSuccess, hasMaxRuns: true, now: "2 03:10", word: "overdue", cause: "missed", namesClose: true},
+		"overdue after a failure":    {outcome: store.OutcomeFailed, now: "2 03:10", word: "overdue", cause: "missed", namesClose: true},
 		"overdue, run is requested":  {outcome: store.OutcomeSuccess, requested: true, now: "2 03:10", word: "overdue", cause: "missed"},
 		"missed":                     {outcome: store.OutcomeSuccess, now: "2 05:10", word: "missed", cause: "missed", namesClose: true},
 		"crashed":                    {now: "1 08:00", word: "crashed", cause: "missed", namesClose: true},
@@ -73,7 +73,11 @@ func TestWordsOfFindings(t *testing.T) {
 			if want := "mail: " + c.word + ", slot "; !strings.HasPrefix(line.String(), want) {
 				t.Errorf("-check printed %q, want the prefix %q", &line, want)
 			}
-			if got := strings.Contains(line.String(), `"anarchon close"`); got != c.namesClose {
+			advice := `"anarchon close"`
+			if c.word == "overdue" {
+				advice = `"anarchon close -slot 2027-03-02T03:00:00Z"`
+			}
+			if got := strings.Contains(line.String(), advice); got != c.namesClose {
 				t.Errorf("-check names close: %t, want %t: %s", got, c.namesClose, &line)
 			}
 			if want := `"cause":"` + c.cause + `"`; !strings.Contains(asJSON.String(), want) {
