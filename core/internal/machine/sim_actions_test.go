@@ -61,6 +61,7 @@ func (p *simProcess) do(a Action) {
 		names := slices.Clone(a.Names)
 		p.call("recall", "", a.Timeout, func(*simCall) simReply {
 			ans, err := w.store.unfinished(names)
+			p.recordLeasesShown(names)
 			return func(m *Machine, now Instant) { p.recallAnswered(m, now, ans, err) }
 		}, func(err error) simReply {
 			return func(m *Machine, now Instant) { p.recallAnswered(m, now, store.UnfinishedAnswer{}, err) }
@@ -77,6 +78,7 @@ func (p *simProcess) do(a Action) {
 		p.call("jobs", "", a.Timeout, func(*simCall) simReply {
 			r := w.store.jobs(a.Query.Names()...)
 			w.recordRead(simRead{p: p}, a.Query.Names())
+			p.recordLeasesShown(a.Query.Names())
 			return func(m *Machine, now Instant) { p.jobsAnswered(m, now, a.Query, r, nil) }
 		}, func(err error) simReply {
 			return func(m *Machine, now Instant) { p.jobsAnswered(m, now, a.Query, storecall.JobsResult{}, err) }
@@ -149,7 +151,7 @@ func (p *simProcess) claimAnswered(m *Machine, now Instant, r *Claim, req *store
 		})
 	}
 
-	p.recordClaimResponse(r, req, &ans, err)
+	p.recordClaimResponse(req, &ans, err)
 	m.ClaimAnswered(now, r, ans, err)
 }
 
@@ -181,6 +183,9 @@ func (p *simProcess) finishAnswered(m *Machine, now Instant, r *Attempt, ans sto
 	switch {
 	case err != nil:
 		text = "gets no response to its finish: {err}"
+		if a := p.view(r.job.spec.Name).ledger.ids[r.id]; a != nil {
+			a.finishFailed = true
+		}
 	case !ans.Recorded:
 		text = "receives the response that the run was lost"
 	}

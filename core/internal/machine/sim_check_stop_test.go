@@ -47,8 +47,19 @@ func (p *simProcess) sinceStop() time.Duration {
 func (h *simHandler) failsByShutdown() bool {
 	p := h.p
 	mayRestart := h.allowsRestart() && !h.overlapsNextSlot() && h.result != errSimPermanent
-	knowsNewerRun := p.world.store.ledgerOf(h.run.Job).newest > h.run.Slot && h.r.isSuperseded(p.instant())
-	return p.stopping && mayRestart && !knowsNewerRun
+	return p.stopping && mayRestart && !h.knowsNewerRun()
+}
+
+// knowsNewerRun reports whether the process knows that a newer run than the handler's was granted. Unless the
+// observer has seen the process learn that, only the machine shows it.
+func (h *simHandler) knowsNewerRun() bool {
+	l, now := h.p.view(h.run.Job).ledger, h.p.instant()
+	if l.newest <= h.run.Slot {
+		return false
+	}
+
+	hasLearned := l.runs[l.newest].knownTo(h.p) && l.newest <= now.Millis()
+	return hasLearned || h.r.isSuperseded(now)
 }
 
 // allowsRestart reports whether the store and the job's settings let a shutdown restart the run.

@@ -104,11 +104,11 @@ func (o *simOperator) close(l *simLedger, slot, last int64) {
 // have been granted keeps the result of its earlier request.
 //
 // Limit: guarantee 2, a claim whose response was lost is resent.
-func (v *simJobView) recordClaimOfClosedSlot(c *Claim, req *store.ClaimRequest) {
+func (v *simJobView) recordClaimOfClosedSlot(req *store.ClaimRequest) {
 	l := v.ledger
 	retry := retryNumberOf(req)
 	closure := l.closures[req.Slot-int64(retry)]
-	if closure == nil || c.maybeGranted || req.Reason == store.ReasonTakeover {
+	if closure == nil || v.p.checks.unanswered[req.ID] || req.Reason == store.ReasonTakeover {
 		return
 	}
 

@@ -27,8 +27,8 @@ type simCoverage struct {
 	StartsConfirmedFirst, GrantsGivenBack, Timeouts, Panics                                              int
 
 	// Owed slots.
-	Missed, RenewedAfterOutage, Probes, OneOffsDelayed, NightsCaughtUp, StartsAfterPause int
-	VerdictsPaused, VerdictsOverlapped, VerdictsMissed, VerdictsDelayed                  int
+	Missed, RenewedAfterOutage, SlotsLeftAlone, OneOffsDelayed, NightsCaughtUp, StartsAfterPause int
+	VerdictsPaused, VerdictsOverlapped, VerdictsMissed, VerdictsDelayed                          int
 
 	// Shutdowns.
 	FinalGraces, FailuresHandedOver int
@@ -52,6 +52,7 @@ type simCoverage struct {
 
 	// Closures.
 	FailuresClosed, WaitingRetriesClosed, OverdueSlotsClosed, MissedSlotsClosed, ClaimsRacingClosure int
+	CrashedRunsEnded, ReleasedRunsEnded                                                              int
 
 	// Screening.
 	ScreenFiltered, ScreenUnfiltered, ScreenErrors, ScreenTimeouts    int

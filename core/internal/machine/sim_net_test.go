@@ -308,6 +308,9 @@ func (c *simCall) close() {
 	if i := slices.Index(p.calls, c); i >= 0 {
 		p.calls = slices.Delete(p.calls, i, i+1)
 	}
+	if c.isRead() {
+		p.checks.recallFailed = false
+	}
 	if c.faulty {
 		p.faultyCalls--
 		c.disturbNode()

@@ -25,7 +25,7 @@ type simPlan struct {
 	specs  [][2]*jobspec.Job // cache for spec, indexed by job and version
 	grace  time.Duration
 
-	noJobsQuery  bool          // the plugin lacks the jobs query, and then also control records
+	noJobsQuery  bool          // the plugin lacks the jobs query, and then also control records and Attempt.ExpiredAt
 	noRecords    bool          // the store keeps no control records
 	operator     bool          // an operator uses the control records
 	screens      bool          // the instances are crowded for much of the time, and screen their slots
@@ -84,7 +84,8 @@ func (p *simPlan) spec(no, version int) *jobspec.Job {
 	return p.specs[no][version]
 }
 
-func (p *simPlan) hasJobsQuery() bool { return !p.noJobsQuery }
+func (p *simPlan) hasJobsQuery() bool  { return !p.noJobsQuery }
+func (p *simPlan) reportsExpiry() bool { return !p.noJobsQuery }
 func (p *simPlan) hasRecords() bool {
 	return p.kind == store.KindLease && !p.noJobsQuery && !p.noRecords
 }

@@ -9,6 +9,9 @@ import (
 // The names of the simulation's invariants. They check what docs/reference/guarantees.md promises, and no
 // more.
 //
+// A check judges by what the observer has seen: grants, renewals, handlers, faults and the operator's actions. It
+// must not call or copy a rule of the machine, because it would then pass if that rule were wrong.
+//
 // Each exemption from an invariant is a named predicate, whose comment ends with its justification:
 //
 //   - "Limit:" names the comment or the passage of guarantees.md that allows it. A rare case belongs in
@@ -77,7 +80,11 @@ const (
 	ruleScreenedInTime  = "a healthy instance screens a slot within the jitter"
 	ruleScreenedStandby = "a run that a read showed as granted is watched within a heartbeat"
 
-	ruleRestart   = "one more instance in a settled fleet finds nothing to catch up"
+	ruleOwed        = "an owed slot runs once a healthy instance has had the time"
+	ruleNotOwed     = "a slot that was paused or is too old does not run"
+	ruleOverlapHeld = "only a lease skips a slot for overlap"
+	ruleMissed      = "an instance reports the missed slot of a one-off job"
+
 	ruleOutage    = "a run whose holder stays alive is not repeated or closed after a complete outage"
 	ruleLostGrant = "a grant that a living, connected instance never received does not end its run"
 	ruleTools     = "the tools' verdict on a slot matches what happened to it"
@@ -119,7 +126,8 @@ const (
 // controlRules lists the invariants whose mutants need the seeds with operator control.
 var controlRules = []string{
 	ruleRequestOnce, ruleRequestStarted, ruleRequestDropped, ruleRequestKept, ruleServed,
-	ruleManualYields, rulePause, rulePauseSkips, ruleCancelActs, ruleCancelFinal, ruleCancelHolds, ruleRestart, ruleTools, ruleRetryPaused,
+	ruleManualYields, rulePause, rulePauseSkips, ruleCancelActs, ruleCancelFinal, ruleCancelHolds, ruleRetryPaused,
+	ruleOwed, ruleNotOwed, ruleMissed,
 }
 
 // retryRules lists the invariants whose mutants need the seeds with RetryFor.
@@ -135,18 +143,18 @@ var retryRules = []string{
 // continues, a check that reports one of these must not skip a check of safety, or the ledger's update.
 var tolerableRules = []string{
 	// Work is done late or not at all. This includes the liveness of guarantees 5 and 8.
-	ruleClaims, ruleReached, ruleStarve, ruleOwnGrant, ruleCatchUp, ruleRestart, rulePauseSkips,
+	ruleClaims, ruleReached, ruleStarve, ruleOwnGrant, ruleCatchUp, ruleOwed, ruleOverlapHeld, rulePauseSkips,
 	ruleTakeover, ruleHandsOver, ruleNothingLeft, ruleStops, ruleServed, ruleRetryStarts,
 	ruleScreenedInTime, ruleScreenedStandby, ruleStuck,
 
 	// The protocol permits what an instance does, but another run or result should have had priority.
-	ruleOutage, ruleLostGrant, ruleHealthy, ruleNewer, ruleOnce, ruleSkipped, ruleManualYields, ruleResultKept,
+	ruleOutage, ruleLostGrant, ruleHealthy, ruleNewer, ruleOnce, ruleSkipped, ruleNotOwed, ruleManualYields, ruleResultKept,
 
 	// A suspended host whose wall clock was set back cannot notice that its grant is stale.
 	ruleCancelFinal,
 
 	// A report is missing or wrong.
-	ruleAccounted, ruleSkew, ruleTools, ruleNotice, ruleUnproven, ruleReply, ruleRequestKept, ruleRetryAt, ruleRetryEvents,
+	ruleAccounted, ruleMissed, ruleSkew, ruleTools, ruleNotice, ruleUnproven, ruleReply, ruleRequestKept, ruleRetryAt, ruleRetryEvents,
 
 	// The store receives needless calls.
 	ruleRates, ruleClaimRate, ruleRetryUnset,

@@ -69,6 +69,9 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 			p.maxRuns[i] = 1 + r.IntN(2)
 		}
 	}
+	if seedEndsRuns(seed) && p.kind == store.KindLease {
+		p.faults = append(p.faults, simFaultRate{"abandon", 15 * time.Minute})
+	}
 	if seedHasNightlyJob(seed) {
 		p.addNightlyJob(r)
 	}

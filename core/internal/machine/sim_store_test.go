@@ -184,12 +184,12 @@ var simContext = context.Background()
 
 func (s *simStore) claim(p *simProcess, c *simCall, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	l := s.ledgerOf(req.Job)
-	forbidden := l.forbiddenByTools(p, &req)
+	notOwed := l.whyNotOwed(p, &req)
 	ans, err := s.model.Claim(simContext, req)
 	l.checkClaimResponse(p, c, &req, &ans, err)
 
-	if r := l.runs[req.Slot]; r != nil && forbidden != "" {
-		r.forbidden = forbidden
+	if r := l.runs[req.Slot]; r != nil && notOwed != "" {
+		r.notOwed = notOwed
 	}
 	return ans, err
 }
@@ -226,6 +226,12 @@ func (s *simStore) history(job string, limit int) (store.HistoryAnswer, error) {
 		s.world.fail(ruleValid, s.world.now, job, 0, "history: %v", err)
 	}
 	s.ledgerOf(job).checkHistoryResponse(ans.Attempts, limit)
+
+	if !s.world.plan.reportsExpiry() {
+		for i := range ans.Attempts {
+			ans.Attempts[i].ExpiredAt = 0
+		}
+	}
 	return ans, err
 }
 

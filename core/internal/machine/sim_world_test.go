@@ -29,8 +29,6 @@ type simWorld struct {
 	ledger   []*simLedger // by job
 	jobNo    map[string]int
 
-	probeRand *rand.Rand // for the machines of simJobView.probe
-
 	trace     simTrace
 	coverage  *simCoverage
 	violation *simViolation
@@ -57,7 +55,6 @@ type simEvent struct {
 func newSimWorld(plan *simPlan, seen *simCoverage) *simWorld {
 	w := &simWorld{plan: plan, coverage: seen, jobNo: map[string]int{}}
 	w.store = newSimStore(w)
-	w.probeRand = w.random("probe")
 	w.net = &simNet{world: w, rand: w.random("net")}
 
 	for i := range plan.jobs {
