@@ -3,53 +3,84 @@ package lifetest
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/internal/jobs/overview"
-	"github.com/anarchon-go/anarchon/status"
 )
 
-// view is a place where a user sees the job's cause.
+// view is where a user sees something wrong.
 type view string
 
 const (
 	outside view = "the check from outside"
 	inside  view = "the check by an instance"
 	page    view = "the status page"
+	runs    view = "runs"
+	fleet   view = "the fleet"
 )
 
-// disagreement describes a view that shows the wrong cause.
+// disagreement describes a view that contradicts the rules. It concerns a cause, or else has what.
 type disagreement struct {
 	view view
+
 	got  cause
 	want cause
 	why  string // the source of want
+
+	isBetweenViews bool // want is what another view shows, and not what the rules say
+
+	what   string    // what the view does wrong, without times or numbers
+	slot   time.Time // the slot that what concerns, if any
+	shown  reason    // for that slot, if the reason is wrong
+	detail string
+}
+
+// kind is the same for all disagreements that probably have the same explanation.
+func (d *disagreement) kind() string {
+	if d.what != "" {
+		return fmt.Sprintf("%s %s", d.view, d.what)
+	}
+	return fmt.Sprintf("%s shows the cause %q, want %q, because %s", d.view, d.got, d.want, d.why)
 }
 
 func (d *disagreement) String() string {
-	return fmt.Sprintf("%s shows the cause %q, want %q, because %s", d.view, d.got, d.want, d.why)
+	text := d.kind()
+	if !d.slot.IsZero() {
+		text += ": slot " + clock(d.slot)
+	}
+	if d.detail != "" {
+		text += ": " + d.detail
+	}
+	return text
 }
 
 // compareViews compares the checks with the rules, and the status page with the check from outside.
 func (l *life) compareViews() {
+	if l.isStoreDown {
+		clear(l.lastCauses)
+		return
+	}
+
 	fromOutside := l.readCheck(nil)
-	l.compareWithRules(outside, fromOutside, l.expect(0))
+	l.compareWithRules(outside, fromOutside, l.expectFromOutside())
 
 	// An instance that has the job waits for CatchUp, because it can still run the slot.
 	if l.isHosted() {
-		l.compareWithRules(inside, l.readCheck(l.job.Schedule), l.expect(max(l.job.Timing.CatchUp, 0)))
+		l.compareWithRules(inside, l.readCheck(l.job.Schedule), l.expect(l.longestCatchUp()))
 	}
 
 	onPage := l.readPage()
-	if onPage != fromOutside {
-		l.disagree(&disagreement{view: page, got: onPage, want: fromOutside, why: "the check from outside does"})
+	if l.maxRuns > 0 { // the page can wait longer than the check for a job that may lack capacity
+		l.compareWithRules(page, onPage, l.expectFromOutside())
+	} else if onPage != fromOutside {
+		l.disagree(&disagreement{view: page, got: onPage, want: fromOutside, why: "the check from outside does", isBetweenViews: true})
 	}
 	l.recordCause(page, onPage)
 	l.comparedAt = time.Now()
+
+	l.compareHistory()
 }
 
 func (l *life) compareWithRules(v view, got cause, e expectation) {
@@ -73,7 +104,7 @@ func (l *life) recordCause(v view, c cause) {
 	l.lastCauses[v] = c
 }
 
-// disagree ends the life, unless the disagreement is exempt.
+// disagree records the first disagreement of each kind, unless the disagreement is exempt.
 func (l *life) disagree(d *disagreement) {
 	for _, e := range exemptions {
 		if e.applies(l, d) {
@@ -85,15 +116,15 @@ func (l *life) disagree(d *disagreement) {
 		}
 	}
 
-	if l.disagreement == nil {
-		l.disagreement = d
+	if l.disagreements[d.kind()] == nil {
+		l.disagreements[d.kind()] = slices.Clone(l.played)
 		l.tracef("wrong: %s", d)
 	}
 }
 
 // readCheck returns the cause as an instance with the given schedule sees it, or a tool if it is nil.
 func (l *life) readCheck(own core.Schedule) cause {
-	options := overview.CheckOptions{Schedule: func(string) core.Schedule { return own }}
+	options := overview.CheckOptions{Jobs: []string{jobName + "*"}, Schedule: func(string) core.Schedule { return own }}
 	report, err := overview.Check(l.t.Context(), l.store, options)
 	l.must(err)
 
@@ -103,21 +134,10 @@ func (l *life) readCheck(own core.Schedule) cause {
 	return cause(report.Findings[0].Cause)
 }
 
-// readPage returns the cause in the page's list of jobs. One page serves the whole life, so that
-// its caches are tested too.
+// readPage returns the cause in the page's list of jobs.
 func (l *life) readPage() cause {
-	if l.page == nil {
-		viewer, err := core.New(l.store, core.Options{})
-		l.must(err)
-		l.page = status.New(viewer, status.Options{
-			Visitor: func(*http.Request) status.Visitor { return status.Visitor{May: status.Look} },
-		})
-	}
-
-	response := httptest.NewRecorder()
-	l.page.ServeHTTP(response, httptest.NewRequest("GET", "/?format=json", nil))
 	var list struct{ Jobs []struct{ Cause cause } }
-	l.must(json.Unmarshal(response.Body.Bytes(), &list))
+	l.must(json.Unmarshal(l.get("format=json&q="+jobName), &list))
 
 	if len(list.Jobs) == 0 {
 		return none

@@ -10,24 +10,34 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// The default timing of docs/reference/settings.md.
+const (
+	lease   = 30 * time.Second
+	maxLate = time.Minute
+	margin  = 3 * time.Second // covers Jitter
+)
+
 // facts is what has happened in a life, as the handler and the steps saw it. A zero time means never.
 type facts struct {
 	isClaimOnly bool
+	maxRuns     int
 	job         core.Job // as it is deployed
 	edited      core.Job // as the next rollout deploys it
 	isMixed     bool     // a deploy is in progress, so instances have both versions
 	isForgotten bool
 
 	calls         []*call   // in the order of their starts
-	lastHandlerAt time.Time // when a call last started or ended
+	lastHandlerAt time.Time // when a handler of any job last started, or a call ended
+	slots         []*slot   // oldest first
+	slotsUntil    time.Time // the last minute that recordSlots has examined
 
-	dueAt       time.Time // the oldest slot since the last run that certainly should have run
-	maybeDueAt  time.Time // the oldest slot since the last run that possibly should have run
-	skippedAt   time.Time // the newest slot, if a running handler was in its way
-	triggeredAt time.Time // the oldest trigger since the last run
+	unserved  spans // no instance that was up had the job, capacity and a connection to the store
+	pauses    spans // of the job
+	allPauses spans // of all jobs
+	changes   spans // rollouts that changed the job's slots, and times in which the job was forgotten
 
-	pausedUntil       time.Time
-	allPausedUntil    time.Time
+	triggeredAt       time.Time // the oldest trigger since the last run
+	lastTriggeredAt   time.Time
 	changedAt         time.Time // when a rollout last changed the job's slots
 	deployedAt        time.Time // when a deploy last ended
 	hostedAt          time.Time // the last minute in which an instance had the job
@@ -37,10 +47,13 @@ type facts struct {
 // call is one call of the handler.
 type call struct {
 	core.Run
-	schedule   string // of the instance that made the call
+	in         *instance
+	schedule   core.Schedule // of the instance that made the call
 	start, end time.Time
 	result     result
+	unsent     result // the handler's result, while the instance waits for the store to send it
 	hasCrashed bool
+	stoppedAt  time.Time // when the operator stopped or closed the run
 }
 
 type result string
@@ -49,112 +62,170 @@ const (
 	running   result = "running"
 	success   result = "success"
 	failure   result = "failure"   // an error or a timeout
-	stopped   result = "stopped"   // by the operator
+	stopped   result = "stopped"   // or closed, by the operator
 	abandoned result = "abandoned" // by a crash or a shutdown, so the run has no holder
-	continued result = "continued" // abandoned, and then taken over by another call
+	continued result = "continued" // taken over by another call
+	doubtful  result = "doubtful"  // the store may have the handler's result, or count the run as crashed
 )
 
+// executing returns the time in which the handler ran.
+func (c *call) executing() span { return span{c.start, cmp.Or(c.end, forever)} }
+
+// wasCutOff reports whether the call's instance lacked the store in the given time, or so shortly before
+// that the instance may not have reconnected.
+func (c *call) wasCutOff(during span) bool {
+	return c.in.outages.touch(span{during.from.Add(-lease), during.until})
+}
+
+// hasEndedUnseen reports whether the store could not learn of the handler's end when it happened.
+func (c *call) hasEndedUnseen() bool {
+	return !c.end.IsZero() && (c.hasCrashed || c.wasCutOff(around(c.end, time.Millisecond)))
+}
+
+// possibleLease returns the longest time in which the call can have had a lease.
+func (c *call) possibleLease() span {
+	if c.hasEndedUnseen() {
+		return c.executing().extendedBy(lease)
+	}
+	return c.executing()
+}
+
+// isFirstOfSlot reports whether the call is the start of a slot by the schedule.
+func (c *call) isFirstOfSlot() bool { return c.Attempt == 1 && !c.Manual && c.Retry == 0 }
+
 func (f *facts) recordStart(c *call) {
+	isTakeover := false
 	for _, earlier := range f.calls {
-		isSameRun := earlier.Slot == c.Slot && earlier.Rerun == c.Rerun
-		if earlier.result == abandoned && isSameRun && earlier.Attempt == c.Attempt-1 {
+		isSameRun := earlier.Slot == c.Slot && earlier.Rerun == c.Rerun && earlier.Retry == c.Retry
+		hasResult := earlier.result == success || earlier.result == failure || earlier.result == stopped
+		if isSameRun && !hasResult && earlier.Attempt < c.Attempt {
 			earlier.result = continued
+			isTakeover = true
 		}
+		earlier.unsent = "" // the store may now reject that result
 	}
 
 	c.start = time.Now()
 	c.result = running
 	f.calls = append(f.calls, c)
 	f.lastHandlerAt = c.start
-
-	f.dueAt = time.Time{}
 	f.triggeredAt = time.Time{}
+	f.recordSlots(c.start)
 
-	// A re-run or a takeover of an older slot need not make up for a missed one.
-	isOlderTakeover := c.Attempt > 1 && c.ScheduledAt.Before(f.maybeDueAt)
-	if !c.Rerun && !isOlderTakeover {
-		f.maybeDueAt = time.Time{}
+	// The first call of a triggered run can be its attempt 2, so the number does not identify a takeover.
+	if !isTakeover && c.Retry == 0 {
+		f.recordNewRun(c)
 	}
 }
 
-func (f *facts) recordEnd(c *call, err error, hasCrashed bool) {
+func (f *facts) recordEnd(c *call, err error) {
 	c.end = time.Now()
-	c.hasCrashed = hasCrashed
+	c.hasCrashed = c.in.hasCrashed.Load()
 	f.lastHandlerAt = c.end
+	if c.result == continued {
+		return
+	}
 
 	switch {
-	case hasCrashed, errors.Is(err, core.ErrStopped):
+	case c.hasCrashed, err != nil && c.in.isStopping && c.stoppedAt.IsZero():
 		c.result = abandoned
-	case errors.Is(err, core.ErrLost):
+	case errors.Is(err, core.ErrLost), errors.Is(err, core.ErrStopped):
 		c.result = stopped
 	case err != nil:
 		c.result = failure
 	default:
 		c.result = success
 	}
+
+	// While a holder is cut off, an instance or the operator can end its run as crashed.
+	mayBeLost := c.wasCutOff(c.executing()) && (c != f.lastCall() || !c.stoppedAt.IsZero() || errors.Is(err, core.ErrLost))
+	switch {
+	case mayBeLost:
+		c.result = doubtful
+	case c.hasEndedUnseen() && !c.hasCrashed:
+		c.unsent = c.result
+		c.result = doubtful
+	}
 }
 
-// recordClosed records that the operator has stopped a run. If the run has a holder, recordEnd does that.
-func (f *facts) recordClosed(token store.Token) {
+// recordLateResults: "the instance keeps the result in memory and sends it when the store is back".
+func (f *facts) recordLateResults() {
+	c := f.lastCall()
+	if c == nil || c.unsent == "" {
+		return
+	}
+
+	isUp := !c.in.isStopping && !c.in.hasCrashed.Load()
+	hasOtherInstanceServed := f.unserved.leaveGap(c.in.outages[len(c.in.outages)-1], time.Second)
+	if isUp && !hasOtherInstanceServed && isOlder(c.in.outages.end(), lease) {
+		c.result = c.unsent
+		c.unsent = ""
+		f.lastHandlerAt = time.Now()
+	}
+}
+
+// recordStopped records that the operator has stopped the run with the token.
+func (f *facts) recordStopped(token store.Token, at time.Time) {
 	for _, c := range f.calls {
-		if c.result == abandoned && c.Token == token {
+		if c.Token != token {
+			continue
+		}
+
+		c.stoppedAt = at
+		c.unsent = ""
+		if c.result == abandoned {
 			c.result = stopped
-			f.dueAt = time.Time{}
 		}
 	}
 }
 
-// recordForgotten leaves maybeDueAt alone, because a slot that was missed before may count again
-// when the job returns.
+// recordClosed: "Closing ends everything for which the job needs attention", except for an overdue slot.
+func (f *facts) recordClosed() {
+	now := time.Now()
+	for _, c := range f.calls {
+		c.unsent = ""
+		switch {
+		case c.result == success || c.result == stopped || c.result == continued:
+		case c.result == running:
+			if c.wasCutOff(around(now, margin)) { // the run may look crashed
+				c.stoppedAt = now
+			}
+		case c.possibleLease().until.After(now): // the run may look alive
+			c.result = doubtful
+		default:
+			c.result = stopped
+			c.stoppedAt = now
+		}
+	}
+
+	for _, s := range f.slots {
+		if now.After(s.possibleUntil) {
+			s.closedAt = cmp.Or(s.closedAt, now)
+		}
+		s.mayBeClosed = s.mayBeClosed || now.After(s.owedUntil)
+	}
+}
+
 func (f *facts) recordForgotten() {
 	f.isForgotten = true
-	f.dueAt = time.Time{}
+	f.recordChange()
 }
 
 // recordRollout records that an instance gets the edited job, or that such an instance is rolled back.
 func (f *facts) recordRollout() {
 	now := time.Now()
-	f.isForgotten = false
-
-	// After a change, the slots of the other version need not count.
 	if !haveSameSlots(f.job, f.edited) {
-		f.dueAt = time.Time{}
-		f.skippedAt = time.Time{}
 		f.changedAt = now
+		f.recordChange()
 	}
+	if f.isForgotten {
+		f.recordChange()
+	}
+	f.isForgotten = false
 
 	// A one-off job that is deployed after its time may count as missed.
 	if schedule := f.edited.Schedule; schedule.Next(now).IsZero() {
-		f.maybeDueAt = cmp.Or(f.maybeDueAt, schedule.Prev(now))
-	}
-}
-
-// recordMinute records the slot at a full minute, if there is one, just before its run can start.
-func (f *facts) recordMinute(minute time.Time) {
-	isSlot := hasSlot(f.job, minute) || (f.isMixed && hasSlot(f.edited, minute))
-	if !isSlot {
-		return
-	}
-
-	// A one-off job is only delayed by a pause of all jobs, or by a run that is in its way.
-	recurs := !f.job.Schedule.Next(minute).IsZero()
-	isPaused := minute.Before(f.pausedUntil) || (recurs && minute.Before(f.allPausedUntil))
-
-	f.skippedAt = time.Time{}
-	switch {
-	case f.isForgotten:
-	case isPaused:
-		f.dueAt = time.Time{}
-	case recurs && f.isInTheWay(running, minute):
-		// During a change of schedule, the other version may not have this slot.
-		if !f.isMixed || haveSameSlots(f.job, f.edited) {
-			f.skippedAt = minute
-		}
-	case f.isMixed, f.isInTheWay(running, minute), f.isInTheWay(abandoned, minute):
-		f.maybeDueAt = cmp.Or(f.maybeDueAt, minute)
-	default:
-		f.dueAt = cmp.Or(f.dueAt, minute)
-		f.maybeDueAt = cmp.Or(f.maybeDueAt, minute)
+		f.recordPastOneOff(schedule.Prev(now))
 	}
 }
 
@@ -169,17 +240,6 @@ func (f *facts) recordHosting(isHosted bool) {
 	}
 }
 
-// isInTheWay reports whether a call with the given result may hold a lease that excludes the slot.
-func (f *facts) isInTheWay(r result, slot time.Time) bool {
-	if f.job.Timing.Overlap == core.OverlapAllow {
-		return false
-	}
-	return slices.ContainsFunc(f.calls, func(c *call) bool {
-		mayHoldLease := c.end.IsZero() || slot.Sub(c.end) < time.Minute
-		return c.result == r && mayHoldLease
-	})
-}
-
 // lastCall returns the call that started last, or nil.
 func (f *facts) lastCall() *call {
 	if len(f.calls) == 0 {
@@ -187,6 +247,10 @@ func (f *facts) lastCall() *call {
 	}
 	return f.calls[len(f.calls)-1]
 }
+
+func (f *facts) hasCall(matches func(*call) bool) bool { return slices.ContainsFunc(f.calls, matches) }
+
+func (f *facts) mayOverlap() bool { return f.isClaimOnly || f.job.Timing.Overlap == core.OverlapAllow }
 
 func hasSlot(job core.Job, t time.Time) bool {
 	isInWindow := !t.Before(job.Start) && (job.End.IsZero() || !t.After(job.End))

@@ -22,7 +22,8 @@ var beginnings = [][]string{
 	{"one-attempt", never, never},
 	{"history 1", "history 3", never, never, never, never},
 	{"catch-up 1h", "no-catch-up", never, never, never},
-	{"up", "up", "up, up"},
+	{"max-runs", never, never, never, never},
+	{"up, wait 1m", "up, wait 1m", "up, up, wait 1m"},
 	{"fail", "hang", never, never, never},
 }
 
@@ -36,6 +37,8 @@ var (
 		"fail", "fail", "fail", "succeed", "succeed", "hang", "die",
 		"crash", "down", "blackout", "deploy 1m", "remove", "remove, forget", "reload",
 		"trigger", "rerun", "stop", "pause 10m", "pause 1h", "pause-all 10m", "pause-all 1h", "resume",
+		"close", "close", "close-slot", "rerun-missed", "busy 4m", "busy 25m",
+		"store-down, wait 3m, store-up", "store-down, wait 25m, store-up",
 	}
 )
 
@@ -44,35 +47,93 @@ var (
 var endings = [][]string{
 	{"wait 20m", "wait 3m", never},
 	{"down", "blackout", "remove", "fail", "hang", "die", "succeed, deploy 1m"},
-	{"wait 200m"},
+	{"wait 201m"},
+}
+
+// A disturbed life is short. Most of its disturbances hit a run, and last past a slot.
+var (
+	disturbedBeginnings = [][]string{
+		{"every 5m", "every 10m", "every 10m", "every 20m", "every 20m", "every 20m", "once 12m"},
+		{"takes 20s", "takes 3m", "takes 3m", "takes 12m", "takes 25m"},
+		{"one-attempt", never, never, never},
+		{"overlap", never, never, never, never, never},
+		{"catch-up 15m", never, never},
+		{"retry 9m, fail", "retry 1h, fail", never, never, never, never},
+		{"grace 30s", never, never},
+		{"max-runs", never, never, never, never},
+		{"up", "up", "up, up"},
+	}
+	leadUps      = []string{"slot 10s", "slot 10s", "slot 100s", "slot 100s", "wait 4m", "slot -10s"}
+	disturbances = []string{
+		"down", "down", "down", "blackout", "blackout", "store-down", "store-down", "store-hangs",
+		"deploy 20s", "crash-one", "cut-one", "busy 8m",
+	}
+	delays = []string{
+		never, "wait 8s", "wait 100s", "wait 7m",
+		"slot -10s", "slot 10s", "slot 10s", "slot 100s", "slot 100s", "slot 4m", "slot 9m", "slot 0s, slot 2m",
+	}
+	complications = []string{never, never, never, never, never, never, "down", "takes 20s", "every 15m"}
+	repairs       = []string{"store-up, up", "store-up, ensure"}
+	operations    = []string{
+		never, never, "close", "close", "close, close", "close-slot", "stop",
+		"pause", "pause-all", "resume", "resume", "trigger", "rerun-missed",
+	}
+)
+
+// generator draws the steps of a life.
+type generator struct {
+	random *rand.Rand
+	steps  []string
+}
+
+// add adds one choice of each list.
+func (g *generator) add(lists ...[]string) {
+	for _, choices := range lists {
+		if choice := choices[g.random.IntN(len(choices))]; choice != never {
+			g.steps = append(g.steps, parseLife(choice)...)
+		}
+	}
 }
 
 // generateLife returns the steps of the seed's life, which is far more eventful than a real job's.
 func generateLife(seed uint64) []string {
-	random := rand.New(rand.NewPCG(seed, 0))
-	var steps []string
-	addOneOf := func(choices []string) {
-		if choice := choices[random.IntN(len(choices))]; choice != never {
-			steps = append(steps, parseLife(choice)...)
+	g := generator{random: rand.New(rand.NewPCG(seed, 0))}
+	if seed%2 == 0 {
+		g.addLongLife()
+	} else {
+		g.addDisturbedLife()
+	}
+	return g.steps
+}
+
+func (g *generator) addLongLife() {
+	g.add(beginnings...)
+	for range 2 + g.random.IntN(11) {
+		if g.random.IntN(4) == 0 {
+			g.add(waits, edits, rollouts)
+		} else {
+			g.add(waits, incidents)
 		}
+		g.add([]string{"wait 1m"})
+	}
+	g.add(endings...)
+}
+
+func (g *generator) addDisturbedLife() {
+	operator := operations
+	if g.random.IntN(3) == 0 {
+		operator = []string{never}
 	}
 
-	for _, choices := range beginnings {
-		addOneOf(choices)
-	}
-	for range 2 + random.IntN(11) {
-		addOneOf(waits)
-		if random.IntN(4) == 0 {
-			addOneOf(edits)
-			addOneOf(rollouts)
-		} else {
-			addOneOf(incidents)
+	g.add(disturbedBeginnings...)
+	for range 1 + g.random.IntN(3) {
+		g.add(leadUps, disturbances)
+		for range 1 + g.random.IntN(2) {
+			g.add(delays, complications, operator)
 		}
+		g.add(repairs, delays, operator)
 	}
-	for _, choices := range endings {
-		addOneOf(choices)
-	}
-	return steps
+	g.add([]string{"store-up, resume, ensure, slot 100s"})
 }
 
 func parseLife(text string) []string   { return strings.Split(text, ", ") }

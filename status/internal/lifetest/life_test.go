@@ -1,7 +1,6 @@
 package lifetest
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -13,8 +12,6 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/internal/jobs/operator"
-	"github.com/anarchon-go/anarchon/internal/jobs/overview"
 	"github.com/anarchon-go/anarchon/internal/stores/model"
 )
 
@@ -30,13 +27,17 @@ type life struct {
 	facts
 	outcome
 
-	random    *rand.Rand // draws the seeds of the instances
-	store     *model.Store
-	instances []*instance
-	previous  core.Schedule // the schedule before the last rollout
-	behaviour string        // of the handler: succeed, fail, hang or die
-	takes     time.Duration // how long the handler runs, unless it hangs
+	random      *rand.Rand // draws the seeds of the instances
+	store       *model.Store
+	isStoreDown bool
+	instances   []*instance
+	started     int           // how many instances have started
+	grace       time.Duration // of the instances
+	previous    core.Schedule // the schedule before the last rollout
+	behaviour   string        // of the handler: succeed, fail, hang or die
+	takes       time.Duration // how long the handler runs, unless it hangs
 
+	admin      *core.Scheduler // has no job, and serves the page
 	page       http.Handler
 	comparedAt time.Time
 	lastCauses map[view]cause // at comparedAt; empty after an action
@@ -44,13 +45,13 @@ type life struct {
 
 // outcome is the result of a life.
 type outcome struct {
-	played       []string        // the steps up to the disagreement
-	disagreement *disagreement   // the first that is not exempt, or nil
-	exempted     map[string]bool // the names of the exemptions that applied
-	trace        []string        // the steps, the handler's calls and the changes of the causes
+	played        []string            // the steps so far
+	disagreements map[string][]string // for each kind that is not exempt, the steps that first led to it
+	exempted      map[string]bool     // the names of the exemptions that applied
+	trace         []string            // the steps, the handler's calls and the changes of the views
 }
 
-// play plays the steps until the first disagreement. The seed fixes the jitter.
+// play plays the steps. The seed fixes the jitter.
 func play(t *testing.T, seed uint64, steps []string) outcome {
 	var result outcome
 	synctest.Test(t, func(t *testing.T) {
@@ -63,9 +64,12 @@ func play(t *testing.T, seed uint64, steps []string) outcome {
 			takes:      time.Second,
 			lastCauses: map[view]cause{},
 		}
+		l.disagreements = map[string][]string{}
 		l.exempted = map[string]bool{}
 		l.edited = core.Job{Name: jobName, Schedule: core.Every(time.Hour)}
 		l.previous = l.edited.Schedule
+		l.slotsUntil = time.Now().Truncate(time.Minute)
+		l.recordService()
 
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -73,39 +77,47 @@ func play(t *testing.T, seed uint64, steps []string) outcome {
 			l.played = append(l.played, step)
 			l.tracef("step: %s", step)
 			l.playStep(step)
-			if l.disagreement != nil {
-				break
-			}
 		}
+		l.compareJobPage()
+
 		result = l.outcome
+		l.changeFleet("blackout", 0)
 	})
 	return result
 }
 
-// playStep plays a step, which is a verb with an optional argument.
+// playStep plays a step, which is a verb with an optional argument. Most steps take no time.
 func (l *life) playStep(step string) {
 	verb, argument, _ := strings.Cut(step, " ")
 	d, _ := time.ParseDuration(argument) // 0 for the steps that have no duration
 
 	switch verb {
-	case "claim-only": // must precede the first instance
+	case "claim-only": // must precede the first instance, like the next two steps
 		l.store = model.New(model.Options{ClaimOnly: &model.ClaimOnly{}})
 		l.isClaimOnly = true
+	case "max-runs": // an instance runs one handler at a time
+		l.maxRuns = 1
+	case "grace":
+		l.grace = d
 	case "succeed", "fail", "hang", "die": // "die" crashes the handler's instance
 		l.behaviour = verb
 	case "takes":
 		l.takes = d
 	case "wait":
 		l.wait(d)
+	case "slot": // waits until d after the next slot; d may be negative
+		l.waitForSlot(d)
 	case "skip": // a wait without comparisons, which is cheap enough for days
 		for range d / time.Minute {
 			l.passMinute()
 		}
 		clear(l.lastCauses)
-	case "up", "deploy", "canary", "reload", "remove", "down", "crash", "blackout":
+	case "up", "ensure", "deploy", "canary", "reload", "remove", "down", "crash", "crash-one", "blackout", "busy":
 		l.act(func() { l.changeFleet(verb, d) })
-	case "trigger", "rerun", "stop", "pause", "pause-all", "resume", "forget":
-		if !l.isClaimOnly { // such a store has no operator control
+	case "store-down", "store-hangs", "cut-one", "store-up":
+		l.act(func() { l.changeNetwork(verb) })
+	case "trigger", "rerun", "rerun-missed", "stop", "close", "close-slot", "pause", "pause-all", "resume", "forget":
+		if !l.isClaimOnly && !l.isStoreDown && l.started > 0 { // a claim-only store has no operator control
 			l.act(func() { l.operate(verb, d) })
 		}
 	default:
@@ -153,74 +165,43 @@ func (l *life) editJob(verb, argument string, d time.Duration) {
 	}
 }
 
-// operate does what an operator does with the anarchon command. A refusal is part of the life.
-func (l *life) operate(verb string, d time.Duration) {
-	ctx := l.t.Context()
-	op := operator.Operator{Store: l.store, Who: "kim"}
-	now := time.Now()
-
-	var err error
-	switch verb {
-	case "trigger", "rerun":
-		request := operator.TriggerRequest{Job: jobName, Named: true}
-		if verb == "rerun" && len(l.calls) > 0 {
-			request.Rerun = l.calls[max(len(l.calls)-2, 0)].Slot
-		}
-		l.triggeredAt = cmp.Or(l.triggeredAt, now)
-		l.letRun(func() { _, _ = operator.Trigger(ctx, op, request, overview.TriggerSchedule) })
-
-	case "stop":
-		activity, err := operator.ReadActivity(ctx, l.store, jobName)
-		l.must(err)
-		l.letRun(func() { op.Stop(ctx, activity) })
-		for _, run := range activity.Runs {
-			l.recordClosed(run.Token)
-		}
-
-	case "pause":
-		l.letRun(func() { _, err = op.Pause(ctx, jobName, d) })
-		if err == nil {
-			l.pausedUntil = now.Add(d)
-		}
-
-	case "pause-all":
-		if now.Add(d).After(l.allPausedUntil) { // this pause is never shortened
-			l.letRun(func() { _, err = op.PauseAll(ctx, d, operator.PauseAllOptions{}) })
-			l.must(err)
-			l.allPausedUntil = now.Add(d)
-		}
-
-	case "resume":
-		l.letRun(func() {
-			_, _ = op.ResumeAll(ctx)
-			_, _ = op.Resume(ctx, jobName)
-		})
-		l.pausedUntil = now
-		l.allPausedUntil = now
-
-	case "forget":
-		if l.isHosted() {
-			return
-		}
-		l.letRun(func() { err = op.Forget(ctx, jobName) })
-		if err == nil {
-			l.recordForgotten()
-		}
-	}
-}
-
-// act performs an action, which may end a cause, and then waits a minute.
+// act performs an action, which may end a cause.
 func (l *life) act(action func()) {
 	clear(l.lastCauses)
 	action()
 	clear(l.lastCauses) // a deploy includes a wait
-	l.wait(time.Minute)
 }
 
-// wait lets d pass, and compares the views with the rules. That is most of a life's cost, so it
-// happens in each of the first ten minutes, and then in every seventh, which divides no schedule.
+// wait lets d pass. A wait of whole minutes ends in the middle of a minute.
 func (l *life) wait(d time.Duration) {
-	for minute := 1; minute <= int(d/time.Minute) && l.disagreement == nil; minute++ {
+	if d%time.Minute != 0 {
+		l.waitUntil(time.Now().Add(d))
+		return
+	}
+	l.passMinutes(int(d / time.Minute))
+}
+
+func (l *life) waitForSlot(offset time.Duration) {
+	if l.job.Schedule == nil {
+		return
+	}
+
+	next := l.job.Schedule.Next(time.Now().Add(max(-offset, 0)))
+	l.waitUntil(latest(next, time.Now()).Add(offset))
+}
+
+func (l *life) waitUntil(t time.Time) {
+	firstMiddle := time.Now().Truncate(time.Minute).Add(90 * time.Second)
+	if !t.Before(firstMiddle) {
+		l.passMinutes(1 + int(t.Sub(firstMiddle)/time.Minute))
+	}
+	l.sleep(time.Until(t))
+}
+
+// passMinutes lets n minutes pass, and compares the views with the rules. That is most of a life's cost,
+// so it happens in each of the first ten minutes, and then in every seventh, which divides no schedule.
+func (l *life) passMinutes(n int) {
+	for minute := 1; minute <= n; minute++ {
 		l.passMinute()
 		if minute <= 10 || minute%7 == 0 {
 			l.compareViews()
@@ -232,22 +213,25 @@ func (l *life) wait(d time.Duration) {
 // passMinute advances to the middle of the next minute. Slots are at full minutes, so by then a
 // slot's run has started.
 func (l *life) passMinute() {
-	minute := time.Now().Truncate(time.Minute).Add(time.Minute)
-	l.sleep(time.Until(minute) - time.Millisecond)
-	l.recordMinute(minute)
-	l.sleep(30*time.Second + time.Millisecond)
+	l.sleep(time.Until(time.Now().Truncate(time.Minute).Add(90 * time.Second)))
 	l.recordHosting(l.isHosted())
+	l.recordLateResults()
+	l.verifyProgress()
 }
 
 func (l *life) sleep(d time.Duration) { l.letRun(func() { time.Sleep(d) }) }
 
 // letRun calls f, which may block, while the handlers can run. It returns when all instances are idle.
 func (l *life) letRun(f func()) {
+	l.recordService()
 	l.mu.Unlock()
-	defer l.mu.Lock()
 	f()
 	synctest.Wait()
+	l.mu.Lock()
+	l.recordSlots(time.Now())
 }
+
+func clock(t time.Time) string { return t.UTC().Format("15:04") }
 
 func (l *life) tracef(format string, args ...any) {
 	l.trace = append(l.trace, time.Now().UTC().Format("15:04:05.000 ")+fmt.Sprintf(format, args...))

@@ -31,6 +31,22 @@ type expectation struct {
 	allowed  []cause
 }
 
+// expectFromOutside: "With MaxRuns, runs -check can wait that long too".
+func (f *facts) expectFromOutside() expectation {
+	if f.maxRuns > 0 {
+		return f.expect(f.longestCatchUp())
+	}
+	return f.expect(0)
+}
+
+// longestCatchUp returns how long the newest slot can wait before it is missed.
+func (f *facts) longestCatchUp() time.Duration {
+	if s := f.lastSlot(); s != nil {
+		return f.catchUp(s)
+	}
+	return max(f.job.Timing.CatchUp, 0)
+}
+
 // expect applies the rules. A view may wait for catchUp before it reports missed.
 func (f *facts) expect(catchUp time.Duration) expectation {
 	var e expectation
@@ -67,32 +83,72 @@ func (f *facts) isBlocked() bool {
 	if last == nil || last.result != running {
 		return false
 	}
-	return isOlder(last.start, time.Hour+time.Minute) && f.skippedAt.After(last.start)
+
+	s := f.lastSlot()
+	hasSkipped := s != nil && s.isSure && s.at.After(last.start) && f.circumstancesOf(s).isHeld && !f.circumstancesOf(s).mayBePaused
+	return hasSkipped && isOlder(last.start, time.Hour+time.Minute) && !last.wasCutOff(last.executing())
 }
 
 func (f *facts) mayBeBlocked() bool {
-	return slices.ContainsFunc(f.calls, func(c *call) bool { return c.result == running && isOlder(c.start, time.Hour) })
+	return f.hasCall(func(c *call) bool { return c.possibleLease().until.After(time.Now()) && isOlder(c.start, time.Hour) })
 }
 
-// isMissed: "For five minutes, a slot has not run, or a crashed or handed-over run has had no holder."
+// isMissed: "A slot is overdue or was missed, or a run has crashed or was handed over, and no instance has
+// acted for five minutes."
 func (f *facts) isMissed(delay time.Duration) bool {
-	// "After a week of missed slots, the job counts as removed".
-	if isOlder(f.maybeDueAt, 7*24*time.Hour) {
+	// "If a job has missed every slot for a week, runs -check assumes that you have removed the job".
+	if isOlder(f.possiblyMissedAt(), 7*24*time.Hour) {
 		return false
 	}
 
 	last := f.lastCall()
 	hasNoHolder := last != nil && last.result == abandoned && f.isOverdue(last.end, delay)
-	return hasNoHolder || f.isOverdue(f.dueAt, delay)
+	return hasNoHolder || f.isOverdue(f.missedAt(), delay)
+}
+
+// missedAt returns the oldest slot since the last run that certainly should have run, or the zero time. A
+// takeover or a retry is no new run, and stopping or closing a run leaves the later slots owed.
+func (f *facts) missedAt() time.Time { return f.missedAfter(time.Time{}) }
+
+// missedAfter is like missedAt for the slots after t.
+func (f *facts) missedAfter(t time.Time) time.Time {
+	for _, s := range f.slots {
+		if !s.at.After(t) || !f.isOwed(s) {
+			continue
+		}
+
+		// A slot that can still run is "due", and not overdue, while a run delays it.
+		delaysSlot := func(c *call) bool { return c.possibleLease().touches(span{s.at, s.possibleUntil}) }
+		if isOlder(s.possibleUntil, maxMissedDelay) || !f.hasCall(delaysSlot) {
+			return s.at
+		}
+	}
+	return time.Time{}
+}
+
+// possiblyMissedAt returns the oldest slot since the last run that possibly should have run, or the zero time.
+func (f *facts) possiblyMissedAt() time.Time {
+	for _, s := range f.slots {
+		isOpen := s.followedAt.IsZero() && s.closedAt.IsZero() && !s.wasForgotten
+		if isOpen && !f.circumstancesOf(s).isSkipped() {
+			return s.at
+		}
+	}
+	return time.Time{}
 }
 
 func (f *facts) mayBeMissed() bool {
 	// A crashed run counts from its last heartbeat, which is less than a minute before the crash.
-	hasNoHolder := func(c *call) bool { return c.result == abandoned && isOlder(c.end, minMissedDelay-time.Minute) }
+	const minAge = minMissedDelay - time.Minute
+	hasNoHolder := func(c *call) bool {
+		mayBeOpen := c.result == running || c.result == doubtful || c.result == abandoned
+		isLongCutOff := c.wasCutOff(c.executing()) && isOlder(c.start, minAge)
+		return mayBeOpen && (isOlder(c.end, minAge) || isLongCutOff && (c.result != running || c.wasCutOff(around(time.Now(), margin))))
+	}
 
 	// A triggered run can be handed over to instances that do not exist.
-	isTriggerUnheld := isOlder(f.triggeredAt, minMissedDelay-time.Minute)
-	return isOlder(f.maybeDueAt, minMissedDelay) || isTriggerUnheld || slices.ContainsFunc(f.calls, hasNoHolder)
+	isTriggerUnheld := isOlder(f.triggeredAt, minAge)
+	return isOlder(f.possiblyMissedAt(), minMissedDelay) || isTriggerUnheld || f.hasCall(hasNoHolder)
 }
 
 // resultOrders are the meanings of "newest", which differ if runs overlap or a slot is run again.
@@ -108,6 +164,11 @@ func (f *facts) evaluateResults(delay time.Duration) (isFailed, mayBeFailed bool
 	results := slices.DeleteFunc(slices.Clone(f.calls), func(c *call) bool {
 		return c.result == running || c.result == continued
 	})
+
+	// A run whose holder is cut off looks crashed.
+	if f.hasCall(func(c *call) bool { return c.result == running && c.wasCutOff(c.executing()) && c.in.outages.isOpen() }) {
+		return false, true
+	}
 
 	isFailed = true
 	for _, order := range resultOrders {
@@ -126,6 +187,8 @@ func (f *facts) endsInFailure(results []*call, delay time.Duration) (isCertain, 
 			return true, true
 		case success, stopped: // "A run that an operator stopped is no failure."
 			return false, isPossible
+		case doubtful:
+			return false, true
 		}
 
 		// The run is abandoned. The handler cannot see whether the store has closed it.
@@ -151,11 +214,25 @@ func (f *facts) isOverdue(t time.Time, delay time.Duration) bool {
 }
 
 // resumedAt returns when the last pause ends or has ended.
-func (f *facts) resumedAt() time.Time {
-	if f.pausedUntil.After(f.allPausedUntil) {
-		return f.pausedUntil
-	}
-	return f.allPausedUntil
+func (f *facts) resumedAt() time.Time { return latest(f.pauses.end(), f.allPauses.end()) }
+
+// isCloseNeeded reports whether the job certainly needs attention for something that close must end.
+func (f *facts) isCloseNeeded() bool {
+	required := f.expectFromOutside().required
+	s := f.findSlot(f.missedAt())
+	isOnlyOverdue := required == missed && s != nil && time.Now().Before(s.possibleUntil)
+	return (required == missed || required == failed) && !isOnlyOverdue && !f.mayRefuseClose()
 }
 
-func isOlder(t time.Time, age time.Duration) bool { return !t.IsZero() && time.Since(t) > age }
+// mayRefuseClose: close fails while "a retry is running" or "a manual run is requested".
+func (f *facts) mayRefuseClose() bool {
+	isRunning := func(c *call) bool { return (c.Retry > 0 || c.Manual) && c.possibleLease().until.After(time.Now()) }
+	return !f.triggeredAt.IsZero() || f.hasCall(isRunning)
+}
+
+// isOverdueSlot: "The slot is older than MaxLate, and no pause or run delays it."
+func (f *facts) isOverdueSlot(s *slot) bool {
+	now := time.Now()
+	isDelayed := now.Before(f.resumedAt()) || f.hasCall(func(c *call) bool { return c.possibleLease().until.After(now) })
+	return f.isOwed(s) && isOlder(s.at, maxLate+10*time.Second) && now.Before(s.owedUntil) && !isDelayed
+}
