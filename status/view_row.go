@@ -117,7 +117,7 @@ func (r *row) Labels() (labels []choice) {
 
 // searchText returns the lower-case text in which the search looks for words.
 func (r *row) searchText() string {
-	parts := []string{r.Name(), r.Schedule, r.LastRun().Holder, r.Last.Error, r.State, r.StateLabel()}
+	parts := []string{r.Name(), r.Schedule, instanceOf(r.LastHolder), r.LastRun().Holder, r.Last.Error, r.State, r.StateLabel()}
 	for _, label := range r.Labels() {
 		parts = append(parts, label.Text)
 	}

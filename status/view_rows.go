@@ -12,7 +12,7 @@ import (
 )
 
 // neededHistories returns the recent attempts of the jobs whose state does not show whether they need
-// attention; see [overview.Job.MayHideFailure].
+// attention; see [overview.Job.DependsOnHistory].
 func (h *handler) neededHistories(ctx context.Context, c *jobsCache) map[string][]store.Attempt {
 	refresh := c.result
 	if !refresh.desc.History {
@@ -23,7 +23,7 @@ func (h *handler) neededHistories(ctx context.Context, c *jobsCache) map[string]
 	now := refresh.asOf()
 	for _, cached := range c.jobs {
 		j := overview.Job{JobState: cached.JobState, Now: now, Namespace: refresh.namespace}
-		if j.MayHideFailure() {
+		if j.DependsOnHistory() {
 			jobs = append(jobs, new(j))
 		}
 	}

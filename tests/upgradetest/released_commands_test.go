@@ -57,18 +57,15 @@ func runOperatorScript(t *testing.T, command, instance *version) facts {
 	in.await("cancelled", "svc/long", 0)
 	sh.run("trigger svc/long")
 	in.await("started", "svc/long", deployed) // the slot of the first run precedes the deploy
-	if sh.try("stop shared other").code == 0 {
-		in.await("cancelled", "shared", 0)
-	}
+	sh.run("stop shared other")
+	in.await("cancelled", "shared", 0)
 
 	abandonRuns(t, client, "removed", "renamed")
 	sh.try("close svc/long") // the run is held
 	sh.try("stop removed")   // the run is not held
-	closed := []string{"removed"}
 	sh.run("close removed")
-	if sh.try("close renamed other").code == 0 {
-		closed = append(closed, "renamed")
-	}
+	sh.run("close renamed other")
+	closed := []string{"removed", "renamed"}
 	if left := must(client.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: closed}))(t).Runs; len(left) > 0 {
 		t.Errorf("after close, the unfinished runs are %+v; want none", left)
 	}

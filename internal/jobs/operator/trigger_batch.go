@@ -66,7 +66,7 @@ func (p *batchProgress) admit(req TriggerRequest, runs *JobRuns, n *control.Name
 		return SkippedRepeated
 	case isPaused && !req.Named:
 		return SkippedPaused
-	case open != nil, state.Last.ByHand && state.Last.StartedAt > viewedAt:
+	case open != nil, state.Last.ByHand && control.RanAt(state.Last) > viewedAt:
 		return SkippedRequested
 	case IsRetried(state, req.Rerun):
 		return SkippedRetried

@@ -37,7 +37,7 @@ func TestFailureAndRepeats(t *testing.T) {
 		last := c.attempts[0]
 		j := &Job{JobState: store.JobState{Job: "j", Granted: true, Newest: last.Slot, Last: last, Unfinished: last.Status == store.StatusRunning}}
 		var history []store.Attempt
-		if j.MayHideFailure() {
+		if j.DependsOnHistory() {
 			history = c.attempts
 		}
 

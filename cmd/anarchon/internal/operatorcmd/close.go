@@ -102,7 +102,7 @@ func (call *invocation) close(ctx context.Context, args, jobs []string, runs []s
 	}
 
 	named, findErr := call.findSlotsToClose(ctx, upTo, runs)
-	if call.closeUpTo != 0 && (len(named) == 0 || !named[0].EndsWith(call.closeUpTo)) {
+	if call.closeUpTo != 0 && (len(named) == 0 || !named[0].Includes(call.closeUpTo)) {
 		return cmp.Or(findErr, call.slotIsNotOpen(args[0], named))
 	}
 

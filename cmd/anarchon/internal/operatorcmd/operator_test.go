@@ -56,7 +56,7 @@ func TestTriggerOmitsNeedlessOverlapWarnings(t *testing.T) {
 			t.Errorf("bad slot: %v, %q; want an error and no warning", err, errs)
 		}
 
-		o.warnTriggerEffects("n", &operator.Inventory{Now: time.Now().UnixMilli(), States: map[string]store.JobState{"n": {Schedule: "0 14 * * * UTC"}}})
+		o.warnTriggerEffects(t.Context(), "n", &operator.Inventory{Now: time.Now().UnixMilli(), States: map[string]store.JobState{"n": {Schedule: "0 14 * * * UTC"}}})
 		if errs.Len() > 0 {
 			t.Errorf("distant slot: %q, want no warning", errs)
 		}
