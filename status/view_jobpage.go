@@ -34,7 +34,10 @@ func (h *handler) loadJob(r *http.Request, name string, local *core.JobStatus, r
 	job.local = local
 	lease := refresh.desc.Kind == store.KindLease
 	job = job.withHistory(snap.attempts, lease)
-	job.Holes = job.holes(snap.attempts, lease)
+	if err != nil { // the cached history may have been read for the list
+		depth = 2 * barsPerStrip
+	}
+	job.Holes = job.holes(snap.attempts, depth, lease)
 
 	isStored := job.Granted || job.Pause.From != 0 || job.Record.Definition != nil
 	absentFromStore := err == nil && refresh.desc.History && !isStored

@@ -92,7 +92,7 @@ func jsonOfList(p *page, refresh refreshResult, rows []*row, histories map[strin
 	jobs := make([]jobJSON, len(rows))
 	for i, r := range rows {
 		copied := *r // other requests share the row
-		copied.Holes = r.holes(histories[r.Name()], refresh.desc.Kind == store.KindLease)
+		copied.Holes = r.holes(histories[r.Name()], 2*barsPerStrip, refresh.desc.Kind == store.KindLease)
 		copied.LastSuccess = r.findLastSuccess(histories[r.Name()])
 		jobs[i] = jsonOfRow(&copied)
 	}

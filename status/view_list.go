@@ -260,7 +260,7 @@ func (p *page) addRows(h *handler, r *http.Request, shown []*row, refresh refres
 
 		var holes []overview.Hole
 		if r.State != overview.StateInactive {
-			holes = r.holes(past, d.Kind == store.KindLease)
+			holes = r.holes(past, 2*barsPerStrip, d.Kind == store.KindLease)
 		}
 		item.Strip = stripOf(overview.Slots(past, holes), &r.Job, r.SuccessfulReruns(past))
 		p.Rows = append(p.Rows, item)

@@ -131,9 +131,9 @@ func (r *row) searchText() string {
 }
 
 // holes returns the slots that did not run. If attempts does not reach the job's last run, because
-// the history was not read or is outdated, it returns only the slots since that run.
-func (r *row) holes(attempts []store.Attempt, lease bool) []overview.Hole {
-	limit := 2 * barsPerStrip // no page requests fewer attempts
+// the history was not read or is outdated, it returns only the slots since that run. limit is how many
+// attempts were requested.
+func (r *row) holes(attempts []store.Attempt, limit int, lease bool) []overview.Hole {
 	if len(attempts) == 0 || attempts[0].Slot < r.Newest {
 		attempts = r.LastAttempts()
 		limit = 0
