@@ -52,10 +52,15 @@ func (l *life) compareHistory() {
 }
 
 func (l *life) compareReasons(v view, job overview.JobJSON, attempts []store.Attempt) {
-	// A full history does not show the slots before its oldest run.
+	// A full history does not show the slots before the oldest run of which it has all attempts.
 	var since time.Time
 	if size := cmp.Or(l.job.Timing.HistorySize, historyLength); len(attempts) >= size {
-		since = store.Time(attempts[size-1].Slot)
+		since = time.Now()
+		for _, a := range attempts[:size] {
+			if a.Attempt == 1 {
+				since = store.Time(a.Slot)
+			}
+		}
 	}
 
 	for _, hole := range job.Holes {

@@ -37,6 +37,8 @@ type disagreement struct {
 	detail string
 }
 
+const nothingEnded = "nothing has ended that cause"
+
 // kind is the same for all disagreements that probably have the same explanation.
 func (d *disagreement) kind() string {
 	if d.what != "" {
@@ -93,7 +95,7 @@ func (l *life) compareWithRules(v view, got cause, e expectation) {
 	case got != none && !slices.Contains(e.allowed, got):
 		l.disagree(&disagreement{view: v, got: got, want: e.required, why: "the rule for " + string(got) + " does not hold"})
 	case got == none && last != none && !l.mayCauseHaveEnded(l.comparedAt):
-		l.disagree(&disagreement{view: v, got: got, want: last, why: "nothing has ended that cause"})
+		l.disagree(&disagreement{view: v, got: got, want: last, why: nothingEnded})
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/anarchon-go/anarchon/core"
 )
 
 // exemption is a rare case in which a view is known to be wrong. It excuses one disagreement at a
@@ -36,9 +38,24 @@ var exemptions = []exemption{
 		applies: isHistoryOfOtherVersion,
 	},
 	{
-		name:    "later slot paused",
-		example: "up, down, slot 9m, pause, slot 100s, resume, wait 10m",
-		applies: isLaterSlotPaused,
+		name:    "return after a deploy",
+		example: "every 20m, up, wait 11m, every 5m, canary 5m, blackout, slot 2m, up, wait 5m",
+		applies: isSlotBeforeRegistration,
+	},
+	{
+		name:    "only unfinished runs",
+		example: "every 1m, takes 12m, overlap, history 3, up, wait 9m, pause-all 10m, wait 1m, resume, wait 1m",
+		applies: isHistoryUnfinished,
+	},
+	{
+		name:    "schedule guessed from runs",
+		example: "every 47m, up, wait 5m, every 1h, reload, wait 66m, every 5m, deploy 6m",
+		applies: isScheduleGuessed,
+	},
+	{
+		name:    "slot before a takeover",
+		example: "every 47m, takes 3m, catch-up 1h, up, slot 10s, down, wait 20m, every 1h, up, wait 9m, deploy 1m",
+		applies: isSlotBeforeTakeover,
 	},
 	{
 		name:    "cached history",
@@ -48,10 +65,9 @@ var exemptions = []exemption{
 }
 
 // isFailurePushedOut: overlapping runs have pushed the newest result out of a short history. With a
-// history of one run, any running run does that. This is the only exemption that the manual mentions,
-// because the reader can raise HistorySize.
+// history of one run, any running run does that. The manual tells the reader to raise HistorySize.
 func isFailurePushedOut(l *life, d *disagreement) bool {
-	size := cmp.Or(l.job.Timing.HistorySize, 100)
+	size := cmp.Or(l.job.Timing.HistorySize, historyLength)
 	hidesFailure := !d.isBetweenViews && d.got == none && d.want == failed
 	if !hidesFailure || len(l.calls) <= size {
 		return false
@@ -66,8 +82,11 @@ func isFailurePushedOut(l *life, d *disagreement) bool {
 
 // isOtherVersionRegistered: the job lost its last instance just after a deploy that changed its
 // slots. The surviving version needs three minutes to register its schedule again, so missed may
-// follow the other version's.
+// follow the other version's. So may blocked, for those minutes.
 func isOtherVersionRegistered(l *life, d *disagreement) bool {
+	if d.want == blocked && !d.isBetweenViews { // the other version may lack the slot that was skipped
+		return l.changedAt.Equal(l.deployedAt) && !isOlder(l.deployedAt, registrationDelay)
+	}
 	if d.isBetweenViews || l.downAfterDeployAt.IsZero() {
 		return false
 	}
@@ -87,26 +106,60 @@ func isHistoryOfOtherVersion(l *life, d *disagreement) bool {
 		return false
 	}
 
-	const delay = 4 * time.Minute
 	wasChangedByDeploy := l.changedAt.Equal(l.deployedAt)
-	isRegistered := l.hostedAt.Sub(l.changedAt) > delay
-	wasDueBefore := d.shown == unlisted && d.slot.Before(l.changedAt.Add(delay))
+	isRegistered := l.hostedAt.Sub(l.changedAt) > registrationDelay
+	wasDueBefore := d.shown == unlisted && len(l.changes) > 1 && d.slot.Before(l.changedAt.Add(registrationDelay))
 	return (wasChangedByDeploy && !isRegistered && d.slot.After(l.changedAt)) || wasDueBefore
 }
 
-// isLaterSlotPaused: missed ends once a pause has skipped a later slot. The history still shows the missed slot.
-func isLaterSlotPaused(l *life, d *disagreement) bool {
-	if d.want != missed {
+// isSlotBeforeRegistration: for the same reason, the surviving version counts as a changed schedule when it
+// returns. The slots that passed in that outage are then neither caught up nor shown as missed.
+func isSlotBeforeRegistration(l *life, d *disagreement) bool {
+	isLost := d.what == owedButNotRun || d.shown == unlisted || d.shown == unknown
+	return isLost && d.slot.After(l.changedAt) && d.slot.Before(l.downAfterDeployAt.Add(time.Minute))
+}
+
+// isHistoryUnfinished: overlapping runs that have not ended fill the history. Any of them may be older than
+// runs that the store has dropped, so the history lists no slots between them.
+func isHistoryUnfinished(l *life, d *disagreement) bool {
+	size := cmp.Or(l.job.Timing.HistorySize, historyLength)
+	if d.shown != unlisted || !l.mayOverlap() || len(l.calls) < size {
 		return false
 	}
 
-	for _, s := range slices.Backward(l.slots) {
-		if l.circumstancesOf(s).mayBePaused {
-			isMissedSince := l.isOverdue(l.missedAfter(s.at), maxMissedDelay+l.longestCatchUp())
-			return s.followedAt.IsZero() && !isMissedSince
-		}
+	hasEndedBefore := func(c *call) bool {
+		return c.ScheduledAt.Before(d.slot) && c.result != running && c.result != abandoned
 	}
-	return false
+	return !slices.ContainsFunc(l.calls[len(l.calls)-size:], hasEndedBefore)
+}
+
+// isScheduleGuessed: while two versions replace each other's registration, two runs at consecutive slots of a
+// schedule count as proof that the job has had those slots ever since.
+func isScheduleGuessed(l *life, d *disagreement) bool {
+	if d.what != missedButNotDue || (isOlder(l.changedAt, registrationDelay) && !l.isMixed) {
+		return false
+	}
+
+	hasNextRun := func(c *call, schedule core.Schedule) bool {
+		next := l.findSlot(schedule.Next(c.ScheduledAt))
+		return next != nil && next.call != nil && next.at.Before(d.slot)
+	}
+	return l.hasCall(func(c *call) bool { return hasNextRun(c, l.job.Schedule) || hasNextRun(c, l.edited.Schedule) })
+}
+
+// isSlotBeforeTakeover: a takeover stores its own schedule, so that schedule no longer counts as changed. Its
+// last slot before the takeover is overdue for as long as CatchUp, and an instance that starts catches it up.
+func isSlotBeforeTakeover(l *life, d *disagreement) bool {
+	isAboutOverdue := d.got == missed || (d.want == missed && d.why == nothingEnded) || d.what == "started "+slotBeforeSchedule
+	if !isAboutOverdue || d.isBetweenViews {
+		return false
+	}
+
+	return l.hasCall(func(c *call) bool {
+		slot := c.schedule.Prev(c.start)
+		hasNewSchedule := c.Attempt > 1 && c.ScheduledAt.Before(slot) && slot.Before(l.changedAt)
+		return hasNewSchedule && l.job.Timing.CatchUp > 0 && !isOlder(slot, l.job.Timing.CatchUp+maxMissedDelay)
+	})
 }
 
 // isSlotBeforeRollback: the last run has the current schedule, although another schedule has applied
@@ -116,7 +169,12 @@ func isSlotBeforeRollback(l *life, d *disagreement) bool {
 	if d.what == missedButNotDue || d.what == "started "+slotBeforeSchedule {
 		return l.isBeforeRollback(d.slot)
 	}
-	return l.isMissedBeforeFirstNewSlot(d) && l.lastCall().schedule.String() == l.edited.Schedule.String()
+	if !l.isMissedBeforeFirstNewSlot(d) {
+		return false
+	}
+
+	last := l.lastCall()
+	return last.hasScheduleReturned || last.schedule.String() == l.edited.Schedule.String()
 }
 
 // isHistoryCached: an older run has ended since the newest run last started or ended. The page's
@@ -134,7 +192,7 @@ func isHistoryCached(l *life, d *disagreement) bool {
 // isBeforeRollback reports whether t is a slot by the schedule of an earlier run, and the job's slots have
 // changed since t.
 func (f *facts) isBeforeRollback(t time.Time) bool {
-	hadSlot := func(c *call) bool { return c.ScheduledAt.Before(t) && c.schedule.Prev(t).Equal(t) }
+	hadSlot := func(c *call) bool { return c.Attempt == 1 && c.ScheduledAt.Before(t) && c.schedule.Prev(t).Equal(t) }
 	return f.changedAt.After(t) && f.hasCall(hadSlot)
 }
 

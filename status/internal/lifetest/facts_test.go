@@ -17,6 +17,9 @@ const (
 	margin  = 3 * time.Second // covers Jitter
 )
 
+// registrationDelay is the time after a deploy in which the store may still have the other version's schedule.
+const registrationDelay = 4 * time.Minute
+
 // facts is what has happened in a life, as the handler and the steps saw it. A zero time means never.
 type facts struct {
 	isClaimOnly bool
@@ -54,6 +57,8 @@ type call struct {
 	unsent     result // the handler's result, while the instance waits for the store to send it
 	hasCrashed bool
 	stoppedAt  time.Time // when the operator stopped or closed the run
+
+	hasScheduleReturned bool // a later rollout has brought this call's schedule back
 }
 
 type result string
@@ -215,6 +220,9 @@ func (f *facts) recordForgotten() {
 func (f *facts) recordRollout() {
 	now := time.Now()
 	if !haveSameSlots(f.job, f.edited) {
+		if c := f.lastCall(); c != nil {
+			c.hasScheduleReturned = c.hasScheduleReturned || c.schedule.String() == f.edited.Schedule.String()
+		}
 		f.changedAt = now
 		f.recordChange()
 	}
@@ -229,13 +237,13 @@ func (f *facts) recordRollout() {
 	}
 }
 
-// recordHosting records whether an instance has the job in this minute.
+// recordHosting records whether an instance has the job and reaches the store in this minute.
 func (f *facts) recordHosting(isHosted bool) {
 	wasChangedByDeploy := !f.deployedAt.IsZero() && f.changedAt.Equal(f.deployedAt)
 	switch {
 	case isHosted:
 		f.hostedAt = time.Now()
-	case wasChangedByDeploy && f.hostedAt.Sub(f.deployedAt) < 4*time.Minute:
+	case wasChangedByDeploy && f.hostedAt.Sub(f.deployedAt) < registrationDelay:
 		f.downAfterDeployAt = time.Now()
 	}
 }

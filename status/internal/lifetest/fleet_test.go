@@ -19,6 +19,7 @@ import (
 // instance is one process of the service.
 type instance struct {
 	scheduler *core.Scheduler
+	startedAt time.Time
 	job       *core.Job // nil after the step "remove"
 	otherJob  string    // the name of the job that the step "busy" runs
 	handlers  int       // how many are running, of both jobs
@@ -245,7 +246,7 @@ func (l *life) startInstance(job *core.Job) *instance {
 	newSource := func() rand.Source { return &jitterSource{seed: seed} }
 	ctx, cancel := context.WithCancel(wait.WithSource(context.Background(), newSource))
 	l.started++
-	in := &instance{cancel: cancel, done: make(chan struct{}), otherJob: fmt.Sprint("other-", l.started)}
+	in := &instance{startedAt: time.Now(), cancel: cancel, done: make(chan struct{}), otherJob: fmt.Sprint("other-", l.started)}
 	in.alive, in.die = context.WithCancel(context.Background())
 
 	var err error

@@ -214,7 +214,7 @@ func (l *life) passMinutes(n int) {
 // slot's run has started.
 func (l *life) passMinute() {
 	l.sleep(time.Until(time.Now().Truncate(time.Minute).Add(90 * time.Second)))
-	l.recordHosting(l.isHosted())
+	l.recordHosting(l.isHosted() && !l.instances[0].isCutOff.Load())
 	l.recordLateResults()
 	l.verifyProgress()
 }

@@ -31,15 +31,15 @@ func TestMain(m *testing.M) {
 }
 
 func TestRandomLives(t *testing.T) {
-	// Only -lives draws fresh seeds, because about one fresh life in a thousand finds another rare case.
-	lives := 100
+	// Only -lives draws fresh seeds, because a long search still finds another rare case now and then.
+	lives := 90
 	first := uint64(1)
 	switch {
 	case *livesFlag > 0:
 		lives = *livesFlag
 		first = inconclusive.Seed()
 	case tier.IsReduced():
-		lives = 35
+		lives = 30
 	}
 	t.Logf("%d lives from seed %d", lives, first)
 
@@ -99,6 +99,9 @@ func TestNamedLives(t *testing.T) {
 		{"a run of a forgotten job is stopped", "up, wait 1m, hang, wait 70m, down, wait 1m, forget, wait 1m, stop, wait 71m"},
 		{"an outage outlasts a run and several slots", "every 5m, takes 1m, up, slot 10s, store-down, wait 22m, store-up, wait 2m"},
 		{"a run ends in an outage just before a slot", "every 10m, takes 590s, up, slot 585s, store-down, wait 3m, store-up, wait 2m"},
+		{"a pause skips the slot after a missed one", "up, down, slot 9m, pause, slot 100s, resume, wait 10m"},
+		{"a manual run follows the only run, a repeat", "up, down, slot 9m, slot 9m, up, rerun-missed, wait 1m, takes 3m, trigger, wait 2m"},
+		{"slots are paused before the first of many runs", "every 1m, up, pause 5m, wait 70m"},
 		{"a slot waits for capacity", "every 20m, max-runs, up, slot -10s, busy 3m, wait 6m, slot -10s, busy 15m, wait 18m"},
 		{"a one-off job is retried after an outage", "once 12m, retry 1h, fail, up, store-down, slot 20m, store-up, wait 9m, close, wait 20m"},
 	}

@@ -18,7 +18,11 @@ const (
 	chance = 15 * time.Second
 )
 
-const slotBeforeSchedule = "a slot from before its schedule"
+// These disagreements have exemptions.
+const (
+	slotBeforeSchedule = "a slot from before its schedule"
+	owedButNotRun      = "did not run an owed slot"
+)
 
 // verifyStart reports a call that has just started although it must not.
 func (l *life) verifyStart(c *call) {
@@ -64,12 +68,15 @@ func (f *facts) forbidSlot(c *call) string {
 		return slotBeforeSchedule
 	}
 
+	// An instance that was up when the slot was closed can still start it "within about a minute".
+	mayMissClosure := c.in.startedAt.Before(s.closedAt) && !isOlder(s.closedAt, time.Minute+chance)
+
 	switch circumstances := f.circumstancesOf(s); {
 	case circumstances.isPaused:
 		return "a paused slot"
 	case circumstances.isHeld:
 		return "an overlapped slot"
-	case !s.closedAt.IsZero() && s.isSure:
+	case !s.closedAt.IsZero() && s.isSure && !mayMissClosure:
 		return "a closed slot"
 	case s.isSure && c.start.After(s.possibleUntil):
 		return "a slot that is too old"
@@ -116,7 +123,7 @@ func (f *facts) forbidRetry(c *call) string {
 func (l *life) verifyProgress() {
 	for _, s := range l.slots[max(len(l.slots)-2, 0):] {
 		if l.isOwed(s) && l.hadChance(span{s.at, s.owedUntil}) {
-			l.disagree(&disagreement{view: fleet, what: "did not run an owed slot", slot: s.at})
+			l.disagree(&disagreement{view: fleet, what: owedButNotRun, slot: s.at})
 		}
 	}
 
@@ -165,13 +172,19 @@ func (f *facts) hadChance(window span) bool {
 
 	obstacles := slices.Concat(f.unserved.extendedBy(recovery), f.pauses.extendedBy(pauseDelay), f.allPauses.extendedBy(pauseDelay))
 	for _, c := range f.calls {
-		// A takeover is no obstacle, because a crashed run ends "if a newer slot can run instead".
-		isLaterTakeover := c.Attempt > 1 && c.start.After(window.from.Add(margin))
+		// A takeover is no obstacle, because a crashed run ends "if a newer slot can run instead". No slot
+		// can during a pause, which does not hold back a manual run.
+		isLaterTakeover := c.Attempt > 1 && c.start.After(window.from.Add(margin)) && !f.mayBePausedAt(c.start)
 		if held := c.possibleLease(); !isLaterTakeover && !f.mayOverlap() && held.touches(window) {
 			obstacles = append(obstacles, held.extendedBy(chance))
 		}
 	}
 	return obstacles.leaveGap(window, chance)
+}
+
+func (f *facts) mayBePausedAt(t time.Time) bool {
+	justBefore := span{t.Add(-pauseDelay), t}
+	return f.pauses.touch(justBefore) || f.allPauses.touch(justBefore)
 }
 
 // reason is why a slot did not run, in the words of "States of slots and runs" in monitoring.md.

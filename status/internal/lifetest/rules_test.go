@@ -108,18 +108,26 @@ func (f *facts) isMissed(delay time.Duration) bool {
 
 // missedAt returns the oldest slot since the last run that certainly should have run, or the zero time. A
 // takeover or a retry is no new run, and stopping or closing a run leaves the later slots owed.
-func (f *facts) missedAt() time.Time { return f.missedAfter(time.Time{}) }
-
-// missedAfter is like missedAt for the slots after t.
-func (f *facts) missedAfter(t time.Time) time.Time {
+func (f *facts) missedAt() time.Time {
+	pausedAt := f.lastPausedSlot() // missed ends when "a pause skips a later slot"
 	for _, s := range f.slots {
-		if !s.at.After(t) || !f.isOwed(s) {
+		if !s.at.After(pausedAt) || !f.isOwed(s) {
 			continue
 		}
 
 		// A slot that can still run is "due", and not overdue, while a run delays it.
 		delaysSlot := func(c *call) bool { return c.possibleLease().touches(span{s.at, s.possibleUntil}) }
 		if isOlder(s.possibleUntil, maxMissedDelay) || !f.hasCall(delaysSlot) {
+			return s.at
+		}
+	}
+	return time.Time{}
+}
+
+// lastPausedSlot returns the newest slot that a pause may have skipped, or the zero time.
+func (f *facts) lastPausedSlot() time.Time {
+	for _, s := range slices.Backward(f.slots) {
+		if f.circumstancesOf(s).mayBePaused {
 			return s.at
 		}
 	}
@@ -143,7 +151,8 @@ func (f *facts) mayBeMissed() bool {
 	hasNoHolder := func(c *call) bool {
 		mayBeOpen := c.result == running || c.result == doubtful || c.result == abandoned
 		isLongCutOff := c.wasCutOff(c.executing()) && isOlder(c.start, minAge)
-		return mayBeOpen && (isOlder(c.end, minAge) || isLongCutOff && (c.result != running || c.wasCutOff(around(time.Now(), margin))))
+		mayHaveRenewed := c.result == running && !c.wasCutOff(around(time.Now(), margin))
+		return mayBeOpen && (isOlder(c.end, minAge) || (isLongCutOff && !mayHaveRenewed))
 	}
 
 	// A triggered run can be handed over to instances that do not exist.
@@ -202,10 +211,10 @@ func (f *facts) endsInFailure(results []*call, delay time.Duration) (isCertain, 
 }
 
 // mayCauseHaveEnded reports whether something that can end a cause has happened since about t. In the
-// column "Ends when", only a run or an action does, so a cause never ends merely because time passes.
+// column "Ends when", only a run, an action or a paused slot does, so a cause never ends merely because time passes.
 func (f *facts) mayCauseHaveEnded(t time.Time) bool {
-	isRollingOut := f.isMixed || t.Sub(f.changedAt) <= 4*time.Minute
-	return isRollingOut || t.Sub(f.lastHandlerAt) <= time.Minute
+	isRollingOut := f.isMixed || t.Sub(f.changedAt) <= registrationDelay
+	return isRollingOut || t.Sub(f.lastHandlerAt) <= time.Minute || t.Sub(f.lastPausedSlot()) <= 2*time.Minute
 }
 
 // isOverdue reports whether the delay has passed both since t and since the last pause.
@@ -227,7 +236,9 @@ func (f *facts) isCloseNeeded() bool {
 // mayRefuseClose: close fails while "a retry is running" or "a manual run is requested".
 func (f *facts) mayRefuseClose() bool {
 	isRunning := func(c *call) bool { return (c.Retry > 0 || c.Manual) && c.possibleLease().until.After(time.Now()) }
-	return !f.triggeredAt.IsZero() || f.hasCall(isRunning)
+	servesTrigger := func(c *call) bool { return c.Manual && c.Attempt == 1 && !c.start.Before(f.lastTriggeredAt) }
+	mayBeRequested := !f.lastTriggeredAt.IsZero() && !f.hasCall(servesTrigger)
+	return mayBeRequested || f.hasCall(isRunning)
 }
 
 // isOverdueSlot: "The slot is older than MaxLate, and no pause or run delays it."
