@@ -102,6 +102,7 @@ func TestNamedLives(t *testing.T) {
 		{"a pause skips the slot after a missed one", "up, down, slot 9m, pause, slot 100s, resume, wait 10m"},
 		{"a manual run follows the only run, a repeat", "up, down, slot 9m, slot 9m, up, rerun-missed, wait 1m, takes 3m, trigger, wait 2m"},
 		{"slots are paused before the first of many runs", "every 1m, up, pause 5m, wait 70m"},
+		{"a run is stopped while its holder is cut off", "takes 25m, up, slot 100s, cut-one, stop, wait 100s"},
 		{"a slot waits for capacity", "every 20m, max-runs, up, slot -10s, busy 3m, wait 6m, slot -10s, busy 15m, wait 18m"},
 		{"a one-off job is retried after an outage", "once 12m, retry 1h, fail, up, store-down, slot 20m, store-up, wait 9m, close, wait 20m"},
 	}

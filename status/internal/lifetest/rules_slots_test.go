@@ -257,7 +257,9 @@ func (f *facts) isInLastLease(s *slot) bool {
 func (c *call) allowedDuration() (shortest, longest time.Duration, isRequired bool) {
 	took := cmp.Or(c.end, time.Now()).Sub(c.start)
 	if c.hasEndedUnseen() || c.wasCutOff(c.executing()) {
-		return took - lease, took + lease + margin, false
+		// Stop ends the run in the store if the holder does not respond, and the handler continues.
+		untilStopped := cmp.Or(c.stoppedAt, forever).Sub(c.start)
+		return min(took-lease, untilStopped), took + lease + margin, false
 	}
 	return took - margin, took + margin, c.result == success || c.result == failure
 }
