@@ -53,11 +53,6 @@ var exemptions = []exemption{
 		applies: isScheduleGuessed,
 	},
 	{
-		name:    "slot before a takeover",
-		example: "every 47m, takes 3m, catch-up 1h, up, slot 10s, down, wait 20m, every 1h, up, wait 9m, deploy 1m",
-		applies: isSlotBeforeTakeover,
-	},
-	{
 		name:    "cached history",
 		example: "every 20m, timeout 30m, overlap, hang, up, wait 70m",
 		applies: isHistoryCached,
@@ -145,21 +140,6 @@ func isScheduleGuessed(l *life, d *disagreement) bool {
 		return next != nil && next.call != nil && next.at.Before(d.slot)
 	}
 	return l.hasCall(func(c *call) bool { return hasNextRun(c, l.job.Schedule) || hasNextRun(c, l.edited.Schedule) })
-}
-
-// isSlotBeforeTakeover: a takeover stores its own schedule, so that schedule no longer counts as changed. Its
-// last slot before the takeover is overdue for as long as CatchUp, and an instance that starts catches it up.
-func isSlotBeforeTakeover(l *life, d *disagreement) bool {
-	isAboutOverdue := d.got == missed || (d.want == missed && d.why == nothingEnded) || d.what == "started "+slotBeforeSchedule
-	if !isAboutOverdue || d.isBetweenViews {
-		return false
-	}
-
-	return l.hasCall(func(c *call) bool {
-		slot := c.schedule.Prev(c.start)
-		hasNewSchedule := c.Attempt > 1 && c.ScheduledAt.Before(slot) && slot.Before(l.changedAt)
-		return hasNewSchedule && l.job.Timing.CatchUp > 0 && !isOlder(slot, l.job.Timing.CatchUp+maxMissedDelay)
-	})
 }
 
 // isSlotBeforeRollback: the last run has the current schedule, although another schedule has applied

@@ -95,6 +95,7 @@ func TestNamedLives(t *testing.T) {
 		{"an overdue slot is closed before its alert", "every 5m, takes 3m, up, slot 10s, blackout, slot 2m, close, close-slot, up, wait 2m"},
 		{"close is repeated", "every 3h, catch-up 2h, fail, up, slot 100s, down, slot 30m, close, close, up, wait 3m"},
 		{"a takeover has a new schedule", "every 24h, takes 3m, up, slot 10s, down, every 6h, wait 8h, up, wait 5m"},
+		{"a takeover has a new schedule, whose last slot is within CatchUp", "every 47m, takes 3m, catch-up 1h, up, slot 10s, down, wait 20m, every 1h, up, wait 9m, deploy 1m"},
 		{"a run of the old schedule is stopped", "every 1m, takes 12m, up, wait 1m, pause 1h, wait 1m, every 20m, deploy 1m, wait 10m, stop, wait 1m, resume, wait 16m"},
 		{"a run of a forgotten job is stopped", "up, wait 1m, hang, wait 70m, down, wait 1m, forget, wait 1m, stop, wait 71m"},
 		{"an outage outlasts a run and several slots", "every 5m, takes 1m, up, slot 10s, store-down, wait 22m, store-up, wait 2m"},
