@@ -57,6 +57,17 @@ func TestCheck(t *testing.T) {
 	}
 }
 
+func TestCheckMentionsStoreOnlyIfItWasNamed(t *testing.T) {
+	report := overview.Report{Jobs: 1, Findings: []overview.Finding{{Job: "a", Cause: overview.Failed, Slot: 1, NeedsRerun: true}}}
+	for sameStore, want := range map[string]string{"": "add -why to:", ", add your -store to": "add -why and the same store to:"} {
+		var out strings.Builder
+		_ = runsOptions{loc: time.UTC, sameStore: sameStore}.printCheck(&out, &out, report)
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("with the clause %q, the output is %q, want %q", sameStore, &out, want)
+		}
+	}
+}
+
 func TestCheckJSON(t *testing.T) {
 	report := overview.Report{Jobs: 3, Findings: []overview.Finding{
 		{Job: "a", Cause: overview.Failed, Slot: cmdtest.At(t, "1 03:00"), Instance: "host", Detail: "x"}, {Job: "b", Detail: "y", Unchecked: true},
