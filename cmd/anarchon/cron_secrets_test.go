@@ -14,11 +14,11 @@ import (
 func TestCronKeepsOutputFromBystanders(t *testing.T) {
 	t.Parallel()
 	dir := cronDir(t, `{name: job, schedule: every 1s, command: "sh script"}`)
-	cmdtest.WriteFile(t, filepath.Join(dir, "script"), "set -x; true t0ken; cat no-such-input")
+	cmdtest.WriteFile(t, filepath.Join(dir, "script"), "PS4='+script:1: '; set -x; true t0ken; KEY='BEGIN\nt0ken\nEND'; cat no-such-input")
 	p := startCronProcess(t, dir, nil, "-listen", "0", "-on-failure", "{ env; cat; } >>report; echo >>hooks")
 	p.awaitLines("hooks", 1)
 
-	if !strings.Contains(p.Stderr(), "+ true t0ken") {
+	if !strings.Contains(p.Stderr(), "+script:1: true t0ken") {
 		t.Errorf("the log lacks the trace:\n%s", p.Stderr())
 	}
 	for place, text := range map[string]string{"the history": p.operate("runs", "job", "-json"), "the hook's input": p.read("report")} {

@@ -25,6 +25,11 @@ var (
 	word = regexp.MustCompile(`^(?:[A-Za-z][a-z]{0,11}|[A-Z]{1,12})$`)
 )
 
+// IsSecretName reports whether a variable with this name, such as DB_PASSWORD, is assumed to hold a secret.
+func IsSecretName(name string) bool {
+	return secretName.MatchString(name) && !harmlessName.MatchString(name)
+}
+
 // IsWord reports whether a text may contain secret for another reason, as it may contain postgres or
 // guest. A mask in such a place would reveal the secret, as in /var/run/[secret]ql.
 func IsWord(secret string) bool { return word.MatchString(secret) }
@@ -75,7 +80,7 @@ func secretsOf(name, value string) []string {
 		secrets = append(secrets, password, decoded)
 	}
 
-	if secretName.MatchString(name) && !harmlessName.MatchString(name) && !path.MatchString(value) {
+	if IsSecretName(name) && !path.MatchString(value) {
 		for line := range strings.Lines(value) {
 			secrets = append(secrets, strings.TrimSpace(line))
 		}
