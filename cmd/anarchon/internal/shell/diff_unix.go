@@ -61,5 +61,10 @@ func skipHunk(text []byte) (rest []byte, isComplete bool) {
 		}
 		_, rest, _ = bytes.Cut(rest, []byte("\n"))
 	}
+
+	// If a trace follows, earlier traces may have taken the place of missing lines.
+	if bytes.HasPrefix(rest, []byte("+")) && hasPrefix(rest) {
+		return text, false
+	}
 	return rest, true
 }
