@@ -27,6 +27,7 @@ var linearChecks = []kit.Check{{
 		"the calls are linearizable, so some order of them explains every response, " +
 		"and a job's tokens increase if the backend declares fencing",
 	Causes: "a step is not atomic, for example a read before the lock or a write after it; " +
+		"a write does not raise the version; a failed condition is not followed by a new read of the job and the clock; " +
 		"see the listed calls and the attached files",
 	Limit: linearLimit,
 	Do:    func(r *kit.Run) { linearCheck(r, 0) },

@@ -22,7 +22,7 @@ func grantedTwice(ops []*Op) string {
 		k := o.grant()
 		if winner := winners[k]; winner != nil && winner.Claim.ID != o.Claim.ID {
 			return fmt.Sprintf("the read and the write are not atomic: attempt %d of a run was granted to %s and to %s; "+
-				"read after the lock is taken, and write before it is released",
+				"read after the lock is taken and write before it is released, or write only if the job is unchanged",
 				k.attempt, winner.Claim.Instance, o.Claim.Instance)
 		}
 		winners[k] = o
@@ -116,7 +116,7 @@ func nowPrecedesGrant(ops []*Op) string {
 		for _, winner := range ops {
 			isFirstGrant := winner.won() && winner.Claimed.Left == winner.Claim.Lease // a repeat has less left
 			if isFirstGrant && winner.Claimed.Now-nowTolerance > o.Claimed.Now && o.showsGrant(winner.Claim) {
-				return fmt.Sprintf("the clock is read before the lock is taken, or it is not the store's: "+
+				return fmt.Sprintf("the clock is read before the lock is taken or the job is read, or it is not the store's: "+
 					"an answer with time %s reports an attempt that was granted at %s",
 					slotText(o.Claimed.Now), slotText(winner.Claimed.Now))
 			}

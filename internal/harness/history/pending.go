@@ -91,7 +91,10 @@ func (l *leaseChecker) effects(s leaseState, n int, o *Op) (after []leaseState) 
 			if slot, _ := pending.Slot(); !handedOver(s.job, slot) {
 				continue
 			}
-			effect.At = max(answeredAt, s.now)
+			effect.At = s.now // o may be a refusal whose Now is later than that of the next write
+			if l.order == allInOrder || !l.rising {
+				effect.At = max(answeredAt, s.now)
+			}
 		}
 
 		// A heartbeat's candidate time is only a lower bound, so move it to the earliest possible time.

@@ -170,6 +170,10 @@ func (t *traces) heartbeat(o *Op) []Effect {
 		}
 	}
 
+	// addShownRenewal adds the renewal for a response that names the attempt. Its Now can be long after
+	// the attempt's end, if the finish was slow to commit.
+	addShownRenewal := func(end int64) { effects = append(effects, Effect{At: end - lease, Token: 0}) }
+
 	for _, a := range t.attempts { // also covers unanswered claims
 		addRenewal(a.StartedAt, a.StartedAt+1)
 		addRenewal(a.EndedAt, a.EndedAt+1)
@@ -181,13 +185,16 @@ func (t *traces) heartbeat(o *Op) []Effect {
 		case now == 0:
 		case other.Claim != nil:
 			addRenewal(now, now+1)
-			if other.Claim.Slot == attempt.Slot || other.Claimed.Slot == attempt.Slot {
-				addRenewal(now, now+other.Claimed.Left.Milliseconds())
+			end := now + other.Claimed.Left.Milliseconds()
+			if other.showsLease(attempt) {
+				addShownRenewal(end)
+			} else if other.Claim.Slot == attempt.Slot || other.Claimed.Slot == attempt.Slot {
+				addRenewal(now, end)
 			}
 		case other.Unfinished != nil:
 			for _, u := range other.Listed.Runs {
 				if u.Token == attempt.Token {
-					addRenewal(now, now+u.Left.Milliseconds())
+					addShownRenewal(now + u.Left.Milliseconds())
 				}
 			}
 		}
@@ -197,6 +204,17 @@ func (t *traces) heartbeat(o *Op) []Effect {
 		effects = slices.DeleteFunc(effects, func(e Effect) bool { return e.At > attempt.EndedAt })
 	}
 	return t.possible(o, effects)
+}
+
+// showsLease reports whether the response to a claim names a as the holder of a lease.
+func (o *Op) showsLease(a store.Attempt) bool {
+	switch o.Claimed.Verdict {
+	case store.VerdictWon, store.VerdictRunning:
+		return o.Claim.Slot == a.Slot && o.Claimed.Attempt == a.Attempt
+	case store.VerdictOverlap:
+		return o.Claimed.Slot == a.Slot && o.Claimed.Holder == a.Instance
+	}
+	return false
 }
 
 // possible sorts the effects, and drops duplicates and those that precede the call.
