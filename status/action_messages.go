@@ -42,8 +42,8 @@ var doneMessages = map[string]string{
 	"stop":              "Stopped. The handler's context is cancelled, and the run is not taken over.",
 	doneStopAndWithdraw: "Stopped. The handler's context is cancelled, and the waiting request for a manual run was withdrawn.",
 	doneStopRunsOnly:    "The run was stopped. A waiting request for a manual run may remain, because the requests could not be read.",
-	doneStopDirectly: "Stopped. The run was ended in the store without a confirmation from its holder, " +
-		"so the handler may continue until the holder's next heartbeat.",
+	doneStopDirectly: "Stopped. The run was ended in the store without a confirmation from its holder. " +
+		"If the handler is still running, it may continue until the holder's next heartbeat.",
 }
 
 // notApplied is the error of a read that failed before an action changed anything. It matches

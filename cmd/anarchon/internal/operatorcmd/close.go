@@ -150,7 +150,7 @@ func (call *invocation) closeConfirmed(ctx context.Context, found []jobToClose, 
 
 	for _, j := range found {
 		err := error(overview.ErrClosingOutdated)
-		if j.HasSlots() && !keepsRun[j.job.Job] {
+		if j.HasSlots() && j.Reaches(upTo[j.job.Job]) && !keepsRun[j.job.Job] {
 			err = call.closeSlots(ctx, j)
 		} else if c := j.job.Record.Closures.Find(upTo[j.job.Job], 0); c != nil {
 			err = call.control().ConfirmClosure(c)
@@ -236,7 +236,9 @@ func (call *invocation) slotIsNotOpen(job string, named []jobToClose) error {
 		if c := j.job.Record.Closures.Find(call.closeUpTo, 0); c != nil {
 			return alreadyClosed(job, c)
 		}
-		if note := call.overdueNote(j); note != "" {
+		if w := j.job.Waiting; w != nil && w.Slot == call.closeUpTo {
+			text = "the slot is due, but not older than the job's MaxLate yet; close it once it is, and pause the job until then"
+		} else if note := call.overdueNote(j); note != "" {
 			text += "; " + note
 		}
 	}
@@ -251,7 +253,7 @@ func (call *invocation) overdueNote(j jobToClose) string {
 	}
 
 	command := output.CloseSlotCommand(string(call.namespace), j.job.Job, slot)
-	return fmt.Sprintf("the overdue slot %s %s; to prevent that%s: %s", output.FormatTime(slot, call.loc), overview.OverdueStaysOpen, call.sameStore, command)
+	return fmt.Sprintf("the overdue slot %s %s; to prevent that%s:\n\t%s", output.FormatTime(slot, call.loc), overview.OverdueStaysOpen, call.sameStore, command)
 }
 
 // closeSlots closes the slots of one job, and prints that.

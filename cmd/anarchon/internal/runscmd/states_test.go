@@ -73,11 +73,11 @@ func TestWordsOfFindings(t *testing.T) {
 			if want := "mail: " + c.word + ", slot "; !strings.HasPrefix(line.String(), want) {
 				t.Errorf("-check printed %q, want the prefix %q", &line, want)
 			}
-			advice := `"anarchon close"`
+			printed, advice := line.String(), `"anarchon close"`
 			if c.word == "overdue" {
-				advice = `"anarchon close -slot 2027-03-02T03:00:00Z"`
+				printed, advice = errs.String(), "\n  anarchon close -slot 2027-03-02T03:00:00Z mail\n"
 			}
-			if got := strings.Contains(line.String(), advice); got != c.namesClose {
+			if got := strings.Contains(printed, advice); got != c.namesClose {
 				t.Errorf("-check names close: %t, want %t: %s", got, c.namesClose, &line)
 			}
 			if want := `"cause":"` + c.cause + `"`; !strings.Contains(asJSON.String(), want) {
