@@ -62,7 +62,7 @@ var conditionalMutants = []mutantSpec{
 		description: "a finish does not raise the job's version, so a concurrent write reopens the attempt",
 		kinds:       lease,
 		breaks:      "R-FINISH-1",
-		check:       "linear/shared",
+		check:       "pause/runners",
 		mutate:      conditionalWrites(slowStep, conditionalBugs{keepsVersion: is[store.FinishRequest]}),
 	},
 	{
@@ -70,7 +70,7 @@ var conditionalMutants = []mutantSpec{
 		description: "a claim whose condition fails returns running, although the other write may concern another run",
 		kinds:       lease,
 		breaks:      "R-CLAIM-1",
-		check:       "linear/shared",
+		check:       "overlap/slots-at-once",
 		mutate:      conditionalWrites(slowStep, conditionalBugs{conflictIsRefusal: is[store.ClaimRequest]}),
 	},
 	{
@@ -78,7 +78,7 @@ var conditionalMutants = []mutantSpec{
 		description: "a heartbeat whose condition fails returns lost, although its token may still be current",
 		kinds:       lease,
 		breaks:      "R-LEASE-2",
-		check:       "linear/shared",
+		check:       "batch/finishes",
 		mutate:      conditionalWrites(slowStep, conditionalBugs{conflictIsRefusal: is[store.HeartbeatRequest]}),
 	},
 	{
@@ -86,7 +86,7 @@ var conditionalMutants = []mutantSpec{
 		description: "a finish whose condition fails returns lost, although its token may still be current",
 		kinds:       lease,
 		breaks:      "R-FINISH-1",
-		check:       "linear/shared",
+		check:       "batch/finishes",
 		mutate:      conditionalWrites(slowStep, conditionalBugs{conflictIsRefusal: is[store.FinishRequest]}),
 	},
 }
