@@ -28,7 +28,7 @@ func (m *Machine) Stop(now Instant) {
 		j := m.jobs[name]
 		m.unschedule(now, j, SkipStopped)
 		m.releaseUnstartedGrants(now, j)
-		m.flushResults(now, j) // the last try for results that the store has failed to record
+		m.flushResults(now, j) // the last try for unrecorded results, unless a handler uses the grace
 	}
 
 	switch {
@@ -144,16 +144,18 @@ func (a *Attempt) isStuck() bool {
 // ShutdownComplete reports whether the machine is stopping and has nothing left to do. It does not
 // wait for stuck handlers, which StuckRuns lists.
 func (m *Machine) ShutdownComplete() bool {
-	if !m.stopping {
-		return false
-	}
+	hasPendingCalls := m.pending > 0 // a claim, an unstarted grant or a finish
+	return m.stopping && !hasPendingCalls && !m.awaitsHandler()
+}
 
+// awaitsHandler reports whether a running handler still has time to return.
+func (m *Machine) awaitsHandler() bool {
 	for a := range m.handlers {
 		if a.phase == phaseRunning && !a.lease.RenewalStopped() {
-			return false // the handler still has time to return
+			return true
 		}
 	}
-	return m.pending == 0 // no claim, unstarted grant or finish is left
+	return false
 }
 
 // StuckRuns returns the runs whose handlers did not return in time.
