@@ -9,3 +9,11 @@ variants:
     fresh:
       path: ${tmp}/${fresh}.db
     tamper: [./tamper.py]
+  lease:
+    kind: lease
+    config:
+      path: ${tmp}/store.db
+      strategy: lease
+    fresh:
+      path: ${tmp}/${fresh}.db
+    tamper: [./tamper.py]

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""A claim-only backend in Python, written from docs/backends/protocol.md alone.
+"""A claim-only backend and a lease backend in Python, written from docs/backends/protocol.md alone.
 
 This file handles the process lifecycle: startup, liveness and shutdown ("The plugin
-process" on that page). service.py implements the gRPC service, and jobs.py the storage.
+process" on that page). service.py implements the gRPC service.
 """
 
 import asyncio

@@ -7,16 +7,18 @@ import sqlite3
 import sys
 
 db = sqlite3.connect(json.load(sys.stdin)["path"], timeout=10)
+tables = [name for (name,) in db.execute("SELECT name FROM sqlite_master WHERE type = 'table' AND name != 'meta'")]
 what = sys.argv[1]
 if what == "dump":
-    for table in ("meta", "runs"):
+    for table in ["meta", *tables]:
         for row in db.execute(f"SELECT * FROM {table}"):
             print(table, row)
 elif what == "unknown":
-    db.execute("ALTER TABLE runs ADD COLUMN later TEXT")
-    db.execute("UPDATE runs SET later = 'later ' || rowid")
-    for (later,) in db.execute("SELECT later FROM runs"):
-        print(later)
+    for table in tables:
+        db.execute(f"ALTER TABLE {table} ADD COLUMN later TEXT")
+        db.execute(f"UPDATE {table} SET later = 'later {table} ' || rowid")
+        for (later,) in db.execute(f"SELECT later FROM {table}"):
+            print(later)
 elif what == "newer":
     db.execute("UPDATE meta SET value = value + 1 WHERE key = 'format'")
 else:
