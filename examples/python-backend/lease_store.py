@@ -70,13 +70,11 @@ class LeaseStore:
         return nullcontext()
 
     def claim(self, c: pb.Claim) -> pb.ClaimAnswer:
-        def decide(job: Job, now: int) -> pb.ClaimAnswer:
-            with self.db.read():
-                owners = self._attempts("unfinished AND claim_id = :id", id=c.id)
-            lease.check_claim_id(c, owners[0] if owners else None)
-            return lease.claim(job, c, now)
+        with self.db.read():
+            owners = self._attempts("unfinished AND claim_id = :id", id=c.id)
+        lease.check_claim_id(c, owners[0] if owners else None)
 
-        return self._step(c.job, c.slot_ms, decide)
+        return self._step(c.job, c.slot_ms, lambda job, now: lease.claim(job, c, now))
 
     def heartbeat(self, h: pb.Heartbeat) -> pb.HeartbeatAnswer:
         return self._step(h.job, h.slot_ms, lambda job, now: lease.heartbeat(job, h, now))

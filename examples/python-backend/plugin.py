@@ -16,6 +16,8 @@ MAX_MESSAGE = 16 << 20  # bytes, in either direction
 
 
 def main():
+    if os.environ.get("ANARCHON_REMOVE"):
+        return "this plugin does not support removing a namespace"
     if os.environ.get("ANARCHON_PLUGIN") != COOKIE:
         return run_command(sys.argv[1:])
     if "1" not in os.environ.get("PLUGIN_PROTOCOL_VERSIONS", "").split(","):
