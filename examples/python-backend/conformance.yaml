@@ -17,3 +17,6 @@ variants:
     fresh:
       path: ${tmp}/${fresh}.db
     tamper: [./tamper.py]
+    damage: true
+    small:
+      path: ${small}/store.db

@@ -3,6 +3,7 @@
 claim, heartbeat and finish each take a job's state, a validated request and the store's
 time. They change the state in memory and return the response. They do no I/O, so they work
 on any store: lease_store.py reads the state, and writes it back atomically if it changed.
+A refusal changes nothing, unless it closes a run (rules 4 and 7) or clamps a lease.
 
 All times are in milliseconds on the store's clock (R-LEASE-7).
 """
@@ -50,7 +51,7 @@ class Attempt:
         """Return the time left on the lease. The lease is live if that is not 0 (R-LEASE-2)."""
         if self.outcome != OPEN:
             return 0
-        return max(0, min(self.lease_end - now, self.lease_length))
+        return max(0, self.lease_end - now)
 
     def status(self) -> int:
         statuses = {OPEN: pb.STATUS_RUNNING, pb.OUTCOME_SUCCESS: pb.STATUS_SUCCESS, pb.OUTCOME_FAILED: pb.STATUS_FAILED}
@@ -204,6 +205,7 @@ def finish(job: Job, f: pb.Finish, now: int) -> pb.FinishAnswer:
 
     a.outcome = f.outcome
     a.ended = now
+    a.lease_end = min(a.lease_end, now)  # R-RECALL-1 reports this time for a released run
     a.error = f.error.replace("\x00", "\ufffd")[:2000]  # R-FINISH-6
 
     # A released run stays unfinished, and the attempt does not count (R-FINISH-4).

@@ -13,6 +13,7 @@ from typing import TypeVar
 import lease
 import store_pb2 as pb
 from database import Database, now_ms
+from errors import not_applied
 from lease import Attempt, Job
 
 Answer = TypeVar("Answer", pb.ClaimAnswer, pb.HeartbeatAnswer, pb.FinishAnswer)
@@ -54,7 +55,7 @@ class LeaseStore:
              PRIMARY KEY (namespace, job, slot, number)) STRICT""",
         "CREATE INDEX unfinished_by_job ON attempts (namespace, job, slot) WHERE unfinished",
         # A job's version does not cover the claim ids of other jobs, so this index makes the
-        # second of two concurrent claims with one id fail (R-CLAIM-3).
+        # second of two concurrent claims with one id fail as not applied (R-CLAIM-3).
         "CREATE UNIQUE INDEX unfinished_by_id ON attempts (namespace, claim_id) WHERE unfinished",
     ]
 
@@ -96,18 +97,22 @@ class LeaseStore:
             answer = decide(job, now)
             answer.now_ms = now  # R-DESCRIBE-2
 
+            # A repeated claim or finish need not write, because SQLite makes a commit durable
+            # before it is visible (R-CLAIM-2, R-FINISH-2).
             if job == stored or self._write_job(name, version, stored, job):
                 return answer
 
-    def _read_job(self, name: str, slot: int) -> tuple[Job, int]:
+    def _read_job(self, name: str, slot: int | None = None) -> tuple[Job, int]:
         """Return the job's state and its version, which is 0 if the job is not stored."""
-        row = self._execute("SELECT version, newest, token, history_size FROM jobs WHERE namespace = :namespace AND job = :job", job=name).fetchone()
-        if not row:
+        rows = self._select("SELECT job, version, newest, token, history_size FROM jobs WHERE namespace = :namespace AND job = :job", job=name)
+        if not rows:
             return Job(attempts=[]), 0
 
         attempts = self._attempts("job = :job AND unfinished", job=name)
         attempts += self._attempts("job = :job AND slot = :slot AND NOT unfinished", job=name, slot=slot)
         attempts.sort(key=lambda a: (a.slot, a.number))
+
+        [row] = rows
         return Job(attempts, row["newest"], row["token"], row["history_size"]), row["version"]
 
     def _write_job(self, name: str, version: int, stored: Job, job: Job) -> bool:
@@ -126,17 +131,21 @@ class LeaseStore:
     def unfinished(self, names: set[str]) -> pb.UnfinishedAnswer:
         """Return the unfinished runs of the named jobs (R-RECALL-1), or of all jobs (R-RECALL-2)."""
         with self.db.read():
-            attempts = self._attempts("unfinished ORDER BY job, slot")
-            newest = dict(self._execute("SELECT job, newest FROM jobs WHERE namespace = :namespace"))
+            if not names:
+                names = {row["job"] for row in self._select("SELECT job FROM attempts WHERE namespace = :namespace AND unfinished")}
+            jobs = [self._read_job(name)[0] for name in sorted(names)]
             now = now_ms()
+
+        for job in jobs:
+            job.clamp_leases(now)
 
         runs = [
             pb.UnfinishedRun(
-                job=a.job, slot_ms=a.slot, attempt=a.number, open=a.outcome == lease.OPEN, holder=a.instance,
-                token=a.token, left_ms=a.lease_left(now), counted=a.counted, newest_ms=newest[a.job], by_hand=a.by_hand,
+                job=a.job, slot_ms=a.slot, attempt=a.number, open=a.outcome == lease.OPEN, holder=a.instance, token=a.token,
+                left_ms=a.lease_left(now), end_ms=a.lease_end, counted=a.counted, newest_ms=job.newest, by_hand=a.by_hand,
             )
-            for a in attempts
-            if not names or a.job in names
+            for job in jobs
+            for a in job.attempts
         ]  # fmt: skip
         return pb.UnfinishedAnswer(runs=runs, now_ms=now)
 
@@ -157,7 +166,15 @@ class LeaseStore:
         return pb.HistoryAnswer(attempts=attempts, now_ms=now)
 
     def _attempts(self, condition: str, **values: object) -> list[Attempt]:
-        return [Attempt(**row) for row in self._execute(f"{SELECT_ATTEMPTS} AND {condition}", **values)]
+        return [Attempt(**row) for row in self._select(f"{SELECT_ATTEMPTS} AND {condition}", **values)]
+
+    def _select(self, query: str, **values: object) -> list[sqlite3.Row]:
+        """Return the rows of a query, or fail if one is damaged (R-FORMAT-4). STRICT checks all other types."""
+        rows = self._execute(query, **values).fetchall()
+        for row in rows:
+            if None in tuple(row):
+                raise not_applied(f"a record of job {row['job']!r} in {self.db.path!r} has a NULL column; repair it, or restore the file")
+        return rows
 
     def _execute(self, statement: str, **values: object) -> sqlite3.Cursor:
         return self.db.execute(statement, {"namespace": self.namespace, **values})  # R-NAME-2

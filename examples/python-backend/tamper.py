@@ -21,7 +21,11 @@ elif what == "unknown":
             print(later)
 elif what == "newer":
     db.execute("UPDATE meta SET value = value + 1 WHERE key = 'format'")
+elif what == "damage":
+    for table in tables:
+        damaged = db.execute(f"UPDATE {table} SET token = NULL").rowcount
+        print(f"{table}: removed the token of {damaged} rows")
 else:
-    sys.exit(f"unknown argument {what!r}; it must be dump, unknown or newer")
+    sys.exit(f"unknown argument {what!r}; it must be dump, unknown, newer or damage")
 db.commit()
 db.close()
