@@ -44,3 +44,7 @@ func checkSharedMemory(string) error { return nil }
 
 // checkLogOwner returns nil, because no guard marks the -shm file on this system.
 func checkLogOwner(string) error { return nil }
+
+// keepLog does nothing, because closing a descriptor would release SQLite's locks. If the service stops
+// between a reader's test for the log and its first read, the reader can therefore leave a -wal file.
+func keepLog(string) (release func(), err error) { return func() {}, nil }

@@ -65,8 +65,9 @@ type descriptorPool struct {
 
 var descriptors = descriptorPool{inUse: map[*os.File]bool{}}
 
-// take returns a descriptor of the file that no other guard uses.
-func (p *descriptorPool) take(path string) (*os.File, error) {
+// take returns a descriptor of the file that no other guard uses. If it has to open the file, it
+// uses flag. A read-only descriptor stays open until its file is deleted, because closeUnused cannot lock it.
+func (p *descriptorPool) take(path string, flag int) (*os.File, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	want, err := os.Stat(path)
@@ -84,7 +85,7 @@ func (p *descriptorPool) take(path string) (*os.File, error) {
 		}
 	}
 
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	f, err := os.OpenFile(path, flag, 0)
 	if err == nil {
 		p.inUse[f] = true
 	}
