@@ -46,14 +46,17 @@ var observedVariables = slices.Concat(
 
 // sessionProfile lists the variables that apply to one kind of server.
 type sessionProfile struct {
-	want map[string]string // the values to set
-	read []string          // the names in want, and the observedVariables that the server has
+	want   map[string]string // the values to set
+	read   []string          // the names in want, and the observedVariables that the server has
+	server identity          // the server from which the profile was read
 }
 
 // newSessionProfile returns the profile for a server with the given variables.
 func newSessionProfile(has map[string]string) sessionProfile {
 	want := maps.Clone(borrowedVariables)
 	switch { // as in host.startSession
+	case isTiDB(has):
+		want[tidbMode] = pessimistic
 	case isEnabled(has["wsrep_on"]):
 		want["wsrep_sync_wait"] = "7" // Galera: catch up before reads and writes
 	case has["group_replication_group_name"] != "":
@@ -67,7 +70,7 @@ func newSessionProfile(has map[string]string) sessionProfile {
 	maps.DeleteFunc(want, func(name, _ string) bool { return lacks(name) })
 
 	read := slices.Concat(slices.Sorted(maps.Keys(want)), observedVariables)
-	return sessionProfile{want: want, read: slices.DeleteFunc(read, lacks)}
+	return sessionProfile{want: want, read: slices.DeleteFunc(read, lacks), server: identityOf(has)}
 }
 
 // statements returns the SQL that sets the profile's values, and the SQL that restores the values
@@ -76,6 +79,9 @@ func (p sessionProfile) statements(found map[string]sql.NullString) (set, restor
 	var sets, restores []string
 	for _, name := range p.read {
 		want, isSet := p.want[name]
+		if name == tidbMode && found[name].String == pessimistic {
+			continue
+		}
 		if isSet {
 			sets = append(sets, assignment(name, sql.NullString{String: want, Valid: true}))
 		}
@@ -117,10 +123,14 @@ func (t *borrowedTable) loadProfile(ctx context.Context, conn *sql.Conn) (*sessi
 	if p := t.profile.Load(); p != nil {
 		return p, nil
 	}
+	return t.readProfile(ctx, conn)
+}
 
+// readProfile reads which variables conn's server has, and caches the profile.
+func (t *borrowedTable) readProfile(ctx context.Context, conn *sql.Conn) (*sessionProfile, error) {
 	// One query per name, because sql_select_limit may truncate a longer result.
 	has := map[string]string{}
-	cluster := []string{"wsrep_on", "wsrep_sync_wait", "group_replication_group_name", "group_replication_consistency"}
+	cluster := []string{"wsrep_on", "wsrep_sync_wait", "group_replication_group_name", "group_replication_consistency", "version", tidbMode}
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(borrowedVariables)), observedVariables, cluster) {
 		var value sql.NullString
 		err := conn.QueryRowContext(ctx, "SELECT @@"+name+" LIMIT 1").Scan(&value)
@@ -132,6 +142,7 @@ func (t *borrowedTable) loadProfile(ctx context.Context, conn *sql.Conn) (*sessi
 		}
 	}
 
+	t.connector.recordLocking(has)
 	p := newSessionProfile(has)
 	t.profile.Store(&p)
 	return &p, nil
@@ -171,6 +182,18 @@ func (t *borrowedTable) prepareSession(ctx context.Context, conn *sql.Conn) (res
 		return "", err
 	}
 
+	// Another server can be another product. The nodes of a TiDB or Galera cluster, between which a
+	// load balancer may alternate, share one profile.
+	id := sessionIdentity(found)
+	if id != profile.server && !t.connector.mustWait.Load() {
+		if profile, err = t.readProfile(ctx, conn); err != nil {
+			return "", err
+		}
+		if found, err = t.readSession(ctx, conn, profile); err != nil {
+			return "", err
+		}
+	}
+
 	if found["autocommit"].String != "1" {
 		return "", unusableSession("autocommit is off on the pool's connections, " +
 			"so they can hold open transactions of the service: add autocommit=1 to the DSN")
@@ -191,16 +214,20 @@ func (t *borrowedTable) prepareSession(ctx context.Context, conn *sql.Conn) (res
 		return "", err
 	}
 
-	id := identity{
-		UUID:     found["server_uuid"].String,
-		ServerID: found["server_id"].String,
-		Host:     found["hostname"].String + ":" + found["port"].String,
-	}
 	t.connector.logServerChange(&host{addr: "the service's pool", id: id})
 
 	set, restore := profile.statements(found)
 	_, err = conn.ExecContext(ctx, set)
 	return restore, err
+}
+
+// sessionIdentity is [identityOf] for the result of readSession.
+func sessionIdentity(found map[string]sql.NullString) identity {
+	vars := make(map[string]string, len(found))
+	for name, value := range found {
+		vars[name] = value.String
+	}
+	return identityOf(vars)
 }
 
 // readSession returns the current values of the profile's variables, and checks the database.

@@ -20,6 +20,11 @@ type identity struct {
 	Host     string `json:"host"` // the server's own host name and port
 }
 
+// identityOf returns the identity of the server that has the variables.
+func identityOf(vars map[string]string) identity {
+	return identity{UUID: vars["server_uuid"], ServerID: vars["server_id"], Host: vars["hostname"] + ":" + vars["port"]}
+}
+
 func (id identity) String() string { return id.Host + " (server_id " + id.ServerID + ")" }
 
 // sameServer reports whether two members of one replication topology are the same server. It ignores
@@ -91,24 +96,27 @@ func (h *host) close() {
 func (h *host) startSession(ctx context.Context) error {
 	h.vars = map[string]string{}
 	names := append([]string{
-		"server_uuid", "server_id", "hostname", "port",
-		"wsrep_on", "group_replication_group_name", "group_replication_single_primary_mode",
+		"server_uuid", "server_id", "hostname", "port", "version",
+		"wsrep_on", "group_replication_group_name", "group_replication_single_primary_mode", tidbMode,
 	}, readOnlyVariables...)
 	err := h.readVariables(ctx, sessionSQL+"; START TRANSACTION; ROLLBACK; SHOW SESSION VARIABLES", names)
 	if err != nil {
 		return err
 	}
 
-	h.id = identity{UUID: h.vars["server_uuid"], ServerID: h.vars["server_id"], Host: h.vars["hostname"] + ":" + h.vars["port"]}
+	h.id = identityOf(h.vars)
 	for _, name := range readOnlyVariables {
 		if isEnabled(h.vars[name]) {
 			h.readOnly = cmp.Or(h.readOnly, name)
 		}
 	}
 
-	// After a failover, the next node must have applied everything that the previous node wrote.
 	switch {
 	case h.readOnly != "": // the backend does not use this server
+	case isTiDB(h.vars) && h.vars[tidbMode] != pessimistic:
+		_, err = h.conn.ExecContext(ctx, "SET "+tidbMode+" = '"+pessimistic+"'", nil)
+
+	// After a failover, the next node must have applied everything that the previous node wrote.
 	case h.vars["wsrep_on"] == "ON": // Galera; 7 makes both reads and writes wait
 		_, err = h.conn.ExecContext(ctx, "SET wsrep_sync_wait = 7", nil)
 	case h.vars["group_replication_group_name"] != "":
