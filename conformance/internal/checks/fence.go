@@ -50,8 +50,9 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "fence/above-clock",
 	Promises: []string{"R-TOKEN-2"},
-	Says:     "every token is at least the store's time in milliseconds at the grant, for the first grant of a job and for later ones",
-	Causes:   "tokens are counted from 1, so they repeat after a restore from a backup",
+	Says: "every token is at least the store's time in milliseconds at the grant, and at most a minute ahead of it, " +
+		"for the first grant of a job and for later ones",
+	Causes: "tokens are counted from 1, so they repeat after a restore from a backup; tokens are in microseconds or nanoseconds",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		job := r.Job("j")
@@ -60,6 +61,10 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 			if int64(g.Token) < g.Now {
 				r.Fatalf("a token must be at least the store's time at the grant: got %d, want at least %d", g.Token, g.Now)
 			}
+			if want := kit.TokenAhead(g.ClaimAnswer); want != "" {
+				r.Fatalf("got token %d at the store's time %d, want %s", g.Token, g.Now, want)
+			}
+
 			c.Record(g, store.OutcomeSuccess, "")
 			r.Sleep(kit.Slack)
 		}
@@ -103,8 +108,9 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 	},
 }, {
 	ID:       "fence/taken-over",
-	Promises: []string{"R-TOKEN-3", "R-FINISH-3"},
-	Says: "after the takeover of a run whose lease had been renewed, the previous holder's heartbeat and finish return lost; " +
+	Promises: []string{"R-TOKEN-3", "R-FINISH-3", "R-FINISH-2"},
+	Says: "after the takeover of a run whose lease had been renewed, the previous holder's heartbeat and finish return lost, " +
+		"except that a finish as interrupted returns recorded; " +
 		"the new holder's attempt, lease and finish are unaffected",
 	Causes: "the final write is not fenced; the token of any earlier holder is accepted; " +
 		"a renewal stores something that still identifies the previous holder",
@@ -121,12 +127,14 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 		for _, outcome := range []store.Outcome{store.OutcomeSuccess, store.OutcomeFailed, store.OutcomeReleased} {
 			refused.finish(procs[0], a.End(outcome, "too late"), "after b took the run over")
 		}
+		wantInterruptionConfirmed(r, procs[0], a)
 		wantUntouched(r, procs[1], job, before, "a call from the previous holder")
 		wantRunning(r, procs[0], a.Next("c"), b)
 
 		procs[1].Renew(b, kit.Long)
 		procs[1].Record(b, store.OutcomeSuccess, "")
 		refused.finish(procs[0], a.End(store.OutcomeFailed, "too late"), "after b finished the run")
+		wantInterruptionConfirmed(r, procs[0], a)
 		wantAttempt(r, procs[0], b, store.StatusSuccess, notHandedOver)
 
 		refused.report(r)
@@ -192,6 +200,16 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 		refused.report(r)
 	},
 }})
+
+// wantInterruptionConfirmed finishes an attempt that was taken over as interrupted, and fails the check
+// unless the finish counts as a repeated one.
+func wantInterruptionConfirmed(r *kit.Run, c *kit.Client, g kit.Grant) {
+	if a := c.Finish(g.End(store.OutcomeInterrupted, "too late")); !a.Recorded {
+		r.Blame("a finish is compared only with the current token, and not with the record of its own attempt")
+		r.Fatalf("finish as interrupted of attempt %d, which the takeover has already recorded as interrupted: "+
+			"want recorded, as for a repeated finish, got lost", g.Attempt)
+	}
+}
 
 // refusals sends calls that must return lost, and counts them for the report.
 type refusals struct{ count int }

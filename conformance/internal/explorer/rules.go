@@ -125,7 +125,7 @@ func (e *explorer) finishRule(j *job, q store.FinishRequest, recorded bool) stri
 		case a.Status == store.StatusRunning:
 			return "R-FINISH-1" // the finish of an open attempt is recorded
 		case recorded && a.Status == store.StatusInterrupted:
-			return "R-FINISH-3" // the finish of an interrupted attempt returns lost
+			return "R-FINISH-3" // any other finish of an interrupted attempt returns lost
 		default:
 			return "R-FINISH-2" // a repeated finish is recorded only with the same outcome
 		}

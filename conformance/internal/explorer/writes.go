@@ -118,6 +118,9 @@ func (e *explorer) sendClaim(j *job, q store.ClaimRequest) bool {
 	sent.followsLastAttempt = q.After == j.rules.lastAttempt(q.Slot)
 	e.record(got.Now, describe(q), describe(got.ClaimAnswer), j.name)
 
+	if e.r.Leases() { // the model would accept such a token, and then differ in a later response
+		e.verify("R-TOKEN-2", j.name, kit.TokenAhead(got.ClaimAnswer))
+	}
 	if want := j.rules.claim(q, got.ClaimAnswer); want != "" {
 		e.fail(j.rules.claimRule(q, got.ClaimAnswer), j.name, want)
 	}

@@ -6,8 +6,29 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// tokenMutants are claim-only stores that declare fencing, and whose tokens do not always increase.
+// tokenMutants issue wrong tokens, or mishandle a stale one. Those that are claim-only declare fencing.
 var tokenMutants = []mutantSpec{
+	{
+		name:        "token-in-microseconds",
+		description: "a token is the store's time in microseconds, so the clock appears to have gone back",
+		kinds:       lease,
+		breaks:      "R-TOKEN-2",
+		check:       "fence/above-clock",
+		mutate:      tokensInMicroseconds,
+	},
+	{
+		name:        "interrupted-after-takeover-lost",
+		description: "a finish as interrupted returns lost after a takeover, although the attempt has that outcome",
+		kinds:       lease,
+		breaks:      "R-FINISH-3",
+		check:       "fence/taken-over",
+		mutate: after(func(c *finish) {
+			wasTakenOver := c.run(c.req.Job, c.req.Slot).Token > c.req.Token
+			if wasTakenOver && c.req.Outcome == store.OutcomeInterrupted {
+				c.answer.Recorded = false
+			}
+		}),
+	},
 	{
 		name:        "token-always-one",
 		description: "a claim-only store returns the attempt's number as the token",
@@ -78,6 +99,38 @@ var tokenMutants = []mutantSpec{
 
 		needsCoveredWindow: true,
 	},
+}
+
+// tokensInMicroseconds multiplies the model's tokens by 1000 in responses, and divides them in requests.
+func tokensInMicroseconds(r *rig) {
+	const factor = 1000
+	toModel := func(t store.Token) store.Token {
+		if t%factor != 0 {
+			return min(t, 1) // never granted, or invalid
+		}
+		return t / factor
+	}
+
+	r.with(
+		before(func(c *heartbeat) { c.req.Token = toModel(c.req.Token) }),
+		before(func(c *finish) { c.req.Token = toModel(c.req.Token) }),
+		after(func(c *claim) { c.answer.Token *= factor }),
+		after(func(c *recall) {
+			for i := range c.answer.Runs {
+				c.answer.Runs[i].Token *= factor
+			}
+		}),
+		after(func(c *history) {
+			for i := range c.answer.Attempts {
+				c.answer.Attempts[i].Token *= factor
+			}
+		}),
+		after(func(c *jobs) {
+			for i := range c.answer.Jobs {
+				c.answer.Jobs[i].Last.Token *= factor
+			}
+		}),
+	)
 }
 
 // expiringCounters takes each token from the counter that name selects. A counter starts again when
