@@ -56,7 +56,7 @@ func newSessionProfile(has map[string]string) sessionProfile {
 	want := maps.Clone(borrowedVariables)
 	switch { // as in host.startSession
 	case isTiDB(has):
-		want[tidbMode] = pessimistic
+		want[tidbModeVariable] = pessimistic
 	case isEnabled(has["wsrep_on"]):
 		want["wsrep_sync_wait"] = "7" // Galera: catch up before reads and writes
 	case has["group_replication_group_name"] != "":
@@ -79,7 +79,7 @@ func (p sessionProfile) statements(found map[string]sql.NullString) (set, restor
 	var sets, restores []string
 	for _, name := range p.read {
 		want, isSet := p.want[name]
-		if name == tidbMode && found[name].String == pessimistic {
+		if name == tidbModeVariable && found[name].String == pessimistic {
 			continue
 		}
 		if isSet {
@@ -130,7 +130,7 @@ func (t *borrowedTable) loadProfile(ctx context.Context, conn *sql.Conn) (*sessi
 func (t *borrowedTable) readProfile(ctx context.Context, conn *sql.Conn) (*sessionProfile, error) {
 	// One query per name, because sql_select_limit may truncate a longer result.
 	has := map[string]string{}
-	cluster := []string{"wsrep_on", "wsrep_sync_wait", "group_replication_group_name", "group_replication_consistency", "version", tidbMode}
+	cluster := []string{"wsrep_on", "wsrep_sync_wait", "group_replication_group_name", "group_replication_consistency", "version", tidbModeVariable}
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(borrowedVariables)), observedVariables, cluster) {
 		var value sql.NullString
 		err := conn.QueryRowContext(ctx, "SELECT @@"+name+" LIMIT 1").Scan(&value)
@@ -185,7 +185,7 @@ func (t *borrowedTable) prepareSession(ctx context.Context, conn *sql.Conn) (res
 	// Another server can be another product. The nodes of a TiDB or Galera cluster, between which a
 	// load balancer may alternate, share one profile.
 	id := sessionIdentity(found)
-	if id != profile.server && !t.connector.mustWait.Load() {
+	if id != profile.server && !t.connector.avoidsSkipLocked.Load() {
 		if profile, err = t.readProfile(ctx, conn); err != nil {
 			return "", err
 		}

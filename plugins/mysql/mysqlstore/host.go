@@ -97,7 +97,7 @@ func (h *host) startSession(ctx context.Context) error {
 	h.vars = map[string]string{}
 	names := append([]string{
 		"server_uuid", "server_id", "hostname", "port", "version",
-		"wsrep_on", "group_replication_group_name", "group_replication_single_primary_mode", tidbMode,
+		"wsrep_on", "group_replication_group_name", "group_replication_single_primary_mode", tidbModeVariable,
 	}, readOnlyVariables...)
 	err := h.readVariables(ctx, sessionSQL+"; START TRANSACTION; ROLLBACK; SHOW SESSION VARIABLES", names)
 	if err != nil {
@@ -113,8 +113,8 @@ func (h *host) startSession(ctx context.Context) error {
 
 	switch {
 	case h.readOnly != "": // the backend does not use this server
-	case isTiDB(h.vars) && h.vars[tidbMode] != pessimistic:
-		_, err = h.conn.ExecContext(ctx, "SET "+tidbMode+" = '"+pessimistic+"'", nil)
+	case isTiDB(h.vars) && h.vars[tidbModeVariable] != pessimistic:
+		_, err = h.conn.ExecContext(ctx, "SET "+tidbModeVariable+" = '"+pessimistic+"'", nil)
 
 	// After a failover, the next node must have applied everything that the previous node wrote.
 	case h.vars["wsrep_on"] == "ON": // Galera; 7 makes both reads and writes wait

@@ -9,9 +9,9 @@ import "strings"
 //   - In its optimistic mode, FOR UPDATE takes no lock before the commit, and READ COMMITTED has no effect.
 //     Every session of the backend therefore selects the pessimistic mode.
 
-// tidbMode is the variable for the transaction mode. It also identifies TiDB, whose administrator can
+// tidbModeVariable is the variable for the transaction mode. It also identifies TiDB, whose administrator can
 // configure any version string.
-const tidbMode = "tidb_txn_mode"
+const tidbModeVariable = "tidb_txn_mode"
 
 // pessimistic is the mode that locks rows. A session that has it is left alone, because a hosted server
 // may forbid setting the variable.
@@ -19,7 +19,7 @@ const pessimistic = "pessimistic"
 
 // isTiDB reports whether the variables are those of TiDB.
 func isTiDB(vars map[string]string) bool {
-	_, hasMode := vars[tidbMode] // an old cluster has an empty value, which means optimistic
+	_, hasMode := vars[tidbModeVariable] // an old cluster has an empty value, which means optimistic
 	return hasMode || strings.Contains(vars["version"], "TiDB")
 }
 

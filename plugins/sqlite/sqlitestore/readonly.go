@@ -67,10 +67,15 @@ func (l *location) checkFrozen() error {
 }
 
 // explainForeignFiles adds the remedy to err if this user has less access to the -wal or -shm file than
-// to the database. They have the owner and the group of the process that created them.
+// to the database, or if only the -wal file exists. They have the owner and the group of the process that created them.
 func (l *location) explainForeignFiles(err error) error {
 	if !cannotWriteFiles(err) {
 		return err
+	}
+
+	if _, statErr := os.Stat(l.path + "-shm"); l.isReadOnly && l.hasWAL() && statErr != nil {
+		return fmt.Errorf("%s-wal has no -shm file, which only a user who can write the database may create; "+
+			"try again if the service is just starting, and otherwise start it once: %w", l.path, err)
 	}
 
 	for _, path := range []string{l.path + "-wal", l.path + "-shm"} {

@@ -196,8 +196,13 @@ func TestReaderLeavesNoFiles(t *testing.T) {
 		},
 		"the service has created only its log": func(s sharedStore) {
 			s.createAs(serviceUser, "-wal")
-			s.monitor.try("open")
+			if got := s.monitor.try("open"); !strings.Contains(got, "otherwise start it once") {
+				s.t.Errorf("open returned %q, want an error with the remedy", got)
+			}
 			s.expectFiles("jobs.db", "jobs.db-wal")
+
+			s.service.do("start", "close")
+			s.monitor.do("open")
 		},
 		"the reader tries to write": func(s sharedStore) {
 			s.monitor.do("open")
