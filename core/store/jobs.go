@@ -87,7 +87,7 @@ type JobState struct {
 	// store no longer has the record.
 	Last Attempt
 	// End is when the lease of Last expires or expired, or Last.EndedAt if that is set and earlier.
-	// It is 0 if the backend does not store it.
+	// It is 0 on a claim-only backend, and may be 0 once the run has ended.
 	End int64
 
 	// The settings with which Last was claimed. A manually triggered run reuses them.

@@ -257,7 +257,7 @@ func explain(out io.Writer, what string) error {
 		}
 		fmt.Fprintf(out, "%s (%s): %s\n", p.ID, backends[p.Applies], p.Sentence)
 		for _, c := range all {
-			if slices.Contains(c.Promises, p.ID) {
+			if slices.Contains(promise.Cited(c.Promises...), p) {
 				fmt.Fprintln(out)
 				explainCheck(out, c)
 			}
@@ -270,9 +270,8 @@ func explain(out io.Writer, what string) error {
 		known = append(known, c.ID)
 		if c.ID == what {
 			explainCheck(out, c)
-			for _, id := range c.Promises {
-				p, _ := promise.Get(id)
-				fmt.Fprintf(out, "\n%s: %s\n", id, p.Sentence)
+			for _, p := range promise.Cited(c.Promises...) {
+				fmt.Fprintf(out, "\n%s: %s\n", p.ID, p.Sentence)
 			}
 			return nil
 		}

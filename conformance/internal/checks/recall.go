@@ -15,10 +15,10 @@ var recallChecks = []kit.Check{{
 	ID:       "recall/fields",
 	Promises: []string{"R-RECALL-1"},
 	Says: "an unfinished run is recalled with its slot, attempt, holder, token, " +
-		"remaining lease, counted attempts and the job's newest granted slot: " +
+		"remaining lease, the lease's end, counted attempts and the job's newest granted slot: " +
 		"while it is held, after its lease expired, and after a handover",
 	Causes: "the holder of the first attempt is returned; runs without a lease are omitted; " +
-		"handovers are counted; Newest is the run's own slot",
+		"handovers are counted; Newest is the run's own slot; End is left at 0",
 	Applies: promise.Lease,
 	Do: func(r *kit.Run) {
 		procs := r.Open(2)
@@ -26,6 +26,7 @@ var recallChecks = []kit.Check{{
 		g := procs[0].Win(with(r.Ask(job, 0, "a"), allow, maxAttempts(10)))
 		u := wantRecalled(r, procs[1], "while it is held", g, recalled{open: true, counted: 1, newest: r.Slot(0)})
 		wantRemainingLease(r, g, u.Runs[0].Left, u.Span)
+		wantRunEnd(r, u, "while it is held", leaseEnd(g))
 
 		// A newer slot remains the newest granted slot after it has finished.
 		complete(procs[1], with(r.Ask(job, 3, "b"), allow))
@@ -33,8 +34,10 @@ var recallChecks = []kit.Check{{
 
 		// Test several attempts of one slot.
 		job = r.Job("attempts")
-		g = handOver(procs[0], with(r.Ask(job, 0, "a"), maxAttempts(10)))
-		wantRecalled(r, procs[1], "after a handover", g, recalled{open: false, counted: 0, newest: r.Slot(0)})
+		g = procs[0].Win(with(r.Ask(job, 0, "a"), maxAttempts(10)))
+		release := procs[0].Record(g, store.OutcomeReleased, "")
+		u = wantRecalled(r, procs[1], "after a handover", g, recalled{open: false, counted: 0, newest: r.Slot(0)})
+		wantRunEnd(r, u, "after a handover", release.Now)
 		g = procs[1].Win(with(g.Next("b"), leaseOf(r.Lease()/2)))
 		wantRecalled(r, procs[0], "as second attempt", g, recalled{open: true, counted: 1, newest: r.Slot(0)})
 
@@ -43,6 +46,7 @@ var recallChecks = []kit.Check{{
 		if u.Runs[0].Left != 0 {
 			r.Fatalf("remaining lease of a recalled run whose lease expired: got %v, want 0", u.Runs[0].Left)
 		}
+		wantRunEnd(r, u, "after its lease ran out", leaseEnd(g))
 
 		g = procs[0].Win(with(g.Next("c"), leaseOf(kit.Long)))
 		wantRecalled(r, procs[1], "after a takeover", g, recalled{open: true, counted: 2, newest: r.Slot(0)})
@@ -199,7 +203,8 @@ var recallChecks = []kit.Check{{
 	ID:       "recall/lease-ends",
 	Promises: []string{"R-RECALL-1", "R-RECALL-3", "R-HISTORY-1"},
 	Says: "recall returns the end of a lease after a grant, a renewal, a handover, an expiry and a finish; " +
-		"the history has the expiry only of attempts that ended after their lease; each time may be 0 if it is not stored",
+		"the history has the expiry only of attempts that ended after their lease; " +
+		"the expiry may be 0, and so may the end after the run has ended",
 	Causes: "the end is not updated on a handover, a renewal or a finish; " +
 		"the expiry is computed from the start of the attempt, or is not compared with its end",
 	Applies: promise.Lease,

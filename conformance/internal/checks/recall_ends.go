@@ -67,15 +67,18 @@ func checkLeaseEnds(r *kit.Run) {
 // leaseEnd returns when the lease of g's grant or last heartbeat ends, on the store's clock.
 func leaseEnd(g kit.Grant) int64 { return g.Now + g.Req.Lease.Milliseconds() }
 
-// wantUnfinishedEnd is like wantJobEnd, for a run that is unfinished. Both forms of recall must
-// report the end, or neither.
-func wantUnfinishedEnd(r *kit.Run, c *kit.Client, g kit.Grant, when string, want int64) {
-	u := c.Unfinished(g.Req.Job).Runs
-	if len(u) != 1 || (u[0].End != 0 && !near(u[0].End, want)) {
-		r.Fatalf("end of the lease %s: want %d; recall of unfinished runs returned %+v", when, want, u)
+// wantRunEnd fails unless a recall lists one run, whose lease ends at want.
+func wantRunEnd(r *kit.Run, got kit.Listed, when string, want int64) {
+	if len(got.Runs) != 1 || !near(got.Runs[0].End, want) {
+		r.Fatalf("end of the lease %s: want %d; recall of unfinished runs returned %+v", when, want, got.Runs)
 	}
+}
 
-	if got := wantJobEnd(r, c, g, when, want); got == 0 && u[0].End != 0 {
+// wantUnfinishedEnd is like wantJobEnd, for a run that is unfinished. Both forms of recall must
+// report the end.
+func wantUnfinishedEnd(r *kit.Run, c *kit.Client, g kit.Grant, when string, want int64) {
+	wantRunEnd(r, c.Unfinished(g.Req.Job), when, want)
+	if got := wantJobEnd(r, c, g, when, want); got == 0 {
 		r.Fatalf("end of the lease %s: want %d; recall of the job returned 0", when, want)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// leaseEndMutants report a wrong expiry of an attempt, or a wrong end of a job's last lease.
+// leaseEndMutants report a wrong expiry of an attempt, or a wrong end of a lease.
 var leaseEndMutants = []mutantSpec{
 	{
 		name:        "expiry-always",
@@ -70,6 +70,18 @@ var leaseEndMutants = []mutantSpec{
 		}),
 	},
 
+	{
+		name:        "end-omitted",
+		description: "recall of unfinished runs reports 0 as the end of every lease",
+		kinds:       lease,
+		breaks:      "R-RECALL-1",
+		check:       "recall/fields",
+		mutate: after(func(c *recall) {
+			for i := range c.answer.Runs {
+				c.answer.Runs[i].End = 0
+			}
+		}),
+	},
 	{
 		name:        "end-without-renewals",
 		description: "after a finish, recall of jobs reports the end of the lease as if it had not been renewed",

@@ -3,9 +3,11 @@ package promise_test
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -46,14 +48,22 @@ func withSentences(text string) string {
 	})
 }
 
-// differences returns one message for each mismatch between the document and list.
-func differences(text string, list []promise.Promise) []string {
+// differences returns one message for each mismatch between the document and list, or mergedInto.
+func differences(text string, list []promise.Promise, mergedInto map[string]string) []string {
 	var diffs []string
 	diff := func(format string, args ...any) { diffs = append(diffs, fmt.Sprintf(format, args...)) }
 
 	for _, id := range anyIDPattern.FindAllString(text, -1) {
-		if !slices.ContainsFunc(list, func(p promise.Promise) bool { return p.ID == id }) {
+		if mergedInto[id] == "" && !slices.ContainsFunc(list, func(p promise.Promise) bool { return p.ID == id }) {
 			diff("%s is not in the code", id)
+		}
+	}
+
+	for id, into := range mergedInto {
+		_, rest, _ := strings.Cut(text, `<a id="`+strings.ToLower(id)+`"></a>`)
+		line, _, _ := strings.Cut(rest, "\n")
+		if !strings.Contains(line, "**"+into+":**") {
+			diff("%s has no anchor at %s, which includes it", id, into)
 		}
 	}
 
@@ -101,7 +111,7 @@ func TestDocumentHoldsEveryPromise(t *testing.T) {
 		}
 	}
 
-	for _, d := range differences(text, promise.List()) {
+	for _, d := range differences(text, promise.List(), promise.MergedInto) {
 		t.Errorf("%s: %s", document, d)
 	}
 }
@@ -109,22 +119,23 @@ func TestDocumentHoldsEveryPromise(t *testing.T) {
 func TestDifferences(t *testing.T) {
 	list := []promise.Promise{{ID: "R-A-1", Sentence: "One.", Applies: promise.All}, {ID: "R-A-2", Sentence: "Two.", Applies: promise.Lease}}
 	const (
-		one = "\n## Rules for every backend\n\n- <a id=\"r-a-1\"></a>**R-A-1:** One. Why.\n"
+		one = "\n## Rules for every backend\n\n- <a id=\"r-b-1\"></a><a id=\"r-a-1\"></a>**R-A-1:** One. Why.\n"
 		two = "\n## Lease backends\n\n<a id=\"r-a-2\"></a>**R-A-2:** Two.\n"
 	)
 	tests := []struct{ name, text, want string }{
-		{"matching", "See R-A-2.\n" + one + two, ""},
+		{"matching", "See R-A-2 and R-B-1.\n" + one + two, ""},
 		{"missing", one, "R-A-2 is stated 0 times"},
 		{"stated twice", one + two + two, "R-A-2 is stated 2 times"},
 		{"different sentence", one + strings.Replace(two, "Two.", "Too.", 1), `reads "Too."`},
 		{"different anchor", one + strings.Replace(two, "r-a-2", "r-a-3", 1), "has the anchor r-a-3"},
 		{"different backend kind", one + strings.Replace(two, "Lease backends", "Claim-only backends", 1), "another kind of backend"},
 		{"unknown id", one + two + "R-A-3", "R-A-3 is not in the code"},
+		{"merged id without an anchor", strings.Replace(one, "r-b-1", "", 1) + two, "R-B-1 has no anchor at R-A-1"},
 	}
 
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			got := strings.Join(differences(tt.text, list), "; ")
+			got := strings.Join(differences(tt.text, list, map[string]string{"R-B-1": "R-A-1"}), "; ")
 			if (got == "") != (tt.want == "") || !strings.Contains(got, tt.want) {
 				t.Errorf("differences = %q, want one with %q", got, tt.want)
 			}
@@ -132,24 +143,50 @@ func TestDifferences(t *testing.T) {
 	}
 }
 
-func TestListIsWellFormed(t *testing.T) {
-	next := map[string]int{}
+// A gap in a family's numbers would be an id that stored certificates may cite, and that Get does not know.
+func TestNumbersAreConsecutive(t *testing.T) {
+	ids := slices.Collect(maps.Keys(promise.MergedInto))
 	for _, p := range promise.List() {
-		m := formPattern.FindStringSubmatch(p.ID)
+		ids = append(ids, p.ID)
+	}
+
+	numbers := map[string][]int{} // by family
+	for _, id := range ids {
+		m := formPattern.FindStringSubmatch(id)
 		if m == nil {
-			t.Errorf("id %q does not have the form R-FAMILY-n", p.ID)
-			continue
+			t.Fatalf("id %q does not have the form R-FAMILY-n", id)
 		}
+		family := strings.TrimSuffix(id, m[1])
+		n, _ := strconv.Atoi(m[1])
+		numbers[family] = append(numbers[family], n)
+	}
 
-		family := strings.TrimSuffix(p.ID, m[1])
-		next[family]++
-		if want := fmt.Sprint(next[family]); m[1] != want {
-			t.Errorf("%s is out of sequence; want number %s in its family", p.ID, want)
+	for family, all := range numbers {
+		slices.Sort(all)
+		for i, n := range all {
+			if n != i+1 {
+				t.Errorf("%s has the numbers %v; want each from 1, once", family, all)
+				break
+			}
 		}
+	}
+}
 
+func TestSentencesAreWellFormed(t *testing.T) {
+	for _, p := range promise.List() {
 		if !strings.HasSuffix(p.Sentence, ".") || strings.Contains(p.Sentence, ". ") || strings.ContainsAny(p.Sentence, "\n`*_") {
 			t.Errorf("%s: %q must be one sentence of plain text that ends with a full stop", p.ID, p.Sentence)
 		}
+	}
+}
+
+func TestCitedResolvesMergedIDs(t *testing.T) {
+	var got []string
+	for _, p := range promise.Cited("R-FINISH-5", "R-NONE-1", "R-CLAIM-1", "R-CLAIM-4") {
+		got = append(got, p.ID)
+	}
+	if want := []string{"R-CLAIM-4", "R-CLAIM-1"}; !slices.Equal(got, want) {
+		t.Errorf("Cited = %v, want %v", got, want)
 	}
 }
 

@@ -44,7 +44,7 @@ func page() string {
 	for _, p := range promise.List() {
 		var ids []string
 		for _, c := range all {
-			if slices.Contains(c.Promises, p.ID) {
+			if slices.Contains(promise.Cited(c.Promises...), p) {
 				ids = append(ids, "`"+c.ID+"`")
 			}
 		}

@@ -1,0 +1,3 @@
+package promise
+
+var MergedInto = mergedInto
