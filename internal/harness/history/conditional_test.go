@@ -69,6 +69,19 @@ func (c refusalCase) addLostHeartbeat() {
 }
 
 // A refusal that writes nothing may precede a write with an earlier Now, but not a write that has returned.
+// addSlowHeartbeat adds a heartbeat that precedes the finish, and whose response follows the refusal.
+func (c refusalCase) addSlowHeartbeat() {
+	const renewedAfter = 50 * time.Millisecond // from the grant
+	claim := c.grant.Claim
+	c.refusal.Claimed.Left += renewedAfter
+
+	c.Ops = slices.Insert(c.Ops, 1, &history.Op{
+		Process: "c", Call: 50 * time.Millisecond, Return: 900 * time.Millisecond, Class: history.Answered,
+		Heartbeat: &store.HeartbeatRequest{Job: claim.Job, Slot: claim.Slot, Token: c.grant.Claimed.Token, Lease: claim.Lease},
+		Beaten:    store.HeartbeatAnswer{Renewed: true, Now: c.grant.Now() + renewedAfter.Milliseconds()},
+	})
+}
+
 func TestRefusalBesideConditionalWrite(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
@@ -84,6 +97,10 @@ func TestRefusalBesideConditionalWrite(t *testing.T) {
 		{"that reads the clock long after the job", func(c refusalCase) { c.moveRefusal(90, 800, 802) }, history.Legal},
 		{"that shows a lost heartbeat", refusalCase.addLostHeartbeat, history.Legal},
 		{"after the write has returned", func(c refusalCase) { c.moveRefusal(126, 127, 128) }, history.Illegal},
+		{"after the write has returned, beside an older heartbeat with a slow response", func(c refusalCase) {
+			c.moveRefusal(800, 801, 802)
+			c.addSlowHeartbeat()
+		}, history.Illegal},
 		{"that reads the clock before the job", func(c refusalCase) {
 			c.moveRefusal(50, 51, 130)
 			c.refusal.Claimed = store.ClaimAnswer{Verdict: store.VerdictFinished, Now: c.refusal.Now()}

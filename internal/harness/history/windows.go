@@ -16,7 +16,8 @@ import (
 // A write may commit long after it read the clock, if it stalls while holding the lock, or if it is
 // conditional. No other write can intervene then, but a read can, and with changesInOrder so can any
 // call that changes nothing. If such a call starts while a write is in flight, it is therefore treated
-// as starting no later than the end of that write's interval.
+// as starting no later than the end of that write's interval. That does not apply once a change with a later
+// time has returned, because the write has committed by then, and only its response is slow.
 func effectWindows(ops []*Op, order ordering) map[*Op]interval {
 	answered := where(ops, func(o *Op) bool { return o.Class == Answered && !o.InFlight })
 	writes := where(answered, func(o *Op) bool { return !o.reads() })
@@ -25,19 +26,29 @@ func effectWindows(ops []*Op, order ordering) map[*Op]interval {
 		return nil
 	}
 
-	overtaken := writes
+	overtakable := writes
 	if order == changesInOrder {
-		overtaken = where(writes, (*Op).mayChange)
+		overtakable = where(writes, (*Op).mayChange)
 	}
+	changes := where(writes, func(o *Op) bool { return o.isFirstChange(ops) })
+
 	starts := map[*Op]time.Duration{}
 	for _, o := range answered {
-		if !o.reads() && (order == allInOrder || o.isFirstChange(ops)) {
+		if !o.reads() && (order == allInOrder || slices.Contains(changes, o)) {
 			continue
 		}
 
+		var committedUntil int64
+		for _, change := range changes {
+			if change.Return < o.Call {
+				committedUntil = max(committedUntil, change.Now())
+			}
+		}
+
 		starts[o] = o.Call
-		for _, w := range overtaken {
-			if w.Call <= o.Call && w.Return >= o.Call {
+		for _, w := range overtakable {
+			isInFlight := w.Call <= o.Call && w.Return >= o.Call
+			if isInFlight && w.Now()+clockOrder >= committedUntil {
 				starts[o] = min(starts[o], windows[w].to)
 			}
 		}
