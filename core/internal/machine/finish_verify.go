@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/jobs/control"
 )
 
 // This file handles the responses to a finish that do not show whether the attempt was taken over. The
@@ -45,7 +46,7 @@ func (m *Machine) verifyFinish(now Instant, a *Attempt, history []store.Attempt,
 }
 
 // mayReportFalseDeath reports whether a's recorded finish would be reported as the death of a run that
-// another instance may have taken over. The store confirms the outcome interrupted in that case too
+// another instance may have taken over or closed. The store confirms the outcome interrupted in that case too
 // (R-FINISH-3). A takeover before the lease has expired here needs a jump of the store's clock, and is
 // not worth a read in every shutdown.
 func (m *Machine) mayReportFalseDeath(now Instant, a *Attempt) bool {
@@ -53,20 +54,15 @@ func (m *Machine) mayReportFalseDeath(now Instant, a *Attempt) bool {
 	return reportsDeath && m.hasLeases() && a.lease.HasExpired(now)
 }
 
-// verifyInterruption ends an attempt whose finish as interrupted was confirmed. The attempt is lost if
-// its run has a later attempt, whose holder reports how the run ends.
+// verifyInterruption ends an attempt whose finish as interrupted was confirmed. The attempt is lost if a
+// takeover, another claim or an operator had ended it before, because that party reports how the run ends.
+// The record then has no error text, or the operator's.
 func (m *Machine) verifyInterruption(now Instant, a *Attempt, history []store.Attempt, err error) {
-	lastAttempt := 0
-	for _, stored := range history {
-		if stored.Slot == a.slot {
-			lastAttempt = max(lastAttempt, stored.Attempt)
-		}
-	}
-
+	own := control.Find(history, func(stored store.Attempt) bool { return stored.Slot == a.slot && stored.Attempt == a.number })
 	switch {
-	case err != nil || lastAttempt < a.number:
+	case err != nil || own == nil:
 		m.endAsRecorded(now, a, finishUnproven)
-	case lastAttempt > a.number:
+	case own.Error == "" || control.NamesOperator(own.Error):
 		m.endAsLost(now, a)
 	default:
 		m.endAsRecorded(now, a, finishProven)
