@@ -126,7 +126,7 @@ def claim(job: Job, c: pb.Claim, now: int) -> pb.ClaimAnswer:
     if not last and c.slot_ms - now > c.max_early_ms:
         return pb.ClaimAnswer(verdict=pb.VERDICT_EARLY, by_ms=c.slot_ms - now)
 
-    # 6. Another run is held, and one of the two forbids an overlap (R-OVERLAP-1 to R-OVERLAP-3).
+    # 6. Another run is held, and one of the two forbids an overlap (R-OVERLAP-1).
     for other in job.attempts:
         left = other.lease_left(now)
         if left > 0 and pb.OVERLAP_SKIP in (c.overlap, other.overlap):
@@ -167,7 +167,7 @@ def grant(job: Job, c: pb.Claim, last: Attempt | None, now: int) -> Attempt:
         max_attempts=last.max_attempts if last else c.max_attempts,
         counted=last.counted + 1 if last else 1,
         started=now,
-        lease_end=now + c.lease_ms,  # R-LEASE-1, R-LEASE-3
+        lease_end=now + c.lease_ms,  # R-LEASE-1
         lease_length=c.lease_ms,
     )
     job.attempts.append(attempt)  # R-CLAIM-11
@@ -200,7 +200,7 @@ def finish(job: Job, f: pb.Finish, now: int) -> pb.FinishAnswer:
     a = job.attempt_with_token(f.slot_ms, f.token)
     if not a:
         return pb.FinishAnswer(recorded=False)
-    if a.outcome != OPEN:  # R-FINISH-2, R-FINISH-3
+    if a.outcome != OPEN:  # R-FINISH-3
         return pb.FinishAnswer(recorded=a.outcome == f.outcome)
 
     a.outcome = f.outcome

@@ -64,7 +64,8 @@ class LeaseStore:
         self.namespace = options["namespace"]
 
     def describe(self) -> pb.Description:
-        return pb.Description(kind=pb.KIND_LEASE, memory=pb.Memory(forever=True), clock=pb.CLOCK_STORE, writer_clock=True, fenced=True, history=True)
+        # Set writer_clock too if several machines can open your store and now_ms is not its clock.
+        return pb.Description(kind=pb.KIND_LEASE, memory=pb.Memory(forever=True), clock=pb.CLOCK_STORE, fenced=True, history=True)
 
     def batch(self) -> AbstractContextManager:
         """Return the context in which the items of a call run: none, because each is its own step."""
@@ -98,7 +99,7 @@ class LeaseStore:
             answer.now_ms = now  # R-DESCRIBE-2
 
             # A repeated claim or finish need not write, because SQLite makes a commit durable
-            # before it is visible (R-CLAIM-2, R-FINISH-2).
+            # before it is visible (R-CLAIM-2, R-FINISH-3).
             if job == stored or self._write_job(name, version, stored, job):
                 return answer
 
@@ -129,7 +130,7 @@ class LeaseStore:
         return True
 
     def unfinished(self, names: set[str]) -> pb.UnfinishedAnswer:
-        """Return the unfinished runs of the named jobs (R-RECALL-1), or of all jobs (R-RECALL-2)."""
+        """Return the unfinished runs of the named jobs, or else of all jobs (R-RECALL-1)."""
         with self.db.read():
             if not names:
                 names = {row["job"] for row in self._select("SELECT job FROM attempts WHERE namespace = :namespace AND unfinished")}
