@@ -51,7 +51,7 @@ class LeaseStore:
         """CREATE TABLE attempts (
              namespace TEXT, job TEXT, slot INT, number INT, token INT, claim_id BLOB, instance TEXT,
              reason INT, by_hand INT, overlap INT, max_attempts INT, counted INT, started INT,
-             lease_end INT, lease_length INT, outcome INT, ended INT, error TEXT, unfinished INT,
+             lease_end INT, lease_length INT, outcome INT, ended INT, error TEXT, unfinished INT NOT NULL,
              PRIMARY KEY (namespace, job, slot, number)) STRICT""",
         "CREATE INDEX unfinished_by_job ON attempts (namespace, job, slot) WHERE unfinished",
         # A job's version does not cover the claim ids of other jobs, so this index makes the
@@ -126,7 +126,10 @@ class LeaseStore:
             for attempt in job.attempts:
                 if attempt not in stored.attempts:
                     self._execute(UPSERT_ATTEMPT, **vars(attempt))
-            self._execute(TRIM, job=name, history_size=job.history_size)
+
+            # Only a grant or the end of a run can call for trimming, so a heartbeat need not pay for it.
+            if [a.unfinished for a in job.attempts] != [a.unfinished for a in stored.attempts]:
+                self._execute(TRIM, job=name, history_size=job.history_size)
         return True
 
     def unfinished(self, names: set[str]) -> pb.UnfinishedAnswer:
