@@ -157,7 +157,7 @@ var errorChecks = []kit.Check{{
 		"a cancelled call is reported as invalid; the interrupted step keeps its lock",
 	Do: func(r *kit.Run) {
 		procs := r.Open(2)
-		claims := sentClaims{when: "that was cancelled by its caller"}
+		claims := sentClaims{when: "that the caller cancelled"}
 		span := claimSpan(r, procs[0], 5*time.Millisecond)
 		for n := range 30 {
 			req := r.Ask(r.Job(fmt.Sprintf("j%d", n)), 0, "a")

@@ -9,6 +9,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// requiredNamespaceLength is the length up to which a backend must accept a plain namespace (R-NAME-2).
+const requiredNamespaceLength = 40
+
 // nameKeyChecks tests the length and the order of the keys that a backend derives from names.
 var nameKeyChecks = []kit.Check{{
 	ID:       "names/longest",
@@ -37,6 +40,16 @@ var nameKeyChecks = []kit.Check{{
 			c, ok := openIfValid(r, namespace)
 			if !ok {
 				continue
+			}
+			longest = len(namespace)
+			r.Parallel(len(jobs), func(i int) { runTwice(r, c, jobs[i]) })
+		}
+		if longest == 0 {
+			namespace := padded(base, requiredNamespaceLength, "a")
+			c, ok := openIfValid(r, namespace)
+			if !ok {
+				r.Fatalf("the namespace %q was rejected as invalid: want every namespace of up to %d such characters accepted",
+					namespace, requiredNamespaceLength)
 			}
 			longest = len(namespace)
 			r.Parallel(len(jobs), func(i int) { runTwice(r, c, jobs[i]) })
