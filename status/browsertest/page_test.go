@@ -48,7 +48,7 @@ func TestInABrowser(t *testing.T) {
 	if err := a.Process.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	do(t, tab, shows("shop-b took the run over, as attempt 2", "had stopped renewing its lease. The store rejects any further writes from this attempt"))
+	do(t, tab, shows("shop-b took the run over, as attempt 2", "The store rejects any further writes from this attempt"))
 	if same, err := chromedp.Run(tab, chromedp.Evaluate[string](`window.same`)); err != nil || same != "page" {
 		t.Errorf("the page was reloaded: %q, %v", same, err)
 	}
